@@ -1,0 +1,71 @@
+/* The rows of the option table that are about object stores. options.h explains them. */
+#ifndef CNK_CONF_OPTIONS_STORE_H
+#define CNK_CONF_OPTIONS_STORE_H
+
+/* clang-format off */
+#define CNK_CONF_STORE_OPTIONS(X)                                                                                     \
+    X(STORE_BACKEND, STORAGE, "object.store.backend", CHOICE, "local", 0, 0, "local|s3|gcs|azure", 0, "OBJECT_STORE_BACKEND",\
+      "Where old data goes, if object.store.url does not say. gcs and azure: not yet.")                               \
+    X(STORE_URL, STORAGE, "object.store.url", TEXT, "", 0, 4000, "url", 0, "",                                        \
+      "The object store: s3://bucket/prefix, or file:///directory. Old records go there, and are read from there.")   \
+    X(STORE_LOCAL, STORAGE, "object.store.local.bytes", BYTES, "0", 0, CNK_INT64_MAX, "", 0, "",                      \
+      "Disk space for old records that are in the object store as well. 0: half of the file system.")                 \
+    X(STORE_BACKUP, STORAGE, "object.store.backup.ms", MS, "1m", 0, CNK_INT32_MAX, "", 0, "",                        \
+      "How often the data directory is copied to the object store, so that a lost node can be made anew: see "       \
+      "recover.from. 0: never. A cluster's nodes are not copied.")                                                    \
+    X(RECOVER_FROM, STORAGE, "recover.from", TEXT, "", 0, 4000, "url", 0, "",                                         \
+      "An object store: an empty data directory is made from the newest copy there. One with data is left as it is.") \
+    X(LOCAL_STORAGE_PATH, STORAGE, "local.storage.path", TEXT, "./data", 1, 4000, "path", 0, "LOCAL_STORAGE_PATH",\
+      "A directory as object store, on another file system than the data directory.")                                                                     \
+    X(S3_ENDPOINT, STORAGE, "s3.endpoint", TEXT, "", 0, 1023, "url", 0, "S3_ENDPOINT", "S3: the service's address.")\
+    X(S3_REGION, STORAGE, "s3.region", TEXT, "us-east-1", 0, 255, "", 0, "S3_REGION AWS_REGION", "S3: the region.")\
+    X(S3_BUCKET, STORAGE, "s3.bucket", TEXT, "chronik-storage", 0, 255, "", 0, "S3_BUCKET", "S3: the bucket.")\
+    X(S3_ACCESS_KEY, STORAGE, "s3.access.key", TEXT, "", 0, 1023, "", SECRET, "S3_ACCESS_KEY AWS_ACCESS_KEY_ID",\
+      "S3: the access key.")                                                                                          \
+    X(S3_SECRET_KEY, STORAGE, "s3.secret.key", TEXT, "", 0, 1023, "", SECRET, "S3_SECRET_KEY AWS_SECRET_ACCESS_KEY",\
+      "S3: the secret key.")                                                                                          \
+    X(S3_SESSION_TOKEN, STORAGE, "s3.session.token", TEXT, "", 0, 4095, "", SECRET, "S3_SESSION_TOKEN AWS_SESSION_TOKEN",\
+      "S3: the session token.")                                                                                       \
+    X(S3_PATH_STYLE, STORAGE, "s3.path.style", BOOL, "true", 0, 0, "", 0, "S3_PATH_STYLE", "S3: bucket in the path.")\
+    X(S3_DISABLE_SSL, STORAGE, "s3.disable.ssl", BOOL, "false", 0, 0, "", 0, "S3_DISABLE_SSL", "S3: plain HTTP.")\
+    X(S3_PREFIX, STORAGE, "s3.prefix", TEXT, "", 0, 1023, "", 0, "S3_PREFIX", "S3: what keys begin with.")\
+    X(S3_CA_FILE, STORAGE, "s3.ca.file", TEXT, "", 0, 4095, "path", 0, "SSL_CERT_FILE",                           \
+      "S3: authorities that are trusted instead of the system's.")                                                    \
+    X(S3_ROLE_ARN, STORAGE, "s3.role.arn", TEXT, "", 0, 1023, "", 0, "AWS_ROLE_ARN",                              \
+      "S3: where there is no access key: the role that s3.identity.file stands for.")                                 \
+    X(S3_ROLE_SESSION, STORAGE, "s3.role.session.name", TEXT, "", 0, 64, "", 0, "AWS_ROLE_SESSION_NAME",          \
+      "S3: the name under which the role is taken.")                                                                  \
+    X(S3_IDENTITY_FILE, STORAGE, "s3.identity.file", TEXT, "", 0, 4095, "path", 0, "AWS_WEB_IDENTITY_TOKEN_FILE", \
+      "S3: the token for which the security service gives out keys.")                                                 \
+    X(S3_STS_ENDPOINT, STORAGE, "s3.sts.endpoint", TEXT, "", 0, 1023, "url", 0, "AWS_ENDPOINT_URL_STS",           \
+      "S3: the security service; unset: that of the region.")                                                         \
+    X(S3_CONTAINER_URI, STORAGE, "s3.container.uri", TEXT, "", 0, 1023, "url", 0, "AWS_CONTAINER_CREDENTIALS_FULL_URI",\
+      "S3: where a container gets its keys.")                                                                         \
+    X(S3_CONTAINER_PATH, STORAGE, "s3.container.path", TEXT, "", 0, 1023, "", 0, "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",\
+      "S3: the same, as a path behind s3.container.endpoint.")                                                        \
+    X(S3_CONTAINER_ENDPOINT, STORAGE, "s3.container.endpoint", TEXT, "http://169.254.170.2", 0, 1023, "url", 0, "",\
+      "S3: the container's agent.")                                                                                   \
+    X(S3_CONTAINER_TOKEN, STORAGE, "s3.container.token", TEXT, "", 0, 4095, "", SECRET, "AWS_CONTAINER_AUTHORIZATION_TOKEN",\
+      "S3: what the agent wants to see.")                                                                             \
+    X(S3_CONTAINER_TOKEN_FILE, STORAGE, "s3.container.token.file", TEXT, "", 0, 4095, "path", 0,                  \
+      "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", "S3: the same, in a file.")                                           \
+    X(S3_METADATA_ENDPOINT, STORAGE, "s3.metadata.endpoint", TEXT, "http://169.254.169.254", 0, 1023, "url", 0,   \
+      "AWS_EC2_METADATA_SERVICE_ENDPOINT", "S3: where a machine gets its keys, if nothing else is set.")              \
+    X(S3_METADATA_DISABLED, STORAGE, "s3.metadata.disabled", BOOL, "false", 0, 0, "", 0, "AWS_EC2_METADATA_DISABLED",\
+      "S3: whether it does not ask there.")                                                                           \
+    X(GCS_BUCKET, STORAGE, "gcs.bucket", TEXT, "", 0, 255, "", NO_EFFECT, "GCS_BUCKET", "GCS: the bucket.")           \
+    X(GCS_PROJECT_ID, STORAGE, "gcs.project.id", TEXT, "", 0, 255, "", NO_EFFECT, "GCS_PROJECT_ID", "GCS: the project.")\
+    X(GCS_ENDPOINT, STORAGE, "gcs.endpoint", TEXT, "", 0, 1023, "url", NO_EFFECT, "GCS_ENDPOINT", "GCS: the service's address.")\
+    X(GCS_PREFIX, STORAGE, "gcs.prefix", TEXT, "", 0, 1023, "", NO_EFFECT, "GCS_PREFIX", "GCS: what keys begin with.")\
+    X(GCS_CREDENTIALS, STORAGE, "gcs.credentials", TEXT, "", 0, 4000, "path", NO_EFFECT, "GOOGLE_APPLICATION_CREDENTIALS",\
+      "GCS: the file with credentials.")                                                                              \
+    X(AZURE_ACCOUNT, STORAGE, "azure.account.name", TEXT, "", 0, 255, "", NO_EFFECT, "AZURE_ACCOUNT_NAME AZURE_STORAGE_ACCOUNT",\
+      "Azure: the account.")                                                                                          \
+    X(AZURE_CONTAINER, STORAGE, "azure.container", TEXT, "", 0, 255, "", NO_EFFECT, "AZURE_CONTAINER", "Azure: the container.")\
+    X(AZURE_KEY, STORAGE, "azure.storage.key", TEXT, "", 0, 1023, "", NO_EFFECT | SECRET, "AZURE_STORAGE_KEY", "Azure: the key.")\
+    X(AZURE_ENDPOINT, STORAGE, "azure.endpoint", TEXT, "", 0, 1023, "url", NO_EFFECT, "AZURE_ENDPOINT", "Azure: the service's address.")\
+    X(AZURE_EMULATOR, STORAGE, "azure.use.emulator", BOOL, "false", 0, 0, "", NO_EFFECT, "AZURE_USE_EMULATOR", "Azure: Azurite.")\
+    X(AZURE_PREFIX, STORAGE, "azure.prefix", TEXT, "", 0, 1023, "", NO_EFFECT, "AZURE_PREFIX", "Azure: what keys begin with.")
+/* clang-format on */
+
+#endif
