@@ -195,6 +195,7 @@ static int help(void) {
          "  chronikd cluster replace-node ID   likewise, in the place of a node that has lost its disk\n"
          "  chronikd cluster remove-node ID    give a node's partitions to others; then it is gone\n"
          "  chronikd cluster rebalance         give all nodes their share of the partitions\n"
+         "  chronikd cluster upgrade           use the features of a new release, once all nodes run it\n"
          "  chronikd store check [URL]   try out a store for old data: s3://bucket/prefix, or a directory\n"
          "  chronikd backup now|list|verify  the data directory's copy there, from which --recover-from makes a new "
          "one\n"

@@ -1,10 +1,11 @@
 /* chronikd cluster: asks the node that runs with this configuration, over HTTP on this machine. Any node will do.
  *
  *     cluster [status]          the nodes, who waits to be let in, and partitions that want attention
- *     cluster add-node ID|HOST  a new node, which waits with an empty data directory
+ *     cluster add-node ID|HOST… new nodes, which wait with empty data directories
  *     cluster replace-node ID   likewise, in the place of one that has lost its disk
  *     cluster remove-node ID    others get the node's partitions, then it is gone
  *     cluster rebalance         all nodes get their share of the partitions
+ *     cluster upgrade           all nodes run this release, so its features may be used
  *
  * Exit codes: 0; 1 where the node cannot be asked, or refuses; 2 for wrong words. */
 #include "cluster.h"
@@ -47,16 +48,22 @@ static int change(const chronik_config *config, const char *target) {
 int cluster(const chronik_config *config, int count, char **words) {
     static const struct {
         const char *word, *query;
-    } changes[] = {{"add-node", "add="}, {"remove-node", "remove="}, {"replace-node", "replace="}};
+        bool several;
+    } changes[] = {{"add-node", "add=", true}, {"remove-node", "remove=", false}, {"replace-node", "replace=", false}};
     char target[400];
     if (count == 0 || (count == 1 && strcmp(words[0], "status") == 0))
         return ask_show(config, "GET", "/admin/status", false);
     if (count == 1 && strcmp(words[0], "rebalance") == 0) return change(config, "/admin/nodes?rebalance");
+    if (count == 1 && strcmp(words[0], "upgrade") == 0) return change(config, "/admin/nodes?upgrade");
     for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
-        if (strcmp(words[0], changes[i].word) != 0 || count != 2 || strlen(words[1]) > 255) continue;
-        snprintf(target, sizeof target, "/admin/nodes?%s%s", changes[i].query, words[1]);
-        return change(config, target);
+        int failed = 0;
+        if (strcmp(words[0], changes[i].word) != 0 || count < 2 || (count > 2 && !changes[i].several)) continue;
+        for (int w = 1; w < count && !failed; w++) {
+            snprintf(target, sizeof target, "/admin/nodes?%s%.255s", changes[i].query, words[w]);
+            failed = change(config, target);
+        }
+        return failed;
     }
-    ask_fail("'cluster' knows status, add-node ID, remove-node ID, replace-node ID and rebalance", NULL);
+    ask_fail("'cluster' knows status, add-node ID, remove-node ID, replace-node ID, rebalance and upgrade", NULL);
     return 2;
 }

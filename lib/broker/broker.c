@@ -59,6 +59,8 @@ int cnk_broker_open(const chronik_io *io, cnk_wal *wal, const cnk_broker_options
     if (rc == 0 && broker->nodes) {
         cnk_remote_open(broker);
         cnk_moves_open(broker);
+        cnk_disk_watch(broker);
+        cnk_repair_open(broker);
     }
     if (rc == 0) rc = recover_metadata(broker, err);
     if (rc == 0) cnk_nodes_begin(broker);
@@ -205,8 +207,11 @@ static int recover_stream(cnk_broker *broker, cnk_wal_stream *stream, place *whe
     if (rc == CHRONIK_ENOMEM) return cnk_error_because(err, rc, &why);
     if (rc != 0) { /* S6: exactly this stream is offline */
         cnk_replica_leave(shard->replicas, stream);
+        if (rc == CHRONIK_ECORRUPT) cnk_damage_offline(broker, stream);
         cnk_shard_notice(shard, rc, "partition %d of topic %s is offline: %s", (int)where->number, where->topic->name,
-                         why.text[0] ? why.text : "synced entries are corrupt; see chronikd fsck");
+                         why.text[0]     ? why.text
+                         : broker->nodes ? "synced entries are corrupt; another replica replaces it, if there is one"
+                                         : "synced entries are corrupt; see chronikd fsck");
     }
     return 0;
 }

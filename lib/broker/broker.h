@@ -160,11 +160,12 @@ int cnk_broker_open(const chronik_io *io, cnk_wal *wal, const cnk_broker_options
 bool cnk_broker_waits(const cnk_broker *broker, size_t *it, int32_t *ret_node, char ret_host[256], uint16_t *ret_port);
 
 typedef enum cnk_node_change {
-    CNK_NODE_ADD,      /* whoever waits to be let in under the id */
-    CNK_NODE_REMOVE,   /* others get what it has first */
-    CNK_NODE_REPLACE,  /* it has lost its disk, and whoever waits at its address with an empty one takes its place */
-    CNK_NODE_REBALANCE /* no node in particular: all get their share of the partitions */
-} cnk_node_change;     /* nodes tell each other these numbers */
+    CNK_NODE_ADD,       /* whoever waits to be let in under the id */
+    CNK_NODE_REMOVE,    /* others get what it has first */
+    CNK_NODE_REPLACE,   /* it has lost its disk, and whoever waits at its address with an empty one takes its place */
+    CNK_NODE_REBALANCE, /* no node in particular: all get their share of the partitions */
+    CNK_NODE_UPGRADE    /* likewise: all run this release, so its features may be used */
+} cnk_node_change;      /* nodes tell each other these numbers */
 
 /* Shard 0's thread. 0: `done` comes, perhaps from inside, with a sentence for people. EUNSUPPORTED: there is no cluster; ENOTCONTROLLER, ECLOSED: again
  * soon; ENOMEM. */
@@ -257,13 +258,20 @@ typedef struct cnk_shard_stats {
     cnk_latency_counts produce_latency, fetch_latency; /* from an operation's start until it is done */
 } cnk_shard_stats;
 
-/* Shard 0's thread. What is missing: replicas on other nodes, of partitions that this one leads, whose node is down, or that cannot catch up. */
+/* Shard 0's thread. What is missing: replicas on other nodes, of partitions that this one leads, whose node is down, or that are out of sync. */
 typedef struct cnk_members_stats {
     uint64_t nodes, up, led, missing;
-    uint64_t refilled; /* bytes that others got from packs */
+    uint64_t damaged, repaired; /* replicas here */
+    uint64_t refilled;          /* bytes that others got from packs */
 } cnk_members_stats;
 void cnk_broker_members_get(const cnk_broker *broker, cnk_members_stats *ret_stats);
-bool cnk_broker_is_behind(const cnk_broker *broker, uint64_t stream, int32_t node); /* known of what this node leads */
+/* Its node is up, and the partition's leader has not said that it lags. */
+bool cnk_broker_in_sync(const cnk_broker *broker, const cnk_meta_partition *partition, int32_t node);
+const char *cnk_broker_node_state(const cnk_broker *broker,
+                                  int32_t node);       /* up, down; or its disk: hung, full, fenced */
+bool cnk_broker_upgrade_due(const cnk_broker *broker); /* the cluster uses only what an earlier release knows */
+/* A node that is down, or runs an earlier release; -1: there is none. */
+int32_t cnk_broker_upgrade_lacks(const cnk_broker *broker, const cnk_meta_image *image);
 
 void cnk_shard_stats_get(cnk_shard *shard, cnk_shard_stats *ret_stats); /* any thread; a little stale */
 
@@ -276,6 +284,7 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_RESUME,      /* a topic that is made anew has the offsets of the one before */
     CNK_BROKER_BUG_TOMBSTONE,   /* tombstones that a coordinator may still need are compacted away */
     CNK_BROKER_BUG_SURE,        /* a leader refuses offsets and sequences without asking whether it still leads */
+    CNK_BROKER_BUG_HANGS_ON,    /* a node whose disk hangs keeps what it leads */
     CNK_BROKER_BUG_DROPS_EARLY, /* a start drops streams that its old metadata does not know */
     CNK_BROKER_BUG_UNSEEN,      /* a segment is recorded though its upload has failed */
     CNK_BROKER_BUG_COUNT

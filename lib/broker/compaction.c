@@ -210,6 +210,7 @@ static void on_done(cnk_tier_compaction *round) {
                                                  : young_ms > YOUNG_MS_MAX ? YOUNG_MS_MAX
                                                                            : young_ms);
     }
+    if (topic && round->code == CHRONIK_ECORRUPT) cnk_damage_found(shard->broker, p->stream);
     if (topic && round->code && round->code != CHRONIK_ESHUTDOWN)
         cnk_shard_notice(shard, round->code, "partition %d of topic %s cannot be compacted: %s", (int)p->number,
                          topic->name, round->error.text[0] ? round->error.text : chronik_strerror(round->code));

@@ -42,8 +42,6 @@ typedef struct copy {
 
 static void ask_entries(copy *c);
 
-static cnk_shard *first(const cnk_nodes *n) { return &n->broker->shards[0]; }
-
 static copy *find(const cnk_nodes *n, uint64_t stream) {
     CNK_LIST_EACH (node, &n->copies)
         if (CNK_CONTAINER(node, copy, node)->stream == stream) return CNK_CONTAINER(node, copy, node);
@@ -52,7 +50,7 @@ static copy *find(const cnk_nodes *n, uint64_t stream) {
 
 /* Whoever wants the partition asks again. */
 static void end(copy *c, bool whole) {
-    if (c->name != 0 && !whole) cnk_replica_copy_dropped(first(c->nodes)->replicas, c->name);
+    if (c->name != 0 && !whole) cnk_replica_copy_dropped(cnk_nodes_shard(c->nodes)->replicas, c->name);
     cnk_list_remove(&c->node);
     c->nodes->copy_count--;
     cnk_free(c->state);
@@ -81,7 +79,7 @@ void cnk_copy_forget(const cnk_partition *p) {
 static bool goes_on(copy *c, int code) {
     c->busy = false;
     c->asked_ns = 0;
-    if (code == 0 && c->p && !first(c->nodes)->stopping) return true;
+    if (code == 0 && c->p && !cnk_nodes_shard(c->nodes)->stopping) return true;
     end(c, false);
     return false;
 }
@@ -90,7 +88,7 @@ static void ask(copy *c, uint16_t kind, const cnk_writer *question,
                 void (*done)(cnk_cluster_call *call, int code, cnk_reader answer)) {
     c->call.done = done;
     c->busy = true;
-    c->asked_ns = cnk_shard_now_ns(first(c->nodes));
+    c->asked_ns = cnk_shard_now_ns(cnk_nodes_shard(c->nodes));
     if (cnk_cluster_ask(c->nodes->cluster, c->from, kind, question, &c->call) != 0)
         done(&c->call, CHRONIK_ECLOSED, cnk_reader_of(NULL, 0));
 }
@@ -100,8 +98,8 @@ static void ask(copy *c, uint16_t kind, const cnk_writer *question,
 static void create(copy *c) {
     cnk_partition *p = c->p;
     chronik_error why = CHRONIK_ERROR_INIT;
-    const int rc = cnk_replica_create_copy(first(c->nodes)->replicas, c->name, &c->origin, c->state, c->state_len,
-                                           &cnk_partition_events, p, &why, &p->replica);
+    const int rc = cnk_replica_create_copy(cnk_nodes_shard(c->nodes)->replicas, c->name, &c->origin, c->state,
+                                           c->state_len, &cnk_partition_events, p, &why, &p->replica);
     if (rc == 0) p->fresh = false;
     if (rc != 0 && rc != CHRONIK_EAGAIN && rc != CHRONIK_ENOSPC && rc != CHRONIK_ESHUTDOWN)
         cnk_shard_notice(p->shard, rc, "a copy of stream %llu cannot be used: %s", (unsigned long long)p->stream,
@@ -113,7 +111,7 @@ static void create(copy *c) {
 
 static void on_taken(cnk_tier_taking *taking) {
     copy *c = CNK_CONTAINER(taking, copy, taking);
-    cnk_shard *shard = first(c->nodes);
+    cnk_shard *shard = cnk_nodes_shard(c->nodes);
     const cnk_wal_entry *last = c->count > 0 ? &c->rows[c->count - 1].entry : NULL;
     if (last) c->first_offset = last->base_offset + last->count;
     c->first = c->next;
@@ -139,8 +137,8 @@ static void take(copy *c) {
                                   .first_offset = c->first_offset,
                                   .done = on_taken};
     c->busy = true;
-    cnk_shard_hold(first(c->nodes));
-    cnk_replica_copy_take(first(c->nodes)->replicas, &c->taking);
+    cnk_shard_hold(cnk_nodes_shard(c->nodes));
+    cnk_replica_copy_take(cnk_nodes_shard(c->nodes)->replicas, &c->taking);
 }
 
 /* ---- entries -------------------------------------------------------------------------------------------------------------- */
@@ -221,7 +219,7 @@ static int read_state(copy *c, cnk_reader r) {
     c->state_len = cnk_reader_left(&r);
     c->state = cnk_memdup(r.p, c->state_len);
     if (c->state == NULL) return CHRONIK_ENOMEM;
-    c->name = cnk_replica_new_name(first(c->nodes)->replicas, c->stream);
+    c->name = cnk_replica_new_name(cnk_nodes_shard(c->nodes)->replicas, c->stream);
     c->first = c->next = c->origin.first_index;
     c->first_offset = c->origin.start_offset;
     return pass_stored(c);
@@ -250,7 +248,7 @@ static void on_joined(cnk_cluster_call *call, int code, cnk_reader answer) {
 }
 
 static void look_at(copy *c) {
-    const uint64_t now = cnk_shard_now_ns(first(c->nodes));
+    const uint64_t now = cnk_shard_now_ns(cnk_nodes_shard(c->nodes));
     if (!c->busy && c->failures > 0) {
         ask_entries(c);
     } else if (c->asked_ns != 0 && now - c->asked_ns > SILENCE_NS) {

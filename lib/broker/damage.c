@@ -5,17 +5,22 @@
  * offsets. It never names the reader's own offset, so it is the same for all readers. The table only grows. A place
  * that finds no room in it is counted each time, and not logged.
  *
+ * In a cluster the replica is noted, and repair.c replaces it.
+ *
  * Any shard's thread. */
 #include <stdio.h>
 #include <string.h>
 
 #include "base/error.h"
-#include "broker/internal.h"
+#include "base/mem.h"
+#include "broker/nodes.h"
+
+#define PATIENCE_ROUNDS 30u /* for so long readers are told to try again: another node is about to lead */
 
 enum { NEW_PLACE, KNOWN_PLACE, NO_ROOM };
 
 static int note_place(cnk_broker *broker, uint64_t stream, const char *text);
-static const cnk_meta_topic *topic_of(const cnk_meta_image *image, uint64_t stream, int32_t *ret_number);
+static const cnk_damage *note_read(cnk_shard *shard, uint64_t stream, int64_t offset, int code);
 static const char *remedy(int code);
 
 int cnk_shard_damaged(cnk_shard *shard, uint64_t stream, int64_t offset, const chronik_error *why) {
@@ -23,8 +28,10 @@ int cnk_shard_damaged(cnk_shard *shard, uint64_t stream, int64_t offset, const c
     if (why->code == CHRONIK_ENOMEM) return CHRONIK_ENOMEM;
     /* Clients raise the first, and retry the second. */
     const bool corrupt = why->code == CHRONIK_ECORRUPT || why->code == CHRONIK_EUNSUPPORTEDFORMAT;
-    const int answer = corrupt ? CHRONIK_ECORRUPTMESSAGE : CHRONIK_ESTORAGE;
-    const cnk_meta_topic *topic = topic_of(shard->image, stream, &number);
+    const cnk_damage *repair = note_read(shard, stream, offset, why->code);
+    const bool soon = repair && repair->nodes->round - repair->round < PATIENCE_ROUNDS;
+    const int answer = corrupt && !soon ? CHRONIK_ECORRUPTMESSAGE : CHRONIK_ESTORAGE;
+    const cnk_meta_topic *topic = cnk_nodes_topic(shard->image, stream, &number);
     if (topic == NULL) return answer; /* deleted while it was read, and its files with it */
     const int place = note_place(shard->broker, stream, why->text);
     if (place == KNOWN_PLACE) return answer;
@@ -40,7 +47,7 @@ int cnk_shard_damaged(cnk_shard *shard, uint64_t stream, int64_t offset, const c
     cnk_shard_notice(shard, CHRONIK_ECORRUPT, "topic %s, partition %d, offset %lld: records cannot be read: %s. %s%s",
                      topic->name, (int)number, (long long)offset, why->text,
                      groups ? "Consumer groups whose offsets are in this partition wait for it. " : "",
-                     remedy(why->code));
+                     repair ? "Another node takes over, and this replica is copied anew" : remedy(why->code));
     return answer;
 }
 
@@ -56,16 +63,6 @@ static int note_place(cnk_broker *broker, uint64_t stream, const char *text) {
     return NO_ROOM;
 }
 
-static const cnk_meta_topic *topic_of(const cnk_meta_image *image, uint64_t stream, int32_t *ret_number) {
-    for (size_t t = 0; t < image->topic_count; t++)
-        for (int32_t i = 0; i < image->by_id[t]->partition_total; i++)
-            if (image->by_id[t]->partitions[i].stream == stream) {
-                *ret_number = i;
-                return image->by_id[t];
-            }
-    return NULL;
-}
-
 static const char *remedy(int code) {
     switch (code) {
     case CHRONIK_ECORRUPT:
@@ -76,4 +73,64 @@ static const char *remedy(int code) {
     case CHRONIK_EUNSUPPORTEDFORMAT: return "Consumers that speak Fetch 4 or later get them as they are";
     default: return "The disk may be failing: the system's log says more";
     }
+}
+
+/* ---- replicas that are to be replaced ---- */
+
+static bool is_damage(int code) { return code == CHRONIK_ECORRUPT || code == CHRONIK_EIO; }
+
+/* NULL: no memory. */
+static cnk_damage *note_replica(cnk_nodes *n, uint64_t stream) {
+    cnk_damage *d = cnk_map_get(&n->damage.by_stream, stream);
+    if (d) return d;
+    d = cnk_calloc(1, sizeof *d);
+    if (d == NULL || cnk_map_put(&n->damage.by_stream, stream, d) != 0) {
+        cnk_free(d);
+        return NULL;
+    }
+    *d = (cnk_damage){.nodes = n, .stream = stream, .round = n->round};
+    cnk_list_push_back(&n->damage.all, &d->node);
+    return d;
+}
+
+void cnk_damage_found(cnk_broker *broker, uint64_t stream) {
+    cnk_partition *p = broker->nodes ? cnk_shard_partition(&broker->shards[0], stream) : NULL;
+    if (p && !p->gone && p->replica && cnk_replica_config_of(p->replica)->new_.count > 1)
+        p->damaged = note_replica(broker->nodes, stream) != NULL;
+}
+
+void cnk_damage_offline(cnk_broker *broker, cnk_wal_stream *stream) {
+    cnk_damage *d =
+        broker->nodes ? note_replica(broker->nodes, CNK_STREAM_GROUP(cnk_wal_stream_state(stream)->id)) : NULL;
+    if (d) d->offline = stream;
+}
+
+/* Other replicas have the same objects in the store, so they cannot help with those. NULL: there is no repair. */
+static const cnk_damage *note_read(cnk_shard *shard, uint64_t stream, int64_t offset, int code) {
+    cnk_broker *broker = shard->broker;
+    const cnk_partition *p = broker->nodes && is_damage(code) ? cnk_shard_partition(shard, stream) : NULL;
+    if (p == NULL || p->replica == NULL || offset < cnk_archive_local_start(p)) return NULL;
+    cnk_damage_found(broker, stream);
+    return cnk_map_get(&broker->nodes->damage.by_stream, stream);
+}
+
+bool cnk_damage_of_entries(cnk_nodes *n, const cnk_replica *r, uint64_t index, int code) {
+    const uint64_t stream = cnk_replica_stream_id(r);
+    cnk_tier *tier = n->broker->options.tier;
+    if (!is_damage(code) || index < cnk_replica_first_index(r)) return false; /* retention has deleted it meanwhile */
+    if (tier && cnk_tier_unstored_index(tier, stream, index) > index) return false;
+    cnk_damage_found(n->broker, stream);
+    return true;
+}
+
+void cnk_damage_free(cnk_nodes *n, cnk_damage *d) {
+    cnk_map_remove(&n->damage.by_stream, d->stream);
+    cnk_list_remove(&d->node);
+    cnk_list_remove(&d->call.node);
+    cnk_free(d);
+}
+
+void cnk_damages_free(cnk_nodes *n) {
+    while (!cnk_list_empty(&n->damage.all)) cnk_damage_free(n, CNK_CONTAINER(n->damage.all.next, cnk_damage, node));
+    cnk_map_free(&n->damage.by_stream);
 }

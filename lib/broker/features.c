@@ -44,6 +44,7 @@ void cnk_features_free(cnk_broker *broker) { cnk_free(broker->features); }
 bool cnk_feature_ready(cnk_shard *shard, cnk_feature feature) {
     cnk_features *f = shard->broker->features;
     if (shard->image->features[feature] > 0) return true;
+    if (!cnk_meta_feature_allowed(shard->image->features, feature, 1)) return false;
     atomic_fetch_or(&f->wanted, 1u << feature);
     if (shard->stopping || atomic_exchange(&f->busy, true)) return false;
     cnk_shard_hold(&shard->broker->shards[0]); /* but not for the commit, which cnk_publisher_fail ends */

@@ -1,14 +1,13 @@
 /* What a joining node gets of a partition that this one leads: the state, and the entries that it stands on, out of packs and out of the log.
- * copy.c has the other side.
+ * copy.c has the other side. Before a damaged replica is deleted, the same entries are read once without being sent: a check.
  *
  * Owner: shard 0's thread; the job reads. */
 #include "base/mem.h"
 #include "broker/nodes.h"
 #include "cluster/frame.h"
 
-enum { GIVE_BYTES = 1 << 20, GIVE_ROWS = 16384 };
-
-static cnk_shard *first(const cnk_nodes *n) { return &n->broker->shards[0]; }
+enum { GIVE_BYTES = 1 << 20, GIVE_ROWS = 16384, CHECK_READS_MAX = 4 };
+#define CHECK_ROUNDS 3u /* a check ends if nobody asks for it for so long */
 
 /* Not while compaction is at it: tombstones might go between two questions, and older records of their keys stay. Afterwards it leaves alone
  * what a member lacks. */
@@ -18,7 +17,7 @@ int cnk_give_state(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     cnk_wal_origin origin;
     cnk_writer w, state;
     if (r == NULL || cnk_replica_role_of(r) != CNK_ROLE_LEADER) return CHRONIK_ENOTLEADER;
-    if (cnk_compaction_is_at(first(n), stream)) return CHRONIK_EAGAIN;
+    if (cnk_compaction_is_at(cnk_nodes_shard(n), stream)) return CHRONIK_EAGAIN;
     cnk_writer_growing(&state, CNK_WAL_BLOB_MAX);
     int rc = cnk_replica_origin_get(r, &origin, &state);
     if (rc == 0) {
@@ -43,6 +42,8 @@ typedef struct giving {
     chronik_job job;
     cnk_nodes *nodes;
     cnk_asked asked;
+    struct cnk_check *check; /* NULL: the entries are sent */
+    uint32_t term;
     uint64_t stream, index, last, next;
     bool packed; /* they are in packs; else in the log, whose places stand in the rows */
     int code;
@@ -69,10 +70,8 @@ static int64_t read_step(chronik_job *job) {
     return CHRONIK_JOB_DONE;
 }
 
-static void read_done(chronik_job *job) {
-    giving *g = CNK_CONTAINER(job, giving, job);
+static void send_entries(giving *g) {
     const cnk_tier_entries *e = &g->entries;
-    cnk_shard *shard = first(g->nodes);
     cnk_writer w;
     cnk_writer_growing(&w, 0);
     cnk_write_le64(&w, g->next);
@@ -85,6 +84,23 @@ static void read_done(chronik_job *job) {
     g->asked.data = true;
     cnk_cluster_answer(g->nodes->cluster, &g->asked, g->code, g->code ? NULL : &w);
     cnk_writer_free(&w);
+}
+
+static void check_on(cnk_nodes *n, struct cnk_check *c, const cnk_replica *r);
+
+static void read_done(chronik_job *job) {
+    giving *g = CNK_CONTAINER(job, giving, job);
+    cnk_shard *shard = cnk_nodes_shard(g->nodes);
+    const cnk_replica *r = shard->stopping ? NULL : cnk_nodes_replica(g->nodes, g->stream);
+    const bool same = r && cnk_replica_term(r) == g->term;
+    if (same) (void)cnk_damage_of_entries(g->nodes, r, g->packed ? g->next : g->index, g->code);
+    if (g->check == NULL) {
+        send_entries(g);
+    } else {
+        g->check->reading = false;
+        if (g->code == 0) g->check->next = g->next;
+        if (g->code == 0 && same) check_on(g->nodes, g->check, r);
+    }
     cnk_tier_entries_free(&g->entries);
     cnk_free(g);
     cnk_shard_release(shard);
@@ -108,28 +124,71 @@ static int find_in_log(giving *g, const cnk_replica *r, uint32_t term) {
     return 0;
 }
 
-int cnk_give_entries(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
-    const uint64_t stream = cnk_read_le64(&question);
-    const uint32_t term = cnk_read_le32(&question);
-    const uint64_t index = cnk_read_le64(&question), last = cnk_read_le64(&question);
-    const cnk_replica *r = question.error ? NULL : cnk_nodes_replica(n, stream);
+/* Reads the first of the entries that `wanted` names. */
+static int read_begin(const cnk_replica *r, const giving *wanted) {
+    cnk_nodes *n = wanted->nodes;
     chronik_raft_message m;
-    if (r == NULL || cnk_replica_term(r) != term || cnk_replica_append_of(r, 0, &m) != 0) return CHRONIK_ENOTLEADER;
-    if (index == 0 || last < index || last > cnk_replica_commit_index(r)) return CHRONIK_EPROTO;
-    giving *g = cnk_calloc(1, sizeof *g);
+    if (r == NULL || cnk_replica_term(r) != wanted->term || cnk_replica_append_of(r, 0, &m) != 0)
+        return CHRONIK_ENOTLEADER;
+    if (wanted->index == 0 || wanted->last < wanted->index || wanted->last > cnk_replica_commit_index(r))
+        return CHRONIK_EPROTO;
+    giving *g = cnk_memdup(wanted, sizeof *g);
     if (g == NULL) return CHRONIK_ENOMEM;
-    *g = (giving){
-        .nodes = n, .asked = *asked, .stream = stream, .index = index, .last = last, .packed = index <= m.index};
-    if (g->packed && last > m.index) g->last = m.index; /* what has left the log */
-    const int rc = g->packed ? 0 : find_in_log(g, r, term);
+    g->packed = g->index <= m.index;
+    if (g->packed && g->last > m.index) g->last = m.index; /* what has left the log */
+    const int rc = g->packed ? 0 : find_in_log(g, r, g->term);
     if (rc != 0) {
         cnk_tier_entries_free(&g->entries);
         cnk_free(g);
         return rc;
     }
     const chronik_io *io = n->broker->io;
-    g->job = (chronik_job){.loop = first(n)->loop, .step = read_step, .done = read_done};
-    cnk_shard_hold(first(n));
+    g->job = (chronik_job){.loop = cnk_nodes_shard(n)->loop, .step = read_step, .done = read_done};
+    cnk_shard_hold(cnk_nodes_shard(n));
     io->jobs_ops->submit(io->jobs, CHRONIK_LANE_READ, &g->job);
     return 0;
+}
+
+int cnk_give_entries(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
+    giving g = {.nodes = n, .asked = *asked, .stream = cnk_read_le64(&question)};
+    g.term = cnk_read_le32(&question);
+    g.index = cnk_read_le64(&question);
+    g.last = cnk_read_le64(&question);
+    return read_begin(question.error ? NULL : cnk_nodes_replica(n, g.stream), &g);
+}
+
+/* ---- checks ---- */
+
+static bool is_wanted(const cnk_nodes *n, const struct cnk_check *c) {
+    return c->stream != 0 && n->round - c->round <= CHECK_ROUNDS;
+}
+
+/* Passes over entries that were deleted, and over those in the object store: a copy needs neither. */
+static void check_on(cnk_nodes *n, struct cnk_check *c, const cnk_replica *r) {
+    cnk_tier *tier = n->broker->options.tier;
+    unsigned reading = 0;
+    for (size_t i = 0; i < CNK_NODES_CHECKS_MAX; i++) reading += n->checks[i].reading;
+    if (c->next < cnk_replica_first_index(r)) c->next = cnk_replica_first_index(r);
+    if (tier) c->next = cnk_tier_unstored_index(tier, c->stream, c->next);
+    const giving g = {.nodes = n, .check = c, .stream = c->stream, .term = c->term, .index = c->next, .last = c->last};
+    if (c->next <= c->last && is_wanted(n, c) && reading < CHECK_READS_MAX) c->reading = read_begin(r, &g) == 0;
+}
+
+bool cnk_give_checked(cnk_nodes *n, const cnk_replica *r) {
+    const uint64_t stream = cnk_replica_stream_id(r);
+    struct cnk_check *c = NULL, *unused = NULL;
+    for (struct cnk_check *at = n->checks; at < n->checks + CNK_NODES_CHECKS_MAX; at++) {
+        if (!at->reading && !is_wanted(n, at))
+            unused = at;
+        else if (at->stream == stream && at->term == cnk_replica_term(r))
+            c = at;
+    }
+    if (c == NULL && unused == NULL) return false;
+    if (c == NULL) {
+        c = unused;
+        *c = (struct cnk_check){.stream = stream, .term = cnk_replica_term(r), .last = cnk_replica_commit_index(r)};
+    }
+    c->round = n->round;
+    if (!c->reading) check_on(n, c, r);
+    return c->next > c->last;
 }

@@ -1,22 +1,14 @@
 /* Leaders go home: the first of a partition's replicas is to lead it, so that all nodes have the same to do. After a failure others lead;
- * once the first one has been up for a whole round, and has all that is committed, it gets its partition back.
+ * once the first one has been well for a whole round, and has all that is committed, it gets its partition back.
  *
  * Owner: shard 0's thread. */
 #include "broker/nodes.h"
-
-static cnk_shard *first(const cnk_nodes *n) { return &n->broker->shards[0]; }
-static uint64_t now_ns(const cnk_nodes *n) { return cnk_shard_now_ns(first(n)); }
-
-static uint64_t ticks_ns(const cnk_nodes *n, uint32_t ticks) {
-    const uint32_t ms = n->broker->options.tick_ms;
-    return ticks * (uint64_t)(ms ? ms : CNK_REPLICA_TICK_MS) * UINT64_C(1000000);
-}
 
 static bool goes_home(const cnk_nodes *n, const cnk_meta_partition *mp) {
     uint64_t has;
     bool steady = false;
     for (size_t i = 0; i < n->known_count; i++) steady |= n->known[i].id == mp->replicas[0] && n->known[i].rounds > 1;
-    const cnk_partition *p = steady ? cnk_shard_partition(first(n), mp->stream) : NULL;
+    const cnk_partition *p = steady ? cnk_shard_partition(cnk_nodes_shard(n), mp->stream) : NULL;
     if (p == NULL || p->gone || p->replica == NULL || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) return false;
     const uint64_t member = cnk_nodes_member(n, mp->replicas[0]);
     return cnk_replica_match(p->replica, member, &has) == 0 && has >= cnk_replica_commit_index(p->replica) &&
@@ -25,16 +17,16 @@ static bool goes_home(const cnk_nodes *n, const cnk_meta_partition *mp) {
 
 static void on_balance(cnk_deadline *deadline) {
     cnk_nodes *n = CNK_CONTAINER(deadline, cnk_nodes, balance);
-    const cnk_meta_image *image = first(n)->image;
+    const cnk_meta_image *image = cnk_nodes_shard(n)->image;
     size_t handed = 0;
-    const size_t most = CNK_NODES_BALANCE_MAX + first(n)->partitions.count / CNK_NODES_BALANCE_PART;
-    if (first(n)->stopping) return;
+    const size_t most = CNK_NODES_BALANCE_MAX + cnk_nodes_shard(n)->partitions.count / CNK_NODES_BALANCE_PART;
+    if (cnk_nodes_shard(n)->stopping) return;
     for (size_t i = 0; i < n->known_count; i++)
-        n->known[i].rounds = cnk_cluster_up(n->cluster, n->known[i].id) ? n->known[i].rounds + 1 : 0;
+        n->known[i].rounds = cnk_nodes_well(n, n->known[i].id) ? n->known[i].rounds + 1 : 0;
     for (size_t t = 0; t < image->topic_count; t++)
         for (int32_t i = 0; i < image->by_id[t]->partition_total && handed < most; i++)
             handed += goes_home(n, &image->by_id[t]->partitions[i]);
-    (void)cnk_shard_deadline_set(first(n), deadline, now_ns(n) + ticks_ns(n, CNK_NODES_BALANCE_TICKS));
+    cnk_nodes_after(n, deadline, CNK_NODES_BALANCE_TICKS);
 }
 
 /* Before a stop, others take over at once, while clients are still told where to go. */
@@ -43,9 +35,9 @@ bool cnk_broker_hand_over(cnk_broker *broker) {
     const cnk_partition *p;
     if (n == NULL) return false;
     bool any = cnk_replica_hand_over(cnk_publisher_replica(broker->publisher), 0) == 0;
-    for (size_t it = 0; (p = cnk_map_next(&first(n)->partitions, &it)) != NULL;)
+    for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;)
         if (p->replica && !p->gone) any |= cnk_replica_hand_over(p->replica, 0) == 0;
-    if (n->balance.slot != 0) cnk_shard_deadline_clear(first(n), &n->balance);
+    if (n->balance.slot != 0) cnk_shard_deadline_clear(cnk_nodes_shard(n), &n->balance);
     return any;
 }
 
@@ -59,5 +51,5 @@ bool cnk_broker_leads(const cnk_broker *broker) {
 
 void cnk_home_begin(cnk_nodes *n) {
     n->balance.fire = on_balance;
-    (void)cnk_shard_deadline_set(first(n), &n->balance, now_ns(n) + ticks_ns(n, CNK_NODES_BALANCE_TICKS));
+    cnk_nodes_after(n, &n->balance, CNK_NODES_BALANCE_TICKS);
 }

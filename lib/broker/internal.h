@@ -54,6 +54,7 @@ typedef struct cnk_partition {
     int64_t counted_to;        /* the offset to which stored messages have been counted */
     bool fresh;                /* the stream is still to be made */
     bool gone;                 /* the topic is deleted; the stream could not be dropped yet */
+    bool damaged;              /* in a cluster: its replica is to be replaced */
     bool unwanted;             /* the metadata gives it to other nodes; moves.c's */
     bool moved;                /* the high watermark has moved since readers were woken */
     cnk_list moved_node;       /* in shard->moved */
@@ -336,7 +337,8 @@ bool cnk_route_doubtful(cnk_partition *p, uint32_t *asked);
 /* produce.c, fetch.c, watch.c, list_offsets.c: what partitions and shards tell them */
 void cnk_produce_committed(cnk_partition *p, uint64_t commit_index);
 void cnk_produce_truncated(cnk_partition *p, uint64_t last_index_kept);
-void cnk_produce_retry(cnk_partition *p); /* there may be room */
+void cnk_produce_retry(cnk_partition *p);   /* there may be room */
+void cnk_produce_abandon(cnk_partition *p); /* appended batches are answered with ESTORAGE, after which clients retry */
 void cnk_produce_gone(cnk_partition *p, int code);
 void cnk_produce_unclaim(cnk_partition *p, int64_t producer_id);
 cnk_batch_rules cnk_produce_rules(const cnk_shard *shard, const cnk_topic_settings *settings, int16_t version);
@@ -427,6 +429,11 @@ cnk_voters cnk_nodes_of(const cnk_broker *broker, const cnk_meta_image *image);
 void cnk_remote_open(cnk_broker *broker); /* remote.c: other nodes may ask from now on */
 /* What the first change of members needs in force goes into the same command. */
 void cnk_moves_begin(const cnk_broker *broker, cnk_meta_command *command);
+void cnk_disk_watch(cnk_broker *broker);  /* disk.c */
+void cnk_repair_open(cnk_broker *broker); /* repair.c */
+/* damage.c: the replica is to be replaced by a copy of another node's, if there is one */
+void cnk_damage_found(cnk_broker *broker, uint64_t stream);
+void cnk_damage_offline(cnk_broker *broker, cnk_wal_stream *stream); /* after cnk_replica_leave */
 void cnk_moves_open(cnk_broker *broker); /* moves.c: partitions get the members that they are to have */
 
 /* copy.c: a partition whose replica has to begin as a copy. EAGAIN: it is on its way, or has to wait; the replica is there with one of the next

@@ -30,7 +30,8 @@ static void on_committed(cnk_wait *wait, int code) {
         [CNK_NODE_ADD] = "the node is in the cluster, and gets its share of the partitions",
         [CNK_NODE_REMOVE] = "others get the node's partitions; then it is no node of the cluster any more",
         [CNK_NODE_REPLACE] = "the node gets all that it is to have",
-        [CNK_NODE_REBALANCE] = "partitions move until all nodes have their share"};
+        [CNK_NODE_REBALANCE] = "partitions move until all nodes have their share",
+        [CNK_NODE_UPGRADE] = "the cluster uses all features of this release; earlier releases cannot run in it"};
     change *x = CNK_CONTAINER(wait, change, wait);
     answer(x, code, code ? chronik_strerror(code) : texts[x->what]);
 }
@@ -97,6 +98,15 @@ static void begin_anew(cnk_meta_command *command, const cnk_meta_image *head, in
         }
 }
 
+static const char *may_upgrade(change *x, const cnk_meta_image *head) {
+    const int32_t node = cnk_broker_upgrade_lacks(x->nodes->broker, head);
+    if (node < 0) return NULL;
+    snprintf(x->text, sizeof x->text, "node %d %s", (int)node,
+             cnk_broker_node_up(x->nodes->broker, node) ? "runs an earlier release; restart it with this one first"
+                                                        : "is down; start it with this release, or remove it");
+    return x->text;
+}
+
 static void carry_out(change *x) {
     cnk_publisher *pub = x->nodes->broker->publisher;
     const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
@@ -105,6 +115,7 @@ static void carry_out(change *x) {
     uint64_t index;
     const char *why = head->nodes == NULL             ? "the cluster is only just beginning"
                       : x->what == CNK_NODE_REBALANCE ? NULL
+                      : x->what == CNK_NODE_UPGRADE   ? may_upgrade(x, head)
                                                       : changed(x, head, &node);
     if (why) {
         answer(x, CHRONIK_EINVAL, why);
@@ -112,7 +123,8 @@ static void carry_out(change *x) {
     }
     cnk_meta_command_init(&command);
     cnk_moves_begin(x->nodes->broker, &command);
-    if (x->what != CNK_NODE_REBALANCE) cnk_meta_command_node(&command, &node);
+    if (x->what == CNK_NODE_UPGRADE) cnk_meta_command_feature(&command, CNK_FEATURE_CLUSTER, CNK_META_CLUSTER_LEVEL);
+    if (x->what < CNK_NODE_REBALANCE) cnk_meta_command_node(&command, &node);
     if (x->what == CNK_NODE_REPLACE) begin_anew(&command, head, x->node);
     for (size_t i = 0; i < head->nodes->count && x->what == CNK_NODE_REBALANCE; i++) {
         node = head->nodes->at[i];
@@ -155,7 +167,7 @@ static void answer_afar(void *arg, int code, const char *text) {
 int cnk_members_change(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     const uint8_t what = cnk_read_u8(&question);
     const int32_t node = (int32_t)cnk_read_le32(&question);
-    if (question.error != 0 || what > CNK_NODE_REBALANCE) return CHRONIK_EPROTO;
+    if (question.error != 0 || what > CNK_NODE_UPGRADE) return CHRONIK_EPROTO;
     change *x = cnk_calloc(1, sizeof *x);
     if (x == NULL) return CHRONIK_ENOMEM;
     *x = (change){.done = answer_afar, .arg = x, .nodes = n, .asked = *asked, .what = what, .node = node};
@@ -182,6 +194,10 @@ int cnk_broker_change_node(cnk_broker *broker, cnk_node_change what, int32_t nod
     change *x = cnk_calloc(1, sizeof *x);
     if (x == NULL) return CHRONIK_ENOMEM;
     *x = (change){.done = done, .arg = arg, .nodes = n, .call.done = on_answer, .what = what, .node = node};
+    if (what == CNK_NODE_UPGRADE && may_upgrade(x, broker->shards[0].image)) { /* an older leader could not say why */
+        answer(x, CHRONIK_EINVAL, x->text);
+        return 0;
+    }
     if (leader == broker->options.node_id) {
         carry_out(x);
         return 0;

@@ -15,8 +15,6 @@
 
 #define CAUGHT_UP 100u /* entries: whoever lacks no more may vote */
 
-static cnk_shard *first(const cnk_nodes *n) { return &n->broker->shards[0]; }
-
 static bool has(const cnk_voters *set, const cnk_voter *who) {
     for (size_t i = 0; i < set->count; i++)
         if (set->voter[i].node == who->node && cnk_uuid_equal(&set->voter[i].directory, &who->directory)) return true;
@@ -37,7 +35,7 @@ static void add(cnk_voters *set, const cnk_voter *who) {
 static bool wanted_of(const cnk_nodes *n, const cnk_meta_partition *mp, cnk_voters *ret) {
     *ret = (cnk_voters){.count = 0};
     for (unsigned i = 0; i < mp->replica_count; i++) {
-        const cnk_meta_node *node = cnk_meta_node_find(first(n)->image, mp->replicas[i]);
+        const cnk_meta_node *node = cnk_meta_node_find(cnk_nodes_shard(n)->image, mp->replicas[i]);
         if (node == NULL) return false;
         add(ret, &node->who);
     }
@@ -74,7 +72,7 @@ static bool is_hopeless(cnk_nodes *n, const cnk_replica *r, const cnk_voter *who
 static void configure(cnk_nodes *n, cnk_replica *r, const cnk_replica_config *next) {
     const cnk_replica_config *now = cnk_replica_config_of(r);
     if ((same(&next->new_, &now->new_) && same(&next->learners, &now->learners)) ||
-        !cnk_feature_ready(first(n), CNK_FEATURE_MEMBERS))
+        !cnk_feature_ready(cnk_nodes_shard(n), CNK_FEATURE_MEMBERS))
         return;
     (void)cnk_replica_configure(r, next); /* else in the next round */
 }
@@ -107,7 +105,7 @@ static void tend(cnk_nodes *n, cnk_replica *r, const cnk_voters *wanted, bool ne
 /* All nodes have the metadata, and vote on it. */
 static bool is_everywhere(const cnk_nodes *n) {
     const cnk_replica *r = cnk_publisher_replica(n->broker->publisher);
-    const cnk_voters all = cnk_nodes_of(n->broker, first(n)->image);
+    const cnk_voters all = cnk_nodes_of(n->broker, cnk_nodes_shard(n)->image);
     return cnk_replica_settled(r) && same(&cnk_replica_config_of(r)->new_, &all);
 }
 
@@ -183,12 +181,12 @@ static void tell(cnk_nodes *n, const cnk_meta_topic *topic, int32_t partition, i
 
 static void tend_partition(cnk_nodes *n, const cnk_meta_topic *topic, int32_t number) {
     const cnk_meta_partition *mp = &topic->partitions[number];
-    cnk_partition *p = cnk_shard_partition(first(n), mp->stream);
+    cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), mp->stream);
     cnk_voters wanted;
-    if (p) p->unwanted = !cnk_shard_has(first(n), mp);
-    if (p == NULL || p->gone || p->replica == NULL || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER ||
-        mp->state != CNK_PARTITION_ONLINE || !wanted_of(n, mp, &wanted))
-        return;
+    if (p) p->unwanted = !cnk_shard_has(cnk_nodes_shard(n), mp);
+    const bool leads = p && !p->gone && p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
+    cnk_lag_look(n, mp, leads ? p->replica : NULL);
+    if (!leads || mp->state != CNK_PARTITION_ONLINE || !wanted_of(n, mp, &wanted)) return;
     const cnk_replica_config *now = cnk_replica_config_of(p->replica);
     const cnk_meta_move move = cnk_meta_move_begin(topic, number);
     for (size_t i = 0; i < now->new_.count && n->hopeless_count > 0; i++) {
@@ -227,7 +225,7 @@ static void answer_member(const cnk_nodes *n, const cnk_asked *asked, int code, 
 /* A founder that is no member goes only once all know that: else it could found the partition again. */
 static bool founded(cnk_nodes *n, uint64_t stream, int32_t node) {
     int32_t partition = 0;
-    const cnk_meta_topic *topic = cnk_nodes_topic(first(n)->image, stream, &partition);
+    const cnk_meta_topic *topic = cnk_nodes_topic(cnk_nodes_shard(n)->image, stream, &partition);
     if (topic == NULL) return true;
     const cnk_meta_move move = cnk_meta_move_begin(topic, partition);
     if (!cnk_meta_list_has(&move.stayed, node)) return false;
@@ -259,9 +257,9 @@ static int confirm(cnk_nodes *n, const cnk_asked *asked, cnk_replica *r, const c
 int cnk_moves_join(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     const uint64_t stream = cnk_read_le64(&question);
     const bool joins = cnk_read_u8(&question) != 0;
-    const cnk_meta_node *node = cnk_meta_node_find(first(n)->image, asked->from);
+    const cnk_meta_node *node = cnk_meta_node_find(cnk_nodes_shard(n)->image, asked->from);
     int32_t partition = 0;
-    const cnk_meta_topic *topic = cnk_nodes_topic(first(n)->image, stream, &partition);
+    const cnk_meta_topic *topic = cnk_nodes_topic(cnk_nodes_shard(n)->image, stream, &partition);
     cnk_replica *r = cnk_nodes_replica(n, stream);
     cnk_voters wanted;
     if (question.error != 0) return CHRONIK_EPROTO;
@@ -280,14 +278,54 @@ int cnk_moves_join(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     return 0;
 }
 
+/* One voter is out at a time, and only while most of the others are well. */
+static bool may_do_without(const cnk_nodes *n, const cnk_replica *r, const cnk_voter *who, size_t wanted) {
+    const cnk_voters *now = &cnk_replica_config_of(r)->new_;
+    size_t well = 0;
+    if (!has(now, who)) return true;
+    for (size_t i = 0; i < now->count; i++)
+        well +=
+            now->voter[i].node != who->node && cnk_nodes_well(n, now->voter[i].node) && caught_up(r, &now->voter[i]);
+    return now->count >= wanted && well * 2 >= now->count;
+}
+
+static cnk_voters without(const cnk_voters *set, int32_t node) {
+    cnk_voters others = {.count = 0};
+    for (size_t i = 0; i < set->count; i++)
+        if (set->voter[i].node != node) add(&others, &set->voter[i]);
+    return others;
+}
+
+/* repair.c has the whole order. ECORRUPT: this replica is damaged, too. */
+int cnk_moves_dismiss(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
+    cnk_reader head = question;
+    const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), cnk_read_le64(&head));
+    const cnk_meta_topic *topic =
+        p && !p->gone ? cnk_meta_topic_any_by_id(cnk_nodes_shard(n)->image, &p->topic_id) : NULL;
+    const cnk_meta_node *node = cnk_meta_node_find(cnk_nodes_shard(n)->image, asked->from);
+    cnk_replica *r = topic && node ? p->replica : NULL;
+    if (r == NULL || cnk_replica_role_of(r) != CNK_ROLE_LEADER) return CHRONIK_ENOTLEADER;
+    if (!is_member(r, &node->who)) return cnk_moves_join(n, asked, question);
+    if (p->damaged) return CHRONIK_ECORRUPT;
+    if (cnk_give_checked(n, r) && cnk_replica_settled(r) &&
+        may_do_without(n, r, &node->who, topic->partitions[p->number].replica_count) &&
+        !founded(n, p->stream, asked->from)) {
+        const cnk_replica_config *now = cnk_replica_config_of(r);
+        configure(n, r,
+                  &(cnk_replica_config){.new_ = without(&now->new_, asked->from),
+                                        .learners = without(&now->learners, asked->from)});
+    }
+    return CHRONIK_EAGAIN;
+}
+
 /* ---- replicas that may not be wanted any more ------------------------------------------------------------------------------ */
 
 static void on_stale(cnk_cluster_call *call, int code, cnk_reader answer) {
     cnk_nodes *n = CNK_CONTAINER(call, cnk_nodes, stale_call);
     const uint8_t member = cnk_read_u8(&answer);
-    cnk_partition *p = cnk_shard_partition(first(n), n->stale);
+    cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), n->stale);
     n->asks_stale = false;
-    if (code == 0 && answer.error == 0 && member == 0 && p && !p->gone && !first(n)->stopping &&
+    if (code == 0 && answer.error == 0 && member == 0 && p && !p->gone && !cnk_nodes_shard(n)->stopping &&
         !cnk_partition_founds(p))
         cnk_partition_leave(p);
 }
@@ -302,7 +340,7 @@ static bool is_stale(const cnk_partition *p) {
 
 static const cnk_partition *next_of(const cnk_nodes *n, bool (*wanted)(const cnk_partition *p)) {
     const cnk_partition *p, *next = NULL, *lowest = NULL;
-    for (size_t it = 0; (p = cnk_map_next(&first(n)->partitions, &it)) != NULL;) {
+    for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;) {
         if (!wanted(p)) continue;
         if (lowest == NULL || p->stream < lowest->stream) lowest = p;
         if (p->stream > n->stale && (next == NULL || p->stream < next->stream)) next = p;
@@ -329,25 +367,23 @@ static void ask_stale(cnk_nodes *n) {
 
 /* ---- rounds ----------------------------------------------------------------------------------------------------------------- */
 
-static void again(cnk_nodes *n) {
-    const uint32_t ms = n->broker->options.tick_ms ? n->broker->options.tick_ms : CNK_REPLICA_TICK_MS;
-    const uint64_t at = cnk_shard_now_ns(first(n)) + CNK_NODES_MEMBERS_TICKS * (uint64_t)ms * UINT64_C(1000000);
-    (void)cnk_shard_deadline_set(first(n), &n->members, at);
-}
+static void again(cnk_nodes *n) { cnk_nodes_after(n, &n->members, CNK_NODES_MEMBERS_TICKS); }
 
 static void on_due(cnk_deadline *deadline) {
     cnk_nodes *n = CNK_CONTAINER(deadline, cnk_nodes, members);
-    const cnk_meta_image *image = cnk_meta_image_ref(first(n)->image);
-    if (!first(n)->stopping && n->confirmed) {
+    const cnk_meta_image *image = cnk_meta_image_ref(cnk_nodes_shard(n)->image);
+    if (!cnk_nodes_shard(n)->stopping && n->confirmed) {
         const cnk_voters all = cnk_nodes_of(n->broker, image);
         tend(n, cnk_publisher_replica(n->broker->publisher), &all, true);
         for (size_t t = 0; t < image->topic_count; t++)
             for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) tend_partition(n, image->by_id[t], i);
+        n->round++;
+        cnk_lag_round(n);
         ask_stale(n);
         cnk_balance(n);
     }
     cnk_meta_image_unref((cnk_meta_image *)(uintptr_t)image);
-    if (!first(n)->stopping) again(n);
+    if (!cnk_nodes_shard(n)->stopping) again(n);
 }
 
 void cnk_moves_begin(const cnk_broker *broker, cnk_meta_command *command) {

@@ -30,6 +30,7 @@ typedef struct parked {   /* a stream that was recovered, and that the metadata 
 typedef struct early {
     uint64_t stream;
     cnk_leader leader;
+    cnk_meta_list out_of_sync;
 } early;
 
 static void on_confirmed(cnk_replica_confirm *confirm, int code);
@@ -52,24 +53,26 @@ static void on_silent(void *arg, uint64_t member, bool since_now) {
 static void on_back(void *arg, uint64_t member) { cnk_replica_shard_back(first(arg)->replicas, member); }
 
 /* Most partitions of a small cluster are here: there are thousands to be told of at once when a node has died. */
-static bool set_leader(cnk_nodes *n, uint64_t stream, cnk_leader leader) {
+static bool set_leader(cnk_nodes *n, uint64_t stream, cnk_leader leader, const cnk_meta_list *out) {
     const cnk_partition *p = cnk_shard_partition(first(n), stream);
     int32_t partition = p ? p->number : 0;
     const cnk_meta_topic *topic = p ? cnk_meta_topic_any_by_id(first(n)->image, &p->topic_id)
                                     : cnk_nodes_topic(first(n)->image, stream, &partition);
     if (topic == NULL) return false;
     cnk_meta_leader *now = topic->partitions[partition].leader;
+    if (leader.epoch >= cnk_leader_of(now).epoch) cnk_lag_heard(n, stream, out);
     if (leader.epoch > cnk_leader_of(now).epoch) cnk_leader_set(now, leader);
     cnk_publisher_led(n->broker->publisher, topic);
     return true;
 }
 
 /* The metadata may not have come so far yet. */
-static void on_led(void *arg, uint64_t stream, cnk_leader leader) {
+static void on_led(void *arg, uint64_t stream, cnk_leader leader, const cnk_meta_list *out) {
     cnk_nodes *n = arg;
-    if (stream == CNK_META_STREAM || set_leader(n, stream, leader) || n->early.count >= CNK_NODES_EARLY_MAX) return;
+    if (stream == CNK_META_STREAM || set_leader(n, stream, leader, out) || n->early.count >= CNK_NODES_EARLY_MAX)
+        return;
     early *kept = cnk_map_get(&n->early, stream);
-    if (kept && kept->leader.epoch >= leader.epoch) return;
+    if (kept && kept->leader.epoch > leader.epoch) return;
     if (kept == NULL) {
         kept = cnk_malloc(sizeof *kept);
         if (kept && cnk_map_put(&n->early, stream, kept) != 0) {
@@ -77,7 +80,7 @@ static void on_led(void *arg, uint64_t stream, cnk_leader leader) {
             kept = NULL;
         }
     }
-    if (kept) *kept = (early){stream, leader};
+    if (kept) *kept = (early){stream, leader, *out};
 }
 
 static void on_met(void *arg, int32_t node) {
@@ -85,7 +88,7 @@ static void on_met(void *arg, int32_t node) {
     const cnk_partition *p;
     for (size_t it = 0; (p = cnk_map_next(&first(n)->partitions, &it)) != NULL;)
         if (p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER)
-            cnk_cluster_lead(n->cluster, node, p->stream, (int32_t)cnk_replica_term(p->replica));
+            cnk_lag_tell(n, node, p->stream, (int32_t)cnk_replica_term(p->replica));
 }
 
 static void on_up(void *arg, int32_t node, bool up) {
@@ -203,6 +206,7 @@ void cnk_nodes_begin(cnk_broker *broker) {
 }
 
 static void on_notice(void *arg, int code, const char *text) { cnk_shard_notice(first(arg), code, "%s", text); }
+static void on_damaged(void *arg, uint64_t stream) { cnk_damage_found(((cnk_nodes *)arg)->broker, stream); }
 static void on_hold(void *arg) { cnk_shard_hold(first(arg)); }
 static void on_release(void *arg) { cnk_shard_release(first(arg)); }
 static void on_asked(void *arg, const cnk_asked *asked, cnk_reader question) {
@@ -228,6 +232,8 @@ int cnk_nodes_new(cnk_broker *broker, chronik_error *err) {
     cnk_list_init(&n->confirm.node);
     cnk_list_init(&n->refills);
     cnk_list_init(&n->copies);
+    cnk_list_init(&n->lag.all);
+    cnk_list_init(&n->damage.all);
     n->confirm.run = on_confirmed;
     n->confirm_call.done = on_confirm_answer;
     n->register_call.done = on_registered;
@@ -238,9 +244,10 @@ int cnk_nodes_new(cnk_broker *broker, chronik_error *err) {
                              .self = {o->node_id, o->directory_id},
                              .nodes = o->nodes,
                              .at = {.wal = o->self.link.wal, .raft = o->self.link.raft},
-                             .hooks = {on_replica, on_unreachable, on_gone, on_silent, on_back, on_asked, on_led,
-                                       on_met, on_up, on_beat, on_founding, on_knows, on_names, on_proved, on_says,
-                                       on_notice, on_hold, on_release, n},
+                             .hooks = {on_replica,  on_unreachable, on_gone,  on_silent,  on_back,
+                                       on_asked,    on_led,         on_met,   on_up,      on_beat,
+                                       on_founding, on_knows,       on_names, on_proved,  on_says,
+                                       on_notice,   on_damaged,     on_hold,  on_release, n},
                              .secrets = o->secrets,
                              .proofs = o->proofs};
     memcpy(c.at.host, o->self.link.host, sizeof c.at.host);
@@ -276,6 +283,8 @@ void cnk_nodes_free(cnk_broker *broker) {
     if (n == NULL) return;
     cnk_refills_free(n);
     cnk_copies_free(n);
+    cnk_lag_free(n);
+    cnk_damages_free(n);
     cnk_cluster_free(n->cluster);
     free_early(n);
     parked *p;
@@ -375,7 +384,9 @@ int cnk_nodes_park(cnk_broker *broker, cnk_wal_stream *stream) {
              : cnk_replica_recover(first(n)->replicas, stream, &parked_events, p, &why, &p->replica);
     if (rc == 0 || rc == CHRONIK_ENOMEM) return rc;
     cnk_replica_leave(first(n)->replicas, stream);
-    cnk_shard_notice(first(n), rc, "stream %llu is offline: %s", (unsigned long long)id, why.text);
+    if (rc == CHRONIK_ECORRUPT) cnk_damage_offline(broker, stream);
+    cnk_shard_notice(first(n), rc, "stream %llu is offline: %s", (unsigned long long)id,
+                     why.text[0] ? why.text : "synced entries are corrupt");
     return 0;
 }
 
@@ -417,6 +428,11 @@ static void look(cnk_nodes *n) {
     meet_all(n);
     drop_parked(n);
     cnk_home_begin(n);
+    if (cnk_broker_upgrade_due(n->broker))
+        cnk_shard_notice(
+            first(n), CHRONIK_EUNSUPPORTED,
+            "the cluster uses only what an earlier release knows: no ACLs, quotas or object store. Once all "
+            "nodes run this release: chronikd cluster upgrade");
     cnk_publisher_look(n->broker->publisher);
 }
 
@@ -504,7 +520,7 @@ static void take_early(cnk_nodes *n) {
     if (all.count == 0) return;
     n->early = (cnk_map){0};
     for (size_t it = 0; (e = cnk_map_next(&all, &it)) != NULL;) {
-        on_led(n, e->stream, e->leader);
+        on_led(n, e->stream, e->leader, &e->out_of_sync);
         cnk_free(e);
     }
     cnk_map_free(&all);

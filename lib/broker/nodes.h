@@ -22,7 +22,8 @@ enum {
     CNK_ASK_ENTRIES,      /* that the state stands on */
     CNK_ASK_MOVED,        /* of the metadata's leader: a partition is where it is to be */
     CNK_ASK_CHANGE,       /* likewise: a node is to come, to leave, or to get another disk */
-    CNK_ASK_GROUP         /* of a coordinator of groups: what it has */
+    CNK_ASK_GROUP,        /* of a coordinator of groups: what it has */
+    CNK_ASK_DISMISS       /* of a partition's leader: as JOIN, and take this node out, since its replica is damaged */
 };
 
 /* A change of the metadata is answered so long after it at the latest, whoever lags behind. */
@@ -32,6 +33,7 @@ enum {
 #define CNK_NODES_BALANCE_PART 50
 #define CNK_NODES_MEMBERS_TICKS 20u /* between rounds in which partitions get other members */
 #define CNK_NODES_AWAY_MS 86400000u /* for so long compaction leaves alone what a node that is away will need */
+#define CNK_NODES_CHECKS_MAX 16u    /* replicas that a leader checks at a time, for the repair of others */
 #define CNK_NODES_EARLY_MAX 100000u
 #define CNK_NODES_STAND_MS 5u /* until an election in a new partition; then twice that, and so on */
 
@@ -79,7 +81,41 @@ typedef struct cnk_nodes {
     } hopeless[64];
     size_t hopeless_count;
     uint64_t stand_ms;
+    uint32_t round; /* of moves.c */
+    struct {
+        cnk_deadline due;
+        uint64_t durable;       /* rows, at the last look */
+        uint32_t stalled, turn; /* looks */
+    } disk;
+    struct {
+        cnk_map by_stream;
+        cnk_list all;
+    } lag;
+    struct {
+        cnk_map by_stream;
+        cnk_list all; /* cnk_damage */
+        cnk_deadline due;
+        uint64_t tier_found, repaired;
+    } damage;
+    struct cnk_check {   /* give.c: a replica that is led here is read from end to end */
+        uint64_t stream; /* 0: the place is free */
+        uint64_t next, last;
+        uint32_t term, round; /* round: when it was asked for last */
+        bool reading;
+    } checks[CNK_NODES_CHECKS_MAX];
 } cnk_nodes;
+
+typedef struct cnk_damage { /* of a replica here, until it is replaced */
+    cnk_list node;
+    cnk_nodes *nodes;
+    uint64_t stream;
+    cnk_wal_stream *offline;   /* it could not be recovered; NULL: it is a replica, or gone */
+    uint32_t round;            /* when it was found */
+    uint32_t turn, turn_round; /* hand-overs, and when the last one was */
+    cnk_cluster_call call;
+} cnk_damage;
+
+static inline cnk_shard *cnk_nodes_shard(const cnk_nodes *n) { return &n->broker->shards[0]; }
 
 /* nodes.c: on the metadata's leader: the node is reached there. All else that is known of it stays. */
 int cnk_nodes_enroll(cnk_nodes *nodes, const cnk_meta_node *says, uint64_t *ret_index);
@@ -87,6 +123,23 @@ int cnk_nodes_enroll(cnk_nodes *nodes, const cnk_meta_node *says, uint64_t *ret_
 /* others.c */
 const cnk_meta_topic *cnk_nodes_topic(const cnk_meta_image *image, uint64_t stream, int32_t *ret_partition);
 uint64_t cnk_nodes_member(const cnk_nodes *nodes, int32_t node); /* as Raft names it; 0: there is none */
+bool cnk_nodes_well(const cnk_nodes *nodes, int32_t node);       /* it is up, and its disk is well */
+void cnk_nodes_after(const cnk_nodes *nodes, cnk_deadline *deadline, uint32_t ticks);
+/* Hands the lead to a node that is well and has all that is committed; `turn` chooses among several. False: none can have it. */
+bool cnk_nodes_step_back(const cnk_nodes *nodes, cnk_replica *replica, uint32_t turn);
+
+/* lag.c */
+void cnk_lag_look(cnk_nodes *nodes, const cnk_meta_partition *partition,
+                  const cnk_replica *led); /* each round; or NULL */
+void cnk_lag_round(cnk_nodes *nodes);
+void cnk_lag_tell(const cnk_nodes *nodes, int32_t node, uint64_t stream, int32_t epoch); /* as cnk_cluster_lead */
+void cnk_lag_heard(cnk_nodes *nodes, uint64_t stream, const cnk_meta_list *out_of_sync);
+void cnk_lag_free(cnk_nodes *nodes);
+
+/* damage.c: a leader's read from the entry on has failed with the code. True: that is damage of its replica, which is noted */
+bool cnk_damage_of_entries(cnk_nodes *nodes, const cnk_replica *replica, uint64_t index, int code);
+void cnk_damage_free(cnk_nodes *nodes, cnk_damage *damage);
+void cnk_damages_free(cnk_nodes *nodes);
 
 /* refill.c */
 cnk_replica *cnk_nodes_replica(const cnk_nodes *nodes, uint64_t stream); /* NULL: it is not here */
@@ -103,9 +156,12 @@ void cnk_home_begin(cnk_nodes *nodes);
 
 /* moves.c, give.c: what joining nodes ask; as remote.c's own */
 int cnk_moves_join(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
+int cnk_moves_dismiss(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
 int cnk_moves_moved(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
 int cnk_give_state(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
 int cnk_give_entries(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
+/* Has all of this replica been read lately, without a fault? If not, that begins or goes on; ask again each round. */
+bool cnk_give_checked(cnk_nodes *nodes, const cnk_replica *led);
 
 /* members.c, likewise */
 int cnk_members_change(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);

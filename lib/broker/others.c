@@ -14,7 +14,7 @@ void cnk_nodes_send(cnk_broker *broker, cnk_replica *replica, const chronik_raft
 }
 
 void cnk_nodes_lead(cnk_broker *broker, uint64_t stream, int32_t epoch) {
-    if (broker->nodes) cnk_cluster_lead(broker->nodes->cluster, -1, stream, epoch);
+    if (broker->nodes) cnk_lag_tell(broker->nodes, -1, stream, epoch);
 }
 
 void cnk_nodes_writable(cnk_broker *broker) {
@@ -52,7 +52,9 @@ cnk_voters cnk_nodes_of(const cnk_broker *broker, const cnk_meta_image *image) {
 }
 
 uint64_t cnk_nodes_member(const cnk_nodes *n, int32_t node) {
-    const cnk_voters all = cnk_nodes_of(n->broker, n->broker->shards[0].image);
+    const cnk_meta_node *known = cnk_meta_node_find(cnk_nodes_shard(n)->image, node);
+    if (known) return cnk_replica_member(&known->who);
+    const cnk_voters all = cnk_nodes_of(n->broker, cnk_nodes_shard(n)->image);
     for (size_t i = 0; i < all.count; i++)
         if (all.voter[i].node == node) return cnk_replica_member(&all.voter[i]);
     return 0;
@@ -78,31 +80,76 @@ const cnk_meta_topic *cnk_nodes_topic(const cnk_meta_image *image, uint64_t stre
     return NULL;
 }
 
-/* ---- looking ---- */
-
-static bool lacks(const cnk_nodes *n, const cnk_partition *p, int32_t node) {
-    return p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER &&
-           cnk_replica_is_behind(p->replica, cnk_nodes_member(n, node));
+bool cnk_nodes_well(const cnk_nodes *n, int32_t node) {
+    return cnk_cluster_up(n->cluster, node) && cnk_cluster_condition(n->cluster, node).disk == CNK_DISK_WELL;
 }
 
-bool cnk_broker_is_behind(const cnk_broker *broker, uint64_t stream, int32_t node) {
-    const cnk_partition *p = broker->nodes ? cnk_shard_partition(&broker->shards[0], stream) : NULL;
-    return p && lacks(broker->nodes, p, node);
+void cnk_nodes_after(const cnk_nodes *n, cnk_deadline *deadline, uint32_t ticks) {
+    cnk_shard *shard = cnk_nodes_shard(n);
+    const uint64_t tick_ms = n->broker->options.tick_ms ? n->broker->options.tick_ms : CNK_REPLICA_TICK_MS;
+    (void)cnk_shard_deadline_set(shard, deadline, cnk_shard_now_ns(shard) + ticks * tick_ms * UINT64_C(1000000));
+}
+
+/* Without a majority that is well, the election could fail, and then nobody would serve readers either. */
+bool cnk_nodes_step_back(const cnk_nodes *n, cnk_replica *r, uint32_t turn) {
+    const cnk_voters *voters = &cnk_replica_config_of(r)->new_;
+    uint64_t heirs[CNK_REPLICA_VOTERS_MAX], has;
+    size_t well = 0, count = 0;
+    if (cnk_replica_leader(r) != n->broker->options.node_id) return false;
+    for (size_t i = 0; i < voters->count; i++) {
+        const cnk_voter *v = &voters->voter[i];
+        if (!cnk_nodes_well(n, v->node)) continue;
+        well++;
+        if (v->node != n->broker->options.node_id && cnk_replica_match(r, cnk_replica_member(v), &has) == 0 &&
+            has >= cnk_replica_commit_index(r))
+            heirs[count++] = cnk_replica_member(v);
+    }
+    return count > 0 && well * 2 > voters->count &&
+           cnk_replica_hand_over(r, heirs[(cnk_hash_u64(cnk_replica_stream_id(r)) % count + turn) % count]) == 0;
+}
+
+/* ---- looking ---- */
+
+const char *cnk_broker_node_state(const cnk_broker *broker, int32_t node) {
+    if (!cnk_broker_node_up(broker, node)) return "down";
+    switch (broker->nodes ? cnk_cluster_condition(broker->nodes->cluster, node).disk : CNK_DISK_WELL) {
+    case CNK_DISK_WELL: return "up";
+    case CNK_DISK_HUNG: return "hung";
+    case CNK_DISK_FULL: return "full";
+    default: return "fenced";
+    }
+}
+
+bool cnk_broker_upgrade_due(const cnk_broker *broker) {
+    const uint16_t level = broker->shards[0].image->features[CNK_FEATURE_CLUSTER];
+    return broker->nodes && level > 0 && level < CNK_META_CLUSTER_LEVEL;
+}
+
+int32_t cnk_broker_upgrade_lacks(const cnk_broker *broker, const cnk_meta_image *image) {
+    for (size_t i = 0; broker->nodes && image->nodes && i < image->nodes->count; i++) {
+        const int32_t node = image->nodes->at[i].who.node;
+        if (!cnk_broker_node_up(broker, node) ||
+            cnk_cluster_condition(broker->nodes->cluster, node).level < CNK_META_CLUSTER_LEVEL)
+            return node;
+    }
+    return -1;
 }
 
 static void look_at(const cnk_broker *broker, const cnk_meta_partition *mp, cnk_members_stats *ret) {
     if (cnk_leader_of(mp->leader).id != broker->options.node_id) return;
     ret->led++;
-    for (unsigned i = 0; i < mp->replica_count && broker->nodes; i++)
-        ret->missing +=
-            !cnk_broker_node_up(broker, mp->replicas[i]) || cnk_broker_is_behind(broker, mp->stream, mp->replicas[i]);
+    for (unsigned i = 0; i < mp->replica_count; i++) ret->missing += !cnk_broker_in_sync(broker, mp, mp->replicas[i]);
 }
 
 void cnk_broker_members_get(const cnk_broker *broker, cnk_members_stats *ret) {
     const cnk_meta_image *image = broker->shards[0].image;
     const cnk_voters all = cnk_nodes_of(broker, image);
     *ret = (cnk_members_stats){.nodes = all.count ? all.count : 1, .up = all.count ? 0 : 1};
-    if (broker->nodes) ret->refilled = broker->nodes->refilled;
+    if (broker->nodes) {
+        ret->refilled = broker->nodes->refilled;
+        ret->damaged = broker->nodes->damage.by_stream.count;
+        ret->repaired = broker->nodes->damage.repaired;
+    }
     for (size_t i = 0; i < all.count; i++) ret->up += cnk_broker_node_up(broker, all.voter[i].node);
     for (size_t t = 0; t < image->topic_count; t++)
         for (int32_t i = 0; i < image->by_id[t]->partition_total; i++)

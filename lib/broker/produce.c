@@ -534,6 +534,15 @@ void cnk_produce_gone(cnk_partition *p, int code) {
     cnk_list_remove(&p->produce.blocked_node);
 }
 
+void cnk_produce_abandon(cnk_partition *p) {
+    CNK_LIST_EACH (node, &p->produce.waiting) {
+        cnk_produce_part *part = CNK_CONTAINER(node, cnk_produce_part, node);
+        if (part->op->certain) continue; /* its caller waits for the truth */
+        cnk_list_remove(node);
+        answer(p->shard, part, CHRONIK_ESTORAGE);
+    }
+}
+
 /* A part that has just left the fifo. */
 static void give_up_part(cnk_shard *owner, cnk_produce_part *part, int code) {
     cnk_counter_sub(&owner->stats.waiting_parts, 1);

@@ -32,11 +32,9 @@ typedef struct refill {
     cnk_tier_entries entries;
 } refill;
 
-static cnk_shard *first(const cnk_nodes *n) { return &n->broker->shards[0]; }
-
 cnk_replica *cnk_nodes_replica(const cnk_nodes *n, uint64_t stream) {
     if (stream == CNK_META_STREAM) return cnk_publisher_replica(n->broker->publisher);
-    const cnk_partition *p = cnk_shard_partition(first(n), stream);
+    const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), stream);
     return p && !p->gone ? p->replica : NULL;
 }
 
@@ -82,16 +80,16 @@ static void give_up(refill *f) {
         n->hopeless[n->hopeless_count].stream = f->stream;
         n->hopeless[n->hopeless_count++].member = f->member;
     }
-    const cnk_voters all = cnk_nodes_of(n->broker, first(n)->image);
-    const uint64_t now = cnk_shard_now_ns(first(n));
+    const cnk_voters all = cnk_nodes_of(n->broker, cnk_nodes_shard(n)->image);
+    const uint64_t now = cnk_shard_now_ns(cnk_nodes_shard(n));
     int32_t partition = 0, node = -1;
     for (size_t i = 0; i < all.count; i++)
         if (cnk_replica_member(&all.voter[i]) == f->member) node = all.voter[i].node;
-    const cnk_meta_topic *topic = cnk_nodes_topic(first(n)->image, f->stream, &partition);
+    const cnk_meta_topic *topic = cnk_nodes_topic(cnk_nodes_shard(n)->image, f->stream, &partition);
     if (n->told_behind_ns == 0 || now - n->told_behind_ns > UINT64_C(60000000000)) {
         n->told_behind_ns = now;
         cnk_shard_notice(
-            first(n), f->code,
+            cnk_nodes_shard(n), f->code,
             "node %d was away for long: what its replica of partition %d of %s misses has been compacted or deleted, "
             "so it gets a new one",
             (int)node, (int)partition, topic ? topic->name : "the metadata");
@@ -104,7 +102,7 @@ static int say(refill *f, chronik_raft_message *m) {
     f->sent_index = m->index;
     f->sent_to = m->index + m->count;
     f->sent_term = m->count > 0 ? rows[m->count - 1].entry.term : m->log_term;
-    f->asked_ns = cnk_shard_now_ns(first(f->nodes));
+    f->asked_ns = cnk_shard_now_ns(cnk_nodes_shard(f->nodes));
     return cnk_cluster_fill(f->nodes->cluster, f->stream, m, rows, m->count > 0 ? f->entries.bytes.data : NULL,
                             m->count > 0 ? f->entries.bytes.len : 0);
 }
@@ -112,7 +110,7 @@ static int say(refill *f, chronik_raft_message *m) {
 static int64_t read_step(chronik_job *job) {
     refill *f = CNK_CONTAINER(job, refill, job);
     const bool known = f->known || f->index == 0;
-    const uint32_t most = cnk_replica_message_bytes(first(f->nodes)->replicas);
+    const uint32_t most = cnk_replica_message_bytes(cnk_nodes_shard(f->nodes)->replicas);
     f->code = cnk_tier_entries_read(f->nodes->broker->options.tier, f->stream, known ? f->index + 1 : f->index,
                                     most < REFILL_BYTES ? most : REFILL_BYTES, &f->entries, NULL);
     return CHRONIK_JOB_DONE;
@@ -123,8 +121,8 @@ static void read_done(chronik_job *job);
 static void read_on(refill *f) {
     const chronik_io *io = f->nodes->broker->io;
     f->reading = true;
-    f->job = (chronik_job){.loop = first(f->nodes)->loop, .step = read_step, .done = read_done};
-    cnk_shard_hold(first(f->nodes));
+    f->job = (chronik_job){.loop = cnk_nodes_shard(f->nodes)->loop, .step = read_step, .done = read_done};
+    cnk_shard_hold(cnk_nodes_shard(f->nodes));
     io->jobs_ops->submit(io->jobs, CHRONIK_LANE_READ, &f->job);
 }
 
@@ -135,11 +133,13 @@ static bool compacted(const refill *f, const cnk_wal_place *row) {
 
 static void read_done(chronik_job *job) {
     refill *f = CNK_CONTAINER(job, refill, job);
-    cnk_shard *shard = first(f->nodes);
+    cnk_shard *shard = cnk_nodes_shard(f->nodes);
     const cnk_replica *r = cnk_nodes_replica(f->nodes, f->stream);
     chronik_raft_message m;
     f->reading = false;
-    if (shard->stopping || r == NULL || cnk_replica_append_of(r, f->member, &m) != 0) {
+    if (shard->stopping || r == NULL || cnk_replica_append_of(r, f->member, &m) != 0 ||
+        cnk_damage_of_entries(f->nodes, r, f->index + 1,
+                              f->code)) { /* the fault is here: the member keeps its replica */
         refill_free(f);
     } else if (f->code != 0) {
         give_up(f);
@@ -165,7 +165,7 @@ void cnk_refill_answered(cnk_broker *broker, const cnk_replica *r, const chronik
     refill *f = find(broker->nodes, cnk_replica_stream_id(r), reply->from);
     const bool refused = reply->flags & CHRONIK_RAFT_REFUSED;
     chronik_raft_message m;
-    if (f == NULL || f->reading || first(f->nodes)->stopping) return;
+    if (f == NULL || f->reading || cnk_nodes_shard(f->nodes)->stopping) return;
     if (refused ? reply->index != f->sent_index : reply->index < f->sent_to && reply->index <= f->sent_index)
         return; /* another one's answer. Of two configurations in a message only the first is taken */
     if (cnk_replica_append_of(r, f->member, &m) != 0 || (!refused && reply->index >= m.index)) {
@@ -191,9 +191,10 @@ static void forget_silent(cnk_nodes *n, uint64_t now) {
 
 void cnk_nodes_behind(cnk_broker *broker, const cnk_replica *r, uint64_t member) {
     cnk_nodes *n = broker->nodes;
-    const uint64_t now = cnk_shard_now_ns(first(n));
+    const uint64_t now = cnk_shard_now_ns(cnk_nodes_shard(n));
     chronik_raft_message m;
-    if (broker->options.tier == NULL || first(n)->stopping || cnk_replica_append_of(r, member, &m) != 0) return;
+    if (broker->options.tier == NULL || cnk_nodes_shard(n)->stopping || cnk_replica_append_of(r, member, &m) != 0)
+        return;
     forget_silent(n, now);
     if (find(n, cnk_replica_stream_id(r), member) || n->refill_count >= REFILLS_MAX) return;
     refill *f = cnk_calloc(1, sizeof *f);
@@ -213,7 +214,8 @@ bool cnk_refill_needs(const cnk_partition *p) {
     if (n == NULL || cnk_replica_append_of(p->replica, 0, &m) != 0) return false;
     for (size_t i = 0; i < n->known_count; i++) {
         const uint64_t since = n->known[i].down_ns;
-        if (since != 0 && cnk_shard_now_ns(first(n)) - since > CNK_NODES_AWAY_MS * UINT64_C(1000000)) continue;
+        if (since != 0 && cnk_shard_now_ns(cnk_nodes_shard(n)) - since > CNK_NODES_AWAY_MS * UINT64_C(1000000))
+            continue;
         if (cnk_replica_match(p->replica, cnk_nodes_member(n, n->known[i].id), &has) == 0 && has < m.index) return true;
     }
     return false;

@@ -14,8 +14,6 @@
 
 #define REMOTE_MS 60000 /* an operation of another node's ends here at the latest */
 
-static cnk_shard *first(const cnk_nodes *n) { return &n->broker->shards[0]; }
-
 /* ---- administrative operations ------------------------------------------------------------------------------------------ */
 
 static void (*const operations[])(cnk_admin *admin) = {
@@ -186,7 +184,7 @@ static void answer_admin(cnk_admin *admin, int code) {
     foreign_admin *f = admin->op;
     cnk_writer w;
     cnk_writer_growing(&w, CNK_META_COMMAND_BYTES_MAX);
-    if (code == 0) write_answer(&w, admin, first(f->nodes)->image->version);
+    if (code == 0) write_answer(&w, admin, cnk_nodes_shard(f->nodes)->image->version);
     cnk_cluster_answer(f->nodes->cluster, &f->asked, code, &w);
     cnk_writer_free(&w);
     cnk_free(f);
@@ -200,7 +198,7 @@ static int on_admin(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     if (f == NULL) return CHRONIK_ENOMEM;
     *f = (foreign_admin){n, *asked, NULL};
     cnk_admin *admin;
-    int rc = cnk_admin_new(first(n), count, REMOTE_MS, f, &admin);
+    int rc = cnk_admin_new(cnk_nodes_shard(n), count, REMOTE_MS, f, &admin);
     if (rc != 0) {
         cnk_free(f);
         return rc;
@@ -251,7 +249,7 @@ static int on_producer_ids(cnk_nodes *n, const cnk_asked *asked) {
 static int on_features(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     const uint32_t wanted = cnk_read_le32(&r);
     for (int i = 0; i < CNK_FEATURE_COUNT; i++)
-        if (wanted & 1u << i) (void)cnk_feature_ready(first(n), (cnk_feature)i);
+        if (wanted & 1u << i) (void)cnk_feature_ready(cnk_nodes_shard(n), (cnk_feature)i);
     cnk_cluster_answer(n->cluster, asked, 0, NULL);
     return 0;
 }
@@ -334,7 +332,7 @@ static int on_claim(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
                                     .partitions = &f->partition,
                                     .partition_count = 1},
                            .done = claim_done};
-    const int rc = cnk_broker_txn(first(n), &f->op);
+    const int rc = cnk_broker_txn(cnk_nodes_shard(n), &f->op);
     if (rc == CNK_PENDING) return 0;
     if (rc < 0) f->op.call.head.error = rc;
     claim_done(&f->op);
@@ -366,7 +364,7 @@ static int on_marker(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     foreign_marker *f = cnk_malloc(sizeof *f);
     if (f == NULL) return CHRONIK_ENOMEM;
     *f = (foreign_marker){n, *asked};
-    const int rc = cnk_marker_write_here(first(n), &marker, stream, marker_written, f);
+    const int rc = cnk_marker_write_here(cnk_nodes_shard(n), &marker, stream, marker_written, f);
     if (rc != 0) cnk_free(f);
     return rc;
 }
@@ -383,6 +381,7 @@ static int carry_out(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     case CNK_ASK_CLAIM: return on_claim(n, asked, r);
     case CNK_ASK_MARKER: return on_marker(n, asked, r);
     case CNK_ASK_JOIN: return cnk_moves_join(n, asked, r);
+    case CNK_ASK_DISMISS: return cnk_moves_dismiss(n, asked, r);
     case CNK_ASK_STATE: return cnk_give_state(n, asked, r);
     case CNK_ASK_ENTRIES: return cnk_give_entries(n, asked, r);
     case CNK_ASK_MOVED: return cnk_moves_moved(n, asked, r);
@@ -393,7 +392,7 @@ static int carry_out(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
 }
 
 static void on_asked(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
-    const int rc = first(n)->stopping ? CHRONIK_ESHUTDOWN : carry_out(n, asked, question);
+    const int rc = cnk_nodes_shard(n)->stopping ? CHRONIK_ESHUTDOWN : carry_out(n, asked, question);
     if (rc != 0) cnk_cluster_answer(n->cluster, asked, rc, NULL);
 }
 

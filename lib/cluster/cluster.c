@@ -11,6 +11,7 @@ int cnk_cluster_new(const cnk_cluster_options *options, cnk_cluster **ret) {
     if (c == NULL) return CHRONIK_ENOMEM;
     const chronik_loop *loop = options->loop;
     c->options = *options;
+    c->condition.level = CNK_META_CLUSTER_LEVEL;
     c->lost_post.run = run_lost;
     cnk_list_init(&c->blocked);
     for (size_t i = 0; i < options->nodes.count; i++) (void)cnk_cluster_node_set(c, &options->nodes.voter[i]);
@@ -229,7 +230,7 @@ int cnk_cluster_fill(cnk_cluster *c, uint64_t stream, const chronik_raft_message
     for (uint32_t i = 0; i < m->count; i++) cnk_frame_row_write(&w, &rows[i]);
     cnk_frame_end(&w, CNK_FRAME_RAFT, 1, payload_bytes);
     cnk_write_bytes(&w, payloads, payload_bytes);
-    return note(p, m->count > 0 ? CNK_LINK_BULK : CNK_LINK_FAST, &w); /* questions do not wait for room */
+    return note(p, class_of(stream, m), &w);
 }
 
 int cnk_cluster_ask(cnk_cluster *c, int32_t node, uint16_t kind, const cnk_writer *question, cnk_cluster_call *call) {
@@ -275,13 +276,15 @@ void cnk_peer_calls_end(cnk_peer *p) {
     }
 }
 
-void cnk_cluster_lead(cnk_cluster *c, int32_t node, uint64_t stream, int32_t epoch) {
+void cnk_cluster_lead(cnk_cluster *c, int32_t node, uint64_t stream, int32_t epoch, const cnk_meta_list *out) {
     for (size_t i = 0; i < c->peer_count; i++) {
         cnk_writer w;
         if (c->peers[i].out[CNK_LINK_FAST] == NULL || (node >= 0 && c->peers[i].who.node != node)) continue;
         begin(&w);
         cnk_write_le64(&w, stream);
         cnk_write_le32(&w, (uint32_t)epoch);
+        cnk_write_u8(&w, out->count);
+        for (unsigned r = 0; r < out->count; r++) cnk_write_le32(&w, (uint32_t)out->node[r]);
         cnk_frame_end(&w, CNK_FRAME_LED, 1, 0);
         (void)note(&c->peers[i], CNK_LINK_FAST, &w);
     }
@@ -292,6 +295,8 @@ void cnk_peer_beat(cnk_peer *p) {
     if (p->out[CNK_LINK_FAST] == NULL) return;
     begin(&w);
     cnk_write_le64(&w, p->cluster->version);
+    cnk_write_u8(&w, p->cluster->condition.disk);
+    cnk_write_le16(&w, p->cluster->condition.level);
     cnk_frame_end(&w, CNK_FRAME_BEAT, 1, 0);
     (void)note(p, CNK_LINK_FAST, &w);
 }
@@ -305,6 +310,16 @@ void cnk_cluster_version(cnk_cluster *c, uint64_t version) {
     if (version == c->version) return;
     c->version = version;
     beat(c);
+}
+
+void cnk_cluster_condition_set(cnk_cluster *c, cnk_condition own) {
+    c->condition = own;
+    beat(c);
+}
+
+cnk_condition cnk_cluster_condition(const cnk_cluster *c, int32_t node) {
+    const cnk_peer *p = cnk_cluster_peer((cnk_cluster *)(uintptr_t)c, node);
+    return p ? p->condition : node == c->options.self.node ? c->condition : (cnk_condition){0};
 }
 
 /* Beats are counted, not timed: a node that has stood still itself has heard nobody, and means nothing by it. */
@@ -350,32 +365,48 @@ static int answered(cnk_peer *p, cnk_reader r) {
     return 0;
 }
 
+static int beat_heard(cnk_peer *p, cnk_reader r) {
+    const cnk_cluster_hooks *h = &p->cluster->options.hooks;
+    const uint64_t version = cnk_read_le64(&r);
+    cnk_condition condition = {0};
+    if (cnk_reader_left(&r) > 0) {
+        condition.disk = cnk_read_u8(&r);
+        condition.level = cnk_read_le16(&r);
+    }
+    if (r.error != 0) return CHRONIK_EPROTO;
+    p->condition = condition;
+    p->heard_ns = now_ns(p->cluster);
+    if (p->missed >= CNK_CLUSTER_SILENT_BEATS) h->back(h->arg, p->member);
+    p->missed = 0;
+    p->gone = false;
+    cnk_peer_check(p);
+    h->beat(h->arg, p->who.node, version);
+    return 0;
+}
+
+static int led_heard(const cnk_peer *p, cnk_reader r) {
+    const cnk_cluster_hooks *h = &p->cluster->options.hooks;
+    const uint64_t stream = cnk_read_le64(&r);
+    const int32_t epoch = (int32_t)cnk_read_le32(&r);
+    cnk_meta_list out = {.count = cnk_reader_left(&r) > 0 ? cnk_read_u8(&r) : 0};
+    if (out.count > CNK_META_REPLICAS_MAX) return CHRONIK_EPROTO;
+    for (unsigned i = 0; i < out.count; i++) out.node[i] = (int32_t)cnk_read_le32(&r);
+    if (r.error != 0) return CHRONIK_EPROTO;
+    h->led(h->arg, stream, (cnk_leader){p->who.node, epoch}, &out);
+    return 0;
+}
+
 int cnk_peer_frame(cnk_peer *p, const cnk_frame *f) {
     const cnk_cluster_hooks *h = &p->cluster->options.hooks;
     cnk_reader r = f->head;
     if (f->type == CNK_FRAME_ANSWER) return answered(p, r);
-    if (f->type == CNK_FRAME_BEAT) {
-        const uint64_t version = cnk_read_le64(&r);
-        p->heard_ns = now_ns(p->cluster);
-        if (p->missed >= CNK_CLUSTER_SILENT_BEATS) h->back(h->arg, p->member);
-        p->missed = 0;
-        p->gone = false;
-        cnk_peer_check(p);
-        if (r.error == 0) h->beat(h->arg, p->who.node, version);
-    } else if (f->type == CNK_FRAME_LED) {
-        for (uint16_t i = 0; i < f->items; i++) {
-            const uint64_t stream = cnk_read_le64(&r);
-            const int32_t epoch = (int32_t)cnk_read_le32(&r);
-            if (r.error == 0) h->led(h->arg, stream, (cnk_leader){p->who.node, epoch});
-        }
-    } else if (f->type == CNK_FRAME_CALL) {
-        cnk_asked asked = {.from = p->who.node, .id = cnk_read_le32(&r)};
-        asked.kind = cnk_read_le16(&r);
-        (void)cnk_read_le16(&r);
-        if (r.error == 0) h->asked(h->arg, &asked, r);
-    } else {
-        return CHRONIK_EPROTO;
-    }
+    if (f->type == CNK_FRAME_BEAT) return beat_heard(p, r);
+    if (f->type == CNK_FRAME_LED) return led_heard(p, r);
+    if (f->type != CNK_FRAME_CALL) return CHRONIK_EPROTO;
+    cnk_asked asked = {.from = p->who.node, .id = cnk_read_le32(&r)};
+    asked.kind = cnk_read_le16(&r);
+    (void)cnk_read_le16(&r);
+    if (r.error == 0) h->asked(h->arg, &asked, r);
     return r.error ? CHRONIK_EPROTO : 0;
 }
 

@@ -50,6 +50,13 @@ typedef struct cnk_asked {
     bool data; /* the answer is large: it goes where data go */
 } cnk_asked;
 
+/* What a node says of itself in its beats. Nodes tell each other these numbers; earlier releases say nothing, which is 0. */
+typedef enum cnk_disk_state { CNK_DISK_WELL, CNK_DISK_HUNG, CNK_DISK_FULL, CNK_DISK_FAILED } cnk_disk_state;
+typedef struct cnk_condition {
+    uint8_t disk;   /* a cnk_disk_state */
+    uint16_t level; /* the newest that it knows of the feature `cluster` */
+} cnk_condition;
+
 typedef struct cnk_cluster_hooks {
     cnk_replica *(*replica)(void *arg, uint64_t stream);    /* NULL: it is not here */
     void (*unreachable)(void *arg, uint64_t member);        /* never from inside a function of this header */
@@ -58,8 +65,8 @@ typedef struct cnk_cluster_hooks {
     void (*back)(void *arg, uint64_t member);
     /* Another node wants something: cnk_cluster_answer, now or later. The question is borrowed for the call. */
     void (*asked)(void *arg, const cnk_asked *asked, cnk_reader question);
-    void (*led)(void *arg, uint64_t stream, cnk_leader leader); /* by another node */
-    void (*met)(void *arg, int32_t node);                       /* it can be told things from now on */
+    void (*led)(void *arg, uint64_t stream, cnk_leader leader, const cnk_meta_list *out_of_sync); /* by another node */
+    void (*met)(void *arg, int32_t node); /* it can be told things from now on */
     void (*up)(void *arg, int32_t node, bool up);
     void (*beat)(void *arg, int32_t node, uint64_t version); /* the metadata that it goes by */
     cnk_founding (*founding)(void *arg);                     /* what this node has written down */
@@ -69,6 +76,7 @@ typedef struct cnk_cluster_hooks {
     bool (*proved)(void *arg);
     void (*says)(void *arg, const cnk_stranger *node); /* a node that has come here says where it is reached */
     void (*notice)(void *arg, int code, const char *text);
+    void (*damaged)(void *arg, uint64_t stream); /* entries that were to be sent cannot be read */
     /* Reads of files are under way, which a stop waits for. */
     void (*hold)(void *arg);
     void (*release)(void *arg);
@@ -121,7 +129,10 @@ int cnk_cluster_ask(cnk_cluster *cluster, int32_t node, uint16_t kind, const cnk
 void cnk_cluster_answer(cnk_cluster *cluster, const cnk_asked *asked, int code, const cnk_writer *answer); /* or NULL */
 
 /* This node leads the stream since the epoch: all others are told, or only the one (`node` -1: all). */
-void cnk_cluster_lead(cnk_cluster *cluster, int32_t node, uint64_t stream, int32_t epoch);
+void cnk_cluster_lead(cnk_cluster *cluster, int32_t node, uint64_t stream, int32_t epoch,
+                      const cnk_meta_list *out_of_sync);
+void cnk_cluster_condition_set(cnk_cluster *cluster, cnk_condition own);
+cnk_condition cnk_cluster_condition(const cnk_cluster *cluster, int32_t node); /* as it was heard last */
 void cnk_cluster_version(cnk_cluster *cluster, uint64_t version); /* of the metadata that this node goes by */
 
 bool cnk_cluster_up(const cnk_cluster *cluster, int32_t node); /* true for this one */

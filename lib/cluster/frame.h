@@ -12,7 +12,8 @@
  *            u32 round · u32 entries, each: u32 term · u16 kind · u16 zero · u32 count · i64 base offset · i64 greatest timestamp ·
  *            16 aux · u32 length · u32 CRC
  *   CALL     u32 id · u16 kind · u16 zero · question        ANSWER  u32 id · i32 code · answer
- *   LED      each: u64 stream · i32 epoch                   BEAT    u64 version of the metadata
+ *   LED      u64 stream · i32 epoch · u8 replicas that are out of sync, each: i32 node (earlier releases end after the epoch)
+ *   BEAT     u64 version of the metadata · u8 state of the disk · u16 level (earlier releases end after the version)
  *   FOUND    found.c                                        from a node that has no cluster yet; answered by the same
  *
  * From and to are known from HELLO. */

@@ -28,6 +28,7 @@ typedef struct cnk_peer {
     cnk_list calls; /* without an answer yet */
     uint64_t heard_ns;
     uint32_t missed; /* beats, while this node was running itself */
+    cnk_condition condition;
     bool up;
     bool gone;   /* it has refused a connection, and has not been heard since */
     bool sleeps; /* it understands groups that sleep; earlier releases do not */
@@ -42,6 +43,7 @@ struct cnk_cluster {
     bool lost_posted, stopping;
     uint32_t next_call;
     uint64_t version;
+    cnk_condition condition;
     struct {
         const char *why; /* NULL: nobody */
         int32_t node;

@@ -15,6 +15,7 @@ typedef struct cold_read {
 
 typedef struct cnk_cold { /* entries of the first message that have left memory */
     chronik_job job;
+    uint64_t stream;
     cnk_cluster *cluster;
     cnk_link *link; /* NULL: gone meanwhile */
     bool done;
@@ -152,6 +153,7 @@ static void cold_done(chronik_job *job) {
     cnk_cold *k = CNK_CONTAINER(job, cnk_cold, job);
     const cnk_cluster_hooks *h = &k->cluster->options.hooks;
     k->done = true;
+    if (k->code == CHRONIK_ECORRUPT || k->code == CHRONIK_EIO) h->damaged(h->arg, k->stream);
     if (k->link)
         cnk_link_wake(k->link);
     else
@@ -166,6 +168,7 @@ static bool cold_begin(cnk_link *l, const cnk_replica *r, const chronik_raft_mes
     cnk_cold *k = l->cluster->stopping ? NULL : cnk_calloc(1, sizeof *k + m->count * sizeof k->reads[0]);
     size_t bytes = 0;
     if (k == NULL) return false;
+    k->stream = cnk_replica_stream_id(r);
     for (uint32_t i = 0; i < m->count; i++) {
         cnk_wal_place place;
         if (cnk_replica_sent(r, m, m->index + 1 + i, &place) != 0 || place.data || place.entry.len == 0) continue;

@@ -58,7 +58,7 @@ cnk_leader cnk_kafka_leader(const cnk_kafka_request *r, const cnk_meta_partition
 static bool is_in_sync(const cnk_kafka_request *r, const cnk_meta_partition *p, const cnk_meta_move *move,
                        int32_t node) {
     if (image_of(r)->nodes == NULL) return true;
-    return cnk_broker_node_up(broker_of(r), node) &&
+    return cnk_broker_in_sync(broker_of(r), p, node) &&
            (move == NULL || move->previous.count == 0 || cnk_meta_list_has(&move->previous, node) ||
             cnk_meta_list_has(&move->stayed, node) || cnk_leader_of(p->leader).id == node);
 }

@@ -4,7 +4,10 @@
  * record first, and says what it lacks instead of calling the data damaged.
  *
  * FEATURES, a record of the metadata: u16 count, then each: u8 length · name · u16 level. It sets those that it names; level 0
- * takes one back. */
+ * takes one back.
+ *
+ * The nodes of a cluster are upgraded one by one. So a feature waits until the level of `cluster` says that all of them know
+ * it. A release that adds a feature or a level raises CNK_META_CLUSTER_LEVEL, and adds a column to the table below. */
 #include <stdio.h>
 
 #include "base/assert.h"
@@ -12,16 +15,21 @@
 
 static const struct {
     const char *name;
-    uint16_t newest;
+    uint16_t newest[CNK_META_CLUSTER_LEVEL]; /* in the releases whose `cluster` has level 1, 2, … */
 } known[CNK_FEATURE_COUNT] = {
-    [CNK_FEATURE_TRIM] = {"trim", 1},
-    [CNK_FEATURE_TRANSACTIONS] = {"transactions", 1},
-    [CNK_FEATURE_TRANSACTION_VERSION] = {"transaction.version", 3},
-    [CNK_FEATURE_CLUSTER] = {"cluster", 1},
-    [CNK_FEATURE_MEMBERS] = {"members", 1},
-    [CNK_FEATURE_SECURITY] = {"security", 3},
-    [CNK_FEATURE_SEGMENTS] = {"segments", 1},
+    [CNK_FEATURE_TRIM] = {"trim", {1, 1}},
+    [CNK_FEATURE_TRANSACTIONS] = {"transactions", {1, 1}},
+    [CNK_FEATURE_TRANSACTION_VERSION] = {"transaction.version", {3, 3}},
+    [CNK_FEATURE_CLUSTER] = {"cluster", {1, 2}},
+    [CNK_FEATURE_MEMBERS] = {"members", {1, 1}},
+    [CNK_FEATURE_SECURITY] = {"security", {1, 3}},
+    [CNK_FEATURE_SEGMENTS] = {"segments", {0, 1}},
 };
+
+bool cnk_meta_feature_allowed(const uint16_t *levels, cnk_feature feature, uint16_t level) {
+    const uint16_t cluster = levels[CNK_FEATURE_CLUSTER];
+    return cluster == 0 || level <= known[feature].newest[cluster - 1];
+}
 
 void cnk_meta_features_write(const uint16_t *levels, cnk_writer *out) {
     uint16_t count = 0;
@@ -51,7 +59,7 @@ int cnk_meta_features_apply(uint16_t *levels, cnk_reader *body, char *ret_newer)
         const uint16_t level = cnk_read_le16(body);
         if (body->error != 0 || len == 0) return CHRONIK_ECORRUPT;
         const int i = find(name, len);
-        if (i < 0 ? level > 0 : level > known[i].newest) {
+        if (i < 0 ? level > 0 : level > known[i].newest[CNK_META_CLUSTER_LEVEL - 1]) {
             snprintf(ret_newer, CNK_META_NEWER_TEXT, "feature '%.*s' at level %u", (int)len, (const char *)name,
                      (unsigned)level);
             return CHRONIK_EUNSUPPORTED;

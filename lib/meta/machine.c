@@ -58,6 +58,14 @@ cnk_meta_image *cnk_meta_image_head(const cnk_meta *meta) {
     return cnk_list_empty(&meta->ahead) ? meta->now : CNK_CONTAINER(meta->ahead.prev, ahead, node)->image;
 }
 
+static bool features_allowed(const cnk_meta_image *before, const cnk_meta_image *after) {
+    for (int i = 0; i < CNK_FEATURE_COUNT; i++)
+        if (after->features[i] > before->features[i] &&
+            !cnk_meta_feature_allowed(after->features, (cnk_feature)i, after->features[i]))
+            return false;
+    return true;
+}
+
 int cnk_meta_propose(cnk_meta *meta, cnk_replica *replica, const cnk_meta_command *command, uint64_t *ret_index) {
     const cnk_writer *bytes = &command->bytes;
     if (bytes->error != 0) return bytes->error;
@@ -65,6 +73,7 @@ int cnk_meta_propose(cnk_meta *meta, cnk_replica *replica, const cnk_meta_comman
     ahead *a = cnk_calloc(1, sizeof *a);
     if (a == NULL) return CHRONIK_ENOMEM;
     int rc = apply_to_copy(meta, cnk_meta_image_head(meta), bytes->data, bytes->len, &a->image);
+    if (rc == 0 && !features_allowed(cnk_meta_image_head(meta), a->image)) rc = CHRONIK_EUNSUPPORTED;
     if (rc == 0) rc = cnk_replica_propose_command(replica, bytes->data, bytes->len, &a->index);
     if (rc != 0) {
         ahead_free(a);

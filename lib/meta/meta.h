@@ -147,6 +147,11 @@ typedef enum cnk_feature {
     CNK_FEATURE_COUNT
 } cnk_feature;
 
+/* The level of the feature `cluster` says which release all nodes of a cluster have at least. This is the newest. */
+#define CNK_META_CLUSTER_LEVEL 2
+/* May the feature come into force beside `levels`, those of an image? In a cluster, only if every node knows it. */
+bool cnk_meta_feature_allowed(const uint16_t *levels, cnk_feature feature, uint16_t level);
+
 typedef enum cnk_partition_state { CNK_PARTITION_CREATING = 0, CNK_PARTITION_ONLINE = 1 } cnk_partition_state; /* R4 */
 
 typedef struct cnk_meta_partition {

@@ -1,4 +1,4 @@
-/* POST /admin/nodes?add=4, remove=4, replace=4 or rebalance: what becomes of the cluster's nodes. The answer says what has begun: {"status":"…"}; GET
+/* POST /admin/nodes?add=4, remove=4, replace=4, rebalance or upgrade: what becomes of the cluster's nodes. The answer says what has begun: {"status":"…"}; GET
  * /admin/status shows how far it is. One at a time. Instead of an id it takes the host of a node that waits.
  *
  * Owner: shard 0's thread. */
@@ -46,12 +46,13 @@ int cnk_node_admin_nodes(node_http_request *r) {
     static const char *const names[] = {[CNK_NODE_ADD] = "add=",
                                         [CNK_NODE_REMOVE] = "remove=",
                                         [CNK_NODE_REPLACE] = "replace=",
-                                        [CNK_NODE_REBALANCE] = "rebalance"};
+                                        [CNK_NODE_REBALANCE] = "rebalance",
+                                        [CNK_NODE_UPGRADE] = "upgrade"};
     size_t what = 0;
     while (what < sizeof names / sizeof names[0] && strncmp(r->query, names[what], strlen(names[what])) != 0) what++;
     if (what == sizeof names / sizeof names[0])
-        return refuse(r, 400, "it takes add=ID, remove=ID, replace=ID or rebalance");
-    const long id = what == CNK_NODE_REBALANCE ? 0 : id_of(r->node->broker, r->query + strlen(names[what]));
+        return refuse(r, 400, "it takes add=ID, remove=ID, replace=ID, rebalance or upgrade");
+    const long id = what >= CNK_NODE_REBALANCE ? 0 : id_of(r->node->broker, r->query + strlen(names[what]));
     if (id < 0) return refuse(r, 400, "give the id of a node, or the host of one that waits to be let in");
     if (r->node->nodes_change) return refuse(r, 409, "another change is being written down; try again");
     r->node->nodes_change = true;

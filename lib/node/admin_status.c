@@ -1,12 +1,12 @@
 /* GET /admin/status: the nodes, and who leads which partition. As JSON:
  *
  *     {"node_id":1,"leader_id":2,"is_leader":false,
- *      "nodes":[{"node_id":1,"address":"node1:9092","is_leader":false,"up":true}, …],
+ *      "nodes":[{"node_id":1,"address":"node1:9092","is_leader":false,"up":true,"state":"up"}, …],
  *      "waiting":[{"node_id":4,"address":"node4:9092"}, …],
  *      "partitions":[{"topic":"orders","partition":0,"leader":1,"replicas":[1,2,3],"isr":[1,2]}, …]}
  *
- * waiting: nodes that have not been let into the cluster. leader_id: of the metadata; -1: unknown. isr: the replicas whose nodes are up; of partitions that this node leads also without those that
- * cannot catch up. For people only partitions that want attention are listed.
+ * waiting: nodes that have not been let into the cluster. leader_id: of the metadata; -1: unknown. isr: the replicas that are in sync.
+ * For people only partitions that want attention are listed.
  *
  * Owner: shard 0's thread. */
 #include <inttypes.h>
@@ -29,8 +29,7 @@ static int32_t leader_of(const status *s, const cnk_meta_partition *p) {
 /* Whoever is still to get the partition is not. */
 static bool in_sync(const status *s, const cnk_meta_topic *topic, int32_t number, int32_t replica) {
     const cnk_meta_move *move = cnk_meta_move_of(topic, number);
-    return cnk_broker_node_up(s->broker, replica) &&
-           !cnk_broker_is_behind(s->broker, topic->partitions[number].stream, replica) &&
+    return cnk_broker_in_sync(s->broker, &topic->partitions[number], replica) &&
            (move == NULL || move->previous.count == 0 || cnk_meta_list_has(&move->previous, replica));
 }
 
@@ -95,14 +94,16 @@ static size_t led_by(const status *s, int32_t node) {
 static void put_node(const status *s, int32_t id, const char *address, bool first) {
     const bool up = cnk_broker_node_up(s->broker, id), leads = id == s->leader;
     if (s->r->text)
-        cnk_node_putf(s->r->body, "%4" PRId32 " %-28s %-5s %6zu%s%s\n", id, address, up ? "up" : "down", led_by(s, id),
-                      leads ? "  leads the metadata" : "",
+        cnk_node_putf(s->r->body, "%4" PRId32 " %-28s %-6s %6zu%s%s\n", id, address,
+                      cnk_broker_node_state(s->broker, id), led_by(s, id), leads ? "  leads the metadata" : "",
                       id != s->self ? ""
                       : leads       ? ", answers here"
                                     : "  answers here");
     else
-        cnk_node_putf(s->r->body, "%s{\"node_id\":%" PRId32 ",\"address\":\"%s\",\"is_leader\":%s,\"up\":%s}",
-                      first ? "" : ",", id, address, leads ? "true" : "false", up ? "true" : "false");
+        cnk_node_putf(s->r->body,
+                      "%s{\"node_id\":%" PRId32 ",\"address\":\"%s\",\"is_leader\":%s,\"up\":%s,\"state\":\"%s\"}",
+                      first ? "" : ",", id, address, leads ? "true" : "false", up ? "true" : "false",
+                      cnk_broker_node_state(s->broker, id));
 }
 
 static void put_waiting(const status *s) {
@@ -122,13 +123,23 @@ static void put_waiting(const status *s) {
     }
 }
 
+static void put_upgrade(const status *s) {
+    if (!cnk_broker_upgrade_due(s->broker)) return;
+    const int32_t node = cnk_broker_upgrade_lacks(s->broker, s->image);
+    if (node < 0)
+        cnk_put(s->r->body, "\nAll nodes run this release. To use its new features: chronikd cluster upgrade\n");
+    else
+        cnk_node_putf(s->r->body,
+                      "\nNew features wait for node %" PRId32 ", which is down or runs an earlier release\n", node);
+}
+
 int cnk_node_admin_status(node_http_request *r) {
     const chronik_node *node = r->node;
     const status s = {r, node->broker, cnk_shard_image(cnk_broker_shard(node->broker, 0)), node->identity.node_id,
                       cnk_broker_controller(node->broker)};
     const cnk_meta_nodes *nodes = s.image->nodes;
     if (r->text)
-        cnk_node_putf(r->body, "%4s %-28s %-5s %6s\n", "NODE", "ADDRESS", "STATE", "LEADS");
+        cnk_node_putf(r->body, "%4s %-28s %-6s %6s\n", "NODE", "ADDRESS", "STATE", "LEADS");
     else
         cnk_node_putf(r->body, "{\"node_id\":%" PRId32 ",\"leader_id\":%" PRId32 ",\"is_leader\":%s,\"nodes\":[",
                       s.self, s.leader, s.leader == s.self ? "true" : "false");
@@ -142,6 +153,7 @@ int cnk_node_admin_status(node_http_request *r) {
     if (nodes == NULL) put_node(&s, s.self, node->listener_count > 0 ? node->listeners[own].text : "", true);
     put_waiting(&s);
     if (r->text) {
+        put_upgrade(&s);
         put_ailing(&s);
         return 200;
     }

@@ -171,6 +171,14 @@ void cnk_replica_leave(cnk_replica_shard *shard, cnk_wal_stream *stream) {
     if (shard->options.tier) cnk_tier_stream_keep(shard->options.tier, cnk_wal_stream_state(stream)->id);
 }
 
+int cnk_replica_drop_left(cnk_replica_shard *shard, cnk_wal_stream *stream) {
+    const uint64_t name = cnk_wal_stream_state(stream)->id;
+    const int rc = cnk_wal_stream_drop(stream);
+    if (rc == 0 && shard->tier) cnk_tier_stream_dropped(shard->tier, name);
+    cnk_replica_kick(shard);
+    return rc;
+}
+
 cnk_tier_dirt cnk_replica_dirt(const cnk_replica *r, int64_t end) {
     if (r->shard->tier == NULL) return (cnk_tier_dirt){.clean_ms = -1};
     return cnk_tier_dirt_of(r->shard->options.tier, r->id, end);

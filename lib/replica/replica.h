@@ -223,6 +223,8 @@ int cnk_replica_drop_stream(cnk_replica_shard *shard, cnk_wal_stream *stream);
 /* A recovered stream that is damaged: it stays in the WAL as it is, with its state in checkpoints, and serves nobody.
  */
 void cnk_replica_leave(cnk_replica_shard *shard, cnk_wal_stream *stream);
+int cnk_replica_drop_left(cnk_replica_shard *shard,
+                          cnk_wal_stream *stream); /* deletes such a stream. EFENCED, ENOMEM */
 
 /* What there is to compact, and a round of it: see tier/tier.h. Without a tier there is nothing. */
 cnk_tier_dirt cnk_replica_dirt(const cnk_replica *replica, int64_t end);

@@ -48,6 +48,29 @@ tier_stream *cnk_tier_group_locked(cnk_tier *t, tier_stream *s) {
     return s;
 }
 
+void cnk_tier_damage_note(cnk_tier *t, uint64_t name) {
+    cnk_tier_lock(t);
+    tier_stream *s = cnk_tier_stream_locked(t, name, false);
+    if (s) s->damaged = true;
+    t->damage_count++;
+    cnk_tier_unlock(t);
+}
+
+bool cnk_tier_stream_damaged(cnk_tier *t, uint64_t group) {
+    cnk_tier_lock(t);
+    const tier_stream *s = cnk_tier_found_locked(t, group);
+    const bool damaged = s && s->damaged;
+    cnk_tier_unlock(t);
+    return damaged;
+}
+
+uint64_t cnk_tier_damage_count(cnk_tier *t) {
+    cnk_tier_lock(t);
+    const uint64_t count = t->damage_count;
+    cnk_tier_unlock(t);
+    return count;
+}
+
 static void stream_free(tier_stream *s) {
     cnk_free(s->sections);
     cnk_free(s);
@@ -153,8 +176,7 @@ bool cnk_tier_deaths_settle(cnk_tier *t) {
     return left == 0;
 }
 
-/* The stream's first section that begins at the index or after it. */
-static size_t section_from(const tier_stream *s, uint64_t first_index) {
+size_t cnk_tier_section_from(const tier_stream *s, uint64_t first_index) {
     size_t low = 0, high = s->count;
     while (low < high) {
         size_t mid = low + (high - low) / 2;
@@ -177,7 +199,7 @@ static void compacted_in_vain(cnk_tier *t, const cnk_pack_section *x) {
  * written together, or thinned out, or of an attempt that was taken for failed. Where another holds more, it is dead itself. */
 static void section_put(cnk_tier *t, tier_stream *s, tier_section new) {
     const uint64_t first = wanted_from(s, new.s);
-    size_t at = section_from(s, first), end;
+    size_t at = cnk_tier_section_from(s, first), end;
     if (first > new.s->last_index) return; /* trimmed since it was listed */
     if (at > 0 && wanted_from(s, s->sections[at - 1].s) == first) at--;
     if (at > 0 && s->sections[at - 1].s->last_index >= new.s->last_index) {
@@ -196,7 +218,7 @@ static void section_put(cnk_tier *t, tier_stream *s, tier_section new) {
 
 uint64_t cnk_tier_section_wanted_locked(cnk_tier *t, const cnk_pack *pack, const cnk_pack_section *x) {
     const tier_stream *s = cnk_tier_stream_locked(t, x->stream, false);
-    size_t at = s ? section_from(s, x->first_index) : 0;
+    size_t at = s ? cnk_tier_section_from(s, x->first_index) : 0;
     bool live = s && at < s->count && s->sections[at].s == x && s->sections[at].in == pack->owner;
     return live ? wanted_from(s, x) : 0;
 }

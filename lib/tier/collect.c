@@ -4,7 +4,7 @@
  *     delete     one without live sections                          its files are deleted
  *     thin out   one with less than half of its payload bytes live  a new pack with the live entries
  *     merge      merge_packs small neighbours                       one new pack
- *     spread     merge_packs full neighbours with small sections    as many new packs, each with some of the streams
+ *     spread     merge_packs packs with small sections (spread.c)   as many new packs, each with some of the streams
  *
  * Death. A section dies when its stream is dropped or trimmed, or when a new pack holds it too and is durable under its
  * name. Drops and trims are rows of the WAL, and a crash undoes them until they are durable. So the section counts as
@@ -13,21 +13,12 @@
  *
  * Merging. The largest of the neighbours has at most half of their bytes. So each time a payload is written again, its
  * new pack is at least twice as large as the old one. The number of small packs grows only with the logarithm of their
- * bytes.
- *
- * Spreading. Each section takes memory, and with thousands of partitions a full pack has thousands of sections. Sorting
- * the packs by stream leaves about one section of a stream where there were merge_packs. The new packs are written one
- * at a time. The old packs are deleted once their last stream has moved. */
+ * bytes. */
 #include "base/error.h"
 #include "base/mem.h"
 #include "tier/internal.h"
 
 #define DEATH_WAIT_MS 50u
-#ifdef CNK_TEST_HOOKS
-#define SPREAD_SECTIONS_MIN 6u
-#else
-#define SPREAD_SECTIONS_MIN 4096u /* fewer take no memory to speak of */
-#endif
 
 static bool wanting(const tier_pack *p) {
     return !p->spoilt && (p->live_sections == 0 || (p->live_bytes < p->payload_bytes / 2 && !p->spreading));
@@ -78,54 +69,6 @@ static void choose_small(cnk_tier *t, tier_job *j) {
     cnk_tier_unlock(t);
 }
 
-/* Do the packs that end with this one have many small sections, of streams that most of them have? */
-static cnk_list *spreadable(const cnk_tier *t, cnk_list *last) {
-    uint64_t bytes = 0, sections = 0, most = 0;
-    cnk_list *l = last;
-    for (uint32_t n = 1;; n++, l = l->prev) {
-        const tier_pack *p = CNK_CONTAINER(l, tier_pack, link);
-        if (l == &t->packs || p->spoilt) return NULL;
-        bytes += p->live_bytes;
-        sections += p->live_sections;
-        if (p->live_sections > most) most = p->live_sections;
-        if (n == t->options.merge_packs) break;
-        if (p->apart) return NULL;
-    }
-    const bool small = sections >= SPREAD_SECTIONS_MIN && bytes / sections < t->options.spread_bytes;
-    return small && most * 2 <= sections ? l : NULL;
-}
-
-/* Takes packs into use that are being spread, or are to be. */
-static void choose_spread(cnk_tier *t, tier_job *j) {
-    cnk_tier_lock(t);
-    const tier_pack *going = NULL;
-    CNK_LIST_EACH (it, &t->packs)
-        if (CNK_CONTAINER(it, tier_pack, link)->spreading) going = CNK_CONTAINER(it, tier_pack, link);
-    cnk_list *first = NULL;
-    uint64_t bytes = t->options.merge_bytes_max * (t->options.merge_packs + 1);
-    const bool room = t->options.budget_bytes == 0 || t->stats.pack_bytes + bytes <= t->options.budget_bytes;
-    if (!going && t->options.merge_packs > 1 && room)
-        for (cnk_list *l = t->packs.prev; l != &t->packs && !first; l = l->prev) first = spreadable(t, l);
-    if (first) t->spread_from = 0;
-    for (uint32_t n = 0; first && n < t->options.merge_packs; n++, first = first->next)
-        CNK_CONTAINER(first, tier_pack, link)->spreading = true;
-    CNK_LIST_EACH (it, &t->packs) {
-        tier_pack *p = CNK_CONTAINER(it, tier_pack, link);
-        if (p->spreading && j->old_count < CNK_TIER_MERGE_MAX) j->old[j->old_count++] = cnk_tier_pack_use_locked(t, p);
-    }
-    cnk_tier_unlock(t);
-    j->spreads = j->old_count > 0;
-    j->stream_from = t->spread_from;
-}
-
-/* What is left goes on with the next job. Where nothing is, or it has come to nothing, the packs are like all others again: they must not
- * wait for it to be thinned out. What has been written is dead in them, so a later attempt begins with the rest. */
-static void spread_done(cnk_tier *t, const tier_job *j) {
-    t->spread_from = j->stream_next;
-    if (j->code == 0 && j->stream_next > 0) return;
-    for (uint32_t i = 0; i < j->old_count; i++) ((tier_pack *)j->old[i]->owner)->spreading = false;
-}
-
 bool cnk_tier_collect(cnk_tier *t, tier_collecting what) {
     if (!cnk_tier_deaths_settle(t)) cnk_tier_wake(t, DEATH_WAIT_MS);
     cnk_tier_evict(t);
@@ -138,7 +81,7 @@ bool cnk_tier_collect(cnk_tier *t, tier_collecting what) {
         cnk_tier_unlock(t);
     } else if (t->retries == 0 && !t->cutting.busy) { /* else some may be dead */
         choose_small(t, j);
-        if (j->old_count == 0) choose_spread(t, j);
+        if (j->old_count == 0) cnk_tier_spread_choose(t, j);
     }
     if (j->old_count == 0 && !cnk_tier_catalog_due(t)) return false;
     j->what = j->old_count == 0 ? JOB_CATALOG : p && p->live_sections == 0 ? JOB_DELETE : JOB_REWRITE;
@@ -181,6 +124,7 @@ static int old_done(cnk_tier *t, const tier_job *j) {
     } else if (no_room || rc == CHRONIK_ESHUTDOWN) {
         return rc;
     } else {
+        if (j->bad_stream) cnk_tier_damage_note(t, j->bad_stream);
         cnk_tier_pack_spoilt(t, at, &j->error); /* until the next start */
     }
     return 0;
@@ -194,7 +138,7 @@ void cnk_tier_collect_done(cnk_tier *t) {
         return;
     }
     int rc = old_done(t, j);
-    if (j->spreads) spread_done(t, j);
+    if (j->spreads) cnk_tier_spread_done(t, j);
     if (j->made && (rc = cnk_tier_pack_add(t, j->made)) != 0) { /* the next start finds it */
         cnk_error(&why, rc, 0, "%s: no memory to use it", j->made->path);
         cnk_pack_unref(j->made);

@@ -311,6 +311,7 @@ static void stream_stuck(cnk_tier *t, uint64_t stream, const chronik_error *why)
     tier_stream *s = cnk_tier_stream_locked(t, stream, true);
     if (s) s->stuck = true;
     cnk_tier_unlock(t);
+    cnk_tier_damage_note(t, stream);
     if (t->events.damaged) t->events.damaged(t->events_arg, CNK_STREAM_GROUP(stream), why);
 }
 

@@ -164,11 +164,23 @@ static int keep_live(tier_job *j, kept **ret_kept, size_t *ret_count) {
     return 0;
 }
 
+/* A pack has one section of a stream. If another pack has entries between two of these, the later ones stay where they are. */
+static size_t stop_at_gaps(kept *all, size_t count) {
+    size_t left = 0;
+    for (size_t i = 0; i < count; i++) {
+        const cnk_pack_section *before = left > 0 ? all[left - 1].s : NULL;
+        if (!before || before->stream != all[i].s->stream || all[i].first_index <= before->last_index + 1)
+            all[left++] = all[i];
+    }
+    return left;
+}
+
 /* Of the sections of several full packs, in order: those of the next streams that make a pack together. ECANCELED: most streams are in
  * one of the packs only, and nothing would be won. */
 static int cut_streams(tier_job *j, kept *all, size_t *count) {
     size_t streams = 0, from = 0, end;
     uint64_t bytes = 0, entries = 0;
+    *count = stop_at_gaps(all, *count);
     for (size_t i = 0; i < *count; i++) streams += i == 0 || all[i].s->stream != all[i - 1].s->stream;
     /* A stream may end up in two packs: unless there are fewer sections afterwards, this would go on for ever. */
     if (j->stream_from == 0 && (streams * 2 > *count || streams + j->old_count + 1 >= *count)) {

@@ -182,3 +182,10 @@ int cnk_tier_entries_read(cnk_tier *t, uint64_t stream, uint64_t index, uint32_t
     if (w.pages) cnk_pages_free(w.pages, w.capacity);
     return ret->count > 0 ? 0 : rc ? rc : CHRONIK_ENOTFOUND;
 }
+
+uint64_t cnk_tier_unstored_index(cnk_tier *t, uint64_t group, uint64_t index) {
+    cnk_tier_lock(t);
+    const uint64_t stored = cnk_tier_stored_to_locked(t, group, index, false);
+    cnk_tier_unlock(t);
+    return stored + 1;
+}

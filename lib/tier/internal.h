@@ -35,6 +35,7 @@ typedef struct tier_pack {
     uint32_t live_sections;
     uint64_t live_bytes, payload_bytes, entries;
     bool spreading;          /* its streams go to new packs, a part of them after the other */
+    bool followed;           /* spreading has been tried with the packs that hold its streams' earlier entries */
     bool spoilt;             /* damaged, which has been told: neither thinned out, merged nor deleted */
     bool far;                /* a segment: in a tier_stored, not in tier->packs */
     bool checked, committed; /* of a segment: it has been opened since the start; it is one for good */
@@ -57,6 +58,7 @@ typedef struct tier_stream {
     cnk_list dropped_link; /* in tier->dropped */
     uint64_t group;        /* under which it is in tier->groups; 0: it is not */
     bool attached, dropped;
+    bool damaged;           /* entries are missing or unreadable */
     bool stuck;             /* the WAL's copy of an entry is damaged: it stays where it is, for fsck */
     uint64_t bytes;         /* of all sections, as far as they are wanted */
     uint64_t first_wanted;  /* what lies before it has been trimmed, and that is durable */
@@ -297,6 +299,7 @@ struct cnk_tier {
     uint64_t wanted_seq; /* the space of packs up to this one is wanted, but the store does not have all of them */
     cnk_list dropped;    /* streams; those without sections are forgotten */
     cnk_map cleaned;     /* id → tier_cleaned */
+    uint64_t damage_count;
     uint32_t next_instance;
     tier_death *deaths;
     size_t death_count, death_capacity;
@@ -354,6 +357,8 @@ tier_stream *cnk_tier_group_locked(cnk_tier *t, tier_stream *s); /* found by bot
 int cnk_tier_pack_add(cnk_tier *t, cnk_pack *pack);
 /* The first of its entries that is wanted; 0: none. */
 uint64_t cnk_tier_section_wanted_locked(cnk_tier *t, const cnk_pack *pack, const cnk_pack_section *x);
+/* The stream's first section that begins at the index or after it. */
+size_t cnk_tier_section_from(const tier_stream *s, uint64_t first_index);
 void cnk_tier_pack_remove(cnk_tier *t, tier_pack *p);
 void cnk_tier_pack_left_locked(cnk_tier *t, tier_pack *p); /* it is not among the open ones any more */
 /* A reference to the pack, which stays open, or can be opened, until it is given back. */
@@ -370,6 +375,7 @@ void cnk_tier_pack_spoilt(cnk_tier *t, const cnk_pack *pack, const chronik_error
 bool cnk_tier_trim_counts_locked(const tier_stream *s, uint64_t first_index);
 void cnk_tier_sections_kill_locked(cnk_tier *t, tier_stream *s, uint64_t first_index);
 bool cnk_tier_deaths_settle(cnk_tier *t); /* those that are durable now; false: some are not */
+void cnk_tier_damage_note(cnk_tier *t, uint64_t name);
 void cnk_tier_stream_dropped_locked(cnk_tier *t, tier_stream *s);
 void cnk_tier_stream_forget_locked(cnk_tier *t, tier_stream *s);
 void cnk_tier_streams_forget_dropped(cnk_tier *t);
@@ -469,6 +475,10 @@ typedef enum tier_collecting {
 } tier_collecting;
 bool cnk_tier_collect(cnk_tier *t, tier_collecting what);
 void cnk_tier_collect_done(cnk_tier *t);
+
+/* spread.c: home */
+void cnk_tier_spread_choose(cnk_tier *t, tier_job *j); /* takes the packs into use, if there are any */
+void cnk_tier_spread_done(cnk_tier *t, const tier_job *j);
 
 /* names.c */
 #define TIER_ASIDE ".damaged" /* behind the name of what fsck has put aside; its number is not given again */

@@ -259,6 +259,7 @@ int cnk_tier_stream_attach(cnk_tier_port *p, cnk_wal_stream *stream, chronik_err
     else if (packed > state.released_index)
         cnk_wal_stream_release_to(stream, packed, end_offset);
     if (why.code == 0) return 0;
+    if (why.code == CHRONIK_ECORRUPT) cnk_tier_damage_note(t, state.id);
     if (why.code == CHRONIK_ECORRUPT && t->events.damaged) t->events.damaged(t->events_arg, group, &why);
     return cnk_error_because(err, why.code, &why);
 }

@@ -222,6 +222,12 @@ bool cnk_tier_segment_unchecked(cnk_tier *tier, uint64_t group); /* any thread, 
 void cnk_tier_let_go(cnk_tier *tier, uint64_t group, int64_t since_ms, uint64_t bytes);
 /* The first offset that packs here have, or `start`, where no segment has it: packs go without gaps to the log. */
 int64_t cnk_tier_local_start(cnk_tier *tier, uint64_t group, int64_t start);
+uint64_t cnk_tier_unstored_index(cnk_tier *tier, uint64_t group,
+                                 uint64_t index); /* from it on, the first that no segment has */
+
+/* Any thread. The tier has found entries of the group missing or unreadable, by itself. The count grows with each finding. */
+bool cnk_tier_stream_damaged(cnk_tier *tier, uint64_t group);
+uint64_t cnk_tier_damage_count(cnk_tier *tier);
 
 /* The packs with something that is wanted, and that the store does not have: what is taken can be read until it is given back. The array is the
  * caller's. ENOMEM. Any thread, like the next two; reading blocks. */
@@ -295,7 +301,7 @@ typedef struct cnk_tier_stats {
     uint64_t segments, segment_bytes; /* in the object store */
     uint64_t uploads, uploaded_bytes, upload_failures;
     uint64_t evicted_bytes; /* that the store has, and that are not here any more */
-    bool paused, busy;
+    bool paused;
 } cnk_tier_stats;
 void cnk_tier_stats_get(cnk_tier *tier, cnk_tier_stats *ret_stats); /* any thread */
 

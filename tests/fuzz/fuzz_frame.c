@@ -48,9 +48,9 @@ static void h_asked(void *arg, const cnk_asked *asked, cnk_reader question) {
     CNK_ASSERT(asked->from == 2);
     while (cnk_reader_left(&question) > 0) sum += cnk_read_u8(&question);
 }
-static void h_led(void *arg, uint64_t stream, cnk_leader leader) {
+static void h_led(void *arg, uint64_t stream, cnk_leader leader, const cnk_meta_list *out_of_sync) {
     (void)arg, (void)stream;
-    CNK_ASSERT(leader.id == 2);
+    CNK_ASSERT(leader.id == 2 && out_of_sync->count <= CNK_META_REPLICAS_MAX);
 }
 static void h_silent(void *arg, uint64_t member, bool first) { (void)arg, (void)member, (void)first; }
 static void h_met(void *arg, int32_t node) { (void)arg, (void)node; }

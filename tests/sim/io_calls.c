@@ -49,6 +49,8 @@ static uint64_t latency_ns(sim_world *world, sim_op op) {
     }
 }
 
+void sim_world_hang(sim_world *world, bool hung) { world->hung = hung; }
+
 static call dead_call(call c) {
     c.code = CHRONIK_EIO;
     c.verdict = NOTHING;
@@ -63,6 +65,7 @@ static call call_begin(sim_world *world, sim_op op, const char *path, chronik_er
     assert(!world->in_loop); /* a blocking call on a running shard */
     if (world->dead) return dead_call(c);
     sim_pass(world, latency_ns(world, op));
+    while (op == SIM_SYNC && world->hung && !world->dead) sim_pass(world, SIM_MILLISECOND);
     if (world->dead) { /* in the middle of this one */
         c = dead_call(c);
         c.verdict = world->crashed ? draw_middle(world) : NOTHING;

@@ -7,6 +7,9 @@
  * Clients make topics at any node, and write to whichever leads; what was not answered they send again, with the same sequence. Checked:
  *  - while it runs: no node finds its log damaged, and nobody is told that an acknowledged batch is missing;
  *  - when nothing is in the way: within a bounded time every topic is there, every partition has one leader, and every client is answered;
+ *  - clients are answered while one node's disk hangs;
+ *  - records that are damaged on one node's disk reach no reader, and its replicas are replaced;
+ *  - in the end all nodes say that all replicas are in sync;
  *  - in the end each partition is led by its first replica;
  *  - a cluster without a secret that gets one, node by node, wants proofs of all in the end;
  *  - where nobody asks for anything, partitions sleep, and whoever dies then is missed all the same;
@@ -80,7 +83,8 @@ typedef struct node {
     uint8_t disks; /* that it has lost */
     bool knows;    /* the secret */
     bool proofs;   /* has written down that all prove who they are */
-    uint64_t back_at, still_until;
+    uint64_t back_at, still_until, hung_until;
+    bool rots; /* bits of records flip on its disk */
 } node;
 
 typedef struct lane {
@@ -157,7 +161,7 @@ typedef struct sim {
 } sim;
 
 static sim *the_sim;
-static struct { uint64_t acked, repeated, kills, resets, refused, refilled, moves, disks, woken; } totals;
+static struct { uint64_t acked, repeated, kills, resets, refused, refilled, moves, disks, woken, repaired; } totals;
 static const char *const topic_names[TOPICS] = {"one", "two"};
 
 static uint64_t below(sim *t, uint64_t n) { return cnk_rng_below(&t->rng, n); }
@@ -316,13 +320,14 @@ static void on_notice(void *arg, int code, const char *text) {
     trace(the_sim, "node %d says: %s", n->index + 1, text);
     const bool early =
         code == CHRONIK_EPROTO && the_sim->replaced.done; /* not all know the new disk at the same moment */
-    if (alive(n) && !early && (code == CHRONIK_ECORRUPT || code == CHRONIK_EPROTO))
+    if (alive(n) && !early &&
+        ((code == CHRONIK_ECORRUPT && (!n->rots || strstr(text, "contradicts"))) || code == CHRONIK_EPROTO))
         violation(the_sim, "node %d: %s", n->index + 1, text);
 }
 static void on_proved(void *arg) { ((node *)arg)->proofs = true; }
 static void on_sealed(void *arg, uint32_t file_seq) { cnk_tier_sealed(((node *)arg)->tier, file_seq); }
 static void on_damaged(void *arg, uint64_t stream, const chronik_error *what) {
-    if (alive(arg))
+    if (alive(arg) && !((const node *)arg)->rots)
         violation(the_sim, "node %d: stream %llu: %s", ((const node *)arg)->index + 1, (unsigned long long)stream,
                   what->text);
 }
@@ -373,6 +378,7 @@ static void shut(sim *t, node *n, sim_crash how) {
         cnk_members_stats members;
         cnk_broker_members_get(n->broker, &members);
         totals.refilled += members.refilled;
+        totals.repaired += members.repaired;
     }
     cnk_broker_free(n->broker);
     cnk_tier_free(n->tier);
@@ -687,7 +693,7 @@ static void move(sim *t) {
 
 /* A node loses its disk, once: nobody can lose two. It comes back when the others have been told of the new one. */
 static void lose_disk(sim *t, node *n) {
-    if (t->replaced.waits || t->replaced.done) return;
+    if (t->replaced.waits || t->replaced.done || t->nodes[0].rots) return;
     trace(t, "node %d has lost its disk", n->index + 1);
     shut(t, n, SIM_CRASH_POWER);
     sim_disk_free(n->disk);
@@ -744,6 +750,33 @@ static void members(sim *t) {
 
 static void run_hand_over(void *arg) { (void)cnk_broker_hand_over(((node *)arg)->broker); }
 
+typedef struct rot {
+    const sim_disk *disk;
+    uint64_t seen, pos;
+    char path[200];
+} rot;
+
+/* Draws one of all records' values, which are mostly blanks. */
+static void look_for_records(void *arg, const char *path, uint64_t size) {
+    rot *r = arg;
+    char bytes[16];
+    for (uint64_t pos = below(the_sim, 1000); pos + sizeof bytes < size; pos += 997) {
+        if (!sim_disk_peek(r->disk, path, pos, bytes, sizeof bytes) ||
+            memcmp(bytes, "                ", sizeof bytes) != 0)
+            continue;
+        if (below(the_sim, ++r->seen) != 0) continue;
+        r->pos = pos + sizeof bytes / 2;
+        snprintf(r->path, sizeof r->path, "%s", path);
+    }
+}
+
+static void flip_a_bit(sim *t, node *n) {
+    rot r = {.disk = n->disk};
+    sim_disk_each(n->disk, look_for_records, &r);
+    if (r.seen > 0 && sim_disk_flip(n->disk, r.path, r.pos, 0))
+        trace(t, "node %d: a bit flips in %s at %llu", n->index + 1, r.path, (unsigned long long)r.pos);
+}
+
 static void trouble(sim *t) {
     node *n = &t->nodes[any_node(t)];
     const uint64_t what = below(t, 1500);
@@ -758,6 +791,11 @@ static void trouble(sim *t) {
         sim_world_on(n->world, 0, run_hand_over, n);
     } else if (what == 11 && chance(t, 1, 2)) {
         lose_disk(t, n);
+    } else if (what == 14) {
+        trace(t, "node %d: its disk hangs", n->index + 1);
+        n->hung_until = t->step + below(t, 800);
+    } else if (what >= 15 && what < 20 && t->nodes[0].rots) {
+        flip_a_bit(t, &t->nodes[0]);
     } else if (what == 2) {
         n->still_until = t->step + below(t, 600);
     } else if (what < 6) {
@@ -786,6 +824,7 @@ static void step(sim *t) {
         }
         if (n->world == NULL && t->step >= n->back_at) boot(t, n);
         for (int l = 0; n->still_until == t->step && l < LANES; l++) tail(t, &t->woken[l], &t->lanes[l], i);
+        if (n->world) sim_world_hang(n->world, n->hung_until > t->step);
         if (awake(t, n)) sim_world_run(n->world, STEP_US * SIM_MICROSECOND);
     }
     if (t->failed) return;
@@ -826,7 +865,7 @@ static bool all_have(const sim *t, const cnk_meta_partition *mp) {
     for (unsigned i = 0; i < mp->replica_count; i++) {
         const node *n = &t->nodes[mp->replicas[i] - 1];
         const cnk_partition *p = alive(n) ? cnk_shard_partition(shard_of(n), mp->stream) : NULL;
-        if (p == NULL || p->replica == NULL || p->replica->raft == NULL) return false;
+        if (p == NULL || p->replica == NULL || p->replica->raft == NULL || p->damaged) return false;
     }
     return true;
 }
@@ -956,6 +995,7 @@ static void until_well(sim *t, int without, const char *what) {
 }
 
 static void check_batch(sim *t, const lane *l, int at, const cnk_batch *b, int32_t *next) {
+    if (!cnk_batch_crc_valid(b)) violation(t, "node %d serves a damaged batch", at + 1);
     if (b->base_sequence != *next || (b->base_sequence < l->sequence && l->acked[b->base_sequence] != b->base_offset))
         violation(t, "node %d, topic %s, partition %d: batch %d is at offset %lld, where %d belongs", at + 1,
                   topic_names[l->topic], l->partition, b->base_sequence, (long long)b->base_offset, *next);
@@ -1055,22 +1095,49 @@ static void doze(sim *t) {
     if (!t->failed) until_well(t, -1, "after the quiet");
 }
 
+static void hang(sim *t) {
+    node *n = &t->nodes[any_node(t)];
+    trace(t, "node %d: its disk hangs until all clients are answered", n->index + 1);
+    n->hung_until = UINT64_MAX;
+    until_well(t, n->index, "with a disk that hangs");
+    n->hung_until = 0;
+    until_well(t, -1, "after a disk has hung");
+}
+
+static bool all_in_sync(const sim *t) {
+    for (int i = 0; i < t->count * LANES; i++) {
+        const node *n = &t->nodes[i / LANES];
+        const lane *l = &t->lanes[i % LANES];
+        const cnk_meta_topic *topic =
+            cnk_meta_topic_by_name(cnk_shard_image(shard_of(n)), topic_names[l->topic], strlen(topic_names[l->topic]));
+        for (int r = 0; r < REPLICAS; r++)
+            if (!cnk_broker_in_sync(n->broker, &topic->partitions[l->partition],
+                                    topic->partitions[l->partition].replicas[r]))
+                return false;
+    }
+    return true;
+}
+
 static void heal(sim *t) {
     t->calm = true;
     t->quiet_until = 0;
     memset(t->cut, 0, sizeof t->cut);
     for (int i = 0; i < t->count; i++) {
-        t->nodes[i].still_until = 0;
+        t->nodes[i].still_until = t->nodes[i].hung_until = 0;
         if (!t->replaced.waits || t->replaced.node != i) t->nodes[i].back_at = 0;
         if (t->nodes[i].world) sim_world_crash_in(t->nodes[i].world, 0);
     }
     until_well(t, -1, "at the end");
+    /* Damage that nobody has found yet is a failure already, and the cluster bears no second one. */
+    const bool rots = t->nodes[0].rots;
+    if (!t->failed && !rots) hang(t);
     for (int i = 0; i < t->count && !t->failed; i++) {
         trace(t, "without node %d", i + 1);
         shut(t, &t->nodes[i], SIM_CRASH_POWER);
         t->nodes[i].back_at = UINT64_MAX;
-        until_well(t, i, "without a node");
-        for (int l = 0; l < LANES && !t->failed; l++) read_all(t, &t->lanes[l]);
+        const bool bears = !rots || i == 0;
+        if (bears) until_well(t, i, "without a node");
+        for (int l = 0; bears && l < LANES && !t->failed; l++) read_all(t, &t->lanes[l]);
         t->nodes[i].back_at = 0;
         until_well(t, -1, "with a node that came back");
     }
@@ -1079,11 +1146,17 @@ static void heal(sim *t) {
         step(t);
         if (t->step > until) violation(t, "leaders do not go home");
     }
+    for (int l = 0; rots && l < LANES && !t->failed; l++) read_all(t, &t->lanes[l]);
+    if (rots) until_well(t, -1, "after damage");
+    while (!t->failed && !all_in_sync(t)) {
+        step(t);
+        if (t->step > until) violation(t, "replicas are said to be out of sync");
+    }
     while (!t->failed && !all_prove(t)) {
         step(t);
         if (t->step > until) violation(t, "not all nodes want proofs");
     }
-    if (!t->failed) doze(t);
+    if (!t->failed && !rots) doze(t);
 }
 
 static bool run_seed(sim_run *run) {
@@ -1109,6 +1182,7 @@ static bool run_seed(sim_run *run) {
             }
     }
     t->secrets = run->seed / 2 % 3;
+    t->nodes[0].rots = run->seed % 5 == 0;
     t->small = chance(t, 1, 2);
     t->sleep_ticks = (uint16_t)(5 + below(t, 60));
     t->naps = chance(t, 1, 3);
@@ -1134,10 +1208,13 @@ static bool run_seed(sim_run *run) {
 
 /* ---- the program -------------------------------------------------------------------------------------------------------------- */
 
-static const char *const bugs[] = {"none",      "sure", "drops-early", "says-unsynced", "commits-unsynced",
-                                   "sleeps-on", NULL};
+static const char *const bugs[] = {"none",      "sure",     "drops-early", "says-unsynced", "commits-unsynced",
+                                   "sleeps-on", "hangs-on", NULL};
 static void bug_set(size_t bug) {
-    cnk_broker_bug = bug == 1 ? CNK_BROKER_BUG_SURE : bug == 2 ? CNK_BROKER_BUG_DROPS_EARLY : CNK_BROKER_BUG_NONE;
+    cnk_broker_bug = bug == 1   ? CNK_BROKER_BUG_SURE
+                     : bug == 2 ? CNK_BROKER_BUG_DROPS_EARLY
+                     : bug == 6 ? CNK_BROKER_BUG_HANGS_ON
+                                : CNK_BROKER_BUG_NONE;
     cnk_replica_bug = bug == 3   ? CNK_REPLICA_BUG_SAYS_UNSYNCED
                       : bug == 4 ? CNK_REPLICA_BUG_COMMITS_UNSYNCED
                       : bug == 5 ? CNK_REPLICA_BUG_SLEEPS_ON
@@ -1145,11 +1222,12 @@ static void bug_set(size_t bug) {
 }
 
 static void print_totals(void) {
-    printf("%llu batches acknowledged, %llu of them sent again; %llu stops, %llu broken connections, "
-           "%llu bytes from packs, %llu moves, %llu lost disks, %llu leaders died in their sleep",
-           (unsigned long long)totals.acked, (unsigned long long)totals.repeated, (unsigned long long)totals.kills,
-           (unsigned long long)totals.resets, (unsigned long long)totals.refilled, (unsigned long long)totals.moves,
-           (unsigned long long)totals.disks, (unsigned long long)totals.woken);
+    printf(
+        "%llu batches acknowledged, %llu of them sent again; %llu stops, %llu broken connections, "
+        "%llu bytes from packs, %llu moves, %llu lost disks, %llu leaders died in their sleep, %llu replicas repaired",
+        (unsigned long long)totals.acked, (unsigned long long)totals.repeated, (unsigned long long)totals.kills,
+        (unsigned long long)totals.resets, (unsigned long long)totals.refilled, (unsigned long long)totals.moves,
+        (unsigned long long)totals.disks, (unsigned long long)totals.woken, (unsigned long long)totals.repaired);
 }
 
 int main(int argc, char **argv) {

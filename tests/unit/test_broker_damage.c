@@ -114,7 +114,7 @@ static void open_old(size_t shards, int where) {
     }
     world_reopen(&w);
     cnk_tier_stats tier = {.files_waiting = 1};
-    while (w.tier && (tier.files_waiting > 0 || tier.busy)) {
+    while (w.tier && tier.files_waiting > 0) {
         (void)fetch(&w, "t", 0, 0); /* the first loop runs */
         cnk_tier_stats_get(w.tier, &tier);
     }
