@@ -279,14 +279,15 @@ void cnk_shard_stats_get(cnk_shard *shard, cnk_shard_stats *ret_stats); /* any t
 /* Bugs that a test can put back, to see that the simulation finds them. */
 enum cnk_broker_bug {
     CNK_BROKER_BUG_NONE,
-    CNK_BROKER_BUG_LOSE_WAKE,   /* a fetch forgets that data has come while other shards had not answered */
-    CNK_BROKER_BUG_WATCH_BLIND, /* a watch does not look at what has happened before it was armed */
-    CNK_BROKER_BUG_RESUME,      /* a topic that is made anew has the offsets of the one before */
-    CNK_BROKER_BUG_TOMBSTONE,   /* tombstones that a coordinator may still need are compacted away */
-    CNK_BROKER_BUG_SURE,        /* a leader refuses offsets and sequences without asking whether it still leads */
-    CNK_BROKER_BUG_HANGS_ON,    /* a node whose disk hangs keeps what it leads */
-    CNK_BROKER_BUG_DROPS_EARLY, /* a start drops streams that its old metadata does not know */
-    CNK_BROKER_BUG_UNSEEN,      /* a segment is recorded though its upload has failed */
+    CNK_BROKER_BUG_LOSE_WAKE,      /* a fetch forgets that data has come while other shards had not answered */
+    CNK_BROKER_BUG_WATCH_BLIND,    /* a watch does not look at what has happened before it was armed */
+    CNK_BROKER_BUG_RESUME,         /* a topic that is made anew has the offsets of the one before */
+    CNK_BROKER_BUG_TOMBSTONE,      /* tombstones that a coordinator may still need are compacted away */
+    CNK_BROKER_BUG_SURE,           /* a leader refuses offsets and sequences without asking whether it still leads */
+    CNK_BROKER_BUG_HANGS_ON,       /* a node whose disk hangs keeps what it leads */
+    CNK_BROKER_BUG_MARKER_DROPPED, /* a partition without a leader is taken for a deleted one */
+    CNK_BROKER_BUG_DROPS_EARLY,    /* a start drops streams that its old metadata does not know */
+    CNK_BROKER_BUG_UNSEEN,         /* a segment is recorded though its upload has failed */
     CNK_BROKER_BUG_COUNT
 };
 extern enum cnk_broker_bug cnk_broker_bug;

@@ -21,6 +21,7 @@ int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
     if (shard->stopping) return CHRONIK_ESHUTDOWN;
     /* A heartbeat is answered as by Kafka: no session ends while the coordinator loads. */
     head->while_loading = head->kind == CNK_GROUP_HEARTBEAT ? 0 : CHRONIK_ECOORDINATORLOADING;
+    head->current = shard->broker->nodes && head->kind == CNK_GROUP_OFFSET_FETCH;
     op->image_version = shard->image->version;
     op->trip.call = head;
     op->trip.outdated = outdated;

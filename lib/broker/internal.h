@@ -421,7 +421,9 @@ int cnk_nodes_unpark(
 void cnk_nodes_image(cnk_broker *broker);                               /* the metadata has changed */
 bool cnk_nodes_confirmed(const cnk_broker *broker);                     /* it is as new as that of the others was */
 uint64_t cnk_nodes_version(const cnk_broker *broker, uint64_t version); /* that all nodes have, as far as they are up */
-bool cnk_nodes_retry(cnk_broker *broker);                               /* true: there is something to try again */
+/* In a cluster: the image has all that was committed before the first of these calls. *since is 0 then; after false, call again. */
+bool cnk_nodes_current(cnk_broker *broker, uint64_t *since);
+bool cnk_nodes_retry(cnk_broker *broker); /* true: there is something to try again */
 
 /* The nodes that the image has; before it has any, those that the cluster began with. None: it is a single node. */
 cnk_voters cnk_nodes_of(const cnk_broker *broker, const cnk_meta_image *image);

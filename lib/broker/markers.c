@@ -8,6 +8,10 @@
  * newer epoch of the producer, there is nothing to end. Markers may be repeated (log/transactions.c), so nothing is remembered here: after
  * a crash the coordinator sends them again.
  *
+ * In a cluster only current metadata can say that a partition is gone (current.c). A partition without a leader, or one that has left
+ * this node, is still there. A node that is asked by another one writes the marker or refuses it, and never keeps it for later: by then
+ * a repeated one may have been written, and the producer's next transaction be open.
+ *
  * Owner of the whole: the coordinator's shard. Of each marker: the partition's, until it comes home. */
 #include "base/assert.h"
 #include "base/mem.h"
@@ -22,8 +26,9 @@ typedef struct mark {
     uint64_t stream, index;
     size_t which; /* of the partitions that were asked for */
     int code;
-    cnk_meta_leader *leader;   /* NULL: no node but this one can be asked to write it */
-    cnk_meta_leaders *leaders; /* a reference, for its sake */
+    cnk_text topic; /* where another node may lead it; else p is NULL */
+    int32_t partition;
+    uint64_t missing; /* since when the metadata lacks it, for cnk_nodes_current */
     cnk_cluster_call call;
 } mark;
 
@@ -36,7 +41,7 @@ struct cnk_coord_marks {
     int *codes; /* NULL; or of each partition */
     size_t open, count;
     chronik_post post; /* of one without partitions */
-    mark marks[];
+    mark marks[];      /* then their topics' names */
 };
 
 static void run_at_owner(chronik_post *post);
@@ -50,6 +55,11 @@ static void send(cnk_shard *from, cnk_shard *to, chronik_post *post) {
         to->loop->ops->post(to->loop->self, post);
 }
 
+static const cnk_meta_partition *find(const cnk_shard *shard, cnk_text name, int32_t partition) {
+    const cnk_meta_topic *topic = cnk_meta_topic_by_name(shard->image, name.p, name.len);
+    return topic && partition >= 0 && partition < topic->partition_count ? &topic->partitions[partition] : NULL;
+}
+
 /* ---- the coordinator's shard ------------------------------------------------------------------------------------ */
 
 static void end_if_all(cnk_coord_marks *all) {
@@ -57,7 +67,6 @@ static void end_if_all(cnk_coord_marks *all) {
     if (all->open > 0) return;
     for (size_t i = 0; i < all->count && all->codes; i++) all->codes[all->marks[i].which] = all->marks[i].code;
     if (all->done) all->done(all->arg, all->code);
-    for (size_t i = 0; i < all->count; i++) cnk_meta_leaders_unref(all->marks[i].leaders);
     cnk_free(all);
     cnk_shard_release(home);
 }
@@ -66,25 +75,29 @@ static void run_none(chronik_post *post) { end_if_all(CNK_CONTAINER(post, cnk_co
 
 int cnk_markers_send(cnk_shard *shard, const cnk_marker *marker, const cnk_txn_partition *partitions, size_t count,
                      void (*done)(void *arg, int code), void *arg, cnk_coord_marks **ret_marks) {
-    cnk_coord_marks *all = cnk_calloc(1, sizeof *all + count * sizeof(mark));
+    const bool cluster = shard->broker->nodes != NULL;
+    size_t name_bytes = 0;
+    for (size_t i = 0; i < count && cluster; i++) name_bytes += partitions[i].topic.len;
+    cnk_coord_marks *all = cnk_calloc(1, sizeof *all + count * sizeof(mark) + name_bytes);
     if (all == NULL) return CHRONIK_ENOMEM;
+    char *names = (char *)&all->marks[count];
     *all = (cnk_coord_marks){.home = shard, .marker = *marker, .done = done, .arg = arg, .post.run = run_none};
     cnk_shard_hold(shard);
     for (size_t i = 0; i < count; i++) {
         const cnk_txn_partition *p = &partitions[i];
-        const cnk_meta_topic *topic = cnk_meta_topic_by_name(shard->image, p->topic.p, p->topic.len);
-        if (topic == NULL || p->partition < 0 || p->partition >= topic->partition_count) continue; /* deleted */
+        const cnk_meta_partition *found = find(shard, p->topic, p->partition);
+        if (found == NULL && (!cluster || p->topic.len == 0)) continue; /* deleted */
         mark *m = &all->marks[all->open++];
         m->all = all;
         m->which = i;
-        m->stream = topic->partitions[p->partition].stream;
+        m->stream = found ? found->stream : 0;
         m->owner = cnk_shard_owner(shard->broker, m->stream);
         m->post.run = run_at_owner;
         cnk_list_init(&m->node);
-        if (shard->broker->nodes == NULL) continue;
-        m->leader = topic->partitions[p->partition].leader;
-        m->leaders = topic->leaders;
-        cnk_meta_leaders_ref(m->leaders);
+        if (!cluster) continue;
+        m->topic = (cnk_text){memcpy(names, p->topic.p, p->topic.len), p->topic.len};
+        m->partition = p->partition;
+        names += p->topic.len;
     }
     const size_t open = all->count = all->open; /* `all` may end with the last of them, but not in here */
     for (size_t i = 0; i < open; i++) send(shard, all->marks[i].owner, &all->marks[i].post);
@@ -169,6 +182,10 @@ static int propose(cnk_partition *p, const cnk_marker *marker, cnk_replica_place
 
 /* Not yet: the partition has no leader, or another one than was thought. */
 static void later(mark *m) {
+    if (m->owner->broker->nodes && m->topic.p == NULL) { /* the node that has asked tries again */
+        go_home(m, CHRONIK_ENOTLEADER);
+        return;
+    }
     cnk_list_push_back(&m->owner->markers.later, &m->node);
     cnk_shard_retry_later(m->owner);
 }
@@ -184,31 +201,40 @@ static void afar_written(cnk_cluster_call *call, int code, cnk_reader answer) {
         later(m);
 }
 
-/* Is it another node's? */
+/* False: this node leads the partition. */
 static bool send_afar(mark *m) {
+    const cnk_meta_partition *found = find(m->owner, m->topic, m->partition);
+    if (found == NULL) {
+        if (cnk_nodes_current(m->owner->broker, &m->missing))
+            go_home(m, CHRONIK_EUNKNOWNTOPIC);
+        else
+            later(m);
+        return true;
+    }
+    m->stream = found->stream;
     const cnk_partition *p = cnk_shard_partition(m->owner, m->stream);
     const cnk_replica_role role = p && p->replica ? cnk_replica_role_of(p->replica) : CNK_ROLE_FOLLOWER;
-    if (m->leader == NULL || role == CNK_ROLE_LEADER || role == CNK_ROLE_ELECTED || m->owner->stopping) return false;
-    const cnk_leader leader = cnk_leader_of(m->leader);
+    if (role == CNK_ROLE_LEADER || role == CNK_ROLE_ELECTED) return false;
+    const int32_t leader = cnk_leader_of(found->leader).id;
     m->call.done = afar_written;
-    if (leader.id < 0 && leader.epoch >= 0)
-        go_home(m, CHRONIK_EUNKNOWNTOPIC); /* deleted */
-    else if (!cnk_ask_marker(m->owner, m->stream, &m->all->marker, leader.id, &m->call))
+    if (leader < 0 && BROKER_BUG(MARKER_DROPPED))
+        go_home(m, CHRONIK_EUNKNOWNTOPIC);
+    else if (!cnk_ask_marker(m->owner, m->stream, &m->all->marker, leader, &m->call))
         later(m);
     return true;
 }
 
 static void write_marker(mark *m) {
-    if (m->owner->broker->nodes && send_afar(m)) return;
     cnk_shard *shard = m->owner;
-    cnk_partition *p = cnk_shard_partition(shard, m->stream);
     cnk_replica_place place = {0, -1, -1};
-    if (p == NULL || p->gone) {
-        go_home(m, CHRONIK_EUNKNOWNTOPIC);
+    if (shard->stopping || (m->topic.p && m->all->done == NULL)) { /* the next coordinator sends its own */
+        go_home(m, CHRONIK_ESHUTDOWN);
         return;
     }
-    if (shard->stopping) {
-        go_home(m, CHRONIK_ESHUTDOWN);
+    if (m->topic.p && send_afar(m)) return;
+    cnk_partition *p = cnk_shard_partition(shard, m->stream);
+    if (p == NULL || p->gone) {
+        go_home(m, shard->broker->nodes ? CHRONIK_ENOTLEADER : CHRONIK_EUNKNOWNTOPIC);
         return;
     }
     /* It cannot be read now. Once it can, the transaction that is open there must not become part of the producer's next one. */
@@ -218,9 +244,8 @@ static void write_marker(mark *m) {
     }
     const int rc = propose(p, &m->all->marker, &place);
     m->index = place.index;
-    const bool afar = m->leader == NULL && shard->broker->nodes; /* whoever has asked finds the leader */
-    if ((rc == CHRONIK_ENOTLEADER && afar) || rc == CHRONIK_EPRODUCEREPOCH || rc == CHRONIK_ETXNCOORDINATOR ||
-        rc == CHRONIK_ESHUTDOWN || rc == CHRONIK_EFENCED) {
+    if (rc == CHRONIK_EPRODUCEREPOCH || rc == CHRONIK_ETXNCOORDINATOR || rc == CHRONIK_ESHUTDOWN ||
+        rc == CHRONIK_EFENCED) {
         go_home(m, rc);
     } else if (rc != 0 && rc != CHRONIK_EDUPLICATE) {
         later(m);
@@ -254,8 +279,7 @@ void cnk_markers_truncated(cnk_partition *p, uint64_t last_index_kept) {
         mark *m = CNK_CONTAINER(p->markers.waiting.prev, mark, node);
         if (m->index <= last_index_kept) break;
         cnk_list_remove(&m->node);
-        cnk_list_push_back(&p->shard->markers.later, &m->node);
-        cnk_shard_retry_later(p->shard);
+        later(m);
     }
 }
 

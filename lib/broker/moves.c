@@ -185,7 +185,7 @@ static void tend_partition(cnk_nodes *n, const cnk_meta_topic *topic, int32_t nu
     cnk_voters wanted;
     if (p) p->unwanted = !cnk_shard_has(cnk_nodes_shard(n), mp);
     const bool leads = p && !p->gone && p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
-    cnk_lag_look(n, mp, leads ? p->replica : NULL);
+    cnk_in_sync_look(n, mp, leads ? p->replica : NULL);
     if (!leads || mp->state != CNK_PARTITION_ONLINE || !wanted_of(n, mp, &wanted)) return;
     const cnk_replica_config *now = cnk_replica_config_of(p->replica);
     const cnk_meta_move move = cnk_meta_move_begin(topic, number);
@@ -378,7 +378,7 @@ static void on_due(cnk_deadline *deadline) {
         for (size_t t = 0; t < image->topic_count; t++)
             for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) tend_partition(n, image->by_id[t], i);
         n->round++;
-        cnk_lag_round(n);
+        cnk_in_sync_round(n);
         ask_stale(n);
         cnk_balance(n);
     }

@@ -33,8 +33,7 @@ typedef struct early {
     cnk_meta_list out_of_sync;
 } early;
 
-static void on_confirmed(cnk_replica_confirm *confirm, int code);
-static void on_confirm_answer(cnk_cluster_call *call, int code, cnk_reader answer);
+static void look(cnk_nodes *n);
 static void on_registered(cnk_cluster_call *call, int code, cnk_reader answer);
 static void on_image(cnk_nodes *n);
 
@@ -60,7 +59,7 @@ static bool set_leader(cnk_nodes *n, uint64_t stream, cnk_leader leader, const c
                                     : cnk_nodes_topic(first(n)->image, stream, &partition);
     if (topic == NULL) return false;
     cnk_meta_leader *now = topic->partitions[partition].leader;
-    if (leader.epoch >= cnk_leader_of(now).epoch) cnk_lag_heard(n, stream, out);
+    if (leader.epoch >= cnk_leader_of(now).epoch) cnk_in_sync_heard(n, stream, out);
     if (leader.epoch > cnk_leader_of(now).epoch) cnk_leader_set(now, leader);
     cnk_publisher_led(n->broker->publisher, topic);
     return true;
@@ -88,7 +87,7 @@ static void on_met(void *arg, int32_t node) {
     const cnk_partition *p;
     for (size_t it = 0; (p = cnk_map_next(&first(n)->partitions, &it)) != NULL;)
         if (p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER)
-            cnk_lag_tell(n, node, p->stream, (int32_t)cnk_replica_term(p->replica));
+            cnk_in_sync_tell(n, node, p->stream, (int32_t)cnk_replica_term(p->replica));
 }
 
 static void on_up(void *arg, int32_t node, bool up) {
@@ -229,13 +228,11 @@ int cnk_nodes_new(cnk_broker *broker, chronik_error *err) {
             n->known[n->known_count].down_ns = now_ns(n);
             n->known[n->known_count++].id = o->nodes.voter[i].node;
         }
-    cnk_list_init(&n->confirm.node);
     cnk_list_init(&n->refills);
     cnk_list_init(&n->copies);
-    cnk_list_init(&n->lag.all);
+    cnk_list_init(&n->behind.all);
     cnk_list_init(&n->damage.all);
-    n->confirm.run = on_confirmed;
-    n->confirm_call.done = on_confirm_answer;
+    n->current.heard = look;
     n->register_call.done = on_registered;
     cnk_cluster_options c = {.io = broker->io,
                              .loop = broker->shards[0].loop,
@@ -268,7 +265,7 @@ static void free_early(cnk_nodes *n) {
 
 void cnk_nodes_stop(cnk_broker *broker) {
     if (broker->nodes == NULL) return;
-    cnk_list_remove(&broker->nodes->confirm.node);
+    cnk_list_remove(&broker->nodes->current.confirm.node);
     cnk_cluster_stop(broker->nodes->cluster);
 }
 
@@ -283,7 +280,7 @@ void cnk_nodes_free(cnk_broker *broker) {
     if (n == NULL) return;
     cnk_refills_free(n);
     cnk_copies_free(n);
-    cnk_lag_free(n);
+    cnk_in_sync_free(n);
     cnk_damages_free(n);
     cnk_cluster_free(n->cluster);
     free_early(n);
@@ -292,12 +289,6 @@ void cnk_nodes_free(cnk_broker *broker) {
     cnk_map_free(&n->parked);
     cnk_free(n);
     broker->nodes = NULL;
-}
-
-int32_t cnk_broker_controller(const cnk_broker *broker) {
-    if (broker->nodes == NULL) return broker->options.node_id;
-    const int32_t leader = cnk_replica_leader(cnk_publisher_replica(broker->publisher));
-    return leader >= 0 && cnk_broker_node_up(broker, leader) ? leader : -1;
 }
 
 /* ---- members that are away ------------------------------------------------------------------------------------------- */
@@ -422,8 +413,8 @@ static void drop_parked(cnk_nodes *n) {
 
 static void look(cnk_nodes *n) {
     const cnk_replica *meta = cnk_publisher_replica(n->broker->publisher);
-    if (n->confirmed || !n->index_known) return;
-    if (cnk_replica_commit_index(meta) < n->confirmed_index && !BROKER_BUG(DROPS_EARLY)) return;
+    if (n->confirmed || n->current.answered == 0) return;
+    if (cnk_replica_commit_index(meta) < n->current.index && !BROKER_BUG(DROPS_EARLY)) return;
     n->confirmed = true;
     meet_all(n);
     drop_parked(n);
@@ -434,37 +425,6 @@ static void look(cnk_nodes *n) {
             "the cluster uses only what an earlier release knows: no ACLs, quotas or object store. Once all "
             "nodes run this release: chronikd cluster upgrade");
     cnk_publisher_look(n->broker->publisher);
-}
-
-static void confirmed(cnk_nodes *n, int code, uint64_t index) {
-    n->asking = false;
-    if (code == 0) {
-        n->index_known = true;
-        n->confirmed_index = index;
-    }
-    look(n);
-    if (!n->confirmed) cnk_shard_retry_later(first(n));
-}
-
-static void on_confirmed(cnk_replica_confirm *c, int code) {
-    confirmed(CNK_CONTAINER(c, cnk_nodes, confirm), code, c->index);
-}
-
-static void on_confirm_answer(cnk_cluster_call *call, int code, cnk_reader answer) {
-    const uint64_t index = cnk_read_le64(&answer);
-    confirmed(CNK_CONTAINER(call, cnk_nodes, confirm_call), code ? code : answer.error, index);
-}
-
-static void ask_confirm(cnk_nodes *n) {
-    cnk_replica *meta = cnk_publisher_replica(n->broker->publisher);
-    const int32_t leader = cnk_broker_controller(n->broker);
-    const cnk_writer nothing = {0};
-    if (n->confirmed || n->asking || n->index_known || leader < 0) return;
-    n->asking = true;
-    if (leader == n->broker->options.node_id)
-        cnk_replica_confirm_leader(meta, &n->confirm);
-    else if (cnk_cluster_ask(n->cluster, leader, CNK_ASK_CONFIRM, &nothing, &n->confirm_call) != 0)
-        n->asking = false;
 }
 
 /* ---- where this node is reached ---------------------------------------------------------------------------------------- */
@@ -570,7 +530,8 @@ static void on_image(cnk_nodes *n) {
 bool cnk_nodes_retry(cnk_broker *broker) {
     cnk_nodes *n = broker->nodes;
     if (n == NULL) return false;
-    ask_confirm(n);
+    if (n->current.answered == 0) cnk_current_ask(n);
+    look(n);
     if (!n->registered) enroll(n);
     return !n->confirmed || !n->registered;
 }

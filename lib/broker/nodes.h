@@ -54,10 +54,15 @@ typedef struct cnk_nodes {
     } known[CNK_CLUSTER_NODES_MAX];
     size_t known_count;
     /* What was recovered may be old: nothing is dropped, and nobody served, before this node knows all that is committed. */
-    bool confirmed, asking, index_known;
-    uint64_t confirmed_index;
-    cnk_cluster_call confirm_call;
-    cnk_replica_confirm confirm;
+    bool confirmed;
+    struct {                      /* current.c */
+        uint64_t asked, answered; /* questions, numbered from 1 */
+        uint64_t index;           /* of the last answer */
+        bool busy;
+        cnk_cluster_call call;
+        cnk_replica_confirm confirm;
+        void (*heard)(struct cnk_nodes *nodes);
+    } current;
     bool registered; /* the metadata says where this node is reached */
     bool registering;
     cnk_cluster_call register_call;
@@ -90,7 +95,7 @@ typedef struct cnk_nodes {
     struct {
         cnk_map by_stream;
         cnk_list all;
-    } lag;
+    } behind; /* in_sync.c */
     struct {
         cnk_map by_stream;
         cnk_list all; /* cnk_damage */
@@ -128,13 +133,16 @@ void cnk_nodes_after(const cnk_nodes *nodes, cnk_deadline *deadline, uint32_t ti
 /* Hands the lead to a node that is well and has all that is committed; `turn` chooses among several. False: none can have it. */
 bool cnk_nodes_step_back(const cnk_nodes *nodes, cnk_replica *replica, uint32_t turn);
 
-/* lag.c */
-void cnk_lag_look(cnk_nodes *nodes, const cnk_meta_partition *partition,
-                  const cnk_replica *led); /* each round; or NULL */
-void cnk_lag_round(cnk_nodes *nodes);
-void cnk_lag_tell(const cnk_nodes *nodes, int32_t node, uint64_t stream, int32_t epoch); /* as cnk_cluster_lead */
-void cnk_lag_heard(cnk_nodes *nodes, uint64_t stream, const cnk_meta_list *out_of_sync);
-void cnk_lag_free(cnk_nodes *nodes);
+/* current.c */
+void cnk_current_ask(cnk_nodes *nodes); /* unless a question is under way, or nobody leads */
+
+/* in_sync.c */
+void cnk_in_sync_look(cnk_nodes *nodes, const cnk_meta_partition *partition,
+                      const cnk_replica *led); /* each round; or NULL */
+void cnk_in_sync_round(cnk_nodes *nodes);
+void cnk_in_sync_tell(const cnk_nodes *nodes, int32_t node, uint64_t stream, int32_t epoch); /* as cnk_cluster_lead */
+void cnk_in_sync_heard(cnk_nodes *nodes, uint64_t stream, const cnk_meta_list *out_of_sync);
+void cnk_in_sync_free(cnk_nodes *nodes);
 
 /* damage.c: a leader's read from the entry on has failed with the code. True: that is damage of its replica, which is noted */
 bool cnk_damage_of_entries(cnk_nodes *nodes, const cnk_replica *replica, uint64_t index, int code);

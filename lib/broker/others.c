@@ -14,7 +14,7 @@ void cnk_nodes_send(cnk_broker *broker, cnk_replica *replica, const chronik_raft
 }
 
 void cnk_nodes_lead(cnk_broker *broker, uint64_t stream, int32_t epoch) {
-    if (broker->nodes) cnk_lag_tell(broker->nodes, -1, stream, epoch);
+    if (broker->nodes) cnk_in_sync_tell(broker->nodes, -1, stream, epoch);
 }
 
 void cnk_nodes_writable(cnk_broker *broker) {

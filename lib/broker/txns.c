@@ -20,6 +20,7 @@ int cnk_broker_txn(cnk_shard *shard, cnk_txn_call *op) {
     op->shard = shard;
     op->call.spare_id = -1;
     head->while_loading = CHRONIK_ECOORDINATORLOADING;
+    head->current = shard->broker->nodes && head->kind != CNK_TXN_LIST;
     cnk_list_init(&op->ids.node);
     ask(op);
     const bool found = cnk_coordinator_find(shard, CNK_COORD_TXN_TOPIC, op->partition, &op->trip);

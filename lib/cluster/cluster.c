@@ -327,6 +327,7 @@ static void miss(cnk_peer *p) {
     const cnk_cluster_hooks *h = &p->cluster->options.hooks;
     if (++p->missed % CNK_CLUSTER_SILENT_BEATS == 0 && !cnk_uuid_is_zero(&p->who.directory))
         h->silent(h->arg, p->member, p->missed == CNK_CLUSTER_SILENT_BEATS);
+    if (p->missed % CNK_CLUSTER_REDIAL_BEATS == 0) links_end(p);
 }
 
 /* A cluster that was founded without a secret gets one node by node: until the last one has it, the others are let in without. */

@@ -35,6 +35,8 @@
 #define CNK_CLUSTER_BEAT_MS 100
 #define CNK_CLUSTER_SILENCE_MS 2000  /* without a beat for so long a node counts as down */
 #define CNK_CLUSTER_SILENT_BEATS 10u /* that do not come: groups that sleep have to be told */
+#define CNK_CLUSTER_REDIAL_BEATS                                                                                       \
+    50u /* then connections are made anew: TCP would wait up to two minutes between its tries */
 #define CNK_CLUSTER_STRANGER_MS 5000
 
 typedef struct cnk_cluster cnk_cluster;

@@ -56,6 +56,7 @@ struct cnk_coord_call { /* the head of every machine's calls */
     int kind;          /* one of the machine's */
     cnk_text key;      /* whom it is for: the id that gives the partition */
     int while_loading; /* the answer while the instance loads */
+    bool current;      /* the answer must not come from a node that has lost the lead without knowing */
     void (*done)(cnk_coord_call *call);
     void *arg;
     /* answered */
@@ -65,6 +66,7 @@ struct cnk_coord_call { /* the head of every machine's calls */
     cnk_list node; /* in the instance's list of calls that are held or wait */
     cnk_coord *coord;
     uint64_t index;
+    cnk_replica_confirm confirm;
     bool answered, blocked;
 };
 

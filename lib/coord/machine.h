@@ -17,6 +17,8 @@ enum cnk_coord_bug {
     CNK_COORD_BUG_SYNC_OLD_GENERATION,  /* who was in an older generation is told what it has in this one */
     CNK_COORD_BUG_SNAPSHOT_SKIPS,       /* a snapshot says that it holds one record more than it does */
     CNK_COORD_BUG_END_OLD_EPOCH,        /* who has lost a transactional id may end its transaction */
+    CNK_COORD_BUG_MARKER_EARLY,         /* markers leave before the decision is committed */
+    CNK_COORD_BUG_ANSWERS_DEPOSED,      /* a coordinator does not ask whether it still leads */
     CNK_COORD_BUG_PENDING_LOST          /* a snapshot leaves out the offsets of open transactions */
 };
 extern enum cnk_coord_bug cnk_coord_bug;

@@ -8,6 +8,9 @@
  * answered by a batch that the WAL has no room for; `blocked`, behind that one, before its step. It leaves by call_over() alone,
  * which calls `done` once.
  *
+ * A commit proves that this node still leads. A `current` call that is answered without an append waits in `confirming`
+ * for a majority to say so.
+ *
  * A batch that finds no room (EAGAIN) is kept, and appended when there is some; until then nothing else happens here.
  *
  * Owner: the shard's thread. */
@@ -77,6 +80,7 @@ int cnk_coord_new(cnk_coord_shard *shard, const cnk_coord_machine *machine, cnk_
     c->ops = machine;
     c->retry = (cnk_coord_timer){.fire = on_retry, .arg = c};
     cnk_list_init(&c->waiting);
+    cnk_list_init(&c->confirming);
     cnk_list_init(&c->held);
     cnk_list_init(&c->stuck);
     cnk_list_init(&c->blocked);
@@ -101,6 +105,7 @@ void cnk_coord_lead(cnk_coord *c) {
 
 void cnk_coord_resign(cnk_coord *c) {
     c->state = IDLE;
+    c->last_index = 0; /* its entry may be truncated */
     cnk_coord_timer_clear(c->shard, &c->retry);
     forget(c, CHRONIK_ENOTCOORDINATOR);
 }
@@ -121,7 +126,8 @@ static void drop_orders(cnk_list *orders) {
 }
 
 static void forget(cnk_coord *c, int error) {
-    for (cnk_list *lists[] = {&c->waiting, &c->stuck, &c->held, &c->blocked}, **l = lists; l < lists + 4; l++)
+    for (cnk_list *lists[] = {&c->waiting, &c->confirming, &c->stuck, &c->held, &c->blocked}, **l = lists;
+         l < lists + 5; l++)
         while (!cnk_list_empty(*l)) call_over(CNK_CONTAINER((*l)->next, cnk_coord_call, node), error);
     drop_orders(&c->orders);
     drop_orders(&c->stuck_orders);
@@ -143,7 +149,8 @@ void cnk_coord_call_start(cnk_coord *c, cnk_coord_call *call) {
     call->coord = c;
     call->error = 0;
     call->answered = call->blocked = false;
-    call->index = 0;
+    call->index = c->last_index;
+    cnk_list_init(&call->confirm.node);
     cnk_list_push_back(&c->held, &call->node);
     if (c->state == ACTIVE && c->stuck_batch.len == 0 && !c->saving) {
         run(c, step_call, call);
@@ -168,6 +175,7 @@ void cnk_coord_call_cancel(cnk_coord_call *call) {
 }
 
 static void call_over(cnk_coord_call *call, int error) {
+    cnk_list_remove(&call->confirm.node);
     cnk_list_remove(&call->node);
     call->answered = true;
     call->error = error;
@@ -333,7 +341,7 @@ static void settle(cnk_coord *c, int rc, bool drop, cnk_list *answered, cnk_list
 static void run_orders(cnk_coord *c, uint64_t commit_index) {
     while (!cnk_list_empty(&c->orders)) {
         cnk_coord_order *order = CNK_CONTAINER(c->orders.next, cnk_coord_order, node);
-        if (order->index > commit_index) break;
+        if (order->index > commit_index && !CNK_COORD_BUG(MARKER_EARLY)) break;
         cnk_list_remove(&order->node);
         order->run(order);
     }
@@ -382,17 +390,36 @@ static int apply_batch(cnk_coord *c, const cnk_batch *batch, int64_t from) {
     return 0;
 }
 
-/* With an error, at once; else each when the instance's appends up to now are committed. */
+/* When the instance's appends up to now are committed. */
+static void answer_committed(cnk_coord *c, cnk_coord_call *call) {
+    call->index = c->last_index;
+    if (c->last_index > cnk_replica_commit_index(c->replica) && !CNK_COORD_BUG(ANSWER_BEFORE_COMMIT))
+        cnk_list_push_back(&c->waiting, &call->node);
+    else
+        call_over(call, call->error);
+}
+
+static void on_confirmed(cnk_replica_confirm *confirm, int code) {
+    cnk_coord_call *call = CNK_CONTAINER(confirm, cnk_coord_call, confirm);
+    cnk_list_remove(&call->node);
+    if (code == 0)
+        answer_committed(call->coord, call);
+    else
+        call_over(call, CHRONIK_ENOTCOORDINATOR);
+}
+
 static void give_answers(cnk_coord *c, cnk_list *answered, int error) {
-    bool wait = error == 0 && c->last_index > cnk_replica_commit_index(c->replica);
-    if (CNK_COORD_BUG(ANSWER_BEFORE_COMMIT)) wait = false;
     for (cnk_list *node; (node = cnk_list_pop_front(answered)) != NULL;) {
         cnk_coord_call *call = CNK_CONTAINER(node, cnk_coord_call, node);
-        call->index = c->last_index;
-        if (wait)
-            cnk_list_push_back(&c->waiting, node);
-        else
-            call_over(call, error ? error : call->error);
+        if (error != 0) {
+            call_over(call, error);
+        } else if (!call->current || call->index != c->last_index || CNK_COORD_BUG(ANSWERS_DEPOSED)) {
+            answer_committed(c, call);
+        } else {
+            call->confirm.run = on_confirmed;
+            cnk_list_push_back(&c->confirming, node);
+            cnk_replica_confirm_leader(c->replica, &call->confirm);
+        }
     }
 }
 

@@ -14,7 +14,7 @@ struct cnk_coord {
     void *machine; /* NULL: IDLE, or no memory for it yet */
     coord_state state;
     uint64_t last_index; /* of the newest batch that was appended */
-    cnk_list waiting, held, stuck, blocked;
+    cnk_list waiting, confirming, held, stuck, blocked;
     cnk_list orders, stuck_orders; /* by index: they run when that is committed */
     cnk_writer stuck_batch;        /* len > 0: it waits for room */
     bool stuck_clean;

@@ -196,7 +196,8 @@ static void send_markers(cnk_coord_order *order) {
     const cnk_marker marker = {.producer_id = t->v.producer_id,
                                .producer_epoch = t->v.epoch,
                                .coordinator_epoch = cnk_coord_epoch(t->txns->instance),
-                               .commit = t->v.state == CNK_TXN_PREPARE_COMMIT};
+                               .commit = t->v.state == CNK_TXN_PREPARE_COMMIT,
+                               .bumped = t->v.client_version >= CNK_TXN_VERSION_2};
     int rc = cnk_coord_mark(t->txns->instance, &marker, t->v.partitions, t->v.partition_count, marked, t, &t->marks);
     if (rc != 0) cnk_coord_timer_set(t->txns->shard, &t->timer, now_ns(t->txns) + CNK_TXN_RETRY_MS * MS);
 }

@@ -3,7 +3,8 @@
  *     {"node_id":1,"leader_id":2,"is_leader":false,
  *      "nodes":[{"node_id":1,"address":"node1:9092","is_leader":false,"up":true,"state":"up"}, …],
  *      "waiting":[{"node_id":4,"address":"node4:9092"}, …],
- *      "partitions":[{"topic":"orders","partition":0,"leader":1,"replicas":[1,2,3],"isr":[1,2]}, …]}
+ *      "partitions":[{"topic":"orders","partition":0,"leader":1,"replicas":[1,2,3],"isr":[1,2]}, …],
+ *      "damaged_replicas":0,"upgrade_due":false}
  *
  * waiting: nodes that have not been let into the cluster. leader_id: of the metadata; -1: unknown. isr: the replicas that are in sync.
  * For people only partitions that want attention are listed.
@@ -152,7 +153,12 @@ int cnk_node_admin_status(node_http_request *r) {
     while (own + 1 < node->listener_count && node->listeners[own].kind != LISTENER_KAFKA) own++;
     if (nodes == NULL) put_node(&s, s.self, node->listener_count > 0 ? node->listeners[own].text : "", true);
     put_waiting(&s);
+    cnk_members_stats members;
+    cnk_broker_members_get(s.broker, &members);
     if (r->text) {
+        if (members.damaged > 0)
+            cnk_node_putf(r->body, "\nDamaged replicas on this node, which wait for a copy: %" PRIu64 "\n",
+                          members.damaged);
         put_upgrade(&s);
         put_ailing(&s);
         return 200;
@@ -162,6 +168,7 @@ int cnk_node_admin_status(node_http_request *r) {
     for (size_t t = 0; t < s.image->topic_count; t++)
         for (int32_t i = 0; i < s.image->by_name[t]->partition_count; i++, first = false)
             put_partition(&s, s.image->by_name[t], i, first);
-    cnk_put(r->body, "]}\n");
+    cnk_node_putf(r->body, "],\"damaged_replicas\":%" PRIu64 ",\"upgrade_due\":%s}\n", members.damaged,
+                  cnk_broker_upgrade_due(s.broker) ? "true" : "false");
     return 200;
 }

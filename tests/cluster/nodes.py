@@ -1,4 +1,5 @@
 """Some chronikd as a cluster, three mostly, on ports that the kernel picks and that stay theirs while they are down."""
+import contextlib
 import os
 import shutil
 import signal
@@ -39,7 +40,7 @@ def until(condition, what):
 
 
 class Cluster:
-    def __init__(self, folder, relayed, options=OPTIONS, more=(), host='127.0.0.1'):
+    def __init__(self, folder, relayed, options=OPTIONS, more=(), host='127.0.0.1', disk_faults=False):
         """`more`: nodes that come later, and know all others."""
         self.folder, self.options, self.host = folder, options, host
         self.held = {n: [reserve() for _ in range(3)] for n in (*NODES, *more)}
@@ -47,6 +48,9 @@ class Cluster:
         self.relay = Relay({n: ports[1:] for n, ports in self.ports.items()}) if relayed else None
         self.address = ','.join(f'127.0.0.1:{self.ports[n][0]}' for n in NODES)
         self.processes = {}
+        self.preload = {'LD_PRELOAD': f'{folder}/disk_faults.so'} if disk_faults else {}
+        if disk_faults:
+            subprocess.run(['cc', '-D_GNU_SOURCE', '-shared', '-fPIC', '-o', self.preload['LD_PRELOAD'], f'{HERE}/disk_faults.c'], check=True)
 
     def peers(self, node):
         def ports(n):
@@ -57,12 +61,13 @@ class Cluster:
     def path(self, node, what):
         return f'{self.folder}/node{node}.{what}'
 
-    def start(self, node, alone=False):
+    def start(self, node, alone=False, without=()):
         with open(self.path(node, 'ready'), 'wb') as out, open(self.path(node, 'log'), 'ab') as log:
             self.processes[node] = subprocess.Popen(
                 [CHRONIKD, '--data-dir', self.path(node, 'data'), '--node-id', str(node), '--bind-addr', '127.0.0.1',
                  *(['--kafka-port', str(self.ports[node][0])] if alone else ['--cluster-peers', self.peers(node)]),
-                 '--http-port', '0', *self.options], stdin=subprocess.DEVNULL, stdout=out, stderr=log, env=clean_env())
+                 '--http-port', '0', *(o for o in self.options if o not in without)], stdin=subprocess.DEVNULL, stdout=out, stderr=log,
+                env={**clean_env(), **self.preload, 'DISK_FAULTS': self.path(node, 'disk')})
         if self.relay:
             self.relay.alive(node, True)
 
@@ -112,6 +117,15 @@ class Cluster:
 
     def resume(self, node):
         self.processes[node].send_signal(signal.SIGCONT)
+
+    @contextlib.contextmanager
+    def disk(self, node, fault):
+        """The node's disk is `hung` or `full` meanwhile."""
+        open(self.path(node, f'disk.{fault}'), 'w').close()
+        try:
+            yield
+        finally:
+            os.unlink(self.path(node, f'disk.{fault}'))
 
     def stacks(self):
         """What each node is doing, into the logs, where gdb is there."""

@@ -14,467 +14,14 @@
  *  - a cluster without a secret that gets one, node by node, wants proofs of all in the end;
  *  - where nobody asks for anything, partitions sleep, and whoever dies then is missed all the same;
  *  - each acknowledged batch is at its offset, once, and in order, whichever node is asked: one after the other is taken away, and the next leader read.
+ * In half of the seeds there are transactions, too: cluster_txn.c.
  * With --bug a known mistake is put back; the run then succeeds when it is found, and says after how many seeds.
  *
  * Exit code 0: all seeds clean (or the bug found). The last line is `N passed, M failed`. */
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
+#include "coord/machine.h"
+#include "sim/cluster_world.h"
 
-#include "base/rng.h"
-#include "broker/nodes.h"
-#include "cluster/internal.h"
-#include "codec/codec.h"
-#include "record/record.h"
-#include "replica/internal.h"
-#include "sim/io_sim.h"
-#include "sim/program.h"
-#include "sim/store_sim.h"
-#include "tier/tier.h"
-
-enum {
-    NODES = 4, /* or one fewer */
-    REPLICAS = 3,
-    TOPICS = 2,
-    PARTITIONS = 2,
-    LANES = TOPICS * PARTITIONS, /* a producer for each partition */
-    BATCHES_MAX = 4000,
-    STEP_US = 1000,
-    TICK_MS = 5,
-    CHAOS_STEPS = 4000,
-    HEALING_STEPS = 60000, /* longer than files of the log wait that could not be emptied: lib/tier/convert.c */
-    ANSWER_MS = 300,
-    CHUNK_MAX = 30000,
-    PIPE_MAX = 200000
-};
-
-typedef struct chunk {
-    struct chunk *next;
-    uint64_t at;
-    size_t len, taken;
-    uint8_t bytes[];
-} chunk;
-
-typedef struct pipe_end { /* what is on its way, one way */
-    chunk *first, **end;
-    size_t bytes;
-} pipe_end;
-
-typedef struct connection {
-    int from, to;
-    cnk_link_class class_;
-    cnk_link *out, *in; /* out: at `from` */
-    pipe_end there, back;
-    uint64_t next;
-} connection;
-
-typedef struct node {
-    int index;
-    sim_disk *disk;
-    sim_world *world; /* NULL: it is down */
-    cnk_wal *wal;
-    cnk_tier *tier;
-    cnk_broker *broker;
-    const chronik_loop *loop;
-    sim_store_door door;
-    cnk_objects *objects;
-    bool ready, drained, stopped;
-    uint8_t disks; /* that it has lost */
-    bool knows;    /* the secret */
-    bool proofs;   /* has written down that all prove who they are */
-    uint64_t back_at, still_until, hung_until;
-    bool rots; /* bits of records flip on its disk */
-} node;
-
-typedef struct lane {
-    int topic, partition, at; /* at: the node that is asked */
-    int32_t sequence;
-    bool busy, lost; /* lost: its node has died meanwhile */
-    cnk_produce op;
-    cnk_produce_part part;
-    cnk_writer bytes;
-    int64_t acked[BATCHES_MAX];
-} lane;
-
-typedef struct maker { /* of a topic */
-    bool busy, lost, there;
-    int at;
-    cnk_create_topics op;
-    cnk_create_topic topic;
-} maker;
-
-typedef struct churn { /* a topic that comes and goes */
-    bool busy, there;
-    int at;
-    cnk_create_topics make;
-    cnk_create_topic made;
-    cnk_delete_topics drop;
-    cnk_delete_topic dropped;
-} churn;
-
-typedef struct reader {
-    cnk_fetch op;
-    cnk_fetch_part part;
-    bool busy;
-    int at;
-    const lane *lane; /* NULL: nothing was asked */
-} reader;
-
-typedef struct sim {
-    sim_run *run;
-    cnk_rng rng;
-    node nodes[NODES];
-    connection connections[NODES * (NODES - 1) * CNK_LINK_CLASSES];
-    size_t connection_count;
-    bool cut[NODES][NODES], calm, failed;
-    enum {
-        OPEN,
-        SECRET,
-        CHANGES
-    } secrets;  /* CHANGES: each node gets it at one of its starts, and proofs are wanted once all have it */
-    bool small; /* the log: whoever was away needs what is in packs */
-    uint64_t step, quiet_until; /* quiet: clients do nothing, and partitions fall asleep */
-    uint16_t sleep_ticks;
-    bool naps;        /* there are such times while nodes fail */
-    sim_store *store; /* of all nodes; NULL: there is none */
-    uint64_t local_bytes, segment_bytes;
-    lane lanes[LANES];
-    maker makers[TOPICS];
-    churn churn;
-    int count; /* of nodes */
-    struct {
-        bool busy, lost;
-        int at;
-        int32_t nodes[NODES];
-        cnk_reassign op;
-        cnk_reassign_part part;
-    } move;
-    struct { /* a node whose disk is gone waits until it is let in */
-        int node, at;
-        bool waits, busy, done;
-    } replaced;
-    reader reader;
-    reader tail,
-        woken
-            [LANES]; /* ask for what comes behind the last batch that was acknowledged: any node, and one that has stood still */
-} sim;
-
-static sim *the_sim;
-static struct { uint64_t acked, repeated, kills, resets, refused, refilled, moves, disks, woken, repaired; } totals;
-static const char *const topic_names[TOPICS] = {"one", "two"};
-
-static uint64_t below(sim *t, uint64_t n) { return cnk_rng_below(&t->rng, n); }
-static uint64_t any_node(sim *t) { return below(t, (uint64_t)t->count); }
-static bool chance(sim *t, uint32_t a, uint32_t b) { return cnk_rng_chance(&t->rng, a, b); }
-
-static void violation(sim *t, const char *format, ...) CHRONIK_PRINTF(2, 3);
-static void violation(sim *t, const char *format, ...) {
-    va_list args;
-    if (t->failed) return;
-    t->failed = true;
-    va_start(args, format);
-    int used = snprintf(t->run->what, sizeof t->run->what, "step %llu: ", (unsigned long long)t->step);
-    vsnprintf(t->run->what + used, sizeof t->run->what - (size_t)used, format, args);
-    va_end(args);
-}
-
-static void trace(const sim *t, const char *format, ...) CHRONIK_PRINTF(2, 3);
-static void trace(const sim *t, const char *format, ...) {
-    va_list args;
-    if (!t->run->trace) return;
-    printf("%llu ", (unsigned long long)t->step);
-    va_start(args, format);
-    vprintf(format, args);
-    va_end(args);
-    puts("");
-}
-
-static bool alive(const node *n) { return n->world && !sim_world_dead(n->world); }
-static bool awake(const sim *t, const node *n) { return alive(n) && n->still_until <= t->step; }
-static cnk_shard *shard_of(const node *n) { return cnk_broker_shard(n->broker, 0); }
-
-/* ---- connections ---------------------------------------------------------------------------------------------------- */
-
-static void pipe_clear(pipe_end *p) {
-    for (chunk *c; (c = p->first) != NULL;) {
-        p->first = c->next;
-        free(c);
-    }
-    p->end = &p->first;
-    p->bytes = 0;
-}
-
-static void on_wake(void *arg) { (void)arg; } /* every step looks at all */
-
-static void run_close_out(void *arg) { cnk_link_close(((connection *)arg)->out); }
-static void run_close_in(void *arg) { cnk_link_close(((connection *)arg)->in); }
-
-static void disconnect(sim *t, connection *c) {
-    if (c->out) sim_world_on(t->nodes[c->from].world, 0, run_close_out, c);
-    if (c->in) sim_world_on(t->nodes[c->to].world, 0, run_close_in, c);
-    c->out = c->in = NULL;
-    pipe_clear(&c->there);
-    pipe_clear(&c->back);
-    c->next = t->step + below(t, t->calm ? 5 : 100);
-}
-
-static void run_dial(void *arg) {
-    connection *c = arg;
-    cnk_cluster *cluster = cnk_broker_cluster(the_sim->nodes[c->from].broker);
-    if (cnk_link_dialled(cluster, c->to + 1, c->class_, on_wake, NULL, &c->out) != 0) abort();
-}
-static void run_accept(void *arg) {
-    connection *c = arg;
-    if (cnk_link_accepted(cnk_broker_cluster(the_sim->nodes[c->to].broker), on_wake, NULL, &c->in) != 0) abort();
-}
-static void run_refused(void *arg) {
-    const connection *c = arg;
-    cnk_cluster_refused(cnk_broker_cluster(the_sim->nodes[c->from].broker), c->to + 1);
-}
-
-static void send_some(sim *t, cnk_link *l, pipe_end *p) {
-    struct iovec iov[8];
-    while (p->bytes < PIPE_MAX) {
-        const int n = cnk_link_send(l, iov, 8);
-        size_t len = 0, room = t->calm ? CHUNK_MAX : 1 + below(t, CHUNK_MAX);
-        for (int i = 0; i < n; i++) len += iov[i].iov_len;
-        if (len == 0) return;
-        if (len > room) len = room;
-        chunk *c = malloc(sizeof *c + len);
-        *c = (chunk){.at = t->step + 1 + below(t, t->calm ? 2 : 8), .len = len};
-        size_t at = 0;
-        for (int i = 0; i < n && at < len; i++) {
-            const size_t part = iov[i].iov_len < len - at ? iov[i].iov_len : len - at;
-            memcpy(c->bytes + at, iov[i].iov_base, part);
-            at += part;
-        }
-        cnk_link_sent(l, len);
-        *p->end = c;
-        p->end = &c->next;
-        p->bytes += len;
-        if (!t->calm && chance(t, 1, 4)) return;
-    }
-}
-
-static void take_some(const sim *t, cnk_link *l, pipe_end *p) {
-    void *to;
-    size_t room;
-    for (chunk *c; (c = p->first) != NULL && c->at <= t->step && cnk_link_space(l, &to, &room);) {
-        const size_t len = c->len - c->taken < room ? c->len - c->taken : room;
-        memcpy(to, c->bytes + c->taken, len);
-        c->taken += len;
-        cnk_link_added(l, len);
-        if (c->taken < c->len) continue;
-        p->first = c->next;
-        if (p->first == NULL) p->end = &p->first;
-        p->bytes -= c->len;
-        free(c);
-    }
-}
-
-static void run_out(void *arg) {
-    connection *c = arg;
-    send_some(the_sim, c->out, &c->there);
-    take_some(the_sim, c->out, &c->back);
-}
-static void run_in(void *arg) {
-    connection *c = arg;
-    take_some(the_sim, c->in, &c->there);
-    send_some(the_sim, c->in, &c->back);
-}
-
-static void connections(sim *t) {
-    for (size_t i = 0; i < t->connection_count; i++) {
-        connection *c = &t->connections[i];
-        node *from = &t->nodes[c->from], *to = &t->nodes[c->to];
-        if (!awake(t, from)) continue;
-        if (c->out == NULL && t->step >= c->next && !t->cut[c->from][c->to]) {
-            if (to->world == NULL) {
-                totals.refused++;
-                sim_world_on(from->world, 0, run_refused, c);
-                c->next = t->step + 200;
-            } else if (alive(to)) {
-                sim_world_on(from->world, 0, run_dial, c);
-                sim_world_on(to->world, 0, run_accept, c);
-            }
-            continue;
-        }
-        if (c->out == NULL || t->cut[c->from][c->to]) continue;
-        sim_world_on(from->world, 0, run_out, c);
-        if (awake(t, to)) sim_world_on(to->world, 0, run_in, c);
-        const bool reset = !t->calm && chance(t, 1, 3000);
-        totals.resets += reset;
-        if (reset || cnk_link_over(c->out) || cnk_link_over(c->in)) disconnect(t, c);
-    }
-}
-
-/* ---- nodes ------------------------------------------------------------------------------------------------------------ */
-
-static void on_ready(void *arg) { ((node *)arg)->ready = true; }
-static void on_fenced(void *arg, const chronik_error *why) {
-    if (alive(arg)) violation(the_sim, "node %d: %s", ((const node *)arg)->index + 1, why->text);
-}
-static void on_notice(void *arg, int code, const char *text) {
-    const node *n = arg;
-    trace(the_sim, "node %d says: %s", n->index + 1, text);
-    const bool early =
-        code == CHRONIK_EPROTO && the_sim->replaced.done; /* not all know the new disk at the same moment */
-    if (alive(n) && !early &&
-        ((code == CHRONIK_ECORRUPT && (!n->rots || strstr(text, "contradicts"))) || code == CHRONIK_EPROTO))
-        violation(the_sim, "node %d: %s", n->index + 1, text);
-}
-static void on_proved(void *arg) { ((node *)arg)->proofs = true; }
-static void on_sealed(void *arg, uint32_t file_seq) { cnk_tier_sealed(((node *)arg)->tier, file_seq); }
-static void on_damaged(void *arg, uint64_t stream, const chronik_error *what) {
-    if (alive(arg) && !((const node *)arg)->rots)
-        violation(the_sim, "node %d: stream %llu: %s", ((const node *)arg)->index + 1, (unsigned long long)stream,
-                  what->text);
-}
-static const cnk_tier_events tier_events = {NULL, NULL, on_damaged, NULL, NULL};
-static void on_drained(void *arg) { ((node *)arg)->drained = true; }
-static void on_stopped(void *arg, int code) { (void)code, ((node *)arg)->stopped = true; }
-static void run_drain(void *arg) { cnk_tier_drain(((node *)arg)->tier, on_drained, arg); }
-static void run_stop(void *arg) { cnk_broker_stop(((node *)arg)->broker, on_stopped, arg); }
-static void run_tier_start(void *arg) { cnk_tier_start(((node *)arg)->tier); }
-
-static void settle(node *n, const bool *condition) {
-    for (int i = 0; i < 2000000 && !*condition; i++) (void)sim_world_step(n->world);
-    if (!*condition) violation(the_sim, "node %d: a dead broker does not stop", n->index + 1);
-}
-
-static void run_fetch_end(void *arg) { cnk_broker_fetch_end(&((reader *)arg)->op); }
-
-/* What it claims after its death was never heard. */
-static void end_tail(reader *r, const node *n) {
-    if (r->at != n->index) return;
-    if (r->lane) sim_world_on(n->world, 0, run_fetch_end, r);
-    r->lane = NULL;
-    r->busy = false;
-}
-
-static void shut(sim *t, node *n, sim_crash how) {
-    if (n->world == NULL) return;
-    for (int i = 0; i < LANES; i++) t->lanes[i].lost |= t->lanes[i].busy && t->lanes[i].at == n->index;
-    for (int i = 0; i < TOPICS; i++) t->makers[i].lost |= t->makers[i].busy && t->makers[i].at == n->index;
-    if (t->replaced.at == n->index) t->replaced.busy = false;
-    sim_world_kill(n->world);
-    sim_world_limp(n->world);
-    for (size_t i = 0; i < t->connection_count; i++)
-        if (t->connections[i].out && (t->connections[i].from == n->index || t->connections[i].to == n->index))
-            disconnect(t, &t->connections[i]);
-    if (n->broker) {
-        n->drained = n->stopped = false;
-        sim_world_on(n->world, 0, run_drain, n);
-        settle(n, &n->drained);
-        sim_world_on(n->world, 0, run_stop, n);
-        settle(n, &n->stopped);
-        end_tail(&t->tail, n);
-        for (int i = 0; i < LANES; i++) end_tail(&t->woken[i], n);
-    }
-    for (int i = 0; i < 200000 && sim_world_jobs_waiting(n->world) > 0; i++) (void)sim_world_step(n->world);
-    sim_world_run(n->world, SIM_SECOND);
-    if (n->broker) {
-        cnk_members_stats members;
-        cnk_broker_members_get(n->broker, &members);
-        totals.refilled += members.refilled;
-        totals.repaired += members.repaired;
-    }
-    cnk_broker_free(n->broker);
-    cnk_tier_free(n->tier);
-    cnk_wal_free(n->wal);
-    cnk_objects_free(n->objects);
-    n->objects = NULL;
-    n->broker = NULL;
-    n->tier = NULL;
-    n->wal = NULL;
-    t->run->calls += sim_world_calls(n->world);
-    t->run->worlds++;
-    sim_world_free(n->world);
-    sim_disk_crash(n->disk, how);
-    n->world = NULL;
-    totals.kills++;
-}
-
-static cnk_voter voter(int i, uint8_t disks) {
-    cnk_voter v = {.node = i + 1};
-    memset(v.directory.bytes, i + 1 + disks * 16, sizeof v.directory.bytes);
-    return v;
-}
-
-static void boot(sim *t, node *n) {
-    static const bool never = false;
-    static const cnk_meta_node addresses[NODES] = {{.port = 1, .host = "one"},
-                                                   {.port = 2, .host = "two"},
-                                                   {.port = 3, .host = "three"},
-                                                   {.port = 4, .host = "four"}};
-    chronik_error err = CHRONIK_ERROR_INIT;
-    sim_world_options so = SIM_WORLD_OPTIONS_INIT;
-    so.seed = below(t, UINT64_MAX);
-    so.coverage = t->run->coverage;
-    n->world = sim_world_new(n->disk, &so);
-    n->ready = false;
-    n->loop = sim_world_loop(n->world, 0);
-    cnk_wal_options wo = CNK_WAL_OPTIONS_INIT;
-    wo.dir = "wal";
-    wo.file_bytes = 100000;
-    wo.budget_bytes = t->small ? 400000 : 4 << 20;
-    wo.cache_bytes = 1 << 20;
-    if (t->store) wo.seal_after_ms = 300;
-    cnk_tier_options to = CNK_TIER_OPTIONS_INIT;
-    to.dir = "packs";
-    to.retry_ms = 5;
-    to.pool_bytes = 4 << 20;
-    cnk_broker_options o = CNK_BROKER_OPTIONS_INIT;
-    o.node_id = n->index + 1;
-    o.directory_id = voter(n->index, n->disks).directory;
-    memset(o.cluster_id.bytes, 77, sizeof o.cluster_id.bytes);
-    for (int i = 0; i < t->count; i++) o.nodes.voter[o.nodes.count++] = voter(i, 0);
-    o.addresses = addresses;
-    o.self = addresses[n->index];
-    n->knows |= t->secrets == SECRET || (t->secrets == CHANGES && (t->calm || chance(t, 1, 2)));
-    if (n->knows) o.secrets = (cnk_secrets){.at = {{"what all nodes know", 19}}, .count = 1};
-    o.proofs = t->secrets == SECRET || n->proofs;
-    o.proved = on_proved;
-    o.tick_ms = TICK_MS;
-    o.sleep_ticks = t->sleep_ticks;
-    o.default_replication_factor = REPLICAS;
-    o.loops = &n->loop;
-    o.shard_count = 1;
-    o.retention_check_ms = 0;
-    o.compaction_backoff_ms = 20;
-    o.ready = on_ready;
-    o.notice = on_notice;
-    o.fenced = on_fenced;
-    o.sealed = on_sealed;
-    o.hook_arg = n;
-    const chronik_io *io = sim_world_io(n->world);
-    if (t->store) {
-        n->door = (sim_store_door){t->store, n->world, &never};
-        const cnk_store store = sim_store_of(&n->door);
-        if (cnk_objects_new(io, &store, false, &n->objects)) abort();
-        to.objects = cnk_objects_io(n->objects);
-        to.local_bytes = o.store_local_bytes = t->local_bytes;
-        o.store = store.ops;
-        o.store_self = store.self;
-        o.store_segment_bytes = t->segment_bytes;
-        o.store_check_ms = 5;
-        o.store_delete_ms = 100;
-    }
-    int rc = cnk_wal_open(io, &wo, NULL, NULL, &err, &n->wal);
-    if (rc == 0) rc = cnk_tier_open(io, n->wal, &to, &tier_events, n, &err, &n->tier);
-    if (rc == 0) {
-        o.tier = n->tier;
-        o.cold = cnk_tier_cold(n->tier);
-        rc = cnk_broker_open(io, n->wal, &o, &err, &n->broker);
-    }
-    if (rc != 0) {
-        if (alive(n)) violation(t, "node %d does not start: %s", n->index + 1, err.text);
-        return;
-    }
-    sim_world_on(n->world, 0, run_tier_start, n);
-    trace(t, "node %d is up", n->index + 1);
-}
+static const char *const topic_names[] = {"one", "two", [TOPICS] = TXN_TOPIC, CNK_COORD_TXN_TOPIC};
 
 /* ---- clients ------------------------------------------------------------------------------------------------------------ */
 
@@ -513,7 +60,7 @@ static void on_churn_dropped(cnk_delete_topics *op) {
 static void run_churn(void *arg) {
     churn *c = arg;
     cnk_shard *shard = shard_of(&the_sim->nodes[c->at]);
-    const cnk_text name = {"comes-and-goes", 14};
+    const cnk_text name = {CHURN_TOPIC, sizeof CHURN_TOPIC - 1};
     c->made = (cnk_create_topic){.name = name, .partitions = PARTITIONS, .replication = -1};
     c->make =
         (cnk_create_topics){.timeout_ms = 300, .topics = &c->made, .topic_count = 1, .done = on_churn_made, .arg = c};
@@ -535,12 +82,12 @@ static void on_produced(cnk_produce *op) {
     }
     if (p->error == 0) {
         l->acked[l->sequence++] = p->base_offset;
-        totals.acked++;
+        cluster_totals.acked++;
     } else if (p->error == CHRONIK_EOUTOFORDER || p->error == CHRONIK_EUNKNOWNPRODUCER) {
         violation(t, "topic %s, partition %d, batch %d at node %d: %s: an acknowledged one is not there",
                   topic_names[l->topic], l->partition, l->sequence, l->at + 1, chronik_error_name(p->error));
     } else {
-        totals.repeated++;
+        cluster_totals.repeated++;
         l->at = p->error == CHRONIK_ENOTLEADER && p->route.leader.id > 0 ? p->route.leader.id - 1 : (int)any_node(t);
     }
 }
@@ -557,10 +104,7 @@ static void make_batch(lane *l) {
                                .value_len = (size_t)len};
     cnk_batch_builder_init(&b, CNK_CODEC_NONE, CNK_CODEC_LEVEL_DEFAULT, 0);
     cnk_batch_builder_producer(&b, 1000 + l->topic * PARTITIONS + l->partition, 0, l->sequence);
-    cnk_writer_free(&l->bytes);
-    cnk_writer_growing(&l->bytes, 0);
-    if (cnk_batch_builder_add(&b, &r) != 0 || cnk_batch_builder_finish(&b, &l->bytes) != 0) abort();
-    cnk_batch_builder_free(&b);
+    cluster_batch_finish(&b, &r, &l->bytes);
 }
 
 static void run_produce(void *arg) {
@@ -648,6 +192,7 @@ static void clients(sim *t) {
         else if (chance(t, 1, 10))
             l->at = (int)any_node(t);
     }
+    if (t->txns) cluster_txns_step(t);
     tail(t, &t->tail, &t->lanes[below(t, LANES)], (int)any_node(t));
     for (int i = 0; i < LANES; i++) judge(t, &t->woken[i]);
 }
@@ -657,7 +202,7 @@ static void clients(sim *t) {
 static void on_reassigned(cnk_reassign *op) {
     sim *t = the_sim;
     t->move.busy = false;
-    totals.moves += op->parts[0].error == 0;
+    cluster_totals.moves += op->parts[0].error == 0;
     trace(t, "topic %.*s, partition %d is to be on %d, %d, %d: %s", (int)op->parts[0].topic.len, op->parts[0].topic.p,
           op->parts[0].partition, t->move.nodes[0], t->move.nodes[1], t->move.nodes[2],
           chronik_error_name(op->parts[0].error));
@@ -683,7 +228,8 @@ static void move(sim *t) {
         t->move.nodes[with] = id;
     }
     t->move.at = n->index;
-    t->move.part = (cnk_reassign_part){.topic = {topic_names[l->topic], strlen(topic_names[l->topic])},
+    const char *name = topic_names[t->txns && chance(t, 1, 2) ? TOPICS + l->topic : l->topic];
+    t->move.part = (cnk_reassign_part){.topic = {name, strlen(name)},
                                        .partition = l->partition,
                                        .nodes = t->move.nodes,
                                        .node_count = REPLICAS,
@@ -695,14 +241,14 @@ static void move(sim *t) {
 static void lose_disk(sim *t, node *n) {
     if (t->replaced.waits || t->replaced.done || t->nodes[0].rots) return;
     trace(t, "node %d has lost its disk", n->index + 1);
-    shut(t, n, SIM_CRASH_POWER);
+    cluster_shut(t, n, SIM_CRASH_POWER);
     sim_disk_free(n->disk);
     n->disk = sim_disk_new(below(t, UINT64_MAX), NULL);
     n->disks++;
     n->back_at = UINT64_MAX;
     t->replaced.node = n->index;
     t->replaced.waits = t->replaced.done = true;
-    totals.disks++;
+    cluster_totals.disks++;
 }
 
 static void on_replaced(void *arg, int code, const char *text) {
@@ -783,7 +329,7 @@ static void trouble(sim *t) {
     if (what == 0 && alive(n)) {
         const bool power = chance(t, 1, 2);
         trace(t, "node %d: %s", n->index + 1, power ? "power cut" : "killed");
-        shut(t, n, power ? SIM_CRASH_POWER : SIM_CRASH_PROCESS);
+        cluster_shut(t, n, power ? SIM_CRASH_POWER : SIM_CRASH_PROCESS);
         n->back_at = t->step + below(t, 1000);
     } else if (what == 1 && alive(n)) {
         sim_world_crash_in(n->world, 1 + below(t, 60));
@@ -806,7 +352,7 @@ static void trouble(sim *t) {
         t->quiet_until = t->step + below(t, 1500);
     } else if (what == 9 && chance(t, 1, 4)) { /* the lights go out */
         for (int i = 0; i < t->count; i++) {
-            shut(t, &t->nodes[i], SIM_CRASH_POWER);
+            cluster_shut(t, &t->nodes[i], SIM_CRASH_POWER);
             if (t->nodes[i].back_at != UINT64_MAX) t->nodes[i].back_at = t->step + below(t, 100);
         }
     }
@@ -819,16 +365,16 @@ static void step(sim *t) {
         if (n->world && sim_world_dead(n->world)) {
             trace(t, "node %d died in %s", i + 1, sim_world_crash_point(n->world));
             t->run->crashes++;
-            shut(t, n, chance(t, 1, 2) ? SIM_CRASH_POWER : SIM_CRASH_PROCESS);
+            cluster_shut(t, n, chance(t, 1, 2) ? SIM_CRASH_POWER : SIM_CRASH_PROCESS);
             n->back_at = t->step + below(t, 500);
         }
-        if (n->world == NULL && t->step >= n->back_at) boot(t, n);
+        if (n->world == NULL && t->step >= n->back_at) cluster_boot(t, n);
         for (int l = 0; n->still_until == t->step && l < LANES; l++) tail(t, &t->woken[l], &t->lanes[l], i);
         if (n->world) sim_world_hang(n->world, n->hung_until > t->step);
         if (awake(t, n)) sim_world_run(n->world, STEP_US * SIM_MICROSECOND);
     }
     if (t->failed) return;
-    connections(t);
+    cluster_connections(t);
     clients(t);
     members(t);
     if (!t->calm) trouble(t);
@@ -878,8 +424,11 @@ static bool all_moved(const sim *t) {
             !has_members(meta, cnk_shard_image(shard_of(&t->nodes[i])), all, (size_t)t->count))
             return false;
     }
-    for (int i = 0; i < LANES; i++) {
-        const lane *l = &t->lanes[i];
+    for (int i = 0; i < (t->txns ? 2 * LANES : LANES); i++) {
+        static lane place;
+        const lane *l = &place;
+        place.topic = i / PARTITIONS;
+        place.partition = i % PARTITIONS;
         const int leader = leader_of(t, l);
         if (leader < 0) return false;
         const cnk_meta_image *image = cnk_shard_image(shard_of(&t->nodes[leader]));
@@ -967,7 +516,7 @@ static void tell_state(const sim *t, const int32_t *before) {
         const cnk_replica *meta = cnk_publisher_replica(t->nodes[i].broker->publisher);
         tell_replica(t, "    its metadata", meta);
         trace(t, "node %d: metadata up to %llu of %llu, %s, %zu members to refill", i + 1,
-              (unsigned long long)cnk_replica_commit_index(meta), (unsigned long long)own->confirmed_index,
+              (unsigned long long)cnk_replica_commit_index(meta), (unsigned long long)own->current.index,
               own->confirmed ? "confirmed" : "an old one", own->refill_count);
     }
     for (int i = 0; i < LANES; i++) tell_replicas(t, &t->lanes[i]);
@@ -1002,6 +551,52 @@ static void check_batch(sim *t, const lane *l, int at, const cnk_batch *b, int32
     ++*next;
 }
 
+static void take_batches(sim *t, const reader *r, int64_t *offset, int32_t *next) {
+    cnk_writer bytes;
+    cnk_batch b;
+    cnk_writer_growing(&bytes, 0);
+    for (size_t i = 0; i < r->part.slice_count; i++)
+        cnk_write_bytes(&bytes, r->part.slices[i].iov_base, r->part.slices[i].iov_len);
+    for (size_t done = 0; done < bytes.len && cnk_batch_parse(bytes.data + done, bytes.len - done, &b) == 0;
+         done += b.len) {
+        if (next)
+            check_batch(t, r->lane, r->at, &b, next);
+        else
+            cluster_txns_read(t, r->lane->partition, &b);
+        *offset = b.base_offset + b.last_offset_delta + 1;
+    }
+    cnk_writer_free(&bytes);
+}
+
+/* Reads a partition of transactions until none is open in it. */
+static void read_transactions(sim *t, int partition) {
+    static lane l = {.topic = TOPICS};
+    const uint64_t until = t->step + HEALING_STEPS;
+    reader *r = &t->reader;
+    int64_t offset = 0;
+    l.partition = partition;
+    for (bool all = false; !all && !t->failed; step(t)) {
+        const int at = leader_of(t, &l);
+        if (t->step > until) violation(t, "partition %d: a transaction stays open", partition);
+        if (at < 0 || t->failed) continue;
+        ask(t, r, &l, at, offset);
+        while (r->busy && !t->failed) step(t);
+        if (r->part.error == 0) take_batches(t, r, &offset, NULL);
+        all = r->part.error == 0 && offset == r->part.high_watermark && offset == r->part.last_stable_offset;
+        sim_world_on(t->nodes[at].world, 0, run_fetch_end, r);
+    }
+}
+
+static void end_transactions(sim *t) {
+    const uint64_t until = t->step + HEALING_STEPS;
+    while (!t->failed && !cluster_txns_end(t)) {
+        step(t);
+        if (t->step > until) violation(t, "a transaction does not end");
+    }
+    for (int p = 0; p < PARTITIONS; p++) read_transactions(t, p);
+    cluster_txns_judge(t);
+}
+
 static void read_all(sim *t, lane *l) {
     int32_t next = 0;
     int64_t offset = 0;
@@ -1017,19 +612,7 @@ static void read_all(sim *t, lane *l) {
         reader *r = &t->reader;
         ask(t, r, l, at, offset);
         while (r->busy && !t->failed) step(t);
-        if (r->part.error == 0) {
-            cnk_writer bytes;
-            cnk_batch b;
-            cnk_writer_growing(&bytes, 0);
-            for (size_t i = 0; i < r->part.slice_count; i++)
-                cnk_write_bytes(&bytes, r->part.slices[i].iov_base, r->part.slices[i].iov_len);
-            for (size_t done = 0; done < bytes.len && cnk_batch_parse(bytes.data + done, bytes.len - done, &b) == 0;
-                 done += b.len) {
-                check_batch(t, l, at, &b, &next);
-                offset = b.base_offset + b.last_offset_delta + 1;
-            }
-            cnk_writer_free(&bytes);
-        }
+        if (r->part.error == 0) take_batches(t, r, &offset, &next);
         sim_world_on(t->nodes[at].world, 0, run_fetch_end, r);
         if (r->part.error != 0) step(t);
         if (r->part.error == CHRONIK_ENOTLEADER && leader_of(t, l) >= 0) at = leader_of(t, l);
@@ -1085,9 +668,9 @@ static void doze(sim *t) {
     t->quiet_until = UINT64_MAX;
     until_asleep(t, "in the quiet");
     if (t->failed) return;
-    for (int i = 0; i < LANES; i++) totals.woken += leader_of(t, &t->lanes[i]) == n->index;
+    for (int i = 0; i < LANES; i++) cluster_totals.woken += leader_of(t, &t->lanes[i]) == n->index;
     trace(t, "all sleep, and node %d dies", n->index + 1);
-    shut(t, n, SIM_CRASH_POWER);
+    cluster_shut(t, n, SIM_CRASH_POWER);
     n->back_at = UINT64_MAX;
     until_asleep(t, "without a node");
     n->back_at = 0;
@@ -1133,7 +716,7 @@ static void heal(sim *t) {
     if (!t->failed && !rots) hang(t);
     for (int i = 0; i < t->count && !t->failed; i++) {
         trace(t, "without node %d", i + 1);
-        shut(t, &t->nodes[i], SIM_CRASH_POWER);
+        cluster_shut(t, &t->nodes[i], SIM_CRASH_POWER);
         t->nodes[i].back_at = UINT64_MAX;
         const bool bears = !rots || i == 0;
         if (bears) until_well(t, i, "without a node");
@@ -1156,6 +739,7 @@ static void heal(sim *t) {
         step(t);
         if (t->step > until) violation(t, "not all nodes want proofs");
     }
+    if (t->txns) end_transactions(t);
     if (!t->failed && !rots) doze(t);
 }
 
@@ -1183,6 +767,7 @@ static bool run_seed(sim_run *run) {
     }
     t->secrets = run->seed / 2 % 3;
     t->nodes[0].rots = run->seed % 5 == 0;
+    if (run->seed / 2 % 2) cluster_txns_new(t);
     t->small = chance(t, 1, 2);
     t->sleep_ticks = (uint16_t)(5 + below(t, 60));
     t->naps = chance(t, 1, 3);
@@ -1197,10 +782,11 @@ static bool run_seed(sim_run *run) {
     const bool ok = !t->failed;
     t->failed = true; /* nothing more is said */
     for (int i = 0; i < t->count; i++) {
-        shut(t, &t->nodes[i], SIM_CRASH_PROCESS);
+        cluster_shut(t, &t->nodes[i], SIM_CRASH_PROCESS);
         sim_disk_free(t->nodes[i].disk);
     }
     for (int i = 0; i < LANES; i++) cnk_writer_free(&t->lanes[i].bytes);
+    cluster_txns_free(t);
     sim_store_free(t->store);
     free(t);
     return ok;
@@ -1208,13 +794,18 @@ static bool run_seed(sim_run *run) {
 
 /* ---- the program -------------------------------------------------------------------------------------------------------------- */
 
-static const char *const bugs[] = {"none",      "sure",     "drops-early", "says-unsynced", "commits-unsynced",
-                                   "sleeps-on", "hangs-on", NULL};
+static const char *const bugs[] = {"none",      "sure",     "drops-early",    "says-unsynced", "commits-unsynced",
+                                   "sleeps-on", "hangs-on", "marker-dropped", "marker-early",  "answers-deposed",
+                                   NULL};
 static void bug_set(size_t bug) {
     cnk_broker_bug = bug == 1   ? CNK_BROKER_BUG_SURE
                      : bug == 2 ? CNK_BROKER_BUG_DROPS_EARLY
                      : bug == 6 ? CNK_BROKER_BUG_HANGS_ON
+                     : bug == 7 ? CNK_BROKER_BUG_MARKER_DROPPED
                                 : CNK_BROKER_BUG_NONE;
+    cnk_coord_bug = bug == 8   ? CNK_COORD_BUG_MARKER_EARLY
+                    : bug == 9 ? CNK_COORD_BUG_ANSWERS_DEPOSED
+                               : CNK_COORD_BUG_NONE;
     cnk_replica_bug = bug == 3   ? CNK_REPLICA_BUG_SAYS_UNSYNCED
                       : bug == 4 ? CNK_REPLICA_BUG_COMMITS_UNSYNCED
                       : bug == 5 ? CNK_REPLICA_BUG_SLEEPS_ON
@@ -1222,12 +813,14 @@ static void bug_set(size_t bug) {
 }
 
 static void print_totals(void) {
-    printf(
-        "%llu batches acknowledged, %llu of them sent again; %llu stops, %llu broken connections, "
-        "%llu bytes from packs, %llu moves, %llu lost disks, %llu leaders died in their sleep, %llu replicas repaired",
-        (unsigned long long)totals.acked, (unsigned long long)totals.repeated, (unsigned long long)totals.kills,
-        (unsigned long long)totals.resets, (unsigned long long)totals.refilled, (unsigned long long)totals.moves,
-        (unsigned long long)totals.disks, (unsigned long long)totals.woken, (unsigned long long)totals.repaired);
+    printf("%llu batches acknowledged, %llu of them sent again; %llu stops, %llu broken connections, "
+           "%llu bytes from packs, %llu moves, %llu lost disks, %llu leaders died in their sleep, %llu replicas "
+           "repaired, %llu transactions",
+           (unsigned long long)cluster_totals.acked, (unsigned long long)cluster_totals.repeated,
+           (unsigned long long)cluster_totals.kills, (unsigned long long)cluster_totals.resets,
+           (unsigned long long)cluster_totals.refilled, (unsigned long long)cluster_totals.moves,
+           (unsigned long long)cluster_totals.disks, (unsigned long long)cluster_totals.woken,
+           (unsigned long long)cluster_totals.repaired, (unsigned long long)cluster_totals.transactions);
 }
 
 int main(int argc, char **argv) {

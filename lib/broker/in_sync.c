@@ -15,34 +15,34 @@
 #define LATE_ROUNDS 10u
 #define UNKNOWN_ROUNDS 60u /* that a list is kept of a partition which the metadata does not have */
 
-typedef struct lag {
-    cnk_list node; /* in nodes->lag.all, the one looked at last at the end */
+typedef struct behind {
+    cnk_list node; /* in nodes->behind.all, the one looked at last at the end */
     uint64_t stream;
     uint64_t committed; /* a round ago; 0: another node led then */
     uint32_t round;
     cnk_meta_list out;
     uint8_t late[CNK_META_REPLICAS_MAX]; /* rounds, by the replica's place in the metadata */
-} lag;
+} behind;
 
-static void forget(cnk_nodes *n, lag *l) {
+static void forget(cnk_nodes *n, behind *l) {
     if (l == NULL) return;
-    cnk_map_remove(&n->lag.by_stream, l->stream);
+    cnk_map_remove(&n->behind.by_stream, l->stream);
     cnk_list_remove(&l->node);
     cnk_free(l);
 }
 
-static void touch(cnk_nodes *n, lag *l) {
+static void touch(cnk_nodes *n, behind *l) {
     l->round = n->round;
     cnk_list_remove(&l->node);
-    cnk_list_push_back(&n->lag.all, &l->node);
+    cnk_list_push_back(&n->behind.all, &l->node);
 }
 
 /* NULL: no memory. */
-static lag *keep(cnk_nodes *n, uint64_t stream) {
-    lag *l = cnk_map_get(&n->lag.by_stream, stream);
+static behind *keep(cnk_nodes *n, uint64_t stream) {
+    behind *l = cnk_map_get(&n->behind.by_stream, stream);
     if (l) return l;
     l = cnk_calloc(1, sizeof *l);
-    if (l == NULL || cnk_map_put(&n->lag.by_stream, stream, l) != 0) {
+    if (l == NULL || cnk_map_put(&n->behind.by_stream, stream, l) != 0) {
         cnk_free(l);
         return NULL;
     }
@@ -51,29 +51,29 @@ static lag *keep(cnk_nodes *n, uint64_t stream) {
     return l;
 }
 
-void cnk_lag_free(cnk_nodes *n) {
-    while (!cnk_list_empty(&n->lag.all)) forget(n, CNK_CONTAINER(n->lag.all.next, lag, node));
-    cnk_map_free(&n->lag.by_stream);
+void cnk_in_sync_free(cnk_nodes *n) {
+    while (!cnk_list_empty(&n->behind.all)) forget(n, CNK_CONTAINER(n->behind.all.next, behind, node));
+    cnk_map_free(&n->behind.by_stream);
 }
 
-void cnk_lag_round(cnk_nodes *n) {
-    CNK_LIST_EACH (node, &n->lag.all) {
-        if (n->round - CNK_CONTAINER(node, lag, node)->round < UNKNOWN_ROUNDS) return;
-        forget(n, CNK_CONTAINER(node, lag, node));
+void cnk_in_sync_round(cnk_nodes *n) {
+    CNK_LIST_EACH (node, &n->behind.all) {
+        if (n->round - CNK_CONTAINER(node, behind, node)->round < UNKNOWN_ROUNDS) return;
+        forget(n, CNK_CONTAINER(node, behind, node));
     }
 }
 
-void cnk_lag_tell(const cnk_nodes *n, int32_t node, uint64_t stream, int32_t epoch) {
-    const lag *l = cnk_map_get(&n->lag.by_stream, stream);
+void cnk_in_sync_tell(const cnk_nodes *n, int32_t node, uint64_t stream, int32_t epoch) {
+    const behind *l = cnk_map_get(&n->behind.by_stream, stream);
     cnk_meta_list out = {.count = 0};
     for (unsigned i = 0; l && i < l->out.count; i++) /* a new leader begins with the last one's list */
         if (l->out.node[i] != n->broker->options.node_id) out.node[out.count++] = l->out.node[i];
     cnk_cluster_lead(n->cluster, node, stream, epoch, &out);
 }
 
-void cnk_lag_heard(cnk_nodes *n, uint64_t stream, const cnk_meta_list *out) {
-    forget(n, cnk_map_get(&n->lag.by_stream, stream));
-    lag *l = out->count > 0 ? keep(n, stream) : NULL;
+void cnk_in_sync_heard(cnk_nodes *n, uint64_t stream, const cnk_meta_list *out) {
+    forget(n, cnk_map_get(&n->behind.by_stream, stream));
+    behind *l = out->count > 0 ? keep(n, stream) : NULL;
     if (l) l->out = *out;
 }
 
@@ -90,7 +90,7 @@ static bool votes(const cnk_nodes *n, const cnk_replica *r, int32_t node) {
     return false;
 }
 
-static void judge(cnk_nodes *n, const cnk_meta_partition *mp, const cnk_replica *r, lag *l) {
+static void judge(cnk_nodes *n, const cnk_meta_partition *mp, const cnk_replica *r, behind *l) {
     const uint64_t committed = cnk_replica_commit_index(r);
     cnk_meta_list out = {.count = 0};
     for (unsigned i = 0; i < mp->replica_count; i++) {
@@ -104,11 +104,11 @@ static void judge(cnk_nodes *n, const cnk_meta_partition *mp, const cnk_replica 
     l->committed = committed;
     if (out.count == l->out.count && memcmp(out.node, l->out.node, out.count * sizeof out.node[0]) == 0) return;
     l->out = out;
-    cnk_lag_tell(n, -1, l->stream, (int32_t)cnk_replica_term(r));
+    cnk_in_sync_tell(n, -1, l->stream, (int32_t)cnk_replica_term(r));
 }
 
-void cnk_lag_look(cnk_nodes *n, const cnk_meta_partition *mp, const cnk_replica *led) {
-    lag *l = cnk_map_get(&n->lag.by_stream, mp->stream);
+void cnk_in_sync_look(cnk_nodes *n, const cnk_meta_partition *mp, const cnk_replica *led) {
+    behind *l = cnk_map_get(&n->behind.by_stream, mp->stream);
     bool any = false;
     if (l) touch(n, l);
     if (led == NULL) return;
@@ -122,6 +122,6 @@ void cnk_lag_look(cnk_nodes *n, const cnk_meta_partition *mp, const cnk_replica 
 bool cnk_broker_in_sync(const cnk_broker *broker, const cnk_meta_partition *mp, int32_t node) {
     if (broker->nodes == NULL) return true;
     if (!cnk_cluster_up(broker->nodes->cluster, node)) return false;
-    const lag *l = cnk_map_get(&broker->nodes->lag.by_stream, mp->stream);
+    const behind *l = cnk_map_get(&broker->nodes->behind.by_stream, mp->stream);
     return l == NULL || cnk_leader_of(mp->leader).id == node || !cnk_meta_list_has(&l->out, node);
 }

@@ -1,0 +1,287 @@
+/* The nodes of sim_cluster, each a whole broker in a simulated world, and the connections between them. */
+#include "sim/cluster_world.h"
+
+sim *the_sim;
+struct cluster_totals cluster_totals;
+
+void cluster_batch_finish(cnk_batch_builder *b, const cnk_record_spec *record, cnk_writer *bytes) {
+    cnk_writer_free(bytes);
+    cnk_writer_growing(bytes, 0);
+    if (cnk_batch_builder_add(b, record) != 0 || cnk_batch_builder_finish(b, bytes) != 0) abort();
+    cnk_batch_builder_free(b);
+}
+
+/* ---- connections ---------------------------------------------------------------------------------------------------- */
+
+static void pipe_clear(pipe_end *p) {
+    for (chunk *c; (c = p->first) != NULL;) {
+        p->first = c->next;
+        free(c);
+    }
+    p->end = &p->first;
+    p->bytes = 0;
+}
+
+static void on_wake(void *arg) { (void)arg; } /* every step looks at all */
+
+static void run_close_out(void *arg) { cnk_link_close(((connection *)arg)->out); }
+static void run_close_in(void *arg) { cnk_link_close(((connection *)arg)->in); }
+
+static void disconnect(sim *t, connection *c) {
+    if (c->out) sim_world_on(t->nodes[c->from].world, 0, run_close_out, c);
+    if (c->in) sim_world_on(t->nodes[c->to].world, 0, run_close_in, c);
+    c->out = c->in = NULL;
+    pipe_clear(&c->there);
+    pipe_clear(&c->back);
+    c->next = t->step + below(t, t->calm ? 5 : 100);
+}
+
+static void run_dial(void *arg) {
+    connection *c = arg;
+    cnk_cluster *cluster = cnk_broker_cluster(the_sim->nodes[c->from].broker);
+    if (cnk_link_dialled(cluster, c->to + 1, c->class_, on_wake, NULL, &c->out) != 0) abort();
+}
+static void run_accept(void *arg) {
+    connection *c = arg;
+    if (cnk_link_accepted(cnk_broker_cluster(the_sim->nodes[c->to].broker), on_wake, NULL, &c->in) != 0) abort();
+}
+static void run_refused(void *arg) {
+    const connection *c = arg;
+    cnk_cluster_refused(cnk_broker_cluster(the_sim->nodes[c->from].broker), c->to + 1);
+}
+
+static void send_some(sim *t, cnk_link *l, pipe_end *p) {
+    struct iovec iov[8];
+    while (p->bytes < PIPE_MAX) {
+        const int n = cnk_link_send(l, iov, 8);
+        size_t len = 0, room = t->calm ? CHUNK_MAX : 1 + below(t, CHUNK_MAX);
+        for (int i = 0; i < n; i++) len += iov[i].iov_len;
+        if (len == 0) return;
+        if (len > room) len = room;
+        chunk *c = malloc(sizeof *c + len);
+        *c = (chunk){.at = t->step + 1 + below(t, t->calm ? 2 : 8), .len = len};
+        size_t at = 0;
+        for (int i = 0; i < n && at < len; i++) {
+            const size_t part = iov[i].iov_len < len - at ? iov[i].iov_len : len - at;
+            memcpy(c->bytes + at, iov[i].iov_base, part);
+            at += part;
+        }
+        cnk_link_sent(l, len);
+        *p->end = c;
+        p->end = &c->next;
+        p->bytes += len;
+        if (!t->calm && chance(t, 1, 4)) return;
+    }
+}
+
+static void take_some(const sim *t, cnk_link *l, pipe_end *p) {
+    void *to;
+    size_t room;
+    for (chunk *c; (c = p->first) != NULL && c->at <= t->step && cnk_link_space(l, &to, &room);) {
+        const size_t len = c->len - c->taken < room ? c->len - c->taken : room;
+        memcpy(to, c->bytes + c->taken, len);
+        c->taken += len;
+        cnk_link_added(l, len);
+        if (c->taken < c->len) continue;
+        p->first = c->next;
+        if (p->first == NULL) p->end = &p->first;
+        p->bytes -= c->len;
+        free(c);
+    }
+}
+
+static void run_out(void *arg) {
+    connection *c = arg;
+    send_some(the_sim, c->out, &c->there);
+    take_some(the_sim, c->out, &c->back);
+}
+static void run_in(void *arg) {
+    connection *c = arg;
+    take_some(the_sim, c->in, &c->there);
+    send_some(the_sim, c->in, &c->back);
+}
+
+void cluster_connections(sim *t) {
+    for (size_t i = 0; i < t->connection_count; i++) {
+        connection *c = &t->connections[i];
+        node *from = &t->nodes[c->from], *to = &t->nodes[c->to];
+        if (!awake(t, from)) continue;
+        if (c->out == NULL && t->step >= c->next && !t->cut[c->from][c->to]) {
+            if (to->world == NULL) {
+                cluster_totals.refused++;
+                sim_world_on(from->world, 0, run_refused, c);
+                c->next = t->step + 200;
+            } else if (alive(to)) {
+                sim_world_on(from->world, 0, run_dial, c);
+                sim_world_on(to->world, 0, run_accept, c);
+            }
+            continue;
+        }
+        if (c->out == NULL || t->cut[c->from][c->to]) continue;
+        sim_world_on(from->world, 0, run_out, c);
+        if (awake(t, to)) sim_world_on(to->world, 0, run_in, c);
+        const bool reset = !t->calm && chance(t, 1, 3000);
+        cluster_totals.resets += reset;
+        if (reset || cnk_link_over(c->out) || cnk_link_over(c->in)) disconnect(t, c);
+    }
+}
+
+/* ---- nodes ------------------------------------------------------------------------------------------------------------ */
+
+static void on_ready(void *arg) { ((node *)arg)->ready = true; }
+static void on_fenced(void *arg, const chronik_error *why) {
+    if (alive(arg)) violation(the_sim, "node %d: %s", ((const node *)arg)->index + 1, why->text);
+}
+static void on_notice(void *arg, int code, const char *text) {
+    const node *n = arg;
+    trace(the_sim, "node %d says: %s", n->index + 1, text);
+    const bool early =
+        code == CHRONIK_EPROTO && the_sim->replaced.done; /* not all know the new disk at the same moment */
+    if (alive(n) && !early &&
+        ((code == CHRONIK_ECORRUPT && (!n->rots || strstr(text, "contradicts"))) || code == CHRONIK_EPROTO))
+        violation(the_sim, "node %d: %s", n->index + 1, text);
+}
+static void on_proved(void *arg) { ((node *)arg)->proofs = true; }
+static void on_sealed(void *arg, uint32_t file_seq) { cnk_tier_sealed(((node *)arg)->tier, file_seq); }
+static void on_damaged(void *arg, uint64_t stream, const chronik_error *what) {
+    if (alive(arg) && !((const node *)arg)->rots)
+        violation(the_sim, "node %d: stream %llu: %s", ((const node *)arg)->index + 1, (unsigned long long)stream,
+                  what->text);
+}
+static const cnk_tier_events tier_events = {NULL, NULL, on_damaged, NULL, NULL};
+static void on_drained(void *arg) { ((node *)arg)->drained = true; }
+static void on_stopped(void *arg, int code) { (void)code, ((node *)arg)->stopped = true; }
+static void run_drain(void *arg) { cnk_tier_drain(((node *)arg)->tier, on_drained, arg); }
+static void run_stop(void *arg) { cnk_broker_stop(((node *)arg)->broker, on_stopped, arg); }
+static void run_tier_start(void *arg) { cnk_tier_start(((node *)arg)->tier); }
+
+static void settle(node *n, const bool *condition) {
+    for (int i = 0; i < 2000000 && !*condition; i++) (void)sim_world_step(n->world);
+    if (!*condition) violation(the_sim, "node %d: a dead broker does not stop", n->index + 1);
+}
+
+/* What it claims after its death was never heard. */
+static void end_tail(reader *r, const node *n) {
+    if (r->at != n->index) return;
+    if (r->lane) sim_world_on(n->world, 0, run_fetch_end, r);
+    r->lane = NULL;
+    r->busy = false;
+}
+
+void cluster_shut(sim *t, node *n, sim_crash how) {
+    if (n->world == NULL) return;
+    for (int i = 0; i < LANES; i++) t->lanes[i].lost |= t->lanes[i].busy && t->lanes[i].at == n->index;
+    for (int i = 0; i < TOPICS; i++) t->makers[i].lost |= t->makers[i].busy && t->makers[i].at == n->index;
+    if (t->replaced.at == n->index) t->replaced.busy = false;
+    sim_world_kill(n->world);
+    sim_world_limp(n->world);
+    for (size_t i = 0; i < t->connection_count; i++)
+        if (t->connections[i].out && (t->connections[i].from == n->index || t->connections[i].to == n->index))
+            disconnect(t, &t->connections[i]);
+    if (n->broker) {
+        n->drained = n->stopped = false;
+        sim_world_on(n->world, 0, run_drain, n);
+        settle(n, &n->drained);
+        sim_world_on(n->world, 0, run_stop, n);
+        settle(n, &n->stopped);
+        end_tail(&t->tail, n);
+        for (int i = 0; i < LANES; i++) end_tail(&t->woken[i], n);
+    }
+    for (int i = 0; i < 200000 && sim_world_jobs_waiting(n->world) > 0; i++) (void)sim_world_step(n->world);
+    sim_world_run(n->world, SIM_SECOND);
+    if (n->broker) {
+        cnk_members_stats members;
+        cnk_broker_members_get(n->broker, &members);
+        cluster_totals.refilled += members.refilled;
+        cluster_totals.repaired += members.repaired;
+    }
+    cnk_broker_free(n->broker);
+    cnk_tier_free(n->tier);
+    cnk_wal_free(n->wal);
+    cnk_objects_free(n->objects);
+    n->objects = NULL;
+    n->broker = NULL;
+    n->tier = NULL;
+    n->wal = NULL;
+    t->run->calls += sim_world_calls(n->world);
+    t->run->worlds++;
+    sim_world_free(n->world);
+    sim_disk_crash(n->disk, how);
+    n->world = NULL;
+    cluster_totals.kills++;
+}
+
+void cluster_boot(sim *t, node *n) {
+    static const bool never = false;
+    static const cnk_meta_node addresses[NODES] = {{.port = 1, .host = "one"},
+                                                   {.port = 2, .host = "two"},
+                                                   {.port = 3, .host = "three"},
+                                                   {.port = 4, .host = "four"}};
+    chronik_error err = CHRONIK_ERROR_INIT;
+    sim_world_options so = SIM_WORLD_OPTIONS_INIT;
+    so.seed = below(t, UINT64_MAX);
+    so.coverage = t->run->coverage;
+    n->world = sim_world_new(n->disk, &so);
+    n->ready = false;
+    n->loop = sim_world_loop(n->world, 0);
+    cnk_wal_options wo = CNK_WAL_OPTIONS_INIT;
+    wo.dir = "wal";
+    wo.file_bytes = 100000;
+    wo.budget_bytes = t->small ? 400000 : 4 << 20;
+    wo.cache_bytes = 1 << 20;
+    if (t->store) wo.seal_after_ms = 300;
+    cnk_tier_options to = CNK_TIER_OPTIONS_INIT;
+    to.dir = "packs";
+    to.retry_ms = 5;
+    to.pool_bytes = 4 << 20;
+    cnk_broker_options o = CNK_BROKER_OPTIONS_INIT;
+    o.node_id = n->index + 1;
+    o.directory_id = voter(n->index, n->disks).directory;
+    memset(o.cluster_id.bytes, 77, sizeof o.cluster_id.bytes);
+    for (int i = 0; i < t->count; i++) o.nodes.voter[o.nodes.count++] = voter(i, 0);
+    o.addresses = addresses;
+    o.self = addresses[n->index];
+    n->knows |= t->secrets == SECRET || (t->secrets == CHANGES && (t->calm || chance(t, 1, 2)));
+    if (n->knows) o.secrets = (cnk_secrets){.at = {{"what all nodes know", 19}}, .count = 1};
+    o.proofs = t->secrets == SECRET || n->proofs;
+    o.proved = on_proved;
+    o.tick_ms = TICK_MS;
+    o.sleep_ticks = t->sleep_ticks;
+    o.default_replication_factor = REPLICAS;
+    o.transactions_partitions = PARTITIONS;
+    o.loops = &n->loop;
+    o.shard_count = 1;
+    o.retention_check_ms = 0;
+    o.compaction_backoff_ms = 20;
+    o.ready = on_ready;
+    o.notice = on_notice;
+    o.fenced = on_fenced;
+    o.sealed = on_sealed;
+    o.hook_arg = n;
+    const chronik_io *io = sim_world_io(n->world);
+    if (t->store) {
+        n->door = (sim_store_door){t->store, n->world, &never};
+        const cnk_store store = sim_store_of(&n->door);
+        if (cnk_objects_new(io, &store, false, &n->objects)) abort();
+        to.objects = cnk_objects_io(n->objects);
+        to.local_bytes = o.store_local_bytes = t->local_bytes;
+        o.store = store.ops;
+        o.store_self = store.self;
+        o.store_segment_bytes = t->segment_bytes;
+        o.store_check_ms = 5;
+        o.store_delete_ms = 100;
+    }
+    int rc = cnk_wal_open(io, &wo, NULL, NULL, &err, &n->wal);
+    if (rc == 0) rc = cnk_tier_open(io, n->wal, &to, &tier_events, n, &err, &n->tier);
+    if (rc == 0) {
+        o.tier = n->tier;
+        o.cold = cnk_tier_cold(n->tier);
+        rc = cnk_broker_open(io, n->wal, &o, &err, &n->broker);
+    }
+    if (rc != 0) {
+        if (alive(n)) violation(t, "node %d does not start: %s", n->index + 1, err.text);
+        return;
+    }
+    sim_world_on(n->world, 0, run_tier_start, n);
+    trace(t, "node %d is up", n->index + 1);
+}

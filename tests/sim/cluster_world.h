@@ -1,0 +1,210 @@
+/* What the files of sim_cluster share: its nodes, their connections, and its clients. */
+#ifndef SIM_CLUSTER_WORLD_H
+#define SIM_CLUSTER_WORLD_H
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/rng.h"
+#include "broker/nodes.h"
+#include "cluster/internal.h"
+#include "codec/codec.h"
+#include "record/record.h"
+#include "replica/internal.h"
+#include "sim/io_sim.h"
+#include "sim/program.h"
+#include "sim/store_sim.h"
+#include "tier/tier.h"
+
+enum {
+    NODES = 4, /* or one fewer */
+    REPLICAS = 3,
+    TOPICS = 2,
+    PARTITIONS = 2,
+    LANES = TOPICS * PARTITIONS, /* a producer for each partition */
+    BATCHES_MAX = 4000,
+    STEP_US = 1000,
+    TICK_MS = 5,
+    CHAOS_STEPS = 4000,
+    HEALING_STEPS = 60000, /* longer than files of the log wait that could not be emptied: lib/tier/convert.c */
+    ANSWER_MS = 300,
+    CHUNK_MAX = 30000,
+    PIPE_MAX = 200000
+};
+
+#define TXN_TOPIC "txn"
+#define CHURN_TOPIC "comes-and-goes"
+
+typedef struct chunk {
+    struct chunk *next;
+    uint64_t at;
+    size_t len, taken;
+    uint8_t bytes[];
+} chunk;
+
+typedef struct pipe_end { /* what is on its way, one way */
+    chunk *first, **end;
+    size_t bytes;
+} pipe_end;
+
+typedef struct connection {
+    int from, to;
+    cnk_link_class class_;
+    cnk_link *out, *in; /* out: at `from` */
+    pipe_end there, back;
+    uint64_t next;
+} connection;
+
+typedef struct node {
+    int index;
+    sim_disk *disk;
+    sim_world *world; /* NULL: it is down */
+    cnk_wal *wal;
+    cnk_tier *tier;
+    cnk_broker *broker;
+    const chronik_loop *loop;
+    sim_store_door door;
+    cnk_objects *objects;
+    bool ready, drained, stopped;
+    uint8_t disks; /* that it has lost */
+    bool knows;    /* the secret */
+    bool proofs;   /* has written down that all prove who they are */
+    uint64_t back_at, still_until, hung_until;
+    bool rots; /* bits of records flip on its disk */
+} node;
+
+typedef struct lane {
+    int topic, partition, at; /* at: the node that is asked */
+    int32_t sequence;
+    bool busy, lost; /* lost: its node has died meanwhile */
+    cnk_produce op;
+    cnk_produce_part part;
+    cnk_writer bytes;
+    int64_t acked[BATCHES_MAX];
+} lane;
+
+typedef struct maker { /* of a topic */
+    bool busy, lost, there;
+    int at;
+    cnk_create_topics op;
+    cnk_create_topic topic;
+} maker;
+
+typedef struct churn { /* a topic that comes and goes */
+    bool busy, there;
+    int at;
+    cnk_create_topics make;
+    cnk_create_topic made;
+    cnk_delete_topics drop;
+    cnk_delete_topic dropped;
+} churn;
+
+typedef struct reader {
+    cnk_fetch op;
+    cnk_fetch_part part;
+    bool busy;
+    int at;
+    const lane *lane; /* NULL: nothing was asked */
+} reader;
+
+typedef struct sim {
+    sim_run *run;
+    cnk_rng rng;
+    node nodes[NODES];
+    connection connections[NODES * (NODES - 1) * CNK_LINK_CLASSES];
+    size_t connection_count;
+    bool cut[NODES][NODES], calm, failed;
+    enum {
+        OPEN,
+        SECRET,
+        CHANGES
+    } secrets;  /* CHANGES: each node gets it at one of its starts, and proofs are wanted once all have it */
+    bool small; /* the log: whoever was away needs what is in packs */
+    uint64_t step, quiet_until; /* quiet: clients do nothing, and partitions fall asleep */
+    uint16_t sleep_ticks;
+    bool naps;        /* there are such times while nodes fail */
+    sim_store *store; /* of all nodes; NULL: there is none */
+    uint64_t local_bytes, segment_bytes;
+    lane lanes[LANES];
+    maker makers[TOPICS];
+    churn churn;
+    struct cluster_txns *txns; /* NULL: there are no transactions */
+    int count;                 /* of nodes */
+    struct {
+        bool busy, lost;
+        int at;
+        int32_t nodes[NODES];
+        cnk_reassign op;
+        cnk_reassign_part part;
+    } move;
+    struct { /* a node whose disk is gone waits until it is let in */
+        int node, at;
+        bool waits, busy, done;
+    } replaced;
+    reader reader;
+    reader tail,
+        woken
+            [LANES]; /* ask for what comes behind the last batch that was acknowledged: any node, and one that has stood still */
+} sim;
+
+extern sim *the_sim;
+extern struct cluster_totals {
+    uint64_t acked, repeated, kills, resets, refused, refilled, moves, disks, woken, repaired, transactions;
+} cluster_totals;
+
+static inline uint64_t below(sim *t, uint64_t n) { return cnk_rng_below(&t->rng, n); }
+static inline uint64_t any_node(sim *t) { return below(t, (uint64_t)t->count); }
+static inline bool chance(sim *t, uint32_t a, uint32_t b) { return cnk_rng_chance(&t->rng, a, b); }
+
+static inline void violation(sim *t, const char *format, ...) CHRONIK_PRINTF(2, 3);
+static inline void violation(sim *t, const char *format, ...) {
+    va_list args;
+    if (t->failed) return;
+    t->failed = true;
+    va_start(args, format);
+    int used = snprintf(t->run->what, sizeof t->run->what, "step %llu: ", (unsigned long long)t->step);
+    vsnprintf(t->run->what + used, sizeof t->run->what - (size_t)used, format, args);
+    va_end(args);
+}
+
+static inline void trace(const sim *t, const char *format, ...) CHRONIK_PRINTF(2, 3);
+static inline void trace(const sim *t, const char *format, ...) {
+    va_list args;
+    if (!t->run->trace) return;
+    printf("%llu ", (unsigned long long)t->step);
+    va_start(args, format);
+    vprintf(format, args);
+    va_end(args);
+    puts("");
+}
+
+static inline bool alive(const node *n) { return n->world && !sim_world_dead(n->world); }
+static inline bool awake(const sim *t, const node *n) { return alive(n) && n->still_until <= t->step; }
+static inline cnk_shard *shard_of(const node *n) { return cnk_broker_shard(n->broker, 0); }
+
+static inline void run_fetch_end(void *arg) { cnk_broker_fetch_end(&((reader *)arg)->op); }
+
+static inline cnk_voter voter(int i, uint8_t disks) {
+    cnk_voter v = {.node = i + 1};
+    memset(v.directory.bytes, i + 1 + disks * 16, sizeof v.directory.bytes);
+    return v;
+}
+
+/* cluster_world.c */
+void cluster_boot(sim *t, node *n);
+void cluster_shut(sim *t, node *n, sim_crash how);
+void cluster_connections(sim *t); /* one step of all */
+void cluster_batch_finish(cnk_batch_builder *b, const cnk_record_spec *record,
+                          cnk_writer *bytes); /* frees the builder */
+
+/* cluster_txn.c */
+void cluster_txns_new(sim *t);
+void cluster_txns_free(sim *t);
+void cluster_txns_step(sim *t);
+bool cluster_txns_end(sim *t);                                         /* none begins any more. True: all have ended */
+void cluster_txns_read(sim *t, int partition, const cnk_batch *batch); /* then: each batch of TXN_TOPIC, in order */
+void cluster_txns_judge(sim *t);
+
+#endif
