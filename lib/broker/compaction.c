@@ -7,6 +7,7 @@
  *    when that data is older than max.compaction.lag.ms. Partitions with such old data come first.
  *  - Data in the WAL's own files counts only once it is in packs.
  *  - Records younger than min.compaction.lag.ms stay as they are.
+ *  - In a cluster each replica is compacted by its own node, once no member lacks what is in its packs.
  *  - Rounds begin only in the hours of log.cleaner.hours.
  *
  * cnk_compaction_now seals the open file of the WAL. Then every partition has its turn, at any hour.
@@ -87,8 +88,8 @@ typedef struct candidate {
 
 static void look(cnk_compactor *c, const cnk_meta_topic *topic, cnk_partition *p, int64_t now_ms, candidate *best) {
     const cnk_topic_settings *s = &topic->settings;
-    if (p == NULL || p->replica == NULL || p->gone || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) return;
-    if (cnk_refill_needs(p)) return;
+    if (p == NULL || p->replica == NULL || p->gone) return;
+    if (cnk_replica_leader(p->replica) < 0 || cnk_replica_role_of(p->replica) == CNK_ROLE_ELECTED) return;
     const cnk_log *log = cnk_replica_log(p->replica);
     const int64_t stable = cnk_log_last_stable(log), cold = cnk_log_cold_end(log), end = cold < stable ? cold : stable;
     const cnk_tier_dirt dirt = cnk_replica_dirt(p->replica, end);
@@ -99,6 +100,7 @@ static void look(cnk_compactor *c, const cnk_meta_topic *topic, cnk_partition *p
     const bool late = s->lag_max_ms < INT64_MAX && dirt.clean_ms < now_ms - s->lag_max_ms;
     if (all ? p->compaction.done_for == c->asked : now_ms < p->compaction.from_ms || (ratio <= s->dirty_ratio && !late))
         return;
+    if (cnk_refill_needs(p)) return;
     if (late) ratio += 1;
     if (best->p == NULL || ratio > best->ratio) *best = (candidate){p, topic, ratio, end};
 }

@@ -74,6 +74,10 @@ typedef struct cnk_partition {
         bool told;     /* that it takes too long */
     } held;
     struct {
+        uint64_t shared; /* the leader has said that all members have the entries up to here */
+        uint32_t round;  /* when it was asked last */
+    } refill;
+    struct {
         cnk_list waiting; /* wants that wait for data */
     } fetch;
     struct {
@@ -409,7 +413,7 @@ void cnk_nodes_free(cnk_broker *broker);
 void cnk_nodes_send(cnk_broker *broker, cnk_replica *replica, const chronik_raft_message *message);
 /* refill.c: the member needs what has left the log; and it has answered */
 void cnk_nodes_behind(cnk_broker *broker, const cnk_replica *replica, uint64_t member);
-bool cnk_refill_needs(const cnk_partition *p); /* a member does, of what has left the log */
+bool cnk_refill_needs(cnk_partition *p); /* a member does, of what has left the log */
 void cnk_refill_answered(cnk_broker *broker, const cnk_replica *replica, const chronik_raft_message *reply);
 void cnk_nodes_lead(cnk_broker *broker, uint64_t stream, int32_t epoch); /* this node does */
 void cnk_nodes_writable(cnk_broker *broker);

@@ -23,6 +23,7 @@ enum {
     CNK_ASK_MOVED,        /* of the metadata's leader: a partition is where it is to be */
     CNK_ASK_CHANGE,       /* likewise: a node is to come, to leave, or to get another disk */
     CNK_ASK_GROUP,        /* of a coordinator of groups: what it has */
+    CNK_ASK_SHARED,       /* of a partition's leader: up to which entry do all members have it? */
     CNK_ASK_DISMISS       /* of a partition's leader: as JOIN, and take this node out, since its replica is damaged */
 };
 
@@ -151,6 +152,7 @@ void cnk_damages_free(cnk_nodes *nodes);
 
 /* refill.c */
 cnk_replica *cnk_nodes_replica(const cnk_nodes *nodes, uint64_t stream); /* NULL: it is not here */
+int cnk_refill_shared(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
 void cnk_refills_free(cnk_nodes *nodes);
 
 bool cnk_nodes_hopeless(const cnk_nodes *nodes, uint64_t stream, uint64_t member); /* what it lacks is nowhere */

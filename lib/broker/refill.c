@@ -207,16 +207,62 @@ void cnk_nodes_behind(cnk_broker *broker, const cnk_replica *r, uint64_t member)
     if (say(f, &m) != 0) refill_free(f);
 }
 
-bool cnk_refill_needs(const cnk_partition *p) {
-    const cnk_nodes *n = p->shard->broker->nodes;
-    chronik_raft_message m;
-    uint64_t has;
-    if (n == NULL || cnk_replica_append_of(p->replica, 0, &m) != 0) return false;
+/* ---- what compaction has to leave alone ---- */
+
+/* On the leader: all members have the entries up to here, but for those that have been away for too long. */
+static uint64_t shared_index(const cnk_nodes *n, const cnk_replica *r) {
+    uint64_t shared = cnk_replica_commit_index(r), has;
     for (size_t i = 0; i < n->known_count; i++) {
         const uint64_t since = n->known[i].down_ns;
         if (since != 0 && cnk_shard_now_ns(cnk_nodes_shard(n)) - since > CNK_NODES_AWAY_MS * UINT64_C(1000000))
             continue;
-        if (cnk_replica_match(p->replica, cnk_nodes_member(n, n->known[i].id), &has) == 0 && has < m.index) return true;
+        if (cnk_replica_match(r, cnk_nodes_member(n, n->known[i].id), &has) == 0 && has < shared) shared = has;
     }
-    return false;
+    return shared;
+}
+
+/* u64 stream. The answer: u64 index */
+int cnk_refill_shared(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
+    const cnk_replica *r = cnk_nodes_replica(n, cnk_read_le64(&question));
+    uint8_t bytes[8];
+    if (r == NULL || cnk_replica_role_of(r) != CNK_ROLE_LEADER) return CHRONIK_ENOTLEADER;
+    cnk_store_le64(bytes, shared_index(n, r));
+    cnk_cluster_answer(n->cluster, asked, 0, &(cnk_writer){.data = bytes, .len = sizeof bytes});
+    return 0;
+}
+
+typedef struct shared_call {
+    cnk_cluster_call call;
+    cnk_shard *shard;
+    uint64_t stream;
+} shared_call;
+
+static void on_shared(cnk_cluster_call *call, int code, cnk_reader answer) {
+    shared_call *s = CNK_CONTAINER(call, shared_call, call);
+    cnk_partition *p = code == 0 ? cnk_shard_partition(s->shard, s->stream) : NULL;
+    if (p) p->refill.shared = cnk_read_le64(&answer);
+    cnk_free(s);
+}
+
+static void ask_shared(const cnk_nodes *n, const cnk_partition *p) {
+    uint8_t bytes[8];
+    shared_call *s = cnk_malloc(sizeof *s);
+    if (s == NULL) return;
+    *s = (shared_call){.call.done = on_shared, .shard = p->shard, .stream = p->stream};
+    cnk_store_le64(bytes, p->stream);
+    if (cnk_cluster_ask(n->cluster, cnk_replica_leader(p->replica), CNK_ASK_SHARED,
+                        &(cnk_writer){.data = bytes, .len = sizeof bytes}, &s->call) != 0)
+        cnk_free(s);
+}
+
+/* A follower may lead tomorrow, so it spares the same entries. It goes by the leader's last answer, and asks for the next look. */
+bool cnk_refill_needs(cnk_partition *p) {
+    const cnk_nodes *n = p->shard->broker->nodes;
+    if (n == NULL) return false;
+    const uint64_t released = cnk_replica_released_index(p->replica);
+    if (cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER) return shared_index(n, p->replica) < released;
+    if (p->refill.shared >= released) return false;
+    if (p->refill.round != n->round) ask_shared(n, p);
+    p->refill.round = n->round;
+    return true;
 }

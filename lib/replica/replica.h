@@ -239,6 +239,7 @@ int32_t cnk_replica_leader(const cnk_replica *replica); /* node id; -1: unknown 
 const cnk_replica_config *cnk_replica_config_of(const cnk_replica *replica);
 bool cnk_replica_is_new(const cnk_replica *replica); /* has no configuration yet: INIT is all that there is */
 uint64_t cnk_replica_commit_index(const cnk_replica *replica);
+uint64_t cnk_replica_released_index(const cnk_replica *replica); /* entries up to it have left the WAL */
 uint64_t cnk_replica_first_index(const cnk_replica *replica); /* that is wanted: what lies before it has been deleted */
 
 /* Where a batch has its place. */

@@ -19,11 +19,15 @@ def status(cluster, node):
         return json.load(answer)
 
 
+def command(cluster, node, *words):
+    return subprocess.run([CHRONIKD, 'cluster', *words, '--data-dir', cluster.path(node, 'data'), '--http-port', http_port(cluster, node), *KEY],
+                          capture_output=True, text=True, env=clean_env())
+
+
 def change(cluster, node, *words):
     """Says what the command has said, once it is taken."""
     def attempt():
-        done = subprocess.run([CHRONIKD, 'cluster', *words, '--data-dir', cluster.path(node, 'data'), '--http-port', http_port(cluster, node), *KEY],
-                              capture_output=True, text=True, env=clean_env())
+        done = command(cluster, node, *words)
         if done.returncode:
             raise AssertionError(done.stderr)
         return done.stdout

@@ -17,6 +17,7 @@ class Network:
         if not (shutil.which('ip') and shutil.which('nft')) or ctypes.CDLL(None).unshare(CLONE_NEWNET) != 0:
             return None
         subprocess.run(['ip', 'link', 'set', 'lo', 'up'], check=True)
+        subprocess.run(['ip', 'address', 'add', '127.0.0.2/8', 'dev', 'lo'], check=True)  # with 127.0.0.1 alone, getaddrinfo finds no IPv4
         return Network() if subprocess.run(['nft', '-f', '-'], input=RULES, text=True).returncode == 0 else None
 
     def drop(self, ports):

@@ -9,7 +9,7 @@
  *  - when nothing is in the way: within a bounded time every topic is there, every partition has one leader, and every client is answered;
  *  - clients are answered while one node's disk hangs;
  *  - records that are damaged on one node's disk reach no reader, and its replicas are replaced;
- *  - in the end all nodes say that all replicas are in sync;
+ *  - in the end all nodes say that all replicas are in sync, and all replicas of the compacted topic are compacted;
  *  - in the end each partition is led by its first replica;
  *  - a cluster without a secret that gets one, node by node, wants proofs of all in the end;
  *  - where nobody asks for anything, partitions sleep, and whoever dies then is missed all the same;
@@ -701,6 +701,28 @@ static bool all_in_sync(const sim *t) {
     return true;
 }
 
+/* On followers, too. */
+static bool all_compacted(const sim *t) {
+    for (int i = 0; i < t->count * PARTITIONS; i++) {
+        const cnk_shard *shard = shard_of(&t->nodes[i / PARTITIONS]);
+        const cnk_meta_topic *topic = cnk_meta_topic_by_name(shard->image, topic_names[1], strlen(topic_names[1]));
+        const cnk_partition *p = cnk_shard_partition(shard, topic->partitions[i % PARTITIONS].stream);
+        if (p && p->replica &&
+            cnk_replica_dirt(p->replica, cnk_log_cold_end(cnk_replica_log(p->replica))).dirty_bytes > 0)
+            return false;
+    }
+    return true;
+}
+
+static void until_compacted(sim *t) {
+    const uint64_t until = t->step + HEALING_STEPS;
+    t->quiet_until = UINT64_MAX;
+    while (!t->failed && !all_compacted(t)) {
+        step(t);
+        if (t->step > until) violation(t, "a replica is not compacted");
+    }
+}
+
 static void heal(sim *t) {
     t->calm = true;
     t->quiet_until = 0;
@@ -740,6 +762,7 @@ static void heal(sim *t) {
         if (t->step > until) violation(t, "not all nodes want proofs");
     }
     if (t->txns) end_transactions(t);
+    if (!rots) until_compacted(t);
     if (!t->failed && !rots) doze(t);
 }
 

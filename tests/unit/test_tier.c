@@ -260,6 +260,7 @@ typedef struct world {
     bool attach_may_fail, start_may_fail;
     uint64_t budget;
     uint32_t open_files_max; /* 0: the default */
+    uint32_t merge_bytes;    /* 0: the default */
     uint32_t merge_packs;    /* 0: packs stay as they are */
     uint64_t calm_bytes_per_s;
     uint64_t open_bytes_max; /* likewise */
@@ -373,6 +374,7 @@ static void world_open(void) {
     to.row_cache_bytes = 100 << 10;
     to.budget_bytes = w.budget;
     to.merge_packs = w.merge_packs;
+    if (w.merge_bytes) to.merge_bytes_max = w.merge_bytes;
     if (long_entries) to.stay_bytes = 4096;
     if (w.open_files_max) to.open_files_max = w.open_files_max;
     if (w.open_bytes_max) to.open_bytes_max = w.open_bytes_max;
@@ -1085,6 +1087,28 @@ START_TEST(small_packs_become_one) {
     trim(4); /* what was merged gives back what is trimmed, also from the middle of a pack */
     for (int i = 0; i < 60000 && stats().pack_bytes > before.pack_bytes / 3; i++) turn(2);
     ck_assert_uint_le(stats().pack_bytes, before.pack_bytes / 3);
+    ends_whole();
+}
+END_TEST
+
+static uint64_t live_sections(void) {
+    uint64_t count = 0;
+    CNK_LIST_EACH (it, &w.tier->packs) count += CNK_CONTAINER(it, tier_pack, link)->live_sections;
+    return count;
+}
+
+START_TEST(full_packs_are_sorted_by_stream_in_several_rounds) {
+    long_entries = false;
+    world_new();
+    for (uint64_t id = 1; id <= 60; id++) stream_new(id);
+    fill(60, 12000);
+    settle();
+    const uint64_t before = live_sections();
+    w.merge_packs = 3;
+    w.merge_bytes = FILE_BYTES;
+    world_reopen();
+    wait_merged();
+    ck_assert_uint_lt(live_sections(), before / 3); /* one round leaves a third at least */
     ends_whole();
 }
 END_TEST
@@ -2478,6 +2502,7 @@ int main(void) {
     tcase_add_test(t, space_comes_back_while_files_wait);
     tcase_add_loop_test(t, half_trimmed_packs_shrink, 0, 2);
     tcase_add_loop_test(t, small_packs_become_one, 0, 2);
+    tcase_add_test(t, full_packs_are_sorted_by_stream_in_several_rounds);
     tcase_add_test(t, merging_gives_way_to_sealed_files);
     tcase_add_test(t, what_is_missing_is_told_after_merging);
     tcase_add_loop_test(t, a_full_disk_pauses_and_loses_nothing, 0, 2);
