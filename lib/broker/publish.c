@@ -352,6 +352,7 @@ static void propose_cluster_id(cnk_publisher *pub) {
     if (cnk_uuid_is_zero(&head->cluster_id)) cnk_meta_command_cluster(&command, &pub->cluster_id);
     const cnk_broker_options *o = &pub->broker->options;
     if (o->nodes.count > 0) cnk_meta_command_feature(&command, CNK_FEATURE_CLUSTER, CNK_META_CLUSTER_LEVEL);
+    if (o->nodes.count > 0) cnk_meta_command_feature(&command, CNK_FEATURE_TRIM, 1);
     for (size_t i = 0; i < o->nodes.count; i++) {
         cnk_meta_node node = o->addresses[i];
         node.who = o->nodes.voter[i];

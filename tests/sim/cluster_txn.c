@@ -5,6 +5,7 @@
  * A producer asks any node, and repeats a request until it succeeds. Now and then it starts over with INIT instead, as after
  * a crash. Checked:
  *  - nobody else has its id, so it is never told that it is fenced, or that its transaction is in another state;
+ *  - a node that has stood still tells no older epoch than the producer has;
  *  - in the end no transaction is open;
  *  - a committed transaction has its record in every partition, once; an aborted one in none; an unanswered one in all or none. */
 #include "sim/cluster_world.h"
@@ -34,6 +35,11 @@ typedef struct writer {
 typedef struct cluster_txns {
     writer writers[WRITERS];
     maker makers[2];
+    struct {
+        cnk_txn_call call;
+        int16_t epoch;  /* the producer's, when the question was asked */
+        const node *at; /* NULL: none is under way */
+    } question;
     bool ending;
     int count;
     struct {
@@ -174,8 +180,6 @@ static void go_on(sim *t, writer *w) {
     }
     int *asked = w->next == PRODUCE ? &w->leaders[w->partition] : &w->coordinator;
     w->at = *asked;
-    for (int i = 0; i < t->count; i++) /* a node that has stood still may not know that others lead by now */
-        if (t->nodes[i].still_until == t->step) w->at = i;
     const node *n = &t->nodes[w->at];
     w->busy = awake(t, n) && n->ready;
     if (w->busy)
@@ -194,6 +198,29 @@ void cluster_txns_step(sim *t) {
     for (int i = 0; i < WRITERS && x->makers[0].there && x->makers[1].there; i++) go_on(t, &x->writers[i]);
 }
 
+static void on_described(cnk_txn_call *op) {
+    cluster_txns *x = the_sim->txns;
+    if (alive(x->question.at) && op->call.head.error == 0 && op->call.ret_producer_epoch < x->question.epoch)
+        violation(the_sim, "node %d tells epoch %d, after the producer got %d", x->question.at->index + 1,
+                  op->call.ret_producer_epoch, x->question.epoch);
+    cnk_broker_txn_end(op);
+    x->question.at = NULL;
+}
+
+static void run_describe(void *arg) {
+    cluster_txns *x = the_sim->txns;
+    const writer *w = &x->writers[1]; /* whose epoch grows with each transaction */
+    x->question.at = arg;
+    x->question.epoch = w->epoch;
+    x->question.call =
+        (cnk_txn_call){.partition = -1, .call.head = {.kind = CNK_TXN_DESCRIBE, .key = w->id}, .done = on_described};
+    if (cnk_broker_txn(shard_of(arg), &x->question.call) != CNK_PENDING) x->question.at = NULL;
+}
+
+void cluster_txns_woken(sim *t, node *n) {
+    if (t->txns->question.at == NULL && alive(n) && n->ready) sim_world_on(n->world, 0, run_describe, n);
+}
+
 /* ---- the end ---- */
 
 bool cluster_txns_end(sim *t) {
@@ -201,6 +228,11 @@ bool cluster_txns_end(sim *t) {
     for (int i = 0; i < WRITERS; i++)
         if (t->txns->writers[i].next != BEGIN) return false;
     return true;
+}
+
+node *cluster_txns_go_on(sim *t) {
+    t->txns->ending = false;
+    return &t->nodes[t->txns->writers[1].coordinator];
 }
 
 void cluster_txns_read(sim *t, int partition, const cnk_batch *b) {

@@ -203,7 +203,9 @@ void cluster_batch_finish(cnk_batch_builder *b, const cnk_record_spec *record,
 void cluster_txns_new(sim *t);
 void cluster_txns_free(sim *t);
 void cluster_txns_step(sim *t);
-bool cluster_txns_end(sim *t);                                         /* none begins any more. True: all have ended */
+void cluster_txns_woken(sim *t, node *n); /* it has stood still, and has heard nothing since */
+bool cluster_txns_end(sim *t);            /* none begins any more. True: all have ended */
+node *cluster_txns_go_on(sim *t);         /* they begin again. Gives the node that was a coordinator last */
 void cluster_txns_read(sim *t, int partition, const cnk_batch *batch); /* then: each batch of TXN_TOPIC, in order */
 void cluster_txns_judge(sim *t);
 

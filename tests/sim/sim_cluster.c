@@ -370,6 +370,7 @@ static void step(sim *t) {
         }
         if (n->world == NULL && t->step >= n->back_at) cluster_boot(t, n);
         for (int l = 0; n->still_until == t->step && l < LANES; l++) tail(t, &t->woken[l], &t->lanes[l], i);
+        if (t->txns && n->still_until == t->step) cluster_txns_woken(t, n);
         if (n->world) sim_world_hang(n->world, n->hung_until > t->step);
         if (awake(t, n)) sim_world_run(n->world, STEP_US * SIM_MICROSECOND);
     }
@@ -587,12 +588,21 @@ static void read_transactions(sim *t, int partition) {
     }
 }
 
-static void end_transactions(sim *t) {
+static void until_transactions_end(sim *t) {
     const uint64_t until = t->step + HEALING_STEPS;
     while (!t->failed && !cluster_txns_end(t)) {
         step(t);
         if (t->step > until) violation(t, "a transaction does not end");
     }
+}
+
+/* First a coordinator stands still, and producers go on with the next one. */
+static void end_transactions(sim *t) {
+    until_transactions_end(t);
+    node *n = cluster_txns_go_on(t);
+    n->still_until = t->step + 300;
+    for (t->quiet_until = t->step + 150; t->step <= n->still_until && !t->failed;) step(t);
+    until_transactions_end(t);
     for (int p = 0; p < PARTITIONS; p++) read_transactions(t, p);
     cluster_txns_judge(t);
 }
