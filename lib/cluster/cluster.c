@@ -112,6 +112,11 @@ bool cnk_cluster_up(const cnk_cluster *c, int32_t node) {
     return p ? p->up : node == c->options.self.node;
 }
 
+bool cnk_cluster_listed(const cnk_cluster *c, int32_t node) {
+    const cnk_peer *p = cnk_cluster_peer((cnk_cluster *)(uintptr_t)c, node);
+    return cnk_cluster_up(c, node) || (p && !p->gone && p->missed < CNK_CLUSTER_LISTED_BEATS);
+}
+
 /* A node that beats has a connection to this one: so it can answer. */
 void cnk_peer_check(cnk_peer *p) {
     cnk_cluster *c = p->cluster;

@@ -37,6 +37,8 @@
 #define CNK_CLUSTER_SILENT_BEATS 10u /* that do not come: groups that sleep have to be told */
 #define CNK_CLUSTER_REDIAL_BEATS                                                                                       \
     50u /* then connections are made anew: TCP would wait up to two minutes between its tries */
+#define CNK_CLUSTER_LISTED_BEATS                                                                                       \
+    90u /* then clients are not told of the node any more; as Kafka's session of a broker */
 #define CNK_CLUSTER_STRANGER_MS 5000
 
 typedef struct cnk_cluster cnk_cluster;
@@ -137,8 +139,9 @@ void cnk_cluster_condition_set(cnk_cluster *cluster, cnk_condition own);
 cnk_condition cnk_cluster_condition(const cnk_cluster *cluster, int32_t node); /* as it was heard last */
 void cnk_cluster_version(cnk_cluster *cluster, uint64_t version); /* of the metadata that this node goes by */
 
-bool cnk_cluster_up(const cnk_cluster *cluster, int32_t node); /* true for this one */
-void cnk_cluster_writable(cnk_cluster *cluster);               /* there may be room in the WAL again */
+bool cnk_cluster_up(const cnk_cluster *cluster, int32_t node);     /* true for this one */
+bool cnk_cluster_listed(const cnk_cluster *cluster, int32_t node); /* it is up, or was a moment ago and may still run */
+void cnk_cluster_writable(cnk_cluster *cluster);                   /* there may be room in the WAL again */
 
 /* ---- connections -------------------------------------------------------------------------------------------------- */
 

@@ -27,7 +27,7 @@ size_t cnk_kafka_brokers(const cnk_kafka_request *r, cnk_kafka_broker *ret) {
     /* Without a majority it is this node that is cut off: clients have to go on at the others. */
     const bool all = nodes && up <= nodes->count / 2;
     for (size_t i = 0; nodes && i < nodes->count; i++)
-        if (all || cnk_broker_node_up(broker_of(r), nodes->at[i].who.node)) ret[count++] = broker_at(&nodes->at[i]);
+        if (all || cnk_broker_node_listed(broker_of(r), nodes->at[i].who.node)) ret[count++] = broker_at(&nodes->at[i]);
     if (nodes == NULL) ret[count++] = self_of(r);
     return count;
 }

@@ -93,8 +93,12 @@ class Reading(Client):
     """Reads all partitions from their beginnings to their ends."""
 
     def __init__(self, number, *args):
-        self.number, self.at = number, [0] * PARTITIONS
+        self.number, self.at, self.told = number, [0] * PARTITIONS, None
         super().__init__(*args)
+
+    def is_at(self, ends):
+        assert all(a >= b for a, b in zip(self.at, ends)), f'it is at {self.at} of {ends}; its last error: {self.told}'
+        return True
 
     def work(self):
         c = Consumer({**common(self.address), 'group.id': f'reader {self.number}', 'enable.auto.commit': False, 'auto.offset.reset': 'error',
@@ -108,6 +112,8 @@ class Reading(Client):
                     self.at[m.partition()] = m.offset() + 1
                 elif m.error().code() == KafkaError._AUTO_OFFSET_RESET:
                     raise Failed(f'BACK reader {self.number} at {self.at}: {m.error()}')
+                else:
+                    self.told = m.error()
         c.close()
 
 
@@ -127,23 +133,25 @@ class Member(Client):
                 if not m.error():
                     seen.append((m.partition(), m.offset(), record_of(m.value())))
                     ends[m.partition()] = m.offset() + 1
-            if ends:
-                self.commit(c, ends)
+            while ends and self.going and not self.commit(c, ends):
+                time.sleep(0.1)  # no later record may come whose commit would make up for it
         c.close()
 
     def commit(self, c, ends):
+        """False: it has failed, and the partitions are still this member's."""
         try:
             done = c.commit(offsets=[TopicPartition(TOPIC, p, at) for p, at in ends.items()], asynchronous=False)
         except KafkaException as e:
             if e.args[0].code() not in OLD:
                 self.history.doubtful |= set(ends.items())
-            return
+            return e.args[0].code() in (*OLD, KafkaError._ASSIGNMENT_LOST)
         now = time.monotonic()
         for tp in done:
             if tp.error is None:
                 self.history.commits.append((tp.partition, tp.offset, now))
             elif tp.error.code() not in OLD:
                 self.history.doubtful.add((tp.partition, tp.offset))
+        return all(tp.error is None or tp.error.code() in OLD for tp in done)
 
 
 class Looking(Client):
@@ -267,7 +275,7 @@ class Clients:
             p.stop()
         ends = self.acked()
         for r in self.readers:
-            until(lambda: self.look() or all(a >= b for a, b in zip(r.at, ends)), f'reader {r.number} does not come to the end')
+            until(lambda: self.look() or r.is_at(ends), f'reader {r.number} does not come to the end')
         until(lambda: self.look() or self.committed() == ends, 'the group does not come to the end')
         for c in (*self.readers, *self.others):
             c.going = False

@@ -804,6 +804,11 @@ bool cnk_broker_node_up(const cnk_broker *broker, int32_t node) {
     (void)broker;
     return fake.image.nodes ? node != fake.node_down : node == 7;
 }
+bool cnk_broker_node_listed(const cnk_broker *broker, int32_t node) { return cnk_broker_node_up(broker, node); }
+bool cnk_broker_in_sync(const cnk_broker *broker, const cnk_meta_partition *partition, int32_t node) {
+    (void)partition;
+    return cnk_broker_node_up(broker, node);
+}
 int32_t cnk_broker_controller(const cnk_broker *broker) {
     (void)broker;
     return 7;
