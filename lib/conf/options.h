@@ -224,6 +224,9 @@
       "No users exist by default, whatever this says.")                                                               \
     X(SASL_FAILED_DELAY, SECURITY, "connection.failed.authentication.delay.ms", MS, "100", 0, 10000, "", 0, "",       \
       "How long a client waits for the answer to a login that has failed.")                                           \
+    X(REAUTH_MS, SECURITY, "connections.max.reauth.ms", MS, "0", 0, CNK_INT64_MAX, "", 0, "",                         \
+      "How long a login is valid. Clients log in again on the same connection before then, or are disconnected. "     \
+      "0: as long as the connection.")                                                                                \
     X(AUTHORIZER, SECURITY, "authorizer.class.name", TEXT, "", 0, 255, "", 0, "",                                     \
       "org.apache.kafka.metadata.authorizer.StandardAuthorizer: clients need rights, which ACLs give. Where unset, "  \
       "everybody may do everything.")                                                                                 \

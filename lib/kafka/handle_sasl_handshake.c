@@ -1,12 +1,16 @@
-/* SaslHandshake: the client names the mechanism of its login, and is told which there are. Where nobody logs in, or has done so
- * already, the error says that. */
+/* SaslHandshake: the client names the mechanism of its login, and is told which there are. Where nobody logs in, or the login
+ * never expires, the error says that. */
 #include "kafka/login.h"
+
+static bool takes_login(const cnk_kafka_request *r) {
+    return r->conn->locked || (r->conn->login_end_ns && r->version >= 1);
+}
 
 /* What is wrong ends the connection, as in Kafka. */
 static int16_t begin(cnk_kafka_request *r, cnk_kafka_string name, int *ret_code) {
     cnk_kafka_conn *c = r->conn;
     const int mechanism = cnk_mechanism_find(cnk_kafka_text_of(name));
-    if (!c->locked) return CNK_KAFKA_ILLEGAL_SASL_STATE;
+    if (!takes_login(r)) return CNK_KAFKA_ILLEGAL_SASL_STATE;
     if (mechanism < 0 || c->login) {
         cnk_kafka_conn_fail(c, CNK_KAFKA_PROTOCOL);
         return c->login ? CNK_KAFKA_ILLEGAL_SASL_STATE : CNK_KAFKA_UNSUPPORTED_SASL_MECHANISM;
@@ -22,7 +26,7 @@ int cnk_kafka_handle_sasl_handshake(cnk_kafka_request *r) {
     int code = cnk_kafka_request_decode(r, &in);
     if (code) return code;
     cnk_kafka_defaults(cnk_sasl_handshake_response_message.root, &out);
-    for (int i = 0; r->conn->locked && i < CNK_MECHANISM_COUNT; i++) {
+    for (int i = 0; takes_login(r) && i < CNK_MECHANISM_COUNT; i++) {
         mechanisms[i] = cnk_kafka_string_of(cnk_mechanism_name((cnk_mechanism)i));
         out.mechanisms.items = mechanisms;
         out.mechanisms.count = i + 1;

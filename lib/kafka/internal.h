@@ -441,9 +441,12 @@ struct cnk_kafka_conn {
     const char *called;            /* by this host; NULL, or "": nobody knows */
     struct cnk_kafka_login *login; /* NULL: none is under way */
     cnk_text principal;            /* who has logged in; ours */
+    uint64_t login_end_ns;         /* when that login expires; 0: never */
     cnk_asker *asker;              /* where there is an authorizer; ours */
     bool locked;                   /* until then, where one has to; login.h */
     bool bare;                     /* what comes are tokens without a header */
+    bool expired;                  /* a request came after login_end_ns */
+    uint8_t mechanism;             /* of the login */
     uint32_t frame_bytes_max;
     void (*wake)(void *arg);
     void *wake_arg;

@@ -5,6 +5,7 @@
 
 /* Kafka's words, the same whatever was wrong. */
 #define FAILED "Authentication failed: Invalid username or password"
+#define VALID_MS_MAX (INT64_C(100) * 365 * 86400000) /* a century: clients count it in nanoseconds */
 
 bool cnk_kafka_login_begin(cnk_kafka_conn *c, cnk_mechanism mechanism, bool bare) {
     const chronik_io *io = c->kafka->options.io;
@@ -14,11 +15,24 @@ bool cnk_kafka_login_begin(cnk_kafka_conn *c, cnk_mechanism mechanism, bool bare
     if (!c->login) return false;
     io->entropy(io->entropy_self, random, sizeof random);
     cnk_sasl_begin(&c->login->sasl, mechanism, random);
+    c->locked = true;
     c->bare = bare;
     return true;
 }
 
 /* ---- who it is --------------------------------------------------------------------------------------------------- */
+
+/* A connection keeps the user and the mechanism of its first login. */
+static bool fits_connection(const cnk_kafka_conn *c, const cnk_sasl *s) {
+    const size_t type = sizeof "User:" - 1;
+    if (!c->principal.p) return true;
+    const cnk_text user = {c->principal.p + type, c->principal.len - type};
+    return s->mechanism == c->mechanism && cnk_text_equal(user, (cnk_text){s->user, s->user_len});
+}
+
+static int64_t valid_ms(const cnk_kafka *k) {
+    return k->options.login_valid_ms < VALID_MS_MAX ? k->options.login_valid_ms : VALID_MS_MAX;
+}
 
 /* The unknown get a credential, too, that nothing fits. ENOMEM. */
 static int credential_find(const cnk_kafka_request *r, cnk_sasl *s) {
@@ -26,15 +40,18 @@ static int credential_find(const cnk_kafka_request *r, cnk_sasl *s) {
     const cnk_text name = {s->user, s->user_len};
     const cnk_credential *found = cnk_users_find(o->users, name, s->mechanism);
     if (!found) found = cnk_meta_user_find(cnk_kafka_request_view(r).image, name, s->mechanism);
-    s->known = found != NULL;
+    s->known = found && fits_connection(r->conn, s);
     if (found) s->credential = *found;
     return found ? 0 : cnk_credential_unknown(&s->credential, s->mechanism, o->login_secret, name);
 }
 
 /* From now on the connection is this user's. */
 static int open_up(cnk_kafka_conn *c, const cnk_sasl *s) {
-    const int rc = cnk_kafka_conn_known(c, (cnk_text){s->user, s->user_len});
+    const cnk_kafka *k = c->kafka;
+    const int rc = c->principal.p ? 0 : cnk_kafka_conn_known(c, (cnk_text){s->user, s->user_len});
     if (rc) return rc;
+    if (valid_ms(k) > 0) c->login_end_ns = k->loop->ops->now_ns(k->loop->self) + (uint64_t)valid_ms(k) * 1000000u;
+    c->mechanism = (uint8_t)s->mechanism;
     c->locked = c->bare = false;
     c->frame_bytes_max = c->kafka->options.frame_bytes_max;
     return 0;
@@ -57,6 +74,7 @@ static int answer(cnk_kafka_request *r, const cnk_sasl *s) {
     cnk_sasl_authenticate_response out;
     cnk_kafka_defaults(cnk_sasl_authenticate_response_message.root, &out);
     out.auth_bytes = cnk_kafka_bytes_from((cnk_text){s->answer, s->answer_len});
+    if (s->state == CNK_SASL_DONE) out.session_lifetime_ms = valid_ms(r->conn->kafka);
     if (s->state == CNK_SASL_FAILED) {
         out.error_code = CNK_KAFKA_SASL_AUTHENTICATION_FAILED;
         out.error_message = CNK_KAFKA_STRING(FAILED);

@@ -4,7 +4,10 @@
  *                               └── anything wrong ─► its answer, after a delay ─► closed
  *
  * A locked connection takes ApiVersions and these two, in small frames, one at a time; anything else closes it. After SaslHandshake 0
- * the tokens come and go without a header, each behind its length alone: receive.c puts one before them. */
+ * the tokens come and go without a header, each behind its length alone: receive.c puts one before them.
+ *
+ * Where logins expire (KIP-368), SaslHandshake 1 locks an open connection again, for the same user and mechanism. It waits for the requests
+ * before it, like any other. Once the login has expired, every other request closes the connection. */
 #ifndef CNK_KAFKA_LOGIN_H
 #define CNK_KAFKA_LOGIN_H
 

@@ -56,7 +56,10 @@ bool cnk_kafka_conn_refused(const cnk_kafka_conn *conn, char *text, size_t size)
     if (len < 0 || (size_t)len >= size) return true;
     text += len;
     size -= (size_t)len;
-    if (api && conn->locked && !cnk_kafka_login_takes(api->key))
+    if (conn->expired)
+        snprintf(text, size, "%s after its login had expired (connections.max.reauth.ms)",
+                 known ? names[key] : "an API");
+    else if (api && conn->locked && !cnk_kafka_login_takes(api->key))
         snprintf(text, size,
                  "%s without a login, which the listener %s wants; set security.protocol and the user in the client",
                  known ? names[key] : "an API", conn->listener);

@@ -162,9 +162,15 @@ static int handle(cnk_kafka_request *r) {
     return r->api->handle(r);
 }
 
+static bool lacks_login(cnk_kafka_conn *c, int16_t key) {
+    if (c->locked) return !cnk_kafka_login_takes(key);
+    c->expired = key != CNK_KAFKA_API_SASL_HANDSHAKE && now_ns(c) >= c->login_end_ns;
+    return c->expired;
+}
+
 void cnk_kafka_dispatch(cnk_kafka_conn *c, cnk_kafka_chunk *home, const uint8_t *frame, size_t len) {
     const cnk_kafka_api *api = cnk_kafka_api_find((int16_t)cnk_load_be16(frame));
-    if (c->locked && api && !cnk_kafka_login_takes(api->key)) {
+    if ((c->locked || c->login_end_ns) && api && lacks_login(c, api->key)) {
         refuse(c, api->key, (int16_t)cnk_load_be16(frame + 2));
         cnk_kafka_conn_fail(c, CNK_KAFKA_PROTOCOL);
         return;

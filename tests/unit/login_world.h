@@ -32,10 +32,10 @@ static inline int64_t login_run(void) {
     return waited;
 }
 
-/* alice, with the password secret. Made once, since it takes a while. */
+/* alice and carol, with the password secret. Made once, since it takes a while. */
 static inline void login_options(cnk_kafka_options *o) {
     static cnk_users *users;
-    if (!users && cnk_users_new("alice:secret", (cnk_text){"s", 1}, NULL, &users)) abort();
+    if (!users && cnk_users_new("alice:secret,carol:secret", (cnk_text){"s", 1}, NULL, &users)) abort();
     o->io = &login_io;
     o->users = users;
     o->login_secret = (cnk_text){"s", 1};

@@ -11,6 +11,7 @@ static cnk_kafka *kafka;
 static client c;
 static char answer[2048]; /* the last token of the server */
 static size_t answer_len;
+static int64_t lifetime_ms; /* that came with it */
 
 static void open_one(void) {
     client_open(&c, kafka);
@@ -65,6 +66,7 @@ static int16_t say_bytes(const void *token, size_t len) {
     client_drain(&c, SIZE_MAX);
     ck_assert_int_eq(client_next(&c, &body), 5);
     ck_assert(client_decode(&c, CNK_KAFKA_API_SASL_AUTHENTICATE, 2, &body, &out));
+    lifetime_ms = out.session_lifetime_ms;
     take_answer(out.auth_bytes.data, out.auth_bytes.len);
     return out.error_code;
 }
@@ -272,6 +274,60 @@ START_TEST(each_allocation_fails) {
 }
 END_TEST
 
+/* ---- logins that expire ------------------------------------------------------------------------------------------ */
+
+#define SECOND_NS UINT64_C(1000000000)
+
+static void log_in_for_a_second(void) {
+    kafka->options.login_valid_ms = 1000;
+    ck_assert_int_eq(shake(1, "PLAIN"), 0);
+    ck_assert_int_eq(say_bytes("\0alice\0secret", 13), 0);
+    ck_assert_int_eq(lifetime_ms, 1000);
+}
+
+START_TEST(a_login_is_renewed_or_expires) {
+    cnk_metadata_request metadata;
+    for (uint64_t i = 0; i < 3; i++) {
+        if (i == 2) fake.now_ns += SECOND_NS; /* it comes late, as an idle client's does */
+        log_in_for_a_second();
+        fake.now_ns += SECOND_NS - 1;
+        assert_open();
+    }
+    ck_assert_int_eq(shake(0, "PLAIN"), CNK_KAFKA_ILLEGAL_SASL_STATE);
+    fake.now_ns += 1;
+    cnk_kafka_defaults(cnk_metadata_request_message.root, &metadata);
+    client_send(&c, CNK_KAFKA_API_METADATA, 9, 1, &metadata);
+    assert_told("Metadata after its login had expired");
+}
+END_TEST
+
+START_TEST(a_renewal_keeps_user_and_mechanism) {
+    static const char *const tokens[] = {"\0carol\0secret", "\0alice\0Secret"};
+    char text[1024];
+    for (size_t i = 0; i < 2; i++, again()) {
+        log_in_for_a_second();
+        ck_assert_int_eq(shake(1, "PLAIN"), 0);
+        ck_assert_int_eq(say_bytes(tokens[i], 13), CNK_KAFKA_SASL_AUTHENTICATION_FAILED);
+        assert_told("could not log in");
+    }
+    log_in_for_a_second();
+    ck_assert_int_eq(shake(1, "SCRAM-SHA-256"), 0);
+    ck_assert_int_eq(say_bytes("n,,n=alice,r=abc", 16), 0);
+    ck_assert_int_eq(say_bytes(text, prove(CNK_SCRAM_SHA_256, "secret", text)), CNK_KAFKA_SASL_AUTHENTICATION_FAILED);
+    ck_assert(is_closed());
+}
+END_TEST
+
+START_TEST(the_longest_login_does_not_overflow) {
+    kafka->options.login_valid_ms = INT64_MAX;
+    ck_assert_int_eq(shake(1, "PLAIN"), 0);
+    ck_assert_int_eq(say_bytes("\0alice\0secret", 13), 0);
+    ck_assert(lifetime_ms > 0 && lifetime_ms < INT64_MAX / 1000000);
+    fake.now_ns += 86400 * SECOND_NS;
+    assert_open();
+}
+END_TEST
+
 int main(void) {
     Suite *s = suite_create("kafka_login");
     TCase *t = tcase_create("all");
@@ -285,6 +341,9 @@ int main(void) {
     tcase_add_test(t, large_frames_come_later);
     tcase_add_test(t, closed_while_it_is_hashed);
     tcase_add_test(t, each_allocation_fails);
+    tcase_add_test(t, a_login_is_renewed_or_expires);
+    tcase_add_test(t, a_renewal_keeps_user_and_mechanism);
+    tcase_add_test(t, the_longest_login_does_not_overflow);
     suite_add_tcase(s, t);
     SRunner *r = srunner_create(s);
     srunner_run_all(r, CK_ENV);
