@@ -97,6 +97,8 @@ typedef struct cnk_sasl {
 void cnk_sasl_begin(cnk_sasl *sasl, cnk_mechanism mechanism, const uint8_t random[CNK_SASL_NONCE_BYTES]);
 /* Takes the client's message. True: it is the first, and `user` is known: `credential` and `known` must be set before the answer. */
 bool cnk_sasl_receive(cnk_sasl *sasl, const uint8_t *token, size_t len);
+/* The same for a PLAIN login over HTTP: "name:password", as it stands or in base64 (RFC 7617). */
+bool cnk_sasl_receive_pair(cnk_sasl *sasl, cnk_text pair, bool base64);
 /* Moves on, and leaves the answer in `answer`, where the state is SENT or DONE. ENOMEM: the login has failed for that. */
 int cnk_sasl_answer(cnk_sasl *sasl);
 void cnk_sasl_wipe(cnk_sasl *sasl);

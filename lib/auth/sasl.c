@@ -110,6 +110,19 @@ bool cnk_sasl_receive(cnk_sasl *s, const uint8_t *token, size_t len) {
     return false;
 }
 
+bool cnk_sasl_receive_pair(cnk_sasl *s, cnk_text pair, bool base64) {
+    uint8_t token[CNK_SASL_TOKEN_BYTES_MAX] = {0}, *text = token + 1; /* behind PLAIN's empty authzid */
+    size_t len = base64 ? pair.len / 4 * 3 : pair.len;
+    for (size_t i = 1; base64 && len > 0 && i <= 2; i++) len -= pair.p[pair.len - i] == '=';
+    const bool fits = len > 0 && len < sizeof token && (!base64 || cnk_auth_unbase64(pair, text, len));
+    if (fits && !base64) memcpy(text, pair.p, len);
+    uint8_t *colon = fits ? memchr(text, ':', len) : NULL;
+    if (colon) *colon = '\0';
+    const bool named = cnk_sasl_receive(s, token, colon ? len + 1 : 0);
+    cnk_wipe(token, sizeof token);
+    return named;
+}
+
 /* ---- answering --------------------------------------------------------------------------------------------------- */
 
 static int answer_plain(cnk_sasl *s) {

@@ -65,10 +65,12 @@
       "without.")                                                                                                     \
     X(HTTP_ENABLE, NET, "http.enable", BOOL, "true", 0, 0, "", 0, "", "Whether to listen for HTTP at all.")           \
     X(HTTP_OPEN, NET, "http.open", BOOL, "false", 0, 0, "", 0, "",                                                    \
-      "Whether everybody who reaches the HTTP port may search in messages, as long as there is no admin.api.key. Else "   \
-      "requests from this machine alone may.")                                                                                   \
+      "Whether everybody who reaches the HTTP port may search in messages, as long as there is no admin.api.key, "    \
+      "user or authorizer. Else requests from this machine alone may.")                                               \
     X(METRICS_PORT, NET, "metrics.port", PORT, "", 0, 65535, "", 0, "",                                               \
       "One more port for /metrics. Unset: none.")                                                                     \
+    X(METRICS_OPEN, NET, "metrics.open", BOOL, "false", 0, 0, "", 0, "",                                              \
+      "Whether everybody may read /metrics even though there are users. Otherwise it then needs the key or a login.") \
     X(METRICS_TOPICS, NET, "metrics.topics.max", INT, "100", 0, 10000, "", 0, "",                                     \
       "So many topics have figures of their own in /metrics; those of all others are added up.")                      \
     X(WAL_PORT, NET, "wal.port", PORT, "9291", 0, 65535, "", 0, "",                                           \

@@ -1,9 +1,12 @@
 /* Who may ask over HTTP.
  *
- *     searches, the page's data   until somebody has set a key or made a user: requests from this machine, or everybody with http.open=true.
- *                                 Afterwards: whoever shows the key
- *     what /admin only reads      requests from this machine, or whoever shows the key
- *     what changes anything       whoever shows the key
+ * Whoever shows the key may do everything. A user who logs in (http_login.c) may do what the ACLs allow. Without either:
+ *
+ *     paths                       open to                                          until there is
+ *     /metrics, /openapi.json     everybody                                        a user; /metrics stays open with metrics.open=true
+ *     searches, the page's data   this machine, or everybody with http.open=true   a user, an authorizer, or admin.api.key
+ *     reading below /admin        this machine                                     a user, or an authorizer
+ *     changes                     nobody
  *
  * The key is admin.api.key; where that is not set, the file admin.key in the data directory, which the first start makes. It is shown as
  * `X-API-Key: KEY` or `Authorization: Bearer KEY`.
@@ -104,15 +107,17 @@ static bool is_passed_on(const char *head) {
     return false;
 }
 
-bool cnk_node_is_local(const node_http_request *r) {
+bool cnk_node_is_loopback(const chronik_address *peer) { return is_loopback(peer->host, strlen(peer->host)); }
+
+static bool is_local(const node_http_request *r) {
     const char *text = NULL;
     const size_t len = cnk_node_http_header(r->head, "Host", &text);
-    return is_loopback(r->peer->host, strlen(r->peer->host)) && len != SIZE_MAX &&
-           is_loopback(text, host_of(text, len)) && !is_passed_on(r->head);
+    return cnk_node_is_loopback(r->peer) && len != SIZE_MAX && is_loopback(text, host_of(text, len)) &&
+           !is_passed_on(r->head);
 }
 
 /* A browser names the page that asks. */
-bool cnk_node_is_foreign(const node_http_request *r) {
+static bool is_foreign(const node_http_request *r) {
     const char *origin = NULL, *host = NULL;
     const size_t len = cnk_node_http_header(r->head, "Origin", &origin),
                  host_len = cnk_node_http_header(r->head, "Host", &host);
@@ -122,24 +127,64 @@ bool cnk_node_is_foreign(const node_http_request *r) {
     return len - (size_t)(at + 2 - origin) != host_len || strncasecmp(at + 2, host, host_len) != 0;
 }
 
-/* ---- messages ----------------------------------------------------------------------------------------------------- */
+/* ---- who is let in ------------------------------------------------------------------------------------------------ */
 
-static bool has_users(const chronik_node *node) {
+#define SHOW_KEY "show the key as X-API-Key: admin.api.key, or what the file admin.key in the data directory has"
+
+bool cnk_node_has_users(const chronik_node *node) {
     const cnk_meta_users *users = cnk_shard_image(node->shards[0].broker)->users;
     return node->users || (users && users->count > 0);
 }
 
-int cnk_node_may_read(const node_http_request *r, const char **ret_why) {
+static int admit_stranger(const node_http_request *r, node_area area, const char **ret_why) {
     const cnk_conf *conf = r->node->conf;
-    *ret_why = "a page from elsewhere may not ask";
-    if (cnk_node_is_foreign(r)) return 403;
-    *ret_why = "the node is not ready";
-    if (atomic_load(&r->node->state) != NODE_READY) return 503;
-    if (cnk_node_shows_key(r)) return 200;
-    *ret_why = "show the key as X-API-Key: admin.api.key, or what the file admin.key in the data directory has";
-    if (cnk_conf_text(conf, CNK_CONF_ADMIN_API_KEY)[0] || has_users(r->node)) return 401;
+    const bool users = cnk_node_has_users(r->node);
+    *ret_why = r->login_refused ? r->login_refused : users ? "log in (curl -u NAME), or " SHOW_KEY : SHOW_KEY;
+    if (users || r->node->authorizer.enforced || area == NODE_AREA_ADMIN_CHANGE) return 401;
+    if (area == NODE_AREA_ADMIN_READ) return is_local(r) ? 200 : 401;
+    if (cnk_conf_text(conf, CNK_CONF_ADMIN_API_KEY)[0]) return 401;
     *ret_why = "messages are shown to this machine alone. For other machines, start the broker with a key "
                "(admin.api.key, or CHRONIK_ADMIN_API_KEY) and show it; or with http.open=true, and everybody may who "
                "reaches the port";
-    return cnk_node_is_local(r) || cnk_conf_bool(conf, CNK_CONF_HTTP_OPEN) ? 200 : 403;
+    return is_local(r) || cnk_conf_bool(conf, CNK_CONF_HTTP_OPEN) ? 200 : 403;
+}
+
+int cnk_node_admit(const node_http_request *r, node_area area, const char **ret_why) {
+    const bool is_public = area == NODE_AREA_METRICS || area == NODE_AREA_OPENAPI;
+    *ret_why = "a page from elsewhere may not ask";
+    if (is_public && !cnk_node_has_users(r->node)) return 200;
+    if (is_foreign(r)) return 403;
+    *ret_why = "the node is not ready";
+    if (!is_public && atomic_load(&r->node->state) != NODE_READY) return 503;
+    return r->principal || cnk_node_shows_key(r) ? 200 : admit_stranger(r, area, ret_why);
+}
+
+/* ---- the rights of users ------------------------------------------------------------------------------------------ */
+
+void cnk_node_caller_init(node_caller *c, const node_http_request *r) {
+    snprintf(c->principal, sizeof c->principal, "%s", r->principal ? r->principal : "User:ANONYMOUS");
+    c->context = (cnk_context){
+        .principal = {c->principal, strlen(c->principal)}, .listener = {"HTTP", 4}, .client_id = {"HTTP", 4}};
+    if (!r->principal) return; /* admitted by the key, or where no ACLs count */
+    c->peer = *r->peer;
+    cnk_asker_init(&c->asker, &r->node->authorizer, r->node->shards[0].broker, c->context.principal,
+                   (cnk_text){c->peer.host, strlen(c->peer.host)});
+    c->context.asker = &c->asker;
+}
+
+bool cnk_node_caller_sees(const node_caller *c, cnk_resource resource, cnk_text name) {
+    return cnk_may_use(&c->context, CNK_RIGHT_DESCRIBE, resource, name);
+}
+
+bool cnk_node_may(const node_http_request *r, cnk_right right, cnk_resource resource, const char *name) {
+    const cnk_text text = {name, strlen(name)};
+    char why[NODE_PRINCIPAL_BYTES + 400];
+    node_caller c;
+    cnk_node_caller_init(&c, r);
+    if (cnk_may_use(&c.context, right, resource, text)) return true;
+    cnk_refused(&c.context, right, resource, text);
+    snprintf(why, sizeof why, "%s needs the right %s on the %s '%.255s'", c.principal, cnk_right_name(right),
+             cnk_resource_name(resource), name);
+    (void)cnk_node_http_refuse(r, 403, why);
+    return false;
 }

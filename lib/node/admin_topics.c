@@ -8,6 +8,8 @@
  *     GET    /admin/groups            {"groups":[{"group":"billing","state":"Stable"}]}
  *     GET    /admin/groups/{group}    how far it is
  *
+ * Answers leave out the topics, groups and options that a user may not describe.
+ *
  * Owner: shard 0's thread. */
 #include <inttypes.h>
 #include <stdio.h>
@@ -20,12 +22,17 @@
 
 enum { SETTINGS_MAX = 64, PATIENCE_MS = 30000 };
 
-typedef struct topic_call {
+typedef struct topic_call topic_call;
+typedef void put_answer(cnk_writer *body, chronik_event *event, const topic_call *call);
+
+struct topic_call {
     cnk_list link;
     struct http_conn *waiter; /* NULL: gone */
     int status;               /* of success */
-    void (*put)(cnk_writer *body, chronik_event *event);
-} topic_call;
+    put_answer *put;
+    node_caller caller;
+    bool shows_config; /* of the topic that the path names */
+};
 
 struct node_topic_calls {
     chronik_queue *queue;
@@ -65,24 +72,29 @@ static void put_error(cnk_writer *body, int error, const char *text) {
 
 static void put_text(cnk_writer *body, const char *text) { cnk_json_write(body, text, strlen(text)); }
 
-static void put_topics(cnk_writer *body, chronik_event *e) {
+static bool sees(const topic_call *call, cnk_resource resource, const char *name) {
+    return cnk_node_caller_sees(&call->caller, resource, (cnk_text){name, strlen(name)});
+}
+
+static void put_topics(cnk_writer *body, chronik_event *e, const topic_call *call) {
     char last[CNK_TOPIC_NAME_MAX + 1] = "";
     int64_t partitions = 0, messages = 0;
     bool more = chronik_event_next_partition(e) == 1;
     cnk_put(body, "{\"topics\":[");
-    for (bool first = true; more; first = false) {
+    for (size_t shown = 0; more;) {
         snprintf(last, sizeof last, "%s", chronik_event_topic(e));
         for (partitions = messages = 0; more && strcmp(last, chronik_event_topic(e)) == 0; partitions++) {
             messages += chronik_event_end_offset(e) - chronik_event_start_offset(e);
             more = chronik_event_next_partition(e) == 1;
         }
+        if (!sees(call, CNK_RESOURCE_TOPIC, last)) continue;
         cnk_node_putf(body, "%s\n{\"topic\":\"%s\",\"partitions\":%" PRId64 ",\"messages\":%" PRId64 "}",
-                      first ? "" : ",", last, partitions, messages);
+                      shown++ ? "," : "", last, partitions, messages);
     }
     cnk_put(body, "]}\n");
 }
 
-static void put_topic(cnk_writer *body, chronik_event *e) {
+static void put_topic(cnk_writer *body, chronik_event *e, const topic_call *call) {
     const char *name, *value;
     cnk_node_putf(body, "{\"partitions\":[");
     for (bool first = true; chronik_event_next_partition(e) == 1; first = false)
@@ -90,27 +102,29 @@ static void put_topic(cnk_writer *body, chronik_event *e) {
                       first ? "" : ",", chronik_event_partition(e), chronik_event_start_offset(e),
                       chronik_event_end_offset(e));
     cnk_put(body, "],\n\"config\":{");
-    for (bool first = true; chronik_event_next_value(e, &name, &value) == 1; first = false) {
+    for (bool first = true; call->shows_config && chronik_event_next_value(e, &name, &value) == 1; first = false) {
         cnk_node_putf(body, "%s\n\"%s\":", first ? "" : ",", name);
         put_text(body, value);
     }
     cnk_put(body, "}}\n");
 }
 
-static void put_done(cnk_writer *body, chronik_event *e) {
+static void put_done(cnk_writer *body, chronik_event *e, const topic_call *call) {
+    (void)call;
     cnk_node_putf(body, "{\"partitions\":%" PRId64 "}\n", chronik_event_a(e));
 }
 
-static void put_gone(cnk_writer *body, chronik_event *e) {
-    (void)e;
+static void put_gone(cnk_writer *body, chronik_event *e, const topic_call *call) {
+    (void)e, (void)call;
     cnk_put(body, "{}\n");
 }
 
-static void put_groups(cnk_writer *body, chronik_event *e) {
+static void put_groups(cnk_writer *body, chronik_event *e, const topic_call *call) {
     const char *name, *value;
     cnk_put(body, "{\"groups\":[");
-    for (bool first = true; chronik_event_next_value(e, &name, &value) == 1; first = false) {
-        cnk_put(body, first ? "\n{\"group\":" : ",\n{\"group\":");
+    for (size_t shown = 0; chronik_event_next_value(e, &name, &value) == 1;) {
+        if (!sees(call, CNK_RESOURCE_GROUP, name)) continue;
+        cnk_put(body, shown++ == 0 ? "\n{\"group\":" : ",\n{\"group\":");
         put_text(body, name);
         cnk_put(body, ",\"state\":");
         put_text(body, value);
@@ -119,7 +133,7 @@ static void put_groups(cnk_writer *body, chronik_event *e) {
     cnk_put(body, "]}\n");
 }
 
-static void put_group(cnk_writer *body, chronik_event *e) {
+static void put_group(cnk_writer *body, chronik_event *e, const topic_call *call) {
     const char *name = "", *value = "";
     int64_t all = 0;
     (void)chronik_event_next_value(e, &name, &value);
@@ -128,14 +142,15 @@ static void put_group(cnk_writer *body, chronik_event *e) {
     cnk_put(body, ",\"state\":");
     put_text(body, value);
     cnk_put(body, ",\"partitions\":[");
-    for (bool first = true; chronik_event_next_partition(e) == 1; first = false) {
+    for (size_t shown = 0; chronik_event_next_partition(e) == 1;) {
+        if (!sees(call, CNK_RESOURCE_TOPIC, chronik_event_topic(e))) continue;
         const int64_t start = chronik_event_start_offset(e), end = chronik_event_end_offset(e);
         const int64_t next = chronik_event_offset(e) < start ? start : chronik_event_offset(e);
         const int64_t lag = end > next ? end - next : 0;
         cnk_node_putf(body,
                       "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32 ",\"offset\":%" PRId64 ",\"end\":%" PRId64
                       ",\"lag\":%" PRId64 "}",
-                      first ? "" : ",", chronik_event_topic(e), chronik_event_partition(e), chronik_event_offset(e),
+                      shown++ ? "," : "", chronik_event_topic(e), chronik_event_partition(e), chronik_event_offset(e),
                       end, lag);
         all += lag;
     }
@@ -151,7 +166,7 @@ static void answer(topic_call *call, chronik_event *event) {
     if (error)
         put_error(&body, error, chronik_event_text(event));
     else
-        call->put(&body, event);
+        call->put(&body, event, call);
     if (call->waiter)
         cnk_node_http_answer_with(call->waiter, error ? status_of(error) : call->status, "application/json", &body);
     cnk_writer_free(&body);
@@ -204,17 +219,14 @@ void cnk_node_topic_calls_gone(const chronik_node *node, const struct http_conn 
     }
 }
 
-static int refuse(const node_http_request *r, int status, const char *why) {
-    put_error(r->body, CHRONIK_EINVAL, why);
-    return status;
-}
-
-static topic_call *call_new(const node_http_request *r, int status,
-                            void (*put)(cnk_writer *body, chronik_event *event)) {
+static topic_call *call_new(const node_http_request *r, int status, put_answer *put) {
     struct node_topic_calls *t = calls_of(r->node);
     topic_call *call = t ? cnk_calloc(1, sizeof *call) : NULL;
     if (!call) return NULL;
     *call = (topic_call){.waiter = r->waiter, .status = status, .put = put};
+    cnk_node_caller_init(&call->caller, r);
+    call->shows_config = cnk_may_use(&call->caller.context, CNK_RIGHT_DESCRIBE_CONFIGS, CNK_RESOURCE_TOPIC,
+                                     (cnk_text){r->name, strlen(r->name)});
     cnk_list_push_back(&t->open, &call->link);
     return call;
 }
@@ -309,15 +321,27 @@ static bool read_wish(const node_http_request *r, bool changes, wish *w) {
     return changes || w->topic;
 }
 
+/* The rights of CreateTopics, CreatePartitions and IncrementalAlterConfigs. A change of nothing counts as one of options. */
+static bool may_wish(const node_http_request *r, const topic_call *call, const wish *w) {
+    const cnk_text cluster = {CNK_CLUSTER_NAME, sizeof CNK_CLUSTER_NAME - 1};
+    const bool grows = w->options.partitions > 0;
+    if (w->topic)
+        return cnk_may_use(&call->caller.context, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cluster) ||
+               cnk_node_may(r, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, w->topic);
+    if (grows && !cnk_node_may(r, CNK_RIGHT_ALTER, CNK_RESOURCE_TOPIC, r->name)) return false;
+    return (grows && !w->options.settings) || cnk_node_may(r, CNK_RIGHT_ALTER_CONFIGS, CNK_RESOURCE_TOPIC, r->name);
+}
+
 static int with_wish(node_http_request *r, bool changes) {
     wish *w = cnk_malloc(sizeof *w);
     topic_call *call = w ? call_new(r, changes ? 200 : 201, put_done) : NULL;
     if (!call) {
         cnk_free(w);
-        return refuse(r, 503, "out of memory");
+        return cnk_node_http_refuse(r, 503, "out of memory");
     }
     int status;
-    if (read_wish(r, changes, w)) {
+    const bool valid = read_wish(r, changes, w);
+    if (valid && may_wish(r, call, w)) {
         status =
             begun(r, call,
                   changes ? chronik_topic_alter(r->node, r->name, &w->options, r->node->topic_calls->queue, call)
@@ -325,7 +349,7 @@ static int with_wish(node_http_request *r, bool changes) {
     } else {
         cnk_list_remove(&call->link);
         cnk_free(call);
-        status = refuse(r, 400, w->why);
+        status = valid ? 403 : cnk_node_http_refuse(r, 400, w->why);
     }
     cnk_arena_free(&w->arena);
     cnk_free(w);
@@ -337,10 +361,10 @@ int cnk_node_topic_patch(node_http_request *r) { return with_wish(r, true); }
 
 /* ---- the others --------------------------------------------------------------------------------------------------------- */
 
-static int without_body(node_http_request *r, void (*put)(cnk_writer *body, chronik_event *event),
+static int without_body(node_http_request *r, put_answer *put,
                         int (*ask)(chronik_node *node, const char *name, chronik_queue *queue, void *opaque)) {
     topic_call *call = call_new(r, 200, put);
-    if (!call) return refuse(r, 503, "out of memory");
+    if (!call) return cnk_node_http_refuse(r, 503, "out of memory");
     return begun(r, call, ask(r->node, r->name[0] ? r->name : NULL, r->node->topic_calls->queue, call));
 }
 

@@ -41,7 +41,7 @@ static inline node_shard *cnk_node_shard_next(chronik_node *node) {
 typedef struct node_secure node_secure; /* TLS on a connection */
 /* Does not take the socket, until it is closed through this io. ENOMEM. */
 int cnk_node_secure_new(const node_arrival *arrival, node_secure **ret_secure);
-/* The same between nodes. `host`: this side dials, and that is the name that the other one's certificate must have; NULL: it listens, and has
+/* The same between nodes, and for HTTP. `host`: this side dials, and that is the name that the other one's certificate must have; NULL: it listens, and has
  * received `first` already. EPROTO: that is too much. */
 int cnk_node_secure_as(const node_arrival *arrival, node_tls_use use, const char *host, cnk_text first,
                        node_secure **ret_secure);
@@ -51,6 +51,8 @@ void cnk_node_secure_drop(node_secure *secure); /* instead of a close: the socke
 const chronik_io *cnk_node_secure_io(const node_secure *secure);
 const chronik_loop *cnk_node_secure_loop(const node_secure *secure);
 bool cnk_node_secure_open(const node_secure *secure); /* the handshake is over */
+bool cnk_node_secure_unsent(
+    const node_secure *secure); /* a close would lose bytes; it is writable once they are sent */
 ssize_t cnk_node_secure_peer(node_secure *secure,
                              const uint8_t **ret_der);       /* the client's certificate; see cnk_tls_provider */
 const char *cnk_node_secure_host(const node_secure *secure); /* that the client means; "" until it is over */

@@ -56,6 +56,7 @@ int cnk_node_doors_open(chronik_node *node, chronik_error *err) {
 
 void cnk_node_doors_close(chronik_node *node) {
     cnk_node_audit_close(node);
+    cnk_node_logins_free(node);
     cnk_users_free(node->users);
     cnk_name_rules_free(node->name_rules);
     node->name_rules = NULL;

@@ -8,6 +8,8 @@
  *               because the disk is full ("full"), and once the node is fenced
  *     /metrics  what metrics.c tells, in Prometheus' text format 0.0.4
  *
+ * Where a listener for Kafka's clients has TLS, this port takes it too, beside plain HTTP: the first byte tells which.
+ *
  * A request's target may be absolute, and empty lines may come before it (RFC 9112, 3.2.2 and 2.2).
  *
  * Limits: HTTP_CONNS_MAX connections at a time, a request head of HTTP_HEAD_MAX bytes with HTTP_CONTENT_MAX behind it, HTTP_TIMEOUT_MS for each,
@@ -21,15 +23,17 @@
 
 #include "base/bytes.h"
 #include "base/mem.h"
-#include "node/internal.h"
+#include "node/arrival.h"
 
 enum { HTTP_CONNS_MAX = 64, HTTP_HEAD_MAX = 8192, HTTP_TIMEOUT_MS = 10000, HTTP_BODY_MAX = 16 << 20 };
-enum { HTTP_CONTENT_MAX = 1 << 20, HTTP_TARGET_MAX = 2048 };
+enum { HTTP_CONTENT_MAX = 1 << 20, HTTP_TARGET_MAX = 2048, TLS_FIRST_BYTE = 22 };
 
 typedef struct http_conn {
     cnk_list link;
     chronik_node *node;
     node_socket socket;
+    node_secure *secure; /* NULL: without TLS */
+    node_login login;
     chronik_address peer;
     bool waiting; /* for an answer that comes later */
     bool watches; /* and looks whether the client closes */
@@ -71,26 +75,31 @@ static int put_ready(chronik_node *node, cnk_writer *body) {
     return strcmp(status, "ready") == 0 ? 200 : 503;
 }
 
-static int put_metrics(chronik_node *node, cnk_writer *body) {
-    cnk_node_metrics_put(node, body);
+/* Metrics name all topics, so a user needs a right on the cluster. */
+static int put_metrics(node_http_request *r) {
+    if (!cnk_conf_bool(r->node->conf, CNK_CONF_METRICS_OPEN)) {
+        const char *why;
+        const int status = cnk_node_admit(r, NODE_AREA_METRICS, &why);
+        if (status != 200) return cnk_node_http_refuse(r, status, why);
+        if (!cnk_node_may(r, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_CLUSTER, CNK_CLUSTER_NAME)) return 403;
+    }
+    r->type = "text/plain; version=0.0.4; charset=utf-8";
+    cnk_node_metrics_put(r->node, r->body);
     return 200;
 }
 
-static const struct {
-    const char *path;
-    int (*answer)(chronik_node *node, cnk_writer *body);
-} open_paths[] = {{"/health", put_health}, {"/ready", put_ready}, {"/metrics", put_metrics}};
-
 static int status_for(node_http_request *r) {
     const bool reads = strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0;
+    if (r->waiter->login.busy) return cnk_node_http_refuse(r, 503, "too many logins at once; try again");
     if (strncmp(r->path, "/admin/", 7) == 0) return r->node->paths->admin(r);
     int status = cnk_node_page(r);
     if (status == NODE_HTTP_ELSEWHERE) status = cnk_node_search(r);
     if (status != NODE_HTTP_ELSEWHERE) return status;
     if (!reads) return 405;
     if (strcmp(r->path, "/openapi.json") == 0) return r->node->paths->openapi(r);
-    for (size_t i = 0; i < sizeof open_paths / sizeof open_paths[0]; i++)
-        if (strcmp(r->path, open_paths[i].path) == 0) return open_paths[i].answer(r->node, r->body);
+    if (strcmp(r->path, "/metrics") == 0) return put_metrics(r);
+    if (strcmp(r->path, "/health") == 0) return put_health(r->node, r->body);
+    if (strcmp(r->path, "/ready") == 0) return put_ready(r->node, r->body);
     cnk_put(r->body, "{\"error\":\"there is /health, /ready, /metrics, /_search, /TOPIC/_search, /openapi.json, and / "
                      "for browsers\"}\n");
     return 404;
@@ -160,6 +169,13 @@ static void put_answer(http_conn *c, int status, const char *type, const char *h
     if (body->error) c->answer.error = body->error;
 }
 
+/* Some clients log in only when asked to. The page always sends X-API-Key, so that the browser opens no dialog over its form. */
+static const char *challenge(const http_conn *c) {
+    const char *key;
+    if (!cnk_node_has_users(c->node) || cnk_node_http_header(c->head, "X-API-Key", &key) != SIZE_MAX) return NULL;
+    return "WWW-Authenticate: Basic realm=\"Chronik\", charset=\"UTF-8\"\r\n";
+}
+
 /* Fills c->answer from the request in c->head, unless it comes later. refused: with this status; else 0. */
 static void answer(http_conn *c, int refused) {
     char method[8] = "", path[HTTP_TARGET_MAX] = "", query[HTTP_TARGET_MAX] = "";
@@ -172,18 +188,17 @@ static void answer(http_conn *c, int refused) {
                            .head = c->head,
                            .content = {c->content, c->content_len},
                            .peer = &c->peer,
+                           .principal = c->login.principal[0] ? c->login.principal : NULL,
+                           .login_refused = c->login.refused,
                            .body = &body,
                            .waiter = c,
                            .answer = cnk_node_http_answer};
     c->waiting = true;
     const int status = refused ? refused : read_line(c->head, method, path, query) ? status_for(&r) : 400;
-    const char *type = strcmp(path, "/metrics") == 0 ? "text/plain; version=0.0.4; charset=utf-8"
-                       : r.type                      ? r.type
-                       : r.text                      ? "text/plain; charset=utf-8"
-                                                     : "application/json";
+    const char *type = r.type ? r.type : r.text ? "text/plain; charset=utf-8" : "application/json";
     c->without_body = strcmp(method, "HEAD") == 0;
     if (status != NODE_HTTP_LATER) {
-        put_answer(c, status, type, r.headers, &body);
+        put_answer(c, status, type, status == 401 ? challenge(c) : r.headers, &body);
         c->waiting = false;
     }
     cnk_writer_free(&body);
@@ -193,6 +208,7 @@ static void answer(http_conn *c, int refused) {
 
 static void close_conn(http_conn *c) {
     chronik_node *node = c->node;
+    cnk_node_login_cancel(&c->login);
     if (c->waiting) node->paths->gone(node, c);
     if (c->watches) cnk_node_search_gone(node, c);
     if (c->watches) cnk_node_page_gone(node, c);
@@ -201,6 +217,7 @@ static void close_conn(http_conn *c) {
     cnk_socket_close(&c->socket);
     cnk_writer_free(&c->answer);
     cnk_writer_free(&c->rest);
+    cnk_wipe(c->head, c->len); /* it may have a password */
     cnk_free(c->content);
     cnk_list_remove(&c->link);
     node->http_count--;
@@ -223,7 +240,10 @@ static void send_answer(http_conn *c) {
         if (n < 0) break;
         c->sent += (size_t)n;
     }
-    close_conn(c);
+    if (c->secure && cnk_node_secure_unsent(c->secure))
+        cnk_socket_watch(&c->socket, CHRONIK_WATCH_WRITE);
+    else
+        close_conn(c);
 }
 
 void cnk_node_http_answer_with(http_conn *c, int status, const char *type, cnk_writer *body) {
@@ -290,6 +310,26 @@ static size_t head_end(const char *head) {
     return a && (!b || a < b) ? (size_t)(a + 4 - head) : b ? (size_t)(b + 2 - head) : 0;
 }
 
+static void on_ready(void *arg, unsigned events);
+
+/* The `len` bytes in c->head begin a handshake: from now on the socket's bytes go through TLS. False: they cannot. */
+static bool begin_tls(http_conn *c, size_t len) {
+    node_shard *shard = &c->node->shards[0];
+    const node_socket plain = c->socket;
+    const node_arrival a = {.shard = shard, .io = plain.io, .loop = plain.loop, .fd = plain.fd, .peer = c->peer};
+    if (!cnk_node_tls_has(c->node, NODE_TLS_CLIENTS)) {
+        cnk_node_conn_tell(
+            shard, "a client speaks TLS to the HTTP port, but no listener has TLS: use http://, or set tls.cert");
+        return false;
+    }
+    if (cnk_node_secure_as(&a, NODE_TLS_CLIENTS, NULL, (cnk_text){c->head, len}, &c->secure)) return false;
+    plain.loop->ops->watch_free(plain.loop->self, plain.watch);
+    if (cnk_socket_open(&c->socket, cnk_node_secure_io(c->secure), cnk_node_secure_loop(c->secure), a.fd, on_ready, c))
+        return false; /* a secure socket can be closed without a watch */
+    cnk_socket_watch(&c->socket, CHRONIK_WATCH_READ);
+    return true;
+}
+
 /* Receives more of the request. False: not all of it is there yet, or the connection is closed. */
 static bool receive_request(http_conn *c, int *ret_refused) {
     char *to = c->has_head ? c->content + c->content_len : c->head + c->len;
@@ -300,6 +340,10 @@ static bool receive_request(http_conn *c, int *ret_refused) {
     if (c->has_head) {
         c->content_len += (size_t)n;
         return c->content_len == c->content_size;
+    }
+    if (c->len == 0 && !c->secure && c->head[0] == TLS_FIRST_BYTE) {
+        if (!begin_tls(c, (size_t)n)) close_conn(c);
+        return false;
     }
     c->len += (size_t)n;
     c->head[c->len] = '\0';
@@ -318,6 +362,18 @@ static void look_for_end(http_conn *c) {
     if (cnk_socket_receive(&c->socket, more, sizeof more) < 0) close_conn(c);
 }
 
+static void respond(http_conn *c, int refused) {
+    answer(c, refused);
+    if (c->waiting)
+        cnk_socket_watch(&c->socket, c->watches ? CHRONIK_WATCH_READ : 0);
+    else if (c->answer.error)
+        close_conn(c);
+    else
+        send_answer(c);
+}
+
+static void on_login(node_login *login) { respond(CNK_CONTAINER(login, http_conn, login), 0); }
+
 static void on_ready(void *arg, unsigned events) {
     http_conn *c = arg;
     int refused = 0;
@@ -329,20 +385,18 @@ static void on_ready(void *arg, unsigned events) {
         send_answer(c);
         return;
     }
-    if (c->waiting) {
+    if (c->waiting || c->login.check) {
         look_for_end(c);
         return;
     }
     if (!receive_request(c, &refused)) return;
-    answer(c, refused);
-    if (c->waiting) {
-        cnk_socket_watch(&c->socket, c->watches ? CHRONIK_WATCH_READ : 0);
-        return;
-    }
-    if (c->answer.error)
-        close_conn(c);
+    const node_http_request r = {.node = c->node, .head = c->head, .peer = &c->peer};
+    c->login.done = on_login;
+    if (!refused) cnk_node_login_begin(&c->login, &r, c->secure != NULL);
+    if (c->login.check)
+        cnk_socket_watch(&c->socket, 0);
     else
-        send_answer(c);
+        respond(c, refused);
 }
 
 void cnk_node_http_accept(chronik_node *node, int fd, const chronik_address *peer) {

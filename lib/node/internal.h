@@ -13,6 +13,7 @@
 #include <chronik/node.h>
 #include <chronik/node_loop.h>
 
+#include "auth/auth.h"
 #include "base/list.h"
 #include "base/metric.h"
 #include "base/process.h"
@@ -254,6 +255,7 @@ struct chronik_node {
     _Atomic size_t next_shard;                   /* for the next connection */
     cnk_list https;                              /* HTTP connections; shard 0's */
     size_t http_count;
+    struct node_logins *logins;           /* http_login.c's; NULL: nobody has tried yet */
     struct node_searches *searches;       /* search.c's; NULL: nobody has searched yet */
     struct node_index *index;             /* index.c's */
     const struct cnk_node_paths *paths;   /* routes.c's */
@@ -465,6 +467,8 @@ typedef struct node_http_request {
     const char *head;                  /* the request's lines */
     cnk_text content;                  /* what was sent with it */
     const chronik_address *peer;
+    const char *principal; /* who has logged in, "User:alice"; NULL: nobody. Lives as long as `waiter`, like `peer` */
+    const char *login_refused; /* why a login has failed; NULL: none has */
     cnk_writer *body;
     bool text;                /* the answer is text for people, not JSON */
     const char *type;         /* of the answer; NULL: as `text` says */
@@ -514,7 +518,8 @@ void cnk_node_users_gone(const chronik_node *node, const struct http_conn *waite
 void cnk_node_topic_calls_free(chronik_node *node);    /* on shard 0's thread, or no loop runs */
 int cnk_node_admin_status(node_http_request *request); /* admin_status.c */
 int cnk_node_admin_nodes(node_http_request *request);  /* admin_nodes.c */
-void cnk_node_putf(cnk_writer *body, const char *format, ...) CHRONIK_PRINTF(2, 3); /* text.c; up to 511 bytes */
+void cnk_node_putf(cnk_writer *body, const char *format, ...) CHRONIK_PRINTF(2, 3);      /* text.c; up to 511 bytes */
+int cnk_node_http_refuse(const node_http_request *request, int status, const char *why); /* text.c; returns status */
 size_t cnk_node_http_decode(char *text); /* text.c; percent-encoding, in place: the length */
 /* text.c: a header's value, without blanks around it: its length; SIZE_MAX: there is none. */
 size_t cnk_node_http_header(const char *head, const char *name, const char **ret_value);
@@ -525,10 +530,45 @@ bool cnk_node_text_has(cnk_text text, cnk_text part); /* text.c: the case of ASC
 /* Reads the key that administrators show, or makes one. It is in the data directory, which who may read it owns. */
 int cnk_node_admin_key(chronik_node *node, chronik_error *err);
 bool cnk_node_shows_key(const node_http_request *request);
-bool cnk_node_is_local(const node_http_request *request);   /* from this machine, and no proxy has passed it on */
-bool cnk_node_is_foreign(const node_http_request *request); /* a page from elsewhere asks */
-/* 200: messages may be shown to whoever asks; else the status of the refusal, and why. */
-int cnk_node_may_read(const node_http_request *request, const char **ret_why);
+bool cnk_node_is_loopback(const chronik_address *peer);
+bool cnk_node_has_users(const chronik_node *node);
+
+typedef enum node_area { /* of the paths; access.c has the table */
+                         NODE_AREA_METRICS,
+                         NODE_AREA_OPENAPI,
+                         NODE_AREA_MESSAGES,
+                         NODE_AREA_ADMIN_READ,
+                         NODE_AREA_ADMIN_CHANGE
+} node_area;
+/* 200: the request may go on, a user's as far as ACLs allow it. Otherwise the status of the refusal, and why. */
+int cnk_node_admit(const node_http_request *request, node_area area, const char **ret_why);
+/* Whether ACLs allow it. If not, the audit log is told, and the request's body has the answer for a 403. */
+bool cnk_node_may(const node_http_request *request, cnk_right right, cnk_resource resource, const char *name);
+
+/* The rights of an admitted request, for operations that outlive it. It points into itself, so it must not move. */
+enum { NODE_PRINCIPAL_BYTES = sizeof "User:" + CNK_USER_BYTES_MAX };
+typedef struct node_caller {
+    cnk_context context;
+    cnk_asker asker;
+    chronik_address peer;
+    char principal[NODE_PRINCIPAL_BYTES];
+} node_caller;
+void cnk_node_caller_init(node_caller *caller, const node_http_request *request);
+bool cnk_node_caller_sees(const node_caller *caller, cnk_resource resource, cnk_text name); /* in a list */
+
+/* ---- http_login.c: shard 0's thread ------------------------------------------------------------------------------ */
+
+typedef struct node_login {               /* of one request; zeroed at first */
+    char principal[NODE_PRINCIPAL_BYTES]; /* "": nobody has logged in */
+    const char *refused;                  /* why; NULL: nobody has tried */
+    bool busy;                            /* the password could not be checked now */
+    struct login_check *check;            /* under way; NULL: none */
+    void (*done)(struct node_login *login);
+} node_login;
+/* Checks the name and password of the request, if it has them. Where `check` is set afterwards, `done` is called later. */
+void cnk_node_login_begin(node_login *login, const node_http_request *request, bool over_tls);
+void cnk_node_login_cancel(node_login *login); /* `done` is not called */
+void cnk_node_logins_free(chronik_node *node);
 
 /* ---- search.c: shard 0's thread ---------------------------------------------------------------------------------- */
 

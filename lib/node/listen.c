@@ -86,12 +86,13 @@ static int listen_kafka(chronik_node *node, chronik_error *err) {
         cnk_node_door_set(node, l, &all[i]);
         if (i > 0) l->name = l->title;
     }
-    return rc ? rc : cnk_node_doors_open(node, err);
+    return rc;
 }
 
 int cnk_node_listen(chronik_node *node, chronik_error *err) {
     const cnk_conf *c = node->conf;
     int rc = cnk_conf_bool(c, CNK_CONF_KAFKA_ENABLE) ? listen_kafka(node, err) : 0;
+    if (!rc) rc = cnk_node_doors_open(node, err); /* HTTP needs the authorizer too */
     if (!rc && cnk_conf_bool(c, CNK_CONF_HTTP_ENABLE)) rc = listen_http(node, err);
     if (!rc && cnk_conf_is_set(c, CNK_CONF_METRICS_PORT)) rc = listen_at(node, "metrics", CNK_CONF_METRICS_PORT, err);
     if (!rc && node->peer_count > 0) rc = listen_at(node, "raft", CNK_CONF_RAFT_PORT, err);

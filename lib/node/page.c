@@ -137,31 +137,24 @@ static bool read_parameters(page_ask *ask, const char *query) {
     return ok;
 }
 
-static int refuse(const node_http_request *r, int status, const char *why) {
-    cnk_put(r->body, "{\"error\":");
-    cnk_json_write(r->body, why, strlen(why));
-    cnk_put(r->body, "}\n");
-    return status;
-}
-
 static int begin(const node_http_request *r, void (*answer)(page_ask *ask), const char *group) {
     struct node_page *page = page_of(r->node);
     page_ask *ask = page ? cnk_calloc(1, sizeof *ask) : NULL;
-    if (!ask) return refuse(r, 503, "out of memory");
+    if (!ask) return cnk_node_http_refuse(r, 503, "out of memory");
     *ask = (page_ask){.node = r->node,
                       .waiter = r->waiter,
-                      .context = {.principal = {"User:ANONYMOUS", 14}, .listener = {"HTTP", 4}, .client_id = {"", 0}},
                       .partition = -1,
                       .size = PAGE_ROWS,
                       .status = 200,
                       .looks = &page->looks,
                       .done = done};
+    cnk_node_caller_init(&ask->caller, r);
     cnk_arena_init(&ask->arena, 4096, 0);
     cnk_writer_growing(&ask->body, 0);
     if (!read_parameters(ask, r->query) || (group && !keep(ask, group, &ask->group))) {
         cnk_arena_free(&ask->arena);
         cnk_free(ask);
-        return refuse(r, 503, "out of memory");
+        return cnk_node_http_refuse(r, 503, "out of memory");
     }
     atomic_fetch_add(&r->node->calls_open, 1);
     cnk_list_push_back(&page->asks, &ask->link);
@@ -186,11 +179,11 @@ int cnk_node_page(node_http_request *r) {
     if (strcmp(r->path, "/_page/app.js") == 0) return send_file(r, "app.js", "text/javascript; charset=utf-8");
     if (strcmp(r->path, "/_page/app.css") == 0) return send_file(r, "app.css", "text/css; charset=utf-8");
     const char *why;
-    const int may = cnk_node_may_read(r, &why);
-    if (may != 200) return refuse(r, may, why);
+    const int may = cnk_node_admit(r, NODE_AREA_MESSAGES, &why);
+    if (may != 200) return cnk_node_http_refuse(r, may, why);
     if (strcmp(r->path, "/_page/node") == 0) return cnk_page_node(r);
     if (strncmp(r->path, "/_page/groups/", 14) == 0 && r->path[14]) return begin(r, cnk_page_group, r->path + 14);
     for (size_t i = 0; i < sizeof answers / sizeof answers[0]; i++)
         if (strcmp(r->path, answers[i].path) == 0) return begin(r, answers[i].answer, NULL);
-    return refuse(r, 404, "there is /_page/topics, /_page/groups and /_page/node");
+    return cnk_node_http_refuse(r, 404, "there is /_page/topics, /_page/groups and /_page/node");
 }

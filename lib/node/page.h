@@ -25,7 +25,7 @@ struct page_ask {
     cnk_list link; /* node_page.asks */
     chronik_node *node;
     struct http_conn *waiter; /* NULL: gone */
-    cnk_context context;
+    node_caller caller;
     cnk_arena arena;
     cnk_text group, filter, topic; /* p NULL: none */
     int32_t partition;             /* -1: all */

@@ -61,7 +61,7 @@ static bool is_wanted(const page_ask *ask, cnk_text topic, int32_t partition) {
 
 /* Names come from clients, so only those of topics that are there go on. */
 static bool is_topic(const page_ask *ask, cnk_text name) {
-    const cnk_view view = cnk_view_of(cnk_page_shard(ask), &ask->context);
+    const cnk_view view = cnk_view_of(cnk_page_shard(ask), &ask->caller.context);
     return name.p && cnk_view_topic(&view, name, NULL) != NULL;
 }
 
@@ -122,7 +122,7 @@ void cnk_page_offsets_ends(page_ask *ask, page_offsets *offsets, void (*then)(pa
                                            .leader_epoch = -1,
                                            .timestamp = i % 2 ? CNK_OFFSET_LATEST : CNK_OFFSET_BOUNDS};
     *s = (ends_state){offsets, then};
-    ask->offsets = (cnk_list_offsets){.context = &ask->context,
+    ask->offsets = (cnk_list_offsets){.context = &ask->caller.context,
                                       .read_committed = true,
                                       .any_replica = true,
                                       .parts = parts,
@@ -137,7 +137,7 @@ void cnk_page_offsets_ends(page_ask *ask, page_offsets *offsets, void (*then)(pa
 
 void cnk_page_group_ask(page_ask *ask, cnk_group_call *op, int kind, cnk_text group, int32_t partition) {
     void (*done)(cnk_group_call * op) = op->done;
-    *op = (cnk_group_call){.context = &ask->context, .partition = partition, .done = done, .arg = ask};
+    *op = (cnk_group_call){.context = &ask->caller.context, .partition = partition, .done = done, .arg = ask};
     op->call.head.kind = kind;
     op->call.head.key = group;
     op->call.version = 7;
@@ -241,7 +241,7 @@ static void look_for_waiting(page_ask *ask) {
                                                  .leader_epoch = -1,
                                                  .timestamp = cnk_node_wall_ms() - LAG_FRESH_MS};
     }
-    ask->offsets = (cnk_list_offsets){.context = &ask->context,
+    ask->offsets = (cnk_list_offsets){.context = &ask->caller.context,
                                       .any_replica = true,
                                       .parts = parts,
                                       .part_count = count,
@@ -275,7 +275,7 @@ static int on_assigned(void *arg, cnk_text topic, int32_t partition) {
 }
 
 static void fail(page_ask *ask, int error) {
-    ask->status = error == CHRONIK_EGROUPNOTFOUND ? 404 : 503;
+    ask->status = error == CHRONIK_EGROUPNOTFOUND ? 404 : error == CHRONIK_EGROUPAUTH ? 403 : 503;
     cnk_put(&ask->body, "{\"error\":");
     cnk_json_write(&ask->body, chronik_strerror(error), strlen(chronik_strerror(error)));
     cnk_put(&ask->body, "}\n");
@@ -338,6 +338,11 @@ void cnk_page_group(page_ask *ask) {
         return;
     }
     *s = (group_state){0};
+    if (!cnk_node_caller_sees(&ask->caller, CNK_RESOURCE_GROUP, ask->group)) {
+        cnk_refused(&ask->caller.context, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_GROUP, ask->group);
+        fail(ask, CHRONIK_EGROUPAUTH);
+        return;
+    }
     if (cnk_broker_group_partitions(cnk_page_shard(ask)) == 0) /* there has never been a group */
         fail(ask, CHRONIK_EGROUPNOTFOUND);
     else

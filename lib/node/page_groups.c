@@ -63,7 +63,7 @@ static void put_answer(page_ask *ask) {
     for (size_t i = 0; i < s->count; i++) total += s->groups[i].partitions > 0 || !ask->topic.p;
     cnk_node_putf(&ask->body, "{\"now\":%" PRId64 ",\"total\":%zu,\"missing\":%" PRId32 "", cnk_node_wall_ms(), total,
                   s->missing);
-    const cnk_view view = cnk_view_of(cnk_page_shard(ask), &ask->context);
+    const cnk_view view = cnk_view_of(cnk_page_shard(ask), &ask->caller.context);
     const cnk_meta_topic *topic = ask->topic.p ? cnk_view_topic(&view, ask->topic, NULL) : NULL;
     if (topic) cnk_node_putf(&ask->body, ",\"clock\":\"%s\"", topic->settings.append_time ? "broker" : "producer");
     cnk_put(&ask->body, ",\"groups\":[");
@@ -85,7 +85,7 @@ static void put_answer(page_ask *ask) {
 
 static int group_add(page_ask *ask, const cnk_coord_listed *listed) {
     groups_state *s = ask->state;
-    if (s->count == GROUPS_MAX) return 0;
+    if (s->count == GROUPS_MAX || !cnk_node_caller_sees(&ask->caller, CNK_RESOURCE_GROUP, listed->id)) return 0;
     if (s->count == s->capacity) {
         const size_t room = s->capacity ? 2 * s->capacity : 64;
         group_row *more = cnk_arena_alloc(&ask->arena, room * sizeof *more);

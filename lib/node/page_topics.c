@@ -83,7 +83,7 @@ static bool take(page_ask *ask, topics_state *s, const cnk_meta_topic *topic, cn
 }
 
 void cnk_page_topics(page_ask *ask) {
-    const cnk_view view = cnk_view_of(cnk_page_shard(ask), &ask->context);
+    const cnk_view view = cnk_view_of(cnk_page_shard(ask), &ask->caller.context);
     const cnk_meta_topic *topic;
     size_t partitions = 0;
     for (size_t it = 0; (topic = cnk_view_next(&view, &it));)
@@ -98,8 +98,8 @@ void cnk_page_topics(page_ask *ask) {
         return;
     }
     *s = (topics_state){.rows = rows};
-    ask->offsets =
-        (cnk_list_offsets){.context = &ask->context, .any_replica = true, .parts = parts, .done = answered, .arg = ask};
+    ask->offsets = (cnk_list_offsets){
+        .context = &ask->caller.context, .any_replica = true, .parts = parts, .done = answered, .arg = ask};
     for (size_t it = 0; (topic = cnk_view_next(&view, &it));) {
         s->total += !topic->internal;
         const size_t wanted = ask->offsets.part_count + (size_t)topic->partition_count;

@@ -2,18 +2,19 @@
  *
  * With `Accept: text/plain` some of what is read comes as columns for people, else all of it as JSON.
  *
- * Who may: whoever shows the key. Without it one may read, from this machine (access.c).
+ * Who may: access.c admits a request; a user then needs the right that Kafka's protocol asks for the same thing.
  *
  * Owner: shard 0's thread. */
 #include <stdio.h>
 #include <string.h>
 
-#include "base/json.h"
 #include "node/internal.h"
 
 typedef struct route {
     const char *method, *path; /* {name} stands for the path's last part */
     int (*run)(node_http_request *r);
+    cnk_resource resource; /* the cluster, or the one that the path names */
+    cnk_right right;       /* that a user needs on it; NONE: `run` asks for rights itself */
     const char *summary;
     const char *query;  /* its parameters in the address: OpenAPI's objects, with commas */
     const char *body;   /* the schema of what is sent, with an example; NULL: nothing is */
@@ -21,6 +22,7 @@ typedef struct route {
     const char *answer; /* an example */
 } route;
 
+#define ON(resource, right) CNK_RESOURCE_##resource, CNK_RIGHT_##right
 #define CONFIG                                                                                                         \
     "\"config\":{\"type\":\"object\",\"additionalProperties\":{\"type\":\"string\"},\"description\":\"Kafka's topic "  \
     "options\"}"
@@ -29,61 +31,64 @@ typedef struct route {
     "{\"name\":\"" name "\",\"in\":\"query\",\"schema\":{\"type\":\"string\"},\"description\":\"" text "\"}"
 
 static const route routes[] = {
-    {"GET", "/admin/status", cnk_node_admin_status, "The nodes, and who leads which partition", "", NULL, 200,
-     "{\"node_id\":1,\"leader_id\":1,\"is_leader\":true,\"nodes\":[],\"waiting\":[],\"partitions\":[]}"},
-    {"POST", "/admin/nodes", cnk_node_admin_nodes,
+    {"GET", "/admin/status", cnk_node_admin_status, ON(CLUSTER, DESCRIBE), "The nodes, and who leads which partition",
+     "", NULL, 200, "{\"node_id\":1,\"leader_id\":1,\"is_leader\":true,\"nodes\":[],\"waiting\":[],\"partitions\":[]}"},
+    {"POST", "/admin/nodes", cnk_node_admin_nodes, ON(CLUSTER, ALTER),
      "Let a node in, take it out, give it an empty disk, or spread the partitions",
      QUERY("add", "the id of a node, or the host of one that waits") "," QUERY("remove", "an id") "," QUERY(
          "replace", "an id") "," QUERY("rebalance", "without a value"),
      NULL, 202, "{\"status\":\"node 4 is let in\"}"},
-    {"GET", "/admin/topics", cnk_node_topics_get, "All topics but internal ones", "", NULL, 200,
+    {"GET", "/admin/topics", cnk_node_topics_get, ON(TOPIC, NONE), "All topics but internal ones", "", NULL, 200,
      "{\"topics\":[{\"topic\":\"orders\",\"partitions\":6,\"messages\":48121}]}"},
-    {"POST", "/admin/topics", cnk_node_topic_post, "Make a topic", "",
+    {"POST", "/admin/topics", cnk_node_topic_post, ON(TOPIC, NONE), "Make a topic", "",
      "{\"type\":\"object\",\"required\":[\"topic\"],\"additionalProperties\":false,\"properties\":{\"topic\":{\"type\":"
      "\"string\",\"pattern\":\"^[a-zA-Z0-9_-]{1,249}$\"}," PARTITIONS
      ",\"replication_factor\":{\"type\":\"integer\",\"minimum\":1,\"maximum\":7}," CONFIG
      "},\"example\":{\"topic\":\"orders\",\"partitions\":6,\"config\":{\"retention.ms\":\"86400000\"}}}",
      201, "{\"partitions\":6}"},
-    {"GET", "/admin/topics/{topic}", cnk_node_topic_get, "A topic's partitions, and its options as they are in force",
-     "", NULL, 200,
+    {"GET", "/admin/topics/{topic}", cnk_node_topic_get, ON(TOPIC, DESCRIBE),
+     "A topic's partitions, and its options as they are in force", "", NULL, 200,
      "{\"partitions\":[{\"partition\":0,\"start\":0,\"end\":48121}],\"config\":{\"retention.ms\":\"86400000\"}}"},
-    {"PATCH", "/admin/topics/{topic}", cnk_node_topic_patch,
+    {"PATCH", "/admin/topics/{topic}", cnk_node_topic_patch, ON(TOPIC, NONE),
      "Give a topic more partitions, or other options; null takes an option back", "",
      "{\"type\":\"object\",\"additionalProperties\":false,\"properties\":{" PARTITIONS
      ",\"config\":{\"type\":\"object\",\"additionalProperties\":{\"type\":\"string\",\"nullable\":true}}},\"example\":{"
      "\"partitions\":12,\"config\":{\"retention.ms\":null}}}",
      200, "{\"partitions\":12}"},
-    {"DELETE", "/admin/topics/{topic}", cnk_node_topic_delete, "Delete a topic with all its messages", "", NULL, 200,
-     "{}"},
-    {"GET", "/admin/groups", cnk_node_groups_get, "All consumer groups", "", NULL, 200,
+    {"DELETE", "/admin/topics/{topic}", cnk_node_topic_delete, ON(TOPIC, DELETE),
+     "Delete a topic with all its messages", "", NULL, 200, "{}"},
+    {"GET", "/admin/groups", cnk_node_groups_get, ON(GROUP, NONE), "All consumer groups", "", NULL, 200,
      "{\"groups\":[{\"group\":\"billing\",\"state\":\"Stable\"}]}"},
-    {"GET", "/admin/groups/{group}", cnk_node_group_get, "How far a consumer group is", "", NULL, 200,
+    {"GET", "/admin/groups/{group}", cnk_node_group_get, ON(GROUP, DESCRIBE), "How far a consumer group is", "", NULL,
+     200,
      "{\"group\":\"billing\",\"state\":\"Stable\",\"partitions\":[{\"topic\":\"orders\",\"partition\":0,\"offset\":"
      "48000,"
      "\"end\":48121,\"lag\":121}],\"lag\":121}"},
-    {"GET", "/admin/users", cnk_node_users_get, "The users that may log in, but for those that an option names", "",
-     NULL, 200, "{\"users\":[\"alice\"]}"},
-    {"POST", "/admin/users", cnk_node_user_post, "Make a user, or give one another password", "",
+    {"GET", "/admin/users", cnk_node_users_get, ON(CLUSTER, DESCRIBE),
+     "The users that may log in, but for those that an option names", "", NULL, 200, "{\"users\":[\"alice\"]}"},
+    {"POST", "/admin/users", cnk_node_user_post, ON(CLUSTER, ALTER), "Make a user, or give one another password", "",
      "{\"type\":\"object\",\"required\":[\"user\",\"password\"],\"additionalProperties\":false,\"properties\":{"
      "\"user\":{\"type\":"
      "\"string\",\"minLength\":1},\"password\":{\"type\":\"string\",\"minLength\":1}"
      "},"
      "\"example\":{\"user\":\"alice\",\"password\":\"wonderland\"}}",
      201, "{}"},
-    {"DELETE", "/admin/users/{user}", cnk_node_user_delete, "Delete a user", "", NULL, 200, "{}"},
-    {"GET", "/admin/options", cnk_node_options_get, "The broker's options, as they stand",
-     QUERY("prefix", "of their names"), NULL, 200, "{\"log.retention.ms\":\"604800000\"}"},
-    {"POST", "/admin/options", cnk_node_options_post,
+    {"DELETE", "/admin/users/{user}", cnk_node_user_delete, ON(CLUSTER, ALTER), "Delete a user", "", NULL, 200, "{}"},
+    {"GET", "/admin/options", cnk_node_options_get, ON(CLUSTER, DESCRIBE_CONFIGS),
+     "The broker's options, as they stand", QUERY("prefix", "of their names"), NULL, 200,
+     "{\"log.retention.ms\":\"604800000\"}"},
+    {"POST", "/admin/options", cnk_node_options_post, ON(CLUSTER, ALTER_CONFIGS),
      "Change options while the broker runs: the address has name=value for each; an empty value takes it back", "",
      NULL, 200, "{}"},
-    {"GET", "/admin/backup", cnk_node_backup_get, "Of which time the object store has a copy of the data directory", "",
-     NULL, 200, "{\"made_ms\":1798101779283,\"failure\":\"\"}"},
-    {"POST", "/admin/backup", cnk_node_backup_post, "Copy the data directory now", "", NULL, 202,
+    {"GET", "/admin/backup", cnk_node_backup_get, ON(CLUSTER, DESCRIBE),
+     "Of which time the object store has a copy of the data directory", "", NULL, 200,
+     "{\"made_ms\":1798101779283,\"failure\":\"\"}"},
+    {"POST", "/admin/backup", cnk_node_backup_post, ON(CLUSTER, ALTER), "Copy the data directory now", "", NULL, 202,
      "{\"since\":1798101779283}"},
-    {"GET", "/admin/compaction", cnk_node_compaction_get, "What is still to be compacted", "", NULL, 200,
-     "{\"running\":false,\"partitions\":[]}"},
-    {"POST", "/admin/compaction", cnk_node_compaction_post, "Compact all that there is, now", "", NULL, 202,
-     "{\"status\":\"compacting\"}"}};
+    {"GET", "/admin/compaction", cnk_node_compaction_get, ON(CLUSTER, DESCRIBE), "What is still to be compacted", "",
+     NULL, 200, "{\"running\":false,\"partitions\":[]}"},
+    {"POST", "/admin/compaction", cnk_node_compaction_post, ON(CLUSTER, ALTER), "Compact all that there is, now", "",
+     NULL, 202, "{\"status\":\"compacting\"}"}};
 
 enum { ROUTES = sizeof routes / sizeof routes[0] };
 
@@ -106,7 +111,8 @@ static void put_route(cnk_writer *w, const route *t) {
     for (; t->method[n]; n++) method[n] = (char)(t->method[n] | 0x20);
     method[n] = '\0';
     cnk_node_putf(w, "\n\"%s\":{\"summary\":\"%s\"", method, t->summary);
-    if (strcmp(t->method, "GET") == 0) cnk_put(w, ",\"security\":[{\"key\":[]},{}]"); /* for this machine */
+    if (strcmp(t->method, "GET") == 0)
+        cnk_put(w, ",\"security\":[{\"key\":[]},{\"login\":[]},{}]"); /* for this machine */
     put_parameters(w, t);
     if (t->body) {
         cnk_put(w, ",\"requestBody\":{\"required\":true,\"content\":{\"application/json\":{\"schema\":");
@@ -123,12 +129,17 @@ static void put_route(cnk_writer *w, const route *t) {
 }
 
 static int openapi(node_http_request *r) {
+    const char *why;
+    const int status = cnk_node_admit(r, NODE_AREA_OPENAPI, &why);
+    if (status != 200) return cnk_node_http_refuse(r, status, why);
     cnk_node_putf(r->body,
                   "{\"openapi\":\"3.0.3\",\"info\":{\"title\":\"Chronik\",\"version\":\"%s\",\"description\":\"What "
-                  "administrators ask. Changes need the key; this machine may read without it.\"},",
+                  "administrators ask. Show the key, or log in. Without users and ACLs, this machine may read without "
+                  "either.\"},",
                   CNK_VERSION);
     cnk_put(r->body,
-            "\"security\":[{\"key\":[]}],\"components\":{\"securitySchemes\":{\"key\":{\"type\":\"apiKey\",\"in\":"
+            "\"security\":[{\"key\":[]},{\"login\":[]}],\"components\":{\"securitySchemes\":{"
+            "\"login\":{\"type\":\"http\",\"scheme\":\"basic\"},\"key\":{\"type\":\"apiKey\",\"in\":"
             "\"header\",\"name\":\"X-API-Key\"}},\"responses\":{\"Error\":{\"description\":\"It was refused, or could "
             "not be done\",\"content\":{\"application/json\":{\"schema\":{\"type\":\"object\",\"required\":[\"error\"],"
             "\"properties\":{\"error\":{\"type\":\"string\"}}}}}}}},\"paths\":{");
@@ -146,13 +157,6 @@ static int openapi(node_http_request *r) {
 
 /* ---- requests ---------------------------------------------------------------------------------------------------------- */
 
-static int refuse(const node_http_request *r, int status, const char *why) {
-    cnk_put(r->body, "{\"error\":");
-    cnk_json_write(r->body, why, strlen(why));
-    cnk_put(r->body, "}\n");
-    return status;
-}
-
 /* Notes the path's name, if it has one. */
 static bool fits(node_http_request *r, const route *t) {
     const size_t len = strcspn(t->path, "{");
@@ -169,7 +173,7 @@ static bool fits(node_http_request *r, const route *t) {
 /* Never what is behind the '?': an option may be a secret. */
 static void audit(const node_http_request *r, const char *event) {
     const cnk_authorizer *a = &r->node->authorizer;
-    const char *who = cnk_node_shows_key(r) ? "Key:admin" : "User:ANONYMOUS";
+    const char *who = r->principal ? r->principal : cnk_node_shows_key(r) ? "Key:admin" : "User:ANONYMOUS";
     const cnk_audit entry = {.event = event,
                              .action = r->method,
                              .resource = "path",
@@ -180,34 +184,40 @@ static void audit(const node_http_request *r, const char *event) {
     if (a->audit) a->audit(a->audit_arg, &entry);
 }
 
+static int run(node_http_request *r, const route *t) {
+    const char *name = t->resource == CNK_RESOURCE_CLUSTER ? CNK_CLUSTER_NAME : r->name;
+    const int status = t->right == CNK_RIGHT_NONE || cnk_node_may(r, t->right, t->resource, name) ? t->run(r) : 403;
+    if (status == 403)
+        r->text = false;
+    else if (strcmp(t->method, "GET") != 0)
+        audit(r, "changed");
+    return status;
+}
+
 static int admin(node_http_request *r) {
     const bool reads = strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0;
     const char *accept = NULL;
     const size_t len = cnk_node_http_header(r->head, "Accept", &accept);
     bool known = false;
-    const bool foreign = cnk_node_is_foreign(r), may = cnk_node_shows_key(r) || (reads && cnk_node_is_local(r));
-    if (foreign || !may || !reads) audit(r, foreign || !may ? "refused" : "changed");
-    if (foreign) return refuse(r, 403, "a page from elsewhere may not ask");
-    if (!may)
-        return refuse(
-            r, 401,
-            "show the key: X-API-Key, with admin.api.key, or what the file admin.key in the data directory has");
-    if (atomic_load(&r->node->state) != NODE_READY) return refuse(r, 503, "the node is not ready");
+    const char *why;
+    const int status = cnk_node_admit(r, reads ? NODE_AREA_ADMIN_READ : NODE_AREA_ADMIN_CHANGE, &why);
+    if (status == 401 || status == 403) audit(r, "refused");
+    if (status != 200) return cnk_node_http_refuse(r, status, why);
     r->text = reads && len >= 10 && len != SIZE_MAX && strncmp(accept, "text/plain", 10) == 0;
     for (size_t i = 0; i < ROUTES; i++) {
         if (!fits(r, &routes[i])) continue;
         known = true;
-        if (strcmp(reads ? "GET" : r->method, routes[i].method) == 0) return routes[i].run(r);
+        if (strcmp(reads ? "GET" : r->method, routes[i].method) == 0) return run(r, &routes[i]);
     }
     r->text = false;
-    if (!known) return refuse(r, 404, "there is no such path; /openapi.json has them all");
+    if (!known) return cnk_node_http_refuse(r, 404, "there is no such path; /openapi.json has them all");
     size_t n = 0;
     for (size_t i = 0; i < ROUTES; i++)
         if (fits(r, &routes[i]))
             n += (size_t)snprintf(r->allow + n, sizeof r->allow - n, "%s%s", n ? ", " : "Allow: ", routes[i].method);
     snprintf(r->allow + n, sizeof r->allow - n, "\r\n");
     r->headers = r->allow;
-    return refuse(r, 405, "this path takes other methods; /openapi.json has them all");
+    return cnk_node_http_refuse(r, 405, "this path takes other methods; /openapi.json has them all");
 }
 
 static void gone(chronik_node *node, const struct http_conn *waiter) {

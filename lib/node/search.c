@@ -214,8 +214,6 @@ static int read_request(node_search *s, const node_http_request *r, char *index,
 }
 
 static node_search *search_new(const node_http_request *r, search_answer kind) {
-    static const cnk_context context = {
-        .principal = {"User:ANONYMOUS", 14}, .listener = {"HTTP", 4}, .client_id = {"", 0}};
     struct node_searches *all = r->node->searches;
     if (!all) {
         all = cnk_calloc(1, sizeof *all);
@@ -230,7 +228,7 @@ static node_search *search_new(const node_http_request *r, search_answer kind) {
     s->waiter = r->waiter;
     s->walked = walked;
     s->kind = kind;
-    s->context = context;
+    cnk_node_caller_init(&s->caller, r);
     s->timeout_ms = SEARCH_TIMEOUT_MS;
     s->source = SOURCE_ALL;
     s->size = kind == SEARCH_DOCUMENT || kind == SEARCH_VALUE ? 1
@@ -316,7 +314,7 @@ int cnk_node_search(node_http_request *r) {
     if (!reads &&
         (strcmp(r->method, "POST") != 0 || (kind != SEARCH_HITS && kind != SEARCH_COUNT && kind != SEARCH_MANY)))
         return 405;
-    const int may = cnk_node_may_read(r, &why);
+    const int may = cnk_node_admit(r, NODE_AREA_MESSAGES, &why);
     if (may != 200) return refuse(r, may, why);
     if (kind == SEARCH_MANY) return many_begin(r, index ? index : "");
     const int status = begin(r, kind, index, id, NULL, &err);

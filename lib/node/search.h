@@ -137,7 +137,7 @@ typedef struct node_search {
     int lists; /* questions about offsets that have been asked of all */
     bool going, again;
     uint64_t reads;
-    cnk_context context;
+    node_caller caller;
     cnk_list_offsets list;
     cnk_list_offsets_part *parts;
     cnk_fetch fetch;

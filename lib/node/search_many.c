@@ -113,7 +113,8 @@ search_many *cnk_search_many_new(const node_http_request *r, const char *index) 
     search_many *m = cnk_calloc(1, sizeof *m);
     if (!m) return NULL;
     m->content = r->content;
-    m->request = (node_http_request){.node = r->node, .waiter = r->waiter, .query = ""};
+    m->request = (node_http_request){
+        .node = r->node, .waiter = r->waiter, .query = "", .peer = r->peer, .principal = r->principal};
     m->begun_ns = now_ns(m);
     snprintf(m->index, sizeof m->index, "%s", index);
     cnk_writer_growing(&m->answer, 0);

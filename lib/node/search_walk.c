@@ -93,7 +93,7 @@ static void one_answered(cnk_list_offsets *op) {
 }
 
 static void ask(node_search *s, size_t count, void (*done)(cnk_list_offsets *op)) {
-    s->list = (cnk_list_offsets){.context = &s->context,
+    s->list = (cnk_list_offsets){.context = &s->caller.context,
                                  .read_committed = true,
                                  .any_replica = true,
                                  .parts = s->parts,
@@ -227,7 +227,7 @@ static void fetch(node_search *s) {
     const bool few = t->look && (uint64_t)(t->high - t->at) < t->step / 16;
     s->part = (cnk_fetch_part){
         .route = route_of(t), .leader_epoch = -1, .offset = t->at, .bytes_max = few ? FEW_BYTES : SEARCH_FETCH_BYTES};
-    s->fetch = (cnk_fetch){.context = &s->context,
+    s->fetch = (cnk_fetch){.context = &s->caller.context,
                            .read_committed = true,
                            .any_replica = true,
                            .max_wait_ms = FETCH_WAIT_MS,

@@ -328,4 +328,5 @@ const chronik_io *cnk_node_secure_io(const node_secure *s) { return &s->io; }
 const chronik_loop *cnk_node_secure_loop(const node_secure *s) { return &s->loop; }
 ssize_t cnk_node_secure_peer(node_secure *s, const uint8_t **ret) { return s->tls->peer(s->session, ret); }
 const char *cnk_node_secure_host(const node_secure *s) { return s->tls->host(s->session); }
+bool cnk_node_secure_unsent(const node_secure *s) { return s->state == OPEN && s->wire.out.len > 0; }
 bool cnk_node_secure_open(const node_secure *s) { return s->state == OPEN; }

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/json.h"
 #include "node/internal.h"
 
 void cnk_node_putf(cnk_writer *w, const char *format, ...) {
@@ -13,6 +14,13 @@ void cnk_node_putf(cnk_writer *w, const char *format, ...) {
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
     cnk_put(w, text);
+}
+
+int cnk_node_http_refuse(const node_http_request *r, int status, const char *why) {
+    cnk_put(r->body, "{\"error\":");
+    cnk_json_write(r->body, why, strlen(why));
+    cnk_put(r->body, "}\n");
+    return status;
 }
 
 static int hex(char c) {

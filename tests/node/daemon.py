@@ -36,8 +36,8 @@ class Daemon:
         self.kafka = self.addresses['kafka']
 
     def logged(self):
-        self.log.seek(0)
-        return self.log.read().decode('utf-8', 'replace')
+        fd = self.log.fileno()  # its position is chronikd's too
+        return os.pread(fd, os.fstat(fd).st_size, 0).decode('utf-8', 'replace')
 
     def stop(self, sig=signal.SIGTERM, timeout=20):
         if self.process.poll() is None:

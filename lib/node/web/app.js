@@ -84,7 +84,7 @@ class Refusal extends Error {}
 // A node that is busy or gone is asked again.
 async function request(path, body, signal) {
   for (let wait = 1;; wait = Math.min(2 * wait, 30)) {
-    const shown = key, headers = shown ? { 'X-API-Key': shown } : {};
+    const shown = key, headers = { 'X-API-Key': unescape(encodeURI(shown || '')) };
     const answer = await fetch(path, { method: body ? 'POST' : 'GET', body, headers, signal }).catch(e => { if (signal && signal.aborted) throw e; });
     if (answer && ![429, 502, 503, 504].includes(answer.status)) {
       lastAnswer = Date.now();

@@ -1,0 +1,176 @@
+/* Logins over HTTP, for the users that Kafka's clients log in as: `Authorization: Basic …` (RFC 7617), or `X-API-Key: name:password`. The page
+ * sends the second form, which leaves Authorization to a proxy. A request that shows the key needs no login.
+ *
+ * A job hashes the password, and waits after a failure. Every request logs in anew, so a success is remembered for REMEMBER_S seconds, as an HMAC of
+ * name and password. The HMAC's key includes the user's stored key: a changed password or a deleted user counts at once.
+ *
+ * Owner: shard 0's thread; a check's `sasl` is its job's meanwhile. */
+#include <stdio.h>
+#include <strings.h>
+
+#include "base/mem.h"
+#include "node/internal.h"
+
+enum { CHECKS_MAX = 32, REMEMBERED_MAX = 256, REMEMBER_S = 300, SECRET_BYTES = 32 };
+
+struct node_logins {
+    size_t checks; /* under way, also those whose client has gone */
+    uint8_t secret[SECRET_BYTES];
+    struct remembered {
+        uint8_t mark[CNK_HMAC_BYTES];
+        uint64_t until_ns;
+    } remembered[REMEMBERED_MAX];
+};
+
+typedef struct login_check {
+    chronik_job job;
+    chronik_node *node;
+    node_login *login; /* NULL: gone */
+    chronik_address peer;
+    cnk_sasl sasl;
+    uint8_t mark[CNK_HMAC_BYTES];
+    int64_t delay_ns;
+    int code;
+    bool hashed;
+} login_check;
+
+static uint64_t now_ns(const login_check *c) { return c->job.loop->ops->now_ns(c->job.loop->self); }
+
+static struct remembered *place_of(const login_check *c) {
+    return &c->node->logins->remembered[cnk_load_be32(c->mark) % REMEMBERED_MAX];
+}
+
+/* ---- the end of a check -------------------------------------------------------------------------------------------- */
+
+static void put_principal(const login_check *c, char to[NODE_PRINCIPAL_BYTES]) {
+    snprintf(to, NODE_PRINCIPAL_BYTES, "User:%.*s", (int)c->sasl.user_len, c->sasl.user);
+}
+
+static void check_end(login_check *c, bool right) {
+    if (c->login) {
+        c->login->check = NULL;
+        c->login->busy = c->code != 0;
+        c->login->refused = right ? NULL : "the name or the password is wrong";
+        if (right) put_principal(c, c->login->principal);
+    }
+    cnk_wipe(c, sizeof *c);
+    cnk_free(c);
+}
+
+static void audit(const login_check *c, bool right) {
+    char principal[NODE_PRINCIPAL_BYTES] = "User:ANONYMOUS";
+    node_caller caller;
+    if (right) put_principal(c, principal);
+    cnk_node_caller_init(&caller, &(node_http_request){.node = c->node, .peer = &c->peer, .principal = principal});
+    cnk_logged_in(&caller.context, right, (cnk_text){c->sasl.user, c->sasl.user_len}, (cnk_text){"Basic", 5});
+}
+
+static void on_hashed(chronik_job *job) {
+    login_check *c = CNK_CONTAINER(job, login_check, job);
+    chronik_node *node = c->node;
+    node_login *login = c->login;
+    const bool right = c->sasl.state == CNK_SASL_DONE;
+    if (right) {
+        memcpy(place_of(c)->mark, c->mark, sizeof c->mark);
+        place_of(c)->until_ns = now_ns(c) + REMEMBER_S * UINT64_C(1000000000);
+    }
+    if (!c->code) audit(c, right);
+    node->logins->checks--;
+    check_end(c, right);
+    if (login) login->done(login);
+    atomic_fetch_sub(&node->calls_open, 1); /* a stop has waited for it */
+}
+
+static int64_t hash(chronik_job *job) {
+    login_check *c = CNK_CONTAINER(job, login_check, job);
+    if (c->hashed) return CHRONIK_JOB_DONE;
+    c->hashed = true;
+    c->code = cnk_sasl_answer(&c->sasl);
+    return c->sasl.state == CNK_SASL_DONE ? CHRONIK_JOB_DONE : c->delay_ns;
+}
+
+/* ---- its beginning ------------------------------------------------------------------------------------------------- */
+
+/* Finds the credential and makes the mark. Unknown users get a credential that nothing fits, so they cost the same time. ENOMEM. */
+static int look_up(login_check *c) {
+    const chronik_node *node = c->node;
+    cnk_sasl *s = &c->sasl;
+    const cnk_text name = {s->user, s->user_len};
+    char key[SECRET_BYTES + CNK_HMAC_BYTES];
+    const cnk_credential *found = cnk_users_find(node->users, name, CNK_PLAIN);
+    if (!found) found = cnk_meta_user_find(cnk_shard_image(node->shards[0].broker), name, CNK_PLAIN);
+    s->known = found != NULL;
+    if (found) s->credential = *found;
+    memcpy(key, node->logins->secret, SECRET_BYTES);
+    int rc = found ? 0 : cnk_credential_unknown(&s->credential, CNK_PLAIN, (cnk_text){key, SECRET_BYTES}, name);
+    memcpy(key + SECRET_BYTES, s->credential.stored_key, CNK_HMAC_BYTES);
+    if (!rc) rc = cnk_hmac((cnk_text){key, sizeof key}, (cnk_text){(const char *)s->token, s->token_len}, c->mark);
+    cnk_wipe(key, sizeof key);
+    return rc;
+}
+
+/* NULL: no memory, or too many checks. Remembered logins are refused then too: otherwise guessing them would take no time. */
+static login_check *check_new(node_login *login, const node_http_request *r) {
+    static const uint8_t no_nonce[CNK_SASL_NONCE_BYTES];
+    chronik_node *node = r->node;
+    if (!node->logins) {
+        node->logins = cnk_calloc(1, sizeof *node->logins);
+        if (!node->logins) return NULL;
+        node->io->entropy(node->io->entropy_self, node->logins->secret, SECRET_BYTES);
+    }
+    login_check *c = node->logins->checks < CHECKS_MAX ? cnk_calloc(1, sizeof *c) : NULL;
+    if (!c) return NULL;
+    c->job = (chronik_job){.loop = node->shards[0].loop, .step = hash, .done = on_hashed};
+    c->node = node;
+    c->login = login;
+    c->peer = *r->peer;
+    c->delay_ns = cnk_conf_int(node->conf, CNK_CONF_SASL_FAILED_DELAY) * 1000000;
+    cnk_sasl_begin(&c->sasl, CNK_PLAIN, no_nonce);
+    return c;
+}
+
+/* p NULL: the request has no login. */
+static cnk_text find_pair(const char *head, bool *ret_base64) {
+    const char *text = NULL;
+    size_t len = cnk_node_http_header(head, "X-API-Key", &text);
+    *ret_base64 = len == SIZE_MAX || !memchr(text, ':', len);
+    if (!*ret_base64) return (cnk_text){text, len};
+    len = cnk_node_http_header(head, "Authorization", &text);
+    if (len == SIZE_MAX || len <= 6 || strncasecmp(text, "Basic ", 6) != 0) return (cnk_text){NULL, 0};
+    return (cnk_text){text + 6, len - 6};
+}
+
+void cnk_node_login_begin(node_login *login, const node_http_request *r, bool over_tls) {
+    chronik_node *node = r->node;
+    bool base64;
+    const cnk_text pair = find_pair(r->head, &base64);
+    if (!pair.p || !cnk_node_has_users(node) || cnk_node_shows_key(r)) return;
+    if (!over_tls && cnk_node_tls_has(node, NODE_TLS_CLIENTS) && !cnk_node_is_loopback(r->peer)) {
+        login->refused = "other machines log in over TLS: use https:// with the same port";
+        return;
+    }
+    login_check *c = login->check = check_new(login, r);
+    login->busy = !c;
+    if (!c) return;
+    if (cnk_sasl_receive_pair(&c->sasl, pair, base64)) c->code = look_up(c);
+    const struct remembered *last = place_of(c);
+    if (c->code ||
+        (c->sasl.known && now_ns(c) < last->until_ns && cnk_same_secret(last->mark, c->mark, sizeof c->mark))) {
+        check_end(c, c->code == 0);
+        return;
+    }
+    node->logins->checks++;
+    atomic_fetch_add(&node->calls_open, 1);
+    node->io->jobs_ops->submit(node->io->jobs, CHRONIK_LANE_COMPUTE, &c->job);
+}
+
+void cnk_node_login_cancel(node_login *login) {
+    if (login->check) login->check->login = NULL;
+    login->check = NULL;
+}
+
+void cnk_node_logins_free(chronik_node *node) {
+    if (node->logins) cnk_wipe(node->logins, sizeof *node->logins);
+    cnk_free(node->logins);
+    node->logins = NULL;
+}
