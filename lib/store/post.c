@@ -1,0 +1,30 @@
+/* See post.h. */
+#include "store/post.h"
+
+#include <string.h>
+
+#include "base/error.h"
+#include "store/internal.h"
+
+int cnk_poster_open(cnk_poster *p) { return cnk_transfer_new(p->ca_file, NULL, &p->transfer); }
+
+void cnk_poster_close(cnk_poster *p) { cnk_transfer_free(p->transfer); }
+
+static int read_data(void *arg, uint64_t pos, void *buf, size_t len) {
+    memcpy(buf, ((const cnk_text *)arg)->p + pos, len);
+    return 0;
+}
+
+int cnk_poster_send(const cnk_poster *p, cnk_text data, chronik_error *err) {
+    const chronik_store_body body = {.size = sizeof body, .length = data.len, .read = read_data, .arg = &data};
+    const cnk_request request = {.method = "POST",
+                                 .url = p->url,
+                                 .headers = p->headers,
+                                 .body = &body,
+                                 .timeout_ms = p->timeout_ms,
+                                 .given_up = p->given_up};
+    cnk_answer answer;
+    const int rc = cnk_transfer_run(p->transfer, &request, &answer);
+    cnk_answer_free(&answer);
+    return rc ? cnk_error(err, rc, 0, "%s", answer.why[0] ? answer.why : chronik_strerror(rc)) : answer.status;
+}

@@ -1,0 +1,25 @@
+/* POST requests over HTTP or HTTPS, for other modules. They block, so they belong into jobs. Any thread. */
+#ifndef CNK_STORE_POST_H
+#define CNK_STORE_POST_H
+
+#include <stdatomic.h>
+
+#include <chronik/error.h>
+
+#include "base/bytes.h"
+
+typedef struct cnk_poster { /* the caller fills in all but `transfer`; everything is borrowed */
+    const char *url;
+    const char *const *headers; /* "name: value", ended by NULL */
+    const char *ca_file;        /* "": the system's authorities */
+    uint32_t timeout_ms;
+    const atomic_bool *given_up; /* true: a request under way ends soon */
+    struct cnk_transfer *transfer;
+} cnk_poster;
+
+int cnk_poster_open(cnk_poster *poster); /* EUNSUPPORTED: libcurl is missing. ENOMEM */
+void cnk_poster_close(cnk_poster *poster);
+/* The status of the answer, or an error where none has come. */
+int cnk_poster_send(const cnk_poster *poster, cnk_text data, chronik_error *err);
+
+#endif
