@@ -11,6 +11,7 @@
 #define CNK_CONF_OPTIONS_H
 
 #include "conf/options_store.h"
+#include "conf/options_trace.h"
 
 #define CNK_INT64_MAX INT64_C(9223372036854775807)
 #define CNK_INT32_MAX INT64_C(2147483647)
@@ -94,6 +95,7 @@
       "Kafka's number of network threads. See shards.")                                                               \
     X(IO_THREADS, NET, "num.io.threads", INT, "8", 1, 10000, "", NO_EFFECT | DYNAMIC, "",                             \
       "Kafka's number of request threads. See shards.")                                                               \
+    CNK_CONF_TRACE_OPTIONS(X)                                                                                         \
     /* the write-ahead log */                                                                                         \
     X(WAL_PROFILE, STORAGE, "wal.profile", CHOICE, "adaptive", 0, 0, "adaptive|low|medium|high|ultra", 0, "",         \
       "When writes are synced. adaptive: at once, and together where there are many. low, medium, high, ultra: 2, 10, "\

@@ -59,6 +59,7 @@ typedef struct cnk_kafka_options {
     uint32_t session_slots;      /* fetch sessions of the shard */
     uint64_t session_seed;       /* of their ids */
     cnk_kafka_counts *counts;    /* borrowed; NULL: nothing is counted */
+    struct cnk_tracer *tracer;   /* borrowed; NULL: no spans are made */
     /* Logins; borrowed, and needed where a door asks for one. */
     const chronik_io *io;             /* its jobs hash passwords */
     const struct cnk_users *users;    /* NULL: none */

@@ -1,6 +1,7 @@
 /* Fetch: a full one, of the partitions that it names, or an incremental one, of its session's (session.h).
  * The answer lends the broker's memory until it is sent. */
 #include "kafka/session.h"
+#include "kafka/spans.h"
 
 typedef struct fetch_state {
     cnk_fetch op;
@@ -33,6 +34,7 @@ static int answer(cnk_kafka_request *r, fetch_state *s) {
     cnk_kafka_session *session = s->session;
     s->out.parts = s->op.parts;
     r->ended_ns = s->op.ended_ns;
+    if (cnk_kafka_tracer(r)) cnk_kafka_fetch_spans(r, &s->op);
     if (!session) r->conn->fetch_rotation = s->op.next;
     if (s->make_session && !r->conn->closed)
         s->out.session_id = cnk_kafka_session_make(r->conn->kafka, r->version >= 13, s->op.read_committed, &s->out);

@@ -3,13 +3,14 @@
  * Record data is handed on where it was received; the frame is pinned only if the broker says that it still needs it.
  */
 #include "base/mem.h"
-#include "kafka/internal.h"
+#include "kafka/spans.h"
 
 #define RECORD_ERRORS_VERSION 8 /* KIP-467 */
 
 typedef struct produce_state {
     cnk_produce op;
     cnk_kafka_produce_request in;
+    const cnk_trace_parents *parents;
 } produce_state;
 
 typedef cnk_produce_response_topic_produce_response topic_out;
@@ -106,6 +107,7 @@ static int encode(cnk_kafka_request *r, const produce_state *s) {
 
 static int answer(cnk_kafka_request *r, const produce_state *s) {
     const int code = encode(r, s);
+    if (cnk_kafka_tracer(r)) cnk_kafka_produce_spans(r, &s->in, s->parents);
     for (uint32_t i = 0; i < s->in.part_count; i++) cnk_free(s->in.parts[i].faults);
     return code;
 }
@@ -167,6 +169,7 @@ int cnk_kafka_handle_produce(cnk_kafka_request *r) {
     if (!s) return CHRONIK_ENOMEM;
     int code = cnk_kafka_produce_decode(&r->body, r->version, &r->arena, &s->in);
     if (code) return code;
+    if (cnk_kafka_tracer(r)) s->parents = cnk_kafka_produce_parents(r, &s->in);
     if (s->in.transactional_id.len < 0 && has_transactional_records(&s->in))
         return refuse(r, s, CHRONIK_ETXNIDAUTH, "Transactional records need a transactional id.");
     if (r->context.asker && has_transactional_records(&s->in) &&

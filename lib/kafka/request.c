@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "kafka/login.h"
+#include "kafka/spans.h"
 
 /* ---- memory ----------------------------------------------------------------------------------------------------- */
 
@@ -265,6 +266,7 @@ void cnk_kafka_request_finish(cnk_kafka_request *r, int code) {
         if (r->quotas) cnk_kafka_throttle_answer(r);
         if (r->throttle_ns > 0) cnk_kafka_mute(c, r->throttle_ns);
         count_end(r);
+        if (cnk_kafka_tracer(r)) cnk_kafka_request_span(r);
     }
     c->unsent += r->answer_bytes;
     drop_silent(c);

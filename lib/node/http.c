@@ -24,6 +24,7 @@
 #include "base/bytes.h"
 #include "base/mem.h"
 #include "node/arrival.h"
+#include "trace/trace.h"
 
 enum { HTTP_CONNS_MAX = 64, HTTP_HEAD_MAX = 8192, HTTP_TIMEOUT_MS = 10000, HTTP_BODY_MAX = 16 << 20 };
 enum { HTTP_CONTENT_MAX = 1 << 20, HTTP_TARGET_MAX = 2048, TLS_FIRST_BYTE = 22 };
@@ -34,6 +35,9 @@ typedef struct http_conn {
     node_socket socket;
     node_secure *secure; /* NULL: without TLS */
     node_login login;
+    const char *route; /* for its span, as are the next two; NULL: it gets none */
+    uint64_t begun_ns;
+    int status; /* 0: not answered */
     chronik_address peer;
     bool waiting; /* for an answer that comes later */
     bool watches; /* and looks whether the client closes */
@@ -153,6 +157,7 @@ static void put_date(const chronik_loop *loop, char text[40]) {
 /* headers: more lines, or NULL. */
 static void put_head(http_conn *c, int status, const char *type, const char *headers, size_t body_len) {
     char head[400], date[40];
+    c->status = status;
     put_date(c->node->shards[0].loop, date);
     snprintf(head, sizeof head,
              "HTTP/1.1 %d %s\r\nDate: %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\nCache-Control: no-store\r\n"
@@ -196,6 +201,7 @@ static void answer(http_conn *c, int refused) {
     c->waiting = true;
     const int status = refused ? refused : read_line(c->head, method, path, query) ? status_for(&r) : 400;
     const char *type = r.type ? r.type : r.text ? "text/plain; charset=utf-8" : "application/json";
+    c->route = r.route;
     c->without_body = strcmp(method, "HEAD") == 0;
     if (status != NODE_HTTP_LATER) {
         put_answer(c, status, type, status == 401 ? challenge(c) : r.headers, &body);
@@ -206,8 +212,29 @@ static void answer(http_conn *c, int refused) {
 
 /* ---- connections --------------------------------------------------------------------------------------------------- */
 
+static void make_span(const http_conn *c) {
+    const chronik_loop *loop = c->node->shards[0].loop;
+    const cnk_text method = {c->head, strspn(c->head, "ABCDEFGHIJKLMNOPQRSTUVWXYZ")};
+    cnk_text header = {NULL, 0};
+    cnk_trace_parent parent;
+    cnk_span span;
+    char name[64];
+    header.len = cnk_node_http_header(c->head, "traceparent", &header.p);
+    const bool joins = header.p && cnk_trace_parent_read(header, &parent);
+    if (!cnk_span_begin(&span, c->node->tracer, joins ? &parent : NULL)) return;
+    snprintf(name, sizeof name, "%.*s %s", (int)method.len, method.p, c->route);
+    cnk_span_text(&span, "http.request.method", method);
+    cnk_span_text(&span, "http.route", (cnk_text){c->route, strlen(c->route)});
+    cnk_span_text(&span, "client.address", (cnk_text){c->peer.host, strlen(c->peer.host)});
+    cnk_span_text(&span, "enduser.id", (cnk_text){c->login.principal, strlen(c->login.principal)});
+    if (c->status) cnk_span_number(&span, "http.response.status_code", c->status);
+    const char *error = c->status == 0 ? "closed before the answer" : c->status >= 500 ? reason(c->status) : NULL;
+    cnk_span_end(&span, name, loop->ops->wall_ms(loop->self), loop->ops->now_ns(loop->self) - c->begun_ns, error);
+}
+
 static void close_conn(http_conn *c) {
     chronik_node *node = c->node;
+    if (node->tracer && c->route) make_span(c);
     cnk_node_login_cancel(&c->login);
     if (c->waiting) node->paths->gone(node, c);
     if (c->watches) cnk_node_search_gone(node, c);
@@ -418,7 +445,8 @@ void cnk_node_http_accept(chronik_node *node, int fd, const chronik_address *pee
         close_conn(c);
         return;
     }
-    loop->ops->timer_set(loop->self, c->timer, loop->ops->now_ns(loop->self) + UINT64_C(1000000) * HTTP_TIMEOUT_MS);
+    c->begun_ns = loop->ops->now_ns(loop->self);
+    loop->ops->timer_set(loop->self, c->timer, c->begun_ns + UINT64_C(1000000) * HTTP_TIMEOUT_MS);
     cnk_socket_watch(&c->socket, CHRONIK_WATCH_READ);
 }
 

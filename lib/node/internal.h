@@ -243,7 +243,9 @@ struct chronik_node {
     struct cnk_users *users;           /* those of sasl.users; NULL: none */
     struct cnk_name_rules *name_rules; /* of clients with certificates; NULL: no listener has TLS */
     cnk_authorizer authorizer;
-    struct node_audit *audit; /* audit.c's; NULL: nothing is written down */
+    struct node_audit *audit;     /* audit.c's; NULL: nothing is written down */
+    struct node_tracing *tracing; /* tracing.c's, as is `tracer`; NULL: off */
+    struct cnk_tracer *tracer;
     _Atomic uint64_t rights_refused;
     _Atomic(node_tls *) tls[NODE_TLS_USES]; /* certificates.c's, as is `renewal`; NULL: without TLS */
     struct node_renewal *renewal;
@@ -440,6 +442,13 @@ void cnk_node_audit_close(chronik_node *node);
 
 void cnk_node_warn(chronik_node *node); /* warnings.c */
 
+/* ---- tracing.c: shard 0's thread, or no loop runs ---------------------------------------------------------------- */
+
+void cnk_node_tracing_open(chronik_node *node);    /* where tracing cannot work, the log says why */
+bool cnk_node_tracing_settled(chronik_node *node); /* the node stops: sends the last spans; ask until it is true */
+void cnk_node_tracing_close(chronik_node *node);
+void cnk_node_tracing_count(const chronik_node *node, uint64_t *ret_sent, uint64_t *ret_dropped);
+
 /* ---- conn.c: Kafka's connections --------------------------------------------------------------------------------- */
 
 /* Gives the socket to the next shard. Shard 0's thread. */
@@ -475,8 +484,9 @@ typedef struct node_http_request {
     const char *headers;      /* lines for the answer's head; NULL: none */
     struct http_conn *waiter; /* for `answer`, where that comes later */
     node_http_answer *answer;
-    char name[256]; /* below /admin: what stands for {name} in the path; "": there is none */
-    char allow[64]; /* for `headers` */
+    const char *route; /* below /admin: the path as the table has it, a constant; NULL: none */
+    char name[256];    /* below /admin: what stands for {name} in the path; "": there is none */
+    char allow[64];    /* for `headers` */
 } node_http_request;
 enum { NODE_HTTP_LATER = 0 };
 static inline void cnk_put(cnk_writer *body, const char *text) { cnk_write_bytes(body, text, strlen(text)); }

@@ -31,7 +31,7 @@ typedef struct totals {
     cnk_tier_stats tier;
     cnk_members_stats members;
     uint64_t connections, accepted, received_bytes, sent_bytes, storage_bytes, ready, wal_full, fenced, paused, damaged,
-        rights_refused, acls;
+        rights_refused, acls, spans_sent, spans_dropped;
 } totals;
 
 typedef struct plain_metric { /* a uint64_t of totals */
@@ -66,6 +66,9 @@ static const plain_metric plain[] = {
     COUNTER("chronik_accepted_connections_total", accepted, "Connections accepted."),
     COUNTER("chronik_rights_refused_total", rights_refused, "What clients wanted to do, and had no right to."),
     GAUGE("chronik_acls", acls, "Access control lists."),
+    COUNTER("chronik_spans_sent_total", spans_sent, "Spans of traces that the collector has taken."),
+    COUNTER("chronik_spans_dropped_total", spans_dropped,
+            "Spans that found no room, or that the collector did not take."),
     /* what waits */
     GAUGE("chronik_waiting_fetches", broker.waiting_fetches, "Fetches that wait for data."),
     GAUGE("chronik_waiting_produces", broker.waiting_parts,
@@ -223,6 +226,7 @@ static void gather(const chronik_node *node, totals *t) {
     const cnk_meta_acls *acls = cnk_shard_image(node->shards[0].broker)->acls;
     t->acls = acls ? acls->count : 0;
     t->rights_refused = atomic_load(&node->rights_refused);
+    cnk_node_tracing_count(node, &t->spans_sent, &t->spans_dropped);
     t->fenced = t->wal.fenced;
     t->paused = t->tier.paused;
     t->damaged = t->broker.damaged_places + atomic_load(&node->damaged);

@@ -352,6 +352,7 @@ static int open_shards(chronik_node *node, chronik_error *err) {
     o.advertised_host = node->advertised_host;
     o.advertised_port = node->advertised_port;
     o.io = node->io;
+    o.tracer = node->tracer;
     o.users = node->users;
     o.login_secret = (cnk_text){(const char *)&node->identity.cluster_id, sizeof node->identity.cluster_id};
     o.authorizer = node->authorizer.enforced || node->authorizer.audit ? &node->authorizer : NULL;
@@ -378,6 +379,7 @@ int cnk_node_open(chronik_node *node, chronik_error *err) {
     int rc = cnk_node_store_open(node, err);
     if (!rc) rc = open_storage(node, err);
     if (!rc) rc = open_broker(node, err);
+    if (!rc) cnk_node_tracing_open(node);
     if (!rc) rc = open_shards(node, err);
     if (!rc && (rc = cnk_node_storage_watch(node)) != 0) cnk_error(err, rc, 0, "out of memory");
     if (!rc && (rc = cnk_node_certificates_watch(node)) != 0) cnk_error(err, rc, 0, "out of memory");
@@ -404,6 +406,7 @@ void cnk_node_close(chronik_node *node) {
         cnk_kafka_free(s->kafka);
         s->kafka = NULL;
     }
+    cnk_node_tracing_close(node);
     cnk_broker_free(node->broker);
     cnk_tier_free(node->tier);
     cnk_wal_free(node->wal);

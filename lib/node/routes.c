@@ -187,6 +187,7 @@ static void audit(const node_http_request *r, const char *event) {
 static int run(node_http_request *r, const route *t) {
     const char *name = t->resource == CNK_RESOURCE_CLUSTER ? CNK_CLUSTER_NAME : r->name;
     const int status = t->right == CNK_RIGHT_NONE || cnk_node_may(r, t->right, t->resource, name) ? t->run(r) : 403;
+    r->route = t->path;
     if (status == 403)
         r->text = false;
     else if (strcmp(t->method, "GET") != 0)

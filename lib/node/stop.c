@@ -92,7 +92,7 @@ static void stop_tick(void *arg) {
     /* A connection that the host sends may be on its way to a shard that has closed. No message of one follows its end, so they are
      * looked at before the calls. */
     if (cnk_node_peers_busy(node) || node->shards_closed < node->shard_count || atomic_load(&node->connections) ||
-        !cnk_node_lent_wait(node)) {
+        !cnk_node_tracing_settled(node) || !cnk_node_lent_wait(node)) {
         loop->ops->timer_set(loop->self, node->stop_timer, now + (uint64_t)STOP_TICK_MS * 1000000u);
         return;
     }

@@ -7,7 +7,7 @@ CHRONIKD = os.environ.get('CHRONIKD', os.path.join(BUILD, 'bin/chronikd'))
 
 
 def clean_env(**more):
-    return {**{k: v for k, v in os.environ.items() if not k.startswith(('CHRONIK_', 'RUST_LOG'))}, **more}
+    return {**{k: v for k, v in os.environ.items() if not k.startswith(('CHRONIK_', 'RUST_LOG', 'OTEL_'))}, **more}
 
 
 def run(*argv, env=None, timeout=20, cwd=None):

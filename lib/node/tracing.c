@@ -1,0 +1,237 @@
+/* Sends spans to an OpenTelemetry collector (OTLP over HTTP), one request at a time.
+ *
+ *     timer ─► a job takes the tracer's queue, and posts it ─► timer
+ *
+ * A batch that may succeed later is tried TRIES_MAX times, with growing pauses; the queue fills meanwhile. A stop sends what is left, and gives up
+ * after STOP_MS.
+ *
+ * Owner: shard 0's thread; `batch`, `count`, `status` and `why` are the job's while it is busy. */
+#include <stdio.h>
+#include <strings.h>
+
+#include "base/error.h"
+#include "base/mem.h"
+#include "node/internal.h"
+#include "store/post.h"
+#include "trace/trace.h"
+
+enum { HEADERS_MAX = 32, URL_BYTES = 4096, TRIES_MAX = 5, STOP_MS = 2000, PAUSE_MS_MIN = 10, TIMEOUT_MS_MAX = 600000 };
+
+typedef struct node_tracing {
+    chronik_node *node;
+    const chronik_loop *loop;
+    cnk_poster poster;
+    char url[URL_BYTES];
+    const char *headers[HEADERS_MAX + 2]; /* after the content type, and before NULL */
+    cnk_arena arena;                      /* their texts */
+    chronik_timer *timer;
+    chronik_job job;
+    cnk_writer batch;
+    size_t count; /* of its spans */
+    int status;
+    chronik_error why;
+    unsigned tries;
+    uint64_t sent, dropped;
+    uint64_t stop_ns; /* when to give up; 0: the node does not stop */
+    bool busy, failing, flushed;
+    atomic_bool given_up;
+} node_tracing;
+
+/* ---- sending ------------------------------------------------------------------------------------------------------- */
+
+static uint64_t in_ms(const node_tracing *t, uint64_t ms) {
+    return t->loop->ops->now_ns(t->loop->self) + ms * 1000000u;
+}
+
+static void pause_sending(node_tracing *t) {
+    const uint64_t ms = (uint64_t)cnk_conf_int(t->node->conf, CNK_CONF_OTEL_DELAY);
+    t->loop->ops->timer_set(t->loop->self, t->timer, in_ms(t, (ms < PAUSE_MS_MIN ? PAUSE_MS_MIN : ms) << t->tries));
+}
+
+static int64_t post(chronik_job *job) {
+    node_tracing *t = CNK_CONTAINER(job, node_tracing, job);
+    if (t->count == 0) {
+        cnk_writer_free(&t->batch);
+        cnk_writer_growing(&t->batch, 0);
+        t->count = cnk_tracer_take(t->node->tracer, &t->batch);
+    }
+    if (t->count > 0)
+        t->status = cnk_poster_send(&t->poster, (cnk_text){(const char *)t->batch.data, t->batch.len}, &t->why);
+    return CHRONIK_JOB_DONE;
+}
+
+static void tell(node_tracing *t, bool failing) {
+    if (failing == t->failing) return;
+    t->failing = failing;
+    if (!failing)
+        cnk_node_log(t->node, CHRONIK_LOG_INFO, "the collector takes traces again");
+    else if (t->status < 0)
+        cnk_node_log(t->node, CHRONIK_LOG_WARN, "traces do not reach the collector: %s", t->why.text);
+    else
+        cnk_node_log(t->node, CHRONIK_LOG_WARN, "the collector refuses traces with HTTP status %d", t->status);
+}
+
+/* OTLP names the answers after which a client tries again. */
+static void take_result(node_tracing *t) {
+    const bool taken = t->status / 100 == 2;
+    const bool passing = t->status < 0 || t->status == 429 || (t->status >= 502 && t->status <= 504);
+    tell(t, !taken);
+    if (passing && !t->stop_ns && ++t->tries < TRIES_MAX) return;
+    *(taken ? &t->sent : &t->dropped) += t->count;
+    t->count = t->tries = 0;
+}
+
+static void on_posted(chronik_job *job) {
+    node_tracing *t = CNK_CONTAINER(job, node_tracing, job);
+    t->busy = false;
+    if (t->count > 0) take_result(t);
+    if (t->timer) pause_sending(t);
+}
+
+static void send_batch(void *arg) {
+    node_tracing *t = arg;
+    t->busy = true;
+    t->job = (chronik_job){.loop = t->loop, .step = post, .done = on_posted};
+    t->node->io->jobs_ops->submit(t->node->io->jobs, CHRONIK_LANE_REMOTE, &t->job);
+}
+
+static void timer_end(node_tracing *t) {
+    if (t->timer) t->loop->ops->timer_free(t->loop->self, t->timer);
+    t->timer = NULL;
+}
+
+bool cnk_node_tracing_settled(chronik_node *node) {
+    node_tracing *t = node->tracing;
+    if (!t) return true;
+    timer_end(t);
+    if (!t->stop_ns) t->stop_ns = in_ms(t, STOP_MS);
+    if (in_ms(t, 0) >= t->stop_ns) atomic_store(&t->given_up, true);
+    if (t->busy || t->flushed || atomic_load(&t->given_up)) return !t->busy;
+    t->flushed = t->count == 0; /* else an older batch goes first */
+    send_batch(t);
+    return false;
+}
+
+void cnk_node_tracing_count(const chronik_node *node, uint64_t *ret_sent, uint64_t *ret_dropped) {
+    const node_tracing *t = node->tracing;
+    *ret_sent = t ? t->sent : 0;
+    *ret_dropped = t ? t->dropped + cnk_tracer_dropped(node->tracer) : 0;
+}
+
+/* ---- opening and closing ------------------------------------------------------------------------------------------- */
+
+static const char *either(const cnk_conf *c, cnk_conf_id stronger, cnk_conf_id weaker) {
+    return cnk_conf_text(c, cnk_conf_text(c, stronger)[0] ? stronger : weaker);
+}
+
+static int read_url(node_tracing *t, const cnk_conf *c, chronik_error *err) {
+    const char *url = either(c, CNK_CONF_OTEL_TRACES_ENDPOINT, CNK_CONF_OTEL_ENDPOINT);
+    if (strncasecmp(either(c, CNK_CONF_OTEL_TRACES_PROTOCOL, CNK_CONF_OTEL_PROTOCOL), "http/", 5) != 0)
+        return cnk_error(
+            err, CHRONIK_EUNSUPPORTED, 0,
+            "set otel.exporter.otlp.protocol to http/protobuf, and use the collector's HTTP port, usually 4318");
+    if (strncasecmp(url, "http://", 7) != 0 && strncasecmp(url, "https://", 8) != 0)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "otel.exporter.otlp.endpoint must begin with http:// or https://");
+    const char *path = cnk_conf_text(c, CNK_CONF_OTEL_TRACES_ENDPOINT)[0] ? ""
+                       : url[strlen(url) - 1] == '/'                      ? "v1/traces"
+                                                                          : "/v1/traces";
+    snprintf(t->url, sizeof t->url, "%s%s", url, path);
+    return 0;
+}
+
+static int read_headers(node_tracing *t, const cnk_conf *c, chronik_error *err) {
+    const char *list = either(c, CNK_CONF_OTEL_TRACES_HEADERS, CNK_CONF_OTEL_HEADERS);
+    cnk_trace_pair pair;
+    int rc;
+    t->headers[0] = "Content-Type: application/x-protobuf";
+    for (size_t n = 1; (rc = cnk_trace_pair_next(&list, &pair)) == 1 && n <= HEADERS_MAX; n++) {
+        const size_t size = strlen(pair.name) + strlen(pair.value) + sizeof ": ";
+        char *line = cnk_arena_alloc(&t->arena, size);
+        if (!line) return CHRONIK_ENOMEM;
+        snprintf(line, size, "%s: %s", pair.name, pair.value);
+        t->headers[n] = line;
+    }
+    if (rc == 0) return 0;
+    return cnk_error(err, CHRONIK_EINVAL, 0,
+                     "otel.exporter.otlp.headers must be up to %d pairs name=value, with commas between them",
+                     HEADERS_MAX);
+}
+
+static int open_poster(node_tracing *t, chronik_error *err) {
+    const cnk_conf *c = t->node->conf;
+    const chronik_net_ops *net = t->node->io->net_ops;
+    const int64_t ms = cnk_conf_int(c, CNK_CONF_OTEL_TIMEOUT);
+    if (cnk_conf_int(c, CNK_CONF_JOBS) != 0 || !net || net->size <= offsetof(chronik_net_ops, connect) || !net->connect)
+        return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "it needs jobs=threads, and an io that can connect");
+    t->poster = (cnk_poster){.url = t->url,
+                             .headers = t->headers,
+                             .ca_file = cnk_conf_text(c, CNK_CONF_OTEL_CERTIFICATE),
+                             .timeout_ms = (uint32_t)(ms > 0 && ms < TIMEOUT_MS_MAX ? ms : TIMEOUT_MS_MAX),
+                             .given_up = &t->given_up};
+    const int rc = cnk_poster_open(&t->poster);
+    if (rc != CHRONIK_EUNSUPPORTED) return rc;
+    return cnk_error(err, rc, 0, "it needs libcurl (Debian: libcurl4), which a static chronikd cannot open");
+}
+
+static int open_tracer(chronik_node *node, chronik_error *err) {
+    const cnk_conf *c = node->conf;
+    char instance[16];
+    cnk_tracer_options o = {.service = cnk_conf_text(c, CNK_CONF_OTEL_SERVICE),
+                            .attributes = cnk_conf_text(c, CNK_CONF_OTEL_ATTRIBUTES),
+                            .instance = instance};
+    snprintf(instance, sizeof instance, "%d", (int)node->identity.node_id);
+    node->io->entropy(node->io->entropy_self, o.seed, sizeof o.seed);
+    int rc = cnk_sampler_read(cnk_conf_text(c, CNK_CONF_OTEL_SAMPLER), cnk_conf_text(c, CNK_CONF_OTEL_RATIO), err,
+                              &o.sampler);
+    if (rc) return rc;
+    rc = cnk_tracer_new(&o, &node->tracer);
+    if (rc != CHRONIK_EINVAL) return rc;
+    return cnk_error(err, rc, 0, "otel.resource.attributes must be pairs name=value, with commas between them");
+}
+
+static int start(chronik_node *node, chronik_error *err) {
+    node_tracing *t = node->tracing = cnk_calloc(1, sizeof *t);
+    if (!t) return CHRONIK_ENOMEM;
+    t->node = node;
+    t->loop = node->shards[0].loop;
+    t->why = (chronik_error)CHRONIK_ERROR_INIT;
+    cnk_arena_init(&t->arena, 1024, 0);
+    cnk_writer_growing(&t->batch, 0);
+    int rc = read_url(t, node->conf, err);
+    if (!rc) rc = read_headers(t, node->conf, err);
+    if (!rc) rc = open_tracer(node, err);
+    if (!rc) rc = open_poster(t, err);
+    if (!rc) rc = t->loop->ops->timer_new(t->loop->self, send_batch, t, &t->timer);
+    if (!rc) pause_sending(t);
+    return rc;
+}
+
+void cnk_node_tracing_open(chronik_node *node) {
+    const cnk_conf *c = node->conf;
+    chronik_error why = CHRONIK_ERROR_INIT;
+    if (!either(c, CNK_CONF_OTEL_TRACES_ENDPOINT, CNK_CONF_OTEL_ENDPOINT)[0] ||
+        !strstr(cnk_conf_text(c, CNK_CONF_OTEL_EXPORTER), "otlp") ||
+        strcasecmp(cnk_conf_text(c, CNK_CONF_OTEL_DISABLED), "true") == 0)
+        return;
+    const int rc = start(node, &why);
+    if (rc == 0) {
+        cnk_node_log(node, CHRONIK_LOG_INFO, "tracing is on, with the sampler %s",
+                     cnk_conf_text(c, CNK_CONF_OTEL_SAMPLER));
+        return;
+    }
+    cnk_node_log(node, CHRONIK_LOG_WARN, "tracing is off: %s", why.text[0] ? why.text : chronik_strerror(rc));
+    cnk_node_tracing_close(node);
+}
+
+void cnk_node_tracing_close(chronik_node *node) {
+    node_tracing *t = node->tracing;
+    if (!t) return;
+    timer_end(t);
+    cnk_poster_close(&t->poster);
+    cnk_tracer_free(node->tracer);
+    cnk_writer_free(&t->batch);
+    cnk_arena_free(&t->arena);
+    cnk_free(t);
+    node->tracing = NULL;
+    node->tracer = NULL;
+}

@@ -1,0 +1,97 @@
+/* trace: spans for OpenTelemetry. No I/O and no clock. Any thread.
+ *
+ *     cnk_span_begin ─► cnk_span_text, cnk_span_number ─► cnk_span_end ─► the tracer's queue ─► cnk_tracer_take */
+#ifndef CNK_TRACE_TRACE_H
+#define CNK_TRACE_TRACE_H
+
+#include <sys/uio.h>
+
+#include <chronik/error.h>
+
+#include "base/bytes.h"
+
+enum {
+    CNK_TRACE_QUEUE_BYTES = 3 << 20,    /* of spans that wait; collectors often take no more than 4 MiB at once */
+    CNK_TRACE_TEXT_BYTES = 256,         /* of a span's text; a longer one is cut */
+    CNK_TRACE_SPAN_BYTES = 4096,        /* of an encoded span */
+    CNK_TRACE_PARENTS_MAX = 64,         /* that one request joins */
+    CNK_TRACE_SCAN_BYTES = 2 << 20,     /* of a request's batches are searched for parents, … */
+    CNK_TRACE_OPENED_BYTES = 256 << 10, /* … and so many are decompressed for it */
+    CNK_TRACE_PAIR_BYTES = 4096         /* of a name with its value, in a setting */
+};
+
+/* ---- settings.c ---------------------------------------------------------------------------------------------------- */
+
+typedef struct cnk_sampler {
+    bool follows_parent; /* where there is one; else the ratio decides */
+    uint32_t billionths; /* of all traces are sampled */
+} cnk_sampler;
+
+/* OTEL_TRACES_SAMPLER and its argument. EINVAL with what is wrong. */
+int cnk_sampler_read(const char *name, const char *ratio, chronik_error *err, cnk_sampler *ret_sampler);
+
+typedef struct cnk_trace_pair {
+    char name[CNK_TRACE_PAIR_BYTES];
+    const char *value; /* within `name`, behind its NUL */
+} cnk_trace_pair;
+
+/* Takes the next pair off "name=value,…" and decodes the value's %XX. 1; 0 at the end; EINVAL, also for control characters. */
+int cnk_trace_pair_next(const char **list, cnk_trace_pair *ret_pair);
+
+/* ---- parents.c ----------------------------------------------------------------------------------------------------- */
+
+typedef struct cnk_trace_parent {
+    uint8_t trace[16], span[8];
+    bool sampled;
+} cnk_trace_parent;
+
+bool cnk_trace_parent_read(cnk_text traceparent, cnk_trace_parent *ret_parent); /* false: it is not valid */
+
+/* The sampled parents that the records of one request name, each once for each part of the request. Zeroed at first. */
+typedef struct cnk_trace_parents {
+    size_t count, scanned_bytes, opened_bytes;
+    bool any; /* a record names a parent, sampled or not */
+    struct cnk_trace_found {
+        cnk_trace_parent parent;
+        uint32_t part;
+        int64_t offset; /* of the first record that names it, as its batch says */
+    } at[CNK_TRACE_PARENTS_MAX];
+} cnk_trace_parents;
+
+typedef struct cnk_tracer cnk_tracer;
+
+/* Adds those of the batches in `slices`, from an offset on. The batches may be damaged; the search ends there, or at its limits. */
+void cnk_trace_parents_find(cnk_trace_parents *found, const cnk_tracer *tracer, uint32_t part,
+                            const struct iovec *slices, size_t slice_count, int64_t from_offset);
+
+/* ---- tracer.c ------------------------------------------------------------------------------------------------------ */
+
+typedef struct cnk_tracer_options { /* copied */
+    cnk_sampler sampler;
+    const char *service;    /* service.name; "": that of `attributes`, or else chronik */
+    const char *attributes; /* of the resource: "name=value,…" */
+    const char *instance;   /* service.instance.id, unless `attributes` has one */
+    uint64_t seed[2];       /* of ids */
+} cnk_tracer_options;
+
+int cnk_tracer_new(const cnk_tracer_options *options, cnk_tracer **ret_tracer); /* EINVAL: the attributes. ENOMEM */
+void cnk_tracer_free(cnk_tracer *tracer);                                       /* NULL-safe */
+bool cnk_tracer_samples(const cnk_tracer *tracer, const cnk_trace_parent *parent);
+/* Empties the queue into `to`, as an ExportTraceServiceRequest. Returns the number of spans; with 0, `to` is of no use. */
+size_t cnk_tracer_take(cnk_tracer *tracer, cnk_writer *to);
+uint64_t cnk_tracer_dropped(const cnk_tracer *tracer); /* spans that found no room */
+
+typedef struct cnk_span { /* must not move */
+    cnk_tracer *tracer;
+    cnk_writer out;
+    uint8_t bytes[CNK_TRACE_SPAN_BYTES];
+} cnk_span;
+
+/* A span of the kind SERVER. parent NULL: it begins a trace. False: it is not sampled, and nothing else may be called. */
+bool cnk_span_begin(cnk_span *span, cnk_tracer *tracer, const cnk_trace_parent *parent);
+void cnk_span_text(cnk_span *span, const char *key, cnk_text value); /* an empty one is left out */
+void cnk_span_number(cnk_span *span, const char *key, int64_t value);
+/* end_ms: Unix time. error NULL: it has succeeded. */
+void cnk_span_end(cnk_span *span, const char *name, int64_t end_ms, uint64_t duration_ns, const char *error);
+
+#endif

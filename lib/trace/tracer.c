@@ -1,0 +1,222 @@
+/* Spans in OTLP's protobuf encoding (opentelemetry/proto/trace/v1). The messages, with the numbers of their fields:
+ *
+ *     ExportTraceServiceRequest   1 ResourceSpans
+ *     ResourceSpans               1 Resource (1 KeyValue…), 2 ScopeSpans (1 scope (1 name, 2 version), 2 Span…)
+ *     Span                        see the enum below
+ *     Status                      2 message, 3 code
+ *     KeyValue                    1 key, 2 AnyValue (1 string, or 3 integer)
+ *
+ * A span is encoded on its maker's stack. Only appending it to the queue takes the mutex. */
+#include <pthread.h>
+#include <stdatomic.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/siphash.h"
+#include "base/utf8.h"
+#include "trace/trace.h"
+
+enum { VARINT = 0, FIXED64 = 1, SIZED = 2 }; /* protobuf's wire types */
+enum {
+    SPAN_TRACE = 1,
+    SPAN_ID = 2,
+    SPAN_PARENT = 4,
+    SPAN_NAME = 5,
+    SPAN_KIND = 6,
+    SPAN_START = 7,
+    SPAN_END = 8,
+    SPAN_ATTRIBUTE = 9,
+    SPAN_STATUS = 15
+};
+enum { KIND_SERVER = 2, STATUS_ERROR = 2, FIELD_HEAD_BYTES = 11 };
+
+struct cnk_tracer {
+    cnk_sampler sampler;
+    uint64_t seed[2];
+    cnk_writer resource;
+    _Atomic uint64_t ids, dropped;
+    pthread_mutex_t mutex; /* guards the rest */
+    cnk_writer queue;
+    size_t count;
+};
+
+/* ---- protobuf ------------------------------------------------------------------------------------------------------ */
+
+static cnk_text text_of(const char *text) { return (cnk_text){text, strlen(text)}; }
+
+static void put_head(cnk_writer *w, unsigned field, unsigned type, uint64_t value) {
+    cnk_write_u8(w, (uint8_t)(field << 3 | type));
+    if (type == FIXED64)
+        cnk_write_le64(w, value);
+    else
+        cnk_write_uvarint(w, value);
+}
+
+static void put_bytes(cnk_writer *w, unsigned field, const void *p, size_t len) {
+    put_head(w, field, SIZED, len);
+    cnk_write_bytes(w, p, len);
+}
+
+/* Makes a field of all that was written since `from`. */
+static void wrap(cnk_writer *w, unsigned field, size_t from) {
+    uint8_t head[FIELD_HEAD_BYTES];
+    const size_t end = w->len;
+    put_head(w, field, SIZED, end - from);
+    if (w->error) return;
+    const size_t n = w->len - end;
+    memcpy(head, w->data + end, n);
+    memmove(w->data + from + n, w->data + from, end - from);
+    memcpy(w->data + from, head, n);
+}
+
+/* A collector may refuse all spans for one text that is not UTF-8, and clients choose some texts. */
+static void put_string(cnk_writer *w, unsigned field, cnk_text text) {
+    const size_t len = text.len < CNK_TRACE_TEXT_BYTES ? text.len : CNK_TRACE_TEXT_BYTES;
+    put_bytes(w, field, text.p, len);
+    if (w->error) return;
+    for (const uint8_t *end = w->data + w->len, *p = end - len; p < end;) {
+        const size_t at = (size_t)(p - w->data);
+        if (cnk_utf8_next(&p, end) < 0) w->data[at] = '?';
+    }
+}
+
+/* A KeyValue: the text, or the number where text.p is NULL. */
+static void put_attribute(cnk_writer *w, unsigned field, const char *key, cnk_text text, int64_t number) {
+    const size_t pair = w->len;
+    put_string(w, 1, text_of(key));
+    const size_t value = w->len;
+    if (text.p)
+        put_string(w, 1, text);
+    else
+        put_head(w, 3, VARINT, (uint64_t)number);
+    wrap(w, 2, value);
+    wrap(w, field, pair);
+}
+
+/* ---- the tracer ---------------------------------------------------------------------------------------------------- */
+
+static int put_resource(cnk_writer *w, const cnk_tracer_options *o) {
+    const char *list = o->attributes, *service = o->service[0] ? o->service : "chronik", *instance = o->instance;
+    cnk_trace_pair pair;
+    int rc;
+    while ((rc = cnk_trace_pair_next(&list, &pair)) == 1) {
+        const bool is_service = strcmp(pair.name, "service.name") == 0;
+        if (is_service && o->service[0]) continue;
+        if (is_service) service = NULL;
+        if (strcmp(pair.name, "service.instance.id") == 0) instance = NULL;
+        put_attribute(w, 1, pair.name, text_of(pair.value), 0);
+    }
+    if (service) put_attribute(w, 1, "service.name", text_of(service), 0);
+    if (instance) put_attribute(w, 1, "service.instance.id", text_of(instance), 0);
+    return rc ? rc : w->error;
+}
+
+int cnk_tracer_new(const cnk_tracer_options *o, cnk_tracer **ret_tracer) {
+    cnk_tracer *t = cnk_calloc(1, sizeof *t);
+    if (!t) return CHRONIK_ENOMEM;
+    t->sampler = o->sampler;
+    memcpy(t->seed, o->seed, sizeof t->seed);
+    pthread_mutex_init(&t->mutex, NULL);
+    cnk_writer_growing(&t->resource, 0);
+    cnk_writer_growing(&t->queue, 0);
+    const int rc = put_resource(&t->resource, o);
+    if (rc)
+        cnk_tracer_free(t);
+    else
+        *ret_tracer = t;
+    return rc;
+}
+
+void cnk_tracer_free(cnk_tracer *t) {
+    if (!t) return;
+    cnk_writer_free(&t->resource);
+    cnk_writer_free(&t->queue);
+    pthread_mutex_destroy(&t->mutex);
+    cnk_free(t);
+}
+
+/* The last seven bytes of a trace's id are random, so all nodes decide alike. */
+static bool is_in_ratio(const cnk_tracer *t, const uint8_t trace[16]) {
+    return ((uint64_t)cnk_load_be32(trace + 9) * 1000000000u >> 32) < t->sampler.billionths;
+}
+
+bool cnk_tracer_samples(const cnk_tracer *t, const cnk_trace_parent *parent) {
+    return t->sampler.follows_parent ? parent->sampled : is_in_ratio(t, parent->trace);
+}
+
+size_t cnk_tracer_take(cnk_tracer *t, cnk_writer *to) {
+    pthread_mutex_lock(&t->mutex);
+    cnk_writer spans = t->queue;
+    const size_t count = t->count, request = to->len;
+    cnk_writer_growing(&t->queue, 0);
+    t->count = 0;
+    pthread_mutex_unlock(&t->mutex);
+    put_bytes(to, 1, t->resource.data, t->resource.len);
+    const size_t scope = to->len;
+    put_string(to, 1, text_of("chronik"));
+    put_string(to, 2, text_of(CNK_VERSION));
+    wrap(to, 1, scope);
+    cnk_write_bytes(to, spans.data, spans.len);
+    wrap(to, 2, scope);
+    wrap(to, 1, request);
+    cnk_writer_free(&spans);
+    if (to->error) atomic_fetch_add(&t->dropped, count);
+    return to->error ? 0 : count;
+}
+
+uint64_t cnk_tracer_dropped(const cnk_tracer *t) { return atomic_load(&t->dropped); }
+
+/* ---- spans --------------------------------------------------------------------------------------------------------- */
+
+static void draw_id(cnk_tracer *t, uint8_t ret_id[16]) {
+    const uint64_t number = atomic_fetch_add_explicit(&t->ids, 1, memory_order_relaxed);
+    memcpy(ret_id, cnk_siphash_of(t->seed, &number, sizeof number).part, 16);
+}
+
+bool cnk_span_begin(cnk_span *s, cnk_tracer *t, const cnk_trace_parent *parent) {
+    uint8_t id[16];
+    if (!parent) draw_id(t, id);
+    if (parent ? !cnk_tracer_samples(t, parent) : !is_in_ratio(t, id)) return false;
+    s->tracer = t;
+    cnk_writer_fixed(&s->out, s->bytes, sizeof s->bytes);
+    put_bytes(&s->out, SPAN_TRACE, parent ? parent->trace : id, sizeof id);
+    draw_id(t, id);
+    put_bytes(&s->out, SPAN_ID, id, sizeof parent->span);
+    if (parent) put_bytes(&s->out, SPAN_PARENT, parent->span, sizeof parent->span);
+    put_head(&s->out, SPAN_KIND, VARINT, KIND_SERVER);
+    return true;
+}
+
+void cnk_span_text(cnk_span *s, const char *key, cnk_text value) {
+    if (value.len > 0) put_attribute(&s->out, SPAN_ATTRIBUTE, key, value, 0);
+}
+
+void cnk_span_number(cnk_span *s, const char *key, int64_t value) {
+    put_attribute(&s->out, SPAN_ATTRIBUTE, key, (cnk_text){NULL, 0}, value);
+}
+
+static bool enqueue(cnk_tracer *t, const cnk_writer *span) {
+    pthread_mutex_lock(&t->mutex);
+    const size_t before = t->queue.len;
+    if (before + span->len <= CNK_TRACE_QUEUE_BYTES) cnk_write_bytes(&t->queue, span->data, span->len);
+    const bool kept = t->queue.len > before;
+    t->count += kept;
+    pthread_mutex_unlock(&t->mutex);
+    return kept;
+}
+
+void cnk_span_end(cnk_span *s, const char *name, int64_t end_ms, uint64_t duration_ns, const char *error) {
+    cnk_writer *w = &s->out;
+    const uint64_t end_ns = (uint64_t)end_ms * 1000000u + 500000u; /* the middle of that millisecond */
+    put_string(w, SPAN_NAME, text_of(name));
+    put_head(w, SPAN_START, FIXED64, end_ns - duration_ns);
+    put_head(w, SPAN_END, FIXED64, end_ns);
+    if (error) {
+        const size_t status = w->len;
+        put_string(w, 2, text_of(error));
+        put_head(w, 3, VARINT, STATUS_ERROR);
+        wrap(w, SPAN_STATUS, status);
+    }
+    wrap(w, 2, 0);
+    if (w->error || !enqueue(s->tracer, w)) atomic_fetch_add(&s->tracer->dropped, 1);
+}
