@@ -122,6 +122,10 @@ int cnk_conf_format(const cnk_conf *conf, cnk_conf_id id, char *buf, size_t size
  * brackets; port 0: none was given. EINVAL with the remedy where no client can come there; `at` begins the sentence. */
 int cnk_conf_address(const char *text, const char *at, char *host, size_t size, uint16_t *ret_port, chronik_error *err);
 
+/* Looks an address up in max.connections.per.ip.overrides, and changes *limit if it is there. EINVAL: the list has a malformed entry, or a host
+ * name; the other entries count all the same. */
+int cnk_conf_address_limit(cnk_text list, const char *address, int64_t *limit, chronik_error *err);
+
 /* ---- the listeners for Kafka clients (listeners.c) ---- */
 
 #define CNK_CONF_LISTENERS_MAX 8

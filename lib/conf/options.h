@@ -80,6 +80,14 @@
       "The port for elections between the nodes of a cluster.")                                                       \
     X(MAX_CONNECTIONS, NET, "max.connections", INT, "2147483647", 1, CNK_INT32_MAX, "", DYNAMIC, "",                  \
       "Connections at one time; more are closed at once. The limit of open files counts too.")                        \
+    X(PER_IP, NET, "max.connections.per.ip", INT, "2147483647", 0, CNK_INT32_MAX, "", DYNAMIC, "",                    \
+      "Connections of Kafka clients from one address; more are closed at once.")                                      \
+    X(PER_IP_OVERRIDES, NET, "max.connections.per.ip.overrides", TEXT, "", 0, 4000, "address:count,…", DYNAMIC, "",   \
+      "Other limits for single addresses, like 10.0.0.7:500. Host names are not looked up.")                          \
+    X(PER_PRINCIPAL, NET, "max.connections.per.principal", INT, "2147483647", 1, CNK_INT32_MAX, "", 0, "",            \
+      "Connections of one user, known by login or certificate; more are closed.")                                     \
+    X(CREATION_RATE, NET, "max.connection.creation.rate", INT, "2147483647", 0, CNK_INT32_MAX, "", DYNAMIC, "",       \
+      "New connections of Kafka clients in a second, at least one; more wait for the next second.")                   \
     X(IDLE_MS, NET, "connections.max.idle.ms", MS, "600000", 0, CNK_INT64_MAX, "", 0, "",                             \
       "A connection without a request for this long is closed; 0: never.")                                            \
     X(REQUEST_MAX, NET, "socket.request.max.bytes", BYTES, "104857600", 1024, CNK_INT32_MAX, "", 0, "",               \

@@ -133,6 +133,8 @@ int cnk_kafka_conn_known(cnk_kafka_conn *conn, cnk_text name) {
     return 0;
 }
 
+cnk_text cnk_kafka_conn_user(const cnk_kafka_conn *conn) { return conn->principal; }
+
 void cnk_kafka_conn_door(cnk_kafka_conn *conn, const cnk_kafka_door *door) {
     conn->door = door;
     conn->locked = door->login;

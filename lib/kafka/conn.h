@@ -135,6 +135,7 @@ void cnk_kafka_conn_guest(cnk_kafka_conn *conn, cnk_kafka_guest *guest);
 
 /* The client has proved who it is: "User:" and this name, once. Without a login: before the first byte is received. ENOMEM. */
 int cnk_kafka_conn_known(cnk_kafka_conn *conn, cnk_text name);
+cnk_text cnk_kafka_conn_user(const cnk_kafka_conn *conn); /* that principal; p NULL: none */
 
 /* Cancels what waits. The handle is gone; memory lives on until operations under way are done. NULL-safe. */
 void cnk_kafka_conn_close(cnk_kafka_conn *conn);

@@ -18,7 +18,8 @@ typedef struct node_conn {
     node_socket socket;
     node_secure *secure; /* NULL: without TLS */
     cnk_kafka_conn *kafka;
-    bool named; /* by its certificate, if it has shown one; or it logs in */
+    node_tally *of_address, *of_user; /* NULL: it has no limit */
+    bool named;                       /* by its certificate, if it has shown one; or it logs in */
     uint64_t arrived_ns;
     uint64_t active_ns; /* when bytes moved last */
 } node_conn;
@@ -75,6 +76,8 @@ static void conn_close(node_conn *c, node_close why) {
     tell_carrier(node, c->socket.io, why);
     cnk_counter_add(&s->closed_for[why], 1);
     cnk_kafka_conn_close(c->kafka);
+    cnk_node_tally_leave(node, c->of_address);
+    cnk_node_tally_leave(node, c->of_user);
     cnk_socket_close(&c->socket);
     if (cnk_list_linked(&c->fresh)) fresh_end(c);
     cnk_list_remove(&c->link);
@@ -167,6 +170,7 @@ static bool pump_in(node_conn *c, bool *ret_empty, size_t *ret_moved) {
 static void on_wake(void *arg);
 
 static bool has_shown(const node_conn *c) {
+    if (cnk_kafka_conn_user(c->kafka).p) return true; /* also while it logs in again */
     return !cnk_kafka_conn_locked(c->kafka) && (!c->secure || cnk_node_secure_open(c->secure));
 }
 
@@ -190,6 +194,31 @@ static bool name_client(node_conn *c) {
     return false;
 }
 
+static node_close tell_limit(const node_shard *s, int code, cnk_text who, const char *option) {
+    char name[128] = "", what[256];
+    if (code == CHRONIK_ENOMEM) return NODE_CLOSE_MEMORY;
+    for (size_t i = 0; i < who.len && i < sizeof name - 1; i++)
+        name[i] = (char)((unsigned char)who.p[i] < ' ' ? '.' : who.p[i]);
+    snprintf(what, sizeof what, "%s has all the connections that %s allows", name, option);
+    cnk_node_conn_tell(s, what);
+    return NODE_CLOSE_LIMIT;
+}
+
+/* A fresh connection's handshake or login may have ended. False: it may not stay. A user over the limit gets no answer to the login: clients try
+ * again after a close, but give up after a refusal. */
+static bool let_in(node_conn *c, node_close *ret_why) {
+    if (!c->named && !name_client(c)) {
+        *ret_why = NODE_CLOSE_PROTOCOL;
+        return false;
+    }
+    if (!has_shown(c)) return true;
+    fresh_end(c);
+    const cnk_text user = cnk_kafka_conn_user(c->kafka);
+    const int rc = user.p ? cnk_node_limit_user(c->shard->node, user, &c->of_user) : 0;
+    if (rc) *ret_why = tell_limit(c->shard, rc, user, "max.connections.per.principal");
+    return rc == 0;
+}
+
 /* Moves bytes both ways until nothing moves or the turn's share is used up. The connection may be gone afterwards.
  * readable: whether a read may find something; the loop tells as long as it watches. */
 static void pump(node_conn *c, bool readable) {
@@ -198,10 +227,7 @@ static void pump(node_conn *c, bool readable) {
     size_t received = 0, sent = 0;
     unsigned wants = 0;
     node_close why = NODE_CLOSE_PEER;
-    if (!c->named && !name_client(c)) {
-        why = NODE_CLOSE_PROTOCOL;
-        goto close;
-    }
+    if (cnk_list_linked(&c->fresh) && !let_in(c, &why)) goto close;
     cnk_kafka_conn_turn(c->kafka);
     while (moved) {
         wants = cnk_kafka_conn_wants(c->kafka);
@@ -221,7 +247,6 @@ static void pump(node_conn *c, bool readable) {
         why = NODE_CLOSE_SHUTDOWN;
         goto close;
     }
-    if (cnk_list_linked(&c->fresh) && has_shown(c)) fresh_end(c);
     if (wants & CNK_CONN_TURN) wants |= c->socket.watched & CHRONIK_WATCH_READ ? (unsigned)CNK_CONN_RECV : 0u;
     if (later) wants &= ~(unsigned)CNK_CONN_SEND;
     if (later || wants & CNK_CONN_TURN) on_wake(c); /* goes on after the others */
@@ -329,6 +354,7 @@ static int conn_open(const node_arrival *a) {
     node_conn *c = cnk_calloc(1, sizeof *c);
     if (!c) return CHRONIK_ENOMEM;
     c->shard = s;
+    c->of_address = a->of_address;
     c->active_ns = c->arrived_ns = now_ns(s);
     int rc = cnk_kafka_conn_new(s->kafka, a->listener ? a->listener->title : "PLAINTEXT", &a->peer, &a->local, on_wake,
                                 c, &c->kafka);
@@ -358,6 +384,7 @@ void cnk_node_conn_arrive(const node_arrival *a) {
     tell_carrier(s->node, a->io, why);
     a->io->net_ops->close(a->io->net, a->fd);
     cnk_free(a->guest);
+    cnk_node_tally_leave(s->node, a->of_address);
     cnk_node_conn_leave(s->node);
     if (s->draining) cnk_node_shard_check(s);
 }
@@ -403,14 +430,18 @@ void cnk_node_conn_accept(const node_listener *listener, int fd, const chronik_a
         return;
     }
     node_shard *s = cnk_node_shard_next(node);
-    const node_arrival a = {
+    node_arrival a = {
         .shard = s, .io = node->io, .loop = s->loop, .fd = fd, .local = *local, .peer = *peer, .listener = listener};
-    if (s->index == 0) {
+    int rc = cnk_node_limit_address(node, peer->host, &a.of_address);
+    if (!rc && s->index == 0)
         cnk_node_conn_arrive(&a);
-    } else if (cnk_node_conn_send(&a)) {
-        cnk_node_conn_leave(node);
-        turn_away(node, fd, NODE_CLOSE_MEMORY);
-    }
+    else if (!rc)
+        rc = cnk_node_conn_send(&a);
+    if (!rc) return;
+    cnk_node_tally_leave(node, a.of_address);
+    cnk_node_conn_leave(node);
+    turn_away(node, fd,
+              tell_limit(&node->shards[0], rc, (cnk_text){peer->host, strlen(peer->host)}, "max.connections.per.ip"));
 }
 
 /* ---- a shard's connections --------------------------------------------------------------------------------------- */

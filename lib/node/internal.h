@@ -15,6 +15,7 @@
 
 #include "auth/auth.h"
 #include "base/list.h"
+#include "base/map.h"
 #include "base/metric.h"
 #include "base/process.h"
 #include "base/uuid.h"
@@ -138,7 +139,7 @@ typedef enum node_close {
     NODE_CLOSE_MEMORY,
     NODE_CLOSE_IDLE,
     NODE_CLOSE_SHUTDOWN,
-    NODE_CLOSE_LIMIT, /* max.connections: at once */
+    NODE_CLOSE_LIMIT, /* max.connections, and those of limits.c */
     NODE_CLOSE_REASONS
 } node_close;
 
@@ -184,7 +185,7 @@ typedef struct node_listener {
     int fd;
     chronik_address local;
     chronik_watch *watch;
-    chronik_timer *retry; /* after EMFILE */
+    chronik_timer *retry; /* after EMFILE, or too many connections in a second */
     bool failing;         /* which has been told */
     chronik_node *node;
     enum { LISTENER_KAFKA, LISTENER_HTTP, LISTENER_PEERS } kind;
@@ -271,6 +272,12 @@ struct chronik_node {
     _Atomic uint64_t connections_max;
     uint64_t connections_room; /* for which there are descriptors */
     bool connections_told;     /* that there are so many; shard 0's */
+    struct {                   /* limits.c; shard 0's */
+        int64_t per_address, per_second;
+        bool has_overrides;
+        int64_t accepted; /* in the second that ends at … */
+        uint64_t second_end_ns;
+    } limits;
     /* Connections that were closed for a request that is not offered: when one was last told; how many have not been since. */
     _Atomic uint64_t refused_told_ns, refused_untold;
     /* storage.c; shard 0's, but for what is atomic */
@@ -311,6 +318,7 @@ struct chronik_node {
     int lent;          /* NODE_LENT_… */
     cnk_list returned; /* calls whose events are freed */
     cnk_list damages;  /* that are still to be told of */
+    cnk_map tallies;   /* limits.c: node_tally, by address or principal */
     node_stopper stopper;
     int ready_code;
     chronik_error ready_error;
@@ -441,6 +449,18 @@ bool cnk_node_audit_settled(chronik_node *node); /* shard 0's, which ends: true,
 void cnk_node_audit_close(chronik_node *node);
 
 void cnk_node_warn(chronik_node *node); /* warnings.c */
+
+/* ---- limits.c ---------------------------------------------------------------------------------------------------- */
+
+typedef struct node_tally node_tally; /* the connections of one address, or of one user */
+
+void cnk_node_limits_read(void *node); /* the options may have changed. Shard 0's thread, or before it runs */
+/* Counts a new connection. Returns 0, or the time until which no further one is to be accepted. Shard 0's thread. */
+uint64_t cnk_node_limit_rate(chronik_node *node);
+/* Count a connection until cnk_node_tally_leave; *ret_tally is only set where there is a limit. EBUSY: it is reached. ENOMEM. */
+int cnk_node_limit_address(chronik_node *node, const char *address, node_tally **ret_tally); /* shard 0's thread */
+int cnk_node_limit_user(chronik_node *node, cnk_text principal, node_tally **ret_tally);     /* any thread */
+void cnk_node_tally_leave(chronik_node *node, node_tally *tally);                            /* NULL-safe; any thread */
 
 /* ---- tracing.c: shard 0's thread, or no loop runs ---------------------------------------------------------------- */
 

@@ -115,6 +115,21 @@ const char *chronik_node_address(const chronik_node *node, const char *listener)
 
 /* ---- accepting --------------------------------------------------------------------------------------------------- */
 
+static void rest_until(const node_listener *l, uint64_t ns) {
+    const chronik_loop *loop = l->node->shards[0].loop;
+    loop->ops->watch_set(loop->self, l->watch, 0);
+    loop->ops->timer_set(loop->self, l->retry, ns);
+}
+
+/* Over max.connection.creation.rate, clients wait in the sockets' backlogs. */
+static bool is_over_rate(chronik_node *node) {
+    const uint64_t until_ns = cnk_node_limit_rate(node);
+    for (size_t i = 0; until_ns && i < node->listener_count; i++)
+        if (node->listeners[i].kind == LISTENER_KAFKA && node->listeners[i].retry)
+            rest_until(&node->listeners[i], until_ns);
+    return until_ns != 0;
+}
+
 /* What has failed would fail at once again. */
 static void arrivals_rest(node_listener *l) {
     const chronik_loop *loop = l->node->shards[0].loop;
@@ -123,8 +138,7 @@ static void arrivals_rest(node_listener *l) {
                      "cannot accept connections: no descriptor (ulimit -n) or no memory is left; "
                      "trying again every 100 ms");
     l->failing = true;
-    loop->ops->watch_set(loop->self, l->watch, 0);
-    loop->ops->timer_set(loop->self, l->retry, loop->ops->now_ns(loop->self) + 100000000u);
+    rest_until(l, loop->ops->now_ns(loop->self) + 100000000u);
 }
 
 static void on_arrival(void *arg, unsigned events) {
@@ -151,6 +165,7 @@ static void on_arrival(void *arg, unsigned events) {
             cnk_node_http_accept(node, fd, &peer);
         else
             cnk_node_conn_accept(l, fd, &local, &peer);
+        if (l->kind == LISTENER_KAFKA && is_over_rate(node)) return;
     }
 }
 

@@ -229,14 +229,6 @@ static char *name_of_dir(const chronik_node *node, const char *dir) {
     return cnk_strdup(has_one ? name : dir);
 }
 
-/* max.connections may change while the node runs. On shard 0's thread, or before it runs. */
-static void limit_connections(void *arg) {
-    chronik_node *node = arg;
-    const int64_t max = cnk_shard_option(cnk_broker_shard(node->broker, 0), "max.connections",
-                                         cnk_conf_int(node->conf, CNK_CONF_MAX_CONNECTIONS));
-    node->connections_max = (uint64_t)max < node->connections_room ? (uint64_t)max : node->connections_room;
-}
-
 /* Where clients reach the nodes: as each says itself; until then at the names by which the nodes know each other. */
 static void set_cluster(const chronik_node *node, cnk_broker_options *o, cnk_meta_node *addresses) {
     const cnk_founding *f = &node->identity.founding;
@@ -336,8 +328,8 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     o.hook_arg = node;
     int rc = cnk_broker_open(node->io, node->wal, &o, err, &node->broker);
     if (rc) return rc;
-    cnk_broker_on_options(node->broker, limit_connections, node);
-    limit_connections(node);
+    cnk_broker_on_options(node->broker, cnk_node_limits_read, node);
+    cnk_node_limits_read(node);
     return 0;
 }
 

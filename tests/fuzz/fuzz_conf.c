@@ -40,6 +40,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     cnk_conf *conf, *copy;
     char *words[WORDS_MAX + 1];
     if (size == 0) return 0;
+    int64_t limit = 0;
+    (void)cnk_conf_address_limit((cnk_text){(const char *)data, size}, "127.0.0.1", &limit, &err);
+    CNK_ASSERT(limit >= 0 && limit <= INT32_MAX);
+    err = (chronik_error)CHRONIK_ERROR_INIT;
     char *text = malloc(size);
     CNK_ASSERT(text != NULL && cnk_conf_new(&conf) == 0);
     memcpy(text, data + 1, size - 1);

@@ -1,5 +1,5 @@
 """What the tests and benchmarks of a secured chronikd share: a certificate, logins, ACLs, and requests over HTTP."""
-import base64, collections, http.client, json, os, ssl, struct, subprocess, sys, time
+import base64, collections, ctypes, http.client, json, os, ssl, struct, subprocess, sys, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../crash'))
 import raw
@@ -60,6 +60,13 @@ def ask(broker, request, headers=None, body=None, tls=None, source=None):
 def metric(broker, name, headers=None):
     lines = ask(broker, 'GET /metrics', headers).body.decode().splitlines()
     return sum(float(line.split()[-1]) for line in lines if line.startswith(name))
+
+
+def cpu_s(broker):
+    """Of all its threads."""
+    clock = ctypes.c_int()
+    assert ctypes.CDLL(None).clock_getcpuclockid(broker.process.pid, ctypes.byref(clock)) == 0
+    return time.clock_gettime(clock.value)
 
 
 def until(condition):
