@@ -13,6 +13,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "conf/conf.h"
 #include "meta/internal.h"
 
 #define ANY_HIGH HUGE_VAL
@@ -49,16 +50,16 @@ static const cnk_broker_option table[] = {
     {{"log.cleaner.threads", CNK_CONFIG_INT, "1", NULL, 0, INT32_MAX, NULL, CLEANER}, false},
     {{"max.connection.creation.rate", CNK_CONFIG_INT, "2147483647", NULL, 0, INT32_MAX, NULL,
       "The most new connections in a second."},
-     true},
+     false},
     {{"max.connections", CNK_CONFIG_INT, "2147483647", NULL, 1, INT32_MAX, NULL,
       "Connections at one time; more are closed at once. The limit of open files counts too."},
      false},
     {{"max.connections.per.ip", CNK_CONFIG_INT, "2147483647", NULL, 0, INT32_MAX, NULL,
       "The most connections from one address."},
-     true},
+     false},
     {{"max.connections.per.ip.overrides", CNK_CONFIG_STRING, "", NULL, 0, 0, NULL,
       "The most connections from single addresses."},
-     true},
+     false},
     {{"num.io.threads", CNK_CONFIG_INT, "8", NULL, 1, INT32_MAX, NULL, THREADS}, false},
     {{"num.network.threads", CNK_CONFIG_INT, "3", NULL, 1, INT32_MAX, NULL, THREADS}, false},
     {{"num.recovery.threads.per.data.dir", CNK_CONFIG_INT, "2", NULL, 1, INT32_MAX, NULL, THREADS}, false},
@@ -124,6 +125,9 @@ int cnk_broker_option_check(const char *name, const char *value, size_t len, int
         return cnk_error(err, CHRONIK_EINVALIDREQUEST, 0,
                          "log.cleaner.hours are two hours of the day, UTC, as in 22-6, not '%.*s'",
                          (int)(len < 60 ? len : 60), value);
+    if (strcmp(name, "max.connections.per.ip.overrides") == 0 &&
+        cnk_conf_address_limit((cnk_text){value, len}, "", &(int64_t){0}, err))
+        return CHRONIK_EINVALIDREQUEST;
     const char *only = option.row.default_value;
     if (option.refused && (strlen(only) != len || memcmp(only, value, len) != 0))
         return cnk_error(err, CHRONIK_EINVALIDREQUEST, 0, "%s is not supported yet; leave it out, or set it to '%s'",
