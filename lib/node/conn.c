@@ -24,7 +24,7 @@ typedef struct node_conn {
     uint64_t active_ns; /* when bytes moved last */
 } node_conn;
 
-enum { NAME_BYTES = 4096 };
+enum { NAME_BYTES = 4096, STORM_FRESH = 128, CALM_FRESH = 8 };
 #define NODE_REFUSED_PAUSE_NS UINT64_C(60000000000) /* between lines of the log about requests that are not offered */
 
 /* A socket on its way to its shard. */
@@ -311,12 +311,30 @@ static void sweep_by(node_shard *s, uint64_t due) {
     s->loop->ops->timer_set(s->loop->self, s->sweep, due);
 }
 
+static int64_t trim(chronik_job *job) {
+    (void)job;
+    cnk_mem_trim();
+    return CHRONIK_JOB_DONE;
+}
+
+static void trimmed(chronik_job *job) { CNK_CONTAINER(job, node_shard, trim)->trimming = false; }
+
+/* The allocator would keep the memory of all those handshakes. */
+static void storm_end(node_shard *s) {
+    s->stormed = false;
+    s->trimming = true;
+    s->trim = (chronik_job){.loop = s->loop, .step = trim, .done = trimmed};
+    s->node->io->jobs_ops->submit(s->node->io->jobs, CHRONIK_LANE_COMPUTE, &s->trim);
+}
+
 /* The timer stands at the earliest time at which any connection can have to go, so it hardly ever fires. */
 static void sweep(void *arg) {
     node_shard *s = arg;
     const uint64_t now = now_ns(s), soonest = now + (uint64_t)NODE_SWEEP_MS * 1000000u;
     uint64_t next = UINT64_MAX;
     s->sweep_ns = UINT64_MAX;
+    if (s->stormed && s->fresh_count <= CALM_FRESH && !s->trimming) storm_end(s);
+    if (s->stormed) next = soonest;
     CNK_LIST_EACH (l, &s->conns) {
         node_conn *c = CNK_CONTAINER(l, node_conn, link);
         const uint64_t due = due_ns(c);
@@ -336,6 +354,9 @@ static void fresh_begin(node_conn *c) {
     if (s->fresh_count >= NODE_FRESH_MAX) conn_close(CNK_CONTAINER(s->fresh.next, node_conn, fresh), NODE_CLOSE_LIMIT);
     cnk_list_push_back(&s->fresh, &c->fresh);
     s->fresh_count++;
+    if (s->fresh_count < STORM_FRESH) return;
+    s->stormed = true;
+    sweep_by(s, c->arrived_ns + (uint64_t)NODE_SWEEP_MS * 1000000u);
 }
 
 static int socket_open(node_conn *c, const node_arrival *a) {
@@ -470,7 +491,7 @@ void cnk_node_shard_close_all(node_shard *s) {
 
 void cnk_node_shard_check(node_shard *s) {
     if (!s->draining || s->closed) return;
-    if (!cnk_list_empty(&s->conns) || s->secure_count > 0 || cnk_kafka_conn_count(s->kafka) ||
+    if (!cnk_list_empty(&s->conns) || s->secure_count > 0 || s->trimming || cnk_kafka_conn_count(s->kafka) ||
         !cnk_kafka_quiesce(s->kafka) ||
         (s == &s->node->shards[0] && (!cnk_node_certificates_settled(s->node) || !cnk_node_audit_settled(s->node))))
         return;

@@ -167,6 +167,9 @@ typedef struct node_shard {
     bool send_posted;
     chronik_timer *sweep, *tick;
     uint64_t sweep_ns; /* the timer's; UINT64_MAX: it is not set */
+    bool stormed;      /* many connections were fresh at once, and their memory is still to be given back */
+    bool trimming;     /* which this job does */
+    chronik_job trim;
     bool draining, closed;
     cnk_counter conn_count, accepted, received_bytes, sent_bytes, closed_for[NODE_CLOSE_REASONS];
     cnk_kafka_counts counts;

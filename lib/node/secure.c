@@ -50,7 +50,8 @@ struct node_secure {
     chronik_error why;
     chronik_post again; /* there may be plaintext that no socket tells of */
     bool begins;        /* a client's handshake needs nothing received */
-    bool working, posted, held, closed;
+    bool working, posted, held;
+    atomic_bool closed; /* the job reads it too */
     char peer[64];
     uint8_t in[IN_BYTES];
 };
@@ -131,6 +132,7 @@ static void look_again(node_secure *s) {
 
 static int64_t shake(chronik_job *job) {
     node_secure *s = CNK_CONTAINER(job, node_secure, job);
+    if (s->closed) return CHRONIK_JOB_DONE; /* else a storm would queue jobs, and their memory, without end */
     s->result = s->tls->handshake(s->session, &s->why);
     return CHRONIK_JOB_DONE;
 }
