@@ -1,6 +1,8 @@
 /* Kafka's own client against a broker that wants logins, for ci_security: as secure.py.
  *
- *     Secure CA-FILE USER PASSWORD PROTOCOL=ADDRESS… */
+ *     Secure CA-FILE USER PASSWORD PROTOCOL=ADDRESS…
+ *
+ * With -Drenew=true it sends numbers instead, until something comes on its standard input, and prints how many. */
 import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.TimeUnit;
@@ -43,7 +45,19 @@ public class Secure {
         System.out.println(ok ? "ok " + name : "FAIL " + name + ": " + found);
     }
 
-    public static void main(String[] a) {
+    static void keepSending(Map<String, Object> o) throws Exception {
+        try (var p = new KafkaProducer<>(o, new StringSerializer(), new StringSerializer())) {
+            int n = 0;
+            for (; System.in.available() == 0; Thread.sleep(2)) p.send(new ProducerRecord<>("renewed", 0, null, "" + n++));
+            System.out.println(n);
+        }
+    }
+
+    public static void main(String[] a) throws Exception {
+        if (Boolean.getBoolean("renew")) {
+            keepSending(options(a[0], a[1], a[2], "SASL_SSL", a[3].split("=")[1], "SCRAM-SHA-512"));
+            return;
+        }
         for (int i = 3; i < a.length; i++) {
             String[] door = a[i].split("=");
             for (String mechanism : List.of("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"))

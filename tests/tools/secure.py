@@ -1,8 +1,11 @@
 """One client in Python against a broker that wants logins, for ci_security: a record goes there and back with each protocol and
 mechanism, and a wrong password is refused.
 
-    secure.py confluent|kafka-python|aiokafka CA-FILE USER PASSWORD PROTOCOL=ADDRESS…"""
+    secure.py confluent|kafka-python|aiokafka CA-FILE USER PASSWORD PROTOCOL=ADDRESS…
+
+With `renew` as the client, confluent-kafka sends numbers until something comes on its standard input, and prints how many."""
 import asyncio
+import select
 import sys
 
 MECHANISMS, TIMEOUT = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"], 30
@@ -64,10 +67,23 @@ async def aio(topic, ca, user, password, protocol, address, mechanism):
         await c.stop()
 
 
+def keep_sending(ca, user, password, door):
+    from confluent_kafka import Producer
+
+    p, n = Producer({"bootstrap.servers": door.split("=")[1], "security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN", "sasl.username": user,
+                     "sasl.password": password, "ssl.ca.location": ca, "enable.idempotence": True}), 0
+    while not select.select([sys.stdin], [], [], 0.002)[0]:
+        p.produce("renewed", str(n), partition=0)
+        n += 1
+    p.flush(TIMEOUT * 2)
+    print(n)
+
+
 CLIENTS = {"confluent": confluent, "kafka-python": kafka_python, "aiokafka": lambda *a: asyncio.run(aio(*a))}
 
 
 def main(name, ca, user, password, *doors):
+    if name == "renew": return keep_sending(ca, user, password, *doors)
     client = CLIENTS[name]
     for door in doors:
         protocol, address = door.split("=")
