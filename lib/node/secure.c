@@ -17,7 +17,7 @@
 
 enum {
     IN_BYTES = 32 << 10,    /* ciphertext received at a time */
-    SEAL_BYTES = 64 << 10,  /* plaintext sealed before it is sent */
+    SEAL_BYTES = 224 << 10, /* sealed before it is sent; with one more record it fits a buffer of 256 KiB */
     READ_BYTES = 256 << 10, /* plaintext given in one go; the rest after the others */
     KEPT_BYTES = 32 << 10,  /* of the buffer for sending, while nothing is sent */
     PIECE_BYTES = 4096,     /* smaller pieces share a record */
@@ -71,7 +71,7 @@ static void let_go(node_secure *s) {
 /* ---- the socket -------------------------------------------------------------------------------------------------- */
 
 /* Sends what is sealed. Whether all of it is gone. */
-static bool flush(node_secure *s) {
+static bool send_sealed(node_secure *s) {
     cnk_writer *out = &s->wire.out;
     while (s->out_sent < out->len) {
         const struct iovec iov = {out->data + s->out_sent, out->len - s->out_sent};
@@ -81,7 +81,13 @@ static bool flush(node_secure *s) {
         s->out_sent += (size_t)n;
     }
     s->out_sent = out->len = 0;
-    if (out->capacity > KEPT_BYTES) cnk_writer_free(out);
+    return true;
+}
+
+/* The same where nothing follows at once: a large buffer is given back. */
+static bool flush(node_secure *s) {
+    if (!send_sealed(s)) return false;
+    if (s->wire.out.capacity > KEPT_BYTES) cnk_writer_free(&s->wire.out);
     return true;
 }
 
@@ -250,7 +256,7 @@ static ssize_t deliver(void *self, int fd, const struct iovec *iov, int count) {
     (void)fd;
     if (s->state == HANDSHAKE) return CHRONIK_EAGAIN;
     while (s->state == OPEN && count > 0) {
-        if (s->wire.out.len >= SEAL_BYTES && !flush(s)) break;
+        if (s->wire.out.len >= SEAL_BYTES && !send_sealed(s)) break;
         const ssize_t n = seal(s, iov, count, skip);
         if (n <= 0) {
             s->state = BROKEN;
