@@ -186,6 +186,11 @@ static void audit(const node_http_request *r, const char *event) {
 
 static int run(node_http_request *r, const route *t) {
     const char *name = t->resource == CNK_RESOURCE_CLUSTER ? CNK_CLUSTER_NAME : r->name;
+    /* Without ACLs every client of Kafka can make itself a user. That must not let a node in. */
+    if (t->run == cnk_node_admin_nodes && r->principal && !r->node->authorizer.enforced) {
+        audit(r, "refused");
+        return cnk_node_http_refuse(r, 403, "without an authorizer, only the key changes the nodes");
+    }
     const int status = t->right == CNK_RIGHT_NONE || cnk_node_may(r, t->right, t->resource, name) ? t->run(r) : 403;
     r->route = t->path;
     if (status == 403)
