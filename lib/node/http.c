@@ -344,11 +344,6 @@ static bool begin_tls(http_conn *c, size_t len) {
     node_shard *shard = &c->node->shards[0];
     const node_socket plain = c->socket;
     const node_arrival a = {.shard = shard, .io = plain.io, .loop = plain.loop, .fd = plain.fd, .peer = c->peer};
-    if (!cnk_node_tls_has(c->node, NODE_TLS_CLIENTS)) {
-        cnk_node_conn_tell(
-            shard, "a client speaks TLS to the HTTP port, but no listener has TLS: use http://, or set tls.cert");
-        return false;
-    }
     if (cnk_node_secure_as(&a, NODE_TLS_CLIENTS, NULL, (cnk_text){c->head, len}, &c->secure)) return false;
     plain.loop->ops->watch_free(plain.loop->self, plain.watch);
     if (cnk_socket_open(&c->socket, cnk_node_secure_io(c->secure), cnk_node_secure_loop(c->secure), a.fd, on_ready, c))
@@ -369,6 +364,13 @@ static bool receive_request(http_conn *c, int *ret_refused) {
         return c->content_len == c->content_size;
     }
     if (c->len == 0 && !c->secure && c->head[0] == TLS_FIRST_BYTE) {
+        if (!cnk_node_tls_has(c->node, NODE_TLS_CLIENTS)) {
+            cnk_node_conn_tell(
+                &c->node->shards[0],
+                "a client speaks TLS to the HTTP port, but no listener has TLS: use http://, or set tls.cert");
+            *ret_refused = 400;
+            return true;
+        }
         if (!begin_tls(c, (size_t)n)) close_conn(c);
         return false;
     }
