@@ -114,7 +114,7 @@ START_TEST(rates) {
     lag_groups all = {{NULL}};
     page_offset rows[] = {part(0, 100, 0, true), part(1, 100, 0, true)};
     lag_view v = {.rows = rows, .count = 2, .members = 1, .now_ms = NOW};
-    char name[8];
+    char name[16];
     cnk_lag_rates(&all, "billing", &v);
     ck_assert(!v.rates.known);
     v.now_ms += 1000;
