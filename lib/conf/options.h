@@ -11,6 +11,7 @@
 #define CNK_CONF_OPTIONS_H
 
 #include "conf/options_store.h"
+#include "conf/options_trace.h"
 
 #define CNK_INT64_MAX INT64_C(9223372036854775807)
 #define CNK_INT32_MAX INT64_C(2147483647)
@@ -65,10 +66,12 @@
       "without.")                                                                                                     \
     X(HTTP_ENABLE, NET, "http.enable", BOOL, "true", 0, 0, "", 0, "", "Whether to listen for HTTP at all.")           \
     X(HTTP_OPEN, NET, "http.open", BOOL, "false", 0, 0, "", 0, "",                                                    \
-      "Whether everybody who reaches the HTTP port may search in messages, as long as there is no admin.api.key. Else "   \
-      "requests from this machine alone may.")                                                                                   \
+      "Whether everybody who reaches the HTTP port may search in messages, as long as there is no admin.api.key, "    \
+      "user or authorizer. Else requests from this machine alone may.")                                               \
     X(METRICS_PORT, NET, "metrics.port", PORT, "", 0, 65535, "", 0, "",                                               \
       "One more port for /metrics. Unset: none.")                                                                     \
+    X(METRICS_OPEN, NET, "metrics.open", BOOL, "false", 0, 0, "", 0, "",                                              \
+      "Whether everybody may read /metrics even though there are users. Otherwise it then needs the key or a login.") \
     X(METRICS_TOPICS, NET, "metrics.topics.max", INT, "100", 0, 10000, "", 0, "",                                     \
       "So many topics have figures of their own in /metrics; those of all others are added up.")                      \
     X(WAL_PORT, NET, "wal.port", PORT, "9291", 0, 65535, "", 0, "",                                           \
@@ -77,6 +80,14 @@
       "The port for elections between the nodes of a cluster.")                                                       \
     X(MAX_CONNECTIONS, NET, "max.connections", INT, "2147483647", 1, CNK_INT32_MAX, "", DYNAMIC, "",                  \
       "Connections at one time; more are closed at once. The limit of open files counts too.")                        \
+    X(PER_IP, NET, "max.connections.per.ip", INT, "2147483647", 0, CNK_INT32_MAX, "", DYNAMIC, "",                    \
+      "Connections of Kafka clients from one address; more are closed at once.")                                      \
+    X(PER_IP_OVERRIDES, NET, "max.connections.per.ip.overrides", TEXT, "", 0, 4000, "address:count,…", DYNAMIC, "",   \
+      "Other limits for single addresses, like 10.0.0.7:500. Host names are not looked up.")                          \
+    X(PER_PRINCIPAL, NET, "max.connections.per.principal", INT, "2147483647", 1, CNK_INT32_MAX, "", 0, "",            \
+      "Connections of one user, known by login or certificate; more are closed.")                                     \
+    X(CREATION_RATE, NET, "max.connection.creation.rate", INT, "2147483647", 0, CNK_INT32_MAX, "", DYNAMIC, "",       \
+      "New connections of Kafka clients in a second, at least one; more wait for the next second.")                   \
     X(IDLE_MS, NET, "connections.max.idle.ms", MS, "600000", 0, CNK_INT64_MAX, "", 0, "",                             \
       "A connection without a request for this long is closed; 0: never.")                                            \
     X(REQUEST_MAX, NET, "socket.request.max.bytes", BYTES, "104857600", 1024, CNK_INT32_MAX, "", 0, "",               \
@@ -92,6 +103,7 @@
       "Kafka's number of network threads. See shards.")                                                               \
     X(IO_THREADS, NET, "num.io.threads", INT, "8", 1, 10000, "", NO_EFFECT | DYNAMIC, "",                             \
       "Kafka's number of request threads. See shards.")                                                               \
+    CNK_CONF_TRACE_OPTIONS(X)                                                                                         \
     /* the write-ahead log */                                                                                         \
     X(WAL_PROFILE, STORAGE, "wal.profile", CHOICE, "adaptive", 0, 0, "adaptive|low|medium|high|ultra", 0, "",         \
       "When writes are synced. adaptive: at once, and together where there are many. low, medium, high, ultra: 2, 10, "\
@@ -224,6 +236,9 @@
       "No users exist by default, whatever this says.")                                                               \
     X(SASL_FAILED_DELAY, SECURITY, "connection.failed.authentication.delay.ms", MS, "100", 0, 10000, "", 0, "",       \
       "How long a client waits for the answer to a login that has failed.")                                           \
+    X(REAUTH_MS, SECURITY, "connections.max.reauth.ms", MS, "0", 0, CNK_INT64_MAX, "", 0, "",                         \
+      "How long a login is valid. Clients log in again on the same connection before then, or are disconnected. "     \
+      "0: as long as the connection.")                                                                                \
     X(AUTHORIZER, SECURITY, "authorizer.class.name", TEXT, "", 0, 255, "", 0, "",                                     \
       "org.apache.kafka.metadata.authorizer.StandardAuthorizer: clients need rights, which ACLs give. Where unset, "  \
       "everybody may do everything.")                                                                                 \

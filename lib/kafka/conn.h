@@ -59,11 +59,13 @@ typedef struct cnk_kafka_options {
     uint32_t session_slots;      /* fetch sessions of the shard */
     uint64_t session_seed;       /* of their ids */
     cnk_kafka_counts *counts;    /* borrowed; NULL: nothing is counted */
+    struct cnk_tracer *tracer;   /* borrowed; NULL: no spans are made */
     /* Logins; borrowed, and needed where a door asks for one. */
     const chronik_io *io;             /* its jobs hash passwords */
     const struct cnk_users *users;    /* NULL: none */
     cnk_text login_secret;            /* what salts of unknown names are made from */
     uint32_t login_delay_ms;          /* until the answer to a login that has failed */
+    int64_t login_valid_ms;           /* connections.max.reauth.ms; 0: as long as the connection */
     const cnk_authorizer *authorizer; /* borrowed; NULL: everybody may do everything */
 } cnk_kafka_options;
 
@@ -133,6 +135,7 @@ void cnk_kafka_conn_guest(cnk_kafka_conn *conn, cnk_kafka_guest *guest);
 
 /* The client has proved who it is: "User:" and this name, once. Without a login: before the first byte is received. ENOMEM. */
 int cnk_kafka_conn_known(cnk_kafka_conn *conn, cnk_text name);
+cnk_text cnk_kafka_conn_user(const cnk_kafka_conn *conn); /* that principal; p NULL: none */
 
 /* Cancels what waits. The handle is gone; memory lives on until operations under way are done. NULL-safe. */
 void cnk_kafka_conn_close(cnk_kafka_conn *conn);

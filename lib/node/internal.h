@@ -13,7 +13,9 @@
 #include <chronik/node.h>
 #include <chronik/node_loop.h>
 
+#include "auth/auth.h"
 #include "base/list.h"
+#include "base/map.h"
 #include "base/metric.h"
 #include "base/process.h"
 #include "base/uuid.h"
@@ -137,7 +139,7 @@ typedef enum node_close {
     NODE_CLOSE_MEMORY,
     NODE_CLOSE_IDLE,
     NODE_CLOSE_SHUTDOWN,
-    NODE_CLOSE_LIMIT, /* max.connections: at once */
+    NODE_CLOSE_LIMIT, /* max.connections, and those of limits.c */
     NODE_CLOSE_REASONS
 } node_close;
 
@@ -165,6 +167,9 @@ typedef struct node_shard {
     bool send_posted;
     chronik_timer *sweep, *tick;
     uint64_t sweep_ns; /* the timer's; UINT64_MAX: it is not set */
+    bool stormed;      /* many connections were fresh at once, and their memory is still to be given back */
+    bool trimming;     /* which this job does */
+    chronik_job trim;
     bool draining, closed;
     cnk_counter conn_count, accepted, received_bytes, sent_bytes, closed_for[NODE_CLOSE_REASONS];
     cnk_kafka_counts counts;
@@ -183,7 +188,7 @@ typedef struct node_listener {
     int fd;
     chronik_address local;
     chronik_watch *watch;
-    chronik_timer *retry; /* after EMFILE */
+    chronik_timer *retry; /* after EMFILE, or too many connections in a second */
     bool failing;         /* which has been told */
     chronik_node *node;
     enum { LISTENER_KAFKA, LISTENER_HTTP, LISTENER_PEERS } kind;
@@ -242,7 +247,9 @@ struct chronik_node {
     struct cnk_users *users;           /* those of sasl.users; NULL: none */
     struct cnk_name_rules *name_rules; /* of clients with certificates; NULL: no listener has TLS */
     cnk_authorizer authorizer;
-    struct node_audit *audit; /* audit.c's; NULL: nothing is written down */
+    struct node_audit *audit;     /* audit.c's; NULL: nothing is written down */
+    struct node_tracing *tracing; /* tracing.c's, as is `tracer`; NULL: off */
+    struct cnk_tracer *tracer;
     _Atomic uint64_t rights_refused;
     _Atomic(node_tls *) tls[NODE_TLS_USES]; /* certificates.c's, as is `renewal`; NULL: without TLS */
     struct node_renewal *renewal;
@@ -254,6 +261,7 @@ struct chronik_node {
     _Atomic size_t next_shard;                   /* for the next connection */
     cnk_list https;                              /* HTTP connections; shard 0's */
     size_t http_count;
+    struct node_logins *logins;           /* http_login.c's; NULL: nobody has tried yet */
     struct node_searches *searches;       /* search.c's; NULL: nobody has searched yet */
     struct node_index *index;             /* index.c's */
     const struct cnk_node_paths *paths;   /* routes.c's */
@@ -267,6 +275,12 @@ struct chronik_node {
     _Atomic uint64_t connections_max;
     uint64_t connections_room; /* for which there are descriptors */
     bool connections_told;     /* that there are so many; shard 0's */
+    struct {                   /* limits.c; shard 0's */
+        int64_t per_address, per_second;
+        bool has_overrides;
+        int64_t accepted; /* in the second that ends at … */
+        uint64_t second_end_ns;
+    } limits;
     /* Connections that were closed for a request that is not offered: when one was last told; how many have not been since. */
     _Atomic uint64_t refused_told_ns, refused_untold;
     /* storage.c; shard 0's, but for what is atomic */
@@ -307,6 +321,7 @@ struct chronik_node {
     int lent;          /* NODE_LENT_… */
     cnk_list returned; /* calls whose events are freed */
     cnk_list damages;  /* that are still to be told of */
+    cnk_map tallies;   /* limits.c: node_tally, by address or principal */
     node_stopper stopper;
     int ready_code;
     chronik_error ready_error;
@@ -438,6 +453,25 @@ void cnk_node_audit_close(chronik_node *node);
 
 void cnk_node_warn(chronik_node *node); /* warnings.c */
 
+/* ---- limits.c ---------------------------------------------------------------------------------------------------- */
+
+typedef struct node_tally node_tally; /* the connections of one address, or of one user */
+
+void cnk_node_limits_read(void *node); /* the options may have changed. Shard 0's thread, or before it runs */
+/* Counts a new connection. Returns 0, or the time until which no further one is to be accepted. Shard 0's thread. */
+uint64_t cnk_node_limit_rate(chronik_node *node);
+/* Count a connection until cnk_node_tally_leave; *ret_tally is only set where there is a limit. EBUSY: it is reached. ENOMEM. */
+int cnk_node_limit_address(chronik_node *node, const char *address, node_tally **ret_tally); /* shard 0's thread */
+int cnk_node_limit_user(chronik_node *node, cnk_text principal, node_tally **ret_tally);     /* any thread */
+void cnk_node_tally_leave(chronik_node *node, node_tally *tally);                            /* NULL-safe; any thread */
+
+/* ---- tracing.c: shard 0's thread, or no loop runs ---------------------------------------------------------------- */
+
+void cnk_node_tracing_open(chronik_node *node);    /* where tracing cannot work, the log says why */
+bool cnk_node_tracing_settled(chronik_node *node); /* the node stops: sends the last spans; ask until it is true */
+void cnk_node_tracing_close(chronik_node *node);
+void cnk_node_tracing_count(const chronik_node *node, uint64_t *ret_sent, uint64_t *ret_dropped);
+
 /* ---- conn.c: Kafka's connections --------------------------------------------------------------------------------- */
 
 /* Gives the socket to the next shard. Shard 0's thread. */
@@ -465,14 +499,17 @@ typedef struct node_http_request {
     const char *head;                  /* the request's lines */
     cnk_text content;                  /* what was sent with it */
     const chronik_address *peer;
+    const char *principal; /* who has logged in, "User:alice"; NULL: nobody. Lives as long as `waiter`, like `peer` */
+    const char *login_refused; /* why a login has failed; NULL: none has */
     cnk_writer *body;
     bool text;                /* the answer is text for people, not JSON */
     const char *type;         /* of the answer; NULL: as `text` says */
     const char *headers;      /* lines for the answer's head; NULL: none */
     struct http_conn *waiter; /* for `answer`, where that comes later */
     node_http_answer *answer;
-    char name[256]; /* below /admin: what stands for {name} in the path; "": there is none */
-    char allow[64]; /* for `headers` */
+    const char *route; /* below /admin: the path as the table has it, a constant; NULL: none */
+    char name[256];    /* below /admin: what stands for {name} in the path; "": there is none */
+    char allow[64];    /* for `headers` */
 } node_http_request;
 enum { NODE_HTTP_LATER = 0 };
 static inline void cnk_put(cnk_writer *body, const char *text) { cnk_write_bytes(body, text, strlen(text)); }
@@ -514,7 +551,8 @@ void cnk_node_users_gone(const chronik_node *node, const struct http_conn *waite
 void cnk_node_topic_calls_free(chronik_node *node);    /* on shard 0's thread, or no loop runs */
 int cnk_node_admin_status(node_http_request *request); /* admin_status.c */
 int cnk_node_admin_nodes(node_http_request *request);  /* admin_nodes.c */
-void cnk_node_putf(cnk_writer *body, const char *format, ...) CHRONIK_PRINTF(2, 3); /* text.c; up to 511 bytes */
+void cnk_node_putf(cnk_writer *body, const char *format, ...) CHRONIK_PRINTF(2, 3);      /* text.c; up to 511 bytes */
+int cnk_node_http_refuse(const node_http_request *request, int status, const char *why); /* text.c; returns status */
 size_t cnk_node_http_decode(char *text); /* text.c; percent-encoding, in place: the length */
 /* text.c: a header's value, without blanks around it: its length; SIZE_MAX: there is none. */
 size_t cnk_node_http_header(const char *head, const char *name, const char **ret_value);
@@ -525,10 +563,45 @@ bool cnk_node_text_has(cnk_text text, cnk_text part); /* text.c: the case of ASC
 /* Reads the key that administrators show, or makes one. It is in the data directory, which who may read it owns. */
 int cnk_node_admin_key(chronik_node *node, chronik_error *err);
 bool cnk_node_shows_key(const node_http_request *request);
-bool cnk_node_is_local(const node_http_request *request);   /* from this machine, and no proxy has passed it on */
-bool cnk_node_is_foreign(const node_http_request *request); /* a page from elsewhere asks */
-/* 200: messages may be shown to whoever asks; else the status of the refusal, and why. */
-int cnk_node_may_read(const node_http_request *request, const char **ret_why);
+bool cnk_node_is_loopback(const chronik_address *peer);
+bool cnk_node_has_users(const chronik_node *node);
+
+typedef enum node_area { /* of the paths; access.c has the table */
+                         NODE_AREA_METRICS,
+                         NODE_AREA_OPENAPI,
+                         NODE_AREA_MESSAGES,
+                         NODE_AREA_ADMIN_READ,
+                         NODE_AREA_ADMIN_CHANGE
+} node_area;
+/* 200: the request may go on, a user's as far as ACLs allow it. Otherwise the status of the refusal, and why. */
+int cnk_node_admit(const node_http_request *request, node_area area, const char **ret_why);
+/* Whether ACLs allow it. If not, the audit log is told, and the request's body has the answer for a 403. */
+bool cnk_node_may(const node_http_request *request, cnk_right right, cnk_resource resource, const char *name);
+
+/* The rights of an admitted request, for operations that outlive it. It points into itself, so it must not move. */
+enum { NODE_PRINCIPAL_BYTES = sizeof "User:" + CNK_USER_BYTES_MAX };
+typedef struct node_caller {
+    cnk_context context;
+    cnk_asker asker;
+    chronik_address peer;
+    char principal[NODE_PRINCIPAL_BYTES];
+} node_caller;
+void cnk_node_caller_init(node_caller *caller, const node_http_request *request);
+bool cnk_node_caller_sees(const node_caller *caller, cnk_resource resource, cnk_text name); /* in a list */
+
+/* ---- http_login.c: shard 0's thread ------------------------------------------------------------------------------ */
+
+typedef struct node_login {               /* of one request; zeroed at first */
+    char principal[NODE_PRINCIPAL_BYTES]; /* "": nobody has logged in */
+    const char *refused;                  /* why; NULL: nobody has tried */
+    bool busy;                            /* the password could not be checked now */
+    struct login_check *check;            /* under way; NULL: none */
+    void (*done)(struct node_login *login);
+} node_login;
+/* Checks the name and password of the request, if it has them. Where `check` is set afterwards, `done` is called later. */
+void cnk_node_login_begin(node_login *login, const node_http_request *request, bool over_tls);
+void cnk_node_login_cancel(node_login *login); /* `done` is not called */
+void cnk_node_logins_free(chronik_node *node);
 
 /* ---- search.c: shard 0's thread ---------------------------------------------------------------------------------- */
 

@@ -86,12 +86,13 @@ static int listen_kafka(chronik_node *node, chronik_error *err) {
         cnk_node_door_set(node, l, &all[i]);
         if (i > 0) l->name = l->title;
     }
-    return rc ? rc : cnk_node_doors_open(node, err);
+    return rc;
 }
 
 int cnk_node_listen(chronik_node *node, chronik_error *err) {
     const cnk_conf *c = node->conf;
     int rc = cnk_conf_bool(c, CNK_CONF_KAFKA_ENABLE) ? listen_kafka(node, err) : 0;
+    if (!rc) rc = cnk_node_doors_open(node, err); /* HTTP needs the authorizer too */
     if (!rc && cnk_conf_bool(c, CNK_CONF_HTTP_ENABLE)) rc = listen_http(node, err);
     if (!rc && cnk_conf_is_set(c, CNK_CONF_METRICS_PORT)) rc = listen_at(node, "metrics", CNK_CONF_METRICS_PORT, err);
     if (!rc && node->peer_count > 0) rc = listen_at(node, "raft", CNK_CONF_RAFT_PORT, err);
@@ -114,6 +115,21 @@ const char *chronik_node_address(const chronik_node *node, const char *listener)
 
 /* ---- accepting --------------------------------------------------------------------------------------------------- */
 
+static void rest_until(const node_listener *l, uint64_t ns) {
+    const chronik_loop *loop = l->node->shards[0].loop;
+    loop->ops->watch_set(loop->self, l->watch, 0);
+    loop->ops->timer_set(loop->self, l->retry, ns);
+}
+
+/* Over max.connection.creation.rate, clients wait in the sockets' backlogs. */
+static bool is_over_rate(chronik_node *node) {
+    const uint64_t until_ns = cnk_node_limit_rate(node);
+    for (size_t i = 0; until_ns && i < node->listener_count; i++)
+        if (node->listeners[i].kind == LISTENER_KAFKA && node->listeners[i].retry)
+            rest_until(&node->listeners[i], until_ns);
+    return until_ns != 0;
+}
+
 /* What has failed would fail at once again. */
 static void arrivals_rest(node_listener *l) {
     const chronik_loop *loop = l->node->shards[0].loop;
@@ -122,8 +138,7 @@ static void arrivals_rest(node_listener *l) {
                      "cannot accept connections: no descriptor (ulimit -n) or no memory is left; "
                      "trying again every 100 ms");
     l->failing = true;
-    loop->ops->watch_set(loop->self, l->watch, 0);
-    loop->ops->timer_set(loop->self, l->retry, loop->ops->now_ns(loop->self) + 100000000u);
+    rest_until(l, loop->ops->now_ns(loop->self) + 100000000u);
 }
 
 static void on_arrival(void *arg, unsigned events) {
@@ -150,6 +165,7 @@ static void on_arrival(void *arg, unsigned events) {
             cnk_node_http_accept(node, fd, &peer);
         else
             cnk_node_conn_accept(l, fd, &local, &peer);
+        if (l->kind == LISTENER_KAFKA && is_over_rate(node)) return;
     }
 }
 

@@ -229,14 +229,6 @@ static char *name_of_dir(const chronik_node *node, const char *dir) {
     return cnk_strdup(has_one ? name : dir);
 }
 
-/* max.connections may change while the node runs. On shard 0's thread, or before it runs. */
-static void limit_connections(void *arg) {
-    chronik_node *node = arg;
-    const int64_t max = cnk_shard_option(cnk_broker_shard(node->broker, 0), "max.connections",
-                                         cnk_conf_int(node->conf, CNK_CONF_MAX_CONNECTIONS));
-    node->connections_max = (uint64_t)max < node->connections_room ? (uint64_t)max : node->connections_room;
-}
-
 /* Where clients reach the nodes: as each says itself; until then at the names by which the nodes know each other. */
 static void set_cluster(const chronik_node *node, cnk_broker_options *o, cnk_meta_node *addresses) {
     const cnk_founding *f = &node->identity.founding;
@@ -336,8 +328,8 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     o.hook_arg = node;
     int rc = cnk_broker_open(node->io, node->wal, &o, err, &node->broker);
     if (rc) return rc;
-    cnk_broker_on_options(node->broker, limit_connections, node);
-    limit_connections(node);
+    cnk_broker_on_options(node->broker, cnk_node_limits_read, node);
+    cnk_node_limits_read(node);
     return 0;
 }
 
@@ -352,10 +344,12 @@ static int open_shards(chronik_node *node, chronik_error *err) {
     o.advertised_host = node->advertised_host;
     o.advertised_port = node->advertised_port;
     o.io = node->io;
+    o.tracer = node->tracer;
     o.users = node->users;
     o.login_secret = (cnk_text){(const char *)&node->identity.cluster_id, sizeof node->identity.cluster_id};
     o.authorizer = node->authorizer.enforced || node->authorizer.audit ? &node->authorizer : NULL;
     o.login_delay_ms = (uint32_t)cnk_conf_int(c, CNK_CONF_SASL_FAILED_DELAY);
+    o.login_valid_ms = cnk_conf_int(c, CNK_CONF_REAUTH_MS);
     uint64_t slots = (uint64_t)cnk_conf_int(c, CNK_CONF_FETCH_SESSIONS);
     o.session_slots = (uint32_t)((slots + node->shard_count - 1) / node->shard_count);
     for (size_t i = 0; i < node->shard_count; i++) {
@@ -377,6 +371,7 @@ int cnk_node_open(chronik_node *node, chronik_error *err) {
     int rc = cnk_node_store_open(node, err);
     if (!rc) rc = open_storage(node, err);
     if (!rc) rc = open_broker(node, err);
+    if (!rc) cnk_node_tracing_open(node);
     if (!rc) rc = open_shards(node, err);
     if (!rc && (rc = cnk_node_storage_watch(node)) != 0) cnk_error(err, rc, 0, "out of memory");
     if (!rc && (rc = cnk_node_certificates_watch(node)) != 0) cnk_error(err, rc, 0, "out of memory");
@@ -403,6 +398,7 @@ void cnk_node_close(chronik_node *node) {
         cnk_kafka_free(s->kafka);
         s->kafka = NULL;
     }
+    cnk_node_tracing_close(node);
     cnk_broker_free(node->broker);
     cnk_tier_free(node->tier);
     cnk_wal_free(node->wal);

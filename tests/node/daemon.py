@@ -7,7 +7,7 @@ CHRONIKD = os.environ.get('CHRONIKD', os.path.join(BUILD, 'bin/chronikd'))
 
 
 def clean_env(**more):
-    return {**{k: v for k, v in os.environ.items() if not k.startswith(('CHRONIK_', 'RUST_LOG'))}, **more}
+    return {**{k: v for k, v in os.environ.items() if not k.startswith(('CHRONIK_', 'RUST_LOG', 'OTEL_'))}, **more}
 
 
 def run(*argv, env=None, timeout=20, cwd=None):
@@ -36,8 +36,8 @@ class Daemon:
         self.kafka = self.addresses['kafka']
 
     def logged(self):
-        self.log.seek(0)
-        return self.log.read().decode('utf-8', 'replace')
+        fd = self.log.fileno()  # its position is chronikd's too
+        return os.pread(fd, os.fstat(fd).st_size, 0).decode('utf-8', 'replace')
 
     def stop(self, sig=signal.SIGTERM, timeout=20):
         if self.process.poll() is None:
