@@ -107,7 +107,9 @@ static const plain_metric plain[] = {
     GAUGE("chronik_nodes_up", members.up, "Of these, nodes that are up, as this one sees it."),
     GAUGE("chronik_partitions_led", members.led, "Partitions that this node leads."),
     GAUGE("chronik_replicas_missing", members.missing,
-          "Replicas of these partitions whose node is down, or that cannot catch up."),
+          "Replicas of these partitions whose node is down, or that are out of sync."),
+    GAUGE("chronik_replicas_damaged", members.damaged, "Replicas on this node that are damaged, and wait for a copy."),
+    COUNTER("chronik_replicas_repaired_total", members.repaired, "Damaged replicas that copies have replaced."),
     COUNTER("chronik_replicas_refilled_bytes_total", members.refilled,
             "Bytes that nodes which had been away for long got from this one's packs."),
     /* packs */

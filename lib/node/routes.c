@@ -34,9 +34,9 @@ static const route routes[] = {
     {"GET", "/admin/status", cnk_node_admin_status, ON(CLUSTER, DESCRIBE), "The nodes, and who leads which partition",
      "", NULL, 200, "{\"node_id\":1,\"leader_id\":1,\"is_leader\":true,\"nodes\":[],\"waiting\":[],\"partitions\":[]}"},
     {"POST", "/admin/nodes", cnk_node_admin_nodes, ON(CLUSTER, ALTER),
-     "Let a node in, take it out, give it an empty disk, or spread the partitions",
+     "Let a node in, take it out, give it an empty disk, spread the partitions, or use a new release's features",
      QUERY("add", "the id of a node, or the host of one that waits") "," QUERY("remove", "an id") "," QUERY(
-         "replace", "an id") "," QUERY("rebalance", "without a value"),
+         "replace", "an id") "," QUERY("rebalance", "without a value") "," QUERY("upgrade", "without a value"),
      NULL, 202, "{\"status\":\"node 4 is let in\"}"},
     {"GET", "/admin/topics", cnk_node_topics_get, ON(TOPIC, NONE), "All topics but internal ones", "", NULL, 200,
      "{\"topics\":[{\"topic\":\"orders\",\"partitions\":6,\"messages\":48121}]}"},
