@@ -67,7 +67,7 @@ class Producing(Client):
             if error:
                 self.error = f'REFUSED record {record[1]} of producer {record[0]}: {error}'
                 return
-            self.history.acked.append((message.partition(), max(-1, message.offset()), record, time.monotonic()))
+            self.history.acked.append((message.partition(), -1 if message.offset() is None else message.offset(), record, time.monotonic()))
             self.acked[message.partition()] += 1
         return tell
 
