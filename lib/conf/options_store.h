@@ -5,9 +5,10 @@
 /* clang-format off */
 #define CNK_CONF_STORE_OPTIONS(X)                                                                                     \
     X(STORE_BACKEND, STORAGE, "object.store.backend", CHOICE, "local", 0, 0, "local|s3|gcs|azure", 0, "OBJECT_STORE_BACKEND",\
-      "Where old data goes, if object.store.url does not say. gcs and azure: not yet.")                               \
+      "Where old data goes, if object.store.url does not say.")                                                       \
     X(STORE_URL, STORAGE, "object.store.url", TEXT, "", 0, 4000, "url", 0, "",                                        \
-      "The object store: s3://bucket/prefix, or file:///directory. Old records go there, and are read from there.")   \
+      "The object store: s3://bucket/prefix, gs://bucket/prefix, az://container/prefix, or file:///directory. "       \
+      "Old records go there, and are read from there.")                                                               \
     X(STORE_LOCAL, STORAGE, "object.store.local.bytes", BYTES, "0", 0, CNK_INT64_MAX, "", 0, "",                      \
       "Disk space for old records that are in the object store as well. 0: half of the file system.")                 \
     X(STORE_BACKUP, STORAGE, "object.store.backup.ms", MS, "1m", 0, CNK_INT32_MAX, "", 0, "",                        \
@@ -30,7 +31,7 @@
     X(S3_DISABLE_SSL, STORAGE, "s3.disable.ssl", BOOL, "false", 0, 0, "", 0, "S3_DISABLE_SSL", "S3: plain HTTP.")\
     X(S3_PREFIX, STORAGE, "s3.prefix", TEXT, "", 0, 1023, "", 0, "S3_PREFIX", "S3: what keys begin with.")\
     X(S3_CA_FILE, STORAGE, "s3.ca.file", TEXT, "", 0, 4095, "path", 0, "SSL_CERT_FILE",                           \
-      "S3: authorities that are trusted instead of the system's.")                                                    \
+      "S3, GCS and Azure: authorities that are trusted instead of the system's.")                                     \
     X(S3_ROLE_ARN, STORAGE, "s3.role.arn", TEXT, "", 0, 1023, "", 0, "AWS_ROLE_ARN",                              \
       "S3: where there is no access key: the role that s3.identity.file stands for.")                                 \
     X(S3_ROLE_SESSION, STORAGE, "s3.role.session.name", TEXT, "", 0, 64, "", 0, "AWS_ROLE_SESSION_NAME",          \
@@ -53,19 +54,48 @@
       "AWS_EC2_METADATA_SERVICE_ENDPOINT", "S3: where a machine gets its keys, if nothing else is set.")              \
     X(S3_METADATA_DISABLED, STORAGE, "s3.metadata.disabled", BOOL, "false", 0, 0, "", 0, "AWS_EC2_METADATA_DISABLED",\
       "S3: whether it does not ask there.")                                                                           \
-    X(GCS_BUCKET, STORAGE, "gcs.bucket", TEXT, "", 0, 255, "", NO_EFFECT, "GCS_BUCKET", "GCS: the bucket.")           \
-    X(GCS_PROJECT_ID, STORAGE, "gcs.project.id", TEXT, "", 0, 255, "", NO_EFFECT, "GCS_PROJECT_ID", "GCS: the project.")\
-    X(GCS_ENDPOINT, STORAGE, "gcs.endpoint", TEXT, "", 0, 1023, "url", NO_EFFECT, "GCS_ENDPOINT", "GCS: the service's address.")\
-    X(GCS_PREFIX, STORAGE, "gcs.prefix", TEXT, "", 0, 1023, "", NO_EFFECT, "GCS_PREFIX", "GCS: what keys begin with.")\
-    X(GCS_CREDENTIALS, STORAGE, "gcs.credentials", TEXT, "", 0, 4000, "path", NO_EFFECT, "GOOGLE_APPLICATION_CREDENTIALS",\
-      "GCS: the file with credentials.")                                                                              \
-    X(AZURE_ACCOUNT, STORAGE, "azure.account.name", TEXT, "", 0, 255, "", NO_EFFECT, "AZURE_ACCOUNT_NAME AZURE_STORAGE_ACCOUNT",\
-      "Azure: the account.")                                                                                          \
-    X(AZURE_CONTAINER, STORAGE, "azure.container", TEXT, "", 0, 255, "", NO_EFFECT, "AZURE_CONTAINER", "Azure: the container.")\
-    X(AZURE_KEY, STORAGE, "azure.storage.key", TEXT, "", 0, 1023, "", NO_EFFECT | SECRET, "AZURE_STORAGE_KEY", "Azure: the key.")\
-    X(AZURE_ENDPOINT, STORAGE, "azure.endpoint", TEXT, "", 0, 1023, "url", NO_EFFECT, "AZURE_ENDPOINT", "Azure: the service's address.")\
-    X(AZURE_EMULATOR, STORAGE, "azure.use.emulator", BOOL, "false", 0, 0, "", NO_EFFECT, "AZURE_USE_EMULATOR", "Azure: Azurite.")\
-    X(AZURE_PREFIX, STORAGE, "azure.prefix", TEXT, "", 0, 1023, "", NO_EFFECT, "AZURE_PREFIX", "Azure: what keys begin with.")
+    X(GCS_BUCKET, STORAGE, "gcs.bucket", TEXT, "", 0, 255, "", 0,                                                     \
+      "GCS_BUCKET", "GCS: the bucket.")                                                                               \
+    X(GCS_PROJECT_ID, STORAGE, "gcs.project.id", TEXT, "", 0, 255, "", NO_EFFECT,                                     \
+      "GCS_PROJECT_ID", "GCS: the project. A bucket's name is enough to find it.")                                    \
+    X(GCS_ENDPOINT, STORAGE, "gcs.endpoint", TEXT, "", 0, 1023, "url", 0,                                             \
+      "GCS_ENDPOINT", "GCS: the service's address. An emulator at http:// needs no credentials.")                     \
+    X(GCS_PREFIX, STORAGE, "gcs.prefix", TEXT, "", 0, 1023, "", 0,                                                    \
+      "GCS_PREFIX", "GCS: what keys begin with.")                                                                     \
+    X(GCS_CREDENTIALS, STORAGE, "gcs.credentials", TEXT, "", 0, 4000, "path", 0,                                      \
+      "GOOGLE_APPLICATION_CREDENTIALS", "GCS: the JSON file of a service account or a user.")                         \
+    X(GCS_METADATA_HOST, STORAGE, "gcs.metadata.host", TEXT, "", 0, 1023, "", 0,                                      \
+      "GCE_METADATA_HOST", "GCS: the server that gives a machine its token. Unset: Google's.")                        \
+    X(GCS_METADATA_DISABLED, STORAGE, "gcs.metadata.disabled", BOOL, "false", 0, 0, "", 0,                            \
+      "", "GCS: never ask the metadata server.")                                                                      \
+    X(AZURE_ACCOUNT, STORAGE, "azure.account.name", TEXT, "", 0, 255, "", 0,                                          \
+      "AZURE_ACCOUNT_NAME AZURE_STORAGE_ACCOUNT", "Azure: the storage account.")                                      \
+    X(AZURE_CONTAINER, STORAGE, "azure.container", TEXT, "", 0, 255, "", 0,                                           \
+      "AZURE_CONTAINER", "Azure: the container.")                                                                     \
+    X(AZURE_KEY, STORAGE, "azure.storage.key", TEXT, "", 0, 1023, "", SECRET,                                         \
+      "AZURE_STORAGE_KEY", "Azure: the account's key.")                                                               \
+    X(AZURE_SAS, STORAGE, "azure.sas.token", TEXT, "", 0, 4095, "", SECRET,                                           \
+      "AZURE_STORAGE_SAS_TOKEN", "Azure: a shared access signature, instead of the key.")                             \
+    X(AZURE_ENDPOINT, STORAGE, "azure.endpoint", TEXT, "", 0, 1023, "url", 0,                                         \
+      "AZURE_ENDPOINT", "Azure: the address of the account's blob service.")                                          \
+    X(AZURE_EMULATOR, STORAGE, "azure.use.emulator", BOOL, "false", 0, 0, "", 0,                                      \
+      "AZURE_USE_EMULATOR", "Azure: Azurite's address, account and key are the defaults.")                            \
+    X(AZURE_PREFIX, STORAGE, "azure.prefix", TEXT, "", 0, 1023, "", 0,                                                \
+      "AZURE_PREFIX", "Azure: what keys begin with.")                                                                 \
+    X(AZURE_TENANT, STORAGE, "azure.tenant.id", TEXT, "", 0, 255, "", 0,                                              \
+      "AZURE_TENANT_ID", "Azure: the application's tenant.")                                                          \
+    X(AZURE_CLIENT, STORAGE, "azure.client.id", TEXT, "", 0, 255, "", 0,                                              \
+      "AZURE_CLIENT_ID", "Azure: the application, or the managed identity.")                                          \
+    X(AZURE_CLIENT_SECRET, STORAGE, "azure.client.secret", TEXT, "", 0, 1023, "", SECRET,                             \
+      "AZURE_CLIENT_SECRET", "Azure: the application's secret.")                                                      \
+    X(AZURE_TOKEN_FILE, STORAGE, "azure.federated.token.file", TEXT, "", 0, 4095, "path", 0,                          \
+      "AZURE_FEDERATED_TOKEN_FILE", "Azure: a workload identity's token, instead of the secret.")                     \
+    X(AZURE_AUTHORITY, STORAGE, "azure.authority.host", TEXT, "https://login.microsoftonline.com", 0, 1023, "url", 0, \
+      "AZURE_AUTHORITY_HOST", "Azure: the service that gives an application its token.")                              \
+    X(AZURE_METADATA_ENDPOINT, STORAGE, "azure.metadata.endpoint", TEXT, "http://169.254.169.254", 0, 1023, "url", 0, \
+      "", "Azure: the service that gives a machine its token.")                                                       \
+    X(AZURE_METADATA_DISABLED, STORAGE, "azure.metadata.disabled", BOOL, "false", 0, 0, "", 0,                        \
+      "", "Azure: never ask the metadata service.")
 /* clang-format on */
 
 #endif

@@ -4,10 +4,9 @@
  * Of the elements these are read, by their own name and that of the one around them:
  *     Error: Code, Message, Region
  *     ListBucketResult: IsTruncated, Contents: Key, Size, LastModified
+ *     EnumerationResults: NextMarker, Blob: Name, Properties: Content-Length, Last-Modified
  *     Credentials: AccessKeyId, SecretAccessKey, SessionToken, Expiration */
-#include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/error.h"
@@ -140,11 +139,12 @@ void cnk_answers_error(const void *bytes, size_t len, cnk_said *ret_said) {
 /* ---- lists ------------------------------------------------------------------------------------------------------ */
 
 typedef struct list {
-    int (*each)(void *arg, const chronik_store_object *object);
+    cnk_store_each each;
     void *arg;
     char key[2048];
     int64_t length, time_ms; /* -1: not said yet */
-    bool is_list, more;
+    bool is_list;
+    cnk_list_end end;
 } list;
 
 static int of_object(list *l, const char *name, const char *text) {
@@ -152,23 +152,14 @@ static int of_object(list *l, const char *name, const char *text) {
         if (strlen(text) >= sizeof l->key) return CHRONIK_ECORRUPT;
         copy(l->key, sizeof l->key, text);
     } else if (strcmp(name, "Size") == 0) {
-        char *rest;
-        errno = 0;
-        const long long n = strtoll(text, &rest, 10);
-        l->length = errno || rest == text || *rest ? -1 : n;
+        l->length = cnk_store_number(text);
     } else if (strcmp(name, "LastModified") == 0) {
         l->time_ms = cnk_store_time_iso(text);
     }
     return 0;
 }
 
-static int of_list(void *arg, const char *around, const char *name, const char *text) {
-    list *l = arg;
-    if (strcmp(around, "Contents") == 0) return of_object(l, name, text);
-    if (around[0] == '\0') l->is_list = strcmp(name, "ListBucketResult") == 0;
-    if (strcmp(around, "ListBucketResult") != 0) return 0;
-    if (strcmp(name, "IsTruncated") == 0) l->more = strcmp(text, "true") == 0;
-    if (strcmp(name, "Contents") != 0) return 0;
+static int object_ends(list *l) {
     if (!l->key[0] || l->length < 0 || l->time_ms < 0) return CHRONIK_ECORRUPT;
     const chronik_store_object object = {
         .size = sizeof object, .key = l->key, .length = (uint64_t)l->length, .time_ms = l->time_ms};
@@ -177,13 +168,45 @@ static int of_list(void *arg, const char *around, const char *name, const char *
     return rc;
 }
 
-int cnk_answers_list(const void *bytes, size_t len, int (*each)(void *arg, const chronik_store_object *object),
-                     void *arg, bool *ret_more) {
+static int of_list(void *arg, const char *around, const char *name, const char *text) {
+    list *l = arg;
+    if (strcmp(around, "Contents") == 0) return of_object(l, name, text);
+    if (around[0] == '\0') l->is_list = strcmp(name, "ListBucketResult") == 0;
+    if (strcmp(around, "ListBucketResult") != 0) return 0;
+    if (strcmp(name, "IsTruncated") == 0) l->end.more = strcmp(text, "true") == 0;
+    return strcmp(name, "Contents") == 0 ? object_ends(l) : 0;
+}
+
+int cnk_answers_list(const void *bytes, size_t len, cnk_store_each each, void *arg, bool *ret_more) {
     list l = {.each = each, .arg = arg, .length = -1, .time_ms = -1};
     const int rc = walk_xml(bytes, len, of_list, &l);
     if (rc) return rc;
     if (!l.is_list) return CHRONIK_ECORRUPT;
-    *ret_more = l.more;
+    *ret_more = l.end.more;
+    return 0;
+}
+
+static int of_blobs(void *arg, const char *around, const char *name, const char *text) {
+    list *l = arg;
+    if (around[0] == '\0') l->is_list = strcmp(name, "EnumerationResults") == 0;
+    if (strcmp(around, "Blobs") == 0 && strcmp(name, "Blob") == 0) return object_ends(l);
+    if (strcmp(around, "Blob") == 0 && strcmp(name, "Name") == 0) return of_object(l, "Key", text);
+    if (strcmp(around, "Properties") == 0) {
+        if (strcmp(name, "Content-Length") == 0) l->length = cnk_store_number(text);
+        if (strcmp(name, "Last-Modified") == 0) l->time_ms = cnk_store_time_http(text);
+    } else if (strcmp(around, "EnumerationResults") == 0 && strcmp(name, "NextMarker") == 0) {
+        if (strlen(text) >= sizeof l->end.token) return CHRONIK_ECORRUPT;
+        copy(l->end.token, sizeof l->end.token, text);
+        l->end.more = text[0];
+    }
+    return 0;
+}
+
+int cnk_answers_blobs(const void *bytes, size_t len, cnk_store_each each, void *arg, cnk_list_end *ret_end) {
+    list l = {.each = each, .arg = arg, .length = -1, .time_ms = -1};
+    const int rc = walk_xml(bytes, len, of_blobs, &l);
+    if (rc || !l.is_list) return rc ? rc : CHRONIK_ECORRUPT;
+    *ret_end = l.end;
     return 0;
 }
 

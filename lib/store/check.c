@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/crc32c.h"
 #include "base/error.h"
 #include "base/mem.h"
 #include "base/rng.h"
@@ -23,17 +22,9 @@ typedef struct check {
     int64_t length, time_ms;
 } check;
 
-static int read_bytes(void *arg, uint64_t pos, void *buf, size_t len) {
-    memcpy(buf, (const uint8_t *)arg + pos, len);
-    return 0;
-}
-
 static int put(const check *c, const char *key, size_t len, uint32_t crc_change, int only_new, chronik_error *err) {
-    const chronik_store_body body = {.size = sizeof body,
-                                     .length = len,
-                                     .crc32c = cnk_crc32c(0, c->bytes, len) ^ crc_change,
-                                     .read = read_bytes,
-                                     .arg = c->bytes};
+    chronik_store_body body = cnk_store_body(c->bytes, len);
+    body.crc32c ^= crc_change;
     return c->ops->put(c->self, key, &body, only_new, err);
 }
 
@@ -74,7 +65,7 @@ static int keeps_objects(check *c) {
     if (rc == CHRONIK_EEXIST) return reads(c);
     if (rc) return rc;
     c->line(c->arg,
-            "It replaces objects though asked not to (put if absent): nothing will keep a second cluster out of it.");
+            "It replaces objects though asked not to (put if absent): it is unprotected against a second cluster.");
     return 1;
 }
 

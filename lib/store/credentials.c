@@ -1,4 +1,4 @@
-/* Where the keys come from. The first of these that is set is asked, and no other:
+/* The renewal of keys and tokens, and where the keys of S3 come from. The first of these that is set is asked, and no other:
  *
  *     options           an access key and a secret one; they do not end
  *     web identity      a token in a file, for which the security service (STS) gives keys to a role: Kubernetes
@@ -22,8 +22,8 @@ enum {
     NEAR_MS = 2000,
     FAR_MS = 10000,
     TRIES = 3,
-    FILE_MAX = 16384,
-    URL_MAX = 2048
+    FILE_MAX = CNK_KEYS_FILE_MAX,
+    URL_MAX = CNK_KEYS_URL_MAX
 };
 
 void cnk_credentials_init(cnk_credentials *c, const cnk_store_options *options, cnk_transfer *transfer) {
@@ -49,83 +49,86 @@ static int ask(cnk_credentials *c, const cnk_request *request, const char *who, 
         if (rc != CHRONIK_EAGAIN && (rc || ret_answer->status < 500)) break;
     }
     if (rc == CHRONIK_EAGAIN)
-        return cnk_error(err, CHRONIK_EACCES, 0,
-                         "there are no keys for the bucket (S3_ACCESS_KEY, S3_SECRET_KEY), and %s does not answer: %s",
-                         who, ret_answer->why);
+        return cnk_error(err, CHRONIK_EACCES, 0, "there are no keys for the bucket (%s), and %s does not answer: %s",
+                         c->source->variables, who, ret_answer->why);
     if (rc) return cnk_error(err, rc, 0, "%s cannot be asked for keys: %s", who, chronik_strerror(rc));
     if (ret_answer->status == 200) return 0;
     cnk_said said;
-    cnk_answers_error(ret_answer->text.data, ret_answer->text.len, &said);
+    c->source->read_error(ret_answer->text.data, ret_answer->text.len, &said);
     return cnk_error(err, CHRONIK_EACCES, 0, "%s gives no keys for the bucket: status %d %s %s", who,
                      ret_answer->status, said.code, said.message);
+}
+
+int cnk_credentials_post(cnk_credentials *c, const char *url, const char *accept, const cnk_writer *form,
+                         const char *who, chronik_error *err, cnk_answer *ret_answer) {
+    const char *const headers[] = {"content-type: application/x-www-form-urlencoded", accept, NULL};
+    *ret_answer = (cnk_answer){0};
+    if (form->error) return cnk_error(err, form->error, 0, "out of memory");
+    const chronik_store_body body = cnk_store_body(form->data, form->len);
+    const cnk_request request = {.method = "POST",
+                                 .url = url,
+                                 .headers = headers,
+                                 .body = &body,
+                                 .timeout_ms = FAR_MS,
+                                 .given_up = c->options->given_up};
+    return ask(c, &request, who, err, ret_answer);
+}
+
+int cnk_credentials_ask_near(cnk_credentials *c, const char *method, const char *url, const char *header,
+                             const char *who, chronik_error *err, cnk_answer *ret_answer) {
+    const char *const headers[] = {header, NULL};
+    const cnk_request request = {.method = method,
+                                 .url = url,
+                                 .headers = headers,
+                                 .timeout_ms = NEAR_MS,
+                                 .direct = true,
+                                 .given_up = c->options->given_up};
+    return ask(c, &request, who, err, ret_answer);
 }
 
 static int bad_answer(const char *who, chronik_error *err) {
     return cnk_error(err, CHRONIK_EACCES, 0, "%s gives no keys for the bucket: its answer has none", who);
 }
 
-/* A token, without the blanks and line ends behind it. Whatever is wrong with the file, no object is missing for that: EACCES. */
-static int read_token(const char *path, chronik_error *err, char ret_text[FILE_MAX]) {
+/* A missing file must not look like a missing object: EACCES. */
+int cnk_credentials_read(const char *path, bool one_line, chronik_error *err, char ret_text[CNK_KEYS_FILE_MAX]) {
     cnk_posix_disk disk = {.buffered = true};
     chronik_error why = CHRONIK_ERROR_INIT;
     chronik_file *file = NULL;
     int64_t n = cnk_posix_disk_ops.open(&disk, path, CHRONIK_OPEN_READ, &why, &file);
-    if (n == 0) n = cnk_posix_disk_ops.read(&disk, file, ret_text, FILE_MAX - 1, 0, &why);
+    if (n == 0) n = cnk_posix_disk_ops.read(&disk, file, ret_text, FILE_MAX, 0, &why);
     cnk_posix_disk_ops.close(&disk, file);
     if (n < 0) return cnk_error_because(err, n == CHRONIK_ENOMEM ? CHRONIK_ENOMEM : CHRONIK_EACCES, &why);
+    if (n == FILE_MAX)
+        return cnk_error(err, CHRONIK_EACCES, 0, "%s: credentials may have %d bytes", path, FILE_MAX - 1);
     size_t len = (size_t)n;
     while (len > 0 && strchr(" \t\r\n", ret_text[len - 1])) len--;
     ret_text[len] = '\0';
-    for (size_t i = 0; i < len; i++)
+    for (size_t i = 0; one_line && i < len; i++)
         if ((unsigned char)ret_text[i] < 0x20) return cnk_error(err, CHRONIK_EACCES, 0, "%s: this is no token", path);
     return 0;
 }
 
 /* ---- web identity ----------------------------------------------------------------------------------------------- */
 
-static int read_text(void *arg, uint64_t pos, void *buf, size_t len) {
-    memcpy(buf, (const char *)arg + pos, len);
-    return 0;
-}
-
-static void add_field(cnk_writer *out, const char *name, const char *value) {
-    cnk_write_bytes(out, name, strlen(name));
-    cnk_sign_encode(out, value, false);
-}
-
 static int from_identity(cnk_credentials *c, chronik_error *err, cnk_keys *ret_keys) {
     static const char who[] = "the security service (STS)";
-    static const char *const headers[] = {"content-type: application/x-www-form-urlencoded", "accept: application/xml",
-                                          NULL};
     const cnk_store_options *o = c->options;
     char token[FILE_MAX], url[URL_MAX];
     cnk_answer answer = {0};
     cnk_writer form;
-    int rc = read_token(o->identity_token_file, err, token);
+    int rc = cnk_credentials_read(o->identity_token_file, true, err, token);
     if (rc) return rc;
     if (o->sts_endpoint[0])
         snprintf(url, sizeof url, "%s", o->sts_endpoint);
     else
         snprintf(url, sizeof url, "https://sts.%s.amazonaws.com/", o->region);
     cnk_writer_growing(&form, 0);
-    add_field(&form, "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn=", o->role_arn);
-    add_field(&form, "&RoleSessionName=", o->role_session[0] ? o->role_session : "chronik");
-    add_field(&form, "&WebIdentityToken=", token);
-    if (form.error) {
-        rc = cnk_error(err, form.error, 0, "out of memory");
-        goto out;
-    }
-    const chronik_store_body body = {.size = sizeof body, .length = form.len, .read = read_text, .arg = form.data};
-    rc = ask(c,
-             &(cnk_request){.method = "POST",
-                            .url = url,
-                            .headers = headers,
-                            .body = &body,
-                            .timeout_ms = FAR_MS,
-                            .given_up = c->options->given_up},
-             who, err, &answer);
+    cnk_sign_field(&form, "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn=", o->role_arn);
+    cnk_sign_field(&form, "&RoleSessionName=", o->role_session[0] ? o->role_session : "chronik");
+    cnk_sign_field(&form, "&WebIdentityToken=", token);
+    rc = cnk_credentials_post(c, url, "accept: application/xml", &form, who, err, &answer);
     if (!rc && cnk_answers_keys_xml(answer.text.data, answer.text.len, ret_keys)) rc = bad_answer(who, err);
-out:
     cnk_answer_free(&answer);
     cnk_writer_free(&form);
     return rc;
@@ -133,8 +136,7 @@ out:
 
 /* ---- container -------------------------------------------------------------------------------------------------- */
 
-/* The token goes over plain HTTP to this machine and to the agents' own addresses alone. */
-static bool may_have_token(const char *url) {
+bool cnk_credentials_may_go(const char *url) {
     static const char *const near[] = {"http://127.",          "http://localhost",      "http://[::1]",
                                        "http://169.254.170.2", "http://169.254.170.23", "http://[fd00:ec2::23]"};
     if (strncmp(url, "https://", 8) == 0) return true;
@@ -158,23 +160,15 @@ static int from_container(cnk_credentials *c, chronik_error *err, cnk_keys *ret_
         snprintf(url, sizeof url, "%s%s", o->container_endpoint, o->container_path);
     else
         snprintf(url, sizeof url, "%s", o->container_uri);
-    if (!may_have_token(url))
+    if (!cnk_credentials_may_go(url))
         return cnk_error(err, CHRONIK_EACCES, 0, "%s: keys are asked for over https alone, but on this machine", url);
     if (o->container_token_file[0])
-        rc = read_token(o->container_token_file, err, token);
+        rc = cnk_credentials_read(o->container_token_file, true, err, token);
     else
         snprintf(token, sizeof token, "%s", o->container_token);
     if (rc) return rc;
     snprintf(header, sizeof header, "authorization: %s", token);
-    const char *const headers[] = {token[0] ? header : NULL, NULL};
-    rc = ask(c,
-             &(cnk_request){.method = "GET",
-                            .url = url,
-                            .headers = headers,
-                            .timeout_ms = NEAR_MS,
-                            .direct = true,
-                            .given_up = c->options->given_up},
-             who, err, &answer);
+    rc = cnk_credentials_ask_near(c, "GET", url, token[0] ? header : NULL, who, err, &answer);
     if (!rc && cnk_keys_json((const char *)answer.text.data, answer.text.len, ret_keys)) rc = bad_answer(who, err);
     cnk_answer_free(&answer);
     return rc;
@@ -186,18 +180,10 @@ static int from_container(cnk_credentials *c, chronik_error *err, cnk_keys *ret_
 static int ask_machine(cnk_credentials *c, const char *method, const char *path, const char *header, chronik_error *err,
                        char *ret_text, size_t size) {
     static const char who[] = "the machine's metadata service";
-    const char *const headers[] = {header, NULL};
     char url[URL_MAX];
     cnk_answer answer;
     snprintf(url, sizeof url, "%s%s", c->options->metadata_endpoint, path);
-    int rc = ask(c,
-                 &(cnk_request){.method = method,
-                                .url = url,
-                                .headers = headers,
-                                .timeout_ms = NEAR_MS,
-                                .direct = true,
-                                .given_up = c->options->given_up},
-                 who, err, &answer);
+    int rc = cnk_credentials_ask_near(c, method, url, header, who, err, &answer);
     if (!rc && (answer.text.len == 0 || answer.text.len >= size)) rc = bad_answer(who, err);
     if (!rc) snprintf(ret_text, size, "%s", (const char *)answer.text.data);
     cnk_answer_free(&answer);
@@ -222,27 +208,40 @@ static int from_machine(cnk_credentials *c, chronik_error *err, cnk_keys *ret_ke
 
 static int fetch(cnk_credentials *c, chronik_error *err, cnk_keys *ret_keys) {
     const cnk_store_options *o = c->options;
+    if (o->access_key[0] && o->secret_key[0]) {
+        *ret_keys = (cnk_keys){.end_ms = INT64_MAX};
+        if (cnk_keys_set(ret_keys, "AccessKeyId", o->access_key) ||
+            cnk_keys_set(ret_keys, "SecretAccessKey", o->secret_key) ||
+            cnk_keys_set(ret_keys, "SessionToken", o->session_token))
+            return cnk_error(err, CHRONIK_EACCES, 0, "the keys for the bucket are too long to be any");
+        return 0;
+    }
     if (o->role_arn[0] && o->identity_token_file[0]) return from_identity(c, err, ret_keys);
     if (o->container_path[0] || o->container_uri[0]) return from_container(c, err, ret_keys);
     if (!o->metadata_disabled) return from_machine(c, err, ret_keys);
     return cnk_error(err, CHRONIK_EACCES, 0, "there are no keys for the bucket: set S3_ACCESS_KEY and S3_SECRET_KEY");
 }
 
+const cnk_keys_source cnk_keys_of_aws = {"S3_ACCESS_KEY, S3_SECRET_KEY", fetch, cnk_answers_error};
+
 /* Without the mutex, which the caller has. */
 static int renew(cnk_credentials *c, chronik_error *err) {
     cnk_keys keys;
     c->fetching = true;
     pthread_mutex_unlock(&c->mutex);
-    const int rc = fetch(c, err, &keys);
+    const int rc = c->source->fetch(c, err, &keys);
     pthread_mutex_lock(&c->mutex);
     c->fetching = false;
+    /* Metadata services hand out the same token until shortly before its end. */
+    const bool same = rc == 0 && strcmp(keys.access_key, c->keys.access_key) == 0 &&
+                      strcmp(keys.session_token, c->keys.session_token) == 0;
     if (rc == 0) c->keys = keys;
-    c->next_ms = rc ? cnk_store_now_ms() + REST_MS : 0;
+    c->next_ms = rc || same ? cnk_store_now_ms() + REST_MS : 0;
     pthread_cond_broadcast(&c->fetched);
     return rc;
 }
 
-static bool valid(const cnk_credentials *c) { return c->keys.access_key[0] && cnk_store_now_ms() < c->keys.end_ms; }
+static bool valid(const cnk_credentials *c) { return cnk_store_now_ms() < c->keys.end_ms; }
 
 static bool due(const cnk_credentials *c) {
     const int64_t now = cnk_store_now_ms();
@@ -250,14 +249,9 @@ static bool due(const cnk_credentials *c) {
 }
 
 int cnk_credentials_get(cnk_credentials *c, chronik_error *err, cnk_keys *ret_keys) {
-    const cnk_store_options *o = c->options;
     int rc = 0;
-    if (o->access_key[0] && o->secret_key[0]) {
-        *ret_keys = (cnk_keys){.end_ms = INT64_MAX};
-        if (cnk_keys_set(ret_keys, "AccessKeyId", o->access_key) ||
-            cnk_keys_set(ret_keys, "SecretAccessKey", o->secret_key) ||
-            cnk_keys_set(ret_keys, "SessionToken", o->session_token))
-            return cnk_error(err, CHRONIK_EACCES, 0, "the keys for the bucket are too long to be any");
+    if (!c->source) {
+        *ret_keys = (cnk_keys){0};
         return 0;
     }
     pthread_mutex_lock(&c->mutex);

@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 
 #include "base/bytes.h"
+#include "base/json.h"
 #include "store/store.h"
 
 enum { CNK_STORE_KEY_MAX = 900, CNK_STORE_PREFIX_MAX = 100 }; /* bytes; S3 takes 1,024 in all */
@@ -15,17 +16,22 @@ enum { CNK_STORE_KEY_MAX = 900, CNK_STORE_PREFIX_MAX = 100 }; /* bytes; S3 takes
 int cnk_store_key_check(const char *key, chronik_error *err);
 
 int cnk_store_local_open(const char *directory, chronik_error *err, cnk_store *ret_store); /* local.c */
-int cnk_store_s3_open(const char *place, const cnk_store_options *options, chronik_error *err,
-                      cnk_store *ret_store); /* s3.c */
+
+typedef struct cnk_dialect cnk_dialect; /* bucket.h */
+extern const cnk_dialect cnk_dialect_s3, cnk_dialect_gcs, cnk_dialect_azure;
+/* place: "bucket/prefix" */
+int cnk_bucket_open(const cnk_dialect *dialect, const char *place, const cnk_store_options *options, chronik_error *err,
+                    cnk_store *ret_store);
 
 /* ---- times.c: Unix time in ms ----------------------------------------------------------------------------------- */
 
-enum { CNK_STORE_TIME_BYTES = 17 };
+enum { CNK_STORE_TIME_BYTES = 17, CNK_STORE_DATE_BYTES = 80 };
 
 int64_t cnk_store_now_ms(void);
 int64_t cnk_store_time_iso(const char *text);  /* 2026-12-24T02:22:46.123Z; -1: it is none */
 int64_t cnk_store_time_http(const char *text); /* Thu, 24 Dec 2026 02:22:46 GMT (RFC 9110, section 5.6.7); -1 */
 void cnk_store_time_amz(int64_t time_ms, char ret_text[CNK_STORE_TIME_BYTES]); /* 20261224T022246Z */
+void cnk_store_date_http(int64_t time_ms, char ret_text[CNK_STORE_DATE_BYTES]);
 
 /* ---- transfer.c: one HTTP request and its answer, through libcurl ------------------------------------------------ */
 
@@ -62,6 +68,7 @@ typedef struct cnk_answer {
  * answer is to be freed in any case. */
 int cnk_transfer_run(cnk_transfer *transfer, const cnk_request *request, cnk_answer *ret_answer);
 void cnk_answer_free(cnk_answer *answer);
+int64_t cnk_store_number(const char *text); /* decimal and not negative; else -1 */
 
 /* Test builds reach this machine alone, so that no test asks a cloud's metadata service for keys. */
 bool cnk_transfer_may_reach(const struct sockaddr *address);
@@ -69,7 +76,7 @@ bool cnk_transfer_may_reach(const struct sockaddr *address);
 /* ---- sign.c: Signature Version 4 --------------------------------------------------------------------------------- */
 
 #define CNK_SIGN_UNSIGNED "UNSIGNED-PAYLOAD"
-enum { CNK_SIGN_MAX = 1024 };
+enum { CNK_SIGN_MAX = 1024, CNK_SIGN_CRC_BYTES = 9 };
 
 typedef struct cnk_sign {
     const char *method, *path, *query; /* encoded, as they are sent; the query's parts in order */
@@ -83,6 +90,11 @@ typedef struct cnk_sign {
 int cnk_sign_v4(const cnk_sign *sign, char ret_header[CNK_SIGN_MAX]);
 /* Appends the text percent-encoded; slashes stay where it is a path. */
 void cnk_sign_encode(cnk_writer *out, const char *text, bool path);
+void cnk_sign_add(cnk_writer *out, const char *text);                      /* as it is */
+void cnk_sign_field(cnk_writer *out, const char *name, const char *value); /* the name as it is, the value encoded */
+void cnk_sign_headers(cnk_writer *out, const char *const *headers);        /* "name:value", a line each */
+void cnk_sign_base64(const void *bytes, size_t len, char *ret_text, size_t size); /* len > 0; the text must fit */
+void cnk_sign_crc(uint32_t crc, char ret_text[CNK_SIGN_CRC_BYTES]);               /* big-endian, in base64 */
 
 /* ---- answers.c: what stores say ---------------------------------------------------------------------------------- */
 
@@ -94,12 +106,31 @@ typedef struct cnk_said {
 /* An answer that is no error's leaves all empty. */
 void cnk_answers_error(const void *xml, size_t len, cnk_said *ret_said);
 
-/* A page of a list: `each` as in chronik_store_ops. ECORRUPT: it is none. */
-int cnk_answers_list(const void *xml, size_t len, int (*each)(void *arg, const chronik_store_object *object), void *arg,
-                     bool *ret_more);
+typedef int (*cnk_store_each)(void *arg, const chronik_store_object *object); /* as in chronik_store_ops */
+
+typedef struct cnk_list_end {
+    bool more;
+    char token[4096]; /* asks for the next page */
+} cnk_list_end;
+
+/* A page of a list, of S3 and of Azure. ECORRUPT: it is none. */
+int cnk_answers_list(const void *xml, size_t len, cnk_store_each each, void *arg, bool *ret_more);
+int cnk_answers_blobs(const void *xml, size_t len, cnk_store_each each, void *arg, cnk_list_end *ret_end);
+
+/* ---- answers_json.c: the same of Google, and of OAuth 2.0 -------------------------------------------------------- */
+
+/* Begins the arena, which is to be freed in any case. ECORRUPT, ENOMEM. */
+int cnk_answers_json(const void *json, size_t len, cnk_arena *arena, const cnk_json_value **ret_root);
+/* A member that is a string or a number; "" if there is none, or if it contains NUL. `object` may be NULL. */
+const char *cnk_answers_member(const cnk_json_value *object, const char *name);
+void cnk_answers_error_json(const void *json, size_t len, cnk_said *ret_said);
+int cnk_answers_items(const void *json, size_t len, cnk_store_each each, void *arg, cnk_list_end *ret_end);
 
 /* ---- credentials.c ------------------------------------------------------------------------------------------------ */
 
+enum { CNK_KEYS_FILE_MAX = 16384, CNK_KEYS_URL_MAX = 2048 };
+
+/* A bearer token is a session_token alone. */
 typedef struct cnk_keys {
     char access_key[256], secret_key[256], session_token[8192];
     int64_t end_ms; /* INT64_MAX: they do not end */
@@ -109,22 +140,49 @@ typedef struct cnk_keys {
 int cnk_keys_set(cnk_keys *keys, const char *name, const char *text);
 int cnk_answers_keys_xml(const void *xml, size_t len, cnk_keys *ret_keys); /* of STS. ECORRUPT */
 int cnk_keys_json(const char *text, size_t len, cnk_keys *ret_keys);       /* of containers and machines. ECORRUPT */
+int cnk_answers_token(const void *json, size_t len, int64_t now_ms,
+                      cnk_keys *ret_keys); /* of OAuth. ECORRUPT, ENOMEM */
 
-typedef struct cnk_credentials {
+typedef struct cnk_credentials cnk_credentials;
+
+/* One cloud's way to its keys. */
+typedef struct cnk_keys_source {
+    const char *variables; /* that hold keys, for messages */
+    int (*fetch)(cnk_credentials *c, chronik_error *err, cnk_keys *ret_keys);
+    void (*read_error)(const void *text, size_t len, cnk_said *ret_said);
+} cnk_keys_source;
+extern const cnk_keys_source cnk_keys_of_aws, cnk_keys_of_google, cnk_keys_of_azure; /* the last two: tokens.c */
+
+struct cnk_credentials {
+    const cnk_keys_source *source; /* NULL: the keys are empty */
     const cnk_store_options *options;
     cnk_transfer *transfer;
     pthread_mutex_t mutex;
     pthread_cond_t fetched;
     bool fetching;
     int64_t next_ms; /* when to ask again after a failure */
-    cnk_keys keys;   /* access_key "": none yet */
-} cnk_credentials;
+    cnk_keys keys;   /* end_ms 0: none yet */
+};
 
 void cnk_credentials_init(cnk_credentials *c, const cnk_store_options *options, cnk_transfer *transfer);
 void cnk_credentials_free(cnk_credentials *c);
 /* Copies keys that are valid now. May ask others for them. EACCES: there are none; EAGAIN. */
 int cnk_credentials_get(cnk_credentials *c, chronik_error *err, cnk_keys *ret_keys);
 void cnk_credentials_refused(cnk_credentials *c); /* the store says that they have ended */
+
+/* For sources. Both fail with EACCES unless the status is 200, and name `who`. The answer is to be freed in any case. */
+int cnk_credentials_post(cnk_credentials *c, const char *url, const char *accept, const cnk_writer *form,
+                         const char *who, chronik_error *err, cnk_answer *ret_answer);
+/* Asks a service of this machine, through no proxy. `header` may be NULL. */
+int cnk_credentials_ask_near(cnk_credentials *c, const char *method, const char *url, const char *header,
+                             const char *who, chronik_error *err, cnk_answer *ret_answer);
+/* A file's text without white space at its end. one_line: control characters are refused. EACCES, ENOMEM. */
+int cnk_credentials_read(const char *path, bool one_line, chronik_error *err, char ret_text[CNK_KEYS_FILE_MAX]);
+/* Secrets go over plain HTTP only to this machine and to containers' agents. */
+bool cnk_credentials_may_go(const char *url);
+
+/* The system's entropy, in the form that mbedtls asks for (tokens.c). 0 or -1. */
+int cnk_store_random(void *unused, uint8_t *ret_bytes, size_t len);
 
 /* ---- verdict.c: what to do after an answer ------------------------------------------------------------------------ */
 
@@ -133,6 +191,7 @@ typedef enum cnk_then {
     CNK_THEN_AGAIN, /* after a pause */
     CNK_THEN_CLOCK, /* with the store's time */
     CNK_THEN_KEYS,  /* with new keys */
+    CNK_THEN_LIST,  /* the object is missing only if the list lacks it too */
     CNK_THEN_REST   /* it stays so until somebody acts */
 } cnk_then;
 
@@ -144,6 +203,7 @@ typedef struct cnk_verdict {
 
 /* `code`: the error's, "" where there is none. */
 cnk_verdict cnk_verdict_of(int status, const char *code);
+cnk_verdict cnk_verdict_of_azure(int status, const char *code);
 /* Full jitter: anything from nothing to what doubles with each try (0, 1, …) and ends at the largest. */
 uint32_t cnk_verdict_pause(uint32_t tries, uint32_t min_ms, uint32_t max_ms, uint64_t random);
 

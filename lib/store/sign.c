@@ -1,8 +1,9 @@
 /* AWS Signature Version 4, for requests to S3 whose signature travels in a header ("Authenticating Requests: Using the Authorization
- * Header"). The hashes are mbedtls's. */
+ * Header"). Also the encodings that all dialects use. The hashes are mbedtls's. */
 #include <stdio.h>
 #include <string.h>
 
+#include <mbedtls/base64.h>
 #include <mbedtls/md.h>
 
 #include "base/assert.h"
@@ -24,7 +25,31 @@ void cnk_sign_encode(cnk_writer *out, const char *text, bool path) {
     }
 }
 
-static void add(cnk_writer *w, const char *text) { cnk_write_bytes(w, text, strlen(text)); }
+void cnk_sign_add(cnk_writer *out, const char *text) { cnk_write_bytes(out, text, strlen(text)); }
+
+void cnk_sign_field(cnk_writer *out, const char *name, const char *value) {
+    cnk_sign_add(out, name);
+    cnk_sign_encode(out, value, false);
+}
+
+void cnk_sign_headers(cnk_writer *out, const char *const *headers) {
+    for (const char *const *header = headers; *header; header++) {
+        const size_t n = strcspn(*header, ":") + 1;
+        cnk_write_bytes(out, *header, n);
+        cnk_sign_add(out, *header + n + strspn(*header + n, " "));
+        cnk_sign_add(out, "\n");
+    }
+}
+
+void cnk_sign_base64(const void *bytes, size_t len, char *ret_text, size_t size) {
+    size_t written;
+    CNK_ASSERT(mbedtls_base64_encode((uint8_t *)ret_text, size, &written, bytes, len) == 0);
+}
+
+void cnk_sign_crc(uint32_t crc, char ret_text[CNK_SIGN_CRC_BYTES]) {
+    const uint8_t bytes[] = {(uint8_t)(crc >> 24), (uint8_t)(crc >> 16), (uint8_t)(crc >> 8), (uint8_t)crc};
+    cnk_sign_base64(bytes, sizeof bytes, ret_text, CNK_SIGN_CRC_BYTES);
+}
 
 static const mbedtls_md_info_t *sha256(void) { return mbedtls_md_info_from_type(MBEDTLS_MD_SHA256); }
 
@@ -58,14 +83,9 @@ static int hash_request(const cnk_sign *s, const char *names, char ret_hash[HEX_
     uint8_t digest[HASH_BYTES];
     cnk_writer w;
     cnk_writer_growing(&w, 0);
-    for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) add(&w, lines[i]), add(&w, "\n");
-    for (const char *const *header = s->headers; *header; header++) {
-        const size_t n = strcspn(*header, ":") + 1;
-        cnk_write_bytes(&w, *header, n);
-        add(&w, *header + n + strspn(*header + n, " "));
-        add(&w, "\n");
-    }
-    add(&w, "\n"), add(&w, names), add(&w, "\n"), add(&w, s->payload);
+    for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) cnk_sign_add(&w, lines[i]), cnk_sign_add(&w, "\n");
+    cnk_sign_headers(&w, s->headers);
+    cnk_sign_add(&w, "\n"), cnk_sign_add(&w, names), cnk_sign_add(&w, "\n"), cnk_sign_add(&w, s->payload);
     const int rc = w.error || mbedtls_md(sha256(), w.data, w.len, digest) ? CHRONIK_ENOMEM : 0;
     cnk_writer_free(&w);
     if (rc == 0) put_hex(digest, ret_hash);

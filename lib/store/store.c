@@ -4,10 +4,32 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/crc32c.h"
 #include "base/error.h"
 #include "store/internal.h"
 
 enum { TIMEOUT_MS = 60000, PAUSE_MIN_MS = 100, PAUSE_MAX_MS = 10000 };
+
+static const struct service {
+    const char *backend, *scheme; /* a URL may begin with either */
+    const cnk_dialect *dialect;
+    cnk_conf_id bucket, prefix;
+} services[] = {{"s3", "s3", &cnk_dialect_s3, CNK_CONF_S3_BUCKET, CNK_CONF_S3_PREFIX},
+                {"gcs", "gs", &cnk_dialect_gcs, CNK_CONF_GCS_BUCKET, CNK_CONF_GCS_PREFIX},
+                {"azure", "az", &cnk_dialect_azure, CNK_CONF_AZURE_CONTAINER, CNK_CONF_AZURE_PREFIX}};
+
+static const struct service *service_named(const char *name) {
+    for (size_t i = 0; i < sizeof services / sizeof *services; i++)
+        if (strcmp(services[i].backend, name) == 0 || strcmp(services[i].scheme, name) == 0) return &services[i];
+    return NULL;
+}
+
+static const struct service *service_of(const char *url) {
+    char scheme[8] = "";
+    const char *end = strstr(url, "://");
+    if (end && (size_t)(end - url) < sizeof scheme) memcpy(scheme, url, (size_t)(end - url));
+    return service_named(scheme);
+}
 
 void cnk_store_options_of(const cnk_conf *conf, cnk_store_options *ret_options) {
     *ret_options = (cnk_store_options){.endpoint = cnk_conf_text(conf, CNK_CONF_S3_ENDPOINT),
@@ -29,6 +51,22 @@ void cnk_store_options_of(const cnk_conf *conf, cnk_store_options *ret_options) 
                                        .container_token_file = cnk_conf_text(conf, CNK_CONF_S3_CONTAINER_TOKEN_FILE),
                                        .metadata_endpoint = cnk_conf_text(conf, CNK_CONF_S3_METADATA_ENDPOINT),
                                        .metadata_disabled = cnk_conf_bool(conf, CNK_CONF_S3_METADATA_DISABLED),
+                                       .gcs.endpoint = cnk_conf_text(conf, CNK_CONF_GCS_ENDPOINT),
+                                       .gcs.credentials_file = cnk_conf_text(conf, CNK_CONF_GCS_CREDENTIALS),
+                                       .gcs.metadata_host = cnk_conf_text(conf, CNK_CONF_GCS_METADATA_HOST),
+                                       .gcs.metadata_disabled = cnk_conf_bool(conf, CNK_CONF_GCS_METADATA_DISABLED),
+                                       .azure.endpoint = cnk_conf_text(conf, CNK_CONF_AZURE_ENDPOINT),
+                                       .azure.account = cnk_conf_text(conf, CNK_CONF_AZURE_ACCOUNT),
+                                       .azure.key = cnk_conf_text(conf, CNK_CONF_AZURE_KEY),
+                                       .azure.sas = cnk_conf_text(conf, CNK_CONF_AZURE_SAS),
+                                       .azure.tenant = cnk_conf_text(conf, CNK_CONF_AZURE_TENANT),
+                                       .azure.client = cnk_conf_text(conf, CNK_CONF_AZURE_CLIENT),
+                                       .azure.client_secret = cnk_conf_text(conf, CNK_CONF_AZURE_CLIENT_SECRET),
+                                       .azure.token_file = cnk_conf_text(conf, CNK_CONF_AZURE_TOKEN_FILE),
+                                       .azure.authority = cnk_conf_text(conf, CNK_CONF_AZURE_AUTHORITY),
+                                       .azure.metadata_endpoint = cnk_conf_text(conf, CNK_CONF_AZURE_METADATA_ENDPOINT),
+                                       .azure.emulator = cnk_conf_bool(conf, CNK_CONF_AZURE_EMULATOR),
+                                       .azure.metadata_disabled = cnk_conf_bool(conf, CNK_CONF_AZURE_METADATA_DISABLED),
                                        .timeout_ms = TIMEOUT_MS,
                                        .pause_min_ms = PAUSE_MIN_MS,
                                        .pause_max_ms = PAUSE_MAX_MS};
@@ -36,38 +74,55 @@ void cnk_store_options_of(const cnk_conf *conf, cnk_store_options *ret_options) 
 
 int cnk_store_url_of(const cnk_conf *conf, char *ret_url, size_t size) {
     int len;
-    const char *backend = cnk_conf_text(conf, CNK_CONF_STORE_BACKEND), *url = cnk_conf_text(conf, CNK_CONF_STORE_URL);
+    const struct service *s = service_named(cnk_conf_text(conf, CNK_CONF_STORE_BACKEND));
+    const char *url = cnk_conf_text(conf, CNK_CONF_STORE_URL);
     if (!url[0]) url = cnk_conf_text(conf, CNK_CONF_RECOVER_FROM);
     if (url[0])
         len = snprintf(ret_url, size, "%s", url);
-    else if (strcmp(backend, "s3") == 0)
-        len = snprintf(ret_url, size, "s3://%s/%s", cnk_conf_text(conf, CNK_CONF_S3_BUCKET),
-                       cnk_conf_text(conf, CNK_CONF_S3_PREFIX));
-    else if (strcmp(backend, "local") == 0)
-        len = snprintf(ret_url, size, "%s", cnk_conf_text(conf, CNK_CONF_LOCAL_STORAGE_PATH));
+    else if (s)
+        len = snprintf(ret_url, size, "%s://%s/%s", s->scheme, cnk_conf_text(conf, s->bucket),
+                       cnk_conf_text(conf, s->prefix));
     else
-        len = snprintf(ret_url, size, "%s://", backend);
+        len = snprintf(ret_url, size, "%s", cnk_conf_text(conf, CNK_CONF_LOCAL_STORAGE_PATH));
     return len < (int)size ? 0 : CHRONIK_ETOOLARGE;
 }
 
 bool cnk_store_wanted(const cnk_conf *conf) {
     return cnk_conf_text(conf, CNK_CONF_STORE_URL)[0] || cnk_conf_text(conf, CNK_CONF_RECOVER_FROM)[0] ||
-           strcmp(cnk_conf_text(conf, CNK_CONF_STORE_BACKEND), "s3") == 0 ||
+           service_named(cnk_conf_text(conf, CNK_CONF_STORE_BACKEND)) ||
            cnk_conf_source_of(conf, CNK_CONF_LOCAL_STORAGE_PATH) != CNK_CONF_FROM_DEFAULT;
 }
 
 int cnk_store_open(const char *url, const cnk_store_options *options, chronik_error *err, cnk_store *ret_store) {
-    if (strncmp(url, "s3://", 5) == 0) return cnk_store_s3_open(url + 5, options, err, ret_store);
+    const struct service *s = service_of(url);
+    if (s) return cnk_bucket_open(s->dialect, url + strcspn(url, ":") + 3, options, err, ret_store);
     if (strncmp(url, "file:///", 8) == 0) return cnk_store_local_open(url + 7, err, ret_store);
     if (strstr(url, "://") || !url[0])
         return cnk_error(err, CHRONIK_EINVAL, 0,
-                         "'%s' is no store: it is like s3://bucket/prefix, file:///directory, or a path", url);
+                         "'%s' is no store: it is like s3://bucket/prefix, gs://bucket/prefix, az://container/prefix, "
+                         "file:///directory, or a path",
+                         url);
     return cnk_store_local_open(url, err, ret_store);
 }
 
 void cnk_store_close(cnk_store *store) {
     if (store->free) store->free(store->self);
     *store = (cnk_store){0};
+}
+
+const char *cnk_store_kind(const char *url) {
+    const struct service *s = service_of(url);
+    return s ? s->backend : "directory";
+}
+
+static int read_memory(void *arg, uint64_t pos, void *buf, size_t len) {
+    memcpy(buf, (const uint8_t *)arg + pos, len);
+    return 0;
+}
+
+chronik_store_body cnk_store_body(const void *bytes, size_t len) {
+    return (chronik_store_body){sizeof(chronik_store_body), len, cnk_crc32c(0, bytes, len), read_memory,
+                                (void *)(uintptr_t)bytes};
 }
 
 /* The length of the character that begins here (RFC 3629); 0: there is none. */

@@ -22,6 +22,15 @@ typedef struct cnk_store_options {
     const char *container_uri, *container_path, *container_endpoint, *container_token, *container_token_file;
     const char *metadata_endpoint;
     bool metadata_disabled;
+    struct {
+        const char *endpoint, *credentials_file, *metadata_host;
+        bool metadata_disabled;
+    } gcs;
+    struct {
+        const char *endpoint, *account, *key, *sas;
+        const char *tenant, *client, *client_secret, *token_file, *authority, *metadata_endpoint;
+        bool emulator, metadata_disabled;
+    } azure;
     /* What an operation and all its tries may take; one that moves many bytes has more. */
     uint32_t timeout_ms;
     uint32_t pause_min_ms, pause_max_ms; /* between tries */
@@ -44,10 +53,14 @@ typedef struct cnk_store {
     void (*free)(void *self);
 } cnk_store; /* zeroed: none */
 
-/* s3://bucket/prefix, file:///directory, or a path. The directory has to be there. Nothing is asked of a bucket yet. EINVAL, ENOTFOUND,
+/* s3://, gs:// or az://bucket/prefix, file:///directory, or a path. The directory has to be there. Nothing is asked of a bucket yet. EINVAL, ENOTFOUND,
  * EUNSUPPORTED (a library is missing), ENOMEM. */
 int cnk_store_open(const char *url, const cnk_store_options *options, chronik_error *err, cnk_store *ret_store);
-void cnk_store_close(cnk_store *store); /* accepts none */
+void cnk_store_close(cnk_store *store);      /* accepts none */
+const char *cnk_store_kind(const char *url); /* s3, gcs, azure or directory; static */
+
+/* The body of an object that is in memory, with its CRC. It borrows the bytes. */
+chronik_store_body cnk_store_body(const void *bytes, size_t len);
 
 /* A store's objects as files that can be opened and read, by their keys: an io like the host's, but for its disk. Of a store that is none nothing
  * can be opened. ahead: who reads on has the next part on its way, by jobs; readers wait for these. */

@@ -5,6 +5,8 @@
 
 #include "store/internal.h"
 
+static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec", days[] = "SunMonTueWedThuFriSat";
+
 int64_t cnk_store_now_ms(void) {
     struct timespec t;
     clock_gettime(CLOCK_REALTIME, &t);
@@ -36,7 +38,6 @@ int64_t cnk_store_time_iso(const char *text) {
 }
 
 int64_t cnk_store_time_http(const char *text) {
-    static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
     struct tm tm = {0};
     int year, at = 0;
     char name[4];
@@ -53,4 +54,12 @@ void cnk_store_time_amz(int64_t time_ms, char ret_text[CNK_STORE_TIME_BYTES]) {
     struct tm tm;
     gmtime_r(&seconds, &tm);
     strftime(ret_text, CNK_STORE_TIME_BYTES, "%Y%m%dT%H%M%SZ", &tm);
+}
+
+/* Not by strftime, whose names follow the host's locale. */
+void cnk_store_date_http(int64_t time_ms, char ret_text[CNK_STORE_DATE_BYTES]) {
+    struct tm tm;
+    gmtime_r(&(time_t){(time_t)(time_ms / 1000)}, &tm);
+    snprintf(ret_text, CNK_STORE_DATE_BYTES, "%.3s, %02d %.3s %d %02d:%02d:%02d GMT", &days[3 * (size_t)tm.tm_wday],
+             tm.tm_mday, &months[3 * (size_t)tm.tm_mon], tm.tm_year + 1900, tm.tm_hour, tm.tm_min, tm.tm_sec);
 }

@@ -181,7 +181,7 @@ static bool value_of(const char *line, size_t len, const char *name, char *ret_v
     return true;
 }
 
-static int64_t number_of(const char *text) {
+int64_t cnk_store_number(const char *text) {
     char *end;
     errno = 0;
     const long long n = strtoll(text, &end, 10);
@@ -199,9 +199,9 @@ static size_t on_header(char *line, size_t size, size_t count, void *arg) {
         a->length = -1;
     } else if (value_of(line, len, "content-range", value, sizeof value)) { /* bytes 0-9/100 */
         const char *whole = strchr(value, '/');
-        a->length = whole ? number_of(whole + 1) : -1;
+        a->length = whole ? cnk_store_number(whole + 1) : -1;
     } else if (value_of(line, len, "content-length", value, sizeof value)) {
-        if (a->status == 200) a->length = number_of(value);
+        if (a->status == 200) a->length = cnk_store_number(value);
     } else if (value_of(line, len, "date", value, sizeof value)) {
         a->date_ms = cnk_store_time_http(value);
     } else if (value_of(line, len, "x-amz-bucket-region", value, sizeof value)) {

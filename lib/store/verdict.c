@@ -29,8 +29,27 @@ static const struct known {
     {"XAmzContentChecksumMismatch", {CHRONIK_ECORRUPT, CNK_THEN_END, "the bytes do not fit their checksum"}},
     {"EntityTooLarge", {CHRONIK_ETOOLARGE, CNK_THEN_END, "the object is larger than the store takes"}},
     {"NotImplemented", {CHRONIK_EUNSUPPORTED, CNK_THEN_END, "the store cannot do that"}},
+}, azure_codes[] = {
+    {"AuthenticationFailed", {CHRONIK_EACCES, CNK_THEN_KEYS,
+                              "the credentials are wrong or have expired: check AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN"}},
+    {"InvalidAuthenticationInfo", {CHRONIK_EACCES, CNK_THEN_KEYS, "the store refuses the token: check AZURE_TENANT_ID"}},
+    {"AuthorizationFailure", {CHRONIK_EACCES, CNK_THEN_REST,
+                              "access is denied: check AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN, and the account's network rules"}},
+    {"AuthorizationPermissionMismatch", {CHRONIK_EACCES, CNK_THEN_END,
+                                         "access is denied: an identity needs the role Storage Blob Data Contributor, a SAS the permissions rwdl"}},
+    {"ContainerNotFound", {CHRONIK_EACCES, CNK_THEN_REST, "there is no such container: make it, or correct its name"}},
+    {"BlobNotFound", {CHRONIK_ENOTFOUND, CNK_THEN_END, "there is no such object"}},
+    {"BlobAlreadyExists", {CHRONIK_EEXIST, CNK_THEN_END, "there is such an object already"}},
+    {"Md5Mismatch", {CHRONIK_ECORRUPT, CNK_THEN_END, "the bytes do not fit their checksum"}},
+    {"RequestBodyTooLarge", {CHRONIK_ETOOLARGE, CNK_THEN_END, "the object is larger than the store takes"}},
 };
 /* clang-format on */
+
+cnk_verdict cnk_verdict_of_azure(int status, const char *code) {
+    for (size_t i = 0; i < sizeof azure_codes / sizeof *azure_codes; i++)
+        if (strcmp(azure_codes[i].code, code) == 0) return azure_codes[i].verdict;
+    return cnk_verdict_of(status, "");
+}
 
 cnk_verdict cnk_verdict_of(int status, const char *code) {
     if (status >= 200 && status < 300) return (cnk_verdict){0, CNK_THEN_END, ""};

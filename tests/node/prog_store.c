@@ -9,7 +9,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/crc32c.h"
 #include "base/rng.h"
 #include "store/store.h"
 
@@ -24,17 +23,8 @@ static void fail(const char *what, int64_t rc, const chronik_error *err) {
     failures++;
 }
 
-static int read_bytes(void *arg, uint64_t pos, void *buf, size_t len) {
-    memcpy(buf, (const uint8_t *)arg + pos, len);
-    return 0;
-}
-
 static int put(const char *key, size_t at, size_t len, int only_new, chronik_error *err) {
-    const chronik_store_body body = {.size = sizeof body,
-                                     .length = len,
-                                     .crc32c = cnk_crc32c(0, bytes + at, len),
-                                     .read = read_bytes,
-                                     .arg = bytes + at};
+    const chronik_store_body body = cnk_store_body(bytes + at, len);
     return store.ops->put(store.self, key, &body, only_new, err);
 }
 
@@ -107,6 +97,9 @@ int main(int argc, char **argv) {
         if (winners[i] != 1) fail("writers that were told that theirs is the new object", winners[i], &err);
     rc = store.ops->list(store.self, "small/", NULL, on_small, &count, &err);
     if (rc || count != SMALL) fail("list", count, &err);
+    count = 51;
+    rc = store.ops->list(store.self, "small/", "small/0050", on_small, &count, &err);
+    if (rc || count != SMALL) fail("list behind a key", count, &err);
     rc = store.ops->list(store.self, "", NULL, remove_it, &err, &err);
     if (rc) fail("remove all", rc, &err);
     cnk_store_close(&store);

@@ -252,7 +252,7 @@ START_TEST(which_urls_are_stores) {
     cnk_store_close(&other);
     snprintf(url, sizeof url, "%s/none", dir);
     ck_assert_int_eq(cnk_store_open(url, &options, &err, &other), CHRONIK_ENOTFOUND);
-    static const char *const bad[] = {"", "gcs://bucket", "file://host/dir", "http://localhost/bucket"};
+    static const char *const bad[] = {"", "ftp://bucket", "file://host/dir", "http://localhost/bucket"};
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
         ck_assert_int_eq(cnk_store_open(bad[i], &options, &err, &other), CHRONIK_EINVAL);
 }
