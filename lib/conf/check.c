@@ -91,10 +91,6 @@ static int check_rights(const cnk_conf *c, chronik_error *err) {
 }
 
 int cnk_conf_check(const cnk_conf *c, chronik_error *err) {
-    const char *backend = cnk_conf_text(c, CNK_CONF_STORE_BACKEND);
-    if (strcmp(backend, "local") != 0 && strcmp(backend, "s3") != 0)
-        return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "%s: object stores are S3 and its like, or a directory, for now",
-                         cnk_conf_origin(c, CNK_CONF_STORE_BACKEND));
     if (cnk_conf_foreign_dir(c) && cnk_conf_source_of(c, CNK_CONF_DATA_DIR) == CNK_CONF_FROM_DEFAULT)
         return cnk_error(err, CHRONIK_EINVAL, 0,
                          "%s: that is where Kafka keeps its data, which is not touched; give a directory of its own as "

@@ -231,7 +231,7 @@ struct chronik_node {
     cnk_store store;         /* none: old records stay here */
     cnk_store store_to_read; /* the same, which gives up before those who wait for records do */
     cnk_objects *objects;
-    bool store_is_bucket;
+    const char *store_kind;
     atomic_bool store_given_up; /* the node stops */
     cnk_broker *broker;
     node_shard *shards;
@@ -560,7 +560,7 @@ void cnk_node_metrics_free(chronik_node *node);
 
 int cnk_node_store_open(chronik_node *node, chronik_error *err); /* where one is configured */
 void cnk_node_store_close(chronik_node *node);
-const char *cnk_node_store_name(const chronik_node *node);     /* s3, directory; NULL: there is none */
+const char *cnk_node_store_name(const chronik_node *node);     /* s3, gcs, azure, directory; NULL: there is none */
 uint64_t cnk_node_store_local_bytes(const chronik_node *node); /* of packs, where there is a store; else 0 */
 
 /* ---- storage.c --------------------------------------------------------------------------------------------------- */

@@ -182,9 +182,9 @@ START_TEST(the_environment_of_others_is_left_alone) {
 }
 END_TEST
 
-START_TEST(what_is_not_there_yet_is_refused) {
+START_TEST(every_kind_of_store_is_accepted) {
     ck_assert_int_eq(set("object.store.backend", "gcs"), 0);
-    ck_assert_int_eq(cnk_conf_check(conf, &err), CHRONIK_EUNSUPPORTED);
+    ck_assert_int_eq(cnk_conf_check(conf, &err), 0);
 }
 END_TEST
 
@@ -320,7 +320,7 @@ int main(void) {
     tcase_add_test(t, the_same_option_twice_with_two_values_is_refused);
     tcase_add_test(t, arguments_leave_other_words_alone);
     tcase_add_test(t, the_environment_of_others_is_left_alone);
-    tcase_add_test(t, what_is_not_there_yet_is_refused);
+    tcase_add_test(t, every_kind_of_store_is_accepted);
     tcase_add_test(t, contradictions_are_told);
     tcase_add_test(t, a_cluster_file_of_one_node_is_read);
     tcase_add_test(t, toml_is_read_as_written);
