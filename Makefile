@@ -190,7 +190,7 @@ HEADERS := $(sort $(wildcard include/chronik/*.h))
 .PHONY: all lib programs completion tests test-programs fuzzers examples manual bench-programs lint install uninstall
 all: lib programs manual completion $(B)/chronik.pc
 lib: $(B)/libchronik.a $(B)/libchronik.so
-programs: $(PROGRAMS) $(or $(BENCH),$(B)/without-bench) $(or $(CTL),$(B)/without-ctl)
+programs: $(PROGRAMS) $(B)/bin/chronik-backup $(or $(BENCH),$(B)/without-bench) $(or $(CTL),$(B)/without-ctl)
 examples: $(EXAMPLES)
 tests: $(UNIT_TESTS) $(SIM_TESTS) $(FUZZ_NAMES:%=$(B)/fuzz/replay_%) $(TEST_PROGRAMS) $(EXAMPLES) $(B)/libchronik.so
 test-programs: $(TEST_PROGRAMS) $(EXAMPLES) $(B)/libchronik.so
@@ -254,6 +254,9 @@ $(B)/bin/chronikd $(B)/crash/prog_broken_chronikd: $(DAEMON_PARTS)
 $(PROGRAMS): $(B)/bin/%: $(B)/obj/server/%.o $(B)/libchronik.a
 	@mkdir -p $(@D)
 	$(call say,LINK)$(CC) -o $@ $(filter %.o,$^) $(B)/libchronik.a $(LDFLAGS) $(LIBS_NEEDED)
+
+$(B)/bin/chronik-backup: | $(B)/bin/chronikd
+	$(call say,LN)ln -sf chronikd $@
 
 $(B)/bin/chronik-bench: $(BENCH_OBJECTS)
 	@mkdir -p $(@D)
@@ -344,6 +347,7 @@ $(B)/chronik.pc: pkgconfig/chronik.pc.in $(B)/flags
 install: all
 	install -d $(DESTDIR)$(bindir) $(DESTDIR)$(libdir)/pkgconfig $(DESTDIR)$(includedir)/chronik
 	install -m 755 $(PROGRAMS) $(BENCH) $(CTL) $(DESTDIR)$(bindir)
+	ln -sf chronikd $(DESTDIR)$(bindir)/chronik-backup
 	install -m 644 $(B)/libchronik.a $(DESTDIR)$(libdir)
 	install -m 755 $(B)/$(SONAME) $(DESTDIR)$(libdir)/$(SONAME)
 	ln -sf $(SONAME) $(DESTDIR)$(libdir)/libchronik.so
@@ -359,7 +363,7 @@ endif
 
 uninstall:
 	rm -f $(patsubst $(B)/bin/%,$(DESTDIR)$(bindir)/%,$(PROGRAMS) $(BENCH) $(CTL)) $(DESTDIR)$(libdir)/libchronik.a $(DESTDIR)$(libdir)/$(SONAME) \
-	    $(DESTDIR)$(libdir)/libchronik.so $(DESTDIR)$(libdir)/pkgconfig/chronik.pc \
+	    $(DESTDIR)$(bindir)/chronik-backup $(DESTDIR)$(libdir)/libchronik.so $(DESTDIR)$(libdir)/pkgconfig/chronik.pc \
 	    $(HEADERS:include/%=$(DESTDIR)$(includedir)/%) $(foreach m,$(notdir $(MANUAL)),$(DESTDIR)$(mandir)/man$(lastword $(subst ., ,$m))/$m) \
 	    $(DESTDIR)$(bashdir)/chronik-ctl $(DESTDIR)$(zshdir)/_chronik-ctl $(DESTDIR)$(fishdir)/chronik-ctl.fish
 	-rmdir $(DESTDIR)$(includedir)/chronik

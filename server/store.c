@@ -4,7 +4,9 @@
  *     backup now             the node that runs copies its data directory, and it returns when that is there
  *     backup list [URL]      the copy of a data directory that is there
  *     backup verify [URL]    reads all of it, and says whether it is whole
+ *     backup restore [URL]   makes an empty data directory from it
  *
+ * Under the name chronik-backup, chronikd takes these verbs without the word `backup`.
  * Exit codes: 0 it can, or it is whole; 1 it cannot, or cannot be reached; 2 for wrong words. */
 #include "store.h"
 #include "ask.h"
@@ -27,9 +29,9 @@ static void print_line(void *arg, const char *text) {
 int store(const chronik_config *config, int count, char **words) {
     chronik_error err = CHRONIK_ERROR_INIT;
     if (count < 1 || count > 2 || strcmp(words[0], "check") != 0) {
-        fputs(
-            "chronikd: store knows check [URL], where a URL is like s3://bucket/prefix, file:///directory, or a path\n",
-            stderr);
+        fputs("chronikd: store knows check [URL], where a URL is like s3://, gs:// or az://bucket/prefix, "
+              "file:///directory, or a path\n",
+              stderr);
         return 2;
     }
     const int rc = chronik_store_check(config, count > 1 ? words[1] : NULL, print_line, NULL, &err);
@@ -62,17 +64,23 @@ static int backup_now(const chronik_config *config) {
     return 1;
 }
 
+bool is_chronik_backup(const char *program) {
+    const char *slash = strrchr(program, '/');
+    return strcmp(slash ? slash + 1 : program, "chronik-backup") == 0;
+}
+
 int backup(const chronik_config *config, int count, char **words) {
     chronik_error err = CHRONIK_ERROR_INIT;
     const int verify = count > 0 && strcmp(words[0], "verify") == 0;
+    const bool restore = count > 0 && strcmp(words[0], "restore") == 0;
     if (count == 1 && strcmp(words[0], "now") == 0) return backup_now(config);
-    if (count < 1 || count > 2 || (!verify && strcmp(words[0], "list") != 0)) {
-        fputs("chronikd: backup knows now, list [URL] and verify [URL]; start with --recover-from URL to recover a "
-              "node\n",
-              stderr);
+    if (count < 1 || count > 2 || (!verify && !restore && strcmp(words[0], "list") != 0)) {
+        fputs("chronikd: backup knows now, list [URL], verify [URL] and restore [URL]\n", stderr);
         return 2;
     }
-    const int rc = chronik_store_backup(config, count > 1 ? words[1] : NULL, verify, print_line, NULL, &err);
+    const char *url = count > 1 ? words[1] : NULL;
+    const int rc = restore ? chronik_store_restore(config, url, print_line, NULL, &err)
+                           : chronik_store_backup(config, url, verify, print_line, NULL, &err);
     fflush(stdout);
     if (rc) fprintf(stderr, "%s: %s\n", ask_program, err.text);
     return rc == 0 ? 0 : rc == CHRONIK_EINVAL ? 2 : 1;

@@ -2,9 +2,12 @@
 #ifndef CHRONIKD_STORE_H
 #define CHRONIKD_STORE_H
 
+#include <stdbool.h>
+
 #include <chronik/node.h>
 
 int store(const chronik_config *config, int count, char **words);
 int backup(const chronik_config *config, int count, char **words);
+bool is_chronik_backup(const char *program); /* by argv[0] */
 
 #endif

@@ -1,4 +1,4 @@
-/* chronik/store.h: a store of objects: a bucket of S3 or its like, or a directory.
+/* chronik/store.h: a store of objects: a bucket of S3, Google Cloud Storage or Azure, or a directory.
  *
  * Objects are written whole, never changed, and read in parts. Their keys are valid UTF-8 of 1 to 900 bytes without control
  * characters, and a path: neither "", "." nor ".." stands between their slashes.
@@ -54,8 +54,8 @@ typedef struct chronik_store_ops {
 } chronik_store_ops;
 
 /* Finds out whether a store will do for Chronik, and tells what it finds, a line for each finding (borrowed for the call), on this
- * thread. It writes, lists, reads and removes a few small objects, and leaves nothing behind. url: s3://bucket/prefix, file:///directory or a
- * path; NULL: what the configuration names. Keys, region and endpoint are options (`s3.…`). 0: it will do; EUNSUPPORTED: it
+ * thread. It writes, lists, reads and removes a few small objects, and leaves nothing behind. url: s3://, gs:// or az://bucket/prefix, file:///directory or a
+ * path; NULL: what the configuration names. Keys, region and endpoint are options (`s3.…`, `gcs.…`, `azure.…`). 0: it will do; EUNSUPPORTED: it
  * will not, or a library is missing, and the error says which. EINVAL: no such URL. Else what keeps us from looking, as above. */
 CHRONIK_API int chronik_store_check(const chronik_config *config, const char *url,
                                     void (*line)(void *arg, const char *text), void *arg, chronik_error *err);
@@ -65,6 +65,11 @@ CHRONIK_API int chronik_store_check(const chronik_config *config, const char *ur
  * none; ECORRUPT: it is damaged, and the error says where. Else as above. */
 CHRONIK_API int chronik_store_backup(const chronik_config *config, const char *url, int verify,
                                      void (*line)(void *arg, const char *text), void *arg, chronik_error *err);
+
+/* Makes the configuration's data directory from the newest copy, as recover.from does, but starts no node. The node that made the copy
+ * stops storing anything. 0; EEXIST: the directory has data; EBUSY: a node uses it. Else as above. */
+CHRONIK_API int chronik_store_restore(const chronik_config *config, const char *url,
+                                      void (*line)(void *arg, const char *text), void *arg, chronik_error *err);
 
 #ifdef __cplusplus
 }

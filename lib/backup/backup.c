@@ -8,9 +8,9 @@
 #include <stdlib.h>
 
 #include "backup/internal.h"
-#include "base/crc32c.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "store/store.h"
 
 enum { LISTS_KEPT = 2, PAGES_BYTES = BACKUP_PIECE_BYTES + 2 * 4096, GONE_MAX = 64 };
 
@@ -35,17 +35,21 @@ void cnk_backup_prefix(const cnk_uuid *directory_id, char ret_prefix[BACKUP_PREF
     snprintf(ret_prefix, BACKUP_PREFIX_BYTES, "backup/%s/", id);
 }
 
-static int read_bytes(void *arg, uint64_t pos, void *buf, size_t len) {
-    memcpy(buf, (const uint8_t *)arg + pos, len);
-    return 0;
-}
-
 int cnk_backup_put(const chronik_store_ops *store, void *self, const char *key, const void *bytes, size_t len,
                    int only_new, chronik_error *err, uint32_t *ret_crc) {
-    const uint32_t crc = cnk_crc32c(0, bytes, len);
-    const chronik_store_body body = {sizeof body, len, crc, read_bytes, (void *)(uintptr_t)bytes};
-    if (ret_crc) *ret_crc = crc;
+    const chronik_store_body body = cnk_store_body(bytes, len);
+    if (ret_crc) *ret_crc = body.crc32c;
     return store->put(self, key, &body, only_new, err);
+}
+
+/* After a failed copy, the next one uses the same keys for more bytes. A request of the failed copy may still arrive, and must not replace
+ * them. So an object is replaced only if it is known to be in the way. */
+static int put(const cnk_backup *b, const char *key, const void *bytes, size_t len, chronik_error *err,
+               uint32_t *ret_crc) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    const int rc = cnk_backup_put(b->of.store, b->of.store_self, key, bytes, len, 1, &why, ret_crc);
+    if (rc == CHRONIK_EEXIST) return cnk_backup_put(b->of.store, b->of.store_self, key, bytes, len, 0, err, ret_crc);
+    return rc ? cnk_error_because(err, rc, &why) : 0;
 }
 
 int cnk_backup_superseded(const chronik_store_ops *store, void *self, const cnk_uuid *directory_id, uint32_t recoveries,
@@ -159,7 +163,7 @@ static int put_part(cnk_backup *b, const backup_file *f, chronik_error *err) {
     if (!b->pages) return CHRONIK_ENOMEM;
     int rc = cnk_backup_file_read(&b->moment, f, pos, len, b->pages, err, &bytes);
     snprintf(key, sizeof key, "%sparts/%s-%" PRIu64, b->prefix, f->name, pos);
-    if (!rc) rc = cnk_backup_put(b->of.store, b->of.store_self, key, bytes, len, 0, err, &crc);
+    if (!rc) rc = put(b, key, bytes, len, err, &crc);
     if (!rc) rc = cnk_backup_stock_add(&b->stock, f->name, pos, len, crc, b->number);
     b->changed = true;
     return rc ? rc : pos + len < f->len;
@@ -217,7 +221,7 @@ static int end(cnk_backup *b, chronik_error *err) {
     cnk_writer_growing(&w, 0);
     int rc = cnk_backup_list_write(&b->stock, b->number, &w);
     snprintf(key, sizeof key, "%slists/%08" PRIu32 "-%010" PRIu32, b->prefix, b->of.recoveries, b->number);
-    if (!rc) rc = cnk_backup_put(b->of.store, b->of.store_self, key, w.data, w.len, 0, err, NULL);
+    if (!rc) rc = put(b, key, w.data, w.len, err, NULL);
     cnk_writer_free(&w);
     if (rc) return rc;
     memcpy(old_list, b->lists[LISTS_KEPT - 1], sizeof old_list);

@@ -34,6 +34,12 @@ void cnk_backup_free(cnk_backup *b);                                            
 int cnk_backup_step(cnk_backup *b, chronik_error *err);
 void cnk_backup_abandon(cnk_backup *b); /* gives back what a copy under way has taken */
 
+/* Checks that the store belongs to this cluster, and takes it if it has no owner. directory_id: a single node's; NULL in a cluster.
+ * ret_unprotected (may be NULL) costs one more request: true if the store ignores put if absent. EEXIST: it has another owner. Else the
+ * store's errors. */
+int cnk_backup_claim(const chronik_store_ops *store, void *store_self, const cnk_uuid *cluster_id,
+                     const cnk_uuid *directory_id, chronik_error *err, bool *ret_unprotected);
+
 /* EACCES: the directory has been recovered, and is in use elsewhere. Else what the store says. */
 int cnk_backup_superseded(const chronik_store_ops *store, void *store_self, const cnk_uuid *directory_id,
                           uint32_t recoveries, chronik_error *err);

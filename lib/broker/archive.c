@@ -10,14 +10,13 @@
  *   and requests are few.
  * - A reader that found a segment before it was dropped has an hour to finish.
  * - The metadata keeps the name of a deleted topic until its leader has deleted the topic's objects, also after an hour.
- * - The first upload writes chronik.json with the cluster's id. A store with another cluster's id is not touched.
+ * - A store that belongs to another cluster is not touched (backup/owner.c).
  *
  * Owner: the shard's thread. A task belongs to its job until `done`. */
 #include <stdio.h>
 #include <string.h>
 
 #include "backup/backup.h"
-#include "base/crc32c.h"
 #include "base/error.h"
 #include "base/mem.h"
 #include "broker/internal.h"
@@ -30,7 +29,6 @@
 #define FAILURES_MAX 9u /* that double the pause: from a second to four minutes */
 #define SEGMENT_MIN (UINT64_C(1) << 20)
 #define SEGMENT_MAX (UINT64_C(64) << 20)
-#define OWNER_KEY "chronik.json"
 #define OURS_NS UINT64_C(60000000000)
 
 typedef enum task_kind { UPLOAD, DELETE, CHECK, SWEEP } task_kind;
@@ -41,7 +39,7 @@ typedef struct task {
     task_kind kind;
     uint64_t stream;
     cnk_manifest_name name;
-    char owner[64]; /* the cluster's id */
+    cnk_uuid cluster_id;
     cnk_tier_upload upload;
     bool orphan;            /* DELETE: of an upload that came to nothing */
     cnk_meta_remain remain; /* SWEEP */
@@ -104,31 +102,14 @@ static void look_again(cnk_archive *a, cnk_partition *p) {
 
 /* ---- the store: jobs ------------------------------------------------------------------------------------------------- */
 
-static int read_text(void *arg, uint64_t pos, void *buf, size_t len) {
-    memcpy(buf, (const char *)arg + pos, len);
-    return 0;
-}
-
 /* Once a minute: 0, or the store is another cluster's, or does not answer, or this directory has been recovered elsewhere. */
 static int claim(const task *k, chronik_error *err) {
     cnk_broker *broker = k->shard->broker;
     const cnk_broker_options *o = &broker->options;
-    char text[160], found[160] = "";
     const uint64_t now_ns = broker->io->jobs_ops->now_ns(broker->io->jobs);
     if (now_ns < atomic_load(&broker->store_ours_ns)) return 0;
-    const int len = snprintf(text, sizeof text, "{\"format\": 1, \"cluster_id\": \"%s\"}\n", k->owner);
-    const chronik_store_body body = {sizeof body, (uint64_t)len, cnk_crc32c(0, text, (size_t)len), read_text, text};
-    int rc = o->store->put(o->store_self, OWNER_KEY, &body, 1, err);
-    if (rc == CHRONIK_EEXIST) {
-        const int64_t got = o->store->get(o->store_self, OWNER_KEY, 0, found, sizeof found - 1, err, NULL);
-        rc = got < 0 ? (int)got : 0;
-        if (rc == 0 && strcmp(found, text) != 0)
-            rc = cnk_error(err, CHRONIK_EACCES, 0,
-                           "it belongs to another cluster, as its " OWNER_KEY
-                           " says: %s. Give this cluster a store or a "
-                           "prefix of its own",
-                           found);
-    }
+    int rc =
+        cnk_backup_claim(o->store, o->store_self, &k->cluster_id, broker->nodes ? NULL : &o->directory_id, err, NULL);
     if (rc == 0 && !broker->nodes)
         rc = cnk_backup_superseded(o->store, o->store_self, &o->directory_id, o->recoveries, err);
     if (rc == 0) atomic_store(&broker->store_ours_ns, now_ns + OURS_NS);
@@ -202,7 +183,7 @@ static task *begin(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic
     k->stream = p->stream;
     snprintf(k->name.place, sizeof k->name.place, "segments/%s/%d/", topic->name, (int)p->number);
     k->name.topic_id = topic->id;
-    cnk_uuid_format(&a->shard->image->cluster_id, k->owner);
+    k->cluster_id = a->shard->image->cluster_id;
     p->archive.busy = true;
     a->running++;
     cnk_shard_hold(a->shard);
@@ -293,7 +274,7 @@ static void sweep_due(cnk_archive *a) {
     k->shard = shard;
     k->kind = SWEEP;
     k->remain = remains->at[0];
-    cnk_uuid_format(&shard->image->cluster_id, k->owner);
+    k->cluster_id = shard->image->cluster_id;
     a->sweeps = true;
     cnk_shard_hold(shard);
     k->job = (chronik_job){.loop = shard->loop, .step = step, .done = swept};

@@ -20,6 +20,8 @@ struct cnk_copier {
     int64_t begun_ms;
     int code;
     chronik_error error;
+    cnk_uuid cluster_id;
+    bool claimed; /* the store's owner has been checked for this copy */
     bool busy;
     bool again;                                 /* somebody has asked for one of a later moment */
     bool told;                                  /* that it fails */
@@ -112,6 +114,12 @@ static int64_t step(chronik_job *job) {
         cnk_backup_abandon(c->backup);
         return CHRONIK_JOB_DONE;
     }
+    if (!c->claimed) {
+        const cnk_broker_options *o = &c->shard->broker->options;
+        c->code = cnk_backup_claim(o->store, o->store_self, &c->cluster_id, &o->directory_id, &c->error, NULL);
+        if (c->code) return CHRONIK_JOB_DONE;
+        c->claimed = true;
+    }
     c->code = cnk_backup_step(c->backup, &c->error);
     return c->code > 0 ? 0 : CHRONIK_JOB_DONE;
 }
@@ -142,6 +150,8 @@ static void on_due(cnk_deadline *deadline) {
     cnk_copier *c = CNK_CONTAINER(deadline, cnk_copier, deadline);
     const chronik_io *io = c->shard->broker->io;
     if (c->shard->stopping || c->shard->fenced) return;
+    c->cluster_id = c->shard->image->cluster_id;
+    c->claimed = false;
     c->begun_ms = cnk_shard_wall_ms(c->shard);
     c->error = (chronik_error)CHRONIK_ERROR_INIT;
     c->job = (chronik_job){.loop = c->shard->loop, .step = step, .done = done};

@@ -16,7 +16,11 @@ enum { PATH_BYTES = 4200 };
 
 typedef struct directory {
     const chronik_io *io;
+    const cnk_conf *conf;
     const char *path;
+    chronik_node *node; /* whose log is told; NULL: `line` is */
+    void (*line)(void *arg, const char *text);
+    void *arg;
     bool identity, data, recovering;
 } directory;
 
@@ -70,48 +74,76 @@ const char *cnk_node_time_text(int64_t ms, char ret_text[CNK_TIME_TEXT]) {
     return ret_text;
 }
 
-static void tell(chronik_node *node, const char *url, const cnk_backup_copy *copy, const cnk_backup_result *result) {
-    char when[CNK_TIME_TEXT];
-    cnk_node_log(
-        node, CHRONIK_LOG_WARN,
+static void tell(const directory *d, const char *url, const cnk_backup_copy *copy, const cnk_backup_result *result) {
+    char when[CNK_TIME_TEXT], text[PATH_BYTES + 256];
+    snprintf(
+        text, sizeof text,
         "the data directory has been recovered from %s: %llu files, %llu MB, as of %s. What was stored later is lost. "
         "The node that made the copy must not run any more",
         url, (unsigned long long)result->files, (unsigned long long)((result->bytes + 999999) / 1000000),
         cnk_node_time_text(copy->made_ms, when));
+    if (d->node)
+        cnk_node_log(d->node, CHRONIK_LOG_WARN, "%s", text);
+    else
+        d->line(d->arg, text);
 }
 
-static int recover(chronik_node *node, const directory *d, const char *url, chronik_error *err) {
+static int recover(const directory *d, const char *url, chronik_error *err) {
     chronik_error why = CHRONIK_ERROR_INIT;
     cnk_store_options options;
     cnk_store store = {0};
     cnk_backup_copy copy;
     cnk_backup_result result;
-    cnk_store_options_of(node->conf, &options);
+    cnk_store_options_of(d->conf, &options);
     int rc = cnk_store_open(url, &options, &why, &store);
     if (!rc) rc = cnk_backup_newest(store.ops, store.self, &why, &copy);
-    if (!rc) cnk_node_log(node, CHRONIK_LOG_INFO, "recovering the data directory from %s", url);
+    if (!rc && d->node) cnk_node_log(d->node, CHRONIK_LOG_INFO, "recovering the data directory from %s", url);
     if (!rc) rc = begin(d, &why);
     if (!rc) rc = cnk_backup_restore(d->io, d->path, store.ops, store.self, &copy, &why, &result);
     if (!rc) rc = cnk_directory_recovered(d->io, d->path, result.identity, result.recoveries, &why);
     cnk_store_close(&store);
     if (rc) return cnk_error(err, rc, 0, "nothing can be recovered from %s: %s", url, why.text);
     end(d);
-    tell(node, url, &copy, &result);
+    tell(d, url, &copy, &result);
     return 0;
 }
 
+static bool has_data(const directory *d) { return d->identity || (d->data && !d->recovering); }
+
+static int recover_if_empty(directory *d, const char *url, chronik_error *err) {
+    chronik_file *lock = NULL;
+    d->path = cnk_conf_text(d->conf, CNK_CONF_DATA_DIR);
+    int rc = cnk_directory_lock(d->io, d->path, err, &lock);
+    if (rc) return rc;
+    rc = d->io->disk_ops->list(d->io->disk, d->path, note_name, d, err);
+    if (!rc && !has_data(d)) rc = recover(d, url, err);
+    d->io->disk_ops->close(d->io->disk, lock);
+    return rc;
+}
+
+/* With data but no identity, the start says what is wrong. */
 int cnk_node_recover(chronik_node *node, chronik_error *err) {
     const char *url = cnk_conf_text(node->conf, CNK_CONF_RECOVER_FROM);
-    directory d = {.io = node->io, .path = cnk_conf_text(node->conf, CNK_CONF_DATA_DIR)};
-    chronik_file *lock = NULL;
-    if (!url[0]) return 0;
-    int rc = cnk_directory_lock(d.io, d.path, err, &lock);
-    if (rc) return rc;
-    rc = d.io->disk_ops->list(d.io->disk, d.path, note_name, &d, err);
+    directory d = {.io = node->io, .conf = node->conf, .node = node};
+    const int rc = url[0] ? recover_if_empty(&d, url, err) : 0;
     if (!rc && d.identity)
         cnk_node_log(node, CHRONIK_LOG_INFO, "%s has data, so nothing is recovered from %s", d.path, url);
-    else if (!rc && (d.recovering || !d.data)) /* else the start says what is wrong */
-        rc = recover(node, &d, url, err);
-    d.io->disk_ops->close(d.io->disk, lock);
+    return rc;
+}
+
+int chronik_store_restore(const chronik_config *config, const char *url, void (*line)(void *arg, const char *text),
+                          void *arg, chronik_error *err) {
+    char configured[PATH_BYTES];
+    chronik_io *io = NULL;
+    if (!config || !line) return cnk_error(err, CHRONIK_EINVAL, 0, "a config and a function for lines are needed");
+    directory d = {.conf = cnk_config_conf(config), .line = line, .arg = arg};
+    if (!url && (!cnk_store_wanted(d.conf) || cnk_store_url_of(d.conf, configured, sizeof configured)))
+        return cnk_error(err, CHRONIK_EINVAL, 0, "name the object store that has the copy");
+    int rc = chronik_io_posix_new(NULL, err, &io);
+    d.io = io;
+    if (!rc) rc = recover_if_empty(&d, url ? url : configured, err);
+    if (!rc && has_data(&d))
+        rc = cnk_error(err, CHRONIK_EEXIST, 0, "%s has data: restore into an empty data.dir", d.path);
+    chronik_io_posix_free(io);
     return rc;
 }

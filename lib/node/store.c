@@ -11,6 +11,7 @@
 
 enum { URL_BYTES = 4096, LINE_BYTES = 200, TIMEOUT_MS = 15000 }; /* who looks on wants to know soon */
 enum { READ_TIMEOUT_MS = 15000 }; /* clients wait for 30 s, and try again after an error */
+enum { START_TIMEOUT_MS = 5000 }; /* a store that is down must not keep a node down */
 
 static int open_to_look(const chronik_config *config, const char *url, void (*line)(void *arg, const char *text),
                         void *arg, chronik_error *err, cnk_store *ret_store) {
@@ -80,6 +81,30 @@ static bool is_same_disk(const chronik_node *node, const char *url) {
            here.st_dev == there.st_dev;
 }
 
+/* Only another owner stops the start. Every upload and copy checks the owner again. */
+static int claim(chronik_node *node, const char *url, cnk_store_options options, chronik_error *err) {
+    const cnk_identity *id = &node->identity;
+    chronik_error why = CHRONIK_ERROR_INIT;
+    cnk_store store = {0};
+    bool unprotected = false;
+    options.timeout_ms = START_TIMEOUT_MS;
+    int rc = cnk_store_open(url, &options, &why, &store);
+    if (!rc)
+        rc = cnk_backup_claim(store.ops, store.self, &id->cluster_id, node->peer_count ? NULL : &id->directory_id, &why,
+                              &unprotected);
+    cnk_store_close(&store);
+    if (rc == CHRONIK_EEXIST) return cnk_error(err, CHRONIK_EACCES, 0, "the object store cannot be used: %s", why.text);
+    if (rc)
+        cnk_node_log(node, CHRONIK_LOG_WARN, "the object store cannot be used now, and will be tried again: %s",
+                     why.text);
+    if (unprotected)
+        cnk_node_log(node, CHRONIK_LOG_WARN,
+                     "%s is unprotected against a second cluster: it ignores put if absent. Make sure that no other "
+                     "cluster uses it",
+                     url);
+    return 0;
+}
+
 int cnk_node_store_open(chronik_node *node, chronik_error *err) {
     char url[URL_BYTES];
     cnk_store_options options;
@@ -106,7 +131,8 @@ int cnk_node_store_open(chronik_node *node, chronik_error *err) {
         options.timeout_ms = READ_TIMEOUT_MS;
         options.tell = NULL;
         if (!rc && node->store.ops) rc = cnk_store_open(url, &options, err, &node->store_to_read);
-        node->store_is_bucket = strncmp(url, "s3://", 5) == 0;
+        if (!rc && node->store.ops) rc = claim(node, url, options, err);
+        node->store_kind = cnk_store_kind(url);
     }
     if (!rc && (rc = cnk_objects_new(node->io, &node->store_to_read, true, &node->objects)) != 0)
         cnk_error(err, rc, 0, "out of memory");
@@ -120,9 +146,7 @@ void cnk_node_store_close(chronik_node *node) {
     cnk_store_close(&node->store);
 }
 
-const char *cnk_node_store_name(const chronik_node *node) {
-    return !node->store.ops ? NULL : node->store_is_bucket ? "s3" : "directory";
-}
+const char *cnk_node_store_name(const chronik_node *node) { return node->store.ops ? node->store_kind : NULL; }
 
 uint64_t cnk_node_store_local_bytes(const chronik_node *node) {
     chronik_disk_space space = {0};

@@ -1,0 +1,69 @@
+/* A store belongs to one cluster: the first that puts chronik.json there.
+ *
+ *     {"format": 1, "cluster_id": "…"}
+ *
+ * The object is read before it is written. So a store that ignores put if absent keeps its owner too, unless two clusters come at once. */
+#include <stdio.h>
+
+#include "backup/internal.h"
+#include "base/error.h"
+
+#define OWNER_KEY "chronik.json"
+#define REMEDY "Use another prefix; or, to replace a lost node, set recover.from with an empty data.dir"
+
+enum { TEXT_BYTES = 160, OURS = 1 };
+
+typedef struct copies {
+    char ours[BACKUP_PREFIX_BYTES];
+    bool foreign;
+} copies;
+
+static int note_copy(void *arg, const chronik_store_object *object) {
+    copies *c = arg;
+    if (strncmp(object->key, c->ours, strlen(c->ours)) == 0) return OURS;
+    c->foreign |= strstr(object->key, "/lists/") != NULL;
+    return 0;
+}
+
+/* Earlier releases made copies without chronik.json. A newer copy of another directory would hide them from a recovery. */
+static int check_copies(const chronik_store_ops *store, void *self, const cnk_uuid *directory_id, chronik_error *err) {
+    copies c = {0};
+    cnk_backup_prefix(directory_id, c.ours);
+    const int rc = store->list(self, "backup/", NULL, note_copy, &c, err);
+    if (rc == 0 && c.foreign) return cnk_error(err, CHRONIK_EEXIST, 0, "it has the copy of another node. " REMEDY);
+    return rc < 0 ? rc : 0;
+}
+
+static int compare(const chronik_store_ops *store, void *self, const char *ours, chronik_error *err) {
+    char found[TEXT_BYTES] = "", id[CNK_UUID_TEXT_SIZE];
+    const int64_t got = store->get(self, OWNER_KEY, 0, found, sizeof found - 1, err, NULL);
+    if (got < 0) return (int)got;
+    if (strcmp(found, ours) == 0) return 0;
+    if (sscanf(found, "{\"format\": 1, \"cluster_id\": \"%22[-_A-Za-z0-9]", id) != 1 || strstr(ours, id))
+        return cnk_error(err, CHRONIK_ECORRUPT, 0, "its " OWNER_KEY " is damaged, or made by a later version");
+    return cnk_error(err, CHRONIK_EEXIST, 0, "it belongs to another cluster (%s, says " OWNER_KEY "). " REMEDY, id);
+}
+
+static int take(const chronik_store_ops *store, void *self, const cnk_uuid *directory_id, const char *ours,
+                chronik_error *err) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    int rc = directory_id ? check_copies(store, self, directory_id, err) : 0;
+    if (rc) return rc;
+    rc = cnk_backup_put(store, self, OWNER_KEY, ours, strlen(ours), 1, &why, NULL);
+    if (rc == CHRONIK_EEXIST) return compare(store, self, ours, err);
+    return rc ? cnk_error_because(err, rc, &why) : 0;
+}
+
+int cnk_backup_claim(const chronik_store_ops *store, void *self, const cnk_uuid *cluster_id,
+                     const cnk_uuid *directory_id, chronik_error *err, bool *ret_unprotected) {
+    char ours[TEXT_BYTES], id[CNK_UUID_TEXT_SIZE];
+    chronik_error why = CHRONIK_ERROR_INIT;
+    cnk_uuid_format(cluster_id, id);
+    snprintf(ours, sizeof ours, "{\"format\": 1, \"cluster_id\": \"%s\"}\n", id);
+    int rc = compare(store, self, ours, &why);
+    if (rc && rc != CHRONIK_ENOTFOUND) return cnk_error_because(err, rc, &why);
+    if (rc) rc = take(store, self, directory_id, ours, err);
+    if (!rc && ret_unprotected)
+        *ret_unprotected = cnk_backup_put(store, self, OWNER_KEY, ours, strlen(ours), 1, NULL, NULL) == 0;
+    return rc;
+}
