@@ -196,8 +196,7 @@ static int help(void) {
          "  chronikd cluster remove-node ID    give a node's partitions to others; then it is gone\n"
          "  chronikd cluster rebalance         give all nodes their share of the partitions\n"
          "  chronikd store check [URL]   try out a store for old data: s3://bucket/prefix, or a directory\n"
-         "  chronikd backup now|list|verify  the data directory's copy there, from which --recover-from makes a new "
-         "one\n"
+         "  chronikd backup now|list|verify|restore  the data directory's copy there; also named chronik-backup\n"
          "  chronikd search TEXT         find messages, newest first: 'declined card', 'user.id:7', '-refund'\n"
          "  chronikd version             print the version\n"
          "  chronikd help                print this\n\n"
@@ -450,7 +449,9 @@ int main(int argc, char **argv) {
         code = usage("--nodes goes with start alone");
         goto out;
     }
-    if (strcmp(command, "fsck") == 0 && words <= 3)
+    if (is_chronik_backup(argv[0]))
+        code = backup(d.config, words - 1, argv + 1);
+    else if (strcmp(command, "fsck") == 0 && words <= 3)
         code = fsck(&d, words > 2 ? argv[2] : NULL);
     else if (strcmp(command, "config") == 0 && words == 2)
         code = print_config(&d);
