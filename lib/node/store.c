@@ -134,7 +134,8 @@ int cnk_node_store_open(chronik_node *node, chronik_error *err) {
         if (!rc && node->store.ops) rc = claim(node, url, options, err);
         node->store_kind = cnk_store_kind(url);
     }
-    if (!rc && (rc = cnk_objects_new(node->io, &node->store_to_read, true, &node->objects)) != 0)
+    const bool ahead = cnk_conf_int(node->conf, CNK_CONF_JOBS) == 0; /* inline jobs would hold up the loop */
+    if (!rc && (rc = cnk_objects_new(node->io, &node->store_to_read, ahead, &node->objects)) != 0)
         cnk_error(err, rc, 0, "out of memory");
     return rc;
 }

@@ -70,6 +70,15 @@ int cnk_objects_new(const chronik_io *io, const cnk_store *store, bool ahead, cn
 void cnk_objects_free(cnk_objects *objects); /* all files are closed; NULL-safe */
 const chronik_io *cnk_objects_io(const cnk_objects *objects);
 
+/* Read-ahead across files, whose order only the caller knows. `objects` is the io above. Neither function waits for the store. */
+typedef struct cnk_objects_ahead {
+    uint32_t windows, depth; /* still to be started; in all */
+} cnk_objects_ahead;
+/* After a read: the read-ahead that is due in the next files. finished: the reader needs no more of this one. */
+cnk_objects_ahead cnk_objects_beyond(const chronik_io *objects, chronik_file *file, bool finished);
+/* Starts it in an object of this length, and leaves the rest in *ahead. */
+void cnk_objects_fetch(const chronik_io *objects, const char *key, uint64_t bytes, cnk_objects_ahead *ahead);
+
 /* As chronik_store_check, of any store. `nonce` makes the names of its objects unique. */
 int cnk_store_check(const cnk_store *store, uint64_t nonce, void (*line)(void *arg, const char *text), void *arg,
                     chronik_error *err);

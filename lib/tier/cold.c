@@ -13,6 +13,7 @@
 #include "base/crc32c.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "store/store.h"
 #include "tier/internal.h"
 
 #define READ_BYTES ((size_t)1 << 20) /* a piece: with what lies before and after it, it fits a chunk */
@@ -106,7 +107,31 @@ static bool cold_is_far(void *self, uint64_t stream, int64_t offset) {
     return far;
 }
 
+/* A reader has come to the offset in a segment. Near its end, the next segments are fetched ahead. */
+static void fetch_ahead(cnk_tier *t, const found *f, uint64_t stream, int64_t offset) {
+    cnk_objects_ahead ahead = cnk_objects_beyond(f->pack->io, f->pack->file, offset >= f->s->end_offset);
+    for (offset = f->s->end_offset; ahead.windows > 0;) {
+        found next;
+        if (find(t, stream, offset, INT64_MAX, NULL, &next)) return;
+        if (next.pack->io == f->pack->io)
+            cnk_objects_fetch(next.pack->io, next.pack->path, next.pack->file_bytes, &ahead);
+        else
+            ahead.windows = 0;
+        offset = next.s->end_offset;
+        cnk_tier_pack_unuse(t, next.pack);
+    }
+}
+
 /* ---- reading ---- */
+
+/* The store has lost an open segment. That is damage unless the segment has been dropped: ENOTFOUND would mean "no more records". */
+static int lost(cnk_tier *t, const found *f, chronik_error *err) {
+    cnk_tier_lock(t);
+    const bool wanted = f->pack->owner && f->pack->io != t->io;
+    cnk_tier_unlock(t);
+    return wanted ? cnk_error(err, CHRONIK_ECORRUPT, 0, "%s is missing from the object store", f->pack->path)
+                  : CHRONIK_ENOTFOUND;
+}
 
 static int rows_damaged(const found *f, uint32_t block, int code, chronik_error *err) {
     const cnk_pack_block_row *b = &f->pack->blocks[block];
@@ -225,6 +250,8 @@ static int cold_read(void *self, uint64_t stream, int64_t offset, int64_t end, u
             CNK_ASSERT(block != UINT32_MAX);
             rc = read_block(t, &f, block, offset, end, bytes_max - (out->len - start), one_always && out->len == start,
                             out, err, &next, &full);
+            if (rc == CHRONIK_ENOTFOUND) rc = lost(t, &f, err);
+            if (rc == 0 && f.pack->io != t->io) fetch_ahead(t, &f, stream, next);
         }
         cnk_tier_pack_unuse(t, f.pack);
         offset = rc || full || next > offset ? next : offset + 1;
@@ -247,6 +274,7 @@ static int block_find_timestamp(cnk_tier *t, const found *f, uint32_t block, int
     tier_rows *rows = NULL;
     cnk_pack_cursor c;
     int rc = cnk_tier_rows_get(t, f->pack, f->instance, block, f->s->block_first + f->s->block_count, err, &rows);
+    if (rc == CHRONIK_ENOTFOUND) return lost(t, f, err);
     if (rc == 0) rc = cnk_pack_cursor_init(&c, f->pack, f->s, block, rows->bytes);
     if (rc == 0)
         while ((rc = cnk_pack_cursor_next(&c)) > 0) {

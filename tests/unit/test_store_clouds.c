@@ -13,10 +13,10 @@
 #define ITEM(name) ",\"items\":[{\"name\":\"" name "\",\"size\":\"7\",\"timeCreated\":\"2026-01-01T00:00:00.1Z\"}]"
 #define BLOBS(blobs, marker)                                                                                           \
     SAYS("200", "<EnumerationResults><Blobs>" blobs "</Blobs><NextMarker>" marker "</NextMarker></"                    \
-                                                                                  "EnumerationResults>")
+                "EnumerationResults>")
 #define BLOB(name)                                                                                                     \
     "<Blob><Name>" name "</Name><Properties><Last-Modified>Thu, 01 Jan 2026 00:00:00 "                                 \
-                        "GMT</Last-Modified><Content-Length>7</Content-Length></Properties></Blob>"
+    "GMT</Last-Modified><Content-Length>7</Content-Length></Properties></Blob>"
 #define ANSWERS(...) ((const char *const[]){__VA_ARGS__, NULL})
 #define CONTAINS(text, part) ck_assert_msg(strstr(text, part), "no '%s' in: %.2000s", part, text)
 
