@@ -4,6 +4,7 @@
 #     docker run -p 127.0.0.1:9092:9092 -e CHRONIK_ADVERTISED_ADDR=localhost -v chronik:/data chronik
 #
 # Options are variables (CHRONIK_…) or follow the image's name: `docker run chronik start --num-partitions 12`.
+# For a bucket of S3, Google Cloud Storage or Azure, build the larger variant: add `--build-arg STORE=yes`.
 
 FROM debian:bookworm-slim AS build
 WORKDIR /src
@@ -21,6 +22,9 @@ RUN tools/package/static /image/usr && cp tools/package/healthy /image/usr/bin/ 
     for name in $(busybox --list); do ln -s busybox "/image/bin/$name" 2>/dev/null || true; done && \
     cp /usr/share/doc/busybox-static/copyright /image/usr/share/licenses/busybox && \
     echo 'chronik:x:1000:1000::/data:/bin/sh' >/image/etc/passwd && echo 'chronik:x:1000:' >/image/etc/group
+ARG STORE=no
+RUN if [ "$STORE" = yes ]; then apt-get update && apt-get install -y --no-install-recommends ca-certificates libcurl4 libxml2; fi
+RUN if [ "$STORE" = yes ]; then tools/package/with-store /image; fi
 
 FROM scratch
 COPY --from=build /image /
