@@ -278,6 +278,7 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_SURE,        /* a leader refuses offsets and sequences without asking whether it still leads */
     CNK_BROKER_BUG_DROPS_EARLY, /* a start drops streams that its old metadata does not know */
     CNK_BROKER_BUG_UNSEEN,      /* a segment is recorded though its upload has failed */
+    CNK_BROKER_BUG_BY_NAME,     /* a deleted topic's objects are found by its name, which may be in use again */
     CNK_BROKER_BUG_COUNT
 };
 extern enum cnk_broker_bug cnk_broker_bug;

@@ -327,7 +327,8 @@ enum cnk_tier_bug {
     CNK_TIER_BUG_OLD_SECTION_STAYS, /* a compacted section has only the indexes that are left */
     CNK_TIER_BUG_END_GOES,          /* the last batch goes with its last record, and readers wait before it */
     /* sim_broker's */
-    CNK_TIER_BUG_UNSEEN /* what is recorded as a segment leaves the disk, whether the store has it or not */
+    CNK_TIER_BUG_EVICTS_EARLY, /* records leave the disk before their segment is committed */
+    CNK_TIER_BUG_UNSEEN        /* what is recorded as a segment leaves the disk, whether the store has it or not */
 };
 extern enum cnk_tier_bug cnk_tier_bug;
 #endif

@@ -1794,6 +1794,7 @@ static const char *const bugs[] = {"none",
                                    "trim-ahead",
                                    "lose-wake",
                                    "unseen",
+                                   "evicts-early",
                                    NULL};
 
 static void bug_set(size_t bug) {
@@ -1810,7 +1811,8 @@ static void bug_set(size_t bug) {
         {CNK_WAL_BUG_CHECKPOINT_FORGETS, CNK_TIER_BUG_NONE, CNK_BROKER_BUG_NONE},
         {CNK_WAL_BUG_TRIM_AHEAD, CNK_TIER_BUG_NONE, CNK_BROKER_BUG_NONE},
         {CNK_WAL_BUG_NONE, CNK_TIER_BUG_NONE, CNK_BROKER_BUG_LOSE_WAKE},
-        {CNK_WAL_BUG_NONE, CNK_TIER_BUG_UNSEEN, CNK_BROKER_BUG_UNSEEN}};
+        {CNK_WAL_BUG_NONE, CNK_TIER_BUG_UNSEEN, CNK_BROKER_BUG_UNSEEN},
+        {CNK_WAL_BUG_NONE, CNK_TIER_BUG_EVICTS_EARLY, CNK_BROKER_BUG_NONE}};
     cnk_wal_bug = of[bug].wal;
     cnk_tier_bug = of[bug].tier;
     cnk_broker_bug = of[bug].broker;
