@@ -129,7 +129,7 @@ static int note_key(void *arg, const chronik_store_object *object) {
     char id[2 * sizeof k->remain.id.bytes + 3];
     cnk_manifest_id(&k->remain.id, id);
     const char *name = strrchr(object->key, '/');
-    if (!name || !strstr(name, id) || strlen(object->key) >= sizeof k->keys[0]) return 0;
+    if (!name || !(strstr(name, id) || BROKER_BUG(BY_NAME)) || strlen(object->key) >= sizeof k->keys[0]) return 0;
     snprintf(k->keys[k->count++], sizeof k->keys[0], "%s", object->key);
     return k->count == DELETES_MAX;
 }

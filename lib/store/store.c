@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/crc32c.h"
 #include "base/error.h"
 #include "store/internal.h"
 
@@ -113,16 +112,6 @@ void cnk_store_close(cnk_store *store) {
 const char *cnk_store_kind(const char *url) {
     const struct service *s = service_of(url);
     return s ? s->backend : "directory";
-}
-
-static int read_memory(void *arg, uint64_t pos, void *buf, size_t len) {
-    memcpy(buf, (const uint8_t *)arg + pos, len);
-    return 0;
-}
-
-chronik_store_body cnk_store_body(const void *bytes, size_t len) {
-    return (chronik_store_body){sizeof(chronik_store_body), len, cnk_crc32c(0, bytes, len), read_memory,
-                                (void *)(uintptr_t)bytes};
 }
 
 /* The length of the character that begins here (RFC 3629); 0: there is none. */

@@ -67,7 +67,8 @@ uint64_t cnk_tier_stored_to_locked(const cnk_tier *t, uint64_t id, uint64_t inde
     uint64_t to = index - 1;
     for (size_t n = stored ? by_index(stored->segments, stored->count, index) : 0; stored && n < stored->count; n++) {
         const tier_section *x = &stored->segments[n];
-        if (x->s->first_index > to + 1 || (safe && !((x->in->checked || TIER_BUG(UNSEEN)) && x->in->committed))) break;
+        const bool sure = (x->in->checked || TIER_BUG(UNSEEN)) && x->in->committed;
+        if (x->s->first_index > to + 1 || (safe && !sure && !TIER_BUG(EVICTS_EARLY))) break;
         to = x->s->last_index;
     }
     return to;

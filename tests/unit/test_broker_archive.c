@@ -197,6 +197,24 @@ START_TEST(a_deleted_topic_leaves_nothing) {
 }
 END_TEST
 
+/* The new topic has objects before those of the old one go. The second turn puts the mistake back. */
+START_TEST(a_new_topic_of_the_same_name_keeps_its_objects) {
+    make();
+    fill(0, 20);
+    const size_t old = objects();
+    do_it(run_delete);
+    make();
+    fill(0, 20);
+    const size_t both = objects();
+    ck_assert(old > 0 && both > old);
+    cnk_broker_bug = _i ? CNK_BROKER_BUG_BY_NAME : CNK_BROKER_BUG_NONE;
+    sim_world_run(w.sim, HOURS(2));
+    cnk_broker_bug = CNK_BROKER_BUG_NONE;
+    ck_assert_uint_eq(objects(), _i ? 0 : both - old);
+    if (!_i) read_all(0, 20);
+}
+END_TEST
+
 /* Nobody has asked for a retention: that is the promise of the store. */
 START_TEST(records_stay_for_ever) {
     if (_i) set("retention.ms", "604800000");
@@ -266,6 +284,7 @@ int main(void) {
     tcase_add_test(tc, the_places_have_offsets);
     tcase_add_test(tc, deleted_records_leave_the_store);
     tcase_add_loop_test(tc, a_deleted_topic_leaves_nothing, 0, 2);
+    tcase_add_loop_test(tc, a_new_topic_of_the_same_name_keeps_its_objects, 0, 2);
     tcase_add_loop_test(tc, records_stay_for_ever, 0, 2);
     tcase_add_loop_test(tc, a_topic_may_stay_out, 0, 3);
     tcase_add_test(tc, a_topic_says_how_much_stays_here);

@@ -3,7 +3,7 @@
 #include <mbedtls/base64.h>
 #include <mbedtls/pk.h>
 
-#include "store/internal.h"
+#include "store/bucket.h"
 #include "store_mock.h"
 
 #define SAYS(status, body) "HTTP/1.1 " status " X\r\nConnection: close\r\n\r\n" body
@@ -198,6 +198,17 @@ START_TEST(an_object_is_missing_only_where_the_store_says_so) {
 }
 END_TEST
 
+START_TEST(a_missing_object_ends_the_pause_after_a_refusal) {
+    begin(ANSWERS(SAYS("404", "<Error><Code>ContainerNotFound</Code></Error>"),
+                  SAYS("404", "<Error><Code>BlobNotFound</Code></Error>"), DONE));
+    open_without_tokens("az://bucket");
+    for (int i = 0; i < 2; i++) ck_assert_int_eq(remove_key(), CHRONIK_EACCES);
+    ((cnk_bucket *)store.self)->rest_until_ns = 1; /* five minutes later */
+    for (int i = 0; i < 2; i++) ck_assert_int_eq(remove_key(), 0);
+    end(3);
+}
+END_TEST
+
 static int count_object(void *arg, const chronik_store_object *object) {
     ck_assert_str_eq(object->key, "b");
     ck_assert(object->length == 7 && object->time_ms / 1000 == 1767225600);
@@ -246,6 +257,7 @@ int main(void) {
     tcase_add_test(tc, a_token_must_fit_a_header);
     tcase_add_loop_test(tc, an_object_is_missing_only_where_the_store_says_so, 0, 8);
     tcase_add_loop_test(tc, a_list_goes_on_behind_an_empty_page_but_not_in_a_circle, 0, 2);
+    tcase_add_test(tc, a_missing_object_ends_the_pause_after_a_refusal);
     tcase_add_test(tc, azures_clock_counts);
     suite_add_tcase(s, tc);
     SRunner *r = srunner_create(s);
