@@ -11,8 +11,9 @@ static int s3_open(cnk_bucket *b, chronik_error *err) {
     const cnk_store_options *o = &b->options;
     char host[CNK_BUCKET_NAME_MAX + CNK_BUCKET_HOST_MAX + 1];
     if (o->plain) b->scheme = "http://";
-    snprintf(host, sizeof host, "s3.%.200s.amazonaws.com", o->region);
-    bool good = cnk_bucket_endpoint(b, o->endpoint[0] ? o->endpoint : host) && !b->base[0];
+    const bool aws = !o->endpoint[0] || strcmp(o->endpoint, "http://") == 0 || strcmp(o->endpoint, "https://") == 0;
+    snprintf(host, sizeof host, "%.8ss3.%.200s.amazonaws.com", o->endpoint, o->region);
+    bool good = cnk_bucket_endpoint(b, aws ? host : o->endpoint) && !b->base[0];
     if (good && !o->path_style) {
         snprintf(host, sizeof host, "%s.%s", b->name, b->host);
         good = cnk_bucket_endpoint(b, host);

@@ -388,13 +388,14 @@ START_TEST(a_containers_token_stays_near) {
                                       "http://localhost.example.org/", "http://127.0.0.1@example.org/",
                                       "http://169.254.170.20/",        "ftp://localhost/"};
     static const char *const answers[] = {OK, NULL};
-    for (size_t i = 0; i < sizeof far / sizeof *far; i++) {
-        begin(answers, false);
-        options.access_key = "", options.container_uri = far[i];
-        open_store();
-        ck_assert_msg(put("", 0) == CHRONIK_EACCES && strstr(err.text, "over https alone"), "%s: %s", far[i], err.text);
-        end(0);
-    }
+    char url[sizeof m.url + 8];
+    for (size_t i = 0; i < sizeof far / sizeof *far; i++) ck_assert_msg(!cnk_credentials_may_go(far[i]), "%s", far[i]);
+    begin(answers, false);
+    snprintf(url, sizeof url, "http://a@%s", m.url + strlen("http://"));
+    options.access_key = "", options.container_uri = url;
+    open_store();
+    ck_assert_msg(put("", 0) == CHRONIK_EACCES && strstr(err.text, "over https alone"), "%s", err.text);
+    end(0);
 }
 END_TEST
 
