@@ -391,7 +391,7 @@ START_TEST(a_containers_token_stays_near) {
     char url[sizeof m.url + 8];
     for (size_t i = 0; i < sizeof far / sizeof *far; i++) ck_assert_msg(!cnk_credentials_may_go(far[i]), "%s", far[i]);
     begin(answers, false);
-    snprintf(url, sizeof url, "http://a@%s", m.url + strlen("http://"));
+    snprintf(url, sizeof url, "http://a@%.40s", m.url + strlen("http://"));
     options.access_key = "", options.container_uri = url;
     open_store();
     ck_assert_msg(put("", 0) == CHRONIK_EACCES && strstr(err.text, "over https alone"), "%s", err.text);
