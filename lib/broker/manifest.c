@@ -27,16 +27,22 @@
 
 enum { RECORD = 1, DROP = 2, FORGET = 3 };
 
+/* Without snprintf, since a start makes the key of every segment. */
+static void put_hex(const uint8_t *bytes, size_t len, char *ret_text) {
+    for (size_t i = 0; i < 2 * len; i++) ret_text[i] = "0123456789abcdef"[bytes[i / 2] >> (i % 2 ? 0 : 4) & 15];
+    ret_text[2 * len] = '\0';
+}
+
 void cnk_manifest_id(const cnk_uuid *topic_id, char ret_text[2 * sizeof(cnk_uuid) + 3]) {
     ret_text[0] = '.';
-    for (size_t i = 0; i < sizeof topic_id->bytes; i++) snprintf(ret_text + 1 + 2 * i, 3, "%02x", topic_id->bytes[i]);
+    put_hex(topic_id->bytes, sizeof topic_id->bytes, ret_text + 1);
     memcpy(ret_text + 1 + 2 * sizeof topic_id->bytes, "-", 2);
 }
 
 void cnk_manifest_key(const cnk_manifest_name *name, const cnk_segment *s, char ret_key[CNK_TIER_KEY_BYTES]) {
     char id[2 * sizeof(cnk_uuid) + 3], nonce[17];
     cnk_manifest_id(&name->topic_id, id);
-    for (size_t i = 0; i < 8; i++) snprintf(nonce + 2 * i, 3, "%02x", s->uid[i]);
+    put_hex(s->uid, 8, nonce);
     snprintf(ret_key, CNK_TIER_KEY_BYTES, "%s%020lld-%020lld%s%u-%s.segment", name->place,
              (long long)s->section.first_offset, (long long)(s->section.end_offset - 1), id, s->term, nonce);
 }
