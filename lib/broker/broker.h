@@ -290,6 +290,7 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_MARKER_DROPPED, /* a partition without a leader is taken for a deleted one */
     CNK_BROKER_BUG_DROPS_EARLY,    /* a start drops streams that its old metadata does not know */
     CNK_BROKER_BUG_UNSEEN,         /* a segment is recorded though its upload has failed */
+    CNK_BROKER_BUG_BY_NAME,        /* a deleted topic's objects are found by its name, which may be in use again */
     CNK_BROKER_BUG_COUNT
 };
 extern enum cnk_broker_bug cnk_broker_bug;
