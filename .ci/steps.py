@@ -83,6 +83,9 @@ SCRIPTS = [
     Step('crash/ci_soak', 90, SCRIPT, wide=False, steady=True),
     Step('node/ci_page', 100, SCRIPT, wide=False, steady=True),
     Step('node/ci_store', 100, SCRIPT, wide=False),  # nearly all of it builds the server, which later runs have
+    Step('node/ci_store_clouds', 150, SCRIPT, wide=False),  # likewise, and so do the next two
+    Step('node/ci_store_faults', 150, SCRIPT, wide=False),
+    Step('node/ci_tracing', 100, SCRIPT, wide=False),
     Step('package/ci_debs', 120, SCRIPT, wide=False),  # half of it makes a system, which later runs have
     Step('sim/ci_bugs', 450, SCRIPT, wide=False),
     Step('sim/ci_raft', 90, SCRIPT, wide=False, repeat={'RAFT_SEEDS': 2000}),

@@ -91,6 +91,7 @@ static int parse(char *text, uint32_t list, backup_stock *s) {
         if (*at != ' ' || len >= sizeof name) return CHRONIK_ECORRUPT;
         memcpy(name, line, len);
         name[len] = '\0';
+        if (strstr(name, "..")) return CHRONIK_ECORRUPT; /* a restore writes into its directory alone */
         const uint64_t pos = strtoull(at, &at, 10), bytes = strtoull(at, &at, 10);
         const uint32_t crc = (uint32_t)strtoul(at, &at, 16);
         rc = *at == '\n' ? cnk_backup_stock_add(s, name, pos, bytes, crc, list) : CHRONIK_ECORRUPT;

@@ -39,6 +39,13 @@ class Daemon:
         fd = self.log.fileno()  # its position is chronikd's too
         return os.pread(fd, os.fstat(fd).st_size, 0).decode('utf-8', 'replace')
 
+    def says(self, text):
+        """Waits for the text in the log, which another thread writes than the one that answers clients."""
+        end = time.monotonic() + 30
+        while self.process.poll() is None and text not in self.logged() and time.monotonic() < end:
+            time.sleep(0.01)
+        return text in self.logged()
+
     def stop(self, sig=signal.SIGTERM, timeout=20):
         if self.process.poll() is None:
             self.process.send_signal(sig)
