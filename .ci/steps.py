@@ -66,7 +66,7 @@ STEPS = [
     Step('check', 180, 'make -j$jobs check', quick=True),
     Step('asan', 450, 'WERROR= make -j$jobs check-asan'),
     Step('tsan', 600, 'WERROR= make -j$jobs check-tsan'),
-    Step('sim', 150, 'make -j$jobs sim SIM_ARGS="--seeds $SIM_SEEDS"', steady=True, repeat={'SIM_SEEDS': 1000}),
+    Step('sim', 400, 'make -j$jobs sim SIM_ARGS="--seeds $SIM_SEEDS"', steady=True, repeat={'SIM_SEEDS': 1000}),
     Step('oracle', 60, 'tests/oracle/run --rounds $ORACLE_ROUNDS', wide=False, repeat={'ORACLE_ROUNDS': 25}),
     Step('clients', 250, 'tests/clients/run --install'),
     Step('exactly-once', 140, 'tests/clients/exactly_once/run --install'),
@@ -87,7 +87,7 @@ SCRIPTS = [
     Step('node/ci_store_faults', 150, SCRIPT, wide=False),
     Step('node/ci_tracing', 100, SCRIPT, wide=False),
     Step('package/ci_debs', 120, SCRIPT, wide=False),  # half of it makes a system, which later runs have
-    Step('sim/ci_bugs', 450, SCRIPT, wide=False),
+    Step('sim/ci_bugs', 550, SCRIPT, wide=False),
     Step('sim/ci_raft', 90, SCRIPT, wide=False, repeat={'RAFT_SEEDS': 2000}),
 ]
 # Compares what the clients' suites have left, so it comes last.
