@@ -60,7 +60,10 @@ void cnk_peers_clear(cnk_peers *p) {
 }
 
 void cnk_peers_free(cnk_peers *p) {
-    if (p) cnk_peers_clear(p);
+    if (p == NULL) return;
+    /* Those who were confirmed wait for a commit that will not come. */
+    CNK_LIST_EACH (node, &p->confirms) CNK_CONTAINER(node, cnk_replica_confirm, node)->ready = false;
+    cnk_peers_clear(p);
     cnk_free(p);
 }
 
