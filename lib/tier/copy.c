@@ -188,6 +188,7 @@ static int cut_streams(tier_job *j, kept *all, size_t *count) {
         return CHRONIK_ECANCELED;
     }
     while (from < *count && all[from].s->stream < j->stream_from) from++;
+    if (from == *count) return CHRONIK_ECANCELED; /* the other streams were trimmed or compacted since the last job */
     for (end = from; end < *count; end++) {
         const cnk_pack_section *s = all[end].s;
         bytes += s->control_bytes + s->data_bytes;
