@@ -195,10 +195,9 @@ static void tend_partition(cnk_nodes *n, const cnk_meta_topic *topic, int32_t nu
         tell(n, topic, number, v->node); /* first all must know that it is no founder any more */
         return;
     }
-    if (!same(&now->new_, &wanted) || now->learners.count > 0 || n->hopeless_count > 0)
-        tend(n, p->replica, &wanted, false);
-    else if (move.previous.count > 0 && cnk_replica_settled(p->replica))
-        tell(n, topic, number, -1);
+    const bool there = same(&now->new_, &wanted) && now->learners.count == 0;
+    if (!there || n->hopeless_count > 0) tend(n, p->replica, &wanted, false);
+    if (there && move.previous.count > 0 && cnk_replica_settled(p->replica)) tell(n, topic, number, -1);
 }
 
 /* ---- who asks to be let in, or whether it still is ------------------------------------------------------------------------ */
