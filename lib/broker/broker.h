@@ -288,6 +288,9 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_SURE,           /* a leader refuses offsets and sequences without asking whether it still leads */
     CNK_BROKER_BUG_HANGS_ON,       /* a node whose disk hangs keeps what it leads */
     CNK_BROKER_BUG_MARKER_DROPPED, /* a partition without a leader is taken for a deleted one */
+    CNK_BROKER_BUG_CLAIM_STALE,    /* the coordinator's word counts although a marker has come since */
+    CNK_BROKER_BUG_REPEAT_EARLY,   /* a repeated marker is done before the first one is committed */
+    CNK_BROKER_BUG_BY_WATERMARK,   /* a reader of committed records is woken only if it is at the high watermark */
     CNK_BROKER_BUG_DROPS_EARLY,    /* a start drops streams that its old metadata does not know */
     CNK_BROKER_BUG_UNSEEN,         /* a segment is recorded though its upload has failed */
     CNK_BROKER_BUG_BY_NAME,        /* a deleted topic's objects are found by its name, which may be in use again */

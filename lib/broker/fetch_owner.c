@@ -100,6 +100,7 @@ static void collect_want(cnk_subfetch *g, cnk_fetch_want *w) {
     w->read.end = g->read_committed ? w->last_stable : w->high_watermark;
     if (g->read_committed) w->error = list_aborted(g, w, log);
     if (w->error == 0) w->error = gather(g, w, log);
+    if (BROKER_BUG(BY_WATERMARK) && w->read.end < w->high_watermark) return;
     cnk_list_push_back(&p->fetch.waiting, &w->armed);
 }
 

@@ -174,8 +174,10 @@ static void wait_for_commit(cnk_partition *p, mark *m) {
 }
 
 static int propose(cnk_partition *p, const cnk_marker *marker, cnk_replica_place *place) {
-    cnk_claims_void(p, marker->producer_id);
-    cnk_produce_unclaim(p, marker->producer_id);
+    if (!BROKER_BUG(CLAIM_STALE)) {
+        cnk_claims_void(p, marker->producer_id);
+        cnk_produce_unclaim(p, marker->producer_id);
+    }
     if (p->coordinator) return cnk_coordinator_marker(p, marker, place);
     return cnk_replica_propose_marker(p->replica, marker, cnk_shard_wall_ms(p->shard), place);
 }
@@ -249,7 +251,7 @@ static void write_marker(mark *m) {
         go_home(m, rc);
     } else if (rc != 0 && rc != CHRONIK_EDUPLICATE) {
         later(m);
-    } else if (m->index <= cnk_replica_commit_index(p->replica)) {
+    } else if (m->index <= cnk_replica_commit_index(p->replica) || (rc != 0 && BROKER_BUG(REPEAT_EARLY))) {
         go_home(m, 0);
     } else {
         wait_for_commit(p, m);

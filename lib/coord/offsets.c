@@ -354,7 +354,8 @@ static int expire_group(cnk_groups *m, cnk_group *g, cnk_coord_out *out, size_t 
         bool subscribed = cnk_group_subscribed(g, (cnk_text){t->name, t->name_len});
         for (size_t at = 0; (o = cnk_map_next(&t->offsets, &at)) != NULL; ++*looks) {
             if (subscribed || !expired(m, g, o, out->now_ms) ||
-                cnk_pending_has(m, cnk_group_id(g), (cnk_text){t->name, t->name_len}, o->partition)) {
+                (cnk_pending_has(m, cnk_group_id(g), (cnk_text){t->name, t->name_len}, o->partition) &&
+                 !CNK_COORD_BUG(EXPIRE_PENDING))) {
                 left++;
                 continue;
             }

@@ -97,6 +97,7 @@ static int init(cnk_txns *m, cnk_txn_request *call, cnk_coord_out *out) {
         const bool own = call->producer_id >= 0;
         rc = hold(t, call, out);
         if (rc != 0) return rc;
+        if (CNK_COORD_BUG(BUMP_TWICE)) t->v.epoch++;
         if (!own) cnk_counter_add(&m->shard->txns_fenced, 1);
         return cnk_txn_prepare(t, false, own ? CNK_TXN_NEXT_EPOCH : CNK_TXN_FENCE, t->v.client_version, -1, out);
     }
@@ -197,6 +198,10 @@ static int end_bumping(cnk_txn *t, cnk_txn_request *call, cnk_coord_out *out) {
     const bool rotated =
         v->previous_id == call->producer_id && v->epoch == 0 && call->producer_epoch == CNK_TXN_EPOCH_LAST;
     const bool repeated = rotated || (v->producer_id == call->producer_id && v->epoch == call->producer_epoch + 1);
+    /* Its next transaction, while the last one's markers are written. Kafka fences a producer that is so fast. */
+    const bool next = v->next_id >= 0 ? v->next_id == call->producer_id
+                                      : v->producer_id == call->producer_id && v->epoch == call->producer_epoch;
+    if (next && cnk_txn_ending(t)) return hold(t, call, out);
     if (v->producer_id != call->producer_id && !rotated) return refuse(call, CHRONIK_EPRODUCERMAPPING, out);
     if (repeated && v->state != CNK_TXN_ONGOING && v->state != CNK_TXN_EMPTY) {
         const int rc = ended_as(t, call->commit);

@@ -353,7 +353,7 @@ static void forget(cnk_log *log, producer *p) {
 static producer *longest_idle(const cnk_log *log) {
     for (const cnk_list *it = log->idle.next; it != log->idle.prev; it = it->next) {
         producer *p = CNK_CONTAINER(it, producer, lru);
-        if (p->committed.open < 0) return p;
+        if (p->committed.open < 0 || LOG_BUG(EVICT_OPEN)) return p;
     }
     return NULL;
 }

@@ -18,7 +18,7 @@
  * With --bug a known mistake is put back; the run then succeeds when it is found, and says after how many seeds.
  *
  * Exit code 0: all seeds clean (or the bug found). The last line is `N passed, M failed`. */
-#include "coord/machine.h"
+#include "sim/bugs.h"
 #include "sim/cluster_world.h"
 
 static const char *const topic_names[] = {"one", "two", [TOPICS] = TXN_TOPIC, CNK_COORD_TXN_TOPIC};
@@ -827,23 +827,17 @@ static bool run_seed(sim_run *run) {
 
 /* ---- the program -------------------------------------------------------------------------------------------------------------- */
 
-static const char *const bugs[] = {"none",      "sure",     "drops-early",    "says-unsynced", "commits-unsynced",
-                                   "sleeps-on", "hangs-on", "marker-dropped", "marker-early",  "answers-deposed",
-                                   NULL};
-static void bug_set(size_t bug) {
-    cnk_broker_bug = bug == 1   ? CNK_BROKER_BUG_SURE
-                     : bug == 2 ? CNK_BROKER_BUG_DROPS_EARLY
-                     : bug == 6 ? CNK_BROKER_BUG_HANGS_ON
-                     : bug == 7 ? CNK_BROKER_BUG_MARKER_DROPPED
-                                : CNK_BROKER_BUG_NONE;
-    cnk_coord_bug = bug == 8   ? CNK_COORD_BUG_MARKER_EARLY
-                    : bug == 9 ? CNK_COORD_BUG_ANSWERS_DEPOSED
-                               : CNK_COORD_BUG_NONE;
-    cnk_replica_bug = bug == 3   ? CNK_REPLICA_BUG_SAYS_UNSYNCED
-                      : bug == 4 ? CNK_REPLICA_BUG_COMMITS_UNSYNCED
-                      : bug == 5 ? CNK_REPLICA_BUG_SLEEPS_ON
-                                 : CNK_REPLICA_BUG_NONE;
-}
+static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
+                               {"drops-early", .broker = CNK_BROKER_BUG_DROPS_EARLY},
+                               {"hangs-on", .broker = CNK_BROKER_BUG_HANGS_ON},
+                               {"marker-dropped", .broker = CNK_BROKER_BUG_MARKER_DROPPED},
+                               {"repeat-done-early", .broker = CNK_BROKER_BUG_REPEAT_EARLY},
+                               {"marker-early", .coord = CNK_COORD_BUG_MARKER_EARLY},
+                               {"answers-deposed", .coord = CNK_COORD_BUG_ANSWERS_DEPOSED},
+                               {"says-unsynced", .replica = CNK_REPLICA_BUG_SAYS_UNSYNCED},
+                               {"commits-unsynced", .replica = CNK_REPLICA_BUG_COMMITS_UNSYNCED},
+                               {"sleeps-on", .replica = CNK_REPLICA_BUG_SLEEPS_ON},
+                               {NULL}};
 
 static void print_totals(void) {
     printf("%llu batches acknowledged, %llu of them sent again; %llu stops, %llu broken connections, "
@@ -857,6 +851,6 @@ static void print_totals(void) {
 }
 
 int main(int argc, char **argv) {
-    static const sim_program program = {"sim_cluster", 20, bugs, bug_set, run_seed, print_totals};
-    return sim_main(&program, argc, argv);
+    return sim_main_of_broker(&(sim_program){"sim_cluster", 20, .run = run_seed, .print_totals = print_totals}, bugs,
+                              argc, argv);
 }

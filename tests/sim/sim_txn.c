@@ -7,7 +7,8 @@
  * Every record says which transaction it is of, and how many records that one has. Inputs are numbers that come one after the other: a
  * transaction takes the next ones, writes them down, and stores with itself how far the group is. Checked:
  *  - while it runs: no reader of committed records gets one of a transaction that is known to be aborted; the last stable offset of a
- *    partition never goes back; a group's offset that is acknowledged is never lost;
+ *    partition never goes back; a group's offset that is acknowledged is never lost, also where the one before it expires; a reader
+ *    that waits is woken; a producer that has its id to itself, and never times out, is never fenced;
  *  - when nothing is in the way: every transaction comes to an end, and the last stable offset is that of the log's end; all of a
  *    committed transaction is there, and nothing of any other; those whose fate was not told are there whole, or not at all; each
  *    input is in exactly one of them, up to the group's offset.
@@ -19,12 +20,11 @@
 #include <string.h>
 
 #include "base/rng.h"
-#include "broker/broker.h"
+#include "broker/internal.h"
 #include "codec/codec.h"
-#include "coord/machine.h"
 #include "record/record.h"
+#include "sim/bugs.h"
 #include "sim/node_sim.h"
-#include "wal/internal.h"
 
 enum {
     ACTORS = 5,
@@ -36,7 +36,12 @@ enum {
     WORLDS_MIN = 4,
     WORLDS_MAX = 25,
     CALLS_MIN = 400,
-    FETCH_BYTES = 1 << 20
+    FETCH_BYTES = 1 << 20,
+    CROWD_BYTES = 2000,
+    ALONE = 2,              /* the actor that shares its id with nobody */
+    PATIENT_MS = INT32_MAX, /* a timeout that never comes */
+    LONG_WAIT_MS = 8000,    /* of a fetch that has to be woken, */
+    WAKE_MS = 3000          /* this long after there is something to read, at the latest */
 };
 
 typedef enum fate { OPEN = 0, UNKNOWN, COMMITTED, ABORTED } fate; /* OPEN: nobody has asked for its commit */
@@ -55,6 +60,8 @@ typedef struct actor {
     int index;
     char id[8];
     bool v2, transforms;
+    bool patient; /* see PATIENT_MS */
+    bool own;     /* it names its producer id and epoch when it begins anew (KIP-360) */
     step step;
     int64_t producer_id;
     int16_t epoch;
@@ -88,7 +95,7 @@ struct operation {
     cnk_writer batch;
     cnk_group_call group;
     cnk_coord_topic topic;
-    cnk_coord_offset offset;
+    cnk_coord_offset offsets[2]; /* the second has the same number. Where that is odd, it is so old that it expires */
 };
 
 typedef struct sim {
@@ -101,10 +108,12 @@ typedef struct sim {
     int txn_count;
     int64_t stable[PARTITIONS], stored; /* the group's offset, as acknowledged by a commit */
     bool calm, made;
-    bool last; /* nothing goes wrong any more */
+    bool crowded; /* batches queue for room in the log, markers pass them, and producers give up on them sooner */
+    bool last;    /* nothing goes wrong any more */
     /* the reader */
     bool reading;
     int reading_partition;
+    uint64_t due_ns; /* since when there is something for it; 0: there is nothing */
     int64_t at[PARTITIONS];
     cnk_fetch fetch;
     cnk_fetch_part fetch_part;
@@ -146,6 +155,7 @@ static void doom(sim *t, int n, fate to) {
 static void restart(sim *t, actor *a) {
     if (a->txn >= 0) doom(t, a->txn, a->ending && a->commit ? UNKNOWN : ABORTED);
     a->txn = -1;
+    a->own = a->step != INIT && chance(t, 1, 2);
     a->step = INIT;
     a->ending = a->retried = a->late = false;
 }
@@ -203,9 +213,9 @@ static void start_call(sim *t, actor *a, cnk_txn_kind what) {
     call->head.kind = (int)what;
     call->head.key = text(o->id);
     call->client_version = a->v2 ? CNK_TXN_VERSION_2 : 0;
-    call->producer_id = what == CNK_TXN_INIT ? -1 : a->producer_id;
-    call->producer_epoch = what == CNK_TXN_INIT ? -1 : a->epoch;
-    call->timeout_ms = 200 + (int32_t)below(t, 2000);
+    call->producer_id = what == CNK_TXN_INIT && !a->own ? -1 : a->producer_id;
+    call->producer_epoch = what == CNK_TXN_INIT && !a->own ? -1 : a->epoch;
+    call->timeout_ms = a->patient ? PATIENT_MS : 200 + (int32_t)below(t, 2000);
     call->commit = a->commit;
     o->partition = (cnk_txn_partition){.topic = text("t"), .partition = a->partition};
     if (a->step == STORE) o->partition = (cnk_txn_partition){.topic = text(CNK_COORD_GROUPS_TOPIC)};
@@ -217,12 +227,12 @@ static void start_call(sim *t, actor *a, cnk_txn_kind what) {
 static void start_produce(sim *t, actor *a) {
     operation *o = operation_new(t, a, PRODUCE);
     txn *x = &t->txns[a->txn];
-    char value[64];
+    char value[CROWD_BYTES];
     cnk_batch_builder b;
     cnk_batch_builder_init(&b, CNK_CODEC_NONE, CNK_CODEC_LEVEL_DEFAULT, 0);
     cnk_batch_builder_producer(&b, a->producer_id, a->epoch, a->sequence[a->partition]);
     b.attributes = CNK_BATCH_TRANSACTIONAL;
-    snprintf(value, sizeof value, "%d %d", a->txn, x->records);
+    snprintf(value, sizeof value, "%d %-*d", a->txn, t->crowded ? CROWD_BYTES - 10 : 0, x->records);
     const cnk_record_spec r = {.timestamp = wall_ms(t), .value = value, .value_len = strlen(value)};
     cnk_writer_growing(&o->batch, 0);
     if (cnk_batch_builder_add(&b, &r) || cnk_batch_builder_finish(&b, &o->batch)) abort();
@@ -253,12 +263,15 @@ static void start_store(sim *t, actor *a) {
     o->group.call.generation = -1;
     o->group.call.retention_ms = -1;
     o->group.call.stable = true;
-    o->offset = (cnk_coord_offset){.leader_epoch = -1, .timestamp_ms = -1, .metadata = text("")};
-    o->topic = (cnk_coord_topic){.name = text("in"), .offsets = &o->offset, .offset_count = 1};
+    for (int i = 0; i < 2; i++)
+        o->offsets[i] =
+            (cnk_coord_offset){.partition = i, .leader_epoch = -1, .timestamp_ms = -1, .metadata = text("")};
+    o->topic = (cnk_coord_topic){.name = text("in"), .offsets = o->offsets, .offset_count = 2};
     o->group.call.topics = &o->topic;
     o->group.call.topic_count = 1;
     if (a->input >= 0) {
-        o->offset.offset = x->input_first + x->inputs;
+        o->offsets[0].offset = o->offsets[1].offset = x->input_first + x->inputs;
+        if (o->offsets[1].offset % 2) o->offsets[1].timestamp_ms = 0;
         o->group.call.transactional = true;
         o->group.call.producer_id = a->producer_id;
         o->group.call.producer_epoch = a->epoch;
@@ -296,7 +309,9 @@ static actor *over(operation *o, int error) {
                            : cnk_txn_state_names[o->call.call.head.kind % 4],
         a ? a->index : -1, o->txn, error ? chronik_error_name(error) : "done");
     if (a == NULL || error == 0) return a;
-    if (fenced(error)) {
+    if (a->patient && (error == CHRONIK_EPRODUCERFENCED || error == CHRONIK_EPRODUCEREPOCH)) {
+        violation(t, "actor %d is fenced, though nobody else has its id", a->index);
+    } else if (fenced(error)) {
         totals.fenced++;
         restart(t, a);
         if (!t->calm && !chance(t, 1, 4)) /* and leaves the id to whoever has it */
@@ -331,6 +346,7 @@ static void on_txn(cnk_txn_call *op) {
         }
         a->txn = -1;
         a->step = a->late ? INIT : BEGIN;
+        a->own = chance(t, 1, 2);
         a->ending = a->retried = a->late = false;
     }
     cnk_broker_txn_end(op);
@@ -353,10 +369,14 @@ static void on_produced(cnk_produce *op) {
 static void on_group(cnk_group_call *op) {
     operation *o = op->arg;
     sim *t = the_sim;
-    const int error = op->call.head.error ? op->call.head.error : o->offset.error;
+    const cnk_coord_offset *first = &o->offsets[0], *second = &o->offsets[1];
+    const int error = op->call.head.error ? op->call.head.error : first->error ? first->error : second->error;
     actor *a = over(o, error);
     if (a && op->call.head.kind == CNK_GROUP_OFFSET_FETCH) {
-        a->input = o->offset.offset < 0 ? 0 : o->offset.offset;
+        a->input = first->offset < 0 ? 0 : first->offset;
+        if (second->offset != first->offset && (second->offset >= 0 || first->offset % 2 == 0))
+            violation(t, "one transaction has stored %lld and %lld", (long long)first->offset,
+                      (long long)second->offset);
         if (a->input < t->stored)
             violation(t, "the group is at %lld, and was at %lld", (long long)a->input, (long long)t->stored);
         t->txns[a->txn].input_first = (int32_t)a->input;
@@ -417,7 +437,7 @@ static void go_on(sim *t, actor *a) {
 static void act(sim *t) {
     actor *a = &t->actors[below(t, ACTORS)];
     const uint64_t now = sim_world_now_ns(t->node.world);
-    if (a->op && a->op->kind == PRODUCE && !t->calm && !a->ending && chance(t, 1, 15)) {
+    if (a->op && a->op->kind == PRODUCE && !t->calm && !a->ending && chance(t, 1, t->crowded ? 2 : 15)) {
         a->op->who = NULL; /* a batch that is late: its producer aborts, and begins anew */
         a->op = NULL;
         a->commit = false;
@@ -521,6 +541,7 @@ static void run_fetch(void *arg) {
 static void start_read(sim *t, int partition) {
     t->reading = true;
     t->reading_partition = partition;
+    t->due_ns = 0;
     t->fetch_part = (cnk_fetch_part){.route.topic = text("t"),
                                      .route.partition = partition,
                                      .leader_epoch = -1,
@@ -528,13 +549,28 @@ static void start_read(sim *t, int partition) {
                                      .bytes_max = t->calm ? FETCH_BYTES : 200 + (uint32_t)below(t, 5000)};
     t->fetch = (cnk_fetch){.read_committed = true,
                            .min_bytes = 1,
-                           .max_wait_ms = t->calm ? 0 : (int32_t)below(t, 500),
+                           .max_wait_ms = t->calm           ? 0
+                                          : chance(t, 1, 8) ? LONG_WAIT_MS
+                                                            : (int32_t)below(t, 500),
                            .bytes_max = FETCH_BYTES,
                            .parts = &t->fetch_part,
                            .part_count = 1,
                            .done = on_fetched,
                            .arg = t};
     sim_world_on(t->node.world, 0, run_fetch, t);
+}
+
+/* Looks into the partition: is there something for the reader, and for how long has there been? */
+static void watch_reader(sim *t) {
+    const uint64_t now = sim_world_now_ns(t->node.world);
+    if (!t->reading || dead(t) || t->node.faulty) return;
+    const cnk_meta_topic *topic = cnk_meta_topic_by_name(cnk_shard_image(cnk_broker_shard(t->node.broker, 0)), "t", 1);
+    const uint64_t stream = topic ? topic->partitions[t->reading_partition].stream : 0;
+    const cnk_partition *p = cnk_shard_partition(cnk_shard_owner(t->node.broker, stream), stream);
+    if (t->due_ns == 0 && p && p->replica && cnk_log_last_stable(cnk_replica_log(p->replica)) > t->fetch_part.offset)
+        t->due_ns = now;
+    if (t->due_ns != 0 && now > t->due_ns + WAKE_MS * SIM_MILLISECOND)
+        violation(t, "partition %d: a reader sleeps on", t->reading_partition);
 }
 
 static bool has_read(void *arg) { return !((sim *)arg)->reading; }
@@ -562,6 +598,7 @@ static void work(sim *t, uint64_t steps) {
         sim_world_run(t->node.world, !t->calm && chance(t, 1, 100) ? SIM_SECOND
                                      : chance(t, 1, 6)             ? below(t, 20 * SIM_MILLISECOND)
                                                                    : below(t, 2000) * SIM_MICROSECOND);
+        watch_reader(t);
         if (n % 8 == 0) sweep(t);
     }
 }
@@ -714,9 +751,18 @@ static void settings(sim *t, sim_run *run) {
     t->node.refusals = true;
     t->node.wal_options.unsynced_bytes_max = chance(t, 1, 3) ? 200 + below(t, 3000) : 64 << 20;
     t->node.wal_options.linger_always = chance(t, 1, 6);
+    t->crowded = chance(t, 1, 4);
+    if (t->crowded) {
+        t->node.wal_options.unsynced_bytes_max = CROWD_BYTES * 3 / 2;
+        t->node.wal_options.linger_always = true;
+        t->node.wal_options.linger_us = 20000;
+    }
     t->node.options.offsets_partitions = 1;
     t->node.options.transactions_partitions = 1 + (int32_t)below(t, 3);
     t->node.options.groups.snapshot_records = 1 + (uint32_t)below(t, 40);
+    t->node.options.groups.offsets_check_ms = 10 + (int64_t)below(t, 500);
+    if (chance(t, 1, 3)) t->node.options.producers_per_partition_max = 2;
+    t->node.options.groups.transaction_max_ms = PATIENT_MS;
     t->node.options.producer_check_ms = 100;
     t->node.options.producer_expiration_ms = 1 + (int64_t)below(t, 4000);
 }
@@ -731,6 +777,7 @@ static bool run_seed(sim_run *run) {
         t->actors[n] = (actor){.index = n, .v2 = chance(t, 1, 2), .txn = -1, .input = -1};
         snprintf(t->actors[n].id, sizeof t->actors[n].id, "id%d", n % IDS);
     }
+    t->actors[ALONE].patient = chance(t, 1, 2);
     settings(t, run);
     while (sim_node_goes_on(&t->node, WORLDS_MIN, WORLDS_MAX, CALLS_MIN)) life(t, false);
     if (!t->node.failed) life(t, true);
@@ -742,28 +789,22 @@ static bool run_seed(sim_run *run) {
 
 /* ---- the program ---------------------------------------------------------------------------------------------------- */
 
-static const char *const bugs[] = {
-    "none",         "ack-before-sync", "answer-before-commit", "load-stops-early",  "end-old-epoch",
-    "pending-lost", "unclaimed",       "forgets-open",         "aborted-unwritten", NULL};
-
-static void bug_set(size_t bug) {
-    static const struct {
-        enum cnk_wal_bug wal;
-        enum cnk_coord_bug coord;
-        enum cnk_log_bug log;
-    } of[] = {{.wal = CNK_WAL_BUG_NONE},
-              {.wal = CNK_WAL_BUG_ACK_BEFORE_SYNC},
-              {.coord = CNK_COORD_BUG_ANSWER_BEFORE_COMMIT},
-              {.coord = CNK_COORD_BUG_LOAD_STOPS_EARLY},
-              {.coord = CNK_COORD_BUG_END_OLD_EPOCH},
-              {.coord = CNK_COORD_BUG_PENDING_LOST},
-              {.log = CNK_LOG_BUG_UNCLAIMED},
-              {.log = CNK_LOG_BUG_FORGETS_OPEN},
-              {.log = CNK_LOG_BUG_ABORTED_UNWRITTEN}};
-    cnk_wal_bug = of[bug].wal;
-    cnk_coord_bug = of[bug].coord;
-    cnk_log_bug = of[bug].log;
-}
+static const sim_bug bugs[] = {{"ack-before-sync", .wal = CNK_WAL_BUG_ACK_BEFORE_SYNC},
+                               {"answer-before-commit", .coord = CNK_COORD_BUG_ANSWER_BEFORE_COMMIT},
+                               {"load-stops-early", .coord = CNK_COORD_BUG_LOAD_STOPS_EARLY},
+                               {"end-old-epoch", .coord = CNK_COORD_BUG_END_OLD_EPOCH},
+                               {"pending-lost", .coord = CNK_COORD_BUG_PENDING_LOST},
+                               {"marker-early", .coord = CNK_COORD_BUG_MARKER_EARLY},
+                               {"bump-twice", .coord = CNK_COORD_BUG_BUMP_TWICE},
+                               {"expire-pending", .coord = CNK_COORD_BUG_EXPIRE_PENDING},
+                               {"unclaimed", .log = CNK_LOG_BUG_UNCLAIMED},
+                               {"forgets-open", .log = CNK_LOG_BUG_FORGETS_OPEN},
+                               {"evict-open", .log = CNK_LOG_BUG_EVICT_OPEN},
+                               {"aborted-unwritten", .log = CNK_LOG_BUG_ABORTED_UNWRITTEN},
+                               {"aborted-cut", .log = CNK_LOG_BUG_ABORTED_CUT},
+                               {"claim-stale", .broker = CNK_BROKER_BUG_CLAIM_STALE},
+                               {"wake-by-watermark", .broker = CNK_BROKER_BUG_BY_WATERMARK},
+                               {NULL}};
 
 static void print_totals(void) {
     printf(
@@ -775,6 +816,6 @@ static void print_totals(void) {
 }
 
 int main(int argc, char **argv) {
-    static const sim_program program = {"sim_txn", 40, bugs, bug_set, run_seed, print_totals};
-    return sim_main(&program, argc, argv);
+    return sim_main_of_broker(&(sim_program){"sim_txn", 40, .run = run_seed, .print_totals = print_totals}, bugs, argc,
+                              argv);
 }
