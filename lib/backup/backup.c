@@ -1,8 +1,8 @@
 /* One copy after the other, an object at a time.
  *
- *     look what is stored ─► take a moment ─► put what the store lacks ─► put the list ─► delete what the last two lists do not name
+ *     read the newest list ─► take a moment ─► put what the store lacks ─► put the list ─► delete what the last two lists do not name
  *
- * A step's failure ends the copy. The next one finds most of it stored. */
+ * A step's failure ends the copy. Its requests may still arrive, at any time. So no key is used twice: see README.md. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,15 +12,18 @@
 #include "base/mem.h"
 #include "store/store.h"
 
-enum { LISTS_KEPT = 2, PAGES_BYTES = BACKUP_PIECE_BYTES + 2 * 4096, GONE_MAX = 64 };
+enum { LISTS_KEPT = 2, PAGES_BYTES = BACKUP_PIECE_BYTES + 2 * 4096, GONE_MAX = 64, SERIAL_BITS = 24 };
 
 struct cnk_backup {
     cnk_backup_options of;
     char prefix[BACKUP_PREFIX_BYTES];
     backup_stock stock;
     char lists[LISTS_KEPT][BACKUP_KEY_BYTES]; /* the keys of the last ones, the newest first */
-    uint32_t number;                          /* of the newest one, or the one under way */
+    uint32_t number;                          /* counts the stock's lists: the newest one, or the one under way */
+    uint64_t serial;                          /* the greatest that a list's key has had */
+    uint64_t tag;                             /* of the copy under way */
     bool known;                               /* the stock is */
+    bool swept;                               /* the store has nothing but the stock */
     bool changed;                             /* this copy is not what the last one was */
     backup_moment moment;
     size_t next; /* of its files; where it is empty no copy is under way */
@@ -42,16 +45,6 @@ int cnk_backup_put(const chronik_store_ops *store, void *self, const char *key, 
     return store->put(self, key, &body, only_new, err);
 }
 
-/* After a failed copy, the next one uses the same keys for more bytes. A request of the failed copy may still arrive, and must not replace
- * them. So an object is replaced only if it is known to be in the way. */
-static int put(const cnk_backup *b, const char *key, const void *bytes, size_t len, chronik_error *err,
-               uint32_t *ret_crc) {
-    chronik_error why = CHRONIK_ERROR_INIT;
-    const int rc = cnk_backup_put(b->of.store, b->of.store_self, key, bytes, len, 1, &why, ret_crc);
-    if (rc == CHRONIK_EEXIST) return cnk_backup_put(b->of.store, b->of.store_self, key, bytes, len, 0, err, ret_crc);
-    return rc ? cnk_error_because(err, rc, &why) : 0;
-}
-
 int cnk_backup_superseded(const chronik_store_ops *store, void *self, const cnk_uuid *directory_id, uint32_t recoveries,
                           chronik_error *err) {
     char key[BACKUP_KEY_BYTES], prefix[BACKUP_PREFIX_BYTES];
@@ -60,7 +53,7 @@ int cnk_backup_superseded(const chronik_store_ops *store, void *self, const cnk_
     cnk_backup_prefix(directory_id, prefix);
     snprintf(key, sizeof key, "%srecovered-%" PRIu32, prefix, recoveries + 1);
     const int64_t got = store->get(self, key, 0, NULL, 0, &why, &len);
-    if (got == CHRONIK_ENOTFOUND) return 0;
+    if (got == CHRONIK_ENOTFOUND || BACKUP_BUG(CLAIM_IGNORED)) return 0;
     if (got < 0) return cnk_error_because(err, (int)got, &why);
     return cnk_error(
         err, CHRONIK_EACCES, 0,
@@ -68,15 +61,18 @@ int cnk_backup_superseded(const chronik_store_ops *store, void *self, const cnk_
         "any more. Stop it, and give a new one an empty data.dir");
 }
 
+static int superseded(const cnk_backup *b, chronik_error *err) {
+    return cnk_backup_superseded(b->of.store, b->of.store_self, &b->of.directory_id, b->of.recoveries, err);
+}
+
 /* ---- what is stored --------------------------------------------------------------------------------------------------- */
 
 static int note_list(void *arg, const chronik_store_object *object) {
     cnk_backup *b = arg;
-    const char *number = strrchr(object->key, '-');
-    if (!number || strlen(object->key) >= sizeof b->lists[0]) return 0;
-    memmove(b->lists[1], b->lists[0], (LISTS_KEPT - 1) * sizeof b->lists[0]);
+    if (strlen(object->key) >= sizeof b->lists[0]) return 0;
     snprintf(b->lists[0], sizeof b->lists[0], "%s", object->key);
-    b->number = (uint32_t)strtoul(number + 1, NULL, 10);
+    const uint64_t serial = strtoull(strrchr(object->key, 'n') + 1, NULL, 10);
+    if (serial > b->serial) b->serial = serial;
     return 0;
 }
 
@@ -86,62 +82,83 @@ typedef struct leftovers {
     size_t count;
 } leftovers;
 
-/* …/parts/{name}-{position} */
+/* {name}-{position}-{tag}. Those of a later recovery are not this node's. */
+static bool is_part_wanted(const cnk_backup *b, const char *rest) {
+    char name[BACKUP_KEY_BYTES], *end;
+    snprintf(name, sizeof name, "%s", rest);
+    char *dash = strchr(name, '-');
+    if (!dash) return true;
+    *dash = '\0';
+    const uint64_t pos = strtoull(dash + 1, &end, 10), tag = *end == '-' ? strtoull(end + 1, NULL, 16) : 0;
+    const backup_stored *f = cnk_backup_stock_find(&b->stock, name);
+    for (size_t i = 0; f && i < f->count; i++)
+        if (f->parts[i].pos == pos && f->parts[i].tag == tag) return true;
+    return tag >> BACKUP_TAG_BITS > b->of.recoveries;
+}
+
 static int note_leftover(void *arg, const chronik_store_object *object) {
     leftovers *l = arg;
-    char name[BACKUP_KEY_BYTES];
-    snprintf(name, sizeof name, "%s", object->key + strlen(l->b->prefix) + strlen("parts/"));
-    char *dash = strrchr(name, '-');
-    if (!dash || strlen(object->key) >= sizeof l->keys[0]) return 0;
-    *dash = '\0';
-    const backup_stored *f = cnk_backup_stock_find(&l->b->stock, name);
-    if (f && strtoull(dash + 1, NULL, 10) < f->len) return 0;
-    memcpy(l->keys[l->count++], object->key, strlen(object->key) + 1);
+    const char *key = object->key, *rest = key + strlen(l->b->prefix);
+    const bool list = strncmp(rest, "lists/", 6) == 0, part = strncmp(rest, "parts/", 6) == 0;
+    if (strlen(key) >= sizeof l->keys[0] || !(list || part)) return 0;
+    if (part ? is_part_wanted(l->b, rest + 6) : strcmp(key, l->b->lists[0]) >= 0 || strcmp(key, l->b->lists[1]) == 0)
+        return 0;
+    memcpy(l->keys[l->count++], key, strlen(key) + 1);
     return l->count == GONE_MAX;
 }
 
-/* Parts of copies that came to nothing. */
+/* Deletes older lists, and then the parts that the stock does not have: keys come in this order. */
 static int sweep(const cnk_backup *b, chronik_error *err) {
-    char prefix[BACKUP_PREFIX_BYTES + 8];
+    char after[BACKUP_KEY_BYTES] = "";
     leftovers *l = cnk_calloc(1, sizeof *l);
     int rc = l ? 1 : CHRONIK_ENOMEM;
-    snprintf(prefix, sizeof prefix, "%sparts/", b->prefix);
     while (rc > 0) {
         *l = (leftovers){.b = b};
-        rc = b->of.store->list(b->of.store_self, prefix, NULL, note_leftover, l, err);
+        rc = b->of.store->list(b->of.store_self, b->prefix, after[0] ? after : NULL, note_leftover, l, err);
         for (size_t i = 0; rc >= 0 && i < l->count; i++) {
             const int gone = b->of.store->remove(b->of.store_self, l->keys[i], err);
             if (gone) rc = gone;
         }
+        memcpy(after, l->keys[GONE_MAX - 1], sizeof after);
     }
     cnk_free(l);
     return rc;
 }
 
-/* At the start, and after a failure. */
+/* At the start, and after a failure. Only a list that this directory has made since its last recovery is built upon: files of the
+ * same name may have gone on differently elsewhere. Nor is a damaged one. */
 static int look(cnk_backup *b, chronik_error *err) {
-    char prefix[BACKUP_PREFIX_BYTES + 8];
+    char prefix[BACKUP_PREFIX_BYTES + 24];
+    chronik_error why = CHRONIK_ERROR_INIT;
     cnk_backup_stock_free(&b->stock);
     memset(b->lists, 0, sizeof b->lists);
-    b->number = 0;
-    snprintf(prefix, sizeof prefix, "%slists/", b->prefix);
-    int rc = b->of.store->list(b->of.store_self, prefix, NULL, note_list, b, err);
-    for (uint32_t i = 0; !rc && i < LISTS_KEPT && b->lists[i][0]; i++)
-        rc = cnk_backup_list_read(b->of.store, b->of.store_self, b->lists[i], b->number > i ? b->number - i : 0,
-                                  &b->stock, err);
-    if (!rc) rc = sweep(b, err);
+    b->number = 1;
+    b->swept = false;
+    snprintf(prefix, sizeof prefix, "%slists/%08" PRIu32 "-n", b->prefix, b->of.recoveries);
+    int rc = b->of.store->list(b->of.store_self, prefix, NULL, note_list, b, &why);
+    if (!rc && b->lists[0][0]) {
+        rc = cnk_backup_list_read(b->of.store, b->of.store_self, b->lists[0], b->number, &b->stock, &why);
+        if (rc) cnk_backup_stock_free(&b->stock);
+        if (rc) b->lists[0][0] = '\0';
+        if (rc == CHRONIK_ECORRUPT) rc = 0;
+    }
+    if (!rc && BACKUP_BUG(SWEEP_FIRST)) rc = sweep(b, &why);
     b->known = rc == 0;
-    return rc;
+    return rc ? cnk_error_because(err, rc, &why) : 0;
 }
 
 /* ---- a copy ----------------------------------------------------------------------------------------------------------- */
 
 static int begin(cnk_backup *b, chronik_error *err) {
-    int rc = cnk_backup_superseded(b->of.store, b->of.store_self, &b->of.directory_id, b->of.recoveries, err);
+    uint64_t random;
+    int rc = superseded(b, err);
     if (!rc && !b->known) rc = look(b, err);
     if (!rc) rc = cnk_backup_moment_take(&b->moment, err);
     if (!rc && b->moment.count == 0) rc = CHRONIK_EAGAIN;
     if (rc) return rc;
+    b->of.io->entropy(b->of.io->entropy_self, &random, sizeof random);
+    if (BACKUP_BUG(KEY_AGAIN)) random = 0;
+    b->tag = (uint64_t)b->of.recoveries << BACKUP_TAG_BITS | random >> (64 - BACKUP_TAG_BITS) | 1;
     b->number++;
     b->next = 0;
     b->changed = !b->lists[0][0];
@@ -152,28 +169,27 @@ static int begin(cnk_backup *b, chronik_error *err) {
 static int put_part(cnk_backup *b, const backup_file *f, chronik_error *err) {
     char key[BACKUP_KEY_BYTES];
     backup_stored *s = cnk_backup_stock_find(&b->stock, f->name);
-    const uint64_t pos = s ? s->len : 0;
-    const size_t len = f->len - pos < BACKUP_PIECE_BYTES ? (size_t)(f->len - pos) : BACKUP_PIECE_BYTES;
+    backup_part part = {.pos = s ? s->len : 0, .tag = b->tag};
     const uint8_t *bytes;
-    uint32_t crc;
     if (s && s->list + 1 < b->number) b->changed = true;
     if (s) s->list = b->number;
-    if (pos >= f->len) return 0;
+    if (part.pos >= f->len) return 0;
+    part.len = f->len - part.pos < BACKUP_PIECE_BYTES ? f->len - part.pos : BACKUP_PIECE_BYTES;
     if (!b->pages) b->pages = cnk_pages_alloc(PAGES_BYTES);
     if (!b->pages) return CHRONIK_ENOMEM;
-    int rc = cnk_backup_file_read(&b->moment, f, pos, len, b->pages, err, &bytes);
-    snprintf(key, sizeof key, "%sparts/%s-%" PRIu64, b->prefix, f->name, pos);
-    if (!rc) rc = put(b, key, bytes, len, err, &crc);
-    if (!rc) rc = cnk_backup_stock_add(&b->stock, f->name, pos, len, crc, b->number);
+    int rc = cnk_backup_file_read(&b->moment, f, part.pos, (size_t)part.len, b->pages, err, &bytes);
+    cnk_backup_part_key(b->prefix, f->name, &part, key);
+    if (!rc) rc = cnk_backup_put(b->of.store, b->of.store_self, key, bytes, (size_t)part.len, 0, err, &part.crc);
+    if (!rc) rc = cnk_backup_stock_add(&b->stock, f->name, &part, b->number);
     b->changed = true;
-    return rc ? rc : pos + len < f->len;
+    return rc ? rc : part.pos + part.len < f->len;
 }
 
 static int remove_file(cnk_backup *b, backup_stored *f, chronik_error *err) {
     char key[BACKUP_KEY_BYTES];
     int rc = 0;
     while (!rc && f->count > 0) {
-        snprintf(key, sizeof key, "%sparts/%s-%" PRIu64, b->prefix, f->name, f->parts[f->count - 1].pos);
+        cnk_backup_part_key(b->prefix, f->name, &f->parts[f->count - 1], key);
         rc = b->of.store->remove(b->of.store_self, key, err);
         if (!rc) f->len = f->parts[--f->count].pos;
     }
@@ -208,9 +224,23 @@ static void let_go(cnk_backup *b) {
     b->pages = NULL;
 }
 
+/* A later moment has a greater serial, also after a restart, whatever the store has seen by then: each start begins a new file of the log. */
+static int put_list(cnk_backup *b, char ret_key[BACKUP_KEY_BYTES], chronik_error *err) {
+    const uint64_t least = b->moment.log_number << SERIAL_BITS;
+    cnk_writer w;
+    cnk_writer_growing(&w, 0);
+    b->serial = b->serial < least ? least : b->serial + 1;
+    int rc = cnk_backup_list_write(&b->stock, b->number, &w);
+    snprintf(ret_key, BACKUP_KEY_BYTES, "%slists/%08" PRIu32 "-n%020" PRIu64 "-%" PRIx64, b->prefix, b->of.recoveries,
+             b->serial, b->tag);
+    if (!rc) rc = cnk_backup_put(b->of.store, b->of.store_self, ret_key, w.data, w.len, 0, err, NULL);
+    cnk_writer_free(&w);
+    return rc;
+}
+
+/* A copy counts only if no recovery had begun when its list was there. */
 static int end(cnk_backup *b, chronik_error *err) {
     char old_list[BACKUP_KEY_BYTES], key[BACKUP_KEY_BYTES];
-    cnk_writer w;
     let_go(b);
     if (is_same(b)) {
         size_t it = 0;
@@ -218,16 +248,16 @@ static int end(cnk_backup *b, chronik_error *err) {
         b->number--;
         return 0;
     }
-    cnk_writer_growing(&w, 0);
-    int rc = cnk_backup_list_write(&b->stock, b->number, &w);
-    snprintf(key, sizeof key, "%slists/%08" PRIu32 "-%010" PRIu32, b->prefix, b->of.recoveries, b->number);
-    if (!rc) rc = put(b, key, w.data, w.len, err, NULL);
-    cnk_writer_free(&w);
+    b->known = false;
+    int rc = put_list(b, key, err);
+    if (!rc) rc = superseded(b, err);
     if (rc) return rc;
     memcpy(old_list, b->lists[LISTS_KEPT - 1], sizeof old_list);
     memmove(b->lists[1], b->lists[0], (LISTS_KEPT - 1) * sizeof b->lists[0]);
     snprintf(b->lists[0], sizeof b->lists[0], "%s", key);
-    return clean(b, old_list, err);
+    rc = b->swept ? clean(b, old_list, err) : sweep(b, err);
+    b->known = b->swept = rc == 0;
+    return rc;
 }
 
 int cnk_backup_step(cnk_backup *b, chronik_error *err) {

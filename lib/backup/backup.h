@@ -18,7 +18,7 @@ typedef struct cnk_backup_options {
     cnk_wal *wal;
     cnk_tier *tier;
     const char *wal_dir;  /* borrowed, like the next */
-    const char *identity; /* a file to be copied; NULL: there is none */
+    const char *identity; /* a file to be copied; NULL in a cluster, where it has secrets */
     const chronik_store_ops *store;
     void *store_self;
     cnk_uuid directory_id;
@@ -46,19 +46,37 @@ int cnk_backup_superseded(const chronik_store_ops *store, void *store_self, cons
 
 /* ---- recovery ---- */
 
-typedef struct cnk_backup_copy {
-    char key[160]; /* of its list */
+#define CNK_BACKUP_RECOVERIES_MAX 2000u    /* leader epochs have 31 bits */
+#define CNK_BACKUP_EPOCH_BITS 20           /* of a leader epoch; the number of recoveries stands above them */
+#define CNK_BACKUP_PRODUCER_BITS 40        /* likewise, of a producer id */
+#define CNK_BACKUP_LEAP (INT32_C(1) << 30) /* offsets that each recovery leaves out */
+
+typedef struct cnk_backup_copy { /* the newest one of a directory */
+    char key[192];               /* of its list; "": the directory has none */
     cnk_uuid directory_id;
-    uint32_t recoveries;
-    int64_t made_ms; /* by the store's clock */
+    uint32_t recoveries; /* of the directory, when it was copied */
+    uint32_t superseded; /* the greatest number that a recovery has had */
+    int64_t made_ms;     /* by the store's clock */
 } cnk_backup_copy;
 
-/* The newest one. ENOTFOUND: there is none. */
-int cnk_backup_newest(const chronik_store_ops *store, void *store_self, chronik_error *err, cnk_backup_copy *ret_copy);
+typedef struct cnk_backup_copies {
+    cnk_backup_copy *at; /* to be freed (cnk_free); those with a list first, of them the newest first */
+    size_t count, listed;
+} cnk_backup_copies;
+
+/* Of all directories. Replaces what *copies has, which is zeroed at first. ENOTFOUND: there is no list. */
+int cnk_backup_find(const chronik_store_ops *store, void *store_self, cnk_backup_copies *copies, chronik_error *err);
+/* Tells the nodes of these directories to store nothing any more. Gives a number that no recovery of them has had. A copy may be
+ * finished meanwhile, so find them again afterwards. */
+int cnk_backup_supersede(const chronik_store_ops *store, void *store_self, const cnk_backup_copy *copies, size_t count,
+                         chronik_error *err, uint32_t *ret_recoveries);
+/* Makes a new directory known before it has a copy, so that the next recovery supersedes it, too. */
+int cnk_backup_announce(const chronik_store_ops *store, void *store_self, const cnk_uuid *directory_id,
+                        uint32_t recoveries, chronik_error *err);
 
 typedef struct cnk_backup_result {
-    char identity[1024]; /* the file's text */
-    uint32_t recoveries; /* of the new directory */
+    char identity[1024]; /* the file's text, where that was read */
+    bool single;         /* there is an identity: it is the copy of a single node */
     uint64_t files, bytes;
 } cnk_backup_result;
 
@@ -69,13 +87,23 @@ int cnk_backup_restore(const chronik_io *io, const char *dir, const chronik_stor
 int cnk_backup_look(const chronik_store_ops *store, void *store_self, const cnk_backup_copy *copy, bool all,
                     chronik_error *err, cnk_backup_result *ret_result);
 
+/* Leaves out offsets, for each recovery that the stream's term does not show yet. For a sole voter, after its log has been recovered and
+ * before it begins a term. What the WAL says. */
+int cnk_backup_leap(cnk_wal_stream *stream, cnk_log *log, uint32_t recoveries);
+
 #ifdef CNK_TEST_HOOKS
 /* Bugs that a test can put back, to see that the simulation finds them. */
 enum cnk_backup_bug {
     CNK_BACKUP_BUG_NONE,
     CNK_BACKUP_BUG_LOG_FIRST,      /* the log is taken before the packs, which may go meanwhile */
     CNK_BACKUP_BUG_OLD_CHECKPOINT, /* nobody looks whether there is a newer one */
-    CNK_BACKUP_BUG_NO_LEAP         /* leader epochs and producer ids go on where the copy ends */
+    CNK_BACKUP_BUG_NO_LEAP,        /* leader epochs and producer ids go on where the copy ends */
+    CNK_BACKUP_BUG_OFFSETS_AGAIN,  /* and so do offsets */
+    CNK_BACKUP_BUG_KEY_AGAIN,      /* a part has the key that it had in a copy that failed */
+    CNK_BACKUP_BUG_SWEEP_FIRST,    /* leftovers are deleted before there is a newer list than any that may name them */
+    CNK_BACKUP_BUG_BY_TIME,        /* the newest list is the one that has arrived last */
+    CNK_BACKUP_BUG_CLAIM_IGNORED,  /* a node goes on storing although it has been recovered elsewhere */
+    CNK_BACKUP_BUG_MIRROR_GAP      /* a pack is left out although no segment has all of it */
 };
 extern enum cnk_backup_bug cnk_backup_bug;
 #define BACKUP_BUG(b) (cnk_backup_bug == CNK_BACKUP_BUG_##b)

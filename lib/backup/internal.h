@@ -4,7 +4,8 @@
 #include "backup/backup.h"
 #include "base/map.h"
 
-enum { BACKUP_PIECE_BYTES = 8 << 20, BACKUP_PREFIX_BYTES = 40, BACKUP_NAME_BYTES = 80, BACKUP_KEY_BYTES = 160 };
+enum { BACKUP_PIECE_BYTES = 8 << 20, BACKUP_PREFIX_BYTES = 40, BACKUP_NAME_BYTES = 80, BACKUP_KEY_BYTES = 192 };
+enum { BACKUP_TAG_BITS = 48 }; /* of a tag, that are random; the number of recoveries stands above them */
 
 void cnk_backup_prefix(const cnk_uuid *directory_id, char ret_prefix[BACKUP_PREFIX_BYTES]); /* of all its objects */
 int cnk_backup_put(const chronik_store_ops *store, void *self, const char *key, const void *bytes, size_t len,
@@ -26,6 +27,7 @@ typedef struct backup_moment {
     const cnk_backup_options *of;
     backup_file *files;
     size_t count, capacity;
+    uint64_t log_number; /* of the log's newest file */
 } backup_moment;
 
 /* EAGAIN without a sentence: it was no moment for it. */
@@ -40,6 +42,7 @@ int cnk_backup_file_read(const backup_moment *m, const backup_file *f, uint64_t 
 typedef struct backup_part {
     uint64_t pos, len;
     uint32_t crc;
+    uint64_t tag; /* of the copy that has stored it; 0 in lists of version 1 */
 } backup_part;
 
 typedef struct backup_stored { /* a file that the store has, from its front on */
@@ -56,11 +59,13 @@ typedef struct backup_stock {
 
 void cnk_backup_stock_free(backup_stock *s);
 backup_stored *cnk_backup_stock_find(const backup_stock *s, const char *name);
-int cnk_backup_stock_add(backup_stock *s, const char *name, uint64_t pos, uint64_t len, uint32_t crc, uint32_t list);
+int cnk_backup_stock_add(backup_stock *s, const char *name, const backup_part *part, uint32_t list);
 void cnk_backup_stock_remove(backup_stock *s, backup_stored *f);
 
 int cnk_backup_list_write(const backup_stock *s, uint32_t list, cnk_writer *out); /* ENOMEM */
-/* Adds what the list names. ECORRUPT, ENOMEM */
+void cnk_backup_part_key(const char *prefix, const char *name, const backup_part *part, char ret_key[BACKUP_KEY_BYTES]);
+/* Both fill an empty stock with what the list names. `text` has a NUL behind its `len` bytes. ECORRUPT, ENOMEM */
+int cnk_backup_list_parse(const char *text, size_t len, uint32_t list, backup_stock *s);
 int cnk_backup_list_read(const chronik_store_ops *store, void *self, const char *key, uint32_t list, backup_stock *s,
                          chronik_error *err);
 

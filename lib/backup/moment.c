@@ -85,6 +85,7 @@ static int add_log(backup_moment *m) {
         else
             cnk_wal_file_unpin(files[i].file);
         if (!f) rc = CHRONIK_ENOMEM;
+        if (files[i].number > m->log_number) m->log_number = files[i].number;
     }
     cnk_free(files);
     return rc;
@@ -115,7 +116,7 @@ static int add_packs(backup_moment *m) {
     size_t count = 0;
     int rc = cnk_tier_packs_take(m->of->tier, &packs, &count);
     for (size_t i = 0; i < count; i++) {
-        if (!rc)
+        if (!rc && !(BACKUP_BUG(MIRROR_GAP) && i == 0))
             rc = add_pack(m, packs[i]);
         else
             cnk_tier_pack_give(m->of->tier, packs[i]);

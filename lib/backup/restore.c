@@ -12,27 +12,88 @@ enum { PATH_BYTES = 4300 };
 
 /* ---- finding ---------------------------------------------------------------------------------------------------------- */
 
-/* backup/{directory id}/lists/{recoveries}-{number} */
-static int note_copy(void *arg, const chronik_store_object *object) {
-    cnk_backup_copy *c = arg;
+typedef struct finding {
+    cnk_backup_copies *copies;
+    size_t capacity;
+} finding;
+
+/* backup/{directory id}/lists/{recoveries}-…, and backup/{directory id}/recovered-{number}. Keys ascend, so a directory's newest list comes last:
+ * the store's times would make a late request the newest. */
+static int note_object(void *arg, const chronik_store_object *object) {
+    finding *f = arg;
+    cnk_backup_copies *all = f->copies;
     char id[CNK_UUID_TEXT_SIZE];
     cnk_uuid directory;
-    unsigned recoveries, number;
-    if (sscanf(object->key, "backup/%22[^/]/lists/%8u-%10u", id, &recoveries, &number) != 3) return 0;
-    if (cnk_uuid_parse(id, &directory) || strlen(object->key) >= sizeof c->key || object->time_ms < c->made_ms)
-        return 0;
+    int n = 0;
+    if (sscanf(object->key, "backup/%22[^/]/%n", id, &n) != 1 || n == 0 || cnk_uuid_parse(id, &directory)) return 0;
+    const char *rest = object->key + n;
+    const bool list = strncmp(rest, "lists/", 6) == 0 && strlen(object->key) < sizeof all->at->key;
+    if (!list && strncmp(rest, "recovered-", 10) != 0) return 0;
+    const unsigned long number = strtoul(rest + (list ? 6 : 10), NULL, 10);
+    if (number > CNK_BACKUP_RECOVERIES_MAX) return 0;
+    if (all->count == 0 || !cnk_uuid_equal(&all->at[all->count - 1].directory_id, &directory)) {
+        if (cnk_array_reserve((void **)&all->at, &f->capacity, all->count + 1, sizeof *all->at)) return 1;
+        all->at[all->count++] = (cnk_backup_copy){.directory_id = directory};
+    }
+    cnk_backup_copy *c = &all->at[all->count - 1];
+    if (number > c->superseded) c->superseded = (uint32_t)number;
+    if (!list || (BACKUP_BUG(BY_TIME) && object->time_ms < c->made_ms)) return 0;
+    all->listed += !c->key[0];
     snprintf(c->key, sizeof c->key, "%s", object->key);
-    c->directory_id = directory;
-    c->recoveries = recoveries;
+    c->recoveries = (uint32_t)number;
     c->made_ms = object->time_ms;
     return 0;
 }
 
-int cnk_backup_newest(const chronik_store_ops *store, void *self, chronik_error *err, cnk_backup_copy *ret_copy) {
-    *ret_copy = (cnk_backup_copy){0};
-    const int rc = store->list(self, "backup/", NULL, note_copy, ret_copy, err);
-    if (rc || ret_copy->key[0]) return rc;
-    return cnk_error(err, CHRONIK_ENOTFOUND, 0, "it has no copy of a data directory");
+static int newest_first(const void *first, const void *second) {
+    const cnk_backup_copy *a = first, *b = second;
+    if (!a->key[0] != !b->key[0]) return a->key[0] ? -1 : 1;
+    return a->made_ms != b->made_ms ? (a->made_ms > b->made_ms ? -1 : 1) : strcmp(a->key, b->key);
+}
+
+int cnk_backup_find(const chronik_store_ops *store, void *self, cnk_backup_copies *copies, chronik_error *err) {
+    finding f = {.copies = copies};
+    cnk_free(copies->at);
+    *copies = (cnk_backup_copies){0};
+    const int rc = store->list(self, "backup/", NULL, note_object, &f, err);
+    if (rc) return rc < 0 ? rc : cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+    if (copies->listed == 0) return cnk_error(err, CHRONIK_ENOTFOUND, 0, "it has no copy of a data directory");
+    qsort(copies->at, copies->count, sizeof *copies->at, newest_first);
+    return 0;
+}
+
+/* ---- taking over ------------------------------------------------------------------------------------------------------ */
+
+static int mark(const chronik_store_ops *store, void *self, const cnk_uuid *directory_id, uint32_t number, int only_new,
+                chronik_error *err) {
+    static const char text[] = "its directory has been recovered\n";
+    char key[BACKUP_KEY_BYTES], prefix[BACKUP_PREFIX_BYTES];
+    if (number > CNK_BACKUP_RECOVERIES_MAX)
+        return cnk_error(err, CHRONIK_ETOOLARGE, 0, "it has been recovered %u times, which is the limit",
+                         CNK_BACKUP_RECOVERIES_MAX);
+    cnk_backup_prefix(directory_id, prefix);
+    snprintf(key, sizeof key, "%srecovered-%" PRIu32, prefix, number);
+    return cnk_backup_put(store, self, key, text, sizeof text - 1, only_new, err, NULL);
+}
+
+int cnk_backup_announce(const chronik_store_ops *store, void *self, const cnk_uuid *directory_id, uint32_t recoveries,
+                        chronik_error *err) {
+    return mark(store, self, directory_id, recoveries, 0, err);
+}
+
+/* A node looks for the number behind its own. Somebody who recovers at the same moment takes the next number. */
+int cnk_backup_supersede(const chronik_store_ops *store, void *self, const cnk_backup_copy *copies, size_t count,
+                         chronik_error *err, uint32_t *ret_recoveries) {
+    const cnk_backup_copy *last = copies;
+    for (const cnk_backup_copy *c = copies; c < copies + count; c++)
+        if (c->superseded > last->superseded) last = c;
+    uint32_t number = last->superseded;
+    int rc = CHRONIK_EEXIST;
+    while (rc == CHRONIK_EEXIST) rc = mark(store, self, &last->directory_id, ++number, 1, err);
+    for (const cnk_backup_copy *c = copies; !rc && c < copies + count; c++)
+        if (c != last) rc = mark(store, self, &c->directory_id, c->superseded + 1, 0, err);
+    if (!rc) *ret_recoveries = number;
+    return rc;
 }
 
 /* ---- parts ------------------------------------------------------------------------------------------------------------ */
@@ -47,7 +108,7 @@ typedef struct restoring {
 
 static int get_part(const restoring *r, const backup_stored *f, const backup_part *p, chronik_error *err) {
     char key[BACKUP_KEY_BYTES];
-    snprintf(key, sizeof key, "%sparts/%s-%" PRIu64, r->prefix, f->name, p->pos);
+    cnk_backup_part_key(r->prefix, f->name, p, key);
     if (p->len > BACKUP_PIECE_BYTES) return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "%s: made by a later version", key);
     const int64_t got = r->store->get(r->self, key, 0, r->bytes, (size_t)p->len, err, NULL);
     if (got < 0 && got != CHRONIK_ENOTFOUND) return (int)got;
@@ -87,7 +148,9 @@ static int get_files(const restoring *r, const chronik_io *io, const char *dir, 
     size_t it = 0;
     int rc = 0;
     for (const backup_stored *f; !rc && (f = cnk_map_next(&stock->files, &it)) != NULL;) {
-        if (dir && strncmp(f->name, "identity@", 9) == 0)
+        const bool identity = strncmp(f->name, "identity@", 9) == 0;
+        r->result->single |= identity;
+        if (dir && identity)
             rc = keep_identity(r, f, err);
         else if (io)
             rc = write_file(r, io, dir, f, err);
@@ -123,27 +186,14 @@ static int sync_directories(const chronik_io *io, const char *dir, chronik_error
 
 /* ---- the whole -------------------------------------------------------------------------------------------------------- */
 
-/* From now on the node that made the copy stores nothing. Somebody who recovers it at the same moment takes the next number. */
-static int supersede(restoring *r, const cnk_backup_copy *copy, chronik_error *err) {
-    static const char text[] = "its directory has been recovered\n";
-    char key[BACKUP_KEY_BYTES];
-    int rc = CHRONIK_EEXIST;
-    for (r->result->recoveries = copy->recoveries; rc == CHRONIK_EEXIST;) {
-        snprintf(key, sizeof key, "%srecovered-%" PRIu32, r->prefix, ++r->result->recoveries);
-        rc = cnk_backup_put(r->store, r->self, key, text, sizeof text - 1, 1, err, NULL);
-    }
-    return rc;
-}
-
 static int run(const chronik_io *io, const char *dir, const chronik_store_ops *store, void *self,
                const cnk_backup_copy *copy, chronik_error *err, cnk_backup_result *ret) {
     restoring r = {.store = store, .self = self, .bytes = cnk_malloc(BACKUP_PIECE_BYTES), .result = ret};
     backup_stock stock = {0};
-    *ret = (cnk_backup_result){.recoveries = copy->recoveries};
+    *ret = (cnk_backup_result){0};
     cnk_backup_prefix(&copy->directory_id, r.prefix);
     int rc = r.bytes ? 0 : cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     if (!rc) rc = cnk_backup_list_read(store, self, copy->key, 1, &stock, err);
-    if (!rc && io) rc = supersede(&r, copy, err);
     if (!rc && io) rc = make_directories(io, dir, err);
     if (!rc) rc = get_files(&r, io, dir, &stock, err);
     if (!rc && io) rc = sync_directories(io, dir, err);

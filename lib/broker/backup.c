@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "broker/internal.h"
 
-enum { SOON_MS = 50, EPOCH_BITS = 20, PRODUCER_BITS = 40 };
+enum { SOON_MS = 50 };
 
 struct cnk_copier {
     cnk_shard *shard;
@@ -83,11 +83,11 @@ int64_t cnk_broker_copied_ms(const cnk_broker *broker) {
 /* ---- after a recovery ------------------------------------------------------------------------------------------------- */
 
 uint32_t cnk_copier_epoch_floor(const cnk_broker *broker) {
-    return BACKUP_BUG(NO_LEAP) ? 0 : broker->options.recoveries << EPOCH_BITS;
+    return BACKUP_BUG(NO_LEAP) ? 0 : broker->options.recoveries << CNK_BACKUP_EPOCH_BITS;
 }
 
 int64_t cnk_copier_producer_floor(const cnk_broker *broker) {
-    return BACKUP_BUG(NO_LEAP) ? 0 : (int64_t)broker->options.recoveries << PRODUCER_BITS;
+    return BACKUP_BUG(NO_LEAP) ? 0 : (int64_t)broker->options.recoveries << CNK_BACKUP_PRODUCER_BITS;
 }
 
 /* ---- copies ----------------------------------------------------------------------------------------------------------- */

@@ -13,6 +13,7 @@
  *  3. Call `stopped`.
  *
  * Threads: the opening thread until the loops run; then each shard's own. */
+#include "backup/backup.h"
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/mem.h"
@@ -178,6 +179,19 @@ static int index_partitions(const cnk_meta_image *image, place *places, cnk_map 
     return 0;
 }
 
+/* After a recovery from the object store. Nobody outside keeps offsets of internal topics. A partition with other members is younger
+ * than the recovery, or has leapt already. */
+static int leap(cnk_partition *p, const cnk_meta_topic *topic, cnk_wal_stream *stream, chronik_error *err) {
+    const uint32_t recoveries = p->shard->broker->options.recoveries;
+    if (recoveries == 0 || topic->internal || cnk_replica_role_of(p->replica) == CNK_ROLE_OFFLINE) return 0;
+    const cnk_replica_config *members = cnk_replica_config_of(p->replica);
+    if (members->old.count + members->new_.count + members->learners.count != 1) return 0;
+    const int rc = cnk_backup_leap(stream, cnk_replica_log(p->replica), recoveries);
+    if (rc == 0) return 0;
+    return cnk_error(err, rc, 0, "partition %d of topic %s cannot leave out the offsets that were lost: %s",
+                     (int)p->number, topic->name, chronik_strerror(rc));
+}
+
 static int recover_stream(cnk_broker *broker, cnk_wal_stream *stream, place *where, chronik_error *err) {
     uint64_t id = CNK_STREAM_GROUP(cnk_wal_stream_state(stream)->id);
     cnk_shard *shard = cnk_shard_owner(broker, id);
@@ -213,7 +227,7 @@ static int recover_stream(cnk_broker *broker, cnk_wal_stream *stream, place *whe
                          : broker->nodes ? "synced entries are corrupt; another replica replaces it, if there is one"
                                          : "synced entries are corrupt; see chronikd fsck");
     }
-    return 0;
+    return rc == 0 ? leap(p, where->topic, stream, err) : 0;
 }
 
 static int complete_partitions(cnk_broker *broker, place *places, size_t count, size_t *ret_starting,

@@ -9,6 +9,7 @@
 
 #include "backup/backup.h"
 #include "base/error.h"
+#include "base/mem.h"
 #include "node/internal.h"
 #include "store/store.h"
 
@@ -92,20 +93,24 @@ static int recover(const directory *d, const char *url, chronik_error *err) {
     chronik_error why = CHRONIK_ERROR_INIT;
     cnk_store_options options;
     cnk_store store = {0};
-    cnk_backup_copy copy;
+    cnk_backup_copies copies = {0};
     cnk_backup_result result;
+    uint32_t recoveries = 0;
     cnk_store_options_of(d->conf, &options);
     int rc = cnk_store_open(url, &options, &why, &store);
-    if (!rc) rc = cnk_backup_newest(store.ops, store.self, &why, &copy);
+    if (!rc) rc = cnk_backup_find(store.ops, store.self, &copies, &why);
+    if (!rc) rc = cnk_backup_look(store.ops, store.self, copies.at, false, &why, &result);
     if (!rc && d->node) cnk_node_log(d->node, CHRONIK_LOG_INFO, "recovering the data directory from %s", url);
     if (!rc) rc = begin(d, &why);
-    if (!rc) rc = cnk_backup_restore(d->io, d->path, store.ops, store.self, &copy, &why, &result);
-    if (!rc) rc = cnk_directory_recovered(d->io, d->path, result.identity, result.recoveries, &why);
+    if (!rc) rc = cnk_backup_supersede(store.ops, store.self, copies.at, 1, &why, &recoveries);
+    if (!rc) rc = cnk_backup_find(store.ops, store.self, &copies, &why);
+    if (!rc) rc = cnk_backup_restore(d->io, d->path, store.ops, store.self, copies.at, &why, &result);
+    if (!rc) rc = cnk_directory_recovered(d->io, d->path, result.identity, recoveries, &why);
     cnk_store_close(&store);
-    if (rc) return cnk_error(err, rc, 0, "nothing can be recovered from %s: %s", url, why.text);
-    end(d);
-    tell(d, url, &copy, &result);
-    return 0;
+    if (!rc) end(d);
+    if (!rc) tell(d, url, copies.at, &result);
+    cnk_free(copies.at);
+    return rc ? cnk_error(err, rc, 0, "nothing can be recovered from %s: %s", url, why.text) : 0;
 }
 
 static bool has_data(const directory *d) { return d->identity || (d->data && !d->recovering); }

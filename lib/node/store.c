@@ -6,6 +6,7 @@
 
 #include "backup/backup.h"
 #include "base/error.h"
+#include "base/mem.h"
 #include "node/internal.h"
 #include "store/store.h"
 
@@ -45,26 +46,34 @@ int chronik_store_check(const chronik_config *config, const char *url, void (*li
     return rc;
 }
 
+/* `newest`: no other directory has a later one. */
+static int show_copy(const cnk_store *store, const cnk_backup_copy *copy, bool newest, bool verify,
+                     void (*line)(void *arg, const char *text), void *arg, chronik_error *err) {
+    cnk_backup_result result;
+    char text[LINE_BYTES], when[CNK_TIME_TEXT], id[CNK_UUID_TEXT_SIZE];
+    cnk_uuid_format(&copy->directory_id, id);
+    snprintf(text, sizeof text, "%s copy was changed last at %s, of directory %s%s", newest ? "the newest" : "another",
+             cnk_node_time_text(copy->made_ms, when), id,
+             copy->superseded > copy->recoveries ? ", which has been recovered since" : "");
+    line(arg, text);
+    const int rc = cnk_backup_look(store->ops, store->self, copy, verify, err, &result);
+    if (rc) return rc;
+    snprintf(text, sizeof text, "it has %llu files of %llu MB%s%s", (unsigned long long)result.files,
+             (unsigned long long)((result.bytes + 999999) / 1000000), result.single ? "" : " of a cluster's node",
+             verify ? ", all of them whole" : "");
+    line(arg, text);
+    return 0;
+}
+
 int chronik_store_backup(const chronik_config *config, const char *url, int verify,
                          void (*line)(void *arg, const char *text), void *arg, chronik_error *err) {
     cnk_store store = {0};
-    cnk_backup_copy copy;
-    cnk_backup_result result;
-    char text[LINE_BYTES], when[CNK_TIME_TEXT], id[CNK_UUID_TEXT_SIZE];
+    cnk_backup_copies copies = {0};
     int rc = open_to_look(config, url, line, arg, err, &store);
-    if (!rc) rc = cnk_backup_newest(store.ops, store.self, err, &copy);
-    if (!rc) {
-        cnk_uuid_format(&copy.directory_id, id);
-        snprintf(text, sizeof text, "the newest copy was changed last at %s, of directory %s",
-                 cnk_node_time_text(copy.made_ms, when), id);
-        line(arg, text);
-        rc = cnk_backup_look(store.ops, store.self, &copy, verify != 0, err, &result);
-    }
-    if (!rc) {
-        snprintf(text, sizeof text, "it has %llu files of %llu MB%s", (unsigned long long)result.files,
-                 (unsigned long long)((result.bytes + 999999) / 1000000), verify ? ", all of them whole" : "");
-        line(arg, text);
-    }
+    if (!rc) rc = cnk_backup_find(store.ops, store.self, &copies, err);
+    for (size_t i = 0; !rc && i < copies.listed; i++)
+        rc = show_copy(&store, &copies.at[i], i == 0, verify != 0, line, arg, err);
+    cnk_free(copies.at);
     cnk_store_close(&store);
     return rc;
 }

@@ -190,6 +190,8 @@ class Connection:
                     values.append(b[q:q + n])
                     p = end
                     offset += 1
+                if p == 61:  # a batch without records stands for offsets that are left out
+                    offset += struct.unpack_from('>i', b, 23)[0] + 1
                 at += 12 + length
             if offset >= high:
                 return values

@@ -2,8 +2,10 @@
  * then the disk is lost, and another one is made from the newest copy, also in several attempts. Then:
  *
  *   - every record that was acknowledged before a copy began that came to its end is there, at its offset;
- *   - what follows is what was there, without a gap;
- *   - nobody gets a leader epoch or a producer id that somebody had before.
+ *   - what follows is what was there, without a gap but the one that a recovery leaves;
+ *   - nobody gets an offset, a leader epoch or a producer id that somebody had before;
+ *   - the newest copy is whole at all times, although requests that have failed arrive later;
+ *   - the lost node, should it come back, changes nothing in the store.
  *
  *     sim_backup [--seeds N] [--from S] [--bug NAME] [--trace] [--coverage] [--keep-going]
  *
@@ -13,6 +15,7 @@
 #include <string.h>
 
 #include "backup/backup.h"
+#include "base/mem.h"
 #include "broker/internal.h"
 #include "codec/codec.h"
 #include "record/record.h"
@@ -29,11 +32,13 @@ enum {
 };
 
 typedef struct model_log {
-    uint32_t *values; /* by offset; 0: not known */
-    int64_t end;      /* behind the last acknowledged record */
-    int64_t copied;   /* before it all is in a copy */
-    int64_t copying;  /* where `end` was when the copy under way began, or later */
-    uint32_t term;    /* the greatest one seen */
+    uint32_t *values;     /* by offset, without those that recoveries leave out: see place_of. 0: not known */
+    int64_t given;        /* behind the greatest offset that any record has had */
+    int64_t given_before; /* the same, when this world began */
+    int64_t end;          /* behind the last acknowledged record */
+    int64_t copied;       /* before it all is in a copy */
+    int64_t copying;      /* where `end` was when the copy under way began, or later */
+    uint32_t term;        /* the greatest one seen */
 } model_log;
 
 typedef struct sender {
@@ -55,8 +60,11 @@ typedef struct sim {
     int64_t producer_id; /* the greatest one seen */
     int64_t copy_ms;     /* of the newest copy that is known */
     bool made;
-    bool lost;            /* the disk is, and not all of the new one is there */
-    bool recovered;       /* and nobody has looked yet what is there */
+    bool lost;          /* the disk is, and not all of the new one is there */
+    bool recovered;     /* and nobody has looked yet what is there */
+    sim_disk *old_disk; /* that was lost last */
+    uint32_t old_recoveries;
+    bool haunts;          /* the node runs on it */
     struct reading *left; /* of a node that went meanwhile */
     cnk_init_producer init;
     bool initialized;
@@ -73,22 +81,25 @@ static uint64_t below(sim *t, uint64_t n) { return cnk_rng_below(&t->rng, n); }
 static bool chance(sim *t, uint32_t a, uint32_t b) { return cnk_rng_chance(&t->rng, a, b); }
 static bool dead(const sim *t) { return sim_node_dead(&t->node); }
 
+static int64_t place_of(int64_t offset) { return offset % CNK_BACKUP_LEAP; }
+
 /* ---- producing -------------------------------------------------------------------------------------------------------- */
 
 static void on_produced(cnk_produce *op) {
     sender *s = op->arg;
     sim *t = the_sim;
     s->busy = false;
-    if (dead(t) || t->node.killed || s->part.error) return;
+    if (dead(t) || t->node.killed || s->part.error || t->haunts) return;
     model_log *log = &t->logs[s->partition];
-    const int64_t at = s->part.base_offset;
+    const int64_t at = place_of(s->part.base_offset);
     if (at >= RECORDS_MAX)
         violation(t, "too many records");
-    else if (log->values[at] != 0)
-        violation(t, "offset %lld of partition %d is given out twice", (long long)at, s->partition);
+    else if (log->values[at] != 0 || s->part.base_offset < log->given_before)
+        violation(t, "offset %lld of partition %d is given out twice", (long long)s->part.base_offset, s->partition);
     if (t->node.failed) return;
     log->values[at] = s->value;
     if (at + 1 > log->end) log->end = at + 1;
+    if (s->part.base_offset >= log->given) log->given = s->part.base_offset + 1;
     totals.acked++;
 }
 
@@ -137,10 +148,23 @@ static void send_next(sim *t, sender *s) {
 /* A copy that has been made since the last look began with all that was acknowledged by then. */
 static void note_copies(sim *t) {
     const int64_t done_ms = cnk_broker_copied_ms(t->node.broker);
-    if (done_ms == t->copy_ms) return;
+    if (done_ms == t->copy_ms || t->haunts) return;
     t->copy_ms = done_ms;
     totals.copies++;
     for (int p = 0; p < PARTITIONS; p++) t->logs[p].copied = t->logs[p].copying;
+}
+
+/* Reads all of the newest one. */
+static void check_copy(sim *t) {
+    sim_store_door door = {.store = t->node.store};
+    const cnk_store store = sim_store_of(&door);
+    cnk_backup_copies copies = {0};
+    cnk_backup_result result;
+    chronik_error err = CHRONIK_ERROR_INIT;
+    if (cnk_backup_find(store.ops, store.self, &copies, NULL) == 0 &&
+        cnk_backup_look(store.ops, store.self, copies.at, true, &err, &result) != 0)
+        violation(t, "the newest copy is not whole: %s", err.text);
+    cnk_free(copies.at);
 }
 
 /* What is acknowledged by now is in the next copy that begins. */
@@ -177,10 +201,12 @@ static void check_record(sim *t, int partition, const cnk_record *r, int64_t *ne
         violation(t, "partition %d: offset %lld follows %lld", partition, (long long)r->offset, (long long)*next - 1);
     if (value == 0 || value > t->next_value)
         violation(t, "partition %d: offset %lld was never sent", partition, (long long)r->offset);
-    if (log->values[r->offset] != 0 && log->values[r->offset] != value)
+    uint32_t *known = &log->values[place_of(r->offset) % RECORDS_MAX];
+    if (*known != 0 && *known != value)
         violation(t, "partition %d: offset %lld has record %u, and had %u", partition, (long long)r->offset, value,
-                  log->values[r->offset]);
-    log->values[r->offset] = value;
+                  *known);
+    *known = value;
+    if (r->offset >= log->given) log->given = r->offset + 1;
     *next = r->offset + 1;
 }
 
@@ -198,6 +224,7 @@ static void check_slices(sim *t, int partition, const cnk_fetch_part *part, int6
             }
             while (cnk_records_next(&records, &r) > 0 && !t->node.failed) check_record(t, partition, &r, next);
             cnk_records_close(&records);
+            if (batch.count == 0 && batch.base_offset == *next) *next += batch.last_offset_delta + 1; /* a leap */
         }
 }
 
@@ -239,7 +266,7 @@ static bool read_log(sim *t, int partition, int64_t *ret_end) {
         if (r->rc >= 0) sim_world_on(t->node.world, 0, run_fetch_end, r);
         free(r);
     }
-    *ret_end = next;
+    *ret_end = place_of(next);
     return !t->node.failed;
 }
 
@@ -319,6 +346,7 @@ static bool check(sim *t) {
         totals.kept_records += recovered ? (uint64_t)end : 0;
         for (int64_t o = end; o < RECORDS_MAX; o++) log->values[o] = 0;
         log->end = end;
+        log->given_before = log->given;
     }
     t->recovered = false;
     return true;
@@ -330,18 +358,21 @@ static bool check(sim *t) {
 static bool recover(sim *t) {
     sim_store_door door = {t->node.store, t->node.world, &t->node.faulty};
     const cnk_store store = sim_store_of(&door);
-    cnk_backup_copy copy;
+    cnk_backup_copies copies = {0};
     cnk_backup_result result;
     chronik_error err = CHRONIK_ERROR_INIT;
-    int rc = cnk_backup_newest(store.ops, store.self, &err, &copy);
-    if (!rc) rc = cnk_backup_restore(sim_world_io(t->node.world), ".", store.ops, store.self, &copy, &err, &result);
+    uint32_t recoveries = 0;
+    int rc = cnk_backup_find(store.ops, store.self, &copies, &err);
+    if (!rc) rc = cnk_backup_supersede(store.ops, store.self, copies.at, copies.count, &err, &recoveries);
+    if (!rc) rc = cnk_backup_find(store.ops, store.self, &copies, &err);
+    if (!rc) rc = cnk_backup_restore(sim_world_io(t->node.world), ".", store.ops, store.self, copies.at, &err, &result);
     if (rc && !dead(t) && !t->node.faulty) violation(t, "it cannot be recovered: %s", err.text);
     totals.recoveries += rc == 0;
     totals.failed_recoveries += rc != 0;
-    if (rc) return false;
-    say(t, "recovered from %s: %llu files", copy.key, (unsigned long long)result.files);
-    t->node.options.recoveries = result.recoveries;
-    return true;
+    if (!rc) say(t, "recovered from %s: %llu files", copies.at->key, (unsigned long long)result.files);
+    if (!rc) t->node.options.recoveries = recoveries;
+    cnk_free(copies.at);
+    return rc == 0;
 }
 
 /* Here it is only a file that changes. */
@@ -365,17 +396,58 @@ static void work(sim *t) {
     }
 }
 
+static void end_life(sim *t) {
+    sim_node_kill(&t->node);
+    sim_node_end(&t->node);
+    for (reading *r; (r = t->left) != NULL;) {
+        t->left = r->next;
+        if (r->over && r->rc >= 0) cnk_broker_fetch_end(&r->fetch);
+        free(r);
+    }
+    sim_node_free(&t->node);
+    for (int n = 0; n < SENDERS; n++) t->senders[n].busy = false;
+}
+
+/* The lost node is found again, and takes records. */
+static void haunt(sim *t) {
+    sim_disk *disk = t->node.disk;
+    const uint32_t recoveries = t->node.options.recoveries;
+    const uint64_t changes = sim_store_changes(t->node.store);
+    t->node.disk = t->old_disk;
+    t->node.options.recoveries = t->old_recoveries;
+    t->haunts = true;
+    sim_node_boot(&t->node);
+    if (sim_node_open(&t->node)) work(t);
+    end_life(t);
+    if (sim_store_changes(t->node.store) != changes) violation(t, "the lost node has changed the store");
+    t->haunts = false;
+    t->node.disk = disk;
+    t->node.options.recoveries = recoveries;
+}
+
+static sim_disk *new_disk(sim *t) {
+    const sim_disk_options disk = SIM_DISK_OPTIONS_INIT;
+    return sim_disk_new(below(t, UINT64_MAX), &disk);
+}
+
+static void lose_disk(sim *t) {
+    sim_disk_free(t->old_disk);
+    t->old_disk = t->node.disk;
+    t->old_recoveries = t->node.options.recoveries;
+    t->node.disk = NULL;
+    t->lost = true;
+}
+
 static void life(sim *t, bool last) {
-    sim_disk_options disk = SIM_DISK_OPTIONS_INIT;
     if (t->lost) {
         sim_disk_free(t->node.disk);
-        t->node.disk = sim_disk_new(below(t, UINT64_MAX), &disk);
+        t->node.disk = new_disk(t);
     }
     sim_node_boot(&t->node);
     t->copy_ms = 0;
     for (int p = 0; p < PARTITIONS; p++) t->logs[p].copying = t->logs[p].copied;
     if (!last && chance(t, 1, 4)) sim_world_crash_in(t->node.world, 1 + below(t, 200));
-    if (!last && chance(t, 1, 10)) t->node.faulty = true; /* the store's answers fail, too */
+    if (!last && chance(t, 1, 4)) t->node.faulty = true; /* the store's answers fail, too */
     if (t->lost && recover(t)) {
         t->lost = false;
         t->recovered = true;
@@ -386,21 +458,18 @@ static void life(sim *t, bool last) {
         if (there) sim_world_on(t->node.world, 0, run_terms, t);
         if (there && check(t)) {
             check_ids(t);
+            if (!last && chance(t, 1, 4)) t->node.faulty = true;
             if (!last && chance(t, 2, 3)) sim_world_crash_in(t->node.world, 1 + below(t, 3000));
             work(t);
         }
         if (!t->node.failed && !dead(t) && !t->node.fenced && chance(t, 1, 3)) sim_node_stop(&t->node);
     }
-    sim_node_kill(&t->node);
-    sim_node_end(&t->node);
-    for (reading *r; (r = t->left) != NULL;) {
-        t->left = r->next;
-        if (r->over && r->rc >= 0) cnk_broker_fetch_end(&r->fetch);
-        free(r);
-    }
-    sim_node_free(&t->node);
-    for (int n = 0; n < SENDERS; n++) t->senders[n].busy = false;
-    if (t->logs[0].copied + t->logs[1].copied + t->logs[2].copied > 0 && chance(t, 1, 3)) t->lost = true;
+    end_life(t);
+    if (chance(t, 1, 2)) sim_store_settle(t->node.store);
+    check_copy(t);
+    if (t->lost || t->node.failed) return;
+    if (t->old_disk && chance(t, 1, 10)) haunt(t);
+    if (t->logs[0].copied + t->logs[1].copied + t->logs[2].copied > 0 && chance(t, 1, 3)) lose_disk(t);
 }
 
 static bool run_seed(sim_run *run) {
@@ -411,11 +480,13 @@ static bool run_seed(sim_run *run) {
     t->producer_id = -1;
     sim_node_init(&t->node, run, &t->rng);
     t->node.stores = true;
+    sim_store_delay(t->node.store);
     t->node.options.backup_ms = 1 + (int64_t)below(t, chance(t, 1, 2) ? 50 : 1000);
     t->node.options.identity = "identity";
     t->node.options.wal_dir = t->node.wal_options.dir;
     while (sim_node_goes_on(&t->node, WORLDS_MIN, WORLDS_MAX, CALLS_MIN)) life(t, false);
     for (int n = 0; n < 2 && !t->node.failed; n++) life(t, true);
+    sim_disk_free(t->old_disk);
     const bool ok = sim_node_over(&t->node);
     for (int p = 0; p < PARTITIONS; p++) free(t->logs[p].values);
     for (int n = 0; n < SENDERS; n++) free(t->senders[n].data);
@@ -425,7 +496,9 @@ static bool run_seed(sim_run *run) {
 
 /* ---- the program ------------------------------------------------------------------------------------------------------ */
 
-static const char *const bugs[] = {"none", "log-first", "old-checkpoint", "no-leap", NULL};
+static const char *const bugs[] = {"none",      "log-first",   "old-checkpoint", "no-leap",       "offsets-again",
+                                   "key-again", "sweep-first", "by-time",        "claim-ignored", "mirror-gap",
+                                   NULL};
 
 static void bug_set(size_t bug) { cnk_backup_bug = (enum cnk_backup_bug)bug; }
 

@@ -9,12 +9,18 @@
 typedef struct object {
     struct object *next; /* by key */
     char *key;
-    uint8_t *bytes;
+    uint8_t *bytes; /* NULL: a request to delete */
     uint64_t len;
+    int64_t time;
+    bool only_new; /* of a request */
 } object;
 
 struct sim_store {
     object *first;
+    object *late; /* requests that have failed, and are still on their way */
+    bool delays;
+    int64_t time; /* counts the objects that have arrived */
+    uint64_t changes;
     cnk_rng rng;
 };
 
@@ -42,25 +48,79 @@ sim_store *sim_store_new(uint64_t seed) {
 
 void sim_store_free(sim_store *s) {
     while (s && s->first) delete (&s->first);
+    while (s && s->late) delete (&s->late);
     free(s);
+}
+
+void sim_store_delay(sim_store *s) { s->delays = true; }
+uint64_t sim_store_changes(const sim_store *s) { return s->changes; }
+
+/* Takes the request. */
+static int carry_out(sim_store *s, object *request) {
+    object **at = find(s, request->key);
+    const bool refused = request->only_new && is_there(at, request->key);
+    if (!refused && is_there(at, request->key)) delete (at);
+    if (refused || !request->bytes) {
+        delete (&request);
+        return refused ? CHRONIK_EEXIST : 0;
+    }
+    request->time = ++s->time;
+    request->next = *at;
+    *at = request;
+    return 0;
+}
+
+static void arrive(sim_store *s, object **at) {
+    object *request = *at;
+    *at = request->next;
+    (void)carry_out(s, request);
+}
+
+void sim_store_settle(sim_store *s) {
+    while (s->late) arrive(s, &s->late);
 }
 
 /* The way to the store and back: as long as a call of the disk, in which the machine may stop. */
 static int travel(const sim_store_door *d, chronik_error *err) {
-    const chronik_io *io = sim_world_io(d->world);
     chronik_disk_space space;
+    if (!d->world) return 0;
+    const chronik_io *io = sim_world_io(d->world);
     (void)io->disk_ops->space(io->disk, "packs", NULL, &space);
     if (sim_world_dead(d->world)) return cnk_error(err, CHRONIK_EAGAIN, 0, "the machine has stopped");
+    if (d->store->late && cnk_rng_chance(&d->store->rng, 1, 30)) arrive(d->store, &d->store->late);
     return *d->faulty && cnk_rng_chance(&d->store->rng, 1, 12)
                ? cnk_error(err, CHRONIK_EAGAIN, 0, "the store does not answer")
                : 0;
 }
 
+/* Takes the bytes. A request that has left a living machine may arrive although it has failed. */
+static int send_request(const sim_store_door *d, object request, const char *key, chronik_error *err) {
+    sim_store *s = d->store;
+    const bool left = !sim_world_dead(d->world);
+    int rc = travel(d, err);
+    if (rc == 0 && s->delays && *d->faulty && strstr(key, "/lists/") && cnk_rng_chance(&s->rng, 1, 3))
+        rc = cnk_error(err, CHRONIK_EAGAIN, 0, "the store does not answer"); /* these are few, and matter most */
+    object *o = malloc(sizeof *o);
+    *o = request;
+    o->key = strdup(key);
+    s->changes += left;
+    if (rc == 0) {
+        rc = carry_out(s, o);
+        return rc ? rc : travel(d, err);
+    }
+    if (left && s->delays) {
+        o->next = s->late;
+        s->late = o;
+    } else {
+        delete (&o);
+    }
+    return rc;
+}
+
 static int store_put(void *self, const char *key, const chronik_store_body *body, int only_new, chronik_error *err) {
     const sim_store_door *d = self;
-    sim_store *s = d->store;
     uint8_t *bytes = malloc(body->length + 1);
-    int rc = travel(d, err);
+    int rc = 0;
     for (uint64_t pos = 0; rc == 0 && pos < body->length;) { /* in pieces, as they are sent */
         const uint64_t left = body->length - pos, n = left < 10000 ? left : 10000;
         rc = body->read(body->arg, pos, bytes + pos, (size_t)n);
@@ -68,19 +128,12 @@ static int store_put(void *self, const char *key, const chronik_store_body *body
     }
     if (rc == 0 && cnk_crc32c(0, bytes, body->length) != body->crc32c)
         rc = cnk_error(err, CHRONIK_ECORRUPT, 0, "%s: the bytes do not fit their CRC", key);
-    if (rc == 0 && sim_world_dead(d->world)) rc = CHRONIK_EAGAIN;
-    object **at = find(s, key);
-    if (rc == 0 && is_there(at, key) && only_new) rc = CHRONIK_EEXIST;
-    if (rc == 0 && is_there(at, key)) delete (at);
     if (rc != 0) {
         free(bytes);
         return rc;
     }
-    object *o = malloc(sizeof *o);
-    *o = (object){*at, strdup(key), bytes, body->length};
-    *at = o;
-    rc = travel(d, err);
-    return rc == 0 && only_new && cnk_rng_chance(&s->rng, 1, 8) ? CHRONIK_EEXIST : rc;
+    rc = send_request(d, (object){.bytes = bytes, .len = body->length, .only_new = only_new}, key, err);
+    return rc == 0 && only_new && cnk_rng_chance(&d->store->rng, 1, 8) ? CHRONIK_EEXIST : rc;
 }
 
 static int64_t store_get(void *self, const char *key, uint64_t pos, void *buf, size_t len, chronik_error *err,
@@ -104,20 +157,14 @@ static int store_list(void *self, const char *prefix, const char *after,
     sim_store *s = d->store;
     int rc = travel(d, err);
     for (const object *o = s->first; o && rc == 0; o = o->next) {
-        const chronik_store_object row = {sizeof row, o->key, o->len, 0};
+        const chronik_store_object row = {sizeof row, o->key, o->len, o->time};
         if (strncmp(o->key, prefix, strlen(prefix)) == 0 && (!after || strcmp(o->key, after) > 0)) rc = each(arg, &row);
     }
     return rc;
 }
 
 static int store_remove(void *self, const char *key, chronik_error *err) {
-    const sim_store_door *d = self;
-    sim_store *s = d->store;
-    int rc = travel(d, err);
-    if (rc) return rc;
-    object **at = find(s, key);
-    if (is_there(at, key)) delete (at);
-    return travel(d, err);
+    return send_request(self, (object){0}, key, err);
 }
 
 cnk_store sim_store_of(sim_store_door *door) {
