@@ -170,7 +170,7 @@ PROGRAMS        := $(filter-out %/chronik-bench,$(PROGRAM_SOURCES:server/%.c=$(B
 BENCH           := $(if $(filter yes,$(HAVE_RDKAFKA)),$(B)/bin/chronik-bench)
 CTL             := $(if $(CTL_LIBS),$(B)/bin/chronik-ctl)
 DAEMON_PARTS    := $(patsubst %.c,$(B)/obj/%.o,$(sort $(filter-out server/chronik%.c server/bench_%.c server/ctl%.c,$(wildcard server/*.c))))
-CTL_OBJECTS     := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard server/ctl*.c)) $(addprefix server/,ask.c cluster.c json.c search.c store.c text.c))
+CTL_OBJECTS     := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard server/ctl*.c)) $(addprefix server/,ask.c ask_tls.c cluster.c json.c search.c store.c text.c))
 BENCH_OBJECTS   := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard server/*bench*.c)))
 EXAMPLE_SOURCES := $(sort $(wildcard examples/*.c))
 EXAMPLES        := $(EXAMPLE_SOURCES:examples/%.c=$(B)/examples/%)

@@ -9,9 +9,13 @@
 #include <sys/time.h>
 #include <unistd.h>
 
-enum { ANSWER_MAX = 16 << 20, REQUEST_BYTES = 4096, PATIENCE_S = 120 };
+#include "ask_tls.h"
+
+enum { ANSWER_MAX = 16 << 20, TARGET_BYTES = 4000 };
 
 const char *ask_program = "chronikd";
+const char *ask_login;
+char *(*ask_carrier)(const char *host, const char *port, const char *request, char why[ASK_WHY_BYTES]);
 
 int ask_fail(const char *what, const char *why) {
     fprintf(stderr, "%s: %s%s%s\n", ask_program, what, why ? ": " : "", why ? why : "");
@@ -37,7 +41,7 @@ static int connect_to(const char *host, const char *port) {
     if (getaddrinfo(host, port, &hints, &found)) return -1;
     for (const struct addrinfo *a = found; a && fd < 0; a = a->ai_next) {
         fd = socket(a->ai_family, a->ai_socktype | SOCK_CLOEXEC, 0);
-        const struct timeval patience = {.tv_sec = PATIENCE_S};
+        const struct timeval patience = {.tv_sec = ASK_PATIENCE_S};
         if (fd >= 0) (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
         if (fd >= 0 && connect(fd, a->ai_addr, a->ai_addrlen) == 0) break;
         if (fd >= 0) close(fd);
@@ -58,43 +62,79 @@ static bool send_all(int fd, const char *text, size_t len) {
     return true;
 }
 
-/* All that comes, with a NUL behind it; to be freed. */
-static char *receive_all(int fd) {
+static ssize_t receive_plain(void *fd, char *to, size_t len) {
+    ssize_t n;
+    do n = recv(*(int *)fd, to, len, 0);
+    while (n < 0 && errno == EINTR);
+    return n;
+}
+
+char *ask_receive_all(ssize_t (*receive)(void *arg, char *to, size_t len), void *arg) {
     size_t len = 0, room = 65536;
     char *all = malloc(room);
-    for (ssize_t n = 1; all && n != 0 && len < ANSWER_MAX;) {
+    for (ssize_t n = 1; all && n > 0 && len < ANSWER_MAX;) {
         if (room - len < 2) {
             char *more = realloc(all, room *= 2);
             if (!more) break;
             all = more;
         }
-        n = recv(fd, all + len, room - len - 1, 0);
-        if (n < 0 && errno != EINTR) break;
+        n = receive(arg, all + len, room - len - 1);
         if (n > 0) len += (size_t)n;
     }
     if (all) all[len] = '\0';
     return all;
 }
 
+bool ask_stays_here(int fd) {
+    char hosts[2][NI_MAXHOST];
+    for (int i = 0; i < 2; i++) {
+        struct sockaddr_storage a;
+        socklen_t len = sizeof a;
+        if ((i ? getpeername(fd, (struct sockaddr *)&a, &len) : getsockname(fd, (struct sockaddr *)&a, &len)) ||
+            getnameinfo((struct sockaddr *)&a, len, hosts[i], sizeof hosts[i], NULL, 0, NI_NUMERICHOST))
+            return false;
+    }
+    return strcmp(hosts[0], hosts[1]) == 0;
+}
+
+static char *exchange(const chronik_config *config, const char *host, const char *port, const char *request,
+                      char *why) {
+    char *answer = NULL;
+    if (ask_carrier) return ask_carrier(host, port, request, why);
+    int fd = connect_to(host, port);
+    if (fd >= 0 && ask_tls_wanted(config, fd))
+        answer = ask_tls_exchange(config, fd, host, request, why);
+    else if (fd < 0 || !send_all(fd, request, strlen(request)) || !(answer = ask_receive_all(receive_plain, &fd)))
+        snprintf(why, ASK_WHY_BYTES, "%s", strerror(errno));
+    if (fd >= 0) close(fd);
+    return answer;
+}
+
+/* To be freed; NULL: no memory. */
+static char *request_of(const chronik_config *config, const char *method, const char *target, const char *json) {
+    char key[1024], length[48] = "", *request;
+    find_key(config, key);
+    const char *name = key[0] ? "X-API-Key: " : ask_login ? "Authorization: " : "";
+    const char *value = key[0] || !ask_login ? key : ask_login;
+    if (json) snprintf(length, sizeof length, "Content-Length: %zu\r\n", strlen(json));
+    const int len = asprintf(&request, "%s %s HTTP/1.1\r\nHost: localhost\r\nAccept: text/plain\r\n%s%s%s%s\r\n%s",
+                             method, target, length, name, value, name[0] ? "\r\n" : "", json ? json : "");
+    return len < 0 ? NULL : request;
+}
+
 static int ask(const chronik_config *config, const char *method, const char *target, const char *json,
                ask_answer *ret_answer) {
-    char key[1024], request[REQUEST_BYTES], where[300], length[48] = "";
+    char where[300], why[ASK_WHY_BYTES] = "there is no memory";
     const char *bind = chronik_config_get(config, "bind.addr"), *port = chronik_config_get(config, "http.port");
     const char *host = strcmp(bind, "0.0.0.0") == 0 || strcmp(bind, "::") == 0 || !bind[0] ? "localhost" : bind;
-    find_key(config, key);
+    if (strlen(target) >= TARGET_BYTES) return ask_fail("the request is too long", NULL);
     snprintf(where, sizeof where, "no chronikd answers at %s:%s (http.port)", host, port);
-    if (json) snprintf(length, sizeof length, "Content-Length: %zu\r\n", strlen(json));
-    const int len =
-        snprintf(request, sizeof request, "%s %s HTTP/1.1\r\nHost: localhost\r\nAccept: text/plain\r\n%s%s%s%s\r\n",
-                 method, target, length, key[0] ? "X-API-Key: " : "", key, key[0] ? "\r\n" : "");
-    if (len >= (int)sizeof request) return ask_fail("the request is too long", NULL);
-    const int fd = connect_to(host, port);
-    if (fd < 0) return ask_fail(where, strerror(errno));
-    const bool sent = send_all(fd, request, (size_t)len) && (!json || send_all(fd, json, strlen(json)));
-    ret_answer->all = sent ? receive_all(fd) : NULL;
-    close(fd);
-    const bool silent = ret_answer->all && ret_answer->all[0] == '\0';
-    char *body = ret_answer->all ? strstr(ret_answer->all, "\r\n\r\n") : NULL;
+    char *request = request_of(config, method, target, json);
+    ret_answer->all = request ? exchange(config, host, port, request, why) : NULL;
+    free(request);
+    if (!ret_answer->all) return ask_fail(where, why);
+    const bool silent = ret_answer->all[0] == '\0';
+    char *body = strstr(ret_answer->all, "\r\n\r\n");
     if (!body || sscanf(ret_answer->all, "HTTP/1.1 %d", &ret_answer->status) != 1) {
         free(ret_answer->all);
         return ask_fail(where, silent ? "it says nothing; it may still be starting" : "it is another program");

@@ -1,13 +1,16 @@
-/* cluster, backup and search: chronikd's own code (cluster.c, store.c, search.c) asks the node over HTTP. Where it is follows from -b and from chronikd's options. */
+/* cluster, backup and search: chronikd's own code (cluster.c, store.c, search.c) asks the node over HTTP. Where it is follows from -b and from chronikd's options.
+ * TLS and a login follow from the client's properties, as for the other commands. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include <chronik/node.h>
+#include <openssl/evp.h>
 
 #include "ask.h"
 #include "cluster.h"
 #include "ctl.h"
+#include "ctl_security.h"
 #include "search.h"
 #include "store.h"
 
@@ -31,6 +34,31 @@ static void set_host(const ctl *c, chronik_config *config) {
         ctl_die(CTL_USAGE, "%s", err.text);
 }
 
+/* HTTP's login shows the password, which SCRAM never does. So without TLS it does not leave this machine. */
+static char *carry(const char *host, const char *port, const char *request, char why[ASK_WHY_BYTES]) {
+    ctl_stream s;
+    char *answer = NULL;
+    if (!ctl_stream_open(&s, host, (int)strtol(port, NULL, 10), ASK_PATIENCE_S * 1000, why, ASK_WHY_BYTES)) return NULL;
+    if (!s.tls && strstr(request, ask_login) && !ask_stays_here(s.fd))
+        ctl_die(CTL_USAGE, "the password is not sent to %s without TLS: -X ssl.ca.location=FILE, or --admin-api-key",
+                host);
+    if (ctl_stream_send(&s, request, strlen(request))) answer = ask_receive_all(ctl_stream_some, &s);
+    if (!answer || !answer[0]) snprintf(why, ASK_WHY_BYTES, "it has closed the connection");
+    ctl_stream_close(&s);
+    if (answer && answer[0]) return answer;
+    free(answer);
+    return NULL;
+}
+
+static void follow_properties(void) {
+    if (ctl_secure.tls || ctl_secure.login) ask_carrier = carry;
+    if (!ctl_secure.login) return;
+    const char *pair = ctl_text("%s:%s", ctl_secure.user, ctl_secure.password);
+    unsigned char *text = ctl_alloc(strlen(pair) / 3 + 2, 4);
+    EVP_EncodeBlock(text, (const unsigned char *)pair, (int)strlen(pair));
+    ask_login = ctl_text("Basic %s", (const char *)text);
+}
+
 /* The words that are left when chronikd's options are taken out; argv[0] and the command come first. */
 static chronik_config *load(const ctl *c, char **argv, int *argc) {
     chronik_error err = CHRONIK_ERROR_INIT;
@@ -42,6 +70,7 @@ static chronik_config *load(const ctl *c, char **argv, int *argc) {
     const char *file = chronik_config_get(config, "config");
     if (file[0] && chronik_config_load_file(config, file, &err)) ctl_die(CTL_USAGE, "%s", err.text);
     set_host(c, config);
+    follow_properties();
     return config;
 }
 

@@ -118,10 +118,12 @@ static _Noreturn void help(const char *group, const ctl_command *command) {
             if (k->doc && (!group || strcmp(group, k->group) == 0)) print_command(k);
         puts("\nEach command explains itself: chronik-ctl topic create --help");
     }
-    const bool of_daemon = command && command->of_daemon; /* HTTP knows no logins of Kafka's */
+    const bool of_daemon = command && command->of_daemon;
     puts(of_daemon ? "\nBesides" : "\nOptions of every command");
     for (int i = 0; i <= CTL_HELP; i++)
-        if (!of_daemon || i == CTL_BROKERS || i == CTL_YES || i == CTL_HELP) print_option(i);
+        if (!of_daemon || i == CTL_BROKERS || i == CTL_COMMAND_CONFIG || i == CTL_PROPERTY || i == CTL_YES ||
+            i == CTL_HELP)
+            print_option(i);
     exit(CTL_OK);
 }
 

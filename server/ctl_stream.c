@@ -188,13 +188,21 @@ bool ctl_stream_send(ctl_stream *s, const void *bytes, size_t len) {
     return true;
 }
 
+ssize_t ctl_stream_some(void *stream, char *to, size_t len) {
+    const ctl_stream *s = stream;
+    const int part = len > (1 << 30) ? 1 << 30 : (int)len;
+    ssize_t n;
+    do {
+        errno = 0;
+        n = s->tls ? SSL_read(s->tls, to, part) : recv(s->fd, to, (size_t)part, 0);
+    } while (n < 0 && !s->tls && errno == EINTR);
+    return n;
+}
+
 bool ctl_stream_receive(ctl_stream *s, void *bytes, size_t len) {
     char *p = bytes;
     while (len > 0) {
-        const int part = len > (1 << 30) ? 1 << 30 : (int)len;
-        errno = 0;
-        const ssize_t n = s->tls ? SSL_read(s->tls, p, part) : recv(s->fd, p, (size_t)part, 0);
-        if (n < 0 && !s->tls && errno == EINTR) continue;
+        const ssize_t n = ctl_stream_some(s, p, len);
         if (n <= 0) return false;
         p += n;
         len -= (size_t)n;

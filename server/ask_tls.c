@@ -1,0 +1,169 @@
+/* See ask_tls.h. The node's certificate has to be this machine's own (ssl.keystore.location), or one for the host by an authority in
+ * ssl.truststore.location. Nothing is sent before that is known. Where the node asks for a certificate, it is shown this machine's. */
+#include "ask_tls.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sys/socket.h>
+
+#include <mbedtls/error.h>
+#include <mbedtls/ssl.h>
+#include <mbedtls/version.h>
+#if MBEDTLS_VERSION_NUMBER >= 0x03000000
+#include <psa/crypto.h>
+#endif
+
+enum { TAG_IP_ADDRESS = 0x87 }; /* among a certificate's other names (RFC 5280, 4.2.1.6) */
+
+typedef struct client {
+    mbedtls_ssl_context ssl;
+    mbedtls_ssl_config settings;
+    mbedtls_x509_crt own, authorities;
+    mbedtls_pk_context key;
+    int fd;
+} client;
+
+/* ---- whether ----------------------------------------------------------------------------------------------------- */
+
+static bool listens_with_tls(const chronik_config *config) {
+    const char *listeners = chronik_config_get(config, "listeners"),
+               *protocol = chronik_config_get(config, "kafka.protocol");
+    if (!listeners[0]) return strcmp(protocol, "auto") == 0 || strstr(protocol, "SSL");
+    return strstr(listeners, "SSL:") || strstr(chronik_config_get(config, "listener.security.protocol.map"), "SSL");
+}
+
+bool ask_tls_wanted(const chronik_config *config, int fd) {
+    if (!chronik_config_get(config, "ssl.keystore.location")[0])
+        return chronik_config_get(config, "ssl.truststore.location")[0];
+    return listens_with_tls(config) && !ask_stays_here(fd);
+}
+
+/* ---- the socket -------------------------------------------------------------------------------------------------- */
+
+static int randomize(void *arg, unsigned char *to, size_t len) {
+    (void)arg;
+    return getrandom(to, len, 0) == (ssize_t)len ? 0 : MBEDTLS_ERR_SSL_NO_RNG;
+}
+
+static int to_socket(void *arg, const unsigned char *from, size_t len) {
+    const ssize_t n = send(((client *)arg)->fd, from, len, MSG_NOSIGNAL);
+    return n >= 0 ? (int)n : errno == EINTR ? to_socket(arg, from, len) : MBEDTLS_ERR_SSL_CONN_EOF;
+}
+
+static int from_socket(void *arg, unsigned char *to, size_t len) {
+    const ssize_t n = recv(((client *)arg)->fd, to, len, 0);
+    return n >= 0 ? (int)n : errno == EINTR ? from_socket(arg, to, len) : MBEDTLS_ERR_SSL_CONN_EOF;
+}
+
+static ssize_t receive(void *arg, char *to, size_t len) {
+    return mbedtls_ssl_read(&((client *)arg)->ssl, (unsigned char *)to, len);
+}
+
+/* ---- certificates ------------------------------------------------------------------------------------------------ */
+
+static bool fail(char why[ASK_WHY_BYTES], const char *what, int rc) {
+    char text[128];
+    mbedtls_strerror(rc, text, sizeof text);
+    snprintf(why, ASK_WHY_BYTES, "%s: %s", what, text);
+    return false;
+}
+
+static bool read_certificates(const chronik_config *config, const char *option, mbedtls_x509_crt *to, char *why) {
+    const char *path = chronik_config_get(config, option);
+    const int rc = path[0] ? mbedtls_x509_crt_parse_file(to, path) : 0;
+    return rc >= 0 || fail(why, option, rc);
+}
+
+/* Without a key that can be read, no certificate is shown: most nodes ask for none. */
+static void offer_own(client *c, const chronik_config *config) {
+    const char *path = chronik_config_get(config, "tls.key"),
+               *password = chronik_config_get(config, "ssl.key.password");
+    if (!path[0]) path = chronik_config_get(config, "ssl.keystore.location");
+    if (!password[0]) password = NULL;
+#if MBEDTLS_VERSION_NUMBER >= 0x03000000
+    const int rc = mbedtls_pk_parse_keyfile(&c->key, path, password, randomize, NULL);
+#else
+    const int rc = mbedtls_pk_parse_keyfile(&c->key, path, password);
+#endif
+    if (rc == 0) (void)mbedtls_ssl_conf_own_cert(&c->settings, &c->own, &c->key);
+}
+
+/* mbedtls 2 compares host names alone. */
+static bool names_address(const mbedtls_x509_crt *shown, const char *host) {
+    unsigned char address[16];
+    const size_t len = inet_pton(AF_INET, host, address) == 1 ? 4 : inet_pton(AF_INET6, host, address) == 1 ? 16 : 0;
+    for (const mbedtls_x509_sequence *n = &shown->subject_alt_names; n && len > 0; n = n->next)
+        if (n->buf.tag == TAG_IP_ADDRESS && n->buf.len == len && memcmp(n->buf.p, address, len) == 0) return true;
+    return false;
+}
+
+static bool is_trusted(const client *c, const char *host) {
+    const mbedtls_x509_crt *shown = mbedtls_ssl_get_peer_cert(&c->ssl);
+    const uint32_t flaws = mbedtls_ssl_get_verify_result(&c->ssl);
+    if (!shown) return false;
+    if (flaws == 0 || (flaws == MBEDTLS_X509_BADCERT_CN_MISMATCH && names_address(shown, host))) return true;
+    return shown->raw.len == c->own.raw.len && memcmp(shown->raw.p, c->own.raw.p, shown->raw.len) == 0;
+}
+
+/* ---- one question ------------------------------------------------------------------------------------------------ */
+
+static bool shake(client *c, const chronik_config *config, const char *host, char *why) {
+    if (!read_certificates(config, "ssl.keystore.location", &c->own, why) ||
+        !read_certificates(config, "ssl.truststore.location", &c->authorities, why))
+        return false;
+#if MBEDTLS_VERSION_NUMBER >= 0x03000000
+    (void)psa_crypto_init(); /* else the handshake fails */
+#endif
+    int rc = mbedtls_ssl_config_defaults(&c->settings, MBEDTLS_SSL_IS_CLIENT, MBEDTLS_SSL_TRANSPORT_STREAM,
+                                         MBEDTLS_SSL_PRESET_DEFAULT);
+    /* TLS 1.2: for 1.3, some versions of mbedtls do not leave the judgement of certificates to is_trusted. */
+#if MBEDTLS_VERSION_NUMBER >= 0x03020000
+    mbedtls_ssl_conf_min_tls_version(&c->settings, MBEDTLS_SSL_VERSION_TLS1_2);
+    mbedtls_ssl_conf_max_tls_version(&c->settings, MBEDTLS_SSL_VERSION_TLS1_2);
+#else
+    mbedtls_ssl_conf_min_version(&c->settings, MBEDTLS_SSL_MAJOR_VERSION_3, MBEDTLS_SSL_MINOR_VERSION_3);
+#endif
+    mbedtls_ssl_conf_rng(&c->settings, randomize, NULL);
+    mbedtls_ssl_conf_authmode(&c->settings, MBEDTLS_SSL_VERIFY_OPTIONAL);
+    mbedtls_ssl_conf_ca_chain(&c->settings, &c->authorities, NULL);
+    offer_own(c, config);
+    if (!rc) rc = mbedtls_ssl_setup(&c->ssl, &c->settings);
+    if (!rc) rc = mbedtls_ssl_set_hostname(&c->ssl, host);
+    mbedtls_ssl_set_bio(&c->ssl, c, to_socket, from_socket, NULL);
+    if (!rc) rc = mbedtls_ssl_handshake(&c->ssl);
+    if (rc) return fail(why, "it does not speak TLS with this client", rc);
+    if (is_trusted(c, host)) return true;
+    snprintf(why, ASK_WHY_BYTES,
+             "its certificate is not trusted, or not for this host; --tls-ca-cert FILE names whom to trust");
+    return false;
+}
+
+static bool deliver(client *c, const char *text, char *why) {
+    for (size_t left = strlen(text); left > 0;) {
+        const int n = mbedtls_ssl_write(&c->ssl, (const unsigned char *)text, left);
+        if (n <= 0) return fail(why, "it has closed the connection", n);
+        text += n;
+        left -= (size_t)n;
+    }
+    return true;
+}
+
+char *ask_tls_exchange(const chronik_config *config, int fd, const char *host, const char *request,
+                       char why[ASK_WHY_BYTES]) {
+    client c = {.fd = fd};
+    mbedtls_ssl_init(&c.ssl);
+    mbedtls_ssl_config_init(&c.settings);
+    mbedtls_x509_crt_init(&c.own);
+    mbedtls_x509_crt_init(&c.authorities);
+    mbedtls_pk_init(&c.key);
+    char *answer = shake(&c, config, host, why) && deliver(&c, request, why) ? ask_receive_all(receive, &c) : NULL;
+    mbedtls_ssl_free(&c.ssl);
+    mbedtls_ssl_config_free(&c.settings);
+    mbedtls_x509_crt_free(&c.own);
+    mbedtls_x509_crt_free(&c.authorities);
+    mbedtls_pk_free(&c.key);
+    return answer;
+}
