@@ -46,6 +46,15 @@ typedef enum cnk_admin_kind {
     CNK_ADMIN_QUOTAS
 } cnk_admin_kind; /* nodes tell each other these numbers */
 
+typedef struct cnk_admin_asker { /* mutations.c */
+    cnk_text user, client;       /* user.p NULL: no quota applies */
+    uint64_t tenant;
+    bool lenient;
+    uint64_t throttle_ns; /* answered */
+    bool counted;         /* shard 0's: `made` is known */
+    int64_t made;         /* the tenant's partitions, with those of the items so far */
+} cnk_admin_asker;
+
 struct cnk_admin {
     cnk_list node; /* in home->admin.open */
     cnk_admin_kind kind;
@@ -58,6 +67,7 @@ struct cnk_admin {
     void (*answer)(cnk_admin *admin, int code); /* at home: fills the caller's operation, and calls its `done` */
     bool validate_only, automatic, coordinator, over;
     bool no_time; /* timed out as soon as it is begun, whatever becomes of it (as with Kafka) */
+    cnk_admin_asker asker;
     cnk_deadline deadline;
     cnk_arena arena;
     cnk_admin_item *items;
@@ -83,6 +93,13 @@ int cnk_admin_refuse(cnk_admin_item *item, int code, const char *format, ...) CH
 
 /* Kafka's rules for the replicas of one partition: 0, or it is refused. */
 int cnk_admin_check_nodes(const cnk_admin *admin, cnk_admin_item *item, const cnk_topic_assignment *assignment);
+
+/* mutations.c. On the caller's shard: copies who asks. ENOMEM. */
+int cnk_admin_asked_by(cnk_admin *admin, const cnk_context *context, bool lenient);
+/* On shard 0: the item is to delete, or to make, so many partitions. 0, or it is refused: EBUSY by the quota, EPOLICY by the limit. */
+int cnk_admin_mutate(cnk_admin *admin, cnk_admin_item *item, int32_t partitions);
+int cnk_admin_make(cnk_admin *admin, cnk_admin_item *item, int32_t partitions);
+uint64_t cnk_admin_maker(const cnk_admin *admin); /* for cnk_meta_command_maker */
 
 /* Another node has carried it out: home when this one has its version. */
 void cnk_admin_home_version(cnk_admin *admin);

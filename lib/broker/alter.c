@@ -11,7 +11,7 @@
 #include "broker/admin.h"
 
 static void grow_answer(cnk_admin *admin, int code);
-static int check_growth(const cnk_admin *admin, cnk_admin_item *item);
+static int check_growth(cnk_admin *admin, cnk_admin_item *item);
 static int check_new_nodes(const cnk_admin *admin, cnk_admin_item *item);
 static int add_partitions(cnk_admin *admin, cnk_admin_item *item, cnk_placer *placer, cnk_meta_command *command,
                           uint64_t *next_stream);
@@ -37,6 +37,7 @@ int cnk_broker_create_partitions(cnk_shard *shard, cnk_create_partitions *op) {
     admin->kind = CNK_ADMIN_GROW;
     admin->at_first = cnk_admin_create_partitions;
     admin->answer = grow_answer;
+    rc = cnk_admin_asked_by(admin, op->context, op->lenient);
     admin->validate_only = op->validate_only;
     for (size_t i = 0; i < op->topic_count && rc == 0; i++) {
         const cnk_grow_topic *t = &op->topics[i];
@@ -88,6 +89,7 @@ void cnk_admin_create_partitions(cnk_admin *admin) {
 
 static void grow_answer(cnk_admin *admin, int code) {
     cnk_create_partitions *op = admin->op;
+    op->throttle_ns = code == 0 ? admin->asker.throttle_ns : 0;
     for (size_t i = 0; i < admin->item_count; i++) {
         op->topics[i].error = code != 0 ? code : admin->items[i].error;
         snprintf(op->topics[i].error_text, sizeof op->topics[i].error_text, "%s", code ? "" : admin->items[i].text);
@@ -96,7 +98,7 @@ static void grow_answer(cnk_admin *admin, int code) {
     op->done(op);
 }
 
-static int check_growth(const cnk_admin *admin, cnk_admin_item *item) {
+static int check_growth(cnk_admin *admin, cnk_admin_item *item) {
     if (find_topic(admin, item) != 0) return item->error;
     /* What they hold is found by a hash over the number of partitions. */
     if (item->topic->internal || cnk_coord_topic_is_internal(item->name.p, item->name.len))
@@ -113,7 +115,8 @@ static int check_growth(const cnk_admin *admin, cnk_admin_item *item) {
     if (item->partitions > CNK_TOPIC_PARTITIONS_MAX)
         return cnk_admin_refuse(item, CHRONIK_EINVALIDPARTITIONS, "A topic has at most %d partitions.",
                                 CNK_TOPIC_PARTITIONS_MAX);
-    return item->assigned ? check_new_nodes(admin, item) : 0;
+    if (item->assigned && check_new_nodes(admin, item) != 0) return item->error;
+    return cnk_admin_make(admin, item, item->partitions - now);
 }
 
 static int check_new_nodes(const cnk_admin *admin, cnk_admin_item *item) {
@@ -146,6 +149,7 @@ static int add_partitions(cnk_admin *admin, cnk_admin_item *item, cnk_placer *pl
         next += counts[i];
     }
     cnk_meta_command_partitions(command, head, next_stream, &item->id, (int32_t)count, nodes, counts);
+    cnk_meta_command_maker(command, &item->id, item->topic->partition_total, (int32_t)count, cnk_admin_maker(admin));
     return 0;
 }
 

@@ -75,6 +75,7 @@ typedef struct cnk_broker_options {
     int16_t default_replication_factor;
     bool auto_create_topics;
     bool delete_topics;                   /* delete.topic.enable */
+    int32_t partitions_per_tenant;        /* max.partitions.per.principal; 0: no limit */
     const cnk_broker_config_row *configs; /* for DescribeConfigs and topic defaults; borrowed for the broker's life */
     size_t config_count;
     const char *data_dir; /* as DescribeLogDirs names it, NULL: nothing is told; borrowed for the broker's life */

@@ -71,6 +71,7 @@ typedef struct cnk_context {
     const chronik_address *peer, *local; /* NULL: in-process */
     uint64_t deadline_ns;                /* of the loop's clock; 0: none */
     uint64_t begun_ns;                   /* of the loop's clock, when the request had come; 0: nobody has looked */
+    uint64_t tenant;                     /* rights.h; 0: none */
     struct cnk_asker *asker;             /* rights.h; NULL: everything is allowed */
 } cnk_context;
 

@@ -37,6 +37,7 @@ static void end(cnk_fetch_state *state);
 static void give_answers(cnk_fetch_state *state);
 static void release(cnk_fetch_state *state);
 static void cold_return(cnk_fetch_state *state);
+static void share_return(cnk_fetch_state *state);
 static void on_read(cnk_cold_want *want);
 static void admit(cnk_shard *shard);
 static void on_deadline(cnk_deadline *deadline);
@@ -101,6 +102,7 @@ void cnk_fetch_keep(cnk_shard *shard) {
     CNK_LIST_EACH (node, &shard->fetch.open) {
         cnk_fetch_state *state = CNK_CONTAINER(node, cnk_fetch_state, node);
         if (!state->done || state->op == NULL) continue;
+        share_return(state);
         for (size_t i = 0; i < state->sub_count; i++) {
             cnk_subfetch *g = &state->subs[i];
             cnk_fetch_owner_keep(g);
@@ -170,6 +172,7 @@ static int state_new(cnk_shard *shard, cnk_fetch *op, cnk_fetch_state **ret_stat
     }
     state->home = shard;
     state->op = op;
+    state->tenant = op->context ? op->context->tenant : 0;
     state->sub_count = shard->broker->shard_count;
     state->deadline.fire = on_deadline;
     for (size_t i = 0; i < state->sub_count; i++) {
@@ -177,6 +180,7 @@ static int state_new(cnk_shard *shard, cnk_fetch *op, cnk_fetch_state **ret_stat
         g->state = state;
         g->home = shard;
         g->owner = &shard->broker->shards[i];
+        g->tenant = state->tenant;
         g->bytes_max = op->bytes_max;
         g->read_committed = op->read_committed;
         g->any_replica = op->any_replica;
@@ -398,13 +402,31 @@ static uint64_t conversion_room(const cnk_fetch_state *state) {
     return state->op->format != CNK_FETCH_AS_STORED && bytes > 0 ? CNK_FETCH_CONVERTED_BYTES : 0;
 }
 
+static bool has_its_share(const cnk_fetch_state *state) {
+    const cnk_shard *shard = state->home;
+    return cnk_share_is_full(&shard->fetch.cold_shares, state->tenant, 0, shard->broker->options.fetch_cold_bytes_max);
+}
+
+/* What others have read counts too: the answer keeps it in memory. */
+static void share_take(cnk_fetch_state *state) {
+    uint64_t bytes = state->reserved;
+    for (size_t g = 0; g < state->sub_count && state->tenant; g++)
+        for (size_t i = 0; i < state->subs[g].want_count; i++) bytes += state->subs[g].wants[i].read.allotted;
+    state->counted = cnk_share_add(&state->home->fetch.cold_shares, state->tenant, bytes);
+}
+
+static void share_return(cnk_fetch_state *state) {
+    cnk_share_sub(&state->home->fetch.cold_shares, state->tenant, state->counted);
+    state->counted = 0;
+}
+
 /* Cuts, and begins to read what is cold of that. False: waits for room. */
 static bool cold_begin(cnk_fetch_state *state) {
     cnk_shard *shard = state->home;
     bool cold = cnk_fetch_cut(state);
     uint64_t conversion = conversion_room(state);
     if (!cold && conversion == 0) return true;
-    if (!cnk_cold_room(shard, conversion + cold_ask(state))) {
+    if (has_its_share(state) || !cnk_cold_room(shard, conversion + cold_ask(state))) {
         if (shard->broker->options.crowded) shard->broker->options.crowded(shard->broker->options.hook_arg, shard);
         if (!state->expired) {
             cnk_counter_add(&shard->stats.cold_refused, 1);
@@ -418,6 +440,7 @@ static bool cold_begin(cnk_fetch_state *state) {
     state->cold = true;
     state->reserved = conversion;
     cnk_cold_reserve(shard, conversion);
+    share_take(state);
     cold_start(state);
     return true;
 }
@@ -457,6 +480,7 @@ static void cold_return(cnk_fetch_state *state) {
     state->cold = false;
     cnk_cold_unreserve(state->home, state->reserved);
     state->reserved = 0;
+    share_return(state);
     for (size_t g = 0; g < state->sub_count; g++)
         for (size_t i = 0; i < state->subs[g].want_count; i++) cnk_cold_give_back(&state->subs[g].wants[i].read);
 }
@@ -534,9 +558,17 @@ static void release(cnk_fetch_state *state) {
     admit(shard);
 }
 
+/* NULL: none waits, but for tenants that hold their share. */
+static cnk_fetch_state *next_waiting(const cnk_shard *shard) {
+    CNK_LIST_EACH (node, &shard->fetch.waiting) {
+        cnk_fetch_state *state = CNK_CONTAINER(node, cnk_fetch_state, cold_node);
+        if (!has_its_share(state)) return state;
+    }
+    return NULL;
+}
+
 static void admit(cnk_shard *shard) {
-    while (!cnk_list_empty(&shard->fetch.waiting)) {
-        cnk_fetch_state *next = CNK_CONTAINER(shard->fetch.waiting.next, cnk_fetch_state, cold_node);
+    for (cnk_fetch_state *next; (next = next_waiting(shard)) != NULL;) {
         cnk_list_remove(&next->cold_node);
         if (!cold_begin(next)) { /* at the end of the list again: it was the first */
             cnk_list_remove(&next->cold_node);

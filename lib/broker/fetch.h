@@ -68,8 +68,9 @@ struct cnk_subfetch {
     size_t piece_count, piece_capacity;
     cnk_log_aborted *aborted;
     size_t aborted_count, aborted_capacity;
-    uint64_t pinned; /* bytes that count against the owner's cap */
-    uint64_t bytes;  /* hot and cold, of all wants */
+    uint64_t pinned;          /* bytes that count against the owner's cap */
+    uint64_t tenant, counted; /* of the fetch; the bytes in its share of that cap */
+    uint64_t bytes;           /* hot and cold, of all wants */
     bool any_error;
     bool read_committed, any_replica;
     bool woken;          /* the owner's: WAKE is out, nothing more to say */
@@ -92,6 +93,7 @@ struct cnk_fetch_state {
     size_t collecting, jobs, releasing;
     bool cold;                               /* holds extents, or room */
     uint64_t reserved;                       /* room for a conversion */
+    uint64_t tenant, counted;                /* of the fetch; the bytes in its share of the memory for cold reads */
     uint64_t skipped_bytes;                  /* cold ones for which the answer has no room */
     uint32_t ahead_left;                     /* bytes that may still be read for the fetch after it */
     struct cnk_fetch_conversion *conversion; /* NULL: none */

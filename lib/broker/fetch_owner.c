@@ -27,6 +27,8 @@ void cnk_fetch_collect(chronik_post *post) {
         g->any_error |= w->error != 0;
         g->bytes += (uint64_t)w->hot_bytes + w->cold_bytes;
     }
+    if (g->pinned > CNK_FETCH_SMALL_BYTES)
+        g->counted = cnk_share_add(&g->owner->fetch.pinned_shares, g->tenant, g->pinned);
     post->run = cnk_fetch_collected;
     cnk_shard_post(g->owner, g->home, post);
 }
@@ -60,7 +62,13 @@ void cnk_fetch_moved(cnk_partition *p) {
     cnk_watch_moved(p);
 }
 
+static void share_return(cnk_subfetch *g) {
+    cnk_share_sub(&g->owner->fetch.pinned_shares, g->tenant, g->counted);
+    g->counted = 0;
+}
+
 void cnk_fetch_owner_keep(cnk_subfetch *g) {
+    share_return(g);
     disarm(g);
     for (size_t i = 0; i < g->slab_count; i++) cnk_wal_slab_keep(g->slabs[i]);
 }
@@ -68,6 +76,7 @@ void cnk_fetch_owner_keep(cnk_subfetch *g) {
 static void clear(cnk_subfetch *g) {
     disarm(g);
     for (size_t i = 0; i < g->slab_count; i++) cnk_wal_slab_unref(g->slabs[i]);
+    if (g->counted) share_return(g);
     g->owner->fetch.pinned_bytes -= g->pinned;
     cnk_counter_sub(&g->owner->stats.pinned_bytes, g->pinned);
     g->slab_count = g->slice_count = g->piece_count = g->aborted_count = 0;
@@ -141,6 +150,7 @@ static bool is_over(const cnk_subfetch *g, uint32_t more) {
     if (g->pinned + more > CNK_FETCH_SMALL_BYTES) {
         pinned_max -= pinned_max / CNK_FETCH_SMALL_PART;
         held_max -= held_max / CNK_FETCH_SMALL_PART;
+        if (cnk_share_is_full(&g->owner->fetch.pinned_shares, g->tenant, g->pinned, pinned_max)) return true;
     }
     return g->owner->fetch.pinned_bytes + more > pinned_max ||
            cnk_wal_port_held_bytes(cnk_shard_port(g->owner)) >= held_max;

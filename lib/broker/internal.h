@@ -174,6 +174,7 @@ struct cnk_shard {
         cnk_list woken;   /* subfetches of this shard's own fetches */
         cnk_list waiting; /* for room for what they read from files */
         size_t pinned_bytes;
+        cnk_shares pinned_shares, cold_shares; /* of large answers; of what is read from files */
     } fetch;
     struct {
         cnk_list due; /* watchers of this shard, with watches that have fired */

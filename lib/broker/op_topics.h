@@ -42,6 +42,8 @@ struct cnk_create_topics {
     bool coordinator; /* besides: an internal topic, made whether or not topics are made automatically */
     cnk_create_topic *topics;
     size_t topic_count;
+    bool lenient;         /* over controller_mutation_rate, topics are not refused with EBUSY */
+    uint64_t throttle_ns; /* answered: the time that this quota makes the client wait */
     void (*done)(cnk_create_topics *op);
     void *arg;
     struct cnk_admin *admin; /* the broker's */
@@ -66,6 +68,8 @@ struct cnk_delete_topics {
     int32_t timeout_ms;
     cnk_delete_topic *topics;
     size_t topic_count;
+    bool lenient;         /* as in cnk_create_topics */
+    uint64_t throttle_ns; /* likewise */
     void (*done)(cnk_delete_topics *op);
     void *arg;
     struct cnk_admin *admin; /* the broker's */
@@ -118,6 +122,8 @@ struct cnk_create_partitions {
     bool validate_only;
     cnk_grow_topic *topics;
     size_t topic_count;
+    bool lenient;         /* as in cnk_create_topics */
+    uint64_t throttle_ns; /* likewise */
     void (*done)(cnk_create_partitions *op);
     void *arg;
     struct cnk_admin *admin; /* the broker's */

@@ -26,7 +26,8 @@ static void (*const operations[])(cnk_admin *admin) = {
 
 /* u8 which · u8 flags (1 validate only, 2 automatic, 4 a coordinator's) · u32 items, each: i32 error · text error text · text name · 16 id ·
  * i32 partitions · i16 replication · u8 flags (1 assigned, 2 a broker's) · u32 assignments, each: i32 partition · u32 nodes, each i32 · u32
- * settings, each: text name · text value · u8 changes or 0xff · u8 feature · i32 level · i32 newest · u8 change of the level */
+ * settings, each: text name · text value · u8 changes or 0xff · u8 feature · i32 level · i32 newest · u8 change of the level
+ * Behind the items, if anything: who asks. u64 tenant · u8 lenient · text user · text client id */
 static void write_item(cnk_writer *w, const cnk_admin_item *item) {
     cnk_write_le32(w, (uint32_t)item->error);
     cnk_ask_write_text(w, (cnk_text){item->text, strlen(item->text)});
@@ -109,8 +110,24 @@ static int read_item(cnk_reader *r, cnk_admin *admin, cnk_admin_item *item) {
     return rc ? rc : r->error || item->level.feature >= CNK_FEATURE_COUNT ? CHRONIK_EPROTO : 0;
 }
 
+static void write_asker(cnk_writer *w, const cnk_admin_asker *a) {
+    cnk_write_le64(w, a->tenant);
+    cnk_write_u8(w, a->lenient);
+    cnk_ask_write_text(w, a->user);
+    cnk_ask_write_text(w, a->client);
+}
+
+static int read_asker(cnk_reader *r, cnk_admin *admin) {
+    cnk_admin_asker *a = &admin->asker;
+    a->tenant = cnk_read_le64(r);
+    a->lenient = cnk_read_u8(r) != 0;
+    int rc = cnk_admin_text(admin, cnk_ask_read_text(r), &a->user);
+    if (rc == 0) rc = cnk_admin_text(admin, cnk_ask_read_text(r), &a->client);
+    return rc ? rc : r->error || !a->client.p ? CHRONIK_EPROTO : 0;
+}
+
 /* u64 version of the metadata · each item: i32 error · text error text · text constant text · text name found · 16 id · i32 partitions made ·
- * i16 replication made */
+ * i16 replication made · behind the items, if anything: u64 nanoseconds that the client has to wait */
 static void write_answer(cnk_writer *w, const cnk_admin *admin, uint64_t version) {
     cnk_write_le64(w, version);
     for (size_t i = 0; i < admin->item_count; i++) {
@@ -123,6 +140,7 @@ static void write_answer(cnk_writer *w, const cnk_admin *admin, uint64_t version
         cnk_write_le32(w, (uint32_t)item->partitions_made);
         cnk_write_le16(w, (uint16_t)item->replication_made);
     }
+    if (admin->asker.throttle_ns > 0) cnk_write_le64(w, admin->asker.throttle_ns);
 }
 
 static int read_answer(cnk_reader *r, cnk_admin *admin) {
@@ -141,6 +159,7 @@ static int read_answer(cnk_reader *r, cnk_admin *admin) {
         item->partitions_made = (int32_t)cnk_read_le32(r);
         item->replication_made = (int16_t)cnk_read_le16(r);
     }
+    if (cnk_reader_left(r) > 0) admin->asker.throttle_ns = cnk_read_le64(r);
     return r->error;
 }
 
@@ -167,6 +186,7 @@ static bool send_admin(cnk_admin *admin) {
                  (uint8_t)((admin->validate_only ? 1 : 0) | (admin->automatic ? 2 : 0) | (admin->coordinator ? 4 : 0)));
     cnk_write_le32(&w, (uint32_t)admin->item_count);
     for (size_t i = 0; i < admin->item_count; i++) write_item(&w, &admin->items[i]);
+    if (admin->asker.user.p) write_asker(&w, &admin->asker);
     admin->call.done = admin_answered;
     const int rc = cnk_cluster_ask(n->cluster, leader, CNK_ASK_ADMIN, &w, &admin->call);
     cnk_writer_free(&w);
@@ -211,6 +231,7 @@ static int on_admin(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     admin->automatic = flags & 2;
     admin->coordinator = flags & 4;
     for (uint32_t i = 0; i < count && rc == 0; i++) rc = read_item(&r, admin, &admin->items[i]);
+    if (rc == 0 && cnk_reader_left(&r) > 0) rc = read_asker(&r, admin);
     rc = cnk_admin_start(admin, rc, &f->admin);
     if (rc != CNK_PENDING) cnk_free(f);
     return rc;

@@ -3,7 +3,11 @@
 #ifndef CNK_BROKER_RIGHTS_H
 #define CNK_BROKER_RIGHTS_H
 
+#include <string.h>
+
+#include "base/siphash.h"
 #include "broker/context.h"
+#include "broker/shares.h"
 
 /* Something for the audit log. Borrowed for the call. */
 typedef struct cnk_audit {
@@ -43,6 +47,22 @@ typedef struct cnk_asker {
 /* The texts are borrowed. Again, where somebody has logged in. */
 void cnk_asker_init(cnk_asker *asker, const cnk_authorizer *authorizer, const cnk_shard *shard, cnk_text principal,
                     cnk_text host);
+
+/* The name by which quotas know a principal. */
+static inline cnk_text cnk_user_of(cnk_text principal) {
+    const size_t type = sizeof "User:" - 1;
+    if (principal.len < type || memcmp(principal.p, "User:", type) != 0) return principal;
+    return (cnk_text){principal.p + type, principal.len - type};
+}
+
+/* A tenant is a known user who is no super user; its share of memory and its partitions are limited. Its number is odd, and stands in the metadata,
+ * so it never changes. 0: the principal is none. asker: the principal's, or NULL. */
+static inline uint64_t cnk_tenant_of(cnk_text principal, const cnk_asker *asker) {
+    static const uint64_t key[2] = {0, 0};
+    if (asker && asker->authorizer->enforced && asker->super) return 0;
+    if (cnk_text_equal(cnk_user_of(principal), (cnk_text){"ANONYMOUS", sizeof "ANONYMOUS" - 1})) return 0;
+    return cnk_siphash_of(key, principal.p, principal.len).part[0] | 1u;
+}
 
 /* 0, or why not: ETOPICAUTH; EINVALIDTOPIC: nobody may, since the topic is a coordinator's. context NULL: in-process. */
 int cnk_may(const cnk_context *context, cnk_right right, const cnk_meta_topic *topic);

@@ -45,6 +45,7 @@ int cnk_broker_create_topics(cnk_shard *shard, cnk_create_topics *op) {
     admin->automatic = op->automatic;
     admin->coordinator = op->coordinator;
     rc = copy_create(admin, op);
+    if (rc == 0) rc = cnk_admin_asked_by(admin, op->context, op->lenient);
     return cnk_admin_start(admin, rc, &op->admin);
 }
 
@@ -60,6 +61,7 @@ int cnk_broker_delete_topics(cnk_shard *shard, cnk_delete_topics *op) {
     admin->kind = CNK_ADMIN_DELETE;
     admin->at_first = cnk_admin_delete_topics;
     admin->answer = answer_delete;
+    rc = cnk_admin_asked_by(admin, op->context, op->lenient);
     for (size_t i = 0; i < op->topic_count && rc == 0; i++) {
         admin->items[i].id = op->topics[i].topic_id;
         if (op->topics[i].name.p) rc = cnk_admin_text(admin, op->topics[i].name, &admin->items[i].name);
@@ -96,6 +98,7 @@ static int copy_topic(cnk_admin *admin, cnk_admin_item *item, const cnk_create_t
 
 static void answer_create(cnk_admin *admin, int code) {
     cnk_create_topics *op = admin->op;
+    op->throttle_ns = code == 0 ? admin->asker.throttle_ns : 0;
     for (size_t i = 0; i < admin->item_count; i++) {
         cnk_create_topic *topic = &op->topics[i];
         const cnk_admin_item *item = &admin->items[i];
@@ -114,6 +117,7 @@ static void answer_create(cnk_admin *admin, int code) {
 
 static void answer_delete(cnk_admin *admin, int code) {
     cnk_delete_topics *op = admin->op;
+    op->throttle_ns = code == 0 ? admin->asker.throttle_ns : 0;
     for (size_t i = 0; i < admin->item_count; i++) {
         cnk_delete_topic *topic = &op->topics[i];
         const cnk_admin_item *item = &admin->items[i];
@@ -187,6 +191,8 @@ static void check_topic(cnk_admin *admin, cnk_admin_item *item) {
     int rc = check_name(admin, item);
     if (rc == 0 && cnk_uuid_is_zero(&item->id)) rc = check_layout(admin, item);
     if (rc == 0 && cnk_uuid_is_zero(&item->id)) rc = check_settings(admin, item);
+    if (rc == 0 && cnk_uuid_is_zero(&item->id) && !own_topic_of(admin, item))
+        rc = cnk_admin_make(admin, item, item->partitions_made);
     CNK_ASSERT(rc == item->error);
 }
 
@@ -374,6 +380,8 @@ static void add_topic(cnk_admin *admin, cnk_admin_item *item, cnk_placer *placer
                                 .configs = configs,
                                 .config_count = count};
     cnk_meta_command_topic(command, cnk_meta_image_head(cnk_publisher_meta(broker->publisher)), next_stream, &spec);
+    if (!own_topic_of(admin, item))
+        cnk_meta_command_maker(command, &item->id, 0, item->partitions_made, cnk_admin_maker(admin));
 }
 
 void cnk_admin_delete_topics(cnk_admin *admin) {
@@ -385,7 +393,8 @@ void cnk_admin_delete_topics(cnk_admin *admin) {
     for (size_t i = 0; i < admin->item_count; i++) find_topic(&admin->items[i]);
     for (size_t i = 0; i < admin->item_count; i++) {
         const cnk_meta_topic *topic = admin->items[i].topic;
-        if (admin->items[i].error != 0) continue;
+        if (admin->items[i].error != 0 || cnk_admin_mutate(admin, &admin->items[i], topic->partition_total) != 0)
+            continue;
         cnk_meta_command_delete(&command, &topic->id, topic_epoch(admin->home->broker, topic),
                                 cnk_shard_wall_ms(admin->home));
         count++;

@@ -71,7 +71,7 @@
     X(METRICS_PORT, NET, "metrics.port", PORT, "", 0, 65535, "", 0, "",                                               \
       "One more port for /metrics. Unset: none.")                                                                     \
     X(METRICS_OPEN, NET, "metrics.open", BOOL, "false", 0, 0, "", 0, "",                                              \
-      "Whether everybody may read /metrics even though there are users. Otherwise it then needs the key or a login.") \
+      "Whether everybody may read /metrics in spite of users or an authorizer. Else it needs the key or a login.") \
     X(METRICS_TOPICS, NET, "metrics.topics.max", INT, "100", 0, 10000, "", 0, "",                                     \
       "So many topics have figures of their own in /metrics; those of all others are added up.")                      \
     X(WAL_PORT, NET, "wal.port", PORT, "9291", 0, 65535, "", 0, "",                                           \
@@ -86,6 +86,8 @@
       "Other limits for single addresses, like 10.0.0.7:500. Host names are not looked up.")                          \
     X(PER_PRINCIPAL, NET, "max.connections.per.principal", INT, "2147483647", 1, CNK_INT32_MAX, "", 0, "",            \
       "Connections of one user, known by login or certificate; more are closed.")                                     \
+    X(PARTITIONS_PER_PRINCIPAL, NET, "max.partitions.per.principal", INT, "2147483647", 1, CNK_INT32_MAX, "", 0, "",  \
+      "Partitions that one user, known by login or certificate, may make; super users have no limit.")                \
     X(CREATION_RATE, NET, "max.connection.creation.rate", INT, "2147483647", 0, CNK_INT32_MAX, "", DYNAMIC, "",       \
       "New connections of Kafka clients in a second, at least one; more wait for the next second.")                   \
     X(IDLE_MS, NET, "connections.max.idle.ms", MS, "600000", 0, CNK_INT64_MAX, "", 0, "",                             \

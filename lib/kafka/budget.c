@@ -10,10 +10,28 @@ void cnk_kafka_budget_init(cnk_kafka_budget *b, uint64_t limit) {
 
 static bool fits(const cnk_kafka_budget *b, uint64_t bytes) { return bytes <= b->limit - cnk_counter_get(&b->used); }
 
+static bool has_enough(const cnk_kafka_budget *b, const cnk_kafka_waiter *w) {
+    return cnk_share_is_full(&b->shares, w->claim.tenant, 0, b->limit);
+}
+
+/* NULL: none waits, but for tenants that hold their share. */
+static cnk_kafka_waiter *next_waiter(const cnk_kafka_budget *b) {
+    CNK_LIST_EACH (l, &b->waiters) {
+        cnk_kafka_waiter *w = CNK_CONTAINER(l, cnk_kafka_waiter, node);
+        if (!has_enough(b, w)) return w;
+    }
+    return NULL;
+}
+
+static void reserve(cnk_kafka_budget *b, cnk_kafka_claim *claim) {
+    cnk_counter_add(&b->used, claim->bytes);
+    claim->counted = cnk_share_add(&b->shares, claim->tenant, claim->bytes);
+}
+
 bool cnk_kafka_budget_take(cnk_kafka_budget *b, cnk_kafka_waiter *w) {
-    CNK_ASSERT(w->want <= b->limit);
-    if (cnk_list_empty(&b->waiters) && fits(b, w->want)) {
-        cnk_counter_add(&b->used, w->want);
+    CNK_ASSERT(w->claim.bytes <= b->limit);
+    if (fits(b, w->claim.bytes) && !has_enough(b, w) && !next_waiter(b)) {
+        reserve(b, &w->claim);
         return true;
     }
     cnk_counter_add(&b->waits, 1);
@@ -22,11 +40,9 @@ bool cnk_kafka_budget_take(cnk_kafka_budget *b, cnk_kafka_waiter *w) {
 }
 
 static void grant(cnk_kafka_budget *b) {
-    while (!cnk_list_empty(&b->waiters)) {
-        cnk_kafka_waiter *w = CNK_CONTAINER(b->waiters.next, cnk_kafka_waiter, node);
-        if (!fits(b, w->want)) return;
+    for (cnk_kafka_waiter *w; (w = next_waiter(b)) != NULL && fits(b, w->claim.bytes);) {
         cnk_list_remove(&w->node);
-        cnk_counter_add(&b->used, w->want);
+        reserve(b, &w->claim);
         w->granted(w);
     }
 }
@@ -37,8 +53,9 @@ void cnk_kafka_budget_cancel(cnk_kafka_budget *b, cnk_kafka_waiter *w) {
     grant(b); /* the first in the queue may have been the largest */
 }
 
-void cnk_kafka_budget_give(cnk_kafka_budget *b, uint64_t bytes) {
-    CNK_ASSERT(bytes <= cnk_counter_get(&b->used));
-    cnk_counter_sub(&b->used, bytes);
+void cnk_kafka_budget_give(cnk_kafka_budget *b, cnk_kafka_claim claim) {
+    CNK_ASSERT(claim.bytes <= cnk_counter_get(&b->used));
+    cnk_counter_sub(&b->used, claim.bytes);
+    cnk_share_sub(&b->shares, claim.tenant, claim.counted);
     grant(b);
 }

@@ -25,6 +25,7 @@ int cnk_kafka_new(cnk_shard *shard, const cnk_kafka_options *options, cnk_kafka 
     cnk_list_init(&k->conns);
     cnk_list_init(&k->bodies);
     cnk_list_init(&k->muted);
+    cnk_list_init(&k->logins);
     k->crowd_at_ns = UINT64_MAX;
     cnk_kafka_sessions_init(&k->sessions, options->session_seed, options->session_slots);
     k->options.advertised_host = k->options.rack = NULL;

@@ -1,5 +1,5 @@
-/* AlterClientQuotas (KIP-546). Each entry is right or wrong as a whole; those that are right change together. Quotas of addresses, and of changes to
- * the metadata, are not offered: whoever sets one is told so. */
+/* AlterClientQuotas (KIP-546). Each entry is right or wrong as a whole; those that are right change together. */
+#include <arpa/inet.h>
 #include <stddef.h>
 #include <stdio.h>
 
@@ -24,6 +24,21 @@ static void refuse(entry_out *out, cnk_kafka_string why) {
 
 /* ---- whom it is about -------------------------------------------------------------------------------------------- */
 
+/* As the node writes the addresses of its peers, so that they can be compared as texts. Host names are not looked up. */
+static bool name_address(cnk_meta_quota *q, cnk_kafka_string name) {
+    char text[INET6_ADDRSTRLEN] = "";
+    struct in6_addr a;
+    if (name.len >= (int32_t)sizeof text || (name.len > 0 && memchr(name.data, 0, (size_t)name.len))) return false;
+    if (name.len > 0) {
+        memcpy(text, name.data, (size_t)name.len);
+        const int family = strchr(text, ':') ? AF_INET6 : AF_INET;
+        if (inet_pton(family, text, &a) != 1) return false;
+        const bool mapped = family == AF_INET6 && IN6_IS_ADDR_V4MAPPED(&a);
+        inet_ntop(mapped ? AF_INET : family, a.s6_addr + (mapped ? 12 : 0), text, sizeof text);
+    }
+    return cnk_meta_quota_name(q, CNK_QUOTA_ADDRESS, (cnk_text){text, strlen(text)});
+}
+
 static void read_entity(cnk_kafka_request *r, const entry_in *in, cnk_meta_quota *q, entry_out *out) {
     unsigned seen = 0;
     if (in->entity.count <= 0) refuse(out, CNK_KAFKA_STRING("Invalid empty client quota entity"));
@@ -36,16 +51,18 @@ static void read_entity(cnk_kafka_request *r, const entry_in *in, cnk_meta_quota
                    cnk_kafka_request_print(r, "Unhandled client quota entity type: %.*s", len, e->entity_type.data));
         else if (e->entity_name.len == 0)
             refuse(out, cnk_kafka_request_print(r, "Empty %.*s not supported", len, e->entity_type.data));
-        else if (part != CNK_KAFKA_OF_ADDRESS &&
+        else if (part == CNK_QUOTA_ADDRESS && !name_address(q, e->entity_name))
+            refuse(out, cnk_kafka_request_print(r, "%.*s is not a valid IP or resolvable host.",
+                                                (int)e->entity_name.len, e->entity_name.data));
+        else if (part != CNK_QUOTA_ADDRESS &&
                  !cnk_meta_quota_name(q, part,
                                       e->entity_name.len < 0 ? (cnk_text){"", 0} : cnk_kafka_text_of(e->entity_name)))
             refuse(out, CNK_KAFKA_STRING("Names of users and clients with quotas have at most 255 bytes"));
         seen |= part;
     }
-    if (seen > CNK_KAFKA_OF_ADDRESS)
+    if (seen > CNK_QUOTA_ADDRESS)
         refuse(out, CNK_KAFKA_STRING("Invalid quota entity combination, IP entity should"
                                      "not be combined with User or ClientId"));
-    if (seen == CNK_KAFKA_OF_ADDRESS) refuse(out, CNK_KAFKA_STRING("Quotas of addresses are not offered"));
 }
 
 /* ---- what changes ------------------------------------------------------------------------------------------------ */
@@ -65,7 +82,10 @@ static void refuse_twice(cnk_kafka_request *r, const entry_out *entity, entry_ou
 static void read_ops(cnk_kafka_request *r, const entry_in *in, cnk_alter_quota *q, entry_out *out) {
     for (int32_t i = 0; i < in->ops.count; i++) {
         const cnk_alter_client_quotas_request_op_data *op = &in->ops.items[i];
-        const int kind = cnk_kafka_quota_find(op->key), len = (int)op->key.len;
+        const int found = cnk_kafka_quota_find(op->key), len = (int)op->key.len;
+        const bool of_address = found == CNK_QUOTA_CONNECTIONS,
+                   whole = found != CNK_QUOTA_TIME && found != CNK_QUOTA_MUTATIONS;
+        const int kind = of_address == (q->quota.parts == CNK_QUOTA_ADDRESS) ? found : -1;
         if (kind < 0 && op->remove) continue; /* nobody has one */
         if (kind < 0) {
             refuse(out, cnk_kafka_request_print(r, "Invalid configuration key %.*s", len, op->key.data));
@@ -75,10 +95,10 @@ static void read_ops(cnk_kafka_request *r, const entry_in *in, cnk_alter_quota *
             refuse_twice(r, out, out);
         else if (!op->remove && !(op->value > 0))
             refuse(out, cnk_kafka_request_print(r, "Quota %.*s must be greater than 0", len, op->key.data));
-        else if (!op->remove && kind != CNK_QUOTA_TIME && op->value >= CNK_QUOTA_MAX)
-            refuse(out,
-                   cnk_kafka_request_print(r, "Proposed value for %.*s is too large for a LONG.", len, op->key.data));
-        else if (!op->remove && kind != CNK_QUOTA_TIME && op->value != (double)(int64_t)op->value)
+        else if (!op->remove && (of_address ? op->value > INT32_MAX : op->value >= CNK_QUOTA_MAX))
+            refuse(out, cnk_kafka_request_print(r, "Proposed value for %.*s is too large for %s.", len, op->key.data,
+                                                of_address ? "an INT" : "a LONG"));
+        else if (!op->remove && whole && op->value != (double)(int64_t)op->value)
             refuse(out, cnk_kafka_request_print(r, "%.*s cannot be a fractional value.", len, op->key.data));
         q->changes[kind] = true;
         q->quota.value[kind] = op->remove ? 0 : op->value;

@@ -23,7 +23,7 @@ static int answer(cnk_kafka_request *r, grow_state *s) {
     for (size_t i = 0; i < s->op.topic_count; i++) {
         const cnk_grow_topic *t = &s->op.topics[i];
         if (t->error)
-            out_error(s->answers[i], cnk_kafka_error(t->error),
+            out_error(s->answers[i], cnk_kafka_mutation_error(t->error),
                       cnk_kafka_string_of(t->error_text[0] ? t->error_text : NULL));
         else if (!s->op.validate_only)
             cnk_kafka_changed(r, CNK_RESOURCE_TOPIC, t->name, (cnk_text){NULL, 0});
@@ -31,6 +31,7 @@ static int answer(cnk_kafka_request *r, grow_state *s) {
     cnk_kafka_defaults(cnk_create_partitions_response_message.root, &out);
     out.results.items = s->out;
     out.results.count = s->out_count;
+    cnk_kafka_throttle_mutations(r, s->op.throttle_ns);
     return cnk_kafka_answer(r, &out);
 }
 
@@ -104,6 +105,7 @@ int cnk_kafka_handle_create_partitions(cnk_kafka_request *r) {
     if (code) return code;
     s->op.context = &r->context;
     s->op.timeout_ms = s->in.timeout_ms;
+    s->op.lenient = r->version < 3;
     s->op.validate_only = s->in.validate_only;
     s->op.done = grown;
     s->op.arg = r;

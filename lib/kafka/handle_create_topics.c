@@ -120,7 +120,8 @@ static int answer(cnk_kafka_request *r, create_state *s) {
         const cnk_create_topic *t = &s->op.topics[i];
         topic_out *to = s->answers[i];
         if (t->error) {
-            out_error(to, cnk_kafka_error(t->error), cnk_kafka_string_of(t->error_text[0] ? t->error_text : NULL));
+            out_error(to, cnk_kafka_mutation_error(t->error),
+                      cnk_kafka_string_of(t->error_text[0] ? t->error_text : NULL));
             continue;
         }
         to->topic_id = t->topic_id;
@@ -139,6 +140,7 @@ static int answer(cnk_kafka_request *r, create_state *s) {
     cnk_kafka_defaults(cnk_create_topics_response_message.root, &out);
     out.topics.items = s->out;
     out.topics.count = s->out_count;
+    cnk_kafka_throttle_mutations(r, s->op.throttle_ns);
     return cnk_kafka_answer(r, &out);
 }
 
@@ -231,6 +233,7 @@ int cnk_kafka_handle_create_topics(cnk_kafka_request *r) {
     if (code) return code;
     s->op.context = &r->context;
     s->op.timeout_ms = s->in.timeout_ms;
+    s->op.lenient = r->version < 6;
     s->op.validate_only = s->in.validate_only;
     s->op.done = created;
     s->op.arg = r;

@@ -24,7 +24,7 @@ static int answer(cnk_kafka_request *r, delete_state *s) {
     for (size_t i = 0; i < s->op.topic_count; i++) {
         const cnk_delete_topic *t = &s->op.topics[i];
         topic_out *to = s->answers[i];
-        if (t->error) out_error(to, cnk_kafka_error(t->error), t->error_text);
+        if (t->error) out_error(to, cnk_kafka_mutation_error(t->error), t->error_text);
         if (t->name_found[0]) to->name = cnk_kafka_string_of(t->name_found);
         if (t->error == 0) to->topic_id = t->topic_id;
         if (t->error == 0) cnk_kafka_changed(r, CNK_RESOURCE_TOPIC, cnk_kafka_text_of(to->name), (cnk_text){NULL, 0});
@@ -32,6 +32,7 @@ static int answer(cnk_kafka_request *r, delete_state *s) {
     cnk_kafka_defaults(cnk_delete_topics_response_message.root, &out);
     out.responses.items = s->out;
     out.responses.count = s->out_count;
+    cnk_kafka_throttle_mutations(r, s->op.throttle_ns);
     return cnk_kafka_answer(r, &out);
 }
 
@@ -150,6 +151,7 @@ int cnk_kafka_handle_delete_topics(cnk_kafka_request *r) {
     }
     s->op.context = &r->context;
     s->op.timeout_ms = s->in.timeout_ms;
+    s->op.lenient = r->version < 5;
     s->op.done = deleted;
     s->op.arg = r;
     r->cancel = cancel;

@@ -1,4 +1,4 @@
-/* DescribeClientQuotas (KIP-546). Kafka's tools ask for them whenever they show users. Addresses have none. */
+/* DescribeClientQuotas (KIP-546). Kafka's tools ask for them whenever they show users. */
 #include "kafka/internal.h"
 
 enum { MATCH_EXACT, MATCH_DEFAULT, MATCH_ANY };
@@ -33,7 +33,7 @@ static void check(cnk_kafka_request *r, const component *c, unsigned *seen, cnk_
         refuse(out, CNK_KAFKA_INVALID_REQUEST,
                cnk_kafka_request_print(r, "Request specified MATCH_TYPE_%s, but also specified a match string.",
                                        c->match_type == MATCH_ANY ? "SPECIFIED" : "DEFAULT"));
-    else if (all > CNK_KAFKA_OF_ADDRESS)
+    else if (all > CNK_QUOTA_ADDRESS)
         refuse(out, CNK_KAFKA_INVALID_REQUEST,
                CNK_KAFKA_STRING("Invalid entity filter component combination. IP filter component should not be used "
                                 "with user or clientId filter component."));
@@ -59,16 +59,16 @@ static bool is_asked_for(const cnk_meta_quota *q, const cnk_describe_client_quot
 
 /* Copies the names, since the image may go before the answer is encoded. */
 static int fill(cnk_kafka_request *r, const cnk_meta_quota *q, entry *out) {
-    static const cnk_kafka_string types[] = {{"user", 4}, {"client-id", 9}};
     out->entity.items = cnk_kafka_request_alloc(r, 2, sizeof *out->entity.items);
     out->values.items = cnk_kafka_request_alloc(r, CNK_QUOTA_KINDS, sizeof *out->values.items);
     if (!out->entity.items || !out->values.items) return CHRONIK_ENOMEM;
     for (unsigned i = 0; i < 2; i++) {
         cnk_text name = {NULL, 0};
-        if (!(q->parts & 1u << i)) continue;
+        const unsigned part = cnk_meta_quota_part(q, i);
+        if (!part) continue;
         if (q->len[i] > 0 && !cnk_kafka_request_text(r, (cnk_kafka_string){q->name[i], q->len[i]}, &name))
             return CHRONIK_ENOMEM;
-        out->entity.items[out->entity.count].entity_type = types[i];
+        out->entity.items[out->entity.count].entity_type = cnk_kafka_string_of(cnk_kafka_quota_entity_name(part));
         out->entity.items[out->entity.count++].entity_name = cnk_kafka_string_from(name);
     }
     for (int k = 0; k < CNK_QUOTA_KINDS; k++) {

@@ -37,7 +37,8 @@ static int answer(cnk_kafka_request *r, fetch_state *s) {
     if (cnk_kafka_tracer(r)) cnk_kafka_fetch_spans(r, &s->op);
     if (!session) r->conn->fetch_rotation = s->op.next;
     if (s->make_session && !r->conn->closed)
-        s->out.session_id = cnk_kafka_session_make(r->conn->kafka, r->version >= 13, s->op.read_committed, &s->out);
+        s->out.session_id =
+            cnk_kafka_session_make(r->conn->kafka, r->context.tenant, r->version >= 13, s->op.read_committed, &s->out);
     if (session && session->epoch != s->session_epoch) {
         s->out.error = CNK_KAFKA_INVALID_FETCH_SESSION_EPOCH;
         s->out.session_id = session->id;
@@ -129,6 +130,7 @@ static int refuse_session(cnk_kafka_request *r, fetch_state *s, int16_t error) {
 /* What the request means by its session: 0, or the code that refuses it. */
 static int16_t open_session(cnk_kafka_request *r, const cnk_fetch_request *in, fetch_state *s) {
     cnk_kafka_session *session = cnk_kafka_session_find(r->conn->kafka, in->session_id);
+    if (session && session->tenant != r->context.tenant) session = NULL;
     if (in->session_epoch == CNK_KAFKA_SESSION_EPOCH_INITIAL || in->session_epoch == CNK_KAFKA_SESSION_EPOCH_FINAL) {
         if (session) cnk_kafka_session_end(session);
         s->make_session = in->session_epoch == CNK_KAFKA_SESSION_EPOCH_INITIAL;

@@ -66,7 +66,8 @@ static void fill_unknown(const cnk_view *view, const asked *a, topic_out *out) {
     if (!a->name.p || out->error_code == CNK_KAFKA_TOPIC_AUTHORIZATION_FAILED) return;
     if (cnk_topic_name_check(a->name.p, a->name.len, NULL))
         out->error_code = CNK_KAFKA_INVALID_TOPIC_EXCEPTION;
-    else if (a->error && a->error != CHRONIK_ETIMEDOUT && a->error != CHRONIK_ENOTCONTROLLER)
+    else if (a->error && a->error != CHRONIK_ETIMEDOUT && a->error != CHRONIK_ENOTCONTROLLER &&
+             a->error != CHRONIK_EBUSY)
         out->error_code = cnk_kafka_error(a->error);
     else
         out->error_code = CNK_KAFKA_UNKNOWN_TOPIC_OR_PARTITION;

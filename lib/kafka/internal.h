@@ -153,7 +153,7 @@ typedef struct cnk_kafka_chunk {
     bool backlog; /* counts in backlog_bytes */
     cnk_kafka *kafka;
     cnk_kafka_budget *budget; /* that `reserved` goes back to; NULL: none */
-    uint64_t reserved;
+    cnk_kafka_claim reserved;
     size_t capacity;
     uint8_t data[];
 } cnk_kafka_chunk;
@@ -421,6 +421,9 @@ struct cnk_kafka {
     cnk_list conns;
     cnk_list bodies;      /* connections within a frame's body, the longest without progress first */
     chronik_timer *timer; /* for the first of them, and for crowd_at_ns */
+    cnk_list logins;      /* login.c: those whose password waits for its turn, … */
+    uint64_t login_round; /* … the round of the last that had it, … */
+    unsigned hashing;     /* … and how many have it now */
     cnk_list muted;       /* connections that have had more than their quota */
     uint64_t crowd_at_ns; /* somebody waits for memory: when to see who keeps it; UINT64_MAX: nobody does */
     bool reads_wait;      /* for buffers of cold reads, since the last look */
@@ -442,6 +445,7 @@ struct cnk_kafka_conn {
     struct cnk_kafka_login *login; /* NULL: none is under way */
     cnk_text principal;            /* who has logged in; ours */
     uint64_t login_end_ns;         /* when that login expires; 0: never */
+    uint64_t tenant;               /* broker/rights.h */
     cnk_asker *asker;              /* where there is an authorizer; ours */
     bool locked;                   /* until then, where one has to; login.h */
     bool bare;                     /* what comes are tokens without a header */
@@ -489,9 +493,11 @@ static inline cnk_text cnk_kafka_conn_principal(const cnk_kafka_conn *c) {
 }
 /* Rights are this one's from now on. */
 static inline void cnk_kafka_conn_asks(cnk_kafka_conn *c) {
-    if (!c->asker) return;
-    cnk_asker_init(c->asker, c->kafka->options.authorizer, c->kafka->shard, cnk_kafka_conn_principal(c),
-                   (cnk_text){c->peer.host, strlen(c->peer.host)});
+    const cnk_text principal = cnk_kafka_conn_principal(c);
+    if (c->asker)
+        cnk_asker_init(c->asker, c->kafka->options.authorizer, c->kafka->shard, principal,
+                       (cnk_text){c->peer.host, strlen(c->peer.host)});
+    c->tenant = cnk_tenant_of(principal, c->asker);
 }
 
 /* receive.c */
@@ -516,9 +522,17 @@ void cnk_kafka_conn_free_if_done(cnk_kafka_conn *c);
 int32_t cnk_kafka_throttle(cnk_kafka_request *r);
 void cnk_kafka_throttle_answer(cnk_kafka_request *r); /* the same, and the answer says so */
 const char *cnk_kafka_quota_key(cnk_quota_kind kind);
-int cnk_kafka_quota_find(cnk_kafka_string key); /* -1: there is none */
-enum { CNK_KAFKA_OF_ADDRESS = 4 };
-unsigned
-cnk_kafka_quota_entity(cnk_kafka_string type); /* CNK_QUOTA_USER, _CLIENT, or CNK_KAFKA_OF_ADDRESS; 0: there is none */
+int cnk_kafka_quota_find(cnk_kafka_string key);         /* -1: there is none */
+unsigned cnk_kafka_quota_entity(cnk_kafka_string type); /* CNK_QUOTA_USER, _CLIENT or _ADDRESS; 0: there is none */
+const char *cnk_kafka_quota_entity_name(unsigned part);
+/* The request has made or deleted partitions, and its client has to wait so long for that. Before it is answered. */
+static inline void cnk_kafka_throttle_mutations(cnk_kafka_request *r, uint64_t ns) {
+    r->throttle_ns = ns;
+    r->quotas |= ns > 0;
+}
+/* As cnk_kafka_error, for a topic of such a request. */
+static inline int16_t cnk_kafka_mutation_error(int code) {
+    return code == CHRONIK_EBUSY ? CNK_KAFKA_THROTTLING_QUOTA_EXCEEDED : cnk_kafka_error(code);
+}
 
 #endif

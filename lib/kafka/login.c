@@ -34,12 +34,18 @@ static int64_t valid_ms(const cnk_kafka *k) {
     return k->options.login_valid_ms < VALID_MS_MAX ? k->options.login_valid_ms : VALID_MS_MAX;
 }
 
+/* NULL: there is no such user. */
+static const cnk_credential *credential_of(const cnk_kafka_request *r, const cnk_sasl *s) {
+    const cnk_text name = {s->user, s->user_len};
+    const cnk_credential *found = cnk_users_find(r->conn->kafka->options.users, name, s->mechanism);
+    return found ? found : cnk_meta_user_find(cnk_kafka_request_view(r).image, name, s->mechanism);
+}
+
 /* The unknown get a credential, too, that nothing fits. ENOMEM. */
 static int credential_find(const cnk_kafka_request *r, cnk_sasl *s) {
     const cnk_kafka_options *o = &r->conn->kafka->options;
     const cnk_text name = {s->user, s->user_len};
-    const cnk_credential *found = cnk_users_find(o->users, name, s->mechanism);
-    if (!found) found = cnk_meta_user_find(cnk_kafka_request_view(r).image, name, s->mechanism);
+    const cnk_credential *found = credential_of(r, s);
     s->known = found && fits_connection(r->conn, s);
     if (found) s->credential = *found;
     return found ? 0 : cnk_credential_unknown(&s->credential, s->mechanism, o->login_secret, name);
@@ -90,7 +96,7 @@ static void tell(cnk_kafka_request *r, const cnk_sasl *s) {
                   (cnk_text){mechanism, strlen(mechanism)});
 }
 
-static void on_hashed(chronik_job *job) {
+static void on_over(chronik_job *job) {
     cnk_kafka_login *login = CNK_CONTAINER(job, cnk_kafka_login, job);
     cnk_kafka_request *r = login->request;
     cnk_kafka_conn *c = r->conn;
@@ -106,18 +112,80 @@ static void on_hashed(chronik_job *job) {
     cnk_kafka_request_finish(r, code);
 }
 
-/* On the lane `compute`. Who fails waits for his answer, so that guessing takes time. */
+/* ---- hashing ----------------------------------------------------------------------------------------------------- */
+
+static void submit(cnk_kafka_login *login, int64_t (*step)(chronik_job *), void (*done)(chronik_job *)) {
+    const cnk_kafka *k = login->request->conn->kafka;
+    login->job = (chronik_job){.loop = k->loop, .step = step, .done = done};
+    k->options.io->jobs_ops->submit(k->options.io->jobs, CHRONIK_LANE_COMPUTE, &login->job);
+}
+
 static int64_t hash(chronik_job *job) {
     cnk_kafka_login *login = CNK_CONTAINER(job, cnk_kafka_login, job);
-    if (login->delayed) return CHRONIK_JOB_DONE;
     login->code = cnk_sasl_answer(&login->sasl);
-    if (login->sasl.state != CNK_SASL_FAILED) return CHRONIK_JOB_DONE;
+    return CHRONIK_JOB_DONE;
+}
+
+/* Who fails waits for his answer, so that guessing takes time. */
+static int64_t delay(chronik_job *job) {
+    cnk_kafka_login *login = CNK_CONTAINER(job, cnk_kafka_login, job);
+    if (login->delayed) return CHRONIK_JOB_DONE;
     login->delayed = true;
     return (int64_t)login->request->conn->kafka->options.login_delay_ms * 1000000;
 }
 
+static void take_turns(cnk_kafka *k);
+
+/* A client may wait as long as it likes between its messages: the password may have changed since the first. */
+static void on_hashed(chronik_job *job) {
+    cnk_kafka_login *login = CNK_CONTAINER(job, cnk_kafka_login, job);
+    cnk_kafka *k = login->request->conn->kafka;
+    cnk_sasl *s = &login->sasl;
+    const cnk_credential *now = s->state == CNK_SASL_DONE ? credential_of(login->request, s) : NULL;
+    if (s->state == CNK_SASL_DONE &&
+        (!now || !cnk_same_secret(now->stored_key, s->credential.stored_key, cnk_mechanism_bytes(now->mechanism)))) {
+        s->state = CNK_SASL_FAILED;
+        s->answer_len = 0;
+    }
+    k->hashing -= s->mechanism == CNK_PLAIN;
+    take_turns(k);
+    if (s->state == CNK_SASL_FAILED)
+        submit(login, delay, on_over);
+    else
+        on_over(job);
+}
+
+static void take_turns(cnk_kafka *k) {
+    while (k->hashing < CNK_KAFKA_HASHING_MAX && !cnk_list_empty(&k->logins)) {
+        cnk_kafka_login *login = CNK_CONTAINER(cnk_list_pop_front(&k->logins), cnk_kafka_login, node);
+        k->login_round = login->round;
+        k->hashing++;
+        submit(login, hash, on_hashed);
+    }
+}
+
+/* In the round after its address's last login, behind the others of that round. */
+static void queue_up(cnk_kafka *k, cnk_kafka_login *login) {
+    cnk_list *next = &k->logins;
+    login->round = k->login_round + 1;
+    CNK_LIST_EACH (l, &k->logins) {
+        const cnk_kafka_login *other = CNK_CONTAINER(l, cnk_kafka_login, node);
+        if (strcmp(other->request->conn->peer.host, login->request->conn->peer.host) == 0)
+            login->round = other->round + 1;
+    }
+    while (next->prev != &k->logins && CNK_CONTAINER(next->prev, cnk_kafka_login, node)->round > login->round)
+        next = next->prev;
+    cnk_list_push_back(next, &login->node);
+}
+
+static void cancel(cnk_kafka_request *r) {
+    if (!cnk_list_linked(&r->conn->login->node)) return; /* its job ends soon */
+    cnk_list_remove(&r->conn->login->node);
+    cnk_kafka_request_finish(r, CHRONIK_ECANCELED);
+}
+
 int cnk_kafka_login_token(cnk_kafka_request *r, cnk_kafka_bytes token) {
-    const cnk_kafka *k = r->conn->kafka;
+    cnk_kafka *k = r->conn->kafka;
     cnk_kafka_login *login = r->conn->login;
     const cnk_text text = cnk_kafka_text_of_bytes(token);
     const bool first = cnk_sasl_receive(&login->sasl, (const uint8_t *)text.p, text.len);
@@ -127,7 +195,11 @@ int cnk_kafka_login_token(cnk_kafka_request *r, cnk_kafka_bytes token) {
         if (code) return code;
     }
     login->request = r;
-    login->job = (chronik_job){.loop = k->loop, .step = hash, .done = on_hashed};
-    k->options.io->jobs_ops->submit(k->options.io->jobs, CHRONIK_LANE_COMPUTE, &login->job);
+    r->cancel = cancel;
+    if (login->sasl.mechanism == CNK_PLAIN)
+        queue_up(k, login);
+    else
+        submit(login, hash, on_hashed);
+    take_turns(k);
     return CNK_PENDING;
 }

@@ -3,7 +3,10 @@
 
 static const char *const keys[CNK_QUOTA_KINDS] = {[CNK_QUOTA_PRODUCE] = "producer_byte_rate",
                                                   [CNK_QUOTA_FETCH] = "consumer_byte_rate",
-                                                  [CNK_QUOTA_TIME] = "request_percentage"};
+                                                  [CNK_QUOTA_TIME] = "request_percentage",
+                                                  [CNK_QUOTA_MUTATIONS] = "controller_mutation_rate",
+                                                  [CNK_QUOTA_CONNECTIONS] = "connection_creation_rate"};
+static const char *const names[] = {"user", "client-id", "ip"}; /* by bit */
 
 const char *cnk_kafka_quota_key(cnk_quota_kind kind) { return keys[kind]; }
 
@@ -13,8 +16,9 @@ int cnk_kafka_quota_find(cnk_kafka_string key) {
     return -1;
 }
 
+const char *cnk_kafka_quota_entity_name(unsigned part) { return names[__builtin_ctz(part)]; }
+
 unsigned cnk_kafka_quota_entity(cnk_kafka_string type) {
-    static const char *const names[] = {"user", "client-id", "ip"};
     for (unsigned i = 0; i < 3; i++)
         if (strlen(names[i]) == (size_t)type.len && memcmp(type.data, names[i], (size_t)type.len) == 0) return 1u << i;
     return 0;

@@ -15,6 +15,7 @@
 
 #define FRAME_HEAD 8u /* size, key, version */
 #define FRAME_MIN 8u  /* key, version, correlation id */
+#define STRANGERS 2u  /* the tenant of all who have not logged in yet; those of users are odd */
 #define BACKLOG_STEP 4096u
 #define SPARE_STEP 65536u /* capacities of large frames are multiples of it, so that they fit again */
 
@@ -55,7 +56,6 @@ static bool spare_keep(cnk_kafka_chunk *chunk) {
         k->conn_count == 0)
         return false;
     chunk->budget = NULL;
-    chunk->reserved = 0;
     while (k->spare_count == CNK_KAFKA_SPARES_MAX || k->spare_bytes + chunk->capacity > CNK_KAFKA_SPARE_BYTES_MAX)
         cnk_free(spare_at(k, 0));
     k->spares[k->spare_count++] = chunk;
@@ -74,7 +74,7 @@ void cnk_kafka_chunk_unref(cnk_kafka_chunk *chunk) {
     if (chunk->shared) chunk->kafka->chunk_count--;
     if (chunk->backlog) chunk->kafka->backlog_bytes -= chunk->capacity;
     cnk_kafka_budget *budget = chunk->budget;
-    const uint64_t reserved = chunk->reserved;
+    const cnk_kafka_claim reserved = chunk->reserved;
     if (!spare_keep(chunk)) cnk_free(chunk);
     if (budget) cnk_kafka_budget_give(budget, reserved);
 }
@@ -242,15 +242,15 @@ void cnk_kafka_crowd_look(cnk_kafka *k, uint64_t now) {
 static bool frame_is_whole(const cnk_kafka_conn *c) { return c->frame && c->frame_filled == c->frame_len; }
 
 /* The prefix has its eight bytes and the memory is reserved: makes the frame. */
-static void frame_make(cnk_kafka_conn *c, cnk_kafka_budget *budget, uint64_t reserved) {
+static void frame_make(cnk_kafka_conn *c, cnk_kafka_budget *budget) {
     c->frame = frame_chunk(c->kafka, c->frame_len);
     if (!c->frame) {
-        if (budget) cnk_kafka_budget_give(budget, reserved);
+        if (budget) cnk_kafka_budget_give(budget, c->waiter.claim);
         cnk_kafka_conn_fail(c, CNK_KAFKA_MEMORY);
         return;
     }
     c->frame->budget = budget;
-    c->frame->reserved = reserved;
+    c->frame->reserved = c->waiter.claim;
     memcpy(c->frame->data, c->prefix + 4, FRAME_HEAD - 4);
     c->frame_filled = FRAME_HEAD - 4;
     c->prefix_len = 0;
@@ -261,29 +261,32 @@ static void frame_make(cnk_kafka_conn *c, cnk_kafka_budget *budget, uint64_t res
 static void frame_granted(cnk_kafka_waiter *w) {
     cnk_kafka_conn *c = CNK_CONTAINER(w, cnk_kafka_conn, waiter);
     c->frame_waiting = false;
-    frame_make(c, c->waiting_for, w->want);
+    frame_make(c, c->waiting_for);
     cnk_kafka_receive_pump(c);
     cnk_kafka_conn_wake(c);
 }
 
-/* Small frames are free; a Produce frame reserves its size; any other also what it may decode to. */
+/* Small frames are free; a Produce frame reserves its size; any other also what it may decode to. For that a tenant reserves a
+ * quarter of the budget at most: a frame that waits for all of it would hold up everybody. */
 static void frame_begin(cnk_kafka_conn *c) {
     cnk_kafka *k = c->kafka;
     c->frame_len = cnk_load_be32(c->prefix);
     const int16_t key = (int16_t)cnk_load_be16(c->prefix + 4);
     c->bulk = c->frame_len > k->options.chunk_bytes / 2;
     if (c->frame_len <= CNK_KAFKA_SMALL_FRAME_BYTES) {
-        frame_make(c, NULL, 0);
+        frame_make(c, NULL);
         return;
     }
     const bool produce = key == CNK_KAFKA_API_PRODUCE;
     c->waiting_for = produce ? &k->produce : &k->control;
     uint64_t want = produce ? c->frame_len : (uint64_t)c->frame_len * (1 + CNK_KAFKA_ARENA_FACTOR);
-    if (want > c->waiting_for->limit) want = c->waiting_for->limit;
-    c->waiter.want = want;
+    const uint64_t tenant = c->locked && !c->principal.p ? STRANGERS : c->tenant;
+    const uint64_t most = c->waiting_for->limit / (tenant ? 4 : 1);
+    if (want > most) want = most > c->frame_len ? most : c->frame_len;
+    c->waiter.claim = (cnk_kafka_claim){.bytes = want, .tenant = tenant};
     c->waiter.granted = frame_granted;
     if (cnk_kafka_budget_take(c->waiting_for, &c->waiter)) {
-        frame_make(c, c->waiting_for, want);
+        frame_make(c, c->waiting_for);
         return;
     }
     c->frame_waiting = true;
@@ -325,7 +328,7 @@ static size_t token_begin(cnk_kafka_conn *c, const uint8_t *data, size_t len) {
     }
     c->frame_len = CNK_KAFKA_TOKEN_HEAD + token_len;
     cnk_store_be32(c->prefix + 4, (uint32_t)CNK_KAFKA_API_SASL_AUTHENTICATE << 16); /* version 0 */
-    frame_make(c, NULL, 0);
+    frame_make(c, NULL);
     if (!c->frame) return n;
     cnk_store_be32(c->frame->data + 4, 0);
     cnk_store_be16(c->frame->data + 8, UINT16_MAX);

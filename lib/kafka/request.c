@@ -113,6 +113,7 @@ static void context_fill(cnk_kafka_request *r) {
     const cnk_kafka_conn *c = r->conn;
     r->context.connection = c->id;
     r->context.principal = cnk_kafka_conn_principal(c);
+    r->context.tenant = c->tenant;
     r->context.asker = c->asker;
     r->context.listener = (cnk_text){c->listener, strlen(c->listener)};
     r->context.begun_ns = now_ns(c);
@@ -254,6 +255,7 @@ void cnk_kafka_request_finish(cnk_kafka_request *r, int code) {
     c->running--;
     c->running_produce -= r->api->key == CNK_KAFKA_API_PRODUCE;
     unpin(r);
+    if (r->quotas) cnk_kafka_throttle_answer(r); /* also where no answer leaves: closing saves nobody anything */
     if (c->closed) {
         cnk_kafka_request_drop(r);
         cnk_kafka_conn_free_if_done(c);
@@ -263,7 +265,6 @@ void cnk_kafka_request_finish(cnk_kafka_request *r, int code) {
         cnk_kafka_conn_fail(c, code == CHRONIK_ENOMEM ? CNK_KAFKA_MEMORY : CNK_KAFKA_PROTOCOL);
         r->answer_bytes = 0;
     } else {
-        if (r->quotas) cnk_kafka_throttle_answer(r);
         if (r->throttle_ns > 0) cnk_kafka_mute(c, r->throttle_ns);
         count_end(r);
         if (cnk_kafka_tracer(r)) cnk_kafka_request_span(r);

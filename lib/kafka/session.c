@@ -122,11 +122,13 @@ static void session_close(cnk_kafka_session *s) {
     cnk_free(s);
 }
 
-int32_t cnk_kafka_session_make(cnk_kafka *k, bool by_id, bool read_committed, const cnk_kafka_fetch_answer *told) {
+int32_t cnk_kafka_session_make(cnk_kafka *k, uint64_t tenant, bool by_id, bool read_committed,
+                               const cnk_kafka_fetch_answer *told) {
     if (k->sessions.slots == 0) return 0;
     cnk_kafka_session *s = session_new(k, by_id);
     if (!s) return 0;
     s->id = id_new(k);
+    s->tenant = tenant;
     s->read_committed = read_committed;
     if (add_told(s, told) || !room(k, s) || cnk_map_put(&k->sessions.by_id, (uint64_t)s->id, s)) {
         session_close(s);

@@ -53,6 +53,7 @@ typedef struct cnk_kafka_session {
     cnk_list lru_node; /* kafka->sessions.lru, the longest unused first; or .ended */
     cnk_kafka *kafka;
     int32_t id, epoch; /* epoch: of the next request */
+    uint64_t tenant;   /* whose it is; others do not find it */
     bool by_id;
     bool read_committed; /* as of the last fetch */
     bool ended;          /* nobody finds it any more */
@@ -81,7 +82,8 @@ int32_t cnk_kafka_session_epoch_next(int32_t epoch);
 int cnk_kafka_session_update(cnk_kafka_session *s, const cnk_fetch_request *in);
 
 /* A session of what a full fetch asked for and is told. Its id; 0: the client goes on without one. */
-int32_t cnk_kafka_session_make(cnk_kafka *k, bool by_id, bool read_committed, const cnk_kafka_fetch_answer *told);
+int32_t cnk_kafka_session_make(cnk_kafka *k, uint64_t tenant, bool by_id, bool read_committed,
+                               const cnk_kafka_fetch_answer *told);
 
 /* A fetch begins, with the session's epoch as it is then. */
 void cnk_kafka_session_hold(cnk_kafka_session *s, cnk_fetch *op);

@@ -6,20 +6,13 @@
 
 #define REQUEST_NS_MAX UINT64_C(1000000000) /* that a request's own time makes anybody wait for, as with Kafka */
 
-static cnk_text user_of(const cnk_kafka_conn *c) {
-    static const char type[] = "User:";
-    const cnk_text who = cnk_kafka_conn_principal(c);
-    if (who.p == NULL) return (cnk_text){"ANONYMOUS", 9};
-    const size_t skip = who.len >= sizeof type - 1 && memcmp(who.p, type, sizeof type - 1) == 0 ? sizeof type - 1 : 0;
-    return (cnk_text){who.p + skip, who.len - skip};
-}
-
 int32_t cnk_kafka_throttle(cnk_kafka_request *r) {
     const cnk_kafka_conn *c = r->conn;
     cnk_shard *shard = c->kafka->shard;
-    if (r->throttled) return r->throttle_ms;
-    const cnk_text user = user_of(c), client = r->context.client_id.p ? r->context.client_id : (cnk_text){"", 0};
-    uint64_t ns = 0;
+    if (r->throttled || c->locked) return r->throttle_ms; /* strangers do not use up the quota of ANONYMOUS */
+    const cnk_text user = cnk_user_of(cnk_kafka_conn_principal(c));
+    const cnk_text client = r->context.client_id.p ? r->context.client_id : (cnk_text){"", 0};
+    uint64_t ns = r->throttle_ns; /* of its mutations */
     r->throttled = true;
     if (r->api->key == CNK_KAFKA_API_PRODUCE)
         ns = cnk_shard_throttle_ns(shard, CNK_QUOTA_PRODUCE, user, client, r->frame_len);

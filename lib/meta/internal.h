@@ -14,14 +14,17 @@ enum {
     RECORD_PRODUCER_BLOCK = 6, /* i64 next producer id */
     RECORD_PARTITIONS = 7,     /* these two: see records.c */
     RECORD_CONFIGS = 8,
-    RECORD_FEATURES = 9,           /* features.c */
-    RECORD_NODE = 11,              /* nodes.c */
-    RECORD_TARGET = 12,            /* targets.c */
-    RECORD_REMAINS = 13,           /* remains.c */
-    RECORD_SCRAM = 14,             /* users.c */
-    RECORD_ACL = 15,               /* acls.c */
-    RECORD_QUOTA = 16,             /* quotas.c */
-    RECORD_BROKER_CONFIGS = 0x800a /* 10; a reader that does not know it may skip it */
+    RECORD_FEATURES = 9, /* features.c */
+    RECORD_NODE = 11,    /* nodes.c */
+    RECORD_TARGET = 12,  /* targets.c */
+    RECORD_REMAINS = 13, /* remains.c */
+    RECORD_SCRAM = 14,   /* users.c */
+    RECORD_ACL = 15,     /* acls.c */
+    RECORD_QUOTA = 16,   /* quotas.c */
+    /* A reader that does not know these may skip them. */
+    RECORD_BROKER_CONFIGS = 0x800a,
+    RECORD_RATE = 0x8011, /* quotas.c */
+    RECORD_MAKER = 0x8012
 };
 
 /* image.c */

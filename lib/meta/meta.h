@@ -160,6 +160,7 @@ typedef struct cnk_meta_partition {
     uint8_t replica_count;
     int32_t replicas[CNK_META_REPLICAS_MAX]; /* node ids; the first is preferred */
     cnk_meta_leader *leader;                 /* never NULL */
+    uint64_t maker;                          /* the tenant for whose limit it counts; 0: none */
 } cnk_meta_partition;
 
 typedef struct cnk_meta_list { /* of nodes */
@@ -243,22 +244,29 @@ typedef struct cnk_meta_users { /* immutable, once the image is published */
     cnk_meta_user at[]; /* sorted by name, then by mechanism */
 } cnk_meta_users;
 
-typedef enum cnk_quota_kind {                    /* numbers of a record */
-                              CNK_QUOTA_PRODUCE, /* bytes a second */
-                              CNK_QUOTA_FETCH,   /* likewise */
-                              CNK_QUOTA_TIME,    /* percent of a thread */
+typedef enum cnk_quota_kind {                        /* numbers of a record */
+                              CNK_QUOTA_PRODUCE,     /* bytes a second */
+                              CNK_QUOTA_FETCH,       /* likewise */
+                              CNK_QUOTA_TIME,        /* percent of a thread */
+                              CNK_QUOTA_MUTATIONS,   /* partitions made or deleted in a second */
+                              CNK_QUOTA_CONNECTIONS, /* new ones in a second; an address's only quota */
                               CNK_QUOTA_KINDS
 } cnk_quota_kind;
 
-enum { CNK_QUOTA_USER = 1, CNK_QUOTA_CLIENT = 2 }; /* whom a quota is about: bits */
+enum { CNK_QUOTA_USER = 1, CNK_QUOTA_CLIENT = 2, CNK_QUOTA_ADDRESS = 4 }; /* whom a quota is about: bits */
 #define CNK_QUOTA_MAX 9223372036854775808.0
 
 typedef struct cnk_meta_quota {
-    uint8_t parts;                    /* CNK_QUOTA_… */
-    uint8_t len[2];                   /* of the names of user and client; 0: all who have no quota of their own */
+    uint8_t parts;  /* CNK_QUOTA_… */
+    uint8_t len[2]; /* of the names of user (or address) and client; 0: all who have no quota of their own */
     char name[2][CNK_USER_BYTES_MAX]; /* without a NUL */
     double value[CNK_QUOTA_KINDS];    /* 0: none */
 } cnk_meta_quota;
+
+/* What name[i] is the name of; 0: it has none. */
+static inline unsigned cnk_meta_quota_part(const cnk_meta_quota *q, unsigned i) {
+    return q->parts & (i ? CNK_QUOTA_CLIENT : CNK_QUOTA_USER | CNK_QUOTA_ADDRESS);
+}
 
 typedef struct cnk_meta_quotas { /* immutable, once the image is published */
     atomic_uint refs;
@@ -414,6 +422,7 @@ const cnk_meta_quota *cnk_meta_quota_find(const cnk_meta_quotas *quotas, const c
 /* The one that counts for the client of the user; 0: none does. *ret_shares: whoever has the same user, client, or both, shares it. */
 double cnk_meta_quota_of(const cnk_meta_quotas *quotas, cnk_quota_kind kind, cnk_text user, cnk_text client,
                          unsigned *ret_shares);
+double cnk_meta_quota_of_address(const cnk_meta_quotas *quotas, cnk_text address); /* its own, else the default; or 0 */
 /* The body of its record; `changes` NULL: all values. And back: ECORRUPT. */
 void cnk_meta_quota_write(const cnk_meta_quota *quota, const bool *changes, cnk_writer *out);
 int cnk_meta_quota_read(cnk_reader *body, cnk_meta_quota *ret_quota, bool ret_changes[CNK_QUOTA_KINDS]);
@@ -513,6 +522,9 @@ void cnk_meta_command_user(cnk_meta_command *command, cnk_text body);
 /* An ACL as cnk_meta_acl_write has written it. */
 void cnk_meta_command_acl(cnk_meta_command *command, cnk_text body);
 void cnk_meta_command_quota(cnk_meta_command *command, cnk_text body);
+/* Who has made these partitions, behind the record that makes them. Maker 0 writes nothing. */
+void cnk_meta_command_maker(cnk_meta_command *command, const cnk_uuid *topic_id, int32_t first, int32_t count,
+                            uint64_t maker);
 
 /* The options that are set for the node from now on, all of them, or for all nodes; sorted by name, checked. */
 void cnk_meta_command_broker_configs(cnk_meta_command *command, int32_t node, const cnk_meta_config *configs,

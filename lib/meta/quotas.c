@@ -1,7 +1,8 @@
 /* Quotas: how much users and clients may have.
  *
- * QUOTA, a record of the metadata: u8 parts (1: user, 2: client id) · for each of them u8 length · name (length 0: whoever has none of his own)
+ * QUOTA, a record of the metadata: u8 parts (1: user, 2: client id; or 4: address) · for each of them u8 length · name (length 0: whoever has none of his own)
  * · u8 count · each: u8 kind (cnk_quota_kind) · f64 value (0: it goes). What it does not name stays. It needs level 3 of the feature `security`.
+ * RATE is the same for the kinds from CNK_QUOTA_MUTATIONS on. Releases that do not know them skip it.
  *
  * An image holds all in one array, which images share that have the same. */
 #include "base/assert.h"
@@ -20,7 +21,7 @@ void cnk_meta_quota_write(const cnk_meta_quota *q, const bool *changes, cnk_writ
         if (changes ? changes[k] : q->value[k] > 0) count++;
     cnk_write_u8(w, q->parts);
     for (unsigned i = 0; i < 2; i++) {
-        if (!(q->parts & 1u << i)) continue;
+        if (!cnk_meta_quota_part(q, i)) continue;
         cnk_write_u8(w, q->len[i]);
         cnk_write_bytes(w, q->name[i], q->len[i]);
     }
@@ -38,9 +39,9 @@ int cnk_meta_quota_read(cnk_reader *r, cnk_meta_quota *q, bool changes[CNK_QUOTA
     memset(q, 0, sizeof *q);
     memset(changes, 0, CNK_QUOTA_KINDS * sizeof *changes);
     q->parts = cnk_read_u8(r);
-    if (q->parts == 0 || q->parts > (CNK_QUOTA_USER | CNK_QUOTA_CLIENT)) return CHRONIK_ECORRUPT;
+    if (q->parts == 0 || q->parts > CNK_QUOTA_ADDRESS) return CHRONIK_ECORRUPT;
     for (unsigned i = 0; i < 2; i++) {
-        if (!(q->parts & 1u << i)) continue;
+        if (!cnk_meta_quota_part(q, i)) continue;
         q->len[i] = cnk_read_u8(r);
         const uint8_t *name = cnk_read_bytes(r, q->len[i]);
         if (name) memcpy(q->name[i], name, q->len[i]);
@@ -49,7 +50,9 @@ int cnk_meta_quota_read(cnk_reader *r, cnk_meta_quota *q, bool changes[CNK_QUOTA
     for (uint8_t i = 0; i < count; i++) {
         const uint8_t kind = cnk_read_u8(r);
         const uint64_t bits = cnk_read_le64(r);
-        if (r->error != 0 || kind >= CNK_QUOTA_KINDS) return CHRONIK_ECORRUPT;
+        if (r->error != 0 || kind >= CNK_QUOTA_KINDS ||
+            (kind == CNK_QUOTA_CONNECTIONS) != (q->parts == CNK_QUOTA_ADDRESS))
+            return CHRONIK_ECORRUPT;
         memcpy(&q->value[kind], &bits, sizeof bits);
         changes[kind] = true;
         if (!(q->value[kind] >= 0 && q->value[kind] < CNK_QUOTA_MAX)) return CHRONIK_ECORRUPT; /* nor is it a number */
@@ -121,6 +124,15 @@ double cnk_meta_quota_of(const cnk_meta_quotas *quotas, cnk_quota_kind kind, cnk
         return found->value[kind];
     }
     return 0;
+}
+
+double cnk_meta_quota_of_address(const cnk_meta_quotas *quotas, cnk_text address) {
+    cnk_meta_quota who = {0};
+    const cnk_meta_quota *found =
+        cnk_meta_quota_name(&who, CNK_QUOTA_ADDRESS, address) ? cnk_meta_quota_find(quotas, &who) : NULL;
+    who.len[0] = 0;
+    if (!found) found = cnk_meta_quota_find(quotas, &who);
+    return found ? found->value[CNK_QUOTA_CONNECTIONS] : 0;
 }
 
 /* The image's own array, with room for one more. */

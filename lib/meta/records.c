@@ -24,7 +24,8 @@
  *   REMAINS         remains.c
  *   SCRAM           users.c
  *   ACL             acls.c
- *   QUOTA           quotas.c
+ *   QUOTA, RATE     quotas.c
+ *   MAKER           may be skipped · 16 topic id · u32 first partition · u32 partitions · u64 the tenant that has made them
  * A body may be longer than its version's fields: later fields go at the end.
  *
  * Crash rule: a command is one entry, so it is there whole or not at all. Applying is a pure function of image and
@@ -56,6 +57,7 @@ static int apply_delete(cnk_meta_image *image, cnk_reader *body);
 static int apply_partitions(cnk_meta_image *image, cnk_reader *body);
 static int apply_configs(cnk_meta_image *image, const cnk_meta_options *options, cnk_reader *body);
 static int apply_target(cnk_meta_image *image, cnk_reader *body);
+static int apply_maker(cnk_meta_image *image, cnk_reader *body);
 static int read_partitions(cnk_reader *body, cnk_meta_topic *topic, int32_t from, uint64_t *next_stream);
 static void write_partitions(cnk_writer *w, const cnk_meta_partition *partitions, int32_t count);
 static void write_configs(cnk_writer *w, const cnk_meta_config *configs, size_t count);
@@ -196,10 +198,50 @@ void cnk_meta_command_acl(cnk_meta_command *command, cnk_text body) {
     record_close(&command->bytes, at);
 }
 
+/* A record for the kinds that all releases know, and one for the others. `changes` NULL: all values. */
+static void write_quota(cnk_writer *w, const cnk_meta_quota *q, const bool *changes) {
+    for (int later = 0; later < 2; later++) {
+        bool these[CNK_QUOTA_KINDS], any = false;
+        for (int k = 0; k < CNK_QUOTA_KINDS; k++) {
+            these[k] = (k >= CNK_QUOTA_MUTATIONS) == later && (changes ? changes[k] : q->value[k] > 0);
+            any |= these[k];
+        }
+        if (!any) continue;
+        size_t at = record_open(w, later ? RECORD_RATE : RECORD_QUOTA);
+        cnk_meta_quota_write(q, these, w);
+        record_close(w, at);
+    }
+}
+
 void cnk_meta_command_quota(cnk_meta_command *command, cnk_text body) {
-    size_t at = record_open(&command->bytes, RECORD_QUOTA);
-    cnk_write_bytes(&command->bytes, body.p, body.len);
-    record_close(&command->bytes, at);
+    cnk_meta_quota q;
+    bool changes[CNK_QUOTA_KINDS];
+    cnk_reader r = cnk_reader_of(body.p, body.len);
+    const int rc = cnk_meta_quota_read(&r, &q, changes);
+    if (rc == 0) write_quota(&command->bytes, &q, changes);
+    if (rc != 0 && command->bytes.error == 0) command->bytes.error = rc;
+}
+
+static void write_maker(cnk_writer *w, const cnk_uuid *topic_id, int32_t first, int32_t count, uint64_t maker) {
+    if (maker == 0) return;
+    size_t at = record_open(w, RECORD_MAKER);
+    cnk_write_uuid(w, topic_id);
+    cnk_write_le32(w, (uint32_t)first);
+    cnk_write_le32(w, (uint32_t)count);
+    cnk_write_le64(w, maker);
+    record_close(w, at);
+}
+
+void cnk_meta_command_maker(cnk_meta_command *command, const cnk_uuid *topic_id, int32_t first, int32_t count,
+                            uint64_t maker) {
+    write_maker(&command->bytes, topic_id, first, count, maker);
+}
+
+static void write_makers(cnk_writer *w, const cnk_meta_topic *t) {
+    for (int32_t first = 0, end = 0; first < t->partition_total; first = end) {
+        while (end < t->partition_total && t->partitions[end].maker == t->partitions[first].maker) end++;
+        write_maker(w, &t->id, first, end - first, t->partitions[first].maker);
+    }
 }
 
 void cnk_meta_command_online(cnk_meta_command *command, const cnk_uuid *topic_id) {
@@ -261,11 +303,7 @@ void cnk_meta_image_write(const cnk_meta_image *image, cnk_writer *out) {
         cnk_meta_acl_write(&image->acls->at[i]->acl, false, out);
         record_close(out, at);
     }
-    for (size_t i = 0; image->quotas && i < image->quotas->count; i++) {
-        at = record_open(out, RECORD_QUOTA);
-        cnk_meta_quota_write(&image->quotas->at[i], NULL, out);
-        record_close(out, at);
-    }
+    for (size_t i = 0; image->quotas && i < image->quotas->count; i++) write_quota(out, &image->quotas->at[i], NULL);
     for (size_t i = 0; i < image->broker_count; i++) { /* before the topics, which go by them */
         at = record_open(out, RECORD_BROKER_CONFIGS);
         cnk_write_le32(out, (uint32_t)image->brokers[i]->node);
@@ -290,6 +328,7 @@ void cnk_meta_image_write(const cnk_meta_image *image, cnk_writer *out) {
             write_partitions(out, t->partitions + t->partition_count, t->partition_total - t->partition_count);
             record_close(out, at);
         }
+        write_makers(out, t);
         if (t->move_count > 0) {
             at = record_open(out, RECORD_TARGET);
             cnk_meta_moves_write(t, out);
@@ -339,6 +378,8 @@ static int apply_record(cnk_meta_image *image, const cnk_meta_options *options, 
     case RECORD_SCRAM: rc = cnk_meta_user_apply(image, body); break;
     case RECORD_REMAINS: rc = cnk_meta_remains_apply(image, body); break;
     case RECORD_ACL: rc = cnk_meta_acl_apply(image, body); break;
+    case RECORD_MAKER: rc = apply_maker(image, body); break;
+    case RECORD_RATE:
     case RECORD_QUOTA: rc = cnk_meta_quota_apply(image, body); break;
     case RECORD_BROKER_CONFIGS: rc = apply_broker_configs(image, options, body); break;
     case RECORD_NODE: rc = cnk_meta_node_apply(image, body); break;
@@ -488,6 +529,21 @@ static int apply_target(cnk_meta_image *image, cnk_reader *body) {
         cnk_meta_topic_unref(topic);
         return rc;
     }
+    rc = cnk_meta_image_replace(image, topic);
+    CNK_ASSERT(rc == 0);
+    return 0;
+}
+
+static int apply_maker(cnk_meta_image *image, cnk_reader *body) {
+    cnk_meta_topic *topic = NULL;
+    cnk_uuid id = cnk_read_uuid(body);
+    const uint64_t first = cnk_read_le32(body), end = first + cnk_read_le32(body);
+    const uint64_t maker = cnk_read_le64(body);
+    const cnk_meta_topic *old = cnk_meta_topic_any_by_id(image, &id);
+    if (body->error != 0 || old == NULL || end > (uint64_t)old->partition_total) return CHRONIK_ECORRUPT;
+    int rc = cnk_meta_topic_clone(old, 0, SIZE_MAX, &topic);
+    if (rc != 0) return rc;
+    for (uint64_t i = first; i < end; i++) topic->partitions[i].maker = maker;
     rc = cnk_meta_image_replace(image, topic);
     CNK_ASSERT(rc == 0);
     return 0;

@@ -3,7 +3,7 @@
  * Whoever shows the key may do everything. A user who logs in (http_login.c) may do what the ACLs allow. Without either:
  *
  *     paths                       open to                                          until there is
- *     /metrics, /openapi.json     everybody                                        a user; /metrics stays open with metrics.open=true
+ *     /metrics, /openapi.json     everybody                                        a user, or an authorizer; but see metrics.open
  *     searches, the page's data   this machine, or everybody with http.open=true   a user, an authorizer, or admin.api.key
  *     reading below /admin        this machine                                     a user, or an authorizer
  *     changes                     nobody
@@ -152,7 +152,7 @@ static int admit_stranger(const node_http_request *r, node_area area, const char
 int cnk_node_admit(const node_http_request *r, node_area area, const char **ret_why) {
     const bool is_public = area == NODE_AREA_METRICS || area == NODE_AREA_OPENAPI;
     *ret_why = "a page from elsewhere may not ask";
-    if (is_public && !cnk_node_has_users(r->node)) return 200;
+    if (is_public && !cnk_node_has_users(r->node) && !r->node->authorizer.enforced) return 200;
     if (is_foreign(r)) return 403;
     *ret_why = "the node is not ready";
     if (!is_public && atomic_load(&r->node->state) != NODE_READY) return 503;
@@ -170,6 +170,7 @@ void cnk_node_caller_init(node_caller *c, const node_http_request *r) {
     cnk_asker_init(&c->asker, &r->node->authorizer, r->node->shards[0].broker, c->context.principal,
                    (cnk_text){c->peer.host, strlen(c->peer.host)});
     c->context.asker = &c->asker;
+    c->context.tenant = cnk_tenant_of(c->context.principal, &c->asker);
 }
 
 bool cnk_node_caller_sees(const node_caller *c, cnk_resource resource, cnk_text name) {

@@ -342,10 +342,11 @@ static int with_wish(node_http_request *r, bool changes) {
     int status;
     const bool valid = read_wish(r, changes, w);
     if (valid && may_wish(r, call, w)) {
-        status =
-            begun(r, call,
-                  changes ? chronik_topic_alter(r->node, r->name, &w->options, r->node->topic_calls->queue, call)
-                          : chronik_topic_create(r->node, w->topic, &w->options, r->node->topic_calls->queue, call));
+        chronik_queue *queue = r->node->topic_calls->queue;
+        const cnk_context *user = &call->caller.context;
+        status = begun(r, call,
+                       changes ? cnk_topic_alter_for(r->node, user, r->name, &w->options, queue, call)
+                               : cnk_topic_create_for(r->node, user, w->topic, &w->options, queue, call));
     } else {
         cnk_list_remove(&call->link);
         cnk_free(call);
@@ -368,8 +369,12 @@ static int without_body(node_http_request *r, put_answer *put,
     return begun(r, call, ask(r->node, r->name[0] ? r->name : NULL, r->node->topic_calls->queue, call));
 }
 
+static int delete_topic(chronik_node *node, const char *name, chronik_queue *queue, void *call) {
+    return cnk_topic_delete_for(node, &((topic_call *)call)->caller.context, name, queue, call);
+}
+
 int cnk_node_topics_get(node_http_request *r) { return without_body(r, put_topics, chronik_topic_describe); }
 int cnk_node_topic_get(node_http_request *r) { return without_body(r, put_topic, chronik_topic_describe); }
-int cnk_node_topic_delete(node_http_request *r) { return without_body(r, put_gone, chronik_topic_delete); }
+int cnk_node_topic_delete(node_http_request *r) { return without_body(r, put_gone, delete_topic); }
 int cnk_node_groups_get(node_http_request *r) { return without_body(r, put_groups, chronik_group_describe); }
 int cnk_node_group_get(node_http_request *r) { return without_body(r, put_group, chronik_group_describe); }

@@ -20,6 +20,7 @@ typedef struct node_arrival {
     chronik_address local, peer;
     cnk_kafka_guest *guest;        /* NULL: it came through a listener, … */
     const node_listener *listener; /* … this one */
+    bool displaces;                /* max.connections is reached: it stays only in the place of a fresh one */
     node_tally *of_address;        /* NULL: it has no limit */
 } node_arrival;
 

@@ -3,7 +3,8 @@
  *     any shard ─► a line in `waiting` ─► a job appends it to the file
  *
  * Limits. What repeats within a second is counted, and told with the next line of its kind. Of more than LINES_MAX lines in a second, and of what
- * finds no room in memory, the number is told. Texts of clients are cut at TEXT_MAX bytes, and escaped.
+ * finds no room in memory, the number is told. Changes have as many lines of their own, so that nobody hides one behind a flood of
+ * refusals. Texts of clients are cut at TEXT_MAX bytes, and escaped.
  *
  * Nothing waits for the file, and nothing is synced: after a crash of the machine the last lines may be missing. */
 #include <stdio.h>
@@ -16,7 +17,7 @@
 #include "base/siphash.h"
 #include "node/internal.h"
 
-enum { LINES_MAX = 1000, TEXT_MAX = 256, WAITING_MAX = 1 << 20, SEEN = 256 };
+enum { LINES_MAX = 1000, TEXT_MAX = 256, WAITING_MAX = 8 << 20, SEEN = 256 };
 
 struct node_audit {
     chronik_node *node;
@@ -32,8 +33,8 @@ struct node_audit {
         unsigned repeated;
     } seen[SEEN];
     int64_t second;
-    unsigned lines;  /* in it */
-    uint64_t unsaid; /* since the last line */
+    unsigned lines[2]; /* in it: others, and changes */
+    uint64_t unsaid;   /* since the last line */
 };
 
 /* ---- the file ---------------------------------------------------------------------------------------------------- */
@@ -113,7 +114,7 @@ static void put_number(cnk_writer *w, const char *name, uint64_t value) {
 }
 
 /* False: it is only counted. */
-static bool is_said(struct node_audit *a, const cnk_writer *body, int64_t now_ms, unsigned *ret_repeated) {
+static bool is_said(struct node_audit *a, const cnk_writer *body, bool change, int64_t now_ms, unsigned *ret_repeated) {
     const uint64_t what = cnk_siphash_of(a->secret, body->data, body->len).part[0];
     const size_t at = what % SEEN;
     const bool same = a->seen[at].what == what;
@@ -125,12 +126,12 @@ static bool is_said(struct node_audit *a, const cnk_writer *body, int64_t now_ms
     if (!same) a->unsaid += a->seen[at].repeated;
     if (a->second != now_ms / 1000) {
         a->second = now_ms / 1000;
-        a->lines = 0;
+        a->lines[0] = a->lines[1] = 0;
     }
     a->seen[at].what = what;
     a->seen[at].at_ms = now_ms;
     a->seen[at].repeated = 0;
-    if (a->lines++ < LINES_MAX) return true;
+    if (a->lines[change]++ < LINES_MAX) return true;
     a->unsaid += 1 + *ret_repeated;
     return false;
 }
@@ -183,7 +184,8 @@ static void on_audit(void *arg, const cnk_audit *e) {
     cnk_writer_fixed(&body, bytes, sizeof bytes);
     put_event(&body, e);
     pthread_mutex_lock(&a->mutex);
-    if (is_said(a, &body, now_ms, &repeated)) a->unsaid = say(a, &body, now_ms, repeated) ? 0 : a->unsaid + 1;
+    if (is_said(a, &body, strcmp(e->event, "changed") == 0, now_ms, &repeated))
+        a->unsaid = say(a, &body, now_ms, repeated) ? 0 : a->unsaid + 1;
     pthread_mutex_unlock(&a->mutex);
 }
 

@@ -24,6 +24,14 @@ static int take_settings(node_call *call, const char *const *from, cnk_topic_set
     return 0;
 }
 
+/* The call counts for the limits of a tenant. ENOMEM. */
+static int take_tenant(node_call *call, const cnk_context *of) {
+    if (!of || of->tenant == 0) return 0;
+    call->context.tenant = of->tenant;
+    call->context.principal = (cnk_text){cnk_call_text(call, of->principal.p, of->principal.len), of->principal.len};
+    return call->context.principal.p ? 0 : CHRONIK_ENOMEM;
+}
+
 /* ---- making ------------------------------------------------------------------------------------------------------- */
 
 static void create_done(cnk_create_topics *op) {
@@ -49,6 +57,11 @@ static bool take_options(const chronik_topic_options *given, chronik_topic_optio
 
 int chronik_topic_create(chronik_node *node, const char *topic, const chronik_topic_options *given,
                          chronik_queue *queue, void *opaque) {
+    return cnk_topic_create_for(node, NULL, topic, given, queue, opaque);
+}
+
+int cnk_topic_create_for(chronik_node *node, const cnk_context *user, const char *topic,
+                         const chronik_topic_options *given, chronik_queue *queue, void *opaque) {
     chronik_topic_options o = CHRONIK_TOPIC_OPTIONS_INIT;
     if (!topic || !take_options(given, &o)) return CHRONIK_EINVAL;
     node_call *call;
@@ -58,7 +71,7 @@ int chronik_topic_create(chronik_node *node, const char *topic, const chronik_to
     *t = (cnk_create_topic){
         .name = {call->topic, strlen(call->topic)}, .partitions = o.partitions, .replication = o.replication};
     cnk_topic_setting *settings;
-    if ((rc = take_settings(call, o.settings, &settings, &t->setting_count))) {
+    if ((rc = take_settings(call, o.settings, &settings, &t->setting_count)) || (rc = take_tenant(call, user))) {
         cnk_call_free(call);
         return rc;
     }
@@ -90,10 +103,19 @@ static void delete_run(chronik_post *post) {
 static void delete_cancel(node_call *call) { cnk_broker_delete_topics_cancel(&call->u.delete_.op); }
 
 int chronik_topic_delete(chronik_node *node, const char *topic, chronik_queue *queue, void *opaque) {
+    return cnk_topic_delete_for(node, NULL, topic, queue, opaque);
+}
+
+int cnk_topic_delete_for(chronik_node *node, const cnk_context *user, const char *topic, chronik_queue *queue,
+                         void *opaque) {
     if (!topic) return CHRONIK_EINVAL;
     node_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_TOPIC, topic, -1, queue, opaque, &call);
     if (rc) return rc;
+    if ((rc = take_tenant(call, user))) {
+        cnk_call_free(call);
+        return rc;
+    }
     call->u.delete_.topic = (cnk_delete_topic){.name = {call->topic, strlen(call->topic)}};
     call->u.delete_.op = (cnk_delete_topics){.context = &call->context,
                                              .timeout_ms = CALL_TIMEOUT_MS,
@@ -153,6 +175,7 @@ static void alter_next(node_call *call) {
     } else {
         cnk_create_partitions *op = &call->u.alter.partitions;
         op->validate_only = step == CHECK_PARTITIONS;
+        op->lenient = settings && !op->validate_only; /* the check has passed the quota, and the options have changed */
         CNK_CALL_STARTED(call, cnk_broker_create_partitions(call->shard->broker, op), partitions_done, op);
     }
 }
@@ -177,6 +200,11 @@ static void alter_cancel(node_call *call) {
 
 int chronik_topic_alter(chronik_node *node, const char *topic, const chronik_topic_options *given, chronik_queue *queue,
                         void *opaque) {
+    return cnk_topic_alter_for(node, NULL, topic, given, queue, opaque);
+}
+
+int cnk_topic_alter_for(chronik_node *node, const cnk_context *user, const char *topic,
+                        const chronik_topic_options *given, chronik_queue *queue, void *opaque) {
     chronik_topic_options o = CHRONIK_TOPIC_OPTIONS_INIT;
     if (!topic || !given || !take_options(given, &o)) return CHRONIK_EINVAL;
     if (o.replication != -1 && o.replication != 1) return CHRONIK_EINVALIDREPLICATION;
@@ -187,6 +215,7 @@ int chronik_topic_alter(chronik_node *node, const char *topic, const chronik_top
     cnk_topic_setting *settings;
     size_t count = 0;
     rc = take_settings(call, o.settings, &settings, &count);
+    if (!rc) rc = take_tenant(call, user);
     uint8_t *changes = rc ? NULL : cnk_arena_alloc(&call->arena, count + 1);
     if (!rc && !changes) rc = CHRONIK_ENOMEM;
     if (rc) {

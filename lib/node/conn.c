@@ -24,7 +24,7 @@ typedef struct node_conn {
     uint64_t active_ns; /* when bytes moved last */
 } node_conn;
 
-enum { NAME_BYTES = 4096, STORM_FRESH = 128, CALM_FRESH = 8 };
+enum { NAME_BYTES = 4096, STORM_FRESH = 128, CALM_FRESH = 8, DISPLACING_MAX = 16, GRACE_MS = 1000 };
 #define NODE_REFUSED_PAUSE_NS UINT64_C(60000000000) /* between lines of the log about requests that are not offered */
 
 /* A socket on its way to its shard. */
@@ -397,10 +397,19 @@ static int conn_open(const node_arrival *a) {
     return 0;
 }
 
+/* Closes the oldest connection that has shown nothing, once it has had time to. False: there is none. */
+static bool displace(node_shard *s) {
+    node_conn *oldest = cnk_list_empty(&s->fresh) ? NULL : CNK_CONTAINER(s->fresh.next, node_conn, fresh);
+    if (!oldest || now_ns(s) - oldest->arrived_ns < GRACE_MS * UINT64_C(1000000)) return false;
+    conn_close(oldest, NODE_CLOSE_LIMIT);
+    return true;
+}
+
 void cnk_node_conn_arrive(const node_arrival *a) {
     node_shard *s = a->shard;
-    if (!s->draining && conn_open(a) == 0) return;
-    const node_close why = s->draining ? NODE_CLOSE_SHUTDOWN : NODE_CLOSE_MEMORY;
+    const bool room = !s->draining && (!a->displaces || displace(s));
+    if (room && conn_open(a) == 0) return;
+    const node_close why = s->draining ? NODE_CLOSE_SHUTDOWN : room ? NODE_CLOSE_MEMORY : NODE_CLOSE_LIMIT;
     cnk_counter_add(&s->closed_for[why], 1);
     tell_carrier(s->node, a->io, why);
     a->io->net_ops->close(a->io->net, a->fd);
@@ -437,22 +446,46 @@ static void turn_away(chronik_node *node, int fd, node_close why) {
     node->io->net_ops->close(node->io->net, fd);
 }
 
+/* All places are taken. Counts one more connection, if a shard has strangers whose place it may take. NULL: none has. */
+static node_shard *enter_instead(chronik_node *node) {
+    node_shard *most = &node->shards[0];
+    if (!node->connections_told)
+        cnk_node_log(node, CHRONIK_LOG_WARN,
+                     "%llu connections are all that max.connections and the limit of open files allow; "
+                     "more are closed at once",
+                     (unsigned long long)node->connections_max);
+    node->connections_told = true;
+    for (size_t i = 1; i < node->shard_count; i++)
+        if (node->shards[i].fresh_count > most->fresh_count) most = &node->shards[i];
+    if (most->fresh_count == 0 || node->connections >= node->connections_max + DISPLACING_MAX) return NULL;
+    atomic_fetch_add(&node->connections, 1);
+    return most;
+}
+
 void cnk_node_conn_accept(const node_listener *listener, int fd, const chronik_address *local,
                           const chronik_address *peer) {
     chronik_node *node = listener->node;
-    if (!cnk_node_conn_enter(node)) {
-        if (!node->connections_told)
-            cnk_node_log(node, CHRONIK_LOG_WARN,
-                         "%llu connections are all that max.connections and the limit of open files allow; "
-                         "more are closed at once",
-                         (unsigned long long)node->connections_max);
-        node->connections_told = true;
+    const cnk_text address = {peer->host, strlen(peer->host)};
+    if (cnk_node_limit_quota(node, fd, peer->host)) {
+        cnk_counter_add(&node->shards[0].closed_for[tell_limit(&node->shards[0], CHRONIK_EBUSY, address,
+                                                               "its connection_creation_rate")],
+                        1);
+        return;
+    }
+    const bool full = !cnk_node_conn_enter(node);
+    node_shard *s = full ? enter_instead(node) : cnk_node_shard_next(node);
+    if (!s) {
         turn_away(node, fd, NODE_CLOSE_LIMIT);
         return;
     }
-    node_shard *s = cnk_node_shard_next(node);
-    node_arrival a = {
-        .shard = s, .io = node->io, .loop = s->loop, .fd = fd, .local = *local, .peer = *peer, .listener = listener};
+    node_arrival a = {.shard = s,
+                      .io = node->io,
+                      .loop = s->loop,
+                      .fd = fd,
+                      .local = *local,
+                      .peer = *peer,
+                      .listener = listener,
+                      .displaces = full};
     int rc = cnk_node_limit_address(node, peer->host, &a.of_address);
     if (!rc && s->index == 0)
         cnk_node_conn_arrive(&a);
@@ -461,8 +494,7 @@ void cnk_node_conn_accept(const node_listener *listener, int fd, const chronik_a
     if (!rc) return;
     cnk_node_tally_leave(node, a.of_address);
     cnk_node_conn_leave(node);
-    turn_away(node, fd,
-              tell_limit(&node->shards[0], rc, (cnk_text){peer->host, strlen(peer->host)}, "max.connections.per.ip"));
+    turn_away(node, fd, tell_limit(&node->shards[0], rc, address, "max.connections.per.ip"));
 }
 
 /* ---- a shard's connections --------------------------------------------------------------------------------------- */

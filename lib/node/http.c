@@ -244,7 +244,8 @@ static void close_conn(http_conn *c) {
     cnk_socket_close(&c->socket);
     cnk_writer_free(&c->answer);
     cnk_writer_free(&c->rest);
-    cnk_wipe(c->head, c->len); /* it may have a password */
+    cnk_wipe(c->head, c->len); /* both may have a password */
+    if (c->content) cnk_wipe(c->content, c->content_len);
     cnk_free(c->content);
     cnk_list_remove(&c->link);
     node->http_count--;
@@ -428,10 +429,18 @@ static void on_ready(void *arg, unsigned events) {
         respond(c, refused);
 }
 
+/* The oldest that has not sent a whole request, so that peers that say nothing end nobody's search; else the oldest. */
+static http_conn *least_missed(const chronik_node *node) {
+    CNK_LIST_EACH (l, &node->https) {
+        http_conn *c = CNK_CONTAINER(l, http_conn, link);
+        if (!c->waiting && !c->login.check && c->answer.len == 0) return c;
+    }
+    return CNK_CONTAINER(node->https.next, http_conn, link);
+}
+
 void cnk_node_http_accept(chronik_node *node, int fd, const chronik_address *peer) {
     const chronik_loop *loop = node->shards[0].loop;
-    /* Full of peers that say nothing: the newcomer takes the place of the oldest, so that probes get through. */
-    if (node->http_count == HTTP_CONNS_MAX) close_conn(CNK_CONTAINER(node->https.next, http_conn, link));
+    if (node->http_count == HTTP_CONNS_MAX) close_conn(least_missed(node)); /* so that probes get through */
     http_conn *c = cnk_calloc(1, sizeof *c);
     if (!c || cnk_socket_open(&c->socket, node->io, loop, fd, on_ready, c)) {
         node->io->net_ops->close(node->io->net, fd);

@@ -11,10 +11,10 @@
 #include "base/mem.h"
 #include "node/internal.h"
 
-enum { CHECKS_MAX = 32, REMEMBERED_MAX = 256, REMEMBER_S = 300, SECRET_BYTES = 32 };
+enum { CHECKS_MAX = 32, CHECKS_OF_ADDRESS_MAX = 16, REMEMBERED_MAX = 256, REMEMBER_S = 300, SECRET_BYTES = 32 };
 
 struct node_logins {
-    size_t checks; /* under way, also those whose client has gone */
+    cnk_list checks; /* under way, also those whose client has gone */
     uint8_t secret[SECRET_BYTES];
     struct remembered {
         uint8_t mark[CNK_HMAC_BYTES];
@@ -23,6 +23,7 @@ struct node_logins {
 };
 
 typedef struct login_check {
+    cnk_list link; /* in logins->checks */
     chronik_job job;
     chronik_node *node;
     node_login *login; /* NULL: gone */
@@ -75,7 +76,7 @@ static void on_hashed(chronik_job *job) {
         place_of(c)->until_ns = now_ns(c) + REMEMBER_S * UINT64_C(1000000000);
     }
     if (!c->code) audit(c, right);
-    node->logins->checks--;
+    cnk_list_remove(&c->link);
     check_end(c, right);
     if (login) login->done(login);
     atomic_fetch_sub(&node->calls_open, 1); /* a stop has waited for it */
@@ -109,6 +110,16 @@ static int look_up(login_check *c) {
     return rc;
 }
 
+/* No address takes all places. */
+static bool has_room(const struct node_logins *logins, const chronik_address *peer) {
+    size_t all = 0, own = 0;
+    CNK_LIST_EACH (l, &logins->checks) {
+        all++;
+        own += strcmp(CNK_CONTAINER(l, login_check, link)->peer.host, peer->host) == 0;
+    }
+    return all < CHECKS_MAX && own < CHECKS_OF_ADDRESS_MAX;
+}
+
 /* NULL: no memory, or too many checks. Remembered logins are refused then too: otherwise guessing them would take no time. */
 static login_check *check_new(node_login *login, const node_http_request *r) {
     static const uint8_t no_nonce[CNK_SASL_NONCE_BYTES];
@@ -116,9 +127,10 @@ static login_check *check_new(node_login *login, const node_http_request *r) {
     if (!node->logins) {
         node->logins = cnk_calloc(1, sizeof *node->logins);
         if (!node->logins) return NULL;
+        cnk_list_init(&node->logins->checks);
         node->io->entropy(node->io->entropy_self, node->logins->secret, SECRET_BYTES);
     }
-    login_check *c = node->logins->checks < CHECKS_MAX ? cnk_calloc(1, sizeof *c) : NULL;
+    login_check *c = has_room(node->logins, r->peer) ? cnk_calloc(1, sizeof *c) : NULL;
     if (!c) return NULL;
     c->job = (chronik_job){.loop = node->shards[0].loop, .step = hash, .done = on_hashed};
     c->node = node;
@@ -159,7 +171,7 @@ void cnk_node_login_begin(node_login *login, const node_http_request *r, bool ov
         check_end(c, c->code == 0);
         return;
     }
-    node->logins->checks++;
+    cnk_list_push_back(&node->logins->checks, &c->link);
     atomic_fetch_add(&node->calls_open, 1);
     node->io->jobs_ops->submit(node->io->jobs, CHRONIK_LANE_COMPUTE, &c->job);
 }

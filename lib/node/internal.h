@@ -143,6 +143,8 @@ typedef enum node_close {
     NODE_CLOSE_REASONS
 } node_close;
 
+enum { NODE_HELD_MAX = 16 };
+
 typedef struct node_shard {
     chronik_node *node;
     size_t index;
@@ -152,13 +154,14 @@ typedef struct node_shard {
     bool has_thread;
     cnk_shard *broker;
     cnk_kafka *kafka;
-    cnk_list conns;                   /* node_conn.link */
-    cnk_list fresh;                   /* node_conn.fresh, the oldest first */
-    size_t fresh_count, secure_count; /* secure.c's: what is still to be freed */
-    cnk_list woken;                   /* node_conn.woken: something to do for them in the deferred message */
-    cnk_list calls;                   /* node_call.link: begun, and not answered yet */
-    cnk_list consumers;               /* chronik_consumer.link */
-    cnk_list departing;               /* likewise: detached, with calls to their groups under way */
+    cnk_list conns;            /* node_conn.link */
+    cnk_list fresh;            /* node_conn.fresh, the oldest first */
+    atomic_size_t fresh_count; /* shard 0 reads it, too */
+    size_t secure_count;       /* secure.c's: what is still to be freed */
+    cnk_list woken;            /* node_conn.woken: something to do for them in the deferred message */
+    cnk_list calls;            /* node_call.link: begun, and not answered yet */
+    cnk_list consumers;        /* chronik_consumer.link */
+    cnk_list departing;        /* likewise: detached, with calls to their groups under way */
     chronik_post defer_post, stop_post, close_post;
     chronik_post down_post; /* to shard 0: nothing is open here any more */
     bool defer_posted;
@@ -280,6 +283,9 @@ struct chronik_node {
         bool has_overrides;
         int64_t accepted; /* in the second that ends at … */
         uint64_t second_end_ns;
+        int held[NODE_HELD_MAX]; /* sockets over their address's quota, until … */
+        size_t held_count;
+        chronik_timer *held_timer; /* … this closes them; NULL: none are held */
     } limits;
     /* Connections that were closed for a request that is not offered: when one was last told; how many have not been since. */
     _Atomic uint64_t refused_told_ns, refused_untold;
@@ -453,6 +459,15 @@ void cnk_node_audit_close(chronik_node *node);
 
 void cnk_node_warn(chronik_node *node); /* warnings.c */
 
+/* ---- call_topics.c: chronik_topic_create, _alter and _delete, within the limits of a user; NULL: of none ------------ */
+
+int cnk_topic_create_for(chronik_node *node, const cnk_context *user, const char *topic,
+                         const chronik_topic_options *options, chronik_queue *queue, void *opaque);
+int cnk_topic_alter_for(chronik_node *node, const cnk_context *user, const char *topic,
+                        const chronik_topic_options *options, chronik_queue *queue, void *opaque);
+int cnk_topic_delete_for(chronik_node *node, const cnk_context *user, const char *topic, chronik_queue *queue,
+                         void *opaque);
+
 /* ---- limits.c ---------------------------------------------------------------------------------------------------- */
 
 typedef struct node_tally node_tally; /* the connections of one address, or of one user */
@@ -460,6 +475,9 @@ typedef struct node_tally node_tally; /* the connections of one address, or of o
 void cnk_node_limits_read(void *node); /* the options may have changed. Shard 0's thread, or before it runs */
 /* Counts a new connection. Returns 0, or the time until which no further one is to be accepted. Shard 0's thread. */
 uint64_t cnk_node_limit_rate(chronik_node *node);
+/* True: the socket's address is over connection_creation_rate, and the socket is taken, to be closed within a second. Shard 0's thread. */
+bool cnk_node_limit_quota(chronik_node *node, int fd, const char *address);
+void cnk_node_limits_close(void *node); /* closes those now */
 /* Count a connection until cnk_node_tally_leave; *ret_tally is only set where there is a limit. EBUSY: it is reached. ENOMEM. */
 int cnk_node_limit_address(chronik_node *node, const char *address, node_tally **ret_tally); /* shard 0's thread */
 int cnk_node_limit_user(chronik_node *node, cnk_text principal, node_tally **ret_tally);     /* any thread */

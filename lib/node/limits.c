@@ -6,6 +6,7 @@
 #include "node/internal.h"
 
 #define NO_LIMIT INT32_MAX
+#define SECOND_NS UINT64_C(1000000000)
 
 struct node_tally {
     int64_t count;
@@ -50,10 +51,35 @@ uint64_t cnk_node_limit_rate(chronik_node *node) {
     if (node->limits.per_second == NO_LIMIT) return 0;
     const uint64_t now = loop->ops->now_ns(loop->self);
     if (now >= node->limits.second_end_ns) {
-        node->limits.second_end_ns = now + 1000000000u;
+        node->limits.second_end_ns = now + SECOND_NS;
         node->limits.accepted = 0;
     }
     return ++node->limits.accepted < node->limits.per_second ? 0 : node->limits.second_end_ns;
+}
+
+void cnk_node_limits_close(void *arg) {
+    chronik_node *node = arg;
+    const chronik_loop *loop = node->shards ? node->shards[0].loop : NULL;
+    while (node->limits.held_count > 0)
+        node->io->net_ops->close(node->io->net, node->limits.held[--node->limits.held_count]);
+    if (loop && node->limits.held_timer) loop->ops->timer_free(loop->self, node->limits.held_timer);
+    node->limits.held_timer = NULL;
+}
+
+/* As in Kafka (KIP-612) the close comes late, which slows a client that connects again at once. Too many to hold are closed now. */
+bool cnk_node_limit_quota(chronik_node *node, int fd, const char *address) {
+    const chronik_loop *loop = node->shards[0].loop;
+    const uint64_t ns = cnk_shard_throttle_address_ns(node->shards[0].broker, (cnk_text){address, strlen(address)});
+    if (ns == 0) return false;
+    if (!node->limits.held_timer &&
+        loop->ops->timer_new(loop->self, cnk_node_limits_close, node, &node->limits.held_timer) == 0)
+        loop->ops->timer_set(loop->self, node->limits.held_timer,
+                             loop->ops->now_ns(loop->self) + (ns < SECOND_NS ? ns : SECOND_NS));
+    if (node->limits.held_timer && node->limits.held_count < NODE_HELD_MAX)
+        node->limits.held[node->limits.held_count++] = fd;
+    else
+        node->io->net_ops->close(node->io->net, fd);
+    return true;
 }
 
 static node_tally *tally_of(cnk_map *tallies, cnk_text name) {

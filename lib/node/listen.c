@@ -201,5 +201,6 @@ void cnk_node_listeners_close(chronik_node *node) {
         l->retry = NULL;
         l->fd = -1;
     }
+    cnk_node_limits_close(node);
     cnk_node_http_close(node);
 }

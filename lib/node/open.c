@@ -271,6 +271,8 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     set_cluster(node, &o, node->addresses);
     o.met = cnk_node_peer_met;
     o.auto_create_topics = cnk_conf_bool(c, CNK_CONF_AUTO_CREATE);
+    const int64_t per_principal = cnk_conf_int(c, CNK_CONF_PARTITIONS_PER_PRINCIPAL);
+    o.partitions_per_tenant = per_principal < INT32_MAX ? (int32_t)per_principal : 0;
     o.delete_topics = cnk_conf_bool(c, CNK_CONF_DELETE_TOPIC);
     o.producer_expiration_ms = cnk_conf_int(c, CNK_CONF_PRODUCER_EXPIRATION);
     o.producer_check_ms = cnk_conf_int(c, CNK_CONF_PRODUCER_CHECK);

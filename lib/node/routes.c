@@ -195,7 +195,7 @@ static int run(node_http_request *r, const route *t) {
     r->route = t->path;
     if (status == 403)
         r->text = false;
-    else if (strcmp(t->method, "GET") != 0)
+    else if (strcmp(t->method, "GET") != 0 && (status == NODE_HTTP_LATER || status < 300))
         audit(r, "changed");
     return status;
 }

@@ -16,12 +16,14 @@
 #include "node/arrival.h"
 
 enum {
-    IN_BYTES = 32 << 10,    /* ciphertext received at a time */
-    SEAL_BYTES = 224 << 10, /* sealed before it is sent; with one more record it fits a buffer of 256 KiB */
-    READ_BYTES = 256 << 10, /* plaintext given in one go; the rest after the others */
-    KEPT_BYTES = 32 << 10,  /* of the buffer for sending, while nothing is sent */
-    PIECE_BYTES = 4096,     /* smaller pieces share a record */
-    RECORD_HANDSHAKE = 22,  /* the first bytes of a TLS connection */
+    IN_BYTES = 32 << 10,         /* ciphertext received at a time */
+    SEAL_BYTES = 224 << 10,      /* sealed before it is sent; with one more record it fits a buffer of 256 KiB */
+    READ_BYTES = 256 << 10,      /* plaintext given in one go; the rest after the others */
+    KEPT_BYTES = 32 << 10,       /* of the buffer for sending, while nothing is sent */
+    PIECE_BYTES = 4096,          /* smaller pieces share a record */
+    FILLS_MAX = 16,              /* in one go, too: records without plaintext would keep the thread for ever */
+    UNSENT_MAX = 2 * SEAL_BYTES, /* more is alerts that the peer provokes and does not read */
+    RECORD_HANDSHAKE = 22,       /* the first bytes of a TLS connection */
     RECORD_VERSION = 3
 };
 
@@ -221,15 +223,16 @@ static ssize_t receive(void *self, int fd, const struct iovec *iov, int iov_coun
     node_secure *s = self;
     const size_t room = iov->iov_len < READ_BYTES ? iov->iov_len : READ_BYTES;
     size_t done = 0;
+    int fills = 0;
     (void)fd;
     (void)iov_count; /* cnk_socket_receive gives one */
     while (s->state == OPEN && done < room) {
         const ssize_t n = s->tls->read(s->session, (uint8_t *)iov->iov_base + done, room - done);
         if (n > 0)
             done += (size_t)n;
-        else if (n != CHRONIK_EAGAIN)
+        else if (n != CHRONIK_EAGAIN || s->wire.out.len > UNSENT_MAX)
             s->state = BROKEN;
-        else if (!fill(s))
+        else if (fills++ == FILLS_MAX || !fill(s))
             break;
     }
     if (done == room || (done > 0 && s->state == BROKEN)) look_again(s);

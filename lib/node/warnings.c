@@ -5,6 +5,8 @@
 
 #include "node/internal.h"
 
+enum { KEY_BYTES_MIN = 16 }; /* a wrong key is refused at once, and may be tried again */
+
 static bool is_loopback(const char *host) { return strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0; }
 
 static void warn_of_listener(chronik_node *node, const node_listener *l) {
@@ -56,6 +58,7 @@ static void warn_of_nodes(chronik_node *node) {
 }
 
 void cnk_node_warn(chronik_node *node) {
+    const size_t key_len = strlen(cnk_conf_text(node->conf, CNK_CONF_ADMIN_API_KEY));
     bool open = false;
     for (size_t i = 0; i < node->listener_count; i++) {
         const node_listener *l = &node->listeners[i];
@@ -66,6 +69,11 @@ void cnk_node_warn(chronik_node *node) {
             cnk_node_log(node, CHRONIK_LOG_WARN,
                          "whoever reaches %s may search all topics: leave out http.open, or set bind.addr to 127.0.0.1",
                          l->text);
+        if (strcmp(l->name, "http") == 0 && key_len > 0 && key_len < KEY_BYTES_MIN)
+            cnk_node_log(node, CHRONIK_LOG_WARN,
+                         "whoever reaches %s can guess an admin.api.key of fewer than %d characters: make one with "
+                         "openssl rand -hex 24",
+                         l->text, KEY_BYTES_MIN);
     }
     if (open && node->peer_count > 0) warn_of_nodes(node);
     if (node->authorizer.enforced && !node->authorizer.super_users[0] && !node->authorizer.open)

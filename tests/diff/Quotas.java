@@ -1,6 +1,8 @@
 /* Quotas: what may be set for whom, and what is told of it. Apache Kafka 4.4's answers are kafka-quotas.txt.
  *
  *   java -cp KAFKA-JARS:CLASSES Quotas HOST:PORT            on a broker that has just been started on an empty directory */
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.*;
 import java.util.function.*;
 import org.apache.kafka.common.message.*;
@@ -92,6 +94,78 @@ class Quotas extends Wire {
         }
     }
 
+    static void addresses() throws Exception {
+        alter("connections of an address", entry("ip/10.0.0.9", CONNECTIONS, 100));
+        alter("of an IPv6 address", entry("ip/2001:db8::7", CONNECTIONS, 7));
+        alter("of addresses by default", entry("ip", CONNECTIONS, 100000));
+        alter("a user's of an address", entry("ip/10.0.0.9", PRODUCE, 1));
+        alter("a user's of an address, to go", entry("ip/10.0.0.9", PRODUCE, null));
+        alter("half a connection", entry("ip/10.0.0.9", CONNECTIONS, 1.5));
+        alter("no connections", entry("ip/10.0.0.9", CONNECTIONS, 0));
+        alter("too many connections", entry("ip/10.0.0.9", CONNECTIONS, 3e9));
+        alter("of no address", entry("ip/[1:2", CONNECTIONS, 1));
+        alter("of an empty address", entry("ip/", CONNECTIONS, 1));
+        Thread.sleep(500);
+        find("all addresses", true, "ip/2");
+        find("an address", false, "ip/0/10.0.0.9");
+        find("the default of addresses", false, "ip/1");
+        find("an address as a user", false, "user/0/10.0.0.9");
+        alter("an address is free", entry("ip/10.0.0.9", CONNECTIONS, null), entry("ip", CONNECTIONS, null));
+        Thread.sleep(500);
+        find("addresses that are left", false, "ip/2");
+    }
+
+    static void make(String name, int version, boolean onlyToSee, String... topics) throws Exception {
+        var all = new CreateTopicsRequestData.CreatableTopicCollection();
+        for (String t : topics) all.add(new CreateTopicsRequestData.CreatableTopic().setName(t).setNumPartitions(2).setReplicationFactor((short) 1));
+        show(name, ApiKeys.CREATE_TOPICS, version, version, v -> new CreateTopicsRequestData().setTopics(all).setTimeoutMs(30000).setValidateOnly(onlyToSee));
+    }
+
+    static void grow(String name, int version, int count) throws Exception {
+        var all = new CreatePartitionsRequestData.CreatePartitionsTopicCollection();
+        all.add(new CreatePartitionsRequestData.CreatePartitionsTopic().setName("first").setCount(count).setAssignments(null));
+        show(name, ApiKeys.CREATE_PARTITIONS, version, version, v -> new CreatePartitionsRequestData().setTopics(all).setTimeoutMs(30000));
+    }
+
+    static void delete(String name, int version, String topic) throws Exception {
+        show(name, ApiKeys.DELETE_TOPICS, version, version, v -> new DeleteTopicsRequestData().setTopicNames(List.of(topic)).setTimeoutMs(30000));
+    }
+
+    /** The bucket has 0.11 partitions, and two take three minutes to come back. Each request has a connection of its own, so none waits. */
+    static void mutations() throws Exception {
+        more = (m, shown) -> {
+            ObjectNode o = (ObjectNode) shown;
+            o.put("waits", o.path("throttleTimeMs").asInt() > 60000);
+            for (JsonNode topic : o.path("topics")) ((ObjectNode) topic).remove("configs");
+        };
+        alter("changes of the metadata", entry("user/zoe", CHANGES, 0.5));
+        alter("no changes", entry("user/zoe", CHANGES, 0));
+        alter("changes of an address", entry("ip/10.0.0.9", CHANGES, 1));
+        make("without a quota", 7, false, "first", "second");
+        alter("few changes", entry("client-id/diff", CHANGES, 0.01));
+        Thread.sleep(1000);
+        find("changes", false, "user/0/zoe");
+        make("what is refused is free", 7, false, "first");
+        make("only to see is not", 7, true, "seen");
+        make("over the quota", 7, false, "third");
+        make("over the quota, the first version that is told", 6, false, "third");
+        make("over the quota, and there already", 7, false, "first");
+        make("over the quota, too old to be told", 5, false, "third");
+        grow("over the quota", 3, 3);
+        grow("over the quota, and no more", 3, 2);
+        grow("over the quota, too old to be told", 2, 3);
+        delete("over the quota", 5, "second");
+        delete("over the quota, and not there", 5, "none");
+        delete("over the quota, too old to be told", 4, "second");
+        for (String when : new String[] {"over the quota", "over the quota, later"}) {
+            show(when, ApiKeys.METADATA, 12, 12, v -> new MetadataRequestData().setAllowAutoTopicCreation(true).setTopics(List.of(new MetadataRequestData.MetadataRequestTopic().setName("asked"))));
+            Thread.sleep(1000);
+        }
+        alter("changes are free", entry("client-id/diff", CHANGES, null));
+        Thread.sleep(1000);
+        make("free again", 7, false, "fourth");
+    }
+
     public static void main(String[] args) throws Exception {
         begin(args);
         UNORDERED.addAll(Set.of("entries", "entity", "values"));
@@ -102,7 +176,7 @@ class Quotas extends Wire {
         find("all afterwards", false);
         for (String who : new String[] {"user/alice", "user/bob", "user/carl", "user/eve"}) alter(who + " is free", entry(who, PRODUCE, null, FETCH, null, TIME, null));
         find("what is left", false);
-        alter("changes of the metadata", entry("user/zoe", CHANGES, 5));
-        alter("connections of an address", entry("ip/10.0.0.9", CONNECTIONS, 100));
+        addresses();
+        mutations();
     }
 }

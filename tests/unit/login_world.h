@@ -24,11 +24,10 @@ static const cnk_kafka_door login_door = {.host = "broker.example", .port = 9093
 /* What waits is done. The nanoseconds that it wanted to wait meanwhile. */
 static inline int64_t login_run(void) {
     int64_t waited = 0, wait;
-    chronik_job *job = login_job;
-    if (!job) return 0;
-    while ((wait = job->step(job)) != CHRONIK_JOB_DONE) waited += wait;
-    login_job = NULL;
-    job->done(job);
+    for (chronik_job *job; (job = login_job) != NULL; job->done(job)) {
+        while ((wait = job->step(job)) != CHRONIK_JOB_DONE) waited += wait;
+        login_job = NULL;
+    }
     return waited;
 }
 

@@ -86,7 +86,7 @@ START_TEST(random_changes) {
     cnk_rng_seed(&rng, (uint64_t)_i + 1);
     for (int round = 0; round < 400; round++) {
         const size_t u = (size_t)cnk_rng_below(&rng, NAMES), c = (size_t)cnk_rng_below(&rng, NAMES);
-        const cnk_quota_kind kind = (cnk_quota_kind)cnk_rng_below(&rng, CNK_QUOTA_KINDS);
+        const cnk_quota_kind kind = (cnk_quota_kind)cnk_rng_below(&rng, CNK_QUOTA_CONNECTIONS);
         if (u == 0 && c == 0) continue;
         model[u][c][kind] = (double)cnk_rng_below(&rng, 3);
         const cnk_meta_quota q = quota(names[u], names[c], kind, model[u][c][kind]);
@@ -108,7 +108,9 @@ START_TEST(records_that_are_wrong) {
         const char *bytes;
         size_t len;
     } bad[] = {{"\0\0", 2}, /* of nobody */
-               {"\4\0\0", 3},
+               {"\5\0\0", 3},
+               {"\4\1a\1\0\0\0\0\0\0\0\xf0\x3f", 13}, /* an address produces */
+               {"\1\1a\1\4\0\0\0\0\0\0\xf0\x3f", 13}, /* a user connects */
                {"\1\3ab", 4},
                {"\1\1a\1\7\0\0\0\0\0\0\0\0", 13},      /* no such kind */
                {"\1\1a\1\0\0\0\0\0\0\0\xf0\xbf", 13},  /* -1 */
@@ -118,9 +120,55 @@ START_TEST(records_that_are_wrong) {
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         cnk_meta_command c;
         cnk_meta_command_init(&c);
-        cnk_meta_command_quota(&c, (cnk_text){bad[i].bytes, bad[i].len});
+        cnk_write_bytes(&c.bytes, "\x10\0\1\0", 4); /* QUOTA, version 1 */
+        cnk_write_le32(&c.bytes, (uint32_t)bad[i].len);
+        cnk_write_bytes(&c.bytes, bad[i].bytes, bad[i].len);
         ck_assert_msg(apply(&c) == CHRONIK_ECORRUPT, "record %zu", i);
     }
+}
+END_TEST
+
+/* Releases that know three kinds find nothing else in the records that they may not skip. */
+START_TEST(later_kinds_may_be_skipped) {
+    cnk_meta_quota address = {.value[CNK_QUOTA_CONNECTIONS] = 9}, user = quota("u", NULL, CNK_QUOTA_MUTATIONS, 2);
+    cnk_writer w;
+    ck_assert_int_eq(change(&user, CNK_QUOTA_MUTATIONS), 0);
+    ck_assert_int_eq(set("u", NULL, 5), 0);
+    ck_assert(cnk_meta_quota_name(&address, CNK_QUOTA_ADDRESS, text("10.0.0.1")));
+    ck_assert_int_eq(change(&address, CNK_QUOTA_CONNECTIONS), 0);
+    ck_assert(cnk_meta_quota_of_address(now()->quotas, text("10.0.0.2")) == 0);
+    address = (cnk_meta_quota){.parts = CNK_QUOTA_ADDRESS, .value[CNK_QUOTA_CONNECTIONS] = 3};
+    ck_assert_int_eq(change(&address, CNK_QUOTA_CONNECTIONS), 0);
+    ck_assert(cnk_meta_quota_of_address(now()->quotas, text("10.0.0.1")) == 9);
+    ck_assert(cnk_meta_quota_of_address(now()->quotas, text("10.0.0.2")) == 3);
+    check_snapshot();
+    cnk_writer_growing(&w, 0);
+    ck_assert_int_eq(cnk_meta_snapshot(meta, &w), 0);
+    int known = 0, skipped = 0;
+    for (size_t at = 1; at < w.len; at += 8 + cnk_load_le32(w.data + at + 4)) {
+        const uint16_t kind = cnk_load_le16(w.data + at);
+        if (kind == 16) ck_assert_mem_eq(w.data + at + 8, "\1\1u\1\0", 5);
+        known += kind == 16;
+        skipped += kind >> 15;
+    }
+    ck_assert(known == 1 && skipped == 3);
+    cnk_writer_free(&w);
+}
+END_TEST
+
+START_TEST(partitions_keep_their_maker) {
+    cnk_meta_command c;
+    add_topic();
+    cnk_meta_command_init(&c);
+    cnk_meta_command_maker(&c, &topic_id, 1, 1, 77);
+    cnk_meta_command_configs(&c, &topic_id, NULL, 0, false);
+    ck_assert_int_eq(apply(&c), 0);
+    const cnk_meta_partition *p = now()->by_name[0]->partitions;
+    ck_assert(p[0].maker == 0 && p[1].maker == 77);
+    check_snapshot();
+    cnk_meta_command_init(&c);
+    cnk_meta_command_maker(&c, &topic_id, 1, -1, 77);
+    ck_assert_int_eq(apply(&c), CHRONIK_ECORRUPT);
 }
 END_TEST
 
@@ -132,6 +180,8 @@ int main(void) {
     tcase_add_test(t, names_that_have_no_quota);
     tcase_add_loop_test(t, random_changes, 0, 10);
     tcase_add_test(t, records_that_are_wrong);
+    tcase_add_test(t, later_kinds_may_be_skipped);
+    tcase_add_test(t, partitions_keep_their_maker);
     suite_add_tcase(s, t);
     SRunner *r = srunner_create(s);
     srunner_run_all(r, CK_NORMAL);

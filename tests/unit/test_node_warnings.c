@@ -19,6 +19,7 @@ static const char *warnings(listener where, const char *const *options) {
     host h = host_with(config);
     node_listener *l = &h.node->listeners[h.node->listener_count++];
     *l = (node_listener){.name = "kafka", .kind = LISTENER_KAFKA, .title = "X", .protocol = where.protocol};
+    if (!where.protocol && strcmp(where.host, "::") == 0) *l = (node_listener){.name = "http", .kind = LISTENER_HTTP};
     snprintf(l->local.host, sizeof l->local.host, "%s", where.host);
     snprintf(l->text, sizeof l->text, "%s:9092", where.host);
     h.node->authorizer.enforced = cnk_conf_text(h.node->conf, CNK_CONF_AUTHORIZER)[0] != 0;
@@ -83,12 +84,22 @@ START_TEST(a_cluster_without_a_secret) {
 }
 END_TEST
 
+START_TEST(a_key_that_can_be_guessed) {
+    static const char *const weak[] = {"admin.api.key", "letmein", NULL}, *const strong[] = {"admin.api.key",
+                                                                                             "0123456789abcdef", NULL};
+    const listener http = {"::", 0};
+    ck_assert_ptr_nonnull(strstr(warnings(http, weak), "can guess an admin.api.key"));
+    ck_assert_str_eq(warnings(http, strong), "");
+}
+END_TEST
+
 int main(void) {
     Suite *s = suite_create("node_warnings");
     TCase *t = tcase_create("warnings");
     tcase_add_checked_fixture(t, root_make, root_remove);
     tcase_add_test(t, what_is_open_is_told_with_its_remedy);
     tcase_add_test(t, a_cluster_without_a_secret);
+    tcase_add_test(t, a_key_that_can_be_guessed);
     suite_add_tcase(s, t);
     SRunner *r = srunner_create(s);
     srunner_run_all(r, CK_NORMAL);
