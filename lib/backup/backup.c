@@ -14,10 +14,19 @@
 
 enum { LISTS_KEPT = 2, PAGES_BYTES = BACKUP_PIECE_BYTES + 2 * 4096, GONE_MAX = 64, SERIAL_BITS = 24 };
 
+enum { SHORT_PARTS = 16 }; /* at a file's end, that are stored anew as one */
+
+typedef struct retired { /* a part whose bytes a longer one has */
+    char key[BACKUP_KEY_BYTES];
+    uint32_t list; /* the last one that names it */
+} retired;
+
 struct cnk_backup {
     cnk_backup_options of;
     char prefix[BACKUP_PREFIX_BYTES];
     backup_stock stock;
+    retired *retired;
+    size_t retired_count, retired_capacity;
     char lists[LISTS_KEPT][BACKUP_KEY_BYTES]; /* the keys of the last ones, the newest first */
     uint32_t number;                          /* counts the stock's lists: the newest one, or the one under way */
     uint64_t serial;                          /* the greatest that a list's key has had */
@@ -25,8 +34,8 @@ struct cnk_backup {
     bool known;                               /* the stock is */
     bool swept;                               /* the store has nothing but the stock */
     bool changed;                             /* this copy is not what the last one was */
-    backup_moment moment;
-    size_t next; /* of its files; where it is empty no copy is under way */
+    bool copies;                              /* one is under way */
+    backup_moment moment; /* its files that are not stored yet. The last ones go first: the log needs them back */
     uint8_t *pages;
 };
 
@@ -103,6 +112,8 @@ static int note_leftover(void *arg, const chronik_store_object *object) {
     if (strlen(key) >= sizeof l->keys[0] || !(list || part)) return 0;
     if (part ? is_part_wanted(l->b, rest + 6) : strcmp(key, l->b->lists[0]) >= 0 || strcmp(key, l->b->lists[1]) == 0)
         return 0;
+    for (size_t i = 0; i < l->b->retired_count; i++)
+        if (strcmp(key, l->b->retired[i].key) == 0) return 0;
     memcpy(l->keys[l->count++], key, strlen(key) + 1);
     return l->count == GONE_MAX;
 }
@@ -133,6 +144,7 @@ static int look(cnk_backup *b, chronik_error *err) {
     cnk_backup_stock_free(&b->stock);
     memset(b->lists, 0, sizeof b->lists);
     b->number = 1;
+    b->retired_count = 0;
     b->swept = false;
     snprintf(prefix, sizeof prefix, "%slists/%08" PRIu32 "-n", b->prefix, b->of.recoveries);
     int rc = b->of.store->list(b->of.store_self, prefix, NULL, note_list, b, &why);
@@ -160,8 +172,25 @@ static int begin(cnk_backup *b, chronik_error *err) {
     if (BACKUP_BUG(KEY_AGAIN)) random = 0;
     b->tag = (uint64_t)b->of.recoveries << BACKUP_TAG_BITS | random >> (64 - BACKUP_TAG_BITS) | 1;
     b->number++;
-    b->next = 0;
+    b->copies = true;
     b->changed = !b->lists[0][0];
+    return 0;
+}
+
+/* A file that grows slowly gets a short part with each copy. Thousands of them would make the list long, and a recovery slow. */
+static int retire_short_parts(cnk_backup *b, backup_stored *s, uint64_t len) {
+    size_t from = s->count;
+    while (from > 0 && len - s->parts[from - 1].pos <= BACKUP_PIECE_BYTES) from--;
+    if (s->count - from < SHORT_PARTS) return 0;
+    if (cnk_array_reserve((void **)&b->retired, &b->retired_capacity, b->retired_count + s->count - from,
+                          sizeof *b->retired))
+        return CHRONIK_ENOMEM;
+    s->len = s->parts[from].pos;
+    while (s->count > from) {
+        retired *r = &b->retired[b->retired_count++];
+        cnk_backup_part_key(b->prefix, s->name, &s->parts[--s->count], r->key);
+        r->list = b->number - 1;
+    }
     return 0;
 }
 
@@ -169,6 +198,7 @@ static int begin(cnk_backup *b, chronik_error *err) {
 static int put_part(cnk_backup *b, const backup_file *f, chronik_error *err) {
     char key[BACKUP_KEY_BYTES];
     backup_stored *s = cnk_backup_stock_find(&b->stock, f->name);
+    if (s && s->len < f->len && retire_short_parts(b, s, f->len)) return CHRONIK_ENOMEM;
     backup_part part = {.pos = s ? s->len : 0, .tag = b->tag};
     const uint8_t *bytes;
     if (s && s->list + 1 < b->number) b->changed = true;
@@ -201,6 +231,11 @@ static int remove_file(cnk_backup *b, backup_stored *f, chronik_error *err) {
 static int clean(cnk_backup *b, const char *old_list, chronik_error *err) {
     int rc = old_list[0] ? b->of.store->remove(b->of.store_self, old_list, err) : 0;
     backup_stored *gone = NULL;
+    for (size_t i = b->retired_count; !rc && i-- > 0;) {
+        if (b->retired[i].list + LISTS_KEPT > b->number) continue;
+        rc = b->of.store->remove(b->of.store_self, b->retired[i].key, err);
+        b->retired[i] = b->retired[--b->retired_count];
+    }
     do {
         size_t it = 0;
         while (!rc && (gone = cnk_map_next(&b->stock.files, &it)) != NULL && gone->list + LISTS_KEPT > b->number) {
@@ -219,6 +254,7 @@ static bool is_same(const cnk_backup *b) {
 }
 
 static void let_go(cnk_backup *b) {
+    b->copies = false;
     cnk_backup_moment_give(&b->moment);
     if (b->pages) cnk_pages_free(b->pages, PAGES_BYTES);
     b->pages = NULL;
@@ -262,17 +298,17 @@ static int end(cnk_backup *b, chronik_error *err) {
 
 int cnk_backup_step(cnk_backup *b, chronik_error *err) {
     int rc = 0;
-    if (b->moment.count == 0) {
+    if (!b->copies) {
         rc = begin(b, err);
-    } else if (b->next < b->moment.count) {
-        rc = put_part(b, &b->moment.files[b->next], err);
-        if (rc == 0) b->next++;
+    } else if (b->moment.count > 0) {
+        rc = put_part(b, &b->moment.files[b->moment.count - 1], err);
+        if (rc == 0) cnk_backup_moment_drop(&b->moment);
     } else {
         rc = end(b, err);
         if (rc == 0) return 0;
     }
     if (rc >= 0) return 1;
-    if (rc != CHRONIK_EAGAIN || b->moment.count > 0) b->known = false;
+    if (rc != CHRONIK_EAGAIN || b->copies) b->known = false;
     let_go(b);
     return rc;
 }
@@ -296,5 +332,6 @@ void cnk_backup_free(cnk_backup *b) {
     if (!b) return;
     let_go(b);
     cnk_backup_stock_free(&b->stock);
+    cnk_free(b->retired);
     cnk_free(b);
 }

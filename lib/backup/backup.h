@@ -80,6 +80,8 @@ typedef struct cnk_backup_result {
     uint64_t files, bytes;
 } cnk_backup_result;
 
+/* Deletes the files in wal/ and packs/ of the directory, which an earlier try has left. */
+int cnk_backup_empty(const chronik_io *io, const char *dir, chronik_error *err);
 /* Makes wal/ and packs/ in a directory that has neither, durable when this returns. ECORRUPT: a part is damaged or missing. */
 int cnk_backup_restore(const chronik_io *io, const char *dir, const chronik_store_ops *store, void *store_self,
                        const cnk_backup_copy *copy, chronik_error *err, cnk_backup_result *ret_result);
@@ -103,7 +105,12 @@ enum cnk_backup_bug {
     CNK_BACKUP_BUG_SWEEP_FIRST,    /* leftovers are deleted before there is a newer list than any that may name them */
     CNK_BACKUP_BUG_BY_TIME,        /* the newest list is the one that has arrived last */
     CNK_BACKUP_BUG_CLAIM_IGNORED,  /* a node goes on storing although it has been recovered elsewhere */
-    CNK_BACKUP_BUG_MIRROR_GAP      /* a pack is left out although no segment has all of it */
+    CNK_BACKUP_BUG_MIRROR_GAP,     /* a pack is left out although no segment has all of it */
+    CNK_BACKUP_BUG_CLAIM_NOT_OURS, /* the owner's own object is taken for another's, where the first answer was lost */
+    /* of segments, for unit tests */
+    CNK_BACKUP_BUG_DELETES_EARLY, /* an object is deleted before the log has dropped it for good */
+    CNK_BACKUP_BUG_NOT_STABLE,    /* records of open transactions are uploaded */
+    CNK_BACKUP_BUG_OLD_TERM       /* the upload of an earlier term is recorded */
 };
 extern enum cnk_backup_bug cnk_backup_bug;
 #define BACKUP_BUG(b) (cnk_backup_bug == CNK_BACKUP_BUG_##b)

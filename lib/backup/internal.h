@@ -32,6 +32,7 @@ typedef struct backup_moment {
 
 /* EAGAIN without a sentence: it was no moment for it. */
 int cnk_backup_moment_take(backup_moment *m, chronik_error *err);
+void cnk_backup_moment_drop(backup_moment *m); /* gives back the last file */
 void cnk_backup_moment_give(backup_moment *m);
 /* `pages` has room for BACKUP_PIECE_BYTES and two pages. *ret_bytes: in there, or elsewhere. */
 int cnk_backup_file_read(const backup_moment *m, const backup_file *f, uint64_t pos, size_t len, uint8_t *pages,

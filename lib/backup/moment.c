@@ -21,16 +21,18 @@ static backup_file *add(backup_moment *m, const char *kind, const char *name, ui
     return f;
 }
 
+void cnk_backup_moment_drop(backup_moment *m) {
+    const backup_file *f = &m->files[--m->count];
+    if (f->log) cnk_wal_file_unpin(f->log);
+    if (f->pack && !f->borrowed) cnk_tier_pack_give(m->of->tier, f->pack);
+    m->of->io->disk_ops->close(m->of->io->disk, f->handle);
+}
+
 void cnk_backup_moment_give(backup_moment *m) {
-    for (size_t i = 0; i < m->count; i++) {
-        const backup_file *f = &m->files[i];
-        if (f->log) cnk_wal_file_unpin(f->log);
-        if (f->pack && !f->borrowed) cnk_tier_pack_give(m->of->tier, f->pack);
-        m->of->io->disk_ops->close(m->of->io->disk, f->handle);
-    }
+    while (m->count > 0) cnk_backup_moment_drop(m);
     cnk_free(m->files);
     m->files = NULL;
-    m->count = m->capacity = 0;
+    m->capacity = 0;
 }
 
 /* ---- files that are replaced, and never changed ---------------------------------------------------------------------- */

@@ -184,6 +184,28 @@ static int sync_directories(const chronik_io *io, const char *dir, chronik_error
     return rc;
 }
 
+static int first_name(void *arg, const char *name) {
+    snprintf(arg, PATH_BYTES, "%s", name);
+    return 1;
+}
+
+static int empty(const chronik_io *io, const char *parent, const char *name, chronik_error *err) {
+    char dir[PATH_BYTES], path[2 * PATH_BYTES], found[PATH_BYTES];
+    snprintf(dir, sizeof dir, "%s/%s", parent, name);
+    int rc;
+    while ((rc = io->disk_ops->list(io->disk, dir, first_name, found, NULL)) > 0) {
+        snprintf(path, sizeof path, "%s/%s", dir, found);
+        rc = io->disk_ops->unlink(io->disk, path, err);
+        if (rc) return rc;
+    }
+    return rc == CHRONIK_ENOTFOUND ? 0 : rc;
+}
+
+int cnk_backup_empty(const chronik_io *io, const char *dir, chronik_error *err) {
+    const int rc = empty(io, dir, "wal", err);
+    return rc ? rc : empty(io, dir, "packs", err);
+}
+
 /* ---- the whole -------------------------------------------------------------------------------------------------------- */
 
 static int run(const chronik_io *io, const char *dir, const chronik_store_ops *store, void *self,

@@ -110,8 +110,7 @@ static int claim(const task *k, chronik_error *err) {
     if (now_ns < atomic_load(&broker->store_ours_ns)) return 0;
     int rc =
         cnk_backup_claim(o->store, o->store_self, &k->cluster_id, broker->nodes ? NULL : &o->directory_id, err, NULL);
-    if (rc == 0 && !broker->nodes)
-        rc = cnk_backup_superseded(o->store, o->store_self, &o->directory_id, o->recoveries, err);
+    if (rc == 0) rc = cnk_backup_superseded(o->store, o->store_self, &o->directory_id, o->recoveries, err);
     if (rc == 0) atomic_store(&broker->store_ours_ns, now_ns + OURS_NS);
     return rc;
 }
@@ -192,7 +191,7 @@ static task *begin(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic
 
 static void recorded(task *k, cnk_partition *p) {
     const bool leads = p && !p->gone && p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER &&
-                       cnk_replica_term(p->replica) == k->upload.term;
+                       (cnk_replica_term(p->replica) == k->upload.term || BACKUP_BUG(OLD_TERM));
     k->code = leads ? cnk_manifest_record(&p->manifest, k->shard->broker->options.tier, p->replica, &k->name,
                                           &k->upload.segment)
                     : CHRONIK_ENOTLEADER;
@@ -292,34 +291,46 @@ static uint64_t segment_bytes(const cnk_archive *a) {
     return bytes < SEGMENT_MIN ? SEGMENT_MIN : bytes > SEGMENT_MAX ? SEGMENT_MAX : bytes;
 }
 
+/* A full list would ignore the segment, and the same records would be uploaded again and again. A damaged replica may lack records that the
+ * others have. Its segments would pass them over, and a new replica copies only what is behind the last segment. */
+static bool may_upload(const cnk_archive *a, const cnk_partition *p) {
+    if (p->manifest && p->manifest->count >= CNK_MANIFEST_SEGMENTS_MAX) return false;
+    return cnk_replica_config_of(p->replica)->new_.count == 1 ||
+           !(p->damaged || cnk_tier_stream_damaged(a->shard->broker->options.tier, p->stream));
+}
+
 static void upload(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
     const cnk_broker_options *o = &a->shard->broker->options;
     const uint64_t next = cnk_manifest_next(p->manifest), enough = segment_bytes(a);
     const cnk_tier_pending pending = cnk_tier_pending_of(o->tier, p->stream, next);
     a->seen += pending.bytes > 0;
     if (pending.bytes == 0 || (pending.bytes < enough && !pending.presses)) return;
-    if (!cnk_feature_ready(a->shard, CNK_FEATURE_SEGMENTS)) return;
+    if (!may_upload(a, p) || !cnk_feature_ready(a->shard, CNK_FEATURE_SEGMENTS)) return;
     task *k = begin(a, p, topic, UPLOAD);
     if (k == NULL) return;
-    k->upload = (cnk_tier_upload){.store = o->store,
-                                  .store_self = o->store_self,
-                                  .group = p->stream,
-                                  .first_index = next,
-                                  .end = cnk_log_last_stable(cnk_replica_log(p->replica)),
-                                  .bytes_max = enough,
-                                  .term = cnk_replica_term(p->replica),
-                                  .key = make_key,
-                                  .arg = k};
+    k->upload =
+        (cnk_tier_upload){.store = o->store,
+                          .store_self = o->store_self,
+                          .group = p->stream,
+                          .first_index = next,
+                          .end = BACKUP_BUG(NOT_STABLE) ? INT64_MAX : cnk_log_last_stable(cnk_replica_log(p->replica)),
+                          .bytes_max = enough,
+                          .term = cnk_replica_term(p->replica),
+                          .key = make_key,
+                          .arg = k};
     submit(k);
 }
 
 /* Segments of which no entry is wanted any more. */
-static bool drop_due(cnk_archive *a, cnk_partition *p) {
+static bool drop_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
     cnk_manifest *m = p->manifest;
     const uint64_t first = cnk_replica_first_index(p->replica);
     size_t n = 0;
     while (m && n < m->count && m->segments[n].entry == 0 && m->segments[n].segment.section.last_index < first) n++;
     if (n == 0) return false;
+    task *k = BACKUP_BUG(DELETES_EARLY) ? begin(a, p, topic, DELETE) : NULL;
+    if (k) cnk_manifest_key(&m->name, &m->segments[0].segment, k->keys[k->count++]);
+    if (k) submit(k);
     (void)cnk_manifest_drop(m, p->replica, m->segments[n - 1].segment.section.last_index + 1,
                             cnk_shard_wall_ms(a->shard)); /* else with the next round */
     return true;
@@ -361,7 +372,7 @@ static void look(cnk_archive *a, cnk_partition *p) {
     }
     let_go(a, p, &topic->settings);
     if (cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER || cnk_manifest_busy(p->manifest)) return;
-    if (drop_due(a, p) || delete_due(a, p, topic)) return;
+    if (drop_due(a, p, topic) || delete_due(a, p, topic)) return;
     if (topic->settings.stored) upload(a, p, topic);
 }
 

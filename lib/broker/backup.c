@@ -3,6 +3,7 @@
  *
  * Owner: shard 0's thread; `backup` is the job's while one is under way. */
 #include <stdio.h>
+#include <time.h>
 
 #include "backup/backup.h"
 #include "base/mem.h"
@@ -33,12 +34,12 @@ static void on_due(cnk_deadline *deadline);
 int cnk_copier_new(cnk_broker *broker) {
     const cnk_broker_options *o = &broker->options;
     cnk_copier *c = NULL;
-    if (o->store == NULL || o->backup_ms == 0 || o->nodes.count > 0 || o->tier == NULL) return 0;
+    if (o->store == NULL || o->backup_ms == 0 || o->tier == NULL) return 0;
     const cnk_backup_options options = {.io = broker->io,
                                         .wal = broker->wal,
                                         .tier = o->tier,
                                         .wal_dir = o->wal_dir,
-                                        .identity = o->identity,
+                                        .identity = o->nodes.count > 0 ? NULL : o->identity,
                                         .store = o->store,
                                         .store_self = o->store_self,
                                         .directory_id = o->directory_id,
@@ -68,7 +69,33 @@ static void due_in(cnk_copier *c, int64_t ms) {
         cnk_shard_retry_later(shard);
 }
 
+/* At the first start after a recovery. The batches that leave out offsets show it, and are not committed yet. */
+static void tell_topic(cnk_broker *broker, const cnk_meta_topic *topic) {
+    int64_t offsets = 0, newest_ms = -1, at;
+    char when[64] = "";
+    bool leaps = false;
+    struct tm utc;
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        const uint64_t stream = topic->partitions[i].stream;
+        const cnk_partition *p = cnk_shard_partition(cnk_shard_owner(broker, stream), stream);
+        const cnk_log *log = p && p->replica ? cnk_replica_log(p->replica) : NULL;
+        if (!log) continue;
+        leaps |= cnk_log_end(log) - cnk_log_high_watermark(log) >= CNK_BACKUP_LEAP;
+        offsets += cnk_log_high_watermark(log) - cnk_log_start(log);
+        if (cnk_log_max_timestamp(log, &at) > newest_ms) newest_ms = cnk_log_max_timestamp(log, &at);
+    }
+    if (!leaps) return;
+    const time_t seconds = (time_t)(newest_ms / 1000);
+    if (newest_ms >= 0 && gmtime_r(&seconds, &utc))
+        strftime(when, sizeof when, ", the newest record of %Y-%m-%d %H:%M:%S UTC", &utc);
+    cnk_shard_notice(&broker->shards[0], 0, "recovered topic %s: %d partitions, %lld offsets%s", topic->name,
+                     (int)topic->partition_count, (long long)offsets, when);
+}
+
 void cnk_copier_start(cnk_broker *broker) {
+    const cnk_meta_image *image = broker->shards[0].image;
+    for (size_t t = 0; t < image->topic_count && broker->options.recoveries > 0; t++)
+        tell_topic(broker, image->by_name[t]);
     if (broker->copier) due_in(broker->copier, broker->options.backup_ms);
 }
 
@@ -116,7 +143,8 @@ static int64_t step(chronik_job *job) {
     }
     if (!c->claimed) {
         const cnk_broker_options *o = &c->shard->broker->options;
-        c->code = cnk_backup_claim(o->store, o->store_self, &c->cluster_id, &o->directory_id, &c->error, NULL);
+        const cnk_uuid *single = o->nodes.count > 0 ? NULL : &o->directory_id;
+        c->code = cnk_backup_claim(o->store, o->store_self, &c->cluster_id, single, &c->error, NULL);
         if (c->code) return CHRONIK_JOB_DONE;
         c->claimed = true;
     }
@@ -151,6 +179,10 @@ static void on_due(cnk_deadline *deadline) {
     const chronik_io *io = c->shard->broker->io;
     if (c->shard->stopping || c->shard->fenced) return;
     c->cluster_id = c->shard->image->cluster_id;
+    if (cnk_uuid_is_zero(&c->cluster_id)) { /* the node has no metadata yet */
+        due_in(c, SOON_MS);
+        return;
+    }
     c->claimed = false;
     c->begun_ms = cnk_shard_wall_ms(c->shard);
     c->error = (chronik_error)CHRONIK_ERROR_INIT;

@@ -11,9 +11,11 @@
       "Old records go there, and are read from there.")                                                               \
     X(STORE_LOCAL, STORAGE, "object.store.local.bytes", BYTES, "0", 0, CNK_INT64_MAX, "", 0, "",                      \
       "Disk space for old records that are in the object store as well. 0: half of the file system.")                 \
+    X(STORE_RATE, STORAGE, "object.store.upload.rate", BYTES, "0", 0, CNK_INT64_MAX, "", 0, "",                       \
+      "Bytes that a node uploads in a second, at most; a limit below 100 KB counts as 100 KB. 0: no limit.")          \
     X(STORE_BACKUP, STORAGE, "object.store.backup.ms", MS, "1m", 0, CNK_INT32_MAX, "", 0, "",                        \
-      "How often the data directory is copied to the object store, so that a lost node can be made anew: see "       \
-      "recover.from. 0: never. A cluster's nodes are not copied.")                                                    \
+      "How often the data directory is copied to the object store, so that a lost node or cluster can be made anew: see "       \
+      "recover.from. 0: never.")                                                    \
     X(RECOVER_FROM, STORAGE, "recover.from", TEXT, "", 0, 4000, "url", 0, "",                                         \
       "An object store: an empty data directory is made from the newest copy there. One with data is left as it is.") \
     X(LOCAL_STORAGE_PATH, STORAGE, "local.storage.path", TEXT, "./data", 1, 4000, "path", 0, "LOCAL_STORAGE_PATH",\

@@ -79,10 +79,8 @@ int cnk_node_backup_get(node_http_request *r) {
 int cnk_node_backup_post(node_http_request *r) {
     const int64_t now_ms = cnk_node_wall_ms();
     if (!cnk_broker_copy_now(r->node->broker))
-        return refuse(
-            r, 409,
-            "the data directory is not copied: that needs object.store.url, object.store.backup.ms, and a single "
-            "node");
+        return refuse(r, 409,
+                      "the data directory is not copied: that needs object.store.url and object.store.backup.ms");
     cnk_node_putf(r->body, "{\"since\":%" PRId64 "}\n", now_ms);
     return 202;
 }

@@ -1,27 +1,18 @@
 /* A data directory from the object store: recover.from.
  *
- *     lock ─► `recovering` ─► wal/ and packs/ (lib/backup) ─► `identity` ─► `recovering` goes
+ *     lock ─► `recovering` ─► wal/ and packs/ (lib/backup; of a cluster: recover_cluster.c) ─► `identity` ─► `recovering` goes
  *
  * Crash rule: while `recovering` is there and `identity` is not, the next try deletes what there is, and begins anew. */
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
-#include "backup/backup.h"
 #include "base/error.h"
 #include "base/mem.h"
-#include "node/internal.h"
-#include "store/store.h"
-
-enum { PATH_BYTES = 4200 };
+#include "node/recover.h"
 
 typedef struct directory {
-    const chronik_io *io;
-    const cnk_conf *conf;
-    const char *path;
-    chronik_node *node; /* whose log is told; NULL: `line` is */
-    void (*line)(void *arg, const char *text);
-    void *arg;
+    cnk_recovery r;
+    chronik_node *node; /* that starts; NULL: none does */
     bool identity, data, recovering;
 } directory;
 
@@ -33,122 +24,141 @@ static int note_name(void *arg, const char *name) {
     return 0;
 }
 
-static int first_name(void *arg, const char *name) {
-    snprintf(arg, PATH_BYTES, "%s", name);
-    return 1;
-}
-
-/* What an earlier try has left. */
-static int empty(const directory *d, const char *name, chronik_error *err) {
-    char dir[PATH_BYTES + 8], path[2 * PATH_BYTES + 16], found[PATH_BYTES];
-    snprintf(dir, sizeof dir, "%s/%s", d->path, name);
-    int rc;
-    while ((rc = d->io->disk_ops->list(d->io->disk, dir, first_name, found, NULL)) > 0) {
-        snprintf(path, sizeof path, "%s/%s", dir, found);
-        rc = d->io->disk_ops->unlink(d->io->disk, path, err);
-        if (rc) return rc;
+/* The data directory's name may be new, and so may those above it. These may be unreadable, and are old then. */
+static int sync_names(const cnk_recovery *r, chronik_error *err) {
+    char part[RECOVER_PATH_BYTES];
+    int rc = r->io->disk_ops->sync_dir(r->io->disk, r->path[0] == '/' ? "/" : ".", err);
+    for (size_t i = 1; r->path[i] && r->path[i + 1]; i++) {
+        if (r->path[i] != '/' || r->path[i + 1] == '/') continue;
+        snprintf(part, sizeof part, "%.*s", (int)i, r->path);
+        rc = r->io->disk_ops->sync_dir(r->io->disk, part, err);
     }
-    return rc == CHRONIK_ENOTFOUND ? 0 : rc;
+    return rc;
 }
 
-static int begin(const directory *d, chronik_error *err) {
-    char path[PATH_BYTES + 16];
+static int begin(const cnk_recovery *r, chronik_error *err) {
+    char path[RECOVER_PATH_BYTES + 16];
     chronik_file *file = NULL;
-    snprintf(path, sizeof path, "%s/" CNK_DIRECTORY_RECOVERING, d->path);
-    int rc = d->io->disk_ops->open(d->io->disk, path, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE, err, &file);
-    d->io->disk_ops->close(d->io->disk, file);
-    if (!rc) rc = d->io->disk_ops->sync_dir(d->io->disk, d->path, err);
-    if (!rc) rc = empty(d, "wal", err);
-    return rc ? rc : empty(d, "packs", err);
+    snprintf(path, sizeof path, "%s/" CNK_DIRECTORY_RECOVERING, r->path);
+    int rc = r->io->disk_ops->open(r->io->disk, path, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE, err, &file);
+    r->io->disk_ops->close(r->io->disk, file);
+    if (!rc) rc = r->io->disk_ops->sync_dir(r->io->disk, r->path, err);
+    if (!rc) rc = sync_names(r, err);
+    return rc ? rc : cnk_backup_empty(r->io, r->path, err);
 }
 
-static void end(const directory *d) {
-    char path[PATH_BYTES + 16];
-    snprintf(path, sizeof path, "%s/" CNK_DIRECTORY_RECOVERING, d->path);
-    (void)d->io->disk_ops->unlink(d->io->disk, path, NULL); /* else it is ignored */
+static void end(const cnk_recovery *r) {
+    char path[RECOVER_PATH_BYTES + 16];
+    snprintf(path, sizeof path, "%s/" CNK_DIRECTORY_RECOVERING, r->path);
+    (void)r->io->disk_ops->unlink(r->io->disk, path, NULL); /* else it is ignored */
+    (void)r->io->disk_ops->sync_dir(r->io->disk, r->path, NULL);
 }
 
-const char *cnk_node_time_text(int64_t ms, char ret_text[CNK_TIME_TEXT]) {
-    const time_t seconds = (time_t)(ms / 1000);
-    struct tm utc;
-    strftime(ret_text, CNK_TIME_TEXT, "%Y-%m-%d %H:%M:%S UTC", gmtime_r(&seconds, &utc));
-    return ret_text;
+static void tell(const cnk_recovery *r, const char *url, bool cluster, const cnk_backup_result *result) {
+    char when[CNK_TIME_TEXT], text[RECOVER_PATH_BYTES + 400];
+    snprintf(text, sizeof text,
+             "the data directory has been recovered from %s: %llu files, %llu MB, as of %s. What was stored later is "
+             "lost. %s",
+             url, (unsigned long long)result->files, (unsigned long long)((result->bytes + 999999) / 1000000),
+             cnk_node_time_text(r->copies.at->made_ms, when),
+             cluster ? "The old nodes must not run any more. This single node has all partitions of the cluster; "
+                       "chronik-recovery(7) says how to add others"
+                     : "The node that made the copy must not run any more");
+    r->line(r->arg, text);
 }
 
-static void tell(const directory *d, const char *url, const cnk_backup_copy *copy, const cnk_backup_result *result) {
-    char when[CNK_TIME_TEXT], text[PATH_BYTES + 256];
-    snprintf(
-        text, sizeof text,
-        "the data directory has been recovered from %s: %llu files, %llu MB, as of %s. What was stored later is lost. "
-        "The node that made the copy must not run any more",
-        url, (unsigned long long)result->files, (unsigned long long)((result->bytes + 999999) / 1000000),
-        cnk_node_time_text(copy->made_ms, when));
-    if (d->node)
-        cnk_node_log(d->node, CHRONIK_LOG_WARN, "%s", text);
-    else
-        d->line(d->arg, text);
+/* Reads all lists, before anything is changed. */
+static int has_cluster(const cnk_recovery *r, chronik_error *err, bool *ret_has) {
+    int rc = 0;
+    for (size_t i = 0; !rc && i < r->copies.listed; i++) {
+        cnk_backup_result result;
+        rc = cnk_backup_look(r->store.ops, r->store.self, &r->copies.at[i], false, err, &result);
+        *ret_has |= !rc && !result.single;
+    }
+    return rc;
 }
 
-static int recover(const directory *d, const char *url, chronik_error *err) {
+/* A node that has only lost its disk, and has recover.from among its options, must not take the store from a living cluster. */
+static int check_alone(const directory *d, chronik_error *err) {
+    if (!d->node || d->node->peer_count == 0) return 0;
+    return cnk_error(err, CHRONIK_EINVAL, 0,
+                     "it has a cluster's copies, and cluster.peers is set. If all nodes are lost, recover on one of "
+                     "them without cluster.peers. To join the others, start without recover.from");
+}
+
+static int restore(cnk_recovery *r, bool cluster, chronik_error *err, cnk_backup_result *ret_result) {
+    const chronik_store_ops *store = r->store.ops;
+    int rc = begin(r, err);
+    if (!rc)
+        rc = cnk_backup_supersede(store, r->store.self, r->copies.at, cluster ? r->copies.count : 1, err,
+                                  &r->recoveries);
+    if (!rc) rc = cnk_backup_find(store, r->store.self, &r->copies, err);
+    if (!rc)
+        rc = cluster ? cnk_recovery_rebuild(r, err, ret_result)
+                     : cnk_backup_restore(r->io, r->path, store, r->store.self, r->copies.at, err, ret_result);
+    if (!rc) rc = cnk_directory_recovered(r->io, r->path, ret_result->identity, r->recoveries, err);
+    if (!rc) end(r);
+    return rc;
+}
+
+static int recover(directory *d, const char *url, chronik_error *err) {
+    cnk_recovery *r = &d->r;
     chronik_error why = CHRONIK_ERROR_INIT;
     cnk_store_options options;
-    cnk_store store = {0};
-    cnk_backup_copies copies = {0};
     cnk_backup_result result;
-    uint32_t recoveries = 0;
-    cnk_store_options_of(d->conf, &options);
-    int rc = cnk_store_open(url, &options, &why, &store);
-    if (!rc) rc = cnk_backup_find(store.ops, store.self, &copies, &why);
-    if (!rc) rc = cnk_backup_look(store.ops, store.self, copies.at, false, &why, &result);
+    bool cluster = false;
+    cnk_store_options_of(r->conf, &options);
+    int rc = cnk_store_open(url, &options, &why, &r->store);
+    if (!rc) rc = cnk_backup_find(r->store.ops, r->store.self, &r->copies, &why);
+    if (!rc) rc = has_cluster(r, &why, &cluster);
+    if (!rc && cluster) rc = check_alone(d, &why);
     if (!rc && d->node) cnk_node_log(d->node, CHRONIK_LOG_INFO, "recovering the data directory from %s", url);
-    if (!rc) rc = begin(d, &why);
-    if (!rc) rc = cnk_backup_supersede(store.ops, store.self, copies.at, 1, &why, &recoveries);
-    if (!rc) rc = cnk_backup_find(store.ops, store.self, &copies, &why);
-    if (!rc) rc = cnk_backup_restore(d->io, d->path, store.ops, store.self, copies.at, &why, &result);
-    if (!rc) rc = cnk_directory_recovered(d->io, d->path, result.identity, recoveries, &why);
-    cnk_store_close(&store);
-    if (!rc) end(d);
-    if (!rc) tell(d, url, copies.at, &result);
-    cnk_free(copies.at);
+    if (!rc) rc = restore(r, cluster, &why, &result);
+    if (!rc) tell(r, url, cluster, &result);
+    cnk_store_close(&r->store);
+    cnk_free(r->copies.at);
     return rc ? cnk_error(err, rc, 0, "nothing can be recovered from %s: %s", url, why.text) : 0;
 }
 
 static bool has_data(const directory *d) { return d->identity || (d->data && !d->recovering); }
 
 static int recover_if_empty(directory *d, const char *url, chronik_error *err) {
+    const chronik_io *io = d->r.io;
     chronik_file *lock = NULL;
-    d->path = cnk_conf_text(d->conf, CNK_CONF_DATA_DIR);
-    int rc = cnk_directory_lock(d->io, d->path, err, &lock);
+    d->r.path = cnk_conf_text(d->r.conf, CNK_CONF_DATA_DIR);
+    int rc = cnk_directory_lock(io, d->r.path, err, &lock);
     if (rc) return rc;
-    rc = d->io->disk_ops->list(d->io->disk, d->path, note_name, d, err);
+    rc = io->disk_ops->list(io->disk, d->r.path, note_name, d, err);
     if (!rc && !has_data(d)) rc = recover(d, url, err);
-    d->io->disk_ops->close(d->io->disk, lock);
+    io->disk_ops->close(io->disk, lock);
     return rc;
 }
+
+static void log_line(void *arg, const char *text) { cnk_node_log(arg, CHRONIK_LOG_WARN, "%s", text); }
 
 /* With data but no identity, the start says what is wrong. */
 int cnk_node_recover(chronik_node *node, chronik_error *err) {
     const char *url = cnk_conf_text(node->conf, CNK_CONF_RECOVER_FROM);
-    directory d = {.io = node->io, .conf = node->conf, .node = node};
+    directory d = {.r = {.io = node->io, .conf = node->conf, .line = log_line, .arg = node}, .node = node};
     const int rc = url[0] ? recover_if_empty(&d, url, err) : 0;
     if (!rc && d.identity)
-        cnk_node_log(node, CHRONIK_LOG_INFO, "%s has data, so nothing is recovered from %s", d.path, url);
+        cnk_node_log(node, CHRONIK_LOG_INFO, "%s has data, so nothing is recovered from %s", d.r.path, url);
     return rc;
 }
 
 int chronik_store_restore(const chronik_config *config, const char *url, void (*line)(void *arg, const char *text),
                           void *arg, chronik_error *err) {
-    char configured[PATH_BYTES];
+    char configured[RECOVER_PATH_BYTES];
     chronik_io *io = NULL;
     if (!config || !line) return cnk_error(err, CHRONIK_EINVAL, 0, "a config and a function for lines are needed");
-    directory d = {.conf = cnk_config_conf(config), .line = line, .arg = arg};
-    if (!url && (!cnk_store_wanted(d.conf) || cnk_store_url_of(d.conf, configured, sizeof configured)))
+    directory d = {.r = {.conf = cnk_config_conf(config), .line = line, .arg = arg}};
+    if (!url && (!cnk_store_wanted(d.r.conf) || cnk_store_url_of(d.r.conf, configured, sizeof configured)))
         return cnk_error(err, CHRONIK_EINVAL, 0, "name the object store that has the copy");
     int rc = chronik_io_posix_new(NULL, err, &io);
-    d.io = io;
+    d.r.io = io;
     if (!rc) rc = recover_if_empty(&d, url ? url : configured, err);
     if (!rc && has_data(&d))
-        rc = cnk_error(err, CHRONIK_EEXIST, 0, "%s has data: restore into an empty data.dir", d.path);
+        rc = cnk_error(err, CHRONIK_EEXIST, 0, "%s has data: restore into an empty data.dir", d.r.path);
     chronik_io_posix_free(io);
     return rc;
 }

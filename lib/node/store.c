@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 
 #include "backup/backup.h"
 #include "base/error.h"
@@ -13,6 +14,13 @@
 enum { URL_BYTES = 4096, LINE_BYTES = 200, TIMEOUT_MS = 15000 }; /* who looks on wants to know soon */
 enum { READ_TIMEOUT_MS = 15000 }; /* clients wait for 30 s, and try again after an error */
 enum { START_TIMEOUT_MS = 5000 }; /* a store that is down must not keep a node down */
+
+const char *cnk_node_time_text(int64_t ms, char ret_text[CNK_TIME_TEXT]) {
+    const time_t seconds = (time_t)(ms / 1000);
+    struct tm utc;
+    strftime(ret_text, CNK_TIME_TEXT, "%Y-%m-%d %H:%M:%S UTC", gmtime_r(&seconds, &utc));
+    return ret_text;
+}
 
 static int open_to_look(const chronik_config *config, const char *url, void (*line)(void *arg, const char *text),
                         void *arg, chronik_error *err, cnk_store *ret_store) {

@@ -71,7 +71,7 @@ static int azure_open(cnk_bucket *b, chronik_error *err) {
 }
 
 static int digest_body(cnk_bucket_call *c) {
-    const chronik_store_body *body = c->body;
+    const chronik_store_body *body = cnk_pace_unpaced(c->body);
     uint8_t piece[PIECE_BYTES], md5[MD5_BYTES];
     uint32_t crc = 0;
     mbedtls_md_context_t md;

@@ -164,7 +164,9 @@ static void rest(const cnk_bucket *b, uint32_t ms) {
 /* Until it is done, refused, or out of time. An answer of 416 counts as done. The answer is to be freed if this returns 0. */
 static int try_all(cnk_bucket *b, cnk_bucket_call *c, chronik_error *err, cnk_answer *ret_answer) {
     const uint64_t bytes = (c->body ? c->body->length : 0) + c->into_len;
-    const uint32_t try_ms = b->options.timeout_ms / TRIES + (uint32_t)(bytes / 1000000 * MB_MS);
+    const uint64_t rate = c->body ? b->options.upload_bytes_per_s : 0;
+    const uint64_t paced_ms = rate ? bytes * CNK_PACE_UPLOADS * 1000 / rate : 0;
+    const uint32_t try_ms = b->options.timeout_ms / TRIES + (uint32_t)(bytes / 1000000 * MB_MS + paced_ms);
     const uint64_t end_ns = cnk_posix_now_ns() + (uint64_t)try_ms * TRIES * 1000000;
     cnk_rng rng;
     cnk_rng_seed(&rng, cnk_posix_now_ns());

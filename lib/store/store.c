@@ -31,6 +31,8 @@ static const struct service *service_of(const char *url) {
 }
 
 void cnk_store_options_of(const cnk_conf *conf, cnk_store_options *ret_options) {
+    uint64_t rate = (uint64_t)cnk_conf_int(conf, CNK_CONF_STORE_RATE);
+    if (rate > 0 && rate < CNK_STORE_RATE_MIN) rate = CNK_STORE_RATE_MIN;
     *ret_options = (cnk_store_options){.endpoint = cnk_conf_text(conf, CNK_CONF_S3_ENDPOINT),
                                        .region = cnk_conf_text(conf, CNK_CONF_S3_REGION),
                                        .ca_file = cnk_conf_text(conf, CNK_CONF_S3_CA_FILE),
@@ -66,6 +68,7 @@ void cnk_store_options_of(const cnk_conf *conf, cnk_store_options *ret_options) 
                                        .azure.metadata_endpoint = cnk_conf_text(conf, CNK_CONF_AZURE_METADATA_ENDPOINT),
                                        .azure.emulator = cnk_conf_bool(conf, CNK_CONF_AZURE_EMULATOR),
                                        .azure.metadata_disabled = cnk_conf_bool(conf, CNK_CONF_AZURE_METADATA_DISABLED),
+                                       .upload_bytes_per_s = rate,
                                        .timeout_ms = TIMEOUT_MS,
                                        .pause_min_ms = PAUSE_MIN_MS,
                                        .pause_max_ms = PAUSE_MAX_MS};
@@ -92,7 +95,7 @@ bool cnk_store_wanted(const cnk_conf *conf) {
            cnk_conf_source_of(conf, CNK_CONF_LOCAL_STORAGE_PATH) != CNK_CONF_FROM_DEFAULT;
 }
 
-int cnk_store_open(const char *url, const cnk_store_options *options, chronik_error *err, cnk_store *ret_store) {
+static int open_named(const char *url, const cnk_store_options *options, chronik_error *err, cnk_store *ret_store) {
     const struct service *s = service_of(url);
     if (s) return cnk_bucket_open(s->dialect, url + strcspn(url, ":") + 3, options, err, ret_store);
     if (strncmp(url, "file:///", 8) == 0) return cnk_store_local_open(url + 7, err, ret_store);
@@ -102,6 +105,11 @@ int cnk_store_open(const char *url, const cnk_store_options *options, chronik_er
                          "file:///directory, or a path",
                          url);
     return cnk_store_local_open(url, err, ret_store);
+}
+
+int cnk_store_open(const char *url, const cnk_store_options *options, chronik_error *err, cnk_store *ret_store) {
+    const int rc = open_named(url, options, err, ret_store);
+    return rc || options->upload_bytes_per_s == 0 ? rc : cnk_pace(ret_store, options, err);
 }
 
 void cnk_store_close(cnk_store *store) {

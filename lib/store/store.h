@@ -34,12 +34,15 @@ typedef struct cnk_store_options {
     /* What an operation and all its tries may take; one that moves many bytes has more. */
     uint32_t timeout_ms;
     uint32_t pause_min_ms, pause_max_ms; /* between tries */
+    uint64_t upload_bytes_per_s;         /* of all uploads together; 0: no limit */
     /* True: nobody waits for the store any more. What is under way ends within a second or so, with EAGAIN. May be NULL. */
     const atomic_bool *given_up;
     /* Sentences that somebody should read, each once. May be NULL; any thread. */
     void (*tell)(void *arg, const char *text);
     void *tell_arg;
 } cnk_store_options;
+
+#define CNK_STORE_RATE_MIN 100000u /* a lower limit counts as this one: connections must not stall */
 
 /* What the configuration says; its texts are the configuration's. */
 void cnk_store_options_of(const cnk_conf *conf, cnk_store_options *ret_options);

@@ -302,7 +302,7 @@ static int clean_marker(tier_job *j, const cnk_batch *batch, const uint8_t *byte
     cnk_marker marker;
     const bool ends_nothing =
         cnk_marker_read(batch, &marker) && cnk_map_remove(&r->unended, (uint64_t)batch->producer_id) == NULL;
-    if (ends_nothing && batch->base_offset < r->dead_end && !at_tail(g)) {
+    if (((ends_nothing && batch->base_offset < r->dead_end) || TIER_BUG(MARKER_BY_KEY)) && !at_tail(g)) {
         g->changed = true;
         return 0;
     }

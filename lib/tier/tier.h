@@ -334,7 +334,11 @@ enum cnk_tier_bug {
     CNK_TIER_BUG_END_GOES,          /* the last batch goes with its last record, and readers wait before it */
     /* sim_broker's */
     CNK_TIER_BUG_EVICTS_EARLY, /* records leave the disk before their segment is committed */
-    CNK_TIER_BUG_UNSEEN        /* what is recorded as a segment leaves the disk, whether the store has it or not */
+    CNK_TIER_BUG_UNSEEN,       /* what is recorded as a segment leaves the disk, whether the store has it or not */
+    /* sim_backup's */
+    CNK_TIER_BUG_EXISTS_FAILS, /* an upload whose first answer was lost counts as failed */
+    /* unit tests' */
+    CNK_TIER_BUG_MARKER_BY_KEY /* a marker goes for a later one, which has the same key */
 };
 extern enum cnk_tier_bug cnk_tier_bug;
 #endif

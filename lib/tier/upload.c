@@ -155,7 +155,7 @@ static int put(upload *u) {
             .size = sizeof object, .length = a->segment.bytes, .crc32c = crc, .read = read_body, .arg = &b};
         a->key(a->arg, &a->segment, key);
         rc = a->store->put(a->store_self, key, &object, 1, u->err);
-        if (rc == 0 || rc == CHRONIK_EEXIST) rc = verify(u, key);
+        if (rc == 0 || (rc == CHRONIK_EEXIST && !TIER_BUG(EXISTS_FAILS))) rc = verify(u, key);
     } else {
         rc = CHRONIK_ENOMEM;
     }

@@ -5,6 +5,7 @@
  *   - what follows is what was there, without a gap but the one that a recovery leaves;
  *   - nobody gets an offset, a leader epoch or a producer id that somebody had before;
  *   - the newest copy is whole at all times, although requests that have failed arrive later;
+ *   - without faults no upload and no copy fails;
  *   - the lost node, should it come back, changes nothing in the store.
  *
  *     sim_backup [--seeds N] [--from S] [--bug NAME] [--trace] [--coverage] [--keep-going]
@@ -165,6 +166,16 @@ static void check_copy(sim *t) {
         cnk_backup_look(store.ops, store.self, copies.at, true, &err, &result) != 0)
         violation(t, "the newest copy is not whole: %s", err.text);
     cnk_free(copies.at);
+}
+
+/* Answers that are lost on their first way are no failure. */
+static void check_failures(sim *t) {
+    cnk_tier_stats tier;
+    if (t->node.faulty || t->haunts || dead(t)) return;
+    cnk_tier_stats_get(t->node.tier, &tier);
+    if (tier.upload_failures > 0) violation(t, "an upload has failed without a fault");
+    if (cnk_broker_copy_failure(t->node.broker)[0])
+        violation(t, "a copy has failed without a fault: %s", cnk_broker_copy_failure(t->node.broker));
 }
 
 /* What is acknowledged by now is in the next copy that begins. */
@@ -393,6 +404,7 @@ static void work(sim *t) {
         if (!s->busy) send_next(t, s);
         sim_world_run(t->node.world, below(t, chance(t, 1, 20) ? 200 : 4) * SIM_MILLISECOND);
         note_copies(t);
+        check_failures(t);
     }
 }
 
@@ -496,11 +508,17 @@ static bool run_seed(sim_run *run) {
 
 /* ---- the program ------------------------------------------------------------------------------------------------------ */
 
-static const char *const bugs[] = {"none",      "log-first",   "old-checkpoint", "no-leap",       "offsets-again",
-                                   "key-again", "sweep-first", "by-time",        "claim-ignored", "mirror-gap",
-                                   NULL};
+static const char *const bugs[] = {
+    "none",    "log-first",     "old-checkpoint", "no-leap",        "offsets-again",  "key-again", "sweep-first",
+    "by-time", "claim-ignored", "mirror-gap",     "claim-not-ours", "412-is-failure", NULL};
 
-static void bug_set(size_t bug) { cnk_backup_bug = (enum cnk_backup_bug)bug; }
+/* The last one is the tier's. */
+static void bug_set(size_t bug) {
+    if (bug > CNK_BACKUP_BUG_CLAIM_NOT_OURS)
+        cnk_tier_bug = CNK_TIER_BUG_EXISTS_FAILS;
+    else
+        cnk_backup_bug = (enum cnk_backup_bug)bug;
+}
 
 static void print_totals(void) {
     printf("%llu records acknowledged, %llu copies, %llu recoveries and %llu that failed, with %llu records; %llu lost",

@@ -1,7 +1,9 @@
 /* Old records go to the object store, are read from there, and go from there when nobody wants them: a broker in the simulated world, with its
  * clock. */
+#include "backup/backup.h"
 #include "broker/internal.h"
 #include "broker_sim.h"
+#include "replica/internal.h"
 
 static void setup(void) {
     world_new();
@@ -155,7 +157,7 @@ START_TEST(the_places_have_offsets) {
 }
 END_TEST
 
-/* An hour after the records, and not before; what is left is still read. */
+/* An hour after the records, and not before; what is left is still read. The second turn puts a mistake back. */
 START_TEST(deleted_records_leave_the_store) {
     make();
     fill(0, 60);
@@ -163,8 +165,11 @@ START_TEST(deleted_records_leave_the_store) {
     cut_part = (cnk_delete_records_part){.route.topic = {"t", 1}, .offset = 30};
     do_it(run_cut);
     ck_assert_int_eq(cut_part.error, 0);
+    cnk_backup_bug = _i ? CNK_BACKUP_BUG_DELETES_EARLY : CNK_BACKUP_BUG_NONE;
     sim_world_run(w.sim, 3000 * SIM_SECOND);
-    ck_assert_uint_eq(objects(), before);
+    cnk_backup_bug = CNK_BACKUP_BUG_NONE;
+    ck_assert_int_eq(objects() == before, !_i);
+    if (_i) return;
     again(1);
     ck_assert_uint_eq(objects(), before);
     sim_world_run(w.sim, HOURS(1));
@@ -173,6 +178,79 @@ START_TEST(deleted_records_leave_the_store) {
     read_all(30, 60);
     again(2);
     read_all(30, 60);
+}
+END_TEST
+
+static cnk_replica *replica(void) {
+    cnk_shard *shard = cnk_broker_shard(w.broker, 0);
+    const cnk_meta_topic *t = cnk_meta_topic_by_name(cnk_shard_image(shard), "t", 1);
+    return cnk_shard_partition(shard, t->partitions[0].stream)->replica;
+}
+
+static void run_begin_transaction(void) {
+    const cnk_record_spec r = {.timestamp = now_ms(), .value = "x", .value_len = 1};
+    cnk_replica_place place;
+    cnk_batch_builder b;
+    cnk_batch batch;
+    cnk_batch_builder_init(&b, CNK_CODEC_NONE, CNK_CODEC_LEVEL_DEFAULT, 0);
+    cnk_batch_builder_producer(&b, 5, 0, 0);
+    b.attributes = CNK_BATCH_TRANSACTIONAL;
+    cnk_writer_growing(&bytes, 0);
+    ck_assert(cnk_batch_builder_add(&b, &r) == 0 && cnk_batch_builder_finish(&b, &bytes) == 0);
+    ck_assert_int_eq(cnk_batch_parse(bytes.data, bytes.len, &batch), 0);
+    ck_assert_int_eq(cnk_replica_propose_batch(replica(), &batch, -1, true, &place), 0);
+    cnk_batch_builder_free(&b);
+    cnk_writer_free(&bytes);
+    w.over = true;
+}
+
+static void run_commit(void) {
+    cnk_replica_place place;
+    ck_assert_int_eq(cnk_replica_propose_marker(replica(), &(cnk_marker){.producer_id = 5, .commit = true}, 1, &place),
+                     0);
+    w.over = true;
+}
+
+/* And so does all behind it, until it ends. The second turn puts the mistake back. */
+START_TEST(an_open_transaction_stays_here) {
+    make();
+    fill(0, 10);
+    do_it(run_begin_transaction);
+    cnk_backup_bug = _i ? CNK_BACKUP_BUG_NOT_STABLE : CNK_BACKUP_BUG_NONE;
+    fill(11, 40);
+    cnk_backup_bug = CNK_BACKUP_BUG_NONE;
+    ck_assert_int_eq(offset_of(CNK_OFFSET_LATEST_TIERED) < 10, !_i);
+    do_it(run_commit);
+    sim_world_run(w.sim, 200 * SIM_SECOND);
+    ck_assert_int_gt(offset_of(CNK_OFFSET_LATEST_TIERED), 30);
+}
+END_TEST
+
+static bool has_object(void *arg) { return (void)arg, objects() > 0; }
+static void run_next_term(void) { replica()->term++, w.over = true; }
+
+static int note_term(void *arg, const chronik_store_object *object) {
+    *(bool *)arg |= strstr(object->key, "-1-") != NULL;
+    return 0;
+}
+
+/* Others may have led in between, and uploaded the same records. The second turn puts the mistake back. */
+START_TEST(an_upload_of_an_earlier_term_is_deleted) {
+    sim_store_door door = {.store = w.store};
+    const cnk_store store = sim_store_of(&door);
+    bool old = false;
+    make();
+    ck_assert_uint_eq(cnk_replica_term(replica()), 1);
+    for (int n = 0; n < 20; n++) put(n, 5000);
+    ck_assert(sim_world_run_until(w.sim, has_object, NULL, 200 * SIM_SECOND));
+    cnk_backup_bug = _i ? CNK_BACKUP_BUG_OLD_TERM : CNK_BACKUP_BUG_NONE;
+    do_it(run_next_term);
+    sim_world_run(w.sim, 200 * SIM_SECOND);
+    cnk_backup_bug = CNK_BACKUP_BUG_NONE;
+    ck_assert_int_eq(store.ops->list(store.self, "segments/", NULL, note_term, &old, NULL), 0);
+    ck_assert_int_eq(old, _i);
+    ck_assert_uint_eq(objects(), stats().segments);
+    read_all(0, 20);
 }
 END_TEST
 
@@ -282,7 +360,9 @@ int main(void) {
     tcase_set_timeout(tc, 0);
     tcase_add_test(tc, records_are_read_from_the_store);
     tcase_add_test(tc, the_places_have_offsets);
-    tcase_add_test(tc, deleted_records_leave_the_store);
+    tcase_add_loop_test(tc, deleted_records_leave_the_store, 0, 2);
+    tcase_add_loop_test(tc, an_open_transaction_stays_here, 0, 2);
+    tcase_add_loop_test(tc, an_upload_of_an_earlier_term_is_deleted, 0, 2);
     tcase_add_loop_test(tc, a_deleted_topic_leaves_nothing, 0, 2);
     tcase_add_loop_test(tc, a_new_topic_of_the_same_name_keeps_its_objects, 0, 2);
     tcase_add_loop_test(tc, records_stay_for_ever, 0, 2);

@@ -152,6 +152,7 @@ static void transaction(int64_t producer_id, int first, int count, bool commit) 
     do_it(run_txn);
 }
 
+/* The second turn puts a mistake back. */
 START_TEST(test_markers_stay_while_they_are_needed) {
     set("min.cleanable.dirty.ratio", "0");
     set("delete.retention.ms", "86400000");
@@ -160,8 +161,11 @@ START_TEST(test_markers_stay_while_they_are_needed) {
     transaction(6, 0, 10, false);
     transaction(7, 70, 1, true);
     put(50, 1, 100);
+    cnk_tier_bug = _i ? CNK_TIER_BUG_MARKER_BY_KEY : CNK_TIER_BUG_NONE;
     sim_world_run(w.sim, HOURS(1));
-    ck_assert_int_eq(left(), 10 + 1 + 1 + 3); /* what was aborted is gone; three markers */
+    cnk_tier_bug = CNK_TIER_BUG_NONE;
+    ck_assert_int_eq(left(), 10 + 1 + 1 + (_i ? 0 : 3)); /* what was aborted is gone; three markers */
+    if (_i) return;
     for (int n = 0; n < 2; n++) {
         put(0, 10, 100);
         sim_world_run(w.sim, HOURS(1));
@@ -302,7 +306,7 @@ int main(void) {
     tcase_add_test(t, test_the_dirtiest_has_its_turn);
     tcase_add_test(t, test_lags);
     tcase_add_test(t, test_tombstones_stay_for_their_time);
-    tcase_add_test(t, test_markers_stay_while_they_are_needed);
+    tcase_add_loop_test(t, test_markers_stay_while_they_are_needed, 0, 2);
     tcase_add_test(t, test_only_topics_that_ask_for_it);
     tcase_add_test(t, test_all_at_once);
     tcase_add_test(t, test_hours);

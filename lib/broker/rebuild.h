@@ -1,0 +1,32 @@
+/* rebuild: makes one node's data directory from copies of a lost cluster's directories. lib/backup/README.md says what is chosen, and why.
+ *
+ * Everything blocks, on a thread that has a loop to itself. */
+#ifndef CNK_BROKER_REBUILD_H
+#define CNK_BROKER_REBUILD_H
+
+#include <chronik/io.h>
+
+#include "replica/replica.h"
+
+#define CNK_REBUILD_SOURCES_MAX 64u
+
+typedef struct cnk_rebuild_options {
+    const chronik_io *io;
+    const chronik_io *objects; /* as the tier has it */
+    const chronik_loop *loop;
+    void (*wait)(void *arg, bool (*is_over)(void *what), void *what); /* runs the loop until then */
+    void (*line)(void *arg, const char *text);                        /* what an operator should know */
+    void *arg;
+    const char *dir; /* gets wal/ and packs/ */
+    const char *const
+        *sources; /* restored directories, which are changed. The first one with metadata names the cluster */
+    size_t source_count;
+    cnk_voter self;
+    uint32_t recoveries; /* with this one */
+    int64_t now_ms;
+} cnk_rebuild_options;
+
+/* Durable when it returns 0. After a failure or a crash, all directories are garbage. */
+int cnk_rebuild(const cnk_rebuild_options *options, chronik_error *err, cnk_uuid *ret_cluster_id);
+
+#endif
