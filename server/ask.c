@@ -35,7 +35,7 @@ static void find_key(const chronik_config *config, char key[1024]) {
     fclose(f);
 }
 
-static int connect_to(const char *host, const char *port) {
+int ask_connect(const char *host, const char *port) {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;
     int fd = -1;
     if (getaddrinfo(host, port, &hints, &found)) return -1;
@@ -101,7 +101,7 @@ static char *exchange(const chronik_config *config, const char *host, const char
                       char *why) {
     char *answer = NULL;
     if (ask_carrier) return ask_carrier(host, port, request, why);
-    int fd = connect_to(host, port);
+    int fd = ask_connect(host, port);
     if (fd >= 0 && ask_tls_wanted(config, fd))
         answer = ask_tls_exchange(config, fd, host, request, why);
     else if (fd < 0 || !send_all(fd, request, strlen(request)) || !(answer = ask_receive_all(receive_plain, &fd)))

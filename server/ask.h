@@ -30,6 +30,7 @@ extern const char
     *ask_login; /* the value of Authorization, which stands in for the key where there is none; NULL: none */
 /* Calls `receive` until it returns 0 or less. All that has come, with a NUL behind it, to be freed; NULL: no memory. */
 char *ask_receive_all(ssize_t (*receive)(void *arg, char *to, size_t len), void *arg);
-bool ask_stays_here(int fd); /* both ends of the connection have the same address */
+int ask_connect(const char *host, const char *port); /* a socket, or -1 */
+bool ask_stays_here(int fd);                         /* both ends of the connection have the same address */
 
 #endif

@@ -398,7 +398,7 @@ static void print_line(void *arg, const char *text) {
     puts(text);
 }
 
-static int fsck(const daemon_state *d, const char *how) {
+static int fsck(const daemon_state *d, const char *how, bool anyway) {
     chronik_error err = CHRONIK_ERROR_INIT;
     unsigned flags = 0;
     if (how && strcmp(how, "cut") == 0)
@@ -407,6 +407,7 @@ static int fsck(const daemon_state *d, const char *how) {
         flags = CHRONIK_FSCK_QUARANTINE;
     else if (how)
         return usage("fsck knows 'cut' and 'quarantine'");
+    if (anyway) flags |= CHRONIK_FSCK_ANYWAY;
     int rc = chronik_fsck(chronik_config_get(d->config, "data.dir"), flags, print_line, NULL, &err);
     if (rc) fprintf(stderr, "chronikd: %s\n", err.text[0] ? err.text : chronik_strerror(rc));
     return rc ? EXIT_START : EXIT_OK;
@@ -452,8 +453,8 @@ int main(int argc, char **argv) {
     }
     if (is_chronik_backup(argv[0]))
         code = backup(d.config, words - 1, argv + 1);
-    else if (strcmp(command, "fsck") == 0 && words <= 3)
-        code = fsck(&d, words > 2 ? argv[2] : NULL);
+    else if (strcmp(command, "fsck") == 0 && (words <= 3 || (words == 4 && strcmp(argv[3], "anyway") == 0)))
+        code = fsck(&d, words > 2 ? argv[2] : NULL, words == 4);
     else if (strcmp(command, "config") == 0 && words == 2)
         code = print_config(&d);
     else if (strcmp(command, "compact") == 0)

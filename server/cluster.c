@@ -2,6 +2,7 @@
  *
  *     cluster [status]          the nodes, who waits to be let in, and partitions that want attention
  *     cluster add-node ID|HOST… new nodes, which wait with empty data directories
+ *                               on a single node: it becomes the first of a cluster, and goes on serving
  *     cluster replace-node ID   likewise, in the place of one that has lost its disk
  *     cluster remove-node ID    others get the node's partitions, then it is gone
  *     cluster rebalance         all nodes get their share of the partitions
@@ -11,9 +12,15 @@
 #include "cluster.h"
 #include "ask.h"
 
+#include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { TARGET_BYTES = 2400, HOST_BYTES = 256, TRIES = 100, PAUSE_NS = 100000000 };
 
 void cluster_take(int *argc, char **argv) {
     static const char *const flags[] = {"--kafka", "--wal", "--raft"};
@@ -30,10 +37,15 @@ void cluster_take(int *argc, char **argv) {
         }
 }
 
-/* The one sentence of the answer: {"status":"…"}, or {"error":"…"}. */
-static int change(const chronik_config *config, const char *target) {
+/* The one sentence of the answer: {"status":"…"}, or {"error":"…"}. A refusal counts only at the last try. */
+static int change(const chronik_config *config, const char *target, int tries) {
     ask_answer a = {0};
-    if (ask_node(config, "POST", target, &a)) return 1;
+    for (;;) {
+        if (ask_node(config, "POST", target, &a)) return 1;
+        if (a.status / 100 == 2 || --tries == 0) break;
+        free(a.all);
+        nanosleep(&(struct timespec){0, PAUSE_NS}, NULL);
+    }
     const bool ok = a.status / 100 == 2;
     char *text = strstr(a.body, "\":\""), *end = text ? strrchr(text + 3, '"') : NULL;
     if (end) *end = '\0';
@@ -45,22 +57,66 @@ static int change(const chronik_config *config, const char *target) {
     return !ok;
 }
 
+/* Asks for no change, so that nothing happens on a node of a cluster. */
+static bool is_single(const chronik_config *config) {
+    ask_answer a = {0};
+    if (ask_node(config, "POST", "/admin/nodes?add=", &a)) exit(1);
+    const bool single = strstr(a.body, "this is a single node") != NULL;
+    free(a.all);
+    return single;
+}
+
+/* This machine's address on the way to the node that waits at HOST[:KAFKA[:WAL:RAFT]]. False: nobody listens there. */
+static bool address_towards(const char *other, char ret[HOST_BYTES]) {
+    char host[HOST_BYTES], raft[8] = "5001";
+    struct sockaddr_storage own;
+    socklen_t len = sizeof own;
+    int host_len = 0;
+    if (sscanf(other, other[0] == '[' ? "[%255[^]]]%n" : "%255[^:]%n", host, &host_len) != 1) return false;
+    (void)sscanf(other + host_len, ":%*[0-9]:%*[0-9]:%7[0-9]", raft);
+    const int fd = ask_connect(host, raft);
+    if (fd < 0) return false;
+    const bool found = getsockname(fd, (struct sockaddr *)&own, &len) == 0 &&
+                       getnameinfo((struct sockaddr *)&own, len, ret, HOST_BYTES, NULL, 0, NI_NUMERICHOST) == 0;
+    close(fd);
+    return found;
+}
+
+/* There is no way back, so a word that names nobody must not get this far. */
+static int begin(const chronik_config *config, const char *first) {
+    const char *list = chronik_config_get(config, "cluster.peers");
+    char target[TARGET_BYTES], own[HOST_BYTES];
+    size_t len = (size_t)snprintf(target, sizeof target, "/admin/nodes?begin=");
+    for (const char *p = list; *p && len + 1 < sizeof target; p++)
+        if (*p > ' ') target[len++] = *p;
+    target[len] = '\0';
+    if (list[0]) return change(config, target, 1);
+    if (strspn(first, "0123456789") == strlen(first))
+        return ask_fail("this is a single node: name the new nodes by their hosts, or give --cluster-peers", NULL);
+    if (!address_towards(first, own))
+        return ask_fail(first, "no node waits there; start it first, with all nodes in cluster.peers");
+    snprintf(target + len, sizeof target - len, strchr(own, ':') ? "[%s]" : "%s", own);
+    return change(config, target, 1);
+}
+
 int cluster(const chronik_config *config, int count, char **words) {
     static const struct {
         const char *word, *query;
         bool several;
     } changes[] = {{"add-node", "add=", true}, {"remove-node", "remove=", false}, {"replace-node", "replace=", false}};
-    char target[400];
+    char target[TARGET_BYTES];
     if (count == 0 || (count == 1 && strcmp(words[0], "status") == 0))
         return ask_show(config, "GET", "/admin/status", false);
-    if (count == 1 && strcmp(words[0], "rebalance") == 0) return change(config, "/admin/nodes?rebalance");
-    if (count == 1 && strcmp(words[0], "upgrade") == 0) return change(config, "/admin/nodes?upgrade");
+    if (count == 1 && strcmp(words[0], "rebalance") == 0) return change(config, "/admin/nodes?rebalance", 1);
+    if (count == 1 && strcmp(words[0], "upgrade") == 0) return change(config, "/admin/nodes?upgrade", 1);
     for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
         int failed = 0;
         if (strcmp(words[0], changes[i].word) != 0 || count < 2 || (count > 2 && !changes[i].several)) continue;
+        const bool begins = changes[i].several && is_single(config); /* the others find it a moment later */
+        if (begins) failed = begin(config, words[1]);
         for (int w = 1; w < count && !failed; w++) {
             snprintf(target, sizeof target, "/admin/nodes?%s%.255s", changes[i].query, words[w]);
-            failed = change(config, target);
+            failed = change(config, target, begins ? TRIES : 1);
         }
         return failed;
     }

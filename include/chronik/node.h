@@ -241,7 +241,9 @@ enum {
     CHRONIK_FSCK_CUT = 1, /* repair the write-ahead log: damaged files go to wal/damaged/, and what is whole in them is
                                    written anew. What is not is lost, and the lines say what: its offsets stay empty, as
                                    after compaction, and all others keep their numbers. */
-    CHRONIK_FSCK_QUARANTINE = 2 /* put damaged packs aside */
+    CHRONIK_FSCK_QUARANTINE = 2, /* put damaged packs aside */
+    CHRONIK_FSCK_ANYWAY =
+        4 /* repair also where the directory belongs to a cluster, whose other nodes may have what is lost here */
 };
 
 /* Checks every checksum, and tells what it finds, a line for each finding (borrowed for the call), on this thread.

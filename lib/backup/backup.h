@@ -18,7 +18,7 @@ typedef struct cnk_backup_options {
     cnk_wal *wal;
     cnk_tier *tier;
     const char *wal_dir;  /* borrowed, like the next */
-    const char *identity; /* a file to be copied; NULL in a cluster, where it has secrets */
+    const char *identity; /* a file to be copied, unless it is a cluster's; or NULL */
     const chronik_store_ops *store;
     void *store_self;
     cnk_uuid directory_id;

@@ -12,6 +12,7 @@ enum cnk_backup_bug cnk_backup_bug;
 #endif
 
 enum { HEAD_BYTES = 4096 };
+#define OF_CLUSTER "\ncluster.stage=" /* such an identity has secrets; a single node may get one at any time */
 
 static backup_file *add(backup_moment *m, const char *kind, const char *name, uint64_t uid, uint64_t len) {
     if (cnk_array_reserve((void **)&m->files, &m->capacity, m->count + 1, sizeof *m->files)) return NULL;
@@ -64,6 +65,10 @@ static int add_opened(backup_moment *m, const char *path, const char *kind, cons
     int rc = io->disk_ops->open(io->disk, path, CHRONIK_OPEN_READ, err, &file);
     if (!rc) rc = io->disk_ops->size_get(io->disk, file, err, &len);
     const int64_t got = rc ? rc : io->disk_ops->read(io->disk, file, head, sizeof head, 0, err);
+    if (path == m->of->identity && got > 0 && memmem(head, (size_t)got, OF_CLUSTER, strlen(OF_CLUSTER))) {
+        io->disk_ops->close(io->disk, file);
+        return 0;
+    }
     backup_file *f = got < 0 ? NULL : add(m, kind, name, len << 32 | cnk_crc32c(0, head, (size_t)got), len);
     if (f)
         f->handle = file;

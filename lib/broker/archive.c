@@ -40,6 +40,7 @@ typedef struct task {
     uint64_t stream;
     cnk_manifest_name name;
     cnk_uuid cluster_id;
+    bool single; /* the node was in no cluster when this task began */
     cnk_tier_upload upload;
     bool orphan;            /* DELETE: of an upload that came to nothing */
     cnk_meta_remain remain; /* SWEEP */
@@ -108,8 +109,7 @@ static int claim(const task *k, chronik_error *err) {
     const cnk_broker_options *o = &broker->options;
     const uint64_t now_ns = broker->io->jobs_ops->now_ns(broker->io->jobs);
     if (now_ns < atomic_load(&broker->store_ours_ns)) return 0;
-    int rc =
-        cnk_backup_claim(o->store, o->store_self, &k->cluster_id, broker->nodes ? NULL : &o->directory_id, err, NULL);
+    int rc = cnk_backup_claim(o->store, o->store_self, &k->cluster_id, k->single ? &o->directory_id : NULL, err, NULL);
     if (rc == 0) rc = cnk_backup_superseded(o->store, o->store_self, &o->directory_id, o->recoveries, err);
     if (rc == 0) atomic_store(&broker->store_ours_ns, now_ns + OURS_NS);
     return rc;
@@ -183,6 +183,7 @@ static task *begin(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic
     snprintf(k->name.place, sizeof k->name.place, "segments/%s/%d/", topic->name, (int)p->number);
     k->name.topic_id = topic->id;
     k->cluster_id = a->shard->image->cluster_id;
+    k->single = a->shard->broker->nodes == NULL;
     p->archive.busy = true;
     a->running++;
     cnk_shard_hold(a->shard);
@@ -274,6 +275,7 @@ static void sweep_due(cnk_archive *a) {
     k->kind = SWEEP;
     k->remain = remains->at[0];
     k->cluster_id = shard->image->cluster_id;
+    k->single = shard->broker->nodes == NULL;
     a->sweeps = true;
     cnk_shard_hold(shard);
     k->job = (chronik_job){.loop = shard->loop, .step = step, .done = swept};

@@ -22,6 +22,7 @@ struct cnk_copier {
     int code;
     chronik_error error;
     cnk_uuid cluster_id;
+    bool single;  /* the node was in no cluster when this copy began */
     bool claimed; /* the store's owner has been checked for this copy */
     bool busy;
     bool again;                                 /* somebody has asked for one of a later moment */
@@ -39,7 +40,7 @@ int cnk_copier_new(cnk_broker *broker) {
                                         .wal = broker->wal,
                                         .tier = o->tier,
                                         .wal_dir = o->wal_dir,
-                                        .identity = o->nodes.count > 0 ? NULL : o->identity,
+                                        .identity = o->identity,
                                         .store = o->store,
                                         .store_self = o->store_self,
                                         .directory_id = o->directory_id,
@@ -143,7 +144,7 @@ static int64_t step(chronik_job *job) {
     }
     if (!c->claimed) {
         const cnk_broker_options *o = &c->shard->broker->options;
-        const cnk_uuid *single = o->nodes.count > 0 ? NULL : &o->directory_id;
+        const cnk_uuid *single = c->single ? &o->directory_id : NULL;
         c->code = cnk_backup_claim(o->store, o->store_self, &c->cluster_id, single, &c->error, NULL);
         if (c->code) return CHRONIK_JOB_DONE;
         c->claimed = true;
@@ -183,6 +184,7 @@ static void on_due(cnk_deadline *deadline) {
         due_in(c, SOON_MS);
         return;
     }
+    c->single = c->shard->broker->nodes == NULL;
     c->claimed = false;
     c->begun_ms = cnk_shard_wall_ms(c->shard);
     c->error = (chronik_error)CHRONIK_ERROR_INIT;

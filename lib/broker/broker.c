@@ -26,6 +26,7 @@ typedef struct place { /* a partition that the metadata knows, by its stream */
 } place;
 
 static int check_options(const cnk_broker_options *o, chronik_error *err);
+static int open_nodes(cnk_broker *broker, chronik_error *err);
 static int recover_metadata(cnk_broker *broker, chronik_error *err);
 static int recover_partitions(cnk_broker *broker, size_t *ret_starting, chronik_error *err);
 static int index_partitions(const cnk_meta_image *image, place *places, cnk_map *map);
@@ -56,13 +57,7 @@ int cnk_broker_open(const chronik_io *io, cnk_wal *wal, const cnk_broker_options
         broker->shards_open += rc == 0;
     }
     if (rc == 0 && (rc = cnk_copier_new(broker)) != 0) cnk_error(err, rc, 0, "out of memory for the broker");
-    if (rc == 0) rc = cnk_nodes_new(broker, err);
-    if (rc == 0 && broker->nodes) {
-        cnk_remote_open(broker);
-        cnk_moves_open(broker);
-        cnk_disk_watch(broker);
-        cnk_repair_open(broker);
-    }
+    if (rc == 0) rc = open_nodes(broker, err);
     if (rc == 0) rc = recover_metadata(broker, err);
     if (rc == 0) cnk_nodes_begin(broker);
     if (rc == 0) rc = recover_partitions(broker, &starting, err);
@@ -84,6 +79,44 @@ int cnk_broker_open(const chronik_io *io, cnk_wal *wal, const cnk_broker_options
 out:
     cnk_broker_free(broker);
     return rc;
+}
+
+static int open_nodes(cnk_broker *broker, chronik_error *err) {
+    const int rc = cnk_nodes_new(broker, err);
+    if (rc != 0 || broker->nodes == NULL) return rc;
+    cnk_remote_open(broker);
+    cnk_moves_open(broker);
+    cnk_disk_watch(broker);
+    cnk_repair_open(broker);
+    cnk_scrub_open(broker);
+    return 0;
+}
+
+/* Jobs read other options meanwhile, so these are taken one by one. */
+static void take_cluster(cnk_broker_options *o, const cnk_broker_options *from) {
+    o->nodes = from->nodes;
+    o->founding_number = from->founding_number;
+    o->secrets = from->secrets;
+    o->proofs = from->proofs;
+    o->proved = from->proved;
+    o->self = from->self;
+    o->addresses = from->addresses;
+    o->default_replication_factor = from->default_replication_factor;
+    o->replication_implied = from->replication_implied;
+}
+
+int cnk_broker_grow(cnk_broker *broker, const cnk_broker_options *options, chronik_error *err) {
+    const cnk_broker_options before = broker->options;
+    CNK_ASSERT(broker->nodes == NULL && options->nodes.count == 1);
+    take_cluster(&broker->options, options);
+    const int rc = open_nodes(broker, err);
+    if (rc != 0) {
+        take_cluster(&broker->options, &before);
+        return rc;
+    }
+    cnk_nodes_grown(broker);
+    cnk_publisher_grown(broker->publisher);
+    return 0;
 }
 
 void cnk_broker_free(cnk_broker *broker) {

@@ -73,6 +73,9 @@ typedef struct cnk_broker_options {
     size_t shard_count;
     int32_t num_partitions; /* defaults for new topics */
     int16_t default_replication_factor;
+    bool
+        replication_implied; /* nobody has asked for so many: a single node's cluster makes do with one until it has grown */
+    int64_t scrub_ms;        /* in a cluster: the pause between two readings of all packs; 0: there are none */
     bool auto_create_topics;
     bool delete_topics;                   /* delete.topic.enable */
     int32_t partitions_per_tenant;        /* max.partitions.per.principal; 0: no limit */
@@ -156,6 +159,9 @@ typedef struct cnk_broker_options {
  * opening thread, before the loops run. ECORRUPT, EINVAL (another cluster's directory), ENOMEM, what the WAL says. */
 int cnk_broker_open(const chronik_io *io, cnk_wal *wal, const cnk_broker_options *options, chronik_error *err,
                     cnk_broker **ret_broker);
+/* Shard 0's thread, of a single node that is ready: it becomes the only node of a cluster. The options differ from its own in what they say
+ * of nodes and replicas. EUNSUPPORTED: it has several shards; ENOMEM. */
+int cnk_broker_grow(cnk_broker *broker, const cnk_broker_options *options, chronik_error *err);
 
 /* Who waits to be let in, one after the other; start with *it = 0. Shard 0's thread. */
 bool cnk_broker_waits(const cnk_broker *broker, size_t *it, int32_t *ret_node, char ret_host[256], uint16_t *ret_port);
@@ -266,6 +272,7 @@ typedef struct cnk_members_stats {
     uint64_t nodes, up, led, missing;
     uint64_t damaged, repaired; /* replicas here */
     uint64_t refilled;          /* bytes that others got from packs */
+    uint64_t scrubbed;          /* bytes that were read only to find damage */
 } cnk_members_stats;
 void cnk_broker_members_get(const cnk_broker *broker, cnk_members_stats *ret_stats);
 /* Its node is up, and the partition's leader has not said that it lags. */
@@ -292,6 +299,9 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_CLAIM_STALE,    /* the coordinator's word counts although a marker has come since */
     CNK_BROKER_BUG_REPEAT_EARLY,   /* a repeated marker is done before the first one is committed */
     CNK_BROKER_BUG_BY_WATERMARK,   /* a reader of committed records is woken only if it is at the high watermark */
+    CNK_BROKER_BUG_BY_TARGET,      /* a node deletes its replica because the metadata wants it elsewhere */
+    CNK_BROKER_BUG_VOTES_AT_ONCE,  /* a new member votes before it has learned anything */
+    CNK_BROKER_BUG_REFOUNDS,       /* a node without its replica makes an empty one, and votes */
     CNK_BROKER_BUG_DROPS_EARLY,    /* a start drops streams that its old metadata does not know */
     CNK_BROKER_BUG_UNSEEN,         /* a segment is recorded though its upload has failed */
     CNK_BROKER_BUG_BY_NAME,        /* a deleted topic's objects are found by its name, which may be in use again */

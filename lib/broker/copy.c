@@ -84,11 +84,15 @@ static bool goes_on(copy *c, int code) {
     return false;
 }
 
-static void ask(copy *c, uint16_t kind, const cnk_writer *question,
-                void (*done)(cnk_cluster_call *call, int code, cnk_reader answer)) {
+static void asks(copy *c, void (*done)(cnk_cluster_call *call, int code, cnk_reader answer)) {
     c->call.done = done;
     c->busy = true;
     c->asked_ns = cnk_shard_now_ns(cnk_nodes_shard(c->nodes));
+}
+
+static void ask(copy *c, uint16_t kind, const cnk_writer *question,
+                void (*done)(cnk_cluster_call *call, int code, cnk_reader answer)) {
+    asks(c, done);
     if (cnk_cluster_ask(c->nodes->cluster, c->from, kind, question, &c->call) != 0)
         done(&c->call, CHRONIK_ECLOSED, cnk_reader_of(NULL, 0));
 }
@@ -167,10 +171,10 @@ static int add_entries(copy *c, cnk_reader r) {
 
 static void on_entries(cnk_cluster_call *call, int code, cnk_reader answer) {
     copy *c = CNK_CONTAINER(call, copy, call);
-    /* They went from the log to a pack meanwhile, or the connection is broken: what there is already need not be asked for again. */
-    const bool missed = (code == CHRONIK_EAGAIN || code == CHRONIK_ECLOSED) && c->failures < FAILURES_MAX;
+    /* What is here already stays. EAGAIN: the leader keeps to its rate, or the entries went from the log to a pack meanwhile. */
+    const bool missed = code == CHRONIK_EAGAIN || (code == CHRONIK_ECLOSED && c->failures < FAILURES_MAX);
+    c->failures = code == CHRONIK_ECLOSED ? c->failures + 1 : missed;
     if (code == 0) code = add_entries(c, answer);
-    c->failures = missed ? c->failures + 1 : 0;
     if (!goes_on(c, missed ? 0 : code) || missed) return;
     if (c->bytes.len >= TAKE_BYTES || c->count >= TAKE_ROWS || c->next > c->origin.last_index)
         take(c);
@@ -261,8 +265,6 @@ int cnk_copy_partition(cnk_partition *p) {
     cnk_nodes *n = p->shard->broker->nodes;
     if (find(n, p->stream)) look_at(find(n, p->stream));
     const int32_t leader = cnk_leader_of(p->leader).id;
-    uint8_t bytes[9];
-    cnk_writer w;
     if (find(n, p->stream) || n->copy_count >= COPIES_MAX || leader < 0 || !cnk_broker_node_up(n->broker, leader))
         return CHRONIK_EAGAIN;
     copy *c = cnk_calloc(1, sizeof *c);
@@ -274,9 +276,7 @@ int cnk_copy_partition(cnk_partition *p) {
     cnk_writer_growing(&c->bytes, 0);
     cnk_list_push_back(&n->copies, &c->node);
     n->copy_count++;
-    cnk_writer_fixed(&w, bytes, sizeof bytes);
-    cnk_write_le64(&w, c->stream);
-    cnk_write_u8(&w, 1);
-    ask(c, CNK_ASK_JOIN, &w, on_joined);
+    asks(c, on_joined);
+    if (cnk_moves_ask(n, p, CNK_ASK_JOIN, true, &c->call) != 0) (void)goes_on(c, CHRONIK_ECLOSED);
     return CHRONIK_EAGAIN;
 }

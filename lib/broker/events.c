@@ -83,7 +83,7 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
                                    .writable = on_writable,
                                    .committed_end = on_committed_end,
                                    .sealed = on_sealed,
-                                   .send = broker->options.nodes.count > 0 ? on_send : NULL,
+                                   .send = on_send,
                                    .joins = broker->options.nodes.count > 0,
                                    .behind = on_behind,
                                    .answered = on_answered,

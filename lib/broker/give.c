@@ -5,9 +5,14 @@
 #include "base/mem.h"
 #include "broker/nodes.h"
 #include "cluster/frame.h"
+#include "segment/pack.h"
 
 enum { GIVE_BYTES = 1 << 20, GIVE_ROWS = 16384, CHECK_READS_MAX = 4 };
-#define CHECK_ROUNDS 3u /* a check ends if nobody asks for it for so long */
+#define SECOND_NS UINT64_C(1000000000)
+#define BURST_NS (SECOND_NS / 4)       /* copies may be so far ahead of their rate: they ask again after CNK_RETRY_MS */
+#define RATE_BYTES (INT64_C(64) << 20) /* of all copies in a second, while clients produce */
+#define RATE_BYTES_MIN 10000           /* so that a throttle that is lifted ends soon */
+#define CHECK_ROUNDS 3u                /* a check ends if nobody asks for it for so long */
 
 /* Not while compaction is at it: tombstones might go between two questions, and older records of their keys stay. Afterwards it leaves alone
  * what a member lacks. */
@@ -70,9 +75,23 @@ static int64_t read_step(chronik_job *job) {
     return CHRONIK_JOB_DONE;
 }
 
+/* Kafka's throttle counts at all times. Without one, copies have all of the disk while nobody produces. */
+static void pay(cnk_nodes *n, uint64_t bytes) {
+    cnk_shard *shard = cnk_nodes_shard(n);
+    const uint64_t now = cnk_shard_now_ns(shard), produced = cnk_counter_get(&shard->stats.produce_bytes);
+    if (produced != n->given.produced) n->given.produced_ns = now;
+    n->given.produced = produced;
+    const bool busy = produced > 0 && now - n->given.produced_ns < SECOND_NS;
+    int64_t rate = cnk_shard_option(shard, "leader.replication.throttled.rate", INT64_MAX);
+    if (rate == INT64_MAX && busy) rate = RATE_BYTES;
+    if (rate < RATE_BYTES_MIN) rate = RATE_BYTES_MIN;
+    n->given.free_ns = (n->given.free_ns > now ? n->given.free_ns : now) + bytes * SECOND_NS / (uint64_t)rate;
+}
+
 static void send_entries(giving *g) {
     const cnk_tier_entries *e = &g->entries;
     cnk_writer w;
+    pay(g->nodes, e->bytes.len);
     cnk_writer_growing(&w, 0);
     cnk_write_le64(&w, g->next);
     cnk_write_le32(&w, (uint32_t)e->count);
@@ -88,11 +107,22 @@ static void send_entries(giving *g) {
 
 static void check_on(cnk_nodes *n, struct cnk_check *c, const cnk_replica *r);
 
+/* fsck has given up records here, which the replica that is to go may still have. */
+static bool has_gap(const cnk_tier_entries *e) {
+    for (size_t i = 0; i < e->count; i++)
+        if (e->rows[i].entry.kind == CNK_PACK_KIND_LOST) return true;
+    return false;
+}
+
 static void read_done(chronik_job *job) {
     giving *g = CNK_CONTAINER(job, giving, job);
     cnk_shard *shard = cnk_nodes_shard(g->nodes);
     const cnk_replica *r = shard->stopping ? NULL : cnk_nodes_replica(g->nodes, g->stream);
     const bool same = r && cnk_replica_term(r) == g->term;
+    if (g->check && g->code == 0 && has_gap(&g->entries)) {
+        g->code = CHRONIK_ECORRUPT;
+        g->next = g->index;
+    }
     if (same) (void)cnk_damage_of_entries(g->nodes, r, g->packed ? g->next : g->index, g->code);
     if (g->check == NULL) {
         send_entries(g);
@@ -154,6 +184,7 @@ int cnk_give_entries(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) 
     g.term = cnk_read_le32(&question);
     g.index = cnk_read_le64(&question);
     g.last = cnk_read_le64(&question);
+    if (n->given.free_ns > cnk_shard_now_ns(cnk_nodes_shard(n)) + BURST_NS) return CHRONIK_EAGAIN;
     return read_begin(question.error ? NULL : cnk_nodes_replica(n, g.stream), &g);
 }
 

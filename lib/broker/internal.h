@@ -382,6 +382,7 @@ const cnk_meta_options *cnk_publisher_meta_options(const cnk_publisher *publishe
 cnk_replica *cnk_publisher_replica(const cnk_publisher *publisher);
 int32_t cnk_publisher_epoch(const cnk_publisher *publisher); /* any thread; -1: it does not lead yet */
 bool cnk_publisher_retry(cnk_publisher *publisher);          /* true: there is something to try again */
+void cnk_publisher_grown(cnk_publisher *publisher);          /* the metadata is to name the nodes */
 void cnk_publisher_fail(cnk_publisher *publisher, int code); /* whoever waits gets the code */
 typedef struct cnk_up_message {                              /* owned by its partition until sent, then by shard 0 */
     chronik_post post;
@@ -409,6 +410,7 @@ void cnk_publisher_when_online(cnk_publisher *publisher, cnk_topic_wait *wait, c
 /* nodes.c, others.c: nothing happens, or it is as always, where there is one node */
 int cnk_nodes_new(cnk_broker *broker, chronik_error *err);
 void cnk_nodes_begin(cnk_broker *broker); /* the metadata has been recovered */
+void cnk_nodes_grown(cnk_broker *broker); /* of a single node that runs: it knows all that is committed */
 void cnk_nodes_stop(cnk_broker *broker);
 void cnk_nodes_free(cnk_broker *broker);
 void cnk_nodes_send(cnk_broker *broker, cnk_replica *replica, const chronik_raft_message *message);
@@ -438,6 +440,7 @@ void cnk_remote_open(cnk_broker *broker); /* remote.c: other nodes may ask from 
 void cnk_moves_begin(const cnk_broker *broker, cnk_meta_command *command);
 void cnk_disk_watch(cnk_broker *broker);  /* disk.c */
 void cnk_repair_open(cnk_broker *broker); /* repair.c */
+void cnk_scrub_open(cnk_broker *broker);
 /* damage.c: the replica is to be replaced by a copy of another node's, if there is one */
 void cnk_damage_found(cnk_broker *broker, uint64_t stream);
 void cnk_damage_offline(cnk_broker *broker, cnk_wal_stream *stream); /* after cnk_replica_leave */

@@ -96,7 +96,7 @@ static void tend(cnk_nodes *n, cnk_replica *r, const cnk_voters *wanted, bool ne
         if (has(&next.new_, w)) continue;
         const bool learns = has(&now->learners, w);
         if (learns || new_ones) add(&next.learners, w);
-        ready = ready && learns && caught_up(r, w);
+        ready = ready && ((learns && caught_up(r, w)) || BROKER_BUG(VOTES_AT_ONCE));
     }
     if (ready) next = (cnk_replica_config){.new_ = *wanted};
     if (!ready || !hands_over(r, wanted, &self)) configure(n, r, &next);
@@ -184,6 +184,10 @@ static void tend_partition(cnk_nodes *n, const cnk_meta_topic *topic, int32_t nu
     cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), mp->stream);
     cnk_voters wanted;
     if (p) p->unwanted = !cnk_shard_has(cnk_nodes_shard(n), mp);
+    if (p && p->unwanted && !p->gone && BROKER_BUG(BY_TARGET)) {
+        cnk_partition_leave(p);
+        return;
+    }
     const bool leads = p && !p->gone && p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
     cnk_in_sync_look(n, mp, leads ? p->replica : NULL);
     if (!leads || mp->state != CNK_PARTITION_ONLINE || !wanted_of(n, mp, &wanted)) return;
@@ -253,6 +257,14 @@ static int confirm(cnk_nodes *n, const cnk_asked *asked, cnk_replica *r, const c
 }
 
 /* u64 stream · u8 0: it has a replica, and only asks */
+int cnk_moves_ask(cnk_nodes *n, const cnk_partition *p, uint16_t kind, bool joins, cnk_cluster_call *call) {
+    uint8_t bytes[9];
+    cnk_store_le64(bytes, p->stream);
+    bytes[8] = joins;
+    return cnk_cluster_ask(n->cluster, cnk_leader_of(p->leader).id, kind,
+                           &(cnk_writer){.data = bytes, .len = sizeof bytes}, call);
+}
+
 int cnk_moves_join(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     const uint64_t stream = cnk_read_le64(&question);
     const bool joins = cnk_read_u8(&question) != 0;
@@ -350,21 +362,27 @@ static const cnk_partition *next_of(const cnk_nodes *n, bool (*wanted)(const cnk
 /* One is asked about in each round, each in its turn. Where nothing is suspect, the others: a replica that sleeps hears nothing, not even that
  * its group has gone on without it. */
 static void ask_stale(cnk_nodes *n) {
-    uint8_t bytes[9];
-    cnk_writer w;
     if (n->asks_stale) return;
     const cnk_partition *next = next_of(n, is_stale);
     if (next == NULL) next = next_of(n, is_led_elsewhere);
     if (next == NULL) return;
     n->stale = next->stream;
     n->stale_call.done = on_stale;
-    cnk_writer_fixed(&w, bytes, sizeof bytes);
-    cnk_write_le64(&w, next->stream);
-    cnk_write_u8(&w, 0);
-    n->asks_stale = cnk_cluster_ask(n->cluster, cnk_leader_of(next->leader).id, CNK_ASK_JOIN, &w, &n->stale_call) == 0;
+    n->asks_stale = cnk_moves_ask(n, next, CNK_ASK_JOIN, false, &n->stale_call) == 0;
 }
 
 /* ---- rounds ----------------------------------------------------------------------------------------------------------------- */
+
+/* The list is of members of groups that are led here. */
+static void forget_hopeless(cnk_nodes *n) {
+    for (size_t i = n->hopeless_count; i-- > 0;) {
+        const cnk_replica *r = cnk_nodes_replica(n, n->hopeless[i].stream);
+        uint64_t index;
+        if (r == NULL || cnk_replica_role_of(r) != CNK_ROLE_LEADER ||
+            cnk_replica_match(r, n->hopeless[i].member, &index) != 0)
+            n->hopeless[i] = n->hopeless[--n->hopeless_count];
+    }
+}
 
 static void again(cnk_nodes *n) { cnk_nodes_after(n, &n->members, CNK_NODES_MEMBERS_TICKS); }
 
@@ -373,6 +391,7 @@ static void on_due(cnk_deadline *deadline) {
     const cnk_meta_image *image = cnk_meta_image_ref(cnk_nodes_shard(n)->image);
     if (!cnk_nodes_shard(n)->stopping && n->confirmed) {
         const cnk_voters all = cnk_nodes_of(n->broker, image);
+        forget_hopeless(n);
         tend(n, cnk_publisher_replica(n->broker->publisher), &all, true);
         for (size_t t = 0; t < image->topic_count; t++)
             for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) tend_partition(n, image->by_id[t], i);

@@ -204,6 +204,12 @@ void cnk_nodes_begin(cnk_broker *broker) {
     cnk_shard_retry_later(first(broker->nodes));
 }
 
+void cnk_nodes_grown(cnk_broker *broker) {
+    broker->nodes->confirmed = true;
+    cnk_home_begin(broker->nodes);
+    cnk_nodes_begin(broker);
+}
+
 static void on_notice(void *arg, int code, const char *text) { cnk_shard_notice(first(arg), code, "%s", text); }
 static void on_damaged(void *arg, uint64_t stream) { cnk_damage_found(((cnk_nodes *)arg)->broker, stream); }
 static void on_hold(void *arg) { cnk_shard_hold(first(arg)); }

@@ -103,6 +103,18 @@ typedef struct cnk_nodes {
         cnk_deadline due;
         uint64_t tier_found, repaired;
     } damage;
+    struct {
+        cnk_deadline due;
+        chronik_job job;
+        uint64_t stream, next, last; /* that is being read, and its entries that are left */
+        uint64_t bytes, read_bytes;  /* in all; by the job */
+        int code;
+        bool failed; /* the read before */
+    } scrub;
+    struct {                            /* give.c: the rate of copies */
+        uint64_t produced, produced_ns; /* bytes of clients, and when they were seen to grow */
+        uint64_t free_ns;               /* what has been given is paid for by then */
+    } given;
     struct cnk_check {   /* give.c: a replica that is led here is read from end to end */
         uint64_t stream; /* 0: the place is free */
         uint64_t next, last;
@@ -163,6 +175,9 @@ void cnk_copies_free(cnk_nodes *nodes);
 
 /* home.c */
 void cnk_home_begin(cnk_nodes *nodes);
+
+/* moves.c: asks the partition's leader JOIN or DISMISS. `joins`: this node has no replica, and wants one */
+int cnk_moves_ask(cnk_nodes *nodes, const cnk_partition *partition, uint16_t kind, bool joins, cnk_cluster_call *call);
 
 /* moves.c, give.c: what joining nodes ask; as remote.c's own */
 int cnk_moves_join(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);

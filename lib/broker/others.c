@@ -152,6 +152,7 @@ void cnk_broker_members_get(const cnk_broker *broker, cnk_members_stats *ret) {
     if (broker->nodes) {
         ret->refilled = broker->nodes->refilled;
         ret->damaged = broker->nodes->damage.by_stream.count;
+        ret->scrubbed = broker->nodes->scrub.bytes;
         ret->repaired = broker->nodes->damage.repaired;
     }
     for (size_t i = 0; i < all.count; i++) ret->up += cnk_broker_node_up(broker, all.voter[i].node);

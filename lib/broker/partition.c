@@ -119,6 +119,7 @@ static int found(const cnk_partition *p) {
 /* A new stream is made here, as by the others, or is a copy of theirs. */
 static bool may_found(const cnk_broker *broker, const cnk_meta_topic *topic, int32_t number) {
     const cnk_voter self = {broker->options.node_id, broker->options.directory_id};
+    if (BROKER_BUG(REFOUNDS) && cnk_shard_has(&broker->shards[0], &topic->partitions[number])) return true;
     return broker->nodes == NULL || cnk_meta_may_found(topic, number, &self);
 }
 

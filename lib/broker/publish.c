@@ -175,6 +175,11 @@ bool cnk_publisher_retry(cnk_publisher *pub) {
     return pub->online_due || (pub->leads && pub->needs_cluster_id);
 }
 
+void cnk_publisher_grown(cnk_publisher *pub) {
+    pub->needs_cluster_id = true;
+    if (cnk_publisher_retry(pub)) cnk_shard_retry_later(&pub->broker->shards[0]);
+}
+
 void cnk_publisher_fail(cnk_publisher *pub, int code) {
     pub->failed = code;
     fail_waits(&pub->committed_waits, code);

@@ -42,16 +42,10 @@ static void on_answer(cnk_cluster_call *call, int code, cnk_reader answer) {
     cnk_partition_leave(p);
 }
 
-/* As moves.c asks whether it is a member. */
 static bool ask(cnk_damage *d, const cnk_partition *p) {
-    uint8_t bytes[9];
-    cnk_writer w;
-    cnk_writer_fixed(&w, bytes, sizeof bytes);
-    cnk_write_le64(&w, d->stream);
-    cnk_write_u8(&w, 0);
     d->call.done = on_answer;
     cnk_list_remove(&d->call.node); /* the last question's answer is late, or lost */
-    return cnk_cluster_ask(d->nodes->cluster, cnk_leader_of(p->leader).id, CNK_ASK_DISMISS, &w, &d->call) == 0;
+    return cnk_moves_ask(d->nodes, p, CNK_ASK_DISMISS, false, &d->call) == 0;
 }
 
 static void hand_over(cnk_nodes *n, cnk_damage *d, cnk_replica *r) {

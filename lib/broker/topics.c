@@ -225,7 +225,9 @@ static int check_layout(const cnk_admin *admin, cnk_admin_item *item) {
     const own_topic *own = own_topic_of(admin, item);
     const cnk_voters all = cnk_nodes_of(admin->home->broker, admin->home->broker->shards[0].image);
     const int nodes = all.count > 0 ? all.count : 1;
-    if (own) { /* not more replicas than there are nodes, whatever the option says */
+    if (item->replication == -1 && item->replication_made > nodes && o->replication_implied && o->nodes.count == 1)
+        item->replication_made = 1; /* it gets more when the cluster has grown */
+    if (own) {                      /* not more replicas than there are nodes, whatever the option says */
         item->partitions_made = own == &own_topics[0] ? o->offsets_partitions : o->transactions_partitions;
         item->replication_made = nodes < 3 ? (int16_t)nodes : 3;
     }

@@ -82,4 +82,8 @@ bool cnk_found_proves(const cnk_found_say *say, const cnk_secrets *secrets, bool
 void cnk_found_write(const cnk_found_say *say, cnk_writer *w);
 int cnk_found_read(cnk_reader *r, cnk_found_say *ret_say); /* 0 or EPROTO */
 
+#ifdef CNK_TEST_HOOKS
+extern bool cnk_found_by_majority; /* a mistake that a test puts back: a majority's consent begins a cluster */
+#endif
+
 #endif

@@ -166,6 +166,9 @@ typedef struct cnk_conf_peer {
     uint16_t kafka, wal, raft;
 } cnk_conf_peer;
 
+/* A list as in cluster.peers, of any length; `at` begins each message. EINVAL, EUNSUPPORTED. */
+int cnk_conf_peers_read(const char *text, const char *at, cnk_conf_peer *ret_peers, size_t max, size_t *ret_count,
+                        chronik_error *err);
 /* Those of cluster.peers; none: this is a single node. EINVAL, EUNSUPPORTED. */
 int cnk_conf_peers(const cnk_conf *conf, cnk_conf_peer *ret_peers, size_t max, size_t *ret_count, chronik_error *err);
 

@@ -75,12 +75,9 @@ static int shared_port(const cnk_conf_peer *a, const cnk_conf_peer *b) {
     return a->kafka == b->kafka ? a->kafka : a->wal == b->wal ? a->wal : a->raft == b->raft ? a->raft : 0;
 }
 
-int cnk_conf_peers(const cnk_conf *conf, cnk_conf_peer *ret, size_t max, size_t *ret_count, chronik_error *err) {
-    const char *text = cnk_conf_text(conf, CNK_CONF_CLUSTER_PEERS), *at = cnk_conf_origin(conf, CNK_CONF_CLUSTER_PEERS);
-    const bool off = cnk_conf_source_of(conf, CNK_CONF_CLUSTER_ENABLED) != CNK_CONF_FROM_DEFAULT &&
-                     !cnk_conf_bool(conf, CNK_CONF_CLUSTER_ENABLED);
+int cnk_conf_peers_read(const char *text, const char *at, cnk_conf_peer *ret, size_t max, size_t *ret_count,
+                        chronik_error *err) {
     *ret_count = 0;
-    if (off) return 0;
     for (const char *p = text; *p;) {
         size_t len = strcspn(p, ","), all = len;
         const char *from = p;
@@ -112,6 +109,15 @@ int cnk_conf_peers(const cnk_conf *conf, cnk_conf_peer *ret, size_t max, size_t 
         }
     }
     for (size_t i = 0; i < *ret_count; i++) ret[i].id = ret[i].id < 0 ? -ret[i].id : ret[i].id;
+    return 0;
+}
+
+int cnk_conf_peers(const cnk_conf *conf, cnk_conf_peer *ret, size_t max, size_t *ret_count, chronik_error *err) {
+    const char *text = cnk_conf_text(conf, CNK_CONF_CLUSTER_PEERS), *at = cnk_conf_origin(conf, CNK_CONF_CLUSTER_PEERS);
+    const bool off = cnk_conf_source_of(conf, CNK_CONF_CLUSTER_ENABLED) != CNK_CONF_FROM_DEFAULT &&
+                     !cnk_conf_bool(conf, CNK_CONF_CLUSTER_ENABLED);
+    const int rc = cnk_conf_peers_read(off ? "" : text, at, ret, max, ret_count, err);
+    if (rc) return rc;
     if (*ret_count == 0 && cnk_conf_bool(conf, CNK_CONF_CLUSTER_ENABLED))
         return cnk_error(err, CHRONIK_EINVAL, 0,
                          "cluster.enabled is set, but cluster.peers names no node; name all, this one too");
@@ -141,5 +147,5 @@ int cnk_conf_secrets(const cnk_conf *conf, cnk_text ret[CNK_CONF_SECRETS_MAX], s
 
 int64_t cnk_conf_replicas(const cnk_conf *c, size_t nodes) {
     const bool set = cnk_conf_source_of(c, CNK_CONF_REPLICATION_FACTOR) != CNK_CONF_FROM_DEFAULT;
-    return set || nodes == 0 ? cnk_conf_int(c, CNK_CONF_REPLICATION_FACTOR) : nodes < 3 ? (int64_t)nodes : 3;
+    return set || nodes == 0 ? cnk_conf_int(c, CNK_CONF_REPLICATION_FACTOR) : 3;
 }

@@ -20,7 +20,6 @@
 #define LONG_MAX_TEXT "9223372036854775807"
 #define THREADS "Accepted for compatibility: see shards."
 #define CLEANER "Accepted for compatibility: compaction reads and writes as the disk likes it, in one thread."
-#define THROTTLE "Accepted for compatibility: a partition has one replica, and nothing is to be throttled."
 
 /* The last column: it promises what is not there yet, so it only has its default. */
 static const cnk_broker_option table[] = {
@@ -31,8 +30,12 @@ static const cnk_broker_option table[] = {
     {{"errors.deadletterqueue.topic.name.prefix", CNK_CONFIG_STRING, "dlq.", NULL, 0, 0, NULL,
       "What the names of topics for dead letters begin with."},
      true},
-    {{"follower.replication.throttled.rate", CNK_CONFIG_LONG, LONG_MAX_TEXT, NULL, 0, ANY_HIGH, NULL, THROTTLE}, false},
-    {{"leader.replication.throttled.rate", CNK_CONFIG_LONG, LONG_MAX_TEXT, NULL, 0, ANY_HIGH, NULL, THROTTLE}, false},
+    {{"follower.replication.throttled.rate", CNK_CONFIG_LONG, LONG_MAX_TEXT, NULL, 0, ANY_HIGH, NULL,
+      "Accepted for compatibility: see leader.replication.throttled.rate."},
+     false},
+    {{"leader.replication.throttled.rate", CNK_CONFIG_LONG, LONG_MAX_TEXT, NULL, 0, ANY_HIGH, NULL,
+      "Bytes a second that a node gives to new replicas. Where unset: 64 MiB while clients produce, else no limit."},
+     false},
     {{"log.cleaner.backoff.ms", CNK_CONFIG_LONG, "15000", NULL, 0, ANY_HIGH, NULL,
       "How often partitions are looked for that are to be compacted."},
      false},
@@ -68,7 +71,7 @@ static const cnk_broker_option table[] = {
       "How long an idle idempotent producer is remembered, by the timestamp of its last message."},
      false},
     {{"replica.alter.log.dirs.io.max.bytes.per.second", CNK_CONFIG_LONG, LONG_MAX_TEXT, NULL, 0, ANY_HIGH, NULL,
-      THROTTLE},
+      "Accepted for compatibility: a node has one data directory."},
      false},
 };
 

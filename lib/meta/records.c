@@ -83,10 +83,13 @@ void cnk_meta_command_cluster(cnk_meta_command *command, const cnk_uuid *cluster
     record_close(&command->bytes, at);
 }
 
-/* Of these nodes, each once; none where there is no cluster. */
+/* Of these nodes, each once. None where there is no cluster, or one that still grows: such partitions get more replicas later. */
 static cnk_voters founders_of(const cnk_meta_image *head, const int32_t *replicas, const uint8_t *counts,
                               int32_t partitions) {
     cnk_voters founders = {0};
+    bool single = head->nodes && head->nodes->count < 3;
+    for (int32_t i = 0; i < partitions; i++) single = single && counts[i] == 1;
+    if (single) return founders;
     for (int32_t i = 0; i < partitions && head->nodes; i++)
         for (unsigned n = 0; n < counts[i]; n++, replicas++) {
             unsigned at = 0;

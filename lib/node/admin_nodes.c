@@ -1,5 +1,6 @@
 /* POST /admin/nodes?add=4, remove=4, replace=4, rebalance or upgrade: what becomes of the cluster's nodes. The answer says what has begun: {"status":"…"}; GET
- * /admin/status shows how far it is. One at a time. Instead of an id it takes the host of a node that waits.
+ * /admin/status shows how far it is. One at a time. Instead of an id it takes the address of a node that waits.
+ * begin=ADDRESS makes a single node the first of a cluster (grow.c).
  *
  * Owner: shard 0's thread. */
 #include <stdio.h>
@@ -30,16 +31,30 @@ static int refuse(const node_http_request *r, int status, const char *text) {
     return status;
 }
 
-/* -1: it is neither a number nor the host of a node that waits. */
+/* -1: it is neither a number nor the address of a node that waits. */
 static long id_of(const cnk_broker *broker, const char *text) {
     char *end, host[256];
     const long id = strtol(text, &end, 10);
+    cnk_conf_peer wanted;
+    size_t count;
     int32_t node;
     uint16_t port;
     if (*end == 0 && end > text) return id <= INT32_MAX ? id : -1;
+    const bool read = cnk_conf_peers_read(text, "", &wanted, 1, &count, NULL) == 0 && count == 1;
     for (size_t it = 0; cnk_broker_waits(broker, &it, &node, host, &port);)
-        if (strcmp(host, text) == 0) return node;
+        if (strcmp(host, text) == 0 || (read && strcmp(host, wanted.host) == 0 && port == wanted.kafka)) return node;
     return -1;
+}
+
+static int begin(const node_http_request *r, const char *list) {
+    chronik_error err = CHRONIK_ERROR_INIT;
+    if (cnk_node_grow(r->node, list, &err) == 0) {
+        cnk_node_putf(r->body, "{\"status\":\"this node is the first of a cluster\"}\n");
+        return 202;
+    }
+    for (char *p = err.text; *p; p++)
+        if (*p == '"' || *p == '\\' || (unsigned char)*p < ' ' || (unsigned char)*p > '~') *p = '?';
+    return refuse(r, 409, err.text);
 }
 
 int cnk_node_admin_nodes(node_http_request *r) {
@@ -49,9 +64,12 @@ int cnk_node_admin_nodes(node_http_request *r) {
                                         [CNK_NODE_REBALANCE] = "rebalance",
                                         [CNK_NODE_UPGRADE] = "upgrade"};
     size_t what = 0;
+    if (strncmp(r->query, "begin=", 6) == 0) return begin(r, r->query + 6);
     while (what < sizeof names / sizeof names[0] && strncmp(r->query, names[what], strlen(names[what])) != 0) what++;
     if (what == sizeof names / sizeof names[0])
-        return refuse(r, 400, "it takes add=ID, remove=ID, replace=ID, rebalance or upgrade");
+        return refuse(r, 400, "it takes add=ID, remove=ID, replace=ID, rebalance, upgrade or begin=ADDRESS");
+    if (r->node->peer_count == 0)
+        return refuse(r, 409, "this is a single node; 'chronikd cluster add-node HOST' begins a cluster");
     const long id = what >= CNK_NODE_REBALANCE ? 0 : id_of(r->node->broker, r->query + strlen(names[what]));
     if (id < 0) return refuse(r, 400, "give the id of a node, or the host of one that waits to be let in");
     if (r->node->nodes_change) return refuse(r, 409, "another change is being written down; try again");
@@ -62,6 +80,5 @@ int cnk_node_admin_nodes(node_http_request *r) {
     if (rc == 0) return NODE_HTTP_LATER;
     r->node->nodes_change = false;
     r->node->nodes_waiter = NULL;
-    if (rc == CHRONIK_EUNSUPPORTED) return refuse(r, 409, "this is a single node; a cluster begins with cluster.peers");
     return refuse(r, 503, "the nodes have no leader at the moment; try again");
 }

@@ -16,6 +16,7 @@
  *         cluster.nodes=1:<directory.id>,2:…        all of them, this one too
  *         cluster.proofs=wanted                     nodes that do not prove who they are are refused (cluster/greet.c)
  *         cluster.secret=<22 characters of base64>  that the founding has drawn; the file is its owner's alone then
+ *         cluster.self=<host:kafka:wal:raft>        of a node that began its cluster while it ran, and may have no cluster.peers
  *         directory.key=<22 characters of base64>   directory.id is made of it (cluster/proof.h); of a node that has looked for its cluster
  *         crc32c=<8 hex digits>                     of all bytes before this line
  *
@@ -117,6 +118,7 @@ static int parse_founding(const char *text, cnk_identity *id) {
     char buf[IDENTITY_BYTES_MAX];
     cnk_founding *f = &id->founding;
     *f = (cnk_founding){.stage = CNK_FOUND_FRESH};
+    if (!field(text, "cluster.self", id->self, sizeof id->self)) id->self[0] = '\0';
     if (!field(text, "cluster.stage", buf, sizeof buf)) return 0;
     f->stage = strcmp(buf, "begun") == 0 ? CNK_FOUND_BEGUN : CNK_FOUND_AGREED;
     f->cluster_id = id->cluster_id;
@@ -361,8 +363,9 @@ int cnk_directory_features_note(const chronik_io *io, const char *dir, chronik_e
 
 /* Lines of these names are written anew. */
 static bool is_founding_line(const char *line) {
-    static const char *const names[] = {"chronik-directory=", "node.id=",       "cluster.id=",     "cluster.stage=",
-                                        "cluster.number=",    "cluster.nodes=", "cluster.proofs=", "cluster.secret="};
+    static const char *const names[] = {
+        "chronik-directory=", "node.id=",        "cluster.id=",     "cluster.stage=", "cluster.number=",
+        "cluster.nodes=",     "cluster.proofs=", "cluster.secret=", "cluster.self="};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (strncmp(line, names[i], strlen(names[i])) == 0) return true;
     return false;
@@ -397,6 +400,8 @@ int cnk_directory_found(const chronik_io *io, const char *dir, cnk_identity *ide
         cnk_uuid_format(&f->secret, id);
         n += (size_t)snprintf(text + n, sizeof text - n, "cluster.secret=%s\n", id);
     }
+    if (identity->self[0] && n < IDENTITY_BYTES_MAX)
+        n += (size_t)snprintf(text + n, sizeof text - n, "cluster.self=%s\n", identity->self);
     if (n >= IDENTITY_BYTES_MAX)
         return cnk_error(err, CHRONIK_ETOOLARGE, 0, "%s/identity has no room for so many nodes", dir);
     rc = write_identity(io, dir, text, n, err);

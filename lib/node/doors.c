@@ -25,7 +25,7 @@ static int want_nodes_tls(const chronik_node *node, bool wanted[NODE_TLS_USES], 
     const cnk_conf *c = node->conf;
     const bool dials = cnk_conf_int(c, CNK_CONF_INTER_BROKER) & CNK_CONF_SSL;
     const bool can = cnk_conf_text(c, CNK_CONF_SSL_KEYSTORE)[0] && cnk_conf_text(c, CNK_CONF_SSL_TRUSTSTORE)[0];
-    if (node->peer_count == 0 || (!dials && !can)) return 0;
+    if (node->peer_count == 0 ? !(dials && can) : !dials && !can) return 0; /* a single node may begin a cluster */
     if (!can)
         return cnk_error(
             err, CHRONIK_EINVAL, 0,

@@ -48,8 +48,8 @@ static void talk_end(const founder *f, talk *t) {
     t->with = NULL;
 }
 
-static cnk_uuid any_id(const founder *f) {
-    const chronik_io *io = f->node->io;
+static cnk_uuid any_id(const chronik_node *node) {
+    const chronik_io *io = node->io;
     uint8_t entropy[16];
     cnk_uuid id;
     io->entropy(io->entropy_self, entropy, sizeof entropy);
@@ -111,7 +111,7 @@ static void ask_all(founder *f) {
         if (asked ||
             net_of(f)->connect(node->io->net, node->peers[i].host, node->peers[i].raft, CONNECT_MS, NULL, &fd) != 0)
             continue;
-        const cnk_uuid nonce = any_id(f);
+        const cnk_uuid nonce = any_id(f->node);
         node_talk *with = cnk_talk_new(node, fd, node->peers[i].host);
         if (with && say(f, with, NULL, false, &nonce))
             talk_begin(f, with, (int)i, nonce);
@@ -121,8 +121,8 @@ static void ask_all(founder *f) {
 }
 
 /* Whether secrets were given to this node; one that the founding has drawn is told in there, and proves nothing yet. */
-static bool has_secret(const founder *f) {
-    return f->node->secrets.count > 0 && cnk_uuid_is_zero(&f->node->secrets.drawn);
+static bool has_secret(const chronik_node *node) {
+    return node->secrets.count > 0 && cnk_uuid_is_zero(&node->secrets.drawn);
 }
 
 static void tell_refused(founder *f, bool came, const char *text) {
@@ -137,20 +137,20 @@ static bool believes(founder *f, const talk *t, const cnk_found_say *s) {
     const cnk_conf_peer *p = &f->node->peers[t->place];
     const bool open =
         s->founding.stage == CNK_FOUND_BEGUN && !s->founding.proofs; /* the members have none, or not all */
-    if (has_secret(f) && !(s->bits & CNK_FOUND_REFUSES) && s->proofs.count > 0 &&
+    if (has_secret(f->node) && !(s->bits & CNK_FOUND_REFUSES) && s->proofs.count > 0 &&
         cnk_found_proves(s, &f->node->secrets, false, &t->nonce))
         return true;
-    if (!(s->bits & CNK_FOUND_REFUSES) && s->proofs.count == 0 && (open || !has_secret(f))) return true;
+    if (!(s->bits & CNK_FOUND_REFUSES) && s->proofs.count == 0 && (open || !has_secret(f->node))) return true;
     char text[400];
     snprintf(text, sizeof text, "%s:%u %s", p->host, (unsigned)p->raft,
-             has_secret(f) ? "has another cluster.secret than this node, or none: give the same to all nodes"
-                           : "wants a cluster.secret, and this node has none: give it the one of the others");
+             has_secret(f->node) ? "has another cluster.secret than this node, or none: give the same to all nodes"
+                                 : "wants a cluster.secret, and this node has none: give it the one of the others");
     tell_refused(f, false, text);
     return false;
 }
 
 static void answer(founder *f, const talk *t, const cnk_found_say *asks) {
-    const bool refuses = has_secret(f) && !cnk_found_proves(asks, &f->node->secrets, true, &asks->nonce);
+    const bool refuses = has_secret(f->node) && !cnk_found_proves(asks, &f->node->secrets, true, &asks->nonce);
     if (refuses) tell_refused(f, true, "a node came here that has another cluster.secret than this one, or none");
     if (!refuses || asks->bits)
         (void)say(f, t->with, asks, refuses, &asks->nonce); /* earlier releases would believe it */
@@ -252,9 +252,9 @@ static int check_id(const founder *f, const cnk_founding *next, int32_t own, chr
 /* Draws the secret of a new proposal. False: another one's is not known yet. */
 static bool settle_secret(founder *f, cnk_founding *next, bool new) {
     const cnk_founding *now = &f->node->identity.founding;
-    if (!next->proofs || has_secret(f) || !cnk_uuid_is_zero(&next->secret)) return true;
+    if (!next->proofs || has_secret(f->node) || !cnk_uuid_is_zero(&next->secret)) return true;
     if (new)
-        next->secret = any_id(f);
+        next->secret = any_id(f->node);
     else if (now->number == next->number && cnk_uuid_equal(&now->cluster_id, &next->cluster_id))
         next->secret = now->secret;
     if (cnk_uuid_is_zero(&next->secret))
@@ -270,7 +270,7 @@ static int step(founder *f, chronik_error *err) {
     cnk_founding next;
     cnk_found_why why;
     size_t place = 0;
-    const cnk_uuid spare = any_id(f);
+    const cnk_uuid spare = any_id(f->node);
     for (size_t i = 0; i < node->peer_count; i++)
         f->places[i].heard = f->heard_ms[i] != 0 && now_ms(f) - f->heard_ms[i] < HEARD_MS;
     bool changes = f->alone && f->own_place > 0;
@@ -320,16 +320,22 @@ static int take_secrets(chronik_node *node, chronik_error *err) {
     return 0;
 }
 
-static int found(chronik_node *node, chronik_error *err) {
-    int rc = 0;
-    founder f = {.node = node, .listener = cnk_node_listener(node, "raft")};
-    cnk_founding alone = {.stage = CNK_FOUND_BEGUN,
+int cnk_node_founding_alone(chronik_node *node, cnk_founding *ret, chronik_error *err) {
+    const int rc = take_secrets(node, err);
+    *ret = (cnk_founding){.stage = CNK_FOUND_BEGUN,
                           .number = 1,
                           .cluster_id = node->identity.cluster_id,
                           .nodes = {.count = 1, .voter = {{node->identity.node_id, node->identity.directory_id}}},
                           .proofs = true};
+    if (!has_secret(node)) ret->secret = any_id(node);
+    return rc;
+}
+
+static int found(chronik_node *node, chronik_error *err) {
+    founder f = {.node = node, .listener = cnk_node_listener(node, "raft")};
+    cnk_founding alone;
     if (node->identity.log_made && node->identity.founding.stage == CNK_FOUND_FRESH) f.alone = &alone;
-    if (f.alone && !has_secret(&f)) alone.secret = any_id(&f);
+    int rc = f.alone ? cnk_node_founding_alone(node, &alone, err) : 0;
     if (!f.alone && node->identity.founding.stage == CNK_FOUND_FRESH && cnk_uuid_is_zero(&node->identity.key))
         rc = cnk_directory_key(node->io, cnk_conf_text(node->conf, CNK_CONF_DATA_DIR), &node->identity, err);
     f.told_ms = f.alone ? now_ms(&f) : 0;

@@ -86,6 +86,7 @@ typedef struct cnk_identity {
     /* The first start of a release in which records expire, Unix time; 0: one has made the directory; -1: not noted yet. */
     int64_t expiring_since_ms;
     cnk_founding founding; /* of the cluster that it belongs to, if any */
+    char self[280];        /* its entry of a list of nodes, where it has begun the cluster without one; else empty */
     uint32_t recoveries;   /* from a copy in the object store, so far */
 } cnk_identity;
 
@@ -246,7 +247,7 @@ struct chronik_node {
     const chronik_loop **loops;
     size_t shard_count;
     node_listener listeners[NODE_LISTENERS_MAX];
-    size_t listener_count;
+    _Atomic size_t listener_count;     /* grows when a cluster begins */
     struct cnk_users *users;           /* those of sasl.users; NULL: none */
     struct cnk_name_rules *name_rules; /* of clients with certificates; NULL: no listener has TLS */
     cnk_authorizer authorizer;
@@ -367,8 +368,14 @@ void cnk_node_close(chronik_node *node);
 
 /* ---- found.c, peer.c: clusters ------------------------------------------------------------------------------------- */
 
-int cnk_node_found(chronik_node *node, chronik_error *err);     /* blocks until the cluster has begun; ESHUTDOWN */
-int cnk_node_peers_open(chronik_node *node);                    /* with the broker open; ENOMEM */
+int cnk_node_found(chronik_node *node, chronik_error *err); /* blocks until the cluster has begun; ESHUTDOWN */
+int cnk_node_founding_alone(chronik_node *node, cnk_founding *ret_founding, chronik_error *err); /* of a single node */
+/* grow.c: a single node that serves becomes a cluster's. `list`: its address, or all as in cluster.peers. */
+int cnk_node_grow(chronik_node *node, const char *list, chronik_error *err);
+int cnk_node_grown(chronik_node *node, chronik_error *err); /* at a start: if it has done so, it is its own list */
+int cnk_node_broker_grow(chronik_node *node, chronik_error *err);  /* open.c */
+int cnk_node_peers_listen(chronik_node *node, chronik_error *err); /* listen.c */
+int cnk_node_peers_open(chronik_node *node);                       /* with the broker open; ENOMEM */
 void cnk_node_peer_met(void *node, const cnk_meta_node *other); /* of the cluster, and perhaps not in cluster.peers */
 void cnk_node_peer_accept(chronik_node *node, int fd);          /* takes the socket */
 void cnk_node_peers_quiet(chronik_node *node); /* nothing new is opened; shard 0's thread, as the next */

@@ -36,7 +36,7 @@ static int listen_on(chronik_node *node, const char *name, const char *host, uin
 /* What the option says; else, in a cluster, what the list of nodes says of this one, if it is known which that is. */
 static uint16_t port_of(const chronik_node *node, cnk_conf_id port) {
     const bool named = cnk_conf_source_of(node->conf, CNK_CONF_NODE_ID) != CNK_CONF_FROM_DEFAULT ||
-                       node->identity.founding.stage == CNK_FOUND_BEGUN;
+                       node->identity.founding.stage == CNK_FOUND_BEGUN || node->peer_count == 1;
     if (cnk_conf_source_of(node->conf, port) == CNK_CONF_FROM_DEFAULT && named)
         for (size_t i = 0; i < node->peer_count; i++) {
             const cnk_conf_peer *p = &node->peers[i];
@@ -95,9 +95,12 @@ int cnk_node_listen(chronik_node *node, chronik_error *err) {
     if (!rc) rc = cnk_node_doors_open(node, err); /* HTTP needs the authorizer too */
     if (!rc && cnk_conf_bool(c, CNK_CONF_HTTP_ENABLE)) rc = listen_http(node, err);
     if (!rc && cnk_conf_is_set(c, CNK_CONF_METRICS_PORT)) rc = listen_at(node, "metrics", CNK_CONF_METRICS_PORT, err);
-    if (!rc && node->peer_count > 0) rc = listen_at(node, "raft", CNK_CONF_RAFT_PORT, err);
-    if (!rc && node->peer_count > 0) rc = listen_at(node, "wal", CNK_CONF_WAL_PORT, err);
-    return rc;
+    return !rc && node->peer_count > 0 ? cnk_node_peers_listen(node, err) : rc;
+}
+
+int cnk_node_peers_listen(chronik_node *node, chronik_error *err) {
+    const int rc = listen_at(node, "raft", CNK_CONF_RAFT_PORT, err);
+    return rc ? rc : listen_at(node, "wal", CNK_CONF_WAL_PORT, err);
 }
 
 int cnk_node_listener(const chronik_node *node, const char *name) {

@@ -110,6 +110,7 @@ static const plain_metric plain[] = {
           "Replicas of these partitions whose node is down, or that are out of sync."),
     GAUGE("chronik_replicas_damaged", members.damaged, "Replicas on this node that are damaged, and wait for a copy."),
     COUNTER("chronik_replicas_repaired_total", members.repaired, "Damaged replicas that copies have replaced."),
+    COUNTER("chronik_replicas_scrubbed_bytes_total", members.scrubbed, "Bytes that were read only to find damage."),
     COUNTER("chronik_replicas_refilled_bytes_total", members.refilled,
             "Bytes that nodes which had been away for long got from this one's packs."),
     /* packs */

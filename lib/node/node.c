@@ -96,6 +96,10 @@ static void *first_shard_main(void *arg) {
 
 /* ---- the world --------------------------------------------------------------------------------------------------- */
 
+static int no_cluster(chronik_error *err) {
+    return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "a node on a host's loops cannot be one of a cluster");
+}
+
 static int take_world(chronik_node *node, chronik_error *err) {
     chronik_error why = CHRONIK_ERROR_INIT;
     const cnk_conf *c = node->conf;
@@ -112,14 +116,15 @@ static int take_world(chronik_node *node, chronik_error *err) {
     }
     rc = cnk_conf_peers(c, node->peers, CNK_CONF_PEERS_MAX, &node->peer_count, err);
     if (rc) return rc;
-    if (node->peer_count > 0 && node->host_loops)
-        return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "a node on a host's loops cannot be one of a cluster");
+    if (node->peer_count > 0 && node->host_loops) return no_cluster(err);
     bool named = cnk_conf_source_of(c, CNK_CONF_NODE_ID) != CNK_CONF_FROM_DEFAULT;
     rc = cnk_node_recover(node, err);
     if (rc) return rc;
     rc = cnk_directory_take(node->io, cnk_conf_text(c, CNK_CONF_DATA_DIR),
                             named ? (int32_t)cnk_conf_int(c, CNK_CONF_NODE_ID) : -1, err, &node->lock, &node->identity);
+    if (!rc) rc = cnk_node_grown(node, err);
     if (rc) return rc;
+    if (node->peer_count > 0 && node->host_loops) return no_cluster(err);
     rc = cnk_node_listen(node, err);
     if (!rc && cnk_conf_bool(c, CNK_CONF_HTTP_ENABLE) && cnk_node_admin_key(node, &why))
         cnk_node_log(node, CHRONIK_LOG_WARN, "%s: without a key nothing can be changed over HTTP", why.text);

@@ -232,6 +232,10 @@ static char *name_of_dir(const chronik_node *node, const char *dir) {
 /* Where clients reach the nodes: as each says itself; until then at the names by which the nodes know each other. */
 static void set_cluster(const chronik_node *node, cnk_broker_options *o, cnk_meta_node *addresses) {
     const cnk_founding *f = &node->identity.founding;
+    o->default_replication_factor = (int16_t)cnk_conf_replicas(node->conf, node->peer_count);
+    o->replication_implied = cnk_conf_source_of(node->conf, CNK_CONF_REPLICATION_FACTOR) == CNK_CONF_FROM_DEFAULT;
+    o->scrub_ms = cnk_conf_int(node->conf, CNK_CONF_SCRUB_MS);
+    o->met = cnk_node_peer_met;
     o->nodes = f->nodes;
     o->founding_number = f->number;
     o->secrets = node->secrets;
@@ -255,6 +259,12 @@ static void set_cluster(const chronik_node *node, cnk_broker_options *o, cnk_met
     }
 }
 
+int cnk_node_broker_grow(chronik_node *node, chronik_error *err) {
+    cnk_broker_options o = *cnk_broker_settings(node->broker);
+    set_cluster(node, &o, node->addresses);
+    return cnk_broker_grow(node->broker, &o, err);
+}
+
 static int open_broker(chronik_node *node, chronik_error *err) {
     const cnk_conf *c = node->conf;
     const char *hours = cnk_conf_text(c, CNK_CONF_CLEANER_HOURS);
@@ -267,9 +277,7 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     o.loops = node->loops;
     o.shard_count = node->shard_count;
     o.num_partitions = (int32_t)cnk_conf_int(c, CNK_CONF_NUM_PARTITIONS);
-    o.default_replication_factor = (int16_t)cnk_conf_replicas(c, node->peer_count);
     set_cluster(node, &o, node->addresses);
-    o.met = cnk_node_peer_met;
     o.auto_create_topics = cnk_conf_bool(c, CNK_CONF_AUTO_CREATE);
     const int64_t per_principal = cnk_conf_int(c, CNK_CONF_PARTITIONS_PER_PRINCIPAL);
     o.partitions_per_tenant = per_principal < INT32_MAX ? (int32_t)per_principal : 0;

@@ -36,7 +36,13 @@ static const route routes[] = {
     {"POST", "/admin/nodes", cnk_node_admin_nodes, ON(CLUSTER, ALTER),
      "Let a node in, take it out, give it an empty disk, spread the partitions, or use a new release's features",
      QUERY("add", "the id of a node, or the host of one that waits") "," QUERY("remove", "an id") "," QUERY(
-         "replace", "an id") "," QUERY("rebalance", "without a value") "," QUERY("upgrade", "without a value"),
+         "replace",
+         "an id") "," QUERY("rebalance",
+                            "without a value") "," QUERY("upgrade",
+                                                         "without a value") "," QUERY("begin",
+                                                                                      "on a single node: its address, "
+                                                                                      "at which the nodes of its new "
+                                                                                      "cluster reach it"),
      NULL, 202, "{\"status\":\"node 4 is let in\"}"},
     {"GET", "/admin/topics", cnk_node_topics_get, ON(TOPIC, NONE), "All topics but internal ones", "", NULL, 200,
      "{\"topics\":[{\"topic\":\"orders\",\"partitions\":6,\"messages\":48121}]}"},

@@ -11,6 +11,7 @@
 
 uint64_t cnk_replica_new_name(cnk_replica_shard *shard, uint64_t group) {
     const chronik_io *io = shard->options.io;
+    if (CNK_REPLICA_BUG(SAME_NAME)) return group;
     for (;;) {
         uint8_t bytes[2];
         io->entropy(io->entropy_self, bytes, sizeof bytes);

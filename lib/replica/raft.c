@@ -125,7 +125,7 @@ void cnk_replica_raft_durable(cnk_replica *r, uint64_t durable_index) {
 
 /* What has been written is told first: nothing may come between. A core that is lost hears nothing. */
 static int tell(cnk_replica *r, const chronik_raft_event *event) {
-    propose(r);
+    if (!CNK_REPLICA_BUG(TELLS_LATE)) propose(r);
     return r->raft ? step(r, event) : CHRONIK_ENOTLEADER;
 }
 
@@ -178,7 +178,7 @@ int cnk_replica_receive(cnk_replica *r, const chronik_raft_message *message) {
     for (uint32_t i = 0; message->type == CHRONIK_RAFT_APPEND && i < message->count; i++) {
         const cnk_replica_entry *e =
             message->entries[i].data; /* what is not data has a reserve, and may be what makes room */
-        if (e->entry.kind == CNK_ENTRY_DATA) bytes += e->entry.len + CNK_WAL_ENTRY_BYTES;
+        if (e->entry.kind == CNK_ENTRY_DATA || CNK_REPLICA_BUG(ALL_WAIT)) bytes += e->entry.len + CNK_WAL_ENTRY_BYTES;
     }
     int rc = bytes > 0 ? cnk_wal_port_room(r->shard->port, bytes) : 0;
     if (rc != 0) return rc;
@@ -465,7 +465,7 @@ static int carry_out(cnk_replica *r, const chronik_raft_effects *effects) {
 
 static void tell_outcome(cnk_replica *r, const struct outcome *o) {
     const bool leads = o->role && o->role_is == CHRONIK_RAFT_ROLE_LEADER;
-    if (o->kept != UINT64_MAX) cnk_replica_truncated(r, o->kept);
+    if (o->kept != UINT64_MAX && !CNK_REPLICA_BUG(TRUNCATES_LATE)) cnk_replica_truncated(r, o->kept);
     if (r->peers) {
         if (o->commit > r->decided) r->decided = o->commit;
         if (o->ready) cnk_peers_confirmed(r->peers, o->ready_round, o->ready_index);
@@ -476,6 +476,7 @@ static void tell_outcome(cnk_replica *r, const struct outcome *o) {
     } else if (o->commit > 0) {
         cnk_replica_committed(r, o->commit);
     }
+    if (o->kept != UINT64_MAX && CNK_REPLICA_BUG(TRUNCATES_LATE)) cnk_replica_truncated(r, o->kept);
     if (leads) cnk_replica_elected(r);
 }
 

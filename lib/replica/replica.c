@@ -79,7 +79,7 @@ int cnk_replica_create(cnk_replica_shard *shard, uint64_t stream, const cnk_repl
 /* A copy is whole once a checkpoint has its state: see copy.c. */
 static bool is_safe(cnk_replica *r) {
     cnk_wal_stats wal;
-    if (r->safe_at == 0) return true;
+    if (r->safe_at == 0 || CNK_REPLICA_BUG(COPY_EARLY)) return true;
     cnk_wal_stats_get(r->shard->options.wal, &wal);
     if (wal.checkpoints < r->safe_at) {
         cnk_wal_checkpoint(r->shard->port);
@@ -350,7 +350,7 @@ int cnk_replica_append_theirs(cnk_replica *r, const cnk_replica_entry *e) {
     const bool commands = command && r->events->received;
     cnk_replica_shared *shared = NULL;
     cnk_replica_config config;
-    int rc = cnk_log_ready(r->log, &e->entry);
+    int rc = CNK_REPLICA_BUG(UNREADY) ? cnk_log_reserve(r->log) : cnk_log_ready(r->log, &e->entry);
     if (rc == 0 && e->entry.kind == CNK_ENTRY_CONFIG) rc = cnk_members_read(e, &config);
     if (rc == 0 && e->entry.kind == CNK_ENTRY_CONFIG) rc = cnk_members_ready(r, &config, &shared);
     if (rc == 0 && commands)

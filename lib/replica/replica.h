@@ -278,11 +278,19 @@ int cnk_replica_propose_expiry(cnk_replica *replica, int64_t cutoff_ms, int64_t 
 /* Mistakes that a simulation puts back, to see that it finds them. */
 enum cnk_replica_bug {
     CNK_REPLICA_BUG_NONE,
-    CNK_REPLICA_BUG_SAYS_UNSYNCED,    /* messages do not wait until what they say is durable */
-    CNK_REPLICA_BUG_COMMITS_UNSYNCED, /* what others have decided counts before it is durable here */
-    CNK_REPLICA_BUG_FILLS_LATE,       /* an APPEND is filled although another term has come */
-    CNK_REPLICA_BUG_LEADS_ON,         /* whoever is elected leads as soon as anything is committed */
-    CNK_REPLICA_BUG_SLEEPS_ON         /* a silent node wakes nobody */
+    CNK_REPLICA_BUG_SAYS_UNSYNCED,     /* messages do not wait until what they say is durable */
+    CNK_REPLICA_BUG_COMMITS_UNSYNCED,  /* what others have decided counts before it is durable here */
+    CNK_REPLICA_BUG_FILLS_LATE,        /* an APPEND is filled although another term has come */
+    CNK_REPLICA_BUG_LEADS_ON,          /* whoever is elected leads as soon as anything is committed */
+    CNK_REPLICA_BUG_SAVES_NEWEST,      /* a checkpoint has the newest configuration, committed or not */
+    CNK_REPLICA_BUG_PACKS_UNCOMMITTED, /* a start takes the checkpoint's commit index, though packs have more */
+    CNK_REPLICA_BUG_TELLS_LATE,        /* the core hears of other events before entries that were written */
+    CNK_REPLICA_BUG_TRUNCATES_LATE,    /* a truncation is told after the commit that came with it */
+    CNK_REPLICA_BUG_UNREADY,           /* the log takes no memory for entries that come from a leader */
+    CNK_REPLICA_BUG_ALL_WAIT,          /* entries without data wait for room, too */
+    CNK_REPLICA_BUG_SAME_NAME,         /* a replica that comes back to a node has the name that it had */
+    CNK_REPLICA_BUG_COPY_EARLY,        /* a copy takes part before a checkpoint has its state */
+    CNK_REPLICA_BUG_SLEEPS_ON          /* a silent node wakes nobody */
 };
 extern enum cnk_replica_bug cnk_replica_bug;
 #define CNK_REPLICA_BUG(b) (cnk_replica_bug == CNK_REPLICA_BUG_##b)

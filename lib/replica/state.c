@@ -32,7 +32,7 @@ int cnk_replica_state_write(const cnk_replica *r, cnk_writer *out) {
     cnk_write_le32(out, MAGIC);
     cnk_write_le16(out, VERSION);
     cnk_write_le16(out, 0);
-    cnk_replica_config_write(out, cnk_members_of_commit(r));
+    cnk_replica_config_write(out, CNK_REPLICA_BUG(SAVES_NEWEST) ? cnk_replica_config_of(r) : cnk_members_of_commit(r));
     size_t at = length_open(out);
     int rc = cnk_log_snapshot(r->log, out);
     if (rc != 0) return rc;
@@ -62,7 +62,8 @@ int cnk_replica_restore(cnk_replica *r, chronik_error *err) {
     r->commit_index = cnk_replica_sole(r) && r->past_count == 0 ? state->last_index : applied;
     const uint64_t packed =
         r->shard->options.tier ? cnk_tier_packed_to(r->shard->options.tier, state->id, state->released_index) : 0;
-    if (packed > r->commit_index && packed <= state->last_index) r->commit_index = packed;
+    if (packed > r->commit_index && packed <= state->last_index && !CNK_REPLICA_BUG(PACKS_UNCOMMITTED))
+        r->commit_index = packed;
     cnk_members_committed(r);
     rc = cnk_log_new(&r->shard->options.log, r->stream, p.log, p.log_len, applied, r->commit_index, err, &r->log);
     if (rc != 0) return rc;

@@ -65,7 +65,7 @@ class Cluster:
         with open(self.path(node, 'ready'), 'wb') as out, open(self.path(node, 'log'), 'ab') as log:
             self.processes[node] = subprocess.Popen(
                 [CHRONIKD, '--data-dir', self.path(node, 'data'), '--node-id', str(node), '--bind-addr', '127.0.0.1',
-                 *(['--kafka-port', str(self.ports[node][0])] if alone else ['--cluster-peers', self.peers(node)]),
+                 *([f'--{name}-port={port}' for name, port in zip(('kafka', 'wal', 'raft'), self.ports[node])] if alone else ['--cluster-peers', self.peers(node)]),
                  '--http-port', '0', *(o for o in self.options if o not in without)], stdin=subprocess.DEVNULL, stdout=out, stderr=log,
                 env={**clean_env(), **self.preload, 'DISK_FAULTS': self.path(node, 'disk')})
         if self.relay:

@@ -101,13 +101,18 @@ static void run_in(void *arg) {
     send_some(the_sim, c->in, &c->back);
 }
 
+static bool knows(const node *n, const node *other) {
+    cnk_cluster *cluster = cnk_broker_cluster(n->broker);
+    return cluster && cnk_cluster_peer(cluster, other->index + 1);
+}
+
 void cluster_connections(sim *t) {
     for (size_t i = 0; i < t->connection_count; i++) {
         connection *c = &t->connections[i];
         node *from = &t->nodes[c->from], *to = &t->nodes[c->to];
-        if (!awake(t, from)) continue;
+        if (!awake(t, from) || !knows(from, to)) continue;
         if (c->out == NULL && t->step >= c->next && !t->cut[c->from][c->to]) {
-            if (to->world == NULL) {
+            if (to->world == NULL || (to->broker && cnk_broker_cluster(to->broker) == NULL)) {
                 cluster_totals.refused++;
                 sim_world_on(from->world, 0, run_refused, c);
                 c->next = t->step + 200;
@@ -211,12 +216,38 @@ void cluster_shut(sim *t, node *n, sim_crash how) {
     cluster_totals.kills++;
 }
 
-void cluster_boot(sim *t, node *n) {
-    static const bool never = false;
+static void set_cluster(sim *t, node *n, cnk_broker_options *o) {
     static const cnk_meta_node addresses[NODES] = {{.port = 1, .host = "one"},
                                                    {.port = 2, .host = "two"},
                                                    {.port = 3, .host = "three"},
                                                    {.port = 4, .host = "four"}};
+    for (int i = 0; i < (t->grows.so ? 1 : t->count); i++) o->nodes.voter[o->nodes.count++] = voter(i, 0);
+    o->addresses = addresses;
+    o->self = addresses[n->index];
+    n->knows |= t->secrets == SECRET || (t->secrets == CHANGES && (t->calm || chance(t, 1, 2)));
+    if (n->knows) o->secrets = (cnk_secrets){.at = {{"what all nodes know", 19}}, .count = 1};
+    o->proofs = t->secrets == SECRET || n->proofs;
+    o->proved = on_proved;
+    o->default_replication_factor = REPLICAS;
+    o->replication_implied = true;
+}
+
+static void run_begin(void *arg) {
+    node *n = arg;
+    chronik_error err = CHRONIK_ERROR_INIT;
+    cnk_broker_options o = *cnk_broker_settings(n->broker);
+    set_cluster(the_sim, n, &o);
+    if (cnk_broker_grow(n->broker, &o, &err) != 0) violation(the_sim, "the cluster does not begin: %s", err.text);
+}
+
+void cluster_begin(sim *t, node *n) {
+    trace(t, "node %d begins a cluster", n->index + 1);
+    t->grows.begun = true;
+    sim_world_on(n->world, 0, run_begin, n);
+}
+
+void cluster_boot(sim *t, node *n) {
+    static const bool never = false;
     chronik_error err = CHRONIK_ERROR_INIT;
     sim_world_options so = SIM_WORLD_OPTIONS_INIT;
     so.seed = below(t, UINT64_MAX);
@@ -238,16 +269,10 @@ void cluster_boot(sim *t, node *n) {
     o.node_id = n->index + 1;
     o.directory_id = voter(n->index, n->disks).directory;
     memset(o.cluster_id.bytes, 77, sizeof o.cluster_id.bytes);
-    for (int i = 0; i < t->count; i++) o.nodes.voter[o.nodes.count++] = voter(i, 0);
-    o.addresses = addresses;
-    o.self = addresses[n->index];
-    n->knows |= t->secrets == SECRET || (t->secrets == CHANGES && (t->calm || chance(t, 1, 2)));
-    if (n->knows) o.secrets = (cnk_secrets){.at = {{"what all nodes know", 19}}, .count = 1};
-    o.proofs = t->secrets == SECRET || n->proofs;
-    o.proved = on_proved;
+    if (!t->grows.so || t->grows.begun) set_cluster(t, n, &o);
+    o.scrub_ms = t->scrub_ms;
     o.tick_ms = TICK_MS;
     o.sleep_ticks = t->sleep_ticks;
-    o.default_replication_factor = REPLICAS;
     o.transactions_partitions = PARTITIONS;
     o.loops = &n->loop;
     o.shard_count = 1;

@@ -124,6 +124,7 @@ typedef struct sim {
     bool small; /* the log: whoever was away needs what is in packs */
     uint64_t step, quiet_until; /* quiet: clients do nothing, and partitions fall asleep */
     uint16_t sleep_ticks;
+    int64_t scrub_ms;
     bool naps;        /* there are such times while nodes fail */
     sim_store *store; /* of all nodes; NULL: there is none */
     uint64_t local_bytes, segment_bytes;
@@ -143,6 +144,11 @@ typedef struct sim {
         int node, at;
         bool waits, busy, done;
     } replaced;
+    struct { /* node 1 is alone at first, and lets the others in as `replaced` ones */
+        bool so, begun;
+        uint64_t at; /* the step from which on it may begin */
+        int nodes;   /* that have been let in, with itself */
+    } grows;
     reader reader;
     reader tail,
         woken
@@ -194,6 +200,7 @@ static inline cnk_voter voter(int i, uint8_t disks) {
 
 /* cluster_world.c */
 void cluster_boot(sim *t, node *n);
+void cluster_begin(sim *t, node *n); /* a single node becomes the first */
 void cluster_shut(sim *t, node *n, sim_crash how);
 void cluster_connections(sim *t); /* one step of all */
 void cluster_batch_finish(cnk_batch_builder *b, const cnk_record_spec *record,

@@ -1,6 +1,6 @@
 /* Proves a cluster: three whole brokers, each in a simulated world with its disk, log and packs, and between them connections that delay, take little,
  * stand still one way, and break. Nodes are killed, lose their power, stand still, and come back; one may lose its disk. In every other seed there are
- * four, and partitions move between them.
+ * four, and partitions move between them. In some seeds a single node lets the others in while it serves.
  *
  *     sim_cluster [--seeds N] [--from S] [--bug NAME] [--trace] [--coverage] [--keep-going]
  *
@@ -239,7 +239,7 @@ static void move(sim *t) {
 
 /* A node loses its disk, once: nobody can lose two. It comes back when the others have been told of the new one. */
 static void lose_disk(sim *t, node *n) {
-    if (t->replaced.waits || t->replaced.done || t->nodes[0].rots) return;
+    if (t->replaced.waits || t->replaced.done || t->nodes[0].rots || t->grows.so) return;
     trace(t, "node %d has lost its disk", n->index + 1);
     cluster_shut(t, n, SIM_CRASH_POWER);
     sim_disk_free(n->disk);
@@ -256,7 +256,7 @@ static void on_replaced(void *arg, int code, const char *text) {
     trace(t, "replacing node %d: %s", t->replaced.node + 1, text);
     if (!t->replaced.busy) return; /* who has said it has died since */
     t->replaced.busy = false;
-    if (code != 0) return;
+    if (code != 0 && !strstr(text, "has a node with this id already")) return;
     t->replaced.waits = false;
     t->nodes[t->replaced.node].back_at = t->step;
 }
@@ -265,8 +265,8 @@ static void run_replace(void *arg) {
     sim *t = arg;
     const cnk_broker *broker = t->nodes[t->replaced.at].broker;
     t->replaced.busy = true;
-    if (cnk_broker_change_node((cnk_broker *)(uintptr_t)broker, CNK_NODE_REPLACE, t->replaced.node + 1, on_replaced,
-                               t) != 0)
+    if (cnk_broker_change_node((cnk_broker *)(uintptr_t)broker, t->grows.so ? CNK_NODE_ADD : CNK_NODE_REPLACE,
+                               t->replaced.node + 1, on_replaced, t) != 0)
         t->replaced.busy = false;
 }
 
@@ -286,7 +286,17 @@ static void replace(sim *t) {
     sim_world_on(at->world, 0, run_replace, t);
 }
 
+static void grow(sim *t) {
+    node *first = &t->nodes[0];
+    if (t->step < t->grows.at && !t->calm) return;
+    if (!t->grows.begun && awake(t, first) && first->ready) cluster_begin(t, first);
+    if (!t->grows.begun || t->replaced.waits || t->grows.nodes == t->count || !chance(t, 1, 100)) return;
+    t->replaced.node = t->grows.nodes++;
+    t->replaced.waits = t->replaced.done = true;
+}
+
 static void members(sim *t) {
+    if (t->grows.so) grow(t);
     if (t->count == REPLICAS && !t->replaced.waits) return;
     if (chance(t, 1, 20)) replace(t);
     if (!t->calm && t->count > REPLICAS && chance(t, 1, 150)) move(t);
@@ -438,8 +448,8 @@ static bool all_moved(const sim *t) {
         const cnk_meta_partition *mp = &topic->partitions[l->partition];
         const cnk_meta_move *m = cnk_meta_move_of(topic, l->partition);
         const cnk_partition *p = cnk_shard_partition(shard_of(&t->nodes[leader]), mp->stream);
-        if ((m && m->previous.count > 0) || !has_members(p->replica, image, mp->replicas, mp->replica_count) ||
-            !all_have(t, mp))
+        if ((m && m->previous.count > 0) || mp->replica_count != REPLICAS ||
+            !has_members(p->replica, image, mp->replicas, mp->replica_count) || !all_have(t, mp))
             return false;
     }
     return true;
@@ -739,7 +749,7 @@ static void heal(sim *t) {
     memset(t->cut, 0, sizeof t->cut);
     for (int i = 0; i < t->count; i++) {
         t->nodes[i].still_until = t->nodes[i].hung_until = 0;
-        if (!t->replaced.waits || t->replaced.node != i) t->nodes[i].back_at = 0;
+        if (t->nodes[i].back_at != UINT64_MAX) t->nodes[i].back_at = 0; /* else it waits to be let in */
         if (t->nodes[i].world) sim_world_crash_in(t->nodes[i].world, 0);
     }
     until_well(t, -1, "at the end");
@@ -804,6 +814,13 @@ static bool run_seed(sim_run *run) {
     t->small = chance(t, 1, 2);
     t->sleep_ticks = (uint16_t)(5 + below(t, 60));
     t->naps = chance(t, 1, 3);
+    t->scrub_ms = run->seed / 5 % 2 ? 500 : 0;
+    if (t->count == REPLICAS && !t->nodes[0].rots && run->seed / 2 % 7 < 2) {
+        t->grows.so = true;
+        t->grows.at = below(t, CHAOS_STEPS / 2);
+        t->grows.nodes = 1;
+        for (int i = 1; i < t->count; i++) t->nodes[i].back_at = UINT64_MAX;
+    }
     for (int i = 0; i < LANES; i++) {
         t->lanes[i].topic = i / PARTITIONS;
         t->lanes[i].partition = i % PARTITIONS;
@@ -837,6 +854,14 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"says-unsynced", .replica = CNK_REPLICA_BUG_SAYS_UNSYNCED},
                                {"commits-unsynced", .replica = CNK_REPLICA_BUG_COMMITS_UNSYNCED},
                                {"sleeps-on", .replica = CNK_REPLICA_BUG_SLEEPS_ON},
+                               {"packs-uncommitted", .replica = CNK_REPLICA_BUG_PACKS_UNCOMMITTED},
+                               {"truncates-late", .replica = CNK_REPLICA_BUG_TRUNCATES_LATE},
+                               {"all-wait", .replica = CNK_REPLICA_BUG_ALL_WAIT},
+                               {"same-name", .replica = CNK_REPLICA_BUG_SAME_NAME},
+                               {"copy-early", .replica = CNK_REPLICA_BUG_COPY_EARLY},
+                               {"by-target", .broker = CNK_BROKER_BUG_BY_TARGET},
+                               {"votes-at-once", .broker = CNK_BROKER_BUG_VOTES_AT_ONCE},
+                               {"refounds", .broker = CNK_BROKER_BUG_REFOUNDS},
                                {NULL}};
 
 static void print_totals(void) {

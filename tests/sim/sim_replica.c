@@ -24,6 +24,7 @@
 #include "codec/codec.h"
 #include "record/record.h"
 #include "replica/internal.h"
+#include "sim/bugs.h"
 #include "sim/io_sim.h"
 #include "sim/program.h"
 
@@ -757,17 +758,17 @@ static bool run_seed(sim_run *run) {
 
 /* ---- the program --------------------------------------------------------------------------------------------------- */
 
-static const char *const bugs[] = {"none",     "says-unsynced", "commits-unsynced", "fills-late",
-                                   "leads-on", "epoch-over",    "sleeps-on",        NULL};
-
-static void bug_set(size_t bug) {
-    static const enum cnk_replica_bug of[] = {
-        CNK_REPLICA_BUG_NONE,       CNK_REPLICA_BUG_SAYS_UNSYNCED, CNK_REPLICA_BUG_COMMITS_UNSYNCED,
-        CNK_REPLICA_BUG_FILLS_LATE, CNK_REPLICA_BUG_LEADS_ON,      CNK_REPLICA_BUG_NONE,
-        CNK_REPLICA_BUG_SLEEPS_ON};
-    cnk_replica_bug = of[bug];
-    cnk_log_bug = bug == 5 ? CNK_LOG_BUG_EPOCH_OVER : CNK_LOG_BUG_NONE;
-}
+static const sim_bug bugs[] = {{"says-unsynced", .replica = CNK_REPLICA_BUG_SAYS_UNSYNCED},
+                               {"commits-unsynced", .replica = CNK_REPLICA_BUG_COMMITS_UNSYNCED},
+                               {"fills-late", .replica = CNK_REPLICA_BUG_FILLS_LATE},
+                               {"leads-on", .replica = CNK_REPLICA_BUG_LEADS_ON},
+                               {"sleeps-on", .replica = CNK_REPLICA_BUG_SLEEPS_ON},
+                               {"saves-newest", .replica = CNK_REPLICA_BUG_SAVES_NEWEST},
+                               {"tells-late", .replica = CNK_REPLICA_BUG_TELLS_LATE},
+                               {"truncates-late", .replica = CNK_REPLICA_BUG_TRUNCATES_LATE},
+                               {"unready", .replica = CNK_REPLICA_BUG_UNREADY},
+                               {"epoch-over", .log = CNK_LOG_BUG_EPOCH_OVER},
+                               {NULL}};
 
 static void print_totals(void) {
     printf("%llu batches acknowledged, %llu of them sent again; %llu leaders, %llu truncations, %llu messages, %llu "
@@ -778,6 +779,6 @@ static void print_totals(void) {
 }
 
 int main(int argc, char **argv) {
-    static const sim_program program = {"sim_replica", 40, bugs, bug_set, run_seed, print_totals};
-    return sim_main(&program, argc, argv);
+    return sim_main_of_broker(&(sim_program){"sim_replica", 40, .run = run_seed, .print_totals = print_totals}, bugs,
+                              argc, argv);
 }

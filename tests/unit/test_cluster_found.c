@@ -290,7 +290,9 @@ START_TEST(reasons_to_wait) {
 }
 END_TEST
 
-int main(void) {
+/* With --by-majority that mistake is put back, and the test must fail. */
+int main(int argc, char **argv) {
+    cnk_found_by_majority = argc == 2 && strcmp(argv[1], "--by-majority") == 0;
     Suite *s = suite_create("cluster_found");
     TCase *t = tcase_create("cluster_found");
     tcase_set_timeout(t, 0);
