@@ -8,7 +8,8 @@
  * transaction takes the next ones, writes them down, and stores with itself how far the group is. Checked:
  *  - while it runs: no reader of committed records gets one of a transaction that is known to be aborted; the last stable offset of a
  *    partition never goes back; a group's offset that is acknowledged is never lost, also where the one before it expires; a reader
- *    that waits is woken; a producer that has its id to itself, and never times out, is never fenced;
+ *    that waits is woken; a producer that has its id to itself, and never times out, is never fenced; a marker that is
+ *    sent twice is committed before either is answered;
  *  - when nothing is in the way: every transaction comes to an end, and the last stable offset is that of the log's end; all of a
  *    committed transaction is there, and nothing of any other; those whose fate was not told are there whole, or not at all; each
  *    input is in exactly one of them, up to the group's offset.
@@ -77,7 +78,7 @@ typedef struct actor {
     operation *op;
 } actor;
 
-typedef enum op_kind { TXN, PRODUCE, GROUP } op_kind;
+typedef enum op_kind { TXN, PRODUCE, GROUP, MARKER } op_kind;
 
 struct operation {
     operation *next;
@@ -93,6 +94,9 @@ struct operation {
     cnk_produce produce;
     cnk_produce_part part;
     cnk_writer batch;
+    cnk_write_marker marker;
+    int marker_error;
+    int64_t end; /* of the partition, before the marker was sent */
     cnk_group_call group;
     cnk_coord_topic topic;
     cnk_coord_offset offsets[2]; /* the second has the same number. Where that is odd, it is so old that it expires */
@@ -456,6 +460,51 @@ static void act(sim *t) {
     go_on(t, a);
 }
 
+/* ---- markers from outside, as WriteTxnMarkers brings them ----------------------------------------------------------- */
+
+/* A look inside. NULL: it is not there. */
+static const cnk_log *log_of(const sim *t, int partition) {
+    const cnk_meta_topic *topic = cnk_meta_topic_by_name(cnk_shard_image(cnk_broker_shard(t->node.broker, 0)), "t", 1);
+    const uint64_t stream = topic ? topic->partitions[partition].stream : 0;
+    const cnk_partition *p = cnk_shard_partition(cnk_shard_owner(t->node.broker, stream), stream);
+    return p && p->replica ? cnk_replica_log(p->replica) : NULL;
+}
+
+static void on_marker(cnk_write_marker *op) {
+    operation *o = op->arg;
+    sim *t = the_sim;
+    o->over = true;
+    if (!dead(t) && o->marker_error == 0 && cnk_log_high_watermark(log_of(t, o->partition.partition)) <= o->end)
+        violation(t, "partition %d: a marker is answered, and not committed", (int)o->partition.partition);
+}
+
+static void run_marker(void *arg) {
+    operation *o = arg;
+    o->over = cnk_broker_write_marker(cnk_broker_shard(the_sim->node.broker, o->shard), &o->marker) != CNK_PENDING;
+}
+
+/* Of a producer that nobody is. */
+static void mark_twice(sim *t) {
+    const int partition = (int)below(t, PARTITIONS);
+    const cnk_log *log = log_of(t, partition);
+    const int64_t end = log ? cnk_log_end(log) : 0;
+    const cnk_marker marker = {.producer_id = INT64_MAX - 1 - (int64_t)below(t, INT32_MAX)};
+    actor nobody = {0};
+    for (int i = 0; i < 2 && log; i++) {
+        operation *o = operation_new(t, &nobody, MARKER);
+        o->who = NULL;
+        o->end = end;
+        o->partition = (cnk_txn_partition){.topic = text("t"), .partition = partition};
+        o->marker = (cnk_write_marker){.marker = marker,
+                                       .partitions = &o->partition,
+                                       .errors = &o->marker_error,
+                                       .count = 1,
+                                       .done = on_marker,
+                                       .arg = o};
+        sim_world_on(t->node.world, o->shard, run_marker, o);
+    }
+}
+
 /* ---- the reader ----------------------------------------------------------------------------------------------------- */
 
 static void read_record(sim *t, const char *value, size_t len) {
@@ -560,15 +609,12 @@ static void start_read(sim *t, int partition) {
     sim_world_on(t->node.world, 0, run_fetch, t);
 }
 
-/* Looks into the partition: is there something for the reader, and for how long has there been? */
+/* Is there something for the reader, and for how long has there been? */
 static void watch_reader(sim *t) {
     const uint64_t now = sim_world_now_ns(t->node.world);
     if (!t->reading || dead(t) || t->node.faulty) return;
-    const cnk_meta_topic *topic = cnk_meta_topic_by_name(cnk_shard_image(cnk_broker_shard(t->node.broker, 0)), "t", 1);
-    const uint64_t stream = topic ? topic->partitions[t->reading_partition].stream : 0;
-    const cnk_partition *p = cnk_shard_partition(cnk_shard_owner(t->node.broker, stream), stream);
-    if (t->due_ns == 0 && p && p->replica && cnk_log_last_stable(cnk_replica_log(p->replica)) > t->fetch_part.offset)
-        t->due_ns = now;
+    const cnk_log *log = log_of(t, t->reading_partition);
+    if (t->due_ns == 0 && log && cnk_log_last_stable(log) > t->fetch_part.offset) t->due_ns = now;
     if (t->due_ns != 0 && now > t->due_ns + WAKE_MS * SIM_MILLISECOND)
         violation(t, "partition %d: a reader sleeps on", t->reading_partition);
 }
@@ -594,6 +640,7 @@ static void work(sim *t, uint64_t steps) {
     for (uint64_t n = 0; n < steps && !t->node.failed && !dead(t) && !t->node.fenced; n++) {
         sim_node_refuse(&t->node);
         act(t);
+        if (!t->calm && chance(t, 1, 200)) mark_twice(t);
         if (!t->calm && !t->reading && chance(t, 1, 10)) start_read(t, (int)below(t, PARTITIONS));
         sim_world_run(t->node.world, !t->calm && chance(t, 1, 100) ? SIM_SECOND
                                      : chance(t, 1, 6)             ? below(t, 20 * SIM_MILLISECOND)
@@ -804,6 +851,7 @@ static const sim_bug bugs[] = {{"ack-before-sync", .wal = CNK_WAL_BUG_ACK_BEFORE
                                {"aborted-cut", .log = CNK_LOG_BUG_ABORTED_CUT},
                                {"claim-stale", .broker = CNK_BROKER_BUG_CLAIM_STALE},
                                {"wake-by-watermark", .broker = CNK_BROKER_BUG_BY_WATERMARK},
+                               {"repeat-done-early", .broker = CNK_BROKER_BUG_REPEAT_EARLY},
                                {NULL}};
 
 static void print_totals(void) {
