@@ -1,7 +1,7 @@
 """One client in Python against a broker that wants logins, for ci_security: a record goes there and back with each protocol and
 mechanism, and a wrong password is refused.
 
-    secure.py confluent|kafka-python|aiokafka CA-FILE USER PASSWORD PROTOCOL=ADDRESS…
+    secure.py confluent|kafka-python|kafka-python-old|aiokafka CA-FILE USER PASSWORD PROTOCOL=ADDRESS…
 
 With `renew` as the client, confluent-kafka sends numbers until something comes on its standard input, and prints how many."""
 import asyncio
@@ -29,11 +29,11 @@ def confluent(topic, ca, user, password, protocol, address, mechanism):
     return value
 
 
-def kafka_python(topic, ca, user, password, protocol, address, mechanism):
+def kafka_python(topic, ca, user, password, protocol, address, mechanism, **more):
     from kafka import KafkaConsumer, KafkaProducer, TopicPartition
 
     how = {"bootstrap_servers": address, "security_protocol": protocol, "sasl_mechanism": mechanism, "sasl_plain_username": user,
-           "sasl_plain_password": password, "ssl_cafile": ca}
+           "sasl_plain_password": password, "ssl_cafile": ca, **more}
     p = KafkaProducer(**how, max_block_ms=5000)
     p.send(topic, b"there and back", partition=0).get(TIMEOUT)
     p.close()
@@ -79,7 +79,9 @@ def keep_sending(ca, user, password, door):
     print(n)
 
 
-CLIENTS = {"confluent": confluent, "kafka-python": kafka_python, "aiokafka": lambda *a: asyncio.run(aio(*a))}
+CLIENTS = {"confluent": confluent, "kafka-python": kafka_python,
+           "kafka-python-old": lambda *a: kafka_python(*a, api_version=(0, 10, 0)),  # the first Kafka with these logins
+           "aiokafka": lambda *a: asyncio.run(aio(*a))}
 
 
 def main(name, ca, user, password, *doors):

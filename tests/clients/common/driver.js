@@ -201,6 +201,8 @@ async function main(make) {
   const topic = (part) => `${client.name}-${run}-${part}`;
   if (phase === 'victim') {
     await victim(process.argv[5]);
+  } else if (phase === 'one') {
+    await test('roundtrip', () => roundtrip(topic('one'), 'none'));
   } else if (phase === 'main') {
     for (const codec of client.codecs) await test(`roundtrip.${codec}`, () => roundtrip(topic(codec), codec));
     await test('unknown-topic', () => unknown(topic('unknown')));

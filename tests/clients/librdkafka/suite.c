@@ -81,10 +81,20 @@ static void report(bool passed, const char *name) {
 
 /* ---- clients ---------------------------------------------------------------------------------------------------- */
 
+/* With the properties in CNK_PROPERTIES: name=value, with blanks between them. */
+static rd_kafka_conf_t *conf_new(void) {
+    rd_kafka_conf_t *conf = rd_kafka_conf_new();
+    const char *more = getenv("CNK_PROPERTIES");
+    char key[64], text[512];
+    for (int n; more && sscanf(more, " %63[^=]=%511s%n", key, text, &n) == 2; more += n)
+        rd_kafka_conf_set(conf, key, text, NULL, 0);
+    return conf;
+}
+
 /* A client with name/value pairs of configuration up to NULL. */
 static rd_kafka_t *client(rd_kafka_type_t type, ...) {
     char err[512];
-    rd_kafka_conf_t *conf = rd_kafka_conf_new();
+    rd_kafka_conf_t *conf = conf_new();
     rd_kafka_conf_set(conf, "bootstrap.servers", broker, NULL, 0);
     rd_kafka_conf_set(conf, "broker.address.family", "v4", NULL, 0);
     rd_kafka_conf_set(conf, "log_level", "2", NULL, 0);
@@ -134,7 +144,7 @@ static void delivery_cb(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaqu
 
 static rd_kafka_t *producer(const char *codec, const char *acks, const char *idempotent, const char *max_bytes) {
     char err[512];
-    rd_kafka_conf_t *conf = rd_kafka_conf_new();
+    rd_kafka_conf_t *conf = conf_new();
     const char *set[][2] = {{"bootstrap.servers", broker},
                             {"broker.address.family", "v4"},
                             {"log_level", "2"},
@@ -865,7 +875,7 @@ static void phase_restart(bool reading) {
 int main(int argc, char **argv) {
     const bool is_victim = argc == 5 && strcmp(argv[2], "victim") == 0;
     if (argc != 4 && !is_victim) {
-        fprintf(stderr, "usage: suite BROKER main|write|read RUN\n");
+        fprintf(stderr, "usage: suite BROKER main|one|write|read RUN\n");
         return 2;
     }
     broker = argv[1];
@@ -873,6 +883,8 @@ int main(int argc, char **argv) {
     if (is_victim) return victim(argv[4]);
     if (strcmp(argv[2], "main") == 0)
         phase_main(argv[0]);
+    else if (strcmp(argv[2], "one") == 0)
+        report(test_roundtrip(argv[3], "none", "all", "true"), "roundtrip");
     else
         phase_restart(strcmp(argv[2], "read") == 0);
     return failures ? 1 : 0;

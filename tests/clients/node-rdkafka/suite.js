@@ -35,7 +35,8 @@ class Member {
 }
 
 async function make(broker) {
-  const common = { 'metadata.broker.list': broker, 'broker.address.family': 'v4' };
+  const more = Object.fromEntries((process.env.CNK_PROPERTIES || '').split(' ').filter(Boolean).map((p) => p.split('=')));
+  const common = { 'metadata.broker.list': broker, 'broker.address.family': 'v4', ...more };
   const admin = Kafka.AdminClient.create(common);
   const toppars = (topic, offset) => [0, 1, 2].map((partition) => ({ topic, partition, offset }));
   const offsets = (list) => list.sort((a, b) => a.partition - b.partition).map((tp) => tp.offset);

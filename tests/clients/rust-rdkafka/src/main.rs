@@ -1,6 +1,6 @@
 //! rdkafka (Rust) against a broker; what is checked is what common/driver.py checks.
 //!
-//!     suite BROKER main|write|read RUN        (and, started by itself: victim RUN TOPIC)
+//!     suite BROKER main|one|write|read RUN        (and, started by itself: victim RUN TOPIC)
 use std::collections::HashSet;
 use std::io::{BufRead, BufReader, Read};
 use std::os::unix::process::ExitStatusExt;
@@ -60,6 +60,9 @@ impl Suite {
     fn config(&self) -> ClientConfig {
         let mut c = ClientConfig::new();
         c.set("bootstrap.servers", &self.broker).set("broker.address.family", "v4");
+        for (name, value) in std::env::var("CNK_PROPERTIES").unwrap_or_default().split(' ').filter_map(|p| p.split_once('=')) {
+            c.set(name, value);
+        }
         c
     }
 
@@ -317,6 +320,7 @@ fn main() -> Outcome {
     };
     match args[2].as_str() {
         "victim" => return s.victim(&args[4]),
+        "one" => test("roundtrip".into(), s.roundtrip(&topic("one"), "none")),
         "main" => {
             for codec in CODECS {
                 test(format!("roundtrip.{codec}"), s.roundtrip(&topic(codec), codec));
