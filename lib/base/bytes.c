@@ -120,11 +120,19 @@ int cnk_writer_reserve(cnk_writer *w, size_t len) {
     return w->error;
 }
 
-uint8_t *cnk_write_space(cnk_writer *w, size_t len) {
-    if (cnk_writer_reserve(w, len)) return NULL;
+static uint8_t *advance(cnk_writer *w, size_t len) {
     uint8_t *p = w->data + w->len;
     w->len += len;
     return p;
+}
+
+/* Apart, so that the usual case saves no registers. */
+__attribute__((noinline)) static uint8_t *grow_and_advance(cnk_writer *w, size_t len) {
+    return cnk_writer_reserve(w, len) ? NULL : advance(w, len);
+}
+
+uint8_t *cnk_write_space(cnk_writer *w, size_t len) {
+    return !w->error && len <= w->capacity - w->len && w->data ? advance(w, len) : grow_and_advance(w, len);
 }
 
 void cnk_write_bytes(cnk_writer *w, const void *p, size_t len) {

@@ -16,12 +16,12 @@
 #include "node/arrival.h"
 
 enum {
-    IN_BYTES = 32 << 10,         /* ciphertext received at a time */
+    IN_BYTES = 64 << 10,         /* ciphertext received at a time */
     SEAL_BYTES = 224 << 10,      /* sealed before it is sent; with one more record it fits a buffer of 256 KiB */
     READ_BYTES = 256 << 10,      /* plaintext given in one go; the rest after the others */
     KEPT_BYTES = 32 << 10,       /* of the buffer for sending, while nothing is sent */
     PIECE_BYTES = 4096,          /* smaller pieces share a record */
-    FILLS_MAX = 16,              /* in one go, too: records without plaintext would keep the thread for ever */
+    FILLS_MAX = 8,               /* in one go, too: records without plaintext would keep the thread for ever */
     UNSENT_MAX = 2 * SEAL_BYTES, /* more is alerts that the peer provokes and does not read */
     RECORD_HANDSHAKE = 22,       /* the first bytes of a TLS connection */
     RECORD_VERSION = 3
@@ -253,11 +253,19 @@ static ssize_t seal(node_secure *s, const struct iovec *iov, int count, size_t s
     return s->tls->write(s->session, together, len);
 }
 
+/* At once: a buffer that grows record by record is copied again and again. Without memory, sealing fails. */
+static void make_room(node_secure *s, const struct iovec *iov, int count) {
+    size_t all = 0;
+    for (int i = 0; i < count && all < SEAL_BYTES; i++) all += iov[i].iov_len;
+    if (s->wire.out.len == 0) (void)cnk_writer_reserve(&s->wire.out, all < SEAL_BYTES ? all : SEAL_BYTES);
+}
+
 static ssize_t deliver(void *self, int fd, const struct iovec *iov, int count) {
     node_secure *s = self;
     size_t done = 0, skip = 0;
     (void)fd;
     if (s->state == HANDSHAKE) return CHRONIK_EAGAIN;
+    if (s->state == OPEN) make_room(s, iov, count);
     while (s->state == OPEN && count > 0) {
         if (s->wire.out.len >= SEAL_BYTES && !send_sealed(s)) break;
         const ssize_t n = seal(s, iov, count, skip);

@@ -351,9 +351,8 @@ static ssize_t session_read(cnk_tls_session *s, void *to, size_t len) {
 }
 
 static ssize_t session_write(cnk_tls_session *s, const void *from, size_t len) {
-    ssl.ERR_clear_error();
     const int n = ssl.SSL_write(s->ssl, from, len > CNK_TLS_RECORD_BYTES ? CNK_TLS_RECORD_BYTES : (int)len);
-    return n > 0 ? n : code_of(s, n) == CHRONIK_ENOMEM ? CHRONIK_ENOMEM : CHRONIK_EPROTO;
+    return n > 0 ? n : s->wire->out.error ? CHRONIK_ENOMEM : CHRONIK_EPROTO;
 }
 
 static void session_end(cnk_tls_session *s) {
