@@ -2,15 +2,17 @@
  * of the program at a place of the text is tried once: what failed there fails again. */
 #include "auth/pattern.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/error.h"
 #include "base/mem.h"
 #include "base/utf8.h"
 
-enum { STEPS_MAX = 4000, REPEAT_MAX = 1000, DEPTH_MAX = 50 };
+enum { STEPS_MAX = 4000, REPEAT_MAX = 1000, DEPTH_MAX = 50, RE2_BYTES_MAX = 4096, UNICODE_MAX = 0x10ffff };
+enum { FOLD = 1, LINES = 2, DOT_ALL = 4 }; /* RE2's flags i, m and s */
 
-typedef enum op { OP_CHAR, OP_SET, OP_SPLIT, OP_JUMP, OP_SAVE, OP_BEGIN, OP_END, OP_MATCH } op;
+typedef enum op { OP_CHAR, OP_SET, OP_SPLIT, OP_JUMP, OP_SAVE, OP_BEGIN, OP_END, OP_EDGE, OP_MATCH } op;
 
 typedef struct range {
     int32_t from, to;
@@ -19,8 +21,8 @@ typedef struct range {
 typedef struct step {
     op op;
     int32_t a,
-        b; /* CHAR: a character; SPLIT: where first, where then; JUMP: where; SAVE: a place; SET: its ranges, from a up to b */
-    bool not ; /* SET: all others */
+        b; /* CHAR: a character; SPLIT: where first, where then; JUMP: where; SAVE: a place; SET: its ranges, from a up to b; BEGIN and END: 1, of lines too */
+    bool not ; /* SET: all others; EDGE, of a word: anywhere else */
 } step;
 
 struct cnk_pattern {
@@ -36,6 +38,9 @@ typedef struct parser {
     cnk_text text;
     size_t at;
     int depth;
+    bool re2;
+    unsigned flags;
+    bool quoted; /* between \Q and \E */
     chronik_error *err;
 } parser;
 
@@ -56,7 +61,7 @@ static int add(parser *r, step s) {
     return 0;
 }
 
-static int add_range(parser *r, int32_t from, int32_t to) {
+static int add_exactly(parser *r, int32_t from, int32_t to) {
     cnk_pattern *p = r->p;
     void *ranges = p->ranges;
     if (cnk_array_reserve(&ranges, &p->range_capacity, p->range_count + 1, sizeof *p->ranges)) return CHRONIK_ENOMEM;
@@ -65,8 +70,24 @@ static int add_range(parser *r, int32_t from, int32_t to) {
     return 0;
 }
 
+static int add_range(parser *r, int32_t from, int32_t to) {
+    int rc = add_exactly(r, from, to);
+    for (int32_t a = 'A'; a <= 'a' && !rc && (r->flags & FOLD); a += 'a' - 'A') {
+        const int32_t low = from > a ? from : a, high = to < a + 25 ? to : a + 25;
+        if (low <= high) rc = add_exactly(r, low ^ 32, high ^ 32);
+    }
+    return rc;
+}
+
 static bool more(const parser *r) { return r->at < r->text.len; }
 static char next(const parser *r) { return more(r) ? r->text.p[r->at] : '\0'; }
+
+static bool skip(parser *r, const char *word) {
+    const size_t len = strlen(word);
+    const bool there = r->at + len <= r->text.len && memcmp(r->text.p + r->at, word, len) == 0;
+    r->at += there ? len : 0;
+    return there;
+}
 
 /* -1: it is not UTF-8. */
 static int32_t character(parser *r) {
@@ -78,28 +99,76 @@ static int32_t character(parser *r) {
 
 /* ---- reading ----------------------------------------------------------------------------------------------------- */
 
+/* pairs: the first and the last character of each range, in their order. others: all but these. */
+static int add_pairs(parser *r, const char *pairs, size_t len, bool others) {
+    int32_t from = 0;
+    for (size_t i = 0; i < len; i += 2) {
+        const int rc = others ? add_range(r, from, pairs[i] - 1) : add_range(r, pairs[i], pairs[i + 1]);
+        if (rc) return rc;
+        from = pairs[i + 1] + 1;
+    }
+    return others ? add_range(r, from, INT32_MAX) : 0;
+}
+
 /* \d, \w and \s add ranges, and their capitals all others. ENOTFOUND: it is another letter. */
 static int add_class(parser *r, char letter) {
-    static const range digits[] = {{'0', '9'}}, words[] = {{'0', '9'}, {'A', 'Z'}, {'_', '_'}, {'a', 'z'}},
-                       spaces[] = {{'\t', '\r'}, {' ', ' '}};
-    const char small = (char)(letter | 32);
-    const range *of = small == 'd' ? digits : small == 'w' ? words : small == 's' ? spaces : NULL;
-    const size_t count = small == 'w' ? 4 : small == 's' ? 2 : 1;
-    int32_t from = 0;
-    if (!of) return CHRONIK_ENOTFOUND;
-    for (size_t i = 0; i < count; i++) {
-        const int rc = letter == small ? add_range(r, of[i].from, of[i].to) : add_range(r, from, of[i].from - 1);
-        if (rc) return rc;
-        from = of[i].to + 1;
+    const char small = (char)(letter | 32), *spaces = r->re2 ? "\t\n\f\r  " : "\t\r  ";
+    const char *of = small == 'd' ? "09" : small == 'w' ? "09AZ__az" : small == 's' ? spaces : NULL;
+    return of ? add_pairs(r, of, strlen(of), letter != small) : CHRONIK_ENOTFOUND;
+}
+
+/* Behind [: in a set of RE2's. */
+static int add_named_class(parser *r) {
+    static const struct {
+        const char *name, *pairs;
+        size_t len;
+    } classes[] = {{"alnum:]", "09AZaz", 6},
+                   {"alpha:]", "AZaz", 4},
+                   {"ascii:]", "\0\177", 2},
+                   {"blank:]", "\t\t  ", 4},
+                   {"cntrl:]", "\0\037\177\177", 4},
+                   {"digit:]", "09", 2},
+                   {"graph:]", "!~", 2},
+                   {"lower:]", "az", 2},
+                   {"print:]", " ~", 2},
+                   {"punct:]", "!/:@[`{~", 8},
+                   {"space:]", "\t\r  ", 4},
+                   {"upper:]", "AZ", 2},
+                   {"word:]", "09AZ__az", 8},
+                   {"xdigit:]", "09AFaf", 6}};
+    const bool others = skip(r, "^");
+    for (size_t i = 0; i < sizeof classes / sizeof classes[0]; i++)
+        if (skip(r, classes[i].name)) return add_pairs(r, classes[i].pairs, classes[i].len, others);
+    return wrong(r, "there is no such class");
+}
+
+/* Up to `most` digits; -1: there are fewer than `least`. */
+static int32_t digits(parser *r, int base, int least, int most) {
+    char text[9] = "";
+    int n = 0;
+    while (n < most && next(r) && strchr(base == 8 ? "01234567" : "0123456789abcdefABCDEF", next(r)))
+        text[n++] = r->text.p[r->at++];
+    const long code = strtol(text, NULL, base);
+    return n < least || code > UNICODE_MAX ? -1 : (int32_t)code;
+}
+
+/* RE2's \x41, \x{41} and \101. */
+static int numbered(parser *r, int32_t *ret) {
+    if (skip(r, "x{")) {
+        *ret = digits(r, 16, 1, 7);
+        if (!skip(r, "}")) *ret = -1;
+    } else {
+        *ret = skip(r, "x") ? digits(r, 16, 2, 2) : digits(r, 8, next(r) == '0' ? 1 : 2, 3);
     }
-    return letter == small ? 0 : add_range(r, from, INT32_MAX);
+    return *ret < 0 ? wrong(r, "this is no character's number") : 0;
 }
 
 /* Behind a backslash: a character that means itself. */
 static int escaped(parser *r, int32_t *ret) {
-    static const char letters[] = "tnrfe", means[] = "\t\n\r\f\033";
+    const char *letters = r->re2 ? "tnrfav" : "tnrfe", *means = r->re2 ? "\t\n\r\f\a\v" : "\t\n\r\f\033";
     const char c = next(r);
     if (!c) return wrong(r, "something should follow the backslash");
+    if (r->re2 && (c == 'x' || (c >= '0' && c <= '7'))) return numbered(r, ret);
     const char *found = strchr(letters, c);
     if ((c >= '0' && c <= '9') || (!found && ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'))))
         return wrong(r, "this is not offered behind a backslash");
@@ -112,7 +181,9 @@ static int escaped(parser *r, int32_t *ret) {
 static int set_member(parser *r) {
     int32_t from, to;
     int rc = 0;
-    if (next(r) == '[' || next(r) == '&') return wrong(r, "sets in sets are not offered; write \\[ or \\&");
+    if (r->re2 && skip(r, "[:")) return add_named_class(r);
+    if (!r->re2 && (next(r) == '[' || next(r) == '&'))
+        return wrong(r, "sets in sets are not offered; write \\[ or \\&");
     if (next(r) == '\\') {
         r->at++;
         rc = add_class(r, next(r));
@@ -151,56 +222,129 @@ static int set(parser *r) {
     return rc ? rc : add(r, s);
 }
 
+/* Behind RE2's (?: flags like i or -s, up to their : or ). False: there is something else. */
+static bool read_flags(parser *r) {
+    static const char letters[] = "imsU"; /* U changes what groups catch, and nothing else */
+    bool off = false, any = false;
+    for (; next(r) != ':' && next(r) != ')'; r->at++) {
+        const char *found = next(r) ? strchr(letters, next(r)) : NULL;
+        if (!found && (off || next(r) != '-')) return false;
+        const unsigned flag = found ? 1u << (found - letters) : 0;
+        r->flags = off ? r->flags & ~flag : r->flags | flag;
+        off |= !found;
+        any = found;
+    }
+    return any || !off;
+}
+
+static bool is_word(int c) { return c == '_' || (c >= '0' && c <= '9') || ((c | 32) >= 'a' && (c | 32) <= 'z'); }
+
+/* What follows the ( of a group of RE2's. *ret_ended: it has only set flags, for the rest of the group around it. */
+static int re2_group_head(parser *r, bool *ret_ended) {
+    if (skip(r, "?P<") || skip(r, "?<")) {
+        const size_t from = r->at;
+        while (is_word(next(r))) r->at++;
+        return r->at > from && skip(r, ">") ? 0 : wrong(r, "a name and a > should be here");
+    }
+    if (!skip(r, "?")) return 0;
+    if (!read_flags(r)) return wrong(r, "this is no flag");
+    *ret_ended = r->text.p[r->at++] == ')';
+    return 0;
+}
+
 static int group(parser *r) {
-    int number = 0;
-    if (next(r) == '?') {
-        if (r->at + 1 >= r->text.len || r->text.p[r->at + 1] != ':')
-            return wrong(r, "of groups with a ? only (?: is offered");
-        r->at += 2;
+    const unsigned flags = r->flags;
+    bool ended = false;
+    int number = 0, rc = 0;
+    if (r->re2) {
+        rc = re2_group_head(r, &ended);
+        if (rc || ended) return rc;
+    } else if (next(r) == '?') {
+        if (!skip(r, "?:")) return wrong(r, "of groups with a ? only (?: is offered");
     } else {
         if (r->p->groups == CNK_PATTERN_GROUPS_MAX) return wrong(r, "there are nine groups at most");
         number = ++r->p->groups;
     }
     if (++r->depth > DEPTH_MAX) return wrong(r, "groups are nested too deep");
-    int rc = number ? add(r, (step){.op = OP_SAVE, .a = 2 * number}) : 0;
+    rc = number ? add(r, (step){.op = OP_SAVE, .a = 2 * number}) : 0;
     if (!rc) rc = either(r);
     if (!rc && next(r) != ')') rc = wrong(r, "a ) is missing");
     r->at++;
     r->depth--;
+    r->flags = flags;
     return rc || !number ? rc : add(r, (step){.op = OP_SAVE, .a = 2 * number + 1});
 }
 
-static int atom(parser *r) {
+/* In RE2, a { that begins no {m}, {m,} or {m,n} means itself. */
+static bool is_at_quantity(const parser *r) {
+    parser ahead = *r;
+    if (r->quoted || !next(r) || !strchr("*+?{", next(r))) return false;
+    if (!r->re2 || !skip(&ahead, "{")) return true;
+    for (int part = 0; part < 2 && (part == 0 || skip(&ahead, ",")); part++) {
+        if (part == 0 && (next(&ahead) < '0' || next(&ahead) > '9')) return false;
+        while (next(&ahead) >= '0' && next(&ahead) <= '9') ahead.at++;
+    }
+    return next(&ahead) == '}';
+}
+
+/* The ranges from this one on. */
+static int add_set(parser *r, size_t from, bool others) {
+    return add(r, (step){.op = OP_SET, .a = (int32_t)from, .b = (int32_t)r->p->range_count, .not = others});
+}
+
+static int add_character(parser *r, int32_t c) {
+    const size_t from = r->p->range_count;
+    if (c < 0) return wrong(r, "this is not UTF-8");
+    if (!(r->flags & FOLD)) return add(r, (step){.op = OP_CHAR, .a = c});
+    const int rc = add_range(r, c, c);
+    return rc ? rc : add_set(r, from, false);
+}
+
+/* All but the ends of lines. */
+static int dot(parser *r) {
+    const size_t from = r->p->range_count;
+    int rc = r->flags & DOT_ALL ? 0 : add_range(r, '\n', '\n');
+    if (!rc && !r->re2) rc = add_range(r, '\r', '\r');
+    if (!rc && !r->re2) rc = add_range(r, 0x85, 0x85);
+    if (!rc && !r->re2) rc = add_range(r, 0x2028, 0x2029);
+    return rc ? rc : add_set(r, from, true);
+}
+
+static int quoted(parser *r) {
+    const int rc = more(r) && !skip(r, "\\E") ? add_character(r, character(r)) : CHRONIK_ENOTFOUND;
+    r->quoted = rc != CHRONIK_ENOTFOUND && !skip(r, "\\E");
+    return rc == CHRONIK_ENOTFOUND ? 0 : rc;
+}
+
+static int backslash(parser *r) {
+    const size_t from = r->p->range_count;
     const char c = next(r);
     int32_t it;
-    if (c && strchr("*+?{", c)) return wrong(r, "there is nothing to repeat");
-    if (c == '(' || c == '[' || c == '^' || c == '$') {
+    if (r->re2 && c && strchr("AzbBQ", c)) {
         r->at++;
-        return c == '(' ? group(r) : c == '[' ? set(r) : add(r, (step){.op = c == '^' ? OP_BEGIN : OP_END});
+        return c == 'Q' ? quoted(r)
+                        : add(r, (step){.op = c == 'A'   ? OP_BEGIN
+                                              : c == 'z' ? OP_END
+                                                         : OP_EDGE,
+                                        .not = c == 'B'});
     }
-    if (c == '.') { /* all but the ends of lines */
-        const int32_t from = (int32_t)r->p->range_count;
-        r->at++;
-        int rc = add_range(r, '\n', '\n');
-        if (!rc) rc = add_range(r, '\r', '\r');
-        if (!rc) rc = add_range(r, 0x85, 0x85);
-        if (!rc) rc = add_range(r, 0x2028, 0x2029);
-        return rc ? rc : add(r, (step){.op = OP_SET, .a = from, .b = from + 4, .not = true});
-    }
-    if (c == '\\') {
-        const int32_t from = (int32_t)r->p->range_count;
-        r->at++;
-        int rc = add_class(r, next(r));
-        if (rc == 0) {
-            r->at++;
-            return add(r, (step){.op = OP_SET, .a = from, .b = (int32_t)r->p->range_count});
-        }
-        if (rc == CHRONIK_ENOTFOUND) rc = escaped(r, &it);
-        if (rc) return rc;
-    } else if ((it = character(r)) < 0) {
-        return wrong(r, "this is not UTF-8");
-    }
-    return add(r, (step){.op = OP_CHAR, .a = it});
+    int rc = add_class(r, c);
+    r->at += rc == 0;
+    if (rc != CHRONIK_ENOTFOUND) return rc ? rc : add_set(r, from, false);
+    rc = escaped(r, &it);
+    return rc ? rc : add_character(r, it);
+}
+
+static int atom(parser *r) {
+    const int32_t lines = (r->flags & LINES) != 0;
+    if (r->quoted) return quoted(r);
+    if (is_at_quantity(r)) return wrong(r, "there is nothing to repeat");
+    if (skip(r, "(")) return group(r);
+    if (skip(r, "[")) return set(r);
+    if (skip(r, "^")) return add(r, (step){.op = OP_BEGIN, .a = lines});
+    if (skip(r, "$")) return add(r, (step){.op = OP_END, .a = lines});
+    if (skip(r, ".")) return dot(r);
+    return skip(r, "\\") ? backslash(r) : add_character(r, character(r));
 }
 
 /* Steps from `from` up to `to`, once more; what they point to among themselves moves with them. */
@@ -251,7 +395,7 @@ static int repeated(parser *r) {
     const size_t from = r->p->count;
     int least, most;
     int rc = atom(r);
-    if (rc || !next(r) || !strchr("*+?{", next(r))) return rc;
+    if (rc || !is_at_quantity(r)) return rc;
     const size_t to = r->p->count, size = to - from;
     if ((rc = quantity(r, &least, &most))) return rc;
     const bool lazy = next(r) == '?';
@@ -285,7 +429,7 @@ static int repeated(parser *r) {
 
 static int sequence(parser *r) {
     int rc = 0;
-    while (!rc && more(r) && next(r) != '|' && next(r) != ')') rc = repeated(r);
+    while (!rc && more(r) && (r->quoted || (next(r) != '|' && next(r) != ')'))) rc = repeated(r);
     return rc;
 }
 
@@ -311,8 +455,8 @@ static int either(parser *r) {
     return rc;
 }
 
-int cnk_pattern_new(cnk_text text, chronik_error *err, cnk_pattern **ret) {
-    parser r = {.p = cnk_calloc(1, sizeof *r.p), .text = text, .err = err};
+static int parse(cnk_text text, bool re2, chronik_error *err, cnk_pattern **ret) {
+    parser r = {.p = cnk_calloc(1, sizeof *r.p), .text = text, .re2 = re2, .err = err};
     int rc = r.p ? either(&r) : CHRONIK_ENOMEM;
     if (!rc && more(&r)) rc = wrong(&r, "there is no ( for this");
     if (!rc) rc = add(&r, (step){.op = OP_MATCH});
@@ -322,6 +466,13 @@ int cnk_pattern_new(cnk_text text, chronik_error *err, cnk_pattern **ret) {
     }
     *ret = r.p;
     return 0;
+}
+
+int cnk_pattern_new(cnk_text text, chronik_error *err, cnk_pattern **ret) { return parse(text, false, err, ret); }
+
+int cnk_pattern_new_re2(cnk_text text, chronik_error *err, cnk_pattern **ret) {
+    return text.len > RE2_BYTES_MAX ? cnk_error(err, CHRONIK_EINVAL, 0, "the expression is too long")
+                                    : parse(text, true, err, ret);
 }
 
 void cnk_pattern_free(cnk_pattern *p) {
@@ -347,6 +498,7 @@ typedef struct run {
     const uint8_t *text;
     size_t len;
     uint8_t *tried; /* a bit for each step at each place of the text */
+    int64_t work;   /* that is left */
     way *ways;
     size_t count, capacity;
     size_t places[PLACES]; /* SIZE_MAX: not there */
@@ -380,6 +532,9 @@ static int follow(run *u, int32_t here, size_t at) {
     while (!rc && is_new(u, here, at)) {
         const step *s = &u->p->steps[here++];
         const uint8_t *from = u->text + at, *p = from;
+        const int before = at > 0 ? from[-1] : -1, behind = at < u->len ? from[0] : -1;
+        u->work -= 1 + (s->op == OP_SET ? (s->b - s->a) / 8 : 0);
+        if (u->work < 0) return CHRONIK_ETOOLARGE;
         switch (s->op) {
         case OP_CHAR:
         case OP_SET:
@@ -396,10 +551,13 @@ static int follow(run *u, int32_t here, size_t at) {
             u->places[s->a] = at;
             break;
         case OP_BEGIN:
-            if (at > 0) return CHRONIK_ENOTFOUND;
+            if (at > 0 && !(s->a && before == '\n')) return CHRONIK_ENOTFOUND;
             break;
         case OP_END:
-            if (at < u->len) return CHRONIK_ENOTFOUND;
+            if (at < u->len && !(s->a && behind == '\n')) return CHRONIK_ENOTFOUND;
+            break;
+        case OP_EDGE:
+            if ((is_word(before) != is_word(behind)) == s->not ) return CHRONIK_ENOTFOUND;
             break;
         case OP_MATCH: return at == u->len ? 0 : CHRONIK_ENOTFOUND;
         }
@@ -407,10 +565,11 @@ static int follow(run *u, int32_t here, size_t at) {
     return rc ? rc : CHRONIK_ENOTFOUND;
 }
 
-int cnk_pattern_match(const cnk_pattern *p, cnk_text text, cnk_text groups[CNK_PATTERN_GROUPS_MAX + 1]) {
-    run u = {.p = p, .text = (const uint8_t *)text.p, .len = text.len};
+static int match(const cnk_pattern *p, cnk_text text, int64_t *work, cnk_text groups[CNK_PATTERN_GROUPS_MAX + 1]) {
+    const size_t bytes = p->count * (text.len + 1) / 8 + 1;
+    run u = {.p = p, .text = (const uint8_t *)text.p, .len = text.len, .work = *work - (int64_t)(bytes / 64)};
     for (int i = 0; i < PLACES; i++) u.places[i] = SIZE_MAX;
-    u.tried = cnk_calloc(p->count * (text.len + 1) / 8 + 1, 1);
+    u.tried = cnk_calloc(bytes, 1);
     int rc = u.tried ? keep(&u, (way){.place = -1}) : CHRONIK_ENOMEM;
     if (!rc) rc = CHRONIK_ENOTFOUND;
     while (rc == CHRONIK_ENOTFOUND && u.count > 0) {
@@ -427,5 +586,15 @@ int cnk_pattern_match(const cnk_pattern *p, cnk_text text, cnk_text groups[CNK_P
     if (!rc) groups[0] = text;
     cnk_free(u.tried);
     cnk_free(u.ways);
+    *work = u.work;
     return rc;
+}
+
+int cnk_pattern_match(const cnk_pattern *p, cnk_text text, cnk_text groups[CNK_PATTERN_GROUPS_MAX + 1]) {
+    return match(p, text, &(int64_t){INT64_MAX}, groups);
+}
+
+int cnk_pattern_test(const cnk_pattern *p, cnk_text text, int64_t *work) {
+    cnk_text groups[CNK_PATTERN_GROUPS_MAX + 1];
+    return match(p, text, work, groups);
 }

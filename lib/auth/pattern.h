@@ -1,5 +1,7 @@
 /* Regular expressions as Java has them, as far as rules for names need them. What is not offered is refused when the expression is read:
- * references to groups, looking ahead or behind, possessive quantifiers, flags, \b, \p. Private to auth.
+ * references to groups, looking ahead or behind, possessive quantifiers, flags, \b, \p.
+ *
+ * And as RE2 has them, which Kafka's clients send. There all is offered but \p, and (?i) knows the letters of ASCII alone.
  *
  * A match takes time and memory in proportion to the expression's length times that of the text, whatever they are. */
 #ifndef CNK_AUTH_PATTERN_H
@@ -21,5 +23,10 @@ void cnk_pattern_free(cnk_pattern *pattern); /* NULL-safe */
 int cnk_pattern_groups(const cnk_pattern *pattern);
 /* Does all of the text match? Then groups[0] is all of it, and the others what they have caught; p NULL: nothing. ENOTFOUND: no; ENOMEM. */
 int cnk_pattern_match(const cnk_pattern *pattern, cnk_text text, cnk_text groups[CNK_PATTERN_GROUPS_MAX + 1]);
+
+/* The same in RE2's syntax, without groups that catch. */
+int cnk_pattern_new_re2(cnk_text text, chronik_error *err, cnk_pattern **ret_pattern);
+/* Does all of the text match? 0, ENOTFOUND or ENOMEM. Takes the steps that it does off *work, a few nanoseconds each. ETOOLARGE: they are used up. */
+int cnk_pattern_test(const cnk_pattern *pattern, cnk_text text, int64_t *work);
 
 #endif

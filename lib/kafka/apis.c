@@ -50,7 +50,7 @@ const cnk_kafka_api cnk_kafka_apis[] = {
     API(END_TXN, end_txn, 0, 5, false, TXN_ID(WRITE, NONE)),
     API(TXN_OFFSET_COMMIT, txn_offset_commit, 0, 6, false, GROUP(READ, READ)),
     API(DESCRIBE_TRANSACTIONS, describe_transactions, 0, 0, false, TXN_ID(DESCRIBE, DESCRIBE)),
-    API(LIST_TRANSACTIONS, list_transactions, 0, 1, false, TXN_ID(DESCRIBE, NONE)), /* 2 has expressions */
+    API(LIST_TRANSACTIONS, list_transactions, 0, 2, false, TXN_ID(DESCRIBE, NONE)),
     API(DESCRIBE_CONFIGS, describe_configs, 0, 4, false, TOPIC(DESCRIBE_CONFIGS)),
     API(DELETE_GROUPS, delete_groups, 0, 3, false, GROUP(DELETE, NONE)),
     API(OFFSET_DELETE, offset_delete, 0, 0, false, GROUP(DELETE, READ)),

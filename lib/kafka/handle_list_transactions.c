@@ -1,7 +1,13 @@
-/* ListTransactions (KIP-664): the transactional ids of this broker, all or by state, producer and age. */
+/* ListTransactions (KIP-664): the transactional ids of this broker, all or by state, producer, age and a regular expression (KIP-1152).
+ *
+ * The expression is matched on the shard's thread. It gets WORK_BASE steps, and WORK_OF_BYTE for each byte of the ids, so its time stays in proportion
+ * to that of the list. One that needs more is refused like a wrong one. */
 #include <time.h>
 
+#include "auth/auth.h"
 #include "kafka/internal.h"
+
+enum { WORK_BASE = 1000000, WORK_OF_BYTE = 32 };
 
 typedef struct list_state {
     cnk_kafka_txns txns;
@@ -17,7 +23,9 @@ static bool wanted(const list_state *s, const cnk_txn_listed *t, int64_t now_ms)
     return s->in.duration_filter < 0 || (t->start_ms >= 0 && now_ms - t->start_ms > s->in.duration_filter);
 }
 
-static int fill(cnk_kafka_request *r, const list_state *s, cnk_list_transactions_response *out) {
+static int fill(cnk_kafka_request *r, const list_state *s, const cnk_pattern *pattern,
+                cnk_list_transactions_response *out) {
+    int64_t work = WORK_BASE;
     struct timespec now;
     size_t count = 0;
     clock_gettime(CLOCK_REALTIME, &now);
@@ -31,6 +39,10 @@ static int fill(cnk_kafka_request *r, const list_state *s, cnk_list_transactions
             const cnk_txn_listed *t = &call->ret_listed[i];
             if (!wanted(s, t, (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000)) continue;
             if (!cnk_kafka_may_see(r, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_TXN_ID, cnk_kafka_string_from(t->id))) continue;
+            work += WORK_OF_BYTE * (int64_t)t->id.len;
+            const int code = pattern ? cnk_pattern_test(pattern, t->id, &work) : 0;
+            if (code == CHRONIK_ENOTFOUND) continue;
+            if (code) return code;
             out->transaction_states.items[out->transaction_states.count++] =
                 (cnk_list_transactions_response_transaction_state){cnk_kafka_string_from(t->id), t->producer_id,
                                                                    cnk_kafka_string_of(cnk_txn_state_names[t->state])};
@@ -44,7 +56,16 @@ static int answer(cnk_kafka_request *r) {
     list_state *s = r->op;
     cnk_list_transactions_response out;
     cnk_kafka_defaults(cnk_list_transactions_response_message.root, &out);
-    int code = fill(r, s, &out);
+    const cnk_text expression = cnk_kafka_text_of(s->in.transactional_id_pattern);
+    cnk_pattern *pattern = NULL;
+    int code = expression.len > 0 ? cnk_pattern_new_re2(expression, NULL, &pattern) : 0;
+    if (!code) code = fill(r, s, pattern, &out);
+    cnk_pattern_free(pattern);
+    if (code == CHRONIK_EINVAL || code == CHRONIK_ETOOLARGE) {
+        out.error_code = CNK_KAFKA_INVALID_REGULAR_EXPRESSION;
+        out.transaction_states.count = 0;
+        return cnk_kafka_answer(r, &out);
+    }
     const int32_t filters = s->in.state_filters.count > 0 ? s->in.state_filters.count : 0;
     out.unknown_state_filters.items = cnk_kafka_request_alloc(r, (size_t)filters, sizeof(cnk_kafka_string));
     if (!out.unknown_state_filters.items) return CHRONIK_ENOMEM;

@@ -134,7 +134,7 @@ class Txn extends Wire {
             .get("topics").get(0).get("partitions").get(0).get("leaderEpoch").asInt();
         Producer nobody = new Producer("nobody", 5, (short) 0);
         show("before there are transactions", ApiKeys.END_TXN, 0, 5, v -> end(nobody, true));
-        show("before there are transactions", ApiKeys.LIST_TRANSACTIONS, 0, 1, v -> new ListTransactionsRequestData());
+        show("before there are transactions", ApiKeys.LIST_TRANSACTIONS, 0, 2, v -> new ListTransactionsRequestData());
         for (int type : new int[] {0, 1})
             must(ApiKeys.FIND_COORDINATOR, 3, new FindCoordinatorRequestData().setKey("x").setKeyType((byte) type));
         must(ApiKeys.OFFSET_FETCH, 7, new OffsetFetchRequestData().setGroupId("g"));
@@ -304,15 +304,31 @@ class Txn extends Wire {
         Producer one = open("t", List.of(0, 2), "read", List.of(1)), two = over(true), three = producer();
         show("open, over, new, unknown, empty", ApiKeys.DESCRIBE_TRANSACTIONS, 0, 0, v ->
             new DescribeTransactionsRequestData().setTransactionalIds(List.of(one.id, two.id, three.id, "nobody", "")));
-        show("an unknown state", ApiKeys.LIST_TRANSACTIONS, 0, 1, v -> new ListTransactionsRequestData().setStateFilters(List.of("Odd")));
-        show("by producer", ApiKeys.LIST_TRANSACTIONS, 0, 1, v -> new ListTransactionsRequestData().setProducerIdFilters(List.of(one.pid, two.pid)));
-        show("by producer and state", ApiKeys.LIST_TRANSACTIONS, 0, 1, v ->
+        show("an unknown state", ApiKeys.LIST_TRANSACTIONS, 0, 2, v -> new ListTransactionsRequestData().setStateFilters(List.of("Odd")));
+        show("by producer", ApiKeys.LIST_TRANSACTIONS, 0, 2, v -> new ListTransactionsRequestData().setProducerIdFilters(List.of(one.pid, two.pid)));
+        show("by producer and state", ApiKeys.LIST_TRANSACTIONS, 0, 2, v ->
             new ListTransactionsRequestData().setProducerIdFilters(List.of(one.pid, two.pid)).setStateFilters(List.of("Ongoing")));
         show("the topic of transactions", ApiKeys.METADATA, 12, 12, v -> new MetadataRequestData().setAllowAutoTopicCreation(false)
             .setTopics(List.of(new MetadataRequestTopic().setName("__transaction_state"))));
         show("the topic of transactions", ApiKeys.DESCRIBE_CONFIGS, 4, 4, v -> new DescribeConfigsRequestData().setResources(List.of(new DescribeConfigsResource()
             .setResourceType((byte) 2).setResourceName("__transaction_state").setConfigurationKeys(List.of("cleanup.policy", "compression.type", "segment.bytes")))));
         records(List.of(one.id, two.id, three.id));
+        expressions();
+    }
+
+    /** Each answer names ids of this list alone. */
+    static void expressions() throws Exception {
+        List<Long> producers = new ArrayList<>();
+        for (String id : List.of("orders-1", "orders-22", "Orders.3", "a{,2}", "zwölf [&]", "two\nlines", "\013"))
+            producers.add(must(ApiKeys.INIT_PRODUCER_ID, 4, init(id, 60000)).get("producerId").asLong());
+        String[] all = {"", "orders", "orders-.*", "orders-\\d", "orders-\\d{2,}", "^orders-1$", "\\Aorders-1\\z", ".*", "(?s).*s", ".*?2+?", "orders-(1|22)|x", "(((((((((((o)))))))))))r.*",
+            "(?i)ORDERS.\\d", "(?i:O)rders.*", "(?i)o(?-i)RDERS.*", "((?i)o)RDERS.*", "(?i)[n-p]rders.*", "(?i)[^o].*", "(?U)o.*", "(?m)two$\\n^lines", "two$\\n^lines", "(?P<name>o).*", "(?<name>O).*",
+            "[[:upper:]][[:alpha:]]+[[:punct:]][[:digit:]]", "[[:^lower:]].*", "zw.lf\\s[[]&]", "zw\\x{f6}lf.*", "\\x4frders.*", "\\117rders.*", "\\QOrders.\\E3", "\\Qorders-2\\E+", "\\Qa{,2}", "a{,2}",
+            "orders\\b.*", "order\\B.*", "order\\b.*", "\\s", "\\v", "[[:space:]]", "[]o].*", "\\W", "(.*)*(.*)*(.*)*x", "\\pL+-1",
+            "(", ")", "[", "*", "a**", "a++", "a{2,1}", "a{1001}", "[z-a]", "\\", "\\1", "\\e", "\\x4", "(?=a)", "(?x)", "(?-)", "(?P<>a)", "[[:odd:]]"};
+        for (String e : all)
+            show("expression '" + e + "'", ApiKeys.LIST_TRANSACTIONS, 2, 2, v -> new ListTransactionsRequestData().setProducerIdFilters(producers).setTransactionalIdPattern(e));
+        show("a wrong expression and an unknown state", ApiKeys.LIST_TRANSACTIONS, 2, 2, v -> new ListTransactionsRequestData().setStateFilters(List.of("Odd", "Empty")).setTransactionalIdPattern("("));
     }
 
     /** What is stored of these ids, as Kafka's own classes read it. */

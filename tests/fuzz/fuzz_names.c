@@ -1,4 +1,5 @@
-/* Names in clients' certificates: a certificate; or, where the first byte is no SEQUENCE's, rules up to the first byte 1, and then a name.
+/* Names in clients' certificates: a certificate; or, where the first byte is no SEQUENCE's, rules up to the first byte 1, and then a name. The
+ * same bytes are also an expression in RE2's syntax, and a text for it.
  *
  * What is read stays within the certificate, and what is written within its text. Rules that are
  * refused have a sentence. */
@@ -37,7 +38,18 @@ static void rules(const uint8_t *data, size_t size) {
     cnk_name_rules_free(all);
 }
 
+static void expression(const uint8_t *data, size_t size) {
+    const uint8_t *end = size > 0 ? memchr(data, 1, size) : NULL;
+    cnk_pattern *p = NULL;
+    int64_t work = 100000;
+    if (!end || cnk_pattern_new_re2((cnk_text){(const char *)data, (size_t)(end - data)}, NULL, &p)) return;
+    const int rc = cnk_pattern_test(p, (cnk_text){(const char *)end + 1, (size_t)(data + size - end - 1)}, &work);
+    CNK_ASSERT(rc == CHRONIK_ENOMEM || (rc == CHRONIK_ETOOLARGE) == (work < 0));
+    cnk_pattern_free(p);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    expression(data, size);
     if (size > 0 && data[0] == 0x30)
         certificate(data, size);
     else

@@ -297,6 +297,22 @@ START_TEST(test_a_rule_cannot_take_long) {
 }
 END_TEST
 
+/* tests/diff/Txn.java compares what RE2's expressions mean with Kafka. */
+START_TEST(test_an_expression_gets_only_so_much_work) {
+    static char text[4097];
+    cnk_pattern *p;
+    int64_t work = 100000;
+    memset(text, 'a', sizeof text);
+    ck_assert_int_eq(cnk_pattern_new_re2((cnk_text){text, sizeof text}, NULL, &p), CHRONIK_EINVAL);
+    ck_assert_int_eq(cnk_pattern_new_re2((cnk_text){"(.*){900}b", 10}, NULL, &p), 0);
+    ck_assert_int_eq(cnk_pattern_test(p, (cnk_text){"aab", 3}, &work), 0);
+    ck_assert(work > 0 && work < 100000);
+    ck_assert_int_eq(cnk_pattern_test(p, (cnk_text){text, sizeof text}, &work), CHRONIK_ETOOLARGE);
+    ck_assert_int_eq(work, -1);
+    cnk_pattern_free(p);
+}
+END_TEST
+
 int main(void) {
     Suite *s = suite_create("auth");
     TCase *t = tcase_create("auth");
@@ -313,6 +329,7 @@ int main(void) {
     tcase_add_test(t, test_rules_for_names);
     tcase_add_test(t, test_rules_that_are_refused);
     tcase_add_test(t, test_a_rule_cannot_take_long);
+    tcase_add_test(t, test_an_expression_gets_only_so_much_work);
     suite_add_tcase(s, t);
     SRunner *r = srunner_create(s);
     srunner_run_all(r, CK_ENV);
