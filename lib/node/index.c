@@ -51,45 +51,88 @@ static void look_in(node_index *x, uint64_t ms) {
     loop->ops->timer_set(loop->self, x->timer, loop->ops->now_ns(loop->self) + ms * 1000000u);
 }
 
-static index_part *part_of(node_index *x, const index_key *key) {
-    index_part *part = cnk_map_get_bytes(&x->parts, key, sizeof *key);
+static uint64_t visit_ms(void) { return cnk_index_look_ms * INDEX_VISIT_LOOKS; }
+
+static index_part *part_of(node_index *x, const cnk_meta_topic *topic, int32_t partition) {
+    const index_key key = {topic->id, partition};
+    index_part *part = cnk_map_get_bytes(&x->parts, &key, sizeof key);
     if (part) return part;
-    part = cnk_calloc(1, sizeof *part);
+    part = cnk_calloc(1, sizeof *part + topic->name_len + 1);
     if (!part) return NULL;
-    part->key = *key;
+    part->key = key;
+    part->list_due = true;
+    memcpy(part->topic, topic->name, topic->name_len);
     cnk_list_init(&part->found);
+    cnk_list_init(&part->unwanted);
     if (cnk_map_put_bytes(&x->parts, &part->key, sizeof part->key, part) == 0) return part;
     cnk_free(part);
     return NULL;
 }
 
-/* Its topic is deleted, or is not searchable any more. */
+static void part_empty(node_index *x, index_part *part) {
+    cnk_index_uncover(x, part, true);
+    for (cnk_list *l; (l = cnk_list_pop_front(&part->found));) cnk_list_push_back(&x->dead, l);
+    cnk_index_splits_free(&part->unwanted);
+}
+
+/* Its topic is deleted or is not searchable any more, or this node has no replica of it any more. */
 static void part_free(node_index *x, index_part *part) {
     cnk_map_remove_bytes(&x->parts, &part->key, sizeof part->key);
     cnk_list_remove(&part->link);
-    cnk_index_uncover(x, part, 0, true);
-    for (cnk_list *l; (l = cnk_list_pop_front(&part->found));) cnk_list_push_back(&x->dead, l);
+    part_empty(x, part);
     cnk_free(part);
 }
 
-static void look_at(node_index *x, const cnk_meta_topic *topic, int32_t partition) {
-    cnk_meta_leader *leader = topic->partitions[partition].leader;
-    const index_key key = {topic->id, partition};
-    index_part *part = part_of(x, &key);
-    if (!part) return;
-    part->round = x->round;
+/* True: its leader has something to index, or to try again. */
+static bool has_news(index_part *part, const cnk_meta_leader *leader) {
     const uint64_t messages = cnk_counter_get(&leader->messages_in), bytes = cnk_counter_get(&leader->bytes_in);
-    if (cnk_leader_of(leader).id != x->node->identity.node_id || cnk_list_linked(&part->link) || part == x->now) return;
-    if (part->looked && part->messages == messages) return;
+    if (part->looked && (part->messages == messages || !part->leads)) return false;
     /* Records may have become larger; compressed ones say little. */
     if (part->record_bytes > 0 && messages > part->messages &&
         (bytes - part->bytes) / (messages - part->messages) > part->record_bytes)
         part->record_bytes = (bytes - part->bytes) / (messages - part->messages);
+    part->fresh |= part->messages != messages;
     part->messages = messages;
     part->bytes = bytes;
     part->looked = true;
-    x->look_ms = cnk_index_look_ms + x->parts.count; /* looking at 10,000 takes a millisecond */
+    return true;
+}
+
+/* Without news, too, records expire and go to the store, and a leader elsewhere uploads splits. */
+static void look_at(node_index *x, index_part *part, const cnk_meta_topic *topic) {
+    const cnk_meta_leader *leader = topic->partitions[part->key.partition].leader;
+    const cnk_leader now = cnk_leader_of(leader);
+    const uint64_t now_ns = cnk_index_loop(x)->ops->now_ns(cnk_index_loop(x)->self);
+    part->round = x->round;
+    if (cnk_list_linked(&part->link) || part == x->now) return;
+    if (now.id != part->leader.id || now.epoch != part->leader.epoch || part->retired == topic->settings.searchable) {
+        part->looked = false;
+        part->list_due = true;
+    }
+    part->leader = now;
+    part->leads = now.id == x->node->identity.node_id;
+    part->retired = !topic->settings.searchable;
+    part->compacted = topic->settings.compact;
+    if (has_news(part, leader))
+        x->look_ms = cnk_index_look_ms + x->parts.count; /* looking at 10,000 takes a millisecond */
+    else if (now_ns - part->visited_ns < visit_ms() * 1000000u)
+        return;
+    else if (!part->leads && ++part->visits % INDEX_LIST_VISITS == 0)
+        part->list_due = true;
+    part->visited_ns = now_ns;
     cnk_list_push_back(&x->due, &part->link);
+}
+
+static bool is_here(const node_index *x, const cnk_meta_partition *p) {
+    for (size_t i = 0; i < p->replica_count; i++)
+        if (p->replicas[i] == x->node->identity.node_id) return true;
+    return cnk_leader_of(p->leader).id == x->node->identity.node_id;
+}
+
+/* A leader deletes the objects of a topic that is not searchable any more, before it forgets the partition. */
+static bool has_objects_left(const index_part *part) {
+    return part->leads && part->listings > 0 &&
+           (!part->retired || part->list_due || !cnk_list_empty(&part->unwanted) || !cnk_list_empty(&part->found));
 }
 
 /* True: there is a searchable topic. */
@@ -98,10 +141,14 @@ static bool look_at_all(node_index *x) {
     size_t it = 0;
     bool any = false;
     x->round++;
+    if (!x->working) x->cluster_id = view.image->cluster_id;
     for (const cnk_meta_topic *topic; (topic = cnk_view_next(&view, &it));) {
         if (!topic->settings.searchable || topic->internal) continue;
         any = true;
-        for (int32_t p = 0; p < topic->partition_count; p++) look_at(x, topic, p);
+        for (int32_t p = 0; p < topic->partition_count; p++) {
+            index_part *part = is_here(x, &topic->partitions[p]) ? part_of(x, topic, p) : NULL;
+            if (part) look_at(x, part, topic);
+        }
     }
     return any;
 }
@@ -112,6 +159,12 @@ static void forget_others(node_index *x) {
     cnk_list_init(&others);
     for (index_part *part; (part = cnk_map_next(&x->parts, &it));) {
         if (part->round == x->round || part == x->now) continue;
+        const cnk_meta_topic *topic =
+            cnk_meta_topic_by_id(cnk_shard_image(x->node->shards[0].broker), &part->key.topic);
+        if (topic && !topic->settings.searchable && has_objects_left(part)) {
+            look_at(x, part, topic);
+            continue;
+        }
         cnk_list_remove(&part->link);
         cnk_list_push_back(&others, &part->link);
     }
@@ -121,8 +174,8 @@ static void forget_others(node_index *x) {
 static void look(void *arg) {
     node_index *x = arg;
     if (atomic_load(&x->stopped)) return;
-    x->look_ms = x->look_ms * 2 < INDEX_LOOK_MAX_MS ? x->look_ms * 2 : INDEX_LOOK_MAX_MS;
-    x->crowded = false;
+    x->look_ms = x->look_ms * 2 < visit_ms() ? x->look_ms * 2 : visit_ms();
+    x->crowded = x->store_down = false;
     const bool any = look_at_all(x);
     forget_others(x);
     if (any || x->parts.count > 0) look_in(x, x->look_ms);
@@ -151,16 +204,17 @@ static void rest(node_index *x) {
     atomic_fetch_sub(&x->node->calls_open, 1);
 }
 
-/* Files of an earlier start go to their partitions, the largest first: after a crash one may have been merged of others. */
+/* Files of an earlier start go to their partitions. After a crash one may have been merged of others. */
 static void found_read(node_index *x) {
     x->found = true;
     for (cnk_list *l; (l = cnk_list_pop_front(&x->handed));) {
         index_split *split = CNK_CONTAINER(l, index_split, link);
         const index_key key = {split->place.topic, split->place.partition};
         index_part *part = cnk_map_get_bytes(&x->parts, &key, sizeof key);
-        cnk_list *at = part ? part->found.next : &x->dead;
-        while (part && at != &part->found && CNK_CONTAINER(at, index_split, link)->bytes >= split->bytes) at = at->next;
-        cnk_list_push_back(at, &split->link); /* before it */
+        if (part)
+            cnk_index_found(part, split);
+        else
+            cnk_list_push_back(&x->dead, &split->link);
     }
     cnk_index_then(x, cnk_index_next);
 }
@@ -193,6 +247,7 @@ int cnk_node_index_open(chronik_node *node) {
     x->look_ms = cnk_index_look_ms;
     if (cnk_conf_int(node->conf, CNK_CONF_JOBS) != 0) x->pause_ns = (int64_t)cnk_index_look_ms * 100000;
     x->bytes_max = (uint64_t)cnk_conf_int(node->conf, CNK_CONF_INDEX_BYTES);
+    x->brim_bytes = UINT64_MAX;
     cnk_list_init(&x->due);
     cnk_list_init(&x->dead);
     cnk_list_init(&x->handed);
@@ -216,22 +271,17 @@ void cnk_node_index_stop(chronik_node *node) {
     if (node->index) atomic_store(&node->index->stopped, true);
 }
 
-static void splits_free(cnk_list *list) {
-    for (cnk_list *l; (l = cnk_list_pop_front(list));) cnk_free(CNK_CONTAINER(l, index_split, link));
-}
-
 void cnk_node_index_free(chronik_node *node) {
     node_index *x = node->index;
     size_t it = 0;
     if (!x) return;
     for (index_part *part; (part = cnk_map_next(&x->parts, &it));) {
-        cnk_index_uncover(x, part, 0, true);
-        splits_free(&part->found);
+        part_empty(x, part);
         cnk_free(part);
     }
     cnk_map_free(&x->parts);
-    splits_free(&x->dead); /* their files stay, for the next start */
-    splits_free(&x->handed);
+    cnk_index_splits_free(&x->dead); /* their files stay, for the next start */
+    cnk_index_splits_free(&x->handed);
     if (x->timer) node->shards[0].loop->ops->timer_free(node->shards[0].loop->self, x->timer);
     cnk_run_free(x->run);
     cnk_writer_free(&x->records);

@@ -9,7 +9,8 @@
 
 #include "base/mem.h"
 
-char *cnk_index_name(const node_index *x, uint64_t number, const char *ending) {
+/* The caller frees it; NULL: no memory. */
+static char *name_of(const node_index *x, uint64_t number, const char *ending) {
     const size_t size = strlen(x->dir) + INDEX_NAME_BYTES;
     char *name = cnk_malloc(size);
     if (name) snprintf(name, size, "%s/%016llx%s", x->dir, (unsigned long long)number, ending);
@@ -48,7 +49,7 @@ static index_split *read_found(const node_index *x, uint64_t number) {
     uint8_t trailer[CNK_SPLIT_TRAILER_BYTES], *tail = NULL;
     uint64_t size = 0;
     cnk_split found;
-    char *name = cnk_index_name(x, number, ".split");
+    char *name = name_of(x, number, ".split");
     if (!name || io->disk_ops->open(io->disk, name, CHRONIK_OPEN_READ, NULL, &file)) goto out;
     if (io->disk_ops->size_get(io->disk, file, NULL, &size) || size < sizeof trailer) goto out;
     if (io->disk_ops->read(io->disk, file, trailer, sizeof trailer, size - sizeof trailer, NULL) != sizeof trailer)
@@ -58,7 +59,8 @@ static index_split *read_found(const node_index *x, uint64_t number) {
     if (!tail || io->disk_ops->read(io->disk, file, tail, len, size - len, NULL) != (int64_t)len) goto out;
     if (cnk_split_open(tail, len, size, &found)) goto out;
     split = cnk_calloc(1, sizeof *split);
-    if (split) *split = (index_split){.number = number, .bytes = size, .tail = len, .place = found.place};
+    if (split)
+        *split = (index_split){.local = true, .number = number, .bytes = size, .tail = len, .place = found.place};
 out:
     io->disk_ops->close(io->disk, file);
     cnk_free(tail);
@@ -69,7 +71,7 @@ out:
 static void remove_file(const node_index *x, uint64_t number) {
     static const char *const endings[] = {".split", ".new"};
     for (int i = 0; i < 2; i++) {
-        char *name = cnk_index_name(x, number, endings[i]);
+        char *name = name_of(x, number, endings[i]);
         if (name) (void)x->node->io->disk_ops->unlink(x->node->io->disk, name, NULL);
         cnk_free(name);
     }
@@ -92,6 +94,47 @@ void cnk_index_read_found(node_index *x, void (*then)(node_index *x)) {
     cnk_index_job(x, CHRONIK_LANE_BACKGROUND, read_step, then);
 }
 
+/* ---- reading ------------------------------------------------------------------------------------------------------------ */
+
+bool cnk_index_places_equal(const cnk_split_place *a, const cnk_split_place *b) {
+    return cnk_uuid_equal(&a->topic, &b->topic) && a->partition == b->partition && a->offsets.from == b->offsets.from &&
+           a->offsets.to == b->offsets.to && a->last_crc == b->last_crc && a->made_ms == b->made_ms;
+}
+
+int cnk_index_directory(const index_split *split, const uint8_t *tail, cnk_split *ret) {
+    const int rc = cnk_split_open(tail, split->tail, split->bytes, ret);
+    return rc ? rc : cnk_index_places_equal(&ret->place, &split->place) ? 0 : CHRONIK_ECORRUPT;
+}
+
+int cnk_index_read(void *reader, uint64_t pos, void *to, size_t len) {
+    const index_reader *r = reader;
+    const int64_t n = r->io->disk_ops->read(r->io->disk, r->file, to, len, pos, NULL);
+    return n == (int64_t)len ? 0 : n < 0 ? (int)n : CHRONIK_ECORRUPT;
+}
+
+int cnk_index_reader_open(const node_index *x, const index_split *split, index_reader *r) {
+    char *name = name_of(x, split->number, ".split");
+    r->io = x->node->io;
+    r->tail = cnk_malloc(split->tail);
+    int rc = name && r->tail ? 0 : CHRONIK_ENOMEM;
+    if (!rc) rc = r->io->disk_ops->open(r->io->disk, name, CHRONIK_OPEN_READ, NULL, &r->file);
+    if (!rc) rc = cnk_index_read(r, split->bytes - split->tail, r->tail, split->tail);
+    cnk_free(name);
+    return rc ? rc : cnk_index_directory(split, r->tail, &r->directory);
+}
+
+void cnk_index_reader_close(index_reader *r) {
+    if (r->file) r->io->disk_ops->close(r->io->disk, r->file);
+    cnk_free(r->tail);
+}
+
+int cnk_index_blame(index_split *split, int error) {
+    if (error == CHRONIK_ECORRUPT || error == CHRONIK_ENOTFOUND || error == CHRONIK_EIO ||
+        error == CHRONIK_EUNSUPPORTED)
+        atomic_store(&split->damaged, true);
+    return error;
+}
+
 /* ---- deleting ----------------------------------------------------------------------------------------------------------- */
 
 static int64_t delete_step(chronik_job *job) {
@@ -99,8 +142,8 @@ static int64_t delete_step(chronik_job *job) {
     cnk_list *first = cnk_list_pop_front(&x->handed);
     if (!first) return CHRONIK_JOB_DONE;
     index_split *split = CNK_CONTAINER(first, index_split, link);
-    if (split->bytes > 0) remove_file(x, split->number);
-    cnk_free(split);
+    if (split->local) remove_file(x, split->number);
+    cnk_index_split_free(split);
     return 0;
 }
 
@@ -119,26 +162,45 @@ static bool has_room(node_index *x) {
     return space.usable_bytes >= space.total_bytes / INDEX_SHARE;
 }
 
-static int64_t write_step(chronik_job *job) {
-    node_index *x = CNK_CONTAINER(job, node_index, job);
+int cnk_index_create(node_index *x, uint64_t number, chronik_file **ret_file) {
     const chronik_io *io = x->node->io;
-    const struct iovec all = {(void *)(uintptr_t)x->made.p, x->made.len};
-    chronik_file *file = NULL;
-    char *name = cnk_index_name(x, x->split->number, ".split"), *new = cnk_index_name(x, x->split->number, ".new");
-    x->error = name && new ? 0 : CHRONIK_ENOMEM;
-    if (x->error) goto out;
-    const int rc = io->disk_ops->mkdir(io->disk, x->dir, NULL);
-    x->error = !has_room(x) ? CHRONIK_ENOSPC : rc && rc != CHRONIK_EEXIST ? rc : 0;
-    if (!x->error)
-        x->error = io->disk_ops->open(io->disk, new, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE | CHRONIK_OPEN_PRIVATE,
-                                      NULL, &file);
-    if (!x->error) x->error = io->disk_ops->write(io->disk, file, &all, 1, 0, NULL);
-    io->disk_ops->close(io->disk, file);
-    if (!x->error) x->error = io->disk_ops->rename(io->disk, new, name, NULL);
-    if (x->error) remove_file(x, x->split->number);
-out:
+    char *name = name_of(x, number, ".new");
+    int rc = name ? io->disk_ops->mkdir(io->disk, x->dir, NULL) : CHRONIK_ENOMEM;
+    if (!rc || rc == CHRONIK_EEXIST) rc = has_room(x) ? 0 : CHRONIK_ENOSPC;
+    if (!rc)
+        rc = io->disk_ops->open(io->disk, name, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE | CHRONIK_OPEN_PRIVATE, NULL,
+                                ret_file);
+    cnk_free(name);
+    return rc;
+}
+
+int cnk_index_append(const node_index *x, chronik_file *file, index_split *split, cnk_text bytes, bool last) {
+    const chronik_io *io = x->node->io;
+    const struct iovec all = {(void *)(uintptr_t)bytes.p, bytes.len};
+    const uint64_t pos = split->bytes;
+    split->bytes += bytes.len;
+    if (last)
+        split->tail = cnk_split_tail((const uint8_t *)bytes.p + bytes.len - CNK_SPLIT_TRAILER_BYTES, split->bytes);
+    return io->disk_ops->write(io->disk, file, &all, 1, pos, NULL);
+}
+
+int cnk_index_publish(const node_index *x, uint64_t number, chronik_file *file, int error) {
+    const chronik_io *io = x->node->io;
+    char *name = name_of(x, number, ".split"), *new = name_of(x, number, ".new");
+    if (file) io->disk_ops->close(io->disk, file);
+    if (!error) error = name && new ? io->disk_ops->rename(io->disk, new, name, NULL) : CHRONIK_ENOMEM;
+    if (error) remove_file(x, number);
     cnk_free(name);
     cnk_free(new);
+    return error;
+}
+
+static int64_t write_step(chronik_job *job) {
+    node_index *x = CNK_CONTAINER(job, node_index, job);
+    chronik_file *file = NULL;
+    int rc = cnk_index_create(x, x->split->number, &file);
+    if (!rc) rc = cnk_index_append(x, file, x->split, x->made, true);
+    x->error = cnk_index_publish(x, x->split->number, file, rc);
     return CHRONIK_JOB_DONE;
 }
 

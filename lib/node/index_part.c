@@ -1,7 +1,6 @@
-/* The work on one partition. It ends with a split, or because nothing is worth one.
+/* Makes a split of a range of one partition.
  *
- *     its ends ─► files of an earlier start: does the log still have their last batch? ─► the newest gap ─► fetch ─► copy (lane COMPUTE) ─►
- *     into the run (IDLE) ─► fetch … ─► a split (IDLE) ─► its file (BACKGROUND) ─► covered
+ *     fetch ─► copy (lane COMPUTE) ─► into the run (IDLE) ─► fetch … ─► a split (IDLE) ─► its file (BACKGROUND) ─► covered
  *
  * The log's memory is held while its records are copied, and no longer: the lane IDLE may stand still.
  *
@@ -21,20 +20,6 @@ typedef struct copied {
     bool bare; /* too large to be copied: its lengths alone */
 } copied;
 
-/* ---- the end of its turn -------------------------------------------------------------------------------------------------- */
-
-/* There may be more of it, after the others. */
-static void again(node_index *x) {
-    cnk_list_push_back(&x->due, &x->now->link);
-    cnk_index_then(x, cnk_index_next);
-}
-
-/* It is looked at again when there are news, or after an error when it is time for a look. */
-static void part_end(node_index *x, int error) {
-    if (error) x->now->looked = false;
-    cnk_index_then(x, cnk_index_next);
-}
-
 /* ---- a split ---------------------------------------------------------------------------------------------------------------- */
 
 /* What is damaged in the log is scanned, and not tried again before the next start. */
@@ -46,12 +31,12 @@ static void read_failed(node_index *x, int error) {
         split->place.offsets = (cnk_offsets){x->at, x->wanted.to};
         split->place.newest_ms = INT64_MAX;
         if (cnk_index_cover(x, x->now, split)) {
-            again(x);
+            cnk_index_part_end(x, true);
             return;
         }
         cnk_free(split);
     }
-    part_end(x, error);
+    cnk_index_part_failed(x);
 }
 
 static void split_drop(node_index *x) {
@@ -59,33 +44,12 @@ static void split_drop(node_index *x) {
     x->split = NULL;
 }
 
-/* A file of an earlier start, which could not be compared now. */
-static void put_back(node_index *x) {
-    cnk_list_push_front(&x->now->found, &x->split->link);
-    x->split = NULL;
-}
-
 static void written(node_index *x) {
-    index_part *part = x->now;
     const uint64_t offsets = (uint64_t)(x->split->place.offsets.to - x->split->place.offsets.from);
-    const uint64_t text = cnk_run_text(x->run);
-    x->crowded |= x->error == CHRONIK_ENOSPC;
-    if (x->error) {
-        cnk_free(x->split);
-        x->split = NULL;
-        part_end(x, x->error);
-        return;
-    }
-    if (!cnk_index_cover(x, part, x->split)) {
-        split_drop(x);
-        part_end(x, CHRONIK_ENOMEM);
-        return;
-    }
-    part->record_bytes = text / offsets + 1;
-    cnk_counter_add(&x->text, text);
-    cnk_counter_add(&x->splits_made, 1);
-    x->split = NULL;
-    again(x);
+    if (!x->error) x->now->record_bytes = x->split->place.text / offsets + 1;
+    if (!x->error) cnk_counter_add(&x->text, x->split->place.text);
+    if (!x->error) x->now->fresh = false;
+    cnk_index_written(x);
 }
 
 static int64_t finish_step(chronik_job *job) {
@@ -98,11 +62,9 @@ static void finished(node_index *x) {
     if (atomic_load(&x->stopped)) {
         cnk_free(x->split);
         x->split = NULL;
-        part_end(x, 0);
+        cnk_index_part_end(x, false);
         return;
     }
-    x->split->bytes = x->made.len;
-    x->split->tail = cnk_split_tail((const uint8_t *)x->made.p + x->made.len - CNK_SPLIT_TRAILER_BYTES, x->made.len);
     cnk_index_write(x, written);
 }
 
@@ -113,18 +75,20 @@ static void run_end(node_index *x) {
         x->any && x->last.end < x->at ? x->last.end : x->at; /* the log is recognized by its last batch */
     const uint64_t text = cnk_run_text(x->run), offsets = (uint64_t)(to - x->wanted.from);
     if (offsets == 0) {
-        part_end(x, CHRONIK_EAGAIN);
+        cnk_index_part_failed(x);
         return;
     }
-    /* There were fewer bytes than had been expected. */
-    if (x->any && x->wanted.to == x->end && text < cnk_index_tail_bytes / 4) {
-        part->record_bytes = text / offsets + 1;
-        again(x);
+    /* There were fewer bytes than had been expected: it waits for more. */
+    const uint64_t each = text / (uint64_t)(x->at - x->wanted.from) + 1;
+    if (x->any && x->wanted.to == x->end && text < cnk_index_tail_bytes / 4 &&
+        (part->record_bytes == 0 || each < part->record_bytes)) {
+        part->record_bytes = each;
+        cnk_index_part_end(x, true);
         return;
     }
     x->split = cnk_calloc(1, sizeof *x->split);
     if (!x->split) {
-        part_end(x, CHRONIK_ENOMEM);
+        cnk_index_part_failed(x);
         return;
     }
     x->split->place = (cnk_split_place){.topic = part->key.topic,
@@ -132,16 +96,19 @@ static void run_end(node_index *x) {
                                         .last_crc = x->last.crc,
                                         .last_offset = x->last.offset,
                                         .offsets = {x->wanted.from, to},
-                                        .newest_ms = x->newest_ms};
+                                        .newest_ms = x->newest_ms,
+                                        .made_ms = cnk_index_loop(x)->ops->wall_ms(cnk_index_loop(x)->self),
+                                        .text = text};
+    part->empty_offsets = x->any ? 0 : offsets;
     if (x->any) {
         x->split->number = x->next_number++;
         cnk_index_job(x, cnk_index_lane, finish_step, finished);
     } else if (cnk_index_cover(x, part, x->split)) { /* markers, aborted records, or none at all */
         x->split = NULL;
-        again(x);
+        cnk_index_part_end(x, true);
     } else {
         split_drop(x);
-        part_end(x, CHRONIK_ENOMEM);
+        cnk_index_part_failed(x);
     }
 }
 
@@ -204,7 +171,7 @@ static void taken(node_index *x) {
     const bool moved = x->next > x->at;
     if (moved) x->at = x->next;
     if (atomic_load(&x->stopped))
-        part_end(x, 0);
+        cnk_index_part_end(x, false);
     else if (x->full || x->at >= x->wanted.to || !moved)
         run_end(x);
     else
@@ -272,15 +239,15 @@ static int64_t copy_step(chronik_job *job) {
     return CHRONIK_JOB_DONE;
 }
 
-static void fetch_over(node_index *x) {
+void cnk_index_fetch_end(node_index *x) {
     cnk_fetched_free(&x->fetched);
-    cnk_broker_fetch_end(&x->fetch);
+    if (x->fetch_open) cnk_broker_fetch_end(&x->fetch);
 }
 
 static void copied_all(node_index *x) {
-    fetch_over(x);
+    cnk_index_fetch_end(x);
     if (atomic_load(&x->stopped))
-        part_end(x, 0);
+        cnk_index_part_end(x, false);
     else if (x->error)
         read_failed(x, x->error);
     else
@@ -289,7 +256,7 @@ static void copied_all(node_index *x) {
 
 /* ---- reading ---------------------------------------------------------------------------------------------------------------- */
 
-static void fetch(node_index *x, int64_t offset, uint32_t bytes, void (*done)(cnk_fetch *op)) {
+void cnk_index_fetch(node_index *x, int64_t offset, uint32_t bytes, void (*done)(cnk_fetch *op)) {
     x->fetched = (cnk_fetched){0};
     x->part = (cnk_fetch_part){.route.topic_id = x->now->key.topic,
                                .route.partition = x->now->key.partition,
@@ -305,19 +272,10 @@ static void fetch(node_index *x, int64_t offset, uint32_t bytes, void (*done)(cn
                            .done = done,
                            .arg = x};
     const int rc = cnk_broker_fetch(x->node->shards[0].broker, &x->fetch);
+    x->fetch_open = rc >= 0;
     if (rc == CNK_PENDING) return;
-    if (rc < 0) {
-        if (x->split) put_back(x);
-        part_end(x, rc);
-        return;
-    }
+    if (rc < 0) x->part.error = rc;
     done(&x->fetch);
-}
-
-static void fetch_failed(node_index *x) {
-    const int error = x->part.error;
-    cnk_broker_fetch_end(&x->fetch);
-    part_end(x, error);
 }
 
 static void fetched(cnk_fetch *op) {
@@ -325,7 +283,7 @@ static void fetched(cnk_fetch *op) {
     const cnk_fetch_part *p = &x->part;
     if (p->error) {
         const int error = p->error;
-        cnk_broker_fetch_end(op);
+        cnk_index_fetch_end(x);
         read_failed(x, error);
         return;
     }
@@ -337,12 +295,12 @@ static void fetched(cnk_fetch *op) {
     cnk_index_job(x, CHRONIK_LANE_COMPUTE, copy_step, copied_all);
 }
 
-static void read_more(node_index *x) { fetch(x, x->at, INDEX_READ_BYTES, fetched); }
+static void read_more(node_index *x) { cnk_index_fetch(x, x->at, INDEX_READ_BYTES, fetched); }
 
-static void run_begin(node_index *x) {
+void cnk_index_run(node_index *x) {
     if (!x->run) x->run = cnk_run_new();
     if (!x->run) {
-        part_end(x, CHRONIK_ENOMEM);
+        cnk_index_part_failed(x);
         return;
     }
     cnk_run_begin(x->run, x->wanted.from);
@@ -350,82 +308,4 @@ static void run_begin(node_index *x) {
     x->full = x->any = false;
     x->newest_ms = INT64_MIN;
     read_more(x);
-}
-
-/* ---- files of an earlier start ------------------------------------------------------------------------------------------------ */
-
-static void recognize(node_index *x);
-
-/* The log may have been repaired, restored or compacted since: then another batch stands there. */
-static void compared(cnk_fetch *op) {
-    node_index *x = op->arg;
-    const cnk_split_place *place = &x->split->place;
-    uint8_t head[21] = {0};
-    if (x->part.error && x->part.error != CHRONIK_EOFFSETRANGE) {
-        put_back(x);
-        fetch_failed(x);
-        return;
-    }
-    cnk_slices first = {x->part.slices, 0, x->part.bytes};
-    if (!x->part.error && x->part.bytes >= sizeof head) cnk_slices_copy(&first, head, sizeof head);
-    const bool same = !x->part.error && x->part.bytes >= sizeof head &&
-                      (int64_t)cnk_load_be64(head) == place->last_offset && cnk_load_be32(head + 17) == place->last_crc;
-    cnk_broker_fetch_end(op);
-    if (!same || !cnk_index_cover(x, x->now, x->split)) split_drop(x);
-    x->split = NULL;
-    cnk_index_then(x, recognize);
-}
-
-static void recognize(node_index *x) {
-    cnk_list *first = atomic_load(&x->stopped) ? NULL : cnk_list_pop_front(&x->now->found);
-    if (first) {
-        x->split = CNK_CONTAINER(first, index_split, link);
-        if (x->split->place.offsets.to > x->start && x->split->place.offsets.to <= x->end) {
-            fetch(x, x->split->place.last_offset, 1, compared);
-        } else {
-            split_drop(x);
-            cnk_index_then(x, recognize);
-        }
-        return;
-    }
-    if (!atomic_load(&x->stopped) && !x->crowded && cnk_index_gap(x, x->now, &x->wanted))
-        run_begin(x);
-    else
-        part_end(x, 0);
-}
-
-/* ---- its ends ----------------------------------------------------------------------------------------------------------------- */
-
-static void ends_known(node_index *x) {
-    const int error = x->asked[0].error ? x->asked[0].error : x->asked[1].error;
-    if (error) {
-        part_end(x, error);
-        return;
-    }
-    x->start = x->asked[0].start;
-    x->end = x->asked[1].offset;
-    if (x->end < x->asked[0].offset) x->now->looked = false; /* a transaction is open */
-    cnk_index_uncover(x, x->now, x->start, false);
-    recognize(x);
-}
-
-static void listed(cnk_list_offsets *op) { cnk_index_then(op->arg, ends_known); }
-
-void cnk_index_part(node_index *x) {
-    static const int64_t questions[] = {CNK_OFFSET_BOUNDS, CNK_OFFSET_LATEST};
-    for (int i = 0; i < 2; i++)
-        x->asked[i] = (cnk_list_offsets_part){.route.topic_id = x->now->key.topic,
-                                              .route.partition = x->now->key.partition,
-                                              .leader_epoch = -1,
-                                              .timestamp = questions[i]};
-    x->list = (cnk_list_offsets){.context = &cnk_index_context,
-                                 .read_committed = true,
-                                 .any_replica = true,
-                                 .parts = x->asked,
-                                 .part_count = 2,
-                                 .done = listed,
-                                 .arg = x};
-    const int rc = cnk_broker_list_offsets(x->node->shards[0].broker, &x->list);
-    if (rc == CNK_DONE) cnk_index_then(x, ends_known);
-    if (rc < 0) part_end(x, rc);
 }

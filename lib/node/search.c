@@ -1,6 +1,6 @@
 /* Searches over HTTP, as clients of Elasticsearch ask them; lib/search says what matches.
  *
- *     GET, POST /_search, /{index}/_search   hits, newest first
+ *     GET, POST /_search, /{index}/_search   hits, newest first unless another order is asked for
  *     GET, POST /_count, /{index}/_count     how many there are
  *     GET /{index}/_doc/{id}                 one record: {partition}-{offset}, as a hit's _id has it; else the newest one with this key
  *     GET /{index}/_doc/{id}/value           its value's bytes: ?from=0&size=15000000
@@ -20,8 +20,10 @@
 
 /* ---- its life --------------------------------------------------------------------------------------------------------- */
 
-static void search_free(node_search *s) {
+void cnk_search_free(node_search *s) {
     for (size_t i = 0; i < s->target_count; i++) cnk_index_look_free(s->targets[i].look);
+    cnk_index_far_free(s->far);
+    cnk_scorer_free(s->scorer);
     cnk_terms_free(s->terms);
     cnk_aggs_free(s->aggs);
     cnk_query_free(s->query);
@@ -95,7 +97,7 @@ static void answered(chronik_job *job) {
                                                                                 : "application/json",
                                   &s->answer);
     }
-    search_free(s);
+    cnk_search_free(s);
     begin_next(node);
     atomic_fetch_sub(&node->calls_open, 1); /* a stop has waited for it */
 }
@@ -125,7 +127,7 @@ void cnk_node_search_gone(chronik_node *node, const struct http_conn *waiter) {
         if (s->waiter != waiter) continue;
         cnk_list_remove(&s->link);
         cnk_search_many_free(s->many);
-        search_free(s);
+        cnk_search_free(s);
         atomic_fetch_sub(&node->calls_open, 1);
     }
 }
@@ -213,7 +215,7 @@ static int read_request(node_search *s, const node_http_request *r, char *index,
     return status;
 }
 
-static node_search *search_new(const node_http_request *r, search_answer kind) {
+node_search *cnk_search_new(const node_http_request *r, search_answer kind) {
     struct node_searches *all = r->node->searches;
     if (!all) {
         all = cnk_calloc(1, sizeof *all);
@@ -237,6 +239,7 @@ static node_search *search_new(const node_http_request *r, search_answer kind) {
                                                               : 0;
     s->track = kind == SEARCH_COUNT ? INT64_MAX : 0;
     s->text = kind == SEARCH_TOPICS;
+    s->page.kind = (cnk_order_kind){.keys = 1, .by_time = true, .descending = true};
     s->page.value_from = kind == SEARCH_VALUE ? 0 : -1;
     cnk_arena_init(&s->arena, 4096, 0);
     cnk_writer_growing(&s->answer, 0);
@@ -245,17 +248,15 @@ static node_search *search_new(const node_http_request *r, search_answer kind) {
 
 static int begin(const node_http_request *r, search_answer kind, char *index, char *id, search_many *many,
                  chronik_error *err) {
-    node_search *s = search_new(r, kind);
+    node_search *s = cnk_search_new(r, kind);
     if (!s) return 503;
     const int status = read_request(s, r, index, id, err);
     if (status != 200) {
-        search_free(s);
+        cnk_search_free(s);
         return status;
     }
     s->many = many;
     if (s->kind == SEARCH_HITS && s->size == 0 && s->track == 0) s->track = SEARCH_TOTAL_DEFAULT;
-    s->page.wanted = s->from + s->size;
-    s->page.query = s->query;
     if (s->kind == SEARCH_VALUE && (s->page.value_bytes == 0 || s->page.value_bytes > SEARCH_ANSWER_BYTES))
         s->page.value_bytes = SEARCH_ANSWER_BYTES;
     atomic_fetch_add(&r->node->calls_open, 1);

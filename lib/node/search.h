@@ -39,7 +39,8 @@ typedef struct search_target {
     int64_t floor, low, at, high;
     int64_t newest_ms;  /* about the time of what is next */
     int64_t settled_ms; /* nothing older than this is looked for any more */
-    uint64_t step;      /* offsets in a window */
+    uint64_t step;      /* offsets in one read */
+    uint64_t window;    /* in the next window, if that is less */
     bool held;          /* an open transaction hides what follows */
     int idle;           /* reads in a row that brought nothing */
     cnk_uuid topic_id;
@@ -50,7 +51,9 @@ typedef struct search_hit {
     const search_target *target;
     size_t bytes;
     int32_t value_from, value_size; /* the record's value is a piece of it */
-    cnk_record record;              /* in `data` */
+    float score;
+    const char *rank;  /* in `data`; NULL: the order is by time alone */
+    cnk_record record; /* in `data` */
     uint8_t data[];
 } search_hit;
 
@@ -59,7 +62,15 @@ typedef struct search_after { /* search_after: hits behind this one */
     int64_t timestamp, offset;
     cnk_text topic;
     int32_t partition;
+    const char *rank;
 } search_after;
+
+typedef struct search_sample { /* search_sample.c */
+    size_t targets;            /* that have been begun */
+    int64_t at, end;
+    uint64_t bytes;
+    bool settled;
+} search_sample;
 
 typedef struct search_bars { /* hits over time */
     bool wanted;
@@ -76,7 +87,9 @@ typedef struct search_page {
     search_hit **hits;      /* a heap: the one that comes last in the order is the first */
     size_t count, capacity, wanted, bytes;
     search_after after;
-    bool ascending, cut; /* cut: there was no room for all that was wanted */
+    cnk_order *order; /* NULL: by time alone */
+    cnk_order_kind kind;
+    bool cut; /* there was no room for all that was wanted */
 } search_page;
 
 typedef enum search_answer {
@@ -113,13 +126,18 @@ typedef struct node_search {
     search_answer kind;
     cnk_arena arena;
     cnk_query *query;
-    cnk_terms *terms; /* of the query; NULL: no index helps */
-    cnk_aggs *aggs;   /* NULL: only hits are asked for */
+    cnk_terms *terms;   /* of the query; NULL: no index helps */
+    index_far *far;     /* NULL: no split has been in the store alone */
+    cnk_scorer *scorer; /* NULL: no scores are asked for */
+    search_sample sample;
+    bool skipped;   /* records were passed over for their scores, and not counted */
+    cnk_aggs *aggs; /* NULL: only hits are asked for */
     size_t from, size;
     int64_t track; /* count up to so many; INT64_MAX: all; -1: the total is not told */
     int64_t timeout_ms;
     unsigned source;
     bool text, head_line; /* of _cat: not JSON; with names above the columns */
+    bool tracks_scores;   /* although hits are not sorted by them */
     bool tells_ends;      /* where each partition ends */
     bool header_list;     /* headers as they are, not by their names */
     search_bars bars;
@@ -136,6 +154,7 @@ typedef struct node_search {
     size_t open_count;
     int lists; /* questions about offsets that have been asked of all */
     bool going, again;
+    bool asked_index; /* for `now`, which therefore stays */
     uint64_t reads;
     node_caller caller;
     cnk_list_offsets list;
@@ -163,6 +182,11 @@ struct node_searches {
     cnk_counter outcomes[SEARCH_OUTCOMES], bytes;
     cnk_latency latency;
 };
+
+/* ---- search.c -------------------------------------------------------------------------------------------------------- */
+
+node_search *cnk_search_new(const node_http_request *r, search_answer kind); /* NULL: no memory */
+void cnk_search_free(node_search *s);
 
 /* ---- search_many.c --------------------------------------------------------------------------------------------------- */
 
@@ -194,6 +218,18 @@ int cnk_search_read(node_search *s, const node_http_request *r, char *index, chr
 /* ---- search_walk.c: shard 0's thread ------------------------------------------------------------------------------- */
 
 void cnk_search_walk(node_search *s); /* until s->walked, possibly from inside */
+void cnk_search_go_on(node_search *s);
+/* `done` follows, possibly from inside, and finds the result in s->part. cnk_search_hand_over gives that to a job. Then comes cnk_search_fetch_end. */
+void cnk_search_fetch(node_search *s, const search_target *t, int64_t offset, uint32_t bytes,
+                      void (*done)(cnk_fetch *op));
+void cnk_search_hand_over(node_search *s, int64_t offset, int64_t (*step)(chronik_job *job),
+                          void (*done)(chronik_job *job));
+void cnk_search_fetch_end(node_search *s);
+
+/* ---- search_sample.c ------------------------------------------------------------------------------------------------ */
+
+bool cnk_search_sample(
+    node_search *s); /* true: it reads, and then goes on with the walk; false: the scorer is settled */
 
 /* ---- search_bars.c ------------------------------------------------------------------------------------------------ */
 
@@ -202,7 +238,11 @@ void cnk_bars_put(cnk_writer *to, const search_bars *bars);
 
 /* ---- search_page.c ------------------------------------------------------------------------------------------------ */
 
-int cnk_page_offer(search_page *page, const search_target *target, const cnk_record *record); /* 0 or ENOMEM */
+/* `rank` is by page->order. 0 or ENOMEM. */
+int cnk_page_offer(search_page *page, const search_target *target, const cnk_record *record, cnk_text rank,
+                   float score);
+/* What the target's records below the offset must score to get onto a full page whose first key is the score. */
+cnk_bar cnk_page_bar(const search_page *page, const search_target *target, int64_t below);
 bool cnk_page_is_full(const search_page *page);
 void cnk_page_free(search_page *page);
 void cnk_search_answer(node_search *s); /* writes s->answer; in a job */

@@ -23,7 +23,20 @@ void cnk_node_searches_put(const chronik_node *node, cnk_writer *w) {
                     index ? index->bytes : 0);
     cnk_metrics_one(w, "chronik_search_indexed_bytes_total", "counter", "Bytes of records that have been indexed.",
                     index ? cnk_counter_get(&index->text) : 0);
+    cnk_metrics_one(w, "chronik_search_index_splits", "gauge", "Parts of the indexes, here or in the object store.",
+                    index ? index->splits : 0);
+    cnk_metrics_one(w, "chronik_search_index_merges_total", "counter", "Times that splits were merged into one.",
+                    index ? cnk_counter_get(&index->merges) : 0);
+    cnk_metrics_one(w, "chronik_search_index_stored_bytes", "gauge", "Bytes of the splits in the object store.",
+                    index ? index->stored_bytes : 0);
+    cnk_metrics_one(w, "chronik_search_index_store_failures_total", "counter",
+                    "Uploads, listings and deletions of splits that failed.",
+                    index ? cnk_counter_get(&index->store_failures) : 0);
+    cnk_metrics_one(w, "chronik_search_index_store_reads_total", "counter", "Reads of splits in the object store.",
+                    index ? cnk_counter_get(&index->store_reads) : 0);
+    cnk_metrics_one(w, "chronik_search_index_store_read_bytes_total", "counter", "Bytes that these reads brought.",
+                    index ? cnk_counter_get(&index->store_read_bytes) : 0);
     cnk_metrics_one(w, "chronik_search_index_damaged_total", "counter",
-                    "Searches that found a damaged index, and scanned the records instead.",
+                    "Times that a split was damaged or missing. Its records are scanned instead.",
                     index ? cnk_counter_get(&index->damaged) : 0);
 }

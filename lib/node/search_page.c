@@ -23,21 +23,30 @@ static int compare_places(cnk_text a_topic, int32_t a, cnk_text b_topic, int32_t
     return (a > b) - (a < b);
 }
 
-/* Negative: a comes first. By time, topic, partition; of one partition the offsets go with the time. */
-static int compare(bool ascending, const search_after *a, const search_after *b) {
-    const int way = ascending ? 1 : -1;
-    if (a->timestamp != b->timestamp) return a->timestamp < b->timestamp ? -way : way;
-    const int order = compare_places(a->topic, a->partition, b->topic, b->partition);
-    return order ? order : a->offset == b->offset ? 0 : a->offset < b->offset ? -way : way;
+/* Negative: a comes first. By the order's keys, topic, partition; then the newer offset, unless the oldest time comes first. */
+static int compare(const search_page *page, const search_after *a, const search_after *b) {
+    const int way = page->kind.by_time && !page->kind.descending ? 1 : -1;
+    int order = page->order ? cnk_order_compare(page->order, a->rank, b->rank)
+                            : way * ((a->timestamp > b->timestamp) - (a->timestamp < b->timestamp));
+    if (!order) order = compare_places(a->topic, a->partition, b->topic, b->partition);
+    return order ? order : way * ((a->offset > b->offset) - (a->offset < b->offset));
 }
 
-static search_after place_of(const search_target *t, const cnk_record *r) {
-    return (search_after){.timestamp = r->timestamp, .offset = r->offset, .topic = t->topic, .partition = t->partition};
+static search_after place_of(const search_target *t, const cnk_record *r, const char *rank) {
+    return (search_after){
+        .timestamp = r->timestamp, .offset = r->offset, .topic = t->topic, .partition = t->partition, .rank = rank};
 }
 
-static int compare_hits(bool ascending, const search_hit *a, const search_hit *b) {
-    const search_after x = place_of(a->target, &a->record), y = place_of(b->target, &b->record);
-    return compare(ascending, &x, &y);
+static int compare_hits(const search_page *page, const search_hit *a, const search_hit *b) {
+    const search_after x = place_of(a->target, &a->record, a->rank), y = place_of(b->target, &b->record, b->rank);
+    return compare(page, &x, &y);
+}
+
+cnk_bar cnk_page_bar(const search_page *page, const search_target *t, int64_t below) {
+    const search_hit *last = page->hits[0];
+    const int order = compare_places(t->topic, t->partition, last->target->topic, last->target->partition);
+    const bool loses_ties = order > 0 || (order == 0 && below <= last->record.offset);
+    return (cnk_bar){last->score, page->kind.keys == 1 && loses_ties};
 }
 
 /* ---- the heap --------------------------------------------------------------------------------------------------------- */
@@ -46,7 +55,7 @@ static void sink(search_page *page) {
     for (size_t i = 0;;) {
         size_t last = i;
         for (size_t child = 2 * i + 1; child <= 2 * i + 2 && child < page->count; child++)
-            if (compare_hits(page->ascending, page->hits[child], page->hits[last]) > 0) last = child;
+            if (compare_hits(page, page->hits[child], page->hits[last]) > 0) last = child;
         if (last == i) return;
         search_hit *hit = page->hits[i];
         page->hits[i] = page->hits[last];
@@ -58,7 +67,7 @@ static void sink(search_page *page) {
 static void rise(search_page *page) {
     for (size_t i = page->count - 1; i > 0;) {
         const size_t parent = (i - 1) / 2;
-        if (compare_hits(page->ascending, page->hits[i], page->hits[parent]) <= 0) return;
+        if (compare_hits(page, page->hits[i], page->hits[parent]) <= 0) return;
         search_hit *hit = page->hits[i];
         page->hits[i] = page->hits[parent];
         page->hits[parent] = hit;
@@ -97,10 +106,10 @@ static int32_t cut_value(const search_page *page, const cnk_record *r, int32_t *
     return whole_character(r->value, from + page->value_bytes, r->value_len);
 }
 
-static search_hit *copy(const search_page *page, const search_target *target, const cnk_record *r) {
+static search_hit *copy(const search_page *page, const search_target *target, const cnk_record *r, cnk_text rank) {
     int32_t from, end = cut_value(page, r, &from);
     const size_t key = r->key ? (size_t)r->key_len : 0, value = r->value ? (size_t)(end - from) : 0;
-    const size_t bytes = sizeof(search_hit) + key + value + r->headers_len;
+    const size_t bytes = sizeof(search_hit) + key + value + r->headers_len + rank.len;
     search_hit *hit = cnk_malloc(bytes);
     if (!hit) return NULL;
     *hit = (search_hit){.target = target, .bytes = bytes, .value_from = from, .value_size = r->value_len, .record = *r};
@@ -112,21 +121,24 @@ static search_hit *copy(const search_page *page, const search_target *target, co
     if (r->value) hit->record.value = to + key;
     if (r->headers_len) memcpy(to + key + value, r->headers, r->headers_len);
     hit->record.headers = to + key + value;
+    if (rank.len) hit->rank = memcpy(to + key + value + r->headers_len, rank.p, rank.len);
     return hit;
 }
 
-int cnk_page_offer(search_page *page, const search_target *target, const cnk_record *record) {
-    const search_after here = place_of(target, record);
-    if (page->wanted == 0 || (page->after.set && compare(page->ascending, &here, &page->after) <= 0)) return 0;
+int cnk_page_offer(search_page *page, const search_target *target, const cnk_record *record, cnk_text rank,
+                   float score) {
+    const search_after here = place_of(target, record, rank.p);
+    if (page->wanted == 0 || (page->after.set && compare(page, &here, &page->after) <= 0)) return 0;
     if (page->count >= page->wanted) {
-        const search_after last = place_of(page->hits[0]->target, &page->hits[0]->record);
-        if (compare(page->ascending, &here, &last) > 0) return 0;
+        const search_after last = place_of(page->hits[0]->target, &page->hits[0]->record, page->hits[0]->rank);
+        if (compare(page, &here, &last) > 0) return 0;
     }
     void *items = page->hits;
     if (cnk_array_reserve(&items, &page->capacity, page->count + 1, sizeof(search_hit *))) return CHRONIK_ENOMEM;
     page->hits = items;
-    search_hit *hit = copy(page, target, record);
+    search_hit *hit = copy(page, target, record, rank);
     if (!hit) return CHRONIK_ENOMEM;
+    hit->score = score;
     page->hits[page->count++] = hit;
     page->bytes += hit->bytes;
     rise(page);
@@ -144,6 +156,8 @@ bool cnk_page_is_full(const search_page *page) { return page->count >= page->wan
 void cnk_page_free(search_page *page) {
     for (size_t i = 0; i < page->count; i++) cnk_free(page->hits[i]);
     cnk_free(page->hits);
+    cnk_order_free(page->order);
+    page->order = NULL;
     page->hits = NULL;
     page->count = 0;
 }
@@ -276,15 +290,32 @@ static void put_source(cnk_writer *w, const node_search *s, const search_hit *hi
     cnk_put(w, "}");
 }
 
+static void put_score(cnk_writer *w, const node_search *s, const search_hit *hit) {
+    if (s->scorer && hit)
+        cnk_score_put(w, hit->score);
+    else
+        cnk_put(w, "null");
+}
+
+static void put_sort(cnk_writer *w, const node_search *s, const search_hit *hit) {
+    cnk_put(w, ",\"_score\":");
+    put_score(w, s, hit);
+    cnk_put(w, ",\"sort\":[");
+    if (s->page.order)
+        cnk_order_put(s->page.order, hit->rank, w);
+    else
+        cnk_node_putf(w, "%" PRId64 ",", hit->record.timestamp);
+    cnk_node_putf(w, "\"%s/%" PRId32 "/%" PRId64 "\"]", hit->target->topic.p, hit->target->partition,
+                  hit->record.offset);
+}
+
 static void put_hit(cnk_writer *w, const node_search *s, const search_hit *hit, bool with_value) {
     const cnk_record *r = &hit->record;
     const char *topic = hit->target->topic.p; /* its letters need no escapes */
     const int32_t partition = hit->target->partition;
     cnk_node_putf(w, "{\"_index\":\"%s\",\"_id\":\"%" PRId32 "-%" PRId64 "\"", topic, partition, r->offset);
     if (s->kind == SEARCH_DOCUMENT) cnk_put(w, ",\"found\":true");
-    if (s->kind != SEARCH_DOCUMENT)
-        cnk_node_putf(w, ",\"_score\":null,\"sort\":[%" PRId64 ",\"%s/%" PRId32 "/%" PRId64 "\"]", r->timestamp, topic,
-                      partition, r->offset);
+    if (s->kind != SEARCH_DOCUMENT) put_sort(w, s, hit);
     if (s->source) cnk_put(w, ",\"_source\":");
     if (s->source) put_source(w, s, hit, with_value);
     cnk_put(w, "}");
@@ -365,7 +396,7 @@ static void put_own(cnk_writer *w, const node_search *s) {
 
 /* All that could match has been looked at. */
 static bool is_whole(const node_search *s) {
-    bool whole = !s->timed_out && s->unread == 0;
+    bool whole = !s->timed_out && !s->skipped && s->unread == 0;
     for (size_t i = 0; i < s->target_count && whole; i++) {
         const search_target *t = &s->targets[i];
         whole = !t->error && t->low <= t->start && t->at >= t->high;
@@ -398,7 +429,9 @@ static void answer_hits(node_search *s, cnk_writer *w) {
     if (s->track >= 0)
         cnk_node_putf(w, "\"total\":{\"value\":%" PRIu64 ",\"relation\":\"%s\"},", s->found,
                       is_whole(s) ? "eq" : "gte");
-    cnk_put(w, "\"max_score\":null,\"hits\":[");
+    cnk_put(w, "\"max_score\":");
+    put_score(w, s, s->page.count > 0 && s->page.kind.by_score && s->page.kind.descending ? s->page.hits[0] : NULL);
+    cnk_put(w, ",\"hits\":[");
     put_hits(w, s);
     cnk_put(w, "]},");
     if (s->aggs) {

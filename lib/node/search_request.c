@@ -75,12 +75,23 @@ static int set_track(node_search *s, cnk_text text, chronik_error *err) {
     return 200;
 }
 
-static int set_sort(node_search *s, cnk_text field, cnk_text order, chronik_error *err) {
-    if (!is(field, "timestamp") && !is(field, "@timestamp"))
-        return is(field, "_score") ? wrong(err, "scores are not offered yet; hits are sorted by timestamp")
-                                   : refuse(err, "sorting by", field);
-    s->page.ascending = is(order, "asc");
-    return s->page.ascending || is(order, "desc") ? 200 : wrong(err, "the order is asc or desc");
+/* The next key. Without an order the best score comes first, and of fields the least value. */
+static int add_sort(node_search *s, cnk_text field, cnk_text order, chronik_error *err) {
+    if (order.p && !is(order, "asc") && !is(order, "desc")) return wrong(err, "the order is asc or desc");
+    if (is(field, "_doc")) return 200; /* topic, partition and offset follow anyway */
+    const int rc = cnk_order_add(&s->page.order, field, order.p ? is(order, "desc") : is(field, "_score"), err);
+    return rc == 0 ? 200 : rc == CHRONIK_ENOMEM ? 503 : 400;
+}
+
+/* field:desc,other */
+static int set_sort(node_search *s, char *list, chronik_error *err) {
+    int status = 200;
+    for (char *save = NULL, *key = strtok_r(list, ",", &save); key && status == 200; key = strtok_r(NULL, ",", &save)) {
+        char *colon = strrchr(key, ':');
+        if (colon) *colon = '\0';
+        status = add_sort(s, text_of(key), colon ? text_of(colon + 1) : (cnk_text){NULL, 0}, err);
+    }
+    return status;
 }
 
 static const struct {
@@ -116,11 +127,7 @@ static int set_parameter(node_search *s, const char *name, char *value, int64_t 
     if (strcmp(name, "size") == 0 || strcmp(name, "from") == 0) return set_size(s, text, name[0] == 'f', err);
     if (strcmp(name, "timeout") == 0) return set_timeout(s, text, err);
     if (strcmp(name, "track_total_hits") == 0) return set_track(s, text, err);
-    if (strcmp(name, "sort") == 0) {
-        const char *colon = strchr(value, ':');
-        return set_sort(s, (cnk_text){value, colon ? (size_t)(colon - value) : text.len},
-                        text_of(colon ? colon + 1 : "asc"), err);
-    }
+    if (strcmp(name, "sort") == 0) return set_sort(s, value, err);
     if (strcmp(name, "_source") == 0) {
         int status = 200;
         s->source = is(text, "true") ? SOURCE_ALL : 0;
@@ -165,20 +172,38 @@ static cnk_text scalar(const cnk_json_value *v) {
                                        : text_of("");
 }
 
-/* "timestamp", {"timestamp":"desc"}, {"timestamp":{"order":"desc"}}, or a list of one of them. */
-static int body_sort(node_search *s, const cnk_json_value *v, chronik_error *err) {
-    if (v->type == CNK_JSON_ARRAY && v->count == 0) return 200;
-    if (v->type == CNK_JSON_ARRAY && v->count == 1) v = v->first;
-    if (v->type == CNK_JSON_STRING) return set_sort(s, v->text, text_of("asc"), err);
-    if (v->type != CNK_JSON_OBJECT || v->count != 1) return wrong(err, "hits are sorted by timestamp alone");
+/* "amount", {"amount":"desc"} or {"amount":{"order":"desc"}}. */
+static int body_key(node_search *s, const cnk_json_value *v, chronik_error *err) {
+    const cnk_text none = {NULL, 0};
+    if (v->type == CNK_JSON_STRING) return add_sort(s, v->text, none, err);
+    if (v->type != CNK_JSON_OBJECT || v->count != 1) return wrong(err, "each key of a sort names one field");
     const cnk_json_value *order = v->first;
     if (order->type == CNK_JSON_OBJECT) {
         for (const cnk_json_value *m = order->first; m; m = m->next)
-            if (!is(m->name, "order") && !is(m->name, "unmapped_type") && !is(m->name, "format"))
+            if (!is(m->name, "order") && !is(m->name, "unmapped_type") && !is(m->name, "format") &&
+                !(is(m->name, "missing") && cnk_json_is(m, "_last")))
                 return refuse(err, "sort:", m->name);
         order = cnk_json_member(order, "order");
     }
-    return set_sort(s, v->first->name, order ? scalar(order) : text_of("asc"), err);
+    return add_sort(s, v->first->name, order ? scalar(order) : none, err);
+}
+
+/* Instead of the address's. */
+static int body_sort(node_search *s, const cnk_json_value *v, chronik_error *err) {
+    int status = 200;
+    cnk_order_free(s->page.order);
+    s->page.order = NULL;
+    if (v->type != CNK_JSON_ARRAY) return body_key(s, v, err);
+    for (const cnk_json_value *key = v->first; key && status == 200; key = key->next) status = body_key(s, key, err);
+    return status;
+}
+
+/* All keys are known. The order by time alone needs no ranks. */
+static void sort_settle(search_page *page) {
+    if (page->order) page->kind = cnk_order_kind_of(page->order);
+    if (!page->kind.by_time || page->kind.keys > 1) return;
+    cnk_order_free(page->order);
+    page->order = NULL;
 }
 
 static bool keep_text(node_search *s, cnk_text text, cnk_text *ret) {
@@ -190,16 +215,22 @@ static bool keep_text(node_search *s, cnk_text text, cnk_text *ret) {
     return true;
 }
 
-/* [timestamp, "topic/partition/offset"], as a hit's sort has it. */
+/* A value for each key, and "topic/partition/offset", as a hit's sort has it. */
 static int body_after(node_search *s, const cnk_json_value *v, chronik_error *err) {
     char topic[CNK_TOPIC_NAME_MAX + 1];
-    long long offset, timestamp;
+    long long offset, timestamp = 0;
     int partition;
-    if (v->type != CNK_JSON_ARRAY || v->count != 2 || v->first->type != CNK_JSON_NUMBER ||
-        sscanf(v->first->text.p, "%19lld", &timestamp) != 1 || v->first->next->type != CNK_JSON_STRING ||
-        sscanf(v->first->next->text.p, "%249[^/]/%9d/%19lld", topic, &partition, &offset) != 3)
+    cnk_text rank = {"", 0};
+    const cnk_json_value *last = v->type == CNK_JSON_ARRAY && v->count == s->page.kind.keys + 1 ? v->first : NULL;
+    while (last && last->next) last = last->next;
+    if (!last || last->type != CNK_JSON_STRING ||
+        sscanf(last->text.p, "%249[^/]/%9d/%19lld", topic, &partition, &offset) != 3 ||
+        !(s->page.order ? cnk_order_read(s->page.order, v->first, &rank)
+                        : v->first->type == CNK_JSON_NUMBER && sscanf(v->first->text.p, "%19lld", &timestamp) == 1))
         return wrong(err, "search_after is the sort of the last hit");
-    s->page.after = (search_after){.set = true, .timestamp = timestamp, .offset = offset, .partition = partition};
+    if (!keep_text(s, rank, &rank)) return 503;
+    s->page.after =
+        (search_after){.set = true, .timestamp = timestamp, .offset = offset, .partition = partition, .rank = rank.p};
     return keep_text(s, text_of(topic), &s->page.after.topic) ? 200 : 503;
 }
 
@@ -268,7 +299,11 @@ static int body_member(node_search *s, const cnk_json_value *m, int64_t now_ms, 
     if (is(m->name, "timeout")) return set_timeout(s, scalar(m), err);
     if (is(m->name, "track_total_hits")) return set_track(s, scalar(m), err);
     if (is(m->name, "sort")) return body_sort(s, m, err);
-    if (is(m->name, "search_after")) return body_after(s, m, err);
+    if (is(m->name, "search_after")) return 200; /* read_body takes it once the order is known */
+    if (is(m->name, "track_scores")) {
+        s->tracks_scores = m->type == CNK_JSON_TRUE;
+        return 200;
+    }
     if (is(m->name, "_source")) return body_source(s, m, err);
     if ((is(m->name, "aggs") || is(m->name, "aggregations")) && !s->aggs) {
         const int rc = cnk_aggs_parse(m, now_ms, err, &s->aggs);
@@ -289,6 +324,9 @@ static int read_body(node_search *s, cnk_text content, int64_t now_ms, chronik_e
         status = wrong(err, "the body of a search is an object");
     for (const cnk_json_value *m = status == 200 ? tree->first : NULL; m && status == 200; m = m->next)
         status = body_member(s, m, now_ms, err);
+    const cnk_json_value *after = status == 200 ? cnk_json_member(tree, "search_after") : NULL;
+    if (after) sort_settle(&s->page);
+    if (after) status = body_after(s, after, err);
     cnk_arena_free(&arena);
     return status;
 }
@@ -390,6 +428,8 @@ int cnk_search_read(node_search *s, const node_http_request *r, char *index, chr
         status = wrong(err, "from and size are up to 10000 together; search_after goes further");
     if (status == 200 && !s->query && cnk_query_parse(NULL, now_ms, err, &s->query)) status = 503;
     if (status != 200) return status;
+    sort_settle(&s->page);
+    s->page.wanted = s->from + s->size;
     if (!s->targets) return find_topics(s, index, err);
     check_targets(s);
     return 200;

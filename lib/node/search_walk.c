@@ -9,11 +9,15 @@
  * the page, but because the broker's index of times says that all from there on back are: ListOffsets gives the first offset with a
  * timestamp as late as the last hit's.
  *
+ * By score, a full page sets a bar, and what the index says cannot reach it is passed over. In other orders all that may match is read.
+ *
  * Owner: shard 0's thread, but for `look`, which is a job's. */
 #include "node/search.h"
 
 enum {
-    WINDOW_FIRST = 4096, /* offsets */
+    STEP_FIRST = 4096,  /* offsets */
+    WINDOW_FIRST = 128, /* where the newest records may be enough */
+    NEAR_SHARE = 128,   /* of a step: ranges that lie closer are read together */
     FEW_BYTES = 128 << 10,
     WINDOW_MAX = 1 << 30,
     IDLE_READS_MAX = 20, /* that bring nothing, of FETCH_WAIT_MS each */
@@ -26,7 +30,6 @@ static const chronik_loop *loop_of(const node_search *s) { return s->node->shard
 static cnk_shard *shard_of(const node_search *s) { return s->node->shards[0].broker; }
 static uint64_t now_ns(const node_search *s) { return loop_of(s)->ops->now_ns(loop_of(s)->self); }
 
-static void go_on(node_search *s);
 static bool is_read(const search_target *t);
 static void push(node_search *s, search_target *t);
 
@@ -63,7 +66,8 @@ static void answered(node_search *s, search_target *t, const cnk_list_offsets_pa
         if (t->start > t->end) t->start = t->end;
         t->floor = t->start;
         t->low = t->at = t->high = t->end;
-        t->step = WINDOW_FIRST;
+        t->step = STEP_FIRST;
+        t->window = s->page.kind.by_time && !s->aggs && s->track <= 0 ? WINDOW_FIRST + s->page.wanted : STEP_FIRST;
         t->settled_ms = INT64_MIN;
     } else { /* nothing before the first record of that time, and nothing at all where there is none */
         const int64_t first = p->offset < 0 ? t->low : p->offset;
@@ -83,13 +87,13 @@ static void all_answered(cnk_list_offsets *op) {
         if (s->terms) t->look = cnk_index_look_new(s->node, &t->topic_id, t->partition, t->low);
         push(s, t);
     }
-    go_on(s);
+    cnk_search_go_on(s);
 }
 
 static void one_answered(cnk_list_offsets *op) {
     node_search *s = op->arg;
     answered(s, s->now, &s->parts[0]);
-    go_on(s);
+    cnk_search_go_on(s);
 }
 
 static void ask(node_search *s, size_t count, void (*done)(cnk_list_offsets *op)) {
@@ -113,14 +117,21 @@ static void ask_all(node_search *s) {
 
 /* ---- reading ---------------------------------------------------------------------------------------------------------- */
 
-static void fetch_over(node_search *s) {
+void cnk_search_fetch_end(node_search *s) {
     if (s->fetched_open) cnk_broker_fetch_end(&s->fetch);
     s->fetched_open = false;
 }
 
+/* Offsets in the next window; the one after it may be larger. */
+static int64_t window_take(search_target *t) {
+    const uint64_t offsets = t->window < t->step ? t->window : t->step;
+    if (t->window < WINDOW_MAX) t->window *= 8;
+    return (int64_t)offsets;
+}
+
 /* The next window, further back, once one has been read. */
 static void window_next(search_target *t) {
-    const int64_t step = t->step < WINDOW_MAX ? (int64_t)t->step : WINDOW_MAX;
+    const int64_t step = window_take(t);
     t->high = t->low;
     t->low = t->high - t->floor > step ? t->high - step : t->floor;
     t->at = t->low;
@@ -131,7 +142,7 @@ static void looked(chronik_job *job) {
     search_target *t = s->now;
     const int64_t from = t->at;
     cnk_fetched_free(&s->fetched);
-    fetch_over(s);
+    cnk_search_fetch_end(s);
     s->reads++;
     if (s->next > t->at) {
         t->idle = 0;
@@ -143,7 +154,7 @@ static void looked(chronik_job *job) {
     } else if (++t->idle > IDLE_READS_MAX) {
         t->error = CHRONIK_ECORRUPTMESSAGE;
     }
-    go_on(s);
+    cnk_search_go_on(s);
 }
 
 /* True: there are records to look for; the scan stands at the next batch. */
@@ -167,6 +178,26 @@ static bool open_batch(node_search *s) {
     return true;
 }
 
+static int found(node_search *s, const cnk_record *record) {
+    cnk_text rank = {NULL, 0};
+    float score = 0;
+    s->found++;
+    if (s->bars.wanted) cnk_bars_add(&s->bars, record->timestamp, s->begun_ms);
+    int rc = s->aggs ? cnk_aggs_add(s->aggs, &s->scan.place, record) : 0;
+    if (rc || s->page.wanted == 0) return rc;
+    if (s->scorer) rc = cnk_scorer_score(s->scorer, &s->matcher, record, &score);
+    if (!rc && s->page.order) rc = cnk_order_rank(s->page.order, &s->matcher, &s->scan.place, record, score, &rank);
+    return rc ? rc : cnk_page_offer(&s->page, s->now, record, rank, score);
+}
+
+void cnk_search_hand_over(node_search *s, int64_t offset, int64_t (*step)(chronik_job *job),
+                          void (*done)(chronik_job *job)) {
+    cnk_fetched_set(&s->fetched, s->part.slices, s->part.slice_count, offset, INT64_MAX);
+    cnk_fetched_set_aborted(&s->fetched, s->part.aborted, s->part.aborted_count);
+    s->job = (chronik_job){.loop = loop_of(s), .step = step, .done = done};
+    s->node->io->jobs_ops->submit(s->node->io->jobs, CHRONIK_LANE_COMPUTE, &s->job);
+}
+
 static int64_t look(chronik_job *job) {
     node_search *s = CNK_CONTAINER(job, node_search, job);
     const chronik_io *io = s->node->io;
@@ -176,14 +207,8 @@ static int64_t look(chronik_job *job) {
         if (!s->scanning && !open_batch(s)) break;
         int rc = cnk_scan_next(&s->scan, &record);
         if (rc == CNK_SCAN_FOUND) {
-            s->found++;
-            if (s->bars.wanted) cnk_bars_add(&s->bars, record.timestamp, s->begun_ms);
-            const int counted = s->aggs ? cnk_aggs_add(s->aggs, &s->scan.place, &record) : 0;
-            if (counted) {
-                s->error = counted;
-                break;
-            }
-            rc = cnk_page_offer(&s->page, s->now, &record) ? CHRONIK_ENOMEM : rc;
+            s->error = found(s, &record);
+            if (s->error) break;
         }
         s->unread += rc < 0;
         if (rc <= 0) {
@@ -210,23 +235,17 @@ static void fetch_done(cnk_fetch *op) {
     } else if (p->error) {
         t->error = p->error;
     } else {
-        cnk_fetched_set(&s->fetched, p->slices, p->slice_count, t->at, INT64_MAX);
-        cnk_fetched_set_aborted(&s->fetched, p->aborted, p->aborted_count);
-        s->job = (chronik_job){.loop = loop_of(s), .step = look, .done = looked};
-        s->node->io->jobs_ops->submit(s->node->io->jobs, CHRONIK_LANE_COMPUTE, &s->job);
+        cnk_search_hand_over(s, t->at, look, looked);
         return;
     }
-    fetch_over(s);
-    go_on(s);
+    cnk_search_fetch_end(s);
+    cnk_search_go_on(s);
 }
 
-static void fetch(node_search *s) {
-    search_target *t = s->now;
+void cnk_search_fetch(node_search *s, const search_target *t, int64_t offset, uint32_t bytes,
+                      void (*done)(cnk_fetch *op)) {
     s->fetched = (cnk_fetched){0};
-    /* Of a few records that an index names, no more than these. */
-    const bool few = t->look && (uint64_t)(t->high - t->at) < t->step / 16;
-    s->part = (cnk_fetch_part){
-        .route = route_of(t), .leader_epoch = -1, .offset = t->at, .bytes_max = few ? FEW_BYTES : SEARCH_FETCH_BYTES};
+    s->part = (cnk_fetch_part){.route = route_of(t), .leader_epoch = -1, .offset = offset, .bytes_max = bytes};
     s->fetch = (cnk_fetch){.context = &s->caller.context,
                            .read_committed = true,
                            .any_replica = true,
@@ -235,44 +254,103 @@ static void fetch(node_search *s) {
                            .bytes_max = SEARCH_FETCH_BYTES,
                            .parts = &s->part,
                            .part_count = 1,
-                           .done = fetch_done,
+                           .done = done,
                            .arg = s};
     const int rc = cnk_broker_fetch(shard_of(s), &s->fetch);
     s->fetched_open = rc >= 0;
     if (rc == CNK_PENDING) return;
     if (rc < 0) s->part.error = rc;
-    fetch_done(&s->fetch);
+    done(&s->fetch);
+}
+
+static void fetch(node_search *s) {
+    const search_target *t = s->now;
+    const bool few = (uint64_t)(t->high - t->at) < t->step / 16; /* then not much more than these is read */
+    cnk_search_fetch(s, t, t->at, few ? FEW_BYTES : SEARCH_FETCH_BYTES, fetch_done);
 }
 
 /* ---- the index ---------------------------------------------------------------------------------------------------------- */
 
+/* The page is full, and as many have been counted as somebody wants to know of. */
+static bool has_enough(const node_search *s) {
+    return !s->aggs && cnk_page_is_full(&s->page) && (s->track < 0 || s->found >= (uint64_t)s->track);
+}
+
+static bool is_by_score(const node_search *s) { return s->scorer && s->page.kind.by_score && s->page.kind.descending; }
+
+static cnk_bar bar_of(const node_search *s, int64_t below) {
+    return is_by_score(s) && has_enough(s) ? cnk_page_bar(&s->page, s->now, below) : (cnk_bar){0, false};
+}
+
 static int64_t ask_index(chronik_job *job) {
     node_search *s = CNK_CONTAINER(job, node_search, job);
-    cnk_index_look_on(s->now->look, s->terms, s->now->floor);
+    index_look *look = s->now->look;
+    const cnk_split_question question = {
+        s->terms, {s->now->floor, look->below}, is_by_score(s) ? s->scorer : NULL, bar_of(s, look->below)};
+    cnk_index_look_on(look, question, s->far);
     return CHRONIK_JOB_DONE;
 }
 
-static void index_asked(chronik_job *job) { go_on(CNK_CONTAINER(job, node_search, job)); }
+static void index_asked(chronik_job *job) {
+    node_search *s = CNK_CONTAINER(job, node_search, job);
+    search_target *t = s->now;
+    if (t->look->count == 0) t->low = t->at = t->high = t->look->below; /* a search that ends here has come so far */
+    s->reads += t->look->count == 0;
+    cnk_search_go_on(s);
+}
+
+static void store_asked(void *arg) { cnk_search_go_on(arg); }
+
+/* For the target at hand, and for those that come soon. False: no memory; the split is scanned. */
+static bool ask_store(node_search *s) {
+    if (!s->far) s->far = cnk_index_far_new(s->node->index, s->terms, &s->stopped);
+    if (!s->far) return false;
+    cnk_index_far_begin(s->far);
+    bool room = cnk_index_far_add(s->far, s->now->look, s->now->floor);
+    for (size_t i = 0; room && i < s->open_count; i++)
+        if (s->open[i]->look) room = cnk_index_far_add(s->far, s->open[i]->look, s->open[i]->floor);
+    return cnk_index_far_fetch(s->far, store_asked, s);
+}
+
+static bool may_place(const node_search *s, const cnk_split_range *range) {
+    return cnk_bar_passes(bar_of(s, range->to), range->best);
+}
+
+/* The window of the next range, and of those close behind it. */
+static void window_of_ranges(const node_search *s, search_target *t) {
+    index_look *look = t->look;
+    cnk_split_range *range = &look->ranges[look->next];
+    const int64_t step = window_take(t), near = (int64_t)t->step / NEAR_SHARE;
+    t->high = range->to;
+    if (range->to - range->from > step) {
+        t->low = range->to -= step;
+        return;
+    }
+    t->low = range->from;
+    for (size_t i = ++look->next; i < look->count; i++) {
+        range = &look->ranges[i];
+        if (t->low - range->to > near || t->high - range->from > step) return;
+        if (!may_place(s, range)) continue;
+        t->low = range->from;
+        look->next = i + 1;
+    }
+}
 
 /* The next window, further back, passing over what the index rules out. False: it has to be asked first. */
 static bool window_named(node_search *s, search_target *t) {
     index_look *look = t->look;
-    const int64_t step = t->step < WINDOW_MAX ? (int64_t)t->step : WINDOW_MAX;
+    s->skipped |= is_by_score(s) && has_enough(s);
+    while (look->next < look->count && !may_place(s, &look->ranges[look->next])) look->next++;
     if (look->next == look->count && look->below > t->floor) {
+        s->asked_index = true;
+        if (cnk_index_look_waits(look, s->far) && ask_store(s)) return false;
         s->job = (chronik_job){.loop = loop_of(s), .step = ask_index, .done = index_asked};
         s->node->io->jobs_ops->submit(s->node->io->jobs, CHRONIK_LANE_READ, &s->job);
         return false;
     }
     t->low = t->high = t->at = t->floor;
     if (look->next == look->count || look->ranges[look->next].to <= t->floor) return true; /* nothing is left */
-    cnk_offsets *range = &look->ranges[look->next];
-    t->high = range->to;
-    if (range->to - range->from > step) {
-        t->low = range->to -= step;
-    } else {
-        t->low = range->from;
-        look->next++;
-    }
+    window_of_ranges(s, t);
     if (t->low < t->floor) t->low = t->floor;
     t->at = t->low;
     return true;
@@ -304,16 +382,11 @@ static search_target *pop(node_search *s) {
 /* The one at hand until its window has been read; then the newest. NULL: all have been read. */
 static search_target *choose(node_search *s) {
     if (s->now && !is_read(s->now)) {
-        if (s->now->at < s->now->high) return s->now;
+        if (s->now->at < s->now->high || s->asked_index) return s->now;
         push(s, s->now);
     }
+    while (s->open_count > 0 && s->open[0]->error) (void)pop(s);
     return s->open_count > 0 ? pop(s) : NULL;
-}
-
-/* The page cannot become better by older records, and as many have been counted as somebody wants to know of. */
-static bool has_enough(const node_search *s) {
-    return !s->aggs && !s->page.ascending && cnk_page_is_full(&s->page) &&
-           (s->track < 0 || s->found >= (uint64_t)s->track);
 }
 
 /* Nobody waits any more, or a limit has been reached; but each search reads something, so that one which goes on with what another has left
@@ -335,13 +408,17 @@ static void step(node_search *s) {
         return;
     }
     const bool done = asks || s->kind == SEARCH_TOPICS || is_over(s) || (s->page.wanted == 0 && has_enough(s));
+    if (!done && s->scorer && !s->sample.settled && cnk_search_sample(s)) return;
     s->now = done ? NULL : choose(s);
+    s->asked_index = false;
     if (!s->now) {
         s->walked(s);
         return;
     }
     if (s->now->at >= s->now->high) {
-        const int64_t oldest_ms = has_enough(s) ? s->page.hits[0]->record.timestamp : INT64_MIN;
+        const int64_t oldest_ms = s->page.kind.by_time && s->page.kind.descending && has_enough(s)
+                                      ? s->page.hits[0]->record.timestamp
+                                      : INT64_MIN;
         if (oldest_ms >= 0 && oldest_ms > s->now->settled_ms) {
             s->now->settled_ms = oldest_ms;
             part_for(&s->parts[0], s->now, oldest_ms);
@@ -361,7 +438,7 @@ static void step(node_search *s) {
 }
 
 /* What is answered at once comes back here from inside, and there may be many of them. */
-static void go_on(node_search *s) {
+void cnk_search_go_on(node_search *s) {
     s->again = true;
     if (s->going) return;
     s->going = true;
@@ -375,11 +452,14 @@ static void go_on(node_search *s) {
 void cnk_search_walk(node_search *s) {
     s->parts = cnk_calloc(s->target_count + 1, sizeof *s->parts);
     s->open = cnk_calloc(s->target_count + 1, sizeof(search_target *));
+    s->page.query = s->query;
+    if (s->page.wanted > 0 && (s->page.kind.scores || s->tracks_scores))
+        s->error = cnk_scorer_new(s->query, &s->scorer);
     if (s->node->index && s->node->index->parts.count > 0 && s->kind != SEARCH_TOPICS)
-        (void)cnk_terms_of(s->query, &s->terms); /* without memory for them all is scanned */
+        (void)cnk_terms_of(s->query, is_by_score(s), &s->terms); /* without memory for them all is scanned */
     if (!s->parts || !s->open) s->error = CHRONIK_ENOMEM;
     if (s->error || s->target_count == 0)
         s->walked(s);
     else
-        go_on(s);
+        cnk_search_go_on(s);
 }

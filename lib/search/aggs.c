@@ -130,27 +130,9 @@ static bool refuse(agg_parser *p, const char *why, cnk_text what) {
 static const cnk_text nothing = {NULL, 0};
 
 static double number_of(cnk_text text, bool *ret_ok) {
-    static const double powers[] = {1e1, 1e2, 1e4, 1e8, 1e16, 1e32, 1e64, 1e128, 1e256};
-    cnk_decimal d;
-    uint64_t digits = 0;
-    int64_t taken = 0;
-    *ret_ok = cnk_decimal_read(text, &d);
-    if (!*ret_ok) return 0;
-    for (const char *p = d.digits; p < d.end && taken < 18; p++)
-        if (*p != '.') {
-            digits = digits * 10 + (uint64_t)(*p - '0');
-            taken++;
-        }
-    int64_t exponent = d.exponent - taken;
-    double value = (double)digits, scale = 1;
-    const bool small = exponent < 0;
-    if (small) exponent = -exponent;
-    if (exponent > 400) exponent = 400;
-    for (size_t i = 0; i < sizeof powers / sizeof powers[0]; i++)
-        if (exponent >> i & 1) scale *= powers[i];
-    value = digits == 0 ? 0 : small ? value / scale : value * scale;
-    *ret_ok = isfinite(value);
-    return d.negative ? -value : value;
+    double value = 0;
+    *ret_ok = cnk_number_read(text, &value);
+    return value;
 }
 
 static bool read_field(agg_parser *p, agg *to, cnk_text name) {
@@ -332,11 +314,6 @@ static void on_value(search_walk *w, search_part part, cnk_text path, cnk_text v
             add_value(a, i, value);
 }
 
-static bool goes_into(search_walk *w, search_part part, cnk_text path, cnk_text value) {
-    (void)w, (void)part, (void)path, (void)value;
-    return false;
-}
-
 /* What has come of a text that is not JSON after all goes again. */
 static void on_json(search_walk *w, bool begins) {
     cnk_aggs *a = CNK_CONTAINER(w, cnk_aggs, walk);
@@ -354,7 +331,7 @@ static void add_number(cnk_aggs *a, uint32_t field, int64_t number) {
 
 static void gather(cnk_aggs *a, const cnk_search_place *place, const cnk_record *r) {
     unsigned parts = 0;
-    a->walk = (search_walk){.value = on_value, .goes_into = goes_into, .json = on_json, .m = &a->matcher};
+    a->walk = (search_walk){.value = on_value, .json = on_json, .m = &a->matcher};
     a->value_count = 0;
     a->texts.len = 0;
     for (uint32_t i = 0; i < a->field_count; i++) {

@@ -8,6 +8,8 @@
 #include "base/error.h"
 #include "search/date.h"
 
+enum { BOOST_MAX = 1000000000 };
+
 #define TEXT(literal) ((cnk_text){literal, sizeof(literal) - 1})
 
 search_node *cnk_search_refuse(search_builder *b, const char *format, ...) {
@@ -35,6 +37,23 @@ search_node *cnk_search_some(search_builder *b, uint32_t least) {
     if (!node) return NULL;
     node->type = NODE_SOME;
     node->least = least;
+    node->boost = 1;
+    return node;
+}
+
+search_node *cnk_search_best(search_builder *b) {
+    search_node *node = cnk_search_some(b, 1);
+    if (node) node->scoring = SCORING_BEST;
+    return node;
+}
+
+search_node *cnk_search_boost(search_builder *b, search_node *node, cnk_text factor) {
+    double number;
+    if (!node) return NULL;
+    if (!factor.p || !cnk_number_read(factor, &number) || number < 0 || number > BOOST_MAX)
+        return cnk_search_refuse(b, "a boost is a number from 0 to %d", BOOST_MAX);
+    number *= (double)node->boost;
+    node->boost = (float)(number < BOOST_MAX ? number : BOOST_MAX);
     return node;
 }
 
@@ -70,6 +89,7 @@ static search_node *leaf_new(search_builder *b, search_kind kind, const search_f
     if (!node || !leaf) return NULL;
     leaf->kind = kind;
     if (field) leaf->field = *field;
+    node->boost = field && field->boost > 0 ? field->boost : 1;
     node->leaf = b->query->leaf_count;
     b->query->leaves[b->query->leaf_count++] = leaf;
     b->query->parts |= 1u << leaf->field.part;

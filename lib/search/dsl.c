@@ -1,7 +1,8 @@
 /* Elasticsearch's query language. Each clause has a function and the options that it takes: what is not among them is refused by its name, so
- * that nothing is ignored. `boost` is taken by all and does nothing, for there are no scores. */
+ * that nothing is ignored. `boost` is taken by all. */
 #include "search/query.h"
 
+#include <float.h>
 #include <string.h>
 
 enum { FIELDS_MAX = 64 };
@@ -107,6 +108,11 @@ static search_node *match_phrase_prefix(search_builder *b, const cnk_json_value 
     return cnk_search_text(b, &field, text, &(search_words){.phrase = true, .open = true});
 }
 
+static float boost_of(search_builder *b, cnk_text factor) {
+    search_node node = {.boost = 1};
+    return cnk_search_boost(b, &node, factor) && node.boost > 0 ? node.boost : FLT_MIN;
+}
+
 /* fields: ["message^2", "user.name"]; without them any. */
 static size_t read_fields(search_builder *b, const cnk_json_value *list, search_field *fields) {
     size_t n = 0;
@@ -119,8 +125,8 @@ static size_t read_fields(search_builder *b, const cnk_json_value *list, search_
         const cnk_text name = {v->text.p, weight ? (size_t)(weight - v->text.p) : v->text.len};
         if (v->type != CNK_JSON_STRING || n == FIELDS_MAX)
             cnk_search_refuse(b, "fields are up to %d names", FIELDS_MAX);
-        else
-            n += cnk_search_field_read(b, name, &fields[n]);
+        else if (cnk_search_field_read(b, name, &fields[n]))
+            fields[n++].boost = weight ? boost_of(b, (cnk_text){weight + 1, v->text.len - name.len - 1}) : 0;
     }
     if (n == 0) cnk_search_refuse(b, "fields is a list of names");
     return b->error ? 0 : n;
@@ -142,7 +148,7 @@ static search_node *multi_match(search_builder *b, const cnk_json_value *v) {
     how.phrase = kind >= 2;
     how.open = kind == 3;
     const size_t count = read_fields(b, cnk_json_member(v, "fields"), fields);
-    search_node *some = cnk_search_some(b, 1);
+    search_node *some = kind == 1 ? cnk_search_some(b, 1) : cnk_search_best(b);
     for (size_t i = 0; i < count; i++) cnk_search_add(some, cnk_search_text(b, &fields[i], text, &how));
     return some;
 }
@@ -209,6 +215,12 @@ static cnk_text *texts_of(search_builder *b, const cnk_json_value *list, const c
     return texts;
 }
 
+static search_node *constant(search_node *node) {
+    if (node) node->scoring = SCORING_CONSTANT;
+    if (node) node->boost = 1;
+    return node;
+}
+
 static search_node *terms(search_builder *b, const cnk_json_value *v) {
     search_field field;
     const cnk_json_value *list = NULL;
@@ -219,7 +231,7 @@ static search_node *terms(search_builder *b, const cnk_json_value *v) {
     }
     const cnk_text *texts = texts_of(b, list, "terms");
     if (!texts || !cnk_search_field_read(b, list->name, &field)) return NULL;
-    return cnk_search_exact(b, LEAF_EXACT, &field, texts, list->count, false);
+    return constant(cnk_search_exact(b, LEAF_EXACT, &field, texts, list->count, false));
 }
 
 static search_node *ids(search_builder *b, const cnk_json_value *v) {
@@ -262,13 +274,16 @@ static search_node *range(search_builder *b, const cnk_json_value *v) {
 
 /* ---- clauses of clauses ------------------------------------------------------------------------------------------- */
 
+enum { ADD_SCORING, ADD_FILTER, ADD_NOT };
+
 /* One clause or a list of them, added to `some`. */
-static void add_each(search_builder *b, search_node *some, const cnk_json_value *v, bool without) {
+static void add_each(search_builder *b, search_node *some, const cnk_json_value *v, int how) {
     if (!v) return;
     const bool list = v->type == CNK_JSON_ARRAY;
     for (const cnk_json_value *c = list ? v->first : v; c && !b->error; c = list ? c->next : NULL) {
         search_node *node = cnk_search_dsl(b, c);
-        cnk_search_add(some, without ? cnk_search_not(b, node) : node);
+        if (node && how == ADD_FILTER) node->boost = 0;
+        cnk_search_add(some, how == ADD_NOT ? cnk_search_not(b, node) : node);
     }
 }
 
@@ -276,15 +291,15 @@ static search_node *bool_(search_builder *b, const cnk_json_value *v) {
     static const char *const names[] = {"must", "filter", "should", "must_not", "minimum_should_match", NULL};
     if (!takes(b, v, "bool", names)) return NULL;
     search_node *all = cnk_search_some(b, 0), *should = cnk_search_some(b, 0);
-    add_each(b, all, cnk_json_member(v, "must"), false);
-    add_each(b, all, cnk_json_member(v, "filter"), false);
+    add_each(b, all, cnk_json_member(v, "must"), ADD_SCORING);
+    add_each(b, all, cnk_json_member(v, "filter"), ADD_FILTER);
     if (!all || !should || b->error) return NULL;
     should->least = all->count == 0;
-    add_each(b, should, cnk_json_member(v, "should"), false);
-    add_each(b, all, cnk_json_member(v, "must_not"), true);
+    add_each(b, should, cnk_json_member(v, "should"), ADD_SCORING);
+    add_each(b, all, cnk_json_member(v, "must_not"), ADD_NOT);
     const cnk_text least = scalar(cnk_json_member(v, "minimum_should_match"));
     if (least.p && !cnk_search_least(b, least, should->count, &should->least)) return NULL;
-    if (should->count > 0 && should->least > 0) cnk_search_add(all, should);
+    if (should->count > 0) cnk_search_add(all, should);
     return cnk_search_all(b, all);
 }
 
@@ -292,7 +307,7 @@ static search_node *constant_score(search_builder *b, const cnk_json_value *v) {
     static const char *const names[] = {"filter", NULL};
     if (!takes(b, v, "constant_score", names)) return NULL;
     const cnk_json_value *filter = cnk_json_member(v, "filter");
-    return filter ? cnk_search_dsl(b, filter) : cnk_search_refuse(b, "constant_score needs a filter");
+    return filter ? constant(cnk_search_dsl(b, filter)) : cnk_search_refuse(b, "constant_score needs a filter");
 }
 
 static search_node *match_all(search_builder *b, const cnk_json_value *v) {
@@ -308,25 +323,26 @@ static search_node *match_none(search_builder *b, const cnk_json_value *v) {
 static const struct {
     const char *name;
     search_node *(*read)(search_builder *b, const cnk_json_value *v);
+    bool in_field; /* its options stand below the name of a field */
 } clauses[] = {
-    {"match", match},
-    {"match_phrase", match_phrase},
-    {"match_phrase_prefix", match_phrase_prefix},
-    {"multi_match", multi_match},
-    {"match_all", match_all},
-    {"match_none", match_none},
-    {"term", term},
-    {"terms", terms},
-    {"prefix", prefix},
-    {"wildcard", wildcard},
-    {"exists", exists},
-    {"range", range},
-    {"ids", ids},
-    {"bool", bool_},
-    {"constant_score", constant_score},
-    {"query_string", query_string},
-    {"simple_query_string", simple_query_string},
-    {"plain", plain},
+    {"match", match, true},
+    {"match_phrase", match_phrase, true},
+    {"match_phrase_prefix", match_phrase_prefix, true},
+    {"multi_match", multi_match, false},
+    {"match_all", match_all, false},
+    {"match_none", match_none, false},
+    {"term", term, true},
+    {"terms", terms, false},
+    {"prefix", prefix, true},
+    {"wildcard", wildcard, true},
+    {"exists", exists, false},
+    {"range", range, true},
+    {"ids", ids, false},
+    {"bool", bool_, false},
+    {"constant_score", constant_score, false},
+    {"query_string", query_string, false},
+    {"simple_query_string", simple_query_string, false},
+    {"plain", plain, false},
 };
 
 search_node *cnk_search_dsl(search_builder *b, const cnk_json_value *v) {
@@ -343,5 +359,6 @@ search_node *cnk_search_dsl(search_builder *b, const cnk_json_value *v) {
     b->depth++;
     node = clauses[i].read(b, v->first);
     b->depth--;
-    return node;
+    const cnk_json_value *boost = cnk_json_member(clauses[i].in_field ? v->first->first : v->first, "boost");
+    return boost ? cnk_search_boost(b, node, scalar(boost)) : node;
 }

@@ -2,6 +2,7 @@
  * the scan (search.h), so an answer is the same with an index and without.
  *
  *     records ─► cnk_run_add … ─► cnk_run_finish ─► a split: the immutable index of a range of offsets
+ *     neighbouring splits ─► cnk_merge_next … ─► one split
  *     query ─► cnk_terms_of;  split ─► cnk_split_open ─► cnk_split_find ─► ranges of offsets to scan
  *
  * It does no I/O: a split is written by who gets its bytes, and read by a function of the caller's. README.md has the format. */
@@ -16,6 +17,25 @@
 #define CNK_SPLIT_TAIL_MAX (64u << 20)  /* of a split's directory, with the trailer */
 #define CNK_SPLIT_BLOCK_MAX (64u << 20) /* of terms; most have 4 KiB */
 #define CNK_SPLIT_TRAILER_BYTES 32u
+#define CNK_SPLIT_DOCUMENTS_MAX (1u << 20)
+#define CNK_MERGE_MAX 16 /* splits at a time */
+
+/* Mistakes that sim_search puts back. */
+#ifdef CNK_TEST_HOOKS
+extern enum cnk_index_bug {
+    CNK_INDEX_BUG_NONE,
+    CNK_INDEX_BUG_WRONG_FIRST,  /* a merge numbers documents from the wrong one on */
+    CNK_INDEX_BUG_OVER_GAP,     /* splits are merged over records that none covers */
+    CNK_INDEX_BUG_GAP_SKIPPED,  /* a search does not scan between two splits */
+    CNK_INDEX_BUG_TRUSTS_BLOCK, /* a block's CRC is not checked */
+    CNK_INDEX_BUG_LOW_IMPACT,   /* a document has the impact of its last record */
+    CNK_INDEX_BUG_STORE_SILENT, /* a split that the store does not deliver names nothing */
+    CNK_INDEX_BUG_OBJECTS_STAY  /* objects stay when their records have gone */
+} cnk_index_bug;
+#define INDEX_BUG(name) (cnk_index_bug == CNK_INDEX_BUG_##name)
+#else
+#define INDEX_BUG(name) false
+#endif
 
 typedef struct cnk_offsets { /* [from, to) */
     int64_t from, to;
@@ -28,6 +48,7 @@ typedef struct cnk_split_place { /* what a split is about */
     int64_t last_offset; /* that batch's base offset */
     cnk_offsets offsets;
     int64_t newest_ms; /* the greatest timestamp */
+    int64_t made_ms;   /* when its records were read; of a merged split, the earliest */
     uint64_t text;     /* bytes of its records */
 } cnk_split_place;
 
@@ -35,7 +56,7 @@ typedef struct cnk_split_place { /* what a split is about */
 
 typedef struct cnk_run cnk_run; /* one thread at a time */
 
-/* Takes all of its memory here, about 25 MiB: what follows allocates nothing. NULL: no memory. */
+/* Takes all of its memory here, about 30 MiB: what follows allocates nothing. NULL: no memory. */
 cnk_run *cnk_run_new(void);
 void cnk_run_free(cnk_run *run);                  /* NULL-safe */
 void cnk_run_begin(cnk_run *run, int64_t offset); /* empties it */
@@ -44,8 +65,8 @@ bool cnk_run_add(cnk_run *run, const cnk_record *record);
 /* Every query is to scan what begins here and ends before the next record. False: as above. */
 bool cnk_run_add_unknown(cnk_run *run, int64_t offset);
 uint64_t cnk_run_text(const cnk_run *run); /* bytes that it has taken */
-/* In steps of a few milliseconds: true once *ret_bytes is the split, which lives until the next begin. place->text and the partition's
- * offsets from `offset` on are the run's. */
+/* In steps of a few milliseconds: true once *ret_bytes is the split, which lives until the next begin. place->text and the first
+ * offset are the run's. */
 bool cnk_run_finish(cnk_run *run, const cnk_split_place *place, cnk_text *ret_bytes);
 
 /* ---- reading ------------------------------------------------------------------------------------------------------ */
@@ -53,8 +74,8 @@ bool cnk_run_finish(cnk_run *run, const cnk_split_place *place, cnk_text *ret_by
 typedef struct cnk_terms
     cnk_terms; /* what an index is asked for a query; does not change, and any threads may use it */
 
-/* *ret_terms NULL: the query needs no words, so no index can help. ENOMEM. */
-int cnk_terms_of(const cnk_query *query, cnk_terms **ret_terms);
+/* *ret_terms NULL: the query needs no words, so no index can help. by_score: the best scores of documents will be asked for. ENOMEM. */
+int cnk_terms_of(const cnk_query *query, bool by_score, cnk_terms **ret_terms);
 void cnk_terms_free(cnk_terms *terms); /* NULL-safe */
 
 typedef struct cnk_split { /* borrows its directory */
@@ -71,9 +92,66 @@ int cnk_split_open(const uint8_t *tail, size_t len, uint64_t size, cnk_split *re
 
 typedef int cnk_split_read(void *arg, uint64_t pos, void *to, size_t len); /* all of it, or an error */
 
-/* The newest ranges between two offsets in which records may match, the newest first, at most `max`. *ret_below: older offsets have not been
- * looked at; `within.from`: all have. ECORRUPT, ENOMEM, or the reader's error. */
-int cnk_split_find(const cnk_split *split, const cnk_terms *terms, cnk_offsets within, cnk_split_read *read, void *arg,
-                   cnk_offsets *ret_ranges, size_t max, size_t *ret_count, int64_t *ret_below);
+/* What a score must reach to be of interest. Zeroed: any will do. */
+typedef struct cnk_bar {
+    float score;
+    bool above; /* the same score is not enough */
+} cnk_bar;
+static inline bool cnk_bar_passes(cnk_bar bar, float score) {
+    return bar.above ? score > bar.score : score >= bar.score;
+}
+
+typedef struct cnk_split_question {
+    const cnk_terms *terms;
+    cnk_offsets within; /* of the split's, and not empty */
+    cnk_scorer *scorer; /* settled; NULL: scores do not matter */
+    cnk_bar bar;
+} cnk_split_question;
+
+typedef struct cnk_split_range {
+    int64_t from, to;
+    float best; /* no record in it scores more; infinite: not known */
+} cnk_split_range;
+
+typedef struct cnk_split_answer {
+    cnk_split_range *ranges; /* the caller's, with room for `max` */
+    size_t max, count;
+    int64_t below; /* older offsets have not been looked at; `within.from`: all have */
+} cnk_split_answer;
+
+/* The newest ranges in which records may match, the newest first. ECORRUPT, ENOMEM, or the reader's error. */
+int cnk_split_find(const cnk_split *split, const cnk_split_question *question, cnk_split_read *read, void *arg,
+                   cnk_split_answer *answer);
+
+typedef struct cnk_split_piece {
+    uint64_t pos, len;
+} cnk_split_piece;
+static inline bool cnk_split_piece_has(cnk_split_piece all, cnk_split_piece part) {
+    return part.pos >= all.pos && part.len <= all.len && part.pos - all.pos <= all.len - part.len;
+}
+
+/* All that cnk_split_find may read for these terms, so that it can be fetched at once. ETOOLARGE: more than `max` pieces; ECORRUPT. */
+int cnk_split_wants(const cnk_split *split, const cnk_terms *terms, cnk_split_piece *ret_pieces, size_t max,
+                    size_t *ret_count);
+/* Reads all blocks in their order, and checks their CRCs. ECORRUPT, ENOMEM, or the reader's error. */
+int cnk_split_check(const cnk_split *split, cnk_split_read *read, void *arg);
+
+/* ---- merging ------------------------------------------------------------------------------------------------------ */
+
+typedef struct cnk_merge cnk_merge; /* one thread at a time */
+typedef struct cnk_merge_input {
+    const cnk_split *split; /* borrowed */
+    cnk_split_read *read;
+    void *arg;
+} cnk_merge_input;
+
+/* Splits of one partition, the oldest first. No record may lie between them. EINVAL, ETOOLARGE, ENOMEM. */
+int cnk_merge_new(const cnk_merge_input *inputs, size_t count, cnk_merge **ret_merge);
+/* A step of a few milliseconds: the next bytes of the new split, which live until the next step. 1: more follow; 0: these are the last, and have
+ * the whole directory. ECORRUPT, ENOMEM, or a reader's error. */
+int cnk_merge_next(cnk_merge *merge, cnk_text *ret_bytes);
+size_t cnk_merge_failed(const cnk_merge *merge); /* after an error: the input that has it; `count`: none */
+const cnk_split_place *cnk_merge_place(const cnk_merge *merge);
+void cnk_merge_free(cnk_merge *merge); /* NULL-safe */
 
 #endif

@@ -18,21 +18,27 @@ typedef struct judge {
 
 /* ---- one value, one condition --------------------------------------------------------------------------------------- */
 
-static bool words_are(const search_leaf *leaf, cnk_text value) {
+/* How often the words stand in the value; counting ends at `max`. */
+static uint32_t words_in(const search_leaf *leaf, cnk_text value, uint32_t max) {
     const uint8_t *p = (const uint8_t *)value.p, *end = p + value.len;
-    cnk_decimal number;
+    uint32_t times = 0;
     cnk_text word;
-    while (cnk_word_next(&p, end, &word)) {
+    while (times < max && cnk_word_next(&p, end, &word)) {
         if (!cnk_word_is(word, leaf->texts[0], leaf->open && leaf->count == 1)) continue;
         const uint8_t *at = p;
         size_t i = 1;
         while (i < leaf->count && cnk_word_next(&at, end, &word) &&
                cnk_word_is(word, leaf->texts[i], leaf->open && i + 1 == leaf->count))
             i++;
-        if (i == leaf->count) return true;
+        times += i == leaf->count;
     }
-    return leaf->is_number && cnk_decimal_read(value, &number) && !number.scaled &&
-           cnk_decimal_compare(&number, &leaf->number) == 0;
+    return times;
+}
+
+static bool words_are(const search_leaf *leaf, cnk_text value) {
+    cnk_decimal number;
+    return words_in(leaf, value, 1) || (leaf->is_number && cnk_decimal_read(value, &number) && !number.scaled &&
+                                        cnk_decimal_compare(&number, &leaf->number) == 0);
 }
 
 /* * is any text, ? one character, \ takes the next one as it is. */
@@ -90,7 +96,7 @@ static bool exact_is(judge *j, const search_leaf *leaf, cnk_text value) {
     return false;
 }
 
-static int compare_texts(cnk_text a, cnk_text b) {
+int cnk_search_compare_texts(cnk_text a, cnk_text b) {
     const size_t len = a.len < b.len ? a.len : b.len;
     const int order = len ? memcmp(a.p, b.p, len) : 0;
     return order ? order : (a.len > b.len) - (a.len < b.len);
@@ -107,7 +113,7 @@ static bool range_has(const search_leaf *leaf, cnk_text value) {
         if (!b->set) continue;
         const int order = leaf->scale == SCALE_NUMBER ? cnk_decimal_compare(&number, &b->number)
                           : leaf->scale == SCALE_TIME ? (ms > b->ms) - (ms < b->ms)
-                                                      : compare_texts(value, b->text);
+                                                      : cnk_search_compare_texts(value, b->text);
         if (order == 0 ? !b->inclusive : (order < 0) == (i == 0)) return false;
     }
     return true;
@@ -115,7 +121,6 @@ static bool range_has(const search_leaf *leaf, cnk_text value) {
 
 /* ---- one value, all conditions -------------------------------------------------------------------------------------- */
 
-static bool is_met(const cnk_matcher *m, uint32_t leaf) { return (m->met[leaf / 64] >> (leaf % 64)) & 1; }
 static void meet(cnk_matcher *m, uint32_t leaf) { m->met[leaf / 64] |= UINT64_C(1) << (leaf % 64); }
 
 static bool field_has(const search_leaf *leaf, search_part part, cnk_text path) {
@@ -127,10 +132,14 @@ static bool field_has(const search_leaf *leaf, search_part part, cnk_text path) 
     return path.len == f->path.len || (leaf->kind == LEAF_EXISTS && path.p[f->path.len] == '.');
 }
 
+uint32_t cnk_search_times(const search_leaf *leaf, search_part part, cnk_text path, cnk_text value) {
+    return cnk_search_counts(leaf) && field_has(leaf, part, path) ? words_in(leaf, value, UINT32_MAX) : 0;
+}
+
 static void look(judge *j, search_part part, cnk_text path, cnk_text value) {
     for (uint32_t i = 0; i < j->query->leaf_count; i++) {
         const search_leaf *leaf = j->query->leaves[i];
-        if (is_met(j->m, i) || !field_has(leaf, part, path)) continue;
+        if (cnk_search_is_met(j->m, i) || !field_has(leaf, part, path)) continue;
         bool met = false;
         switch (leaf->kind) {
         case LEAF_WORDS: met = words_are(leaf, value); break;
@@ -150,7 +159,7 @@ static bool is_open(search_walk *w, search_part part, cnk_text path, cnk_text va
     const judge *j = CNK_CONTAINER(w, judge, walk);
     (void)value;
     for (uint32_t i = 0; i < j->query->leaf_count; i++)
-        if (!is_met(j->m, i) && field_has(j->query->leaves[i], part, path)) return true;
+        if (!cnk_search_is_met(j->m, i) && field_has(j->query->leaves[i], part, path)) return true;
     return false;
 }
 
@@ -204,11 +213,11 @@ static void look_at_place(judge *j, const cnk_search_place *place, const cnk_rec
     }
 }
 
-static bool decide(const cnk_query *q, const cnk_matcher *m, const search_node *node) {
+bool cnk_search_decide(const cnk_matcher *m, const search_node *node) {
     uint32_t yes = 0;
-    if (node->type == NODE_LEAF) return is_met(m, node->leaf);
-    if (node->type == NODE_NOT) return !decide(q, m, node->first);
-    for (const search_node *n = node->first; n && yes < node->least; n = n->next) yes += decide(q, m, n);
+    if (node->type == NODE_LEAF) return cnk_search_is_met(m, node->leaf);
+    if (node->type == NODE_NOT) return !cnk_search_decide(m, node->first);
+    for (const search_node *n = node->first; n && yes < node->least; n = n->next) yes += cnk_search_decide(m, n);
     return yes >= node->least;
 }
 
@@ -224,7 +233,7 @@ int cnk_query_match(const cnk_query *query, cnk_matcher *m, const cnk_search_pla
     if (r->key && (any || query->parts & 1u << PART_KEY)) cnk_search_walk_key(&j.walk, r);
     if (r->header_count > 0 && (any || query->parts & 1u << PART_HEADER)) cnk_search_walk_headers(&j.walk, r);
     if (r->value && (any || query->parts & 1u << PART_VALUE)) cnk_search_walk_value(&j.walk, r);
-    return j.walk.error ? j.walk.error : decide(query, m, query->root);
+    return j.walk.error ? j.walk.error : cnk_search_decide(m, query->root);
 }
 
 void cnk_matcher_free(cnk_matcher *m) {

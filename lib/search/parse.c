@@ -13,6 +13,12 @@ static void times_look(cnk_query *q, const search_node *node) {
     if (leaf->high.set && leaf->high.ms < q->times.to_ms) q->times.to_ms = leaf->high.ms;
 }
 
+static void find_scoring(cnk_query *q, const search_node *node) {
+    if (node->type == NODE_NOT || node->boost == 0 || node->scoring == SCORING_CONSTANT) return;
+    if (node->type == NODE_LEAF) q->scoring[q->scoring_count++] = node->leaf;
+    for (const search_node *n = node->first; n; n = n->next) find_scoring(q, n);
+}
+
 static int begin(search_builder *b, int64_t now_ms, chronik_error *err) {
     *b = (search_builder){.query = cnk_calloc(1, sizeof *b->query), .now_ms = now_ms, .err = err};
     if (!b->query) return CHRONIK_ENOMEM;
@@ -23,12 +29,14 @@ static int begin(search_builder *b, int64_t now_ms, chronik_error *err) {
 }
 
 static int finish(search_builder *b, const search_node *root, cnk_query **ret) {
+    if (root) b->query->scoring = cnk_search_take(b, (b->query->leaf_count + 1) * sizeof *b->query->scoring);
     if (b->error || !root) {
         cnk_query_free(b->query);
         return b->error ? b->error : CHRONIK_ENOMEM;
     }
     b->query->root = root;
     times_look(b->query, root);
+    find_scoring(b->query, root);
     cnk_search_needles_make(b->query);
     *ret = b->query;
     return 0;

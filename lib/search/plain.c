@@ -63,7 +63,7 @@ static search_node *part(search_builder *b, cnk_text text) {
     const size_t before = link && link + 1 < text.p + text.len && link[1] == '/' ? (size_t)(link + 2 - text.p) : 0;
     cnk_text word;
     if (!cnk_word_next(&p, end, &word)) return NULL;
-    search_node *some = cnk_search_some(b, 1);
+    search_node *some = cnk_search_best(b);
     search_node *field = in_field(b, text);
     cnk_search_add(some, field);
     cnk_search_add(some, at_place(b, (cnk_text){text.p + before, text.len - before}));

@@ -21,6 +21,7 @@ typedef struct search_field {
     search_part part;
     cnk_text path; /* of a header its name, of a value in JSON its path; "": any */
     bool whole;    /* FIELD.keyword: no word alone will do */
+    float boost;   /* FIELD^2; 0: none */
 } search_field;
 
 typedef enum search_kind {
@@ -66,6 +67,8 @@ typedef struct search_node {
     enum { NODE_LEAF, NODE_SOME, NODE_NOT } type;
     uint32_t leaf;
     uint32_t least, count; /* SOME: so many of so many have to match; 0 of 0: everything does */
+    enum { SCORING_SUM, SCORING_BEST, SCORING_CONSTANT } scoring; /* of the children that match; constant: 1 */
+    float boost;                                                  /* multiplies its score; 0: it is a filter */
     struct search_node *first, *last, *next;
 } search_node;
 
@@ -82,6 +85,8 @@ struct cnk_query {
     uint32_t leaf_count;
     unsigned parts; /* a bit for each search_part that a leaf names */
     const search_node *root;
+    uint32_t *scoring; /* the leaves that add to a score */
+    uint32_t scoring_count;
     cnk_query_times times;
     /* A record without any of these does not match; 0: every one has to be judged. */
     search_needle needles[CNK_SCAN_NEEDLES_MAX];
@@ -104,6 +109,8 @@ void *cnk_search_take(search_builder *b, size_t size);             /* zeroed mem
 search_node *cnk_search_some(search_builder *b, uint32_t least);   /* without children yet */
 void cnk_search_add(search_node *some, search_node *child);        /* a NULL is not added */
 search_node *cnk_search_all(search_builder *b, search_node *some); /* all of its children have to match */
+search_node *cnk_search_best(search_builder *b);                   /* one has to match, and the best one scores */
+search_node *cnk_search_boost(search_builder *b, search_node *node, cnk_text factor);
 search_node *cnk_search_not(search_builder *b, search_node *child);
 cnk_text cnk_search_keep(search_builder *b, cnk_text text, bool fold); /* a copy */
 bool cnk_search_field_read(search_builder *b, cnk_text name, search_field *ret_field);
@@ -139,6 +146,17 @@ typedef struct search_syntax {
 search_node *cnk_search_dsl(search_builder *b, const cnk_json_value *query);                   /* dsl.c */
 search_node *cnk_search_string(search_builder *b, cnk_text text, const search_syntax *syntax); /* string.c */
 search_node *cnk_search_plain(search_builder *b, cnk_text text);                               /* plain.c */
+
+/* ---- match.c ------------------------------------------------------------------------------------------------------- */
+
+static inline bool cnk_search_is_met(const cnk_matcher *m, uint32_t leaf) {
+    return (m->met[leaf / 64] >> (leaf % 64)) & 1;
+}
+bool cnk_search_decide(const cnk_matcher *m, const search_node *node); /* by the leaves that are met */
+/* Does it matter to a score how often a record has this? */
+static inline bool cnk_search_counts(const search_leaf *leaf) { return leaf->kind == LEAF_WORDS && !leaf->open; }
+uint32_t cnk_search_times(const search_leaf *leaf, search_part part, cnk_text path, cnk_text value); /* if it does */
+int cnk_search_compare_texts(cnk_text a, cnk_text b);
 
 /* ---- needle.c ------------------------------------------------------------------------------------------------------ */
 

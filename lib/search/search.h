@@ -71,6 +71,43 @@ int cnk_aggs_add(cnk_aggs *aggs, const cnk_search_place *place, const cnk_record
 void cnk_aggs_put(const cnk_aggs *aggs, cnk_writer *to); /* the answer's member `aggregations` */
 void cnk_aggs_free(cnk_aggs *aggs);                      /* NULL-safe */
 
+/* ---- scores: one thread at a time ------------------------------------------------------------------------------------ */
+
+/*     cnk_scorer_new → cnk_scorer_learn for each record of a sample → cnk_scorer_settle → cnk_scorer_score … */
+typedef struct cnk_scorer cnk_scorer;
+int cnk_scorer_new(const cnk_query *query, cnk_scorer **ret_scorer); /* borrows the query. ENOMEM */
+/* Any record, whether it matches or not. ENOMEM. */
+int cnk_scorer_learn(cnk_scorer *scorer, cnk_matcher *matcher, const cnk_search_place *place, const cnk_record *record);
+void cnk_scorer_settle(cnk_scorer *scorer);
+/* Of the record that `matcher` has just found to match. ENOMEM. */
+int cnk_scorer_score(cnk_scorer *scorer, cnk_matcher *matcher, const cnk_record *record, float *ret_score);
+void cnk_scorer_free(cnk_scorer *scorer);        /* NULL-safe */
+void cnk_score_put(cnk_writer *to, float score); /* as a number of JSON */
+
+/* ---- the order of hits: one thread at a time -------------------------------------------------------------------------- */
+
+#define CNK_ORDER_KEYS_MAX 8
+#define CNK_ORDER_TEXT_MAX 256 /* bytes of a value that count */
+
+typedef struct cnk_order cnk_order;
+typedef struct cnk_order_kind {
+    size_t keys;
+    bool scores;                        /* one of them is _score */
+    bool by_score, by_time, descending; /* the first */
+} cnk_order_kind;
+
+/* The next key: a field, or _score. Makes *order if that is NULL. EINVAL with a sentence, ENOMEM. */
+int cnk_order_add(cnk_order **order, cnk_text name, bool descending, chronik_error *err);
+cnk_order_kind cnk_order_kind_of(const cnk_order *order);
+/* A record's rank: its values for all keys. It lives until the next rank is made. ENOMEM. */
+int cnk_order_rank(cnk_order *order, cnk_matcher *matcher, const cnk_search_place *place, const cnk_record *record,
+                   float score, cnk_text *ret_rank);
+int cnk_order_compare(const cnk_order *order, const char *rank, const char *other); /* negative: `rank` comes first */
+void cnk_order_put(const cnk_order *order, const char *rank, cnk_writer *to); /* as JSON, a comma behind each value */
+/* The rank from these values again; the list has one for each key. False: they do not fit. */
+bool cnk_order_read(cnk_order *order, const cnk_json_value *first, cnk_text *ret_rank);
+void cnk_order_free(cnk_order *order); /* NULL-safe */
+
 /* ---- a batch ------------------------------------------------------------------------------------------------------ */
 
 enum { CNK_SCAN_END = 0, CNK_SCAN_FOUND = 1, CNK_SCAN_GOES_ON = 2 };

@@ -38,14 +38,14 @@ static bool take_word(parser *q, const char *text) {
 
 /* In one of the fields. */
 static search_node *text_in(parser *q, cnk_text text, const search_words *how) {
-    search_node *some = cnk_search_some(q->b, 1);
+    search_node *some = cnk_search_best(q->b);
     for (size_t i = 0; some && i < q->how.field_count; i++)
         cnk_search_add(some, cnk_search_text(q->b, &q->how.fields[i], text, how));
     return q->b->error ? NULL : some;
 }
 
 static search_node *glob_in(parser *q, cnk_text text) {
-    search_node *some = cnk_search_some(q->b, 1);
+    search_node *some = cnk_search_best(q->b);
     for (size_t i = 0; some && i < q->how.field_count; i++)
         cnk_search_add(some, cnk_search_exact(q->b, LEAF_GLOB, &q->how.fields[i], &text, 1, true));
     return q->b->error ? NULL : some;
@@ -85,15 +85,16 @@ static word read_word(parser *q) {
     return w;
 }
 
-/* ^2.5 changes scores alone, which there are none of; ~ is not offered. */
-static bool read_tail(parser *q) {
+/* ^2.5 is a boost; ~ is not offered. */
+static bool read_tail(parser *q, search_node *node) {
     if (q->p < q->end && *q->p == '~') {
         cnk_search_refuse(q->b, "query_string: fuzzy words and loose phrases (~) are not offered");
         return false;
     }
-    if (take(q, "^"))
-        while (q->p < q->end && ((*q->p >= '0' && *q->p <= '9') || *q->p == '.')) q->p++;
-    return true;
+    if (!take(q, "^")) return true;
+    const char *from = q->p;
+    while (q->p < q->end && ((*q->p >= '0' && *q->p <= '9') || *q->p == '.')) q->p++;
+    return q->p == from || cnk_search_boost(q->b, node, (cnk_text){from, (size_t)(q->p - from)});
 }
 
 static cnk_text read_quoted(parser *q) { /* behind the first quote */
@@ -105,7 +106,7 @@ static cnk_text read_quoted(parser *q) { /* behind the first quote */
 }
 
 static search_node *range_in(parser *q, const search_limits *limits) {
-    search_node *some = cnk_search_some(q->b, 1);
+    search_node *some = cnk_search_best(q->b);
     for (size_t i = 0; some && i < q->how.field_count; i++)
         cnk_search_add(some, cnk_search_range(q->b, &q->how.fields[i], limits));
     return q->b->error ? NULL : some;
@@ -236,18 +237,18 @@ static search_node *read_query(parser *q, bool inner) {
         if (q->p == q->end) return cnk_search_refuse(b, "query_string: something is missing at the end");
         last = read_clause(q);
         last_kind = kind;
-        if (!last || !read_tail(q)) return NULL;
+        if (!last || !read_tail(q, last)) return NULL;
     }
     if (inner && !take(q, ")")) return cnk_search_refuse(b, "query_string: a parenthesis is not closed");
     if (last)
         cnk_search_add(last_kind == CLAUSE_MAY ? may : all, last_kind == CLAUSE_NOT ? cnk_search_not(b, last) : last);
     b->depth--;
     if (b->error || !all || !may) return NULL;
-    /* Beside what has to match, the others would change scores alone. */
+    /* Beside what has to match, the others change scores alone. */
     bool must = false;
     for (const search_node *n = all->first; n; n = n->next) must |= n->type != NODE_NOT;
-    may->least = 1;
-    if (!must && may->count > 0) cnk_search_add(all, may);
+    may->least = !must;
+    if (may->count > 0) cnk_search_add(all, may);
     return all->count > 0 ? cnk_search_all(b, all) : cnk_search_some(b, 1);
 }
 

@@ -1,5 +1,5 @@
 /* What a word is in the index: twelve bytes. Up to twelve of the word in lower case; of a longer one eight, and a hash of all, so that some words
- * share a term. The order is that of the words' beginnings. Terms that begin with a 0 are no words. */
+ * share a term. The order is that of the words' beginnings. */
 #ifndef CNK_SEARCH_TERM_H
 #define CNK_SEARCH_TERM_H
 
@@ -9,14 +9,12 @@
 #include "search/index.h"
 #include "search/query.h"
 
-enum { TERM_BYTES = 12, TERM_HEAD_BYTES = 8, SPLIT_ROW_BYTES = 24, SPLIT_HEAD_BYTES = 72, SPLIT_VERSION = 1 };
+enum { TERM_BYTES = 12, TERM_HEAD_BYTES = 8 };
 
 typedef struct search_term {
     uint64_t head; /* the first byte is the highest */
     uint32_t tail;
 } search_term;
-
-static const search_term SEARCH_UNKNOWN = {0, 0}; /* documents that every query scans */
 
 static inline search_term cnk_term_load(const uint8_t p[TERM_BYTES]) {
     return (search_term){cnk_load_be64(p), cnk_load_be32(p + TERM_HEAD_BYTES)};
@@ -44,6 +42,46 @@ static inline search_term cnk_term_of(const uint8_t *word, size_t len) {
     return cnk_term_load(bytes);
 }
 
+/* ---- impacts ------------------------------------------------------------------------------------------------------- */
+
+/* An impact bounds what a term can score in a document. Its two high bits say how often one record has the term at most: 1, 2, 4, or more. The
+ * six low bits are 63 less the length class of the shortest record with the term. In both, more is better; 0 is no impact. */
+enum { IMPACT_TIMES = 0xc0, IMPACT_LENGTH = 0x3f, IMPACT_ANY = 0xff };
+
+/* Scores take a record's length in words by its four highest bits. */
+static inline uint32_t cnk_length_class(uint32_t words) {
+    if (words < 16) return words;
+    const uint32_t shift = 28 - (uint32_t)__builtin_clz(words);
+    return shift * 8 + (words >> shift);
+}
+
+static inline uint32_t cnk_length_of(uint32_t length_class) {
+    return length_class < 16 ? length_class : (8 + length_class % 8) << (length_class / 8 - 1);
+}
+
+static inline uint8_t cnk_impact_of(uint32_t times, uint32_t length_class) {
+    const uint32_t high = times <= 2 ? times - 1 : times <= 4 ? 2 : 3;
+    return (uint8_t)(high << 6 | (length_class < IMPACT_LENGTH ? IMPACT_LENGTH - length_class : 1));
+}
+
+static inline double cnk_impact_times(uint8_t impact) { return impact >= IMPACT_TIMES ? 1e10 : 1 << (impact >> 6); }
+static inline uint32_t cnk_impact_length_class(uint8_t impact) { return IMPACT_LENGTH - (impact & IMPACT_LENGTH); }
+
+static inline uint8_t cnk_impact_max(uint8_t a, uint8_t b) {
+    const uint8_t a_length = a & IMPACT_LENGTH, b_length = b & IMPACT_LENGTH;
+    return (uint8_t)(((a > b ? a : b) & IMPACT_TIMES) | (a_length > b_length ? a_length : b_length));
+}
+
+static inline uint8_t cnk_impact_min(uint8_t a, uint8_t b) {
+    const uint8_t a_length = a & IMPACT_LENGTH, b_length = b & IMPACT_LENGTH;
+    return (uint8_t)(((a < b ? a : b) & IMPACT_TIMES) | (a_length < b_length ? a_length : b_length));
+}
+
+enum { CNK_SCORING_MAX = 32 }; /* with more leaves that score, no document is passed over for its score */
+
+/* score.c: no record of a document scores more. impacts[i * stride] is that of the query's scoring leaf i. */
+float cnk_scorer_best(cnk_scorer *scorer, const uint8_t *impacts, size_t stride);
+
 /* ---- terms.c: what a query needs ----------------------------------------------------------------------------------- */
 
 typedef enum terms_type {
@@ -65,6 +103,9 @@ typedef struct terms_node {
 struct cnk_terms {
     cnk_arena arena;
     const terms_node *root;
+    bool bounds; /* `scoring` has each leaf that scores */
+    const terms_node *scoring[CNK_SCORING_MAX];
+    size_t scoring_count;
     int error;
 };
 

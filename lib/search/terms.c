@@ -130,13 +130,16 @@ static terms_node *node_terms(cnk_terms *t, const cnk_query *q, const search_nod
     return done(t, n);
 }
 
-int cnk_terms_of(const cnk_query *query, cnk_terms **ret) {
+int cnk_terms_of(const cnk_query *query, bool by_score, cnk_terms **ret) {
     cnk_terms *t = cnk_calloc(1, sizeof *t);
     if (!t) return CHRONIK_ENOMEM;
     cnk_arena_init(&t->arena, 1024, 0);
     t->root = node_terms(t, query, query->root);
+    t->bounds = by_score && query->scoring_count <= CNK_SCORING_MAX;
+    for (uint32_t i = 0; t->bounds && i < query->scoring_count; i++)
+        t->scoring[t->scoring_count++] = leaf_terms(t, query->leaves[query->scoring[i]]);
     const int error = t->error;
-    if (error || t->root->type == TERMS_ANY) {
+    if (error || (t->root->type == TERMS_ANY && !t->bounds)) {
         cnk_terms_free(t);
         t = NULL;
     }

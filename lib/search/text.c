@@ -1,5 +1,6 @@
 #include "search/text.h"
 
+#include <math.h>
 #include <string.h>
 
 /* ---- characters --------------------------------------------------------------------------------------------------- */
@@ -252,4 +253,27 @@ int cnk_decimal_compare(const cnk_decimal *a, const cnk_decimal *b) {
     if (a_zero || b_zero) return (b_zero - a_zero) * sign;
     if (a->exponent != b->exponent) return a->exponent < b->exponent ? -sign : sign;
     return compare_digits(a, b) * sign;
+}
+
+bool cnk_number_read(cnk_text text, double *ret) {
+    static const double powers[] = {1e1, 1e2, 1e4, 1e8, 1e16, 1e32, 1e64, 1e128, 1e256};
+    cnk_decimal d;
+    uint64_t digits = 0;
+    int64_t taken = 0;
+    if (!cnk_decimal_read(text, &d)) return false;
+    for (const char *p = d.digits; p < d.end && taken < 18; p++)
+        if (*p != '.') {
+            digits = digits * 10 + (uint64_t)(*p - '0');
+            taken++;
+        }
+    int64_t exponent = d.exponent - taken;
+    double value = (double)digits, scale = 1;
+    const bool small = exponent < 0;
+    if (small) exponent = -exponent;
+    if (exponent > 400) exponent = 400;
+    for (size_t i = 0; i < sizeof powers / sizeof powers[0]; i++)
+        if (exponent >> i & 1) scale *= powers[i];
+    value = digits == 0 ? 0 : small ? value / scale : value * scale;
+    *ret = d.negative ? -value : value;
+    return isfinite(value);
 }

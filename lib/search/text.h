@@ -32,5 +32,6 @@ typedef struct cnk_decimal {
 } cnk_decimal;
 bool cnk_decimal_read(cnk_text text, cnk_decimal *ret); /* false: it is none, by JSON's rules */
 int cnk_decimal_compare(const cnk_decimal *a, const cnk_decimal *b);
+bool cnk_number_read(cnk_text text, double *ret); /* false: it is none, or too large */
 
 #endif

@@ -30,7 +30,7 @@ static void go_into(search_walk *w, search_part part, cnk_text path, cnk_text va
 static void walk_text(search_walk *w, search_part part, cnk_text path, const uint8_t *p, size_t len) {
     const cnk_text value = {(const char *)p, len};
     w->value(w, part, path, value, false);
-    if (w->goes_into(w, part, path, value) && !cnk_text_is_plain(value)) go_into(w, part, path, value);
+    if (w->goes_into && w->goes_into(w, part, path, value) && !cnk_text_is_plain(value)) go_into(w, part, path, value);
 }
 
 /* Takes the last name from the path, and puts this one there; too long a path is none that a query can have. */

@@ -9,7 +9,7 @@ typedef struct search_walk search_walk;
 struct search_walk {
     /* `piece`: a text within bytes that have been given whole before. */
     void (*value)(search_walk *w, search_part part, cnk_text path, cnk_text value, bool piece);
-    /* Are the pieces wanted of bytes that are no text? */
+    /* Are the pieces wanted of bytes that are no text? NULL: never. */
     bool (*goes_into)(search_walk *w, search_part part, cnk_text path, cnk_text value);
     /* Values of JSON follow; or they have been none, for the text is not JSON, and comes as a whole. NULL: does not matter. */
     void (*json)(search_walk *w, bool begins);

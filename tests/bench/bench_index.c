@@ -76,19 +76,19 @@ static size_t look(const cnk_terms *terms) {
     for (int i = 0; i < SPLITS; i++) {
         char name[64];
         uint8_t trailer[CNK_SPLIT_TRAILER_BYTES];
-        cnk_offsets ranges[16];
+        cnk_split_range ranges[16];
+        cnk_split_answer answer = {.ranges = ranges, .max = 16};
         cnk_split split;
-        size_t count;
-        int64_t below;
         name_of(i, name);
         int fd = open(name, O_RDONLY);
         if (fd < 0 || read_file(&fd, sizes[i] - sizeof trailer, trailer, sizeof trailer)) abort();
         const uint32_t len = cnk_split_tail(trailer, sizes[i]);
         uint8_t *tail = malloc(len);
         if (!tail || read_file(&fd, sizes[i] - len, tail, len) || cnk_split_open(tail, len, sizes[i], &split) ||
-            cnk_split_find(&split, terms, split.place.offsets, read_file, &fd, ranges, 16, &count, &below))
+            cnk_split_find(&split, &(cnk_split_question){.terms = terms, .within = split.place.offsets}, read_file, &fd,
+                           &answer))
             abort();
-        found += count;
+        found += answer.count;
         free(tail);
         close(fd);
     }
@@ -116,7 +116,7 @@ int main(void) {
         double best = 1e9;
         size_t found = 0;
         if (cnk_query_parse_text((cnk_text){queries[q], strlen(queries[q])}, CNK_QUERY_PLAIN, 0, NULL, &query) ||
-            cnk_terms_of(query, &terms))
+            cnk_terms_of(query, false, &terms))
             abort();
         for (int i = 0; i < ROUNDS; i++) {
             const double start = now_s(CLOCK_MONOTONIC);

@@ -30,27 +30,40 @@ static int read_split(void *arg, uint64_t pos, void *to, size_t len) {
     return 0;
 }
 
-static void check_index(const cnk_query *query, const cnk_record *record) {
+static cnk_split open_split(cnk_text bytes) {
+    const uint8_t *end = (const uint8_t *)bytes.p + bytes.len;
+    const uint32_t tail = cnk_split_tail(end - CNK_SPLIT_TRAILER_BYTES, bytes.len);
+    cnk_split split;
+    CNK_ASSERT(cnk_split_open(end - tail, tail, bytes.len, &split) == 0);
+    return split;
+}
+
+/* The split names the record, with a best score that is not below the record's. */
+static void check_index(const cnk_query *query, cnk_matcher *matcher, const cnk_record *record) {
     static cnk_run *run;
     const cnk_split_place place = {.partition = 3, .offsets = {0, 1}};
     cnk_terms *terms;
+    cnk_scorer *scorer;
     cnk_text bytes;
-    cnk_split split;
-    cnk_offsets range;
-    size_t count;
-    int64_t below;
+    cnk_split_range range;
+    cnk_split_answer answer = {.ranges = &range, .max = 1};
+    float score;
     if (!run) run = cnk_run_new();
-    CNK_ASSERT(cnk_terms_of(query, &terms) == 0);
+    CNK_ASSERT(cnk_terms_of(query, true, &terms) == 0);
     if (!terms) return;
+    CNK_ASSERT(cnk_scorer_new(query, &scorer) == 0);
+    CNK_ASSERT(cnk_scorer_learn(scorer, matcher, &(cnk_search_place){{"topic", 5}, 3}, record) == 0);
+    cnk_scorer_settle(scorer);
+    CNK_ASSERT(cnk_scorer_score(scorer, matcher, record, &score) == 0);
     cnk_run_begin(run, 0);
     CNK_ASSERT(cnk_run_add(run, record));
     while (!cnk_run_finish(run, &place, &bytes)) {
     }
-    const uint8_t *end = (const uint8_t *)bytes.p + bytes.len;
-    const uint32_t tail = cnk_split_tail(end - CNK_SPLIT_TRAILER_BYTES, bytes.len);
-    CNK_ASSERT(cnk_split_open(end - tail, tail, bytes.len, &split) == 0);
-    CNK_ASSERT(cnk_split_find(&split, terms, place.offsets, read_split, &bytes, &range, 1, &count, &below) == 0);
-    CNK_ASSERT(count == 1 && range.from == 0 && range.to == 1 && below == 0);
+    const cnk_split split = open_split(bytes);
+    const cnk_split_question question = {terms, place.offsets, scorer, {score, false}};
+    CNK_ASSERT(cnk_split_find(&split, &question, read_split, &bytes, &answer) == 0);
+    CNK_ASSERT(answer.count == 1 && range.from == 0 && range.to == 1 && answer.below == 0);
+    cnk_scorer_free(scorer);
     cnk_terms_free(terms);
 }
 
@@ -72,7 +85,7 @@ static void check_scan(const cnk_query *query, cnk_text value) {
     CNK_ASSERT(cnk_records_open(&batch, 0, &records) == 0 && cnk_records_next(&records, &record) == 1);
     const int match = cnk_query_match(query, &matcher, &place, &record);
     CNK_ASSERT(match == 0 || match == 1);
-    if (match) check_index(query, &record);
+    if (match) check_index(query, &matcher, &record);
     cnk_records_close(&records);
     CNK_ASSERT(cnk_scan_open(&scan, query, &matcher, &place, &batch, 0, 1, 0) == 0);
     int rc = CNK_SCAN_GOES_ON;

@@ -186,7 +186,8 @@ static void compare_some(int count) {
         "{\"query\":{\"plain\":\"%s\"},\"size\":%d}",
         "{\"query\":{\"match_phrase\":{\"text\":\"%s\"}},\"track_total_hits\":true,\"size\":%d}",
         "{\"query\":{\"plain\":\"%s -card\"},\"track_total_hits\":true,\"size\":%d}",
-        "{\"query\":{\"plain\":\"%s\"},\"sort\":[{\"timestamp\":\"asc\"}],\"size\":%d}"};
+        "{\"query\":{\"plain\":\"%s\"},\"sort\":[{\"timestamp\":\"asc\"}],\"size\":%d}",
+        "{\"query\":{\"match\":{\"_all\":\"%s\"}},\"sort\":\"_score\",\"size\":%d}"};
     char body[1000], text[100];
     for (int i = 0; i < count; i++) {
         switch (below(4)) {
@@ -195,7 +196,7 @@ static void compare_some(int count) {
         case 2: snprintf(text, sizeof text, "id%x*", (unsigned)below(4000)); break;
         default: snprintf(text, sizeof text, "%s", word()); break;
         }
-        snprintf(body, sizeof body, forms[below(5)], text, below(20));
+        snprintf(body, sizeof body, forms[below(6)], text, below(20));
         compare(body);
     }
 }
@@ -230,14 +231,17 @@ START_TEST(a_rare_word_is_found_without_reading_the_rest) {
     }
     compare("{\"query\":{\"plain\":\"needle\"},\"track_total_hits\":true}");
     ck_assert_ptr_nonnull(strstr(answers[0], "a needle"));
+    wait_for("chronik_search_index_merges_total", 1);
     compare_some(60);
     /* Another start knows the files. */
-    const uint64_t bytes = metric("chronik_search_index_bytes");
     close_node();
     open_node();
-    wait_for("chronik_search_index_bytes", bytes);
+    wait_for("chronik_search_index_splits", 1);
+    for (int i = 0; read_for_needle("with") > scan / 10; i++) {
+        ck_assert_int_lt(i, WAIT_MS / 5);
+        usleep(5000);
+    }
     ck_assert_uint_lt(metric("chronik_search_indexed_bytes_total"), 200000);
-    ck_assert_uint_lt(read_for_needle("with"), scan / 10);
     compare_some(30);
 }
 END_TEST

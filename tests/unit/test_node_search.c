@@ -108,6 +108,60 @@ START_TEST(only_what_is_committed_is_found) {
 }
 END_TEST
 
+/* The offsets of all hits, one letter each from 'a' on, asked for in pages of two. */
+static const char *order_of(const char *members) {
+    static char letters[32];
+    char after[400] = "", body[1024];
+    size_t count = 0;
+    for (size_t before = 1; before != count;) {
+        before = count;
+        snprintf(body, sizeof body, "{%s'size':2,'_source':false,%s}", after, members);
+        ask("/t/_search", "", body);
+        HAS("200 OK");
+        for (const char *p = answer; (p = strstr(p, "\"_id\":\"0-")) && count + 1 < sizeof letters; p++) {
+            const char *sort = strstr(p, "\"sort\":") + 7;
+            letters[count++] = (char)('a' + atoi(p + 9));
+            snprintf(after, sizeof after, "'search_after':%.*s,", (int)(strchr(sort, ']') + 1 - sort), sort);
+        }
+    }
+    letters[count] = '\0';
+    return letters;
+}
+
+START_TEST(hits_are_sorted_by_fields) {
+    static const char *const values[] = {
+        "{\"n\":10,\"s\":\"x\"}",       "{\"n\":9.5,\"s\":\"y\"}",  "{\"s\":\"x\"}",
+        "{\"n\":[-1,1e3],\"s\":\"y\"}", "{\"n\":\"many\"}",         "{\"n\":10.0,\"s\":\"\\u00e4\"}",
+        "{\"n\":0,\"s\":\"x\"",         "{\"n\":9007199254740993}", "{\"n\":9007199254740992}"}; /* g is no JSON */
+    for (int i = 0; i < 9; i++) produce("t", 0, values[i], 1700000000000 + i % 2);
+    ck_assert_str_eq(order_of("'sort':'n'"), "dbfaihegc");
+    ck_assert_str_eq(order_of("'sort':{'n':'desc'}"), "ehidfabgc");
+    ck_assert_str_eq(order_of("'sort':[{'s.keyword':{'order':'desc'}},'n']"), "fdbaciheg");
+    ck_assert_str_eq(order_of("'sort':[{'timestamp':'desc'},'offset',{'_doc':'desc'}]"), "bdfhacegi");
+    ask("/t/_search?sort=s:desc,n&size=1", "", NULL);
+    HAS("\"_score\":null,\"sort\":[\"\xc3\xa4\",10.0,\"t/0/5\"]");
+}
+END_TEST
+
+START_TEST(scores_are_those_of_bm25) {
+    static const char *const values[] = {"card declined", "card card card fine", "a long text about one card here",
+                                         "declined", "nothing"};
+    for (int i = 0; i < 5; i++) produce("t", 0, values[i], 1700000000000);
+    /* 5 records of 3 words on average, 3 with the word: ln(1 + 2.5 / 3.5) * 2.2 * 3 / (3 + 1.2 * (0.25 + 0.75 * 4 / 3)) */
+    ask("/t/_search?q=card&sort=_score", "", NULL);
+    HAS("\"max_score\":0.790528");
+    ck_assert_str_eq(order_of("'sort':'_score','query':{'match':{'value':'card declined'}}"), "adbc");
+    ck_assert_str_eq(order_of("'sort':{'_score':'asc'},'query':{'match':{'value':'card declined'}}"), "cbda");
+    ck_assert_str_eq(order_of("'sort':'_score','query':{'query_string':{'query':'card^10 declined'}}"), "bacd");
+    ck_assert_str_eq(order_of("'sort':'_score','query':{'query_string':{'query':'+card long'}}"), "cba");
+    ck_assert_str_eq(
+        order_of("'sort':'_score','query':{'bool':{'filter':{'plain':'card'},'should':{'plain':'declined'}}}"), "acb");
+    ask("/t/_search", "",
+        "{'track_scores':true,'size':1,'query':{'constant_score':{'filter':{'plain':'card'},'boost':2.5}}}");
+    HAS("\"_id\":\"0-2\",\"_score\":2.50000000,\"sort\":[1700000000000,");
+}
+END_TEST
+
 /* Pages go through all hits, each once, whatever their timestamps: they do not grow with the offsets here. */
 START_TEST(pages_neither_skip_nor_repeat) {
     char value[32], after[200] = "", body[512], seen[RECORDS] = {0};
@@ -299,7 +353,11 @@ START_TEST(requests_that_are_refused) {
         {"/t/_search", "", "[]", "400", "is an object"},
         {"/t/_search", "", "{'size':10001}", "400", "up to 10000"},
         {"/t/_search", "", "{'size':9000,'from':9000}", "400", "up to 10000"},
-        {"/t/_search", "", "{'sort':'_score'}", "400", "scores"},
+        {"/t/_search", "", "{'sort':'_all'}", "400", "sorting by '_all'"},
+        {"/t/_search", "", "{'sort':{'a':{'mode':'avg'}}}", "400", "'mode'"},
+        {"/t/_search?sort=a,b,c,d,e,f,g,h,i", "", NULL, "400", "up to 8 keys"},
+        {"/t/_search", "", "{'sort':['a','_score'],'search_after':[1,'x','t/0/1']}", "400", "search_after"},
+        {"/t/_search", "", "{'query':{'match_all':{'boost':-1}}}", "400", "boost"},
         {"/t/_search", "", "{'timeout':'1y'}", "400", "timeout"},
         {"/t/_search", "", "{'search_after':[1]}", "400", "search_after"},
         {"/t/_search?routing=x", "", NULL, "400", "'routing'"},
@@ -361,6 +419,8 @@ START_TEST(each_allocation_may_fail) {
             ask("/t/_search", "", "{'query':{'match':{'a':'wörds'}},'track_total_hits':true}");
         else if (_i == 1)
             ask("/_msearch", "", "{'index':'t'}\n{'query':{'match':{'a':'wörds'}},'track_total_hits':true}\n");
+        else if (_i == 3)
+            ask("/t/_search", "", "{'query':{'match':{'a':'wörds'}},'sort':['a','_score'],'track_total_hits':true}");
         else
             ask("/t/_mapping", "", NULL);
         cnk_mem_fail_at(-1);
@@ -433,6 +493,8 @@ int main(void) {
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_loop_test(t, only_what_is_committed_is_found, 0, 2);
     tcase_add_loop_test(t, pages_neither_skip_nor_repeat, 0, 2);
+    tcase_add_test(t, hits_are_sorted_by_fields);
+    tcase_add_test(t, scores_are_those_of_bm25);
     tcase_add_test(t, a_search_goes_on);
     tcase_add_loop_test(t, what_was_left_is_looked_at_next, 0, 2);
     tcase_add_test(t, pieces_and_bars);
@@ -442,7 +504,7 @@ int main(void) {
     tcase_add_test(t, requests_that_are_refused);
     tcase_add_loop_test(t, clients_may_leave, 0, 2);
 #ifdef CNK_TEST_HOOKS
-    tcase_add_loop_test(t, each_allocation_may_fail, 0, 3);
+    tcase_add_loop_test(t, each_allocation_may_fail, 0, 4);
     tcase_add_test(t, each_allocation_of_the_page_may_fail);
 #endif
     suite_add_tcase(s, t);

@@ -236,15 +236,16 @@ static int open_split(cnk_text split, cnk_split *ret) {
 /* Marks the offsets that may match; ranges come newest first, without a gap between the calls. */
 static int find(cnk_text bytes, const cnk_terms *terms, cnk_offsets within, bool *may) {
     cnk_split split;
-    cnk_offsets ranges[RANGES];
+    cnk_split_range ranges[RANGES];
     int rc = open_split(bytes, &split);
     if (rc) return rc;
     while (within.to > within.from) {
-        size_t count;
-        int64_t below_this, last = within.to;
-        rc = cnk_split_find(&split, terms, within, read_split, &bytes, ranges, (size_t)(1 + below(RANGES)), &count,
-                            &below_this);
+        const cnk_split_question question = {.terms = terms, .within = within};
+        cnk_split_answer answer = {.ranges = ranges, .max = 1 + (size_t)below(RANGES)};
+        rc = cnk_split_find(&split, &question, read_split, &bytes, &answer);
         if (rc) return rc;
+        const size_t count = answer.count;
+        int64_t below_this = answer.below, last = within.to;
         for (size_t i = 0; i < count; i++) {
             ck_assert(ranges[i].from >= below_this && ranges[i].from < ranges[i].to && ranges[i].to <= last);
             last = ranges[i].from;
@@ -254,6 +255,47 @@ static int find(cnk_text bytes, const cnk_terms *terms, cnk_offsets within, bool
         within.to = below_this;
     }
     return 0;
+}
+
+/* Of three splits. */
+static int merge_all(const cnk_text parts[3], cnk_writer *out) {
+    cnk_split splits[3];
+    cnk_merge_input inputs[3];
+    cnk_merge *merge = NULL;
+    cnk_text bytes;
+    int rc = 0;
+    for (int i = 0; i < 3 && !rc; i++) {
+        rc = open_split(parts[i], &splits[i]);
+        inputs[i] = (cnk_merge_input){&splits[i], read_split, (void *)&parts[i]};
+    }
+    if (!rc) rc = cnk_merge_new(inputs, 3, &merge);
+    for (int more = 1; !rc && more;) {
+        more = cnk_merge_next(merge, &bytes);
+        if (more >= 0) cnk_write_bytes(out, bytes.p, bytes.len);
+        rc = more < 0 ? more : out->error;
+    }
+    cnk_merge_free(merge);
+    return rc;
+}
+
+static void make_parts(const cnk_batch *batch, int64_t from, int64_t to, cnk_text parts[3]) {
+    const int64_t borders[] = {from, 100 + below(50), 200 + below(100), to};
+    for (int i = 0; i < 3; i++) {
+        parts[i] = make_split(batch, borders[i], borders[i + 1]);
+        parts[i].p = cnk_memdup(parts[i].p, parts[i].len);
+    }
+}
+
+static void free_parts(cnk_text parts[3]) {
+    for (int i = 0; i < 3; i++) cnk_free((void *)parts[i].p);
+}
+
+static cnk_text make_merged(const cnk_batch *batch, int64_t from, int64_t to, cnk_writer *out) {
+    cnk_text parts[3];
+    make_parts(batch, from, to, parts);
+    ck_assert_int_eq(merge_all(parts, out), 0);
+    free_parts(parts);
+    return (cnk_text){(const char *)out->data, out->len};
 }
 
 START_TEST(what_the_scan_finds_the_index_names) {
@@ -267,7 +309,9 @@ START_TEST(what_the_scan_finds_the_index_names) {
         make_batch(&bytes);
         ck_assert_int_eq(cnk_batch_parse(bytes.data, bytes.len, &batch), 0);
         const int64_t from = below(20), to = RECORDS - below(20);
-        const cnk_text split = make_split(&batch, from, to);
+        cnk_writer merged;
+        cnk_writer_growing(&merged, 0);
+        const cnk_text split = round % 2 ? make_merged(&batch, from, to, &merged) : make_split(&batch, from, to);
         for (int q = 0; q < QUERIES; q++) {
             cnk_matcher matcher = {0};
             cnk_terms *terms;
@@ -278,7 +322,7 @@ START_TEST(what_the_scan_finds_the_index_names) {
             json[0] = '\0';
             put_query(json, 2);
             cnk_query *query = parse(json);
-            ck_assert_int_eq(cnk_terms_of(query, &terms), 0);
+            ck_assert_int_eq(cnk_terms_of(query, false, &terms), 0);
             const cnk_offsets within = {from + below(30), to - below(30)};
             if (terms) ck_assert_int_eq(find(split, terms, within, may), 0);
             ck_assert_int_eq(cnk_scan_open(&scan, query, &matcher, &place, &batch, within.from, within.to, 1 << 24), 0);
@@ -297,10 +341,121 @@ START_TEST(what_the_scan_finds_the_index_names) {
             cnk_terms_free(terms);
             cnk_query_free(query);
         }
+        cnk_writer_free(&merged);
         cnk_writer_free(&bytes);
     }
     ck_assert_int_gt(hits, ROUNDS * QUERIES);
     ck_assert_int_gt(helped, ROUNDS * QUERIES / 20);
+}
+END_TEST
+
+/* Reads only what was announced. */
+typedef struct announced {
+    cnk_text split;
+    cnk_split_piece pieces[256];
+    size_t count;
+} announced;
+
+static int read_announced(void *arg, uint64_t pos, void *to, size_t len) {
+    announced *a = arg;
+    for (size_t i = 0; i < a->count; i++)
+        if (cnk_split_piece_has(a->pieces[i], (cnk_split_piece){pos, len})) return read_split(&a->split, pos, to, len);
+    return CHRONIK_EIO;
+}
+
+/* How many records match; *exact counts those that score just what their document can. */
+static int check_bests(const cnk_batch *batch, cnk_text bytes, const cnk_query *query, int *exact) {
+    const cnk_search_place place = {{"t", 1}, 3};
+    static cnk_split_range ranges[RECORDS];
+    cnk_split_answer answer = {.ranges = ranges, .max = RECORDS};
+    cnk_split_question question = {.within = {0, RECORDS}};
+    announced reader = {.split = bytes};
+    cnk_matcher matcher = {0};
+    cnk_terms *terms;
+    cnk_split split;
+    cnk_records records;
+    cnk_record r;
+    int hits = 0;
+    ck_assert_int_eq(cnk_terms_of(query, true, &terms), 0);
+    if (!terms) return 0;
+    question.terms = terms;
+    ck_assert_int_eq(cnk_scorer_new(query, &question.scorer), 0);
+    ck_assert_int_eq(cnk_records_open(batch, 1 << 24, &records), 0);
+    while (cnk_records_next(&records, &r) == 1 && r.offset < 30)
+        ck_assert_int_eq(cnk_scorer_learn(question.scorer, &matcher, &place, &r), 0);
+    cnk_scorer_settle(question.scorer);
+    ck_assert_int_eq(open_split(bytes, &split), 0);
+    ck_assert_int_eq(cnk_split_wants(&split, terms, reader.pieces, 256, &reader.count), 0);
+    ck_assert_int_eq(cnk_split_find(&split, &question, read_announced, &reader, &answer), 0);
+    for (size_t i = answer.count; cnk_records_next(&records, &r) == 1;) {
+        float score;
+        if (cnk_query_match(query, &matcher, &place, &r) != 1) continue;
+        ck_assert_int_eq(cnk_scorer_score(question.scorer, &matcher, &r, &score), 0);
+        while (i > 0 && ranges[i - 1].to <= r.offset) i--;
+        ck_assert(i > 0 && ranges[i - 1].from <= r.offset && score <= ranges[i - 1].best);
+        *exact += score == ranges[i - 1].best;
+        hits++;
+    }
+    cnk_records_close(&records);
+    cnk_matcher_free(&matcher);
+    cnk_scorer_free(question.scorer);
+    cnk_terms_free(terms);
+    return hits;
+}
+
+START_TEST(no_record_scores_above_its_document) {
+    static char json[1 << 16];
+    int hits = 0, exact = 0;
+    cnk_rng_seed(&rng, 7);
+    for (int round = 0; round < 2; round++) {
+        cnk_writer bytes, merged;
+        cnk_batch batch;
+        make_batch(&bytes);
+        cnk_writer_growing(&merged, 0);
+        ck_assert_int_eq(cnk_batch_parse(bytes.data, bytes.len, &batch), 0);
+        const cnk_text split = round ? make_merged(&batch, 0, RECORDS, &merged) : make_split(&batch, 0, RECORDS);
+        for (int q = 0; q < ROUNDS * 4; q++) {
+            json[0] = '\0';
+            put_query(json, 2);
+            cnk_query *query = parse(json);
+            hits += check_bests(&batch, split, query, &exact);
+            cnk_query_free(query);
+        }
+        cnk_writer_free(&merged);
+        cnk_writer_free(&bytes);
+    }
+    ck_assert_int_gt(hits, 100);
+    ck_assert_int_gt(exact, hits / 20);
+}
+END_TEST
+
+/* A merge reads every byte of its parts, so it passes no damage on. */
+START_TEST(a_merge_fails_cleanly) {
+    cnk_writer bytes, out;
+    cnk_batch batch;
+    cnk_text parts[3];
+    cnk_rng_seed(&rng, 8);
+    make_batch(&bytes);
+    ck_assert_int_eq(cnk_batch_parse(bytes.data, bytes.len, &batch), 0);
+    make_parts(&batch, 0, RECORDS, parts);
+    for (int i = 0; i < 200; i++) {
+        char *at = (char *)parts[i % 3].p + below((int)parts[i % 3].len);
+        cnk_writer_growing(&out, 0);
+        *at ^= 4;
+        ck_assert_int_eq(merge_all(parts, &out), CHRONIK_ECORRUPT);
+        *at ^= 4;
+        cnk_writer_free(&out);
+    }
+    for (int n = 0, rc = CHRONIK_ENOMEM; rc; n++) {
+        cnk_writer_growing(&out, 0);
+        cnk_mem_fail_at(n);
+        rc = merge_all(parts, &out);
+        cnk_mem_fail_at(-1);
+        ck_assert(rc == CHRONIK_ENOMEM || (rc == 0 && n > 5));
+        cnk_writer_free(&out);
+    }
+    free_parts(parts);
+    cnk_writer_free(&bytes);
 }
 END_TEST
 
@@ -315,7 +470,7 @@ START_TEST(damage_is_noticed) {
     ck_assert_int_eq(cnk_batch_parse(bytes.data, bytes.len, &batch), 0);
     const cnk_text split = make_split(&batch, 0, RECORDS);
     cnk_query *query = parse("{\"prefix\":{\"_all\":\"c\"}}");
-    ck_assert_int_eq(cnk_terms_of(query, &terms), 0);
+    ck_assert_int_eq(cnk_terms_of(query, false, &terms), 0);
     bool expected[RECORDS] = {false};
     ck_assert_int_eq(find(split, terms, (cnk_offsets){0, RECORDS}, expected), 0);
     for (size_t i = 0; i < split.len; i += 1 + i % 7) {
@@ -345,7 +500,7 @@ static int count_of(cnk_text split, const char *text, bool *may) {
     int count = 0;
     memset(may, 0, RECORDS);
     ck_assert_int_eq(cnk_query_parse_text((cnk_text){text, strlen(text)}, CNK_QUERY_PLAIN, 0, NULL, &query), 0);
-    ck_assert_int_eq(cnk_terms_of(query, &terms), 0);
+    ck_assert_int_eq(cnk_terms_of(query, false, &terms), 0);
     ck_assert_int_eq(find(split, terms, (cnk_offsets){0, 100}, may), 0);
     for (int i = 0; i < RECORDS; i++) count += may[i];
     cnk_terms_free(terms);
@@ -421,7 +576,7 @@ START_TEST(memory_that_is_short_is_an_error) {
         cnk_terms *terms = NULL;
         bool may[RECORDS] = {false};
         cnk_mem_fail_at(failed);
-        int rc = cnk_terms_of(query, &terms);
+        int rc = cnk_terms_of(query, false, &terms);
         if (rc == 0) rc = find(split, terms, (cnk_offsets){0, RECORDS}, may);
         cnk_mem_fail_at(-1);
         ck_assert(rc == 0 || rc == CHRONIK_ENOMEM);
@@ -443,6 +598,8 @@ int main(void) {
     tcase_set_timeout(t, 120);
     run = cnk_run_new();
     tcase_add_test(t, what_the_scan_finds_the_index_names);
+    tcase_add_test(t, no_record_scores_above_its_document);
+    tcase_add_test(t, a_merge_fails_cleanly);
     tcase_add_test(t, damage_is_noticed);
     tcase_add_test(t, what_is_not_indexed_is_scanned);
     tcase_add_test(t, a_run_ends_when_it_is_full);

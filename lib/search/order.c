@@ -1,0 +1,228 @@
+/* The order of hits by fields and scores. A record's rank has one value for each key:
+ *
+ *     kind 1, length 2, then: a score, 4 bytes of a float; a number or a text, as it is written; nothing where the field is missing
+ *
+ * Numbers come before texts. A missing value comes last in both directions. Of several values the one that comes first counts. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/error.h"
+#include "base/list.h"
+#include "search/values.h"
+
+enum { RANK_SCORE, RANK_NUMBER, RANK_TEXT, RANK_MISSING };
+enum { VALUE_HEAD = 3 };
+
+typedef struct order_value {
+    uint8_t kind;
+    uint16_t len;
+    char bytes[CNK_ORDER_TEXT_MAX];
+} order_value;
+
+typedef struct order_key {
+    bool score, descending;
+    search_field field;
+    order_value value, before_json; /* of the record at hand */
+} order_key;
+
+struct cnk_order {
+    cnk_query names; /* its arena alone */
+    order_key keys[CNK_ORDER_KEYS_MAX];
+    size_t count;
+    search_walk walk;
+    uint8_t rank[CNK_ORDER_KEYS_MAX * (VALUE_HEAD + CNK_ORDER_TEXT_MAX)];
+};
+
+int cnk_order_add(cnk_order **order, cnk_text name, bool descending, chronik_error *err) {
+    if (!*order) {
+        *order = cnk_calloc(1, sizeof **order);
+        if (!*order) return CHRONIK_ENOMEM;
+        cnk_arena_init(&(*order)->names.arena, 256, 0);
+    }
+    cnk_order *o = *order;
+    search_builder b = {.query = &o->names, .err = err};
+    if (o->count == CNK_ORDER_KEYS_MAX)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "hits are sorted by up to %d keys", CNK_ORDER_KEYS_MAX);
+    order_key *key = &o->keys[o->count];
+    key->descending = descending;
+    key->score = cnk_text_equal(name, (cnk_text){"_score", 6});
+    if (!key->score && cnk_search_field_read(&b, name, &key->field) && key->field.part == PART_ANY)
+        cnk_search_refuse(&b, "sorting by '%.*s' is not offered", (int)name.len, name.p);
+    o->count += !b.error;
+    return b.error;
+}
+
+void cnk_order_free(cnk_order *o) {
+    if (o) cnk_arena_free(&o->names.arena);
+    cnk_free(o);
+}
+
+cnk_order_kind cnk_order_kind_of(const cnk_order *o) {
+    const order_key *first = &o->keys[0];
+    cnk_order_kind kind = {.keys = o->count,
+                           .by_score = first->score,
+                           .by_time = !first->score && first->field.part == PART_TIMESTAMP,
+                           .descending = first->descending};
+    for (size_t i = 0; i < o->count; i++) kind.scores |= o->keys[i].score;
+    return kind;
+}
+
+/* ---- values ----------------------------------------------------------------------------------------------------------- */
+
+/* As much of it as is UTF-8 and fits: a client gets that as JSON, and sends the same back. */
+static void value_set(order_value *v, cnk_text text) {
+    const uint8_t *from = (const uint8_t *)text.p, *p = from, *end = p + text.len;
+    cnk_decimal number;
+    v->len = 0;
+    while (p < end && cnk_utf8_next(&p, end) >= 0 && p - from <= CNK_ORDER_TEXT_MAX) v->len = (uint16_t)(p - from);
+    if (v->len) memcpy(v->bytes, from, v->len);
+    v->kind = cnk_decimal_read((cnk_text){v->bytes, v->len}, &number) ? RANK_NUMBER : RANK_TEXT;
+}
+
+static void score_set(order_value *v, float score) {
+    v->kind = RANK_SCORE;
+    v->len = sizeof score;
+    memcpy(v->bytes, &score, sizeof score);
+}
+
+static float score_in(cnk_text value) {
+    float score;
+    memcpy(&score, value.p, sizeof score);
+    return score;
+}
+
+static int compare_alike(uint8_t kind, cnk_text a, cnk_text b) {
+    cnk_decimal x, y;
+    if (kind == RANK_SCORE) return (score_in(a) > score_in(b)) - (score_in(a) < score_in(b));
+    if (kind == RANK_NUMBER && cnk_decimal_read(a, &x) && cnk_decimal_read(b, &y)) return cnk_decimal_compare(&x, &y);
+    return cnk_search_compare_texts(a, b);
+}
+
+static int compare_values(const order_key *key, uint8_t a_kind, cnk_text a, uint8_t b_kind, cnk_text b) {
+    if (a_kind == RANK_MISSING || b_kind == RANK_MISSING) return a_kind - b_kind;
+    const int order = a_kind != b_kind ? a_kind - b_kind : compare_alike(a_kind, a, b);
+    return key->descending ? -order : order;
+}
+
+static void offer(order_key *key, cnk_text text) {
+    order_value v;
+    value_set(&v, text);
+    const cnk_text before = {key->value.bytes, key->value.len};
+    if (compare_values(key, v.kind, (cnk_text){v.bytes, v.len}, key->value.kind, before) < 0) key->value = v;
+}
+
+static void on_value(search_walk *w, search_part part, cnk_text path, cnk_text value, bool piece) {
+    cnk_order *o = CNK_CONTAINER(w, cnk_order, walk);
+    for (order_key *key = o->keys; key < o->keys + o->count && !piece; key++)
+        if (key->field.part == part && cnk_text_equal(key->field.path, path)) offer(key, value);
+}
+
+static void on_json(search_walk *w, bool begins) {
+    cnk_order *o = CNK_CONTAINER(w, cnk_order, walk);
+    for (order_key *key = o->keys; key < o->keys + o->count; key++)
+        *(begins ? &key->before_json : &key->value) = begins ? key->value : key->before_json;
+}
+
+/* ---- ranks ------------------------------------------------------------------------------------------------------------ */
+
+static cnk_text rank_made(cnk_order *o) {
+    uint8_t *at = o->rank;
+    for (const order_key *key = o->keys; key < o->keys + o->count; key++) {
+        at[0] = key->value.kind;
+        cnk_store_le16(at + 1, key->value.len);
+        memcpy(at + VALUE_HEAD, key->value.bytes, key->value.len);
+        at += VALUE_HEAD + key->value.len;
+    }
+    return (cnk_text){(const char *)o->rank, (size_t)(at - o->rank)};
+}
+
+static cnk_text rank_next(const char **rank, uint8_t *ret_kind) {
+    const uint8_t *p = (const uint8_t *)*rank;
+    const cnk_text value = {*rank + VALUE_HEAD, cnk_load_le16(p + 1)};
+    *ret_kind = p[0];
+    *rank = value.p + value.len;
+    return value;
+}
+
+int cnk_order_rank(cnk_order *o, cnk_matcher *m, const cnk_search_place *place, const cnk_record *r, float score,
+                   cnk_text *ret) {
+    unsigned parts = 0;
+    for (order_key *key = o->keys; key < o->keys + o->count; key++) {
+        const search_part part = key->field.part;
+        const int64_t number = part == PART_PARTITION ? place->partition
+                               : part == PART_OFFSET  ? r->offset
+                                                      : r->timestamp;
+        char text[24];
+        key->value.kind = RANK_MISSING;
+        key->value.len = 0;
+        parts |= 1u << part;
+        if (key->score) score_set(&key->value, score);
+        if (part == PART_TOPIC) offer(key, place->topic);
+        if (part == PART_PARTITION || part == PART_OFFSET || part == PART_TIMESTAMP)
+            offer(key, (cnk_text){text, (size_t)snprintf(text, sizeof text, "%lld", (long long)number)});
+    }
+    o->walk = (search_walk){.value = on_value, .json = on_json, .m = m};
+    if (parts & 1u << PART_KEY) cnk_search_walk_key(&o->walk, r);
+    if (parts & 1u << PART_HEADER) cnk_search_walk_headers(&o->walk, r);
+    if (parts & 1u << PART_VALUE) cnk_search_walk_value(&o->walk, r);
+    if (!o->walk.error) *ret = rank_made(o);
+    return o->walk.error;
+}
+
+int cnk_order_compare(const cnk_order *o, const char *a, const char *b) {
+    int order = 0;
+    for (const order_key *key = o->keys; key < o->keys + o->count && order == 0; key++) {
+        uint8_t a_kind, b_kind;
+        const cnk_text x = rank_next(&a, &a_kind), y = rank_next(&b, &b_kind);
+        order = compare_values(key, a_kind, x, b_kind, y);
+    }
+    return order;
+}
+
+/* Nine digits bring a float back exactly. No point is written, for the host's locale may want a comma. */
+void cnk_score_put(cnk_writer *to, float score) {
+    double scaled = (double)score;
+    int exponent = 0;
+    char text[40];
+    for (; scaled > 0 && scaled < 1e8; exponent--) scaled *= 10;
+    for (; scaled >= 1e9; exponent++) scaled /= 10;
+    int len = snprintf(text, sizeof text, "%lld", (long long)(scaled + 0.5));
+    const int whole = len + exponent;
+    if (whole > 0 && whole < len) {
+        memmove(text + whole + 1, text + whole, (size_t)(len++ - whole));
+        text[whole] = '.';
+    } else if (whole == 0) {
+        cnk_write_bytes(to, "0.", 2);
+    } else if (exponent != 0) {
+        len += snprintf(text + len, sizeof text - (size_t)len, "e%d", exponent);
+    }
+    cnk_write_bytes(to, text, (size_t)len);
+}
+
+void cnk_order_put(const cnk_order *o, const char *rank, cnk_writer *to) {
+    for (size_t i = 0; i < o->count; i++) {
+        uint8_t kind;
+        const cnk_text value = rank_next(&rank, &kind);
+        if (kind == RANK_SCORE) cnk_score_put(to, score_in(value));
+        if (kind == RANK_NUMBER) cnk_write_bytes(to, value.p, value.len);
+        if (kind == RANK_TEXT) cnk_json_write(to, value.p, value.len);
+        if (kind == RANK_MISSING) cnk_write_bytes(to, "null", 4);
+        cnk_write_u8(to, ',');
+    }
+}
+
+bool cnk_order_read(cnk_order *o, const cnk_json_value *v, cnk_text *ret) {
+    for (order_key *key = o->keys; key < o->keys + o->count; key++, v = v->next) {
+        double score;
+        key->value = (order_value){.kind = RANK_MISSING};
+        if (key->score && v->type == CNK_JSON_NUMBER && cnk_number_read(v->text, &score) && score >= 0 && score < 1e38)
+            score_set(&key->value, (float)score);
+        else if (!key->score && (v->type == CNK_JSON_NUMBER || v->type == CNK_JSON_STRING))
+            value_set(&key->value, v->text);
+        else if (key->score || v->type != CNK_JSON_NULL)
+            return false;
+    }
+    *ret = rank_made(o);
+    return true;
+}

@@ -1,0 +1,161 @@
+/* Scores by BM25 (Robertson and Zaragoza, 2009), with the constants of Elasticsearch. README.md says what counts.
+ *
+ * A record's score and a document's best go through the same arithmetic, which never falls when an input rises. So no record scores above its
+ * document's best, not even by a rounding. */
+#include "base/list.h"
+#include "base/mem.h"
+#include "search/term.h"
+#include "search/values.h"
+
+#define K1 1.2
+#define B 0.75
+#define SCORE_MAX 1e30
+
+typedef struct score_leaf {
+    uint64_t records; /* of the sample, that meet it */
+    double weight;    /* 0: it scores 1 wherever it is met */
+    uint32_t times;   /* in the record at hand */
+    uint32_t times_before_json;
+    float value;
+} score_leaf;
+
+struct cnk_scorer {
+    const cnk_query *query;
+    search_walk walk;
+    uint64_t records, words; /* of the sample */
+    double mean_length;
+    uint32_t length, length_before_json; /* of the record at hand, in words */
+    float bests[CNK_SCORING_MAX][256];   /* by leaf that scores, and impact */
+    score_leaf leaves[];
+};
+
+static bool is_weighted(const search_leaf *leaf) {
+    const search_part part = leaf->field.part;
+    if (part != PART_ANY && part != PART_KEY && part != PART_VALUE && part != PART_HEADER) return false;
+    return leaf->kind == LEAF_WORDS || (leaf->kind == LEAF_EXACT && leaf->count == 1);
+}
+
+/* ---- one record ----------------------------------------------------------------------------------------------------- */
+
+static void on_value(search_walk *w, search_part part, cnk_text path, cnk_text value, bool piece) {
+    cnk_scorer *s = CNK_CONTAINER(w, cnk_scorer, walk);
+    const uint8_t *p = (const uint8_t *)value.p, *end = p + value.len;
+    if (piece) return;
+    for (cnk_text word; cnk_word_next(&p, end, &word);) s->length++;
+    for (uint32_t i = 0; i < s->query->scoring_count; i++) {
+        const uint32_t n = s->query->scoring[i];
+        if (cnk_search_is_met(w->m, n)) s->leaves[n].times += cnk_search_times(s->query->leaves[n], part, path, value);
+    }
+}
+
+static void on_json(search_walk *w, bool begins) {
+    cnk_scorer *s = CNK_CONTAINER(w, cnk_scorer, walk);
+    if (begins) s->length_before_json = s->length;
+    s->length = s->length_before_json;
+    for (uint32_t i = 0; i < s->query->scoring_count; i++) {
+        score_leaf *leaf = &s->leaves[s->query->scoring[i]];
+        if (begins) leaf->times_before_json = leaf->times;
+        leaf->times = leaf->times_before_json;
+    }
+}
+
+static int measure(cnk_scorer *s, cnk_matcher *m, const cnk_record *r) {
+    s->walk = (search_walk){.value = on_value, .json = on_json, .m = m};
+    s->length = 0;
+    for (uint32_t i = 0; i < s->query->scoring_count; i++) s->leaves[s->query->scoring[i]].times = 0;
+    cnk_search_walk_key(&s->walk, r);
+    cnk_search_walk_headers(&s->walk, r);
+    cnk_search_walk_value(&s->walk, r);
+    return s->walk.error;
+}
+
+/* ---- arithmetic ------------------------------------------------------------------------------------------------------- */
+
+/* Of 1 or more. It saves the library a dependency on libm. */
+static double logarithm(double x) {
+    double sum = 0;
+    while (x >= 2) {
+        x /= 2;
+        sum += 0.6931471805599453;
+    }
+    const double z = (x - 1) / (x + 1);
+    double power = z;
+    for (int n = 1; n < 30; n += 2) {
+        sum += 2 * power / n;
+        power *= z * z;
+    }
+    return sum;
+}
+
+static float value_of(const cnk_scorer *s, const score_leaf *leaf, double times, uint32_t length_class) {
+    if (leaf->weight == 0) return 1;
+    const double norm = K1 * (1 - B + B * (double)cnk_length_of(length_class) / s->mean_length);
+    return (float)(leaf->weight * (K1 + 1) / (1 + norm / times));
+}
+
+/* By the leaves' values. m: what the record has met; NULL: as if everything were. */
+static float score_of(const cnk_scorer *s, const cnk_matcher *m, const search_node *node) {
+    float sum = 0;
+    if (node->type == NODE_NOT || node->boost == 0 || (m && !cnk_search_decide(m, node))) return 0;
+    if (node->scoring == SCORING_CONSTANT || (node->type == NODE_SOME && node->count == 0)) return node->boost;
+    if (node->type == NODE_LEAF) sum = s->leaves[node->leaf].value;
+    for (const search_node *n = node->first; n; n = n->next) {
+        const float score = score_of(s, m, n);
+        sum = node->scoring == SCORING_SUM ? sum + score : score > sum ? score : sum;
+    }
+    const double boosted = (double)sum * (double)node->boost;
+    return (float)(boosted < SCORE_MAX ? boosted : SCORE_MAX);
+}
+
+/* ---- its life --------------------------------------------------------------------------------------------------------- */
+
+int cnk_scorer_new(const cnk_query *query, cnk_scorer **ret) {
+    cnk_scorer *s = cnk_calloc(1, sizeof *s + query->leaf_count * sizeof s->leaves[0]);
+    if (!s) return CHRONIK_ENOMEM;
+    s->query = query;
+    *ret = s;
+    return 0;
+}
+
+void cnk_scorer_free(cnk_scorer *s) { cnk_free(s); }
+
+int cnk_scorer_learn(cnk_scorer *s, cnk_matcher *m, const cnk_search_place *place, const cnk_record *r) {
+    int rc = cnk_query_match(s->query, m, place, r);
+    if (rc >= 0) rc = measure(s, m, r);
+    if (rc) return rc;
+    s->records++;
+    s->words += s->length;
+    for (uint32_t i = 0; i < s->query->leaf_count; i++) s->leaves[i].records += cnk_search_is_met(m, i);
+    return 0;
+}
+
+void cnk_scorer_settle(cnk_scorer *s) {
+    s->mean_length = s->words > 0 ? (double)s->words / (double)s->records : 1;
+    for (uint32_t i = 0; i < s->query->scoring_count; i++) {
+        const search_leaf *asked = s->query->leaves[s->query->scoring[i]];
+        score_leaf *leaf = &s->leaves[s->query->scoring[i]];
+        const double with = (double)leaf->records, without = (double)(s->records - leaf->records);
+        if (is_weighted(asked)) leaf->weight = logarithm(1 + (without + 0.5) / (with + 0.5));
+        for (unsigned impact = 1; i < CNK_SCORING_MAX && impact < 256; impact++) {
+            const double times = cnk_search_counts(asked) ? cnk_impact_times((uint8_t)impact) : 1;
+            s->bests[i][impact] = value_of(s, leaf, times, cnk_impact_length_class((uint8_t)impact));
+        }
+    }
+}
+
+int cnk_scorer_score(cnk_scorer *s, cnk_matcher *m, const cnk_record *r, float *ret) {
+    const int rc = measure(s, m, r);
+    if (rc) return rc;
+    for (uint32_t i = 0; i < s->query->scoring_count; i++) {
+        score_leaf *leaf = &s->leaves[s->query->scoring[i]];
+        leaf->value = value_of(s, leaf, leaf->times ? leaf->times : 1, cnk_length_class(s->length));
+    }
+    *ret = score_of(s, m, s->query->root);
+    return 0;
+}
+
+float cnk_scorer_best(cnk_scorer *s, const uint8_t *impacts, size_t stride) {
+    for (uint32_t i = 0; i < s->query->scoring_count; i++)
+        s->leaves[s->query->scoring[i]].value = s->bests[i][impacts[i * stride]];
+    return score_of(s, NULL, s->query->root);
+}

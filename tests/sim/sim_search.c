@@ -1,0 +1,528 @@
+/* Proves the index by simulation. Records are produced, in transactions too, deleted, compacted and moved to the object store. Topics are deleted
+ * and made anew. Meanwhile splits are made, merged, uploaded and dropped, through crashes, power cuts, failed calls, a
+ * store that fails, and damaged files. At times all files of the index are lost, as on a new leader.
+ *
+ *   - A search with the index gives the same hits, in the same order and with the same scores, as a scan before it and a scan after it, if
+ *     these two agree.
+ *   - At rest the index covers what it should, few splits are left, and each file and each object belongs to a split that covers records.
+ *
+ *     sim_search [--seeds N] [--from S] [--bug NAME] [--trace] [--coverage] [--keep-going]
+ *
+ * Exit code 0: all seeds clean (or the bug found). The last line is `N passed, M failed`. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "codec/codec.h"
+#include "node/search.h"
+#include "sim/node_sim.h"
+
+enum { PARTITIONS = 2, LIVES = 3, ANSWER_BYTES = 1 << 16, RARE_WORDS = 150 };
+#define WEEK_MS INT64_C(604800000)
+
+typedef struct sim sim;
+struct sim {
+    cnk_rng rng;
+    sim_node node;
+    chronik_node indexed, plain; /* as much of a node as searches need; `plain` has no index */
+    node_shard shard;
+    bool compacted;
+    int64_t ends[PARTITIONS]; /* that have been acknowledged */
+    /* the call under way: there is one at a time */
+    int (*start)(sim *t, cnk_shard *shard);
+    bool done;
+    union {
+        cnk_produce produce;
+        cnk_create_topics create;
+        cnk_delete_topics remove;
+        cnk_delete_records trim;
+        cnk_txn_call txn;
+    } op;
+    union {
+        cnk_produce_part produce;
+        cnk_create_topic create;
+        cnk_delete_topic remove;
+        cnk_delete_records_part trim;
+        cnk_txn_partition txn;
+    } part;
+    chronik_node *asked;
+    char body[400];
+    node_search *search;
+};
+
+static sim *the_sim;
+static struct { uint64_t compared, skipping, transactions, merges, store_reads, damaged; } totals;
+
+static int below(sim *t, int n) { return (int)cnk_rng_below(&t->rng, (uint64_t)n); }
+static bool chance(sim *t, uint32_t a, uint32_t b) { return cnk_rng_chance(&t->rng, a, b); }
+static cnk_text text(const char *p) { return (cnk_text){p, strlen(p)}; }
+static bool lives(const sim *t) { return !sim_node_dead(&t->node) && !t->node.failed && !t->node.fenced; }
+static int64_t wall_ms(const sim *t) { return t->shard.loop->ops->wall_ms(t->shard.loop->self); }
+static const cnk_meta_topic *topic_of(const sim *t) {
+    return cnk_meta_topic_by_name(cnk_shard_image(t->shard.broker), "t", 1);
+}
+
+/* ---- calls ------------------------------------------------------------------------------------------------------------ */
+
+static bool is_done(void *arg) { return ((sim *)arg)->done; }
+
+static void run_start(void *arg) {
+    sim *t = arg;
+    if (t->start(t, t->shard.broker) != CNK_PENDING) t->done = true;
+}
+
+/* False: the node has died meanwhile. Then the call ends with the node. */
+static bool call(sim *t, int (*start)(sim *t, cnk_shard *shard)) {
+    if (!lives(t)) return false;
+    t->start = start;
+    t->done = false;
+    sim_world_on(t->node.world, 0, run_start, t);
+    if (!sim_world_run_until(t->node.world, is_done, t, 600 * SIM_SECOND) && lives(t))
+        sim_node_wrong(&t->node, "a call does not end");
+    return lives(t);
+}
+
+static void on_produced(cnk_produce *op) { ((sim *)op->arg)->done = true; }
+static void on_created(cnk_create_topics *op) { ((sim *)op->arg)->done = true; }
+static void on_removed(cnk_delete_topics *op) { ((sim *)op->arg)->done = true; }
+static void on_trimmed(cnk_delete_records *op) { ((sim *)op->arg)->done = true; }
+static void on_txn(cnk_txn_call *op) { ((sim *)op->arg)->done = true; }
+static int start_produce(sim *t, cnk_shard *shard) { return cnk_broker_produce(shard, &t->op.produce); }
+static int start_create(sim *t, cnk_shard *shard) { return cnk_broker_create_topics(shard, &t->op.create); }
+static int start_remove(sim *t, cnk_shard *shard) { return cnk_broker_delete_topics(shard, &t->op.remove); }
+static int start_trim(sim *t, cnk_shard *shard) { return cnk_broker_delete_records(shard, &t->op.trim); }
+static int start_txn(sim *t, cnk_shard *shard) { return cnk_broker_txn(shard, &t->op.txn); }
+
+static int tell_index(sim *t, cnk_shard *shard) {
+    (void)shard;
+    cnk_node_index_changed(&t->indexed);
+    return CNK_DONE;
+}
+
+/* ---- topics and records ------------------------------------------------------------------------------------------------- */
+
+static void topic_make(sim *t) {
+    static cnk_topic_setting settings[2];
+    if (!lives(t)) return;
+    settings[0] = (cnk_topic_setting){text("searchable"), text("true")};
+    settings[1] = (cnk_topic_setting){text("cleanup.policy"), text(t->compacted ? "compact,delete" : "delete")};
+    t->part.create = (cnk_create_topic){
+        .name = text("t"), .partitions = PARTITIONS, .replication = -1, .settings = settings, .setting_count = 2};
+    t->op.create = (cnk_create_topics){
+        .timeout_ms = 20000, .topics = &t->part.create, .topic_count = 1, .done = on_created, .arg = t};
+    if (call(t, start_create)) (void)call(t, tell_index);
+}
+
+static void coordinator_make(sim *t) {
+    if (!lives(t)) return;
+    t->part.create = (cnk_create_topic){.name = text(CNK_COORD_TXN_TOPIC), .partitions = -1, .replication = -1};
+    t->op.create = (cnk_create_topics){.timeout_ms = 20000,
+                                       .automatic = true,
+                                       .coordinator = true,
+                                       .topics = &t->part.create,
+                                       .topic_count = 1,
+                                       .done = on_created,
+                                       .arg = t};
+    (void)call(t, start_create);
+}
+
+static void topic_remove(sim *t) {
+    if (!lives(t)) return;
+    t->part.remove = (cnk_delete_topic){.name = text("t")};
+    t->op.remove = (cnk_delete_topics){
+        .timeout_ms = 20000, .topics = &t->part.remove, .topic_count = 1, .done = on_removed, .arg = t};
+    memset(t->ends, 0, sizeof t->ends);
+    if (call(t, start_remove)) (void)call(t, tell_index);
+}
+
+static size_t put_word(sim *t, char *to) {
+    static const char *const common[] = {"card", "Declined", "order-4711", "москва"};
+    return (size_t)(chance(t, 1, 3) ? sprintf(to, "%s ", common[below(t, 4)])
+                                    : sprintf(to, "w%d ", below(t, RARE_WORDS)));
+}
+
+/* Blanks make records long, so that a document has few. */
+static size_t put_value(sim *t, char *to) {
+    const bool json = chance(t, 3, 4);
+    size_t len = json ? (size_t)sprintf(to, "{\"n\":%d,\"text\":\"", below(t, 50)) : 0;
+    for (int n = below(t, 4); n >= 0; n--) len += put_word(t, to + len);
+    return len + (size_t)sprintf(to + len, "%*s%s", below(t, 1500), "", json ? "\"}" : "");
+}
+
+static bool produce(sim *t, int partition, const cnk_txn_request *producer) {
+    static cnk_writer batch; /* the broker may hold it until the node has ended */
+    cnk_batch_builder b;
+    const int count = 1 + below(t, 14);
+    if (!lives(t)) return false;
+    cnk_writer_free(&batch);
+    cnk_writer_growing(&batch, 0);
+    cnk_batch_builder_init(&b, chance(t, 1, 2) ? CNK_CODEC_LZ4 : CNK_CODEC_NONE, CNK_CODEC_LEVEL_DEFAULT, 0);
+    if (producer) cnk_batch_builder_producer(&b, producer->producer_id, producer->producer_epoch, 0);
+    if (producer) b.attributes |= CNK_BATCH_TRANSACTIONAL;
+    for (int i = 0; i < count; i++) {
+        char key[16], value[2000];
+        cnk_record_spec r = {.timestamp = wall_ms(t) - below(t, 300), .key = key, .value = value};
+        r.key_len = (size_t)sprintf(key, "k%d", below(t, 100));
+        r.value_len = put_value(t, value);
+        if (cnk_batch_builder_add(&b, &r)) abort();
+    }
+    if (cnk_batch_builder_finish(&b, &batch)) abort();
+    cnk_batch_builder_free(&b);
+    t->part.produce = (cnk_produce_part){
+        .route.topic = text("t"), .route.partition = partition, .data = batch.data, .len = (uint32_t)batch.len};
+    t->op.produce = (cnk_produce){.acks = -1,
+                                  .timeout_ms = 3000,
+                                  .version = 9,
+                                  .transactional_id = producer ? text("p") : (cnk_text){NULL, 0},
+                                  .parts = &t->part.produce,
+                                  .part_count = 1,
+                                  .done = on_produced,
+                                  .arg = t};
+    if (!call(t, start_produce) || t->part.produce.error) return false;
+    t->ends[partition] = t->part.produce.base_offset + count;
+    return true;
+}
+
+static bool ask_coordinator(sim *t, cnk_txn_kind what, const cnk_txn_request *producer, int partition) {
+    if (!lives(t)) return false;
+    t->part.txn = (cnk_txn_partition){.topic = text("t"), .partition = partition};
+    t->op.txn = (cnk_txn_call){.partition = -1, .done = on_txn, .arg = t};
+    cnk_txn_request *c = &t->op.txn.call;
+    c->head.kind = (int)what;
+    c->head.key = text("p");
+    c->producer_id = producer->producer_id;
+    c->producer_epoch = producer->producer_epoch;
+    c->timeout_ms = 500;
+    c->commit = chance(t, 1, 2);
+    c->partitions = &t->part.txn;
+    c->partition_count = what == CNK_TXN_ADD;
+    return call(t, start_txn) && c->head.error == 0;
+}
+
+/* Some are left open, until their time is over. */
+static void transact(sim *t, int partition) {
+    cnk_txn_request producer = {.producer_id = -1, .producer_epoch = -1};
+    coordinator_make(t);
+    if (!ask_coordinator(t, CNK_TXN_INIT, &producer, partition)) return;
+    producer.producer_id = t->op.txn.call.ret_producer_id;
+    producer.producer_epoch = t->op.txn.call.ret_producer_epoch;
+    if (ask_coordinator(t, CNK_TXN_ADD, &producer, partition) && produce(t, partition, &producer) && chance(t, 3, 4))
+        totals.transactions += ask_coordinator(t, CNK_TXN_END, &producer, partition);
+}
+
+static void trim(sim *t, int partition) {
+    t->part.trim = (cnk_delete_records_part){.route.topic = text("t"),
+                                             .route.partition = partition,
+                                             .offset = below(t, (int)t->ends[partition] * 3 / 4 + 1)};
+    t->op.trim = (cnk_delete_records){.parts = &t->part.trim, .part_count = 1, .done = on_trimmed, .arg = t};
+    (void)call(t, start_trim);
+}
+
+/* ---- searches ------------------------------------------------------------------------------------------------------------ */
+
+static void on_walked(node_search *s) {
+    (void)s;
+    the_sim->done = true;
+}
+
+static int start_search(sim *t, cnk_shard *shard) {
+    const node_http_request r = {.node = t->asked, .query = "", .content = text(t->body), .waiter = (void *)t};
+    chronik_error err = CHRONIK_ERROR_INIT;
+    char index[] = "t*";
+    (void)shard;
+    t->search = cnk_search_new(&r, SEARCH_HITS);
+    if (!t->search || cnk_search_read(t->search, &r, index, &err) != 200) abort();
+    t->search->walked = on_walked;
+    t->search->deadline_ns = UINT64_MAX;
+    cnk_search_walk(t->search);
+    return CNK_PENDING;
+}
+
+static int free_search(sim *t, cnk_shard *shard) {
+    (void)shard;
+    if (t->search) cnk_search_free(t->search);
+    t->search = NULL;
+    return CNK_DONE;
+}
+
+/* The hits of the answer, with their number if all were to be counted. False: something could not be read. */
+static bool search(sim *t, chronik_node *node, char ret[ANSWER_BYTES]) {
+    if (!lives(t)) return false;
+    t->asked = node;
+    if (!call(t, start_search)) return false;
+    node_search *s = t->search;
+    bool whole = !s->error && s->unread == 0;
+    for (size_t i = 0; i < s->target_count; i++) whole &= s->targets[i].error == 0;
+    totals.skipping += s->skipped;
+    cnk_search_answer(s);
+    cnk_write_u8(&s->answer, 0);
+    const char *from = strstr((char *)s->answer.data, s->track > 0 ? "\"total\":{" : "\"max_score\"");
+    snprintf(ret, ANSWER_BYTES, "%.*s", (int)(strstr(from, "\"_chronik\"") - from), from);
+    return call(t, free_search) && whole;
+}
+
+static void draw_question(sim *t) {
+    static const char *const queries[] = {"{\"plain\":\"%s\"}", "{\"match\":{\"_all\":\"%s\"}}",
+                                          "{\"match\":{\"text\":\"%s\"}}", "{\"plain\":\"%sw1*\"}"};
+    static const char *const orders[] = {
+        "\"track_total_hits\":true", "\"track_total_hits\":true", "\"from\":1",
+        "\"sort\":\"_score\"",       "\"sort\":\"_score\"",       "\"sort\":[\"n\",\"_score\"]"};
+    char words[100], query[200];
+    size_t len = put_word(t, words);
+    if (chance(t, 1, 3)) put_word(t, words + len);
+    snprintf(query, sizeof query, queries[below(t, 4)], words);
+    const int size = 1 + below(t, 6);
+    snprintf(t->body, sizeof t->body, "{\"query\":%s,\"_source\":false,\"size\":%d,%s}", query, size,
+             orders[below(t, 6)]);
+}
+
+static void say_splits(const sim *t) {
+    size_t it = 0;
+    for (const index_part *part; (part = cnk_map_next(&t->indexed.index->parts, &it));)
+        for (size_t i = 0; part->view && i < part->view->count; i++) {
+            const index_split *s = part->view->at[i];
+            sim_node_say(&t->node, "partition %d, %lld to %lld: %llu bytes, file %lld, object %s",
+                         (int)part->key.partition, (long long)s->place.offsets.from, (long long)s->place.offsets.to,
+                         (unsigned long long)s->bytes, s->local ? (long long)s->number : -1, s->key ? s->key : "none");
+        }
+}
+
+static bool differ(sim *t) {
+    static char before[ANSWER_BYTES], indexed[ANSWER_BYTES], after[ANSWER_BYTES];
+    if (!search(t, &t->plain, before) || !search(t, &t->indexed, indexed)) return false;
+    totals.compared++;
+    if (strcmp(before, indexed) == 0 || !search(t, &t->plain, after) || strcmp(before, after) != 0) return false;
+    sim_node_say(&t->node, "the scan: %s\nthe index: %s", before, indexed);
+    say_splits(t);
+    return true;
+}
+
+/* While a compaction is under way, one read may get a record that another has missed already. */
+static void compare(sim *t) {
+    draw_question(t);
+    if (!differ(t)) return;
+    if (t->compacted) sim_world_run(t->node.world, 300 * SIM_MILLISECOND);
+    if (!t->compacted || differ(t)) sim_node_wrong(&t->node, "the index and the scan differ for %s", t->body);
+}
+
+/* ---- files ----------------------------------------------------------------------------------------------------------------- */
+
+static void file_name(uint64_t number, char name[64]) {
+    snprintf(name, 64, "./index/%016llx.split", (unsigned long long)number);
+}
+
+static void harm(sim *t) {
+    char name[64];
+    for (uint64_t n = 0; n < t->indexed.index->next_number; n++) {
+        file_name(n, name);
+        if (!sim_disk_exists(t->node.disk, name) || sim_disk_size(t->node.disk, name) == 0 || chance(t, 1, 2)) continue;
+        const uint64_t pos = (uint64_t)below(t, (int)sim_disk_size(t->node.disk, name));
+        sim_disk_flip(t->node.disk, name, pos, (unsigned)below(t, 8));
+    }
+}
+
+/* Before the start. */
+static void lose_files(sim *t, uint64_t count) {
+    const chronik_io *io = sim_world_io(t->node.world);
+    char name[64];
+    for (uint64_t n = 0; n < count; n++) {
+        file_name(n, name);
+        if (sim_disk_exists(t->node.disk, name)) (void)io->disk_ops->unlink(io->disk, name, NULL);
+    }
+}
+
+/* ---- at rest --------------------------------------------------------------------------------------------------------------- */
+
+static size_t objects_of_splits(sim *t) {
+    char prefix[64];
+    size_t count = 0;
+    for (int p = 0; p < PARTITIONS; p++) {
+        snprintf(prefix, sizeof prefix, "segments/t/%d/index/", p);
+        count += sim_store_count(t->node.store, prefix);
+    }
+    return count;
+}
+
+static void check_rest(sim *t) {
+    const node_index *x = t->indexed.index;
+    size_t it = 0, files = 0, objects = 0;
+    char name[64];
+    for (const index_part *part; (part = cnk_map_next(&x->parts, &it));) {
+        size_t neighbours = 0;
+        for (size_t i = 0; part->view && i < part->view->count; i++) {
+            const index_split *s = part->view->at[i], *before = i > 0 ? part->view->at[i - 1] : NULL;
+            const bool follows = before && before->place.offsets.to == s->place.offsets.from;
+            if (before && before->place.offsets.to > s->place.offsets.from) sim_node_wrong(&t->node, "splits overlap");
+            if (before && !follows && x->bytes_max > 1 << 20) sim_node_wrong(&t->node, "a gap is left");
+            neighbours = follows && s->local ? neighbours + 1 : 0;
+            if (neighbours > 40 && x->bytes_max > 1 << 20) sim_node_wrong(&t->node, "splits are not merged");
+            files += s->local;
+            objects += s->key != NULL;
+        }
+    }
+    for (uint64_t n = 0; n < x->next_number; n++) {
+        file_name(n, name);
+        files -= sim_disk_exists(t->node.disk, name);
+    }
+    if (files != 0) sim_node_wrong(&t->node, "there are other files than the splits have");
+    if (objects != objects_of_splits(t))
+        sim_node_wrong(&t->node, "the store has %zu splits, and %zu are known", objects_of_splits(t), objects);
+}
+
+static bool is_idle(void *arg) { return !((sim *)arg)->indexed.index->working; }
+
+static void come_to_rest(sim *t) {
+    for (int round = 0; round < 2 && lives(t); round++) {
+        for (int n = 0; n < 3; n++) compare(t);
+        if (round == 1 && chance(t, 1, 4)) topic_remove(t);
+        sim_world_run(t->node.world, 3 * SIM_SECOND);
+    }
+    if (!lives(t)) return;
+    if (sim_world_run_until(t->node.world, is_idle, t, 10 * SIM_SECOND))
+        check_rest(t);
+    else
+        sim_node_wrong(&t->node, "the index does not come to rest");
+}
+
+/* ---- lives ------------------------------------------------------------------------------------------------------------------ */
+
+static void work(sim *t) {
+    const int what = below(t, 200), partition = chance(t, 3, 4) ? 0 : 1;
+    if (!topic_of(t))
+        topic_make(t);
+    else if (what < 130)
+        (void)produce(t, partition, NULL);
+    else if (what < 145)
+        transact(t, partition);
+    else if (what < 185)
+        compare(t);
+    else if (what < 190)
+        trim(t, partition);
+    else if (what < 195)
+        harm(t);
+    else if (what < 198)
+        sim_world_wall_jump(t->node.world, t->node.stores ? 1000 : WEEK_MS);
+    else if (what == 198)
+        topic_remove(t);
+    sim_world_run(t->node.world, (uint64_t)below(t, 30) * SIM_MILLISECOND);
+}
+
+static void index_open(sim *t) {
+    const sim_node *n = &t->node;
+    chronik_node *const nodes[] = {&t->indexed, &t->plain};
+    t->shard.loop = n->loops[0];
+    t->shard.broker = cnk_broker_shard(n->broker, 0);
+    for (int i = 0; i < 2; i++) {
+        nodes[i]->io = sim_world_io(n->world);
+        nodes[i]->shards = &t->shard;
+        nodes[i]->identity.node_id = n->options.node_id;
+        nodes[i]->identity.directory_id = n->options.directory_id;
+        if (n->stores) nodes[i]->store_to_read = sim_store_of(&t->node.door);
+        atomic_store(&nodes[i]->state, NODE_READY);
+    }
+    if (cnk_node_index_open(&t->indexed)) abort();
+    (void)call(t, tell_index);
+}
+
+static bool is_over(void *arg) {
+    const sim *t = arg;
+    return t->done && atomic_load(&t->indexed.calls_open) == 0;
+}
+
+static void run_free(void *arg) {
+    sim *t = arg;
+    free_search(t, NULL);
+    cnk_node_index_free(&t->indexed);
+}
+
+/* As a node does it: the broker stops once the index and searches have. */
+static void life_end(sim *t) {
+    sim_node_kill(&t->node);
+    const node_index *x = t->indexed.index;
+    if (x) {
+        cnk_node_index_stop(&t->indexed);
+        if (t->search) t->search->waiter = NULL;
+        if (!t->search) t->done = true;
+        if (!sim_world_run_until(t->node.world, is_over, t, 600 * SIM_SECOND)) {
+            fprintf(stderr, "seed %llu: the index does not stop\n", (unsigned long long)t->node.run->seed);
+            abort();
+        }
+        totals.merges += cnk_counter_get(&x->merges);
+        totals.store_reads += cnk_counter_get(&x->store_reads);
+        totals.damaged += cnk_counter_get(&x->damaged);
+        sim_world_on(t->node.world, 0, run_free, t);
+    }
+    sim_node_end(&t->node);
+    sim_node_free(&t->node);
+}
+
+static void plan_faults(sim *t) {
+    static const sim_op ops[] = {SIM_CREATE, SIM_WRITE, SIM_READ, SIM_RENAME, SIM_UNLINK, SIM_OPEN};
+    if (chance(t, 3, 4)) sim_world_crash_in(t->node.world, 1 + (uint64_t)below(t, 1200));
+    t->node.faulty = chance(t, 1, 2);
+    for (int n = t->node.faulty ? below(t, 4) : 0; n > 0; n--) {
+        const sim_op op = ops[below(t, 6)];
+        sim_world_fail_next(t->node.world, op, "index", chance(t, 1, 2) ? CHRONIK_EIO : CHRONIK_ENOSPC);
+    }
+}
+
+static void configure(sim *t) {
+    cnk_conf **conf = &t->indexed.conf;
+    const char *budget = chance(t, 1, 2) ? "1073741824" : chance(t, 1, 2) ? "12000" : "3000";
+    if (cnk_conf_new(conf) || cnk_conf_set(*conf, "data.dir", ".", CNK_CONF_FROM_PROGRAM, "", NULL) ||
+        cnk_conf_set(*conf, "search.index.bytes", budget, CNK_CONF_FROM_PROGRAM, "", NULL))
+        abort();
+    t->compacted = t->node.options.compaction && !t->node.stores;
+    t->node.wal_options.seal_after_ms = 20 + (uint32_t)below(t, 300);
+    t->node.options.transactions_partitions = 1;
+    t->node.options.store_check_ms += 50;
+    t->node.options.store_delete_ms += 1000; /* longer than an upload takes */
+    t->node.options.store_segment_bytes = 5000 + (uint64_t)below(t, 40000);
+    cnk_index_look_ms = 10 + (uint64_t)below(t, 20);
+    cnk_index_run_bytes = 2000 + (uint64_t)below(t, 10000);
+    cnk_index_tail_bytes = cnk_index_run_bytes / 2;
+}
+
+static bool run_seed(sim_run *run) {
+    sim *t = the_sim = calloc(1, sizeof *t);
+    uint64_t files = 0;
+    cnk_rng_seed(&t->rng, run->seed * UINT64_C(0x9e3779b97f4a7c15) + 11);
+    sim_node_init(&t->node, run, &t->rng);
+    configure(t);
+    for (int life = 1; life <= LIVES && !t->node.failed; life++) {
+        sim_node_boot(&t->node);
+        if (chance(t, 1, 3)) lose_files(t, files);
+        if (sim_node_open(&t->node)) {
+            index_open(t);
+            if (life < LIVES) plan_faults(t);
+            for (int n = 10 + below(t, 30); n > 0 && lives(t); n--) work(t);
+            if (life == LIVES) come_to_rest(t);
+            files = t->indexed.index->next_number;
+        }
+        life_end(t);
+    }
+    const bool good = sim_node_over(&t->node);
+    cnk_conf_free(t->indexed.conf);
+    cnk_node_searches_free(&t->indexed);
+    cnk_node_searches_free(&t->plain);
+    free(t);
+    return good;
+}
+
+static const char *const bugs[] = {"none",       "wrong-first",  "over-gap",     "gap-skipped", "trusts-block",
+                                   "low-impact", "store-silent", "objects-stay", NULL};
+
+static void bug_set(size_t bug) { cnk_index_bug = (enum cnk_index_bug)bug; }
+
+static void print_totals(void) {
+    printf("%llu searches compared, %llu with skipping; %llu transactions, %llu merges, %llu reads of the store, %llu "
+           "damaged splits",
+           (unsigned long long)totals.compared, (unsigned long long)totals.skipping,
+           (unsigned long long)totals.transactions, (unsigned long long)totals.merges,
+           (unsigned long long)totals.store_reads, (unsigned long long)totals.damaged);
+}
+
+int main(int argc, char **argv) {
+    static const sim_program program = {"sim_search", 50, bugs, bug_set, run_seed, print_totals};
+    return sim_main(&program, argc, argv);
+}
