@@ -465,7 +465,7 @@ static int carry_out(cnk_replica *r, const chronik_raft_effects *effects) {
 
 static void tell_outcome(cnk_replica *r, const struct outcome *o) {
     const bool leads = o->role && o->role_is == CHRONIK_RAFT_ROLE_LEADER;
-    if (o->kept != UINT64_MAX && !CNK_REPLICA_BUG(TRUNCATES_LATE)) cnk_replica_truncated(r, o->kept);
+    if (o->kept != UINT64_MAX) cnk_replica_truncated(r, o->kept);
     if (r->peers) {
         if (o->commit > r->decided) r->decided = o->commit;
         if (o->ready) cnk_peers_confirmed(r->peers, o->ready_round, o->ready_index);
@@ -476,7 +476,6 @@ static void tell_outcome(cnk_replica *r, const struct outcome *o) {
     } else if (o->commit > 0) {
         cnk_replica_committed(r, o->commit);
     }
-    if (o->kept != UINT64_MAX && CNK_REPLICA_BUG(TRUNCATES_LATE)) cnk_replica_truncated(r, o->kept);
     if (leads) cnk_replica_elected(r);
 }
 

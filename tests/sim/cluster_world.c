@@ -173,8 +173,27 @@ static void end_tail(reader *r, const node *n) {
     r->busy = false;
 }
 
+static void note_copies(node *n) {
+    const cnk_partition *p;
+    size_t count = 0;
+    memset(n->copies, 0, sizeof n->copies);
+    for (size_t it = 0; count < LANES && (p = cnk_map_next(&shard_of(n)->partitions, &it)) != NULL;)
+        if (p->replica && p->replica->raft && !p->gone && cnk_wal_stream_state(p->replica->stream)->id != p->stream)
+            n->copies[count++] = p->stream;
+}
+
+static void check_copies(sim *t, const node *n) {
+    for (int i = 0; i < LANES && n->copies[i] && !n->rots; i++) {
+        const cnk_partition *p = cnk_shard_partition(shard_of(n), n->copies[i]);
+        if (!(p && p->replica) && !cnk_nodes_parked(n->broker, n->copies[i]))
+            violation(t, "node %d has forgotten its replica of stream %llu", n->index + 1,
+                      (unsigned long long)n->copies[i]);
+    }
+}
+
 void cluster_shut(sim *t, node *n, sim_crash how) {
     if (n->world == NULL) return;
+    if (n->broker) note_copies(n);
     for (int i = 0; i < LANES; i++) t->lanes[i].lost |= t->lanes[i].busy && t->lanes[i].at == n->index;
     for (int i = 0; i < TOPICS; i++) t->makers[i].lost |= t->makers[i].busy && t->makers[i].at == n->index;
     if (t->replaced.at == n->index) t->replaced.busy = false;
@@ -307,6 +326,7 @@ void cluster_boot(sim *t, node *n) {
         if (alive(n)) violation(t, "node %d does not start: %s", n->index + 1, err.text);
         return;
     }
+    check_copies(t, n);
     sim_world_on(n->world, 0, run_tier_start, n);
     trace(t, "node %d is up", n->index + 1);
 }

@@ -72,7 +72,8 @@ typedef struct node {
     bool knows;    /* the secret */
     bool proofs;   /* has written down that all prove who they are */
     uint64_t back_at, still_until, hung_until;
-    bool rots; /* bits of records flip on its disk */
+    uint64_t copies[LANES]; /* streams of replicas that began as copies, and took part when it stopped */
+    bool rots;              /* bits of records flip on its disk */
 } node;
 
 typedef struct lane {

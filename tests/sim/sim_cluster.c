@@ -6,6 +6,7 @@
  *
  * Clients make topics at any node, and write to whichever leads; what was not answered they send again, with the same sequence. Checked:
  *  - while it runs: no node finds its log damaged, and nobody is told that an acknowledged batch is missing;
+ *  - a copy that has taken part in its group outlives a crash;
  *  - when nothing is in the way: within a bounded time every topic is there, every partition has one leader, and every client is answered;
  *  - clients are answered while one node's disk hangs;
  *  - records that are damaged on one node's disk reach no reader, and its replicas are replaced;
@@ -245,6 +246,7 @@ static void lose_disk(sim *t, node *n) {
     sim_disk_free(n->disk);
     n->disk = sim_disk_new(below(t, UINT64_MAX), NULL);
     n->disks++;
+    memset(n->copies, 0, sizeof n->copies);
     n->back_at = UINT64_MAX;
     t->replaced.node = n->index;
     t->replaced.waits = t->replaced.done = true;
@@ -385,8 +387,9 @@ static void step(sim *t) {
         if (awake(t, n)) sim_world_run(n->world, STEP_US * SIM_MICROSECOND);
     }
     if (t->failed) return;
+    if (t->step % 2) clients(t); /* messages may come in the same turn of a loop as proposals */
     cluster_connections(t);
-    clients(t);
+    if (t->step % 2 == 0) clients(t);
     members(t);
     if (!t->calm) trouble(t);
 }
@@ -854,13 +857,13 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"commits-unsynced", .replica = CNK_REPLICA_BUG_COMMITS_UNSYNCED},
                                {"sleeps-on", .replica = CNK_REPLICA_BUG_SLEEPS_ON},
                                {"packs-uncommitted", .replica = CNK_REPLICA_BUG_PACKS_UNCOMMITTED},
-                               {"truncates-late", .replica = CNK_REPLICA_BUG_TRUNCATES_LATE},
                                {"all-wait", .replica = CNK_REPLICA_BUG_ALL_WAIT},
                                {"same-name", .replica = CNK_REPLICA_BUG_SAME_NAME},
                                {"copy-early", .replica = CNK_REPLICA_BUG_COPY_EARLY},
                                {"by-target", .broker = CNK_BROKER_BUG_BY_TARGET},
                                {"votes-at-once", .broker = CNK_BROKER_BUG_VOTES_AT_ONCE},
                                {"refounds", .broker = CNK_BROKER_BUG_REFOUNDS},
+                               {"tells-late", .replica = CNK_REPLICA_BUG_TELLS_LATE},
                                {NULL}};
 
 static void print_totals(void) {

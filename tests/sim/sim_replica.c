@@ -7,7 +7,7 @@
  * Now and then producers pause for so long that groups fall asleep; nodes that watch each other have to wake them.
  *
  * Producers write batches, and send again what was not answered, with the same sequence. Checked:
- *  - while it runs: what one node says is committed at an index, every other one says, too;
+ *  - while it runs: what one node says is committed at an index, every other one says, too; after a start it knows which members are committed;
  *  - when nothing is in the way: within a bounded time each group has one leader, and all have the same log, committed to its end; each
  *    acknowledged batch is at its offset, once, in order; and what the logs know of epochs and producers is the same, byte for byte.
  *  - in the end: all groups sleep; a node that dies meanwhile leads none of them for long, and the others sleep again without it.
@@ -92,6 +92,7 @@ typedef struct sim {
     uint32_t newest_term[GROUPS]; /* in which somebody has led */
     struct {
         uint32_t term, crc;
+        bool config;
     } * committed[GROUPS];  /* by index */
     int64_t *acked[GROUPS]; /* offsets, by sequence */
     /* for callbacks of a node's loop */
@@ -158,6 +159,7 @@ static void on_committed(void *arg, cnk_replica *r, uint64_t commit_index) {
         if (t->committed[g][i].term == 0) {
             t->committed[g][i].term = place.entry.term;
             t->committed[g][i].crc = place.crc;
+            t->committed[g][i].config = place.entry.kind == CNK_ENTRY_CONFIG;
         } else if (t->committed[g][i].term != place.entry.term || t->committed[g][i].crc != place.crc) {
             violation(t, "node %d, group %d: entry %llu is committed as another one", n->index, g,
                       (unsigned long long)i);
@@ -411,6 +413,19 @@ static void run_start(void *arg) {
     }
 }
 
+/* A truncation goes back to it. */
+static void check_committed_config(sim *t, const node *n, int g) {
+    uint8_t bytes[1024];
+    cnk_writer w;
+    uint64_t i = n->replicas[g]->commit_index;
+    if (i >= INDEX_MAX || t->committed[g][i].term == 0) return;
+    while (i > 1 && !t->committed[g][i].config) i--;
+    cnk_writer_fixed(&w, bytes, sizeof bytes);
+    cnk_replica_config_write(&w, cnk_members_of_commit(n->replicas[g]));
+    if (cnk_crc32c(0, bytes, w.len) != t->committed[g][i].crc)
+        violation(t, "node %d, group %d: it takes other members for committed", n->index, g);
+}
+
 static void boot(sim *t, node *n) {
     chronik_error err = CHRONIK_ERROR_INIT;
     sim_world_options so = SIM_WORLD_OPTIONS_INIT;
@@ -445,6 +460,8 @@ static void boot(sim *t, node *n) {
         const int g = (int)(cnk_wal_stream_state(s)->id - STREAM_FIRST);
         if (cnk_replica_recover(n->shard, s, &events, n, &err, &n->replicas[g]) != 0)
             violation(t, "node %d: group %d: %s", n->index, g, err.text);
+        else
+            check_committed_config(t, n, g);
     }
     if (t->failed) return;
     sim_world_on(n->world, 0, run_start, n);
@@ -512,6 +529,7 @@ static void members(sim *t) {
     t->at = n;
     t->group = g;
     sim_world_on(n->world, 0, run_configure, t);
+    if (chance(t, 1, 2)) sim_world_on(n->world, 0, run_checkpoint, n);
 }
 
 /* ---- what is done to them ------------------------------------------------------------------------------------------ */
@@ -764,8 +782,6 @@ static const sim_bug bugs[] = {{"says-unsynced", .replica = CNK_REPLICA_BUG_SAYS
                                {"leads-on", .replica = CNK_REPLICA_BUG_LEADS_ON},
                                {"sleeps-on", .replica = CNK_REPLICA_BUG_SLEEPS_ON},
                                {"saves-newest", .replica = CNK_REPLICA_BUG_SAVES_NEWEST},
-                               {"tells-late", .replica = CNK_REPLICA_BUG_TELLS_LATE},
-                               {"truncates-late", .replica = CNK_REPLICA_BUG_TRUNCATES_LATE},
                                {"unready", .replica = CNK_REPLICA_BUG_UNREADY},
                                {"epoch-over", .log = CNK_LOG_BUG_EPOCH_OVER},
                                {NULL}};
