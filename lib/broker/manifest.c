@@ -39,12 +39,24 @@ void cnk_manifest_id(const cnk_uuid *topic_id, char ret_text[2 * sizeof(cnk_uuid
     memcpy(ret_text + 1 + 2 * sizeof topic_id->bytes, "-", 2);
 }
 
+/* At least so many digits, and a dash. Returns where that is. */
+static char *put_decimal(char *at, int64_t number, int digits) {
+    char reversed[20];
+    int n = 0;
+    if (number < 0) return at + snprintf(at, 22, "%020lld-", (long long)number) - 1;
+    for (; number > 0 || n < digits; number /= 10) reversed[n++] = (char)('0' + number % 10);
+    while (n > 0) *at++ = reversed[--n];
+    *at = '-';
+    return at;
+}
+
 void cnk_manifest_key(const cnk_manifest_name *name, const cnk_segment *s, char ret_key[CNK_TIER_KEY_BYTES]) {
-    char id[2 * sizeof(cnk_uuid) + 3], nonce[17];
-    cnk_manifest_id(&name->topic_id, id);
-    put_hex(s->uid, 8, nonce);
-    snprintf(ret_key, CNK_TIER_KEY_BYTES, "%s%020lld-%020lld%s%u-%s.segment", name->place,
-             (long long)s->section.first_offset, (long long)(s->section.end_offset - 1), id, s->term, nonce);
+    char *at = put_decimal(stpcpy(ret_key, name->place), s->section.first_offset, 20);
+    at = put_decimal(at + 1, s->section.end_offset - 1, 20);
+    cnk_manifest_id(&name->topic_id, at);
+    at = put_decimal(at + strlen(at), s->term, 1) + 1;
+    put_hex(s->uid, 8, at);
+    memcpy(at + 16, ".segment", sizeof ".segment");
 }
 
 static int make(cnk_manifest **manifest, cnk_tier *tier, uint64_t group) {

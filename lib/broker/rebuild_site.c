@@ -6,8 +6,6 @@
 #include "base/error.h"
 #include "base/mem.h"
 
-#define FILE_BYTES (UINT64_C(16) << 20) /* of the log's new files: little is written there */
-
 /* ---- the machines ----------------------------------------------------------------------------------------------------- */
 
 static int on_apply(void *arg, cnk_replica *replica, uint64_t index, const uint8_t *command, size_t len) {
@@ -94,7 +92,7 @@ int cnk_site_open(cnk_site *site, const cnk_rebuild_options *o, const char *dir,
     snprintf(site->wal_dir, sizeof site->wal_dir, "%s/wal", dir);
     snprintf(site->pack_dir, sizeof site->pack_dir, "%s/packs", dir);
     wal.dir = site->wal_dir;
-    wal.file_bytes = FILE_BYTES;
+    wal.file_bytes = o->file_bytes;
     wal.seal_after_ms = 0;
     tier.dir = site->pack_dir;
     tier.objects = o->objects;

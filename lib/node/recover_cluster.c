@@ -14,6 +14,7 @@
 #include "io/event.h"
 #include "node/recover.h"
 
+#define FILE_BYTES (UINT64_C(16) << 20) /* little is written to the logs */
 #define LOOK_NS UINT64_C(500000)
 
 typedef struct rebuilding {
@@ -111,6 +112,7 @@ static int rebuild(rebuilding *b, cnk_backup_result *result, chronik_error *err)
                              .dir = r->path,
                              .sources = b->sources,
                              .source_count = b->count,
+                             .file_bytes = FILE_BYTES,
                              .self.node = named ? (int32_t)cnk_conf_int(r->conf, CNK_CONF_NODE_ID) : 1,
                              .recoveries = r->recoveries,
                              .now_ms = cnk_node_wall_ms()};

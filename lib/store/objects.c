@@ -1,7 +1,7 @@
 /* Objects as files that can be read. A path is a key.
  *
  * - Opening. A pack is opened by reading its end, and then the part before it. So the first read of a file fetches more than was
- *   asked for, and the file keeps it.
+ *   asked for, and the file keeps it. A longer index gets a window, which others may take at any time.
  * - Seeking. A read at a new place asks the store for exactly its bytes.
  * - Reading on. A store answers after a delay, but serves many requests at once. So a read that continues an earlier one goes through
  *   windows, and the next windows are fetched ahead. Their number doubles whenever the reader has to wait.
@@ -40,6 +40,7 @@ typedef struct window {
     int64_t got; /* or an error */
     chronik_error error;
     bool reading;         /* it is not filled yet */
+    bool index;           /* see index_find */
     bool ahead, begun;    /* a job has it, which may still wait for its turn */
     bool entered, passed; /* a reader has come to it; to its end */
     uint32_t depth;       /* windows that its reader wants ahead */
@@ -86,6 +87,15 @@ static window *window_find(const cnk_objects *o, const char *key, uint64_t pos) 
     CNK_LIST_EACH (node, &o->windows) {
         window *w = CNK_CONTAINER(node, window, node);
         if (w->pos == pos && strcmp(w->key, key) == 0) return w;
+    }
+    return NULL;
+}
+
+/* The window of a long index begins anywhere, and reaches to the object's end. */
+static window *index_find(const cnk_objects *o, const char *key, uint64_t pos) {
+    CNK_LIST_EACH (node, &o->windows) {
+        window *w = CNK_CONTAINER(node, window, node);
+        if (w->index && w->pos <= pos && strcmp(w->key, key) == 0) return w;
     }
     return NULL;
 }
@@ -172,9 +182,10 @@ static void window_enter(cnk_objects *o, object *f, window *w) {
 /* Takes the mutex. The filled window with this reader in it, or NULL. An opening uses a window only if that has all of the read. */
 static window *window_get(cnk_objects *o, object *f, uint64_t pos, size_t len) {
     const uint64_t from = pos - pos % WINDOW_BYTES;
-    if (!o->windows_wanted || (!f->end && pos + len > from + WINDOW_BYTES)) return NULL;
+    if (!o->windows_wanted) return NULL;
     CNK_ASSERT(pthread_mutex_lock(&o->mutex) == 0);
-    window *w = window_find(o, f->key, from);
+    window *w = index_find(o, f->key, pos);
+    if (!w && (f->end || pos + len <= from + WINDOW_BYTES)) w = window_find(o, f->key, from);
     const bool worth = pos - from < WINDOW_BYTES / 3; /* else much of the window is read already */
     if (!w && f->end && worth && continues(o, f, pos)) w = window_new(o, f->key, from, AHEAD_MIN);
     if (w) {
@@ -183,7 +194,7 @@ static window *window_get(cnk_objects *o, object *f, uint64_t pos, size_t len) {
         w->passed |= pos + len >= from + WINDOW_BYTES;
         cnk_list_remove(&w->node);
         cnk_list_push_front(&o->windows, &w->node);
-        if (!w->entered && (f->end || from == 0)) window_enter(o, f, w);
+        if (!w->entered && !w->index && (f->end || from == 0)) window_enter(o, f, w);
         window_fill(o, w);
         while (w->reading) pthread_cond_wait(&o->changed, &o->mutex);
     } else {
@@ -243,6 +254,17 @@ void cnk_objects_fetch(const chronik_io *objects, const char *key, uint64_t byte
     cnk_objects *o = objects->disk;
     CNK_ASSERT(pthread_mutex_lock(&o->mutex) == 0);
     read_ahead(o, key, 0, bytes, ahead);
+    pthread_mutex_unlock(&o->mutex);
+}
+
+void cnk_objects_index(const chronik_io *objects, const char *key, uint64_t pos, uint64_t bytes) {
+    cnk_objects *o = objects->disk;
+    if (!o->store || !o->windows_wanted || pos + END_BYTES >= bytes) return;
+    if (bytes - pos > WINDOW_BYTES) pos = bytes - WINDOW_BYTES;
+    CNK_ASSERT(pthread_mutex_lock(&o->mutex) == 0);
+    const bool there = window_find(o, key, pos) || window_find(o, key, pos - pos % WINDOW_BYTES);
+    window *w = there ? NULL : window_new(o, key, pos, 0);
+    if (w) w->index = w->passed = true; /* its first reader fills it */
     pthread_mutex_unlock(&o->mutex);
 }
 

@@ -82,6 +82,9 @@ cnk_objects_ahead cnk_objects_beyond(const chronik_io *objects, chronik_file *fi
 /* Starts it in an object of this length, and leaves the rest in *ahead. */
 void cnk_objects_fetch(const chronik_io *objects, const char *key, uint64_t bytes, cnk_objects_ahead *ahead);
 
+/* The object is about to be opened, and has its index from `pos` to its end: one request gets it, up to 4 MiB. */
+void cnk_objects_index(const chronik_io *objects, const char *key, uint64_t pos, uint64_t bytes);
+
 /* As chronik_store_check, of any store. `nonce` makes the names of its objects unique. */
 int cnk_store_check(const cnk_store *store, uint64_t nonce, void (*line)(void *arg, const char *text), void *arg,
                     chronik_error *err);

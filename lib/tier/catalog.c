@@ -14,6 +14,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "store/store.h"
 #include "tier/internal.h"
 
 #define ROWS_OVERHEAD 64u
@@ -376,6 +377,9 @@ int cnk_tier_pack_load(cnk_tier *t, cnk_pack *pack, chronik_error *err) {
     cnk_pack *opened = NULL;
     if (pack_is_open(t, pack)) return 0;
     const bool far = pack->io != t->io;
+    const cnk_pack_section *s = pack->sections; /* a segment has one, and its rows behind that */
+    const uint64_t rows = far ? s->pos + s->control_bytes + s->data_bytes : 0;
+    if (far) cnk_objects_index(pack->io, pack->path, rows - rows % CNK_PACK_ALIGN, pack->file_bytes);
     int rc = cnk_pack_open_long(pack->io, pack->path, far ? pack->file_bytes : 0, &why, &opened);
     if (rc && pack_is_open(t, pack)) return 0; /* by whoever has deleted it since then */
     if (rc == 0) {

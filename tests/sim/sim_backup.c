@@ -1,5 +1,5 @@
 /* Proves copies of the data directory by simulation. A node with an object store takes records, and crashes, while its directory is copied; now and
- * then the disk is lost, and another one is made from the newest copy, also in several attempts. Then:
+ * then the disk is lost, and another one is made from the newest copy, also in several attempts, or rebuilt as a cluster's is. Then:
  *
  *   - every record that was acknowledged before a copy began that came to its end is there, at its offset;
  *   - what follows is what was there, without a gap but the one that a recovery leaves;
@@ -18,6 +18,7 @@
 #include "backup/backup.h"
 #include "base/mem.h"
 #include "broker/internal.h"
+#include "broker/rebuild.h"
 #include "codec/codec.h"
 #include "record/record.h"
 #include "sim/node_sim.h"
@@ -73,7 +74,7 @@ typedef struct sim {
 } sim;
 
 static sim *the_sim;
-static struct { uint64_t acked, copies, recoveries, failed_recoveries, lost_records, kept_records; } totals;
+static struct { uint64_t acked, copies, recoveries, rebuilds, failed_recoveries, lost_records, kept_records; } totals;
 
 #define violation(t, ...) sim_node_wrong(&(t)->node, __VA_ARGS__)
 #define say(t, ...) sim_node_say(&(t)->node, __VA_ARGS__)
@@ -365,8 +366,47 @@ static bool check(sim *t) {
 
 /* ---- worlds ----------------------------------------------------------------------------------------------------------- */
 
+static void wait_for(void *arg, bool (*is_over)(void *what), void *what) {
+    sim *t = arg;
+    if (!sim_world_run_until(t->node.world, is_over, what, 1000 * SIM_SECOND)) abort();
+}
+
+static void on_line(void *arg, const char *text) {
+    if (!strstr(text, "aborted")) violation((sim *)arg, "the rebuild says: %s", text);
+}
+
+/* As the copies of a cluster are, of which this is the only one. */
+static int rebuild(sim *t, const cnk_store *store, const cnk_backup_copy *copy, uint32_t recoveries,
+                   chronik_error *err) {
+    static const char *const sources[] = {"copy"};
+    const chronik_io *io = sim_world_io(t->node.world);
+    cnk_backup_result result;
+    cnk_objects *objects = NULL;
+    cnk_uuid cluster_id;
+    int rc = io->disk_ops->mkdir(io->disk, sources[0], err);
+    if (!rc) rc = cnk_backup_restore(io, sources[0], store->ops, store->self, copy, err, &result);
+    if (!rc) rc = cnk_objects_new(io, store, false, &objects);
+    if (rc) return rc;
+    const cnk_rebuild_options o = {.io = io,
+                                   .objects = cnk_objects_io(objects),
+                                   .loop = sim_world_loop(t->node.world, 0),
+                                   .wait = wait_for,
+                                   .line = on_line,
+                                   .arg = t,
+                                   .dir = ".",
+                                   .sources = sources,
+                                   .source_count = 1,
+                                   .file_bytes = t->node.wal_options.file_bytes,
+                                   .self = {t->node.options.node_id, t->node.options.directory_id},
+                                   .recoveries = recoveries};
+    rc = cnk_rebuild(&o, err, &cluster_id);
+    cnk_objects_free(objects);
+    totals.rebuilds++;
+    return rc;
+}
+
 /* A new disk, from the newest copy. False: it has to be tried again. */
-static bool recover(sim *t) {
+static bool recover(sim *t, bool rebuilds) {
     sim_store_door door = {t->node.store, t->node.world, &t->node.faulty};
     const cnk_store store = sim_store_of(&door);
     cnk_backup_copies copies = {0};
@@ -376,11 +416,14 @@ static bool recover(sim *t) {
     int rc = cnk_backup_find(store.ops, store.self, &copies, &err);
     if (!rc) rc = cnk_backup_supersede(store.ops, store.self, copies.at, copies.count, &err, &recoveries);
     if (!rc) rc = cnk_backup_find(store.ops, store.self, &copies, &err);
-    if (!rc) rc = cnk_backup_restore(sim_world_io(t->node.world), ".", store.ops, store.self, copies.at, &err, &result);
+    if (!rc)
+        rc = rebuilds ? rebuild(t, &store, copies.at, recoveries, &err)
+                      : cnk_backup_restore(sim_world_io(t->node.world), ".", store.ops, store.self, copies.at, &err,
+                                           &result);
     if (rc && !dead(t) && !t->node.faulty) violation(t, "it cannot be recovered: %s", err.text);
     totals.recoveries += rc == 0;
     totals.failed_recoveries += rc != 0;
-    if (!rc) say(t, "recovered from %s: %llu files", copies.at->key, (unsigned long long)result.files);
+    if (!rc) say(t, "recovered from %s", copies.at->key);
     if (!rc) t->node.options.recoveries = recoveries;
     cnk_free(copies.at);
     return rc == 0;
@@ -458,11 +501,17 @@ static void life(sim *t, bool last) {
     sim_node_boot(&t->node);
     t->copy_ms = 0;
     for (int p = 0; p < PARTITIONS; p++) t->logs[p].copying = t->logs[p].copied;
-    if (!last && chance(t, 1, 4)) sim_world_crash_in(t->node.world, 1 + below(t, 200));
-    if (!last && chance(t, 1, 4)) t->node.faulty = true; /* the store's answers fail, too */
-    if (t->lost && recover(t)) {
+    const bool rebuilds =
+        t->lost && !last && chance(t, 1, 4); /* a crash in it would only leave garbage; one follows it */
+    if (!last && !rebuilds && chance(t, 1, 4)) sim_world_crash_in(t->node.world, 1 + below(t, 200));
+    if (!last && !rebuilds && chance(t, 1, 4)) t->node.faulty = true; /* the store's answers fail, too */
+    if (t->lost && recover(t, rebuilds)) {
         t->lost = false;
         t->recovered = true;
+    }
+    if (rebuilds) {
+        end_life(t);
+        return;
     }
     if (!t->lost) write_identity(t);
     if (!t->lost && sim_node_open(&t->node)) {
@@ -521,10 +570,11 @@ static void bug_set(size_t bug) {
 }
 
 static void print_totals(void) {
-    printf("%llu records acknowledged, %llu copies, %llu recoveries and %llu that failed, with %llu records; %llu lost",
+    printf("%llu records acknowledged, %llu copies, %llu recoveries (%llu rebuilt) and %llu that failed, with %llu "
+           "records; %llu lost",
            (unsigned long long)totals.acked, (unsigned long long)totals.copies, (unsigned long long)totals.recoveries,
-           (unsigned long long)totals.failed_recoveries, (unsigned long long)totals.kept_records,
-           (unsigned long long)totals.lost_records);
+           (unsigned long long)totals.rebuilds, (unsigned long long)totals.failed_recoveries,
+           (unsigned long long)totals.kept_records, (unsigned long long)totals.lost_records);
 }
 
 int main(int argc, char **argv) {

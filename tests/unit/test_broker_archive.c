@@ -122,6 +122,17 @@ static size_t objects(void) { return sim_store_count(w.store, "segments/t/0/"); 
 
 /* ---- tests -------------------------------------------------------------------------------------------------------- */
 
+/* Objects are found by it, so it never changes. */
+START_TEST(a_segment_has_its_key) {
+    const cnk_manifest_name name = {"segments/t/7/", {{0xab, [15] = 1}}};
+    const cnk_segment s = {.term = 30, .uid = {1, 2, 3, 4, 5, 6, 7, 0xf8}, .section.end_offset = INT64_MAX};
+    char key[CNK_TIER_KEY_BYTES];
+    cnk_manifest_key(&name, &s, key);
+    ck_assert_str_eq(key, "segments/t/7/00000000000000000000-09223372036854775806.ab000000000000000000000000000001-30-"
+                          "01020304050607f8.segment");
+}
+END_TEST
+
 /* What the store has leaves the disk, and is read from there, over all kinds of ends. */
 START_TEST(records_are_read_from_the_store) {
     make();
@@ -358,6 +369,7 @@ int main(void) {
     TCase *tc = tcase_create("archive");
     tcase_add_checked_fixture(tc, setup, teardown);
     tcase_set_timeout(tc, 0);
+    tcase_add_test(tc, a_segment_has_its_key);
     tcase_add_test(tc, records_are_read_from_the_store);
     tcase_add_test(tc, the_places_have_offsets);
     tcase_add_loop_test(tc, deleted_records_leave_the_store, 0, 2);

@@ -22,7 +22,8 @@ static int64_t get(void *self, const char *key, uint64_t pos, void *buf, size_t 
     if (ret_length) *ret_length = LENGTH;
     requests++;
     moved += len;
-    ck_assert_uint_le(pos + len, LENGTH);
+    ck_assert_uint_lt(pos, LENGTH);
+    if (len > LENGTH - pos) len = LENGTH - pos;
     for (size_t at = 0; at < len; at += 4096) memset((char *)buf + at, byte_at(key[0], pos + at), 4096);
     return failure ? failure : (int64_t)len;
 }
@@ -77,6 +78,18 @@ START_TEST(a_seek_takes_two_requests) {
 }
 END_TEST
 
+START_TEST(a_long_index_takes_no_further_request) {
+    const uint64_t index = LENGTH - 3 * MIB + 4096;
+    cnk_objects_index(io, "a", index, LENGTH);
+    chronik_file *file = open_object('a');
+    read_at(file, 'a', index + MIB, 65536);
+    read_at(file, 'a', index - MIB, 4096);
+    run_jobs();
+    ck_assert_int_eq(requests, 2);
+    io->disk_ops->close(io->disk, file);
+}
+END_TEST
+
 START_TEST(a_reader_finds_its_data_fetched_also_in_the_next_object) {
     int waits = 0;
     for (char key = 'a'; key <= 'e'; key++) {
@@ -124,6 +137,7 @@ int main(void) {
     tcase_add_checked_fixture(tc, setup, teardown);
     tcase_set_timeout(tc, 120);
     tcase_add_test(tc, a_seek_takes_two_requests);
+    tcase_add_test(tc, a_long_index_takes_no_further_request);
     tcase_add_test(tc, a_reader_finds_its_data_fetched_also_in_the_next_object);
     tcase_add_test(tc, many_readers_do_not_push_each_other_out);
     tcase_add_loop_test(tc, a_reader_does_not_depend_on_jobs, 0, 2);
