@@ -1,9 +1,10 @@
 /* Connections between the nodes of a cluster: sockets for cluster/link.c. This node opens two to each other one and sends on them alone; what others
  * have opened it reads. All of them are shard 0's.
  *
- *     dial ─ a job connects ─► open ─ broken ─► dial again, at once and then every REDIAL_MS
+ *     dial ─ a job connects ─► open ─ broken ─► dial again: at once, then after pauses that double up to REDIAL_MS
  *
- * A node that refuses a connection has no process any more: its partitions are to get other leaders at once.
+ * A node that refuses a connection has no process any more: its partitions are to get other leaders at once. A dying process may still take
+ * the first new connection, so the second try comes soon.
  *
  * With TLS (secure.c) a connection is the same, with another io and another loop beneath its socket. Who dials chooses; who accepts sees it from the
  * first bytes. */
@@ -14,6 +15,7 @@
 #include "node/arrival.h"
 
 enum {
+    REDIAL_FIRST_MS = 5,
     REDIAL_MS = 200,
     CONNECT_MS = 1000,
     TURN_BYTES = 4 << 20,
@@ -41,8 +43,9 @@ typedef struct dial {
     char host[256];
     uint16_t port;
     chronik_timer *timer;
-    peer_conn *conn; /* NULL: there is none */
-    bool busy;       /* the job is under way */
+    peer_conn *conn;   /* NULL: there is none */
+    bool busy;         /* the job is under way */
+    uint32_t pause_ms; /* before the next try */
     int code, fd;
 } dial;
 
@@ -57,8 +60,10 @@ struct node_peers {
     dial dials[(CNK_CONF_PEERS_MAX - 1) * CNK_LINK_CLASSES];
 };
 
-static void redial(dial *d, uint64_t ms) {
+static void redial(dial *d) {
     const chronik_loop *loop = d->peers->node->shards[0].loop;
+    const uint32_t ms = d->pause_ms;
+    d->pause_ms = ms == 0 ? REDIAL_FIRST_MS : ms * 2 < REDIAL_MS ? ms * 2 : REDIAL_MS;
     if (!d->peers->quiet)
         loop->ops->timer_set(loop->self, d->timer, loop->ops->now_ns(loop->self) + ms * UINT64_C(1000000));
 }
@@ -76,7 +81,8 @@ static void conn_close(peer_conn *c) {
     cnk_free(c);
     if (d) {
         d->conn = NULL;
-        redial(d, soon ? REDIAL_MS : 0);
+        if (!soon) d->pause_ms = 0;
+        redial(d);
     }
 }
 
@@ -255,7 +261,7 @@ static void dial_done(chronik_job *job) {
         d->conn = conn_new(p, d, d->fd);
     else if (d->code == CHRONIK_ECLOSED && !p->closing)
         cnk_cluster_refused(p->cluster, d->node);
-    if (d->conn == NULL) redial(d, REDIAL_MS);
+    if (d->conn == NULL) redial(d);
 }
 
 static void dial_now(void *arg) {
@@ -280,7 +286,7 @@ static int dial_node(node_peers *p, int32_t id, const char *host, uint16_t wal, 
         const int rc = loop->ops->timer_new(loop->self, dial_now, d, &d->timer);
         if (rc) return rc;
         p->dial_count++;
-        redial(d, 0);
+        redial(d);
     }
     return 0;
 }
