@@ -60,14 +60,14 @@ typedef struct chronik_store_ops {
 CHRONIK_API int chronik_store_check(const chronik_config *config, const char *url,
                                     void (*line)(void *arg, const char *text), void *arg, chronik_error *err);
 
-/* Looks for copies of data directories in a store (url as above), and tells of the newest one, in lines. A node that is started with
- * recover.from and an empty data directory begins with that one. verify: reads all of it, and checks that it is whole. 0; ENOTFOUND: there is
+/* Looks for copies of data directories in a store (url as above), and tells of each directory's newest one, in lines. A node that is
+ * started with recover.from and an empty data directory begins with these. verify: reads them, and checks that they are whole. 0; ENOTFOUND: there is
  * none; ECORRUPT: it is damaged, and the error says where. Else as above. */
 CHRONIK_API int chronik_store_backup(const chronik_config *config, const char *url, int verify,
                                      void (*line)(void *arg, const char *text), void *arg, chronik_error *err);
 
-/* Makes the configuration's data directory from the newest copy, as recover.from does, but starts no node. The node that made the copy
- * stops storing anything. 0; EEXIST: the directory has data; EBUSY: a node uses it. Else as above. */
+/* Makes the configuration's data directory from the newest copy, or a cluster's copies, as recover.from does, but starts no node. The
+ * nodes that made them stop storing anything. 0; EEXIST: the directory has data; EBUSY: a node uses it. Else as above. */
 CHRONIK_API int chronik_store_restore(const chronik_config *config, const char *url,
                                       void (*line)(void *arg, const char *text), void *arg, chronik_error *err);
 
