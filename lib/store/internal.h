@@ -210,7 +210,7 @@ uint32_t cnk_verdict_pause(uint32_t tries, uint32_t min_ms, uint32_t max_ms, uin
 /* ---- pace.c ---- */
 
 #define CNK_PACE_UPLOADS 4u /* at once, under a rate */
-/* Wraps the store, which is closed after a failure. ENOMEM */
+/* Wraps the store. ENOMEM: it is as it was. */
 int cnk_pace(cnk_store *store, const cnk_store_options *options, chronik_error *err);
 /* The same bytes, for a pass that sends nothing. */
 const chronik_store_body *cnk_pace_unpaced(const chronik_store_body *body);

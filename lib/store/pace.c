@@ -104,7 +104,7 @@ static int paced_remove(void *self, const char *key, chronik_error *err) {
 
 static void paced_free(void *self) {
     paced *p = self;
-    cnk_store_close(&p->inner);
+    p->inner.free(p->inner.self);
     pthread_mutex_destroy(&p->mutex);
     cnk_free(p);
 }
@@ -112,10 +112,7 @@ static void paced_free(void *self) {
 int cnk_pace(cnk_store *store, const cnk_store_options *options, chronik_error *err) {
     static const chronik_store_ops ops = {sizeof ops, paced_put, paced_get, paced_list, paced_remove};
     paced *p = cnk_calloc(1, sizeof *p);
-    if (!p) {
-        cnk_store_close(store);
-        return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
-    }
+    if (!p) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     *p = (paced){.inner = *store, .bytes_per_s = options->upload_bytes_per_s, .given_up = options->given_up};
     cnk_list_init(&p->waiting);
     CNK_ASSERT(pthread_mutex_init(&p->mutex, NULL) == 0);

@@ -108,8 +108,10 @@ static int open_named(const char *url, const cnk_store_options *options, chronik
 }
 
 int cnk_store_open(const char *url, const cnk_store_options *options, chronik_error *err, cnk_store *ret_store) {
-    const int rc = open_named(url, options, err, ret_store);
-    return rc || options->upload_bytes_per_s == 0 ? rc : cnk_pace(ret_store, options, err);
+    int rc = open_named(url, options, err, ret_store);
+    if (!rc && options->upload_bytes_per_s > 0 && (rc = cnk_pace(ret_store, options, err)) != 0)
+        cnk_store_close(ret_store);
+    return rc;
 }
 
 void cnk_store_close(cnk_store *store) {
