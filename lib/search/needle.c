@@ -178,18 +178,26 @@ static bool is_at(const search_needle *n, const uint8_t *p) {
     return true;
 }
 
+/* Of the ROUND places from p on whose byte in `may` is set. NULL: it is at none. */
+static const uint8_t *first_of(const search_needle *n, const uint8_t *p, const uint8_t *may) {
+    for (int i = 0; i < ROUND; i += 8)
+        for (uint64_t left = cnk_load_le64(may + i) & UINT64_C(0x0101010101010101); left; left &= left - 1) {
+            const uint8_t *at = p + i + __builtin_ctzll(left) / 8;
+            if (is_at(n, at)) return at;
+        }
+    return NULL;
+}
+
 static const uint8_t *find(const search_needle *n, const uint8_t *p, const uint8_t *end) {
     const block want_a = all_of(n->want[n->a]), mask_a = all_of(n->mask[n->a]);
     const block want_b = all_of(n->want[n->b]), mask_b = all_of(n->mask[n->b]);
-    const uint8_t a = n->want[n->a], a_mask = n->mask[n->a];
     while ((size_t)(end - p) >= ROUND + NEEDLE_BYTES_MAX) {
-        block found = {0};
+        block found[ROUND / BLOCK], any = {0};
         for (int i = 0; i < ROUND; i += BLOCK)
-            found |=
+            any |= found[i / BLOCK] =
                 (block)((load(p + i + n->a) & mask_a) == want_a) & (block)((load(p + i + n->b) & mask_b) == want_b);
-        if (any_in(found))
-            for (int i = 0; i < ROUND; i++)
-                if ((p[i + n->a] & a_mask) == a && is_at(n, p + i)) return p + i;
+        const uint8_t *at = any_in(any) ? first_of(n, p, (const uint8_t *)found) : NULL;
+        if (at) return at;
         p += ROUND;
     }
     for (; (size_t)(end - p) >= n->len; p++)

@@ -18,6 +18,7 @@ enum {
     RECORD_TERMS_MAX = 16384, /* of a record with more no words are kept */
     PIECES_BYTES_MAX = 65536, /* likewise, of bytes that are no text */
     BLOCK_BYTES = 4096,
+    PENDING_MAX = 64,         /* terms whose slots are on their way into the cache */
     ENCODED_AT_A_TIME = 8192, /* terms */
     /* Each term with its length and its count; each posting with its impact. A block is full, or ends before one that is. */
     LISTS_MAX = TERMS_MAX * (1 + TERM_BYTES + 2) + POSTINGS_MAX * 3,
@@ -51,6 +52,8 @@ struct cnk_run {
     /* the record at hand */
     bool too_much;
     uint32_t length, length_before_json, record_terms;
+    uint32_t pending_count;
+    search_term pending[PENDING_MAX];
     uint32_t touched[RECORD_TERMS_MAX]; /* its postings */
     uint8_t times[POSTINGS_MAX];        /* by posting; 0 between two records */
     /* finishing */
@@ -73,8 +76,13 @@ struct cnk_run {
 
 /* ---- records in ----------------------------------------------------------------------------------------------------- */
 
+static uint64_t home_of(search_term term) {
+    const uint64_t mixed = term.head ^ term.head >> 32 ^ (uint64_t)term.tail << 13;
+    return mixed * UINT64_C(0x9e3779b97f4a7c15) >> 46;
+}
+
 static void post(cnk_run *r, search_term term) {
-    uint64_t at = (term.head ^ ((uint64_t)term.tail << 29)) * UINT64_C(0x9e3779b97f4a7c15) >> 46;
+    uint64_t at = home_of(term);
     while (r->slots[at].last && (r->slots[at].head != term.head || r->slots[at].tail != term.tail))
         at = (at + 1) % SLOTS;
     slot *s = &r->slots[at];
@@ -89,9 +97,20 @@ static void post(cnk_run *r, search_term term) {
     if (*times < UINT8_MAX) ++*times;
 }
 
+static void post_pending(cnk_run *r) {
+    for (uint32_t i = 0; i < r->pending_count; i++) post(r, r->pending[i]);
+    r->pending_count = 0;
+}
+
+static void put_term(cnk_run *r, search_term term) {
+    __builtin_prefetch(&r->slots[home_of(term)], 1);
+    r->pending[r->pending_count++] = term;
+    if (r->pending_count == PENDING_MAX) post_pending(r);
+}
+
 static void put_word(cnk_run *r, cnk_text word) {
     uint8_t bytes[TERM_BYTES] = {0}, all = 0;
-    if (r->record_terms >= RECORD_TERMS_MAX) {
+    if (r->record_terms + r->pending_count >= RECORD_TERMS_MAX) {
         r->too_much = true;
         return;
     }
@@ -101,11 +120,11 @@ static void put_word(cnk_run *r, cnk_text word) {
         all |= c;
     }
     if (word.len <= TERM_BYTES && all < 0x80) {
-        post(r, cnk_term_load(bytes));
+        put_term(r, cnk_term_load(bytes));
         return;
     }
     uint8_t *folded = r->matcher.folded.p; /* a record's length, at least */
-    post(r, cnk_term_of(folded, cnk_text_fold(word, folded)));
+    put_term(r, cnk_term_of(folded, cnk_text_fold(word, folded)));
 }
 
 /* A piece has but two words that what it is a piece of has not: those at its ends. */
@@ -141,6 +160,7 @@ static void on_json(search_walk *w, bool begins) {
 
 static void record_end(cnk_run *r) {
     const uint32_t length_class = cnk_length_class(r->length);
+    post_pending(r);
     for (uint32_t i = 0; i < r->record_terms; i++) {
         posting *p = &r->posted[r->touched[i]];
         const uint8_t impact = cnk_impact_of(r->times[r->touched[i]], length_class);

@@ -163,6 +163,10 @@ size_t cnk_text_fold(cnk_text text, uint8_t *to) {
     const uint8_t *p = (const uint8_t *)text.p, *end = p + text.len;
     uint8_t *out = to;
     while (p < end) {
+        if (*p < 0x80) {
+            *out++ = (uint8_t)lower(*p++);
+            continue;
+        }
         const uint8_t *here = p;
         const int32_t c = cnk_utf8_next(&p, end);
         if (c < 0)
