@@ -11,38 +11,7 @@
 
 #include "base/mem.h"
 
-#ifdef CNK_TEST_HOOKS
-uint64_t cnk_index_tail_bytes = UINT64_C(4) << 20, cnk_index_run_bytes = CNK_RUN_TEXT_MAX, cnk_index_look_ms = 1000;
-unsigned cnk_index_lane = CHRONIK_LANE_IDLE;
-#endif
-
-const cnk_context cnk_index_context = {
-    .principal = {"User:ANONYMOUS", 14}, .listener = {"INDEX", 5}, .client_id = {"", 0}};
-
-/* ---- steps ------------------------------------------------------------------------------------------------------------ */
-
-void cnk_index_then(node_index *x, void (*step)(node_index *x)) {
-    x->then = step;
-    if (x->going) return;
-    x->going = true;
-    while (x->then) {
-        void (*now)(node_index *) = x->then;
-        x->then = NULL;
-        now(x);
-    }
-    x->going = false;
-}
-
-static void job_done(chronik_job *job) {
-    node_index *x = CNK_CONTAINER(job, node_index, job);
-    cnk_index_then(x, x->after);
-}
-
-void cnk_index_job(node_index *x, unsigned lane, int64_t (*step)(chronik_job *job), void (*then)(node_index *x)) {
-    x->after = then;
-    x->job = (chronik_job){.loop = cnk_index_loop(x), .step = step, .done = job_done};
-    x->node->io->jobs_ops->submit(x->node->io->jobs, lane, &x->job);
-}
+static void next_turn(node_index *x);
 
 /* ---- partitions --------------------------------------------------------------------------------------------------------- */
 
@@ -182,7 +151,7 @@ static void look(void *arg) {
     if (!x->working && (!cnk_list_empty(&x->due) || !cnk_list_empty(&x->dead) || !x->found)) {
         x->working = true;
         atomic_fetch_add(&x->node->calls_open, 1); /* a stop waits for it */
-        cnk_index_then(x, cnk_index_next);
+        cnk_index_then(x, next_turn);
     }
 }
 
@@ -216,17 +185,17 @@ static void found_read(node_index *x) {
         else
             cnk_list_push_back(&x->dead, &split->link);
     }
-    cnk_index_then(x, cnk_index_next);
+    cnk_index_then(x, next_turn);
 }
 
-void cnk_index_next(node_index *x) {
+static void next_turn(node_index *x) {
     x->now = NULL;
     if (atomic_load(&x->stopped)) {
         rest(x);
     } else if (!x->found) {
         cnk_index_read_found(x, found_read);
     } else if (!cnk_list_empty(&x->dead)) {
-        cnk_index_delete_dead(x, cnk_index_next);
+        cnk_index_delete_dead(x, next_turn);
     } else if (!cnk_list_empty(&x->due)) {
         x->now = CNK_CONTAINER(cnk_list_pop_front(&x->due), index_part, link);
         cnk_index_part(x);
@@ -244,6 +213,7 @@ int cnk_node_index_open(chronik_node *node) {
     if (!x) return CHRONIK_ENOMEM;
     node->index = x;
     x->node = node;
+    x->turn_over = next_turn;
     x->look_ms = cnk_index_look_ms;
     if (cnk_conf_int(node->conf, CNK_CONF_JOBS) != 0) x->pause_ns = (int64_t)cnk_index_look_ms * 100000;
     x->bytes_max = (uint64_t)cnk_conf_int(node->conf, CNK_CONF_INDEX_BYTES);

@@ -121,7 +121,8 @@ struct node_index {
     int64_t pause_ns; /* between two steps of the lane IDLE: jobs=inline has no processor but the loop's */
     atomic_bool stopped;
     void (*then)(node_index *x);
-    void (*after)(node_index *x); /* the job */
+    void (*after)(node_index *x);                             /* the job */
+    void (*turn)(node_index *x), (*turn_over)(node_index *x); /* steps: the turn goes on; the next one begins */
     bool going;
     /* the partition at hand */
     index_part *now;
@@ -153,23 +154,22 @@ struct node_index {
     cnk_counter text, merges, damaged, store_failures, store_reads, store_read_bytes;
 };
 
-/* ---- index.c -------------------------------------------------------------------------------------------------------- */
+/* ---- index_step.c -------------------------------------------------------------------------------------------------------- */
 
 extern const cnk_context cnk_index_context;
 static inline const chronik_loop *cnk_index_loop(const node_index *x) { return x->node->shards[0].loop; }
 /* The next step, also from inside of the one before. */
 void cnk_index_then(node_index *x, void (*step)(node_index *x));
 void cnk_index_job(node_index *x, unsigned lane, int64_t (*step)(chronik_job *job), void (*then)(node_index *x));
-void cnk_index_next(node_index *x);                          /* a step: what is to be done now */
-void cnk_index_damaged(node_index *x, const index_key *key); /* a search has found that */
-
-/* ---- index_turn.c --------------------------------------------------------------------------------------------------- */
-
-void cnk_index_part(node_index *x);                 /* a step: the turn of x->now begins */
-void cnk_index_turn(node_index *x);                 /* a step: it goes on */
+void cnk_index_go_on(node_index *x);                /* with the turn */
 void cnk_index_part_end(node_index *x, bool again); /* again: it has another, after the others */
 void cnk_index_part_failed(node_index *x);          /* it has another at the next look */
 void cnk_index_written(node_index *x);              /* ends the turn: x->split has its file, unless x->error */
+
+/* ---- index.c, index_turn.c ------------------------------------------------------------------------------------------ */
+
+void cnk_index_damaged(node_index *x, const index_key *key); /* a search has found that */
+void cnk_index_part(node_index *x);                          /* a step: the turn of x->now begins */
 
 /* ---- index_part.c --------------------------------------------------------------------------------------------------- */
 
@@ -189,6 +189,7 @@ bool cnk_index_upload(node_index *x);
 
 index_split *cnk_index_object_of(const index_split *split,
                                  const char *key); /* a copy without a file; NULL: no memory */
+bool cnk_index_places_equal(const cnk_split_place *a, const cnk_split_place *b);
 void cnk_index_split_free(index_split *split);
 void cnk_index_splits_free(cnk_list *list);
 void cnk_index_found(index_part *part, index_split *split);           /* into part->found */
@@ -211,7 +212,6 @@ void cnk_index_write(node_index *x, void (*then)(node_index *x)); /* x->made, as
 void cnk_index_delete_dead(node_index *x, void (*then)(node_index *x));
 
 /* The rest is for jobs. */
-bool cnk_index_places_equal(const cnk_split_place *a, const cnk_split_place *b);
 int cnk_index_directory(const index_split *split, const uint8_t *tail, cnk_split *ret_directory); /* borrows `tail` */
 int cnk_index_reader_open(const node_index *x, const index_split *split, index_reader *reader);   /* zeroed before */
 int cnk_index_read(void *reader, uint64_t pos, void *to, size_t len);

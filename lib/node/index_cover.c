@@ -5,6 +5,11 @@
 
 #include "base/mem.h"
 
+#ifdef CNK_TEST_HOOKS
+uint64_t cnk_index_tail_bytes = UINT64_C(4) << 20, cnk_index_run_bytes = CNK_RUN_TEXT_MAX, cnk_index_look_ms = 1000;
+unsigned cnk_index_lane = CHRONIK_LANE_IDLE;
+#endif
+
 /* ---- splits ----------------------------------------------------------------------------------------------------------- */
 
 index_split *cnk_index_object_of(const index_split *s, const char *key) {
@@ -26,6 +31,11 @@ void cnk_index_split_free(index_split *s) {
 
 void cnk_index_splits_free(cnk_list *list) {
     for (cnk_list *l; (l = cnk_list_pop_front(list));) cnk_index_split_free(CNK_CONTAINER(l, index_split, link));
+}
+
+bool cnk_index_places_equal(const cnk_split_place *a, const cnk_split_place *b) {
+    return cnk_uuid_equal(&a->topic, &b->topic) && a->partition == b->partition && a->offsets.from == b->offsets.from &&
+           a->offsets.to == b->offsets.to && a->last_crc == b->last_crc && a->made_ms == b->made_ms;
 }
 
 static int64_t span_of(const index_split *s) { return s->place.offsets.to - s->place.offsets.from; }

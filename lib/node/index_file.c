@@ -96,11 +96,6 @@ void cnk_index_read_found(node_index *x, void (*then)(node_index *x)) {
 
 /* ---- reading ------------------------------------------------------------------------------------------------------------ */
 
-bool cnk_index_places_equal(const cnk_split_place *a, const cnk_split_place *b) {
-    return cnk_uuid_equal(&a->topic, &b->topic) && a->partition == b->partition && a->offsets.from == b->offsets.from &&
-           a->offsets.to == b->offsets.to && a->last_crc == b->last_crc && a->made_ms == b->made_ms;
-}
-
 int cnk_index_directory(const index_split *split, const uint8_t *tail, cnk_split *ret) {
     const int rc = cnk_split_open(tail, split->tail, split->bytes, ret);
     return rc ? rc : cnk_index_places_equal(&ret->place, &split->place) ? 0 : CHRONIK_ECORRUPT;

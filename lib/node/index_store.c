@@ -147,7 +147,7 @@ static void listed(node_index *x) {
         sort_out(x, x->now);
         x->now->list_due = false;
     }
-    cnk_index_then(x, cnk_index_turn);
+    cnk_index_go_on(x);
 }
 
 bool cnk_index_list_objects(node_index *x) {
@@ -173,7 +173,7 @@ static void removed(node_index *x) {
     else
         cnk_index_split_free(x->split);
     x->split = NULL;
-    cnk_index_then(x, cnk_index_turn);
+    cnk_index_go_on(x);
 }
 
 bool cnk_index_remove_object(node_index *x) {

@@ -11,29 +11,6 @@
 
 enum { BATCH_CRC_AT = 17, BATCH_CRC_END = 21 };
 
-void cnk_index_part_end(node_index *x, bool again) {
-    if (again) cnk_list_push_back(&x->due, &x->now->link);
-    cnk_index_then(x, cnk_index_next);
-}
-
-void cnk_index_part_failed(node_index *x) {
-    if (x->now->leads) x->now->looked = false;
-    cnk_index_part_end(x, false);
-}
-
-void cnk_index_written(node_index *x) {
-    index_split *split = x->split;
-    x->split = NULL;
-    x->crowded |= x->error == CHRONIK_ENOSPC;
-    split->local = !x->error;
-    if (!x->error && cnk_index_cover(x, x->now, split)) {
-        cnk_index_part_end(x, true);
-        return;
-    }
-    cnk_list_push_back(&x->dead, &split->link);
-    cnk_index_part_failed(x);
-}
-
 /* ---- splits that were found --------------------------------------------------------------------------------------------------- */
 
 static void reject(node_index *x, index_split *split) {
@@ -62,7 +39,7 @@ static void compared(cnk_fetch *op) {
         return;
     }
     if (!same) reject(x, split);
-    cnk_index_then(x, cnk_index_turn);
+    cnk_index_go_on(x);
 }
 
 typedef enum verdict { COMPARE, REJECT, FORGET, LATER } verdict;
@@ -114,7 +91,7 @@ static void renew(node_index *x, index_part *part) {
     cnk_index_uncover(x, part, false);
 }
 
-void cnk_index_turn(node_index *x) {
+static void turn(node_index *x) {
     index_part *part = x->now;
     if (atomic_load(&x->stopped)) {
         cnk_index_part_end(x, false);
@@ -145,13 +122,14 @@ static void ends_known(node_index *x) {
     x->stored_end = has_store && stored->offset >= 0 ? stored->offset : -1;
     if (x->end < bounds->offset && x->now->leads) x->now->looked = false; /* a transaction is open */
     cnk_index_uncover(x, x->now, false);
-    cnk_index_turn(x);
+    turn(x);
 }
 
 static void listed(cnk_list_offsets *op) { cnk_index_then(op->arg, ends_known); }
 
 void cnk_index_part(node_index *x) {
     static const int64_t questions[] = {CNK_OFFSET_BOUNDS, CNK_OFFSET_LATEST, CNK_OFFSET_EARLIEST_PENDING_UPLOAD};
+    x->turn = turn;
     for (int i = 0; i < 3; i++)
         x->asked[i] = (cnk_list_offsets_part){.route.topic_id = x->now->key.topic,
                                               .route.partition = x->now->key.partition,
