@@ -26,7 +26,8 @@ struct sim {
     sim_node node;
     chronik_node indexed, plain; /* as much of a node as searches need; `plain` has no index */
     node_shard shard;
-    bool compacted;
+    sim_store_door door; /* the index has one of its own, which may fail while records can be read */
+    bool compacted, store_fails;
     int64_t ends[PARTITIONS]; /* that have been acknowledged */
     /* the call under way: there is one at a time */
     int (*start)(sim *t, cnk_shard *shard);
@@ -372,8 +373,11 @@ static void check_rest(sim *t) {
 static bool is_idle(void *arg) { return !((sim *)arg)->indexed.index->working; }
 
 static void come_to_rest(sim *t) {
+    sim_world_run(t->node.world, SIM_SECOND);
+    for (int n = 0; n < 10 && t->indexed.index->stored_bytes > t->indexed.index->spare_bytes; n++) compare(t);
+    t->store_fails = false;
     for (int round = 0; round < 2 && lives(t); round++) {
-        for (int n = 0; n < 3; n++) compare(t);
+        for (int n = 0; n < 2; n++) compare(t);
         if (round == 1 && chance(t, 1, 4)) topic_remove(t);
         sim_world_run(t->node.world, 3 * SIM_SECOND);
     }
@@ -410,6 +414,8 @@ static void work(sim *t) {
 static void index_open(sim *t) {
     const sim_node *n = &t->node;
     chronik_node *const nodes[] = {&t->indexed, &t->plain};
+    t->door = (sim_store_door){n->store, n->world, &t->store_fails};
+    t->store_fails = t->node.run->seed % 4 != 0;
     t->shard.loop = n->loops[0];
     t->shard.broker = cnk_broker_shard(n->broker, 0);
     for (int i = 0; i < 2; i++) {
@@ -417,7 +423,7 @@ static void index_open(sim *t) {
         nodes[i]->shards = &t->shard;
         nodes[i]->identity.node_id = n->options.node_id;
         nodes[i]->identity.directory_id = n->options.directory_id;
-        if (n->stores) nodes[i]->store_to_read = sim_store_of(&t->node.door);
+        if (n->stores) nodes[i]->store_to_read = sim_store_of(&t->door);
         atomic_store(&nodes[i]->state, NODE_READY);
     }
     if (cnk_node_index_open(&t->indexed)) abort();
