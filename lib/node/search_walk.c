@@ -17,8 +17,8 @@
 enum {
     STEP_FIRST = 4096,  /* offsets */
     WINDOW_FIRST = 128, /* where the newest records may be enough */
-    NEAR_SHARE = 128,   /* of a step: ranges that lie closer are read together */
-    FEW_BYTES = 128 << 10,
+    NEAR_SHARE = 64,    /* of a step: ranges that lie closer are read together */
+    FEW_BYTES = 48 << 10,
     WINDOW_MAX = 1 << 30,
     IDLE_READS_MAX = 20, /* that bring nothing, of FETCH_WAIT_MS each */
     FETCH_WAIT_MS = 100
@@ -265,8 +265,9 @@ void cnk_search_fetch(node_search *s, const search_target *t, int64_t offset, ui
 
 static void fetch(node_search *s) {
     const search_target *t = s->now;
-    const bool few = (uint64_t)(t->high - t->at) < t->step / 16; /* then not much more than these is read */
-    cnk_search_fetch(s, t, t->at, few ? FEW_BYTES : SEARCH_FETCH_BYTES, fetch_done);
+    const uint64_t offsets = (uint64_t)(t->high - t->at); /* of a few, not much more than these is read */
+    const uint64_t bytes = offsets < t->step ? offsets * SEARCH_FETCH_BYTES / t->step * 9 / 8 + FEW_BYTES : UINT64_MAX;
+    cnk_search_fetch(s, t, t->at, bytes < SEARCH_FETCH_BYTES ? (uint32_t)bytes : SEARCH_FETCH_BYTES, fetch_done);
 }
 
 /* ---- the index ---------------------------------------------------------------------------------------------------------- */
