@@ -83,3 +83,12 @@ bool cnk_ask_marker(cnk_shard *shard, uint64_t stream, const cnk_marker *marker,
     cnk_write_le64(&w, stream);
     return ask(n, leader, CNK_ASK_MARKER, &w, CHRONIK_ENOTLEADER, call);
 }
+
+/* u64 stream · u8 0: it has a replica, and only asks */
+int cnk_ask_member(cnk_nodes *n, const cnk_partition *p, uint16_t kind, bool joins, cnk_cluster_call *call) {
+    uint8_t bytes[9];
+    cnk_store_le64(bytes, p->stream);
+    bytes[8] = joins;
+    return cnk_cluster_ask(n->cluster, cnk_leader_of(p->leader).id, kind,
+                           &(cnk_writer){.data = bytes, .len = sizeof bytes}, call);
+}

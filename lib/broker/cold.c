@@ -354,7 +354,7 @@ static cnk_extent *find(const cnk_cold_want *w) {
     CNK_LIST_EACH (node, &s->extents) {
         cnk_extent *e = CNK_CONTAINER(node, cnk_extent, of_stream);
         const cnk_cold_read *r = &e->read;
-        if (e->cleaned < w->cleaned) continue;
+        if (e->cleaned < w->cleaned && !BROKER_BUG(COLD_STALE)) continue;
         if (!e->ready && r->offset == w->offset && r->bytes_max >= w->allotted / 2) return e;
         if (e->ready && r->code == 0 && r->offset <= w->offset && w->offset < r->next &&
             (r->rope.len >= w->allotted / 2 || r->next >= w->end))

@@ -277,6 +277,6 @@ int cnk_copy_partition(cnk_partition *p) {
     cnk_list_push_back(&n->copies, &c->node);
     n->copy_count++;
     asks(c, on_joined);
-    if (cnk_moves_ask(n, p, CNK_ASK_JOIN, true, &c->call) != 0) (void)goes_on(c, CHRONIK_ECLOSED);
+    if (cnk_ask_member(n, p, CNK_ASK_JOIN, true, &c->call) != 0) (void)goes_on(c, CHRONIK_ECLOSED);
     return CHRONIK_EAGAIN;
 }

@@ -256,15 +256,7 @@ static int confirm(cnk_nodes *n, const cnk_asked *asked, cnk_replica *r, const c
     return 0;
 }
 
-/* u64 stream · u8 0: it has a replica, and only asks */
-int cnk_moves_ask(cnk_nodes *n, const cnk_partition *p, uint16_t kind, bool joins, cnk_cluster_call *call) {
-    uint8_t bytes[9];
-    cnk_store_le64(bytes, p->stream);
-    bytes[8] = joins;
-    return cnk_cluster_ask(n->cluster, cnk_leader_of(p->leader).id, kind,
-                           &(cnk_writer){.data = bytes, .len = sizeof bytes}, call);
-}
-
+/* The question is cnk_ask_member's. */
 int cnk_moves_join(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     const uint64_t stream = cnk_read_le64(&question);
     const bool joins = cnk_read_u8(&question) != 0;
@@ -368,7 +360,7 @@ static void ask_stale(cnk_nodes *n) {
     if (next == NULL) return;
     n->stale = next->stream;
     n->stale_call.done = on_stale;
-    n->asks_stale = cnk_moves_ask(n, next, CNK_ASK_JOIN, false, &n->stale_call) == 0;
+    n->asks_stale = cnk_ask_member(n, next, CNK_ASK_JOIN, false, &n->stale_call) == 0;
 }
 
 /* ---- rounds ----------------------------------------------------------------------------------------------------------------- */

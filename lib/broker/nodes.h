@@ -176,8 +176,8 @@ void cnk_copies_free(cnk_nodes *nodes);
 /* home.c */
 void cnk_home_begin(cnk_nodes *nodes);
 
-/* moves.c: asks the partition's leader JOIN or DISMISS. `joins`: this node has no replica, and wants one */
-int cnk_moves_ask(cnk_nodes *nodes, const cnk_partition *partition, uint16_t kind, bool joins, cnk_cluster_call *call);
+/* ask.c: asks the partition's leader JOIN or DISMISS. `joins`: this node has no replica, and wants one */
+int cnk_ask_member(cnk_nodes *nodes, const cnk_partition *partition, uint16_t kind, bool joins, cnk_cluster_call *call);
 
 /* moves.c, give.c: what joining nodes ask; as remote.c's own */
 int cnk_moves_join(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);

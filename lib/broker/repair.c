@@ -45,7 +45,7 @@ static void on_answer(cnk_cluster_call *call, int code, cnk_reader answer) {
 static bool ask(cnk_damage *d, const cnk_partition *p) {
     d->call.done = on_answer;
     cnk_list_remove(&d->call.node); /* the last question's answer is late, or lost */
-    return cnk_moves_ask(d->nodes, p, CNK_ASK_DISMISS, false, &d->call) == 0;
+    return cnk_ask_member(d->nodes, p, CNK_ASK_DISMISS, false, &d->call) == 0;
 }
 
 static void hand_over(cnk_nodes *n, cnk_damage *d, cnk_replica *r) {

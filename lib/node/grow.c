@@ -85,10 +85,3 @@ int cnk_node_grow(chronik_node *node, const char *list, chronik_error *err) {
     if (cnk_node_peers_open(node) != 0) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory; restart the node");
     return cnk_node_peers_accept_start(node, err);
 }
-
-int cnk_node_grown(chronik_node *node, chronik_error *err) {
-    if (node->peer_count > 0 || !node->identity.self[0]) return 0;
-    const int rc = own_entry(node, node->identity.self, &node->peers[0], err);
-    node->peer_count = rc == 0;
-    return rc;
-}

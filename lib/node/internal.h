@@ -372,7 +372,6 @@ int cnk_node_found(chronik_node *node, chronik_error *err); /* blocks until the 
 int cnk_node_founding_alone(chronik_node *node, cnk_founding *ret_founding, chronik_error *err); /* of a single node */
 /* grow.c: a single node that serves becomes a cluster's. `list`: its address, or all as in cluster.peers. */
 int cnk_node_grow(chronik_node *node, const char *list, chronik_error *err);
-int cnk_node_grown(chronik_node *node, chronik_error *err); /* at a start: if it has done so, it is its own list */
 int cnk_node_broker_grow(chronik_node *node, chronik_error *err);  /* open.c */
 int cnk_node_peers_listen(chronik_node *node, chronik_error *err); /* listen.c */
 int cnk_node_peers_open(chronik_node *node);                       /* with the broker open; ENOMEM */

@@ -96,6 +96,14 @@ static void *first_shard_main(void *arg) {
 
 /* ---- the world --------------------------------------------------------------------------------------------------- */
 
+/* A node that has begun its cluster while it ran (grow.c) needs no cluster.peers. */
+static int take_self(chronik_node *node, chronik_error *err) {
+    if (node->peer_count > 0) return 0;
+    const int rc = cnk_conf_peers_read(node->identity.self, "cluster.self", node->peers, 1, &node->peer_count, err);
+    node->peers[0].id = node->identity.node_id;
+    return rc;
+}
+
 static int no_cluster(chronik_error *err) {
     return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "a node on a host's loops cannot be one of a cluster");
 }
@@ -122,7 +130,7 @@ static int take_world(chronik_node *node, chronik_error *err) {
     if (rc) return rc;
     rc = cnk_directory_take(node->io, cnk_conf_text(c, CNK_CONF_DATA_DIR),
                             named ? (int32_t)cnk_conf_int(c, CNK_CONF_NODE_ID) : -1, err, &node->lock, &node->identity);
-    if (!rc) rc = cnk_node_grown(node, err);
+    if (!rc) rc = take_self(node, err);
     if (rc) return rc;
     if (node->peer_count > 0 && node->host_loops) return no_cluster(err);
     rc = cnk_node_listen(node, err);

@@ -237,7 +237,11 @@ static void start_produce(sim *t, actor *a) {
     cnk_batch_builder_producer(&b, a->producer_id, a->epoch, a->sequence[a->partition]);
     b.attributes = CNK_BATCH_TRANSACTIONAL;
     snprintf(value, sizeof value, "%d %-*d", a->txn, t->crowded ? CROWD_BYTES - 10 : 0, x->records);
-    const cnk_record_spec r = {.timestamp = wall_ms(t), .value = value, .value_len = strlen(value)};
+    const cnk_record_spec r = {.timestamp = wall_ms(t),
+                               .key = value,
+                               .key_len = strnlen(value, 10),
+                               .value = value,
+                               .value_len = strlen(value)};
     cnk_writer_growing(&o->batch, 0);
     if (cnk_batch_builder_add(&b, &r) || cnk_batch_builder_finish(&b, &o->batch)) abort();
     cnk_batch_builder_free(&b);
@@ -716,6 +720,12 @@ static void on_made(cnk_create_topics *op) { ((sim *)op->arg)->made = true; }
 static void start_make(sim *t, const char *name) {
     const bool own = name[0] == '_';
     making = (cnk_create_topic){.name = text(name), .partitions = own ? -1 : PARTITIONS, .replication = -1};
+    if (!own &&
+        t->node.options.compaction) { /* each record has a key of its own, so only aborted ones and markers go */
+        static const cnk_topic_setting policy = {{"cleanup.policy", 14}, {"compact", 7}};
+        making.settings = &policy;
+        making.setting_count = 1;
+    }
     make = (cnk_create_topics){.timeout_ms = 20000,
                                .automatic = own,
                                .coordinator = own,
@@ -852,6 +862,7 @@ static const sim_bug bugs[] = {{"ack-before-sync", .wal = CNK_WAL_BUG_ACK_BEFORE
                                {"claim-stale", .broker = CNK_BROKER_BUG_CLAIM_STALE},
                                {"wake-by-watermark", .broker = CNK_BROKER_BUG_BY_WATERMARK},
                                {"repeat-done-early", .broker = CNK_BROKER_BUG_REPEAT_EARLY},
+                               {"cold-stale", .broker = CNK_BROKER_BUG_COLD_STALE},
                                {NULL}};
 
 static void print_totals(void) {
