@@ -23,6 +23,7 @@ static void compared(cnk_fetch *op) {
     index_split *split = x->split;
     uint8_t head[BATCH_CRC_END];
     const int error = x->part.error;
+    const bool object = !split->local;
     bool same = !error && x->part.bytes >= sizeof head;
     const bool told = same || error == CHRONIK_EOFFSETRANGE || error == CHRONIK_ECORRUPT || (!error && split->local);
     if (same) {
@@ -39,6 +40,7 @@ static void compared(cnk_fetch *op) {
         return;
     }
     if (!same) reject(x, split);
+    x->now->list_due |= same && object; /* it may have replaced splits that have objects */
     cnk_index_go_on(x);
 }
 

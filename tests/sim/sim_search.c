@@ -365,6 +365,7 @@ static void check_rest(sim *t) {
         file_name(n, name);
         files -= sim_disk_exists(t->node.disk, name);
     }
+    say_splits(t);
     if (files != 0) sim_node_wrong(&t->node, "there are other files than the splits have");
     if (objects != objects_of_splits(t))
         sim_node_wrong(&t->node, "the store has %zu splits, and %zu are known", objects_of_splits(t), objects);
