@@ -465,6 +465,8 @@ static int carry_out(cnk_replica *r, const chronik_raft_effects *effects) {
 
 static void tell_outcome(cnk_replica *r, const struct outcome *o) {
     const bool leads = o->role && o->role_is == CHRONIK_RAFT_ROLE_LEADER;
+    /* Whoever hears of the truncation or the commit may propose, and the core leads no more. */
+    if (r->peers && o->role && !leads && !CNK_REPLICA_BUG(REFUSES_LATE)) r->refuse = CHRONIK_ENOTLEADER;
     if (o->kept != UINT64_MAX) cnk_replica_truncated(r, o->kept);
     if (r->peers) {
         if (o->commit > r->decided) r->decided = o->commit;

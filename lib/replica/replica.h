@@ -285,6 +285,7 @@ enum cnk_replica_bug {
     CNK_REPLICA_BUG_SAVES_NEWEST,      /* a checkpoint has the newest configuration, committed or not */
     CNK_REPLICA_BUG_PACKS_UNCOMMITTED, /* a start takes the checkpoint's commit index, though packs have more */
     CNK_REPLICA_BUG_TELLS_LATE,        /* the core hears of other events before entries that were written */
+    CNK_REPLICA_BUG_REFUSES_LATE,      /* a leader that steps down takes proposals while it tells of its last commit */
     CNK_REPLICA_BUG_UNREADY,           /* the log takes no memory for entries that come from a leader */
     CNK_REPLICA_BUG_ALL_WAIT,          /* entries without data wait for room, too */
     CNK_REPLICA_BUG_SAME_NAME,         /* a replica that comes back to a node has the name that it had */

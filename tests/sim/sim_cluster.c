@@ -820,6 +820,7 @@ static bool run_seed(sim_run *run) {
     t->scrub_ms = run->seed / 5 % 2 ? 500 : 0;
     if (t->count == REPLICAS && !t->nodes[0].rots && run->seed / 2 % 7 < 2) {
         t->grows.so = true;
+        if (t->secrets == CHANGES) t->secrets = SECRET; /* no earlier release begins so */
         t->grows.at = below(t, CHAOS_STEPS / 2);
         t->grows.nodes = 1;
         for (int i = 1; i < t->count; i++) t->nodes[i].back_at = UINT64_MAX;
@@ -864,6 +865,7 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"votes-at-once", .broker = CNK_BROKER_BUG_VOTES_AT_ONCE},
                                {"refounds", .broker = CNK_BROKER_BUG_REFOUNDS},
                                {"tells-late", .replica = CNK_REPLICA_BUG_TELLS_LATE},
+                               {"refuses-late", .replica = CNK_REPLICA_BUG_REFUSES_LATE},
                                {NULL}};
 
 static void print_totals(void) {
