@@ -198,7 +198,7 @@ void cluster_shut(sim *t, node *n, sim_crash how) {
     for (int i = 0; i < TOPICS; i++) t->makers[i].lost |= t->makers[i].busy && t->makers[i].at == n->index;
     if (t->replaced.at == n->index) t->replaced.busy = false;
     sim_world_kill(n->world);
-    sim_world_limp(n->world);
+    if (n->broker) sim_world_limp(n->world);
     for (size_t i = 0; i < t->connection_count; i++)
         if (t->connections[i].out && (t->connections[i].from == n->index || t->connections[i].to == n->index))
             disconnect(t, &t->connections[i]);
@@ -211,9 +211,9 @@ void cluster_shut(sim *t, node *n, sim_crash how) {
         end_tail(&t->tail, n);
         for (int i = 0; i < LANES; i++) end_tail(&t->woken[i], n);
     }
-    for (int i = 0; i < 200000 && sim_world_jobs_waiting(n->world) > 0; i++) (void)sim_world_step(n->world);
-    sim_world_run(n->world, SIM_SECOND);
-    if (n->broker) {
+    if (n->broker) { /* else it has not started, and no loop may run */
+        for (int i = 0; i < 200000 && sim_world_jobs_waiting(n->world) > 0; i++) (void)sim_world_step(n->world);
+        sim_world_run(n->world, SIM_SECOND);
         cnk_members_stats members;
         cnk_broker_members_get(n->broker, &members);
         cluster_totals.refilled += members.refilled;

@@ -381,6 +381,7 @@ static void step(sim *t) {
             n->back_at = t->step + below(t, 500);
         }
         if (n->world == NULL && t->step >= n->back_at) cluster_boot(t, n);
+        if (t->failed) return;
         for (int l = 0; n->still_until == t->step && l < LANES; l++) tail(t, &t->woken[l], &t->lanes[l], i);
         if (t->txns && n->still_until == t->step) cluster_txns_woken(t, n);
         if (n->world) sim_world_hang(n->world, n->hung_until > t->step);
