@@ -94,7 +94,7 @@ static void tend(cnk_nodes *n, cnk_replica *r, const cnk_voters *wanted, bool ne
     for (size_t i = 0; i < wanted->count; i++) {
         const cnk_voter *w = &wanted->voter[i];
         if (has(&next.new_, w)) continue;
-        const bool learns = has(&now->learners, w);
+        const bool learns = has(&now->learners, w) && !is_hopeless(n, r, w); /* such a one begins anew, too */
         if (learns || new_ones) add(&next.learners, w);
         ready = ready && ((learns && caught_up(r, w)) || BROKER_BUG(VOTES_AT_ONCE));
     }

@@ -195,28 +195,6 @@ static int copy_entries(rebuild *b, const cnk_site_stream *from, uint64_t *ret_d
 
 /* ---- partitions ------------------------------------------------------------------------------------------------------- */
 
-static void write_part(cnk_writer *out, cnk_writer *part) {
-    cnk_write_le32(out, (uint32_t)part->len);
-    cnk_write_bytes(out, part->data, part->len);
-    cnk_writer_free(part);
-}
-
-/* In the formats of replica/state.c and replica/config.c, with this node as the only voter. */
-static int write_state(const rebuild *b, const cnk_site_stream *from, cnk_writer *out) {
-    static const uint8_t head[] = {'C', 'R', 'E', 'P', 1, 0, 0, 0, /* the members: */ 1, 0, 1, 0};
-    cnk_writer log, machine;
-    cnk_writer_growing(&log, 0);
-    cnk_writer_growing(&machine, 0);
-    int rc = cnk_log_snapshot(cnk_replica_log(from->replica), &log);
-    if (!rc) rc = cnk_site_events.snapshot((void *)(uintptr_t)from, &machine);
-    cnk_write_bytes(out, head, sizeof head);
-    cnk_write_le32(out, (uint32_t)b->of->self.node);
-    cnk_write_bytes(out, b->of->self.directory.bytes, sizeof b->of->self.directory.bytes);
-    write_part(out, &log);
-    write_part(out, &machine);
-    return rc ? rc : out->error;
-}
-
 static int copy_state(rebuild *b, const cnk_site_stream *from) {
     const cnk_wal_state *x = cnk_wal_stream_state(from->stream);
     const int64_t trim_to = cnk_log_trim_to(cnk_replica_log(from->replica));
@@ -225,10 +203,11 @@ static int copy_state(rebuild *b, const cnk_site_stream *from) {
                                    .next_offset = x->next_offset,
                                    .first_index = x->first_index,
                                    .start_offset = trim_to > x->start_offset ? trim_to : x->start_offset};
+    const cnk_replica_config alone = {.new_ = {1, {b->of->self}}};
     cnk_writer state;
     cnk_writer_growing(&state, CNK_WAL_BLOB_MAX);
     cnk_site_stream *s = cnk_site_add(&b->to, from->group);
-    int rc = s ? write_state(b, from, &state) : CHRONIK_ENOMEM;
+    int rc = s ? cnk_replica_state_with(from->replica, &alone, &state) : CHRONIK_ENOMEM;
     if (!rc)
         rc = cnk_replica_create_copy(b->to.replicas, from->group, &origin, state.data, state.len, &cnk_site_events, s,
                                      b->err, &s->replica);

@@ -292,6 +292,7 @@ int cnk_replica_propose_trim(cnk_replica *r, int64_t start_offset, uint64_t *ret
     cnk_wal_entry entry = {.term = r->term, .kind = CNK_ENTRY_COMMAND};
     cnk_log_trim_aux(start_offset, entry.aux);
     int rc = append_entry(r, &entry, NULL);
+    if (rc == 0 && CNK_REPLICA_BUG(TRIMS_EARLY)) (void)trim_here(r, start_offset);
     if (rc == 0) *ret_index = proposed(r);
     return rc;
 }

@@ -197,6 +197,8 @@ int cnk_replica_create_copy(cnk_replica_shard *shard, uint64_t name, const cnk_w
                             cnk_replica **ret_replica);
 /* The machine's part of such a state; *ret_len 0: it has none. ECORRUPT. */
 int cnk_replica_state_machine(const uint8_t *state, size_t len, const uint8_t **ret_machine, size_t *ret_len);
+/* The state as of the commit index, as a copy begins with it, but for a group of these members. */
+int cnk_replica_state_with(const cnk_replica *replica, const cnk_replica_config *members, cnk_writer *out);
 /* Recovered, and only good for being dropped. */
 bool cnk_replica_is_unfinished(const cnk_wal_stream *stream);
 
@@ -286,6 +288,7 @@ enum cnk_replica_bug {
     CNK_REPLICA_BUG_PACKS_UNCOMMITTED, /* a start takes the checkpoint's commit index, though packs have more */
     CNK_REPLICA_BUG_TELLS_LATE,        /* the core hears of other events before entries that were written */
     CNK_REPLICA_BUG_REFUSES_LATE,      /* a leader that steps down takes proposals while it tells of its last commit */
+    CNK_REPLICA_BUG_TRIMS_EARLY,       /* the log's start moves when the entry is appended */
     CNK_REPLICA_BUG_UNREADY,           /* the log takes no memory for entries that come from a leader */
     CNK_REPLICA_BUG_ALL_WAIT,          /* entries without data wait for room, too */
     CNK_REPLICA_BUG_SAME_NAME,         /* a replica that comes back to a node has the name that it had */

@@ -29,10 +29,15 @@ static int read_payload(const cnk_replica *r, const cnk_wal_place *place, uint8_
 static int damaged(const cnk_replica *r, int code, chronik_error *err);
 
 int cnk_replica_state_write(const cnk_replica *r, cnk_writer *out) {
+    return cnk_replica_state_with(
+        r, CNK_REPLICA_BUG(SAVES_NEWEST) ? cnk_replica_config_of(r) : cnk_members_of_commit(r), out);
+}
+
+int cnk_replica_state_with(const cnk_replica *r, const cnk_replica_config *members, cnk_writer *out) {
     cnk_write_le32(out, MAGIC);
     cnk_write_le16(out, VERSION);
     cnk_write_le16(out, 0);
-    cnk_replica_config_write(out, CNK_REPLICA_BUG(SAVES_NEWEST) ? cnk_replica_config_of(r) : cnk_members_of_commit(r));
+    cnk_replica_config_write(out, members);
     size_t at = length_open(out);
     int rc = cnk_log_snapshot(r->log, out);
     if (rc != 0) return rc;

@@ -7,9 +7,10 @@
 #include "base/assert.h"
 #include "base/crc32c.h"
 #include "base/mem.h"
+#include "search/format.h"
 #include "search/index.h"
 
-enum { SPLIT_BYTES_MAX = 1 << 20, RANGES = 5, ROW = 72, ROW_BYTES = 24 };
+enum { SPLIT_BYTES_MAX = 1 << 20, RANGES = 5, PIECES = 16 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -22,16 +23,17 @@ static int read_split(void *arg, uint64_t pos, void *to, size_t len) {
 
 /* The trailer, and the blocks as the directory leads to them. */
 static void make_right(uint8_t *p, size_t len) {
-    if (len < ROW + CNK_SPLIT_TRAILER_BYTES) return;
+    if (len < SPLIT_HEAD_BYTES + CNK_SPLIT_TRAILER_BYTES) return;
     uint8_t *trailer = p + len - CNK_SPLIT_TRAILER_BYTES;
-    memcpy(trailer, "CNKINDEX\1\0\0\0\0\0\0\0", 16);
+    memcpy(trailer, "CNKINDEX", 8);
+    cnk_store_le64(trailer + 8, SPLIT_VERSION);
     cnk_store_le64(trailer + 16, len);
     const uint32_t tail = cnk_load_le32(trailer + 24);
-    if (tail < ROW + CNK_SPLIT_TRAILER_BYTES || tail > len) return;
+    if (tail < SPLIT_HEAD_BYTES + CNK_SPLIT_TRAILER_BYTES || tail > len) return;
     const uint8_t *directory = p + len - tail;
-    const uint32_t blocks = cnk_load_le32(directory + ROW - 4);
-    for (uint32_t i = 0; i < blocks && ROW + (i + 1) * (uint64_t)ROW_BYTES <= tail; i++) {
-        const uint8_t *row = directory + ROW + (size_t)i * ROW_BYTES;
+    const uint32_t blocks = cnk_load_le32(directory + SPLIT_HEAD_BYTES - 4);
+    for (uint32_t i = 0; i < blocks && SPLIT_HEAD_BYTES + (i + 1) * (uint64_t)SPLIT_ROW_BYTES <= tail; i++) {
+        const uint8_t *row = directory + SPLIT_HEAD_BYTES + (size_t)i * SPLIT_ROW_BYTES;
         const uint32_t block = cnk_load_le32(row + 12);
         const uint64_t pos = cnk_load_le64(row + 16);
         if (block < 4 || block > len - tail || pos > len - tail - block) continue;
@@ -43,20 +45,38 @@ static void make_right(uint8_t *p, size_t len) {
 static void look(cnk_text bytes, const cnk_split *split, const char *what) {
     cnk_query *query;
     cnk_terms *terms;
-    cnk_offsets ranges[RANGES], within = split->place.offsets;
+    cnk_split_range ranges[RANGES];
+    cnk_split_piece pieces[PIECES];
+    cnk_split_answer answer = {.ranges = ranges, .max = RANGES};
+    const cnk_offsets within = split->place.offsets;
     size_t count = 0;
-    int64_t below = 0, last = within.to;
+    int64_t last = within.to;
     CNK_ASSERT(cnk_query_parse_text((cnk_text){what, strlen(what)}, CNK_QUERY_LUCENE, 0, NULL, &query) == 0);
-    CNK_ASSERT(cnk_terms_of(query, &terms) == 0 && terms);
-    const int rc = cnk_split_find(split, terms, within, read_split, &bytes, ranges, RANGES, &count, &below);
+    CNK_ASSERT(cnk_terms_of(query, false, &terms) == 0 && terms);
+    if (cnk_split_wants(split, terms, pieces, PIECES, &count) != 0) count = 0;
+    for (size_t i = 0; i < count; i++) CNK_ASSERT(cnk_split_piece_has((cnk_split_piece){0, bytes.len}, pieces[i]));
+    const int rc =
+        cnk_split_find(split, &(cnk_split_question){.terms = terms, .within = within}, read_split, &bytes, &answer);
     CNK_ASSERT(rc == 0 || rc == CHRONIK_ECORRUPT || rc == CHRONIK_ENOMEM);
-    for (size_t i = 0; rc == 0 && i < count; i++) {
-        CNK_ASSERT(ranges[i].from >= below && ranges[i].from < ranges[i].to && ranges[i].to <= last);
+    for (size_t i = 0; rc == 0 && i < answer.count; i++) {
+        CNK_ASSERT(ranges[i].from >= answer.below && ranges[i].from < ranges[i].to && ranges[i].to <= last);
         last = ranges[i].from;
     }
-    CNK_ASSERT(rc || (below >= within.from && below <= last));
+    CNK_ASSERT(rc || (answer.below >= within.from && answer.below <= last));
     cnk_terms_free(terms);
     cnk_query_free(query);
+}
+
+/* A merge reads every term. */
+static void merge(cnk_text bytes, const cnk_split *split) {
+    const cnk_merge_input input = {split, read_split, &bytes};
+    cnk_merge *m = NULL;
+    cnk_text out;
+    (void)cnk_split_check(split, read_split, &bytes);
+    if (cnk_merge_new(&input, 1, &m) != 0) return;
+    while (cnk_merge_next(m, &out) == 1) {
+    }
+    cnk_merge_free(m);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
@@ -69,9 +89,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     memcpy(p, data + 1, len);
     if (data[0]) make_right(p, len);
     const uint32_t tail = cnk_split_tail(p + len - CNK_SPLIT_TRAILER_BYTES, len);
-    if (tail && cnk_split_open(p + len - tail, tail, len, &split) == 0)
+    if (tail && cnk_split_open(p + len - tail, tail, len, &split) == 0) {
         for (size_t i = 0; i < sizeof queries / sizeof queries[0]; i++)
             look((cnk_text){(const char *)p, len}, &split, queries[i]);
+        merge((cnk_text){(const char *)p, len}, &split);
+    }
     free(p);
     return 0;
 }

@@ -84,6 +84,7 @@ typedef struct lane {
     cnk_produce_part part;
     cnk_writer bytes;
     int64_t acked[BATCHES_MAX];
+    int32_t cut, cut_acked; /* batches whose deletion was asked for, and acknowledged */
 } lane;
 
 typedef struct maker { /* of a topic */
@@ -150,6 +151,14 @@ typedef struct sim {
         uint64_t at; /* the step from which on it may begin */
         int nodes;   /* that have been let in, with itself */
     } grows;
+    struct {
+        bool so, busy;
+        int at;
+        lane *lane;
+        int32_t batches;
+        cnk_delete_records op;
+        cnk_delete_records_part part;
+    } cutting; /* old records of the first topic are deleted */
     reader reader;
     reader tail,
         woken

@@ -11,6 +11,7 @@
  *  - clients are answered while one node's disk hangs;
  *  - records that are damaged on one node's disk reach no reader, and its replicas are replaced;
  *  - in the end all nodes say that all replicas are in sync, and all replicas of the compacted topic are compacted;
+ *  - where old records are deleted, all replicas begin at the same one in the end;
  *  - in the end each partition is led by its first replica;
  *  - a cluster without a secret that gets one, node by node, wants proofs of all in the end;
  *  - where nobody asks for anything, partitions sleep, and whoever dies then is missed all the same;
@@ -128,6 +129,33 @@ static void run_produce(void *arg) {
     if (rc < 0) l->busy = false;
 }
 
+static void on_cut(cnk_delete_records *op) {
+    sim *t = op->arg;
+    t->cutting.busy = false;
+    if (op->parts[0].error == 0 && alive(&t->nodes[t->cutting.at])) t->cutting.lane->cut_acked = t->cutting.batches;
+}
+
+static void run_cut(void *arg) {
+    sim *t = arg;
+    lane *l = t->cutting.lane;
+    t->cutting.batches = l->cut = l->cut + (int32_t)below(t, (uint64_t)(l->sequence - l->cut));
+    t->cutting.part = (cnk_delete_records_part){
+        .route = {.topic = {topic_names[0], strlen(topic_names[0])}, .partition = l->partition},
+        .offset = l->acked[l->cut]};
+    t->cutting.op = (cnk_delete_records){.parts = &t->cutting.part, .part_count = 1, .done = on_cut, .arg = t};
+    t->cutting.busy = cnk_broker_delete_records(shard_of(&t->nodes[t->cutting.at]), &t->cutting.op) == CNK_PENDING;
+}
+
+/* At a node that may have lost the lead without knowing it. */
+static void cut(sim *t) {
+    lane *l = &t->lanes[below(t, PARTITIONS)];
+    node *n = &t->nodes[l->at];
+    if (t->cutting.busy || l->sequence <= l->cut || !awake(t, n) || !n->ready) return;
+    t->cutting.lane = l;
+    t->cutting.at = l->at;
+    sim_world_on(n->world, 0, run_cut, t);
+}
+
 static void on_fetched(cnk_fetch *op) { ((reader *)op->arg)->busy = false; }
 
 static void run_fetch(void *arg) {
@@ -156,7 +184,7 @@ static void ask(sim *t, reader *r, const lane *l, int at, int64_t offset) {
 /* Nobody says that an acknowledged batch is not there, a node least of all that has stood still while others were elected. */
 static void judge(sim *t, reader *r) {
     if (r->busy || r->lane == NULL || !alive(&t->nodes[r->at])) return; /* the dead one's end gives it back */
-    if (r->part.error == CHRONIK_EOFFSETRANGE)
+    if (r->part.error == CHRONIK_EOFFSETRANGE && r->part.offset >= r->lane->acked[r->lane->cut])
         violation(t,
                   "node %d, topic %s, partition %d: offset %lld is out of range, though what is before it was "
                   "acknowledged",
@@ -194,6 +222,7 @@ static void clients(sim *t) {
             l->at = (int)any_node(t);
     }
     if (t->txns) cluster_txns_step(t);
+    if (t->cutting.so && !t->calm && chance(t, 1, 200)) cut(t);
     tail(t, &t->tail, &t->lanes[below(t, LANES)], (int)any_node(t));
     for (int i = 0; i < LANES; i++) judge(t, &t->woken[i]);
 }
@@ -238,9 +267,10 @@ static void move(sim *t) {
     sim_world_on(n->world, 0, run_reassign, t);
 }
 
-/* A node loses its disk, once: nobody can lose two. It comes back when the others have been told of the new one. */
+/* A node loses its disk, once: nobody can lose two, and a replica that lacks deleted records is as good as lost. It comes back when the others
+ * have been told of the new one. */
 static void lose_disk(sim *t, node *n) {
-    if (t->replaced.waits || t->replaced.done || t->nodes[0].rots || t->grows.so) return;
+    if (t->replaced.waits || t->replaced.done || t->nodes[0].rots || t->grows.so || t->cutting.so) return;
     trace(t, "node %d has lost its disk", n->index + 1);
     cluster_shut(t, n, SIM_CRASH_POWER);
     sim_disk_free(n->disk);
@@ -422,11 +452,12 @@ static bool has_members(const cnk_replica *r, const cnk_meta_image *image, const
 }
 
 /* A node that died before its copy was durable gets it anew. Until then it counts as one that has failed, and another one may not. */
-static bool all_have(const sim *t, const cnk_meta_partition *mp) {
+static bool all_have(const sim *t, const cnk_meta_partition *mp, const cnk_replica *leader) {
     for (unsigned i = 0; i < mp->replica_count; i++) {
         const node *n = &t->nodes[mp->replicas[i] - 1];
         const cnk_partition *p = alive(n) ? cnk_shard_partition(shard_of(n), mp->stream) : NULL;
         if (p == NULL || p->replica == NULL || p->replica->raft == NULL || p->damaged) return false;
+        if (p->replica->commit_index < cnk_replica_first_index(leader)) return false; /* what it lacks is deleted */
     }
     return true;
 }
@@ -453,7 +484,7 @@ static bool all_moved(const sim *t) {
         const cnk_meta_move *m = cnk_meta_move_of(topic, l->partition);
         const cnk_partition *p = cnk_shard_partition(shard_of(&t->nodes[leader]), mp->stream);
         if ((m && m->previous.count > 0) || mp->replica_count != REPLICAS ||
-            !has_members(p->replica, image, mp->replicas, mp->replica_count) || !all_have(t, mp))
+            !has_members(p->replica, image, mp->replicas, mp->replica_count) || !all_have(t, mp, p->replica))
             return false;
     }
     return true;
@@ -622,8 +653,8 @@ static void end_transactions(sim *t) {
 }
 
 static void read_all(sim *t, lane *l) {
-    int32_t next = 0;
-    int64_t offset = 0;
+    int32_t next = l->cut;
+    int64_t offset = l->acked[l->cut];
     const int32_t acked = l->sequence;
     int at = -1;
     for (int i = 0; at < 0 && !t->failed; i++) { /* it may be handed over at this moment */
@@ -725,6 +756,23 @@ static bool all_in_sync(const sim *t) {
     return true;
 }
 
+/* All replicas begin at the same record, and none has what was said to be deleted. */
+static bool all_cut_alike(const sim *t) {
+    for (const lane *l = t->lanes; l < t->lanes + PARTITIONS; l++) {
+        int64_t start = -1;
+        for (int i = 0; i < t->count; i++) {
+            const cnk_shard *shard = shard_of(&t->nodes[i]);
+            const cnk_meta_topic *topic = cnk_meta_topic_by_name(shard->image, topic_names[0], strlen(topic_names[0]));
+            const cnk_partition *p = cnk_shard_partition(shard, topic->partitions[l->partition].stream);
+            if (p == NULL || p->replica == NULL) continue;
+            const int64_t here = cnk_log_start(cnk_replica_log(p->replica));
+            if (here < l->acked[l->cut_acked] || (start >= 0 && here != start)) return false;
+            start = here;
+        }
+    }
+    return true;
+}
+
 /* On followers, too. */
 static bool all_compacted(const sim *t) {
     for (int i = 0; i < t->count * PARTITIONS; i++) {
@@ -781,6 +829,10 @@ static void heal(sim *t) {
         step(t);
         if (t->step > until) violation(t, "replicas are said to be out of sync");
     }
+    while (!t->failed && !all_cut_alike(t)) {
+        step(t);
+        if (t->step > until) violation(t, "replicas begin at different records");
+    }
     while (!t->failed && !all_prove(t)) {
         step(t);
         if (t->step > until) violation(t, "not all nodes want proofs");
@@ -818,6 +870,7 @@ static bool run_seed(sim_run *run) {
     t->small = chance(t, 1, 2);
     t->sleep_ticks = (uint16_t)(5 + below(t, 60));
     t->naps = chance(t, 1, 3);
+    t->cutting.so = run->seed / 4 % 3 == 2;
     t->scrub_ms = run->seed / 5 % 2 ? 500 : 0;
     if (t->count == REPLICAS && !t->nodes[0].rots && run->seed / 2 % 7 < 2) {
         t->grows.so = true;
@@ -867,6 +920,7 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"refounds", .broker = CNK_BROKER_BUG_REFOUNDS},
                                {"tells-late", .replica = CNK_REPLICA_BUG_TELLS_LATE},
                                {"refuses-late", .replica = CNK_REPLICA_BUG_REFUSES_LATE},
+                               {"trim-at-append", .replica = CNK_REPLICA_BUG_TRIMS_EARLY},
                                {NULL}};
 
 static void print_totals(void) {
