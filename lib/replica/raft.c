@@ -85,6 +85,8 @@ int cnk_replica_raft_make(cnk_replica *r, uint32_t term_floor, chronik_error *er
 
 void cnk_replica_raft_forget(cnk_replica *r) {
     cnk_list_remove(&r->flush_node);
+    r->proposed = 0; /* the next core finds them in the log */
+    r->flush_wanted = false;
     cnk_free(r->raft);
     r->raft = NULL;
 }

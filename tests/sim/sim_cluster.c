@@ -870,7 +870,7 @@ static bool run_seed(sim_run *run) {
     t->small = chance(t, 1, 2);
     t->sleep_ticks = (uint16_t)(5 + below(t, 60));
     t->naps = chance(t, 1, 3);
-    t->cutting.so = run->seed / 4 % 3 == 2;
+    t->cutting.so = run->seed / 4 % 3 == 2 && !t->nodes[0].rots; /* as with a lost disk */
     t->scrub_ms = run->seed / 5 % 2 ? 500 : 0;
     if (t->count == REPLICAS && !t->nodes[0].rots && run->seed / 2 % 7 < 2) {
         t->grows.so = true;

@@ -237,6 +237,21 @@ START_TEST(an_open_transaction_stays_here) {
 }
 END_TEST
 
+static void run_begin_and_configure(void) {
+    run_begin_transaction();
+    ck_assert_int_eq(cnk_replica_configure(replica(), cnk_replica_config_of(replica())), CHRONIK_EAGAIN);
+}
+
+/* A sole voter's core is made anew when it is to get others, also before it has heard of the last entry. */
+START_TEST(a_batch_outlives_the_first_change_of_members) {
+    make();
+    do_it(run_begin_and_configure);
+    sim_world_run(w.sim, 5 * SIM_SECOND);
+    ck_assert_int_eq(cnk_replica_role_of(replica()), CNK_ROLE_LEADER);
+    ck_assert_int_eq(cnk_log_high_watermark(cnk_replica_log(replica())), 1);
+}
+END_TEST
+
 static bool has_object(void *arg) { return (void)arg, objects() > 0; }
 static void run_next_term(void) { replica()->term++, w.over = true; }
 
@@ -379,6 +394,7 @@ int main(void) {
     tcase_add_loop_test(tc, a_new_topic_of_the_same_name_keeps_its_objects, 0, 2);
     tcase_add_loop_test(tc, records_stay_for_ever, 0, 2);
     tcase_add_loop_test(tc, a_topic_may_stay_out, 0, 3);
+    tcase_add_test(tc, a_batch_outlives_the_first_change_of_members);
     tcase_add_test(tc, a_topic_says_how_much_stays_here);
     tcase_add_test(tc, another_clusters_store_is_refused);
     suite_add_tcase(s, tc);
