@@ -921,7 +921,7 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"tells-late", .replica = CNK_REPLICA_BUG_TELLS_LATE},
                                {"refuses-late", .replica = CNK_REPLICA_BUG_REFUSES_LATE},
                                {"trim-at-append", .replica = CNK_REPLICA_BUG_TRIMS_EARLY},
-                               {NULL}};
+                               {.name = NULL}};
 
 static void print_totals(void) {
     printf("%llu batches acknowledged, %llu of them sent again; %llu stops, %llu broken connections, "

@@ -784,7 +784,7 @@ static const sim_bug bugs[] = {{"says-unsynced", .replica = CNK_REPLICA_BUG_SAYS
                                {"saves-newest", .replica = CNK_REPLICA_BUG_SAVES_NEWEST},
                                {"unready", .replica = CNK_REPLICA_BUG_UNREADY},
                                {"epoch-over", .log = CNK_LOG_BUG_EPOCH_OVER},
-                               {NULL}};
+                               {.name = NULL}};
 
 static void print_totals(void) {
     printf("%llu batches acknowledged, %llu of them sent again; %llu leaders, %llu truncations, %llu messages, %llu "

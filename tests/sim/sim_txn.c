@@ -863,7 +863,7 @@ static const sim_bug bugs[] = {{"ack-before-sync", .wal = CNK_WAL_BUG_ACK_BEFORE
                                {"wake-by-watermark", .broker = CNK_BROKER_BUG_BY_WATERMARK},
                                {"repeat-done-early", .broker = CNK_BROKER_BUG_REPEAT_EARLY},
                                {"cold-stale", .broker = CNK_BROKER_BUG_COLD_STALE},
-                               {NULL}};
+                               {.name = NULL}};
 
 static void print_totals(void) {
     printf(
