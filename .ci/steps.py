@@ -66,7 +66,7 @@ STEPS = [
     Step('check', 180, 'make -j$jobs check', quick=True),
     Step('asan', 450, 'WERROR= make -j$jobs check-asan'),
     Step('tsan', 600, 'WERROR= make -j$jobs check-tsan'),
-    Step('sim', 400, 'make -j$jobs sim SIM_ARGS="--seeds $SIM_SEEDS"', steady=True, repeat={'SIM_SEEDS': 1000}),
+    Step('sim', 550, 'make -j$jobs sim SIM_ARGS="--seeds $SIM_SEEDS"', steady=True, repeat={'SIM_SEEDS': 1000}),
     Step('oracle', 60, 'tests/oracle/run --rounds $ORACLE_ROUNDS', wide=False, repeat={'ORACLE_ROUNDS': 25}),
     Step('clients', 250, 'tests/clients/run --install'),
     Step('exactly-once', 140, 'tests/clients/exactly_once/run --install'),
@@ -78,7 +78,7 @@ SCRIPTS = [
     Step('lint/ci_tidy', 130, SCRIPT, steady=True),
     Step('clients/ci_connect_flink', 90, SCRIPT, wide=False),
     Step('cluster/ci_cluster', 75, SCRIPT, wide=False, steady=True),
-    Step('cluster/ci_disks', 70, SCRIPT, wide=False, steady=True),
+    Step('cluster/ci_disks', 90, SCRIPT, wide=False, steady=True),
     Step('crash/ci_kill', 180, SCRIPT, wide=False, steady=True, repeat={'CRASH_ROUNDS': 200}),
     Step('crash/ci_soak', 90, SCRIPT, wide=False, steady=True),
     Step('node/ci_page', 100, SCRIPT, wide=False, steady=True),
@@ -87,8 +87,9 @@ SCRIPTS = [
     Step('node/ci_store_faults', 150, SCRIPT, wide=False),
     Step('node/ci_tracing', 100, SCRIPT, wide=False),
     Step('package/ci_debs', 120, SCRIPT, wide=False),  # half of it makes a system, which later runs have
-    Step('sim/ci_bugs', 550, SCRIPT, wide=False),
+    Step('sim/ci_bugs', 700, SCRIPT, wide=False),
     Step('sim/ci_raft', 90, SCRIPT, wide=False, repeat={'RAFT_SEEDS': 2000}),
+    Step('tools/ci_security', 400, SCRIPT, wide=False),  # most of it builds clients, which later runs have
 ]
 # Compares what the clients' suites have left, so it comes last.
 TABLE = Step('table', 2, 'tests/clients/table', quick=True)
