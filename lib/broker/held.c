@@ -24,7 +24,7 @@ void cnk_held_moved(cnk_partition *p) {
 
 void cnk_held_check(cnk_partition *p) {
     const int64_t since_ms = atomic_load_explicit(&p->leader->held_since_ms, memory_order_relaxed);
-    const int64_t patience_ms = p->shard->broker->options.groups.transaction_max_ms + PATIENCE_MS;
+    const int64_t patience_ms = (int64_t)p->shard->broker->options.groups.transaction_max_ms + PATIENCE_MS;
     if (p->held.first < 0 || p->held.told || cnk_shard_wall_ms(p->shard) - since_ms <= patience_ms) return;
     p->held.told = true;
     const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
