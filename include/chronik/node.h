@@ -22,7 +22,8 @@
  * chronik_config belongs to one thread at a time.
  * Order: nodes, queues, consumers and events may be freed in any order. What an event has lent stays readable until the event is freed.
  * fork: in the child, functions that are given a parent's handle answer EFORKED. Events stay readable, and `_free` closes the child's
- * copies of the descriptors, and leaves the memory alone. A parent that ends in order gives up its directory and ports, whatever its
+ * copies of the descriptors, and leaves the memory alone. It misses one that was being opened or closed in that instant, and those of an
+ * object store; all are close-on-exec. A parent that ends in order gives up its directory and ports, whatever its
  * children do; after a kill they are taken until its children have ended.
  *
  * Tier: stable from 1.0. Until then the soname carries the minor version. */

@@ -25,12 +25,14 @@ int cnk_descriptors_note(cnk_descriptors *all, int fd) {
     return fd;
 }
 
-/* Forgotten first: another thread may get the number as soon as it is closed. */
-void cnk_descriptors_close(cnk_descriptors *all, int fd) {
-    if (fd < 0) return;
-    if (all && fd < CNK_DESCRIPTORS_MAX)
+void cnk_descriptors_forget(cnk_descriptors *all, int fd) {
+    if (all && fd >= 0 && fd < CNK_DESCRIPTORS_MAX)
         atomic_fetch_and_explicit(&all->words[fd / WORD_BITS], ~(UINT64_C(1) << fd % WORD_BITS), memory_order_relaxed);
-    close(fd);
+}
+
+void cnk_descriptors_close(cnk_descriptors *all, int fd) {
+    cnk_descriptors_forget(all, fd);
+    if (fd >= 0) close(fd);
 }
 
 void cnk_descriptors_close_all(cnk_descriptors *all) {

@@ -1,5 +1,6 @@
 /* The descriptors that an io has open, one bit each, so that a forked child can close its copies without looking at anything else of its
- * parent's. Those from CNK_DESCRIPTORS_MAX on are not noted: they stay open in a child until it ends. Any thread. */
+ * parent's. Two kinds stay open in a child until it ends or executes a program: those from CNK_DESCRIPTORS_MAX on, and one that
+ * another thread opens or closes in the instant of the fork. To rule that out, the host's fork would have to wait for our disk. Any thread. */
 #ifndef CNK_IO_DESCRIPTORS_H
 #define CNK_IO_DESCRIPTORS_H
 
@@ -14,9 +15,10 @@ typedef struct cnk_descriptors {
 
 int cnk_descriptors_init(cnk_descriptors *all); /* ENOMEM */
 void cnk_descriptors_free(cnk_descriptors *all);
-int cnk_descriptors_note(
-    cnk_descriptors *all,
-    int fd); /* returns fd, and notes none that is negative. all NULL, here and below: not wanted */
+/* Returns fd, and notes none that is negative. all NULL, here and below: not wanted. */
+int cnk_descriptors_note(cnk_descriptors *all, int fd);
+/* Comes before closing: another thread may get the number as soon as it is closed. */
+void cnk_descriptors_forget(cnk_descriptors *all, int fd);
 void cnk_descriptors_close(cnk_descriptors *all, int fd);
 void cnk_descriptors_close_all(cnk_descriptors *all); /* in a forked child */
 

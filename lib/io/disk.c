@@ -48,15 +48,24 @@ static int fail(chronik_error *err, const char *path, const char *what) {
     return cnk_error(err, cnk_error_from_errno(e), e, "%s: cannot %s", path, what);
 }
 
+/* Every descriptor is noted at once, also one that lives for one call: that may wait long for the disk, and a child that is
+ * forked meanwhile has a copy. */
+static int open_noted(const cnk_posix_disk *disk, const char *path, int how, mode_t mode) {
+    int fd;
+    do fd = open(path, how | O_CLOEXEC, mode);
+    while (fd < 0 && errno == EINTR);
+    return cnk_descriptors_note(disk->opened, fd);
+}
+
 static int file_new(const cnk_posix_disk *disk, const char *path, int fd, bool locked, chronik_error *err,
                     chronik_file **ret_file) {
     size_t len = strlen(path) + 1;
     chronik_file *file = cnk_malloc(sizeof *file + len);
     if (!file) {
-        close(fd);
+        cnk_descriptors_close(disk->opened, fd);
         return cnk_error(err, CHRONIK_ENOMEM, 0, "%s: no memory to open it", path);
     }
-    file->fd = cnk_descriptors_note(disk->opened, fd);
+    file->fd = fd;
     file->locked = locked;
     atomic_init(&file->direct, false);
     memcpy(file->path, path, len);
@@ -116,15 +125,10 @@ static bool direct_refused(chronik_file *file, bool direct) {
 
 static int disk_open(void *self, const char *path, unsigned flags, chronik_error *err, chronik_file **ret_file) {
     const cnk_posix_disk *disk = self;
-    int how = O_CLOEXEC;
-    if (!(flags & CHRONIK_OPEN_WRITE))
-        how |= O_RDONLY;
-    else
-        how |= (flags & CHRONIK_OPEN_READ) ? O_RDWR : O_WRONLY;
+    int how = O_RDONLY;
+    if (flags & CHRONIK_OPEN_WRITE) how = (flags & CHRONIK_OPEN_READ) ? O_RDWR : O_WRONLY;
     if (flags & CHRONIK_OPEN_CREATE) how |= (flags & CHRONIK_OPEN_EXCL) ? O_CREAT | O_EXCL : O_CREAT;
-    int fd;
-    do fd = open(path, how, flags & CHRONIK_OPEN_PRIVATE ? PRIVATE_MODE : FILE_MODE);
-    while (fd < 0 && errno == EINTR);
+    const int fd = open_noted(disk, path, how, flags & CHRONIK_OPEN_PRIVATE ? PRIVATE_MODE : FILE_MODE);
     if (fd < 0) return fail(err, path, (flags & CHRONIK_OPEN_CREATE) ? "create" : "open");
     chronik_file *file = NULL;
     int rc = file_new(disk, path, fd, false, err, &file);
@@ -321,21 +325,20 @@ static int disk_mkdir(void *self, const char *path, chronik_error *err) {
 }
 
 static int disk_sync_dir(void *self, const char *path, chronik_error *err) {
-    (void)self;
-    int fd;
-    do fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    while (fd < 0 && errno == EINTR);
+    const cnk_posix_disk *disk = self;
+    const int fd = open_noted(disk, path, O_RDONLY | O_DIRECTORY, 0);
     if (fd < 0) return fail(err, path, "open the directory");
     int rc = fsync(fd) == 0 ? 0 : fail(err, path, "sync the directory");
-    close(fd);
+    cnk_descriptors_close(disk->opened, fd);
     return rc;
 }
 
 static int disk_list(void *self, const char *path, int (*each)(void *arg, const char *name), void *arg,
                      chronik_error *err) {
-    (void)self;
+    const cnk_posix_disk *disk = self;
     DIR *dir = opendir(path);
     if (!dir) return fail(err, path, "list the directory");
+    const int fd = cnk_descriptors_note(disk->opened, dirfd(dir));
     int rc = 0;
     while (rc == 0) {
         errno = 0;
@@ -346,25 +349,25 @@ static int disk_list(void *self, const char *path, int (*each)(void *arg, const 
         }
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0) rc = each(arg, entry->d_name);
     }
+    cnk_descriptors_forget(disk->opened, fd);
     closedir(dir);
     return rc;
 }
 
 static int disk_lock(void *self, const char *path, chronik_error *err, chronik_file **ret_file) {
-    int fd;
-    do fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, FILE_MODE);
-    while (fd < 0 && errno == EINTR);
+    const cnk_posix_disk *disk = self;
+    const int fd = open_noted(disk, path, O_RDWR | O_CREAT, FILE_MODE);
     if (fd < 0) return fail(err, path, "open");
     if (lock_fd(fd) != 0) {
         int e = errno;
-        close(fd);
+        cnk_descriptors_close(disk->opened, fd);
         if (e == EAGAIN || e == EACCES)
             return cnk_error(err, CHRONIK_EBUSY, e,
                              "%s: another process uses this directory; a child of a killed one counts, too", path);
         errno = e;
         return fail(err, path, "lock");
     }
-    return file_new(self, path, fd, true, err, ret_file);
+    return file_new(disk, path, fd, true, err, ret_file);
 }
 
 static int disk_space(void *self, const char *path, chronik_error *err, chronik_disk_space *ret_space) {
@@ -402,17 +405,18 @@ static void disk_forget(void *self, chronik_file *file, uint64_t pos, uint64_t l
 
 /* btrfs copies on write, also into space that a file has: on a full disk each commit would fail. */
 static void disk_in_place(void *self, const char *path) {
-    (void)self;
 #ifdef FS_NOCOW_FL
-    int fd = open(path, O_RDONLY | O_CLOEXEC),
-        flags = 0; /* the kernel takes an int, whatever the request's name says */
+    const cnk_posix_disk *disk = self;
+    const int fd = open_noted(disk, path, O_RDONLY, 0);
+    int flags = 0; /* the kernel takes an int, whatever the request's name says */
     if (fd < 0) return;
     if (ioctl(fd, FS_IOC_GETFLAGS, &flags) == 0 && !(flags & FS_NOCOW_FL)) {
         flags |= FS_NOCOW_FL;
         (void)ioctl(fd, FS_IOC_SETFLAGS, &flags);
     }
-    close(fd);
+    cnk_descriptors_close(disk->opened, fd);
 #else
+    (void)self;
     (void)path;
 #endif
 }

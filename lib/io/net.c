@@ -185,18 +185,18 @@ static int net_connect(void *self, const char *host, uint16_t port, int timeout_
     int e = EHOSTUNREACH, rc = getaddrinfo(host, service, &hints, &found);
     if (rc != 0) return cnk_error(err, CHRONIK_EINVAL, 0, "%s: %s", host, gai_strerror(rc));
     for (const struct addrinfo *a = found; a && e != 0; a = a->ai_next) {
-        int fd = socket(a->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+        int fd = cnk_descriptors_note(self, socket(a->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
         if (fd < 0) {
             e = errno;
             continue;
         }
         e = connect_to(fd, a->ai_addr, a->ai_addrlen, timeout_ms);
         if (e != 0) {
-            close(fd);
+            cnk_descriptors_close(self, fd);
             continue;
         }
         tune(fd);
-        *ret_fd = cnk_descriptors_note(self, fd);
+        *ret_fd = fd;
     }
     freeaddrinfo(found);
     if (e == 0) return 0;

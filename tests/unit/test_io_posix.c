@@ -298,6 +298,41 @@ START_TEST(one_lock_for_one_directory) {
 }
 END_TEST
 
+/* Forks a child that frees the io. 0 if it has nothing of the directory open afterwards. */
+static int child_has_the_directory(void) {
+    int status = -1;
+    const pid_t child = fork();
+    if (child != 0) return waitpid(child, &status, 0) == child ? status : -1;
+    chronik_io_posix_free(io);
+    for (int fd = 3; fd < 256; fd++) {
+        char link[64], target[256] = "";
+        snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+        if (readlink(link, target, sizeof target - 1) > 0 && strstr(target, dir)) _exit(1);
+    }
+    _exit(0);
+}
+
+static bool fork_in_fsync;
+int fsync(int fd) { return fork_in_fsync ? child_has_the_directory() : (int)syscall(SYS_fsync, fd); }
+
+static int fork_in_listing(void *arg, const char *name) {
+    (void)name;
+    *(int *)arg = child_has_the_directory();
+    return 0;
+}
+
+START_TEST(a_child_that_is_forked_amid_a_call_closes_its_descriptor) {
+    int listed = -1;
+    disk->close(io->disk, open_ok(path[0], CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE));
+    ck_assert_int_eq(disk->list(io->disk, dir, fork_in_listing, &listed, &error), 0);
+    ck_assert_int_eq(listed, 0);
+    fork_in_fsync = true;
+    const int synced = disk->sync_dir(io->disk, dir, &error);
+    fork_in_fsync = false;
+    ck_assert_int_eq(synced, 0);
+}
+END_TEST
+
 START_TEST(descriptors_are_close_on_exec) {
     chronik_file *files[2] = {NULL};
     files[0] = open_ok(path[0], CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE | CHRONIK_OPEN_DIRECT);
@@ -669,6 +704,7 @@ int main(void) {
     tcase_add_test(t, cached_reads_do_not_lie);
     tcase_add_test(t, one_lock_for_one_directory);
     tcase_add_test(t, descriptors_are_close_on_exec);
+    tcase_add_test(t, a_child_that_is_forked_amid_a_call_closes_its_descriptor);
     tcase_add_test(t, sockets_talk);
     tcase_add_test(t, a_reset_is_no_signal);
     tcase_add_test(t, entropy_differs);
