@@ -75,6 +75,15 @@ static void leader_tick(chronik_raft *g, cnk_raft_out *out, uint32_t before) {
     cnk_raft_flush(g, out);
 }
 
+/* Those who have answered are a majority only with somebody who needs a snapshot. Another leader would have to begin
+ * that anew, and a long one would never end. */
+static bool waits_for_snapshot(const chronik_raft *g) {
+    cnk_raft_mask able = g->active | cnk_raft_self_mask(g);
+    CNK_RAFT_EACH(g, g->active & ~cnk_raft_self_mask(g), slot)
+    if (g->member[slot].next < g->first_index) able &= ~CNK_RAFT_BIT(slot);
+    return !cnk_raft_quorum(g, able);
+}
+
 /* Once in an election timeout. False: no longer the leader. */
 static bool period_end(chronik_raft *g) {
     g->heard_ticks = g->now_ticks;
@@ -82,6 +91,7 @@ static bool period_end(chronik_raft *g) {
         cnk_raft_turn(g, CNK_RAFT_QUORUM_LOST);
         return false;
     }
+    if (waits_for_snapshot(g)) g->moved = true;
     g->active = 0;
     if (g->transfer != 0 && ++g->transfer_age >= 2) g->transfer = 0; /* [3.10] */
     /* R12: heartbeats get through, but nobody acknowledges and nothing commits: perhaps somebody else can lead. */

@@ -300,6 +300,25 @@ START_TEST(test_a_member_that_is_too_far_behind_gets_a_snapshot) {
 }
 END_TEST
 
+/* Member 3 needs a snapshot. _i: member 2 answers, but no disk syncs. Otherwise it is away. */
+START_TEST(test_a_leader_waits_for_a_snapshot_that_its_majority_needs) {
+    group(3);
+    host *h = &hosts[1];
+    elect(h);
+    isolate(&hosts[3], true);
+    for (int n = 0; n < 10; n++) propose(h, 3), settle();
+    uint64_t at, index = h->commit - 5;
+    h->snapshot_term = h->log[index].term, h->snapshot_config = config_at(h, index, &at), h->first = index + 1;
+    ck_assert_int_eq(step(h, (chronik_raft_event){.type = CHRONIK_RAFT_COMPACTED, .index = index}), 0);
+    isolate(&hosts[3], false), isolate(&hosts[2], !_i);
+    ck_assert_int_eq(propose(h, 1), 0);
+    for (uint32_t n = 0; n < 10 * settings.election_ticks; n++) tick(h, 1), _i ? deliver() : settle();
+    ck_assert_uint_eq(h->snapshots_asked, 1);
+    ck_assert_uint_lt(h->commit, h->last);
+    ck_assert_int_eq(leads(h), !_i);
+}
+END_TEST
+
 START_TEST(test_a_snapshot_that_the_log_agrees_with_keeps_the_log) {
     group(3);
     elect(&hosts[1]);
@@ -699,6 +718,7 @@ int main(void) {
     suite_add_tcase(s, t);
     t = tcase_create("snapshots, transfer, reads");
     tcase_add_test(t, test_a_member_that_is_too_far_behind_gets_a_snapshot);
+    tcase_add_loop_test(t, test_a_leader_waits_for_a_snapshot_that_its_majority_needs, 0, 2);
     tcase_add_test(t, test_a_snapshot_that_the_log_agrees_with_keeps_the_log);
     tcase_add_test(t, test_leadership_is_handed_over);
     tcase_add_test(t, test_a_transfer_that_fails_ends);
