@@ -1,7 +1,7 @@
 /* A log's committed state as bytes, for checkpoints and snapshots; and back, with the entries after it.
  *
  * Little-endian. The checkpoint that carries the bytes has a CRC over them; here lengths and counts are checked.
- *   0   u32 "CLOG"           4  u16 version            6  u16 must-understand flags (0)
+ *   0   u32 "CLOG"           4  u16 version            6  u16 must-understand flags (1: TRIMMED)
  *   8   u64 commit index     16 i64 high watermark     24 i64 greatest max timestamp   32 i64 its batch's base offset
  *   40  u32 count of epochs, then each: u32 epoch · i64 start offset · u64 index
  *       u32 count of producers, the longest idle first, then each:
@@ -10,6 +10,7 @@
  *           then each batch, the oldest first: i32 first sequence · i32 last sequence · i64 base offset · i64 timestamp
  *       u32 count of aborted transactions, then each: i64 producer id · i64 first offset · i64 last offset
  *           · i64 last stable offset at its end
+ *       if TRIMMED: i64 the start that committed entries ask for. Only with the feature `trim`, which earlier releases refuse anyway
  *
  * Version 1 is written where no transaction has ever been, so that earlier releases read it.
  *
@@ -23,6 +24,7 @@
 #define MAGIC UINT32_C(0x474f4c43) /* "CLOG" */
 #define VERSION_PLAIN 1            /* no transactions */
 #define VERSION 2
+#define TRIMMED 1u
 #define EPOCH_BYTES 20u
 #define PRODUCER_BYTES 20u
 #define BATCH_BYTES 24u
@@ -54,7 +56,7 @@ int cnk_log_snapshot(const cnk_log *log, cnk_writer *out) {
     const uint16_t version = has_transactions(log) ? VERSION : VERSION_PLAIN;
     cnk_write_le32(out, MAGIC);
     cnk_write_le16(out, version);
-    cnk_write_le16(out, 0);
+    cnk_write_le16(out, log->trim_to > 0 ? TRIMMED : 0);
     cnk_write_le64(out, log->commit_index);
     cnk_write_le64(out, (uint64_t)log->high_watermark);
     cnk_write_le64(out, (uint64_t)log->max_timestamp);
@@ -95,6 +97,7 @@ int cnk_log_snapshot(const cnk_log *log, cnk_writer *out) {
         cnk_write_le64(out, (uint64_t)log->aborted[i].last);
         cnk_write_le64(out, (uint64_t)log->aborted[i].stable);
     }
+    if (log->trim_to > 0) cnk_write_le64(out, (uint64_t)log->trim_to);
     return out->error;
 }
 
@@ -148,7 +151,8 @@ static int replay(cnk_log *log, uint64_t commit_index, chronik_error *err) {
 static int read_state(cnk_log *log, cnk_reader *r, uint64_t applied_index) {
     uint32_t magic = cnk_read_le32(r);
     uint16_t version = cnk_read_le16(r), flags = cnk_read_le16(r);
-    if (r->error != 0 || magic != MAGIC || version == 0 || version > VERSION || flags != 0) return CHRONIK_ECORRUPT;
+    if (r->error != 0 || magic != MAGIC || version == 0 || version > VERSION || flags > TRIMMED)
+        return CHRONIK_ECORRUPT;
     log->commit_index = cnk_read_le64(r);
     log->high_watermark = (int64_t)cnk_read_le64(r);
     log->max_timestamp = (int64_t)cnk_read_le64(r);
@@ -157,6 +161,8 @@ static int read_state(cnk_log *log, cnk_reader *r, uint64_t applied_index) {
     int rc = read_epochs(log, r);
     if (rc == 0) rc = read_producers(log, r, version);
     if (rc == 0) rc = read_aborted(log, r);
+    if (flags & TRIMMED) log->trim_to = (int64_t)cnk_read_le64(r);
+    if (rc == 0 && (log->trim_to < 0 || log->trim_to > log->high_watermark)) rc = CHRONIK_ECORRUPT;
     if (rc == 0 && (r->error != 0 || cnk_reader_left(r) != 0)) rc = CHRONIK_ECORRUPT;
     return rc;
 }

@@ -259,7 +259,18 @@ START_TEST(test_trims) {
     append_trim(2);
     commit_all();
     ck_assert_int_eq(cnk_log_trim_to(w.log), 4);
-    ck_assert_int_eq(cnk_log_start(w.log), 0); /* the replica moves it */
+    ck_assert_int_eq(cnk_log_start(w.log), 0); /* the replica moves it, after a restart too */
+    cnk_writer snapshot;
+    cnk_log *other = NULL;
+    const uint64_t index = cnk_log_commit_index(w.log);
+    snapshot_bytes(w.log, &snapshot);
+    ck_assert_int_eq(cnk_log_new(&w.shard, w.stream, snapshot.data, snapshot.len, index, index, NULL, &other), 0);
+    ck_assert_int_eq(cnk_log_trim_to(other), 4);
+    cnk_log_free(other);
+    cnk_store_le64(snapshot.data + snapshot.len - 8, 11); /* beyond the end */
+    ck_assert_int_eq(cnk_log_new(&w.shard, w.stream, snapshot.data, snapshot.len, index, index, NULL, &other),
+                     CHRONIK_ECORRUPT);
+    cnk_writer_free(&snapshot);
 }
 END_TEST
 
