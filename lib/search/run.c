@@ -133,14 +133,13 @@ static void on_value(search_walk *w, search_part part, cnk_text path, cnk_text v
     const uint8_t *p = (const uint8_t *)value.p, *end = p + value.len;
     cnk_text word, last = {NULL, 0};
     (void)part, (void)path;
-    for (bool first = true; !r->too_much && cnk_word_next(&p, end, &word); first = false) {
-        r->length += !piece;
-        if (!piece || first)
-            put_word(r, word);
-        else
-            last = word;
+    if (!piece) {
+        for (; !r->too_much && cnk_word_next(&p, end, &word); r->length++) put_word(r, word);
+    } else if (!r->too_much && cnk_word_next(&p, end, &word)) {
+        put_word(r, word);
+        for (p = cnk_words_tail(p, end); cnk_word_next(&p, end, &word);) last = word;
+        if (last.p) put_word(r, last);
     }
-    if (last.p) put_word(r, last);
 }
 
 static bool goes_into(search_walk *w, search_part part, cnk_text path, cnk_text value) {

@@ -159,6 +159,12 @@ bool cnk_word_next(const uint8_t **at, const uint8_t *end, cnk_text *ret) {
     return p > from;
 }
 
+const uint8_t *cnk_words_tail(const uint8_t *p, const uint8_t *end) {
+    while (end > p && kinds[end[-1]] != 1) end--;
+    while (end > p && kinds[end[-1]] != 0) end--;
+    return end;
+}
+
 size_t cnk_text_fold(cnk_text text, uint8_t *to) {
     const uint8_t *p = (const uint8_t *)text.p, *end = p + text.len;
     uint8_t *out = to;

@@ -19,6 +19,8 @@ bool cnk_text_is_plain(cnk_text text); /* UTF-8 without control characters but b
 
 /* The next word from *p on, as it is written, and *p behind it; false: there is none. */
 bool cnk_word_next(const uint8_t **p, const uint8_t *end, cnk_text *ret_word);
+/* A place from p on that is in no word, and not behind the last one. */
+const uint8_t *cnk_words_tail(const uint8_t *p, const uint8_t *end);
 /* The text in lower case, never longer than it was: the length. */
 size_t cnk_text_fold(cnk_text text, uint8_t *to);
 /* Is the word, as it is written, this one in lower case? prefix: or does it begin with it? */

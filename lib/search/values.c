@@ -18,12 +18,17 @@ bool cnk_search_reserve(struct cnk_matcher_text *text, size_t size) {
  * behind it, may look like a letter. So each text that stands behind its length is also looked at alone, as Protobuf writes it, and behind twice
  * its length, as Avro does. */
 static void go_into(search_walk *w, search_part part, cnk_text path, cnk_text value) {
-    for (size_t i = 0; i + 1 < value.len; i++) {
-        const size_t n = (uint8_t)value.p[i], left = value.len - i - 1;
-        const cnk_text whole = {value.p + i + 1, n}, half = {value.p + i + 1, n / 2};
+    size_t known = 0; /* from the byte behind the length up to here all is printable ASCII */
+    for (size_t i = 1; i < value.len; i++) {
+        const size_t n = (uint8_t)value.p[i - 1], lens[] = {n, n % 2 ? 0 : n / 2};
         if (n == 0 || n > 127) continue;
-        if (n <= left && cnk_text_is_plain(whole)) w->value(w, part, path, whole, true);
-        if (n % 2 == 0 && half.len <= left && cnk_text_is_plain(half)) w->value(w, part, path, half, true);
+        if (known < i) known = i;
+        while (known < value.len && value.p[known] >= ' ' && value.p[known] <= '~') known++;
+        for (const size_t *len = lens; len < lens + 2; len++) {
+            if (*len == 0 || *len > value.len - i) continue;
+            if (i + *len <= known || cnk_text_is_plain((cnk_text){value.p + known, i + *len - known}))
+                w->value(w, part, path, (cnk_text){value.p + i, *len}, true);
+        }
     }
 }
 
