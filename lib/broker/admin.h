@@ -65,7 +65,7 @@ struct cnk_admin {
     void *op;                                   /* the caller's */
     void (*at_first)(cnk_admin *admin);         /* on shard 0 */
     void (*answer)(cnk_admin *admin, int code); /* at home: fills the caller's operation, and calls its `done` */
-    bool validate_only, automatic, coordinator, over;
+    bool validate_only, automatic, coordinator, index, over;
     bool no_time; /* timed out as soon as it is begun, whatever becomes of it (as with Kafka) */
     cnk_admin_asker asker;
     cnk_deadline deadline;

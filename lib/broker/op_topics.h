@@ -40,6 +40,7 @@ struct cnk_create_topics {
     bool validate_only;
     bool automatic; /* from Metadata: EUNKNOWNTOPIC where topics are not made automatically; one that exists is fine */
     bool coordinator; /* besides: an internal topic, made whether or not topics are made automatically */
+    bool index;       /* from PUT /{index}: the settings may have CNK_TOPIC_MAPPINGS */
     cnk_create_topic *topics;
     size_t topic_count;
     bool lenient;         /* over controller_mutation_rate, topics are not refused with EBUSY */

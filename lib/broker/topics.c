@@ -44,6 +44,7 @@ int cnk_broker_create_topics(cnk_shard *shard, cnk_create_topics *op) {
     admin->validate_only = op->validate_only;
     admin->automatic = op->automatic;
     admin->coordinator = op->coordinator;
+    admin->index = op->index;
     rc = copy_create(admin, op);
     if (rc == 0) rc = cnk_admin_asked_by(admin, op->context, op->lenient);
     return cnk_admin_start(admin, rc, &op->admin);
@@ -223,7 +224,9 @@ static int check_layout(const cnk_admin *admin, cnk_admin_item *item) {
     item->partitions_made = item->partitions == -1 ? o->num_partitions : item->partitions;
     item->replication_made = item->replication == -1 ? o->default_replication_factor : item->replication;
     const own_topic *own = own_topic_of(admin, item);
-    const cnk_voters all = cnk_nodes_of(admin->home->broker, admin->home->broker->shards[0].image);
+    /* By the image that the topic is written by: a node that has just been proposed decides whether it may still grow. */
+    const cnk_voters all =
+        cnk_nodes_of(admin->home->broker, cnk_meta_image_head(cnk_publisher_meta(admin->home->broker->publisher)));
     const int nodes = all.count > 0 ? all.count : 1;
     if (item->replication == -1 && item->replication_made > nodes && o->replication_implied && o->nodes.count == 1)
         item->replication_made = 1; /* it gets more when the cluster has grown */
@@ -307,6 +310,7 @@ static int check_settings(cnk_admin *admin, cnk_admin_item *item) {
     for (size_t i = 0; i < item->setting_count; i++) {
         const cnk_topic_setting *s = &item->settings[i];
         const cnk_topic_option *option = s->name.p ? cnk_topic_option_find(s->name.p, s->name.len) : NULL;
+        if (admin->index && s->name.p && strcmp(s->name.p, CNK_TOPIC_MAPPINGS) == 0) option = &cnk_topic_mappings;
         if (option == NULL)
             return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "Unknown topic config name: %s",
                                     s->name.p ? s->name.p : "null");

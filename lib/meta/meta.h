@@ -80,6 +80,10 @@ typedef struct cnk_topic_option {
     const char *doc;
 } cnk_topic_option;
 
+/* Marks a topic that PUT /{index} has made, and has the mappings that it was given. It is not in the table, so nobody else can set it. */
+#define CNK_TOPIC_MAPPINGS "search.mappings"
+extern const cnk_topic_option cnk_topic_mappings;
+
 size_t cnk_topic_option_count(void);
 const cnk_topic_option *cnk_topic_option_at(size_t i); /* sorted by name */
 const cnk_topic_option *cnk_topic_option_find(const char *name, size_t len);

@@ -98,6 +98,8 @@ static const cnk_topic_option table[] = {
      "Accepted for compatibility: a replica without the committed records never leads."},
 };
 
+const cnk_topic_option cnk_topic_mappings = {CNK_TOPIC_MAPPINGS, CNK_CONFIG_STRING, "", NULL, 0, 0, NULL, ""};
+
 #define COUNT (sizeof table / sizeof table[0])
 
 static bool word_equal(const char *word, const char *value, size_t len);

@@ -177,15 +177,35 @@ bool cnk_node_caller_sees(const node_caller *c, cnk_resource resource, cnk_text 
     return cnk_may_use(&c->context, CNK_RIGHT_DESCRIBE, resource, name);
 }
 
-bool cnk_node_may(const node_http_request *r, cnk_right right, cnk_resource resource, const char *name) {
+bool cnk_node_caller_may(const node_caller *c, cnk_right right, cnk_resource resource, const char *name,
+                         char ret_why[NODE_WHY_BYTES]) {
     const cnk_text text = {name, strlen(name)};
-    char why[NODE_PRINCIPAL_BYTES + 400];
+    if (cnk_may_use(&c->context, right, resource, text)) return true;
+    cnk_refused(&c->context, right, resource, text);
+    snprintf(ret_why, NODE_WHY_BYTES, "%s needs the right %s on the %s '%.255s'", c->principal, cnk_right_name(right),
+             cnk_resource_name(resource), name);
+    return false;
+}
+
+bool cnk_node_may(const node_http_request *r, cnk_right right, cnk_resource resource, const char *name) {
+    char why[NODE_WHY_BYTES];
     node_caller c;
     cnk_node_caller_init(&c, r);
-    if (cnk_may_use(&c.context, right, resource, text)) return true;
-    cnk_refused(&c.context, right, resource, text);
-    snprintf(why, sizeof why, "%s needs the right %s on the %s '%.255s'", c.principal, cnk_right_name(right),
-             cnk_resource_name(resource), name);
+    if (cnk_node_caller_may(&c, right, resource, name, why)) return true;
     (void)cnk_node_http_refuse(r, 403, why);
     return false;
+}
+
+/* Never what is behind the '?': an option may be a secret. */
+void cnk_node_audit_request(const node_http_request *r, const char *event) {
+    const cnk_authorizer *a = &r->node->authorizer;
+    const char *who = r->principal ? r->principal : cnk_node_shows_key(r) ? "Key:admin" : "User:ANONYMOUS";
+    const cnk_audit entry = {.event = event,
+                             .action = r->method,
+                             .resource = "path",
+                             .name = {r->path, strlen(r->path)},
+                             .principal = {who, strlen(who)},
+                             .host = {r->peer->host, strlen(r->peer->host)},
+                             .client_id = {"HTTP", 4}};
+    if (a->audit) a->audit(a->audit_arg, &entry);
 }

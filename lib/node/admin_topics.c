@@ -1,4 +1,4 @@
-/* Topics and groups over HTTP: the calls of chronik/node.h. Their events come to a queue of this file's, which shard 0's loop watches.
+/* Topics and groups over HTTP: the calls of chronik/node.h.
  *
  *     GET    /admin/topics            {"topics":[{"topic":"orders","partitions":6,"messages":48121}]}
  *     POST   /admin/topics            makes one: {"topic":"orders","partitions":6,"replication_factor":3,"config":{"retention.ms":"86400000"}}
@@ -18,62 +18,26 @@
 
 #include "base/error.h"
 #include "base/json.h"
-#include "node/internal.h"
+#include "node/http_call.h"
 
-enum { SETTINGS_MAX = 64, PATIENCE_MS = 30000 };
+enum { SETTINGS_MAX = 64 };
 
 typedef struct topic_call topic_call;
 typedef void put_answer(cnk_writer *body, chronik_event *event, const topic_call *call);
 
 struct topic_call {
-    cnk_list link;
-    struct http_conn *waiter; /* NULL: gone */
-    int status;               /* of success */
+    http_call http;
+    int status; /* of success */
     put_answer *put;
-    node_caller caller;
     bool shows_config; /* of the topic that the path names */
-};
-
-struct node_topic_calls {
-    chronik_queue *queue;
-    chronik_watch *watch;
-    const chronik_loop *loop;
-    cnk_list open;
 };
 
 /* ---- answers ---------------------------------------------------------------------------------------------------------- */
 
-static int status_of(int error) {
-    switch (error) {
-    case CHRONIK_EUNKNOWNTOPIC:
-    case CHRONIK_EGROUPNOTFOUND: return 404;
-    case CHRONIK_ETOPICEXISTS: return 409;
-    case CHRONIK_ENOMEM:
-    case CHRONIK_ENOSPC:
-    case CHRONIK_EAGAIN:
-    case CHRONIK_EBUSY:
-    case CHRONIK_EFENCED:
-    case CHRONIK_ETIMEDOUT:
-    case CHRONIK_ESHUTDOWN:
-    case CHRONIK_ENOTLEADER:
-    case CHRONIK_ENOTCONTROLLER:
-    case CHRONIK_ENOTCOORDINATOR:
-    case CHRONIK_ECOORDINATORLOADING: return 503;
-    default: return 400;
-    }
-}
-
-static void put_error(cnk_writer *body, int error, const char *text) {
-    const char *why = text && text[0] ? text : chronik_strerror(error);
-    cnk_put(body, "{\"error\":");
-    cnk_json_write(body, why, strlen(why));
-    cnk_put(body, "}\n");
-}
-
 static void put_text(cnk_writer *body, const char *text) { cnk_json_write(body, text, strlen(text)); }
 
 static bool sees(const topic_call *call, cnk_resource resource, const char *name) {
-    return cnk_node_caller_sees(&call->caller, resource, (cnk_text){name, strlen(name)});
+    return cnk_node_caller_sees(&call->http.caller, resource, (cnk_text){name, strlen(name)});
 }
 
 static void put_topics(cnk_writer *body, chronik_event *e, const topic_call *call) {
@@ -159,88 +123,26 @@ static void put_group(cnk_writer *body, chronik_event *e, const topic_call *call
 
 /* ---- calls ------------------------------------------------------------------------------------------------------------ */
 
-static void answer(topic_call *call, chronik_event *event) {
-    const int error = chronik_event_error(event);
-    cnk_writer body;
-    cnk_writer_growing(&body, 0);
-    if (error)
-        put_error(&body, error, chronik_event_text(event));
-    else
-        call->put(&body, event, call);
-    if (call->waiter)
-        cnk_node_http_answer_with(call->waiter, error ? status_of(error) : call->status, "application/json", &body);
-    cnk_writer_free(&body);
-    cnk_list_remove(&call->link);
-    cnk_free(call);
-}
-
-static void on_events(void *arg, unsigned events) {
-    const struct node_topic_calls *t = arg;
-    chronik_event *event = NULL;
-    (void)events;
-    while (chronik_queue_poll(t->queue, 0, &event) == 1 && event) {
-        answer(chronik_event_opaque(event), event);
-        chronik_event_free(event);
+static int answer(const http_call *http, chronik_event *event, int error, const char *why, cnk_writer *body) {
+    const topic_call *call = (const topic_call *)http;
+    if (!error) {
+        call->put(body, event, call);
+        return call->status;
     }
-}
-
-static struct node_topic_calls *calls_of(chronik_node *node) {
-    if (node->topic_calls) return node->topic_calls;
-    struct node_topic_calls *t = cnk_calloc(1, sizeof *t);
-    if (!t) return NULL;
-    t->loop = node->shards[0].loop;
-    cnk_list_init(&t->open);
-    int rc = chronik_queue_new(NULL, &t->queue);
-    if (!rc) rc = t->loop->ops->watch_new(t->loop->self, chronik_queue_fd(t->queue), on_events, t, &t->watch);
-    if (rc) {
-        chronik_queue_free(t->queue);
-        cnk_free(t);
-        return NULL;
-    }
-    t->loop->ops->watch_set(t->loop->self, t->watch, CHRONIK_WATCH_READ);
-    return node->topic_calls = t;
-}
-
-void cnk_node_topic_calls_free(chronik_node *node) {
-    struct node_topic_calls *t = node->topic_calls;
-    if (!t) return;
-    t->loop->ops->watch_free(t->loop->self, t->watch);
-    for (cnk_list *l; (l = cnk_list_pop_front(&t->open)) != NULL;) cnk_free(CNK_CONTAINER(l, topic_call, link));
-    chronik_queue_free(t->queue);
-    cnk_free(t);
-    node->topic_calls = NULL;
-}
-
-void cnk_node_topic_calls_gone(const chronik_node *node, const struct http_conn *waiter) {
-    if (!node->topic_calls) return;
-    CNK_LIST_EACH (l, &node->topic_calls->open) {
-        topic_call *call = CNK_CONTAINER(l, topic_call, link);
-        if (call->waiter == waiter) call->waiter = NULL;
-    }
+    cnk_put(body, "{\"error\":");
+    put_text(body, why);
+    cnk_put(body, "}\n");
+    return cnk_http_status_of(error);
 }
 
 static topic_call *call_new(const node_http_request *r, int status, put_answer *put) {
-    struct node_topic_calls *t = calls_of(r->node);
-    topic_call *call = t ? cnk_calloc(1, sizeof *call) : NULL;
+    topic_call *call = cnk_http_call_new(r, sizeof *call, answer);
     if (!call) return NULL;
-    *call = (topic_call){.waiter = r->waiter, .status = status, .put = put};
-    cnk_node_caller_init(&call->caller, r);
-    call->shows_config = cnk_may_use(&call->caller.context, CNK_RIGHT_DESCRIBE_CONFIGS, CNK_RESOURCE_TOPIC,
+    call->status = status;
+    call->put = put;
+    call->shows_config = cnk_may_use(&call->http.caller.context, CNK_RIGHT_DESCRIBE_CONFIGS, CNK_RESOURCE_TOPIC,
                                      (cnk_text){r->name, strlen(r->name)});
-    cnk_list_push_back(&t->open, &call->link);
     return call;
-}
-
-/* What the call has said at once. */
-static int begun(const node_http_request *r, topic_call *call, int rc) {
-    if (rc == 0) {
-        cnk_node_http_wait(r->waiter, PATIENCE_MS);
-        return NODE_HTTP_LATER;
-    }
-    cnk_list_remove(&call->link);
-    cnk_free(call);
-    put_error(r->body, rc, NULL);
-    return status_of(rc);
 }
 
 /* ---- requests with a body ---------------------------------------------------------------------------------------------- */
@@ -326,7 +228,7 @@ static bool may_wish(const node_http_request *r, const topic_call *call, const w
     const cnk_text cluster = {CNK_CLUSTER_NAME, sizeof CNK_CLUSTER_NAME - 1};
     const bool grows = w->options.partitions > 0;
     if (w->topic)
-        return cnk_may_use(&call->caller.context, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cluster) ||
+        return cnk_may_use(&call->http.caller.context, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cluster) ||
                cnk_node_may(r, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, w->topic);
     if (grows && !cnk_node_may(r, CNK_RIGHT_ALTER, CNK_RESOURCE_TOPIC, r->name)) return false;
     return (grows && !w->options.settings) || cnk_node_may(r, CNK_RIGHT_ALTER_CONFIGS, CNK_RESOURCE_TOPIC, r->name);
@@ -342,14 +244,13 @@ static int with_wish(node_http_request *r, bool changes) {
     int status;
     const bool valid = read_wish(r, changes, w);
     if (valid && may_wish(r, call, w)) {
-        chronik_queue *queue = r->node->topic_calls->queue;
-        const cnk_context *user = &call->caller.context;
-        status = begun(r, call,
-                       changes ? cnk_topic_alter_for(r->node, user, r->name, &w->options, queue, call)
-                               : cnk_topic_create_for(r->node, user, w->topic, &w->options, queue, call));
+        chronik_queue *queue = call->http.queue;
+        const cnk_context *user = &call->http.caller.context;
+        status = cnk_http_call_begun(r, &call->http,
+                                     changes ? cnk_topic_alter_for(r->node, user, r->name, &w->options, queue, call)
+                                             : cnk_topic_create_for(r->node, user, w->topic, &w->options, queue, call));
     } else {
-        cnk_list_remove(&call->link);
-        cnk_free(call);
+        cnk_http_call_free(&call->http);
         status = valid ? 403 : cnk_node_http_refuse(r, 400, w->why);
     }
     cnk_arena_free(&w->arena);
@@ -366,11 +267,11 @@ static int without_body(node_http_request *r, put_answer *put,
                         int (*ask)(chronik_node *node, const char *name, chronik_queue *queue, void *opaque)) {
     topic_call *call = call_new(r, 200, put);
     if (!call) return cnk_node_http_refuse(r, 503, "out of memory");
-    return begun(r, call, ask(r->node, r->name[0] ? r->name : NULL, r->node->topic_calls->queue, call));
+    return cnk_http_call_begun(r, &call->http, ask(r->node, r->name[0] ? r->name : NULL, call->http.queue, call));
 }
 
 static int delete_topic(chronik_node *node, const char *name, chronik_queue *queue, void *call) {
-    return cnk_topic_delete_for(node, &((topic_call *)call)->caller.context, name, queue, call);
+    return cnk_topic_delete_for(node, &((http_call *)call)->caller.context, name, NULL, queue, call);
 }
 
 int cnk_node_topics_get(node_http_request *r) { return without_body(r, put_topics, chronik_topic_describe); }

@@ -55,13 +55,8 @@ static bool take_options(const chronik_topic_options *given, chronik_topic_optio
     return !given || cnk_sized_read(to, sizeof *to, given, CNK_SIZED_FIRST(chronik_topic_options, settings));
 }
 
-int chronik_topic_create(chronik_node *node, const char *topic, const chronik_topic_options *given,
-                         chronik_queue *queue, void *opaque) {
-    return cnk_topic_create_for(node, NULL, topic, given, queue, opaque);
-}
-
-int cnk_topic_create_for(chronik_node *node, const cnk_context *user, const char *topic,
-                         const chronik_topic_options *given, chronik_queue *queue, void *opaque) {
+static int create(chronik_node *node, const cnk_context *user, const char *topic, const chronik_topic_options *given,
+                  bool index, chronik_queue *queue, void *opaque) {
     chronik_topic_options o = CHRONIK_TOPIC_OPTIONS_INIT;
     if (!topic || !take_options(given, &o)) return CHRONIK_EINVAL;
     node_call *call;
@@ -78,12 +73,28 @@ int cnk_topic_create_for(chronik_node *node, const cnk_context *user, const char
     t->settings = settings;
     call->u.create.op = (cnk_create_topics){.context = &call->context,
                                             .timeout_ms = o.timeout_ms,
+                                            .index = index,
                                             .topics = t,
                                             .topic_count = 1,
                                             .done = create_done,
                                             .arg = call};
     call->cancel = create_cancel;
     return cnk_call_send(call, create_run);
+}
+
+int chronik_topic_create(chronik_node *node, const char *topic, const chronik_topic_options *given,
+                         chronik_queue *queue, void *opaque) {
+    return create(node, NULL, topic, given, false, queue, opaque);
+}
+
+int cnk_topic_create_for(chronik_node *node, const cnk_context *user, const char *topic,
+                         const chronik_topic_options *given, chronik_queue *queue, void *opaque) {
+    return create(node, user, topic, given, false, queue, opaque);
+}
+
+int cnk_topic_create_as_index(chronik_node *node, const cnk_context *user, const char *topic,
+                              const chronik_topic_options *given, chronik_queue *queue, void *opaque) {
+    return create(node, user, topic, given, true, queue, opaque);
 }
 
 /* ---- deleting ----------------------------------------------------------------------------------------------------- */
@@ -103,11 +114,11 @@ static void delete_run(chronik_post *post) {
 static void delete_cancel(node_call *call) { cnk_broker_delete_topics_cancel(&call->u.delete_.op); }
 
 int chronik_topic_delete(chronik_node *node, const char *topic, chronik_queue *queue, void *opaque) {
-    return cnk_topic_delete_for(node, NULL, topic, queue, opaque);
+    return cnk_topic_delete_for(node, NULL, topic, NULL, queue, opaque);
 }
 
-int cnk_topic_delete_for(chronik_node *node, const cnk_context *user, const char *topic, chronik_queue *queue,
-                         void *opaque) {
+int cnk_topic_delete_for(chronik_node *node, const cnk_context *user, const char *topic, const cnk_uuid *id,
+                         chronik_queue *queue, void *opaque) {
     if (!topic) return CHRONIK_EINVAL;
     node_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_TOPIC, topic, -1, queue, opaque, &call);
@@ -116,7 +127,8 @@ int cnk_topic_delete_for(chronik_node *node, const cnk_context *user, const char
         cnk_call_free(call);
         return rc;
     }
-    call->u.delete_.topic = (cnk_delete_topic){.name = {call->topic, strlen(call->topic)}};
+    call->u.delete_.topic =
+        id ? (cnk_delete_topic){.topic_id = *id} : (cnk_delete_topic){.name = {call->topic, strlen(call->topic)}};
     call->u.delete_.op = (cnk_delete_topics){.context = &call->context,
                                              .timeout_ms = CALL_TIMEOUT_MS,
                                              .topics = &call->u.delete_.topic,

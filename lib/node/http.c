@@ -97,6 +97,7 @@ static int status_for(node_http_request *r) {
     if (r->waiter->login.busy) return cnk_node_http_refuse(r, 503, "too many logins at once; try again");
     if (strncmp(r->path, "/admin/", 7) == 0) return r->node->paths->admin(r);
     int status = cnk_node_page(r);
+    if (status == NODE_HTTP_ELSEWHERE) status = r->node->paths->change(r);
     if (status == NODE_HTTP_ELSEWHERE) status = cnk_node_search(r);
     if (status != NODE_HTTP_ELSEWHERE) return status;
     if (!reads) return 405;

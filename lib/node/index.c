@@ -215,7 +215,7 @@ int cnk_node_index_open(chronik_node *node) {
     x->node = node;
     x->turn_over = next_turn;
     x->look_ms = cnk_index_look_ms;
-    if (cnk_conf_int(node->conf, CNK_CONF_JOBS) != 0) x->pause_ns = (int64_t)cnk_index_look_ms * 100000;
+    cnk_index_pace_begin(x);
     x->bytes_max = (uint64_t)cnk_conf_int(node->conf, CNK_CONF_INDEX_BYTES);
     x->brim_bytes = UINT64_MAX;
     cnk_list_init(&x->due);

@@ -118,7 +118,12 @@ struct node_index {
     uint64_t ours_ns; /* until then the store is taken to be this cluster's */
     bool crowded;     /* the disk is: nothing is written until the next look */
     bool working;
-    int64_t pause_ns; /* between two steps of the lane IDLE: jobs=inline has no processor but the loop's */
+    int64_t pause_ns; /* between two steps of the lane IDLE; index_step.c sets it */
+    struct {
+        uint64_t at_ns, bytes; /* of all records that the node had taken by then */
+        uint64_t rate_max;     /* bytes a second */
+        bool always;           /* jobs=inline has no processor but the loop's */
+    } pace;
     atomic_bool stopped;
     void (*then)(node_index *x);
     void (*after)(node_index *x);                             /* the job */
@@ -158,6 +163,7 @@ struct node_index {
 
 extern const cnk_context cnk_index_context;
 static inline const chronik_loop *cnk_index_loop(const node_index *x) { return x->node->shards[0].loop; }
+void cnk_index_pace_begin(node_index *x);
 /* The next step, also from inside of the one before. */
 void cnk_index_then(node_index *x, void (*step)(node_index *x));
 void cnk_index_job(node_index *x, unsigned lane, int64_t (*step)(chronik_job *job), void (*then)(node_index *x));

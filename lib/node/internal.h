@@ -265,14 +265,14 @@ struct chronik_node {
     _Atomic size_t next_shard;                   /* for the next connection */
     cnk_list https;                              /* HTTP connections; shard 0's */
     size_t http_count;
-    struct node_logins *logins;           /* http_login.c's; NULL: nobody has tried yet */
-    struct node_searches *searches;       /* search.c's; NULL: nobody has searched yet */
-    struct node_index *index;             /* index.c's */
-    const struct cnk_node_paths *paths;   /* routes.c's */
-    struct user_change *user_changes;     /* admin_users.c's, under way */
-    struct node_topic_calls *topic_calls; /* admin_topics.c's; NULL: nobody has asked yet */
-    struct node_page *page;               /* page.c's; NULL: nobody has looked yet */
-    struct node_metrics *metrics;         /* what it remembers from one look to the next; NULL: none yet */
+    struct node_logins *logins;         /* http_login.c's; NULL: nobody has tried yet */
+    struct node_searches *searches;     /* search.c's; NULL: nobody has searched yet */
+    struct node_index *index;           /* index.c's */
+    const struct cnk_node_paths *paths; /* routes.c's */
+    struct user_change *user_changes;   /* admin_users.c's, under way */
+    struct node_http_calls *http_calls; /* http_call.c's; NULL: nobody has asked yet */
+    struct node_page *page;             /* page.c's; NULL: nobody has looked yet */
+    struct node_metrics *metrics;       /* what it remembers from one look to the next; NULL: none yet */
     _Atomic uint64_t connections, calls_open;
     _Atomic uint64_t holders; /* of its memory: calls, 1 each; its owner and consumers, NODE_HOLDER each */
     _Atomic uint32_t keyless; /* calls that chose a partition for records without a key */
@@ -471,8 +471,12 @@ int cnk_topic_create_for(chronik_node *node, const cnk_context *user, const char
                          const chronik_topic_options *options, chronik_queue *queue, void *opaque);
 int cnk_topic_alter_for(chronik_node *node, const cnk_context *user, const char *topic,
                         const chronik_topic_options *options, chronik_queue *queue, void *opaque);
-int cnk_topic_delete_for(chronik_node *node, const cnk_context *user, const char *topic, chronik_queue *queue,
-                         void *opaque);
+/* As cnk_topic_create_for; the options may have CNK_TOPIC_MAPPINGS. */
+int cnk_topic_create_as_index(chronik_node *node, const cnk_context *user, const char *topic,
+                              const chronik_topic_options *options, chronik_queue *queue, void *opaque);
+/* `id`: only the topic that has it; NULL: whichever has the name. */
+int cnk_topic_delete_for(chronik_node *node, const cnk_context *user, const char *topic, const cnk_uuid *id,
+                         chronik_queue *queue, void *opaque);
 
 /* ---- limits.c ---------------------------------------------------------------------------------------------------- */
 
@@ -549,6 +553,7 @@ void cnk_node_http_wait(struct http_conn *waiter, int64_t ms);
 typedef struct cnk_node_paths {
     int (*admin)(node_http_request *request); /* paths below /admin: the status, or NODE_HTTP_LATER */
     int (*openapi)(node_http_request *request);
+    int (*change)(node_http_request *request);                        /* cnk_node_search_change */
     void (*gone)(chronik_node *node, const struct http_conn *waiter); /* nobody waits any more */
 } cnk_node_paths;
 extern const cnk_node_paths cnk_node_admin_paths;
@@ -566,13 +571,13 @@ int cnk_node_topic_patch(node_http_request *request);
 int cnk_node_topic_delete(node_http_request *request);
 int cnk_node_groups_get(node_http_request *request);
 int cnk_node_group_get(node_http_request *request);
-void cnk_node_admin_gone(chronik_node *node, const struct http_conn *waiter);             /* admin.c */
-void cnk_node_topic_calls_gone(const chronik_node *node, const struct http_conn *waiter); /* admin_topics.c */
-int cnk_node_users_get(node_http_request *request);                                       /* admin_users.c */
+void cnk_node_admin_gone(chronik_node *node, const struct http_conn *waiter);            /* admin.c */
+void cnk_node_http_calls_gone(const chronik_node *node, const struct http_conn *waiter); /* http_call.c */
+int cnk_node_users_get(node_http_request *request);                                      /* admin_users.c */
 int cnk_node_user_post(node_http_request *request);
 int cnk_node_user_delete(node_http_request *request);
 void cnk_node_users_gone(const chronik_node *node, const struct http_conn *waiter);
-void cnk_node_topic_calls_free(chronik_node *node);    /* on shard 0's thread, or no loop runs */
+void cnk_node_http_calls_free(chronik_node *node);     /* on shard 0's thread, or no loop runs */
 int cnk_node_admin_status(node_http_request *request); /* admin_status.c */
 int cnk_node_admin_nodes(node_http_request *request);  /* admin_nodes.c */
 void cnk_node_putf(cnk_writer *body, const char *format, ...) CHRONIK_PRINTF(2, 3);      /* text.c; up to 511 bytes */
@@ -580,6 +585,7 @@ int cnk_node_http_refuse(const node_http_request *request, int status, const cha
 size_t cnk_node_http_decode(char *text); /* text.c; percent-encoding, in place: the length */
 /* text.c: a header's value, without blanks around it: its length; SIZE_MAX: there is none. */
 size_t cnk_node_http_header(const char *head, const char *name, const char **ret_value);
+bool cnk_node_path_is_fixed(const char *path);        /* text.c: it wins over a topic's name */
 bool cnk_node_text_has(cnk_text text, cnk_text part); /* text.c: the case of ASCII letters does not matter */
 
 /* ---- access.c: shard 0's thread, but for the key ----------------------------------------------------------------- */
@@ -612,6 +618,11 @@ typedef struct node_caller {
 } node_caller;
 void cnk_node_caller_init(node_caller *caller, const node_http_request *request);
 bool cnk_node_caller_sees(const node_caller *caller, cnk_resource resource, cnk_text name); /* in a list */
+enum { NODE_WHY_BYTES = NODE_PRINCIPAL_BYTES + 400 };
+/* As cnk_node_may, for whoever writes the refusal itself. */
+bool cnk_node_caller_may(const node_caller *caller, cnk_right right, cnk_resource resource, const char *name,
+                         char ret_why[NODE_WHY_BYTES]);
+void cnk_node_audit_request(const node_http_request *request, const char *event);
 
 /* ---- http_login.c: shard 0's thread ------------------------------------------------------------------------------ */
 
@@ -631,6 +642,7 @@ void cnk_node_logins_free(chronik_node *node);
 
 enum { NODE_HTTP_ELSEWHERE = -1 };
 int cnk_node_search(node_http_request *request); /* the status, NODE_HTTP_LATER, or ELSEWHERE: it is no path for it */
+int cnk_node_search_change(node_http_request *request);                        /* search_change.c: likewise */
 void cnk_node_search_gone(chronik_node *node, const struct http_conn *waiter); /* nobody waits any more */
 void cnk_node_searches_put(const chronik_node *node, cnk_writer *to);          /* search_metrics.c */
 void cnk_node_searches_free(chronik_node *node);

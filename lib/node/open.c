@@ -397,7 +397,7 @@ void cnk_node_close(chronik_node *node) {
     cnk_node_index_free(node);
     cnk_node_storage_unwatch(node);
     cnk_node_certificates_unwatch(node);
-    cnk_node_topic_calls_free(node);
+    cnk_node_http_calls_free(node);
     cnk_node_peers_free(node);
     for (size_t i = 0; i < node->shard_count; i++) {
         node_shard *s = &node->shards[i];

@@ -176,25 +176,11 @@ static bool fits(node_http_request *r, const route *t) {
     return r->name[0] != '\0';
 }
 
-/* Never what is behind the '?': an option may be a secret. */
-static void audit(const node_http_request *r, const char *event) {
-    const cnk_authorizer *a = &r->node->authorizer;
-    const char *who = r->principal ? r->principal : cnk_node_shows_key(r) ? "Key:admin" : "User:ANONYMOUS";
-    const cnk_audit entry = {.event = event,
-                             .action = r->method,
-                             .resource = "path",
-                             .name = {r->path, strlen(r->path)},
-                             .principal = {who, strlen(who)},
-                             .host = {r->peer->host, strlen(r->peer->host)},
-                             .client_id = {"HTTP", 4}};
-    if (a->audit) a->audit(a->audit_arg, &entry);
-}
-
 static int run(node_http_request *r, const route *t) {
     const char *name = t->resource == CNK_RESOURCE_CLUSTER ? CNK_CLUSTER_NAME : r->name;
     /* Without ACLs every client of Kafka can make itself a user. That must not let a node in. */
     if (t->run == cnk_node_admin_nodes && r->principal && !r->node->authorizer.enforced) {
-        audit(r, "refused");
+        cnk_node_audit_request(r, "refused");
         return cnk_node_http_refuse(r, 403, "without an authorizer, only the key changes the nodes");
     }
     const int status = t->right == CNK_RIGHT_NONE || cnk_node_may(r, t->right, t->resource, name) ? t->run(r) : 403;
@@ -202,7 +188,7 @@ static int run(node_http_request *r, const route *t) {
     if (status == 403)
         r->text = false;
     else if (strcmp(t->method, "GET") != 0 && (status == NODE_HTTP_LATER || status < 300))
-        audit(r, "changed");
+        cnk_node_audit_request(r, "changed");
     return status;
 }
 
@@ -213,7 +199,7 @@ static int admin(node_http_request *r) {
     bool known = false;
     const char *why;
     const int status = cnk_node_admit(r, reads ? NODE_AREA_ADMIN_READ : NODE_AREA_ADMIN_CHANGE, &why);
-    if (status == 401 || status == 403) audit(r, "refused");
+    if (status == 401 || status == 403) cnk_node_audit_request(r, "refused");
     if (status != 200) return cnk_node_http_refuse(r, status, why);
     r->text = reads && len >= 10 && len != SIZE_MAX && strncmp(accept, "text/plain", 10) == 0;
     for (size_t i = 0; i < ROUTES; i++) {
@@ -234,8 +220,8 @@ static int admin(node_http_request *r) {
 
 static void gone(chronik_node *node, const struct http_conn *waiter) {
     cnk_node_admin_gone(node, waiter);
-    cnk_node_topic_calls_gone(node, waiter);
+    cnk_node_http_calls_gone(node, waiter);
     cnk_node_users_gone(node, waiter);
 }
 
-const cnk_node_paths cnk_node_admin_paths = {admin, openapi, gone};
+const cnk_node_paths cnk_node_admin_paths = {admin, openapi, cnk_node_search_change, gone};

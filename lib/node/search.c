@@ -5,16 +5,17 @@
  *     GET /{index}/_doc/{id}                 one record: {partition}-{offset}, as a hit's _id has it; else the newest one with this key
  *     GET /{index}/_doc/{id}/value           its value's bytes: ?from=0&size=15000000
  *     GET /_cat/indices                      the topics
- *     GET /{index}/_mapping                  which fields the newest records have
+ *     GET /{index}/_mapping, /{index}        which fields the newest records have
  *     GET, POST /_msearch, /{index}/_msearch several searches
  *
- * An index is a topic, or several: a,b,c*. Fixed paths win over a topic's name.
+ * An index is a topic, or several: a,b,c*. Fixed paths win over a topic's name. search_change.c has what writes.
  *
  * SEARCHES_RUNNING_MAX go on at a time; the others wait for their turn, and their time counts from then on. A client that closes ends its search.
  *
  * Owner: shard 0's thread. */
 #include "node/search.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -180,14 +181,19 @@ static int refuse(const node_http_request *r, int status, const char *why) {
     return status;
 }
 
-/* {partition}-{offset}: that record alone. */
-static int read_id(node_search *s, char *id, chronik_error *err) {
-    const cnk_text text = {id, cnk_node_http_decode(id)};
+bool cnk_search_id_is_place(const char *id, int32_t *ret_partition, int64_t *ret_offset) {
     char more;
-    int partition;
-    long long offset;
-    if (sscanf(id, "%9d-%18lld%c", &partition, &offset, &more) != 2 || partition < 0 || offset < 0)
-        return cnk_query_of_key(text, &s->query) ? 503 : 200;
+    return sscanf(id, "%9" SCNd32 "-%18" SCNd64 "%c", ret_partition, ret_offset, &more) == 2 && *ret_partition >= 0 &&
+           *ret_offset >= 0;
+}
+
+/* {partition}-{offset}: that record alone. */
+static int read_id(node_search *s, char *id) {
+    const cnk_text text = {id, cnk_node_http_decode(id)};
+    int32_t partition;
+    int64_t offset;
+    s->by_key = !cnk_search_id_is_place(id, &partition, &offset);
+    if (s->by_key) return cnk_query_of_key(text, &s->query) ? 503 : 200;
     for (size_t i = 0; i < s->target_count; i++)
         if (s->targets[i].partition == partition) {
             s->targets[0] = s->targets[i];
@@ -196,7 +202,6 @@ static int read_id(node_search *s, char *id, chronik_error *err) {
             s->target_count = 1;
             return 200;
         }
-    (void)err;
     s->target_count = 0;
     return 200;
 }
@@ -207,7 +212,7 @@ static int read_request(node_search *s, const node_http_request *r, char *index,
     if (status != 200 || !id) return status;
     cnk_query *all = s->query;
     s->query = NULL;
-    status = read_id(s, id, err);
+    status = read_id(s, id);
     if (s->query)
         cnk_query_free(all);
     else
@@ -304,17 +309,41 @@ static int many_begin(const node_http_request *r, const char *index) {
 
 /* ---- requests ---------------------------------------------------------------------------------------------------------- */
 
+/* The name of any other API of Elasticsearch's begins with one underscore. */
+static int refuse_by_name(const node_http_request *r) {
+    char why[120];
+    const char *name = strstr(r->path, "/_");
+    while (name && name[2] == '_') name = strstr(name + 1, "/_");
+    if (!name) return NODE_HTTP_ELSEWHERE;
+    snprintf(why, sizeof why, "'%s %.60s' is not offered", r->method, name + 1);
+    return refuse(r, 400, why);
+}
+
+/* GET /{index}. Whoever may not read the topic is told what everybody is of an unknown path. */
+static bool names_a_topic(const node_http_request *r) {
+    const cnk_text name = {r->path + 1, r->path[0] == '/' ? strlen(r->path + 1) : 0};
+    node_caller caller;
+    const char *why;
+    if (name.len == 0 || name.p[0] == '_' || strchr(name.p, '/') || cnk_node_path_is_fixed(r->path) ||
+        cnk_node_admit(r, NODE_AREA_MESSAGES, &why) != 200)
+        return false;
+    cnk_node_caller_init(&caller, r);
+    const cnk_view view = cnk_view_of(r->node->shards[0].broker, &caller.context);
+    return cnk_view_topic(&view, name, NULL) && cnk_may_use(&caller.context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, name);
+}
+
 int cnk_node_search(node_http_request *r) {
     char path[2048], *index, *id;
     search_answer kind;
     chronik_error err = CHRONIK_ERROR_INIT;
     const char *why;
-    snprintf(path, sizeof path, "%s", r->path);
-    if (!read_path(path, &kind, &index, &id)) return NODE_HTTP_ELSEWHERE;
     const bool reads = strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0;
+    const bool is_topic = reads && names_a_topic(r);
+    snprintf(path, sizeof path, "%s%s", r->path, is_topic ? "/_mapping" : "");
+    if (!read_path(path, &kind, &index, &id)) return refuse_by_name(r);
     if (!reads &&
         (strcmp(r->method, "POST") != 0 || (kind != SEARCH_HITS && kind != SEARCH_COUNT && kind != SEARCH_MANY)))
-        return 405;
+        return refuse_by_name(r);
     const int may = cnk_node_admit(r, NODE_AREA_MESSAGES, &why);
     if (may != 200) return refuse(r, may, why);
     if (kind == SEARCH_MANY) return many_begin(r, index ? index : "");

@@ -44,7 +44,8 @@ typedef struct search_target {
     bool held;          /* an open transaction hides what follows */
     int idle;           /* reads in a row that brought nothing */
     cnk_uuid topic_id;
-    index_look *look; /* what an index says of it; NULL: all is scanned */
+    const char *mappings; /* for _mapping: those that the topic was made with; NULL: none */
+    index_look *look;     /* what an index says of it; NULL: all is scanned */
 } search_target;
 
 typedef struct search_hit {
@@ -137,6 +138,7 @@ typedef struct node_search {
     int64_t timeout_ms;
     unsigned source;
     bool text, head_line; /* of _cat: not JSON; with names above the columns */
+    bool by_key;          /* of a document: a tombstone means that there is none */
     bool tracks_scores;   /* although hits are not sorted by them */
     bool tells_ends;      /* where each partition ends */
     bool header_list;     /* headers as they are, not by their names */
@@ -187,6 +189,7 @@ struct node_searches {
 
 node_search *cnk_search_new(const node_http_request *r, search_answer kind); /* NULL: no memory */
 void cnk_search_free(node_search *s);
+bool cnk_search_id_is_place(const char *id, int32_t *ret_partition, int64_t *ret_offset); /* {partition}-{offset} */
 
 /* ---- search_many.c --------------------------------------------------------------------------------------------------- */
 
@@ -247,5 +250,6 @@ bool cnk_page_is_full(const search_page *page);
 void cnk_page_free(search_page *page);
 void cnk_search_answer(node_search *s); /* writes s->answer; in a job */
 void cnk_search_error_put(cnk_writer *to, int status, const char *text);
+void cnk_search_error_put_as(cnk_writer *to, int status, const char *type, const char *text);
 
 #endif

@@ -111,7 +111,8 @@ static void put_fields(cnk_writer *w, const field *first) {
     }
 }
 
-static void put_topic(node_search *s, cnk_writer *w, cnk_text topic) {
+static void put_topic(node_search *s, cnk_writer *w, const search_target *first) {
+    const cnk_text topic = first->topic;
     fields f = {.search = s};
     field value = {.name = {"value", 5}}, headers = {.name = {"headers", 7}, .kind = KIND_OBJECT};
     for (size_t i = 0; i < s->page.count; i++) {
@@ -122,7 +123,13 @@ static void put_topic(node_search *s, cnk_writer *w, cnk_text topic) {
     if (value.kind == KIND_NONE) value.kind = KIND_TEXT;
     headers.next = &value;
     cnk_json_write(w, topic.p, topic.len);
-    cnk_put(w, ":{\"mappings\":{\"properties\":{\"@timestamp\":{\"type\":\"date\"},\"timestamp\":{\"type\":\"date\"},"
+    cnk_put(w, ":{\"mappings\":{");
+    if (first->mappings) {
+        cnk_put(w, "\"_meta\":{\"made_with\":");
+        cnk_put(w, first->mappings);
+        cnk_put(w, "},");
+    }
+    cnk_put(w, "\"properties\":{\"@timestamp\":{\"type\":\"date\"},\"timestamp\":{\"type\":\"date\"},"
                "\"topic\":{\"type\":\"keyword\"},\"partition\":{\"type\":\"integer\"},\"offset\":{\"type\":\"long\"},"
                "\"key\":{\"type\":\"keyword\"},");
     put_fields(w, &headers);
@@ -134,7 +141,7 @@ void cnk_search_fields_put(node_search *s, cnk_writer *w) {
     for (size_t i = 0; i < s->target_count; i++) {
         if (i > 0 && s->targets[i].topic.p == s->targets[i - 1].topic.p) continue; /* another partition of it */
         if (i > 0) cnk_put(w, ",\n");
-        put_topic(s, w, s->targets[i].topic);
+        put_topic(s, w, &s->targets[i]);
     }
     cnk_put(w, "}\n");
 }

@@ -406,11 +406,7 @@ static bool is_whole(const node_search *s) {
 
 /* ---- answers ---------------------------------------------------------------------------------------------------------- */
 
-void cnk_search_error_put(cnk_writer *w, int status, const char *text) {
-    const char *type = status == 404                    ? "index_not_found_exception"
-                       : status == 401 || status == 403 ? "security_exception"
-                       : status >= 500                  ? "unavailable_exception"
-                                                        : "parsing_exception";
+void cnk_search_error_put_as(cnk_writer *w, int status, const char *type, const char *text) {
     for (int i = 0; i < 2; i++) {
         cnk_node_putf(
             w, i ? ",\"type\":\"%s\",\"reason\":" : "{\"error\":{\"root_cause\":[{\"type\":\"%s\",\"reason\":", type);
@@ -418,6 +414,14 @@ void cnk_search_error_put(cnk_writer *w, int status, const char *text) {
         if (i == 0) cnk_put(w, "}]");
     }
     cnk_node_putf(w, "},\"status\":%d}\n", status);
+}
+
+void cnk_search_error_put(cnk_writer *w, int status, const char *text) {
+    const char *type = status == 404                    ? "index_not_found_exception"
+                       : status == 401 || status == 403 ? "security_exception"
+                       : status >= 500                  ? "unavailable_exception"
+                                                        : "parsing_exception";
+    cnk_search_error_put_as(w, status, type, text);
 }
 
 static void answer_hits(node_search *s, cnk_writer *w) {
@@ -452,10 +456,11 @@ static void answer_count(node_search *s, cnk_writer *w) {
 }
 
 static void answer_document(node_search *s, cnk_writer *w) {
-    if (s->page.count > 0) {
+    const bool deleted = s->page.count > 0 && s->by_key && !s->page.hits[0]->record.value;
+    if (s->page.count > 0 && !deleted) {
         put_hits(w, s);
         cnk_put(w, "\n");
-    } else if (is_whole(s)) {
+    } else if (deleted || is_whole(s)) {
         s->status = 404;
         cnk_put(w, "{\"found\":false}\n");
     } else {

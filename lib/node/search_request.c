@@ -364,7 +364,9 @@ static bool is_wanted(char **patterns, size_t count, const cnk_meta_topic *topic
 
 static bool add_topic(node_search *s, const cnk_meta_topic *topic, size_t *room) {
     const size_t wanted = s->target_count + (size_t)topic->partition_count;
-    cnk_text name;
+    const char *made_with = s->kind == SEARCH_FIELDS ? cnk_meta_topic_config(topic, CNK_TOPIC_MAPPINGS) : NULL;
+    cnk_text name, mappings = {NULL, 0};
+    if (made_with && !keep_text(s, text_of(made_with), &mappings)) return false;
     if (wanted > *room) {
         void *more = cnk_realloc(s->targets, (wanted * 2) * sizeof *s->targets);
         if (!more) return false;
@@ -373,8 +375,8 @@ static bool add_topic(node_search *s, const cnk_meta_topic *topic, size_t *room)
     }
     if (!keep_text(s, (cnk_text){topic->name, topic->name_len}, &name)) return false;
     for (int32_t p = 0; p < topic->partition_count; p++)
-        s->targets[s->target_count++] =
-            (search_target){.topic = name, .partition = p, .end = INT64_MAX, .topic_id = topic->id};
+        s->targets[s->target_count++] = (search_target){
+            .topic = name, .partition = p, .end = INT64_MAX, .topic_id = topic->id, .mappings = mappings.p};
     return true;
 }
 

@@ -57,3 +57,10 @@ bool cnk_node_text_has(cnk_text text, cnk_text part) {
         if (strncasecmp(text.p + i, part.p, part.len) == 0) return true;
     return part.len == 0;
 }
+
+bool cnk_node_path_is_fixed(const char *path) {
+    static const char *const fixed[] = {"/admin", "/health", "/metrics", "/openapi.json", "/ready"};
+    for (size_t i = 0; i < sizeof fixed / sizeof fixed[0]; i++)
+        if (strcmp(path, fixed[i]) == 0) return true;
+    return false;
+}

@@ -362,11 +362,14 @@ START_TEST(requests_that_are_refused) {
         {"/t/_search", "", "{'search_after':[1]}", "400", "search_after"},
         {"/t/_search?routing=x", "", NULL, "400", "'routing'"},
         {"/x/_search", "", NULL, "404", "no topic 'x'"},
-        {"/t/_doc/1", "", "{}", "405", ""},
+        {"/t/_doc/1", "", "{}", "401", "X-API-Key"},
+        {"/t/_field_caps", "", NULL, "400", "'GET _field_caps' is not offered"},
+        {"/_bulk", "", "{}", "400", "'POST _bulk' is not offered"},
+        {"/t/_mapping", "", "{}", "400", "'POST _mapping' is not offered"},
         {"/t/_search", "Transfer-Encoding: chunked\r\n", NULL, "411", ""},
         {"/t/_search", "Content-Length: 5\r\n", NULL, "400", ""},
         {"/t/_msearch", "", NULL, "400", "two lines"},
-        {"/t/_mapping/x", "", NULL, "404", "_search"},
+        {"/t/x", "", NULL, "404", "_search"},
         {"/x/_mapping", "", NULL, "404", "no topic 'x'"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
