@@ -362,6 +362,21 @@ static void let_go(const cnk_archive *a, const cnk_partition *p, const cnk_topic
                     bytes < 0 ? UINT64_MAX : (uint64_t)bytes);
 }
 
+/* Replicas begin at the same record, but not at the same entry: each cuts where its own packs end. So the leader that uploaded may have passed
+ * over entries that this replica still wants. They would keep its packs from going, and a copy would miss them. */
+int cnk_archive_pass_gap(const cnk_partition *p) {
+    const cnk_manifest *m = p->manifest;
+    const int64_t start = cnk_log_start(cnk_replica_log(p->replica));
+    uint64_t first = 0, end = cnk_replica_first_index(p->replica);
+    for (size_t n = 0; m && n < m->count && m->segments[n].entry == 0; n++) {
+        const cnk_pack_section *x = &m->segments[n].segment.section;
+        if (x->first_offset > start) break;
+        if (x->first_index > end) first = x->first_index;
+        if (x->last_index >= end) end = x->last_index + 1;
+    }
+    return BROKER_BUG(WANTS_GAP) ? 0 : cnk_replica_trim_entries(p->replica, first);
+}
+
 static void look(cnk_archive *a, cnk_partition *p) {
     const cnk_meta_topic *topic = cnk_meta_topic_by_id(a->shard->image, &p->topic_id);
     cnk_tier *tier = a->shard->broker->options.tier;
@@ -372,6 +387,7 @@ static void look(cnk_archive *a, cnk_partition *p) {
         if (k) submit(k);
         return;
     }
+    (void)cnk_archive_pass_gap(p); /* else with the next round */
     let_go(a, p, &topic->settings);
     if (cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER || cnk_manifest_busy(p->manifest)) return;
     if (drop_due(a, p, topic) || delete_due(a, p, topic)) return;

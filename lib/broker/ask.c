@@ -2,6 +2,7 @@
  * (0xffffffff: null) · bytes. The formats stand beside the functions that write them.
  *
  * Owner: shard 0's thread. */
+#include "base/mem.h"
 #include "broker/nodes.h"
 
 #define NO_TEXT UINT32_MAX
@@ -24,6 +25,19 @@ static bool ask(const cnk_nodes *n, int32_t node, uint16_t kind, const cnk_write
     const int rc = cnk_cluster_ask(n->cluster, node, kind, question, call);
     if (rc != 0) call->done(call, code ? code : rc, cnk_reader_of(NULL, 0));
     return true;
+}
+
+static void on_told(cnk_cluster_call *call, int code, cnk_reader answer) {
+    (void)code;
+    (void)answer;
+    cnk_free(call);
+}
+
+void cnk_ask_tell(const cnk_nodes *n, int32_t node, uint16_t kind, const cnk_writer *what) {
+    cnk_cluster_call *call = cnk_calloc(1, sizeof *call);
+    if (call == NULL) return;
+    call->done = on_told;
+    (void)ask(n, node, kind, what, 0, call);
 }
 
 /* False: it is taken here. `call`, once: i64 the block's first id. */

@@ -185,6 +185,19 @@ static int recover_metadata(cnk_broker *broker, chronik_error *err) {
     return rc;
 }
 
+/* Before the others are recovered, since streams of one group share its segments in the tier. */
+static int drop_left_over(cnk_broker *broker, chronik_error *err) {
+    cnk_wal_stream *stream;
+    cnk_map copies = {0};
+    int rc = cnk_replica_copies_find(broker->wal, &copies);
+    for (size_t it = 0; rc == 0 && (stream = cnk_wal_recovered_next(broker->wal, &it)) != NULL;) {
+        const cnk_shard *shard = cnk_shard_owner(broker, CNK_STREAM_GROUP(cnk_wal_stream_state(stream)->id));
+        if (cnk_replica_is_left_over(&copies, stream)) rc = cnk_replica_drop_stream(shard->replicas, stream);
+    }
+    cnk_map_free(&copies);
+    return rc == 0 ? 0 : cnk_error(err, rc, 0, "what a copy of a partition has left cannot be dropped");
+}
+
 static int recover_partitions(cnk_broker *broker, size_t *ret_starting, chronik_error *err) {
     const cnk_meta_image *image = broker->shards[0].image;
     cnk_wal_stream *stream;
@@ -192,6 +205,7 @@ static int recover_partitions(cnk_broker *broker, size_t *ret_starting, chronik_
     place *places = cnk_calloc(image->partition_count ? image->partition_count : 1, sizeof *places);
     int rc = places ? index_partitions(image, places, &map) : CHRONIK_ENOMEM;
     if (rc != 0) cnk_error(err, rc, 0, "out of memory for %zu partitions", image->partition_count);
+    if (rc == 0) rc = drop_left_over(broker, err);
     for (size_t it = 0; rc == 0 && (stream = cnk_wal_recovered_next(broker->wal, &it)) != NULL;) {
         uint64_t id = CNK_STREAM_GROUP(cnk_wal_stream_state(stream)->id);
         if (id != CNK_META_STREAM) rc = recover_stream(broker, stream, cnk_map_get(&map, id), err);
@@ -229,10 +243,6 @@ static int recover_stream(cnk_broker *broker, cnk_wal_stream *stream, place *whe
     uint64_t id = CNK_STREAM_GROUP(cnk_wal_stream_state(stream)->id);
     cnk_shard *shard = cnk_shard_owner(broker, id);
     cnk_partition *p = NULL;
-    if (cnk_replica_is_unfinished(stream)) { /* it is copied anew */
-        const int rc = cnk_replica_drop_stream(shard->replicas, stream);
-        return rc == 0 ? 0 : cnk_error(err, rc, 0, "an unfinished copy cannot be dropped");
-    }
     if (where == NULL && broker->nodes) {
         const int rc = cnk_nodes_park(broker, stream);
         return rc == 0 ? 0 : cnk_error(err, rc, 0, "out of memory for the partitions");

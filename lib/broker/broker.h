@@ -300,6 +300,7 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_REPEAT_EARLY,   /* a repeated marker is done before the first one is committed */
     CNK_BROKER_BUG_BY_WATERMARK,   /* a reader of committed records is woken only if it is at the high watermark */
     CNK_BROKER_BUG_COLD_STALE,     /* what was read before a compaction is served after it */
+    CNK_BROKER_BUG_WANTS_GAP,      /* a replica wants entries that the uploader has passed over */
     CNK_BROKER_BUG_BY_TARGET,      /* a node deletes its replica because the metadata wants it elsewhere */
     CNK_BROKER_BUG_VOTES_AT_ONCE,  /* a new member votes before it has learned anything */
     CNK_BROKER_BUG_REFOUNDS,       /* a node without its replica makes an empty one, and votes */

@@ -135,6 +135,14 @@ static int64_t tombstones_end(const cnk_partition *p) {
     return p->manifest && p->manifest->count > 0 ? 0 : cnk_coordinator_tombstones_end(p);
 }
 
+/* Only packs are compacted: segments in the object store keep their aborted records. The tier is asked, since a round may have been at an
+ * earlier replica of the partition. */
+void cnk_compaction_forget_aborted(const cnk_partition *p) {
+    const cnk_manifest *m = p->manifest;
+    const int64_t from = m && m->count > 0 ? m->segments[m->count - 1].segment.section.end_offset : 0;
+    cnk_log_cleaned(cnk_replica_log(p->replica), from, cnk_replica_dirt(p->replica, 0).clean_to);
+}
+
 /* ---- rounds ----------------------------------------------------------------------------------------------------- */
 
 static uint64_t keys_bytes(const cnk_shard *shard) {
@@ -202,7 +210,7 @@ static void on_done(cnk_tier_compaction *round) {
     c->busy = false;
     cnk_free(c->aborted);
     c->aborted = NULL;
-    if (p && p->replica) cnk_log_cleaned(cnk_replica_log(p->replica), round->cleaned_end);
+    if (p && p->replica) cnk_compaction_forget_aborted(p);
     cnk_shard_release(shard);
     if (shard->stopping || shard->fenced) return;
     if (topic && !round->more) {

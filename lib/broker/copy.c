@@ -8,6 +8,10 @@
  * All of it is of one leader in one term, or it begins anew: others may have compacted other things. What breaks off leaves packs that nobody
  * wants, which are deleted.
  *
+ * A member that lacks entries which are gone everywhere renews its replica in the same way, without joining. The old one votes until the copy is
+ * whole, so that a leader and this node alone are enough. Then it retires: a new partition takes the copy, and drops the old stream once the copy
+ * would outlive a crash.
+ *
  * Owner: shard 0's thread. */
 #include "base/mem.h"
 #include "broker/nodes.h"
@@ -26,6 +30,7 @@ typedef struct copy {
     uint32_t term;
     cnk_cluster_call call;
     bool busy;         /* a call, or a pack, is under way */
+    bool whole;        /* it waits for the replica that it renews to retire */
     uint64_t asked_ns; /* 0: no call is */
     uint32_t failures; /* since the last entries; not 0: they are asked for again with the next look */
     cnk_wal_origin origin;
@@ -65,14 +70,26 @@ void cnk_copies_free(cnk_nodes *n) {
         c->name = 0;
         end(c, false);
     }
+    cnk_map_free(&n->retired);
 }
 
-void cnk_copy_forget(const cnk_partition *p) {
-    copy *c = p->shard->broker->nodes ? find(p->shard->broker->nodes, p->stream) : NULL;
-    if (c == NULL) return;
+bool cnk_copy_renews(const cnk_broker *broker, uint64_t stream) {
+    return broker->nodes && cnk_map_get(&broker->nodes->retired, stream) != NULL;
+}
+
+int cnk_copy_forget(const cnk_partition *p) {
+    cnk_nodes *n = p->shard->broker->nodes;
+    if (n == NULL) return 0;
+    cnk_wal_stream *retired = cnk_map_get(&n->retired, p->stream);
+    const int rc = retired ? cnk_replica_drop_left(p->shard->replicas, retired) : 0;
+    if (rc != 0) return rc;
+    cnk_map_remove(&n->retired, p->stream);
+    copy *c = find(n, p->stream);
+    if (c == NULL) return 0;
     c->p = NULL;
     c->stream = 0;
     if (!c->busy) end(c, false);
+    return 0;
 }
 
 /* Is there anything to go on for? */
@@ -101,7 +118,14 @@ static void ask(copy *c, uint16_t kind, const cnk_writer *question,
 
 static void create(copy *c) {
     cnk_partition *p = c->p;
+    const cnk_wal_stream *retired = cnk_map_get(&c->nodes->retired, p->stream);
     chronik_error why = CHRONIK_ERROR_INIT;
+    c->whole = true;
+    if (p->replica) return;
+    if (retired && !cnk_replica_origin_replaces(&c->origin, retired)) {
+        end(c, false);
+        return;
+    }
     const int rc = cnk_replica_create_copy(cnk_nodes_shard(c->nodes)->replicas, c->name, &c->origin, c->state,
                                            c->state_len, &cnk_partition_events, p, &why, &p->replica);
     if (rc == 0) p->fresh = false;
@@ -109,6 +133,14 @@ static void create(copy *c) {
         cnk_shard_notice(p->shard, rc, "a copy of stream %llu cannot be used: %s", (unsigned long long)p->stream,
                          why.text[0] ? why.text : chronik_strerror(rc));
     end(c, rc == 0);
+}
+
+int cnk_copy_succeed(const cnk_partition *p) {
+    cnk_nodes *n = p->shard->broker->nodes;
+    cnk_wal_stream *retired = n ? cnk_map_get(&n->retired, p->stream) : NULL;
+    const int rc = retired ? cnk_replica_succeed(p->replica, retired) : 0;
+    if (retired && rc == 0) cnk_map_remove(&n->retired, p->stream);
+    return rc;
 }
 
 /* ---- packs ---------------------------------------------------------------------------------------------------------------- */
@@ -239,16 +271,17 @@ static void on_state(cnk_cluster_call *call, int code, cnk_reader answer) {
         ask_entries(c);
 }
 
+static void ask_state(copy *c) {
+    uint8_t bytes[8];
+    cnk_store_le64(bytes, c->stream);
+    ask(c, CNK_ASK_STATE, &(cnk_writer){.data = bytes, .len = sizeof bytes}, on_state);
+}
+
 static void on_joined(cnk_cluster_call *call, int code, cnk_reader answer) {
     copy *c = CNK_CONTAINER(call, copy, call);
-    uint8_t bytes[8];
-    cnk_writer w;
     const uint8_t member = cnk_read_u8(&answer);
     if (code == 0 && (answer.error != 0 || member == 0)) code = CHRONIK_EAGAIN; /* not yet */
-    if (!goes_on(c, code)) return;
-    cnk_writer_fixed(&w, bytes, sizeof bytes);
-    cnk_write_le64(&w, c->stream);
-    ask(c, CNK_ASK_STATE, &w, on_state);
+    if (goes_on(c, code)) ask_state(c);
 }
 
 static void look_at(copy *c) {
@@ -261,22 +294,80 @@ static void look_at(copy *c) {
     }
 }
 
-int cnk_copy_partition(cnk_partition *p) {
+/* NULL: not now. */
+static copy *copy_new(cnk_partition *p, int32_t from) {
     cnk_nodes *n = p->shard->broker->nodes;
-    if (find(n, p->stream)) look_at(find(n, p->stream));
-    const int32_t leader = cnk_leader_of(p->leader).id;
-    if (find(n, p->stream) || n->copy_count >= COPIES_MAX || leader < 0 || !cnk_broker_node_up(n->broker, leader))
-        return CHRONIK_EAGAIN;
-    copy *c = cnk_calloc(1, sizeof *c);
-    if (c == NULL) return CHRONIK_ENOMEM;
+    copy *c = n->copy_count < COPIES_MAX ? cnk_calloc(1, sizeof *c) : NULL;
+    if (c == NULL) return NULL;
     c->nodes = n;
     c->p = p;
     c->stream = p->stream;
-    c->from = leader;
+    c->from = from;
     cnk_writer_growing(&c->bytes, 0);
     cnk_list_push_back(&n->copies, &c->node);
     n->copy_count++;
+    return c;
+}
+
+int cnk_copy_partition(cnk_partition *p) {
+    cnk_nodes *n = p->shard->broker->nodes;
+    copy *c = find(n, p->stream);
+    if (c && c->whole) {
+        c->p = p;
+        create(c);
+        return p->replica ? 0 : CHRONIK_EAGAIN;
+    }
+    if (c) look_at(c);
+    const int32_t leader = cnk_leader_of(p->leader).id;
+    if (find(n, p->stream) || leader < 0 || !cnk_broker_node_up(n->broker, leader)) return CHRONIK_EAGAIN;
+    c = copy_new(p, leader);
+    if (c == NULL) return CHRONIK_EAGAIN;
     asks(c, on_joined);
     if (cnk_ask_member(n, p, CNK_ASK_JOIN, true, &c->call) != 0) (void)goes_on(c, CHRONIK_ECLOSED);
+    return CHRONIK_EAGAIN;
+}
+
+/* ---- renewing ------------------------------------------------------------------------------------------------------------- */
+
+/* The question is refill.c's. It may be an old one, from before a copy. */
+int cnk_copy_renew_asked(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
+    cnk_shard *shard = cnk_nodes_shard(n);
+    cnk_partition *p = cnk_shard_partition(shard, cnk_read_le64(&question));
+    const uint64_t has = cnk_read_le64(&question);
+    if (question.error != 0) return CHRONIK_EPROTO;
+    if (p && !p->gone && p->replica && !cnk_list_linked(&p->starting_node) &&
+        cnk_replica_commit_index(p->replica) <= has) {
+        p->renew.so = true;
+        p->renew.from = asked->from;
+        cnk_list_push_back(&shard->starting, &p->starting_node);
+        cnk_shard_retry_later(shard);
+    }
+    cnk_cluster_answer(n->cluster, asked, 0, NULL);
+    return 0;
+}
+
+/* The replica may have got the entries from another leader meanwhile. */
+static int retire(copy *c) {
+    cnk_partition *p = c->p;
+    cnk_wal_stream *stream = cnk_replica_stream(p->replica);
+    if (cnk_replica_role_of(p->replica) != CNK_ROLE_FOLLOWER || !cnk_replica_origin_replaces(&c->origin, stream) ||
+        cnk_replica_state_keep(p->replica) != 0 || cnk_map_put(&c->nodes->retired, p->stream, stream) != 0) {
+        end(c, false);
+        return CHRONIK_ECANCELED;
+    }
+    c->p = NULL;
+    return 0;
+}
+
+int cnk_copy_renew(cnk_partition *p) {
+    copy *c = find(p->shard->broker->nodes, p->stream);
+    if (c && c->whole) return retire(c);
+    if (c == NULL && p->renew.from < 0) return CHRONIK_ECANCELED;
+    if (c) {
+        look_at(c);
+    } else if ((c = copy_new(p, p->renew.from)) != NULL) {
+        p->renew.from = -1;
+        ask_state(c);
+    }
     return CHRONIK_EAGAIN;
 }

@@ -21,8 +21,10 @@ int cnk_give_state(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     const cnk_replica *r = question.error ? NULL : cnk_nodes_replica(n, stream);
     cnk_wal_origin origin;
     cnk_writer w, state;
-    if (r == NULL || cnk_replica_role_of(r) != CNK_ROLE_LEADER) return CHRONIK_ENOTLEADER;
+    if (r == NULL) return CHRONIK_ENOTLEADER;
     if (cnk_compaction_is_at(cnk_nodes_shard(n), stream)) return CHRONIK_EAGAIN;
+    const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), stream);
+    if (p && p->replica && cnk_archive_pass_gap(p) != 0) return CHRONIK_EAGAIN;
     cnk_writer_growing(&state, CNK_WAL_BLOB_MAX);
     int rc = cnk_replica_origin_get(r, &origin, &state);
     if (rc == 0) {

@@ -73,6 +73,10 @@ typedef struct cnk_partition {
         int64_t first; /* where the transaction began that readers wait for; -1: they wait for none */
         bool told;     /* that it takes too long */
     } held;
+    struct { /* a copy is to replace the replica */
+        bool so, retires;
+        int32_t from; /* the node that has asked for it; -1: the copy has begun */
+    } renew;
     struct {
         uint64_t shared; /* the leader has said that all members have the entries up to here */
         uint32_t round;  /* when it was asked last */
@@ -449,7 +453,11 @@ void cnk_moves_open(cnk_broker *broker); /* moves.c: partitions get the members 
 /* copy.c: a partition whose replica has to begin as a copy. EAGAIN: it is on its way, or has to wait; the replica is there with one of the next
  * calls. */
 int cnk_copy_partition(cnk_partition *p);
-void cnk_copy_forget(const cnk_partition *p); /* it is gone */
+int cnk_copy_forget(const cnk_partition *p); /* it is gone; so is a stream that it was to replace. EFENCED, ENOMEM */
+/* While p->renew.so. 0: the copy is whole, and the replica must retire at once; EAGAIN: it goes on; ECANCELED: nothing has come of it. */
+int cnk_copy_renew(cnk_partition *p);
+bool cnk_copy_renews(const cnk_broker *broker, uint64_t stream); /* a replica has retired, and its stream is there */
+int cnk_copy_succeed(const cnk_partition *p); /* drops that stream, if there is one. EAGAIN, EFENCED, ENOMEM */
 
 /* ask.c: operations that another node has to carry out; false: this one does. Else `call` is done, perhaps from inside */
 struct cnk_cluster_call;
@@ -493,6 +501,7 @@ typedef struct cnk_compactor cnk_compactor;
 int cnk_compaction_new(cnk_shard *shard);
 void cnk_compaction_free(cnk_shard *shard);
 void cnk_compaction_start(cnk_shard *shard);
+void cnk_compaction_forget_aborted(const cnk_partition *p); /* transactions of which compaction has left no record */
 bool cnk_compaction_is_at(const cnk_shard *shard, uint64_t stream);
 
 /* backup.c */
@@ -510,7 +519,9 @@ int64_t cnk_copier_producer_floor(const cnk_broker *broker);
 typedef struct cnk_archive cnk_archive;
 int cnk_archive_new(cnk_shard *shard);
 void cnk_archive_free(cnk_shard *shard);
-void cnk_archive_start(cnk_shard *shard);                /* again: nothing, but where there was no memory */
+void cnk_archive_start(cnk_shard *shard); /* again: nothing, but where there was no memory */
+int cnk_archive_pass_gap(
+    const cnk_partition *p); /* its replica gives up entries that no segment has and no reader wants */
 int64_t cnk_archive_local_start(const cnk_partition *p); /* the first offset that this node has itself */
 int64_t cnk_archive_stored_end(const cnk_partition *p);  /* behind all that the object store has; -1: it has nothing */
 /* Of a partition's replica: see cnk_replica_events. */

@@ -61,14 +61,6 @@ static bool hands_over(cnk_replica *r, const cnk_voters *wanted, const cnk_voter
     return false;
 }
 
-/* What it lacked may have come another way. */
-static bool is_hopeless(cnk_nodes *n, const cnk_replica *r, const cnk_voter *who) {
-    if (!cnk_nodes_hopeless(n, cnk_replica_stream_id(r), cnk_replica_member(who))) return false;
-    if (!caught_up(r, who)) return true;
-    cnk_nodes_hopeful(n, cnk_replica_stream_id(r), cnk_replica_member(who));
-    return false;
-}
-
 static void configure(cnk_nodes *n, cnk_replica *r, const cnk_replica_config *next) {
     const cnk_replica_config *now = cnk_replica_config_of(r);
     if ((same(&next->new_, &now->new_) && same(&next->learners, &now->learners)) ||
@@ -83,18 +75,12 @@ static void tend(cnk_nodes *n, cnk_replica *r, const cnk_voters *wanted, bool ne
     const cnk_voter self = {o->node_id, o->directory_id};
     if (cnk_replica_role_of(r) != CNK_ROLE_LEADER || !cnk_replica_settled(r)) return;
     const cnk_replica_config *now = cnk_replica_config_of(r);
-    cnk_replica_config next = {.old = {.count = 0}};
+    cnk_replica_config next = {.new_ = now->new_};
     bool ready = true;
-    size_t well = 0;
-    for (size_t i = 0; i < now->new_.count; i++) well += caught_up(r, &now->new_.voter[i]);
-    for (size_t i = 0; i < now->new_.count;
-         i++) /* whoever cannot be helped begins anew, where the others can decide that */
-        if (well <= now->new_.count / 2 || !is_hopeless(n, r, &now->new_.voter[i]))
-            add(&next.new_, &now->new_.voter[i]);
     for (size_t i = 0; i < wanted->count; i++) {
         const cnk_voter *w = &wanted->voter[i];
         if (has(&next.new_, w)) continue;
-        const bool learns = has(&now->learners, w) && !is_hopeless(n, r, w); /* such a one begins anew, too */
+        const bool learns = has(&now->learners, w);
         if (learns || new_ones) add(&next.learners, w);
         ready = ready && ((learns && caught_up(r, w)) || BROKER_BUG(VOTES_AT_ONCE));
     }
@@ -149,12 +135,6 @@ int cnk_moves_moved(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     return 0;
 }
 
-static void on_told(cnk_cluster_call *call, int code, cnk_reader answer) {
-    (void)code;
-    (void)answer;
-    cnk_free(call); /* unless it was heard, it is told again */
-}
-
 /* 16 topic id · i32 partition · i32 who begins anew (-1: nobody) · u8 replicas · i32 node for each */
 static void tell(cnk_nodes *n, const cnk_meta_topic *topic, int32_t partition, int32_t left) {
     const cnk_meta_partition *p = &topic->partitions[partition];
@@ -167,16 +147,13 @@ static void tell(cnk_nodes *n, const cnk_meta_topic *topic, int32_t partition, i
         (void)note(n, &topic->id, partition, &replicas, left);
         return;
     }
-    cnk_cluster_call *call = cnk_calloc(1, sizeof *call);
-    if (call == NULL) return;
-    call->done = on_told;
     cnk_writer_fixed(&w, bytes, sizeof bytes);
     cnk_write_uuid(&w, &topic->id);
     cnk_write_le32(&w, (uint32_t)partition);
     cnk_write_le32(&w, (uint32_t)left);
     cnk_write_u8(&w, p->replica_count);
     for (unsigned i = 0; i < p->replica_count; i++) cnk_write_le32(&w, (uint32_t)p->replicas[i]);
-    if (cnk_cluster_ask(n->cluster, leader, CNK_ASK_MOVED, &w, call) != 0) cnk_free(call);
+    cnk_ask_tell(n, leader, CNK_ASK_MOVED, &w); /* unless it is heard, it is told again */
 }
 
 static void tend_partition(cnk_nodes *n, const cnk_meta_topic *topic, int32_t number) {
@@ -193,14 +170,8 @@ static void tend_partition(cnk_nodes *n, const cnk_meta_topic *topic, int32_t nu
     if (!leads || mp->state != CNK_PARTITION_ONLINE || !wanted_of(n, mp, &wanted)) return;
     const cnk_replica_config *now = cnk_replica_config_of(p->replica);
     const cnk_meta_move move = cnk_meta_move_begin(topic, number);
-    for (size_t i = 0; i < now->new_.count && n->hopeless_count > 0; i++) {
-        const cnk_voter *v = &now->new_.voter[i];
-        if (!is_hopeless(n, p->replica, v) || !cnk_meta_list_has(&move.stayed, v->node)) continue;
-        tell(n, topic, number, v->node); /* first all must know that it is no founder any more */
-        return;
-    }
     const bool there = same(&now->new_, &wanted) && now->learners.count == 0;
-    if (!there || n->hopeless_count > 0) tend(n, p->replica, &wanted, false);
+    if (!there) tend(n, p->replica, &wanted, false);
     if (there && move.previous.count > 0 && cnk_replica_settled(p->replica)) tell(n, topic, number, -1);
 }
 
@@ -269,7 +240,6 @@ int cnk_moves_join(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     if (r == NULL || node == NULL || topic == NULL || cnk_replica_role_of(r) != CNK_ROLE_LEADER)
         return CHRONIK_ENOTLEADER;
     const bool member = cnk_replica_settled(r) && is_member(r, &node->who);
-    if (joins) cnk_nodes_hopeful(n, stream, cnk_replica_member(&node->who));
     if (!member && !joins) return confirm(n, asked, r, &node->who);
     if (!member && cnk_replica_settled(r) && wanted_of(n, &topic->partitions[partition], &wanted) &&
         has(&wanted, &node->who)) {
@@ -365,17 +335,6 @@ static void ask_stale(cnk_nodes *n) {
 
 /* ---- rounds ----------------------------------------------------------------------------------------------------------------- */
 
-/* The list is of members of groups that are led here. */
-static void forget_hopeless(cnk_nodes *n) {
-    for (size_t i = n->hopeless_count; i-- > 0;) {
-        const cnk_replica *r = cnk_nodes_replica(n, n->hopeless[i].stream);
-        uint64_t index;
-        if (r == NULL || cnk_replica_role_of(r) != CNK_ROLE_LEADER ||
-            cnk_replica_match(r, n->hopeless[i].member, &index) != 0)
-            n->hopeless[i] = n->hopeless[--n->hopeless_count];
-    }
-}
-
 static void again(cnk_nodes *n) { cnk_nodes_after(n, &n->members, CNK_NODES_MEMBERS_TICKS); }
 
 static void on_due(cnk_deadline *deadline) {
@@ -383,7 +342,6 @@ static void on_due(cnk_deadline *deadline) {
     const cnk_meta_image *image = cnk_meta_image_ref(cnk_nodes_shard(n)->image);
     if (!cnk_nodes_shard(n)->stopping && n->confirmed) {
         const cnk_voters all = cnk_nodes_of(n->broker, image);
-        forget_hopeless(n);
         tend(n, cnk_publisher_replica(n->broker->publisher), &all, true);
         for (size_t t = 0; t < image->topic_count; t++)
             for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) tend_partition(n, image->by_id[t], i);

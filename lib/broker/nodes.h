@@ -24,7 +24,8 @@ enum {
     CNK_ASK_CHANGE,       /* likewise: a node is to come, to leave, or to get another disk */
     CNK_ASK_GROUP,        /* of a coordinator of groups: what it has */
     CNK_ASK_SHARED,       /* of a partition's leader: up to which entry do all members have it? */
-    CNK_ASK_DISMISS       /* of a partition's leader: as JOIN, and take this node out, since its replica is damaged */
+    CNK_ASK_DISMISS,      /* of a partition's leader: as JOIN, and take this node out, since its replica is damaged */
+    CNK_ASK_RENEW         /* of a member: replace your replica by a copy, since what it lacks is nowhere */
 };
 
 /* A change of the metadata is answered so long after it at the latest, whoever lags behind. */
@@ -79,13 +80,10 @@ typedef struct cnk_nodes {
     cnk_deadline stand, balance, members;
     cnk_list copies;
     size_t copy_count;
-    uint64_t stale; /* the stream whose replica was asked about last */
+    cnk_map retired; /* copy.c: by stream, the cnk_wal_stream of a replica that a copy is replacing */
+    uint64_t stale;  /* the stream whose replica was asked about last */
     cnk_cluster_call stale_call;
     bool asks_stale;
-    struct {
-        uint64_t stream, member;
-    } hopeless[64];
-    size_t hopeless_count;
     uint64_t stand_ms;
     uint32_t round; /* of moves.c */
     struct {
@@ -167,10 +165,8 @@ cnk_replica *cnk_nodes_replica(const cnk_nodes *nodes, uint64_t stream); /* NULL
 int cnk_refill_shared(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
 void cnk_refills_free(cnk_nodes *nodes);
 
-bool cnk_nodes_hopeless(const cnk_nodes *nodes, uint64_t stream, uint64_t member); /* what it lacks is nowhere */
-void cnk_nodes_hopeful(cnk_nodes *nodes, uint64_t stream, uint64_t member);        /* it begins anew */
-
 /* copy.c */
+int cnk_copy_renew_asked(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
 void cnk_copies_free(cnk_nodes *nodes);
 
 /* home.c */
@@ -198,6 +194,7 @@ int cnk_group_asked(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader questio
 void cnk_balance(cnk_nodes *nodes);
 
 /* ask.c */
+void cnk_ask_tell(const cnk_nodes *nodes, int32_t node, uint16_t kind, const cnk_writer *what); /* it may be lost */
 void cnk_ask_write_text(cnk_writer *w, cnk_text text);
 cnk_text cnk_ask_read_text(cnk_reader *r); /* borrowed */
 

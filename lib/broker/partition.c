@@ -132,13 +132,30 @@ bool cnk_partition_founds(const cnk_partition *p) {
 static bool belongs_here(const cnk_shard *shard, const cnk_meta_topic *topic, int32_t number) {
     return cnk_shard_has(shard, &topic->partitions[number]) ||
            cnk_nodes_parked(shard->broker, topic->partitions[number].stream) ||
+           cnk_copy_renews(shard->broker, topic->partitions[number].stream) ||
            (cnk_meta_move_of(topic, number) && may_found(shard->broker, topic, number));
+}
+
+static void begin_later(cnk_partition *p) {
+    cnk_list_push_back(&p->shard->starting, &p->starting_node);
+    cnk_shard_retry_later(p->shard);
+}
+
+/* Nothing that waited for the old replica may see the copy, whose entries at the same indexes may be others. So it gets a new partition. */
+static void renew(cnk_partition *p) {
+    const int rc = cnk_copy_renew(p);
+    p->renew.so = rc == CHRONIK_EAGAIN;
+    p->renew.retires = rc == 0;
+    if (p->renew.so) begin_later(p);
+    if (p->renew.retires) cnk_partition_leave(p);
 }
 
 void cnk_partition_begin(cnk_partition *p) {
     chronik_error err = CHRONIK_ERROR_INIT;
     int rc = 0;
-    if (p->fresh) {
+    if (p->fresh && cnk_copy_renews(p->shard->broker, p->stream)) {
+        rc = cnk_copy_partition(p);
+    } else if (p->fresh) {
         const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
         rc = cnk_nodes_unpark(p);
         if (rc == CHRONIK_ENOTFOUND && !cnk_nodes_confirmed(p->shard->broker))
@@ -157,6 +174,7 @@ void cnk_partition_begin(cnk_partition *p) {
         p->fresh = false;
         rc = cnk_coordinator_begin(p);
     }
+    if (rc == 0) rc = cnk_copy_succeed(p);
     if (rc == 0) rc = found(p);
     if (rc == 0) {
         const uint32_t floor = cnk_copier_epoch_floor(p->shard->broker);
@@ -164,15 +182,13 @@ void cnk_partition_begin(cnk_partition *p) {
     }
     if (rc == 0) {
         p->counted_to = cnk_log_high_watermark(cnk_replica_log(p->replica));
-        cnk_log_cleaned(cnk_replica_log(p->replica), cnk_replica_dirt(p->replica, 0).clean_to);
+        cnk_compaction_forget_aborted(p);
     }
     cnk_list_remove(&p->starting_node);
-    if (rc == CHRONIK_EAGAIN || rc == CHRONIK_ENOSPC || rc == CHRONIK_ENOMEM) {
-        cnk_list_push_back(&p->shard->starting, &p->starting_node);
-        cnk_shard_retry_later(p->shard);
-    } else if (rc != 0 && rc != CHRONIK_ESHUTDOWN) { /* the next start goes on where this one stopped */
-        cnk_shard_notice(p->shard, rc, "%s", err.text);
-    }
+    if (rc == CHRONIK_EAGAIN || rc == CHRONIK_ENOSPC || rc == CHRONIK_ENOMEM)
+        begin_later(p);
+    else if (rc != 0 && rc != CHRONIK_ESHUTDOWN) /* the next start goes on where this one stopped */
+        cnk_shard_notice(p->shard, rc, "%s", err.text[0] ? err.text : chronik_strerror(rc));
 }
 
 bool cnk_partitions_retry(cnk_shard *shard) {
@@ -181,7 +197,9 @@ bool cnk_partitions_retry(cnk_shard *shard) {
     while (!cnk_list_empty(&shard->starting)) cnk_list_push_back(&due, cnk_list_pop_front(&shard->starting));
     while (!cnk_list_empty(&due)) {
         cnk_partition *p = CNK_CONTAINER(cnk_list_pop_front(&due), cnk_partition, starting_node);
-        if (!p->gone)
+        if (!p->gone && p->renew.so)
+            renew(p);
+        else if (!p->gone)
             cnk_partition_begin(p);
         else if (!partition_drop(p))
             cnk_list_push_back(&shard->starting, &p->starting_node);
@@ -294,8 +312,10 @@ void cnk_partition_leave(cnk_partition *p) {
 /* A fenced WAL takes no DROP: the next start finds a stream without metadata and drops it. */
 static bool partition_drop(cnk_partition *p) {
     cnk_shard *shard = p->shard;
-    if (p->replica && cnk_replica_drop(p->replica) != 0) return false;
-    cnk_copy_forget(p);
+    if (p->renew.retires)
+        cnk_replica_retire(p->replica);
+    else if (cnk_copy_forget(p) != 0 || (p->replica && cnk_replica_drop(p->replica) != 0))
+        return false;
     if (shard->broker->options.dropped) shard->broker->options.dropped(shard->broker->options.hook_arg, p->stream);
     cnk_map_remove(&shard->partitions, p->stream);
     cnk_counter_sub(&shard->stats.partitions, 1);

@@ -71,7 +71,6 @@ static void stream_free(cnk_site_stream *s) {
 static int recover(cnk_site *site, cnk_wal_stream *stream, chronik_error *err) {
     const cnk_wal_state *state = cnk_wal_stream_state(stream);
     chronik_error why = CHRONIK_ERROR_INIT;
-    if (cnk_replica_is_unfinished(stream)) return 0;
     cnk_site_stream *s = cnk_site_add(site, CNK_STREAM_GROUP(state->id));
     if (!s) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     s->stream = stream;
@@ -114,8 +113,11 @@ int cnk_site_open(cnk_site *site, const cnk_rebuild_options *o, const char *dir,
     if (!rc) rc = cnk_replica_shard_open(&shard, &site->replicas);
     if (rc) return cnk_error(err, rc, 0, "out of memory");
     cnk_wal_stream *stream;
+    cnk_map copies = {0};
+    if (cnk_replica_copies_find(site->wal, &copies)) rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     for (size_t it = 0; !rc && (stream = cnk_wal_recovered_next(site->wal, &it)) != NULL;)
-        rc = recover(site, stream, err);
+        if (!cnk_replica_is_left_over(&copies, stream)) rc = recover(site, stream, err);
+    cnk_map_free(&copies);
     return rc;
 }
 

@@ -6,7 +6,7 @@
  * itself. One is on its way at a time.
  *
  * Not so what compaction has been at: of what it has removed nobody knows any more whether the member still has it. So it leaves alone what
- * a member lacks, for a day. And not what retention has deleted. Whoever misses any of that is hopeless, and begins anew (moves.c, copy.c).
+ * a member lacks, for a day. And not what retention has deleted. Whoever misses any of that is told to replace its replica by a copy (copy.c).
  *
  * Owner: shard 0's thread; the job reads. */
 #include "base/mem.h"
@@ -57,35 +57,24 @@ static refill *find(const cnk_nodes *n, uint64_t stream, uint64_t member) {
     return NULL;
 }
 
-static size_t hopeless_at(const cnk_nodes *n, uint64_t stream, uint64_t member) {
-    size_t i = 0;
-    while (i < n->hopeless_count && !(n->hopeless[i].stream == stream && n->hopeless[i].member == member)) i++;
-    return i;
+/* u64 stream · u64 the last entry that the member has */
+static void ask_to_renew(const refill *f, int32_t node) {
+    uint8_t bytes[16];
+    cnk_store_le64(bytes, f->stream);
+    cnk_store_le64(bytes + 8, f->index);
+    cnk_ask_tell(f->nodes, node, CNK_ASK_RENEW, &(cnk_writer){.data = bytes, .len = sizeof bytes});
 }
 
-bool cnk_nodes_hopeless(const cnk_nodes *n, uint64_t stream, uint64_t member) {
-    return hopeless_at(n, stream, member) < n->hopeless_count;
-}
-
-void cnk_nodes_hopeful(cnk_nodes *n, uint64_t stream, uint64_t member) {
-    const size_t i = hopeless_at(n, stream, member);
-    if (i < n->hopeless_count) n->hopeless[i] = n->hopeless[--n->hopeless_count];
-}
-
-/* Told at most once a minute, whichever it is. */
+/* Comes again and again while the member is behind. It is logged at most once a minute, whichever it is. */
 static void give_up(refill *f) {
     cnk_nodes *n = f->nodes;
-    if (f->stream != CNK_META_STREAM && n->hopeless_count < sizeof n->hopeless / sizeof n->hopeless[0] &&
-        !cnk_nodes_hopeless(n, f->stream, f->member)) {
-        n->hopeless[n->hopeless_count].stream = f->stream;
-        n->hopeless[n->hopeless_count++].member = f->member;
-    }
     const cnk_voters all = cnk_nodes_of(n->broker, cnk_nodes_shard(n)->image);
     const uint64_t now = cnk_shard_now_ns(cnk_nodes_shard(n));
     int32_t partition = 0, node = -1;
     for (size_t i = 0; i < all.count; i++)
         if (cnk_replica_member(&all.voter[i]) == f->member) node = all.voter[i].node;
     const cnk_meta_topic *topic = cnk_nodes_topic(cnk_nodes_shard(n)->image, f->stream, &partition);
+    if (topic && node >= 0) ask_to_renew(f, node);
     if (n->told_behind_ns == 0 || now - n->told_behind_ns > UINT64_C(60000000000)) {
         n->told_behind_ns = now;
         cnk_shard_notice(
@@ -260,7 +249,7 @@ bool cnk_refill_needs(cnk_partition *p) {
     const cnk_nodes *n = p->shard->broker->nodes;
     if (n == NULL) return false;
     const uint64_t released = cnk_replica_released_index(p->replica);
-    if (cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER) return shared_index(n, p->replica) < released;
+    if (cnk_replica_leader(p->replica) == n->broker->options.node_id) return shared_index(n, p->replica) < released;
     if (p->refill.shared >= released) return false;
     if (p->refill.round != n->round) ask_shared(n, p);
     p->refill.round = n->round;

@@ -102,8 +102,9 @@ struct cnk_link {
     /* received */
     uint8_t *buffer;
     size_t capacity, begin, end, needed;
-    uint16_t taken; /* messages of the frame at hand */
-    bool waits;     /* for room in the WAL */
+    uint16_t taken;                          /* messages of the frame at hand */
+    bool waits;                              /* for room in the WAL */
+    uint64_t waits_until_ns, skims_until_ns; /* receive.c */
     /* being sent */
     cnk_writer head;
     cnk_piece *pieces;

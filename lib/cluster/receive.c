@@ -1,9 +1,15 @@
 /* What a link receives. Where the WAL has no room for a message it stays, and nothing more is read from the connection: TCP holds the sender
- * back. */
+ * back.
+ *
+ * The WAL may be full of entries that can leave it only when this node hears that they are committed, and that news may stand behind the waiting
+ * message. So after PATIENCE_NS the link skims for SKIM_NS: it takes messages without the entries for which there is no room. Raft sends these
+ * again. */
 #include "base/mem.h"
 #include "cluster/internal.h"
 
 #define BUFFER_KEPT_BYTES (4u << 20)
+#define PATIENCE_NS UINT64_C(2000000000)
+#define SKIM_NS UINT64_C(100000000)
 
 static void take_frames(cnk_link *l);
 
@@ -52,6 +58,19 @@ void cnk_link_go_on(cnk_link *l) {
     if (!l->waits) l->wake(l->arg);
 }
 
+static bool has_no_room(int code) { return code == CHRONIK_EAGAIN || code == CHRONIK_ENOSPC; }
+
+/* A message has found no room. */
+static bool skims(cnk_link *l) {
+    const chronik_loop *loop = l->cluster->options.loop;
+    const uint64_t now = loop->ops->now_ns(loop->self);
+    if (now < l->skims_until_ns) return true;
+    if (l->waits_until_ns == 0) l->waits_until_ns = now + PATIENCE_NS;
+    if (now < l->waits_until_ns || CNK_REPLICA_BUG(WAITS_ON)) return false;
+    l->skims_until_ns = now + SKIM_NS;
+    return true;
+}
+
 /* One message: 0; EAGAIN: there is no room for it; EPROTO. */
 static int take_message(cnk_link *l, cnk_reader *head, cnk_reader *payload, bool skip) {
     cnk_cluster *c = l->cluster;
@@ -72,8 +91,13 @@ static int take_message(cnk_link *l, cnk_reader *head, cnk_reader *payload, bool
     m.from = l->peer->member;
     m.to = cnk_replica_member(&c->options.self);
     m.entries = c->entries;
-    const int rc = cnk_replica_receive(r, &m);
-    if (rc == CHRONIK_EAGAIN || rc == CHRONIK_ENOSPC) return CHRONIK_EAGAIN;
+    int rc = cnk_replica_receive(r, &m);
+    if (has_no_room(rc) && skims(l)) {
+        m.count = 0;
+        rc = cnk_replica_receive(r, &m);
+    }
+    if (has_no_room(rc)) return CHRONIK_EAGAIN;
+    l->waits_until_ns = 0;
     if (rc == CHRONIK_ECORRUPT)
         h->notice(h->arg, rc, "what another node says contradicts what is committed here: one of the logs is damaged");
     return 0;

@@ -217,8 +217,8 @@ typedef struct cnk_log_span {
 /* For compaction: all that began before `end`, in memory that the caller frees (cnk_free); 0, ENOMEM. Is the batch one of them? */
 int cnk_log_spans(const cnk_log *log, int64_t end, cnk_log_span **ret_spans, size_t *ret_count);
 bool cnk_log_in_spans(const cnk_log_span *spans, size_t count, const cnk_batch *batch);
-/* No record of an aborted transaction is left before the offset. */
-void cnk_log_cleaned(cnk_log *log, int64_t offset);
+/* No record of an aborted transaction is left in [from, end). */
+void cnk_log_cleaned(cnk_log *log, int64_t from, int64_t end);
 
 /* Aborted transactions with records in [from, end): so many, of which the first `max` are filled in, by first offset. */
 size_t cnk_log_aborted_in(const cnk_log *log, int64_t from, int64_t end, cnk_log_aborted *rows, size_t max);

@@ -99,8 +99,12 @@ bool cnk_log_in_spans(const cnk_log_span *spans, size_t count, const cnk_batch *
     return false;
 }
 
-void cnk_log_cleaned(cnk_log *log, int64_t offset) {
-    const size_t gone = span_at(log->aborted, log->aborted_count, offset);
-    log->aborted_count -= gone;
-    if (gone > 0) memmove(log->aborted, log->aborted + gone, log->aborted_count * sizeof *log->aborted);
+void cnk_log_cleaned(cnk_log *log, int64_t from, int64_t end) {
+    const size_t ended = span_at(log->aborted, log->aborted_count, end);
+    size_t kept = 0;
+    for (size_t i = 0; i < ended; i++)
+        if (log->aborted[i].first < from) log->aborted[kept++] = log->aborted[i];
+    if (kept == ended) return;
+    memmove(log->aborted + kept, log->aborted + ended, (log->aborted_count - ended) * sizeof *log->aborted);
+    log->aborted_count -= ended - kept;
 }

@@ -5,7 +5,11 @@
  *     packs durable → the stream, empty but for where it goes on → a checkpoint with the state → Raft's core
  *
  * Until the checkpoint is there nobody has heard of the replica. So what a crash leaves is dropped by the next start, and made anew under
- * another name: packs of the old one may be on the disk still. */
+ * another name: packs of the old one may be on the disk still.
+ *
+ * A copy may also replace a replica of this node. The node stays a voter then, so it must keep its vote and all that it has acknowledged:
+ *
+ *     packs durable → the old one falls silent → the stream, with the old one's vote → a checkpoint → the old stream is dropped → Raft's core */
 #include "base/error.h"
 #include "replica/internal.h"
 
@@ -23,7 +27,7 @@ uint64_t cnk_replica_new_name(cnk_replica_shard *shard, uint64_t group) {
 int cnk_replica_origin_get(const cnk_replica *r, cnk_wal_origin *ret, cnk_writer *state) {
     const cnk_wal_state *now = cnk_wal_stream_state(r->stream);
     cnk_wal_place place;
-    if (r->role != CNK_ROLE_LEADER) return CHRONIK_ENOTLEADER;
+    if (r->role != CNK_ROLE_LEADER && r->role != CNK_ROLE_ELECTED) return CHRONIK_ENOTLEADER;
     *ret = (cnk_wal_origin){.last_index = r->commit_index,
                             .last_term = now->released_term,
                             .next_offset = cnk_log_high_watermark(r->log),
@@ -31,6 +35,17 @@ int cnk_replica_origin_get(const cnk_replica *r, cnk_wal_origin *ret, cnk_writer
                             .start_offset = now->start_offset};
     if (cnk_wal_find_index(r->stream, r->commit_index, &place) == 0) ret->last_term = place.entry.term;
     return cnk_replica_state_write(r, state);
+}
+
+/* Raft's rule for snapshots (section 7). A log with the origin's last entry may have acknowledged later ones. Any other log has nothing committed
+ * that the copy lacks. */
+bool cnk_replica_origin_replaces(cnk_wal_origin *origin, const cnk_wal_stream *stream) {
+    const cnk_wal_state *old = cnk_wal_stream_state(stream);
+    cnk_wal_place place;
+    origin->term = CNK_REPLICA_BUG(FORGETS_VOTE) ? 0 : old->term;
+    origin->voted_for = old->voted_for;
+    return old->last_index < origin->last_index ||
+           (cnk_wal_find_index(stream, origin->last_index, &place) == 0 && place.entry.term != origin->last_term);
 }
 
 int cnk_replica_create_copy(cnk_replica_shard *shard, uint64_t name, const cnk_wal_origin *origin, const uint8_t *state,

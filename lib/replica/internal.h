@@ -109,6 +109,7 @@ int cnk_members_open(chronik_raft_message *message, chronik_raft_config *config,
 
 /* state.c */
 int cnk_replica_state_write(const cnk_replica *replica, cnk_writer *out);
+bool cnk_replica_is_unfinished(const cnk_wal_stream *stream); /* a copy whose state no checkpoint has */
 int cnk_replica_restore(cnk_replica *replica, chronik_error *err);
 /* Another replica's, as of the index at which the stream goes on. */
 int cnk_replica_restore_copy(cnk_replica *replica, const uint8_t *state, size_t len, uint64_t index,

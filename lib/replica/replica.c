@@ -98,6 +98,7 @@ int cnk_replica_start(cnk_replica *r, uint32_t term_floor, chronik_error *err) {
     int rc = r->tier_due ? cnk_replica_tier_attach(r->shard, r->stream, err) : 0;
     if (rc != 0) return rc;
     r->tier_due = false;
+    (void)cnk_replica_trim_again(r); /* a crash may have taken the row; if it fails, with the next commit */
     if (cnk_replica_is_new(r)) {
         const cnk_replica_config alone = {.new_ = {1, {r->shard->options.self}}};
         rc = cnk_replica_append_config(r, &alone, term_floor);
@@ -124,28 +125,22 @@ int cnk_replica_start(cnk_replica *r, uint32_t term_floor, chronik_error *err) {
 int cnk_replica_drop(cnk_replica *r) {
     cnk_replica_shard *shard = r->shard;
     const uint64_t name = cnk_wal_stream_state(r->stream)->id;
-    cnk_writer state;
-    cnk_writer_growing(&state, CNK_WAL_BLOB_MAX);
-    int rc = cnk_replica_state_write(r, &state);
+    int rc = cnk_replica_state_keep(r);
     if (rc == 0) rc = cnk_wal_stream_drop(r->stream);
-    if (rc != 0) {
-        cnk_writer_free(&state);
-        return rc;
-    }
-    cnk_wal_stream_blob_keep(r->stream, &state, r->commit_index);
+    if (rc != 0) return rc;
     if (shard->tier && !r->tier_due) cnk_tier_stream_dropped(shard->tier, name);
     cnk_replica_forget(r);
     cnk_replica_kick(shard);
     return 0;
 }
 
-bool cnk_replica_is_unfinished(const cnk_wal_stream *stream) {
-    const cnk_wal_state *state = cnk_wal_stream_state(stream);
-    const uint8_t *state_bytes;
-    size_t len;
-    uint64_t applied;
-    cnk_wal_stream_blob(stream, &state_bytes, &len, &applied);
-    return state->id != CNK_STREAM_GROUP(state->id) && (len == 0 || applied > state->last_index);
+void cnk_replica_retire(cnk_replica *r) {
+    cnk_wal_stream_disown(r->stream);
+    cnk_replica_forget(r);
+}
+
+int cnk_replica_succeed(cnk_replica *r, cnk_wal_stream *retired) {
+    return is_safe(r) || CNK_REPLICA_BUG(SUCCEEDS_EARLY) ? cnk_replica_drop_left(r->shard, retired) : CHRONIK_EAGAIN;
 }
 
 int cnk_replica_drop_stream(cnk_replica_shard *shard, cnk_wal_stream *stream) {
@@ -188,6 +183,7 @@ void cnk_replica_compact(cnk_replica *r, cnk_tier_compaction *round) { cnk_tier_
 
 cnk_log *cnk_replica_log(const cnk_replica *r) { return r->log; }
 uint64_t cnk_replica_stream_id(const cnk_replica *r) { return r->id; }
+cnk_wal_stream *cnk_replica_stream(const cnk_replica *r) { return r->stream; }
 void *cnk_replica_arg(const cnk_replica *r) { return r->arg; }
 cnk_replica_role cnk_replica_role_of(const cnk_replica *r) { return r->role; }
 uint32_t cnk_replica_term(const cnk_replica *r) { return r->term; }
@@ -259,6 +255,14 @@ int cnk_replica_propose_command(cnk_replica *r, const void *command, size_t len,
     return rc;
 }
 
+static int write_trim(cnk_replica *r, uint64_t first_index, int64_t start_offset) {
+    const int rc = cnk_wal_trim(r->stream, first_index, start_offset);
+    if (rc != 0) return rc;
+    if (r->shard->tier && !r->tier_due) cnk_tier_stream_trimmed(r->shard->tier, r->stream);
+    cnk_replica_kick(r->shard);
+    return 0;
+}
+
 /* The first index that is still wanted: that of the entry with the offset, where the WAL has it; else as far as whole
  * sections of packs lie before the offset. */
 static int trim_here(cnk_replica *r, int64_t start_offset) {
@@ -271,11 +275,12 @@ static int trim_here(cnk_replica *r, int64_t start_offset) {
     else if (r->shard->tier)
         first = cnk_tier_last_index_before(r->shard->tier, r->id, start_offset) + 1;
     if (first > r->commit_index + 1) first = r->commit_index + 1;
-    int rc = cnk_wal_trim(r->stream, first > state->first_index ? first : state->first_index, start_offset);
-    if (rc != 0) return rc;
-    if (r->shard->tier && !r->tier_due) cnk_tier_stream_trimmed(r->shard->tier, r->stream);
-    cnk_replica_kick(r->shard);
-    return 0;
+    return write_trim(r, first > state->first_index ? first : state->first_index, start_offset);
+}
+
+int cnk_replica_trim_entries(cnk_replica *r, uint64_t first_index) {
+    const cnk_wal_state *state = cnk_wal_stream_state(r->stream);
+    return first_index > state->first_index ? write_trim(r, first_index, state->start_offset) : 0;
 }
 
 int cnk_replica_trim(cnk_replica *r, int64_t start_offset, uint64_t *ret_rows) {

@@ -20,6 +20,7 @@
 #include "base/bytes.h"
 #include "base/list.h"
 #include "base/uuid.h"
+#include "base/map.h"
 #include "log/log.h"
 #include "record/batch.h"
 #include "tier/tier.h"
@@ -199,8 +200,23 @@ int cnk_replica_create_copy(cnk_replica_shard *shard, uint64_t name, const cnk_w
 int cnk_replica_state_machine(const uint8_t *state, size_t len, const uint8_t **ret_machine, size_t *ret_len);
 /* The state as of the commit index, as a copy begins with it, but for a group of these members. */
 int cnk_replica_state_with(const cnk_replica *replica, const cnk_replica_config *members, cnk_writer *out);
-/* Recovered, and only good for being dropped. */
-bool cnk_replica_is_unfinished(const cnk_wal_stream *stream);
+
+/* A copy that replaces a replica of this node (copy.c has the order):
+ *
+ *     _origin_replaces → _state_keep → _retire → _create_copy → _succeed → _start */
+
+/* May it replace the stream? Gives the origin the stream's vote. */
+bool cnk_replica_origin_replaces(cnk_wal_origin *origin, const cnk_wal_stream *stream);
+cnk_wal_stream *cnk_replica_stream(const cnk_replica *replica);
+int cnk_replica_state_keep(cnk_replica *replica); /* for checkpoints, once the replica is gone. ENOMEM */
+void cnk_replica_retire(cnk_replica *replica);    /* it is gone, but its stream stays: a start recovers it */
+/* Drops the retired stream. EAGAIN until a checkpoint has the copy's state; EFENCED, ENOMEM. */
+int cnk_replica_succeed(cnk_replica *copy, cnk_wal_stream *retired);
+
+/* Before any stream is recovered: the newest finished copy of each group. ENOMEM. */
+int cnk_replica_copies_find(cnk_wal *wal, cnk_map *ret_copies);
+/* Only good for being dropped: a copy that is unfinished, or what a finished one has replaced. */
+bool cnk_replica_is_left_over(const cnk_map *copies, const cnk_wal_stream *stream);
 
 /* Does this node still lead? `run` comes when a majority has said so after this call: 0, and all that was committed before is committed
  * here; or ENOTLEADER. Perhaps from inside. Taken back by removing `node`. */
@@ -273,6 +289,8 @@ int cnk_replica_trim(cnk_replica *replica, int64_t start_offset, uint64_t *ret_r
  * short: then cnk_replica_trim_again is due. EOFFSETRANGE, ENOTLEADER, what the WAL says. */
 int cnk_replica_propose_trim(cnk_replica *replica, int64_t start_offset, uint64_t *ret_index);
 int cnk_replica_trim_again(cnk_replica *replica); /* 0: nothing is due */
+/* Gives up committed entries of which the caller knows that they lie before the start offset. On this replica alone. */
+int cnk_replica_trim_entries(cnk_replica *replica, uint64_t first_index);
 /* Proposes that the log forgets its idle producers: see cnk_log_expirable. */
 int cnk_replica_propose_expiry(cnk_replica *replica, int64_t cutoff_ms, int64_t before_offset, uint64_t *ret_index);
 
@@ -291,8 +309,11 @@ enum cnk_replica_bug {
     CNK_REPLICA_BUG_TRIMS_EARLY,       /* the log's start moves when the entry is appended */
     CNK_REPLICA_BUG_UNREADY,           /* the log takes no memory for entries that come from a leader */
     CNK_REPLICA_BUG_ALL_WAIT,          /* entries without data wait for room, too */
+    CNK_REPLICA_BUG_WAITS_ON,          /* a message waits for room for ever, and all that is behind it */
     CNK_REPLICA_BUG_SAME_NAME,         /* a replica that comes back to a node has the name that it had */
     CNK_REPLICA_BUG_COPY_EARLY,        /* a copy takes part before a checkpoint has its state */
+    CNK_REPLICA_BUG_SUCCEEDS_EARLY,    /* a replica is dropped before a checkpoint has the copy that replaces it */
+    CNK_REPLICA_BUG_FORGETS_VOTE,      /* that copy begins without the replica's vote */
     CNK_REPLICA_BUG_SLEEPS_ON          /* a silent node wakes nobody */
 };
 extern enum cnk_replica_bug cnk_replica_bug;

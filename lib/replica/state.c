@@ -33,6 +33,17 @@ int cnk_replica_state_write(const cnk_replica *r, cnk_writer *out) {
         r, CNK_REPLICA_BUG(SAVES_NEWEST) ? cnk_replica_config_of(r) : cnk_members_of_commit(r), out);
 }
 
+int cnk_replica_state_keep(cnk_replica *r) {
+    cnk_writer state;
+    cnk_writer_growing(&state, CNK_WAL_BLOB_MAX);
+    const int rc = cnk_replica_state_write(r, &state);
+    if (rc == 0)
+        cnk_wal_stream_blob_keep(r->stream, &state, r->commit_index);
+    else
+        cnk_writer_free(&state);
+    return rc;
+}
+
 int cnk_replica_state_with(const cnk_replica *r, const cnk_replica_config *members, cnk_writer *out) {
     cnk_write_le32(out, MAGIC);
     cnk_write_le16(out, VERSION);
@@ -47,6 +58,43 @@ int cnk_replica_state_with(const cnk_replica *r, const cnk_replica_config *membe
     if (rc != 0) return rc;
     length_close(out, at);
     return out->error;
+}
+
+static uint64_t applied_of(const cnk_wal_stream *stream, size_t *ret_len) {
+    const uint8_t *state;
+    uint64_t applied;
+    cnk_wal_stream_blob(stream, &state, ret_len, &applied);
+    return applied;
+}
+
+static bool is_copy(const cnk_wal_stream *stream) {
+    const uint64_t name = cnk_wal_stream_state(stream)->id;
+    return name != CNK_STREAM_GROUP(name);
+}
+
+bool cnk_replica_is_unfinished(const cnk_wal_stream *stream) {
+    size_t len;
+    const uint64_t applied = applied_of(stream, &len);
+    return is_copy(stream) && (len == 0 || applied > cnk_wal_stream_state(stream)->last_index);
+}
+
+/* A copy replaces only a replica that lacks its last entry. So of two, the later one has more. */
+int cnk_replica_copies_find(cnk_wal *wal, cnk_map *ret_copies) {
+    cnk_wal_stream *stream;
+    size_t len;
+    for (size_t it = 0; (stream = cnk_wal_recovered_next(wal, &it)) != NULL;) {
+        const uint64_t group = CNK_STREAM_GROUP(cnk_wal_stream_state(stream)->id);
+        if (!is_copy(stream) || cnk_replica_is_unfinished(stream)) continue;
+        const cnk_wal_stream *other = cnk_map_get(ret_copies, group);
+        if (other && applied_of(other, &len) > applied_of(stream, &len)) continue;
+        if (cnk_map_put(ret_copies, group, stream) != 0) return CHRONIK_ENOMEM;
+    }
+    return 0;
+}
+
+bool cnk_replica_is_left_over(const cnk_map *copies, const cnk_wal_stream *stream) {
+    const cnk_wal_stream *newest = cnk_map_get(copies, CNK_STREAM_GROUP(cnk_wal_stream_state(stream)->id));
+    return newest ? newest != stream : cnk_replica_is_unfinished(stream);
 }
 
 int cnk_replica_restore(cnk_replica *r, chronik_error *err) {

@@ -80,7 +80,8 @@ static void stream_free(tier_stream *s) {
 void cnk_tier_stream_dropped_locked(cnk_tier *t, tier_stream *s) {
     if (!s->dropped) cnk_list_push_back(&t->dropped, &s->dropped_link);
     s->dropped = true;
-    if (s->group != 0) cnk_map_remove(&t->groups, s->group); /* another replica may come under the id */
+    /* Another replica may come under the id, or has come already. */
+    if (s->group != 0 && cnk_map_get(&t->groups, s->group) == s) cnk_map_remove(&t->groups, s->group);
     s->group = 0;
 }
 

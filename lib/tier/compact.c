@@ -11,6 +11,8 @@
  *   - A new pack covers all indexes of its group, from the first wanted to the last, even if their entries are gone. So
  *     the old sections die as those of merged packs do.
  *   - Groups are written from the stream's start on. So an older record of a key is gone before a newer one may go.
+ *   - A stream with a hole is not compacted. The pack may be readable after the next start, and its deleted keys and aborted
+ *     records would come back.
  *   - Packs written by an interrupted round are sound. The next round starts again.
  *
  * Tombstones stay for delete.retention.ms after the round that first reached them, so that readers see the deletion.
@@ -61,7 +63,7 @@ void cnk_tier_compact(cnk_tier_port *port, cnk_tier_compaction *c) {
     c->error = (chronik_error)CHRONIK_ERROR_INIT;
     c->more = false;
     c->read_bytes = c->removed_records = c->unreadable_batches = 0;
-    c->freed_bytes = c->cleaned_end = 0;
+    c->freed_bytes = 0;
     c->post.run = asked;
     home->ops->post(home->self, &c->post);
 }
@@ -69,7 +71,6 @@ void cnk_tier_compact(cnk_tier_port *port, cnk_tier_compaction *c) {
 static void round_over(cnk_tier *t, int code, const chronik_error *why) {
     cnk_tier_compaction *c = t->round.asked;
     const bool more = t->round.full;
-    c->cleaned_end = code == 0 ? t->round.cleaned.to : 0;
     cnk_tier_keys_free(&t->round.keys);
     cnk_map_free(&t->round.unended);
     t->round = (tier_round){0};
@@ -158,6 +159,7 @@ static bool round_begin(cnk_tier *t, int *ret_code) {
     cnk_tier_lock(t);
     const tier_stream *s = cnk_tier_stream_locked(t, c->stream, false);
     const tier_cleaned *cleaned = cnk_map_get(&t->cleaned, c->stream);
+    const bool has_hole = s && s->missing_to > 0 && s->missing_to >= s->first_wanted && !TIER_BUG(OVER_HOLE);
     if (cleaned) r->cleaned = *cleaned;
     r->cleaned.stream = c->stream;
     r->from = r->mapped = r->cleaned.to;
@@ -174,8 +176,8 @@ static bool round_begin(cnk_tier *t, int *ret_code) {
         r->dead_end = r->cleaned.horizons[i].end;
     if (TIER_BUG(TOMBSTONE_AT_ONCE)) r->dead_end = INT64_MAX;
     if (r->dead_end > c->tombstones_end) r->dead_end = c->tombstones_end;
-    *ret_code = 0;
-    if (records == 0 && r->dead_end == 0) return false;
+    *ret_code = has_hole ? cnk_error(&c->error, CHRONIK_ECORRUPT, 0, "one of its packs is missing or damaged") : 0;
+    if (has_hole || (records == 0 && r->dead_end == 0)) return false;
     r->phase = records > 0 ? ROUND_MAP : ROUND_CLEAN;
     *ret_code = cnk_tier_keys_new(&r->keys, t->io, records, c->keys_bytes);
     return *ret_code == 0;

@@ -9,9 +9,9 @@
 
 enum { TAKE_LOOKS = 10000, TAKE_ROOM = 64 }; /* sections; packs */
 
-/* Up to the index, as far as the store has it. */
+/* Up to the index, as far as the store has it. While a copy replaces a replica, the group's segments are known to only one of the two. */
 static void let_go_locked(cnk_tier *t, tier_stream *s, uint64_t last_index) {
-    if (s->count == 0) return;
+    if (s->count == 0 || cnk_tier_found_locked(t, CNK_STREAM_GROUP(s->id)) != s) return;
     const cnk_pack_section *front = s->sections[0].s;
     const uint64_t first = s->first_wanted > front->first_index ? s->first_wanted : front->first_index;
     const uint64_t stored_to = cnk_tier_stored_to_locked(t, s->id, first, true), before = s->bytes;

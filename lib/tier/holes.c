@@ -6,6 +6,7 @@
 static void hole_add(tier_stream *s, int64_t first_offset, int64_t end_offset, uint64_t first_index,
                      uint64_t last_index, chronik_error *err) {
     if (s->hole_count < CNK_TIER_HOLES_MAX) s->holes[s->hole_count++] = (tier_hole){first_offset, end_offset};
+    if (end_offset > first_offset) s->missing_to = last_index;
     cnk_error(
         err, CHRONIK_ECORRUPT, 0,
         "stream %016llx: offsets %lld to %lld (indexes %llu to %llu) have left the WAL, and no pack has them: a pack "
@@ -26,6 +27,7 @@ void cnk_tier_holes_find(const cnk_tier *t, tier_stream *s, const cnk_wal_state 
     int64_t offset = state->start_offset;
     const tier_stored *stored = cnk_tier_stored_locked(t, s->id);
     s->hole_count = 0;
+    s->missing_to = 0;
     if (stored && stored->first_index > next) next = stored->first_index; /* the trim is still to come again */
     while (next <= state->released_index) {
         const tier_section *far = cnk_tier_section_of_locked(t, NULL, s->id, next);

@@ -66,6 +66,7 @@ typedef struct tier_stream {
     size_t count, capacity;
     tier_hole holes[CNK_TIER_HOLES_MAX];
     uint32_t hole_count;
+    uint64_t missing_to; /* the last index of the last hole that has offsets; 0: there is none */
 } tier_stream;
 
 typedef struct tier_stored { /* what the object store has of a group */

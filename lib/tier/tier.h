@@ -170,7 +170,6 @@ typedef struct cnk_tier_compaction {
     bool more; /* there was no room for all keys */
     uint64_t read_bytes, removed_records, unreadable_batches;
     int64_t freed_bytes;
-    int64_t cleaned_end; /* before it all is compacted */
     /* The tier's. */
     chronik_post post;
     cnk_list link;
@@ -335,6 +334,8 @@ enum cnk_tier_bug {
     /* sim_broker's */
     CNK_TIER_BUG_EVICTS_EARLY, /* records leave the disk before their segment is committed */
     CNK_TIER_BUG_UNSEEN,       /* what is recorded as a segment leaves the disk, whether the store has it or not */
+    /* sim_txn's */
+    CNK_TIER_BUG_OVER_HOLE, /* compaction passes over a pack that a start could not read */
     /* sim_backup's */
     CNK_TIER_BUG_EXISTS_FAILS, /* an upload whose first answer was lost counts as failed */
     /* unit tests' */

@@ -66,6 +66,8 @@ void cnk_wal_stream_blob_keep(cnk_wal_stream *stream, cnk_writer *bytes, uint64_
     stream->blob_applied = applied_index;
 }
 
+void cnk_wal_stream_disown(cnk_wal_stream *stream) { stream->owner = NULL; }
+
 void cnk_wal_stream_commit_set(cnk_wal_stream *stream, uint64_t commit_index) {
     if (commit_index <= stream->commit_index) return;
     stream->commit_index = commit_index;
@@ -289,7 +291,8 @@ int cnk_wal_stream_new_from(cnk_wal_port *port, uint64_t id, void *owner, const 
                             cnk_wal_stream **ret_stream) {
     int code = cnk_wal_stream_new(port, id, owner, ret_stream);
     if (code) return code;
-    code = cnk_wal_reset(*ret_stream, origin);
+    if (origin->term > 0) code = cnk_wal_vote(*ret_stream, origin->term, origin->voted_for);
+    if (code == 0) code = cnk_wal_reset(*ret_stream, origin);
     if (code) (void)cnk_wal_stream_drop(*ret_stream);
     return code;
 }

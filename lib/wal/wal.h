@@ -141,8 +141,10 @@ typedef struct cnk_wal_origin {
     int64_t next_offset;
     uint64_t first_index;
     int64_t start_offset;
+    uint32_t term; /* of a vote that a new stream begins with; 0: none */
+    uint64_t voted_for;
 } cnk_wal_origin;
-/* A new stream that goes on from there. */
+/* A new stream that goes on from there. Once that is durable, so is its vote. */
 int cnk_wal_stream_new_from(cnk_wal_port *port, uint64_t id, void *owner, const cnk_wal_origin *origin,
                             cnk_wal_stream **ret_stream);
 
@@ -168,6 +170,7 @@ typedef struct cnk_wal_state {
 
 const cnk_wal_state *cnk_wal_stream_state(const cnk_wal_stream *stream); /* valid until the next call that changes it */
 void *cnk_wal_stream_owner(const cnk_wal_stream *stream);
+void cnk_wal_stream_disown(cnk_wal_stream *stream);               /* its owner is NULL from now on */
 uint64_t cnk_wal_stream_data_bytes(const cnk_wal_stream *stream); /* payloads of the DATA entries that the WAL holds */
 
 /* Recovery leaves entries that were trimmed in the stream (released_index + 1 below first_index) as far as the owner's
@@ -178,7 +181,8 @@ uint64_t cnk_wal_stream_data_bytes(const cnk_wal_stream *stream); /* payloads of
 void cnk_wal_stream_blob(const cnk_wal_stream *stream, const uint8_t **ret_data, size_t *ret_len,
                          uint64_t *ret_applied_index);
 void cnk_wal_stream_blob_forget(cnk_wal_stream *stream);
-/* Of a stream that is dropped: should the machine stop before that is durable, the stream is there again, with this state. Takes the bytes. */
+/* Of a stream that is dropped or disowned: should the machine stop before its drop is durable, the stream is there again, with this state. Takes
+ * the bytes. */
 void cnk_wal_stream_blob_keep(cnk_wal_stream *stream, cnk_writer *bytes, uint64_t applied_index);
 
 /* ---- appending -------------------------------------------------------------------------------------------------- */

@@ -117,8 +117,9 @@ static void replace_and_drop(void *arg) {
     maker *m = arg;
     const cnk_wal_state *st = cnk_wal_stream_state(m->streams[2]);
     cnk_wal_stream *gone;
-    CNK_ASSERT(cnk_wal_reset(m->streams[2], &(cnk_wal_origin){st->last_index + 7, st->last_term + 1,
-                                                              st->next_offset + 20, 0, 0}) == 0);
+    CNK_ASSERT(cnk_wal_reset(m->streams[2], &(cnk_wal_origin){.last_index = st->last_index + 7,
+                                                              .last_term = st->last_term + 1,
+                                                              .next_offset = st->next_offset + 20}) == 0);
     CNK_ASSERT(cnk_wal_stream_new(m->port, STREAMS + 1, NULL, &gone) == 0);
     CNK_ASSERT(cnk_wal_vote(gone, 1, 1) == 0 && cnk_wal_stream_drop(gone) == 0);
     cnk_wal_kick(m->port);

@@ -173,13 +173,31 @@ static void end_tail(reader *r, const node *n) {
     r->busy = false;
 }
 
+/* It has a vote, though it has never taken part. */
+static bool is_successor(const cnk_partition *p) {
+    return cnk_copy_renews(p->shard->broker, p->stream) || cnk_wal_stream_state(p->replica->stream)->voted_for != 0;
+}
+
 static void note_copies(node *n) {
     const cnk_partition *p;
     size_t count = 0;
     memset(n->copies, 0, sizeof n->copies);
     for (size_t it = 0; count < LANES && (p = cnk_map_next(&shard_of(n)->partitions, &it)) != NULL;)
-        if (p->replica && p->replica->raft && !p->gone && cnk_wal_stream_state(p->replica->stream)->id != p->stream)
+        if (p->replica && !p->gone && (p->replica->raft || is_successor(p)) &&
+            cnk_wal_stream_state(p->replica->stream)->id != p->stream)
             n->copies[count++] = p->stream;
+}
+
+void cluster_check_votes(sim *t, node *n) {
+    const cnk_wal_stream *retired;
+    if (n->broker == NULL || n->broker->nodes == NULL) return;
+    for (size_t it = 0; (retired = cnk_map_next(&n->broker->nodes->retired, &it)) != NULL;) {
+        const cnk_wal_state *old = cnk_wal_stream_state(retired);
+        const cnk_partition *p = cnk_shard_partition(shard_of(n), CNK_STREAM_GROUP(old->id));
+        const cnk_wal_state *copy = p && p->replica ? cnk_wal_stream_state(p->replica->stream) : old;
+        if (copy->term < old->term || (copy->term == old->term && copy->voted_for != old->voted_for))
+            violation(t, "node %d has forgotten its vote in stream %llu", n->index + 1, (unsigned long long)p->stream);
+    }
 }
 
 static void check_copies(sim *t, const node *n) {
@@ -235,6 +253,15 @@ void cluster_shut(sim *t, node *n, sim_crash how) {
     cluster_totals.kills++;
 }
 
+/* A flipped bit in the last block, before anything has proved its sync, looks like a torn end. If a checkpoint knows the block's entries, the WAL
+ * rightly refuses to open. The operator restores its files. */
+static void flip_back(void *disk, const char *path, uint64_t size) {
+    char bytes[16];
+    for (uint64_t pos = 0; strstr(path, ".wal") && pos + sizeof bytes < size; pos++)
+        if (sim_disk_peek(disk, path, pos, bytes, sizeof bytes) && memcmp(bytes, "        !       ", sizeof bytes) == 0)
+            (void)sim_disk_flip(disk, path, pos + sizeof bytes / 2, 0);
+}
+
 static void set_cluster(sim *t, node *n, cnk_broker_options *o) {
     static const cnk_meta_node addresses[NODES] = {{.port = 1, .host = "one"},
                                                    {.port = 2, .host = "two"},
@@ -272,7 +299,7 @@ void cluster_boot(sim *t, node *n) {
     so.seed = below(t, UINT64_MAX);
     so.coverage = t->run->coverage;
     n->world = sim_world_new(n->disk, &so);
-    n->ready = false;
+    n->ready = n->doomed = false;
     n->loop = sim_world_loop(n->world, 0);
     cnk_wal_options wo = CNK_WAL_OPTIONS_INIT;
     wo.dir = "wal";
@@ -316,6 +343,10 @@ void cluster_boot(sim *t, node *n) {
         o.store_delete_ms = 100;
     }
     int rc = cnk_wal_open(io, &wo, NULL, NULL, &err, &n->wal);
+    if (rc == CHRONIK_ECORRUPT && n->rots && strstr(err.text, "some are missing")) {
+        sim_disk_each(n->disk, flip_back, n->disk);
+        rc = cnk_wal_open(io, &wo, NULL, NULL, &err, &n->wal);
+    }
     if (rc == 0) rc = cnk_tier_open(io, n->wal, &to, &tier_events, n, &err, &n->tier);
     if (rc == 0) {
         o.tier = n->tier;

@@ -72,8 +72,10 @@ typedef struct node {
     bool knows;    /* the secret */
     bool proofs;   /* has written down that all prove who they are */
     uint64_t back_at, still_until, hung_until;
-    uint64_t copies[LANES]; /* streams of replicas that began as copies, and took part when it stopped */
-    bool rots;              /* bits of records flip on its disk */
+    uint64_t copies
+        [LANES]; /* streams of replicas that began as copies and took part when it stopped, or were being replaced */
+    bool doomed; /* it is going to die at one of its next calls */
+    bool rots;   /* bits of records flip on its disk */
 } node;
 
 typedef struct lane {
@@ -212,6 +214,7 @@ static inline cnk_voter voter(int i, uint8_t disks) {
 void cluster_boot(sim *t, node *n);
 void cluster_begin(sim *t, node *n); /* a single node becomes the first */
 void cluster_shut(sim *t, node *n, sim_crash how);
+void cluster_check_votes(sim *t, node *n);
 void cluster_connections(sim *t); /* one step of all */
 void cluster_batch_finish(cnk_batch_builder *b, const cnk_record_spec *record,
                           cnk_writer *bytes); /* frees the builder */

@@ -8,7 +8,8 @@
  *  - while it runs: no node finds its log damaged, and nobody is told that an acknowledged batch is missing;
  *  - a copy that has taken part in its group outlives a crash;
  *  - when nothing is in the way: within a bounded time every topic is there, every partition has one leader, and every client is answered;
- *  - clients are answered while one node's disk hangs;
+ *  - a copy that replaces a replica has its vote, and one of the two outlives a crash;
+ *  - clients are answered while one node's disk hangs, and while one is gone and another lacks deleted records;
  *  - records that are damaged on one node's disk reach no reader, and its replicas are replaced;
  *  - in the end all nodes say that all replicas are in sync, and all replicas of the compacted topic are compacted;
  *  - where old records are deleted, all replicas begin at the same one in the end;
@@ -267,10 +268,9 @@ static void move(sim *t) {
     sim_world_on(n->world, 0, run_reassign, t);
 }
 
-/* A node loses its disk, once: nobody can lose two, and a replica that lacks deleted records is as good as lost. It comes back when the others
- * have been told of the new one. */
+/* A node loses its disk, once: nobody can lose two. It comes back when the others have been told of the new one. */
 static void lose_disk(sim *t, node *n) {
-    if (t->replaced.waits || t->replaced.done || t->nodes[0].rots || t->grows.so || t->cutting.so) return;
+    if (t->replaced.waits || t->replaced.done || t->nodes[0].rots || t->grows.so) return;
     trace(t, "node %d has lost its disk", n->index + 1);
     cluster_shut(t, n, SIM_CRASH_POWER);
     sim_disk_free(n->disk);
@@ -416,6 +416,7 @@ static void step(sim *t) {
         if (t->txns && n->still_until == t->step) cluster_txns_woken(t, n);
         if (n->world) sim_world_hang(n->world, n->hung_until > t->step);
         if (awake(t, n)) sim_world_run(n->world, STEP_US * SIM_MICROSECOND);
+        if (awake(t, n)) cluster_check_votes(t, n);
     }
     if (t->failed) return;
     if (t->step % 2) clients(t); /* messages may come in the same turn of a loop as proposals */
@@ -742,6 +743,42 @@ static void hang(sim *t) {
     until_well(t, -1, "after a disk has hung");
 }
 
+static bool has_unstarted_copy(const node *n) {
+    const cnk_partition *p;
+    for (size_t it = 0; (p = cnk_map_next(&shard_of(n)->partitions, &it)) != NULL;)
+        if (p->replica && p->replica->safe_at != 0) return true;
+    return false;
+}
+
+/* Old records are deleted while one node is away. It comes back when another one has gone, and may die while a copy replaces its replica. */
+static void away_for_long(sim *t) {
+    node *away = &t->nodes[any_node(t)], *gone = &t->nodes[((uint64_t)away->index + 1 + below(t, 2)) % REPLICAS];
+    if (gone == away) return;
+    trace(t, "node %d is away for long, and then node %d goes", away->index + 1, gone->index + 1);
+    cluster_shut(t, away, SIM_CRASH_POWER);
+    away->back_at = UINT64_MAX;
+    until_well(t, away->index, "while a node is away");
+    for (int i = 0; i < 300 && !t->failed; i++) {
+        step(t);
+        cut(t);
+    }
+    cluster_shut(t, gone, SIM_CRASH_POWER);
+    gone->back_at = UINT64_MAX;
+    away->back_at = 0;
+    for (int i = 0, crashes = (int)below(t, 3); i < 3000 && crashes > 0 && !t->failed; i++) {
+        step(t);
+        if (!alive(away) || away->doomed || !has_unstarted_copy(away)) continue;
+        sim_world_crash_in(away->world, 1 + below(t, 30));
+        away->doomed = true;
+        crashes--;
+    }
+    until_well(t, gone->index, "with a node that was away for long, and without another");
+    for (int l = 0; l < LANES && !t->failed; l++) read_all(t, &t->lanes[l]);
+    if (away->world) sim_world_crash_in(away->world, 0);
+    gone->back_at = 0;
+    until_well(t, -1, "after a node was away for long");
+}
+
 static bool all_in_sync(const sim *t) {
     for (int i = 0; i < t->count * LANES; i++) {
         const node *n = &t->nodes[i / LANES];
@@ -808,6 +845,7 @@ static void heal(sim *t) {
     /* Damage that nobody has found yet is a failure already, and the cluster bears no second one. */
     const bool rots = t->nodes[0].rots;
     if (!t->failed && !rots) hang(t);
+    if (!t->failed && !rots && t->cutting.so) away_for_long(t);
     for (int i = 0; i < t->count && !t->failed; i++) {
         trace(t, "without node %d", i + 1);
         cluster_shut(t, &t->nodes[i], SIM_CRASH_POWER);
@@ -831,6 +869,7 @@ static void heal(sim *t) {
     }
     while (!t->failed && !all_cut_alike(t)) {
         step(t);
+        if (t->step > until) tell_state(t, (int32_t[LANES]){0});
         if (t->step > until) violation(t, "replicas begin at different records");
     }
     while (!t->failed && !all_prove(t)) {
@@ -870,7 +909,7 @@ static bool run_seed(sim_run *run) {
     t->small = chance(t, 1, 2);
     t->sleep_ticks = (uint16_t)(5 + below(t, 60));
     t->naps = chance(t, 1, 3);
-    t->cutting.so = run->seed / 4 % 3 == 2 && !t->nodes[0].rots; /* as with a lost disk */
+    t->cutting.so = run->seed / 4 % 3 == 2;
     t->scrub_ms = run->seed / 5 % 2 ? 500 : 0;
     if (t->count == REPLICAS && !t->nodes[0].rots && run->seed / 2 % 7 < 2) {
         t->grows.so = true;
@@ -913,8 +952,12 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"sleeps-on", .replica = CNK_REPLICA_BUG_SLEEPS_ON},
                                {"packs-uncommitted", .replica = CNK_REPLICA_BUG_PACKS_UNCOMMITTED},
                                {"all-wait", .replica = CNK_REPLICA_BUG_ALL_WAIT},
+                               {"waits-on", .replica = CNK_REPLICA_BUG_WAITS_ON},
                                {"same-name", .replica = CNK_REPLICA_BUG_SAME_NAME},
                                {"copy-early", .replica = CNK_REPLICA_BUG_COPY_EARLY},
+                               {"succeeds-early", .replica = CNK_REPLICA_BUG_SUCCEEDS_EARLY},
+                               {"forgets-vote", .replica = CNK_REPLICA_BUG_FORGETS_VOTE},
+                               {"wants-gap", .broker = CNK_BROKER_BUG_WANTS_GAP},
                                {"by-target", .broker = CNK_BROKER_BUG_BY_TARGET},
                                {"votes-at-once", .broker = CNK_BROKER_BUG_VOTES_AT_ONCE},
                                {"refounds", .broker = CNK_BROKER_BUG_REFOUNDS},

@@ -237,6 +237,30 @@ START_TEST(an_open_transaction_stays_here) {
 }
 END_TEST
 
+static void run_abort(void) {
+    cnk_replica_place place;
+    ck_assert_int_eq(cnk_replica_propose_marker(replica(), &(cnk_marker){.producer_id = 5}, 1, &place), 0);
+    w.over = true;
+}
+
+/* Compaction leaves the store's segments as they are, so readers must still be told of the transaction in them. */
+START_TEST(a_stored_transaction_stays_aborted_when_the_topic_is_compacted) {
+    make();
+    do_it(run_begin_transaction);
+    do_it(run_abort);
+    fill(2, 30);
+    ck_assert_int_gt(offset_of(CNK_OFFSET_EARLIEST_LOCAL), 1);
+    set("cleanup.policy", "compact");
+    alter_topic();
+    fill(30, 60);
+    for (int life = 0; life < 2; life++) {
+        ck_assert_int_gt(cnk_replica_dirt(replica(), 0).clean_to, 30);
+        ck_assert_uint_eq(cnk_log_aborted_in(cnk_replica_log(replica()), 0, 2, NULL, 0), 1);
+        again(1);
+    }
+}
+END_TEST
+
 static void run_begin_and_configure(void) {
     run_begin_transaction();
     ck_assert_int_eq(cnk_replica_configure(replica(), cnk_replica_config_of(replica())), CHRONIK_EAGAIN);
@@ -389,6 +413,7 @@ int main(void) {
     tcase_add_test(tc, the_places_have_offsets);
     tcase_add_loop_test(tc, deleted_records_leave_the_store, 0, 2);
     tcase_add_loop_test(tc, an_open_transaction_stays_here, 0, 2);
+    tcase_add_test(tc, a_stored_transaction_stays_aborted_when_the_topic_is_compacted);
     tcase_add_loop_test(tc, an_upload_of_an_earlier_term_is_deleted, 0, 2);
     tcase_add_loop_test(tc, a_deleted_topic_leaves_nothing, 0, 2);
     tcase_add_loop_test(tc, a_new_topic_of_the_same_name_keeps_its_objects, 0, 2);

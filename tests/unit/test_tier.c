@@ -2376,7 +2376,7 @@ static int take(uint64_t first, uint64_t last, manner how) {
 
 /* A replica begins with what it has got, goes on by itself, and starts again. */
 START_TEST(taken_entries_are_read_back) {
-    const cnk_wal_origin origin = {400, entry_of(5, 400).term, base_offset(5, 401), 1, 0};
+    const cnk_wal_origin origin = {400, entry_of(5, 400).term, base_offset(5, 401), 1, 0, 0, 0};
     chronik_error err = CHRONIK_ERROR_INIT;
     world_new();
     ck_assert(!cnk_tier_knows(w.tier, COPY));

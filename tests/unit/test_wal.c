@@ -1679,13 +1679,14 @@ static void check_origin(world *w, uint64_t first, int64_t start_offset, uint64_
     ck_assert_int_eq(st->released_offset, 300);
     ck_assert_uint_eq(st->last_index, last);
     ck_assert_uint_eq(st->last_term, 7);
+    if (first == 40) ck_assert(st->term == 9 && st->voted_for == 2);
     ck_assert_int_eq(cnk_wal_find_index(w->streams[1], 100, &p), CHRONIK_ENOTFOUND);
     ck_assert_int_eq(cnk_wal_truncate(w->streams[1], 99), CHRONIK_EINVAL);
     check_stream(w, 1);
 }
 
 START_TEST(test_a_stream_begins_in_the_middle) {
-    const cnk_wal_origin elsewhere = {100, 7, 300, 40, 117},
+    const cnk_wal_origin elsewhere = {100, 7, 300, 40, 117, 9, 2},
                          nowhere = {.last_index = 100, .last_term = 7, .next_offset = 300};
     const uint64_t first = _i ? 101 : 40, id = (UINT64_C(5) << 48) + 1;
     const int64_t start_offset = _i ? 300 : 117;
