@@ -19,9 +19,10 @@ enum cnk_coord_bug {
     CNK_COORD_BUG_END_OLD_EPOCH,        /* who has lost a transactional id may end its transaction */
     CNK_COORD_BUG_MARKER_EARLY,         /* markers leave before the decision is committed */
     CNK_COORD_BUG_ANSWERS_DEPOSED,      /* a coordinator does not ask whether it still leads */
-    CNK_COORD_BUG_BUMP_TWICE,           /* an abort for InitProducerId takes two epochs */
-    CNK_COORD_BUG_EXPIRE_PENDING,       /* an old offset expires, and takes that of an open transaction with it */
-    CNK_COORD_BUG_PENDING_LOST          /* a snapshot leaves out the offsets of open transactions */
+    CNK_COORD_BUG_UNFENCES,   /* a fenced producer is told the epoch in which an older client has ended a transaction */
+    CNK_COORD_BUG_BUMP_TWICE, /* an abort for InitProducerId takes two epochs */
+    CNK_COORD_BUG_EXPIRE_PENDING, /* an old offset expires, and takes that of an open transaction with it */
+    CNK_COORD_BUG_PENDING_LOST    /* a snapshot leaves out the offsets of open transactions */
 };
 extern enum cnk_coord_bug cnk_coord_bug;
 #define CNK_COORD_BUG(b) (cnk_coord_bug == CNK_COORD_BUG_##b)

@@ -197,7 +197,9 @@ static int end_bumping(cnk_txn *t, cnk_txn_request *call, cnk_coord_out *out) {
     if (v == NULL) return refuse(call, CHRONIK_EPRODUCERMAPPING, out);
     const bool rotated =
         v->previous_id == call->producer_id && v->epoch == 0 && call->producer_epoch == CNK_TXN_EPOCH_LAST;
-    const bool repeated = rotated || (v->producer_id == call->producer_id && v->epoch == call->producer_epoch + 1);
+    /* An older client's transaction ends in its own epoch. Who has the one before is fenced, and must not be told the new one. */
+    const bool repeated = rotated || (v->producer_id == call->producer_id && v->epoch == call->producer_epoch + 1 &&
+                                      (v->client_version >= CNK_TXN_VERSION_2 || CNK_COORD_BUG(UNFENCES)));
     /* Its next transaction, while the last one's markers are written. Kafka fences a producer that is so fast. */
     const bool next = v->next_id >= 0 ? v->next_id == call->producer_id
                                       : v->producer_id == call->producer_id && v->epoch == call->producer_epoch;

@@ -311,11 +311,15 @@ static actor *over(operation *o, int error) {
     o->over = true;
     if (a && a->op == o) a->op = NULL;
     if (dead(t) || t->node.failed) return NULL;
-    say(t, "%s of actor %d, transaction %d: %s",
+    const int kind = o->call.call.head.kind;
+    const char *end = o->call.call.commit ? "commit" : "abort";
+    const char *call = kind == CNK_TXN_INIT ? "init" : kind == CNK_TXN_ADD ? "add" : end;
+    say(t, "%s of actor %d (%s, producer %lld, epoch %d), transaction %d: %s",
         o->kind == PRODUCE ? "produce"
         : o->kind == GROUP ? "offsets"
-                           : cnk_txn_state_names[o->call.call.head.kind % 4],
-        a ? a->index : -1, o->txn, error ? chronik_error_name(error) : "done");
+                           : call,
+        a ? a->index : -1, o->id, a ? (long long)a->producer_id : -1, a ? a->epoch : -1, o->txn,
+        error ? chronik_error_name(error) : "done");
     if (a == NULL || error == 0) return a;
     if (a->patient && (error == CHRONIK_EPRODUCERFENCED || error == CHRONIK_EPRODUCEREPOCH)) {
         violation(t, "actor %d is fenced, though nobody else has its id", a->index);
@@ -852,6 +856,7 @@ static const sim_bug bugs[] = {{"ack-before-sync", .wal = CNK_WAL_BUG_ACK_BEFORE
                                {"end-old-epoch", .coord = CNK_COORD_BUG_END_OLD_EPOCH},
                                {"pending-lost", .coord = CNK_COORD_BUG_PENDING_LOST},
                                {"marker-early", .coord = CNK_COORD_BUG_MARKER_EARLY},
+                               {"unfences", .coord = CNK_COORD_BUG_UNFENCES},
                                {"bump-twice", .coord = CNK_COORD_BUG_BUMP_TWICE},
                                {"expire-pending", .coord = CNK_COORD_BUG_EXPIRE_PENDING},
                                {"unclaimed", .log = CNK_LOG_BUG_UNCLAIMED},
