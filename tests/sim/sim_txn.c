@@ -622,7 +622,9 @@ static void watch_reader(sim *t) {
     const uint64_t now = sim_world_now_ns(t->node.world);
     if (!t->reading || dead(t) || t->node.faulty) return;
     const cnk_log *log = log_of(t, t->reading_partition);
-    if (t->due_ns == 0 && log && cnk_log_last_stable(log) > t->fetch_part.offset) t->due_ns = now;
+    cnk_log_piece piece = {.where = CNK_LOG_NOWHERE}; /* compaction may have left nothing of what is stable */
+    if (log) cnk_log_find(log, t->fetch_part.offset, cnk_log_last_stable(log), 1, &piece);
+    if (t->due_ns == 0 && piece.where != CNK_LOG_NOWHERE) t->due_ns = now;
     if (t->due_ns != 0 && now > t->due_ns + WAKE_MS * SIM_MILLISECOND)
         violation(t, "partition %d: a reader sleeps on", t->reading_partition);
 }
