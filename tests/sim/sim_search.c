@@ -419,6 +419,7 @@ static void index_open(sim *t) {
     t->store_fails = t->node.run->seed % 4 != 0;
     t->shard.loop = n->loops[0];
     t->shard.broker = cnk_broker_shard(n->broker, 0);
+    t->indexed.wal = n->wal;
     for (int i = 0; i < 2; i++) {
         nodes[i]->io = sim_world_io(n->world);
         nodes[i]->shards = &t->shard;

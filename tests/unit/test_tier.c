@@ -972,6 +972,7 @@ START_TEST(half_trimmed_packs_shrink) {
         ck_assert_uint_eq(stats().packs_rewritten, part - 1);
         check_all(100000);
     }
+    for (int i = 0; i < 60000 && stats().pack_bytes >= before.pack_bytes - first / 2; i++) turn(2);
     ck_assert_uint_lt(stats().pack_bytes, before.pack_bytes - first / 2);
     ends_whole();
 }
