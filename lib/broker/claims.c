@@ -6,6 +6,7 @@
  * A batch that is late must not begin a transaction that nobody ends: readers of committed records would wait for ever. So the answer counts
  * only if no marker of the producer has come meanwhile (cnk_claims_void); else it is asked for again. Between the answer and the append there is no
  * gap: batches that then wait for room lose what they have claimed with the next marker, too.
+ * The answer is about one epoch. Batches of another epoch only keep their place, and then ask for themselves.
  *
  * Owner: the partition's shard. */
 #include "base/assert.h"
@@ -42,7 +43,7 @@ static void end(claim *c, int code) {
     cnk_list_remove(&c->node);
     while (!cnk_list_empty(&c->claimants)) {
         cnk_claimant *claimant = CNK_CONTAINER(cnk_list_pop_front(&c->claimants), cnk_claimant, node);
-        claimant->run(claimant, code);
+        claimant->run(claimant, claimant->epoch == c->epoch ? code : CNK_CLAIM_ANEW);
     }
     cnk_free(c);
     cnk_shard_release(shard);
@@ -79,7 +80,8 @@ static void answered(cnk_txn_call *op) {
     told(c, error);
 }
 
-bool cnk_claim_joins(cnk_partition *p, int64_t producer_id, cnk_claimant *claimant) {
+bool cnk_claim_joins(cnk_partition *p, int64_t producer_id, int16_t epoch, cnk_claimant *claimant) {
+    claimant->epoch = epoch;
     claim *c = cnk_list_empty(&p->claims.open) ? NULL : find(p, producer_id);
     if (c) cnk_list_push_back(&c->claimants, &claimant->node);
     return c != NULL;
@@ -92,7 +94,7 @@ int cnk_claim_begin(cnk_partition *p, const cnk_claim *what, cnk_claimant *claim
     if (c == NULL) return CHRONIK_ENOMEM;
     c->shard = p->shard;
     c->producer_id = what->producer_id;
-    c->epoch = what->producer_epoch;
+    c->epoch = claimant->epoch = what->producer_epoch;
     cnk_list_init(&c->claimants);
     memcpy(c->text, what->transactional_id.p, what->transactional_id.len);
     memcpy(c->text + what->transactional_id.len, topic->name, topic->name_len);

@@ -34,13 +34,17 @@ int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
 }
 
 static void claimed(cnk_claimant *claimant, int code) {
-    cnk_coordinator_go_on(&CNK_CONTAINER(claimant, cnk_group_call, claimant)->trip, code);
+    cnk_coordinator_trip *trip = &CNK_CONTAINER(claimant, cnk_group_call, claimant)->trip;
+    if (code == CNK_CLAIM_ANEW)
+        claim(cnk_shard_partition(cnk_shard_owner(trip->home->broker, trip->stream), trip->stream), trip);
+    else
+        cnk_coordinator_go_on(trip, code);
 }
 
 static void claim(cnk_partition *p, cnk_coordinator_trip *trip) {
     cnk_group_call *op = CNK_CONTAINER(trip, cnk_group_call, trip);
     op->claimant.run = claimed;
-    if (cnk_claim_joins(p, op->claim.producer_id, &op->claimant)) return;
+    if (cnk_claim_joins(p, op->claim.producer_id, op->claim.producer_epoch, &op->claimant)) return;
     const int rc = cnk_claim_begin(p, &op->claim, &op->claimant);
     if (rc != 0) claimed(&op->claimant, rc);
 }

@@ -565,7 +565,7 @@ int cnk_coordinator_marker(cnk_partition *p, const cnk_marker *marker, cnk_repli
 
 /* claims.c */
 /* Waits behind the claim that the producer has here already; false: it has none. */
-bool cnk_claim_joins(cnk_partition *p, int64_t producer_id, cnk_claimant *claimant);
+bool cnk_claim_joins(cnk_partition *p, int64_t producer_id, int16_t epoch, cnk_claimant *claimant);
 int cnk_claim_begin(cnk_partition *p, const cnk_claim *what,
                     cnk_claimant *claimant);                 /* 0: `run` comes; else it does not */
 void cnk_claims_void(cnk_partition *p, int64_t producer_id); /* a marker has come */

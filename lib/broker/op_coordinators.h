@@ -6,8 +6,10 @@
 #include "broker/context.h"
 
 /* Who waits for an answer of the coordinator of transactions (claims.c). On the partition's shard. */
+#define CNK_CLAIM_ANEW 1 /* the answer was about another epoch */
 typedef struct cnk_claimant {
     cnk_list node;
+    int16_t epoch;
     void (*run)(struct cnk_claimant *claimant, int code); /* 0: the transaction includes the partition */
 } cnk_claimant;
 

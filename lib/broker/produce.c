@@ -370,7 +370,7 @@ static void on_claimed(cnk_claimant *claimant, int code) {
     cnk_counter_sub(&shard->stats.waiting_parts, 1);
     part->claimed = code == 0;
     part->step = STEP_NEW;
-    if (code != 0)
+    if (code < 0)
         refuse(p, part, claim_error(part->op, code));
     else if (!cnk_list_empty(&p->produce.fifo) || propose(p, part) == CHRONIK_EAGAIN)
         enqueue(p, part);
@@ -401,7 +401,8 @@ static int propose(cnk_partition *p, cnk_produce_part *part) {
     cnk_replica_place place = {0, -1, -1};
     if (cnk_batch_transactional(&part->batch)) {
         part->claimant.run = on_claimed;
-        if (!part->claimed && cnk_claim_joins(p, part->batch.producer_id, &part->claimant)) {
+        if (!part->claimed &&
+            cnk_claim_joins(p, part->batch.producer_id, part->batch.producer_epoch, &part->claimant)) {
             cnk_list_remove(&part->node);
             part->step = STEP_CLAIMING;
             cnk_counter_add(&p->shard->stats.waiting_parts, 1);

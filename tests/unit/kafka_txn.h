@@ -48,10 +48,10 @@ static inline txn_producer txn_begin(wire *w, const char *id, const char *topic_
     return p;
 }
 
-static inline void txn_produce(wire *w, txn_producer *p, const char *value) {
+/* Adds a request to `frames`. */
+static inline void txn_produce_frame(cnk_writer *frames, txn_producer *p, const char *value) {
     cnk_batch_builder b;
-    cnk_writer bytes;
-    cnk_produce_response out;
+    cnk_writer bytes, frame;
     const cnk_record_spec r = {.timestamp = 1700000000000, .value = value, .value_len = strlen(value)};
     cnk_batch_builder_init(&b, CNK_CODEC_NONE, CNK_CODEC_LEVEL_DEFAULT, 0);
     cnk_batch_builder_producer(&b, p->pid, p->epoch, p->sequence++);
@@ -67,9 +67,28 @@ static inline void txn_produce(wire *w, txn_producer *p, const char *value) {
                               .acks = -1,
                               .timeout_ms = 10000,
                               .topic_data = {&topic, 1}};
-    ck_assert(wire_ask(w, CNK_KAFKA_API_PRODUCE, 9, &in, &out));
-    ck_assert_int_eq(out.responses.items[0].partition_responses.items[0].error_code, 0);
+    client_frame(&frame, CNK_KAFKA_API_PRODUCE, 9, 77, &in);
+    cnk_write_bytes(frames, frame.data, frame.len);
+    cnk_writer_free(&frame);
     cnk_writer_free(&bytes);
+}
+
+/* The error in the next answer. */
+static inline int txn_produced(wire *w) {
+    cnk_produce_response out;
+    cnk_reader body;
+    ck_assert_int_eq(wire_next(w, &body), 77);
+    ck_assert(wire_read(w, CNK_KAFKA_API_PRODUCE, 9, &body, &out));
+    return out.responses.items[0].partition_responses.items[0].error_code;
+}
+
+static inline void txn_produce(wire *w, txn_producer *p, const char *value) {
+    cnk_writer frames;
+    cnk_writer_growing(&frames, 0);
+    txn_produce_frame(&frames, p, value);
+    ck_assert(wire_put(w, frames.data, frames.len));
+    cnk_writer_free(&frames);
+    ck_assert_int_eq(txn_produced(w), 0);
 }
 
 /* Of partition 0 of the producer's topic, for the group. */

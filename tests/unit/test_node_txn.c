@@ -97,6 +97,39 @@ START_TEST(a_consumer_reads_up_to_what_is_decided) {
 }
 END_TEST
 
+/* ---- epochs ----------------------------------------------------------------------------------------------------------- */
+
+START_TEST(a_late_batch_does_not_fence_the_one_behind_it) {
+    cnk_writer frames;
+    txn_producer late = txn_begin(&w, "a", "t");
+    txn_end(&w, &late, false);
+    txn_producer next_one = txn_begin(&w, "a", "t");
+    cnk_writer_growing(&frames, 0);
+    txn_produce_frame(&frames, &late, "l");
+    txn_produce_frame(&frames, &next_one, "n");
+    ck_assert(wire_put(&w, frames.data, frames.len));
+    cnk_writer_free(&frames);
+    ck_assert_int_eq(txn_produced(&w), 47); /* INVALID_PRODUCER_EPOCH */
+    ck_assert_int_eq(txn_produced(&w), 0);
+    txn_end(&w, &next_one, true);
+    ck_assert_str_eq(fetched(0), "n");
+}
+END_TEST
+
+/* Its EndTxn looks like one that is repeated, since version 5 raises the epoch. */
+START_TEST(a_fenced_producer_is_not_told_the_epoch_of_an_older_client) {
+    const txn_producer fenced = txn_begin(&w, "a", "t");
+    txn_end(&w, &fenced, true);
+    const txn_producer older = txn_begin(&w, "a", "t");
+    const cnk_end_txn_request in = {CNK_KAFKA_STRING("a"), fenced.pid, fenced.epoch, true};
+    cnk_end_txn_response out;
+    ck_assert_int_eq(older.epoch, fenced.epoch + 1);
+    txn_end(&w, &older, true);
+    ck_assert(wire_ask(&w, CNK_KAFKA_API_END_TXN, 5, &in, &out));
+    ck_assert_int_eq(out.error_code, 90); /* PRODUCER_FENCED */
+}
+END_TEST
+
 int main(void) {
     Suite *s = suite_create("transactions in a program");
     TCase *t = tcase_create("all");
@@ -104,6 +137,8 @@ int main(void) {
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_test(t, records_come_once_they_are_committed);
     tcase_add_test(t, a_consumer_reads_up_to_what_is_decided);
+    tcase_add_test(t, a_late_batch_does_not_fence_the_one_behind_it);
+    tcase_add_test(t, a_fenced_producer_is_not_told_the_epoch_of_an_older_client);
     suite_add_tcase(s, t);
     SRunner *r = srunner_create(s);
     srunner_set_fork_status(r, CK_NOFORK);
