@@ -190,8 +190,8 @@ size_t cnk_tier_section_from(const tier_stream *s, uint64_t first_index) {
     return low;
 }
 
-/* A crash has undone the deletion of a section, and a trim of which only its successor knew: so it counts again, with all that
- * compaction had removed, and is to be compacted again. */
+/* A section counts again, with all that compaction had removed: no roster shuts it out, and its successor begins behind a trim. So it is to be
+ * compacted again. */
 static void compacted_in_vain(cnk_tier *t, const cnk_pack_section *x) {
     tier_cleaned *c = cnk_map_get(&t->cleaned, x->stream);
     if (c && c->to > x->first_offset) c->to = x->first_offset;
@@ -317,6 +317,7 @@ static void section_add_locked(cnk_tier *t, tier_pack *p, const cnk_pack_section
     tier_stream *s = cnk_tier_stream_locked(t, x->stream, false);
     p->payload_bytes += x->control_bytes + x->data_bytes;
     p->entries += x->entries;
+    if (t->found && !cnk_tier_roster_admits(t->found, p->pack, x)) return;
     if (!s->dropped || s->count > 0) section_put(t, s, (tier_section){p, x});
 }
 

@@ -5,7 +5,7 @@
  *
  *   MAP    for each group that is not compacted yet: note the newest offset of each key, while there is room for keys
  *   CLEAN  for each group from the stream's start to the end of the mapped part: write a pack without outdated records
- *   NOTE   write to the catalog file how far the stream is compacted
+ *   NOTE   write the stream's roster, and to the catalog file how far the stream is compacted
  *
  * Invariants:
  *   - A new pack covers all indexes of its group, from the first wanted to the last, even if their entries are gone. So
@@ -226,7 +226,7 @@ static int cleaned_keep(cnk_tier *t) {
 static int submit(cnk_tier *t, enum tier_job_kind what) {
     tier_job *j = &t->job;
     j->what = what;
-    if (what == JOB_CLEAN) j->seq = t->next_seq++;
+    if (what != JOB_MAP) j->seq = t->next_seq++;
     t->phase = TIER_COMPACTING;
     t->aside = true;
     cnk_tier_job_submit(t);
@@ -247,7 +247,7 @@ static int go_on(cnk_tier *t) {
         if (r->mapped == r->from && r->dead_end == 0) return CHRONIK_ENOTFOUND; /* all that is left is too young */
         if (TIER_BUG(NOTED_FIRST)) {
             r->cleaned.to = r->mapped;
-            return cleaned_keep(t) ? CHRONIK_ENOMEM : submit(t, JOB_NOTE);
+            return submit(t, JOB_NOTE);
         }
     }
     if (r->phase == ROUND_CLEAN) {
@@ -255,8 +255,6 @@ static int go_on(cnk_tier *t) {
         if (rc == 0) return submit(t, JOB_CLEAN);
         if (rc != CHRONIK_ENOTFOUND) return rc;
         horizons_set(r);
-        rc = cleaned_keep(t);
-        if (rc) return rc;
         r->phase = ROUND_NOTE;
         return submit(t, JOB_NOTE);
     }
@@ -287,6 +285,7 @@ void cnk_tier_compact_done(cnk_tier *t) {
     chronik_error why = j->error;
     int rc = j->code;
     if (rc == 0 && j->what == JOB_MAP) r->next_index = j->group->sections[j->old_count - 1]->last_index + 1;
+    if (rc == 0 && j->what == JOB_NOTE) rc = cleaned_keep(t);
     if (rc == 0 && j->made) {
         int64_t before = 0;
         for (uint32_t i = 0; i < j->old_count; i++) {
@@ -301,7 +300,7 @@ void cnk_tier_compact_done(cnk_tier *t) {
             cnk_pack_unref(j->made);
         }
     }
-    if (rc == CHRONIK_ECORRUPT) cnk_tier_pack_spoilt(t, j->old[j->old_at], &why);
+    if (rc == CHRONIK_ECORRUPT && j->old_count > 0) cnk_tier_pack_spoilt(t, j->old[j->old_at], &why);
     j->made = NULL;
     while (j->old_count > 0) cnk_tier_pack_unuse(t, j->old[--j->old_count]);
     cnk_tier_job_clear(j);

@@ -378,6 +378,8 @@ static int step_name(tier_job *j) {
 }
 
 static int step_note(tier_job *j) {
-    cnk_tier_catalog_cleaned(j->tier, &j->tier->round.cleaned);
-    return 0;
+    const tier_cleaned *c = &j->tier->round.cleaned;
+    const int rc = cnk_tier_roster_write(j, c->stream);
+    if (rc == 0) cnk_tier_catalog_cleaned(j->tier, c);
+    return rc;
 }

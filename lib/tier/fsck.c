@@ -83,15 +83,18 @@ static int put_pack_aside(const checker *k, uint64_t seq, chronik_error *err) {
 
 /* ---- what is whole of a damaged pack ---- */
 
-/* Marks those sections of the pack that another one, which is sound, has as well. */
+/* Marks those sections of the pack that another one, which is sound, has as well; and those that compaction has replaced. */
 static void find_elsewhere(const checker *k, const cnk_pack *pack, bool *elsewhere) {
+    for (uint32_t n = 0; n < pack->section_count; n++)
+        elsewhere[n] = !cnk_tier_roster_admits(&k->names, pack, &pack->sections[n]);
     for (size_t i = 0; i < k->sound_count; i++) {
         char *path = cnk_tier_path(k->dir, k->sound[i], ".pack");
         cnk_pack *other = NULL;
         if (path && cnk_pack_open(k->io, path, NULL, &other) == 0)
             for (uint32_t n = 0; n < pack->section_count; n++) {
                 const cnk_pack_section *s = &pack->sections[n], *x = cnk_pack_find(other, s->stream);
-                elsewhere[n] |= x && x->first_index <= s->first_index && x->last_index >= s->last_index;
+                elsewhere[n] |= x && x->first_index <= s->first_index && x->last_index >= s->last_index &&
+                                cnk_tier_roster_admits(&k->names, other, x);
             }
         cnk_pack_unref(other);
         cnk_free(path);
@@ -290,6 +293,7 @@ int cnk_tier_check(const chronik_io *io, const char *dir, bool quarantine, void 
     checker k = {
         .io = io, .dir = dir, .quarantine = quarantine, .say = say, .arg = say_arg, .names = {.io = io, .dir = dir}};
     int catalog = 0, rc = cnk_tier_names_list(&k.names, err);
+    if (rc == 0) rc = cnk_tier_rosters_read(&k.names, err);
     if (rc == 0) rc = catalog = check_catalog(&k, err);
     if (rc == 0 || rc == CHRONIK_ECORRUPT) rc = check_packs(&k, err);
     if (rc == 0) rc = catalog;

@@ -93,6 +93,11 @@ typedef struct tier_catalog {
     atomic_bool wrong; /* a pack was not what it told: removed, and not written before the next start */
 } tier_catalog;
 
+typedef struct tier_name_list {
+    uint64_t *seqs;
+    size_t count, capacity;
+} tier_name_list;
+
 typedef struct tier_rows { /* a cached row block */
     cnk_list link;         /* tier->rows, the newest first */
     atomic_uint refs;
@@ -287,6 +292,8 @@ struct cnk_tier {
     cnk_tier_events events;
     void *events_arg;
     cnk_log_cold cold;
+    const struct cnk_tier_names *found; /* while the start adds packs; else NULL */
+    tier_name_list unread;              /* packs that the start could not open */
 
     pthread_mutex_t mutex;
     cnk_list packs;
@@ -483,21 +490,36 @@ void cnk_tier_spread_done(cnk_tier *t, const tier_job *j);
 
 /* names.c */
 #define TIER_ASIDE ".damaged" /* behind the name of what fsck has put aside; its number is not given again */
-typedef struct tier_name_list {
-    uint64_t *seqs;
-    size_t count, capacity;
-} tier_name_list;
+#define TIER_ROSTER ".roster"
 typedef struct cnk_tier_names {
     const chronik_io *io;
     const char *dir;
     tier_name_list packs, temporary, sources; /* packs: ascending */
+    tier_name_list roster_names;              /* their streams */
+    cnk_map rosters;                          /* stream → tier_roster, once they are read */
     uint64_t seq_max;                         /* of all names, also of what has been put aside */
 } cnk_tier_names;
 char *cnk_tier_path(const char *dir, uint64_t seq, const char *suffix); /* NULL: no memory */
 int cnk_tier_names_list(cnk_tier_names *n, chronik_error *err);         /* io and dir are filled, the rest is zero */
 void cnk_tier_names_free(cnk_tier_names *n);
+int cnk_tier_name_add(tier_name_list *list, uint64_t seq); /* ENOMEM */
+int cnk_tier_seq_order(const void *a, const void *b);
 int cnk_tier_name_remove(const cnk_tier_names *n, uint64_t seq, const char *suffix, chronik_error *err);
 /* The n-th WAL file stays with a pack that is not there: the conversion did not end, or the pack has been deleted. */
 bool cnk_tier_source_alone(const cnk_tier_names *n, size_t i);
+
+/* roster.c */
+typedef struct tier_roster {
+    uint64_t stream, next_seq, last_index;
+    bool needed; /* it has shut a section out */
+    size_t count;
+    uint64_t seqs[];
+} tier_roster;
+int cnk_tier_roster_parse(const uint8_t *bytes, size_t len, tier_roster **ret_roster); /* ECORRUPT, ENOMEM */
+int cnk_tier_rosters_read(cnk_tier_names *n, chronik_error *err); /* those that can be read; raises seq_max */
+bool cnk_tier_roster_admits(const cnk_tier_names *n, const cnk_pack *pack, const cnk_pack_section *x);
+/* Those that could not be read; or, with `needless`, those that have admitted all. */
+int cnk_tier_rosters_remove(const cnk_tier_names *n, bool needless, chronik_error *err);
+int cnk_tier_roster_write(tier_job *j, uint64_t stream); /* job; takes the job's number */
 
 #endif

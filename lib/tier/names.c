@@ -1,4 +1,4 @@
-/* Lists the packs' directory: packs, temporary files, WAL files that stay with packs, and the highest number in use. */
+/* Lists the packs' directory: packs, rosters, temporary files, WAL files that stay with packs, and the highest number in use. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -34,6 +34,7 @@ static bool name_parse(const char *name, const char *suffix, uint64_t *ret_seq) 
 static int name_each(void *arg, const char *name) {
     cnk_tier_names *n = arg;
     uint64_t seq;
+    if (name_parse(name, TIER_ROSTER, &seq)) return cnk_tier_name_add(&n->roster_names, seq);
     tier_name_list *list = name_parse(name, ".pack", &seq)  ? &n->packs
                            : name_parse(name, ".tmp", &seq) ? &n->temporary
                            : name_parse(name, ".wal", &seq) ? &n->sources
@@ -41,14 +42,17 @@ static int name_each(void *arg, const char *name) {
     if (!list && !name_parse(name, ".pack" TIER_ASIDE, &seq) && !name_parse(name, ".wal" TIER_ASIDE, &seq))
         return 0; /* not ours */
     if (seq > n->seq_max) n->seq_max = seq;
-    if (!list) return 0;
+    return list ? cnk_tier_name_add(list, seq) : 0;
+}
+
+int cnk_tier_name_add(tier_name_list *list, uint64_t seq) {
     if (cnk_array_reserve((void **)&list->seqs, &list->capacity, list->count + 1, sizeof *list->seqs))
         return CHRONIK_ENOMEM;
     list->seqs[list->count++] = seq;
     return 0;
 }
 
-static int seq_order(const void *a, const void *b) {
+int cnk_tier_seq_order(const void *a, const void *b) {
     uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
     return x < y ? -1 : x > y;
 }
@@ -56,7 +60,7 @@ static int seq_order(const void *a, const void *b) {
 int cnk_tier_names_list(cnk_tier_names *n, chronik_error *err) {
     int rc = n->io->disk_ops->list(n->io->disk, n->dir, name_each, n, err);
     if (rc == CHRONIK_ENOMEM) cnk_error(err, rc, 0, "%s: no memory to list it", n->dir);
-    if (rc == 0 && n->packs.count > 0) qsort(n->packs.seqs, n->packs.count, sizeof *n->packs.seqs, seq_order);
+    if (rc == 0 && n->packs.count > 0) qsort(n->packs.seqs, n->packs.count, sizeof *n->packs.seqs, cnk_tier_seq_order);
     return rc;
 }
 
@@ -70,11 +74,15 @@ int cnk_tier_name_remove(const cnk_tier_names *n, uint64_t seq, const char *suff
 
 bool cnk_tier_source_alone(const cnk_tier_names *n, size_t i) {
     const tier_name_list *p = &n->packs;
-    return p->count == 0 || !bsearch(&n->sources.seqs[i], p->seqs, p->count, sizeof *p->seqs, seq_order);
+    return p->count == 0 || !bsearch(&n->sources.seqs[i], p->seqs, p->count, sizeof *p->seqs, cnk_tier_seq_order);
 }
 
 void cnk_tier_names_free(cnk_tier_names *n) {
     cnk_free(n->packs.seqs);
     cnk_free(n->temporary.seqs);
     cnk_free(n->sources.seqs);
+    cnk_free(n->roster_names.seqs);
+    size_t it = 0;
+    for (tier_roster *roster; (roster = cnk_map_next(&n->rosters, &it));) cnk_free(roster);
+    cnk_map_free(&n->rosters);
 }

@@ -66,7 +66,9 @@ static int take_one(cnk_tier *t, uint64_t seq, cnk_map *told, chronik_error *err
     /* A newer format is no damage: nothing may be done to a directory that is not understood. */
     if (rc != CHRONIK_ECORRUPT && rc != CHRONIK_EIO) return cnk_error_because(err, rc, &why);
     if (t->events.damaged) t->events.damaged(t->events_arg, 0, &why);
-    return 0;
+    return cnk_tier_name_add(&t->unread, seq)
+               ? cnk_error(err, CHRONIK_ENOMEM, 0, "%s: no memory to open its packs", t->dir)
+               : 0;
 }
 
 static void tell_progress(const cnk_tier *t, uint64_t done, uint64_t all, uint64_t *told_ns) {
@@ -101,16 +103,21 @@ static int open_all(cnk_tier *t, chronik_error *err) {
     for (size_t i = 0; rc == 0 && i < n.temporary.count; i++)
         rc = cnk_tier_name_remove(&n, n.temporary.seqs[i], ".tmp", err);
     if (rc == 0) rc = read_catalog(t, &told, &seq_max, err);
+    if (rc == 0) rc = cnk_tier_rosters_read(&n, err);
+    if (rc == 0) rc = cnk_tier_rosters_remove(&n, false, err); /* numbers that they know of may be given out again */
     /* A process that was killed may have renamed a pack and not come to sync its name: what is relied upon from here on
      * has to be durable first (S4). Its data is: a pack is renamed only after its sync. */
     if (rc == 0 && !TIER_BUG(FOUND_NOT_SYNCED)) rc = t->io->disk_ops->sync_dir(t->io->disk, t->dir, err);
     for (size_t i = 0; rc == 0 && i < n.sources.count; i++) /* now that no pack can come back to miss it */
         if (cnk_tier_source_alone(&n, i)) rc = cnk_tier_name_remove(&n, n.sources.seqs[i], ".wal", err);
     uint64_t told_ns = 0;
+    t->found = &n;
     for (size_t i = 0; rc == 0 && i < n.packs.count; i++) {
         tell_progress(t, i, n.packs.count, &told_ns);
         rc = take_one(t, n.packs.seqs[i], &told, err);
     }
+    t->found = NULL;
+    if (rc == 0 && t->unread.count == 0) (void)cnk_tier_rosters_remove(&n, true, NULL);
     if (TIER_BUG(NAME_USED_TWICE)) seq_max = 0;
     t->next_seq =
         (n.seq_max > seq_max ? n.seq_max : seq_max) + 1; /* also above what was removed: nothing has synced that */
@@ -161,6 +168,7 @@ void cnk_tier_free(cnk_tier *t) {
     cnk_free(t->ports);
     cnk_free(t->sealed);
     cnk_free(t->later);
+    cnk_free(t->unread.seqs);
     cnk_free(t->dir);
     cnk_free(t);
 }

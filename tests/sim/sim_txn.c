@@ -866,7 +866,6 @@ static const sim_bug bugs[] = {{"ack-before-sync", .wal = CNK_WAL_BUG_ACK_BEFORE
                                {"evict-open", .log = CNK_LOG_BUG_EVICT_OPEN},
                                {"aborted-unwritten", .log = CNK_LOG_BUG_ABORTED_UNWRITTEN},
                                {"aborted-cut", .log = CNK_LOG_BUG_ABORTED_CUT},
-                               {"over-hole", .tier = CNK_TIER_BUG_OVER_HOLE},
                                {"claim-stale", .broker = CNK_BROKER_BUG_CLAIM_STALE},
                                {"wake-by-watermark", .broker = CNK_BROKER_BUG_BY_WATERMARK},
                                {"repeat-done-early", .broker = CNK_BROKER_BUG_REPEAT_EARLY},

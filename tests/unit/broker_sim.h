@@ -38,6 +38,7 @@ typedef struct world {
     sim_store_door door;
     cnk_objects *objects;
     uint64_t local_bytes;
+    char unreadable[64]; /* a pack that starts cannot open; empty: none */
 } world;
 
 static world w;
@@ -58,7 +59,7 @@ static inline void on_nothing(void *arg) { (void)arg; }
 static inline void on_paused(void *arg, const chronik_error *why) { (void)arg, (void)why; }
 static inline void on_damaged(void *arg, uint64_t stream, const chronik_error *what) {
     (void)arg, (void)stream;
-    ck_abort_msg("damaged: %s", what->text);
+    ck_assert_msg(w.unreadable[0], "damaged: %s", what->text);
 }
 static inline bool is(void *flag) { return *(bool *)flag; }
 static inline void run_drain(void *arg) { (void)arg, cnk_tier_drain(w.tier, on_drained, NULL); }
@@ -74,6 +75,7 @@ static inline void boot(unsigned shards) {
     w.sim = sim_world_new(w.disk, &so);
     sim_world_wall_jump(w.sim, w.leap_ms);
     w.leap_ms = 0;
+    for (int n = 0; n < 2 && w.unreadable[0]; n++) sim_world_fail_next(w.sim, SIM_OPEN, w.unreadable, CHRONIK_EIO);
     for (unsigned n = 0; n < shards; n++) loops[n] = sim_world_loop(w.sim, n);
     w.ready = w.drained = w.stopped = false;
     cnk_wal_options wo = CNK_WAL_OPTIONS_INIT;
@@ -221,6 +223,14 @@ static inline void run_produce(void) {
     int rc = cnk_broker_produce(cnk_broker_shard(w.broker, 0), &produce);
     ck_assert_int_ge(rc, 0);
     if (rc == CNK_DONE) w.over = true;
+}
+
+static cnk_delete_records_part cut_part;
+static cnk_delete_records cut;
+static inline void cut_done(cnk_delete_records *op) { (void)op, w.over = true; }
+static inline void run_cut(void) {
+    cut = (cnk_delete_records){.parts = &cut_part, .part_count = 1, .done = cut_done};
+    if (cnk_broker_delete_records(cnk_broker_shard(w.broker, 0), &cut) == CNK_DONE) w.over = true;
 }
 
 static inline int64_t now_ms(void) { /* the world's Unix time, which loops tell */

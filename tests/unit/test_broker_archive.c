@@ -85,14 +85,6 @@ static int64_t offset_of(int64_t kind) {
     return asked.offset;
 }
 
-static cnk_delete_records_part cut_part;
-static cnk_delete_records cut;
-static void cut_done(cnk_delete_records *op) { (void)op, w.over = true; }
-static void run_cut(void) {
-    cut = (cnk_delete_records){.parts = &cut_part, .part_count = 1, .done = cut_done};
-    if (cnk_broker_delete_records(cnk_broker_shard(w.broker, 0), &cut) == CNK_DONE) w.over = true;
-}
-
 static cnk_delete_topic deleted;
 static cnk_delete_topics delete_;
 static void delete_done(cnk_delete_topics *op) { (void)op, w.over = true; }

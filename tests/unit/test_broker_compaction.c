@@ -2,18 +2,20 @@
 #include "broker/internal.h"
 #include "broker_sim.h"
 #include "cold_read.h"
+#include "tier/internal.h"
 
 #define DAYS(n) HOURS(24 * (n))
 
 static void setup(void) {
     world_new();
+    cut_part.offset = 0;
     w.seal_after_ms = 1000 * 60;
     w.options.compaction_backoff_ms = 1000 * 60;
     boot(1);
 }
 
 /* Records of 100 bytes for the keys from `first` on; `len` 0: tombstones. */
-static void put(int first, int count, size_t len) {
+static void put_in(int32_t partition, int first, int count, size_t len) {
     static const char value[100];
     cnk_batch_builder b;
     cnk_batch_builder_init(&b, CNK_CODEC_NONE, CNK_CODEC_LEVEL_DEFAULT, 0);
@@ -26,27 +28,31 @@ static void put(int first, int count, size_t len) {
     ck_assert_int_eq(cnk_batch_builder_finish(&b, &bytes), 0);
     cnk_batch_builder_free(&b);
     part = (cnk_produce_part){
-        .route.topic = {"t", 1}, .route.partition = 0, .data = bytes.data, .len = (uint32_t)bytes.len};
+        .route.topic = {"t", 1}, .route.partition = partition, .data = bytes.data, .len = (uint32_t)bytes.len};
     do_it(run_produce);
     cnk_writer_free(&bytes);
     ck_assert_int_eq(part.error, 0);
 }
 
-/* Records that packs have. */
+static void put(int first, int count, size_t len) { put_in(0, first, count, len); }
+
+static uint64_t stream(void) {
+    return cnk_meta_topic_by_name(cnk_shard_image(cnk_broker_shard(w.broker, 0)), "t", 1)->partitions[0].stream;
+}
+
+/* Records that packs have; or why they cannot be read. */
 static int left(void) {
-    const cnk_meta_topic *t = cnk_meta_topic_by_name(cnk_shard_image(cnk_broker_shard(w.broker, 0)), "t", 1);
     cnk_writer out;
     cnk_batch batch;
     int count = 0;
     cnk_writer_growing(&out, 0);
-    ck_assert_int_eq(
-        cold_read(cnk_tier_cold(w.tier), t->partitions[0].stream, 0, INT64_MAX, 100 << 20, true, &out, NULL), 0);
+    const int rc = cold_read(cnk_tier_cold(w.tier), stream(), cut_part.offset, INT64_MAX, 100 << 20, true, &out, NULL);
     for (size_t at = 0; at < out.len; at += batch.len) {
         ck_assert_int_eq(cnk_batch_parse(out.data + at, out.len - at, &batch), 0);
         count += batch.count;
     }
     cnk_writer_free(&out);
-    return count;
+    return rc ? rc : count;
 }
 
 static void make_compacted(void) {
@@ -181,6 +187,67 @@ START_TEST(test_markers_stay_while_they_are_needed) {
 }
 END_TEST
 
+/* ---- replaced sections in a pack that another partition keeps alive ------------------------------------------------- */
+
+static void share_a_pack(void) {
+    set("min.cleanable.dirty.ratio", "0");
+    set("cleanup.policy", "compact,delete");
+    make_topic();
+    put_in(1, 0, 100, 100);
+    for (int i = 0; i < 8; i++) put(100 + i, 1, 100);
+    transaction(6, 0, 10, false);
+    put(50, 1, 100);
+}
+
+/* A cut does that by itself only in sections with several row blocks. */
+static void run_trim(void) {
+    cnk_replica *replica = cnk_shard_partition(cnk_broker_shard(w.broker, 0), stream())->replica;
+    ck_assert_int_eq(cnk_replica_trim_entries(replica, 10), 0);
+    w.over = true;
+}
+
+START_TEST(test_aborted_records_stay_away_behind_a_trim) {
+    w.options.compaction_backoff_ms = 2 * HOUR;
+    again(1);
+    share_a_pack();
+    sim_world_run(w.sim, HOURS(1));
+    cut_part = (cnk_delete_records_part){.route.topic = {"t", 1}, .offset = 8};
+    do_it(run_cut);
+    ck_assert_int_eq(cut_part.error, 0);
+    do_it(run_trim);
+    ck_assert_int_eq(left(), 10 + 1 + 1);
+    sim_world_run(w.sim, HOURS(2));
+    for (int n = 0; n < 3; n++) {
+        ck_assert_int_eq(left(), 1 + 1);
+        again(1);
+    }
+}
+END_TEST
+
+/* The second turn puts a mistake back. */
+START_TEST(test_aborted_records_stay_away_while_a_pack_is_unreadable) {
+    cnk_tier_stats stats;
+    share_a_pack();
+    sim_world_run(w.sim, HOURS(1));
+    ck_assert_int_eq(left(), 8 + 1 + 1);
+    snprintf(w.unreadable, sizeof w.unreadable, "%s",
+             cnk_tier_found_locked(w.tier, stream())->sections[0].in->pack->path);
+    again(1);
+    ck_assert_int_eq(left(), CHRONIK_ECORRUPT);
+    cnk_tier_bug = _i ? CNK_TIER_BUG_OVER_HOLE : CNK_TIER_BUG_NONE;
+    put(50, 1, 100);
+    sim_world_run(w.sim, HOURS(1));
+    cnk_tier_bug = CNK_TIER_BUG_NONE;
+    cnk_tier_stats_get(w.tier, &stats);
+    ck_assert_int_eq(stats.compactions > 0, _i);
+    if (_i) return;
+    w.unreadable[0] = 0;
+    again(1);
+    sim_world_run(w.sim, HOURS(1));
+    ck_assert_int_eq(left(), 8 + 1 + 1);
+}
+END_TEST
+
 START_TEST(test_only_topics_that_ask_for_it) {
     make_topic();
     put(0, 100, 100);
@@ -307,6 +374,8 @@ int main(void) {
     tcase_add_test(t, test_lags);
     tcase_add_test(t, test_tombstones_stay_for_their_time);
     tcase_add_loop_test(t, test_markers_stay_while_they_are_needed, 0, 2);
+    tcase_add_test(t, test_aborted_records_stay_away_behind_a_trim);
+    tcase_add_loop_test(t, test_aborted_records_stay_away_while_a_pack_is_unreadable, 0, 2);
     tcase_add_test(t, test_only_topics_that_ask_for_it);
     tcase_add_test(t, test_all_at_once);
     tcase_add_test(t, test_hours);

@@ -209,15 +209,6 @@ START_TEST(test_clock) {
 }
 END_TEST
 
-static cnk_delete_records_part cut_part;
-static cnk_delete_records cut;
-static void cut_done(cnk_delete_records *op) { (void)op, w.over = true; }
-static void run_cut(void) {
-    cut_part = (cnk_delete_records_part){.route.topic = {"t", 1}, .offset = 2};
-    cut = (cnk_delete_records){.parts = &cut_part, .part_count = 1, .done = cut_done};
-    ck_assert_int_ge(cnk_broker_delete_records(cnk_broker_shard(w.broker, 0), &cut), 0);
-    if (cut_part.error) w.over = true;
-}
 static void run_cut_then_refuse(void) {
     run_cut();
     refuse_all(cnk_broker_shard(w.broker, 0), CHRONIK_ENOTLEADER);
@@ -254,10 +245,12 @@ START_TEST(test_cut_refused) {
     sim_world_run(w.sim, HOURS(2)); /* one has expired, so cuts are entries from here on */
     ck_assert_int_eq(log_start(), 1);
     refuse(CHRONIK_ENOTLEADER);
+    cut_part = (cnk_delete_records_part){.route.topic = {"t", 1}, .offset = 2};
     do_it(run_cut);
     ck_assert_int_eq(cut_part.error, CHRONIK_ENOTLEADER);
     ck_assert_int_eq(log_start(), 1);
     refuse(0);
+    cut_part = (cnk_delete_records_part){.route.topic = {"t", 1}, .offset = 2};
     do_it(run_cut_then_refuse);
     ck_assert_int_eq(cut_part.error, 0);
     ck_assert_int_eq(cut_part.low_watermark, 2);
