@@ -465,12 +465,14 @@ static bool all_have(const sim *t, const cnk_meta_partition *mp, const cnk_repli
 
 static bool all_moved(const sim *t) {
     int32_t all[NODES] = {1, 2, 3, 4};
+    bool led = false;
     for (int i = 0; i < t->count; i++) {
         const cnk_replica *meta = cnk_publisher_replica(t->nodes[i].broker->publisher);
-        if (cnk_replica_role_of(meta) == CNK_ROLE_LEADER &&
-            !has_members(meta, cnk_shard_image(shard_of(&t->nodes[i])), all, (size_t)t->count))
-            return false;
+        if (cnk_replica_role_of(meta) != CNK_ROLE_LEADER) continue;
+        if (!has_members(meta, cnk_shard_image(shard_of(&t->nodes[i])), all, (size_t)t->count)) return false;
+        led = true;
     }
+    if (!led) return false;
     for (int i = 0; i < (t->txns ? 2 * LANES : LANES); i++) {
         static lane place;
         const lane *l = &place;
