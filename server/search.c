@@ -291,7 +291,7 @@ static int backwards(searching *s) {
         free(a.all);
     }
     if (s->options->only_count) printf("%" PRIu64 "\n", s->found);
-    if (s->partial) ask_fail("not all could be looked at: another node has it, or it is damaged", NULL);
+    if (s->partial) ask_fail("not all could be looked at: its node does not answer, or it is damaged", NULL);
     return s->partial ? FAILED : s->found ? FOUND : NOT_FOUND;
 }
 

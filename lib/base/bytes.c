@@ -190,3 +190,14 @@ void cnk_write_varint(cnk_writer *w, int64_t v) { cnk_write_uvarint(w, zigzag(v)
 size_t cnk_uvarint_size(uint64_t v) { return (70 - (size_t)__builtin_clzll(v | 1)) / 7; }
 
 size_t cnk_varint_size(int64_t v) { return cnk_uvarint_size(zigzag(v)); }
+
+void cnk_write_text(cnk_writer *w, cnk_text t) {
+    cnk_write_le32(w, t.p ? (uint32_t)t.len : UINT32_MAX);
+    if (t.p) cnk_write_bytes(w, t.p, t.len);
+}
+
+cnk_text cnk_read_text(cnk_reader *r) {
+    const uint32_t len = cnk_read_le32(r);
+    const uint8_t *p = len == UINT32_MAX || r->error != 0 ? NULL : cnk_read_bytes(r, len);
+    return (cnk_text){(const char *)p, p ? len : 0};
+}

@@ -19,6 +19,8 @@ typedef struct cnk_text {
 static inline bool cnk_text_equal(cnk_text a, cnk_text b) {
     return (a.p == NULL) == (b.p == NULL) && a.len == b.len && (a.len == 0 || memcmp(a.p, b.p, a.len) == 0);
 }
+static inline cnk_text cnk_text_of(const char *string) { return (cnk_text){string, string ? strlen(string) : 0}; }
+static inline bool cnk_text_is(cnk_text text, const char *string) { return cnk_text_equal(text, cnk_text_of(string)); }
 
 /* Fixed-width loads and stores, unaligned. */
 static inline uint16_t cnk_load_be16(const void *p) {
@@ -88,6 +90,7 @@ uint64_t cnk_read_be64(cnk_reader *r);
 uint16_t cnk_read_le16(cnk_reader *r);
 uint32_t cnk_read_le32(cnk_reader *r);
 uint64_t cnk_read_le64(cnk_reader *r);
+cnk_text cnk_read_text(cnk_reader *r);      /* borrows its bytes */
 uint64_t cnk_read_uvarint(cnk_reader *r);   /* unsigned LEB128, at most 10 bytes */
 uint32_t cnk_read_uvarint32(cnk_reader *r); /* at most 5 bytes and 32 bits */
 int64_t cnk_read_varint(cnk_reader *r);     /* zigzag */
@@ -115,6 +118,7 @@ void cnk_write_be64(cnk_writer *w, uint64_t v);
 void cnk_write_le16(cnk_writer *w, uint16_t v);
 void cnk_write_le32(cnk_writer *w, uint32_t v);
 void cnk_write_le64(cnk_writer *w, uint64_t v);
+void cnk_write_text(cnk_writer *w, cnk_text text); /* le32 length, or 0xffffffff for a null text; its bytes */
 void cnk_write_uvarint(cnk_writer *w, uint64_t v);
 void cnk_write_varint(cnk_writer *w, int64_t v);
 size_t cnk_uvarint_size(uint64_t v);

@@ -5,20 +5,6 @@
 #include "base/mem.h"
 #include "broker/nodes.h"
 
-#define NO_TEXT UINT32_MAX
-
-void cnk_ask_write_text(cnk_writer *w, cnk_text t) {
-    cnk_write_le32(w, t.p ? (uint32_t)t.len : NO_TEXT);
-    if (t.p) cnk_write_bytes(w, t.p, t.len);
-}
-
-cnk_text cnk_ask_read_text(cnk_reader *r) {
-    const uint32_t len = cnk_read_le32(r);
-    if (len == NO_TEXT || r->error != 0) return (cnk_text){NULL, 0};
-    const uint8_t *p = cnk_read_bytes(r, len);
-    return p ? (cnk_text){(const char *)p, len} : (cnk_text){NULL, 0};
-}
-
 /* What cannot be asked is answered at once, with the code or, where that is 0, the reason. */
 static bool ask(const cnk_nodes *n, int32_t node, uint16_t kind, const cnk_writer *question, int code,
                 cnk_cluster_call *call) {
@@ -38,6 +24,12 @@ void cnk_ask_tell(const cnk_nodes *n, int32_t node, uint16_t kind, const cnk_wri
     if (call == NULL) return;
     call->done = on_told;
     (void)ask(n, node, kind, what, 0, call);
+}
+
+int cnk_broker_ask_search(cnk_broker *broker, int32_t node, const cnk_writer *question, cnk_cluster_call *call) {
+    if (call) return cnk_cluster_ask(broker->nodes->cluster, node, CNK_ASK_SEARCH, question, call);
+    cnk_ask_tell(broker->nodes, node, CNK_ASK_SEARCH, question);
+    return 0;
 }
 
 /* False: it is taken here. `call`, once: i64 the block's first id. */
@@ -71,11 +63,11 @@ bool cnk_ask_claim(cnk_shard *shard, const cnk_txn_request *what, cnk_cluster_ca
     if (leader == shard->broker->options.node_id) return false;
     cnk_writer w;
     cnk_writer_growing(&w, 0);
-    cnk_ask_write_text(&w, what->head.key);
+    cnk_write_text(&w, what->head.key);
     cnk_write_u8(&w, what->head.kind == CNK_TXN_ADD);
     cnk_write_le64(&w, (uint64_t)what->producer_id);
     cnk_write_le16(&w, (uint16_t)what->producer_epoch);
-    cnk_ask_write_text(&w, what->partitions[0].topic);
+    cnk_write_text(&w, what->partitions[0].topic);
     cnk_write_le32(&w, (uint32_t)what->partitions[0].partition);
     (void)ask(n, leader, CNK_ASK_CLAIM, &w, CHRONIK_ENOTCOORDINATOR, call);
     cnk_writer_free(&w);

@@ -52,6 +52,9 @@ typedef struct cnk_broker_config_row {
     const char *doc;
 } cnk_broker_config_row;
 
+struct cnk_asked;
+struct cnk_cluster_call;
+
 typedef struct cnk_broker_options {
     int32_t node_id;
     cnk_uuid directory_id; /* of the data directory (R4) */
@@ -138,6 +141,8 @@ typedef struct cnk_broker_options {
     int (*first_feature)(void *hook_arg, chronik_error *err);
     /* Any shard's thread: something to tell the operator (a lost replica, a dropped stream). */
     void (*notice)(void *hook_arg, int code, const char *text);
+    /* Shard 0's thread: another node asks for a search. 0: it will get its answer (cnk_cluster_answer); else that is the answer. */
+    int (*search)(void *hook_arg, const struct cnk_asked *asked, cnk_reader question);
     void *hook_arg;
 } cnk_broker_options;
 
@@ -223,6 +228,8 @@ bool cnk_broker_node_up(const cnk_broker *broker, int32_t node);
 bool cnk_broker_node_listed(const cnk_broker *broker, int32_t node);
 int32_t cnk_broker_controller(const cnk_broker *broker); /* who leads the metadata; -1: nobody, as far as is known */
 struct cnk_cluster *cnk_broker_cluster(const cnk_broker *broker); /* its connections; NULL: there is none */
+/* Shard 0's thread, in a cluster; as cnk_cluster_ask. `call` NULL: nobody waits for the answer. */
+int cnk_broker_ask_search(cnk_broker *broker, int32_t node, const cnk_writer *question, struct cnk_cluster_call *call);
 
 /* What a request may see of it, as long as that. By its context; NULL: in-process, all of it. */
 typedef struct cnk_view {

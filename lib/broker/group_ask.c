@@ -19,23 +19,23 @@ static void write_answer(cnk_writer *w, const cnk_group_request *from) {
     if (from->head.kind == CNK_GROUP_LIST) {
         cnk_write_le32(w, (uint32_t)from->ret_group_count);
         for (size_t i = 0; i < from->ret_group_count; i++) {
-            cnk_ask_write_text(w, from->ret_groups[i].id);
+            cnk_write_text(w, from->ret_groups[i].id);
             cnk_write_u8(w, (uint8_t)from->ret_groups[i].state);
         }
     } else if (from->head.kind == CNK_GROUP_DESCRIBE) {
         cnk_write_u8(w, (uint8_t)from->ret_state);
         cnk_write_le32(w, (uint32_t)from->member_count);
         for (size_t i = 0; i < from->member_count; i++) {
-            cnk_ask_write_text(w, from->members[i].id);
-            cnk_ask_write_text(w, from->members[i].client_id);
-            cnk_ask_write_text(w, from->members[i].client_host);
-            cnk_ask_write_text(w, from->members[i].assignment);
+            cnk_write_text(w, from->members[i].id);
+            cnk_write_text(w, from->members[i].client_id);
+            cnk_write_text(w, from->members[i].client_host);
+            cnk_write_text(w, from->members[i].assignment);
         }
     } else {
         cnk_write_le32(w, (uint32_t)from->topic_count);
         for (size_t t = 0; t < from->topic_count; t++) {
             const cnk_coord_topic *topic = &from->topics[t];
-            cnk_ask_write_text(w, topic->name);
+            cnk_write_text(w, topic->name);
             cnk_write_uuid(w, &topic->id);
             cnk_write_le32(w, (uint32_t)topic->offset_count);
             for (size_t i = 0; i < topic->offset_count; i++) {
@@ -66,7 +66,7 @@ static void *rows(cnk_reader *r, cnk_arena *arena, size_t wire_bytes, size_t row
 
 static void read_offsets(cnk_reader *r, cnk_arena *arena, cnk_coord_topic *topic) {
     size_t count = 0;
-    topic->name = cnk_ask_read_text(r);
+    topic->name = cnk_read_text(r);
     topic->id = cnk_read_uuid(r);
     topic->offsets = rows(r, arena, 20, sizeof *topic->offsets, &count);
     topic->offset_count = topic->offsets ? count : 0;
@@ -84,7 +84,7 @@ static int read_answer(cnk_reader *r, cnk_group_request *to) {
     if (to->head.kind == CNK_GROUP_LIST) {
         to->ret_groups = rows(r, arena, 5, sizeof *to->ret_groups, &count);
         for (size_t i = 0; i < count && r->error == 0; i++) {
-            to->ret_groups[i].id = cnk_ask_read_text(r);
+            to->ret_groups[i].id = cnk_read_text(r);
             to->ret_groups[i].state = cnk_read_u8(r) % CNK_COORD_STATES;
         }
         to->ret_group_count = count;
@@ -92,10 +92,10 @@ static int read_answer(cnk_reader *r, cnk_group_request *to) {
         to->ret_state = cnk_read_u8(r) % CNK_COORD_STATES;
         to->members = rows(r, arena, 16, sizeof *to->members, &count);
         for (size_t i = 0; i < count && r->error == 0; i++) {
-            to->members[i].id = cnk_ask_read_text(r);
-            to->members[i].client_id = cnk_ask_read_text(r);
-            to->members[i].client_host = cnk_ask_read_text(r);
-            to->members[i].assignment = cnk_ask_read_text(r);
+            to->members[i].id = cnk_read_text(r);
+            to->members[i].client_id = cnk_read_text(r);
+            to->members[i].client_host = cnk_read_text(r);
+            to->members[i].assignment = cnk_read_text(r);
         }
         to->member_count = count;
     } else {
@@ -153,7 +153,7 @@ int cnk_broker_group_anywhere(cnk_shard *shard, cnk_group_call *op) {
     cnk_writer_growing(&w, 0);
     cnk_write_u8(&w, (uint8_t)op->call.head.kind);
     cnk_write_le32(&w, (uint32_t)op->partition);
-    cnk_ask_write_text(&w, op->call.head.key);
+    cnk_write_text(&w, op->call.head.key);
     const int rc = cnk_cluster_ask(shard->broker->nodes->cluster, leader, CNK_ASK_GROUP, &w, &f->call);
     cnk_writer_free(&w);
     if (rc == 0) return CNK_PENDING;
@@ -187,7 +187,7 @@ static void done(cnk_group_call *op) {
 int cnk_group_asked(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     const int kind = cnk_read_u8(&r);
     const int32_t partition = (int32_t)cnk_read_le32(&r);
-    const cnk_text group = cnk_ask_read_text(&r);
+    const cnk_text group = cnk_read_text(&r);
     if (r.error != 0 || group.p == NULL) return CHRONIK_EPROTO;
     if (kind != CNK_GROUP_LIST && kind != CNK_GROUP_DESCRIBE && kind != CNK_GROUP_OFFSET_FETCH)
         return CHRONIK_EUNSUPPORTED;

@@ -25,7 +25,8 @@ enum {
     CNK_ASK_GROUP,        /* of a coordinator of groups: what it has */
     CNK_ASK_SHARED,       /* of a partition's leader: up to which entry do all members have it? */
     CNK_ASK_DISMISS,      /* of a partition's leader: as JOIN, and take this node out, since its replica is damaged */
-    CNK_ASK_RENEW         /* of a member: replace your replica by a copy, since what it lacks is nowhere */
+    CNK_ASK_RENEW,        /* of a member: replace your replica by a copy, since what it lacks is nowhere */
+    CNK_ASK_SEARCH        /* of a leader: search these partitions; node/search_share.c has the formats */
 };
 
 /* A change of the metadata is answered so long after it at the latest, whoever lags behind. */
@@ -195,7 +196,5 @@ void cnk_balance(cnk_nodes *nodes);
 
 /* ask.c */
 void cnk_ask_tell(const cnk_nodes *nodes, int32_t node, uint16_t kind, const cnk_writer *what); /* it may be lost */
-void cnk_ask_write_text(cnk_writer *w, cnk_text text);
-cnk_text cnk_ask_read_text(cnk_reader *r); /* borrowed */
 
 #endif

@@ -30,8 +30,8 @@ static void (*const operations[])(cnk_admin *admin) = {
  * Behind the items, if anything: who asks. u64 tenant · u8 lenient · text user · text client id */
 static void write_item(cnk_writer *w, const cnk_admin_item *item) {
     cnk_write_le32(w, (uint32_t)item->error);
-    cnk_ask_write_text(w, (cnk_text){item->text, strlen(item->text)});
-    cnk_ask_write_text(w, item->name);
+    cnk_write_text(w, (cnk_text){item->text, strlen(item->text)});
+    cnk_write_text(w, item->name);
     cnk_write_uuid(w, &item->id);
     cnk_write_le32(w, (uint32_t)item->partitions);
     cnk_write_le16(w, (uint16_t)item->replication);
@@ -45,8 +45,8 @@ static void write_item(cnk_writer *w, const cnk_admin_item *item) {
     }
     cnk_write_le32(w, (uint32_t)item->setting_count);
     for (size_t i = 0; i < item->setting_count; i++) {
-        cnk_ask_write_text(w, item->settings[i].name);
-        cnk_ask_write_text(w, item->settings[i].value);
+        cnk_write_text(w, item->settings[i].name);
+        cnk_write_text(w, item->settings[i].value);
         cnk_write_u8(w, item->changes ? item->changes[i] : UINT8_MAX);
     }
     cnk_write_u8(w, (uint8_t)item->level.feature);
@@ -81,8 +81,8 @@ static int read_settings(cnk_reader *r, cnk_admin *admin, cnk_admin_item *item) 
     item->setting_count = count;
     if (changes == NULL || item->settings == NULL) return CHRONIK_ENOMEM;
     for (uint32_t i = 0; i < count; i++) {
-        int rc = cnk_admin_text(admin, cnk_ask_read_text(r), &item->settings[i].name);
-        if (rc == 0) rc = cnk_admin_text(admin, cnk_ask_read_text(r), &item->settings[i].value);
+        int rc = cnk_admin_text(admin, cnk_read_text(r), &item->settings[i].name);
+        if (rc == 0) rc = cnk_admin_text(admin, cnk_read_text(r), &item->settings[i].value);
         if (rc != 0) return rc;
         changes[i] = cnk_read_u8(r);
         if (changes[i] != UINT8_MAX) item->changes = changes;
@@ -92,9 +92,9 @@ static int read_settings(cnk_reader *r, cnk_admin *admin, cnk_admin_item *item) 
 
 static int read_item(cnk_reader *r, cnk_admin *admin, cnk_admin_item *item) {
     item->error = (int)cnk_read_le32(r);
-    const cnk_text text = cnk_ask_read_text(r);
+    const cnk_text text = cnk_read_text(r);
     snprintf(item->text, sizeof item->text, "%.*s", (int)text.len, text.p ? text.p : "");
-    int rc = cnk_admin_text(admin, cnk_ask_read_text(r), &item->name);
+    int rc = cnk_admin_text(admin, cnk_read_text(r), &item->name);
     item->id = cnk_read_uuid(r);
     item->partitions = (int32_t)cnk_read_le32(r);
     item->replication = (int16_t)cnk_read_le16(r);
@@ -113,16 +113,16 @@ static int read_item(cnk_reader *r, cnk_admin *admin, cnk_admin_item *item) {
 static void write_asker(cnk_writer *w, const cnk_admin_asker *a) {
     cnk_write_le64(w, a->tenant);
     cnk_write_u8(w, a->lenient);
-    cnk_ask_write_text(w, a->user);
-    cnk_ask_write_text(w, a->client);
+    cnk_write_text(w, a->user);
+    cnk_write_text(w, a->client);
 }
 
 static int read_asker(cnk_reader *r, cnk_admin *admin) {
     cnk_admin_asker *a = &admin->asker;
     a->tenant = cnk_read_le64(r);
     a->lenient = cnk_read_u8(r) != 0;
-    int rc = cnk_admin_text(admin, cnk_ask_read_text(r), &a->user);
-    if (rc == 0) rc = cnk_admin_text(admin, cnk_ask_read_text(r), &a->client);
+    int rc = cnk_admin_text(admin, cnk_read_text(r), &a->user);
+    if (rc == 0) rc = cnk_admin_text(admin, cnk_read_text(r), &a->client);
     return rc ? rc : r->error || !a->client.p ? CHRONIK_EPROTO : 0;
 }
 
@@ -133,9 +133,9 @@ static void write_answer(cnk_writer *w, const cnk_admin *admin, uint64_t version
     for (size_t i = 0; i < admin->item_count; i++) {
         const cnk_admin_item *item = &admin->items[i];
         cnk_write_le32(w, (uint32_t)item->error);
-        cnk_ask_write_text(w, (cnk_text){item->text, strlen(item->text)});
-        cnk_ask_write_text(w, (cnk_text){item->constant_text, item->constant_text ? strlen(item->constant_text) : 0});
-        cnk_ask_write_text(w, (cnk_text){item->name_found, strlen(item->name_found)});
+        cnk_write_text(w, (cnk_text){item->text, strlen(item->text)});
+        cnk_write_text(w, (cnk_text){item->constant_text, item->constant_text ? strlen(item->constant_text) : 0});
+        cnk_write_text(w, (cnk_text){item->name_found, strlen(item->name_found)});
         cnk_write_uuid(w, &item->id);
         cnk_write_le32(w, (uint32_t)item->partitions_made);
         cnk_write_le16(w, (uint16_t)item->replication_made);
@@ -149,11 +149,11 @@ static int read_answer(cnk_reader *r, cnk_admin *admin) {
         cnk_admin_item *item = &admin->items[i];
         cnk_text constant;
         item->error = (int)cnk_read_le32(r);
-        const cnk_text text = cnk_ask_read_text(r);
+        const cnk_text text = cnk_read_text(r);
         snprintf(item->text, sizeof item->text, "%.*s", (int)text.len, text.p ? text.p : "");
-        if (cnk_admin_text(admin, cnk_ask_read_text(r), &constant) != 0) return CHRONIK_ENOMEM;
+        if (cnk_admin_text(admin, cnk_read_text(r), &constant) != 0) return CHRONIK_ENOMEM;
         item->constant_text = constant.p;
-        const cnk_text name = cnk_ask_read_text(r);
+        const cnk_text name = cnk_read_text(r);
         snprintf(item->name_found, sizeof item->name_found, "%.*s", (int)name.len, name.p ? name.p : "");
         item->id = cnk_read_uuid(r);
         item->partitions_made = (int32_t)cnk_read_le32(r);
@@ -332,11 +332,11 @@ static void claim_done(cnk_txn_call *op) {
 }
 
 static int on_claim(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
-    const cnk_text id = cnk_ask_read_text(&r);
+    const cnk_text id = cnk_read_text(&r);
     const bool adds = cnk_read_u8(&r) != 0;
     const int64_t producer = (int64_t)cnk_read_le64(&r);
     const int16_t epoch = (int16_t)cnk_read_le16(&r);
-    const cnk_text topic = cnk_ask_read_text(&r);
+    const cnk_text topic = cnk_read_text(&r);
     const int32_t partition = (int32_t)cnk_read_le32(&r);
     if (r.error != 0 || id.p == NULL || topic.p == NULL) return CHRONIK_EPROTO;
     foreign_claim *f = cnk_calloc(1, sizeof *f + id.len + topic.len);
@@ -394,6 +394,7 @@ static int on_marker(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
 /* ---- the door --------------------------------------------------------------------------------------------------------------------- */
 
 static int carry_out(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
+    const cnk_broker_options *o = &n->broker->options;
     switch (asked->kind) {
     case CNK_ASK_ADMIN: return on_admin(n, asked, r);
     case CNK_ASK_PRODUCER_IDS: return on_producer_ids(n, asked);
@@ -411,6 +412,7 @@ static int carry_out(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     case CNK_ASK_MOVED: return cnk_moves_moved(n, asked, r);
     case CNK_ASK_CHANGE: return cnk_members_change(n, asked, r);
     case CNK_ASK_GROUP: return cnk_group_asked(n, asked, r);
+    case CNK_ASK_SEARCH: return o->search ? o->search(o->hook_arg, asked, r) : CHRONIK_EUNSUPPORTED;
     default: return CHRONIK_EUNSUPPORTED;
     }
 }

@@ -76,8 +76,6 @@ static int copy(cnk_group_request *call, cnk_text from, cnk_text *to) {
     return 0;
 }
 
-static cnk_text text_of(const char *s) { return (cnk_text){s, s ? strlen(s) : 0}; }
-
 /* What the leader needs to know of all. */
 static int copy_members(const cnk_group *g, cnk_group_request *call) {
     call->member_count = 0;
@@ -89,7 +87,7 @@ static int copy_members(const cnk_group *g, cnk_group_request *call) {
         *to = (cnk_coord_member){.error = 0};
         int rc = copy(call, m->id, &to->id);
         if (rc == 0) rc = copy(call, m->instance_id, &to->instance_id);
-        if (rc == 0) rc = copy(call, cnk_member_metadata(m, text_of(g->protocol)), &to->metadata);
+        if (rc == 0) rc = copy(call, cnk_member_metadata(m, cnk_text_of(g->protocol)), &to->metadata);
         if (rc != 0) return rc;
     }
     return 0;
@@ -104,8 +102,8 @@ int cnk_classic_answer_join(cnk_member *m, bool skip_assignment, bool with_membe
         call->member_count = 0;
         call->ret_generation = g->generation;
         call->ret_skip_assignment = skip_assignment;
-        rc = copy(call, text_of(g->protocol_type), &call->protocol_type);
-        if (rc == 0) rc = copy(call, text_of(g->protocol), &call->protocol_name);
+        rc = copy(call, cnk_text_of(g->protocol_type), &call->protocol_type);
+        if (rc == 0) rc = copy(call, cnk_text_of(g->protocol), &call->protocol_name);
         if (rc == 0) rc = copy(call, m->id, &call->ret_member_id);
         if (rc == 0) rc = copy(call, leader, &call->ret_leader);
         if (rc == 0 && with_members) rc = copy_members(g, call);
@@ -119,8 +117,8 @@ int cnk_classic_answer_sync(cnk_member *m, cnk_coord_out *out) {
     cnk_group_request *call = m->sync;
     int rc = 0;
     if (call) {
-        rc = copy(call, text_of(g->protocol_type), &call->protocol_type);
-        if (rc == 0) rc = copy(call, text_of(g->protocol), &call->protocol_name);
+        rc = copy(call, cnk_text_of(g->protocol_type), &call->protocol_type);
+        if (rc == 0) rc = copy(call, cnk_text_of(g->protocol), &call->protocol_name);
         if (rc == 0)
             rc = copy(call, (cnk_text){m->assignment ? (char *)m->assignment : "", m->assignment_len},
                       &call->ret_assignment);
@@ -142,8 +140,8 @@ static cnk_text assignment_of(const cnk_group_request *call, cnk_text id) {
 /* With the assignments of the call; NULL: those that the members have. */
 int cnk_classic_write(cnk_group *g, const cnk_group_request *assignments, cnk_coord_out *out) {
     cnk_writer key, value;
-    cnk_coord_group_value v = {.protocol_type = text_of(g->protocol_type),
-                               .protocol = text_of(g->protocol),
+    cnk_coord_group_value v = {.protocol_type = cnk_text_of(g->protocol_type),
+                               .protocol = cnk_text_of(g->protocol),
                                .leader = g->leader ? g->leader->id : (cnk_text){NULL, 0},
                                .generation = g->generation,
                                .state_ms = g->state_ms,

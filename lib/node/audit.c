@@ -94,8 +94,6 @@ static void put(cnk_writer *w, const char *name, cnk_text value) {
     cnk_json_write(w, value.p, value.len < TEXT_MAX ? value.len : TEXT_MAX);
 }
 
-static cnk_text text_of(const char *text) { return (cnk_text){text, text ? strlen(text) : 0}; }
-
 static void put_time(cnk_writer *w, int64_t now_ms) {
     const time_t seconds = (time_t)(now_ms / 1000);
     struct tm tm;
@@ -137,12 +135,12 @@ static bool is_said(struct node_audit *a, const cnk_writer *body, bool change, i
 }
 
 static void put_event(cnk_writer *w, const cnk_audit *e) {
-    put(w, "event", text_of(e->event));
+    put(w, "event", cnk_text_of(e->event));
     put(w, "principal", e->principal);
     put(w, "host", e->host);
     put(w, "client", e->client_id);
-    put(w, "action", text_of(e->action));
-    put(w, "resource", text_of(e->resource));
+    put(w, "action", cnk_text_of(e->action));
+    put(w, "resource", cnk_text_of(e->resource));
     put(w, "name", e->name);
     put(w, "detail", e->detail);
 }
@@ -196,7 +194,7 @@ static void say_rest(struct node_audit *a) {
     for (size_t i = 0; i < SEEN; i++) a->unsaid += a->seen[i].repeated;
     if (a->unsaid == 0) return;
     cnk_writer_fixed(&body, bytes, sizeof bytes);
-    put(&body, "event", text_of("end"));
+    put(&body, "event", cnk_text_of("end"));
     a->settled = true;
     (void)say(a, &body, cnk_node_wall_ms(), 0);
 }

@@ -238,7 +238,9 @@ typedef struct index_look {
     node_index *index;
     index_key key;
     index_view *view;
-    bool damaged; /* a split that it has */
+    bool damaged;       /* a split that it has */
+    bool counted;       /* the taker has got all that matches between the ranges */
+    int64_t exact_from; /* splits that begin before it may have records that the log has not */
     int64_t below;
     size_t count, next, room; /* of the ranges; next: not taken yet */
     cnk_split_range *ranges;
@@ -252,6 +254,8 @@ void cnk_index_look_free(index_look *look);                              /* NULL
 bool cnk_index_look_waits(const index_look *look, const index_far *far); /* for the store, before it can go on */
 /* In a job: the next ranges below look->below, and from question.within.from on. Returns soon, perhaps without one. */
 void cnk_index_look_on(index_look *look, cnk_split_question question, const index_far *far);
+
+bool cnk_index_look_has_counted(const index_look *look, int64_t offset); /* of a record that matches */
 
 /* ---- index_far.c: begin → add … → fetch → done ------------------------------------------------------------------------- */
 

@@ -1,7 +1,7 @@
 /* Fetches what a search needs of splits that only the object store has. Many splits go through each step together, so the search waits for the
  * store twice, however many words it has:
  *
- *     up to FAR_SPLITS splits ─► their directories ─► the blocks that the query's terms are in ─► index_look.c finds them in memory
+ *     up to FAR_SPLITS splits ─► their directories ─► the blocks of the query's terms and columns ─► index_look.c finds them in memory
  *
  * Owner: shard 0's thread; a read belongs to its job. Jobs of the search look at the result only while no wave is under way. */
 #include "base/mem.h"
@@ -32,6 +32,7 @@ struct far_split {
     const index_split *split;
     uint64_t bytes;
     int error;
+    bool judges; /* its columns come, too */
     far_read tail, *pieces;
     size_t count;
     cnk_split directory;
@@ -106,14 +107,25 @@ static void split_free(far_split *f) {
 
 /* ---- a wave --------------------------------------------------------------------------------------------------------------- */
 
+static int pieces_of(const far_split *f, cnk_split_piece *pieces, size_t *ret_count, uint64_t *ret_bytes) {
+    const int rc = cnk_split_wants(&f->directory, f->far->terms, f->judges, pieces, FAR_PIECES, ret_count);
+    *ret_bytes = 0;
+    for (size_t i = 0; !rc && i < *ret_count; i++) *ret_bytes += pieces[i].len;
+    return *ret_bytes > FAR_BYTES ? CHRONIK_ETOOLARGE : rc;
+}
+
 /* False: the wave has no room for them. */
 static bool want_blocks(far_split *f, bool first) {
     cnk_split_piece pieces[FAR_PIECES];
     size_t count = 0;
     uint64_t bytes = 0;
-    if (!f->error) f->error = cnk_split_wants(&f->directory, f->far->terms, pieces, FAR_PIECES, &count);
-    for (size_t i = 0; i < count; i++) bytes += pieces[i].len;
-    if (bytes > FAR_BYTES) f->error = CHRONIK_ETOOLARGE;
+    if (f->error) return true;
+    f->judges = f->split->place.offsets.from >= f->look->exact_from && cnk_split_pays(&f->directory, f->far->terms);
+    f->error = pieces_of(f, pieces, &count, &bytes);
+    if (f->error == CHRONIK_ETOOLARGE && f->judges) {
+        f->judges = false;
+        f->error = pieces_of(f, pieces, &count, &bytes);
+    }
     if (f->error || count == 0) return true;
     if (!first && f->far->bytes + bytes > FAR_BYTES) return false;
     f->pieces = cnk_calloc(count, sizeof *f->pieces);
@@ -215,5 +227,8 @@ int cnk_index_far_find(const index_far *far, const index_look *look, const index
     far_split *f = find(far, look, split);
     if (f && f->error && INDEX_BUG(STORE_SILENT)) answer->below = question->within.from;
     if (f && f->error && INDEX_BUG(STORE_SILENT)) return 0;
-    return !f ? CHRONIK_ENOMEM : f->error ? f->error : cnk_split_find(&f->directory, question, read_piece, f, answer);
+    if (!f || f->error) return f ? f->error : CHRONIK_ENOMEM;
+    cnk_split_question possible = *question;
+    if (!f->judges) possible.taker = NULL;
+    return cnk_split_find(&f->directory, &possible, read_piece, f, answer);
 }

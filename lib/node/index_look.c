@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "node/index.h"
 
-enum { RANGES_FIRST = 16, RANGES_FIRST_SCORED = 1024, RANGES_MAX = 4096 }; /* who asks again gets more */
+enum { RANGES_FIRST = 16, RANGES_FIRST_MANY = 1024, RANGES_MAX = 4096 }; /* who asks again gets more */
 
 index_look *cnk_index_look_new(chronik_node *node, const cnk_uuid *topic, int32_t partition, int64_t below) {
     node_index *x = node->index;
@@ -40,6 +40,19 @@ bool cnk_index_look_waits(const index_look *look, const index_far *far) {
            !cnk_index_far_has(far, look, split);
 }
 
+bool cnk_index_look_has_counted(const index_look *look, int64_t offset) {
+    size_t newer = 0; /* ranges that begin behind it */
+    if (!look->counted || INDEX_BUG(COUNTS_TWICE)) return false;
+    for (size_t end = look->count; newer < end;) {
+        const size_t middle = newer + (end - newer) / 2;
+        if (look->ranges[middle].from > offset)
+            newer = middle + 1;
+        else
+            end = middle;
+    }
+    return newer == look->count || look->ranges[newer].to <= offset;
+}
+
 /* ---- in a job --------------------------------------------------------------------------------------------------------------- */
 
 /* The newest ranges of the split, behind those that there are. */
@@ -51,9 +64,10 @@ static int find_in(index_look *look, const index_split *split, const cnk_split_q
                           : cnk_index_far_find(far, look, split, question, &answer);
     if (!rc && split->local) rc = cnk_split_find(&reader.directory, question, cnk_index_read, &reader, &answer);
     cnk_index_reader_close(&reader);
-    if (rc) return rc;
-    look->count += answer.count;
+    if (rc && !answer.counted) return rc;
+    look->count += answer.count; /* after an error the next question meets it again */
     look->below = answer.below;
+    look->counted = answer.counted;
     return 0;
 }
 
@@ -81,6 +95,8 @@ static void look_further(index_look *look, cnk_split_question question, const in
         return;
     }
     question.within = (cnk_offsets){split->place.offsets.from > floor ? split->place.offsets.from : floor, look->below};
+    question.after_ranges = look->count > 0;
+    if (split->place.offsets.from < look->exact_from) question.taker = NULL;
     if (split->scanned || atomic_load(&split->damaged)) {
         add(look, question.within.from);
     } else if (split->bytes == 0) {
@@ -91,10 +107,10 @@ static void look_further(index_look *look, cnk_split_question question, const in
     }
 }
 
-static void make_room(index_look *look, bool scored) {
-    const size_t room = scored && look->room < RANGES_FIRST_SCORED ? RANGES_FIRST_SCORED
-                        : look->count == look->room                ? look->room * 4
-                                                                   : 0;
+static void make_room(index_look *look, bool many) {
+    const size_t room = many && look->room < RANGES_FIRST_MANY ? RANGES_FIRST_MANY
+                        : look->count == look->room            ? look->room * 4
+                                                               : 0;
     void *more = room > 0 && room <= RANGES_MAX ? cnk_realloc(look->ranges, room * sizeof *look->ranges) : NULL;
     if (more) look->ranges = more;
     if (more) look->room = room;
@@ -103,9 +119,13 @@ static void make_room(index_look *look, bool scored) {
 void cnk_index_look_on(index_look *look, cnk_split_question question, const index_far *far) {
     const chronik_io *io = look->index->node->io;
     const uint64_t until = io->jobs_ops->now_ns(io->jobs) + INDEX_STEP_NS;
-    make_room(look, question.scorer != NULL);
+    int64_t before;
+    make_room(look, question.scorer || cnk_terms_judge(question.terms));
     look->count = look->next = 0;
-    do look_further(look, question, far);
-    while (look->below > question.within.from && look->count < look->room && !cnk_index_look_waits(look, far) &&
-           io->jobs_ops->now_ns(io->jobs) < until);
+    look->counted = false;
+    do {
+        before = look->below;
+        look_further(look, question, far);
+    } while (look->below < before && look->below > question.within.from && !look->counted && look->count < look->room &&
+             !cnk_index_look_waits(look, far) && io->jobs_ops->now_ns(io->jobs) < until);
 }

@@ -18,7 +18,7 @@ struct index_merge {
 
 /* The parts from view->at[first] on. The largest is a third of them at most, so no byte is merged often. False: there are too few. */
 static bool choose_from(const index_view *view, size_t first, uint64_t bytes_max, struct index_merge *m) {
-    uint64_t sum = 0, bytes = 0, largest = 0;
+    uint64_t sum = 0, bytes = 0, tails = 0, largest = 0;
     size_t count = 0;
     m->count = 0;
     for (size_t i = first; i < view->count && count < CNK_MERGE_MAX; i++) {
@@ -27,6 +27,8 @@ static bool choose_from(const index_view *view, size_t first, uint64_t bytes_max
         if ((!follows && !INDEX_BUG(OVER_GAP)) || s->scanned || atomic_load(&s->damaged)) break;
         if (s->bytes == 0) continue; /* no records: the document before it takes its offsets */
         bytes += s->bytes;
+        tails += s->tail; /* each document has a byte there at least */
+        if (tails > CNK_SPLIT_DOCUMENTS_MAX) break;
         if (!s->local || bytes > bytes_max || sum + s->place.text > cnk_index_full_bytes()) break;
         sum += s->place.text;
         if (s->place.text > largest) largest = s->place.text;

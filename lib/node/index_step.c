@@ -20,7 +20,8 @@ void cnk_index_then(node_index *x, void (*step)(node_index *x)) {
     x->going = false;
 }
 
-static int64_t long_pause_ns(void) { return (int64_t)cnk_index_look_ms * 100000; }
+/* A tenth of the time between two looks, which is fifty steps. */
+static int64_t long_pause_ns(void) { return (int64_t)cnk_index_look_ms * 1000 * 1000 / 10; }
 
 void cnk_index_pace_begin(node_index *x) {
     x->pace.always = cnk_conf_int(x->node->conf, CNK_CONF_JOBS) != 0;

@@ -645,6 +645,7 @@ int cnk_node_search(node_http_request *request); /* the status, NODE_HTTP_LATER,
 int cnk_node_search_change(node_http_request *request);                        /* search_change.c: likewise */
 void cnk_node_search_gone(chronik_node *node, const struct http_conn *waiter); /* nobody waits any more */
 void cnk_node_searches_put(const chronik_node *node, cnk_writer *to);          /* search_metrics.c */
+int cnk_node_search_asked(void *node, const struct cnk_asked *asked, cnk_reader question); /* by another node */
 void cnk_node_searches_free(chronik_node *node);
 
 /* ---- page.c: shard 0's thread ------------------------------------------------------------------------------------ */

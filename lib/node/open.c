@@ -335,6 +335,7 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     o.metadata = on_metadata;
     o.notice = on_notice;
     o.first_feature = on_first_feature;
+    o.search = cnk_node_search_asked;
     o.hook_arg = node;
     int rc = cnk_broker_open(node->io, node->wal, &o, err, &node->broker);
     if (rc) return rc;

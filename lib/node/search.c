@@ -19,40 +19,20 @@
 #include <stdio.h>
 #include <string.h>
 
-/* ---- its life --------------------------------------------------------------------------------------------------------- */
-
-void cnk_search_free(node_search *s) {
-    for (size_t i = 0; i < s->target_count; i++) cnk_index_look_free(s->targets[i].look);
-    cnk_index_far_free(s->far);
-    cnk_scorer_free(s->scorer);
-    cnk_terms_free(s->terms);
-    cnk_aggs_free(s->aggs);
-    cnk_query_free(s->query);
-    cnk_matcher_free(&s->matcher);
-    cnk_page_free(&s->page);
-    cnk_writer_free(&s->answer);
-    cnk_free(s->targets);
-    cnk_free(s->parts);
-    cnk_free(s->open);
-    cnk_arena_free(&s->arena);
-    cnk_free(s);
-}
+/* ---- turns ------------------------------------------------------------------------------------------------------------ */
 
 static bool many_go_on(search_many *many);
 static void many_answer(search_many *many);
 
 static void begin_next(chronik_node *node) {
     struct node_searches *all = node->searches;
-    const chronik_loop *loop = node->shards[0].loop;
     while (all->running_count < SEARCHES_RUNNING_MAX && !cnk_list_empty(&all->waiting)) {
         node_search *s = CNK_CONTAINER(cnk_list_pop_front(&all->waiting), node_search, link);
         cnk_list_push_back(&all->running, &s->link);
         all->running_count++;
-        s->begun_ns = loop->ops->now_ns(loop->self);
-        s->begun_ms = loop->ops->wall_ms(loop->self);
-        s->deadline_ns = s->begun_ns + (uint64_t)s->timeout_ms * 1000000u;
+        cnk_search_clock_start(s);
         cnk_node_http_wait(s->waiter, s->timeout_ms);
-        cnk_search_walk(s);
+        cnk_search_afar(s);
     }
 }
 
@@ -192,8 +172,7 @@ static int read_id(node_search *s, char *id) {
     const cnk_text text = {id, cnk_node_http_decode(id)};
     int32_t partition;
     int64_t offset;
-    s->by_key = !cnk_search_id_is_place(id, &partition, &offset);
-    if (s->by_key) return cnk_query_of_key(text, &s->query) ? 503 : 200;
+    if (!cnk_search_id_is_place(id, &partition, &offset)) return cnk_search_read_key(s, text);
     for (size_t i = 0; i < s->target_count; i++)
         if (s->targets[i].partition == partition) {
             s->targets[0] = s->targets[i];
@@ -208,47 +187,8 @@ static int read_id(node_search *s, char *id) {
 
 static int read_request(node_search *s, const node_http_request *r, char *index, char *id, chronik_error *err) {
     if (index) cnk_node_http_decode(index);
-    int status = cnk_search_read(s, r, index, err);
-    if (status != 200 || !id) return status;
-    cnk_query *all = s->query;
-    s->query = NULL;
-    status = read_id(s, id);
-    if (s->query)
-        cnk_query_free(all);
-    else
-        s->query = all;
-    return status;
-}
-
-node_search *cnk_search_new(const node_http_request *r, search_answer kind) {
-    struct node_searches *all = r->node->searches;
-    if (!all) {
-        all = cnk_calloc(1, sizeof *all);
-        if (!all) return NULL;
-        cnk_list_init(&all->running);
-        cnk_list_init(&all->waiting);
-        r->node->searches = all;
-    }
-    node_search *s = cnk_calloc(1, sizeof *s);
-    if (!s) return NULL;
-    s->node = r->node;
-    s->waiter = r->waiter;
-    s->walked = walked;
-    s->kind = kind;
-    cnk_node_caller_init(&s->caller, r);
-    s->timeout_ms = SEARCH_TIMEOUT_MS;
-    s->source = SOURCE_ALL;
-    s->size = kind == SEARCH_DOCUMENT || kind == SEARCH_VALUE ? 1
-              : kind == SEARCH_HITS                           ? SEARCH_PAGE_DEFAULT
-              : kind == SEARCH_FIELDS                         ? SEARCH_FIELDS_OF
-                                                              : 0;
-    s->track = kind == SEARCH_COUNT ? INT64_MAX : 0;
-    s->text = kind == SEARCH_TOPICS;
-    s->page.kind = (cnk_order_kind){.keys = 1, .by_time = true, .descending = true};
-    s->page.value_from = kind == SEARCH_VALUE ? 0 : -1;
-    cnk_arena_init(&s->arena, 4096, 0);
-    cnk_writer_growing(&s->answer, 0);
-    return s;
+    const int status = cnk_search_read(s, r, index, err);
+    return status == 200 && id ? read_id(s, id) : status;
 }
 
 static int begin(const node_http_request *r, search_answer kind, char *index, char *id, search_many *many,
@@ -261,9 +201,7 @@ static int begin(const node_http_request *r, search_answer kind, char *index, ch
         return status;
     }
     s->many = many;
-    if (s->kind == SEARCH_HITS && s->size == 0 && s->track == 0) s->track = SEARCH_TOTAL_DEFAULT;
-    if (s->kind == SEARCH_VALUE && (s->page.value_bytes == 0 || s->page.value_bytes > SEARCH_ANSWER_BYTES))
-        s->page.value_bytes = SEARCH_ANSWER_BYTES;
+    s->walked = walked;
     atomic_fetch_add(&r->node->calls_open, 1);
     cnk_list_push_back(&r->node->searches->waiting, &s->link);
     cnk_node_http_wait(r->waiter, s->timeout_ms);

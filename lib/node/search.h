@@ -1,9 +1,10 @@
-/* What the files of a search share. search.c has its life, search_request.c what is asked, search_walk.c the way through the partitions, and
- * search_page.c hits and answers. */
+/* What the files of a search share. search.c has its paths and turns, search_request.c what is asked, search_walk.c the way through the partitions,
+ * search_index.c what the index is asked, and search_page.c hits and answers. */
 #ifndef CNK_NODE_SEARCH_H
 #define CNK_NODE_SEARCH_H
 
 #include "base/mem.h"
+#include "cluster/cluster.h"
 #include "node/fetched.h"
 #include "node/index.h"
 #include "node/internal.h"
@@ -24,9 +25,12 @@ enum {
     SEARCH_OPENED_BYTES = 64 << 20,   /* a batch's records, decompressed */
     SEARCH_ANSWER_BYTES = 15 << 20,   /* a page ends where it would be longer */
     SEARCH_STEP_NS = 2 * 1000 * 1000, /* of a job, before others have their turn */
+    SEARCH_NEAR_SHARE = 64,           /* of a step: offsets that lie closer are read together */
+    SEARCH_IDLE_READS_MAX = 20,       /* in a row that bring nothing */
     SEARCH_BARS = 120
 };
-#define SEARCH_READ_BYTES_MAX (UINT64_C(4) << 30) /* by one request */
+#define SEARCH_READ_BYTES_MAX (UINT64_C(4) << 30) /* by one request, on one node */
+#define SEARCH_NOW_MS_MAX (INT64_C(1) << 50)
 
 /* A partition, or a range of it. What is read goes from the newest records back, window by window:
  *
@@ -41,6 +45,7 @@ typedef struct search_target {
     int64_t settled_ms; /* nothing older than this is looked for any more */
     uint64_t step;      /* offsets in one read */
     uint64_t window;    /* in the next window, if that is less */
+    bool afar;          /* another node has searched it */
     bool held;          /* an open transaction hides what follows */
     int idle;           /* reads in a row that brought nothing */
     cnk_uuid topic_id;
@@ -53,7 +58,8 @@ typedef struct search_hit {
     size_t bytes;
     int32_t value_from, value_size; /* the record's value is a piece of it */
     float score;
-    const char *rank;  /* in `data`; NULL: the order is by time alone */
+    bool bare;         /* the record has its offset and timestamp alone */
+    cnk_text rank;     /* in `data`; null: the order is by time alone */
     cnk_record record; /* in `data` */
     uint8_t data[];
 } search_hit;
@@ -72,6 +78,12 @@ typedef struct search_sample { /* search_sample.c */
     uint64_t bytes;
     bool settled;
 } search_sample;
+
+typedef struct search_bare { /* search_fill.c */
+    search_hit **hits;
+    size_t count, next;
+    bool begun;
+} search_bare;
 
 typedef struct search_bars { /* hits over time */
     bool wanted;
@@ -103,6 +115,33 @@ typedef enum search_answer {
     SEARCH_MANY /* of a path alone: each of them is one for hits */
 } search_answer;
 
+typedef struct search_request { /* as it came; kept in a cluster alone */
+    cnk_text address, body;     /* address: behind the '?' */
+    cnk_text key;               /* of a document; null: none */
+    int64_t now_ms;
+} search_request;
+
+typedef struct search_share { /* the partitions that one other node searches */
+    cnk_cluster_call call;
+    struct node_search *search; /* NULL: no answer is waited for */
+    int32_t node;
+    uint64_t number;
+    search_target **targets;
+    size_t count, capacity;
+    uint8_t *answer; /* NULL: there is none */
+    size_t answer_len;
+} search_share;
+enum { SHARE_BEGIN = 1, SHARE_END };
+
+typedef struct search_afar {
+    search_share *shares;
+    size_t count, capacity, missing;
+    chronik_timer *timer;
+    uint64_t until_ns;
+    uint64_t bytes; /* that other nodes have read */
+    bool timed_out; /* one of them has */
+} search_afar;
+
 typedef struct search_many search_many; /* search_many.c */
 
 enum {
@@ -117,14 +156,17 @@ enum {
 };
 
 typedef struct node_search {
-    cnk_list link; /* node_searches.running or waiting */
+    cnk_list link; /* in a list of node_searches */
     chronik_node *node;
     struct http_conn *waiter;              /* NULL: gone */
     search_many *many;                     /* it is one of these; NULL: it is alone */
     void (*walked)(struct node_search *s); /* it lives on until the next event */
+    cnk_asked asked;                       /* by another node, */
+    uint64_t number;                       /* which calls it so; 0: it is a client's */
     atomic_bool stopped;                   /* the job under way may end */
     /* what is asked */
     search_answer kind;
+    search_request request;
     cnk_arena arena;
     cnk_query *query;
     cnk_terms *terms;   /* of the query; NULL: no index helps */
@@ -144,7 +186,9 @@ typedef struct node_search {
     bool header_list;     /* headers as they are, not by their names */
     search_bars bars;
     search_page page;
+    search_bare bare;
     /* where it is */
+    search_afar afar;
     search_target *targets;
     size_t target_count;
     uint64_t begun_ns, deadline_ns;
@@ -172,6 +216,8 @@ typedef struct node_search {
     cnk_matcher matcher;
     int64_t next;                  /* the offset to go on with */
     uint64_t found, bytes, unread; /* unread: batches that could not be opened */
+    uint64_t judged;               /* of those found, by the index alone */
+    uint64_t asked_ns;
     cnk_writer answer;
     int status;
 } node_search;
@@ -179,16 +225,23 @@ typedef struct node_search {
 enum { SEARCH_WHOLE, SEARCH_PARTIAL, SEARCH_FAILED, SEARCH_ABANDONED, SEARCH_OUTCOMES };
 
 struct node_searches {
-    cnk_list running, waiting; /* node_search.link */
+    cnk_list running, waiting, for_others; /* node_search.link */
+    uint64_t shares;                       /* that other nodes have been asked for */
     size_t running_count;
     cnk_counter outcomes[SEARCH_OUTCOMES], bytes;
     cnk_latency latency;
 };
 
-/* ---- search.c -------------------------------------------------------------------------------------------------------- */
+/* ---- search_life.c --------------------------------------------------------------------------------------------------- */
 
 node_search *cnk_search_new(const node_http_request *r, search_answer kind); /* NULL: no memory */
+void cnk_search_kind_set(node_search *s, search_answer kind);                /* with the defaults of that kind */
+void cnk_search_clock_start(node_search *s);
+void cnk_search_afar_free(node_search *s);
 void cnk_search_free(node_search *s);
+
+/* ---- search.c -------------------------------------------------------------------------------------------------------- */
+
 bool cnk_search_id_is_place(const char *id, int32_t *ret_partition, int64_t *ret_offset); /* {partition}-{offset} */
 
 /* ---- search_many.c --------------------------------------------------------------------------------------------------- */
@@ -217,6 +270,19 @@ void cnk_search_fields_put(node_search *s, cnk_writer *w);
 
 /* `index`: topics, as the path names them; NULL: all. 200, or the status of the error. */
 int cnk_search_read(node_search *s, const node_http_request *r, char *index, chronik_error *err);
+int cnk_search_read_request(node_search *s, const search_request *request, chronik_error *err); /* all but the topics */
+int cnk_search_read_key(node_search *s, cnk_text key); /* instead of its query */
+bool cnk_search_keep_text(node_search *s, cnk_text text,
+                          cnk_text *ret_copy); /* with a NUL behind it. False: no memory */
+
+/* ---- search_afar.c, search_share.c ----------------------------------------------------------------------------------- */
+
+void cnk_search_afar(node_search *s); /* asks other nodes, where they are needed; then walks */
+void cnk_share_ask(const node_search *s, const search_share *share, int64_t timeout_ms, cnk_writer *to);
+int cnk_share_read(node_search *s,
+                   cnk_reader *question); /* from behind its number. Its targets lack their topics' names */
+void cnk_share_answer(const node_search *s, cnk_writer *to);
+int cnk_share_take(node_search *s, const search_share *share, cnk_reader *answer); /* EPROTO, ENOMEM, ETOOLARGE */
 
 /* ---- search_walk.c: shard 0's thread ------------------------------------------------------------------------------- */
 
@@ -228,6 +294,26 @@ void cnk_search_fetch(node_search *s, const search_target *t, int64_t offset, ui
 void cnk_search_hand_over(node_search *s, int64_t offset, int64_t (*step)(chronik_job *job),
                           void (*done)(chronik_job *job));
 void cnk_search_fetch_end(node_search *s);
+uint32_t cnk_search_bytes_for(const search_target *t, int64_t offsets); /* that a fetch of so many asks for */
+int64_t cnk_search_window_take(search_target *t); /* offsets in the next window; the one after it may be larger */
+/* These also in a job. The page is full, and as many have been counted as somebody wants to know of. */
+bool cnk_search_has_enough(const node_search *s);
+/* A record of s->now, for the aggregations and the page. `known` NULL: it is whole; else it is bare. */
+int cnk_search_take_match(node_search *s, const cnk_record *record, const cnk_values *known);
+
+/* ---- search_index.c -------------------------------------------------------------------------------------------------- */
+
+void cnk_search_terms_make(node_search *s);
+void cnk_search_look_begin(node_search *s, search_target *t);
+/* The next window, further back, passing over what the index rules out. False: it is asked first, and the walk goes on then. */
+bool cnk_search_window_named(node_search *s, search_target *t);
+/* Ranges are left of an answer in which the index has counted. Once they are read, the target moves on to the answer's end. NULL-safe. */
+bool cnk_search_is_counting(search_target *t);
+
+/* ---- search_fill.c --------------------------------------------------------------------------------------------------- */
+
+bool cnk_search_fill(node_search *s); /* true: it reads, and then goes on with the walk; false: no hit is bare */
+void cnk_search_bare_free(search_bare *bare);
 
 /* ---- search_sample.c ------------------------------------------------------------------------------------------------ */
 
@@ -237,6 +323,8 @@ bool cnk_search_sample(
 /* ---- search_bars.c ------------------------------------------------------------------------------------------------ */
 
 void cnk_bars_add(search_bars *bars, int64_t time_ms, int64_t now_ms);
+void cnk_bars_write(const search_bars *bars, cnk_writer *to); /* for another node, which adds them to its own */
+void cnk_bars_take(search_bars *bars, cnk_reader *from);      /* an error stays in the reader */
 void cnk_bars_put(cnk_writer *to, const search_bars *bars);
 
 /* ---- search_page.c ------------------------------------------------------------------------------------------------ */
@@ -244,6 +332,9 @@ void cnk_bars_put(cnk_writer *to, const search_bars *bars);
 /* `rank` is by page->order. 0 or ENOMEM. */
 int cnk_page_offer(search_page *page, const search_target *target, const cnk_record *record, cnk_text rank,
                    float score);
+int cnk_page_offer_hit(search_page *page, const search_hit *hit); /* with its value as it is; it is copied */
+void cnk_page_cut(search_page *page, size_t count);               /* hits behind so many may be missing */
+int cnk_page_take_bare(search_page *page, search_hit ***ret_hits, size_t *ret_count); /* off the page. ENOMEM */
 /* What the target's records below the offset must score to get onto a full page whose first key is the score. */
 cnk_bar cnk_page_bar(const search_page *page, const search_target *target, int64_t below);
 bool cnk_page_is_full(const search_page *page);

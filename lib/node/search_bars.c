@@ -11,6 +11,7 @@
 #define HOUR (INT64_C(3600) * SECOND)
 #define DAY (24 * HOUR)
 #define YEAR_2000 INT64_C(946684800000)
+#define YEAR_2100 INT64_C(4102444800000) /* the widest bars reach so far */
 
 static const int64_t steps[] = {1,           5,           10,        50,        100,      500,      SECOND, 5 * SECOND,
                                 10 * SECOND, 30 * SECOND, HOUR / 60, HOUR / 12, HOUR / 6, HOUR / 2, HOUR,   3 * HOUR,
@@ -26,11 +27,7 @@ static void widen(search_bars *b) {
     memcpy(b->hits, wider, sizeof wider);
 }
 
-void cnk_bars_add(search_bars *b, int64_t time_ms, int64_t now_ms) {
-    if (time_ms < YEAR_2000 || time_ms > now_ms + DAY) {
-        b->others++;
-        return;
-    }
+static void add(search_bars *b, int64_t time_ms, uint64_t hits) {
     for (;; widen(b)) {
         const int64_t at = time_ms / steps[b->step];
         const int64_t first = b->count == 0 || at < b->first ? at : b->first;
@@ -43,9 +40,38 @@ void cnk_bars_add(search_bars *b, int64_t time_ms, int64_t now_ms) {
         }
         b->first = first;
         b->count = end - first;
-        b->hits[at - first]++;
+        b->hits[at - first] += hits;
         return;
     }
+}
+
+void cnk_bars_add(search_bars *b, int64_t time_ms, int64_t now_ms) {
+    if (time_ms < YEAR_2000 || time_ms > now_ms + DAY || time_ms >= YEAR_2100)
+        b->others++;
+    else
+        add(b, time_ms, 1);
+}
+
+/* u64 others · u8 step · u64 first · u8 count · u64 hits of each. */
+void cnk_bars_write(const search_bars *b, cnk_writer *w) {
+    cnk_write_le64(w, b->others);
+    cnk_write_u8(w, (uint8_t)b->step);
+    cnk_write_le64(w, (uint64_t)b->first);
+    cnk_write_u8(w, (uint8_t)b->count);
+    for (int64_t i = 0; i < b->count; i++) cnk_write_le64(w, b->hits[i]);
+}
+
+void cnk_bars_take(search_bars *b, cnk_reader *r) {
+    b->others += cnk_read_le64(r);
+    const size_t step = cnk_read_u8(r);
+    const uint64_t first = cnk_read_le64(r), count = cnk_read_u8(r);
+    if (count == 0) return;
+    if (step >= sizeof steps / sizeof steps[0] || first < (uint64_t)(YEAR_2000 / steps[step]) || first > YEAR_2100 ||
+        first + count - 1 > (uint64_t)(YEAR_2100 / steps[step]))
+        cnk_reader_fail(r);
+    if (b->count == 0 && !r->error) b->step = step;
+    while (b->step < step && !r->error) widen(b);
+    for (uint64_t i = 0; i < count && !r->error; i++) add(b, (int64_t)(first + i) * steps[step], cnk_read_le64(r));
 }
 
 void cnk_bars_put(cnk_writer *w, const search_bars *b) {

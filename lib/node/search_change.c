@@ -27,9 +27,6 @@ typedef struct change {
     bool keeps;    /* the topic of a deleted index */
 } change;
 
-static cnk_text text_of(const char *text) { return (cnk_text){text, strlen(text)}; }
-static bool is(cnk_text text, const char *wanted) { return cnk_text_equal(text, text_of(wanted)); }
-
 static int refuse(const node_http_request *r, int status, const char *why) {
     cnk_search_error_put(r->body, status, why);
     return status;
@@ -44,7 +41,7 @@ static bool may(const node_http_request *r, const change *c, cnk_right right) {
 
 static const cnk_meta_topic *topic_of(const node_http_request *r, const change *c) {
     const cnk_view view = cnk_view_of(r->node->shards[0].broker, &c->call.caller.context);
-    return cnk_view_topic(&view, text_of(c->index), NULL);
+    return cnk_view_topic(&view, cnk_text_of(c->index), NULL);
 }
 
 /* ---- answers ------------------------------------------------------------------------------------------------------------ */
@@ -95,7 +92,7 @@ static bool is_plain_type(cnk_text name) {
     static const char *const types[] = {"text",  "keyword", "long",    "integer", "short", "byte",
                                         "float", "double",  "boolean", "date",    "object"};
     for (size_t i = 0; i < sizeof types / sizeof types[0]; i++)
-        if (is(name, types[i])) return true;
+        if (cnk_text_is(name, types[i])) return true;
     return false;
 }
 
@@ -121,8 +118,8 @@ static int copy_field(const cnk_json_value *field, int depth, cnk_writer *to, ch
         return cnk_error(err, CHRONIK_EINVAL, 0, "mappings are objects, up to %d deep", PROPERTIES_DEPTH_MAX);
     cnk_put(to, "{");
     for (const cnk_json_value *m = field->first; m && !rc; m = m->next) {
-        const bool is_type = is(m->name, "type") && m->type == CNK_JSON_STRING;
-        if (!is_type && !is(m->name, "properties") && !is(m->name, "fields"))
+        const bool is_type = cnk_text_is(m->name, "type") && m->type == CNK_JSON_STRING;
+        if (!is_type && !cnk_text_is(m->name, "properties") && !cnk_text_is(m->name, "fields"))
             return not_offered(err, "in mappings", m->name);
         if (is_type && !is_plain_type(m->text)) return not_offered(err, "the type", m->text);
         cnk_node_putf(to, "%s\"%s\":", m == field->first ? "" : ",", m->name.p);
@@ -148,7 +145,7 @@ static int read_settings(const cnk_json_value *settings, chronik_topic_options *
     for (const cnk_json_value *m = settings->first; m && !rc; m = m->next) {
         const char *name = m->name.p + (strncmp(m->name.p, "index.", 6) == 0 ? 6 : 0);
         long n = 0;
-        if (is(m->name, "index") && is(settings->name, "settings")) {
+        if (cnk_text_is(m->name, "index") && cnk_text_is(settings->name, "settings")) {
             rc = read_settings(m, o, err);
         } else if (strcmp(name, "number_of_shards") == 0) {
             rc = read_count(m, 1, INT32_MAX, err, &n);
@@ -171,9 +168,9 @@ static int read_index(cnk_text content, chronik_topic_options *o, cnk_writer *ma
     int rc = content.len > 0 ? cnk_json_tree(content.p, content.len, &arena, err, &body) : 0;
     if (!rc && body && body->type != CNK_JSON_OBJECT) rc = cnk_error(err, CHRONIK_EINVAL, 0, "the body is an object");
     for (const cnk_json_value *m = !rc && body ? body->first : NULL; m && !rc; m = m->next)
-        rc = is(m->name, "settings")                         ? read_settings(m, o, err)
-             : is(m->name, "mappings") && mappings->len == 0 ? copy_field(m, 0, mappings, err)
-                                                             : not_offered(err, "in an index", m->name);
+        rc = cnk_text_is(m->name, "settings")                         ? read_settings(m, o, err)
+             : cnk_text_is(m->name, "mappings") && mappings->len == 0 ? copy_field(m, 0, mappings, err)
+                                                                      : not_offered(err, "in an index", m->name);
     cnk_arena_free(&arena);
     if (mappings->len == 0) cnk_put(mappings, "{}");
     cnk_write_u8(mappings, 0);
@@ -183,7 +180,7 @@ static int read_index(cnk_text content, chronik_topic_options *o, cnk_writer *ma
 }
 
 static int index_put(node_http_request *r, change *c) {
-    const cnk_text cluster = text_of(CNK_CLUSTER_NAME);
+    const cnk_text cluster = cnk_text_of(CNK_CLUSTER_NAME);
     chronik_topic_options o = CHRONIK_TOPIC_OPTIONS_INIT;
     chronik_error err = CHRONIK_ERROR_INIT;
     cnk_writer mappings;
@@ -290,7 +287,7 @@ static int read_address(const node_http_request *r, const char *rest, change *c,
     for (char *word = strtok_r(text, "&", &save); word; word = strtok_r(NULL, "&", &save)) {
         word[strcspn(word, "=")] = '\0';
         if (strcmp(word, "refresh") != 0 && strcmp(word, "pretty") != 0)
-            return not_offered(err, "the parameter", text_of(word));
+            return not_offered(err, "the parameter", cnk_text_of(word));
     }
     return 0;
 }

@@ -34,8 +34,6 @@ static cnk_text next_line(search_many *m) {
     return (cnk_text){from, len};
 }
 
-static bool is(cnk_text text, const char *wanted) { return cnk_text_equal(text, (cnk_text){wanted, strlen(wanted)}); }
-
 /* A name, or a list of names, becomes "a,b,c". */
 static bool take_index(const cnk_json_value *v, char *to, size_t size) {
     const cnk_json_value *only = v->type == CNK_JSON_ARRAY ? v->first : v;
@@ -65,12 +63,12 @@ static int read_head(cnk_text line, char *index, size_t size, chronik_error *err
         rc = cnk_error(err, CHRONIK_EINVAL, 0, "each search is two lines: {\"index\":\"…\"}, and the search");
     for (const cnk_json_value *v = !rc && head ? head->first : NULL; v && !rc; v = v->next) {
         size_t i = 0;
-        if (is(v->name, "index")) {
+        if (cnk_text_is(v->name, "index")) {
             if (!take_index(v, index, size))
                 rc = cnk_error(err, CHRONIK_EINVAL, 0, "index is a topic, or a list of topics");
             continue;
         }
-        while (i < sizeof harmless / sizeof harmless[0] && !is(v->name, harmless[i])) i++;
+        while (i < sizeof harmless / sizeof harmless[0] && !cnk_text_is(v->name, harmless[i])) i++;
         if (i == sizeof harmless / sizeof harmless[0])
             rc = cnk_error(err, CHRONIK_EINVAL, 0, "_msearch: '%.60s' is not offered", v->name.p);
     }

@@ -38,7 +38,7 @@ static search_after place_of(const search_target *t, const cnk_record *r, const 
 }
 
 static int compare_hits(const search_page *page, const search_hit *a, const search_hit *b) {
-    const search_after x = place_of(a->target, &a->record, a->rank), y = place_of(b->target, &b->record, b->rank);
+    const search_after x = place_of(a->target, &a->record, a->rank.p), y = place_of(b->target, &b->record, b->rank.p);
     return compare(page, &x, &y);
 }
 
@@ -106,47 +106,75 @@ static int32_t cut_value(const search_page *page, const cnk_record *r, int32_t *
     return whole_character(r->value, from + page->value_bytes, r->value_len);
 }
 
-static search_hit *copy(const search_page *page, const search_target *target, const cnk_record *r, cnk_text rank) {
-    int32_t from, end = cut_value(page, r, &from);
-    const size_t key = r->key ? (size_t)r->key_len : 0, value = r->value ? (size_t)(end - from) : 0;
-    const size_t bytes = sizeof(search_hit) + key + value + r->headers_len + rank.len;
+static search_hit *copy(const search_hit *of) {
+    const cnk_record *r = &of->record;
+    const size_t key = r->key ? (size_t)r->key_len : 0, value = r->value ? (size_t)r->value_len : 0;
+    const size_t bytes = sizeof(search_hit) + key + value + r->headers_len + of->rank.len;
     search_hit *hit = cnk_malloc(bytes);
     if (!hit) return NULL;
-    *hit = (search_hit){.target = target, .bytes = bytes, .value_from = from, .value_size = r->value_len, .record = *r};
-    if (r->value) hit->record.value_len = end - from;
+    *hit = *of;
+    hit->bytes = bytes;
     uint8_t *to = hit->data;
-    if (key) memcpy(to, r->key, key);
-    if (r->key) hit->record.key = to;
-    if (value) memcpy(to + key, r->value + from, value);
-    if (r->value) hit->record.value = to + key;
+    if (r->key) hit->record.key = memcpy(to, r->key, key);
+    if (r->value) hit->record.value = memcpy(to + key, r->value, value);
     if (r->headers_len) memcpy(to + key + value, r->headers, r->headers_len);
     hit->record.headers = to + key + value;
-    if (rank.len) hit->rank = memcpy(to + key + value + r->headers_len, rank.p, rank.len);
+    if (of->rank.p) hit->rank.p = memcpy(to + key + value + r->headers_len, of->rank.p, of->rank.len);
     return hit;
 }
 
-int cnk_page_offer(search_page *page, const search_target *target, const cnk_record *record, cnk_text rank,
-                   float score) {
+static bool has_place(const search_page *page, const search_target *target, const cnk_record *record, cnk_text rank) {
     const search_after here = place_of(target, record, rank.p);
-    if (page->wanted == 0 || (page->after.set && compare(page, &here, &page->after) <= 0)) return 0;
-    if (page->count >= page->wanted) {
-        const search_after last = place_of(page->hits[0]->target, &page->hits[0]->record, page->hits[0]->rank);
-        if (compare(page, &here, &last) > 0) return 0;
-    }
+    if (page->wanted == 0 || (page->after.set && compare(page, &here, &page->after) <= 0)) return false;
+    if (page->count < page->wanted) return true;
+    const search_after last = place_of(page->hits[0]->target, &page->hits[0]->record, page->hits[0]->rank.p);
+    return compare(page, &here, &last) <= 0;
+}
+
+void cnk_page_cut(search_page *page, size_t count) {
+    while (page->count > count) drop_last(page);
+    if (page->wanted > count) page->wanted = count;
+    page->cut = true;
+}
+
+int cnk_page_offer_hit(search_page *page, const search_hit *offered) {
+    if (!has_place(page, offered->target, &offered->record, offered->rank)) return 0;
     void *items = page->hits;
     if (cnk_array_reserve(&items, &page->capacity, page->count + 1, sizeof(search_hit *))) return CHRONIK_ENOMEM;
     page->hits = items;
-    search_hit *hit = copy(page, target, record, rank);
+    search_hit *hit = copy(offered);
     if (!hit) return CHRONIK_ENOMEM;
-    hit->score = score;
     page->hits[page->count++] = hit;
     page->bytes += hit->bytes;
     rise(page);
     if (page->count > page->wanted) drop_last(page);
-    while (page->bytes > SEARCH_HITS_BYTES && page->count > 1) {
-        drop_last(page);
-        page->wanted = page->count; /* what comes after these may be missing from now on */
-        page->cut = true;
+    while (page->bytes > SEARCH_HITS_BYTES && page->count > 1) cnk_page_cut(page, page->count - 1);
+    return 0;
+}
+
+int cnk_page_offer(search_page *page, const search_target *target, const cnk_record *r, cnk_text rank, float score) {
+    if (!has_place(page, target, r, rank)) return 0;
+    search_hit hit = {.target = target, .value_size = r->value_len, .score = score, .rank = rank, .record = *r};
+    const int32_t end = cut_value(page, r, &hit.value_from);
+    if (r->value) hit.record.value += hit.value_from;
+    if (r->value) hit.record.value_len = end - hit.value_from;
+    return cnk_page_offer_hit(page, &hit);
+}
+
+int cnk_page_take_bare(search_page *page, search_hit ***ret_hits, size_t *ret_count) {
+    const size_t count = page->count;
+    search_hit **bare = *ret_hits = cnk_calloc(count + 1, sizeof(search_hit *));
+    if (!bare) return CHRONIK_ENOMEM;
+    *ret_count = page->count = 0;
+    for (size_t i = 0; i < count; i++) {
+        search_hit *hit = page->hits[i];
+        if (hit->bare) {
+            bare[(*ret_count)++] = hit;
+            page->bytes -= hit->bytes;
+        } else {
+            page->hits[page->count++] = hit;
+            rise(page);
+        }
     }
     return 0;
 }
@@ -302,7 +330,7 @@ static void put_sort(cnk_writer *w, const node_search *s, const search_hit *hit)
     put_score(w, s, hit);
     cnk_put(w, ",\"sort\":[");
     if (s->page.order)
-        cnk_order_put(s->page.order, hit->rank, w);
+        cnk_order_put(s->page.order, hit->rank.p, w);
     else
         cnk_node_putf(w, "%" PRId64 ",", hit->record.timestamp);
     cnk_node_putf(w, "\"%s/%" PRId32 "/%" PRId64 "\"]", hit->target->topic.p, hit->target->partition,
@@ -351,8 +379,9 @@ static void put_shards(cnk_writer *w, const node_search *s) {
         cnk_json_write(w, t->topic.p, t->topic.len);
         cnk_node_putf(w, ",\"shard\":%" PRId32 ",\"reason\":{\"type\":\"%s\",\"reason\":\"%s\"}}", t->partition,
                       t->error == CHRONIK_ENOTLEADER ? "led_by_another_node" : "partition_exception",
-                      t->error == CHRONIK_ENOTLEADER ? "another node leads the partition: ask that one"
-                                                     : chronik_strerror(t->error));
+                      t->error == CHRONIK_ENOTLEADER
+                          ? "this node has no replica, and the partition's leader does not answer"
+                          : chronik_strerror(t->error));
     }
     cnk_put(w, told ? "]}" : "}");
 }
@@ -369,8 +398,9 @@ static void put_range(cnk_writer *w, const search_target *t, int64_t from, int64
 static void put_own(cnk_writer *w, const node_search *s) {
     size_t held = 0, count = 0;
     for (size_t i = 0; i < s->target_count; i++) held += s->targets[i].held;
-    cnk_node_putf(w, "\"_chronik\":{\"bytes\":%" PRIu64, s->bytes);
+    cnk_node_putf(w, "\"_chronik\":{\"bytes\":%" PRIu64, s->bytes + s->afar.bytes);
     if (held) cnk_node_putf(w, ",\"partitions_behind_open_transactions\":%zu", held);
+    if (s->judged) cnk_node_putf(w, ",\"counted_by_index\":%" PRIu64, s->judged);
     if (s->unread) cnk_node_putf(w, ",\"batches_not_opened\":%" PRIu64, s->unread);
     if (s->page.cut) cnk_put(w, ",\"page_cut\":true");
     if (s->bars.wanted) cnk_bars_put(w, &s->bars);

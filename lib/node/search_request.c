@@ -19,10 +19,6 @@ static int wrong(chronik_error *err, const char *text) {
     return 400;
 }
 
-static cnk_text text_of(const char *text) { return (cnk_text){text, strlen(text)}; }
-
-static bool is(cnk_text text, const char *wanted) { return cnk_text_equal(text, text_of(wanted)); }
-
 static bool read_number(cnk_text text, int64_t high, int64_t *ret) {
     char copy[24] = "", *end;
     if (text.len == 0 || text.len > 19) return false;
@@ -66,9 +62,9 @@ static int set_timeout(node_search *s, cnk_text text, chronik_error *err) {
 }
 
 static int set_track(node_search *s, cnk_text text, chronik_error *err) {
-    if (is(text, "true"))
+    if (cnk_text_is(text, "true"))
         s->track = INT64_MAX;
-    else if (is(text, "false"))
+    else if (cnk_text_is(text, "false"))
         s->track = -1;
     else if (!read_number(text, INT64_MAX - 1, &s->track))
         return wrong(err, "track_total_hits is true, false or a number");
@@ -77,9 +73,11 @@ static int set_track(node_search *s, cnk_text text, chronik_error *err) {
 
 /* The next key. Without an order the best score comes first, and of fields the least value. */
 static int add_sort(node_search *s, cnk_text field, cnk_text order, chronik_error *err) {
-    if (order.p && !is(order, "asc") && !is(order, "desc")) return wrong(err, "the order is asc or desc");
-    if (is(field, "_doc")) return 200; /* topic, partition and offset follow anyway */
-    const int rc = cnk_order_add(&s->page.order, field, order.p ? is(order, "desc") : is(field, "_score"), err);
+    if (order.p && !cnk_text_is(order, "asc") && !cnk_text_is(order, "desc"))
+        return wrong(err, "the order is asc or desc");
+    if (cnk_text_is(field, "_doc")) return 200; /* topic, partition and offset follow anyway */
+    const int rc =
+        cnk_order_add(&s->page.order, field, order.p ? cnk_text_is(order, "desc") : cnk_text_is(field, "_score"), err);
     return rc == 0 ? 200 : rc == CHRONIK_ENOMEM ? 503 : 400;
 }
 
@@ -89,7 +87,7 @@ static int set_sort(node_search *s, char *list, chronik_error *err) {
     for (char *save = NULL, *key = strtok_r(list, ",", &save); key && status == 200; key = strtok_r(NULL, ",", &save)) {
         char *colon = strrchr(key, ':');
         if (colon) *colon = '\0';
-        status = add_sort(s, text_of(key), colon ? text_of(colon + 1) : (cnk_text){NULL, 0}, err);
+        status = add_sort(s, cnk_text_of(key), colon ? cnk_text_of(colon + 1) : (cnk_text){NULL, 0}, err);
     }
     return status;
 }
@@ -104,7 +102,7 @@ static const struct {
 
 static int add_source(unsigned *bits, cnk_text name, chronik_error *err) {
     for (size_t i = 0; i < sizeof sources / sizeof sources[0]; i++)
-        if (is(name, sources[i].name)) {
+        if (cnk_text_is(name, sources[i].name)) {
             *bits |= sources[i].bit;
             return 200;
         }
@@ -130,16 +128,16 @@ static int set_parameter(node_search *s, const char *name, char *value, int64_t 
     if (strcmp(name, "sort") == 0) return set_sort(s, value, err);
     if (strcmp(name, "_source") == 0) {
         int status = 200;
-        s->source = is(text, "true") ? SOURCE_ALL : 0;
-        if (is(text, "true") || is(text, "false")) return 200;
+        s->source = cnk_text_is(text, "true") ? SOURCE_ALL : 0;
+        if (cnk_text_is(text, "true") || cnk_text_is(text, "false")) return 200;
         for (char *save = NULL, *word = strtok_r(value, ",", &save); word && status == 200;
              word = strtok_r(NULL, ",", &save))
-            status = add_source(&s->source, text_of(word), err);
+            status = add_source(&s->source, cnk_text_of(word), err);
         return status;
     }
     if (s->kind == SEARCH_TOPICS && strcmp(name, "format") == 0) {
-        s->text = is(text, "text");
-        return s->text || is(text, "json") ? 200 : wrong(err, "format is text or json");
+        s->text = cnk_text_is(text, "text");
+        return s->text || cnk_text_is(text, "json") ? 200 : wrong(err, "format is text or json");
     }
     if (s->kind == SEARCH_TOPICS && strcmp(name, "v") == 0) {
         s->head_line = true;
@@ -147,13 +145,13 @@ static int set_parameter(node_search *s, const char *name, char *value, int64_t 
     }
     for (size_t i = 0; i < sizeof harmless / sizeof harmless[0]; i++)
         if (strcmp(name, harmless[i]) == 0) return 200;
-    return refuse(err, "the parameter", text_of(name));
+    return refuse(err, "the parameter", cnk_text_of(name));
 }
 
-static int read_address(node_search *s, const char *query, int64_t now_ms, chronik_error *err) {
+static int read_address(node_search *s, cnk_text query, int64_t now_ms, chronik_error *err) {
     char copy[2048], *save = NULL;
     int status = 200;
-    snprintf(copy, sizeof copy, "%s", query);
+    snprintf(copy, sizeof copy, "%.*s", (int)query.len, query.p ? query.p : "");
     for (char *word = strtok_r(copy, "&", &save); word && status == 200; word = strtok_r(NULL, "&", &save)) {
         char *value = strchr(word, '=');
         if (value) *value++ = '\0';
@@ -166,10 +164,10 @@ static int read_address(node_search *s, const char *query, int64_t now_ms, chron
 /* ---- the body ------------------------------------------------------------------------------------------------------- */
 
 static cnk_text scalar(const cnk_json_value *v) {
-    return v->type == CNK_JSON_TRUE    ? text_of("true")
-           : v->type == CNK_JSON_FALSE ? text_of("false")
+    return v->type == CNK_JSON_TRUE    ? cnk_text_of("true")
+           : v->type == CNK_JSON_FALSE ? cnk_text_of("false")
            : v->text.p                 ? v->text
-                                       : text_of("");
+                                       : cnk_text_of("");
 }
 
 /* "amount", {"amount":"desc"} or {"amount":{"order":"desc"}}. */
@@ -180,8 +178,8 @@ static int body_key(node_search *s, const cnk_json_value *v, chronik_error *err)
     const cnk_json_value *order = v->first;
     if (order->type == CNK_JSON_OBJECT) {
         for (const cnk_json_value *m = order->first; m; m = m->next)
-            if (!is(m->name, "order") && !is(m->name, "unmapped_type") && !is(m->name, "format") &&
-                !(is(m->name, "missing") && cnk_json_is(m, "_last")))
+            if (!cnk_text_is(m->name, "order") && !cnk_text_is(m->name, "unmapped_type") &&
+                !cnk_text_is(m->name, "format") && !(cnk_text_is(m->name, "missing") && cnk_json_is(m, "_last")))
                 return refuse(err, "sort:", m->name);
         order = cnk_json_member(order, "order");
     }
@@ -206,7 +204,7 @@ static void sort_settle(search_page *page) {
     page->order = NULL;
 }
 
-static bool keep_text(node_search *s, cnk_text text, cnk_text *ret) {
+bool cnk_search_keep_text(node_search *s, cnk_text text, cnk_text *ret) {
     char *p = cnk_arena_alloc(&s->arena, text.len + 1);
     if (!p) return false;
     if (text.len) memcpy(p, text.p, text.len);
@@ -228,10 +226,10 @@ static int body_after(node_search *s, const cnk_json_value *v, chronik_error *er
         !(s->page.order ? cnk_order_read(s->page.order, v->first, &rank)
                         : v->first->type == CNK_JSON_NUMBER && sscanf(v->first->text.p, "%19lld", &timestamp) == 1))
         return wrong(err, "search_after is the sort of the last hit");
-    if (!keep_text(s, rank, &rank)) return 503;
+    if (!cnk_search_keep_text(s, rank, &rank)) return 503;
     s->page.after =
         (search_after){.set = true, .timestamp = timestamp, .offset = offset, .partition = partition, .rank = rank.p};
-    return keep_text(s, text_of(topic), &s->page.after.topic) ? 200 : 503;
+    return cnk_search_keep_text(s, cnk_text_of(topic), &s->page.after.topic) ? 200 : 503;
 }
 
 static int body_source(node_search *s, const cnk_json_value *v, chronik_error *err) {
@@ -265,7 +263,7 @@ static int body_only(node_search *s, const cnk_json_value *list, chronik_error *
             partition > INT32_MAX || !number_of(v, "from", 0, &t->start) || !number_of(v, "to", INT64_MAX, &t->end))
             return wrong(err, "_chronik.only has a topic, a partition, from and to in each row");
         t->partition = (int32_t)partition;
-        if (!keep_text(s, topic->text, &t->topic)) return 503;
+        if (!cnk_search_keep_text(s, topic->text, &t->topic)) return 503;
     }
     return 200;
 }
@@ -273,15 +271,15 @@ static int body_only(node_search *s, const cnk_json_value *list, chronik_error *
 static int body_own(node_search *s, const cnk_json_value *v, chronik_error *err) {
     int status = 200;
     for (const cnk_json_value *m = v->first; m && status == 200; m = m->next)
-        if (is(m->name, "only") && !s->targets)
+        if (cnk_text_is(m->name, "only") && !s->targets)
             status = body_only(s, m, err);
-        else if (is(m->name, "ends"))
+        else if (cnk_text_is(m->name, "ends"))
             s->tells_ends = m->type == CNK_JSON_TRUE;
-        else if (is(m->name, "bars"))
+        else if (cnk_text_is(m->name, "bars"))
             s->bars.wanted = m->type == CNK_JSON_TRUE;
-        else if (is(m->name, "header_list"))
+        else if (cnk_text_is(m->name, "header_list"))
             s->header_list = m->type == CNK_JSON_TRUE;
-        else if (is(m->name, "value_bytes"))
+        else if (cnk_text_is(m->name, "value_bytes"))
             status = set_bytes(scalar(m), &s->page.value_bytes, err);
         else
             status = refuse(err, "_chronik:", m->name);
@@ -289,23 +287,24 @@ static int body_own(node_search *s, const cnk_json_value *v, chronik_error *err)
 }
 
 static int body_member(node_search *s, const cnk_json_value *m, int64_t now_ms, chronik_error *err) {
-    if (is(m->name, "query") && !s->query) {
+    if (cnk_text_is(m->name, "query") && !s->query) {
         const int rc = cnk_query_parse(m, now_ms, err, &s->query);
         return rc == 0 ? 200 : rc == CHRONIK_ENOMEM ? 503 : 400;
     }
-    if (is(m->name, "_chronik")) return body_own(s, m, err);
+    if (cnk_text_is(m->name, "_chronik")) return body_own(s, m, err);
     if (s->kind == SEARCH_COUNT) return refuse(err, "_count:", m->name);
-    if (is(m->name, "size") || is(m->name, "from")) return set_size(s, scalar(m), m->name.p[0] == 'f', err);
-    if (is(m->name, "timeout")) return set_timeout(s, scalar(m), err);
-    if (is(m->name, "track_total_hits")) return set_track(s, scalar(m), err);
-    if (is(m->name, "sort")) return body_sort(s, m, err);
-    if (is(m->name, "search_after")) return 200; /* read_body takes it once the order is known */
-    if (is(m->name, "track_scores")) {
+    if (cnk_text_is(m->name, "size") || cnk_text_is(m->name, "from"))
+        return set_size(s, scalar(m), m->name.p[0] == 'f', err);
+    if (cnk_text_is(m->name, "timeout")) return set_timeout(s, scalar(m), err);
+    if (cnk_text_is(m->name, "track_total_hits")) return set_track(s, scalar(m), err);
+    if (cnk_text_is(m->name, "sort")) return body_sort(s, m, err);
+    if (cnk_text_is(m->name, "search_after")) return 200; /* read_body takes it once the order is known */
+    if (cnk_text_is(m->name, "track_scores")) {
         s->tracks_scores = m->type == CNK_JSON_TRUE;
         return 200;
     }
-    if (is(m->name, "_source")) return body_source(s, m, err);
-    if ((is(m->name, "aggs") || is(m->name, "aggregations")) && !s->aggs) {
+    if (cnk_text_is(m->name, "_source")) return body_source(s, m, err);
+    if ((cnk_text_is(m->name, "aggs") || cnk_text_is(m->name, "aggregations")) && !s->aggs) {
         const int rc = cnk_aggs_parse(m, now_ms, err, &s->aggs);
         return rc == 0 ? 200 : rc == CHRONIK_ENOMEM ? 503 : 400;
     }
@@ -366,14 +365,14 @@ static bool add_topic(node_search *s, const cnk_meta_topic *topic, size_t *room)
     const size_t wanted = s->target_count + (size_t)topic->partition_count;
     const char *made_with = s->kind == SEARCH_FIELDS ? cnk_meta_topic_config(topic, CNK_TOPIC_MAPPINGS) : NULL;
     cnk_text name, mappings = {NULL, 0};
-    if (made_with && !keep_text(s, text_of(made_with), &mappings)) return false;
+    if (made_with && !cnk_search_keep_text(s, cnk_text_of(made_with), &mappings)) return false;
     if (wanted > *room) {
         void *more = cnk_realloc(s->targets, (wanted * 2) * sizeof *s->targets);
         if (!more) return false;
         s->targets = more;
         *room = wanted * 2;
     }
-    if (!keep_text(s, (cnk_text){topic->name, topic->name_len}, &name)) return false;
+    if (!cnk_search_keep_text(s, (cnk_text){topic->name, topic->name_len}, &name)) return false;
     for (int32_t p = 0; p < topic->partition_count; p++)
         s->targets[s->target_count++] = (search_target){
             .topic = name, .partition = p, .end = INT64_MAX, .topic_id = topic->id, .mappings = mappings.p};
@@ -390,13 +389,13 @@ static int find_topics(node_search *s, char *index, chronik_error *err) {
             return wrong(err, "up to 100 topics and patterns can be named; a pattern may have a *");
         patterns[count++] = name;
         if (strchr(name, '*')) continue;
-        if (!cnk_may_use(view.context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, text_of(name))) {
-            cnk_refused(view.context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, text_of(name));
+        if (!cnk_may_use(view.context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, cnk_text_of(name))) {
+            cnk_refused(view.context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, cnk_text_of(name));
             cnk_error(err, CHRONIK_ETOPICAUTH, 0, "%s needs the right READ on the topic '%.249s'", s->caller.principal,
                       name);
             return 403;
         }
-        if (cnk_view_topic(&view, text_of(name), NULL)) continue;
+        if (cnk_view_topic(&view, cnk_text_of(name), NULL)) continue;
         cnk_error(err, CHRONIK_ENOTFOUND, 0, "there is no topic '%.249s'", name);
         return 404;
     }
@@ -421,17 +420,40 @@ static void check_targets(node_search *s) {
     }
 }
 
-int cnk_search_read(node_search *s, const node_http_request *r, char *index, chronik_error *err) {
-    const chronik_loop *loop = s->node->shards[0].loop;
-    const int64_t now_ms = loop->ops->wall_ms(loop->self);
-    int status = read_address(s, r->query, now_ms, err);
-    if (status == 200 && r->content.len > 0) status = read_body(s, r->content, now_ms, err);
+int cnk_search_read_key(node_search *s, cnk_text key) {
+    cnk_query_free(s->query);
+    s->query = NULL;
+    s->by_key = true;
+    return cnk_search_keep_text(s, key, &s->request.key) && cnk_query_of_key(key, &s->query) == 0 ? 200 : 503;
+}
+
+int cnk_search_read_request(node_search *s, const search_request *request, chronik_error *err) {
+    const int64_t now_ms = request->now_ms;
+    int status = read_address(s, request->address, now_ms, err);
+    if (status == 200 && request->body.len > 0) status = read_body(s, request->body, now_ms, err);
     if (status == 200 && s->from + s->size > SEARCH_PAGE_MAX)
         status = wrong(err, "from and size are up to 10000 together; search_after goes further");
     if (status == 200 && !s->query && cnk_query_parse(NULL, now_ms, err, &s->query)) status = 503;
     if (status != 200) return status;
     sort_settle(&s->page);
     s->page.wanted = s->from + s->size;
+    if (s->kind == SEARCH_HITS && s->size == 0 && s->track == 0) s->track = SEARCH_TOTAL_DEFAULT;
+    if (s->kind == SEARCH_VALUE && (s->page.value_bytes == 0 || s->page.value_bytes > SEARCH_ANSWER_BYTES))
+        s->page.value_bytes = SEARCH_ANSWER_BYTES;
+    return request->key.p ? cnk_search_read_key(s, request->key) : 200;
+}
+
+int cnk_search_read(node_search *s, const node_http_request *r, char *index, chronik_error *err) {
+    const chronik_loop *loop = s->node->shards[0].loop;
+    const search_request request = {
+        .address = cnk_text_of(r->query), .body = r->content, .now_ms = loop->ops->wall_ms(loop->self)};
+    const int status = cnk_search_read_request(s, &request, err);
+    if (status != 200) return status;
+    s->request.now_ms = request.now_ms;
+    if (s->node->broker && cnk_broker_cluster(s->node->broker) &&
+        !(cnk_search_keep_text(s, request.address, &s->request.address) &&
+          cnk_search_keep_text(s, request.body, &s->request.body)))
+        return 503;
     if (!s->targets) return find_topics(s, index, err);
     check_targets(s);
     return 200;

@@ -9,7 +9,7 @@
  * the page, but because the broker's index of times says that all from there on back are: ListOffsets gives the first offset with a
  * timestamp as late as the last hit's.
  *
- * By score, a full page sets a bar, and what the index says cannot reach it is passed over. In other orders all that may match is read.
+ * By score, a full page sets a bar, and what the index says cannot reach it is passed over. In other orders all that may match is judged.
  *
  * Owner: shard 0's thread, but for `look`, which is a job's. */
 #include "node/search.h"
@@ -17,10 +17,8 @@
 enum {
     STEP_FIRST = 4096,  /* offsets */
     WINDOW_FIRST = 128, /* where the newest records may be enough */
-    NEAR_SHARE = 64,    /* of a step: ranges that lie closer are read together */
     FEW_BYTES = 48 << 10,
     WINDOW_MAX = 1 << 30,
-    IDLE_READS_MAX = 20, /* that bring nothing, of FETCH_WAIT_MS each */
     FETCH_WAIT_MS = 100
 };
 
@@ -77,14 +75,16 @@ static void answered(node_search *s, search_target *t, const cnk_list_offsets_pa
 
 static void all_answered(cnk_list_offsets *op) {
     node_search *s = op->arg;
-    for (size_t i = 0; i < s->target_count; i++) answered(s, &s->targets[i], &s->parts[i]);
+    for (size_t i = 0, part = 0; i < s->target_count; i++)
+        if (!s->targets[i].afar) answered(s, &s->targets[i], &s->parts[part++]);
     s->lists++;
     if (s->lists == ASK_TIMES && asked_of_all(s) <= 0) s->lists++;
     for (size_t i = 0; s->lists == ASKED && i < s->target_count; i++) {
         search_target *t = &s->targets[i];
+        if (t->afar) continue;
         t->start = t->floor;
         if (is_read(t)) continue;
-        if (s->terms) t->look = cnk_index_look_new(s->node, &t->topic_id, t->partition, t->low);
+        cnk_search_look_begin(s, t);
         push(s, t);
     }
     cnk_search_go_on(s);
@@ -104,15 +104,17 @@ static void ask(node_search *s, size_t count, void (*done)(cnk_list_offsets *op)
                                  .part_count = count,
                                  .done = done,
                                  .arg = s};
-    const int rc = cnk_broker_list_offsets(shard_of(s), &s->list);
+    const int rc = count > 0 ? cnk_broker_list_offsets(shard_of(s), &s->list) : CNK_DONE;
     if (rc == CNK_PENDING) return;
     for (size_t i = 0; rc < 0 && i < count; i++) s->parts[i].error = rc;
     done(&s->list);
 }
 
 static void ask_all(node_search *s) {
-    for (size_t i = 0; i < s->target_count; i++) part_for(&s->parts[i], &s->targets[i], asked_of_all(s));
-    ask(s, s->target_count, all_answered);
+    size_t count = 0;
+    for (size_t i = 0; i < s->target_count; i++)
+        if (!s->targets[i].afar) part_for(&s->parts[count++], &s->targets[i], asked_of_all(s));
+    ask(s, count, all_answered);
 }
 
 /* ---- reading ---------------------------------------------------------------------------------------------------------- */
@@ -122,8 +124,7 @@ void cnk_search_fetch_end(node_search *s) {
     s->fetched_open = false;
 }
 
-/* Offsets in the next window; the one after it may be larger. */
-static int64_t window_take(search_target *t) {
+int64_t cnk_search_window_take(search_target *t) {
     const uint64_t offsets = t->window < t->step ? t->window : t->step;
     if (t->window < WINDOW_MAX) t->window *= 8;
     return (int64_t)offsets;
@@ -131,7 +132,7 @@ static int64_t window_take(search_target *t) {
 
 /* The next window, further back, once one has been read. */
 static void window_next(search_target *t) {
-    const int64_t step = window_take(t);
+    const int64_t step = cnk_search_window_take(t);
     t->high = t->low;
     t->low = t->high - t->floor > step ? t->high - step : t->floor;
     t->at = t->low;
@@ -151,7 +152,7 @@ static void looked(chronik_job *job) {
         const uint64_t bytes = s->part.bytes + 1, offsets = (uint64_t)(s->next - from);
         t->step = offsets * SEARCH_FETCH_BYTES / bytes + 1;
         if (t->step > WINDOW_MAX) t->step = WINDOW_MAX;
-    } else if (++t->idle > IDLE_READS_MAX) {
+    } else if (++t->idle > SEARCH_IDLE_READS_MAX) {
         t->error = CHRONIK_ECORRUPTMESSAGE;
     }
     cnk_search_go_on(s);
@@ -178,16 +179,24 @@ static bool open_batch(node_search *s) {
     return true;
 }
 
-static int found(node_search *s, const cnk_record *record) {
+int cnk_search_take_match(node_search *s, const cnk_record *record, const cnk_values *known) {
+    const cnk_search_place place = {s->now->topic, s->now->partition};
     cnk_text rank = {NULL, 0};
     float score = 0;
-    s->found++;
     if (s->bars.wanted) cnk_bars_add(&s->bars, record->timestamp, s->begun_ms);
-    int rc = s->aggs ? cnk_aggs_add(s->aggs, &s->scan.place, record) : 0;
+    int rc = s->aggs ? cnk_aggs_add(s->aggs, &place, record, known) : 0;
     if (rc || s->page.wanted == 0) return rc;
     if (s->scorer) rc = cnk_scorer_score(s->scorer, &s->matcher, record, &score);
-    if (!rc && s->page.order) rc = cnk_order_rank(s->page.order, &s->matcher, &s->scan.place, record, score, &rank);
-    return rc ? rc : cnk_page_offer(&s->page, s->now, record, rank, score);
+    if (!rc && s->page.order) rc = cnk_order_rank(s->page.order, &s->matcher, &place, record, known, score, &rank);
+    if (rc) return rc;
+    if (!known) return cnk_page_offer(&s->page, s->now, record, rank, score);
+    return cnk_page_offer_hit(&s->page, &(search_hit){.target = s->now, .bare = true, .rank = rank, .record = *record});
+}
+
+static int found(node_search *s, const cnk_record *record) {
+    if (s->now->look && cnk_index_look_has_counted(s->now->look, record->offset)) return 0;
+    s->found++;
+    return cnk_search_take_match(s, record, NULL);
 }
 
 void cnk_search_hand_over(node_search *s, int64_t offset, int64_t (*step)(chronik_job *job),
@@ -263,101 +272,23 @@ void cnk_search_fetch(node_search *s, const search_target *t, int64_t offset, ui
     done(&s->fetch);
 }
 
+/* Of a few offsets, not much more than these is read. */
+uint32_t cnk_search_bytes_for(const search_target *t, int64_t offsets) {
+    if ((uint64_t)offsets >= t->step) return SEARCH_FETCH_BYTES;
+    const uint64_t bytes = (uint64_t)offsets * SEARCH_FETCH_BYTES / t->step * 9 / 8 + FEW_BYTES;
+    return bytes < SEARCH_FETCH_BYTES ? (uint32_t)bytes : SEARCH_FETCH_BYTES;
+}
+
 static void fetch(node_search *s) {
     const search_target *t = s->now;
-    const uint64_t offsets = (uint64_t)(t->high - t->at); /* of a few, not much more than these is read */
-    const uint64_t bytes = offsets < t->step ? offsets * SEARCH_FETCH_BYTES / t->step * 9 / 8 + FEW_BYTES : UINT64_MAX;
-    cnk_search_fetch(s, t, t->at, bytes < SEARCH_FETCH_BYTES ? (uint32_t)bytes : SEARCH_FETCH_BYTES, fetch_done);
-}
-
-/* ---- the index ---------------------------------------------------------------------------------------------------------- */
-
-/* The page is full, and as many have been counted as somebody wants to know of. */
-static bool has_enough(const node_search *s) {
-    return !s->aggs && cnk_page_is_full(&s->page) && (s->track < 0 || s->found >= (uint64_t)s->track);
-}
-
-static bool is_by_score(const node_search *s) { return s->scorer && s->page.kind.by_score && s->page.kind.descending; }
-
-static cnk_bar bar_of(const node_search *s, int64_t below) {
-    return is_by_score(s) && has_enough(s) ? cnk_page_bar(&s->page, s->now, below) : (cnk_bar){0, false};
-}
-
-static int64_t ask_index(chronik_job *job) {
-    node_search *s = CNK_CONTAINER(job, node_search, job);
-    index_look *look = s->now->look;
-    const cnk_split_question question = {
-        s->terms, {s->now->floor, look->below}, is_by_score(s) ? s->scorer : NULL, bar_of(s, look->below)};
-    cnk_index_look_on(look, question, s->far);
-    return CHRONIK_JOB_DONE;
-}
-
-static void index_asked(chronik_job *job) {
-    node_search *s = CNK_CONTAINER(job, node_search, job);
-    search_target *t = s->now;
-    if (t->look->count == 0) t->low = t->at = t->high = t->look->below; /* a search that ends here has come so far */
-    s->reads += t->look->count == 0;
-    cnk_search_go_on(s);
-}
-
-static void store_asked(void *arg) { cnk_search_go_on(arg); }
-
-/* For the target at hand, and for those that come soon. False: no memory; the split is scanned. */
-static bool ask_store(node_search *s) {
-    if (!s->far) s->far = cnk_index_far_new(s->node->index, s->terms, &s->stopped);
-    if (!s->far) return false;
-    cnk_index_far_begin(s->far);
-    bool room = cnk_index_far_add(s->far, s->now->look, s->now->floor);
-    for (size_t i = 0; room && i < s->open_count; i++)
-        if (s->open[i]->look) room = cnk_index_far_add(s->far, s->open[i]->look, s->open[i]->floor);
-    return cnk_index_far_fetch(s->far, store_asked, s);
-}
-
-static bool may_place(const node_search *s, const cnk_split_range *range) {
-    return cnk_bar_passes(bar_of(s, range->to), range->best);
-}
-
-/* The window of the next range, and of those close behind it. */
-static void window_of_ranges(const node_search *s, search_target *t) {
-    index_look *look = t->look;
-    cnk_split_range *range = &look->ranges[look->next];
-    const int64_t step = window_take(t), near = (int64_t)t->step / NEAR_SHARE;
-    t->high = range->to;
-    if (range->to - range->from > step) {
-        t->low = range->to -= step;
-        return;
-    }
-    t->low = range->from;
-    for (size_t i = ++look->next; i < look->count; i++) {
-        range = &look->ranges[i];
-        if (t->low - range->to > near || t->high - range->from > step) return;
-        if (!may_place(s, range)) continue;
-        t->low = range->from;
-        look->next = i + 1;
-    }
-}
-
-/* The next window, further back, passing over what the index rules out. False: it has to be asked first. */
-static bool window_named(node_search *s, search_target *t) {
-    index_look *look = t->look;
-    s->skipped |= is_by_score(s) && has_enough(s);
-    while (look->next < look->count && !may_place(s, &look->ranges[look->next])) look->next++;
-    if (look->next == look->count && look->below > t->floor) {
-        s->asked_index = true;
-        if (cnk_index_look_waits(look, s->far) && ask_store(s)) return false;
-        s->job = (chronik_job){.loop = loop_of(s), .step = ask_index, .done = index_asked};
-        s->node->io->jobs_ops->submit(s->node->io->jobs, CHRONIK_LANE_READ, &s->job);
-        return false;
-    }
-    t->low = t->high = t->at = t->floor;
-    if (look->next == look->count || look->ranges[look->next].to <= t->floor) return true; /* nothing is left */
-    window_of_ranges(s, t);
-    if (t->low < t->floor) t->low = t->floor;
-    t->at = t->low;
-    return true;
+    cnk_search_fetch(s, t, t->at, cnk_search_bytes_for(t, t->high - t->at), fetch_done);
 }
 
 /* ---- which comes next ------------------------------------------------------------------------------------------------- */
+
+bool cnk_search_has_enough(const node_search *s) {
+    return !s->aggs && cnk_page_is_full(&s->page) && (s->track < 0 || s->found >= (uint64_t)s->track);
+}
 
 static bool is_read(const search_target *t) { return t->error || (t->at >= t->high && t->low <= t->floor); }
 
@@ -383,41 +314,53 @@ static search_target *pop(node_search *s) {
 /* The one at hand until its window has been read; then the newest. NULL: all have been read. */
 static search_target *choose(node_search *s) {
     if (s->now && !is_read(s->now)) {
-        if (s->now->at < s->now->high || s->asked_index) return s->now;
+        if (s->now->at < s->now->high || s->asked_index || cnk_search_is_counting(s->now)) return s->now;
         push(s, s->now);
     }
     while (s->open_count > 0 && s->open[0]->error) (void)pop(s);
     return s->open_count > 0 ? pop(s) : NULL;
 }
 
+static bool is_given_up(node_search *s) {
+    if ((!s->waiter && s->number == 0) || s->node->shards[0].draining) atomic_store(&s->stopped, true);
+    return atomic_load(&s->stopped) || s->error;
+}
+
 /* Nobody waits any more, or a limit has been reached; but each search reads something, so that one which goes on with what another has left
  * gets to an end. */
 static bool is_over(node_search *s) {
-    if (!s->waiter || s->node->shards[0].draining) {
-        atomic_store(&s->stopped, true);
-        return true;
-    }
-    if (s->error) return true;
-    s->timed_out = s->reads > 0 && (now_ns(s) >= s->deadline_ns || s->bytes >= SEARCH_READ_BYTES_MAX);
+    if (is_given_up(s)) return true;
+    s->timed_out = !cnk_search_is_counting(s->now) && s->reads > 0 &&
+                   (now_ns(s) >= s->deadline_ns || s->bytes >= SEARCH_READ_BYTES_MAX);
     return s->timed_out;
+}
+
+static void finish(node_search *s) {
+    s->timed_out |= s->afar.timed_out;
+    if (is_given_up(s) || !cnk_search_fill(s)) s->walked(s);
 }
 
 static void step(node_search *s) {
     const bool asks = s->lists < ASKED && !(s->lists == ASK_ENDS && s->kind == SEARCH_TOPICS);
+    if (s->bare.begun) {
+        finish(s);
+        return;
+    }
     if (asks && !is_over(s)) {
         ask_all(s);
         return;
     }
-    const bool done = asks || s->kind == SEARCH_TOPICS || is_over(s) || (s->page.wanted == 0 && has_enough(s));
+    const bool done =
+        asks || s->kind == SEARCH_TOPICS || is_over(s) || (s->page.wanted == 0 && cnk_search_has_enough(s));
     if (!done && s->scorer && !s->sample.settled && cnk_search_sample(s)) return;
     s->now = done ? NULL : choose(s);
     s->asked_index = false;
     if (!s->now) {
-        s->walked(s);
+        finish(s);
         return;
     }
     if (s->now->at >= s->now->high) {
-        const int64_t oldest_ms = s->page.kind.by_time && s->page.kind.descending && has_enough(s)
+        const int64_t oldest_ms = s->page.kind.by_time && s->page.kind.descending && cnk_search_has_enough(s)
                                       ? s->page.hits[0]->record.timestamp
                                       : INT64_MIN;
         if (oldest_ms >= 0 && oldest_ms > s->now->settled_ms) {
@@ -428,7 +371,7 @@ static void step(node_search *s) {
         }
         if (!s->now->look) {
             window_next(s->now);
-        } else if (!window_named(s, s->now)) {
+        } else if (!cnk_search_window_named(s, s->now)) {
             return;
         } else if (is_read(s->now)) {
             s->again = true;
@@ -454,10 +397,9 @@ void cnk_search_walk(node_search *s) {
     s->parts = cnk_calloc(s->target_count + 1, sizeof *s->parts);
     s->open = cnk_calloc(s->target_count + 1, sizeof(search_target *));
     s->page.query = s->query;
-    if (s->page.wanted > 0 && (s->page.kind.scores || s->tracks_scores))
+    if (!s->error && s->page.wanted > 0 && (s->page.kind.scores || s->tracks_scores))
         s->error = cnk_scorer_new(s->query, &s->scorer);
-    if (s->node->index && s->node->index->parts.count > 0 && s->kind != SEARCH_TOPICS)
-        (void)cnk_terms_of(s->query, is_by_score(s), &s->terms); /* without memory for them all is scanned */
+    cnk_search_terms_make(s);
     if (!s->parts || !s->open) s->error = CHRONIK_ENOMEM;
     if (s->error || s->target_count == 0)
         s->walked(s);

@@ -28,6 +28,8 @@ enum {
     RANGES_MAX = 100
 };
 
+#define TIME_MS_MAX INT64_C(10000000000000000) /* as of times in text */
+
 typedef enum agg_type {
     AGG_TERMS,
     AGG_DATES,
@@ -77,6 +79,7 @@ typedef struct agg_result { /* what has come together for one of them, within on
     uint64_t count;
     double sum, min, max;
     cnk_map buckets;
+    agg_bucket *last; /* that was looked for */
 } agg_result;
 
 struct agg_bucket {
@@ -98,6 +101,7 @@ struct cnk_aggs {
     uint32_t count;
     search_field fields[FIELDS_MAX];
     uint32_t field_count;
+    uint64_t times; /* a bit for each field that is the timestamp of a date_histogram: it needs no text */
     agg_result *results;
     cnk_matcher matcher, filters;
     /* of the record at hand */
@@ -105,6 +109,7 @@ struct cnk_aggs {
     agg_value *values;
     size_t value_count, value_capacity, before_json;
     cnk_writer texts;
+    const cnk_values *known;
     uint64_t record;
     uint32_t buckets;
 };
@@ -115,10 +120,6 @@ typedef struct agg_parser {
     cnk_aggs *a;
     search_builder b;
 } agg_parser;
-
-static bool is(cnk_text text, const char *wanted) {
-    return text.len == strlen(wanted) && memcmp(text.p, wanted, text.len) == 0;
-}
 
 /* what.p NULL: the sentence alone. */
 static bool refuse(agg_parser *p, const char *why, cnk_text what) {
@@ -157,7 +158,7 @@ static bool read_interval(agg_parser *p, agg *to, cnk_text text, bool calendar) 
         n = n * 10 + (text.p[digits++] - '0');
     const cnk_text unit = {text.p + digits, text.len - digits};
     for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
-        if (!is(unit, units[i].unit) && !(digits == 0 && is(unit, units[i].name))) continue;
+        if (!cnk_text_is(unit, units[i].unit) && !(digits == 0 && cnk_text_is(unit, units[i].name))) continue;
         if (digits == 0) n = 1;
         if (calendar && n == 1 && units[i].letter != ' ') {
             to->unit = units[i].letter;
@@ -175,11 +176,11 @@ static bool read_interval(agg_parser *p, agg *to, cnk_text text, bool calendar) 
 static bool read_order(agg_parser *p, agg *to, const cnk_json_value *v) {
     if (v->type == CNK_JSON_ARRAY && v->count == 1) v = v->first;
     const cnk_json_value *m = v->type == CNK_JSON_OBJECT && v->count == 1 ? v->first : NULL;
-    const bool key = m && (is(m->name, "_key") || is(m->name, "_term"));
-    if (!m || m->type != CNK_JSON_STRING || (!key && !is(m->name, "_count")))
+    const bool key = m && (cnk_text_is(m->name, "_key") || cnk_text_is(m->name, "_term"));
+    if (!m || m->type != CNK_JSON_STRING || (!key && !cnk_text_is(m->name, "_count")))
         return refuse(p, "buckets are ordered by _count or _key alone", nothing);
     to->by_key = key;
-    to->ascending = is(m->text, "asc");
+    to->ascending = cnk_text_is(m->text, "asc");
     return true;
 }
 
@@ -210,22 +211,24 @@ static bool read_count(agg_parser *p, const cnk_json_value *m, uint64_t least, u
 static bool read_option(agg_parser *p, agg *to, const cnk_json_value *m) {
     const bool dates = to->type == AGG_DATES, steps = dates || to->type == AGG_HISTOGRAM, terms = to->type == AGG_TERMS;
     bool ok = true;
-    if (is(m->name, "field") && m->type == CNK_JSON_STRING) return read_field(p, to, m->text);
-    if (dates && (is(m->name, "fixed_interval") || is(m->name, "interval")) && m->type == CNK_JSON_STRING)
+    if (cnk_text_is(m->name, "field") && m->type == CNK_JSON_STRING) return read_field(p, to, m->text);
+    if (dates && (cnk_text_is(m->name, "fixed_interval") || cnk_text_is(m->name, "interval")) &&
+        m->type == CNK_JSON_STRING)
         return read_interval(p, to, m->text, false);
-    if (dates && is(m->name, "calendar_interval")) return read_interval(p, to, m->text, true);
-    if (dates && is(m->name, "time_zone"))
-        return cnk_zone_read(m->text, &to->zone_ms) || is(m->text, "UTC") ||
+    if (dates && cnk_text_is(m->name, "calendar_interval")) return read_interval(p, to, m->text, true);
+    if (dates && cnk_text_is(m->name, "time_zone"))
+        return cnk_zone_read(m->text, &to->zone_ms) || cnk_text_is(m->text, "UTC") ||
                refuse(p, "time_zone is like +01:00 or UTC, not", m->text);
-    if (dates && (is(m->name, "format") || is(m->name, "extended_bounds"))) return true; /* of how it is shown */
-    if (to->type == AGG_HISTOGRAM && is(m->name, "interval")) {
+    if (dates && (cnk_text_is(m->name, "format") || cnk_text_is(m->name, "extended_bounds")))
+        return true; /* of how it is shown */
+    if (to->type == AGG_HISTOGRAM && cnk_text_is(m->name, "interval")) {
         to->interval = number_of(m->text, &ok);
         return (ok && to->interval > 0) || refuse(p, "interval is a number above 0, not", m->text);
     }
-    if (to->type == AGG_RANGE && is(m->name, "ranges")) return read_ranges(p, to, m);
-    if ((steps || terms) && is(m->name, "min_doc_count")) return read_count(p, m, 0, &to->least);
-    if (terms && is(m->name, "size")) return read_count(p, m, 1, &to->size);
-    if (terms && is(m->name, "order")) return read_order(p, to, m);
+    if (to->type == AGG_RANGE && cnk_text_is(m->name, "ranges")) return read_ranges(p, to, m);
+    if ((steps || terms) && cnk_text_is(m->name, "min_doc_count")) return read_count(p, m, 0, &to->least);
+    if (terms && cnk_text_is(m->name, "size")) return read_count(p, m, 1, &to->size);
+    if (terms && cnk_text_is(m->name, "order")) return read_order(p, to, m);
     return refuse(p, "not offered in an aggregation:", m->name);
 }
 
@@ -235,12 +238,12 @@ static bool read_one(agg_parser *p, const cnk_json_value *v, unsigned depth, agg
     const cnk_json_value *how = NULL, *more = NULL;
     to->name = cnk_search_keep(&p->b, v->name, false);
     for (const cnk_json_value *m = v->type == CNK_JSON_OBJECT ? v->first : NULL; m; m = m->next) {
-        if (is(m->name, "aggs") || is(m->name, "aggregations")) {
+        if (cnk_text_is(m->name, "aggs") || cnk_text_is(m->name, "aggregations")) {
             more = m;
             continue;
         }
         size_t type = 0;
-        while (type <= AGG_CARDINALITY && !is(m->name, type_names[type])) type++;
+        while (type <= AGG_CARDINALITY && !cnk_text_is(m->name, type_names[type])) type++;
         if (type > AGG_CARDINALITY || how) return refuse(p, "not offered as an aggregation:", m->name);
         to->type = (agg_type)type;
         how = m;
@@ -260,6 +263,8 @@ static bool read_one(agg_parser *p, const cnk_json_value *v, unsigned depth, agg
     if ((to->type == AGG_DATES && !to->step_ms && !to->unit) || (to->type == AGG_HISTOGRAM && to->interval == 0) ||
         (to->type == AGG_RANGE && to->range_count == 0))
         return refuse(p, "an interval, or ranges, are missing in the aggregation", v->name);
+    if (to->type == AGG_DATES && p->a->fields[to->field].part == PART_TIMESTAMP)
+        p->a->times |= UINT64_C(1) << to->field;
     if (more && to->type >= AGG_STATS) return refuse(p, "what has no buckets can have no aggregations in it:", v->name);
     return !more || read_all(p, more, depth + 1, &to->first, &to->children);
 }
@@ -296,6 +301,21 @@ int cnk_aggs_parse(const cnk_json_value *aggs, int64_t now_ms, chronik_error *er
     return p.b.error ? p.b.error : CHRONIK_ENOMEM;
 }
 
+static bool filters_fields(const agg *first, search_field_visit *visit, void *arg) {
+    for (const agg *x = first; x; x = x->next) {
+        for (uint32_t i = 0; x->filter && i < x->filter->leaf_count; i++)
+            if (!visit(arg, &x->filter->leaves[i]->field, x->filter->leaves[i])) return false;
+        if (!filters_fields(x->first, visit, arg)) return false;
+    }
+    return true;
+}
+
+bool cnk_aggs_fields(const cnk_aggs *a, search_field_visit *visit, void *arg) {
+    for (uint32_t i = 0; i < a->field_count; i++)
+        if (!visit(arg, &a->fields[i], NULL)) return false;
+    return filters_fields(a->first, visit, arg);
+}
+
 /* ---- the values of a record --------------------------------------------------------------------------------------------- */
 
 static void add_value(cnk_aggs *a, uint32_t field, cnk_text text) {
@@ -323,14 +343,9 @@ static void on_json(search_walk *w, bool begins) {
         a->value_count = a->before_json;
 }
 
-static void add_number(cnk_aggs *a, uint32_t field, int64_t number) {
-    char text[24];
-    const int len = snprintf(text, sizeof text, "%lld", (long long)number);
-    add_value(a, field, (cnk_text){text, (size_t)len});
-}
-
 static void gather(cnk_aggs *a, const cnk_search_place *place, const cnk_record *r) {
     unsigned parts = 0;
+    char room[CNK_DIGITS_MAX];
     a->walk = (search_walk){.value = on_value, .json = on_json, .m = &a->matcher};
     a->value_count = 0;
     a->texts.len = 0;
@@ -338,13 +353,14 @@ static void gather(cnk_aggs *a, const cnk_search_place *place, const cnk_record 
         const search_part part = a->fields[i].part;
         parts |= 1u << part;
         if (part == PART_TOPIC) add_value(a, i, place->topic);
-        if (part == PART_PARTITION) add_number(a, i, place->partition);
-        if (part == PART_OFFSET) add_number(a, i, r->offset);
-        if (part == PART_TIMESTAMP) add_number(a, i, r->timestamp);
+        if (part == PART_PARTITION) add_value(a, i, cnk_digits(place->partition, room));
+        if (part == PART_OFFSET) add_value(a, i, cnk_digits(r->offset, room));
+        if (part == PART_TIMESTAMP && !(a->times >> i & 1)) add_value(a, i, cnk_digits(r->timestamp, room));
     }
     if (parts & 1u << PART_KEY) cnk_search_walk_key(&a->walk, r);
     if (parts & 1u << PART_HEADER) cnk_search_walk_headers(&a->walk, r);
     if (parts & 1u << PART_VALUE) cnk_search_walk_value(&a->walk, r);
+    cnk_search_walk_known(&a->walk, a->known);
     if (a->texts.error) a->walk.error = a->texts.error;
 }
 
@@ -355,7 +371,9 @@ static int count_in(cnk_aggs *a, const agg *first, agg_result *results, const cn
 
 /* The bucket of this key, which is made where there is none. */
 static int bucket_of(cnk_aggs *a, agg_result *to, uint32_t children, cnk_text key, int64_t number, agg_bucket **ret) {
-    *ret = cnk_map_get_bytes(&to->buckets, key.p, key.len);
+    if (!to->last || !cnk_text_equal((cnk_text){to->last->text, to->last->text_len}, key))
+        to->last = cnk_map_get_bytes(&to->buckets, key.p, key.len);
+    *ret = to->last;
     if (*ret) return 0;
     if (a->buckets == BUCKETS_MAX) return CHRONIK_ETOOLARGE;
     agg_bucket *b = cnk_calloc(1, sizeof *b + children * sizeof b->results[0] + key.len + 1);
@@ -383,6 +401,11 @@ static int count_bucket(cnk_aggs *a, const agg *x, agg_result *to, cnk_text key,
     return count_in(a, x->first, b->results, place, r);
 }
 
+static int count_step(cnk_aggs *a, const agg *x, agg_result *to, int64_t number, const cnk_search_place *place,
+                      const cnk_record *r) {
+    return count_bucket(a, x, to, (cnk_text){(const char *)&number, sizeof number}, number, place, r);
+}
+
 static int64_t step_of(double value, double interval) {
     const double at = value / interval;
     if (at >= 9e18 || at <= -9e18) return 0;
@@ -399,7 +422,6 @@ static int64_t date_bucket(const agg *x, int64_t ms) {
 
 static int count_value(cnk_aggs *a, const agg *x, agg_result *to, cnk_text text, const cnk_search_place *place,
                        const cnk_record *r) {
-    char key[24];
     int64_t number = 0;
     bool ok = true;
     double value = 0;
@@ -416,15 +438,11 @@ static int count_value(cnk_aggs *a, const agg *x, agg_result *to, cnk_text text,
         if (!ok && x->type != AGG_VALUE_COUNT) return 0;
         if (x->type == AGG_HISTOGRAM) number = step_of(value, x->interval);
     }
-    if (x->type == AGG_DATES || x->type == AGG_HISTOGRAM) {
-        const int len = snprintf(key, sizeof key, "%lld", (long long)number);
-        return count_bucket(a, x, to, (cnk_text){key, (size_t)len}, number, place, r);
-    }
+    if (x->type == AGG_DATES || x->type == AGG_HISTOGRAM) return count_step(a, x, to, number, place, r);
     for (size_t i = 0; i < x->range_count && rc == 0; i++) {
         const agg_range *range = &x->ranges[i];
         if ((range->has_from && value < range->from) || (range->has_to && value >= range->to)) continue;
-        const int len = snprintf(key, sizeof key, "%zu", i);
-        rc = count_bucket(a, x, to, (cnk_text){key, (size_t)len}, (int64_t)i, place, r);
+        rc = count_step(a, x, to, (int64_t)i, place, r);
     }
     if (x->type == AGG_RANGE) return rc;
     if (to->count == 0 || value < to->min) to->min = value;
@@ -439,8 +457,10 @@ static int count_in(cnk_aggs *a, const agg *first, agg_result *results, const cn
     int rc = 0;
     for (const agg *x = first; x && rc == 0; x = x->next, results++) {
         if (x->type == AGG_FILTER) {
-            const int met = cnk_query_match(x->filter, &a->filters, place, r);
+            const int met = cnk_search_match(x->filter, &a->filters, place, r, a->known);
             rc = met == 1 ? count_bucket(a, x, results, (cnk_text){"", 0}, 0, place, r) : met;
+        } else if (a->times >> x->field & 1 && r->timestamp >= 0 && r->timestamp < TIME_MS_MAX) {
+            rc = count_step(a, x, results, date_bucket(x, r->timestamp), place, r);
         }
         for (size_t i = 0; x->type != AGG_FILTER && i < a->value_count && rc == 0; i++) {
             const agg_value *v = &a->values[i];
@@ -451,11 +471,74 @@ static int count_in(cnk_aggs *a, const agg *first, agg_result *results, const cn
     return rc;
 }
 
-int cnk_aggs_add(cnk_aggs *a, const cnk_search_place *place, const cnk_record *record) {
+int cnk_aggs_add(cnk_aggs *a, const cnk_search_place *place, const cnk_record *record, const cnk_values *known) {
     a->record++;
+    a->known = known;
     gather(a, place, record);
     return a->walk.error ? a->walk.error : count_in(a, a->first, a->results, place, record);
 }
+
+/* ---- between nodes ----------------------------------------------------------------------------------------------------- */
+
+/* Of each aggregation: u64 count · f64 sum, min, max · u32 buckets, each: text key · u64 count · the aggregations in it. The key of a step or a range is
+ * empty, and followed by its i64 number. */
+static bool is_numbered(const agg *x) {
+    return x->type == AGG_DATES || x->type == AGG_HISTOGRAM || x->type == AGG_RANGE;
+}
+
+static void write_results(const agg *first, const agg_result *results, cnk_writer *w) {
+    for (const agg *x = first; x; x = x->next, results++) {
+        const double numbers[] = {results->sum, results->min, results->max};
+        uint64_t bits[3];
+        size_t it = 0;
+        memcpy(bits, numbers, sizeof bits);
+        cnk_write_le64(w, results->count);
+        for (int i = 0; i < 3; i++) cnk_write_le64(w, bits[i]);
+        cnk_write_le32(w, (uint32_t)results->buckets.count);
+        for (const agg_bucket *b; (b = cnk_map_next(&results->buckets, &it)) != NULL;) {
+            cnk_write_text(w, (cnk_text){b->text, is_numbered(x) ? 0 : b->text_len});
+            if (is_numbered(x)) cnk_write_le64(w, (uint64_t)b->number);
+            cnk_write_le64(w, b->count);
+            write_results(x->first, b->results, w);
+        }
+    }
+}
+
+void cnk_aggs_write(const cnk_aggs *a, cnk_writer *to) { write_results(a->first, a->results, to); }
+
+static void take_metric(agg_result *to, cnk_reader *r) {
+    const uint64_t count = cnk_read_le64(r);
+    uint64_t bits[3];
+    double numbers[3];
+    for (int i = 0; i < 3; i++) bits[i] = cnk_read_le64(r);
+    memcpy(numbers, bits, sizeof numbers);
+    if (count == 0) return;
+    if (to->count == 0 || numbers[1] < to->min) to->min = numbers[1];
+    if (to->count == 0 || numbers[2] > to->max) to->max = numbers[2];
+    to->sum += numbers[0];
+    to->count += count;
+}
+
+static int take_results(cnk_aggs *a, const agg *first, agg_result *results, cnk_reader *r) {
+    int rc = 0;
+    for (const agg *x = first; x && !rc; x = x->next, results++) {
+        const int64_t most = x->type == AGG_DATES ? 2 * TIME_MS_MAX : INT64_MAX - 1;
+        take_metric(results, r);
+        for (uint32_t left = cnk_read_le32(r); left > 0 && !rc; left--) {
+            const cnk_text text = cnk_read_text(r);
+            const int64_t number = is_numbered(x) ? (int64_t)cnk_read_le64(r) : 0;
+            const cnk_text key = is_numbered(x) ? (cnk_text){(const char *)&number, sizeof number} : text;
+            agg_bucket *b;
+            if (r->error || !text.p || text.len > TEXT_MAX || number > most || number < -most) return CHRONIK_EPROTO;
+            rc = bucket_of(a, results, x->children, key, number, &b);
+            if (!rc) b->count += cnk_read_le64(r);
+            if (!rc) rc = take_results(a, x->first, b->results, r);
+        }
+    }
+    return rc;
+}
+
+int cnk_aggs_take(cnk_aggs *a, cnk_reader *from) { return take_results(a, a->first, a->results, from); }
 
 /* ---- answers ------------------------------------------------------------------------------------------------------------- */
 
@@ -632,10 +715,9 @@ static void put_range_key(cnk_writer *w, const agg_range *r) {
 }
 
 static void put_ranges(const cnk_aggs *a, cnk_writer *w, const agg *x, const agg_result *r) {
-    char key[24];
     put_text(w, "{\"buckets\":[");
     for (size_t i = 0; i < x->range_count; i++) {
-        const int len = snprintf(key, sizeof key, "%zu", i);
+        const int64_t key = (int64_t)i;
         const agg_range *range = &x->ranges[i];
         put_text(w, i ? ",{\"key\":" : "{\"key\":");
         put_range_key(w, range);
@@ -644,7 +726,7 @@ static void put_ranges(const cnk_aggs *a, cnk_writer *w, const agg *x, const agg
         if (range->has_to) put_text(w, ",\"to\":");
         if (range->has_to) put_number(w, range->to);
         put_text(w, ",");
-        put_rest(a, w, x, cnk_map_get_bytes(&r->buckets, key, (size_t)len));
+        put_rest(a, w, x, cnk_map_get_bytes(&r->buckets, &key, sizeof key));
     }
     put_text(w, "]}");
 }

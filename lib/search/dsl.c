@@ -10,10 +10,6 @@ enum { FIELDS_MAX = 64 };
 /* Text of the error that names a member: it comes from outside, and may be long. */
 #define NAME(v) (int)((v)->name.len < 60 ? (v)->name.len : 60), (v)->name.p
 
-static bool is(cnk_text name, const char *text) {
-    return name.len == strlen(text) && memcmp(name.p, text, name.len) == 0;
-}
-
 /* A scalar as text; .p NULL: it is none. */
 static cnk_text scalar(const cnk_json_value *v) {
     if (!v) return (cnk_text){NULL, 0};
@@ -30,8 +26,8 @@ static bool takes(search_builder *b, const cnk_json_value *object, const char *c
     }
     for (const cnk_json_value *v = object->first; v; v = v->next) {
         size_t i = 0;
-        while (names[i] && !is(v->name, names[i])) i++;
-        if (names[i] || is(v->name, "boost")) continue;
+        while (names[i] && !cnk_text_is(v->name, names[i])) i++;
+        if (names[i] || cnk_text_is(v->name, "boost")) continue;
         cnk_search_refuse(b, "%s: '%.*s' is not offered", clause, NAME(v));
         return false;
     }
@@ -225,7 +221,7 @@ static search_node *terms(search_builder *b, const cnk_json_value *v) {
     search_field field;
     const cnk_json_value *list = NULL;
     for (const cnk_json_value *m = v->first; m; m = m->next) {
-        if (is(m->name, "boost")) continue;
+        if (cnk_text_is(m->name, "boost")) continue;
         if (list) return cnk_search_refuse(b, "terms takes one field");
         list = m;
     }
@@ -351,7 +347,7 @@ search_node *cnk_search_dsl(search_builder *b, const cnk_json_value *v) {
     if (v->type != CNK_JSON_OBJECT || v->count != 1)
         return cnk_search_refuse(
             b, "a query is an object with one clause, such as {\"match\":{\"message\":\"declined\"}}");
-    while (i < sizeof clauses / sizeof clauses[0] && !is(v->first->name, clauses[i].name)) i++;
+    while (i < sizeof clauses / sizeof clauses[0] && !cnk_text_is(v->first->name, clauses[i].name)) i++;
     if (i == sizeof clauses / sizeof clauses[0])
         return cnk_search_refuse(b, "the query '%.*s' is not offered", NAME(v->first));
     if (b->depth == CNK_QUERY_DEPTH_MAX)

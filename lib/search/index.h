@@ -1,9 +1,9 @@
-/* The index: which records of a partition may have the words that a query needs. It may only rule records out; what is left is judged by
- * the scan (search.h), so an answer is the same with an index and without.
+/* The index: which records of a partition match a query, or may. What it cannot tell is judged by the scan (search.h), so an answer is the same
+ * with an index and without.
  *
  *     records ─► cnk_run_add … ─► cnk_run_finish ─► a split: the immutable index of a range of offsets
  *     neighbouring splits ─► cnk_merge_next … ─► one split
- *     query ─► cnk_terms_of;  split ─► cnk_split_open ─► cnk_split_find ─► ranges of offsets to scan
+ *     query ─► cnk_terms_of;  split ─► cnk_split_open ─► cnk_split_find ─► records that match, and ranges of offsets to scan
  *
  * It does no I/O: a split is written by who gets its bytes, and read by a function of the caller's. README.md has the format. */
 #ifndef CNK_SEARCH_INDEX_H
@@ -24,13 +24,16 @@
 #ifdef CNK_TEST_HOOKS
 extern enum cnk_index_bug {
     CNK_INDEX_BUG_NONE,
-    CNK_INDEX_BUG_WRONG_FIRST,  /* a merge numbers documents from the wrong one on */
-    CNK_INDEX_BUG_OVER_GAP,     /* splits are merged over records that none covers */
-    CNK_INDEX_BUG_GAP_SKIPPED,  /* a search does not scan between two splits */
-    CNK_INDEX_BUG_TRUSTS_BLOCK, /* a block's CRC is not checked */
-    CNK_INDEX_BUG_LOW_IMPACT,   /* a document has the impact of its last record */
-    CNK_INDEX_BUG_STORE_SILENT, /* a split that the store does not deliver names nothing */
-    CNK_INDEX_BUG_OBJECTS_STAY  /* objects stay when their records have gone */
+    CNK_INDEX_BUG_WRONG_FIRST,   /* a merge numbers documents from the wrong one on */
+    CNK_INDEX_BUG_OVER_GAP,      /* splits are merged over records that none covers */
+    CNK_INDEX_BUG_GAP_SKIPPED,   /* a search does not scan between two splits */
+    CNK_INDEX_BUG_TRUSTS_BLOCK,  /* a block's CRC is not checked */
+    CNK_INDEX_BUG_LOW_IMPACT,    /* a document has the impact of its last record */
+    CNK_INDEX_BUG_STORE_SILENT,  /* a split that the store does not deliver names nothing */
+    CNK_INDEX_BUG_COUNTS_TWICE,  /* the scan counts what the index has counted between two ranges */
+    CNK_INDEX_BUG_COUNTS_GONE,   /* the index counts records that compaction has removed */
+    CNK_INDEX_BUG_ENDS_COUNTING, /* a search ends at its deadline, and leaves what the index has counted */
+    CNK_INDEX_BUG_OBJECTS_STAY   /* objects stay when their records have gone */
 } cnk_index_bug;
 #define INDEX_BUG(name) (cnk_index_bug == CNK_INDEX_BUG_##name)
 #else
@@ -56,7 +59,7 @@ typedef struct cnk_split_place { /* what a split is about */
 
 typedef struct cnk_run cnk_run; /* one thread at a time */
 
-/* Takes all of its memory here, about 30 MiB: what follows allocates nothing. NULL: no memory. */
+/* Takes all of its memory here, 62 MiB, of which a run touches half: what follows allocates nothing. NULL: no memory. */
 cnk_run *cnk_run_new(void);
 void cnk_run_free(cnk_run *run);                  /* NULL-safe */
 void cnk_run_begin(cnk_run *run, int64_t offset); /* empties it */
@@ -74,9 +77,19 @@ bool cnk_run_finish(cnk_run *run, const cnk_split_place *place, cnk_text *ret_by
 typedef struct cnk_terms
     cnk_terms; /* what an index is asked for a query; does not change, and any threads may use it */
 
-/* *ret_terms NULL: the query needs no words, so no index can help. by_score: the best scores of documents will be asked for. ENOMEM. */
-int cnk_terms_of(const cnk_query *query, bool by_score, cnk_terms **ret_terms);
-void cnk_terms_free(cnk_terms *terms); /* NULL-safe */
+typedef struct cnk_terms_use { /* zeroed: the index names what is to be scanned, and no more */
+    bool by_score;             /* the best scores of documents will be asked for */
+    bool takes;                /* questions may have a taker */
+    bool all;                  /* who wants to hear of all that match, not of the newest alone */
+    bool rows;                 /* and of each one, not of their number alone */
+    const cnk_aggs *aggs;      /* with the values that these look at; NULL: none */
+    const cnk_order *order;
+} cnk_terms_use;
+
+/* Borrows the query, `aggs` and `order`. *ret_terms NULL: no index can help. ENOMEM. */
+int cnk_terms_of(const cnk_query *query, const cnk_terms_use *use, cnk_terms **ret_terms);
+bool cnk_terms_judge(const cnk_terms *terms); /* may a taker get anything? */
+void cnk_terms_free(cnk_terms *terms);        /* NULL-safe */
 
 typedef struct cnk_split { /* borrows its directory */
     cnk_split_place place;
@@ -101,11 +114,22 @@ static inline bool cnk_bar_passes(cnk_bar bar, float score) {
     return bar.above ? score > bar.score : score >= bar.score;
 }
 
+/* Takes records that match for sure. The split must have exactly the records that the log has. */
+typedef struct cnk_split_taker {
+    cnk_search_place place;
+    void (*row)(void *arg, const cnk_record *bare, const cnk_values *known); /* bare: its offset and timestamp */
+    void (*count)(void *arg, uint64_t records);                              /* also of those that have been rows */
+    bool (*goes_on)(void *arg);                                              /* asked now and then */
+    void *arg;
+} cnk_split_taker;
+
 typedef struct cnk_split_question {
     const cnk_terms *terms;
     cnk_offsets within; /* of the split's, and not empty */
     cnk_scorer *scorer; /* settled; NULL: scores do not matter */
     cnk_bar bar;
+    const cnk_split_taker *taker; /* NULL: all that may match is in the ranges */
+    bool after_ranges;            /* newer ranges wait for the scan: the answer ends before anything is taken */
 } cnk_split_question;
 
 typedef struct cnk_split_range {
@@ -117,9 +141,11 @@ typedef struct cnk_split_answer {
     cnk_split_range *ranges; /* the caller's, with room for `max` */
     size_t max, count;
     int64_t below; /* older offsets have not been looked at; `within.from`: all have */
+    bool counted;  /* the taker has got records from `below` on; none of them lies in a range */
 } cnk_split_answer;
 
-/* The newest ranges in which records may match, the newest first. ECORRUPT, ENOMEM, or the reader's error. */
+/* The newest ranges in which records may match, the newest first. ECORRUPT, ENOMEM, or the reader's error; then the answer has no
+ * ranges, and holds for what has been counted. */
 int cnk_split_find(const cnk_split *split, const cnk_split_question *question, cnk_split_read *read, void *arg,
                    cnk_split_answer *answer);
 
@@ -130,9 +156,11 @@ static inline bool cnk_split_piece_has(cnk_split_piece all, cnk_split_piece part
     return part.pos >= all.pos && part.len <= all.len && part.pos - all.pos <= all.len - part.len;
 }
 
+/* Where reads are dear: is a taker worth the columns that it needs? Not if few records have the words. */
+bool cnk_split_pays(const cnk_split *split, const cnk_terms *terms);
 /* All that cnk_split_find may read for these terms, so that it can be fetched at once. ETOOLARGE: more than `max` pieces; ECORRUPT. */
-int cnk_split_wants(const cnk_split *split, const cnk_terms *terms, cnk_split_piece *ret_pieces, size_t max,
-                    size_t *ret_count);
+int cnk_split_wants(const cnk_split *split, const cnk_terms *terms, bool with_taker, cnk_split_piece *ret_pieces,
+                    size_t max, size_t *ret_count);
 /* Reads all blocks in their order, and checks their CRCs. ECORRUPT, ENOMEM, or the reader's error. */
 int cnk_split_check(const cnk_split *split, cnk_split_read *read, void *arg);
 

@@ -2,7 +2,6 @@
  * been met stands in bits, so no tree is made of JSON, and a record may have any number of values. */
 #include "search/query.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "base/list.h"
@@ -80,16 +79,13 @@ static bool text_is(const search_leaf *leaf, cnk_text text) {
 }
 
 /* The value as it is written, or a word of it in lower case. */
-static bool exact_is(judge *j, const search_leaf *leaf, cnk_text value) {
-    struct cnk_matcher_text *folded = &j->m->folded;
+static int exact_is(const search_leaf *leaf, cnk_matcher *m, cnk_text value) {
+    struct cnk_matcher_text *folded = &m->folded;
     const uint8_t *p = (const uint8_t *)value.p, *end = p + value.len;
     cnk_text word;
     if (!leaf->fold && text_is(leaf, value)) return true;
     if (!leaf->fold && leaf->field.whole) return false;
-    if (!cnk_search_reserve(folded, value.len)) {
-        j->walk.error = CHRONIK_ENOMEM;
-        return false;
-    }
+    if (!cnk_search_reserve(folded, value.len)) return CHRONIK_ENOMEM;
     if (leaf->fold && text_is(leaf, (cnk_text){(char *)folded->p, cnk_text_fold(value, folded->p)})) return true;
     while (!leaf->field.whole && cnk_word_next(&p, end, &word))
         if (text_is(leaf, (cnk_text){(char *)folded->p, cnk_text_fold(word, folded->p)})) return true;
@@ -119,6 +115,19 @@ static bool range_has(const search_leaf *leaf, cnk_text value) {
     return true;
 }
 
+int cnk_search_meets(const search_leaf *leaf, cnk_matcher *m, cnk_text value) {
+    switch (leaf->kind) {
+    case LEAF_WORDS: return words_are(leaf, value);
+    case LEAF_EXACT:
+    case LEAF_PREFIX:
+    case LEAF_GLOB: return exact_is(leaf, m, value);
+    case LEAF_EXISTS: return 1;
+    case LEAF_RANGE: return range_has(leaf, value);
+    case LEAF_IDS: break; /* by the record's place */
+    }
+    return 0;
+}
+
 /* ---- one value, all conditions -------------------------------------------------------------------------------------- */
 
 static void meet(cnk_matcher *m, uint32_t leaf) { m->met[leaf / 64] |= UINT64_C(1) << (leaf % 64); }
@@ -136,22 +145,15 @@ uint32_t cnk_search_times(const search_leaf *leaf, search_part part, cnk_text pa
     return cnk_search_counts(leaf) && field_has(leaf, part, path) ? words_in(leaf, value, UINT32_MAX) : 0;
 }
 
+static void look_for(judge *j, uint32_t leaf, cnk_text value) {
+    const int met = cnk_search_meets(j->query->leaves[leaf], j->m, value);
+    if (met < 0) j->walk.error = met;
+    if (met > 0) meet(j->m, leaf);
+}
+
 static void look(judge *j, search_part part, cnk_text path, cnk_text value) {
-    for (uint32_t i = 0; i < j->query->leaf_count; i++) {
-        const search_leaf *leaf = j->query->leaves[i];
-        if (cnk_search_is_met(j->m, i) || !field_has(leaf, part, path)) continue;
-        bool met = false;
-        switch (leaf->kind) {
-        case LEAF_WORDS: met = words_are(leaf, value); break;
-        case LEAF_EXACT:
-        case LEAF_PREFIX:
-        case LEAF_GLOB: met = exact_is(j, leaf, value); break;
-        case LEAF_EXISTS: met = true; break;
-        case LEAF_RANGE: met = range_has(leaf, value); break;
-        case LEAF_IDS: break; /* by the record's place */
-        }
-        if (met) meet(j->m, i);
-    }
+    for (uint32_t i = 0; i < j->query->leaf_count; i++)
+        if (!cnk_search_is_met(j->m, i) && field_has(j->query->leaves[i], part, path)) look_for(j, i, value);
 }
 
 /* There is a condition that a value here could still meet. */
@@ -178,36 +180,17 @@ static void on_json(search_walk *w, bool begins) {
 /* ---- the record ----------------------------------------------------------------------------------------------------- */
 
 static void look_at_place(judge *j, const cnk_search_place *place, const cnk_record *r) {
-    const struct {
-        search_part part;
-        int64_t number;
-    } numbers[] = {{PART_PARTITION, place->partition}, {PART_OFFSET, r->offset}, {PART_TIMESTAMP, r->timestamp}};
     const cnk_text none = {"", 0};
+    char room[CNK_DIGITS_MAX];
     if (j->query->parts & 1u << PART_TOPIC) look(j, PART_TOPIC, none, place->topic);
-    for (int i = 0; i < 3; i++) {
-        char text[24];
-        if (!(j->query->parts & 1u << numbers[i].part)) continue;
-        const int len = snprintf(text, sizeof text, "%lld", (long long)numbers[i].number);
-        if (numbers[i].part != PART_TIMESTAMP) {
-            look(j, numbers[i].part, none, (cnk_text){text, (size_t)len});
-            continue;
-        }
-        for (uint32_t l = 0; l < j->query->leaf_count; l++) { /* small ones would look like years */
-            const search_leaf *leaf = j->query->leaves[l];
-            if (leaf->field.part != PART_TIMESTAMP) continue;
-            const bool above =
-                !leaf->low.set || r->timestamp > leaf->low.ms || (r->timestamp == leaf->low.ms && leaf->low.inclusive);
-            const bool below = !leaf->high.set || r->timestamp < leaf->high.ms ||
-                               (r->timestamp == leaf->high.ms && leaf->high.inclusive);
-            const cnk_text as_text = {text, (size_t)len};
-            if (leaf->kind == LEAF_RANGE   ? above && below
-                : leaf->kind == LEAF_WORDS ? words_are(leaf, as_text)
-                                           : leaf->kind == LEAF_EXISTS || exact_is(j, leaf, as_text))
-                meet(j->m, l);
-        }
-    }
+    if (j->query->parts & 1u << PART_PARTITION) look(j, PART_PARTITION, none, cnk_digits(place->partition, room));
+    if (j->query->parts & 1u << PART_OFFSET) look(j, PART_OFFSET, none, cnk_digits(r->offset, room));
     for (uint32_t l = 0; l < j->query->leaf_count; l++) {
         const search_leaf *leaf = j->query->leaves[l];
+        if (leaf->field.part == PART_TIMESTAMP && leaf->kind != LEAF_RANGE)
+            look_for(j, l, cnk_digits(r->timestamp, room));
+        else if (leaf->field.part == PART_TIMESTAMP && cnk_search_time_is_in(leaf, r->timestamp))
+            meet(j->m, l); /* as text, small ones would look like years */
         for (size_t i = 0; leaf->kind == LEAF_IDS && i < leaf->count; i++)
             if (leaf->ids[i].partition == place->partition && leaf->ids[i].offset == r->offset) meet(j->m, l);
     }
@@ -222,6 +205,11 @@ bool cnk_search_decide(const cnk_matcher *m, const search_node *node) {
 }
 
 int cnk_query_match(const cnk_query *query, cnk_matcher *m, const cnk_search_place *place, const cnk_record *r) {
+    return cnk_search_match(query, m, place, r, NULL);
+}
+
+int cnk_search_match(const cnk_query *query, cnk_matcher *m, const cnk_search_place *place, const cnk_record *r,
+                     const cnk_values *known) {
     judge j;
     j.walk = (search_walk){.value = on_value, .goes_into = is_open, .json = on_json, .m = m};
     j.query = query;
@@ -233,6 +221,7 @@ int cnk_query_match(const cnk_query *query, cnk_matcher *m, const cnk_search_pla
     if (r->key && (any || query->parts & 1u << PART_KEY)) cnk_search_walk_key(&j.walk, r);
     if (r->header_count > 0 && (any || query->parts & 1u << PART_HEADER)) cnk_search_walk_headers(&j.walk, r);
     if (r->value && (any || query->parts & 1u << PART_VALUE)) cnk_search_walk_value(&j.walk, r);
+    cnk_search_walk_known(&j.walk, known);
     return j.walk.error ? j.walk.error : cnk_search_decide(m, query->root);
 }
 

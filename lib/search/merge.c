@@ -1,6 +1,6 @@
-/* Joins neighbouring splits into one. Their documents stay what they are, and are numbered on. It holds one block of each split at a time. */
+/* Joins neighbouring splits into one. Their documents and columns stay what they are, and documents are numbered on. It holds one block of each split at a time. */
 #include "base/mem.h"
-#include "search/format.h"
+#include "search/column.h"
 
 enum { BLOCK_BYTES = 16384, STEP_BYTES = 128 << 10 };
 
@@ -16,9 +16,9 @@ struct cnk_merge {
     input inputs[CNK_MERGE_MAX];
     size_t count, failed;
     bool begun;
-    int64_t *starts; /* these four: one for each document */
-    bool *unknown;
-    uint32_t *list;
+    int64_t *starts; /* these five: one for each document */
+    uint32_t *marks, *list;
+    split_records *records;
     uint8_t *impacts;
 };
 
@@ -47,10 +47,11 @@ int cnk_merge_new(const cnk_merge_input *inputs, size_t count, cnk_merge **ret) 
     cnk_writer_growing(&m->writer.directory, 0);
     cnk_split_write_begin(&m->writer, (uint32_t)documents, BLOCK_BYTES);
     m->starts = cnk_malloc(documents * sizeof *m->starts);
-    m->unknown = cnk_malloc(documents * sizeof *m->unknown);
+    m->marks = cnk_malloc(documents * sizeof *m->marks);
+    m->records = cnk_malloc(documents * sizeof *m->records);
     m->list = cnk_malloc(documents * sizeof *m->list);
     m->impacts = cnk_malloc(documents);
-    if (!m->starts || !m->unknown || !m->list || !m->impacts) {
+    if (!m->starts || !m->marks || !m->records || !m->list || !m->impacts) {
         cnk_merge_free(m);
         return CHRONIK_ENOMEM;
     }
@@ -64,7 +65,8 @@ void cnk_merge_free(cnk_merge *m) {
     cnk_writer_free(&m->writer.blocks);
     cnk_writer_free(&m->writer.directory);
     cnk_free(m->starts);
-    cnk_free(m->unknown);
+    cnk_free(m->marks);
+    cnk_free(m->records);
     cnk_free(m->list);
     cnk_free(m->impacts);
     cnk_free(m);
@@ -77,8 +79,8 @@ static void begin(cnk_merge *m) {
     m->begun = true;
     for (size_t i = 0; i < m->count; i++) {
         input *in = &m->inputs[i];
-        in->cursor.error = cnk_split_documents(in->cursor.split, m->starts + in->first, m->unknown + in->first);
-        in->cursor.end = in->cursor.split->blocks;
+        in->cursor.error = cnk_split_documents(in->cursor.split, m->starts + in->first, m->marks + in->first);
+        in->cursor.end = cnk_split_blocks_before(in->cursor.split, cnk_column_term(COLUMN_TIMES, 0));
         in->more = cnk_cursor_next(&in->cursor);
     }
 }
@@ -94,14 +96,37 @@ static bool join_term(cnk_merge *m) {
     for (input *in = m->inputs + (least - m->inputs); in < m->inputs + m->count; in++) {
         const uint8_t *impacts;
         if (!in->more || cnk_term_compare(in->cursor.term, term) != 0) continue;
-        const uint32_t n = cnk_cursor_list(&in->cursor, m->list + count, &impacts);
+        const uint32_t n = cnk_cursor_list(&in->cursor, m->list + count, m->records + count, &impacts);
         for (uint32_t i = 0; i < n; i++, count++) {
             m->list[count] += INDEX_BUG(WRONG_FIRST) && in->first > 0 ? in->first - 1 : in->first;
             m->impacts[count] = impacts[i];
         }
         in->more = cnk_cursor_next(&in->cursor);
     }
-    if (count > 0) cnk_split_write_term(&m->writer, term, m->list, m->impacts, count);
+    if (count > 0) cnk_split_write_term(&m->writer, term, &(split_postings){m->list, m->records, m->impacts, count});
+    return true;
+}
+
+static search_term column_next(const input *in) {
+    const search_term term = cnk_split_block_term(in->cursor.split, in->cursor.next);
+    return (search_term){term.head, term.tail + in->first};
+}
+
+/* The block with the least term that is left. False: there is none. */
+static bool copy_column(cnk_merge *m) {
+    input *least = NULL;
+    for (input *in = m->inputs; in < m->inputs + m->count; in++) {
+        if (in->cursor.error) return false;
+        if (in->cursor.next < in->cursor.split->blocks &&
+            (!least || cnk_term_compare(column_next(in), column_next(least)) < 0))
+            least = in;
+    }
+    if (!least) return false;
+    split_cursor *c = &least->cursor;
+    cnk_split_write_block(&m->writer, column_next(least));
+    cnk_cursor_read(c, c->next++);
+    cnk_write_bytes(&m->writer.blocks, c->rest.p, cnk_reader_left(&c->rest));
+    cnk_split_write_block_end(&m->writer);
     return true;
 }
 
@@ -111,10 +136,10 @@ int cnk_merge_next(cnk_merge *m, cnk_text *ret) {
     if (!m->begun) begin(m);
     w->passed += w->blocks.len;
     w->blocks.len = 0;
-    while (more && !w->blocks.error && (w->open || w->blocks.len < STEP_BYTES)) more = join_term(m);
+    while (more && !w->blocks.error && (w->open || w->blocks.len < STEP_BYTES)) more = join_term(m) || copy_column(m);
     for (m->failed = 0; m->failed < m->count; m->failed++)
         if (m->inputs[m->failed].cursor.error) return m->inputs[m->failed].cursor.error;
-    if (!more) cnk_split_write_end(w, &m->place, m->starts, m->unknown);
+    if (!more) cnk_split_write_end(w, &m->place, m->starts, m->marks);
     if (w->directory.error) return w->directory.error;
     if (!more) cnk_write_bytes(&w->blocks, w->directory.data, w->directory.len);
     if (w->blocks.error) return w->blocks.error;

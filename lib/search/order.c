@@ -68,6 +68,12 @@ cnk_order_kind cnk_order_kind_of(const cnk_order *o) {
     return kind;
 }
 
+bool cnk_order_fields(const cnk_order *o, search_field_visit *visit, void *arg) {
+    for (const order_key *key = o->keys; key < o->keys + o->count; key++)
+        if (key->score || !visit(arg, &key->field, NULL)) return false;
+    return true;
+}
+
 /* ---- values ----------------------------------------------------------------------------------------------------------- */
 
 /* As much of it as is UTF-8 and fits: a client gets that as JSON, and sends the same back. */
@@ -145,29 +151,42 @@ static cnk_text rank_next(const char **rank, uint8_t *ret_kind) {
     return value;
 }
 
-int cnk_order_rank(cnk_order *o, cnk_matcher *m, const cnk_search_place *place, const cnk_record *r, float score,
-                   cnk_text *ret) {
+int cnk_order_rank(cnk_order *o, cnk_matcher *m, const cnk_search_place *place, const cnk_record *r,
+                   const cnk_values *known, float score, cnk_text *ret) {
     unsigned parts = 0;
     for (order_key *key = o->keys; key < o->keys + o->count; key++) {
         const search_part part = key->field.part;
         const int64_t number = part == PART_PARTITION ? place->partition
                                : part == PART_OFFSET  ? r->offset
                                                       : r->timestamp;
-        char text[24];
+        char room[CNK_DIGITS_MAX];
         key->value.kind = RANK_MISSING;
         key->value.len = 0;
         parts |= 1u << part;
         if (key->score) score_set(&key->value, score);
         if (part == PART_TOPIC) offer(key, place->topic);
         if (part == PART_PARTITION || part == PART_OFFSET || part == PART_TIMESTAMP)
-            offer(key, (cnk_text){text, (size_t)snprintf(text, sizeof text, "%lld", (long long)number)});
+            offer(key, cnk_digits(number, room));
     }
     o->walk = (search_walk){.value = on_value, .json = on_json, .m = m};
     if (parts & 1u << PART_KEY) cnk_search_walk_key(&o->walk, r);
     if (parts & 1u << PART_HEADER) cnk_search_walk_headers(&o->walk, r);
     if (parts & 1u << PART_VALUE) cnk_search_walk_value(&o->walk, r);
+    cnk_search_walk_known(&o->walk, known);
     if (!o->walk.error) *ret = rank_made(o);
     return o->walk.error;
+}
+
+bool cnk_order_is_rank(const cnk_order *o, cnk_text bytes) {
+    cnk_reader r = cnk_reader_of(bytes.p, bytes.len);
+    for (const order_key *key = o->keys; key < o->keys + o->count; key++) {
+        const uint8_t kind = cnk_read_u8(&r);
+        const size_t len = cnk_read_le16(&r);
+        const cnk_text value = {(const char *)cnk_read_bytes(&r, len), len};
+        if (r.error || kind > RANK_MISSING || (kind == RANK_SCORE) != key->score) return false;
+        if (key->score && (len != sizeof(float) || !cnk_score_is_sound(score_in(value)))) return false;
+    }
+    return cnk_reader_left(&r) == 0;
 }
 
 int cnk_order_compare(const cnk_order *o, const char *a, const char *b) {

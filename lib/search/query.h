@@ -157,6 +157,20 @@ bool cnk_search_decide(const cnk_matcher *m, const search_node *node); /* by the
 static inline bool cnk_search_counts(const search_leaf *leaf) { return leaf->kind == LEAF_WORDS && !leaf->open; }
 uint32_t cnk_search_times(const search_leaf *leaf, search_part part, cnk_text path, cnk_text value); /* if it does */
 int cnk_search_compare_texts(cnk_text a, cnk_text b);
+int cnk_search_meets(const search_leaf *leaf, cnk_matcher *m, cnk_text value); /* of its field. 1, 0, ENOMEM */
+int cnk_search_match(const cnk_query *query, cnk_matcher *m, const cnk_search_place *place, const cnk_record *record,
+                     const cnk_values *known);
+static inline bool cnk_search_time_is_in(const search_leaf *range, int64_t ms) {
+    return (!range->low.set || ms > range->low.ms || (ms == range->low.ms && range->low.inclusive)) &&
+           (!range->high.set || ms < range->high.ms || (ms == range->high.ms && range->high.inclusive));
+}
+
+/* ---- aggs.c, order.c: what they look at ---------------------------------------------------------------------------- */
+
+/* Gives each field, and the condition that names it, if one does. False ends it, and is returned. */
+typedef bool search_field_visit(void *arg, const search_field *field, const search_leaf *leaf);
+bool cnk_aggs_fields(const cnk_aggs *aggs, search_field_visit *visit, void *arg);
+bool cnk_order_fields(const cnk_order *order, search_field_visit *visit, void *arg);
 
 /* ---- needle.c ------------------------------------------------------------------------------------------------------ */
 

@@ -1,17 +1,17 @@
 /* Turns records into a split. All memory is taken at first: the thread that does it may be stopped for seconds at any point, while others need
  * the allocator.
  *
- *     records ─► terms (a hash table) and postings, document by document ─► lists of documents ─► terms in order ─► blocks ─► directory
+ *     records ─► terms (a hash table) and postings, document by document ─► lists of documents ─► terms in order ─► blocks ─► columns ─► directory
  *
- * A document is a range of offsets with about DOCUMENT_BYTES of records, for that is scanned sooner than a finer index is read. */
+ * A document has up to DOCUMENT_OFFSETS records, and ends after DOCUMENT_BYTES of them. A posting says which of them have the term. */
 #include "base/assert.h"
 #include "base/list.h"
-#include "search/format.h"
+#include "search/column.h"
 #include "search/values.h"
 
 enum {
     DOCUMENT_BYTES = 4096,
-    DOCUMENTS_MAX = 8192,
+    DOCUMENTS_MAX = RUN_DOCUMENTS_MAX,
     SLOTS = 1 << 18,
     TERMS_MAX = SLOTS / 4 * 3,
     POSTINGS_MAX = 1 << 20,
@@ -20,11 +20,11 @@ enum {
     BLOCK_BYTES = 4096,
     PENDING_MAX = 64,         /* terms whose slots are on their way into the cache */
     ENCODED_AT_A_TIME = 8192, /* terms */
-    /* Each term with its length and its count; each posting with its impact. A block is full, or ends before one that is. */
-    LISTS_MAX = TERMS_MAX * (1 + TERM_BYTES + 2) + POSTINGS_MAX * 3,
-    BLOCKS_MAX = LISTS_MAX / BLOCK_BYTES * 2 + 2,
-    DIRECTORY_MAX = SPLIT_HEAD_BYTES + BLOCKS_MAX * SPLIT_ROW_BYTES + DOCUMENTS_MAX * 10 + CNK_SPLIT_TRAILER_BYTES,
-    SPLIT_MAX = LISTS_MAX + BLOCKS_MAX * 4 + DIRECTORY_MAX
+    /* Each term with its length and its count; each posting with its records and its impact. A block is full, or ends before one that is. */
+    LISTS_MAX = TERMS_MAX * (1 + TERM_BYTES + 2) + POSTINGS_MAX * 7,
+    BLOCKS_MAX = LISTS_MAX / BLOCK_BYTES * 2 + 2 + COLUMN_FIELDS_MAX + 1,
+    DIRECTORY_MAX = SPLIT_HEAD_BYTES + BLOCKS_MAX * SPLIT_ROW_BYTES + DOCUMENTS_MAX * 12 + CNK_SPLIT_TRAILER_BYTES,
+    SPLIT_MAX = LISTS_MAX + COLUMN_BYTES_MAX + BLOCKS_MAX * 4 + DIRECTORY_MAX
 };
 
 typedef struct slot {
@@ -50,7 +50,9 @@ struct cnk_run {
     uint32_t documents, terms, postings, document_postings; /* the last: before the document at hand */
     bool closed;                                            /* the next record begins a document */
     /* the record at hand */
-    bool too_much;
+    int64_t next_offset;
+    bool too_much, unsure, in_json;
+    uint32_t values, values_before_json;
     uint32_t length, length_before_json, record_terms;
     uint32_t pending_count;
     search_term pending[PENDING_MAX];
@@ -60,14 +62,17 @@ struct cnk_run {
     uint32_t pass, encoded;
     split_writer writer;
     int64_t starts[DOCUMENTS_MAX];
-    bool unknown[DOCUMENTS_MAX];
+    uint32_t marks[DOCUMENTS_MAX];
     uint32_t ends[DOCUMENTS_MAX]; /* of its postings */
     slot slots[SLOTS];
     uint32_t slot_of[TERMS_MAX];
     posting posted[POSTINGS_MAX];
+    split_records posted_records[POSTINGS_MAX];
     uint32_t list_ends[TERMS_MAX];
     uint32_t lists[POSTINGS_MAX]; /* documents, term by term */
+    split_records records[POSTINGS_MAX];
     uint8_t impacts[POSTINGS_MAX];
+    column_writer columns;
     sorted order[2][TERMS_MAX];
     uint8_t directory[DIRECTORY_MAX];
     uint8_t out[SPLIT_MAX];
@@ -89,6 +94,7 @@ static void post(cnk_run *r, search_term term) {
     if (s->last <= r->document_postings) {
         const uint32_t number = s->last ? r->posted[s->last - 1].term : r->terms++;
         if (!s->last) r->slot_of[number] = (uint32_t)at;
+        r->posted_records[r->postings] = 0;
         r->posted[r->postings++] = (posting){number & 0xffffff, 0};
         *s = (slot){term.head, term.tail, r->postings};
     }
@@ -132,8 +138,11 @@ static void on_value(search_walk *w, search_part part, cnk_text path, cnk_text v
     cnk_run *r = CNK_CONTAINER(w, cnk_run, walk);
     const uint8_t *p = (const uint8_t *)value.p, *end = p + value.len;
     cnk_text word, last = {NULL, 0};
-    (void)part, (void)path;
+    r->unsure |= piece;
     if (!piece) {
+        const bool opaque = !r->in_json && value.len <= COLUMN_TEXT_MAX && !cnk_text_is_plain(value);
+        r->unsure |= !cnk_columns_put(&r->columns, part, path, value, opaque);
+        r->values++;
         for (; !r->too_much && cnk_word_next(&p, end, &word); r->length++) put_word(r, word);
     } else if (!r->too_much && cnk_word_next(&p, end, &word)) {
         put_word(r, word);
@@ -154,25 +163,30 @@ static bool goes_into(search_walk *w, search_part part, cnk_text path, cnk_text 
 static void on_json(search_walk *w, bool begins) {
     cnk_run *r = CNK_CONTAINER(w, cnk_run, walk);
     if (begins) r->length_before_json = r->length;
+    if (begins) r->values_before_json = r->values;
     r->length = r->length_before_json;
+    r->unsure |= r->values != r->values_before_json;
+    r->in_json = begins;
 }
 
-static void record_end(cnk_run *r) {
+static void record_end(cnk_run *r, split_records record) {
     const uint32_t length_class = cnk_length_class(r->length);
     post_pending(r);
     for (uint32_t i = 0; i < r->record_terms; i++) {
         posting *p = &r->posted[r->touched[i]];
         const uint8_t impact = cnk_impact_of(r->times[r->touched[i]], length_class);
         p->impact = INDEX_BUG(LOW_IMPACT) ? impact : cnk_impact_max(p->impact, impact);
+        r->posted_records[r->touched[i]] |= record;
         r->times[r->touched[i]] = 0;
     }
-    r->unknown[r->documents - 1] |= r->too_much;
+    r->marks[r->documents - 1] |= record | (r->too_much ? DOCUMENT_UNKNOWN : 0u) | (r->unsure ? DOCUMENT_UNSURE : 0u);
+    r->unsure = r->in_json = false;
     r->record_terms = r->length = 0;
 }
 
 static void document_begin(cnk_run *r, int64_t offset) {
     r->document_postings = r->postings;
-    r->unknown[r->documents] = false;
+    r->marks[r->documents] = 0;
     r->starts[r->documents++] = offset;
     r->document_text = 0;
     r->closed = false;
@@ -180,14 +194,21 @@ static void document_begin(cnk_run *r, int64_t offset) {
 
 static bool has_room(const cnk_run *r) {
     return r->documents + 2 < DOCUMENTS_MAX && r->terms + RECORD_TERMS_MAX + 1 < TERMS_MAX &&
-           r->postings + RECORD_TERMS_MAX + 1 < POSTINGS_MAX;
+           r->postings + RECORD_TERMS_MAX + 1 < POSTINGS_MAX && cnk_columns_have_room(&r->columns);
 }
 
 bool cnk_run_add(cnk_run *r, const cnk_record *record) {
     const uint64_t bytes = 16 + (uint64_t)(record->key_len > 0 ? record->key_len : 0) +
                            (uint64_t)(record->value_len > 0 ? record->value_len : 0) + record->headers_len;
     if (!has_room(r) || (r->text > 0 && r->text + bytes > CNK_RUN_TEXT_MAX)) return false;
-    if (r->closed) document_begin(r, record->offset);
+    if (record->offset < r->next_offset) { /* its batch numbers records wrongly */
+        r->marks[r->documents - 1] |= DOCUMENT_UNKNOWN;
+        return true;
+    }
+    if (r->closed || record->offset - r->starts[r->documents - 1] >= DOCUMENT_OFFSETS)
+        document_begin(r, record->offset);
+    r->next_offset = record->offset + 1;
+    cnk_columns_row(&r->columns, record->timestamp);
     r->too_much = bytes > CNK_RUN_RECORD_MAX;
     if (!r->too_much) {
         cnk_search_walk_key(&r->walk, record);
@@ -195,7 +216,7 @@ bool cnk_run_add(cnk_run *r, const cnk_record *record) {
         cnk_search_walk_value(&r->walk, record);
         CNK_ASSERT(r->walk.error == 0); /* no record needs more memory */
     }
-    record_end(r);
+    record_end(r, (split_records)(1u << (record->offset - r->starts[r->documents - 1])));
     r->text += bytes;
     r->document_text += bytes;
     r->ends[r->documents - 1] = r->postings;
@@ -205,8 +226,9 @@ bool cnk_run_add(cnk_run *r, const cnk_record *record) {
 
 bool cnk_run_add_unknown(cnk_run *r, int64_t offset) {
     if (!has_room(r)) return false;
-    if (r->starts[r->documents - 1] < offset) document_begin(r, offset);
-    r->unknown[r->documents - 1] = true;
+    if (r->starts[r->documents - 1] < offset && r->next_offset <= offset) document_begin(r, offset);
+    if (r->next_offset <= offset) r->next_offset = offset + 1;
+    r->marks[r->documents - 1] |= DOCUMENT_UNKNOWN;
     r->ends[r->documents - 1] = r->postings;
     r->closed = true;
     return true;
@@ -240,6 +262,7 @@ static void fill_lists(cnk_run *r) {
         for (; at < r->ends[d]; at++) {
             const uint32_t to = r->list_ends[r->posted[at].term]++;
             r->lists[to] = d;
+            r->records[to] = r->posted_records[at];
             r->impacts[to] = r->posted[at].impact;
         }
 }
@@ -263,15 +286,16 @@ static void sort_by(cnk_run *r, uint32_t byte) {
 
 static void encode(cnk_run *r, const sorted *s) {
     const uint32_t from = s->term > 0 ? r->list_ends[s->term - 1] : 0;
-    cnk_split_write_term(&r->writer, (search_term){s->head, s->tail}, r->lists + from, r->impacts + from,
-                         r->list_ends[s->term] - from);
+    const split_postings postings = {r->lists + from, r->records + from, r->impacts + from,
+                                     r->list_ends[s->term] - from};
+    cnk_split_write_term(&r->writer, (search_term){s->head, s->tail}, &postings);
 }
 
 static void put_directory(cnk_run *r, cnk_split_place place) {
     split_writer *w = &r->writer;
     place.offsets.from = r->starts[0];
     place.text = r->text;
-    cnk_split_write_end(w, &place, r->starts, r->unknown);
+    cnk_split_write_end(w, &place, r->starts, r->marks);
     cnk_write_bytes(&w->blocks, w->directory.data, w->directory.len);
     CNK_ASSERT(w->blocks.error == 0 && w->directory.error == 0);
 }
@@ -289,7 +313,7 @@ bool cnk_run_finish(cnk_run *r, const cnk_split_place *place, cnk_text *ret) {
         return false;
     }
     for (uint32_t i = 0; i < ENCODED_AT_A_TIME && r->encoded < r->terms; i++) encode(r, &r->order[0][r->encoded++]);
-    if (r->encoded < r->terms) return false;
+    if (r->encoded < r->terms || cnk_columns_write_next(&r->columns, &r->writer)) return false;
     if (pass == PASS_ENCODE) {
         put_directory(r, *place);
         r->pass = PASS_DONE;
@@ -318,6 +342,8 @@ void cnk_run_begin(cnk_run *r, int64_t offset) {
     for (uint32_t i = 0; i < r->terms; i++) r->slots[r->slot_of[i]] = (slot){0};
     r->text = r->document_text = 0;
     r->documents = r->terms = r->postings = r->pass = r->encoded = 0;
+    r->next_offset = offset;
+    cnk_columns_begin(&r->columns);
     document_begin(r, offset);
     r->ends[0] = 0;
 }

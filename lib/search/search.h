@@ -61,15 +61,28 @@ void cnk_matcher_free(cnk_matcher *matcher);
 int cnk_query_match(const cnk_query *query, cnk_matcher *matcher, const cnk_search_place *place,
                     const cnk_record *record);
 
+/* Values that the index has of a record. They stand for its key, value and headers, which are not read then. */
+typedef struct cnk_value {
+    unsigned part; /* a search_part */
+    cnk_text path, text;
+} cnk_value;
+typedef struct cnk_values {
+    const cnk_value *at;
+    size_t count;
+} cnk_values;
+
 /* ---- counting what matches ------------------------------------------------------------------------------------------ */
 
 typedef struct cnk_aggs cnk_aggs;
 /* `aggs` is the member of that name in a request; aggs.c says what is offered. EINVAL with a sentence, ENOMEM. */
 int cnk_aggs_parse(const cnk_json_value *aggs, int64_t now_ms, chronik_error *err, cnk_aggs **ret_aggs);
-/* A record that matches. ENOMEM; ETOOLARGE: more buckets than there may be. One thread at a time. */
-int cnk_aggs_add(cnk_aggs *aggs, const cnk_search_place *place, const cnk_record *record);
+/* A record that matches; `known` may be NULL. ENOMEM; ETOOLARGE: more buckets than there may be. One thread at a time. */
+int cnk_aggs_add(cnk_aggs *aggs, const cnk_search_place *place, const cnk_record *record, const cnk_values *known);
 void cnk_aggs_put(const cnk_aggs *aggs, cnk_writer *to); /* the answer's member `aggregations` */
-void cnk_aggs_free(cnk_aggs *aggs);                      /* NULL-safe */
+/* What has been counted, as bytes for another node; there it is added to the same aggregations. EPROTO, ENOMEM, ETOOLARGE. */
+void cnk_aggs_write(const cnk_aggs *aggs, cnk_writer *to);
+int cnk_aggs_take(cnk_aggs *aggs, cnk_reader *from);
+void cnk_aggs_free(cnk_aggs *aggs); /* NULL-safe */
 
 /* ---- scores: one thread at a time ------------------------------------------------------------------------------------ */
 
@@ -81,7 +94,8 @@ int cnk_scorer_learn(cnk_scorer *scorer, cnk_matcher *matcher, const cnk_search_
 void cnk_scorer_settle(cnk_scorer *scorer);
 /* Of the record that `matcher` has just found to match. ENOMEM. */
 int cnk_scorer_score(cnk_scorer *scorer, cnk_matcher *matcher, const cnk_record *record, float *ret_score);
-void cnk_scorer_free(cnk_scorer *scorer);        /* NULL-safe */
+void cnk_scorer_free(cnk_scorer *scorer); /* NULL-safe */
+static inline bool cnk_score_is_sound(float score) { return score >= 0 && score < 1e38f; }
 void cnk_score_put(cnk_writer *to, float score); /* as a number of JSON */
 
 /* ---- the order of hits: one thread at a time -------------------------------------------------------------------------- */
@@ -99,9 +113,10 @@ typedef struct cnk_order_kind {
 /* The next key: a field, or _score. Makes *order if that is NULL. EINVAL with a sentence, ENOMEM. */
 int cnk_order_add(cnk_order **order, cnk_text name, bool descending, chronik_error *err);
 cnk_order_kind cnk_order_kind_of(const cnk_order *order);
-/* A record's rank: its values for all keys. It lives until the next rank is made. ENOMEM. */
+/* A record's rank: its values for all keys. It lives until the next rank is made. `known` may be NULL. ENOMEM. */
 int cnk_order_rank(cnk_order *order, cnk_matcher *matcher, const cnk_search_place *place, const cnk_record *record,
-                   float score, cnk_text *ret_rank);
+                   const cnk_values *known, float score, cnk_text *ret_rank);
+bool cnk_order_is_rank(const cnk_order *order, cnk_text bytes);                     /* that come from another node */
 int cnk_order_compare(const cnk_order *order, const char *rank, const char *other); /* negative: `rank` comes first */
 void cnk_order_put(const cnk_order *order, const char *rank, cnk_writer *to); /* as JSON, a comma behind each value */
 /* The rank from these values again; the list has one for each key. False: they do not fit. */

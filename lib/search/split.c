@@ -45,36 +45,43 @@ int cnk_split_open(const uint8_t *tail, size_t len, uint64_t size, cnk_split *re
     return 0;
 }
 
-/* Most numbers have one byte. */
-static inline uint64_t read_number(cnk_reader *r) {
-    return r->p < r->end && *r->p < 0x80 ? *r->p++ : cnk_read_uvarint(r);
-}
-
-int cnk_split_documents(const cnk_split *s, int64_t *starts, bool *unknown) {
+int cnk_split_documents(const cnk_split *s, int64_t *starts, uint32_t *marks) {
     cnk_reader r = cnk_reader_of(s->starts, (size_t)(s->end - s->starts));
     int64_t at = s->place.offsets.from;
     for (uint32_t i = 0; i < s->documents; i++) {
-        const uint64_t number = read_number(&r), gap = number >> 1;
+        const uint64_t number = cnk_split_read_number(&r), gap = number >> 3;
+        const uint32_t flags = (uint32_t)(number & 7) << DOCUMENT_OFFSETS;
         if (gap >= (uint64_t)(s->place.offsets.to - at) || (gap == 0) != (i == 0)) return CHRONIK_ECORRUPT;
+        if (i > 0) marks[i - 1] &= ~(uint32_t)RECORDS_ALL | cnk_records_first((int64_t)gap);
         starts[i] = at += (int64_t)gap;
-        unknown[i] = number & 1;
+        marks[i] = (flags & ~(uint32_t)DOCUMENT_SPARSE) | (flags & DOCUMENT_SPARSE ? cnk_read_le16(&r) : RECORDS_ALL);
     }
+    marks[s->documents - 1] &= ~(uint32_t)RECORDS_ALL | cnk_records_first(s->place.offsets.to - at);
     return r.error || cnk_reader_left(&r) > 0 ? CHRONIK_ECORRUPT : 0;
 }
 
 /* ---- blocks --------------------------------------------------------------------------------------------------------- */
 
-/* How many blocks begin with the term or before it. */
-static uint32_t blocks_up_to(const cnk_split *s, search_term term) {
+search_term cnk_split_block_term(const cnk_split *s, uint32_t block) {
+    return cnk_term_load(s->block_rows + (size_t)block * SPLIT_ROW_BYTES);
+}
+
+uint32_t cnk_split_blocks_before(const cnk_split *s, search_term term) {
     uint32_t from = 0, to = s->blocks;
     while (from < to) {
         const uint32_t middle = from + (to - from) / 2;
-        if (cnk_term_compare(cnk_term_load(s->block_rows + (size_t)middle * SPLIT_ROW_BYTES), term) <= 0)
+        if (cnk_term_compare(cnk_split_block_term(s, middle), term) < 0)
             from = middle + 1;
         else
             to = middle;
     }
     return from;
+}
+
+/* How many blocks begin with the term or before it. */
+static uint32_t blocks_up_to(const cnk_split *s, search_term term) {
+    const uint32_t before = cnk_split_blocks_before(s, term);
+    return before + (before < s->blocks && cnk_term_compare(cnk_split_block_term(s, before), term) == 0);
 }
 
 void cnk_split_blocks(const cnk_split *s, search_term low, search_term high, uint32_t *ret_first, uint32_t *ret_end) {
@@ -88,8 +95,8 @@ cnk_split_piece cnk_split_block(const cnk_split *s, uint32_t block) {
     return (cnk_split_piece){cnk_load_le64(row + 4), cnk_load_le32(row)};
 }
 
-static void block_read(split_cursor *c) {
-    const cnk_split_piece at = cnk_split_block(c->split, c->next++);
+void cnk_cursor_read(split_cursor *c, uint32_t block) {
+    const cnk_split_piece at = cnk_split_block(c->split, block);
     const size_t len = (size_t)at.len;
     if (len < 4 || len > CNK_SPLIT_BLOCK_MAX || !cnk_split_piece_has((cnk_split_piece){0, c->split->size}, at))
         c->error = CHRONIK_ECORRUPT;
@@ -108,7 +115,7 @@ static void block_read(split_cursor *c) {
 
 int cnk_split_check(const cnk_split *s, cnk_split_read *read, void *arg) {
     split_cursor c = {.split = s, .read = read, .arg = arg};
-    while (c.next < s->blocks && !c.error) block_read(&c);
+    while (c.next < s->blocks && !c.error) cnk_cursor_read(&c, c.next++);
     cnk_free(c.block);
     return c.error;
 }
@@ -121,7 +128,7 @@ void cnk_cursor_seek(split_cursor *c, search_term low, search_term high) {
 }
 
 bool cnk_cursor_next(split_cursor *c) {
-    while (!c->error && cnk_reader_left(&c->rest) == 0 && c->next < c->end) block_read(c);
+    while (!c->error && cnk_reader_left(&c->rest) == 0 && c->next < c->end) cnk_cursor_read(c, c->next++);
     if (c->error || cnk_reader_left(&c->rest) == 0) return false;
     const uint8_t lengths = cnk_read_u8(&c->rest);
     const size_t shared = lengths >> 4, len = lengths & 15;
@@ -148,7 +155,7 @@ static bool read_bitmap(split_cursor *c, uint32_t count, uint32_t *documents) {
 
 static bool read_gaps(split_cursor *c, uint32_t count, uint32_t *documents) {
     for (uint32_t i = 0, next = 0; i < count; i++) {
-        const uint64_t gap = read_number(&c->rest);
+        const uint64_t gap = cnk_split_read_number(&c->rest);
         if (gap >= c->split->documents - next) return false;
         next += (uint32_t)gap;
         if (documents) documents[i] = next;
@@ -157,10 +164,25 @@ static bool read_gaps(split_cursor *c, uint32_t count, uint32_t *documents) {
     return true;
 }
 
-uint32_t cnk_cursor_list(split_cursor *c, uint32_t *documents, const uint8_t **ret_impacts) {
-    const uint64_t count = read_number(&c->rest);
+static bool read_records(split_cursor *c, uint32_t count, split_records *records) {
+    cnk_reader *r = &c->rest;
+    for (uint32_t i = 0; i < count; i++) {
+        if (r->p == r->end) return false;
+        const unsigned byte = *r->p++;
+        const split_records some =
+            byte == RECORDS_LONG ? cnk_read_le16(r) : (split_records)(1u << (byte >> 4) | 1u << (byte & 15));
+        if (some == 0) return false;
+        if (records) records[i] = some;
+    }
+    return true;
+}
+
+uint32_t cnk_cursor_list(split_cursor *c, uint32_t *documents, split_records *records, const uint8_t **ret_impacts) {
+    const uint64_t count = cnk_split_read_number(&c->rest);
     const bool bitmap = count > cnk_split_bitmap(c->split->documents);
-    const bool read = count <= c->split->documents && (bitmap ? read_bitmap : read_gaps)(c, (uint32_t)count, documents);
+    const bool read = count <= c->split->documents &&
+                      (bitmap ? read_bitmap : read_gaps)(c, (uint32_t)count, documents) &&
+                      read_records(c, (uint32_t)count, records);
     *ret_impacts = read ? cnk_read_bytes(&c->rest, (size_t)count) : NULL;
     if (!read || c->rest.error) c->error = CHRONIK_ECORRUPT;
     return c->error ? 0 : (uint32_t)count;

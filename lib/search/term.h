@@ -1,4 +1,4 @@
-/* What a word is in the index: twelve bytes. Up to twelve of the word in lower case; of a longer one eight, and a hash of all, so that some words
+/* What a word is in the index: twelve bytes. Up to twelve of the word in lower case; of a longer one eight, and a hash of all, so that some long words
  * share a term. The order is that of the words' beginnings. */
 #ifndef CNK_SEARCH_TERM_H
 #define CNK_SEARCH_TERM_H
@@ -37,7 +37,7 @@ static inline search_term cnk_term_of(const uint8_t *word, size_t len) {
         memcpy(bytes, word, len);
     } else {
         memcpy(bytes, word, TERM_HEAD_BYTES);
-        cnk_store_be32(bytes + TERM_HEAD_BYTES, cnk_crc32c(0, word, len));
+        cnk_store_be32(bytes + TERM_HEAD_BYTES, cnk_crc32c(0, word, len) | 0xff); /* no word has that byte */
     }
     return cnk_term_load(bytes);
 }
@@ -100,12 +100,32 @@ typedef struct terms_node {
     struct terms_node *first, *next;
 } terms_node;
 
+enum {
+    CNK_JUDGED_MAX = 32,    /* with more leaves the index only names records */
+    CNK_COLUMNS_MAX = 16,   /* likewise, with more fields */
+    CNK_ROW_VALUES_MAX = 64 /* a record with more in one field is read */
+};
+
+typedef struct terms_leaf {
+    const terms_node *words;
+    enum { BY_SCAN, BY_WORDS, BY_COLUMN, BY_TIMES } by; /* what can tell that a record meets it */
+    size_t field;
+} terms_leaf;
+
 struct cnk_terms {
     cnk_arena arena;
     const terms_node *root;
     bool bounds; /* `scoring` has each leaf that scores */
     const terms_node *scoring[CNK_SCORING_MAX];
     size_t scoring_count;
+    /* judge.c's */
+    const cnk_query *query; /* NULL: the index only names records */
+    terms_leaf leaves[CNK_JUDGED_MAX];
+    search_field fields[CNK_COLUMNS_MAX];
+    size_t field_count;
+    uint32_t given; /* a bit for each field whose values the taker gets */
+    bool rows;      /* the taker gets each record, and not their number alone */
+    bool columns;   /* any is read */
     int error;
 };
 

@@ -1,5 +1,5 @@
 /* Turns a query into the words that a record must have to match it. Whatever no word says anything about may match: ranges, "has this field",
- * everything below a "not". */
+ * everything below a "not". It also finds out which conditions the index can judge, and which columns that takes. */
 #include "search/term.h"
 
 static terms_node *node_new(cnk_terms *t, terms_type type) {
@@ -130,22 +130,88 @@ static terms_node *node_terms(cnk_terms *t, const cnk_query *q, const search_nod
     return done(t, n);
 }
 
-int cnk_terms_of(const cnk_query *query, bool by_score, cnk_terms **ret) {
+/* ---- what the index may judge --------------------------------------------------------------------------------------- */
+
+/* Has a record the term exactly if it meets the condition? */
+static bool is_one_term(const search_leaf *leaf) {
+    return leaf->kind == LEAF_WORDS && leaf->field.part == PART_ANY && leaf->count == 1 &&
+           leaf->texts[0].len <= (leaf->open ? TERM_HEAD_BYTES : TERM_BYTES);
+}
+
+static bool is_stored(search_part part) { return part == PART_KEY || part == PART_VALUE || part == PART_HEADER; }
+
+/* A condition without a path looks at all values of its part. */
+static bool has_column(const search_leaf *leaf) {
+    return is_stored(leaf->field.part) && (leaf->field.part == PART_KEY || leaf->field.path.len > 0);
+}
+
+/* Its place among the fields. CNK_COLUMNS_MAX: there are too many. */
+static size_t field_add(cnk_terms *t, const search_field *field) {
+    size_t i = 0;
+    while (i < t->field_count && (t->fields[i].part != field->part || !cnk_text_equal(t->fields[i].path, field->path)))
+        i++;
+    if (i == t->field_count && i < CNK_COLUMNS_MAX) t->fields[t->field_count++] = *field;
+    return i;
+}
+
+static bool field_give(void *arg, const search_field *field, const search_leaf *leaf) {
+    cnk_terms *t = arg;
+    if (!is_stored(field->part)) return field->part != PART_ANY;
+    if (leaf && (!has_column(leaf) || leaf->kind == LEAF_EXISTS)) return false;
+    const size_t i = field_add(t, field);
+    t->given |= 1u << i;
+    return i < CNK_COLUMNS_MAX;
+}
+
+static bool is_narrow(const search_node *node) {
+    for (const search_node *n = node->type == NODE_LEAF ? NULL : node->first; n; n = n->next)
+        if (!is_narrow(n)) return false;
+    return node->type != NODE_SOME || node->least <= CNK_JUDGED_MAX;
+}
+
+/* False: the index cannot judge, or nothing would be won. */
+static bool plan_judging(cnk_terms *t, const cnk_query *query, const cnk_terms_use *use) {
+    if (query->leaf_count > CNK_JUDGED_MAX || !is_narrow(query->root) ||
+        (use->aggs && !cnk_aggs_fields(use->aggs, field_give, t)) ||
+        (use->order && !cnk_order_fields(use->order, field_give, t)))
+        return false;
+    for (uint32_t i = 0; i < query->leaf_count; i++) {
+        const search_leaf *leaf = query->leaves[i];
+        const size_t field = has_column(leaf) ? field_add(t, &leaf->field) : CNK_COLUMNS_MAX;
+        const bool times = leaf->field.part == PART_TIMESTAMP && leaf->kind == LEAF_RANGE;
+        t->leaves[i] = (terms_leaf){leaf_terms(t, leaf),
+                                    is_one_term(leaf)         ? BY_WORDS
+                                    : times                   ? BY_TIMES
+                                    : field < CNK_COLUMNS_MAX ? BY_COLUMN
+                                                              : BY_SCAN,
+                                    field};
+        t->columns |= times || field < CNK_COLUMNS_MAX;
+    }
+    const bool worth = use->all || t->columns;
+    t->rows = use->rows;
+    t->columns |= use->rows;
+    return worth;
+}
+
+int cnk_terms_of(const cnk_query *query, const cnk_terms_use *use, cnk_terms **ret) {
     cnk_terms *t = cnk_calloc(1, sizeof *t);
     if (!t) return CHRONIK_ENOMEM;
     cnk_arena_init(&t->arena, 1024, 0);
     t->root = node_terms(t, query, query->root);
-    t->bounds = by_score && query->scoring_count <= CNK_SCORING_MAX;
+    t->bounds = use->by_score && query->scoring_count <= CNK_SCORING_MAX;
     for (uint32_t i = 0; t->bounds && i < query->scoring_count; i++)
         t->scoring[t->scoring_count++] = leaf_terms(t, query->leaves[query->scoring[i]]);
+    if (use->takes && plan_judging(t, query, use)) t->query = query;
     const int error = t->error;
-    if (error || (t->root->type == TERMS_ANY && !t->bounds)) {
+    if (error || (t->root->type == TERMS_ANY && !t->bounds && !t->query)) {
         cnk_terms_free(t);
         t = NULL;
     }
     if (!error) *ret = t;
     return error;
 }
+
+bool cnk_terms_judge(const cnk_terms *t) { return t->query != NULL; }
 
 void cnk_terms_free(cnk_terms *t) {
     if (!t) return;

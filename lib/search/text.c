@@ -287,3 +287,13 @@ bool cnk_number_read(cnk_text text, double *ret) {
     *ret = d.negative ? -value : value;
     return isfinite(value);
 }
+
+cnk_text cnk_digits_of(uint64_t digits, uint64_t places, bool minus, char room[CNK_DIGITS_MAX]) {
+    char *p = room + CNK_DIGITS_MAX;
+    for (uint64_t i = 0; digits > 0 || i <= places; i++, digits /= 10) {
+        if (i == places && i > 0) *--p = '.';
+        *--p = (char)('0' + digits % 10);
+    }
+    if (minus) *--p = '-';
+    return (cnk_text){p, (size_t)(room + CNK_DIGITS_MAX - p)};
+}

@@ -36,4 +36,11 @@ bool cnk_decimal_read(cnk_text text, cnk_decimal *ret); /* false: it is none, by
 int cnk_decimal_compare(const cnk_decimal *a, const cnk_decimal *b);
 bool cnk_number_read(cnk_text text, double *ret); /* false: it is none, or too large */
 
+/* Writes a number at the end of `room`. `places`: so many of its digits, up to 15, stand behind a point. */
+#define CNK_DIGITS_MAX 24
+cnk_text cnk_digits_of(uint64_t digits, uint64_t places, bool minus, char room[CNK_DIGITS_MAX]);
+static inline cnk_text cnk_digits(int64_t number, char room[CNK_DIGITS_MAX]) {
+    return cnk_digits_of(number < 0 ? 0 - (uint64_t)number : (uint64_t)number, 0, number < 0, room);
+}
+
 #endif

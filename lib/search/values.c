@@ -115,3 +115,8 @@ void cnk_search_walk_value(search_walk *w, const cnk_record *r) {
     }
     walk_text(w, PART_VALUE, (cnk_text){"", 0}, p, len);
 }
+
+void cnk_search_walk_known(search_walk *w, const cnk_values *known) {
+    for (size_t i = 0; known && i < known->count; i++)
+        w->value(w, (search_part)known->at[i].part, known->at[i].path, known->at[i].text, false);
+}

@@ -20,6 +20,7 @@ struct search_walk {
 void cnk_search_walk_key(search_walk *w, const cnk_record *record);
 void cnk_search_walk_headers(search_walk *w, const cnk_record *record);
 void cnk_search_walk_value(search_walk *w, const cnk_record *record);
+void cnk_search_walk_known(search_walk *w, const cnk_values *known); /* NULL-safe */
 
 bool cnk_search_reserve(struct cnk_matcher_text *text, size_t size); /* false: no memory */
 

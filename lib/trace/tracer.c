@@ -42,8 +42,6 @@ struct cnk_tracer {
 
 /* ---- protobuf ------------------------------------------------------------------------------------------------------ */
 
-static cnk_text text_of(const char *text) { return (cnk_text){text, strlen(text)}; }
-
 static void put_head(cnk_writer *w, unsigned field, unsigned type, uint64_t value) {
     cnk_write_u8(w, (uint8_t)(field << 3 | type));
     if (type == FIXED64)
@@ -83,7 +81,7 @@ static void put_string(cnk_writer *w, unsigned field, cnk_text text) {
 /* A KeyValue: the text, or the number where text.p is NULL. */
 static void put_attribute(cnk_writer *w, unsigned field, const char *key, cnk_text text, int64_t number) {
     const size_t pair = w->len;
-    put_string(w, 1, text_of(key));
+    put_string(w, 1, cnk_text_of(key));
     const size_t value = w->len;
     if (text.p)
         put_string(w, 1, text);
@@ -104,10 +102,10 @@ static int put_resource(cnk_writer *w, const cnk_tracer_options *o) {
         if (is_service && o->service[0]) continue;
         if (is_service) service = NULL;
         if (strcmp(pair.name, "service.instance.id") == 0) instance = NULL;
-        put_attribute(w, 1, pair.name, text_of(pair.value), 0);
+        put_attribute(w, 1, pair.name, cnk_text_of(pair.value), 0);
     }
-    if (service) put_attribute(w, 1, "service.name", text_of(service), 0);
-    if (instance) put_attribute(w, 1, "service.instance.id", text_of(instance), 0);
+    if (service) put_attribute(w, 1, "service.name", cnk_text_of(service), 0);
+    if (instance) put_attribute(w, 1, "service.instance.id", cnk_text_of(instance), 0);
     return rc ? rc : w->error;
 }
 
@@ -153,8 +151,8 @@ size_t cnk_tracer_take(cnk_tracer *t, cnk_writer *to) {
     pthread_mutex_unlock(&t->mutex);
     put_bytes(to, 1, t->resource.data, t->resource.len);
     const size_t scope = to->len;
-    put_string(to, 1, text_of("chronik"));
-    put_string(to, 2, text_of(CNK_VERSION));
+    put_string(to, 1, cnk_text_of("chronik"));
+    put_string(to, 2, cnk_text_of(CNK_VERSION));
     wrap(to, 1, scope);
     cnk_write_bytes(to, spans.data, spans.len);
     wrap(to, 2, scope);
@@ -208,12 +206,12 @@ static bool enqueue(cnk_tracer *t, const cnk_writer *span) {
 void cnk_span_end(cnk_span *s, const char *name, int64_t end_ms, uint64_t duration_ns, const char *error) {
     cnk_writer *w = &s->out;
     const uint64_t end_ns = (uint64_t)end_ms * 1000000u + 500000u; /* the middle of that millisecond */
-    put_string(w, SPAN_NAME, text_of(name));
+    put_string(w, SPAN_NAME, cnk_text_of(name));
     put_head(w, SPAN_START, FIXED64, end_ns - duration_ns);
     put_head(w, SPAN_END, FIXED64, end_ns);
     if (error) {
         const size_t status = w->len;
-        put_string(w, 2, text_of(error));
+        put_string(w, 2, cnk_text_of(error));
         put_head(w, 3, VARINT, STATUS_ERROR);
         wrap(w, SPAN_STATUS, status);
     }

@@ -116,7 +116,7 @@ int main(void) {
         double best = 1e9;
         size_t found = 0;
         if (cnk_query_parse_text((cnk_text){queries[q], strlen(queries[q])}, CNK_QUERY_PLAIN, 0, NULL, &query) ||
-            cnk_terms_of(query, false, &terms))
+            cnk_terms_of(query, &(cnk_terms_use){0}, &terms))
             abort();
         for (int i = 0; i < ROUNDS; i++) {
             const double start = now_s(CLOCK_MONOTONIC);

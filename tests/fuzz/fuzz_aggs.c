@@ -41,7 +41,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
                                    .timestamp = NOW + offset,
                                    .value = value,
                                    .value_len = (int32_t)((next ? next : end) - value)};
-        rc = cnk_aggs_add(aggs, &place, &record);
+        rc = cnk_aggs_add(aggs, &place, &record, NULL);
         CNK_ASSERT(rc == 0 || rc == CHRONIK_ETOOLARGE);
     }
     if (aggs) answer(aggs, tree->count);

@@ -38,29 +38,51 @@ static cnk_split open_split(cnk_text bytes) {
     return split;
 }
 
-/* The split names the record, with a best score that is not below the record's. */
-static void check_index(const cnk_query *query, cnk_matcher *matcher, const cnk_record *record) {
+static cnk_text split_of(const cnk_record *record) {
     static cnk_run *run;
-    const cnk_split_place place = {.partition = 3, .offsets = {0, 1}};
+    cnk_text bytes;
+    if (!run) run = cnk_run_new();
+    cnk_run_begin(run, 0);
+    CNK_ASSERT(cnk_run_add(run, record));
+    while (!cnk_run_finish(run, &(cnk_split_place){.partition = 3, .offsets = {0, 1}}, &bytes)) {
+    }
+    return bytes;
+}
+
+static void on_count(void *sum, uint64_t records) { *(uint64_t *)sum += records; }
+static bool goes_on(void *arg) { return arg != NULL; }
+
+/* The index counts the record only if it matches. If it matches, the index counts it or names it. */
+static void check_judged(const cnk_query *query, cnk_text bytes, bool matches) {
+    uint64_t counted = 0;
+    cnk_terms *terms;
+    cnk_split_range range;
+    cnk_split_answer answer = {.ranges = &range, .max = 1};
+    const cnk_split_taker taker = {{{"topic", 5}, 3}, NULL, on_count, goes_on, &counted};
+    const cnk_split split = open_split(bytes);
+    CNK_ASSERT(cnk_terms_of(query, &(cnk_terms_use){.takes = true, .all = true}, &terms) == 0);
+    if (!terms) return;
+    const cnk_split_question question = {.terms = terms, .within = {0, 1}, .taker = &taker};
+    CNK_ASSERT(cnk_split_find(&split, &question, read_split, &bytes, &answer) == 0);
+    CNK_ASSERT(matches ? counted + answer.count == 1 : counted == 0);
+    cnk_terms_free(terms);
+}
+
+/* The split names the record, with a best score that is not below the record's. */
+static void check_index(const cnk_query *query, cnk_matcher *matcher, const cnk_record *record, cnk_text bytes) {
     cnk_terms *terms;
     cnk_scorer *scorer;
-    cnk_text bytes;
     cnk_split_range range;
     cnk_split_answer answer = {.ranges = &range, .max = 1};
     float score;
-    if (!run) run = cnk_run_new();
-    CNK_ASSERT(cnk_terms_of(query, true, &terms) == 0);
+    CNK_ASSERT(cnk_terms_of(query, &(cnk_terms_use){.by_score = true}, &terms) == 0);
     if (!terms) return;
     CNK_ASSERT(cnk_scorer_new(query, &scorer) == 0);
     CNK_ASSERT(cnk_scorer_learn(scorer, matcher, &(cnk_search_place){{"topic", 5}, 3}, record) == 0);
     cnk_scorer_settle(scorer);
     CNK_ASSERT(cnk_scorer_score(scorer, matcher, record, &score) == 0);
-    cnk_run_begin(run, 0);
-    CNK_ASSERT(cnk_run_add(run, record));
-    while (!cnk_run_finish(run, &place, &bytes)) {
-    }
     const cnk_split split = open_split(bytes);
-    const cnk_split_question question = {terms, place.offsets, scorer, {score, false}};
+    const cnk_split_question question = {.terms = terms, .within = {0, 1}, .scorer = scorer, .bar = {score, false}};
     CNK_ASSERT(cnk_split_find(&split, &question, read_split, &bytes, &answer) == 0);
     CNK_ASSERT(answer.count == 1 && range.from == 0 && range.to == 1 && answer.below == 0);
     cnk_scorer_free(scorer);
@@ -85,7 +107,9 @@ static void check_scan(const cnk_query *query, cnk_text value) {
     CNK_ASSERT(cnk_records_open(&batch, 0, &records) == 0 && cnk_records_next(&records, &record) == 1);
     const int match = cnk_query_match(query, &matcher, &place, &record);
     CNK_ASSERT(match == 0 || match == 1);
-    if (match) check_index(query, &matcher, &record);
+    const cnk_text split = split_of(&record);
+    check_judged(query, split, match);
+    if (match) check_index(query, &matcher, &record, split);
     cnk_records_close(&records);
     CNK_ASSERT(cnk_scan_open(&scan, query, &matcher, &place, &batch, 0, 1, 0) == 0);
     int rc = CNK_SCAN_GOES_ON;

@@ -42,21 +42,34 @@ static void make_right(uint8_t *p, size_t len) {
     cnk_store_le32(p + len - 4, cnk_crc32c(0, directory, tail - 4));
 }
 
-static void look(cnk_text bytes, const cnk_split *split, const char *what) {
+static void on_row(void *within, const cnk_record *bare, const cnk_values *known) {
+    CNK_ASSERT(bare->offset >= ((cnk_offsets *)within)->from && bare->offset < ((cnk_offsets *)within)->to);
+    for (size_t i = 0; i < known->count; i++) (void)cnk_text_is_plain(known->at[i].text); /* reads it */
+}
+
+static void on_count(void *arg, uint64_t records) { (void)arg, (void)records; }
+static bool goes_on(void *arg) { return arg != NULL; }
+
+static void look(bool takes, cnk_text bytes, const cnk_split *split, const char *what) {
     cnk_query *query;
     cnk_terms *terms;
     cnk_split_range ranges[RANGES];
     cnk_split_piece pieces[PIECES];
     cnk_split_answer answer = {.ranges = ranges, .max = RANGES};
-    const cnk_offsets within = split->place.offsets;
+    cnk_offsets within = split->place.offsets;
+    const cnk_split_taker taker = {{{"t", 1}, 3}, on_row, on_count, goes_on, &within};
+    cnk_order *order = NULL;
     size_t count = 0;
     int64_t last = within.to;
     CNK_ASSERT(cnk_query_parse_text((cnk_text){what, strlen(what)}, CNK_QUERY_LUCENE, 0, NULL, &query) == 0);
-    CNK_ASSERT(cnk_terms_of(query, false, &terms) == 0 && terms);
-    if (cnk_split_wants(split, terms, pieces, PIECES, &count) != 0) count = 0;
+    CNK_ASSERT(cnk_order_add(&order, (cnk_text){"n", 1}, false, NULL) == 0);
+    const cnk_terms_use use = {.takes = takes, .all = true, .rows = true, .order = order};
+    CNK_ASSERT(cnk_terms_of(query, &use, &terms) == 0 && terms);
+    (void)cnk_split_pays(split, terms);
+    if (cnk_split_wants(split, terms, true, pieces, PIECES, &count) != 0) count = 0;
     for (size_t i = 0; i < count; i++) CNK_ASSERT(cnk_split_piece_has((cnk_split_piece){0, bytes.len}, pieces[i]));
-    const int rc =
-        cnk_split_find(split, &(cnk_split_question){.terms = terms, .within = within}, read_split, &bytes, &answer);
+    const int rc = cnk_split_find(split, &(cnk_split_question){.terms = terms, .within = within, .taker = &taker},
+                                  read_split, &bytes, &answer);
     CNK_ASSERT(rc == 0 || rc == CHRONIK_ECORRUPT || rc == CHRONIK_ENOMEM);
     for (size_t i = 0; rc == 0 && i < answer.count; i++) {
         CNK_ASSERT(ranges[i].from >= answer.below && ranges[i].from < ranges[i].to && ranges[i].to <= last);
@@ -64,6 +77,7 @@ static void look(cnk_text bytes, const cnk_split *split, const char *what) {
     }
     CNK_ASSERT(rc || (answer.below >= within.from && answer.below <= last));
     cnk_terms_free(terms);
+    cnk_order_free(order);
     cnk_query_free(query);
 }
 
@@ -80,7 +94,8 @@ static void merge(cnk_text bytes, const cnk_split *split) {
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    static const char *const queries[] = {"card", "d*", "order-4711 OR 7", "transaction_id_1 AND card"};
+    static const char *const queries[] = {"card", "d*", "order-4711 OR 7", "transaction_id_1 AND card",
+                                          "card AND n:>5 AND NOT m:a"};
     cnk_split split;
     if (size < 1 + CNK_SPLIT_TRAILER_BYTES || size > SPLIT_BYTES_MAX) return 0;
     const size_t len = size - 1;
@@ -90,8 +105,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (data[0]) make_right(p, len);
     const uint32_t tail = cnk_split_tail(p + len - CNK_SPLIT_TRAILER_BYTES, len);
     if (tail && cnk_split_open(p + len - tail, tail, len, &split) == 0) {
-        for (size_t i = 0; i < sizeof queries / sizeof queries[0]; i++)
-            look((cnk_text){(const char *)p, len}, &split, queries[i]);
+        for (size_t i = 0; i < 2 * sizeof queries / sizeof queries[0]; i++)
+            look(i % 2, (cnk_text){(const char *)p, len}, &split, queries[i / 2]);
         merge((cnk_text){(const char *)p, len}, &split);
     }
     free(p);

@@ -2,8 +2,9 @@
  * and made anew. Meanwhile splits are made, merged, uploaded and dropped, through crashes, power cuts, failed calls, a
  * store that fails, and damaged files. At times all files of the index are lost, as on a new leader.
  *
- *   - A search with the index gives the same hits, in the same order and with the same scores, as a scan before it and a scan after it, if
+ *   - A search with the index gives the same hits, order, scores and aggregations as a scan before it and a scan after it, if
  *     these two agree.
+ *   - Searches that run out of time, and go on with what was left, count each record once.
  *   - At rest the index covers what it should, few splits are left, and each file and each object belongs to a split that covers records.
  *
  *     sim_search [--seeds N] [--from S] [--bug NAME] [--trace] [--coverage] [--keep-going]
@@ -47,12 +48,15 @@ struct sim {
         cnk_txn_partition txn;
     } part;
     chronik_node *asked;
-    char body[400];
+    char query[300], body[8192];
+    bool hurried;    /* searches end at their first chance */
+    char left[4096]; /* what the last one has not looked at; "": nothing */
+    uint64_t found;
     node_search *search;
 };
 
 static sim *the_sim;
-static struct { uint64_t compared, skipping, transactions, merges, store_reads, damaged; } totals;
+static struct { uint64_t compared, skipping, judging, transactions, merges, store_reads, damaged; } totals;
 
 static int below(sim *t, int n) { return (int)cnk_rng_below(&t->rng, (uint64_t)n); }
 static bool chance(sim *t, uint32_t a, uint32_t b) { return cnk_rng_chance(&t->rng, a, b); }
@@ -147,6 +151,8 @@ static size_t put_value(sim *t, char *to) {
     const bool json = chance(t, 3, 4);
     size_t len = json ? (size_t)sprintf(to, "{\"n\":%d,\"text\":\"", below(t, 50)) : 0;
     for (int n = below(t, 4); n >= 0; n--) len += put_word(t, to + len);
+    if (json && chance(t, 2, 3))
+        return len + (size_t)sprintf(to + len, "\"%*s}", below(t, 1500), ""); /* the text fits a column */
     return len + (size_t)sprintf(to + len, "%*s%s", below(t, 1500), "", json ? "\"}" : "");
 }
 
@@ -234,7 +240,7 @@ static int start_search(sim *t, cnk_shard *shard) {
     t->search = cnk_search_new(&r, SEARCH_HITS);
     if (!t->search || cnk_search_read(t->search, &r, index, &err) != 200) abort();
     t->search->walked = on_walked;
-    t->search->deadline_ns = UINT64_MAX;
+    t->search->deadline_ns = t->hurried ? 0 : UINT64_MAX;
     cnk_search_walk(t->search);
     return CNK_PENDING;
 }
@@ -255,26 +261,42 @@ static bool search(sim *t, chronik_node *node, char ret[ANSWER_BYTES]) {
     bool whole = !s->error && s->unread == 0;
     for (size_t i = 0; i < s->target_count; i++) whole &= s->targets[i].error == 0;
     totals.skipping += s->skipped;
+    totals.judging += s->judged > 0;
     cnk_search_answer(s);
     cnk_write_u8(&s->answer, 0);
     const char *from = strstr((char *)s->answer.data, s->track > 0 ? "\"total\":{" : "\"max_score\"");
+    const char *left = strstr(from, "\"left\":");
+    snprintf(t->left, sizeof t->left, "%.*s", left ? (int)strcspn(left + 7, "]") + 1 : 0, left ? left + 7 : "");
+    if (strcmp(t->left, "[]") == 0) t->left[0] = 0;
+    t->found = s->found;
     snprintf(ret, ANSWER_BYTES, "%.*s", (int)(strstr(from, "\"_chronik\"") - from), from);
     return call(t, free_search) && whole;
 }
 
 static void draw_question(sim *t) {
-    static const char *const queries[] = {"{\"plain\":\"%s\"}", "{\"match\":{\"_all\":\"%s\"}}",
-                                          "{\"match\":{\"text\":\"%s\"}}", "{\"plain\":\"%sw1*\"}"};
-    static const char *const orders[] = {
-        "\"track_total_hits\":true", "\"track_total_hits\":true", "\"from\":1",
-        "\"sort\":\"_score\"",       "\"sort\":\"_score\"",       "\"sort\":[\"n\",\"_score\"]"};
-    char words[100], query[200];
+    static const char *const queries[] = {
+        "{\"plain\":\"%s\"}",
+        "{\"match\":{\"_all\":\"%s\"}}",
+        "{\"match\":{\"text\":\"%s\"}}",
+        "{\"plain\":\"%sw1*\"}",
+        "{\"bool\":{\"filter\":{\"range\":{\"n\":{\"gte\":9}}},\"must_not\":{\"match\":{\"text\":\"%s\"}}}}",
+        "{\"plain\":\"-%s\"}"};
+    static const char *const orders[] = {"\"track_total_hits\":true",
+                                         "\"track_total_hits\":true",
+                                         "\"from\":1",
+                                         "\"sort\":\"_score\"",
+                                         "\"sort\":\"_score\"",
+                                         "\"sort\":[\"n\",\"_score\"]",
+                                         "\"sort\":\"n\"",
+                                         "\"track_total_hits\":true,\"aggs\":{\"t\":{\"terms\":{\"field\":\"text\"},"
+                                         "\"aggs\":{\"n\":{\"stats\":{\"field\":\"n\"}}}}}"};
+    char words[100];
     size_t len = put_word(t, words);
     if (chance(t, 1, 3)) put_word(t, words + len);
-    snprintf(query, sizeof query, queries[below(t, 4)], words);
+    snprintf(t->query, sizeof t->query, queries[below(t, 6)], words);
     const int size = 1 + below(t, 6);
-    snprintf(t->body, sizeof t->body, "{\"query\":%s,\"_source\":false,\"size\":%d,%s}", query, size,
-             orders[below(t, 6)]);
+    snprintf(t->body, sizeof t->body, "{\"query\":%s,\"_source\":false,\"size\":%d,%s}", t->query, size,
+             orders[below(t, 8)]);
 }
 
 static void say_splits(const sim *t) {
@@ -304,6 +326,28 @@ static void compare(sim *t) {
     if (!differ(t)) return;
     if (t->compacted) sim_world_run(t->node.world, 300 * SIM_MILLISECOND);
     if (!t->compacted || differ(t)) sim_node_wrong(&t->node, "the index and the scan differ for %s", t->body);
+}
+
+/* Searches that each go on with what the last one has left count every record once. */
+static void count_in_pieces(sim *t) {
+    static char answer[ANSWER_BYTES];
+    static const char *const body = "{\"query\":%s,\"size\":1,\"track_total_hits\":true%s%s%s}";
+    uint64_t sum = 0;
+    draw_question(t);
+    snprintf(t->body, sizeof t->body, body, t->query, "", "", "");
+    bool whole = search(t, &t->plain, answer);
+    const uint64_t before = t->found;
+    t->hurried = true;
+    for (bool more = whole; more; more = whole && t->left[0]) {
+        whole = search(t, &t->indexed, answer);
+        sum += t->found;
+        snprintf(t->body, sizeof t->body, body, t->query, ",\"_chronik\":{\"only\":", t->left, "}");
+    }
+    t->hurried = false;
+    snprintf(t->body, sizeof t->body, body, t->query, "", "", "");
+    if (whole && sum != before && search(t, &t->plain, answer) && t->found == before)
+        sim_node_wrong(&t->node, "%s: %llu records in pieces, and %llu at once", t->query, (unsigned long long)sum,
+                       (unsigned long long)before);
 }
 
 /* ---- files ----------------------------------------------------------------------------------------------------------------- */
@@ -399,8 +443,10 @@ static void work(sim *t) {
         (void)produce(t, partition, NULL);
     else if (what < 145)
         transact(t, partition);
-    else if (what < 185)
+    else if (what < 178 || (what < 185 && t->compacted))
         compare(t);
+    else if (what < 185)
+        count_in_pieces(t);
     else if (what < 190)
         trim(t, partition);
     else if (what < 195)
@@ -420,6 +466,7 @@ static void index_open(sim *t) {
     t->shard.loop = n->loops[0];
     t->shard.broker = cnk_broker_shard(n->broker, 0);
     t->indexed.wal = n->wal;
+    t->indexed.tier = n->tier;
     for (int i = 0; i < 2; i++) {
         nodes[i]->io = sim_world_io(n->world);
         nodes[i]->shards = &t->shard;
@@ -517,15 +564,17 @@ static bool run_seed(sim_run *run) {
     return good;
 }
 
-static const char *const bugs[] = {"none",       "wrong-first",  "over-gap",     "gap-skipped", "trusts-block",
-                                   "low-impact", "store-silent", "objects-stay", NULL};
+static const char *const bugs[] = {"none",         "wrong-first",   "over-gap",     "gap-skipped",
+                                   "trusts-block", "low-impact",    "store-silent", "counts-twice",
+                                   "counts-gone",  "ends-counting", "objects-stay", NULL};
 
 static void bug_set(size_t bug) { cnk_index_bug = (enum cnk_index_bug)bug; }
 
 static void print_totals(void) {
-    printf("%llu searches compared, %llu with skipping; %llu transactions, %llu merges, %llu reads of the store, %llu "
+    printf("%llu searches compared, %llu with skipping, %llu with records that the index counts; %llu transactions, "
+           "%llu merges, %llu reads of the store, %llu "
            "damaged splits",
-           (unsigned long long)totals.compared, (unsigned long long)totals.skipping,
+           (unsigned long long)totals.compared, (unsigned long long)totals.skipping, (unsigned long long)totals.judging,
            (unsigned long long)totals.transactions, (unsigned long long)totals.merges,
            (unsigned long long)totals.store_reads, (unsigned long long)totals.damaged);
 }

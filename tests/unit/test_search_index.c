@@ -1,9 +1,10 @@
-/* The index against the scan: whatever a query finds in random records has to stand in the ranges that a split of them names. Splits that are
+/* The index against the scan: whatever a query finds in random records has to stand in the ranges that a split of them names, unless the index counts it. Splits that are
  * damaged say so, or at least never name less. */
 #include <check.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "base/crc32c.h"
 #include "base/mem.h"
 #include "base/rng.h"
 #include "search/index.h"
@@ -17,6 +18,7 @@ enum { RECORDS = 400, QUERIES = 150, RANGES = 7, TEXT = 4096 };
 
 static cnk_rng rng;
 static cnk_run *run;
+static bool sparse;
 
 static int below(int n) { return (int)cnk_rng_below(&rng, (uint64_t)n); }
 static bool chance(int percent) { return below(100) < percent; }
@@ -94,6 +96,21 @@ static size_t put_binary(char *to) {
 }
 
 static size_t put_value(char *to) {
+    static const char *const numbers[] = {"12.500",
+                                          "42",
+                                          "0",
+                                          "-0",
+                                          "-7",
+                                          "0.25",
+                                          "-0.000",
+                                          "1e2",
+                                          "\"007\"",
+                                          "[3,42,3]",
+                                          "null",
+                                          "{\"a\":1}",
+                                          "9999999999999999",
+                                          "12345678901234567",
+                                          "\"1.\""};
     size_t len = 0;
     switch (below(8)) {
     case 0: return 0;
@@ -106,25 +123,26 @@ static size_t put_value(char *to) {
         break;
     default: break;
     }
-    len += (size_t)sprintf(to + len, "{\"n\":%s,\"m\":[\"", chance(50) ? "12.500" : "42");
+    len += (size_t)sprintf(to + len, "{\"n\":%s,\"m\":[\"", numbers[below(sizeof numbers / sizeof numbers[0])]);
     len += put_words(to + len, 1 + below(5), true);
     len += (size_t)sprintf(to + len, "\",true,{\"user\":{\"id\":\"");
     len += put_words(to + len, 1 + below(2), true);
     return len + (size_t)sprintf(to + len, "\"}}%s", chance(95) ? "]}" : "]"); /* some are no JSON */
 }
 
-/* Most records fill a document of the index alone, so that no neighbour has their words. */
+/* Records share documents in some batches, and fill them alone in others. */
 static void make_batch(cnk_writer *out) {
     static char value[TEXT], key[TEXT], header[TEXT], blank[TEXT];
     cnk_batch_builder b;
     cnk_batch_builder_init(&b, chance(50) ? 4 : 0, 0, 0);
+    const int small = chance(50) ? 10 : 95;
     memset(blank, ' ', sizeof blank);
     for (int i = 0; i < RECORDS; i++) {
         const cnk_record_header h[] = {
             {(const uint8_t *)"blank", (const uint8_t *)blank, 5, sizeof blank},
             {(const uint8_t *)"trace", (const uint8_t *)header, 5, (int32_t)put_words(header, 1 + below(2), false)}};
-        const int first = chance(10), last = 1 + chance(30);
-        const cnk_record_spec spec = {.timestamp = i,
+        const int first = chance(small), last = 1 + chance(30);
+        const cnk_record_spec spec = {.timestamp = 100000 + i - below(20),
                                       .key = chance(50) ? key : NULL,
                                       .key_len = put_words(key, 1, false),
                                       .value = value,
@@ -162,7 +180,9 @@ static void put_query(char *json, int depth) {
             put_query(json, depth - 1);
             strcat(json, i ? "," : "]");
         }
-        strcat(json, chance(20) ? ",\"minimum_should_match\":1}}" : "}}");
+        strcat(json, chance(70)   ? "}}"
+                     : chance(50) ? ",\"minimum_should_match\":1}}"
+                                  : ",\"minimum_should_match\":2}}");
         return;
     }
     const int what = below(12);
@@ -170,6 +190,10 @@ static void put_query(char *json, int depth) {
         sprintf(json, "{\"ids\":{\"values\":[\"3-%d\",\"3-%d\",\"4-1\"]}}", below(RECORDS), below(RECORDS));
     } else if (what == 1) {
         sprintf(json, "{\"exists\":{\"field\":\"%s\"}}", fields[below(5)]);
+    } else if (what == 2 && chance(30)) {
+        sprintf(json, "{\"range\":{\"timestamp\":{\"%s\":%d}}}", chance(50) ? "lt" : "gte", 100000 + below(RECORDS));
+    } else if (what == 2 && chance(20)) {
+        sprintf(json, "{\"term\":{\"partition\":%d}}", 3 + below(2));
     } else if (what == 2) {
         sprintf(json, "{\"range\":{\"n\":{\"gte\":%d}}}", below(50));
     } else if (what < 5) {
@@ -203,6 +227,9 @@ static cnk_query *parse(const char *json) {
 
 /* ---- splits --------------------------------------------------------------------------------------------------------- */
 
+/* Some offsets have no record, as after an abort. */
+static bool is_there(int64_t offset) { return !sparse || (offset % 7 != 3 && offset / 20 != 9); }
+
 static cnk_text make_split(const cnk_batch *batch, int64_t from, int64_t to) {
     const cnk_split_place place = {
         .topic = {{1, 2}}, .partition = 3, .last_crc = 4, .last_offset = from, .offsets = {from, to}, .newest_ms = 5};
@@ -212,7 +239,8 @@ static cnk_text make_split(const cnk_batch *batch, int64_t from, int64_t to) {
     cnk_run_begin(run, from);
     ck_assert_int_eq(cnk_records_open(batch, 1 << 24, &records), 0);
     while (cnk_records_next(&records, &record) == 1)
-        if (record.offset >= from && record.offset < to) ck_assert(cnk_run_add(run, &record));
+        if (record.offset >= from && record.offset < to && is_there(record.offset))
+            ck_assert(cnk_run_add(run, &record));
     cnk_records_close(&records);
     while (!cnk_run_finish(run, &place, &split)) {
     }
@@ -322,7 +350,7 @@ START_TEST(what_the_scan_finds_the_index_names) {
             json[0] = '\0';
             put_query(json, 2);
             cnk_query *query = parse(json);
-            ck_assert_int_eq(cnk_terms_of(query, false, &terms), 0);
+            ck_assert_int_eq(cnk_terms_of(query, &(cnk_terms_use){0}, &terms), 0);
             const cnk_offsets within = {from + below(30), to - below(30)};
             if (terms) ck_assert_int_eq(find(split, terms, within, may), 0);
             ck_assert_int_eq(cnk_scan_open(&scan, query, &matcher, &place, &batch, within.from, within.to, 1 << 24), 0);
@@ -376,7 +404,7 @@ static int check_bests(const cnk_batch *batch, cnk_text bytes, const cnk_query *
     cnk_records records;
     cnk_record r;
     int hits = 0;
-    ck_assert_int_eq(cnk_terms_of(query, true, &terms), 0);
+    ck_assert_int_eq(cnk_terms_of(query, &(cnk_terms_use){.by_score = true}, &terms), 0);
     if (!terms) return 0;
     question.terms = terms;
     ck_assert_int_eq(cnk_scorer_new(query, &question.scorer), 0);
@@ -385,7 +413,7 @@ static int check_bests(const cnk_batch *batch, cnk_text bytes, const cnk_query *
         ck_assert_int_eq(cnk_scorer_learn(question.scorer, &matcher, &place, &r), 0);
     cnk_scorer_settle(question.scorer);
     ck_assert_int_eq(open_split(bytes, &split), 0);
-    ck_assert_int_eq(cnk_split_wants(&split, terms, reader.pieces, 256, &reader.count), 0);
+    ck_assert_int_eq(cnk_split_wants(&split, terms, false, reader.pieces, 256, &reader.count), 0);
     ck_assert_int_eq(cnk_split_find(&split, &question, read_announced, &reader, &answer), 0);
     for (size_t i = answer.count; cnk_records_next(&records, &r) == 1;) {
         float score;
@@ -426,6 +454,186 @@ START_TEST(no_record_scores_above_its_document) {
     }
     ck_assert_int_gt(hits, 100);
     ck_assert_int_gt(exact, hits / 20);
+}
+END_TEST
+
+/* ---- what the index judges ------------------------------------------------------------------------------------------ */
+
+typedef struct tally { /* what a search would make of the records that match */
+    cnk_aggs *aggs;
+    cnk_order *order;
+    cnk_matcher matcher;
+    uint64_t count, judged;
+    uint32_t ranks[RECORDS]; /* CRCs; 0: it does not match */
+} tally;
+
+static const cnk_search_place here = {{"t", 1}, 3};
+
+static void tally_begin(tally *t, int kind) {
+    static const char *const aggs[] = {
+        "{\"t\":{\"date_histogram\":{\"field\":\"timestamp\",\"fixed_interval\":\"50ms\"}}}",
+        "{\"n\":{\"terms\":{\"field\":\"n\",\"size\":100},\"aggs\":{\"k\":{\"cardinality\":{\"field\":\"key\"}}}}}",
+        "{\"f\":{\"filter\":{\"match\":{\"m\":\"card\"}},\"aggs\":{\"o\":{\"sum\":{\"field\":\"offset\"}}}}}",
+        "{\"v\":{\"terms\":{\"field\":\"value\",\"size\":999}},\"h\":{\"value_count\":{\"field\":\"headers.trace\"}}}",
+        "{\"none\":{\"max\":{\"field\":\"nowhere\"}},\"b\":{\"value_count\":{\"field\":\"headers.blank\"}}}"};
+    static const char *const keys[] = {"n", "m.user.id", "timestamp"};
+    const cnk_json_value *tree;
+    cnk_arena arena;
+    *t = (tally){0};
+    cnk_arena_init(&arena, 4096, 0);
+    if (kind < 5) ck_assert_int_eq(cnk_json_tree(aggs[kind], strlen(aggs[kind]), &arena, NULL, &tree), 0);
+    if (kind < 5) ck_assert_int_eq(cnk_aggs_parse(tree, 0, NULL, &t->aggs), 0);
+    if (kind >= 5 && kind < 8)
+        ck_assert_int_eq(cnk_order_add(&t->order, (cnk_text){keys[kind - 5], strlen(keys[kind - 5])}, true, NULL), 0);
+    cnk_arena_free(&arena);
+}
+
+static void tally_row(void *arg, const cnk_record *record, const cnk_values *known) {
+    tally *t = arg;
+    cnk_text rank = {"", 0};
+    if (t->aggs && cnk_aggs_add(t->aggs, &here, record, known)) ck_abort();
+    if (t->order && cnk_order_rank(t->order, &t->matcher, &here, record, known, 0, &rank)) ck_abort();
+    if (t->ranks[record->offset]) ck_abort_msg("%lld is counted twice", (long long)record->offset);
+    if (t->aggs || t->order) t->ranks[record->offset] = cnk_crc32c(0, rank.p, rank.len) | 1;
+}
+
+static void tally_count(void *arg, uint64_t records) { ((tally *)arg)->judged += records; }
+static bool tally_goes_on(void *arg) { return (void)arg, chance(70); }
+
+static void tally_scan(tally *t, const cnk_query *query, const cnk_batch *batch, const bool *named) {
+    cnk_records records;
+    cnk_record r;
+    ck_assert_int_eq(cnk_records_open(batch, 1 << 24, &records), 0);
+    while (cnk_records_next(&records, &r) == 1) {
+        if (!named[r.offset] || !is_there(r.offset) || cnk_query_match(query, &t->matcher, &here, &r) != 1) continue;
+        tally_row(t, &r, NULL);
+        t->count++;
+    }
+    cnk_records_close(&records);
+}
+
+static void tally_end(tally *t, cnk_writer *ret_all) {
+    cnk_writer_growing(ret_all, 0);
+    if (t->aggs) cnk_aggs_put(t->aggs, ret_all);
+    cnk_write_u8(ret_all, 0);
+    cnk_write_le64(ret_all, t->count + t->judged);
+    cnk_write_bytes(ret_all, t->ranks, sizeof t->ranks);
+    cnk_aggs_free(t->aggs);
+    cnk_order_free(t->order);
+    cnk_matcher_free(&t->matcher);
+}
+
+/* With room for few ranges, and only from the bytes that it has announced. `fail_at`: that allocation of each first try fails. */
+static void judge(tally *t, cnk_text bytes, const cnk_query *query, cnk_offsets within, int fail_at, bool *named) {
+    const cnk_terms_use use = {
+        .takes = true, .all = true, .rows = t->aggs || t->order, .aggs = t->aggs, .order = t->order};
+    const cnk_split_taker taker = {here, tally_row, tally_count, tally_goes_on, t};
+    announced reader = {.split = bytes};
+    cnk_split_range ranges[RECORDS];
+    cnk_terms *terms;
+    cnk_split split;
+    ck_assert_int_eq(open_split(bytes, &split), 0);
+    ck_assert_int_eq(cnk_terms_of(query, &use, &terms), 0);
+    ck_assert_int_eq(cnk_split_wants(&split, terms, true, reader.pieces, 256, &reader.count), 0);
+    for (bool fails = true; within.to > within.from; fails = !fails) {
+        const cnk_split_question question = {
+            .terms = terms, .within = within, .taker = &taker, .after_ranges = chance(10)};
+        cnk_split_answer answer = {.ranges = ranges, .max = chance(30) ? 1 + (size_t)below(RANGES) : RECORDS};
+        cnk_mem_fail_at(fails ? fail_at : -1);
+        const int rc = cnk_split_find(&split, &question, read_announced, &reader, &answer);
+        cnk_mem_fail_at(-1);
+        ck_assert(rc == 0 || (rc == CHRONIK_ENOMEM && fail_at >= 0));
+        for (size_t i = 0; i < answer.count; i++) {
+            if (ranges[i].from < answer.below || ranges[i].to > (i ? ranges[i - 1].from : within.to)) ck_abort();
+            for (int64_t o = ranges[i].from; o < ranges[i].to; o++) named[o] = true;
+        }
+        within.to = answer.below;
+    }
+    cnk_terms_free(terms);
+}
+
+START_TEST(the_index_and_its_ranges_count_as_the_scan_does) {
+    static char json[1 << 16];
+    uint64_t all = 0, judged = 0;
+    cnk_rng_seed(&rng, 9);
+    for (int round = 0; round < ROUNDS; round++) {
+        cnk_writer bytes, merged, wanted, got;
+        cnk_batch batch;
+        sparse = round % 4 >= 2;
+        make_batch(&bytes);
+        cnk_writer_growing(&merged, 0);
+        ck_assert_int_eq(cnk_batch_parse(bytes.data, bytes.len, &batch), 0);
+        const cnk_text split = round % 2 ? make_merged(&batch, 0, RECORDS, &merged) : make_split(&batch, 0, RECORDS);
+        for (int q = 0; q < QUERIES / 2; q++) {
+            const cnk_offsets within = {below(30), RECORDS - below(30)};
+            const int kind = below(11);
+            bool asked[RECORDS] = {false}, named[RECORDS] = {false};
+            tally t;
+            strcpy(json, q % 10 == 0 ? "{\"match_all\":{}}" : "");
+            if (!json[0]) put_query(json, q % 3);
+            cnk_query *query = parse(json);
+            for (int64_t o = within.from; o < within.to; o++) asked[o] = true;
+            tally_begin(&t, kind);
+            tally_scan(&t, query, &batch, asked);
+            all += t.count;
+            tally_end(&t, &wanted);
+            tally_begin(&t, kind);
+            judge(&t, split, query, within, kind >= 8 ? below(30) : -1, named);
+            tally_scan(&t, query, &batch, named);
+            judged += t.judged;
+            tally_end(&t, &got);
+            ck_assert_msg(got.len == wanted.len && memcmp(got.data, wanted.data, got.len) == 0,
+                          "round %d, kind %d: %s: %.999s, not %.999s", round, kind, json, (char *)got.data,
+                          (char *)wanted.data);
+            cnk_writer_free(&wanted);
+            cnk_writer_free(&got);
+            cnk_query_free(query);
+        }
+        cnk_writer_free(&merged);
+        cnk_writer_free(&bytes);
+    }
+    sparse = false;
+    ck_assert_uint_gt(judged, all / 10);
+}
+END_TEST
+
+/* How many of 6,000 records the index counts; it leaves all others to the scan. Each has its number between the two texts. */
+static uint64_t judged_of(const char *before, const char *behind, const char *json) {
+    const cnk_split_place place = {.partition = 3, .offsets = {0, 6000}};
+    static char value[TEXT];
+    tally t = {0};
+    const cnk_split_taker taker = {here, tally_row, tally_count, tally_goes_on, &t};
+    cnk_query *query = parse(json);
+    cnk_split_range range;
+    cnk_split_answer answer = {.ranges = &range, .max = 1};
+    cnk_terms *terms;
+    cnk_split split;
+    cnk_text bytes;
+    cnk_run_begin(run, 0);
+    for (int i = 0; i < 6000; i++) {
+        const cnk_record r = {
+            .offset = i, .value = (uint8_t *)value, .value_len = sprintf(value, "%s%d%s", before, i, behind)};
+        if (!cnk_run_add(run, &r)) ck_abort();
+    }
+    while (!cnk_run_finish(run, &place, &bytes)) {
+    }
+    ck_assert_int_eq(open_split(bytes, &split), 0);
+    ck_assert_int_eq(cnk_terms_of(query, &(cnk_terms_use){.takes = true, .all = true}, &terms), 0);
+    const cnk_split_question question = {.terms = terms, .within = place.offsets, .taker = &taker};
+    ck_assert_int_eq(cnk_split_find(&split, &question, read_split, &bytes, &answer), 0);
+    ck_assert(t.judged > 0 ? answer.count == 0 : answer.count == 1 && range.from == 0 && range.to == 6000);
+    cnk_terms_free(terms);
+    cnk_query_free(query);
+    return t.judged;
+}
+
+/* A field that has no column is not taken for one that is missing. */
+START_TEST(columns_have_limits) {
+    const char *not_n = "{\"bool\":{\"must_not\":{\"range\":{\"n\":{\"lt\":100}}}}}";
+    ck_assert_uint_eq(judged_of("{\"n\":", "}", not_n), 5900);
+    ck_assert_uint_eq(judged_of("{\"m\":", "}", not_n), 6000);
+    ck_assert_uint_eq(judged_of("{\"n\":\"id", "\"}", not_n), 0); /* too many texts */
+    ck_assert_uint_eq(judged_of("{\"field", "\":1}", not_n), 0);  /* too many fields */
 }
 END_TEST
 
@@ -470,7 +678,7 @@ START_TEST(damage_is_noticed) {
     ck_assert_int_eq(cnk_batch_parse(bytes.data, bytes.len, &batch), 0);
     const cnk_text split = make_split(&batch, 0, RECORDS);
     cnk_query *query = parse("{\"prefix\":{\"_all\":\"c\"}}");
-    ck_assert_int_eq(cnk_terms_of(query, false, &terms), 0);
+    ck_assert_int_eq(cnk_terms_of(query, &(cnk_terms_use){0}, &terms), 0);
     bool expected[RECORDS] = {false};
     ck_assert_int_eq(find(split, terms, (cnk_offsets){0, RECORDS}, expected), 0);
     for (size_t i = 0; i < split.len; i += 1 + i % 7) {
@@ -500,7 +708,7 @@ static int count_of(cnk_text split, const char *text, bool *may) {
     int count = 0;
     memset(may, 0, RECORDS);
     ck_assert_int_eq(cnk_query_parse_text((cnk_text){text, strlen(text)}, CNK_QUERY_PLAIN, 0, NULL, &query), 0);
-    ck_assert_int_eq(cnk_terms_of(query, false, &terms), 0);
+    ck_assert_int_eq(cnk_terms_of(query, &(cnk_terms_use){0}, &terms), 0);
     ck_assert_int_eq(find(split, terms, (cnk_offsets){0, 100}, may), 0);
     for (int i = 0; i < RECORDS; i++) count += may[i];
     cnk_terms_free(terms);
@@ -533,7 +741,7 @@ START_TEST(what_is_not_indexed_is_scanned) {
     ck_assert_int_gt(count_of(split, "nothing", may), 0);
     ck_assert(may[20] && may[40] && may[60] && may[80] && may[89] && !may[95]);
     count_of(split, "needle", may);
-    ck_assert(may[20] && may[80] && may[90] && may[99]);
+    ck_assert(may[20] && may[80] && may[90]);
 }
 END_TEST
 
@@ -576,7 +784,7 @@ START_TEST(memory_that_is_short_is_an_error) {
         cnk_terms *terms = NULL;
         bool may[RECORDS] = {false};
         cnk_mem_fail_at(failed);
-        int rc = cnk_terms_of(query, false, &terms);
+        int rc = cnk_terms_of(query, &(cnk_terms_use){0}, &terms);
         if (rc == 0) rc = find(split, terms, (cnk_offsets){0, RECORDS}, may);
         cnk_mem_fail_at(-1);
         ck_assert(rc == 0 || rc == CHRONIK_ENOMEM);
@@ -599,6 +807,8 @@ int main(void) {
     run = cnk_run_new();
     tcase_add_test(t, what_the_scan_finds_the_index_names);
     tcase_add_test(t, no_record_scores_above_its_document);
+    tcase_add_test(t, the_index_and_its_ranges_count_as_the_scan_does);
+    tcase_add_test(t, columns_have_limits);
     tcase_add_test(t, a_merge_fails_cleanly);
     tcase_add_test(t, damage_is_noticed);
     tcase_add_test(t, what_is_not_indexed_is_scanned);

@@ -528,7 +528,7 @@ async function open(place, bytes = SHOWN_BYTES) {
   const { topic, partition, offset } = split(place), s = await fetchMessage(place, bytes, signal), near = el('div'), readers = el('div');
   const close = el('button', { type: 'button', 'aria-label': 'Close', click: () => go(link({})) }, '✕'), title = el('h2', `${topic} / ${partition} / ${offset}`);
   if (!s) {
-    message.replaceChildren(el('div.tools', title, close), el('p', 'There is no message here. It has expired, was compacted away, is still to come, or only another node has it.'), near);
+    message.replaceChildren(el('div.tools', title, close), el('p', 'There is no message here. It has expired, was compacted away, is still to come, or its node does not answer.'), near);
     return neighbours(place, near, signal);
   }
   s.shown = bytes;
