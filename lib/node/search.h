@@ -27,6 +27,7 @@ enum {
     SEARCH_STEP_NS = 2 * 1000 * 1000, /* of a job, before others have their turn */
     SEARCH_NEAR_SHARE = 64,           /* of a step: offsets that lie closer are read together */
     SEARCH_IDLE_READS_MAX = 20,       /* in a row that bring nothing */
+    SEARCH_WINDOW_MAX = 1 << 30,      /* offsets */
     SEARCH_BARS = 120
 };
 #define SEARCH_READ_BYTES_MAX (UINT64_C(4) << 30) /* by one request, on one node */
@@ -52,6 +53,12 @@ typedef struct search_target {
     const char *mappings; /* for _mapping: those that the topic was made with; NULL: none */
     index_look *look;     /* what an index says of it; NULL: all is scanned */
 } search_target;
+
+/* An index is one topic's, and no later one's of the same name. */
+static inline cnk_route cnk_search_route(const search_target *t) {
+    const cnk_text none = {NULL, 0};
+    return (cnk_route){.topic = t->look ? none : t->topic, .topic_id = t->topic_id, .partition = t->partition};
+}
 
 typedef struct search_hit {
     const search_target *target;
@@ -198,7 +205,8 @@ typedef struct node_search {
     search_target *now;   /* which is read */
     search_target **open; /* the others of which something is left */
     size_t open_count;
-    int lists; /* questions about offsets that have been asked of all */
+    int lists;                           /* questions about offsets that have been asked of all */
+    void (*step)(struct node_search *s); /* of the walk */
     bool going, again;
     bool asked_index; /* for `now`, which therefore stays */
     uint64_t reads;
@@ -287,6 +295,9 @@ int cnk_share_take(node_search *s, const search_share *share, cnk_reader *answer
 /* ---- search_walk.c: shard 0's thread ------------------------------------------------------------------------------- */
 
 void cnk_search_walk(node_search *s); /* until s->walked, possibly from inside */
+
+/* ---- search_step.c --------------------------------------------------------------------------------------------------- */
+
 void cnk_search_go_on(node_search *s);
 /* `done` follows, possibly from inside, and finds the result in s->part. cnk_search_hand_over gives that to a job. Then comes cnk_search_fetch_end. */
 void cnk_search_fetch(node_search *s, const search_target *t, int64_t offset, uint32_t bytes,

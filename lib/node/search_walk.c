@@ -15,11 +15,8 @@
 #include "node/search.h"
 
 enum {
-    STEP_FIRST = 4096,  /* offsets */
-    WINDOW_FIRST = 128, /* where the newest records may be enough */
-    FEW_BYTES = 48 << 10,
-    WINDOW_MAX = 1 << 30,
-    FETCH_WAIT_MS = 100
+    STEP_FIRST = 4096, /* offsets */
+    WINDOW_FIRST = 128 /* where the newest records may be enough */
 };
 
 enum { ASK_BOUNDS, ASK_ENDS, ASK_TIMES, ASKED };
@@ -39,14 +36,8 @@ static int64_t asked_of_all(const node_search *s) {
                                   : cnk_query_times_of(s->query).from_ms;
 }
 
-/* An index is one topic's, and no later one's of the same name. */
-static cnk_route route_of(const search_target *t) {
-    const cnk_text none = {NULL, 0};
-    return (cnk_route){.topic = t->look ? none : t->topic, .topic_id = t->topic_id, .partition = t->partition};
-}
-
 static void part_for(cnk_list_offsets_part *part, const search_target *t, int64_t timestamp) {
-    *part = (cnk_list_offsets_part){.route = route_of(t), .leader_epoch = -1, .timestamp = timestamp};
+    *part = (cnk_list_offsets_part){.route = cnk_search_route(t), .leader_epoch = -1, .timestamp = timestamp};
 }
 
 /* What a question has brought for a target. */
@@ -119,17 +110,6 @@ static void ask_all(node_search *s) {
 
 /* ---- reading ---------------------------------------------------------------------------------------------------------- */
 
-void cnk_search_fetch_end(node_search *s) {
-    if (s->fetched_open) cnk_broker_fetch_end(&s->fetch);
-    s->fetched_open = false;
-}
-
-int64_t cnk_search_window_take(search_target *t) {
-    const uint64_t offsets = t->window < t->step ? t->window : t->step;
-    if (t->window < WINDOW_MAX) t->window *= 8;
-    return (int64_t)offsets;
-}
-
 /* The next window, further back, once one has been read. */
 static void window_next(search_target *t) {
     const int64_t step = cnk_search_window_take(t);
@@ -151,7 +131,7 @@ static void looked(chronik_job *job) {
         /* As many offsets as fit into a read, by what these took. */
         const uint64_t bytes = s->part.bytes + 1, offsets = (uint64_t)(s->next - from);
         t->step = offsets * SEARCH_FETCH_BYTES / bytes + 1;
-        if (t->step > WINDOW_MAX) t->step = WINDOW_MAX;
+        if (t->step > SEARCH_WINDOW_MAX) t->step = SEARCH_WINDOW_MAX;
     } else if (++t->idle > SEARCH_IDLE_READS_MAX) {
         t->error = CHRONIK_ECORRUPTMESSAGE;
     }
@@ -179,32 +159,10 @@ static bool open_batch(node_search *s) {
     return true;
 }
 
-int cnk_search_take_match(node_search *s, const cnk_record *record, const cnk_values *known) {
-    const cnk_search_place place = {s->now->topic, s->now->partition};
-    cnk_text rank = {NULL, 0};
-    float score = 0;
-    if (s->bars.wanted) cnk_bars_add(&s->bars, record->timestamp, s->begun_ms);
-    int rc = s->aggs ? cnk_aggs_add(s->aggs, &place, record, known) : 0;
-    if (rc || s->page.wanted == 0) return rc;
-    if (s->scorer) rc = cnk_scorer_score(s->scorer, &s->matcher, record, &score);
-    if (!rc && s->page.order) rc = cnk_order_rank(s->page.order, &s->matcher, &place, record, known, score, &rank);
-    if (rc) return rc;
-    if (!known) return cnk_page_offer(&s->page, s->now, record, rank, score);
-    return cnk_page_offer_hit(&s->page, &(search_hit){.target = s->now, .bare = true, .rank = rank, .record = *record});
-}
-
 static int found(node_search *s, const cnk_record *record) {
     if (s->now->look && cnk_index_look_has_counted(s->now->look, record->offset)) return 0;
     s->found++;
     return cnk_search_take_match(s, record, NULL);
-}
-
-void cnk_search_hand_over(node_search *s, int64_t offset, int64_t (*step)(chronik_job *job),
-                          void (*done)(chronik_job *job)) {
-    cnk_fetched_set(&s->fetched, s->part.slices, s->part.slice_count, offset, INT64_MAX);
-    cnk_fetched_set_aborted(&s->fetched, s->part.aborted, s->part.aborted_count);
-    s->job = (chronik_job){.loop = loop_of(s), .step = step, .done = done};
-    s->node->io->jobs_ops->submit(s->node->io->jobs, CHRONIK_LANE_COMPUTE, &s->job);
 }
 
 static int64_t look(chronik_job *job) {
@@ -251,44 +209,12 @@ static void fetch_done(cnk_fetch *op) {
     cnk_search_go_on(s);
 }
 
-void cnk_search_fetch(node_search *s, const search_target *t, int64_t offset, uint32_t bytes,
-                      void (*done)(cnk_fetch *op)) {
-    s->fetched = (cnk_fetched){0};
-    s->part = (cnk_fetch_part){.route = route_of(t), .leader_epoch = -1, .offset = offset, .bytes_max = bytes};
-    s->fetch = (cnk_fetch){.context = &s->caller.context,
-                           .read_committed = true,
-                           .any_replica = true,
-                           .max_wait_ms = FETCH_WAIT_MS,
-                           .min_bytes = 1,
-                           .bytes_max = SEARCH_FETCH_BYTES,
-                           .parts = &s->part,
-                           .part_count = 1,
-                           .done = done,
-                           .arg = s};
-    const int rc = cnk_broker_fetch(shard_of(s), &s->fetch);
-    s->fetched_open = rc >= 0;
-    if (rc == CNK_PENDING) return;
-    if (rc < 0) s->part.error = rc;
-    done(&s->fetch);
-}
-
-/* Of a few offsets, not much more than these is read. */
-uint32_t cnk_search_bytes_for(const search_target *t, int64_t offsets) {
-    if ((uint64_t)offsets >= t->step) return SEARCH_FETCH_BYTES;
-    const uint64_t bytes = (uint64_t)offsets * SEARCH_FETCH_BYTES / t->step * 9 / 8 + FEW_BYTES;
-    return bytes < SEARCH_FETCH_BYTES ? (uint32_t)bytes : SEARCH_FETCH_BYTES;
-}
-
 static void fetch(node_search *s) {
     const search_target *t = s->now;
     cnk_search_fetch(s, t, t->at, cnk_search_bytes_for(t, t->high - t->at), fetch_done);
 }
 
 /* ---- which comes next ------------------------------------------------------------------------------------------------- */
-
-bool cnk_search_has_enough(const node_search *s) {
-    return !s->aggs && cnk_page_is_full(&s->page) && (s->track < 0 || s->found >= (uint64_t)s->track);
-}
 
 static bool is_read(const search_target *t) { return t->error || (t->at >= t->high && t->low <= t->floor); }
 
@@ -381,22 +307,11 @@ static void step(node_search *s) {
     fetch(s);
 }
 
-/* What is answered at once comes back here from inside, and there may be many of them. */
-void cnk_search_go_on(node_search *s) {
-    s->again = true;
-    if (s->going) return;
-    s->going = true;
-    while (s->again) {
-        s->again = false;
-        step(s);
-    }
-    s->going = false;
-}
-
 void cnk_search_walk(node_search *s) {
     s->parts = cnk_calloc(s->target_count + 1, sizeof *s->parts);
     s->open = cnk_calloc(s->target_count + 1, sizeof(search_target *));
     s->page.query = s->query;
+    s->step = step;
     if (!s->error && s->page.wanted > 0 && (s->page.kind.scores || s->tracks_scores))
         s->error = cnk_scorer_new(s->query, &s->scorer);
     cnk_search_terms_make(s);

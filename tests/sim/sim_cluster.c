@@ -795,6 +795,14 @@ static bool all_in_sync(const sim *t) {
     return true;
 }
 
+/* The uploader has passed over entries without records, and this replica still counts on them. */
+static bool wants_gap(const cnk_partition *p) {
+    const cnk_manifest *m = p->manifest;
+    const cnk_pack_section *x = m && m->count > 0 && m->segments[0].entry == 0 ? &m->segments[0].segment.section : NULL;
+    return x && x->first_offset <= cnk_log_start(cnk_replica_log(p->replica)) &&
+           x->first_index > cnk_replica_first_index(p->replica);
+}
+
 /* All replicas begin at the same record, and none has what was said to be deleted. */
 static bool all_cut_alike(const sim *t) {
     for (const lane *l = t->lanes; l < t->lanes + PARTITIONS; l++) {
@@ -805,7 +813,7 @@ static bool all_cut_alike(const sim *t) {
             const cnk_partition *p = cnk_shard_partition(shard, topic->partitions[l->partition].stream);
             if (p == NULL || p->replica == NULL) continue;
             const int64_t here = cnk_log_start(cnk_replica_log(p->replica));
-            if (here < l->acked[l->cut_acked] || (start >= 0 && here != start)) return false;
+            if (here < l->acked[l->cut_acked] || (start >= 0 && here != start) || wants_gap(p)) return false;
             start = here;
         }
     }
@@ -964,7 +972,6 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"votes-at-once", .broker = CNK_BROKER_BUG_VOTES_AT_ONCE},
                                {"refounds", .broker = CNK_BROKER_BUG_REFOUNDS},
                                {"tells-late", .replica = CNK_REPLICA_BUG_TELLS_LATE},
-                               {"refuses-late", .replica = CNK_REPLICA_BUG_REFUSES_LATE},
                                {"trim-at-append", .replica = CNK_REPLICA_BUG_TRIMS_EARLY},
                                {.name = NULL}};
 

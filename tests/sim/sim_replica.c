@@ -144,12 +144,21 @@ static void ack(sim *t, int g) {
     totals.acked++;
 }
 
+/* Owners may propose from inside of an event. */
+static void check_refuses(sim *t, const cnk_replica *r) {
+    chronik_raft_status raft = {.role = CHRONIK_RAFT_ROLE_LEADER};
+    if (r->raft) chronik_raft_status_get(r->raft, &raft);
+    if (raft.role != CHRONIK_RAFT_ROLE_LEADER && r->refuse == 0)
+        violation(t, "a replica that leads no more would take a proposal");
+}
+
 static void on_committed(void *arg, cnk_replica *r, uint64_t commit_index) {
     sim *t = the_sim;
     node *n = arg;
     const int g = group_of(r);
     producer *p = &t->producers[g];
     if (!alive(n)) return;
+    check_refuses(t, r);
     for (uint64_t i = n->commits[g] + 1; i <= commit_index && i < INDEX_MAX; i++) {
         cnk_wal_place place;
         if (cnk_wal_find_index(r->stream, i, &place) != 0) {
@@ -174,6 +183,7 @@ static void on_truncated(void *arg, cnk_replica *r, uint64_t last_index_kept) {
     const node *n = arg;
     producer *p = &t->producers[group_of(r)];
     totals.truncations++;
+    if (alive(n)) check_refuses(t, r);
     if (p->waits && p->node == n->index && p->index > last_index_kept) p->waits = false;
 }
 
@@ -782,6 +792,7 @@ static const sim_bug bugs[] = {{"says-unsynced", .replica = CNK_REPLICA_BUG_SAYS
                                {"leads-on", .replica = CNK_REPLICA_BUG_LEADS_ON},
                                {"sleeps-on", .replica = CNK_REPLICA_BUG_SLEEPS_ON},
                                {"saves-newest", .replica = CNK_REPLICA_BUG_SAVES_NEWEST},
+                               {"refuses-late", .replica = CNK_REPLICA_BUG_REFUSES_LATE},
                                {"unready", .replica = CNK_REPLICA_BUG_UNREADY},
                                {"epoch-over", .log = CNK_LOG_BUG_EPOCH_OVER},
                                {.name = NULL}};

@@ -281,15 +281,11 @@ static void draw_question(sim *t) {
         "{\"plain\":\"%sw1*\"}",
         "{\"bool\":{\"filter\":{\"range\":{\"n\":{\"gte\":9}}},\"must_not\":{\"match\":{\"text\":\"%s\"}}}}",
         "{\"plain\":\"-%s\"}"};
-    static const char *const orders[] = {"\"track_total_hits\":true",
-                                         "\"track_total_hits\":true",
-                                         "\"from\":1",
-                                         "\"sort\":\"_score\"",
-                                         "\"sort\":\"_score\"",
-                                         "\"sort\":[\"n\",\"_score\"]",
-                                         "\"sort\":\"n\"",
-                                         "\"track_total_hits\":true,\"aggs\":{\"t\":{\"terms\":{\"field\":\"text\"},"
-                                         "\"aggs\":{\"n\":{\"stats\":{\"field\":\"n\"}}}}}"};
+    static const char aggs[] = "\"track_total_hits\":true,\"aggs\":{\"t\":{\"terms\":{\"field\":\"text\"},\"aggs\":{"
+                               "\"n\":{\"stats\":{\"field\":\"n\"}}}}}";
+    static const char *const orders[] = {
+        "\"track_total_hits\":true", "\"track_total_hits\":true",   "\"from\":1",     "\"sort\":\"_score\"",
+        "\"sort\":\"_score\"",       "\"sort\":[\"n\",\"_score\"]", "\"sort\":\"n\"", aggs};
     char words[100];
     size_t len = put_word(t, words);
     if (chance(t, 1, 3)) put_word(t, words + len);
