@@ -159,7 +159,8 @@ static int step_complete(void *machine, void *arg, cnk_coord_out *out) {
     cnk_txn_value v = t->v;
     (void)machine;
     again_later(t, out);
-    v.state = v.state == CNK_TXN_PREPARE_COMMIT ? CNK_TXN_COMPLETE_COMMIT : CNK_TXN_COMPLETE_ABORT;
+    t->committed = v.state == CNK_TXN_PREPARE_COMMIT;
+    v.state = t->committed ? CNK_TXN_COMPLETE_COMMIT : CNK_TXN_COMPLETE_ABORT;
     v.update_ms = out->now_ms;
     v.partition_count = 0;
     if (v.next_id >= 0) { /* the epochs of the old one are used up */
@@ -217,7 +218,7 @@ static void release_held(cnk_coord_order *order) {
     cnk_txn *t = CNK_CONTAINER(order, cnk_txn, release);
     void *instance = t->txns->instance;
     cnk_coord_shard *shard = t->txns->shard;
-    cnk_counter_add(t->v.state == CNK_TXN_COMPLETE_COMMIT ? &shard->txns_committed : &shard->txns_aborted, 1);
+    cnk_counter_add(t->committed ? &shard->txns_committed : &shard->txns_aborted, 1);
     cnk_list
         due; /* each once, also where it is held again. No call of another id is among them, and none takes this one away */
     cnk_list_init(&due);
