@@ -5,6 +5,7 @@ import contextlib
 import http.client
 import http.server
 import random
+import re
 import shutil
 import struct
 import threading
@@ -102,6 +103,12 @@ def read(c, partition, offset):
     return offset
 
 
+def recoveries(data):
+    """A recovery counts twice if the store gets its first request twice."""
+    with open(f'{data}/identity') as identity:
+        return int(re.search(r'^recovered=(\d+)$', identity.read(), re.M)[1])
+
+
 class Trial:
     """Writes 20 times the disk's budget in `lives` lives of the broker. A fifth of its requests to the store are spoiled, by each fault in turn.
     Each life ends by kill -9 during such a request, while a producer and a consumer of old records are at work."""
@@ -190,7 +197,7 @@ class Trial:
             assert r.returncode == 0, (r.stdout, r.stderr)
             shutil.rmtree(data)
             with Daemon(data, *options, '--recover-from', url, env=env, wait=300) as broker:
-                self.read_all(broker, left_out=1 << 30)
+                self.read_all(broker, left_out=recoveries(data) << 30)
         assert all(self.faults[fault] for fault in FAULTS), self.faults
         print(f'{backend}: {sum(self.ends) * RECORD_BYTES / 1e6:.0f} MB read back, also after a recovery; {local / 1e6:.1f} MB in packs, {segments:.0f} '
               f'segments, {self.lives} kills, {sum(self.faults.values())} faults in {self.requests} requests', flush=True)
