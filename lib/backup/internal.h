@@ -20,6 +20,7 @@ typedef struct backup_file {
     cnk_pack *pack;    /* in use; or */
     uint64_t from;     /* where the file begins in the pack's addresses */
     bool borrowed;     /* the file before gives the pack back */
+    uint8_t *bytes;    /* all of it; or */
     chronik_file *handle;
 } backup_file;
 

@@ -26,6 +26,7 @@ void cnk_backup_moment_drop(backup_moment *m) {
     const backup_file *f = &m->files[--m->count];
     if (f->log) cnk_wal_file_unpin(f->log);
     if (f->pack && !f->borrowed) cnk_tier_pack_give(m->of->tier, f->pack);
+    cnk_free(f->bytes);
     m->of->io->disk_ops->close(m->of->io->disk, f->handle);
 }
 
@@ -75,6 +76,18 @@ static int add_opened(backup_moment *m, const char *path, const char *kind, cons
     else
         io->disk_ops->close(io->disk, file);
     return got < 0 ? (int)got : f ? 0 : CHRONIK_ENOMEM;
+}
+
+/* There may be one for each partition, so they are kept in memory, not open. */
+static int add_roster(void *arg, uint64_t stream, uint8_t *bytes, size_t len) {
+    char name[32];
+    snprintf(name, sizeof name, "%016" PRIx64 ".roster", stream);
+    backup_file *f = add(arg, "packs/", name, (uint64_t)len << 32 | cnk_crc32c(0, bytes, len), len);
+    if (f)
+        f->bytes = bytes;
+    else
+        cnk_free(bytes);
+    return f ? 0 : CHRONIK_ENOMEM;
 }
 
 /* ---- the log and packs ------------------------------------------------------------------------------------------------ */
@@ -151,6 +164,7 @@ int cnk_backup_moment_take(backup_moment *m, chronik_error *err) {
     newest before, after;
     int rc = newest_checkpoint(m, &before, err);
     if (!rc && m->of->identity) rc = add_opened(m, m->of->identity, "", "identity", err);
+    if (!rc) rc = cnk_tier_rosters_take(m->of->tier, add_roster, m, err);
     if (!rc) rc = BACKUP_BUG(LOG_FIRST) ? add_log(m) : add_packs(m);
     if (!rc) rc = add_checkpoint(m, &before);
     dawdle(m);
@@ -167,7 +181,8 @@ int cnk_backup_file_read(const backup_moment *m, const backup_file *f, uint64_t 
                          chronik_error *err, const uint8_t **ret_bytes) {
     const chronik_io *io = m->of->io;
     size_t skew = 0;
-    *ret_bytes = pages;
+    *ret_bytes = f->bytes ? f->bytes + pos : pages;
+    if (f->bytes) return 0;
     if (f->pack) {
         const int rc = cnk_tier_pack_read(m->of->tier, f->pack, f->from + pos, len, pages, err, &skew);
         *ret_bytes = pages + skew;

@@ -294,6 +294,7 @@ struct cnk_tier {
     cnk_log_cold cold;
     const struct cnk_tier_names *found; /* while the start adds packs; else NULL */
     tier_name_list unread;              /* packs that the start could not open */
+    atomic_bool has_rosters;            /* the directory may have one */
 
     pthread_mutex_t mutex;
     cnk_list packs;

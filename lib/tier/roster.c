@@ -52,25 +52,58 @@ int cnk_tier_roster_parse(const uint8_t *bytes, size_t len, tier_roster **ret_ro
     return sound ? 0 : CHRONIK_ECORRUPT;
 }
 
-static int read_one(const cnk_tier_names *n, uint64_t stream, tier_roster **ret_roster) {
+static int read_file(const cnk_tier_names *n, uint64_t stream, chronik_error *err, uint8_t **ret_bytes,
+                     size_t *ret_len) {
     const chronik_disk_ops *ops = n->io->disk_ops;
     char *path = cnk_tier_path(n->dir, stream, TIER_ROSTER);
     chronik_file *file = NULL;
     uint8_t *bytes = NULL;
     uint64_t len = 0;
-    int rc = path ? ops->open(n->io->disk, path, CHRONIK_OPEN_READ, NULL, &file) : CHRONIK_ENOMEM;
-    if (rc == 0) rc = ops->size_get(n->io->disk, file, NULL, &len);
+    int rc = path ? ops->open(n->io->disk, path, CHRONIK_OPEN_READ, err, &file) : CHRONIK_ENOMEM;
+    if (rc == 0) rc = ops->size_get(n->io->disk, file, err, &len);
     if (rc == 0 && (len < HEADER_BYTES || len > BYTES_MAX)) rc = CHRONIK_ECORRUPT;
     if (rc == 0 && !(bytes = cnk_malloc(len))) rc = CHRONIK_ENOMEM;
-    if (rc == 0 && ops->read(n->io->disk, file, bytes, len, 0, NULL) != (int64_t)len) rc = CHRONIK_EIO;
+    if (rc == 0 && ops->read(n->io->disk, file, bytes, len, 0, NULL) != (int64_t)len)
+        rc = cnk_error(err, CHRONIK_EIO, 0, "%s cannot be read", path);
+    ops->close(n->io->disk, file);
+    cnk_free(path);
+    if (rc) cnk_free(bytes);
+    *ret_bytes = rc ? NULL : bytes;
+    *ret_len = (size_t)len;
+    return rc;
+}
+
+static int read_one(const cnk_tier_names *n, uint64_t stream, tier_roster **ret_roster) {
+    uint8_t *bytes;
+    size_t len;
+    int rc = read_file(n, stream, NULL, &bytes, &len);
     if (rc == 0) rc = cnk_tier_roster_parse(bytes, len, ret_roster);
     if (rc == 0 && (*ret_roster)->stream != stream) {
         cnk_free(*ret_roster);
         rc = CHRONIK_ECORRUPT;
     }
-    ops->close(n->io->disk, file);
     cnk_free(bytes);
-    cnk_free(path);
+    return rc;
+}
+
+/* A listing may show a name twice while it is renamed to. What has no roster's length would be of no use to a start. */
+int cnk_tier_rosters_take(cnk_tier *t, cnk_tier_roster_taker *take, void *arg, chronik_error *err) {
+    if (!atomic_load(&t->has_rosters)) return 0;
+    cnk_tier_names n = {.io = t->io, .dir = t->dir};
+    int rc = cnk_tier_names_list(&n, err);
+    uint64_t *streams = n.roster_names.seqs;
+    if (streams) qsort(streams, n.roster_names.count, sizeof *streams, cnk_tier_seq_order);
+    for (size_t i = 0; streams && rc == 0 && i < n.roster_names.count; i++) {
+        uint8_t *bytes;
+        size_t len;
+        if (i > 0 && streams[i] == streams[i - 1]) continue;
+        rc = read_file(&n, streams[i], err, &bytes, &len);
+        if (rc == 0)
+            rc = take(arg, streams[i], bytes, len);
+        else if (rc == CHRONIK_ECORRUPT)
+            rc = 0;
+    }
+    cnk_tier_names_free(&n);
     return rc;
 }
 
@@ -137,6 +170,7 @@ int cnk_tier_roster_write(tier_job *j, uint64_t stream) {
     chronik_file *file = NULL;
     cnk_writer w;
     cnk_writer_growing(&w, 0);
+    atomic_store(&t->has_rosters, true);
     int rc = path && temporary ? describe(t, stream, j->seq, &w) : CHRONIK_ENOMEM;
     const struct iovec all = {w.data, w.len};
     if (rc == 0) rc = ops->open(disk, temporary, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE, &j->error, &file);

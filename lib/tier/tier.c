@@ -104,6 +104,7 @@ static int open_all(cnk_tier *t, chronik_error *err) {
         rc = cnk_tier_name_remove(&n, n.temporary.seqs[i], ".tmp", err);
     if (rc == 0) rc = read_catalog(t, &told, &seq_max, err);
     if (rc == 0) rc = cnk_tier_rosters_read(&n, err);
+    atomic_store(&t->has_rosters, n.rosters.count > 0);
     if (rc == 0) rc = cnk_tier_rosters_remove(&n, false, err); /* numbers that they know of may be given out again */
     /* A process that was killed may have renamed a pack and not come to sync its name: what is relied upon from here on
      * has to be durable first (S4). Its data is: a pack is renamed only after its sync. */

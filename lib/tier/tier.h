@@ -235,6 +235,11 @@ void cnk_tier_pack_give(cnk_tier *tier, cnk_pack *pack);
 int cnk_tier_pack_read(cnk_tier *tier, cnk_pack *pack, uint64_t pos, size_t len, void *buf, chronik_error *err,
                        size_t *ret_skew); /* as cnk_pack_read */
 
+/* Gives `take` the file of each roster, until that fails. The bytes are its own then (cnk_free). A roster fits the packs that are taken
+ * afterwards, but not those taken before. Any thread; blocks. */
+typedef int cnk_tier_roster_taker(void *arg, uint64_t stream, uint8_t *bytes, size_t len);
+int cnk_tier_rosters_take(cnk_tier *tier, cnk_tier_roster_taker *take, void *arg, chronik_error *err);
+
 /* ---- entries from elsewhere ---- */
 
 /* Streams are named as the WAL has them. Who asks about one may also use the group's id, which is the lower part of the name. */

@@ -1,4 +1,5 @@
 /* Which partitions are compacted, and when: a broker in the simulated world, with its clock. */
+#include "backup/backup.h"
 #include "broker/internal.h"
 #include "broker_sim.h"
 #include "cold_read.h"
@@ -206,6 +207,38 @@ static void run_trim(void) {
     w.over = true;
 }
 
+/* Copies the directory to a store, loses the disk, and starts on a new one from that copy. */
+static void recover(void) {
+    static const bool faulty = false;
+    sim_store_door door = {sim_store_new(1), w.sim, &faulty};
+    const cnk_store store = sim_store_of(&door);
+    const cnk_backup_options of = {.io = sim_world_io(w.sim),
+                                   .wal = w.wal,
+                                   .tier = w.tier,
+                                   .wal_dir = "wal",
+                                   .store = store.ops,
+                                   .store_self = store.self};
+    cnk_backup *backup;
+    cnk_backup_copies copies = {0};
+    cnk_backup_result result;
+    int rc = cnk_backup_new(&of, &backup);
+    ck_assert_int_eq(rc, 0);
+    while ((rc = cnk_backup_step(backup, NULL)) > 0) continue;
+    ck_assert_int_eq(rc, 0);
+    cnk_backup_free(backup);
+    down(true);
+    sim_disk_free(w.disk);
+    w.disk = sim_disk_new(4712, NULL);
+    door.world = sim_world_new(w.disk, NULL);
+    ck_assert_int_eq(cnk_backup_find(store.ops, store.self, &copies, NULL), 0);
+    ck_assert_int_eq(cnk_backup_restore(sim_world_io(door.world), ".", store.ops, store.self, copies.at, NULL, &result),
+                     0);
+    cnk_free(copies.at);
+    sim_world_free(door.world);
+    sim_store_free(door.store);
+    boot(1);
+}
+
 START_TEST(test_aborted_records_stay_away_behind_a_trim) {
     w.options.compaction_backoff_ms = 2 * HOUR;
     again(1);
@@ -219,7 +252,10 @@ START_TEST(test_aborted_records_stay_away_behind_a_trim) {
     sim_world_run(w.sim, HOURS(2));
     for (int n = 0; n < 3; n++) {
         ck_assert_int_eq(left(), 1 + 1);
-        again(1);
+        if (_i)
+            recover();
+        else
+            again(1);
     }
 }
 END_TEST
@@ -374,7 +410,7 @@ int main(void) {
     tcase_add_test(t, test_lags);
     tcase_add_test(t, test_tombstones_stay_for_their_time);
     tcase_add_loop_test(t, test_markers_stay_while_they_are_needed, 0, 2);
-    tcase_add_test(t, test_aborted_records_stay_away_behind_a_trim);
+    tcase_add_loop_test(t, test_aborted_records_stay_away_behind_a_trim, 0, 2);
     tcase_add_loop_test(t, test_aborted_records_stay_away_while_a_pack_is_unreadable, 0, 2);
     tcase_add_test(t, test_only_topics_that_ask_for_it);
     tcase_add_test(t, test_all_at_once);
