@@ -329,13 +329,15 @@ static void delete_records(const char *name, int64_t before) {
 
 /* Whatever happens, and however far the index has come. */
 START_TEST(answers_are_the_scan_s) {
-    int64_t start = 0;
+    int64_t start = 0, produced = 0;
     topic("with", "true");
     topic("none", "false");
     for (int i = 0; i < 150; i++) {
         const int what = below(20);
         if (what < 8) {
-            produce(1 + below(199));
+            const int count = 1 + below(199);
+            produce(count);
+            produced += count;
         } else if (what < 12) {
             transact(below(2));
         } else if (what == 12) {
@@ -346,6 +348,7 @@ START_TEST(answers_are_the_scan_s) {
             files(harm);
         } else if (what == 14 && i > 20) {
             start += below(300);
+            if (start > produced) start = produced;
             delete_records("with", start);
             delete_records("none", start);
         } else if (what == 16) { /* memory is short for somebody */
@@ -357,9 +360,43 @@ START_TEST(answers_are_the_scan_s) {
         }
         compare_some(2);
     }
-    ck_assert_int_gt(files(NULL), 0);
+    /* The index may have had no time yet, or all of its files are lost, which it learns from a search. */
+    for (int i = 0; files(NULL) <= 0; i++) {
+        ck_assert_int_lt(i, WAIT_MS / 50);
+        compare_some(1);
+        usleep(50000);
+    }
 }
 END_TEST
+
+static bool has_a_key_twice(const char *name) {
+    bool seen[sizeof keys / sizeof keys[0]] = {false}, twice = false;
+    for (int64_t next = CHRONIK_OFFSET_START, end = INT64_MAX; next < end && !twice;) {
+        chronik_record r = CHRONIK_RECORD_INIT;
+        chronik_event *e;
+        ck_assert_msg(chronik_fetch_sync(node, name, 0, next, NULL, &err, &e) == 0, "%s", err.text);
+        while (chronik_event_record(e, &r) == 1) {
+            const int key = ((const char *)r.key)[1] - '1';
+            twice |= seen[key];
+            seen[key] = true;
+        }
+        next = chronik_event_next_offset(e);
+        end = chronik_event_end_offset(e);
+        chronik_event_free(e);
+    }
+    return twice;
+}
+
+/* Where the log's file is sealed late, one call leaves it out, perhaps for one of the topics alone. */
+static void compact_both(void) {
+    int calls = 0;
+    do {
+        ck_assert_int_lt(calls++, WAIT_MS / 50);
+        for (size_t k = 0; k < node->shard_count; k++) cnk_compaction_now(node->shards[k].broker);
+        for (size_t k = 0; k < node->shard_count; k++)
+            while (!cnk_compaction_is_done(node->shards[k].broker)) usleep(2000);
+    } while (has_a_key_twice("with") || has_a_key_twice("none"));
+}
 
 /* Compaction takes records away, and packs are written anew: what the index names is less then, or another place. */
 START_TEST(compacted_topics_have_an_index) {
@@ -369,9 +406,7 @@ START_TEST(compacted_topics_have_an_index) {
     policy = "delete";
     for (int i = 0; i < 12; i++) {
         for (int k = below(12); k >= 0; k--) produce(1 + below(199));
-        for (size_t k = 0; k < node->shard_count; k++) cnk_compaction_now(node->shards[k].broker);
-        for (size_t k = 0; k < node->shard_count; k++)
-            while (!cnk_compaction_is_done(node->shards[k].broker)) usleep(2000);
+        compact_both();
         compare_some(10);
         if (below(4) > 0) continue;
         close_node();
