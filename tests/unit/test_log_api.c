@@ -22,9 +22,11 @@
 
 enum { SINCE = 1700000000 }; /* the time of record 0, in ms; each one is a ms later */
 
-static atomic_bool fail_sync;
+/* The WAL's writer may take what was appended before anybody syncs. Only while syncs are held is it sure not to become durable. */
+static atomic_bool fail_sync, hold_sync;
 
 int fdatasync(int fd) {
+    while (atomic_load(&hold_sync)) usleep(100);
     if (!atomic_load(&fail_sync)) return (int)syscall(SYS_fdatasync, fd);
     errno = EIO;
     return -1;
@@ -52,6 +54,7 @@ static void setup(void) {
 
 static void teardown(void) {
     char command[128];
+    atomic_store(&hold_sync, false);
     chronik_wal_close(wal);
     snprintf(command, sizeof command, "rm -rf '%s'", dir);
     ck_assert_int_eq(system(command), 0);
@@ -135,8 +138,10 @@ START_TEST(only_what_is_synced_is_read) {
     append(log, 0, 3);
     sync_wal();
     verify(log, 0, 3, 0, 100);
+    atomic_store(&hold_sync, true); /* nothing becomes durable from here on */
     append(log, 3, 1);
-    atomic_store(&fail_sync, true); /* nothing becomes durable from here on */
+    atomic_store(&fail_sync, true);
+    atomic_store(&hold_sync, false);
     ck_assert_int_eq(chronik_wal_sync(wal, &err), CHRONIK_EFENCED);
     verify(log, 0, 3, 0, 100);
     ck_assert_int_eq(find(log, CHRONIK_OFFSET_END), 3);
@@ -355,12 +360,14 @@ START_TEST(sources_are_remembered_up_to_a_limit) {
     ck_assert_int_eq(offset, SOURCES);
     ck_assert_int_eq(append_from(log, SOURCES, 0, 1, &offset), 0); /* the one that was heard first makes way */
     sync_wal();
+    ck_assert_int_eq(find(log, CHRONIK_OFFSET_END), SOURCES + 1);
     ck_assert_int_eq(append_from(log, 1, 0, 1, &offset), 0);
     ck_assert_int_eq(offset, SOURCES + 1);
     ck_assert_int_eq(append_from(log, 0, 0, 1, &offset), 0);
     ck_assert_int_eq(offset, SOURCES + 1);
     ck_assert_int_eq(append_from(log, 0, 1, 1, &offset), 0);
-    ck_assert_int_eq(find(log, CHRONIK_OFFSET_END), SOURCES + 1);
+    sync_wal();
+    ck_assert_int_eq(find(log, CHRONIK_OFFSET_END), SOURCES + 3);
     chronik_log_close(log);
 }
 END_TEST
@@ -384,9 +391,14 @@ START_TEST(a_log_starts_where_it_was_trimmed) {
         verify(log, start[i], 100, 0, 200);
     }
     append(log, 100, 5);
-    ck_assert_int_eq(chronik_log_trim(log, CHRONIK_OFFSET_END, &err), 0); /* 100: the rest is not durable */
+    sync_wal(); /* now a file is open, so the next append needs no sync */
+    atomic_store(&hold_sync, true);
+    append(log, 105, 5);
+    ck_assert_int_eq(chronik_log_trim(log, CHRONIK_OFFSET_END, &err), 0); /* 105: the rest is not durable */
+    atomic_store(&hold_sync, false);
     sync_wal();
-    verify(log, 100, 105, 0, 200);
+    ck_assert_int_eq(find(log, CHRONIK_OFFSET_START), 105);
+    verify(log, 105, 110, 0, 200);
     chronik_log_close(log);
 }
 END_TEST
