@@ -588,6 +588,8 @@ START_TEST(no_thread_but_the_shards) {
             r = (chronik_record)CHRONIK_RECORD_INIT;
             ck_assert_int_eq(threads(), 1 + shards);
             chronik_node_free(h.node);
+            /* Linux lists a thread for a moment after it has been joined. */
+            for (int ms = 0; threads() > 1 && ms < 20000; ms++) usleep(1000);
             ck_assert_int_eq(threads(), 1);
             chronik_queue_free(h.queue);
             chronik_config_free(h.config);

@@ -50,10 +50,16 @@ static bool is_text(cnk_kafka_string s, const char *text) {
     return s.len == (int32_t)strlen(text) && memcmp(s.data, text, strlen(text)) == 0;
 }
 
+/* But for the files of the fixture's node, which prepares some in the background. */
 static int open_files(void) {
+    char data[128];
     int n = 0;
+    snprintf(data, sizeof data, "%s/data", strrchr(root, '/'));
     DIR *d = opendir("/proc/self/fd");
-    while (readdir(d)) n++;
+    for (struct dirent *e; (e = readdir(d));) {
+        char name[256] = "";
+        n += readlinkat(dirfd(d), e->d_name, name, sizeof name - 1) > 0 && !strstr(name, data);
+    }
     closedir(d);
     return n;
 }
@@ -312,7 +318,8 @@ START_TEST(a_slow_host) {
 
     size_t done = offer(all.data, all.len);
     ck_assert_uint_lt(done, all.len / 2);
-    const int count = chronik_conn_send(w.conn, iov, 64);
+    int count;
+    while ((count = chronik_conn_send(w.conn, iov, 64)) == 0) wire_wait(&w);
     for (int i = 0; i < count; i++) waiting += iov[i].iov_len;
     ck_assert_uint_gt(waiting, 0);
     ck_assert_uint_le(waiting, CHRONIK_CONN_BYTES_MAX);
