@@ -34,7 +34,8 @@ def kafka_python(topic, ca, user, password, protocol, address, mechanism, **more
 
     how = {"bootstrap_servers": address, "security_protocol": protocol, "sasl_mechanism": mechanism, "sasl_plain_username": user,
            "sasl_plain_password": password, "ssl_cafile": ca, **more}
-    p = KafkaProducer(**how, max_block_ms=5000)
+    # A wrong password may show only when the time is over.
+    p = KafkaProducer(**how, max_block_ms=5000 if topic.endswith("-nobody") else TIMEOUT * 1000)
     p.send(topic, b"there and back", partition=0).get(TIMEOUT)
     p.close()
     c = KafkaConsumer(**how, consumer_timeout_ms=TIMEOUT * 1000)

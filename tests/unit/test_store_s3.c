@@ -198,7 +198,8 @@ END_TEST
 START_TEST(a_store_that_is_not_there_is_given_up) {
     static const char *const answers[] = {"", NULL};
     begin(answers, true);
-    options.timeout_ms = 200;
+    options.timeout_ms = 4000; /* enough for a second try, also on a busy machine */
+    options.pause_max_ms = 200;
     open_store();
     ck_assert_int_eq(put("hello", 0), CHRONIK_EAGAIN);
     ck_assert_ptr_nonnull(strstr(err.text, "does not answer"));
