@@ -254,8 +254,9 @@ class Clients:
         return [sum(p.acked[n] for p in self.producers) for n in range(PARTITIONS)]
 
     def committed(self):
+        """A commit that has failed may count all the same, and then no member repeats it. It shows in a look."""
         found = [0] * PARTITIONS
-        for partition, offset, _ in list(self.history.commits):
+        for partition, offset, *_ in [*self.history.commits, *self.history.looks]:
             found[partition] = max(offset, found[partition])
         return found
 

@@ -1,6 +1,6 @@
 """Numbered records in the topic `kept`: written to each partition's leader, and read back."""
 import raw
-from leaders import at_leader
+from leaders import at_leader, read_all
 from nodes import Failed
 
 PARTITIONS = 2
@@ -11,8 +11,9 @@ def value(partition, n):
 
 
 def produced(connection, partition, n):
-    error, offset = connection.produce('kept', raw.batch([value(partition, n)]), partition)
-    if error:  # NOT_LEADER_OR_FOLLOWER: nothing was written
+    """As an idempotent producer: a leader that leaves the partition, or whose disk is slow, refuses batches that are committed all the same."""
+    error, offset = connection.produce('kept', raw.batch([value(partition, n)], producer=(7, 0, n)), partition)
+    if error:
         raise AssertionError(f'Produce: error {error}')
     return offset
 
@@ -27,6 +28,6 @@ def append(cluster, first, count):
 
 def check(cluster, count):
     for p in range(PARTITIONS):
-        found = at_leader(cluster, 'kept', p, lambda c, p=p: c.read_all('kept', p))
+        found = at_leader(cluster, 'kept', p, lambda c, p=p: read_all(c, 'kept', p))
         if found != [value(p, n) for n in range(count)]:
             raise Failed(f'partition {p}: {len(found)} records are there, not {count}, or others')

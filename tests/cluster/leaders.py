@@ -1,8 +1,11 @@
-"""Who leads a partition, and a question to that node."""
+"""Makes topics; who leads a partition, and a question to that node."""
+import contextlib
 import struct
 
 import raw
 from nodes import until
+
+TOPIC_EXISTS = 36
 
 
 def numbers(a, at):
@@ -36,6 +39,23 @@ def topics(cluster, node, *names):
 
 def partitions(cluster, node, topic):
     return topics(cluster, node, topic)[topic]
+
+
+def create(cluster, topic, count, replication, configs=()):
+    """The metadata's leader may change meanwhile. Then the answer is an error, whether the topic was made or not."""
+    def attempt():
+        with contextlib.closing(raw.Connection(f'127.0.0.1:{cluster.ports[1][0]}')) as c:
+            error = c.create_topic(topic, count, replication, configs)
+        assert error in (0, TOPIC_EXISTS), f'CreateTopics: error {error}'
+        return True
+    until(attempt, f'topic {topic} is not made')
+
+
+def read_all(c, topic, partition):
+    """A leader that was elected a moment ago serves fetches before it knows all that is committed. It names no end until then."""
+    error, _ = c.end_offset(topic, partition)
+    assert error == 0, f'ListOffsets: error {error}'
+    return c.read_all(topic, partition)
 
 
 def at_leader(cluster, topic, partition, what):

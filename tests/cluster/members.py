@@ -24,14 +24,15 @@ def command(cluster, node, *words):
                           capture_output=True, text=True, env=clean_env())
 
 
-def change(cluster, node, *words):
-    """Says what the command has said, once it is taken."""
-    def attempt():
-        done = command(cluster, node, *words)
-        if done.returncode:
-            raise AssertionError(done.stderr)
-        return done.stdout
-    return until(attempt, f'{words} is refused')
+def change(cluster, node, what, *whom):
+    """Until the command is taken. One that has failed may have let in some of its nodes, so each is named alone then."""
+    def attempt(words):
+        done = command(cluster, node, what, *words)
+        assert done.returncode == 0 or 'has a node with this id already' in done.stderr, done.stderr
+        return True
+    if command(cluster, node, what, *whom).returncode:
+        for words in [[one] for one in whom] or [[]]:
+            until(lambda words=words: attempt(words), f'{what} {words} is refused')
 
 
 def whole(cluster, node, nodes):

@@ -113,7 +113,10 @@ class Cluster:
                 self.relay.alive(n, False)
 
     def pause(self, node):
+        """Returns when it stands still: its other threads go on until the one that gets the signal has had a processor."""
+        self.look()
         self.processes[node].send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.processes[node].pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def resume(self, node):
         self.processes[node].send_signal(signal.SIGCONT)
