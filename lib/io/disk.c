@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
+#include <time.h>
 #include <unistd.h>
 #ifdef __linux__
 #include <linux/fs.h>
@@ -40,7 +41,8 @@ enum {
     FILE_MODE = 0640,
     PRIVATE_MODE = 0600,
     DIR_MODE = 0750,
-    NO_PROGRESS_MAX = 2
+    NO_PROGRESS_MAX = 2,
+    DESCRIPTOR_WAIT_MS = 10000
 };
 
 static int fail(chronik_error *err, const char *path, const char *what) {
@@ -324,9 +326,13 @@ static int disk_mkdir(void *self, const char *path, chronik_error *err) {
     return mkdir(path, DIR_MODE) == 0 ? 0 : fail(err, path, "make the directory");
 }
 
+/* A failure here fences the node. So it waits for a descriptor if the program has used them all up for a moment. */
 static int disk_sync_dir(void *self, const char *path, chronik_error *err) {
     const cnk_posix_disk *disk = self;
-    const int fd = open_noted(disk, path, O_RDONLY | O_DIRECTORY, 0);
+    int fd, waited_ms = 0;
+    while ((fd = open_noted(disk, path, O_RDONLY | O_DIRECTORY, 0)) < 0 && (errno == EMFILE || errno == ENFILE) &&
+           waited_ms++ < DESCRIPTOR_WAIT_MS)
+        nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
     if (fd < 0) return fail(err, path, "open the directory");
     int rc = fsync(fd) == 0 ? 0 : fail(err, path, "sync the directory");
     cnk_descriptors_close(disk->opened, fd);

@@ -71,6 +71,25 @@ static chronik_file *open_ok(const char *name, unsigned flags) {
 
 /* ---- disk ------------------------------------------------------------------------------------------------------- */
 
+static void *lift_limit(void *limit) {
+    usleep(50000);
+    return setrlimit(RLIMIT_NOFILE, limit) == 0 ? limit : NULL;
+}
+
+START_TEST(a_directory_s_sync_waits_for_a_descriptor) {
+    struct rlimit limit;
+    pthread_t thread;
+    void *lifted;
+    ck_assert_int_eq(getrlimit(RLIMIT_NOFILE, &limit), 0);
+    const int limited = setrlimit(RLIMIT_NOFILE, &(struct rlimit){.rlim_cur = 0, .rlim_max = limit.rlim_max});
+    if (pthread_create(&thread, NULL, lift_limit, &limit) != 0) abort();
+    const int rc = disk->sync_dir(io->disk, dir, &error);
+    pthread_join(thread, &lifted);
+    ck_assert(limited == 0 && lifted);
+    ck_assert_msg(rc == 0, "%s", error.text);
+}
+END_TEST
+
 START_TEST(write_gathers_many_pieces) {
     chronik_file *file = open_ok(path[0], CHRONIK_OPEN_READ | CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE);
     enum { PIECES = 3000 }; /* more than IOV_MAX */
@@ -693,6 +712,7 @@ int main(void) {
     tcase_set_timeout(t, 60);
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_test(t, write_gathers_many_pieces);
+    tcase_add_test(t, a_directory_s_sync_waits_for_a_descriptor);
     tcase_add_test(t, direct_files_read_back);
     tcase_add_test(t, errors_name_the_path);
     tcase_add_test(t, a_full_device_says_enospc);
