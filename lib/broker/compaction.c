@@ -36,6 +36,8 @@ struct cnk_compactor {
     cnk_log_span *aborted; /* the round's */
     bool busy;
     _Atomic uint32_t asked, done; /* calls for all at once; so many are done */
+    uint32_t sealed,
+        round_for; /* of these calls: for so many the log has been told to seal; so many when the round began */
     atomic_bool posted;
     chronik_post post;
     double dirtiest; /* of the last look */
@@ -96,9 +98,10 @@ static void look(cnk_compactor *c, const cnk_meta_topic *topic, cnk_partition *p
     if (dirt.dirty_bytes == 0) return;
     double ratio = (double)dirt.dirty_bytes / (double)(dirt.dirty_bytes + dirt.clean_bytes);
     if (ratio > c->dirtiest) c->dirtiest = ratio;
-    const bool all = c->asked != c->done;
+    const bool all = c->sealed != c->done;
     const bool late = s->lag_max_ms < INT64_MAX && dirt.clean_ms < now_ms - s->lag_max_ms;
-    if (all ? p->compaction.done_for == c->asked : now_ms < p->compaction.from_ms || (ratio <= s->dirty_ratio && !late))
+    if (all ? p->compaction.done_for == c->sealed
+            : now_ms < p->compaction.from_ms || (ratio <= s->dirty_ratio && !late))
         return;
     if (cnk_refill_needs(p)) return;
     if (late) ratio += 1;
@@ -176,29 +179,36 @@ static void begin(cnk_compactor *c, const candidate *chosen, int64_t now_ms) {
                                      .bytes_per_s = bytes_per_s(c->shard),
                                      .done = on_done};
     c->busy = true;
+    c->round_for = c->sealed;
     cnk_shard_hold(c->shard);
     cnk_replica_compact(chosen->p->replica, &c->round);
+}
+
+/* A file goes from the log to the tier, so they are asked in this order. */
+static bool files_wait(const cnk_broker *broker) {
+    cnk_tier_stats tier;
+    if (cnk_wal_sealing(broker->wal)) return true;
+    cnk_tier_stats_get(broker->options.tier, &tier);
+    return tier.files_waiting > 0;
 }
 
 static void on_due(cnk_deadline *deadline) {
     cnk_compactor *c = CNK_CONTAINER(deadline, cnk_compactor, deadline);
     cnk_shard *shard = c->shard;
     const int64_t now_ms = cnk_shard_wall_ms(shard);
-    cnk_tier_stats tier;
     if (c->busy || shard->stopping || shard->fenced) return;
-    cnk_tier_stats_get(shard->broker->options.tier, &tier);
-    if (c->asked != c->done && tier.files_waiting > 0) {
+    if (c->sealed != c->done && files_wait(shard->broker)) {
         due_in(c, WAIT_MS);
         return;
     }
     const candidate chosen = choose(c, now_ms);
     cnk_counter_add(&shard->stats.dirty_permille,
                     (uint64_t)(c->dirtiest * 1000) - cnk_counter_get(&shard->stats.dirty_permille));
-    if (chosen.p && (c->asked != c->done || in_hours(option_text(shard, "log.cleaner.hours"), now_ms))) {
+    if (chosen.p && (c->sealed != c->done || in_hours(option_text(shard, "log.cleaner.hours"), now_ms))) {
         begin(c, &chosen, now_ms);
         return;
     }
-    c->done = c->asked;
+    c->done = c->sealed;
     due_in(c, backoff_ms(shard));
 }
 
@@ -215,7 +225,7 @@ static void on_done(cnk_tier_compaction *round) {
     if (shard->stopping || shard->fenced) return;
     if (topic && !round->more) {
         const int64_t young_ms = topic->settings.lag_min_ms / 16;
-        p->compaction.done_for = c->asked;
+        p->compaction.done_for = c->round_for;
         p->compaction.from_ms = round->now_ms + (round->code               ? FAILED_MS
                                                  : young_ms > YOUNG_MS_MAX ? YOUNG_MS_MAX
                                                                            : young_ms);
@@ -243,6 +253,7 @@ static void begin_all(chronik_post *post) {
     atomic_store(&c->posted, false);
     cnk_shard_release(shard);
     if (shard->stopping) return;
+    c->sealed = c->asked;
     cnk_wal_seal(cnk_replica_shard_port(shard->replicas));
     due_in(c, WAIT_MS);
 }

@@ -76,11 +76,16 @@ static void tell_drained(cnk_wal_port *port) {
     port->drained(port->drained_arg, code);
 }
 
+static cnk_wal_file *sealed_untold(const cnk_wal *wal) {
+    for (size_t n = 0; n < wal->locked.files_count; n++)
+        if (wal->locked.files[n]->state == FILE_SEALED && !wal->locked.files[n]->sealed_told)
+            return wal->locked.files[n];
+    return NULL;
+}
+
 /* The next file to tell of: who walks it finds all that is in it, since every port knows of that. 0: none, for now. */
 static uint32_t sealed_next(cnk_wal *wal) {
-    cnk_wal_file *f = NULL;
-    for (size_t n = 0; n < wal->locked.files_count && !f; n++)
-        if (wal->locked.files[n]->state == FILE_SEALED && !wal->locked.files[n]->sealed_told) f = wal->locked.files[n];
+    cnk_wal_file *f = sealed_untold(wal);
     atomic_store(&wal->sealed_waits, f != NULL); /* before it is looked at what ports know: see port_complete */
     bool cuts;
     if (!f || (f->last_lsn >= cnk_wal_first_untold(wal, &cuts) && !CNK_WAL_BUG(TELL_EARLY))) return 0;
@@ -92,6 +97,7 @@ static void tell_sealed(cnk_wal_port *port) {
     for (;;) {
         pthread_mutex_lock(&port->wal->mutex);
         uint32_t number = sealed_next(port->wal);
+        port->wal->locked.telling_sealed = number != 0;
         pthread_mutex_unlock(&port->wal->mutex);
         if (number == 0) return;
         port->events.sealed(port->arg, number);
@@ -312,6 +318,13 @@ void cnk_wal_seal(cnk_wal_port *port) {
         cnk_wal_writer_wake(wal);
     }
     pthread_mutex_unlock(&wal->mutex);
+}
+
+bool cnk_wal_sealing(cnk_wal *wal) {
+    pthread_mutex_lock(&wal->mutex);
+    const bool so = wal->locked.seal_wanted || wal->locked.telling_sealed || sealed_untold(wal) != NULL;
+    pthread_mutex_unlock(&wal->mutex);
+    return so;
 }
 
 void cnk_wal_drain(cnk_wal_port *port, void (*drained)(void *arg, int code), void *arg) {

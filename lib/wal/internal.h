@@ -319,6 +319,7 @@ struct cnk_wal {
         size_t recovered_left; /* no port has them yet */
 
         bool writer_scheduled, waiting_for_spare, witness_wanted, seal_wanted;
+        bool telling_sealed;    /* the first port's owner is being told of a file */
         uint64_t waiting_bytes; /* the size of file that the writer waits for */
         bool commit_held;       /* the file system had no space for it: it is written again */
         bool commit_given_up;   /* the log is being closed, and there still is none: nobody writes any more */

@@ -313,6 +313,7 @@ void cnk_wal_rewrite(cnk_wal_port *port, uint32_t file_seq, void (*done)(void *a
 
 /* Seals the open file, as if it were old, unless nothing is in it, or the next one would not fit the budget. */
 void cnk_wal_seal(cnk_wal_port *port);
+bool cnk_wal_sealing(cnk_wal *wal); /* a file is to be sealed, or `sealed` has not returned for it. Any thread */
 
 /* Does this to all entries of one of the sealed files, the one that gives back most of those of which at most half is wanted:
  * for an owner that has one port, converts nothing, and waits for room. false: there is none, or one is being rewritten;

@@ -312,6 +312,26 @@ START_TEST(test_all_at_once) {
 }
 END_TEST
 
+/* The log's writer is in a sync, and seals the file only afterwards. */
+START_TEST(test_all_at_once_waits_for_a_slow_disk) {
+    make_compacted();
+    w.options.compaction_backoff_ms = 1000 * 3600 * 24;
+    w.seal_after_ms = 0;
+    again(1);
+    put(0, 100, 100);
+    put(0, 100, 100);
+    sim_world_hang(w.sim, true);
+    sim_world_run(w.sim, 10 * SIM_SECOND); /* the witness of the last commit */
+    do_it(run_now);
+    sim_world_run(w.sim, 10 * SIM_SECOND);
+    ck_assert(!cnk_compaction_is_done(cnk_broker_shard(w.broker, 0)));
+    sim_world_hang(w.sim, false);
+    sim_world_run(w.sim, 10 * SIM_SECOND);
+    ck_assert(cnk_compaction_is_done(cnk_broker_shard(w.broker, 0)));
+    ck_assert_int_eq(left(), 100);
+}
+END_TEST
+
 static cnk_alter_topic broker;
 static cnk_topic_setting hours;
 static void run_hours(void) {
@@ -414,6 +434,7 @@ int main(void) {
     tcase_add_loop_test(t, test_aborted_records_stay_away_while_a_pack_is_unreadable, 0, 2);
     tcase_add_test(t, test_only_topics_that_ask_for_it);
     tcase_add_test(t, test_all_at_once);
+    tcase_add_test(t, test_all_at_once_waits_for_a_slow_disk);
     tcase_add_test(t, test_hours);
     tcase_add_loop_test(t, test_deleted_groups_stay_deleted, 0, 2);
     suite_add_tcase(s, t);

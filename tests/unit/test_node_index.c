@@ -387,7 +387,7 @@ static bool has_a_key_twice(const char *name) {
     return twice;
 }
 
-/* Where the log's file is sealed late, one call leaves it out, perhaps for one of the topics alone. */
+/* One call leaves the log's open file out if the next one would not fit the budget. */
 static void compact_both(void) {
     int calls = 0;
     do {
