@@ -196,6 +196,19 @@ ctl_topics ctl_topics_of(char *const *names, int count); /* with their errors */
 /* Ends the program where one of them does not exist; a name may end in *. */
 ctl_topics ctl_topics_need(char *const *names, int count);
 
+typedef struct ctl_change { /* one item of a request to the controller */
+    const char *name;       /* of the topic, user or broker; NULL for a right */
+    const void *data;       /* the caller's */
+    int error;
+    const char *message; /* may be NULL */
+    bool repeated;       /* an earlier try got NOT_CONTROLLER, and may have been carried out all the same */
+} ctl_change;
+
+/* Sends one request with these changes to the node, and fills in `error` and `message` of each. */
+typedef void ctl_try(int32_t node, ctl_change *const *changes, int count);
+/* Tries the changes. Those that get NOT_CONTROLLER are tried again until --timeout, each time at the current controller. */
+void ctl_ask_controller(ctl_try *send, ctl_change *changes, int count);
+
 typedef enum ctl_place { CTL_START, CTL_END, CTL_OFFSET, CTL_BACK, CTL_TIME } ctl_place;
 
 typedef struct ctl_position { /* where to read from: `start`, `end`, `42`, `-10`, `2h`, `2026-12-24` */

@@ -219,27 +219,65 @@ int ctl_acl_list(const ctl *c) {
 
 /* ---- add, remove -------------------------------------------------------------------------------------------------- */
 
+static void skip_removed(wire_answer *a) {
+    for (int n = wire_get_count(a); n > 0; n--) {
+        wire_get_i16(a);
+        wire_get_text(a);
+        wire_get_i8(a);
+        wire_get_text(a);
+        wire_get_i8(a);
+        wire_get_text(a);
+        wire_get_text(a);
+        wire_get_i8(a);
+        wire_get_i8(a);
+    }
+}
+
+/* The results come in the order of the request. */
+static void try_rules(wire_api api, int32_t node, ctl_change *const *changes, int count) {
+    wire_request q = ctl_request(api);
+    wire_count(&q, count);
+    for (int i = 0; i < count; i++) put_filter(&q, changes[i]->data);
+    wire_answer a = ctl_ask(node, &q);
+    wire_get_i32(&a); /* throttled for so long */
+    const int results = wire_get_count(&a);
+    for (int i = 0; i < results && i < count; i++) {
+        changes[i]->error = wire_get_i16(&a);
+        changes[i]->message = ctl_text("%s", wire_get_text(&a));
+        if (api == WIRE_DELETE_ACLS) skip_removed(&a);
+    }
+    free(a.data);
+}
+
+static void try_add(int32_t node, ctl_change *const *changes, int count) {
+    try_rules(WIRE_CREATE_ACLS, node, changes, count);
+}
+
+static void try_remove(int32_t node, ctl_change *const *changes, int count) {
+    try_rules(WIRE_DELETE_ACLS, node, changes, count);
+}
+
+/* Adding or removing a rule twice is no error, so a repeated try needs no care. */
+static int change_rules(ctl_try *send, const rules *r) {
+    ctl_change *changes = ctl_alloc((size_t)r->count, sizeof *changes);
+    for (int i = 0; i < r->count; i++) changes[i].data = &r->list[i];
+    ctl_ask_controller(send, changes, r->count);
+    for (int i = 0; i < r->count; i++) {
+        if (!changes[i].error) continue;
+        ctl_note("%s", refusal(changes[i].error, changes[i].message));
+        return CTL_FAILED;
+    }
+    return CTL_OK;
+}
+
 int ctl_acl_add(const ctl *c) {
     const rules all = rules_of(c, 1);
-    int failed = 0;
-    const int32_t controller = ctl_topics_of(NULL, 0).controller;
-    wire_request q = ctl_request(WIRE_CREATE_ACLS);
-    wire_count(&q, all.count);
-    for (int i = 0; i < all.count; i++) put_filter(&q, &all.list[i]);
-    wire_answer a = ctl_ask(controller, &q);
-    wire_get_i32(&a); /* throttled for so long */
-    for (int n = wire_get_count(&a); n > 0; n--) {
-        const int error = wire_get_i16(&a);
-        const char *message = wire_get_text(&a);
-        if (error && !failed++) ctl_note("%s", refusal(error, message));
-    }
-    return failed ? CTL_FAILED : CTL_OK;
+    return change_rules(try_add, &all);
 }
 
 /* Those that the words describe: with operations, exactly these; without, all of the user's that are about the subjects. */
 int ctl_acl_remove(const ctl *c) {
     rules filters = c->count > 1 ? rules_of(c, 1) : filters_of(c), found = {0};
-    int failed = 0;
     for (int i = 0; i < filters.count; i++) {
         const rules some = ask_rules(&filters.list[i]);
         for (int k = 0; k < some.count; k++) add(&found, some.list[k]);
@@ -249,27 +287,5 @@ int ctl_acl_remove(const ctl *c) {
                 c->words[0]);
     if (!ctl_value(c, CTL_YES)) print_rules(&found);
     ctl_confirm(c, "Remove %s", found.count == 1 ? "this" : "these");
-    const int32_t controller = ctl_topics_of(NULL, 0).controller;
-    wire_request q = ctl_request(WIRE_DELETE_ACLS);
-    wire_count(&q, found.count);
-    for (int i = 0; i < found.count; i++) put_filter(&q, &found.list[i]);
-    wire_answer a = ctl_ask(controller, &q);
-    wire_get_i32(&a); /* throttled for so long */
-    for (int n = wire_get_count(&a); n > 0; n--) {
-        const int error = wire_get_i16(&a);
-        const char *message = wire_get_text(&a);
-        if (error && !failed++) ctl_note("%s", refusal(error, message));
-        for (int m = wire_get_count(&a); m > 0; m--) { /* those that are gone */
-            wire_get_i16(&a);
-            wire_get_text(&a);
-            wire_get_i8(&a);
-            wire_get_text(&a);
-            wire_get_i8(&a);
-            wire_get_text(&a);
-            wire_get_text(&a);
-            wire_get_i8(&a);
-            wire_get_i8(&a);
-        }
-    }
-    return failed ? CTL_FAILED : CTL_OK;
+    return change_rules(try_remove, &found);
 }

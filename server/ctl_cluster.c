@@ -1,4 +1,4 @@
-/* What several commands ask: topics with their partitions, offsets, options. */
+/* What several commands ask: topics with their partitions, the controller, offsets, options. */
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -109,6 +109,37 @@ ctl_topics ctl_topics_need(char *const *names, int count) {
         if (!there) tell_missing(names[i], &all);
     }
     return found;
+}
+
+/* ---- the controller ----------------------------------------------------------------------------------------------- */
+
+/* The metadata may still name a controller that is down. The first node then passes the request on, or refuses it. */
+static int32_t find_controller(void) {
+    const ctl_topics cluster = ask_topics((char *[]){NULL}, 0);
+    for (int i = 0; i < cluster.node_count; i++)
+        if (cluster.nodes[i] == cluster.controller && ctl_reaches(cluster.controller)) return cluster.controller;
+    return CTL_ANY_NODE;
+}
+
+void ctl_ask_controller(ctl_try *send, ctl_change *changes, int count) {
+    ctl_change **pending = ctl_alloc((size_t)count, sizeof *pending);
+    int64_t began = 0;
+    for (int i = 0; i < count; i++) pending[i] = &changes[i];
+    do {
+        for (int i = 0; i < count; i++) { /* for a change that the answer leaves out */
+            pending[i]->error = RD_KAFKA_RESP_ERR_UNKNOWN;
+            pending[i]->message = "the broker says nothing about it";
+        }
+        send(find_controller(), pending, count);
+        int left = 0;
+        for (int i = 0; i < count; i++)
+            if (pending[i]->error == RD_KAFKA_RESP_ERR_NOT_CONTROLLER) pending[left++] = pending[i];
+        count = left;
+        for (int i = 0; i < count; i++) pending[i]->repeated = true;
+    } while (count > 0 && ctl_again(RD_KAFKA_RESP_ERR_NOT_CONTROLLER, &began));
+    for (int i = 0; i < count; i++)
+        pending[i]->message =
+            "no controller has confirmed the change, which may have been made; --timeout gives it longer";
 }
 
 /* ---- positions ---------------------------------------------------------------------------------------------------- */
@@ -372,30 +403,43 @@ ctl_setting *ctl_settings_of(int resource, const char *name, int *ret_count) {
     return settings;
 }
 
-/* words: NAME=VALUE to set, NAME to unset */
-void ctl_settings_change(int resource, const char *name, char *const *words, int count, bool set) {
-    const int32_t node = node_of(resource, name);
+typedef struct new_settings {
+    int resource;
+    char *const *words;
+    int count;
+    bool set;
+} new_settings;
+
+static void try_settings(int32_t controller, ctl_change *const *changes, int count) {
+    ctl_change *change = changes[0];
+    const new_settings *s = change->data;
+    const int32_t node = node_of(s->resource, change->name);
     wire_request q = ctl_request(WIRE_INCREMENTAL_ALTER_CONFIGS);
-    wire_count(&q, 1);
-    wire_i8(&q, resource);
-    wire_text(&q, name);
-    wire_count(&q, count);
-    for (int i = 0; i < count; i++) {
-        const char *option = words[i], *value = NULL;
-        if (set) ctl_config_split(words[i], &option, &value);
+    wire_count(&q, count); /* one */
+    wire_i8(&q, s->resource);
+    wire_text(&q, change->name);
+    wire_count(&q, s->count);
+    for (int i = 0; i < s->count; i++) {
+        const char *option = s->words[i], *value = NULL;
+        if (s->set) ctl_config_split(s->words[i], &option, &value);
         wire_text(&q, option);
-        wire_i8(&q, set ? 0 : 1);
+        wire_i8(&q, s->set ? 0 : 1);
         wire_text(&q, value);
     }
     wire_i8(&q, 0); /* not for a trial */
-    wire_answer a = ctl_ask(node, &q);
+    wire_answer a = ctl_ask(node == CTL_ANY_NODE ? controller : node, &q);
     wire_get_i32(&a); /* throttled for so long */
-    for (int n = wire_get_count(&a); n > 0; n--) {
-        const int error = wire_get_i16(&a);
-        const char *message = wire_get_text(&a);
-        wire_get_i8(&a);
-        wire_get_text(&a);
-        if (error) ctl_die(CTL_FAILED, "%s%s%s", *name ? name : "all brokers", ": ", ctl_error(error, message));
+    if (wire_get_count(&a) > 0) {
+        change->error = wire_get_i16(&a);
+        change->message = ctl_text("%s", wire_get_text(&a));
     }
     free(a.data);
+}
+
+/* words: NAME=VALUE to set, NAME to unset */
+void ctl_settings_change(int resource, const char *name, char *const *words, int count, bool set) {
+    ctl_change change = {.name = name, .data = &(new_settings){resource, words, count, set}};
+    ctl_ask_controller(try_settings, &change, 1);
+    if (change.error)
+        ctl_die(CTL_FAILED, "%s: %s", *name ? name : "all brokers", ctl_error(change.error, change.message));
 }

@@ -11,6 +11,22 @@
 
 enum { ADMIN_MS = 30000 };
 
+/* Reads the answer to CreateTopics, CreatePartitions or DeleteTopics, whose topics come in any order. */
+static void get_results(wire_answer a, ctl_change *const *changes, int count) {
+    wire_get_i32(&a); /* throttled for so long */
+    for (int n = wire_get_count(&a); n > 0; n--) {
+        const char *name = wire_get_text(&a);
+        const int error = wire_get_i16(&a);
+        const char *message = a.api == WIRE_DELETE_TOPICS ? NULL : ctl_text("%s", wire_get_text(&a));
+        for (int i = 0; i < count; i++) {
+            if (strcmp(changes[i]->name, name) != 0) continue;
+            changes[i]->error = error;
+            changes[i]->message = message;
+        }
+    }
+    free(a.data);
+}
+
 /* ---- create ------------------------------------------------------------------------------------------------------- */
 
 static void put_new_topic(const ctl *c, wire_request *q, const char *name) {
@@ -47,21 +63,36 @@ static void wait_until_served(const ctl *c) {
     }
 }
 
-int ctl_topic_create(const ctl *c) {
-    int failed = 0;
-    const int32_t controller = ctl_topics_of(c->words, 0).controller;
+static void try_create(int32_t node, ctl_change *const *changes, int count) {
     wire_request q = ctl_request(WIRE_CREATE_TOPICS);
-    wire_count(&q, c->count);
-    for (int i = 0; i < c->count; i++) put_new_topic(c, &q, c->words[i]);
+    wire_count(&q, count);
+    for (int i = 0; i < count; i++) put_new_topic(changes[i]->data, &q, changes[i]->name);
     wire_i32(&q, ADMIN_MS);
     wire_i8(&q, 0); /* not for a trial */
-    wire_answer a = ctl_ask(controller, &q);
-    wire_get_i32(&a); /* throttled for so long */
-    for (int n = wire_get_count(&a); n > 0; n--) {
-        const char *name = wire_get_text(&a);
-        const int error = wire_get_i16(&a);
-        const char *message = wire_get_text(&a);
+    get_results(ctl_ask(node, &q), changes, count);
+}
+
+static bool lacks(const ctl_topics *topics, const char *name) {
+    for (int i = 0; i < topics->count; i++)
+        if (strcmp(topics->topics[i].name, name) == 0)
+            return topics->topics[i].error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
+    return false;
+}
+
+int ctl_topic_create(const ctl *c) {
+    int failed = 0;
+    const ctl_topics before = ctl_topics_of(c->words, c->count);
+    ctl_change *changes = ctl_alloc((size_t)c->count, sizeof *changes);
+    for (int i = 0; i < c->count; i++) changes[i] = (ctl_change){.name = c->words[i], .data = c};
+    ctl_ask_controller(try_create, changes, c->count);
+    for (int i = 0; i < c->count; i++) {
+        const char *name = changes[i].name, *message = changes[i].message;
+        const int error = changes[i].error;
         if (!error || (error == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS && ctl_value(c, CTL_IF_NOT_EXISTS))) continue;
+        if (error == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS && changes[i].repeated && lacks(&before, name)) {
+            ctl_note("topic %s exists now; the controller changed, and the first try has probably made it", name);
+            continue;
+        }
         failed++;
         if (error == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS)
             ctl_note("topic %s exists; 'chronik-ctl topic alter %s' changes it", name, name);
@@ -153,27 +184,38 @@ int ctl_topic_describe(const ctl *c) {
 
 /* ---- alter, delete ------------------------------------------------------------------------------------------------ */
 
-static void add_partitions(const ctl_topics *found, int32_t count) {
-    const ctl_topic *topic = &found->topics[0];
+static void try_add_partitions(int32_t node, ctl_change *const *changes, int count) {
+    wire_request q = ctl_request(WIRE_CREATE_PARTITIONS);
+    wire_count(&q, count);
+    for (int i = 0; i < count; i++) {
+        wire_text(&q, changes[i]->name);
+        wire_i32(&q, *(const int32_t *)changes[i]->data);
+        wire_count(&q, -1); /* the broker chooses the nodes */
+    }
+    wire_i32(&q, ADMIN_MS);
+    wire_i8(&q, 0); /* not for a trial */
+    get_results(ctl_ask(node, &q), changes, count);
+}
+
+/* Whether the topic has exactly so many partitions. It waits while there are fewer: the node may lag behind the controller. */
+static bool has_grown_to(const char *name, int32_t count) {
+    char *names[] = {ctl_text("%s", name)};
+    for (int64_t began = 0;;) {
+        const ctl_topics found = ctl_topics_of(names, 1);
+        if (found.count == 1 && found.topics[0].count >= count) return found.topics[0].count == count;
+        if (!ctl_again(RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE, &began)) return false;
+    }
+}
+
+static void add_partitions(const ctl_topic *topic, int32_t count) {
     if (count <= topic->count)
         ctl_die(CTL_FAILED, "topic %s has %d partitions already, and none can be taken away", topic->name,
                 topic->count);
-    wire_request q = ctl_request(WIRE_CREATE_PARTITIONS);
-    wire_count(&q, 1);
-    wire_text(&q, topic->name);
-    wire_i32(&q, count);
-    wire_count(&q, -1); /* the broker chooses the nodes */
-    wire_i32(&q, ADMIN_MS);
-    wire_i8(&q, 0); /* not for a trial */
-    wire_answer a = ctl_ask(found->controller, &q);
-    wire_get_i32(&a); /* throttled for so long */
-    for (int n = wire_get_count(&a); n > 0; n--) {
-        wire_get_text(&a);
-        const int error = wire_get_i16(&a);
-        const char *message = wire_get_text(&a);
-        if (error) ctl_die(CTL_FAILED, "topic %s: %s", topic->name, ctl_error(error, message));
-    }
-    free(a.data);
+    ctl_change change = {.name = topic->name, .data = &count};
+    ctl_ask_controller(try_add_partitions, &change, 1);
+    if (change.repeated && change.error == RD_KAFKA_RESP_ERR_INVALID_PARTITIONS && has_grown_to(topic->name, count))
+        return;
+    if (change.error) ctl_die(CTL_FAILED, "topic %s: %s", topic->name, ctl_error(change.error, change.message));
 }
 
 int ctl_topic_alter(const ctl *c) {
@@ -187,7 +229,7 @@ int ctl_topic_alter(const ctl *c) {
     const ctl_topics found = ctl_topics_need(c->words, 1);
     if (found.count != 1) ctl_die(CTL_USAGE, "name one topic, and no pattern");
     if (count) ctl_settings_change(CTL_RESOURCE_TOPIC, found.topics[0].name, options, count, true);
-    if (partitions) add_partitions(&found, partitions);
+    if (partitions) add_partitions(&found.topics[0], partitions);
     return CTL_OK;
 }
 
@@ -220,6 +262,14 @@ static ctl *without_missing(const ctl *c) {
     return left;
 }
 
+static void try_delete(int32_t node, ctl_change *const *changes, int count) {
+    wire_request q = ctl_request(WIRE_DELETE_TOPICS);
+    wire_count(&q, count);
+    for (int i = 0; i < count; i++) wire_text(&q, changes[i]->name);
+    wire_i32(&q, ADMIN_MS);
+    get_results(ctl_ask(node, &q), changes, count);
+}
+
 int ctl_topic_delete(const ctl *c) {
     int failed = 0;
     if (ctl_value(c, CTL_IF_EXISTS)) c = without_missing(c);
@@ -228,18 +278,14 @@ int ctl_topic_delete(const ctl *c) {
     if (!ctl_value(c, CTL_YES)) show_records(&found);
     ctl_confirm(c, "Delete %s%s with all that %s", found.count == 1 ? "topic " : "these topics",
                 found.count == 1 ? found.topics[0].name : "", found.count == 1 ? "it holds" : "they hold");
-    wire_request q = ctl_request(WIRE_DELETE_TOPICS);
-    wire_count(&q, found.count);
-    for (int i = 0; i < found.count; i++) wire_text(&q, found.topics[i].name);
-    wire_i32(&q, ADMIN_MS);
-    wire_answer a = ctl_ask(found.controller, &q);
-    wire_get_i32(&a); /* throttled for so long */
-    for (int n = wire_get_count(&a); n > 0; n--) {
-        const char *name = wire_get_text(&a);
-        const int error = wire_get_i16(&a);
-        if (!error) continue;
+    ctl_change *changes = ctl_alloc((size_t)found.count, sizeof *changes);
+    for (int i = 0; i < found.count; i++) changes[i].name = found.topics[i].name;
+    ctl_ask_controller(try_delete, changes, found.count);
+    for (int i = 0; i < found.count; i++) {
+        const int error = changes[i].error;
+        if (!error || (changes[i].repeated && error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART)) continue;
         failed++;
-        ctl_note("topic %s: %s", name, ctl_error(error, NULL));
+        ctl_note("topic %s: %s", changes[i].name, ctl_error(error, changes[i].message));
     }
     return failed ? CTL_FAILED : CTL_OK;
 }

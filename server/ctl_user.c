@@ -7,6 +7,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include <librdkafka/rdkafka.h>
 #include <openssl/rand.h>
 
 #include "ctl.h"
@@ -98,39 +99,51 @@ static const char *new_password(const char *user) {
 
 /* ---- add, delete -------------------------------------------------------------------------------------------------- */
 
+typedef struct new_credential {
+    int mechanism;
+    unsigned char salt[SALT_BYTES], salted[CTL_HASH_MAX];
+    size_t salted_len;
+} new_credential;
+
 /* Kafka takes one change of a user in a request. */
-static bool send_change(wire_request *q) {
-    bool done = true;
-    wire_answer a = ctl_ask(ctl_topics_of(NULL, 0).controller, q);
+static void get_result(wire_answer a, ctl_change *change) {
     wire_get_i32(&a); /* throttled for so long */
-    for (int n = wire_get_count(&a); n > 0; n--) {
-        const char *user = wire_get_text(&a);
-        const int error = wire_get_i16(&a);
-        const char *message = wire_get_text(&a);
-        wire_get_end(&a);
-        if (error) ctl_note("user %s: %s", user, ctl_error(error, message));
-        done &= !error;
+    if (wire_get_count(&a) > 0) {
+        wire_get_text(&a); /* the user */
+        change->error = wire_get_i16(&a);
+        change->message = ctl_text("%s", wire_get_text(&a));
     }
     free(a.data);
-    return done;
+}
+
+static bool report(const ctl_change *change) {
+    if (change->error) ctl_note("user %s: %s", change->name, ctl_error(change->error, change->message));
+    return !change->error;
+}
+
+static void try_add(int32_t node, ctl_change *const *changes, int count) {
+    const new_credential *one = changes[0]->data;
+    wire_request q = ctl_request(WIRE_ALTER_USERS);
+    wire_count(&q, 0);     /* to be deleted */
+    wire_count(&q, count); /* one */
+    wire_text(&q, changes[0]->name);
+    wire_i8(&q, one->mechanism);
+    wire_i32(&q, ITERATIONS);
+    wire_bytes(&q, one->salt, sizeof one->salt);
+    wire_bytes(&q, one->salted, one->salted_len);
+    wire_end(&q);
+    wire_end(&q);
+    get_result(ctl_ask(node, &q), changes[0]);
 }
 
 static bool add_credential(const char *user, int mechanism, const char *password) {
-    unsigned char salt[SALT_BYTES], salted[CTL_HASH_MAX];
-    if (RAND_bytes(salt, sizeof salt) != 1) ctl_die(CTL_FAILED, "there are no random numbers");
+    new_credential one = {.mechanism = mechanism};
+    if (RAND_bytes(one.salt, sizeof one.salt) != 1) ctl_die(CTL_FAILED, "there are no random numbers");
     const char *hash = mechanisms[mechanism] + strlen("SCRAM-");
-    const size_t len = ctl_scram_salted(hash, password, salt, sizeof salt, ITERATIONS, salted);
-    wire_request q = ctl_request(WIRE_ALTER_USERS);
-    wire_count(&q, 0); /* to be deleted */
-    wire_count(&q, 1);
-    wire_text(&q, user);
-    wire_i8(&q, mechanism);
-    wire_i32(&q, ITERATIONS);
-    wire_bytes(&q, salt, sizeof salt);
-    wire_bytes(&q, salted, len);
-    wire_end(&q);
-    wire_end(&q);
-    return send_change(&q);
+    one.salted_len = ctl_scram_salted(hash, password, one.salt, sizeof one.salt, ITERATIONS, one.salted);
+    ctl_change change = {.name = user, .data = &one};
+    ctl_ask_controller(try_add, &change, 1);
+    return report(&change);
 }
 
 int ctl_user_add(const ctl *c) {
@@ -144,15 +157,22 @@ int ctl_user_add(const ctl *c) {
     return CTL_OK;
 }
 
-static bool delete_credential(const credential *one) {
+static void try_delete(int32_t node, ctl_change *const *changes, int count) {
+    const credential *one = changes[0]->data;
     wire_request q = ctl_request(WIRE_ALTER_USERS);
-    wire_count(&q, 1);
+    wire_count(&q, count); /* one */
     wire_text(&q, one->user);
     wire_i8(&q, one->mechanism);
     wire_end(&q);
     wire_count(&q, 0); /* to be made */
     wire_end(&q);
-    return send_change(&q);
+    get_result(ctl_ask(node, &q), changes[0]);
+}
+
+static bool delete_credential(const credential *one) {
+    ctl_change change = {.name = one->user, .data = one};
+    ctl_ask_controller(try_delete, &change, 1);
+    return (change.repeated && change.error == RD_KAFKA_RESP_ERR_RESOURCE_NOT_FOUND) || report(&change);
 }
 
 int ctl_user_delete(const ctl *c) {
