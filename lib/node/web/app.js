@@ -422,12 +422,11 @@ function pause(why) {
 // Each second what is new behind the last ends. first: nothing is there yet, and the first message ends that.
 async function follow(f, first) {
   let ends = await endsNow(), since = null; // since: where a pause began
-  const begin = () => { page(sum('Live', el('span.soft', { id: 'live-text' })), el('ul.rows', f.hits.map(h => row(h, f.words)))); status(); };
+  const begin = () => { live.on = true; first = false; page(sum('Live', el('span.soft', { id: 'live-text' })), el('ul.rows', f.hits.map(h => row(h, f.words)))); status(); };
   const newest = { query: query(now.q), size: PAGE, track_total_hits: true, timeout: '5s' };
-  if (!first) { // asked for after the ends, so that nothing is missed
-    add(f, arrived((await search(now.topic, { ...newest, track_total_hits: false, _chronik: { value_bytes: LIST_BYTES } })).hits.hits));
-    begin();
-  }
+  // Asked for after the ends, so that nothing is missed: also a message that has come since an empty search.
+  add(f, arrived((await search(now.topic, { ...newest, track_total_hits: false, _chronik: { value_bytes: LIST_BYTES } })).hits.hits));
+  if (!first || f.hits.length) begin();
   for (let turn = 1; f === found; turn++) {
     await sleep(ends.length > 2000 ? 5000 : 1000, view.signal);
     await visible();
@@ -445,8 +444,6 @@ async function follow(f, first) {
     const fresh = add(f, arrived(a.hits.hits)), rows = list.querySelector('.rows');
     live.text = total > fresh.length ? `${count(total)} messages in the last second: the newest ${fresh.length} are shown` : `${many(total, 'message')} in the last second`;
     if (first && fresh.length) {
-      live.on = true;
-      first = false;
       begin();
     } else if (rows && live.on) {
       rows.prepend(...fresh.map(h => row(h, f.words)));
@@ -601,7 +598,7 @@ const groups = () => every(5000, async signal => {
 });
 
 async function group(name) {
-  const filter = el('input', { type: 'search', placeholder: 'Topic/partition', 'aria-label': 'Filter partitions' }), top = el('div'), rows = el('div.card');
+  const filter = el('input', { type: 'search', placeholder: 'Topic/partition', 'aria-label': 'Filter partitions' }), members = soft(), top = el('div'), rows = el('div.card');
   await every(2000, async signal => {
     const g = await ask(`_page/groups/${encodeURIComponent(name)}?size=20&filter=${encodeURIComponent(filter.value)}`, null, signal), open = g.rows.filter(r => r.lag);
     const only = open.map(r => ({ topic: r.topic, partition: r.partition, from: r.next, to: r.next + 1 })), waits = {}; // since when the next message waits
@@ -612,7 +609,8 @@ async function group(name) {
       if (bar) bar.style.width = 100 * r.lag / g.rows[0].lag + '%';
       return [`${r.topic}/${r.partition}`, count(r.lag), bar, r.lag ? waits[`${r.topic}${r.partition}-${r.next}`] || '?' : '', r.member === undefined ? 'nobody' : [shown(r.member), ' at ', shown(r.host.replace('/', ''))]];
     })), g.partitions > g.rows.length && soft(`The ${g.rows.length} that lag most, of ${count(g.partitions)}.`));
-    if (!top.isConnected) page(sum(shown(name), soft(`a consumer group of ${many(g.members, 'member')}`), g.partitions > 20 && filter), top, rows);
+    swap(members, `a consumer group of ${many(g.members, 'member')}`);
+    if (!top.isConnected) page(sum(shown(name), members, g.partitions > 20 && filter), top, rows);
   });
 }
 
