@@ -201,7 +201,7 @@ class Diff extends Wire {
     static void produceCases() throws Exception {
         produceCase("acks=all", "t", 0, -1, batch(A));
         produceCase("acks=1", "t", 0, 1, batch(A, B));
-        show("acks=0", ApiKeys.PRODUCE, 9, 9, v -> produce(v, "t", 0, 0, batch(A)));
+        showUnanswered("acks=0", ApiKeys.PRODUCE, 9, 9, v -> produce(v, "t", 0, 0, batch(A)));
         show("acks=0 to an unknown topic", ApiKeys.PRODUCE, 9, 9, v -> produce(v, "nope", 0, 0, batch(A)));
         produceCase("acks=2", "t", 0, 2, batch(A));
         produceCase("acks=-2", "t", 0, -2, batch(A));

@@ -352,7 +352,7 @@ class Old extends Wire {
         sendOnce("format 2, twice", "bad", cat(set(2, CompressionType.NONE, A), set(2, CompressionType.NONE, B)));
         send("acks=2", "bad", 0, 2, set(1, CompressionType.NONE, A));
         send("acks=-2", "bad", 0, -2, set(1, CompressionType.GZIP, A));
-        show("acks=0", ApiKeys.PRODUCE, 1, 1, v -> produce("bad", 0, 0, set(1, CompressionType.GZIP, A)));
+        showUnanswered("acks=0", ApiKeys.PRODUCE, 1, 1, v -> produce("bad", 0, 0, set(1, CompressionType.GZIP, A)));
         show("acks=0 to an unknown topic", ApiKeys.PRODUCE, 1, 1, v -> produce("nope", 0, 0, set(1, CompressionType.GZIP, A)));
         show("acks=0, wrong checksum", ApiKeys.PRODUCE, 1, 1, v -> produce("bad", 0, 0, changed(set(1, CompressionType.NONE, A), b -> b.put(12, (byte) (b.get(12) ^ 1)))));
         show("no topics", ApiKeys.PRODUCE, 0, 2, v -> new ProduceRequestData().setAcks((short) -1).setTimeoutMs(100));

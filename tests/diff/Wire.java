@@ -17,6 +17,8 @@ import org.apache.kafka.common.protocol.*;
 class Wire {
     static final Uuid UNKNOWN = new Uuid(0x1234567890L, 0x987654321L);
     static final long TIME = 1700000000000L;
+    static final int ANSWER_MS = 30000, SILENCE_MS = 3000; /* the wait for an answer, and where none is expected */
+    static int waitMs = ANSWER_MS;
     static String host;
     static int port, correlation, epoch, session;
     static String user; /* who logs in with each connection, by PLAIN, and with his name as password; null: nobody */
@@ -56,7 +58,7 @@ class Wire {
         if (kept != null && user != null && user.equals(keptFor)) return kept;
         drop(kept);
         Socket s = new Socket(host, port);
-        s.setSoTimeout(3000);
+        s.setSoTimeout(ANSWER_MS);
         if (user == null) return s;
         login(s);
         keptFor = user;
@@ -73,6 +75,7 @@ class Wire {
         Socket s = connect();
         boolean whole = false;
         try {
+            s.setSoTimeout(waitMs);
             byte[] header = body(new RequestHeaderData().setRequestApiKey(api.id).setRequestApiVersion(version)
                 .setCorrelationId(++correlation).setClientId("diff"), api.requestHeaderVersion(version));
             DataOutputStream out = new DataOutputStream(new BufferedOutputStream(s.getOutputStream()));
@@ -193,6 +196,16 @@ class Wire {
             if (last != null && !last.equals(line)) System.out.println(api.name + " " + first + "-" + (v - 1) + " " + name + ": " + last);
             if (!Objects.equals(last, line)) first = v;
             last = line;
+        }
+    }
+
+    /** For a request that neither broker answers: a short wait is enough. */
+    static void showUnanswered(String name, ApiKeys api, int from, int to, Build build) throws Exception {
+        waitMs = SILENCE_MS;
+        try {
+            show(name, api, from, to, build);
+        } finally {
+            waitMs = ANSWER_MS;
         }
     }
 
