@@ -64,6 +64,21 @@ static bool hidden(const cnk_kafka_request *r, const cnk_group_request *call, co
            !cnk_kafka_may_see(r, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_TOPIC, cnk_kafka_string_from(t->name));
 }
 
+/* librdkafka asks again only for partitions that the answer calls unstable, and leaves all others stopped until the next rebalance. So where
+ * coordinators move, they stand beside the group's error. Other clients look at that first. */
+static int fill_moved(cnk_kafka_request *r, const fetch_state *s, size_t n, group_out *to) {
+    const bool moved =
+        to->error_code == CNK_KAFKA_NOT_COORDINATOR || to->error_code == CNK_KAFKA_COORDINATOR_NOT_AVAILABLE;
+    const int32_t count = s->asked[n].topics.count;
+    if (!moved || !s->in.require_stable || count <= 0 || cnk_kafka_request_view(r).image->nodes == NULL) return 0;
+    to->topics.items = cnk_kafka_request_alloc(r, (size_t)count, sizeof(topic_out));
+    int code = to->topics.items ? 0 : CHRONIK_ENOMEM;
+    for (int32_t t = 0; t < count && code == 0; t++)
+        code = fill_missing(r, &s->asked[n].topics.items[t], CNK_KAFKA_UNSTABLE_OFFSET_COMMIT,
+                            &to->topics.items[to->topics.count++]);
+    return code;
+}
+
 static int fill_group(cnk_kafka_request *r, const fetch_state *s, size_t n, group_out *to) {
     const cnk_group_request *call = &s->groups.calls[n].call;
     const size_t asked = s->asked[n].topics.count > 0 ? (size_t)s->asked[n].topics.count : 0;
@@ -71,7 +86,7 @@ static int fill_group(cnk_kafka_request *r, const fetch_state *s, size_t n, grou
     *to = (group_out){.group_id = s->asked[n].group_id};
     if (call->head.error && r->version >= 2) {
         to->error_code = cnk_kafka_group_error(call->head.error);
-        return 0;
+        return fill_moved(r, s, n, to);
     }
     to->topics.items = cnk_kafka_request_alloc(r, call->topic_count + asked, sizeof(topic_out));
     if (!to->topics.items) return CHRONIK_ENOMEM;

@@ -5,11 +5,11 @@ import subprocess
 import sys
 
 
-def need():
+def need(install=False):
     if importlib.util.find_spec('confluent_kafka'):
         return
     clients = os.path.join(os.path.dirname(os.path.abspath(__file__)), '../clients/run')
-    r = subprocess.run([clients, '--set-up', *['--install'] * ('--install' in sys.argv), 'confluent-python'], stdout=subprocess.PIPE, text=True)
+    r = subprocess.run([clients, '--set-up', *['--install'] * (install or '--install' in sys.argv), 'confluent-python'], stdout=subprocess.PIPE, text=True)
     last = (r.stdout.strip().splitlines() or [''])[-1]
     if r.returncode != 0:
         print(f'confluent-kafka: {last}')

@@ -1,4 +1,5 @@
 """Clients of a cluster, each on a thread of its own; what they see goes into a History."""
+import json
 import random
 import threading
 import time
@@ -89,7 +90,24 @@ class Producing(Client):
             raise Failed(f'STUCK producer {self.number}: {self.waiting} records are not acknowledged')
 
 
-class Reading(Client):
+class Consuming(Client):
+    """Keeps what librdkafka says of itself, so that a stall can be told from the cluster's."""
+    statistics = '{}'
+
+    def consumer(self, settings):
+        def note(text):
+            self.statistics = text
+        return Consumer({**common(self.address), 'enable.auto.commit': False, 'fetch.wait.max.ms': 100, 'statistics.interval.ms': 5000, 'stats_cb': note,
+                         **settings})
+
+    def state(self):
+        said = json.loads(self.statistics)
+        names = 'broker', 'fetch_state', 'next_offset', 'app_offset', 'hi_offset', 'fetchq_cnt'
+        partitions = {p: [its[n] for n in names] for p, its in said.get('topics', {}).get(TOPIC, {}).get('partitions', {}).items() if its['desired']}
+        return f'{time.time() - said.get("time", 0):.0f} s ago it had {said.get("cgrp")}, and as {names}: {partitions}'
+
+
+class Reading(Consuming):
     """Reads all partitions from their beginnings to their ends."""
 
     def __init__(self, number, *args):
@@ -97,12 +115,11 @@ class Reading(Client):
         super().__init__(*args)
 
     def is_at(self, ends):
-        assert all(a >= b for a, b in zip(self.at, ends)), f'it is at {self.at} of {ends}; its last error: {self.told}'
+        assert all(a >= b for a, b in zip(self.at, ends)), f'it is at {self.at} of {ends}; its last error: {self.told}; {self.state()}'
         return True
 
     def work(self):
-        c = Consumer({**common(self.address), 'group.id': f'reader {self.number}', 'enable.auto.commit': False, 'auto.offset.reset': 'error',
-                      'fetch.wait.max.ms': 100})
+        c = self.consumer({'group.id': f'reader {self.number}', 'auto.offset.reset': 'error'})
         c.assign([TopicPartition(TOPIC, p, OFFSET_BEGINNING) for p in range(PARTITIONS)])
         seen = self.history.seen[f'reader {self.number}']
         while self.going:
@@ -117,14 +134,13 @@ class Reading(Client):
         c.close()
 
 
-class Member(Client):
+class Member(Consuming):
     def __init__(self, number, *args):
         self.number = number
         super().__init__(*args)
 
     def work(self):
-        c = Consumer({**common(self.address), 'group.id': GROUP, 'enable.auto.commit': False, 'auto.offset.reset': 'earliest',
-                      'session.timeout.ms': 6000, 'heartbeat.interval.ms': 500, 'fetch.wait.max.ms': 100})
+        c = self.consumer({'group.id': GROUP, 'auto.offset.reset': 'earliest', 'session.timeout.ms': 6000, 'heartbeat.interval.ms': 500})
         c.subscribe([TOPIC])
         seen = self.history.seen[f'member {self.number}']
         while self.going:
@@ -243,7 +259,8 @@ class Clients:
         self.producers = [Producing(n, f'{seed} {n}', address, self.history) for n in range(3)]
         self.readers = [Reading(n, address, self.history) for n in range(2)]
         self.churning = Churning(address, self.history)
-        self.others = [*(Member(n, address, self.history) for n in range(2)), Looking(address, self.history), self.churning]
+        self.members = [Member(n, address, self.history) for n in range(2)]
+        self.others = [*self.members, Looking(address, self.history), self.churning]
 
     def look(self):
         for c in (*self.producers, *self.readers, *self.others):
@@ -259,6 +276,10 @@ class Clients:
         for partition, offset, *_ in [*self.history.commits, *self.history.looks]:
             found[partition] = max(offset, found[partition])
         return found
+
+    def has_committed(self, ends):
+        assert self.committed() == ends, f'it is at {self.committed()} of {ends}; ' + '; '.join(m.state() for m in self.members)
+        return True
 
     def goes_on(self):
         """Each partition acknowledges a new record."""
@@ -277,7 +298,7 @@ class Clients:
         ends = self.acked()
         for r in self.readers:
             until(lambda: self.look() or r.is_at(ends), f'reader {r.number} does not come to the end')
-        until(lambda: self.look() or self.committed() == ends, 'the group does not come to the end')
+        until(lambda: self.look() or self.has_committed(ends), 'the group does not come to the end')
         for c in (*self.readers, *self.others):
             c.going = False
         for c in (*self.readers, *self.others):
