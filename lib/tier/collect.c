@@ -96,7 +96,10 @@ bool cnk_tier_collect(cnk_tier *t, tier_collecting what) {
 /* Without the file everything works; the next start takes longer. It is tried again after the next pack that comes or
  * goes. */
 static void catalog_done(cnk_tier *t) {
-    if (t->job.code && t->job.code != CHRONIK_ESHUTDOWN) cnk_tier_catalog_failed(t);
+    if (t->job.code && t->job.code != CHRONIK_ESHUTDOWN) {
+        t->catalog.whole = false; /* else its garbage would make it due again at once */
+        cnk_tier_catalog_failed(t);
+    }
     cnk_tier_job_clear(&t->job);
     t->catalog.due = false;
     t->phase = TIER_IDLE;

@@ -221,6 +221,17 @@ static void timer_arm(cnk_wal_port *port) {
     if (sooner) timer_set(port, at);
 }
 
+/* Sealed files may be waiting because the disk is full. Then the spare is made first, to find that out. wal->mutex held. */
+static void seal_early(cnk_wal *wal) {
+    if (!cnk_wal_files_may_seal(wal)) return;
+    if (cnk_wal_files_spare_count(wal) > 0 || !cnk_wal_something_leaves(wal)) {
+        wal->locked.seal_wanted = true;
+    } else {
+        wal->locked.moves_wanted = true; /* it may be beyond the budget, like theirs */
+        cnk_wal_background_wake(wal);
+    }
+}
+
 static void timer_fire(void *arg) {
     cnk_wal_port *port = arg;
     cnk_wal *wal = port->wal;
@@ -234,7 +245,7 @@ static void timer_fire(void *arg) {
     /* Data has waited for room for a while, and what is in the open file may be what could make some. */
     bool last =
         wal->writer.open && atomic_load(&wal->starved) && wal->writer.open->used * 4 >= wal->writer.open->bytes * 3;
-    if ((old || last) && cnk_wal_files_next_affordable(wal)) wal->locked.seal_wanted = true;
+    if (old || last) seal_early(wal);
     if (wal->locked.witness_wanted || wal->locked.seal_wanted) cnk_wal_writer_wake(wal);
     if (atomic_load(&wal->full) || wal->locked.spare_retry) cnk_wal_background_wake(wal);
     if (atomic_load(&wal->starved)) cnk_wal_room_update(wal);
@@ -313,7 +324,7 @@ int cnk_wal_port_open(cnk_wal *wal, const chronik_loop *loop, const cnk_wal_port
 void cnk_wal_seal(cnk_wal_port *port) {
     cnk_wal *wal = port->wal;
     pthread_mutex_lock(&wal->mutex);
-    if (wal->writer.open && wal->locked.open_since_ns && cnk_wal_files_next_affordable(wal)) {
+    if (wal->writer.open && wal->locked.open_since_ns && cnk_wal_files_may_seal(wal)) {
         wal->locked.seal_wanted = true;
         cnk_wal_writer_wake(wal);
     }

@@ -493,9 +493,9 @@ bool cnk_wal_something_leaves(const cnk_wal *wal); /* wal->mutex held */
 /* spare.c: wal->mutex held, but for the steps, cnk_wal_first_file and cnk_wal_spent */
 size_t cnk_wal_files_spare_count(const cnk_wal *wal);
 cnk_wal_file *cnk_wal_files_spare(cnk_wal *wal, uint64_t bytes, bool filled); /* the lowest one, or NULL */
-bool cnk_wal_filled_wanted(const cnk_wal *wal);         /* the open file was not filled, and commits are short */
-bool cnk_wal_file_quarter_full(const cnk_wal_file *f);  /* time to prepare the next one */
-bool cnk_wal_files_next_affordable(const cnk_wal *wal); /* a file more, if one is sealed early */
+bool cnk_wal_filled_wanted(const cnk_wal *wal);        /* the open file was not filled, and commits are short */
+bool cnk_wal_file_quarter_full(const cnk_wal_file *f); /* time to prepare the next one */
+bool cnk_wal_files_may_seal(const cnk_wal *wal);       /* the open file, before it is used up */
 bool cnk_wal_spent(cnk_wal *wal); /* data waits for room, and the budget has none for another file */
 int cnk_wal_first_file(cnk_wal *wal, chronik_error *err);
 bool cnk_wal_spare_due(const cnk_wal *wal);

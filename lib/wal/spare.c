@@ -136,8 +136,10 @@ bool cnk_wal_spent(cnk_wal *wal) {
     return spent;
 }
 
-bool cnk_wal_files_next_affordable(const cnk_wal *wal) {
-    return cnk_wal_files_spare_count(wal) > 0 ||
+/* The reserve is in the open file, and lost with it unless another one can follow. */
+bool cnk_wal_files_may_seal(const cnk_wal *wal) {
+    if (cnk_wal_files_spare_count(wal) > 0) return true;
+    return !atomic_load(&wal->full) &&
            wal->locked.disk_bytes + spare_bytes(wal) <= wal->options.budget_bytes + wal->options.file_bytes;
 }
 

@@ -311,7 +311,7 @@ void cnk_wal_stream_release_to(cnk_wal_stream *stream, uint64_t index, int64_t e
  * no room, or they are too much to be worth it, or cannot be read; EFENCED, ENOMEM. */
 void cnk_wal_rewrite(cnk_wal_port *port, uint32_t file_seq, void (*done)(void *arg, int code), void *arg);
 
-/* Seals the open file, as if it were old, unless nothing is in it, or the next one would not fit the budget. */
+/* Seals the open file, as if it were old, unless nothing is in it, or there may be no room for the next one. */
 void cnk_wal_seal(cnk_wal_port *port);
 bool cnk_wal_sealing(cnk_wal *wal); /* a file is to be sealed, or `sealed` has not returned for it. Any thread */
 
