@@ -314,6 +314,8 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_DROPS_EARLY,    /* a start drops streams that its old metadata does not know */
     CNK_BROKER_BUG_UNSEEN,         /* a segment is recorded though its upload has failed */
     CNK_BROKER_BUG_BY_NAME,        /* a deleted topic's objects are found by its name, which may be in use again */
+    CNK_BROKER_BUG_TAKES_DATA,     /* a leader takes data for which a majority has no room */
+    CNK_BROKER_BUG_KEEPS_DELETED,  /* a full node keeps records until it gets the entry that deletes them */
     CNK_BROKER_BUG_COUNT
 };
 extern enum cnk_broker_bug cnk_broker_bug;

@@ -329,13 +329,14 @@ int cnk_copy_partition(cnk_partition *p) {
 
 /* ---- renewing ------------------------------------------------------------------------------------------------------------- */
 
-/* The question is refill.c's. It may be an old one, from before a copy. */
+/* The question is refill.c's. It may be an old one, from before a copy. It comes again when a full disk has room for one. */
 int cnk_copy_renew_asked(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     cnk_shard *shard = cnk_nodes_shard(n);
     cnk_partition *p = cnk_shard_partition(shard, cnk_read_le64(&question));
     const uint64_t has = cnk_read_le64(&question);
     if (question.error != 0) return CHRONIK_EPROTO;
-    if (p && !p->gone && p->replica && !cnk_list_linked(&p->starting_node) &&
+    const bool full = cnk_cluster_condition(n->cluster, n->broker->options.node_id).disk == CNK_DISK_FULL;
+    if (p && !p->gone && p->replica && !full && !cnk_list_linked(&p->starting_node) &&
         cnk_replica_commit_index(p->replica) <= has) {
         p->renew.so = true;
         p->renew.from = asked->from;

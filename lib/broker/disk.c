@@ -10,6 +10,15 @@
 #define HUNG_LOOKS 5u       /* without a sync, while something waits for one */
 #define ABANDONED_LOOKS 10u /* then waiting producers are sent to the new leaders */
 
+/* A log that has all the files it may have makes no new one, so it does not find the disk full. It stays so until packs are written again. */
+static bool is_starved(cnk_nodes *n, const cnk_wal_stats *wal) {
+    cnk_tier_stats tier = {0};
+    const bool refuses = n->disk.starved || wal->room_refused != n->disk.refused;
+    n->disk.refused = wal->room_refused;
+    if (refuses && n->broker->options.tier) cnk_tier_stats_get(n->broker->options.tier, &tier);
+    return n->disk.starved = tier.paused;
+}
+
 static cnk_disk_state look(cnk_nodes *n) {
     const cnk_wal_port *port = cnk_replica_shard_port(cnk_nodes_shard(n)->replicas);
     const uint64_t durable = cnk_wal_port_durable(port);
@@ -18,7 +27,7 @@ static cnk_disk_state look(cnk_nodes *n) {
     n->disk.stalled = durable == n->disk.durable && durable < cnk_wal_port_appended(port) ? n->disk.stalled + 1 : 0;
     n->disk.durable = durable;
     if (wal.fenced) return CNK_DISK_FAILED;
-    if (wal.full) return CNK_DISK_FULL;
+    if (is_starved(n, &wal) || wal.full) return CNK_DISK_FULL;
     return n->disk.stalled >= HUNG_LOOKS ? CNK_DISK_HUNG : CNK_DISK_WELL;
 }
 
@@ -60,6 +69,7 @@ static void on_due(cnk_deadline *deadline) {
     const cnk_disk_state now = look(n);
     tell(n, now);
     if ((now == CNK_DISK_HUNG || now == CNK_DISK_FULL) && !BROKER_BUG(HANGS_ON)) step_back(n);
+    cnk_full_look(n);
     cnk_nodes_after(n, deadline, LOOK_TICKS);
 }
 

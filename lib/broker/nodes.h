@@ -26,7 +26,8 @@ enum {
     CNK_ASK_SHARED,       /* of a partition's leader: up to which entry do all members have it? */
     CNK_ASK_DISMISS,      /* of a partition's leader: as JOIN, and take this node out, since its replica is damaged */
     CNK_ASK_RENEW,        /* of a member: replace your replica by a copy, since what it lacks is nowhere */
-    CNK_ASK_SEARCH        /* of a leader: search these partitions; node/search_share.c has the formats */
+    CNK_ASK_SEARCH,       /* of a leader: search these partitions; node/search_share.c has the formats */
+    CNK_ASK_CUT           /* of a member whose disk is full: delete what lies before these offsets */
 };
 
 /* A change of the metadata is answered so long after it at the latest, whoever lags behind. */
@@ -90,8 +91,11 @@ typedef struct cnk_nodes {
     struct {
         cnk_deadline due;
         uint64_t durable;       /* rows, at the last look */
+        uint64_t refused;       /* data, for want of room, until then */
+        bool starved;           /* packs cannot be written, and the log has used up its budget */
         uint32_t stalled, turn; /* looks */
     } disk;
+    uint32_t full_looks; /* since another node has been full: full.c */
     struct {
         cnk_map by_stream;
         cnk_list all;
@@ -196,5 +200,9 @@ void cnk_balance(cnk_nodes *nodes);
 
 /* ask.c */
 void cnk_ask_tell(const cnk_nodes *nodes, int32_t node, uint16_t kind, const cnk_writer *what); /* it may be lost */
+
+/* full.c */
+void cnk_full_look(cnk_nodes *nodes);
+int cnk_full_cut_asked(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
 
 #endif

@@ -143,7 +143,7 @@ static void read_done(chronik_job *job) {
         else if (!asks && compacted(f, f->entries.rows))
             give_up(f);
         else if (say(f, &m) != 0)
-            refill_free(f); /* the connection is gone */
+            refill_free(f); /* the connection is gone, or the member is full */
         else if (!asks)
             f->nodes->refilled += f->entries.bytes.len;
     }

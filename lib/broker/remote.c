@@ -406,6 +406,7 @@ static int carry_out(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     case CNK_ASK_JOIN: return cnk_moves_join(n, asked, r);
     case CNK_ASK_DISMISS: return cnk_moves_dismiss(n, asked, r);
     case CNK_ASK_RENEW: return cnk_copy_renew_asked(n, asked, r);
+    case CNK_ASK_CUT: return cnk_full_cut_asked(n, asked, r);
     case CNK_ASK_SHARED: return cnk_refill_shared(n, asked, r);
     case CNK_ASK_STATE: return cnk_give_state(n, asked, r);
     case CNK_ASK_ENTRIES: return cnk_give_entries(n, asked, r);

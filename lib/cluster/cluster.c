@@ -185,6 +185,9 @@ void cnk_cluster_send(cnk_cluster *c, cnk_replica *replica, const chronik_raft_m
     for (size_t i = 0; i < c->peer_count; i++)
         if (c->peers[i].member == m->to) p = &c->peers[i];
     if (p == NULL || c->stopping) return;
+    chronik_raft_message sent = *m;
+    if (p->condition.disk == CNK_DISK_FULL && class_ == CNK_LINK_BULK && !cnk_replica_without_data(replica, &sent))
+        return;
     cnk_outgoing *o = NULL;
     if (p->out[class_] && p->message_count[class_] < CNK_CLUSTER_MESSAGES_MAX) o = cnk_malloc(sizeof *o);
     if (o == NULL) {
@@ -192,7 +195,7 @@ void cnk_cluster_send(cnk_cluster *c, cnk_replica *replica, const chronik_raft_m
         return;
     }
     o->stream = stream;
-    o->message = *m;
+    o->message = sent;
     if (!p->sleeps) o->message.flags &= (uint8_t)~CHRONIK_RAFT_SLEEP;
     cnk_list_push_back(&p->messages[class_], &o->node);
     p->message_count[class_]++;
@@ -230,6 +233,7 @@ int cnk_cluster_fill(cnk_cluster *c, uint64_t stream, const chronik_raft_message
     for (size_t i = 0; i < c->peer_count; i++)
         if (c->peers[i].member == m->to) p = &c->peers[i];
     if (p == NULL || c->stopping) return CHRONIK_ECLOSED;
+    if (p->condition.disk == CNK_DISK_FULL && class_of(stream, m) == CNK_LINK_BULK) return CHRONIK_ENOSPC;
     begin(&w);
     cnk_frame_message_write(&w, stream, m);
     for (uint32_t i = 0; i < m->count; i++) cnk_frame_row_write(&w, &rows[i]);

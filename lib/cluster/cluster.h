@@ -116,7 +116,7 @@ bool cnk_cluster_stranger_at(const cnk_cluster *cluster, size_t place,
 /* For cnk_replica_shard_options.send. */
 void cnk_cluster_send(cnk_cluster *cluster, cnk_replica *replica, const chronik_raft_message *message);
 
-/* An APPEND whose entries are not in the log any more: their rows, and all payloads, one after the other. ECLOSED, ENOMEM. */
+/* An APPEND whose entries are not in the log any more: their rows, and all payloads, one after the other. ECLOSED, ENOMEM; ENOSPC: the node is full. */
 int cnk_cluster_fill(cnk_cluster *cluster, uint64_t stream, const chronik_raft_message *append,
                      const cnk_wal_place *rows, const uint8_t *payloads, size_t payload_bytes);
 

@@ -3,12 +3,13 @@
  *
  * The WAL may be full of entries that can leave it only when this node hears that they are committed, and that news may stand behind the waiting
  * message. So after PATIENCE_NS the link skims for SKIM_NS: it takes messages without the entries for which there is no room. Raft sends these
- * again. */
+ * again. A node that is full skims soon: only what was on its way before it said so is left. */
 #include "base/mem.h"
 #include "cluster/internal.h"
 
 #define BUFFER_KEPT_BYTES (4u << 20)
 #define PATIENCE_NS UINT64_C(2000000000)
+#define FULL_PATIENCE_NS UINT64_C(100000000)
 #define SKIM_NS UINT64_C(100000000)
 
 static void take_frames(cnk_link *l);
@@ -66,6 +67,8 @@ static bool skims(cnk_link *l) {
     const uint64_t now = loop->ops->now_ns(loop->self);
     if (now < l->skims_until_ns) return true;
     if (l->waits_until_ns == 0) l->waits_until_ns = now + PATIENCE_NS;
+    if (l->cluster->condition.disk == CNK_DISK_FULL && l->waits_until_ns > now + FULL_PATIENCE_NS)
+        l->waits_until_ns = now + FULL_PATIENCE_NS;
     if (now < l->waits_until_ns || CNK_REPLICA_BUG(WAITS_ON)) return false;
     l->skims_until_ns = now + SKIM_NS;
     return true;

@@ -54,6 +54,7 @@ struct cnk_replica {
     uint32_t term;
     int refuse;        /* what proposals are told, before anything is written; 0: they are taken */
     bool hands_over;   /* `refuse` is the hand-over's */
+    bool full;         /* a majority has no room: data is refused */
     uint32_t proposed; /* entries that Raft has not been told of */
     uint64_t commit_index;
     uint64_t command_index; /* of the newest command for the machine, or later; 0: there is none */

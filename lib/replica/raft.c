@@ -285,6 +285,26 @@ int cnk_replica_hand_over(cnk_replica *r, uint64_t member) {
     return rc;
 }
 
+bool cnk_replica_full_set(cnk_replica *r, bool full) {
+    const bool was = r->full;
+    r->full = full;
+    return was;
+}
+
+bool cnk_replica_without_data(const cnk_replica *r, chronik_raft_message *m) {
+    chronik_raft_peer peer;
+    cnk_wal_place place;
+    uint32_t count = 0;
+    if (m->type != CHRONIK_RAFT_APPEND || m->count == 0 || CNK_REPLICA_BUG(SENDS_DATA)) return true;
+    if (r->raft == NULL || chronik_raft_peer_get(r->raft, m->to, &peer) != 0) return false;
+    if (!peer.probing && m->index > peer.match_index) return false; /* its refusal would bring the data again at once */
+    while (count < m->count && cnk_replica_sent(r, m, m->index + 1 + count, &place) == 0 &&
+           place.entry.kind != CNK_ENTRY_DATA)
+        count++;
+    m->count = count;
+    return count > 0;
+}
+
 /* A sole voter's core counts entries; with others it hears of rows. So it begins anew, as after a crash, and leads again at once. */
 static int have_peers(cnk_replica *r) {
     if (cnk_peers_new(r) != 0) return CHRONIK_ENOMEM;

@@ -217,6 +217,7 @@ void cnk_replica_refuse(cnk_replica *r, int code) {
 
 /* What the log has filled. */
 static int append_data(cnk_replica *r, cnk_log_append *append, cnk_replica_place *ret_place) {
+    if (r->full) return CHRONIK_ENOSPC;
     append->entry.index = cnk_wal_stream_state(r->stream)->last_index + 1;
     append->entry.term = r->term;
     int rc = cnk_wal_append(r->stream, &append->entry, &append->payload);
@@ -289,6 +290,11 @@ int cnk_replica_trim(cnk_replica *r, int64_t start_offset, uint64_t *ret_rows) {
     int rc = trim_here(r, start_offset);
     if (rc == 0) *ret_rows = cnk_wal_port_appended(r->shard->port); /* an earlier cut to there may not be durable yet */
     return rc;
+}
+
+int cnk_replica_trim_ahead(cnk_replica *r, int64_t start_offset) {
+    const int64_t has = cnk_log_high_watermark(r->log);
+    return r->raft && r->role == CNK_ROLE_FOLLOWER ? trim_here(r, start_offset < has ? start_offset : has) : 0;
 }
 
 int cnk_replica_propose_trim(cnk_replica *r, int64_t start_offset, uint64_t *ret_index) {

@@ -171,6 +171,16 @@ int cnk_replica_append_of(const cnk_replica *replica, uint64_t member, chronik_r
 /* The member is to lead. Until it does, proposals here get EAGAIN; where nothing comes of it, they are taken again (`writable`). ENOTLEADER; EBUSY, EINVAL: it cannot now. */
 int cnk_replica_hand_over(cnk_replica *replica, uint64_t member);
 
+/* ---- members without room ---- */
+
+/* While a majority has no room, data is refused with ENOSPC. Returns what was said before. */
+bool cnk_replica_full_set(cnk_replica *replica, bool full);
+void cnk_replica_shard_writable(cnk_replica_shard *shard); /* tells `writable` */
+/* Ends a message before its first data. False: it is not to be sent; Raft asks again with a later heartbeat. */
+bool cnk_replica_without_data(const cnk_replica *replica, chronik_raft_message *message);
+/* A follower deletes what it has before the leader's start. What the WAL says. */
+int cnk_replica_trim_ahead(cnk_replica *replica, int64_t start_offset);
+
 /* ---- members that change ----
  *
  * A group goes from its present members to others by itself: the leader asks for them, and both majorities count until the change is
@@ -314,6 +324,7 @@ enum cnk_replica_bug {
     CNK_REPLICA_BUG_COPY_EARLY,        /* a copy takes part before a checkpoint has its state */
     CNK_REPLICA_BUG_SUCCEEDS_EARLY,    /* a replica is dropped before a checkpoint has the copy that replaces it */
     CNK_REPLICA_BUG_FORGETS_VOTE,      /* that copy begins without the replica's vote */
+    CNK_REPLICA_BUG_SENDS_DATA,        /* a full node is sent data, behind which all else waits */
     CNK_REPLICA_BUG_SLEEPS_ON          /* a silent node wakes nobody */
 };
 extern enum cnk_replica_bug cnk_replica_bug;

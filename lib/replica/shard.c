@@ -171,10 +171,11 @@ static void on_fenced(void *arg, const chronik_error *why) {
     if (shard->options.fenced) shard->options.fenced(shard->options.arg, why);
 }
 
-static void on_writable(void *arg) {
-    cnk_replica_shard *shard = arg;
+void cnk_replica_shard_writable(cnk_replica_shard *shard) {
     if (shard->options.writable) shard->options.writable(shard->options.arg);
 }
+
+static void on_writable(void *arg) { cnk_replica_shard_writable(arg); }
 
 static void on_sealed(void *arg, uint32_t file_seq) {
     cnk_replica_shard *shard = arg;

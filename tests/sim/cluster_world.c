@@ -70,6 +70,7 @@ static void send_some(sim *t, cnk_link *l, pipe_end *p) {
         *p->end = c;
         p->end = &c->next;
         p->bytes += len;
+        p->sent += len;
         if (!t->calm && chance(t, 1, 4)) return;
     }
 }
@@ -303,8 +304,8 @@ void cluster_boot(sim *t, node *n) {
     n->loop = sim_world_loop(n->world, 0);
     cnk_wal_options wo = CNK_WAL_OPTIONS_INIT;
     wo.dir = "wal";
-    wo.file_bytes = 100000;
-    wo.budget_bytes = t->small ? 400000 : 4 << 20;
+    wo.file_bytes = t->fills ? 1 << 20 : 100000;
+    wo.budget_bytes = t->small && !t->fills ? 400000 : 4 << 20;
     wo.cache_bytes = 1 << 20;
     if (t->store) wo.seal_after_ms = 300;
     cnk_tier_options to = CNK_TIER_OPTIONS_INIT;

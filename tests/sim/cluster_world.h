@@ -34,6 +34,7 @@ enum {
     PIPE_MAX = 200000
 };
 
+#define CUT_TOPIC "one"
 #define TXN_TOPIC "txn"
 #define CHURN_TOPIC "comes-and-goes"
 
@@ -47,6 +48,7 @@ typedef struct chunk {
 typedef struct pipe_end { /* what is on its way, one way */
     chunk *first, **end;
     size_t bytes;
+    uint64_t sent; /* bytes, ever */
 } pipe_end;
 
 typedef struct connection {
@@ -124,8 +126,10 @@ typedef struct sim {
         OPEN,
         SECRET,
         CHANGES
-    } secrets;  /* CHANGES: each node gets it at one of its starts, and proofs are wanted once all have it */
-    bool small; /* the log: whoever was away needs what is in packs */
+    } secrets; /* CHANGES: each node gets it at one of its starts, and proofs are wanted once all have it */
+    bool fills,
+        filling; /* disks are to be full once, and are now. The log's reserve then has to last for some dozen syncs */
+    bool small;  /* the log: whoever was away needs what is in packs */
     uint64_t step, quiet_until; /* quiet: clients do nothing, and partitions fall asleep */
     uint16_t sleep_ticks;
     int64_t scrub_ms;
@@ -169,7 +173,7 @@ typedef struct sim {
 
 extern sim *the_sim;
 extern struct cluster_totals {
-    uint64_t acked, repeated, kills, resets, refused, refilled, moves, disks, woken, repaired, transactions;
+    uint64_t acked, repeated, kills, resets, refused, refilled, moves, disks, woken, repaired, transactions, filled;
 } cluster_totals;
 
 static inline uint64_t below(sim *t, uint64_t n) { return cnk_rng_below(&t->rng, n); }
@@ -209,6 +213,15 @@ static inline cnk_voter voter(int i, uint8_t disks) {
     memset(v.directory.bytes, i + 1 + disks * 16, sizeof v.directory.bytes);
     return v;
 }
+
+/* sim_cluster.c */
+void cluster_step(sim *t);
+void cluster_cut(sim *t);                                       /* asks for the deletion of some records of CUT_TOPIC */
+void cluster_until_well(sim *t, int without, const char *what); /* without: a node, or -1 */
+void cluster_tell_state(const sim *t, const int32_t *before);
+
+/* cluster_full.c */
+void cluster_fill(sim *t);
 
 /* cluster_world.c */
 void cluster_boot(sim *t, node *n);

@@ -17,14 +17,14 @@
  *  - a cluster without a secret that gets one, node by node, wants proofs of all in the end;
  *  - where nobody asks for anything, partitions sleep, and whoever dies then is missed all the same;
  *  - each acknowledged batch is at its offset, once, and in order, whichever node is asked: one after the other is taken away, and the next leader read.
- * In half of the seeds there are transactions, too: cluster_txn.c.
+ * In half of the seeds there are transactions, too: cluster_txn.c. In some, disks fill: cluster_full.c.
  * With --bug a known mistake is put back; the run then succeeds when it is found, and says after how many seeds.
  *
  * Exit code 0: all seeds clean (or the bug found). The last line is `N passed, M failed`. */
 #include "sim/bugs.h"
 #include "sim/cluster_world.h"
 
-static const char *const topic_names[] = {"one", "two", [TOPICS] = TXN_TOPIC, CNK_COORD_TXN_TOPIC};
+static const char *const topic_names[] = {CUT_TOPIC, "two", [TOPICS] = TXN_TOPIC, CNK_COORD_TXN_TOPIC};
 
 /* ---- clients ------------------------------------------------------------------------------------------------------------ */
 
@@ -148,7 +148,7 @@ static void run_cut(void *arg) {
 }
 
 /* At a node that may have lost the lead without knowing it. */
-static void cut(sim *t) {
+void cluster_cut(sim *t) {
     lane *l = &t->lanes[below(t, PARTITIONS)];
     node *n = &t->nodes[l->at];
     if (t->cutting.busy || l->sequence <= l->cut || !awake(t, n) || !n->ready) return;
@@ -208,7 +208,7 @@ static void clients(sim *t) {
         m->at = (int)any_node(t);
         if (awake(t, &t->nodes[m->at]) && t->nodes[m->at].ready) sim_world_on(t->nodes[m->at].world, 0, run_make, m);
     }
-    if (!t->churn.busy && chance(t, 1, 20)) {
+    if (!t->churn.busy && !t->filling && chance(t, 1, 20)) {
         t->churn.at = (int)any_node(t);
         if (awake(t, &t->nodes[t->churn.at]) && t->nodes[t->churn.at].ready)
             sim_world_on(t->nodes[t->churn.at].world, 0, run_churn, &t->churn);
@@ -223,7 +223,7 @@ static void clients(sim *t) {
             l->at = (int)any_node(t);
     }
     if (t->txns) cluster_txns_step(t);
-    if (t->cutting.so && !t->calm && chance(t, 1, 200)) cut(t);
+    if (t->cutting.so && !t->calm && chance(t, 1, 200)) cluster_cut(t);
     tail(t, &t->tail, &t->lanes[below(t, LANES)], (int)any_node(t));
     for (int i = 0; i < LANES; i++) judge(t, &t->woken[i]);
 }
@@ -400,7 +400,7 @@ static void trouble(sim *t) {
     }
 }
 
-static void step(sim *t) {
+void cluster_step(sim *t) {
     t->step++;
     for (int i = 0; i < t->count && !t->failed; i++) {
         node *n = &t->nodes[i];
@@ -552,7 +552,7 @@ static void tell_replicas(const sim *t, const lane *l) {
 }
 
 /* For whoever looks for the reason. */
-static void tell_state(const sim *t, const int32_t *before) {
+void cluster_tell_state(const sim *t, const int32_t *before) {
     for (int i = 0; i < t->count; i++) {
         cnk_wal_stats w;
         if (!alive(&t->nodes[i])) continue;
@@ -576,17 +576,17 @@ static void tell_state(const sim *t, const int32_t *before) {
               t->lanes[i].busy ? "waits" : chronik_error_name(t->lanes[i].part.error));
 }
 
-static void until_well(sim *t, int without, const char *what) {
+void cluster_until_well(sim *t, int without, const char *what) {
     const uint64_t until = t->step + HEALING_STEPS;
     int32_t before[LANES];
     for (int i = 0; i < LANES; i++) before[i] = t->lanes[i].sequence;
     for (bool well = false; !well && !t->failed;) {
-        step(t);
+        cluster_step(t);
         well = all_well(t, without);
         for (int i = 0; i < LANES; i++) /* each is answered again */
             well = well && (t->lanes[i].sequence > before[i] + 2 || t->lanes[i].sequence + 1 >= BATCHES_MAX);
         if (t->step > until) {
-            tell_state(t, before);
+            cluster_tell_state(t, before);
             violation(t, "%s: the cluster does not come together", what);
         }
     }
@@ -624,12 +624,12 @@ static void read_transactions(sim *t, int partition) {
     reader *r = &t->reader;
     int64_t offset = 0;
     l.partition = partition;
-    for (bool all = false; !all && !t->failed; step(t)) {
+    for (bool all = false; !all && !t->failed; cluster_step(t)) {
         const int at = leader_of(t, &l);
         if (t->step > until) violation(t, "partition %d: a transaction stays open", partition);
         if (at < 0 || t->failed) continue;
         ask(t, r, &l, at, offset);
-        while (r->busy && !t->failed) step(t);
+        while (r->busy && !t->failed) cluster_step(t);
         if (r->part.error == 0) take_batches(t, r, &offset, NULL);
         all = r->part.error == 0 && offset == r->part.high_watermark && offset == r->part.last_stable_offset;
         sim_world_on(t->nodes[at].world, 0, run_fetch_end, r);
@@ -639,7 +639,7 @@ static void read_transactions(sim *t, int partition) {
 static void until_transactions_end(sim *t) {
     const uint64_t until = t->step + HEALING_STEPS;
     while (!t->failed && !cluster_txns_end(t)) {
-        step(t);
+        cluster_step(t);
         if (t->step > until) violation(t, "a transaction does not end");
     }
 }
@@ -649,7 +649,7 @@ static void end_transactions(sim *t) {
     until_transactions_end(t);
     node *n = cluster_txns_go_on(t);
     n->still_until = t->step + 300;
-    for (t->quiet_until = t->step + 150; t->step <= n->still_until && !t->failed;) step(t);
+    for (t->quiet_until = t->step + 150; t->step <= n->still_until && !t->failed;) cluster_step(t);
     until_transactions_end(t);
     for (int p = 0; p < PARTITIONS; p++) read_transactions(t, p);
     cluster_txns_judge(t);
@@ -663,16 +663,16 @@ static void read_all(sim *t, lane *l) {
     for (int i = 0; at < 0 && !t->failed; i++) { /* it may be handed over at this moment */
         if (i > HEALING_STEPS)
             violation(t, "topic %s, partition %d: nobody leads", topic_names[l->topic], l->partition);
-        step(t);
+        cluster_step(t);
         at = leader_of(t, l);
     }
     for (int rounds = 0; next < acked && !t->failed; rounds++) {
         reader *r = &t->reader;
         ask(t, r, l, at, offset);
-        while (r->busy && !t->failed) step(t);
+        while (r->busy && !t->failed) cluster_step(t);
         if (r->part.error == 0) take_batches(t, r, &offset, &next);
         sim_world_on(t->nodes[at].world, 0, run_fetch_end, r);
-        if (r->part.error != 0) step(t);
+        if (r->part.error != 0) cluster_step(t);
         if (r->part.error == CHRONIK_ENOTLEADER && leader_of(t, l) >= 0) at = leader_of(t, l);
         if (rounds > 5000)
             violation(t, "node %d, topic %s, partition %d: %d batches were acknowledged, and %d can be read (%s)",
@@ -713,7 +713,7 @@ static bool all_asleep(const sim *t) {
 static void until_asleep(sim *t, const char *what) {
     const uint64_t until = t->step + HEALING_STEPS;
     for (bool done = false; !done && !t->failed;) {
-        step(t);
+        cluster_step(t);
         done = all_asleep(t);
         for (int l = 0; l < LANES; l++) done = done && leader_of(t, &t->lanes[l]) >= 0;
         if (t->step > until) violation(t, "%s: the partitions do not fall asleep, each with a leader", what);
@@ -733,16 +733,16 @@ static void doze(sim *t) {
     until_asleep(t, "without a node");
     n->back_at = 0;
     t->quiet_until = 0;
-    if (!t->failed) until_well(t, -1, "after the quiet");
+    if (!t->failed) cluster_until_well(t, -1, "after the quiet");
 }
 
 static void hang(sim *t) {
     node *n = &t->nodes[any_node(t)];
     trace(t, "node %d: its disk hangs until all clients are answered", n->index + 1);
     n->hung_until = UINT64_MAX;
-    until_well(t, n->index, "with a disk that hangs");
+    cluster_until_well(t, n->index, "with a disk that hangs");
     n->hung_until = 0;
-    until_well(t, -1, "after a disk has hung");
+    cluster_until_well(t, -1, "after a disk has hung");
 }
 
 static bool has_unstarted_copy(const node *n) {
@@ -759,26 +759,26 @@ static void away_for_long(sim *t) {
     trace(t, "node %d is away for long, and then node %d goes", away->index + 1, gone->index + 1);
     cluster_shut(t, away, SIM_CRASH_POWER);
     away->back_at = UINT64_MAX;
-    until_well(t, away->index, "while a node is away");
+    cluster_until_well(t, away->index, "while a node is away");
     for (int i = 0; i < 300 && !t->failed; i++) {
-        step(t);
-        cut(t);
+        cluster_step(t);
+        cluster_cut(t);
     }
     cluster_shut(t, gone, SIM_CRASH_POWER);
     gone->back_at = UINT64_MAX;
     away->back_at = 0;
     for (int i = 0, crashes = (int)below(t, 3); i < 3000 && crashes > 0 && !t->failed; i++) {
-        step(t);
+        cluster_step(t);
         if (!alive(away) || away->doomed || !has_unstarted_copy(away)) continue;
         sim_world_crash_in(away->world, 1 + below(t, 30));
         away->doomed = true;
         crashes--;
     }
-    until_well(t, gone->index, "with a node that was away for long, and without another");
+    cluster_until_well(t, gone->index, "with a node that was away for long, and without another");
     for (int l = 0; l < LANES && !t->failed; l++) read_all(t, &t->lanes[l]);
     if (away->world) sim_world_crash_in(away->world, 0);
     gone->back_at = 0;
-    until_well(t, -1, "after a node was away for long");
+    cluster_until_well(t, -1, "after a node was away for long");
 }
 
 static bool all_in_sync(const sim *t) {
@@ -837,7 +837,7 @@ static void until_compacted(sim *t) {
     const uint64_t until = t->step + HEALING_STEPS;
     t->quiet_until = UINT64_MAX;
     while (!t->failed && !all_compacted(t)) {
-        step(t);
+        cluster_step(t);
         if (t->step > until) violation(t, "a replica is not compacted");
     }
 }
@@ -851,39 +851,40 @@ static void heal(sim *t) {
         if (t->nodes[i].back_at != UINT64_MAX) t->nodes[i].back_at = 0; /* else it waits to be let in */
         if (t->nodes[i].world) sim_world_crash_in(t->nodes[i].world, 0);
     }
-    until_well(t, -1, "at the end");
+    cluster_until_well(t, -1, "at the end");
     /* Damage that nobody has found yet is a failure already, and the cluster bears no second one. */
     const bool rots = t->nodes[0].rots;
     if (!t->failed && !rots) hang(t);
     if (!t->failed && !rots && t->cutting.so) away_for_long(t);
+    if (!t->failed && t->fills) cluster_fill(t);
     for (int i = 0; i < t->count && !t->failed; i++) {
         trace(t, "without node %d", i + 1);
         cluster_shut(t, &t->nodes[i], SIM_CRASH_POWER);
         t->nodes[i].back_at = UINT64_MAX;
         const bool bears = !rots || i == 0;
-        if (bears) until_well(t, i, "without a node");
+        if (bears) cluster_until_well(t, i, "without a node");
         for (int l = 0; bears && l < LANES && !t->failed; l++) read_all(t, &t->lanes[l]);
         t->nodes[i].back_at = 0;
-        until_well(t, -1, "with a node that came back");
+        cluster_until_well(t, -1, "with a node that came back");
     }
     const uint64_t until = t->step + HEALING_STEPS;
     while (!t->failed && !at_home(t)) {
-        step(t);
+        cluster_step(t);
         if (t->step > until) violation(t, "leaders do not go home");
     }
     for (int l = 0; rots && l < LANES && !t->failed; l++) read_all(t, &t->lanes[l]);
-    if (rots) until_well(t, -1, "after damage");
+    if (rots) cluster_until_well(t, -1, "after damage");
     while (!t->failed && !all_in_sync(t)) {
-        step(t);
+        cluster_step(t);
         if (t->step > until) violation(t, "replicas are said to be out of sync");
     }
     while (!t->failed && !all_cut_alike(t)) {
-        step(t);
-        if (t->step > until) tell_state(t, (int32_t[LANES]){0});
+        cluster_step(t);
+        if (t->step > until) cluster_tell_state(t, (int32_t[LANES]){0});
         if (t->step > until) violation(t, "replicas begin at different records");
     }
     while (!t->failed && !all_prove(t)) {
-        step(t);
+        cluster_step(t);
         if (t->step > until) violation(t, "not all nodes want proofs");
     }
     if (t->txns) end_transactions(t);
@@ -916,6 +917,7 @@ static bool run_seed(sim_run *run) {
     t->secrets = run->seed / 2 % 3;
     t->nodes[0].rots = run->seed % 5 == 0;
     if (run->seed / 2 % 2) cluster_txns_new(t);
+    t->fills = run->seed % 8 == 6 && !t->nodes[0].rots;
     t->small = chance(t, 1, 2);
     t->sleep_ticks = (uint16_t)(5 + below(t, 60));
     t->naps = chance(t, 1, 3);
@@ -934,7 +936,7 @@ static bool run_seed(sim_run *run) {
         cnk_writer_growing(&t->lanes[i].bytes, 0);
     }
     const uint64_t steps = below(t, CHAOS_STEPS);
-    while (t->step < steps && !t->failed) step(t);
+    while (t->step < steps && !t->failed) cluster_step(t);
     heal(t);
     const bool ok = !t->failed;
     t->failed = true; /* nothing more is said */
@@ -973,17 +975,21 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"refounds", .broker = CNK_BROKER_BUG_REFOUNDS},
                                {"tells-late", .replica = CNK_REPLICA_BUG_TELLS_LATE},
                                {"trim-at-append", .replica = CNK_REPLICA_BUG_TRIMS_EARLY},
+                               {"takes-data", .broker = CNK_BROKER_BUG_TAKES_DATA},
+                               {"sends-data", .replica = CNK_REPLICA_BUG_SENDS_DATA},
+                               {"keeps-deleted", .broker = CNK_BROKER_BUG_KEEPS_DELETED},
                                {.name = NULL}};
 
 static void print_totals(void) {
     printf("%llu batches acknowledged, %llu of them sent again; %llu stops, %llu broken connections, "
            "%llu bytes from packs, %llu moves, %llu lost disks, %llu leaders died in their sleep, %llu replicas "
-           "repaired, %llu transactions",
+           "repaired, %llu transactions, %llu times two full disks",
            (unsigned long long)cluster_totals.acked, (unsigned long long)cluster_totals.repeated,
            (unsigned long long)cluster_totals.kills, (unsigned long long)cluster_totals.resets,
            (unsigned long long)cluster_totals.refilled, (unsigned long long)cluster_totals.moves,
            (unsigned long long)cluster_totals.disks, (unsigned long long)cluster_totals.woken,
-           (unsigned long long)cluster_totals.repaired, (unsigned long long)cluster_totals.transactions);
+           (unsigned long long)cluster_totals.repaired, (unsigned long long)cluster_totals.transactions,
+           (unsigned long long)cluster_totals.filled);
 }
 
 int main(int argc, char **argv) {
