@@ -36,8 +36,8 @@ struct cnk_compactor {
     cnk_log_span *aborted; /* the round's */
     bool busy;
     _Atomic uint32_t asked, done; /* calls for all at once; so many are done */
-    uint32_t sealed,
-        round_for; /* of these calls: for so many the log has been told to seal; so many when the round began */
+    uint32_t sealed;              /* for so many of them the log has been told to seal its file */
+    uint32_t round_for;           /* `sealed`, when the round began */
     atomic_bool posted;
     chronik_post post;
     double dirtiest; /* of the last look */

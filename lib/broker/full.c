@@ -3,7 +3,7 @@
  * A deletion is an entry of the log, so it cannot pass data for which a member has no room. Hence:
  *  - while a majority of a group is full, its leader takes no data;
  *  - one that has taken too much already steps down (lib/raft), until somebody is elected whose log ends where a majority's does;
- *  - a full node is sent no data, which would hold up its connection (cluster.c);
+ *  - a full node is sent no data, which would hold up its connection (lib/cluster);
  *  - a full member is told where the log begins, and deletes up to there without the entry.
  *
  * Owner: shard 0's thread. */
