@@ -918,6 +918,8 @@ static bool run_seed(sim_run *run) {
     t->nodes[0].rots = run->seed % 5 == 0;
     if (run->seed / 2 % 2) cluster_txns_new(t);
     t->fills = run->seed % 8 == 6 && !t->nodes[0].rots;
+    if (t->fills)
+        t->segment_bytes = 200000; /* the entries that record hundreds of small ones would use up the reserve */
     t->small = chance(t, 1, 2);
     t->sleep_ticks = (uint16_t)(5 + below(t, 60));
     t->naps = chance(t, 1, 3);
