@@ -150,8 +150,13 @@ static void listed(node_index *x) {
     cnk_index_go_on(x);
 }
 
+/* Objects outlive the last segment if the node stops between the two deletions. */
+static bool may_have_objects(const node_index *x) {
+    return x->stored_end >= 0 || x->now->listings > 0 || (store_of(x)->ops && x->start > 0 && !x->now->retired);
+}
+
 bool cnk_index_list_objects(node_index *x) {
-    if (!x->now->list_due || x->store_down || (x->stored_end < 0 && x->now->listings == 0)) return false;
+    if (!x->now->list_due || x->store_down || !may_have_objects(x)) return false;
     cnk_index_job(x, CHRONIK_LANE_REMOTE, list_step, listed);
     return true;
 }
