@@ -78,7 +78,8 @@ static void give_up(refill *f) {
     if (n->told_behind_ns == 0 || now - n->told_behind_ns > UINT64_C(60000000000)) {
         n->told_behind_ns = now;
         cnk_shard_notice(
-            cnk_nodes_shard(n), f->code,
+            cnk_nodes_shard(n),
+            f->code ? CHRONIK_ENOTFOUND : 0, /* it is no damage if a segment has gone during the read */
             "node %d was away for long: what its replica of partition %d of %s misses has been compacted or deleted, "
             "so it gets a new one",
             (int)node, (int)partition, topic ? topic->name : "the metadata");
