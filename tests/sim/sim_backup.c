@@ -34,8 +34,9 @@ enum {
 };
 
 typedef struct model_log {
-    uint32_t *values;     /* by offset, without those that recoveries leave out: see place_of. 0: not known */
-    int64_t given;        /* behind the greatest offset that any record has had */
+    uint32_t *values; /* by offset, without those that recoveries leave out: see place_of. 0: not known */
+    int64_t *offsets; /* of these. A list that arrives late brings back records whose places others have taken since */
+    int64_t given;    /* behind the greatest offset that any record has had */
     int64_t given_before; /* the same, when this world began */
     int64_t end;          /* behind the last acknowledged record */
     int64_t copied;       /* before it all is in a copy */
@@ -100,6 +101,7 @@ static void on_produced(cnk_produce *op) {
         violation(t, "offset %lld of partition %d is given out twice", (long long)s->part.base_offset, s->partition);
     if (t->node.failed) return;
     log->values[at] = s->value;
+    log->offsets[at] = s->part.base_offset;
     if (at + 1 > log->end) log->end = at + 1;
     if (s->part.base_offset >= log->given) log->given = s->part.base_offset + 1;
     totals.acked++;
@@ -213,11 +215,13 @@ static void check_record(sim *t, int partition, const cnk_record *r, int64_t *ne
         violation(t, "partition %d: offset %lld follows %lld", partition, (long long)r->offset, (long long)*next - 1);
     if (value == 0 || value > t->next_value)
         violation(t, "partition %d: offset %lld was never sent", partition, (long long)r->offset);
-    uint32_t *known = &log->values[place_of(r->offset) % RECORDS_MAX];
-    if (*known != 0 && *known != value)
+    const int64_t at = place_of(r->offset) % RECORDS_MAX;
+    uint32_t *known = &log->values[at];
+    if (*known != 0 && *known != value && (log->offsets[at] == r->offset || !t->recovered))
         violation(t, "partition %d: offset %lld has record %u, and had %u", partition, (long long)r->offset, value,
                   *known);
     *known = value;
+    log->offsets[at] = r->offset;
     if (r->offset >= log->given) log->given = r->offset + 1;
     *next = r->offset + 1;
 }
@@ -537,7 +541,10 @@ static bool run_seed(sim_run *run) {
     sim *t = calloc(1, sizeof *t);
     the_sim = t;
     cnk_rng_seed(&t->rng, run->seed * UINT64_C(0x9e3779b97f4a7c15) + 17);
-    for (int p = 0; p < PARTITIONS; p++) t->logs[p].values = calloc(RECORDS_MAX, sizeof(uint32_t));
+    for (int p = 0; p < PARTITIONS; p++) {
+        t->logs[p].values = calloc(RECORDS_MAX, sizeof(uint32_t));
+        t->logs[p].offsets = calloc(RECORDS_MAX, sizeof(int64_t));
+    }
     t->producer_id = -1;
     sim_node_init(&t->node, run, &t->rng);
     t->node.stores = true;
@@ -549,7 +556,10 @@ static bool run_seed(sim_run *run) {
     for (int n = 0; n < 2 && !t->node.failed; n++) life(t, true);
     sim_disk_free(t->old_disk);
     const bool ok = sim_node_over(&t->node);
-    for (int p = 0; p < PARTITIONS; p++) free(t->logs[p].values);
+    for (int p = 0; p < PARTITIONS; p++) {
+        free(t->logs[p].values);
+        free(t->logs[p].offsets);
+    }
     for (int n = 0; n < SENDERS; n++) free(t->senders[n].data);
     free(t);
     return ok;
