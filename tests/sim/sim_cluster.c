@@ -200,11 +200,16 @@ static void tail(sim *t, reader *r, const lane *l, int at) {
         ask(t, r, l, at, l->acked[l->sequence - 1] + 1);
 }
 
+/* A topic that is made then keeps its one replica: chronik-cluster(7). */
+static bool are_two(const sim *t) {
+    return t->grows.so && t->grows.nodes > 1 && (t->grows.nodes < t->count || t->replaced.waits);
+}
+
 static void clients(sim *t) {
     if (t->step < t->quiet_until) return;
     for (int i = 0; i < TOPICS; i++) {
         maker *m = &t->makers[i];
-        if (m->busy || m->there || !chance(t, 1, 20)) continue;
+        if (m->busy || m->there || !chance(t, 1, 20) || are_two(t)) continue;
         m->at = (int)any_node(t);
         if (awake(t, &t->nodes[m->at]) && t->nodes[m->at].ready) sim_world_on(t->nodes[m->at].world, 0, run_make, m);
     }
