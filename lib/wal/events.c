@@ -221,15 +221,14 @@ static void timer_arm(cnk_wal_port *port) {
     if (sooner) timer_set(port, at);
 }
 
-/* Sealed files may be waiting because the disk is full. Then the spare is made first, to find that out. wal->mutex held. */
+/* The writer seals once there is a spare. wal->mutex held. */
 static void seal_early(cnk_wal *wal) {
     if (!cnk_wal_files_may_seal(wal)) return;
-    if (cnk_wal_files_spare_count(wal) > 0 || !cnk_wal_something_leaves(wal)) {
-        wal->locked.seal_wanted = true;
-    } else {
-        wal->locked.moves_wanted = true; /* it may be beyond the budget, like theirs */
+    wal->locked.seal_wanted = true;
+    if (cnk_wal_files_spare_count(wal) > 0)
+        cnk_wal_writer_wake(wal);
+    else
         cnk_wal_background_wake(wal);
-    }
 }
 
 static void timer_fire(void *arg) {
@@ -246,7 +245,7 @@ static void timer_fire(void *arg) {
     bool last =
         wal->writer.open && atomic_load(&wal->starved) && wal->writer.open->used * 4 >= wal->writer.open->bytes * 3;
     if (old || last) seal_early(wal);
-    if (wal->locked.witness_wanted || wal->locked.seal_wanted) cnk_wal_writer_wake(wal);
+    if (wal->locked.witness_wanted) cnk_wal_writer_wake(wal);
     if (atomic_load(&wal->full) || wal->locked.spare_retry) cnk_wal_background_wake(wal);
     if (atomic_load(&wal->starved)) cnk_wal_room_update(wal);
     pthread_mutex_unlock(&wal->mutex);
@@ -324,10 +323,7 @@ int cnk_wal_port_open(cnk_wal *wal, const chronik_loop *loop, const cnk_wal_port
 void cnk_wal_seal(cnk_wal_port *port) {
     cnk_wal *wal = port->wal;
     pthread_mutex_lock(&wal->mutex);
-    if (wal->writer.open && wal->locked.open_since_ns && cnk_wal_files_may_seal(wal)) {
-        wal->locked.seal_wanted = true;
-        cnk_wal_writer_wake(wal);
-    }
+    if (wal->writer.open && wal->locked.open_since_ns) seal_early(wal);
     pthread_mutex_unlock(&wal->mutex);
 }
 

@@ -24,8 +24,13 @@ size_t cnk_wal_files_spare_count(const cnk_wal *wal) {
     return count;
 }
 
+/* Files are used in the order of their numbers, so every spare has a higher one. */
+static uint64_t last_used(const cnk_wal *wal) {
+    return wal->writer.open ? wal->writer.open->number : wal->writer.prev_number;
+}
+
 static bool spare_there(const cnk_wal *wal, uint64_t bytes) {
-    uint64_t used = wal->writer.open ? wal->writer.open->number : wal->writer.prev_number;
+    const uint64_t used = last_used(wal);
     for (size_t n = 0; n < wal->locked.files_count; n++) {
         const cnk_wal_file *f = wal->locked.files[n];
         if (f->state == FILE_SPARE && f->bytes >= bytes && f->number > used) return true;
@@ -49,12 +54,12 @@ static bool filled_missing(const cnk_wal *wal) {
 
 cnk_wal_file *cnk_wal_files_spare(cnk_wal *wal, uint64_t bytes, bool filled) {
     cnk_wal_file *found = NULL;
-    uint64_t used = wal->writer.open ? wal->writer.open->number : wal->writer.prev_number;
+    const uint64_t used = last_used(wal);
     for (size_t n = 0; n < wal->locked.files_count && !found; n++) {
         cnk_wal_file *f = wal->locked.files[n];
         if (f->state == FILE_SPARE && f->bytes >= bytes && f->number > used && !(filled && f->unwritten)) found = f;
     }
-    /* Files are used in the order of their numbers: spares that stay behind get a new one. */
+    /* Spares that stay behind get a new number. */
     for (size_t n = 0; found && n < wal->locked.files_count && wal->locked.files[n] != found; n++)
         if (wal->locked.files[n]->state == FILE_SPARE) wal->locked.files[n]->state = FILE_FREE;
     return found;
@@ -82,13 +87,18 @@ bool cnk_wal_file_quarter_full(const cnk_wal_file *f) {
     return f->used * 4 >= f->bytes || f->rows_count * 4 >= CNK_WAL_FILE_ROWS_MAX;
 }
 
+/* For entries that are moved, or before an early seal. It may be one beyond the budget. */
+static bool extra_wanted(const cnk_wal *wal) {
+    return wal->locked.moves_wanted || (wal->locked.seal_wanted && cnk_wal_files_spare_count(wal) == 0);
+}
+
 static bool spare_wanted(const cnk_wal *wal) {
     if (atomic_load(&wal->fenced) || wal->locked.commit_held) return false;
     if (atomic_load(&wal->shutdown) && !wal->locked.waiting_for_spare) return false;
     if (writer_waits(wal)) return true;
     if (wal->locked.tight && cnk_wal_files_spare_count(wal) == 0) return true; /* whether it is over */
     if (wal->locked.need_bytes && !spare_there(wal, wal->locked.need_bytes)) return true;
-    if (wal->locked.moves_wanted && cnk_wal_files_spare_count(wal) == 0) return true;
+    if (extra_wanted(wal) && cnk_wal_files_spare_count(wal) == 0) return true;
     if (cnk_wal_files_spare_count(wal) >= CNK_WAL_SPARES) return false;
     if (filled_missing(wal)) return true;
     return wal->writer.open && cnk_wal_file_quarter_full(wal->writer.open);
@@ -97,7 +107,7 @@ static bool spare_wanted(const cnk_wal *wal) {
 /* What has been accepted must get through, or the checkpoints that free space could not: then the budget yields. */
 static bool spare_affordable(const cnk_wal *wal) {
     if (writer_waits(wal) || wal->locked.disk_bytes + spare_bytes(wal) <= wal->options.budget_bytes) return true;
-    if (wal->locked.moves_wanted &&
+    if (extra_wanted(wal) &&
         wal->locked.disk_bytes + spare_bytes(wal) <= wal->options.budget_bytes + wal->options.file_bytes)
         return true;
     /* Data was refused, and nothing will make room for it. */
@@ -125,6 +135,7 @@ static void unwritten_yields(cnk_wal *wal) {
 }
 
 void cnk_wal_spares_yield(cnk_wal *wal) {
+    if (!cnk_wal_files_may_seal(wal)) wal->locked.seal_wanted = false;
     refused_yields(wal);
     unwritten_yields(wal);
 }
@@ -223,15 +234,15 @@ static void prep_end(cnk_wal *wal, int code) {
         code = cnk_wal_files_add(wal, f);
         if (code) cnk_wal_file_destroy(f);
     }
-    if (code == 0 && wal->locked.commit_held) {
-        f->state = FILE_FREE; /* it was ready just before a write found no space */
+    if (code == 0 && (wal->locked.commit_held || f->number < last_used(wal))) {
+        f->state = FILE_FREE; /* meanwhile a write has found no space, or a recycled file has overtaken it */
     } else if (code == 0) {
         if (f->bytes >= wal->locked.need_bytes) wal->locked.need_bytes = 0;
         wal->locked.spare_retry = false;
         wal->locked.moves_wanted = false;
         wal->locked.tight = false;
         atomic_store(&wal->full, false);
-        if (wal->locked.waiting_for_spare) cnk_wal_writer_wake(wal);
+        if (wal->locked.waiting_for_spare || wal->locked.seal_wanted) cnk_wal_writer_wake(wal);
     } else {
         /* Memory that is short says nothing of the disk: whoever waits for room waits on. */
         wal->locked.spare_retry = code == CHRONIK_ENOMEM;
@@ -247,7 +258,7 @@ int64_t cnk_wal_spare_pause(cnk_wal *wal) {
     pthread_mutex_lock(&wal->mutex);
     const cnk_wal_file *f = wal->writer.open;
     bool calm = wal->background.spare.state == SPARE_FILL && !wal->locked.waiting_for_spare &&
-                wal->locked.need_bytes == 0 && !wal->locked.moves_wanted && !atomic_load(&wal->shutdown) && f &&
+                wal->locked.need_bytes == 0 && !extra_wanted(wal) && !atomic_load(&wal->shutdown) && f &&
                 f->used * 2 < f->bytes && f->rows_count * 2 < CNK_WAL_FILE_ROWS_MAX;
     pthread_mutex_unlock(&wal->mutex);
     return calm ? FILL_CALM_NS : 0;
@@ -366,7 +377,7 @@ void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f) {
         bool added = cnk_wal_files_add(wal, f) == 0;
         wal->locked.spare_retry = false;
         if (!wal->locked.tight) atomic_store(&wal->full, false);
-        if (added && wal->locked.waiting_for_spare) cnk_wal_writer_wake(wal);
+        if (added && (wal->locked.waiting_for_spare || wal->locked.seal_wanted)) cnk_wal_writer_wake(wal);
         cnk_wal_room_update(wal);
         pthread_mutex_unlock(&wal->mutex);
         if (added) return;

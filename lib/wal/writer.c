@@ -94,6 +94,7 @@ static void seal_open(cnk_wal *wal) {
     f->footer_wanted = true;
     wal->writer.open = NULL;
     wal->locked.open_since_ns = 0;
+    wal->locked.seal_wanted = false;
     if (wal->locked.ports_count > 0) cnk_wal_port_post_wake(wal->locked.ports[0]);
     cnk_wal_background_wake(wal);
 }
@@ -228,8 +229,7 @@ static int64_t gather(cnk_wal *wal) {
     size_t rows;
     uint64_t bytes;
     cnk_wal_pending(wal, &rows, &bytes);
-    if (wal->locked.seal_wanted && wal->writer.open) seal_open(wal);
-    wal->locked.seal_wanted = false;
+    if (wal->locked.seal_wanted && cnk_wal_files_spare_count(wal) > 0) seal_open(wal);
     if (rows > 0) {
         wait = linger(wal, rows, bytes);
         if (wait > 0) goto out;

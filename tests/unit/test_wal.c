@@ -580,10 +580,27 @@ START_TEST(test_damage_is_reported) {
 }
 END_TEST
 
-static void seal(world *w) {
+static void spin(world *w, bool (*until)(world *w)) {
+    const chronik_loop *l = cnk_event_loop_get(w->loop);
+    chronik_timer *t;
+    ck_assert_int_eq(l->ops->timer_new(l->self, stop_loop, w, &t), 0);
+    while (!until(w)) {
+        l->ops->timer_set(l->self, t, l->ops->now_ns(l->self) + 1000000);
+        cnk_event_loop_run(w->loop);
+    }
+    l->ops->timer_free(l->self, t);
+}
+
+static bool no_seal_wanted(world *w) {
     pthread_mutex_lock(&w->wal->mutex);
-    w->wal->locked.seal_wanted = true;
+    const bool wanted = w->wal->locked.seal_wanted;
     pthread_mutex_unlock(&w->wal->mutex);
+    return !wanted;
+}
+
+static void seal(world *w) {
+    cnk_wal_seal(w->port);
+    spin(w, no_seal_wanted);
 }
 
 /* A sealed file that nothing follows, its witness being lost with the next one: the trailer proves it, so that a damaged
@@ -884,17 +901,6 @@ START_TEST(test_uncommitted_entries_move) {
     world_remove(&w);
 }
 END_TEST
-
-static void spin(world *w, bool (*until)(world *w)) {
-    const chronik_loop *l = cnk_event_loop_get(w->loop);
-    chronik_timer *t;
-    ck_assert_int_eq(l->ops->timer_new(l->self, stop_loop, w, &t), 0);
-    while (!until(w)) {
-        l->ops->timer_set(l->self, t, l->ops->now_ns(l->self) + 1000000);
-        cnk_event_loop_run(w->loop);
-    }
-    l->ops->timer_free(l->self, t);
-}
 
 static bool no_checkpoint(world *w) {
     pthread_mutex_lock(&w->wal->mutex);
@@ -1280,6 +1286,15 @@ static bool all_sealed(world *w) {
     return none;
 }
 
+static bool is_full_or_sealed(world *w) { return atomic_load(&w->wal->full) || all_sealed(w); }
+
+static bool is_durable_or_waits(world *w) {
+    pthread_mutex_lock(&w->wal->mutex);
+    const bool waits = w->wal->locked.waiting_for_spare;
+    pthread_mutex_unlock(&w->wal->mutex);
+    return waits || cnk_wal_port_durable(w->port) == cnk_wal_port_appended(w->port);
+}
+
 /* 0 is no age: by then everything would have been sealed (0); and an hour is not over (1). */
 START_TEST(test_no_age) {
     world w;
@@ -1294,6 +1309,30 @@ START_TEST(test_no_age) {
     }
     ck_assert(!all_sealed(&w));
     ck_assert_uint_eq(w.sealed, 0);
+    world_remove(&w);
+}
+END_TEST
+
+/* The disk fills after the log has sealed its file for its age (0), or before (1). Either way it takes a deletion. */
+START_TEST(test_an_idle_log_keeps_its_reserve) {
+    world w;
+    wrap = poor_wrap;
+    poor.no_footers = false;
+    world_new_sized(&w, 1 << 20, 1 << 24);
+    w.options.seal_after_ms = 20;
+    world_reopen(&w);
+    wrap = NULL;
+    stream_new(&w, 1);
+    atomic_store(&poor.no_room, _i == 1);
+    append_one(&w, 1);
+    spin(&w, witnessed);
+    spin(&w, _i == 0 ? all_sealed : is_full_or_sealed);
+    atomic_store(&poor.no_room, true);
+    ck_assert_int_eq(cnk_wal_trim(w.streams[1], 2, 1), 0);
+    cnk_wal_kick(w.port);
+    spin(&w, is_durable_or_waits);
+    ck_assert_uint_eq(cnk_wal_port_durable(w.port), cnk_wal_port_appended(w.port));
+    atomic_store(&poor.no_room, false);
     world_remove(&w);
 }
 END_TEST
@@ -1787,6 +1826,7 @@ int main(void) {
     tcase_add_test(t, test_damage_is_reported);
     tcase_add_test(t, test_trailer_proves_a_file);
     tcase_add_loop_test(t, test_no_age, 0, 2);
+    tcase_add_loop_test(t, test_an_idle_log_keeps_its_reserve, 0, 2);
     tcase_add_test(t, test_nothing_leads_to_the_last_file);
     tcase_add_test(t, test_damaged_payload_takes_one_stream_offline);
     tcase_add_test(t, test_torn_end_is_cut);
