@@ -19,7 +19,7 @@ typedef struct balance {
     size_t count, staying, replicas, moving;
     cnk_meta_command command;
     size_t changes;
-    bool waits;
+    bool waits; /* a partition cannot grow yet */
 } balance;
 
 static load *load_of(balance *b, int32_t node) {
@@ -82,7 +82,11 @@ static bool grow(balance *b, const cnk_meta_topic *topic, int32_t partition) {
     const cnk_meta_partition *p = &topic->partitions[partition];
     cnk_meta_move move = cnk_meta_move_begin(topic, partition);
     cnk_meta_list to = {.count = p->replica_count};
-    if ((topic->founders && !topic->internal) || p->replica_count >= wanted || b->staying < wanted) return false;
+    if (!(topic->grows || topic->internal) || p->replica_count >= wanted || b->staying < wanted) return false;
+    if (p->state != CNK_PARTITION_ONLINE) {
+        b->waits = true;
+        return false;
+    }
     memcpy(to.node, p->replicas, sizeof to.node);
     move.previous = to;
     for (load *l; to.count < wanted && (l = taker(b, &to, false)) != NULL; to.count++) {
@@ -106,7 +110,7 @@ static void look_at(balance *b, const cnk_meta_topic *topic, int32_t partition) 
     cnk_meta_list to = {.count = p->replica_count};
     load *from = NULL;
     unsigned at = 0;
-    if (p->state != CNK_PARTITION_ONLINE || move.previous.count > 0 || grow(b, topic, partition)) return;
+    if (move.previous.count > 0 || grow(b, topic, partition) || p->state != CNK_PARTITION_ONLINE) return;
     memcpy(to.node, p->replicas, sizeof to.node);
     for (unsigned r = 0; r < to.count; r++) {
         load *l = load_of(b, to.node[r]);

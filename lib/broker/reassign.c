@@ -42,13 +42,15 @@ static void answer(cnk_admin *admin, int code) {
 static void turn_back(const cnk_meta_list *now, cnk_meta_move *move, cnk_meta_list *ret_to) {
     *ret_to = move->previous;
     move->previous = *now;
+    move->back = true;
 }
 
 static void turn_to(const cnk_meta_list *now, const cnk_topic_assignment *a, cnk_meta_move *move,
                     cnk_meta_list *ret_to) {
     ret_to->count = (uint8_t)a->node_count;
     memcpy(ret_to->node, a->nodes, a->node_count * sizeof *a->nodes);
-    if (move->previous.count == 0) move->previous = *now;
+    if (move->previous.count == 0 || move->back) move->previous = *now;
+    move->back = false;
 }
 
 /* False: it is refused, or nothing has to change. */
@@ -69,7 +71,7 @@ static bool target_of(const cnk_admin *admin, cnk_admin_item *item, cnk_meta_lis
     cnk_meta_list now = {.count = p->replica_count};
     memcpy(now.node, p->replicas, sizeof now.node);
     *ret_move = cnk_meta_move_begin(topic, a->partition);
-    if (!item->assigned && (ret_move->previous.count == 0 || ret_move->previous.count < now.count)) {
+    if (!item->assigned && (ret_move->back || ret_move->previous.count < now.count)) {
         /* Nor is there a way back to fewer replicas: one of the others may have been lost with its disk. */
         item->error = CHRONIK_ENOTFOUND;
         return false;

@@ -259,6 +259,7 @@ int cnk_meta_topic_clone(const cnk_meta_topic *from, int32_t added, size_t confi
     t->expires = from->expires;
     t->epoch_floor = from->epoch_floor;
     t->settings = from->settings;
+    t->grows = from->grows;
     t->refounded = from->refounded;
     if (cnk_meta_moves_copy(from, 0, t) != 0) {
         cnk_meta_topic_unref(t);
@@ -278,6 +279,20 @@ int cnk_meta_topic_clone(const cnk_meta_topic *from, int32_t added, size_t confi
     }
     *ret_topic = t;
     return 0;
+}
+
+void cnk_meta_image_keep_leaders(cnk_meta_image *image, const cnk_meta_image *old) {
+    for (size_t t = 0; t < image->topic_count; t++) {
+        cnk_meta_topic *topic = image->by_id[t];
+        const cnk_meta_topic *before = cnk_meta_topic_any_by_id(old, &topic->id);
+        if (before == NULL) continue;
+        cnk_meta_leaders *last = topic->leaders;
+        while (last->base) last = last->base;
+        last->base = before->leaders;
+        cnk_meta_leaders_ref(last->base);
+        for (int32_t i = 0; i < before->partition_total && i < topic->partition_total; i++)
+            topic->partitions[i].leader = before->partitions[i].leader;
+    }
 }
 
 void cnk_meta_topic_unref(cnk_meta_topic *t) {

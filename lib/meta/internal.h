@@ -39,6 +39,8 @@ int cnk_meta_topic_new(const char *name, size_t name_len, const cnk_uuid *id, in
  * SIZE_MAX: those of `from`. */
 int cnk_meta_topic_clone(const cnk_meta_topic *from, int32_t added, size_t configs, cnk_meta_topic **ret_topic);
 void cnk_meta_topic_unref(cnk_meta_topic *topic);
+/* An image that was made from a snapshot, and is not shared yet, goes on with the old one's soft state. */
+void cnk_meta_image_keep_leaders(cnk_meta_image *image, const cnk_meta_image *old);
 
 /* broker_config.c */
 int cnk_meta_broker_new(int32_t node, size_t configs, cnk_meta_broker **ret_broker); /* to be filled */
@@ -55,7 +57,8 @@ void cnk_meta_founders_write(const cnk_voters *founders, cnk_writer *out);
 int cnk_meta_founders_read(cnk_meta_topic *topic, cnk_reader *body); /* adds them to those that it has */
 
 /* targets.c */
-void cnk_meta_move_write(cnk_writer *w, const cnk_meta_list *replicas, const cnk_meta_move *move);
+void cnk_meta_move_write(cnk_writer *w, const cnk_uuid *topic_id, const cnk_meta_list *replicas,
+                         const cnk_meta_move *move);
 void cnk_meta_moves_write(const cnk_meta_topic *topic, cnk_writer *w);
 /* With room for so many more. ENOMEM. */
 int cnk_meta_moves_copy(const cnk_meta_topic *from, size_t added, cnk_meta_topic *to);

@@ -138,6 +138,7 @@ int cnk_meta_restore(void *arg, const uint8_t *state, size_t len, uint64_t appli
     cnk_meta_image_unref(empty);
     if (rc != 0) return rc;
     image->version = applied_index;
+    cnk_meta_image_keep_leaders(image, meta->now);
     cnk_meta_image_unref(meta->now);
     meta->now = image;
     return 0;

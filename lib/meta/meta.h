@@ -176,6 +176,7 @@ bool cnk_meta_list_has(const cnk_meta_list *list, int32_t node);
 typedef struct cnk_meta_move { /* of a partition whose replicas have been changed */
     int32_t partition;
     cnk_meta_list previous; /* where it comes from; none: it has moved */
+    bool back;              /* its move was ended: it is on its way back */
     cnk_meta_list founders;
     cnk_meta_list
         stayed; /* those of them who have belonged to it ever since: who was away at the founding may still found it */
@@ -199,7 +200,8 @@ typedef struct cnk_meta_topic {
     cnk_meta_partition *partitions;
     cnk_meta_leaders *leaders;
     const cnk_voters *founders; /* of its partitions, each once; NULL: a single node's */
-    bool refounded;             /* a founder had another directory when partitions were added: it founded these alone */
+    bool grows;     /* it was made without founders: it gets more replicas once there are the nodes for them */
+    bool refounded; /* a founder had another directory when partitions were added: it founded these alone */
     size_t move_count;
     cnk_meta_move *moves;
     size_t config_count;

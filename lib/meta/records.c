@@ -6,7 +6,8 @@
  * body
  *   CLUSTER         16 cluster id
  *   COUNTERS        u64 next stream · i64 next producer id · u32 epoch floor (none goes back) · u32 feature level
- *   TOPIC           16 id · u8 flags (1 internal, 2 online, 8 made since records expire, 16 refounded) · u32 epoch floor · u16 name length · name
+ *   TOPIC           16 id · u8 flags (1 internal, 2 online, 4 grows although it has founders, 8 made since records expire, 16 refounded)
+ *                   · u32 epoch floor · u16 name length · name
  *                   · u32 partitions, each: u64 stream · u8 replicas · i32 node for each
  *                   · u32 configurations, each: u16 name length · name · u32 value length · value
  *                   · in a cluster, the partitions' founders, each once: u8 count · each: i32 node · 16 directory
@@ -41,6 +42,7 @@
 #define MAY_SKIP 0x8000u
 #define TOPIC_INTERNAL 1u
 #define TOPIC_ONLINE 2u
+#define TOPIC_GROWS 4u
 #define TOPIC_EXPIRES 8u
 #define TOPIC_REFOUNDED 16u
 #define FEATURE_LEVEL 1u
@@ -145,9 +147,7 @@ void cnk_meta_command_node_gone(cnk_meta_command *command, int32_t node) {
 void cnk_meta_command_target(cnk_meta_command *command, const cnk_uuid *topic_id, const cnk_meta_list *replicas,
                              const cnk_meta_move *move) {
     size_t at = record_open(&command->bytes, RECORD_TARGET);
-    cnk_write_uuid(&command->bytes, topic_id);
-    cnk_write_le32(&command->bytes, 1);
-    cnk_meta_move_write(&command->bytes, replicas, move);
+    cnk_meta_move_write(&command->bytes, topic_id, replicas, move);
     record_close(&command->bytes, at);
 }
 
@@ -322,7 +322,8 @@ void cnk_meta_image_write(const cnk_meta_image *image, cnk_writer *out) {
                                     .configs = t->configs,
                                     .config_count = t->config_count};
         unsigned flags = (t->internal ? TOPIC_INTERNAL : 0) | (t->online ? TOPIC_ONLINE : 0) |
-                         (t->expires ? TOPIC_EXPIRES : 0) | (t->refounded ? TOPIC_REFOUNDED : 0);
+                         (t->grows && t->founders ? TOPIC_GROWS : 0) | (t->expires ? TOPIC_EXPIRES : 0) |
+                         (t->refounded ? TOPIC_REFOUNDED : 0);
         write_topic(out, &spec, flags, t->epoch_floor, t->partitions, 0, t->founders);
         if (t->partition_total > t->partition_count) {
             at = record_open(out, RECORD_PARTITIONS);
@@ -446,6 +447,7 @@ static int apply_topic(cnk_meta_image *image, const cnk_meta_options *options, c
     cnk_read_le32(body); /* the count of configurations, which is known */
     if (rc == 0) rc = read_configs(body, topic->configs, topic->config_count);
     if (rc == 0 && cnk_reader_left(body) > 0) rc = cnk_meta_founders_read(topic, body);
+    topic->grows = (flags & TOPIC_GROWS) || topic->founders == NULL;
     if (rc == 0) cnk_meta_topic_resolve(topic, image, options);
     if (rc == 0) rc = cnk_meta_image_add(image, topic) == 0 ? 0 : CHRONIK_ECORRUPT;
     if (rc != 0) cnk_meta_topic_unref(topic);

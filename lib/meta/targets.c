@@ -1,8 +1,8 @@
 /* Which nodes are to have a partition, where that has changed since it was made.
  *
  * TARGET, a record of the metadata: 16 topic id · u32 partitions, each: i32 partition · four lists, each u8 count · i32 node for each: the replicas ·
- * where they come from, until they are there · who founded the partition · which of these have belonged to it ever since. In a snapshot it follows the
- * topic's own record.
+ * where they come from, until they are there · who founded the partition · which of these have belonged to it ever since. Then, for each partition, u8 flags
+ * (1: it is on its way back), which may be missing. In a snapshot the record follows the topic's own.
  *
  * Who has the partition at a moment is in its own log (replica/members.c), and follows. */
 #include "base/mem.h"
@@ -61,12 +61,20 @@ static void read_list(cnk_reader *r, cnk_meta_list *ret) {
     for (unsigned i = 0; i < ret->count && r->error == 0; i++) ret->node[i] = (int32_t)cnk_read_le32(r);
 }
 
-void cnk_meta_move_write(cnk_writer *w, const cnk_meta_list *replicas, const cnk_meta_move *m) {
+static void write_move(cnk_writer *w, const cnk_meta_list *replicas, const cnk_meta_move *m) {
     cnk_write_le32(w, (uint32_t)m->partition);
     write_list(w, replicas);
     write_list(w, &m->previous);
     write_list(w, &m->founders);
     write_list(w, &m->stayed);
+}
+
+void cnk_meta_move_write(cnk_writer *w, const cnk_uuid *topic_id, const cnk_meta_list *replicas,
+                         const cnk_meta_move *m) {
+    cnk_write_uuid(w, topic_id);
+    cnk_write_le32(w, 1);
+    write_move(w, replicas, m);
+    cnk_write_u8(w, m->back);
 }
 
 void cnk_meta_moves_write(const cnk_meta_topic *topic, cnk_writer *w) {
@@ -76,8 +84,9 @@ void cnk_meta_moves_write(const cnk_meta_topic *topic, cnk_writer *w) {
         const cnk_meta_partition *p = &topic->partitions[topic->moves[i].partition];
         cnk_meta_list replicas = {.count = p->replica_count};
         memcpy(replicas.node, p->replicas, sizeof replicas.node);
-        cnk_meta_move_write(w, &replicas, &topic->moves[i]);
+        write_move(w, &replicas, &topic->moves[i]);
     }
+    for (size_t i = 0; i < topic->move_count; i++) cnk_write_u8(w, topic->moves[i].back);
 }
 
 int cnk_meta_moves_copy(const cnk_meta_topic *from, size_t added, cnk_meta_topic *to) {
@@ -90,13 +99,19 @@ int cnk_meta_moves_copy(const cnk_meta_topic *from, size_t added, cnk_meta_topic
     return 0;
 }
 
-static int read_target(cnk_meta_topic *topic, cnk_reader *body) {
+static cnk_meta_move read_move(cnk_reader *body, cnk_meta_list *ret_replicas) {
     cnk_meta_move m = {.partition = (int32_t)cnk_read_le32(body)};
-    cnk_meta_list replicas;
-    read_list(body, &replicas);
+    read_list(body, ret_replicas);
     read_list(body, &m.previous);
     read_list(body, &m.founders);
     read_list(body, &m.stayed);
+    return m;
+}
+
+static int read_target(cnk_meta_topic *topic, cnk_reader *body, cnk_reader *flags) {
+    cnk_meta_list replicas;
+    cnk_meta_move m = read_move(body, &replicas);
+    m.back = (cnk_read_u8(flags) & 1) && m.previous.count > 0;
     if (body->error != 0 || m.partition < 0 || m.partition >= topic->partition_total || replicas.count == 0)
         return CHRONIK_ECORRUPT;
     cnk_meta_partition *p = &topic->partitions[m.partition];
@@ -116,6 +131,9 @@ int cnk_meta_target_apply(cnk_meta_topic *topic, const cnk_meta_topic *old, uint
     topic->moves = NULL;
     topic->move_count = 0;
     int rc = cnk_meta_moves_copy(old, count, topic);
-    for (uint32_t i = 0; i < count && rc == 0; i++) rc = read_target(topic, body);
+    cnk_reader flags = *body;
+    cnk_meta_list replicas;
+    for (uint32_t i = 0; i < count; i++) (void)read_move(&flags, &replicas);
+    for (uint32_t i = 0; i < count && rc == 0; i++) rc = read_target(topic, body, &flags);
     return rc;
 }

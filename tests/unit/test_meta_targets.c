@@ -204,6 +204,61 @@ START_TEST(moves_are_found_in_whatever_order_they_came) {
 }
 END_TEST
 
+START_TEST(a_way_back_is_known_until_it_ends) {
+    const cnk_meta_list home = list_of("2");
+    cnk_meta_command c;
+    move(0, "145", "312");
+    move(1, "5", "2");
+    cnk_meta_move m = cnk_meta_move_begin(topic(), 1);
+    m.previous = list_of("5");
+    m.back = true;
+    cnk_meta_command_init(&c);
+    cnk_meta_command_target(&c, &topic_id, &home, &m);
+    ck_assert_int_eq(apply(&c), 0);
+    for (int again = 0; again < 2; again++) {
+        ck_assert(!cnk_meta_move_of(topic(), 0)->back);
+        ck_assert(cnk_meta_move_of(topic(), 1)->back);
+        restore();
+    }
+    move(1, "2", "");
+    ck_assert(!cnk_meta_move_of(topic(), 1)->back);
+}
+END_TEST
+
+START_TEST(a_topic_grows_although_later_partitions_have_founders) {
+    ck_assert(!topic()->grows);
+    teardown();
+    setup();
+    add_topic();
+    add_nodes(3);
+    more_partitions("3");
+    online();
+    restore();
+    ck_assert_ptr_nonnull(topic()->founders);
+    ck_assert(topic()->grows);
+}
+END_TEST
+
+/* The partitions of a running node point to them. */
+START_TEST(leaders_outlast_a_snapshot_that_is_taken_over) {
+    cnk_meta_image *before = cnk_meta_image_ref(cnk_meta_image_now(meta));
+    cnk_meta_leader *leader = topic()->partitions[1].leader;
+    cnk_writer old, later;
+    cnk_writer_growing(&old, 0), cnk_writer_growing(&later, 0);
+    ck_assert_int_eq(cnk_meta_snapshot(meta, &old), 0);
+    more_partitions("5");
+    ck_assert_int_eq(cnk_meta_snapshot(meta, &later), 0);
+    ck_assert_int_eq(cnk_meta_restore(meta, old.data, old.len, applied), 0);
+    cnk_meta_image_unref(before);
+    cnk_leader_set(leader, (cnk_leader){2, 7});
+    ck_assert_int_eq(cnk_meta_restore(meta, later.data, later.len, applied), 0);
+    ck_assert_ptr_eq(topic()->partitions[1].leader, leader);
+    ck_assert_int_eq(cnk_leader_of(leader).epoch, 7);
+    ck_assert_int_eq(cnk_leader_of(topic()->partitions[2].leader).id, -1);
+    cnk_writer_free(&old), cnk_writer_free(&later);
+}
+END_TEST
+
 static void refused(cnk_meta_command *c) {
     ck_assert_int_eq(apply(c), CHRONIK_ECORRUPT);
     ck_assert_uint_eq(topic()->move_count, 0);
@@ -311,6 +366,9 @@ int main(void) {
     tcase_add_test(t, a_new_directory_founds_what_is_new);
     tcase_add_test(t, moves_outlast_other_changes_of_their_topic);
     tcase_add_test(t, moves_are_found_in_whatever_order_they_came);
+    tcase_add_test(t, a_way_back_is_known_until_it_ends);
+    tcase_add_test(t, a_topic_grows_although_later_partitions_have_founders);
+    tcase_add_test(t, leaders_outlast_a_snapshot_that_is_taken_over);
     tcase_add_test(t, targets_that_cannot_be);
     tcase_add_test(t, damaged_targets);
 #ifdef CNK_TEST_HOOKS
