@@ -98,3 +98,10 @@ int cnk_ask_member(cnk_nodes *n, const cnk_partition *p, uint16_t kind, bool joi
     return cnk_cluster_ask(n->cluster, cnk_leader_of(p->leader).id, kind,
                            &(cnk_writer){.data = bytes, .len = sizeof bytes}, call);
 }
+
+/* u64 stream */
+int cnk_ask_state(cnk_nodes *n, int32_t node, uint64_t stream, cnk_cluster_call *call) {
+    uint8_t bytes[8];
+    cnk_store_le64(bytes, stream);
+    return cnk_cluster_ask(n->cluster, node, CNK_ASK_STATE, &(cnk_writer){.data = bytes, .len = sizeof bytes}, call);
+}

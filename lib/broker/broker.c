@@ -28,6 +28,7 @@ typedef struct place { /* a partition that the metadata knows, by its stream */
 static int check_options(const cnk_broker_options *o, chronik_error *err);
 static int open_nodes(cnk_broker *broker, chronik_error *err);
 static int recover_metadata(cnk_broker *broker, chronik_error *err);
+static int drop_left_over(cnk_broker *broker, bool of_metadata, chronik_error *err);
 static int recover_partitions(cnk_broker *broker, size_t *ret_starting, chronik_error *err);
 static int index_partitions(const cnk_meta_image *image, place *places, cnk_map *map);
 static int recover_stream(cnk_broker *broker, cnk_wal_stream *stream, place *where, chronik_error *err);
@@ -88,6 +89,7 @@ static int open_nodes(cnk_broker *broker, chronik_error *err) {
     cnk_moves_open(broker);
     cnk_disk_watch(broker);
     cnk_repair_open(broker);
+    cnk_renewal_open(broker);
     cnk_scrub_open(broker);
     return 0;
 }
@@ -159,8 +161,10 @@ static int check_options(const cnk_broker_options *o, chronik_error *err) {
 static int recover_metadata(cnk_broker *broker, chronik_error *err) {
     cnk_wal_stream *stream, *found = NULL;
     size_t others = 0;
+    int rc = drop_left_over(broker, true, err);
+    if (rc != 0) return rc;
     for (size_t it = 0; (stream = cnk_wal_recovered_next(broker->wal, &it)) != NULL;) {
-        if (cnk_wal_stream_state(stream)->id == CNK_META_STREAM)
+        if (CNK_STREAM_GROUP(cnk_wal_stream_state(stream)->id) == CNK_META_STREAM)
             found = stream;
         else
             others++;
@@ -177,25 +181,30 @@ static int recover_metadata(cnk_broker *broker, chronik_error *err) {
                          "there are %llu packs, but the WAL holds no metadata: nothing is touched; restore the WAL's "
                          "directory, or move the packs' directory away to begin without them",
                          (unsigned long long)tier.packs);
-    if (found && cnk_wal_stream_state(found)->damaged)
-        return cnk_error(err, CHRONIK_ECORRUPT, 0, "the metadata's stream is damaged; see chronikd fsck");
-    int rc = cnk_publisher_recover(broker, found, err);
+    chronik_error why = CHRONIK_ERROR_INIT;
+    rc = found && cnk_wal_stream_state(found)->damaged
+             ? cnk_error(&why, CHRONIK_ECORRUPT, 0, "the metadata's stream is damaged; see chronikd fsck")
+             : cnk_publisher_recover(broker, found, &why);
+    if (rc != 0 && (rc != CHRONIK_ECORRUPT || found == NULL || broker->nodes == NULL))
+        return cnk_error_because(err, rc, &why);
+    if (rc != 0) cnk_renewal_begin(broker, found);
     cnk_meta_image *image = cnk_meta_image_now(cnk_publisher_meta(broker->publisher));
-    for (size_t i = 0; rc == 0 && i < broker->shard_count; i++) broker->shards[i].image = cnk_meta_image_ref(image);
-    return rc;
+    for (size_t i = 0; i < broker->shard_count; i++) broker->shards[i].image = cnk_meta_image_ref(image);
+    return 0;
 }
 
 /* Before the others are recovered, since streams of one group share its segments in the tier. */
-static int drop_left_over(cnk_broker *broker, chronik_error *err) {
+static int drop_left_over(cnk_broker *broker, bool of_metadata, chronik_error *err) {
     cnk_wal_stream *stream;
     cnk_map copies = {0};
     int rc = cnk_replica_copies_find(broker->wal, &copies);
     for (size_t it = 0; rc == 0 && (stream = cnk_wal_recovered_next(broker->wal, &it)) != NULL;) {
-        const cnk_shard *shard = cnk_shard_owner(broker, CNK_STREAM_GROUP(cnk_wal_stream_state(stream)->id));
-        if (cnk_replica_is_left_over(&copies, stream)) rc = cnk_replica_drop_stream(shard->replicas, stream);
+        const uint64_t group = CNK_STREAM_GROUP(cnk_wal_stream_state(stream)->id);
+        if ((group == CNK_META_STREAM) == of_metadata && cnk_replica_is_left_over(&copies, stream))
+            rc = cnk_replica_drop_stream(cnk_shard_owner(broker, group)->replicas, stream);
     }
     cnk_map_free(&copies);
-    return rc == 0 ? 0 : cnk_error(err, rc, 0, "what a copy of a partition has left cannot be dropped");
+    return rc == 0 ? 0 : cnk_error(err, rc, 0, "what a copy of a replica has left cannot be dropped");
 }
 
 static int recover_partitions(cnk_broker *broker, size_t *ret_starting, chronik_error *err) {
@@ -205,7 +214,7 @@ static int recover_partitions(cnk_broker *broker, size_t *ret_starting, chronik_
     place *places = cnk_calloc(image->partition_count ? image->partition_count : 1, sizeof *places);
     int rc = places ? index_partitions(image, places, &map) : CHRONIK_ENOMEM;
     if (rc != 0) cnk_error(err, rc, 0, "out of memory for %zu partitions", image->partition_count);
-    if (rc == 0) rc = drop_left_over(broker, err);
+    if (rc == 0) rc = drop_left_over(broker, false, err);
     for (size_t it = 0; rc == 0 && (stream = cnk_wal_recovered_next(broker->wal, &it)) != NULL;) {
         uint64_t id = CNK_STREAM_GROUP(cnk_wal_stream_state(stream)->id);
         if (id != CNK_META_STREAM) rc = recover_stream(broker, stream, cnk_map_get(&map, id), err);

@@ -316,6 +316,10 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_BY_NAME,        /* a deleted topic's objects are found by its name, which may be in use again */
     CNK_BROKER_BUG_TAKES_DATA,     /* a leader takes data for which a majority has no room */
     CNK_BROKER_BUG_KEEPS_DELETED,  /* a full node keeps records until it gets the entry that deletes them */
+    CNK_BROKER_BUG_SPARES_NOTHING, /* tombstones go while a member is copying the records before them */
+    CNK_BROKER_BUG_SENDS_TERM_0,   /* a new node has to be sent a single node's first entry, which has term 0 */
+    CNK_BROKER_BUG_TWO_VOTERS,     /* each new member votes as soon as it has caught up, so one voter becomes two */
+    CNK_BROKER_BUG_ENDS_UNASKED,   /* a leader names a partition's end without asking whether it still leads */
     CNK_BROKER_BUG_COUNT
 };
 extern enum cnk_broker_bug cnk_broker_bug;

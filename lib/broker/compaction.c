@@ -103,7 +103,7 @@ static void look(cnk_compactor *c, const cnk_meta_topic *topic, cnk_partition *p
     if (all ? p->compaction.done_for == c->sealed
             : now_ms < p->compaction.from_ms || (ratio <= s->dirty_ratio && !late))
         return;
-    if (cnk_refill_needs(p)) return;
+    if (cnk_refill_needs(p) && !BROKER_BUG(SPARES_NOTHING)) return;
     if (late) ratio += 1;
     if (best->p == NULL || ratio > best->ratio) *best = (candidate){p, topic, ratio, end};
 }

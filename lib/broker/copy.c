@@ -107,13 +107,6 @@ static void asks(copy *c, void (*done)(cnk_cluster_call *call, int code, cnk_rea
     c->asked_ns = cnk_shard_now_ns(cnk_nodes_shard(c->nodes));
 }
 
-static void ask(copy *c, uint16_t kind, const cnk_writer *question,
-                void (*done)(cnk_cluster_call *call, int code, cnk_reader answer)) {
-    asks(c, done);
-    if (cnk_cluster_ask(c->nodes->cluster, c->from, kind, question, &c->call) != 0)
-        done(&c->call, CHRONIK_ECLOSED, cnk_reader_of(NULL, 0));
-}
-
 /* ---- the replica ---------------------------------------------------------------------------------------------------------- */
 
 static void create(copy *c) {
@@ -223,7 +216,9 @@ static void ask_entries(copy *c) {
     cnk_write_le32(&w, c->term);
     cnk_write_le64(&w, c->next);
     cnk_write_le64(&w, c->origin.last_index);
-    ask(c, CNK_ASK_ENTRIES, &w, on_entries);
+    asks(c, on_entries);
+    if (cnk_cluster_ask(c->nodes->cluster, c->from, CNK_ASK_ENTRIES, &w, &c->call) != 0)
+        on_entries(&c->call, CHRONIK_ECLOSED, cnk_reader_of(NULL, 0));
 }
 
 /* ---- the beginning -------------------------------------------------------------------------------------------------------- */
@@ -243,15 +238,8 @@ static int pass_stored(copy *c) {
     return 0;
 }
 
-/* u32 term of the leader · u64 index · u32 its term · i64 next offset · u64 first index · i64 start offset · the state */
 static int read_state(copy *c, cnk_reader r) {
-    c->term = cnk_read_le32(&r);
-    c->origin.last_index = cnk_read_le64(&r);
-    c->origin.last_term = cnk_read_le32(&r);
-    c->origin.next_offset = (int64_t)cnk_read_le64(&r);
-    c->origin.first_index = cnk_read_le64(&r);
-    c->origin.start_offset = (int64_t)cnk_read_le64(&r);
-    if (r.error != 0 || c->origin.first_index == 0) return CHRONIK_EPROTO;
+    if (cnk_give_origin_read(&r, &c->term, &c->origin) != 0) return CHRONIK_EPROTO;
     c->state_len = cnk_reader_left(&r);
     c->state = cnk_memdup(r.p, c->state_len);
     if (c->state == NULL) return CHRONIK_ENOMEM;
@@ -272,9 +260,8 @@ static void on_state(cnk_cluster_call *call, int code, cnk_reader answer) {
 }
 
 static void ask_state(copy *c) {
-    uint8_t bytes[8];
-    cnk_store_le64(bytes, c->stream);
-    ask(c, CNK_ASK_STATE, &(cnk_writer){.data = bytes, .len = sizeof bytes}, on_state);
+    asks(c, on_state);
+    if (cnk_ask_state(c->nodes, c->from, c->stream, &c->call) != 0) (void)goes_on(c, CHRONIK_ECLOSED);
 }
 
 static void on_joined(cnk_cluster_call *call, int code, cnk_reader answer) {
@@ -332,9 +319,10 @@ int cnk_copy_partition(cnk_partition *p) {
 /* The question is refill.c's. It may be an old one, from before a copy. It comes again when a full disk has room for one. */
 int cnk_copy_renew_asked(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     cnk_shard *shard = cnk_nodes_shard(n);
-    cnk_partition *p = cnk_shard_partition(shard, cnk_read_le64(&question));
-    const uint64_t has = cnk_read_le64(&question);
+    const uint64_t stream = cnk_read_le64(&question), has = cnk_read_le64(&question);
+    cnk_partition *p = cnk_shard_partition(shard, stream);
     if (question.error != 0) return CHRONIK_EPROTO;
+    if (stream == CNK_META_STREAM) cnk_renewal_asked(n, asked->from, has);
     const bool full = cnk_cluster_condition(n->cluster, n->broker->options.node_id).disk == CNK_DISK_FULL;
     if (p && !p->gone && p->replica && !full && !cnk_list_linked(&p->starting_node) &&
         cnk_replica_commit_index(p->replica) <= has) {

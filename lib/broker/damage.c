@@ -94,6 +94,11 @@ static cnk_damage *note_replica(cnk_nodes *n, uint64_t stream) {
 }
 
 void cnk_damage_found(cnk_broker *broker, uint64_t stream) {
+    if (broker->nodes && stream == CNK_META_STREAM) {
+        broker->nodes->renewal.damaged = true;
+        cnk_renewal_after(broker->nodes, 0);
+        return;
+    }
     cnk_partition *p = broker->nodes ? cnk_shard_partition(&broker->shards[0], stream) : NULL;
     if (p && !p->gone && p->replica && cnk_replica_config_of(p->replica)->new_.count > 1)
         p->damaged = note_replica(broker->nodes, stream) != NULL;
@@ -117,7 +122,9 @@ static const cnk_damage *note_read(cnk_shard *shard, uint64_t stream, int64_t of
 bool cnk_damage_of_entries(cnk_nodes *n, const cnk_replica *r, uint64_t index, int code) {
     const uint64_t stream = cnk_replica_stream_id(r);
     cnk_tier *tier = n->broker->options.tier;
-    if (!is_damage(code) || index < cnk_replica_first_index(r)) return false; /* retention has deleted it meanwhile */
+    const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), stream);
+    if (!is_damage(code) || (p && cnk_archive_pass_gap(p) != 0)) return false;
+    if (index < cnk_replica_first_index(r)) return false; /* it has been deleted meanwhile */
     if (tier && cnk_tier_unstored_index(tier, stream, index) > index) return false;
     cnk_damage_found(n->broker, stream);
     return true;

@@ -185,6 +185,7 @@ static void give_up(cnk_shard *shard) {
         cnk_delete_records_gone(p, CHRONIK_ESTORAGE);
         cnk_claims_gone(p, CHRONIK_ESTORAGE);
         cnk_markers_gone(p, CHRONIK_ESTORAGE);
+        cnk_list_offsets_retry(p);
     }
     cnk_delete_records_fail(shard, CHRONIK_ESTORAGE);
 }

@@ -45,6 +45,17 @@ int cnk_give_state(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     return rc;
 }
 
+/* u32 term of the leader · u64 index · u32 its term · i64 next offset · u64 first index · i64 start offset · the state */
+int cnk_give_origin_read(cnk_reader *r, uint32_t *ret_term, cnk_wal_origin *ret) {
+    *ret_term = cnk_read_le32(r);
+    *ret = (cnk_wal_origin){.last_index = cnk_read_le64(r)};
+    ret->last_term = cnk_read_le32(r);
+    ret->next_offset = (int64_t)cnk_read_le64(r);
+    ret->first_index = cnk_read_le64(r);
+    ret->start_offset = (int64_t)cnk_read_le64(r);
+    return r->error != 0 || ret->first_index == 0 ? CHRONIK_EPROTO : 0;
+}
+
 typedef struct giving {
     chronik_job job;
     cnk_nodes *nodes;

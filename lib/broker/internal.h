@@ -105,6 +105,7 @@ typedef struct cnk_partition {
         cnk_replica_confirm question;
         uint32_t asked, confirmed; /* questions so far; those up to it have been answered with yes */
         bool busy, asking;
+        cnk_list offsets; /* parts of ListOffsets that wait for it */
         void (*answered)(struct cnk_partition *partition);
     } confirm;
     struct {
@@ -356,6 +357,7 @@ void cnk_produce_converted(cnk_shard *owner, cnk_produce_part *part, int error);
 void cnk_produce_flush(cnk_shard *shard);
 void cnk_produce_stop(cnk_shard *shard);
 void cnk_fetch_moved(cnk_partition *p);
+void cnk_list_offsets_retry(cnk_partition *p);
 void cnk_fetch_flush(cnk_shard *shard);
 void cnk_watch_moved(cnk_partition *p);
 void cnk_watch_flush(cnk_shard *shard);
@@ -381,6 +383,11 @@ int cnk_publisher_new(cnk_broker *broker, void (*image)(cnk_shard *shard, cnk_me
 void cnk_publisher_free(cnk_publisher *publisher);
 int cnk_publisher_recover(cnk_broker *broker, cnk_wal_stream *stream, chronik_error *err); /* NULL: a new one */
 int cnk_publisher_start(cnk_broker *broker, size_t partitions_starting, chronik_error *err);
+/* A copy replaces the replica (renewal.c). Between the two, the publisher has one that is offline. */
+int cnk_publisher_retire(cnk_publisher *publisher);  /* EBUSY: it leads; ENOMEM */
+void cnk_publisher_vacate(cnk_publisher *publisher); /* there is no replica to retire */
+int cnk_publisher_copy(cnk_publisher *publisher, const cnk_wal_origin *origin, const uint8_t *state, size_t len,
+                       chronik_error *err);
 cnk_meta *cnk_publisher_meta(const cnk_publisher *publisher);
 const cnk_meta_options *cnk_publisher_meta_options(const cnk_publisher *publisher);
 cnk_replica *cnk_publisher_replica(const cnk_publisher *publisher);
@@ -442,8 +449,10 @@ cnk_voters cnk_nodes_of(const cnk_broker *broker, const cnk_meta_image *image);
 void cnk_remote_open(cnk_broker *broker); /* remote.c: other nodes may ask from now on */
 /* What the first change of members needs in force goes into the same command. */
 void cnk_moves_begin(const cnk_broker *broker, cnk_meta_command *command);
-void cnk_disk_watch(cnk_broker *broker);  /* disk.c */
-void cnk_repair_open(cnk_broker *broker); /* repair.c */
+void cnk_disk_watch(cnk_broker *broker);                             /* disk.c */
+void cnk_repair_open(cnk_broker *broker);                            /* repair.c */
+void cnk_renewal_open(cnk_broker *broker);                           /* renewal.c */
+void cnk_renewal_begin(cnk_broker *broker, cnk_wal_stream *damaged); /* the metadata's, which was not recovered */
 void cnk_scrub_open(cnk_broker *broker);
 /* damage.c: the replica is to be replaced by a copy of another node's, if there is one */
 void cnk_damage_found(cnk_broker *broker, uint64_t stream);

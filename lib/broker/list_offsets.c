@@ -1,6 +1,6 @@
 /* ListOffsets (K9): the ends of partitions, and offsets by timestamp.
  *
- * The owner answers requests for an end at once. For a timestamp it finds the batch in the index, by maximum
+ * The owner answers requests for an end at once, or in a cluster once a majority has confirmed its lead. For a timestamp it finds the batch in the index, by maximum
  * timestamps, and then the first record in the batch. A job does this if the batch is cold, in a file, or compressed.
  *
  *  - Each shard runs at most CNK_TIMESTAMP_JOBS_MAX jobs at a time. Other lookups wait in order.
@@ -61,7 +61,7 @@ int cnk_broker_list_offsets(cnk_shard *shard, cnk_list_offsets *op) {
         const cnk_meta_topic *topic = NULL;
         part->op = op;
         part->from = 0;
-        part->looks = 0;
+        part->looks = part->doubt = 0;
         part->offset = part->record_timestamp = -1;
         part->offset_epoch = -1;
         cnk_list_init(&part->node);
@@ -95,6 +95,13 @@ static void answer(cnk_shard *owner, cnk_list_offsets_part *part, int error) {
     cnk_shard_post(owner, part->op->head.home, &part->post);
 }
 
+/* Another leader may have acknowledged more. */
+static bool is_doubtful(cnk_partition *p, cnk_list_offsets_part *part) {
+    return part->op->current && !part->op->any_replica && part->timestamp != CNK_OFFSET_EARLIEST &&
+           cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER && !BROKER_BUG(ENDS_UNASKED) &&
+           cnk_route_doubtful(p, &part->doubt);
+}
+
 static void run_at_owner(chronik_post *post) {
     cnk_list_offsets_part *part = CNK_CONTAINER(post, cnk_list_offsets_part, post);
     cnk_shard *shard = part->route.owner;
@@ -103,8 +110,19 @@ static void run_at_owner(chronik_post *post) {
     if (error == 0 && !part->op->any_replica) error = cnk_route_leads(p, part->leader_epoch, &part->route.leader);
     if (error != 0)
         answer(shard, part, error);
-    else
+    else if (!is_doubtful(p, part))
         serve(shard, p, part);
+    else if (p->confirm.busy && !shard->stopping && !shard->fenced)
+        cnk_list_push_back(&p->confirm.offsets, &part->node);
+    else /* it is handing over */
+        answer(shard, part, CHRONIK_ENOTLEADER);
+}
+
+void cnk_list_offsets_retry(cnk_partition *p) {
+    cnk_list due;
+    cnk_list_move(&p->confirm.offsets, &due);
+    while (!cnk_list_empty(&due))
+        run_at_owner(&CNK_CONTAINER(cnk_list_pop_front(&due), cnk_list_offsets_part, node)->post);
 }
 
 static void serve(cnk_shard *shard, cnk_partition *p, cnk_list_offsets_part *part) {

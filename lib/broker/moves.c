@@ -81,7 +81,8 @@ static void tend(cnk_nodes *n, cnk_replica *r, const cnk_voters *wanted, bool ne
         const cnk_voter *w = &wanted->voter[i];
         if (has(&next.new_, w)) continue;
         const bool learns = has(&now->learners, w);
-        if (learns || new_ones) add(&next.learners, w);
+        if (learns || new_ones)
+            add(BROKER_BUG(TWO_VOTERS) && learns && caught_up(r, w) ? &next.new_ : &next.learners, w);
         ready = ready && ((learns && caught_up(r, w)) || BROKER_BUG(VOTES_AT_ONCE));
     }
     if (ready) next = (cnk_replica_config){.new_ = *wanted};

@@ -106,6 +106,15 @@ typedef struct cnk_nodes {
         cnk_deadline due;
         uint64_t tier_found, repaired;
     } damage;
+    struct { /* of the metadata's replica */
+        cnk_deadline due;
+        cnk_cluster_call call;
+        cnk_wal_stream *retired; /* the old replica's, until it is dropped */
+        int32_t from;            /* the leader that has asked for it; -1: none has */
+        uint32_t patience, turn; /* patience: looks that are left for an answer; 0: nothing is asked */
+        int told;                /* the failure that was logged last */
+        bool damaged, copied;    /* copied: and not started yet */
+    } renewal;
     struct {
         cnk_deadline due;
         chronik_job job;
@@ -174,17 +183,25 @@ void cnk_refills_free(cnk_nodes *nodes);
 int cnk_copy_renew_asked(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
 void cnk_copies_free(cnk_nodes *nodes);
 
+/* renewal.c: the leader lacks what comes behind the entry that this node `has` */
+void cnk_renewal_asked(cnk_nodes *nodes, int32_t from, uint64_t has);
+static inline void cnk_renewal_after(cnk_nodes *n, uint32_t ticks) {
+    if (n->renewal.due.slot == 0) cnk_nodes_after(n, &n->renewal.due, ticks);
+}
+
 /* home.c */
 void cnk_home_begin(cnk_nodes *nodes);
 
 /* ask.c: asks the partition's leader JOIN or DISMISS. `joins`: this node has no replica, and wants one */
 int cnk_ask_member(cnk_nodes *nodes, const cnk_partition *partition, uint16_t kind, bool joins, cnk_cluster_call *call);
+int cnk_ask_state(cnk_nodes *nodes, int32_t node, uint64_t stream, cnk_cluster_call *call);
 
 /* moves.c, give.c: what joining nodes ask; as remote.c's own */
 int cnk_moves_join(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
 int cnk_moves_dismiss(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
 int cnk_moves_moved(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
 int cnk_give_state(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
+int cnk_give_origin_read(cnk_reader *answer, uint32_t *ret_term, cnk_wal_origin *ret_origin); /* the state follows */
 int cnk_give_entries(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
 /* Has all of this replica been read lately, without a fault? If not, that begins or goes on; ask again each round. */
 bool cnk_give_checked(cnk_nodes *nodes, const cnk_replica *led);

@@ -35,6 +35,7 @@ typedef struct cnk_list_offsets_part {
     cnk_list node;
     cnk_list_offsets *op;
     int64_t from;   /* a timestamp is looked up from here on */
+    uint32_t doubt; /* cnk_route_doubtful's */
     unsigned looks; /* that found what had moved when it was read */
 } cnk_list_offsets_part;
 
@@ -42,6 +43,7 @@ struct cnk_list_offsets {
     const cnk_context *context;
     bool read_committed;
     bool any_replica; /* as in a fetch */
+    bool current;     /* the leader names no end before a majority has said that it still leads */
     cnk_list_offsets_part *parts;
     size_t part_count;
     void (*done)(cnk_list_offsets *op);
@@ -50,7 +52,7 @@ struct cnk_list_offsets {
 };
 
 int cnk_broker_list_offsets(cnk_shard *shard, cnk_list_offsets *op);
-/* `done` comes when the lookups under way have ended: soon, for each reads a batch at most. */
+/* `done` comes when the lookups under way have ended: soon, for each reads a batch at most, or waits for an election timeout. */
 void cnk_broker_list_offsets_cancel(cnk_list_offsets *op);
 
 #endif

@@ -151,7 +151,7 @@ void cnk_broker_members_get(const cnk_broker *broker, cnk_members_stats *ret) {
     *ret = (cnk_members_stats){.nodes = all.count ? all.count : 1, .up = all.count ? 0 : 1};
     if (broker->nodes) {
         ret->refilled = broker->nodes->refilled;
-        ret->damaged = broker->nodes->damage.by_stream.count;
+        ret->damaged = broker->nodes->damage.by_stream.count + broker->nodes->renewal.damaged;
         ret->scrubbed = broker->nodes->scrub.bytes;
         ret->repaired = broker->nodes->damage.repaired;
     }

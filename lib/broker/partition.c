@@ -47,6 +47,7 @@ const cnk_replica_events cnk_partition_events = {.committed = on_committed,
 /* The others have been asked whether this node still leads it: reads and writes go on. */
 static void on_answered(cnk_partition *p) {
     cnk_fetch_moved(p);
+    cnk_list_offsets_retry(p);
     cnk_produce_retry(p);
     cnk_shard_flush(p->shard);
 }
@@ -77,6 +78,7 @@ int cnk_partition_new(cnk_shard *shard, const cnk_meta_topic *topic, int32_t num
     cnk_list_init(&p->claims.open);
     cnk_list_init(&p->markers.waiting);
     cnk_list_init(&p->fetch.waiting);
+    cnk_list_init(&p->confirm.offsets);
     cnk_list_init(&p->watch.armed);
     cnk_list_init(&p->delete_records.waiting);
     p->expiry.round = shard->expiry.round; /* its first look is in the next one */
@@ -298,6 +300,7 @@ static void partition_gone(cnk_partition *p, int code) {
     cnk_produce_gone(p, code);
     cnk_delete_records_gone(p, code);
     cnk_fetch_moved(p);
+    cnk_list_offsets_retry(p);
     cnk_shard_flush(shard);
     if (!partition_drop(p) && !cnk_list_linked(&p->starting_node))
         cnk_list_push_back(&shard->starting, &p->starting_node);
@@ -359,6 +362,7 @@ static void deposed(cnk_partition *p) {
     cnk_coordinator_resign(p);
     cnk_claims_gone(p, CHRONIK_ENOTLEADER);
     cnk_produce_retry(p); /* what waits for room is refused */
+    cnk_list_offsets_retry(p);
     cnk_shard_flush(p->shard);
 }
 

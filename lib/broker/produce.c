@@ -48,7 +48,7 @@ static void run_at_owner(chronik_post *post);
 static void enqueue(cnk_partition *p, cnk_produce_part *part);
 static int propose(cnk_partition *p, cnk_produce_part *part);
 static bool whole(cnk_produce_part *part);
-static void remember_refused(cnk_partition *p, const cnk_produce_part *part);
+static void remember_refused(cnk_partition *p, const cnk_produce_part *part, int code);
 static void refuse(cnk_partition *p, cnk_produce_part *part, int rc);
 static void give_up_part(cnk_shard *owner, cnk_produce_part *part, int code);
 static void wait_for_commit(cnk_partition *p, cnk_produce_part *part);
@@ -414,6 +414,7 @@ static int propose(cnk_partition *p, cnk_produce_part *part) {
     int rc = cnk_replica_propose_batch(p->replica, &part->batch, stamp, part->claimed, &place);
     if (rc == CHRONIK_EAGAIN) return rc;
     if (rc != 0 && !whole(part)) rc = CHRONIK_ECORRUPTMESSAGE;
+    if (rc == CHRONIK_EOUTOFORDER) rc = cnk_log_refusal(cnk_replica_log(p->replica), &part->batch);
     if ((rc == CHRONIK_EOUTOFORDER || rc == CHRONIK_EUNKNOWNPRODUCER) && cnk_route_doubtful(p, &part->doubt))
         return CHRONIK_EAGAIN; /* another leader may have what is missing here */
     cnk_list_remove(&part->node);
@@ -451,15 +452,15 @@ static bool whole(cnk_produce_part *part) {
     return false;
 }
 
-static void remember_refused(cnk_partition *p, const cnk_produce_part *part) {
+static void remember_refused(cnk_partition *p, const cnk_produce_part *part, int code) {
     if (part->batch.producer_id >= 0 && cnk_batch_crc_valid(&part->batch))
-        cnk_log_refused(cnk_replica_log(p->replica), &part->batch);
+        cnk_log_refused(cnk_replica_log(p->replica), &part->batch, retriable(code) ? code : 0);
 }
 
 static void refuse(cnk_partition *p, cnk_produce_part *part, int rc) {
     rc = cnk_route_error(rc);
     if (rc == CHRONIK_ENOTLEADER) part->route.leader = cnk_route_leader(p);
-    if (retriable(rc)) remember_refused(p, part);
+    if (retriable(rc)) remember_refused(p, part, rc);
     answer(p->shard, part, rc);
 }
 
@@ -492,6 +493,7 @@ void cnk_produce_truncated(cnk_partition *p, uint64_t last_index_kept) {
         cnk_produce_part *part = CNK_CONTAINER(p->produce.waiting.prev, cnk_produce_part, node);
         if (part->index <= last_index_kept) break;
         cnk_list_remove(&part->node);
+        cnk_log_refused(cnk_replica_log(p->replica), &part->batch, CHRONIK_ENOTLEADER);
         answer(p->shard, part, CHRONIK_ENOTLEADER);
     }
 }
@@ -561,12 +563,12 @@ static void run_cancel(chronik_post *post) {
     if (part->step == STEP_CLAIMING) {
         cnk_list_remove(&part->claimant.node);
         cnk_counter_sub(&shard->stats.waiting_parts, 1);
-        remember_refused(cnk_shard_partition(shard, part->route.stream), part);
+        remember_refused(cnk_shard_partition(shard, part->route.stream), part, part->op->stop_code);
         answer(shard, part, part->op->stop_code);
     } else if (part->step == STEP_FIFO || part->step == STEP_CONVERTING) {
         cnk_partition *p = cnk_shard_partition(shard, part->route.stream);
         cnk_list_remove(&part->node);
-        remember_refused(p, part);
+        remember_refused(p, part, part->op->stop_code);
         give_up_part(shard, part, part->op->stop_code);
         cnk_produce_retry(p); /* those behind it */
     } else if (part->step == STEP_WAITING && !(part->op->certain && part->op->stop_code == CHRONIK_ETIMEDOUT)) {

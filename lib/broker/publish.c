@@ -151,13 +151,40 @@ int cnk_publisher_start(cnk_broker *broker, size_t partitions_starting, chronik_
     cnk_publisher *pub = broker->publisher;
     const cnk_voters *nodes = &broker->options.nodes;
     pub->partitions_starting = partitions_starting;
-    /* What a single node has begun has this entry in term 0. */
-    const int rc = nodes->count > 0 ? cnk_replica_found(pub->replica, nodes, nodes->count > 1) : 0;
-    if (rc != 0) return cnk_error(err, rc, 0, "the metadata cannot be founded");
     cnk_meta_lead(pub->meta, nodes->count == 0);
     for (size_t i = 0; i < broker->shard_count; i++)
         pub->targets[i].sent = pub->targets[i].acked = cnk_meta_image_now(pub->meta)->version;
+    if (cnk_replica_stream(pub->replica) == NULL) return 0; /* it waits for a copy */
+    /* What a single node has begun has this entry in term 0. Raft takes no such entry from others, so each node writes it. */
+    const uint32_t term = nodes->count > 1 || BROKER_BUG(SENDS_TERM_0);
+    const int rc = nodes->count > 0 ? cnk_replica_found(pub->replica, nodes, term) : 0;
+    if (rc != 0) return cnk_error(err, rc, 0, "the metadata cannot be founded");
     return cnk_replica_start(pub->replica, cnk_copier_epoch_floor(broker), err);
+}
+
+int cnk_publisher_retire(cnk_publisher *pub) {
+    const int rc =
+        cnk_replica_role_of(pub->replica) == CNK_ROLE_FOLLOWER ? cnk_replica_state_keep(pub->replica) : CHRONIK_EBUSY;
+    if (rc != 0) return rc;
+    cnk_replica_retire(pub->replica);
+    cnk_publisher_vacate(pub);
+    return 0;
+}
+
+/* The copy may have other commands at the indexes that were not committed here. */
+void cnk_publisher_vacate(cnk_publisher *pub) {
+    pub->replica = cnk_replica_vacant(pub->broker->shards[0].replicas);
+    cnk_meta_truncated(pub->meta, 0);
+    fail_waits(&pub->committed_waits, CHRONIK_ENOTCONTROLLER);
+}
+
+int cnk_publisher_copy(cnk_publisher *pub, const cnk_wal_origin *origin, const uint8_t *state, size_t len,
+                       chronik_error *err) {
+    cnk_replica_shard *shard = pub->broker->shards[0].replicas;
+    const int rc = cnk_replica_create_copy(shard, cnk_replica_new_name(shard, CNK_META_STREAM), origin, state, len,
+                                           &meta_events, pub, err, &pub->replica);
+    if (rc == 0) on_committed(pub, pub->replica, origin->last_index);
+    return rc;
 }
 
 cnk_meta *cnk_publisher_meta(const cnk_publisher *pub) { return pub->meta; }

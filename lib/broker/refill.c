@@ -33,7 +33,8 @@ typedef struct refill {
 } refill;
 
 cnk_replica *cnk_nodes_replica(const cnk_nodes *n, uint64_t stream) {
-    if (stream == CNK_META_STREAM) return cnk_publisher_replica(n->broker->publisher);
+    cnk_replica *metadata = cnk_publisher_replica(n->broker->publisher);
+    if (stream == CNK_META_STREAM) return cnk_replica_stream(metadata) ? metadata : NULL;
     const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), stream);
     return p && !p->gone ? p->replica : NULL;
 }
@@ -74,15 +75,15 @@ static void give_up(refill *f) {
     for (size_t i = 0; i < all.count; i++)
         if (cnk_replica_member(&all.voter[i]) == f->member) node = all.voter[i].node;
     const cnk_meta_topic *topic = cnk_nodes_topic(cnk_nodes_shard(n)->image, f->stream, &partition);
-    if (topic && node >= 0) ask_to_renew(f, node);
-    if (n->told_behind_ns == 0 || now - n->told_behind_ns > UINT64_C(60000000000)) {
+    if (node >= 0) ask_to_renew(f, node);
+    if (topic && (n->told_behind_ns == 0 || now - n->told_behind_ns > UINT64_C(60000000000))) {
         n->told_behind_ns = now;
         cnk_shard_notice(
             cnk_nodes_shard(n),
             f->code ? CHRONIK_ENOTFOUND : 0, /* it is no damage if a segment has gone during the read */
             "node %d was away for long: what its replica of partition %d of %s misses has been compacted or deleted, "
             "so it gets a new one",
-            (int)node, (int)partition, topic ? topic->name : "the metadata");
+            (int)node, (int)partition, topic->name);
     }
     refill_free(f);
 }
@@ -127,9 +128,9 @@ static void read_done(chronik_job *job) {
     const cnk_replica *r = cnk_nodes_replica(f->nodes, f->stream);
     chronik_raft_message m;
     f->reading = false;
+    /* Where the fault is here, the member keeps its replica. But the metadata's state is whole without its entries. */
     if (shard->stopping || r == NULL || cnk_replica_append_of(r, f->member, &m) != 0 ||
-        cnk_damage_of_entries(f->nodes, r, f->index + 1,
-                              f->code)) { /* the fault is here: the member keeps its replica */
+        (cnk_damage_of_entries(f->nodes, r, f->index + 1, f->code) && f->stream != CNK_META_STREAM)) {
         refill_free(f);
     } else if (f->code != 0) {
         give_up(f);

@@ -74,6 +74,7 @@ static void ask_tier(cnk_nodes *n) {
     const uint64_t found = tier ? cnk_tier_damage_count(tier) : 0;
     if (found == n->damage.tier_found) return;
     n->damage.tier_found = found;
+    if (cnk_tier_stream_damaged(tier, CNK_META_STREAM)) cnk_damage_found(n->broker, CNK_META_STREAM);
     for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;)
         if (p->replica && cnk_tier_stream_damaged(tier, p->stream)) cnk_damage_found(n->broker, p->stream);
 }
@@ -93,7 +94,9 @@ static void on_due(cnk_deadline *deadline) {
             cnk_damage_free(n, d);
         else if (p == NULL || p->gone || !p->damaged)
             continue;
-        else if (p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER)
+        else if (p->replica &&
+                 cnk_replica_leader(p->replica) ==
+                     n->broker->options.node_id) /* or is only elected: a commit may need what it cannot give */
             hand_over(n, d, p->replica);
         else if (asked < REPAIRS_MAX)
             asked += ask(d, p);

@@ -183,6 +183,7 @@ int cnk_kafka_handle_list_offsets(cnk_kafka_request *r) {
         return code ? code : CNK_DONE;
     }
     s->op.context = &r->context;
+    s->op.current = true;
     s->op.read_committed = s->in.isolation_level == 1;
     s->op.done = listed;
     s->op.arg = r;

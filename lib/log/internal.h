@@ -63,12 +63,15 @@ typedef struct pending_entry {
                          the new start */
 } pending_entry;
 
-/* A producer that nothing is known of, and whose batch was turned away with a code that makes it come back. */
+/* A producer whose batch was turned away with a code that makes it come back. */
 typedef struct refused {
     cnk_list node; /* in log->refused, the oldest first */
     int64_t id;
     int16_t epoch;
+    bool unknown;    /* nothing else was known of the producer then */
+    uint8_t repeats; /* for so many more batches the code may be given */
     int32_t sequence;
+    int code;
 } refused;
 
 typedef struct epoch_row {

@@ -29,6 +29,7 @@ typedef struct cnk_log cnk_log;
 /* Named limits (T8). */
 #define CNK_LOG_PRODUCER_BATCHES 5     /* remembered of each producer (K6) */
 #define CNK_LOG_EPOCHS_MAX 100000      /* rows of the table of leader epochs */
+#define CNK_LOG_REFUSAL_REPEATS 16     /* batches that get an earlier one's code; clients have five under way */
 #define CNK_LOG_REFUSED_MAX 1000       /* producers whose refused sequence is remembered, for each log */
 #define CNK_LOG_PENDING_MAX (1u << 20) /* idempotent entries above the commit index, for each log */
 #define CNK_LOG_KEEP_ROWS_MAX 65536    /* looked at by one cnk_log_find_kept; the next one goes on */
@@ -138,9 +139,11 @@ int cnk_log_check(cnk_log *log, const cnk_batch *batch, uint32_t term, int64_t a
  *   ENOMEM, EAGAIN */
 int cnk_log_check_marker(cnk_log *log, const cnk_marker *marker, int64_t now_ms, uint32_t term,
                          cnk_log_append *ret_append, uint64_t *ret_index);
-/* The batch was refused before it reached cnk_log_check's 0 with an error that lets the client retry (KAFKA-14884):
- * later sequences of its producer are refused until this one returns. */
-void cnk_log_refused(cnk_log *log, const cnk_batch *batch);
+/* The batch is not in the log, and its client will send it again. Later sequences of its producer are refused until then (KAFKA-14884).
+ * code: what the client was told; 0: nothing. */
+void cnk_log_refused(cnk_log *log, const cnk_batch *batch, int code);
+/* What to tell of a batch that is out of order: that code, where it was sent behind such a one. Else EOUTOFORDER. */
+int cnk_log_refusal(cnk_log *log, const cnk_batch *batch);
 /* The entry is in the WAL (any kind). Never fails: cnk_log_check, or cnk_log_reserve for other kinds, took memory. */
 void cnk_log_appended(cnk_log *log, const cnk_wal_entry *entry);
 int cnk_log_reserve(cnk_log *log);

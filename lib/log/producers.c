@@ -75,7 +75,7 @@ int32_t cnk_log_sequence_next(const cnk_log *log, int64_t producer_id) {
 static int check_sequence(cnk_log *log, const producer_window *w, const cnk_batch *batch) {
     if (w->epoch == NO_EPOCH) {
         const refused *r = cnk_map_get(&log->refused_by_id, (uint64_t)batch->producer_id);
-        bool later = r && r->epoch == batch->producer_epoch && batch->base_sequence > r->sequence;
+        bool later = r && r->unknown && r->epoch == batch->producer_epoch && batch->base_sequence > r->sequence;
         return later ? CHRONIK_EOUTOFORDER : 0;
     }
     if (batch->producer_epoch < w->epoch) return CHRONIK_EPRODUCEREPOCH;
@@ -240,32 +240,41 @@ void cnk_log_producers_free(cnk_log *log) {
 }
 
 /* Best effort: without memory the rejection is not remembered, and the producer runs into Kafka's old behaviour. */
-void cnk_log_refused(cnk_log *log, const cnk_batch *batch) {
-    if (batch->producer_id < 0) return;
-    drop_tentative(log);
-    const producer *p = cnk_map_get(&log->producers, (uint64_t)batch->producer_id);
-    if (p && newest(p)->epoch != NO_EPOCH) return; /* its window tells a gap by itself */
-    refused *r = cnk_map_get(&log->refused_by_id, (uint64_t)batch->producer_id);
-    if (r) {
-        if (batch->producer_epoch > r->epoch ||
-            (batch->producer_epoch == r->epoch && batch->base_sequence < r->sequence)) {
-            r->epoch = batch->producer_epoch;
-            r->sequence = batch->base_sequence;
-        }
-        return;
-    }
+/* NULL: no memory. */
+static refused *refused_new(cnk_log *log, int64_t id) {
     if (log->refused_count >= CNK_LOG_REFUSED_MAX) refused_remove(log, CNK_CONTAINER(log->refused.next, refused, node));
-    r = cnk_calloc(1, sizeof *r);
-    if (r == NULL) return;
-    r->id = batch->producer_id;
-    r->epoch = batch->producer_epoch;
-    r->sequence = batch->base_sequence;
-    if (cnk_map_put(&log->refused_by_id, (uint64_t)r->id, r) != 0) {
+    refused *r = cnk_calloc(1, sizeof *r);
+    if (r == NULL || cnk_map_put(&log->refused_by_id, (uint64_t)id, r) != 0) {
         cnk_free(r);
-        return;
+        return NULL;
     }
+    *r = (refused){.id = id, .epoch = NO_EPOCH};
     cnk_list_push_back(&log->refused, &r->node);
     log->refused_count++;
+    return r;
+}
+
+void cnk_log_refused(cnk_log *log, const cnk_batch *batch, int code) {
+    if (batch->producer_id < 0) return;
+    drop_tentative(log);
+    refused *r = cnk_map_get(&log->refused_by_id, (uint64_t)batch->producer_id);
+    if (r == NULL && (r = refused_new(log, batch->producer_id)) == NULL) return;
+    const bool unknown = cnk_log_producer_newest(log, r->id)->epoch == NO_EPOCH;
+    const bool behind =
+        batch->producer_epoch < r->epoch || (batch->producer_epoch == r->epoch && batch->base_sequence > r->sequence);
+    if (code != 0) r->code = code;
+    if (behind && unknown == r->unknown) return;
+    r->epoch = batch->producer_epoch;
+    r->sequence = batch->base_sequence;
+    r->unknown = unknown;
+    r->repeats = CNK_LOG_REFUSAL_REPEATS;
+}
+
+int cnk_log_refusal(cnk_log *log, const cnk_batch *batch) {
+    refused *r = cnk_map_get(&log->refused_by_id, (uint64_t)batch->producer_id);
+    if (r == NULL || r->code == 0 || r->repeats == 0 || r->epoch != batch->producer_epoch) return CHRONIK_EOUTOFORDER;
+    r->repeats--;
+    return r->code;
 }
 
 bool cnk_log_windows_equal(const producer_window *a, const producer_window *b) {

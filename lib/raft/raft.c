@@ -101,7 +101,10 @@ int chronik_raft_step(chronik_raft *g, const chronik_raft_event *event, chronik_
         g->lost_begins = false;
         if (g->term < CHRONIK_RAFT_TERM_MAX) cnk_raft_term_set(g, &out, g->term + 1, 0);
     }
-    if (g->asleep && disturbs(g, event)) cnk_raft_wake(g);
+    if (g->asleep && disturbs(g, event)) {
+        cnk_raft_wake(g);
+        if (event->type != CHRONIK_RAFT_READ) g->busy_ticks = g->now_ticks;
+    }
     rc = dispatch(g, &out, event);
     if (rc == 0) {
         tell_changes(g, &out, &was);

@@ -2,14 +2,13 @@
  *
  * A read may be served from the state at the commit index if the leader was still the leader after the read began: a
  * majority answers a heartbeat that was sent after it. One round is under way at a time; reads that come meanwhile
- * share the next. */
+ * share the next. Reads do not keep a group awake: a monitor may ask about all groups every few seconds. */
 #include "raft/internal.h"
 
 static void begin(chronik_raft *g, cnk_raft_out *out);
 
 int cnk_raft_read(chronik_raft *g, cnk_raft_out *out) {
     if (g->role != CHRONIK_RAFT_ROLE_LEADER) return CHRONIK_ENOTLEADER;
-    g->busy_ticks = g->now_ticks;
     cnk_raft_effect(out, CHRONIK_RAFT_DO_READ)->round = g->read_round + 1;
     if (g->reading)
         g->reading_next = true;

@@ -14,8 +14,9 @@ void cnk_raft_tick(chronik_raft *g, cnk_raft_out *out, uint32_t now) {
     g->now_ticks = now;
     if (g->asleep) return;
     if (g->rearm) {
+        if (g->busy_ticks == before) g->busy_ticks = now; /* else only a read has woken it */
         g->rearm = false;
-        g->heard_ticks = g->busy_ticks = now;
+        g->heard_ticks = now;
         before = now - 1;
     }
     if (g->role == CHRONIK_RAFT_ROLE_LEADER)

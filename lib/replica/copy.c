@@ -77,6 +77,11 @@ int cnk_replica_create_copy(cnk_replica_shard *shard, uint64_t name, const cnk_w
     return 0;
 }
 
+cnk_replica *cnk_replica_vacant(cnk_replica_shard *shard) {
+    shard->vacant = (cnk_replica){.shard = shard, .refuse = CHRONIK_ENOTLEADER};
+    return &shard->vacant;
+}
+
 void cnk_replica_copy_take(cnk_replica_shard *shard, cnk_tier_taking *taking) { cnk_tier_take(shard->tier, taking); }
 
 void cnk_replica_copy_dropped(cnk_replica_shard *shard, uint64_t name) { cnk_tier_stream_dropped(shard->tier, name); }

@@ -18,27 +18,6 @@ typedef struct cnk_replica_past { /* a configuration that held before */
     uint64_t index;
 } cnk_replica_past;
 
-struct cnk_replica_shard {
-    cnk_replica_shard_options options;
-    cnk_wal_port *port;
-    cnk_tier_port *tier; /* NULL: no tier */
-    cnk_list replicas;
-    chronik_post kick;
-    bool kick_waiting;
-    chronik_raft_settings raft;
-    chronik_raft_effects effects; /* of the step at hand */
-    cnk_list flushes;             /* replicas whose Raft is to hear something with the next kick */
-    cnk_list configs;             /* cnk_replica_shared, the one used last in front */
-    cnk_list groups;              /* replicas that share a group with others, and are awake */
-    cnk_list sleepers;            /* those that are not */
-    cnk_list unsynced;            /* those that have written something, as their cnk_peers */
-    chronik_timer *ticks;         /* NULL: there are none */
-    bool ticking;                 /* somebody is awake */
-    uint32_t hope;                /* the tick when a node was heard again: elections may succeed */
-    bool fenced;
-    const cnk_replica_config *wanted; /* of the cnk_replica_configure at hand */
-};
-
 typedef struct cnk_peers cnk_peers; /* peers.c */
 
 struct cnk_replica {
@@ -79,6 +58,28 @@ struct cnk_replica {
     bool flush_wanted;
     bool tier_due;       /* the tier does not know the stream yet, for want of memory */
     cnk_list flush_node; /* in shard->flushes while Raft is to hear of entries, or wants a flush */
+};
+
+struct cnk_replica_shard {
+    cnk_replica_shard_options options;
+    cnk_wal_port *port;
+    cnk_tier_port *tier; /* NULL: no tier */
+    cnk_list replicas;
+    chronik_post kick;
+    bool kick_waiting;
+    chronik_raft_settings raft;
+    chronik_raft_effects effects; /* of the step at hand */
+    cnk_list flushes;             /* replicas whose Raft is to hear something with the next kick */
+    cnk_list configs;             /* cnk_replica_shared, the one used last in front */
+    cnk_list groups;              /* replicas that share a group with others, and are awake */
+    cnk_list sleepers;            /* those that are not */
+    cnk_list unsynced;            /* those that have written something, as their cnk_peers */
+    chronik_timer *ticks;         /* NULL: there are none */
+    bool ticking;                 /* somebody is awake */
+    uint32_t hope;                /* the tick when a node was heard again: elections may succeed */
+    bool fenced;
+    const cnk_replica_config *wanted; /* of the cnk_replica_configure at hand */
+    cnk_replica vacant;
 };
 
 /* config.c */

@@ -220,6 +220,8 @@ bool cnk_replica_origin_replaces(cnk_wal_origin *origin, const cnk_wal_stream *s
 cnk_wal_stream *cnk_replica_stream(const cnk_replica *replica);
 int cnk_replica_state_keep(cnk_replica *replica); /* for checkpoints, once the replica is gone. ENOMEM */
 void cnk_replica_retire(cnk_replica *replica);    /* it is gone, but its stream stays: a start recovers it */
+/* Stands in the place of one that has retired: it is offline, has no stream, and refuses everything. The shard's own. */
+cnk_replica *cnk_replica_vacant(cnk_replica_shard *shard);
 /* Drops the retired stream. EAGAIN until a checkpoint has the copy's state; EFENCED, ENOMEM. */
 int cnk_replica_succeed(cnk_replica *copy, cnk_wal_stream *retired);
 

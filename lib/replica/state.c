@@ -78,7 +78,7 @@ bool cnk_replica_is_unfinished(const cnk_wal_stream *stream) {
     return is_copy(stream) && (len == 0 || applied > cnk_wal_stream_state(stream)->last_index);
 }
 
-/* A copy replaces only a replica that lacks its last entry. So of two, the later one has more. */
+/* Of two copies the later one has more. Or it has the same, and has not taken part yet, so either will do. */
 int cnk_replica_copies_find(cnk_wal *wal, cnk_map *ret_copies) {
     cnk_wal_stream *stream;
     size_t len;

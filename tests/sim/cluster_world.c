@@ -189,16 +189,28 @@ static void note_copies(node *n) {
             n->copies[count++] = p->stream;
 }
 
+static void check_vote(sim *t, const node *n, const cnk_wal_stream *retired) {
+    const cnk_wal_state *old = cnk_wal_stream_state(retired);
+    const cnk_replica *r = cnk_nodes_replica(n->broker->nodes, CNK_STREAM_GROUP(old->id));
+    const cnk_wal_state *copy = r && r->stream ? cnk_wal_stream_state(r->stream) : old;
+    if (copy->term < old->term || (copy->term == old->term && copy->voted_for != old->voted_for))
+        violation(t, "node %d has forgotten its vote in stream %llu", n->index + 1, (unsigned long long)r->id);
+}
+
+/* Two survive less than one. */
+static void check_voters(sim *t, const node *n) {
+    const cnk_partition *p;
+    for (size_t it = 0; (p = cnk_map_next(&shard_of(n)->partitions, &it)) != NULL;)
+        if (p->replica && !p->coordinator && cnk_replica_config_of(p->replica)->new_.count == 2)
+            violation(t, "stream %llu has two voters on its way to three", (unsigned long long)p->stream);
+}
+
 void cluster_check_votes(sim *t, node *n) {
     const cnk_wal_stream *retired;
     if (n->broker == NULL || n->broker->nodes == NULL) return;
-    for (size_t it = 0; (retired = cnk_map_next(&n->broker->nodes->retired, &it)) != NULL;) {
-        const cnk_wal_state *old = cnk_wal_stream_state(retired);
-        const cnk_partition *p = cnk_shard_partition(shard_of(n), CNK_STREAM_GROUP(old->id));
-        const cnk_wal_state *copy = p && p->replica ? cnk_wal_stream_state(p->replica->stream) : old;
-        if (copy->term < old->term || (copy->term == old->term && copy->voted_for != old->voted_for))
-            violation(t, "node %d has forgotten its vote in stream %llu", n->index + 1, (unsigned long long)p->stream);
-    }
+    for (size_t it = 0; (retired = cnk_map_next(&n->broker->nodes->retired, &it)) != NULL;) check_vote(t, n, retired);
+    if (n->broker->nodes->renewal.retired) check_vote(t, n, n->broker->nodes->renewal.retired);
+    if (t->grows.so) check_voters(t, n);
 }
 
 static void check_copies(sim *t, const node *n) {
@@ -233,6 +245,9 @@ void cluster_shut(sim *t, node *n, sim_crash how) {
     if (n->broker) { /* else it has not started, and no loop may run */
         for (int i = 0; i < 200000 && sim_world_jobs_waiting(n->world) > 0; i++) (void)sim_world_step(n->world);
         sim_world_run(n->world, SIM_SECOND);
+        for (const lane *l = t->lanes; l < t->lanes + LANES; l++)
+            if (l->lister.busy && l->lister.at == n->index)
+                violation(t, "node %d has stopped without answering ListOffsets", n->index + 1);
         cnk_members_stats members;
         cnk_broker_members_get(n->broker, &members);
         cluster_totals.refilled += members.refilled;
@@ -252,15 +267,6 @@ void cluster_shut(sim *t, node *n, sim_crash how) {
     sim_disk_crash(n->disk, how);
     n->world = NULL;
     cluster_totals.kills++;
-}
-
-/* A flipped bit in the last block, before anything has proved its sync, looks like a torn end. If a checkpoint knows the block's entries, the WAL
- * rightly refuses to open. The operator restores its files. */
-static void flip_back(void *disk, const char *path, uint64_t size) {
-    char bytes[16];
-    for (uint64_t pos = 0; strstr(path, ".wal") && pos + sizeof bytes < size; pos++)
-        if (sim_disk_peek(disk, path, pos, bytes, sizeof bytes) && memcmp(bytes, "        !       ", sizeof bytes) == 0)
-            (void)sim_disk_flip(disk, path, pos + sizeof bytes / 2, 0);
 }
 
 static void set_cluster(sim *t, node *n, cnk_broker_options *o) {
@@ -345,7 +351,7 @@ void cluster_boot(sim *t, node *n) {
     }
     int rc = cnk_wal_open(io, &wo, NULL, NULL, &err, &n->wal);
     if (rc == CHRONIK_ECORRUPT && n->rots && strstr(err.text, "some are missing")) {
-        sim_disk_each(n->disk, flip_back, n->disk);
+        cluster_flip_back(n);
         rc = cnk_wal_open(io, &wo, NULL, NULL, &err, &n->wal);
     }
     if (rc == 0) rc = cnk_tier_open(io, n->wal, &to, &tier_events, n, &err, &n->tier);

@@ -22,6 +22,7 @@ enum {
     NODES = 4, /* or one fewer */
     REPLICAS = 3,
     TOPICS = 2,
+    KEYS = TOPICS + 2, /* in cluster_topics, behind the two of transactions */
     PARTITIONS = 2,
     LANES = TOPICS * PARTITIONS, /* a producer for each partition */
     BATCHES_MAX = 4000,
@@ -36,6 +37,7 @@ enum {
 
 #define CUT_TOPIC "one"
 #define TXN_TOPIC "txn"
+#define KEYS_TOPIC "keys"
 #define CHURN_TOPIC "comes-and-goes"
 
 typedef struct chunk {
@@ -80,6 +82,14 @@ typedef struct node {
     bool rots;   /* bits of records flip on its disk */
 } node;
 
+typedef struct lister { /* asks where a partition ends */
+    bool busy;
+    int at;
+    int64_t acked_end; /* when it asked */
+    cnk_list_offsets op;
+    cnk_list_offsets_part part;
+} lister;
+
 typedef struct lane {
     int topic, partition, at; /* at: the node that is asked */
     int32_t sequence;
@@ -88,6 +98,7 @@ typedef struct lane {
     cnk_produce_part part;
     cnk_writer bytes;
     int64_t acked[BATCHES_MAX];
+    lister lister;
     int32_t cut, cut_acked; /* batches whose deletion was asked for, and acknowledged */
 } lane;
 
@@ -129,6 +140,7 @@ typedef struct sim {
     } secrets; /* CHANGES: each node gets it at one of its starts, and proofs are wanted once all have it */
     bool fills,
         filling; /* disks are to be full once, and are now. The log's reserve then has to last for some dozen syncs */
+    bool renews; /* the metadata is damaged, too */
     bool small;  /* the log: whoever was away needs what is in packs */
     uint64_t step, quiet_until; /* quiet: clients do nothing, and partitions fall asleep */
     uint16_t sleep_ticks;
@@ -140,6 +152,7 @@ typedef struct sim {
     maker makers[TOPICS];
     churn churn;
     struct cluster_txns *txns; /* NULL: there are no transactions */
+    struct cluster_keys *keys; /* NULL: no keys are deleted */
     int count;                 /* of nodes */
     struct {
         bool busy, lost;
@@ -216,9 +229,24 @@ static inline cnk_voter voter(int i, uint8_t disks) {
 
 /* sim_cluster.c */
 void cluster_step(sim *t);
-void cluster_cut(sim *t);                                       /* asks for the deletion of some records of CUT_TOPIC */
-void cluster_until_well(sim *t, int without, const char *what); /* without: a node, or -1 */
+void cluster_run_reassign(void *t);                                                 /* as t->move says */
+int cluster_leader_of(const sim *t, const lane *l);                                 /* -1: none */
+void cluster_take_batches(sim *t, const reader *r, int64_t *offset, int32_t *next); /* next: the sequence of a lane's */
+void cluster_until_well(sim *t, int without, const char *what);                     /* without: a node, or -1 */
 void cluster_tell_state(const sim *t, const int32_t *before);
+
+/* cluster_clients.c */
+extern const char *const cluster_topics[];
+void cluster_clients(sim *t);                /* one step of all */
+void cluster_clients_woken(sim *t, node *n); /* it has stood still */
+void cluster_cut(sim *t);                    /* asks for the deletion of some records of CUT_TOPIC */
+void cluster_ask(sim *t, reader *r, const lane *l, int at, int64_t offset);
+
+/* cluster_damage.c */
+void cluster_flip_a_bit(sim *t, node *n, bool of_metadata);
+void cluster_flip_back(node *n);              /* in the log */
+void cluster_doubt_metadata(sim *t, node *n); /* the node is told that it is damaged */
+bool cluster_metadata_is_alike(const sim *t);
 
 /* cluster_full.c */
 void cluster_fill(sim *t);
@@ -231,6 +259,13 @@ void cluster_check_votes(sim *t, node *n);
 void cluster_connections(sim *t); /* one step of all */
 void cluster_batch_finish(cnk_batch_builder *b, const cnk_record_spec *record,
                           cnk_writer *bytes); /* frees the builder */
+
+/* cluster_keys.c */
+void cluster_keys_new(sim *t);
+void cluster_keys_free(sim *t);
+void cluster_keys_step(sim *t);
+void cluster_keys_end(sim *t);
+void cluster_keys_read(sim *t, const cnk_batch *batch); /* meanwhile: each batch of one replica, in order */
 
 /* cluster_txn.c */
 void cluster_txns_new(sim *t);

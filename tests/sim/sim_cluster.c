@@ -5,233 +5,26 @@
  *     sim_cluster [--seeds N] [--from S] [--bug NAME] [--trace] [--coverage] [--keep-going]
  *
  * Clients make topics at any node, and write to whichever leads; what was not answered they send again, with the same sequence. Checked:
- *  - while it runs: no node finds its log damaged, and nobody is told that an acknowledged batch is missing;
+ *  - while it runs: no node finds its log damaged, and nobody is told that an acknowledged batch is missing, or lies behind the end;
  *  - a copy that has taken part in its group outlives a crash;
  *  - when nothing is in the way: within a bounded time every topic is there, every partition has one leader, and every client is answered;
  *  - a copy that replaces a replica has its vote, and one of the two outlives a crash;
  *  - clients are answered while one node's disk hangs, and while one is gone and another lacks deleted records;
  *  - records that are damaged on one node's disk reach no reader, and its replicas are replaced;
+ *  - damaged metadata is replaced by a copy of the leader's state, and in the end all nodes have the same;
  *  - in the end all nodes say that all replicas are in sync, and all replicas of the compacted topic are compacted;
  *  - where old records are deleted, all replicas begin at the same one in the end;
  *  - in the end each partition is led by its first replica;
  *  - a cluster without a secret that gets one, node by node, wants proofs of all in the end;
  *  - where nobody asks for anything, partitions sleep, and whoever dies then is missed all the same;
  *  - each acknowledged batch is at its offset, once, and in order, whichever node is asked: one after the other is taken away, and the next leader read.
- * In half of the seeds there are transactions, too: cluster_txn.c. In some, disks fill: cluster_full.c.
+ * In half of the seeds there are transactions, too: cluster_txn.c. In some, keys are deleted (cluster_keys.c), disks fill
+ * (cluster_full.c), or they rot (cluster_damage.c).
  * With --bug a known mistake is put back; the run then succeeds when it is found, and says after how many seeds.
  *
  * Exit code 0: all seeds clean (or the bug found). The last line is `N passed, M failed`. */
 #include "sim/bugs.h"
 #include "sim/cluster_world.h"
-
-static const char *const topic_names[] = {CUT_TOPIC, "two", [TOPICS] = TXN_TOPIC, CNK_COORD_TXN_TOPIC};
-
-/* ---- clients ------------------------------------------------------------------------------------------------------------ */
-
-static void on_made(cnk_create_topics *op) {
-    maker *m = op->arg;
-    m->busy = false;
-    if (!m->lost && (op->topics[0].error == 0 || op->topics[0].error == CHRONIK_ETOPICEXISTS)) m->there = true;
-    m->lost = false;
-}
-
-static void run_make(void *arg) {
-    maker *m = arg;
-    sim *t = the_sim;
-    const int i = (int)(m - t->makers);
-    /* One topic is compacted all the time. Each record has a key of its own, so nothing of it may go. */
-    static const cnk_topic_setting compacted[] = {{{"cleanup.policy", 14}, {"compact", 7}},
-                                                  {{"min.cleanable.dirty.ratio", 25}, {"0", 1}}};
-    m->topic = (cnk_create_topic){.name = {topic_names[i], strlen(topic_names[i])},
-                                  .partitions = PARTITIONS,
-                                  .replication = -1,
-                                  .settings = compacted,
-                                  .setting_count = i == 1 ? 2 : 0};
-    m->op = (cnk_create_topics){.timeout_ms = 1000, .topics = &m->topic, .topic_count = 1, .done = on_made, .arg = m};
-    m->busy = cnk_broker_create_topics(shard_of(&t->nodes[m->at]), &m->op) == CNK_PENDING;
-}
-
-static void on_churned(churn *c, bool there) {
-    c->busy = false;
-    c->there = there;
-}
-static void on_churn_made(cnk_create_topics *op) { on_churned(op->arg, true); }
-static void on_churn_dropped(cnk_delete_topics *op) {
-    on_churned(op->arg, op->topics[0].error != 0 && op->topics[0].error != CHRONIK_EUNKNOWNTOPIC);
-}
-
-static void run_churn(void *arg) {
-    churn *c = arg;
-    cnk_shard *shard = shard_of(&the_sim->nodes[c->at]);
-    const cnk_text name = {CHURN_TOPIC, sizeof CHURN_TOPIC - 1};
-    c->made = (cnk_create_topic){.name = name, .partitions = PARTITIONS, .replication = -1};
-    c->make =
-        (cnk_create_topics){.timeout_ms = 300, .topics = &c->made, .topic_count = 1, .done = on_churn_made, .arg = c};
-    c->dropped = (cnk_delete_topic){.name = name};
-    c->drop = (cnk_delete_topics){
-        .timeout_ms = 300, .topics = &c->dropped, .topic_count = 1, .done = on_churn_dropped, .arg = c};
-    c->busy = (c->there ? cnk_broker_delete_topics(shard, &c->drop) : cnk_broker_create_topics(shard, &c->make)) ==
-              CNK_PENDING;
-}
-
-static void on_produced(cnk_produce *op) {
-    lane *l = op->arg;
-    sim *t = the_sim;
-    const cnk_produce_part *p = &l->part;
-    l->busy = false;
-    if (l->lost) {
-        l->lost = false;
-        return;
-    }
-    if (p->error == 0) {
-        l->acked[l->sequence++] = p->base_offset;
-        cluster_totals.acked++;
-    } else if (p->error == CHRONIK_EOUTOFORDER || p->error == CHRONIK_EUNKNOWNPRODUCER) {
-        violation(t, "topic %s, partition %d, batch %d at node %d: %s: an acknowledged one is not there",
-                  topic_names[l->topic], l->partition, l->sequence, l->at + 1, chronik_error_name(p->error));
-    } else {
-        cluster_totals.repeated++;
-        l->at = p->error == CHRONIK_ENOTLEADER && p->route.leader.id > 0 ? p->route.leader.id - 1 : (int)any_node(t);
-    }
-}
-
-static void make_batch(lane *l) {
-    cnk_batch_builder b;
-    char value[400];
-    const int len =
-        snprintf(value, sizeof value, "%s/%d/%d %300d", topic_names[l->topic], l->partition, l->sequence, 7);
-    const cnk_record_spec r = {.timestamp = 1700000000000 + l->sequence,
-                               .key = value,
-                               .key_len = (size_t)len - 300,
-                               .value = value,
-                               .value_len = (size_t)len};
-    cnk_batch_builder_init(&b, CNK_CODEC_NONE, CNK_CODEC_LEVEL_DEFAULT, 0);
-    cnk_batch_builder_producer(&b, 1000 + l->topic * PARTITIONS + l->partition, 0, l->sequence);
-    cluster_batch_finish(&b, &r, &l->bytes);
-}
-
-static void run_produce(void *arg) {
-    lane *l = arg;
-    make_batch(l);
-    l->part = (cnk_produce_part){
-        .route = {.topic = {topic_names[l->topic], strlen(topic_names[l->topic])}, .partition = l->partition},
-        .data = l->bytes.data,
-        .len = (uint32_t)l->bytes.len};
-    l->op = (cnk_produce){.acks = -1,
-                          .timeout_ms = ANSWER_MS,
-                          .version = CNK_PRODUCE_VERSION_INTERNAL,
-                          .parts = &l->part,
-                          .part_count = 1,
-                          .done = on_produced,
-                          .arg = l};
-    l->busy = true;
-    const int rc = cnk_broker_produce(shard_of(&the_sim->nodes[l->at]), &l->op);
-    if (rc == CNK_DONE) on_produced(&l->op);
-    if (rc < 0) l->busy = false;
-}
-
-static void on_cut(cnk_delete_records *op) {
-    sim *t = op->arg;
-    t->cutting.busy = false;
-    if (op->parts[0].error == 0 && alive(&t->nodes[t->cutting.at])) t->cutting.lane->cut_acked = t->cutting.batches;
-}
-
-static void run_cut(void *arg) {
-    sim *t = arg;
-    lane *l = t->cutting.lane;
-    t->cutting.batches = l->cut = l->cut + (int32_t)below(t, (uint64_t)(l->sequence - l->cut));
-    t->cutting.part = (cnk_delete_records_part){
-        .route = {.topic = {topic_names[0], strlen(topic_names[0])}, .partition = l->partition},
-        .offset = l->acked[l->cut]};
-    t->cutting.op = (cnk_delete_records){.parts = &t->cutting.part, .part_count = 1, .done = on_cut, .arg = t};
-    t->cutting.busy = cnk_broker_delete_records(shard_of(&t->nodes[t->cutting.at]), &t->cutting.op) == CNK_PENDING;
-}
-
-/* At a node that may have lost the lead without knowing it. */
-void cluster_cut(sim *t) {
-    lane *l = &t->lanes[below(t, PARTITIONS)];
-    node *n = &t->nodes[l->at];
-    if (t->cutting.busy || l->sequence <= l->cut || !awake(t, n) || !n->ready) return;
-    t->cutting.lane = l;
-    t->cutting.at = l->at;
-    sim_world_on(n->world, 0, run_cut, t);
-}
-
-static void on_fetched(cnk_fetch *op) { ((reader *)op->arg)->busy = false; }
-
-static void run_fetch(void *arg) {
-    reader *r = arg;
-    r->op = (cnk_fetch){.max_wait_ms = 100,
-                        .min_bytes = 1,
-                        .bytes_max = 1 << 20,
-                        .parts = &r->part,
-                        .part_count = 1,
-                        .done = on_fetched,
-                        .arg = r};
-    r->busy = cnk_broker_fetch(shard_of(&the_sim->nodes[r->at]), &r->op) == CNK_PENDING;
-}
-
-static void ask(sim *t, reader *r, const lane *l, int at, int64_t offset) {
-    r->at = at;
-    r->lane = l;
-    r->part = (cnk_fetch_part){
-        .route = {.topic = {topic_names[l->topic], strlen(topic_names[l->topic])}, .partition = l->partition},
-        .leader_epoch = -1,
-        .offset = offset,
-        .bytes_max = 1 << 20};
-    sim_world_on(t->nodes[at].world, 0, run_fetch, r);
-}
-
-/* Nobody says that an acknowledged batch is not there, a node least of all that has stood still while others were elected. */
-static void judge(sim *t, reader *r) {
-    if (r->busy || r->lane == NULL || !alive(&t->nodes[r->at])) return; /* the dead one's end gives it back */
-    if (r->part.error == CHRONIK_EOFFSETRANGE && r->part.offset >= r->lane->acked[r->lane->cut])
-        violation(t,
-                  "node %d, topic %s, partition %d: offset %lld is out of range, though what is before it was "
-                  "acknowledged",
-                  r->at + 1, topic_names[r->lane->topic], r->lane->partition, (long long)r->part.offset);
-    sim_world_on(t->nodes[r->at].world, 0, run_fetch_end, r);
-    r->lane = NULL;
-}
-
-static void tail(sim *t, reader *r, const lane *l, int at) {
-    judge(t, r);
-    if (r->lane == NULL && l->sequence > 0 && awake(t, &t->nodes[at]) && t->nodes[at].ready)
-        ask(t, r, l, at, l->acked[l->sequence - 1] + 1);
-}
-
-/* A topic that is made then keeps its one replica: chronik-cluster(7). */
-static bool are_two(const sim *t) {
-    return t->grows.so && t->grows.nodes > 1 && (t->grows.nodes < t->count || t->replaced.waits);
-}
-
-static void clients(sim *t) {
-    if (t->step < t->quiet_until) return;
-    for (int i = 0; i < TOPICS; i++) {
-        maker *m = &t->makers[i];
-        if (m->busy || m->there || !chance(t, 1, 20) || are_two(t)) continue;
-        m->at = (int)any_node(t);
-        if (awake(t, &t->nodes[m->at]) && t->nodes[m->at].ready) sim_world_on(t->nodes[m->at].world, 0, run_make, m);
-    }
-    if (!t->churn.busy && !t->filling && chance(t, 1, 20)) {
-        t->churn.at = (int)any_node(t);
-        if (awake(t, &t->nodes[t->churn.at]) && t->nodes[t->churn.at].ready)
-            sim_world_on(t->nodes[t->churn.at].world, 0, run_churn, &t->churn);
-    }
-    for (int i = 0; i < LANES; i++) {
-        lane *l = &t->lanes[i];
-        if (l->busy || l->sequence + 1 >= BATCHES_MAX || !t->makers[l->topic].there) continue;
-        node *n = &t->nodes[l->at];
-        if (awake(t, n) && n->ready)
-            sim_world_on(n->world, 0, run_produce, l);
-        else if (chance(t, 1, 10))
-            l->at = (int)any_node(t);
-    }
-    if (t->txns) cluster_txns_step(t);
-    if (t->cutting.so && !t->calm && chance(t, 1, 200)) cluster_cut(t);
-    tail(t, &t->tail, &t->lanes[below(t, LANES)], (int)any_node(t));
-    for (int i = 0; i < LANES; i++) judge(t, &t->woken[i]);
-}
 
 /* ---- other members ------------------------------------------------------------------------------------------------------------ */
 
@@ -244,7 +37,7 @@ static void on_reassigned(cnk_reassign *op) {
           chronik_error_name(op->parts[0].error));
 }
 
-static void run_reassign(void *arg) {
+void cluster_run_reassign(void *arg) {
     sim *t = arg;
     t->move.op =
         (cnk_reassign){.timeout_ms = 300, .parts = &t->move.part, .part_count = 1, .done = on_reassigned, .arg = t};
@@ -264,13 +57,15 @@ static void move(sim *t) {
         t->move.nodes[with] = id;
     }
     t->move.at = n->index;
-    const char *name = topic_names[t->txns && chance(t, 1, 2) ? TOPICS + l->topic : l->topic];
+    const char *name = cluster_topics[t->txns && chance(t, 1, 2) ? TOPICS + l->topic : l->topic];
+    const bool keys = t->keys && chance(t, 1, 2);
+    if (keys) name = KEYS_TOPIC;
     t->move.part = (cnk_reassign_part){.topic = {name, strlen(name)},
-                                       .partition = l->partition,
+                                       .partition = keys ? 0 : l->partition,
                                        .nodes = t->move.nodes,
                                        .node_count = REPLICAS,
                                        .cancel = chance(t, 1, 4)};
-    sim_world_on(n->world, 0, run_reassign, t);
+    sim_world_on(n->world, 0, cluster_run_reassign, t);
 }
 
 /* A node loses its disk, once: nobody can lose two. It comes back when the others have been told of the new one. */
@@ -343,33 +138,6 @@ static void members(sim *t) {
 
 static void run_hand_over(void *arg) { (void)cnk_broker_hand_over(((node *)arg)->broker); }
 
-typedef struct rot {
-    const sim_disk *disk;
-    uint64_t seen, pos;
-    char path[200];
-} rot;
-
-/* Draws one of all records' values, which are mostly blanks. */
-static void look_for_records(void *arg, const char *path, uint64_t size) {
-    rot *r = arg;
-    char bytes[16];
-    for (uint64_t pos = below(the_sim, 1000); pos + sizeof bytes < size; pos += 997) {
-        if (!sim_disk_peek(r->disk, path, pos, bytes, sizeof bytes) ||
-            memcmp(bytes, "                ", sizeof bytes) != 0)
-            continue;
-        if (below(the_sim, ++r->seen) != 0) continue;
-        r->pos = pos + sizeof bytes / 2;
-        snprintf(r->path, sizeof r->path, "%s", path);
-    }
-}
-
-static void flip_a_bit(sim *t, node *n) {
-    rot r = {.disk = n->disk};
-    sim_disk_each(n->disk, look_for_records, &r);
-    if (r.seen > 0 && sim_disk_flip(n->disk, r.path, r.pos, 0))
-        trace(t, "node %d: a bit flips in %s at %llu", n->index + 1, r.path, (unsigned long long)r.pos);
-}
-
 static void trouble(sim *t) {
     node *n = &t->nodes[any_node(t)];
     const uint64_t what = below(t, 1500);
@@ -388,7 +156,9 @@ static void trouble(sim *t) {
         trace(t, "node %d: its disk hangs", n->index + 1);
         n->hung_until = t->step + below(t, 800);
     } else if (what >= 15 && what < 20 && t->nodes[0].rots) {
-        flip_a_bit(t, &t->nodes[0]);
+        cluster_flip_a_bit(t, &t->nodes[0], t->renews && chance(t, 1, 2));
+    } else if (what >= 20 && what < 23 && t->renews && awake(t, n) && n->broker) {
+        cluster_doubt_metadata(t, n);
     } else if (what == 2) {
         n->still_until = t->step + below(t, 600);
     } else if (what < 6) {
@@ -417,27 +187,26 @@ void cluster_step(sim *t) {
         }
         if (n->world == NULL && t->step >= n->back_at) cluster_boot(t, n);
         if (t->failed) return;
-        for (int l = 0; n->still_until == t->step && l < LANES; l++) tail(t, &t->woken[l], &t->lanes[l], i);
-        if (t->txns && n->still_until == t->step) cluster_txns_woken(t, n);
+        if (n->still_until == t->step) cluster_clients_woken(t, n);
         if (n->world) sim_world_hang(n->world, n->hung_until > t->step);
         if (awake(t, n)) sim_world_run(n->world, STEP_US * SIM_MICROSECOND);
         if (awake(t, n)) cluster_check_votes(t, n);
     }
     if (t->failed) return;
-    if (t->step % 2) clients(t); /* messages may come in the same turn of a loop as proposals */
+    if (t->step % 2) cluster_clients(t); /* messages may come in the same turn of a loop as proposals */
     cluster_connections(t);
-    if (t->step % 2 == 0) clients(t);
+    if (t->step % 2 == 0) cluster_clients(t);
     members(t);
     if (!t->calm) trouble(t);
 }
 
 /* ---- the end ---------------------------------------------------------------------------------------------------------------- */
 
-static int leader_of(const sim *t, const lane *l) {
+int cluster_leader_of(const sim *t, const lane *l) {
     for (int i = 0; i < t->count; i++) {
         if (!alive(&t->nodes[i]) || !t->nodes[i].ready) continue;
-        const cnk_meta_topic *topic = cnk_meta_topic_by_name(cnk_shard_image(shard_of(&t->nodes[i])),
-                                                             topic_names[l->topic], strlen(topic_names[l->topic]));
+        const cnk_meta_topic *topic = cnk_meta_topic_by_name(
+            cnk_shard_image(shard_of(&t->nodes[i])), cluster_topics[l->topic], strlen(cluster_topics[l->topic]));
         if (topic == NULL) return -1;
         const cnk_partition *p = cnk_shard_partition(shard_of(&t->nodes[i]), topic->partitions[l->partition].stream);
         if (p && p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER) return i;
@@ -483,11 +252,11 @@ static bool all_moved(const sim *t) {
         const lane *l = &place;
         place.topic = i / PARTITIONS;
         place.partition = i % PARTITIONS;
-        const int leader = leader_of(t, l);
+        const int leader = cluster_leader_of(t, l);
         if (leader < 0) return false;
         const cnk_meta_image *image = cnk_shard_image(shard_of(&t->nodes[leader]));
         const cnk_meta_topic *topic =
-            cnk_meta_topic_by_name(image, topic_names[l->topic], strlen(topic_names[l->topic]));
+            cnk_meta_topic_by_name(image, cluster_topics[l->topic], strlen(cluster_topics[l->topic]));
         const cnk_meta_partition *mp = &topic->partitions[l->partition];
         const cnk_meta_move *m = cnk_meta_move_of(topic, l->partition);
         const cnk_partition *p = cnk_shard_partition(shard_of(&t->nodes[leader]), mp->stream);
@@ -504,7 +273,7 @@ static bool all_well(const sim *t, int without) {
     for (int i = 0; i < TOPICS; i++)
         if (!t->makers[i].there) return false;
     for (int i = 0; i < LANES; i++)
-        if (leader_of(t, &t->lanes[i]) < 0) return false;
+        if (cluster_leader_of(t, &t->lanes[i]) < 0) return false;
     return without >= 0 || all_moved(t);
 }
 
@@ -534,12 +303,12 @@ static void tell_replica(const sim *t, const char *what, const cnk_replica *r) {
 static void tell_replicas(const sim *t, const lane *l) {
     for (int i = 0; i < t->count; i++) {
         if (!alive(&t->nodes[i])) continue;
-        const cnk_meta_topic *topic = cnk_meta_topic_by_name(cnk_shard_image(shard_of(&t->nodes[i])),
-                                                             topic_names[l->topic], strlen(topic_names[l->topic]));
+        const cnk_meta_topic *topic = cnk_meta_topic_by_name(
+            cnk_shard_image(shard_of(&t->nodes[i])), cluster_topics[l->topic], strlen(cluster_topics[l->topic]));
         const cnk_meta_move *m = topic ? cnk_meta_move_of(topic, l->partition) : NULL;
         const int32_t *to = topic ? topic->partitions[l->partition].replicas : NULL;
         if (m)
-            trace(t, "topic %s, partition %d: is to be on %d, %d, %d; comes from %d others", topic_names[l->topic],
+            trace(t, "topic %s, partition %d: is to be on %d, %d, %d; comes from %d others", cluster_topics[l->topic],
                   l->partition, to[0], to[1], to[2], m->previous.count);
         break;
     }
@@ -547,11 +316,11 @@ static void tell_replicas(const sim *t, const lane *l) {
         if (!alive(&t->nodes[i])) continue;
         const cnk_meta_image *image = cnk_shard_image(shard_of(&t->nodes[i]));
         const cnk_meta_topic *topic =
-            cnk_meta_topic_by_name(image, topic_names[l->topic], strlen(topic_names[l->topic]));
+            cnk_meta_topic_by_name(image, cluster_topics[l->topic], strlen(cluster_topics[l->topic]));
         const cnk_partition *p =
             topic ? cnk_shard_partition(shard_of(&t->nodes[i]), topic->partitions[l->partition].stream) : NULL;
         char what[80];
-        snprintf(what, sizeof what, "topic %s, partition %d, node %d", topic_names[l->topic], l->partition, i + 1);
+        snprintf(what, sizeof what, "topic %s, partition %d, node %d", cluster_topics[l->topic], l->partition, i + 1);
         tell_replica(t, what, p ? p->replica : NULL);
     }
 }
@@ -576,7 +345,7 @@ void cluster_tell_state(const sim *t, const int32_t *before) {
     for (int i = 0; i < LANES; i++) tell_replicas(t, &t->lanes[i]);
     for (int i = 0; i < LANES; i++)
         trace(t, "topic %s, partition %d: leader %d, %d batches since, asks node %d, %s",
-              topic_names[t->lanes[i].topic], t->lanes[i].partition, leader_of(t, &t->lanes[i]) + 1,
+              cluster_topics[t->lanes[i].topic], t->lanes[i].partition, cluster_leader_of(t, &t->lanes[i]) + 1,
               t->lanes[i].sequence - before[i], t->lanes[i].at + 1,
               t->lanes[i].busy ? "waits" : chronik_error_name(t->lanes[i].part.error));
 }
@@ -601,11 +370,11 @@ static void check_batch(sim *t, const lane *l, int at, const cnk_batch *b, int32
     if (!cnk_batch_crc_valid(b)) violation(t, "node %d serves a damaged batch", at + 1);
     if (b->base_sequence != *next || (b->base_sequence < l->sequence && l->acked[b->base_sequence] != b->base_offset))
         violation(t, "node %d, topic %s, partition %d: batch %d is at offset %lld, where %d belongs", at + 1,
-                  topic_names[l->topic], l->partition, b->base_sequence, (long long)b->base_offset, *next);
+                  cluster_topics[l->topic], l->partition, b->base_sequence, (long long)b->base_offset, *next);
     ++*next;
 }
 
-static void take_batches(sim *t, const reader *r, int64_t *offset, int32_t *next) {
+void cluster_take_batches(sim *t, const reader *r, int64_t *offset, int32_t *next) {
     cnk_writer bytes;
     cnk_batch b;
     cnk_writer_growing(&bytes, 0);
@@ -615,6 +384,8 @@ static void take_batches(sim *t, const reader *r, int64_t *offset, int32_t *next
          done += b.len) {
         if (next)
             check_batch(t, r->lane, r->at, &b, next);
+        else if (r->lane->topic == KEYS)
+            cluster_keys_read(t, &b);
         else
             cluster_txns_read(t, r->lane->partition, &b);
         *offset = b.base_offset + b.last_offset_delta + 1;
@@ -630,12 +401,12 @@ static void read_transactions(sim *t, int partition) {
     int64_t offset = 0;
     l.partition = partition;
     for (bool all = false; !all && !t->failed; cluster_step(t)) {
-        const int at = leader_of(t, &l);
+        const int at = cluster_leader_of(t, &l);
         if (t->step > until) violation(t, "partition %d: a transaction stays open", partition);
         if (at < 0 || t->failed) continue;
-        ask(t, r, &l, at, offset);
+        cluster_ask(t, r, &l, at, offset);
         while (r->busy && !t->failed) cluster_step(t);
-        if (r->part.error == 0) take_batches(t, r, &offset, NULL);
+        if (r->part.error == 0) cluster_take_batches(t, r, &offset, NULL);
         all = r->part.error == 0 && offset == r->part.high_watermark && offset == r->part.last_stable_offset;
         sim_world_on(t->nodes[at].world, 0, run_fetch_end, r);
     }
@@ -667,21 +438,21 @@ static void read_all(sim *t, lane *l) {
     int at = -1;
     for (int i = 0; at < 0 && !t->failed; i++) { /* it may be handed over at this moment */
         if (i > HEALING_STEPS)
-            violation(t, "topic %s, partition %d: nobody leads", topic_names[l->topic], l->partition);
+            violation(t, "topic %s, partition %d: nobody leads", cluster_topics[l->topic], l->partition);
         cluster_step(t);
-        at = leader_of(t, l);
+        at = cluster_leader_of(t, l);
     }
     for (int rounds = 0; next < acked && !t->failed; rounds++) {
         reader *r = &t->reader;
-        ask(t, r, l, at, offset);
+        cluster_ask(t, r, l, at, offset);
         while (r->busy && !t->failed) cluster_step(t);
-        if (r->part.error == 0) take_batches(t, r, &offset, &next);
+        if (r->part.error == 0) cluster_take_batches(t, r, &offset, &next);
         sim_world_on(t->nodes[at].world, 0, run_fetch_end, r);
         if (r->part.error != 0) cluster_step(t);
-        if (r->part.error == CHRONIK_ENOTLEADER && leader_of(t, l) >= 0) at = leader_of(t, l);
+        if (r->part.error == CHRONIK_ENOTLEADER && cluster_leader_of(t, l) >= 0) at = cluster_leader_of(t, l);
         if (rounds > 5000)
             violation(t, "node %d, topic %s, partition %d: %d batches were acknowledged, and %d can be read (%s)",
-                      at + 1, topic_names[l->topic], l->partition, acked, next, chronik_error_name(r->part.error));
+                      at + 1, cluster_topics[l->topic], l->partition, acked, next, chronik_error_name(r->part.error));
     }
 }
 
@@ -689,9 +460,9 @@ static void read_all(sim *t, lane *l) {
 static bool at_home(const sim *t) {
     for (int i = 0; i < LANES; i++) {
         const lane *l = &t->lanes[i];
-        const cnk_meta_topic *topic = cnk_meta_topic_by_name(cnk_shard_image(shard_of(&t->nodes[0])),
-                                                             topic_names[l->topic], strlen(topic_names[l->topic]));
-        if (leader_of(t, l) != topic->partitions[l->partition].replicas[0] - 1) return false;
+        const cnk_meta_topic *topic = cnk_meta_topic_by_name(
+            cnk_shard_image(shard_of(&t->nodes[0])), cluster_topics[l->topic], strlen(cluster_topics[l->topic]));
+        if (cluster_leader_of(t, l) != topic->partitions[l->partition].replicas[0] - 1) return false;
     }
     return true;
 }
@@ -720,7 +491,7 @@ static void until_asleep(sim *t, const char *what) {
     for (bool done = false; !done && !t->failed;) {
         cluster_step(t);
         done = all_asleep(t);
-        for (int l = 0; l < LANES; l++) done = done && leader_of(t, &t->lanes[l]) >= 0;
+        for (int l = 0; l < LANES; l++) done = done && cluster_leader_of(t, &t->lanes[l]) >= 0;
         if (t->step > until) violation(t, "%s: the partitions do not fall asleep, each with a leader", what);
     }
 }
@@ -731,7 +502,7 @@ static void doze(sim *t) {
     t->quiet_until = UINT64_MAX;
     until_asleep(t, "in the quiet");
     if (t->failed) return;
-    for (int i = 0; i < LANES; i++) cluster_totals.woken += leader_of(t, &t->lanes[i]) == n->index;
+    for (int i = 0; i < LANES; i++) cluster_totals.woken += cluster_leader_of(t, &t->lanes[i]) == n->index;
     trace(t, "all sleep, and node %d dies", n->index + 1);
     cluster_shut(t, n, SIM_CRASH_POWER);
     n->back_at = UINT64_MAX;
@@ -790,8 +561,8 @@ static bool all_in_sync(const sim *t) {
     for (int i = 0; i < t->count * LANES; i++) {
         const node *n = &t->nodes[i / LANES];
         const lane *l = &t->lanes[i % LANES];
-        const cnk_meta_topic *topic =
-            cnk_meta_topic_by_name(cnk_shard_image(shard_of(n)), topic_names[l->topic], strlen(topic_names[l->topic]));
+        const cnk_meta_topic *topic = cnk_meta_topic_by_name(cnk_shard_image(shard_of(n)), cluster_topics[l->topic],
+                                                             strlen(cluster_topics[l->topic]));
         for (int r = 0; r < REPLICAS; r++)
             if (!cnk_broker_in_sync(n->broker, &topic->partitions[l->partition],
                                     topic->partitions[l->partition].replicas[r]))
@@ -814,7 +585,8 @@ static bool all_cut_alike(const sim *t) {
         int64_t start = -1;
         for (int i = 0; i < t->count; i++) {
             const cnk_shard *shard = shard_of(&t->nodes[i]);
-            const cnk_meta_topic *topic = cnk_meta_topic_by_name(shard->image, topic_names[0], strlen(topic_names[0]));
+            const cnk_meta_topic *topic =
+                cnk_meta_topic_by_name(shard->image, cluster_topics[0], strlen(cluster_topics[0]));
             const cnk_partition *p = cnk_shard_partition(shard, topic->partitions[l->partition].stream);
             if (p == NULL || p->replica == NULL) continue;
             const int64_t here = cnk_log_start(cnk_replica_log(p->replica));
@@ -829,7 +601,8 @@ static bool all_cut_alike(const sim *t) {
 static bool all_compacted(const sim *t) {
     for (int i = 0; i < t->count * PARTITIONS; i++) {
         const cnk_shard *shard = shard_of(&t->nodes[i / PARTITIONS]);
-        const cnk_meta_topic *topic = cnk_meta_topic_by_name(shard->image, topic_names[1], strlen(topic_names[1]));
+        const cnk_meta_topic *topic =
+            cnk_meta_topic_by_name(shard->image, cluster_topics[1], strlen(cluster_topics[1]));
         const cnk_partition *p = cnk_shard_partition(shard, topic->partitions[i % PARTITIONS].stream);
         if (p && p->replica &&
             cnk_replica_dirt(p->replica, cnk_log_cold_end(cnk_replica_log(p->replica))).dirty_bytes > 0)
@@ -892,7 +665,12 @@ static void heal(sim *t) {
         cluster_step(t);
         if (t->step > until) violation(t, "not all nodes want proofs");
     }
+    while (!t->failed && !cluster_metadata_is_alike(t)) {
+        cluster_step(t);
+        if (t->step > until) violation(t, "the metadata is not repaired, or nodes have different ones");
+    }
     if (t->txns) end_transactions(t);
+    if (t->keys) cluster_keys_end(t);
     if (!rots) until_compacted(t);
     if (!t->failed && !rots) doze(t);
 }
@@ -922,12 +700,14 @@ static bool run_seed(sim_run *run) {
     t->secrets = run->seed / 2 % 3;
     t->nodes[0].rots = run->seed % 5 == 0;
     if (run->seed / 2 % 2) cluster_txns_new(t);
+    if (run->seed % 4 == 1 || run->seed % 16 == 12) cluster_keys_new(t);
     t->fills = run->seed % 8 == 6 && !t->nodes[0].rots;
     if (t->fills)
         t->segment_bytes = 200000; /* the entries that record hundreds of small ones would use up the reserve */
     t->small = chance(t, 1, 2);
     t->sleep_ticks = (uint16_t)(5 + below(t, 60));
     t->naps = chance(t, 1, 3);
+    t->renews = run->seed % 13 < 4;
     t->cutting.so = run->seed / 4 % 3 == 2;
     t->scrub_ms = run->seed / 5 % 2 ? 500 : 0;
     if (t->count == REPLICAS && !t->nodes[0].rots && run->seed / 2 % 7 < 2) {
@@ -953,6 +733,7 @@ static bool run_seed(sim_run *run) {
     }
     for (int i = 0; i < LANES; i++) cnk_writer_free(&t->lanes[i].bytes);
     cluster_txns_free(t);
+    cluster_keys_free(t);
     sim_store_free(t->store);
     free(t);
     return ok;
@@ -985,6 +766,10 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"takes-data", .broker = CNK_BROKER_BUG_TAKES_DATA},
                                {"sends-data", .replica = CNK_REPLICA_BUG_SENDS_DATA},
                                {"keeps-deleted", .broker = CNK_BROKER_BUG_KEEPS_DELETED},
+                               {"spares-nothing", .broker = CNK_BROKER_BUG_SPARES_NOTHING},
+                               {"sends-term-0", .broker = CNK_BROKER_BUG_SENDS_TERM_0},
+                               {"two-voters", .broker = CNK_BROKER_BUG_TWO_VOTERS},
+                               {"ends-unasked", .broker = CNK_BROKER_BUG_ENDS_UNASKED},
                                {.name = NULL}};
 
 static void print_totals(void) {

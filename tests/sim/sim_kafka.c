@@ -437,7 +437,12 @@ static void answered(sim *t, peer *p, int log, int16_t error, int64_t offset) {
         return;
     }
     l->unanswered--;
-    if (!l->resync) first_answered(t, p, log, error, offset);
+    if (!l->resync)
+        first_answered(t, p, log, error, offset);
+    else if (error == CNK_KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER && !t->node.faulty && !t->node.stopping && !t->node.fenced)
+        violation(t,
+                  "producer %d, log %d: a batch behind a refused one is out of order; librdkafka would double records",
+                  p->number, log);
     if (l->resync && l->unanswered == 0) {
         l->resync = false;
         l->sent = 0;

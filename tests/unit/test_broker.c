@@ -316,7 +316,7 @@ START_TEST(test_refusals) {
     for (size_t s = 0; s < w.shard_count; s++) ck_assert_int_eq(producer_id(s), CHRONIK_ECOORDINATORLOADING);
     refuse(0);
     for (int32_t p = 0; p < 3; p++) {
-        ck_assert_int_eq(produce_from(&w, 0, "t", p, 2, second, -1, NULL), CHRONIK_EOUTOFORDER);
+        ck_assert_int_eq(produce_from(&w, 0, "t", p, 2, second, -1, NULL), CHRONIK_ENOTLEADER); /* as the first */
         ck_assert_int_eq(produce_from(&w, 0, "t", p, 2, first, -1, &base), 0);
         ck_assert_int_eq(base, 0);
         ck_assert_int_eq(produce_from(&w, 0, "t", p, 2, second, -1, &base), 0);

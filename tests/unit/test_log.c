@@ -43,20 +43,46 @@ START_TEST(test_sequence_wrap) {
 }
 END_TEST
 
+START_TEST(test_batches_behind_a_refused_one_get_its_code) {
+    cnk_writer bytes;
+    cnk_batch batch, later;
+    build(&bytes, 9, 0, 1, 1, 1000);
+    ck_assert_int_eq(cnk_batch_parse(bytes.data, bytes.len, &batch), 0);
+    later = batch;
+    later.base_sequence = 2;
+    ck_assert_int_eq(try_append(9, 0, 0, 1).rc, 0);
+    ck_assert_int_eq(cnk_log_refusal(w.log, &later), CHRONIK_EOUTOFORDER);
+    for (int again = 0; again < 2;
+         again++) { /* a client that never sends the first one again is told the truth in the end */
+        cnk_log_refused(w.log, &batch, CHRONIK_ESTORAGE);
+        for (int n = 0; n < CNK_LOG_REFUSAL_REPEATS; n++) {
+            ck_assert_int_eq(cnk_log_refusal(w.log, &later), CHRONIK_ESTORAGE);
+            cnk_log_refused(w.log, &later, CHRONIK_ESTORAGE);
+        }
+        ck_assert_int_eq(cnk_log_refusal(w.log, &later), CHRONIK_EOUTOFORDER);
+    }
+    cnk_log_refused(w.log, &batch, CHRONIK_ESTORAGE);
+    ck_assert_int_eq(try_append(9, 0, 1, 1).rc, 0);
+    later.base_sequence = 3;
+    ck_assert_int_eq(cnk_log_refusal(w.log, &later), CHRONIK_EOUTOFORDER);
+    cnk_writer_free(&bytes);
+}
+END_TEST
+
 /* KAFKA-14884: 5 and 6 are in flight, 5 is refused for a while, 6 must not become the first. */
 START_TEST(test_refused_sequence) {
     cnk_writer bytes;
     cnk_batch batch;
     build(&bytes, 9, 0, 5, 1, 1000);
     ck_assert_int_eq(cnk_batch_parse(bytes.data, bytes.len, &batch), 0);
-    cnk_log_refused(w.log, &batch);
+    cnk_log_refused(w.log, &batch, 0);
     ck_assert_int_eq(try_append(9, 0, 6, 1).rc, CHRONIK_EOUTOFORDER);
     ck_assert_int_eq(try_append(9, 0, 5, 1).rc, 0);
     ck_assert_int_eq(try_append(9, 0, 6, 1).rc, 0);
     ck_assert_int_eq(try_append(8, 0, 6, 1).rc, 0);
     for (int64_t id = 100; id < 100 + 3 * CNK_LOG_REFUSED_MAX; id++) { /* bounded: the oldest are forgotten */
         batch.producer_id = id;
-        cnk_log_refused(w.log, &batch);
+        cnk_log_refused(w.log, &batch, 0);
     }
     ck_assert_int_eq(try_append(100, 0, 6, 1).rc, 0);
     ck_assert_int_eq(try_append(99 + 3 * CNK_LOG_REFUSED_MAX, 0, 6, 1).rc, CHRONIK_EOUTOFORDER);
@@ -515,6 +541,7 @@ static Suite *suite(void) {
     tcase_add_test(tc, test_idempotence_matrix);
     tcase_add_test(tc, test_sequence_wrap);
     tcase_add_test(tc, test_refused_sequence);
+    tcase_add_test(tc, test_batches_behind_a_refused_one_get_its_code);
     tcase_add_test(tc, test_truncate_restores_producers);
     tcase_add_test(tc, test_caps_forget_the_longest_idle);
     tcase_add_test(tc, test_idle_producers_are_forgotten);

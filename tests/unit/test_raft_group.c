@@ -450,6 +450,21 @@ START_TEST(test_an_idle_group_sleeps_and_costs_nothing) {
 }
 END_TEST
 
+/* Unless something is proposed beside it (1). */
+START_TEST(test_a_read_keeps_no_group_awake) {
+    group(3);
+    settings.sleep_ticks = 20;
+    elect(&hosts[1]);
+    ticks_for_all(40);
+    ck_assert_int_eq(step(&hosts[1], (chronik_raft_event){.type = CHRONIK_RAFT_READ}), 0);
+    ck_assert(!status(&hosts[1]).asleep);
+    if (_i == 1) ck_assert_int_eq(propose(&hosts[1], 1), 0);
+    settle();
+    ticks_for_all(8);
+    for (unsigned i = 1; i <= 3; i++) ck_assert(status(&hosts[i]).asleep == (_i == 0));
+}
+END_TEST
+
 START_TEST(test_nobody_sleeps_while_one_lags) {
     group(3);
     settings.sleep_ticks = 20;
@@ -728,6 +743,7 @@ int main(void) {
     suite_add_tcase(s, t);
     t = tcase_create("sleep");
     tcase_add_test(t, test_an_idle_group_sleeps_and_costs_nothing);
+    tcase_add_loop_test(t, test_a_read_keeps_no_group_awake, 0, 2);
     tcase_add_test(t, test_nobody_sleeps_while_one_lags);
     tcase_add_test(t, test_what_is_refused_wakes_nobody);
     tcase_add_test(t, test_a_silent_member_keeps_nobody_awake);

@@ -1,0 +1,76 @@
+/* Damage in sim_cluster: bits flip in records and in the metadata's commands. */
+#include "sim/cluster_world.h"
+
+enum { LOOKED_AT = 14, FLIPPED = LOOKED_AT / 2 };
+static const char *const places[] = {"              ", CHURN_TOPIC}; /* in records' values; in commands */
+
+typedef struct rot {
+    const sim_disk *disk;
+    bool of_metadata;
+    uint64_t seen, pos;
+    char path[200];
+} rot;
+
+/* Draws one of all places. Records' values are mostly blanks, so few are looked at. */
+static void look_for_places(void *arg, const char *path, uint64_t size) {
+    rot *r = arg;
+    char *bytes = malloc(size + 1);
+    const bool read = (strstr(path, ".wal") || strstr(path, ".pack")) && sim_disk_peek(r->disk, path, 0, bytes, size);
+    for (uint64_t pos = r->of_metadata ? 0 : below(the_sim, 1000); read && pos + LOOKED_AT < size;
+         pos += r->of_metadata ? 1 : 997) {
+        if (memcmp(bytes + pos, places[r->of_metadata], LOOKED_AT) != 0 || below(the_sim, ++r->seen) != 0) continue;
+        r->pos = pos + FLIPPED;
+        snprintf(r->path, sizeof r->path, "%s", path);
+    }
+    free(bytes);
+}
+
+void cluster_flip_a_bit(sim *t, node *n, bool of_metadata) {
+    rot r = {.disk = n->disk, .of_metadata = of_metadata};
+    sim_disk_each(n->disk, look_for_places, &r);
+    if (r.seen > 0 && sim_disk_flip(n->disk, r.path, r.pos, 0))
+        trace(t, "node %d: a bit flips in %s at %llu", n->index + 1, r.path, (unsigned long long)r.pos);
+}
+
+static void flip_back(void *disk, const char *path, uint64_t size) {
+    char bytes[LOOKED_AT];
+    for (uint64_t pos = 0; strstr(path, ".wal") && pos + LOOKED_AT < size; pos++) {
+        if (!sim_disk_peek(disk, path, pos, bytes, sizeof bytes)) continue;
+        bytes[FLIPPED] ^= 1;
+        if (memcmp(bytes, places[0], LOOKED_AT) == 0 || memcmp(bytes, places[1], LOOKED_AT) == 0)
+            (void)sim_disk_flip(disk, path, pos + FLIPPED, 0);
+    }
+}
+
+/* A flipped bit in the last block, before anything has proved its sync, looks like a torn end. If a checkpoint knows the block's entries, the WAL
+ * rightly refuses to open. The operator restores its files. */
+void cluster_flip_back(node *n) { sim_disk_each(n->disk, flip_back, n->disk); }
+
+static void run_doubt(void *arg) { cnk_damage_found(((node *)arg)->broker, CNK_META_STREAM); }
+
+/* Then it has no old entries any more. Where it leads, nodes that were away need copies, too. */
+void cluster_doubt_metadata(sim *t, node *n) {
+    trace(t, "node %d takes its metadata for damaged", n->index + 1);
+    sim_world_on(n->world, 0, run_doubt, n);
+}
+
+static bool is_same(const cnk_meta *a, const cnk_meta *b) {
+    cnk_writer x, y;
+    cnk_writer_growing(&x, 0);
+    cnk_writer_growing(&y, 0);
+    if (cnk_meta_snapshot((void *)(uintptr_t)a, &x) != 0 || cnk_meta_snapshot((void *)(uintptr_t)b, &y) != 0) abort();
+    const bool same = x.len == y.len && memcmp(x.data, y.data, x.len) == 0;
+    cnk_writer_free(&x);
+    cnk_writer_free(&y);
+    return same;
+}
+
+bool cluster_metadata_is_alike(const sim *t) {
+    for (int i = 0; i < t->count; i++) {
+        const cnk_broker *broker = t->nodes[i].broker;
+        if (broker->nodes->renewal.damaged ||
+            !is_same(cnk_publisher_meta(broker->publisher), cnk_publisher_meta(t->nodes[0].broker->publisher)))
+            return false;
+    }
+    return true;
+}
