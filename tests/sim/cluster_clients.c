@@ -138,6 +138,7 @@ static void run_fetch(void *arg) {
     reader *r = arg;
     r->op = (cnk_fetch){.max_wait_ms = 100,
                         .min_bytes = 1,
+                        .any_replica = r->any_replica,
                         .bytes_max = 1 << 20,
                         .parts = &r->part,
                         .part_count = 1,

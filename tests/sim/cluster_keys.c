@@ -1,10 +1,10 @@
 /* Deleted keys in a simulated cluster. One producer writes keys to a compacted topic, and a little later deletes most of them. Tombstones go as
- * soon as compaction lets them. In the end each replica leads in turn, and is read. Checked:
+ * soon as compaction lets them. In the end the partition is moved, and each replica is read. Checked:
  *  - a key whose deletion was acknowledged is gone, also from a replica that was copied or was away meanwhile;
  *  - the other keys are there. */
 #include "sim/cluster_world.h"
 
-enum { KEYS_MAX = 1500, LAG = 40, PRODUCER = 2000, PAUSE_MS = 1200 };
+enum { KEYS_MAX = 1500, LAG = 40, PRODUCER = 2000, PAUSE_MS = 2000 };
 #define FIRST_MS INT64_C(1700000000000) /* a record's timestamp is this, and its number */
 
 typedef struct cluster_keys {
@@ -107,47 +107,45 @@ void cluster_keys_read(sim *t, const cnk_batch *batch) {
     if (batch->count > 0) t->keys->there[key_of(batch->base_sequence)] = !deletes(batch->base_sequence);
 }
 
-/* The last record may be there without its answer. */
-static void judge(sim *t, int at) {
-    cluster_keys *k = t->keys;
+/* Of a replica that ends there; a record's offset is its sequence. -1: all are as they should be. */
+static int wrong_key(const cluster_keys *k, int64_t end) {
     bool wanted[KEYS_MAX] = {false};
-    for (int32_t s = 0; s < k->sequence; s++) wanted[key_of(s)] = !deletes(s);
+    for (int32_t s = 0; s < end; s++) wanted[key_of(s)] = !deletes(s);
     for (int key = 0; key < KEYS_MAX; key++)
-        if (k->there[key] != wanted[key] && key != key_of(k->sequence))
-            violation(t, "node %d: key %d is %s", at + 1, key, wanted[key] ? "lost" : "back");
-    memset(k->there, 0, sizeof k->there);
+        if (k->there[key] != wanted[key]) return key;
+    return -1;
 }
 
-static const cnk_meta_partition *keys_partition(const node *n) {
-    return cnk_meta_topic_by_name(shard_of(n)->image, KEYS_TOPIC, strlen(KEYS_TOPIC))->partitions;
-}
-
-static void run_give_keys(void *arg) {
-    const node *n = arg, *to = &the_sim->nodes[the_sim->reader.at];
-    const cnk_voter who = voter(to->index, to->disks);
-    (void)cnk_replica_hand_over(cnk_nodes_replica(n->broker->nodes, keys_partition(n)->stream),
-                                cnk_replica_member(&who));
-}
-
-/* The node is made to lead, as often as it takes. */
-static void read_keys(sim *t, int at) {
+/* Reads the node's own replica to its end, which is at `least` or behind it, and returns that. */
+static int64_t read_keys(sim *t, int at, int64_t least) {
     static const lane l = {.topic = KEYS};
     const uint64_t until = t->step + HEALING_STEPS;
     reader *r = &t->reader;
-    int64_t offset = 0;
-    for (bool all = false; !all && !t->failed; cluster_step(t)) {
-        const int leader = cluster_leader_of(t, &l);
-        r->at = at;
+    int64_t offset = 0, end = -1;
+    memset(t->keys->there, 0, sizeof t->keys->there);
+    r->any_replica = true;
+    for (; end < least && !t->failed; cluster_step(t)) {
         if (t->step > until) violation(t, "node %d: its keys cannot be read", at + 1);
-        if (leader >= 0 && leader != at) sim_world_on(t->nodes[leader].world, 0, run_give_keys, &t->nodes[leader]);
-        if (leader != at || t->failed) continue;
         cluster_ask(t, r, &l, at, offset);
         while (r->busy && !t->failed) cluster_step(t);
         if (r->part.error == 0) cluster_take_batches(t, r, &offset, NULL);
-        all = r->part.error == 0 && (offset == r->part.high_watermark || r->part.slice_count == 0);
+        if (r->part.error == 0 && (offset == r->part.high_watermark || r->part.slice_count == 0))
+            end = r->part.high_watermark;
         sim_world_on(t->nodes[at].world, 0, run_fetch_end, r);
     }
-    judge(t, at);
+    r->any_replica = false;
+    return end;
+}
+
+/* A tombstone may go while the reader is between its key's record and it. So a wrong key counts when it is seen twice. */
+static void judge(sim *t, int at, int64_t least) {
+    const int key = wrong_key(t->keys, read_keys(t, at, least));
+    if (key >= 0 && wrong_key(t->keys, read_keys(t, at, least)) == key)
+        violation(t, "node %d: key %d is %s", at + 1, key, t->keys->there[key] ? "back" : "lost");
+}
+
+static const cnk_meta_partition *keys_partition(const node *n) {
+    return cnk_meta_topic_by_name(shard_of(n)->image, topic.p, topic.len)->partitions;
 }
 
 /* ---- the end ---- */
@@ -157,12 +155,17 @@ static bool is_moving(const node *n) {
     return m && m->previous.count > 0;
 }
 
+static bool has_keys(const node *n) { return cnk_nodes_replica(n->broker->nodes, keys_partition(n)->stream) != NULL; }
+
 /* The partition leaves its first node. The leader pauses after each part of the copy, as under a throttle, and the writer goes on. */
 static void move_slowly(sim *t) {
     const uint64_t until = t->step + HEALING_STEPS;
     const node *first = &t->nodes[0];
     const int32_t leaves = keys_partition(first)->replicas[0];
+    const node *comes = NULL;
     uint64_t paid[NODES] = {0};
+    for (int i = 0; i < NODES; i++)
+        if (i + 1 != leaves && !has_keys(&t->nodes[i])) comes = &t->nodes[i];
     while (!t->failed && (keys_partition(first)->replicas[0] == leaves || is_moving(first) || t->move.busy)) {
         if (t->step > until) violation(t, "the keys do not move");
         if (!t->move.busy && keys_partition(first)->replicas[0] == leaves) {
@@ -176,16 +179,20 @@ static void move_slowly(sim *t) {
             if (*free_ns != paid[i]) paid[i] = *free_ns += PAUSE_MS * SIM_MILLISECOND;
         }
         cluster_step(t);
+        if (comes == NULL || !has_keys(comes)) continue;
+        judge(t, comes->index, 0); /* as it was copied */
+        comes = NULL;
     }
 }
 
 static void until_answered(sim *t, bool ends) {
     const uint64_t until = t->step + HEALING_STEPS;
-    t->keys->ended = ends;
     while (!t->failed && (!t->keys->maker.there || (ends && t->keys->busy) || !cluster_metadata_is_alike(t))) {
+        t->keys->ended = ends && t->keys->maker.there;
         cluster_step(t);
         if (t->step > until) violation(t, "the writer of keys is not answered");
     }
+    t->keys->ended = ends;
 }
 
 void cluster_keys_end(sim *t) {
@@ -193,5 +200,5 @@ void cluster_keys_end(sim *t) {
     if (!t->failed && t->count == NODES) move_slowly(t);
     until_answered(t, true);
     for (unsigned i = 0; !t->failed && i < keys_partition(&t->nodes[0])->replica_count; i++)
-        read_keys(t, keys_partition(&t->nodes[0])->replicas[i] - 1);
+        judge(t, keys_partition(&t->nodes[0])->replicas[i] - 1, t->keys->sequence);
 }

@@ -121,7 +121,7 @@ typedef struct churn { /* a topic that comes and goes */
 typedef struct reader {
     cnk_fetch op;
     cnk_fetch_part part;
-    bool busy;
+    bool busy, any_replica;
     int at;
     const lane *lane; /* NULL: nothing was asked */
 } reader;
