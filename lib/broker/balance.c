@@ -10,6 +10,7 @@ enum { MOVES_MAX = 32 }; /* at a time */
 typedef struct load {
     const cnk_meta_node *node;
     size_t replicas, firsts; /* it leads those where it comes first, as long as it can */
+    uint8_t rack;
 } load;
 
 typedef struct balance {
@@ -19,6 +20,7 @@ typedef struct balance {
     size_t count, staying, replicas, moving;
     cnk_meta_command command;
     size_t changes;
+    bool racks; /* some node has one */
     bool waits; /* a partition cannot grow yet */
 } balance;
 
@@ -34,6 +36,8 @@ static size_t share(const balance *b) { return b->staying ? b->replicas / b->sta
 static void count(balance *b) {
     for (size_t i = 0; i < b->head->nodes->count; i++, b->count++) {
         b->load[i].node = &b->head->nodes->at[i];
+        b->load[i].rack = cnk_place_rack(b->head, b->load[i].node->who.node);
+        b->racks |= b->load[i].rack != 0;
         b->staying += !leaves(&b->load[i]);
     }
     for (size_t t = 0; t < b->head->topic_count; t++) {
@@ -49,15 +53,43 @@ static void count(balance *b) {
     }
 }
 
-/* Takes the place of another one: the one that has least. NULL: there is none. */
-static load *taker(balance *b, const cnk_meta_list *replicas, bool fills) {
+/* The replicas in the node's rack, but for the one that goes. */
+static unsigned neighbours(balance *b, const cnk_meta_list *replicas, const load *goes, const load *l) {
+    unsigned count = 0;
+    for (unsigned r = 0; r < replicas->count && l->rack != 0; r++) {
+        const load *other = load_of(b, replicas->node[r]);
+        count += other && other != goes && other->rack == l->rack;
+    }
+    return count;
+}
+
+/* A new node tells its rack a moment after it has come. */
+static bool may_fill(const balance *b, const load *l) {
+    return (l->node->flags & CNK_NODE_FILLS) && (l->rack != 0 || !b->racks) &&
+           cnk_broker_node_up(b->nodes->broker, l->node->who.node);
+}
+
+/* Racks count first. A node's share may be out of reach, but those of one rack can have the same. */
+static bool is_gain(balance *b, const cnk_meta_list *replicas, const load *from, const load *to) {
+    const unsigned before = neighbours(b, replicas, from, from), after = neighbours(b, replicas, from, to);
+    if (before != after) return after < before;
+    if (to->rack != 0 && to->rack == from->rack) return from->replicas > to->replicas + 1;
+    return from->replicas > share(b) && to->replicas < share(b);
+}
+
+/* Takes the place of `from`, or with NULL one more: the node with the fewest replicas in its rack, then the one that has least. NULL: there is none. */
+static load *taker(balance *b, const cnk_meta_list *replicas, const load *from) {
     load *best = NULL;
-    for (size_t i = 0; i < b->count; i++) {
-        load *l = &b->load[i];
-        const bool may = !leaves(l) && cnk_broker_node_up(b->nodes->broker, l->node->who.node) &&
-                         (!fills || ((l->node->flags & CNK_NODE_FILLS) && l->replicas < share(b)));
-        if (may && !cnk_meta_list_has(replicas, l->node->who.node) && (best == NULL || l->replicas < best->replicas))
-            best = l;
+    unsigned fewest = 0;
+    for (load *l = b->load; l < b->load + b->count; l++) {
+        if (leaves(l) || !cnk_broker_node_up(b->nodes->broker, l->node->who.node) ||
+            cnk_meta_list_has(replicas, l->node->who.node))
+            continue;
+        if (from && !leaves(from) && !(may_fill(b, l) && is_gain(b, replicas, from, l))) continue;
+        const unsigned near = neighbours(b, replicas, from, l);
+        if (best && (near > fewest || (near == fewest && l->replicas >= best->replicas))) continue;
+        best = l;
+        fewest = near;
     }
     return best;
 }
@@ -89,7 +121,7 @@ static bool grow(balance *b, const cnk_meta_topic *topic, int32_t partition) {
     }
     memcpy(to.node, p->replicas, sizeof to.node);
     move.previous = to;
-    for (load *l; to.count < wanted && (l = taker(b, &to, false)) != NULL; to.count++) {
+    for (load *l; to.count < wanted && (l = taker(b, &to, NULL)) != NULL; to.count++) {
         to.node[to.count] = l->node->who.node;
         l->replicas++;
     }
@@ -108,19 +140,20 @@ static void look_at(balance *b, const cnk_meta_topic *topic, int32_t partition) 
     const cnk_meta_partition *p = &topic->partitions[partition];
     cnk_meta_move move = cnk_meta_move_begin(topic, partition);
     cnk_meta_list to = {.count = p->replica_count};
-    load *from = NULL;
+    load *from = NULL, *with = NULL;
     unsigned at = 0;
     if (move.previous.count > 0 || grow(b, topic, partition) || p->state != CNK_PARTITION_ONLINE) return;
     memcpy(to.node, p->replicas, sizeof to.node);
     for (unsigned r = 0; r < to.count; r++) {
         load *l = load_of(b, to.node[r]);
         if (l == NULL || (from && (leaves(from) || (!leaves(l) && l->replicas <= from->replicas)))) continue;
+        load *other = taker(b, &to, l);
+        if (other == NULL) continue;
         from = l;
+        with = other;
         at = r;
     }
-    if (from == NULL || (!leaves(from) && from->replicas <= share(b))) return;
-    load *with = taker(b, &to, !leaves(from));
-    if (with == NULL) return;
+    if (from == NULL) return;
     move.previous = to;
     load *led = load_of(b, to.node[0]);
     if (led) led->firsts--;
@@ -153,7 +186,7 @@ static void finish(balance *b) {
         if (leaves(&b->load[i]) && !is_used(b, node.who.node)) {
             cnk_meta_command_node_gone(&b->command, node.who.node);
             b->changes++;
-        } else if (node.flags == CNK_NODE_FILLS && !b->waits && cnk_broker_node_up(b->nodes->broker, node.who.node)) {
+        } else if (node.flags == CNK_NODE_FILLS && !b->waits && may_fill(b, &b->load[i])) {
             node.flags = 0; /* one that is down gets its share later */
             cnk_meta_command_node(&b->command, &node);
             b->changes++;

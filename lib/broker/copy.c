@@ -323,7 +323,7 @@ int cnk_copy_renew_asked(cnk_nodes *n, const cnk_asked *asked, cnk_reader questi
     cnk_partition *p = cnk_shard_partition(shard, stream);
     if (question.error != 0) return CHRONIK_EPROTO;
     if (stream == CNK_META_STREAM) cnk_renewal_asked(n, asked->from, has);
-    const bool full = cnk_cluster_condition(n->cluster, n->broker->options.node_id).disk == CNK_DISK_FULL;
+    const bool full = cnk_cluster_full(n->cluster, n->broker->options.node_id);
     if (p && !p->gone && p->replica && !full && !cnk_list_linked(&p->starting_node) &&
         cnk_replica_commit_index(p->replica) <= has) {
         p->renew.so = true;

@@ -13,20 +13,16 @@
 #define START_BYTES 16u
 #define STARTS_MAX 4096u /* in one message */
 
-static bool is_full(const cnk_nodes *n, int32_t node) {
-    return cnk_cluster_up(n->cluster, node) && cnk_cluster_condition(n->cluster, node).disk == CNK_DISK_FULL;
-}
-
 static bool is_any_other_full(const cnk_nodes *n) {
     for (size_t i = 0; i < n->known_count; i++)
-        if (is_full(n, n->known[i].id)) return true;
+        if (cnk_cluster_full(n->cluster, n->known[i].id)) return true;
     return false;
 }
 
 /* A sole voter's own log refuses. */
 static bool is_majority_full(const cnk_nodes *n, const cnk_voters *voters) {
     size_t full = 0;
-    for (size_t i = 0; i < voters->count; i++) full += is_full(n, voters->voter[i].node);
+    for (size_t i = 0; i < voters->count; i++) full += cnk_cluster_full(n->cluster, voters->voter[i].node);
     return voters->count > 1 && full * 2 >= voters->count;
 }
 
@@ -84,5 +80,5 @@ void cnk_full_look(cnk_nodes *n) {
     n->full_looks = is_any_other_full(n) ? n->full_looks + 1 : 0;
     if (was || n->full_looks > 0) tell_replicas(n);
     for (size_t i = 0; n->full_looks % TELL_LOOKS == 1 && i < n->known_count; i++)
-        if (is_full(n, n->known[i].id) && !BROKER_BUG(KEEPS_DELETED)) tell_starts(n, n->known[i].id);
+        if (cnk_cluster_full(n->cluster, n->known[i].id) && !BROKER_BUG(KEEPS_DELETED)) tell_starts(n, n->known[i].id);
 }

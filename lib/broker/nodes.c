@@ -457,12 +457,17 @@ int cnk_nodes_enroll(cnk_nodes *n, const cnk_meta_node *says, uint64_t *ret_inde
     return rc;
 }
 
+static bool is_registered(const cnk_nodes *n) {
+    const cnk_meta_node *self = &n->broker->options.self,
+                        *now = cnk_meta_node_find(first(n)->image, n->broker->options.node_id);
+    return now && now->port == self->port && strcmp(now->host, self->host) == 0 && strcmp(now->rack, self->rack) == 0;
+}
+
 static void enroll(cnk_nodes *n) {
     const cnk_broker_options *o = &n->broker->options;
-    const cnk_meta_node *now = cnk_meta_node_find(first(n)->image, o->node_id);
     const int32_t leader = cnk_broker_controller(n->broker);
-    if (now == NULL || n->registering || leader < 0) return;
-    n->registered = now->port == o->self.port && strcmp(now->host, o->self.host) == 0;
+    if (cnk_meta_node_find(first(n)->image, o->node_id) == NULL || n->registering || leader < 0) return;
+    n->registered = is_registered(n);
     if (n->registered) return;
     cnk_meta_node self = o->self;
     self.who = (cnk_voter){o->node_id, o->directory_id};
@@ -530,6 +535,10 @@ static void on_image(cnk_nodes *n) {
     take_early(n);
     cnk_cluster_version(n->cluster, first(n)->image->version);
     look(n);
+    if (n->registered && !is_registered(n)) { /* what an earlier start has said is committed only now */
+        n->registered = false;
+        cnk_shard_retry_later(first(n));
+    }
     if (!first(n)->stopping) stand_soon(n);
 }
 

@@ -181,9 +181,7 @@ void cnk_partition_begin(cnk_partition *p) {
     if (rc == 0) {
         const uint32_t floor = cnk_copier_epoch_floor(p->shard->broker);
         rc = cnk_replica_start(p->replica, floor > p->epoch_floor ? floor : p->epoch_floor, &err);
-        /* Its log and its state contradict each other. In a cluster it is replaced. */
-        if (rc == CHRONIK_EINVAL && cnk_replica_role_of(p->replica) != CNK_ROLE_OFFLINE)
-            cnk_damage_found(p->shard->broker, p->stream);
+        if (rc == CHRONIK_ECORRUPT) cnk_damage_found(p->shard->broker, p->stream); /* in a cluster it is replaced */
     }
     if (rc == 0) {
         p->counted_to = cnk_log_high_watermark(cnk_replica_log(p->replica));

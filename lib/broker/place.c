@@ -1,6 +1,14 @@
-/* Where new partitions go: to the nodes that have the fewest replicas, and lead the fewest partitions. Nodes that are down get some only where there are
- * not enough others. The partitions of one command are counted as they are placed. */
+/* Where new partitions go: to different racks, and there to the nodes that have the fewest replicas, and lead the fewest partitions. Nodes that
+ * are down get some only where there are not enough others. The partitions of one command are counted as they are placed. */
 #include "broker/internal.h"
+
+uint8_t cnk_place_rack(const cnk_meta_image *image, int32_t id) {
+    const cnk_meta_node *node = cnk_meta_node_find(image, id);
+    uint8_t first = 0;
+    if (node == NULL || node->rack[0] == 0) return 0;
+    while (strcmp(image->nodes->at[first].rack, node->rack) != 0) first++;
+    return first + 1;
+}
 
 cnk_placer cnk_placer_of(const cnk_broker *broker, const cnk_meta_image *image) {
     const cnk_voters nodes = cnk_nodes_of(broker, image);
@@ -10,6 +18,7 @@ cnk_placer cnk_placer_of(const cnk_broker *broker, const cnk_meta_image *image) 
     for (size_t i = 0; i < nodes.count; i++) {
         p.node[i].id = nodes.voter[i].node;
         p.node[i].up = cnk_broker_node_up(broker, nodes.voter[i].node);
+        p.node[i].rack = cnk_place_rack(image, nodes.voter[i].node);
     }
     for (size_t t = 0; t < image->topic_count && p.count > 1; t++)
         for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) {
@@ -23,22 +32,24 @@ cnk_placer cnk_placer_of(const cnk_broker *broker, const cnk_meta_image *image) 
     return p;
 }
 
+/* in_rack: the partition's replicas so far. */
+static bool is_better(const cnk_placer *p, size_t a, size_t b, const uint8_t *in_rack, bool leads) {
+    if (p->node[a].up != p->node[b].up) return p->node[a].up;
+    if (in_rack[p->node[a].rack] != in_rack[p->node[b].rack])
+        return in_rack[p->node[a].rack] < in_rack[p->node[b].rack];
+    if (leads && p->node[a].leaders != p->node[b].leaders) return p->node[a].leaders < p->node[b].leaders;
+    return p->node[a].replicas < p->node[b].replicas;
+}
+
 void cnk_place(cnk_placer *p, int replicas, int32_t *ret_nodes) {
     bool taken[CNK_META_NODES_MAX] = {false};
+    uint8_t in_rack[CNK_META_NODES_MAX + 1] = {0};
     for (int r = 0; r < replicas; r++) {
         size_t best = p->count;
-        for (size_t n = 0; n < p->count; n++) {
-            if (taken[n]) continue;
-            if (best == p->count || p->node[n].up > p->node[best].up) {
-                best = n;
-                continue;
-            }
-            if (p->node[n].up < p->node[best].up) continue;
-            const uint32_t mine = r == 0 ? p->node[n].leaders : p->node[n].replicas;
-            const uint32_t its = r == 0 ? p->node[best].leaders : p->node[best].replicas;
-            if (mine < its || (mine == its && p->node[n].replicas < p->node[best].replicas)) best = n;
-        }
+        for (size_t n = 0; n < p->count; n++)
+            if (!taken[n] && (best == p->count || is_better(p, n, best, in_rack, r == 0))) best = n;
         taken[best] = true;
+        if (p->node[best].rack != 0) in_rack[p->node[best].rack]++;
         p->node[best].replicas++;
         p->node[best].leaders += r == 0;
         ret_nodes[r] = p->node[best].id;

@@ -509,11 +509,17 @@ static void waits_check(cnk_publisher *pub) {
     }
 }
 
+/* Topics that are made once all nodes are ready go by their racks. */
+static bool is_rack_known(const cnk_broker *broker) {
+    const cnk_meta_node *self = cnk_meta_node_find(broker->shards[0].image, broker->options.node_id);
+    return self == NULL || strcmp(self->rack, broker->options.self.rack) == 0;
+}
+
 static void ready_check(cnk_publisher *pub) {
     /* Topics that were being created when the last run ended are not waited for: nobody was told that they exist. */
     const bool alone = pub->broker->nodes == NULL;
     if (pub->ready || (alone && !pub->leads) || !cnk_nodes_confirmed(pub->broker) || pub->partitions_starting > 0 ||
-        cnk_uuid_is_zero(&pub->broker->shards[0].image->cluster_id) ||
+        !is_rack_known(pub->broker) || cnk_uuid_is_zero(&pub->broker->shards[0].image->cluster_id) ||
         (alone && version_everywhere(pub) < pub->broker->shards[0].image->version))
         return;
     pub->ready = true;

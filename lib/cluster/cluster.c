@@ -331,6 +331,10 @@ cnk_condition cnk_cluster_condition(const cnk_cluster *c, int32_t node) {
     return p ? p->condition : node == c->options.self.node ? c->condition : (cnk_condition){0};
 }
 
+bool cnk_cluster_full(const cnk_cluster *c, int32_t node) {
+    return cnk_cluster_up(c, node) && cnk_cluster_condition(c, node).disk == CNK_DISK_FULL;
+}
+
 /* Beats are counted, not timed: a node that has stood still itself has heard nobody, and means nothing by it. */
 static void miss(cnk_peer *p) {
     const cnk_cluster_hooks *h = &p->cluster->options.hooks;

@@ -137,6 +137,7 @@ void cnk_cluster_lead(cnk_cluster *cluster, int32_t node, uint64_t stream, int32
                       const cnk_meta_list *out_of_sync);
 void cnk_cluster_condition_set(cnk_cluster *cluster, cnk_condition own);
 cnk_condition cnk_cluster_condition(const cnk_cluster *cluster, int32_t node); /* as it was heard last */
+bool cnk_cluster_full(const cnk_cluster *cluster, int32_t node);               /* it is up, and its disk is full */
 void cnk_cluster_version(cnk_cluster *cluster, uint64_t version); /* of the metadata that this node goes by */
 
 bool cnk_cluster_up(const cnk_cluster *cluster, int32_t node);     /* true for this one */

@@ -250,6 +250,7 @@ static void set_cluster(const chronik_node *node, cnk_broker_options *o, cnk_met
         if (node->peers[p].id != o->node_id) continue;
         o->self = at;
         memcpy(o->self.link.host, at.host, sizeof at.host);
+        snprintf(o->self.rack, sizeof o->self.rack, "%s", cnk_conf_text(node->conf, CNK_CONF_RACK));
         o->self.link.wal = node->peers[p].wal;
         o->self.link.raft = node->peers[p].raft;
         if (node->advertised_host[0]) memcpy(o->self.host, node->advertised_host, sizeof o->self.host);
@@ -353,6 +354,7 @@ static int open_shards(chronik_node *node, chronik_error *err) {
     int64_t memory = cnk_conf_int(c, CNK_CONF_RECEIVE_MEMORY);
     if (memory > 0) o.produce_bytes_max = o.control_bytes_max = (uint64_t)memory;
     o.advertised_host = node->advertised_host;
+    if (cnk_conf_text(node->conf, CNK_CONF_RACK)[0]) o.rack = cnk_conf_text(node->conf, CNK_CONF_RACK);
     o.advertised_port = node->advertised_port;
     o.io = node->io;
     o.tracer = node->tracer;

@@ -146,7 +146,6 @@ static int add_names(chronik_node *node, const listener_rows *listeners) {
         {"advertised.listeners", told[0] ? told : NULL, NULL, CNK_CONFIG_LIST,
          "The address that clients are told to come to. See advertised.addr."},
         {"broker.id", id, "-1", CNK_CONFIG_INT, "See node.id."},
-        {"broker.rack", NULL, NULL, CNK_CONFIG_STRING, "There are no racks yet."},
         {"controller.listener.names", "PLAINTEXT", NULL, CNK_CONFIG_LIST,
          "Each listener takes administrative requests."},
         {"listener.security.protocol.map", map, NULL, CNK_CONFIG_STRING, "What each listener speaks."},

@@ -72,7 +72,10 @@ int cnk_replica_raft_make(cnk_replica *r, uint32_t term_floor, chronik_error *er
     int rc = chronik_raft_init(memory, bytes, &o, err, &r->raft);
     if (rc != 0) {
         cnk_free(memory);
-        return rc;
+        return rc == CHRONIK_EINVAL
+                   ? cnk_error(err, CHRONIK_ECORRUPT, 0, "stream %llu: its log and its state contradict each other",
+                               (unsigned long long)r->id)
+                   : rc;
     }
     r->members_max = (uint8_t)most;
     r->lsn_from = NOT_YET;

@@ -133,7 +133,7 @@ int cnk_replica_found(cnk_replica *replica, const cnk_voters *founders, uint32_t
 
 /* Starts to take part. A new stream gets its configuration: this node as the only voter. A sole voter votes for itself
  * in a new term above `term_floor`, and appends its LEADER entry (R13); `role` follows, LEADER when that is committed.
- * EAGAIN, ENOSPC, ENOMEM: nothing is half done, call again. EINVAL: the role is OFFLINE. */
+ * EAGAIN, ENOSPC, ENOMEM: nothing is half done, call again. EINVAL: the role is OFFLINE. ECORRUPT: it is damaged. */
 int cnk_replica_start(cnk_replica *replica, uint32_t term_floor, chronik_error *err);
 
 /* ---- groups of several voters --------------------------------------------------------------------------------------

@@ -7,9 +7,7 @@
 
 enum { FILLING_STEPS = 5000, QUIET_STEPS = 1500 };
 
-static bool is_full(const node *n) {
-    return cnk_cluster_condition(cnk_broker_cluster(n->broker), n->index + 1).disk == CNK_DISK_FULL;
-}
+static bool is_full(const node *n) { return cnk_cluster_full(cnk_broker_cluster(n->broker), n->index + 1); }
 
 /* Something else takes what is free on its disk. False: the clients have no more to write. */
 static bool until_full(sim *t, node *n) {

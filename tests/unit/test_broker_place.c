@@ -104,6 +104,24 @@ static const char *broker_value(void *arg, const char *name) {
     return NULL;
 }
 
+/* Seven nodes, of which three are in the first rack and two in each other one. */
+START_TEST(replicas_go_to_different_racks) {
+    begin(1, 7);
+    for (size_t i = 0; i < 7; i++) placer.node[i].rack = (uint8_t)(i % 3 + 1);
+    for (int p = 0; p < 42; p++) {
+        int32_t nodes[3];
+        unsigned racks = 0;
+        cnk_place(&placer, 3, nodes);
+        for (int r = 0; r < 3; r++) racks |= 1u << placer.node[at(nodes[r])].rack;
+        ck_assert_uint_eq(racks, 2 | 4 | 8);
+    }
+    for (size_t i = 0; i < 7; i++) {
+        ck_assert_uint_eq(placer.node[i].leaders, 6);
+        ck_assert_int_le(abs((int)placer.node[i].replicas - (i % 3 == 0 ? 14 : 21)), 1);
+    }
+}
+END_TEST
+
 /* What the metadata has already counts. Without connections to other nodes this one alone is up. */
 START_TEST(partitions_that_are_there_count) {
     static const cnk_meta_options options = {.broker_value = broker_value, .node_id = 2};
@@ -146,6 +164,7 @@ int main(void) {
     tcase_add_test(t, partitions_are_spread_evenly);
     tcase_add_test(t, topics_of_different_replication);
     tcase_add_test(t, nodes_that_are_down_are_avoided);
+    tcase_add_test(t, replicas_go_to_different_racks);
     tcase_add_test(t, partitions_that_are_there_count);
     suite_add_tcase(s, t);
     SRunner *r = srunner_create(s);
