@@ -449,9 +449,10 @@ cnk_voters cnk_nodes_of(const cnk_broker *broker, const cnk_meta_image *image);
 void cnk_remote_open(cnk_broker *broker); /* remote.c: other nodes may ask from now on */
 /* What the first change of members needs in force goes into the same command. */
 void cnk_moves_begin(const cnk_broker *broker, cnk_meta_command *command);
-void cnk_disk_watch(cnk_broker *broker);                             /* disk.c */
-void cnk_repair_open(cnk_broker *broker);                            /* repair.c */
-void cnk_renewal_open(cnk_broker *broker);                           /* renewal.c */
+void cnk_topics_give_up(cnk_broker *broker); /* topics.c, each round: deletes topics that do not come online */
+void cnk_disk_watch(cnk_broker *broker);     /* disk.c */
+void cnk_repair_open(cnk_broker *broker);    /* repair.c */
+void cnk_renewal_open(cnk_broker *broker);   /* renewal.c */
 void cnk_renewal_begin(cnk_broker *broker, cnk_wal_stream *damaged); /* the metadata's, which was not recovered */
 void cnk_scrub_open(cnk_broker *broker);
 /* damage.c: the replica is to be replaced by a copy of another node's, if there is one */

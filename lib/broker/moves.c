@@ -350,6 +350,7 @@ static void on_due(cnk_deadline *deadline) {
         cnk_in_sync_round(n);
         ask_stale(n);
         cnk_balance(n);
+        cnk_topics_give_up(n->broker);
     }
     cnk_meta_image_unref((cnk_meta_image *)(uintptr_t)image);
     if (!cnk_nodes_shard(n)->stopping) again(n);

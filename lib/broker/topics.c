@@ -8,8 +8,9 @@
 #include "base/mem.h"
 #include "broker/admin.h"
 
-#define UNHEARD_TERMS 16  /* that another node may have begun, and not told yet */
-#define UNSEEN_STARTS 100 /* that a partition has seen and the metadata has not: they ended between the two entries */
+#define HOPELESS_ROUNDS 60 /* a minute */
+#define UNHEARD_TERMS 16   /* that another node may have begun, and not told yet */
+#define UNSEEN_STARTS 100  /* that a partition has seen and the metadata has not: they ended between the two entries */
 
 static int copy_create(cnk_admin *admin, const cnk_create_topics *op);
 static int copy_topic(cnk_admin *admin, cnk_admin_item *item, const cnk_create_topic *topic);
@@ -409,6 +410,34 @@ void cnk_admin_delete_topics(cnk_admin *admin) {
         rc = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &admin->version);
     cnk_meta_command_free(&command);
     cnk_admin_home_everywhere(admin, rc);
+}
+
+static bool has_majority(const cnk_broker *broker, const cnk_meta_partition *p) {
+    unsigned up = 0;
+    for (unsigned r = 0; r < p->replica_count; r++) up += cnk_broker_node_up(broker, p->replicas[r]);
+    return up * 2 > p->replica_count;
+}
+
+/* Nobody can see such a topic, so nobody could delete it. */
+void cnk_topics_give_up(cnk_broker *broker) {
+    cnk_publisher *pub = broker->publisher;
+    const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
+    for (size_t t = 0; t < head->topic_count && cnk_publisher_epoch(pub) >= 0; t++) {
+        const cnk_meta_topic *topic = head->by_id[t];
+        cnk_meta_leaders *l = topic->leaders;
+        if (topic->online || l->led == topic->partition_total) continue;
+        l->hopeless = has_majority(broker, &topic->partitions[l->led]) ? 0 : (uint8_t)(l->hopeless + 1);
+        if (l->hopeless < HOPELESS_ROUNDS) continue;
+        cnk_meta_command command;
+        uint64_t index;
+        cnk_meta_command_init(&command);
+        cnk_meta_command_delete(&command, &topic->id, topic_epoch(broker, topic),
+                                cnk_shard_wall_ms(&broker->shards[0]));
+        if (cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index) == 0)
+            cnk_shard_notice(&broker->shards[0], CHRONIK_ETIMEDOUT,
+                             "topic %s is not made: the nodes of its partition %d are down", topic->name, (int)l->led);
+        cnk_meta_command_free(&command);
+    }
 }
 
 static void find_topic(cnk_admin_item *item) {

@@ -132,6 +132,7 @@ typedef struct cnk_meta_leaders { /* of a topic; where partitions were added, of
     atomic_uint refs;
     int32_t led;                   /* the topic's partitions up to it have been seen to lead; the metadata's shard's */
     bool told;                     /* that all of them are; the metadata's shard's */
+    uint8_t hopeless;              /* rounds in which the next one had no majority; the metadata's shard's */
     struct cnk_meta_leaders *base; /* a reference; NULL: none */
     cnk_meta_leader at[];
 } cnk_meta_leaders;

@@ -51,6 +51,14 @@ def create(cluster, topic, count, replication, configs=()):
     until(attempt, f'topic {topic} is not made')
 
 
+def create_on(cluster, topic, nodes, timeout_ms):
+    """One partition on these nodes, asked once. Returns the error."""
+    assignment = struct.pack(f'>iii{len(nodes)}i', 1, 0, len(nodes), *nodes)
+    body = struct.pack('>i', 1) + raw.string(topic) + struct.pack('>ih', -1, -1) + assignment + struct.pack('>ii', 0, timeout_ms)
+    with contextlib.closing(raw.Connection(f'127.0.0.1:{cluster.ports[1][0]}')) as c:
+        return struct.unpack('>h', c.request(raw.CREATE_TOPICS, 0, body)[-2:])[0]
+
+
 def read_all(c, topic, partition):
     """A leader that was elected a moment ago serves fetches before it knows all that is committed. It names no end until then."""
     error, _ = c.end_offset(topic, partition)

@@ -23,9 +23,9 @@ class Failed(Exception):
     pass
 
 
-def until(condition, what):
+def until(condition, what, patience_s=PATIENCE_S):
     """Waits for the condition, and returns what it gives; it may tell why not by an exception."""
-    end, why = time.monotonic() + PATIENCE_S, ''
+    end, why = time.monotonic() + patience_s, ''
     while True:
         try:
             if result := condition():
