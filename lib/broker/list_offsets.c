@@ -1,7 +1,8 @@
 /* ListOffsets (K9): the ends of partitions, and offsets by timestamp.
  *
- * The owner answers requests for an end at once, or in a cluster once a majority has confirmed its lead. For a timestamp it finds the batch in the index, by maximum
- * timestamps, and then the first record in the batch. A job does this if the batch is cold, in a file, or compressed.
+ * The owner answers requests for an end at once, or in a cluster once a majority has confirmed its lead. For a timestamp it
+ * finds the batch in the index, by maximum timestamps, and then the first record in the batch.
+ * A job does this if the batch is cold, in a file, or compressed.
  *
  *  - Each shard runs at most CNK_TIMESTAMP_JOBS_MAX jobs at a time. Other lookups wait in order.
  *  - A batch may move to a pack or be deleted before it is read. Then the lookup is repeated, LOOKS_MAX times at most.

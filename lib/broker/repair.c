@@ -48,6 +48,11 @@ static bool ask(cnk_damage *d, const cnk_partition *p) {
     return cnk_ask_member(d->nodes, p, CNK_ASK_DISMISS, false, &d->call) == 0;
 }
 
+/* Also before its first commit, which may need entries that it cannot give. */
+static bool leads(const cnk_nodes *n, const cnk_partition *p) {
+    return p->replica && cnk_replica_leader(p->replica) == n->broker->options.node_id;
+}
+
 static void hand_over(cnk_nodes *n, cnk_damage *d, cnk_replica *r) {
     if (d->turn >= EAGER_TURNS && n->round - d->turn_round < PAUSE_ROUNDS) return;
     if (!cnk_nodes_step_back(n, r, d->turn)) return;
@@ -94,9 +99,7 @@ static void on_due(cnk_deadline *deadline) {
             cnk_damage_free(n, d);
         else if (p == NULL || p->gone || !p->damaged)
             continue;
-        else if (p->replica &&
-                 cnk_replica_leader(p->replica) ==
-                     n->broker->options.node_id) /* or is only elected: a commit may need what it cannot give */
+        else if (leads(n, p))
             hand_over(n, d, p->replica);
         else if (asked < REPAIRS_MAX)
             asked += ask(d, p);

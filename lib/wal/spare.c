@@ -77,6 +77,8 @@ static uint64_t spare_bytes(const cnk_wal *wal) {
     for (size_t n = 0; n < wal->locked.files_count; n++)
         if (wal->locked.files[n]->state != FILE_FREE) last = wal->locked.files[n]->bytes;
     if (last && last * 4 < bytes) bytes = last * 4;
+    if (wal->locked.seal_wanted && !cnk_wal_file_quarter_full(wal->writer.open) && bytes > CNK_WAL_FIRST_FILE_BYTES)
+        bytes = CNK_WAL_FIRST_FILE_BYTES; /* an idle log keeps it for long */
     uint64_t need = bytes < wal->locked.need_bytes ? wal->locked.need_bytes : bytes;
     if (writer_waits(wal) && wal->locked.disk_bytes + need > wal->options.budget_bytes)
         need = bytes < wal->locked.waiting_bytes ? wal->locked.waiting_bytes : bytes;

@@ -1318,7 +1318,7 @@ START_TEST(test_an_idle_log_keeps_its_reserve) {
     world w;
     wrap = poor_wrap;
     poor.no_footers = false;
-    world_new_sized(&w, 1 << 20, 1 << 24);
+    world_new(&w);
     w.options.seal_after_ms = 20;
     world_reopen(&w);
     wrap = NULL;
@@ -1327,6 +1327,10 @@ START_TEST(test_an_idle_log_keeps_its_reserve) {
     append_one(&w, 1);
     spin(&w, witnessed);
     spin(&w, _i == 0 ? all_sealed : is_full_or_sealed);
+    pthread_mutex_lock(&w.wal->mutex);
+    const uint64_t disk_bytes = w.wal->locked.disk_bytes;
+    pthread_mutex_unlock(&w.wal->mutex);
+    ck_assert_uint_le(disk_bytes, 3 * CNK_WAL_FIRST_FILE_BYTES);
     atomic_store(&poor.no_room, true);
     ck_assert_int_eq(cnk_wal_trim(w.streams[1], 2, 1), 0);
     cnk_wal_kick(w.port);
