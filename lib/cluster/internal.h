@@ -105,6 +105,7 @@ struct cnk_link {
     uint16_t taken;                          /* messages of the frame at hand */
     bool waits;                              /* for room in the WAL */
     uint64_t waits_until_ns, skims_until_ns; /* receive.c */
+    bool loss_told;
     /* being sent */
     cnk_writer head;
     cnk_piece *pieces;

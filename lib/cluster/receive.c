@@ -4,6 +4,8 @@
  * The WAL may be full of entries that can leave it only when this node hears that they are committed, and that news may stand behind the waiting
  * message. So after PATIENCE_NS the link skims for SKIM_NS: it takes messages without the entries for which there is no room. Raft sends these
  * again. A node that is full skims soon: only what was on its way before it said so is left. */
+#include <stdio.h>
+
 #include "base/mem.h"
 #include "cluster/internal.h"
 
@@ -74,6 +76,18 @@ static bool skims(cnk_link *l) {
     return true;
 }
 
+static void tell_loss(cnk_link *l) {
+    const cnk_cluster_hooks *h = &l->cluster->options.hooks;
+    char text[200];
+    if (l->loss_told) return;
+    l->loss_told = true;
+    snprintf(text, sizeof text,
+             "node %d has lost entries that it had synced, and gets them again: was it started on an older copy of its "
+             "data?",
+             (int)l->peer->who.node);
+    h->notice(h->arg, CHRONIK_ECORRUPT, text);
+}
+
 /* One message: 0; EAGAIN: there is no room for it; EPROTO. */
 static int take_message(cnk_link *l, cnk_reader *head, cnk_reader *payload, bool skip) {
     cnk_cluster *c = l->cluster;
@@ -103,6 +117,7 @@ static int take_message(cnk_link *l, cnk_reader *head, cnk_reader *payload, bool
     l->waits_until_ns = 0;
     if (rc == CHRONIK_ECORRUPT)
         h->notice(h->arg, rc, "what another node says contradicts what is committed here: one of the logs is damaged");
+    if (rc == CHRONIK_ENOTFOUND) tell_loss(l);
     return 0;
 }
 

@@ -142,6 +142,8 @@ static void acknowledged(chronik_raft *g, cnk_raft_out *out, int slot, uint64_t 
 static void refused(chronik_raft *g, const chronik_raft_message *m, int slot) {
     cnk_raft_member *p = &g->member[slot];
     cnk_raft_mask bit = CNK_RAFT_BIT(slot);
+    /* It refuses what it has acknowledged: an old answer, or its disk is an older copy. To ask again is right for both. */
+    if ((g->probing & bit) && m->index == p->match && m->index == p->next - 1) p->match = 0;
     if ((g->snapshot & bit) || m->index <= p->match) return;   /* an old answer */
     if ((g->probing & bit) && m->index != p->next - 1) return; /* likewise */
     uint64_t hint = m->hint < m->index ? m->hint : m->index - 1;

@@ -191,13 +191,16 @@ int cnk_replica_receive(cnk_replica *r, const chronik_raft_message *message) {
     chronik_raft_message opened = *message;
     chronik_raft_config config;
     chronik_raft_entry *entries;
+    const bool refusal = message->type == CHRONIK_RAFT_APPEND_REPLY && (message->flags & CHRONIK_RAFT_REFUSED);
+    uint64_t had = 0, has = 0;
+    if (refusal) (void)cnk_replica_match(r, message->from, &had);
     rc = cnk_members_open(&opened, &config, &entries);
     const int told = rc ? rc : tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_MESSAGE, .message = &opened});
     cnk_free(entries);
     const cnk_replica_shard_options *o = &r->shard->options;
     if (message->type == CHRONIK_RAFT_APPEND_REPLY && r->peers && cnk_peers_was_behind(r->peers) && o->answered)
         o->answered(o->arg, r, message);
-    return told;
+    return refusal && cnk_replica_match(r, message->from, &has) == 0 && has < had ? CHRONIK_ENOTFOUND : told;
 }
 
 void cnk_replica_unreachable(cnk_replica *r, uint64_t member) {

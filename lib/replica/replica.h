@@ -147,7 +147,7 @@ typedef struct cnk_replica_entry {
 
 uint64_t cnk_replica_member(const cnk_voter *voter);
 /* 0; EAGAIN, ENOSPC: there is no room for what it brings: again after `writable`. EPROTO, ECORRUPT: see chronik_raft_step; ENOTLEADER: it is not
- * ready, and the message is lost; others: what it brings could not be taken, and for the other members that is a crash. */
+ * ready, and the message is lost; ENOTFOUND: it is taken, and shows that its sender has lost what it acknowledged; others: what it brings could not be taken, and for the other members that is a crash. */
 int cnk_replica_receive(cnk_replica *replica, const chronik_raft_message *message);
 /* What was sent to the member may be lost. */
 void cnk_replica_unreachable(cnk_replica *replica, uint64_t member);

@@ -428,6 +428,19 @@ START_TEST(test_a_new_leader_reads_after_its_first_commit) {
 }
 END_TEST
 
+START_TEST(test_a_member_on_an_older_disk_catches_up) {
+    group(3);
+    elect(&hosts[1]);
+    propose(&hosts[1], 5);
+    settle();
+    crash(&hosts[3], hosts[3].last - 3);
+    start(&hosts[3], false);
+    ticks_for_all(10);
+    ck_assert(leads(&hosts[1]));
+    ck_assert_uint_eq(hosts[3].commit, hosts[1].last);
+}
+END_TEST
+
 /* ---- sleep ----------------------------------------------------------------------------------------------------- */
 
 START_TEST(test_an_idle_group_sleeps_and_costs_nothing) {
@@ -745,6 +758,7 @@ int main(void) {
     tcase_add_test(t, test_an_idle_group_sleeps_and_costs_nothing);
     tcase_add_loop_test(t, test_a_read_keeps_no_group_awake, 0, 2);
     tcase_add_test(t, test_nobody_sleeps_while_one_lags);
+    tcase_add_test(t, test_a_member_on_an_older_disk_catches_up);
     tcase_add_test(t, test_what_is_refused_wakes_nobody);
     tcase_add_test(t, test_a_silent_member_keeps_nobody_awake);
     tcase_add_test(t, test_a_proposal_while_falling_asleep);
