@@ -293,6 +293,8 @@ int cnk_tier_check(const chronik_io *io, const char *dir, bool quarantine, void 
     checker k = {
         .io = io, .dir = dir, .quarantine = quarantine, .say = say, .arg = say_arg, .names = {.io = io, .dir = dir}};
     int catalog = 0, rc = cnk_tier_names_list(&k.names, err);
+    /* A repair that was killed may have put packs aside, which a power cut would bring back. */
+    if (rc == 0 && quarantine) rc = io->disk_ops->sync_dir(io->disk, dir, err);
     if (rc == 0) rc = cnk_tier_rosters_read(&k.names, err);
     if (rc == 0) rc = catalog = check_catalog(&k, err);
     if (rc == 0 || rc == CHRONIK_ECORRUPT) rc = check_packs(&k, err);
