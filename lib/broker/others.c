@@ -94,21 +94,32 @@ void cnk_nodes_after(const cnk_nodes *n, cnk_deadline *deadline, uint32_t ticks)
     (void)cnk_shard_deadline_set(shard, deadline, cnk_shard_now_ns(shard) + ticks * tick_ms * UINT64_C(1000000));
 }
 
-/* Without a majority that is well, the election could fail, and then nobody would serve readers either. */
-bool cnk_nodes_step_back(const cnk_nodes *n, cnk_replica *r, uint32_t turn) {
-    const cnk_voters *voters = &cnk_replica_config_of(r)->new_;
-    uint64_t heirs[CNK_REPLICA_VOTERS_MAX], has;
-    size_t well = 0, count = 0;
-    if (cnk_replica_leader(r) != n->broker->options.node_id) return false;
+/* Adds those of the voters that are well and have all that is committed. False: no majority of them is well. */
+static bool add_heirs(const cnk_nodes *n, const cnk_replica *r, const cnk_voters *voters, uint64_t *heirs,
+                      size_t *count) {
+    size_t well = 0;
+    uint64_t has;
     for (size_t i = 0; i < voters->count; i++) {
         const cnk_voter *v = &voters->voter[i];
         if (!cnk_nodes_well(n, v->node)) continue;
         well++;
         if (v->node != n->broker->options.node_id && cnk_replica_match(r, cnk_replica_member(v), &has) == 0 &&
             has >= cnk_replica_commit_index(r))
-            heirs[count++] = cnk_replica_member(v);
+            heirs[(*count)++] = cnk_replica_member(v);
     }
-    return count > 0 && well * 2 > voters->count &&
+    return well * 2 > voters->count;
+}
+
+/* Without a majority that is well, the election could fail, and then nobody would serve readers either. While the members change, only a voter
+ * that is to go may have everything. */
+bool cnk_nodes_step_back(const cnk_nodes *n, cnk_replica *r, uint32_t turn) {
+    const cnk_replica_config *members = cnk_replica_config_of(r);
+    uint64_t heirs[CNK_REPLICA_VOTERS_MAX];
+    size_t count = 0;
+    if (cnk_replica_leader(r) != n->broker->options.node_id || !add_heirs(n, r, &members->new_, heirs, &count))
+        return false;
+    if (count == 0 && !add_heirs(n, r, &members->old, heirs, &count)) return false;
+    return count > 0 &&
            cnk_replica_hand_over(r, heirs[(cnk_hash_u64(cnk_replica_stream_id(r)) % count + turn) % count]) == 0;
 }
 
