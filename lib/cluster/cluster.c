@@ -343,6 +343,13 @@ static void miss(cnk_peer *p) {
     if (p->missed % CNK_CLUSTER_REDIAL_BEATS == 0) links_end(p);
 }
 
+/* Who waits for a greeting sends nothing, so he would never learn that the other end is gone. */
+static void end_ungreeted(const cnk_peer *p) {
+    for (int l = 0; l < CNK_LINK_CLASSES; l++)
+        if (p->dialled[l] != p->out[l] && p->dialled[l] && ++p->dialled[l]->ungreeted == CNK_CLUSTER_REDIAL_BEATS)
+            cnk_link_end(p->dialled[l]);
+}
+
 /* A cluster that was founded without a secret gets one node by node: until the last one has it, the others are let in without. */
 static void look_for_proofs(cnk_cluster *c) {
     bool all = c->peer_count > 0;
@@ -357,6 +364,7 @@ static void on_timer(void *arg) {
     const chronik_loop *loop = c->options.loop;
     for (size_t i = 0; i < c->peer_count; i++) cnk_peer_check(&c->peers[i]);
     for (size_t i = 0; i < c->peer_count; i++) miss(&c->peers[i]);
+    for (size_t i = 0; i < c->peer_count; i++) end_ungreeted(&c->peers[i]);
     beat(c);
     look_for_proofs(c);
     cnk_cluster_writable(c);

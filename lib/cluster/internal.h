@@ -22,6 +22,7 @@ typedef struct cnk_peer {
     cnk_voter who;
     uint64_t member;
     cnk_link *out[CNK_LINK_CLASSES], *in[CNK_LINK_CLASSES]; /* NULL: there is none, or it has not been greeted */
+    cnk_link *dialled[CNK_LINK_CLASSES];                    /* greeted or not */
     cnk_list messages[CNK_LINK_CLASSES];                    /* cnk_outgoing */
     size_t message_count[CNK_LINK_CLASSES];
     cnk_list notes[CNK_LINK_CLASSES];
@@ -106,6 +107,7 @@ struct cnk_link {
     bool waits;                              /* for room in the WAL */
     uint64_t waits_until_ns, skims_until_ns; /* receive.c */
     bool loss_told;
+    uint32_t ungreeted; /* beats */
     /* being sent */
     cnk_writer head;
     cnk_piece *pieces;

@@ -34,6 +34,7 @@ int cnk_link_dialled(cnk_cluster *c, int32_t node, cnk_link_class class_, void (
     (*ret)->class_ = class_;
     (*ret)->peer = cnk_cluster_peer(c, node);
     CNK_ASSERT((*ret)->peer != NULL);
+    (*ret)->peer->dialled[class_] = *ret;
     return 0;
 }
 
@@ -46,6 +47,7 @@ void cnk_link_close(cnk_link *l) {
     cnk_link **place = p == NULL ? NULL : l->dialled ? &p->out[l->class_] : &p->in[l->class_];
     cnk_link_send_nothing(l);
     cnk_list_remove(&l->blocked);
+    if (p && p->dialled[l->class_] == l) p->dialled[l->class_] = NULL;
     if (place && *place == l) {
         *place = NULL;
         if (l->dialled) cnk_peer_drop(p, l->class_);

@@ -365,6 +365,23 @@ START_TEST(who_may_wait) {
 }
 END_TEST
 
+/* The other end may be gone, and its reset lost. */
+START_TEST(nobody_waits_for_a_greeting_for_ever) {
+    node n;
+    cnk_link *out;
+    node_begin(&n, 1, first, true);
+    ck_assert_int_eq(cnk_link_dialled(n.cluster, 2, CNK_LINK_FAST, on_wake, NULL, &out), 0);
+    for (unsigned i = 0; i < CNK_CLUSTER_REDIAL_BEATS; i++) {
+        ck_assert(!cnk_link_over(out));
+        n.fire(n.fire_arg);
+    }
+    ck_assert(cnk_link_over(out));
+    cnk_link_close(out);
+    n.fire(n.fire_arg);
+    cnk_cluster_free(n.cluster);
+}
+END_TEST
+
 int main(void) {
     Suite *s = suite_create("cluster_greet");
     TCase *t = tcase_create("cluster_greet");
@@ -375,6 +392,7 @@ int main(void) {
     tcase_add_test(t, a_recorded_proof_is_wrong);
     tcase_add_test(t, who_is_told_the_secret);
     tcase_add_test(t, who_may_wait);
+    tcase_add_test(t, nobody_waits_for_a_greeting_for_ever);
     suite_add_tcase(s, t);
     SRunner *r = srunner_create(s);
     srunner_set_fork_status(r, CK_NOFORK);
