@@ -61,6 +61,13 @@ class Cluster:
     def path(self, node, what):
         return f'{self.folder}/node{node}.{what}'
 
+    def log(self, node):
+        with open(self.path(node, 'log')) as f:
+            return f.read()
+
+    def said(self, node, text):
+        until(lambda: text in self.log(node), f'node {node} does not say: {text}')
+
     def start(self, node, alone=False, without=()):
         with open(self.path(node, 'ready'), 'wb') as out, open(self.path(node, 'log'), 'ab') as log:
             self.processes[node] = subprocess.Popen(
