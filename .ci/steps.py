@@ -79,6 +79,7 @@ SCRIPTS = [
     Step('clients/ci_connect_flink', 90, SCRIPT, wide=False),
     Step('cluster/ci_cluster', 75, SCRIPT, wide=False, steady=True),
     Step('cluster/ci_disks', 90, SCRIPT, wide=False, steady=True),
+    Step('cluster/ci_torn', 75, SCRIPT, wide=False, steady=True),
     Step('cluster/ci_unmade', 65, SCRIPT, wide=False, steady=True),
     Step('crash/ci_kill', 180, SCRIPT, wide=False, steady=True, repeat={'CRASH_ROUNDS': 200}),
     Step('crash/ci_soak', 90, SCRIPT, wide=False, steady=True),

@@ -21,7 +21,8 @@
  *  H3 Messages may be lost, doubled, delayed and reordered, but not altered; they come from the member that they name.
  *  H4 After a crash the group is made from the log: all of it durable (an unsynced tail is synced or cut first), with
  *     the last vote. A host whose synced entries are damaged or missing says `lost`; one that does not know its vote
- *     any more must not come back under its id, but as a new member.
+ *     any more must not come back under its id, but as a new member. One that has cut a tail, and cannot tell whether
+ *     that was synced, may say UNSURE.
  *  H5 An id stands for one log for ever: a new data directory is a new id.
  *  H6 A write or sync that failed is told (DISK_FAILED), and nothing is reported durable after it.
  *
@@ -90,7 +91,8 @@ enum {                            /* flags of a message */
        CHRONIK_RAFT_LOST = 4, /* replies: this member has lost synced entries, and does not count; PREVOTE: nor does it
                                   stand, it only makes itself heard */
        CHRONIK_RAFT_REPAIRED = 8, /* APPEND, HEARTBEAT: and now it has all that was committed: it may count */
-       CHRONIK_RAFT_SLEEP = 16    /* HEARTBEAT: let us sleep; HEARTBEAT_REPLY: agreed */
+       CHRONIK_RAFT_SLEEP = 16,   /* HEARTBEAT: let us sleep; HEARTBEAT_REPLY: agreed */
+       CHRONIK_RAFT_IF_ALL = 32   /* PREVOTE_REPLY, VOTE_REPLY: this yes counts only if all voters say yes */
 };
 
 /* What the fields mean:
@@ -143,7 +145,9 @@ typedef enum chronik_raft_event_type {
     CHRONIK_RAFT_SNAPSHOT_SENT, /* peer, index: it has the snapshot up to index; 0: in vain. For each DO_SNAPSHOT */
     CHRONIK_RAFT_UNREACHABLE,   /* peer: what was sent to it may be lost */
     CHRONIK_RAFT_WAKE,          /* peer: silent, or there again, or with a new incarnation: a sleeping group wakes */
-    CHRONIK_RAFT_SILENT         /* peer: nothing is heard from it. A leader's group may sleep without it, until WAKE */
+    CHRONIK_RAFT_SILENT,        /* peer: nothing is heard from it. A leader's group may sleep without it, until WAKE */
+    CHRONIK_RAFT_UNSURE,        /* synced entries may be lost (H4): its votes count only where all voters vote alike */
+    CHRONIK_RAFT_SURE           /* no longer: it has caught up with a leader, or the host will not wait for all */
 } chronik_raft_event_type;
 
 typedef struct chronik_raft_event {

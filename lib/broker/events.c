@@ -16,6 +16,7 @@
 static void on_send(void *arg, cnk_replica *replica, const chronik_raft_message *message);
 static void on_behind(void *arg, cnk_replica *replica, uint64_t member);
 static void on_answered(void *arg, cnk_replica *replica, const chronik_raft_message *reply);
+static void on_impatient(void *arg);
 static void run_flush(chronik_post *post);
 static void on_retry(void *arg);
 static void on_fenced(void *arg, const chronik_error *why);
@@ -87,6 +88,7 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
                                    .joins = broker->options.nodes.count > 0,
                                    .behind = on_behind,
                                    .answered = on_answered,
+                                   .impatient = on_impatient,
                                    .tick_ms = broker->options.tick_ms,
                                    .sleep_ticks = broker->options.sleep_ticks,
                                    .arg = shard};
@@ -169,6 +171,15 @@ static void on_send(void *arg, cnk_replica *replica, const chronik_raft_message 
 
 static void on_answered(void *arg, cnk_replica *replica, const chronik_raft_message *reply) {
     cnk_refill_answered(((cnk_shard *)arg)->broker, replica, reply);
+}
+
+static void on_impatient(void *arg) {
+    cnk_shard *shard = arg;
+    if (!shard->impatient)
+        cnk_shard_notice(
+            shard, CHRONIK_ETIMEDOUT,
+            "not all nodes have come after the power cut; this node now helps to elect leaders without them");
+    shard->impatient = true;
 }
 
 static void on_behind(void *arg, cnk_replica *replica, uint64_t member) {

@@ -88,6 +88,7 @@ static cnk_wal_options wal_options(const chronik_node *node) {
     if (node->peer_count > 0) {             /* nodes that come back are brought up to date from it: broker/nodes.c */
         if (cnk_conf_source_of(c, CNK_CONF_WAL_BUDGET) == CNK_CONF_FROM_DEFAULT) o.budget_bytes *= 4;
         if (cnk_conf_source_of(c, CNK_CONF_WAL_ROTATION_MS) == CNK_CONF_FROM_DEFAULT) seals = false;
+        o.marks_torn = true;
     }
     o.cache_bytes = (uint64_t)cnk_conf_int(c, CNK_CONF_WAL_CACHE);
     o.unsynced_bytes_max = (uint64_t)cnk_conf_int(c, CNK_CONF_WAL_UNSYNCED);
@@ -122,6 +123,10 @@ static int open_storage(chronik_node *node, chronik_error *err) {
     int rc = cnk_directory_log_check(node->io, cnk_conf_text(node->conf, CNK_CONF_DATA_DIR), &node->identity, err);
     if (!rc) rc = cnk_wal_open(node->io, &wal, on_progress, node, err, &node->wal);
     if (!rc) note_log(node);
+    if (!rc && cnk_wal_was_torn(node->wal))
+        cnk_node_log(node, CHRONIK_LOG_WARN,
+                     "the last write to the log is not whole, as after a power cut; until this node has caught up, it "
+                     "elects leaders only together with all others, or after a minute");
     return rc ? rc : cnk_tier_open(node->io, node->wal, &tier, &events, node, err, &node->tier);
 }
 

@@ -95,19 +95,21 @@ struct chronik_raft {
     cnk_raft_mask active;            /* heard from since the last check of the quorum */
     cnk_raft_mask lost;              /* members that said so */
     cnk_raft_mask probing, snapshot; /* else the pipeline is open */
-    cnk_raft_mask doubt;  /* probing: an answer comes before the next. Pipeline: a heartbeat without progress */
-    cnk_raft_mask silent; /* members that the host does not hear, nor do we */
+    /* Probing: an answer comes before the next. Pipeline: a heartbeat without progress. Election: a vote IF_ALL. */
+    cnk_raft_mask doubt;
+    cnk_raft_mask silent;                        /* members that the host does not hear, nor do we */
     uint32_t now_ticks, heard_ticks, busy_ticks; /* heard: from the leader; a leader's: the last check of the quorum */
     uint32_t random;
     uint32_t read_round;
     uint16_t timeout_ticks;
     uint8_t role;
-    uint8_t capacity; /* slots */
-    uint8_t transfer; /* slot + 1 of who shall lead; 0: nobody */
-    uint8_t transfer_age, stalled;
-    bool is_lost : 1;     /* this replica is (H4) */
-    bool lost_begins : 1; /* its new term has not begun yet */
-    bool rearm : 1;       /* timers start at the next tick, since we do not know the time */
+    uint8_t capacity;                      /* slots */
+    uint8_t transfer;                      /* slot + 1 of who shall lead; 0: nobody */
+    uint8_t transfer_age : 4, stalled : 4; /* in election timeouts, up to 3 */
+    bool is_lost : 1;                      /* this replica is (H4) */
+    bool lost_begins : 1;                  /* its new term has not begun yet */
+    bool is_unsure : 1;                    /* it may be (H4) */
+    bool rearm : 1;                        /* timers start at the next tick, since we do not know the time */
     bool asleep : 1, falling_asleep : 1;
     bool reading : 1, reading_next : 1; /* a round is under way; another one is wanted */
     bool moved : 1;                     /* the commit index has, or somebody's match, since the last check */

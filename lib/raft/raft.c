@@ -184,6 +184,8 @@ static int dispatch(chronik_raft *g, cnk_raft_out *out, const chronik_raft_event
     case CHRONIK_RAFT_SNAPSHOT_SENT: cnk_raft_snapshot_sent(g, event->peer, event->index); return 0;
     case CHRONIK_RAFT_WAKE: cnk_raft_woken(g, event->peer); return 0;
     case CHRONIK_RAFT_SILENT: cnk_raft_silent(g, event->peer); return 0;
+    case CHRONIK_RAFT_UNSURE:
+    case CHRONIK_RAFT_SURE: g->is_unsure = event->type == CHRONIK_RAFT_UNSURE; return 0;
     case CHRONIK_RAFT_DISK_FAILED: /* R2: what it says from now on could not be made good */
         if (!CNK_RAFT_BUG(FAILED_DISK_LEADS)) cnk_raft_turn(g, CNK_RAFT_DISK_BROKEN);
         return 0;
@@ -255,6 +257,8 @@ static bool disturbs(const chronik_raft *g, const chronik_raft_event *event) {
     case CHRONIK_RAFT_COMPACTED:
     case CHRONIK_RAFT_SNAPSHOT_SENT:
     case CHRONIK_RAFT_UNREACHABLE:
+    case CHRONIK_RAFT_UNSURE:
+    case CHRONIK_RAFT_SURE:
     case CHRONIK_RAFT_SILENT: return false;
     case CHRONIK_RAFT_WAKE: /* a follower sleeps for its leader's sake, a leader for everybody's */
         return g->role == CHRONIK_RAFT_ROLE_LEADER ? slot_mask(g, event->peer) != 0 : g->leader == event->peer;

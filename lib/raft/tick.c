@@ -96,7 +96,10 @@ static bool period_end(chronik_raft *g) {
     g->active = 0;
     if (g->transfer != 0 && ++g->transfer_age >= 2) g->transfer = 0; /* [3.10] */
     /* R12: heartbeats get through, but nobody acknowledges and nothing commits: perhaps somebody else can lead. */
-    g->stalled = g->commit_index < g->last_index && !g->moved ? (uint8_t)(g->stalled + 1) : 0;
+    if (g->commit_index < g->last_index && !g->moved)
+        g->stalled++;
+    else
+        g->stalled = 0;
     g->moved = false;
     if (g->stalled >= 3 && !cnk_raft_sole_voter(g)) {
         cnk_raft_turn(g, CNK_RAFT_COMMIT_STALLED);

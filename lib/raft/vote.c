@@ -10,13 +10,36 @@ static bool up_to_date(const chronik_raft *g, const chronik_raft_message *m);
 static void ask_all(chronik_raft *g, cnk_raft_out *out, chronik_raft_message_type type, uint32_t term, uint8_t flags);
 static void reply(chronik_raft *g, cnk_raft_out *out, const chronik_raft_message *m, bool granted);
 
+/* A voter that is unsure may have lost the very entry that it should refuse for. So it helps no majority. But if all voters
+ * say yes, nobody has anything that the candidate lacks. */
+static bool won(const chronik_raft *g) {
+    const cnk_raft_mask voters = cnk_raft_voters(g);
+    const cnk_raft_mask unsure = g->doubt | (g->is_unsure ? cnk_raft_self_mask(g) : 0);
+    return cnk_raft_quorum(g, (g->tally & voters) == voters ? g->tally : g->tally & ~unsure);
+}
+
+static void count_own(chronik_raft *g) {
+    g->tally = cnk_raft_self_mask(g);
+    g->doubt = 0;
+}
+
+static void count(chronik_raft *g, int slot, const chronik_raft_message *yes) {
+    g->tally |= CNK_RAFT_BIT(slot);
+    if (yes->flags & CHRONIK_RAFT_IF_ALL) g->doubt |= CNK_RAFT_BIT(slot);
+}
+
+static uint8_t answer(const chronik_raft *g, bool granted) {
+    if (!granted) return CHRONIK_RAFT_REFUSED;
+    return g->is_unsure ? CHRONIK_RAFT_IF_ALL : 0;
+}
+
 /* The timeout has passed [3.4]: ask whether an election can be won, before a term is begun that disturbs the others
  * [9.6]. */
 void cnk_raft_stand(chronik_raft *g, cnk_raft_out *out) {
     cnk_raft_turn(g, CNK_RAFT_TIMED_OUT);
     g->leader = 0;
-    g->tally = cnk_raft_self_mask(g);
-    if (cnk_raft_quorum(g, g->tally))
+    count_own(g);
+    if (won(g))
         cnk_raft_campaign(g, out, 0);
     else
         ask_all(g, out, CHRONIK_RAFT_PREVOTE, g->term + 1, 0);
@@ -33,8 +56,8 @@ void cnk_raft_call(chronik_raft *g, cnk_raft_out *out) {
 void cnk_raft_campaign(chronik_raft *g, cnk_raft_out *out, uint8_t flags) {
     cnk_raft_turn(g, flags & CHRONIK_RAFT_HANDOVER ? CNK_RAFT_CALLED : CNK_RAFT_PREVOTES_WON);
     cnk_raft_term_set(g, out, g->term + 1, g->self);
-    g->tally = cnk_raft_self_mask(g);
-    if (cnk_raft_quorum(g, g->tally)) /* the only voter: leads at once; what it sends waits for its vote (append.c) */
+    count_own(g);
+    if (won(g)) /* the only voter: leads at once; what it sends waits for its vote (append.c) */
         cnk_raft_lead(g, out);
     else
         ask_all(g, out, CHRONIK_RAFT_VOTE, g->term, flags);
@@ -61,7 +84,7 @@ void cnk_raft_on_prevote(chronik_raft *g, cnk_raft_out *out, const chronik_raft_
     if (granted) defer(g);
     chronik_raft_message *r = cnk_raft_send(g, out, CHRONIK_RAFT_PREVOTE_REPLY, m->from, g->vote_lsn);
     r->term = granted ? m->term : g->term;
-    r->flags = granted ? 0 : CHRONIK_RAFT_REFUSED;
+    r->flags = answer(g, granted);
 }
 
 void cnk_raft_on_prevote_reply(chronik_raft *g, cnk_raft_out *out, const chronik_raft_message *m) {
@@ -69,8 +92,8 @@ void cnk_raft_on_prevote_reply(chronik_raft *g, cnk_raft_out *out, const chronik
     if (g->role != CHRONIK_RAFT_ROLE_PRECANDIDATE || (m->flags & CHRONIK_RAFT_REFUSED) || m->term != g->term + 1 ||
         slot < 0)
         return;
-    g->tally |= CNK_RAFT_BIT(slot);
-    if (cnk_raft_quorum(g, g->tally)) cnk_raft_campaign(g, out, 0);
+    count(g, slot, m);
+    if (won(g)) cnk_raft_campaign(g, out, 0);
 }
 
 /* RequestVote. The caller has dealt with higher terms [3.3] and with requests that a live leader makes moot [4.2.3]. */
@@ -94,8 +117,8 @@ void cnk_raft_on_vote_reply(chronik_raft *g, cnk_raft_out *out, const chronik_ra
     int slot = cnk_raft_slot(g, m->from);
     if (g->role != CHRONIK_RAFT_ROLE_CANDIDATE || (m->flags & CHRONIK_RAFT_REFUSED) || slot < 0) return;
     if (m->term != g->term) return;
-    g->tally |= CNK_RAFT_BIT(slot);
-    if (cnk_raft_quorum(g, g->tally)) cnk_raft_lead(g, out);
+    count(g, slot, m);
+    if (won(g)) cnk_raft_lead(g, out);
 }
 
 /* [4.2.3] Within the shortest timeout after a leader's message nobody else can rightly be elected. A sleeping group has
@@ -132,5 +155,5 @@ static void reply(chronik_raft *g, cnk_raft_out *out, const chronik_raft_message
     uint64_t lsn = CNK_RAFT_BUG(VOTE_NOT_PERSISTED) ? 0 : g->lsn;
     chronik_raft_message *r = cnk_raft_send(g, out, CHRONIK_RAFT_VOTE_REPLY, m->from, lsn);
     if (CNK_RAFT_BUG(STALE_TERM) && granted) r->term = m->term;
-    if (!granted) r->flags = CHRONIK_RAFT_REFUSED;
+    r->flags = answer(g, granted);
 }

@@ -20,6 +20,12 @@ typedef struct cnk_replica_past { /* a configuration that held before */
 
 typedef struct cnk_peers cnk_peers; /* peers.c */
 
+typedef struct cnk_unsure { /* what ends it: unsure.c */
+    uint64_t index;         /* the leader's last entry, when it was first heard; 0: none has been */
+    uint32_t term;          /* that leader's */
+    uint32_t since;         /* the tick since which another member is there, but no leader; 0: it is not so */
+} cnk_unsure;
+
 struct cnk_replica {
     cnk_list node; /* in shard->replicas */
     cnk_replica_shard *shard;
@@ -34,6 +40,7 @@ struct cnk_replica {
     int refuse;        /* what proposals are told, before anything is written; 0: they are taken */
     bool hands_over;   /* `refuse` is the hand-over's */
     bool full;         /* a majority has no room: data is refused */
+    bool unsure;       /* it may have lost synced entries */
     uint32_t proposed; /* entries that Raft has not been told of */
     uint64_t commit_index;
     uint64_t command_index; /* of the newest command for the machine, or later; 0: there is none */
@@ -77,6 +84,7 @@ struct cnk_replica_shard {
     chronik_timer *ticks;         /* NULL: there are none */
     bool ticking;                 /* somebody is awake */
     uint32_t hope;                /* the tick when a node was heard again: elections may succeed */
+    size_t unsure;                /* replicas that are */
     bool fenced;
     const cnk_replica_config *wanted; /* of the cnk_replica_configure at hand */
     cnk_replica vacant;
@@ -136,7 +144,16 @@ void cnk_replica_raft_flush(cnk_replica *replica);
 void cnk_replica_raft_tick(cnk_replica *replica, uint32_t now);
 void cnk_replica_raft_synced(cnk_replica *replica, uint64_t rows); /* so many of the port's are durable */
 
+int cnk_replica_raft_tell(cnk_replica *replica, const chronik_raft_event *event);
+
+/* unsure.c */
+void cnk_unsure_begin(cnk_replica *replica); /* it has been recovered */
+void cnk_unsure_heard(cnk_replica *replica, const chronik_raft_message *message);
+void cnk_unsure_look(cnk_replica *replica); /* ends it, if it is time */
+void cnk_unsure_end(cnk_replica *replica);  /* Raft's core is not told */
+
 /* peers.c */
+cnk_unsure *cnk_peers_unsure(cnk_peers *peers);
 int cnk_peers_new(cnk_replica *replica);        /* it gets them */
 cnk_replica *cnk_peers_replica(cnk_list *node); /* of shard->unsynced */
 void cnk_peers_free(cnk_peers *peers);          /* NULL-safe */

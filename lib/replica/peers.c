@@ -35,6 +35,7 @@ struct cnk_peers {
     uint64_t behind[BEHIND_MAX]; /* members */
     unsigned behind_count;
     bool was_behind;
+    cnk_unsure unsure;
 };
 
 int cnk_peers_new(cnk_replica *r) {
@@ -49,6 +50,8 @@ int cnk_peers_new(cnk_replica *r) {
 }
 
 cnk_replica *cnk_peers_replica(cnk_list *node) { return CNK_CONTAINER(node, cnk_peers, node)->replica; }
+
+cnk_unsure *cnk_peers_unsure(cnk_peers *p) { return &p->unsure; }
 
 void cnk_peers_clear(cnk_peers *p) {
     while (!cnk_list_empty(&p->held)) cnk_free(CNK_CONTAINER(cnk_list_pop_front(&p->held), held, node));

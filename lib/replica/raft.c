@@ -83,6 +83,8 @@ int cnk_replica_raft_make(cnk_replica *r, uint32_t term_floor, chronik_error *er
     r->raft_first_index = o.first_index;
     r->decided = r->commit_index;
     if (r->peers) cnk_peers_clear(r->peers);
+    if (r->peers == NULL) cnk_unsure_end(r); /* there is nobody to ask */
+    if (r->unsure) (void)step(r, &(chronik_raft_event){.type = CHRONIK_RAFT_UNSURE});
     return 0;
 }
 
@@ -134,6 +136,8 @@ static int tell(cnk_replica *r, const chronik_raft_event *event) {
     return r->raft ? step(r, event) : CHRONIK_ENOTLEADER;
 }
 
+int cnk_replica_raft_tell(cnk_replica *r, const chronik_raft_event *event) { return tell(r, event); }
+
 /* True: nothing came of it, and proposals are taken again. Whoever does not lead any more has another `refuse`. */
 static bool hand_over_failed(cnk_replica *r) {
     chronik_raft_status now = {0};
@@ -162,6 +166,7 @@ void cnk_replica_raft_tick(cnk_replica *r, uint32_t now) {
     /* Members for whom the log does not reach back are asked again now and then: they may have come up to it. */
     for (uint64_t member; now % BEHIND_TICKS == 0 && (member = cnk_peers_behind_next(r->peers)) != 0;)
         (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_SNAPSHOT_SENT, .peer = member});
+    if (r->unsure) cnk_unsure_look(r);
     if (!pauses(r, now)) {
         r->ticked = now;
         (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_TICK, .now = now});
@@ -197,6 +202,7 @@ int cnk_replica_receive(cnk_replica *r, const chronik_raft_message *message) {
     rc = cnk_members_open(&opened, &config, &entries);
     const int told = rc ? rc : tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_MESSAGE, .message = &opened});
     cnk_free(entries);
+    if (r->unsure && told == 0 && r->peers) cnk_unsure_heard(r, message);
     const cnk_replica_shard_options *o = &r->shard->options;
     if (message->type == CHRONIK_RAFT_APPEND_REPLY && r->peers && cnk_peers_was_behind(r->peers) && o->answered)
         o->answered(o->arg, r, message);

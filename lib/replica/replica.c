@@ -46,6 +46,7 @@ int cnk_replica_recover(cnk_replica_shard *shard, cnk_wal_stream *stream, const 
         cnk_replica_forget(r);
         return rc;
     }
+    cnk_unsure_begin(r);
     *ret_replica = r;
     return 0;
 }
@@ -129,12 +130,14 @@ int cnk_replica_drop(cnk_replica *r) {
     if (rc == 0) rc = cnk_wal_stream_drop(r->stream);
     if (rc != 0) return rc;
     if (shard->tier && !r->tier_due) cnk_tier_stream_dropped(shard->tier, name);
+    cnk_unsure_end(r);
     cnk_replica_forget(r);
     cnk_replica_kick(shard);
     return 0;
 }
 
 void cnk_replica_retire(cnk_replica *r) {
+    cnk_unsure_end(r);
     cnk_wal_stream_disown(r->stream);
     cnk_replica_forget(r);
 }

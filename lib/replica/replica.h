@@ -76,6 +76,8 @@ typedef struct cnk_replica_shard_options {
     void (*behind)(void *arg, cnk_replica *replica, uint64_t member);
     /* A member for whom that was so has answered an APPEND, after the replica has looked at it. */
     void (*answered)(void *arg, cnk_replica *replica, const chronik_raft_message *reply);
+    /* A replica was unsure (unsure.c), and does not wait for all voters any longer. NULL: nobody wants to know. */
+    void (*impatient)(void *arg);
     uint32_t tick_ms;     /* 0: CNK_REPLICA_TICK_MS */
     uint16_t sleep_ticks; /* that a group of several is idle before it sleeps. 0: CNK_REPLICA_SLEEP_TICKS */
     bool joins;           /* a recovered stream whose members are others may yet let this node in */
@@ -146,8 +148,12 @@ typedef struct cnk_replica_entry {
 } cnk_replica_entry;
 
 uint64_t cnk_replica_member(const cnk_voter *voter);
-/* 0; EAGAIN, ENOSPC: there is no room for what it brings: again after `writable`. EPROTO, ECORRUPT: see chronik_raft_step; ENOTLEADER: it is not
- * ready, and the message is lost; ENOTFOUND: it is taken, and shows that its sender has lost what it acknowledged; others: what it brings could not be taken, and for the other members that is a crash. */
+/* 0, or:
+ *  EAGAIN, ENOSPC    there is no room for what it brings: again after `writable`
+ *  EPROTO, ECORRUPT  see chronik_raft_step
+ *  ENOTLEADER        the replica is not ready, and the message is lost
+ *  ENOTFOUND         it is taken, and shows that its sender has lost what it acknowledged
+ *  others            what it brings could not be taken; for the other members that is a crash */
 int cnk_replica_receive(cnk_replica *replica, const chronik_raft_message *message);
 /* What was sent to the member may be lost. */
 void cnk_replica_unreachable(cnk_replica *replica, uint64_t member);
@@ -327,6 +333,7 @@ enum cnk_replica_bug {
     CNK_REPLICA_BUG_SUCCEEDS_EARLY,    /* a replica is dropped before a checkpoint has the copy that replaces it */
     CNK_REPLICA_BUG_FORGETS_VOTE,      /* that copy begins without the replica's vote */
     CNK_REPLICA_BUG_SENDS_DATA,        /* a full node is sent data, behind which all else waits */
+    CNK_REPLICA_BUG_TORN_VOTES,        /* a node votes as usual, though its log had a torn end */
     CNK_REPLICA_BUG_SLEEPS_ON          /* a silent node wakes nobody */
 };
 extern enum cnk_replica_bug cnk_replica_bug;

@@ -36,7 +36,9 @@ int64_t cnk_wal_background_step(chronik_job *job) {
     bool checkpoint = wal->locked.checkpoint_write;
     bool wait = wal->io->jobs_ops->now_ns(wal->io->jobs) < wal->background.spare.retry_at_ns;
     bool wanted = cnk_wal_spare_due(wal), prepare = wanted && !wait;
-    bool rest = !filling && !free_file && !footer && !checkpoint && !prepare;
+    bool unmark = wal->locked.unmark;
+    wal->locked.unmark = false;
+    bool rest = !filling && !free_file && !footer && !checkpoint && !prepare && !unmark;
     if (rest && wal->background.cut.count > 0) {
         pthread_mutex_unlock(&wal->mutex);
         return cut_pause;
@@ -50,7 +52,9 @@ int64_t cnk_wal_background_step(chronik_job *job) {
     }
     pthread_mutex_unlock(&wal->mutex);
     if (rest) return CHRONIK_JOB_DONE;
-    if (free_file)
+    if (unmark)
+        cnk_wal_torn_unmark(wal);
+    else if (free_file)
         cnk_wal_free_step(wal, free_file);
     else if (checkpoint)
         checkpoint_step(wal);

@@ -289,6 +289,7 @@ struct cnk_wal {
     cnk_wal_options options;
     char *dir;
     bool inspect; /* nothing on disk is changed or synced: fsck */
+    bool torn;    /* see cnk_wal_was_torn */
     uint64_t reserve_bytes, block_bytes_max;
 
     /* any thread */
@@ -334,6 +335,7 @@ struct cnk_wal {
 
         bool background_scheduled;
         bool scanned;     /* recovery has scanned files, which are to get their footers */
+        bool unmark;      /* the mark of a torn end is to be deleted */
         bool spare_retry; /* a spare is wanted, and memory was short for it, or it is not time yet to try again */
 
         bool checkpoint_running, checkpoint_again;
@@ -518,6 +520,11 @@ void cnk_wal_footer_step(cnk_wal *wal, cnk_wal_file *f);
 
 /* background.c */
 int64_t cnk_wal_background_step(chronik_job *job);
+
+/* torn.c */
+#define CNK_WAL_TORN_NAME "torn"
+int cnk_wal_torn_mark(cnk_wal *wal, chronik_error *err); /* recovery, before it changes a file */
+void cnk_wal_torn_unmark(cnk_wal *wal);                  /* [background] */
 
 /* checkpoint.c */
 void cnk_wal_checkpoint_port(chronik_post *post);

@@ -42,6 +42,7 @@ typedef struct recovery {
     void *progress_arg;
     uint64_t bytes_before, bytes_told, bytes_all, told_ns; /* before: in files that are done with */
     bool replaying;
+    bool torn; /* behind the end lies what was meant to be the next block */
 } recovery;
 
 /* ---- what is there ---------------------------------------------------------------------------------------------- */
@@ -199,6 +200,16 @@ static int block_replay(recovery *rc, cnk_wal_file *f, const cnk_wal_block_heade
     return 0;
 }
 
+/* Has the next block been written to pos, whole or not? Either of two parts of its header shows that, so the other may be damaged. */
+static int note_torn(recovery *rc, uint64_t pos) {
+    const uint8_t *p;
+    const int code = cnk_wal_reader_get(&rc->reader, pos, CNK_WAL_BLOCK_HEADER, &p);
+    if (code || !p) return code;
+    rc->torn |= cnk_load_le64(p + 8) == rc->reader.uid ||
+                (cnk_load_le64(p + 16) == rc->lsn + 1 && cnk_load_le32(p + 40) == rc->crc);
+    return 0;
+}
+
 static int file_scan(recovery *rc, found_file *x) {
     cnk_wal_file *f = x->file;
     uint64_t pos = CNK_WAL_ALIGN;
@@ -219,7 +230,10 @@ static int file_scan(recovery *rc, found_file *x) {
                 pos += CNK_WAL_ALIGN;
                 continue;
             }
-            if (!synced) break; /* the torn end */
+            if (!synced) { /* the end */
+                f->used = pos;
+                return note_torn(rc, pos);
+            }
             if (got == 0)
                 return cnk_error(rc->err, CHRONIK_ECORRUPT, 0,
                                  "%s: block %llu at byte %llu was synced and is damaged, and all streams are suspect; "
@@ -312,7 +326,10 @@ static int spare_check(recovery *rc, const found_file *x) {
     code = cnk_wal_reader_header(&rc->reader, CNK_WAL_ALIGN, &h);
     if (code != 1) return code;
     uint64_t lsn = rc->lsn + 1 > rc->replay.checkpoint_lsn ? rc->lsn + 1 : rc->replay.checkpoint_lsn;
-    if (h.lsn > lsn) lsn = h.lsn;
+    if (h.lsn >= lsn) {
+        lsn = h.lsn;
+        rc->torn = true; /* the file's first commit is there, but not its header */
+    }
     bool synced;
     code = proven(rc, 2 * CNK_WAL_ALIGN, lsn, &synced);
     if (code || !synced) return code;
@@ -436,6 +453,8 @@ int cnk_wal_recover(cnk_wal *wal, void (*progress)(void *, uint64_t, uint64_t), 
     if (code == 0) code = chain_check(&rc);
     if (code == 0) code = replay_files(&rc);
     if (code == 0) code = cnk_wal_replay_end(&rc.replay);
+    wal->torn = wal->options.marks_torn && !wal->inspect && (rc.torn || rc.names.torn);
+    if (code == 0 && wal->torn) code = cnk_wal_torn_mark(wal, err);
     if (code == 0) code = finish_files(&rc);
     if (code == 0 && !wal->inspect) remove_stale(&rc);
     for (size_t n = 0; n < rc.files_count; n++)

@@ -69,10 +69,11 @@ typedef struct cnk_wal_options {
     uint32_t seal_after_ms;      /* a file is sealed at this age; default 30 min; 0: at none */
     uint32_t linger_us;          /* least time between the starts of two syncs under many small writers; default 500 */
     bool linger_always;          /* profiles low/medium/high/ultra: wait linger_us before each sync */
+    bool marks_torn;             /* a torn end is remembered on disk: see cnk_wal_was_torn */
 } cnk_wal_options;
 
 #define CNK_WAL_OPTIONS_INIT                                                                                           \
-    { NULL, UINT64_C(250000000), UINT64_C(1) << 30, UINT64_C(64) << 20, UINT64_C(64) << 20, 1800000, 500, false }
+    { NULL, UINT64_C(250000000), UINT64_C(1) << 30, UINT64_C(64) << 20, UINT64_C(64) << 20, 1800000, 500, false, false }
 
 /* ---- opening and closing ---------------------------------------------------------------------------------------- */
 
@@ -83,6 +84,11 @@ typedef struct cnk_wal_options {
 int cnk_wal_open(const chronik_io *io, const cnk_wal_options *options,
                  void (*progress)(void *arg, uint64_t bytes_done, uint64_t bytes_all), void *progress_arg,
                  chronik_error *err, cnk_wal **ret_wal);
+
+/* Only with `marks_torn`: recovery has cut off a block that was not whole. Most likely its write never ended, but it may have been synced
+ * and damaged since. Every later start says the same, until the owner has dealt with it. Any thread. */
+bool cnk_wal_was_torn(const cnk_wal *wal);
+void cnk_wal_torn_forget(cnk_wal *wal);
 
 /* After all ports are closed, on any thread, with no job under way. NULL-safe. */
 void cnk_wal_free(cnk_wal *wal);

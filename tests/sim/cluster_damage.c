@@ -1,5 +1,6 @@
 /* Damage in sim_cluster: bits flip in records and in the metadata's commands. */
 #include "sim/cluster_world.h"
+#include "wal/internal.h"
 
 enum { LOOKED_AT = 14, FLIPPED = LOOKED_AT / 2 };
 static const char *const places[] = {"              ", CHURN_TOPIC}; /* in records' values; in commands */
@@ -30,6 +31,48 @@ void cluster_flip_a_bit(sim *t, node *n, bool of_metadata) {
     sim_disk_each(n->disk, look_for_places, &r);
     if (r.seen > 0 && sim_disk_flip(n->disk, r.path, r.pos, 0))
         trace(t, "node %d: a bit flips in %s at %llu", n->index + 1, r.path, (unsigned long long)r.pos);
+}
+
+/* In the newest record before `end`. */
+static void flip_the_last(sim *t, node *n, const char *path, uint64_t end) {
+    char bytes[LOOKED_AT];
+    for (uint64_t pos = end; pos > LOOKED_AT; pos--) {
+        if (!sim_disk_peek(n->disk, path, pos - LOOKED_AT, bytes, sizeof bytes)) continue;
+        if (memcmp(bytes, places[0], LOOKED_AT) != 0) continue;
+        if (sim_disk_flip(n->disk, path, pos - LOOKED_AT + FLIPPED, 0))
+            trace(t, "node %d: a bit flips in its last record", n->index + 1);
+        return;
+    }
+}
+
+static void steps(sim *t, uint64_t count) {
+    while (count-- > 0 && !t->failed) cluster_step(t);
+}
+
+static void power_off(sim *t, node *n) {
+    cluster_shut(t, n, SIM_CRASH_POWER);
+    n->back_at = UINT64_MAX;
+}
+
+/* The two that lack the record come back first, and have time for several elections. */
+void cluster_false_tear(sim *t) {
+    node *first = &t->nodes[0], *away = &t->nodes[1 + below(t, (uint64_t)t->count - 1)];
+    char path[200] = "";
+    trace(t, "node %d goes, and then the lights go out", away->index + 1);
+    power_off(t, away);
+    steps(t, 200 + below(t, 100));
+    if (t->failed) return;
+    const cnk_wal_file *open = first->wal->writer.open;
+    const uint64_t end = open ? open->used : 0;
+    if (open) snprintf(path, sizeof path, "%s", open->path);
+    for (int i = 0; i < t->count; i++) power_off(t, &t->nodes[i]);
+    flip_the_last(t, first, path, end);
+    first->back_at = away->back_at = 0;
+    steps(t, 300);
+    if (chance(t, 1, 2)) cluster_shut(t, first, SIM_CRASH_PROCESS); /* the next start sees nothing torn */
+    steps(t, 300);
+    for (int i = 0; i < t->count; i++) t->nodes[i].back_at = 0;
+    cluster_until_well(t, -1, "after the last block was damaged");
 }
 
 static void flip_back(void *disk, const char *path, uint64_t size) {

@@ -128,6 +128,7 @@ static int64_t read_keys(sim *t, int at, int64_t least) {
         if (t->step > until) violation(t, "node %d: its keys cannot be read", at + 1);
         cluster_ask(t, r, &l, at, offset);
         while (r->busy && !t->failed) cluster_step(t);
+        if (r->busy) break; /* it ends with its node */
         if (r->part.error == 0) cluster_take_batches(t, r, &offset, NULL);
         if (r->part.error == 0 && (offset == r->part.high_watermark || r->part.slice_count == 0))
             end = r->part.high_watermark;

@@ -315,6 +315,7 @@ void cluster_boot(sim *t, node *n) {
     wo.file_bytes = t->fills ? 1 << 20 : 100000;
     wo.budget_bytes = t->small && !t->fills ? 400000 : 4 << 20;
     wo.cache_bytes = 1 << 20;
+    wo.marks_torn = true;
     if (t->store) wo.seal_after_ms = 300;
     cnk_tier_options to = CNK_TIER_OPTIONS_INIT;
     to.dir = "packs";

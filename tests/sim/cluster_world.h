@@ -244,7 +244,8 @@ void cluster_ask(sim *t, reader *r, const lane *l, int at, int64_t offset);
 
 /* cluster_damage.c */
 void cluster_flip_a_bit(sim *t, node *n, bool of_metadata);
-void cluster_flip_back(node *n);              /* in the log */
+void cluster_false_tear(sim *t); /* the first node's last block is damaged, and only one other node has it */
+void cluster_flip_back(node *n); /* in the log */
 void cluster_doubt_metadata(sim *t, node *n); /* the node is told that it is damaged */
 bool cluster_metadata_is_alike(const sim *t);
 

@@ -11,6 +11,7 @@
  *  - a copy that replaces a replica has its vote, and one of the two outlives a crash;
  *  - clients are answered while one node's disk hangs, and while one is gone and another lacks deleted records;
  *  - records that are damaged on one node's disk reach no reader, and its replicas are replaced;
+ *  - damage that looks like a torn end loses nothing that another node has;
  *  - damaged metadata is replaced by a copy of the leader's state, and in the end all nodes have the same;
  *  - in the end all nodes say that all replicas are in sync, and all replicas of the compacted topic are compacted;
  *  - where old records are deleted, all replicas begin at the same one in the end;
@@ -632,6 +633,7 @@ static void heal(sim *t) {
     cluster_until_well(t, -1, "at the end");
     /* Damage that nobody has found yet is a failure already, and the cluster bears no second one. */
     const bool rots = t->nodes[0].rots;
+    if (!t->failed && rots) cluster_false_tear(t);
     if (!t->failed && !rots) hang(t);
     if (!t->failed && !rots && t->cutting.so) away_for_long(t);
     if (!t->failed && t->fills) cluster_fill(t);
@@ -757,6 +759,7 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"copy-early", .replica = CNK_REPLICA_BUG_COPY_EARLY},
                                {"succeeds-early", .replica = CNK_REPLICA_BUG_SUCCEEDS_EARLY},
                                {"forgets-vote", .replica = CNK_REPLICA_BUG_FORGETS_VOTE},
+                               {"torn-votes", .replica = CNK_REPLICA_BUG_TORN_VOTES},
                                {"wants-gap", .broker = CNK_BROKER_BUG_WANTS_GAP},
                                {"by-target", .broker = CNK_BROKER_BUG_BY_TARGET},
                                {"votes-at-once", .broker = CNK_BROKER_BUG_VOTES_AT_ONCE},

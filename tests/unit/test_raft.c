@@ -212,6 +212,64 @@ START_TEST(test_a_lost_replica_cannot_vote_until_repaired) {
 }
 END_TEST
 
+static void say(host *h, chronik_raft_event_type type) {
+    ck_assert_int_eq(step(h, (chronik_raft_event){.type = type}), 0);
+}
+
+/* Who leads after many timeouts; 0: nobody. */
+static unsigned elected_among(unsigned first, unsigned last) {
+    for (int n = 0; n < 200; n++)
+        for (unsigned i = first; i <= last; i++) {
+            tick(&hosts[i], 1), settle();
+            if (leads(&hosts[i])) return i;
+        }
+    return 0;
+}
+
+/* Entries are committed on 1 and 2 alone. Both crash, 2 loses them and is unsure, and 1 is cut off. */
+static uint64_t lose_the_tail(void) {
+    group(3);
+    elect(&hosts[1]);
+    isolate(&hosts[3], true);
+    propose(&hosts[1], 3);
+    settle();
+    const uint64_t commit = hosts[1].commit;
+    crash(&hosts[1], commit), crash(&hosts[2], 2);
+    post_count = 0;
+    start(&hosts[1], false), start(&hosts[2], false);
+    say(&hosts[2], CHRONIK_RAFT_UNSURE);
+    isolate(&hosts[3], false);
+    isolate(&hosts[1], true);
+    return commit;
+}
+
+START_TEST(test_an_unsure_voter_makes_no_majority) {
+    const uint64_t commit = lose_the_tail();
+    ck_assert_uint_eq(elected_among(2, 3), 0);
+    isolate(&hosts[1], false);
+    ck_assert_uint_eq(elected_among(1, 3), 1);
+    ck_assert_uint_gt(hosts[1].last, commit);
+}
+END_TEST
+
+START_TEST(test_unsure_voters_elect_all_together) {
+    lose_the_tail();
+    say(&hosts[1], CHRONIK_RAFT_UNSURE), say(&hosts[3], CHRONIK_RAFT_UNSURE);
+    isolate(&hosts[1], false);
+    isolate(&hosts[3], true);
+    ck_assert_uint_eq(elected_among(1, 2), 0);
+    isolate(&hosts[3], false);
+    ck_assert_uint_eq(elected_among(1, 3), 1);
+}
+END_TEST
+
+START_TEST(test_a_voter_that_is_sure_again_counts) {
+    lose_the_tail();
+    say(&hosts[2], CHRONIK_RAFT_SURE);
+    ck_assert_uint_ne(elected_among(2, 3), 0);
+}
+END_TEST
+
 START_TEST(test_a_lost_replica_does_not_count) {
     group(3);
     crash(&hosts[2], 1);
@@ -662,6 +720,9 @@ int main(void) {
     tcase_add_test(t, test_every_message_is_limited_in_bytes);
     tcase_add_test(t, test_a_lost_replica_cannot_vote_until_repaired);
     tcase_add_test(t, test_a_lost_replica_does_not_count);
+    tcase_add_test(t, test_an_unsure_voter_makes_no_majority);
+    tcase_add_test(t, test_unsure_voters_elect_all_together);
+    tcase_add_test(t, test_a_voter_that_is_sure_again_counts);
     suite_add_tcase(s, t);
     t = tcase_create("elections");
     tcase_add_test(t, test_a_leader_is_elected_by_timeout);

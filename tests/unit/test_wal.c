@@ -683,6 +683,43 @@ START_TEST(test_torn_end_is_cut) {
 }
 END_TEST
 
+static bool is_marked(const world *w) {
+    char path[160];
+    snprintf(path, sizeof path, "%s/torn", w->wal_dir);
+    return access(path, F_OK) == 0;
+}
+
+/* Wherever the last block is damaged: its magic, uid, LSN, payload or row table; or the header of the file that it begins. */
+START_TEST(test_a_torn_end_is_remembered) {
+    const long places[] = {0, 8, 16, 100, CNK_WAL_BLOCK_HEADER + 1000 + 16, 292 - CNK_WAL_ALIGN};
+    world w;
+    world_new(&w);
+    stream_new(&w, 1);
+    w.options.marks_torn = true;
+    world_reopen(&w);
+    ck_assert(!cnk_wal_was_torn(w.wal) && !is_marked(&w));
+    ck_assert_int_eq(append_sized(&w, 1, 1000), 0);
+    wait_durable(&w, 1, 1);
+    cnk_wal_place p;
+    ck_assert_int_eq(cnk_wal_find_index(w.streams[1], 1, &p), 0);
+    ck_assert_uint_eq(p.file_pos, CNK_WAL_ALIGN + CNK_WAL_BLOCK_HEADER);
+    world_close(&w);
+    damage(&w, p.file_seq, 2L * CNK_WAL_ALIGN, 4 * CNK_WAL_ALIGN); /* what proves it */
+    damage(&w, p.file_seq, CNK_WAL_ALIGN + places[_i], 8);
+    w.durable[1] = 0;
+    world_open(&w);
+    ck_assert_uint_eq(cnk_wal_stream_state(w.streams[1])->last_index, 0);
+    ck_assert(cnk_wal_was_torn(w.wal));
+    append_patiently(&w, 1);
+    world_reopen(&w);
+    ck_assert(cnk_wal_was_torn(w.wal));
+    cnk_wal_torn_forget(w.wal);
+    world_reopen(&w);
+    ck_assert(!cnk_wal_was_torn(w.wal) && !is_marked(&w));
+    world_remove(&w);
+}
+END_TEST
+
 static void append_one(world *w, uint64_t id) {
     append_patiently(w, id);
     wait_durable(w, id, cnk_wal_stream_state(w->streams[id])->last_index);
@@ -1834,6 +1871,7 @@ int main(void) {
     tcase_add_test(t, test_nothing_leads_to_the_last_file);
     tcase_add_test(t, test_damaged_payload_takes_one_stream_offline);
     tcase_add_test(t, test_torn_end_is_cut);
+    tcase_add_loop_test(t, test_a_torn_end_is_remembered, 0, 6);
     tcase_add_loop_test(t, test_a_lost_configuration_is_made_again, 0, 2);
     tcase_add_loop_test(t, test_the_end_of_a_file_stays_proven, 0, 2);
     tcase_add_test(t, test_a_file_is_prepared_after_a_full_disk);
