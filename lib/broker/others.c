@@ -116,8 +116,7 @@ bool cnk_nodes_step_back(const cnk_nodes *n, cnk_replica *r, uint32_t turn) {
     const cnk_replica_config *members = cnk_replica_config_of(r);
     uint64_t heirs[CNK_REPLICA_VOTERS_MAX];
     size_t count = 0;
-    if (cnk_replica_leader(r) != n->broker->options.node_id || !add_heirs(n, r, &members->new_, heirs, &count))
-        return false;
+    if (!cnk_replica_leads(r) || !add_heirs(n, r, &members->new_, heirs, &count)) return false;
     if (count == 0 && !add_heirs(n, r, &members->old, heirs, &count)) return false;
     return count > 0 &&
            cnk_replica_hand_over(r, heirs[(cnk_hash_u64(cnk_replica_stream_id(r)) % count + turn) % count]) == 0;

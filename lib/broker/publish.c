@@ -154,7 +154,7 @@ int cnk_publisher_start(cnk_broker *broker, size_t partitions_starting, chronik_
     cnk_meta_lead(pub->meta, nodes->count == 0);
     for (size_t i = 0; i < broker->shard_count; i++)
         pub->targets[i].sent = pub->targets[i].acked = cnk_meta_image_now(pub->meta)->version;
-    if (cnk_replica_stream(pub->replica) == NULL) return 0; /* it waits for a copy */
+    if (cnk_replica_is_vacant(pub->replica)) return 0; /* it waits for a copy */
     /* What a single node has begun has this entry in term 0. Raft takes no such entry from others, so each node writes it. */
     const uint32_t term = nodes->count > 1 || BROKER_BUG(SENDS_TERM_0);
     const int rc = nodes->count > 0 ? cnk_replica_found(pub->replica, nodes, term) : 0;

@@ -34,7 +34,7 @@ typedef struct refill {
 
 cnk_replica *cnk_nodes_replica(const cnk_nodes *n, uint64_t stream) {
     cnk_replica *metadata = cnk_publisher_replica(n->broker->publisher);
-    if (stream == CNK_META_STREAM) return cnk_replica_stream(metadata) ? metadata : NULL;
+    if (stream == CNK_META_STREAM) return cnk_replica_is_vacant(metadata) ? NULL : metadata;
     const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), stream);
     return p && !p->gone ? p->replica : NULL;
 }
@@ -251,7 +251,7 @@ bool cnk_refill_needs(cnk_partition *p) {
     const cnk_nodes *n = p->shard->broker->nodes;
     if (n == NULL) return false;
     const uint64_t released = cnk_replica_released_index(p->replica);
-    if (cnk_replica_leader(p->replica) == n->broker->options.node_id) return shared_index(n, p->replica) < released;
+    if (cnk_replica_leads(p->replica)) return shared_index(n, p->replica) < released;
     if (p->refill.shared >= released) return false;
     if (p->refill.round != n->round) ask_shared(n, p);
     p->refill.round = n->round;

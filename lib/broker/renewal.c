@@ -69,7 +69,7 @@ static bool is_wanted(const cnk_nodes *n) { return n->renewal.damaged || n->rene
 
 static void on_due(cnk_deadline *deadline) {
     cnk_nodes *n = CNK_CONTAINER(deadline, cnk_nodes, renewal.due);
-    const bool leads = cnk_replica_leader(replica_of(n)) == n->broker->options.node_id;
+    const bool leads = cnk_replica_leads(replica_of(n));
     if (cnk_nodes_shard(n)->stopping || cnk_nodes_shard(n)->fenced) return;
     if (n->renewal.copied) {
         start(n);

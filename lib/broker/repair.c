@@ -49,9 +49,7 @@ static bool ask(cnk_damage *d, const cnk_partition *p) {
 }
 
 /* Also before its first commit, which may need entries that it cannot give. */
-static bool leads(const cnk_nodes *n, const cnk_partition *p) {
-    return p->replica && cnk_replica_leader(p->replica) == n->broker->options.node_id;
-}
+static bool leads(const cnk_partition *p) { return p->replica && cnk_replica_leads(p->replica); }
 
 static void hand_over(cnk_nodes *n, cnk_damage *d, cnk_replica *r) {
     if (d->turn >= EAGER_TURNS && n->round - d->turn_round < PAUSE_ROUNDS) return;
@@ -99,7 +97,7 @@ static void on_due(cnk_deadline *deadline) {
             cnk_damage_free(n, d);
         else if (p == NULL || p->gone || !p->damaged)
             continue;
-        else if (leads(n, p))
+        else if (leads(p))
             hand_over(n, d, p->replica);
         else if (asked < REPAIRS_MAX)
             asked += ask(d, p);

@@ -239,7 +239,6 @@ void cnk_log_producers_free(cnk_log *log) {
     cnk_map_free(&log->refused_by_id);
 }
 
-/* Best effort: without memory the rejection is not remembered, and the producer runs into Kafka's old behaviour. */
 /* NULL: no memory. */
 static refused *refused_new(cnk_log *log, int64_t id) {
     if (log->refused_count >= CNK_LOG_REFUSED_MAX) refused_remove(log, CNK_CONTAINER(log->refused.next, refused, node));
@@ -254,6 +253,7 @@ static refused *refused_new(cnk_log *log, int64_t id) {
     return r;
 }
 
+/* Best effort: without memory the rejection is not remembered, and the producer runs into Kafka's old behaviour. */
 void cnk_log_refused(cnk_log *log, const cnk_batch *batch, int code) {
     if (batch->producer_id < 0) return;
     drop_tentative(log);

@@ -27,7 +27,7 @@ uint64_t cnk_replica_new_name(cnk_replica_shard *shard, uint64_t group) {
 int cnk_replica_origin_get(const cnk_replica *r, cnk_wal_origin *ret, cnk_writer *state) {
     const cnk_wal_state *now = cnk_wal_stream_state(r->stream);
     cnk_wal_place place;
-    if (r->role != CNK_ROLE_LEADER && r->role != CNK_ROLE_ELECTED) return CHRONIK_ENOTLEADER;
+    if (!cnk_replica_leads(r)) return CHRONIK_ENOTLEADER;
     *ret = (cnk_wal_origin){.last_index = r->commit_index,
                             .last_term = now->released_term,
                             .next_offset = cnk_log_high_watermark(r->log),

@@ -151,9 +151,8 @@ static bool hand_over_failed(cnk_replica *r) {
 
 /* A member that is cut off asks for votes in vain, and wakes each time whoever hears it: it does so less and less often. */
 static bool pauses(const cnk_replica *r, uint32_t now) {
-    const bool leads = r->role == CNK_ROLE_LEADER || r->role == CNK_ROLE_ELECTED;
     const uint32_t since = now - ((int32_t)(r->shard->hope - r->heard) > 0 ? r->shard->hope : r->heard);
-    if (leads || r->leader != 0 || since < PATIENCE_TICKS) return false;
+    if (cnk_replica_leads(r) || r->leader != 0 || since < PATIENCE_TICKS) return false;
     return now - r->ticked < (since / 4 < PAUSE_TICKS_MAX ? since / 4 : PAUSE_TICKS_MAX);
 }
 
@@ -224,9 +223,7 @@ static void tell_all(cnk_list *groups, chronik_raft_event_type type, uint64_t me
 }
 
 static bool anybody(const cnk_replica *r, uint64_t member) { return r->raft && member != 0; }
-static bool leader(const cnk_replica *r, uint64_t member) {
-    return member != 0 && (r->role == CNK_ROLE_LEADER || r->role == CNK_ROLE_ELECTED);
-}
+static bool leader(const cnk_replica *r, uint64_t member) { return member != 0 && cnk_replica_leads(r); }
 static bool follower(const cnk_replica *r, uint64_t member) { return r->leader == member && !leader(r, member); }
 
 /* Nothing is on its way in groups that sleep. */
@@ -277,7 +274,7 @@ bool cnk_replica_is_behind(const cnk_replica *r, uint64_t member) {
 
 int cnk_replica_append_of(const cnk_replica *r, uint64_t member, chronik_raft_message *ret) {
     const cnk_wal_state *state = cnk_wal_stream_state(r->stream);
-    if (r->role != CNK_ROLE_LEADER && r->role != CNK_ROLE_ELECTED) return CHRONIK_ENOTLEADER;
+    if (!cnk_replica_leads(r)) return CHRONIK_ENOTLEADER;
     *ret = (chronik_raft_message){.type = CHRONIK_RAFT_APPEND,
                                   .term = r->term,
                                   .from = cnk_replica_member(&r->shard->options.self),

@@ -195,15 +195,16 @@ uint64_t cnk_replica_released_index(const cnk_replica *r) { return cnk_wal_strea
 uint64_t cnk_replica_first_index(const cnk_replica *r) { return cnk_wal_stream_state(r->stream)->first_index; }
 bool cnk_replica_is_new(const cnk_replica *r) { return cnk_replica_config_of(r)->new_.count == 0; }
 
+bool cnk_replica_leads(const cnk_replica *r) { return r->role == CNK_ROLE_LEADER || r->role == CNK_ROLE_ELECTED; }
+
 int32_t cnk_replica_leader(const cnk_replica *r) {
-    if (r->role == CNK_ROLE_LEADER || r->role == CNK_ROLE_ELECTED) return r->shard->options.self.node;
+    if (cnk_replica_leads(r)) return r->shard->options.self.node;
     const cnk_voter *leader = r->leader != 0 ? cnk_members_find(cnk_replica_config_of(r), r->leader) : NULL;
     return leader ? leader->node : -1;
 }
 
 bool cnk_replica_is_deserted(const cnk_replica *r) {
-    const bool leads = r->role == CNK_ROLE_LEADER || r->role == CNK_ROLE_ELECTED;
-    return !leads && (r->now - r->heard > DESERTED_TICKS || !is_member(r));
+    return !cnk_replica_leads(r) && (r->now - r->heard > DESERTED_TICKS || !is_member(r));
 }
 
 bool cnk_replica_settled(const cnk_replica *r) {
@@ -342,7 +343,7 @@ void cnk_replica_elected(cnk_replica *r) {
 
 void cnk_replica_deposed(cnk_replica *r, uint64_t leader) {
     r->leader = leader;
-    if (r->role != CNK_ROLE_LEADER && r->role != CNK_ROLE_ELECTED) return;
+    if (!cnk_replica_leads(r)) return;
     r->refuse = CHRONIK_ENOTLEADER;
     set_role(r, CNK_ROLE_FOLLOWER);
 }
@@ -382,8 +383,7 @@ int cnk_replica_append_theirs(cnk_replica *r, const cnk_replica_entry *e) {
 
 int cnk_replica_sent(const cnk_replica *r, const chronik_raft_message *append, uint64_t index,
                      cnk_wal_place *ret_place) {
-    const bool leads = r->role == CNK_ROLE_LEADER || r->role == CNK_ROLE_ELECTED;
-    if ((!leads || r->term != append->term) && !CNK_REPLICA_BUG(FILLS_LATE)) return CHRONIK_ENOTFOUND;
+    if ((!cnk_replica_leads(r) || r->term != append->term) && !CNK_REPLICA_BUG(FILLS_LATE)) return CHRONIK_ENOTFOUND;
     return cnk_wal_find_index(r->stream, index, ret_place) == 0 ? 0 : CHRONIK_ENOTFOUND;
 }
 

@@ -228,6 +228,7 @@ int cnk_replica_state_keep(cnk_replica *replica); /* for checkpoints, once the r
 void cnk_replica_retire(cnk_replica *replica);    /* it is gone, but its stream stays: a start recovers it */
 /* Stands in the place of one that has retired: it is offline, has no stream, and refuses everything. The shard's own. */
 cnk_replica *cnk_replica_vacant(cnk_replica_shard *shard);
+static inline bool cnk_replica_is_vacant(const cnk_replica *r) { return cnk_replica_stream(r) == NULL; }
 /* Drops the retired stream. EAGAIN until a checkpoint has the copy's state; EFENCED, ENOMEM. */
 int cnk_replica_succeed(cnk_replica *copy, cnk_wal_stream *retired);
 
@@ -271,6 +272,7 @@ uint64_t cnk_replica_stream_id(const cnk_replica *replica);
 void *cnk_replica_arg(const cnk_replica *replica);
 cnk_replica_role cnk_replica_role_of(const cnk_replica *replica);
 uint32_t cnk_replica_term(const cnk_replica *replica);
+bool cnk_replica_leads(const cnk_replica *replica);     /* it is ELECTED or LEADER */
 int32_t cnk_replica_leader(const cnk_replica *replica); /* node id; -1: unknown */
 const cnk_replica_config *cnk_replica_config_of(const cnk_replica *replica);
 bool cnk_replica_is_new(const cnk_replica *replica); /* has no configuration yet: INIT is all that there is */

@@ -33,8 +33,7 @@ void cnk_unsure_look(cnk_replica *r) {
     const cnk_replica_shard_options *o = &r->shard->options;
     cnk_unsure *u = cnk_peers_unsure(r->peers);
     if (r->leader != 0) u->since = 0;
-    const bool leads = r->role == CNK_ROLE_LEADER || r->role == CNK_ROLE_ELECTED;
-    const bool caught_up = leads || (u->index != 0 && r->commit_index >= u->index);
+    const bool caught_up = cnk_replica_leads(r) || (u->index != 0 && r->commit_index >= u->index);
     const bool waited = u->since != 0 && r->now - u->since >= UNSURE_TICKS;
     if (!caught_up && !waited) return;
     if (!caught_up && o->impatient) o->impatient(o->arg);
