@@ -184,6 +184,8 @@ typedef enum cnk_node_change {
 int cnk_broker_change_node(cnk_broker *broker, cnk_node_change what, int32_t node,
                            void (*done)(void *arg, int code, const char *text), void *arg);
 
+/* Shard 0's thread, before a stop: some partition has no majority in sync without this node, but will when others have caught up. */
+bool cnk_broker_is_needed(const cnk_broker *broker);
 /* Shard 0's thread, before a stop: other nodes are to lead what this one does. False: there is nothing to wait for. */
 bool cnk_broker_hand_over(cnk_broker *broker);
 bool cnk_broker_leads(const cnk_broker *broker); /* anything that another node could */
@@ -320,6 +322,7 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_SENDS_TERM_0,   /* a new node has to be sent a single node's first entry, which has term 0 */
     CNK_BROKER_BUG_TWO_VOTERS,     /* each new member votes as soon as it has caught up, so one voter becomes two */
     CNK_BROKER_BUG_ENDS_UNASKED,   /* a leader names a partition's end without asking whether it still leads */
+    CNK_BROKER_BUG_GOES_ALONE,     /* one of two voters goes on alone whenever it hears no leader */
     CNK_BROKER_BUG_COUNT
 };
 extern enum cnk_broker_bug cnk_broker_bug;

@@ -5,7 +5,7 @@
  *     that does not vote, or needs entries that have left the WAL       at once
  *     any other one                                                     after LATE_ROUNDS
  *
- * It is in sync again in the first round in which it has them. The list is for people and tools: commits do not use it.
+ * It is in sync again in the first round in which it has them. The list is for people, tools and stops: commits do not use it.
  * A partition whose replicas lack nothing takes no memory here.
  *
  * Owner: shard 0's thread. */
@@ -117,6 +117,29 @@ void cnk_in_sync_look(cnk_nodes *n, const cnk_meta_partition *mp, const cnk_repl
     if (any) l = keep(n, mp->stream);
     if (l) judge(n, mp, led, l);
     if (!any) forget(n, l);
+}
+
+static bool needs_this_node(const cnk_nodes *n, const cnk_replica *r, const cnk_meta_list *out) {
+    const cnk_voters *voters = &cnk_replica_config_of(r)->new_;
+    size_t in_sync = 0, well = 0;
+    for (size_t i = 0; i < voters->count; i++) {
+        const int32_t node = voters->voter[i].node;
+        if (node == n->broker->options.node_id || !cnk_nodes_well(n, node)) continue;
+        well++;
+        in_sync += !cnk_meta_list_has(out, node);
+    }
+    return in_sync * 2 <= voters->count && well * 2 > voters->count;
+}
+
+bool cnk_broker_is_needed(const cnk_broker *broker) {
+    cnk_nodes *n = broker->nodes;
+    if (n == NULL) return false;
+    CNK_LIST_EACH (node, &n->behind.all) {
+        const behind *l = CNK_CONTAINER(node, behind, node);
+        const cnk_replica *r = cnk_nodes_replica(n, l->stream);
+        if (r && !cnk_meta_list_has(&l->out, broker->options.node_id) && needs_this_node(n, r, &l->out)) return true;
+    }
+    return false;
 }
 
 bool cnk_broker_in_sync(const cnk_broker *broker, const cnk_meta_partition *mp, int32_t node) {

@@ -49,6 +49,18 @@ static const char *may_leave(change *x, const cnk_meta_image *head) {
     return left == 0 ? "it is the only node" : NULL;
 }
 
+static const char *may_come(change *x, const cnk_meta_image *head) {
+    snprintf(x->text, sizeof x->text, "a cluster has at most %d nodes", CNK_CLUSTER_NODES_MAX);
+    if (head->nodes->count >= CNK_CLUSTER_NODES_MAX) return x->text;
+    for (size_t i = 0; i < head->nodes->count && head->nodes->count == CNK_CLUSTER_NODES_EARLIER; i++) {
+        const int32_t node = head->nodes->at[i].who.node;
+        snprintf(x->text, sizeof x->text, "node %d is down, or runs an earlier release, which bears just %d nodes",
+                 (int)node, CNK_CLUSTER_NODES_EARLIER);
+        if (cnk_cluster_earlier(x->nodes->cluster, node)) return x->text;
+    }
+    return NULL;
+}
+
 /* What becomes of the node; NULL, or the reason against it. */
 static const char *changed(change *x, const cnk_meta_image *head, cnk_meta_node *node) {
     const cnk_meta_node *known = cnk_meta_node_find(head, x->node);
@@ -62,8 +74,7 @@ static const char *changed(change *x, const cnk_meta_image *head, cnk_meta_node 
     if (x->what != CNK_NODE_REMOVE && !waits)
         return "nobody waits at the node's address; start chronikd there first, with an empty data.dir, and with all "
                "nodes in cluster.peers";
-    if (x->what == CNK_NODE_ADD && head->nodes->count >= CNK_CLUSTER_NODES_MAX)
-        return "a cluster has at most 7 nodes for now";
+    if (x->what == CNK_NODE_ADD && may_come(x, head)) return x->text;
     *node = known ? *known : (cnk_meta_node){.port = who.kafka, .flags = CNK_NODE_FILLS};
     if (x->what == CNK_NODE_REMOVE) {
         node->flags = CNK_NODE_LEAVES;

@@ -349,6 +349,7 @@ static void on_due(cnk_deadline *deadline) {
         n->round++;
         cnk_in_sync_round(n);
         ask_stale(n);
+        cnk_pairs_look(n);
         cnk_balance(n);
         cnk_topics_give_up(n->broker);
     }

@@ -210,6 +210,16 @@ void cnk_nodes_grown(cnk_broker *broker) {
     cnk_nodes_begin(broker);
 }
 
+static uint64_t on_synced(void *arg) { return cnk_wal_durable_lsn(((const cnk_nodes *)arg)->broker->wal); }
+
+static void on_older(void *arg, int32_t node) {
+    cnk_replica_shard_unsure(first(arg)->replicas);
+    cnk_shard_notice(
+        first(arg), CHRONIK_ECORRUPT,
+        "this node had synced more than it has now, as node %d knows: was it started on an older copy of its data?",
+        (int)node);
+}
+
 static void on_notice(void *arg, int code, const char *text) { cnk_shard_notice(first(arg), code, "%s", text); }
 static void on_damaged(void *arg, uint64_t stream) { cnk_damage_found(((cnk_nodes *)arg)->broker, stream); }
 static void on_hold(void *arg) { cnk_shard_hold(first(arg)); }
@@ -247,10 +257,10 @@ int cnk_nodes_new(cnk_broker *broker, chronik_error *err) {
                              .self = {o->node_id, o->directory_id},
                              .nodes = o->nodes,
                              .at = {.wal = o->self.link.wal, .raft = o->self.link.raft},
-                             .hooks = {on_replica,  on_unreachable, on_gone,  on_silent,  on_back,
-                                       on_asked,    on_led,         on_met,   on_up,      on_beat,
-                                       on_founding, on_knows,       on_names, on_proved,  on_says,
-                                       on_notice,   on_damaged,     on_hold,  on_release, n},
+                             .hooks = {on_replica, on_unreachable, on_gone,    on_silent, on_back,     on_asked,
+                                       on_led,     on_met,         on_up,      on_beat,   on_founding, on_knows,
+                                       on_names,   on_proved,      on_says,    on_notice, on_damaged,  on_synced,
+                                       on_older,   on_hold,        on_release, n},
                              .secrets = o->secrets,
                              .proofs = o->proofs};
     memcpy(c.at.host, o->self.link.host, sizeof c.at.host);

@@ -95,6 +95,10 @@ typedef struct cnk_nodes {
         bool starved;           /* packs cannot be written, and the log has used up its budget */
         uint32_t stalled, turn; /* looks */
     } disk;
+    struct {             /* pairs.c */
+        uint64_t member; /* a partner that seems to be dismissed; 0: none does */
+        uint64_t since;  /* see cnk_nodes_current */
+    } pairs;
     uint32_t full_looks; /* since another node has been full: full.c */
     struct {
         cnk_map by_stream;
@@ -214,6 +218,9 @@ int cnk_group_asked(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader questio
 
 /* balance.c: the next moves, where nodes are to fill or to leave */
 void cnk_balance(cnk_nodes *nodes);
+
+/* pairs.c */
+void cnk_pairs_look(cnk_nodes *nodes);
 
 /* ask.c */
 void cnk_ask_tell(const cnk_nodes *nodes, int32_t node, uint16_t kind, const cnk_writer *what); /* it may be lost */

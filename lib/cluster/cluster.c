@@ -12,6 +12,9 @@ int cnk_cluster_new(const cnk_cluster_options *options, cnk_cluster **ret) {
     const chronik_loop *loop = options->loop;
     c->options = *options;
     c->condition.level = CNK_META_CLUSTER_LEVEL;
+    options->io->entropy(options->io->entropy_self, &c->incarnation, sizeof c->incarnation);
+    c->incarnation |= 1;
+    c->synced_at_start = options->hooks.synced(options->hooks.arg);
     c->lost_post.run = run_lost;
     cnk_list_init(&c->blocked);
     for (size_t i = 0; i < options->nodes.count; i++) (void)cnk_cluster_node_set(c, &options->nodes.voter[i]);
@@ -70,6 +73,7 @@ int cnk_cluster_node_set(cnk_cluster *c, const cnk_voter *who) {
         links_end(p); /* of a disk that is not its any more */
         p->missed = 0;
         p->gone = false;
+        p->incarnation = p->synced = p->synced_once = 0;
     } else {
         p = &c->peers[c->peer_count++];
         p->cluster = c;
@@ -110,6 +114,11 @@ bool cnk_cluster_stranger(const cnk_cluster *c, int32_t node, cnk_stranger *ret)
 bool cnk_cluster_up(const cnk_cluster *c, int32_t node) {
     const cnk_peer *p = cnk_cluster_peer((cnk_cluster *)(uintptr_t)c, node);
     return p ? p->up : node == c->options.self.node;
+}
+
+bool cnk_cluster_earlier(const cnk_cluster *c, int32_t node) {
+    const cnk_peer *p = cnk_cluster_peer((cnk_cluster *)(uintptr_t)c, node);
+    return p && p->incarnation == 0;
 }
 
 bool cnk_cluster_listed(const cnk_cluster *c, int32_t node) {
@@ -300,12 +309,16 @@ void cnk_cluster_lead(cnk_cluster *c, int32_t node, uint64_t stream, int32_t epo
 }
 
 void cnk_peer_beat(cnk_peer *p) {
+    const cnk_cluster_hooks *h = &p->cluster->options.hooks;
     cnk_writer w;
     if (p->out[CNK_LINK_FAST] == NULL) return;
     begin(&w);
     cnk_write_le64(&w, p->cluster->version);
     cnk_write_u8(&w, p->cluster->condition.disk);
     cnk_write_le16(&w, p->cluster->condition.level);
+    cnk_write_le64(&w, p->cluster->incarnation);
+    cnk_write_le64(&w, h->synced(h->arg));
+    cnk_write_le64(&w, p->synced_once);
     cnk_frame_end(&w, CNK_FRAME_BEAT, 1, 0);
     (void)note(p, CNK_LINK_FAST, &w);
 }
@@ -387,6 +400,19 @@ static int answered(cnk_peer *p, cnk_reader r) {
     return 0;
 }
 
+/* A node cannot see that its directory is an older copy, but those that knew it can. It is told at once, and so before it is asked for a vote. */
+static void lives_heard(cnk_peer *p, uint64_t incarnation, uint64_t synced, uint64_t own_once) {
+    cnk_cluster *c = p->cluster;
+    const bool anew = incarnation != p->incarnation;
+    if (anew) p->synced_once = p->synced;
+    p->incarnation = incarnation;
+    p->synced = synced;
+    if (anew) cnk_peer_beat(p);
+    if (own_once <= c->synced_at_start || c->older) return;
+    c->older = true;
+    c->options.hooks.older(c->options.hooks.arg, p->who.node);
+}
+
 static int beat_heard(cnk_peer *p, cnk_reader r) {
     const cnk_cluster_hooks *h = &p->cluster->options.hooks;
     const uint64_t version = cnk_read_le64(&r);
@@ -395,7 +421,11 @@ static int beat_heard(cnk_peer *p, cnk_reader r) {
         condition.disk = cnk_read_u8(&r);
         condition.level = cnk_read_le16(&r);
     }
+    uint64_t lives[3] = {0};
+    if (cnk_reader_left(&r) > 0)
+        for (int i = 0; i < 3; i++) lives[i] = cnk_read_le64(&r);
     if (r.error != 0) return CHRONIK_EPROTO;
+    lives_heard(p, lives[0], lives[1], lives[2]);
     p->condition = condition;
     p->heard_ns = now_ns(p->cluster);
     if (p->missed >= CNK_CLUSTER_SILENT_BEATS) h->back(h->arg, p->member);

@@ -28,7 +28,8 @@
 #include "wal/wal.h"
 
 /* Named limits (T8). */
-#define CNK_CLUSTER_NODES_MAX 7                           /* for now */
+#define CNK_CLUSTER_NODES_MAX CNK_REPLICA_VOTERS_MAX      /* all vote on the metadata */
+#define CNK_CLUSTER_NODES_EARLIER 7                       /* that releases bear whose beats have no incarnation */
 #define CNK_CLUSTER_FRAME_BYTES_MAX (UINT32_C(300) << 20) /* one batch, and what stands around it */
 #define CNK_CLUSTER_FRAME_BYTES (1u << 20)                /* of data that are put into one frame */
 #define CNK_CLUSTER_MESSAGES_MAX 100000u                  /* that wait for one connection; more are lost */
@@ -81,6 +82,8 @@ typedef struct cnk_cluster_hooks {
     void (*says)(void *arg, const cnk_stranger *node); /* a node that has come here says where it is reached */
     void (*notice)(void *arg, int code, const char *text);
     void (*damaged)(void *arg, uint64_t stream); /* entries that were to be sent cannot be read */
+    uint64_t (*synced)(void *arg);               /* how far this node's log is durable; it never goes back */
+    void (*older)(void *arg, int32_t node);      /* that node has heard of more before this start. Told once */
     /* Reads of files are under way, which a stop waits for. */
     void (*hold)(void *arg);
     void (*release)(void *arg);
@@ -140,7 +143,8 @@ cnk_condition cnk_cluster_condition(const cnk_cluster *cluster, int32_t node); /
 bool cnk_cluster_full(const cnk_cluster *cluster, int32_t node);               /* it is up, and its disk is full */
 void cnk_cluster_version(cnk_cluster *cluster, uint64_t version); /* of the metadata that this node goes by */
 
-bool cnk_cluster_up(const cnk_cluster *cluster, int32_t node);     /* true for this one */
+bool cnk_cluster_earlier(const cnk_cluster *cluster, int32_t node); /* it runs such a release, or has not been heard */
+bool cnk_cluster_up(const cnk_cluster *cluster, int32_t node);      /* true for this one */
 bool cnk_cluster_listed(const cnk_cluster *cluster, int32_t node); /* it is up, or was a moment ago and may still run */
 void cnk_cluster_writable(cnk_cluster *cluster);                   /* there may be room in the WAL again */
 

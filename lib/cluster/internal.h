@@ -30,6 +30,8 @@ typedef struct cnk_peer {
     uint64_t heard_ns;
     uint32_t missed; /* beats, while this node was running itself */
     cnk_condition condition;
+    uint64_t incarnation;         /* of its process; 0: it has said none */
+    uint64_t synced, synced_once; /* its log, as it said last: in this incarnation, and in the one before */
     bool up;
     bool gone;   /* it has refused a connection, and has not been heard since */
     bool sleeps; /* it understands groups that sleep; earlier releases do not */
@@ -41,7 +43,8 @@ struct cnk_cluster {
     cnk_cluster_options options;
     chronik_timer *timer;
     chronik_post lost_post;
-    bool lost_posted, stopping;
+    bool lost_posted, stopping, older;
+    uint64_t incarnation, synced_at_start;
     uint32_t next_call;
     uint64_t version;
     cnk_condition condition;

@@ -172,7 +172,7 @@ static int set_listener(file_walk *w, const cnk_toml_item *item, const char *whe
 static int take_peer(file_walk *w, const cnk_toml_item *item, const char *where) {
     static const char *const keys[] = {"peers.kafka", "peers.wal", "peers.raft"};
     if (item->element >= CNK_CONF_PEERS_MAX)
-        return cnk_error(w->err, CHRONIK_EUNSUPPORTED, 0, "%s: a cluster has at most %d nodes for now", where,
+        return cnk_error(w->err, CHRONIK_EUNSUPPORTED, 0, "%s: a cluster has at most %d nodes", where,
                          CNK_CONF_PEERS_MAX);
     if (!w->peers) {
         w->peers = cnk_calloc(CNK_CONF_PEERS_MAX, sizeof *w->peers);

@@ -84,7 +84,7 @@ int cnk_conf_peers_read(const char *text, const char *at, cnk_conf_peer *ret, si
         while (len > 0 && isspace((unsigned char)*from)) from++, len--;
         while (len > 0 && isspace((unsigned char)from[len - 1])) len--;
         if (len > 0 && *ret_count == max)
-            return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "%s: a cluster has at most %zu nodes for now", at, max);
+            return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "%s: a cluster has at most %zu nodes", at, max);
         if (len > 0) {
             const int rc = read_one(from, len, at, &ret[*ret_count], err);
             if (rc) return rc;

@@ -314,7 +314,7 @@ struct chronik_node {
     /* stopping; shard 0's */
     uint64_t stop_deadline_ns;
     chronik_timer *stop_timer;
-    uint64_t hand_over_until_ns;
+    uint64_t needed_until_ns, hand_over_until_ns;
     bool stop_begun, drains, broker_stopping;
     size_t shards_closed;
     int stop_code;

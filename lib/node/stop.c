@@ -1,4 +1,5 @@
-/* How a node stops. Shard 0's thread drives it, in this order: in a cluster, others take over what it leads; listeners close; every shard stops reading and lets requests
+/* How a node stops. Shard 0's thread drives it, in this order: in a cluster, it waits for replicas that catch up,
+ * and others take over what it leads; listeners close; every shard stops reading and lets requests
  * end, and at the deadline closes its connections; when no shard has a connection or a call, the tier ends its jobs; the
  * broker stops, which drains the WAL's ports; then the loops. */
 #include "node/internal.h"
@@ -6,7 +7,8 @@
 
 enum {
     STOP_TICK_MS = 5, /* how often a stopping node looks whether all is closed */
-    HAND_OVER_MS = 500
+    HAND_OVER_MS = 500,
+    NEEDED_MS_MAX = 20000 /* and half of the time that the stop has */
 };
 
 static void shard_closed(chronik_post *post);
@@ -70,14 +72,23 @@ static void drain(chronik_node *node) {
     }
 }
 
+/* True: not yet. It leads on while it is needed, for a copy would begin again with another leader. */
+static bool leave(chronik_node *node, uint64_t now) {
+    if (now >= node->stop_deadline_ns) return false;
+    if (now < node->needed_until_ns && cnk_broker_is_needed(node->broker)) return true;
+    node->needed_until_ns = 0;
+    if (node->hand_over_until_ns == 0)
+        node->hand_over_until_ns = now + (cnk_broker_hand_over(node->broker) ? (uint64_t)HAND_OVER_MS * 1000000u : 0);
+    return now < node->hand_over_until_ns && cnk_broker_leads(node->broker);
+}
+
 /* Looks whether everything has ended; at the deadline, ends it. */
 static void stop_tick(void *arg) {
     chronik_node *node = arg;
     const chronik_loop *loop = node->shards[0].loop;
     uint64_t now = loop->ops->now_ns(loop->self);
     if (node->broker_stopping) return;
-    if (!node->drains && cnk_broker_leads(node->broker) && now < node->hand_over_until_ns &&
-        now < node->stop_deadline_ns) {
+    if (!node->drains && leave(node, now)) {
         loop->ops->timer_set(loop->self, node->stop_timer, now + (uint64_t)STOP_TICK_MS * 1000000u);
         return;
     }
@@ -165,12 +176,15 @@ static void stop_message(chronik_post *post) {
     cnk_node_state_set(node, NODE_STOPPING);
     cnk_node_ready_set(node, CHRONIK_ESHUTDOWN, NULL);
     cnk_node_log(node, CHRONIK_LOG_INFO, "stopping");
-    if (cnk_broker_hand_over(node->broker))
-        node->hand_over_until_ns = loop->ops->now_ns(loop->self) + (uint64_t)HAND_OVER_MS * 1000000u;
-    else
-        drain(node);
-    loop->ops->timer_set(loop->self, node->stop_timer,
-                         loop->ops->now_ns(loop->self) + (uint64_t)STOP_TICK_MS * 1000000u);
+    const uint64_t now = loop->ops->now_ns(loop->self);
+    const int needed_ms = deadline_ms / 2 < NEEDED_MS_MAX ? deadline_ms / 2 : NEEDED_MS_MAX;
+    if (needed_ms > 0 && cnk_broker_is_needed(node->broker)) {
+        node->needed_until_ns = now + (uint64_t)needed_ms * 1000000u;
+        cnk_node_log(node, CHRONIK_LOG_WARN,
+                     "another node is still catching up; this one serves until it has, for %d ms at most", needed_ms);
+    }
+    if (!leave(node, now)) drain(node);
+    loop->ops->timer_set(loop->self, node->stop_timer, now + (uint64_t)STOP_TICK_MS * 1000000u);
 }
 
 void chronik_node_stop(chronik_node *node, int deadline_ms) {

@@ -145,6 +145,15 @@ const cnk_replica_config *cnk_replica_config_of(const cnk_replica *r) {
     return r->config ? &r->config->config : &none;
 }
 
+const cnk_voter *cnk_replica_partner(const cnk_replica *r) {
+    const cnk_replica_config *config = cnk_replica_config_of(r);
+    const uint64_t self = cnk_replica_member(&r->shard->options.self);
+    if (r->raft == NULL || config->old.count > 0 || config->new_.count != 2) return NULL;
+    for (int i = 0; i < 2; i++)
+        if (cnk_replica_member(&config->new_.voter[i]) == self) return &config->new_.voter[1 - i];
+    return NULL;
+}
+
 bool cnk_replica_sole(const cnk_replica *r) {
     const cnk_replica_config *config = cnk_replica_config_of(r);
     const cnk_voter *self = &r->shard->options.self, *voter = &config->new_.voter[0];

@@ -335,6 +335,19 @@ int cnk_replica_configure(cnk_replica *r, const cnk_replica_config *wanted) {
     return rc;
 }
 
+/* Nobody else can lead the new term, for that needs this vote. */
+int cnk_replica_go_alone(cnk_replica *r) {
+    const cnk_voter *self = &r->shard->options.self;
+    const cnk_replica_config alone = {.new_ = {1, {*self}}};
+    const uint32_t term = cnk_wal_stream_state(r->stream)->term + 1;
+    CNK_ASSERT(cnk_replica_partner(r) && !cnk_replica_leads(r));
+    int rc = term < CHRONIK_RAFT_TERM_MAX ? cnk_wal_vote(r->stream, term, cnk_replica_member(self)) : CHRONIK_ECORRUPT;
+    if (rc != 0) return rc;
+    rc = cnk_replica_append_config(r, &alone, term);
+    core_lost(r);
+    return rc;
+}
+
 void cnk_replica_confirm_leader(cnk_replica *r, cnk_replica_confirm *c) {
     cnk_list_init(&c->node);
     if (r->peers == NULL || r->refuse != 0) {

@@ -164,6 +164,8 @@ void cnk_replica_shard_gone(cnk_replica_shard *shard, uint64_t member);
  * again and again; `first`: it was heard until now. */
 void cnk_replica_shard_silent(cnk_replica_shard *shard, uint64_t member, bool first);
 void cnk_replica_shard_back(cnk_replica_shard *shard, uint64_t member); /* it is heard again, or has begun anew */
+/* This node has lost entries that it had synced: until its replicas have caught up, they make no majority in elections. */
+void cnk_replica_shard_unsure(cnk_replica_shard *shard);
 /* Stands for election now, where nobody leads, and votes are not under way already. */
 void cnk_replica_stand(cnk_replica *replica);
 /* As the leader sees a member: up to which index it has the log. ENOTLEADER, ENOTFOUND. */
@@ -195,6 +197,11 @@ int cnk_replica_trim_ahead(cnk_replica *replica, int64_t start_offset);
 /* The leader asks for these members, of whom `old` is empty. 0: it has begun. EBUSY: the last change is under way; EAGAIN: again soon; ENOTLEADER;
  * ENOMEM. */
 int cnk_replica_configure(cnk_replica *replica, const cnk_replica_config *wanted);
+/* The other voter, if there are just two, this node is one, and they are not changing. Else NULL. */
+const cnk_voter *cnk_replica_partner(const cnk_replica *replica);
+/* Goes on without that one: nothing is committed without both, so this replica has all that is. The caller knows that the partner
+ * will never do the same. It leads some ticks later. What the WAL says. */
+int cnk_replica_go_alone(cnk_replica *replica);
 /* No leader has been heard for a while, or this node is no member as far as its log goes: the group may go on without it. */
 bool cnk_replica_is_deserted(const cnk_replica *replica);
 /* No change is under way, and the last one is committed. */

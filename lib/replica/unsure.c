@@ -1,6 +1,6 @@
 /* Replicas of a log that had a torn end. The block that was cut off may have been synced, and damaged since; nobody can tell. Then
  * this node has acknowledged entries that it lacks, and its vote could elect a leader without them. So each replica is unsure:
- * its votes count only where all voters vote alike.
+ * its votes count only where all voters vote alike. The same holds when another node knows that this log was longer once.
  *
  * That ends when it has committed all that a leader had, or leads itself. It also ends after UNSURE_TICKS with another member but
  * without a leader: a torn write is far more likely than damage, and the missing voter may never come.
@@ -15,10 +15,24 @@ void cnk_unsure_begin(cnk_replica *r) {
     r->shard->unsure += r->unsure;
 }
 
+/* One that sleeps has agreed with its leader since this start, with the whole log. */
+void cnk_replica_shard_unsure(cnk_replica_shard *shard) {
+    cnk_list rest, *node;
+    cnk_list_move(&shard->replicas, &rest);
+    while ((node = cnk_list_turn(&rest, &shard->replicas)) != NULL) {
+        cnk_replica *r = CNK_CONTAINER(node, cnk_replica, node);
+        if (r->unsure || r->asleep || (r->raft && r->peers == NULL)) continue;
+        if (shard->unsure++ == 0) cnk_wal_torn_set(shard->options.wal, true);
+        r->unsure = true;
+        if (r->peers) *cnk_peers_unsure(r->peers) = (cnk_unsure){0};
+        (void)cnk_replica_raft_tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_UNSURE});
+    }
+}
+
 void cnk_unsure_end(cnk_replica *r) {
     if (!r->unsure) return;
     r->unsure = false;
-    if (--r->shard->unsure == 0) cnk_wal_torn_forget(r->shard->options.wal);
+    if (--r->shard->unsure == 0) cnk_wal_torn_set(r->shard->options.wal, false);
 }
 
 void cnk_unsure_heard(cnk_replica *r, const chronik_raft_message *m) {

@@ -36,9 +36,9 @@ int64_t cnk_wal_background_step(chronik_job *job) {
     bool checkpoint = wal->locked.checkpoint_write;
     bool wait = wal->io->jobs_ops->now_ns(wal->io->jobs) < wal->background.spare.retry_at_ns;
     bool wanted = cnk_wal_spare_due(wal), prepare = wanted && !wait;
-    bool unmark = wal->locked.unmark;
-    wal->locked.unmark = false;
-    bool rest = !filling && !free_file && !footer && !checkpoint && !prepare && !unmark;
+    bool mark = wal->locked.mark, mark_due = wal->locked.mark_due;
+    wal->locked.mark_due = false;
+    bool rest = !filling && !free_file && !footer && !checkpoint && !prepare && !mark_due;
     if (rest && wal->background.cut.count > 0) {
         pthread_mutex_unlock(&wal->mutex);
         return cut_pause;
@@ -52,8 +52,8 @@ int64_t cnk_wal_background_step(chronik_job *job) {
     }
     pthread_mutex_unlock(&wal->mutex);
     if (rest) return CHRONIK_JOB_DONE;
-    if (unmark)
-        cnk_wal_torn_unmark(wal);
+    if (mark_due)
+        cnk_wal_torn_step(wal, mark);
     else if (free_file)
         cnk_wal_free_step(wal, free_file);
     else if (checkpoint)

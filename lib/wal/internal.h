@@ -334,9 +334,9 @@ struct cnk_wal {
         uint64_t timer_at_ns; /* when it fires, while it is armed */
 
         bool background_scheduled;
-        bool scanned;     /* recovery has scanned files, which are to get their footers */
-        bool unmark;      /* the mark of a torn end is to be deleted */
-        bool spare_retry; /* a spare is wanted, and memory was short for it, or it is not time yet to try again */
+        bool scanned;        /* recovery has scanned files, which are to get their footers */
+        bool mark, mark_due; /* the mark of a torn end is to be there; that has changed */
+        bool spare_retry;    /* a spare is wanted, and memory was short for it, or it is not time yet to try again */
 
         bool checkpoint_running, checkpoint_again;
         uint64_t checkpoint_not_before_ns; /* for those that the WAL takes by itself */
@@ -524,7 +524,7 @@ int64_t cnk_wal_background_step(chronik_job *job);
 /* torn.c */
 #define CNK_WAL_TORN_NAME "torn"
 int cnk_wal_torn_mark(cnk_wal *wal, chronik_error *err); /* recovery, before it changes a file */
-void cnk_wal_torn_unmark(cnk_wal *wal);                  /* [background] */
+void cnk_wal_torn_step(cnk_wal *wal, bool mark);         /* [background] */
 
 /* checkpoint.c */
 void cnk_wal_checkpoint_port(chronik_post *post);

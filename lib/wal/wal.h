@@ -88,7 +88,10 @@ int cnk_wal_open(const chronik_io *io, const cnk_wal_options *options,
 /* Only with `marks_torn`: recovery has cut off a block that was not whole. Most likely its write never ended, but it may have been synced
  * and damaged since. Every later start says the same, until the owner has dealt with it. Any thread. */
 bool cnk_wal_was_torn(const cnk_wal *wal);
-void cnk_wal_torn_forget(cnk_wal *wal);
+void cnk_wal_torn_set(cnk_wal *wal, bool torn); /* for later starts; soon */
+
+/* The last block that is durable. It never goes back, also not after a crash, unless synced data is lost. Any thread. */
+uint64_t cnk_wal_durable_lsn(const cnk_wal *wal);
 
 /* After all ports are closed, on any thread, with no job under way. NULL-safe. */
 void cnk_wal_free(cnk_wal *wal);

@@ -40,10 +40,10 @@ def until(condition, what, patience_s=PATIENCE_S):
 
 
 class Cluster:
-    def __init__(self, folder, relayed, options=OPTIONS, more=(), host='127.0.0.1', disk_faults=False):
+    def __init__(self, folder, relayed, options=OPTIONS, more=(), host='127.0.0.1', disk_faults=False, founders=NODES):
         """`more`: nodes that come later, and know all others."""
-        self.folder, self.options, self.host = folder, options, host
-        self.held = {n: [reserve() for _ in range(3)] for n in (*NODES, *more)}
+        self.folder, self.options, self.host, self.founders = folder, options, host, founders
+        self.held = {n: [reserve() for _ in range(3)] for n in (*founders, *more)}
         self.ports = {n: [s.getsockname()[1] for s in held] for n, held in self.held.items()}  # Kafka, WAL, Raft
         self.relay = Relay({n: ports[1:] for n, ports in self.ports.items()}) if relayed else None
         self.address = ','.join(f'127.0.0.1:{self.ports[n][0]}' for n in NODES)
@@ -56,7 +56,7 @@ class Cluster:
         def ports(n):
             kafka, *its = self.ports[n]
             return [kafka, *(self.relay.ports(node, n) if self.relay and n != node else its)]
-        return ','.join(':'.join(map(str, [self.host, *ports(n)])) for n in (NODES if node in NODES else self.ports))
+        return ','.join(':'.join(map(str, [self.host, *ports(n)])) for n in (self.founders if node in self.founders else self.ports))
 
     def path(self, node, what):
         return f'{self.folder}/node{node}.{what}'
@@ -84,10 +84,10 @@ class Cluster:
             return f.read().startswith('ready ')
 
     def start_all(self):
-        for n in NODES:
+        for n in self.founders:
             if n not in self.processes:
                 self.start(n)
-        for n in NODES:
+        for n in self.founders:
             until(lambda: self.ready(n), f'node {n} does not get ready')
 
     def look(self):

@@ -84,6 +84,8 @@ static void h_says(void *arg, const cnk_stranger *node) {
     (void)arg;
     CNK_ASSERT(node->host[0]);
 }
+static uint64_t h_synced(void *arg) { return (void)arg, 0; }
+static void h_older(void *arg, int32_t who) { (void)arg, (void)who; }
 static void on_wake(void *arg) { (void)arg; }
 
 static cnk_cluster *node_new(int32_t id) {
@@ -109,6 +111,8 @@ static cnk_cluster *node_new(int32_t id) {
                                              .names = h_knows,
                                              .proved = h_proved,
                                              .says = h_says,
+                                             .synced = h_synced,
+                                             .older = h_older,
                                              .notice = h_notice}};
     cnk_cluster *c = NULL;
     CNK_ASSERT(cnk_cluster_new(&o, &c) == 0);

@@ -45,10 +45,6 @@ static void flip_the_last(sim *t, node *n, const char *path, uint64_t end) {
     }
 }
 
-static void steps(sim *t, uint64_t count) {
-    while (count-- > 0 && !t->failed) cluster_step(t);
-}
-
 static void power_off(sim *t, node *n) {
     cluster_shut(t, n, SIM_CRASH_POWER);
     n->back_at = UINT64_MAX;
@@ -60,7 +56,7 @@ void cluster_false_tear(sim *t) {
     char path[200] = "";
     trace(t, "node %d goes, and then the lights go out", away->index + 1);
     power_off(t, away);
-    steps(t, 200 + below(t, 100));
+    cluster_steps(t, 200 + below(t, 100));
     if (t->failed) return;
     const cnk_wal_file *open = first->wal->writer.open;
     const uint64_t end = open ? open->used : 0;
@@ -68,9 +64,9 @@ void cluster_false_tear(sim *t) {
     for (int i = 0; i < t->count; i++) power_off(t, &t->nodes[i]);
     flip_the_last(t, first, path, end);
     first->back_at = away->back_at = 0;
-    steps(t, 300);
+    cluster_steps(t, 300);
     if (chance(t, 1, 2)) cluster_shut(t, first, SIM_CRASH_PROCESS); /* the next start sees nothing torn */
-    steps(t, 300);
+    cluster_steps(t, 300);
     for (int i = 0; i < t->count; i++) t->nodes[i].back_at = 0;
     cluster_until_well(t, -1, "after the last block was damaged");
 }

@@ -229,10 +229,12 @@ static inline cnk_voter voter(int i, uint8_t disks) {
 
 /* sim_cluster.c */
 void cluster_step(sim *t);
+void cluster_steps(sim *t, uint64_t count);
 void cluster_run_reassign(void *t);                                                 /* as t->move says */
 int cluster_leader_of(const sim *t, const lane *l);                                 /* -1: none */
 void cluster_take_batches(sim *t, const reader *r, int64_t *offset, int32_t *next); /* next: the sequence of a lane's */
 void cluster_until_well(sim *t, int without, const char *what);                     /* without: a node, or -1 */
+void cluster_lose_disk(sim *t, node *n);
 void cluster_tell_state(const sim *t, const int32_t *before);
 
 /* cluster_clients.c */
@@ -251,6 +253,9 @@ bool cluster_metadata_is_alike(const sim *t);
 
 /* cluster_full.c */
 void cluster_fill(sim *t);
+
+/* cluster_pair.c */
+void cluster_pair(sim *t);
 
 /* cluster_world.c */
 void cluster_boot(sim *t, node *n);

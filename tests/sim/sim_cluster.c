@@ -20,7 +20,7 @@
  *  - where nobody asks for anything, partitions sleep, and whoever dies then is missed all the same;
  *  - each acknowledged batch is at its offset, once, and in order, whichever node is asked: one after the other is taken away, and the next leader read.
  * In half of the seeds there are transactions, too: cluster_txn.c. In some, keys are deleted (cluster_keys.c), disks fill
- * (cluster_full.c), or they rot (cluster_damage.c).
+ * (cluster_full.c), they rot (cluster_damage.c), or a partition has just two replicas (cluster_pair.c).
  * With --bug a known mistake is put back; the run then succeeds when it is found, and says after how many seeds.
  *
  * Exit code 0: all seeds clean (or the bug found). The last line is `N passed, M failed`. */
@@ -70,7 +70,7 @@ static void move(sim *t) {
 }
 
 /* A node loses its disk, once: nobody can lose two. It comes back when the others have been told of the new one. */
-static void lose_disk(sim *t, node *n) {
+void cluster_lose_disk(sim *t, node *n) {
     if (t->replaced.waits || t->replaced.done || t->nodes[0].rots || t->grows.so) return;
     trace(t, "node %d has lost its disk", n->index + 1);
     cluster_shut(t, n, SIM_CRASH_POWER);
@@ -152,7 +152,7 @@ static void trouble(sim *t) {
     } else if (what == 10 && awake(t, n) && n->ready) { /* a stop begins so; here it may not follow */
         sim_world_on(n->world, 0, run_hand_over, n);
     } else if (what == 11 && chance(t, 1, 2)) {
-        lose_disk(t, n);
+        cluster_lose_disk(t, n);
     } else if (what == 14) {
         trace(t, "node %d: its disk hangs", n->index + 1);
         n->hung_until = t->step + below(t, 800);
@@ -199,6 +199,10 @@ void cluster_step(sim *t) {
     if (t->step % 2 == 0) cluster_clients(t);
     members(t);
     if (!t->calm) trouble(t);
+}
+
+void cluster_steps(sim *t, uint64_t count) {
+    while (count-- > 0 && !t->failed) cluster_step(t);
 }
 
 /* ---- the end ---------------------------------------------------------------------------------------------------------------- */
@@ -636,6 +640,7 @@ static void heal(sim *t) {
     if (!t->failed && rots) cluster_false_tear(t);
     if (!t->failed && !rots) hang(t);
     if (!t->failed && !rots && t->cutting.so) away_for_long(t);
+    if (!t->failed && !rots && !t->replaced.done && t->run->seed % 7 < 3) cluster_pair(t);
     if (!t->failed && t->fills) cluster_fill(t);
     for (int i = 0; i < t->count && !t->failed; i++) {
         trace(t, "without node %d", i + 1);
@@ -760,6 +765,7 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"succeeds-early", .replica = CNK_REPLICA_BUG_SUCCEEDS_EARLY},
                                {"forgets-vote", .replica = CNK_REPLICA_BUG_FORGETS_VOTE},
                                {"torn-votes", .replica = CNK_REPLICA_BUG_TORN_VOTES},
+                               {"goes-alone", .broker = CNK_BROKER_BUG_GOES_ALONE},
                                {"wants-gap", .broker = CNK_BROKER_BUG_WANTS_GAP},
                                {"by-target", .broker = CNK_BROKER_BUG_BY_TARGET},
                                {"votes-at-once", .broker = CNK_BROKER_BUG_VOTES_AT_ONCE},

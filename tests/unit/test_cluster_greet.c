@@ -85,6 +85,8 @@ static void h_notice(void *arg, int code, const char *text) {
     ck_assert_int_eq(code, CHRONIK_EPROTO);
     snprintf(n->told + strlen(n->told), sizeof n->told - strlen(n->told), "%s\n", text);
 }
+static uint64_t h_synced(void *arg) { return (void)arg, 0; }
+static void h_older(void *arg, int32_t who) { (void)arg, (void)who; }
 static void on_wake(void *arg) { (void)arg; }
 
 static void node_begin(node *n, int32_t id, cnk_secrets secrets, bool proofs) {
@@ -108,6 +110,8 @@ static void node_begin(node *n, int32_t id, cnk_secrets secrets, bool proofs) {
                                              .names = h_names,
                                              .proved = h_proved,
                                              .says = h_says,
+                                             .synced = h_synced,
+                                             .older = h_older,
                                              .notice = h_notice,
                                              .arg = n}};
     ck_assert_int_eq(cnk_cluster_new(&o, &n->cluster), 0);

@@ -96,7 +96,7 @@ START_TEST(mistakes_in_a_line_are_told) {
                 CHRONIK_EINVAL},
                {"a", "three nodes at least", CHRONIK_EUNSUPPORTED},
                {"a,b", "three nodes at least", CHRONIK_EUNSUPPORTED},
-               {"a,b,c,d,e,f,g,h", "at most 7 nodes", CHRONIK_EUNSUPPORTED}};
+               {"a,b,c,d,e,f,g,h,i,j,k,l,m,n,o,p", "at most 15 nodes", CHRONIK_EUNSUPPORTED}};
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
         ck_assert_msg(line(bad[i].text) == bad[i].rc, "%s: %s", bad[i].text, shown);
         ck_assert_msg(strstr(err.text, bad[i].says) != NULL, "%s: %s", bad[i].text, err.text);
@@ -169,10 +169,10 @@ START_TEST(mistakes_in_a_file_are_told_with_their_line) {
         ck_assert_msg(strstr(err.text, bad[i].says) != NULL, "%s%s", bad[i].text, err.text);
         ck_assert_msg(strncmp(err.text, "c.toml:", 7) == 0, "%s", err.text);
     }
-    char eight[1024] = "";
-    for (int i = 0; i < 8; i++) sprintf(eight + strlen(eight), "[[peers]]\nid = %d\nkafka = \"n%d:1\"\n", i + 1, i);
-    ck_assert_int_eq(file(eight), CHRONIK_EUNSUPPORTED);
-    ck_assert_ptr_nonnull(strstr(err.text, "c.toml:23: peers.id: a cluster has at most 7 nodes"));
+    char many[1024] = "";
+    for (int i = 0; i < 16; i++) sprintf(many + strlen(many), "[[peers]]\nid = %d\nkafka = \"n%d:1\"\n", i + 1, i);
+    ck_assert_int_eq(file(many), CHRONIK_EUNSUPPORTED);
+    ck_assert_ptr_nonnull(strstr(err.text, "c.toml:47: peers.id: a cluster has at most 15 nodes"));
 }
 END_TEST
 

@@ -713,9 +713,12 @@ START_TEST(test_a_torn_end_is_remembered) {
     append_patiently(&w, 1);
     world_reopen(&w);
     ck_assert(cnk_wal_was_torn(w.wal));
-    cnk_wal_torn_forget(w.wal);
+    cnk_wal_torn_set(w.wal, false);
     world_reopen(&w);
     ck_assert(!cnk_wal_was_torn(w.wal) && !is_marked(&w));
+    cnk_wal_torn_set(w.wal, true);
+    world_reopen(&w);
+    ck_assert(cnk_wal_was_torn(w.wal));
     world_remove(&w);
 }
 END_TEST
