@@ -276,6 +276,8 @@ int cnk_coordinator_restore(void *partition, const uint8_t *state, size_t len, u
 
 /* ---- reading for a coordinator ---------------------------------------------------------------------------------- */
 
+enum { ROOM_WAIT_MS = 2000 }; /* for memory that other readers hold: a load that is put off begins anew */
+
 static int on_read(void *arg, int64_t offset, uint32_t bytes) {
     cnk_coordinator *c = arg;
     CNK_ASSERT(!c->read.busy);
@@ -285,6 +287,7 @@ static int on_read(void *arg, int64_t offset, uint32_t bytes) {
                                     .offset = offset,
                                     .bytes_max = bytes};
     c->read.fetch = (cnk_fetch){.context = &c->read.context,
+                                .max_wait_ms = ROOM_WAIT_MS,
                                 .bytes_max = bytes,
                                 .parts = &c->read.part,
                                 .part_count = 1,
@@ -320,7 +323,8 @@ static void run_fetched(chronik_post *post) {
     cnk_coordinator *c = CNK_CONTAINER(post, cnk_coordinator, read.post);
     const cnk_fetch_part *part = &c->read.part;
     cnk_shard *shard = c->shard;
-    if (c->p) cnk_coord_read_done(c->coord, part->error, part->slices, part->slice_count);
+    const int code = part->put_off ? CHRONIK_EAGAIN : part->error;
+    if (c->p) cnk_coord_read_done(c->coord, code, part->slices, part->slice_count);
     cnk_broker_fetch_end(&c->read.fetch);
     c->read.busy = false;
     if (c->p)

@@ -125,6 +125,8 @@ static void create(copy *c) {
     if (rc != 0 && rc != CHRONIK_EAGAIN && rc != CHRONIK_ENOSPC && rc != CHRONIK_ESHUTDOWN)
         cnk_shard_notice(p->shard, rc, "a copy of stream %llu cannot be used: %s", (unsigned long long)p->stream,
                          why.text[0] ? why.text : chronik_strerror(rc));
+    /* The retired replica does not vote, so there may be no leader to give another copy. */
+    if (retired && (rc == CHRONIK_EAGAIN || rc == CHRONIK_ENOSPC || rc == CHRONIK_ENOMEM)) return;
     end(c, rc == 0);
 }
 

@@ -224,6 +224,7 @@ static int assign(cnk_fetch_state *state) {
         part->slice_count = part->aborted_count = 0;
         part->aborted = NULL;
         part->bytes = 0;
+        part->put_off = false;
         part->sub = NO_SUBFETCH;
         part->error = cnk_route_find(state->home, op->context, CNK_RIGHT_READ, &part->route, &topic);
         if (part->error == 0 && op->no_zstd && topic->settings.codec == CNK_CODEC_ZSTD)
@@ -531,6 +532,7 @@ static void give_answers(cnk_fetch_state *state) {
             part->slice_count = w->read.slice_count;
             part->bytes = w->read.len;
         }
+        part->put_off = part->bytes == 0 && w->cold_bytes > 0;
         if (part->bytes > 0 && w->aborted_count > 0) {
             part->aborted = g->aborted + w->aborted_first;
             part->aborted_count = w->aborted_count;

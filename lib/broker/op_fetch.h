@@ -19,7 +19,8 @@ typedef struct cnk_fetch_part {
     int64_t high_watermark, last_stable_offset, log_start_offset; /* -1: not known; also told with EOFFSETRANGE */
     const struct iovec *slices; /* whole batches, the first of which may begin before the offset; until `_end` */
     size_t slice_count;
-    uint32_t bytes;       /* of all slices */
+    uint32_t bytes; /* of all slices */
+    bool put_off; /* there seem to be batches, but the answer has none: it had no room, or they have moved. Ask again */
     size_t aborted_count; /* read_committed: aborted transactions, by first offset */
     const struct cnk_log_aborted *aborted;
     /* the broker's */

@@ -36,7 +36,7 @@
       "serve nobody meanwhile. For hosts that want no further threads.")                                              \
     X(STOP_TIMEOUT, NODE, "shutdown.timeout.ms", MS, "10000", 0, 600000, "", 0, "",                                   \
       "How long a stopping broker lets requests end before it closes their connections. What was acknowledged is "    \
-      "durable in any case.")                                                                                         \
+      "durable in any case. A node of a cluster may spend half of it waiting for another that catches up.")           \
     X(FEATURES_WAIT, NODE, "features.wait.ms", MS, "604800000", 0, CNK_INT64_MAX / 2, "", 0, "",                      \
       "In a data directory that an earlier version made: how long after the first start of this one that version can "\
       "still be used again, unless somebody asks for what it does not know.")                                         \

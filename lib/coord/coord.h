@@ -131,7 +131,7 @@ void cnk_coord_lead(cnk_coord *coord);     /* the partition leads: loads, then s
 void cnk_coord_resign(cnk_coord *coord);   /* it does not any more, or writes nothing more: NOT_COORDINATOR */
 void cnk_coord_writable(cnk_coord *coord); /* appends may work again after EAGAIN */
 void cnk_coord_committed(cnk_coord *coord, uint64_t commit_index);
-/* The read asked for has ended: with an error, or with batches in pieces, borrowed for the call. Then, when the next one may
+/* The read asked for has ended: with an error, or with batches in pieces, borrowed for the call; none: there are no more. Then, when the next one may
  * be asked for: cnk_coord_load_next. */
 void cnk_coord_read_done(cnk_coord *coord, int error, const struct iovec *slices, size_t slice_count);
 void cnk_coord_load_next(cnk_coord *coord);

@@ -22,7 +22,7 @@ static void compared(cnk_fetch *op) {
     node_index *x = op->arg;
     index_split *split = x->split;
     uint8_t head[BATCH_CRC_END];
-    const int error = x->part.error;
+    const int error = x->part.put_off ? CHRONIK_EAGAIN : x->part.error;
     const bool object = !split->local;
     bool same = !error && x->part.bytes >= sizeof head;
     const bool told = same || error == CHRONIK_EOFFSETRANGE || error == CHRONIK_ECORRUPT || (!error && split->local);

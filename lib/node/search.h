@@ -302,6 +302,10 @@ void cnk_search_go_on(node_search *s);
 /* `done` follows, possibly from inside, and finds the result in s->part. cnk_search_hand_over gives that to a job. Then comes cnk_search_fetch_end. */
 void cnk_search_fetch(node_search *s, const search_target *t, int64_t offset, uint32_t bytes,
                       void (*done)(cnk_fetch *op));
+/* Why reads bring nothing, again and again. */
+static inline int cnk_search_idle_error(const node_search *s) {
+    return s->part.put_off ? CHRONIK_ETIMEDOUT : CHRONIK_ECORRUPTMESSAGE;
+}
 void cnk_search_hand_over(node_search *s, int64_t offset, int64_t (*step)(chronik_job *job),
                           void (*done)(chronik_job *job));
 void cnk_search_fetch_end(node_search *s);

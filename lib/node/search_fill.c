@@ -65,7 +65,7 @@ static int64_t fill(chronik_job *job) {
 static void filled(chronik_job *job) {
     node_search *s = CNK_CONTAINER(job, node_search, job);
     s->now->idle = s->next > s->part.offset ? 0 : s->now->idle + 1;
-    if (s->now->idle > SEARCH_IDLE_READS_MAX) s->now->error = CHRONIK_ECORRUPTMESSAGE;
+    if (s->now->idle > SEARCH_IDLE_READS_MAX) s->now->error = cnk_search_idle_error(s);
     pass_below(s, s->now->error ? INT64_MAX : s->next);
     cnk_fetched_free(&s->fetched);
     cnk_search_fetch_end(s);

@@ -133,7 +133,7 @@ static void looked(chronik_job *job) {
         t->step = offsets * SEARCH_FETCH_BYTES / bytes + 1;
         if (t->step > SEARCH_WINDOW_MAX) t->step = SEARCH_WINDOW_MAX;
     } else if (++t->idle > SEARCH_IDLE_READS_MAX) {
-        t->error = CHRONIK_ECORRUPTMESSAGE;
+        t->error = cnk_search_idle_error(s);
     }
     cnk_search_go_on(s);
 }

@@ -20,7 +20,8 @@ uint64_t cnk_replica_new_name(cnk_replica_shard *shard, uint64_t group) {
         uint8_t bytes[2];
         io->entropy(io->entropy_self, bytes, sizeof bytes);
         const uint64_t name = group | (uint64_t)cnk_load_le16(bytes) << 48;
-        if (name != group && !(shard->options.tier && cnk_tier_knows(shard->options.tier, name))) return name;
+        if (name == group || cnk_wal_id_is_used(shard->options.wal, name)) continue;
+        if (!(shard->options.tier && cnk_tier_knows(shard->options.tier, name))) return name;
     }
 }
 

@@ -142,6 +142,13 @@ int cnk_wal_append(cnk_wal_stream *stream, const cnk_wal_entry *entry, const cnk
     return 0;
 }
 
+bool cnk_wal_id_is_used(cnk_wal *wal, uint64_t id) {
+    pthread_mutex_lock(&wal->mutex);
+    const bool used = cnk_map_get(&wal->locked.used_ids, id) != NULL;
+    pthread_mutex_unlock(&wal->mutex);
+    return used;
+}
+
 int cnk_wal_stream_new(cnk_wal_port *port, uint64_t id, void *owner, cnk_wal_stream **ret_stream) {
     cnk_wal *wal = port->wal;
     cnk_wal_stream *s = cnk_wal_stream_make(wal, id);

@@ -141,6 +141,7 @@ void cnk_wal_stream_attach(cnk_wal_port *port, cnk_wal_stream *stream, void *own
 
 /* A new stream: appends INIT. EEXIST where the id has been used. */
 int cnk_wal_stream_new(cnk_wal_port *port, uint64_t id, void *owner, cnk_wal_stream **ret_stream);
+bool cnk_wal_id_is_used(cnk_wal *wal, uint64_t id); /* so that would say EEXIST. Any thread */
 
 /* Where a stream goes on that holds nothing. What of the entries before is elsewhere begins with first_index and start_offset; first_index 0:
  * nothing is. */

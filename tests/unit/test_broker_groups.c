@@ -4,6 +4,7 @@
 #include <semaphore.h>
 
 #include "base/crc32c.h"
+#include "broker/cold.h"
 #include "broker/internal.h"
 #include "broker_world.h"
 
@@ -138,6 +139,36 @@ static void load_from_packs(uint32_t snapshot_records) {
 }
 
 START_TEST(test_load_from_packs) { load_from_packs(UINT32_MAX); }
+END_TEST
+
+/* Other readers hold all memory for reads from files. The empty answer must not pass for the end of the log. */
+START_TEST(test_load_without_room) {
+    const uint64_t all = UINT64_C(1) << 40;
+    chronik_error err = CHRONIK_ERROR_INIT;
+    world_close(&w);
+    w.options.offsets_partitions = 1;
+    w.options.groups.snapshot_records = UINT32_MAX;
+    world_open(&w);
+    ck_assert_int_eq(make_topic(), 0);
+    ck_assert_int_eq(commit(0, "g", "t", 0, 77, "n"), 0);
+    world_close(&w);
+    ck_assert_int_eq(world_try_open(&w, &err), 0);
+    cnk_shard *shard = cnk_broker_shard(w.broker, 0);
+    cnk_cold_reserve(shard, all);
+    world_wait(&w, &w.ready);
+    while (cnk_counter_get(&shard->stats.cold_refused) < 2) { /* it has waited in vain, and tries again */
+        cnk_group_call op = {.partition = -1, .call = {.head.kind = CNK_GROUP_OFFSET_FETCH, .head.key = text("g")}};
+        call c;
+        call_begin(&w, 0, &c, group_start, &op);
+        const int rc = call_wait(&c);
+        ck_assert_int_eq(rc ? rc : op.call.head.error, CHRONIK_ECOORDINATORLOADING);
+        cnk_broker_group_end(&op);
+        usleep(1000);
+    }
+    cnk_cold_unreserve(shard, all);
+    ck_assert_int_eq((int)fetch_offset(0, "g", "t", 0, NULL), 77);
+    ck_assert_int_eq(w.notices, 0);
+}
 END_TEST
 
 START_TEST(test_load_from_snapshot) { load_from_packs(_i == 0 ? 1 : 100); }
@@ -704,6 +735,7 @@ int main(void) {
         TCase *c = with(three ? "three shards" : "one shard", three ? open_three : open_one);
         tcase_add_test(c, test_offsets);
         tcase_add_test(c, test_load_from_packs);
+        if (!three) tcase_add_test(c, test_load_without_room);
         tcase_add_test(c, test_refusals);
         tcase_add_test(c, test_expiry);
         tcase_add_test(c, test_topic_deleted);

@@ -5,6 +5,7 @@
 #include "broker_world.h"
 
 #include "base/error.h"
+#include "broker/internal.h"
 #include "job_gate.h"
 #include "wal/internal.h"
 
@@ -350,6 +351,32 @@ START_TEST(test_a_log_that_fails_while_it_starts) {
 }
 END_TEST
 
+/* The same number three times, then the next. */
+static void dull_entropy(void *self, void *buf, size_t len) { memset(buf, 1 + (*(int *)self)++ / 3, len); }
+
+static int draw_names(call *c) {
+    const chronik_io was = *w.io;
+    cnk_wal_stream *stream;
+    int draws = 0;
+    w.io->entropy = dull_entropy;
+    w.io->entropy_self = &draws;
+    const uint64_t name = cnk_replica_new_name(c->shard->replicas, 77);
+    ck_assert_int_eq(cnk_wal_stream_new(cnk_shard_port(c->shard), name, NULL, &stream), 0);
+    ck_assert_int_eq(cnk_wal_stream_drop(stream), 0);
+    ck_assert_uint_ne(cnk_replica_new_name(c->shard->replicas, 77), name);
+    *w.io = was;
+    return CNK_DONE;
+}
+
+/* The log would refuse it, and by then the replica that the copy replaces has retired. */
+START_TEST(test_a_copy_never_gets_the_name_of_a_dropped_one) {
+    call c;
+    call_begin(&w, 0, &c, draw_names, NULL);
+    ck_assert_int_eq(call_wait(&c), 0);
+    world_free(&w);
+}
+END_TEST
+
 static Suite *suite(void) {
     Suite *s = suite_create("broker_recovery");
     TCase *tc = tcase_create("recovery");
@@ -362,6 +389,7 @@ static Suite *suite(void) {
     tcase_add_test(tc, test_another_directory_is_refused);
     tcase_add_test(tc, test_shards_may_change);
     tcase_add_test(tc, test_many_partitions);
+    tcase_add_test(tc, test_a_copy_never_gets_the_name_of_a_dropped_one);
     tcase_add_loop_test(tc, test_stopped_in_the_middle, 0, 2);
     tcase_add_test(tc, test_a_log_that_fails_while_it_starts);
     suite_add_tcase(s, tc);
