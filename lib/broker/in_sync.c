@@ -136,7 +136,8 @@ bool cnk_broker_is_needed(const cnk_broker *broker) {
     if (n == NULL) return false;
     CNK_LIST_EACH (node, &n->behind.all) {
         const behind *l = CNK_CONTAINER(node, behind, node);
-        const cnk_replica *r = cnk_nodes_replica(n, l->stream);
+        const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), l->stream);
+        const cnk_replica *r = p && !p->gone ? p->replica : NULL;
         if (r && !cnk_meta_list_has(&l->out, broker->options.node_id) && needs_this_node(n, r, &l->out)) return true;
     }
     return false;

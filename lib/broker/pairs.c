@@ -39,6 +39,5 @@ void cnk_pairs_look(cnk_nodes *n) {
     n->pairs.since = 0;
     if (next != 0) (void)cnk_nodes_current(n->broker, &n->pairs.since);
     if (alone > 0)
-        cnk_shard_notice(cnk_nodes_shard(n), 0, "%zu partitions go on with the one of their two replicas that is left",
-                         alone);
+        cnk_shard_notice(cnk_nodes_shard(n), 0, "partitions that go on with one of their two replicas: %zu", alone);
 }

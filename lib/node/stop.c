@@ -1,7 +1,6 @@
-/* How a node stops. Shard 0's thread drives it, in this order: in a cluster, it waits for replicas that catch up,
- * and others take over what it leads; listeners close; every shard stops reading and lets requests
- * end, and at the deadline closes its connections; when no shard has a connection or a call, the tier ends its jobs; the
- * broker stops, which drains the WAL's ports; then the loops. */
+/* How a node stops. Shard 0's thread drives it, in this order: in a cluster, it waits for replicas that catch up, and others take over
+ * what it leads; listeners close; every shard stops reading and lets requests end, and at the deadline closes its connections; when no
+ * shard has a connection or a call, the tier ends its jobs; the broker stops, which drains the WAL's ports; then the loops. */
 #include "node/internal.h"
 #include "tier/tier.h"
 

@@ -144,13 +144,12 @@ void cnk_replica_raft_flush(cnk_replica *replica);
 void cnk_replica_raft_tick(cnk_replica *replica, uint32_t now);
 void cnk_replica_raft_synced(cnk_replica *replica, uint64_t rows); /* so many of the port's are durable */
 
-int cnk_replica_raft_tell(cnk_replica *replica, const chronik_raft_event *event);
-
-/* unsure.c */
-void cnk_unsure_begin(cnk_replica *replica); /* it has been recovered */
+/* unsure.c. Raft's core is told by the caller. */
+void cnk_unsure_begin(cnk_replica *replica);      /* it has been recovered */
+bool cnk_unsure_begin_late(cnk_replica *replica); /* false: there is no need */
 void cnk_unsure_heard(cnk_replica *replica, const chronik_raft_message *message);
-void cnk_unsure_look(cnk_replica *replica); /* ends it, if it is time */
-void cnk_unsure_end(cnk_replica *replica);  /* Raft's core is not told */
+bool cnk_unsure_ends(cnk_replica *replica, bool leads); /* true: it was time */
+void cnk_unsure_end(cnk_replica *replica);
 
 /* peers.c */
 cnk_unsure *cnk_peers_unsure(cnk_peers *peers);

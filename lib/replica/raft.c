@@ -136,7 +136,19 @@ static int tell(cnk_replica *r, const chronik_raft_event *event) {
     return r->raft ? step(r, event) : CHRONIK_ENOTLEADER;
 }
 
-int cnk_replica_raft_tell(cnk_replica *r, const chronik_raft_event *event) { return tell(r, event); }
+static void look_if_sure(cnk_replica *r) {
+    if (r->unsure && cnk_unsure_ends(r, cnk_replica_leads(r)))
+        (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_SURE});
+}
+
+void cnk_replica_shard_unsure(cnk_replica_shard *shard) {
+    cnk_list rest, *node;
+    cnk_list_move(&shard->replicas, &rest);
+    while ((node = cnk_list_turn(&rest, &shard->replicas)) != NULL) {
+        cnk_replica *r = CNK_CONTAINER(node, cnk_replica, node);
+        if (cnk_unsure_begin_late(r)) (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_UNSURE});
+    }
+}
 
 /* True: nothing came of it, and proposals are taken again. Whoever does not lead any more has another `refuse`. */
 static bool hand_over_failed(cnk_replica *r) {
@@ -165,7 +177,7 @@ void cnk_replica_raft_tick(cnk_replica *r, uint32_t now) {
     /* Members for whom the log does not reach back are asked again now and then: they may have come up to it. */
     for (uint64_t member; now % BEHIND_TICKS == 0 && (member = cnk_peers_behind_next(r->peers)) != 0;)
         (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_SNAPSHOT_SENT, .peer = member});
-    if (r->unsure) cnk_unsure_look(r);
+    look_if_sure(r);
     if (!pauses(r, now)) {
         r->ticked = now;
         (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_TICK, .now = now});
@@ -201,7 +213,10 @@ int cnk_replica_receive(cnk_replica *r, const chronik_raft_message *message) {
     rc = cnk_members_open(&opened, &config, &entries);
     const int told = rc ? rc : tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_MESSAGE, .message = &opened});
     cnk_free(entries);
-    if (r->unsure && told == 0 && r->peers) cnk_unsure_heard(r, message);
+    if (r->unsure && told == 0 && r->peers) {
+        cnk_unsure_heard(r, message);
+        look_if_sure(r); /* it may have fallen asleep, and get no tick */
+    }
     const cnk_replica_shard_options *o = &r->shard->options;
     if (message->type == CHRONIK_RAFT_APPEND_REPLY && r->peers && cnk_peers_was_behind(r->peers) && o->answered)
         o->answered(o->arg, r, message);

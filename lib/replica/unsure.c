@@ -16,17 +16,11 @@ void cnk_unsure_begin(cnk_replica *r) {
 }
 
 /* One that sleeps has agreed with its leader since this start, with the whole log. */
-void cnk_replica_shard_unsure(cnk_replica_shard *shard) {
-    cnk_list rest, *node;
-    cnk_list_move(&shard->replicas, &rest);
-    while ((node = cnk_list_turn(&rest, &shard->replicas)) != NULL) {
-        cnk_replica *r = CNK_CONTAINER(node, cnk_replica, node);
-        if (r->unsure || r->asleep || (r->raft && r->peers == NULL)) continue;
-        if (shard->unsure++ == 0) cnk_wal_torn_set(shard->options.wal, true);
-        r->unsure = true;
-        if (r->peers) *cnk_peers_unsure(r->peers) = (cnk_unsure){0};
-        (void)cnk_replica_raft_tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_UNSURE});
-    }
+bool cnk_unsure_begin_late(cnk_replica *r) {
+    if (r->unsure || r->asleep || (r->raft && r->peers == NULL)) return false;
+    if (r->shard->unsure++ == 0) cnk_wal_torn_set(r->shard->options.wal, true);
+    if (r->peers) *cnk_peers_unsure(r->peers) = (cnk_unsure){0};
+    return r->unsure = true;
 }
 
 void cnk_unsure_end(cnk_replica *r) {
@@ -39,18 +33,17 @@ void cnk_unsure_heard(cnk_replica *r, const chronik_raft_message *m) {
     cnk_unsure *u = cnk_peers_unsure(r->peers);
     if (u->since == 0) u->since = r->now;
     if (m->type != CHRONIK_RAFT_HEARTBEAT || m->term != cnk_wal_stream_state(r->stream)->term) return;
-    if (m->term > u->term) *u = (cnk_unsure){.index = m->index, .term = m->term, .since = u->since};
-    cnk_unsure_look(r);
+    if (m->term > u->term) *u = (cnk_unsure){.index = m->index, .term = m->term};
 }
 
-void cnk_unsure_look(cnk_replica *r) {
+bool cnk_unsure_ends(cnk_replica *r, bool leads) {
     const cnk_replica_shard_options *o = &r->shard->options;
     cnk_unsure *u = cnk_peers_unsure(r->peers);
     if (r->leader != 0) u->since = 0;
-    const bool caught_up = cnk_replica_leads(r) || (u->index != 0 && r->commit_index >= u->index);
+    const bool caught_up = leads || (u->index != 0 && r->commit_index >= u->index);
     const bool waited = u->since != 0 && r->now - u->since >= UNSURE_TICKS;
-    if (!caught_up && !waited) return;
+    if (!caught_up && !waited) return false;
     if (!caught_up && o->impatient) o->impatient(o->arg);
     cnk_unsure_end(r);
-    (void)cnk_replica_raft_tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_SURE});
+    return true;
 }
