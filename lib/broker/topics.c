@@ -389,6 +389,11 @@ static void add_topic(cnk_admin *admin, cnk_admin_item *item, cnk_placer *placer
     cnk_meta_command_topic(command, cnk_meta_image_head(cnk_publisher_meta(broker->publisher)), next_stream, &spec);
     if (!own_topic_of(admin, item))
         cnk_meta_command_maker(command, &item->id, 0, item->partitions_made, cnk_admin_maker(admin));
+    if (item->replication_made == 2 && !spec.internal)
+        cnk_shard_notice(
+            admin->home, CHRONIK_EINVALIDREPLICATION,
+            "topic %s gets two replicas: a partition has no leader while either is down. Three bear a failure",
+            item->name.p);
 }
 
 void cnk_admin_delete_topics(cnk_admin *admin) {
