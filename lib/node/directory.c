@@ -56,7 +56,7 @@
 enum {
     LINES_ADDED_MAX = 64,
     PATH_BYTES = 4200,
-    IDENTITY_BYTES_MAX = 2048, /* with the NUL that follows it in memory */
+    IDENTITY_BYTES_MAX = 1024, /* with the NUL that follows it in memory */
     CRC_LINE_BYTES = 16
 };
 

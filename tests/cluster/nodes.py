@@ -46,7 +46,7 @@ class Cluster:
         self.held = {n: [reserve() for _ in range(3)] for n in (*founders, *more)}
         self.ports = {n: [s.getsockname()[1] for s in held] for n, held in self.held.items()}  # Kafka, WAL, Raft
         self.relay = Relay({n: ports[1:] for n, ports in self.ports.items()}) if relayed else None
-        self.address = ','.join(f'127.0.0.1:{self.ports[n][0]}' for n in NODES)
+        self.address = ','.join(f'127.0.0.1:{self.ports[n][0]}' for n in founders)
         self.processes = {}
         self.preload = {'LD_PRELOAD': f'{folder}/disk_faults.so'} if disk_faults else {}
         if disk_faults:
