@@ -128,6 +128,7 @@ void cluster_connections(sim *t) {
         if (awake(t, to)) sim_world_on(to->world, 0, run_in, c);
         const bool reset = !t->calm && chance(t, 1, 3000);
         cluster_totals.resets += reset;
+        if (!alive(from) || !alive(to)) continue; /* nothing runs there until cluster_shut, which closes it */
         if (reset || cnk_link_over(c->out) || cnk_link_over(c->in)) disconnect(t, c);
     }
 }
