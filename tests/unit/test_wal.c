@@ -695,20 +695,21 @@ START_TEST(test_a_torn_end_is_remembered) {
     world w;
     world_new(&w);
     stream_new(&w, 1);
+    append_patiently(&w, 1); /* else the first file is freed, by a checkpoint that proves the next one's header */
     w.options.marks_torn = true;
     world_reopen(&w);
     ck_assert(!cnk_wal_was_torn(w.wal) && !is_marked(&w));
     ck_assert_int_eq(append_sized(&w, 1, 1000), 0);
-    wait_durable(&w, 1, 1);
+    wait_durable(&w, 1, 2);
     cnk_wal_place p;
-    ck_assert_int_eq(cnk_wal_find_index(w.streams[1], 1, &p), 0);
+    ck_assert_int_eq(cnk_wal_find_index(w.streams[1], 2, &p), 0);
     ck_assert_uint_eq(p.file_pos, CNK_WAL_ALIGN + CNK_WAL_BLOCK_HEADER);
     world_close(&w);
     damage(&w, p.file_seq, 2L * CNK_WAL_ALIGN, 4 * CNK_WAL_ALIGN); /* what proves it */
     damage(&w, p.file_seq, CNK_WAL_ALIGN + places[_i], 8);
-    w.durable[1] = 0;
+    w.durable[1] = 1;
     world_open(&w);
-    ck_assert_uint_eq(cnk_wal_stream_state(w.streams[1])->last_index, 0);
+    ck_assert_uint_eq(cnk_wal_stream_state(w.streams[1])->last_index, 1);
     ck_assert(cnk_wal_was_torn(w.wal));
     append_patiently(&w, 1);
     world_reopen(&w);
