@@ -73,12 +73,11 @@ static void drain(chronik_node *node) {
 
 /* True: not yet. It leads on while it is needed, for a copy would begin again with another leader. */
 static bool leave(chronik_node *node, uint64_t now) {
-    if (now >= node->stop_deadline_ns) return false;
-    if (now < node->needed_until_ns && cnk_broker_is_needed(node->broker)) return true;
+    if (now < node->needed_until_ns && now < node->stop_deadline_ns && cnk_broker_is_needed(node->broker)) return true;
     node->needed_until_ns = 0;
     if (node->hand_over_until_ns == 0)
         node->hand_over_until_ns = now + (cnk_broker_hand_over(node->broker) ? (uint64_t)HAND_OVER_MS * 1000000u : 0);
-    return now < node->hand_over_until_ns && cnk_broker_leads(node->broker);
+    return now < node->hand_over_until_ns && now < node->stop_deadline_ns && cnk_broker_leads(node->broker);
 }
 
 /* Looks whether everything has ended; at the deadline, ends it. */
