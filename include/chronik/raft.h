@@ -147,7 +147,7 @@ typedef enum chronik_raft_event_type {
     CHRONIK_RAFT_WAKE,          /* peer: silent, or there again, or with a new incarnation: a sleeping group wakes */
     CHRONIK_RAFT_SILENT,        /* peer: nothing is heard from it. A leader's group may sleep without it, until WAKE */
     CHRONIK_RAFT_UNSURE,        /* synced entries may be lost (H4): its votes count only where all voters vote alike */
-    CHRONIK_RAFT_SURE           /* no longer: it has caught up with a leader, or the host will not wait for all */
+    CHRONIK_RAFT_SURE           /* ends UNSURE: it has caught up with a leader, or the host will not wait for all */
 } chronik_raft_event_type;
 
 typedef struct chronik_raft_event {

@@ -138,7 +138,7 @@ struct cnk_shard {
     cnk_coord_shard *coord_shard;
     cnk_meta_image *image;
     bool stopping, fenced, closing; /* closing: the loops are at rest */
-    bool impatient;                 /* it has said that replicas wait no longer for all voters */
+    bool impatient;                 /* it has said that not all voters came in time */
     uint64_t next_connection;
     chronik_timer *retry;
     bool retry_set;

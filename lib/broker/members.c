@@ -50,13 +50,16 @@ static const char *may_leave(change *x, const cnk_meta_image *head) {
 }
 
 static const char *may_come(change *x, const cnk_meta_image *head) {
-    snprintf(x->text, sizeof x->text, "a cluster has at most %d nodes", CNK_CLUSTER_NODES_MAX);
-    if (head->nodes->count >= CNK_CLUSTER_NODES_MAX) return x->text;
+    if (head->nodes->count >= CNK_CLUSTER_NODES_MAX) {
+        snprintf(x->text, sizeof x->text, "a cluster has at most %d nodes", CNK_CLUSTER_NODES_MAX);
+        return x->text;
+    }
     for (size_t i = 0; i < head->nodes->count && head->nodes->count == CNK_CLUSTER_NODES_EARLIER; i++) {
         const int32_t node = head->nodes->at[i].who.node;
+        if (!cnk_cluster_earlier(x->nodes->cluster, node)) continue;
         snprintf(x->text, sizeof x->text, "node %d is down, or runs an earlier release, which bears just %d nodes",
                  (int)node, CNK_CLUSTER_NODES_EARLIER);
-        if (cnk_cluster_earlier(x->nodes->cluster, node)) return x->text;
+        return x->text;
     }
     return NULL;
 }

@@ -4,6 +4,8 @@
  * Both must never do so. A node is *dismissed* once it is to leave, or its directory is replaced, and that is never taken back. A replica
  * goes on only if its partner is dismissed and its own node is not: whoever was dismissed first cannot see that.
  *
+ * An unsure replica (replica/unsure.c) goes on, too: its partner is gone for good, so waiting would bring nothing back.
+ *
  * Old metadata may not know a new partner yet, which looks the same. So it counts only once it is current.
  *
  * Owner: shard 0's thread. */

@@ -421,11 +421,14 @@ static int beat_heard(cnk_peer *p, cnk_reader r) {
         condition.disk = cnk_read_u8(&r);
         condition.level = cnk_read_le16(&r);
     }
-    uint64_t lives[3] = {0};
-    if (cnk_reader_left(&r) > 0)
-        for (int i = 0; i < 3; i++) lives[i] = cnk_read_le64(&r);
+    uint64_t incarnation = 0, synced = 0, own_once = 0;
+    if (cnk_reader_left(&r) > 0) {
+        incarnation = cnk_read_le64(&r);
+        synced = cnk_read_le64(&r);
+        own_once = cnk_read_le64(&r);
+    }
     if (r.error != 0) return CHRONIK_EPROTO;
-    lives_heard(p, lives[0], lives[1], lives[2]);
+    lives_heard(p, incarnation, synced, own_once);
     p->condition = condition;
     p->heard_ns = now_ns(p->cluster);
     if (p->missed >= CNK_CLUSTER_SILENT_BEATS) h->back(h->arg, p->member);

@@ -125,7 +125,7 @@ static int open_storage(chronik_node *node, chronik_error *err) {
     if (!rc) note_log(node);
     if (!rc && cnk_wal_was_torn(node->wal))
         cnk_node_log(node, CHRONIK_LOG_WARN,
-                     "the last write to the log is not whole, as after a power cut; until this node has caught up, it "
+                     "the last write to the log is not whole, or is missing; until this node has caught up, it "
                      "elects leaders only together with all others, or after a minute");
     return rc ? rc : cnk_tier_open(node->io, node->wal, &tier, &events, node, err, &node->tier);
 }
