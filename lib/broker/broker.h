@@ -279,9 +279,9 @@ typedef struct cnk_shard_stats {
 /* Shard 0's thread. What is missing: replicas on other nodes, of partitions that this one leads, whose node is down, or that are out of sync. */
 typedef struct cnk_members_stats {
     uint64_t nodes, up, led, missing;
-    uint64_t damaged, repaired; /* replicas here */
-    uint64_t refilled;          /* bytes that others got from packs */
-    uint64_t scrubbed;          /* bytes that were read only to find damage */
+    uint64_t damaged, repaired, unsure; /* replicas here */
+    uint64_t refilled;                  /* bytes that others got from packs */
+    uint64_t scrubbed;                  /* bytes that were read only to find damage */
 } cnk_members_stats;
 void cnk_broker_members_get(const cnk_broker *broker, cnk_members_stats *ret_stats);
 /* Its node is up, and the partition's leader has not said that it lags. */

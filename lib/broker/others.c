@@ -162,6 +162,7 @@ void cnk_broker_members_get(const cnk_broker *broker, cnk_members_stats *ret) {
     if (broker->nodes) {
         ret->refilled = broker->nodes->refilled;
         ret->damaged = broker->nodes->damage.by_stream.count + broker->nodes->renewal.damaged;
+        ret->unsure = cnk_replica_shard_unsure_count(broker->shards[0].replicas);
         ret->scrubbed = broker->nodes->scrub.bytes;
         ret->repaired = broker->nodes->damage.repaired;
     }

@@ -8,6 +8,8 @@
  *               because the disk is full ("full"), and once the node is fenced
  *     /metrics  what metrics.c tells, in Prometheus' text format 0.0.4
  *
+ * A node of a cluster answers these three while it waits to get ready, and no other path. Its ACLs may be old then, so /metrics names no topic.
+ *
  * Where a listener for Kafka's clients has TLS, this port takes it too, beside plain HTTP: the first byte tells which.
  *
  * A request's target may be absolute, and empty lines may come before it (RFC 9112, 3.2.2 and 2.2).
@@ -68,11 +70,13 @@ static int put_health(chronik_node *node, cnk_writer *body) {
 static int put_ready(chronik_node *node, cnk_writer *body) {
     cnk_wal_stats wal;
     cnk_wal_stats_get(node->wal, &wal);
-    const char *status = atomic_load(&node->state) != NODE_READY   ? "not ready"
-                         : wal.fenced                              ? "fenced"
-                         : cnk_node_is_full(node)                  ? "full"
-                         : cnk_broker_controller(node->broker) < 0 ? "without a majority"
-                                                                   : "ready";
+    const int state = atomic_load(&node->state);
+    const char *status = state > NODE_READY                              ? "not ready"
+                         : wal.fenced                                    ? "fenced"
+                         : state == NODE_READY && cnk_node_is_full(node) ? "full"
+                         : cnk_broker_controller(node->broker) < 0       ? "without a majority"
+                         : state < NODE_READY                            ? "not ready"
+                                                                         : "ready";
     cnk_put(body, "{\"status\":\"");
     cnk_put(body, status);
     cnk_put(body, "\"}\n");
@@ -92,9 +96,16 @@ static int put_metrics(node_http_request *r) {
     return 200;
 }
 
+static bool is_probe(const char *path) {
+    return strcmp(path, "/health") == 0 || strcmp(path, "/ready") == 0 || strcmp(path, "/metrics") == 0;
+}
+
 static int status_for(node_http_request *r) {
     const bool reads = strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0;
     if (r->waiter->login.busy) return cnk_node_http_refuse(r, 503, "too many logins at once; try again");
+    if (atomic_load(&r->node->state) < NODE_READY && !is_probe(r->path))
+        return cnk_node_http_refuse(
+            r, 503, "the node is not ready: it has started, and needs a majority of the cluster's nodes to catch up");
     if (strncmp(r->path, "/admin/", 7) == 0) return r->node->paths->admin(r);
     int status = cnk_node_page(r);
     if (status == NODE_HTTP_ELSEWHERE) status = r->node->paths->change(r);

@@ -429,10 +429,11 @@ static inline void cnk_socket_watch(node_socket *s, unsigned events) {
 /* ---- listen.c ---------------------------------------------------------------------------------------------------- */
 
 int cnk_node_listen(chronik_node *node, chronik_error *err); /* binds what the options name; before any loop runs */
-int cnk_node_listener(const chronik_node *node, const char *name);       /* its descriptor; -1: there is none */
-int cnk_node_peers_accept_start(chronik_node *node, chronik_error *err); /* other nodes may come, before any client */
-int cnk_node_accept_start(chronik_node *node, chronik_error *err);       /* shard 0's thread */
-void cnk_node_listeners_close(chronik_node *node);                       /* shard 0's thread, or no loop runs */
+int cnk_node_listener(const chronik_node *node, const char *name); /* its descriptor; -1: there is none */
+int cnk_node_peers_accept_start(chronik_node *node,
+                                chronik_error *err); /* in a cluster: other nodes and HTTP, before any client */
+int cnk_node_accept_start(chronik_node *node, chronik_error *err); /* shard 0's thread */
+void cnk_node_listeners_close(chronik_node *node);                 /* shard 0's thread, or no loop runs */
 
 /* ---- doors.c: while no loop runs ----------------------------------------------------------------------------------- */
 

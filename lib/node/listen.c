@@ -1,5 +1,5 @@
-/* Listeners: their ports are bound before anything is recovered, and accept once the node is ready. Shard 0 accepts, and
- * gives what comes to conn.c or http.c. */
+/* Listeners: their ports are bound before anything is recovered, and accept once the node is ready. A node of a cluster may wait long
+ * for that, so it accepts other nodes and HTTP before. Shard 0 accepts, and gives what comes to conn.c or http.c. */
 #include <stdio.h>
 #include <string.h>
 
@@ -178,11 +178,11 @@ static void accept_again(void *arg) {
     loop->ops->watch_set(loop->self, l->watch, CHRONIK_WATCH_READ);
 }
 
-static int accept_start(chronik_node *node, bool peers, chronik_error *err) {
+static int accept_start(chronik_node *node, bool clients, chronik_error *err) {
     const chronik_loop *loop = node->shards[0].loop;
     for (size_t i = 0; i < node->listener_count; i++) {
         node_listener *l = &node->listeners[i];
-        if ((l->kind == LISTENER_PEERS) != peers) continue;
+        if (l->watch || (l->kind == LISTENER_KAFKA && !clients)) continue;
         int rc = loop->ops->watch_new(loop->self, l->fd, on_arrival, l, &l->watch);
         if (!rc) rc = loop->ops->timer_new(loop->self, accept_again, l, &l->retry);
         if (rc) return cnk_error(err, rc, 0, "cannot accept connections");
@@ -191,8 +191,11 @@ static int accept_start(chronik_node *node, bool peers, chronik_error *err) {
     return 0;
 }
 
-int cnk_node_accept_start(chronik_node *node, chronik_error *err) { return accept_start(node, false, err); }
-int cnk_node_peers_accept_start(chronik_node *node, chronik_error *err) { return accept_start(node, true, err); }
+int cnk_node_accept_start(chronik_node *node, chronik_error *err) { return accept_start(node, true, err); }
+
+int cnk_node_peers_accept_start(chronik_node *node, chronik_error *err) {
+    return node->peer_count > 0 ? accept_start(node, false, err) : 0;
+}
 
 void cnk_node_listeners_close(chronik_node *node) {
     for (size_t i = 0; i < node->listener_count; i++) {

@@ -110,6 +110,8 @@ static const plain_metric plain[] = {
           "Replicas of these partitions whose node is down, or that are out of sync."),
     GAUGE("chronik_replicas_damaged", members.damaged, "Replicas on this node that are damaged, and wait for a copy."),
     COUNTER("chronik_replicas_repaired_total", members.repaired, "Damaged replicas that copies have replaced."),
+    GAUGE("chronik_replicas_unsure", members.unsure,
+          "Replicas on this node that may have lost their last write, and have not caught up yet."),
     COUNTER("chronik_replicas_scrubbed_bytes_total", members.scrubbed, "Bytes that were read only to find damage."),
     COUNTER("chronik_replicas_refilled_bytes_total", members.refilled,
             "Bytes that nodes which had been away for long got from this one's packs."),
@@ -381,8 +383,9 @@ void cnk_node_metrics_put(chronik_node *node, cnk_writer *to) {
     put_backends(to, node, &t);
     put_backup(to, node);
     cnk_node_searches_put(node, to);
-    cnk_metrics_topics(to, &m->topics, node->tier, cnk_shard_image(node->shards[0].broker),
-                       (size_t)cnk_conf_int(node->conf, CNK_CONF_METRICS_TOPICS));
+    if (atomic_load(&node->state) >= NODE_READY)
+        cnk_metrics_topics(to, &m->topics, node->tier, cnk_shard_image(node->shards[0].broker),
+                           (size_t)cnk_conf_int(node->conf, CNK_CONF_METRICS_TOPICS));
     cnk_metrics_process(to, m->started);
 }
 

@@ -166,6 +166,7 @@ void cnk_replica_shard_silent(cnk_replica_shard *shard, uint64_t member, bool fi
 void cnk_replica_shard_back(cnk_replica_shard *shard, uint64_t member); /* it is heard again, or has begun anew */
 /* This node has lost entries that it had synced: until its replicas have caught up, they make no majority in elections. */
 void cnk_replica_shard_unsure(cnk_replica_shard *shard);
+size_t cnk_replica_shard_unsure_count(const cnk_replica_shard *shard); /* those that have not caught up yet */
 /* Stands for election now, where nobody leads, and votes are not under way already. */
 void cnk_replica_stand(cnk_replica *replica);
 /* As the leader sees a member: up to which index it has the log. ENOTLEADER, ENOTFOUND. */

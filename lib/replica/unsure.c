@@ -29,6 +29,8 @@ void cnk_unsure_end(cnk_replica *r) {
     if (--r->shard->unsure == 0) cnk_wal_torn_set(r->shard->options.wal, false);
 }
 
+size_t cnk_replica_shard_unsure_count(const cnk_replica_shard *shard) { return shard->unsure; }
+
 void cnk_unsure_heard(cnk_replica *r, const chronik_raft_message *m) {
     cnk_unsure *u = cnk_peers_unsure(r->peers);
     if (u->since == 0) u->since = r->now;

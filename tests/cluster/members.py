@@ -14,6 +14,12 @@ def http_port(cluster, node):
         return re.search(r'http=\S+:(\d+)', f.read())[1]
 
 
+def metric(cluster, node, name, port=None):
+    """`port`: of a node that is not ready, and so has not named it."""
+    with urllib.request.urlopen(f'http://127.0.0.1:{port or http_port(cluster, node)}/metrics') as answer:
+        return float(re.search(rf'^{name} (\S+)$', answer.read().decode(), re.M)[1])
+
+
 def status(cluster, node):
     with urllib.request.urlopen(f'http://127.0.0.1:{http_port(cluster, node)}/admin/status') as answer:
         return json.load(answer)

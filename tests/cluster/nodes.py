@@ -68,12 +68,12 @@ class Cluster:
     def said(self, node, text):
         until(lambda: text in self.log(node), f'node {node} does not say: {text}')
 
-    def start(self, node, alone=False, without=()):
+    def start(self, node, alone=False, without=(), http_port=0):
         with open(self.path(node, 'ready'), 'wb') as out, open(self.path(node, 'log'), 'ab') as log:
             self.processes[node] = subprocess.Popen(
                 [CHRONIKD, '--data-dir', self.path(node, 'data'), '--node-id', str(node), '--bind-addr', '127.0.0.1',
                  *([f'--{name}-port={port}' for name, port in zip(('kafka', 'wal', 'raft'), self.ports[node])] if alone else ['--cluster-peers', self.peers(node)]),
-                 '--http-port', '0', *(o for o in self.options if o not in without)], stdin=subprocess.DEVNULL, stdout=out, stderr=log,
+                 '--http-port', str(http_port), *(o for o in self.options if o not in without)], stdin=subprocess.DEVNULL, stdout=out, stderr=log,
                 env={**clean_env(), **self.preload, 'DISK_FAULTS': self.path(node, 'disk')})
         if self.relay:
             self.relay.alive(node, True)
