@@ -271,16 +271,17 @@ static bool read_log(sim *t, int partition, int64_t *ret_end) {
         }
         const bool early =
             r->part.error == CHRONIK_EUNKNOWNTOPIC && ++tries < 100; /* a crash has come before its end */
-        if (early)
-            sim_world_run(t->node.world, 10 * SIM_MILLISECOND);
-        else if (r->rc < 0 || r->part.error)
+        if (!early && (r->rc < 0 || r->part.error))
             violation(t, "partition %d cannot be read at %lld: %s", partition, (long long)next,
                       chronik_error_name(r->rc < 0 ? r->rc : r->part.error));
-        else
+        else if (!early)
             check_slices(t, partition, &r->part, &next);
         end = early ? next + 1 : r->part.high_watermark;
         if (r->rc >= 0) sim_world_on(t->node.world, 0, run_fetch_end, r);
         free(r);
+        if (early)
+            sim_world_run(t->node.world,
+                          10 * SIM_MILLISECOND); /* not before the fetch has ended: the node may die here */
     }
     *ret_end = place_of(next);
     return !t->node.failed;
