@@ -5,7 +5,12 @@
  * One question is under way at a time, and serves all who came before it began.
  *
  * Owner: shard 0's thread. */
+#include <stdio.h>
+
 #include "broker/nodes.h"
+
+#define WAIT_FIRST_NS UINT64_C(5000000000)  /* a start that takes longer says why, */
+#define WAIT_AGAIN_NS UINT64_C(60000000000) /* and again after this */
 
 int32_t cnk_broker_controller(const cnk_broker *broker) {
     if (broker->nodes == NULL) return broker->options.node_id;
@@ -53,4 +58,21 @@ bool cnk_nodes_current(cnk_broker *broker, uint64_t *since) {
     }
     return cnk_replica_commit_index(cnk_publisher_replica(n->broker->publisher)) >= n->current.index &&
            cnk_nodes_shard(n)->image->version >= cnk_meta_image_now(cnk_publisher_meta(broker->publisher))->version;
+}
+
+void cnk_current_tell_wait(cnk_nodes *n) {
+    const uint64_t now = cnk_shard_now_ns(cnk_nodes_shard(n));
+    char down[CNK_CLUSTER_NODES_MAX * sizeof ", 2147483647"] = "";
+    if (n->tell_wait_ns == 0) n->tell_wait_ns = now + WAIT_FIRST_NS;
+    if (now < n->tell_wait_ns) return;
+    n->tell_wait_ns = now + WAIT_AGAIN_NS;
+    for (size_t i = 0; i < n->known_count; i++) {
+        const size_t len = strlen(down);
+        if (cnk_broker_node_up(n->broker, n->known[i].id)) continue;
+        snprintf(down + len, sizeof down - len, "%s%d", len ? ", " : "", (int)n->known[i].id);
+    }
+    cnk_shard_notice(cnk_nodes_shard(n), CHRONIK_ENOTCONTROLLER, "not ready yet: %s; nodes that are down: %s",
+                     cnk_broker_controller(n->broker) < 0 ? "it waits for a majority to elect a leader"
+                                                          : "it fetches the metadata",
+                     down[0] ? down : "none");
 }

@@ -90,11 +90,16 @@ static void on_met(void *arg, int32_t node) {
             cnk_in_sync_tell(n, node, p->stream, (int32_t)cnk_replica_term(p->replica));
 }
 
+static bool has_left(const cnk_nodes *n, int32_t node) {
+    return n->confirmed && first(n)->image->nodes && cnk_meta_node_find(first(n)->image, node) == NULL;
+}
+
 static void on_up(void *arg, int32_t node, bool up) {
     cnk_nodes *n = arg;
     for (size_t i = 0; i < n->known_count; i++)
         if (n->known[i].id == node) n->known[i].down_ns = up ? 0 : now_ns(n);
-    cnk_shard_notice(first(n), up ? 0 : CHRONIK_ECLOSED, "node %d is %s", (int)node, up ? "up" : "down");
+    if (!has_left(n, node))
+        cnk_shard_notice(first(n), up ? 0 : CHRONIK_ECLOSED, "node %d is %s", (int)node, up ? "up" : "down");
     cnk_shard_retry_later(first(n));
 }
 
@@ -190,9 +195,10 @@ static void on_says(void *arg, const cnk_stranger *at) {
 static void meet_all(cnk_nodes *n) {
     const cnk_meta_nodes *nodes = first(n)->image->nodes;
     for (size_t i = 0; nodes && i < nodes->count; i++) meet(n, &nodes->at[i]);
-    for (size_t i = 0; nodes && n->confirmed && i < n->known_count; i++) {
+    for (size_t i = 0; i < n->known_count; i++) {
         const cnk_voter gone = {.node = n->known[i].id};
-        if (cnk_meta_node_find(first(n)->image, gone.node)) continue;
+        if (!has_left(n, gone.node)) continue;
+        cnk_shard_notice(first(n), 0, "node %d has left the cluster; stop it if it still runs", (int)gone.node);
         (void)cnk_cluster_node_set(n->cluster, &gone);
         n->known[i--] = n->known[--n->known_count];
     }
@@ -557,6 +563,7 @@ bool cnk_nodes_retry(cnk_broker *broker) {
     if (n == NULL) return false;
     if (n->current.answered == 0) cnk_current_ask(n);
     look(n);
+    if (!n->confirmed) cnk_current_tell_wait(n);
     if (!n->registered) enroll(n);
     return !n->confirmed || !n->registered;
 }

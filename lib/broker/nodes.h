@@ -59,6 +59,7 @@ typedef struct cnk_nodes {
     size_t known_count;
     /* What was recovered may be old: nothing is dropped, and nobody served, before this node knows all that is committed. */
     bool confirmed;
+    uint64_t tell_wait_ns;        /* until then: when it next says what it waits for */
     struct {                      /* current.c */
         uint64_t asked, answered; /* questions, numbered from 1 */
         uint64_t index;           /* of the last answer */
@@ -163,7 +164,8 @@ void cnk_nodes_after(const cnk_nodes *nodes, cnk_deadline *deadline, uint32_t ti
 bool cnk_nodes_step_back(const cnk_nodes *nodes, cnk_replica *replica, uint32_t turn);
 
 /* current.c */
-void cnk_current_ask(cnk_nodes *nodes); /* unless a question is under way, or nobody leads */
+void cnk_current_ask(cnk_nodes *nodes);       /* unless a question is under way, or nobody leads */
+void cnk_current_tell_wait(cnk_nodes *nodes); /* again and again, while a node that starts is not confirmed */
 
 /* in_sync.c */
 void cnk_in_sync_look(cnk_nodes *nodes, const cnk_meta_partition *partition,

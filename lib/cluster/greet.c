@@ -92,7 +92,7 @@ static int admit(cnk_link *l, bool proven) {
 static int refuse_other(const cnk_link *l) {
     return refuse(l, -1,
                   "another node answers at an address in cluster.peers than the one that is meant; the list must "
-                  "have the same order on each node");
+                  "have the same order on each node, and nodes that were removed must be stopped");
 }
 
 /* It is believed who has answered: from now on messages are sent. */

@@ -81,7 +81,8 @@ static void put_ailing(const status *s) {
             (void)put_replicas(s, topic, i, false);
             cnk_put(w, "\n");
         }
-    cnk_node_putf(w, "\n%zu partitions, %zu of them with a replica missing or without a leader\n", all, ailing);
+    cnk_node_putf(w, "\n%zu partition%s, %zu of them with a replica missing or without a leader\n", all,
+                  all == 1 ? "" : "s", ailing);
 }
 
 static size_t led_by(const status *s, int32_t node) {
