@@ -173,7 +173,8 @@ static int read_begin(const cnk_replica *r, const giving *wanted) {
     chronik_raft_message m;
     if (r == NULL || cnk_replica_term(r) != wanted->term || cnk_replica_append_of(r, 0, &m) != 0)
         return CHRONIK_ENOTLEADER;
-    if (wanted->index == 0 || wanted->last < wanted->index || wanted->last > cnk_replica_commit_index(r))
+    if (wanted->index == 0 || wanted->last < wanted->index ||
+        (wanted->last > cnk_replica_commit_index(r) && !CNK_REPLICA_BUG(GIVES_UNDECIDED)))
         return CHRONIK_EPROTO;
     giving *g = cnk_memdup(wanted, sizeof *g);
     if (g == NULL) return CHRONIK_ENOMEM;

@@ -34,7 +34,11 @@ int cnk_replica_origin_get(const cnk_replica *r, cnk_wal_origin *ret, cnk_writer
                             .next_offset = cnk_log_high_watermark(r->log),
                             .first_index = now->first_index,
                             .start_offset = now->start_offset};
-    if (cnk_wal_find_index(r->stream, r->commit_index, &place) == 0) ret->last_term = place.entry.term;
+    if (CNK_REPLICA_BUG(GIVES_UNDECIDED) && now->durable_index == now->last_index) {
+        ret->last_index = now->last_index;
+        ret->next_offset = now->next_offset;
+    }
+    if (cnk_wal_find_index(r->stream, ret->last_index, &place) == 0) ret->last_term = place.entry.term;
     return cnk_replica_state_write(r, state);
 }
 

@@ -161,8 +161,16 @@ static bool hand_over_failed(cnk_replica *r) {
     return true;
 }
 
+/* Only mistakes that a simulation puts back depend on it. */
+static bool is_full(const cnk_replica *r) {
+    cnk_wal_stats wal;
+    cnk_wal_stats_get(r->shard->options.wal, &wal);
+    return wal.full;
+}
+
 /* A member that is cut off asks for votes in vain, and wakes each time whoever hears it: it does so less and less often. */
 static bool pauses(const cnk_replica *r, uint32_t now) {
+    if (CNK_REPLICA_BUG(FULL_NO_TICKS) && !cnk_replica_leads(r) && is_full(r)) return true;
     const uint32_t since = now - ((int32_t)(r->shard->hope - r->heard) > 0 ? r->shard->hope : r->heard);
     if (cnk_replica_leads(r) || r->leader != 0 || since < PATIENCE_TICKS) return false;
     return now - r->ticked < (since / 4 < PAUSE_TICKS_MAX ? since / 4 : PAUSE_TICKS_MAX);
@@ -455,6 +463,9 @@ static int step(cnk_replica *r, const chronik_raft_event *event) {
 static void send_all(cnk_replica *r, const chronik_raft_effects *effects) {
     for (unsigned i = 0; i < effects->count; i++) {
         const chronik_raft_effect *e = &effects->effect[i];
+        if (CNK_REPLICA_BUG(FULL_NEVER_STANDS) && e->type == CHRONIK_RAFT_DO_SEND &&
+            e->message.type == CHRONIK_RAFT_PREVOTE && is_full(r))
+            continue;
         if (e->type == CHRONIK_RAFT_DO_SEND) cnk_peers_send(r, &e->message, e->lsn);
         if (e->type == CHRONIK_RAFT_DO_SNAPSHOT) cnk_peers_behind(r, e->message.to);
     }

@@ -344,6 +344,9 @@ enum cnk_replica_bug {
     CNK_REPLICA_BUG_FORGETS_VOTE,      /* that copy begins without the replica's vote */
     CNK_REPLICA_BUG_SENDS_DATA,        /* a full node is sent data, behind which all else waits */
     CNK_REPLICA_BUG_TORN_VOTES,        /* a node votes as usual, though its log had a torn end */
+    CNK_REPLICA_BUG_GIVES_UNDECIDED,   /* a copy gets the leader's whole log, as if it were committed */
+    CNK_REPLICA_BUG_FULL_NO_TICKS,     /* a follower on a full disk gets no ticks */
+    CNK_REPLICA_BUG_FULL_NEVER_STANDS, /* it never stands for election */
     CNK_REPLICA_BUG_SLEEPS_ON          /* a silent node wakes nobody */
 };
 extern enum cnk_replica_bug cnk_replica_bug;
