@@ -102,7 +102,7 @@ func withAdmin(f func(ctx context.Context, a *kadm.Client) error) error {
 
 func create(topic string, n int32) error {
 	return withAdmin(func(ctx context.Context, a *kadm.Client) error {
-		_, err := a.CreateTopic(ctx, n, 1, nil, topic)
+		_, err := a.CreateTopic(ctx, n, -1, nil, topic)
 		return err
 	})
 }
@@ -299,14 +299,15 @@ func adminTest(topic string) error {
 		if err != nil {
 			return err
 		}
-		if len(md.Brokers) != 1 || md.Cluster == "" || len(md.Topics[topic].Partitions) != partitions {
+		nodes := len(md.Topics[topic].Partitions[0].Replicas) // one of three may be away
+		if len(md.Brokers) > nodes || len(md.Brokers) <= nodes/2 || md.Cluster == "" || len(md.Topics[topic].Partitions) != partitions {
 			return fmt.Errorf("metadata: %+v", md)
 		}
 		if md.Topics[topic].ID == (kadm.TopicID{}) {
 			return errors.New("the topic has no id")
 		}
 		versions, err := a.ApiVersions(ctx)
-		if err != nil || len(versions) != 1 || versions.Sorted()[0].Err != nil {
+		if err != nil || len(versions) > nodes || len(versions) <= nodes/2 || versions.Sorted()[0].Err != nil {
 			return fmt.Errorf("ApiVersions: %v, %v", versions, err)
 		}
 		configs, err := a.DescribeTopicConfigs(ctx, topic)

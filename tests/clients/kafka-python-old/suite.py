@@ -5,6 +5,7 @@
 Record i of a topic goes to partition i mod 3, and everything in it follows from i, so a consumer checks content, order
 and completeness from the offset alone. Each test prints `ok NAME` or `FAIL NAME: why`.
 """
+import os
 import sys
 import threading
 import time
@@ -58,7 +59,7 @@ def test(name, function, *args):
 
 def create(topics):
     admin = KafkaAdminClient(bootstrap_servers=broker)
-    admin.create_topics([NewTopic(t, PARTITIONS, 1) for t in topics], timeout_ms=TIMEOUT * 1000)
+    admin.create_topics([NewTopic(t, PARTITIONS, int(os.environ.get("CNK_REPLICAS", "1"))) for t in topics], timeout_ms=TIMEOUT * 1000)
     admin.close()
     c = consumer(NEW)  # Apache Kafka's partitions come up after its answer
     deadline = time.time() + TIMEOUT

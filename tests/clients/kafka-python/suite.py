@@ -62,11 +62,20 @@ class Adapter:
         self.broker = broker
         self.admin = KafkaAdminClient(bootstrap_servers=broker)
 
+    def administer(self, ask):
+        """The client keeps its controller's id, though it has forgotten that node during a restart. It has sent nothing then."""
+        try:
+            ask()
+        except getattr(kafka.errors, "UnknownBrokerIdError", ()):
+            self.admin.close()
+            self.admin = KafkaAdminClient(bootstrap_servers=self.broker)
+            ask()
+
     def create(self, topic):
-        self.admin.create_topics([NewTopic(topic, driver.PARTITIONS, int(os.environ.get("CNK_REPLICAS", "1")))])
+        self.administer(lambda: self.admin.create_topics([NewTopic(topic, driver.PARTITIONS, int(os.environ.get("CNK_REPLICAS", "1")))]))
 
     def delete(self, topic):
-        self.admin.delete_topics([topic])
+        self.administer(lambda: self.admin.delete_topics([topic]))
 
     def produce(self, topic, codec, records):
         more = {"retries": 10} if OLD else {"enable_idempotence": True}  # the old one tries once
