@@ -314,8 +314,8 @@ struct chronik_node {
     /* stopping; shard 0's */
     uint64_t stop_deadline_ns;
     chronik_timer *stop_timer;
-    uint64_t needed_until_ns, hand_over_until_ns;
-    bool stop_begun, drains, broker_stopping;
+    uint64_t needed_until_ns, leaving_ns;
+    bool stop_begun, hands_over, drains, broker_stopping;
     size_t shards_closed;
     int stop_code;
     /* under `mutex` */
@@ -434,6 +434,7 @@ int cnk_node_peers_accept_start(chronik_node *node,
                                 chronik_error *err); /* in a cluster: other nodes and HTTP, before any client */
 int cnk_node_accept_start(chronik_node *node, chronik_error *err); /* shard 0's thread */
 void cnk_node_listeners_close(chronik_node *node);                 /* shard 0's thread, or no loop runs */
+void cnk_node_kafka_listeners_close(chronik_node *node);           /* only these */
 
 /* ---- doors.c: while no loop runs ----------------------------------------------------------------------------------- */
 

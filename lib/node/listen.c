@@ -197,16 +197,22 @@ int cnk_node_peers_accept_start(chronik_node *node, chronik_error *err) {
     return node->peer_count > 0 ? accept_start(node, false, err) : 0;
 }
 
+static void close_listener(const chronik_node *node, node_listener *l) {
+    if (l->watch) node->shards[0].loop->ops->watch_free(node->shards[0].loop->self, l->watch);
+    if (l->retry) node->shards[0].loop->ops->timer_free(node->shards[0].loop->self, l->retry);
+    if (l->fd >= 0) node->io->net_ops->close(node->io->net, l->fd);
+    l->watch = NULL;
+    l->retry = NULL;
+    l->fd = -1;
+}
+
+void cnk_node_kafka_listeners_close(chronik_node *node) {
+    for (size_t i = 0; i < node->listener_count; i++)
+        if (node->listeners[i].kind == LISTENER_KAFKA) close_listener(node, &node->listeners[i]);
+}
+
 void cnk_node_listeners_close(chronik_node *node) {
-    for (size_t i = 0; i < node->listener_count; i++) {
-        node_listener *l = &node->listeners[i];
-        if (l->watch) node->shards[0].loop->ops->watch_free(node->shards[0].loop->self, l->watch);
-        if (l->retry) node->shards[0].loop->ops->timer_free(node->shards[0].loop->self, l->retry);
-        if (l->fd >= 0) node->io->net_ops->close(node->io->net, l->fd);
-        l->watch = NULL;
-        l->retry = NULL;
-        l->fd = -1;
-    }
+    for (size_t i = 0; i < node->listener_count; i++) close_listener(node, &node->listeners[i]);
     cnk_node_limits_close(node);
     cnk_node_http_close(node);
 }

@@ -1,12 +1,14 @@
-/* How a node stops. Shard 0's thread drives it, in this order: in a cluster, it waits for replicas that catch up, and others take over
- * what it leads; listeners close; every shard stops reading and lets requests end, and at the deadline closes its connections; when no
- * shard has a connection or a call, the tier ends its jobs; the broker stops, which drains the WAL's ports; then the loops. */
+/* How a node stops. Shard 0's thread drives it, in this order: in a cluster, it waits for replicas that catch up, and then refuses new
+ * clients while others take over what it leads; all listeners close; every shard stops reading and lets requests end, and at the deadline
+ * closes its connections; when no shard has a connection or a call, the tier ends its jobs; the broker stops, which drains the WAL's ports;
+ * then the loops. */
 #include "node/internal.h"
 #include "tier/tier.h"
 
 enum {
     STOP_TICK_MS = 5, /* how often a stopping node looks whether all is closed */
     HAND_OVER_MS = 500,
+    GREETING_MS = 100,    /* for a new connection's first requests */
     NEEDED_MS_MAX = 20000 /* and half of the time that the stop has */
 };
 
@@ -71,13 +73,20 @@ static void drain(chronik_node *node) {
     }
 }
 
-/* True: not yet. It leads on while it is needed, for a copy would begin again with another leader. */
+/* True: not yet. It leads on while it is needed, for a copy would begin again with another leader.
+ *
+ * Some clients give up when a connection ends before its first answer, but not when it is refused. So new ones are refused a little earlier. */
 static bool leave(chronik_node *node, uint64_t now) {
-    if (now < node->needed_until_ns && now < node->stop_deadline_ns && cnk_broker_is_needed(node->broker)) return true;
+    const bool has_time = now < node->stop_deadline_ns;
+    if (node->peer_count == 0) return false;
+    if (has_time && now < node->needed_until_ns && cnk_broker_is_needed(node->broker)) return true;
     node->needed_until_ns = 0;
-    if (node->hand_over_until_ns == 0)
-        node->hand_over_until_ns = now + (cnk_broker_hand_over(node->broker) ? (uint64_t)HAND_OVER_MS * 1000000u : 0);
-    return now < node->hand_over_until_ns && now < node->stop_deadline_ns && cnk_broker_leads(node->broker);
+    if (node->leaving_ns == 0) node->leaving_ns = now;
+    cnk_node_kafka_listeners_close(node);
+    node->hands_over |= cnk_broker_hand_over(node->broker); /* again: others give partitions back until it has gone */
+    const uint64_t ms = (now - node->leaving_ns) / 1000000u;
+    return has_time && ((ms < GREETING_MS && atomic_load(&node->connections) > 0) ||
+                        (ms < HAND_OVER_MS && node->hands_over && cnk_broker_leads(node->broker)));
 }
 
 /* Looks whether everything has ended; at the deadline, ends it. */
