@@ -42,11 +42,11 @@ static void on_state(cnk_cluster_call *call, int code, cnk_reader answer) {
                      why.text[0] ? why.text : chronik_strerror(rc));
 }
 
-/* Without a replica, nobody has told this node who leads. So all are asked in turn. */
+/* Without a replica, or with one from before the leader came, this node cannot name the leader. So all are asked in turn. */
 static int32_t whom_to_ask(cnk_nodes *n) {
     const int32_t leader = n->renewal.from >= 0 ? n->renewal.from : cnk_broker_controller(n->broker);
     n->renewal.from = -1;
-    return leader >= 0 || n->known_count == 0 ? leader : n->known[n->renewal.turn++ % n->known_count].id;
+    return leader >= 0 ? leader : cnk_cluster_in_turn(n->cluster, n->renewal.turn++);
 }
 
 static void ask(cnk_nodes *n) {

@@ -116,6 +116,10 @@ bool cnk_cluster_up(const cnk_cluster *c, int32_t node) {
     return p ? p->up : node == c->options.self.node;
 }
 
+int32_t cnk_cluster_in_turn(const cnk_cluster *c, uint32_t turn) {
+    return c->peer_count > 0 ? c->peers[turn % c->peer_count].who.node : -1;
+}
+
 bool cnk_cluster_earlier(const cnk_cluster *c, int32_t node) {
     const cnk_peer *p = cnk_cluster_peer((cnk_cluster *)(uintptr_t)c, node);
     return p && p->incarnation == 0;
