@@ -215,7 +215,9 @@ int cnk_replica_receive(cnk_replica *r, const chronik_raft_message *message) {
     chronik_raft_message opened = *message;
     chronik_raft_config config;
     chronik_raft_entry *entries;
-    const bool refusal = message->type == CHRONIK_RAFT_APPEND_REPLY && (message->flags & CHRONIK_RAFT_REFUSED);
+    /* Without a hint it refuses an old term, and says nothing of its log. */
+    const bool refusal =
+        message->type == CHRONIK_RAFT_APPEND_REPLY && (message->flags & CHRONIK_RAFT_REFUSED) && message->hint > 0;
     uint64_t had = 0, has = 0;
     if (refusal) (void)cnk_replica_match(r, message->from, &had);
     rc = cnk_members_open(&opened, &config, &entries);
