@@ -96,26 +96,28 @@ static int put_metrics(node_http_request *r) {
     return 200;
 }
 
-static bool is_probe(const char *path) {
-    return strcmp(path, "/health") == 0 || strcmp(path, "/ready") == 0 || strcmp(path, "/metrics") == 0;
+static int probe(node_http_request *r) {
+    if (strcmp(r->path, "/metrics") == 0) return put_metrics(r);
+    if (strcmp(r->path, "/health") == 0) return put_health(r->node, r->body);
+    if (strcmp(r->path, "/ready") == 0) return put_ready(r->node, r->body);
+    return NODE_HTTP_ELSEWHERE;
 }
 
 static int status_for(node_http_request *r) {
     const bool reads = strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0;
     if (r->waiter->login.busy) return cnk_node_http_refuse(r, 503, "too many logins at once; try again");
-    if (atomic_load(&r->node->state) < NODE_READY && !is_probe(r->path))
+    int status = reads ? probe(r) : NODE_HTTP_ELSEWHERE;
+    if (status != NODE_HTTP_ELSEWHERE) return status;
+    if (!cnk_node_was_ready(r->node))
         return cnk_node_http_refuse(
             r, 503, "the node is not ready: it has started, and needs a majority of the cluster's nodes to catch up");
     if (strncmp(r->path, "/admin/", 7) == 0) return r->node->paths->admin(r);
-    int status = cnk_node_page(r);
+    status = cnk_node_page(r);
     if (status == NODE_HTTP_ELSEWHERE) status = r->node->paths->change(r);
     if (status == NODE_HTTP_ELSEWHERE) status = cnk_node_search(r);
     if (status != NODE_HTTP_ELSEWHERE) return status;
     if (!reads) return 405;
     if (strcmp(r->path, "/openapi.json") == 0) return r->node->paths->openapi(r);
-    if (strcmp(r->path, "/metrics") == 0) return put_metrics(r);
-    if (strcmp(r->path, "/health") == 0) return put_health(r->node, r->body);
-    if (strcmp(r->path, "/ready") == 0) return put_ready(r->node, r->body);
     cnk_put(r->body, "{\"error\":\"there is /health, /ready, /metrics, /_search, /TOPIC/_search, /openapi.json, and / "
                      "for browsers\"}\n");
     return 404;

@@ -360,6 +360,7 @@ void cnk_node_state_set(chronik_node *node, int state);
 /* What chronik_node_wait_ready returns; the first code stays. `why`: NULL, or its sentence. */
 void cnk_node_ready_set(chronik_node *node, int code, const chronik_error *why);
 bool cnk_node_ready_known(chronik_node *node);
+bool cnk_node_was_ready(chronik_node *node); /* also while it stops */
 
 /* ---- open.c: while no loop runs ---------------------------------------------------------------------------------- */
 

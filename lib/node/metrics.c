@@ -383,7 +383,7 @@ void cnk_node_metrics_put(chronik_node *node, cnk_writer *to) {
     put_backends(to, node, &t);
     put_backup(to, node);
     cnk_node_searches_put(node, to);
-    if (atomic_load(&node->state) >= NODE_READY)
+    if (cnk_node_was_ready(node))
         cnk_metrics_topics(to, &m->topics, node->tier, cnk_shard_image(node->shards[0].broker),
                            (size_t)cnk_conf_int(node->conf, CNK_CONF_METRICS_TOPICS));
     cnk_metrics_process(to, m->started);

@@ -77,3 +77,10 @@ bool cnk_node_ready_known(chronik_node *node) {
     pthread_mutex_unlock(&node->mutex);
     return known;
 }
+
+bool cnk_node_was_ready(chronik_node *node) {
+    pthread_mutex_lock(&node->mutex);
+    const bool was = node->ready_known && node->ready_code == 0;
+    pthread_mutex_unlock(&node->mutex);
+    return was;
+}
