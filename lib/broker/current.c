@@ -66,10 +66,14 @@ void cnk_current_tell_wait(cnk_nodes *n) {
     if (n->tell_wait_ns == 0) n->tell_wait_ns = now + WAIT_FIRST_NS;
     if (now < n->tell_wait_ns) return;
     n->tell_wait_ns = now + WAIT_AGAIN_NS;
-    for (size_t i = 0; i < n->known_count; i++) {
+    const cnk_meta_image *image = cnk_nodes_shard(n)->image;
+    int32_t others[CNK_CLUSTER_NODES_MAX];
+    const size_t count = cnk_cluster_others(n->cluster, others);
+    for (size_t i = 0; i < count; i++) {
         const size_t len = strlen(down);
-        if (cnk_broker_node_up(n->broker, n->known[i].id)) continue;
-        snprintf(down + len, sizeof down - len, "%s%d", len ? ", " : "", (int)n->known[i].id);
+        const bool has_left = image->nodes && cnk_meta_node_find(image, others[i]) == NULL;
+        if (has_left || cnk_broker_node_up(n->broker, others[i])) continue;
+        snprintf(down + len, sizeof down - len, "%s%d", len ? ", " : "", (int)others[i]);
     }
     cnk_shard_notice(cnk_nodes_shard(n), CHRONIK_ENOTCONTROLLER, "not ready yet: %s; nodes that are down: %s",
                      cnk_broker_controller(n->broker) < 0 ? "it waits for a majority to elect a leader"

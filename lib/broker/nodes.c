@@ -198,7 +198,8 @@ static void meet_all(cnk_nodes *n) {
     for (size_t i = 0; i < n->known_count; i++) {
         const cnk_voter gone = {.node = n->known[i].id};
         if (!has_left(n, gone.node)) continue;
-        cnk_shard_notice(first(n), 0, "node %d has left the cluster; stop it if it still runs", (int)gone.node);
+        if (!cnk_uuid_is_zero(&n->known[i].directory)) /* else it is a founder that had left before this start */
+            cnk_shard_notice(first(n), 0, "node %d has left the cluster; stop it if it still runs", (int)gone.node);
         (void)cnk_cluster_node_set(n->cluster, &gone);
         n->known[i--] = n->known[--n->known_count];
     }

@@ -46,7 +46,10 @@ static void on_state(cnk_cluster_call *call, int code, cnk_reader answer) {
 static int32_t whom_to_ask(cnk_nodes *n) {
     const int32_t leader = n->renewal.from >= 0 ? n->renewal.from : cnk_broker_controller(n->broker);
     n->renewal.from = -1;
-    return leader >= 0 ? leader : cnk_cluster_in_turn(n->cluster, n->renewal.turn++);
+    if (leader >= 0) return leader;
+    int32_t others[CNK_CLUSTER_NODES_MAX];
+    const size_t count = cnk_cluster_others(n->cluster, others);
+    return count > 0 ? others[n->renewal.turn++ % count] : -1;
 }
 
 static void ask(cnk_nodes *n) {

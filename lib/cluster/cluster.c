@@ -116,8 +116,11 @@ bool cnk_cluster_up(const cnk_cluster *c, int32_t node) {
     return p ? p->up : node == c->options.self.node;
 }
 
-int32_t cnk_cluster_in_turn(const cnk_cluster *c, uint32_t turn) {
-    return c->peer_count > 0 ? c->peers[turn % c->peer_count].who.node : -1;
+size_t cnk_cluster_others(const cnk_cluster *c, int32_t ret_nodes[CNK_CLUSTER_NODES_MAX]) {
+    size_t count = 0;
+    for (size_t i = 0; i < c->peer_count; i++)
+        if (!cnk_uuid_is_zero(&c->peers[i].who.directory)) ret_nodes[count++] = c->peers[i].who.node;
+    return count;
 }
 
 bool cnk_cluster_earlier(const cnk_cluster *c, int32_t node) {

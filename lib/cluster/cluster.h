@@ -146,8 +146,8 @@ void cnk_cluster_version(cnk_cluster *cluster, uint64_t version); /* of the meta
 bool cnk_cluster_earlier(const cnk_cluster *cluster, int32_t node); /* it runs such a release, or has not been heard */
 bool cnk_cluster_up(const cnk_cluster *cluster, int32_t node);      /* true for this one */
 bool cnk_cluster_listed(const cnk_cluster *cluster, int32_t node); /* it is up, or was a moment ago and may still run */
-/* One of the other nodes, also of those that the metadata here does not name yet; -1: there is none. */
-int32_t cnk_cluster_in_turn(const cnk_cluster *cluster, uint32_t turn);
+/* The other nodes, also those that the metadata here does not name yet. Returns how many. */
+size_t cnk_cluster_others(const cnk_cluster *cluster, int32_t ret_nodes[CNK_CLUSTER_NODES_MAX]);
 void cnk_cluster_writable(cnk_cluster *cluster); /* there may be room in the WAL again */
 
 /* ---- connections -------------------------------------------------------------------------------------------------- */
