@@ -299,7 +299,10 @@ func adminTest(topic string) error {
 		if err != nil {
 			return err
 		}
-		nodes := len(md.Topics[topic].Partitions[0].Replicas) // one of three may be away
+		nodes, err := strconv.Atoi(os.Getenv("CNK_REPLICAS")) // one of three may be away
+		if err != nil {
+			nodes = 1
+		}
 		if len(md.Brokers) > nodes || len(md.Brokers) <= nodes/2 || md.Cluster == "" || len(md.Topics[topic].Partitions) != partitions {
 			return fmt.Errorf("metadata: %+v", md)
 		}
