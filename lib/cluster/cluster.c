@@ -14,6 +14,7 @@ int cnk_cluster_new(const cnk_cluster_options *options, cnk_cluster **ret) {
     c->condition.level = CNK_META_CLUSTER_LEVEL;
     options->io->entropy(options->io->entropy_self, &c->incarnation, sizeof c->incarnation);
     c->incarnation |= 1;
+    c->next_call = (uint32_t)(c->incarnation >> 32); /* answers to the process before may still come */
     c->synced_at_start = options->hooks.synced(options->hooks.arg);
     c->lost_post.run = run_lost;
     cnk_list_init(&c->blocked);
@@ -126,6 +127,11 @@ size_t cnk_cluster_others(const cnk_cluster *c, int32_t ret_nodes[CNK_CLUSTER_NO
 bool cnk_cluster_earlier(const cnk_cluster *c, int32_t node) {
     const cnk_peer *p = cnk_cluster_peer((cnk_cluster *)(uintptr_t)c, node);
     return p && p->incarnation == 0;
+}
+
+bool cnk_cluster_ended(const cnk_cluster *c, int32_t node) {
+    const cnk_peer *p = cnk_cluster_peer((cnk_cluster *)(uintptr_t)c, node);
+    return p && p->gone;
 }
 
 bool cnk_cluster_listed(const cnk_cluster *c, int32_t node) {
@@ -278,6 +284,7 @@ int cnk_cluster_ask(cnk_cluster *c, int32_t node, uint16_t kind, const cnk_write
 void cnk_cluster_answer(cnk_cluster *c, const cnk_asked *asked, int code, const cnk_writer *answer) {
     cnk_peer *p = cnk_cluster_peer(c, asked->from);
     cnk_writer w;
+    if (p == NULL || p->link != asked->link) return; /* the caller has been told ECLOSED, or its process is gone */
     const bool data = asked->data && p->out[CNK_LINK_BULK];
     if (asked->data && !data) {
         code = CHRONIK_EAGAIN;
@@ -465,7 +472,7 @@ int cnk_peer_frame(cnk_peer *p, const cnk_frame *f) {
     if (f->type == CNK_FRAME_BEAT) return beat_heard(p, r);
     if (f->type == CNK_FRAME_LED) return led_heard(p, r);
     if (f->type != CNK_FRAME_CALL) return CHRONIK_EPROTO;
-    cnk_asked asked = {.from = p->who.node, .id = cnk_read_le32(&r)};
+    cnk_asked asked = {.from = p->who.node, .id = cnk_read_le32(&r), .link = p->link};
     asked.kind = cnk_read_le16(&r);
     (void)cnk_read_le16(&r);
     if (r.error == 0) h->asked(h->arg, &asked, r);

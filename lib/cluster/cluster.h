@@ -51,6 +51,7 @@ typedef enum cnk_link_class { CNK_LINK_FAST, CNK_LINK_BULK, CNK_LINK_CLASSES } c
 typedef struct cnk_asked {
     int32_t from;
     uint32_t id;
+    uint32_t link; /* the number of the connection on which it came */
     uint16_t kind;
     bool data; /* the answer is large: it goes where data go */
 } cnk_asked;
@@ -146,6 +147,7 @@ void cnk_cluster_version(cnk_cluster *cluster, uint64_t version); /* of the meta
 bool cnk_cluster_earlier(const cnk_cluster *cluster, int32_t node); /* it runs such a release, or has not been heard */
 bool cnk_cluster_up(const cnk_cluster *cluster, int32_t node);      /* true for this one */
 bool cnk_cluster_listed(const cnk_cluster *cluster, int32_t node); /* it is up, or was a moment ago and may still run */
+bool cnk_cluster_ended(const cnk_cluster *cluster, int32_t node);  /* its port has refused a connection */
 /* The other nodes, also those that the metadata here does not name yet. Returns how many. */
 size_t cnk_cluster_others(const cnk_cluster *cluster, int32_t ret_nodes[CNK_CLUSTER_NODES_MAX]);
 void cnk_cluster_writable(cnk_cluster *cluster); /* there may be room in the WAL again */

@@ -83,6 +83,7 @@ static int admit(cnk_link *l, bool proven) {
     l->peer = p;
     put(&p->in[l->class_], l);
     if (l->class_ == CNK_LINK_FAST) { /* it counts when it beats */
+        p->link = ++c->next_link;
         p->heard_ns = c->options.loop->ops->now_ns(c->options.loop->self) - CNK_CLUSTER_SILENCE_MS * UINT64_C(1000000);
         cnk_peer_check(p);
     }

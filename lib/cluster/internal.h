@@ -27,6 +27,7 @@ typedef struct cnk_peer {
     size_t message_count[CNK_LINK_CLASSES];
     cnk_list notes[CNK_LINK_CLASSES];
     cnk_list calls; /* without an answer yet */
+    uint32_t link;  /* numbers the connection on which its questions come */
     uint64_t heard_ns;
     uint32_t missed; /* beats, while this node was running itself */
     cnk_condition condition;
@@ -45,7 +46,7 @@ struct cnk_cluster {
     chronik_post lost_post;
     bool lost_posted, stopping, older;
     uint64_t incarnation, synced_at_start;
-    uint32_t next_call;
+    uint32_t next_call, next_link;
     uint64_t version;
     cnk_condition condition;
     struct {

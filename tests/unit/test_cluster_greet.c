@@ -1,5 +1,5 @@
 /* How two nodes get to know each other: with the same secret, another one, none, and as an earlier release says it. Each case has a line on either
- * side that says what is wrong. */
+ * side that says what is wrong. And what becomes of answers when a node has started again. */
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +16,7 @@ typedef struct node {
     bool unsure;     /* it does not know all that is committed: it believes who shows the cluster's id */
     int met, proved; /* calls */
     char told[1024];
+    cnk_asked asked; /* the last question */
 } node;
 
 static const char one[] = "the first secret of all", two[] = "another secret, the 2nd";
@@ -87,6 +88,10 @@ static void h_notice(void *arg, int code, const char *text) {
 }
 static uint64_t h_synced(void *arg) { return (void)arg, 0; }
 static void h_older(void *arg, int32_t who) { (void)arg, (void)who; }
+static void h_asked(void *arg, const cnk_asked *asked, cnk_reader question) {
+    (void)question;
+    ((node *)arg)->asked = *asked;
+}
 static void on_wake(void *arg) { (void)arg; }
 
 static void node_begin(node *n, int32_t id, cnk_secrets secrets, bool proofs) {
@@ -112,6 +117,7 @@ static void node_begin(node *n, int32_t id, cnk_secrets secrets, bool proofs) {
                                              .says = h_says,
                                              .synced = h_synced,
                                              .older = h_older,
+                                             .asked = h_asked,
                                              .notice = h_notice,
                                              .arg = n}};
     ck_assert_int_eq(cnk_cluster_new(&o, &n->cluster), 0);
@@ -386,6 +392,51 @@ START_TEST(nobody_waits_for_a_greeting_for_ever) {
 }
 END_TEST
 
+static int answer_code;
+static void on_answer(cnk_cluster_call *call, int code, cnk_reader answer) {
+    (void)call, (void)answer;
+    answer_code = code;
+}
+
+/* A new process of node 1 gets to know node 2, and asks it. */
+static void begin_and_ask(node *caller, node *asked, pair ret_pairs[2], cnk_cluster_call *call) {
+    node_begin(caller, 1, first, true);
+    ret_pairs[0] = join(caller, asked, false, false);
+    ret_pairs[1] = join(asked, caller, false, false);
+    asked->fire(asked->fire_arg);
+    move(ret_pairs[1].out, ret_pairs[1].in, false);
+    *call = (cnk_cluster_call){.done = on_answer};
+    ck_assert_int_eq(cnk_cluster_ask(caller->cluster, 2, 1, &(cnk_writer){0}, call), 0);
+    move(ret_pairs[0].out, ret_pairs[0].in, false);
+    answer_code = 1;
+}
+
+/* The second time, node 2 runs an earlier release, which sends it. */
+START_TEST(an_answer_to_the_process_before_is_not_taken) {
+    node caller, asked;
+    pair pairs[2];
+    cnk_cluster_call call;
+    node_begin(&asked, 2, first, true);
+    begin_and_ask(&caller, &asked, pairs, &call);
+    cnk_asked old = asked.asked;
+    for (int i = 0; i < 2; i++) part(pairs[i]);
+    node_end(&caller);
+
+    begin_and_ask(&caller, &asked, pairs, &call);
+    if (_i == 0)
+        old.id = asked.asked.id; /* by chance */
+    else
+        old.link = asked.asked.link;
+    cnk_cluster_answer(asked.cluster, &old, 0, NULL);
+    cnk_cluster_answer(asked.cluster, &asked.asked, CHRONIK_ENOTLEADER, NULL);
+    move(pairs[1].out, pairs[1].in, false);
+    ck_assert_int_eq(answer_code, CHRONIK_ENOTLEADER);
+    for (int i = 0; i < 2; i++) part(pairs[i]);
+    node_end(&caller);
+    node_end(&asked);
+}
+END_TEST
+
 int main(void) {
     Suite *s = suite_create("cluster_greet");
     TCase *t = tcase_create("cluster_greet");
@@ -397,6 +448,7 @@ int main(void) {
     tcase_add_test(t, who_is_told_the_secret);
     tcase_add_test(t, who_may_wait);
     tcase_add_test(t, nobody_waits_for_a_greeting_for_ever);
+    tcase_add_loop_test(t, an_answer_to_the_process_before_is_not_taken, 0, 2);
     suite_add_tcase(s, t);
     SRunner *r = srunner_create(s);
     srunner_set_fork_status(r, CK_NOFORK);
