@@ -166,6 +166,7 @@ static void take(copy *c) {
                                   .first_index = c->first,
                                   .last_index = c->next - 1,
                                   .first_offset = c->first_offset,
+                                  .throttled = cnk_give_throttle(c->nodes) != INT64_MAX,
                                   .done = on_taken};
     c->busy = true;
     cnk_shard_hold(cnk_nodes_shard(c->nodes));

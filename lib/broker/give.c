@@ -88,6 +88,10 @@ static int64_t read_step(chronik_job *job) {
     return CHRONIK_JOB_DONE;
 }
 
+int64_t cnk_give_throttle(const cnk_nodes *n) {
+    return cnk_shard_option(cnk_nodes_shard(n), "leader.replication.throttled.rate", INT64_MAX);
+}
+
 /* Kafka's throttle counts at all times. Without one, copies have all of the disk while nobody produces. */
 static void pay(cnk_nodes *n, uint64_t bytes) {
     cnk_shard *shard = cnk_nodes_shard(n);
@@ -95,7 +99,7 @@ static void pay(cnk_nodes *n, uint64_t bytes) {
     if (produced != n->given.produced) n->given.produced_ns = now;
     n->given.produced = produced;
     const bool busy = produced > 0 && now - n->given.produced_ns < SECOND_NS;
-    int64_t rate = cnk_shard_option(shard, "leader.replication.throttled.rate", INT64_MAX);
+    int64_t rate = cnk_give_throttle(n);
     if (rate == INT64_MAX && busy) rate = RATE_BYTES;
     if (rate < RATE_BYTES_MIN) rate = RATE_BYTES_MIN;
     n->given.free_ns = (n->given.free_ns > now ? n->given.free_ns : now) + bytes * SECOND_NS / (uint64_t)rate;

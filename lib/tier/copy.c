@@ -4,8 +4,8 @@
  *     └───────┴────────┴─ any failure ──────────────────────────────────────────────────────────►
  *
  * A step of COPY does at most one read of CNK_TIER_READ_BYTES, copies from it, and writes to make room. Other jobs of
- * the lane run between steps. While at most one sealed file waits, steps are spaced to keep to calm_bytes_per_s. The
- * jobs of a compaction always keep to its own bytes_per_s.
+ * the lane run between steps. While at most one sealed file waits, steps are spaced to keep to calm_bytes_per_s. But not while
+ * entries of another node wait, if their sender is throttled or nobody commits. The jobs of a compaction always keep to its own bytes_per_s.
  *
  * A failure before the rename leaves at most a temporary file and a source without a pack. They are removed here or at
  * the next start. After a later failure the pack may keep its name, so its source stays until the next start. */
@@ -69,11 +69,17 @@ static void remove_temporary(tier_job *j) {
         io->disk_ops->unlink(io->disk, j->source_path, NULL);
 }
 
+/* Packs that were taken are small, and are merged while more come. So the job before a taking counts like the taking itself. */
+static bool takes_freely(const cnk_tier *t) {
+    return atomic_load_explicit(&t->takes_throttled, memory_order_relaxed) ||
+           (atomic_load_explicit(&t->takes, memory_order_relaxed) && !cnk_wal_busy(t->wal));
+}
+
 static int64_t pace(const tier_job *j, uint64_t begun_ns) {
     const bool compacts = j->what == JOB_MAP || j->what == JOB_CLEAN;
     uint64_t rate = compacts ? j->tier->round.asked->bytes_per_s : j->tier->options.calm_bytes_per_s;
     if (!compacts && (j->step != STEP_COPY || atomic_load_explicit(&j->tier->hurry, memory_order_relaxed))) return 0;
-    if (rate == 0 || (j->what == JOB_TAKE && !cnk_wal_busy(j->tier->wal))) return 0;
+    if (rate == 0 || (!compacts && takes_freely(j->tier))) return 0;
     uint64_t took = j->tier->io->jobs_ops->now_ns(j->tier->io->jobs) - begun_ns;
     uint64_t wanted = (uint64_t)CNK_TIER_READ_BYTES * UINT64_C(1000000000) / rate;
     return wanted > took ? (int64_t)(wanted - took) : 0;

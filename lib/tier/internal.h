@@ -354,6 +354,7 @@ struct cnk_tier {
     tier_catalog catalog;
     cnk_pack_pool pool; /* the job's; given back when there is nothing to do */
     atomic_bool stopping, hurry;
+    atomic_bool takes, takes_throttled; /* of the first in `takings` */
 };
 
 /* catalog.c: with the mutex held by the caller where the name says so */

@@ -19,6 +19,13 @@ static void answer(cnk_tier_taking *x, int code) {
     x->port->loop->ops->post(x->port->loop->self, &x->post);
 }
 
+static void takings_told(cnk_tier *t) {
+    const cnk_tier_taking *x =
+        cnk_list_empty(&t->takings) ? NULL : CNK_CONTAINER(t->takings.next, cnk_tier_taking, link);
+    atomic_store_explicit(&t->takes, x != NULL, memory_order_relaxed);
+    atomic_store_explicit(&t->takes_throttled, x && x->throttled, memory_order_relaxed);
+}
+
 static void asked(chronik_post *post) {
     cnk_tier_taking *x = CNK_CONTAINER(post, cnk_tier_taking, post);
     cnk_tier *t = x->port->tier;
@@ -27,6 +34,7 @@ static void asked(chronik_post *post) {
         return;
     }
     cnk_list_push_back(&t->takings, &x->link);
+    takings_told(t);
     cnk_tier_move(t);
 }
 
@@ -56,6 +64,7 @@ void cnk_tier_take_done(cnk_tier *t) {
     tier_job *j = &t->job;
     cnk_tier_taking *x = CNK_CONTAINER(cnk_list_pop_front(&t->takings), cnk_tier_taking, link);
     int rc = j->code;
+    takings_told(t);
     x->error = j->error;
     if (rc == 0 && (rc = cnk_tier_pack_add(t, j->made)) != 0) { /* the next start deletes it */
         cnk_error(&x->error, rc, 0, "%s: no memory to use it", j->made->path);

@@ -257,6 +257,7 @@ typedef struct cnk_tier_taking {
     /* The pack stands for all from first_index to last_index. first_offset: where the first of them begins. */
     uint64_t first_index, last_index;
     int64_t first_offset;
+    bool throttled; /* the sender keeps to a rate that the user has chosen, so calm_bytes_per_s does not count */
     void (*done)(struct cnk_tier_taking *taking); /* on the port's thread */
     int code;                                     /* 0: durable; ENOSPC, ENOMEM, ECORRUPT, EIO, ESHUTDOWN */
     chronik_error error;

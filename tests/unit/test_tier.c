@@ -1102,14 +1102,15 @@ START_TEST(full_packs_are_sorted_by_stream_in_several_rounds) {
     long_entries = false;
     world_new();
     for (uint64_t id = 1; id <= 60; id++) stream_new(id);
-    fill(60, 12000);
+    fill(60, 24000);
     settle();
-    const uint64_t before = live_sections();
+    const uint64_t before = live_sections(), packs = stats().packs;
     w.merge_packs = 3;
     w.merge_bytes = FILE_BYTES;
     world_reopen();
     wait_merged();
-    ck_assert_uint_lt(live_sections(), before / 3); /* one round leaves a third at least */
+    ck_assert_uint_lt(live_sections(), before / 2);
+    ck_assert_uint_gt(stats().packs_spread, packs); /* one round takes each pack once at most */
     ends_whole();
 }
 END_TEST
@@ -2332,7 +2333,7 @@ END_TEST
 
 #define COPY ((UINT64_C(9) << 48) + 5) /* the name of a stream that copies group 5 */
 
-typedef enum manner { WHOLE, COMPACTED, OUT_OF_ORDER } manner;
+typedef enum manner { WHOLE, COMPACTED, OUT_OF_ORDER, THROTTLED } manner;
 
 static bool is_left(manner how, uint64_t index) {
     return how != COMPACTED || (index > 2 && index % 5 != 0 && (index < 100 || index > 200) && index < 290);
@@ -2352,6 +2353,7 @@ static int take(uint64_t first, uint64_t last, manner how) {
                          .first_index = first,
                          .last_index = last,
                          .first_offset = base_offset(5, first),
+                         .throttled = how == THROTTLED,
                          .done = on_taken};
     ck_assert_ptr_nonnull(rows);
     cnk_writer_growing(&bytes, 0);
@@ -2397,6 +2399,19 @@ START_TEST(taken_entries_are_read_back) {
     settle();
     ck_assert_uint_gt(cnk_wal_stream_state(w.streams[5])->released_index, 1000);
     ends_whole();
+}
+END_TEST
+
+/* Beside commits, the calm rate would make its first step take weeks. */
+START_TEST(throttled_entries_are_taken_at_once) {
+    world_new();
+    w.calm_bytes_per_s = 1;
+    world_reopen();
+    atomic_store(&w.wal->busy_until_ns, UINT64_MAX);
+    ck_assert_int_eq(take(1, 250, THROTTLED), 0);
+    ck_assert(cnk_wal_busy(w.wal));
+    ck_assert(cnk_tier_knows(w.tier, COPY));
+    world_remove();
 }
 END_TEST
 
@@ -2536,6 +2551,7 @@ int main(void) {
     tcase_add_test(t, fsck_looks_at_the_catalog);
     tcase_add_test(t, a_pack_that_was_put_aside_keeps_its_number);
     tcase_add_test(t, taken_entries_are_read_back);
+    tcase_add_test(t, throttled_entries_are_taken_at_once);
     tcase_add_loop_test(t, what_was_taken_in_vain_goes, 0, 2);
     tcase_add_test(t, what_cannot_be_taken_leaves_nothing);
     tcase_add_test(t, what_compaction_has_left_is_read_over_its_gaps);
