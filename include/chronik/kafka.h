@@ -59,7 +59,8 @@ CHRONIK_API void chronik_conn_free(chronik_conn *conn);
 /* Bytes from the client, cut anywhere; they are copied. Returns how many were taken. Fewer than len: stop reading from the client, and
  * offer the rest at the next event. ENOMEM: none was taken; they may be offered again. The connection has ended, and no more will be
  * taken: EPROTO: for a request that is malformed, too large or not offered; ESHUTDOWN: the node stops; ETIMEDOUT: the client was idle,
- * or did not go on, for too long; ECLOSED: there was no memory for its requests or answers. Then send what there is, and free it. */
+ * or did not go on, for too long; ECLOSED: there was no memory for its requests or answers, or the node is cut off from its cluster.
+ * Then send what there is, and free it. */
 CHRONIK_API int64_t chronik_conn_recv(chronik_conn *conn, const void *data, size_t len);
 
 /* Bytes for the client: fills up to iov_max pieces and returns their number; 0: there are none now, and an event will follow. The memory

@@ -228,6 +228,7 @@ cnk_meta_image *cnk_shard_image(const cnk_shard *shard);
 bool cnk_broker_node_up(const cnk_broker *broker, int32_t node);
 /* Clients are told of it. They drop their connections to a node that is not listed, so a short break between nodes does not count. */
 bool cnk_broker_node_listed(const cnk_broker *broker, int32_t node);
+bool cnk_broker_node_ended(const cnk_broker *broker, int32_t node); /* its process is known to be gone */
 int32_t cnk_broker_controller(const cnk_broker *broker); /* who leads the metadata; -1: nobody, as far as is known */
 struct cnk_cluster *cnk_broker_cluster(const cnk_broker *broker); /* its connections; NULL: there is none */
 /* Shard 0's thread, in a cluster; as cnk_cluster_ask. `call` NULL: nobody waits for the answer. */

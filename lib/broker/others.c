@@ -13,6 +13,10 @@ bool cnk_broker_node_listed(const cnk_broker *broker, int32_t node) {
     return broker->nodes ? cnk_cluster_listed(broker->nodes->cluster, node) : node == broker->options.node_id;
 }
 
+bool cnk_broker_node_ended(const cnk_broker *broker, int32_t node) {
+    return broker->nodes && cnk_cluster_ended(broker->nodes->cluster, node);
+}
+
 void cnk_nodes_send(cnk_broker *broker, cnk_replica *replica, const chronik_raft_message *message) {
     if (broker->nodes) cnk_cluster_send(broker->nodes->cluster, replica, message);
 }

@@ -20,12 +20,30 @@ static cnk_kafka_broker broker_at(const cnk_meta_node *n) {
                               .rack = cnk_kafka_string_of(n->rack[0] ? n->rack : NULL)};
 }
 
+/* Without a majority it may be this node that is cut off, or was removed: then clients have to go on at the others. */
+static bool lacks_majority(const cnk_kafka_request *r) {
+    const cnk_meta_nodes *nodes = image_of(r)->nodes;
+    size_t up = 0;
+    for (size_t i = 0; nodes && i < nodes->count; i++) up += cnk_broker_node_up(broker_of(r), nodes->at[i].who.node);
+    return nodes && up <= nodes->count / 2;
+}
+
+/* Clients keep asking a node to which they are connected, however often it names no leader. */
+void cnk_kafka_send_on(cnk_kafka_request *r) {
+    if (!lacks_majority(r)) return;
+    const cnk_meta_nodes *nodes = image_of(r)->nodes;
+    size_t may_run = 0;
+    for (size_t i = 0; i < nodes->count; i++) {
+        const int32_t node = nodes->at[i].who.node;
+        may_run += node != cnk_kafka_node_id(r) && !cnk_broker_node_ended(broker_of(r), node);
+    }
+    if (may_run * 2 >= nodes->count) cnk_kafka_conn_fail(r->conn, CNK_KAFKA_CUT_OFF);
+}
+
 size_t cnk_kafka_brokers(const cnk_kafka_request *r, cnk_kafka_broker *ret) {
     const cnk_meta_nodes *nodes = image_of(r)->nodes;
-    size_t count = 0, up = 0;
-    for (size_t i = 0; nodes && i < nodes->count; i++) up += cnk_broker_node_up(broker_of(r), nodes->at[i].who.node);
-    /* Without a majority it is this node that is cut off: clients have to go on at the others. */
-    const bool all = nodes && up <= nodes->count / 2;
+    const bool all = lacks_majority(r);
+    size_t count = 0;
     for (size_t i = 0; nodes && i < nodes->count; i++)
         if (all || cnk_broker_node_listed(broker_of(r), nodes->at[i].who.node)) ret[count++] = broker_at(&nodes->at[i]);
     if (nodes == NULL) ret[count++] = self_of(r);

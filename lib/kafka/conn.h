@@ -160,7 +160,8 @@ typedef enum cnk_kafka_why { /* CNK_CONN_CLOSE */
                              CNK_KAFKA_FINE,
                              CNK_KAFKA_PROTOCOL, /* malformed, too large, not offered; or acks=0 that failed */
                              CNK_KAFKA_SLOW,     /* no progress on a request's body */
-                             CNK_KAFKA_MEMORY    /* none is left */
+                             CNK_KAFKA_MEMORY,   /* none is left */
+                             CNK_KAFKA_CUT_OFF   /* the client is to ask another node */
 } cnk_kafka_why;
 cnk_kafka_why cnk_kafka_conn_why(const cnk_kafka_conn *conn);
 /* Where that is a request that is not offered, or a login that has failed: who wanted what, in at most CNK_KAFKA_REFUSED_TEXT bytes.

@@ -48,7 +48,7 @@ static bool find(const cnk_kafka_request *r, const find_state *s, cnk_kafka_stri
     return cnk_kafka_broker_find(r, cnk_kafka_leader(r, &t->partitions[partition]).id, ret);
 }
 
-static void fill(const cnk_kafka_request *r, const find_state *s, cnk_kafka_string key,
+static void fill(cnk_kafka_request *r, const find_state *s, cnk_kafka_string key,
                  cnk_find_coordinator_response_coordinator *out) {
     cnk_kafka_broker broker;
     *out = (cnk_find_coordinator_response_coordinator){
@@ -60,6 +60,7 @@ static void fill(const cnk_kafka_request *r, const find_state *s, cnk_kafka_stri
     if (out->error_code != 0) return;
     if (!find(r, s, key, &broker)) {
         out->error_code = CNK_KAFKA_COORDINATOR_NOT_AVAILABLE;
+        cnk_kafka_send_on(r);
         return;
     }
     out->node_id = broker.id;

@@ -95,6 +95,13 @@ static int fill_topics(cnk_kafka_request *r, const metadata_state *s, const cnk_
     return 0;
 }
 
+static bool names_a_leader(const cnk_metadata_response *out) {
+    for (const topic_out *t = out->topics.items; t < out->topics.items + out->topics.count; t++)
+        for (int32_t i = 0; i < t->partitions.count; i++)
+            if (t->partitions.items[i].leader_id >= 0) return true;
+    return false;
+}
+
 static int answer(cnk_kafka_request *r, const metadata_state *s) {
     const cnk_view view = cnk_kafka_request_view(r);
     char cluster[CNK_UUID_TEXT_SIZE];
@@ -113,6 +120,7 @@ static int answer(cnk_kafka_request *r, const metadata_state *s) {
     if (s->in.include_cluster_authorized_operations)
         out.cluster_authorized_operations = cnk_kafka_cluster_operations(r);
     const int code = fill_topics(r, s, &view, &out);
+    if (code == 0 && out.topics.count > 0 && !names_a_leader(&out)) cnk_kafka_send_on(r);
     return code ? code : cnk_kafka_answer(r, &out);
 }
 

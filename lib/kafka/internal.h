@@ -247,6 +247,8 @@ size_t cnk_kafka_brokers(const cnk_kafka_request *r,
                          cnk_kafka_broker *ret_brokers); /* at most CNK_META_NODES_MAX, by id */
 bool cnk_kafka_broker_find(const cnk_kafka_request *r, int32_t id,
                            cnk_kafka_broker *ret_broker); /* false: unknown, or down */
+/* The answer names nobody who leads. If the others may go on without this node, the connection ends behind it. */
+void cnk_kafka_send_on(cnk_kafka_request *r);
 int32_t cnk_kafka_controller(const cnk_kafka_request *r);
 cnk_leader cnk_kafka_leader(const cnk_kafka_request *r,
                             const cnk_meta_partition *partition); /* id -1: none that is up */

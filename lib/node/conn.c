@@ -93,6 +93,7 @@ static node_close protocol_says(const node_conn *c) {
     switch (cnk_kafka_conn_why(c->kafka)) {
     case CNK_KAFKA_SLOW: return NODE_CLOSE_SLOW;
     case CNK_KAFKA_MEMORY: return NODE_CLOSE_MEMORY;
+    case CNK_KAFKA_CUT_OFF: return NODE_CLOSE_CUT_OFF;
     default: return NODE_CLOSE_PROTOCOL;
     }
 }

@@ -138,6 +138,7 @@ typedef enum node_close {
     NODE_CLOSE_PROTOCOL, /* cnk_kafka_why */
     NODE_CLOSE_SLOW,
     NODE_CLOSE_MEMORY,
+    NODE_CLOSE_CUT_OFF,
     NODE_CLOSE_IDLE,
     NODE_CLOSE_SHUTDOWN,
     NODE_CLOSE_LIMIT, /* max.connections, and those of limits.c */

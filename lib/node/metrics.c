@@ -299,9 +299,9 @@ static void put_requests(cnk_writer *w, const chronik_node *node) {
 
 static void put_closed(cnk_writer *w, const chronik_node *node) {
     static const char *const names[NODE_CLOSE_REASONS] = {
-        [NODE_CLOSE_PEER] = "peer",        [NODE_CLOSE_PROTOCOL] = "protocol", [NODE_CLOSE_SLOW] = "slow",
-        [NODE_CLOSE_MEMORY] = "memory",    [NODE_CLOSE_IDLE] = "idle",         [NODE_CLOSE_SHUTDOWN] = "shutdown",
-        [NODE_CLOSE_LIMIT] = "connections"};
+        [NODE_CLOSE_PEER] = "peer",         [NODE_CLOSE_PROTOCOL] = "protocol", [NODE_CLOSE_SLOW] = "slow",
+        [NODE_CLOSE_MEMORY] = "memory",     [NODE_CLOSE_IDLE] = "idle",         [NODE_CLOSE_SHUTDOWN] = "shutdown",
+        [NODE_CLOSE_LIMIT] = "connections", [NODE_CLOSE_CUT_OFF] = "cut_off"};
     cnk_metrics_head(w, "chronik_closed_connections_total", "counter", "Connections closed, by reason.");
     for (size_t why = 0; why < NODE_CLOSE_REASONS; why++) {
         uint64_t n = 0;

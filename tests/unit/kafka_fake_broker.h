@@ -805,6 +805,7 @@ bool cnk_broker_node_up(const cnk_broker *broker, int32_t node) {
     return fake.image.nodes ? node != fake.node_down : node == 7;
 }
 bool cnk_broker_node_listed(const cnk_broker *broker, int32_t node) { return cnk_broker_node_up(broker, node); }
+bool cnk_broker_node_ended(const cnk_broker *broker, int32_t node) { return !cnk_broker_node_up(broker, node); }
 bool cnk_broker_in_sync(const cnk_broker *broker, const cnk_meta_partition *partition, int32_t node) {
     (void)partition;
     return cnk_broker_node_up(broker, node);
