@@ -195,21 +195,6 @@ static void create(const bench_options *o, rd_kafka_t *rk) {
     rd_kafka_queue_destroy(q);
 }
 
-/* What has been created is served a little later. */
-static void wait_until_served(const bench_options *o, rd_kafka_t *rk, int partitions) {
-    int64_t until = bench_now_ns() + (int64_t)CREATED_TIMEOUT_MS * 1000000, low, high;
-    for (int p = 0; p < partitions && !bench_interrupts;) {
-        rd_kafka_resp_err_t rc = rd_kafka_query_watermark_offsets(rk, o->topic, p, &low, &high, QUERY_TIMEOUT_MS);
-        if (!rc) {
-            p++;
-            continue;
-        }
-        if (bench_now_ns() > until)
-            bench_die(BENCH_EXIT_WRONG, "topic %s, partition %d is not served: %s", o->topic, p, rd_kafka_err2str(rc));
-        nanosleep(&(struct timespec){0, 20000000}, NULL);
-    }
-}
-
 int bench_topic_prepare(const bench_options *o, rd_kafka_t *rk) {
     rd_kafka_topic_t *rkt = rd_kafka_topic_new(rk, o->topic, NULL);
     if (!rkt) bench_die(BENCH_EXIT_USAGE, "topic %s: %s", o->topic, rd_kafka_err2str(rd_kafka_last_error()));
@@ -227,9 +212,7 @@ int bench_topic_prepare(const bench_options *o, rd_kafka_t *rk) {
     if (partitions > BENCH_PARTITIONS_MAX)
         bench_die(BENCH_EXIT_WRONG, "topic %s has %d partitions; %d are supported", o->topic, partitions,
                   BENCH_PARTITIONS_MAX);
-    if (created)
-        wait_until_served(o, rk, partitions);
-    else if (o->create_topic && o->partitions_given && partitions != o->partitions)
+    if (!created && o->create_topic && o->partitions_given && partitions != o->partitions)
         fprintf(stderr, "chronik-bench: topic %s exists, with %d partitions and not %lld\n", o->topic, partitions,
                 (long long)o->partitions);
     rd_kafka_topic_destroy(rkt);
@@ -250,12 +233,18 @@ void bench_topic_delete(const bench_options *o, rd_kafka_t *rk) {
     rd_kafka_queue_destroy(q);
 }
 
+/* A new partition is served a little later, and librdkafka asks an old leader first if the partition has moved. */
 void bench_offsets_query(const bench_options *o, rd_kafka_t *rk, bench_range *ranges, int partitions) {
     for (int p = 0; p < partitions; p++) {
-        rd_kafka_resp_err_t rc =
-            rd_kafka_query_watermark_offsets(rk, o->topic, p, &ranges[p].start, &ranges[p].end, QUERY_TIMEOUT_MS);
-        if (rc)
-            bench_die(BENCH_EXIT_WRONG, "topic %s, partition %d: its offsets cannot be had: %s", o->topic, p,
-                      rd_kafka_err2str(rc));
+        const int64_t until = bench_now_ns() + (int64_t)QUERY_TIMEOUT_MS * 1000000;
+        const int interrupts = bench_interrupts;
+        rd_kafka_resp_err_t rc;
+        while ((rc = rd_kafka_query_watermark_offsets(rk, o->topic, p, &ranges[p].start, &ranges[p].end,
+                                                      QUERY_TIMEOUT_MS)) != 0) {
+            if (bench_now_ns() > until || bench_interrupts != interrupts)
+                bench_die(BENCH_EXIT_WRONG, "topic %s, partition %d: its offsets cannot be had: %s", o->topic, p,
+                          rd_kafka_err2str(rc));
+            nanosleep(&(struct timespec){0, 20000000}, NULL);
+        }
     }
 }

@@ -4,6 +4,7 @@ import os, resource, select, shutil, signal, subprocess, tempfile, time
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.path.abspath(os.environ.get('CNK_BUILD', os.path.join(ROOT, 'build/release')))
 CHRONIKD = os.environ.get('CHRONIKD', os.path.join(BUILD, 'bin/chronikd'))
+BENCH = os.path.join(BUILD, 'bin/chronik-bench')
 
 
 def clean_env(**more):
