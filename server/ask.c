@@ -122,11 +122,16 @@ static char *request_of(const chronik_config *config, const char *method, const 
     return len < 0 ? NULL : request;
 }
 
+const char *ask_bound(const chronik_config *config) {
+    const char *bind = chronik_config_get(config, "bind.addr");
+    return strcmp(bind, "0.0.0.0") == 0 || strcmp(bind, "::") == 0 || !bind[0] ? NULL : bind;
+}
+
 static int ask(const chronik_config *config, const char *method, const char *target, const char *json,
                ask_answer *ret_answer) {
     char where[300], why[ASK_WHY_BYTES] = "there is no memory";
-    const char *bind = chronik_config_get(config, "bind.addr"), *port = chronik_config_get(config, "http.port");
-    const char *host = strcmp(bind, "0.0.0.0") == 0 || strcmp(bind, "::") == 0 || !bind[0] ? "localhost" : bind;
+    const char *bound = ask_bound(config), *host = bound ? bound : "localhost",
+               *port = chronik_config_get(config, "http.port");
     if (strlen(target) >= TARGET_BYTES) return ask_fail("the request is too long", NULL);
     snprintf(where, sizeof where, "no chronikd answers at %s:%s (http.port)", host, port);
     char *request = request_of(config, method, target, json);

@@ -13,8 +13,9 @@ typedef struct ask_answer {
     char *all;  /* to be freed */
 } ask_answer;
 
-extern const char *ask_program;                  /* begins each message */
-int ask_fail(const char *what, const char *why); /* says so; 1 */
+extern const char *ask_program;                      /* begins each message */
+int ask_fail(const char *what, const char *why);     /* says so; 1 */
+const char *ask_bound(const chronik_config *config); /* the one address at which the node listens; NULL: at all */
 /* 0; 1: the node could not be asked, which has been told. */
 int ask_node(const chronik_config *config, const char *method, const char *target, ask_answer *ret_answer);
 int ask_with(const chronik_config *config, const char *target, const char *json, ask_answer *ret_answer); /* a POST */

@@ -95,7 +95,8 @@ static int begin(const chronik_config *config, const char *first) {
         return ask_fail("this is a single node: name the new nodes by their hosts, or give --cluster-peers", NULL);
     if (!address_towards(first, own))
         return ask_fail(first, "no node waits there; start it first, with all nodes in cluster.peers");
-    snprintf(target + len, sizeof target - len, strchr(own, ':') ? "[%s]" : "%s", own);
+    const char *host = ask_bound(config) ? ask_bound(config) : own;
+    snprintf(target + len, sizeof target - len, strchr(host, ':') ? "[%s]" : "%s", host);
     return change(config, target, 1);
 }
 

@@ -47,7 +47,7 @@ class Cluster:
         self.ports = {n: [s.getsockname()[1] for s in held] for n, held in self.held.items()}  # Kafka, WAL, Raft
         self.relay = Relay({n: ports[1:] for n, ports in self.ports.items()}) if relayed else None
         self.address = ','.join(f'127.0.0.1:{self.ports[n][0]}' for n in founders)
-        self.processes = {}
+        self.processes, self.binds = {}, {}  # binds: node → another loopback address than 127.0.0.1
         self.preload = {'LD_PRELOAD': f'{folder}/disk_faults.so'} if disk_faults else {}
         if disk_faults:
             subprocess.run(['cc', '-D_GNU_SOURCE', '-shared', '-fPIC', '-o', self.preload['LD_PRELOAD'], f'{HERE}/disk_faults.c'], check=True)
@@ -56,7 +56,7 @@ class Cluster:
         def ports(n):
             kafka, *its = self.ports[n]
             return [kafka, *(self.relay.ports(node, n) if self.relay and n != node else its)]
-        return ','.join(':'.join(map(str, [self.host, *ports(n)])) for n in (self.founders if node in self.founders else self.ports))
+        return ','.join(':'.join(map(str, [self.binds.get(n, self.host), *ports(n)])) for n in (self.founders if node in self.founders else self.ports))
 
     def path(self, node, what):
         return f'{self.folder}/node{node}.{what}'
@@ -71,7 +71,7 @@ class Cluster:
     def start(self, node, alone=False, without=(), http_port=0):
         with open(self.path(node, 'ready'), 'wb') as out, open(self.path(node, 'log'), 'ab') as log:
             self.processes[node] = subprocess.Popen(
-                [CHRONIKD, '--data-dir', self.path(node, 'data'), '--node-id', str(node), '--bind-addr', '127.0.0.1',
+                [CHRONIKD, '--data-dir', self.path(node, 'data'), '--node-id', str(node), '--bind-addr', self.binds.get(node, '127.0.0.1'),
                  *([f'--{name}-port={port}' for name, port in zip(('kafka', 'wal', 'raft'), self.ports[node])] if alone else ['--cluster-peers', self.peers(node)]),
                  '--http-port', str(http_port), *(o for o in self.options if o not in without)], stdin=subprocess.DEVNULL, stdout=out, stderr=log,
                 env={**clean_env(), **self.preload, 'DISK_FAULTS': self.path(node, 'disk')})
