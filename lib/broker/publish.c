@@ -36,7 +36,7 @@ struct cnk_publisher {
     cnk_list committed_waits, everywhere_waits, online_waits;
     size_t partitions_starting;
     int failed; /* not 0: nothing more will be committed, nor come online, for this reason */
-    bool leads, ready, needs_cluster_id, online_due;
+    bool leads, ready, online_due;
     struct { /* topics whose partitions all lead: one command for all that come in one turn of the loop */
         chronik_post post;
         bool posted;
@@ -63,8 +63,8 @@ static void on_truncated(void *arg, cnk_replica *replica, uint64_t last_index_ke
 static int on_received(void *arg, cnk_replica *replica, uint64_t index, const uint8_t *command, size_t len);
 static void on_taken_back(void *arg, cnk_replica *replica, uint64_t last_index_kept);
 static void on_role(void *arg, cnk_replica *replica, cnk_replica_role role, uint32_t term);
-static bool lacks_founding(const cnk_publisher *pub, const cnk_meta_image *image);
-static void propose_cluster_id(cnk_publisher *pub);
+static bool is_founding_due(const cnk_publisher *pub);
+static void propose_founding(cnk_publisher *pub);
 static void online_check(cnk_publisher *pub, const cnk_meta_topic *topic);
 static void run_led(chronik_post *post);
 static void send_image(target *t);
@@ -133,7 +133,6 @@ int cnk_publisher_recover(cnk_broker *broker, cnk_wal_stream *stream, chronik_er
                          cnk_meta_newer(pub->meta));
     if (rc != 0) return rc;
     const cnk_uuid *found = &cnk_meta_image_now(pub->meta)->cluster_id, *asked = &broker->options.cluster_id;
-    pub->needs_cluster_id = lacks_founding(pub, cnk_meta_image_now(pub->meta));
     if (!cnk_uuid_is_zero(found) && !cnk_uuid_is_zero(asked) && !cnk_uuid_equal(found, asked))
         return cnk_error(err, CHRONIK_EINVAL, 0,
                          "the data directory's metadata belong to another cluster than its "
@@ -195,15 +194,14 @@ const cnk_meta_options *cnk_publisher_meta_options(const cnk_publisher *pub) { r
 cnk_replica *cnk_publisher_replica(const cnk_publisher *pub) { return pub->replica; }
 
 bool cnk_publisher_retry(cnk_publisher *pub) {
-    if (pub->leads && pub->needs_cluster_id) propose_cluster_id(pub);
+    if (is_founding_due(pub)) propose_founding(pub);
     pub->online_due = false;
     const cnk_meta_image *now = cnk_meta_image_now(pub->meta);
     for (size_t i = 0; i < now->topic_count; i++) cnk_publisher_led(pub, now->by_id[i]);
-    return pub->online_due || (pub->leads && pub->needs_cluster_id);
+    return pub->online_due || is_founding_due(pub);
 }
 
 void cnk_publisher_grown(cnk_publisher *pub) {
-    pub->needs_cluster_id = true;
     if (cnk_publisher_retry(pub)) cnk_shard_retry_later(&pub->broker->shards[0]);
 }
 
@@ -323,7 +321,6 @@ static void on_committed(void *arg, cnk_replica *replica, uint64_t commit_index)
         if (options) pub->options_changed(pub->options_arg);
         if (pub->broker->options.metadata) pub->broker->options.metadata(pub->broker->options.hook_arg);
         for (size_t i = 1; i < pub->broker->shard_count; i++) send_image(&pub->targets[i]);
-        pub->needs_cluster_id = lacks_founding(pub, now);
     }
     cnk_nodes_image(pub->broker);
     while (!cnk_list_empty(&pub->committed_waits)) {
@@ -368,18 +365,18 @@ static void on_role(void *arg, cnk_replica *replica, cnk_replica_role role, uint
     if (cnk_publisher_retry(pub)) cnk_shard_retry_later(&pub->broker->shards[0]);
 }
 
-/* Also what a single node has written, and is to be a cluster's from now on. */
-static bool lacks_founding(const cnk_publisher *pub, const cnk_meta_image *image) {
-    return cnk_uuid_is_zero(&image->cluster_id) || (pub->broker->options.nodes.count > 0 && image->nodes == NULL);
+/* The log says it, not a note of what was proposed: another leader may have cut that off, or proposed it itself. It is also due where a
+ * single node has written the log, which is to be a cluster's from now on. */
+static bool is_founding_due(const cnk_publisher *pub) {
+    const cnk_meta_image *head = cnk_meta_image_head(pub->meta);
+    return pub->leads &&
+           (cnk_uuid_is_zero(&head->cluster_id) || (pub->broker->options.nodes.count > 0 && head->nodes == NULL));
 }
 
-static void propose_cluster_id(cnk_publisher *pub) {
+static void propose_founding(cnk_publisher *pub) {
     cnk_meta_command command;
     uint64_t index;
     const cnk_meta_image *head = cnk_meta_image_head(pub->meta);
-    pub->needs_cluster_id = lacks_founding(pub, head);
-    if (!pub->needs_cluster_id)
-        return; /* an earlier leader has proposed it, and the nodes with it, which may be others by now */
     cnk_meta_command_init(&command);
     if (cnk_uuid_is_zero(&head->cluster_id)) cnk_meta_command_cluster(&command, &pub->cluster_id);
     const cnk_broker_options *o = &pub->broker->options;
@@ -390,7 +387,7 @@ static void propose_cluster_id(cnk_publisher *pub) {
         node.who = o->nodes.voter[i];
         cnk_meta_command_node(&command, &node);
     }
-    if (cnk_meta_propose(pub->meta, pub->replica, &command, &index) == 0) pub->needs_cluster_id = false;
+    (void)cnk_meta_propose(pub->meta, pub->replica, &command, &index); /* it stays due if that fails */
     cnk_meta_command_free(&command);
 }
 
