@@ -41,7 +41,10 @@ void cnk_expiry_watch(cnk_shard *shard) {
                                  cnk_shard_now_ns(shard) + (uint64_t)o->producer_check_ms * UINT64_C(1000000));
 }
 
-void cnk_expiry_led(cnk_partition *p) { p->expiry.bound = cnk_log_end(cnk_replica_log(p->replica)); }
+void cnk_expiry_led(cnk_partition *p) {
+    p->expiry.bound = cnk_log_end(cnk_replica_log(p->replica));
+    p->expiry.index = 0;
+}
 
 static void on_due(cnk_deadline *deadline) {
     cnk_shard *shard = CNK_CONTAINER(deadline, cnk_shard, expiry.deadline);

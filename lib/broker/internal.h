@@ -94,11 +94,11 @@ typedef struct cnk_partition {
         cnk_list node;  /* in shard->expiry.partitions */
         uint32_t round; /* the last that has looked at it */
         int64_t bound;  /* the log's end at that look */
-        uint64_t index; /* of the entry proposed last */
+        uint64_t index; /* of the entry proposed last in this term: an earlier one may have been cut off */
     } expiry;
     struct {
         int64_t due_ms; /* not looked at for its age before */
-        uint64_t index; /* of the entry proposed last that moves the log's start */
+        uint64_t index; /* likewise, of the entry that moves the log's start */
         bool changed;   /* its options have, or it could not be cut yet: looked at before the next round */
     } retention;
     struct { /* in a cluster: does this node still lead? */
@@ -504,6 +504,7 @@ void cnk_retention_free(cnk_shard *shard);
 void cnk_retention_start(cnk_shard *shard);
 void cnk_retention_changed(cnk_shard *shard, const cnk_meta_topic *topic); /* its options may have */
 void cnk_retention_added(cnk_shard *shard, const cnk_meta_topic *topic);
+void cnk_retention_led(cnk_partition *p); /* it leads now */
 void cnk_retention_soon(cnk_shard *shard);
 
 /* held.c */

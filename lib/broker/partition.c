@@ -371,6 +371,7 @@ static void on_role(void *arg, cnk_replica *replica, cnk_replica_role role, uint
     if (role == CNK_ROLE_FOLLOWER) deposed(p);
     if (role != CNK_ROLE_LEADER || p->gone) return;
     cnk_expiry_led(p);
+    cnk_retention_led(p);
     cnk_held_moved(p);
     cnk_coordinator_lead(p);
     cnk_leader_set(p->leader, (cnk_leader){cnk_replica_leader(replica), (int32_t)term});

@@ -148,6 +148,8 @@ void cnk_retention_added(cnk_shard *shard, const cnk_meta_topic *topic) {
     if (shard->retention && s->delete_ && s->retention_ms >= 0) round_by(shard->retention, s->retention_ms);
 }
 
+void cnk_retention_led(cnk_partition *p) { p->retention.index = 0; }
+
 void cnk_retention_soon(cnk_shard *shard) {
     if (shard->retention == NULL) return;
     shard->retention->again = true;
