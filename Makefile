@@ -18,6 +18,11 @@ MAKEFLAGS += --no-builtin-rules
 VARIANT ?= release
 B       ?= build/$(VARIANT)
 
+# One job for each processor, unless -j says otherwise. `make clean all` keeps its order.
+ifeq ($(MAKELEVEL)$(filter clean distclean,$(MAKECMDGOALS)),0)
+MAKEFLAGS += $(shell tr '\0' '\n' </proc/$$PPID/cmdline 2>/dev/null | grep -qE '^(-[a-zA-Z]*j|--jobs)' || echo -j$$(getconf _NPROCESSORS_ONLN))
+endif
+
 all:
 
 # ---- goals that come before the configuration -----------------------------------------------------------------------
@@ -151,6 +156,8 @@ endif
 
 CFLAGS  := $(FLAGS_$(VARIANT)) $(CONFIG_CFLAGS)
 LDFLAGS := $(filter -fsanitize=%,$(FLAGS_$(VARIANT))) $(CONFIG_LDFLAGS) -Wl,--as-needed
+CCACHE  := $(shell command -v ccache)
+export CCACHE_DEPEND ?= 1
 COMPILE  = $(CC) -std=c11 -D_GNU_SOURCE -Iinclude -Ilib -I$(B)/gen $(WARNINGS) $(CFLAGS)
 
 # Objects are made anew when the compiler or a flag has changed. Goals that only call make again do not know the flags.
@@ -223,19 +230,19 @@ $(B)/host/%: lib/%.c $(B)/flags
 
 $(B)/obj/lib/%.o: lib/%.c $(B)/flags | $(GEN_HEADERS)
 	@mkdir -p $(@D)
-	$(call say,CC)$(COMPILE) -DCNK_VERSION='"$(VERSION)"' -fPIC -fvisibility=hidden -MMD -MP -c -o $@ $<
+	$(call say,CC)$(CCACHE) $(COMPILE) -DCNK_VERSION='"$(VERSION)"' -fPIC -fvisibility=hidden -MMD -MP -c -o $@ $<
 $(B)/obj/gen/%.o: $(B)/gen/%.c $(B)/flags | $(GEN_HEADERS)
 	@mkdir -p $(@D)
-	$(call say,CC)$(COMPILE) -fPIC -fvisibility=hidden -MMD -MP -c -o $@ $<
+	$(call say,CC)$(CCACHE) $(COMPILE) -fPIC -fvisibility=hidden -MMD -MP -c -o $@ $<
 $(B)/obj/tests/%.o: tests/%.c $(B)/flags | $(GEN_HEADERS)
 	@mkdir -p $(@D)
-	$(call say,CC)$(COMPILE) -Itests -MMD -MP -c -o $@ $<
+	$(call say,CC)$(CCACHE) $(COMPILE) -Itests -MMD -MP -c -o $@ $<
 $(B)/obj/server/%.o: server/%.c $(B)/flags
 	@mkdir -p $(@D)
-	$(call say,CC)$(CC) -std=c11 -D_GNU_SOURCE -Iinclude -DCNK_VERSION='"$(VERSION)"' $(WARNINGS) $(CFLAGS) -MMD -MP -c -o $@ $<
+	$(call say,CC)$(CCACHE) $(CC) -std=c11 -D_GNU_SOURCE -Iinclude -DCNK_VERSION='"$(VERSION)"' $(WARNINGS) $(CFLAGS) -MMD -MP -c -o $@ $<
 $(B)/obj/examples/%.o: examples/%.c $(B)/flags
 	@mkdir -p $(@D)
-	$(call say,CC)$(CC) -std=c11 -D_GNU_SOURCE -Iinclude $(WARNINGS) $(CFLAGS) -MMD -MP -c -o $@ $<
+	$(call say,CC)$(CCACHE) $(CC) -std=c11 -D_GNU_SOURCE -Iinclude $(WARNINGS) $(CFLAGS) -MMD -MP -c -o $@ $<
 
 $(B)/libchronik.a: $(LIB_OBJECTS) $(GEN_OBJECTS)
 	@rm -f $@
@@ -279,10 +286,10 @@ $(B)/libsim.a: $(SIM_OBJECTS)
 	@rm -f $@
 	$(call say,AR)$(AR) rcs $@ $^
 
-TEST_LIBS = $(B)/libsim.a $(B)/libchronik.a $(LDFLAGS) $(LIBS_NEEDED)
-$(UNIT_TESTS): $(B)/unit/%: $(B)/obj/tests/unit/%.o $(B)/libsim.a $(B)/libchronik.a
+TEST_LIBS = $(B)/libsim.a $(B)/libchronik.a $(TEST_LDFLAGS) $(LDFLAGS) $(LIBS_NEEDED)
+$(UNIT_TESTS): $(B)/unit/%: $(B)/obj/tests/unit/%.o $(B)/obj/tests/unit/mark_point.o $(B)/libsim.a $(B)/libchronik.a
 	@mkdir -p $(@D)
-	$(call say,LINK)$(CC) -o $@ $< $(TEST_LIBS) $(CHECK_LIBS)
+	$(call say,LINK)$(CC) -o $@ $(filter %.o,$^) -Wl,--wrap=_mark_point $(TEST_LIBS) $(CHECK_LIBS)
 $(SIM_TESTS): $(B)/sim/%: $(B)/obj/tests/sim/%.o $(B)/libsim.a $(B)/libchronik.a
 	@mkdir -p $(@D)
 	$(call say,LINK)$(CC) -o $@ $< $(TEST_LIBS) $(CHECK_LIBS)

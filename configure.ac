@@ -50,6 +50,14 @@ AS_IF([test "$HAVE_CHECK" = yes], [
   AC_CHECK_LIB([subunit], [subunit_test_start], [CHECK_LIBS="-lcheck -lsubunit -lm -lrt -lpthread"])])
 AC_SUBST([CHECK_LIBS])
 
+dnl Over a hundred test programs link the whole library, so they take a faster linker where there is one.
+TEST_LDFLAGS=
+for linker in mold lld gold; do
+  AS_IF([echo 'int main(void) { return 0; }' | $CC -fuse-ld=$linker -x c - -o conftest 2>/dev/null], [TEST_LDFLAGS=-fuse-ld=$linker; break])
+done
+rm -f conftest
+AC_SUBST([TEST_LDFLAGS])
+
 AC_CHECK_PROGS([CLANG], [clang], [no])
 AC_CHECK_PROGS([CLANG_FORMAT], [clang-format], [no])
 AC_CHECK_PROGS([PYTHON], [python3], [no])
