@@ -57,8 +57,9 @@ struct cnk_cluster_call;
 
 typedef struct cnk_broker_options {
     int32_t node_id;
-    cnk_uuid directory_id; /* of the data directory (R4) */
-    cnk_uuid cluster_id;   /* used where the metadata is new; must agree otherwise; zero: make one */
+    int32_t debug_follower; /* new partitions get their leader on another node; -1: no such node */
+    cnk_uuid directory_id;  /* of the data directory (R4) */
+    cnk_uuid cluster_id;    /* used where the metadata is new; must agree otherwise; zero: make one */
     /* Shard 0's thread: connections are wanted to this node, which cluster.peers may not name. Told more than once. NULL: nobody wants to know. */
     void (*met)(void *arg, const cnk_meta_node *node);
     cnk_voters nodes;         /* of the cluster, this one among them; count 0: there is no other node */
@@ -148,8 +149,8 @@ typedef struct cnk_broker_options {
 
 #define CNK_BROKER_OPTIONS_INIT                                                                                        \
     {                                                                                                                  \
-        .node_id = 1, .num_partitions = 1, .default_replication_factor = 1, .auto_create_topics = true,                \
-        .delete_topics = true, .fetch_pinned_bytes_max = UINT64_C(64) << 20,                                           \
+        .node_id = 1, .debug_follower = -1, .num_partitions = 1, .default_replication_factor = 1,                      \
+        .auto_create_topics = true, .delete_topics = true, .fetch_pinned_bytes_max = UINT64_C(64) << 20,               \
         .fetch_held_bytes_max = UINT64_C(128) << 20, .fetch_cold_bytes_max = UINT64_C(80) << 20,                       \
         .fetch_ahead_bytes_max = UINT64_C(40) << 20, .fetch_cold_answer_max = 16u << 20,                               \
         .producers_per_partition_max = 20000, .producers_max = 200000, .producer_expiration_ms = 86400000,             \

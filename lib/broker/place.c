@@ -19,6 +19,7 @@ cnk_placer cnk_placer_of(const cnk_broker *broker, const cnk_meta_image *image) 
         p.node[i].id = nodes.voter[i].node;
         p.node[i].up = cnk_broker_node_up(broker, nodes.voter[i].node);
         p.node[i].rack = cnk_place_rack(image, nodes.voter[i].node);
+        if (p.node[i].id == broker->options.debug_follower) p.node[i].leaders = UINT32_MAX / 2;
     }
     for (size_t t = 0; t < image->topic_count && p.count > 1; t++)
         for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) {

@@ -42,6 +42,8 @@
       "still be used again, unless somebody asks for what it does not know.")                                         \
     X(DEBUG_LOSSY_DISK, NODE, "debug.lossy.disk", BOOL, "false", 0, 0, "", HIDDEN, "",                                \
       "For tests: writes stay in the process until they are synced, so that kill -9 loses what was not.")             \
+    X(DEBUG_FOLLOWER, NODE, "debug.follower", INT, "-1", -1, CNK_INT32_MAX, "", HIDDEN, "",                           \
+      "For tests: new partitions get their leader on another node than this one. Give it to all nodes.")              \
     /* addresses */                                                                                                   \
     X(BIND_ADDR, NET, "bind.addr", TEXT, "0.0.0.0", 0, 63, "address", 0, "bind",                                      \
       "The address to listen on. Where unset, all, those of IPv6 too.")                                               \

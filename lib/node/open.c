@@ -278,6 +278,7 @@ static int open_broker(chronik_node *node, chronik_error *err) {
         return CHRONIK_EINVAL;
     cnk_broker_options o = CNK_BROKER_OPTIONS_INIT;
     o.node_id = node->identity.node_id;
+    o.debug_follower = (int32_t)cnk_conf_int(c, CNK_CONF_DEBUG_FOLLOWER);
     o.directory_id = node->identity.directory_id;
     o.cluster_id = node->identity.cluster_id;
     o.loops = node->loops;

@@ -7,7 +7,7 @@ import time
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from history import History
-from nodes import PATIENCE_S, Failed, until
+from lib import PATIENCE_S, Failed, until
 
 TOPIC, PARTITIONS = 'history', 6
 GROUP = 'members'

@@ -8,10 +8,10 @@ import time
 from clients import Client, common, read_all
 from confluent_kafka import Consumer, IsolationLevel, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, OffsetSpec
-from nodes import HERE, until
+from lib import until
 
 PARTITIONS = 3
-WORKER = os.path.join(HERE, 'worker.py')
+WORKER = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'worker.py')
 
 
 class Feeding(Client):

@@ -2,7 +2,7 @@
 import glob
 
 from leaders import create, partitions
-from nodes import until
+from lib import until
 
 MARK = 'in-the-metadata'  # a topic whose name stands nowhere else
 

@@ -1,7 +1,6 @@
 """Numbered records in the topic `kept`: written to each partition's leader, and read back."""
-import raw
+from lib import Failed, raw
 from leaders import at_leader, read_all
-from nodes import Failed
 
 PARTITIONS = 2
 

@@ -2,39 +2,15 @@
 import contextlib
 import struct
 
-import raw
-from nodes import until
+from lib import raw, until
 
 TOPIC_EXISTS = 36
 
 
-def numbers(a, at):
-    """An array of them, and where it ends."""
-    count, = struct.unpack_from('>i', a, at)
-    return list(struct.unpack_from(f'>{count}i', a, at + 4)), at + 4 + 4 * count
-
-
 def topics(cluster, node, *names):
     """topic → partition → its leader (-1: none), replicas and those in sync, as the node says; of all topics where none is named."""
-    c = raw.Connection(f'127.0.0.1:{cluster.ports[node][0]}')
-    a = c.request(raw.METADATA, 0, struct.pack('>i', len(names)) + b''.join(map(raw.string, names)))
-    c.close()
-    at, found = 4, {}
-    for _ in range(struct.unpack_from('>i', a)[0]):
-        at += 10 + struct.unpack_from('>h', a, at + 4)[0]
-    topic_count, = struct.unpack_from('>i', a, at)
-    at += 4
-    for _ in range(topic_count):
-        length, = struct.unpack_from('>h', a, at + 2)
-        name, at = a[at + 4:at + 4 + length].decode(), at + 4 + length
-        count, = struct.unpack_from('>i', a, at)
-        at, found[name] = at + 4, {}
-        for _ in range(count):
-            _, number, leader = struct.unpack_from('>hii', a, at)
-            replicas, at = numbers(a, at + 10)
-            in_sync, at = numbers(a, at)
-            found[name][number] = leader, replicas, in_sync
-    return found
+    with contextlib.closing(raw.Connection(cluster.address_of(node))) as c:
+        return c.metadata(*names)[1]
 
 
 def partitions(cluster, node, topic):

@@ -14,9 +14,7 @@ import time
 import urllib.request
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(HERE, '../node')]
-import raw  # noqa: E402
-from daemon import Daemon  # noqa: E402
+from lib import SEED, Daemon, raw
 
 MEMORY_MB = 300  # more than all budgets together that a part can use up; a leak or a believed length goes past it
 PATIENCE_S = 60  # nobody well-behaved waits longer, on any machine
@@ -25,7 +23,7 @@ P99_MAX_S = 5    # likewise, nearly always
 
 def arguments(**more):
     parser = argparse.ArgumentParser()
-    parser.add_argument('--seed', type=int, default=int(os.environ.get('CNK_TEST_SEED', time.time())))
+    parser.add_argument('--seed', type=int, default=SEED)
     parser.add_argument('--only', help='parts whose names have this in them')
     parser.add_argument('--table', action='store_true', help="the neighbour's latencies at the end, in milliseconds")
     for name, default in more.items():

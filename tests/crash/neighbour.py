@@ -7,11 +7,13 @@ back at once, and sees whether all of them are what they should be.
 For each line on standard input a line of JSON: what has been measured since the last one, in seconds. At the end of the
 input all records are read again from the start. An error is told, and ends it."""
 import json
+import os
 import select
 import sys
 import time
 
-import raw
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '..'))
+from lib import raw
 
 TOPIC = 'neighbour'
 PAD = b'n' * 1000

@@ -15,6 +15,7 @@ is read again and right; and rests), `go` (on). What is wrong is told as {"error
     admin        topics that come, grow, are written to, and go
     rude         garbage, half frames, answers that nobody reads, resets"""
 import json
+import os
 import random
 import select
 import socket
@@ -23,7 +24,8 @@ import sys
 import time
 import zlib
 
-import raw
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '..'))
+from lib import raw
 
 ROLE, PORT, SEED = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
 raw.use_crc32c(sys.argv[4])

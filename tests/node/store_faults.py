@@ -12,8 +12,7 @@ import threading
 import time
 import urllib.parse
 
-import raw
-from daemon import Daemon, run
+from lib import Daemon, raw, run
 from stores import BACKENDS, metric, until
 
 FAULTS = ('delay', 'cut request', 'cut answer', 'repeat', 'refuse', '503', 'lost answer')

@@ -16,12 +16,11 @@ import os
 import re
 import subprocess
 import sys
-import time
 import urllib.request
 
-from daemon import clean_env
+import lib
+from lib import CACHE, clean_env
 
-CACHE = os.environ.get('CNK_TEST_CACHE') or os.path.join(os.environ.get('XDG_CACHE_HOME') or os.path.expanduser('~/.cache'), 'chronik-tests')
 FITS = 'It will do for Chronik.\n'
 # Azurite's documented defaults
 AZURE_ACCOUNT, AZURE_KEY = 'devstoreaccount1', 'Eby8vdM02xNOcqFlqUwJPLlmEtlCDXJ1OUzFT50uSRZ6IFsuFq2UVErCz4I6tq/K1SZFPTOtr/KBHBeksoGMGw=='
@@ -54,11 +53,7 @@ def go_program(package, version):
 
 
 def until(condition, what, seconds=120):
-    end = time.monotonic() + seconds
-    while not (result := condition()):
-        assert time.monotonic() < end, what() if callable(what) else what
-        time.sleep(0.05)
-    return result
+    return lib.until(condition, what, seconds, transient=())
 
 
 def metric(broker, name):

@@ -1,8 +1,8 @@
 """Small Debian systems in directories of their own, for tests of packages."""
 import fcntl, hashlib, os, re, shutil, signal, subprocess, sys, time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'node'))
-from daemon import ROOT
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '..'))
+from lib import ROOT
 
 CACHE = os.environ.get('CNK_TEST_CACHE') or os.path.join(os.environ.get('XDG_CACHE_HOME') or os.path.expanduser('~/.cache'), 'chronik-tests')
 ENV = {'HOME': '/root', 'PATH': '/usr/sbin:/usr/bin:/sbin:/bin', 'TERM': 'dumb', 'LC_ALL': 'C.UTF-8', 'DEBIAN_FRONTEND': 'noninteractive'}

@@ -2,10 +2,8 @@
 import contextlib, fcntl, os, re, shutil, signal, subprocess, sys, tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ROOT = os.path.dirname(os.path.dirname(HERE))
-CACHE = os.environ.get('CNK_TEST_CACHE') or os.path.join(os.environ.get('XDG_CACHE_HOME') or os.path.expanduser('~/.cache'), 'chronik-tests')
-RUN_KAFKA = os.path.join(ROOT, 'tests/bench/kafka/run-kafka')
-CHRONIKD = os.environ.get('CHRONIKD') or os.path.join(ROOT, 'build/release/bin/chronikd')
+sys.path.append(os.path.dirname(HERE))
+from lib import CACHE, RUN_KAFKA, Daemon
 
 
 def jars(what='tools'):
@@ -51,39 +49,18 @@ def compiled(program, into):
     return path + ':' + into
 
 
-class Broker:
-    """Apache Kafka or chronikd, on a directory of its own and a port that the kernel picks."""
-    def __init__(self, kind, options=()):
-        self.kind, self.options, self.port = kind, options, '0'
-        self.temporary = tempfile.TemporaryDirectory(prefix='chronik-tools.')
-        self.data = os.path.realpath(self.temporary.name)
-        self.start()
-
-    def start(self):
-        argv, env = [RUN_KAFKA], dict(os.environ, KAFKA_CONFIG='\n'.join(self.options))
-        if self.kind == 'chronikd':
-            argv = [CHRONIKD, '--http-port', '0', '--bind', '127.0.0.1']
-            for name, value in (x.split('=') for x in self.options): argv += ['--' + name.replace('.', '-'), value]
-        elif subprocess.run([RUN_KAFKA, '--fetch-only'], stdout=subprocess.DEVNULL).returncode:
-            print('the jars of Apache Kafka cannot be had')
-            sys.exit(77)
-        self.process = subprocess.Popen(argv + ['--kafka-port', self.port, '--data-dir', os.path.join(self.data, 'broker')],
-                                        stdout=subprocess.PIPE, text=True, env=env)
-        ready = re.search(r'kafka=(\S+)', self.process.stdout.readline())
-        if not ready: sys.exit('the broker did not start')
-        self.address = ready[1]
-        self.port = self.address.split(':')[1]
-
-    def stop(self, sig=signal.SIGTERM):
-        self.process.send_signal(sig)
-        self.process.wait(30)
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        if self.process.poll() is None: self.stop()
-        self.temporary.cleanup()
+@contextlib.contextmanager
+def broker(kind, options=()):
+    """A Daemon that is Apache Kafka or chronikd. options: NAME=VALUE. Its `data` is a folder for the test's files, too."""
+    if kind == 'kafka' and subprocess.run([RUN_KAFKA, '--fetch-only'], stdout=subprocess.DEVNULL).returncode:
+        print('the jars of Apache Kafka cannot be had')
+        sys.exit(77)
+    flags = [word for name, value in (x.split('=') for x in options) for word in ('--' + name.replace('.', '-'), value)]
+    with tempfile.TemporaryDirectory(prefix='chronik-tools.') as folder:
+        data = os.path.realpath(folder)
+        with Daemon.apache_kafka(f'{data}/broker', *options, port='kept') if kind == 'kafka' else Daemon(f'{data}/broker', *flags, port='kept') as made:
+            made.data = data
+            yield made
 
 
 @contextlib.contextmanager

@@ -16,8 +16,8 @@ import subprocess
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../crash"))
-import raw  # noqa: E402
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '../..'))
+from lib import raw
 
 PARTITIONS, RECORDS, KEPT, TIMEOUT = 3, 301, 2000, 60
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]  # in the order of their numbers

@@ -5,8 +5,8 @@ import os
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../crash"))
-import raw  # noqa: E402
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '../..'))
+from lib import raw
 
 broker, topic, count = sys.argv[1], sys.argv[2], int(sys.argv[3])
 connection, deadline = raw.Connection(broker), time.time() + 60

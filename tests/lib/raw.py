@@ -1,4 +1,4 @@
-"""Kafka's protocol by hand, as far as the tests of this folder need it: they send what no client library would."""
+"""The wire client: Kafka's protocol by hand, as far as the tests need it. They send what no client library would."""
 import ctypes
 import glob
 import os
@@ -70,8 +70,8 @@ def string(s):
     return struct.pack('>h', len(s)) + s.encode()
 
 
-def frame(key, version, body, correlation=1):
-    f = struct.pack('>hhi', key, version, correlation) + string('raw') + body
+def frame(key, version, body, correlation=1, client_id='raw'):
+    f = struct.pack('>hhi', key, version, correlation) + string(client_id) + body
     return struct.pack('>i', len(f)) + f
 
 
@@ -94,13 +94,57 @@ def list_offsets_body(topic, at, partition=0):
     return struct.pack('>ii', -1, 1) + string(topic) + struct.pack('>iiq', 1, partition, at)
 
 
+class Reader:
+    """Takes a message apart, field by field."""
+
+    def __init__(self, data):
+        self.data, self.at = data, 0
+
+    def numbers(self, kinds):
+        """kinds: as for struct."""
+        values = struct.unpack_from('>' + kinds, self.data, self.at)
+        self.at += struct.calcsize('>' + kinds)
+        return values
+
+    def string(self):
+        length, = self.numbers('h')
+        return None if length < 0 else self.numbers(f'{length}s')[0].decode()
+
+    def array(self, item):
+        return [item() for _ in range(self.numbers('i')[0])]
+
+
 class Connection:
-    def __init__(self, address, timeout=30):
+    """greet: gets each new connection first, for TLS or a login. source: the address that it comes from.
+
+    With a Routed address (routing.py) each request goes to the node that serves it, and `socket` is that of the last request."""
+
+    def __init__(self, address, timeout=30, greet=None, client_id='raw', source=None):
         host, port = address.rsplit(':', 1)
-        self.socket = socket.create_connection((host, int(port)), timeout)
+        self.address, self.timeout, self.greet, self.client_id = address, timeout, greet, client_id
+        self.socket = socket.create_connection((host, int(port)), timeout, source and (source, 0))
+        self.sockets, self.asides, self.route = {}, {}, None
+        if greet:
+            greet(self)
+        self.route = getattr(address, 'route', None)
 
     def close(self):
-        self.socket.close()
+        for other in (self.socket, *self.sockets.values(), *self.asides.values()):
+            other.close()
+
+    def aside(self, address):
+        """A second connection to that node alone, for the questions of routing."""
+        if address not in self.asides:
+            self.asides[address] = Connection(str(address), self.timeout, self.greet)
+        return self.asides[address]
+
+    def send(self, key, version, body):
+        """The answer is left to answer()."""
+        if self.route:
+            self.sockets[self.address] = self.socket
+            self.address = self.route(self, key, version, body)
+            self.socket = self.sockets.get(self.address) or Connection(str(self.address), self.timeout, self.greet).socket
+        self.socket.sendall(frame(key, version, body, client_id=self.client_id))
 
     def receive(self, n):
         data = b''
@@ -116,8 +160,33 @@ class Connection:
         return self.receive(struct.unpack('>i', self.receive(4))[0])[4:]
 
     def request(self, key, version, body):
-        self.socket.sendall(frame(key, version, body))
+        self.send(key, version, body)
         return self.answer()
+
+    def metadata(self, *names, create=True):
+        """(node → address, topic → partition → (leader or -1, replicas, those in sync)). Without names: of all topics."""
+        def ids():
+            return [node for node, in r.array(lambda: r.numbers('i'))]
+
+        def node():
+            number, address = r.numbers('i')[0], f'{r.string()}:{r.numbers("i")[0]}'
+            if not create:
+                r.string()  # rack
+            return number, address
+
+        def partition():
+            _, number, leader = r.numbers('hii')
+            return number, (leader, ids(), ids())
+
+        def topic():
+            _, name, _ = r.numbers('h'), r.string(), r.numbers('' if create else '?')
+            return name, dict(r.array(partition))
+        body = struct.pack('>i', len(names) or (0 if create else -1)) + b''.join(map(string, names))
+        r = Reader(self.request(METADATA, 0, body) if create else self.request(METADATA, 4, body + b'\0')[4:])
+        nodes = dict(r.array(node))
+        if not create:
+            r.string(), r.numbers('i')  # the cluster's id, the controller
+        return nodes, dict(r.array(topic))
 
     def create_topic(self, name, partitions=1, replication=1, configs=()):
         a = self.request(CREATE_TOPICS, 2, create_topic_body(name, partitions, replication, configs))

@@ -4,49 +4,26 @@ import os
 import shutil
 import signal
 import subprocess
-import sys
-import time
+
+from .programs import CHRONIKD, clean_env
+from .relay import Relay, reserve
+from .waiting import PATIENCE_S, Failed, until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, '../node'))
-from daemon import CHRONIKD, clean_env  # noqa: E402
-from relay import Relay, reserve  # noqa: E402
-
 NODES = (1, 2, 3)
-PATIENCE_S = 90 * float(os.environ.get('CNK_TEST_SLOWNESS', '1'))
 # kill -9 takes what was not synced; files of the write-ahead log are many, and a node that was away gets its entries from them.
 OPTIONS = ['--debug-lossy-disk', '--wal-rotation-size', '2MB', '--wal-cache-bytes', '1MiB', '--wal-unsynced-bytes', '4MiB',
            '--group-initial-rebalance-delay-ms', '100', '--group-min-session-timeout-ms', '1000']
 
 
-class Failed(Exception):
-    pass
-
-
-def until(condition, what, patience_s=PATIENCE_S):
-    """Waits for the condition, and returns what it gives; it may tell why not by an exception."""
-    end, why = time.monotonic() + patience_s, ''
-    while True:
-        try:
-            if result := condition():
-                return result
-        except Failed:
-            raise
-        except Exception as e:  # a client's, while there is no leader
-            why = f': {e}'
-        if time.monotonic() > end:
-            raise Failed(f'STUCK {what}{why}')
-        time.sleep(0.02)
-
-
 class Cluster:
     def __init__(self, folder, relayed, options=OPTIONS, more=(), host='127.0.0.1', disk_faults=False, founders=NODES):
         """`more`: nodes that come later, and know all others."""
-        self.folder, self.options, self.host, self.founders = folder, options, host, founders
+        self.folder, self.options, self.host, self.founders, self.env = folder, options, host, founders, None
         self.held = {n: [reserve() for _ in range(3)] for n in (*founders, *more)}
         self.ports = {n: [s.getsockname()[1] for s in held] for n, held in self.held.items()}  # Kafka, WAL, Raft
         self.relay = Relay({n: ports[1:] for n, ports in self.ports.items()}) if relayed else None
-        self.address = ','.join(f'127.0.0.1:{self.ports[n][0]}' for n in founders)
+        self.address = ','.join(map(self.address_of, founders))
         self.processes, self.binds = {}, {}  # binds: node → another loopback address than 127.0.0.1
         self.preload = {'LD_PRELOAD': f'{folder}/disk_faults.so'} if disk_faults else {}
         if disk_faults:
@@ -58,6 +35,9 @@ class Cluster:
             return [kafka, *(self.relay.ports(node, n) if self.relay and n != node else its)]
         return ','.join(':'.join(map(str, [self.binds.get(n, self.host), *ports(n)])) for n in (self.founders if node in self.founders else self.ports))
 
+    def address_of(self, node):
+        return f'127.0.0.1:{self.ports[node][0]}'
+
     def path(self, node, what):
         return f'{self.folder}/node{node}.{what}'
 
@@ -68,13 +48,17 @@ class Cluster:
     def said(self, node, text):
         until(lambda: text in self.log(node), f'node {node} does not say: {text}')
 
+    def command(self, node, alone, without, http_port):
+        """The node's command line and environment."""
+        place = [f'--{name}-port={port}' for name, port in zip(('kafka', 'wal', 'raft'), self.ports[node])] if alone else ['--cluster-peers', self.peers(node)]
+        return ([CHRONIKD, '--data-dir', self.path(node, 'data'), '--node-id', str(node), '--bind-addr', self.binds.get(node, '127.0.0.1'), *place,
+                 '--http-port', str(http_port), *(o for o in self.options if o not in without)],
+                {**(self.env or clean_env()), **self.preload, 'DISK_FAULTS': self.path(node, 'disk')})
+
     def start(self, node, alone=False, without=(), http_port=0):
+        argv, env = self.command(node, alone, without, http_port)
         with open(self.path(node, 'ready'), 'wb') as out, open(self.path(node, 'log'), 'ab') as log:
-            self.processes[node] = subprocess.Popen(
-                [CHRONIKD, '--data-dir', self.path(node, 'data'), '--node-id', str(node), '--bind-addr', self.binds.get(node, '127.0.0.1'),
-                 *([f'--{name}-port={port}' for name, port in zip(('kafka', 'wal', 'raft'), self.ports[node])] if alone else ['--cluster-peers', self.peers(node)]),
-                 '--http-port', str(http_port), *(o for o in self.options if o not in without)], stdin=subprocess.DEVNULL, stdout=out, stderr=log,
-                env={**clean_env(), **self.preload, 'DISK_FAULTS': self.path(node, 'disk')})
+            self.processes[node] = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=out, stderr=log, env=env)
         if self.relay:
             self.relay.alive(node, True)
 
@@ -83,12 +67,12 @@ class Cluster:
         with open(self.path(node, 'ready')) as f:
             return f.read().startswith('ready ')
 
-    def start_all(self):
+    def start_all(self, patience_s=PATIENCE_S):
         for n in self.founders:
             if n not in self.processes:
                 self.start(n)
         for n in self.founders:
-            until(lambda: self.ready(n), f'node {n} does not get ready')
+            until(lambda: self.ready(n), f'node {n} does not get ready', patience_s)
 
     def look(self):
         """No node ends by itself."""

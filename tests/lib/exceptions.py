@@ -1,0 +1,23 @@
+"""Reads exceptions.txt: the tests that cannot run in a set-up."""
+import collections
+import os
+import re
+import sys
+
+PATH = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'exceptions.txt')
+LINE = re.compile(r'(\S+/\S+) +(\w+|\*) +([a-z,]+) +((?:does not apply|fault): \S.*)')
+Entry = collections.namedtuple('Entry', 'script test setups reason')
+
+
+def entries():
+    with open(PATH) as f:
+        for number, line in enumerate(map(str.strip, f), 1):
+            if m := LINE.fullmatch(line):
+                yield Entry(m[1], m[2], m[3].split(','), m[4])
+            elif line and not line.startswith('#'):
+                sys.exit(f'{PATH}:{number}: expected SCRIPT TEST SETUP,… and then "does not apply: …" or "fault: …"')
+
+
+def reason(script, test, setup):
+    """None where the test runs."""
+    return next((e.reason for e in entries() if e.script == script and e.test in (test, '*') and setup in e.setups), None)

@@ -1,0 +1,20 @@
+"""Where the programs under test are, and an environment that sets none of their options."""
+import os
+import subprocess
+
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+BUILD = os.path.abspath(os.environ.get('CNK_BUILD', os.path.join(ROOT, 'build/release')))
+CHRONIKD = os.environ.get('CHRONIKD', os.path.join(BUILD, 'bin/chronikd'))
+BENCH = os.path.join(BUILD, 'bin/chronik-bench')
+RUN_KAFKA = os.path.join(ROOT, 'tests/bench/kafka/run-kafka')
+CACHE = os.environ.get('CNK_TEST_CACHE') or os.path.join(os.environ.get('XDG_CACHE_HOME') or os.path.expanduser('~/.cache'), 'chronik-tests')
+
+
+def clean_env(**more):
+    return {**{k: v for k, v in os.environ.items() if not k.startswith(('CHRONIK_', 'RUST_LOG', 'OTEL_'))}, **more}
+
+
+def run(*argv, env=None, timeout=20, cwd=None):
+    """A command of chronikd that ends by itself."""
+    return subprocess.run([CHRONIKD, *argv], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout,
+                          env=env or clean_env(), cwd=cwd)
