@@ -3,7 +3,9 @@
 #
 #   make                  the library, the programs, the manual, in build/release/
 #   make run ARGS='…'     installs what is missing, builds, starts a broker
-#   make check            installs what is missing, builds, runs the tests (five minutes at most); ONLY=NAME runs one
+#   make check            installs what is missing, builds, runs the tests; ONLY=NAME builds and runs one
+#   make quick            the linters and the unit tests for what has changed
+#   make hunt             simulations with new seeds, at the lowest priority, until Ctrl-C or for MINUTES=
 #   make check-asan, check-tsan, sim, fuzz, bench, check-long, lint
 #   make install, uninstall, dist, clean      with prefix= and DESTDIR=
 #   make package          Debian packages and a tarball, in build/package/
@@ -27,7 +29,7 @@ all:
 
 # ---- goals that come before the configuration -----------------------------------------------------------------------
 
-WRAPPERS := deps run check check-asan check-tsan check-long sim fuzz bench package ci clean distclean help dist
+WRAPPERS := deps run check quick check-asan check-tsan check-long sim hunt fuzz bench package ci clean distclean help dist
 GOALS    := $(or $(MAKECMDGOALS),all)
 .PHONY: $(WRAPPERS)
 
@@ -42,28 +44,30 @@ run:
 	@$(MAKE) --no-print-directory VARIANT=release programs
 	@exec build/release/bin/chronikd $(ARGS)
 
-check:
+# tests/run calls make for the programs that it runs; the + hands this make's jobs on.
+check quick:
 	@tools/deps install build check
-	@$(MAKE) --no-print-directory VARIANT=release all test-programs
-	@$(MAKE) --no-print-directory VARIANT=test tests
-	@tests/run --build build --variant test --suite check --only '$(ONLY)'
+	+@tests/run --make --suite $@ --only '$(ONLY)'
 
 check-asan check-tsan: check-%:
 	@tools/deps install build check
-	@$(MAKE) --no-print-directory VARIANT=$* tests programs
-	@tests/run --build build --variant $* --suite unit
+	+@tests/run --make --variant $* --suite unit --only '$(ONLY)'
 
-# New seeds each time; SIM_ARGS go to every simulation, e.g. SIM_ARGS='--seeds 1000 --from 7'. With SEED=7 that one alone,
-# of sim_raft or of SIM=sim_wal, and what happens in it.
+# The seeds of tests/sim/seeds. With SIM_ARGS each simulation runs once with these, e.g. SIM_ARGS='--seeds 1000 --from 7'. With SEED=7
+# that one alone, of sim_raft or of SIM=sim_wal, and what happens in it.
 sim:
 	@tools/deps install build check
 ifdef SEED
 	@$(MAKE) --no-print-directory VARIANT=test build/test/sim/$(or $(SIM),sim_raft)
 	@build/test/sim/$(or $(SIM),sim_raft) --seeds 1 --from $(SEED) --trace $(SIM_ARGS)
 else
-	@$(MAKE) --no-print-directory VARIANT=test tests
-	@tests/run --build build --variant test --suite sim -- $(SIM_ARGS)
+	+@tests/run --make --suite sim --only '$(or $(SIM),$(ONLY))' -- $(SIM_ARGS)
 endif
+
+hunt:
+	@tools/deps install build check
+	@nice -n 19 $(MAKE) --no-print-directory VARIANT=test simulations
+	@exec tests/sim/hunt $(if $(MINUTES),--minutes $(MINUTES)) $(SIM)
 
 check-long:
 	@tools/deps install build check
@@ -194,13 +198,14 @@ BENCH_PROGRAMS  := $(patsubst tests/%.c,$(B)/%,$(sort $(wildcard tests/bench/ben
 # Public headers; those of lib/ that are not for installation stay where they are.
 HEADERS := $(sort $(wildcard include/chronik/*.h))
 
-.PHONY: all lib programs completion tests test-programs fuzzers examples manual bench-programs lint install uninstall
+.PHONY: all lib programs completion tests test-programs simulations fuzzers examples manual bench-programs lint install uninstall
 all: lib programs manual completion $(B)/chronik.pc
 lib: $(B)/libchronik.a $(B)/libchronik.so
 programs: $(PROGRAMS) $(B)/bin/chronik-backup $(or $(BENCH),$(B)/without-bench) $(or $(CTL),$(B)/without-ctl)
 examples: $(EXAMPLES)
 tests: $(UNIT_TESTS) $(SIM_TESTS) $(FUZZ_NAMES:%=$(B)/fuzz/replay_%) $(TEST_PROGRAMS) $(EXAMPLES) $(B)/libchronik.so
 test-programs: $(TEST_PROGRAMS) $(EXAMPLES) $(B)/libchronik.so
+simulations: $(SIM_TESTS)
 fuzzers: $(FUZZ_NAMES:%=$(B)/fuzz/%)
 bench-programs: $(BENCH_PROGRAMS)
 
@@ -236,7 +241,9 @@ $(B)/obj/gen/%.o: $(B)/gen/%.c $(B)/flags | $(GEN_HEADERS)
 	$(call say,CC)$(CCACHE) $(COMPILE) -fPIC -fvisibility=hidden -MMD -MP -c -o $@ $<
 $(B)/obj/tests/%.o: tests/%.c $(B)/flags | $(GEN_HEADERS)
 	@mkdir -p $(@D)
-	$(call say,CC)$(CCACHE) $(COMPILE) -Itests -MMD -MP -c -o $@ $<
+	$(call say,CC)$(CCACHE) $(COMPILE) $(OWN_FLAGS) -Itests -MMD -MP -c -o $@ $<
+# Optimizing a unit test's own code takes longer than running it.
+build/test/obj/tests/unit/%.o: OWN_FLAGS = -O0
 $(B)/obj/server/%.o: server/%.c $(B)/flags
 	@mkdir -p $(@D)
 	$(call say,CC)$(CCACHE) $(CC) -std=c11 -D_GNU_SOURCE -Iinclude -DCNK_VERSION='"$(VERSION)"' $(WARNINGS) $(CFLAGS) -MMD -MP -c -o $@ $<

@@ -57,7 +57,7 @@ def varint(n):
 
 def batch(values, attributes=0, producer=(-1, -1, -1)):
     """producer: its id, epoch and first sequence"""
-    records = b''
+    records = bytearray()
     for i, value in enumerate(values):
         body = b'\0' + varint(0) + varint(i) + varint(-1) + varint(len(value)) + value + varint(0)
         records += varint(len(body)) + body

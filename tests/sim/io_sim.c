@@ -270,6 +270,20 @@ void sim_world_limp(sim_world *world) {
 
 /* ---- fibers ----------------------------------------------------------------------------------------------------- */
 
+/* swapcontext makes a system call for the signal mask, and a simulation switches millions of times. A jump needs none, but the
+ * sanitizers and _FORTIFY_SOURCE refuse one to another stack. */
+static void context_switch(sim_context *from, sim_context *to) {
+#if defined(SIM_ASAN) || defined(SIM_TSAN) || defined(_FORTIFY_SOURCE)
+    if (swapcontext(&from->whole, &to->whole) != 0) abort();
+#else
+    from->can_jump = true;
+    if (_setjmp(from->jump) != 0) return;
+    if (to->can_jump) _longjmp(to->jump, 1);
+    (void)setcontext(&to->whole);
+    abort();
+#endif
+}
+
 /* From the scheduler to the thread, until it comes back. */
 static void fiber_enter(sim_thread *thread) {
     sim_world *world = thread->world;
@@ -284,7 +298,7 @@ static void fiber_enter(sim_thread *thread) {
     world->scheduler_fiber = __tsan_get_current_fiber();
     __tsan_switch_to_fiber(thread->fiber, 0);
 #endif
-    if (swapcontext(&world->scheduler, &thread->context) != 0) abort();
+    context_switch(&world->scheduler, &thread->context);
 #ifdef SIM_ASAN
     __sanitizer_finish_switch_fiber(world->scheduler_fake_stack, NULL, NULL);
 #endif
@@ -301,7 +315,7 @@ static void fiber_leave(sim_thread *thread) {
 #ifdef SIM_TSAN
     __tsan_switch_to_fiber(world->scheduler_fiber, 0);
 #endif
-    if (swapcontext(&thread->context, &world->scheduler) != 0) abort();
+    context_switch(&thread->context, &world->scheduler);
 #ifdef SIM_ASAN
     __sanitizer_finish_switch_fiber(thread->fake_stack, &world->scheduler_stack, &world->scheduler_stack_size);
 #endif
@@ -321,15 +335,15 @@ void sim_pass(sim_world *world, uint64_t ns) {
 
 static void fiber_start(sim_thread *thread) {
     thread->stack = stack_take();
-    if (getcontext(&thread->context) != 0) abort();
-    thread->context.uc_stack.ss_sp = thread->stack;
-    thread->context.uc_stack.ss_size = STACK_BYTES;
-    thread->context.uc_link = NULL;
+    if (getcontext(&thread->context.whole) != 0) abort();
+    thread->context.whole.uc_stack.ss_sp = thread->stack;
+    thread->context.whole.uc_stack.ss_size = STACK_BYTES;
+    thread->context.whole.uc_link = NULL;
 #ifdef SIM_TSAN
     thread->fiber = __tsan_create_fiber(0);
 #endif
     uint64_t self = (uint64_t)(uintptr_t)thread;
-    makecontext(&thread->context, (void (*)(void))fiber_main, 2, (unsigned)(self >> 32), (unsigned)self);
+    makecontext(&thread->context.whole, (void (*)(void))fiber_main, 2, (unsigned)(self >> 32), (unsigned)self);
 }
 
 static void run_done(chronik_post *post) {

@@ -2,6 +2,7 @@
 #ifndef SIM_IO_STATE_H
 #define SIM_IO_STATE_H
 
+#include <setjmp.h>
 #include <ucontext.h>
 
 #include "base/list.h"
@@ -22,6 +23,13 @@
 #if defined(__SANITIZE_THREAD__)
 #define SIM_TSAN 1
 #endif
+
+/* Where a fiber, or the scheduler, goes on. */
+typedef struct sim_context {
+    ucontext_t whole;
+    jmp_buf jump;
+    bool can_jump;
+} sim_context;
 
 enum {
     READ_THREADS_MAX = 4,
@@ -65,7 +73,7 @@ typedef struct sim_thread {
     uint64_t wake_ns;
     chronik_job *job;
     void *stack; /* NULL: not started */
-    ucontext_t context;
+    sim_context context;
 #ifdef SIM_ASAN
     void *fake_stack;
 #endif
@@ -113,7 +121,7 @@ struct sim_world {
     unsigned sender;
     bool in_loop;
     sim_thread *running; /* NULL: the scheduler, or the test */
-    ucontext_t scheduler;
+    sim_context scheduler;
 #ifdef SIM_ASAN
     void *scheduler_fake_stack;
     const void *scheduler_stack;

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
-#include <time.h>
 #include <unistd.h>
 
 /* A world has one thread: the thread sanitizer has little to look for in it, and makes it ten times slower. */
@@ -24,7 +23,7 @@ typedef struct options {
 
 uint64_t sim_first_seed(void) {
     const char *given = getenv("CNK_TEST_SEED");
-    return given ? strtoull(given, NULL, 10) : (uint64_t)time(NULL) * 1000;
+    return given ? strtoull(given, NULL, 10) : 1;
 }
 
 static bool number_of(const char *text, uint64_t *ret_number) {

@@ -2,7 +2,7 @@
  *
  *     sim_NAME [--seeds N] [--from S] [--bug NAME] [--trace] [--coverage] [--keep-going]
  *
- * Without --from the seeds begin at the time of day, so that each run has new ones; the first line says which. A run ends
+ * Without --from the seeds begin at $CNK_TEST_SEED, or at 1; the first line says which. A run ends
  * at the first seed that fails, or with --keep-going after all of them. With --bug a known mistake is put back, and the run
  * succeeds when it is found. The last line is `N passed, M failed`; exit code 0: all seeds clean, or the bug found; 2: an
  * option that there is not. */
@@ -37,7 +37,7 @@ typedef struct sim_program {
 
 int sim_main(const sim_program *program, int argc, char **argv);
 
-/* Where none is given: $CNK_TEST_SEED, or one made of the time. */
+/* Where none is given: $CNK_TEST_SEED, or 1. */
 uint64_t sim_first_seed(void);
 
 #endif
