@@ -1,49 +1,32 @@
-#!/usr/bin/env python3
-"""The steps of continuous integration, and which of them fit into the time there is. .ci/run starts it.
+"""Runs the steps of continuous integration within the time that there is, and adds up what they say.
 
-Quick steps always run. A long one starts only if its time limit ends before minute 80, and if it will probably be done by
-minute 60. The hash of the tree chooses with which long step a run begins, so another tree leaves out others. Steps that were
-left out are named, and counted as skipped.
-
-How long a step takes follows from `seconds`, its time on the reference machine (two processors of a virtual machine, Intel
-Xeon, 2 GHz), and from how much slower this machine is: a fixed piece of work tells at the start, and each step that has
-ended corrects it. Seeds and rounds (`repeat`) become fewer as the machine gets slower.
+The gate always runs. Another step starts only if it will probably end by minute 80; else it is named, and counted as skipped. Its time
+follows from its `seconds`, and from how much slower this machine is than the reference: a fixed piece of work tells at the start, and each
+step that has ended corrects it. A slow machine changes time limits, and never a step's seeds or rounds.
 
 A step's log is build/ci/NAME.log. Its totals are those of its last line `N passed, M failed[, K skipped]`; a command without
-one counts as one test, and as one skipped if it exits with 77."""
+one counts as one test, and as one skipped if it exits with 77. After exit code 75 a step runs once more, alone."""
 import concurrent.futures
 import dataclasses
-import glob
 import os
 import re
 import signal
 import statistics
 import subprocess
-import sys
 import threading
 import time
 import zlib
 from collections.abc import Callable, Sequence
 
-ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-GOAL_S = 60 * 60  # the run should have ended by then
-STOP_S = 80 * 60  # the time limit of every long step ends before
-LAST_S = 85 * 60  # quick steps are stopped then, whatever their limits
+from steps import ROOT, Step
+
+STOP_S = 80 * 60  # a step outside the gate should have ended by then
+LAST_S = 86 * 60  # every step is stopped then, whatever its own limit
+MAY_RETRY = 75
 SPARE_S = 300  # a step's time limit is twice what it should take, and this
 PIECE_S = 0.45  # one piece of work (work()) on the reference machine, both processors being busy
 TOTALS = re.compile(rb'^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?\s*$', re.M)
-REASONS = re.compile(rb'^(?:FAILED |.*: Assertion|.*:[EF]:|.*SUMMARY: [A-Za-z]*Sanitizer|.*runtime error).*$', re.M)
-
-
-@dataclasses.dataclass(frozen=True)
-class Step:
-    name: str
-    seconds: int
-    command: str
-    quick: bool = False
-    wide: bool = True  # keeps all processors busy; other steps run side by side, one for each processor
-    steady: bool = False  # takes the same time on a slow machine: it waits for the network or the clock, or does less
-    repeat: dict[str, int] = dataclasses.field(default_factory=dict)  # variables: seeds and rounds on the reference machine
+REASONS = re.compile(rb'^(?:FAIL|.*: Assertion|.*:[EF]:|.*SUMMARY: [A-Za-z]*Sanitizer|.*runtime error).*$', re.M)
 
 
 @dataclasses.dataclass
@@ -53,65 +36,7 @@ class Result:
     skipped: int = 0
     note: str = ''
     log: bytes = b''
-
-
-BUILD = '''make -j$jobs CC={0} {1} all examples && make -j$jobs CC={0} VARIANT=test {2} tests &&
-make -n CC={0} {1} run >/dev/null && {{ make -q CC={0} {1} all examples ||
-{{ echo 'a second build makes files that are up to date'; exit 1; }}; }}'''
-STEPS = [
-    Step('deps', 60, 'apt-get update -q && tools/deps install build check clang ci', quick=True, steady=True),
-    # Warnings are errors in every step (Shell), so later steps find what gcc built here.
-    Step('gcc', 60, BUILD.format('gcc', '', ''), quick=True),
-    Step('clang', 90, BUILD.format('clang', 'B=build/ci-clang', 'B=build/ci-clang-test'), quick=True),
-    Step('check', 180, 'make -j$jobs check', quick=True),
-    Step('asan', 450, 'WERROR= make -j$jobs check-asan'),
-    Step('tsan', 600, 'WERROR= make -j$jobs check-tsan'),
-    Step('sim', 550, 'make -j$jobs sim SIM_ARGS="--seeds $SIM_SEEDS"', steady=True, repeat={'SIM_SEEDS': 1000}),
-    Step('oracle', 60, 'tests/oracle/run --rounds $ORACLE_ROUNDS', wide=False, repeat={'ORACLE_ROUNDS': 25}),
-    Step('clients', 250, 'tests/clients/run --install'),
-    Step('exactly-once', 140, 'tests/clients/exactly_once/run --install'),
-]
-# tests/*/ci_*: each script is a step of its own. Those that are not in this list count as SCRIPT_S seconds.
-SCRIPT = 'tests/run --suite ci --only {} --timeout $limit'
-SCRIPT_S = 60
-SCRIPTS = [
-    Step('lint/ci_tidy', 130, SCRIPT, steady=True),
-    Step('clients/ci_connect_flink', 90, SCRIPT, wide=False),
-    Step('cluster/ci_cluster', 75, SCRIPT, wide=False, steady=True),
-    Step('cluster/ci_disks', 90, SCRIPT, wide=False, steady=True),
-    Step('cluster/ci_torn', 75, SCRIPT, wide=False, steady=True),
-    Step('cluster/ci_unmade', 65, SCRIPT, wide=False, steady=True),
-    Step('crash/ci_kill', 180, SCRIPT, wide=False, steady=True, repeat={'CRASH_ROUNDS': 200}),
-    Step('crash/ci_soak', 90, SCRIPT, wide=False, steady=True),
-    Step('node/ci_page', 100, SCRIPT, wide=False, steady=True),
-    Step('node/ci_store', 100, SCRIPT, wide=False),  # nearly all of it builds the server, which later runs have
-    Step('node/ci_store_clouds', 150, SCRIPT, wide=False),  # likewise, and so do the next two
-    Step('node/ci_store_faults', 150, SCRIPT, wide=False),
-    Step('node/ci_tracing', 100, SCRIPT, wide=False),
-    Step('package/ci_debs', 120, SCRIPT, wide=False),  # half of it makes a system, which later runs have
-    Step('sim/ci_bugs', 700, SCRIPT, wide=False),
-    Step('sim/ci_raft', 90, SCRIPT, wide=False, repeat={'RAFT_SEEDS': 2000}),
-    Step('tools/ci_security', 400, SCRIPT, wide=False),  # most of it builds clients, which later runs have
-]
-# Compares what the clients' suites have left, so it comes last.
-TABLE = Step('table', 2, 'tests/clients/table', quick=True)
-
-
-def scripts() -> list[Step]:
-    names = sorted(os.path.relpath(p, f'{ROOT}/tests') for p in glob.glob(f'{ROOT}/tests/*/ci_*') if os.access(p, os.X_OK))
-    known = {s.name: s for s in SCRIPTS}
-    found = [known.get(n) or Step(n, SCRIPT_S, SCRIPT, wide=False) for n in names]
-    return [dataclasses.replace(s, command=s.command.format(s.name)) for s in found]
-
-
-def rotated(steps: Sequence[Step], number: int) -> list[Step]:
-    """Begins with the step that covers second `number` of them all: long steps are first more often than short ones."""
-    left = number % max(1, sum(s.seconds for s in steps))
-    for n, step in enumerate(steps):
-        left -= step.seconds
-        if left < 0:
-            return [*steps[n:], *steps[:n]]
-    return list(steps)
+    code: int | None = 0  # None: it was stopped
 
 
 def work() -> float:
@@ -137,8 +62,8 @@ def measured() -> float:
 class Shell:
     """Runs steps' commands."""
 
-    def __init__(self, jobs: int, folder: str = f'{ROOT}/build/ci') -> None:
-        self.jobs, self.folder, self.children = jobs, folder, set[subprocess.Popen[bytes]]()
+    def __init__(self, folder: str = f'{ROOT}/build/ci') -> None:
+        self.folder, self.children = folder, set[subprocess.Popen[bytes]]()
         os.makedirs(folder, exist_ok=True)
 
     def __call__(self, step: Step, limit: int, env: dict[str, str]) -> Result:
@@ -146,7 +71,7 @@ class Shell:
         with open(path, 'wb') as log:
             # tests/run ends its programs by itself, before the limit, and tells which.
             child = subprocess.Popen(['bash', '-c', step.command], stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=ROOT,
-                                     start_new_session=True, env={**os.environ, **env, 'WERROR': '1', 'jobs': str(self.jobs), 'limit': str(limit - 30)})
+                                     start_new_session=True, env={**os.environ, **env, 'WERROR': '1', 'limit': str(limit - 30)})
             self.children.add(child)
             try:
                 code: int | None = child.wait(limit)
@@ -180,6 +105,7 @@ def judged(code: int | None, log: bytes, limit: int) -> Result:
         r = Result(skipped=1, note=(log.decode('utf-8', 'replace').strip().splitlines() or ['no reason given'])[-1], log=log)
     else:
         r = Result(passed=int(code == 0), log=log)
+    r.code = code
     if code is None:
         r.note = f'stopped after {limit} s'
     if code not in (0, 77) and not r.failed:
@@ -188,14 +114,17 @@ def judged(code: int | None, log: bytes, limit: int) -> Result:
 
 
 class Run:
-    """One run; clock, speed and the way to run a step are arguments, so that its test needs no time."""
+    """One run. The clock, the speed and the way to run a step are arguments, so that its test needs no time.
 
-    def __init__(self, execute: Callable[[Step, int, dict[str, str]], Result], clock: Callable[[], float], slowness: float, jobs: int):
-        self.execute, self.clock, self.measured, self.jobs = execute, clock, slowness, jobs
+    ended: hears of each step that has run whether it has passed. timed: the run has to end by minute 86."""
+
+    def __init__(self, execute: Callable[[Step, int, dict[str, str]], Result], clock: Callable[[], float], slowness: float, jobs: int,
+                 ended: Callable[[Step, bool], None], timed: bool = True):
+        self.execute, self.clock, self.measured, self.jobs, self.ended, self.timed = execute, clock, slowness, jobs, ended, timed
         self.began = clock()
         self.took = self.expected = 0.0
-        self.total = Result()
-        self.summary: list[str] = []
+        self.results: dict[Step, tuple[Result, float]] = {}  # with its seconds
+        self.flaky: list[str] = []
         self.lock = threading.Lock()
 
     def slowness(self) -> float:
@@ -208,93 +137,80 @@ class Run:
     def needs(self, step: Step) -> float:
         return step.seconds * (1 if step.steady else self.slowness())
 
-    def limit(self, step: Step) -> int:
-        return int(2 * step.seconds * self.slowness()) + SPARE_S
-
     def fits(self, step: Step) -> bool:
-        return step.quick or (self.now() + self.needs(step) <= GOAL_S and self.now() + self.limit(step) <= STOP_S)
+        return step.gate or not self.timed or self.now() + self.needs(step) <= STOP_S
 
     def step(self, step: Step) -> None:
-        limit = min(self.limit(step), max(30, int(LAST_S - self.now())))
-        env = {name: str(max(1, int(count / self.slowness()))) for name, count in step.repeat.items()}
-        print(f'==== {step.name}: {" ".join([*(f"{n}={v}" for n, v in env.items()), step.command])}', flush=True)
-        env['CNK_TEST_SLOWNESS'] = f'{self.slowness():.1f}'  # tests/run gives its programs so much more time
+        limit = int(2 * step.seconds * self.slowness()) + SPARE_S
+        if self.timed:
+            limit = min(limit, max(60, int(LAST_S - self.now())))
+        print(f'==== {step.name}: {step.command}', flush=True)
         began = self.clock()
-        r = self.execute(step, limit, env)
+        r = self.execute(step, limit, {'CNK_TEST_SLOWNESS': f'{self.slowness():.1f}'})  # tests wait so much longer
         seconds = self.clock() - began
         with self.lock:
             if step.wide and not step.steady and not r.note:
                 self.took, self.expected = self.took + seconds, self.expected + step.seconds
             print('\n'.join(r.log.decode('utf-8', 'replace').splitlines()[-150 if r.failed else -15:]))
+            self.flaky += [line.decode('utf-8', 'replace') for line in re.findall(rb'^FLAKY .*', r.log, re.M)]
+            self.ended(step, r.passed > 0 and not r.failed)
             self.count(step, r, seconds)
 
     def count(self, step: Step, r: Result, seconds: float) -> None:
-        line = (f'{step.name:<22} {r.passed:6} passed {r.failed:4} failed {r.skipped:4} skipped {seconds:6.0f} s'
-                + (f'  ({r.note})' if r.note else ''))
-        print(f'---- {line}', flush=True)
-        self.summary.append(line)
-        if r.failed:
-            self.summary += [f'    {m.decode("utf-8", "replace")}' for m in REASONS.findall(r.log)[-20:]]
-        self.total.passed += r.passed
-        self.total.failed += r.failed
-        self.total.skipped += r.skipped
+        self.results[step] = r, seconds
+        print(f'---- {self.line(step)}', flush=True)
+
+    def line(self, step: Step) -> str:
+        r, seconds = self.results[step]
+        return f'{step.name:<26} {r.passed:6} passed {r.failed:4} failed {r.skipped:4} skipped {seconds:6.0f} s' + (f'  ({r.note})' if r.note else '')
 
     def leave_out(self, step: Step) -> None:
         with self.lock:
-            self.count(step, Result(skipped=1, note=f'left out: it may take {self.limit(step) // 60} minutes, and minute '
-                                                    f'{self.now() / 60:.0f} is over'), 0)
+            self.count(step, Result(skipped=1, note=f'SKIPPED: it takes {self.needs(step):.0f} s, and minute {self.now() / 60:.0f} is over'), 0)
+
+    def once_more(self, step: Step) -> None:
+        """Nothing else runs meanwhile. The failure stands unless the step passes now."""
+        first = self.results[step]
+        self.step(step)
+        r, _ = self.results[step]
+        if r.passed and not r.failed:
+            self.flaky += [f'FLAKY {step.name}: it passed the second time, alone', *reasons(first[0])]
+        elif not r.failed:
+            self.results[step] = first
 
     def steps(self, steps: Sequence[Step]) -> None:
         """In their order; those that are not wide run side by side."""
         running: dict[concurrent.futures.Future[None], Step] = {}
+
+        def wait_for(most: int) -> None:
+            """Until at most so many run. A step that may run once more does so now, before others use up its time."""
+            while len(running) > most:
+                for done in concurrent.futures.wait(running, return_when=concurrent.futures.FIRST_COMPLETED).done:
+                    step = running.pop(done)
+                    done.result()
+                    if self.results[step][0].code == MAY_RETRY:
+                        wait_for(0)
+                        self.once_more(step)
+                        break
+
         with concurrent.futures.ThreadPoolExecutor(self.jobs) as pool:
             for step in steps:
-                while running and (step.wide or len(running) >= self.jobs or any(s.wide for s in running.values())):
-                    for done in concurrent.futures.wait(running, return_when=concurrent.futures.FIRST_COMPLETED).done:
-                        del running[done]
-                        done.result()
+                wait_for(0 if step.wide or any(s.wide for s in running.values()) else self.jobs - 1)
                 if self.fits(step):
                     running[pool.submit(self.step, step)] = step
                 else:
                     self.leave_out(step)
-            for last in running:
-                last.result()
+            wait_for(0)
 
-    def end(self) -> int:
-        print('\n' + '\n'.join(self.summary))
-        print(f'in all: {self.now():.0f} s; this machine is {self.slowness():.1f} times slower than the reference')
-        t = self.total
-        print(f'{t.passed} passed, {t.failed} failed' + (f', {t.skipped} skipped' if t.skipped else ''), flush=True)
-        return int(t.failed != 0)
-
-
-def chosen(steps: Sequence[Step], only: str) -> list[Step]:
-    """only: names; `slow` means all scripts."""
-    words = only.split()
-    return [s for s in steps if not words or s.name in words or ('/' in s.name and 'slow' in words)]
+    def end(self, remark: str = '') -> int:
+        print()
+        for step, (r, _) in self.results.items():
+            print('\n'.join([self.line(step), *reasons(r)]))
+        print(*self.flaky, *filter(None, [remark]), f'in all: {self.now():.0f} s; this machine is {self.slowness():.1f} times slower than the reference', sep='\n')
+        passed, failed, skipped = (sum(getattr(r, what) for r, _ in self.results.values()) for what in ('passed', 'failed', 'skipped'))
+        print(f'{passed} passed, {failed} failed' + (f', {skipped} skipped' if skipped else ''), flush=True)
+        return int(failed != 0)
 
 
-def main() -> int:
-    os.chdir(ROOT)
-    tree = subprocess.run(['git', 'rev-parse', '--verify', '-q', 'HEAD^{tree}'], capture_output=True, text=True).stdout[:10]
-    # New seeds for each tree, and the same for the same tree: what fails here fails again elsewhere, and what passes, passes.
-    number = int(tree, 16) if tree else int(time.time())
-    os.environ.setdefault('CNK_TEST_SEED', str(number))
-    slowness = measured()
-    print(f'first seed: {os.environ["CNK_TEST_SEED"]}; this machine is {slowness:.1f} times slower than the reference', flush=True)
-    shell = Shell(os.cpu_count() or 1)
-    run = Run(shell, time.monotonic, slowness, shell.jobs)
-
-    def stop(*_: object) -> None:
-        shell.end_all()
-        os._exit(130)
-
-    signal.signal(signal.SIGTERM, stop)
-    signal.signal(signal.SIGINT, stop)
-    quick, long = ([s for s in STEPS + scripts() if s.quick == q] for q in (True, False))
-    run.steps(chosen([*quick, *rotated(long, number), TABLE], os.environ.get('CI_ONLY', '')))
-    return run.end()
-
-
-if __name__ == '__main__':
-    sys.exit(main())
+def reasons(r: Result) -> list[str]:
+    return [f'    {m.decode("utf-8", "replace")[:300]}' for m in REASONS.findall(r.log)[-20:]] if r.failed else []

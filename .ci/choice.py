@@ -1,0 +1,101 @@
+"""Which steps a run takes. The choice depends on the files, on .ci/base and on the notes, and never on chance or the clock.
+
+A step's fingerprint is a hash of its command and of all files that it covers. A step has changed if its fingerprint differs from that
+in the commit of .ci/base. build/ci/passed.json notes the fingerprint with which each step has last passed."""
+import fnmatch
+import hashlib
+import json
+import os
+import re
+import shutil
+import subprocess
+import tempfile
+from collections.abc import Sequence
+
+from steps import Step
+
+Tree = dict[str, str]  # path → its mode and blob
+BASE = '.ci/base'
+
+
+def covered(paths: str, tree: Tree) -> list[str]:
+    def matcher(patterns: list[str]) -> re.Pattern[str]:
+        return re.compile('|'.join(fnmatch.translate(p + below) for p in patterns for below in ('', '/*')) or '(?!)')
+    any_file, documents = matcher(paths.split()), matcher([p for p in paths.split() if p.endswith('.md')])
+    return [path for path in tree if (documents if path.endswith('.md') else any_file).match(path)]
+
+
+def fingerprint(step: Step, tree: Tree) -> str:
+    return hashlib.sha256(json.dumps([step.command, sorted((path, tree[path]) for path in covered(step.paths, tree))]).encode()).hexdigest()
+
+
+class Checkout:
+    def __init__(self, root: str) -> None:
+        self.root, self.notes = root, f'{root}/build/ci/passed.json'
+
+    def git(self, *words: str, **env: str) -> str | None:
+        try:
+            r = subprocess.run(['git', *words], cwd=self.root, capture_output=True, text=True, errors='replace', env={**os.environ, **env})
+        except FileNotFoundError:
+            return None
+        return None if r.returncode else r.stdout
+
+    def tree(self, commit: str) -> Tree | None:
+        """None if the clone lacks the commit."""
+        listed = self.git('ls-tree', '-r', '-z', '--end-of-options', commit)
+        return None if listed is None else {path: blob for blob, path in (row.split('\t', 1) for row in listed.split('\0')[:-1]) if path != BASE}
+
+    def files(self) -> Tree | None:
+        """As they are on the disk, committed or not. None without git."""
+        index = self.git('rev-parse', '--git-path', 'index')
+        if index is None:
+            return None
+        with tempfile.TemporaryDirectory() as folder:
+            shutil.copy2(os.path.join(self.root, index.strip()), f'{folder}/index')
+            added = self.git('add', '--all', GIT_INDEX_FILE=f'{folder}/index')
+            written = None if added is None else self.git('write-tree', GIT_INDEX_FILE=f'{folder}/index')
+        return self.tree(written.strip()) if written else None
+
+    def base(self) -> str:
+        try:
+            with open(f'{self.root}/{BASE}') as f:
+                return f.read().strip()
+        except FileNotFoundError:
+            return ''
+
+    def passed(self) -> dict[str, str]:
+        try:
+            with open(self.notes) as f:
+                return dict(json.load(f))
+        except (FileNotFoundError, ValueError):
+            return {}
+
+    def note(self, step: Step, passed_with: Tree | None) -> None:
+        """passed_with: the files at the run's start, or None if the step has not passed. A step whose files have changed since is not noted."""
+        notes, now = self.passed(), self.files()
+        notes.pop(step.name, None)
+        if passed_with is not None and now is not None and fingerprint(step, now) == fingerprint(step, passed_with):
+            notes[step.name] = fingerprint(step, now)
+        os.makedirs(os.path.dirname(self.notes), exist_ok=True)
+        with open(f'{self.notes}.new', 'w') as f:
+            json.dump(notes, f, indent=0)
+        os.replace(f'{self.notes}.new', self.notes)
+
+    def changed(self, steps: Sequence[Step]) -> list[Step]:
+        """The gate, and the steps whose paths have changed. All of them if the clone lacks the base."""
+        now, then = self.files(), self.tree(self.base())
+        return [s for s in steps if s.gate or now is None or then is None or fingerprint(s, now) != fingerprint(s, then)]
+
+    def open_steps(self, steps: Sequence[Step], tree: Tree | None) -> list[Step]:
+        """Those that have not passed with these files."""
+        notes = self.passed()
+        return [s for s in steps if tree is None or notes.get(s.name) != fingerprint(s, tree)]
+
+    def move_base(self, steps: Sequence[Step]) -> str:
+        """Moves it to HEAD if every step has passed with the files of that commit. Returns a sentence for the user."""
+        head = (self.git('rev-parse', 'HEAD') or '').strip()
+        if left := self.open_steps(steps, self.tree(head)):
+            return f'{BASE} stays. These steps have not passed with the files of the last commit: {" ".join(s.name for s in left)}'
+        with open(f'{self.root}/{BASE}', 'w') as f:
+            f.write(f'{head}\n')
+        return f'Everything has passed, so {BASE} names {head[:10]} now. Commit that file.'

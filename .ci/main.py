@@ -1,0 +1,57 @@
+"""Continuous integration; .ci/run starts it. tests/README.md says what runs when.
+
+    .ci/run                    the gate, and the steps whose paths have changed since the commit in .ci/base
+    CI_ALL=1 .ci/run           every step that has not yet passed with these files; at the end it moves .ci/base
+    CI_ONLY='check asan' …     these steps alone, after the build; `slow` names all scripts
+    .ci/run --list             names the steps of such a run, and runs none"""
+import os
+import signal
+import sys
+import time
+
+from choice import BASE, Checkout
+from runner import Run, Shell, measured
+from steps import ROOT, STEPS, Step
+
+
+def chosen(checkout: Checkout, only: list[str], everything: bool) -> list[Step]:
+    if unknown := sorted(set(only) - {s.name for s in STEPS} - {'slow'}):
+        sys.exit(f'CI_ONLY: there is no step {unknown[0]}. The steps are: {" ".join(s.name for s in STEPS)}')
+    if only:
+        return [s for s in STEPS if s.prepares or s.name in only or ('/' in s.name and 'slow' in only)]
+    if everything:
+        left = checkout.open_steps(STEPS, checkout.files())
+        return [s for s in STEPS if s.prepares or s in left]
+    return checkout.changed(STEPS)
+
+
+def main() -> int:
+    if sys.argv[1:] not in ([], ['--list']):
+        print(__doc__)
+        return 0 if sys.argv[1:] == ['--help'] else 2
+    os.chdir(ROOT)
+    checkout, everything = Checkout(ROOT), os.environ.get('CI_ALL', '') not in ('', '0')
+    steps, files = chosen(checkout, os.environ.get('CI_ONLY', '').split(), everything), checkout.files()
+    if checkout.tree(checkout.base()) is None:
+        print(f'this clone lacks the commit in {BASE}, so every step counts as changed')
+    print(f'{len(steps)} of {len(STEPS)} steps: {" ".join(s.name for s in steps)}', flush=True)
+    if sys.argv[1:]:
+        return 0
+    os.environ['CNK_TEST_SEED'] = '1'
+    os.environ.pop('CNK_TEST_SETUP', None)
+    shell = Shell()
+    run = Run(shell, time.monotonic, measured(), os.cpu_count() or 1, lambda step, passed: checkout.note(step, files if passed else None),
+              timed=not everything)
+
+    def stop(*_: object) -> None:
+        shell.end_all()
+        os._exit(130)
+
+    signal.signal(signal.SIGTERM, stop)
+    signal.signal(signal.SIGINT, stop)
+    run.steps(steps)
+    return run.end(checkout.move_base(STEPS) if everything else '')
+
+
+if __name__ == '__main__':
+    sys.exit(main())

@@ -1,0 +1,131 @@
+"""The steps of continuous integration: the gate, which runs for every tree, and the steps that run when their paths change.
+
+A path is a file, a folder or a pattern, from the top of the repository. It covers no *.md file unless it names one.
+`seconds` is a step's measured time in a fresh clone on the reference machine: two virtual processors of an AMD EPYC."""
+import dataclasses
+import glob
+import os
+
+ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+
+
+@dataclasses.dataclass(frozen=True)
+class Step:
+    name: str
+    seconds: int
+    command: str
+    paths: str = '*'
+    gate: bool = False
+    wide: bool = True  # keeps all processors busy; other steps run side by side, one for each processor
+    steady: bool = False  # takes the same time on a slow machine: it waits for the network or the clock
+    prepares: bool = False  # later steps need what it makes, so CI_ALL=1 never passes over it
+
+
+def lib(modules: str) -> str:
+    return ' '.join(f'lib/{name}' for name in modules.split())
+
+
+BUILD_FILES = 'Makefile configure.ac config.mk.in'
+RUNNER = 'tests/run tests/lib'
+PRODUCT = f'{BUILD_FILES} include lib server'
+PROGRAMS_IN_C = f'{BUILD_FILES} {RUNNER} include tests/*.h tests/unit tests/sim tests/fuzz'
+STORAGE = lib('wal tier segment')
+CLUSTER = lib('raft replica cluster') + ' ' + ' '.join(
+    [*(f'lib/broker/{name}.[ch]' for name in 'nodes members moves balance home pairs give copy refill repair renewal in_sync others remote'.split()),
+     *(f'lib/node/{name}.[ch]' for name in 'peer found talk grow admin_nodes'.split())])
+STORE = lib('store backup tier') + ' lib/broker/archive.c lib/broker/backup.c lib/broker/manifest.c lib/node/store.c lib/node/recover* server/store.c'
+SECURITY = lib('auth tls') + ' lib/*/*rights* lib/*/*acls* lib/*/*login* lib/node/access.c lib/node/certificates.c lib/node/doors.c lib/node/secure.c'
+SOCKETS = 'lib/node/conn.c lib/node/socket.c lib/node/listen.c lib/node/limits.c lib/node/http*'
+PACKAGES = f'{BUILD_FILES} pkgconfig tools include tests/package lib/chronik.map'
+THREADED = lib('base io tls store wal segment search trace log tier backup replica meta cluster broker kafka node')
+
+BUILD = '''make CC={0} {1} all examples {3} && make CC={0} VARIANT=test {2} tests && make -n CC={0} {1} run >/dev/null &&
+{{ make -q CC={0} {1} all examples || {{ echo 'a second build makes files that are up to date'; exit 1; }}; }}'''
+# With --once, tests/run exits with 75 if the script may run once more. runner.py does that when nothing else runs.
+SCRIPT = 'tests/run --suite ci --once --timeout $limit --script tests/{}'
+
+
+def script(name: str, seconds: int, paths: str, gate: bool = False, wide: bool = False, steady: bool = False) -> Step:
+    """It also covers itself, the modules beside it, and the tests' package."""
+    return Step(name, seconds, SCRIPT.format(name), f'{paths} tests/{name} tests/{os.path.dirname(name)}/*.py {RUNNER}', gate, wide, steady)
+
+
+def setup(name: str, seconds: int, paths: str, gate: bool = False) -> Step:
+    return Step(f'setup-{name}', seconds, f'CNK_TEST_SETUP={name} tests/run --suite setup', f'{paths} {RUNNER} tests/node/check_* tests/node/*.py', gate)
+
+
+GATE = [
+    Step('deps', 30, 'apt-get update -q && tools/deps install build check clang ci', gate=True, steady=True, prepares=True),
+    # Warnings are errors in every step, so later steps find what gcc has built here.
+    Step('gcc', 150, BUILD.format('gcc', '', '', 'test-programs'), gate=True, prepares=True),
+    Step('clang', 150, BUILD.format('clang', 'B=build/ci-clang', 'B=build/ci-clang-test', ''), f'{BUILD_FILES} *.c *.h lib', gate=True),
+    Step('check', 200, 'make check', '* *.md', gate=True),
+    script('lint/ci_tidy', 60, '.clang-tidy *.c *.h', gate=True, wide=True),
+    Step('asan', 450, 'WERROR= make check-asan', f'{PROGRAMS_IN_C} lib', gate=True),
+    Step('sim', 550, 'make sim', f'{BUILD_FILES} {RUNNER} include lib tests/sim', gate=True),
+    Step('clients', 250, SCRIPT.format('clients/run -- --install'), f'{PRODUCT} {RUNNER} tests/clients', gate=True),
+    Step('exactly-once', 140, 'tests/clients/exactly_once/run --install', f'{PRODUCT} {RUNNER} tests/clients', gate=True),
+    setup('cluster', 100, PRODUCT, gate=True),
+    script('cluster/ci_cluster', 75, f'{PRODUCT} tests/cluster/run', gate=True, steady=True),
+]
+
+# When time is short, the later ones are skipped. Long scripts come first, so that both lanes end together.
+BY_PATH = [
+    Step('tsan', 600, 'WERROR= make check-tsan', f'{PROGRAMS_IN_C} {THREADED}'),
+    script('sim/ci_bugs', 100, 'tests/sim ' + lib('wal tier backup log raft replica coord cluster broker search'), wide=True),
+    setup('secure', 100, f'{SECURITY} {SOCKETS} lib/kafka'),
+    setup('store', 100, STORE),
+    setup('shards', 100, lib('broker kafka node')),
+    script('tools/ci_security', 400, f'{SECURITY} tests/tools/[Ss]ecure* tests/node/secured.py'),
+    script('crash/ci_kill', 180, f'{STORAGE} {lib("io log replica")} tests/crash/run tests/crash/*.c', steady=True),
+    script('node/ci_store_clouds', 150, f'{STORE} tests/node/prog_store.c'),
+    script('node/ci_store_faults', 150, STORE),
+    script('package/ci_debs', 120, PACKAGES),
+    script('node/ci_page', 100, 'lib/node/web lib/node/page* lib/node/search* lib/node/http*', steady=True),
+    script('node/ci_store', 100, f'{STORE} tests/node/prog_store.c'),
+    script('node/ci_tracing', 100, 'lib/trace lib/kafka/spans.c lib/node/tracing.c lib/store/post.c tests/node/collector'),
+    script('clients/ci_connect_flink', 90, 'lib/coord lib/log lib/broker/txns.c lib/broker/markers.c tests/clients/exactly_once_more tests/tools/common.py'),
+    script('cluster/ci_disks', 90, f'{CLUSTER} {STORAGE} lib/broker/disk.c lib/broker/full.c lib/broker/damage.c lib/broker/scrub.c', steady=True),
+    script('crash/ci_soak', 90, f'{STORAGE} {lib("log coord broker")} tests/crash/long_soak', steady=True),
+    script('sim/ci_raft', 90, 'lib/raft tests/sim/*raft*'),
+    script('cluster/ci_torn', 75, f'{CLUSTER} lib/wal', steady=True),
+    script('cluster/ci_unmade', 65, f'{CLUSTER} lib/meta lib/broker/topics.c', steady=True),
+    Step('oracle', 60, SCRIPT.format('oracle/run'), f'lib/kafka lib/record lib/codec tests/oracle {RUNNER}', wide=False),
+    script('bench/ci_instructions', 60, f'{lib("base record wal log replica broker kafka")} tests/bench/*instructions*'),
+    script('cluster/ci_coordinator', 60, f'{CLUSTER} lib/coord'),
+    script('cluster/ci_fifteen', 60, CLUSTER),
+    script('cluster/ci_rebuilt', 60, f'{CLUSTER} {STORE} lib/broker/rebuild*'),
+    script('cluster/ci_secrets', 60, 'lib/cluster lib/node/peer.c lib/node/found.c lib/node/talk.c tests/cluster/*.txt'),
+    script('cluster/ci_tls', 60, f'lib/cluster lib/node/peer.c {SECURITY}'),
+    script('crash/ci_abuse', 60, f'{SOCKETS} lib/kafka'),
+    script('crash/ci_full_disk', 60, f'{STORAGE} lib/io lib/broker/full.c lib/node/storage.c'),
+    script('crash/ci_hostile', 60, f'{SOCKETS} {lib("kafka record codec")} tests/oracle'),
+    script('diff/ci_kafka_answers', 60, f'{lib("kafka broker coord meta log")} tests/diff'),
+    script('node/ci_admin', 60, 'lib/node/admin* lib/node/routes.c lib/node/http* lib/base/json.c'),
+    script('node/ci_bindings', 60, f'{BUILD_FILES} include pkgconfig examples/go examples/rust lib/node/call* lib/node/consumer*'),
+    script('node/ci_guards', 60, f'{SECURITY} {SOCKETS}'),
+    script('node/ci_kubernetes', 60, 'examples/kubernetes lib/conf'),
+    script('node/ci_limits', 60, f'{SECURITY} {SOCKETS}'),
+    script('node/ci_metrics', 60, 'lib/*/*metric* tests/node/check_metrics'),
+    script('node/ci_monitoring', 60, 'examples/monitoring lib/*/*metric* tests/node/alerts-test.yml'),
+    script('node/ci_musl', 60, f'{BUILD_FILES} include lib tests/node/prog_crc32c.c'),
+    script('node/ci_tenants_cluster', 60, 'lib/*/*quota* lib/broker/mutations.c lib/broker/throttle.c lib/broker/remote.c'),
+    script('package/ci_image', 60, PACKAGES),
+    script('package/ci_outside', 60, PACKAGES),
+    script('tools/ci_connect', 60, 'lib/coord lib/broker/compaction.c tests/tools/connect.xml'),
+    script('tools/ci_ctl', 60, 'server man/chronik-ctl.1.in tests/node/ctl.py'),
+    script('tools/ci_operators', 60, f'{lib("kafka meta conf")} tests/tools/operators'),
+    script('tools/ci_reassign', 60, f'{CLUSTER} lib/*/*reassign*'),
+    script('tools/ci_rights', 60, f'{SECURITY} tests/tools/pom.xml'),
+    script('tools/ci_streams', 60, 'lib/coord lib/log tests/tools/Streams.java'),
+    script('tools/ci_tools', 60, f'{lib("kafka meta conf")} tests/tools/Tools.java tests/tools/*.txt tests/tools/pom.xml'),
+]
+# Compares what the suites of clients have left, so it comes last.
+TABLE = Step('table', 2, 'tests/clients/table', '* *.md', gate=True)
+STEPS = [*GATE, *BY_PATH, TABLE]
+
+
+def unlisted() -> list[str]:
+    """The scripts tests/*/ci_* that have no step. tests/lint/check_ci fails for each."""
+    found = (os.path.relpath(path, f'{ROOT}/tests') for path in glob.glob(f'{ROOT}/tests/*/ci_*') if os.access(path, os.X_OK))
+    return sorted(set(found) - {step.name for step in STEPS})
