@@ -60,7 +60,8 @@ class Gateway:
             task.cancel()
         for w in writers:
             w.close()
-        await asyncio.gather(*copies, return_exceptions=True)
+        with contextlib.suppress(asyncio.CancelledError):
+            await asyncio.gather(*copies, return_exceptions=True)
 
     async def log_in(self, reader, writer):
         for request in security.login_requests(self.user, self.password):

@@ -34,6 +34,8 @@ class Routed(str):
 
     def route(self, c, key, version, body):
         """The address that the request goes to. c: the connection, whose login the questions use."""
+        if key == raw.API_VERSIONS:
+            return c.address  # it is about the connection
         with contextlib.suppress(struct.error, UnicodeError):  # a test may send nonsense
             if partition := first_partition(key, version, body):
                 return self.leader(c, *partition)
@@ -64,10 +66,9 @@ class Routed(str):
         return until(serving, f'{name} has no coordinator', transient=())
 
     def wait_for_leaders(self, nodes):
-        """Until so many nodes are up, and each partition has a leader. A port that wants a login is not asked."""
+        """Until so many nodes are up, and each partition has a leader."""
         def whole():
             with contextlib.closing(raw.Connection(str(self))) as c:
                 up, topics = c.metadata(create=False)
             return len(up) == nodes and all(leader in up for topic in topics.values() for leader, _, _ in topic.values())
-        with contextlib.suppress(ConnectionError):
-            until(whole, 'the cluster is not whole', transient=())
+        until(whole, 'the cluster is not whole', transient=())

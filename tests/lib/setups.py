@@ -5,6 +5,7 @@ other nodes, users and object store."""
 import atexit
 import contextlib
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -112,7 +113,8 @@ class Three(WithFolder):
         for node in self.OTHERS:
             until(lambda: self.cluster.ready(node), f'node {node} does not get ready')
         kafka = Routed(addresses['kafka'])
-        kafka.wait_for_leaders(nodes=3)
+        if not re.search(r'(?i)sasl.users|tls.cert|listeners', str([self.cluster.options, self.cluster.env])):  # a stranger would be logged
+            kafka.wait_for_leaders(nodes=3)
         return {**addresses, 'kafka': kafka}
 
     def stopped(self, sig):
@@ -135,6 +137,7 @@ KINDS = {'single': Single, 'cluster': Three, 'secure': Secure, 'store': Store, '
 NAME = os.environ.get('CNK_TEST_SETUP') or 'single'
 if NAME not in KINDS:
     sys.exit(f'CNK_TEST_SETUP={NAME}: the set-ups are {", ".join(KINDS)}')
+USER = 'tester' if NAME == 'secure' else 'ANONYMOUS'  # the broker's name for the test's clients
 in_use = {}  # data directory → its set-up
 
 
