@@ -70,6 +70,7 @@ static void tell_drained(cnk_wal_port *port) {
     busy = (!stuck && (busy || wal->locked.checkpoint_running)) || wal->locked.writer_scheduled ||
            wal->locked.background_scheduled;
     int code = atomic_load(&wal->fenced) ? CHRONIK_EFENCED : stuck ? CHRONIK_ENOSPC : 0;
+    port->is_drained = !busy;
     pthread_mutex_unlock(&wal->mutex);
     if (busy) return;
     port->draining = false;
@@ -341,6 +342,7 @@ void cnk_wal_drain(cnk_wal_port *port, void (*drained)(void *arg, int code), voi
     port->drained_arg = arg;
     atomic_store(&wal->shutdown, true);
     pthread_mutex_lock(&wal->mutex);
+    port->is_drained = false;
     cnk_wal_writer_wake(wal);
     cnk_wal_port_post_wake(port);
     pthread_mutex_unlock(&wal->mutex);

@@ -242,6 +242,7 @@ struct cnk_wal_port {
     cnk_wal_walk *walk;   /* under way; NULL: none */
     uint32_t walked_file; /* of the last walk that came to its end; 0: none */
     bool fenced_told, blocked, draining;
+    bool is_drained; /* under wal->mutex */
     void (*drained)(void *arg, int code);
     void *drained_arg;
     chronik_timer *timer; /* the first port's: witness, full, age */

@@ -12,8 +12,17 @@ void cnk_wal_ports_wake(cnk_wal *wal) {
     for (size_t n = 0; n < wal->locked.ports_count; n++) cnk_wal_port_post_wake(wal->locked.ports[n]);
 }
 
+/* Once every port has drained, the owner may free the log at any moment. So no job may start, although a reader may still give
+ * a pinned file back. The next start frees that file. */
+static bool is_drained(const cnk_wal *wal) {
+    if (!atomic_load(&wal->shutdown)) return false;
+    for (size_t n = 0; n < wal->locked.ports_count; n++)
+        if (!wal->locked.ports[n]->is_drained) return false;
+    return true;
+}
+
 void cnk_wal_writer_wake(cnk_wal *wal) {
-    if (wal->locked.writer_scheduled) return;
+    if (wal->locked.writer_scheduled || is_drained(wal)) return;
     wal->locked.writer_scheduled = true;
     wal->io->jobs_ops->submit(wal->io->jobs, CHRONIK_LANE_WAL, &wal->writer.job);
 }
@@ -26,7 +35,7 @@ void cnk_wal_kick(cnk_wal_port *port) {
 }
 
 void cnk_wal_background_wake(cnk_wal *wal) {
-    if (wal->locked.background_scheduled || atomic_load(&wal->fenced)) return;
+    if (wal->locked.background_scheduled || atomic_load(&wal->fenced) || is_drained(wal)) return;
     wal->locked.background_scheduled = true;
     wal->io->jobs_ops->submit(wal->io->jobs, CHRONIK_LANE_BACKGROUND, &wal->background.job);
 }

@@ -603,6 +603,21 @@ static void seal(world *w) {
     spin(w, no_seal_wanted);
 }
 
+/* The owner frees a log that has drained. A backup that gives its files back just before that must start no job. */
+START_TEST(test_no_job_starts_after_the_drain) {
+    world w;
+    world_new(&w);
+    ck_assert_int_eq(drain(&w), 0);
+    pthread_mutex_lock(&w.wal->mutex);
+    cnk_wal_background_wake(w.wal);
+    cnk_wal_writer_wake(w.wal);
+    const bool started = w.wal->locked.background_scheduled || w.wal->locked.writer_scheduled;
+    pthread_mutex_unlock(&w.wal->mutex);
+    ck_assert(!started);
+    world_remove(&w);
+}
+END_TEST
+
 /* A sealed file that nothing follows, its witness being lost with the next one: the trailer proves it, so that a damaged
  * header is no unused file. */
 START_TEST(test_trailer_proves_a_file) {
@@ -1870,6 +1885,7 @@ int main(void) {
     tcase_add_test(t, test_large_entries);
     tcase_add_test(t, test_damage_is_reported);
     tcase_add_test(t, test_trailer_proves_a_file);
+    tcase_add_test(t, test_no_job_starts_after_the_drain);
     tcase_add_loop_test(t, test_no_age, 0, 2);
     tcase_add_loop_test(t, test_an_idle_log_keeps_its_reserve, 0, 2);
     tcase_add_test(t, test_nothing_leads_to_the_last_file);
