@@ -27,9 +27,12 @@ static int check_ports(const cnk_conf *c, chronik_error *err) {
 static int check_listeners(const cnk_conf *c, size_t nodes, chronik_error *err) {
     cnk_conf_listener listeners[CNK_CONF_LISTENERS_MAX];
     size_t count = 0;
-    if (!cnk_conf_bool(c, CNK_CONF_KAFKA_ENABLE)) return 0;
-    int rc = cnk_conf_listeners(c, listeners, &count, err);
-    if (rc || nodes == 0 || !cnk_conf_lists_listeners(c)) return rc;
+    unsigned protocols = cnk_conf_int(c, CNK_CONF_INTER_BROKER) & CNK_CONF_SSL;
+    int rc = cnk_conf_bool(c, CNK_CONF_KAFKA_ENABLE) ? cnk_conf_listeners(c, listeners, &count, err) : 0;
+    for (size_t i = 0; i < count; i++) protocols |= listeners[i].protocol;
+    if (!rc) rc = cnk_conf_check_enabled(c, protocols, err);
+    if (!rc) rc = cnk_conf_check_guards(c, listeners, count, err);
+    if (rc || count == 0 || nodes == 0 || !cnk_conf_lists_listeners(c)) return rc;
     return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
                      "%s: a node of a cluster has one listener for clients; give it with kafka.port and kafka.protocol",
                      cnk_conf_origin(c, CNK_CONF_LISTENERS));
@@ -99,6 +102,7 @@ int cnk_conf_check(const cnk_conf *c, chronik_error *err) {
     int rc = check_ports(c, err);
     if (!rc) rc = check_addresses(c, err);
     if (!rc) rc = check_rights(c, err);
+    if (!rc) rc = cnk_conf_check_secrets(c, err);
     if (rc) return rc;
     cnk_conf_peer peers[CNK_CONF_PEERS_MAX];
     size_t nodes, secret_count;

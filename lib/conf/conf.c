@@ -43,6 +43,8 @@ struct cnk_conf {
     char *foreign_dir; /* where a file names a directory of Kafka's */
     note *notes;       /* not copied: they are about the sources of this one */
     size_t note_count, note_capacity;
+    cnk_conf_guard *guards; /* the texts of each are one allocation, which begins with the key */
+    size_t guard_count, guard_capacity;
 };
 
 /* ---- the table ------------------------------------------------------------------------------------------------- */
@@ -85,6 +87,8 @@ void cnk_conf_free(cnk_conf *c) {
     }
     for (size_t i = 0; i < c->note_count; i++) cnk_free(c->notes[i].text);
     cnk_free(c->notes);
+    for (size_t i = 0; i < c->guard_count; i++) cnk_free((void *)(uintptr_t)c->guards[i].key);
+    cnk_free(c->guards);
     cnk_free(c->typed_dir);
     cnk_free(c->foreign_dir);
     cnk_free(c);
@@ -105,6 +109,7 @@ int cnk_conf_copy(const cnk_conf *from, cnk_conf **ret_conf) {
         rc = copy_text(from->values[i].text, &c->values[i].text);
         if (!rc) rc = copy_text(from->values[i].origin, &c->values[i].origin);
     }
+    for (size_t i = 0; !rc && i < from->guard_count; i++) rc = cnk_conf_guard_add(c, &from->guards[i]);
     if (!rc) rc = copy_text(from->typed_dir, &c->typed_dir);
     if (!rc) rc = copy_text(from->foreign_dir, &c->foreign_dir);
     if (rc) {
@@ -140,11 +145,34 @@ const char *cnk_conf_note_at(const cnk_conf *c, size_t index, bool *ret_quiet) {
     return c->notes[index].text;
 }
 
+int cnk_conf_guard_add(cnk_conf *c, const cnk_conf_guard *g) {
+    const size_t key_size = strlen(g->key) + 1, value_size = strlen(g->value) + 1, where_size = strlen(g->where) + 1;
+    void *items = c->guards;
+    char *texts = cnk_malloc(key_size + value_size + where_size);
+    if (!texts || cnk_array_reserve(&items, &c->guard_capacity, c->guard_count + 1, sizeof *c->guards)) {
+        cnk_free(texts);
+        return CHRONIK_ENOMEM;
+    }
+    memcpy(texts, g->key, key_size);
+    memcpy(texts + key_size, g->value, value_size);
+    memcpy(texts + key_size + value_size, g->where, where_size);
+    c->guards = items;
+    c->guards[c->guard_count++] = (cnk_conf_guard){texts, texts + key_size, texts + key_size + value_size, g->served};
+    return 0;
+}
+
+const cnk_conf_guard *cnk_conf_guard_at(const cnk_conf *c, size_t index) {
+    return index < c->guard_count ? &c->guards[index] : NULL;
+}
+
 /* ---- setting --------------------------------------------------------------------------------------------------- */
 
 /* For messages. */
 static const char *shown(const cnk_conf_option *o, const char *text, char buf[CNK_TEXT_SHOWN_MAX]) {
-    return o->flags & CNK_CONF_SECRET ? "(not shown)" : cnk_text_show(text, strlen(text), buf);
+    char open[2 * CNK_TEXT_SHOWN_MAX];
+    if (o->flags & CNK_CONF_SECRET) return "(not shown)";
+    (void)cnk_conf_hide(o, text, open, sizeof open);
+    return cnk_text_show(open, strlen(open), buf);
 }
 
 /* "~/events" reaches us where no shell has read the word, as in --data-dir=~/events. */
@@ -269,7 +297,7 @@ int cnk_conf_format(const cnk_conf *c, cnk_conf_id id, char *buf, size_t size) {
     if (o->type == CNK_CONF_BOOL)
         n = snprintf(buf, size, "%s", cnk_conf_bool(c, id) ? "true" : "false");
     else if (o->type == CNK_CONF_TEXT || o->type == CNK_CONF_CHOICE || !cnk_conf_is_set(c, id))
-        n = snprintf(buf, size, "%s", cnk_conf_text(c, id));
+        n = cnk_conf_hide(o, cnk_conf_text(c, id), buf, size);
     else
         n = snprintf(buf, size, "%" PRId64, cnk_conf_int(c, id));
     return n >= 0 && (size_t)n < size ? 0 : CHRONIK_ETOOLARGE;

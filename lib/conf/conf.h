@@ -115,8 +115,18 @@ const char *cnk_conf_typed_dir(const cnk_conf *conf);
 /* What the sources hold that is not taken, a sentence each; quiet: of interest to who looks for it alone. NULL past the end. */
 const char *cnk_conf_note_at(const cnk_conf *conf, size_t index, bool *ret_quiet);
 
-/* The value in its plain form, as DescribeConfigs shows it: bytes and milliseconds as numbers, true or false. */
+/* The value in its plain form, as DescribeConfigs shows it: bytes and milliseconds as numbers, true or false. A login or a query in a URL,
+ * and a pasted key, are hidden; the caller hides SECRET options. */
 int cnk_conf_format(const cnk_conf *conf, cnk_conf_id id, char *buf, size_t size);
+/* Whether the value is a key itself, and not the name of a file. No message may repeat it. */
+bool cnk_conf_is_pasted(const cnk_conf *conf, cnk_conf_id id);
+
+/* What ssl.enabled.protocols and sasl.enabled.mechanisms allow, as bits; 0: nothing that is supported. */
+enum { CNK_CONF_TLS_1_2 = 1, CNK_CONF_TLS_1_3 = 2 };
+unsigned cnk_conf_tls_versions(const cnk_conf *conf);
+unsigned cnk_conf_mechanisms(const cnk_conf *conf); /* 1 << cnk_mechanism */
+/* Whether a list with commas has the word, in any case. */
+bool cnk_conf_list_has(const char *list, const char *word);
 
 /* The address that clients are told to come to: "host", "host:port", "[v6]:port", each also behind a listener's name ("PLAINTEXT://"). The host is copied, without
  * brackets; port 0: none was given. EINVAL with the remedy where no client can come there; `at` begins the sentence. */

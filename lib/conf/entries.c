@@ -29,6 +29,12 @@ bool cnk_conf_entry_find(const char *list, const char *name, size_t name_len, cn
     return false;
 }
 
+bool cnk_conf_key_is_of(const char *key, const char *name, size_t name_len) {
+    const size_t prefix = strlen(CNK_CONF_LISTENER_PREFIX);
+    return strncmp(key, CNK_CONF_LISTENER_PREFIX, prefix) == 0 && strncasecmp(key + prefix, name, name_len) == 0 &&
+           key[prefix + name_len] == '.';
+}
+
 /* Names that are protocols stand for them, unless the map says otherwise. -1: none. */
 int cnk_conf_protocol_of(const char *map, const char *name, size_t name_len) {
     cnk_conf_entry e;

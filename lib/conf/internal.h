@@ -24,8 +24,36 @@ typedef struct cnk_conf_entry {
 } cnk_conf_entry;
 bool cnk_conf_entry_next(const char **list, cnk_conf_entry *ret);
 bool cnk_conf_entry_find(const char *list, const char *name, size_t name_len, cnk_conf_entry *ret);
+/* Whether the key begins with listener.name. and this name. */
+#define CNK_CONF_LISTENER_PREFIX "listener.name."
+bool cnk_conf_key_is_of(const char *key, const char *name, size_t name_len);
 /* The protocol of the listener with this name; -1: none is known. */
 int cnk_conf_protocol_of(const char *map, const char *name, size_t name_len);
+
+/* enabled.c: the bits of cnk_conf_tls_versions and cnk_conf_mechanisms for any list. */
+unsigned cnk_conf_versions_in(const char *list);
+unsigned cnk_conf_mechanisms_in(const char *list);
+/* EUNSUPPORTED: one of the `protocols` (bits of cnk_conf_protocol) is left without a version or a mechanism. */
+int cnk_conf_check_enabled(const cnk_conf *conf, unsigned protocols, chronik_error *err);
+
+/* A line of server.properties that has no counterpart, and may narrow access. */
+typedef struct cnk_conf_guard {
+    const char *key, *value, *where;
+    bool served; /* its listener is one that the file would have served */
+} cnk_conf_guard;
+int cnk_conf_guard_add(cnk_conf *conf, const cnk_conf_guard *guard);         /* copies it. ENOMEM */
+const cnk_conf_guard *cnk_conf_guard_at(const cnk_conf *conf, size_t index); /* NULL past the end */
+
+/* guards.c. EUNSUPPORTED with the remedy: a guard would not hold on one of these listeners. */
+int cnk_conf_check_guards(const cnk_conf *conf, const cnk_conf_listener *listeners, size_t count, chronik_error *err);
+
+/* hide.c: writes the text without the secrets in it; returns as snprintf does. */
+int cnk_conf_hide(const cnk_conf_option *option, const char *text, char *buf, size_t size);
+bool cnk_conf_is_key(const cnk_conf_option *option, const char *text); /* pasted where none belongs */
+bool cnk_conf_url_has_login(const char *url);
+
+/* secrets.c. EINVAL: an address of the object store holds a secret. */
+int cnk_conf_check_secrets(const cnk_conf *conf, chronik_error *err);
 
 int cnk_conf_load_toml(cnk_conf *conf, const char *text, size_t len, const char *path, chronik_error *err);
 

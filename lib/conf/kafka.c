@@ -1,5 +1,5 @@
 /* Kafka's own server.properties as a file of options. Those that have a counterpart are taken, the others are told in one
- * sentence. What says where Kafka keeps its data is never taken: two programs would write there.
+ * sentence; guards.c judges those of them that narrow access. What says where Kafka keeps its data is never taken: two programs would write there.
  *
  * The format is java.util.Properties': `key=value`, `key: value` or `key value`; # and ! begin comments; a backslash at the
  * end of a line joins it with the next; the last of several values of one key counts. */
@@ -242,9 +242,10 @@ static int take_one(cnk_conf *conf, const properties *f, const char *list, bool 
     return rc ? rc : set(conf, "advertised.addr", told, where, err);
 }
 
-static int take_listeners(cnk_conf *conf, const properties *f, chronik_error *err) {
+/* `list`: those that are served; it stays as it is where the file names none. */
+static int take_listeners(cnk_conf *conf, const properties *f, char list[LISTENERS_BYTES], chronik_error *err) {
     static const int tries[] = {LEAVE_BROKERS | LEAVE_TLS, LEAVE_TLS, LEAVE_BROKERS, LEAVE_NONE};
-    char where[WHERE_BYTES], list[LISTENERS_BYTES], names[LISTENERS_BYTES];
+    char where[WHERE_BYTES], names[LISTENERS_BYTES];
     const property *bind = find(f, "listeners"), *told = find(f, "advertised.listeners"), *first = bind ? bind : told;
     if (!first || !first->value[0]) return 0;
     const bool pem = strcasecmp(value_of(f, "ssl.keystore.type"), "PEM") == 0;
@@ -300,6 +301,27 @@ static int take_property(cnk_conf *conf, const properties *f, const property *p,
     return cnk_conf_set(conf, key, p->value, CNK_CONF_FROM_FILE, where, err);
 }
 
+static bool is_of_one(const char *key, const char *listeners) {
+    cnk_conf_entry e;
+    while (cnk_conf_entry_next(&listeners, &e))
+        if (cnk_conf_key_is_of(key, e.name, e.name_len)) return true;
+    return false;
+}
+
+/* `served`: the file's listeners; "": it names none. The place has no directory, so that an error has room for the remedy. */
+static int keep_guards(cnk_conf *conf, const properties *f, const char *served, chronik_error *err) {
+    const char *slash = strrchr(f->path, '/'), *controllers = value_of(f, "controller.listener.names");
+    for (const property *p = f->items; p && p < f->items + f->count; p++) {
+        char where[WHERE_BYTES];
+        if (cnk_conf_option_find(p->key)) continue;
+        snprintf(where, sizeof where, "%s:%d", slash ? slash + 1 : f->path, p->line);
+        const cnk_conf_guard guard = {p->key, p->value, where,
+                                      served[0] ? is_of_one(p->key, served) : !is_of_one(p->key, controllers)};
+        if (cnk_conf_guard_add(conf, &guard)) return cnk_error(err, CHRONIK_ENOMEM, 0, "%s: out of memory", where);
+    }
+    return 0;
+}
+
 /* Adds the key to a list with commas; *list is NULL first. */
 static int note_key(char **list, const char *key) {
     char shown[CNK_TEXT_SHOWN_MAX];
@@ -315,13 +337,14 @@ static int note_key(char **list, const char *key) {
 
 int cnk_conf_load_kafkas(cnk_conf *conf, const char *text, const char *path, chronik_error *err) {
     properties f = {.path = path};
-    char *left = NULL;
+    char *left = NULL, served[LISTENERS_BYTES] = "";
     int rc = read_all(&f, text, err);
     for (size_t i = 0; !rc && i < f.count; i++) {
         rc = take_property(conf, &f, &f.items[i], err);
         if (rc == 1 && (rc = note_key(&left, f.items[i].key))) cnk_error(err, rc, 0, "%s: out of memory", path);
     }
-    if (!rc) rc = take_listeners(conf, &f, err);
+    if (!rc) rc = take_listeners(conf, &f, served, err);
+    if (!rc) rc = keep_guards(conf, &f, served, err);
     if (!rc && left &&
         (rc = cnk_conf_note(conf, false, "%s: Kafka's options without a counterpart are left out: %s", path, left)))
         cnk_error(err, rc, 0, "%s: out of memory", path);

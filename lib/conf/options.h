@@ -236,6 +236,9 @@
       "makes one for administrators: admin.key in data.dir.")                         \
     X(SASL_USERS, SECURITY, "sasl.users", TEXT, "", 0, 65535, "user:password,…", SECRET, "",                          \
       "The users that may log in. Where kafka.protocol is auto, clients then have to.")                               \
+    X(SASL_MECHANISMS, SECURITY, "sasl.enabled.mechanisms", TEXT, "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512", 0, 1023,       \
+      "mechanism,…", 0, "",                                                                                           \
+      "The mechanisms by which clients may log in. Without PLAIN, the HTTP port accepts no password.")                \
     X(SASL_NO_DEFAULTS, SECURITY, "sasl.no.defaults", BOOL, "true", 0, 0, "", NO_EFFECT, "",                          \
       "No users exist by default, whatever this says.")                                                               \
     X(SASL_FAILED_DELAY, SECURITY, "connection.failed.authentication.delay.ms", MS, "100", 0, 10000, "", 0, "",       \
@@ -264,6 +267,8 @@
       "The PEM file with the authorities whose client certificates are accepted.")                                    \
     X(SSL_CLIENT_AUTH, SECURITY, "ssl.client.auth", CHOICE, "none", 0, 0, "none|requested|required", 0, "",           \
       "Whether clients show a certificate, on listeners with TLS.")                                                   \
+    X(SSL_PROTOCOLS, SECURITY, "ssl.enabled.protocols", TEXT, "TLSv1.2,TLSv1.3", 0, 1023, "version,…", 0, "",         \
+      "The versions of TLS, for clients, HTTP and other nodes. Older ones than these two are never spoken.")          \
     X(PRINCIPAL_RULES, SECURITY, "ssl.principal.mapping.rules", TEXT, "DEFAULT", 0, 65535, "rule,…", 0, "",            \
       "Which user a client's certificate makes it, where it does not log in. DEFAULT: the whole name in it. "          \
       "RULE:^CN=(.*?),.*$/$1/L: what the expression has caught, in small letters.")                                   \

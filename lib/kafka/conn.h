@@ -64,6 +64,7 @@ typedef struct cnk_kafka_options {
     const chronik_io *io;             /* its jobs hash passwords */
     const struct cnk_users *users;    /* NULL: none */
     cnk_text login_secret;            /* what salts of unknown names are made from */
+    unsigned mechanisms_off;          /* 1 << cnk_mechanism: these are not offered */
     uint32_t login_delay_ms;          /* until the answer to a login that has failed */
     int64_t login_valid_ms;           /* connections.max.reauth.ms; 0: as long as the connection */
     const cnk_authorizer *authorizer; /* borrowed; NULL: everybody may do everything */

@@ -6,12 +6,17 @@ static bool takes_login(const cnk_kafka_request *r) {
     return r->conn->locked || (r->conn->login_end_ns && r->version >= 1);
 }
 
+static bool is_offered(const cnk_kafka_conn *c, int mechanism) {
+    return mechanism >= 0 && !(c->kafka->options.mechanisms_off & 1u << mechanism);
+}
+
 /* What is wrong ends the connection, as in Kafka. */
 static int16_t begin(cnk_kafka_request *r, cnk_kafka_string name, int *ret_code) {
     cnk_kafka_conn *c = r->conn;
     const int mechanism = cnk_mechanism_find(cnk_kafka_text_of(name));
     if (!takes_login(r)) return CNK_KAFKA_ILLEGAL_SASL_STATE;
-    if (mechanism < 0 || c->login) {
+    if (!is_offered(c, mechanism) || c->login) {
+        if (!c->login && mechanism >= 0) c->refused_mechanism = cnk_mechanism_name((cnk_mechanism)mechanism);
         cnk_kafka_conn_fail(c, CNK_KAFKA_PROTOCOL);
         return c->login ? CNK_KAFKA_ILLEGAL_SASL_STATE : CNK_KAFKA_UNSUPPORTED_SASL_MECHANISM;
     }
@@ -27,9 +32,9 @@ int cnk_kafka_handle_sasl_handshake(cnk_kafka_request *r) {
     if (code) return code;
     cnk_kafka_defaults(cnk_sasl_handshake_response_message.root, &out);
     for (int i = 0; takes_login(r) && i < CNK_MECHANISM_COUNT; i++) {
-        mechanisms[i] = cnk_kafka_string_of(cnk_mechanism_name((cnk_mechanism)i));
+        if (!is_offered(r->conn, i)) continue;
+        mechanisms[out.mechanisms.count++] = cnk_kafka_string_of(cnk_mechanism_name((cnk_mechanism)i));
         out.mechanisms.items = mechanisms;
-        out.mechanisms.count = i + 1;
     }
     out.error_code = begin(r, in.mechanism, &code);
     if (code == 0) code = cnk_kafka_answer(r, &out);

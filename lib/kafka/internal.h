@@ -460,9 +460,10 @@ struct cnk_kafka_conn {
     cnk_kafka_why why; /* it must be closed */
     bool refused;      /* … for a request that is not offered: its API and version */
     int16_t refused_key, refused_version;
-    bool abandoned;     /* closes at once: its peer does not take the answers that are due */
-    unsigned turn_left; /* requests that may begin in this turn */
-    unsigned calls;     /* owner's calls under way: no wake from inside */
+    const char *refused_mechanism; /* … for a mechanism that is switched off; constant */
+    bool abandoned;                /* closes at once: its peer does not take the answers that are due */
+    unsigned turn_left;            /* requests that may begin in this turn */
+    unsigned calls;                /* owner's calls under way: no wake from inside */
     /* receiving: a prefix, then a frame of our own; or frames in the chunk; what cannot begin yet in the backlog */
     receive_to to;
     uint8_t prefix[8];

@@ -44,7 +44,7 @@ bool cnk_kafka_conn_refused(const cnk_kafka_conn *conn, char *text, size_t size)
     const cnk_kafka_api *api = cnk_kafka_api_find(conn->refused_key);
     const int key = conn->refused_key, version = conn->refused_version;
     const bool failed = conn->login && conn->login->sasl.state == CNK_SASL_FAILED;
-    if (!conn->refused && !failed) return false;
+    if (!conn->refused && !failed && !conn->refused_mechanism) return false;
     const bool known = key >= 0 && (size_t)key < sizeof names / sizeof *names;
     char port[16] = ""; /* a guest may have none */
     if (conn->peer.port) snprintf(port, sizeof port, " port %u", (unsigned)conn->peer.port);
@@ -56,7 +56,9 @@ bool cnk_kafka_conn_refused(const cnk_kafka_conn *conn, char *text, size_t size)
     if (len < 0 || (size_t)len >= size) return true;
     text += len;
     size -= (size_t)len;
-    if (conn->expired)
+    if (conn->refused_mechanism)
+        snprintf(text, size, "a login with %s, which sasl.enabled.mechanisms does not name", conn->refused_mechanism);
+    else if (conn->expired)
         snprintf(text, size, "%s after its login had expired (connections.max.reauth.ms)",
                  known ? names[key] : "an API");
     else if (api && conn->locked && !cnk_kafka_login_takes(api->key))

@@ -44,6 +44,10 @@ static int read_pem(const chronik_node *node, cnk_conf_id id, chronik_error *err
     chronik_file *file = NULL;
     chronik_error why = CHRONIK_ERROR_INIT;
     if (!path[0]) return 0;
+    if (cnk_conf_is_pasted(node->conf, id))
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "%s holds a key or a certificate; put it into a file, and give the file's name",
+                         cnk_conf_option_at(id)->name);
     char *text = cnk_malloc(PEM_BYTES_MAX + 1);
     if (!text) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     int64_t n = io->disk_ops->open(io->disk, path, CHRONIK_OPEN_READ, &why, &file);
@@ -119,11 +123,15 @@ static int make(chronik_node *node, node_tls_use use, const texts *t, chronik_er
                                     : use == NODE_TLS_NODES || cnk_conf_bool(c, CNK_CONF_TLS_REQUIRE)
                                         ? CNK_TLS_CLIENTS_REQUIRED
                                         : (cnk_tls_clients)cnk_conf_int(c, CNK_CONF_SSL_CLIENT_AUTH);
+    const unsigned versions = cnk_conf_tls_versions(c);
     const cnk_tls_options o = {.certificates = t->certificates,
                                .key = t->key ? t->key : t->certificates,
                                .password = cnk_conf_text(c, CNK_CONF_SSL_KEY_PASSWORD),
                                .authorities = t->authorities,
                                .clients = clients,
+                               .versions = versions == CNK_CONF_TLS_1_2   ? CNK_TLS_ONLY_1_2
+                                           : versions == CNK_CONF_TLS_1_3 ? CNK_TLS_ONLY_1_3
+                                                                          : CNK_TLS_BOTH,
                                .dials = use == NODE_TLS_DIALS,
                                .entropy = node->io->entropy,
                                .entropy_self = node->io->entropy_self};
@@ -142,7 +150,10 @@ static int make(chronik_node *node, node_tls_use use, const texts *t, chronik_er
                        "clients are to show certificates, and nobody says whose; give the PEM file with their "
                        "authorities as ssl.truststore.location");
     else if ((rc = made->provider->open(&o, &why, &made->context, ret_left_s)) != 0)
-        cnk_error(err, rc, 0, "%s: %s", cnk_conf_text(c, t->key ? CNK_CONF_TLS_KEY : CNK_CONF_SSL_KEYSTORE), why.text);
+        cnk_error(err, rc, 0, "%s: %s",
+                  rc == CHRONIK_EUNSUPPORTED ? "TLS"
+                                             : cnk_conf_text(c, t->key ? CNK_CONF_TLS_KEY : CNK_CONF_SSL_KEYSTORE),
+                  why.text);
     if (rc)
         cnk_free(made);
     else

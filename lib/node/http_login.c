@@ -157,6 +157,10 @@ void cnk_node_login_begin(node_login *login, const node_http_request *r, bool ov
     bool base64;
     const cnk_text pair = find_pair(r->head, &base64);
     if (!pair.p || !cnk_node_has_users(node) || cnk_node_shows_key(r)) return;
+    if (!(cnk_conf_mechanisms(node->conf) & 1u << CNK_PLAIN)) {
+        login->refused = "passwords are not accepted, since sasl.enabled.mechanisms has no PLAIN: show the key";
+        return;
+    }
     if (!over_tls && cnk_node_tls_has(node, NODE_TLS_CLIENTS) && !cnk_node_is_loopback(r->peer)) {
         login->refused = "other machines log in over TLS: use https:// with the same port";
         return;

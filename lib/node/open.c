@@ -367,6 +367,7 @@ static int open_shards(chronik_node *node, chronik_error *err) {
     o.users = node->users;
     o.login_secret = (cnk_text){(const char *)&node->identity.cluster_id, sizeof node->identity.cluster_id};
     o.authorizer = node->authorizer.enforced || node->authorizer.audit ? &node->authorizer : NULL;
+    o.mechanisms_off = ~cnk_conf_mechanisms(c);
     o.login_delay_ms = (uint32_t)cnk_conf_int(c, CNK_CONF_SASL_FAILED_DELAY);
     o.login_valid_ms = cnk_conf_int(c, CNK_CONF_REAUTH_MS);
     uint64_t slots = (uint64_t)cnk_conf_int(c, CNK_CONF_FETCH_SESSIONS);

@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "node/internal.h"
 
-enum { ROWS_MAX = 256 };
+enum { ROWS_MAX = 384 };
 
 static int add_options(chronik_node *node);
 static int add_dynamic_options(chronik_node *node);

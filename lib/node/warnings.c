@@ -3,6 +3,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "auth/auth.h"
 #include "node/internal.h"
 
 enum { KEY_BYTES_MIN = 16 }; /* a wrong key is refused at once, and may be tried again */
@@ -40,6 +41,19 @@ static void warn_of_key(chronik_node *node, cnk_conf_id id) {
                      path, path);
 }
 
+static void warn_of_mechanisms(chronik_node *node) {
+    const char *list = cnk_conf_text(node->conf, CNK_CONF_SASL_MECHANISMS);
+    bool logins = false;
+    for (size_t i = 0; i < node->listener_count; i++) logins |= node->listeners[i].door.login;
+    if (!logins || (!cnk_conf_list_has(list, "GSSAPI") && !cnk_conf_list_has(list, "OAUTHBEARER"))) return;
+    const unsigned offered = cnk_conf_mechanisms(node->conf);
+    cnk_node_log(node, CHRONIK_LOG_WARN,
+                 "GSSAPI and OAUTHBEARER are not supported: leave them out of sasl.enabled.mechanisms. Clients may log "
+                 "in with%s%s%s",
+                 offered & 1u << CNK_PLAIN ? " PLAIN" : "", offered & 1u << CNK_SCRAM_SHA_256 ? " SCRAM-SHA-256" : "",
+                 offered & 1u << CNK_SCRAM_SHA_512 ? " SCRAM-SHA-512" : "");
+}
+
 static void warn_of_nodes(chronik_node *node) {
     const char *wal = cnk_conf_option_at(CNK_CONF_WAL_PORT)->name, *raft = cnk_conf_option_at(CNK_CONF_RAFT_PORT)->name;
     if (node->secrets.count == 0)
@@ -75,6 +89,7 @@ void cnk_node_warn(chronik_node *node) {
                          "openssl rand -hex 24",
                          l->text, KEY_BYTES_MIN);
     }
+    warn_of_mechanisms(node);
     if (open && node->peer_count > 0) warn_of_nodes(node);
     if (node->authorizer.enforced && !node->authorizer.super_users[0] && !node->authorizer.open)
         cnk_node_log(

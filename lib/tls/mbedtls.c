@@ -17,6 +17,11 @@
 #include "base/mem.h"
 #include "tls/host.h"
 
+/* Handshakes run in several jobs at once, with one key. */
+#if !defined(MBEDTLS_THREADING_C) || !defined(MBEDTLS_THREADING_PTHREAD)
+#error "mbedtls must be built with MBEDTLS_THREADING_C and MBEDTLS_THREADING_PTHREAD"
+#endif
+
 struct cnk_tls_context {
     mbedtls_ssl_config config;
     mbedtls_x509_crt chain, authorities;
@@ -141,7 +146,9 @@ static int configure(cnk_tls_context *c, const cnk_tls_options *o) {
     mbedtls_ssl_conf_ciphersuites(&c->config, ciphers);
     mbedtls_ssl_conf_sni(&c->config, on_host, NULL);
 #if MBEDTLS_VERSION_NUMBER >= 0x03020000
-    mbedtls_ssl_conf_min_tls_version(&c->config, MBEDTLS_SSL_VERSION_TLS1_2);
+    mbedtls_ssl_conf_min_tls_version(&c->config, o->versions == CNK_TLS_ONLY_1_3 ? MBEDTLS_SSL_VERSION_TLS1_3
+                                                                                 : MBEDTLS_SSL_VERSION_TLS1_2);
+    if (o->versions == CNK_TLS_ONLY_1_2) mbedtls_ssl_conf_max_tls_version(&c->config, MBEDTLS_SSL_VERSION_TLS1_2);
 #else
     mbedtls_ssl_conf_min_version(&c->config, MBEDTLS_SSL_MAJOR_VERSION_3, MBEDTLS_SSL_MINOR_VERSION_3);
 #endif
@@ -154,6 +161,12 @@ static int configure(cnk_tls_context *c, const cnk_tls_options *o) {
 }
 
 static int context_open(const cnk_tls_options *o, chronik_error *err, cnk_tls_context **ret, int64_t *ret_left_s) {
+#if MBEDTLS_VERSION_NUMBER < 0x03020000 || !defined(MBEDTLS_SSL_PROTO_TLS1_3)
+    if (o->versions == CNK_TLS_ONLY_1_3)
+        return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
+                         "ssl.enabled.protocols requires TLS 1.3, which mbedtls " MBEDTLS_VERSION_STRING
+                         " lacks here; add TLSv1.2, or install OpenSSL 3 (libssl.so.3) and leave tls.provider out");
+#endif
     cnk_tls_context *c = cnk_calloc(1, sizeof *c);
     if (!c) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     c->entropy = o->entropy;

@@ -17,10 +17,12 @@ enum {
     CTRL_SESS_CACHE_MODE = 44,
     CTRL_CHAIN_CERT = 89,
     CTRL_MIN_PROTO_VERSION = 123,
+    CTRL_MAX_PROTO_VERSION = 124,
     MODE_RELEASE_BUFFERS = 0x10, /* idle connections keep none */
     VERIFY_PEER = 1,
     VERIFY_FAIL_IF_NO_PEER_CERT = 2,
     TLS1_2 = 0x0303,
+    TLS1_3 = 0x0304,
     ERROR_WANT_READ = 2,
     ERROR_ZERO_RETURN = 6,
     BIO_TYPE_SOURCE_SINK = 0x0400,
@@ -268,7 +270,10 @@ static bool configure(void *context, const cnk_tls_options *o) {
     ssl.SSL_CTX_ctrl(context, CTRL_MODE, MODE_RELEASE_BUFFERS, NULL);
     ssl.SSL_CTX_ctrl(context, CTRL_SESS_CACHE_MODE, 0, NULL);
     ssl.SSL_CTX_set_verify(context, o->dials ? VERIFY_PEER : modes[o->clients], NULL);
-    return ssl.SSL_CTX_ctrl(context, CTRL_MIN_PROTO_VERSION, TLS1_2, NULL) && ssl.SSL_CTX_set_num_tickets(context, 0) &&
+    if (o->versions == CNK_TLS_ONLY_1_2 && !ssl.SSL_CTX_ctrl(context, CTRL_MAX_PROTO_VERSION, TLS1_2, NULL))
+        return false;
+    return ssl.SSL_CTX_ctrl(context, CTRL_MIN_PROTO_VERSION, o->versions == CNK_TLS_ONLY_1_3 ? TLS1_3 : TLS1_2, NULL) &&
+           ssl.SSL_CTX_set_num_tickets(context, 0) &&
            ssl.SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20");
 }
 

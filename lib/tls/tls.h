@@ -25,6 +25,8 @@ typedef enum cnk_tls_clients { /* whether they show a certificate */
                                CNK_TLS_CLIENTS_REQUIRED
 } cnk_tls_clients;
 
+typedef enum cnk_tls_versions { CNK_TLS_BOTH, CNK_TLS_ONLY_1_2, CNK_TLS_ONLY_1_3 } cnk_tls_versions;
+
 /* PEM texts end with a NUL. Borrowed for `open`, but for `entropy`. */
 typedef struct cnk_tls_options {
     const char *certificates; /* the server's first, then those of the authorities between */
@@ -32,6 +34,7 @@ typedef struct cnk_tls_options {
     const char *password;    /* of the key; "": none */
     const char *authorities; /* of whoever is on the other side; NULL: none */
     cnk_tls_clients clients;
+    cnk_tls_versions versions;
     bool dials; /* sessions are a client's: the server's certificate has to be right, and is for the name in `expect` */
     void (*entropy)(void *self, void *buf, size_t len); /* any thread */
     void *entropy_self;
@@ -49,7 +52,7 @@ typedef struct cnk_tls_session cnk_tls_session;
 
 typedef struct cnk_tls_provider {
     const char *name;
-    /* EINVAL with what is wrong and what to do; ENOMEM. *ret_left_s: seconds until the certificate ends; less than 0: it has. */
+    /* EINVAL, or EUNSUPPORTED for the versions, with what is wrong and what to do; ENOMEM. *ret_left_s: seconds until the certificate ends; less than 0: it has. */
     int (*open)(const cnk_tls_options *options, chronik_error *err, cnk_tls_context **ret_context, int64_t *ret_left_s);
     void (*close)(cnk_tls_context *context); /* after its sessions; NULL-safe */
     /* Borrows the wire. ENOMEM. */
