@@ -312,6 +312,7 @@ static int change_one(cnk_admin *admin, cnk_admin_item *item, size_t which, cnk_
         if (at < *count) configs[at] = configs[--*count];
         return 0;
     }
+    if (!item->broker && cnk_topic_option_is_foreign(name)) return 0;
     if (value.p == NULL)
         return cnk_admin_refuse(item, CHRONIK_EINVALIDREQUEST, "Null value not supported for : %s", name);
     if (change != CNK_CHANGE_SET &&

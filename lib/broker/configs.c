@@ -29,12 +29,15 @@ int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_t
         const char *own = cnk_meta_topic_config(t, o->name);
         cnk_config_row row = {.name = o->name, .type = o->type, .doc = o->doc};
         if (own) synonym_add(&row, o->name, own, CNK_SOURCE_TOPIC);
+        /* It was made while nothing expired, or is in an object store, and nobody has asked for a retention. MirrorMaker leaves out a
+         * value whose source is the default, and its copy would expire. */
+        const bool kept =
+            !t->settings.retention_asked && t->settings.retention_ms < 0 && strcmp(o->name, "retention.ms") == 0;
+        if (kept) synonym_add(&row, o->broker_name, "-1", CNK_SOURCE_ALL_BROKERS);
         if (o->broker_name) broker_synonyms(shard, image, o->broker_name, &row);
         row.value = cnk_meta_option_value(image, options, t->configs, t->config_count, o);
         row.source = row.synonym_count > 0 ? row.synonyms[0].source : CNK_SOURCE_DEFAULT;
-        /* It was made while nothing expired, or is in an object store, and nobody has asked for a retention. */
-        if (!t->settings.retention_asked && t->settings.retention_ms < 0 && strcmp(o->name, "retention.ms") == 0)
-            row.value = "-1";
+        if (kept) row.value = "-1";
         if (t->settings.stored && strcmp(o->name, "remote.storage.enable") == 0) row.value = "true";
         int rc = each(arg, &row);
         if (rc != 0) return rc;

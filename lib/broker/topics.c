@@ -7,6 +7,7 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "broker/admin.h"
+#include "broker/refusals.h"
 
 #define HOPELESS_ROUNDS 60 /* a minute */
 #define UNHEARD_TERMS 16   /* that another node may have begun, and not told yet */
@@ -154,6 +155,21 @@ static void refuse_many(cnk_admin *admin) {
                          CNK_CREATE_PARTITIONS_MAX);
 }
 
+/* See refusals.h. */
+static void watch_refusal(const cnk_admin *admin, const cnk_admin_item *item) {
+    cnk_refusals *refusals = cnk_publisher_refusals(admin->home->broker->publisher);
+    const uint64_t now_ns = cnk_shard_now_ns(admin->home);
+    if (admin->validate_only || item->error == CHRONIK_ETOPICEXISTS) return;
+    if (item->error != 0 && !admin->automatic) cnk_refusals_add(refusals, item->name, item->error, now_ns);
+    if (item->error != 0 || item->partitions_made == 0) return;
+    const int refused = cnk_refusals_take(refusals, item->name, now_ns);
+    if (refused != 0 && admin->automatic)
+        cnk_shard_notice(admin->home, refused,
+                         "topic %s gets the default options, since its creation was refused (%s): set its "
+                         "retention.ms and cleanup.policy now, or old records may be deleted",
+                         item->name.p, chronik_strerror(refused));
+}
+
 void cnk_admin_create_topics(cnk_admin *admin) {
     cnk_publisher *pub = admin->home->broker->publisher;
     cnk_meta *meta = cnk_publisher_meta(pub);
@@ -167,6 +183,7 @@ void cnk_admin_create_topics(cnk_admin *admin) {
     for (size_t i = 0; i < admin->item_count; i++) {
         cnk_admin_item *item = &admin->items[i];
         if (item->error == 0) check_topic(admin, item);
+        watch_refusal(admin, item);
         if (item->error != 0 || admin->validate_only || !cnk_uuid_is_zero(&item->id)) continue;
         add_topic(admin, item, &placer, &command, &next_stream);
         proposed += item->error == 0;
@@ -304,6 +321,7 @@ static int own_settings(cnk_admin *admin, const own_topic *topic, cnk_admin_item
 }
 
 static int check_settings(cnk_admin *admin, cnk_admin_item *item) {
+    static const cnk_topic_option foreign = {.name = "an ignored option", .type = CNK_CONFIG_STRING};
     cnk_publisher *pub = admin->home->broker->publisher;
     chronik_error err = CHRONIK_ERROR_INIT;
     cnk_meta_config *configs = cnk_arena_alloc(&admin->arena, (item->setting_count + 1) * sizeof *configs);
@@ -312,12 +330,13 @@ static int check_settings(cnk_admin *admin, cnk_admin_item *item) {
         const cnk_topic_setting *s = &item->settings[i];
         const cnk_topic_option *option = s->name.p ? cnk_topic_option_find(s->name.p, s->name.len) : NULL;
         if (admin->index && s->name.p && strcmp(s->name.p, CNK_TOPIC_MAPPINGS) == 0) option = &cnk_topic_mappings;
+        if (s->name.p && cnk_topic_option_is_foreign(s->name.p)) option = &foreign;
         if (option == NULL)
             return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "Unknown topic config name: %s",
                                     s->name.p ? s->name.p : "null");
         if (s->value.p == NULL)
             return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "Null value not supported for topic configs: %s",
-                                    option->name);
+                                    s->name.p);
         if (cnk_topic_option_check(option, s->value.p, s->value.len, &err) != 0)
             return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "%s", err.text);
         configs[item->setting_count - 1 - i] = /* the same option twice: the last one holds, and is found first */
@@ -366,9 +385,17 @@ static void add_topic(cnk_admin *admin, cnk_admin_item *item, cnk_placer *placer
         cnk_admin_refuse(item, CHRONIK_ENOMEM, "Out of memory.");
         return;
     }
-    size_t count = 0;
+    size_t count = 0, ignored = 0;
     for (size_t i = 0; i < item->setting_count; i++) {
         size_t at = 0;
+        if (cnk_topic_option_is_foreign(item->settings[i].name.p)) {
+            if (ignored++ == 0)
+                cnk_shard_notice(
+                    admin->home, CHRONIK_EINVALIDCONFIG,
+                    "topic %s is created without the options of older Kafka or of Confluent, such as %.80s",
+                    item->name.p, item->settings[i].name.p);
+            continue;
+        }
         while (at < count && strcmp(configs[at].name, item->settings[i].name.p) != 0) at++;
         configs[at].name = (char *)(uintptr_t)item->settings[i].name.p;
         configs[at].value = (char *)(uintptr_t)item->settings[i].value.p;

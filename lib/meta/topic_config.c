@@ -19,7 +19,6 @@
 
 static const char *const policies[] = {"compact", "delete", NULL};
 static const char *const codecs[] = {"uncompressed", "zstd", "lz4", "snappy", "gzip", "producer", NULL};
-static const char *const only_false[] = {"false", NULL};                       /* what true promises is not there yet */
 static const char *const replica_pairs[] = {"[partitionId]:[brokerId]", NULL}; /* not these words: a format */
 static const char *const timestamp_types[] = {"CreateTime", "LogAppendTime", NULL};
 
@@ -36,8 +35,8 @@ static const cnk_topic_option table[] = {
      "The zstd level where the broker compresses."},
     {"delete.retention.ms", CNK_CONFIG_LONG, "86400000", "log.cleaner.delete.retention.ms", 0, ANY_HIGH, NULL,
      "How long a tombstone stays in a compacted topic."},
-    {"errors.deadletterqueue.group.enable", CNK_CONFIG_BOOLEAN, "false", NULL, 0, 0, only_false,
-     "Whether share groups may put records that they cannot process into this topic."},
+    {"errors.deadletterqueue.group.enable", CNK_CONFIG_BOOLEAN, "false", NULL, 0, 0, NULL,
+     "Accepted for compatibility: there are no share groups."},
     {"file.delete.delay.ms", CNK_CONFIG_LONG, "60000", "log.segment.delete.delay.ms", 0, ANY_HIGH, NULL,
      "How long a removed file may stay on disk."},
     {"flush.messages", CNK_CONFIG_LONG, LONG_MAX_TEXT, "log.flush.interval.messages", 1, ANY_HIGH, NULL,
@@ -88,7 +87,7 @@ static const cnk_topic_option table[] = {
     {"searchable", CNK_CONFIG_BOOLEAN, "false", "default.searchable", 0, 0, NULL,
      "Index the topic for full-text search."},
     {"searchable.enabled", CNK_CONFIG_BOOLEAN, "false", NULL, 0, 0, NULL, "Another name of searchable."},
-    {"segment.bytes", CNK_CONFIG_INT, "1073741824", "log.segment.bytes", 1048576, INT32_MAX, NULL,
+    {"segment.bytes", CNK_CONFIG_INT, "1073741824", "log.segment.bytes", 14, INT32_MAX, NULL,
      "Accepted for compatibility."},
     {"segment.index.bytes", CNK_CONFIG_INT, "10485760", "log.index.size.max.bytes", 4, INT32_MAX, NULL,
      "Accepted for compatibility."},
@@ -128,6 +127,13 @@ const cnk_topic_option *cnk_topic_option_find(const char *name, size_t len) {
     return NULL;
 }
 
+/* MirrorMaker copies them. After a refusal its producer would create the topic with the default retention. */
+bool cnk_topic_option_is_foreign(const char *name) {
+    static const char *const dropped[] = {"message.downconversion.enable", "message.format.version",
+                                          "message.timestamp.difference.max.ms", NULL};
+    return word_of(dropped, name, strlen(name)) || strncmp(name, "confluent.", strlen("confluent.")) == 0;
+}
+
 int cnk_topic_option_check(const cnk_topic_option *option, const char *value, size_t len, chronik_error *err) {
     char why[160], words[128];
     if (len > CNK_META_CONFIG_VALUE_MAX) return refuse(option, value, 32, "The value is too long", err);
@@ -135,7 +141,7 @@ int cnk_topic_option_check(const cnk_topic_option *option, const char *value, si
     case CNK_CONFIG_BOOLEAN:
         if (!(len == 4 && strncasecmp(value, "true", 4) == 0) && !(len == 5 && strncasecmp(value, "false", 5) == 0))
             return refuse(option, value, len, "Expected value to be either true or false", err);
-        return option->choices && len == 4 ? refuse(option, value, len, "It is not supported yet", err) : 0;
+        return 0;
     case CNK_CONFIG_INT:
     case CNK_CONFIG_LONG:
     case CNK_CONFIG_SHORT:

@@ -504,7 +504,7 @@ START_TEST(test_formats) {
         const char *name, *value;
         bool good;
     } cases[] = {{"errors.deadletterqueue.group.enable", "false", true},
-                 {"errors.deadletterqueue.group.enable", "true", false},
+                 {"errors.deadletterqueue.group.enable", "true", true},
                  {"max.decompressed.message.bytes", "0", true},
                  {"max.decompressed.message.bytes", "-1", false},
                  {"remote.copy.lag.ms", "-1", true},
@@ -624,7 +624,8 @@ START_TEST(test_options) {
                  {"min.cleanable.dirty.ratio", "nan", false},
                  {"preallocate", "TRUE", true},
                  {"preallocate", "yes", false},
-                 {"segment.bytes", "1048575", false},
+                 {"segment.bytes", "14", true},
+                 {"segment.bytes", "13", false},
                  {"message.timestamp.type", "LogAppendTime", true},
                  {"message.timestamp.type", "logappendtime", false},
                  {"searchable", "true", true},
