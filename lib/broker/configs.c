@@ -45,6 +45,24 @@ int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_t
     return 0;
 }
 
+/* Options of single listeners are shown where they are set. */
+static int listeners_configs(const cnk_shard *shard, int (*each)(void *arg, const cnk_config_row *row), void *arg) {
+    const cnk_meta_broker *own = cnk_meta_broker_find(shard->image, shard->broker->options.node_id);
+    int rc = 0;
+    for (size_t i = 0; own && i < own->config_count && rc == 0; i++) {
+        const cnk_meta_config *c = &own->configs[i];
+        cnk_broker_option o;
+        if (strncmp(c->name, CNK_META_LISTENER_PREFIX, strlen(CNK_META_LISTENER_PREFIX)) != 0 ||
+            !cnk_broker_option_find(c->name, strlen(c->name), &o))
+            continue;
+        cnk_config_row row = {
+            .name = c->name, .value = c->value, .type = o.row.type, .source = CNK_SOURCE_BROKER, .doc = o.row.doc};
+        synonym_add(&row, c->name, c->value, CNK_SOURCE_BROKER);
+        rc = each(arg, &row);
+    }
+    return rc;
+}
+
 int cnk_broker_node_configs(cnk_shard *shard, int (*each)(void *arg, const cnk_config_row *row), void *arg) {
     const cnk_broker_options *options = &shard->broker->options;
     for (size_t i = 0; i < options->config_count; i++) {
@@ -60,7 +78,7 @@ int cnk_broker_node_configs(cnk_shard *shard, int (*each)(void *arg, const cnk_c
         int rc = each(arg, &row);
         if (rc != 0) return rc;
     }
-    return 0;
+    return listeners_configs(shard, each, arg);
 }
 
 int64_t cnk_shard_option(const cnk_shard *shard, const char *name, int64_t otherwise) {

@@ -16,6 +16,7 @@
 #include "conf/conf.h"
 #include "meta/internal.h"
 
+#define ANY_LOW (-HUGE_VAL)
 #define ANY_HIGH HUGE_VAL
 #define LONG_MAX_TEXT "9223372036854775807"
 #define THREADS "Accepted for compatibility: see shards."
@@ -75,7 +76,63 @@ static const cnk_broker_option table[] = {
      false},
 };
 
+#define IDLE "Accepted for compatibility."
+#define GROUPS "Accepted for compatibility: groups speak the classic protocol alone."
+#define JAVA "Accepted for compatibility: there is no Java here."
+#define LOGIN "Accepted for compatibility: there are no logins with Kerberos or OAuth."
+#define STORE "Accepted for compatibility: see chronik-store(7)."
+
+/* Kafka's other options that change at run time: stored and shown, and without effect. Those that narrow access or hold keys are not here,
+ * since they would seem to hold. */
+static const cnk_topic_option idle[] = {
+    {"config.providers", CNK_CONFIG_LIST, "", NULL, 0, 0, NULL, JAVA},
+    {"follower.fetch.last.tiered.offset.enable", CNK_CONFIG_BOOLEAN, "false", NULL, 0, 0, NULL, STORE},
+    {"group.consumer.assignment.interval.ms", CNK_CONFIG_INT, "1000", NULL, 0, INT32_MAX, NULL, GROUPS},
+    {"group.consumer.assignor.offload.enable", CNK_CONFIG_BOOLEAN, "true", NULL, 0, 0, NULL, GROUPS},
+    {"group.coordinator.cached.buffer.max.bytes", CNK_CONFIG_INT, "1048588", NULL, 524288, INT32_MAX, NULL, IDLE},
+    {"group.share.assignment.interval.ms", CNK_CONFIG_INT, "1000", NULL, 0, INT32_MAX, NULL, GROUPS},
+    {"group.share.assignor.offload.enable", CNK_CONFIG_BOOLEAN, "true", NULL, 0, 0, NULL, GROUPS},
+    {"group.streams.assignment.interval.ms", CNK_CONFIG_INT, "1000", NULL, 0, INT32_MAX, NULL, GROUPS},
+    {"group.streams.assignor.offload.enable", CNK_CONFIG_BOOLEAN, "true", NULL, 0, 0, NULL, GROUPS},
+    {"metric.reporters", CNK_CONFIG_LIST, "", NULL, 0, 0, NULL, JAVA},
+    {"remote.fetch.max.wait.ms", CNK_CONFIG_INT, "500", NULL, 1, INT32_MAX, NULL, STORE},
+    {"remote.list.offsets.request.timeout.ms", CNK_CONFIG_LONG, "30000", NULL, 1, ANY_HIGH, NULL, STORE},
+    {"remote.log.index.file.cache.total.size.bytes", CNK_CONFIG_LONG, "1073741824", NULL, 1, ANY_HIGH, NULL, STORE},
+    {"remote.log.manager.copier.thread.pool.size", CNK_CONFIG_INT, "10", NULL, 1, INT32_MAX, NULL, STORE},
+    {"remote.log.manager.copy.max.bytes.per.second", CNK_CONFIG_LONG, LONG_MAX_TEXT, NULL, 1, ANY_HIGH, NULL,
+     "Accepted for compatibility: see object.store.upload.rate."},
+    {"remote.log.manager.expiration.thread.pool.size", CNK_CONFIG_INT, "10", NULL, 1, INT32_MAX, NULL, STORE},
+    {"remote.log.manager.fetch.max.bytes.per.second", CNK_CONFIG_LONG, LONG_MAX_TEXT, NULL, 1, ANY_HIGH, NULL, STORE},
+    {"remote.log.manager.follower.thread.pool.size", CNK_CONFIG_INT, "2", NULL, 1, INT32_MAX, NULL, STORE},
+    {"remote.log.reader.threads", CNK_CONFIG_INT, "10", NULL, 1, INT32_MAX, NULL, STORE},
+    {"sasl.kerberos.kinit.cmd", CNK_CONFIG_STRING, "/usr/bin/kinit", NULL, 0, 0, NULL, LOGIN},
+    {"sasl.kerberos.min.time.before.relogin", CNK_CONFIG_LONG, "60000", NULL, ANY_LOW, ANY_HIGH, NULL, LOGIN},
+    {"sasl.kerberos.principal.to.local.rules", CNK_CONFIG_LIST, "DEFAULT", NULL, 0, 0, NULL, LOGIN},
+    {"sasl.kerberos.service.name", CNK_CONFIG_STRING, NULL, NULL, 0, 0, NULL, LOGIN},
+    {"sasl.kerberos.ticket.renew.jitter", CNK_CONFIG_DOUBLE, "0.05", NULL, ANY_LOW, ANY_HIGH, NULL, LOGIN},
+    {"sasl.kerberos.ticket.renew.window.factor", CNK_CONFIG_DOUBLE, "0.8", NULL, ANY_LOW, ANY_HIGH, NULL, LOGIN},
+    {"sasl.login.refresh.buffer.seconds", CNK_CONFIG_SHORT, "300", NULL, INT16_MIN, INT16_MAX, NULL, LOGIN},
+    {"sasl.login.refresh.min.period.seconds", CNK_CONFIG_SHORT, "60", NULL, INT16_MIN, INT16_MAX, NULL, LOGIN},
+    {"sasl.login.refresh.window.factor", CNK_CONFIG_DOUBLE, "0.8", NULL, ANY_LOW, ANY_HIGH, NULL, LOGIN},
+    {"sasl.login.refresh.window.jitter", CNK_CONFIG_DOUBLE, "0.05", NULL, ANY_LOW, ANY_HIGH, NULL, LOGIN},
+    {"sasl.mechanism.inter.broker.protocol", CNK_CONFIG_STRING, "GSSAPI", NULL, 0, 0, NULL,
+     "Accepted for compatibility: nodes log in with cluster.secret."},
+    {"share.coordinator.cached.buffer.max.bytes", CNK_CONFIG_INT, "1048588", NULL, 524288, INT32_MAX, NULL, GROUPS},
+    {"ssl.endpoint.identification.algorithm", CNK_CONFIG_STRING, "https", NULL, 0, 0, NULL,
+     "Accepted for compatibility: a node always checks the name in the certificate of a node that it dials."},
+    {"ssl.keymanager.algorithm", CNK_CONFIG_STRING, "SunX509", NULL, 0, 0, NULL, JAVA},
+    {"ssl.protocol", CNK_CONFIG_STRING, "TLSv1.3", NULL, 0, 0, NULL,
+     "Accepted for compatibility: see ssl.enabled.protocols."},
+    {"ssl.secure.random.implementation", CNK_CONFIG_STRING, NULL, NULL, 0, 0, NULL, JAVA},
+    {"ssl.truststore.type", CNK_CONFIG_STRING, "PEM", NULL, 0, 0, NULL,
+     "Accepted for compatibility: the file is read as PEM."},
+    {"transaction.partition.verification.enable", CNK_CONFIG_BOOLEAN, "true", NULL, 0, 0, NULL, IDLE},
+};
+
 #define COUNT (sizeof table / sizeof table[0])
+#define IDLE_COUNT (sizeof idle / sizeof idle[0])
+
+enum { NAME_BYTES_MAX = 200, CONFIGS_MAX = 1000 }; /* names with a listener are not bounded by the tables */
 
 static void from_topic(const cnk_topic_option *topic, cnk_broker_option *ret_option);
 static bool is_of_one(const char *name);
@@ -90,6 +147,11 @@ bool cnk_broker_option_at(size_t i, cnk_broker_option *ret_option) {
         return true;
     }
     i -= COUNT;
+    if (i < IDLE_COUNT) {
+        *ret_option = (cnk_broker_option){.row = idle[i]};
+        return true;
+    }
+    i -= IDLE_COUNT;
     for (size_t t = 0; t < cnk_topic_option_count(); t++) {
         const cnk_topic_option *topic = cnk_topic_option_at(t);
         if (topic->broker_name == NULL || i-- > 0) continue;
@@ -99,9 +161,19 @@ bool cnk_broker_option_at(size_t i, cnk_broker_option *ret_option) {
     return false;
 }
 
+/* Whether the name is listener.name.LISTENER.OPTION, and a listener may have the option. */
+static bool is_of_listener(const char *name, size_t len, const char *option) {
+    const size_t prefix = strlen(CNK_META_LISTENER_PREFIX), n = strlen(option);
+    return len > prefix + n + 1 && len <= NAME_BYTES_MAX && memcmp(name, CNK_META_LISTENER_PREFIX, prefix) == 0 &&
+           name[len - n - 1] == '.' && memcmp(name + len - n, option, n) == 0 &&
+           (is_of_one(option) || strcmp(option, "num.network.threads") == 0);
+}
+
 bool cnk_broker_option_find(const char *name, size_t len, cnk_broker_option *ret_option) {
-    for (size_t i = 0; cnk_broker_option_at(i, ret_option); i++)
-        if (strlen(ret_option->row.name) == len && memcmp(ret_option->row.name, name, len) == 0) return true;
+    for (size_t i = 0; cnk_broker_option_at(i, ret_option); i++) {
+        const char *known = ret_option->row.name;
+        if ((strlen(known) == len && memcmp(known, name, len) == 0) || is_of_listener(name, len, known)) return true;
+    }
     return false;
 }
 
@@ -191,6 +263,9 @@ int cnk_broker_options_agree(const cnk_meta_image *image, const cnk_meta_options
     static const char *const names[] = {"log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms"};
     const int32_t levels[] = {options->node_id, CNK_META_ALL_BROKERS};
     long long lag[2];
+    if (config_count > CONFIGS_MAX)
+        return cnk_error(err, CHRONIK_EINVALIDREQUEST, 0, "A broker has at most %d options of its own; delete some.",
+                         CONFIGS_MAX);
     for (int i = 0; i < 2; i++) {
         cnk_broker_option option;
         const char *value = NULL;

@@ -95,6 +95,7 @@ int cnk_topic_option_check(const cnk_topic_option *option, const char *value, si
 /* ---- options of brokers that change while they run (broker_config.c) ----------------------------------------------- */
 
 #define CNK_META_ALL_BROKERS (-1) /* instead of a node's id: the default of all of them */
+#define CNK_META_LISTENER_PREFIX "listener.name."
 
 typedef struct cnk_broker_option {
     cnk_topic_option row; /* broker_name NULL */
@@ -102,7 +103,7 @@ typedef struct cnk_broker_option {
 } cnk_broker_option;
 
 bool cnk_broker_option_at(size_t i, cnk_broker_option *ret_option); /* false: there are no more */
-/* False: it cannot change at run time. */
+/* False: it cannot change at run time. For the option of one listener, the row has the name without the listener. */
 bool cnk_broker_option_find(const char *name, size_t len, cnk_broker_option *ret_option);
 /* May it have the value, on the node or on all? 0, or EINVALIDREQUEST with Kafka's sentence in err. */
 int cnk_broker_option_check(const char *name, const char *value, size_t len, int32_t node, chronik_error *err);

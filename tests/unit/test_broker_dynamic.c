@@ -292,6 +292,29 @@ START_TEST(test_created_with_options_that_contradict) {
 }
 END_TEST
 
+START_TEST(test_options_without_effect) {
+    static const char *const guards[] = {"ssl.cipher.suites",
+                                         "ssl.client.auth",
+                                         "ssl.truststore.location",
+                                         "sasl.enabled.mechanisms",
+                                         "sasl.jaas.config",
+                                         "principal.builder.class",
+                                         "listener.name.out.ssl.client.auth",
+                                         "listener.name.out.max.connections"};
+    static const char own[] = "listener.name.out.sasl.kerberos.min.time.before.relogin";
+    for (size_t i = 0; i < sizeof guards / sizeof *guards; i++)
+        ck_assert_int_eq(set("1", guards[i], "1"), CHRONIK_EINVALIDREQUEST);
+    ck_assert_int_eq(set("1", "sasl.kerberos.min.time.before.relogin", "60001"), 0);
+    ck_assert_int_eq(set("1", "sasl.kerberos.min.time.before.relogin", "soon"), CHRONIK_EINVALIDREQUEST);
+    ck_assert_int_eq(set("", "sasl.kerberos.min.time.before.relogin", "1"), CHRONIK_EINVALIDREQUEST);
+    ck_assert_int_eq(set("1", "sasl.login.refresh.buffer.seconds", "32768"), CHRONIK_EINVALIDREQUEST);
+    ck_assert_int_eq(change("", "metric.reporters", CNK_CHANGE_APPEND, "x.Y"), 0);
+    ck_assert_int_eq(set("1", own, "5"), 0);
+    world_reopen(&w);
+    check_shown(NULL, own, "5 2:listener.name.out.sasl.kerberos.min.time.before.relogin=5");
+}
+END_TEST
+
 /* The manual says of the same options that they can change as the table of brokers' options does. */
 START_TEST(test_flags_agree) {
     const cnk_conf_option *o;
@@ -335,6 +358,7 @@ static Suite *suite(void) {
         tcase_add_test(tc, test_told);
         tcase_add_test(tc, test_options_that_contradict);
         tcase_add_test(tc, test_created_with_options_that_contradict);
+        tcase_add_test(tc, test_options_without_effect);
         tcase_add_test(tc, test_flags_agree);
         tcase_add_test(tc, test_internal_topics_keep_their_partitions);
         suite_add_tcase(s, tc);
