@@ -14,6 +14,23 @@ AC_DEFUN([CNK_NEED], [
   AC_CHECK_HEADER([$1], [], [cnk_missing=yes])
   AS_IF([test $cnk_missing = no], [AC_CHECK_LIB([$3], [$2], [LIBS_NEEDED="$LIBS_NEEDED -l$3"], [cnk_missing=yes])])
   AS_IF([test $cnk_missing = yes], [MISSING="$MISSING $4"])])
+
+dnl Before its libraries are looked for, since version 4 has other ones. Handshakes run in several threads with one key.
+AC_CHECK_HEADER([mbedtls/version.h], [
+  AC_COMPILE_IFELSE([AC_LANG_SOURCE([[#include <mbedtls/version.h>
+    #if MBEDTLS_VERSION_NUMBER < 0x021C0000 || MBEDTLS_VERSION_NUMBER >= 0x04000000
+    #error
+    #endif
+    int fits;]])], [],
+    [cnk_version=`printf '#include <mbedtls/version.h>\nMBEDTLS_VERSION_STRING\n' | $CC $CPPFLAGS $CFLAGS -E -P - 2>/dev/null | tail -n 1 | tr -d '"'`
+     AC_MSG_ERROR([mbedtls $cnk_version is not supported. Install mbedtls 2.28 or 3.x, and name its place with CFLAGS and LDFLAGS.])])
+  AC_COMPILE_IFELSE([AC_LANG_SOURCE([[#include <mbedtls/version.h>
+    #if !defined(MBEDTLS_THREADING_C) || !defined(MBEDTLS_THREADING_PTHREAD)
+    #error
+    #endif
+    int fits;]])], [],
+    [AC_MSG_ERROR([this mbedtls is not safe for threads. Build it with MBEDTLS_THREADING_C and MBEDTLS_THREADING_PTHREAD.])])])
+
 LIBS_NEEDED=
 MISSING=
 CNK_NEED([event2/event.h], [event_base_new], [event_core], [libevent])
