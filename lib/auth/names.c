@@ -199,7 +199,7 @@ static int read_rule(const char **p, rule *r, chronik_error *err) {
     }
     if (strncmp(*p, "RULE:", 5) != 0)
         return cnk_error(err, CHRONIK_EINVAL, 0,
-                         "'%.60s': a rule is DEFAULT, or RULE:expression/replacement/ with L or U behind it", *p);
+                         "a rule is DEFAULT, or RULE:expression/replacement/ with L or U behind it, not '%.60s'", *p);
     *p += 5;
     if (!take_piece(p, &pattern) || !take_piece(p, &r->to))
         return cnk_error(err, CHRONIK_EINVAL, 0,
@@ -222,7 +222,7 @@ int cnk_name_rules_new(const char *text, chronik_error *err, cnk_name_rules **re
             if (*p == ',')
                 p++;
             else if (*p)
-                rc = cnk_error(err, CHRONIK_EINVAL, 0, "'%.60s': a comma should be between rules", p);
+                rc = cnk_error(err, CHRONIK_EINVAL, 0, "a comma is missing before '%.60s'", p);
         }
     }
     if (rc) {

@@ -47,8 +47,8 @@ typedef struct parser {
 static int either(parser *r);
 
 static int wrong(const parser *r, const char *what) {
-    return cnk_error(r->err, CHRONIK_EINVAL, 0, "'%.*s': at character %zu: %s", (int)r->text.len, r->text.p, r->at + 1,
-                     what);
+    return cnk_error(r->err, CHRONIK_EINVAL, 0, "%s, at character %zu of '%.*s'", what, r->at + 1, (int)r->text.len,
+                     r->text.p);
 }
 
 static int add(parser *r, step s) {

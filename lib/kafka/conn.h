@@ -165,8 +165,8 @@ typedef enum cnk_kafka_why { /* CNK_CONN_CLOSE */
                              CNK_KAFKA_CUT_OFF   /* the client is to ask another node */
 } cnk_kafka_why;
 cnk_kafka_why cnk_kafka_conn_why(const cnk_kafka_conn *conn);
-/* Where that is a request that is not offered, or a login that has failed: who wanted what, in at most CNK_KAFKA_REFUSED_TEXT bytes.
- * Else false. */
+/* Where that is a request that is not offered or has too many elements, or a login that has failed: who wanted what, in at most
+ * CNK_KAFKA_REFUSED_TEXT bytes. Else false. */
 #define CNK_KAFKA_REFUSED_TEXT 256
 bool cnk_kafka_conn_refused(const cnk_kafka_conn *conn, char *text, size_t size);
 

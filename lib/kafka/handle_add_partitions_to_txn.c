@@ -73,7 +73,7 @@ static int collect(cnk_kafka_request *r, add_state *s, size_t n) {
     size_t count = 0, missing = 0;
     for (int32_t t = 0; t < s->asked[n].topics.count; t++)
         count += (size_t)s->asked[n].topics.items[t].partitions.count;
-    if (count > CNK_KAFKA_OFFSETS_MAX) return CHRONIK_ETOOLARGE;
+    if (count > CNK_KAFKA_OFFSETS_MAX) return cnk_kafka_too_many(r, CNK_KAFKA_OFFSETS_MAX);
     call->partitions = cnk_kafka_request_alloc(r, count, sizeof *call->partitions);
     if (!call->partitions) return CHRONIK_ENOMEM;
     for (int32_t t = 0; t < s->asked[n].topics.count; t++) {
@@ -102,7 +102,8 @@ static int take_asked(cnk_kafka_request *r, add_state *s, size_t *ret_count) {
     cnk_add_partitions_to_txn_request *in = &s->in;
     s->asked = in->transactions.items;
     *ret_count = in->transactions.count > 0 ? (size_t)in->transactions.count : 0;
-    if (r->version >= 4) return *ret_count > CNK_KAFKA_COORDINATOR_KEYS_MAX ? CHRONIK_ETOOLARGE : 0;
+    if (r->version >= 4)
+        return *ret_count > CNK_KAFKA_COORDINATOR_KEYS_MAX ? cnk_kafka_too_many(r, CNK_KAFKA_COORDINATOR_KEYS_MAX) : 0;
     s->asked = cnk_kafka_request_alloc(r, 1, sizeof *s->asked);
     if (!s->asked) return CHRONIK_ENOMEM;
     *ret_count = 1;

@@ -205,7 +205,7 @@ static int run(cnk_kafka_request *r, alter_state *s, bool validate_only) {
 }
 
 static int state_new(cnk_kafka_request *r, size_t count, alter_state **ret_state) {
-    if (count > CNK_CREATE_TOPICS_MAX) return CHRONIK_ETOOLARGE;
+    if (count > CNK_CREATE_TOPICS_MAX) return cnk_kafka_too_many(r, CNK_CREATE_TOPICS_MAX);
     alter_state *s = cnk_kafka_request_alloc(r, 1, sizeof *s);
     if (!s) return CHRONIK_ENOMEM;
     s->resource_count = count;

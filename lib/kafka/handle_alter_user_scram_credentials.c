@@ -162,7 +162,7 @@ int cnk_kafka_handle_alter_user_scram_credentials(cnk_kafka_request *r) {
     int code = cnk_kafka_request_decode(r, &in);
     if (code) return code;
     const size_t changes = (size_t)in.deletions.count + (size_t)in.upsertions.count;
-    if (changes > CNK_USERS_MAX) return CHRONIK_ETOOLARGE;
+    if (changes > CNK_USERS_MAX) return cnk_kafka_too_many(r, CNK_USERS_MAX);
     users_state *s = cnk_kafka_request_alloc(r, 1, sizeof *s);
     if (!s || !(s->users = cnk_kafka_request_alloc(r, changes, sizeof *s->users))) return CHRONIK_ENOMEM;
     code = add_all(r, s, &in);

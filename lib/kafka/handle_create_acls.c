@@ -74,7 +74,7 @@ int cnk_kafka_handle_create_acls(cnk_kafka_request *r) {
     int code = cnk_kafka_request_decode(r, &in);
     if (code) return code;
     const size_t count = (size_t)in.creations.count;
-    if (count > CNK_ACLS_MAX) return CHRONIK_ETOOLARGE;
+    if (count > CNK_ACLS_MAX) return cnk_kafka_too_many(r, CNK_ACLS_MAX);
     cnk_kafka_defaults(cnk_create_acls_response_message.root, &s->out);
     s->out.results.items = cnk_kafka_request_alloc(r, count, sizeof(result_out));
     s->acls = cnk_kafka_request_alloc(r, count, sizeof *s->acls);

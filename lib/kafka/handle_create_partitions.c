@@ -100,7 +100,7 @@ int cnk_kafka_handle_create_partitions(cnk_kafka_request *r) {
     if (!s) return CHRONIK_ENOMEM;
     r->op = s;
     int code = cnk_kafka_request_decode(r, &s->in);
-    if (code == 0 && s->in.topics.count > CNK_CREATE_TOPICS_MAX) code = CHRONIK_ETOOLARGE;
+    if (code == 0 && s->in.topics.count > CNK_CREATE_TOPICS_MAX) code = cnk_kafka_too_many(r, CNK_CREATE_TOPICS_MAX);
     if (code == 0) code = collect(r, s);
     if (code) return code;
     s->op.context = &r->context;

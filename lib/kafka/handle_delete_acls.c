@@ -112,7 +112,7 @@ int cnk_kafka_handle_delete_acls(cnk_kafka_request *r) {
     s->out.filter_results.items = cnk_kafka_request_alloc(r, (size_t)in.filters.count, sizeof(result_out));
     if (!s->out.filter_results.items) return CHRONIK_ENOMEM;
     if (!cnk_kafka_has_rights(r)) return refuse_all(r, s, in.filters.count);
-    if (in.filters.count > CNK_ACLS_MAX) return CHRONIK_ETOOLARGE;
+    if (in.filters.count > CNK_ACLS_MAX) return cnk_kafka_too_many(r, CNK_ACLS_MAX);
     if ((code = collect_all(r, s, &in)) != 0) return code;
     s->op.acls = s->acls;
     s->op.gone = s->gone;

@@ -26,7 +26,7 @@ int cnk_kafka_handle_delete_groups(cnk_kafka_request *r) {
     if (!g) return CHRONIK_ENOMEM;
     int code = cnk_kafka_request_decode(r, &in);
     const size_t count = code == 0 && in.groups_names.count > 0 ? (size_t)in.groups_names.count : 0;
-    if (count > CNK_KAFKA_GROUPS_MAX) return CHRONIK_ETOOLARGE;
+    if (count > CNK_KAFKA_GROUPS_MAX) return cnk_kafka_too_many(r, CNK_KAFKA_GROUPS_MAX);
     if (code == 0) code = cnk_kafka_groups_alloc(r, g, count, answer);
     g->count = 0;
     for (size_t i = 0; i < count && code == 0; i++) {

@@ -140,7 +140,7 @@ int cnk_kafka_handle_delete_topics(cnk_kafka_request *r) {
     r->op = s;
     int code = cnk_kafka_request_decode(r, &s->in);
     if (code == 0 && (s->in.topics.count > CNK_CREATE_TOPICS_MAX || s->in.topic_names.count > CNK_CREATE_TOPICS_MAX))
-        code = CHRONIK_ETOOLARGE;
+        code = cnk_kafka_too_many(r, CNK_CREATE_TOPICS_MAX);
     if (code == 0) code = collect(r, s);
     if (code) return code;
     if (!cnk_broker_settings(cnk_shard_broker(cnk_kafka_request_shard(r)))->delete_topics) {

@@ -180,7 +180,8 @@ int cnk_kafka_handle_describe_configs(cnk_kafka_request *r) {
     cnk_describe_configs_response out;
     int code = cnk_kafka_request_decode(r, &in);
     if (code) return code;
-    if (in.resources.count > CNK_KAFKA_DESCRIBE_RESOURCES_MAX) return CHRONIK_ETOOLARGE;
+    if (in.resources.count > CNK_KAFKA_DESCRIBE_RESOURCES_MAX)
+        return cnk_kafka_too_many(r, CNK_KAFKA_DESCRIBE_RESOURCES_MAX);
     cnk_kafka_defaults(cnk_describe_configs_response_message.root, &out);
     out.results.items = cnk_kafka_request_alloc(r, (size_t)in.resources.count, sizeof(result_out));
     if (!out.results.items) return CHRONIK_ENOMEM;

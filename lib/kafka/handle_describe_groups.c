@@ -77,7 +77,7 @@ int cnk_kafka_handle_describe_groups(cnk_kafka_request *r) {
     if (!s) return CHRONIK_ENOMEM;
     int code = cnk_kafka_request_decode(r, &s->in);
     const size_t count = code == 0 && s->in.groups.count > 0 ? (size_t)s->in.groups.count : 0;
-    if (count > CNK_KAFKA_GROUPS_MAX) return CHRONIK_ETOOLARGE;
+    if (count > CNK_KAFKA_GROUPS_MAX) return cnk_kafka_too_many(r, CNK_KAFKA_GROUPS_MAX);
     if (code == 0) code = cnk_kafka_groups_alloc(r, &s->groups, count, answer);
     if (code) return code;
     for (size_t i = 0; i < count; i++) {

@@ -82,7 +82,7 @@ static int fill_named(cnk_kafka_request *r, dirs_state *s) {
     size_t count = 0;
     int code = 0;
     for (int32_t t = 0; t < s->in.topics.count; t++) count += (size_t)s->in.topics.items[t].partitions.count;
-    if (count > CNK_KAFKA_LIST_PARTS_MAX) return CHRONIK_ETOOLARGE;
+    if (count > CNK_KAFKA_LIST_PARTS_MAX) return cnk_kafka_too_many(r, CNK_KAFKA_LIST_PARTS_MAX);
     s->op.parts = cnk_kafka_request_alloc(r, count, sizeof *s->op.parts);
     if (!s->op.parts) return CHRONIK_ENOMEM;
     for (int32_t t = 0; t < s->in.topics.count && code == 0; t++) {

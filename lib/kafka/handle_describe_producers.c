@@ -66,7 +66,7 @@ static void release(cnk_kafka_request *r) {
 static int fill_parts(cnk_kafka_request *r, producers_state *s) {
     size_t count = 0;
     for (int32_t t = 0; t < s->in.topics.count; t++) count += (size_t)s->in.topics.items[t].partition_indexes.count;
-    if (count > CNK_KAFKA_LIST_PARTS_MAX) return CHRONIK_ETOOLARGE;
+    if (count > CNK_KAFKA_LIST_PARTS_MAX) return cnk_kafka_too_many(r, CNK_KAFKA_LIST_PARTS_MAX);
     s->op.parts = cnk_kafka_request_alloc(r, count, sizeof *s->op.parts);
     if (!s->op.parts) return CHRONIK_ENOMEM;
     for (int32_t t = 0; t < s->in.topics.count; t++) {

@@ -145,7 +145,7 @@ int cnk_kafka_handle_describe_topic_partitions(cnk_kafka_request *r) {
     if (!g) return CHRONIK_ENOMEM;
     int code = cnk_kafka_request_decode(r, &g->in);
     if (code) return code;
-    if (g->in.topics.count > CNK_KAFKA_METADATA_TOPICS_MAX) return CHRONIK_ETOOLARGE;
+    if (g->in.topics.count > CNK_KAFKA_METADATA_TOPICS_MAX) return cnk_kafka_too_many(r, CNK_KAFKA_METADATA_TOPICS_MAX);
     g->r = r;
     g->left = g->in.response_partition_limit < PARTITIONS_MAX ? g->in.response_partition_limit : PARTITIONS_MAX;
     if (g->left < 1) g->left = 1;

@@ -58,7 +58,7 @@ int cnk_kafka_handle_describe_transactions(cnk_kafka_request *r) {
     int code = cnk_kafka_request_decode(r, &s->in);
     if (code) return code;
     const size_t count = s->in.transactional_ids.count > 0 ? (size_t)s->in.transactional_ids.count : 0;
-    if (count > CNK_KAFKA_GROUPS_MAX) return CHRONIK_ETOOLARGE;
+    if (count > CNK_KAFKA_GROUPS_MAX) return cnk_kafka_too_many(r, CNK_KAFKA_GROUPS_MAX);
     code = cnk_kafka_txns_alloc(r, &s->txns, count, CNK_TXN_DESCRIBE, answer);
     if (code) return code;
     for (size_t n = 0; n < count; n++) {

@@ -95,7 +95,7 @@ static void release(cnk_kafka_request *r) {
 static int fill_parts(cnk_kafka_request *r, const cnk_fetch_request *in, fetch_state *s) {
     size_t count = 0, n = 0;
     for (int32_t t = 0; t < in->topics.count; t++) count += (size_t)in->topics.items[t].partitions.count;
-    if (count > CNK_FETCH_PARTS_MAX) return CHRONIK_ETOOLARGE;
+    if (count > CNK_FETCH_PARTS_MAX) return cnk_kafka_too_many(r, CNK_FETCH_PARTS_MAX);
     cnk_kafka_fetch_topic *topics = cnk_kafka_request_alloc(r, (size_t)in->topics.count, sizeof *topics);
     s->op.parts = cnk_kafka_request_alloc(r, count, sizeof *s->op.parts);
     if (!topics || !s->op.parts) return CHRONIK_ENOMEM;

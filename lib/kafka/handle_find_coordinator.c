@@ -112,7 +112,8 @@ int cnk_kafka_handle_find_coordinator(cnk_kafka_request *r) {
     r->op = s;
     int code = cnk_kafka_request_decode(r, &s->in);
     if (code) return code;
-    if (s->in.coordinator_keys.count > CNK_KAFKA_COORDINATOR_KEYS_MAX) return CHRONIK_ETOOLARGE;
+    if (s->in.coordinator_keys.count > CNK_KAFKA_COORDINATOR_KEYS_MAX)
+        return cnk_kafka_too_many(r, CNK_KAFKA_COORDINATOR_KEYS_MAX);
     const char *name = may_any(r, s) ? missing(shard, s->in.key_type) : NULL;
     if (name) {
         r->cancel = cancel;

@@ -41,7 +41,7 @@ static int answer(cnk_kafka_request *r) {
 
 static int protocols(cnk_kafka_request *r, join_state *s, cnk_group_request *call) {
     const int32_t count = s->in.protocols.count > 0 ? s->in.protocols.count : 0;
-    if (count > CNK_KAFKA_PROTOCOLS_MAX) return CHRONIK_ETOOLARGE;
+    if (count > CNK_KAFKA_PROTOCOLS_MAX) return cnk_kafka_too_many(r, CNK_KAFKA_PROTOCOLS_MAX);
     cnk_coord_protocol *list = cnk_kafka_request_alloc(r, (size_t)count, sizeof *list);
     if (!list) return CHRONIK_ENOMEM;
     for (int32_t i = 0; i < count; i++)

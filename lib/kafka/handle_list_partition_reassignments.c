@@ -82,7 +82,7 @@ int cnk_kafka_handle_list_partition_reassignments(cnk_kafka_request *r) {
     cnk_list_partition_reassignments_response out;
     int code = cnk_kafka_request_decode(r, &in);
     if (code) return code;
-    if (is_too_large(&in)) return CHRONIK_ETOOLARGE;
+    if (is_too_large(&in)) return cnk_kafka_too_many(r, CNK_KAFKA_LIST_PARTS_MAX);
     cnk_kafka_defaults(cnk_list_partition_reassignments_response_message.root, &out);
     out.error_message = CNK_KAFKA_STRING_NULL;
     code = fill(r, &in, &out);

@@ -246,7 +246,7 @@ int cnk_kafka_handle_metadata(cnk_kafka_request *r) {
     r->op = s;
     int code = cnk_kafka_request_decode(r, &s->in);
     if (code) return code;
-    if (s->in.topics.count > CNK_KAFKA_METADATA_TOPICS_MAX) return CHRONIK_ETOOLARGE;
+    if (s->in.topics.count > CNK_KAFKA_METADATA_TOPICS_MAX) return cnk_kafka_too_many(r, CNK_KAFKA_METADATA_TOPICS_MAX);
     if (!is_legal(r, s)) return refuse(r, s, CNK_KAFKA_INVALID_REQUEST);
     if (!has_ids(s) && has_null_names(s)) return refuse(r, s, CNK_KAFKA_UNKNOWN_SERVER_ERROR); /* as Kafka */
     s->all = s->in.topics.count < 0 || (r->version == 0 && s->in.topics.count == 0);

@@ -85,7 +85,7 @@ static int collect(cnk_kafka_request *r, commit_state *s) {
     cnk_group_request *call = &s->groups.calls[0].call;
     size_t offsets = 0;
     for (size_t t = 0; t < count; t++) offsets += (size_t)s->in.topics.items[t].partitions.count;
-    if (offsets > CNK_KAFKA_OFFSETS_MAX) return CHRONIK_ETOOLARGE;
+    if (offsets > CNK_KAFKA_OFFSETS_MAX) return cnk_kafka_too_many(r, CNK_KAFKA_OFFSETS_MAX);
     s->out = cnk_kafka_request_alloc(r, count, sizeof *s->out);
     s->topics = cnk_kafka_request_alloc(r, count, sizeof *s->topics);
     s->parts = cnk_kafka_request_alloc(r, count, sizeof *s->parts);

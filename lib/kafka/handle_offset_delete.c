@@ -65,7 +65,7 @@ int cnk_kafka_handle_offset_delete(cnk_kafka_request *r) {
     cnk_group_request *call = &s->groups.calls[0].call;
     const size_t count = s->in.topics.count > 0 ? (size_t)s->in.topics.count : 0;
     for (size_t t = 0; t < count; t++) offsets += (size_t)s->in.topics.items[t].partitions.count;
-    if (offsets > CNK_KAFKA_OFFSETS_MAX) return CHRONIK_ETOOLARGE;
+    if (offsets > CNK_KAFKA_OFFSETS_MAX) return cnk_kafka_too_many(r, CNK_KAFKA_OFFSETS_MAX);
     call->head.kind = CNK_GROUP_OFFSET_DELETE;
     call->head.key = cnk_kafka_text_of(s->in.group_id);
     s->out = cnk_kafka_request_alloc(r, count, sizeof *s->out);

@@ -191,7 +191,7 @@ static int collect(cnk_kafka_request *r, fetch_state *s) {
         if (!call->topics) return CHRONIK_ENOMEM;
         for (int32_t t = 0; t < count && code == 0; t++) {
             offsets += (size_t)s->asked[n].topics.items[t].partition_indexes.count;
-            code = offsets > CNK_KAFKA_OFFSETS_MAX ? CHRONIK_ETOOLARGE
+            code = offsets > CNK_KAFKA_OFFSETS_MAX ? cnk_kafka_too_many(r, CNK_KAFKA_OFFSETS_MAX)
                                                    : collect_topic(r, &s->asked[n].topics.items[t], call);
         }
     }
@@ -203,7 +203,7 @@ int cnk_kafka_handle_offset_fetch(cnk_kafka_request *r) {
     if (!s) return CHRONIK_ENOMEM;
     int code = cnk_kafka_request_decode(r, &s->in);
     if (code == 0 && r->version < 8) code = widen(r, s);
-    if (code == 0 && s->in.groups.count > CNK_KAFKA_GROUPS_MAX) code = CHRONIK_ETOOLARGE;
+    if (code == 0 && s->in.groups.count > CNK_KAFKA_GROUPS_MAX) code = cnk_kafka_too_many(r, CNK_KAFKA_GROUPS_MAX);
     if (code) return code;
     s->asked = s->in.groups.items;
     code = cnk_kafka_groups_alloc(r, &s->groups, s->in.groups.count > 0 ? (size_t)s->in.groups.count : 0, answer);

@@ -168,6 +168,9 @@ int cnk_kafka_handle_produce(cnk_kafka_request *r) {
     produce_state *s = cnk_kafka_request_alloc(r, 1, sizeof *s);
     if (!s) return CHRONIK_ENOMEM;
     int code = cnk_kafka_produce_decode(&r->body, r->version, &r->arena, &s->in);
+    if (code == CHRONIK_EPROTO &&
+        (s->in.part_count > CNK_PRODUCE_PARTS_MAX || s->in.topic_count > CNK_PRODUCE_PARTS_MAX))
+        return cnk_kafka_too_many(r, CNK_PRODUCE_PARTS_MAX);
     if (code) return code;
     if (cnk_kafka_tracer(r)) s->parents = cnk_kafka_produce_parents(r, &s->in);
     if (s->in.transactional_id.len < 0 && has_transactional_records(&s->in))

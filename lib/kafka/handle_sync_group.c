@@ -28,7 +28,7 @@ int cnk_kafka_handle_sync_group(cnk_kafka_request *r) {
     if (code) return code;
     cnk_group_request *call = &s->groups.calls[0].call;
     const size_t count = s->in.assignments.count > 0 ? (size_t)s->in.assignments.count : 0;
-    if (count > CNK_KAFKA_MEMBERS_MAX) return CHRONIK_ETOOLARGE;
+    if (count > CNK_KAFKA_MEMBERS_MAX) return cnk_kafka_too_many(r, CNK_KAFKA_MEMBERS_MAX);
     call->members = cnk_kafka_request_alloc(r, count, sizeof *call->members);
     if (!call->members) return CHRONIK_ENOMEM;
     call->member_count = count;

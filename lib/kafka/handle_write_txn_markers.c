@@ -61,7 +61,7 @@ static void cancel(cnk_kafka_request *r) {
 static int fill_op(cnk_kafka_request *r, const marker_in *in, cnk_write_marker *op) {
     size_t count = 0;
     for (int32_t t = 0; t < in->topics.count; t++) count += (size_t)in->topics.items[t].partition_indexes.count;
-    if (count > CNK_KAFKA_LIST_PARTS_MAX) return CHRONIK_ETOOLARGE;
+    if (count > CNK_KAFKA_LIST_PARTS_MAX) return cnk_kafka_too_many(r, CNK_KAFKA_LIST_PARTS_MAX);
     cnk_txn_partition *partitions = cnk_kafka_request_alloc(r, count, sizeof *partitions);
     op->errors = cnk_kafka_request_alloc(r, count, sizeof *op->errors);
     if (!partitions || !op->errors) return CHRONIK_ENOMEM;

@@ -460,6 +460,7 @@ struct cnk_kafka_conn {
     cnk_kafka_why why; /* it must be closed */
     bool refused;      /* … for a request that is not offered: its API and version */
     int16_t refused_key, refused_version;
+    size_t refused_limit;          /* … or has more elements than this; 0: it has not */
     const char *refused_mechanism; /* … for a mechanism that is switched off; constant */
     bool abandoned;                /* closes at once: its peer does not take the answers that are due */
     unsigned turn_left;            /* requests that may begin in this turn */
@@ -516,6 +517,8 @@ void cnk_kafka_dispatch(cnk_kafka_conn *c, cnk_kafka_chunk *home, const uint8_t 
 void cnk_kafka_request_drop(cnk_kafka_request *r); /* answered: releases it, back to the pool */
 /* conn.c */
 void cnk_kafka_conn_wake(cnk_kafka_conn *c);
+/* The request has more elements than `limit`. Returns ETOOLARGE for its handler; the connection is closed, and the log says why. */
+int cnk_kafka_too_many(cnk_kafka_request *r, size_t limit);
 void cnk_kafka_conn_fail(cnk_kafka_conn *c, cnk_kafka_why why); /* it must be closed; the first reason counts */
 void cnk_kafka_conn_free_if_done(cnk_kafka_conn *c);
 

@@ -1,5 +1,5 @@
-/* A request of an API, or a version, that is not offered, or that wants a login first, and a login that has failed: the connection is
- * closed, and this says what for. */
+/* A request of an API, or a version, that is not offered, that has too many elements, or that wants a login first, and a login that has
+ * failed: the connection is closed, and this says what for. */
 #include <stdio.h>
 
 #include "kafka/login.h"
@@ -58,6 +58,9 @@ bool cnk_kafka_conn_refused(const cnk_kafka_conn *conn, char *text, size_t size)
     size -= (size_t)len;
     if (conn->refused_mechanism)
         snprintf(text, size, "a login with %s, which sasl.enabled.mechanisms does not name", conn->refused_mechanism);
+    else if (conn->refused_limit)
+        snprintf(text, size, "%s with more than %zu elements; the client has to split the request",
+                 known ? names[key] : "an API", conn->refused_limit);
     else if (conn->expired)
         snprintf(text, size, "%s after its login had expired (connections.max.reauth.ms)",
                  known ? names[key] : "an API");

@@ -142,6 +142,12 @@ static void refuse(cnk_kafka_conn *c, int16_t key, int16_t version) {
     c->refused_version = version;
 }
 
+int cnk_kafka_too_many(cnk_kafka_request *r, size_t limit) {
+    refuse(r->conn, r->api->key, r->version);
+    r->conn->refused_limit = limit;
+    return CHRONIK_ETOOLARGE;
+}
+
 static bool request_open(cnk_kafka_request *r, const uint8_t *frame, size_t len) {
     r->body = cnk_reader_of(frame, len);
     (void)cnk_read_be16(&r->body);

@@ -37,6 +37,12 @@ static int want_nodes_tls(const chronik_node *node, bool wanted[NODE_TLS_USES], 
     return 0;
 }
 
+static int read_name_rules(chronik_node *node, chronik_error *err) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    const int rc = cnk_name_rules_new(cnk_conf_text(node->conf, CNK_CONF_PRINCIPAL_RULES), &why, &node->name_rules);
+    return rc ? cnk_error(err, rc, 0, "ssl.principal.mapping.rules: %s", why.text) : 0;
+}
+
 /* ---- all of it --------------------------------------------------------------------------------------------------- */
 
 int cnk_node_doors_open(chronik_node *node, chronik_error *err) {
@@ -48,8 +54,7 @@ int cnk_node_doors_open(chronik_node *node, chronik_error *err) {
     int rc = 0;
     if ((protocols & CNK_CONF_SASL_PLAINTEXT) && users[0]) rc = cnk_users_new(users, secret, err, &node->users);
     if (!rc) rc = want_nodes_tls(node, wanted, err);
-    if (!rc && wanted[NODE_TLS_CLIENTS])
-        rc = cnk_name_rules_new(cnk_conf_text(node->conf, CNK_CONF_PRINCIPAL_RULES), err, &node->name_rules);
+    if (!rc && wanted[NODE_TLS_CLIENTS]) rc = read_name_rules(node, err);
     if (!rc && (wanted[NODE_TLS_CLIENTS] || wanted[NODE_TLS_NODES])) rc = cnk_node_certificates_open(node, wanted, err);
     return rc ? rc : cnk_node_audit_open(node, err);
 }

@@ -2,6 +2,7 @@
  * "nodes":[{"node":1,"address":"node1:9092","up":true}]}
  *
  * host, port: where Kafka's clients are told to come; "": to the host by which they have called. nodes: of a cluster.
+ * Without DESCRIBE on the cluster, damaged and disk are null, and nodes is empty.
  *
  * Owner: shard 0's thread. */
 #include <inttypes.h>
@@ -29,6 +30,12 @@ static void put_nodes(const chronik_node *node, cnk_writer *w) {
     cnk_put(w, "]");
 }
 
+static bool sees_cluster(const node_http_request *r) {
+    node_caller caller;
+    cnk_node_caller_init(&caller, r);
+    return cnk_node_caller_sees(&caller, CNK_RESOURCE_CLUSTER, (cnk_text){CNK_CLUSTER_NAME, strlen(CNK_CLUSTER_NAME)});
+}
+
 int cnk_page_node(node_http_request *r) {
     chronik_node *node = r->node;
     const cnk_broker_options *settings = cnk_broker_settings(node->broker);
@@ -42,11 +49,17 @@ int cnk_page_node(node_http_request *r) {
     while (kafka + 1 < node->listeners + node->listener_count && kafka->kind != LISTENER_KAFKA) kafka++;
     cnk_node_putf(r->body, "{\"now\":%" PRId64 ",\"node\":%" PRId32 ",\"version\":\"%s\",\"status\":\"%s\"",
                   cnk_node_wall_ms(), node->identity.node_id, CNK_VERSION, status_of(node, &wal));
-    cnk_node_putf(r->body, ",\"damaged\":%" PRIu64 ",\"host\":", cnk_node_damage_count(node));
+    cnk_put(r->body, ",\"host\":");
     cnk_json_write(r->body, kafka->told_host, strlen(kafka->told_host));
-    cnk_node_putf(r->body, ",\"port\":%u,\"disk\":{\"total\":%" PRIu64 ",\"usable\":%" PRIu64 ",\"used\":%" PRIu64 "}",
-                  (unsigned)(kafka->door.port ? kafka->door.port : kafka->local.port), total, usable,
-                  wal.bytes_on_disk + tier.pack_bytes);
+    cnk_node_putf(r->body, ",\"port\":%u", (unsigned)(kafka->door.port ? kafka->door.port : kafka->local.port));
+    if (!sees_cluster(r)) {
+        cnk_put(r->body, ",\"damaged\":null,\"disk\":null,\"nodes\":[]}\n");
+        return 200;
+    }
+    cnk_node_putf(r->body,
+                  ",\"damaged\":%" PRIu64 ",\"disk\":{\"total\":%" PRIu64 ",\"usable\":%" PRIu64 ",\"used\":%" PRIu64
+                  "}",
+                  cnk_node_damage_count(node), total, usable, wal.bytes_on_disk + tier.pack_bytes);
     put_nodes(node, r->body);
     cnk_put(r->body, "}\n");
     return 200;

@@ -121,6 +121,29 @@ static void expect_refused(int16_t key, int16_t version, const char *text) {
     kafka_close();
 }
 
+/* DescribeGroups 0, with so many names of one letter. */
+START_TEST(too_many_elements_are_named) {
+    enum { COUNT = 10001, HEAD = 18 };
+    static uint8_t frame[HEAD + 3 * COUNT];
+    char found[CNK_KAFKA_REFUSED_TEXT];
+    client c;
+    cnk_store_be32(frame, sizeof frame - 4);
+    cnk_store_be16(frame + 4, CNK_KAFKA_API_DESCRIBE_GROUPS);
+    cnk_store_be32(frame + HEAD - 4, COUNT);
+    for (size_t at = HEAD; at < sizeof frame; at += 3) frame[at + 1] = 1, frame[at + 2] = 'g';
+    kafka_open(NULL);
+    client_open(&c, kafka);
+    (void)client_feed(&c, frame, sizeof frame, 0);
+    ck_assert_uint_eq(cnk_kafka_conn_wants(c.conn), CNK_CONN_CLOSE);
+    ck_assert_int_eq(cnk_kafka_conn_why(c.conn), CNK_KAFKA_PROTOCOL);
+    ck_assert(cnk_kafka_conn_refused(c.conn, found, sizeof found));
+    ck_assert_str_eq(found, "10.0.0.9 port 40000 asked for DescribeGroups with more than 10000 elements; the client "
+                            "has to split the request");
+    client_close(&c);
+    kafka_close();
+}
+END_TEST
+
 START_TEST(what_is_refused_is_named) { /* the first two have gone for ever */
     char version[CNK_KAFKA_REFUSED_TEXT];
     expect_refused(4, 0, "10.0.0.9 port 40000 asked for LeaderAndIsr (API 4), which is not offered");
@@ -1148,6 +1171,7 @@ int main(void) {
     tcase_add_test(t, frames_that_close);
     tcase_add_test(t, requests_are_counted);
     tcase_add_test(t, what_is_refused_is_named);
+    tcase_add_test(t, too_many_elements_are_named);
     tcase_add_test(t, guests);
     tcase_add_test(t, api_versions_of_an_unknown_version);
     tcase_add_test(t, produce_overlaps_and_answers_keep_the_order);

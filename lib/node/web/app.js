@@ -619,7 +619,7 @@ const node = () => every(5000, async signal => {
   const n = info = await ask('_page/node', null, signal);
   page(sum(`Node ${n.node}`, soft(`Chronik ${n.version}`)),
     card([el('b', WELL[n.status] || `It is ${n.status}.`), n.damaged ? ` ${many(n.damaged, 'place')} on the disk cannot be read: the log names them.` : ''],
-      `Messages take ${size(n.disk.used)}; ${size(n.disk.usable)} of ${size(n.disk.total)} are free. Kafka clients come to ${broker()}.`),
+      (n.disk ? `Messages take ${size(n.disk.used)}; ${size(n.disk.usable)} of ${size(n.disk.total)} are free. ` : '') + `Kafka clients come to ${broker()}.`),
     n.nodes.length > 0 && el('div.card', table(['Node', 'Address', ''], n.nodes.map(x => [x.node, `${x.address}:${x.port}`, x.up ? 'up' : el('b', 'down')]))));
 });
 
