@@ -13,8 +13,10 @@
  *    time, whichever is less. So each entry frees a worthwhile amount of space.
  *  - When its options change: at once, without the other partitions.
  *
- * A wrong clock could delete everything. So nothing expires for CLOCK_DOUBT_MS after the clock has moved by more than
- * that against the monotonic clock. The same holds after a start, if the clock is that far from the newest record.
+ * A wrong clock could delete everything. So nothing expires for its age for CLOCK_DOUBT_MS after the clock has moved by more
+ * than that against the monotonic clock. The same holds after a start, if the clock is that far from the broker's last reading
+ * (clock_file.h). Shard 0 stores a reading at the start and every NOTE_NS. retention.bytes needs no clock, and goes on.
+ * Only where no reading is stored do the records' timestamps stand in for it.
  *
  * Data directories of earlier releases, in which nothing expired
  *  - Topics made by such a release keep their records until a retention option is set, for the topic or for the broker.
@@ -26,11 +28,13 @@
  * Owner: the shard's thread. A search belongs to its job until `done`. */
 #include "base/assert.h"
 #include "base/mem.h"
+#include "broker/clock_file.h"
 #include "broker/internal.h"
 
 #define LOOKS_MAX 1000u /* partitions in one go */
 #define PAUSE_NS UINT64_C(1000000)
 #define CLOCK_DOUBT_MS INT64_C(3600000)
+#define NOTE_NS UINT64_C(600000000000)
 #define STEP_MAX_MS INT64_C(3600000) /* the start moves at least so much, or a sixteenth of the retention */
 #define STEP_MIN_MS INT64_C(1000)
 #define STEPS 16
@@ -49,6 +53,10 @@ struct cnk_retention {
     int64_t wall_ms;
     uint64_t now_ns;
     int64_t doubt_until_ms; /* of the monotonic clock */
+    /* shard 0: stores the clock's reading, which belongs to the job until `noted` */
+    cnk_deadline note_deadline;
+    chronik_job note_job;
+    cnk_clock_reading reading;
     /* what will go of topics whose retention an earlier release had ignored */
     uint64_t old_topics_bytes;
     bool old_told;
@@ -60,6 +68,8 @@ struct cnk_retention {
 };
 
 static void on_due(cnk_deadline *deadline);
+static void clock_start(cnk_retention *r);
+static void on_note_due(cnk_deadline *deadline);
 static bool go_on(cnk_retention *r);
 static bool look(cnk_retention *r, cnk_partition *p);
 static int64_t step(chronik_job *job);
@@ -71,6 +81,7 @@ int cnk_retention_new(cnk_shard *shard) {
     if (shard->retention == NULL) return CHRONIK_ENOMEM;
     shard->retention->shard = shard;
     shard->retention->deadline.fire = on_due;
+    shard->retention->note_deadline.fire = on_note_due;
     shard->retention->shortest_ms = INT64_MAX;
     return 0;
 }
@@ -128,17 +139,13 @@ static void tell_of_kept(cnk_shard *shard) {
 
 void cnk_retention_start(cnk_shard *shard) {
     cnk_retention *r = shard->retention;
-    int64_t last_ms = 0;
-    cnk_partition *p;
-    for (size_t it = 0; (p = cnk_map_next(&shard->partitions, &it)) != NULL;) {
-        const int64_t ms = p->replica ? cnk_log_max_timestamp(cnk_replica_log(p->replica), &(int64_t){0}) : 0;
-        if (ms > last_ms) last_ms = ms;
-    }
     r->wall_ms = cnk_shard_wall_ms(shard);
     r->now_ns = cnk_shard_now_ns(shard);
-    const int64_t away_ms = r->wall_ms > last_ms ? r->wall_ms - last_ms : last_ms - r->wall_ms;
+    if (shard->index == 0)
+        clock_start(r);
+    else
+        r->doubt_until_ms = shard->broker->shards[0].retention->doubt_until_ms;
     if (shard->index == 0 && shard->broker->options.retention_new) tell_of_kept(shard);
-    if (last_ms > 0 && away_ms > CLOCK_DOUBT_MS) r->doubt_until_ms = (int64_t)(r->now_ns / 1000000) + CLOCK_DOUBT_MS;
     round_later(r);
     round_by(r, FIRST_MS);
 }
@@ -166,7 +173,13 @@ void cnk_retention_changed(cnk_shard *shard, const cnk_meta_topic *topic) {
 
 /* ---- the clock -------------------------------------------------------------------------------------------------- */
 
-static bool clock_trusted(cnk_retention *r) {
+/* As of the last look at the clock; 0: it is trusted. */
+static int64_t doubt_left_ms(const cnk_retention *r) {
+    const int64_t ms = r->doubt_until_ms - (int64_t)(r->now_ns / 1000000);
+    return ms > 0 ? ms : 0;
+}
+
+static void clock_read(cnk_retention *r) {
     const int64_t wall_ms = cnk_shard_wall_ms(r->shard);
     const uint64_t now_ns = cnk_shard_now_ns(r->shard);
     const int64_t leapt_ms = wall_ms - r->wall_ms - (int64_t)((now_ns - r->now_ns) / 1000000);
@@ -174,11 +187,80 @@ static bool clock_trusted(cnk_retention *r) {
     r->now_ns = now_ns;
     if (leapt_ms > CLOCK_DOUBT_MS || leapt_ms < -CLOCK_DOUBT_MS) {
         r->doubt_until_ms = (int64_t)(now_ns / 1000000) + CLOCK_DOUBT_MS;
-        cnk_shard_notice(r->shard, CHRONIK_EINVAL,
-                         "the clock has leapt by %lld minutes: no record expires for an hour, in case it is wrong",
-                         (long long)(leapt_ms / 60000));
+        cnk_shard_notice(
+            r->shard, CHRONIK_EINVAL,
+            "the clock has leapt by %lld minutes: no record expires by age for an hour, in case it is wrong",
+            (long long)(leapt_ms / 60000));
     }
-    return (int64_t)(now_ns / 1000000) >= r->doubt_until_ms;
+}
+
+static int64_t distance_ms(int64_t a, int64_t b) { return a > b ? a - b : b - a; }
+
+/* The least distance between the time and a partition's newest record, in all shards. -1: no record has a timestamp. */
+static int64_t distance_to_records_ms(const cnk_broker *broker, int64_t wall_ms) {
+    int64_t least_ms = -1;
+    cnk_partition *p;
+    for (size_t i = 0; i < broker->shard_count; i++)
+        for (size_t it = 0; (p = cnk_map_next(&broker->shards[i].partitions, &it)) != NULL;) {
+            const int64_t ms = p->replica ? cnk_log_max_timestamp(cnk_replica_log(p->replica), &(int64_t){0}) : 0;
+            if (ms > 0 && (least_ms < 0 || distance_ms(ms, wall_ms) < least_ms)) least_ms = distance_ms(ms, wall_ms);
+        }
+    return least_ms;
+}
+
+static void note_later(cnk_retention *r) {
+    if (r->shard->stopping || r->shard->fenced) return;
+    /* Without memory for the deadline the reading grows old, which only delays retention after the next start. */
+    (void)cnk_shard_deadline_set(r->shard, &r->note_deadline, cnk_shard_now_ns(r->shard) + NOTE_NS);
+}
+
+/* Shard 0's, for all shards, before their loops run. A pause that a stop has interrupted goes on. */
+static void clock_start(cnk_retention *r) {
+    const cnk_broker *broker = r->shard->broker;
+    const char *dir = broker->options.data_dir;
+    cnk_clock_reading last = {0};
+    if (broker->options.retention_check_ms == 0) return;
+    const bool stored = dir && cnk_clock_file_read(broker->io, dir, &last);
+    const int64_t records_ms = distance_to_records_ms(broker, r->wall_ms);
+    const int64_t away_ms = stored ? distance_ms(last.wall_ms, r->wall_ms) : records_ms;
+    const int64_t doubt_ms = away_ms > CLOCK_DOUBT_MS ? CLOCK_DOUBT_MS : last.doubt_ms - away_ms;
+    if (records_ms >= 0 && doubt_ms > 0) {
+        r->doubt_until_ms = (int64_t)(r->now_ns / 1000000) + doubt_ms;
+        cnk_shard_notice(
+            r->shard, 0,
+            "%s: no record expires by age for %lld minutes, in case the clock is wrong. retention.bytes still applies",
+            away_ms <= CLOCK_DOUBT_MS ? "the clock leapt before the last stop"
+            : stored                  ? "the clock is over an hour away from the broker's last run"
+                                      : "the clock is over an hour away from the newest records",
+            (long long)((doubt_ms + 59999) / 60000));
+    }
+    if (!dir) return;
+    cnk_clock_file_write(broker->io, dir, &(cnk_clock_reading){r->wall_ms, doubt_left_ms(r)});
+    note_later(r);
+}
+
+static int64_t note(chronik_job *job) {
+    const cnk_retention *r = CNK_CONTAINER(job, cnk_retention, note_job);
+    const cnk_broker *broker = r->shard->broker;
+    cnk_clock_file_write(broker->io, broker->options.data_dir, &r->reading);
+    return CHRONIK_JOB_DONE;
+}
+
+static void noted(chronik_job *job) {
+    cnk_retention *r = CNK_CONTAINER(job, cnk_retention, note_job);
+    note_later(r);
+    cnk_shard_release(r->shard);
+}
+
+static void on_note_due(cnk_deadline *deadline) {
+    cnk_retention *r = CNK_CONTAINER(deadline, cnk_retention, note_deadline);
+    const chronik_io *io = r->shard->broker->io;
+    if (r->shard->stopping || r->shard->fenced) return;
+    clock_read(r);
+    r->reading = (cnk_clock_reading){r->wall_ms, doubt_left_ms(r)};
+    cnk_shard_hold(r->shard);
+    r->note_job = (chronik_job){.loop = r->shard->loop, .step = note, .done = noted};
+    io->jobs_ops->submit(io->jobs, CHRONIK_LANE_BACKGROUND, &r->note_job);
 }
 
 /* ---- rounds ----------------------------------------------------------------------------------------------------- */
@@ -190,10 +272,7 @@ static void on_due(cnk_deadline *deadline) {
         r->changed_only = cnk_shard_now_ns(r->shard) < r->round_ns;
         r->again = false;
         if (!r->changed_only) r->shortest_ms = INT64_MAX;
-        if (!clock_trusted(r)) {
-            round_later(r);
-            return;
-        }
+        clock_read(r);
     }
     r->going = go_on(r);
     if (r->searching) return;
@@ -247,11 +326,12 @@ static bool look(cnk_retention *r, cnk_partition *p) {
     if (!s->retention_asked && r->wall_ms < o->features_from_ms) return false;
     if (s->retention_ms >= 0 && s->retention_ms < r->shortest_ms) r->shortest_ms = s->retention_ms;
     const bool large = s->retention_bytes >= 0 && cnk_log_bytes(log) > (uint64_t)s->retention_bytes;
-    if (!large && (s->retention_ms < 0 || r->wall_ms < p->retention.due_ms)) return false;
+    const bool doubted = doubt_left_ms(r) > 0, by_age = s->retention_ms >= 0 && !doubted;
+    if (doubted && s->retention_old) return false; /* only the clock says that its grace is over */
+    if (!large && (!by_age || r->wall_ms < p->retention.due_ms)) return false;
     const int64_t start = cnk_log_start(log), end = cnk_log_high_watermark(log), cold_end = cnk_log_cold_end(log);
-    const cnk_log_keep keep = {
-        .since_ms = s->retention_ms >= 0 && r->wall_ms > s->retention_ms ? r->wall_ms - s->retention_ms : 0,
-        .bytes = s->retention_bytes >= 0 ? (uint64_t)s->retention_bytes : UINT64_MAX};
+    const cnk_log_keep keep = {.since_ms = by_age && r->wall_ms > s->retention_ms ? r->wall_ms - s->retention_ms : 0,
+                               .bytes = s->retention_bytes >= 0 ? (uint64_t)s->retention_bytes : UINT64_MAX};
     if (start >= end) return false;
     cnk_log_keeper k = cnk_log_keeper_of(&keep, start, cnk_log_wal_bytes(log, start));
     if (o->cold == NULL || start >= cold_end) {
@@ -307,7 +387,7 @@ static void found(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topi
     const cnk_topic_settings *s = &topic->settings;
     const cnk_broker_options *o = &r->shard->broker->options;
     if (!still_asked(s, &k->keep, r->wall_ms)) return;
-    if (s->retention_ms >= 0) {
+    if (s->retention_ms >= 0 && doubt_left_ms(r) == 0) {
         const int64_t least_ms = s->retention_ms / STEPS < STEP_MAX_MS ? s->retention_ms / STEPS : STEP_MAX_MS;
         const int64_t old_ms =
             k->oldest_ms >= 0 && k->oldest_ms < INT64_MAX - s->retention_ms ? k->oldest_ms + s->retention_ms : 0;

@@ -16,17 +16,17 @@ static void setup(void) {
     world_new();
     marked = 0;
     w.options.first_feature = on_first_feature;
+    w.options.data_dir = "wal"; /* the only directory here; the log ignores other names in it */
     boot(1);
 }
 
 /* ---- operations --------------------------------------------------------------------------------------------------- */
 
-/* A batch of one record of `len` bytes, stamped so long ago; the age of -1: without a timestamp. */
-static void put_to(int32_t partition, int64_t age_ms, size_t len) {
+/* A batch of one record of `len` bytes. */
+static void put_stamped(int32_t partition, int64_t timestamp, size_t len) {
     static char value[10000];
     cnk_batch_builder b;
-    cnk_record_spec r = {
-        .timestamp = age_ms < 0 ? -1 : now_ms() - age_ms, .key = "k", .key_len = 1, .value = value, .value_len = len};
+    cnk_record_spec r = {.timestamp = timestamp, .key = "k", .key_len = 1, .value = value, .value_len = len};
     cnk_batch_builder_init(&b, CNK_CODEC_NONE, CNK_CODEC_LEVEL_DEFAULT, 0);
     ck_assert_int_eq(cnk_batch_builder_add(&b, &r), 0);
     cnk_writer_growing(&bytes, 0);
@@ -37,6 +37,10 @@ static void put_to(int32_t partition, int64_t age_ms, size_t len) {
     do_it(run_produce);
     cnk_writer_free(&bytes);
     ck_assert_int_eq(part.error, 0);
+}
+/* Stamped so long ago; the age of -1: without a timestamp. */
+static void put_to(int32_t partition, int64_t age_ms, size_t len) {
+    put_stamped(partition, age_ms < 0 ? -1 : now_ms() - age_ms, len);
 }
 static void put(int64_t age_ms, size_t len) { put_to(0, age_ms, len); }
 
@@ -201,11 +205,68 @@ START_TEST(test_clock) {
     sim_world_wall_jump(w.sim, -10 * 365 * DAY);
     sim_world_run(w.sim, DAYS(2));
     ck_assert_int_eq(log_start(), 0);
-    down(true); /* a start at which the clock is far from the newest record */
+    down(true); /* a start at which the clock is far from its last reading */
     w.leap_ms = 10 * 365 * DAY;
     boot(1);
     sim_world_run(w.sim, HOURS(1) / 2);
     ck_assert_int_eq(log_start(), 0);
+}
+END_TEST
+
+/* Producers' timestamps say nothing about the broker's clock: one in microseconds, or only old ones. */
+START_TEST(test_timestamps_pause_nothing) {
+    set("retention.ms", "86400000");
+    set("message.timestamp.after.max.ms", "9223372036854775807");
+    make_topic();
+    sim_world_run(w.sim, HOURS(3)); /* the reading of the first start is old now */
+    put_stamped(1, _i ? now_ms() * 1000 : now_ms() - 2 * HOUR, 10);
+    down(true);
+    boot(1 + 2 * (unsigned)_i);
+    ck_assert_ptr_null(strstr(w.notice, "clock"));
+    put(2 * DAY, 10);
+    sim_world_run(w.sim, HOURS(1) / 6);
+    ck_assert_int_eq(log_start(), 1);
+}
+END_TEST
+
+/* A start with a leapt clock: the log says so, sizes still count, and another start does not end the pause. */
+START_TEST(test_pause_after_a_start) {
+    set("retention.ms", "86400000");
+    set("retention.bytes", "20000");
+    make_topic();
+    put_to(1, 0, 10);
+    down(true);
+    w.leap_ms = 365 * DAY;
+    boot(3);
+    ck_assert_ptr_nonnull(strstr(w.notice, "no record expires by age for 60 minutes"));
+    for (int n = 0; n < 10; n++) put(0, 10000);
+    sim_world_run(w.sim, HOURS(1) / 4);
+    ck_assert_int_eq(log_start(), 8);
+    ck_assert_msg(start_of(1) == 0, "LOST: a record expired by a clock that may be wrong");
+    down(true);
+    w.leap_ms = 365 * DAY;
+    boot(2);
+    ck_assert_ptr_nonnull(strstr(w.notice, "before the last stop"));
+    sim_world_run(w.sim, HOURS(1) / 2);
+    ck_assert_msg(start_of(1) == 0, "LOST: a start ended the pause");
+    sim_world_run(w.sim, HOURS(1) / 2);
+    ck_assert_int_eq(start_of(1), 1);
+}
+END_TEST
+
+/* The first start after an earlier release: one partition with a recent record vouches for the clock. */
+START_TEST(test_start_without_a_reading) {
+    set("message.timestamp.after.max.ms", "9223372036854775807");
+    make_topic();
+    put_stamped(1, now_ms() * 1000, 10);
+    put_to(2, _i ? 2 * HOUR : 0, 10);
+    down(true);
+    w.options.data_dir = "packs"; /* which has no reading */
+    boot(2);
+    put(8 * DAY, 10);
+    sim_world_run(w.sim, HOURS(1) / 6);
+    ck_assert_int_eq(log_start(), _i ? 0 : 1);
+    ck_assert_int_eq(strstr(w.notice, "newest records") != NULL, _i);
 }
 END_TEST
 
@@ -271,6 +332,9 @@ static Suite *suite(void) {
     tcase_add_test(tc, test_short);
     tcase_add_test(tc, test_first_round);
     tcase_add_test(tc, test_clock);
+    tcase_add_loop_test(tc, test_timestamps_pause_nothing, 0, 2);
+    tcase_add_test(tc, test_pause_after_a_start);
+    tcase_add_loop_test(tc, test_start_without_a_reading, 0, 2);
     tcase_add_test(tc, test_refused);
     tcase_add_test(tc, test_cut_refused);
     suite_add_tcase(s, tc);
