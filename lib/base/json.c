@@ -197,6 +197,14 @@ static bool keep(const cnk_json *j, cnk_arena *arena, cnk_text *ret) {
     return true;
 }
 
+static int explain(const cnk_json *j, const uint8_t *begin, chronik_error *err) {
+    const size_t at = begin ? (size_t)(j->p - begin) : 0;
+    if (j->depth == CNK_JSON_DEPTH_MAX && j->p < j->end && (*j->p == '{' || *j->p == '['))
+        return cnk_error(err, CHRONIK_EINVAL, 0, "the JSON is nested %d levels deep at byte %zu; the limit is %d",
+                         CNK_JSON_DEPTH_MAX + 1, at, CNK_JSON_DEPTH_MAX);
+    return cnk_error(err, CHRONIK_EINVAL, 0, "this is not JSON from byte %zu on", at);
+}
+
 int cnk_json_tree(const void *p, size_t len, cnk_arena *arena, chronik_error *err, const cnk_json_value **ret_value) {
     cnk_json j;
     cnk_json_value *open[CNK_JSON_DEPTH_MAX + 1], *last[CNK_JSON_DEPTH_MAX + 1], root = {0};
@@ -206,9 +214,7 @@ int cnk_json_tree(const void *p, size_t len, cnk_arena *arena, chronik_error *er
     open[0] = &root;
     last[0] = NULL;
     for (cnk_json_type type; (type = cnk_json_next(&j)) != CNK_JSON_END;) {
-        if (type == CNK_JSON_ERROR)
-            return cnk_error(err, CHRONIK_EINVAL, 0, "this is not JSON from byte %zu on",
-                             (size_t)(j.p - (const uint8_t *)p));
+        if (type == CNK_JSON_ERROR) return explain(&j, p, err);
         if (type == CNK_JSON_OBJECT_END || type == CNK_JSON_ARRAY_END) {
             depth--;
             continue;

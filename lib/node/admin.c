@@ -19,7 +19,7 @@
 #include "node/internal.h"
 #include "tier/tier.h"
 
-enum { CHANGES_MAX = 16, TEXT_BYTES = 1100 };
+enum { CHANGES_MAX = 16, TEXT_BYTES = 2048 };
 
 static int refuse(const node_http_request *r, int status, const char *why) {
     cnk_node_putf(r->body, "{\"error\":\"%s\"}\n", why);
@@ -132,7 +132,7 @@ static int put_option(void *arg, const cnk_config_row *row) {
 
 int cnk_node_options_get(node_http_request *r) {
     rows_arg a = {.r = r, .first = true};
-    if (sscanf(r->query, "prefix=%63[a-z.]", a.prefix) != 1) a.prefix[0] = '\0';
+    if (sscanf(r->query, "prefix=%63[a-z0-9.]", a.prefix) != 1) a.prefix[0] = '\0';
     if (!r->text) cnk_put(r->body, "{");
     (void)cnk_broker_node_configs(cnk_broker_shard(r->node->broker, 0), put_option, &a);
     if (!r->text) cnk_put(r->body, "}\n");
@@ -164,6 +164,7 @@ static void change_done(cnk_alter_configs *op) {
 }
 
 int cnk_node_options_post(node_http_request *r) {
+    if (strlen(r->query) >= TEXT_BYTES) return refuse(r, 414, "the address is too long; change fewer options at once");
     node_change *c = cnk_calloc(1, sizeof *c);
     if (!c) return refuse(r, 503, "out of memory");
     snprintf(c->id, sizeof c->id, "%" PRId32, r->node->identity.node_id);

@@ -14,8 +14,8 @@
  *
  * A request's target may be absolute, and empty lines may come before it (RFC 9112, 3.2.2 and 2.2).
  *
- * Limits: HTTP_CONNS_MAX connections at a time, a request head of HTTP_HEAD_MAX bytes with HTTP_CONTENT_MAX behind it, HTTP_TIMEOUT_MS for each,
- * answers of HTTP_BODY_MAX. */
+ * Limits: HTTP_CONNS_MAX connections at a time, a target below HTTP_TARGET_MAX bytes, a request head of HTTP_HEAD_MAX bytes
+ * with HTTP_CONTENT_MAX behind it, HTTP_TIMEOUT_MS for each, answers of HTTP_BODY_MAX. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -136,10 +136,17 @@ static const char *reason(int status) {
     case 409: return "Conflict";
     case 411: return "Length Required";
     case 413: return "Content Too Large";
+    case 414: return "URI Too Long";
     case 431: return "Request Header Fields Too Large";
     case 504: return "Gateway Timeout";
     default: return "Service Unavailable";
     }
+}
+
+/* Whether the request line, which may lack its end, has a target that read_line would cut. */
+static bool has_long_target(const char *line) {
+    const char *target = line + strcspn(line, " \r\n");
+    return strcspn(target + strspn(target, " \t\r\n\v\f"), " \r\n") >= HTTP_TARGET_MAX;
 }
 
 /* The request line's method, path and query, without scheme and host. */
@@ -213,7 +220,12 @@ static void answer(http_conn *c, int refused) {
                            .waiter = c,
                            .answer = cnk_node_http_answer};
     c->waiting = true;
-    const int status = refused ? refused : read_line(c->head, method, path, query) ? status_for(&r) : 400;
+    int status = refused;
+    if (!status && !read_line(c->head, method, path, query)) status = 400;
+    if ((!status || status == 431) && has_long_target(c->head))
+        status =
+            cnk_node_http_refuse(&r, 414, "the address has more than 2047 bytes; send a long search as a POST's body");
+    if (!status) status = status_for(&r);
     const char *type = r.type ? r.type : r.text ? "text/plain; charset=utf-8" : "application/json";
     c->route = r.route;
     c->without_body = strcmp(method, "HEAD") == 0;

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/admin_compat.h"
 #include "node/internal.h"
 
 typedef struct route {
@@ -27,6 +28,7 @@ typedef struct route {
     "\"config\":{\"type\":\"object\",\"additionalProperties\":{\"type\":\"string\"},\"description\":\"Kafka's topic "  \
     "options\"}"
 #define PARTITIONS "\"partitions\":{\"type\":\"integer\",\"minimum\":1,\"maximum\":10000}"
+#define NODE_ID "\"node_id\":{\"type\":\"integer\",\"minimum\":0,\"maximum\":2147483647}"
 #define QUERY(name, text)                                                                                              \
     "{\"name\":\"" name "\",\"in\":\"query\",\"schema\":{\"type\":\"string\"},\"description\":\"" text "\"}"
 
@@ -44,11 +46,27 @@ static const route routes[] = {
                                                                                       "at which the nodes of its new "
                                                                                       "cluster reach it"),
      NULL, 202, "{\"status\":\"node 4 is let in\"}"},
+    {"GET", "/admin/health", cnk_node_admin_health, ON(CLUSTER, DESCRIBE),
+     "Whether this node can write, and its place in the cluster", "", NULL, 200,
+     "{\"status\":\"ok\",\"node_id\":1,\"is_leader\":true,\"cluster_nodes\":3}"},
+    {"POST", "/admin/add-node", cnk_node_admin_add_node, ON(CLUSTER, ALTER),
+     "The same as /admin/nodes?add=ID. The node tells its own addresses, so those in the body have no effect", "",
+     "{\"type\":\"object\",\"required\":[\"node_id\"],\"additionalProperties\":false,\"properties\":{" NODE_ID
+     ",\"kafka_addr\":{\"type\":\"string\"},\"wal_addr\":{\"type\":\"string\"},\"raft_addr\":{\"type\":\"string\"}},"
+     "\"example\":{\"node_id\":4}}",
+     202, "{\"status\":\"node 4 is let in\"}"},
+    {"POST", "/admin/remove-node", cnk_node_admin_remove_node, ON(CLUSTER, ALTER),
+     "The same as /admin/nodes?remove=ID. Other nodes always get its partitions first, so force has no effect", "",
+     "{\"type\":\"object\",\"required\":[\"node_id\"],\"additionalProperties\":false,\"properties\":{" NODE_ID
+     ",\"force\":{\"type\":\"boolean\"}},\"example\":{\"node_id\":4}}",
+     202, "{\"status\":\"…\"}"},
+    {"POST", "/admin/rebalance", cnk_node_admin_rebalance, ON(CLUSTER, ALTER), "The same as /admin/nodes?rebalance", "",
+     NULL, 202, "{\"status\":\"…\"}"},
     {"GET", "/admin/topics", cnk_node_topics_get, ON(TOPIC, NONE), "All topics but internal ones", "", NULL, 200,
      "{\"topics\":[{\"topic\":\"orders\",\"partitions\":6,\"messages\":48121}]}"},
     {"POST", "/admin/topics", cnk_node_topic_post, ON(TOPIC, NONE), "Make a topic", "",
      "{\"type\":\"object\",\"required\":[\"topic\"],\"additionalProperties\":false,\"properties\":{\"topic\":{\"type\":"
-     "\"string\",\"pattern\":\"^[a-zA-Z0-9_-]{1,249}$\"}," PARTITIONS
+     "\"string\",\"pattern\":\"^[a-zA-Z0-9._-]{1,249}$\"}," PARTITIONS
      ",\"replication_factor\":{\"type\":\"integer\",\"minimum\":1,\"maximum\":7}," CONFIG
      "},\"example\":{\"topic\":\"orders\",\"partitions\":6,\"config\":{\"retention.ms\":\"86400000\"}}}",
      201, "{\"partitions\":6}"},
@@ -176,10 +194,15 @@ static bool fits(node_http_request *r, const route *t) {
     return r->name[0] != '\0';
 }
 
+static bool changes_nodes(const route *t) {
+    return t->run == cnk_node_admin_nodes || t->run == cnk_node_admin_add_node ||
+           t->run == cnk_node_admin_remove_node || t->run == cnk_node_admin_rebalance;
+}
+
 static int run(node_http_request *r, const route *t) {
     const char *name = t->resource == CNK_RESOURCE_CLUSTER ? CNK_CLUSTER_NAME : r->name;
     /* Without ACLs every client of Kafka can make itself a user. That must not let a node in. */
-    if (t->run == cnk_node_admin_nodes && r->principal && !r->node->authorizer.enforced) {
+    if (changes_nodes(t) && r->principal && !r->node->authorizer.enforced) {
         cnk_node_audit_request(r, "refused");
         return cnk_node_http_refuse(r, 403, "without an authorizer, only the key changes the nodes");
     }

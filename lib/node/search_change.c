@@ -225,13 +225,17 @@ static int index_delete(node_http_request *r, change *c) {
     return started(r, cnk_topic_alter_for(r->node, user, c->index, &o, c->call.queue, c));
 }
 
-static bool is_object(cnk_text text) {
+/* NULL: the text is a JSON object. */
+static const char *why_no_document(cnk_text text) {
+    static const char form[] = "a document is a JSON object";
     cnk_json json;
     cnk_json_open(&json, text.p, text.len);
     cnk_json_type type = text.len > 0 ? cnk_json_next(&json) : CNK_JSON_ERROR;
-    if (type != CNK_JSON_OBJECT) return false;
+    if (type != CNK_JSON_OBJECT) return form;
     while (type != CNK_JSON_END && type != CNK_JSON_ERROR) type = cnk_json_next(&json);
-    return type == CNK_JSON_END;
+    _Static_assert(CNK_JSON_DEPTH_MAX == 512, "the sentence names the limit");
+    if (type == CNK_JSON_END) return NULL;
+    return json.depth == CNK_JSON_DEPTH_MAX ? "the document is nested too deep; the limit is 512 levels" : form;
 }
 
 static void make_id(const chronik_io *io, change *c) {
@@ -245,7 +249,8 @@ static int document_write(node_http_request *r, change *c) {
     chronik_record record = CHRONIK_RECORD_INIT;
     if (!may(r, c, CNK_RIGHT_WRITE)) return 403;
     if (!topic || topic->internal) return refuse_topic(r, c, topic);
-    if (!c->deletes && !is_object(r->content)) return refuse(r, 400, "a document is a JSON object");
+    const char *why = c->deletes ? NULL : why_no_document(r->content);
+    if (why) return refuse(r, 400, why);
     if (c->id_len == 0 && topic->settings.compact) make_id(r->node->io, c); /* its records need keys */
     record.key = c->id_len > 0 ? c->id : NULL;
     record.key_len = c->id_len;

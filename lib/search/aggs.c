@@ -689,15 +689,16 @@ static int64_t next_step(const agg *x, int64_t number) {
     return number + x->step_ms;
 }
 
-/* Empty ones between the first and the last are there, too, unless min_doc_count says otherwise. */
+/* Empty ones between the first and the last are there, too, unless min_doc_count says otherwise. They count against the limit. */
 static void put_steps(const cnk_aggs *a, cnk_writer *w, const agg *x, agg_bucket **list, size_t count) {
     size_t shown = 0;
     put_text(w, "{\"buckets\":[");
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < count && !w->error; i++) {
         int64_t gap = i > 0 && x->least == 0 ? next_step(x, list[i - 1]->number) : list[i]->number;
         for (; gap < list[i]->number && shown < BUCKETS_MAX; gap = next_step(x, gap))
             put_step(a, w, x, gap, NULL, shown++ == 0);
         if (list[i]->count >= x->least) put_step(a, w, x, list[i]->number, list[i], shown++ == 0);
+        if (shown > BUCKETS_MAX && !w->error) w->error = CHRONIK_ETOOLARGE;
     }
     put_text(w, "]}");
 }
