@@ -14,8 +14,8 @@ Without an argument `records` waits for new ones for ever. In asyncio: `await no
 `chronik.Node('data', kafka_enable=True, num_partitions=4)` serves Kafka's clients, too.
 
 A record has been synced to the disk when `produce` returns. The calls release the interpreter's lock; one handle's `close` is for one
-thread. `LIBCHRONIK` names the library where the system does not find it. `lib` has every function of chronik/node.h under its own
-name.
+thread. `LIBCHRONIK` names the library where neither the system nor pkg-config finds it. `lib` has every function of chronik/node.h under
+its own name.
 """
 from __future__ import annotations
 
@@ -23,6 +23,7 @@ import asyncio
 import ctypes
 import os
 import re
+import subprocess
 import weakref
 from collections.abc import AsyncIterator, Callable, Iterator, Mapping, Sequence
 from ctypes import byref, c_char_p, c_int, c_int16, c_int32, c_int64, c_size_t, c_uint, c_void_p
@@ -86,8 +87,23 @@ FUNCTIONS = '''
     consumer_pause(psip)i consumer_resume(psip)i
 '''.split()
 _TYPES: dict[str, Any] = {'s': c_char_p, 'p': c_void_p, 'i': c_int, 'u': c_uint, 'q': c_int64, 'n': c_size_t, '-': None}
+_SONAME = 'libchronik.so.0.1'
 
-lib = ctypes.CDLL(os.environ.get('LIBCHRONIK', 'libchronik.so.0.1'))
+
+def _load() -> ctypes.CDLL:
+    if os.environ.get('LIBCHRONIK'):
+        return ctypes.CDLL(os.environ['LIBCHRONIK'])
+    try:
+        return ctypes.CDLL(_SONAME)
+    except OSError as missing:
+        try:
+            found = subprocess.run(['pkg-config', '--variable=libdir', 'chronik'], capture_output=True, text=True, check=True)
+        except (OSError, subprocess.CalledProcessError):
+            raise OSError(f"{missing}. Set LIBCHRONIK to the library's path, or PKG_CONFIG_PATH to the directory of chronik.pc") from None
+    return ctypes.CDLL(os.path.join(found.stdout.strip(), _SONAME))
+
+
+lib = _load()
 for _name, _parameters, _result in (re.split('[()]', f) for f in FUNCTIONS):
     _function = getattr(lib, f'chronik_{_name}')
     _function.restype, _function.argtypes = _TYPES[_result], [_TYPES[t] for t in _parameters]
@@ -136,11 +152,22 @@ def _settings(values: Mapping[str, object]) -> ctypes.Array[c_char_p]:
     texts = []
     for name, value in values.items():
         texts += [name.replace('_', '.'), str(value).lower() if isinstance(value, bool) else str(value)]
-    return (c_char_p * (len(texts) + 1))(*(t.encode() for t in texts))
+    return (c_char_p * (len(texts) + 1))(*(os.fsencode(t) for t in texts))
 
 
 def _bytes(address: int | None, length: int) -> bytes | None:
     return None if address is None else ctypes.string_at(address, length)
+
+
+def _record(given: object) -> Record:
+    """ctypes would take a number for an address, so every field is checked."""
+    if not isinstance(given, (bytes, Record)):
+        raise TypeError(f'a record is bytes or a Record, not {type(given).__name__}: use text.encode(), bytes(buffer), or *records for a list')
+    r = Record(given) if isinstance(given, bytes) else given
+    for part in r.value, r.key, *(value for _, value in r.headers):
+        if not isinstance(part, (bytes, type(None))):
+            raise TypeError(f'values, keys and the values of headers are bytes or None, not {type(part).__name__}')
+    return r
 
 
 def _given(records: Sequence[Record | bytes]) -> tuple[ctypes.Array[_Given], list[object]]:
@@ -148,7 +175,7 @@ def _given(records: Sequence[Record | bytes]) -> tuple[ctypes.Array[_Given], lis
     array = (_Given * len(records))()
     kept: list[object] = []
     for to, record in zip(array, records):
-        r = Record(record) if isinstance(record, bytes) else record
+        r = _record(record)
         headers = (_GivenHeader * len(r.headers))()
         for header, (name, value) in zip(headers, r.headers):
             text = name.encode()
@@ -229,10 +256,31 @@ class Node:
         failure = _Failure()
         _check(lib.chronik_queue_new(byref(failure), byref(self._queue)), failure)
         try:
-            _check(lib.chronik_node_open(os.fsencode(data_dir), _settings(options), None, byref(failure), byref(self._node)), failure)
-        except Error:
+            self._start({'data.dir': os.fsdecode(data_dir), 'kafka.enable': False, 'http.enable': False}, options)
+        except BaseException:
+            node, self._node = self._node, c_void_p()
+            lib.chronik_node_free(node)
             lib.chronik_queue_free(self._queue)
             raise
+
+    def _start(self, *sources: Mapping[str, object]) -> None:
+        """A node of a cluster waits for its peers without a limit. It waits in steps, so that Ctrl-C works."""
+        config, failure = c_void_p(), _Failure()
+        _check(lib.chronik_config_new(byref(config)))
+        try:
+            for source in sources:
+                texts = _settings(source)[:-1]
+                for name, value in zip(texts[::2], texts[1::2]):
+                    _check(lib.chronik_config_set(config, name, value, byref(failure)), failure)
+            _check(lib.chronik_node_new(config, None, byref(failure), byref(self._node)), failure)
+        finally:
+            lib.chronik_config_free(config)
+        _check(lib.chronik_node_start(self._node, byref(failure)), failure)
+        code = _ETIMEDOUT
+        while code == _ETIMEDOUT:
+            failure = _Failure()
+            code = lib.chronik_node_wait_ready(self._node, 100, byref(failure))
+        _check(code, failure)
 
     def close(self) -> None:
         """Everything is synced. Iterators over its records end; calls under way get ESHUTDOWN."""
