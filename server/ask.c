@@ -15,6 +15,7 @@ enum { ANSWER_MAX = 16 << 20, TARGET_BYTES = 4000 };
 
 const char *ask_program = "chronikd";
 const char *ask_login;
+bool ask_json;
 char *(*ask_carrier)(const char *host, const char *port, const char *request, char why[ASK_WHY_BYTES]);
 
 int ask_fail(const char *what, const char *why) {
@@ -117,8 +118,9 @@ static char *request_of(const chronik_config *config, const char *method, const 
     const char *name = key[0] ? "X-API-Key: " : ask_login ? "Authorization: " : "";
     const char *value = key[0] || !ask_login ? key : ask_login;
     if (json) snprintf(length, sizeof length, "Content-Length: %zu\r\n", strlen(json));
-    const int len = asprintf(&request, "%s %s HTTP/1.1\r\nHost: localhost\r\nAccept: text/plain\r\n%s%s%s%s\r\n%s",
-                             method, target, length, name, value, name[0] ? "\r\n" : "", json ? json : "");
+    const int len = asprintf(&request, "%s %s HTTP/1.1\r\nHost: localhost\r\nAccept: %s\r\n%s%s%s%s\r\n%s", method,
+                             target, ask_json ? "application/json" : "text/plain", length, name, value,
+                             name[0] ? "\r\n" : "", json ? json : "");
     return len < 0 ? NULL : request;
 }
 

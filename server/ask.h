@@ -14,6 +14,7 @@ typedef struct ask_answer {
 } ask_answer;
 
 extern const char *ask_program;                      /* begins each message */
+extern bool ask_json;                                /* answers come as JSON, and not as text for people */
 int ask_fail(const char *what, const char *why);     /* says so; 1 */
 const char *ask_bound(const chronik_config *config); /* the one address at which the node listens; NULL: at all */
 /* 0; 1: the node could not be asked, which has been told. */

@@ -8,6 +8,8 @@
  *     cluster rebalance         all nodes get their share of the partitions
  *     cluster upgrade           all nodes run this release, so its features may be used
  *
+ * --json prints the node's answer as JSON.
+ *
  * Exit codes: 0; 1 where the node cannot be asked, or refuses; 2 for wrong words. */
 #include "cluster.h"
 #include "ask.h"
@@ -23,13 +25,15 @@
 enum { TARGET_BYTES = 2400, HOST_BYTES = 256, TRIES = 100, PAUSE_NS = 100000000 };
 
 void cluster_take(int *argc, char **argv) {
-    static const char *const flags[] = {"--kafka", "--wal", "--raft"};
+    static const char *const flags[] = {"--json", "--kafka", "--wal", "--raft"};
     if (*argc < 3 || strcmp(argv[1], "cluster") != 0) return;
     for (int i = 2; i < *argc; i++)
         for (size_t f = 0; f < sizeof flags / sizeof flags[0]; f++) {
             const size_t len = strlen(flags[f]);
             if (strncmp(argv[i], flags[f], len) != 0 || (argv[i][len] && argv[i][len] != '=')) continue;
-            const int words = argv[i][len] || i + 1 == *argc ? 1 : 2;
+            const bool json = f == 0;
+            const int words = json || argv[i][len] || i + 1 == *argc ? 1 : 2;
+            ask_json |= json;
             memmove(argv + i, argv + i + words, (size_t)(*argc - i - words + 1) * sizeof *argv);
             *argc -= words;
             i--;
@@ -48,8 +52,10 @@ static int change(const chronik_config *config, const char *target, int tries) {
     }
     const bool ok = a.status / 100 == 2;
     char *text = strstr(a.body, "\":\""), *end = text ? strrchr(text + 3, '"') : NULL;
-    if (end) *end = '\0';
-    if (ok)
+    if (end && !(ok && ask_json)) *end = '\0';
+    if (ok && ask_json)
+        fputs(a.body, stdout);
+    else if (ok)
         puts(end ? text + 3 : a.body);
     else
         ask_fail(end ? text + 3 : a.body, NULL);

@@ -2,7 +2,8 @@
  *
  *     ctl_commands.c   the tables of commands and options; ctl_options.c and ctl_complete.c read them
  *     ctl_topic.c, ctl_group.c, ctl_config.c, ctl_acl.c, ctl_user.c   administration
- *     ctl_produce.c, ctl_consume.c   records, through librdkafka
+ *     ctl_retention.c  asks before new options delete records
+ *     ctl_produce.c, ctl_consume.c   records, through librdkafka; ctl_json_record.c reads them from JSON
  *     ctl_daemon.c     cluster and search, with chronikd's own code
  *     ctl_client.c, ctl_wire.c, ctl_stream.c, ctl_scram.c, ctl_properties.c   the client for administration
  *

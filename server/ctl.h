@@ -154,6 +154,7 @@ void ctl_cell(ctl_table *t, const char *format, ...) __attribute__((format(print
 void ctl_cell_number(ctl_table *t, bool known, int64_t number);
 void ctl_table_print(ctl_table *t, const char *name); /* name: in JSON */
 
+bool ctl_can_ask(void); /* a person is at a terminal */
 /* Goes on only if --yes was given, or a person at a terminal says so. */
 void ctl_confirm(const ctl *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* A bar on a terminal's standard error; total 0: it is not known. Anything else that is printed there ends it first. */
@@ -217,6 +218,9 @@ typedef struct ctl_position { /* where to read from: `start`, `end`, `42`, `-10`
 } ctl_position;
 
 ctl_position ctl_position_read(const char *option, const char *text);
+/* 2026-12-24, 2026-12-24T18:30, 2026-12-24T18:30:00.250+01:00; without a zone in UTC. False: it is no date. */
+bool ctl_date_read(const char *text, int64_t *ret_ms);
+int64_t ctl_wall_ms(void); /* Unix time */
 
 typedef struct ctl_spot {
     const char *topic;
@@ -229,6 +233,8 @@ int ctl_spot_compare(const void *a, const void *b); /* by topic and partition */
 /* Sorts the spots, each of which is there once, and fills in `start`, `end` and, for a position, `at`. */
 void ctl_spots_find(ctl_spot *spots, int count, const ctl_position *position);
 ctl_spot *ctl_spots_of(const ctl_topics *topics, int *ret_count);
+/* Ends the program if the position is an offset beyond all spots that looks like a time in milliseconds. */
+void ctl_position_check(const char *option, const ctl_position *position, const ctl_spot *spots, int count);
 
 /* 7d and 10GB for options that end in .ms and .bytes; to be put into a request. Ends the program where there is no =. */
 void ctl_config_split(const char *word, const char **ret_name, const char **ret_value);
@@ -241,5 +247,12 @@ typedef struct ctl_setting {
 enum { CTL_RESOURCE_TOPIC = 2, CTL_RESOURCE_BROKER = 4 };
 ctl_setting *ctl_settings_of(int resource, const char *name, int *ret_count);
 void ctl_settings_change(int resource, const char *name, char *const *words, int count, bool set);
+
+/* ---- options that delete records (ctl_retention.c) ---------------------------------------------------------------- */
+
+/* word: NAME=VALUE. Returns a warning if it sets a retention that has probably lost its unit, else NULL. */
+const char *ctl_retention_lacks_unit(const char *word);
+/* Shows which records the new options would delete, and asks. Ends the program without a yes. */
+void ctl_retention_confirm(const ctl *c, int resource, const char *name, char *const *words, int count);
 
 #endif

@@ -144,8 +144,13 @@ void ctl_ask_controller(ctl_try *send, ctl_change *changes, int count) {
 
 /* ---- positions ---------------------------------------------------------------------------------------------------- */
 
-/* 2026-12-24, 2026-12-24T18:30, 2026-12-24T18:30:00.250+01:00; without a zone in UTC. */
-static bool read_date(const char *text, int64_t *ret_ms) {
+int64_t ctl_wall_ms(void) {
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+bool ctl_date_read(const char *text, int64_t *ret_ms) {
     struct tm tm = {0};
     const char *p = strptime(text, "%Y-%m-%d", &tm);
     int64_t ms = 0, offset_s = 0;
@@ -165,7 +170,10 @@ static bool read_date(const char *text, int64_t *ret_ms) {
             p += 6;
         }
     }
+    struct tm day = {.tm_year = tm.tm_year, .tm_mon = tm.tm_mon, .tm_mday = tm.tm_mday};
     if (!p || *p) return false;
+    (void)timegm(&day);
+    if (day.tm_mday != tm.tm_mday) return false; /* February 30 */
     *ret_ms = ((int64_t)timegm(&tm) - offset_s) * 1000 + ms;
     return true;
 }
@@ -200,19 +208,34 @@ ctl_position ctl_position_read(const char *option, const char *text) {
         position.number = *text == '-' ? -number : number;
         return position;
     }
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
     if (end > text && number >= 0 && ms_of(*end) && !end[1] && number < INT64_MAX / 1000 / ms_of(*end)) {
-        position.number = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000 - number * ms_of(*end);
+        position.number = ctl_wall_ms() - number * ms_of(*end);
         if (position.number < 0) position.number = 0;
         return position;
     }
-    if (!read_date(text, &position.number))
+    if (!ctl_date_read(text, &position.number))
         ctl_die(CTL_USAGE,
                 "%s takes start, end, an offset, -10 for the last ten, 2h for two hours ago, or a time like "
                 "2026-12-24T18:30, and not '%s'",
                 option, text);
     return position;
+}
+
+/* The years 2011 to 2100, in milliseconds. */
+#define TIME_FROM_MS INT64_C(1300000000000)
+#define TIME_BELOW_MS INT64_C(4102444800000)
+
+void ctl_position_check(const char *option, const ctl_position *position, const ctl_spot *spots, int count) {
+    const int64_t n = position->number;
+    const time_t seconds = (time_t)(n / 1000);
+    struct tm tm;
+    char date[40] = "";
+    if (position->kind != CTL_OFFSET || n < TIME_FROM_MS || n >= TIME_BELOW_MS) return;
+    for (int i = 0; i < count; i++)
+        if (spots[i].end >= n) return;
+    if (gmtime_r(&seconds, &tm)) strftime(date, sizeof date, "%Y-%m-%dT%H:%M:%S", &tm);
+    ctl_die(CTL_USAGE, "no partition has the offset %" PRId64 "; if it is a time, type: %s %s.%03dZ", n, option, date,
+            (int)(n % 1000));
 }
 
 /* ---- offsets ------------------------------------------------------------------------------------------------------ */

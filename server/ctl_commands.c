@@ -24,8 +24,8 @@ const ctl_option_row ctl_option_rows[CTL_OPTIONS] = {
     [CTL_TOPIC] = {'t', "topic", "NAME", "This topic alone. orders-* means all whose names begin so."},
     [CTL_GROUP] = {'g', "group", "NAME", "The consumer group. It goes on where it stopped."},
     [CTL_TO] = {0, "to", "POSITION",
-                "Where the group shall go on: start, end, an offset, -10 (ten before the end), 2h (two hours ago), or "
-                "a time."},
+                "Where the group shall go on: start, end, an offset, -10 (ten before the end), +1 (skip a record), "
+                "2h (two hours ago), or a time."},
     [CTL_DRY_RUN] = {0, "dry-run", NULL, "Show what would change, and change nothing."},
     [CTL_PARTITION] = {'p', "partition", "NUMBER", "This partition alone."},
     [CTL_KEY] = {'k', "key", "KEY", "The key of all records."},
@@ -39,10 +39,11 @@ const ctl_option_row ctl_option_rows[CTL_OPTIONS] = {
     [CTL_FOLLOW] = {'f', "follow", NULL, "Go on with new records until Ctrl-C. Without --from it begins with them."},
     [CTL_COUNT] = {'n', "count", "NUMBER", "Stop after so many records."},
     [CTL_LONG] = {'l', "long", NULL, "A line with time, topic/partition/offset, key, headers and value."},
-    [CTL_FORMAT] = {'F', "format", "TEXT",
-                    "What to print for each record: %t topic, %p partition, %o offset, %T time, %k key, %v value, %h "
-                    "headers, \\n, "
-                    "\\t."},
+    [CTL_FORMAT] =
+        {'F', "format", "TEXT",
+         "What to print for each record: %t topic, %p partition, %o offset, %T time, %k key, %v or %s value, %h "
+         "headers, \\n, "
+         "\\t."},
     [CTL_TRANSACTIONAL_ID] = {0, "transactional-id", "NAME", "The right is about transactions of this id."},
     [CTL_CLUSTER] = {0, "cluster", NULL, "The right is about the cluster."},
     [CTL_HOST] = {0, "host", "ADDRESS", "From this address alone."},

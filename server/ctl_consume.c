@@ -3,6 +3,7 @@
  * none is left out. */
 #include "ctl_records.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -79,6 +80,7 @@ static void put_formatted(const consuming *s, const rd_kafka_message_t *m) {
         case 'o': printf("%" PRId64, m->offset); break;
         case 'T': put_time(rd_kafka_message_timestamp(m, &type)); break;
         case 'k': put_raw(s, m->key, m->key_len); break;
+        case 's': /* as in kcat */
         case 'v': put_raw(s, m->payload, m->len); break;
         case 'h': put_headers(s, m); break;
         default: putchar(*p); break;
@@ -141,6 +143,7 @@ static void assign_parts(consuming *s) {
     int count;
     ctl_spot *spots = ctl_spots_of(&topics, &count);
     ctl_spots_find(spots, count, &position);
+    ctl_position_check("--from", &position, spots, count);
     s->parts = ctl_alloc((size_t)count, sizeof *s->parts);
     rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(count);
     for (int i = 0; i < count; i++) {
@@ -288,6 +291,12 @@ static rd_kafka_t *open_consumer(consuming *s) {
     return rk;
 }
 
+static void check_format(const char *format) {
+    for (const char *p = format; *p && p[1]; p += *p == '%' || *p == '\\' ? 2 : 1)
+        if (*p == '%' && isalpha((unsigned char)p[1]) && !strchr("tpoTkvsh", p[1]))
+            ctl_note("--format has no %%%c, and prints the letter; there are %%t %%p %%o %%T %%k %%v %%h", p[1]);
+}
+
 int ctl_consume(const ctl *c) {
     consuming s = {.c = c,
                    .format = ctl_value(c, CTL_LONG) ? "%T %t/%p/%o %k %h %v\n" : ctl_value(c, CTL_FORMAT),
@@ -297,6 +306,7 @@ int ctl_consume(const ctl *c) {
                    .committed_ms = ctl_now_ms()};
     if (s.group && ctl_value(c, CTL_PARTITION))
         ctl_die(CTL_USAGE, "a group shares out all partitions: leave --partition out");
+    if (s.format) check_format(s.format);
     s.rk = open_consumer(&s);
     if (s.group)
         subscribe(&s);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include <chronik/node.h>
+#include <chronik/store.h>
 #include <openssl/evp.h>
 
 #include "ask.h"
@@ -64,6 +65,7 @@ static chronik_config *load(const ctl *c, char **argv, int *argc) {
     chronik_error err = CHRONIK_ERROR_INIT;
     chronik_config *config;
     ask_program = "chronik-ctl";
+    ask_json |= ctl_json;
     if (chronik_config_new(&config)) ctl_die(CTL_FAILED, "there is no memory");
     if (chronik_config_load_args(config, *argc, argv, &err, argc) || chronik_config_load_env(config, NULL, &err))
         ctl_die(CTL_USAGE, "%s", err.text);
@@ -96,11 +98,32 @@ int ctl_cluster(const ctl *c) {
     return code;
 }
 
+static void put_report_line(void *arg, const char *text) {
+    (void)arg;
+    ctl_json_text(NULL, text);
+}
+
+/* backup list and backup verify: {"report":["…",…],"ok":true} */
+static int backup_as_json(const chronik_config *config, const char *url, bool verify) {
+    chronik_error err = CHRONIK_ERROR_INIT;
+    ctl_json_open(NULL, '{');
+    ctl_json_open("report", '[');
+    const int rc = chronik_store_backup(config, url, verify, put_report_line, NULL, &err);
+    ctl_json_close();
+    ctl_json_plain("ok", rc ? "false" : "true");
+    ctl_json_close();
+    if (rc) ctl_note("%s", err.text);
+    return rc == 0 ? CTL_OK : rc == CHRONIK_EINVAL ? CTL_USAGE : CTL_FAILED;
+}
+
 int ctl_backup(const ctl *c) {
     int argc;
     char **argv = words_of(c, "backup", &argc);
     chronik_config *config = load(c, argv, &argc);
-    const int code = backup(config, argc - 2, argv + 2);
+    const bool verify = strcmp(c->command->name, "verify") == 0, list = strcmp(c->command->name, "list") == 0;
+    const int code = ctl_json && (verify || list) && argc <= 4
+                         ? backup_as_json(config, argc == 4 ? argv[3] : NULL, verify)
+                         : backup(config, argc - 2, argv + 2);
     chronik_config_free(config);
     return code;
 }
@@ -116,6 +139,7 @@ int ctl_search(const ctl *c) {
     char **argv = words_of(c, "search", &argc);
     ask_program = "chronik-ctl";
     if (!search_take(&argc, argv, &options)) return CTL_USAGE;
+    options.json |= ctl_json;
     chronik_config *config = load(c, argv, &argc);
     const int code = search(config, &options, argc - 2, argv + 2);
     chronik_config_free(config);

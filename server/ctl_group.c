@@ -263,12 +263,16 @@ static group ask_group(const char *name) {
     return g;
 }
 
-static _Noreturn void tell_missing(const char *name) {
+static const char *nearest_group(const char *name) {
     int count;
     const listed *groups = list_groups(&count);
     const char **names = ctl_alloc((size_t)count, sizeof *names);
     for (int i = 0; i < count; i++) names[i] = groups[i].name;
-    const char *nearest = ctl_nearest(name, names, (size_t)count);
+    return ctl_nearest(name, names, (size_t)count);
+}
+
+static _Noreturn void tell_missing(const char *name) {
+    const char *nearest = nearest_group(name);
     if (nearest) ctl_die(CTL_FAILED, "there is no group %s; did you mean %s?", name, nearest);
     ctl_die(CTL_FAILED, "there is no group %s; 'chronik-ctl group list' names all", name);
 }
@@ -404,14 +408,45 @@ static void commit(const group *g, const committed *to) {
     free(a.data);
 }
 
+/* Skips records of one partition. In several, it would also skip records that nobody has looked at. */
+static void move_ahead(committed *to, const committed *from, int64_t records) {
+    ctl_spot *s = to->spots;
+    if (to->count > 1)
+        ctl_die(CTL_USAGE, "--to +%" PRId64 " skips records of one partition; choose it with --topic and --partition",
+                records);
+    const ctl_spot *old = ctl_find(s, from->spots, from->count, sizeof *from->spots, ctl_spot_compare);
+    if (!old)
+        ctl_die(CTL_FAILED, "the group has committed nothing in %s/%" PRId32 "; give --to an offset", s->topic,
+                s->partition);
+    const int64_t at = old->at > s->start ? old->at : s->start;
+    s->at = records < s->end - at ? at + records : s->end;
+}
+
+static void note_missing_offset(const committed *to, int64_t offset) {
+    int count = 0;
+    for (int i = 0; i < to->count; i++) count += to->spots[i].at != offset;
+    if (count)
+        ctl_note("%d of %d partitions have no offset %" PRId64 "; their start or end takes its place", count, to->count,
+                 offset);
+}
+
+static void note_new(const char *name) {
+    const char *nearest = nearest_group(name);
+    ctl_note("group %s is new%s", name, nearest ? ctl_text("; did you mean %s?", nearest) : "");
+}
+
 int ctl_group_reset(const ctl *c) {
     const char *where = ctl_value(c, CTL_TO);
     if (!where) ctl_die(CTL_USAGE, "say where group %s shall go on: --to start, --to end, --to 2h", c->words[0]);
     const ctl_position position = ctl_position_read("--to", where);
+    const bool ahead = where[strspn(where, " ")] == '+';
+    if (ahead && position.kind != CTL_OFFSET)
+        ctl_die(CTL_USAGE, "--to +10 skips ten records, and 2h means two hours ago; '%s' is neither", where);
     const group g = ask_group(c->words[0]);
     committed own = ask_committed(g.name, g.node);
     ctl_sort(own.spots, own.count, sizeof *own.spots, ctl_spot_compare);
-    if (is_gone(g.state) && own.count == 0 && !ctl_value(c, CTL_TOPIC)) tell_missing(g.name);
+    const bool is_new = is_gone(g.state) && own.count == 0;
+    if (is_new && (ahead || !ctl_value(c, CTL_TOPIC))) tell_missing(g.name);
     if (g.members)
         ctl_die(CTL_FAILED, "group %s has %d member%s, which would overwrite this; stop %s first%s%s", g.name,
                 g.members, g.members == 1 ? "" : "s", g.members == 1 ? "it" : "them", g.reader_count ? ": " : "",
@@ -424,6 +459,13 @@ int ctl_group_reset(const ctl *c) {
         if (to.spots[i].error)
             ctl_die(CTL_FAILED, "%s/%" PRId32 ": %s; --topic chooses others", to.spots[i].topic, to.spots[i].partition,
                     ctl_error(to.spots[i].error, NULL));
+    if (ahead) {
+        move_ahead(&to, &own, position.number);
+    } else if (position.kind == CTL_OFFSET) {
+        ctl_position_check("--to", &position, to.spots, to.count);
+        note_missing_offset(&to, position.number);
+    }
+    if (is_new) note_new(g.name);
     preview(&to, &own);
     if (ctl_value(c, CTL_DRY_RUN)) return CTL_OK;
     ctl_confirm(c, "Let group %s go on there", g.name);

@@ -121,9 +121,7 @@ static _Noreturn void help(const char *group, const ctl_command *command) {
     const bool of_daemon = command && command->of_daemon;
     puts(of_daemon ? "\nBesides" : "\nOptions of every command");
     for (int i = 0; i <= CTL_HELP; i++)
-        if (!of_daemon || i == CTL_BROKERS || i == CTL_COMMAND_CONFIG || i == CTL_PROPERTY || i == CTL_YES ||
-            i == CTL_HELP)
-            print_option(i);
+        if (!of_daemon || (i != CTL_TIMEOUT && (i != CTL_JSON || command->run != ctl_search))) print_option(i);
     exit(CTL_OK);
 }
 
@@ -307,9 +305,8 @@ void ctl_parse(ctl *c, int argc, char **argv) {
         if (is_option && strcmp(argv[i], "--") == 0 && !of_daemon) {
             options = false;
         } else if (is_option) {
-            /* Of a search, -bad is a word that must not occur, and --json an option of its own. */
-            const bool own =
-                !of_daemon || (argv[i][1] == '-' ? argv[i][2] && strcmp(argv[i], "--json") != 0 : !argv[i][2]);
+            /* Of a search, -bad is a word that must not occur. */
+            const bool own = !of_daemon || (argv[i][1] == '-' ? argv[i][2] != '\0' : !argv[i][2]);
             const int taken = own ? take_option(c, argc, argv, i) : -1;
             if (taken < 0 && !of_daemon) tell_unknown(c->command, argv[i]);
             if (taken < 0) c->words[c->count++] = argv[i];
@@ -327,7 +324,6 @@ void ctl_parse(ctl *c, int argc, char **argv) {
     for (const ctl_command *k = ctl_commands; k->group && !c->command;
          k++) /* `cluster` alone asks for its status, as with chronikd */
         if (k->of_daemon && strcmp(k->group, group) == 0) c->command = k;
-    if (c->command && c->command->of_daemon) return;
-    check_count(c, group);
     ctl_json = ctl_value(c, CTL_JSON) != NULL;
+    if (!c->command || !c->command->of_daemon) check_count(c, group);
 }

@@ -77,6 +77,13 @@ static char brackets[DEPTH_MAX];
 static int depth;
 static bool follows; /* something stands before, in the same brackets */
 
+/* The code point of a character of `len` bytes of UTF-8. */
+static unsigned code_of(const char *p, size_t len) {
+    unsigned code = (unsigned char)*p & (len == 1 ? 0x7fu : 0x7fu >> len);
+    for (size_t i = 1; i < len; i++) code = code << 6 | ((unsigned char)p[i] & 63u);
+    return code;
+}
+
 static void put_string(const char *text, size_t len) {
     putchar('"');
     for (const char *p = text, *end = text + len; p < end;) {
@@ -87,8 +94,8 @@ static void put_string(const char *text, size_t len) {
             printf("\\%c", *p);
         else if (*p == '\n' || *p == '\t' || *p == '\r')
             fputs(*p == '\n' ? "\\n" : *p == '\t' ? "\\t" : "\\r", stdout);
-        else if ((unsigned char)*p < 0x20 || *p == 0x7f)
-            printf("\\u%04x", (unsigned)*p);
+        else if (!text_showable(p, n))
+            printf("\\u%04x", code_of(p, n));
         else
             fwrite(p, 1, n, stdout);
         p += n ? n : 1;
@@ -313,6 +320,8 @@ void ctl_table_print(ctl_table *t, const char *name) {
 
 /* ---- questions ---------------------------------------------------------------------------------------------------- */
 
+bool ctl_can_ask(void) { return isatty(STDIN_FILENO) && isatty(STDERR_FILENO); }
+
 void ctl_confirm(const ctl *c, const char *format, ...) {
     char answer[16] = "";
     va_list args;
@@ -322,8 +331,7 @@ void ctl_confirm(const ctl *c, const char *format, ...) {
     if (vasprintf(&question, format, args) < 0) ctl_die(CTL_FAILED, "there is no memory");
     va_end(args);
     fflush(stdout);
-    if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
-        ctl_die(CTL_USAGE, "%s? Nothing was changed. --yes does it", question);
+    if (!ctl_can_ask()) ctl_die(CTL_USAGE, "%s? Nothing was changed. --yes does it", question);
     text_put_shown(stderr, question, strlen(question), false);
     fputs("? [y/N] ", stderr);
     if (!fgets(answer, sizeof answer, stdin) || (answer[0] != 'y' && answer[0] != 'Y'))

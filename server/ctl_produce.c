@@ -10,9 +10,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "json.h"
+#include "ctl_json_record.h"
 
 enum { POLL_MS = 100 };
+
+/* As seconds these are the years 2001 to 2286; as milliseconds, the first months of 1970. */
+#define SECONDS_FROM INT64_C(1000000000)
+#define SECONDS_BELOW INT64_C(10000000000)
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 typedef struct producing {
     rd_kafka_t *rk;
@@ -20,6 +25,8 @@ typedef struct producing {
     rd_kafka_headers_t *headers; /* of all records */
     int32_t partition;
     int64_t sent, failed, bytes, size, line; /* size: of the file that is read; 0: it is none */
+    const char *refusal;                     /* why `line` ends the run; NULL: it does not */
+    bool yes;
 } producing;
 
 typedef struct record {
@@ -82,7 +89,10 @@ static void send_line(producing *p, const char *line, size_t len) {
                 .partition = p->partition};
     if (p->separator) {
         const char *found = memmem(line, len, p->separator, strlen(p->separator));
-        if (!found) ctl_die(CTL_USAGE, "line %" PRId64 " has no '%s' between a key and a value", p->line, p->separator);
+        if (!found) {
+            p->refusal = ctl_text("has no '%s' between a key and a value", p->separator);
+            return;
+        }
         r.key = line;
         r.key_len = (size_t)(found - line);
         r.value = found + strlen(p->separator);
@@ -92,57 +102,42 @@ static void send_line(producing *p, const char *line, size_t len) {
     send_record(p, &r);
 }
 
-/* value: a string, {"base64":"…"} or null; a list of them where the name is there more than once */
-static void add_json_header(const producing *p, rd_kafka_headers_t *headers, const char *name, const char *value) {
-    size_t name_len = 0, len = 0;
-    char *text = json_text(name, &name_len), *bytes = json_text(value, &len);
-    if (!text) ctl_die(CTL_FAILED, "line %" PRId64 ": a header has no name", p->line);
-    if (!bytes && (bytes = json_text(json_member(value, "base64"), &len))) len = json_decode_base64(bytes, len);
-    if (value && *value == '[')
-        for (const char *one = json_next(value, NULL); one; one = json_next(value, one))
-            add_json_header(p, headers, name, one);
-    else
-        rd_kafka_header_add(headers, text, (ssize_t)name_len, bytes, bytes ? (ssize_t)len : 0);
-    free(text);
-    free(bytes);
-}
-
-/* [["a","1"],["b","2"]] or {"a":"1","b":"2"} */
-static rd_kafka_headers_t *read_headers(const producing *p, const char *list) {
+static void send_object(producing *p, const char **at) {
     rd_kafka_headers_t *headers = p->headers ? rd_kafka_headers_copy(p->headers) : rd_kafka_headers_new(4);
-    const char *name = NULL;
-    for (const char *pair = json_next(list, NULL); pair; pair = json_next(list, pair)) {
-        name = json_next(pair, NULL);
-        add_json_header(p, headers, name, name ? json_next(pair, name) : NULL);
-    }
-    for (const char *one = json_next_member(list, NULL, &name); one; one = json_next_member(list, one, &name))
-        add_json_header(p, headers, name, one);
-    return headers;
+    ctl_json_record found;
+    p->refusal = ctl_json_record_read(at, headers, &found);
+    if (!p->refusal && !found.is_copy && !p->yes && found.time_ms >= SECONDS_FROM && found.time_ms < SECONDS_BELOW)
+        p->refusal = ctl_text("has the timestamp %" PRId64 ", which looks like seconds. As milliseconds it is in 1970, "
+                              "and retention would delete the record. Multiply it by 1000; --yes sends it as it is",
+                              found.time_ms);
+    const record r = {.key = found.key ? found.key : p->key,
+                      .key_len = found.key || !p->key ? found.key_len : strlen(p->key),
+                      .value = found.value,
+                      .value_len = found.value_len,
+                      .time_ms = found.time_ms,
+                      .partition = p->partition,
+                      .headers = headers};
+    if (p->refusal)
+        rd_kafka_headers_destroy(headers);
+    else
+        send_record(p, &r);
+    free(found.key);
+    free(found.value);
 }
 
-static void send_json(producing *p, const char *line) {
-    const char *object = line + strspn(line, " \t"), *time = json_member(object, "timestamp");
-    record r = {.partition = p->partition};
-    if (*object != '{' || (!json_member(object, "value") && !json_member(object, "value_base64")))
-        ctl_die(CTL_FAILED,
-                "line %" PRId64 " is no record: {\"key\":\"…\",\"value\":\"…\"}. %" PRId64 " before it were sent",
-                p->line, p->sent);
-    char *key = json_bytes(object, "key", &r.key_len), *value = json_bytes(object, "value", &r.value_len),
-         *whole = NULL;
-    const char *plain = json_member(object, "value");
-    if (!value && plain && strncmp(plain, "null", 4) != 0) { /* a value that is JSON itself */
-        r.value_len = (size_t)(json_end(plain) - plain);
-        whole = strndup(plain, r.value_len);
+/* All objects of the line. Joined files leave several in a line, with byte order marks between them; so do line ends of CR alone. */
+static void send_json(producing *p, const char *line, size_t len) {
+    if (strlen(line) < len) p->refusal = "has a NUL byte; if the file is UTF-16, iconv -f UTF-16 -t UTF-8 converts it";
+    for (const char *at = line; *at && !p->refusal && !p->failed && !ctl_interrupted;) {
+        if (strncmp(at, BYTE_ORDER_MARK, 3) == 0) {
+            at += 3;
+        } else if (strchr(" \t\r,", *at)) {
+            p->line += *at == '\r' && at[1];
+            at++;
+        } else {
+            send_object(p, &at);
+        }
     }
-    r.key = key ? key : p->key;
-    if (!key) r.key_len = p->key ? strlen(p->key) : 0;
-    r.value = value ? value : whole;
-    if (time) r.time_ms = strtoll(time, NULL, 10);
-    r.headers = read_headers(p, json_member(object, "headers"));
-    send_record(p, &r);
-    free(key);
-    free(value);
-    free(whole);
 }
 
 static void read_lines(producing *p) {
@@ -151,14 +146,20 @@ static void read_lines(producing *p) {
     size_t room = 0;
     if (fstat(STDIN_FILENO, &st) == 0 && S_ISREG(st.st_mode)) p->size = st.st_size;
     if (isatty(STDIN_FILENO)) ctl_note("each line is a record; Ctrl-D ends");
-    for (ssize_t n; !ctl_interrupted && !p->failed && (n = getline(&line, &room, stdin)) >= 0;) {
-        p->bytes += n;
+    while (!ctl_interrupted && !p->failed && !p->refusal) {
+        ssize_t n = getline(&line, &room, stdin);
+        if (n < 0 && (feof(stdin) || ctl_interrupted)) break;
         p->line++;
+        if (n < 0) {
+            p->refusal = ctl_text("cannot be read: %s", strerror(errno));
+            break;
+        }
+        p->bytes += n;
         if (n > 0 && line[n - 1] == '\n') line[--n] = '\0';
         if (!ctl_json)
             send_line(p, line, (size_t)n);
-        else if (n > 0)
-            send_json(p, line);
+        else
+            send_json(p, line, (size_t)n);
         if (p->size) ctl_progress("bytes", p->bytes, p->size);
         if (isatty(STDIN_FILENO)) rd_kafka_flush(p->rk, POLL_MS);
     }
@@ -172,6 +173,7 @@ static producing begin(const ctl *c) {
     producing p = {.topic = c->words[0],
                    .key = ctl_value(c, CTL_KEY),
                    .separator = ctl_value(c, CTL_KEY_SEPARATOR),
+                   .yes = ctl_value(c, CTL_YES) != NULL,
                    .partition = (int32_t)ctl_number(c, CTL_PARTITION, RD_KAFKA_PARTITION_UA, 0, INT32_MAX)};
     if (p.separator && (!*p.separator || p.key || ctl_json))
         ctl_die(CTL_USAGE, "--key-separator takes a text like ':', and goes neither with --key nor with --json");
@@ -210,12 +212,18 @@ int ctl_produce(const ctl *c) {
     p.rk = ctl_records_open(RD_KAFKA_PRODUCER, conf);
     if (ctl_records_know(p.rk, p.topic, true) == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART) tell_missing(p.topic);
     if (!exists) ctl_note("topic %s is new", p.topic);
-    for (int i = 1; i < c->count; i++) send_line(&p, c->words[i], strlen(c->words[i]));
+    for (int i = 1; i < c->count && !p.refusal; i++) {
+        p.line = i;
+        send_line(&p, c->words[i], strlen(c->words[i]));
+    }
     if (c->count == 1) read_lines(&p);
     while (rd_kafka_outq_len(p.rk) > 0 && ctl_interrupted < 2) rd_kafka_flush(p.rk, POLL_MS);
     ctl_progress_end();
     if (p.failed) ctl_note("%" PRId64 " of %" PRId64 " records were not written", p.failed, p.sent);
+    if (p.refusal)
+        ctl_note("line %" PRId64 " %s. %" PRId64 " before it were sent", p.line, p.refusal, p.sent - p.failed);
     if (p.headers) rd_kafka_headers_destroy(p.headers);
     rd_kafka_destroy(p.rk);
+    if (p.refusal) return p.separator ? CTL_USAGE : CTL_FAILED;
     return p.failed ? CTL_FAILED : ctl_interrupted ? 130 : CTL_OK;
 }

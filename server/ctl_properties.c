@@ -10,11 +10,16 @@
 
 enum { PROPERTIES_MAX = 256 };
 
+#define NO_BREAK_SPACE "\xc2\xa0"
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+
 ctl_security ctl_secure = {.mechanism = ""};
 ctl_property *ctl_properties;
 int ctl_property_count;
 
 static struct { const char *brokers, *protocol, *jaas, *store_password, *key_store, *key_store_password; } said;
+static const char *jaas_place; /* FILE:LINE, or -X */
+static const char *misspelled; /* a sentence about a property whose name is nearly one of the login's; NULL: none */
 
 /* What a property is about. Those of Java and of librdkafka differ in a few names. */
 static const struct {
@@ -37,7 +42,22 @@ static const struct {
     {"ssl.key.password", &ctl_secure.key_password},
 };
 
-static void set(const char *name, const char *value, bool typed) {
+/* The sentence does not repeat the name: without a proper separator, the password is a part of it. */
+static void note_if_misspelled(const char *name, const char *place) {
+    static const char *const login[] = {"sasl.username", "sasl.password", "sasl.jaas.config"};
+    const char *meant = ctl_nearest(name, login, sizeof login / sizeof *login);
+    for (size_t i = 0; i < sizeof login / sizeof *login; i++)
+        if (strcasestr(name, login[i])) meant = login[i];
+    if (meant && !misspelled)
+        misspelled = ctl_text("%s: the name of this property is not known; did you mean %s?%s", place, meant,
+                              strstr(name, NO_BREAK_SPACE) ? " It has a no-break space" : "");
+}
+
+/* place: FILE:LINE, or NULL for -X. */
+static void set(const char *name, const char *value, const char *place) {
+    const bool typed = !place;
+    if (typed) place = "-X";
+    if (strcmp(name, "sasl.jaas.config") == 0) jaas_place = place;
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         if (strcmp(texts[i].name, name) == 0) {
             *texts[i].to = value;
@@ -48,6 +68,7 @@ static void set(const char *name, const char *value, bool typed) {
     } else if (strcmp(name, "enable.ssl.certificate.verification") == 0) {
         ctl_secure.any_certificate = strcasecmp(value, "false") == 0;
     } else {
+        note_if_misspelled(name, place);
         if (ctl_property_count == PROPERTIES_MAX)
             ctl_die(CTL_USAGE, "there are more than %d properties", PROPERTIES_MAX);
         if (!ctl_properties) ctl_properties = ctl_alloc(PROPERTIES_MAX, sizeof *ctl_properties);
@@ -58,7 +79,7 @@ static void set(const char *name, const char *value, bool typed) {
 /* ---- files -------------------------------------------------------------------------------------------------------- */
 
 /* A line as java.util.Properties reads it: `name = value`, with a colon or a blank as well; a backslash keeps what follows. */
-static void read_line(char *line) {
+static void read_line(char *line, const char *place) {
     char *p = line + strspn(line, " \t\f"), *to = p, *name = p, *value = NULL;
     if (*p == '#' || *p == '!' || *p == '\0') return;
     for (; *p; p++) {
@@ -74,28 +95,42 @@ static void read_line(char *line) {
         *to++ = *p;
     }
     *to = '\0';
-    set(name, value ? value : "", false);
+    set(name, value ? value : "", place);
 }
 
-static void read_file(const char *path) {
+/* The whole text, without a byte order mark. */
+static char *text_of_file(const char *path) {
     FILE *f = fopen(path, "re");
-    char *line = NULL, *whole = ctl_text("%s", "");
+    char *read = NULL;
     size_t room = 0;
     if (!f) ctl_die(CTL_USAGE, "%s: %s", path, strerror(errno));
-    for (ssize_t n; (n = getline(&line, &room, f)) >= 0;) {
-        while (n > 0 && (line[n - 1] == '\n' || line[n - 1] == '\r')) line[--n] = '\0';
+    const ssize_t n = getdelim(&read, &room, '\0', f);
+    if (ferror(f)) ctl_die(CTL_USAGE, "%s: it cannot be read", path);
+    if (n > 0 && read[n - 1] == '\0') ctl_die(CTL_USAGE, "%s has a NUL byte; if it is UTF-16, save it as UTF-8", path);
+    char *text = ctl_text("%s", n <= 0 ? "" : strncmp(read, BYTE_ORDER_MARK, 3) == 0 ? read + 3 : read);
+    free(read);
+    fclose(f);
+    return text;
+}
+
+/* Lines end with LF, CR LF or CR. */
+static void read_file(const char *path) {
+    char *whole = ctl_text("%s", "");
+    const char *place = path;
+    int number = 1;
+    for (char *line = text_of_file(path), *next; *line; line = next, number++) {
+        const size_t n = strcspn(line, "\r\n");
         size_t slashes = 0;
-        while ((ssize_t)slashes < n && line[n - 1 - (ssize_t)slashes] == '\\') slashes++;
-        if (slashes % 2) line[n - 1] = '\0';
+        next = line + n + (line[n] == '\r' && line[n + 1] == '\n' ? 2 : line[n] != '\0');
+        while (slashes < n && line[n - 1 - slashes] == '\\') slashes++;
+        line[n - slashes % 2] = '\0';
+        if (!*whole) place = ctl_text("%s:%d", path, number);
         whole = ctl_text("%s%s", whole, *whole ? line + strspn(line, " \t") : line);
         if (slashes % 2) continue; /* goes on */
-        read_line(whole);
+        read_line(whole, place);
         whole = ctl_text("%s", "");
     }
-    if (*whole) read_line(whole);
-    if (ferror(f)) ctl_die(CTL_USAGE, "%s: it cannot be read", path);
-    free(line);
-    fclose(f);
+    if (*whole) read_line(whole, place);
 }
 
 /* ---- what follows from them --------------------------------------------------------------------------------------- */
@@ -140,8 +175,20 @@ static void follow_protocol(void) {
     ctl_die(CTL_USAGE, "security.protocol is %s, and not PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", said.protocol);
 }
 
+/* Why a login that the properties seem to have is not whole. NULL: it is whole, or there is no sign of one. */
+static const char *login_mistake(void) {
+    if (ctl_secure.user && ctl_secure.password) return NULL;
+    if (!said.jaas) return misspelled;
+    return ctl_text("%s: sasl.jaas.config has no %s=\"…\" with a blank before it%s", jaas_place,
+                    ctl_secure.user ? "password" : "username",
+                    strstr(said.jaas, NO_BREAK_SPACE) ? "; replace its no-break spaces with blanks" : "");
+}
+
 static void follow_login(void) {
     static const char *const known[] = {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"};
+    const char *mistake = login_mistake();
+    if (mistake && ctl_secure.login) ctl_die(CTL_USAGE, "%s", mistake);
+    if (mistake && !said.protocol) ctl_note("%s", mistake); /* the broker may need no login */
     if (!ctl_secure.login) return;
     if (!*ctl_secure.mechanism) ctl_secure.mechanism = "SCRAM-SHA-512";
     if (!ctl_secure.user || !ctl_secure.password)
@@ -164,7 +211,7 @@ void ctl_properties_read(ctl *c) {
     for (int it = 0; (typed = ctl_next(c, CTL_PROPERTY, &it));) {
         const char *equals = strchr(typed, '=');
         if (!equals || equals == typed) ctl_die(CTL_USAGE, "-X takes NAME=VALUE, and not '%s'", typed);
-        set(ctl_text("%.*s", (int)(equals - typed), typed), equals + 1, true);
+        set(ctl_text("%.*s", (int)(equals - typed), typed), equals + 1, NULL);
     }
     bool has_brokers = false; /* -b is stronger, variables are weaker */
     for (int i = 0; i < c->given_count; i++) has_brokers |= c->given[i].option == CTL_BROKERS;

@@ -81,6 +81,9 @@ static bool lacks(const ctl_topics *topics, const char *name) {
 
 int ctl_topic_create(const ctl *c) {
     int failed = 0;
+    const char *word;
+    for (int it = 0; (word = ctl_next(c, CTL_CONFIG, &it));)
+        if (ctl_retention_lacks_unit(word)) ctl_note("%s", ctl_retention_lacks_unit(word));
     const ctl_topics before = ctl_topics_of(c->words, c->count);
     ctl_change *changes = ctl_alloc((size_t)c->count, sizeof *changes);
     for (int i = 0; i < c->count; i++) changes[i] = (ctl_change){.name = c->words[i], .data = c};
@@ -228,6 +231,7 @@ int ctl_topic_alter(const ctl *c) {
         ctl_die(CTL_USAGE, "say what is to change: -p 12 for more partitions, or -c retention.ms=7d for an option");
     const ctl_topics found = ctl_topics_need(c->words, 1);
     if (found.count != 1) ctl_die(CTL_USAGE, "name one topic, and no pattern");
+    ctl_retention_confirm(c, CTL_RESOURCE_TOPIC, found.topics[0].name, options, count);
     if (count) ctl_settings_change(CTL_RESOURCE_TOPIC, found.topics[0].name, options, count, true);
     if (partitions) add_partitions(&found.topics[0], partitions);
     return CTL_OK;

@@ -185,8 +185,14 @@ int ctl_user_delete(const ctl *c) {
     }
     ctl_confirm(c, "Delete %s",
                 c->count == 1 ? ctl_text("user %s", c->words[0]) : ctl_text("these %d users", c->count));
-    for (int i = 0; i < c->count; i++)
+    for (int i = 0; i < c->count; i++) {
+        const int before = failed;
         for (int k = 0; k < count; k++)
             if (strcmp(users[k].user, c->words[i]) == 0) failed += !delete_credential(&users[k]);
+        if (failed == before)
+            ctl_note("user %s is deleted, but keeps open connections and ACLs. 'chronik-ctl acl remove %s' ends the "
+                     "access that these ACLs give; a restart of the brokers closes the connections",
+                     c->words[i], c->words[i]);
+    }
     return failed ? CTL_FAILED : CTL_OK;
 }

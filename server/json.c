@@ -29,6 +29,64 @@ const char *json_end(const char *p) {
     return p;
 }
 
+static bool check_string(const char **at) {
+    const char *p = *at + 1;
+    for (; *p && *p != '"'; p++) {
+        if (*p != '\\') continue;
+        if (p[1] == 'u' ? strspn(p + 2, "0123456789abcdefABCDEF") < 4 : !p[1] || !strchr("\"\\/bfnrt", p[1])) break;
+        p++;
+    }
+    *at = p + (*p == '"');
+    return *p == '"';
+}
+
+static bool check_scalar(const char **at) {
+    static const char *const words[] = {"true", "false", "null", "NaN", "Infinity", "-Infinity"};
+    const size_t len = strcspn(*at, ",]} \t\r\n");
+    char *end = NULL;
+    if (**at == '"') return check_string(at);
+    if (len > 0 && strspn(*at, "0123456789+-.eE") == len) (void)strtod(*at, &end);
+    bool valid = end == *at + len;
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        valid |= strlen(words[i]) == len && memcmp(words[i], *at, len) == 0;
+    if (valid) *at += len;
+    return valid;
+}
+
+/* A member's name and its colon. */
+static bool check_name(const char **at) {
+    if (**at != '"' || !check_string(at)) return false;
+    *at = skip_blanks(*at);
+    if (**at != ':') return false;
+    *at = skip_blanks(*at + 1);
+    return true;
+}
+
+bool json_check(const char **at) {
+    char closers[JSON_DEPTH_MAX];
+    size_t depth = 0;
+    for (;;) {
+        const bool opens = **at == '{' || **at == '[';
+        if (opens ? depth == JSON_DEPTH_MAX : !check_scalar(at)) return false;
+        if (opens) closers[depth++] = *(*at)++ == '{' ? '}' : ']';
+        for (bool separated = opens;; separated = false) { /* up to the next value */
+            if (depth == 0) return true;
+            *at = skip_blanks(*at);
+            if (!separated && **at == ',') {
+                *at = skip_blanks(*at + 1);
+                separated = true;
+            }
+            if (**at != closers[depth - 1]) {
+                if (!separated) return false;
+                break;
+            }
+            depth--;
+            ++*at;
+        }
+        if (closers[depth - 1] == '}' && !check_name(at)) return false;
+    }
+}
+
 const char *json_member(const char *object, const char *name) {
     const size_t len = strlen(name);
     if (!object || *object != '{') return NULL;
@@ -126,6 +184,12 @@ static int digit_of(char c) {
     static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     const char *at = c ? strchr(digits, c) : NULL;
     return at ? (int)(at - digits) : -1;
+}
+
+bool json_is_base64(const char *text, size_t len) {
+    size_t digits = 0;
+    while (digits < len && digit_of(text[digits]) >= 0) digits++;
+    return digits % 4 != 1 && digits + strspn(text + digits, "=\r\n") == len;
 }
 
 size_t json_decode_base64(char *text, size_t len) {

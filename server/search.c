@@ -39,9 +39,10 @@ static const struct {
     const char *name;
     enum { TOPIC, SINCE, UNTIL, COUNT, FOLLOW, JSON, VALUE, ONLY_COUNT } what;
     bool takes;
-} flags[] = {{"--topic", TOPIC, true}, {"--since", SINCE, true},  {"--until", UNTIL, true},
-             {"-n", COUNT, true},      {"-f", FOLLOW, false},     {"--follow", FOLLOW, false},
-             {"--json", JSON, false},  {"--value", VALUE, false}, {"--count", ONLY_COUNT, false}};
+} flags[] = {{"--topic", TOPIC, true},      {"-t", TOPIC, true},     {"--since", SINCE, true},
+             {"--until", UNTIL, true},      {"-n", COUNT, true},     {"-f", FOLLOW, false},
+             {"--follow", FOLLOW, false},   {"--json", JSON, false}, {"--value", VALUE, false},
+             {"--count", ONLY_COUNT, false}};
 
 static bool set(search_options *o, size_t flag, const char *value) {
     char *end = NULL;
@@ -60,7 +61,8 @@ static bool set(search_options *o, size_t flag, const char *value) {
 
 void search_help(void) {
     puts("\nsearch\n"
-         "  --topic NAMES\n        In these topics: orders, payments*, or several with commas. Where unset, in all.\n"
+         "  --topic NAMES   -t\n        In these topics: orders, payments*, or several with commas. Where unset, in "
+         "all.\n"
          "  --since TIME\n        From then on: 2h, 2026-12-24, 2026-12-24T18:30:00+01:00.\n"
          "  --until TIME\n        Up to then.\n"
          "  -n NUMBER\n        The newest ones alone.\n"
@@ -77,6 +79,34 @@ static size_t is_flag(const char *word, size_t flag) {
                                                                                                                 : 0;
 }
 
+/* Whether the word is an option of chronikd that needs no further word: -p9092, --http-port=1. */
+static bool is_whole_option(char *word) {
+    chronik_config *scratch;
+    char *argv[] = {word, word, NULL};
+    int left;
+    if (chronik_config_new(&scratch)) return true;
+    const int rc = chronik_config_load_args(scratch, 2, argv, NULL, &left);
+    chronik_config_free(scratch);
+    return rc == 0;
+}
+
+/* Whether the word is like -refund: neither an option, nor the value of the option before it. */
+static bool excludes(char *word, char *before) {
+    if (word[0] != '-' || !word[1] || word[1] == '-' || !word[2] || word[2] == '=') return false;
+    if (word[1] == 'n' && word[2 + strspn(word + 2, "0123456789")] == '\0') return false; /* a mistyped -n 5 */
+    return !is_whole_option(word) && (before[0] != '-' || is_whole_option(before));
+}
+
+/* NULL: there is no room. */
+static char *as_text(search_options *o, const char *word) {
+    char *text = o->excluded + o->excluded_len;
+    const size_t size = strlen(word) + 2;
+    if (size > sizeof o->excluded - o->excluded_len) return NULL;
+    snprintf(text, size, " %s", word);
+    o->excluded_len += size;
+    return text;
+}
+
 bool search_take(int *argc, char **argv, search_options *o) {
     int kept = 2;
     memset(o, 0, sizeof *o);
@@ -89,8 +119,10 @@ bool search_take(int *argc, char **argv, search_options *o) {
         }
         while (flag < sizeof flags / sizeof *flags && !(len = is_flag(argv[i], flag))) flag++;
         if (len == 0) {
-            argv[kept++] = argv[i];
-            continue;
+            argv[kept] = excludes(argv[i], argv[kept - 1]) ? as_text(o, argv[i]) : argv[i];
+            if (argv[kept++]) continue;
+            ask_fail("too much of the text begins with -; put it behind --", NULL);
+            return false;
         }
         const char *value = argv[i][len] ? argv[i] + len + 1 : flags[flag].takes ? argv[++i] : "";
         if (value && set(o, flag, value)) continue;

@@ -10,6 +10,8 @@ typedef struct search_options {
     const char *topics, *since, *until; /* NULL: all */
     long count;                         /* of hits; 0: all */
     bool follow, json, value, only_count;
+    char excluded[4096]; /* words like -refund, each behind a blank so that it is no option; argv points to them */
+    size_t excluded_len;
 } search_options;
 
 void search_help(void); /* its options */

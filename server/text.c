@@ -13,8 +13,7 @@ size_t text_char(const char *text, size_t left) {
     return len;
 }
 
-/* The bytes of a character that may be shown, or 0. */
-static size_t showable(const char *text, size_t left) {
+size_t text_showable(const char *text, size_t left) {
     const unsigned char *p = (const unsigned char *)text;
     const size_t len = text_char(text, left);
     if (len == 0 || *p < 0x20 || *p == 0x7f || (*p == 0xc2 && p[1] < 0xa0)) return 0;
@@ -26,7 +25,7 @@ static size_t showable(const char *text, size_t left) {
 
 void text_put_shown(FILE *to, const char *text, size_t len, bool lines) {
     for (const char *p = text, *end = text + len; p < end;) {
-        const size_t n = lines && (*p == '\n' || *p == '\t') ? 1 : showable(p, (size_t)(end - p));
+        const size_t n = lines && (*p == '\n' || *p == '\t') ? 1 : text_showable(p, (size_t)(end - p));
         if (n)
             fwrite(p, 1, n, to);
         else

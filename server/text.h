@@ -6,7 +6,8 @@
 #include <stddef.h>
 #include <stdio.h>
 
-size_t text_char(const char *p, size_t left); /* the bytes of a character of valid UTF-8, or 0 */
+size_t text_char(const char *p, size_t left);     /* the bytes of a character of valid UTF-8, or 0 */
+size_t text_showable(const char *p, size_t left); /* likewise, but 0 for a character that can command a terminal */
 /* Control characters, those that turn the direction of text, and bytes that are no text come as \xNN. lines: but for \n and \t. */
 void text_put_shown(FILE *to, const char *text, size_t len, bool lines);
 

@@ -1,0 +1,18 @@
+/* A record from a JSON object, for produce --json (ctl_json_record.c). */
+#ifndef CTL_JSON_RECORD_H
+#define CTL_JSON_RECORD_H
+
+#include "ctl_records.h"
+
+typedef struct ctl_json_record {
+    char *key, *value; /* NULL: null */
+    size_t key_len, value_len;
+    int64_t time_ms; /* 0: none */
+    bool is_copy;    /* it has an offset, so its time comes from a topic */
+} ctl_json_record;
+
+/* Reads the object at *at, and moves *at behind it. Adds its headers to `headers`. Returns NULL, or the cause and the remedy as they
+ * follow "line 7 ". In both cases the caller frees the key and the value. */
+const char *ctl_json_record_read(const char **at, rd_kafka_headers_t *headers, ctl_json_record *ret_record);
+
+#endif
