@@ -53,6 +53,8 @@ struct cnk_retention {
     int64_t wall_ms;
     uint64_t now_ns;
     int64_t doubt_until_ms; /* of the monotonic clock */
+    const char
+        *untold; /* why the start has paused retention, for the log in the first round; NULL: nothing is to be told */
     /* shard 0: stores the clock's reading, which belongs to the job until `noted` */
     cnk_deadline note_deadline;
     chronik_job note_job;
@@ -226,17 +228,22 @@ static void clock_start(cnk_retention *r) {
     const int64_t doubt_ms = away_ms > CLOCK_DOUBT_MS ? CLOCK_DOUBT_MS : last.doubt_ms - away_ms;
     if (records_ms >= 0 && doubt_ms > 0) {
         r->doubt_until_ms = (int64_t)(r->now_ns / 1000000) + doubt_ms;
-        cnk_shard_notice(
-            r->shard, 0,
-            "%s: no record expires by age for %lld minutes, in case the clock is wrong. retention.bytes still applies",
-            away_ms <= CLOCK_DOUBT_MS ? "the clock leapt before the last stop"
-            : stored                  ? "the clock is over an hour away from the broker's last run"
-                                      : "the clock is over an hour away from the newest records",
-            (long long)((doubt_ms + 59999) / 60000));
+        r->untold = away_ms <= CLOCK_DOUBT_MS ? "the clock leapt before the last stop"
+                    : stored                  ? "the clock is over an hour away from the broker's last run"
+                                              : "the clock is over an hour away from the newest records";
     }
     if (!dir) return;
     cnk_clock_file_write(broker->io, dir, &(cnk_clock_reading){r->wall_ms, doubt_left_ms(r)});
     note_later(r);
+}
+
+static void tell_of_pause(cnk_retention *r) {
+    if (r->untold && doubt_left_ms(r) > 0)
+        cnk_shard_notice(
+            r->shard, 0,
+            "%s: no record expires by age for %lld minutes, in case the clock is wrong. retention.bytes still applies",
+            r->untold, (long long)((doubt_left_ms(r) + 59999) / 60000));
+    r->untold = NULL;
 }
 
 static int64_t note(chronik_job *job) {
@@ -273,6 +280,7 @@ static void on_due(cnk_deadline *deadline) {
         r->again = false;
         if (!r->changed_only) r->shortest_ms = INT64_MAX;
         clock_read(r);
+        tell_of_pause(r);
     }
     r->going = go_on(r);
     if (r->searching) return;

@@ -222,9 +222,9 @@ START_TEST(test_timestamps_pause_nothing) {
     put_stamped(1, _i ? now_ms() * 1000 : now_ms() - 2 * HOUR, 10);
     down(true);
     boot(1 + 2 * (unsigned)_i);
-    ck_assert_ptr_null(strstr(w.notice, "clock"));
     put(2 * DAY, 10);
     sim_world_run(w.sim, HOURS(1) / 6);
+    ck_assert_ptr_null(strstr(w.notice, "clock"));
     ck_assert_int_eq(log_start(), 1);
 }
 END_TEST
@@ -238,6 +238,7 @@ START_TEST(test_pause_after_a_start) {
     down(true);
     w.leap_ms = 365 * DAY;
     boot(3);
+    sim_world_run(w.sim, 40 * SIM_SECOND);
     ck_assert_ptr_nonnull(strstr(w.notice, "no record expires by age for 60 minutes"));
     for (int n = 0; n < 10; n++) put(0, 10000);
     sim_world_run(w.sim, HOURS(1) / 4);
@@ -246,8 +247,8 @@ START_TEST(test_pause_after_a_start) {
     down(true);
     w.leap_ms = 365 * DAY;
     boot(2);
-    ck_assert_ptr_nonnull(strstr(w.notice, "before the last stop"));
     sim_world_run(w.sim, HOURS(1) / 2);
+    ck_assert_ptr_nonnull(strstr(w.notice, "before the last stop"));
     ck_assert_msg(start_of(1) == 0, "LOST: a start ended the pause");
     sim_world_run(w.sim, HOURS(1) / 2);
     ck_assert_int_eq(start_of(1), 1);
