@@ -103,6 +103,8 @@ BY_PATH = [
     script('diff/ci_kafka_answers', 60, f'{lib("kafka broker coord meta log")} tests/diff'),
     script('node/ci_admin', 60, 'lib/node/admin* lib/node/routes.c lib/node/http* lib/base/json.c'),
     script('node/ci_bindings', 60, f'{BUILD_FILES} include pkgconfig examples/go examples/rust lib/node/call* lib/node/consumer*'),
+    script('node/ci_ctl_input', 5, 'server'),
+    script('node/ci_http_edges', 5, 'lib/node/http* lib/node/routes.c lib/node/admin* lib/node/search_change.c lib/base/json.c lib/search/aggs.c'),
     script('node/ci_guards', 60, f'{SECURITY} {SOCKETS}'),
     script('node/ci_kubernetes', 60, 'examples/kubernetes lib/conf'),
     script('node/ci_limits', 60, f'{SECURITY} {SOCKETS}'),
