@@ -136,9 +136,29 @@ static bool on_names(void *arg, const cnk_voter *who) {
     return known && cnk_uuid_equal(&known->who.directory, &who->directory);
 }
 
+static void forget(cnk_nodes *n, size_t at) {
+    (void)cnk_cluster_node_set(n->cluster, &(cnk_voter){.node = n->known[at].id});
+    n->known[at] = n->known[--n->known_count];
+}
+
+/* The founders and old metadata may fill the table with nodes that have left. The one that is down longest makes room; it is met again if it comes. */
+static void make_place(cnk_nodes *n, int32_t node) {
+    while (n->known_count >= CNK_CLUSTER_NODES_MAX - 1 && !cnk_cluster_has(n->cluster, node)) {
+        size_t at = n->known_count;
+        for (size_t i = 0; i < n->known_count; i++)
+            if (!cnk_cluster_up(n->cluster, n->known[i].id) &&
+                (at == n->known_count || n->known[i].down_ns < n->known[at].down_ns))
+                at = i;
+        if (at == n->known_count) return;
+        forget(n, at);
+    }
+}
+
 /* Until it knows all that is committed, a node believes whoever shows the cluster's id: what it has may be old, or nothing at all. */
 static bool on_knows(void *arg, const cnk_voter *who) {
-    return !((const cnk_nodes *)arg)->confirmed || on_names(arg, who);
+    cnk_nodes *n = arg;
+    if (!n->confirmed) make_place(n, who->node);
+    return !n->confirmed || on_names(arg, who);
 }
 
 /* There may be nodes that this one does not know yet. */
@@ -167,7 +187,7 @@ static void meet(cnk_nodes *n, const cnk_meta_node *node) {
     const cnk_broker_options *o = &n->broker->options;
     size_t at = 0;
     while (at < n->known_count && n->known[at].id != node->who.node) at++;
-    if (node->who.node == o->node_id || (at < n->known_count && !n->confirmed) ||
+    if (node->who.node == o->node_id || (at < n->known_count && !n->confirmed) || at == CNK_CLUSTER_NODES_MAX ||
         cnk_cluster_node_set(n->cluster, &node->who) != 0)
         return;
     if (at == n->known_count) {
@@ -178,31 +198,39 @@ static void meet(cnk_nodes *n, const cnk_meta_node *node) {
     if (!cnk_uuid_is_zero(&n->known[at].directory) && !cnk_uuid_equal(&n->known[at].directory, &node->who.directory))
         forget_lost(n, node->who.node);
     n->known[at].directory = node->who.directory;
-    if (node->link.host[0] && o->met) o->met(o->hook_arg, node);
+    if (o->met) o->met(o->hook_arg, node);
 }
 
-/* What this node has may be from before the other one came. */
+static bool is_founder(const cnk_broker_options *o, const cnk_voter *who) {
+    for (size_t i = 0; i < o->nodes.count; i++)
+        if (cnk_uuid_equal(&o->nodes.voter[i].directory, &who->directory)) return true;
+    return false;
+}
+
+/* What this node has may be from before the other one came, or came back at another address. */
 static void on_says(void *arg, const cnk_stranger *at) {
     cnk_nodes *n = arg;
+    const cnk_broker_options *o = &n->broker->options;
     cnk_meta_node node = {.who = at->who};
     if (n->confirmed) return;
     memcpy(node.link.host, at->host, sizeof node.link.host);
     node.link.wal = at->wal;
     node.link.raft = at->raft;
     meet(n, &node);
+    if (o->met && !is_founder(o, &at->who)) o->met(o->hook_arg, &node);
 }
 
+/* Nodes that have left go first, since new ones may need their places. */
 static void meet_all(cnk_nodes *n) {
     const cnk_meta_nodes *nodes = first(n)->image->nodes;
-    for (size_t i = 0; nodes && i < nodes->count; i++) meet(n, &nodes->at[i]);
-    for (size_t i = 0; i < n->known_count; i++) {
-        const cnk_voter gone = {.node = n->known[i].id};
-        if (!has_left(n, gone.node)) continue;
+    for (size_t i = n->known_count; i-- > 0;) {
+        if (!has_left(n, n->known[i].id)) continue;
         if (!cnk_uuid_is_zero(&n->known[i].directory)) /* else it is a founder that had left before this start */
-            cnk_shard_notice(first(n), 0, "node %d has left the cluster; stop it if it still runs", (int)gone.node);
-        (void)cnk_cluster_node_set(n->cluster, &gone);
-        n->known[i--] = n->known[--n->known_count];
+            cnk_shard_notice(first(n), 0, "node %d has left the cluster; stop it if it still runs",
+                             (int)n->known[i].id);
+        forget(n, i);
     }
+    for (size_t i = 0; nodes && i < nodes->count; i++) meet(n, &nodes->at[i]);
 }
 
 void cnk_nodes_begin(cnk_broker *broker) {

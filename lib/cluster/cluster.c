@@ -63,15 +63,25 @@ static void links_end(cnk_peer *p) {
     }
 }
 
+bool cnk_cluster_has(const cnk_cluster *c, int32_t node) {
+    const cnk_peer *p = cnk_cluster_peer((cnk_cluster *)(uintptr_t)c, node);
+    return p && !cnk_uuid_is_zero(&p->who.directory);
+}
+
 int cnk_cluster_node_set(cnk_cluster *c, const cnk_voter *who) {
     cnk_peer *p = cnk_cluster_peer(c, who->node);
+    const bool leaves = cnk_uuid_is_zero(&who->directory);
+    if (leaves && p == NULL) return 0;
     if (who->node == c->options.self.node || (p && cnk_uuid_equal(&p->who.directory, &who->directory))) return 0;
     for (size_t i = 0; i < c->peer_count && p == NULL; i++) /* the place of one that is gone */
         if (cnk_uuid_is_zero(&c->peers[i].who.directory)) p = &c->peers[i];
     if (p == NULL && c->peer_count == CNK_CLUSTER_NODES_MAX - 1) return CHRONIK_ETOOLARGE;
     const uint64_t before = p && !cnk_uuid_is_zero(&p->who.directory) ? p->member : 0;
     if (p) {
-        links_end(p); /* of a disk that is not its any more */
+        links_end(p);                                        /* of a disk that is not its any more */
+        for (int l = 0; l < CNK_LINK_CLASSES && leaves; l++) /* ungreeted ones too: the place may go to another node */
+            if (p->dialled[l]) cnk_link_end(p->dialled[l]);
+        p->condition = (cnk_condition){0};
         p->missed = 0;
         p->gone = false;
         p->incarnation = p->synced = p->synced_once = 0;

@@ -110,6 +110,7 @@ void cnk_cluster_stop(cnk_cluster *cluster); /* calls under way end, and no time
 
 /* The node is there, and has this directory: from now on its connections are taken. Directory zero: it is gone. ETOOLARGE: there are too many. */
 int cnk_cluster_node_set(cnk_cluster *cluster, const cnk_voter *who);
+bool cnk_cluster_has(const cnk_cluster *cluster, int32_t node); /* another node that was set, and is not gone */
 /* A fresh directory that has asked, within the last seconds, whether it is in the cluster, at the address of this node. */
 bool cnk_cluster_stranger(const cnk_cluster *cluster, int32_t node, cnk_stranger *ret_stranger);
 bool cnk_cluster_stranger_at(const cnk_cluster *cluster, size_t place,
@@ -155,7 +156,7 @@ void cnk_cluster_writable(cnk_cluster *cluster); /* there may be room in the WAL
 /* ---- connections -------------------------------------------------------------------------------------------------- */
 
 /* `wake`: there is something to send, to read again, or the link is over. Not from inside a function of this section but for
- * others' links; nothing may be done in it but to remember that. */
+ * others' links; nothing may be done in it but to remember that. ENOMEM; ENOTFOUND: the dialled node has left the cluster. */
 int cnk_link_dialled(cnk_cluster *cluster, int32_t node, cnk_link_class class_, void (*wake)(void *arg), void *arg,
                      cnk_link **ret_link);
 int cnk_link_accepted(cnk_cluster *cluster, void (*wake)(void *arg), void *arg, cnk_link **ret_link);
@@ -167,7 +168,7 @@ int cnk_link_send(cnk_link *link, struct iovec *iov, int max); /* how many piece
 void cnk_link_sent(cnk_link *link, size_t len);
 bool cnk_link_space(cnk_link *link, void **ret_to, size_t *ret_len); /* false: nothing is to be read for now */
 void cnk_link_added(cnk_link *link, size_t len);
-bool cnk_link_known(const cnk_link *link); /* accepted: the other node has said who it is, and proved it */
+bool cnk_link_known(const cnk_link *link); /* the other node has said who it is, and proved it */
 bool cnk_link_over(const cnk_link *link);  /* it must be closed: the peer is not who he should be, or talks nonsense */
 
 #endif

@@ -56,6 +56,7 @@ static verdict judge(const cnk_link *l, const cnk_proofs *given) {
 static cnk_peer *known_as(cnk_cluster *c, const cnk_voter *who) {
     const cnk_cluster_hooks *h = &c->options.hooks;
     const cnk_peer *p = cnk_cluster_peer(c, who->node);
+    if (who->node < 0 || cnk_uuid_is_zero(&who->directory)) return NULL; /* zero marks a node that has left */
     if (p && cnk_uuid_equal(&p->who.directory, &who->directory)) return cnk_cluster_peer(c, who->node);
     if (!h->knows(h->arg, who) || cnk_cluster_node_set(c, who) != 0) return NULL;
     return cnk_cluster_peer(c, who->node);

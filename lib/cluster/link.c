@@ -4,7 +4,6 @@
  *   accepted: HELLO ──► WELCOME … PROOF ──► PROOF, then frames are taken, one message after the other (receive.c)
  *
  * greet.c has all up to the second PROOF. */
-#include "base/assert.h"
 #include "base/mem.h"
 #include "cluster/internal.h"
 
@@ -28,12 +27,11 @@ static int link_new(cnk_cluster *c, void (*wake)(void *arg), void *arg, cnk_link
 
 int cnk_link_dialled(cnk_cluster *c, int32_t node, cnk_link_class class_, void (*wake)(void *arg), void *arg,
                      cnk_link **ret) {
-    const int rc = link_new(c, wake, arg, ret);
+    const int rc = cnk_cluster_has(c, node) ? link_new(c, wake, arg, ret) : CHRONIK_ENOTFOUND;
     if (rc != 0) return rc;
     (*ret)->dialled = true;
     (*ret)->class_ = class_;
     (*ret)->peer = cnk_cluster_peer(c, node);
-    CNK_ASSERT((*ret)->peer != NULL);
     (*ret)->peer->dialled[class_] = *ret;
     return 0;
 }
@@ -61,5 +59,5 @@ void cnk_link_close(cnk_link *l) {
     cnk_free(l);
 }
 
-bool cnk_link_known(const cnk_link *l) { return l->peer != NULL; }
+bool cnk_link_known(const cnk_link *l) { return l->dialled ? l->welcomed : l->peer != NULL; }
 bool cnk_link_over(const cnk_link *l) { return l->over; }

@@ -6,9 +6,13 @@
  * A node that refuses a connection has no process any more: its partitions are to get other leaders at once. A dying process may still take
  * the first new connection, so the second try comes soon.
  *
+ * A node may have two addresses: the one in cluster.peers, and the one at which it was let in. Either may be out of date, so they are tried in
+ * turn until the node has answered at one. A dial ends when its node has left the cluster, and is used again for a later node.
+ *
  * With TLS (secure.c) a connection is the same, with another io and another loop beneath its socket. Who dials chooses; who accepts sees it from the
  * first bytes. */
 #include <stdio.h>
+#include <string.h>
 
 #include "base/mem.h"
 #include "cluster/cluster.h"
@@ -18,6 +22,8 @@ enum {
     REDIAL_FIRST_MS = 5,
     REDIAL_MS = 200,
     CONNECT_MS = 1000,
+    TELL_MS = 5000, /* without an answer, until the log names the address */
+    NO_NODE = -1,
     TURN_BYTES = 4 << 20,
     STRANGERS_MAX = 64 /* connections whose other end has not proved yet that it is a node */
 };
@@ -31,17 +37,28 @@ typedef struct peer_conn {
     node_socket socket;
     cnk_link *to;
     uint64_t since_ns;
+    bool answered;       /* dialled, and the node that is meant has answered */
     bool fresh;          /* accepted, and nothing received yet: it may speak TLS */
     node_secure *secure; /* NULL: without TLS */
 } peer_conn;
 
+typedef struct address {
+    char host[256]; /* "": there is none */
+    uint16_t port;
+} address;
+
 typedef struct dial {
     chronik_job job;
+    cnk_list link;
     node_peers *peers;
-    int32_t node;
+    cnk_voter who; /* node NO_NODE: the dial is free. Directory zero: not known yet */
     cnk_link_class class_;
-    char host[256];
-    uint16_t port;
+    address listed, admitted; /* in cluster.peers; in the metadata */
+    address at;               /* of this try; the job reads it */
+    bool settled;             /* the node has answered at this address */
+    bool refused;             /* the try before this one */
+    bool logged;              /* that the node does not answer */
+    uint64_t failing_ns;      /* since when; 0: the last try has succeeded */
     chronik_timer *timer;
     peer_conn *conn;   /* NULL: there is none */
     bool busy;         /* the job is under way */
@@ -56,8 +73,7 @@ struct node_peers {
     chronik_post post;
     bool posted, quiet, closing; /* quiet: nothing is opened any more */
     size_t busy;
-    size_t dial_count;
-    dial dials[(CNK_CONF_PEERS_MAX - 1) * CNK_LINK_CLASSES];
+    cnk_list dials;
 };
 
 static void redial(dial *d) {
@@ -66,6 +82,52 @@ static void redial(dial *d) {
     d->pause_ms = ms == 0 ? REDIAL_FIRST_MS : ms * 2 < REDIAL_MS ? ms * 2 : REDIAL_MS;
     if (!d->peers->quiet)
         loop->ops->timer_set(loop->self, d->timer, loop->ops->now_ns(loop->self) + ms * UINT64_C(1000000));
+}
+
+/* ---- addresses -------------------------------------------------------------------------------------------------------- */
+
+static address address_of(cnk_link_class class_, const char *host, uint16_t wal, uint16_t raft) {
+    address a = {.port = class_ == CNK_LINK_FAST ? raft : wal};
+    snprintf(a.host, sizeof a.host, "%s", host);
+    return a;
+}
+
+static bool same_address(const address *a, const address *b) {
+    return a->port == b->port && strcmp(a->host, b->host) == 0;
+}
+
+static bool has_two_addresses(const dial *d) {
+    return d->listed.host[0] && d->admitted.host[0] && !same_address(&d->listed, &d->admitted);
+}
+
+static void choose_address(dial *d) {
+    if (d->settled) return;
+    const bool admitted = !d->listed.host[0] || (has_two_addresses(d) && same_address(&d->at, &d->listed));
+    d->at = admitted ? d->admitted : d->listed;
+}
+
+/* Logs the address once for each outage. */
+static void try_failed(dial *d) {
+    const chronik_loop *loop = d->peers->node->shards[0].loop;
+    const uint64_t now = loop->ops->now_ns(loop->self);
+    char second[sizeof d->at.host + 16] = "";
+    if (d->failing_ns == 0) d->failing_ns = now;
+    if (d->logged || d->peers->quiet || now - d->failing_ns < TELL_MS * UINT64_C(1000000)) return;
+    if (d->class_ != CNK_LINK_FAST && !cnk_cluster_up(d->peers->cluster, d->who.node)) return; /* one line is enough */
+    const address *other = same_address(&d->at, &d->listed) ? &d->admitted : &d->listed;
+    if (!d->settled && has_two_addresses(d)) snprintf(second, sizeof second, " or %s:%u", other->host, other->port);
+    d->logged = true;
+    cnk_node_log(
+        d->peers->node, CHRONIK_LOG_WARN,
+        "node %d does not answer at %s:%u%s. Start it, or check the network. If it has a new address, put that "
+        "into cluster.peers on all nodes",
+        (int)d->who.node, d->at.host, d->at.port, second);
+}
+
+static void try_succeeded(peer_conn *c) {
+    c->answered = c->dial->settled = true;
+    c->dial->logged = false;
+    c->dial->failing_ns = 0;
 }
 
 /* ---- bytes ------------------------------------------------------------------------------------------------------------ */
@@ -78,6 +140,7 @@ static void conn_close(peer_conn *c) {
     cnk_list_remove(&c->woken);
     cnk_link_close(c->to);
     cnk_socket_close(&c->socket);
+    if (d && !c->answered) try_failed(d);
     cnk_free(c);
     if (d) {
         d->conn = NULL;
@@ -158,6 +221,7 @@ static void pump(peer_conn *c) {
         if ((size_t)got < room) break;
     }
     if (!send_all(c, &blocked) || cnk_link_over(c->to)) goto close;
+    if (c->dial && !c->answered && cnk_link_known(c->to)) try_succeeded(c);
     const bool reads = cnk_link_space(c->to, &to, &room);
     cnk_socket_watch(&c->socket,
                      (reads ? (unsigned)CHRONIK_WATCH_READ : 0u) | (blocked ? (unsigned)CHRONIK_WATCH_WRITE : 0u));
@@ -203,12 +267,12 @@ static peer_conn *conn_new(node_peers *p, dial *d, int fd) {
         c->dial = d;
         c->fresh = d == NULL;
         c->since_ns = loop->ops->now_ns(loop->self);
-        rc = d ? cnk_link_dialled(p->cluster, d->node, d->class_, on_wake, c, &c->to)
+        rc = d ? cnk_link_dialled(p->cluster, d->who.node, d->class_, on_wake, c, &c->to)
                : cnk_link_accepted(p->cluster, on_wake, c, &c->to);
     }
     if (!rc) {
         const bool secure = d && cnk_node_tls_has(p->node, NODE_TLS_DIALS);
-        rc = secure ? socket_open_secure(c, fd, NODE_TLS_DIALS, d->host, (cnk_text){NULL, 0})
+        rc = secure ? socket_open_secure(c, fd, NODE_TLS_DIALS, d->at.host, (cnk_text){NULL, 0})
                     : cnk_socket_open(&c->socket, p->node->io, p->node->shards[0].loop, fd, on_socket, c);
         if (rc) cnk_link_close(c->to);
     }
@@ -246,21 +310,24 @@ void cnk_node_peer_accept(chronik_node *node, int fd) {
 static int64_t dial_step(chronik_job *job) {
     dial *d = CNK_CONTAINER(job, dial, job);
     const chronik_io *io = d->peers->node->io;
-    d->code = io->net_ops->connect(io->net, d->host, d->port, CONNECT_MS, NULL, &d->fd);
+    d->code = io->net_ops->connect(io->net, d->at.host, d->at.port, CONNECT_MS, NULL, &d->fd);
     return CHRONIK_JOB_DONE;
 }
 
 static void dial_done(chronik_job *job) {
     dial *d = CNK_CONTAINER(job, dial, job);
     node_peers *p = d->peers;
+    const bool refused = d->code == CHRONIK_ECLOSED;
     d->busy = false;
     p->busy--;
     if (d->code == 0 && (p->closing || (p->quiet && cnk_node_tls_has(p->node, NODE_TLS_DIALS))))
         p->node->io->net_ops->close(p->node->io->net, d->fd);
     else if (d->code == 0)
         d->conn = conn_new(p, d, d->fd);
-    else if (d->code == CHRONIK_ECLOSED && !p->closing)
-        cnk_cluster_refused(p->cluster, d->node);
+    else if (refused && !p->closing && (d->settled || d->refused || !has_two_addresses(d)))
+        cnk_cluster_refused(p->cluster, d->who.node);
+    d->refused = refused;
+    if (d->code != 0) try_failed(d);
     if (d->conn == NULL) redial(d);
 }
 
@@ -268,6 +335,11 @@ static void dial_now(void *arg) {
     dial *d = arg;
     const chronik_io *io = d->peers->node->io;
     if (d->busy || d->conn || d->peers->quiet) return;
+    if (!cnk_cluster_has(d->peers->cluster, d->who.node)) {
+        d->who.node = NO_NODE;
+        return;
+    }
+    choose_address(d);
     d->busy = true;
     d->peers->busy++;
     d->job = (chronik_job){.loop = d->peers->node->shards[0].loop, .step = dial_step, .done = dial_done};
@@ -276,39 +348,71 @@ static void dial_now(void *arg) {
 
 /* ---- life --------------------------------------------------------------------------------------------------------------- */
 
-static int dial_node(node_peers *p, int32_t id, const char *host, uint16_t wal, uint16_t raft) {
+static dial *dial_find(const node_peers *p, int32_t id, cnk_link_class class_) {
+    CNK_LIST_EACH (l, &p->dials) {
+        dial *d = CNK_CONTAINER(l, dial, link);
+        if (d->who.node == id && d->class_ == class_) return d;
+    }
+    return NULL;
+}
+
+/* A dial without a node. NULL: no memory. */
+static dial *dial_take(node_peers *p, cnk_link_class class_) {
     const chronik_loop *loop = p->node->shards[0].loop;
-    for (int l = 0; l < CNK_LINK_CLASSES; l++) {
-        if (p->dial_count == sizeof p->dials / sizeof p->dials[0]) return 0;
-        dial *d = &p->dials[p->dial_count];
-        *d = (dial){.peers = p, .node = id, .class_ = (cnk_link_class)l, .port = l == CNK_LINK_FAST ? raft : wal};
-        snprintf(d->host, sizeof d->host, "%s", host);
-        const int rc = loop->ops->timer_new(loop->self, dial_now, d, &d->timer);
-        if (rc) return rc;
-        p->dial_count++;
+    dial *d = dial_find(p, NO_NODE, class_);
+    if (d) {
+        *d = (dial){.link = d->link, .timer = d->timer};
+    } else {
+        d = cnk_calloc(1, sizeof *d);
+        if (d == NULL || loop->ops->timer_new(loop->self, dial_now, d, &d->timer) != 0) {
+            cnk_free(d);
+            return NULL;
+        }
+        cnk_list_push_back(&p->dials, &d->link);
+    }
+    d->peers = p;
+    d->class_ = class_;
+    d->who.node = NO_NODE;
+    return d;
+}
+
+static address listed_address(const chronik_node *node, int32_t id, cnk_link_class class_) {
+    for (const cnk_conf_peer *to = node->peers; to < node->peers + node->peer_count; to++)
+        if (to->id == id) return address_of(class_, to->host, to->wal, to->raft);
+    return (address){.port = 0};
+}
+
+/* Begins to dial the node, or notes its new address. */
+static int dial_node(node_peers *p, const cnk_meta_node *other, cnk_link_class class_) {
+    const address listed = listed_address(p->node, other->who.node, class_);
+    const address admitted = address_of(class_, other->link.host, other->link.wal, other->link.raft);
+    if (!listed.host[0] && !admitted.host[0]) return 0;
+    dial *d = dial_find(p, other->who.node, class_);
+    if (d == NULL) {
+        d = dial_take(p, class_);
+        if (d == NULL) return CHRONIK_ENOMEM;
         redial(d);
     }
+    const bool replaced =
+        !cnk_uuid_is_zero(&d->who.directory) && !cnk_uuid_equal(&d->who.directory, &other->who.directory);
+    if (replaced || !same_address(&d->admitted, &admitted)) d->settled = false;
+    d->who = other->who;
+    d->listed = listed;
+    d->admitted = admitted;
     return 0;
 }
 
-static bool dials(const node_peers *p, int32_t id) {
-    for (size_t i = 0; i < p->dial_count; i++)
-        if (p->dials[i].node == id) return true;
-    return false;
+static int dial_both(node_peers *p, const cnk_meta_node *other) {
+    const int rc = dial_node(p, other, CNK_LINK_FAST);
+    return rc ? rc : dial_node(p, other, CNK_LINK_BULK);
 }
 
+/* After a failure, the next change of the metadata tries again. */
 void cnk_node_peer_met(void *arg, const cnk_meta_node *other) {
-    const chronik_node *node = arg;
-    if (node->links && !node->links->closing && !dials(node->links, other->who.node))
-        (void)dial_node(node->links, other->who.node, other->link.host, other->link.wal, other->link.raft);
-}
-
-/* Is it a node as far as is known? */
-static bool is_node(const chronik_node *node, int32_t id) {
-    const cnk_founding *f = &node->identity.founding;
-    for (size_t i = 0; i < f->nodes.count; i++)
-        if (f->nodes.voter[i].node == id) return true;
-    return cnk_meta_node_find(cnk_shard_image(cnk_broker_shard(node->broker, 0)), id) != NULL;
+    chronik_node *node = arg;
+    if (node->links && !node->links->closing && dial_both(node->links, other) != 0)
+        cnk_node_log(node, CHRONIK_LOG_ERROR, "out of memory for the connections to node %d; restart this node",
+                     (int)other->who.node);
 }
 
 int cnk_node_peers_open(chronik_node *node) {
@@ -321,16 +425,15 @@ int cnk_node_peers_open(chronik_node *node) {
     p->cluster = cnk_broker_cluster(node->broker);
     p->post.run = run_woken;
     cnk_list_init(&p->conns);
+    cnk_list_init(&p->dials);
     cnk_list_init(&p->woken);
-    for (size_t i = 0; i < node->peer_count && rc == 0; i++) {
-        const cnk_conf_peer *to = &node->peers[i];
-        if (to->id != node->identity.node_id && is_node(node, to->id))
-            rc = dial_node(p, to->id, to->host, to->wal, to->raft);
+    const cnk_meta_image *image = cnk_shard_image(cnk_broker_shard(node->broker, 0));
+    int32_t others[CNK_CLUSTER_NODES_MAX];
+    const size_t count = cnk_cluster_others(p->cluster, others);
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        const cnk_meta_node *known = cnk_meta_node_find(image, others[i]);
+        rc = dial_both(p, known ? known : &(cnk_meta_node){.who.node = others[i]});
     }
-    const cnk_meta_nodes *nodes = cnk_shard_image(cnk_broker_shard(node->broker, 0))->nodes;
-    for (size_t i = 0; nodes && i < nodes->count; i++)
-        if (nodes->at[i].who.node != node->identity.node_id && nodes->at[i].link.host[0])
-            cnk_node_peer_met(node, &nodes->at[i]);
     return rc;
 }
 
@@ -350,7 +453,7 @@ void cnk_node_peers_close(chronik_node *node) {
     if (!p || p->closing) return;
     p->closing = p->quiet = true;
     CNK_LIST_EACH (l, &p->conns) conn_close(CNK_CONTAINER(l, peer_conn, link));
-    for (size_t i = 0; i < p->dial_count; i++) loop->ops->timer_free(loop->self, p->dials[i].timer);
+    CNK_LIST_EACH (l, &p->dials) loop->ops->timer_free(loop->self, CNK_CONTAINER(l, dial, link)->timer);
 }
 
 /* What is closed lives on while a job has it. */
@@ -363,6 +466,8 @@ bool cnk_node_peers_busy(const chronik_node *node) {
 
 void cnk_node_peers_free(chronik_node *node) {
     cnk_node_peers_close(node);
+    for (cnk_list *l; node->links && (l = cnk_list_pop_front(&node->links->dials));)
+        cnk_free(CNK_CONTAINER(l, dial, link));
     cnk_free(node->links);
     node->links = NULL;
 }

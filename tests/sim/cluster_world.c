@@ -104,7 +104,7 @@ static void run_in(void *arg) {
 
 static bool knows(const node *n, const node *other) {
     cnk_cluster *cluster = cnk_broker_cluster(n->broker);
-    return cluster && cnk_cluster_peer(cluster, other->index + 1);
+    return cluster && cnk_cluster_has(cluster, other->index + 1);
 }
 
 void cluster_connections(sim *t) {

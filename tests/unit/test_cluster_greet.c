@@ -437,6 +437,26 @@ START_TEST(an_answer_to_the_process_before_is_not_taken) {
 }
 END_TEST
 
+/* Its place goes to the next node, which must not inherit a connection. */
+START_TEST(a_node_that_has_left_is_not_dialled) {
+    node a;
+    cnk_link *before, *after = NULL;
+    node_begin(&a, 1, first, true);
+    ck_assert_int_eq(cnk_link_dialled(a.cluster, 2, CNK_LINK_FAST, on_wake, NULL, &before), 0);
+    ck_assert_int_eq(cnk_cluster_node_set(a.cluster, &(cnk_voter){.node = 2}), 0);
+    ck_assert(cnk_link_over(before));
+    for (int32_t id = 20; id < 60; id++) { /* more ids than there are places */
+        ck_assert_int_eq(cnk_link_dialled(a.cluster, 2, CNK_LINK_FAST, on_wake, NULL, &after), CHRONIK_ENOTFOUND);
+        ck_assert_int_eq(cnk_cluster_node_set(a.cluster, &(cnk_voter){id, {{(uint8_t)id}}}), 0);
+        ck_assert(cnk_cluster_has(a.cluster, id) && !cnk_cluster_has(a.cluster, 2));
+        ck_assert_int_eq(cnk_cluster_node_set(a.cluster, &(cnk_voter){.node = id}), 0);
+    }
+    ck_assert_ptr_null(after);
+    cnk_link_close(before);
+    node_end(&a);
+}
+END_TEST
+
 int main(void) {
     Suite *s = suite_create("cluster_greet");
     TCase *t = tcase_create("cluster_greet");
@@ -447,6 +467,7 @@ int main(void) {
     tcase_add_test(t, a_recorded_proof_is_wrong);
     tcase_add_test(t, who_is_told_the_secret);
     tcase_add_test(t, who_may_wait);
+    tcase_add_test(t, a_node_that_has_left_is_not_dialled);
     tcase_add_test(t, nobody_waits_for_a_greeting_for_ever);
     tcase_add_loop_test(t, an_answer_to_the_process_before_is_not_taken, 0, 2);
     suite_add_tcase(s, t);
