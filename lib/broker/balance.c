@@ -1,15 +1,21 @@
 /* Partitions go to nodes that are to fill, and away from nodes that leave. The metadata's leader chooses, a few at a time; moves.c brings it about. All
  * else stays where it is: somebody may have wanted it there.
  *
+ * The first of a partition's replicas is its preferred leader (home.c). Leaders are shared out within each topic, since topics differ in their load.
+ *
  * Owner: shard 0's thread. */
 #include "base/mem.h"
 #include "broker/nodes.h"
 
-enum { MOVES_MAX = 32 }; /* at a time */
+enum {
+    MOVES_MAX = 32,   /* at a time */
+    CHANGES_MAX = 256 /* of preferred leaders, in one round */
+};
 
 typedef struct load {
     const cnk_meta_node *node;
     size_t replicas, firsts; /* it leads those where it comes first, as long as it can */
+    size_t topic_firsts;     /* the same, of the topic at hand */
     uint8_t rack;
 } load;
 
@@ -50,6 +56,14 @@ static void count(balance *b) {
                 l->replicas++;
                 l->firsts += r == 0;
             }
+    }
+}
+
+static void count_topic(balance *b, const cnk_meta_topic *topic) {
+    for (size_t i = 0; i < b->count; i++) b->load[i].topic_firsts = 0;
+    for (int32_t i = 0; i < topic->partition_total; i++) {
+        load *l = load_of(b, topic->partitions[i].replicas[0]);
+        if (l) l->topic_firsts++;
     }
 }
 
@@ -94,18 +108,30 @@ static load *taker(balance *b, const cnk_meta_list *replicas, const load *from) 
     return best;
 }
 
-/* The node that leads least comes first. */
-static void choose_first(balance *b, cnk_meta_list *to) {
+static bool leads_less(const load *a, const load *b) {
+    return a->topic_firsts != b->topic_firsts ? a->topic_firsts < b->topic_firsts : a->firsts < b->firsts;
+}
+
+/* The node that leads least comes first; in a tie the order stays. `before` was first so far. `fills`: only a node that is to fill may pass it. */
+static void choose_first(balance *b, int32_t before, cnk_meta_list *to, bool fills) {
     unsigned least = 0;
+    load *led = load_of(b, before);
+    if (led) {
+        led->firsts--;
+        led->topic_firsts--;
+    }
     for (unsigned r = 1; r < to->count; r++) {
         const load *l = load_of(b, to->node[r]), *best = load_of(b, to->node[least]);
-        if (l && best && l->firsts < best->firsts) least = r;
+        if (l && best && !leaves(l) && (!fills || may_fill(b, l)) && leads_less(l, best)) least = r;
     }
     const int32_t first = to->node[least];
     to->node[least] = to->node[0];
     to->node[0] = first;
-    load *l = load_of(b, first);
-    if (l) l->firsts++;
+    led = load_of(b, first);
+    if (led) {
+        led->firsts++;
+        led->topic_firsts++;
+    }
 }
 
 /* What a single node had, or had to make alone, gets as many replicas as new topics have, once there are so many nodes. */
@@ -129,6 +155,7 @@ static bool grow(balance *b, const cnk_meta_topic *topic, int32_t partition) {
         b->waits = true;
         return false;
     }
+    choose_first(b, to.node[0], &to, false);
     cnk_meta_command_target(&b->command, &topic->id, &to, &move);
     b->moving++;
     b->changes++;
@@ -155,10 +182,8 @@ static void look_at(balance *b, const cnk_meta_topic *topic, int32_t partition) 
     }
     if (from == NULL) return;
     move.previous = to;
-    load *led = load_of(b, to.node[0]);
-    if (led) led->firsts--;
     to.node[at] = with->node->who.node;
-    choose_first(b, &to);
+    choose_first(b, p->replicas[0], &to, false);
     cnk_meta_command_target(&b->command, &topic->id, &to, &move);
     from->replicas--;
     with->replicas++;
@@ -166,10 +191,32 @@ static void look_at(balance *b, const cnk_meta_topic *topic, int32_t partition) 
     b->changes++;
 }
 
-/* Does anything still come from the node, or is to be there? */
-static bool is_used(const balance *b, int32_t node) {
+/* A node that is to fill becomes the preferred leader if it leads too few partitions. No replica moves. */
+static void share_lead(balance *b, const cnk_meta_topic *topic, int32_t partition) {
+    const cnk_meta_partition *p = &topic->partitions[partition];
+    cnk_meta_list to = {.count = p->replica_count};
+    if (p->state != CNK_PARTITION_ONLINE) return;
+    memcpy(to.node, p->replicas, sizeof to.node);
+    choose_first(b, to.node[0], &to, true);
+    if (to.node[0] == p->replicas[0]) return;
+    const cnk_meta_move move = cnk_meta_move_begin(topic, partition);
+    cnk_meta_command_target(&b->command, &topic->id, &to, &move);
+    b->changes++;
+}
+
+static void each_partition(balance *b, void (*visit)(balance *b, const cnk_meta_topic *topic, int32_t partition)) {
     for (size_t t = 0; t < b->head->topic_count; t++) {
         const cnk_meta_topic *topic = b->head->by_id[t];
+        count_topic(b, topic);
+        for (int32_t i = 0; i < topic->partition_total && b->moving < MOVES_MAX && b->changes < CHANGES_MAX; i++)
+            visit(b, topic, i);
+    }
+}
+
+/* Does anything still come from the node, or is to be there? */
+static bool is_used(const cnk_meta_image *image, int32_t node) {
+    for (size_t t = 0; t < image->topic_count; t++) {
+        const cnk_meta_topic *topic = image->by_id[t];
         for (size_t m = 0; m < topic->move_count; m++)
             if (cnk_meta_list_has(&topic->moves[m].previous, node)) return true;
         for (int32_t i = 0; i < topic->partition_total; i++)
@@ -179,11 +226,31 @@ static bool is_used(const balance *b, int32_t node) {
     return false;
 }
 
+cnk_voters cnk_balance_voters(const cnk_nodes *n, const cnk_meta_image *image) {
+    const cnk_voters all = cnk_nodes_of(n->broker, image);
+    cnk_voters voters = {.count = 0};
+    for (size_t i = 0; i < all.count; i++) {
+        const cnk_meta_node *node = cnk_meta_node_find(image, all.voter[i].node);
+        if (node == NULL || !(node->flags & CNK_NODE_LEAVES) || is_used(image, node->who.node))
+            voters.voter[voters.count++] = all.voter[i];
+    }
+    return voters.count > 0 ? voters : all;
+}
+
+/* The others close their connections to a node that is gone. If it still voted on the metadata, the change of voters could lack its majority for good. */
+static bool may_go(const balance *b, int32_t node) {
+    const cnk_replica *meta = cnk_publisher_replica(b->nodes->broker->publisher);
+    const cnk_voters *voters = &cnk_replica_config_of(meta)->new_;
+    for (size_t i = 0; i < voters->count; i++)
+        if (voters->voter[i].node == node) return false;
+    return cnk_replica_settled(meta) && !is_used(b->head, node);
+}
+
 /* Nothing is left to move: whoever has its share is like all others, and whoever was to leave is gone. */
 static void finish(balance *b) {
     for (size_t i = 0; i < b->count; i++) {
         cnk_meta_node node = *b->load[i].node;
-        if (leaves(&b->load[i]) && !is_used(b, node.who.node)) {
+        if (leaves(&b->load[i]) && may_go(b, node.who.node)) {
             cnk_meta_command_node_gone(&b->command, node.who.node);
             b->changes++;
         } else if (node.flags == CNK_NODE_FILLS && !b->waits && may_fill(b, &b->load[i])) {
@@ -204,10 +271,9 @@ void cnk_balance(cnk_nodes *n) {
     if (!wanted || cnk_replica_role_of(cnk_publisher_replica(pub)) != CNK_ROLE_LEADER) return;
     count(&b);
     cnk_meta_command_init(&b.command);
-    for (size_t t = 0; t < head->topic_count; t++)
-        for (int32_t i = 0; i < head->by_id[t]->partition_total && b.moving < MOVES_MAX; i++)
-            look_at(&b, head->by_id[t], i);
-    if (b.moving == 0) finish(&b);
+    each_partition(&b, look_at);
+    if (b.moving == 0) each_partition(&b, share_lead);
+    if (b.moving == 0 && b.changes == 0) finish(&b);
     if (b.changes > 0) (void)cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &b.command, &index);
     cnk_meta_command_free(&b.command);
 }

@@ -38,7 +38,9 @@ static void on_committed(cnk_wait *wait, int code) {
 
 /* Why it cannot be, for people; NULL: it can. */
 static const char *may_leave(change *x, const cnk_meta_image *head) {
-    const size_t left = head->nodes->count - 1;
+    size_t left = 0;
+    for (size_t i = 0; i < head->nodes->count; i++)
+        left += head->nodes->at[i].who.node != x->node && !(head->nodes->at[i].flags & CNK_NODE_LEAVES);
     for (size_t t = 0; t < head->topic_count; t++)
         for (int32_t i = 0; i < head->by_id[t]->partition_total; i++) {
             if (head->by_id[t]->partitions[i].replica_count <= left) continue;

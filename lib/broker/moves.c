@@ -4,7 +4,7 @@
  *     committed: they vote, and whoever is not wanted goes ──► the metadata: it has moved
  *
  * What is wanted may change at any time: the next step goes from what there is to what is wanted then. A node whose directory is another one
- * than it was is another member. The metadata's own members are all nodes.
+ * than it was is another member. The metadata's own members are all nodes, until one that leaves has no partition left.
  *
  * Only the leader says who is a member. A node that has a replica and hears of no leader asks; so it learns that it is none any more, though it was
  * away when that was decided.
@@ -92,7 +92,7 @@ static void tend(cnk_nodes *n, cnk_replica *r, const cnk_voters *wanted, bool ne
 /* All nodes have the metadata, and vote on it. */
 static bool is_everywhere(const cnk_nodes *n) {
     const cnk_replica *r = cnk_publisher_replica(n->broker->publisher);
-    const cnk_voters all = cnk_nodes_of(n->broker, cnk_nodes_shard(n)->image);
+    const cnk_voters all = cnk_balance_voters(n, cnk_nodes_shard(n)->image);
     return cnk_replica_settled(r) && same(&cnk_replica_config_of(r)->new_, &all);
 }
 
@@ -342,7 +342,7 @@ static void on_due(cnk_deadline *deadline) {
     cnk_nodes *n = CNK_CONTAINER(deadline, cnk_nodes, members);
     const cnk_meta_image *image = cnk_meta_image_ref(cnk_nodes_shard(n)->image);
     if (!cnk_nodes_shard(n)->stopping && n->confirmed) {
-        const cnk_voters all = cnk_nodes_of(n->broker, image);
+        const cnk_voters all = cnk_balance_voters(n, image);
         tend(n, cnk_publisher_replica(n->broker->publisher), &all, true);
         for (size_t t = 0; t < image->topic_count; t++)
             for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) tend_partition(n, image->by_id[t], i);

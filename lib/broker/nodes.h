@@ -221,6 +221,8 @@ int cnk_group_asked(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader questio
 
 /* balance.c: the next moves, where nodes are to fill or to leave */
 void cnk_balance(cnk_nodes *nodes);
+/* The nodes that are to vote on the metadata: all, except those that leave and have no partition left. */
+cnk_voters cnk_balance_voters(const cnk_nodes *nodes, const cnk_meta_image *image);
 
 /* pairs.c */
 void cnk_pairs_look(cnk_nodes *nodes);
