@@ -100,12 +100,21 @@ int chronik_config_check(const chronik_config *config, chronik_error *err) {
     return rc ? rc : check_typed_dir(config->conf, err);
 }
 
+/* The default differs in a cluster. */
+static int format_replicas(const cnk_conf *conf, char *buf, size_t size) {
+    cnk_conf_peer peers[CNK_CONF_PEERS_MAX];
+    size_t nodes;
+    if (cnk_conf_peers(conf, peers, CNK_CONF_PEERS_MAX, &nodes, NULL) != 0) nodes = 0;
+    return (size_t)snprintf(buf, size, "%d", (int)cnk_conf_replicas(conf, nodes)) < size ? 0 : CHRONIK_ETOOLARGE;
+}
+
 int chronik_config_format(const chronik_config *config, const char *name, char *buf, size_t size) {
     if (!config || !name || !buf) return CHRONIK_EINVAL;
     const cnk_conf_option *o = cnk_conf_option_find(name);
     if (!o) return CHRONIK_EINVAL;
     if ((o->flags & CNK_CONF_SECRET) && cnk_conf_text(config->conf, o->id)[0])
         return snprintf(buf, size, "(hidden)") < (int)size ? 0 : CHRONIK_ETOOLARGE;
+    if (o->id == CNK_CONF_REPLICATION_FACTOR) return format_replicas(config->conf, buf, size);
     return cnk_conf_format(config->conf, o->id, buf, size);
 }
 

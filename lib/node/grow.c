@@ -12,6 +12,7 @@
 
 #include "base/error.h"
 #include "node/internal.h"
+#include "node/option_rows.h"
 
 static int check(const chronik_node *node, chronik_error *err) {
     const char *why = NULL;
@@ -82,6 +83,8 @@ int cnk_node_grow(chronik_node *node, const char *list, chronik_error *err) {
     }
     cnk_node_log(node, CHRONIK_LOG_INFO, "the cluster has begun; this is node %d, at %s", (int)node->identity.node_id,
                  node->identity.self);
+    cnk_node_rows_cluster(node);
+    (void)cnk_node_is_full(node); /* starts its timer */
     if (cnk_node_peers_open(node) != 0) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory; restart the node");
     return cnk_node_peers_accept_start(node, err);
 }

@@ -1,4 +1,6 @@
 /* The broker's options as DescribeConfigs shows them: ours, and beside them those of Kafka's that tools look for. */
+#include "node/option_rows.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -6,7 +8,6 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
-#include "node/internal.h"
 
 enum { ROWS_MAX = 384 };
 
@@ -26,7 +27,19 @@ int cnk_node_rows_make(chronik_node *node) {
     if (rc == 0) rc = add_dynamic_options(node);
     if (rc == 0) rc = add_kafkas_names(node);
     qsort(node->rows, node->row_count, sizeof *node->rows, by_name);
+    if (rc == 0 && node->peer_count > 0) cnk_node_rows_cluster(node);
     return rc;
+}
+
+/* Tools such as ksqlDB read the default, and ask for so many replicas. */
+void cnk_node_rows_cluster(chronik_node *node) {
+    const cnk_broker_config_row key = {.name = "default.replication.factor"};
+    cnk_broker_config_row *row = bsearch(&key, node->rows, node->row_count, sizeof key, by_name);
+    CNK_ASSERT(row != NULL);
+    row->fallback = "3";
+    if (row->set) return;
+    CNK_ASSERT(cnk_conf_replicas(node->conf, node->peer_count) == 3);
+    row->value = row->fallback;
 }
 
 void cnk_node_rows_free(chronik_node *node) {
