@@ -3,12 +3,15 @@
  * A full disk. The log says `full` when it finds no space for its next file; producers are refused once there is no room left
  * in those that it has. Whoever was refused is woken from time to time, and that is when we look: nothing runs for it on a
  * node that has room. While it is full a timer looks for the end.
+ * In a cluster, leaders stop sending data before the log has to refuse any. So a node is full there as soon as it tells the others
+ * so (broker/disk.c), and the timer always runs.
  *
  * Damage is noticed on any thread, also while the node opens. Lines are written on shard 0's thread, which knows the topics'
  * names: at once, or when the node is open.
  *
  * Owner: shard 0's thread, but for cnk_node_damaged and cnk_node_room_wanted. */
 #include <inttypes.h>
+#include <string.h>
 
 #include "base/mem.h"
 #include "node/internal.h"
@@ -23,29 +26,32 @@ static void tell_full(chronik_node *node) {
     (void)node->io->disk_ops->space(node->io->disk, dir, NULL, &space);
     cnk_node_log(node, CHRONIK_LOG_ERROR,
                  "the disk is full: the log in %s needs %" PRIu64
-                 " bytes for its next file (wal.rotation.size), and %" PRIu64
-                 " are free; producers are refused until there is room, consumers are served",
-                 node->wal_dir, (uint64_t)cnk_conf_int(node->conf, CNK_CONF_WAL_ROTATION_SIZE), space.usable_bytes);
+                 " bytes for its next file (wal.rotation.size), and %" PRIu64 " are free; %s",
+                 node->wal_dir, (uint64_t)cnk_conf_int(node->conf, CNK_CONF_WAL_ROTATION_SIZE), space.usable_bytes,
+                 node->peer_count > 0
+                     ? "this node takes no records until there is room. Free some space, or delete records"
+                     : "producers are refused until there is room, consumers are served");
+}
+
+static bool is_reported_full(const chronik_node *node) {
+    return node->peer_count > 0 && strcmp(cnk_broker_node_state(node->broker, node->identity.node_id), "full") == 0;
 }
 
 bool cnk_node_is_full(chronik_node *node) {
     const chronik_loop *loop = node->shards[0].loop;
     cnk_wal_stats wal;
     cnk_wal_stats_get(node->wal, &wal);
-    if (!wal.full || wal.fenced) {
-        if (node->full && !wal.fenced)
-            cnk_node_log(node, CHRONIK_LOG_INFO, "the disk has room again: producers are served");
-        node->full = false;
-        node->room_refused = wal.room_refused;
-        return false;
-    }
-    const bool refused = wal.room_bytes == 0 || wal.room_refused > node->room_refused;
-    if (refused && !node->full) tell_full(node);
-    node->full |= refused;
-    if (atomic_load(&node->state) == NODE_READY)
+    const bool refuses = wal.full && (node->full || wal.room_bytes == 0 || wal.room_refused > node->room_refused);
+    const bool full = !wal.fenced && (refuses || is_reported_full(node));
+    if (full && !node->full) tell_full(node);
+    if (!full && node->full && !wal.fenced)
+        cnk_node_log(node, CHRONIK_LOG_INFO, "the disk has room again: producers are served");
+    node->full = full;
+    if (!wal.full || wal.fenced) node->room_refused = wal.room_refused;
+    if ((wal.full || node->peer_count > 0) && !wal.fenced && atomic_load(&node->state) == NODE_READY)
         loop->ops->timer_set(loop->self, node->full_timer,
                              loop->ops->now_ns(loop->self) + (uint64_t)FULL_TICK_MS * 1000000u);
-    return node->full;
+    return full;
 }
 
 static void on_tick(void *arg) { (void)cnk_node_is_full(arg); }
