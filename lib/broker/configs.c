@@ -14,6 +14,7 @@ static const char *value_from(const cnk_shard *shard, const cnk_meta_image *imag
 static const char *started_with(const cnk_shard *shard, const char *name, uint8_t source);
 static const char *const *same_option(const char *name);
 static void synonym_add(cnk_config_row *row, const char *name, const char *value, uint8_t source);
+static const char *at_least_majority(const cnk_meta_topic *topic, const char *minimum);
 
 int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_text topic,
                              int (*each)(void *arg, const cnk_config_row *row), void *arg) {
@@ -39,6 +40,7 @@ int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_t
         row.source = row.synonym_count > 0 ? row.synonyms[0].source : CNK_SOURCE_DEFAULT;
         if (kept) row.value = "-1";
         if (t->settings.stored && strcmp(o->name, "remote.storage.enable") == 0) row.value = "true";
+        if (!own && strcmp(o->name, MIN_INSYNC) == 0) row.value = at_least_majority(t, row.value);
         int rc = each(arg, &row);
         if (rc != 0) return rc;
     }
@@ -85,6 +87,14 @@ int64_t cnk_shard_option(const cnk_shard *shard, const char *name, int64_t other
     const char *value = cnk_meta_broker_config(shard->image, shard->broker->options.node_id, name);
     if (value == NULL) value = cnk_meta_broker_config(shard->image, CNK_META_ALL_BROKERS, name);
     return value ? strtoll(value, NULL, 10) : otherwise; /* it was checked when it was set */
+}
+
+/* Every write needs a majority of the replicas. Alerts on "under min ISR" compare with the value that is shown. */
+static const char *at_least_majority(const cnk_meta_topic *topic, const char *minimum) {
+    static const char *const majorities[] = {"1", "2", "3", "4", "5", "6", "7", "8"};
+    _Static_assert(CNK_META_REPLICAS_MAX / 2 < sizeof majorities / sizeof majorities[0], "one for each majority");
+    const int half = topic->partitions[0].replica_count / 2;
+    return topic->settings.min_insync_replicas > half ? minimum : majorities[half];
 }
 
 /* In Kafka's order: by source, each with all names of the option; those before the name that is asked for are left out. */
