@@ -5,10 +5,12 @@
  *     that does not vote, or needs entries that have left the WAL       at once
  *     any other one                                                     after LATE_ROUNDS
  *
- * It is in sync again in the first round in which it has them. The list is for people, tools and stops: commits do not use it.
+ * It is in sync again in the first round in which it has them. The list is for people, tools, stops and min.insync.replicas: commits do not use it.
  * A partition whose replicas lack nothing takes no memory here.
  *
  * Owner: shard 0's thread. */
+#include "broker/in_sync.h"
+
 #include "base/mem.h"
 #include "broker/nodes.h"
 
@@ -148,4 +150,37 @@ bool cnk_broker_in_sync(const cnk_broker *broker, const cnk_meta_partition *mp, 
     if (!cnk_cluster_up(broker->nodes->cluster, node)) return false;
     const behind *l = cnk_map_get(&broker->nodes->behind.by_stream, mp->stream);
     return l == NULL || cnk_leader_of(mp->leader).id == node || !cnk_meta_list_has(&l->out, node);
+}
+
+/* ---- min.insync.replicas ---- */
+
+/* A commit alone shows that so many replicas have the entry. */
+static bool is_within_majority(const cnk_partition *p, int32_t minimum) {
+    return p->shard->broker->nodes == NULL || minimum <= cnk_replica_config_of(p->replica)->new_.count / 2 + 1;
+}
+
+bool cnk_in_sync_enough(const cnk_partition *p, int32_t minimum) {
+    const cnk_voters *voters = &cnk_replica_config_of(p->replica)->new_;
+    const cnk_nodes *n = p->shard->broker->nodes;
+    int32_t count = 0;
+    if (minimum > voters->count) return false;
+    if (is_within_majority(p, minimum) || !cnk_replica_leads(p->replica)) return true; /* a follower names the leader */
+    const behind *l = cnk_map_get(&n->behind.by_stream, p->stream);
+    for (size_t i = 0; i < voters->count; i++) {
+        const int32_t node = voters->voter[i].node;
+        count += node == n->broker->options.node_id ||
+                 (cnk_cluster_up(n->cluster, node) && !(l && cnk_meta_list_has(&l->out, node)));
+    }
+    return count >= minimum;
+}
+
+int cnk_in_sync_reached(const cnk_partition *p, int32_t minimum, uint64_t index) {
+    const cnk_voters *voters = &cnk_replica_config_of(p->replica)->new_;
+    int32_t count = 0;
+    if (is_within_majority(p, minimum)) return 0;
+    if (!cnk_replica_leads(p->replica)) return CHRONIK_ENOTLEADER;
+    for (size_t i = 0; i < voters->count; i++) /* an entry counts as committed here once this disk has it */
+        count += !lacks(p->shard->broker->nodes, p->replica, voters->voter[i].node, index);
+    if (count >= minimum) return 0;
+    return cnk_in_sync_enough(p, minimum) ? CHRONIK_EAGAIN : CHRONIK_ETIMEDOUT;
 }

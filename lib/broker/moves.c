@@ -157,6 +157,19 @@ static void tell(cnk_nodes *n, const cnk_meta_topic *topic, int32_t partition, i
     cnk_ask_tell(n, leader, CNK_ASK_MOVED, &w); /* unless it is heard, it is told again */
 }
 
+/* Producers whose batches are committed may still wait for min.insync.replicas. */
+static void answer_producers(cnk_nodes *n, uint64_t stream) {
+    cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), stream);
+    if (p && !p->gone && p->replica) cnk_produce_committed(p, cnk_replica_commit_index(p->replica));
+}
+
+/* Other nodes name the last leader until they hear of the next. That may be this node, even from before its start. So while it knows no
+ * leader, it says in each round that it is none. */
+static void disclaim(const cnk_nodes *n, const cnk_partition *p) {
+    if (cnk_leader_of(p->leader).id < 0 && !(p->replica && cnk_replica_leads(p->replica)))
+        cnk_cluster_lead(n->cluster, -1, p->stream, CNK_CLUSTER_RESIGNED, &(cnk_meta_list){.count = 0});
+}
+
 static void tend_partition(cnk_nodes *n, const cnk_meta_topic *topic, int32_t number) {
     const cnk_meta_partition *mp = &topic->partitions[number];
     cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), mp->stream);
@@ -168,6 +181,8 @@ static void tend_partition(cnk_nodes *n, const cnk_meta_topic *topic, int32_t nu
     }
     const bool leads = p && !p->gone && p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
     cnk_in_sync_look(n, mp, leads ? p->replica : NULL);
+    answer_producers(n, mp->stream);
+    if (p && !p->gone) disclaim(n, p);
     if (!leads || mp->state != CNK_PARTITION_ONLINE || !wanted_of(n, mp, &wanted)) return;
     const cnk_replica_config *now = cnk_replica_config_of(p->replica);
     const cnk_meta_move move = cnk_meta_move_begin(topic, number);
@@ -364,5 +379,6 @@ void cnk_moves_begin(const cnk_broker *broker, cnk_meta_command *command) {
 
 void cnk_moves_open(cnk_broker *broker) {
     broker->nodes->members.fire = on_due;
+    broker->nodes->acknowledged = answer_producers;
     again(broker->nodes);
 }

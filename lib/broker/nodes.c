@@ -59,6 +59,10 @@ static bool set_leader(cnk_nodes *n, uint64_t stream, cnk_leader leader, const c
                                     : cnk_nodes_topic(first(n)->image, stream, &partition);
     if (topic == NULL) return false;
     cnk_meta_leader *now = topic->partitions[partition].leader;
+    if (leader.epoch == CNK_CLUSTER_RESIGNED) {
+        if (cnk_leader_of(now).id == leader.id) cnk_leader_set(now, (cnk_leader){-1, cnk_leader_of(now).epoch});
+        return true;
+    }
     if (leader.epoch >= cnk_leader_of(now).epoch) cnk_in_sync_heard(n, stream, out);
     if (leader.epoch > cnk_leader_of(now).epoch) cnk_leader_set(now, leader);
     cnk_publisher_led(n->broker->publisher, topic);
@@ -71,7 +75,7 @@ static void on_led(void *arg, uint64_t stream, cnk_leader leader, const cnk_meta
     if (stream == CNK_META_STREAM || set_leader(n, stream, leader, out) || n->early.count >= CNK_NODES_EARLY_MAX)
         return;
     early *kept = cnk_map_get(&n->early, stream);
-    if (kept && kept->leader.epoch > leader.epoch) return;
+    if (leader.epoch == CNK_CLUSTER_RESIGNED || (kept && kept->leader.epoch > leader.epoch)) return;
     if (kept == NULL) {
         kept = cnk_malloc(sizeof *kept);
         if (kept && cnk_map_put(&n->early, stream, kept) != 0) {
@@ -255,6 +259,11 @@ static void on_older(void *arg, int32_t node) {
         (int)node);
 }
 
+static void on_acknowledged(void *arg, uint64_t stream) {
+    cnk_nodes *n = arg;
+    if (n->acknowledged) n->acknowledged(n, stream);
+}
+
 static void on_notice(void *arg, int code, const char *text) { cnk_shard_notice(first(arg), code, "%s", text); }
 static void on_damaged(void *arg, uint64_t stream) { cnk_damage_found(((cnk_nodes *)arg)->broker, stream); }
 static void on_hold(void *arg) { cnk_shard_hold(first(arg)); }
@@ -285,19 +294,19 @@ int cnk_nodes_new(cnk_broker *broker, chronik_error *err) {
     cnk_list_init(&n->damage.all);
     n->current.heard = look;
     n->register_call.done = on_registered;
-    cnk_cluster_options c = {.io = broker->io,
-                             .loop = broker->shards[0].loop,
-                             .wal = broker->wal,
-                             .cluster_id = o->cluster_id,
-                             .self = {o->node_id, o->directory_id},
-                             .nodes = o->nodes,
-                             .at = {.wal = o->self.link.wal, .raft = o->self.link.raft},
-                             .hooks = {on_replica, on_unreachable, on_gone,    on_silent, on_back,     on_asked,
-                                       on_led,     on_met,         on_up,      on_beat,   on_founding, on_knows,
-                                       on_names,   on_proved,      on_says,    on_notice, on_damaged,  on_synced,
-                                       on_older,   on_hold,        on_release, n},
-                             .secrets = o->secrets,
-                             .proofs = o->proofs};
+    cnk_cluster_options c = {
+        .io = broker->io,
+        .loop = broker->shards[0].loop,
+        .wal = broker->wal,
+        .cluster_id = o->cluster_id,
+        .self = {o->node_id, o->directory_id},
+        .nodes = o->nodes,
+        .at = {.wal = o->self.link.wal, .raft = o->self.link.raft},
+        .hooks = {on_replica, on_unreachable, on_gone,     on_silent,       on_back,  on_asked,   on_led,  on_met,
+                  on_up,      on_beat,        on_founding, on_knows,        on_names, on_proved,  on_says, on_notice,
+                  on_damaged, on_synced,      on_older,    on_acknowledged, on_hold,  on_release, n},
+        .secrets = o->secrets,
+        .proofs = o->proofs};
     memcpy(c.at.host, o->self.link.host, sizeof c.at.host);
     const int rc = cnk_cluster_new(&c, &n->cluster);
     if (rc != 0) {

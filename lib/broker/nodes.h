@@ -45,6 +45,7 @@ typedef struct cnk_nodes {
     cnk_broker *broker;
     void (*image)(struct cnk_nodes *nodes); /* the metadata has changed */
     void (*asked)(struct cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
+    void (*acknowledged)(struct cnk_nodes *nodes, uint64_t stream); /* a member has more of it. May be NULL */
     cnk_cluster *cluster;
     cnk_map parked; /* nodes.c's, by stream */
     cnk_map early;  /* leaders of streams that it does not know yet */

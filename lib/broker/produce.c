@@ -21,6 +21,7 @@
  * Owner of a part: its current shard, by message. Owner of the operation: the caller's shard. */
 #include "base/assert.h"
 #include "base/mem.h"
+#include "broker/in_sync.h"
 #include "broker/internal.h"
 #include "record/message_set.h"
 
@@ -52,6 +53,7 @@ static void remember_refused(cnk_partition *p, const cnk_produce_part *part, int
 static void refuse(cnk_partition *p, cnk_produce_part *part, int rc);
 static void give_up_part(cnk_shard *owner, cnk_produce_part *part, int code);
 static void wait_for_commit(cnk_partition *p, cnk_produce_part *part);
+static int replicated(const cnk_partition *p, const cnk_produce_part *part);
 static void answer(cnk_shard *owner, cnk_produce_part *part, int error);
 static void run_at_home(chronik_post *post);
 static void run_taken(chronik_post *post);
@@ -313,7 +315,7 @@ static void run_at_owner(chronik_post *post) {
         answer(shard, part, rc);
     } else if (shard->stopping) {
         answer(shard, part, CHRONIK_ESHUTDOWN);
-    } else if (part->op->acks == -1 && part->min_insync > cnk_replica_config_of(p->replica)->new_.count) {
+    } else if (part->op->acks == -1 && !cnk_in_sync_enough(p, part->min_insync)) {
         refuse(p, part, CHRONIK_ENOTENOUGHREPLICAS);
     } else if (needs_conversion(part) || !cnk_list_empty(&p->produce.fifo)) {
         enqueue(p, part); /* T4: behind those who wait already */
@@ -431,10 +433,10 @@ static int propose(cnk_partition *p, cnk_produce_part *part) {
         cnk_counter_add(&p->leader->messages_in, (uint64_t)part->batch.count);
         cnk_counter_add(&p->leader->bytes_in, part->batch.len);
     }
-    part->index = place.index;
+    part->index = place.index ? place.index : cnk_replica_commit_index(p->replica); /* 0: an old duplicate */
     part->base_offset = place.base_offset;
     part->log_append_time_ms = place.append_time_ms;
-    if (part->op->acks == 0 || place.index <= cnk_replica_commit_index(p->replica)) {
+    if (part->op->acks == 0 || (part->index <= cnk_replica_commit_index(p->replica) && replicated(p, part) == 0)) {
         part->log_start_offset = cnk_log_start(cnk_replica_log(p->replica));
         answer(p->shard, part, 0);
     } else {
@@ -476,14 +478,23 @@ static void wait_for_commit(cnk_partition *p, cnk_produce_part *part) {
     cnk_shard_post(p->shard, part->op->shard, &part->taken_post);
 }
 
+/* For a committed part: its answer, or EAGAIN while it waits for min.insync.replicas. A `certain` caller takes an error for "not stored". */
+static int replicated(const cnk_partition *p, const cnk_produce_part *part) {
+    const int rc = part->op->acks == -1 ? cnk_in_sync_reached(p, part->min_insync, part->index) : 0;
+    return part->op->certain && rc != CHRONIK_EAGAIN ? 0 : rc;
+}
+
 void cnk_produce_committed(cnk_partition *p, uint64_t commit_index) {
+    if (cnk_list_empty(&p->produce.waiting)) return;
     int64_t log_start = cnk_log_start(cnk_replica_log(p->replica));
-    while (!cnk_list_empty(&p->produce.waiting)) {
-        cnk_produce_part *part = CNK_CONTAINER(p->produce.waiting.next, cnk_produce_part, node);
+    CNK_LIST_EACH (node, &p->produce.waiting) {
+        cnk_produce_part *part = CNK_CONTAINER(node, cnk_produce_part, node);
         if (part->index > commit_index) break;
+        const int rc = replicated(p, part);
+        if (rc == CHRONIK_EAGAIN) continue;
         cnk_list_remove(&part->node);
         part->log_start_offset = log_start;
-        answer(p->shard, part, 0);
+        answer(p->shard, part, rc);
     }
 }
 

@@ -82,9 +82,10 @@ typedef struct cnk_cluster_hooks {
     bool (*proved)(void *arg);
     void (*says)(void *arg, const cnk_stranger *node); /* a node that has come here says where it is reached */
     void (*notice)(void *arg, int code, const char *text);
-    void (*damaged)(void *arg, uint64_t stream); /* entries that were to be sent cannot be read */
-    uint64_t (*synced)(void *arg);               /* how far this node's log is durable; it never goes back */
-    void (*older)(void *arg, int32_t node);      /* that node has heard of more before this start. Told once */
+    void (*damaged)(void *arg, uint64_t stream);      /* entries that were to be sent cannot be read */
+    uint64_t (*synced)(void *arg);                    /* how far this node's log is durable; it never goes back */
+    void (*older)(void *arg, int32_t node);           /* that node has heard of more before this start. Told once */
+    void (*acknowledged)(void *arg, uint64_t stream); /* a member has answered an APPEND. May be NULL */
     /* Reads of files are under way, which a stop waits for. */
     void (*hold)(void *arg);
     void (*release)(void *arg);
@@ -137,7 +138,9 @@ int cnk_cluster_ask(cnk_cluster *cluster, int32_t node, uint16_t kind, const cnk
                     cnk_cluster_call *call);
 void cnk_cluster_answer(cnk_cluster *cluster, const cnk_asked *asked, int code, const cnk_writer *answer); /* or NULL */
 
-/* This node leads the stream since the epoch: all others are told, or only the one (`node` -1: all). */
+/* This node leads the stream since the epoch: all others are told, or only the one (`node` -1: all). The epoch CNK_CLUSTER_RESIGNED says that
+ * it does not lead. Earlier releases ignore that, since it is older than every epoch. */
+#define CNK_CLUSTER_RESIGNED (-2)
 void cnk_cluster_lead(cnk_cluster *cluster, int32_t node, uint64_t stream, int32_t epoch,
                       const cnk_meta_list *out_of_sync);
 void cnk_cluster_condition_set(cnk_cluster *cluster, cnk_condition own);

@@ -12,7 +12,7 @@
  *            u32 round · u32 entries, each: u32 term · u16 kind · u16 zero · u32 count · i64 base offset · i64 greatest timestamp ·
  *            16 aux · u32 length · u32 CRC
  *   CALL     u32 id · u16 kind · u16 zero · question        ANSWER  u32 id · i32 code · answer
- *   LED      u64 stream · i32 epoch · u8 replicas that are out of sync, each: i32 node (earlier releases end after the epoch)
+ *   LED      u64 stream · i32 epoch (-2: the sender does not lead) · u8 replicas that are out of sync, each: i32 node (earlier releases end after the epoch)
  *   BEAT     u64 version of the metadata · u8 state of the disk · u16 level · u64 incarnation, random · u64 how far the log is durable
  *            · u64 the same, as the receiver's last incarnation said it (earlier releases end after the version, or the level)
  *   FOUND    found.c                                        from a node that has no cluster yet; answered by the same

@@ -118,6 +118,7 @@ static int take_message(cnk_link *l, cnk_reader *head, cnk_reader *payload, bool
     if (rc == CHRONIK_ECORRUPT)
         h->notice(h->arg, rc, "what another node says contradicts what is committed here: one of the logs is damaged");
     if (rc == CHRONIK_ENOTFOUND) tell_loss(l);
+    if (m.type == CHRONIK_RAFT_APPEND_REPLY && h->acknowledged) h->acknowledged(h->arg, stream);
     return 0;
 }
 
