@@ -135,7 +135,7 @@
     X(NUM_PARTITIONS, TOPICS, "num.partitions", INT, "1", 1, 10000, "", 0, "",                                        \
       "Partitions of a topic that is made without saying how many.")                                                  \
     X(REPLICATION_FACTOR, TOPICS, "default.replication.factor", INT, "1", 1, 32767, "", 0, "replication.factor",      \
-      "Replicas of a topic that is made without saying how many.")                                                    \
+      "Replicas of a topic that is made without saying how many. In a cluster the default is 3.")                     \
     X(MIN_INSYNC, TOPICS, "min.insync.replicas", INT, "1", 1, 32767, "", DYNAMIC, "",                                 \
       "With acks=all, how many replicas must have a message at least.")                                               \
     X(MESSAGE_MAX, TOPICS, "message.max.bytes", BYTES, "1048588", 0, CNK_INT32_MAX, "", DYNAMIC, "",                  \
