@@ -68,6 +68,7 @@ typedef struct cnk_partition {
     } claims;
     struct {
         cnk_list waiting; /* markers that wait for a commit, by index */
+        uint64_t refused; /* 1 + the id of the producer whose refused marker was logged last */
     } markers;
     struct {
         int64_t first; /* where the transaction began that readers wait for; -1: they wait for none */

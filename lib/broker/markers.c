@@ -5,7 +5,8 @@
  *        └─────────────────────────────────── the last one that comes home ends it ◄─────────────────────────────────────────────┘
  *
  * A marker is retried for as long as it takes: while it is missing, readers of committed records wait. Where the partition is gone, or has a
- * newer epoch of the producer, there is nothing to end. Markers may be repeated (log/transactions.c), so nothing is remembered here: after
+ * newer epoch of the producer and no open transaction of it, there is nothing to end. With an open one the refusal is ETXNSTATE: the
+ * coordinator must not complete its transaction, and tries again. Markers may be repeated (log/transactions.c), so nothing is remembered here: after
  * a crash the coordinator sends them again.
  *
  * In a cluster only current metadata can say that a partition is gone (current.c). A partition without a leader, or one that has left
@@ -65,7 +66,8 @@ static const cnk_meta_partition *find(const cnk_shard *shard, cnk_text name, int
 static void end_if_all(cnk_coord_marks *all) {
     cnk_shard *home = all->home;
     if (all->open > 0) return;
-    for (size_t i = 0; i < all->count && all->codes; i++) all->codes[all->marks[i].which] = all->marks[i].code;
+    for (const mark *m = all->marks; m < all->marks + all->count && all->codes; m++)
+        all->codes[m->which] = m->code == CHRONIK_ETXNSTATE ? CHRONIK_EPRODUCEREPOCH : m->code; /* as Kafka answers */
     if (all->done) all->done(all->arg, all->code);
     cnk_free(all);
     cnk_shard_release(home);
@@ -197,7 +199,8 @@ static void afar_written(cnk_cluster_call *call, int code, cnk_reader answer) {
     (void)answer;
     if (m->owner->stopping)
         go_home(m, CHRONIK_ESHUTDOWN);
-    else if (code == 0 || code == CHRONIK_EPRODUCEREPOCH || code == CHRONIK_ETXNCOORDINATOR)
+    else if (code == 0 || code == CHRONIK_EPRODUCEREPOCH || code == CHRONIK_ETXNSTATE ||
+             code == CHRONIK_ETXNCOORDINATOR)
         go_home(m, code);
     else
         later(m);
@@ -226,6 +229,17 @@ static bool send_afar(mark *m) {
     return true;
 }
 
+/* Once for each producer in a row, since the coordinator repeats the marker. */
+static void tell_refusal(cnk_partition *p, const cnk_marker *marker) {
+    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
+    if (topic == NULL || p->markers.refused == (uint64_t)marker->producer_id + 1) return;
+    p->markers.refused = (uint64_t)marker->producer_id + 1;
+    cnk_shard_notice(p->shard, CHRONIK_ETXNSTATE,
+                     "partition %d of topic %s refuses a marker of producer %lld in epoch %d, because a later "
+                     "transaction is open; if that stays open, see kafka-transactions.sh find-hanging",
+                     (int)p->number, topic->name, (long long)marker->producer_id, (int)marker->producer_epoch);
+}
+
 static void write_marker(mark *m) {
     cnk_shard *shard = m->owner;
     cnk_replica_place place = {0, -1, -1};
@@ -246,8 +260,12 @@ static void write_marker(mark *m) {
     }
     const int rc = propose(p, &m->all->marker, &place);
     m->index = place.index;
-    if (rc == CHRONIK_EPRODUCEREPOCH || rc == CHRONIK_ETXNCOORDINATOR || rc == CHRONIK_ESHUTDOWN ||
-        rc == CHRONIK_EFENCED) {
+    if (rc == CHRONIK_EPRODUCEREPOCH &&
+        cnk_log_in_transaction(cnk_replica_log(p->replica), m->all->marker.producer_id)) {
+        tell_refusal(p, &m->all->marker);
+        go_home(m, CHRONIK_ETXNSTATE);
+    } else if (rc == CHRONIK_EPRODUCEREPOCH || rc == CHRONIK_ETXNCOORDINATOR || rc == CHRONIK_ESHUTDOWN ||
+               rc == CHRONIK_EFENCED) {
         go_home(m, rc);
     } else if (rc != 0 && rc != CHRONIK_EDUPLICATE) {
         later(m);

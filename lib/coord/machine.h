@@ -21,13 +21,17 @@ enum cnk_coord_bug {
     CNK_COORD_BUG_ANSWERS_DEPOSED,      /* a coordinator does not ask whether it still leads */
     CNK_COORD_BUG_UNFENCES,   /* a fenced producer is told the epoch in which an older client has ended a transaction */
     CNK_COORD_BUG_BUMP_TWICE, /* an abort for InitProducerId takes two epochs */
+    CNK_COORD_BUG_LAST_EPOCH, /* a producer whose transaction was aborted in its last epoch goes on with INT16_MAX */
     CNK_COORD_BUG_EXPIRE_PENDING, /* an old offset expires, and takes that of an open transaction with it */
     CNK_COORD_BUG_PENDING_LOST    /* a snapshot leaves out the offsets of open transactions */
 };
 extern enum cnk_coord_bug cnk_coord_bug;
 #define CNK_COORD_BUG(b) (cnk_coord_bug == CNK_COORD_BUG_##b)
+extern int16_t cnk_coord_first_epoch; /* of a new transactional id, so that tests reach the last one */
+#define CNK_COORD_FIRST_EPOCH cnk_coord_first_epoch
 #else
 #define CNK_COORD_BUG(b) false
+#define CNK_COORD_FIRST_EPOCH 0
 #endif
 
 /* ---- timers (timers.c) ------------------------------------------------------------------------------------------ */

@@ -24,6 +24,7 @@
 
 #ifdef CNK_TEST_HOOKS
 enum cnk_coord_bug cnk_coord_bug;
+int16_t cnk_coord_first_epoch;
 #endif
 
 typedef int (*step_function)(void *machine, void *arg, cnk_coord_out *out);

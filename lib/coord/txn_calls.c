@@ -59,13 +59,27 @@ static int ask_for_id(cnk_txn_request *call, cnk_coord_out *out) {
     return refuse(call, 0, out);
 }
 
+/* The producer goes on with a new id, because the epochs of the old one are used up. */
+static void rotate(cnk_txn_value *v, int64_t id) {
+    v->previous_id = v->producer_id;
+    v->producer_id = id;
+    v->epoch = 0;
+}
+
+/* The call names the previous producer id, and the new one is still in its first epoch. */
+static bool is_rotated(const cnk_txn_value *v, const cnk_txn_request *call) {
+    return call->producer_id == v->previous_id && call->producer_epoch >= CNK_TXN_EPOCH_LAST && v->epoch == 0;
+}
+
+/* The epoch is one that only fences, so no producer may go on with it. */
+static bool is_used_up(const cnk_txn_value *v) { return v->epoch > CNK_TXN_EPOCH_LAST && !CNK_COORD_BUG(LAST_EPOCH); }
+
 /* Is the producer that asks the one that had the id last, or nobody yet? */
 static int check_producer(const cnk_txn *t, const cnk_txn_request *call) {
     const cnk_txn_value *v = &t->v;
     if (call->producer_id < 0) return 0;
-    const bool same = call->producer_id == v->producer_id,
-               rotated = call->producer_id == v->previous_id && call->producer_epoch >= CNK_TXN_EPOCH_LAST;
-    return (same || rotated) && (call->producer_epoch == v->epoch || call->producer_epoch == v->last_epoch)
+    const bool known = call->producer_id == v->producer_id || is_rotated(v, call);
+    return known && (call->producer_epoch == v->epoch || call->producer_epoch == v->last_epoch)
                ? 0
                : CHRONIK_EPRODUCERFENCED;
 }
@@ -74,13 +88,14 @@ static int init_new(cnk_txns *m, cnk_txn_request *call, cnk_coord_out *out) {
     if (call->spare_id < 0) return ask_for_id(call, out);
     if (m->by_id.count >= CNK_TXNS_MAX) return refuse(call, CHRONIK_ECOORDINATORUNAVAILABLE, out);
     const cnk_txn_value v = {.producer_id = call->spare_id,
+                             .epoch = CNK_COORD_FIRST_EPOCH,
                              .previous_id = -1,
                              .next_id = -1,
                              .last_epoch = -1,
                              .timeout_ms = call->timeout_ms,
                              .update_ms = out->now_ms,
                              .start_ms = -1};
-    (void)answer_id(call, v.producer_id, 0, out);
+    (void)answer_id(call, v.producer_id, v.epoch, out);
     return cnk_txn_write(call->head.key, &v, out);
 }
 
@@ -103,12 +118,10 @@ static int init(cnk_txns *m, cnk_txn_request *call, cnk_coord_out *out) {
     }
     cnk_txn_value v = t->v;
     const bool repeated = call->producer_id >= 0 && call->producer_epoch != v.epoch;
-    if (!repeated && v.epoch >= CNK_TXN_EPOCH_LAST) {
+    if (repeated ? is_used_up(&v) : v.epoch >= CNK_TXN_EPOCH_LAST) {
         if (call->spare_id < 0) return ask_for_id(call, out);
-        v.previous_id = v.producer_id;
-        v.producer_id = call->spare_id;
-        v.last_epoch = call->producer_id >= 0 ? v.epoch : -1;
-        v.epoch = 0;
+        v.last_epoch = call->producer_id >= 0 ? call->producer_epoch : -1;
+        rotate(&v, call->spare_id);
     } else if (!repeated) {
         v.last_epoch = call->producer_id >= 0 ? v.epoch : -1;
         v.epoch++;
@@ -144,6 +157,8 @@ static int add(cnk_txns *m, cnk_txn_request *call, cnk_coord_out *out) {
     cnk_txn *t = cnk_txns_find(m, call->head.key);
     if (t && cnk_txn_ending(t)) return hold(t, call, out);
     int rc = check_epoch(t, call);
+    /* Earlier releases gave this epoch out. An abort cannot raise it, so the producer may not know of the abort. */
+    if (rc == 0 && t->v.state == CNK_TXN_COMPLETE_ABORT && is_used_up(&t->v)) rc = CHRONIK_EPRODUCERFENCED;
     if (rc != 0) return refuse(call, rc, out);
     cnk_txn_value v = t->v;
     cnk_txn_partition *all = cnk_calloc(v.partition_count + call->partition_count + 1, sizeof *all);
@@ -191,15 +206,27 @@ static int end_plain(cnk_txn *t, cnk_txn_request *call, cnk_coord_out *out) {
     return hold(t, call, out);
 }
 
+/* The transaction has ended as the call asks. An abort by the coordinator may have taken the last epoch (KAFKA-20090). */
+static int end_again(const cnk_txn *t, cnk_txn_request *call, cnk_coord_out *out) {
+    cnk_txn_value v = t->v;
+    out->clean = true;
+    if (!is_used_up(&v)) return answer_id(call, v.producer_id, v.epoch, out);
+    if (call->spare_id < 0) return ask_for_id(call, out);
+    rotate(&v, call->spare_id);
+    v.update_ms = out->now_ms;
+    (void)answer_id(call, v.producer_id, v.epoch, out);
+    return cnk_txn_write(call->head.key, &v, out);
+}
+
 /* Each transaction has an epoch of its own (KIP-890), so a call that is repeated is known by it. */
 static int end_bumping(cnk_txn *t, cnk_txn_request *call, cnk_coord_out *out) {
     const cnk_txn_value *v = t ? &t->v : NULL;
     if (v == NULL) return refuse(call, CHRONIK_EPRODUCERMAPPING, out);
-    const bool rotated =
-        v->previous_id == call->producer_id && v->epoch == 0 && call->producer_epoch == CNK_TXN_EPOCH_LAST;
+    const bool rotated = is_rotated(v, call);
+    const bool raised = v->producer_id == call->producer_id &&
+                        (v->epoch == call->producer_epoch + 1 || (v->next_id >= 0 && v->epoch == call->producer_epoch));
     /* An older client's transaction ends in its own epoch. Who has the one before is fenced, and must not be told the new one. */
-    const bool repeated = rotated || (v->producer_id == call->producer_id && v->epoch == call->producer_epoch + 1 &&
-                                      (v->client_version >= CNK_TXN_VERSION_2 || CNK_COORD_BUG(UNFENCES)));
+    const bool repeated = (rotated || raised) && (v->client_version >= CNK_TXN_VERSION_2 || CNK_COORD_BUG(UNFENCES));
     /* Its next transaction, while the last one's markers are written. Kafka fences a producer that is so fast. */
     const bool next = v->next_id >= 0 ? v->next_id == call->producer_id
                                       : v->producer_id == call->producer_id && v->epoch == call->producer_epoch;
@@ -208,9 +235,7 @@ static int end_bumping(cnk_txn *t, cnk_txn_request *call, cnk_coord_out *out) {
     if (repeated && v->state != CNK_TXN_ONGOING && v->state != CNK_TXN_EMPTY) {
         const int rc = ended_as(t, call->commit);
         if (rc == 0 && cnk_txn_ending(t)) return hold(t, call, out);
-        if (rc != 0) return refuse(call, rc, out);
-        out->clean = true;
-        return answer_id(call, v->producer_id, v->epoch, out);
+        return rc != 0 ? refuse(call, rc, out) : end_again(t, call, out);
     }
     if (v->epoch != call->producer_epoch || cnk_txn_ending(t)) return refuse(call, CHRONIK_EPRODUCERFENCED, out);
     if (v->state != CNK_TXN_ONGOING && call->commit) return refuse(call, CHRONIK_ETXNSTATE, out);

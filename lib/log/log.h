@@ -134,7 +134,7 @@ int cnk_log_check(cnk_log *log, const cnk_batch *batch, uint32_t term, int64_t a
 /* The end of a producer's transaction: may it be written now? Changes nothing.
  *   0                fills *ret_append, to be appended at once
  *   EDUPLICATE       it is in the log already, or there is nothing to end: done once *ret_index is committed
- *   EPRODUCEREPOCH   a newer epoch is here, so nothing of this one can be open
+ *   EPRODUCEREPOCH   a newer epoch is here
  *   ETXNCOORDINATOR  a newer coordinator has written
  *   ENOMEM, EAGAIN */
 int cnk_log_check_marker(cnk_log *log, const cnk_marker *marker, int64_t now_ms, uint32_t term,
@@ -160,7 +160,8 @@ void cnk_log_expire_aux(int64_t cutoff_ms, int64_t before_offset, uint8_t ret_au
  * trims its WAL. Where the trim is lost in a crash the start is further back again, until the next one. */
 void cnk_log_trim_aux(int64_t start_offset, uint8_t ret_aux[16]);
 int64_t cnk_log_trim_to(const cnk_log *log); /* the start that committed entries ask for; the replica moves it there */
-bool cnk_log_own_command(const cnk_wal_entry *entry); /* the log's, and no machine's */
+bool cnk_log_own_command(const cnk_wal_entry *entry);                 /* the log's, and no machine's */
+bool cnk_log_in_transaction(const cnk_log *log, int64_t producer_id); /* entries that are not committed count, too */
 /* The sequence with which the producer's next batch begins; -1: nothing is known of the producer. */
 int32_t cnk_log_sequence_next(const cnk_log *log, int64_t producer_id);
 /* Entries up to the index are committed. */

@@ -34,6 +34,12 @@ int32_t cnk_log_sequence_add(int32_t sequence, int32_t n) {
     return (int32_t)(sum & INT32_MAX);               /* 2^31 - 1 is followed by 0 */
 }
 
+/* Sequences wrap, so the half that follows `other` counts as later. */
+static bool is_later(int32_t sequence, int32_t other) {
+    const uint32_t ahead = ((uint32_t)sequence - (uint32_t)other) & INT32_MAX;
+    return ahead > 0 && ahead <= INT32_MAX / 2;
+}
+
 /* 0: append it. EDUPLICATE: *ret_duplicate says which one it is. */
 int cnk_log_producer_check(cnk_log *log, const cnk_batch *batch, bool claimed, const seen_batch **ret_duplicate) {
     drop_tentative(log);
@@ -50,8 +56,9 @@ int cnk_log_producer_check(cnk_log *log, const cnk_batch *batch, bool claimed, c
     }
     int rc = check_sequence(log, w, batch);
     if (rc != 0) return rc;
+    /* Also in a higher epoch, which would fence the transaction's marker. */
+    if (!cnk_batch_transactional(batch)) return w->open >= 0 ? CHRONIK_ETXNSTATE : 0;
     const bool open = w->open >= 0 && w->epoch == batch->producer_epoch;
-    if (!cnk_batch_transactional(batch)) return open ? CHRONIK_ETXNSTATE : 0;
     return open || claimed || LOG_BUG(UNCLAIMED) ? 0 : CHRONIK_ECLAIM;
 }
 
@@ -75,7 +82,8 @@ int32_t cnk_log_sequence_next(const cnk_log *log, int64_t producer_id) {
 static int check_sequence(cnk_log *log, const producer_window *w, const cnk_batch *batch) {
     if (w->epoch == NO_EPOCH) {
         const refused *r = cnk_map_get(&log->refused_by_id, (uint64_t)batch->producer_id);
-        bool later = r && r->unknown && r->epoch == batch->producer_epoch && batch->base_sequence > r->sequence;
+        bool later =
+            r && r->unknown && r->epoch == batch->producer_epoch && is_later(batch->base_sequence, r->sequence);
         return later ? CHRONIK_EOUTOFORDER : 0;
     }
     if (batch->producer_epoch < w->epoch) return CHRONIK_EPRODUCEREPOCH;
@@ -260,8 +268,8 @@ void cnk_log_refused(cnk_log *log, const cnk_batch *batch, int code) {
     refused *r = cnk_map_get(&log->refused_by_id, (uint64_t)batch->producer_id);
     if (r == NULL && (r = refused_new(log, batch->producer_id)) == NULL) return;
     const bool unknown = cnk_log_producer_newest(log, r->id)->epoch == NO_EPOCH;
-    const bool behind =
-        batch->producer_epoch < r->epoch || (batch->producer_epoch == r->epoch && batch->base_sequence > r->sequence);
+    const bool behind = batch->producer_epoch < r->epoch ||
+                        (batch->producer_epoch == r->epoch && is_later(batch->base_sequence, r->sequence));
     if (code != 0) r->code = code;
     if (behind && unknown == r->unknown) return;
     r->epoch = batch->producer_epoch;

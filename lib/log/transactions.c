@@ -21,6 +21,10 @@ int64_t cnk_log_last_stable(const cnk_log *log) {
     return first > log_start(log) ? first : log_start(log);
 }
 
+bool cnk_log_in_transaction(const cnk_log *log, int64_t producer_id) {
+    return cnk_log_producer_newest(log, producer_id)->open >= 0;
+}
+
 void cnk_log_transaction_begun(cnk_log *log, producer *p) {
     cnk_list *before = log->open.prev; /* of a snapshot they come in another order */
     while (before != &log->open && CNK_CONTAINER(before, producer, open)->committed.open > p->committed.open)

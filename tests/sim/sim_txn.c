@@ -13,6 +13,7 @@
  *  - when nothing is in the way: every transaction comes to an end, and the last stable offset is that of the log's end; all of a
  *    committed transaction is there, and nothing of any other; those whose fate was not told are there whole, or not at all; each
  *    input is in exactly one of them, up to the group's offset.
+ * In every third seed the ids begin a few epochs before their last one, and go on with new producer ids.
  * With --bug a known mistake is put back; the run then succeeds when it is found, and says after how many seeds.
  *
  * Exit code 0: all seeds clean (or the bug found). The last line is `N passed, M failed`. */
@@ -23,6 +24,7 @@
 #include "base/rng.h"
 #include "broker/internal.h"
 #include "codec/codec.h"
+#include "coord/txn.h"
 #include "record/record.h"
 #include "sim/bugs.h"
 #include "sim/node_sim.h"
@@ -339,6 +341,8 @@ static void on_txn(cnk_txn_call *op) {
     sim *t = the_sim;
     const cnk_txn_request *call = &op->call;
     actor *a = over(o, call->head.error);
+    if (a && call->head.kind != CNK_TXN_ADD && call->ret_producer_epoch > CNK_TXN_EPOCH_LAST)
+        violation(t, "actor %d gets the epoch that only fences", a->index);
     if (a && call->head.kind == CNK_TXN_INIT) {
         a->producer_id = call->ret_producer_id;
         a->epoch = call->ret_producer_epoch;
@@ -811,6 +815,7 @@ static void life(sim *t, bool last) {
 
 static void settings(sim *t, sim_run *run) {
     sim_node_init(&t->node, run, &t->rng);
+    cnk_coord_first_epoch = t->seed % 3 == 0 ? (int16_t)(CNK_TXN_EPOCH_LAST - t->seed / 3 % 8) : 0;
     t->node.refusals = true;
     t->node.wal_options.unsynced_bytes_max = chance(t, 1, 3) ? 200 + below(t, 3000) : 64 << 20;
     t->node.wal_options.linger_always = chance(t, 1, 6);
@@ -860,6 +865,7 @@ static const sim_bug bugs[] = {{"ack-before-sync", .wal = CNK_WAL_BUG_ACK_BEFORE
                                {"marker-early", .coord = CNK_COORD_BUG_MARKER_EARLY},
                                {"unfences", .coord = CNK_COORD_BUG_UNFENCES},
                                {"bump-twice", .coord = CNK_COORD_BUG_BUMP_TWICE},
+                               {"last-epoch", .coord = CNK_COORD_BUG_LAST_EPOCH},
                                {"expire-pending", .coord = CNK_COORD_BUG_EXPIRE_PENDING},
                                {"unclaimed", .log = CNK_LOG_BUG_UNCLAIMED},
                                {"forgets-open", .log = CNK_LOG_BUG_FORGETS_OPEN},

@@ -80,6 +80,13 @@ START_TEST(test_refused_sequence) {
     ck_assert_int_eq(try_append(9, 0, 5, 1).rc, 0);
     ck_assert_int_eq(try_append(9, 0, 6, 1).rc, 0);
     ck_assert_int_eq(try_append(8, 0, 6, 1).rc, 0);
+    cnk_batch last = batch; /* 0 follows it */
+    last.producer_id = 7;
+    last.base_sequence = INT32_MAX;
+    cnk_log_refused(w.log, &last, 0);
+    ck_assert_int_eq(try_append(7, 0, 0, 1).rc, CHRONIK_EOUTOFORDER);
+    ck_assert_int_eq(try_append(7, 0, INT32_MAX, 1).rc, 0);
+    ck_assert_int_eq(try_append(7, 0, 0, 1).rc, 0);
     for (int64_t id = 100; id < 100 + 3 * CNK_LOG_REFUSED_MAX; id++) { /* bounded: the oldest are forgotten */
         batch.producer_id = id;
         cnk_log_refused(w.log, &batch, 0);

@@ -37,7 +37,8 @@ START_TEST(test_a_batch_begins_a_transaction_if_claimed) {
     ck_assert_int_eq(put(1, 0, 2, 1, true, false).rc, 0); /* within it */
     ck_assert_int_eq(put(1, 0, 2, 1, true, false).rc, CHRONIK_EDUPLICATE);
     ck_assert_int_eq(put(1, 0, 3, 1, false, false).rc, CHRONIK_ETXNSTATE);
-    ck_assert_int_eq(put(1, 1, 0, 1, true, false).rc, CHRONIK_ECLAIM); /* of the next epoch */
+    ck_assert_int_eq(put(1, 1, 0, 1, false, false).rc, CHRONIK_ETXNSTATE); /* it would fence the marker */
+    ck_assert_int_eq(put(1, 1, 0, 1, true, false).rc, CHRONIK_ECLAIM);     /* of the next epoch */
     ck_assert_int_eq(put(2, 0, 0, 1, false, false).rc, 0);
     ck_assert_int_eq(cnk_log_last_stable(w.log), 0);
     commit_all();
@@ -76,6 +77,20 @@ START_TEST(test_markers_are_fenced_and_may_be_repeated) {
     truncate_to_commit(); /* it was not committed: the transaction is open again */
     ck_assert_int_eq(cnk_log_last_stable(w.log), 4);
     ck_assert_int_eq(put(1, 4, 1, 1, true, false).rc, 0);
+}
+END_TEST
+
+/* A marker with a raised epoch that meets a transaction of that epoch is late (0). The highest epoch cannot be raised (1). */
+START_TEST(test_a_marker_of_the_highest_epoch_is_never_late) {
+    const cnk_marker m = {
+        .producer_id = 1, .producer_epoch = (int16_t)(INT16_MAX - 1 + _i), .commit = true, .bumped = true};
+    cnk_log_append a;
+    attempt result = {0, 0, -1};
+    ck_assert_int_eq(put(1, m.producer_epoch, 0, 1, true, true).rc, 0);
+    result.rc = cnk_log_check_marker(w.log, &m, 1000, w.term, &a, &result.index);
+    append_filled(&a, &result);
+    ck_assert_int_eq(result.rc, _i ? 0 : CHRONIK_EPRODUCEREPOCH);
+    ck_assert_int_eq(cnk_log_in_transaction(w.log, 1), !_i);
 }
 END_TEST
 
@@ -224,6 +239,7 @@ int main(void) {
     tcase_set_timeout(tc, 0);
     tcase_add_test(tc, test_a_batch_begins_a_transaction_if_claimed);
     tcase_add_test(tc, test_markers_are_fenced_and_may_be_repeated);
+    tcase_add_loop_test(tc, test_a_marker_of_the_highest_epoch_is_never_late, 0, 2);
     tcase_add_test(tc, test_open_transactions_are_not_forgotten);
     tcase_add_loop_test(tc, test_random, 0, 10);
 #ifdef CNK_TEST_HOOKS

@@ -3,6 +3,7 @@
 #include <check.h>
 #include <unistd.h>
 
+#include "coord/txn.h"
 #include "kafka_txn.h"
 #include "node_host.h"
 
@@ -130,6 +131,75 @@ START_TEST(a_fenced_producer_is_not_told_the_epoch_of_an_older_client) {
 }
 END_TEST
 
+#ifdef CNK_TEST_HOOKS
+/* ---- the last epoch ------------------------------------------------------------------------------------------------- */
+
+/* A producer whose open transaction has this epoch and a record. */
+static txn_producer begin_at(int16_t epoch, const char *value) {
+    cnk_coord_first_epoch = epoch;
+    txn_producer p = txn_begin(&w, "a", "t");
+    cnk_coord_first_epoch = 0;
+    ck_assert_int_eq(p.epoch, epoch);
+    txn_produce(&w, &p, value);
+    return p;
+}
+
+/* On success the producer goes on with the id and the epoch of the answer. */
+static int end_bumping(txn_producer *p, bool commit) {
+    const cnk_end_txn_request in = {CNK_KAFKA_STRING("a"), p->pid, p->epoch, commit};
+    cnk_end_txn_response out;
+    do ck_assert(wire_ask(&w, CNK_KAFKA_API_END_TXN, 5, &in, &out));
+    while (txn_passing(out.error_code));
+    if (out.error_code == 0) *p = (txn_producer){"a", "t", out.producer_id, out.producer_epoch, 0};
+    return out.error_code;
+}
+
+/* KIP-360: the producer names its id and epoch. */
+static txn_producer init_again(const txn_producer *p) {
+    cnk_init_producer_id_request in;
+    cnk_init_producer_id_response out;
+    cnk_kafka_defaults(cnk_init_producer_id_request_message.root, &in);
+    in.transactional_id = cnk_kafka_string_of(p->id);
+    in.transaction_timeout_ms = 60000;
+    in.producer_id = p->pid;
+    in.producer_epoch = p->epoch;
+    do ck_assert(wire_ask(&w, CNK_KAFKA_API_INIT_PRODUCER_ID, 4, &in, &out));
+    while (txn_passing(out.error_code));
+    ck_assert_int_eq(out.error_code, 0);
+    return (txn_producer){"a", "t", out.producer_id, out.producer_epoch, 0};
+}
+
+START_TEST(a_producer_that_begins_anew_in_its_last_epoch_gets_a_new_id) {
+    const txn_producer old = begin_at(CNK_TXN_EPOCH_LAST, "o");
+    const txn_producer first = init_again(&old), repeated = init_again(&old);
+    ck_assert(first.pid != old.pid && first.epoch == 0);
+    ck_assert(repeated.pid == first.pid && repeated.epoch == 0);
+}
+END_TEST
+
+START_TEST(a_producer_that_is_fenced_in_its_last_epoch_is_not_told_of_a_commit) {
+    txn_producer fenced = begin_at(CNK_TXN_EPOCH_LAST, "f"), older = txn_begin(&w, "a", "t");
+    ck_assert(older.pid != fenced.pid && older.epoch == 0);
+    txn_produce(&w, &older, "o");
+    txn_end(&w, &older, true);
+    ck_assert_msg(end_bumping(&fenced, true) == 90, "LOST: the commit of an aborted transaction is acknowledged");
+    ck_assert_str_eq(fetched(0), "o");
+}
+END_TEST
+
+/* Earlier releases gave out 32,767 (1). */
+START_TEST(a_commit_in_the_last_epoch_is_read) {
+    const txn_producer old = begin_at((int16_t)(CNK_TXN_EPOCH_LAST + _i), "c");
+    txn_producer first = old, repeated = old;
+    ck_assert_int_eq(end_bumping(&first, true), 0);
+    ck_assert_int_eq(end_bumping(&repeated, true), 0); /* answered once the markers are written */
+    ck_assert(first.pid != old.pid && first.epoch == 0);
+    ck_assert(repeated.pid == first.pid && repeated.epoch == 0);
+    ck_assert_msg(strcmp(fetched(0), "c") == 0, "LOST: the commit was acknowledged");
+}
+END_TEST
+#endif
+
 int main(void) {
     Suite *s = suite_create("transactions in a program");
     TCase *t = tcase_create("all");
@@ -139,6 +209,11 @@ int main(void) {
     tcase_add_test(t, a_consumer_reads_up_to_what_is_decided);
     tcase_add_test(t, a_late_batch_does_not_fence_the_one_behind_it);
     tcase_add_test(t, a_fenced_producer_is_not_told_the_epoch_of_an_older_client);
+#ifdef CNK_TEST_HOOKS
+    tcase_add_test(t, a_producer_that_begins_anew_in_its_last_epoch_gets_a_new_id);
+    tcase_add_test(t, a_producer_that_is_fenced_in_its_last_epoch_is_not_told_of_a_commit);
+    tcase_add_loop_test(t, a_commit_in_the_last_epoch_is_read, 0, 2);
+#endif
     suite_add_tcase(s, t);
     SRunner *r = srunner_create(s);
     srunner_set_fork_status(r, CK_NOFORK);
