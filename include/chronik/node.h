@@ -344,7 +344,7 @@ typedef struct chronik_record {
 
 /* Appends the records to a partition, as one batch: all of them or none. They are durable when the event says so.
  * `records` is copied (encoded) before the call returns. Records per call: any number that fits max.message.bytes.
- * EUNKNOWNTOPIC, EMESSAGETOOLARGE, ESTORAGE, ETIMEDOUT (unknown whether appended), …
+ * EUNKNOWNTOPIC, EMESSAGETOOLARGE, ENOTLEADER (not appended), ESTORAGE, ETIMEDOUT (unknown whether appended), …
  *
  * partition -1: each record goes to the partition of its key, the one that Kafka's Java client chooses. The records without a key
  * go together to one partition, another one with each call. A missing topic is made, where the option auto.create.topics.enable

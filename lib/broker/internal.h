@@ -61,6 +61,7 @@ typedef struct cnk_partition {
     struct {
         cnk_list fifo;         /* parts that wait for room in the WAL (T4) */
         cnk_list waiting;      /* parts that wait for a commit, by index */
+        cnk_list cut;          /* parts whose entries were cut off here, and may be committed all the same */
         cnk_list blocked_node; /* in shard->produce.blocked while fifo is not empty */
     } produce;
     struct {

@@ -27,6 +27,7 @@ typedef struct cnk_produce_part {
     cnk_produce *op;
     chronik_post cancel_post, taken_post;
     uint64_t index;
+    uint32_t term; /* of its entry; only for callers in this process */
     cnk_batch batch;
     struct cnk_conversion *conversion; /* to the topic's codec; NULL: none under way */
     uint32_t bytes_max;
@@ -49,7 +50,8 @@ struct cnk_produce {
     int16_t version;           /* of Kafka's Produce; in-process: CNK_PRODUCE_VERSION_INTERNAL */
     cnk_text transactional_id; /* of transactional batches; p NULL: none */
     bool list_faults;
-    bool certain; /* what has been appended is waited for, whatever the time: no part's fate stays open but by a stop */
+    bool
+        certain; /* what has been appended is waited for, whatever the time: no part's fate stays open but by a stop, or ESTORAGE */
     cnk_produce_part *parts;
     size_t part_count;
     void (*done)(cnk_produce *op);

@@ -75,6 +75,7 @@ int cnk_partition_new(cnk_shard *shard, const cnk_meta_topic *topic, int32_t num
     p->held.first = -1;
     cnk_list_init(&p->produce.fifo);
     cnk_list_init(&p->produce.waiting);
+    cnk_list_init(&p->produce.cut);
     cnk_list_init(&p->claims.open);
     cnk_list_init(&p->markers.waiting);
     cnk_list_init(&p->fetch.waiting);

@@ -17,6 +17,8 @@
  *    that is given up during its conversion stays with the job, and is answered when that ends.
  *  - The record data is not touched any more once the part is appended or answered.
  *  - Once a batch has been appended, the answer is its commit or a code after which clients retry (K4).
+ *  - A caller in this process takes ENOTLEADER for "not appended". An entry that is cut off here may still be committed by another
+ *    leader (Raft, figure 8). So its part waits in the partition's `cut` list until a commit shows whether it is in the log.
  *
  * Owner of a part: its current shard, by message. Owner of the operation: the caller's shard. */
 #include "base/assert.h"
@@ -37,7 +39,7 @@ enum {
     STEP_CONVERTING, /* in the fifo, its batch with a job */
     STEP_FIFO,       /* in the fifo */
     STEP_CLAIMING,   /* behind a claim */
-    STEP_WAITING,    /* appended, in the waiting list */
+    STEP_WAITING,    /* appended, in the waiting list or the cut list */
     STEP_ORPHAN,     /* given up while its batch is with a job: answered when that ends */
     STEP_ANSWERED
 };
@@ -466,12 +468,41 @@ static void refuse(cnk_partition *p, cnk_produce_part *part, int rc) {
     answer(p->shard, part, rc);
 }
 
+static bool is_local(const cnk_produce_part *part) { return part->op->version == CNK_PRODUCE_VERSION_INTERNAL; }
+
+/* The code for an appended batch whose fate this node cannot learn. */
+static int open_outcome(const cnk_produce_part *part) {
+    return part->op->certain ? CHRONIK_ESTORAGE : CHRONIK_ETIMEDOUT;
+}
+
+/* 0: the entry is not in the WAL. */
+static uint32_t term_at(const cnk_partition *p, uint64_t index) {
+    cnk_wal_place place;
+    return cnk_wal_find_index(cnk_replica_stream(p->replica), index, &place) == 0 ? place.entry.term : 0;
+}
+
+/* Index and term identify an entry. Terms never fall, so an entry cannot follow a committed one of a later term. */
+static void decide_cut(cnk_partition *p, uint64_t commit_index, int64_t log_start) {
+    CNK_LIST_EACH (node, &p->produce.cut) {
+        cnk_produce_part *part = CNK_CONTAINER(node, cnk_produce_part, node);
+        const bool reached = part->index <= commit_index;
+        const uint32_t term = term_at(p, reached ? part->index : commit_index);
+        if (!reached && term <= part->term) continue;
+        const int rc = term == part->term ? replicated(p, part) : term == 0 ? open_outcome(part) : CHRONIK_ENOTLEADER;
+        if (rc == CHRONIK_EAGAIN) continue;
+        cnk_list_remove(node);
+        if (term == part->term) part->log_start_offset = log_start;
+        answer(p->shard, part, rc);
+    }
+}
+
 /* By index; nearly always the last. A duplicate of a batch in flight may belong further ahead. */
 static void wait_for_commit(cnk_partition *p, cnk_produce_part *part) {
     cnk_list *before = p->produce.waiting.prev;
     while (before != &p->produce.waiting && CNK_CONTAINER(before, cnk_produce_part, node)->index > part->index)
         before = before->prev;
     part->step = STEP_WAITING;
+    if (is_local(part)) part->term = term_at(p, part->index);
     cnk_list_push_front(before, &part->node);
     if (part->op->taken == NULL) return;
     part->taken_post.run = run_taken;
@@ -481,12 +512,14 @@ static void wait_for_commit(cnk_partition *p, cnk_produce_part *part) {
 /* For a committed part: its answer, or EAGAIN while it waits for min.insync.replicas. A `certain` caller takes an error for "not stored". */
 static int replicated(const cnk_partition *p, const cnk_produce_part *part) {
     const int rc = part->op->acks == -1 ? cnk_in_sync_reached(p, part->min_insync, part->index) : 0;
-    return part->op->certain && rc != CHRONIK_EAGAIN ? 0 : rc;
+    if (part->op->certain && rc != CHRONIK_EAGAIN) return 0;
+    return rc == CHRONIK_ENOTLEADER && is_local(part) ? CHRONIK_ETIMEDOUT : rc;
 }
 
 void cnk_produce_committed(cnk_partition *p, uint64_t commit_index) {
-    if (cnk_list_empty(&p->produce.waiting)) return;
+    if (cnk_list_empty(&p->produce.waiting) && cnk_list_empty(&p->produce.cut)) return;
     int64_t log_start = cnk_log_start(cnk_replica_log(p->replica));
+    decide_cut(p, commit_index, log_start);
     CNK_LIST_EACH (node, &p->produce.waiting) {
         cnk_produce_part *part = CNK_CONTAINER(node, cnk_produce_part, node);
         if (part->index > commit_index) break;
@@ -498,14 +531,17 @@ void cnk_produce_committed(cnk_partition *p, uint64_t commit_index) {
     }
 }
 
-/* The entries are gone with their leader: the client asks again, elsewhere. */
+/* The entries are gone with their leader: a Kafka client asks again, elsewhere. */
 void cnk_produce_truncated(cnk_partition *p, uint64_t last_index_kept) {
     while (!cnk_list_empty(&p->produce.waiting)) {
         cnk_produce_part *part = CNK_CONTAINER(p->produce.waiting.prev, cnk_produce_part, node);
         if (part->index <= last_index_kept) break;
         cnk_list_remove(&part->node);
         cnk_log_refused(cnk_replica_log(p->replica), &part->batch, CHRONIK_ENOTLEADER);
-        answer(p->shard, part, CHRONIK_ENOTLEADER);
+        if (is_local(part))
+            cnk_list_push_front(&p->produce.cut, &part->node);
+        else
+            answer(p->shard, part, CHRONIK_ENOTLEADER);
     }
 }
 
@@ -540,11 +576,19 @@ void cnk_produce_converted(cnk_shard *owner, cnk_produce_part *part, int error) 
     cnk_produce_retry(p);
 }
 
+/* A replica that leaves this node does not take the batch with it: the others may commit it. */
+static void end_appended(cnk_partition *p, cnk_list *parts, int code) {
+    for (cnk_list *node; (node = cnk_list_pop_front(parts)) != NULL;) {
+        cnk_produce_part *part = CNK_CONTAINER(node, cnk_produce_part, node);
+        answer(p->shard, part, code == CHRONIK_ENOTLEADER && is_local(part) ? open_outcome(part) : code);
+    }
+}
+
 void cnk_produce_gone(cnk_partition *p, int code) {
     for (cnk_list *node; (node = cnk_list_pop_front(&p->produce.fifo)) != NULL;)
         give_up_part(p->shard, CNK_CONTAINER(node, cnk_produce_part, node), code);
-    for (cnk_list *node; (node = cnk_list_pop_front(&p->produce.waiting)) != NULL;)
-        answer(p->shard, CNK_CONTAINER(node, cnk_produce_part, node), code);
+    end_appended(p, &p->produce.cut, code);
+    end_appended(p, &p->produce.waiting, code);
     cnk_list_remove(&p->produce.blocked_node);
 }
 
