@@ -17,6 +17,7 @@ static void on_send(void *arg, cnk_replica *replica, const chronik_raft_message 
 static void on_behind(void *arg, cnk_replica *replica, uint64_t member);
 static void on_answered(void *arg, cnk_replica *replica, const chronik_raft_message *reply);
 static void on_impatient(void *arg);
+static void on_gave_up(void *arg, cnk_replica *replica, uint64_t entries);
 static void run_flush(chronik_post *post);
 static void on_retry(void *arg);
 static void on_fenced(void *arg, const chronik_error *why);
@@ -89,6 +90,7 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
                                    .behind = on_behind,
                                    .answered = on_answered,
                                    .impatient = on_impatient,
+                                   .gave_up = on_gave_up,
                                    .tick_ms = broker->options.tick_ms,
                                    .sleep_ticks = broker->options.sleep_ticks,
                                    .arg = shard};
@@ -180,6 +182,21 @@ static void on_impatient(void *arg) {
             shard, CHRONIK_ETIMEDOUT,
             "not all nodes have come within a minute; this node may lack entries, but now helps to elect leaders");
     shard->impatient = true;
+}
+
+static void on_gave_up(void *arg, cnk_replica *replica, uint64_t entries) {
+    static const char why[] = "which the leader lacks; another node has lost synced data, so check its disk and "
+                              "whether it was started on an older copy of its data";
+    cnk_shard *shard = arg;
+    const uint64_t stream = cnk_replica_stream_id(replica);
+    const cnk_partition *p = cnk_shard_partition(shard, stream);
+    const cnk_meta_topic *topic = p ? cnk_meta_topic_any_by_id(shard->image, &p->topic_id) : NULL;
+    if (topic)
+        cnk_shard_notice(shard, CHRONIK_ECORRUPT, "partition %d of topic %s gives up %llu committed entries, %s",
+                         (int)p->number, topic->name, (unsigned long long)entries, why);
+    else
+        cnk_shard_notice(shard, CHRONIK_ECORRUPT, "%s gives up %llu committed entries, %s",
+                         stream == CNK_META_STREAM ? "the metadata" : "a partition", (unsigned long long)entries, why);
 }
 
 static void on_behind(void *arg, cnk_replica *replica, uint64_t member) {

@@ -350,10 +350,13 @@ void cnk_replica_deposed(cnk_replica *r, uint64_t leader) {
 
 /* The log is told at once: what comes next is appended to what is left. */
 int cnk_replica_truncate(cnk_replica *r, uint64_t last_index_kept) {
+    const cnk_replica_shard_options *o = &r->shard->options;
+    const uint64_t committed = cnk_wal_stream_committed_once(r->stream);
     const int rc = cnk_wal_truncate(r->stream, last_index_kept);
     if (rc == 0) cnk_members_truncated(r, last_index_kept);
     if (rc == 0) cnk_log_truncated(r->log, last_index_kept);
     if (rc == 0 && r->events->taken_back) r->events->taken_back(r->arg, r, last_index_kept);
+    if (rc == 0 && committed > last_index_kept && o->gave_up) o->gave_up(o->arg, r, committed - last_index_kept);
     return rc;
 }
 

@@ -78,6 +78,8 @@ typedef struct cnk_replica_shard_options {
     void (*answered)(void *arg, cnk_replica *replica, const chronik_raft_message *reply);
     /* A replica was unsure (unsure.c), and does not wait for all voters any longer. NULL: nobody wants to know. */
     void (*impatient)(void *arg);
+    /* The leader lacks entries that were committed here before this start, and they have been truncated. NULL: nobody wants to know. */
+    void (*gave_up)(void *arg, cnk_replica *replica, uint64_t entries);
     uint32_t tick_ms;     /* 0: CNK_REPLICA_TICK_MS */
     uint16_t sleep_ticks; /* that a group of several is idle before it sleeps. 0: CNK_REPLICA_SLEEP_TICKS */
     bool joins;           /* a recovered stream whose members are others may yet let this node in */

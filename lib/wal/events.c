@@ -196,7 +196,7 @@ static void timer_set(cnk_wal_port *port, uint64_t at_ns) {
 
 static uint64_t least(uint64_t a, uint64_t b) { return a < b ? a : b; }
 
-/* The first port's timer looks after the witness, the age of the open file, files to be freed, and a full disk; it is off
+/* The first port's timer looks after the witness, the age of the open file, files to be freed, `synced`, and a full disk; it is off
  * while there is nothing to look after. */
 static void timer_arm(cnk_wal_port *port) {
     cnk_wal *wal = port->wal;
@@ -212,6 +212,8 @@ static void timer_arm(cnk_wal_port *port) {
     if (wal->writer.rows_lsn > wal->writer.witnessed_lsn) at = least(at, now + CNK_WAL_WITNESS_MS * UINT64_C(1000000));
     uint64_t free_at = cnk_wal_checkpoint_due_ns(wal);
     if (free_at != UINT64_MAX) at = least(at, free_at > now ? free_at : now + 1);
+    const uint64_t note_at = cnk_wal_synced_due_ns(port), soon = now + CNK_WAL_WITNESS_MS * UINT64_C(1000000);
+    if (!atomic_load(&wal->shutdown)) at = least(at, note_at > soon ? note_at : soon);
     if (atomic_load(&wal->fenced)) at = UINT64_MAX;
     bool sooner = at != UINT64_MAX && (!wal->locked.timer_armed || at < wal->locked.timer_at_ns);
     if (sooner) {
@@ -251,6 +253,7 @@ static void timer_fire(void *arg) {
     if (atomic_load(&wal->starved)) cnk_wal_room_update(wal);
     pthread_mutex_unlock(&wal->mutex);
     cnk_wal_checkpoint_if_due(wal);
+    cnk_wal_synced_note(port, now);
     timer_arm(port);
 }
 

@@ -58,6 +58,7 @@ enum cnk_wal_bug {
     CNK_WAL_BUG_TAIL_NOT_SYNCED,
     CNK_WAL_BUG_RENAME_NOT_SYNCED,
     CNK_WAL_BUG_CUT_IN_SYNCED,
+    CNK_WAL_BUG_END_UNNOTED, /* a log whose synced end was zeroed is taken for whole; sim_cluster's */
     CNK_WAL_BUG_COPY_STALE, /* a checkpoint copies a stream from the one before although it voted, or was truncated or trimmed, since */
     CNK_WAL_BUG_COPY_DROPPED,     /* a checkpoint copies streams that were dropped since the one before */
     CNK_WAL_BUG_RELEASE_EARLY,    /* data leaves the WAL before its pack is synced; used by tier */
@@ -131,6 +132,7 @@ struct cnk_wal_stream {
     cnk_wal_extents extents;
     uint64_t data_bytes; /* payloads of DATA entries in extents; once it is attached */
     uint64_t commit_index;
+    uint64_t committed_once;             /* the commit index that an earlier process noted: synced.c */
     uint64_t walked_commit, walked_last; /* the commit index and the last index when a walk was done with it */
     uint8_t *blob;
     size_t blob_len;
@@ -204,6 +206,11 @@ struct cnk_wal_port {
     const chronik_loop *loop;
     cnk_wal_port_events events;
     void *arg;
+
+    struct {                         /* the first port's thread: synced.c */
+        uint64_t lsn, not_before_ns; /* of the last note; of the next one */
+        bool commits_moved;          /* since the last note */
+    } synced;
 
     pthread_mutex_t mutex;
     struct {                          /* whoever holds the port's mutex: its thread, or the writer */
@@ -339,6 +346,8 @@ struct cnk_wal {
         bool mark, mark_due; /* the mark of a torn end is to be there; that has changed */
         bool spare_retry;    /* a spare is wanted, and memory was short for it, or it is not time yet to try again */
 
+        cnk_writer note; /* for the background job to write into `synced`; empty: none */
+
         bool checkpoint_running, checkpoint_again;
         uint64_t checkpoint_not_before_ns; /* for those that the WAL takes by itself */
         size_t checkpoint_ports_left;
@@ -372,6 +381,7 @@ struct cnk_wal {
 
     struct { /* the background job; the first port reads of the checkpoint what it is to append */
         chronik_job job;
+        bool note_named; /* the name `synced` is durable */
         struct {
             enum { SPARE_IDLE, SPARE_FILL } state;
             cnk_wal_file *file; /* being prepared */
@@ -521,6 +531,16 @@ void cnk_wal_footer_step(cnk_wal *wal, cnk_wal_file *f);
 
 /* background.c */
 int64_t cnk_wal_background_step(chronik_job *job);
+
+/* synced.c */
+#define CNK_WAL_SYNCED_NAME "synced"
+#define CNK_WAL_NOTE_MS 1000
+uint64_t cnk_wal_synced_due_ns(const cnk_wal_port *port); /* [mutex] UINT64_MAX: there is nothing new to note */
+void cnk_wal_synced_commit_moved(cnk_wal_port *port);
+void cnk_wal_synced_note(cnk_wal_port *port, uint64_t now_ns); /* the first port: makes a note if one is due */
+void cnk_wal_synced_step(cnk_wal *wal);                        /* [background] writes it */
+/* Recovery, after the last block. *ret_short: later blocks had been synced. Else the streams learn their commit indexes. 0, ENOMEM */
+int cnk_wal_synced_read(cnk_wal *wal, uint64_t last_lsn, bool *ret_short);
 
 /* torn.c */
 #define CNK_WAL_TORN_NAME "torn"

@@ -232,6 +232,7 @@ static int file_scan(recovery *rc, found_file *x) {
             }
             if (!synced) { /* the end */
                 f->used = pos;
+                rc->torn |= pos + cnk_wal_file_room_needed(NULL, 1, 0) > f->bytes; /* cut short: no footer fits */
                 return note_torn(rc, pos);
             }
             if (got == 0)
@@ -453,6 +454,9 @@ int cnk_wal_recover(cnk_wal *wal, void (*progress)(void *, uint64_t, uint64_t), 
     if (code == 0) code = chain_check(&rc);
     if (code == 0) code = replay_files(&rc);
     if (code == 0) code = cnk_wal_replay_end(&rc.replay);
+    bool is_short = false;
+    if (code == 0 && wal->options.marks_torn) code = cnk_wal_synced_read(wal, rc.lsn, &is_short);
+    rc.torn |= is_short && !CNK_WAL_BUG(END_UNNOTED);
     wal->torn = wal->options.marks_torn && !wal->inspect && (rc.torn || rc.names.torn);
     if (code == 0 && wal->torn) code = cnk_wal_torn_mark(wal, err);
     if (code == 0) code = finish_files(&rc);

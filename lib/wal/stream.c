@@ -72,7 +72,10 @@ void cnk_wal_stream_commit_set(cnk_wal_stream *stream, uint64_t commit_index) {
     if (commit_index <= stream->commit_index) return;
     stream->commit_index = commit_index;
     cnk_wal_stream_changed(stream);
+    if (stream->port) cnk_wal_synced_commit_moved(stream->port);
 }
+
+uint64_t cnk_wal_stream_committed_once(const cnk_wal_stream *stream) { return stream->committed_once; }
 
 void cnk_wal_stream_attach(cnk_wal_port *port, cnk_wal_stream *stream, void *owner) {
     CNK_ASSERT(!stream->port);
@@ -269,8 +272,9 @@ int cnk_wal_truncate(cnk_wal_stream *stream, uint64_t last_index_kept) {
         keep = (size_t)(last_index_kept - stream->extents.items[stream->extents.head].row.e.index) + 1;
     }
     size_t count = stream->extents.count;
-    if (keep > 0) return change_and_cut(stream, CNK_FRAME_TRUNCATE, last_index_kept, term, offset, keep, count);
-    return change_and_cut(stream, CNK_FRAME_TRUNCATE, last_index_kept, term, offset, 0, count);
+    code = change_and_cut(stream, CNK_FRAME_TRUNCATE, last_index_kept, term, offset, keep, count);
+    if (code == 0 && stream->committed_once > last_index_kept) stream->committed_once = last_index_kept;
+    return code;
 }
 
 int cnk_wal_trim(cnk_wal_stream *stream, uint64_t first_index, int64_t start_offset) {

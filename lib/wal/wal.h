@@ -86,9 +86,11 @@ int cnk_wal_open(const chronik_io *io, const cnk_wal_options *options,
                  chronik_error *err, cnk_wal **ret_wal);
 
 /* Only with `marks_torn`: recovery has cut off a block that was not whole. Most likely its write never ended, but it may have been synced
- * and damaged since. Every later start says the same, until the owner has dealt with it. Any thread. */
+ * and damaged since. Or the log lacks blocks that were synced. Every later start says the same, until the owner has dealt with it. Any thread. */
 bool cnk_wal_was_torn(const cnk_wal *wal);
 void cnk_wal_torn_set(cnk_wal *wal, bool torn); /* for later starts; soon */
+/* Only with `marks_torn`, for streams of the first port: up to this index the stream was committed before the log was opened. 0: not known. */
+uint64_t cnk_wal_stream_committed_once(const cnk_wal_stream *stream);
 
 /* The last block that is durable. It never goes back, also not after a crash, unless synced data is lost. Any thread. */
 uint64_t cnk_wal_durable_lsn(const cnk_wal *wal);

@@ -45,26 +45,58 @@ static void flip_the_last(sim *t, node *n, const char *path, uint64_t end) {
     }
 }
 
+static struct { /* the end of a file, as it was before it was zeroed */
+    char path[200], bytes[200000];
+    uint64_t pos, len;
+} erased;
+
+/* From the block with the newest record before `end` on. */
+static void zero_the_end(sim *t, node *n, const char *path, uint64_t end) {
+    static const char zeros[sizeof erased.bytes];
+    if (end > sizeof erased.bytes || !sim_disk_peek(n->disk, path, 0, erased.bytes, end)) return;
+    uint64_t pos = end;
+    while (pos > LOOKED_AT && memcmp(erased.bytes + pos - LOOKED_AT, places[0], LOOKED_AT) != 0) pos--;
+    pos -= pos % CNK_WAL_ALIGN;
+    while (pos > 0 && memcmp(erased.bytes + pos, erased.bytes + CNK_WAL_ALIGN, 4) != 0) pos -= CNK_WAL_ALIGN;
+    if (pos == 0 || !sim_disk_poke(n->disk, path, pos, zeros, end - pos)) return;
+    snprintf(erased.path, sizeof erased.path, "%s", path);
+    erased.pos = pos;
+    erased.len = end - pos;
+    trace(t, "node %d: the last %llu bytes of its log are zeroed", n->index + 1, (unsigned long long)erased.len);
+}
+
 static void power_off(sim *t, node *n) {
     cluster_shut(t, n, SIM_CRASH_POWER);
     n->back_at = UINT64_MAX;
 }
 
-/* The two that lack the record come back first, and have time for several elections. */
+/* The two that lack the record come back first, and have time for several elections. In some seeds the record is zeroed with all that
+ * follows it, after a pause in which the log has noted its sync. */
 void cluster_false_tear(sim *t) {
     node *first = &t->nodes[0], *away = &t->nodes[1 + below(t, (uint64_t)t->count - 1)];
     char path[200] = "";
     trace(t, "node %d goes, and then the lights go out", away->index + 1);
     power_off(t, away);
     cluster_steps(t, 200 + below(t, 100));
+    const bool zeroes = t->run->seed / 5 % 3 == 1;
+    for (int i = 0; zeroes && i < 2; i++) { /* a checkpoint falls into the first pause, and proves all before it */
+        cluster_steps(t, 10);
+        t->quiet_until = UINT64_MAX;
+        cluster_steps(t, 2 * CNK_WAL_NOTE_MS * 1000 / STEP_US);
+        t->quiet_until = 0;
+    }
     if (t->failed) return;
     const cnk_wal_file *open = first->wal->writer.open;
     const uint64_t end = open ? open->used : 0;
     if (open) snprintf(path, sizeof path, "%s", open->path);
     for (int i = 0; i < t->count; i++) power_off(t, &t->nodes[i]);
-    flip_the_last(t, first, path, end);
+    if (zeroes)
+        zero_the_end(t, first, path, end);
+    else
+        flip_the_last(t, first, path, end);
     first->back_at = away->back_at = 0;
     cluster_steps(t, 300);
+    erased.len = 0;
     if (chance(t, 1, 2)) cluster_shut(t, first, SIM_CRASH_PROCESS); /* the next start sees nothing torn */
     cluster_steps(t, 300);
     for (int i = 0; i < t->count; i++) t->nodes[i].back_at = 0;
@@ -83,7 +115,10 @@ static void flip_back(void *disk, const char *path, uint64_t size) {
 
 /* A flipped bit in the last block, before anything has proved its sync, looks like a torn end. If a checkpoint knows the block's entries, the WAL
  * rightly refuses to open. The operator restores its files. */
-void cluster_flip_back(node *n) { sim_disk_each(n->disk, flip_back, n->disk); }
+void cluster_flip_back(node *n) {
+    if (erased.len > 0) (void)sim_disk_poke(n->disk, erased.path, erased.pos, erased.bytes + erased.pos, erased.len);
+    sim_disk_each(n->disk, flip_back, n->disk);
+}
 
 static void run_doubt(void *arg) { cnk_damage_found(((node *)arg)->broker, CNK_META_STREAM); }
 

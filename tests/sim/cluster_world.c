@@ -147,7 +147,8 @@ static void on_notice(void *arg, int code, const char *text) {
     const bool torn =
         the_sim->nodes[0].rots && strstr(text, "node 1 has lost entries"); /* a flipped bit looked like a torn end */
     if (alive(n) && !early && !torn &&
-        ((code == CHRONIK_ECORRUPT && (!n->rots || strstr(text, "contradicts"))) || code == CHRONIK_EPROTO))
+        ((code == CHRONIK_ECORRUPT && (!n->rots || strstr(text, "contradicts") || strstr(text, "gives up"))) ||
+         code == CHRONIK_EPROTO))
         violation(the_sim, "node %d: %s", n->index + 1, text);
 }
 static void on_proved(void *arg) { ((node *)arg)->proofs = true; }
@@ -355,6 +356,7 @@ void cluster_boot(sim *t, node *n) {
     }
     int rc = cnk_wal_open(io, &wo, NULL, NULL, &err, &n->wal);
     if (rc == CHRONIK_ECORRUPT && n->rots && strstr(err.text, "some are missing")) {
+        trace(t, "node %d is restored: %s", n->index + 1, err.text);
         cluster_flip_back(n);
         rc = cnk_wal_open(io, &wo, NULL, NULL, &err, &n->wal);
     }
@@ -370,5 +372,5 @@ void cluster_boot(sim *t, node *n) {
     }
     check_copies(t, n);
     sim_world_on(n->world, 0, run_tier_start, n);
-    trace(t, "node %d is up", n->index + 1);
+    trace(t, "node %d is up%s", n->index + 1, cnk_wal_was_torn(n->wal) ? ", and its log was torn" : "");
 }

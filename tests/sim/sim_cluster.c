@@ -11,7 +11,7 @@
  *  - a copy that replaces a replica has its vote, and one of the two outlives a crash;
  *  - clients are answered while one node's disk hangs, and while one is gone and another lacks deleted records;
  *  - records that are damaged on one node's disk reach no reader, and its replicas are replaced;
- *  - damage that looks like a torn end loses nothing that another node has;
+ *  - damage that looks like a torn end, or like an earlier one, loses nothing that another node has;
  *  - damaged metadata is replaced by a copy of the leader's state, and in the end all nodes have the same;
  *  - in the end all nodes say that all replicas are in sync, and all replicas of the compacted topic are compacted;
  *  - where old records are deleted, all replicas begin at the same one in the end;
@@ -765,6 +765,7 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"succeeds-early", .replica = CNK_REPLICA_BUG_SUCCEEDS_EARLY},
                                {"forgets-vote", .replica = CNK_REPLICA_BUG_FORGETS_VOTE},
                                {"torn-votes", .replica = CNK_REPLICA_BUG_TORN_VOTES},
+                               {"end-unnoted", .wal = CNK_WAL_BUG_END_UNNOTED},
                                {"gives-undecided", .replica = CNK_REPLICA_BUG_GIVES_UNDECIDED},
                                {"full-no-ticks", .replica = CNK_REPLICA_BUG_FULL_NO_TICKS},
                                {"full-never-stands", .replica = CNK_REPLICA_BUG_FULL_NEVER_STANDS},

@@ -739,6 +739,49 @@ START_TEST(test_a_torn_end_is_remembered) {
 }
 END_TEST
 
+static bool has_noted_three(world *w) {
+    char path[160];
+    uint8_t note[32];
+    snprintf(path, sizeof path, "%s/synced", w->wal_dir);
+    FILE *f = fopen(path, "rb");
+    const bool whole = f && fread(note, sizeof note, 1, f) == 1;
+    if (f) fclose(f);
+    return whole && cnk_load_le64(note + 24) == 3;
+}
+
+/* The last file is whole (0), zeroed from its last entry on (1), or cut there, without the help of the note (2). */
+START_TEST(test_a_missing_end_counts_as_torn) {
+    char path[160];
+    world w;
+    world_new(&w);
+    stream_new(&w, 1);
+    append_patiently(&w, 1);
+    w.options.marks_torn = true;
+    world_reopen(&w);
+    for (uint64_t n = 2; n <= 3; n++) {
+        ck_assert_int_eq(append_sized(&w, 1, 1000), 0);
+        wait_durable(&w, 1, n);
+    }
+    cnk_wal_stream_commit_set(w.streams[1], 3);
+    spin(&w, has_noted_three);
+    cnk_wal_place p;
+    ck_assert_int_eq(cnk_wal_find_index(w.streams[1], 3, &p), 0);
+    world_close(&w);
+    snprintf(path, sizeof path, "%s/%020llu.wal", w.wal_dir, (unsigned long long)p.file_seq);
+    if (_i > 0) ck_assert_int_eq(truncate(path, (off_t)(p.file_pos / CNK_WAL_ALIGN * CNK_WAL_ALIGN)), 0);
+    if (_i == 1) ck_assert_int_eq(truncate(path, 1 << 20), 0);
+    snprintf(path, sizeof path, "%s/synced", w.wal_dir);
+    if (_i == 2) ck_assert_int_eq(unlink(path), 0);
+    w.durable[1] = _i > 0 ? 2 : 3;
+    world_open(&w);
+    ck_assert_uint_eq(cnk_wal_stream_state(w.streams[1])->last_index, _i > 0 ? 2 : 3);
+    ck_assert_msg(cnk_wal_was_torn(w.wal) == (_i > 0),
+                  "LOST: a log that lacks its end is taken for whole, or the reverse");
+    ck_assert_uint_eq(cnk_wal_stream_committed_once(w.streams[1]), _i > 0 ? 0 : 3);
+    world_remove(&w);
+}
+END_TEST
+
 static void append_one(world *w, uint64_t id) {
     append_patiently(w, id);
     wait_durable(w, id, cnk_wal_stream_state(w->streams[id])->last_index);
@@ -1892,6 +1935,7 @@ int main(void) {
     tcase_add_test(t, test_damaged_payload_takes_one_stream_offline);
     tcase_add_test(t, test_torn_end_is_cut);
     tcase_add_loop_test(t, test_a_torn_end_is_remembered, 0, 6);
+    tcase_add_loop_test(t, test_a_missing_end_counts_as_torn, 0, 3);
     tcase_add_loop_test(t, test_a_lost_configuration_is_made_again, 0, 2);
     tcase_add_loop_test(t, test_the_end_of_a_file_stays_proven, 0, 2);
     tcase_add_test(t, test_a_file_is_prepared_after_a_full_disk);
