@@ -97,20 +97,51 @@ static int set_ours(cnk_conf *conf, const char *name, const char *value, chronik
     return cnk_conf_set(conf, name, value, CNK_CONF_FROM_ENV, name, err);
 }
 
+/* "" if the variable is unset. */
+static const char *value_in(char *const *environment, const char *name, size_t len) {
+    for (; *environment; environment++)
+        if (strncmp(*environment, name, len) == 0 && (*environment)[len] == '=') return *environment + len + 1;
+    return "";
+}
+
+/* Of an option's variables, the first in the table that is set counts, whatever the environment's order. */
+static bool is_outranked(char *const *environment, const cnk_conf_option *o, const char *name) {
+    for (const char *p = o->others; *p;) {
+        const size_t n = strcspn(p, " ");
+        if (n == strlen(name) && strncmp(p, name, n) == 0) break;
+        if (!islower((unsigned char)*p) && value_in(environment, p, n)[0]) return true;
+        p += n + strspn(p + n, " ");
+    }
+    return false;
+}
+
+/* A session token belongs to one access key, and must not go to the service of another. */
+static bool is_foreign_token(char *const *environment, const char *name) {
+    static const char ours[] = "S3_ACCESS_KEY", theirs[] = "AWS_ACCESS_KEY_ID";
+    if (strcmp(name, "AWS_SESSION_TOKEN") != 0) return false;
+    const char *key = value_in(environment, ours, sizeof ours - 1);
+    return key[0] && strcmp(key, value_in(environment, theirs, sizeof theirs - 1)) != 0;
+}
+
 /* Names without CHRONIK_, which stand in the table as they are. */
-static int set_ambient(cnk_conf *conf, const char *name, const char *value, chronik_error *err) {
+static int set_ambient(cnk_conf *conf, char *const *environment, const char *name, const char *value,
+                       chronik_error *err) {
     const cnk_conf_option *o = option_of_foreign(name);
     if (o && is_of_service(name, value)) return cnk_conf_note(conf, true, "%s is Kubernetes' and not read", name);
     if (o) return note_foreign(conf, o, name, value);
     for (const char *p = name; *p; p++)
         if (islower((unsigned char)*p)) return 0;
+    if (is_foreign_token(environment, name))
+        return cnk_conf_note(conf, false, "%s is not read, since S3_ACCESS_KEY is set; its token is S3_SESSION_TOKEN",
+                             name);
     for (size_t i = 0; (o = cnk_conf_option_at(i)); i++)
-        if (cnk_conf_is_among(o->others, name))
+        if (cnk_conf_is_among(o->others, name) && !is_outranked(environment, o, name))
             return cnk_conf_set(conf, o->name, value, CNK_CONF_FROM_AMBIENT, name, err);
     return 0;
 }
 
 int cnk_conf_load_env(cnk_conf *conf, char *const *environment, chronik_error *err) {
+    char *const *all = environment;
     for (; environment && *environment; environment++) {
         const char *equals = strchr(*environment, '=');
         char name[NAME_MAX_BYTES];
@@ -124,7 +155,7 @@ int cnk_conf_load_env(cnk_conf *conf, char *const *environment, chronik_error *e
         else if (strcmp(name, "RUST_LOG") == 0)
             rc = set_rust_log(conf, value, err);
         else if (value[0])
-            rc = set_ambient(conf, name, value, err);
+            rc = set_ambient(conf, all, name, value, err);
         if (rc == CHRONIK_ENOMEM) return cnk_error(err, rc, 0, "%s: out of memory", name);
         if (rc) return rc;
     }

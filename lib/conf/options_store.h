@@ -20,8 +20,10 @@
       "An object store: an empty data directory is made from the newest copy there. One with data is left as it is.") \
     X(LOCAL_STORAGE_PATH, STORAGE, "local.storage.path", TEXT, "./data", 1, 4000, "path", 0, "LOCAL_STORAGE_PATH",\
       "A directory as object store, on another file system than the data directory.")                                                                     \
-    X(S3_ENDPOINT, STORAGE, "s3.endpoint", TEXT, "", 0, 1023, "url", 0, "S3_ENDPOINT", "S3: the service's address.")\
-    X(S3_REGION, STORAGE, "s3.region", TEXT, "us-east-1", 0, 255, "", 0, "S3_REGION AWS_REGION", "S3: the region.")\
+    X(S3_ENDPOINT, STORAGE, "s3.endpoint", TEXT, "", 0, 1023, "url", 0,                                            \
+      "S3_ENDPOINT AWS_ENDPOINT_URL_S3 AWS_ENDPOINT_URL", "S3: the service's address.")                               \
+    X(S3_REGION, STORAGE, "s3.region", TEXT, "us-east-1", 0, 255, "", 0,                                          \
+      "S3_REGION AWS_REGION AWS_DEFAULT_REGION", "S3: the region.")                                                   \
     X(S3_BUCKET, STORAGE, "s3.bucket", TEXT, "chronik-storage", 0, 255, "", 0, "S3_BUCKET", "S3: the bucket.")\
     X(S3_ACCESS_KEY, STORAGE, "s3.access.key", TEXT, "", 0, 1023, "", SECRET, "S3_ACCESS_KEY AWS_ACCESS_KEY_ID",\
       "S3: the access key.")                                                                                          \
@@ -34,6 +36,14 @@
     X(S3_PREFIX, STORAGE, "s3.prefix", TEXT, "", 0, 1023, "", 0, "S3_PREFIX", "S3: what keys begin with.")\
     X(S3_CA_FILE, STORAGE, "s3.ca.file", TEXT, "", 0, 4095, "path", 0, "SSL_CERT_FILE",                           \
       "S3, GCS and Azure: authorities that are trusted instead of the system's.")                                     \
+    X(S3_CA_BUNDLE, STORAGE, "s3.ca.bundle", TEXT, "", 0, 4095, "path", 0, "AWS_CA_BUNDLE",                           \
+      "S3 alone: the same. It wins over s3.ca.file.")                                                                 \
+    X(S3_SSE, STORAGE, "s3.sse", CHOICE, "none", 0, 0, "none|aes256|kms", 0, "",                                      \
+      "S3: the server-side encryption that each upload asks for. none: the bucket's default.")                        \
+    X(S3_SSE_KEY, STORAGE, "s3.sse.kms.key.id", TEXT, "", 0, 1023, "", 0, "",                                         \
+      "S3: the id or ARN of the key for s3.sse=kms. Unset: the key that AWS manages.")                                \
+    X(S3_CONTENT_MD5, STORAGE, "s3.content.digest", BOOL, "false", 0, 0, "", 0, "",                                   \
+      "S3: uploads carry their MD5 too, for services that ignore CRC-32C. It takes one more pass over the bytes.")    \
     X(S3_ROLE_ARN, STORAGE, "s3.role.arn", TEXT, "", 0, 1023, "", 0, "AWS_ROLE_ARN",                              \
       "S3: where there is no access key: the role that s3.identity.file stands for.")                                 \
     X(S3_ROLE_SESSION, STORAGE, "s3.role.session.name", TEXT, "", 0, 64, "", 0, "AWS_ROLE_SESSION_NAME",          \

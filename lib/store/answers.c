@@ -174,15 +174,17 @@ static int of_list(void *arg, const char *around, const char *name, const char *
     if (around[0] == '\0') l->is_list = strcmp(name, "ListBucketResult") == 0;
     if (strcmp(around, "ListBucketResult") != 0) return 0;
     if (strcmp(name, "IsTruncated") == 0) l->end.more = strcmp(text, "true") == 0;
+    if (strcmp(name, "NextContinuationToken") == 0 && strlen(text) < sizeof l->end.token)
+        copy(l->end.token, sizeof l->end.token, text);
     return strcmp(name, "Contents") == 0 ? object_ends(l) : 0;
 }
 
-int cnk_answers_list(const void *bytes, size_t len, cnk_store_each each, void *arg, bool *ret_more) {
+int cnk_answers_list(const void *bytes, size_t len, cnk_store_each each, void *arg, cnk_list_end *ret_end) {
     list l = {.each = each, .arg = arg, .length = -1, .time_ms = -1};
     const int rc = walk_xml(bytes, len, of_list, &l);
     if (rc) return rc;
     if (!l.is_list) return CHRONIK_ECORRUPT;
-    *ret_more = l.end.more;
+    *ret_end = l.end;
     return 0;
 }
 

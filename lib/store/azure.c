@@ -10,7 +10,6 @@
 #include <mbedtls/base64.h>
 #include <mbedtls/md.h>
 
-#include "base/crc32c.h"
 #include "base/error.h"
 #include "store/bucket.h"
 
@@ -20,7 +19,7 @@
 #define EMULATOR_ACCOUNT "devstoreaccount1"
 #define EMULATOR_KEY "Eby8vdM02xNOcqFlqUwJPLlmEtlCDXJ1OUzFT50uSRZ6IFsuFq2UVErCz4I6tq/K1SZFPTOtr/KBHBeksoGMGw=="
 
-enum { KEY_BYTES_MAX = 256, ACCOUNT_MAX = 24, PIECE_BYTES = 16384, MD5_BYTES = 16, MAC_BYTES = 32 };
+enum { KEY_BYTES_MAX = 256, ACCOUNT_MAX = 24, MAC_BYTES = 32 };
 enum { SKEW_MS = 600000 }; /* Azure accepts 15 minutes */
 
 /* The key's length; 0: it is no base64. */
@@ -70,28 +69,6 @@ static int azure_open(cnk_bucket *b, chronik_error *err) {
     return rc ? rc : cnk_answers_load(err);
 }
 
-static int digest_body(cnk_bucket_call *c) {
-    const chronik_store_body *body = cnk_pace_unpaced(c->body);
-    uint8_t piece[PIECE_BYTES], md5[MD5_BYTES];
-    uint32_t crc = 0;
-    mbedtls_md_context_t md;
-    mbedtls_md_init(&md);
-    int rc = mbedtls_md_setup(&md, mbedtls_md_info_from_type(MBEDTLS_MD_MD5), 0) || mbedtls_md_starts(&md)
-                 ? CHRONIK_ENOMEM
-                 : 0;
-    for (uint64_t pos = 0; !rc && pos < body->length; pos += sizeof piece) {
-        const size_t n = body->length - pos < sizeof piece ? (size_t)(body->length - pos) : sizeof piece;
-        rc = body->read(body->arg, pos, piece, n);
-        if (!rc) crc = cnk_crc32c(crc, piece, n);
-        if (!rc && mbedtls_md_update(&md, piece, n)) rc = CHRONIK_EIO;
-    }
-    if (!rc && crc != body->crc32c) rc = CHRONIK_ECORRUPT;
-    if (!rc && mbedtls_md_finish(&md, md5)) rc = CHRONIK_EIO;
-    if (!rc) cnk_sign_base64(md5, sizeof md5, c->mark, sizeof c->mark);
-    mbedtls_md_free(&md);
-    return rc;
-}
-
 /* A list's parameters in the order of their names: as they are signed, or as they are sent. */
 static void add_parameters(cnk_writer *out, const cnk_bucket_call *c, bool to_sign) {
     const char *const pairs[][2] = {
@@ -118,7 +95,7 @@ static int prepare(const cnk_bucket *b, cnk_bucket_call *c) {
     }
     cnk_sign_add(&c->path, "/");
     cnk_sign_encode(&c->path, c->name, true);
-    return c->body ? digest_body(c) : 0;
+    return c->body ? cnk_sign_md5(cnk_pace_unpaced(c->body), c->mark, sizeof c->mark) : 0;
 }
 
 /* "Authorize with Shared Key": the method, eleven standard headers, the x-ms- headers, the resource. `l` has the x-ms- headers, in order. */

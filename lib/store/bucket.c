@@ -92,6 +92,13 @@ static int try_once(cnk_bucket *b, cnk_bucket_call *c, uint32_t timeout_ms, chro
 
 /* ---- what the answer means -------------------------------------------------------------------------------------- */
 
+/* The first line of the store's message. AWS begins with the caller's long ARN, which would leave no room for the missing permission. */
+static void explain(const cnk_said *said, char *ret_text, size_t size) {
+    const char *from = strstr(said->message, "not authorized to perform");
+    if (!from) from = said->message;
+    snprintf(ret_text, size, "%s%.*s", from[0] ? ". It says: " : "", (int)strcspn(from, "\r\n"), from);
+}
+
 static int refuse(const cnk_bucket *b, const cnk_bucket_call *c, const cnk_answer *a, const cnk_said *said,
                   const cnk_verdict *v, chronik_error *err) {
     const char *region = said->region, *scheme = b->dialect->scheme;
@@ -100,7 +107,9 @@ static int refuse(const cnk_bucket *b, const cnk_bucket_call *c, const cnk_answe
     if (region[0] && strcmp(region, b->options.region) != 0 && v->error != CHRONIK_ENOTFOUND)
         return cnk_error(err, CHRONIK_EACCES, 0, "the bucket %s is in region %s, and not in %s: set S3_REGION=%s",
                          b->name, region, b->options.region, region);
-    if (v->text[0]) return cnk_error(err, v->error, 0, "%s://%s%s%s: %s", scheme, b->name, slash, key, v->text);
+    char says[sizeof err->text] = "";
+    if (v->error != CHRONIK_ENOTFOUND && v->error != CHRONIK_EEXIST) explain(said, says, sizeof says);
+    if (v->text[0]) return cnk_error(err, v->error, 0, "%s://%s%s%s: %s%s", scheme, b->name, slash, key, v->text, says);
     return cnk_error(err, v->error, 0, "%s://%s%s%s: the store answers %d %s %s", scheme, b->name, slash, key,
                      a->status, said->code, said->message);
 }
@@ -294,10 +303,18 @@ static int run_on_object(cnk_bucket *b, cnk_bucket_call *c, chronik_error *err, 
     return rc ? cnk_error_because(err, rc, &why) : 0;
 }
 
+/* A service that refuses the condition is used like one that ignores it. */
 static int bucket_put(void *self, const char *key, const chronik_store_body *body, int only_new, chronik_error *err) {
-    cnk_bucket_call c = {.verb = CNK_BUCKET_PUT, .key = key, .body = body, .only_new = only_new != 0};
-    const int rc = cnk_store_key_check(key, err);
-    return rc ? rc : run(self, &c, err, NULL);
+    cnk_bucket *b = self;
+    cnk_bucket_call c = {.verb = CNK_BUCKET_PUT, .key = key, .body = body, .only_new = only_new && !b->unconditional};
+    chronik_error why = CHRONIK_ERROR_INIT;
+    int rc = cnk_store_key_check(key, &why);
+    if (!rc) rc = run(b, &c, &why, NULL);
+    if (rc != CHRONIK_EUNSUPPORTED || !c.only_new) return rc ? cnk_error_because(err, rc, &why) : 0;
+    c = (cnk_bucket_call){.verb = CNK_BUCKET_PUT, .key = key, .body = body};
+    rc = run(b, &c, err, NULL);
+    if (!rc) b->unconditional = true;
+    return rc;
 }
 
 /* How much of the object was read, from an answer to a range. *ret_length: of the whole; -1: it ends before `pos`, and that is all that
@@ -419,6 +436,7 @@ int cnk_bucket_open(const cnk_dialect *dialect, const char *place, const cnk_sto
     b->scheme = "https://";
     pthread_mutex_init(&b->mutex, NULL);
     int rc = set_place(b, place, err);
+    if (dialect == &cnk_dialect_s3 && options->ca_bundle[0]) b->options.ca_file = options->ca_bundle;
     if (!rc) rc = cnk_transfer_new(b->options.ca_file, err, &b->transfer);
     cnk_credentials_init(&b->credentials, &b->options, b->transfer);
     if (!rc) rc = dialect->open(b, err);

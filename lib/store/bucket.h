@@ -5,7 +5,7 @@
 
 #include "store/internal.h"
 
-enum { CNK_BUCKET_HOST_MAX = 300, CNK_BUCKET_NAME_MAX = 222, CNK_LINES_MAX = 10 };
+enum { CNK_BUCKET_HOST_MAX = 300, CNK_BUCKET_NAME_MAX = 222, CNK_LINES_MAX = 12 };
 
 typedef struct cnk_bucket {
     const cnk_dialect *dialect;
@@ -20,6 +20,7 @@ typedef struct cnk_bucket {
     char prefix[CNK_STORE_PREFIX_MAX + 2]; /* ends with a slash, or is empty */
     _Atomic int64_t skew_ms;               /* the store's clock is so much ahead */
     atomic_bool skew_told;
+    atomic_bool unconditional; /* the service refuses the condition of put if absent */
     pthread_mutex_t mutex;
     uint64_t rest_until_ns; /* under the mutex, as the next: until then requests are refused without asking */
     chronik_error refusal;

@@ -122,7 +122,7 @@ static int from_identity(cnk_credentials *c, chronik_error *err, cnk_keys *ret_k
     if (o->sts_endpoint[0])
         snprintf(url, sizeof url, "%s", o->sts_endpoint);
     else
-        snprintf(url, sizeof url, "https://sts.%s.amazonaws.com/", o->region);
+        snprintf(url, sizeof url, "https://sts.%s.%s/", o->region, cnk_sign_aws_domain(o->region));
     cnk_writer_growing(&form, 0);
     cnk_sign_field(&form, "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn=", o->role_arn);
     cnk_sign_field(&form, "&RoleSessionName=", o->role_session[0] ? o->role_session : "chronik");

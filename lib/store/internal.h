@@ -95,13 +95,16 @@ void cnk_sign_field(cnk_writer *out, const char *name, const char *value); /* th
 void cnk_sign_headers(cnk_writer *out, const char *const *headers);        /* "name:value", a line each */
 void cnk_sign_base64(const void *bytes, size_t len, char *ret_text, size_t size); /* len > 0; the text must fit */
 void cnk_sign_crc(uint32_t crc, char ret_text[CNK_SIGN_CRC_BYTES]);               /* big-endian, in base64 */
+/* The body's MD5 in base64, from a pass that also checks its CRC. ECORRUPT, ENOMEM, or what `body->read` said. */
+int cnk_sign_md5(const chronik_store_body *body, char *ret_text, size_t size);
+const char *cnk_sign_aws_domain(const char *region); /* amazonaws.com, or that of the region's partition; static */
 
 /* ---- answers.c: what stores say ---------------------------------------------------------------------------------- */
 
 int cnk_answers_load(chronik_error *err); /* EUNSUPPORTED: libxml2 is missing */
 
 typedef struct cnk_said {
-    char code[64], message[128], region[64]; /* "": not said */
+    char code[64], message[512], region[64]; /* "": not said */
 } cnk_said;
 /* An answer that is no error's leaves all empty. */
 void cnk_answers_error(const void *xml, size_t len, cnk_said *ret_said);
@@ -114,7 +117,7 @@ typedef struct cnk_list_end {
 } cnk_list_end;
 
 /* A page of a list, of S3 and of Azure. ECORRUPT: it is none. */
-int cnk_answers_list(const void *xml, size_t len, cnk_store_each each, void *arg, bool *ret_more);
+int cnk_answers_list(const void *xml, size_t len, cnk_store_each each, void *arg, cnk_list_end *ret_end);
 int cnk_answers_blobs(const void *xml, size_t len, cnk_store_each each, void *arg, cnk_list_end *ret_end);
 
 /* ---- answers_json.c: the same of Google, and of OAuth 2.0 -------------------------------------------------------- */

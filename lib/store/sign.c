@@ -7,6 +7,7 @@
 #include <mbedtls/md.h>
 
 #include "base/assert.h"
+#include "base/crc32c.h"
 #include "store/internal.h"
 
 enum { DATE_LEN = 8, NAMES_MAX = 256, HASH_BYTES = 32, HEX_SIZE = 2 * HASH_BYTES + 1 };
@@ -67,7 +68,7 @@ static int names_of(const char *const *headers, char *ret_names) {
     size_t len = 0;
     for (const char *const *header = headers; *header; header++) {
         const size_t n = strcspn(*header, ":");
-        CNK_ASSERT(header == headers || strcmp(header[-1], *header) < 0);
+        CNK_ASSERT(header == headers || strncmp(header[-1], *header, strcspn(header[-1], ":")) <= 0);
         if (len + n + 2 > NAMES_MAX) return CHRONIK_ETOOLARGE;
         if (len) ret_names[len++] = ';';
         memcpy(ret_names + len, *header, n);
@@ -111,4 +112,31 @@ int cnk_sign_v4(const cnk_sign *s, char ret_header[CNK_SIGN_MAX]) {
                  "authorization: AWS4-HMAC-SHA256 Credential=%s/%s,SignedHeaders=%s,Signature=%s", s->access_key, scope,
                  names, hash);
     return n >= CNK_SIGN_MAX ? CHRONIK_ETOOLARGE : 0;
+}
+
+int cnk_sign_md5(const chronik_store_body *body, char *ret_text, size_t size) {
+    enum { PIECE_BYTES = 16384, MD5_BYTES = 16 };
+    uint8_t piece[PIECE_BYTES], md5[MD5_BYTES];
+    uint32_t crc = 0;
+    mbedtls_md_context_t md;
+    mbedtls_md_init(&md);
+    int rc = mbedtls_md_setup(&md, mbedtls_md_info_from_type(MBEDTLS_MD_MD5), 0) || mbedtls_md_starts(&md)
+                 ? CHRONIK_ENOMEM
+                 : 0;
+    for (uint64_t pos = 0; !rc && pos < body->length; pos += sizeof piece) {
+        const size_t n = body->length - pos < sizeof piece ? (size_t)(body->length - pos) : sizeof piece;
+        rc = body->read(body->arg, pos, piece, n);
+        if (!rc) crc = cnk_crc32c(crc, piece, n);
+        if (!rc && mbedtls_md_update(&md, piece, n)) rc = CHRONIK_EIO;
+    }
+    if (!rc && crc != body->crc32c) rc = CHRONIK_ECORRUPT;
+    if (!rc && mbedtls_md_finish(&md, md5)) rc = CHRONIK_EIO;
+    if (!rc) cnk_sign_base64(md5, sizeof md5, ret_text, size);
+    mbedtls_md_free(&md);
+    return rc;
+}
+
+const char *cnk_sign_aws_domain(const char *region) {
+    if (strncmp(region, "cn-", 3) == 0) return "amazonaws.com.cn";
+    return strncmp(region, "eusc-", 5) == 0 ? "amazonaws.eu" : "amazonaws.com";
 }

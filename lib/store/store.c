@@ -31,6 +31,7 @@ static const struct service *service_of(const char *url) {
 }
 
 void cnk_store_options_of(const cnk_conf *conf, cnk_store_options *ret_options) {
+    static const char *const encryptions[] = {"", "AES256", "aws:kms"}; /* in the order of s3.sse's choices */
     uint64_t rate = (uint64_t)cnk_conf_int(conf, CNK_CONF_STORE_RATE);
     if (rate > 0 && rate < CNK_STORE_RATE_MIN) rate = CNK_STORE_RATE_MIN;
     *ret_options = (cnk_store_options){.endpoint = cnk_conf_text(conf, CNK_CONF_S3_ENDPOINT),
@@ -41,6 +42,10 @@ void cnk_store_options_of(const cnk_conf *conf, cnk_store_options *ret_options) 
                                        .access_key = cnk_conf_text(conf, CNK_CONF_S3_ACCESS_KEY),
                                        .secret_key = cnk_conf_text(conf, CNK_CONF_S3_SECRET_KEY),
                                        .session_token = cnk_conf_text(conf, CNK_CONF_S3_SESSION_TOKEN),
+                                       .ca_bundle = cnk_conf_text(conf, CNK_CONF_S3_CA_BUNDLE),
+                                       .sse = encryptions[cnk_conf_int(conf, CNK_CONF_S3_SSE)],
+                                       .sse_key_id = cnk_conf_text(conf, CNK_CONF_S3_SSE_KEY),
+                                       .content_md5 = cnk_conf_bool(conf, CNK_CONF_S3_CONTENT_MD5),
                                        .role_arn = cnk_conf_text(conf, CNK_CONF_S3_ROLE_ARN),
                                        .role_session = cnk_conf_text(conf, CNK_CONF_S3_ROLE_SESSION),
                                        .identity_token_file = cnk_conf_text(conf, CNK_CONF_S3_IDENTITY_FILE),

@@ -17,6 +17,9 @@ typedef struct cnk_store_options {
     const char *endpoint, *region, *ca_file;
     bool path_style, plain; /* bucket in the path; http where the endpoint does not say */
     const char *access_key, *secret_key, *session_token;
+    const char *ca_bundle;        /* wins over ca_file */
+    const char *sse, *sse_key_id; /* as the headers have them */
+    bool content_md5;
     /* Where keys come from if those are unset; see credentials.c. */
     const char *role_arn, *role_session, *identity_token_file, *sts_endpoint;
     const char *container_uri, *container_path, *container_endpoint, *container_token, *container_token_file;

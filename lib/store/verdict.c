@@ -22,6 +22,7 @@ static const struct known {
     {"SignatureDoesNotMatch", {CHRONIK_EACCES, CNK_THEN_REST, "the secret key is not that of the access key: check S3_SECRET_KEY"}},
     {"AccessDenied", {CHRONIK_EACCES, CNK_THEN_END,
                       "the access key may not do that: it needs s3:GetObject, PutObject, DeleteObject and ListBucket"}},
+    {"InvalidObjectState", {CHRONIK_EACCES, CNK_THEN_END, "an object is archived: restore it, and remove the bucket's rule that moves objects"}},
     {"NoSuchBucket", {CHRONIK_EACCES, CNK_THEN_REST, "there is no such bucket: make it, or correct its name"}},
     {"NoSuchKey", {CHRONIK_ENOTFOUND, CNK_THEN_END, "there is no such object"}},
     {"BadDigest", {CHRONIK_ECORRUPT, CNK_THEN_END, "the bytes do not fit their checksum"}},

@@ -41,9 +41,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     switch (data[0] % 5) {
     case 0: {
         size_t left = 1 + data[0] / 5;
-        bool more = false;
-        const int rc = cnk_answers_list(text, size - 1, on_object, &left, &more);
-        CNK_ASSERT(rc == 0 || !more);
+        cnk_list_end page = {0};
+        const int rc = cnk_answers_list(text, size - 1, on_object, &left, &page);
+        CNK_ASSERT(rc == 0 || !page.more);
         CNK_ASSERT((rc == 7) == (left == 0));
         break;
     }

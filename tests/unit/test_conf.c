@@ -182,6 +182,24 @@ START_TEST(the_environment_of_others_is_left_alone) {
 }
 END_TEST
 
+/* In either order of the environment. */
+START_TEST(the_variables_of_aws_rank_behind_ours) {
+    static const char *const set_ones[] = {"AWS_ENDPOINT_URL_S3=http://s3", "AWS_ENDPOINT_URL=http://all",
+                                           "AWS_DEFAULT_REGION=eu-west-3",  "S3_ACCESS_KEY=ours",
+                                           "AWS_ACCESS_KEY_ID=theirs",      "AWS_SESSION_TOKEN=theirs",
+                                           "AWS_CA_BUNDLE=/ca.pem"};
+    enum { COUNT = sizeof set_ones / sizeof *set_ones };
+    char *env[COUNT + 1] = {0};
+    for (size_t i = 0; i < COUNT; i++) env[i] = (char *)(uintptr_t)set_ones[_i ? COUNT - 1 - i : i];
+    ck_assert_msg(cnk_conf_load_env(conf, env, &err) == 0, "%s", err.text);
+    ck_assert_str_eq(cnk_conf_text(conf, CNK_CONF_S3_ENDPOINT), "http://s3");
+    ck_assert_str_eq(cnk_conf_text(conf, CNK_CONF_S3_REGION), "eu-west-3");
+    ck_assert_str_eq(cnk_conf_text(conf, CNK_CONF_S3_ACCESS_KEY), "ours");
+    ck_assert_str_eq(cnk_conf_text(conf, CNK_CONF_S3_SESSION_TOKEN), "");
+    ck_assert_str_eq(cnk_conf_text(conf, CNK_CONF_S3_CA_BUNDLE), "/ca.pem");
+}
+END_TEST
+
 START_TEST(every_kind_of_store_is_accepted) {
     ck_assert_int_eq(set("object.store.backend", "gcs"), 0);
     ck_assert_int_eq(cnk_conf_check(conf, &err), 0);
@@ -321,6 +339,7 @@ int main(void) {
     tcase_add_test(t, arguments_leave_other_words_alone);
     tcase_add_test(t, the_environment_of_others_is_left_alone);
     tcase_add_test(t, every_kind_of_store_is_accepted);
+    tcase_add_loop_test(t, the_variables_of_aws_rank_behind_ours, 0, 2);
     tcase_add_test(t, contradictions_are_told);
     tcase_add_test(t, a_cluster_file_of_one_node_is_read);
     tcase_add_test(t, toml_is_read_as_written);

@@ -180,7 +180,10 @@ static int see(void *arg, const chronik_store_object *object) {
     "<Contents><Key>" key "</Key><LastModified>2013-05-24T00:00:01.000Z</LastModified><Size>7</Size></Contents>"
 
 static int list(const char *xml, seen *s, bool *ret_more) {
-    return cnk_answers_list(xml, strlen(xml), see, s, ret_more);
+    cnk_list_end end = {.more = *ret_more};
+    const int rc = cnk_answers_list(xml, strlen(xml), see, s, &end);
+    *ret_more = end.more;
+    return rc;
 }
 
 START_TEST(lists_are_read) {

@@ -35,6 +35,9 @@ static void begin(const char *const *answers, bool repeat) {
                                   .access_key = "AKIA",
                                   .secret_key = "secret",
                                   .session_token = "",
+                                  .ca_bundle = "",
+                                  .sse = "",
+                                  .sse_key_id = "",
                                   .role_arn = "",
                                   .role_session = "",
                                   .identity_token_file = "",
@@ -305,6 +308,93 @@ START_TEST(pages_follow_each_other) {
 }
 END_TEST
 
+#define TOKEN(text) "<NextContinuationToken>" text "</NextContinuationToken>"
+
+START_TEST(an_empty_page_does_not_end_a_list) {
+    static const char *const answers[] = {LIST("true", OBJECT("a/b/x1") TOKEN("t/1=")), LIST("true", TOKEN("t2")),
+                                          LIST("false", OBJECT("a/b/x3")), NULL};
+    begin(answers, false);
+    open_store();
+    ck_assert_int_eq(list("x", "x0", NULL), 0);
+    ck_assert_str_eq(listed, "x1 x3 ");
+    end(3);
+    has(1, "GET /bucket?continuation-token=t%2F1%3D&list-type=2&max-keys=1000&prefix=a%2Fb%2Fx HTTP/1.1\r\n");
+    has(2, "?continuation-token=t2&");
+}
+END_TEST
+
+START_TEST(a_refused_condition_is_left_out) {
+    static const char *const answers[] = {FAILS("501 No", "NotImplemented"), OK, OK, NULL};
+    begin(answers, false);
+    open_store();
+    ck_assert_int_eq(put("one", 1), 0);
+    ck_assert_int_eq(put("two", 1), 0);
+    ck_assert_str_eq(err.text, "");
+    end(3);
+    for (int i = 0; i < 3; i++) ck_assert_int_eq(strstr(m.requests[i], "if-none-match") != NULL, i == 0);
+}
+END_TEST
+
+START_TEST(a_refusal_has_the_stores_own_words) {
+    static const char *const answers[] = {
+        ANSWER("403 No", "",
+               "<Error><Code>AccessDenied</Code><Message>User: arn:aws:sts::123456789012:assumed-role/"
+               "the-long-name-of-a-role-for-brokers/i-0123456789abcdef0 is not authorized to perform: "
+               "kms:GenerateDataKey on resource: arn:aws:kms:eu-west-3:123456789012:key/1</Message></Error>"),
+        FAILS("403 No", "InvalidObjectState"), NULL};
+    begin(answers, false);
+    open_store();
+    ck_assert_int_eq(put("one", 0), CHRONIK_EACCES);
+    ck_assert_msg(strstr(err.text, "kms:GenerateDataKey"), "%s", err.text);
+    err = (chronik_error)CHRONIK_ERROR_INIT;
+    ck_assert_int_eq(store.ops->get(store.self, "key", 0, NULL, 0, &err, NULL), CHRONIK_EACCES);
+    ck_assert_msg(strstr(err.text, "is archived") && strstr(err.text, "so it is"), "%s", err.text);
+    end(2);
+}
+END_TEST
+
+START_TEST(uploads_ask_for_encryption_and_carry_md5) {
+    static const char *const answers[] = {OK, OK, NULL};
+    begin(answers, false);
+    options.sse_key_id = "alias/events";
+    ck_assert_int_eq(cnk_store_open("s3://bucket", &options, NULL, &store), CHRONIK_EINVAL);
+    options.sse = "aws:kms";
+    options.content_md5 = true;
+    options.session_token = "token";
+    open_store();
+    ck_assert_int_eq(put("abc", 1), 0);
+    ck_assert_int_eq(store.ops->remove(store.self, "key", &err), 0);
+    end(2);
+    has(0, "content-md5: kAFQmDzST7DWlj99KOF/cg==\r\n");
+    has(0, "x-amz-server-side-encryption: aws:kms\r\nx-amz-server-side-encryption-aws-kms-key-id: alias/events\r\n");
+    has(0, "SignedHeaders=content-md5;host;if-none-match;");
+    has(0, ";x-amz-security-token;x-amz-server-side-encryption;x-amz-server-side-encryption-aws-kms-key-id,");
+    ck_assert(!strstr(m.requests[1], "encryption") && !strstr(m.requests[1], "md5"));
+}
+END_TEST
+
+START_TEST(an_endpoint_may_have_a_path) {
+    static const char *const answers[] = {OK, LIST("false", ""), NULL};
+    char endpoint[100];
+    begin(answers, false);
+    snprintf(endpoint, sizeof endpoint, "%s/storage/s3/", m.url);
+    options.endpoint = endpoint;
+    open_store();
+    ck_assert_int_eq(put("abc", 0), 0);
+    ck_assert_int_eq(list("", NULL, NULL), 0);
+    end(2);
+    has(0, "PUT /storage/s3/bucket/a/b/key%201 HTTP");
+    has(1, "GET /storage/s3/bucket?list-type");
+}
+END_TEST
+
+START_TEST(regions_have_their_domains) {
+    ck_assert_str_eq(cnk_sign_aws_domain("eu-west-3"), "amazonaws.com");
+    ck_assert_str_eq(cnk_sign_aws_domain("cn-north-1"), "amazonaws.com.cn");
+    ck_assert_str_eq(cnk_sign_aws_domain("eusc-de-east-1"), "amazonaws.eu");
+}
+END_TEST
+
 START_TEST(lists_that_cannot_be_are_refused) {
     static const char *const bad[] = {LIST("true", ""), LIST("false", OBJECT("a/b/2") OBJECT("a/b/1")),
                                       LIST("false", OBJECT("other")), ANSWER("200 OK", "", "<html/>")};
@@ -488,7 +578,7 @@ END_TEST
 START_TEST(what_cannot_be_a_bucket_is_refused) {
     static const char *const answers[] = {OK, NULL};
     static const char *const urls[] = {"s3://", "s3://ab", "s3://bucket name", "s3://bucket/a//b", "s3://bucket/../b"};
-    static const char *const endpoints[] = {"http://", "http://host/path", "http://a@host", "host name",
+    static const char *const endpoints[] = {"http://", "http://host/a path", "http://a@host", "host name",
                                             "http://host?x"};
     begin(answers, false);
     for (size_t i = 0; i < sizeof urls / sizeof *urls; i++)
@@ -543,6 +633,12 @@ int main(void) {
     tcase_add_test(t, an_object_is_missing_only_where_the_store_says_so);
     tcase_add_test(t, pages_follow_each_other);
     tcase_add_test(t, lists_that_cannot_be_are_refused);
+    tcase_add_test(t, an_empty_page_does_not_end_a_list);
+    tcase_add_test(t, a_refused_condition_is_left_out);
+    tcase_add_test(t, a_refusal_has_the_stores_own_words);
+    tcase_add_test(t, uploads_ask_for_encryption_and_carry_md5);
+    tcase_add_test(t, an_endpoint_may_have_a_path);
+    tcase_add_test(t, regions_have_their_domains);
     tcase_add_test(t, keys_for_a_web_identity);
     tcase_add_test(t, without_its_token_no_object_is_missing);
     tcase_add_test(t, keys_of_a_container);
