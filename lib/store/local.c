@@ -73,7 +73,7 @@ static int make_file(local *l, chronik_error *err, char ret_path[PATH_BYTES], in
         struct stat st;
         snprintf(ret_path, PATH_BYTES, "%s/" NEW_NAME "%llx-%llx", l->root, (unsigned long long)cnk_posix_now_ns(),
                  (unsigned long long)l->number++);
-        const int fd = open(ret_path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+        const int fd = open(ret_path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0640);
         if (fd < 0 && errno == EEXIST) continue;
         if (fd < 0) return failed(err, l->root, "make a file in it");
         if (flock(fd, LOCK_EX | LOCK_NB) == 0 && fstat(fd, &st) == 0 && st.st_nlink == 1) {
@@ -121,7 +121,7 @@ static int make_folders(const local *l, const char *path) {
     snprintf(folder, sizeof folder, "%s", path);
     for (char *slash = folder + strlen(l->root); (slash = strchr(slash + 1, '/')); *slash = '/') {
         *slash = '\0';
-        if (mkdir(folder, 0777) && errno != EEXIST) return -1;
+        if (mkdir(folder, 0750) && errno != EEXIST) return -1;
     }
     return 0;
 }
