@@ -31,6 +31,7 @@ struct cnk_backup {
     uint32_t number;                          /* counts the stock's lists: the newest one, or the one under way */
     uint64_t serial;                          /* the greatest that a list's key has had */
     uint64_t tag;                             /* of the copy under way */
+    int64_t moment_ms;                        /* of the same, or a little earlier */
     bool known;                               /* the stock is */
     bool swept;                               /* the store has nothing but the stock */
     bool changed;                             /* this copy is not what the last one was */
@@ -65,9 +66,9 @@ int cnk_backup_superseded(const chronik_store_ops *store, void *self, const cnk_
     if (got == CHRONIK_ENOTFOUND || BACKUP_BUG(CLAIM_IGNORED)) return 0;
     if (got < 0) return cnk_error_because(err, (int)got, &why);
     return cnk_error(
-        err, CHRONIK_EACCES, 0,
-        "this data directory has been recovered from there, and goes on elsewhere: this node stores nothing "
-        "any more. Stop it, and give a new one an empty data.dir");
+        err, CHRONIK_EFENCED, 0,
+        "this data directory has been recovered, and goes on elsewhere. Use the new node, or give this one an empty "
+        "data.dir. To read its records, start it without the object store");
 }
 
 static int superseded(const cnk_backup *b, chronik_error *err) {
@@ -267,8 +268,8 @@ static int put_list(cnk_backup *b, char ret_key[BACKUP_KEY_BYTES], chronik_error
     cnk_writer_growing(&w, 0);
     b->serial = b->serial < least ? least : b->serial + 1;
     int rc = cnk_backup_list_write(&b->stock, b->number, &w);
-    snprintf(ret_key, BACKUP_KEY_BYTES, "%slists/%08" PRIu32 "-n%020" PRIu64 "-%" PRIx64, b->prefix, b->of.recoveries,
-             b->serial, b->tag);
+    snprintf(ret_key, BACKUP_KEY_BYTES, "%slists/%08" PRIu32 "-n%020" PRIu64 "-%" PRIx64 "-t%" PRId64, b->prefix,
+             b->of.recoveries, b->serial, b->tag, b->moment_ms);
     if (!rc) rc = cnk_backup_put(b->of.store, b->of.store_self, ret_key, w.data, w.len, 0, err, NULL);
     cnk_writer_free(&w);
     return rc;
@@ -296,9 +297,10 @@ static int end(cnk_backup *b, chronik_error *err) {
     return rc;
 }
 
-int cnk_backup_step(cnk_backup *b, chronik_error *err) {
+int cnk_backup_step(cnk_backup *b, int64_t now_ms, chronik_error *err) {
     int rc = 0;
     if (!b->copies) {
+        b->moment_ms = now_ms;
         rc = begin(b, err);
     } else if (b->moment.count > 0) {
         rc = put_part(b, &b->moment.files[b->moment.count - 1], err);

@@ -30,17 +30,18 @@ int cnk_backup_new(const cnk_backup_options *options, cnk_backup **ret_backup); 
 void cnk_backup_free(cnk_backup *b);                                            /* NULL-safe */
 
 /* Goes on by an object at most. 1: with a copy that is under way; 0: there is a whole one of a moment after the first of these steps. A failure
- * ends the copy, and the next step begins another one. EACCES: the directory has been recovered elsewhere, or the store does not let us in. */
-int cnk_backup_step(cnk_backup *b, chronik_error *err);
+ * ends the copy, and the next step begins another one. now_ms: the wall clock, not later than the call.
+ * EFENCED: the directory has been recovered elsewhere. */
+int cnk_backup_step(cnk_backup *b, int64_t now_ms, chronik_error *err);
 void cnk_backup_abandon(cnk_backup *b); /* gives back what a copy under way has taken */
 
 /* Checks that the store belongs to this cluster, and takes it if it has no owner. directory_id: a single node's; NULL in a cluster.
- * ret_unprotected (may be NULL) costs one more request: true if the store ignores put if absent. EEXIST: it has another owner. Else the
- * store's errors. */
+ * ret_unprotected (may be NULL) costs one more request: true if the store ignores put if absent. EEXIST: it has another owner; or it has
+ * none, and lacks the tier's segments. Else the store's errors. */
 int cnk_backup_claim(const chronik_store_ops *store, void *store_self, const cnk_uuid *cluster_id,
-                     const cnk_uuid *directory_id, chronik_error *err, bool *ret_unprotected);
+                     const cnk_uuid *directory_id, cnk_tier *tier, chronik_error *err, bool *ret_unprotected);
 
-/* EACCES: the directory has been recovered, and is in use elsewhere. Else what the store says. */
+/* EFENCED: the directory has been recovered, and is in use elsewhere. Else what the store says. */
 int cnk_backup_superseded(const chronik_store_ops *store, void *store_self, const cnk_uuid *directory_id,
                           uint32_t recoveries, chronik_error *err);
 
@@ -56,7 +57,9 @@ typedef struct cnk_backup_copy { /* the newest one of a directory */
     cnk_uuid directory_id;
     uint32_t recoveries; /* of the directory, when it was copied */
     uint32_t superseded; /* the greatest number that a recovery has had */
-    int64_t made_ms;     /* by the store's clock */
+    int64_t made_ms;     /* when its list arrived, by the store's clock */
+    int64_t
+        moment_ms; /* it has all that was acknowledged by then, by its node's clock; made_ms if the key does not say */
 } cnk_backup_copy;
 
 typedef struct cnk_backup_copies {
@@ -88,6 +91,11 @@ int cnk_backup_restore(const chronik_io *io, const char *dir, const chronik_stor
 /* What that would make. `all`: reads every part, too. Nothing is written. */
 int cnk_backup_look(const chronik_store_ops *store, void *store_self, const cnk_backup_copy *copy, bool all,
                     chronik_error *err, cnk_backup_result *ret_result);
+
+/* Compares the segments that the copy counts on with the store's list. `line` gets a sentence for each partition that lacks some; then it
+ * ends with ECORRUPT. Copies of earlier releases name no segments. */
+int cnk_backup_segments_check(const chronik_store_ops *store, void *store_self, const cnk_backup_copy *copy,
+                              void (*line)(void *arg, const char *text), void *arg, chronik_error *err);
 
 /* Leaves out offsets, for each recovery that the stream's term does not show yet. For a sole voter, after its log has been recovered and
  * before it begins a term. What the WAL says. */

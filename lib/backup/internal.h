@@ -39,6 +39,17 @@ void cnk_backup_moment_give(backup_moment *m);
 int cnk_backup_file_read(const backup_moment *m, const backup_file *f, uint64_t pos, size_t len, uint8_t *pages,
                          chronik_error *err, const uint8_t **ret_bytes);
 
+/* ---- segments.c ---- */
+
+#define BACKUP_SEGMENTS "packs/segments"                        /* the name of its file in a copy */
+int cnk_backup_segments_write(cnk_tier *tier, cnk_writer *out); /* ENOMEM */
+
+/* ---- restore.c ---- */
+
+/* The copy's file whose name begins so, with a NUL behind it; to be freed (cnk_free). *ret_text stays if there is none. */
+int cnk_backup_file_get(const chronik_store_ops *store, void *self, const cnk_backup_copy *copy, const char *name,
+                        chronik_error *err, char **ret_text);
+
 /* ---- list.c ---- */
 
 typedef struct backup_part {

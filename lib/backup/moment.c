@@ -90,6 +90,24 @@ static int add_roster(void *arg, uint64_t stream, uint8_t *bytes, size_t len) {
     return f ? 0 : CHRONIK_ENOMEM;
 }
 
+static int add_segments(backup_moment *m) {
+    cnk_writer w;
+    cnk_writer_growing(&w, 0);
+    int rc = cnk_backup_segments_write(m->of->tier, &w);
+    if (!rc && w.len > 0) {
+        uint8_t *bytes = cnk_malloc(w.len);
+        const uint64_t uid = (uint64_t)w.len << 32 | cnk_crc32c(0, w.data, w.len);
+        backup_file *f = bytes ? add(m, "", BACKUP_SEGMENTS, uid, w.len) : NULL;
+        if (f)
+            f->bytes = memcpy(bytes, w.data, w.len);
+        else
+            cnk_free(bytes);
+        rc = f ? 0 : CHRONIK_ENOMEM;
+    }
+    cnk_writer_free(&w);
+    return rc;
+}
+
 /* ---- the log and packs ------------------------------------------------------------------------------------------------ */
 
 static int add_log(backup_moment *m) {
@@ -164,6 +182,7 @@ int cnk_backup_moment_take(backup_moment *m, chronik_error *err) {
     newest before, after;
     int rc = newest_checkpoint(m, &before, err);
     if (!rc && m->of->identity) rc = add_opened(m, m->of->identity, "", "identity", err);
+    if (!rc) rc = add_segments(m);
     if (!rc) rc = cnk_tier_rosters_take(m->of->tier, add_roster, m, err);
     if (!rc) rc = BACKUP_BUG(LOG_FIRST) ? add_log(m) : add_packs(m);
     if (!rc) rc = add_checkpoint(m, &before);

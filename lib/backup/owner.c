@@ -2,7 +2,9 @@
  *
  *     {"format": 1, "cluster_id": "…"}
  *
- * The object is read before it is written. So a store that ignores put if absent keeps its owner too, unless two clusters come at once. */
+ * The object is read before it is written. So a store that ignores put if absent keeps its owner too, unless two clusters come at once.
+ *
+ * A node that has segments takes only a store that has some of them. An empty one is a wrong URL, or a directory that is not mounted. */
 #include <stdio.h>
 
 #include "backup/internal.h"
@@ -11,7 +13,7 @@
 #define OWNER_KEY "chronik.json"
 #define REMEDY "Use another prefix; or, to replace a lost node, set recover.from with an empty data.dir"
 
-enum { TEXT_BYTES = 160, OURS = 1 };
+enum { TEXT_BYTES = 160, OURS = 1, SEGMENTS_ASKED = 8 };
 
 typedef struct copies {
     char ours[BACKUP_PREFIX_BYTES];
@@ -34,6 +36,21 @@ static int check_copies(const chronik_store_ops *store, void *self, const cnk_uu
     return rc < 0 ? rc : 0;
 }
 
+static int check_segments(const chronik_store_ops *store, void *self, cnk_tier *tier, chronik_error *err) {
+    char key[CNK_TIER_KEY_BYTES];
+    size_t n = 0;
+    for (; n < SEGMENTS_ASKED && cnk_tier_segment_key(tier, n, key); n++) {
+        chronik_error why = CHRONIK_ERROR_INIT;
+        uint64_t len;
+        const int64_t got = store->get(self, key, 0, NULL, 0, &why, &len);
+        if (got != CHRONIK_ENOTFOUND) return got < 0 ? cnk_error_because(err, (int)got, &why) : 0;
+    }
+    if (n == 0) return 0;
+    return cnk_error(err, CHRONIK_EEXIST, 0,
+                     "it has neither " OWNER_KEY " nor this node's old records. Correct the URL, or mount the "
+                     "directory. If the store is lost, see chronik-recovery(7)");
+}
+
 static int compare(const chronik_store_ops *store, void *self, const char *ours, chronik_error *err) {
     char found[TEXT_BYTES] = "", id[CNK_UUID_TEXT_SIZE];
     const int64_t got = store->get(self, OWNER_KEY, 0, found, sizeof found - 1, err, NULL);
@@ -44,10 +61,11 @@ static int compare(const chronik_store_ops *store, void *self, const char *ours,
     return cnk_error(err, CHRONIK_EEXIST, 0, "it belongs to another cluster (%s, says " OWNER_KEY "). " REMEDY, id);
 }
 
-static int take(const chronik_store_ops *store, void *self, const cnk_uuid *directory_id, const char *ours,
-                chronik_error *err) {
+static int take(const chronik_store_ops *store, void *self, const cnk_uuid *directory_id, cnk_tier *tier,
+                const char *ours, chronik_error *err) {
     chronik_error why = CHRONIK_ERROR_INIT;
-    int rc = directory_id ? check_copies(store, self, directory_id, err) : 0;
+    int rc = check_segments(store, self, tier, err);
+    if (!rc && directory_id) rc = check_copies(store, self, directory_id, err);
     if (rc) return rc;
     rc = cnk_backup_put(store, self, OWNER_KEY, ours, strlen(ours), 1, &why, NULL);
     if (rc == CHRONIK_EEXIST && !BACKUP_BUG(CLAIM_NOT_OURS)) return compare(store, self, ours, err);
@@ -55,14 +73,14 @@ static int take(const chronik_store_ops *store, void *self, const cnk_uuid *dire
 }
 
 int cnk_backup_claim(const chronik_store_ops *store, void *self, const cnk_uuid *cluster_id,
-                     const cnk_uuid *directory_id, chronik_error *err, bool *ret_unprotected) {
+                     const cnk_uuid *directory_id, cnk_tier *tier, chronik_error *err, bool *ret_unprotected) {
     char ours[TEXT_BYTES], id[CNK_UUID_TEXT_SIZE];
     chronik_error why = CHRONIK_ERROR_INIT;
     cnk_uuid_format(cluster_id, id);
     snprintf(ours, sizeof ours, "{\"format\": 1, \"cluster_id\": \"%s\"}\n", id);
     int rc = compare(store, self, ours, &why);
     if (rc && rc != CHRONIK_ENOTFOUND) return cnk_error_because(err, rc, &why);
-    if (rc) rc = take(store, self, directory_id, ours, err);
+    if (rc) rc = take(store, self, directory_id, tier, ours, err);
     if (!rc && ret_unprotected)
         *ret_unprotected = cnk_backup_put(store, self, OWNER_KEY, ours, strlen(ours), 1, NULL, NULL) == 0;
     return rc;

@@ -41,7 +41,9 @@ static int note_object(void *arg, const chronik_store_object *object) {
     all->listed += !c->key[0];
     snprintf(c->key, sizeof c->key, "%s", object->key);
     c->recoveries = (uint32_t)number;
+    const char *moment = strstr(rest, "-t");
     c->made_ms = object->time_ms;
+    c->moment_ms = moment ? strtoll(moment + 2, NULL, 10) : object->time_ms;
     return 0;
 }
 
@@ -152,12 +154,36 @@ static int get_files(const restoring *r, const chronik_io *io, const char *dir, 
         r->result->single |= identity;
         if (dir && identity)
             rc = keep_identity(r, f, err);
-        else if (io)
+        else if (io && strncmp(f->name, BACKUP_SEGMENTS "@", sizeof BACKUP_SEGMENTS) != 0)
             rc = write_file(r, io, dir, f, err);
         for (size_t i = 0; !io && dir && !rc && i < f->count; i++) rc = get_part(r, f, &f->parts[i], err);
         r->result->files++;
         r->result->bytes += f->len;
     }
+    return rc;
+}
+
+int cnk_backup_file_get(const chronik_store_ops *store, void *self, const cnk_backup_copy *copy, const char *name,
+                        chronik_error *err, char **ret_text) {
+    restoring r = {.store = store, .self = self};
+    backup_stock stock = {0};
+    const backup_stored *f = NULL;
+    size_t it = 0;
+    cnk_backup_prefix(&copy->directory_id, r.prefix);
+    int rc = cnk_backup_list_read(store, self, copy->key, 1, &stock, err);
+    while (!rc && (f = cnk_map_next(&stock.files, &it)) != NULL)
+        if (strncmp(f->name, name, strlen(name)) == 0) break;
+    char *text = f && f->len < SIZE_MAX ? cnk_calloc(1, (size_t)f->len + 1) : NULL;
+    if (f && !text) rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+    for (size_t i = 0; text && !rc && i < f->count; i++) {
+        r.bytes = (uint8_t *)text + f->parts[i].pos;
+        rc = get_part(&r, f, &f->parts[i], err);
+    }
+    if (text && !rc)
+        *ret_text = text;
+    else
+        cnk_free(text);
+    cnk_backup_stock_free(&stock);
     return rc;
 }
 

@@ -5,7 +5,8 @@
  *
  * - Only the leader uploads and deletes. If it has lost the lead when an upload ends, it deletes the object again. A crash may
  *   leave an object that no list has. It wastes space, and does no other harm.
- * - Each replica opens a new segment once, before it deletes its own copy.
+ * - Each replica opens a new segment, and looks for it again just before it deletes its own copy. If the object is lost, the replica
+ *   uploads it again.
  * - Uploads are late: when a partition has a long segment's worth of records, or when the disk needs room. So objects are long
  *   and requests are few.
  * - A reader that found a segment before it was dropped has an hour to finish.
@@ -24,7 +25,8 @@
 #define LOOKS_MAX 1000u /* partitions in one go */
 #define PAUSE_NS UINT64_C(1000000)
 #define AGAIN_NS UINT64_C(5000000)
-#define TASKS_MAX 4u
+#define TASKS_MAX 4u  /* uploads and deletions */
+#define CHECKS_MAX 3u /* beside them */
 #define DELETES_MAX 32u
 #define FAILURES_MAX 9u /* that double the pause: from a second to four minutes */
 #define SEGMENT_MIN (UINT64_C(1) << 20)
@@ -43,6 +45,7 @@ typedef struct task {
     bool single; /* the node was in no cluster when this task began */
     cnk_tier_upload upload;
     bool orphan;            /* DELETE: of an upload that came to nothing */
+    bool replaced;          /* CHECK: the object was lost, and is there again */
     cnk_meta_remain remain; /* SWEEP */
     size_t count;
     char keys[DELETES_MAX][CNK_TIER_KEY_BYTES];
@@ -55,7 +58,8 @@ struct cnk_archive {
     cnk_shard *shard;
     cnk_deadline deadline;
     size_t it; /* in shard->partitions */
-    uint32_t running;
+    uint32_t running, checking;
+    cnk_list unchecked; /* partitions that wait for their turn to check a segment */
     bool sweeps;
     uint64_t sweep_ns;     /* not before */
     uint64_t seen, stored; /* partitions with records for the store: in this round so far, and in the last one */
@@ -65,6 +69,7 @@ struct cnk_archive {
 
 static void on_due(cnk_deadline *deadline);
 static void on_again(cnk_deadline *deadline);
+static void check_next(cnk_archive *a);
 
 int cnk_archive_new(cnk_shard *shard) {
     shard->archive = cnk_calloc(1, sizeof *shard->archive);
@@ -73,6 +78,7 @@ int cnk_archive_new(cnk_shard *shard) {
     shard->archive->deadline.fire = on_due;
     shard->archive->again_due.fire = on_again;
     cnk_list_init(&shard->archive->again);
+    cnk_list_init(&shard->archive->unchecked);
     return 0;
 }
 
@@ -103,13 +109,15 @@ static void look_again(cnk_archive *a, cnk_partition *p) {
 
 /* ---- the store: jobs ------------------------------------------------------------------------------------------------- */
 
-/* Once a minute: 0, or the store is another cluster's, or does not answer, or this directory has been recovered elsewhere. */
+/* 0, or the store is not this cluster's, or does not answer, or this directory has been recovered elsewhere. Deletions ask once a minute.
+ * Uploads always ask: a directory may have been unmounted. */
 static int claim(const task *k, chronik_error *err) {
     cnk_broker *broker = k->shard->broker;
     const cnk_broker_options *o = &broker->options;
     const uint64_t now_ns = broker->io->jobs_ops->now_ns(broker->io->jobs);
-    if (now_ns < atomic_load(&broker->store_ours_ns)) return 0;
-    int rc = cnk_backup_claim(o->store, o->store_self, &k->cluster_id, k->single ? &o->directory_id : NULL, err, NULL);
+    if ((k->kind == DELETE || k->kind == SWEEP) && now_ns < atomic_load(&broker->store_ours_ns)) return 0;
+    int rc = cnk_backup_claim(o->store, o->store_self, &k->cluster_id, k->single ? &o->directory_id : NULL, o->tier,
+                              err, NULL);
     if (rc == 0) rc = cnk_backup_superseded(o->store, o->store_self, &o->directory_id, o->recoveries, err);
     if (rc == 0) atomic_store(&broker->store_ours_ns, now_ns + OURS_NS);
     return rc;
@@ -147,15 +155,30 @@ static int sweep(task *k) {
     return rc;
 }
 
+static int check(task *k) {
+    const cnk_broker_options *o = &k->shard->broker->options;
+    int rc = cnk_tier_segment_check(o->tier, k->stream, &k->error);
+    if (rc == CHRONIK_ECORRUPT) {
+        chronik_error why = CHRONIK_ERROR_INIT;
+        rc = claim(k, &why);
+        if (rc == 0) rc = cnk_tier_segment_replace(o->tier, k->stream, o->store, o->store_self, &why);
+        if (rc != 0) k->error = why;
+        k->replaced = rc == 0;
+    }
+    if (rc != 0 && rc != CHRONIK_ENOTFOUND) cnk_tier_upload_failed(o->tier);
+    return rc;
+}
+
 static int64_t step(chronik_job *job) {
     task *k = CNK_CONTAINER(job, task, job);
     cnk_tier *tier = k->shard->broker->options.tier;
     k->code = k->kind == CHECK ? 0 : claim(k, &k->error);
+    if (k->code != 0 && k->kind == UPLOAD) cnk_tier_upload_failed(tier);
     if (k->code == 0 && k->kind == UPLOAD) k->code = cnk_tier_upload_run(tier, &k->upload, &k->error);
     if (BROKER_BUG(UNSEEN) && k->kind == UPLOAD && k->upload.segment.bytes > 0) k->code = 0;
     if (k->code == 0 && k->kind == DELETE) k->code = delete_objects(k);
     if (k->code == 0 && k->kind == SWEEP) k->code = sweep(k);
-    if (k->code == 0 && k->kind == CHECK) k->code = cnk_tier_segment_check(tier, k->stream, &k->error);
+    if (k->code == 0 && k->kind == CHECK) k->code = check(k);
     return CHRONIK_JOB_DONE;
 }
 
@@ -174,7 +197,7 @@ static void submit(task *k) {
 }
 
 static task *begin(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic, task_kind kind) {
-    if (a->running >= TASKS_MAX) return NULL;
+    if (kind == CHECK ? a->checking >= CHECKS_MAX : a->running >= TASKS_MAX) return NULL;
     task *k = cnk_calloc(1, sizeof *k);
     if (k == NULL) return NULL;
     k->shard = a->shard;
@@ -185,7 +208,7 @@ static task *begin(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic
     k->cluster_id = a->shard->image->cluster_id;
     k->single = a->shard->broker->nodes == NULL;
     p->archive.busy = true;
-    a->running++;
+    ++*(kind == CHECK ? &a->checking : &a->running);
     cnk_shard_hold(a->shard);
     return k;
 }
@@ -237,7 +260,11 @@ static void done(chronik_job *job) {
     else if (p && !shard->stopping)
         failed(k, p);
     if (p && k->code == 0 && !p->gone) look_again(shard->archive, p);
-    shard->archive->running--;
+    if (k->replaced)
+        cnk_shard_notice(shard, CHRONIK_EIO, "the object store had lost a segment, which has been uploaded again: %s",
+                         k->error.text);
+    --*(k->kind == CHECK ? &shard->archive->checking : &shard->archive->running);
+    check_next(shard->archive);
     cnk_free(k);
     cnk_shard_release(shard);
 }
@@ -377,21 +404,48 @@ int cnk_archive_pass_gap(const cnk_partition *p) {
     return BROKER_BUG(WANTS_GAP) ? 0 : cnk_replica_trim_entries(p->replica, first);
 }
 
-static void look(cnk_archive *a, cnk_partition *p) {
-    const cnk_meta_topic *topic = cnk_meta_topic_by_id(a->shard->image, &p->topic_id);
-    cnk_tier *tier = a->shard->broker->options.tier;
-    if (p->replica == NULL || p->gone || p->archive.busy || topic == NULL || topic->internal) return;
-    if (cnk_shard_now_ns(a->shard) < p->archive.from_ns) return;
-    if (p->manifest && cnk_tier_segment_unchecked(tier, p->stream)) {
-        task *k = begin(a, p, topic, CHECK);
-        if (k) submit(k);
-        return;
-    }
-    (void)cnk_archive_pass_gap(p); /* else with the next round */
-    let_go(a, p, &topic->settings);
+/* False: no check is due. Evictions wait for checks, so these take turns, and do not wait for the next round. */
+static bool check_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
+    if (p->manifest == NULL || !cnk_tier_segment_unchecked(a->shard->broker->options.tier, p->stream)) return false;
+    task *k = begin(a, p, topic, CHECK);
+    if (k)
+        submit(k);
+    else if (a->checking > 0 && !cnk_list_linked(&p->archive.again_node))
+        cnk_list_push_back(&a->unchecked, &p->archive.again_node);
+    return true;
+}
+
+static void lead(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
     if (cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER || cnk_manifest_busy(p->manifest)) return;
     if (drop_due(a, p, topic) || delete_due(a, p, topic)) return;
     if (topic->settings.stored) upload(a, p, topic);
+}
+
+/* After a failure the check comes last: a segment that stays lost must not keep newer records out of the store. */
+static void look(cnk_archive *a, cnk_partition *p) {
+    const cnk_meta_topic *topic = cnk_meta_topic_by_id(a->shard->image, &p->topic_id);
+    if (p->replica == NULL || p->gone || p->archive.busy || topic == NULL || topic->internal) return;
+    if (cnk_shard_now_ns(a->shard) < p->archive.from_ns) return;
+    (void)cnk_archive_pass_gap(p); /* else with the next round */
+    let_go(a, p, &topic->settings);
+    if (p->archive.failures == 0 && check_due(a, p, topic)) {
+        a->seen += cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
+        return;
+    }
+    lead(a, p, topic);
+    if (p->archive.failures > 0 && !p->archive.busy) (void)check_due(a, p, topic);
+}
+
+/* Without memory for a task, a partition would come back into the list at once. So each one has one turn. */
+static void check_next(cnk_archive *a) {
+    const uint64_t seen = a->seen;
+    const cnk_list *last = a->unchecked.prev;
+    while (a->checking < CHECKS_MAX && !cnk_list_empty(&a->unchecked)) {
+        cnk_list *l = cnk_list_pop_front(&a->unchecked);
+        if (!a->shard->stopping && !a->shard->fenced) look(a, CNK_CONTAINER(l, cnk_partition, archive.again_node));
+        if (l == last) break;
+    }
+    a->seen = seen;
 }
 
 static void on_due(cnk_deadline *deadline) {

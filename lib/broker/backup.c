@@ -93,11 +93,19 @@ static void tell_topic(cnk_broker *broker, const cnk_meta_topic *topic) {
                      (int)topic->partition_count, (long long)offsets, when);
 }
 
+/* A new node must soon have a copy: until then its store has an owner, and nothing to recover. With segments it waits until these are
+ * checked, or the copy would have all of their packs. */
+static int64_t first_copy_ms(const cnk_broker *broker) {
+    char key[CNK_TIER_KEY_BYTES];
+    const int64_t ms = broker->options.backup_ms;
+    return ms < SOON_MS || cnk_tier_segment_key(broker->options.tier, 0, key) ? ms : SOON_MS;
+}
+
 void cnk_copier_start(cnk_broker *broker) {
     const cnk_meta_image *image = broker->shards[0].image;
     for (size_t t = 0; t < image->topic_count && broker->options.recoveries > 0; t++)
         tell_topic(broker, image->by_name[t]);
-    if (broker->copier) due_in(broker->copier, broker->options.backup_ms);
+    if (broker->copier) due_in(broker->copier, first_copy_ms(broker));
 }
 
 void cnk_copier_stop(cnk_broker *broker) {
@@ -145,11 +153,11 @@ static int64_t step(chronik_job *job) {
     if (!c->claimed) {
         const cnk_broker_options *o = &c->shard->broker->options;
         const cnk_uuid *single = c->single ? &o->directory_id : NULL;
-        c->code = cnk_backup_claim(o->store, o->store_self, &c->cluster_id, single, &c->error, NULL);
+        c->code = cnk_backup_claim(o->store, o->store_self, &c->cluster_id, single, o->tier, &c->error, NULL);
         if (c->code) return CHRONIK_JOB_DONE;
         c->claimed = true;
     }
-    c->code = cnk_backup_step(c->backup, &c->error);
+    c->code = cnk_backup_step(c->backup, c->begun_ms, &c->error);
     return c->code > 0 ? 0 : CHRONIK_JOB_DONE;
 }
 
@@ -160,6 +168,9 @@ static void done(chronik_job *job) {
     c->why[0] = '\0';
     if (c->code < 0 && !hurry)
         snprintf(c->why, sizeof c->why, "%s", c->error.text[0] ? c->error.text : chronik_strerror(c->code));
+    if (c->why[0] && !shard->stopping) cnk_tier_upload_failed(shard->broker->options.tier);
+    /* Records that this node acknowledged from now on would be lost. */
+    if (c->code == CHRONIK_EFENCED && !shard->stopping) cnk_wal_fence(shard->broker->wal, &c->error);
     if (c->code == 0) {
         atomic_store(&c->done_ms, c->begun_ms);
         c->told = false;

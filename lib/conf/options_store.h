@@ -18,6 +18,8 @@
       "recover.from. 0: never.")                                                    \
     X(RECOVER_FROM, STORAGE, "recover.from", TEXT, "", 0, 4000, "url", 0, "",                                         \
       "An object store: an empty data directory is made from the newest copy there. One with data is left as it is.") \
+    X(RECOVER_OPTIONAL, STORAGE, "recover.optional", BOOL, "false", 0, 0, "", 0, "",                                  \
+      "If recover.from has no copy, the node begins empty. So one command serves a first start and a replacement.")   \
     X(LOCAL_STORAGE_PATH, STORAGE, "local.storage.path", TEXT, "./data", 1, 4000, "path", 0, "LOCAL_STORAGE_PATH",\
       "A directory as object store, on another file system than the data directory.")                                                                     \
     X(S3_ENDPOINT, STORAGE, "s3.endpoint", TEXT, "", 0, 1023, "url", 0,                                            \

@@ -78,7 +78,7 @@ static int claim(node_index *x) {
     chronik_error err = CHRONIK_ERROR_INIT;
     if (now_ns < x->ours_ns) return 0;
     int rc = cnk_backup_claim(store->ops, store->self, &x->cluster_id, node->peer_count ? NULL : &id->directory_id,
-                              &err, NULL);
+                              node->tier, &err, NULL);
     if (!rc) rc = cnk_backup_superseded(store->ops, store->self, &id->directory_id, id->recoveries, &err);
     if (!rc) x->ours_ns = now_ns + UINT64_C(60000000000);
     return rc;

@@ -242,7 +242,9 @@ struct chronik_node {
     cnk_store store_to_read; /* the same, which gives up before those who wait for records do */
     cnk_objects *objects;
     const char *store_kind;
-    atomic_bool store_given_up; /* the node stops */
+    atomic_bool store_given_up, store_reads_given_up; /* the node stops */
+    uint64_t last_copy_until_ns;                      /* 0: the stop waits for no copy */
+    int64_t last_copy_ms;                             /* when it was asked for; 0: not yet */
     cnk_broker *broker;
     node_shard *shards;
     const chronik_loop **loops;
@@ -672,7 +674,11 @@ void cnk_node_metrics_free(chronik_node *node);
 
 /* ---- store.c ------------------------------------------------------------------------------------------------------ */
 
-int cnk_node_store_open(chronik_node *node, chronik_error *err); /* where one is configured */
+int cnk_node_store_open(chronik_node *node, chronik_error *err);  /* where one is configured */
+int cnk_node_store_claim(chronik_node *node, chronik_error *err); /* once the broker is open */
+void cnk_node_store_stop(chronik_node *node, int deadline_ms);    /* a stop begins; shard 0's thread, like the next */
+/* Each tick of a stop. quiet: nothing is acknowledged any more. True: the last copy is not there yet, and has time left. */
+bool cnk_node_store_copies(chronik_node *node, bool quiet);
 void cnk_node_store_close(chronik_node *node);
 const char *cnk_node_store_name(const chronik_node *node);     /* s3, gcs, azure, directory; NULL: there is none */
 uint64_t cnk_node_store_local_bytes(const chronik_node *node); /* of packs, where there is a store; else 0 */

@@ -391,6 +391,7 @@ int cnk_node_open(chronik_node *node, chronik_error *err) {
     int rc = cnk_node_store_open(node, err);
     if (!rc) rc = open_storage(node, err);
     if (!rc) rc = open_broker(node, err);
+    if (!rc) rc = cnk_node_store_claim(node, err);
     if (!rc) cnk_node_tracing_open(node);
     if (!rc) rc = open_shards(node, err);
     if (!rc && (rc = cnk_node_storage_watch(node)) != 0) cnk_error(err, rc, 0, "out of memory");

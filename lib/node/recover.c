@@ -54,13 +54,21 @@ static void end(const cnk_recovery *r) {
     (void)r->io->disk_ops->sync_dir(r->io->disk, r->path, NULL);
 }
 
+/* Of a cluster, the oldest copy may be the only one that has some partition. */
+static int64_t moment_of(const cnk_backup_copies *copies, bool cluster) {
+    int64_t ms = copies->at->moment_ms;
+    for (size_t i = 1; cluster && i < copies->listed; i++)
+        if (copies->at[i].moment_ms < ms) ms = copies->at[i].moment_ms;
+    return ms;
+}
+
 static void tell(const cnk_recovery *r, const char *url, bool cluster, const cnk_backup_result *result) {
     char when[CNK_TIME_TEXT], text[RECOVER_PATH_BYTES + 400];
     snprintf(text, sizeof text,
              "the data directory has been recovered from %s: %llu files, %llu MB, as of %s. What was stored later is "
              "lost. %s",
              url, (unsigned long long)result->files, (unsigned long long)((result->bytes + 999999) / 1000000),
-             cnk_node_time_text(r->copies.at->made_ms, when),
+             cnk_node_time_text(moment_of(&r->copies, cluster), when),
              cluster ? "The old nodes must not run any more. This single node has all partitions of the cluster; "
                        "chronik-recovery(7) says how to add others"
                      : "The node that made the copy must not run any more");
@@ -109,7 +117,10 @@ static int recover(directory *d, const char *url, chronik_error *err) {
     bool cluster = false;
     cnk_store_options_of(r->conf, &options);
     int rc = cnk_store_open(url, &options, &why, &r->store);
+    const bool opened = rc == 0;
     if (!rc) rc = cnk_backup_find(r->store.ops, r->store.self, &r->copies, &why);
+    const bool begins_empty =
+        opened && rc == CHRONIK_ENOTFOUND && d->node && cnk_conf_bool(r->conf, CNK_CONF_RECOVER_OPTIONAL);
     if (!rc) rc = has_cluster(r, &why, &cluster);
     if (!rc && cluster) rc = check_alone(d, &why);
     if (!rc && d->node) cnk_node_log(d->node, CHRONIK_LOG_INFO, "recovering the data directory from %s", url);
@@ -117,7 +128,8 @@ static int recover(directory *d, const char *url, chronik_error *err) {
     if (!rc) tell(r, url, cluster, &result);
     cnk_store_close(&r->store);
     cnk_free(r->copies.at);
-    return rc ? cnk_error(err, rc, 0, "nothing can be recovered from %s: %s", url, why.text) : 0;
+    if (begins_empty) cnk_node_log(d->node, CHRONIK_LOG_WARN, "%s has no copy, so this node begins empty", url);
+    return rc && !begins_empty ? cnk_error(err, rc, 0, "nothing can be recovered from %s: %s", url, why.text) : 0;
 }
 
 static bool has_data(const directory *d) { return d->identity || (d->data && !d->recovering); }

@@ -68,7 +68,7 @@ static int restore_source(rebuilding *b, const cnk_backup_copy *copy, cnk_backup
     sum->bytes += one.bytes;
     cnk_uuid_format(&copy->directory_id, id);
     snprintf(text, sizeof text, "copy %zu is of directory %s: %llu MB, as of %s", ++b->count, id,
-             (unsigned long long)((one.bytes + 999999) / 1000000), cnk_node_time_text(copy->made_ms, when));
+             (unsigned long long)((one.bytes + 999999) / 1000000), cnk_node_time_text(copy->moment_ms, when));
     say(b, text);
     return 0;
 }

@@ -1,6 +1,6 @@
 /* How a node stops. Shard 0's thread drives it, in this order: in a cluster, it waits for replicas that catch up, and then refuses new
  * clients while others take over what it leads; all listeners close; every shard stops reading and lets requests end, and at the deadline
- * closes its connections; when no shard has a connection or a call, the tier ends its jobs; the broker stops, which drains the WAL's ports;
+ * closes its connections; when no shard has a connection or a call, a last copy goes to the object store; the tier ends its jobs; the broker stops, which drains the WAL's ports;
  * then the loops. */
 #include "node/internal.h"
 #include "tier/tier.h"
@@ -109,8 +109,9 @@ static void stop_tick(void *arg) {
     }
     /* A connection that the host sends may be on its way to a shard that has closed. No message of one follows its end, so they are
      * looked at before the calls. */
-    if (cnk_node_peers_busy(node) || node->shards_closed < node->shard_count || atomic_load(&node->connections) ||
-        !cnk_node_tracing_settled(node) || !cnk_node_lent_wait(node)) {
+    const bool busy =
+        cnk_node_peers_busy(node) || node->shards_closed < node->shard_count || atomic_load(&node->connections);
+    if (cnk_node_store_copies(node, !busy) || busy || !cnk_node_tracing_settled(node) || !cnk_node_lent_wait(node)) {
         loop->ops->timer_set(loop->self, node->stop_timer, now + (uint64_t)STOP_TICK_MS * 1000000u);
         return;
     }
@@ -178,7 +179,7 @@ static void stop_message(chronik_post *post) {
         return;
     }
     node->stop_begun = true;
-    atomic_store(&node->store_given_up, true);
+    cnk_node_store_stop(node, deadline_ms);
     node->stop_deadline_ns = until;
     cnk_node_state_set(node, NODE_STOPPING);
     cnk_node_ready_set(node, CHRONIK_ESHUTDOWN, NULL);

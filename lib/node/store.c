@@ -13,6 +13,7 @@
 
 enum { URL_BYTES = 4096, LINE_BYTES = 200, TIMEOUT_MS = 15000 }; /* who looks on wants to know soon */
 enum { READ_TIMEOUT_MS = 15000 }; /* clients wait for 30 s, and try again after an error */
+enum { CURRENT_MS = 1800000 };    /* an older copy may name segments that retention has deleted */
 enum { START_TIMEOUT_MS = 5000 }; /* a store that is down must not keep a node down */
 
 const char *cnk_node_time_text(int64_t ms, char ret_text[CNK_TIME_TEXT]) {
@@ -60,8 +61,8 @@ static int show_copy(const cnk_store *store, const cnk_backup_copy *copy, bool n
     cnk_backup_result result;
     char text[LINE_BYTES], when[CNK_TIME_TEXT], id[CNK_UUID_TEXT_SIZE];
     cnk_uuid_format(&copy->directory_id, id);
-    snprintf(text, sizeof text, "%s copy was changed last at %s, of directory %s%s", newest ? "the newest" : "another",
-             cnk_node_time_text(copy->made_ms, when), id,
+    snprintf(text, sizeof text, "%s copy is as of %s, of directory %s%s", newest ? "the newest" : "another",
+             cnk_node_time_text(copy->moment_ms, when), id,
              copy->superseded > copy->recoveries ? ", which has been recovered since" : "");
     line(arg, text);
     const int rc = cnk_backup_look(store->ops, store->self, copy, verify, err, &result);
@@ -81,6 +82,11 @@ int chronik_store_backup(const chronik_config *config, const char *url, int veri
     if (!rc) rc = cnk_backup_find(store.ops, store.self, &copies, err);
     for (size_t i = 0; !rc && i < copies.listed; i++)
         rc = show_copy(&store, &copies.at[i], i == 0, verify != 0, line, arg, err);
+    for (size_t i = 0; !rc && verify && i < copies.listed; i++) {
+        const cnk_backup_copy *c = &copies.at[i];
+        if (c->superseded <= c->recoveries && c->made_ms >= copies.at->made_ms - CURRENT_MS)
+            rc = cnk_backup_segments_check(store.ops, store.self, c, line, arg, err);
+    }
     cnk_free(copies.at);
     cnk_store_close(&store);
     return rc;
@@ -98,19 +104,25 @@ static bool is_same_disk(const chronik_node *node, const char *url) {
            here.st_dev == there.st_dev;
 }
 
-/* Only another owner stops the start. Every upload and copy checks the owner again. */
-static int claim(chronik_node *node, const char *url, cnk_store_options options, chronik_error *err) {
+/* Only the store's answer stops the start: it is not this node's, or the node has a successor. Every upload and copy asks again. */
+int cnk_node_store_claim(chronik_node *node, chronik_error *err) {
     const cnk_identity *id = &node->identity;
+    char url[URL_BYTES];
     chronik_error why = CHRONIK_ERROR_INIT;
+    cnk_store_options options;
     cnk_store store = {0};
     bool unprotected = false;
+    if (!node->store.ops || cnk_store_url_of(node->conf, url, sizeof url)) return 0;
+    cnk_store_options_of(node->conf, &options);
     options.timeout_ms = START_TIMEOUT_MS;
     int rc = cnk_store_open(url, &options, &why, &store);
     if (!rc)
-        rc = cnk_backup_claim(store.ops, store.self, &id->cluster_id, node->peer_count ? NULL : &id->directory_id, &why,
-                              &unprotected);
+        rc = cnk_backup_claim(store.ops, store.self, &id->cluster_id, node->peer_count ? NULL : &id->directory_id,
+                              node->tier, &why, &unprotected);
+    if (!rc) rc = cnk_backup_superseded(store.ops, store.self, &id->directory_id, id->recoveries, &why);
     cnk_store_close(&store);
-    if (rc == CHRONIK_EEXIST) return cnk_error(err, CHRONIK_EACCES, 0, "the object store cannot be used: %s", why.text);
+    if (rc == CHRONIK_EEXIST || rc == CHRONIK_EFENCED)
+        return cnk_error(err, CHRONIK_EACCES, 0, "the object store cannot be used: %s", why.text);
     if (rc)
         cnk_node_log(node, CHRONIK_LOG_WARN, "the object store cannot be used now, and will be tried again: %s",
                      why.text);
@@ -135,6 +147,7 @@ int cnk_node_store_open(chronik_node *node, chronik_error *err) {
             return cnk_error(err, CHRONIK_EINVAL, 0, "the object store has too long a name");
         cnk_store_options_of(node->conf, &options);
         atomic_store(&node->store_given_up, false);
+        atomic_store(&node->store_reads_given_up, false);
         options.given_up = &node->store_given_up;
         options.tell = on_told;
         options.tell_arg = node;
@@ -146,15 +159,55 @@ int cnk_node_store_open(chronik_node *node, chronik_error *err) {
         else
             rc = cnk_store_open(url, &options, err, &node->store);
         options.timeout_ms = READ_TIMEOUT_MS;
+        options.given_up = &node->store_reads_given_up;
         options.tell = NULL;
         if (!rc && node->store.ops) rc = cnk_store_open(url, &options, err, &node->store_to_read);
-        if (!rc && node->store.ops) rc = claim(node, url, options, err);
         node->store_kind = cnk_store_kind(url);
     }
     const bool ahead = cnk_conf_int(node->conf, CNK_CONF_JOBS) == 0; /* inline jobs would hold up the loop */
     if (!rc && (rc = cnk_objects_new(node->io, &node->store_to_read, ahead, &node->objects)) != 0)
         cnk_error(err, rc, 0, "out of memory");
     return rc;
+}
+
+/* The last copy may take three quarters of the stop's time. Inline jobs would hold up the loop for longer. */
+void cnk_node_store_stop(chronik_node *node, int deadline_ms) {
+    const chronik_loop *loop = node->shards[0].loop;
+    const bool copies = node->store.ops && cnk_conf_int(node->conf, CNK_CONF_STORE_BACKUP) > 0 && deadline_ms > 0 &&
+                        cnk_conf_int(node->conf, CNK_CONF_JOBS) == 0 && atomic_load(&node->state) == NODE_READY;
+    node->last_copy_until_ns = copies ? loop->ops->now_ns(loop->self) + (uint64_t)deadline_ms * 750000u : 0;
+    node->last_copy_ms = 0;
+    atomic_store(&node->store_reads_given_up, true);
+    atomic_store(&node->store_given_up, !copies);
+}
+
+/* Why the stop goes on without the copy; "": it has the copy; NULL: it waits. */
+static const char *last_copy_outcome(const chronik_node *node) {
+    const chronik_loop *loop = node->shards[0].loop;
+    const char *failure = cnk_broker_copy_failure(node->broker);
+    chronik_error fenced;
+    cnk_wal_fenced_by(node->wal, &fenced);
+    if (node->last_copy_ms > 0 && cnk_broker_copied_ms(node->broker) >= node->last_copy_ms) return "";
+    if (node->last_copy_ms > 0 && failure[0]) return failure;
+    if (fenced.code) return "the node is fenced";
+    const bool late = loop->ops->now_ns(loop->self) >= node->last_copy_until_ns || node->stop_deadline_ns == UINT64_MAX;
+    return late ? "the time is over, which shutdown.timeout.ms sets" : NULL;
+}
+
+bool cnk_node_store_copies(chronik_node *node, bool quiet) {
+    const chronik_loop *loop = node->shards[0].loop;
+    if (node->last_copy_until_ns == 0) return false;
+    const char *outcome = last_copy_outcome(node);
+    if (!outcome && quiet && node->last_copy_ms == 0) {
+        node->last_copy_ms = loop->ops->wall_ms(loop->self);
+        (void)cnk_broker_copy_now(node->broker);
+    }
+    if (!outcome) return true;
+    if (outcome[0])
+        cnk_node_log(node, CHRONIK_LOG_WARN, "the object store gets no last copy, so keep this disk: %s", outcome);
+    node->last_copy_until_ns = 0;
+    atomic_store(&node->store_given_up, true);
+    return false;
 }
 
 void cnk_node_store_close(chronik_node *node) {

@@ -1,6 +1,9 @@
 /* Deletes entries here that the object store has too: the oldest ones if packs use more space than `local_bytes`, and those of a
  * stream whose topic keeps less. The packs then die like packs of deleted records.
  *
+ * An object may vanish at any time after its upload. So entries are only chosen here, and go when a look has found their segment
+ * once more (segments.c).
+ *
  * A stream loses entries from its front, so its newest part stays. If a crash undoes the deletion of a pack, the next start finds
  * the pack, and lets go of it again. */
 #include "base/error.h"
@@ -9,16 +12,55 @@
 
 enum { TAKE_LOOKS = 10000, TAKE_ROOM = 64 }; /* sections; packs */
 
-/* Up to the index, as far as the store has it. While a copy replaces a replica, the group's segments are known to only one of the two. */
+uint64_t cnk_tier_front_locked(const tier_stream *s) {
+    const uint64_t first = s->seen_to >= s->first_wanted ? s->seen_to + 1 : s->first_wanted;
+    return first > s->sections[0].s->first_index ? first : s->sections[0].s->first_index;
+}
+
 static void let_go_locked(cnk_tier *t, tier_stream *s, uint64_t last_index) {
-    if (s->count == 0 || cnk_tier_found_locked(t, CNK_STREAM_GROUP(s->id)) != s) return;
-    const cnk_pack_section *front = s->sections[0].s;
-    const uint64_t first = s->first_wanted > front->first_index ? s->first_wanted : front->first_index;
-    const uint64_t stored_to = cnk_tier_stored_to_locked(t, s->id, first, true), before = s->bytes;
-    if (stored_to < last_index) last_index = stored_to;
-    if (last_index < first) return;
+    const uint64_t before = s->bytes;
     cnk_tier_sections_kill_locked(t, s, last_index + 1);
     t->stats.evicted_bytes += before - s->bytes;
+}
+
+/* Without memory, the look is due again. */
+void cnk_tier_evict_seen_locked(cnk_tier *t, tier_stream *s, const cnk_pack_section *segment) {
+    if (s->count == 0) return;
+    const uint64_t first = cnk_tier_front_locked(s);
+    const uint64_t last = s->evict_to < segment->last_index ? s->evict_to : segment->last_index;
+    if (segment->first_index > first || first > last) return;
+    if (cnk_tier_name_add(&t->seen, CNK_STREAM_GROUP(s->id)) == 0) s->seen_to = last;
+}
+
+/* Between the tier's jobs, which count on the sections that they were started for. */
+static void let_go_seen(cnk_tier *t) {
+    cnk_tier_lock(t);
+    while (t->seen.count > 0) {
+        tier_stream *s = cnk_tier_found_locked(t, t->seen.seqs[--t->seen.count]);
+        if (s && s->seen_to > 0) let_go_locked(t, s, s->seen_to);
+    }
+    cnk_tier_unlock(t);
+}
+
+/* Chooses the entries up to the index, as far as the store has them. Returns the last one; 0: none. While a copy replaces a replica,
+ * the group's segments are known to only one of the two. */
+static uint64_t choose_locked(cnk_tier *t, tier_stream *s, uint64_t last_index) {
+    if (s->count == 0 || cnk_tier_found_locked(t, CNK_STREAM_GROUP(s->id)) != s) return 0;
+    const uint64_t first = cnk_tier_front_locked(s), stored_to = cnk_tier_stored_to_locked(t, s->id, first, true);
+    if (stored_to < last_index) last_index = stored_to;
+    if (last_index < first) return 0;
+    if (last_index > s->evict_to) s->evict_to = last_index;
+    if (TIER_BUG(UNSEEN) || TIER_BUG(EVICTS_EARLY)) let_go_locked(t, s, last_index);
+    return last_index;
+}
+
+/* Returns about how many of the section's bytes will go. */
+static uint64_t choose_section_locked(cnk_tier *t, const cnk_pack *pack, const cnk_pack_section *x) {
+    const uint64_t first = cnk_tier_section_wanted_locked(t, pack, x);
+    const uint64_t last = first ? choose_locked(t, cnk_tier_stream_locked(t, x->stream, false), x->last_index) : 0;
+    if (last == 0 || last < first) return 0;
+    const double share = (double)(last - first + 1) / (double)(x->last_index - x->first_index + 1);
+    return (uint64_t)((double)(x->control_bytes + x->data_bytes) * share);
 }
 
 /* Before the space is used up, the oldest packs are to be uploaded, also partitions with little in them. */
@@ -32,23 +74,22 @@ static void want_room_locked(cnk_tier *t, uint64_t bytes) {
     }
 }
 
-/* The packs that die are deleted or thinned out a moment later: that counts already. */
+/* The packs whose entries are chosen are deleted or thinned out a moment later: that counts already. */
 void cnk_tier_evict(cnk_tier *t) {
     uint64_t gone = 0;
+    if (t->options.objects) let_go_seen(t);
     if (t->options.local_bytes == 0) return;
     cnk_tier_lock(t);
     const bool due = t->evicts;
     t->evicts = false;
     for (const cnk_list *l = t->packs.next; due && l != &t->packs; l = l->next) {
         const tier_pack *p = CNK_CONTAINER(l, tier_pack, link);
+        uint64_t live = p->live_bytes, leaving = 0;
         if (t->stats.pack_bytes - gone <= t->options.local_bytes) break;
-        for (uint32_t i = 0; i < p->pack->section_count && p->live_sections > 0; i++) {
-            const cnk_pack_section *x = &p->pack->sections[i];
-            if (cnk_tier_section_wanted_locked(t, p->pack, x) > 0)
-                let_go_locked(t, cnk_tier_stream_locked(t, x->stream, false), x->last_index);
-        }
-        if (p->live_bytes < p->payload_bytes / 2 || p->live_sections == 0)
-            gone += cnk_pack_bytes(p->pack) - p->live_bytes;
+        for (uint32_t i = 0; i < p->pack->section_count && p->live_sections > 0; i++)
+            leaving += choose_section_locked(t, p->pack, &p->pack->sections[i]);
+        live = live > leaving ? live - leaving : 0;
+        if (live < p->payload_bytes / 2 || live == 0) gone += cnk_pack_bytes(p->pack) - live;
     }
     if (due) want_room_locked(t, t->stats.pack_bytes - gone);
     cnk_tier_unlock(t);
@@ -65,7 +106,7 @@ void cnk_tier_let_go(cnk_tier *t, uint64_t group, int64_t since_ms, uint64_t byt
         if (x->max_timestamp >= since_ms && left < bytes) break;
         last = x->last_index;
     }
-    if (last > 0) let_go_locked(t, s, last);
+    if (last > 0) (void)choose_locked(t, s, last);
     cnk_tier_unlock(t);
     if (last > 0) cnk_tier_nudge(t->ports[0]);
 }

@@ -38,7 +38,7 @@ typedef struct tier_pack {
     bool followed;           /* spreading has been tried with the packs that hold its streams' earlier entries */
     bool spoilt;             /* damaged, which has been told: neither thinned out, merged nor deleted */
     bool far;                /* a segment: in a tier_stored, not in tier->packs */
-    bool checked, committed; /* of a segment: it has been opened since the start; it is one for good */
+    bool checked, committed; /* of a segment: the last look has found it; it is one for good */
     /* Neither merged nor spread with the pack before it: what lies between them is elsewhere or missing, there was no room, or nothing
      * would be won. */
     bool apart;
@@ -62,6 +62,8 @@ typedef struct tier_stream {
     bool stuck;             /* the WAL's copy of an entry is damaged: it stays where it is, for fsck */
     uint64_t bytes;         /* of all sections, as far as they are wanted */
     uint64_t first_wanted;  /* what lies before it has been trimmed, and that is durable */
+    uint64_t evict_to;      /* entries up to it are chosen to leave the disk */
+    uint64_t seen_to;       /* and up to it, a look has found their segments since then */
     tier_section *sections; /* ascending */
     size_t count, capacity;
     tier_hole holes[CNK_TIER_HOLES_MAX];
@@ -305,6 +307,7 @@ struct cnk_tier {
     cnk_map groups;      /* the group's id → tier_stream, where that is not its name */
     cnk_map stored;      /* the group's id → tier_stored */
     bool evicts;         /* something has changed since nothing more could be let go of */
+    tier_name_list seen; /* groups whose seen_to has grown */
     uint64_t wanted_seq; /* the space of packs up to this one is wanted, but the store does not have all of them */
     cnk_list dropped;    /* streams; those without sections are forgotten */
     cnk_map cleaned;     /* id → tier_cleaned */
@@ -430,10 +433,14 @@ const tier_section *cnk_tier_section_of_locked(const cnk_tier *t, const tier_str
 uint64_t cnk_tier_stored_to_locked(const cnk_tier *t, uint64_t id, uint64_t index,
                                    bool safe); /* safe: to let go of them here */
 void cnk_tier_segments_free(cnk_tier *t);
+const tier_section *cnk_tier_segment_due_locked(cnk_tier *t, uint64_t group); /* for a look; NULL: none is */
 /* deaths.c: home looks what there is to do. Any thread */
 void cnk_tier_nudge(cnk_tier_port *p);
 /* evict.c: home */
 void cnk_tier_evict(cnk_tier *t);
+/* evict.c: any thread, with the mutex held */
+uint64_t cnk_tier_front_locked(const tier_stream *s); /* the first index that stays here, so far; s has sections */
+void cnk_tier_evict_seen_locked(cnk_tier *t, tier_stream *s, const cnk_pack_section *segment); /* it was just found */
 
 /* cold.c */
 extern const cnk_log_cold cnk_tier_cold_ops;

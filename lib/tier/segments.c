@@ -5,7 +5,9 @@
  *
  * Invariants, under the catalog's mutex
  *   - A group's segments ascend and do not overlap.
- *   - Entries leave the packs here only if a segment has them that is committed, and that this node has opened. */
+ *   - Entries leave the packs here only if a segment has them that is committed, and that this node has just found in the store. */
+#include <stdio.h>
+
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/mem.h"
@@ -72,6 +74,29 @@ uint64_t cnk_tier_stored_to_locked(const cnk_tier *t, uint64_t id, uint64_t inde
         to = x->s->last_index;
     }
     return to;
+}
+
+bool cnk_tier_segment_key(cnk_tier *t, size_t n, char ret_key[CNK_TIER_KEY_BYTES]) {
+    const tier_stored *stored;
+    size_t it = 0;
+    cnk_tier_lock(t);
+    while ((stored = cnk_map_next(&t->stored, &it)) != NULL)
+        if (stored->count > 0 && n-- == 0) break;
+    if (stored) snprintf(ret_key, CNK_TIER_KEY_BYTES, "%s", stored->segments[stored->count - 1].in->pack->path);
+    cnk_tier_unlock(t);
+    return stored != NULL;
+}
+
+void cnk_tier_segments_each(cnk_tier *t, void (*each)(void *arg, const cnk_tier_range *range), void *arg) {
+    size_t it = 0;
+    cnk_tier_lock(t);
+    for (const tier_stored *stored; (stored = cnk_map_next(&t->stored, &it)) != NULL;) {
+        const tier_section *all = stored->segments;
+        size_t n = stored->count;
+        while (n > 0 && !all[n - 1].in->committed) n--;
+        if (n > 0) each(arg, &(cnk_tier_range){all->s->first_offset, all[n - 1].s->end_offset, n, all->in->pack->path});
+    }
+    cnk_tier_unlock(t);
 }
 
 /* ---- changing ---- */
@@ -167,34 +192,59 @@ void cnk_tier_segments_free(cnk_tier *t) {
         cnk_free(stored);
     }
     cnk_map_free(&t->stored);
+    cnk_free(t->seen.seqs);
 }
 
 /* ---- looking at them before anything here is let go of ---- */
 
-static tier_section *unchecked_locked(const cnk_tier *t, uint64_t group) {
+const tier_section *cnk_tier_segment_due_locked(cnk_tier *t, uint64_t group) {
     const tier_stored *stored = cnk_tier_stored_locked(t, group);
-    const tier_stream *s = cnk_tier_found_locked((cnk_tier *)t, group);
+    const tier_stream *s = cnk_tier_found_locked(t, group);
     if (!stored || !s || s->count == 0) return NULL; /* there is nothing here to let go of */
-    for (size_t n = by_index(stored->segments, stored->count, s->sections[0].s->first_index); n < stored->count; n++)
-        if (stored->segments[n].in->committed && !stored->segments[n].in->checked) return &stored->segments[n];
+    const uint64_t first = cnk_tier_front_locked(s);
+    for (size_t n = by_index(stored->segments, stored->count, first); n < stored->count; n++) {
+        const tier_section *x = &stored->segments[n];
+        const bool evicts = x->s->first_index <= first && first <= s->evict_to;
+        if (x->in->committed && (evicts || !x->in->checked)) return x;
+    }
     return NULL;
 }
 
 bool cnk_tier_segment_unchecked(cnk_tier *t, uint64_t group) {
     cnk_tier_lock(t);
-    const bool is = unchecked_locked(t, group) != NULL;
+    const bool is = cnk_tier_segment_due_locked(t, group) != NULL;
     cnk_tier_unlock(t);
     return is;
 }
 
+/* One request, which no cache answers. */
+static int check_length(const cnk_pack *pack, chronik_error *err) {
+    const chronik_io *io = pack->io;
+    chronik_error why = CHRONIK_ERROR_INIT;
+    chronik_file *file = NULL;
+    uint64_t len = 0;
+    int rc = io->disk_ops->open(io->disk, pack->path, CHRONIK_OPEN_READ, &why, &file);
+    if (rc == 0) rc = io->disk_ops->size_get(io->disk, file, &why, &len);
+    io->disk_ops->close(io->disk, file);
+    if (rc == CHRONIK_ENOTFOUND || (rc == 0 && len != pack->file_bytes))
+        return cnk_error(err, CHRONIK_ECORRUPT, 0, "%s is %s", pack->path, rc ? "missing" : "damaged");
+    return rc ? cnk_error_because(err, rc, &why) : 0;
+}
+
+/* The first look opens the segment, as readers will. Later ones ask for its length. */
 int cnk_tier_segment_check(cnk_tier *t, uint64_t group, chronik_error *err) {
     cnk_tier_lock(t);
-    const tier_section *x = unchecked_locked(t, group);
+    const tier_section *x = cnk_tier_segment_due_locked(t, group);
     cnk_pack *pack = x ? cnk_tier_pack_use_locked(t, x->in) : NULL;
+    const bool opens = x && !x->in->checked && !pack->file;
     cnk_tier_unlock(t);
     if (!pack) return CHRONIK_ENOTFOUND;
-    const int rc = cnk_tier_pack_load(t, pack, err);
+    const int rc = opens ? cnk_tier_pack_load(t, pack, err) : check_length(pack, err);
     cnk_tier_lock(t);
+    tier_pack *p = pack->owner;
+    tier_stream *s = cnk_tier_found_locked(t, group);
+    if (p && (rc == 0 || rc == CHRONIK_ECORRUPT)) p->checked = rc == 0;
+    if (p && s && rc == 0) cnk_tier_evict_seen_locked(t, s, pack->sections);
     t->evicts = true;
     cnk_tier_unlock(t);
     cnk_tier_pack_unuse(t, pack);

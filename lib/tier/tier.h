@@ -213,10 +213,23 @@ typedef struct cnk_tier_upload {
 /* ENOTFOUND: there is nothing to upload. ECORRUPT: what packs here have is damaged. Else what the store says. */
 int cnk_tier_upload_run(cnk_tier *tier, cnk_tier_upload *upload, chronik_error *err);
 
-/* Looks whether the store has the segments, one after the other, before this node lets go of what they hold: 0: another one is there; ENOTFOUND: there
- * is none left to look at. Blocks. */
+/* Looks whether the store has the group's next segment that is new, or whose entries are to leave the packs here. Then these leave.
+ * ENOTFOUND: no look is due. ECORRUPT: the object is missing or damaged. Else the store's errors. Blocks. */
 int cnk_tier_segment_check(cnk_tier *tier, uint64_t group, chronik_error *err);
-bool cnk_tier_segment_unchecked(cnk_tier *tier, uint64_t group); /* any thread, and quick */
+bool cnk_tier_segment_unchecked(cnk_tier *tier, uint64_t group); /* a look is due. Any thread, and quick */
+/* After ECORRUPT: makes the same object from the packs here, and puts it. ECORRUPT: they do not have all of it. Blocks. */
+int cnk_tier_segment_replace(cnk_tier *tier, uint64_t group, const chronik_store_ops *store, void *store_self,
+                             chronik_error *err);
+/* The key of the newest segment of the n-th group that has one. False: there are fewer groups. Any thread. */
+bool cnk_tier_segment_key(cnk_tier *tier, size_t n, char ret_key[CNK_TIER_KEY_BYTES]);
+typedef struct cnk_tier_range { /* a group's committed segments */
+    int64_t first_offset, end_offset;
+    size_t count;
+    const char *first_key; /* borrowed */
+} cnk_tier_range;
+/* Any thread. `each` runs with the tier's mutex held. */
+void cnk_tier_segments_each(cnk_tier *tier, void (*each)(void *arg, const cnk_tier_range *range), void *arg);
+void cnk_tier_upload_failed(cnk_tier *tier); /* counts a failure outside cnk_tier_upload_run. Any thread */
 /* What the store has as well need not stay here: batches older than that, and those that have more than so many bytes behind them in packs. */
 void cnk_tier_let_go(cnk_tier *tier, uint64_t group, int64_t since_ms, uint64_t bytes);
 /* The first offset that packs here have, or `start`, where no segment has it: packs go without gaps to the log. */

@@ -2,6 +2,8 @@
  *
  *     list the rows ─► lay out the object, compute its checksum ─► put it, with payloads read from the packs ─► open it
  *
+ * The same rows and uid give the same bytes. So a replica that still has the entries can replace an object that the store has lost.
+ *
  * Nothing is written to the disk. Several uploads may run at once, each in its own job. Each one takes its packs into use. */
 #include <stdio.h>
 
@@ -14,6 +16,8 @@ enum { PACKS_MAX = 64, WINDOW_BYTES = 1 << 20 };
 typedef struct upload {
     cnk_tier *t;
     cnk_tier_upload *asked;
+    const cnk_pack *lost; /* the segment that is made again; NULL: a new one is made */
+    uint64_t last_index;  /* no entry behind it */
     chronik_error *err;
     struct {
         cnk_pack *pack; /* in use */
@@ -40,6 +44,7 @@ static void gather(upload *u) {
     for (size_t i = 0; s && i < s->count && u->count < PACKS_MAX && bytes <= u->asked->bytes_max; i++) {
         const tier_section *x = &s->sections[i];
         if (x->s->last_index < next) continue;
+        if (next > u->last_index) break;
         if (x->s->first_index > next && u->count > 0)
             break; /* what lies between them is missing: no segment hides that */
         u->from[u->count].pack = cnk_tier_pack_use_locked(u->t, x->in);
@@ -51,6 +56,7 @@ static void gather(upload *u) {
 }
 
 static bool fits(const upload *u, const cnk_pack_row *row) {
+    if (row->index > u->last_index) return false;
     if (u->list.entry_count > 0 && u->bytes + row->len > u->asked->bytes_max) return false;
     return row->kind != CNK_PACK_KIND_DATA || row->base_offset + row->count <= u->asked->end;
 }
@@ -138,6 +144,12 @@ static int verify(const upload *u, const char *key) {
     return rc;
 }
 
+/* The directory's checksum covers those of the rows, which have those of the payloads. */
+static bool is_same(const cnk_segment *made, const cnk_pack *lost) {
+    return made->bytes == lost->file_bytes && made->directory_pos == lost->directory_pos &&
+           made->directory_len == lost->directory_len && made->directory_crc == lost->directory_crc;
+}
+
 /* EEXIST: an earlier try of this very call, whose answer was lost; for nobody else has the uid that is in the key. */
 static int put(upload *u) {
     cnk_tier_upload *a = u->asked;
@@ -145,16 +157,21 @@ static int put(upload *u) {
     uint8_t uid[16];
     cnk_pack_image *image = NULL;
     uint32_t crc = 0;
-    u->t->io->entropy(u->t->io->entropy_self, uid, sizeof uid);
+    if (u->lost)
+        memcpy(uid, u->lost->uid, sizeof uid);
+    else
+        u->t->io->entropy(u->t->io->entropy_self, uid, sizeof uid);
     int rc = cnk_pack_image_new(&u->list, uid, a->term, u->err, &a->segment, &crc, &image);
     if (rc) return rc;
     u->window = cnk_pages_alloc(WINDOW_BYTES + CNK_PACK_ALIGN);
-    if (u->window) {
+    if (u->lost && !is_same(&a->segment, u->lost)) {
+        rc = CHRONIK_ENOTFOUND;
+    } else if (u->window) {
         body b = {u, image};
         const chronik_store_body object = {
             .size = sizeof object, .length = a->segment.bytes, .crc32c = crc, .read = read_body, .arg = &b};
         a->key(a->arg, &a->segment, key);
-        rc = a->store->put(a->store_self, key, &object, 1, u->err);
+        rc = a->store->put(a->store_self, key, &object, u->lost == NULL, u->err);
         if (rc == 0 || (rc == CHRONIK_EEXIST && !TIER_BUG(EXISTS_FAILS))) rc = verify(u, key);
     } else {
         rc = CHRONIK_ENOMEM;
@@ -163,12 +180,14 @@ static int put(upload *u) {
     return rc;
 }
 
-int cnk_tier_upload_run(cnk_tier *t, cnk_tier_upload *asked, chronik_error *err) {
+static int run(cnk_tier *t, cnk_tier_upload *asked, const cnk_pack *lost, chronik_error *err) {
     chronik_error why = CHRONIK_ERROR_INIT;
     upload *u = cnk_calloc(1, sizeof *u);
     if (!u) return cnk_error(err, CHRONIK_ENOMEM, 0, "no memory for an upload");
     u->t = t;
     u->asked = asked;
+    u->lost = lost;
+    u->last_index = lost ? lost->sections->last_index : UINT64_MAX;
     u->err = &why;
     cnk_pack_list_init(&u->list);
     gather(u);
@@ -179,7 +198,7 @@ int cnk_tier_upload_run(cnk_tier *t, cnk_tier_upload *asked, chronik_error *err)
     cnk_tier_lock(t);
     t->stats.uploads += rc == 0;
     t->stats.uploaded_bytes += rc == 0 ? asked->segment.bytes : 0;
-    t->stats.upload_failures += rc != 0 && rc != CHRONIK_ENOTFOUND;
+    t->stats.upload_failures += rc != 0 && rc != CHRONIK_ENOTFOUND && !lost;
     cnk_tier_unlock(t);
     cnk_pack_list_free(&u->list);
     if (u->rows) cnk_pages_free(u->rows, CNK_PACK_BLOCK_BUFFER_BYTES);
@@ -187,4 +206,42 @@ int cnk_tier_upload_run(cnk_tier *t, cnk_tier_upload *asked, chronik_error *err)
     cnk_free(u);
     if (rc && !why.text[0]) cnk_error(&why, rc, 0, "nothing can be uploaded: %s", chronik_strerror(rc));
     return rc ? cnk_error_because(err, rc, &why) : 0;
+}
+
+int cnk_tier_upload_run(cnk_tier *t, cnk_tier_upload *asked, chronik_error *err) { return run(t, asked, NULL, err); }
+
+static void key_of_lost(void *arg, const cnk_segment *segment, char *ret_key) {
+    (void)segment;
+    snprintf(ret_key, CNK_TIER_KEY_BYTES, "%s", ((const cnk_pack *)arg)->path);
+}
+
+int cnk_tier_segment_replace(cnk_tier *t, uint64_t group, const chronik_store_ops *store, void *store_self,
+                             chronik_error *err) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    cnk_tier_lock(t);
+    const tier_section *x = cnk_tier_segment_due_locked(t, group);
+    cnk_pack *lost = x && !x->in->checked ? cnk_tier_pack_use_locked(t, x->in) : NULL;
+    cnk_tier_unlock(t);
+    if (!lost) return CHRONIK_ENOTFOUND;
+    cnk_tier_upload asked = {.store = store,
+                             .store_self = store_self,
+                             .group = group,
+                             .first_index = lost->sections->first_index,
+                             .end = INT64_MAX,
+                             .bytes_max = UINT64_MAX,
+                             .key = key_of_lost,
+                             .arg = lost};
+    int rc = run(t, &asked, lost, &why);
+    if (rc == CHRONIK_ENOTFOUND)
+        rc = cnk_error(&why, CHRONIK_ECORRUPT, 0,
+                       "%s is lost, and this disk has only a part of it: see chronik-recovery(7)",
+                       strrchr(lost->path, '/') ? strrchr(lost->path, '/') + 1 : lost->path);
+    cnk_tier_pack_unuse(t, lost);
+    return rc ? cnk_error_because(err, rc, &why) : 0;
+}
+
+void cnk_tier_upload_failed(cnk_tier *t) {
+    cnk_tier_lock(t);
+    t->stats.upload_failures++;
+    cnk_tier_unlock(t);
 }

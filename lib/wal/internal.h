@@ -422,12 +422,11 @@ struct cnk_wal {
 /* recovered.c */
 void cnk_wal_recovered_done(cnk_wal *wal);
 
-/* wake.c: any thread, wal->mutex held; but cnk_wal_fence takes it */
+/* wake.c: any thread, wal->mutex held */
 void cnk_wal_port_post_wake(cnk_wal_port *port);
 void cnk_wal_ports_wake(cnk_wal *wal);
 void cnk_wal_writer_wake(cnk_wal *wal);
 void cnk_wal_background_wake(cnk_wal *wal);
-void cnk_wal_fence(cnk_wal *wal, const chronik_error *why);
 
 /* slab.c */
 cnk_wal_slab *cnk_wal_slab_new(cnk_wal_port *port, size_t size);

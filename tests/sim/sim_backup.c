@@ -6,7 +6,7 @@
  *   - nobody gets an offset, a leader epoch or a producer id that somebody had before;
  *   - the newest copy is whole at all times, although requests that have failed arrive later;
  *   - without faults no upload and no copy fails;
- *   - the lost node, should it come back, changes nothing in the store.
+ *   - the lost node, should it come back, changes nothing in the store, and fences itself.
  *
  *     sim_backup [--seeds N] [--from S] [--bug NAME] [--trace] [--coverage] [--keep-going]
  *
@@ -158,6 +158,8 @@ static void note_copies(sim *t) {
     for (int p = 0; p < PARTITIONS; p++) t->logs[p].copied = t->logs[p].copying;
 }
 
+static void on_lacking(void *arg, const char *text) { violation((sim *)arg, "%s", text); }
+
 /* Reads all of the newest one. */
 static void check_copy(sim *t) {
     sim_store_door door = {.store = t->node.store};
@@ -166,7 +168,8 @@ static void check_copy(sim *t) {
     cnk_backup_result result;
     chronik_error err = CHRONIK_ERROR_INIT;
     if (cnk_backup_find(store.ops, store.self, &copies, NULL) == 0 &&
-        cnk_backup_look(store.ops, store.self, copies.at, true, &err, &result) != 0)
+        (cnk_backup_look(store.ops, store.self, copies.at, true, &err, &result) != 0 ||
+         cnk_backup_segments_check(store.ops, store.self, copies.at, on_lacking, t, &err) != 0))
         violation(t, "the newest copy is not whole: %s", err.text);
     cnk_free(copies.at);
 }
@@ -468,17 +471,29 @@ static void end_life(sim *t) {
     for (int n = 0; n < SENDERS; n++) t->senders[n].busy = false;
 }
 
-/* The lost node is found again, and takes records. */
+static void on_superseded(void *arg, const chronik_error *why) {
+    (void)arg, (void)why;
+    the_sim->node.fenced = true;
+}
+
+/* The lost node is found again, and takes records until its first copy. */
 static void haunt(sim *t) {
     sim_disk *disk = t->node.disk;
     const uint32_t recoveries = t->node.options.recoveries;
     const uint64_t changes = sim_store_changes(t->node.store);
     t->node.disk = t->old_disk;
     t->node.options.recoveries = t->old_recoveries;
+    void (*fenced)(void *, const chronik_error *) = t->node.options.fenced;
+    t->node.options.fenced = on_superseded;
     t->haunts = true;
     sim_node_boot(&t->node);
     if (sim_node_open(&t->node)) work(t);
+    const bool told =
+        !dead(t) && t->node.broker && strstr(cnk_broker_copy_failure(t->node.broker), "goes on elsewhere");
+    if (told) sim_world_run(t->node.world, SIM_SECOND);
+    if (told && !dead(t) && !t->node.fenced) violation(t, "the lost node knows it, and still takes records");
     end_life(t);
+    t->node.options.fenced = fenced;
     if (sim_store_changes(t->node.store) != changes) violation(t, "the lost node has changed the store");
     t->haunts = false;
     t->node.disk = disk;

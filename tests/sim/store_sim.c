@@ -55,6 +55,15 @@ void sim_store_free(sim_store *s) {
 void sim_store_delay(sim_store *s) { s->delays = true; }
 uint64_t sim_store_changes(const sim_store *s) { return s->changes; }
 
+void sim_store_lose(sim_store *s, const char *key, uint64_t left) {
+    object **at = find(s, key);
+    if (!is_there(at, key)) abort();
+    if (left == 0)
+        delete (at);
+    else
+        (*at)->len = left;
+}
+
 /* Takes the request. */
 static int carry_out(sim_store *s, object *request) {
     object **at = find(s, request->key);

@@ -16,6 +16,8 @@ void sim_store_free(sim_store *store); /* NULL-safe */
 void sim_store_delay(sim_store *store);
 void sim_store_settle(sim_store *store);            /* all of these arrive */
 uint64_t sim_store_changes(const sim_store *store); /* requests to put or to delete, so far */
+/* The object keeps only so many bytes; 0: it is gone. */
+void sim_store_lose(sim_store *store, const char *key, uint64_t left);
 /* A world's way to it: each call takes time there, and ends with it. While *faulty, some fail, before or after they have had their effect. */
 typedef struct sim_store_door {
     sim_store *store;

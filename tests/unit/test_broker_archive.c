@@ -376,6 +376,83 @@ START_TEST(a_topic_says_how_much_stays_here) {
 }
 END_TEST
 
+static int note_first(void *arg, const chronik_store_object *object) {
+    snprintf(arg, CNK_TIER_KEY_BYTES, "%s", object->key);
+    return 1;
+}
+
+/* Deletes the first object with the prefix, or cuts it short. */
+static void lose(const char *prefix, bool cuts) {
+    sim_store_door door = {.store = w.store};
+    const cnk_store store = sim_store_of(&door);
+    char key[CNK_TIER_KEY_BYTES];
+    ck_assert_int_eq(store.ops->list(store.self, prefix, NULL, note_first, key, NULL), 1);
+    sim_store_lose(w.store, key, cuts ? 1 : 0);
+}
+
+/* Long after its upload, and before the disk lets go of its records. The object is deleted or cut; with a start in between, or without. */
+START_TEST(a_lost_segment_is_uploaded_again) {
+    down(true);
+    w.local_bytes = 1 << 30;
+    boot(1);
+    make();
+    fill(0, 60);
+    const size_t before = objects();
+    lose("segments/", _i & 1);
+    if (_i & 2) again(1);
+    set("local.retention.ms", "1000");
+    alter_topic();
+    sim_world_run(w.sim, 100 * SIM_SECOND);
+    ck_assert_msg(objects() == before, "LOST a segment");
+    ck_assert_ptr_nonnull(strstr(w.notice, "uploaded again"));
+    ck_assert_uint_lt(stats().live_bytes, 30000);
+    again(1);
+    read_all(0, 60);
+}
+END_TEST
+
+/* The same, when the disk needs room. */
+START_TEST(a_full_disk_does_not_drop_the_last_copy) {
+    down(true);
+    w.local_bytes = 1 << 20;
+    boot(1);
+    make();
+    fill(0, 40);
+    ck_assert_uint_eq(stats().evicted_bytes, 0);
+    lose("segments/", false);
+    for (int n = 40; n < 400; n += 40) fill(n, n + 40);
+    ck_assert_int_gt(offset_of(CNK_OFFSET_EARLIEST_LOCAL), 40);
+    ck_assert_uint_le(stats().pack_bytes, w.local_bytes);
+    ck_assert_uint_gt(stats().pack_bytes, w.local_bytes / 2);
+    again(1);
+    read_all(0, 400);
+}
+END_TEST
+
+/* Nothing goes there, and the failures are counted. A store that has only lost its owner's name is taken again. */
+START_TEST(an_empty_store_is_not_taken) {
+    make();
+    fill(0, 20);
+    sim_store *right = w.store;
+    down(true);
+    w.store = sim_store_new(2);
+    boot(1);
+    fill(20, 40);
+    ck_assert_uint_eq(sim_store_count(w.store, ""), 0);
+    ck_assert_ptr_nonnull(strstr(w.notice, "mount the directory"));
+    ck_assert_uint_gt(stats().upload_failures, 0);
+    down(true);
+    sim_store_free(w.store);
+    w.store = right;
+    lose("chronik.json", false);
+    boot(1);
+    fill(40, 60);
+    ck_assert_uint_eq(sim_store_count(w.store, "chronik.json"), 1);
+    ck_assert_int_gt(offset_of(CNK_OFFSET_EARLIEST_LOCAL), 40);
+    read_all(0, 60);
+}
+END_TEST
+
 /* A store with another cluster's objects is left alone, and nothing is let go of here. */
 START_TEST(another_clusters_store_is_refused) {
     make();
@@ -413,6 +490,9 @@ int main(void) {
     tcase_add_loop_test(tc, a_topic_may_stay_out, 0, 3);
     tcase_add_test(tc, a_batch_outlives_the_first_change_of_members);
     tcase_add_test(tc, a_topic_says_how_much_stays_here);
+    tcase_add_loop_test(tc, a_lost_segment_is_uploaded_again, 0, 4);
+    tcase_add_test(tc, a_full_disk_does_not_drop_the_last_copy);
+    tcase_add_test(tc, an_empty_store_is_not_taken);
     tcase_add_test(tc, another_clusters_store_is_refused);
     suite_add_tcase(s, tc);
     SRunner *r = srunner_create(s);

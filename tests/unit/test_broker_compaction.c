@@ -223,7 +223,7 @@ static void recover(void) {
     cnk_backup_result result;
     int rc = cnk_backup_new(&of, &backup);
     ck_assert_int_eq(rc, 0);
-    while ((rc = cnk_backup_step(backup, NULL)) > 0) continue;
+    while ((rc = cnk_backup_step(backup, 0, NULL)) > 0) continue;
     ck_assert_int_eq(rc, 0);
     cnk_backup_free(backup);
     down(true);
