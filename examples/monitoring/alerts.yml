@@ -77,6 +77,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} cannot put records into the object store'
           description: 'They stay on the disk until it can. To see why: chronikd store check'
+      - alert: ChronikCopyIsOld
+        expr: time() - (chronik_backup_timestamp_seconds > 0) > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The object store has a copy of {{ $labels.instance }} that is {{ $value | humanizeDuration }} old'
+          description: 'If its disk is lost, newer records are lost too. See the log, and object.store.upload.rate.'
       - alert: ChronikTransactionHangs
         expr: max by (job, topic) (chronik_topic_transaction_wait_seconds) > 900
         labels: {severity: warning}

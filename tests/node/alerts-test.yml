@@ -28,6 +28,17 @@ tests:
           - {labels: '{alertname="ChronikDown", severity="critical"}', value: 1}
           - {labels: '{alertname="ChronikNodesDown", severity="warning"}', value: 1}
           - {labels: '{alertname="ChronikReplicasMissing", severity="warning"}', value: 1}
+  - name: a copy that falls behind, one that keeps up, and a node without a store
+    interval: 1m
+    input_series:
+      - {series: 'chronik_backup_timestamp_seconds{job="chronik", instance="a"}', values: '1x60'}
+      - {series: 'chronik_backup_timestamp_seconds{job="chronik", instance="b"}', values: '1+60x60'}
+      - {series: 'chronik_backup_timestamp_seconds{job="chronik", instance="c"}', values: '0x60'}
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="ChronikCopyIsOld", instance="a"}', value: 1}
   - name: a disk that is full, then slow
     interval: 1m
     input_series:
