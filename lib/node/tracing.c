@@ -2,10 +2,10 @@
  *
  *     timer ─► a job takes the tracer's queue, and posts it ─► timer
  *
- * A batch that may succeed later is tried TRIES_MAX times, with growing pauses; the queue fills meanwhile. A stop sends what is left, and gives up
+ * A batch that may succeed later is tried TRIES_MAX times, with growing pauses, or the collector's Retry-After; the queue fills meanwhile. A stop sends what is left, and gives up
  * after STOP_MS.
  *
- * Owner: shard 0's thread; `batch`, `count`, `status` and `why` are the job's while it is busy. */
+ * Owner: shard 0's thread; `batch`, `count`, `status`, `answer` and `why` are the job's while it is busy. */
 #include <stdio.h>
 #include <strings.h>
 
@@ -16,6 +16,7 @@
 #include "trace/trace.h"
 
 enum { HEADERS_MAX = 32, URL_BYTES = 4096, TRIES_MAX = 5, STOP_MS = 2000, PAUSE_MS_MIN = 10, TIMEOUT_MS_MAX = 600000 };
+enum { RETRY_S_MAX = 300 };
 
 typedef struct node_tracing {
     chronik_node *node;
@@ -29,6 +30,7 @@ typedef struct node_tracing {
     cnk_writer batch;
     size_t count; /* of its spans */
     int status;
+    cnk_post_answer answer;
     chronik_error why;
     unsigned tries;
     uint64_t sent, dropped;
@@ -45,7 +47,10 @@ static uint64_t in_ms(const node_tracing *t, uint64_t ms) {
 
 static void pause_sending(node_tracing *t) {
     const uint64_t ms = (uint64_t)cnk_conf_int(t->node->conf, CNK_CONF_OTEL_DELAY);
-    t->loop->ops->timer_set(t->loop->self, t->timer, in_ms(t, (ms < PAUSE_MS_MIN ? PAUSE_MS_MIN : ms) << t->tries));
+    const uint64_t pause_ms = (ms < PAUSE_MS_MIN ? PAUSE_MS_MIN : ms) << t->tries;
+    const int64_t asked_s = t->answer.retry_s < RETRY_S_MAX ? t->answer.retry_s : RETRY_S_MAX;
+    const uint64_t asked_ms = t->tries > 0 && asked_s > 0 ? (uint64_t)asked_s * 1000 : 0;
+    t->loop->ops->timer_set(t->loop->self, t->timer, in_ms(t, asked_ms > pause_ms ? asked_ms : pause_ms));
 }
 
 static int64_t post(chronik_job *job) {
@@ -56,7 +61,8 @@ static int64_t post(chronik_job *job) {
         t->count = cnk_tracer_take(t->node->tracer, &t->batch);
     }
     if (t->count > 0)
-        t->status = cnk_poster_send(&t->poster, (cnk_text){(const char *)t->batch.data, t->batch.len}, &t->why);
+        t->status =
+            cnk_poster_send(&t->poster, (cnk_text){(const char *)t->batch.data, t->batch.len}, &t->why, &t->answer);
     return CHRONIK_JOB_DONE;
 }
 
@@ -71,13 +77,23 @@ static void tell(node_tracing *t, bool failing) {
         cnk_node_log(t->node, CHRONIK_LOG_WARN, "the collector refuses traces with HTTP status %d", t->status);
 }
 
+/* ExportTraceServiceResponse.partial_success.rejected_spans: field 1 of field 1. */
+static size_t rejected_spans(const node_tracing *t) {
+    cnk_reader in = cnk_reader_of(t->answer.head, sizeof t->answer.head);
+    if (cnk_read_u8(&in) != 0x0a || cnk_read_uvarint(&in) == 0 || cnk_read_u8(&in) != 0x08) return 0;
+    const size_t rejected = cnk_read_uvarint(&in);
+    return rejected < t->count ? rejected : t->count;
+}
+
 /* OTLP names the answers after which a client tries again. */
 static void take_result(node_tracing *t) {
     const bool taken = t->status / 100 == 2;
     const bool passing = t->status < 0 || t->status == 429 || (t->status >= 502 && t->status <= 504);
     tell(t, !taken);
     if (passing && !t->stop_ns && ++t->tries < TRIES_MAX) return;
-    *(taken ? &t->sent : &t->dropped) += t->count;
+    const size_t dropped = taken ? rejected_spans(t) : t->count;
+    t->dropped += dropped;
+    t->sent += t->count - dropped;
     t->count = t->tries = 0;
 }
 

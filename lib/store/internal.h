@@ -59,6 +59,7 @@ typedef struct cnk_answer {
     size_t got;      /* bytes in `into` */
     int64_t length;  /* of the whole object; -1: it was not said */
     int64_t date_ms; /* the other's clock; -1 */
+    int64_t retry_s; /* Retry-After, if it is a number; else 0 or less */
     char region[64]; /* where the bucket is, if it was said */
     cnk_writer text; /* the body, where it did not go to `into`; NUL behind it */
     char why[160];   /* why none came */

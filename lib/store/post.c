@@ -15,7 +15,7 @@ static int read_data(void *arg, uint64_t pos, void *buf, size_t len) {
     return 0;
 }
 
-int cnk_poster_send(const cnk_poster *p, cnk_text data, chronik_error *err) {
+int cnk_poster_send(const cnk_poster *p, cnk_text data, chronik_error *err, cnk_post_answer *ret_answer) {
     const chronik_store_body body = {.size = sizeof body, .length = data.len, .read = read_data, .arg = &data};
     const cnk_request request = {.method = "POST",
                                  .url = p->url,
@@ -25,6 +25,9 @@ int cnk_poster_send(const cnk_poster *p, cnk_text data, chronik_error *err) {
                                  .given_up = p->given_up};
     cnk_answer answer;
     const int rc = cnk_transfer_run(p->transfer, &request, &answer);
+    const size_t len = answer.text.len < sizeof ret_answer->head ? answer.text.len : sizeof ret_answer->head;
+    *ret_answer = (cnk_post_answer){.retry_s = answer.retry_s};
+    if (len > 0) memcpy(ret_answer->head, answer.text.data, len);
     cnk_answer_free(&answer);
     return rc ? cnk_error(err, rc, 0, "%s", answer.why[0] ? answer.why : chronik_strerror(rc)) : answer.status;
 }

@@ -19,7 +19,13 @@ typedef struct cnk_poster { /* the caller fills in all but `transfer`; everythin
 
 int cnk_poster_open(cnk_poster *poster); /* EUNSUPPORTED: libcurl is missing. ENOMEM */
 void cnk_poster_close(cnk_poster *poster);
+
+typedef struct cnk_post_answer {
+    int64_t retry_s;  /* Retry-After, if it is a number; else 0 or less */
+    uint8_t head[32]; /* the body's first bytes, and zeros behind a short one */
+} cnk_post_answer;
+
 /* The status of the answer, or an error where none has come. */
-int cnk_poster_send(const cnk_poster *poster, cnk_text data, chronik_error *err);
+int cnk_poster_send(const cnk_poster *poster, cnk_text data, chronik_error *err, cnk_post_answer *ret_answer);
 
 #endif

@@ -204,6 +204,8 @@ static size_t on_header(char *line, size_t size, size_t count, void *arg) {
         if (a->status == 200) a->length = cnk_store_number(value);
     } else if (value_of(line, len, "date", value, sizeof value)) {
         a->date_ms = cnk_store_time_http(value);
+    } else if (value_of(line, len, "retry-after", value, sizeof value)) {
+        a->retry_s = cnk_store_number(value);
     } else if (value_of(line, len, "x-amz-bucket-region", value, sizeof value)) {
         snprintf(a->region, sizeof a->region, "%.63s", value);
     }
