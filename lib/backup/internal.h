@@ -41,8 +41,7 @@ int cnk_backup_file_read(const backup_moment *m, const backup_file *f, uint64_t 
 
 /* ---- segments.c ---- */
 
-#define BACKUP_SEGMENTS "packs/segments"                        /* the name of its file in a copy */
-int cnk_backup_segments_write(cnk_tier *tier, cnk_writer *out); /* ENOMEM */
+#define BACKUP_SEGMENTS "packs/segments" /* the name of its file in a copy */
 
 /* ---- restore.c ---- */
 

@@ -90,10 +90,19 @@ static int add_roster(void *arg, uint64_t stream, uint8_t *bytes, size_t len) {
     return f ? 0 : CHRONIK_ENOMEM;
 }
 
+/* segments.c has the format. */
+static void write_range(void *arg, const cnk_tier_range *r) {
+    char line[CNK_TIER_KEY_BYTES + 80];
+    const int n = snprintf(line, sizeof line, "%" PRId64 " %" PRId64 " %zu %s\n", r->first_offset, r->end_offset,
+                           r->count, r->first_key);
+    cnk_write_bytes(arg, line, (size_t)n);
+}
+
 static int add_segments(backup_moment *m) {
     cnk_writer w;
     cnk_writer_growing(&w, 0);
-    int rc = cnk_backup_segments_write(m->of->tier, &w);
+    cnk_tier_segments_each(m->of->tier, write_range, &w);
+    int rc = w.error;
     if (!rc && w.len > 0) {
         uint8_t *bytes = cnk_malloc(w.len);
         const uint64_t uid = (uint64_t)w.len << 32 | cnk_crc32c(0, w.data, w.len);

@@ -16,18 +16,6 @@
 
 enum { ID_BYTES = 34 }; /* a topic's id in a key, with the dot before it and the dash behind it */
 
-static void write_line(void *arg, const cnk_tier_range *r) {
-    char line[CNK_TIER_KEY_BYTES + 80];
-    const int n = snprintf(line, sizeof line, "%" PRId64 " %" PRId64 " %zu %s\n", r->first_offset, r->end_offset,
-                           r->count, r->first_key);
-    cnk_write_bytes(arg, line, (size_t)n);
-}
-
-int cnk_backup_segments_write(cnk_tier *tier, cnk_writer *out) {
-    cnk_tier_segments_each(tier, write_line, out);
-    return out->error;
-}
-
 typedef struct coverage {
     const char *id;
     int64_t first, end;

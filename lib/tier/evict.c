@@ -12,24 +12,10 @@
 
 enum { TAKE_LOOKS = 10000, TAKE_ROOM = 64 }; /* sections; packs */
 
-uint64_t cnk_tier_front_locked(const tier_stream *s) {
-    const uint64_t first = s->seen_to >= s->first_wanted ? s->seen_to + 1 : s->first_wanted;
-    return first > s->sections[0].s->first_index ? first : s->sections[0].s->first_index;
-}
-
 static void let_go_locked(cnk_tier *t, tier_stream *s, uint64_t last_index) {
     const uint64_t before = s->bytes;
     cnk_tier_sections_kill_locked(t, s, last_index + 1);
     t->stats.evicted_bytes += before - s->bytes;
-}
-
-/* Without memory, the look is due again. */
-void cnk_tier_evict_seen_locked(cnk_tier *t, tier_stream *s, const cnk_pack_section *segment) {
-    if (s->count == 0) return;
-    const uint64_t first = cnk_tier_front_locked(s);
-    const uint64_t last = s->evict_to < segment->last_index ? s->evict_to : segment->last_index;
-    if (segment->first_index > first || first > last) return;
-    if (cnk_tier_name_add(&t->seen, CNK_STREAM_GROUP(s->id)) == 0) s->seen_to = last;
 }
 
 /* Between the tier's jobs, which count on the sections that they were started for. */

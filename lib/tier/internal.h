@@ -433,14 +433,12 @@ const tier_section *cnk_tier_section_of_locked(const cnk_tier *t, const tier_str
 uint64_t cnk_tier_stored_to_locked(const cnk_tier *t, uint64_t id, uint64_t index,
                                    bool safe); /* safe: to let go of them here */
 void cnk_tier_segments_free(cnk_tier *t);
+uint64_t cnk_tier_front_locked(const tier_stream *s); /* the first index that stays here, so far; s has sections */
 const tier_section *cnk_tier_segment_due_locked(cnk_tier *t, uint64_t group); /* for a look; NULL: none is */
 /* deaths.c: home looks what there is to do. Any thread */
 void cnk_tier_nudge(cnk_tier_port *p);
 /* evict.c: home */
 void cnk_tier_evict(cnk_tier *t);
-/* evict.c: any thread, with the mutex held */
-uint64_t cnk_tier_front_locked(const tier_stream *s); /* the first index that stays here, so far; s has sections */
-void cnk_tier_evict_seen_locked(cnk_tier *t, tier_stream *s, const cnk_pack_section *segment); /* it was just found */
 
 /* cold.c */
 extern const cnk_log_cold cnk_tier_cold_ops;

@@ -197,6 +197,11 @@ void cnk_tier_segments_free(cnk_tier *t) {
 
 /* ---- looking at them before anything here is let go of ---- */
 
+uint64_t cnk_tier_front_locked(const tier_stream *s) {
+    const uint64_t first = s->seen_to >= s->first_wanted ? s->seen_to + 1 : s->first_wanted;
+    return first > s->sections[0].s->first_index ? first : s->sections[0].s->first_index;
+}
+
 const tier_section *cnk_tier_segment_due_locked(cnk_tier *t, uint64_t group) {
     const tier_stored *stored = cnk_tier_stored_locked(t, group);
     const tier_stream *s = cnk_tier_found_locked(t, group);
@@ -215,6 +220,15 @@ bool cnk_tier_segment_unchecked(cnk_tier *t, uint64_t group) {
     const bool is = cnk_tier_segment_due_locked(t, group) != NULL;
     cnk_tier_unlock(t);
     return is;
+}
+
+/* The chosen entries that the segment has may go. Without memory, the look is due again. */
+static void note_seen_locked(cnk_tier *t, tier_stream *s, const cnk_pack_section *segment) {
+    if (s->count == 0) return;
+    const uint64_t first = cnk_tier_front_locked(s);
+    const uint64_t last = s->evict_to < segment->last_index ? s->evict_to : segment->last_index;
+    if (segment->first_index > first || first > last) return;
+    if (cnk_tier_name_add(&t->seen, CNK_STREAM_GROUP(s->id)) == 0) s->seen_to = last;
 }
 
 /* One request, which no cache answers. */
@@ -244,7 +258,7 @@ int cnk_tier_segment_check(cnk_tier *t, uint64_t group, chronik_error *err) {
     tier_pack *p = pack->owner;
     tier_stream *s = cnk_tier_found_locked(t, group);
     if (p && (rc == 0 || rc == CHRONIK_ECORRUPT)) p->checked = rc == 0;
-    if (p && s && rc == 0) cnk_tier_evict_seen_locked(t, s, pack->sections);
+    if (p && s && rc == 0) note_seen_locked(t, s, pack->sections);
     t->evicts = true;
     cnk_tier_unlock(t);
     cnk_tier_pack_unuse(t, pack);
