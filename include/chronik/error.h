@@ -73,7 +73,7 @@ extern "C" {
     X(ENOTLEADER, 64, "not the leader of the partition")                                                              \
     X(ELEADERUNAVAILABLE, 65, "no leader yet")                                                                        \
     X(EOFFSETUNAVAILABLE, 66, "the leader has not committed in its term yet")                                         \
-    X(ESTORAGE, 67, "the storage cannot take writes")                                                                 \
+    X(ESTORAGE, 67, "the storage cannot be used now")                                                                 \
     X(ENOTENOUGHREPLICAS, 68, "fewer in-sync replicas than min.insync.replicas")                                      \
     X(EINVALIDSESSION, 69, "unknown fetch session")                                                                   \
     X(EINVALIDSESSIONEPOCH, 70, "invalid fetch session epoch")                                                        \

@@ -195,7 +195,11 @@ static void on_writable(void *arg, cnk_shard *shard) { cnk_node_room_wanted(arg,
 static void on_metadata(void *arg) { cnk_node_index_changed(arg); }
 
 static void on_notice(void *arg, int code, const char *text) {
-    cnk_node_log(arg, code ? CHRONIK_LOG_WARN : CHRONIK_LOG_INFO, "%s", text);
+    cnk_node_log(arg,
+                 code == CHRONIK_ECORRUPT ? CHRONIK_LOG_ERROR
+                 : code                   ? CHRONIK_LOG_WARN
+                                          : CHRONIK_LOG_INFO,
+                 "%s", text);
 }
 
 static int on_space(void *arg, uint64_t *ret_total_bytes, uint64_t *ret_usable_bytes) {
