@@ -6,7 +6,7 @@
 #   make check            installs what is missing, builds, runs the tests; ONLY=NAME builds and runs one
 #   make quick            the linters and the unit tests for what has changed
 #   make hunt             simulations with new seeds, at the lowest priority, until Ctrl-C or for MINUTES=
-#   make check-asan, check-tsan, sim, fuzz, bench, check-long, lint
+#   make check-slow, check-asan, check-tsan, sim, fuzz, bench, check-long, lint
 #   make install, uninstall, dist, clean      with prefix= and DESTDIR=
 #   make package          Debian packages and a tarball, in build/package/
 #
@@ -29,7 +29,7 @@ all:
 
 # ---- goals that come before the configuration -----------------------------------------------------------------------
 
-WRAPPERS := deps run check quick check-asan check-tsan check-long sim hunt fuzz bench package ci clean distclean help dist
+WRAPPERS := deps run check check-slow quick check-asan check-tsan check-long sim hunt fuzz bench package ci clean distclean help dist
 GOALS    := $(or $(MAKECMDGOALS),all)
 .PHONY: $(WRAPPERS)
 
@@ -45,9 +45,9 @@ run:
 	@exec build/release/bin/chronikd $(ARGS)
 
 # tests/run calls make for the programs that it runs; the + hands this make's jobs on.
-check quick:
+check check-slow quick:
 	@tools/deps install build check
-	+@tests/run --make --suite $@ --only '$(ONLY)'
+	+@tests/run --make --suite $(@:check-%=%) --only '$(ONLY)'
 
 check-asan check-tsan: check-%:
 	@tools/deps install build check

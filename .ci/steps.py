@@ -28,7 +28,7 @@ def lib(modules: str) -> str:
 BUILD_FILES = 'Makefile configure.ac config.mk.in'
 RUNNER = 'tests/run tests/lib'
 PRODUCT = f'{BUILD_FILES} include lib server'
-PROGRAMS_IN_C = f'{BUILD_FILES} {RUNNER} include tests/*.h tests/unit tests/sim tests/fuzz'
+PROGRAMS_IN_C = f'{BUILD_FILES} {RUNNER} include tests/*.h tests/unit tests/sim/*.[ch] tests/fuzz'
 STORAGE = lib('wal tier segment')
 CLUSTER = lib('raft replica cluster') + ' ' + ' '.join(
     [*(f'lib/broker/{name}.[ch]' for name in 'nodes members moves balance home pairs give copy refill repair renewal in_sync others remote'.split()),
@@ -59,10 +59,11 @@ GATE = [
     # Warnings are errors in every step, so later steps find what gcc has built here.
     Step('gcc', 150, BUILD.format('gcc', '', '', 'test-programs'), gate=True, prepares=True),
     Step('clang', 150, BUILD.format('clang', 'B=build/ci-clang', 'B=build/ci-clang-test', ''), f'{BUILD_FILES} *.c *.h lib', gate=True),
-    Step('check', 200, 'make check', '* *.md', gate=True),
+    Step('check', 150, 'make check', '* *.md', gate=True),
+    Step('check-slow', 120, 'make check-slow', '*', gate=True),
     script('lint/ci_tidy', 60, '.clang-tidy *.c *.h', gate=True, wide=True),
     Step('asan', 450, 'WERROR= make check-asan', f'{PROGRAMS_IN_C} lib', gate=True),
-    Step('sim', 550, 'make sim', f'{BUILD_FILES} {RUNNER} include lib tests/sim', gate=True),
+    Step('sim', 550, 'make sim', f'{BUILD_FILES} {RUNNER} include lib tests/sim/*.[ch] tests/sim/seeds', gate=True),
     Step('clients', 250, SCRIPT.format('clients/run -- --install'), f'{PRODUCT} {RUNNER} tests/clients', gate=True),
     Step('exactly-once', 140, 'tests/clients/exactly_once/run --install', f'{PRODUCT} {RUNNER} tests/clients', gate=True),
     setup('cluster', 100, PRODUCT, gate=True),
@@ -95,6 +96,7 @@ BY_PATH = [
     script('cluster/ci_coordinator', 60, f'{CLUSTER} lib/coord'),
     script('cluster/ci_fifteen', 60, CLUSTER),
     script('cluster/ci_rebuilt', 60, f'{CLUSTER} {STORE} lib/broker/rebuild*'),
+    script('cluster/ci_lost_end', 25, 'lib/wal lib/replica lib/broker/events.c'),
     script('cluster/ci_many_ids', 30, CLUSTER),
     script('cluster/ci_replicas', 20, f'{CLUSTER} lib/broker/produce.c lib/broker/configs.c lib/broker/disk.c lib/node/storage.c lib/node/option_rows.c'),
     script('cluster/ci_returns', 35, CLUSTER, steady=True),
