@@ -26,9 +26,10 @@ def lib(modules: str) -> str:
 
 
 BUILD_FILES = 'Makefile configure.ac config.mk.in'
-RUNNER = 'tests/run tests/lib'
+# The parts of tests/lib that a script runs on. tests/lint/check_runner, in the gate, tests the rest and tests/run.
+HARNESS = ' '.join(f'tests/lib/{name}.*' for name in 'cluster daemon disk_faults programs raw relay runner security waiting'.split())
 PRODUCT = f'{BUILD_FILES} include lib server'
-PROGRAMS_IN_C = f'{BUILD_FILES} {RUNNER} include tests/*.h tests/unit tests/sim/*.[ch] tests/fuzz'
+PROGRAMS_IN_C = f'{BUILD_FILES} include tests/*.h tests/unit tests/sim/*.[ch] tests/fuzz'
 STORAGE = lib('wal tier segment')
 CLUSTER = lib('raft replica cluster') + ' ' + ' '.join(
     [*(f'lib/broker/{name}.[ch]' for name in 'nodes members moves balance home pairs give copy refill repair renewal in_sync others remote'.split()),
@@ -46,12 +47,12 @@ SCRIPT = 'tests/run --suite ci --once --timeout $limit --script tests/{}'
 
 
 def script(name: str, seconds: int, paths: str, gate: bool = False, wide: bool = False, steady: bool = False) -> Step:
-    """It also covers itself, the modules beside it, and the tests' package."""
-    return Step(name, seconds, SCRIPT.format(name), f'{paths} tests/{name} tests/{os.path.dirname(name)}/*.py {RUNNER}', gate, wide, steady)
+    """It also covers itself, the modules beside it, and the harness."""
+    return Step(name, seconds, SCRIPT.format(name), f'{paths} tests/{name} tests/{os.path.dirname(name)}/*.py {HARNESS}', gate, wide, steady)
 
 
 def setup(name: str, seconds: int, paths: str, gate: bool = False) -> Step:
-    return Step(f'setup-{name}', seconds, f'CNK_TEST_SETUP={name} tests/run --suite setup', f'{paths} {RUNNER} tests/node/check_* tests/node/*.py', gate)
+    return Step(f'setup-{name}', seconds, f'CNK_TEST_SETUP={name} tests/run --suite setup', f'{paths} tests/lib tests/node/check_* tests/node/*.py', gate)
 
 
 GATE = [
@@ -62,10 +63,10 @@ GATE = [
     Step('check', 150, 'make check', '* *.md', gate=True),
     Step('check-slow', 120, 'make check-slow', '*', gate=True),
     script('lint/ci_tidy', 60, '.clang-tidy *.c *.h', gate=True, wide=True),
-    Step('asan', 450, 'WERROR= make check-asan', f'{PROGRAMS_IN_C} lib', gate=True),
-    Step('sim', 550, 'make sim', f'{BUILD_FILES} {RUNNER} include lib tests/sim/*.[ch] tests/sim/seeds', gate=True),
-    Step('clients', 250, SCRIPT.format('clients/run -- --install'), f'{PRODUCT} {RUNNER} tests/clients', gate=True),
-    Step('exactly-once', 140, 'tests/clients/exactly_once/run --install', f'{PRODUCT} {RUNNER} tests/clients', gate=True),
+    Step('asan', 400, 'WERROR= make check-asan', f'{PROGRAMS_IN_C} lib', gate=True),
+    Step('sim', 500, 'make sim', f'{BUILD_FILES} include lib tests/sim/*.[ch] tests/sim/seeds', gate=True),
+    Step('clients', 250, SCRIPT.format('clients/run -- --install'), f'{PRODUCT} {HARNESS} tests/clients', gate=True),
+    Step('exactly-once', 140, 'tests/clients/exactly_once/run --install', f'{PRODUCT} {HARNESS} tests/clients', gate=True),
     setup('cluster', 100, PRODUCT, gate=True),
     script('cluster/ci_cluster', 75, f'{PRODUCT} tests/cluster/run', gate=True, steady=True),
 ]
@@ -91,7 +92,7 @@ BY_PATH = [
     script('sim/ci_raft', 90, 'lib/raft tests/sim/*raft*'),
     script('cluster/ci_torn', 75, f'{CLUSTER} lib/wal', steady=True),
     script('cluster/ci_unmade', 65, f'{CLUSTER} lib/meta lib/broker/topics.c', steady=True),
-    Step('oracle', 60, SCRIPT.format('oracle/run'), f'lib/kafka lib/record lib/codec tests/oracle {RUNNER}', wide=False),
+    Step('oracle', 60, SCRIPT.format('oracle/run'), 'lib/kafka lib/record lib/codec tests/oracle', wide=False),
     script('bench/ci_instructions', 60, f'{lib("base record wal log replica broker kafka")} tests/bench/*instructions*'),
     script('cluster/ci_coordinator', 60, f'{CLUSTER} lib/coord'),
     script('cluster/ci_fifteen', 60, CLUSTER),
