@@ -2,6 +2,7 @@
 
 A step's fingerprint is a hash of its command and of all files that it covers. A step has changed if its fingerprint differs from that
 in the commit of .ci/base. build/ci/passed.json notes the fingerprint with which each step has last passed."""
+import fcntl
 import fnmatch
 import hashlib
 import json
@@ -59,7 +60,8 @@ class Checkout:
     def base(self) -> str:
         try:
             with open(f'{self.root}/{BASE}') as f:
-                return f.read().strip()
+                named = f.read().strip()
+            return named if re.fullmatch('[0-9a-f]{7,64}', named) else ''  # a branch would move by itself
         except FileNotFoundError:
             return ''
 
@@ -72,14 +74,16 @@ class Checkout:
 
     def note(self, step: Step, passed_with: Tree | None) -> None:
         """passed_with: the files at the run's start, or None if the step has not passed. A step whose files have changed since is not noted."""
-        notes, now = self.passed(), self.files()
-        notes.pop(step.name, None)
-        if passed_with is not None and now is not None and fingerprint(step, now) == fingerprint(step, passed_with):
-            notes[step.name] = fingerprint(step, now)
+        now = self.files()
         os.makedirs(os.path.dirname(self.notes), exist_ok=True)
-        with open(f'{self.notes}.new', 'w') as f:
-            json.dump(notes, f, indent=0)
-        os.replace(f'{self.notes}.new', self.notes)
+        with open(f'{self.notes}.lock', 'w') as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)  # two runs may share a checkout
+            notes = {name: noted for name, noted in self.passed().items() if name != step.name}
+            if passed_with is not None and now is not None and fingerprint(step, now) == fingerprint(step, passed_with):
+                notes[step.name] = fingerprint(step, now)
+            with open(f'{self.notes}.new', 'w') as f:
+                json.dump(notes, f, indent=0)
+            os.replace(f'{self.notes}.new', self.notes)
 
     def changed(self, steps: Sequence[Step]) -> list[Step]:
         """The gate, and the steps whose paths have changed. All of them if the clone lacks the base."""

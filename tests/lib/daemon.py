@@ -12,7 +12,7 @@ from .programs import CHRONIKD, RUN_KAFKA, clean_env
 from .relay import reserve
 from .waiting import SLOWNESS, Failed
 
-CRASHES = (signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGILL, signal.SIGSEGV)
+CRASHES = (signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGILL, signal.SIGSEGV, signal.SIGKILL)  # the last for want of memory
 
 
 class Daemon:
@@ -47,7 +47,7 @@ class Daemon:
         if self.process:
             self.process.stdout.close()
         argv = [*self.command, *self.setup.prepare(self)]
-        began = time.monotonic()
+        began, self.sent = time.monotonic(), set()
         self.process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=self.log, text=True, env=self.env,
                                         preexec_fn=self.before)
         ready, _, _ = select.select([self.process.stdout], [], [], self.wait)
@@ -73,18 +73,23 @@ class Daemon:
             time.sleep(0.01)
         return text in self.logged()
 
+    def send(self, sig):
+        """Does not wait. An end by this signal is no crash."""
+        self.sent.add(sig)
+        self.process.send_signal(sig)
+
     def stop(self, sig=signal.SIGTERM, timeout=20):
         """Returns the exit code, or 'timeout'."""
         if self.process.poll() is None:
-            self.process.send_signal(sig)
+            self.send(sig)
         try:
             code = self.process.wait(timeout)
         except subprocess.TimeoutExpired:
-            self.process.kill()
+            self.send(signal.SIGKILL)
             self.process.wait()
             code = 'timeout'
         self.setup.stopped(sig)
-        if -self.process.returncode in CRASHES and -self.process.returncode != sig:
+        if code != 'timeout' and -code in CRASHES and -code not in self.sent:
             raise Failed(f'CRASHED by {signal.Signals(-code).name}:\n{self.logged()[-3000:]}')
         return code
 

@@ -55,13 +55,13 @@ def scripts(pattern, words=()):
 def starts_a_daemon(script):
     with open(script.argv[0]) as f:
         text = f.read()
-    return 'Daemon(' in text and 'main(globals())' in text
+    return not script.name.startswith('lint/') and 'Daemon(' in text and 'main(globals())' in text
 
 
 def changed_files():
     """Those that are not committed. If there are none, those of the last commit."""
     def git(*words):
-        return subprocess.run(['git', *words, '-z'], cwd=ROOT, capture_output=True, text=True).stdout.split('\0')[:-1]
+        return subprocess.run(['git', *words, '-z'], cwd=ROOT, capture_output=True, errors='surrogateescape').stdout.split('\0')[:-1]
     changed = git('diff', '--name-only', 'HEAD') + git('ls-files', '--others', '--exclude-standard') or git('diff', '--name-only', 'HEAD^')
     return [path for path in changed if os.path.isfile(f'{ROOT}/{path}')]
 

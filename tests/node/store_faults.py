@@ -7,6 +7,7 @@ import http.server
 import random
 import re
 import shutil
+import signal
 import struct
 import threading
 import time
@@ -126,7 +127,7 @@ class Trial:
         with self.lock:
             self.requests += 1
             if self.victim and random.random() < 0.3:
-                threading.Timer(random.uniform(0, 0.02), self.victim.process.kill).start()
+                threading.Timer(random.uniform(0, 0.02), self.victim.send, [signal.SIGKILL]).start()
                 self.victim = None
             if sum(self.faults.values()) * 5 > self.requests + random.randrange(-5, 5):
                 return None
