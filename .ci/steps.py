@@ -55,6 +55,11 @@ def setup(name: str, seconds: int, paths: str, gate: bool = False) -> Step:
     return Step(f'setup-{name}', seconds, f'CNK_TEST_SETUP={name} tests/run --suite setup', f'{paths} tests/lib tests/node/check_* tests/node/*.py', gate)
 
 
+def more_seeds(name: str, seconds: int, paths: str) -> Step:
+    """For a slow simulation, of which the gate runs the first 250 seeds."""
+    return Step(f'sim-{name}', seconds, f"make sim SIM=sim_{name} SIM_ARGS='--from 251 --seeds 750'", f'{paths} tests/sim/*.[ch]', wide=False)
+
+
 GATE = [
     Step('deps', 30, 'apt-get update -q && tools/deps install build check clang ci', gate=True, steady=True, prepares=True),
     # Warnings are errors in every step, so later steps find what gcc has built here.
@@ -78,6 +83,13 @@ BY_PATH = [
     setup('secure', 100, f'{SECURITY} {SOCKETS} lib/kafka'),
     setup('store', 100, STORE),
     setup('shards', 100, lib('broker kafka node')),
+    more_seeds('cluster', 480, f'{CLUSTER} lib/meta'),
+    more_seeds('kafka', 180, 'lib/kafka'),
+    more_seeds('broker', 200, lib('broker log meta')),
+    more_seeds('compact', 110, 'lib/tier lib/segment'),
+    more_seeds('backup', 90, f'{STORAGE} lib/backup'),
+    more_seeds('tier', 65, STORAGE),
+    more_seeds('search', 55, 'lib/search lib/node/index* lib/node/search*'),
     script('tools/ci_security', 400, f'{SECURITY} tests/tools/[Ss]ecure* tests/node/secured.py'),
     script('crash/ci_kill', 180, f'{STORAGE} {lib("io log replica")} tests/crash/run tests/crash/*.c', steady=True),
     script('node/ci_store_clouds', 150, f'{STORE} tests/node/prog_store.c'),

@@ -9,7 +9,7 @@ from .programs import ROOT
 # target: what make builds for it in the chosen variant. None: it is a script.
 Program = collections.namedtuple('Program', 'name argv target')
 SEEDS = f'{ROOT}/tests/sim/seeds'
-SEEDS_AT_ONCE = 250  # a longer range is cut up, so that all processors have work until the end
+SEEDS_AT_ONCE = 125  # a longer range is cut up, so that all processors have work until the end
 # `make check` has five minutes, the build included. These programs take more than ten seconds each, so they are `make check-slow`.
 SLOW = '''test_tier test_node_host test_node_index test_broker_groups test_wal_fsck test_segment_pack test_search_index test_broker_pressure
     sim_cluster sim_compact sim_broker node/check_bench node/check_recover node/check_damage lint/check_linters'''.split()
