@@ -10,12 +10,13 @@ from .programs import ROOT
 Program = collections.namedtuple('Program', 'name argv target')
 SEEDS = f'{ROOT}/tests/sim/seeds'
 SEEDS_AT_ONCE = 125  # a longer range is cut up, so that all processors have work until the end
-# `make check` has five minutes, the build included. These programs take more than ten seconds each, so they are `make check-slow`.
+# `make check` has five minutes, the build included. These programs take about ten seconds or more each, so they are `make check-slow`.
 SLOW = '''test_tier test_node_host test_node_index test_broker_groups test_wal_fsck test_segment_pack test_search_index test_broker_pressure
-    sim_cluster sim_compact sim_broker node/check_bench node/check_recover node/check_damage lint/check_linters'''.split()
+    test_node_memory sim_cluster sim_compact sim_broker sim_kafka node/check_bench node/check_recover node/check_damage node/check_examples
+    lint/check_linters'''.split()
 # These begin first, so that none of them is left to run alone at the end.
-LONGEST = SLOW + '''test_wal test_node_memory sim_kafka sim_tier node/check_chronikd cluster/check_away cluster/check_pairs
-    cluster/check_grows node/check_examples lint/check_docs cluster/check_racks node/check_ctl cluster/check_cut_off'''.split()
+LONGEST = SLOW + '''test_wal sim_tier node/check_chronikd cluster/check_away cluster/check_pairs cluster/check_grows lint/check_docs
+    cluster/check_racks node/check_ctl cluster/check_cut_off node/check_security node/check_search'''.split()
 
 
 def stems(pattern):
