@@ -156,7 +156,7 @@ typedef enum cnk_feature {
 } cnk_feature;
 
 /* The level of the feature `cluster` says which release all nodes of a cluster have at least. This is the newest. */
-#define CNK_META_CLUSTER_LEVEL 2
+#define CNK_META_CLUSTER_LEVEL 3
 /* May the feature come into force beside `levels`, those of an image? In a cluster, only if every node knows it. */
 bool cnk_meta_feature_allowed(const uint16_t *levels, cnk_feature feature, uint16_t level);
 
