@@ -33,7 +33,7 @@ PRODUCT = f'{BUILD_FILES} include lib server'
 PROGRAMS_IN_C = f'{BUILD_FILES} include tests/*.h tests/unit tests/sim/*.[ch] tests/fuzz'
 STORAGE = lib('wal tier segment')
 CLUSTER = lib('raft replica cluster') + ' ' + ' '.join(
-    [*(f'lib/broker/{name}.[ch]' for name in 'nodes members moves balance home pairs give copy refill repair renewal in_sync others remote'.split()),
+    [*(f'lib/broker/{name}.[ch]' for name in 'nodes members moves balance home pairs give copy refill repair renewal in_sync others remote unclean*'.split()),
      *(f'lib/node/{name}.[ch]' for name in 'peer found talk grow admin_nodes'.split())])
 STORE = lib('store backup tier') + ' lib/broker/archive.c lib/broker/backup.c lib/broker/manifest.c lib/node/store.c lib/node/recover* server/store.c'
 SECURITY = lib('auth tls') + ' lib/*/*rights* lib/*/*acls* lib/*/*login* lib/node/access.c lib/node/certificates.c lib/node/doors.c lib/node/secure.c'
@@ -110,6 +110,7 @@ BY_PATH = [
     script('cluster/ci_coordinator', 15, f'{CLUSTER} lib/coord'),
     script('cluster/ci_fifteen', 30, CLUSTER),
     script('cluster/ci_rebuilt', 20, f'{CLUSTER} {STORE} lib/broker/rebuild*'),
+    script('cluster/ci_unclean', 60, f'{CLUSTER} lib/meta lib/node/admin_recover.c server/cluster.c', steady=True),
     script('cluster/ci_lost_end', 25, 'lib/wal lib/replica lib/broker/events.c'),
     script('cluster/ci_many_ids', 25, CLUSTER),
     script('cluster/ci_replicas', 20, f'{CLUSTER} lib/broker/produce.c lib/broker/configs.c lib/broker/disk.c lib/node/storage.c lib/node/option_rows.c'),

@@ -196,6 +196,7 @@ static int help(void) {
          "  chronikd cluster remove-node ID    give a node's partitions to others; then it is gone\n"
          "  chronikd cluster rebalance         give all nodes their share of the partitions\n"
          "  chronikd cluster upgrade           use the features of a new release, once all nodes run it\n"
+         "  chronikd cluster recover --lost ID,ID [--empty] [--yes]   go on after a majority is lost for good\n"
          "  chronikd store check [URL]   try out a store for old data: s3://bucket/prefix, or a directory\n"
          "  chronikd backup now|list|verify|restore  the data directory's copy there; also named chronik-backup\n"
          "  chronikd search TEXT         find messages, newest first: 'declined card', 'user.id:7', '-refund'\n"

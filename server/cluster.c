@@ -7,6 +7,7 @@
  *     cluster remove-node ID    others get the node's partitions, then it is gone
  *     cluster rebalance         all nodes get their share of the partitions
  *     cluster upgrade           all nodes run this release, so its features may be used
+ *     cluster recover --lost ID,ID [--empty] [--yes]    goes on without a majority; only the plan without --yes
  *
  * --json prints the node's answer as JSON.
  *
@@ -22,26 +23,43 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { TARGET_BYTES = 2400, HOST_BYTES = 256, TRIES = 100, PAUSE_NS = 100000000 };
+enum { TARGET_BYTES = 2400, HOST_BYTES = 256, LOST_BYTES = 256, TRIES = 100, PAUSE_NS = 100000000 };
 
-void cluster_take(int *argc, char **argv) {
-    static const char *const flags[] = {"--json", "--kafka", "--wal", "--raft"};
-    if (*argc < 3 || strcmp(argv[1], "cluster") != 0) return;
-    for (int i = 2; i < *argc; i++)
-        for (size_t f = 0; f < sizeof flags / sizeof flags[0]; f++) {
-            const size_t len = strlen(flags[f]);
-            if (strncmp(argv[i], flags[f], len) != 0 || (argv[i][len] && argv[i][len] != '=')) continue;
-            const bool json = f == 0;
-            const int words = json || argv[i][len] || i + 1 == *argc ? 1 : 2;
-            ask_json |= json;
-            memmove(argv + i, argv + i + words, (size_t)(*argc - i - words + 1) * sizeof *argv);
-            *argc -= words;
-            i--;
-            break;
-        }
+bool cluster_yes;
+static bool empty;
+static char lost[LOST_BYTES];
+
+/* Returns the number of words that the option takes, or 0 if it is not one of `cluster`. `next` may be NULL. */
+static int take(const char *word, const char *next, bool recovers) {
+    static const char *const valued[] = {"--lost", "--kafka", "--wal", "--raft"};
+    bool *flag = strcmp(word, "--json") == 0                         ? &ask_json
+                 : !recovers                                         ? NULL
+                 : strcmp(word, "--empty") == 0                      ? &empty
+                 : strcmp(word, "--yes") == 0 || !strcmp(word, "-y") ? &cluster_yes
+                                                                     : NULL;
+    if (flag) return *flag = true;
+    for (size_t f = recovers ? 0 : 1; f < sizeof valued / sizeof valued[0]; f++) {
+        const size_t len = strlen(valued[f]), used = strlen(lost);
+        if (strncmp(word, valued[f], len) != 0 || (word[len] && word[len] != '=')) continue;
+        if (f == 0) snprintf(lost + used, sizeof lost - used, "%s,", word[len] ? word + len + 1 : next ? next : "?");
+        return word[len] || !next ? 1 : 2;
+    }
+    return 0;
 }
 
-/* The one sentence of the answer: {"status":"…"}, or {"error":"…"}. A refusal counts only at the last try. */
+void cluster_take(int *argc, char **argv) {
+    bool recovers = false;
+    if (*argc < 3 || strcmp(argv[1], "cluster") != 0) return;
+    for (int i = 2; i < *argc; i++) recovers |= strcmp(argv[i], "recover") == 0;
+    for (int i = 2; i < *argc;) {
+        const int words = take(argv[i], i + 1 < *argc ? argv[i + 1] : NULL, recovers);
+        memmove(argv + i, argv + i + words, (size_t)(*argc - i - words + 1) * sizeof *argv);
+        *argc -= words;
+        i += words == 0;
+    }
+}
+
+/* The one sentence of the answer: {"status":"…"}, or {"error":"…"}. A report in text is printed whole. A refusal counts only at the last try. */
 static int change(const chronik_config *config, const char *target, int tries) {
     ask_answer a = {0};
     for (;;) {
@@ -53,10 +71,10 @@ static int change(const chronik_config *config, const char *target, int tries) {
     const bool ok = a.status / 100 == 2;
     char *text = strstr(a.body, "\":\""), *end = text ? strrchr(text + 3, '"') : NULL;
     if (end && !(ok && ask_json)) *end = '\0';
-    if (ok && ask_json)
+    if (ok && (ask_json || !end))
         fputs(a.body, stdout);
     else if (ok)
-        puts(end ? text + 3 : a.body);
+        puts(text + 3);
     else
         ask_fail(end ? text + 3 : a.body, NULL);
     free(a.all);
@@ -106,6 +124,18 @@ static int begin(const chronik_config *config, const char *first) {
     return change(config, target, 1);
 }
 
+static int recover(const chronik_config *config, int count) {
+    char target[TARGET_BYTES];
+    for (char *blank; (blank = strchr(lost, ' ')) != NULL;) *blank = ',';
+    if (count > 1 || lost[strspn(lost, "0123456789,")]) {
+        ask_fail("name the lost nodes by their ids, with commas between them: cluster recover --lost 2,3", NULL);
+        return 2;
+    }
+    snprintf(target, sizeof target, "/admin/recover?lost=%s%s%s", lost, empty ? "&empty" : "",
+             cluster_yes ? "&yes" : "");
+    return change(config, target, 1);
+}
+
 int cluster(const chronik_config *config, int count, char **words) {
     static const struct {
         const char *word, *query;
@@ -116,6 +146,7 @@ int cluster(const chronik_config *config, int count, char **words) {
         return ask_show(config, "GET", "/admin/status", false);
     if (count == 1 && strcmp(words[0], "rebalance") == 0) return change(config, "/admin/nodes?rebalance", 1);
     if (count == 1 && strcmp(words[0], "upgrade") == 0) return change(config, "/admin/nodes?upgrade", 1);
+    if (strcmp(words[0], "recover") == 0) return recover(config, count);
     for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
         int failed = 0;
         if (strcmp(words[0], changes[i].word) != 0 || count < 2 || (count > 2 && !changes[i].several)) continue;
@@ -127,6 +158,7 @@ int cluster(const chronik_config *config, int count, char **words) {
         }
         return failed;
     }
-    ask_fail("'cluster' knows status, add-node ID, remove-node ID, replace-node ID, rebalance and upgrade", NULL);
+    ask_fail("'cluster' knows status, add-node ID, remove-node ID, replace-node ID, rebalance, upgrade and recover",
+             NULL);
     return 2;
 }

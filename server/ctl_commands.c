@@ -95,6 +95,8 @@ const ctl_command ctl_commands[] = {
      true},
     {"cluster", "rebalance", "", 0, 0, 0, ctl_cluster, "Give all nodes their share of the partitions.", true},
     {"cluster", "upgrade", "", 0, 0, 0, ctl_cluster, "Use a new release's features, once all nodes run it.", true},
+    {"cluster", "recover", "--lost ID,ID [--empty]", 0, -1, 0, ctl_cluster,
+     "Go on after a majority is lost for good. Without --yes it prints the plan.", true},
     {"backup", "now", "", 0, 0, 0, ctl_backup,
      "Copy the broker's data directory to its object store, and wait until that is there.", true},
     {"backup", "list", "[URL]", 0, 1, 0, ctl_backup, "The copy that an object store has.", true},

@@ -89,6 +89,7 @@ static char **words_of(const ctl *c, const char *command, int *ret_count) {
 int ctl_cluster(const ctl *c) {
     int argc;
     char **argv = words_of(c, "cluster", &argc);
+    cluster_yes = ctl_value(c, CTL_YES) != NULL;
     cluster_take(&argc, argv);
     chronik_config *config = load(c, argv, &argc);
     if (strcmp(c->command->name, "remove-node") == 0 && argc == 4)

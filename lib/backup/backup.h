@@ -73,6 +73,9 @@ int cnk_backup_find(const chronik_store_ops *store, void *store_self, cnk_backup
  * finished meanwhile, so find them again afterwards. */
 int cnk_backup_supersede(const chronik_store_ops *store, void *store_self, const cnk_backup_copy *copies, size_t count,
                          chronik_error *err, uint32_t *ret_recoveries);
+/* Likewise for one directory of a cluster that goes on without it. It may have no copy. To repeat it changes nothing. */
+int cnk_backup_dismiss(const chronik_store_ops *store, void *store_self, const cnk_backup_copies *copies,
+                       const cnk_uuid *directory_id, chronik_error *err);
 /* Makes a new directory known before it has a copy, so that the next recovery supersedes it, too. */
 int cnk_backup_announce(const chronik_store_ops *store, void *store_self, const cnk_uuid *directory_id,
                         uint32_t recoveries, chronik_error *err);

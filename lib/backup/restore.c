@@ -83,6 +83,14 @@ int cnk_backup_announce(const chronik_store_ops *store, void *self, const cnk_uu
     return mark(store, self, directory_id, recoveries, 0, err);
 }
 
+int cnk_backup_dismiss(const chronik_store_ops *store, void *self, const cnk_backup_copies *copies,
+                       const cnk_uuid *directory_id, chronik_error *err) {
+    uint32_t recoveries = 0;
+    for (size_t i = 0; i < copies->listed; i++)
+        if (cnk_uuid_equal(&copies->at[i].directory_id, directory_id)) recoveries = copies->at[i].recoveries;
+    return mark(store, self, directory_id, recoveries + 1, 0, err);
+}
+
 /* A node looks for the number behind its own. Somebody who recovers at the same moment takes the next number. */
 int cnk_backup_supersede(const chronik_store_ops *store, void *self, const cnk_backup_copy *copies, size_t count,
                          chronik_error *err, uint32_t *ret_recoveries) {

@@ -231,6 +231,7 @@ cnk_voters cnk_balance_voters(const cnk_nodes *n, const cnk_meta_image *image) {
     cnk_voters voters = {.count = 0};
     for (size_t i = 0; i < all.count; i++) {
         const cnk_meta_node *node = cnk_meta_node_find(image, all.voter[i].node);
+        if (cnk_meta_is_dismissed(image, &all.voter[i])) continue;
         if (node == NULL || !(node->flags & CNK_NODE_LEAVES) || is_used(image, node->who.node))
             voters.voter[voters.count++] = all.voter[i];
     }

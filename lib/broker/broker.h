@@ -37,6 +37,7 @@
 #include "broker/op_quotas.h"
 #include "broker/op_topics.h"
 #include "broker/op_txns.h"
+#include "broker/op_unclean.h"
 #include "broker/op_users.h"
 #include "broker/rights.h"
 #include "cluster/proof.h"
@@ -325,6 +326,10 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_TWO_VOTERS,     /* each new member votes as soon as it has caught up, so one voter becomes two */
     CNK_BROKER_BUG_ENDS_UNASKED,   /* a leader names a partition's end without asking whether it still leads */
     CNK_BROKER_BUG_GOES_ALONE,     /* one of two voters goes on alone whenever it hears no leader */
+    CNK_BROKER_BUG_LOST_RETURN,    /* directories that a recovery has given up are let in again */
+    CNK_BROKER_BUG_ANY_WINS,       /* a recovery takes the first surviving replica, not the newest */
+    CNK_BROKER_BUG_NO_GAP,         /* a recovery gives out the lost offsets again */
+    CNK_BROKER_BUG_LEAVES_OPEN,    /* a recovery leaves transactions open that no coordinator knows */
     CNK_BROKER_BUG_COUNT
 };
 extern enum cnk_broker_bug cnk_broker_bug;

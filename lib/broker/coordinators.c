@@ -196,6 +196,8 @@ void cnk_coordinator_free(cnk_partition *p) {
         cnk_free(c);
 }
 
+const cnk_coord *cnk_coordinator_of(const cnk_partition *p) { return p->coordinator ? p->coordinator->coord : NULL; }
+
 void cnk_coordinator_lead(cnk_partition *p) {
     if (p->coordinator && p->coordinator->coord) cnk_coord_lead(p->coordinator->coord);
 }

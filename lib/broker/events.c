@@ -240,6 +240,7 @@ static void run_stop(chronik_post *post) {
     cnk_cold_stop(shard);
     cnk_produce_stop(shard);
     cnk_markers_stop(shard);
+    cnk_unclean_stop(shard->broker);
     cnk_nodes_stop(shard->broker);
     cnk_producers_stop(shard);
     cnk_admin_stop(shard);

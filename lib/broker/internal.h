@@ -426,6 +426,7 @@ int cnk_nodes_new(cnk_broker *broker, chronik_error *err);
 void cnk_nodes_begin(cnk_broker *broker); /* the metadata has been recovered */
 void cnk_nodes_grown(cnk_broker *broker); /* of a single node that runs: it knows all that is committed */
 void cnk_nodes_stop(cnk_broker *broker);
+void cnk_unclean_stop(cnk_broker *broker); /* ends the recovery that this node drives */
 void cnk_nodes_free(cnk_broker *broker);
 void cnk_nodes_send(cnk_broker *broker, cnk_replica *replica, const chronik_raft_message *message);
 /* refill.c: the member needs what has left the log; and it has answered */
@@ -565,6 +566,7 @@ void cnk_coordinator_go_on(cnk_coordinator_trip *trip, int code); /* after trip-
 int cnk_coordinator_new(cnk_partition *p, const cnk_meta_topic *topic); /* 0 or ENOMEM */
 int cnk_coordinator_begin(cnk_partition *p); /* the partition has a replica. 0 or ENOMEM; again: 0 */
 void cnk_coordinator_free(cnk_partition *p);
+const cnk_coord *cnk_coordinator_of(const cnk_partition *p); /* NULL: it has none, or that has not begun */
 void cnk_coordinator_lead(cnk_partition *p);
 void cnk_coordinator_resign(cnk_partition *p);
 void cnk_coordinator_committed(cnk_partition *p, uint64_t commit_index);
@@ -600,6 +602,7 @@ void cnk_markers_stop(cnk_shard *shard);
 
 /* producer_ids.c: proposes a block; 0: `wait` runs when it is committed */
 int cnk_producer_block(cnk_broker *broker, cnk_wait *wait, int64_t *ret_from);
+int cnk_marker_propose(cnk_partition *p, const cnk_marker *marker, cnk_replica_place *place); /* markers.c: one try */
 /* markers.c: of a partition that this node leads; 0: `done` comes */
 int cnk_marker_write_here(cnk_shard *shard, const cnk_marker *marker, uint64_t stream,
                           void (*done)(void *arg, int code), void *arg);

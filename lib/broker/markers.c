@@ -175,7 +175,7 @@ static void wait_for_commit(cnk_partition *p, mark *m) {
     cnk_list_push_front(before, &m->node);
 }
 
-static int propose(cnk_partition *p, const cnk_marker *marker, cnk_replica_place *place) {
+int cnk_marker_propose(cnk_partition *p, const cnk_marker *marker, cnk_replica_place *place) {
     if (!BROKER_BUG(CLAIM_STALE)) {
         cnk_claims_void(p, marker->producer_id);
         cnk_produce_unclaim(p, marker->producer_id);
@@ -258,7 +258,7 @@ static void write_marker(mark *m) {
         later(m);
         return;
     }
-    const int rc = propose(p, &m->all->marker, &place);
+    const int rc = cnk_marker_propose(p, &m->all->marker, &place);
     m->index = place.index;
     if (rc == CHRONIK_EPRODUCEREPOCH &&
         cnk_log_in_transaction(cnk_replica_log(p->replica), m->all->marker.producer_id)) {

@@ -170,6 +170,14 @@ static void disclaim(const cnk_nodes *n, const cnk_partition *p) {
         cnk_cluster_lead(n->cluster, -1, p->stream, CNK_CLUSTER_RESIGNED, &(cnk_meta_list){.count = 0});
 }
 
+/* A dismissed directory never catches up, so the other new members do not wait for it. But the group keeps its number of voters. */
+static cnk_voters without_dismissed(const cnk_nodes *n, const cnk_voters *wanted, const cnk_voters *now) {
+    cnk_voters others = {.count = 0};
+    for (const cnk_voter *v = wanted->voter; v < wanted->voter + wanted->count; v++)
+        if (has(now, v) || !cnk_meta_is_dismissed(cnk_nodes_shard(n)->image, v)) add(&others, v);
+    return others.count >= now->count ? others : *wanted;
+}
+
 static void tend_partition(cnk_nodes *n, const cnk_meta_topic *topic, int32_t number) {
     const cnk_meta_partition *mp = &topic->partitions[number];
     cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), mp->stream);
@@ -186,6 +194,7 @@ static void tend_partition(cnk_nodes *n, const cnk_meta_topic *topic, int32_t nu
     if (!leads || mp->state != CNK_PARTITION_ONLINE || !wanted_of(n, mp, &wanted)) return;
     const cnk_replica_config *now = cnk_replica_config_of(p->replica);
     const cnk_meta_move move = cnk_meta_move_begin(topic, number);
+    if (cnk_nodes_shard(n)->image->dismissed.count > 0) wanted = without_dismissed(n, &wanted, &now->new_);
     const bool there = same(&now->new_, &wanted) && now->learners.count == 0;
     if (!there) tend(n, p->replica, &wanted, false);
     if (there && move.previous.count > 0 && cnk_replica_settled(p->replica)) tell(n, topic, number, -1);

@@ -259,6 +259,20 @@ static void on_older(void *arg, int32_t node) {
         (int)node);
 }
 
+/* By the head, since a node that has just started knows of no commit. */
+static bool on_is_dismissed(void *arg, const cnk_voter *who) {
+    return cnk_meta_is_dismissed(cnk_nodes_head(arg), who) && !BROKER_BUG(LOST_RETURN);
+}
+
+static void on_dismissed(void *arg, int32_t node) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    cnk_error(&why, CHRONIK_EFENCED, 0,
+              "node %d says that the cluster was recovered without this data directory. Move it aside, start with an "
+              "empty one, and run 'chronikd cluster replace-node'",
+              (int)node);
+    cnk_wal_fence(((const cnk_nodes *)arg)->broker->wal, &why);
+}
+
 static void on_acknowledged(void *arg, uint64_t stream) {
     cnk_nodes *n = arg;
     if (n->acknowledged) n->acknowledged(n, stream);
@@ -294,19 +308,20 @@ int cnk_nodes_new(cnk_broker *broker, chronik_error *err) {
     cnk_list_init(&n->damage.all);
     n->current.heard = look;
     n->register_call.done = on_registered;
-    cnk_cluster_options c = {
-        .io = broker->io,
-        .loop = broker->shards[0].loop,
-        .wal = broker->wal,
-        .cluster_id = o->cluster_id,
-        .self = {o->node_id, o->directory_id},
-        .nodes = o->nodes,
-        .at = {.wal = o->self.link.wal, .raft = o->self.link.raft},
-        .hooks = {on_replica, on_unreachable, on_gone,     on_silent,       on_back,  on_asked,   on_led,  on_met,
-                  on_up,      on_beat,        on_founding, on_knows,        on_names, on_proved,  on_says, on_notice,
-                  on_damaged, on_synced,      on_older,    on_acknowledged, on_hold,  on_release, n},
-        .secrets = o->secrets,
-        .proofs = o->proofs};
+    cnk_cluster_options c = {.io = broker->io,
+                             .loop = broker->shards[0].loop,
+                             .wal = broker->wal,
+                             .cluster_id = o->cluster_id,
+                             .self = {o->node_id, o->directory_id},
+                             .nodes = o->nodes,
+                             .at = {.wal = o->self.link.wal, .raft = o->self.link.raft},
+                             .hooks = {on_replica,  on_unreachable, on_gone,   on_silent,       on_back,
+                                       on_asked,    on_led,         on_met,    on_up,           on_beat,
+                                       on_founding, on_knows,       on_names,  on_proved,       on_says,
+                                       on_notice,   on_damaged,     on_synced, on_older,        on_acknowledged,
+                                       on_hold,     on_release,     n,         on_is_dismissed, on_dismissed},
+                             .secrets = o->secrets,
+                             .proofs = o->proofs};
     memcpy(c.at.host, o->self.link.host, sizeof c.at.host);
     const int rc = cnk_cluster_new(&c, &n->cluster);
     if (rc != 0) {
@@ -465,6 +480,7 @@ static void drop_parked(cnk_nodes *n) {
     parked *p;
     for (size_t it = 0; (p = cnk_map_next(&n->parked, &it)) != NULL;) {
         const uint64_t id = p->replica ? cnk_replica_stream_id(p->replica) : 0;
+        if (cnk_meta_stream_left_out(first(n)->image, id)) continue;
         if (p->replica == NULL || cnk_replica_drop(p->replica) != 0) continue; /* checkpoints still ask for its state */
         p->replica = NULL;
         if (n->broker->options.dropped) n->broker->options.dropped(n->broker->options.hook_arg, id);
@@ -482,8 +498,9 @@ static void look(cnk_nodes *n) {
     if (cnk_broker_upgrade_due(n->broker))
         cnk_shard_notice(
             first(n), CHRONIK_EUNSUPPORTED,
-            "the cluster uses only what an earlier release knows: no ACLs, quotas or object store. Once all "
-            "nodes run this release: chronikd cluster upgrade");
+            "the cluster uses only what an earlier release knows%s. Once all nodes run this release: chronikd cluster "
+            "upgrade",
+            first(n)->image->features[CNK_FEATURE_CLUSTER] == 1 ? ": no ACLs, quotas or object store" : "");
     cnk_publisher_look(n->broker->publisher);
 }
 

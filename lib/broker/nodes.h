@@ -27,7 +27,8 @@ enum {
     CNK_ASK_DISMISS,      /* of a partition's leader: as JOIN, and take this node out, since its replica is damaged */
     CNK_ASK_RENEW,        /* of a member: replace your replica by a copy, since what it lacks is nowhere */
     CNK_ASK_SEARCH,       /* of a leader: search these partitions; node/search_share.c has the formats */
-    CNK_ASK_CUT           /* of a member whose disk is full: delete what lies before these offsets */
+    CNK_ASK_CUT,          /* of a member whose disk is full: delete what lies before these offsets */
+    CNK_ASK_UNCLEAN       /* of a survivor: a step of an unclean recovery (unclean.h) */
 };
 
 /* A change of the metadata is answered so long after it at the latest, whoever lags behind. */
@@ -100,7 +101,12 @@ typedef struct cnk_nodes {
     struct {             /* pairs.c */
         uint64_t member; /* a partner that seems to be dismissed; 0: none does */
         uint64_t since;  /* see cnk_nodes_current */
+        uint32_t stranded_rounds;
     } pairs;
+    struct {
+        struct cnk_unclean *driven; /* the recovery that this node drives, or NULL */
+        uint64_t claim;             /* the only recovery that may change anything here */
+    } unclean;
     uint32_t full_looks; /* since another node has been full: full.c */
     struct {
         cnk_map by_stream;
@@ -152,6 +158,9 @@ typedef struct cnk_damage { /* of a replica here, until it is replaced */
 } cnk_damage;
 
 static inline cnk_shard *cnk_nodes_shard(const cnk_nodes *n) { return &n->broker->shards[0]; }
+static inline const cnk_meta_image *cnk_nodes_head(const cnk_nodes *n) {
+    return cnk_meta_image_head(cnk_publisher_meta(n->broker->publisher));
+}
 
 /* nodes.c: on the metadata's leader: the node is reached there. All else that is known of it stays. */
 int cnk_nodes_enroll(cnk_nodes *nodes, const cnk_meta_node *says, uint64_t *ret_index);
@@ -222,7 +231,7 @@ int cnk_group_asked(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader questio
 
 /* balance.c: the next moves, where nodes are to fill or to leave */
 void cnk_balance(cnk_nodes *nodes);
-/* The nodes that are to vote on the metadata: all, except those that leave and have no partition left. */
+/* The nodes that are to vote on the metadata: all, except dismissed ones, and those that leave and have no partition left. */
 cnk_voters cnk_balance_voters(const cnk_nodes *nodes, const cnk_meta_image *image);
 
 /* pairs.c */

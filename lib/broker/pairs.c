@@ -11,6 +11,8 @@
  * Owner: shard 0's thread. */
 #include "broker/nodes.h"
 
+enum { TELL_FIRST_ROUNDS = 3, TELL_AGAIN_ROUNDS = 60 };
+
 static bool is_dismissed(const cnk_nodes *n, const cnk_voter *who) {
     const cnk_meta_node *node = cnk_meta_node_find(cnk_nodes_shard(n)->image, who->node);
     return node == NULL || !cnk_uuid_equal(&node->who.directory, &who->directory) || (node->flags & CNK_NODE_LEAVES);
@@ -23,20 +25,41 @@ static const cnk_voter *lost_partner(const cnk_nodes *n, const cnk_partition *p)
     return partner && (is_dismissed(n, partner) || BROKER_BUG(GOES_ALONE)) ? partner : NULL;
 }
 
+/* Of three voters or more, the rest may lack committed entries. Only an operator may decide to go on then. */
+static bool has_lost_majority(const cnk_nodes *n, const cnk_partition *p) {
+    if (p->gone || p->replica == NULL || !cnk_replica_is_deserted(p->replica) || cnk_leader_of(p->leader).id >= 0)
+        return false;
+    const cnk_voters *voters = &cnk_replica_config_of(p->replica)->new_;
+    size_t lost = 0;
+    for (size_t i = 0; i < voters->count; i++) lost += is_dismissed(n, &voters->voter[i]);
+    return voters->count > 2 && lost * 2 >= voters->count;
+}
+
+static void tell_stranded(cnk_nodes *n, size_t count) {
+    n->pairs.stranded_rounds = count > 0 ? n->pairs.stranded_rounds + 1 : 0;
+    if (n->pairs.stranded_rounds % TELL_AGAIN_ROUNDS == TELL_FIRST_ROUNDS)
+        cnk_shard_notice(
+            cnk_nodes_shard(n), CHRONIK_ENOTENOUGHREPLICAS,
+            "partitions here whose majority was on replaced or removed nodes: %zu. See 'chronikd cluster recover'",
+            count);
+}
+
 void cnk_pairs_look(cnk_nodes *n) {
     const cnk_broker_options *o = &n->broker->options;
     const bool current = n->pairs.member != 0 && cnk_nodes_current(n->broker, &n->pairs.since);
     const cnk_partition *p;
     uint64_t next = 0;
-    size_t alone = 0;
+    size_t alone = 0, stranded = 0;
     if ((n->pairs.member != 0 && !current) || is_dismissed(n, &(cnk_voter){o->node_id, o->directory_id})) return;
     for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;) {
         const cnk_voter *partner = lost_partner(n, p);
+        stranded += has_lost_majority(n, p);
         if (partner && cnk_replica_member(partner) != n->pairs.member)
             next = cnk_replica_member(partner);
         else if (partner)
             alone += cnk_replica_go_alone(p->replica) == 0; /* else in a later round */
     }
+    tell_stranded(n, stranded);
     n->pairs.member = next;
     n->pairs.since = 0;
     if (next != 0) (void)cnk_nodes_current(n->broker, &n->pairs.since);

@@ -11,6 +11,7 @@
 
 #include "base/mem.h"
 #include "broker/nodes.h"
+#include "broker/unclean.h"
 
 #define REMOTE_MS 60000 /* an operation of another node's ends here at the latest */
 
@@ -407,6 +408,7 @@ static int carry_out(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     case CNK_ASK_DISMISS: return cnk_moves_dismiss(n, asked, r);
     case CNK_ASK_RENEW: return cnk_copy_renew_asked(n, asked, r);
     case CNK_ASK_CUT: return cnk_full_cut_asked(n, asked, r);
+    case CNK_ASK_UNCLEAN: return cnk_unclean_asked(n, asked, r);
     case CNK_ASK_SHARED: return cnk_refill_shared(n, asked, r);
     case CNK_ASK_STATE: return cnk_give_state(n, asked, r);
     case CNK_ASK_ENTRIES: return cnk_give_entries(n, asked, r);

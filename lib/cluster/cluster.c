@@ -402,6 +402,8 @@ static void on_timer(void *arg) {
     for (size_t i = 0; i < c->peer_count; i++) cnk_peer_check(&c->peers[i]);
     for (size_t i = 0; i < c->peer_count; i++) miss(&c->peers[i]);
     for (size_t i = 0; i < c->peer_count; i++) end_ungreeted(&c->peers[i]);
+    for (size_t i = 0; i < c->peer_count; i++) /* it may have come back during the recovery */
+        if (cnk_cluster_is_dismissed(c, &c->peers[i].who)) links_end(&c->peers[i]);
     beat(c);
     look_for_proofs(c);
     cnk_cluster_writable(c);

@@ -90,6 +90,9 @@ typedef struct cnk_cluster_hooks {
     void (*hold)(void *arg);
     void (*release)(void *arg);
     void *arg;
+    /* Both may be NULL. Has a recovery given that directory up? And: the node says that one has given up this node's. */
+    bool (*is_dismissed)(void *arg, const cnk_voter *who);
+    void (*dismissed)(void *arg, int32_t node);
 } cnk_cluster_hooks;
 
 typedef struct cnk_cluster_options {

@@ -7,7 +7,7 @@
  *            · where the sender is reached, as in found.h · 16 random (earlier releases leave both out, or the last)
  *   WELCOME  u16 version · u16 bits (1: its groups may sleep; 2: PROOFs are wanted) · i32 node · 16 directory · with the second bit: 16 random.
  *            The answer, also where it is none; who sends it takes what comes, or closes
- *   PROOF    u8 refuses (1: what the other node has proved is wrong, or missing) · proofs (proof.h)
+ *   PROOF    u8 refuses (1: what the other node has proved is wrong, or missing; 2: its directory is dismissed) · proofs (proof.h)
  *   RAFT     messages, each: u64 stream · u8 type · u8 flags · u16 zero · u32 term · u64 index · u64 commit · u64 hint · u32 log term ·
  *            u32 round · u32 entries, each: u32 term · u16 kind · u16 zero · u32 count · i64 base offset · i64 greatest timestamp ·
  *            16 aux · u32 length · u32 CRC
@@ -38,6 +38,7 @@ enum {
 #define CNK_FRAME_VERSION 1u
 #define CNK_FRAME_SLEEPS 1u /* in WELCOME */
 #define CNK_FRAME_PROVES 2u
+#define CNK_FRAME_DISMISSED 2u /* in PROOF */
 #define CNK_FRAME_HEADER_BYTES 16u
 #define CNK_FRAME_MESSAGE_BYTES 52u
 #define CNK_FRAME_ROW_BYTES 52u

@@ -57,6 +57,7 @@ static cnk_peer *known_as(cnk_cluster *c, const cnk_voter *who) {
     const cnk_cluster_hooks *h = &c->options.hooks;
     const cnk_peer *p = cnk_cluster_peer(c, who->node);
     if (who->node < 0 || cnk_uuid_is_zero(&who->directory)) return NULL; /* zero marks a node that has left */
+    if (cnk_cluster_is_dismissed(c, who)) return NULL;
     if (p && cnk_uuid_equal(&p->who.directory, &who->directory)) return cnk_cluster_peer(c, who->node);
     if (!h->knows(h->arg, who) || cnk_cluster_node_set(c, who) != 0) return NULL;
     return cnk_cluster_peer(c, who->node);
@@ -97,10 +98,16 @@ static int refuse_other(const cnk_link *l) {
                   "have the same order on each node, and nodes that were removed must be stopped");
 }
 
+static int refuse_dismissed(const cnk_link *l) {
+    return refuse(l, l->from.who.node,
+                  "was refused: a recovery has given up its data directory. Start it with an empty one");
+}
+
 /* It is believed who has answered: from now on messages are sent. */
 static int begin(cnk_link *l, bool proven) {
     const cnk_cluster_hooks *h = &l->cluster->options.hooks;
     cnk_peer *p = l->peer;
+    if (cnk_cluster_is_dismissed(l->cluster, &l->from.who)) return refuse_dismissed(l);
     if (known_as(l->cluster, &l->from.who) != p) return refuse_other(l);
     l->welcomed = true;
     p->proven = proven;
@@ -175,12 +182,22 @@ static int on_dialler_proof(cnk_link *l, const cnk_proofs *given) {
     l->wake(l->arg);
     if (v == WRONG) (void)refuse(l, l->from.who.node, "was refused: it has another cluster.secret than this one");
     if (v == MISSING && l->refuses) (void)refuse(l, l->from.who.node, "was refused: it has no cluster.secret");
+    if (!l->refuses && cnk_cluster_is_dismissed(l->cluster, &l->from.who)) {
+        l->refuses = l->dismisses = true;
+        (void)refuse_dismissed(l);
+    }
     return l->refuses ? 0 : admit(l, v == RIGHT);
 }
 
-static int on_listener_proof(cnk_link *l, const cnk_proofs *given, bool refuses) {
+static int on_listener_proof(cnk_link *l, const cnk_proofs *given, uint8_t refuses) {
+    const cnk_cluster_hooks *h = &l->cluster->options.hooks;
     const verdict v = judge(l, given);
     const int32_t node = l->peer->who.node;
+    const bool believed = v == RIGHT || (v == MISSING && !l->cluster->options.proofs);
+    if (refuses == CNK_FRAME_DISMISSED && believed && h->dismissed) {
+        h->dismissed(h->arg, node);
+        return CHRONIK_EPROTO;
+    }
     if (refuses && l->cluster->options.secrets.count > 0)
         return refuse(l, node, "refuses this one: they have not the same cluster.secret");
     if (refuses) return refuse(l, node, "refuses this one, which has no cluster.secret: give it the one of the others");
@@ -192,7 +209,7 @@ static int on_listener_proof(cnk_link *l, const cnk_proofs *given, bool refuses)
 
 static int on_proof(cnk_link *l, cnk_reader r) {
     cnk_proofs given;
-    const bool refuses = cnk_read_u8(&r) != 0;
+    const uint8_t refuses = cnk_read_u8(&r);
     cnk_proofs_read(&r, &given);
     if (r.error != 0 || l->refuses) return CHRONIK_EPROTO;
     return l->dialled ? on_listener_proof(l, &given, refuses) : on_dialler_proof(l, &given);
@@ -220,7 +237,7 @@ static int on_founding(cnk_link *l, cnk_reader r) {
     const bool proven = given && cnk_found_proves(&says, &c->options.secrets, true, &says.nonce);
     const bool refused = given && c->options.proofs && !proven;
     const cnk_voter who = {(int32_t)says.place - 1, says.directory};
-    const bool known = who.node >= 0 && !refused && h->knows(h->arg, &who);
+    const bool known = who.node >= 0 && !refused && h->names(h->arg, &who);
     says.stranger.who = who;
     if (refused)
         (void)refuse(l, -1, "a node that wants to be let in was refused: it has not the cluster.secret of this one");

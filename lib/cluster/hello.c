@@ -53,9 +53,9 @@ void cnk_greet_answer(cnk_link *l, cnk_writer *w) {
 
 void cnk_greet_proof(cnk_link *l, cnk_writer *w) {
     cnk_proofs own = {0};
-    if (!l->refuses && l->said.error == 0)
+    if ((!l->refuses || l->dismisses) && l->said.error == 0)
         cnk_proofs_make(&l->cluster->options.secrets, cnk_greet_part(l->dialled), cnk_greet_said(l), &own);
-    cnk_write_u8(w, l->refuses);
+    cnk_write_u8(w, l->dismisses ? CNK_FRAME_DISMISSED : l->refuses);
     cnk_proofs_write(w, &own);
     if (!l->dialled) cnk_writer_free(&l->said);
 }

@@ -68,6 +68,10 @@ struct cnk_cluster {
 };
 
 /* cluster.c */
+static inline bool cnk_cluster_is_dismissed(const cnk_cluster *c, const cnk_voter *who) {
+    const cnk_cluster_hooks *h = &c->options.hooks;
+    return h->is_dismissed && h->is_dismissed(h->arg, who);
+}
 cnk_peer *cnk_cluster_peer(cnk_cluster *cluster, int32_t node); /* NULL: there is none */
 void cnk_cluster_stranger_heard(cnk_cluster *cluster, const cnk_stranger *who);
 void cnk_peer_lost(cnk_peer *peer);  /* told later */
@@ -97,6 +101,7 @@ struct cnk_link {
     bool proves;       /* the other node knows of proofs */
     bool proof_due;    /* is to be sent */
     bool answer_due;   /* to a node that looks for its cluster; it is in `said` */
+    bool dismisses;    /* it is refused because a recovery has given its directory up */
     bool refuses;      /* what was proved was wrong: the other node is told, and the connection ends */
     bool sleeps;       /* WELCOME's bit */
     int32_t to;        /* that HELLO means */

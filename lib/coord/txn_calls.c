@@ -6,6 +6,7 @@
  * The errors are those of Kafka's TransactionCoordinator.
  *
  * Owner: the instance's shard. */
+#include "coord/runtime.h"
 #include "coord/txn.h"
 
 static int refuse(cnk_txn_request *call, int error, cnk_coord_out *out) {
@@ -290,6 +291,17 @@ static int list(cnk_txns *m, cnk_txn_request *call, cnk_coord_out *out) {
         whole = copy(call, cnk_txn_id(t), &to->id);
     }
     return refuse(call, whole ? 0 : CHRONIK_ECOORDINATORUNAVAILABLE, out);
+}
+
+bool cnk_txns_visit_open(const cnk_coord *coord, cnk_txn_visit *visit, void *arg) {
+    cnk_txns *m = coord->machine;
+    if (coord->state != ACTIVE) return false;
+    CNK_LIST_EACH (node, &m->order) {
+        const cnk_txn *t = CNK_CONTAINER(node, cnk_txn, node);
+        for (size_t i = 0; cnk_txn_open(t) && i < t->v.partition_count; i++)
+            visit(arg, t->v.producer_id, t->v.epoch, &t->v.partitions[i]);
+    }
+    return true;
 }
 
 int cnk_txn_step(void *machine, cnk_coord_call *head, cnk_coord_out *out) {

@@ -67,4 +67,8 @@ typedef struct cnk_txn_request {
     uint64_t until_ns;        /* … at this time; 0: it has not waited yet */
 } cnk_txn_request;
 
+/* Visits each partition of each transaction that a coordinator of transactions has still to end. False: it does not serve now. */
+typedef void cnk_txn_visit(void *arg, int64_t producer_id, int16_t epoch, const cnk_txn_partition *partition);
+bool cnk_txns_visit_open(const cnk_coord *coord, cnk_txn_visit *visit, void *arg);
+
 #endif

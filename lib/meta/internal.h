@@ -14,13 +14,14 @@ enum {
     RECORD_PRODUCER_BLOCK = 6, /* i64 next producer id */
     RECORD_PARTITIONS = 7,     /* these two: see records.c */
     RECORD_CONFIGS = 8,
-    RECORD_FEATURES = 9, /* features.c */
-    RECORD_NODE = 11,    /* nodes.c */
-    RECORD_TARGET = 12,  /* targets.c */
-    RECORD_REMAINS = 13, /* remains.c */
-    RECORD_SCRAM = 14,   /* users.c */
-    RECORD_ACL = 15,     /* acls.c */
-    RECORD_QUOTA = 16,   /* quotas.c */
+    RECORD_FEATURES = 9,   /* features.c */
+    RECORD_NODE = 11,      /* nodes.c */
+    RECORD_TARGET = 12,    /* targets.c */
+    RECORD_REMAINS = 13,   /* remains.c */
+    RECORD_SCRAM = 14,     /* users.c */
+    RECORD_ACL = 15,       /* acls.c */
+    RECORD_QUOTA = 16,     /* quotas.c */
+    RECORD_DISMISSED = 19, /* dismissed.c */
     /* A reader that does not know these may skip them. */
     RECORD_BROKER_CONFIGS = 0x800a,
     RECORD_RATE = 0x8011, /* quotas.c */
@@ -69,6 +70,11 @@ int cnk_meta_remains_add(cnk_meta_image *image, const cnk_uuid *id, int64_t dele
                          size_t len); /* ENOMEM */
 int cnk_meta_remains_apply(cnk_meta_image *image, cnk_reader *body);
 void cnk_meta_remain_write(const cnk_meta_remain *remain, bool gone, cnk_writer *out);
+
+/* dismissed.c */
+cnk_meta_dismissed cnk_meta_dismissed_with(const cnk_meta_image *head, uint64_t id, const cnk_voters *lost);
+void cnk_meta_dismissed_write(const cnk_meta_dismissed *dismissed, cnk_writer *out);
+int cnk_meta_dismissed_apply(cnk_meta_image *image, cnk_reader *body);
 
 /* users.c */
 void cnk_meta_users_unref(cnk_meta_users *users); /* NULL-safe */

@@ -372,6 +372,22 @@ size_t cnk_meta_acl_bytes(const cnk_acl *acl);                             /* of
 void cnk_meta_acl_write(const cnk_acl *acl, bool gone, cnk_writer *out);   /* the body of its record */
 int cnk_meta_acl_read(cnk_reader *body, cnk_acl *ret_acl, bool *ret_gone); /* borrows the texts; ECORRUPT */
 
+/* An unclean recovery leaves out so many, since the lost nodes may have used them. All are far below the leaps of backup/backup.h. */
+#define CNK_META_STREAM_LEAP (UINT64_C(1) << 24)
+#define CNK_META_PRODUCER_LEAP (INT64_C(1) << 32)
+#define CNK_META_TERM_LEAP (UINT32_C(1) << 14)
+#define CNK_META_DISMISSED_MAX 32
+
+typedef struct cnk_meta_dismissed { /* dismissed.c */
+    uint32_t recoveries;
+    uint64_t id; /* of the last recovery */
+    uint8_t count;
+    struct {
+        cnk_voter who;
+        uint64_t first_stream;
+    } at[CNK_META_DISMISSED_MAX];
+} cnk_meta_dismissed;
+
 typedef struct cnk_meta_image {
     atomic_uint refs;
     uint64_t version; /* the index of the last entry applied */
@@ -392,7 +408,12 @@ typedef struct cnk_meta_image {
     size_t partition_count;               /* of all topics, also those that are being created */
     uint32_t feature_level;               /* 1; what is newer has a feature of its own */
     uint16_t features[CNK_FEATURE_COUNT]; /* levels in force; 0: it is not */
+    cnk_meta_dismissed dismissed;
 } cnk_meta_image;
+
+bool cnk_meta_is_dismissed(const cnk_meta_image *image, const cnk_voter *who);
+/* True if a recovery has left the id out. Such a stream belongs to a topic whose metadata is lost. */
+bool cnk_meta_stream_left_out(const cnk_meta_image *image, uint64_t stream);
 
 /* The level of one of Kafka's features. */
 static inline int cnk_meta_kafka_level(const cnk_meta_image *image, cnk_feature feature, int newest) {
@@ -514,6 +535,9 @@ void cnk_meta_command_partitions(cnk_meta_command *command, const cnk_meta_image
                                  const uint8_t *replica_counts);
 /* What a command from elsewhere says of the node, if that is all that it says. */
 bool cnk_meta_command_is_node(const cnk_meta_command *command, int32_t node, cnk_meta_node *ret_node);
+/* An unclean recovery: dismisses the directories, lets the counters leap, and upgrades the cluster. */
+void cnk_meta_command_dismiss(cnk_meta_command *command, const cnk_meta_image *head, uint64_t id,
+                              const cnk_voters *lost);
 void cnk_meta_command_node_gone(cnk_meta_command *command, int32_t node);
 /* The partition is to be on these nodes. The move goes on from cnk_meta_move_begin. */
 void cnk_meta_command_target(cnk_meta_command *command, const cnk_uuid *topic_id, const cnk_meta_list *replicas,

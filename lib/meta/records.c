@@ -23,6 +23,7 @@
  *   NODE            nodes.c
  *   TARGET          targets.c
  *   REMAINS         remains.c
+ *   DISMISSED       dismissed.c
  *   SCRAM           users.c
  *   ACL             acls.c
  *   QUOTA, RATE     quotas.c
@@ -268,17 +269,36 @@ void cnk_meta_command_producer_block(cnk_meta_command *command, int64_t next_pro
     record_close(&command->bytes, at);
 }
 
+static void write_counters(cnk_writer *out, const cnk_meta_image *image, bool leap) {
+    size_t at = record_open(out, RECORD_COUNTERS);
+    cnk_write_le64(out, image->next_stream + (leap ? CNK_META_STREAM_LEAP : 0));
+    cnk_write_le64(out, (uint64_t)image->next_producer_id + (leap ? CNK_META_PRODUCER_LEAP : 0));
+    cnk_write_le32(out, image->epoch_floor + (leap ? CNK_META_TERM_LEAP : 0));
+    cnk_write_le32(out, image->feature_level);
+    record_close(out, at);
+}
+
+static void write_dismissed(cnk_writer *out, const cnk_meta_dismissed *dismissed) {
+    size_t at = record_open(out, RECORD_DISMISSED);
+    cnk_meta_dismissed_write(dismissed, out);
+    record_close(out, at);
+}
+
+void cnk_meta_command_dismiss(cnk_meta_command *command, const cnk_meta_image *head, uint64_t id,
+                              const cnk_voters *lost) {
+    const cnk_meta_dismissed dismissed = cnk_meta_dismissed_with(head, id, lost);
+    cnk_meta_command_feature(command, CNK_FEATURE_CLUSTER, CNK_META_CLUSTER_LEVEL);
+    cnk_meta_command_feature(command, CNK_FEATURE_MEMBERS, 1);
+    write_counters(&command->bytes, head, true);
+    write_dismissed(&command->bytes, &dismissed);
+}
+
 void cnk_meta_image_write(const cnk_meta_image *image, cnk_writer *out) {
     cnk_write_u8(out, FRAME_VERSION);
     size_t at = record_open(out, RECORD_CLUSTER);
     cnk_write_uuid(out, &image->cluster_id);
     record_close(out, at);
-    at = record_open(out, RECORD_COUNTERS);
-    cnk_write_le64(out, image->next_stream);
-    cnk_write_le64(out, (uint64_t)image->next_producer_id);
-    cnk_write_le32(out, image->epoch_floor);
-    cnk_write_le32(out, image->feature_level);
-    record_close(out, at);
+    write_counters(out, image, false);
     bool featured = false;
     for (int i = 0; i < CNK_FEATURE_COUNT; i++) featured |= image->features[i] > 0;
     if (featured) {
@@ -291,6 +311,7 @@ void cnk_meta_image_write(const cnk_meta_image *image, cnk_writer *out) {
         cnk_meta_node_write(&image->nodes->at[i], out);
         record_close(out, at);
     }
+    if (image->dismissed.recoveries > 0) write_dismissed(out, &image->dismissed);
     for (size_t i = 0; image->users && i < image->users->count; i++) {
         at = record_open(out, RECORD_SCRAM);
         cnk_meta_user_write(&image->users->at[i], out);
@@ -387,6 +408,7 @@ static int apply_record(cnk_meta_image *image, const cnk_meta_options *options, 
     case RECORD_QUOTA: rc = cnk_meta_quota_apply(image, body); break;
     case RECORD_BROKER_CONFIGS: rc = apply_broker_configs(image, options, body); break;
     case RECORD_NODE: rc = cnk_meta_node_apply(image, body); break;
+    case RECORD_DISMISSED: rc = cnk_meta_dismissed_apply(image, body); break;
     case RECORD_TARGET: rc = apply_target(image, body); break;
     case RECORD_FEATURES: rc = cnk_meta_features_apply(image->features, body, ret_newer); break;
     case RECORD_PRODUCER_BLOCK: {

@@ -21,6 +21,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "node/admin_recover.h"
 #include "node/internal.h"
 
 enum { KEY_BYTES = 24 };
@@ -154,6 +155,10 @@ int cnk_node_admit(const node_http_request *r, node_area area, const char **ret_
     *ret_why = "a page from elsewhere may not ask";
     if (is_public && !cnk_node_has_users(r->node) && !r->node->authorizer.enforced) return 200;
     if (is_foreign(r)) return 403;
+    /* Until the node is ready, its users and ACLs may be old ones. So only the key counts. */
+    *ret_why = "the node is not ready, so " SHOW_KEY;
+    if (atomic_load(&r->node->state) < NODE_READY && strcmp(r->path, CNK_NODE_RECOVER_PATH) == 0)
+        return cnk_node_shows_key(r) ? 200 : 401;
     *ret_why = "the node is not ready";
     if (!is_public && atomic_load(&r->node->state) != NODE_READY) return 503;
     return r->principal || cnk_node_shows_key(r) ? 200 : admit_stranger(r, area, ret_why);

@@ -80,5 +80,7 @@ int cnk_node_admin_nodes(node_http_request *r) {
     if (rc == 0) return NODE_HTTP_LATER;
     r->node->nodes_change = false;
     r->node->nodes_waiter = NULL;
-    return refuse(r, 503, "the nodes have no leader at the moment; try again");
+    return refuse(r, 503,
+                  "the nodes have no leader at the moment; try again. If half of them or more are lost for good, run "
+                  "'chronikd cluster recover --lost ID,ID'");
 }

@@ -160,6 +160,10 @@ int cnk_node_admin_status(node_http_request *r) {
         if (members.damaged > 0)
             cnk_node_putf(r->body, "\nDamaged replicas on this node, which wait for a copy: %" PRIu64 "\n",
                           members.damaged);
+        if (members.up * 2 <= members.nodes)
+            cnk_put(
+                r->body,
+                "\nNo majority is up. Start the other nodes. If they are lost for good: chronikd cluster recover\n");
         put_upgrade(&s);
         put_ailing(&s);
         return 200;

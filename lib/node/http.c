@@ -25,6 +25,7 @@
 
 #include "base/bytes.h"
 #include "base/mem.h"
+#include "node/admin_recover.h"
 #include "node/arrival.h"
 #include "trace/trace.h"
 
@@ -108,9 +109,11 @@ static int status_for(node_http_request *r) {
     if (r->waiter->login.busy) return cnk_node_http_refuse(r, 503, "too many logins at once; try again");
     int status = reads ? probe(r) : NODE_HTTP_ELSEWHERE;
     if (status != NODE_HTTP_ELSEWHERE) return status;
-    if (!cnk_node_was_ready(r->node))
+    if (!cnk_node_was_ready(r->node) && strcmp(r->path, CNK_NODE_RECOVER_PATH) != 0)
         return cnk_node_http_refuse(
-            r, 503, "the node is not ready: it has started, and needs a majority of the cluster's nodes to catch up");
+            r, 503,
+            "the node is not ready: it has started, and needs a majority of the cluster's nodes to catch up. "
+            "If these are lost for good, see 'chronikd cluster recover'");
     if (strncmp(r->path, "/admin/", 7) == 0) return r->node->paths->admin(r);
     status = cnk_node_page(r);
     if (status == NODE_HTTP_ELSEWHERE) status = r->node->paths->change(r);

@@ -591,6 +591,7 @@ int cnk_node_http_refuse(const node_http_request *request, int status, const cha
 size_t cnk_node_http_decode(char *text); /* text.c; percent-encoding, in place: the length */
 /* text.c: a header's value, without blanks around it: its length; SIZE_MAX: there is none. */
 size_t cnk_node_http_header(const char *head, const char *name, const char **ret_value);
+bool cnk_node_http_wants_text(const char *head);      /* text.c: by its header Accept */
 bool cnk_node_path_is_fixed(const char *path);        /* text.c: it wins over a topic's name */
 bool cnk_node_text_has(cnk_text text, cnk_text part); /* text.c: the case of ASCII letters does not matter */
 

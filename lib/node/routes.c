@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "node/admin_compat.h"
+#include "node/admin_recover.h"
 #include "node/internal.h"
 
 typedef struct route {
@@ -31,6 +32,9 @@ typedef struct route {
 #define NODE_ID "\"node_id\":{\"type\":\"integer\",\"minimum\":0,\"maximum\":2147483647}"
 #define QUERY(name, text)                                                                                              \
     "{\"name\":\"" name "\",\"in\":\"query\",\"schema\":{\"type\":\"string\"},\"description\":\"" text "\"}"
+#define RECOVER_LOST QUERY("lost", "the ids of the lost nodes: 2,3")
+#define RECOVER_YES QUERY("yes", "true carries the plan out")
+#define RECOVER_EMPTY QUERY("empty", "true lets partitions without a surviving replica begin empty")
 
 static const route routes[] = {
     {"GET", "/admin/status", cnk_node_admin_status, ON(CLUSTER, DESCRIBE), "The nodes, and who leads which partition",
@@ -46,6 +50,11 @@ static const route routes[] = {
                                                                                       "at which the nodes of its new "
                                                                                       "cluster reach it"),
      NULL, 202, "{\"status\":\"node 4 is let in\"}"},
+    {"POST", CNK_NODE_RECOVER_PATH, cnk_node_admin_recover, ON(CLUSTER, ALTER),
+     "Go on from the surviving replicas after a majority is lost for good. Acknowledged records may be lost",
+     RECOVER_LOST "," RECOVER_YES "," RECOVER_EMPTY, NULL, 200,
+     "{\"changed\":false,\"complete\":true,\"aborted\":0,\"metadata_node\":1,\"partitions\":[{\"state\":\"survives\","
+     "\"topic\":\"orders\",\"partition\":0,\"node\":1,\"end_offset\":48121,\"newest_ms\":1798106400000}]}"},
     {"GET", "/admin/health", cnk_node_admin_health, ON(CLUSTER, DESCRIBE),
      "Whether this node can write, and its place in the cluster", "", NULL, 200,
      "{\"status\":\"ok\",\"node_id\":1,\"is_leader\":true,\"cluster_nodes\":3}"},
@@ -196,7 +205,8 @@ static bool fits(node_http_request *r, const route *t) {
 
 static bool changes_nodes(const route *t) {
     return t->run == cnk_node_admin_nodes || t->run == cnk_node_admin_add_node ||
-           t->run == cnk_node_admin_remove_node || t->run == cnk_node_admin_rebalance;
+           t->run == cnk_node_admin_remove_node || t->run == cnk_node_admin_rebalance ||
+           t->run == cnk_node_admin_recover;
 }
 
 static int run(node_http_request *r, const route *t) {
@@ -217,14 +227,12 @@ static int run(node_http_request *r, const route *t) {
 
 static int admin(node_http_request *r) {
     const bool reads = strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0;
-    const char *accept = NULL;
-    const size_t len = cnk_node_http_header(r->head, "Accept", &accept);
     bool known = false;
     const char *why;
     const int status = cnk_node_admit(r, reads ? NODE_AREA_ADMIN_READ : NODE_AREA_ADMIN_CHANGE, &why);
     if (status == 401 || status == 403) cnk_node_audit_request(r, "refused");
     if (status != 200) return cnk_node_http_refuse(r, status, why);
-    r->text = reads && len >= 10 && len != SIZE_MAX && strncmp(accept, "text/plain", 10) == 0;
+    r->text = reads && cnk_node_http_wants_text(r->head);
     for (size_t i = 0; i < ROUTES; i++) {
         if (!fits(r, &routes[i])) continue;
         known = true;

@@ -64,3 +64,9 @@ bool cnk_node_path_is_fixed(const char *path) {
         if (strcmp(path, fixed[i]) == 0) return true;
     return false;
 }
+
+bool cnk_node_http_wants_text(const char *head) {
+    const char *accept = NULL;
+    const size_t len = cnk_node_http_header(head, "Accept", &accept);
+    return len >= 10 && len != SIZE_MAX && strncmp(accept, "text/plain", 10) == 0;
+}

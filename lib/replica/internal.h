@@ -136,6 +136,7 @@ extern const chronik_raft_log cnk_replica_raft_log;
 int cnk_replica_raft_make(cnk_replica *replica, uint32_t term_floor, chronik_error *err);
 void cnk_replica_raft_forget(cnk_replica *replica);
 int cnk_replica_raft_campaign(cnk_replica *replica); /* what the WAL says: then it must be forgotten */
+void cnk_replica_raft_restart(cnk_replica *replica); /* a new core, once the whole log is durable */
 void cnk_replica_raft_proposed(cnk_replica *replica);
 void cnk_replica_raft_durable(cnk_replica *replica, uint64_t durable_index);
 void cnk_replica_raft_disk_failed(cnk_replica *replica);

@@ -399,6 +399,8 @@ static void core_lost(cnk_replica *r) {
     cnk_replica_deposed(r, 0);
 }
 
+void cnk_replica_raft_restart(cnk_replica *r) { core_lost(r); }
+
 /* R2: nothing will be durable, so nothing will be committed. Who reads goes on being served by this replica as it was: a
  * sole voter has no other. */
 void cnk_replica_raft_disk_failed(cnk_replica *r) {

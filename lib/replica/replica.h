@@ -205,6 +205,22 @@ const cnk_voter *cnk_replica_partner(const cnk_replica *replica);
 /* Goes on without that one: nothing is committed without both, so this replica has all that is. The caller knows that the partner
  * will never do the same. It leads some ticks later. What the WAL says. */
 int cnk_replica_go_alone(cnk_replica *replica);
+
+typedef struct cnk_replica_forced {
+    uint32_t term; /* above every term that the lost members may have reached */
+    cnk_voters learners;
+    const cnk_writer *command; /* for the machine, or NULL */
+    int32_t offsets;           /* to leave out */
+} cnk_replica_forced;
+/* Makes this replica the only voter, though it may lack committed entries (force.c). It leads some ticks later.
+ * EAGAIN: not now. ETOOLARGE: the terms have run out. Else the WAL's errors. */
+int cnk_replica_force(cnk_replica *replica, const cnk_replica_forced *forced);
+/* A replica without records, for a group that has lost all. It begins at the offset, as the only voter, and starts as a copy does. */
+int cnk_replica_create_empty(cnk_replica_shard *shard, uint64_t group, uint32_t term, int64_t offset,
+                             const cnk_replica_events *events, void *arg, cnk_replica **ret_replica);
+/* Walks all replicas of the shard, started or not. `after` is NULL at first; NULL ends the walk. */
+const cnk_replica *cnk_replica_shard_next(const cnk_replica_shard *shard, const cnk_replica *after);
+
 /* No leader has been heard for a while, or this node is no member as far as its log goes: the group may go on without it. */
 bool cnk_replica_is_deserted(const cnk_replica *replica);
 /* No change is under way, and the last one is committed. */

@@ -196,3 +196,8 @@ static int on_snapshot(void *arg, cnk_wal_stream *stream, cnk_writer *out, uint6
     cnk_write_bytes(out, blob, len);
     return out->error;
 }
+
+const cnk_replica *cnk_replica_shard_next(const cnk_replica_shard *shard, const cnk_replica *after) {
+    cnk_list *next = after ? after->node.next : shard->replicas.next;
+    return next == &shard->replicas ? NULL : CNK_CONTAINER(next, cnk_replica, node);
+}

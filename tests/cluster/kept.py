@@ -17,11 +17,11 @@ def produced(connection, partition, n):
     return offset
 
 
-def append(cluster, first, count):
+def append(cluster, first, count, left_out=0):
     for p in range(PARTITIONS):
         for n in range(first, first + count):
             offset = at_leader(cluster, 'kept', p, lambda c, p=p, n=n: produced(c, p, n))
-            if offset != n:
+            if offset != left_out + n:
                 raise Failed(f'record {n} of partition {p} is at offset {offset}')
 
 

@@ -25,8 +25,8 @@ def status(cluster, node):
         return json.load(answer)
 
 
-def command(cluster, node, *words):
-    return subprocess.run([CHRONIKD, 'cluster', *words, '--data-dir', cluster.path(node, 'data'), '--http-port', http_port(cluster, node), *KEY],
+def command(cluster, node, *words, port=None):
+    return subprocess.run([CHRONIKD, 'cluster', *words, '--data-dir', cluster.path(node, 'data'), '--http-port', str(port or http_port(cluster, node)), *KEY],
                           capture_output=True, text=True, env=clean_env())
 
 

@@ -59,6 +59,7 @@ static void on_produced(cnk_produce *op) {
         return;
     }
     if (p->error == 0) {
+        if (p->base_offset < l->used_to) violation(t, "offset %lld is given out again", (long long)p->base_offset);
         l->acked[l->sequence++] = p->base_offset;
         cluster_totals.acked++;
     } else if (p->error == CHRONIK_EOUTOFORDER || p->error == CHRONIK_EUNKNOWNPRODUCER) {
@@ -81,7 +82,7 @@ static void make_batch(lane *l) {
                                .value = value,
                                .value_len = (size_t)len};
     cnk_batch_builder_init(&b, CNK_CODEC_NONE, CNK_CODEC_LEVEL_DEFAULT, 0);
-    cnk_batch_builder_producer(&b, 1000 + l->topic * PARTITIONS + l->partition, 0, l->sequence);
+    cnk_batch_builder_producer(&b, lane_producer(l), 0, l->sequence);
     cluster_batch_finish(&b, &r, &l->bytes);
 }
 
@@ -227,8 +228,8 @@ void cluster_clients(sim *t) {
         else if (chance(t, 1, 10))
             l->at = (int)any_node(t);
     }
-    if (t->txns) cluster_txns_step(t);
-    if (t->keys) cluster_keys_step(t);
+    if (t->txns && !t->unclean) cluster_txns_step(t);
+    if (t->keys && !t->unclean) cluster_keys_step(t);
     if (t->cutting.so && !t->calm && chance(t, 1, 200)) cluster_cut(t);
     tail(t, &t->tail, &t->lanes[below(t, LANES)], (int)any_node(t));
     for (int i = 0; i < LANES; i++) judge(t, &t->woken[i]);

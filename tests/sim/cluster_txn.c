@@ -223,6 +223,11 @@ void cluster_txns_woken(sim *t, node *n) {
 
 /* ---- the end ---- */
 
+void cluster_txns_restart(sim *t) {
+    for (int i = 0; i < WRITERS; i++) t->txns->writers[i].next = INIT;
+    t->txns->ending = true;
+}
+
 bool cluster_txns_end(sim *t) {
     t->txns->ending = true;
     for (int i = 0; i < WRITERS; i++)

@@ -137,13 +137,15 @@ void cluster_connections(sim *t) {
 
 static void on_ready(void *arg) { ((node *)arg)->ready = true; }
 static void on_fenced(void *arg, const chronik_error *why) {
-    if (alive(arg)) violation(the_sim, "node %d: %s", ((const node *)arg)->index + 1, why->text);
+    node *n = arg;
+    n->fenced = n->dismissed && strstr(why->text, "recovered without");
+    if (alive(n) && !n->fenced) violation(the_sim, "node %d: %s", n->index + 1, why->text);
 }
 static void on_notice(void *arg, int code, const char *text) {
     const node *n = arg;
     trace(the_sim, "node %d says: %s", n->index + 1, text);
-    const bool early =
-        code == CHRONIK_EPROTO && the_sim->replaced.done; /* not all know the new disk at the same moment */
+    const bool early = code == CHRONIK_EPROTO &&
+                       (the_sim->replaced.done || the_sim->unclean); /* not all know the new disk at the same moment */
     const bool torn =
         the_sim->nodes[0].rots && strstr(text, "node 1 has lost entries"); /* a flipped bit looked like a torn end */
     if (alive(n) && !early && !torn &&

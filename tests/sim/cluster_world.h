@@ -79,7 +79,8 @@ typedef struct node {
     uint64_t copies
         [LANES]; /* streams of replicas that began as copies and took part when it stopped, or were being replaced */
     bool doomed; /* it is going to die at one of its next calls */
-    bool rots;   /* bits of records flip on its disk */
+    bool dismissed, fenced; /* it is lost, and a recovery goes on without it; it has heard so */
+    bool rots;              /* bits of records flip on its disk */
 } node;
 
 typedef struct lister { /* asks where a partition ends */
@@ -100,6 +101,7 @@ typedef struct lane {
     int64_t acked[BATCHES_MAX];
     lister lister;
     int32_t cut, cut_acked; /* batches whose deletion was asked for, and acknowledged */
+    int64_t used_to;        /* offsets before it were given out before a recovery */
 } lane;
 
 typedef struct maker { /* of a topic */
@@ -139,9 +141,10 @@ typedef struct sim {
         CHANGES
     } secrets; /* CHANGES: each node gets it at one of its starts, and proofs are wanted once all have it */
     bool fills,
-        filling; /* disks are to be full once, and are now. The log's reserve then has to last for some dozen syncs */
-    bool renews; /* the metadata is damaged, too */
-    bool small;  /* the log: whoever was away needs what is in packs */
+        filling;  /* disks are to be full once, and are now. The log's reserve then has to last for some dozen syncs */
+    bool unclean; /* a majority is lost, so only the lanes go on */
+    bool renews;  /* the metadata is damaged, too */
+    bool small;   /* the log: whoever was away needs what is in packs */
     uint64_t step, quiet_until; /* quiet: clients do nothing, and partitions fall asleep */
     uint16_t sleep_ticks;
     int64_t scrub_ms;
@@ -186,7 +189,8 @@ typedef struct sim {
 
 extern sim *the_sim;
 extern struct cluster_totals {
-    uint64_t acked, repeated, kills, resets, refused, refilled, moves, disks, woken, repaired, transactions, filled;
+    uint64_t acked, repeated, kills, resets, refused, refilled, moves, disks, woken, repaired, transactions, filled,
+        recovered;
 } cluster_totals;
 
 static inline uint64_t below(sim *t, uint64_t n) { return cnk_rng_below(&t->rng, n); }
@@ -219,6 +223,8 @@ static inline bool alive(const node *n) { return n->world && !sim_world_dead(n->
 static inline bool awake(const sim *t, const node *n) { return alive(n) && n->still_until <= t->step; }
 static inline cnk_shard *shard_of(const node *n) { return cnk_broker_shard(n->broker, 0); }
 
+static inline int64_t lane_producer(const lane *l) { return 1000 + l->topic * PARTITIONS + l->partition; }
+
 static inline void run_fetch_end(void *arg) { cnk_broker_fetch_end(&((reader *)arg)->op); }
 
 static inline cnk_voter voter(int i, uint8_t disks) {
@@ -235,6 +241,8 @@ int cluster_leader_of(const sim *t, const lane *l);                             
 void cluster_take_batches(sim *t, const reader *r, int64_t *offset, int32_t *next); /* next: the sequence of a lane's */
 void cluster_until_well(sim *t, int without, const char *what);                     /* without: a node, or -1 */
 void cluster_lose_disk(sim *t, node *n);
+void cluster_replace_disk(sim *t, node *n); /* likewise, even if others have lost theirs */
+void cluster_read_all(sim *t, lane *l);
 void cluster_tell_state(const sim *t, const int32_t *before);
 
 /* cluster_clients.c */
@@ -256,6 +264,9 @@ void cluster_fill(sim *t);
 
 /* cluster_pair.c */
 void cluster_pair(sim *t);
+
+/* cluster_unclean.c */
+void cluster_unclean(sim *t);
 
 /* cluster_world.c */
 void cluster_boot(sim *t, node *n);
@@ -281,6 +292,7 @@ void cluster_txns_woken(sim *t, node *n); /* it has stood still, and has heard n
 bool cluster_txns_end(sim *t);            /* none begins any more. True: all have ended */
 node *cluster_txns_go_on(sim *t);         /* they begin again. Gives the node that was a coordinator last */
 void cluster_txns_read(sim *t, int partition, const cnk_batch *batch); /* then: each batch of TXN_TOPIC, in order */
+void cluster_txns_restart(sim *t); /* the producers start anew, and begin no transaction */
 void cluster_txns_judge(sim *t);
 
 #endif

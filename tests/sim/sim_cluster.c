@@ -20,7 +20,8 @@
  *  - where nobody asks for anything, partitions sleep, and whoever dies then is missed all the same;
  *  - each acknowledged batch is at its offset, once, and in order, whichever node is asked: one after the other is taken away, and the next leader read.
  * In half of the seeds there are transactions, too: cluster_txn.c. In some, keys are deleted (cluster_keys.c), disks fill
- * (cluster_full.c), they rot (cluster_damage.c), or a partition has just two replicas (cluster_pair.c).
+ * (cluster_full.c), they rot (cluster_damage.c), or a partition has just two replicas (cluster_pair.c). Some end with the loss
+ * of a majority (cluster_unclean.c).
  * With --bug a known mistake is put back; the run then succeeds when it is found, and says after how many seeds.
  *
  * Exit code 0: all seeds clean (or the bug found). The last line is `N passed, M failed`. */
@@ -71,7 +72,10 @@ static void move(sim *t) {
 
 /* A node loses its disk, once: nobody can lose two. It comes back when the others have been told of the new one. */
 void cluster_lose_disk(sim *t, node *n) {
-    if (t->replaced.waits || t->replaced.done || t->nodes[0].rots || t->grows.so) return;
+    if (!t->replaced.waits && !t->replaced.done && !t->nodes[0].rots && !t->grows.so) cluster_replace_disk(t, n);
+}
+
+void cluster_replace_disk(sim *t, node *n) {
     trace(t, "node %d has lost its disk", n->index + 1);
     cluster_shut(t, n, SIM_CRASH_POWER);
     sim_disk_free(n->disk);
@@ -373,6 +377,7 @@ void cluster_until_well(sim *t, int without, const char *what) {
 
 static void check_batch(sim *t, const lane *l, int at, const cnk_batch *b, int32_t *next) {
     if (!cnk_batch_crc_valid(b)) violation(t, "node %d serves a damaged batch", at + 1);
+    if (t->unclean && b->producer_id < 0 && b->len == CNK_BATCH_HEADER_BYTES) return; /* offsets that were left out */
     if (b->base_sequence != *next || (b->base_sequence < l->sequence && l->acked[b->base_sequence] != b->base_offset))
         violation(t, "node %d, topic %s, partition %d: batch %d is at offset %lld, where %d belongs", at + 1,
                   cluster_topics[l->topic], l->partition, b->base_sequence, (long long)b->base_offset, *next);
@@ -436,7 +441,7 @@ static void end_transactions(sim *t) {
     cluster_txns_judge(t);
 }
 
-static void read_all(sim *t, lane *l) {
+void cluster_read_all(sim *t, lane *l) {
     int32_t next = l->cut;
     int64_t offset = l->acked[l->cut];
     const int32_t acked = l->sequence;
@@ -556,7 +561,7 @@ static void away_for_long(sim *t) {
         crashes--;
     }
     cluster_until_well(t, gone->index, "with a node that was away for long, and without another");
-    for (int l = 0; l < LANES && !t->failed; l++) read_all(t, &t->lanes[l]);
+    for (int l = 0; l < LANES && !t->failed; l++) cluster_read_all(t, &t->lanes[l]);
     if (away->world) sim_world_crash_in(away->world, 0);
     gone->back_at = 0;
     cluster_until_well(t, -1, "after a node was away for long");
@@ -648,7 +653,7 @@ static void heal(sim *t) {
         t->nodes[i].back_at = UINT64_MAX;
         const bool bears = !rots || i == 0;
         if (bears) cluster_until_well(t, i, "without a node");
-        for (int l = 0; bears && l < LANES && !t->failed; l++) read_all(t, &t->lanes[l]);
+        for (int l = 0; bears && l < LANES && !t->failed; l++) cluster_read_all(t, &t->lanes[l]);
         t->nodes[i].back_at = 0;
         cluster_until_well(t, -1, "with a node that came back");
     }
@@ -657,7 +662,7 @@ static void heal(sim *t) {
         cluster_step(t);
         if (t->step > until) violation(t, "leaders do not go home");
     }
-    for (int l = 0; rots && l < LANES && !t->failed; l++) read_all(t, &t->lanes[l]);
+    for (int l = 0; rots && l < LANES && !t->failed; l++) cluster_read_all(t, &t->lanes[l]);
     if (rots) cluster_until_well(t, -1, "after damage");
     while (!t->failed && !all_in_sync(t)) {
         cluster_step(t);
@@ -680,6 +685,7 @@ static void heal(sim *t) {
     if (t->keys) cluster_keys_end(t);
     if (!rots) until_compacted(t);
     if (!t->failed && !rots) doze(t);
+    if (!t->failed && !rots && !t->grows.so && t->run->seed % 11 < 4) cluster_unclean(t);
 }
 
 static bool run_seed(sim_run *run) {
@@ -783,18 +789,22 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"sends-term-0", .broker = CNK_BROKER_BUG_SENDS_TERM_0},
                                {"two-voters", .broker = CNK_BROKER_BUG_TWO_VOTERS},
                                {"ends-unasked", .broker = CNK_BROKER_BUG_ENDS_UNASKED},
+                               {"lost-return", .broker = CNK_BROKER_BUG_LOST_RETURN},
+                               {"any-wins", .broker = CNK_BROKER_BUG_ANY_WINS},
+                               {"no-gap", .broker = CNK_BROKER_BUG_NO_GAP},
+                               {"leaves-open", .broker = CNK_BROKER_BUG_LEAVES_OPEN},
                                {.name = NULL}};
 
 static void print_totals(void) {
     printf("%llu batches acknowledged, %llu of them sent again; %llu stops, %llu broken connections, "
            "%llu bytes from packs, %llu moves, %llu lost disks, %llu leaders died in their sleep, %llu replicas "
-           "repaired, %llu transactions, %llu times two full disks",
+           "repaired, %llu transactions, %llu times two full disks, %llu recoveries",
            (unsigned long long)cluster_totals.acked, (unsigned long long)cluster_totals.repeated,
            (unsigned long long)cluster_totals.kills, (unsigned long long)cluster_totals.resets,
            (unsigned long long)cluster_totals.refilled, (unsigned long long)cluster_totals.moves,
            (unsigned long long)cluster_totals.disks, (unsigned long long)cluster_totals.woken,
            (unsigned long long)cluster_totals.repaired, (unsigned long long)cluster_totals.transactions,
-           (unsigned long long)cluster_totals.filled);
+           (unsigned long long)cluster_totals.filled, (unsigned long long)cluster_totals.recovered);
 }
 
 int main(int argc, char **argv) {
