@@ -224,6 +224,8 @@ static bool is_done(const consuming *s) {
 
 static void take(consuming *s, const rd_kafka_message_t *m) {
     const bool at_end = m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF;
+    /* librdkafka looks for a coordinator even if no group is used. */
+    if (m->err == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED && !s->group) return;
     if (m->err && !at_end) ctl_die(CTL_FAILED, "%s", ctl_error(m->err, rd_kafka_message_errstr(m)));
     const ctl_spot wanted = {.topic = rd_kafka_topic_name(m->rkt), .partition = m->partition};
     part *p = ctl_find(&wanted, s->parts, s->part_count, sizeof *s->parts, by_part);
