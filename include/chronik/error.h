@@ -38,7 +38,7 @@ extern "C" {
     X(EAGAIN, 10, "a limit is reached for now; try again")                                                            \
     X(ETIMEDOUT, 11, "timed out")                                                                                     \
     X(ECANCELED, 12, "cancelled")                                                                                     \
-    X(EFENCED, 13, "the node is fenced after a storage failure")                                                      \
+    X(EFENCED, 13, "the node is fenced, and accepts no writes")                                                       \
     X(ESHUTDOWN, 14, "shutting down")                                                                                 \
     X(EUNSUPPORTED, 15, "not supported")                                                                              \
     X(ETOOLARGE, 16, "larger than the limit")                                                                         \

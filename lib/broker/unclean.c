@@ -1,7 +1,7 @@
 /* Drives an unclean recovery. After each survey it takes the first of these steps that is due, and surveys again:
  *
  *     dismiss the lost directories, in the metadata ─► all survivors know that ─► each stranded partition goes on from its best replica
- *     ─► all partitions have leaders ─► abort orphaned transactions ─► tell the object store
+ *     ─► all partitions have leaders ─► abort hanging transactions ─► tell the object store
  *
  * Invariants
  *  - A group gets one winner. A winner's log has the highest term, so every later survey finds that it can lead. Of two recoveries at
@@ -32,7 +32,7 @@ typedef struct cnk_unclean {
     cnk_unclean_question question;
     cnk_unclean_report report;
     cnk_survey survey;
-    cnk_orphans orphans;
+    cnk_hanging hanging;
     call calls[CNK_CLUSTER_NODES_MAX];
     size_t open; /* calls */
     int code;
@@ -67,7 +67,7 @@ static void finish(recovery *x) {
     for (size_t it = 0; (row = cnk_map_next(&x->report.rows, &it)) != NULL;) cnk_free(row);
     cnk_map_free(&x->report.rows);
     cnk_survey_clear(&x->survey);
-    cnk_orphans_clear(&x->orphans);
+    cnk_hanging_clear(&x->hanging);
     cnk_free(x);
 }
 
@@ -78,9 +78,9 @@ static int take_answer(recovery *x, size_t survivor, cnk_reader r) {
     case CNK_UNCLEAN_CLAIM: x->question.survivors.voter[survivor].directory = cnk_read_uuid(&r); return r.error;
     case CNK_UNCLEAN_SURVEY: {
         const int rc = cnk_survey_add(&x->survey, survivor, &r);
-        return rc ? rc : cnk_orphans_add(&x->orphans, r);
+        return rc ? rc : cnk_hanging_add(&x->hanging, r);
     }
-    case CNK_UNCLEAN_KNOWN: return cnk_orphans_remove(&x->orphans, r);
+    case CNK_UNCLEAN_KNOWN: return cnk_hanging_remove(&x->hanging, r);
     case CNK_UNCLEAN_ABORT: x->report.aborted += cnk_read_le32(&r); return r.error;
     default: return 0;
     }
@@ -123,7 +123,7 @@ static void ask(recovery *x, cnk_unclean_step step, const cnk_writer *body) {
 
 static void survey(recovery *x) {
     cnk_survey_clear(&x->survey);
-    cnk_orphans_clear(&x->orphans);
+    cnk_hanging_clear(&x->hanging);
     ask(x, CNK_UNCLEAN_SURVEY, NULL);
 }
 
@@ -175,6 +175,12 @@ static cnk_unclean_order order_empty(const recovery *x, const cnk_meta_partition
     return o;
 }
 
+static bool has_founder(const recovery *x, const cnk_meta_topic *topic, const cnk_meta_partition *mp) {
+    for (size_t i = 0; i < x->question.survivors.count; i++)
+        if (cnk_meta_may_found(topic, (int32_t)(mp - topic->partitions), &x->question.survivors.voter[i])) return true;
+    return false;
+}
+
 /* Notes the partition in the report, and adds its order. Returns false if the driver has to wait for it. */
 static bool plan_partition(recovery *x, const cnk_meta_topic *topic, const cnk_meta_partition *mp, cnk_writer *orders) {
     const cnk_surveyed_group *g = cnk_survey_find(&x->survey, mp->stream);
@@ -183,9 +189,9 @@ static bool plan_partition(recovery *x, const cnk_meta_topic *topic, const cnk_m
     if (g && g->verdict == CNK_GROUP_LED) return true;
     if (g && g->verdict == CNK_GROUP_ELECTS) return !online || !x->options.carry_out;
     if (g && g->verdict == CNK_GROUP_CHANGES) return !online;
-    if (blank && !online) return true;
+    if (g == NULL && !online && has_founder(x, topic, mp)) return true; /* it is being made */
     const cnk_unclean_fate fate = g && g->verdict == CNK_GROUP_BROKEN ? CNK_UNCLEAN_BROKEN
-                                  : blank      ? (x->options.empty ? CNK_UNCLEAN_EMPTY : CNK_UNCLEAN_OFFLINE)
+                                  : blank      ? (x->options.empty || !online ? CNK_UNCLEAN_EMPTY : CNK_UNCLEAN_OFFLINE)
                                   : g->damaged ? CNK_UNCLEAN_DAMAGED
                                                : CNK_UNCLEAN_GOES_ON;
     note(x, mp->stream, fate, blank && fate != CNK_UNCLEAN_BROKEN ? NULL : g);
@@ -265,7 +271,7 @@ static bool recover_partitions(recovery *x, cnk_writer *body) {
         dismiss(x, NULL, body);
     else if (body->len > 0)
         ask(x, CNK_UNCLEAN_FORCE, body);
-    else if (x->orphans.count > 0 && !x->report.unchecked && cnk_nodes_head(x->nodes)->dismissed.recoveries > 0)
+    else if (x->hanging.count > 0 && !x->report.unchecked && cnk_nodes_head(x->nodes)->dismissed.recoveries > 0)
         ask(x, CNK_UNCLEAN_KNOWN, NULL);
     else
         return true;
@@ -297,9 +303,9 @@ static bool after_survey(recovery *x, cnk_writer *body) {
 static bool after_known(recovery *x, cnk_writer *body) {
     const cnk_meta_topic *topic =
         cnk_meta_topic_by_name(cnk_nodes_shard(x->nodes)->image, CNK_COORD_TXN_TOPIC, sizeof CNK_COORD_TXN_TOPIC - 1);
-    if (x->orphans.count == 0) return true;
-    cnk_orphans_write(&x->orphans, body);
-    if (topic && x->orphans.coordinators.count < (size_t)topic->partition_count)
+    if (x->hanging.count == 0) return true;
+    cnk_hanging_write(&x->hanging, body);
+    if (topic && x->hanging.coordinators.count < (size_t)topic->partition_count)
         survey(x); /* a coordinator is loading */
     else
         ask(x, CNK_UNCLEAN_ABORT, body);

@@ -84,18 +84,18 @@ int cnk_unclean_asked(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader quest
 
 /* ---- unclean_txns.c ---- */
 
-typedef struct cnk_orphans { /* the driver's */
-    struct cnk_orphan *at;   /* open transactions that no coordinator has named so far */
+typedef struct cnk_hanging {    /* the driver's */
+    struct cnk_hanging_txn *at; /* open transactions that no coordinator has named so far */
     size_t count, capacity;
     cnk_map coordinators; /* the streams of those that have answered */
-} cnk_orphans;
+} cnk_hanging;
 
-int cnk_orphans_write_open(const cnk_nodes *nodes, cnk_writer *answer); /* the end of the answer to SURVEY */
-int cnk_orphans_add(cnk_orphans *orphans, cnk_reader answer);
-void cnk_orphans_write_known(const cnk_nodes *nodes, cnk_writer *answer); /* the answer to KNOWN */
-int cnk_orphans_remove(cnk_orphans *orphans, cnk_reader answer);
-void cnk_orphans_write(const cnk_orphans *orphans, cnk_writer *question);
-int cnk_orphans_abort(cnk_nodes *nodes, cnk_reader question, cnk_writer *answer); /* answer: u32 aborted */
-void cnk_orphans_clear(cnk_orphans *orphans);
+int cnk_hanging_write_open(const cnk_nodes *nodes, cnk_writer *answer); /* the end of the answer to SURVEY */
+int cnk_hanging_add(cnk_hanging *hanging, cnk_reader answer);
+void cnk_hanging_write_known(const cnk_nodes *nodes, cnk_writer *answer); /* the answer to KNOWN */
+int cnk_hanging_remove(cnk_hanging *hanging, cnk_reader answer);
+void cnk_hanging_write(const cnk_hanging *hanging, cnk_writer *question);
+int cnk_hanging_abort(cnk_nodes *nodes, cnk_reader question, cnk_writer *answer); /* answer: u32 aborted */
+void cnk_hanging_clear(cnk_hanging *hanging);
 
 #endif

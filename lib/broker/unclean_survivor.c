@@ -67,6 +67,11 @@ static int check_nodes(const cnk_nodes *n, const cnk_unclean_question *q, cnk_wr
             return refuse(answer, CHRONIK_EINVAL, others[i],
                           "is up, but not all survivors reach it. Repair the network, or stop that node");
     for (const cnk_voter *v = all.voter; v < all.voter + all.count; v++)
+        if (cnk_cluster_answers(n->cluster, v->node) && !survives(q, v->node))
+            return refuse(answer, CHRONIK_EINVAL, v->node,
+                          "runs with its data, and refuses this node. If this node was removed or replaced, stop it. "
+                          "Else compare cluster.secret");
+    for (const cnk_voter *v = all.voter; v < all.voter + all.count; v++)
         if (!survives(q, v->node) && !cnk_meta_list_has(&q->lost, v->node) &&
             !cnk_meta_is_dismissed(cnk_nodes_head(n), v))
             return refuse(answer, CHRONIK_EINVAL, v->node,
@@ -183,11 +188,11 @@ static int recover_partitions(const cnk_nodes *n, const cnk_unclean_question *q,
 static int carry_out(cnk_nodes *n, const cnk_unclean_question *q, cnk_reader body, cnk_writer *answer) {
     switch (q->step) {
     case CNK_UNCLEAN_CLAIM: cnk_write_uuid(answer, &n->broker->options.directory_id); return 0;
-    case CNK_UNCLEAN_SURVEY: cnk_survey_write(n, q, answer); return cnk_orphans_write_open(n, answer);
+    case CNK_UNCLEAN_SURVEY: cnk_survey_write(n, q, answer); return cnk_hanging_write_open(n, answer);
     case CNK_UNCLEAN_DISMISS: return dismiss(n, q, body);
     case CNK_UNCLEAN_FORCE: return recover_partitions(n, q, body);
-    case CNK_UNCLEAN_KNOWN: cnk_orphans_write_known(n, answer); return 0;
-    case CNK_UNCLEAN_ABORT: return cnk_orphans_abort(n, body, answer);
+    case CNK_UNCLEAN_KNOWN: cnk_hanging_write_known(n, answer); return 0;
+    case CNK_UNCLEAN_ABORT: return cnk_hanging_abort(n, body, answer);
     default: return CHRONIK_EUNSUPPORTED;
     }
 }

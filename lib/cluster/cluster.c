@@ -139,6 +139,12 @@ bool cnk_cluster_earlier(const cnk_cluster *c, int32_t node) {
     return p && p->incarnation == 0;
 }
 
+bool cnk_cluster_answers(const cnk_cluster *c, int32_t node) {
+    const cnk_peer *p = cnk_cluster_peer((cnk_cluster *)(uintptr_t)c, node);
+    return p && p->welcomed_ns != 0 && now_ns(c) - p->welcomed_ns < CNK_CLUSTER_STRANGER_MS * UINT64_C(1000000) &&
+           !cnk_cluster_is_dismissed(c, &p->who);
+}
+
 bool cnk_cluster_ended(const cnk_cluster *c, int32_t node) {
     const cnk_peer *p = cnk_cluster_peer((cnk_cluster *)(uintptr_t)c, node);
     return p && p->gone;

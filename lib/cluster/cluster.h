@@ -155,6 +155,8 @@ bool cnk_cluster_earlier(const cnk_cluster *cluster, int32_t node); /* it runs s
 bool cnk_cluster_up(const cnk_cluster *cluster, int32_t node);      /* true for this one */
 bool cnk_cluster_listed(const cnk_cluster *cluster, int32_t node); /* it is up, or was a moment ago and may still run */
 bool cnk_cluster_ended(const cnk_cluster *cluster, int32_t node);  /* its port has refused a connection */
+/* The node runs on its own directory, but has refused this one within the last seconds. */
+bool cnk_cluster_answers(const cnk_cluster *cluster, int32_t node);
 /* The other nodes, also those that the metadata here does not name yet. Returns how many. */
 size_t cnk_cluster_others(const cnk_cluster *cluster, int32_t ret_nodes[CNK_CLUSTER_NODES_MAX]);
 void cnk_cluster_writable(cnk_cluster *cluster); /* there may be room in the WAL again */

@@ -110,6 +110,7 @@ static int begin(cnk_link *l, bool proven) {
     if (cnk_cluster_is_dismissed(l->cluster, &l->from.who)) return refuse_dismissed(l);
     if (known_as(l->cluster, &l->from.who) != p) return refuse_other(l);
     l->welcomed = true;
+    p->welcomed_ns = 0;
     p->proven = proven;
     p->sleeps = l->sleeps;
     put(&p->out[l->class_], l);
@@ -164,6 +165,9 @@ static int on_welcome(cnk_link *l, cnk_reader r) {
     if (r.error != 0 || version != CNK_FRAME_VERSION) return CHRONIK_EPROTO;
     l->sleeps = bits & CNK_FRAME_SLEEPS;
     if (l->from.who.node != l->peer->who.node) return refuse_other(l);
+    const chronik_loop *loop = l->cluster->options.loop;
+    if (cnk_uuid_equal(&l->from.who.directory, &l->peer->who.directory))
+        l->peer->welcomed_ns = loop->ops->now_ns(loop->self);
     if (!l->proves && l->cluster->options.proofs)
         return refuse(l, l->peer->who.node,
                       "is not spoken to: it runs an earlier release, whose nodes do not prove who they are");
@@ -241,11 +245,13 @@ static int on_founding(cnk_link *l, cnk_reader r) {
     says.stranger.who = who;
     if (refused)
         (void)refuse(l, -1, "a node that wants to be let in was refused: it has not the cluster.secret of this one");
-    if (who.node >= 0 && !known && !refused) cnk_cluster_stranger_heard(c, &says.stranger);
     cnk_found_say answer = {.directory = c->options.self.directory,
                             .founding = h->founding(h->arg),
                             .place = known ? says.place : 0,
                             .bits = (uint8_t)(CNK_FOUND_KNOWS_PROOFS | (refused ? CNK_FOUND_REFUSES : 0u))};
+    int32_t founder;
+    if (who.node >= 0 && !known && !refused && !cnk_founding_has(&answer.founding, &who.directory, &founder))
+        cnk_cluster_stranger_heard(c, &says.stranger);
     answer.founding.proofs = c->options.proofs;
     if (may_know(c, &says, &answer.founding)) answer.founding.secret = c->options.secrets.drawn;
     if (proven) cnk_found_prove(&answer, &c->options.secrets, false, &says.nonce);

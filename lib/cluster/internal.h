@@ -34,10 +34,11 @@ typedef struct cnk_peer {
     uint64_t incarnation;         /* of its process; 0: it has said none */
     uint64_t synced, synced_once; /* its log, as it said last: in this incarnation, and in the one before */
     bool up;
-    bool gone;   /* it has refused a connection, and has not been heard since */
-    bool sleeps; /* it understands groups that sleep; earlier releases do not */
-    bool lost;   /* something that was sent: replicas are to hear of it */
-    bool proven; /* it knows the secret */
+    uint64_t welcomed_ns; /* when its directory last answered a greeting that led to nothing; 0: it has not */
+    bool gone;            /* it has refused a connection, and has not been heard since */
+    bool sleeps;          /* it understands groups that sleep; earlier releases do not */
+    bool lost;            /* something that was sent: replicas are to hear of it */
+    bool proven;          /* it knows the secret */
 } cnk_peer;
 
 struct cnk_cluster {

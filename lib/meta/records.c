@@ -103,12 +103,24 @@ static cnk_voters founders_of(const cnk_meta_image *head, const int32_t *replica
     return founders;
 }
 
+/* A dismissed directory would never vote. Its node joins the new partitions once it is replaced. */
+static void leave_out_dismissed(cnk_writer *w, const cnk_meta_image *head, const cnk_voters *founders,
+                                const cnk_meta_topic_spec *spec, int32_t first) {
+    bool any = false;
+    for (size_t i = 0; i < founders->count; i++) any |= cnk_meta_is_dismissed(head, &founders->voter[i]);
+    if (!any) return;
+    size_t at = record_open(w, RECORD_TARGET);
+    cnk_meta_founding_write(w, head, spec, first);
+    record_close(w, at);
+}
+
 void cnk_meta_command_topic(cnk_meta_command *command, const cnk_meta_image *head, uint64_t *next_stream,
                             const cnk_meta_topic_spec *spec) {
     const cnk_voters founders = founders_of(head, spec->replicas, spec->replica_counts, spec->partition_count);
     if (*next_stream == 0) *next_stream = head->next_stream;
     write_topic(&command->bytes, spec, TOPIC_EXPIRES | (spec->internal ? TOPIC_INTERNAL : 0), head->epoch_floor, NULL,
                 *next_stream, founders.count > 0 ? &founders : NULL);
+    leave_out_dismissed(&command->bytes, head, &founders, spec, 0);
     *next_stream += (uint64_t)spec->partition_count;
 }
 
@@ -116,6 +128,9 @@ void cnk_meta_command_partitions(cnk_meta_command *command, const cnk_meta_image
                                  const cnk_uuid *topic_id, int32_t count, const int32_t *replicas,
                                  const uint8_t *replica_counts) {
     const cnk_voters founders = founders_of(head, replicas, replica_counts, count);
+    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(head, topic_id);
+    const cnk_meta_topic_spec added = {
+        .id = *topic_id, .partition_count = count, .replicas = replicas, .replica_counts = replica_counts};
     if (*next_stream == 0) *next_stream = head->next_stream;
     size_t at = record_open(&command->bytes, RECORD_PARTITIONS);
     cnk_write_uuid(&command->bytes, topic_id);
@@ -128,6 +143,7 @@ void cnk_meta_command_partitions(cnk_meta_command *command, const cnk_meta_image
     }
     if (founders.count > 0) cnk_meta_founders_write(&founders, &command->bytes);
     record_close(&command->bytes, at);
+    if (topic) leave_out_dismissed(&command->bytes, head, &founders, &added, topic->partition_total);
 }
 
 bool cnk_meta_command_is_node(const cnk_meta_command *command, int32_t node, cnk_meta_node *ret) {

@@ -77,6 +77,25 @@ void cnk_meta_move_write(cnk_writer *w, const cnk_uuid *topic_id, const cnk_meta
     cnk_write_u8(w, m->back);
 }
 
+void cnk_meta_founding_write(cnk_writer *w, const cnk_meta_image *head, const cnk_meta_topic_spec *spec,
+                             int32_t first) {
+    const int32_t *replicas = spec->replicas;
+    cnk_write_uuid(w, &spec->id);
+    cnk_write_le32(w, (uint32_t)spec->partition_count);
+    for (int32_t i = 0; i < spec->partition_count; i++) {
+        cnk_meta_list all = {.count = 0};
+        cnk_meta_move m = {.partition = first + i};
+        for (; all.count < spec->replica_counts[i]; replicas++) {
+            const cnk_meta_node *node = cnk_meta_node_find(head, *replicas);
+            all.node[all.count++] = *replicas;
+            if (node && !cnk_meta_is_dismissed(head, &node->who)) m.founders.node[m.founders.count++] = *replicas;
+        }
+        if (m.founders.count == 0) m.founders = all;
+        m.stayed = m.founders;
+        write_move(w, &all, &m);
+    }
+}
+
 void cnk_meta_moves_write(const cnk_meta_topic *topic, cnk_writer *w) {
     cnk_write_uuid(w, &topic->id);
     cnk_write_le32(w, (uint32_t)topic->move_count);

@@ -80,7 +80,7 @@ static void put_rows(request *q, const cnk_unclean_report *report) {
 static void put_next_steps(request *q, const cnk_meta_image *image) {
     for (size_t i = 0; image->nodes && i < image->nodes->count; i++) {
         const int node = image->nodes->at[i].who.node;
-        if (!cnk_broker_node_up(q->node->broker, node))
+        if (!cnk_broker_node_up(q->node->broker, node) && !(image->nodes->at[i].flags & CNK_NODE_LEAVES))
             cnk_node_putf(&q->body,
                           "Start node %d with an empty data directory, and run: chronikd cluster replace-node %d\n",
                           node, node);
@@ -112,6 +112,9 @@ static void put_text(request *q, const cnk_unclean_report *report) {
         cnk_node_putf(w, "Transactions that were aborted, counted for each partition: %zu.\n", report->aborted);
     if (report->unchecked) cnk_put(w, "A transaction coordinator stays offline, so open transactions are not ended.\n");
     if (needed && !q->options.carry_out) {
+        if (q->node->store.ops)
+            cnk_put(w, "The object store may have newer records, which this plan gives up. Compare with: chronikd "
+                       "backup list\n");
         cnk_put(w, "This is the plan, and nothing has changed. Add --yes to carry it out. The lost data directories "
                    "can never return then.\n");
         return;

@@ -135,6 +135,23 @@ static void put_upgrade(const status *s) {
                       "\nNew features wait for node %" PRId32 ", which is down or runs an earlier release\n", node);
 }
 
+static void put_advice(const status *s, const cnk_members_stats *members) {
+    if (s->leader < 0 && members->up * 2 <= members->nodes)
+        cnk_put(s->r->body,
+                "\nThis node reaches no majority. If the others are lost for good: chronikd cluster recover\n");
+    for (size_t i = 0; s->image->nodes && i < s->image->nodes->count; i++) {
+        const cnk_meta_node *node = &s->image->nodes->at[i];
+        const int id = node->who.node;
+        if (node->flags & CNK_NODE_LEAVES)
+            cnk_node_putf(s->r->body, "\nNode %d is being removed\n", id);
+        else if (cnk_meta_is_dismissed(s->image, &node->who))
+            cnk_node_putf(
+                s->r->body,
+                "\nNode %d is lost. Start it with an empty data directory, then: chronikd cluster replace-node %d\n",
+                id, id);
+    }
+}
+
 int cnk_node_admin_status(node_http_request *r) {
     const chronik_node *node = r->node;
     const status s = {r, node->broker, cnk_shard_image(cnk_broker_shard(node->broker, 0)), node->identity.node_id,
@@ -160,10 +177,7 @@ int cnk_node_admin_status(node_http_request *r) {
         if (members.damaged > 0)
             cnk_node_putf(r->body, "\nDamaged replicas on this node, which wait for a copy: %" PRIu64 "\n",
                           members.damaged);
-        if (members.up * 2 <= members.nodes)
-            cnk_put(
-                r->body,
-                "\nNo majority is up. Start the other nodes. If they are lost for good: chronikd cluster recover\n");
+        put_advice(&s, &members);
         put_upgrade(&s);
         put_ailing(&s);
         return 200;
