@@ -149,6 +149,20 @@ static int check_message(const chronik_raft *g, const chronik_raft_message *m) {
     return m->type == CHRONIK_RAFT_APPEND ? check_append(g, m) : 0;
 }
 
+/* [3.6.3] Entries that are committed here are in the log of every later leader. Terms never go down along a log, so the
+ * snapshot's term bounds those before it, and the last committed term those after it. */
+static bool contradicts(const chronik_raft *g, const chronik_raft_message *m) {
+    const uint64_t snapshot = g->first_index - 1;
+    if (m->index > g->commit_index)
+        return m->log_term < g->last_term && g->commit_index > 0 && m->log_term < cnk_raft_term_at(g, g->commit_index);
+    for (uint64_t i = m->index == 0; i <= m->count && m->index + i <= g->commit_index; i++) {
+        const uint64_t index = m->index + i;
+        const uint32_t term = i == 0 ? m->log_term : m->entries[i - 1].term;
+        if (index < snapshot ? term > cnk_raft_term_at(g, snapshot) : term != cnk_raft_term_at(g, index)) return true;
+    }
+    return false;
+}
+
 static int check_append(const chronik_raft *g, const chronik_raft_message *m) {
     uint32_t term = m->log_term;
     int rc = 0;
@@ -161,14 +175,7 @@ static int check_append(const chronik_raft *g, const chronik_raft_message *m) {
         if (!cnk_raft_config_valid(e->config)) return CHRONIK_EPROTO;
         if (!cnk_raft_config_fits(g, e->config)) rc = CHRONIK_ENOMEM;
     }
-    /* [3.6.3] What is committed here is in the log of every later leader. */
-    for (uint64_t i = 0; i <= m->count && m->term >= g->term; i++) {
-        uint64_t index = m->index + i;
-        if (index < g->first_index) continue;
-        if (index > g->commit_index) break;
-        if (cnk_raft_term_at(g, index) != (i == 0 ? m->log_term : m->entries[i - 1].term)) return CHRONIK_ECORRUPT;
-    }
-    return rc;
+    return m->term >= g->term && contradicts(g, m) ? CHRONIK_ECORRUPT : rc;
 }
 
 static int dispatch(chronik_raft *g, cnk_raft_out *out, const chronik_raft_event *event) {

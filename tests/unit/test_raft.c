@@ -580,6 +580,26 @@ START_TEST(test_a_heartbeat_commits_verified_entries_only) {
 }
 END_TEST
 
+START_TEST(test_a_leader_that_contradicts_the_snapshot_is_refused) {
+    group(3);
+    elect(&hosts[1]);
+    propose(&hosts[1], 3);
+    settle();
+    host *h = &hosts[2];
+    h->first = h->commit + 1, h->snapshot_term = h->log[h->commit].term;
+    ck_assert_int_eq(step(h, (chronik_raft_event){.type = CHRONIK_RAFT_COMPACTED, .index = h->commit}), 0);
+    mail a = letter(CHRONIK_RAFT_APPEND, 3, 2, 9);
+    a.m.index = h->commit - 1, a.m.log_term = 9;
+    ck_assert_int_eq(receive(h, &a), CHRONIK_ECORRUPT);
+    a.m.index = h->commit;
+    ck_assert_int_eq(receive(h, &a), CHRONIK_ECORRUPT);
+    a.m.index = h->commit + 5, a.m.log_term = h->snapshot_term - 1;
+    ck_assert_int_eq(receive(h, &a), CHRONIK_ECORRUPT);
+    a.m.index = h->commit - 1, a.m.log_term = h->snapshot_term;
+    ck_assert_int_eq(receive(h, &a), 0);
+}
+END_TEST
+
 START_TEST(test_committed_entries_are_never_replaced) {
     group(3);
     elect(&hosts[1]);
@@ -742,6 +762,7 @@ int main(void) {
     tcase_add_test(t, test_an_old_append_truncates_nothing);
     tcase_add_test(t, test_a_heartbeat_commits_verified_entries_only);
     tcase_add_test(t, test_committed_entries_are_never_replaced);
+    tcase_add_test(t, test_a_leader_that_contradicts_the_snapshot_is_refused);
     tcase_add_test(t, test_durable_after_a_truncation);
     tcase_add_test(t, test_lost_messages_are_sent_again);
     tcase_add_test(t, test_the_commit_index_is_told_at_once);
