@@ -53,7 +53,9 @@ int cnk_give_origin_read(cnk_reader *r, uint32_t *ret_term, cnk_wal_origin *ret)
     ret->next_offset = (int64_t)cnk_read_le64(r);
     ret->first_index = cnk_read_le64(r);
     ret->start_offset = (int64_t)cnk_read_le64(r);
-    return r->error != 0 || ret->first_index == 0 ? CHRONIK_EPROTO : 0;
+    const bool possible = ret->first_index > 0 && ret->last_index <= INT64_MAX &&
+                          ret->last_term <= CHRONIK_RAFT_TERM_MAX && ret->start_offset >= 0 && ret->next_offset >= 0;
+    return r->error != 0 || !possible ? CHRONIK_EPROTO : 0;
 }
 
 typedef struct giving {

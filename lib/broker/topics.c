@@ -506,6 +506,7 @@ static uint32_t topic_epoch(const cnk_broker *broker, const cnk_meta_topic *topi
         if (epoch < 0) epoch = possible < INT32_MAX ? (int32_t)possible : INT32_MAX - 1;
         greatest = epoch > greatest ? epoch : greatest;
     }
-    if (broker->options.nodes.count > 0) greatest += UNHEARD_TERMS;
+    if (broker->options.nodes.count > 0)
+        greatest = greatest < INT32_MAX - UNHEARD_TERMS ? greatest + UNHEARD_TERMS : INT32_MAX;
     return (uint32_t)greatest;
 }

@@ -89,6 +89,7 @@ int cnk_log_check_marker(cnk_log *log, const cnk_marker *marker, int64_t now_ms,
                          cnk_log_append *ret_append, uint64_t *ret_index) {
     const producer_window *w = cnk_log_producer_newest(log, marker->producer_id);
     if (marker->coordinator_epoch < w->coordinator_epoch) return CHRONIK_ETXNCOORDINATOR;
+    if (marker->producer_id < 0 || marker->producer_epoch < 0) return CHRONIK_EPRODUCEREPOCH;
     if (marker->producer_epoch < w->epoch) return CHRONIK_EPRODUCEREPOCH;
     const bool raised = marker->bumped && marker->producer_epoch < INT16_MAX; /* the highest epoch cannot be raised */
     if (raised && marker->producer_epoch == w->epoch && w->open >= 0) return CHRONIK_EPRODUCEREPOCH; /* late */

@@ -57,6 +57,8 @@ START_TEST(test_markers_are_fenced_and_may_be_repeated) {
     cnk_log_aborted rows[8];
     ck_assert_int_eq(put(1, 3, 0, 2, true, true).rc, 0);
     ck_assert_int_eq(end(1, 2, 5, true).rc, CHRONIK_EPRODUCEREPOCH);
+    ck_assert_int_eq(end(9, -1, 5, true).rc, CHRONIK_EPRODUCEREPOCH);
+    ck_assert_int_eq(end(-1, 0, 5, true).rc, CHRONIK_EPRODUCEREPOCH);
     const attempt first = end(1, 3, 5, false);
     ck_assert_int_eq(first.rc, 0);
     const attempt again = end(1, 3, 5, false);
