@@ -111,6 +111,7 @@ BY_PATH = [
     script('cluster/ci_fifteen', 30, CLUSTER),
     script('cluster/ci_rebuilt', 20, f'{CLUSTER} {STORE} lib/broker/rebuild*'),
     script('cluster/ci_unclean', 60, f'{CLUSTER} lib/meta lib/node/admin_recover.c server/cluster.c', steady=True),
+    script('cluster/ci_diverged', 45, 'lib/raft lib/replica lib/broker/damage.c lib/broker/repair.c'),
     script('cluster/ci_lost_end', 25, 'lib/wal lib/replica lib/broker/events.c'),
     script('cluster/ci_many_ids', 25, CLUSTER),
     script('cluster/ci_replicas', 20, f'{CLUSTER} lib/broker/produce.c lib/broker/configs.c lib/broker/disk.c lib/node/storage.c lib/node/option_rows.c'),

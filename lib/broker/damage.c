@@ -5,7 +5,7 @@
  * offsets. It never names the reader's own offset, so it is the same for all readers. The table only grows. A place
  * that finds no room in it is counted each time, and not logged.
  *
- * In a cluster the replica is noted, and repair.c replaces it.
+ * In a cluster the replica is noted, and repair.c replaces it. So is a replica whose log has diverged.
  *
  * Any shard's thread. */
 #include <stdio.h>
@@ -128,6 +128,52 @@ bool cnk_damage_of_entries(cnk_nodes *n, const cnk_replica *r, uint64_t index, i
     if (tier && cnk_tier_unstored_index(tier, stream, index) > index) return false;
     cnk_damage_found(n->broker, stream);
     return true;
+}
+
+/* Other metadata may give the same ids to other partitions and producers, so nothing on this node can be trusted. */
+static void stop_node(cnk_broker *broker) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    cnk_error(&why, CHRONIK_ECORRUPT, 0,
+              "the majority has other metadata than this node. Move its data directory aside, start it empty, and run "
+              "`chronikd cluster replace-node %d`",
+              (int)broker->options.node_id);
+    cnk_wal_fence(broker->wal, &why);
+}
+
+static int32_t node_of(const cnk_shard *shard, const cnk_replica *r, uint64_t member) {
+    const cnk_voters sets[] = {cnk_replica_config_of(r)->new_, cnk_nodes_of(shard->broker, shard->image)};
+    for (size_t s = 0; s < sizeof sets / sizeof sets[0]; s++)
+        for (size_t i = 0; i < sets[s].count; i++)
+            if (cnk_replica_member(&sets[s].voter[i]) == member) return sets[s].voter[i].node;
+    return -1;
+}
+
+static const char *const consequences[] = {[CNK_DIFFERS_IN_TAIL] = "this node gives up its newest entries",
+                                           [CNK_DIFFERS_FROM_VOTER] = "its vote is ignored",
+                                           [CNK_DIFFERS_FROM_LEADER] = "it is not followed"};
+
+void cnk_damage_diverged(cnk_shard *shard, const cnk_replica *r, cnk_replica_difference what,
+                         const chronik_raft_message *m) {
+    const uint64_t stream = cnk_replica_stream_id(r);
+    const int32_t node = node_of(shard, r, m->from);
+    const cnk_partition *p = cnk_shard_partition(shard, stream);
+    const cnk_meta_topic *topic = p ? cnk_meta_topic_any_by_id(shard->image, &p->topic_id) : NULL;
+    char name[300] = "the metadata";
+    if (p) snprintf(name, sizeof name, "partition %d of topic %s", (int)p->number, topic ? topic->name : "(deleted)");
+    if (what != CNK_DIFFERS_FROM_MAJORITY) {
+        cnk_shard_notice(shard, CHRONIK_ECORRUPT,
+                         "%s has diverged: node %d contradicts this log, so %s. Some node has lost synced data, or "
+                         "was started on an older copy of it. Start all nodes: the majority's log stays",
+                         name, (int)node, consequences[what]);
+    } else if (stream == CNK_META_STREAM) {
+        stop_node(shard->broker);
+    } else if (p) {
+        cnk_leader_set(p->leader, (cnk_leader){node, (int32_t)m->term}); /* this node may have led the same term */
+        cnk_damage_found(shard->broker, stream);
+        cnk_shard_notice(shard, CHRONIK_ECORRUPT, "%s gives up its log, since the majority has another one: %s", name,
+                         p->damaged ? "it is copied anew, and records that only this node has are lost"
+                                    : "it is not served here. Replace this node");
+    }
 }
 
 void cnk_damage_free(cnk_nodes *n, cnk_damage *d) {

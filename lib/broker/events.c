@@ -18,6 +18,8 @@ static void on_behind(void *arg, cnk_replica *replica, uint64_t member);
 static void on_answered(void *arg, cnk_replica *replica, const chronik_raft_message *reply);
 static void on_impatient(void *arg);
 static void on_gave_up(void *arg, cnk_replica *replica, uint64_t entries);
+static void on_differs(void *arg, cnk_replica *replica, cnk_replica_difference what, const chronik_raft_message *m);
+static bool saves_tags(void *arg);
 static void run_flush(chronik_post *post);
 static void on_retry(void *arg);
 static void on_fenced(void *arg, const chronik_error *why);
@@ -91,6 +93,8 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
                                    .answered = on_answered,
                                    .impatient = on_impatient,
                                    .gave_up = on_gave_up,
+                                   .differs = on_differs,
+                                   .saves_tags = saves_tags,
                                    .tick_ms = broker->options.tick_ms,
                                    .sleep_ticks = broker->options.sleep_ticks,
                                    .arg = shard};
@@ -197,6 +201,15 @@ static void on_gave_up(void *arg, cnk_replica *replica, uint64_t entries) {
     else
         cnk_shard_notice(shard, CHRONIK_ECORRUPT, "%s gives up %llu committed entries, %s",
                          stream == CNK_META_STREAM ? "the metadata" : "a partition", (unsigned long long)entries, why);
+}
+
+static void on_differs(void *arg, cnk_replica *replica, cnk_replica_difference what, const chronik_raft_message *m) {
+    cnk_damage_diverged(arg, replica, what, m);
+}
+
+static bool saves_tags(void *arg) {
+    const cnk_shard *shard = arg;
+    return shard->image && shard->image->features[CNK_FEATURE_CLUSTER] >= 3;
 }
 
 static void on_behind(void *arg, cnk_replica *replica, uint64_t member) {

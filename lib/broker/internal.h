@@ -461,6 +461,8 @@ void cnk_renewal_begin(cnk_broker *broker, cnk_wal_stream *damaged); /* the meta
 void cnk_scrub_open(cnk_broker *broker);
 /* damage.c: the replica is to be replaced by a copy of another node's, if there is one */
 void cnk_damage_found(cnk_broker *broker, uint64_t stream);
+void cnk_damage_diverged(cnk_shard *shard, const cnk_replica *replica, cnk_replica_difference what,
+                         const chronik_raft_message *message);
 void cnk_damage_offline(cnk_broker *broker, cnk_wal_stream *stream); /* after cnk_replica_leave */
 void cnk_moves_open(cnk_broker *broker); /* moves.c: partitions get the members that they are to have */
 

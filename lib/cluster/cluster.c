@@ -272,8 +272,11 @@ int cnk_cluster_fill(cnk_cluster *c, uint64_t stream, const chronik_raft_message
         if (c->peers[i].member == m->to) p = &c->peers[i];
     if (p == NULL || c->stopping) return CHRONIK_ECLOSED;
     if (p->condition.disk == CNK_DISK_FULL && class_of(stream, m) == CNK_LINK_BULK) return CHRONIK_ENOSPC;
+    const cnk_replica *replica = c->options.hooks.replica(c->options.hooks.arg, stream);
+    chronik_raft_message stamped = *m;
+    if (replica) cnk_replica_stamp(replica, &stamped);
     begin(&w);
-    cnk_frame_message_write(&w, stream, m);
+    cnk_frame_message_write(&w, stream, &stamped);
     for (uint32_t i = 0; i < m->count; i++) cnk_frame_row_write(&w, &rows[i]);
     cnk_frame_end(&w, CNK_FRAME_RAFT, 1, payload_bytes);
     cnk_write_bytes(&w, payloads, payload_bytes);

@@ -10,7 +10,7 @@
  *   PROOF    u8 refuses (1: what the other node has proved is wrong, or missing; 2: its directory is dismissed) · proofs (proof.h)
  *   RAFT     messages, each: u64 stream · u8 type · u8 flags · u16 zero · u32 term · u64 index · u64 commit · u64 hint · u32 log term ·
  *            u32 round · u32 entries, each: u32 term · u16 kind · u16 zero · u32 count · i64 base offset · i64 greatest timestamp ·
- *            16 aux · u32 length · u32 CRC
+ *            16 aux · u32 length · u32 CRC. chronik/raft.h and replica/diverge.c say what the fields mean
  *   CALL     u32 id · u16 kind · u16 zero · question        ANSWER  u32 id · i32 code · answer
  *   LED      u64 stream · i32 epoch (-2: the sender does not lead) · u8 replicas that are out of sync, each: i32 node (earlier releases end after the epoch)
  *   BEAT     u64 version of the metadata · u8 state of the disk · u16 level · u64 incarnation, random · u64 how far the log is durable

@@ -54,7 +54,8 @@ int cnk_replica_create_empty(cnk_replica_shard *shard, uint64_t group, uint32_t 
                                    .start_offset = offset,
                                    .term = term};
     if (term >= CHRONIK_RAFT_TERM_MAX) return CHRONIK_ETOOLARGE;
-    const cnk_replica source = {.events = &none, .log = cnk_log_new_at(&shard->options.log, origin.last_index, offset)};
+    const cnk_replica source = {
+        .shard = shard, .events = &none, .log = cnk_log_new_at(&shard->options.log, origin.last_index, offset)};
     cnk_writer state;
     cnk_writer_growing(&state, CNK_WAL_BLOB_MAX);
     int rc = source.log ? cnk_replica_state_with(&source, &alone, &state) : CHRONIK_ENOMEM;

@@ -4,7 +4,9 @@
 
 #include <chronik/raft.h>
 
+#include "replica/diverge.h"
 #include "replica/replica.h"
+#include "replica/tags.h"
 
 /* A configuration that is the same for many replicas, which is what most are: a node has one for all its partitions. */
 typedef struct cnk_replica_shared {
@@ -65,6 +67,8 @@ struct cnk_replica {
     bool flush_wanted;
     bool tier_due;       /* the tier does not know the stream yet, for want of memory */
     cnk_list flush_node; /* in shard->flushes while Raft is to hear of entries, or wants a flush */
+    cnk_tags tags;
+    cnk_divergence divergence;
 };
 
 struct cnk_replica_shard {
@@ -89,6 +93,14 @@ struct cnk_replica_shard {
     const cnk_replica_config *wanted; /* of the cnk_replica_configure at hand */
     cnk_replica vacant;
 };
+
+static inline uint64_t cnk_replica_tick_ns(const cnk_replica_shard *shard) {
+    return (uint64_t)(shard->options.tick_ms ? shard->options.tick_ms : CNK_REPLICA_TICK_MS) * UINT64_C(1000000);
+}
+
+static inline uint32_t cnk_replica_tick_of(const cnk_replica_shard *shard, uint64_t now_ns) {
+    return (uint32_t)(now_ns / cnk_replica_tick_ns(shard));
+}
 
 /* config.c */
 size_t cnk_replica_config_size(const cnk_replica_config *config);
@@ -128,7 +140,6 @@ int cnk_replica_restore_copy(cnk_replica *replica, const uint8_t *state, size_t 
 /* shard.c */
 void cnk_replica_kick(cnk_replica_shard *shard);
 int cnk_replica_ticks_begin(cnk_replica_shard *shard); /* if they have not */
-uint32_t cnk_replica_tick_of(const cnk_replica_shard *shard, uint64_t now_ns);
 void cnk_replica_sleeps(cnk_replica *replica, bool asleep);
 
 /* raft.c */
@@ -179,6 +190,7 @@ int cnk_replica_new(cnk_replica_shard *shard, const cnk_replica_events *events, 
 int cnk_replica_tier_attach(cnk_replica_shard *shard, cnk_wal_stream *stream, chronik_error *err);
 bool cnk_replica_sole(const cnk_replica *replica); /* this node and directory are the only voter */
 int cnk_replica_append_plain(cnk_replica *replica, uint16_t kind, uint32_t term, const void *payload, size_t len);
+int cnk_replica_append_leader(cnk_replica *replica, uint32_t term);
 int cnk_replica_append_config(cnk_replica *replica, const cnk_replica_config *config, uint32_t term);
 int cnk_replica_append_theirs(cnk_replica *replica, const cnk_replica_entry *entry);
 int cnk_replica_truncate(cnk_replica *replica, uint64_t last_index_kept);

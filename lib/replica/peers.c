@@ -107,12 +107,14 @@ static void hold(cnk_peers *p, const chronik_raft_message *m, uint64_t lsn) {
     cnk_list_push_back(&p->held, &h->node);
 }
 
-void cnk_peers_send(cnk_replica *r, const chronik_raft_message *m, uint64_t lsn) {
+void cnk_peers_send(cnk_replica *r, const chronik_raft_message *message, uint64_t lsn) {
     const cnk_replica_shard_options *o = &r->shard->options;
+    chronik_raft_message m = *message;
+    cnk_replica_stamp(r, &m);
     if (lsn > r->peers->durable_lsn && !CNK_REPLICA_BUG(SAYS_UNSYNCED))
-        hold(r->peers, m, lsn);
+        hold(r->peers, &m, lsn);
     else
-        o->send(o->arg, r, m);
+        o->send(o->arg, r, &m);
 }
 
 void cnk_peers_release(cnk_replica *r) {

@@ -32,6 +32,7 @@ static int append_own(cnk_replica *r, const chronik_raft_effect *e);
 static int append_received(cnk_replica *r, const chronik_raft_effect *e);
 static void commit_durable(cnk_replica *r);
 static void core_lost(cnk_replica *r);
+static void core_lost_after(cnk_replica *r, uint64_t kept);
 static void flush_later(cnk_replica *r);
 static void propose(cnk_replica *r);
 
@@ -202,8 +203,20 @@ void cnk_replica_raft_synced(cnk_replica *r, uint64_t rows) {
     commit_durable(r);
 }
 
+/* The core cannot tell two terms of the same number apart, so it is made anew after such a truncation. */
+static bool admit(cnk_replica *r, chronik_raft_message *message) {
+    uint64_t kept = 0;
+    const cnk_diverge_action action = cnk_diverge_check(r, message, &kept);
+    if (action == CNK_DIVERGE_TRUNCATE && cnk_replica_truncate(r, kept) == 0) core_lost_after(r, kept);
+    if (action == CNK_DIVERGE_OUTVOTED && r->peers == NULL) core_lost(r); /* for good: it gets no ticks */
+    if (action == CNK_DIVERGE_DISCOUNT) message->flags |= CHRONIK_RAFT_LOST;
+    return action == CNK_DIVERGE_TAKE || action == CNK_DIVERGE_DISCOUNT;
+}
+
 int cnk_replica_receive(cnk_replica *r, const chronik_raft_message *message) {
     uint64_t bytes = 0;
+    chronik_raft_message opened = *message;
+    if (r->raft == NULL || r->shard->fenced || !admit(r, &opened)) return CHRONIK_ENOTLEADER;
     for (uint32_t i = 0; message->type == CHRONIK_RAFT_APPEND && i < message->count; i++) {
         const cnk_replica_entry *e =
             message->entries[i].data; /* what is not data has a reserve, and may be what makes room */
@@ -212,7 +225,6 @@ int cnk_replica_receive(cnk_replica *r, const chronik_raft_message *message) {
     int rc = bytes > 0 ? cnk_wal_port_room(r->shard->port, bytes) : 0;
     if (rc != 0) return rc;
     if (message->type == CHRONIK_RAFT_APPEND || message->type == CHRONIK_RAFT_HEARTBEAT) r->heard = r->now;
-    chronik_raft_message opened = *message;
     chronik_raft_config config;
     chronik_raft_entry *entries;
     /* Without a hint it refuses an old term, and says nothing of its log. */
@@ -223,6 +235,10 @@ int cnk_replica_receive(cnk_replica *r, const chronik_raft_message *message) {
     rc = cnk_members_open(&opened, &config, &entries);
     const int told = rc ? rc : tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_MESSAGE, .message = &opened});
     cnk_free(entries);
+    if (rc == 0 && told == CHRONIK_ECORRUPT && r->raft) { /* the core has refused it */
+        cnk_diverge_found(r, message);
+        return CHRONIK_ENOTLEADER;
+    }
     if (r->unsure && told == 0 && r->peers) {
         cnk_unsure_heard(r, message);
         look_if_sure(r); /* it may have fallen asleep, and get no tick */
@@ -401,6 +417,14 @@ static void core_lost(cnk_replica *r) {
 
 void cnk_replica_raft_restart(cnk_replica *r) { core_lost(r); }
 
+/* The log may have been truncated (else `kept` is UINT64_MAX). Producers that wait for those indexes must not take the commit of
+ * other entries for theirs. */
+static void core_lost_after(cnk_replica *r, uint64_t kept) {
+    r->refuse = CHRONIK_ENOTLEADER;
+    if (kept != UINT64_MAX && !CNK_REPLICA_BUG(CUTS_UNTOLD)) cnk_replica_truncated(r, kept);
+    core_lost(r);
+}
+
 /* R2: nothing will be durable, so nothing will be committed. Who reads goes on being served by this replica as it was: a
  * sole voter has no other. */
 void cnk_replica_raft_disk_failed(cnk_replica *r) {
@@ -486,6 +510,7 @@ struct outcome {
 
 static int carry_out(cnk_replica *r, const chronik_raft_effects *effects) {
     struct outcome o = {.kept = UINT64_MAX};
+    const size_t configs = r->past_count;
     uint64_t lsn = 0;
     if (effects->flush && r->peers) { /* there is somebody to send to */
         r->flush_wanted = true;
@@ -501,7 +526,9 @@ static int carry_out(cnk_replica *r, const chronik_raft_effects *effects) {
             break;
         case CHRONIK_RAFT_DO_TRUNCATE:
             rc = cnk_replica_truncate(r, e->index);
-            o.kept = e->index < o.kept ? e->index : o.kept;
+            if (rc == 0) o.kept = e->index;
+            /* A core can take back only one configuration, and more may go if the leader lacks committed entries. */
+            if (rc == 0 && r->past_count < configs) rc = CHRONIK_ENOTLEADER;
             break;
         case CHRONIK_RAFT_DO_APPEND:
             rc = e->kind == CHRONIK_RAFT_ENTRIES ? append_received(r, e) : append_own(r, e);
@@ -524,7 +551,7 @@ static int carry_out(cnk_replica *r, const chronik_raft_effects *effects) {
         case CHRONIK_RAFT_DO_WAKE: cnk_replica_sleeps(r, e->type == CHRONIK_RAFT_DO_SLEEP); break;
         default: CNK_ASSERT(false); /* nobody is given a snapshot, or is lost */
         }
-        if (rc != 0 && r->peers) core_lost(r);
+        if (rc != 0 && r->peers) core_lost_after(r, o.kept);
         if (rc != 0) return rc;
         if (e->type < CHRONIK_RAFT_DO_SEND) lsn = e->lsn;
     }
@@ -562,7 +589,7 @@ static void flush_later(cnk_replica *r) {
 static int append_own(cnk_replica *r, const chronik_raft_effect *e) {
     uint64_t last = e->index + e->count - 1;
     if (e->kind == CHRONIK_RAFT_LEADER) {
-        int rc = cnk_replica_append_plain(r, CNK_ENTRY_LEADER, e->term, NULL, 0);
+        int rc = cnk_replica_append_leader(r, e->term);
         if (rc != 0) return rc;
         r->term = e->term;
         r->leader_index = e->index;

@@ -104,7 +104,8 @@ int cnk_replica_start(cnk_replica *r, uint32_t term_floor, chronik_error *err) {
         const cnk_replica_config alone = {.new_ = {1, {r->shard->options.self}}};
         rc = cnk_replica_append_config(r, &alone, term_floor);
     }
-    if (rc == 0 && cnk_wal_stream_state(r->stream)->term >= CHRONIK_RAFT_TERM_MAX)
+    if (rc == 0 &&
+        (cnk_wal_stream_state(r->stream)->term >= CHRONIK_RAFT_TERM_MAX || term_floor >= CHRONIK_RAFT_TERM_MAX))
         return cnk_error(err, CHRONIK_ECORRUPT, 0, "stream %llu: the leader epoch has run out",
                          (unsigned long long)r->id);
     if (rc == 0) rc = cnk_replica_raft_make(r, term_floor, err);
@@ -354,6 +355,7 @@ int cnk_replica_truncate(cnk_replica *r, uint64_t last_index_kept) {
     const uint64_t committed = cnk_wal_stream_committed_once(r->stream);
     const int rc = cnk_wal_truncate(r->stream, last_index_kept);
     if (rc == 0) cnk_members_truncated(r, last_index_kept);
+    if (rc == 0) cnk_tags_truncated(&r->tags, last_index_kept);
     if (rc == 0) cnk_log_truncated(r->log, last_index_kept);
     if (rc == 0 && r->events->taken_back) r->events->taken_back(r->arg, r, last_index_kept);
     if (rc == 0 && committed > last_index_kept && o->gave_up) o->gave_up(o->arg, r, committed - last_index_kept);
@@ -377,6 +379,7 @@ int cnk_replica_append_theirs(cnk_replica *r, const cnk_replica_entry *e) {
     if (rc != 0) return rc;
     rc = cnk_wal_append(r->stream, &e->entry, &e->payload);
     if (rc == 0) cnk_log_received(r->log, &e->entry);
+    if (rc == 0) cnk_tags_appended(&r->tags, &e->entry);
     if (rc == 0 && command) r->command_index = e->entry.index;
     if (rc == 0 && shared) cnk_members_adopt(r, shared, e->entry.index);
     if (rc != 0) cnk_replica_config_unref(shared);
@@ -411,6 +414,7 @@ void cnk_replica_forget(cnk_replica *r) {
     cnk_peers_free(r->peers);
     cnk_log_free(r->log);
     cnk_members_free(r);
+    cnk_tags_free(&r->tags);
     cnk_free(r);
 }
 
@@ -455,6 +459,15 @@ int cnk_replica_append_config(cnk_replica *r, const cnk_replica_config *config, 
         cnk_members_adopt(r, shared, cnk_wal_stream_state(r->stream)->last_index);
     else
         cnk_replica_config_unref(shared);
+    return rc;
+}
+
+int cnk_replica_append_leader(cnk_replica *r, uint32_t term) {
+    const chronik_io *io = r->shard->options.io;
+    cnk_wal_entry entry = {.term = term, .kind = CNK_ENTRY_LEADER};
+    if (r->peers) io->entropy(io->entropy_self, entry.aux, sizeof(uint32_t));
+    const int rc = append_entry(r, &entry, NULL);
+    if (rc == 0) cnk_tags_appended(&r->tags, &entry);
     return rc;
 }
 

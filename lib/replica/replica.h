@@ -53,6 +53,13 @@ typedef enum cnk_replica_role {
     CNK_ROLE_LEADER
 } cnk_replica_role;
 
+typedef enum cnk_replica_difference {
+    CNK_DIFFERS_IN_TAIL,      /* a term was used twice, and its entries here are truncated */
+    CNK_DIFFERS_FROM_VOTER,   /* its vote does not count */
+    CNK_DIFFERS_FROM_LEADER,  /* it is not followed */
+    CNK_DIFFERS_FROM_MAJORITY /* that leader stays in office, so this replica has to be replaced */
+} cnk_replica_difference;
+
 /* The shard a stream belongs to. */
 size_t cnk_replica_shard_of(uint64_t stream, size_t shard_count);
 
@@ -80,6 +87,10 @@ typedef struct cnk_replica_shard_options {
     void (*impatient)(void *arg);
     /* The leader lacks entries that were committed here before this start, and they have been truncated. NULL: nobody wants to know. */
     void (*gave_up)(void *arg, cnk_replica *replica, uint64_t entries);
+    /* The message's sender has a log that contradicts this replica's. The call must not free the replica. May be NULL. */
+    void (*differs)(void *arg, cnk_replica *replica, cnk_replica_difference what, const chronik_raft_message *message);
+    /* May states have the tags of terms? Earlier releases refuse such states. NULL: no. */
+    bool (*saves_tags)(void *arg);
     uint32_t tick_ms;     /* 0: CNK_REPLICA_TICK_MS */
     uint16_t sleep_ticks; /* that a group of several is idle before it sleeps. 0: CNK_REPLICA_SLEEP_TICKS */
     bool joins;           /* a recovered stream whose members are others may yet let this node in */
@@ -152,11 +163,13 @@ typedef struct cnk_replica_entry {
 uint64_t cnk_replica_member(const cnk_voter *voter);
 /* 0, or:
  *  EAGAIN, ENOSPC    there is no room for what it brings: again after `writable`
- *  EPROTO, ECORRUPT  see chronik_raft_step
- *  ENOTLEADER        the replica is not ready, and the message is lost
+ *  EPROTO            see chronik_raft_step
+ *  ENOTLEADER        the message is lost: the replica is not ready, or the logs have diverged
  *  ENOTFOUND         it is taken, and shows that its sender has lost what it acknowledged
  *  others            what it brings could not be taken; for the other members that is a crash */
 int cnk_replica_receive(cnk_replica *replica, const chronik_raft_message *message);
+/* Adds the tags of its terms to an APPEND that the caller has made. Messages given to `send` have them. */
+void cnk_replica_stamp(const cnk_replica *replica, chronik_raft_message *message);
 /* What was sent to the member may be lost. */
 void cnk_replica_unreachable(cnk_replica *replica, uint64_t member);
 void cnk_replica_shard_unreachable(cnk_replica_shard *shard, uint64_t member); /* of every group */
@@ -365,6 +378,9 @@ enum cnk_replica_bug {
     CNK_REPLICA_BUG_GIVES_UNDECIDED,   /* a copy gets the leader's whole log, as if it were committed */
     CNK_REPLICA_BUG_FULL_NO_TICKS,     /* a follower on a full disk gets no ticks */
     CNK_REPLICA_BUG_FULL_NEVER_STANDS, /* it never stands for election */
+    CNK_REPLICA_BUG_UNTAGGED,          /* the tags of terms are not compared */
+    CNK_REPLICA_BUG_ANY_VOTE,          /* a candidate counts a voter whose committed entries it lacks */
+    CNK_REPLICA_BUG_CUTS_UNTOLD,       /* a truncation is not told if the append after it fails */
     CNK_REPLICA_BUG_SLEEPS_ON          /* a silent node wakes nobody */
 };
 extern enum cnk_replica_bug cnk_replica_bug;

@@ -107,20 +107,13 @@ static void on_durable(void *arg, cnk_wal_stream *stream, uint64_t durable_index
 
 /* ---- ticks: only where there are others, and somebody is awake ------------------------------------------------------- */
 
-static uint64_t tick_ns(const cnk_replica_shard *shard) {
-    return (uint64_t)(shard->options.tick_ms ? shard->options.tick_ms : CNK_REPLICA_TICK_MS) * UINT64_C(1000000);
-}
-
-uint32_t cnk_replica_tick_of(const cnk_replica_shard *shard, uint64_t now_ns) {
-    return (uint32_t)(now_ns / tick_ns(shard));
-}
-
 static void tick_later(cnk_replica_shard *shard) {
     const chronik_loop *loop = shard->options.loop;
     shard->ticking = !cnk_list_empty(&shard->groups);
     if (shard->ticking)
         loop->ops->timer_set(loop->self, shard->ticks,
-                             (loop->ops->now_ns(loop->self) / tick_ns(shard) + 1) * tick_ns(shard));
+                             (loop->ops->now_ns(loop->self) / cnk_replica_tick_ns(shard) + 1) *
+                                 cnk_replica_tick_ns(shard));
 }
 
 static void tick(void *arg) {

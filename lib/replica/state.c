@@ -1,8 +1,9 @@
 /* A replica's state in the WAL's checkpoints, and its recovery from there.
  *
  * Little-endian; the checkpoint has a CRC over it:
- *   0 u32 "CREP" · 4 u16 version (1) · 6 u16 must-understand flags (0)
+ *   0 u32 "CREP" · 4 u16 version (1) · 6 u16 must-understand flags (1: TAGGED)
  *   8 the configuration (config.c) · u32 length and bytes of the log's state · u32 length and bytes of the machine's
+ *   if TAGGED: the tags of terms (tags.h). Only with level 3 of the feature `cluster`
  * All parts are as of the commit index, which the checkpoint carries as the applied index.
  *
  * Crash rule: entries after the applied index are replayed from the WAL. Runs on the opening thread; may block. */
@@ -13,6 +14,7 @@
 
 #define MAGIC UINT32_C(0x50455243) /* "CREP" */
 #define VERSION 1
+#define TAGGED 1u
 
 typedef struct parts {
     const uint8_t *log, *machine;
@@ -21,7 +23,7 @@ typedef struct parts {
 
 static size_t length_open(cnk_writer *w);
 static void length_close(cnk_writer *w, size_t at);
-static int read_parts(cnk_replica *r, const uint8_t *blob, size_t len, parts *ret_parts);
+static int read_parts(cnk_replica *r, const uint8_t *blob, size_t len, uint64_t index, parts *ret_parts);
 static int read_config(cnk_replica *r, cnk_reader *in, uint64_t index);
 static int replay_configs(cnk_replica *r, uint64_t applied, chronik_error *err);
 static int replay_commands(cnk_replica *r, uint64_t from, uint64_t to, bool ahead, chronik_error *err);
@@ -45,9 +47,11 @@ int cnk_replica_state_keep(cnk_replica *r) {
 }
 
 int cnk_replica_state_with(const cnk_replica *r, const cnk_replica_config *members, cnk_writer *out) {
+    const cnk_replica_shard_options *o = &r->shard->options;
+    const bool tagged = r->tags.count > 0 && o->saves_tags && o->saves_tags(o->arg);
     cnk_write_le32(out, MAGIC);
     cnk_write_le16(out, VERSION);
-    cnk_write_le16(out, 0);
+    cnk_write_le16(out, tagged ? TAGGED : 0);
     cnk_replica_config_write(out, members);
     size_t at = length_open(out);
     int rc = cnk_log_snapshot(r->log, out);
@@ -57,6 +61,7 @@ int cnk_replica_state_with(const cnk_replica *r, const cnk_replica_config *membe
     if (r->events->snapshot) rc = r->events->snapshot(r->arg, out);
     if (rc != 0) return rc;
     length_close(out, at);
+    if (tagged) cnk_tags_write(&r->tags, r->commit_index, out);
     return out->error;
 }
 
@@ -104,7 +109,7 @@ int cnk_replica_restore(cnk_replica *r, chronik_error *err) {
     uint64_t applied = 0;
     parts p = {0};
     cnk_wal_stream_blob(r->stream, &blob, &len, &applied);
-    int rc = len > 0 ? read_parts(r, blob, len, &p) : 0;
+    int rc = len > 0 ? read_parts(r, blob, len, applied, &p) : 0;
     if (rc == 0 && applied > state->last_index) rc = CHRONIK_ECORRUPT;
     if (rc != 0) return damaged(r, rc, err);
     if (p.log && state->released_index == 0) r->config_index = 1; /* the first entry of every stream */
@@ -139,7 +144,7 @@ int cnk_replica_restore(cnk_replica *r, chronik_error *err) {
 
 int cnk_replica_restore_copy(cnk_replica *r, const uint8_t *state, size_t len, uint64_t index, chronik_error *err) {
     parts p = {0};
-    int rc = read_parts(r, state, len, &p);
+    int rc = read_parts(r, state, len, index, &p);
     if (rc != 0) return damaged(r, rc, err);
     r->commit_index = index;
     cnk_wal_stream_commit_set(r->stream, index);
@@ -174,17 +179,18 @@ static void length_close(cnk_writer *w, size_t at) {
     if (w->error == 0) cnk_store_le32(w->data + at, (uint32_t)(w->len - at - 4));
 }
 
-static int read_parts(cnk_replica *r, const uint8_t *blob, size_t len, parts *ret_parts) {
+static int read_parts(cnk_replica *r, const uint8_t *blob, size_t len, uint64_t index, parts *ret_parts) {
     cnk_reader in = cnk_reader_of(blob, len);
     uint32_t magic = cnk_read_le32(&in);
     uint16_t version = cnk_read_le16(&in), flags = cnk_read_le16(&in);
-    if (in.error != 0 || magic != MAGIC || version != VERSION || flags != 0) return CHRONIK_ECORRUPT;
+    if (in.error != 0 || magic != MAGIC || version != VERSION || (flags & ~TAGGED) != 0) return CHRONIK_ECORRUPT;
     int rc = read_config(r, &in, 0);
     if (rc != 0) return rc;
     ret_parts->log_len = cnk_read_le32(&in);
     ret_parts->log = cnk_read_bytes(&in, ret_parts->log_len);
     ret_parts->machine_len = cnk_read_le32(&in);
     ret_parts->machine = cnk_read_bytes(&in, ret_parts->machine_len);
+    if ((flags & TAGGED) && cnk_tags_read(&r->tags, index, &in) != 0) return CHRONIK_ECORRUPT;
     return in.error != 0 || cnk_reader_left(&in) != 0 ? CHRONIK_ECORRUPT : 0;
 }
 
@@ -206,6 +212,7 @@ static int replay_configs(cnk_replica *r, uint64_t applied, chronik_error *err) 
         uint8_t *buf = NULL;
         if (cnk_wal_find_index(r->stream, index, &place) != 0) return damaged(r, CHRONIK_ECORRUPT, err);
         if (place.entry.kind == CNK_ENTRY_COMMAND && !cnk_log_own_command(&place.entry)) r->command_index = index;
+        cnk_tags_appended(&r->tags, &place.entry);
         if (place.entry.kind != CNK_ENTRY_CONFIG) continue;
         int rc = read_payload(r, &place, &buf, err);
         if (rc != 0) return rc;

@@ -11,6 +11,9 @@
  *  - when nothing is in the way: within a bounded time each group has one leader, and all have the same log, committed to its end; each
  *    acknowledged batch is at its offset, once, in order; and what the logs know of epochs and producers is the same, byte for byte.
  *  - in the end: all groups sleep; a node that dies meanwhile leads none of them for long, and the others sleep again without it.
+ *  - then, with three nodes: one is put back to an older disk, so that the logs diverge. The third one is never elected with its log,
+ *    and either gets the majority's or says that it cannot.
+ * In every fifth seed, terms and indexes begin near their limits. In every third, entries are damaged on the way.
  * With --bug a known mistake is put back; the run then succeeds when it is found, and says after how many seeds.
  *
  * Exit code 0: all seeds clean (or the bug found). The last line is `N passed, M failed`. */
@@ -27,6 +30,7 @@
 #include "sim/bugs.h"
 #include "sim/io_sim.h"
 #include "sim/program.h"
+#include "wal/internal.h"
 
 enum {
     NODES = 5,
@@ -36,6 +40,7 @@ enum {
     STREAM_FIRST = 10,
     INDEX_MAX = 60000,
     BATCHES_MAX = 20000,
+    TERMS_LEFT = 500,
     STEP_US = 500,
     CHAOS_STEPS = 3000,    /* 1.5 s, which are 300 ticks */
     HEALING_STEPS = 20000, /* within so many all must be well */
@@ -67,6 +72,7 @@ typedef struct node {
     } others[NODES]; /* since when they are silent, while this one runs */
     packet *out;     /* not filled yet */
     bool drained, narrow;
+    bool outvoted[GROUPS];
 } node;
 
 typedef struct producer { /* one for each group, with one batch under way */
@@ -93,8 +99,11 @@ typedef struct sim {
     struct {
         uint32_t term, crc;
         bool config;
-    } * committed[GROUPS];  /* by index */
+    } * committed[GROUPS];  /* by index, less `base` */
     int64_t *acked[GROUPS]; /* offsets, by sequence */
+    uint64_t base;          /* the founders' entry has the next index */
+    bool forked;            /* node 0 has committed entries that the others have lost */
+    uint64_t kept[GROUPS];  /* the others' commit index when it returns */
     /* for callbacks of a node's loop */
     node *at;
     packet *arriving;
@@ -103,7 +112,9 @@ typedef struct sim {
 } sim;
 
 static sim *the_sim;
-static struct { uint64_t acked, repeated, elections, truncations, kills, messages, changes, woken; } totals;
+static struct {
+    uint64_t acked, repeated, elections, truncations, kills, messages, changes, woken, rejoined, outvoted;
+} totals;
 
 static uint64_t below(sim *t, uint64_t n) { return cnk_rng_below(&t->rng, n); }
 static uint64_t any_node(sim *t) { return below(t, (uint64_t)t->count); }
@@ -159,9 +170,9 @@ static void on_committed(void *arg, cnk_replica *r, uint64_t commit_index) {
     producer *p = &t->producers[g];
     if (!alive(n)) return;
     check_refuses(t, r);
-    for (uint64_t i = n->commits[g] + 1; i <= commit_index && i < INDEX_MAX; i++) {
+    for (uint64_t i = n->commits[g] - t->base + 1; t->base + i <= commit_index && i < INDEX_MAX; i++) {
         cnk_wal_place place;
-        if (cnk_wal_find_index(r->stream, i, &place) != 0) {
+        if (cnk_wal_find_index(r->stream, t->base + i, &place) != 0) {
             violation(t, "node %d, group %d: committed entry %llu is not there", n->index, g, (unsigned long long)i);
             return;
         }
@@ -193,9 +204,32 @@ static void isolate(sim *t, int away) {
     for (int i = 0; i < t->count; i++) t->cut[i][away] = t->cut[away][i] = i != away;
 }
 
+static bool has_kept(const sim *t, const cnk_replica *r) {
+    const int g = group_of(r);
+    cnk_wal_place place;
+    for (uint64_t i = t->kept[g]; i > cnk_replica_released_index(r); i--)
+        if (cnk_wal_find_index(r->stream, i, &place) != 0 || place.crc != t->committed[g][i - t->base].crc ||
+            place.entry.term != t->committed[g][i - t->base].term)
+            return false;
+    return t->kept[g] > cnk_replica_released_index(r);
+}
+
+static void on_differs(void *arg, cnk_replica *r, cnk_replica_difference what, const chronik_raft_message *m) {
+    node *n = arg;
+    const bool outvoted = what == CNK_DIFFERS_FROM_MAJORITY;
+    trace(the_sim, "node %d, group %d: difference %d in term %u", n->index, group_of(r), (int)what, m->term);
+    if (!the_sim->forked || (outvoted && n->index != 0))
+        violation(the_sim, "node %d, group %d: it takes a sound log for diverged", n->index, group_of(r));
+    n->outvoted[group_of(r)] |= outvoted;
+}
+
+static bool saves_tags(void *arg) { return arg != NULL; }
+
 static void on_role(void *arg, cnk_replica *r, cnk_replica_role role, uint32_t term) {
     const node *n = arg;
     if (role == CNK_ROLE_ELECTED && !the_sim->calm && chance(the_sim, 1, 4)) isolate(the_sim, n->index);
+    if (role == CNK_ROLE_ELECTED && the_sim->kept[group_of(r)] > 0 && !has_kept(the_sim, r))
+        violation(the_sim, "node %d, group %d: it is elected with a log that has diverged", n->index, group_of(r));
     uint32_t *newest = &the_sim->newest_term[group_of(r)];
     if (role == CNK_ROLE_LEADER && term > *newest) *newest = term;
     cnk_wal_place place;
@@ -239,6 +273,7 @@ static void entry_take(const node *n, const cnk_wal_place *place, chronik_raft_e
             memset(bytes, 0, place->entry.len); /* whoever gets it checks it */
         if (f) cnk_wal_file_unpin(f);
     }
+    if (place->entry.len > 0 && !the_sim->calm && the_sim->run->seed % 3 == 0 && chance(the_sim, 1, 30)) bytes[0] ^= 1;
     *e = (cnk_replica_entry){.entry = place->entry, .payload = {.iov_count = place->entry.len > 0, .crc = place->crc}};
     e->payload.iov[0] = (struct iovec){bytes, place->entry.len};
     *ret = (chronik_raft_entry){.term = place->entry.term, .bytes = place->entry.len, .data = e};
@@ -295,7 +330,11 @@ static void links(sim *t, node *n) {
 static void run_receive(void *arg) {
     packet *p = arg;
     sim *t = the_sim;
-    const int rc = cnk_replica_receive(t->nodes[p->to].replicas[p->group], &p->message);
+    cnk_replica *r = t->nodes[p->to].replicas[p->group];
+    const producer *w = &t->producers[p->group];
+    const int rc = cnk_replica_receive(r, &p->message);
+    if (w->waits && w->node == p->to && w->index > cnk_wal_stream_state(r->stream)->last_index)
+        violation(t, "node %d, group %d: a producer waits for an entry that is truncated", p->to, p->group);
     p->waits = rc == CHRONIK_EAGAIN || rc == CHRONIK_ENOSPC;
     if (rc == CHRONIK_EPROTO || rc == CHRONIK_ECORRUPT || rc == CHRONIK_EINVAL)
         violation(t, "node %d, group %d: a message of type %d from node %d: %s", p->to, p->group, p->message.type,
@@ -333,7 +372,7 @@ static void run_produce(void *arg) {
     cnk_batch batch;
     cnk_replica_place place;
     char value[40];
-    const int len = snprintf(value, sizeof value, "group %d, batch %d", g, p->sequence);
+    const int len = snprintf(value, sizeof value, "group %d, batch %d%s", g, p->sequence, t->forked ? "!" : "");
     const cnk_record_spec r = {.timestamp = 1700000000000 + p->sequence, .value = value, .value_len = (size_t)len};
     cnk_batch_builder_init(&b, CNK_CODEC_NONE, CNK_CODEC_LEVEL_DEFAULT, 0);
     cnk_batch_builder_producer(&b, 7, 0, p->sequence);
@@ -364,8 +403,8 @@ static void produce(sim *t) {
     for (int g = 0; g < GROUPS; g++) {
         producer *p = &t->producers[g];
         node *n = &t->nodes[any_node(t)];
-        if (p->waits && t->step > p->until) p->waits = false; /* it has lost patience */
-        if (t->step < t->quiet_until) continue;
+        if (p->waits && t->step > p->until) p->waits = false;                   /* it has lost patience */
+        if (t->step < t->quiet_until || (t->forked && n->index == 0)) continue; /* it knows the sequences already */
         if (p->waits || p->sequence + 1 >= BATCHES_MAX || !alive(n) || n->still_until > t->step) continue;
         if (cnk_replica_role_of(n->replicas[g]) != CNK_ROLE_LEADER) continue;
         t->at = n;
@@ -406,6 +445,36 @@ static void shut(sim *t, node *n, sim_crash how) {
     totals.kills++;
 }
 
+/* Groups that have run for very long: each replica begins as a copy, with nothing but the founders. */
+static void run_begin_late(void *arg) {
+    const sim *t = the_sim;
+    node *n = arg;
+    const cnk_wal_origin origin = {.last_index = t->base + 1, .last_term = CHRONIK_RAFT_TERM_MAX - TERMS_LEFT};
+    const cnk_replica empty = {.shard = n->shard, .events = &events, .log = cnk_log_new_empty(&n->shard->options.log)};
+    cnk_replica_config founders = {.new_.count = FOUNDERS};
+    cnk_writer state;
+    for (int i = 0; i < FOUNDERS; i++) founders.new_.voter[i] = t->nodes[i].self;
+    cnk_log_committed(empty.log, origin.last_index);
+    cnk_writer_growing(&state, 0);
+    if (cnk_replica_state_with(&empty, &founders, &state) != 0) abort();
+    for (int g = 0; g < GROUPS; g++)
+        if (cnk_replica_create_copy(n->shard, STREAM_FIRST + (uint64_t)g, &origin, state.data, state.len, &events, n,
+                                    NULL, &n->replicas[g]) != 0)
+            abort();
+    cnk_writer_free(&state);
+    cnk_log_free(empty.log);
+}
+
+static void run_checkpoint(void *arg) { cnk_wal_checkpoint(cnk_replica_shard_port(((node *)arg)->shard)); }
+
+static void begin_late(node *n) {
+    sim_world_on(n->world, 0, run_begin_late, n);
+    for (cnk_wal_stats wal = {0}; wal.checkpoints < n->replicas[0]->safe_at; cnk_wal_stats_get(n->wal, &wal)) {
+        sim_world_run(n->world, 50 * SIM_MILLISECOND);
+        sim_world_on(n->world, 0, run_checkpoint, n);
+    }
+}
+
 static void run_start(void *arg) {
     sim *t = the_sim;
     node *n = arg;
@@ -427,9 +496,10 @@ static void run_start(void *arg) {
 static void check_committed_config(sim *t, const node *n, int g) {
     uint8_t bytes[1024];
     cnk_writer w;
-    uint64_t i = n->replicas[g]->commit_index;
+    uint64_t i = n->replicas[g]->commit_index - t->base;
     if (i >= INDEX_MAX || t->committed[g][i].term == 0) return;
     while (i > 1 && !t->committed[g][i].config) i--;
+    if (t->committed[g][i].term == 0) return; /* the founders of a group that began late */
     cnk_writer_fixed(&w, bytes, sizeof bytes);
     cnk_replica_config_write(&w, cnk_members_of_commit(n->replicas[g]));
     if (cnk_crc32c(0, bytes, w.len) != t->committed[g][i].crc)
@@ -461,6 +531,8 @@ static void boot(sim *t, node *n) {
                                    .log = {.producers_per_log_max = 1000, .producers_max = 1000},
                                    .fenced = on_fenced,
                                    .send = on_send,
+                                   .differs = on_differs,
+                                   .saves_tags = saves_tags,
                                    .tick_ms = TICK_MS,
                                    .sleep_ticks = t->sleep_ticks,
                                    .joins = true,
@@ -475,6 +547,7 @@ static void boot(sim *t, node *n) {
             check_committed_config(t, n, g);
     }
     if (t->failed) return;
+    if (t->base > 0 && n->replicas[0] == NULL) begin_late(n);
     sim_world_on(n->world, 0, run_start, n);
     memset(n->others, 0, sizeof n->others);
     for (int i = 0; i < t->count; i++) t->nodes[i].others[n->index].silent = true; /* and heard soon, as a new one */
@@ -508,8 +581,6 @@ static void watch(sim *t, node *n) {
         }
     }
 }
-
-static void run_checkpoint(void *arg) { cnk_wal_checkpoint(cnk_replica_shard_port(((node *)arg)->shard)); }
 
 /* ---- members that change ---------------------------------------------------------------------------------------------- */
 
@@ -634,7 +705,7 @@ static bool all_well(const sim *t) {
 static void check_batches(sim *t, const node *n, int g) {
     const cnk_wal_stream *s = n->replicas[g]->stream;
     int32_t next = 0;
-    for (uint64_t i = 1; i <= cnk_wal_stream_state(s)->last_index; i++) {
+    for (uint64_t i = t->base + 1; i <= cnk_wal_stream_state(s)->last_index; i++) {
         cnk_wal_place place;
         if (cnk_wal_find_index(s, i, &place) != 0 || place.entry.kind != CNK_ENTRY_DATA) continue;
         const int32_t sequence = (int32_t)cnk_load_le32(place.entry.aux + 12);
@@ -741,11 +812,129 @@ static void heal(sim *t) {
     if (!t->failed) doze(t);
 }
 
+/* ---- logs that diverge --------------------------------------------------------------------------------------------- */
+
+static void steps(sim *t, uint64_t count) {
+    while (count-- > 0 && !t->failed) step(t);
+}
+
+static void stop(sim *t, int index, uint64_t back_at) {
+    shut(t, &t->nodes[index], SIM_CRASH_PROCESS);
+    t->nodes[index].back_at = back_at;
+}
+
+static void write_some(sim *t) {
+    const uint64_t until = t->step + HEALING_STEPS;
+    t->quiet_until = 0;
+    for (int g = 0; g < GROUPS; g++)
+        for (int32_t goal = t->producers[g].sequence + 1 + (int32_t)below(t, 8);
+             t->producers[g].sequence < goal && !t->failed; step(t))
+            if (t->step > until) violation(t, "group %d takes no batches", g);
+    t->quiet_until = UINT64_MAX;
+    steps(t, 300);
+}
+
+/* Node 2 and the other one take batches, in up to three terms. */
+static void write_branch(sim *t, int other) {
+    for (uint64_t rounds = 1 + below(t, 3); rounds > 0; rounds--) {
+        if (chance(t, 3, 4)) {
+            stop(t, other, 0);
+            stop(t, 2, 0);
+        }
+        write_some(t);
+        if (!t->failed && chance(t, 1, 3)) sim_world_on(t->nodes[other].world, 0, run_checkpoint, &t->nodes[other]);
+        steps(t, 100);
+    }
+}
+
+/* The model forgets the first branch, as nodes 1 and 2 do. Node 0 is killed, or stands still and may think that it leads. */
+static void fork_logs(sim *t) {
+    sim_disk *older = sim_disk_clone(t->nodes[2].disk, below(t, UINT64_MAX));
+    producer producers[GROUPS];
+    uint64_t common[GROUPS];
+    memcpy(producers, t->producers, sizeof producers);
+    for (int g = 0; g < GROUPS; g++) common[g] = t->nodes[2].commits[g] - t->base + 1;
+    stop(t, 1, UINT64_MAX);
+    write_branch(t, 0);
+    stop(t, 2, UINT64_MAX);
+    if (chance(t, 2, 3)) stop(t, 0, UINT64_MAX);
+    steps(t, 5);
+    t->nodes[0].still_until = UINT64_MAX;
+    isolate(t, 0);
+    steps(t, 5);
+    sim_disk_free(t->nodes[2].disk);
+    t->nodes[2].disk = older;
+    t->nodes[1].back_at = t->nodes[2].back_at = 0;
+    t->forked = true;
+    memcpy(t->producers, producers, sizeof producers);
+    memset(t->newest_term, 0, sizeof t->newest_term);
+    for (int g = 0; g < GROUPS; g++)
+        memset(&t->committed[g][common[g]], 0, (INDEX_MAX - common[g]) * sizeof *t->committed[g]);
+    write_branch(t, 1);
+    memcpy(t->kept, t->nodes[1].commits, sizeof t->kept);
+}
+
+/* As if they were in packs. */
+static void run_release(void *arg) {
+    const node *n = arg;
+    for (int g = 0; g < GROUPS; g++) cnk_wal_stream_release(n->replicas[g]->stream, n->replicas[g]->commit_index);
+}
+
+static void diverge(sim *t) {
+    node *first = &t->nodes[0];
+    fork_logs(t);
+    if (first->world == NULL && chance(t, 1, 2)) { /* it meets only one node, which has just started */
+        steps(t, 2 * CNK_WAL_NOTE_MS * 1000 / STEP_US);
+        stop(t, 1, 0);
+        stop(t, 2, t->step + 600);
+    }
+    trace(t, "node 0 returns with another log");
+    first->back_at = first->still_until = 0;
+    steps(t, 1);
+    if (!t->failed && chance(t, 1, 2)) sim_world_on(first->world, 0, run_release, first);
+    memset(t->cut, 0, sizeof t->cut);
+    const uint64_t until = t->step + HEALING_STEPS;
+    for (int g = 0; g < GROUPS; g++) {
+        while (!t->failed && !first->outvoted[g] && !has_kept(t, first->replicas[g])) {
+            steps(t, 10);
+            if (t->step > until) violation(t, "group %d: node 0 keeps another log, and does not say so", g);
+        }
+        *(first->outvoted[g] ? &totals.outvoted : &totals.rejoined) += 1;
+    }
+    steps(t, 600);
+    for (int g = 0; g < GROUPS && !t->failed; g++)
+        for (int i = 1; i < t->count; i++) check_batches(t, &t->nodes[i], g);
+}
+
+/* A member of an earlier configuration may still speak to a group that has only one. */
+static void run_alone(void *arg) {
+    static const cnk_replica_events none;
+    const node *n = arg;
+    const chronik_raft_message late = {.type = CHRONIK_RAFT_APPEND_REPLY,
+                                       .flags = CHRONIK_RAFT_REFUSED,
+                                       .term = 9,
+                                       .from = 1,
+                                       .to = cnk_replica_member(&n->self)};
+    const cnk_voters self = {1, {n->self}};
+    cnk_replica *r;
+    uint64_t index;
+    if (cnk_replica_create(n->shard, STREAM_FIRST + GROUPS, &none, NULL, NULL, &r) != 0 ||
+        cnk_replica_found(r, &self, 1) != 0)
+        abort();
+    if (cnk_replica_start(r, CHRONIK_RAFT_TERM_MAX, NULL) != CHRONIK_ECORRUPT || cnk_replica_start(r, 0, NULL) != 0)
+        violation(the_sim, "a sole member starts beyond the last term, or not at all");
+    (void)cnk_replica_receive(r, &late);
+    if (cnk_replica_propose_command(r, "x", 1, &index) != 0) violation(the_sim, "a sole member has stopped leading");
+    cnk_replica_raft_flush(r);
+}
+
 static bool run_seed(sim_run *run) {
     sim *t = calloc(1, sizeof *t);
     the_sim = t;
     t->run = run;
     cnk_rng_seed(&t->rng, run->seed * UINT64_C(0x9e3779b97f4a7c15) + 23);
+    static const uint64_t bases[] = {INT32_MAX - 20, UINT32_MAX - 20, INT64_MAX - INDEX_MAX};
+    t->base = run->seed % 5 == 0 ? bases[run->seed / 5 % 3] : 0;
     t->count = run->seed % 2 ? NODES : FOUNDERS;
     for (int g = 0; g < GROUPS; g++) {
         t->committed[g] = calloc(INDEX_MAX, sizeof *t->committed[g]);
@@ -760,13 +949,14 @@ static bool run_seed(sim_run *run) {
     }
     t->sleep_ticks = (uint16_t)(5 + below(t, 40));
     t->naps = chance(t, 1, 3);
-    const uint64_t steps = below(t, CHAOS_STEPS);
-    while (t->step < steps && !t->failed) step(t);
+    steps(t, below(t, CHAOS_STEPS));
     heal(t);
     for (int g = 0; g < GROUPS && !t->failed; g++) {
         for (int i = 0; i < t->count; i++) check_batches(t, &t->nodes[i], g);
         check_states(t, g);
     }
+    if (!t->failed && t->count == FOUNDERS) diverge(t);
+    if (!t->failed) sim_world_on(t->nodes[1].world, 0, run_alone, &t->nodes[1]);
     const bool ok = !t->failed;
     t->failed = true; /* nothing more is said */
     for (int i = 0; i < t->count; i++) {
@@ -795,15 +985,20 @@ static const sim_bug bugs[] = {{"says-unsynced", .replica = CNK_REPLICA_BUG_SAYS
                                {"saves-newest", .replica = CNK_REPLICA_BUG_SAVES_NEWEST},
                                {"refuses-late", .replica = CNK_REPLICA_BUG_REFUSES_LATE},
                                {"unready", .replica = CNK_REPLICA_BUG_UNREADY},
+                               {"untagged", .replica = CNK_REPLICA_BUG_UNTAGGED},
+                               {"any-vote", .replica = CNK_REPLICA_BUG_ANY_VOTE},
+                               {"cuts-untold", .replica = CNK_REPLICA_BUG_CUTS_UNTOLD},
                                {"epoch-over", .log = CNK_LOG_BUG_EPOCH_OVER},
                                {.name = NULL}};
 
 static void print_totals(void) {
     printf("%llu batches acknowledged, %llu of them sent again; %llu leaders, %llu truncations, %llu messages, %llu "
-           "changes of members, %llu groups whose leader died in their sleep",
+           "changes of members, %llu groups whose leader died in their sleep; %llu diverged logs were truncated, and "
+           "%llu given up",
            (unsigned long long)totals.acked, (unsigned long long)totals.repeated, (unsigned long long)totals.elections,
            (unsigned long long)totals.truncations, (unsigned long long)totals.messages,
-           (unsigned long long)totals.changes, (unsigned long long)totals.woken);
+           (unsigned long long)totals.changes, (unsigned long long)totals.woken, (unsigned long long)totals.rejoined,
+           (unsigned long long)totals.outvoted);
 }
 
 int main(int argc, char **argv) {
