@@ -32,6 +32,8 @@ bool cnk_shard_has_quotas(const cnk_shard *shard); /* anybody has one */
 /* throttle.c: somebody has had so much: bytes, partitions, or nanoseconds of a thread. How long he has to wait until he has had no more than his quota; 0: he
  * has none, or is within it. */
 uint64_t cnk_shard_throttle_ns(cnk_shard *shard, cnk_quota_kind kind, cnk_text user, cnk_text client, uint64_t amount);
+/* The most bytes that one fetch may ask for: the quota of one window. UINT32_MAX without a quota. */
+uint32_t cnk_shard_fetch_quota_bytes(const cnk_shard *shard, cnk_text user, cnk_text client);
 /* A connection has come from the address. 0: it may stay, and is counted. Else how long it is until one may. */
 uint64_t cnk_shard_throttle_address_ns(cnk_shard *shard, cnk_text address);
 

@@ -96,6 +96,14 @@ uint64_t cnk_shard_throttle_ns(cnk_shard *shard, cnk_quota_kind kind, cnk_text u
     return charge(a, now, kind == CNK_QUOTA_MUTATIONS ? BUCKET_NS : WINDOW_NS, cost, false);
 }
 
+uint32_t cnk_shard_fetch_quota_bytes(const cnk_shard *shard, cnk_text user, cnk_text client) {
+    unsigned shares = 0;
+    const double quota = cnk_meta_quota_of(shard->image->quotas, CNK_QUOTA_FETCH, user, client, &shares);
+    const double bytes = quota * (double)WINDOW_NS / SECOND_NS;
+    if (quota <= 0 || bytes >= UINT32_MAX) return UINT32_MAX;
+    return bytes < 1 ? 1 : (uint32_t)bytes;
+}
+
 uint64_t cnk_shard_throttle_address_ns(cnk_shard *shard, cnk_text address) {
     const double quota = shard->image->quotas ? cnk_meta_quota_of_address(shard->image->quotas, address) : 0;
     cnk_throttle *t = quota > 0 ? table(shard->broker) : NULL;

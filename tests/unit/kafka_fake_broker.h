@@ -757,6 +757,11 @@ uint64_t cnk_shard_throttle_ns(cnk_shard *shard, cnk_quota_kind kind, cnk_text u
     CNK_ASSERT(user.p != NULL && id.p != NULL);
     return kind != CNK_QUOTA_TIME && amount > 0 ? fake.throttle_ns : 0;
 }
+uint32_t cnk_shard_fetch_quota_bytes(const cnk_shard *shard, cnk_text user, cnk_text id) {
+    (void)shard;
+    CNK_ASSERT(user.p != NULL && id.p != NULL);
+    return UINT32_MAX;
+}
 int cnk_broker_write_marker(cnk_shard *shard, cnk_write_marker *op) {
     (void)shard;
     op->marks = (struct cnk_coord_marks *)op; /* any but NULL, while it runs */
