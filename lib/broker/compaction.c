@@ -5,7 +5,9 @@
  * Rules
  *  - As in Kafka, a partition is due when its share of data that is not compacted exceeds min.cleanable.dirty.ratio, or
  *    when that data is older than max.compaction.lag.ms. Partitions with such old data come first.
- *  - Data in the WAL's own files counts only once it is in packs.
+ *  - A partition without new records is due when its tombstones are.
+ *  - Only packs are compacted. So the WAL's open file is sealed where Kafka would roll a segment and then compact it: by
+ *    max.compaction.lag.ms, segment.ms or segment.bytes. A shard seals once in log.cleaner.backoff.ms at most.
  *  - Records younger than min.compaction.lag.ms stay as they are.
  *  - In a cluster each replica is compacted by its own node, once no member lacks what is in its packs.
  *  - Rounds begin only in the hours of log.cleaner.hours.
@@ -24,6 +26,7 @@
 #include "broker/internal.h"
 
 #define WAIT_MS 50u          /* between looks, while sealed files become packs */
+#define SEAL_AGE_MS 1000u    /* no younger file of the WAL is sealed for a topic */
 #define FAILED_MS 60000      /* until a partition that could not be compacted is looked at again */
 #define YOUNG_MS_MAX 3600000 /* likewise where all that is left was too young */
 #define HOUR_MS INT64_C(3600000)
@@ -40,7 +43,11 @@ struct cnk_compactor {
     uint32_t round_for;           /* `sealed`, when the round began */
     atomic_bool posted;
     chronik_post post;
-    double dirtiest; /* of the last look */
+    double dirtiest;       /* of the last look */
+    uint32_t due_file;     /* likewise: the WAL's newest file with records that are due; 0: none */
+    int64_t looked_ms;     /* the time of that look */
+    uint64_t seal_from_ns; /* no file is sealed before */
+    uint64_t pause_ms;     /* until the next look. It is short after a seal, and doubles up to the backoff */
 };
 
 static void on_due(cnk_deadline *deadline);
@@ -77,7 +84,11 @@ static uint64_t backoff_ms(const cnk_shard *shard) {
     return ms > 0 ? (uint64_t)ms : 1;
 }
 
-void cnk_compaction_start(cnk_shard *shard) { due_in(shard->compactor, backoff_ms(shard)); }
+void cnk_compaction_start(cnk_shard *shard) {
+    shard->compactor->looked_ms = cnk_shard_wall_ms(shard);
+    shard->compactor->pause_ms = UINT64_MAX;
+    due_in(shard->compactor, backoff_ms(shard));
+}
 
 /* ---- whose turn it is ------------------------------------------------------------------------------------------- */
 
@@ -88,6 +99,50 @@ typedef struct candidate {
     int64_t end;
 } candidate;
 
+/* In the object store older records may have their keys, from before the topic was compacted. */
+static int64_t tombstones_end(const cnk_partition *p) {
+    return p->manifest && p->manifest->count > 0 ? 0 : cnk_coordinator_tombstones_end(p);
+}
+
+static double ratio_of(uint64_t dirty_bytes, uint64_t clean_bytes) {
+    return dirty_bytes > 0 ? (double)dirty_bytes / (double)(dirty_bytes + clean_bytes) : 0;
+}
+
+/* The age of the partition's oldest record in the WAL. It came since the last look, whatever its producer's clock says. */
+static int64_t age_ms_of(const cnk_compactor *c, cnk_partition *p, const cnk_wal_place *oldest, int64_t now_ms) {
+    if (p->compaction.file_seq != oldest->file_seq) {
+        const int64_t stamp_ms = oldest->entry.max_timestamp;
+        p->compaction.file_seq = oldest->file_seq;
+        p->compaction.since_ms = stamp_ms > c->looked_ms ? stamp_ms : c->looked_ms;
+    }
+    if (p->compaction.since_ms > now_ms) p->compaction.since_ms = now_ms;
+    return now_ms - p->compaction.since_ms;
+}
+
+/* Notes the WAL's file if the partition's records in it are due for compaction. */
+static void look_at_wal(cnk_compactor *c, const cnk_topic_settings *s, cnk_partition *p, const cnk_tier_dirt *dirt,
+                        int64_t now_ms) {
+    const cnk_wal_stream *stream = cnk_replica_stream(p->replica);
+    const cnk_log *log = cnk_replica_log(p->replica);
+    cnk_wal_place oldest;
+    if (cnk_wal_find_offset(stream, cnk_log_cold_end(log), &oldest) != 0 || oldest.file_seq == 0) return;
+    const int64_t age_ms = age_ms_of(c, p, &oldest, now_ms);
+    if (age_ms < s->lag_min_ms || oldest.entry.base_offset >= cnk_log_last_stable(log)) return;
+    const uint64_t bytes = cnk_wal_stream_data_bytes(stream);
+    const bool rolls = age_ms >= s->segment_ms || (int64_t)bytes > s->segment_bytes;
+    const bool dirty = ratio_of(dirt->dirty_bytes + bytes, dirt->clean_bytes) > s->dirty_ratio;
+    if ((age_ms >= s->lag_max_ms || (rolls && dirty)) && oldest.file_seq > c->due_file) c->due_file = oldest.file_seq;
+}
+
+/* New records came after the newest compacted one. If that is stamped in the future, they may be of any age. */
+static bool is_late(const cnk_topic_settings *s, const cnk_tier_dirt *dirt, int64_t now_ms) {
+    return s->lag_max_ms < INT64_MAX && (dirt->clean_ms <= now_ms - s->lag_max_ms || dirt->clean_ms > now_ms);
+}
+
+static bool has_old_tombstones(const cnk_partition *p, const cnk_tier_dirt *dirt, int64_t now_ms) {
+    return dirt->tombstones_end > 0 && dirt->tombstones_ms <= now_ms && dirt->tombstones_end <= tombstones_end(p);
+}
+
 static void look(cnk_compactor *c, const cnk_meta_topic *topic, cnk_partition *p, int64_t now_ms, candidate *best) {
     const cnk_topic_settings *s = &topic->settings;
     if (p == NULL || p->replica == NULL || p->gone) return;
@@ -95,14 +150,15 @@ static void look(cnk_compactor *c, const cnk_meta_topic *topic, cnk_partition *p
     const cnk_log *log = cnk_replica_log(p->replica);
     const int64_t stable = cnk_log_last_stable(log), cold = cnk_log_cold_end(log), end = cold < stable ? cold : stable;
     const cnk_tier_dirt dirt = cnk_replica_dirt(p->replica, end);
-    if (dirt.dirty_bytes == 0) return;
-    double ratio = (double)dirt.dirty_bytes / (double)(dirt.dirty_bytes + dirt.clean_bytes);
+    look_at_wal(c, s, p, &dirt, now_ms);
+    double ratio = dirt.clean_to < end ? ratio_of(dirt.dirty_bytes, dirt.clean_bytes) : 0;
+    const bool tombstones = has_old_tombstones(p, &dirt, now_ms);
+    if (ratio <= 0 && !tombstones) return;
     if (ratio > c->dirtiest) c->dirtiest = ratio;
-    const bool all = c->sealed != c->done;
-    const bool late = s->lag_max_ms < INT64_MAX && dirt.clean_ms < now_ms - s->lag_max_ms;
-    if (all ? p->compaction.done_for == c->sealed
-            : now_ms < p->compaction.from_ms || (ratio <= s->dirty_ratio && !late))
-        return;
+    const bool all = c->sealed != c->done, late = ratio > 0 && is_late(s, &dirt, now_ms);
+    const bool due = ratio > s->dirty_ratio || late ||
+                     (tombstones && now_ms - p->compaction.round_ms >= (int64_t)backoff_ms(c->shard));
+    if (all ? p->compaction.done_for == c->sealed : now_ms < p->compaction.from_ms || !due) return;
     if (cnk_refill_needs(p) && !BROKER_BUG(SPARES_NOTHING)) return;
     if (late) ratio += 1;
     if (best->p == NULL || ratio > best->ratio) *best = (candidate){p, topic, ratio, end};
@@ -112,12 +168,14 @@ static candidate choose(cnk_compactor *c, int64_t now_ms) {
     const cnk_meta_image *image = c->shard->image;
     candidate best = {.p = NULL};
     c->dirtiest = 0;
+    c->due_file = 0;
     for (size_t t = 0; t < image->topic_count; t++) {
         const cnk_meta_topic *topic = image->by_id[t];
         if (!topic->settings.compact) continue;
         for (int32_t i = 0; i < topic->partition_count; i++)
             look(c, topic, cnk_shard_partition(c->shard, topic->partitions[i].stream), now_ms, &best);
     }
+    c->looked_ms = now_ms;
     return best;
 }
 
@@ -131,11 +189,6 @@ static bool in_hours(const char *hours, int64_t now_ms) {
 
 static const char *option_text(const cnk_shard *shard, const char *name) {
     return cnk_meta_broker_value(shard->image, cnk_publisher_meta_options(shard->broker->publisher), name);
-}
-
-/* In the object store older records may have their keys, from before the topic was compacted. */
-static int64_t tombstones_end(const cnk_partition *p) {
-    return p->manifest && p->manifest->count > 0 ? 0 : cnk_coordinator_tombstones_end(p);
 }
 
 /* Only packs are compacted: segments in the object store keep their aborted records. The tier is asked, since a round may have been at an
@@ -192,6 +245,21 @@ static bool files_wait(const cnk_broker *broker) {
     return tier.files_waiting > 0;
 }
 
+static void seal_due_file(cnk_compactor *c) {
+    const uint64_t now_ns = cnk_shard_now_ns(c->shard);
+    if (c->due_file == 0 || now_ns < c->seal_from_ns) return;
+    if (cnk_wal_seal_file(c->shard->broker->wal, c->due_file, SEAL_AGE_MS))
+        c->seal_from_ns = now_ns + backoff_ms(c->shard) * UINT64_C(1000000);
+    c->pause_ms = SEAL_AGE_MS / 4;
+}
+
+static void look_later(cnk_compactor *c) {
+    const uint64_t now_ns = cnk_shard_now_ns(c->shard), backoff = backoff_ms(c->shard);
+    due_in(c, c->pause_ms < backoff ? c->pause_ms : backoff);
+    if (c->seal_from_ns > now_ns) due_in(c, (c->seal_from_ns - now_ns) / 1000000 + 1);
+    c->pause_ms = c->pause_ms < backoff ? c->pause_ms * 2 : UINT64_MAX;
+}
+
 static void on_due(cnk_deadline *deadline) {
     cnk_compactor *c = CNK_CONTAINER(deadline, cnk_compactor, deadline);
     cnk_shard *shard = c->shard;
@@ -204,12 +272,14 @@ static void on_due(cnk_deadline *deadline) {
     const candidate chosen = choose(c, now_ms);
     cnk_counter_add(&shard->stats.dirty_permille,
                     (uint64_t)(c->dirtiest * 1000) - cnk_counter_get(&shard->stats.dirty_permille));
-    if (chosen.p && (c->sealed != c->done || in_hours(option_text(shard, "log.cleaner.hours"), now_ms))) {
+    const bool allowed = in_hours(option_text(shard, "log.cleaner.hours"), now_ms);
+    if (allowed) seal_due_file(c);
+    if (chosen.p && (c->sealed != c->done || allowed)) {
         begin(c, &chosen, now_ms);
         return;
     }
     c->done = c->sealed;
-    due_in(c, backoff_ms(shard));
+    look_later(c);
 }
 
 static void on_done(cnk_tier_compaction *round) {
@@ -226,6 +296,7 @@ static void on_done(cnk_tier_compaction *round) {
     if (topic && !round->more) {
         const int64_t young_ms = topic->settings.lag_min_ms / 16;
         p->compaction.done_for = c->round_for;
+        p->compaction.round_ms = round->now_ms;
         p->compaction.from_ms = round->now_ms + (round->code               ? FAILED_MS
                                                  : young_ms > YOUNG_MS_MAX ? YOUNG_MS_MAX
                                                                            : young_ms);

@@ -115,7 +115,7 @@
     X(WAL_ROTATION_SIZE, STORAGE, "wal.rotation.size", BYTES, "250MB", 100000, 1000000000, "", 0, "",                 \
       "A file of the write-ahead log is sealed at this size.")                                                        \
     X(WAL_ROTATION_MS, STORAGE, "wal.rotation.ms", MS, "30m", 1000, CNK_INT32_MAX, "", 0, "",                         \
-      "A file of the write-ahead log is sealed at this age; in a cluster, only where this is set.")                                                         \
+      "A file of the write-ahead log is sealed at this age, or earlier for a topic that is due for compaction.")       \
     X(WAL_BUDGET, STORAGE, "wal.budget.bytes", BYTES, "1GiB", 400000, CNK_INT64_MAX, "", 0, "",                       \
       "Disk space of the write-ahead log. Over it produce requests wait until space is free. At least four files, to "\
       "which it grows by itself where it is not set. Four times as much in a cluster, half of it for nodes that are away.")                                                                \
@@ -175,11 +175,11 @@
       "The longest time that a message may stay uncompacted.")                                                        \
     X(CLEANER_HOURS, TOPICS, "log.cleaner.hours", TEXT, "", 0, 5, "from-to", DYNAMIC, "",                             \
       "The hours of the day, UTC, in which compaction may begin: 22-6. Empty: all.")                                  \
-    X(SEGMENT_BYTES, TOPICS, "log.segment.bytes", BYTES, "1073741824", 14, CNK_INT32_MAX, "", NO_EFFECT | DYNAMIC, "",\
-      "Kafka's size of a segment file.")                                                                              \
-    X(ROLL_MS, TOPICS, "log.roll.ms", MS, "", 1, CNK_INT64_MAX, "", NO_EFFECT | DYNAMIC, "", "Kafka's age of a segment file.")\
-    X(ROLL_HOURS, TOPICS, "log.roll.hours", INT, "168", 1, CNK_INT32_MAX, "hours", NO_EFFECT, "",                     \
-      "Kafka's age of a segment file.")                                                                               \
+    X(SEGMENT_BYTES, TOPICS, "log.segment.bytes", BYTES, "1073741824", 14, CNK_INT32_MAX, "", DYNAMIC, "",            \
+      "So many new bytes of a partition can be compacted.")                                                                \
+    X(ROLL_MS, TOPICS, "log.roll.ms", MS, "", 1, CNK_INT64_MAX, "", DYNAMIC, "", "Records of this age can be compacted.")\
+    X(ROLL_HOURS, TOPICS, "log.roll.hours", INT, "168", 1, CNK_INT32_MAX, "hours", 0, "",                             \
+      "The same, where log.roll.ms is not set.")                                                                       \
     X(UNCLEAN_ELECTION, TOPICS, "unclean.leader.election.enable", BOOL, "false", 0, 0, "", REFUSED | DYNAMIC, "",     \
       "Whether a replica that lacks acknowledged messages may lead.")                                                 \
     X(DEFAULT_SEARCHABLE, TOPICS, "default.searchable", BOOL, "false", 0, 0, "", DYNAMIC, "",                         \
@@ -208,7 +208,7 @@
       "How often offsets are looked for that need not be kept.")                                                      \
     X(OFFSETS_METADATA, CLIENTS, "offset.metadata.max.bytes", BYTES, "4096", 0, 32767, "", 0, "",                     \
       "The largest text that a client may store beside an offset.")                                                   \
-    X(OFFSETS_SEGMENT, CLIENTS, "offsets.topic.segment.bytes", BYTES, "104857600", 14, CNK_INT32_MAX, "", NO_EFFECT, "",\
+    X(OFFSETS_SEGMENT, CLIENTS, "offsets.topic.segment.bytes", BYTES, "104857600", 14, CNK_INT32_MAX, "", 0, "",\
       "Written down as segment.bytes of the topic with consumer groups' offsets.")                                    \
     X(GROUP_MIN_SESSION, CLIENTS, "group.min.session.timeout.ms", MS, "6000", 0, CNK_INT32_MAX, "", 0, "",            \
       "The shortest session timeout of a group's member.")                                                            \
@@ -224,7 +224,7 @@
       "A transactional id that has not been used for so long is forgotten.")                                          \
     X(TXN_PARTITIONS, CLIENTS, "transaction.state.log.num.partitions", INT, "50", 1, 10000, "", 0, "",                \
       "Partitions of the topic with the state of transactions.")                                                      \
-    X(TXN_SEGMENT, CLIENTS, "transaction.state.log.segment.bytes", BYTES, "104857600", 14, CNK_INT32_MAX, "", NO_EFFECT, "",\
+    X(TXN_SEGMENT, CLIENTS, "transaction.state.log.segment.bytes", BYTES, "104857600", 14, CNK_INT32_MAX, "", 0, "",\
       "Written down as segment.bytes of the topic with the state of transactions.")                                   \
     X(TXN_REPLICATION, CLIENTS, "transaction.state.log.replication.factor", INT, "3", 1, 32767, "", NO_EFFECT, "",    \
       "Replicas of the topic with the state of transactions.")                                                        \

@@ -67,6 +67,7 @@ typedef struct cnk_topic_settings {
     int64_t local_retention_ms, local_retention_bytes; /* of what is here as well; negative: as long as there is room */
     double dirty_ratio;                                /* min.cleanable.dirty.ratio */
     int64_t delete_retention_ms, lag_min_ms, lag_max_ms; /* of compaction */
+    int64_t segment_ms, segment_bytes;                   /* then new records are open to compaction */
 } cnk_topic_settings;
 
 /* One row of the table of topic options (topic_config.c), or of brokers' options. */

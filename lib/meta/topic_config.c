@@ -88,11 +88,12 @@ static const cnk_topic_option table[] = {
      "Index the topic for full-text search."},
     {"searchable.enabled", CNK_CONFIG_BOOLEAN, "false", NULL, 0, 0, NULL, "Another name of searchable."},
     {"segment.bytes", CNK_CONFIG_INT, "1073741824", "log.segment.bytes", 14, INT32_MAX, NULL,
-     "Accepted for compatibility."},
+     "So many new bytes of a partition can be compacted."},
     {"segment.index.bytes", CNK_CONFIG_INT, "10485760", "log.index.size.max.bytes", 4, INT32_MAX, NULL,
      "Accepted for compatibility."},
     {"segment.jitter.ms", CNK_CONFIG_LONG, "0", "log.roll.jitter.ms", 0, ANY_HIGH, NULL, "Accepted for compatibility."},
-    {"segment.ms", CNK_CONFIG_LONG, "604800000", "log.roll.ms", 1, ANY_HIGH, NULL, "Accepted for compatibility."},
+    {"segment.ms", CNK_CONFIG_LONG, "604800000", "log.roll.ms", 1, ANY_HIGH, NULL,
+     "Records of this age can be compacted."},
     {"unclean.leader.election.enable", CNK_CONFIG_BOOLEAN, "false", "unclean.leader.election.enable", 0, 0, NULL,
      "Accepted for compatibility: a replica without the committed records never leads."},
 };
@@ -239,6 +240,8 @@ void cnk_meta_topic_resolve(cnk_meta_topic *topic, const cnk_meta_image *image, 
     s->delete_retention_ms = strtoll(value_of(&from, "delete.retention.ms"), NULL, 10);
     s->lag_min_ms = strtoll(value_of(&from, "min.compaction.lag.ms"), NULL, 10);
     s->lag_max_ms = strtoll(value_of(&from, "max.compaction.lag.ms"), NULL, 10);
+    s->segment_ms = strtoll(value_of(&from, "segment.ms"), NULL, 10);
+    s->segment_bytes = strtoll(value_of(&from, "segment.bytes"), NULL, 10);
     s->codec = CNK_TOPIC_CODEC_PRODUCER;
     s->codec_level = CNK_CODEC_LEVEL_DEFAULT;
     static const struct {

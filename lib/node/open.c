@@ -76,7 +76,6 @@ static cnk_wal_options wal_options(const chronik_node *node) {
     static const uint32_t linger_us[] = {500, 2000, 10000, 50000, 100000}; /* adaptive, low, medium, high, ultra */
     const cnk_conf *c = node->conf;
     int64_t profile = cnk_conf_int(c, CNK_CONF_WAL_PROFILE);
-    bool seals = true;
     cnk_wal_options o = CNK_WAL_OPTIONS_INIT;
     o.dir = node->wal_dir;
     o.file_bytes = (uint64_t)cnk_conf_int(c, CNK_CONF_WAL_ROTATION_SIZE);
@@ -87,12 +86,11 @@ static cnk_wal_options wal_options(const chronik_node *node) {
         o.budget_bytes += 2 * o.file_bytes; /* a copy holds some while it is stored */
     if (node->peer_count > 0) {             /* nodes that come back are brought up to date from it: broker/nodes.c */
         if (cnk_conf_source_of(c, CNK_CONF_WAL_BUDGET) == CNK_CONF_FROM_DEFAULT) o.budget_bytes *= 4;
-        if (cnk_conf_source_of(c, CNK_CONF_WAL_ROTATION_MS) == CNK_CONF_FROM_DEFAULT) seals = false;
         o.marks_torn = true;
     }
     o.cache_bytes = (uint64_t)cnk_conf_int(c, CNK_CONF_WAL_CACHE);
     o.unsynced_bytes_max = (uint64_t)cnk_conf_int(c, CNK_CONF_WAL_UNSYNCED);
-    if (seals) o.seal_after_ms = (uint32_t)cnk_conf_int(c, CNK_CONF_WAL_ROTATION_MS);
+    o.seal_after_ms = (uint32_t)cnk_conf_int(c, CNK_CONF_WAL_ROTATION_MS);
     o.linger_us = linger_us[profile];
     o.linger_always = profile > 0;
     return o;

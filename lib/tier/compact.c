@@ -91,16 +91,16 @@ void cnk_tier_compact_stop(cnk_tier *t) {
 
 /* ---- how much there is to do ---- */
 
-static int64_t cleaned_to(const cnk_tier *t, uint64_t id) {
-    const tier_cleaned *c = cnk_map_get(&t->cleaned, id);
-    return c ? c->to : 0;
-}
-
 cnk_tier_dirt cnk_tier_dirt_of(cnk_tier *t, uint64_t id, int64_t end) {
     cnk_tier_dirt dirt = {.clean_ms = -1};
     cnk_tier_lock(t);
     const tier_stream *s = cnk_tier_found_locked(t, id);
-    const int64_t to = dirt.clean_to = cleaned_to(t, s ? s->id : id);
+    const tier_cleaned *cleaned = cnk_map_get(&t->cleaned, s ? s->id : id);
+    const int64_t to = dirt.clean_to = cleaned ? cleaned->to : 0;
+    if (cleaned && cleaned->horizon_count > 0) {
+        dirt.tombstones_end = cleaned->horizons[0].end;
+        dirt.tombstones_ms = cleaned->horizons[0].at_ms;
+    }
     for (size_t i = 0; s && i < s->count && s->sections[i].s->first_offset < end; i++) {
         const cnk_pack_section *x = s->sections[i].s;
         const int64_t offsets = x->end_offset - x->first_offset;

@@ -331,6 +331,16 @@ void cnk_wal_seal(cnk_wal_port *port) {
     pthread_mutex_unlock(&wal->mutex);
 }
 
+bool cnk_wal_seal_file(cnk_wal *wal, uint32_t file_seq, uint32_t age_min_ms) {
+    pthread_mutex_lock(&wal->mutex);
+    const bool open = wal->writer.open && (uint32_t)wal->writer.open->number == file_seq;
+    const bool young =
+        wal->io->jobs_ops->now_ns(wal->io->jobs) < wal->locked.open_since_ns + age_min_ms * UINT64_C(1000000);
+    if (open && !young) seal_early(wal);
+    pthread_mutex_unlock(&wal->mutex);
+    return !(open && young);
+}
+
 bool cnk_wal_sealing(cnk_wal *wal) {
     pthread_mutex_lock(&wal->mutex);
     const bool so = wal->locked.seal_wanted || wal->locked.telling_sealed || sealed_untold(wal) != NULL;

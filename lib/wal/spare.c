@@ -355,6 +355,13 @@ static int recycle(cnk_wal *wal, cnk_wal_file *f, uint64_t number) {
     return code;
 }
 
+/* A file that was sealed nearly empty is large enough. Without this rule, each early seal would fill a new file with zeros. */
+static bool size_suits(const cnk_wal *wal, const cnk_wal_file *f) {
+    if (f->bytes >= spare_bytes(wal) && f->bytes <= 2 * spare_bytes(wal)) return true;
+    return f->used > 0 && f->used * 4 < f->bytes && f->bytes >= CNK_WAL_FIRST_FILE_BYTES &&
+           f->bytes >= wal->locked.need_bytes && f->bytes <= cnk_wal_align_up(wal->options.file_bytes);
+}
+
 void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f) {
     const chronik_disk_ops *ops = wal->io->disk_ops;
     pthread_mutex_lock(&wal->mutex);
@@ -362,10 +369,9 @@ void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f) {
     f->footer_wanted = false;
     if (!f->found && f->first_lsn > 0) wal->locked.files_kept = f->kept;
     bool fits = wal->locked.disk_bytes + f->bytes <= wal->options.budget_bytes || writer_waits(wal);
-    bool again = fits && cnk_wal_files_spare_count(wal) < CNK_WAL_SPARES && f->bytes >= spare_bytes(wal) &&
-                 f->bytes <= 2 * spare_bytes(wal) && !atomic_load(&wal->fenced) && !f->kept &&
-                 (!f->found || CNK_WAL_BUG(FOUND_USED_AGAIN)) && !(f->unwritten && commits_short(wal)) &&
-                 !wal->locked.tight;
+    bool again = fits && cnk_wal_files_spare_count(wal) < CNK_WAL_SPARES && size_suits(wal, f) &&
+                 !atomic_load(&wal->fenced) && !f->kept && (!f->found || CNK_WAL_BUG(FOUND_USED_AGAIN)) &&
+                 !(f->unwritten && commits_short(wal)) && !wal->locked.tight;
     uint64_t number = again ? wal->locked.next_number++ : 0;
     pthread_mutex_unlock(&wal->mutex);
     cnk_wal_file_forget_rows(f);

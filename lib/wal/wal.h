@@ -325,6 +325,8 @@ void cnk_wal_rewrite(cnk_wal_port *port, uint32_t file_seq, void (*done)(void *a
 
 /* Seals the open file, as if it were old, unless nothing is in it, or there may be no room for the next one. */
 void cnk_wal_seal(cnk_wal_port *port);
+/* Likewise, if the open file is this one. Returns false if it is younger than age_min_ms: ask again later. Any thread. */
+bool cnk_wal_seal_file(cnk_wal *wal, uint32_t file_seq, uint32_t age_min_ms);
 bool cnk_wal_sealing(cnk_wal *wal); /* a file is to be sealed, or `sealed` has not returned for it. Any thread */
 
 /* Does this to all entries of one of the sealed files, the one that gives back most of those of which at most half is wanted:

@@ -7,7 +7,10 @@
 
 #define DAYS(n) HOURS(24 * (n))
 
+static int64_t skew_ms; /* of the producer's clock */
+
 static void setup(void) {
+    skew_ms = 0;
     world_new();
     cut_part.offset = 0;
     w.seal_after_ms = 1000 * 60;
@@ -21,8 +24,11 @@ static void put_in(int32_t partition, int first, int count, size_t len) {
     cnk_batch_builder b;
     cnk_batch_builder_init(&b, CNK_CODEC_NONE, CNK_CODEC_LEVEL_DEFAULT, 0);
     for (int i = first; i < first + count; i++) {
-        const cnk_record_spec r = {
-            .timestamp = now_ms(), .key = &i, .key_len = sizeof i, .value = len ? value : NULL, .value_len = len};
+        const cnk_record_spec r = {.timestamp = now_ms() + skew_ms,
+                                   .key = &i,
+                                   .key_len = sizeof i,
+                                   .value = len ? value : NULL,
+                                   .value_len = len};
         ck_assert_int_eq(cnk_batch_builder_add(&b, &r), 0);
     }
     cnk_writer_growing(&bytes, 0);
@@ -120,12 +126,89 @@ START_TEST(test_tombstones_stay_for_their_time) {
 }
 END_TEST
 
+/* ---- quiet topics ------------------------------------------------------------------------------------------------- */
+
+#define MINUTES(n) ((n)*UINT64_C(60) * SIM_SECOND)
+
+static cnk_tier_stats tier_stats(void) {
+    cnk_tier_stats stats;
+    cnk_tier_stats_get(w.tier, &stats);
+    return stats;
+}
+
+/* No file is sealed for its age. */
+static void make_quiet(const char *option, const char *value) {
+    w.seal_after_ms = 0;
+    again(1);
+    set(option, value);
+    make_compacted();
+}
+
+START_TEST(test_deadlines_hold_whatever_the_timestamps) {
+    skew_ms = (const int64_t[]){0, HOUR - 1, -1000 * (int64_t)HOUR}[_i / 2];
+    make_quiet(_i % 2 ? "segment.ms" : "max.compaction.lag.ms", "600000");
+    put(0, 20, 100);
+    put(0, 20, 100);
+    sim_world_run(w.sim, MINUTES(8));
+    ck_assert_uint_eq(tier_stats().compactions, 0);
+    sim_world_run(w.sim, MINUTES(4));
+    ck_assert_int_eq(left(), 20);
+    put(0, 1, 100); /* too little for min.cleanable.dirty.ratio */
+    sim_world_run(w.sim, MINUTES(13));
+    ck_assert_uint_eq(tier_stats().compacted_records, _i % 2 ? 20 : 21);
+    const uint64_t files = tier_stats().files_converted;
+    sim_world_run(w.sim, HOURS(2));
+    ck_assert_uint_eq(tier_stats().files_converted, files);
+}
+END_TEST
+
+START_TEST(test_segment_bytes) {
+    make_quiet("segment.bytes", "3000");
+    put(0, 10, 100);
+    put(0, 10, 100);
+    sim_world_run(w.sim, HOURS(1));
+    ck_assert_uint_eq(tier_stats().compactions, 0);
+    put(0, 10, 100);
+    sim_world_run(w.sim, MINUTES(2));
+    ck_assert_int_eq(left(), 10);
+}
+END_TEST
+
+START_TEST(test_a_file_is_sealed_once_a_second_at_most) {
+    w.options.compaction_backoff_ms = 10;
+    make_quiet("max.compaction.lag.ms", "1");
+    sim_world_run(w.sim, SIM_SECOND);
+    const uint64_t files = tier_stats().files_converted;
+    const int64_t began_ms = now_ms();
+    for (int n = 0; n < 50; n++) {
+        put(0, 1, 100);
+        sim_world_run(w.sim, SIM_SECOND / 5);
+    }
+    ck_assert_uint_ge(tier_stats().files_converted - files, 5);
+    ck_assert_uint_le(tier_stats().files_converted - files, (uint64_t)(now_ms() - began_ms) / 1000 + 1);
+}
+END_TEST
+
+START_TEST(test_tombstones_go_without_new_records) {
+    make_compacted();
+    put(0, 100, 100);
+    put(0, 50, 0);
+    sim_world_run(w.sim, HOURS(23));
+    ck_assert_int_eq(left(), 100);
+    down(true);
+    boot(1);
+    sim_world_run(w.sim, HOURS(5));
+    ck_assert_int_eq(left(), 50);
+    ck_assert_uint_eq(tier_stats().compactions, 1);
+}
+END_TEST
+
 /* ---- transactions ------------------------------------------------------------------------------------------------- */
 
 static struct {
     int64_t producer_id;
     int first, count;
-    bool commit;
+    bool commit, stays_open;
 } txn;
 
 /* As a coordinator allows it, and ends it. */
@@ -149,7 +232,7 @@ static void run_txn(void) {
     cnk_batch_builder_free(&b);
     ck_assert_int_eq(cnk_batch_parse(bytes.data, bytes.len, &batch), 0);
     ck_assert_int_eq(cnk_replica_propose_batch(replica, &batch, -1, true, &place), 0);
-    ck_assert_int_eq(cnk_replica_propose_marker(replica, &marker, now_ms(), &place), 0);
+    if (!txn.stays_open) ck_assert_int_eq(cnk_replica_propose_marker(replica, &marker, now_ms(), &place), 0);
     cnk_writer_free(&bytes);
     w.over = true;
 }
@@ -158,6 +241,18 @@ static void transaction(int64_t producer_id, int first, int count, bool commit) 
     txn.producer_id = producer_id, txn.first = first, txn.count = count, txn.commit = commit;
     do_it(run_txn);
 }
+
+START_TEST(test_an_open_transaction_causes_no_rounds) {
+    set("max.compaction.lag.ms", "1000");
+    make_compacted();
+    put(0, 10, 100);
+    txn.stays_open = true;
+    transaction(5, 0, 10, true);
+    txn.stays_open = false;
+    sim_world_run(w.sim, MINUTES(3));
+    ck_assert_uint_eq(tier_stats().compactions, 1);
+}
+END_TEST
 
 /* The second turn puts a mistake back. */
 START_TEST(test_markers_stay_while_they_are_needed) {
@@ -428,6 +523,11 @@ int main(void) {
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_test(t, test_the_dirtiest_has_its_turn);
     tcase_add_test(t, test_lags);
+    tcase_add_loop_test(t, test_deadlines_hold_whatever_the_timestamps, 0, 6);
+    tcase_add_test(t, test_segment_bytes);
+    tcase_add_test(t, test_a_file_is_sealed_once_a_second_at_most);
+    tcase_add_test(t, test_tombstones_go_without_new_records);
+    tcase_add_test(t, test_an_open_transaction_causes_no_rounds);
     tcase_add_test(t, test_tombstones_stay_for_their_time);
     tcase_add_loop_test(t, test_markers_stay_while_they_are_needed, 0, 2);
     tcase_add_loop_test(t, test_aborted_records_stay_away_behind_a_trim, 0, 2);
