@@ -34,13 +34,15 @@ static cnk_disk_state look(cnk_nodes *n) {
 /* The log has its own lines for a full disk and a failed one. */
 static void tell(cnk_nodes *n, cnk_disk_state now) {
     cnk_condition own = cnk_cluster_condition(n->cluster, n->broker->options.node_id);
-    if (own.disk == now) return;
+    const cnk_headroom headroom = now == CNK_DISK_FULL ? cnk_wal_headroom(n->broker->wal) : CNK_HEADROOM_NONE;
+    if (own.disk == now && own.headroom == headroom) return;
     if (now == CNK_DISK_HUNG)
         cnk_shard_notice(cnk_nodes_shard(n), CHRONIK_ETIMEDOUT,
                          "the disk hangs: other nodes lead this one's partitions where they can");
     if (own.disk == CNK_DISK_HUNG && now == CNK_DISK_WELL)
         cnk_shard_notice(cnk_nodes_shard(n), 0, "the disk works again");
     own.disk = (uint8_t)now;
+    own.headroom = (uint8_t)headroom;
     cnk_cluster_condition_set(n->cluster, own);
 }
 

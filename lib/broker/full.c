@@ -6,6 +6,8 @@
  *  - a full node is sent no data, which would hold up its connection (lib/cluster);
  *  - a full member is told where the log begins, and deletes up to there without the entry.
  *
+ * For the partitions of consumer groups, a node counts as full only once its WAL's headroom is used up, too.
+ *
  * Owner: shard 0's thread. */
 #include "broker/nodes.h"
 
@@ -19,10 +21,14 @@ static bool is_any_other_full(const cnk_nodes *n) {
     return false;
 }
 
-/* A sole voter's own log refuses. */
-static bool is_majority_full(const cnk_nodes *n, const cnk_voters *voters) {
+/* Counts the full nodes with at most this headroom. A sole voter's own log refuses. */
+static bool is_majority_full(const cnk_nodes *n, const cnk_replica *r, cnk_headroom at_most) {
+    const cnk_voters *voters = &cnk_replica_config_of(r)->new_;
     size_t full = 0;
-    for (size_t i = 0; i < voters->count; i++) full += cnk_cluster_full(n->cluster, voters->voter[i].node);
+    for (size_t i = 0; i < voters->count; i++) {
+        const int32_t node = voters->voter[i].node;
+        full += cnk_cluster_full(n->cluster, node) && cnk_cluster_condition(n->cluster, node).headroom <= at_most;
+    }
     return voters->count > 1 && full * 2 >= voters->count;
 }
 
@@ -69,7 +75,10 @@ static void tell_replicas(const cnk_nodes *n) {
     bool writable = false;
     for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;) {
         if (p->replica == NULL) continue;
-        const bool full = is_majority_full(n, &cnk_replica_config_of(p->replica)->new_) && !BROKER_BUG(TAKES_DATA);
+        const bool priority = cnk_wal_stream_has_priority(cnk_replica_stream(p->replica));
+        const bool full = is_majority_full(n, p->replica, priority ? CNK_HEADROOM_NONE : CNK_HEADROOM_AMPLE) &&
+                          !BROKER_BUG(TAKES_DATA);
+        if (priority) cnk_replica_nearly_full_set(p->replica, is_majority_full(n, p->replica, CNK_HEADROOM_LOW));
         writable |= cnk_replica_full_set(p->replica, full) && !full;
     }
     if (writable) cnk_replica_shard_writable(cnk_nodes_shard(n)->replicas);

@@ -216,6 +216,14 @@ static cnk_link_class class_of(uint64_t stream, const chronik_raft_message *m) {
     return m->type == CHRONIK_RAFT_APPEND && m->count > 0 && stream != CNK_META_STREAM ? CNK_LINK_BULK : CNK_LINK_FAST;
 }
 
+/* A full node still takes the data of streams with priority, while it has headroom. */
+static bool is_full_for(const cnk_peer *p, uint64_t stream) {
+    const cnk_cluster_hooks *h = &p->cluster->options.hooks;
+    if (p->condition.disk != CNK_DISK_FULL) return false;
+    const cnk_replica *r = p->condition.headroom > CNK_HEADROOM_NONE ? h->replica(h->arg, stream) : NULL;
+    return r == NULL || !cnk_wal_stream_has_priority(cnk_replica_stream(r));
+}
+
 void cnk_cluster_send(cnk_cluster *c, cnk_replica *replica, const chronik_raft_message *m) {
     const uint64_t stream = cnk_replica_stream_id(replica);
     const cnk_link_class class_ = class_of(stream, m);
@@ -224,8 +232,7 @@ void cnk_cluster_send(cnk_cluster *c, cnk_replica *replica, const chronik_raft_m
         if (c->peers[i].member == m->to) p = &c->peers[i];
     if (p == NULL || c->stopping) return;
     chronik_raft_message sent = *m;
-    if (p->condition.disk == CNK_DISK_FULL && class_ == CNK_LINK_BULK && !cnk_replica_without_data(replica, &sent))
-        return;
+    if (is_full_for(p, stream) && class_ == CNK_LINK_BULK && !cnk_replica_without_data(replica, &sent)) return;
     cnk_outgoing *o = NULL;
     if (p->out[class_] && p->message_count[class_] < CNK_CLUSTER_MESSAGES_MAX) o = cnk_malloc(sizeof *o);
     if (o == NULL) {
@@ -271,7 +278,7 @@ int cnk_cluster_fill(cnk_cluster *c, uint64_t stream, const chronik_raft_message
     for (size_t i = 0; i < c->peer_count; i++)
         if (c->peers[i].member == m->to) p = &c->peers[i];
     if (p == NULL || c->stopping) return CHRONIK_ECLOSED;
-    if (p->condition.disk == CNK_DISK_FULL && class_of(stream, m) == CNK_LINK_BULK) return CHRONIK_ENOSPC;
+    if (is_full_for(p, stream) && class_of(stream, m) == CNK_LINK_BULK) return CHRONIK_ENOSPC;
     const cnk_replica *replica = c->options.hooks.replica(c->options.hooks.arg, stream);
     chronik_raft_message stamped = *m;
     if (replica) cnk_replica_stamp(replica, &stamped);
@@ -352,6 +359,7 @@ void cnk_peer_beat(cnk_peer *p) {
     cnk_write_le64(&w, p->cluster->incarnation);
     cnk_write_le64(&w, h->synced(h->arg));
     cnk_write_le64(&w, p->synced_once);
+    cnk_write_u8(&w, p->cluster->condition.headroom);
     cnk_frame_end(&w, CNK_FRAME_BEAT, 1, 0);
     (void)note(p, CNK_LINK_FAST, &w);
 }
@@ -462,6 +470,7 @@ static int beat_heard(cnk_peer *p, cnk_reader r) {
         synced = cnk_read_le64(&r);
         own_once = cnk_read_le64(&r);
     }
+    if (cnk_reader_left(&r) > 0) condition.headroom = cnk_read_u8(&r);
     if (r.error != 0) return CHRONIK_EPROTO;
     lives_heard(p, incarnation, synced, own_once);
     p->condition = condition;

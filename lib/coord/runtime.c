@@ -13,6 +13,9 @@
  *
  * A batch that finds no room (EAGAIN) is kept, and appended when there is some; until then nothing else happens here.
  *
+ * On a full disk, groups write into the WAL's headroom. Its second half is for rebalances: a clean step, such as a commit, is
+ * refused then, since that leaves the instance as it was.
+ *
  * Owner: the shard's thread. */
 #include <stdio.h>
 
@@ -303,6 +306,7 @@ static void run(cnk_coord *c, step_function step, void *arg) {
     int rc = step(c->machine, arg, &out);
     if (rc == 0 && out.records.count > 0) {
         rc = cnk_batch_builder_finish(&out.records, &bytes);
+        if (rc == 0 && out.clean && cnk_replica_is_nearly_full(c->replica)) rc = CHRONIK_ENOSPC;
         if (rc == 0) rc = append(c, &bytes, &appended);
         if (rc == CHRONIK_EAGAIN && !appended) { /* until cnk_coord_writable */
             c->stuck_batch = bytes;

@@ -99,6 +99,8 @@ static const plain_metric plain[] = {
     GAUGE("chronik_wal_disk_bytes", wal.bytes_on_disk, "Bytes of all files."),
     GAUGE("chronik_wal_budget_bytes", wal.budget_bytes, "What wal.budget.bytes comes to."),
     GAUGE("chronik_wal_room_bytes", wal.room_bytes, "Bytes of data that may be accepted before a file is freed."),
+    GAUGE("chronik_wal_group_room_bytes", wal.headroom_bytes,
+          "Bytes that consumer groups may write before a file is freed."),
     COUNTER("chronik_wal_room_refused_total", wal.room_refused, "How often data found no room, and waited."),
     COUNTER("chronik_wal_checkpoints_total", wal.checkpoints, "Checkpoints taken."),
     GAUGE("chronik_wal_full", wal_full, "1 while the disk has no room for the next file."),

@@ -15,6 +15,8 @@ enum {
     RETENTION_GRACE_MS =
         86400000, /* from the first start after an earlier release, whose users had set a retention in vain */
     DIR_NAME_MAX = 4096,
+    WAL_FILES_OF_DISK = 32, /* by default, a file of the log takes one such part of the disk at most */
+    WAL_FILE_BYTES_MIN = 8000000,
     PACK_END_BYTES = 64 << 10 /* what is read of a pack when it is opened */
 };
 
@@ -72,7 +74,24 @@ static void share_descriptors(chronik_node *node, const cnk_wal_options *wal, cn
     node->connections_room = limit - storage;
 }
 
-static cnk_wal_options wal_options(const chronik_node *node) {
+/* The log keeps three files even when it is empty. On a small disk, default files would leave no room for records. */
+static void fit_to_disk(chronik_node *node, cnk_wal_options *o) {
+    const cnk_conf *c = node->conf;
+    chronik_disk_space space = {0};
+    if (cnk_conf_source_of(c, CNK_CONF_WAL_ROTATION_SIZE) != CNK_CONF_FROM_DEFAULT ||
+        node->io->disk_ops->space(node->io->disk, cnk_conf_text(c, CNK_CONF_DATA_DIR), NULL, &space) != 0)
+        return;
+    const uint64_t share = space.total_bytes / WAL_FILES_OF_DISK;
+    if (share == 0 || share >= o->file_bytes) return;
+    const uint64_t bytes = share > WAL_FILE_BYTES_MIN ? share : WAL_FILE_BYTES_MIN;
+    if (cnk_conf_source_of(c, CNK_CONF_WAL_BUDGET) == CNK_CONF_FROM_DEFAULT)
+        o->budget_bytes = o->budget_bytes * bytes / o->file_bytes;
+    o->file_bytes = bytes;
+    cnk_node_log(node, CHRONIK_LOG_INFO, "the disk has %llu MB, so a file of the log gets %llu MB (wal.rotation.size)",
+                 (unsigned long long)(space.total_bytes / 1000000), (unsigned long long)(bytes / 1000000));
+}
+
+static cnk_wal_options wal_options(chronik_node *node) {
     static const uint32_t linger_us[] = {500, 2000, 10000, 50000, 100000}; /* adaptive, low, medium, high, ultra */
     const cnk_conf *c = node->conf;
     int64_t profile = cnk_conf_int(c, CNK_CONF_WAL_PROFILE);
@@ -80,6 +99,7 @@ static cnk_wal_options wal_options(const chronik_node *node) {
     o.dir = node->wal_dir;
     o.file_bytes = (uint64_t)cnk_conf_int(c, CNK_CONF_WAL_ROTATION_SIZE);
     o.budget_bytes = (uint64_t)cnk_conf_int(c, CNK_CONF_WAL_BUDGET);
+    fit_to_disk(node, &o);
     if (o.budget_bytes < 4 * o.file_bytes) o.budget_bytes = 4 * o.file_bytes; /* not set: conf has seen to that */
     const bool copied = node->store.ops && cnk_conf_int(c, CNK_CONF_STORE_BACKUP) > 0;
     if (copied && cnk_conf_source_of(c, CNK_CONF_WAL_BUDGET) == CNK_CONF_FROM_DEFAULT)
@@ -93,6 +113,7 @@ static cnk_wal_options wal_options(const chronik_node *node) {
     o.seal_after_ms = (uint32_t)cnk_conf_int(c, CNK_CONF_WAL_ROTATION_MS);
     o.linger_us = linger_us[profile];
     o.linger_always = profile > 0;
+    o.keeps_headroom = true;
     return o;
 }
 

@@ -20,14 +20,14 @@ enum { FULL_LOOK_MS = 100 /* at most so often */, FULL_TICK_MS = 1000 };
 
 /* ---- a full disk -------------------------------------------------------------------------------------------------- */
 
-static void tell_full(chronik_node *node) {
+static void tell_full(chronik_node *node, uint64_t file_bytes) {
     const char *dir = cnk_conf_text(node->conf, CNK_CONF_DATA_DIR);
     chronik_disk_space space = {0};
     (void)node->io->disk_ops->space(node->io->disk, dir, NULL, &space);
     cnk_node_log(node, CHRONIK_LOG_ERROR,
                  "the disk is full: the log in %s needs %" PRIu64
                  " bytes for its next file (wal.rotation.size), and %" PRIu64 " are free; %s",
-                 node->wal_dir, (uint64_t)cnk_conf_int(node->conf, CNK_CONF_WAL_ROTATION_SIZE), space.usable_bytes,
+                 node->wal_dir, file_bytes, space.usable_bytes,
                  node->peer_count > 0
                      ? "this node takes no records until there is room. Free some space, or delete records"
                      : "producers are refused until there is room, consumers are served");
@@ -43,7 +43,7 @@ bool cnk_node_is_full(chronik_node *node) {
     cnk_wal_stats_get(node->wal, &wal);
     const bool refuses = wal.full && (node->full || wal.room_bytes == 0 || wal.room_refused > node->room_refused);
     const bool full = !wal.fenced && (refuses || is_reported_full(node));
-    if (full && !node->full) tell_full(node);
+    if (full && !node->full) tell_full(node, wal.file_bytes);
     if (!full && node->full && !wal.fenced)
         cnk_node_log(node, CHRONIK_LOG_INFO, "the disk has room again: producers are served");
     node->full = full;

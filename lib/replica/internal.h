@@ -42,6 +42,7 @@ struct cnk_replica {
     int refuse;        /* what proposals are told, before anything is written; 0: they are taken */
     bool hands_over;   /* `refuse` is the hand-over's */
     bool full;         /* a majority has no room: data is refused */
+    bool nearly_full;  /* a majority has little headroom left */
     bool unsure;       /* it may have lost synced entries */
     uint32_t proposed; /* entries that Raft has not been told of */
     uint64_t commit_index;

@@ -222,7 +222,7 @@ int cnk_replica_receive(cnk_replica *r, const chronik_raft_message *message) {
             message->entries[i].data; /* what is not data has a reserve, and may be what makes room */
         if (e->entry.kind == CNK_ENTRY_DATA || CNK_REPLICA_BUG(ALL_WAIT)) bytes += e->entry.len + CNK_WAL_ENTRY_BYTES;
     }
-    int rc = bytes > 0 ? cnk_wal_port_room(r->shard->port, bytes) : 0;
+    int rc = bytes > 0 ? cnk_wal_stream_room(r->stream, bytes) : 0;
     if (rc != 0) return rc;
     if (message->type == CHRONIK_RAFT_APPEND || message->type == CHRONIK_RAFT_HEARTBEAT) r->heard = r->now;
     chronik_raft_config config;
@@ -339,6 +339,14 @@ bool cnk_replica_full_set(cnk_replica *r, bool full) {
     const bool was = r->full;
     r->full = full;
     return was;
+}
+
+void cnk_replica_nearly_full_set(cnk_replica *r, bool nearly_full) { r->nearly_full = nearly_full; }
+
+bool cnk_replica_is_nearly_full(const cnk_replica *r) {
+    const cnk_wal *wal = r->shard->options.wal;
+    return cnk_wal_stream_has_priority(r->stream) &&
+           (r->nearly_full || (cnk_wal_is_full(wal) && cnk_wal_headroom(wal) < CNK_HEADROOM_AMPLE));
 }
 
 bool cnk_replica_without_data(const cnk_replica *r, chronik_raft_message *m) {

@@ -199,6 +199,9 @@ int cnk_replica_hand_over(cnk_replica *replica, uint64_t member);
 
 /* While a majority has no room, data is refused with ENOSPC. Returns what was said before. */
 bool cnk_replica_full_set(cnk_replica *replica, bool full);
+/* Of a stream with priority: half of the headroom is used, on this node or, as the owner says, on a majority. */
+bool cnk_replica_is_nearly_full(const cnk_replica *replica);
+void cnk_replica_nearly_full_set(cnk_replica *replica, bool nearly_full);
 void cnk_replica_shard_writable(cnk_replica_shard *shard); /* tells `writable` */
 /* Ends a message before its first data. False: it is not to be sent; Raft asks again with a later heartbeat. */
 bool cnk_replica_without_data(const cnk_replica *replica, chronik_raft_message *message);

@@ -245,11 +245,12 @@ static void timer_fire(void *arg) {
     uint64_t age_max = wal->options.seal_after_ms * UINT64_C(1000000);
     bool old = wal->locked.open_since_ns && age_max && now - wal->locked.open_since_ns >= age_max;
     /* Data has waited for room for a while, and what is in the open file may be what could make some. */
-    bool last =
-        wal->writer.open && atomic_load(&wal->starved) && wal->writer.open->used * 4 >= wal->writer.open->bytes * 3;
+    const cnk_wal_file *f = wal->writer.open;
+    bool last = f && atomic_load(&wal->starved) && (f->used + cnk_wal_headroom_of(wal, f->bytes)) * 4 >= f->bytes * 3;
     if (old || last) seal_early(wal);
     if (wal->locked.witness_wanted) cnk_wal_writer_wake(wal);
-    if (atomic_load(&wal->full) || wal->locked.spare_retry) cnk_wal_background_wake(wal);
+    const bool may_be_full = wal->options.keeps_headroom && atomic_load(&wal->starved);
+    if (atomic_load(&wal->full) || wal->locked.spare_retry || may_be_full) cnk_wal_background_wake(wal);
     if (atomic_load(&wal->starved)) cnk_wal_room_update(wal);
     pthread_mutex_unlock(&wal->mutex);
     cnk_wal_checkpoint_if_due(wal);

@@ -9,7 +9,7 @@
  *
  * Data is accepted only if it fits into the open file and the spares, less a reserve. The reserve is for votes,
  * trims, deletions and checkpoints: without them no space could be freed. Entries that are moved out of sealed files
- * (rewrite.c) may use half of it. */
+ * (rewrite.c) may use half of it. Data also leaves the headroom free, unless its stream has priority. */
 #include <stdio.h>
 
 #include "base/crc32c.h"
@@ -85,6 +85,35 @@ bool cnk_wal_something_leaves(const cnk_wal *wal) {
     return false;
 }
 
+uint64_t cnk_wal_headroom_of(const cnk_wal *wal, uint64_t file_bytes) {
+    return wal->options.keeps_headroom ? file_bytes / CNK_WAL_HEADROOM_SHARE : 0;
+}
+
+/* The last file that can still be written, or NULL. */
+static const cnk_wal_file *newest(const cnk_wal *wal) {
+    for (size_t n = wal->locked.files_count; n-- > 0;)
+        if (wal->locked.files[n]->state == FILE_SPARE) return wal->locked.files[n];
+    return wal->writer.open;
+}
+
+/* `room` is that of other data. A start on a full disk may get a file that is all reserve; its first half is the headroom. */
+static void headroom_update(cnk_wal *wal, const cnk_wal_file *last, int64_t room, int64_t over, int64_t pending) {
+    int64_t all = last && !wal->locked.tight ? (int64_t)cnk_wal_headroom_of(wal, last->bytes) : 0, left = room + all;
+    if (all > 0 && atomic_load(&wal->full)) left += over; /* waiting for the budget would not help */
+    if (all > 0 && last->bytes < 2 * wal->reserve_bytes) {
+        all = (int64_t)last->bytes / 2;
+        const int64_t of_half = all - (int64_t)(last->used + wal->writer.commit_bytes) - pending;
+        if (of_half > left) left = of_half;
+    }
+    if (room > 0 && !atomic_load(&wal->full)) atomic_store(&wal->headroom_short, false);
+    const bool spent = all == 0 || left <= all / 8 || atomic_load(&wal->headroom_short);
+    atomic_store(&wal->priority_room, left > room ? left - room : 0);
+    atomic_store(&wal->headroom, spent ? CNK_HEADROOM_NONE : left <= all / 2 ? CNK_HEADROOM_LOW : CNK_HEADROOM_AMPLE);
+}
+
+cnk_headroom cnk_wal_headroom(const cnk_wal *wal) { return (cnk_headroom)atomic_load(&wal->headroom); }
+bool cnk_wal_is_full(const cnk_wal *wal) { return atomic_load(&wal->full); }
+
 void cnk_wal_room_update(cnk_wal *wal) {
     if (wal->locked.disk_bytes < wal->locked.data_bytes_max)
         wal->locked.data_bytes_max =
@@ -92,8 +121,10 @@ void cnk_wal_room_update(cnk_wal *wal) {
     int64_t over = wal->locked.disk_bytes > wal->locked.data_bytes_max && cnk_wal_something_leaves(wal)
                        ? (int64_t)(wal->locked.disk_bytes - wal->locked.data_bytes_max)
                        : 0;
-    int64_t moves = (int64_t)wal->reserve_bytes / 2 + over;
-    int64_t room = -(int64_t)wal->reserve_bytes - over;
+    const cnk_wal_file *last = newest(wal);
+    const int64_t headroom = last ? (int64_t)cnk_wal_headroom_of(wal, last->bytes) : 0;
+    int64_t moves = (int64_t)wal->reserve_bytes / 2 + over + headroom;
+    int64_t room = -(int64_t)wal->reserve_bytes - over - headroom, pending = 0;
     const cnk_wal_file *f = wal->writer.open;
     int64_t waste = (int64_t)wal->block_bytes_max; /* at a file's end, where the next block does not fit */
     if (f) {
@@ -106,10 +137,12 @@ void cnk_wal_room_update(cnk_wal *wal) {
             room += (int64_t)wal->locked.files[n]->bytes - 4 * CNK_WAL_ALIGN - waste;
     for (size_t n = 0; n < wal->locked.ports_count; n++) {
         pthread_mutex_lock(&wal->locked.ports[n]->mutex);
-        room -= (int64_t)wal->locked.ports[n]->locked.pending_bytes;
+        pending += (int64_t)wal->locked.ports[n]->locked.pending_bytes;
         pthread_mutex_unlock(&wal->locked.ports[n]->mutex);
     }
+    room -= pending;
     if (wal->locked.tight && room > 0) room = 0;
+    headroom_update(wal, last, room, over, pending);
     atomic_store(&wal->room, room);
     atomic_store(&wal->moves_room, moves);
     int64_t starved = atomic_load(&wal->starved);

@@ -34,6 +34,7 @@ enum {
     CNK_WAL_FIRST_FILE_BYTES = 16 << 20,
     CNK_WAL_LAST_RESORT_BYTES = 1 << 20, /* the first file on a full disk */
     CNK_WAL_RESERVE_BYTES = 4 << 20,     /* for rows without data, or a quarter of a file */
+    CNK_WAL_HEADROOM_SHARE = 8,          /* one such part of the newest file is the headroom */
     CNK_WAL_MOVES_MAX = 64,              /* entries that are read at once, to be moved */
     CNK_WAL_OVER_FILES = 2,              /* by so many files at most the budget is exceeded: see spare.c */
     CNK_WAL_WITNESS_MS = 100,
@@ -137,6 +138,7 @@ struct cnk_wal_stream {
     uint8_t *blob;
     size_t blob_len;
     uint64_t blob_applied;
+    bool priority;         /* its data may use the headroom */
     bool exists;           /* its INIT is durable */
     bool dropped, touched; /* touched: in the list of a completion under way */
     uint32_t rows_in_flight;
@@ -302,10 +304,13 @@ struct cnk_wal {
 
     /* any thread */
     _Atomic bool full, fenced, shutdown;
-    _Atomic bool sealed_waits;  /* a port may have to be told of blocks before a sealed file is told of */
-    _Atomic int64_t room;       /* bytes of data that may still be accepted; the reserves are taken off */
-    _Atomic int64_t moves_room; /* what may be moved beyond that */
-    _Atomic int64_t starved;    /* the smallest amount of data that was refused for lack of room; 0: none */
+    _Atomic bool sealed_waits;     /* a port may have to be told of blocks before a sealed file is told of */
+    _Atomic int64_t room;          /* bytes of data that may still be accepted; the reserves are taken off */
+    _Atomic int64_t moves_room;    /* what may be moved beyond that */
+    _Atomic int64_t priority_room; /* what streams with priority may append beyond `room` */
+    _Atomic int headroom;          /* a cnk_headroom */
+    _Atomic bool headroom_short;   /* it was too small for a leader's entries; until there is room again */
+    _Atomic int64_t starved;       /* the smallest amount of data that was refused for lack of room; 0: none */
     _Atomic uint64_t next_lsn, durable_lsn, busy_until_ns;
     cnk_latency sync_latency;
     cnk_sizes sync_rows, sync_bytes;
@@ -498,8 +503,9 @@ void cnk_wal_file_destroy(cnk_wal_file *f);
 int cnk_wal_files_add(cnk_wal *wal, cnk_wal_file *f);     /* wal->mutex held */
 void cnk_wal_files_remove(cnk_wal *wal, cnk_wal_file *f); /* wal->mutex held */
 void cnk_wal_file_leave(cnk_wal_file *file,
-                        uint32_t entries);         /* entries of streams have left it; any thread, no mutex */
-void cnk_wal_room_update(cnk_wal *wal);            /* wal->mutex held */
+                        uint32_t entries); /* entries of streams have left it; any thread, no mutex */
+void cnk_wal_room_update(cnk_wal *wal);    /* wal->mutex held */
+uint64_t cnk_wal_headroom_of(const cnk_wal *wal, uint64_t file_bytes);
 bool cnk_wal_something_leaves(const cnk_wal *wal); /* wal->mutex held */
 
 /* spare.c: wal->mutex held, but for the steps, cnk_wal_first_file and cnk_wal_spent */
@@ -513,6 +519,7 @@ int cnk_wal_first_file(cnk_wal *wal, chronik_error *err);
 bool cnk_wal_spare_due(const cnk_wal *wal);
 void cnk_wal_spares_yield(cnk_wal *wal); /* where others are wanted, those that are there go */
 void cnk_wal_spare_step(cnk_wal *wal);
+void cnk_wal_space_step(cnk_wal *wal);     /* finds the disk full while data waits for the budget */
 int64_t cnk_wal_spare_pause(cnk_wal *wal); /* nanoseconds before the next step */
 cnk_wal_file *cnk_wal_free_next(cnk_wal *wal);
 void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f);

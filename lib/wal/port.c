@@ -166,10 +166,11 @@ static int payload_copy(const cnk_wal_block *b, const cnk_wal_payload *payload, 
     return len > 0 && crc != payload->crc ? CHRONIK_ECORRUPTMESSAGE : 0;
 }
 
-/* Whether data of this size may come in now; what is moved has some room of its own. */
-static int admit(cnk_wal_port *port, uint64_t bytes, bool move) {
+/* Whether data of this size may come in now; moved entries and streams with priority have more room. */
+static int admit(cnk_wal_port *port, const cnk_wal_stream *stream, uint64_t bytes, bool move) {
     cnk_wal *wal = port->wal;
     int64_t more = move ? atomic_load_explicit(&wal->moves_room, memory_order_relaxed) : 0;
+    if (!move && stream && stream->priority) more = atomic_load_explicit(&wal->priority_room, memory_order_relaxed);
     int code = 0;
     if (port->locked.unsynced_bytes > 0 && port->locked.unsynced_bytes + bytes > wal->options.unsynced_bytes_max) {
         code = CHRONIK_EAGAIN;
@@ -198,6 +199,7 @@ static void want_moves(cnk_wal_port *port, uint64_t bytes) {
 static void want_room(cnk_wal_port *port, uint64_t bytes) {
     cnk_wal *wal = port->wal;
     uint64_t need = cnk_wal_align_up(bytes + wal->block_bytes_max + 8 * CNK_WAL_ALIGN) + wal->reserve_bytes;
+    if (wal->options.keeps_headroom) need += need / (CNK_WAL_HEADROOM_SHARE - 1);
     pthread_mutex_lock(&wal->mutex);
     int64_t starved = atomic_load(&wal->starved);
     if (starved == 0 || (int64_t)bytes < starved) atomic_store(&wal->starved, (int64_t)bytes);
@@ -207,13 +209,27 @@ static void want_room(cnk_wal_port *port, uint64_t bytes) {
     pthread_mutex_unlock(&wal->mutex);
 }
 
-int cnk_wal_port_room(cnk_wal_port *port, uint64_t bytes) {
+void cnk_wal_stream_prioritize(cnk_wal_stream *stream) { stream->priority = stream->wal->options.keeps_headroom; }
+bool cnk_wal_stream_has_priority(const cnk_wal_stream *stream) { return stream->priority; }
+
+static int ask_room(cnk_wal_port *port, const cnk_wal_stream *stream, uint64_t bytes) {
     pthread_mutex_lock(&port->mutex);
-    const int code = admit(port, bytes, false);
+    const uint64_t refused = port->locked.refused_room;
+    const int code = admit(port, stream, bytes, false);
+    if (stream && stream->priority && port->locked.refused_room > refused)
+        atomic_store(&port->wal->headroom_short, true);
     if (code == 0) atomic_fetch_add_explicit(&port->wal->room, (int64_t)bytes, memory_order_relaxed);
     pthread_mutex_unlock(&port->mutex);
     if (code) want_room(port, bytes);
     return code;
+}
+
+int cnk_wal_port_room(cnk_wal_port *port, uint64_t bytes) { return ask_room(port, NULL, bytes); }
+int cnk_wal_stream_room(cnk_wal_stream *stream, uint64_t bytes) { return ask_room(stream->port, stream, bytes); }
+
+/* Then the log must make room, or find the disk full, although it has refused nothing yet. */
+static bool takes_headroom(const cnk_wal_stream *s) {
+    return s->priority && atomic_load(&s->wal->room) < 0 && !atomic_load(&s->wal->full);
 }
 
 int cnk_wal_port_append_row(cnk_wal_port *port, cnk_wal_stream *stream, cnk_wal_row *row,
@@ -228,7 +244,7 @@ int cnk_wal_port_append_row(cnk_wal_port *port, cnk_wal_stream *stream, cnk_wal_
     uint64_t charge = (uint64_t)len * (len > port->wal->block_bytes_max ? 2 : 1) + CNK_WAL_ROW_BYTES;
     int code = 0;
     pthread_mutex_lock(&port->mutex);
-    if (data) code = admit(port, charge, move);
+    if (data) code = admit(port, stream, charge, move);
     if (code) goto out;
     code = block_open(port, len);
     if (code == 0) code = block_reserve(port->locked.open, releases_count);
@@ -258,7 +274,7 @@ out:
     bool refused = data && (code == CHRONIK_EAGAIN || code == CHRONIK_ENOSPC);
     if (refused && move)
         want_moves(port, charge);
-    else if (refused)
+    else if (refused || (data && stream && takes_headroom(stream)))
         want_room(port, charge);
     else if (code == 0 && *ret_slab_pos >= CNK_WAL_SLAB_AHEAD_BYTES && !port->pool && !port->ahead.slab)
         cnk_wal_slab_ahead(port);

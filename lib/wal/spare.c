@@ -98,7 +98,7 @@ static bool spare_wanted(const cnk_wal *wal) {
     if (atomic_load(&wal->fenced) || wal->locked.commit_held) return false;
     if (atomic_load(&wal->shutdown) && !wal->locked.waiting_for_spare) return false;
     if (writer_waits(wal)) return true;
-    if (wal->locked.tight && cnk_wal_files_spare_count(wal) == 0) return true; /* whether it is over */
+    if (atomic_load(&wal->full) && cnk_wal_files_spare_count(wal) == 0) return true; /* whether it is over */
     if (wal->locked.need_bytes && !spare_there(wal, wal->locked.need_bytes)) return true;
     if (extra_wanted(wal) && cnk_wal_files_spare_count(wal) == 0) return true;
     if (cnk_wal_files_spare_count(wal) >= CNK_WAL_SPARES) return false;
@@ -172,6 +172,21 @@ static int prep_check_space(cnk_wal *wal, uint64_t bytes) {
     chronik_disk_space space;
     int code = wal->io->disk_ops->space(wal->io->disk, wal->dir, NULL, &space);
     return code == 0 && space.usable_bytes / 2 < bytes ? CHRONIK_ENOSPC : 0;
+}
+
+/* A log at its budget prepares no file, so it would not notice a full disk. Data would wait, and so would the streams with priority. */
+void cnk_wal_space_step(cnk_wal *wal) {
+    chronik_disk_space space;
+    if (!wal->options.keeps_headroom || !atomic_load(&wal->starved) || atomic_load(&wal->full)) return;
+    if (wal->io->disk_ops->space(wal->io->disk, wal->dir, NULL, &space) != 0 || space.total_bytes == 0) return;
+    pthread_mutex_lock(&wal->mutex);
+    if (cnk_wal_files_spare_count(wal) == 0 && wal->background.spare.state == SPARE_IDLE && !spare_affordable(wal) &&
+        space.usable_bytes < spare_bytes(wal)) {
+        atomic_store(&wal->full, true);
+        cnk_wal_room_update(wal);
+        cnk_wal_ports_wake(wal);
+    }
+    pthread_mutex_unlock(&wal->mutex);
 }
 
 /* Creates the temporary file and takes its space. */

@@ -121,6 +121,9 @@ void cnk_wal_stats_get(cnk_wal *wal, cnk_wal_stats *ret_stats) {
     s.budget_bytes = wal->options.budget_bytes;
     int64_t room = atomic_load(&wal->room);
     s.room_bytes = room > 0 ? (uint64_t)room : 0;
+    room += atomic_load(&wal->priority_room);
+    s.headroom_bytes = room > 0 ? (uint64_t)room : 0;
+    s.file_bytes = wal->options.file_bytes;
     s.full = atomic_load(&wal->full);
     s.fenced = atomic_load(&wal->fenced);
     pthread_mutex_lock(&wal->mutex);

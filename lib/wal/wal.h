@@ -70,10 +70,14 @@ typedef struct cnk_wal_options {
     uint32_t linger_us;          /* least time between the starts of two syncs under many small writers; default 500 */
     bool linger_always;          /* profiles low/medium/high/ultra: wait linger_us before each sync */
     bool marks_torn;             /* a torn end is remembered on disk: see cnk_wal_was_torn */
+    bool keeps_headroom;         /* see cnk_wal_stream_prioritize */
 } cnk_wal_options;
 
 #define CNK_WAL_OPTIONS_INIT                                                                                           \
-    { NULL, UINT64_C(250000000), UINT64_C(1) << 30, UINT64_C(64) << 20, UINT64_C(64) << 20, 1800000, 500, false, false }
+    {                                                                                                                  \
+        NULL, UINT64_C(250000000), UINT64_C(1) << 30, UINT64_C(64) << 20, UINT64_C(64) << 20, 1800000, 500, false,     \
+            false, false                                                                                               \
+    }
 
 /* ---- opening and closing ---------------------------------------------------------------------------------------- */
 
@@ -219,7 +223,16 @@ int cnk_wal_append(cnk_wal_stream *stream, const cnk_wal_entry *entry, const cnk
 /* Is there room for so many bytes of data, with CNK_WAL_ENTRY_BYTES more for each entry? 0, EAGAIN, ENOSPC: as above. It is not kept: who
  * asks goes on at once. */
 int cnk_wal_port_room(cnk_wal_port *port, uint64_t bytes);
+int cnk_wal_stream_room(cnk_wal_stream *stream, uint64_t bytes); /* with the headroom, if the stream has priority */
 #define CNK_WAL_ENTRY_BYTES 128u
+
+/* The stream's data may use the headroom: an eighth of the newest file, which other data leaves free. Not written. */
+void cnk_wal_stream_prioritize(cnk_wal_stream *stream);
+bool cnk_wal_stream_has_priority(const cnk_wal_stream *stream);
+/* How much of the headroom is left. LOW: half of it at most. Nodes tell each other these numbers. */
+typedef enum cnk_headroom { CNK_HEADROOM_NONE, CNK_HEADROOM_LOW, CNK_HEADROOM_AMPLE } cnk_headroom;
+cnk_headroom cnk_wal_headroom(const cnk_wal *wal); /* any thread */
+bool cnk_wal_is_full(const cnk_wal *wal);          /* the disk has no space for the next file; any thread */
 
 /* State changes; durable in order with the entries. They work in the state FULL. */
 int cnk_wal_vote(cnk_wal_stream *stream, uint32_t term, uint64_t voted_for); /* a new term, or the first vote in it */
@@ -348,6 +361,7 @@ void cnk_wal_checkpoint(cnk_wal_port *port);
 typedef struct cnk_wal_stats {
     uint64_t blocks, syncs, bytes_written, payload_bytes, rows;
     uint64_t files_live, files_spare, bytes_on_disk, checkpoints;
+    uint64_t file_bytes, headroom_bytes; /* the option; what streams with priority may still append */
     cnk_latency_counts sync_latency;
     cnk_sizes_counts sync_rows, sync_bytes;      /* what one sync makes durable, and a witness is nothing */
     uint64_t queued_rows, queued_bytes;          /* appended, and not taken by the writer */

@@ -315,6 +315,7 @@ void cluster_boot(sim *t, node *n) {
     n->ready = n->doomed = false;
     n->loop = sim_world_loop(n->world, 0);
     cnk_wal_options wo = CNK_WAL_OPTIONS_INIT;
+    wo.keeps_headroom = true;
     wo.dir = "wal";
     wo.file_bytes = t->fills ? 1 << 20 : 100000;
     wo.budget_bytes = t->small && !t->fills ? 400000 : 4 << 20;
