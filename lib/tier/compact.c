@@ -141,7 +141,7 @@ static int take_group(cnk_tier *t, int64_t end) {
         g->sections[n] = x->s;
         j->old[j->old_count++] = cnk_tier_pack_use_locked(t, x->in);
     }
-    g->tail_end = s && i == s->count && i > 0 ? s->sections[i - 1].s->end_offset : -1;
+    g->tail_end = s && s->count > 0 ? s->sections[s->count - 1].s->end_offset : -1;
     cnk_tier_unlock(t);
     if (j->old_count > 0) return 0;
     cnk_free(g);

@@ -154,7 +154,7 @@ typedef struct tier_round {
 typedef struct tier_group {
     const cnk_pack_section *sections[CNK_TIER_MERGE_MAX];
     uint64_t first_index; /* the first that is wanted */
-    int64_t tail_end;     /* the end of all that packs have of the stream, where the group reaches it; else -1 */
+    int64_t tail_end;     /* the end of all that packs have of the stream */
     /* where the walk is */
     uint32_t at, block;
     bool in_block, walked;

@@ -200,6 +200,11 @@ START_TEST(test_tombstones_go_without_new_records) {
     sim_world_run(w.sim, HOURS(5));
     ck_assert_int_eq(left(), 50);
     ck_assert_uint_eq(tier_stats().compactions, 1);
+    cnk_writer out; /* the last batch stays, though the start has put a section without records behind it */
+    cnk_writer_growing(&out, 0);
+    ck_assert_int_eq(cold_read(cnk_tier_cold(w.tier), stream(), 149, INT64_MAX, 1 << 20, true, &out, NULL), 0);
+    ck_assert_uint_eq(out.len, CNK_BATCH_HEADER_BYTES);
+    cnk_writer_free(&out);
 }
 END_TEST
 
