@@ -83,6 +83,7 @@ static int make_id(cnk_group *g, cnk_group_request *call, cnk_text *ret_id) {
     const chronik_io *io = g->groups->shard->io;
     cnk_text name = call->instance_id.p ? call->instance_id : call->client_id;
     uint8_t b[16];
+    if (name.len > INT16_MAX - 37) name.len = 0; /* the id has to fit into a string */
     size_t room = name.len + 38;
     char *p = cnk_arena_alloc(&call->head.arena, room);
     if (p == NULL) return CHRONIK_ENOMEM;

@@ -91,7 +91,8 @@ int32_t cnk_kafka_read_length(cnk_reader *r, bool flexible, bool is_short, size_
     else
         len = (int32_t)cnk_read_be32(r);
     if (r->error) return 0;
-    if (len < -1 || len > INT32_MAX || (len > 0 && (uint64_t)len > cnk_reader_left(r) / element_bytes)) {
+    const int64_t most = is_short ? INT16_MAX : INT32_MAX; /* also of a compact string, as in Kafka */
+    if (len < -1 || len > most || (len > 0 && (uint64_t)len > cnk_reader_left(r) / element_bytes)) {
         cnk_reader_fail(r);
         return 0;
     }

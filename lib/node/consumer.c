@@ -109,6 +109,8 @@ static int take_settings(chronik_consumer *c, const char *const *s, chronik_erro
         const bool is_number = s[1] && end != s[1] && *end == 0 && number > 0 && number <= INT32_MAX;
         if (!s[1]) return cnk_error(err, CHRONIK_EINVAL, 0, "the setting %s has no value", s[0]);
         if (strcmp(s[0], "group.instance.id") == 0 && s[1][0] && c->group && !c->instance) {
+            if (strlen(s[1]) > INT16_MAX)
+                return cnk_error(err, CHRONIK_EINVAL, 0, "group.instance.id has more than %d bytes", INT16_MAX);
             if (!(c->instance = copy(s[1]))) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
         } else if (strcmp(s[0], "fetch.max.bytes") == 0 && is_number) {
             c->bytes_max = (uint32_t)number;
@@ -132,6 +134,8 @@ int chronik_consumer_new(chronik_node *node, const char *group, const char *cons
     if (!node || !ret_consumer) return cnk_error(err, CHRONIK_EINVAL, 0, "a consumer needs a node");
     if (cnk_forked(node->process)) return cnk_node_forked(err);
     if (group && !group[0]) return cnk_error(err, CHRONIK_EINVALIDGROUP, 0, "the group's name is empty");
+    if (group && strlen(group) > INT16_MAX)
+        return cnk_error(err, CHRONIK_EINVALIDGROUP, 0, "the group's name has more than %d bytes", INT16_MAX);
     chronik_consumer *c = cnk_calloc(1, sizeof *c);
     if (!c) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     pthread_mutex_init(&c->mutex, NULL);

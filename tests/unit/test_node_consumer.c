@@ -310,6 +310,11 @@ START_TEST(a_group_goes_on_where_it_committed) {
     ck_assert_msg(chronik_consumer_commit_sync(one, &err) == 0, "%s", err.text);
     ck_assert_int_eq(chronik_consumer_subscribe(one, "t", -1, 0, &err), CHRONIK_EINVAL);
     chronik_consumer_free(one);
+    static char too_long[INT16_MAX + 2];
+    memset(too_long, 'x', INT16_MAX + 1);
+    const char *const instance[] = {"group.instance.id", too_long, NULL};
+    ck_assert_int_eq(chronik_consumer_new(node, too_long, NULL, &err, &one), CHRONIK_EINVALIDGROUP);
+    ck_assert_int_eq(chronik_consumer_new(node, "g2", instance, &err, &one), CHRONIK_EINVAL);
     one = consumer_of("g2", "t", 2, CHRONIK_OFFSET_START);
     ck_assert_int_eq(read_all(one, CHRONIK_UNTIL_END, &sum), 0);
     chronik_consumer_free(one);
