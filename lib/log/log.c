@@ -88,6 +88,7 @@ int cnk_log_check(cnk_log *log, const cnk_batch *batch, uint32_t term, int64_t a
 int cnk_log_check_marker(cnk_log *log, const cnk_marker *marker, int64_t now_ms, uint32_t term,
                          cnk_log_append *ret_append, uint64_t *ret_index) {
     const producer_window *w = cnk_log_producer_newest(log, marker->producer_id);
+    if (marker->producer_id < 0 || marker->producer_epoch < 0) return CHRONIK_EPRODUCEREPOCH; /* they mean "none" */
     if (marker->coordinator_epoch < w->coordinator_epoch) return CHRONIK_ETXNCOORDINATOR;
     if (marker->producer_id < 0 || marker->producer_epoch < 0) return CHRONIK_EPRODUCEREPOCH;
     if (marker->producer_epoch < w->epoch) return CHRONIK_EPRODUCEREPOCH;
@@ -105,9 +106,9 @@ int cnk_log_check_marker(cnk_log *log, const cnk_marker *marker, int64_t now_ms,
     if (rc == 0) rc = cnk_log_aborted_reserve(log);
     if (rc == 0) rc = cnk_log_producer_ready(log, marker->producer_id);
     if (rc == 0) rc = fill_append(log, &batch, term, -1, ret_append);
-    if (rc == 0)
-        cnk_store_le32(ret_append->entry.aux + 12,
-                       (uint32_t)marker->coordinator_epoch | (marker->commit ? 0 : LOG_MARKER_ABORT));
+    /* DescribeProducers gives -1 before a producer's first marker, and tools send that back. The row has no sign bit. */
+    const uint32_t coordinator = marker->coordinator_epoch < 0 ? 0 : (uint32_t)marker->coordinator_epoch;
+    if (rc == 0) cnk_store_le32(ret_append->entry.aux + 12, coordinator | (marker->commit ? 0 : LOG_MARKER_ABORT));
     return rc;
 }
 
