@@ -81,6 +81,7 @@ static void due_in(cnk_compactor *c, uint64_t ms) {
 
 static uint64_t backoff_ms(const cnk_shard *shard) {
     const int64_t ms = cnk_shard_option(shard, "log.cleaner.backoff.ms", shard->broker->options.compaction_backoff_ms);
+    if (ms > INT64_MAX / 1000000) return INT64_MAX / 1000000; /* deadlines are nanoseconds */
     return ms > 0 ? (uint64_t)ms : 1;
 }
 

@@ -235,6 +235,7 @@ static bool same_retention(const cnk_topic_settings *a, const cnk_topic_settings
 void cnk_shard_image_apply(cnk_shard *shard, cnk_meta_image *image) {
     cnk_meta_image *old = shard->image;
     size_t i = 0, j = 0, old_count = old ? old->topic_count : 0;
+    const int64_t backoff_ms = old ? cnk_shard_option(shard, "log.cleaner.backoff.ms", -1) : -1;
     shard->image = image;
     while (i < old_count || j < image->topic_count) {
         int c = i == old_count            ? 1
@@ -254,6 +255,7 @@ void cnk_shard_image_apply(cnk_shard *shard, cnk_meta_image *image) {
         j += c >= 0;
     }
     if (old && memcmp(old->features, image->features, sizeof old->features) != 0) cnk_retention_soon(shard);
+    if (old && backoff_ms != cnk_shard_option(shard, "log.cleaner.backoff.ms", -1)) cnk_compaction_start(shard);
     cnk_meta_image_unref(old);
 }
 

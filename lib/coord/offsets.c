@@ -155,13 +155,19 @@ static int check_commit(const cnk_group *g, const cnk_group_request *call) {
     return g->state == CNK_COORD_COMPLETING_REBALANCE && !call->transactional ? CHRONIK_EREBALANCE : 0;
 }
 
+/* -1: the broker's retention applies. */
+static int64_t expiry_of(int64_t retention_ms, int64_t now_ms) {
+    if (retention_ms < 0) return -1;
+    return now_ms > INT64_MAX - retention_ms ? INT64_MAX : now_ms + retention_ms;
+}
+
 static int write_offset(const cnk_group_request *call, const cnk_coord_topic *topic, const cnk_coord_offset *o,
                         cnk_coord_out *out, cnk_writer *key, cnk_writer *value) {
     cnk_coord_offset_value v = {.offset = o->offset,
                                 .leader_epoch = o->leader_epoch,
                                 .metadata = o->metadata,
                                 .commit_ms = o->timestamp_ms >= 0 ? o->timestamp_ms : out->now_ms,
-                                .expire_ms = call->retention_ms >= 0 ? out->now_ms + call->retention_ms : -1,
+                                .expire_ms = expiry_of(call->retention_ms, out->now_ms),
                                 .topic_id = topic->id};
     key->len = value->len = 0;
     cnk_coord_offset_key_write(key, call->head.key, topic->name, o->partition);
