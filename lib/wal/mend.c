@@ -167,7 +167,7 @@ static int mend_entry(cnk_fsck *k, cnk_fsck_stream *s, cnk_fsck_file *f, const c
         back_to(s, index - 1);
     }
     if (row->e.base_offset < s->now.next_offset || row->e.count > INT32_MAX ||
-        row->e.base_offset > INT64_MAX - INT32_MAX) {
+        row->e.base_offset > INT64_MAX - row->e.count) {
         row_dropped(k, f, row, lsn, "its offsets were given to others before");
         return 0;
     }

@@ -112,8 +112,14 @@ static void payload_of(const sim *t, const model_stream *m, const cnk_wal_entry 
     cnk_rng_fill(&rng, buf, e->len);
 }
 
+/* In every fifth seed, streams begin just below an offset that needs more bits, or near the last one. */
+static int64_t first_offset(const sim *t, uint64_t id) {
+    static const int64_t limits[] = {INT32_MAX, UINT32_MAX, INT64_C(1) << 53, INT64_MAX - INT64_C(5) * ENTRIES_MAX};
+    return t->seed % 5 == 4 ? limits[id % 4] - 20 - (int64_t)(mix(t->seed, id, 0) % 200) : 0;
+}
+
 static int64_t base_of(const sim *t, model_stream *m, uint64_t index) {
-    if (m->known == 0) m->known = 1;
+    if (m->known == 0) m->base[++m->known] = first_offset(t, m->id);
     for (; m->known < index; m->known++) m->base[m->known + 1] = m->base[m->known] + entry_of(t, m, m->known).count;
     return m->base[index];
 }
@@ -136,7 +142,6 @@ static void model_forget(model_stream *m) {
     int64_t *base = m->base;
     memset(m, 0, sizeof *m);
     m->base = base;
-    m->base[1] = 0;
 }
 
 /* ---- checking ---- */
@@ -226,6 +231,10 @@ static void check_stream(sim *t, model_stream *m) {
         violation(t, "stream %llu begins at %llu, and was trimmed to %llu", (unsigned long long)m->id,
                   (unsigned long long)st->first_index, (unsigned long long)m->trimmed);
     if (t->failed) return;
+    if (st->last_index == 0 && st->next_offset == 0) { /* a crash may keep a new stream, and lose its origin */
+        m->known = 1;
+        m->base[1] = 0;
+    }
     check_hot(t, m, st);
     check_cold(t, m, st->start_offset, st->released_offset, 1 + (uint32_t)below(t, 300000));
 }
@@ -313,7 +322,10 @@ static void do_new(sim *t, unsigned port) {
         model_stream *m = &t->streams[n];
         chronik_error err = CHRONIK_ERROR_INIT;
         if (m->id) continue;
-        if (cnk_wal_stream_new(t->wal_ports[port], t->next_id, NULL, &m->handle)) return;
+        const cnk_wal_origin origin = {.next_offset = first_offset(t, t->next_id)};
+        if (origin.next_offset > 0 ? cnk_wal_stream_new_from(t->wal_ports[port], t->next_id, NULL, &origin, &m->handle)
+                                   : cnk_wal_stream_new(t->wal_ports[port], t->next_id, NULL, &m->handle))
+            return;
         m->id = t->next_id++;
         m->port = port;
         m->lags = chance(t, 1, 4);
