@@ -171,7 +171,7 @@ int cnk_classic_write(cnk_group *g, const cnk_group_request *assignments, cnk_co
 
 int cnk_classic_write_new(const cnk_group *g, cnk_coord_out *out) {
     cnk_writer key, value;
-    cnk_coord_group_value v = {.state_ms = g->state_ms};
+    cnk_coord_group_value v = {.generation = CNK_COORD_FIRST_GENERATION, .state_ms = g->state_ms};
     cnk_writer_growing(&key, 0);
     cnk_writer_growing(&value, 0);
     cnk_coord_group_key_write(&key, cnk_group_id(g));

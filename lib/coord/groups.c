@@ -5,6 +5,10 @@
 
 #include "base/assert.h"
 
+#ifdef CNK_TEST_HOOKS
+int32_t cnk_coord_first_generation;
+#endif
+
 cnk_group *cnk_groups_find(const cnk_groups *m, cnk_text id) { return cnk_map_get_bytes(&m->groups, id.p, id.len); }
 
 int cnk_groups_make(cnk_groups *m, cnk_text id, cnk_group **ret_group) {
@@ -15,6 +19,7 @@ int cnk_groups_make(cnk_groups *m, cnk_text id, cnk_group **ret_group) {
         g = cnk_calloc(1, sizeof *g + id.len);
         if (g == NULL) return CHRONIK_ENOMEM;
         g->groups = m;
+        g->generation = CNK_COORD_FIRST_GENERATION;
         g->state_ms = -1;
         g->id_len = (uint16_t)id.len;
         memcpy(g->id, id.p, id.len);

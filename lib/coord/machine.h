@@ -29,9 +29,12 @@ extern enum cnk_coord_bug cnk_coord_bug;
 #define CNK_COORD_BUG(b) (cnk_coord_bug == CNK_COORD_BUG_##b)
 extern int16_t cnk_coord_first_epoch; /* of a new transactional id, so that tests reach the last one */
 #define CNK_COORD_FIRST_EPOCH cnk_coord_first_epoch
+extern int32_t cnk_coord_first_generation; /* of a new group, likewise */
+#define CNK_COORD_FIRST_GENERATION cnk_coord_first_generation
 #else
 #define CNK_COORD_BUG(b) false
 #define CNK_COORD_FIRST_EPOCH 0
+#define CNK_COORD_FIRST_GENERATION 0
 #endif
 
 /* ---- timers (timers.c) ------------------------------------------------------------------------------------------ */

@@ -11,6 +11,7 @@
  *  - nobody's offset is accepted in an older generation than one whose members know of it already;
  *  - a topic that is made anew has no offsets of the one before: an offset tells which one it is of;
  *  - when nothing is in the way, every group comes to rest: all its members in one generation, each partition with an owner.
+ * In every third seed the generations begin just below 2^31, and wrap. The model counts them from 0.
  * With --bug a known mistake is put back; the run then succeeds when it is found, and says after how many seeds.
  *
  * Exit code 0: all seeds clean (or the bug found). The last line is `N passed, M failed`. */
@@ -109,6 +110,11 @@ static bool chance(sim *t, uint32_t a, uint32_t b) { return cnk_rng_chance(&t->r
 static bool dead(const sim *t) { return sim_node_dead(&t->node); }
 static cnk_text text(const char *s) { return (cnk_text){s, strlen(s)}; }
 
+/* Between the model's generations and the broker's. A negative one means none. */
+static int32_t shifted(int32_t number, int32_t by) {
+    return number < 0 ? number : (int32_t)(((int64_t)number + by) & INT32_MAX);
+}
+
 /* ---- the model -------------------------------------------------------------------------------------------------- */
 
 /* A static member is who it is by its instance, another one by its id. */
@@ -160,7 +166,7 @@ static operation *operation_new(sim *t, actor *a, cnk_group_kind kind) {
     o->call.call.head.key = text(o->group);
     o->call.call.member_id = text(o->id);
     if (o->instance[0]) o->call.call.instance_id = text(o->instance);
-    o->call.call.generation = a->generation;
+    o->call.call.generation = shifted(a->generation, cnk_coord_first_generation);
     o->call.call.retention_ms = -1;
     a->op = o;
     return o;
@@ -307,7 +313,7 @@ static void joined(sim *t, actor *a, const cnk_group_request *call) {
     }
     if (!judged(t, a, call->head.error)) return;
     snprintf(a->id, ID_MAX, "%.*s", (int)call->ret_member_id.len, call->ret_member_id.p);
-    a->generation = call->ret_generation;
+    a->generation = shifted(call->ret_generation, -cnk_coord_first_generation);
     a->state = TOLD;
     a->assignment_count = 0;
     for (size_t n = 0; n < call->member_count && n < ACTORS * 2; n++)
@@ -654,6 +660,7 @@ static void life(sim *t, bool last) {
 
 static void settings(sim *t, sim_run *run) {
     sim_node_init(&t->node, run, &t->rng);
+    cnk_coord_first_generation = run->seed % 3 == 0 ? INT32_MAX - (int32_t)(run->seed / 3 % 8) : 0;
     t->node.refusals = true;
     t->node.wal_options.unsynced_bytes_max = chance(t, 1, 3) ? 200 + below(t, 3000) : 64 << 20;
     t->node.wal_options.linger_always = chance(t, 1, 6);
