@@ -71,6 +71,8 @@ bool cnk_cluster_has(const cnk_cluster *c, int32_t node) {
 int cnk_cluster_node_set(cnk_cluster *c, const cnk_voter *who) {
     cnk_peer *p = cnk_cluster_peer(c, who->node);
     const bool leaves = cnk_uuid_is_zero(&who->directory);
+    for (size_t i = 0; i < CNK_CLUSTER_NODES_MAX; i++) /* it waits no more, so no later command may let it in again */
+        if (cnk_uuid_equal(&c->strangers[i].who.who.directory, &who->directory)) c->strangers[i].heard_ns = 0;
     if (leaves && p == NULL) return 0;
     if (who->node == c->options.self.node || (p && cnk_uuid_equal(&p->who.directory, &who->directory))) return 0;
     for (size_t i = 0; i < c->peer_count && p == NULL; i++) /* the place of one that is gone */

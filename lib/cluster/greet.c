@@ -240,7 +240,7 @@ static int on_founding(cnk_link *l, cnk_reader r) {
     if (cnk_found_read(&r, &says) != 0) return CHRONIK_EPROTO;
     const bool proven = given && cnk_found_proves(&says, &c->options.secrets, true, &says.nonce);
     const bool refused = given && c->options.proofs && !proven;
-    const cnk_voter who = {(int32_t)says.place - 1, says.directory};
+    const cnk_voter who = {(int32_t)(says.place - 1), says.directory};
     const bool known = who.node >= 0 && !refused && h->names(h->arg, &who);
     says.stranger.who = who;
     if (refused)
