@@ -30,7 +30,8 @@
     X(LOG_FORMAT, NODE, "log.format", CHOICE, "text", 0, 0, "text|json", 0, "", "How log lines look.")                \
     X(SHARDS, NODE, "shards", INT, "1", 1, 64, "", 0, "",                                                             \
       "Threads that serve clients, each with its own partitions and connections. One is best on two processors; more "\
-      "help where it is busy all the time and others are idle. May change from start to start.")                      \
+      "help where it is busy all the time and others are idle. May change from start to start. A node of a "          \
+      "cluster runs one.")                                                                                            \
     X(JOBS, NODE, "jobs", CHOICE, "threads", 0, 0, "threads|inline", 0, "",                                           \
       "Who writes, syncs and reads files: threads of their own, or, inline, the threads that serve clients, which "   \
       "serve nobody meanwhile. For hosts that want no further threads.")                                              \
@@ -102,7 +103,7 @@
       "Kafka's size of a socket's receive buffer. The kernel's own sizing is used.")                                  \
     X(RECEIVE_MEMORY, NET, "queued.max.request.bytes", BYTES, "268435456", -1, CNK_INT64_MAX, "", 0, "",              \
       "Memory for requests that are being received or served, for each shard; past it sockets are not read. -1: "     \
-      "256 MiB.")                                                                                                     \
+      "256 MiB. A value below socket.request.max.bytes is raised to that.")                                           \
     X(NETWORK_THREADS, NET, "num.network.threads", INT, "3", 1, 10000, "", NO_EFFECT | DYNAMIC, "",                   \
       "Kafka's number of network threads. See shards.")                                                               \
     X(IO_THREADS, NET, "num.io.threads", INT, "8", 1, 10000, "", NO_EFFECT | DYNAMIC, "",                             \
@@ -189,7 +190,7 @@
       "Disk space for the indexes of searchable topics. Over it the oldest go. 0: a tenth of the file system.")       \
     /* clients */                                                                                                     \
     X(FETCH_MAX, CLIENTS, "fetch.max.bytes", BYTES, "57671680", 1024, CNK_INT32_MAX, "", 0, "",                       \
-      "The most that one fetch returns.")                                                                             \
+      "The most that one fetch returns, unless its first batch is larger. A value above 55 MiB counts as 55 MiB.")    \
     X(FETCH_SESSIONS, CLIENTS, "max.incremental.fetch.session.cache.slots", INT, "1000", 0, CNK_INT32_MAX, "", 0, "", \
       "Incremental fetch sessions at one time. A client that gets none names all its partitions in each fetch.")      \
     X(PRODUCER_EXPIRATION, CLIENTS, "producer.id.expiration.ms", MS, "86400000", 1, CNK_INT32_MAX, "", DYNAMIC, "",   \

@@ -47,6 +47,7 @@ const char *cnk_kafka_api_name(size_t row, size_t *ret_len);
 
 typedef struct cnk_kafka_options {
     uint32_t frame_bytes_max;    /* socket.request.max.bytes; a larger frame closes the connection */
+    int32_t fetch_bytes_max;     /* fetch.max.bytes; 0: unset */
     uint32_t pipelined_max;      /* Produce requests of one connection that run at a time */
     uint64_t output_bytes_max;   /* unsent answers of one connection; over it no further request begins */
     uint64_t produce_bytes_max;  /* received Produce frames of the shard; at least frame_bytes_max is used */
@@ -68,6 +69,9 @@ typedef struct cnk_kafka_options {
     uint32_t login_delay_ms;          /* until the answer to a login that has failed */
     int64_t login_valid_ms;           /* connections.max.reauth.ms; 0: as long as the connection */
     const cnk_authorizer *authorizer; /* borrowed; NULL: everybody may do everything */
+    /* Gets the client id of each ApiVersions request, on connections without a login or an authorizer. May be NULL. */
+    void (*greeted)(void *arg, cnk_text client_id);
+    void *greeted_arg;
 } cnk_kafka_options;
 
 #define CNK_KAFKA_OPTIONS_INIT                                                                                         \

@@ -74,6 +74,9 @@ int cnk_kafka_handle_api_versions(cnk_kafka_request *r) {
     if (r->version < r->api->version_min || r->version > r->api->version_max) return answer_unsupported(r);
     int code = cnk_kafka_request_decode(r, &in);
     if (code) return code;
+    const cnk_kafka_options *o = &r->conn->kafka->options;
+    if (o->greeted && !r->conn->locked && !r->conn->principal.p && !(o->authorizer && o->authorizer->enforced))
+        o->greeted(o->greeted_arg, r->context.client_id);
     cnk_kafka_defaults(cnk_api_versions_response_message.root, &out);
     if (r->version >= 3 && (!name_is_legal(in.client_software_name) || !name_is_legal(in.client_software_version))) {
         out.error_code = CNK_KAFKA_INVALID_REQUEST;

@@ -204,6 +204,8 @@ int cnk_kafka_handle_fetch(cnk_kafka_request *r) {
     if (!s) return CHRONIK_ENOMEM;
     int code = cnk_kafka_request_decode(r, &in);
     if (code) return code;
+    const int32_t configured = r->conn->kafka->options.fetch_bytes_max;
+    if (configured > 0 && in.max_bytes > configured) in.max_bytes = configured;
     r->op = s;
     if (in.isolation_level < 0 || in.isolation_level > 1) {
         code = fill_parts(r, &in, s);

@@ -14,6 +14,7 @@
 #include <stdio.h>
 
 #include "node/internal.h"
+#include "node/waiting.h"
 
 typedef struct status {
     const node_http_request *r;
@@ -108,12 +109,30 @@ static void put_node(const status *s, int32_t id, const char *address, bool firs
                       cnk_broker_node_state(s->broker, id));
 }
 
+/* A single node knows no ids of others, so its command names the address. */
+static void put_announced(const status *s) {
+    cnk_conf_peer peers[CNK_CONF_PEERS_MAX];
+    const size_t count = cnk_node_waiting_list(s->r->node, peers);
+    for (const cnk_conf_peer *p = peers; p < peers + count; p++) {
+        const bool v6 = strchr(p->host, ':') != NULL;
+        if (s->r->text) {
+            cnk_node_putf(s->r->body, "%4" PRId32 " %s:%u waits to be let in: ", p->id, p->host, p->kafka);
+            cnk_node_putf(s->r->body, "chronikd cluster add-node %s%s%s:%u:%u:%u\n", v6 ? "[" : "", p->host,
+                          v6 ? "]" : "", p->kafka, p->wal, p->raft);
+        } else {
+            cnk_node_putf(s->r->body, "%s{\"node_id\":%" PRId32 ",\"address\":\"%s:%u\"}", p == peers ? "" : ",", p->id,
+                          p->host, p->kafka);
+        }
+    }
+}
+
 static void put_waiting(const status *s) {
     char host[256];
     int32_t id;
     uint16_t port;
     bool first = true;
     if (!s->r->text) cnk_put(s->r->body, "],\"waiting\":[");
+    if (s->r->node->peer_count == 0) put_announced(s);
     for (size_t it = 0; cnk_broker_waits(s->broker, &it, &id, host, &port); first = false) {
         const bool known = cnk_meta_node_find(s->image, id) != NULL;
         if (s->r->text)

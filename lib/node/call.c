@@ -58,7 +58,8 @@ int cnk_call_new(chronik_node *node, int type, const char *topic, int32_t partit
     call->context.client_id = (cnk_text){"", 0};
     cnk_arena_init(&call->arena, ARENA_CHUNK, 0);
     const uint64_t hash = cnk_hash_bytes(call->topic, len) + (uint64_t)(uint32_t)partition;
-    if (node->shard_count) call->shard = &node->shards[hash % node->shard_count];
+    const bool started = atomic_load(&node->state) != NODE_NEW; /* the start may lower shard_count */
+    call->shard = &node->shards[started ? hash % node->shard_count : 0];
     *ret_call = call;
     return 0;
 }

@@ -7,12 +7,14 @@
 #include "base/error.h"
 #include "cluster/frame.h"
 #include "node/talk.h"
+#include "node/waiting.h"
 
 enum {
     TALKS_MAX = 64,
     TALK_MS = 2000,
     PAUSE_MS = 10,
     ASK_MS = 100,
+    ANNOUNCE_MS = 1000,
     CONNECT_MS = 300,
     HEARD_MS = 3000, /* an answer counts for so long */
     TELL_MS = 10000  /* between lines of the log about what it waits for */
@@ -31,6 +33,7 @@ typedef struct founder {
     talk talks[TALKS_MAX];
     cnk_found_place places[CNK_CONF_PEERS_MAX];
     uint64_t heard_ms[CNK_CONF_PEERS_MAX], ask_ms, told_ms;
+    uint64_t announced_ms[CNK_CONF_PEERS_MAX];
     uint64_t refused_ms[2];    /* told: of one that was asked, of one that came */
     uint32_t own_place;        /* as cnk_found_say has it */
     const cnk_founding *alone; /* NULL: it is fresh, like the others. Else the cluster begins with what this node has */
@@ -102,15 +105,28 @@ static bool say(const founder *f, node_talk *with, const cnk_found_say *asks, bo
     return w.error == 0 && cnk_talk_say(f->node, with, bytes, w.len);
 }
 
+/* The port for nodes is closed there, so it may be a single node. */
+static void announce(founder *f, size_t place) {
+    const chronik_node *node = f->node;
+    if (f->announced_ms[place] == 0) f->announced_ms[place] = now_ms(f); /* most are just starting */
+    if (now_ms(f) - f->announced_ms[place] < ANNOUNCE_MS) return;
+    f->announced_ms[place] = now_ms(f);
+    for (size_t i = 0; i < node->peer_count; i++)
+        if ((uint32_t)node->peers[i].id + 1 == f->own_place)
+            cnk_node_waiting_announce(node, &node->peers[i], &node->peers[place]);
+}
+
 static void ask_all(founder *f) {
     chronik_node *node = f->node;
     for (size_t i = 0; i < node->peer_count; i++) {
         int fd;
         bool asked = false;
         for (int t = 0; t < TALKS_MAX; t++) asked |= f->talks[t].with && f->talks[t].place == (int)i;
-        if (asked ||
-            net_of(f)->connect(node->io->net, node->peers[i].host, node->peers[i].raft, CONNECT_MS, NULL, &fd) != 0)
-            continue;
+        if (asked) continue;
+        const int rc =
+            net_of(f)->connect(node->io->net, node->peers[i].host, node->peers[i].raft, CONNECT_MS, NULL, &fd);
+        if (rc == CHRONIK_ECLOSED) announce(f, i);
+        if (rc != 0) continue;
         const cnk_uuid nonce = any_id(f->node);
         node_talk *with = cnk_talk_new(node, fd, node->peers[i].host);
         if (with && say(f, with, NULL, false, &nonce))
@@ -281,7 +297,7 @@ static int step(founder *f, chronik_error *err) {
                                  &spare, &next, &why, &place);
     tell(f, f->alone == NULL ? why : changes ? CNK_FOUND_GOES_ON : CNK_FOUND_NOT_LISTED, place);
     if (changes) changes = settle_secret(f, &next, cnk_uuid_equal(&next.cluster_id, &spare));
-    const int32_t own = f->own_place > 0 ? (int32_t)f->own_place - 1 : node->identity.node_id;
+    const int32_t own = f->own_place > 0 ? (int32_t)(f->own_place - 1) : node->identity.node_id;
     const int rc = changes ? check_id(f, &next, own, err) : 0;
     if (!changes || rc) return rc;
     node->identity.node_id = own; /* where it was no founder */
@@ -300,8 +316,6 @@ static int check(const chronik_node *node, chronik_error *err) {
     const bool fresh = node->identity.founding.stage == CNK_FOUND_FRESH;
     if (node->peer_count == 0 && !fresh)
         return cnk_error(err, CHRONIK_EINVAL, 0, "%s is a node's of a cluster; name its nodes in cluster.peers", dir);
-    if (node->peer_count > 0 && node->shard_count > 1)
-        return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "a node of a cluster has one shard for now; set shards to 1");
     return 0;
 }
 

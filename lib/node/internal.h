@@ -323,6 +323,10 @@ struct chronik_node {
     int stop_code;
     /* under `mutex` */
     pthread_mutex_t mutex;
+    struct {
+        cnk_conf_peer peer;
+        uint64_t until_ns;
+    } waiting[CNK_CONF_PEERS_MAX]; /* waiting.c */
     pthread_cond_t changed;
     _Atomic int state;
     bool ready_known, stop_asked, opening_failed, damage_posted;

@@ -133,6 +133,11 @@ static int take_world(chronik_node *node, chronik_error *err) {
     if (!rc) rc = take_self(node, err);
     if (rc) return rc;
     if (node->peer_count > 0 && node->host_loops) return no_cluster(err);
+    if (node->peer_count > 0 && node->shard_count > 1) {
+        cnk_node_log(node, CHRONIK_LOG_WARN, "shards=%zu has no effect: a node of a cluster runs one shard",
+                     node->shard_count);
+        node->shard_count = 1;
+    }
     rc = cnk_node_listen(node, err);
     if (!rc && cnk_conf_bool(c, CNK_CONF_HTTP_ENABLE) && cnk_node_admin_key(node, &why))
         cnk_node_log(node, CHRONIK_LOG_WARN, "%s: without a key nothing can be changed over HTTP", why.text);

@@ -9,6 +9,7 @@
 #include "io/posix.h"
 #include "io/system.h"
 #include "node/internal.h"
+#include "node/waiting.h"
 #include "tier/tier.h"
 
 enum {
@@ -380,6 +381,7 @@ static int open_shards(chronik_node *node, chronik_error *err) {
     const cnk_conf *c = node->conf;
     cnk_kafka_options o = CNK_KAFKA_OPTIONS_INIT;
     o.frame_bytes_max = (uint32_t)cnk_conf_int(c, CNK_CONF_REQUEST_MAX);
+    o.fetch_bytes_max = (int32_t)cnk_conf_int(c, CNK_CONF_FETCH_MAX);
     int64_t memory = cnk_conf_int(c, CNK_CONF_RECEIVE_MEMORY);
     if (memory > 0) o.produce_bytes_max = o.control_bytes_max = (uint64_t)memory;
     o.advertised_host = node->advertised_host;
@@ -387,6 +389,8 @@ static int open_shards(chronik_node *node, chronik_error *err) {
     o.advertised_port = node->advertised_port;
     o.io = node->io;
     o.tracer = node->tracer;
+    o.greeted = cnk_node_waiting_greeted;
+    o.greeted_arg = node;
     o.users = node->users;
     o.login_secret = (cnk_text){(const char *)&node->identity.cluster_id, sizeof node->identity.cluster_id};
     o.authorizer = node->authorizer.enforced || node->authorizer.audit ? &node->authorizer : NULL;

@@ -1,0 +1,19 @@
+/* New nodes that wait for a single node. A single node has no ports for other nodes, so they announce themselves at its Kafka port.
+ *
+ * An announcement is an ApiVersions request whose client id is "chronik-waits ID@HOST:KAFKA:WAL:RAFT". It proves nothing, and only the status
+ * shows it. */
+#ifndef CNK_NODE_WAITING_H
+#define CNK_NODE_WAITING_H
+
+#include "node/internal.h"
+
+/* Announces `self` to the node `to`, and ignores failures. It blocks while it connects. */
+void cnk_node_waiting_announce(const chronik_node *node, const cnk_conf_peer *self, const cnk_conf_peer *to);
+
+/* cnk_kafka_options.greeted; `arg` is the node. Any shard's thread. */
+void cnk_node_waiting_greeted(void *arg, cnk_text client_id);
+
+/* Copies the nodes that have announced themselves in the last seconds, and returns their number. Any thread. */
+size_t cnk_node_waiting_list(chronik_node *node, cnk_conf_peer ret_peers[CNK_CONF_PEERS_MAX]);
+
+#endif
