@@ -291,13 +291,21 @@ const char *cnk_conf_origin(const cnk_conf *c, cnk_conf_id id) {
 
 bool cnk_conf_is_set(const cnk_conf *c, cnk_conf_id id) { return c->values[id].text || options[id].fallback[0]; }
 
+/* In the table's spelling: a choice may be given in any case, and topics compare their defaults exactly. */
+static int format_choice(const char *choices, int64_t number, char *buf, size_t size) {
+    for (; number > 0; number--) choices += strcspn(choices, "|") + 1;
+    return snprintf(buf, size, "%.*s", (int)strcspn(choices, "|"), choices);
+}
+
 int cnk_conf_format(const cnk_conf *c, cnk_conf_id id, char *buf, size_t size) {
     const cnk_conf_option *o = &options[id];
     int n;
     if (o->type == CNK_CONF_BOOL)
         n = snprintf(buf, size, "%s", cnk_conf_bool(c, id) ? "true" : "false");
-    else if (o->type == CNK_CONF_TEXT || o->type == CNK_CONF_CHOICE || !cnk_conf_is_set(c, id))
+    else if (o->type == CNK_CONF_TEXT || !cnk_conf_is_set(c, id))
         n = cnk_conf_hide(o, cnk_conf_text(c, id), buf, size);
+    else if (o->type == CNK_CONF_CHOICE)
+        n = format_choice(o->unit, cnk_conf_int(c, id), buf, size);
     else
         n = snprintf(buf, size, "%" PRId64, cnk_conf_int(c, id));
     return n >= 0 && (size_t)n < size ? 0 : CHRONIK_ETOOLARGE;
