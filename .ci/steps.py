@@ -108,6 +108,7 @@ BY_PATH = [
     Step('oracle', 70, SCRIPT.format('oracle/run'), 'lib/kafka lib/record lib/codec tests/oracle', wide=False),
     script('bench/ci_instructions', 40, f'{lib("base record wal log replica broker kafka")} tests/bench/*instructions*'),
     script('cluster/ci_coordinator', 15, f'{CLUSTER} lib/coord'),
+    script('cluster/ci_send_offsets', 20, f'{CLUSTER} lib/kafka/brokers.c'),
     script('cluster/ci_fifteen', 30, CLUSTER),
     script('cluster/ci_rebuilt', 20, f'{CLUSTER} {STORE} lib/broker/rebuild*'),
     script('cluster/ci_unclean', 60, f'{CLUSTER} lib/meta lib/node/admin_recover.c server/cluster.c', steady=True),

@@ -152,9 +152,13 @@ bool cnk_cluster_ended(const cnk_cluster *c, int32_t node) {
     return p && p->gone;
 }
 
+/* A node that has ended stays listed as long as a silent one. librdkafka asks for a group's new coordinator only while it still dials
+ * the old one. If that leaves Metadata first, send_offsets_to_transaction hangs. */
 bool cnk_cluster_listed(const cnk_cluster *c, int32_t node) {
     const cnk_peer *p = cnk_cluster_peer((cnk_cluster *)(uintptr_t)c, node);
-    return cnk_cluster_up(c, node) || (p && !p->gone && p->missed < CNK_CLUSTER_LISTED_BEATS);
+    const uint64_t listed_ns = UINT64_C(1000000) * CNK_CLUSTER_BEAT_MS * CNK_CLUSTER_LISTED_BEATS;
+    if (p && p->gone) return p->heard_ns != 0 && now_ns(c) - p->heard_ns < listed_ns;
+    return cnk_cluster_up(c, node) || (p && p->missed < CNK_CLUSTER_LISTED_BEATS);
 }
 
 /* A node that beats has a connection to this one: so it can answer. */

@@ -154,8 +154,8 @@ void cnk_cluster_version(cnk_cluster *cluster, uint64_t version); /* of the meta
 
 bool cnk_cluster_earlier(const cnk_cluster *cluster, int32_t node); /* it runs such a release, or has not been heard */
 bool cnk_cluster_up(const cnk_cluster *cluster, int32_t node);      /* true for this one */
-bool cnk_cluster_listed(const cnk_cluster *cluster, int32_t node); /* it is up, or was a moment ago and may still run */
-bool cnk_cluster_ended(const cnk_cluster *cluster, int32_t node);  /* its port has refused a connection */
+bool cnk_cluster_listed(const cnk_cluster *cluster, int32_t node);  /* it is up, or was a moment ago */
+bool cnk_cluster_ended(const cnk_cluster *cluster, int32_t node);   /* its port has refused a connection */
 /* The node runs on its own directory, but has refused this one within the last seconds. */
 bool cnk_cluster_answers(const cnk_cluster *cluster, int32_t node);
 /* The other nodes, also those that the metadata here does not name yet. Returns how many. */

@@ -5,7 +5,7 @@ import shutil
 import signal
 import subprocess
 
-from .programs import CHRONIKD, clean_env
+from .programs import CHRONIKD, RUN_KAFKA, clean_env
 from .relay import Relay, reserve
 from .waiting import PATIENCE_S, Failed, until
 
@@ -54,6 +54,15 @@ class Cluster:
         return ([CHRONIKD, '--data-dir', self.path(node, 'data'), '--node-id', str(node), '--bind-addr', self.binds.get(node, '127.0.0.1'), *place,
                  '--http-port', str(http_port), *(o for o in self.options if o not in without)],
                 {**(self.env or clean_env()), **self.preload, 'DISK_FAULTS': self.path(node, 'disk')})
+
+    def kafka_command(self, node):
+        """The same for a node of Apache Kafka. A subclass returns it from command()."""
+        kafka, controller, _ = self.ports[node]
+        config = [f'node.id={node}', 'controller.quorum.voters=' + ','.join(f'{n}@127.0.0.1:{self.ports[n][1]}' for n in self.founders),
+                  f'listeners=PLAINTEXT://127.0.0.1:{kafka},CONTROLLER://127.0.0.1:{controller}', 'min.insync.replicas=2',
+                  'offsets.topic.replication.factor=3', 'transaction.state.log.replication.factor=3', 'transaction.state.log.min.isr=2']
+        return ([RUN_KAFKA, '--data-dir', self.path(node, 'data'), '--kafka-port', str(kafka)],
+                clean_env(KAFKA_CLUSTER_ID='chronikBenchClusterAAA', KAFKA_CONFIG='\n'.join(config)))
 
     def start(self, node, alone=False, without=(), http_port=0):
         argv, env = self.command(node, alone, without, http_port)
