@@ -49,16 +49,20 @@ def compiled(program, into):
     return path + ':' + into
 
 
+def flags(options):
+    """The flags of chronikd for these NAME=VALUE."""
+    return [f'--{name.replace(".", "-")}={value}' for name, value in (x.split('=', 1) for x in options)]
+
+
 @contextlib.contextmanager
 def broker(kind, options=()):
     """A Daemon that is Apache Kafka or chronikd. options: NAME=VALUE. Its `data` is a folder for the test's files, too."""
     if kind == 'kafka' and subprocess.run([RUN_KAFKA, '--fetch-only'], stdout=subprocess.DEVNULL).returncode:
         print('the jars of Apache Kafka cannot be had')
         sys.exit(77)
-    flags = [word for name, value in (x.split('=') for x in options) for word in ('--' + name.replace('.', '-'), value)]
     with tempfile.TemporaryDirectory(prefix='chronik-tools.') as folder:
         data = os.path.realpath(folder)
-        with Daemon.apache_kafka(f'{data}/broker', *options, port='kept') if kind == 'kafka' else Daemon(f'{data}/broker', *flags, port='kept') as made:
+        with Daemon.apache_kafka(f'{data}/broker', *options, port='kept') if kind == 'kafka' else Daemon(f'{data}/broker', *flags(options), port='kept') as made:
             made.data = data
             yield made
 
@@ -72,6 +76,18 @@ def running(argv, **more):
     finally:
         process.kill()
         process.wait()
+
+
+@contextlib.contextmanager
+def logged(argv, **more):
+    """As running(). If the test fails, the process's last warnings and errors are printed."""
+    with tempfile.NamedTemporaryFile(prefix='chronik-log.') as log, running(argv, stdout=log, stderr=log, **more) as process:
+        try:
+            yield process
+        except BaseException:
+            with open(log.name, errors='replace') as f:
+                print(*[line.rstrip()[:500] for line in f if re.search('WARN|ERROR|FATAL|Exception', line)][-30:], sep='\n')
+            raise
 
 
 def limit(seconds):
