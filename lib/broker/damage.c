@@ -21,7 +21,7 @@ enum { NEW_PLACE, KNOWN_PLACE, NO_ROOM };
 
 static int note_place(cnk_broker *broker, uint64_t stream, const char *text);
 static const cnk_damage *note_read(cnk_shard *shard, uint64_t stream, int64_t offset, int code);
-static const char *remedy(int code);
+static const char *remedy(const cnk_log_cold *cold, uint64_t stream, int64_t offset, int code);
 
 int cnk_shard_damaged(cnk_shard *shard, uint64_t stream, int64_t offset, const chronik_error *why) {
     int32_t number = 0;
@@ -47,7 +47,8 @@ int cnk_shard_damaged(cnk_shard *shard, uint64_t stream, int64_t offset, const c
     cnk_shard_notice(shard, CHRONIK_ECORRUPT, "topic %s, partition %d, offset %lld: records cannot be read: %s. %s%s",
                      topic->name, (int)number, (long long)offset, why->text,
                      groups ? "Consumer groups whose offsets are in this partition wait for it. " : "",
-                     repair ? "Another node takes over, and this replica is copied anew" : remedy(why->code));
+                     repair ? "Another node takes over, and this replica is copied anew"
+                            : remedy(shard->broker->options.cold, stream, offset, why->code));
     return answer;
 }
 
@@ -63,7 +64,9 @@ static int note_place(cnk_broker *broker, uint64_t stream, const char *text) {
     return NO_ROOM;
 }
 
-static const char *remedy(int code) {
+static const char *remedy(const cnk_log_cold *cold, uint64_t stream, int64_t offset, int code) {
+    if (code == CHRONIK_ECORRUPT && cold && cold->is_far && cold->is_far(cold->self, stream, offset))
+        return "See A LOST SEGMENT in chronik-recovery(7)";
     switch (code) {
     case CHRONIK_ECORRUPT:
         return "Consumers get CORRUPT_MESSAGE there, and can be set to go on behind it. Stop chronikd, and "
