@@ -121,6 +121,7 @@ enum cnk_backup_bug {
     /* of segments, for unit tests */
     CNK_BACKUP_BUG_DELETES_EARLY, /* an object is deleted before the log has dropped it for good */
     CNK_BACKUP_BUG_NOT_STABLE,    /* records of open transactions are uploaded */
+    CNK_BACKUP_BUG_PAGE_AS_EMPTY, /* the sweep takes a page that it cannot read for an empty one */
     CNK_BACKUP_BUG_OLD_TERM       /* the upload of an earlier term is recorded */
 };
 extern enum cnk_backup_bug cnk_backup_bug;

@@ -94,7 +94,7 @@ static int add_roster(void *arg, uint64_t stream, uint8_t *bytes, size_t len) {
 static void write_range(void *arg, const cnk_tier_range *r) {
     char line[CNK_TIER_KEY_BYTES + 80];
     const int n = snprintf(line, sizeof line, "%" PRId64 " %" PRId64 " %zu %s\n", r->first_offset, r->end_offset,
-                           r->count, r->first_key);
+                           r->count, r->key);
     cnk_write_bytes(arg, line, (size_t)n);
 }
 

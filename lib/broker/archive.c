@@ -1,10 +1,12 @@
 /* Moves old records to the object store, and deletes objects there. broker/manifest.c keeps the list of a partition's objects.
  *
  *   packs have enough records behind the last segment ──► upload ──► the partition's log records the segment
+ *   the list has a page's worth of new rows ──► put the page, read it back ──► the log folds the rows into one
+ *   a page has become the first row ──► read it ──► the log unfolds it
  *   all records of a segment are deleted ──► the log drops it ──► an hour later: delete the object ──► the log forgets it
  *
  * - Only the leader uploads and deletes. If it has lost the lead when an upload ends, it deletes the object again. A crash may
- *   leave an object that no list has. It wastes space, and does no other harm.
+ *   leave an object that no list has. A weekly sweep deletes it (orphans.c).
  * - Each replica opens a new segment, and looks for it again just before it deletes its own copy. If the object is lost, the replica
  *   uploads it again.
  * - Uploads are late: when a partition has a long segment's worth of records, or when the disk needs room. So objects are long
@@ -21,6 +23,7 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "broker/internal.h"
+#include "broker/orphans.h"
 
 #define LOOKS_MAX 1000u /* partitions in one go */
 #define PAUSE_NS UINT64_C(1000000)
@@ -32,21 +35,27 @@
 #define SEGMENT_MIN (UINT64_C(1) << 20)
 #define SEGMENT_MAX (UINT64_C(64) << 20)
 #define OURS_NS UINT64_C(60000000000)
+#define PAGE_PAUSE_ROUNDS 60u /* after a failure */
+#define LEVEL_PAGES 2         /* of the feature */
 
-typedef enum task_kind { UPLOAD, DELETE, CHECK, SWEEP } task_kind;
+typedef enum task_kind { UPLOAD, DELETE, CHECK, SWEEP, FOLD, UNFOLD, ORPHANS } task_kind;
 
 typedef struct task {
     chronik_job job;
     cnk_shard *shard;
     task_kind kind;
     uint64_t stream;
-    cnk_manifest_name name;
+    cnk_segment_name name;
     cnk_uuid cluster_id;
     bool single; /* the node was in no cluster when this task began */
     cnk_tier_upload upload;
-    bool orphan;            /* DELETE: of an upload that came to nothing */
-    bool replaced;          /* CHECK: the object was lost, and is there again */
-    cnk_meta_remain remain; /* SWEEP */
+    bool orphan;             /* DELETE: of an upload that came to nothing */
+    bool replaced;           /* CHECK: the object was lost, and is there again */
+    cnk_meta_remain remain;  /* SWEEP */
+    cnk_writer listed;       /* SWEEP: keys, each with its NUL */
+    cnk_stored_segment page; /* UNFOLD, and DELETE of a page */
+    cnk_segment *segments;   /* of the page */
+    cnk_orphans *orphans;
     size_t count;
     char keys[DELETES_MAX][CNK_TIER_KEY_BYTES];
     uint64_t end_index;
@@ -60,7 +69,7 @@ struct cnk_archive {
     size_t it; /* in shard->partitions */
     uint32_t running, checking;
     cnk_list unchecked; /* partitions that wait for their turn to check a segment */
-    bool sweeps;
+    bool sweeps, seeks_orphans;
     uint64_t sweep_ns;     /* not before */
     uint64_t seen, stored; /* partitions with records for the store: in this round so far, and in the last one */
     cnk_list again;        /* partitions that may have more, looked at before the round comes to them */
@@ -130,15 +139,28 @@ static int delete_objects(task *k) {
     return rc;
 }
 
-/* A few at a time: the names of the next ones. */
+/* The page goes last. If it cannot be found, an earlier try has done it all, or its segments are orphans now. */
+static int delete_page(task *k) {
+    const cnk_broker_options *o = &k->shard->broker->options;
+    const cnk_segment *page = &k->page.segment;
+    char key[CNK_TIER_KEY_BYTES];
+    int rc = cnk_tier_page_get(o->tier, k->stream, &k->name, page, &k->error, &k->segments);
+    if (rc == CHRONIK_ECORRUPT) return delete_objects(k);
+    for (uint32_t i = k->page.unfolded ? page->page.count - 1 : 0; rc == 0 && i < page->page.count; i++) {
+        cnk_segment_key(&k->name, &k->segments[i], key);
+        rc = o->store->remove(o->store_self, key, &k->error);
+    }
+    return rc ? rc : delete_objects(k);
+}
+
 static int note_key(void *arg, const chronik_store_object *object) {
     task *k = arg;
     char id[2 * sizeof k->remain.id.bytes + 3];
-    cnk_manifest_id(&k->remain.id, id);
+    cnk_segment_key_id(&k->remain.id, id);
     const char *name = strrchr(object->key, '/');
-    if (!name || !(strstr(name, id) || BROKER_BUG(BY_NAME)) || strlen(object->key) >= sizeof k->keys[0]) return 0;
-    snprintf(k->keys[k->count++], sizeof k->keys[0], "%s", object->key);
-    return k->count == DELETES_MAX;
+    if (!name || !(strstr(name, id) || BROKER_BUG(BY_NAME))) return 0;
+    cnk_write_bytes(&k->listed, object->key, strlen(object->key) + 1);
+    return k->listed.error ? k->listed.error : ++k->count == CNK_SWEEP_KEYS;
 }
 
 static int sweep(task *k) {
@@ -148,9 +170,13 @@ static int sweep(task *k) {
     snprintf(prefix, sizeof prefix, "segments/%s/", k->remain.name);
     while (rc > 0) {
         k->count = 0;
+        cnk_writer_growing(&k->listed, 0);
         rc = o->store->list(o->store_self, prefix, NULL, note_key, k, &k->error);
-        const int deleted = rc < 0 ? 0 : delete_objects(k);
-        if (deleted) rc = deleted;
+        for (const char *key = (const char *)k->listed.data; rc >= 0 && k->count-- > 0; key += strlen(key) + 1) {
+            const int deleted = o->store->remove(o->store_self, key, &k->error);
+            if (deleted) rc = deleted;
+        }
+        cnk_writer_free(&k->listed);
     }
     return rc;
 }
@@ -169,61 +195,106 @@ static int check(task *k) {
     return rc;
 }
 
+static int carry_out(task *k) {
+    const cnk_broker_options *o = &k->shard->broker->options;
+    switch (k->kind) {
+    case UPLOAD: return cnk_tier_upload_run(o->tier, &k->upload, &k->error);
+    case DELETE: return cnk_is_page(&k->page.segment) ? delete_page(k) : delete_objects(k);
+    case CHECK: return check(k);
+    case SWEEP: return sweep(k);
+    case FOLD: return cnk_tier_page_put(o->tier, &k->upload, &k->name, k->segments, (uint32_t)k->count, &k->error);
+    case UNFOLD: return cnk_tier_page_get(o->tier, k->stream, &k->name, &k->page.segment, &k->error, &k->segments);
+    case ORPHANS: return cnk_orphans_step(k->orphans, o->store, o->store_self, &k->error);
+    }
+    return CHRONIK_EINVAL;
+}
+
 static int64_t step(chronik_job *job) {
     task *k = CNK_CONTAINER(job, task, job);
     cnk_tier *tier = k->shard->broker->options.tier;
-    k->code = k->kind == CHECK ? 0 : claim(k, &k->error);
+    k->code = k->kind == CHECK || k->kind == UNFOLD ? 0 : claim(k, &k->error);
     if (k->code != 0 && k->kind == UPLOAD) cnk_tier_upload_failed(tier);
-    if (k->code == 0 && k->kind == UPLOAD) k->code = cnk_tier_upload_run(tier, &k->upload, &k->error);
+    if (k->code == 0) k->code = carry_out(k);
+    if (k->code != 0 && k->kind == FOLD) cnk_tier_upload_failed(tier);
     if (BROKER_BUG(UNSEEN) && k->kind == UPLOAD && k->upload.segment.bytes > 0) k->code = 0;
-    if (k->code == 0 && k->kind == DELETE) k->code = delete_objects(k);
-    if (k->code == 0 && k->kind == SWEEP) k->code = sweep(k);
-    if (k->code == 0 && k->kind == CHECK) k->code = check(k);
     return CHRONIK_JOB_DONE;
 }
 
 static void make_key(void *arg, const cnk_segment *segment, char *ret_key) {
-    cnk_manifest_key(&((const task *)arg)->name, segment, ret_key);
+    cnk_segment_key(&((const task *)arg)->name, segment, ret_key);
 }
 
 /* ---- tasks ------------------------------------------------------------------------------------------------------------ */
 
 static void done(chronik_job *job);
+static void swept(chronik_job *job);
+static void orphans_swept(chronik_job *job);
 
 static void submit(task *k) {
     const chronik_io *io = k->shard->broker->io;
-    k->job = (chronik_job){.loop = k->shard->loop, .step = step, .done = done};
+    k->job = (chronik_job){.loop = k->shard->loop, .step = step};
+    k->job.done = k->kind == SWEEP ? swept : k->kind == ORPHANS ? orphans_swept : done;
     io->jobs_ops->submit(io->jobs, CHRONIK_LANE_REMOTE, &k->job);
 }
 
-static task *begin(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic, task_kind kind) {
-    if (kind == CHECK ? a->checking >= CHECKS_MAX : a->running >= TASKS_MAX) return NULL;
+static task *task_new(cnk_shard *shard, task_kind kind) {
     task *k = cnk_calloc(1, sizeof *k);
     if (k == NULL) return NULL;
-    k->shard = a->shard;
+    k->shard = shard;
     k->kind = kind;
+    k->cluster_id = shard->image->cluster_id;
+    k->single = shard->broker->nodes == NULL;
+    cnk_shard_hold(shard);
+    return k;
+}
+
+static void task_free(task *k) {
+    cnk_shard *shard = k->shard;
+    cnk_orphans_free(k->orphans);
+    cnk_free(k->segments);
+    cnk_free(k);
+    cnk_shard_release(shard);
+}
+
+static task *begin(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic, task_kind kind) {
+    const cnk_broker_options *o = &a->shard->broker->options;
+    if (kind == CHECK ? a->checking >= CHECKS_MAX : a->running >= TASKS_MAX) return NULL;
+    task *k = task_new(a->shard, kind);
+    if (k == NULL) return NULL;
     k->stream = p->stream;
     snprintf(k->name.place, sizeof k->name.place, "segments/%s/%d/", topic->name, (int)p->number);
     k->name.topic_id = topic->id;
-    k->cluster_id = a->shard->image->cluster_id;
-    k->single = a->shard->broker->nodes == NULL;
+    k->upload = (cnk_tier_upload){.store = o->store,
+                                  .store_self = o->store_self,
+                                  .group = p->stream,
+                                  .term = cnk_replica_term(p->replica),
+                                  .key = make_key,
+                                  .arg = k};
     p->archive.busy = true;
+    if (kind != CHECK) p->archive.uploads_next = kind != UPLOAD;
     ++*(kind == CHECK ? &a->checking : &a->running);
-    cnk_shard_hold(a->shard);
     return k;
 }
+
+static const char *reason(const task *k) { return k->error.text[0] ? k->error.text : chronik_strerror(k->code); }
 
 static void recorded(task *k, cnk_partition *p) {
     const bool leads = p && !p->gone && p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER &&
                        (cnk_replica_term(p->replica) == k->upload.term || BACKUP_BUG(OLD_TERM));
-    k->code = leads ? cnk_manifest_record(&p->manifest, k->shard->broker->options.tier, p->replica, &k->name,
-                                          &k->upload.segment)
-                    : CHRONIK_ENOTLEADER;
+    if (!leads)
+        k->code = CHRONIK_ENOTLEADER;
+    else if (k->kind == FOLD)
+        k->code = cnk_manifest_fold(p->manifest, p->replica, &k->upload.segment);
+    else if (k->kind == UNFOLD) /* or it is read again */
+        (void)cnk_manifest_unfold(p->manifest, p->replica, &k->page.segment, k->segments);
+    else
+        k->code =
+            cnk_manifest_record(&p->manifest, k->shard->broker->options.tier, p->replica, &k->name, &k->upload.segment);
 }
 
 /* The upload is nobody's: the same task deletes it. */
 static void undo(task *k) {
-    cnk_manifest_key(&k->name, &k->upload.segment, k->keys[0]);
+    cnk_segment_key(&k->name, &k->upload.segment, k->keys[0]);
     k->count = 1;
     k->kind = DELETE;
     k->orphan = true;
@@ -237,8 +308,11 @@ static void failed(const task *k, cnk_partition *p) {
                               << (p->archive.failures < FAILURES_MAX ? p->archive.failures : FAILURES_MAX - 1);
     if (p->archive.failures++ == 0)
         cnk_shard_notice(k->shard, CHRONIK_EIO, "%s: the object store could not be used, and will be tried again: %s",
-                         k->name.place, k->error.text[0] ? k->error.text : chronik_strerror(k->code));
-    p->archive.from_ns = cnk_shard_now_ns(k->shard) + pause_ns;
+                         k->name.place, reason(k));
+    if (k->kind == FOLD || k->kind == UNFOLD) /* uploads do not wait for pages */
+        p->archive.page_ns = cnk_shard_now_ns(k->shard) + PAGE_PAUSE_ROUNDS * round_ns(k->shard);
+    else
+        p->archive.from_ns = cnk_shard_now_ns(k->shard) + pause_ns;
 }
 
 static void done(chronik_job *job) {
@@ -246,8 +320,8 @@ static void done(chronik_job *job) {
     cnk_shard *shard = k->shard;
     cnk_partition *p = cnk_shard_partition(shard, k->stream);
     if (p && !cnk_uuid_equal(&p->topic_id, &k->name.topic_id)) p = NULL;
-    const bool uploaded = k->code == 0 && k->kind == UPLOAD;
-    if (uploaded) recorded(k, p);
+    const bool uploaded = k->code == 0 && (k->kind == UPLOAD || k->kind == FOLD);
+    if (uploaded || (k->code == 0 && k->kind == UNFOLD)) recorded(k, p);
     if (uploaded && k->code != 0 && !shard->stopping) {
         undo(k);
         return;
@@ -261,12 +335,11 @@ static void done(chronik_job *job) {
         failed(k, p);
     if (p && k->code == 0 && !p->gone) look_again(shard->archive, p);
     if (k->replaced)
-        cnk_shard_notice(shard, CHRONIK_EIO, "the object store had lost a segment, which has been uploaded again: %s",
+        cnk_shard_notice(shard, CHRONIK_EIO, "the object store had lost an object, which has been uploaded again: %s",
                          k->error.text);
     --*(k->kind == CHECK ? &shard->archive->checking : &shard->archive->running);
     check_next(shard->archive);
-    cnk_free(k);
-    cnk_shard_release(shard);
+    task_free(k);
 }
 
 static void swept(chronik_job *job) {
@@ -285,8 +358,7 @@ static void swept(chronik_job *job) {
     }
     a->sweep_ns = cnk_shard_now_ns(shard) + (k->code ? UINT64_C(60000000000) : 0);
     a->sweeps = false;
-    cnk_free(k);
-    cnk_shard_release(shard);
+    task_free(k);
 }
 
 /* On shard 0 of the node that leads the metadata. */
@@ -296,17 +368,52 @@ static void sweep_due(cnk_archive *a) {
     if (!remains || remains->count == 0 || a->sweeps || cnk_shard_now_ns(shard) < a->sweep_ns) return;
     if (remains->at[0].deleted_ms > cnk_shard_wall_ms(shard) - shard->broker->options.store_delete_ms) return;
     if (cnk_replica_role_of(cnk_publisher_replica(shard->broker->publisher)) != CNK_ROLE_LEADER) return;
-    task *k = cnk_calloc(1, sizeof *k);
+    task *k = task_new(shard, SWEEP);
     if (k == NULL) return;
-    k->shard = shard;
-    k->kind = SWEEP;
     k->remain = remains->at[0];
-    k->cluster_id = shard->image->cluster_id;
-    k->single = shard->broker->nodes == NULL;
     a->sweeps = true;
-    cnk_shard_hold(shard);
-    k->job = (chronik_job){.loop = shard->loop, .step = step, .done = swept};
-    shard->broker->io->jobs_ops->submit(shard->broker->io->jobs, CHRONIK_LANE_REMOTE, &k->job);
+    submit(k);
+}
+
+static void orphans_swept(chronik_job *job) {
+    task *k = CNK_CONTAINER(job, task, job);
+    cnk_shard *shard = k->shard;
+    if (k->code > 0 && !shard->stopping && !shard->fenced) {
+        submit(k);
+        return;
+    }
+    if (cnk_orphans_deleted(k->orphans) > 0)
+        cnk_shard_notice(shard, 0, "%s: deleted %zu objects that were uploaded and never recorded", k->name.place,
+                         cnk_orphans_deleted(k->orphans));
+    if (k->code < 0 && !shard->stopping)
+        cnk_shard_notice(shard, CHRONIK_EIO,
+                         "%s: the search for unused objects has ended early, and is repeated in a week: %s",
+                         k->name.place, reason(k));
+    shard->archive->seeks_orphans = false;
+    task_free(k);
+}
+
+/* Each partition's week ends at a moment of its own. That goes by the wall clock, so restarts and elections do not put it off. One
+ * sweep runs at a time, beside the partition's other tasks. */
+static void orphans_due(cnk_archive *a, cnk_partition *p) {
+    const int64_t day_ms = a->shard->broker->options.store_orphan_ms, now_ms = cnk_shard_wall_ms(a->shard);
+    const int64_t shift_ms = (int64_t)((p->stream & UINT32_MAX) * UINT64_C(2654435761) % (uint64_t)(7 * day_ms));
+    const int64_t week = 1 + (now_ms + shift_ms) / (7 * day_ms);
+    if (p->archive.week == 0 || p->manifest == NULL || p->manifest->end_index == 0 ||
+        cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER)
+        p->archive.week = week;
+    if (p->archive.week == week || a->seeks_orphans || cnk_manifest_busy(p->manifest)) return;
+    cnk_orphans *orphans = cnk_orphans_new(p->manifest, cnk_replica_term(p->replica), now_ms - day_ms);
+    task *k = orphans ? task_new(a->shard, ORPHANS) : NULL;
+    if (k == NULL) {
+        cnk_orphans_free(orphans);
+        return;
+    }
+    k->name = p->manifest->name;
+    k->orphans = orphans;
+    p->archive.week = week;
+    a->seeks_orphans = true;
+    submit(k);
 }
 
 /* ---- what there is to do --------------------------------------------------------------------------------------------- */
@@ -323,7 +430,7 @@ static uint64_t segment_bytes(const cnk_archive *a) {
 /* A full list would ignore the segment, and the same records would be uploaded again and again. A damaged replica may lack records that the
  * others have. Its segments would pass them over, and a new replica copies only what is behind the last segment. */
 static bool may_upload(const cnk_archive *a, const cnk_partition *p) {
-    if (p->manifest && p->manifest->count >= CNK_MANIFEST_SEGMENTS_MAX) return false;
+    if (p->manifest && p->manifest->count >= CNK_MANIFEST_ROWS_MAX) return false;
     return cnk_replica_config_of(p->replica)->new_.count == 1 ||
            !(p->damaged || cnk_tier_stream_damaged(a->shard->broker->options.tier, p->stream));
 }
@@ -337,17 +444,37 @@ static void upload(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic
     if (!may_upload(a, p) || !cnk_feature_ready(a->shard, CNK_FEATURE_SEGMENTS)) return;
     task *k = begin(a, p, topic, UPLOAD);
     if (k == NULL) return;
-    k->upload =
-        (cnk_tier_upload){.store = o->store,
-                          .store_self = o->store_self,
-                          .group = p->stream,
-                          .first_index = next,
-                          .end = BACKUP_BUG(NOT_STABLE) ? INT64_MAX : cnk_log_last_stable(cnk_replica_log(p->replica)),
-                          .bytes_max = enough,
-                          .term = cnk_replica_term(p->replica),
-                          .key = make_key,
-                          .arg = k};
+    k->upload.first_index = next;
+    k->upload.end = BACKUP_BUG(NOT_STABLE) ? INT64_MAX : cnk_log_last_stable(cnk_replica_log(p->replica));
+    k->upload.bytes_max = enough;
     submit(k);
+}
+
+static bool fold_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
+    size_t first = 0;
+    const uint32_t count = cnk_manifest_foldable(p->manifest, a->shard->broker->options.store_page_segments, &first);
+    if (count == 0 || !cnk_feature_level_ready(a->shard, CNK_FEATURE_SEGMENTS, LEVEL_PAGES)) return false;
+    cnk_segment *segments = cnk_malloc(count * sizeof *segments);
+    task *k = segments ? begin(a, p, topic, FOLD) : NULL;
+    if (k == NULL) {
+        cnk_free(segments);
+        return false;
+    }
+    for (k->segments = segments; k->count < count; k->count++)
+        segments[k->count] = p->manifest->segments[first + k->count].segment;
+    submit(k);
+    return true;
+}
+
+static bool page_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
+    const cnk_manifest *m = p->manifest;
+    if (m == NULL || m->count == 0 || cnk_shard_now_ns(a->shard) < p->archive.page_ns) return false;
+    if (fold_due(a, p, topic)) return true;
+    task *k = cnk_is_page(&m->segments->segment) ? begin(a, p, topic, UNFOLD) : NULL;
+    if (k == NULL) return false;
+    k->page = m->segments[0];
+    submit(k);
+    return true;
 }
 
 /* Segments of which no entry is wanted any more. */
@@ -358,7 +485,7 @@ static bool drop_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *top
     while (m && n < m->count && m->segments[n].entry == 0 && m->segments[n].segment.section.last_index < first) n++;
     if (n == 0) return false;
     task *k = BACKUP_BUG(DELETES_EARLY) ? begin(a, p, topic, DELETE) : NULL;
-    if (k) cnk_manifest_key(&m->name, &m->segments[0].segment, k->keys[k->count++]);
+    if (k) cnk_segment_key(&m->name, &m->segments[0].segment, k->keys[k->count++]);
     if (k) submit(k);
     (void)cnk_manifest_drop(m, p->replica, m->segments[n - 1].segment.section.last_index + 1,
                             cnk_shard_wall_ms(a->shard)); /* else with the next round */
@@ -373,8 +500,9 @@ static bool delete_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *t
     if (k == NULL) return true;
     for (; k->count < DELETES_MAX && k->count < m->dropped_count; k->count++) {
         const cnk_stored_segment *s = &m->dropped[k->count];
-        if (s->dropped_ms > since_ms) break;
-        cnk_manifest_key(&m->name, &s->segment, k->keys[k->count]);
+        if (s->dropped_ms > since_ms || cnk_is_page(&k->page.segment)) break;
+        if (cnk_is_page(&s->segment)) k->page = *s; /* one for a task */
+        cnk_segment_key(&m->name, &s->segment, k->keys[k->count]);
         k->end_index = s->segment.section.last_index + 1;
     }
     submit(k);
@@ -390,7 +518,8 @@ static void let_go(const cnk_archive *a, const cnk_partition *p, const cnk_topic
 }
 
 /* Replicas begin at the same record, but not at the same entry: each cuts where its own packs end. So the leader that uploaded may have passed
- * over entries that this replica still wants. They would keep its packs from going, and a copy would miss them. */
+ * over entries that this replica still wants. They would keep its packs from going, and a copy would miss them.
+ * A cut also stops short of a page that it reaches into. It goes on here when the page is unfolded. */
 int cnk_archive_pass_gap(const cnk_partition *p) {
     const cnk_manifest *m = p->manifest;
     const int64_t start = cnk_log_start(cnk_replica_log(p->replica));
@@ -400,6 +529,7 @@ int cnk_archive_pass_gap(const cnk_partition *p) {
         if (x->first_offset > start) break;
         if (x->first_index > end) first = x->first_index;
         if (x->last_index >= end) end = x->last_index + 1;
+        if (x->end_offset <= start && x->last_index <= m->folded_index) first = end;
     }
     return BROKER_BUG(WANTS_GAP) ? 0 : cnk_replica_trim_entries(p->replica, first);
 }
@@ -417,8 +547,11 @@ static bool check_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *to
 
 static void lead(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
     if (cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER || cnk_manifest_busy(p->manifest)) return;
-    if (drop_due(a, p, topic) || delete_due(a, p, topic)) return;
-    if (topic->settings.stored) upload(a, p, topic);
+    if (drop_due(a, p, topic)) return;
+    const bool uploads_first = p->archive.uploads_next;
+    if (topic->settings.stored && uploads_first) upload(a, p, topic);
+    if (p->archive.busy || page_due(a, p, topic) || delete_due(a, p, topic)) return;
+    if (topic->settings.stored && !uploads_first) upload(a, p, topic);
 }
 
 /* After a failure the check comes last: a segment that stays lost must not keep newer records out of the store. */
@@ -428,6 +561,7 @@ static void look(cnk_archive *a, cnk_partition *p) {
     if (cnk_shard_now_ns(a->shard) < p->archive.from_ns) return;
     (void)cnk_archive_pass_gap(p); /* else with the next round */
     let_go(a, p, &topic->settings);
+    orphans_due(a, p);
     if (p->archive.failures == 0 && check_due(a, p, topic)) {
         a->seen += cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
         return;

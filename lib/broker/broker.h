@@ -117,6 +117,8 @@ typedef struct cnk_broker_options {
     uint64_t store_segment_bytes; /* of records in one object; 0: as many as there is room for here */
     int64_t store_check_ms;       /* how often somebody looks what there is to do */
     int64_t store_delete_ms;      /* after it the objects of deleted records go */
+    int64_t store_orphan_ms;      /* the age at which orphans go. They are sought once in seven times that */
+    uint32_t store_page_segments; /* segments in a page, at most CNK_PAGE_SEGMENTS_MAX */
     /* The data directory is copied there, too. The texts are borrowed for the broker's life. */
     int64_t backup_ms;    /* how often; 0: never */
     const char *wal_dir;  /* the log's */
@@ -158,7 +160,8 @@ typedef struct cnk_broker_options {
         .producer_check_ms = 600000, .retention_check_ms = 300000, .compaction = true, .compaction_backoff_ms = 15000, \
         .compaction_keys_bytes = INT64_C(128) << 20, .store_check_ms = 1000, .store_delete_ms = 3600000,               \
         .waiting_parts_max = 10000, .offsets_partitions = 50, .offsets_segment_bytes = 104857600,                      \
-        .transactions_partitions = 50, .transactions_segment_bytes = 104857600, .groups = CNK_COORD_SETTINGS_INIT      \
+        .transactions_partitions = 50, .transactions_segment_bytes = 104857600, .groups = CNK_COORD_SETTINGS_INIT,     \
+        .store_orphan_ms = 86400000, .store_page_segments = 1024                                                       \
     }
 
 /* Takes a WAL that has just been opened: restores the metadata and every partition, opens a port for each shard, drops

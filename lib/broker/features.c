@@ -11,6 +11,9 @@
 #include "broker/internal.h"
 #include "cluster/cluster.h"
 
+enum { LEVELS = 2, LEVEL_BITS = 16 };
+_Static_assert((int)CNK_FEATURE_COUNT <= LEVEL_BITS, "each feature has a bit for each level");
+
 struct cnk_features {
     cnk_broker *broker;
     _Atomic uint32_t wanted; /* bits */
@@ -41,11 +44,26 @@ int cnk_features_new(cnk_broker *broker) {
 
 void cnk_features_free(cnk_broker *broker) { cnk_free(broker->features); }
 
-bool cnk_feature_ready(cnk_shard *shard, cnk_feature feature) {
+static uint32_t bit_of(int feature, int level) { return 1u << (feature + (level - 1) * LEVEL_BITS); }
+
+static uint16_t level_of(uint32_t wanted, int feature) {
+    uint16_t level = LEVELS;
+    while (level > 0 && !(wanted & bit_of(feature, level))) level--;
+    return level;
+}
+
+bool cnk_feature_ready(cnk_shard *shard, cnk_feature feature) { return cnk_feature_level_ready(shard, feature, 1); }
+
+void cnk_features_asked(cnk_shard *shard, uint32_t wanted) {
+    for (int i = 0; i < CNK_FEATURE_COUNT; i++)
+        (void)cnk_feature_level_ready(shard, (cnk_feature)i, level_of(wanted, i));
+}
+
+bool cnk_feature_level_ready(cnk_shard *shard, cnk_feature feature, uint16_t level) {
     cnk_features *f = shard->broker->features;
-    if (shard->image->features[feature] > 0) return true;
-    if (!cnk_meta_feature_allowed(shard->image->features, feature, 1)) return false;
-    atomic_fetch_or(&f->wanted, 1u << feature);
+    if (shard->image->features[feature] >= level) return true;
+    if (!cnk_meta_feature_allowed(shard->image->features, feature, level)) return false;
+    atomic_fetch_or(&f->wanted, bit_of((int)feature, level));
     if (shard->stopping || atomic_exchange(&f->busy, true)) return false;
     cnk_shard_hold(&shard->broker->shards[0]); /* but not for the commit, which cnk_publisher_fail ends */
     const chronik_loop *first = shard->broker->shards[0].loop;
@@ -114,8 +132,11 @@ static void propose(cnk_features *f) {
     f->call.done = asked;
     if (cnk_ask_features(f->broker, wanted, &f->call)) return;
     cnk_meta_command_init(&command);
-    for (int i = 0; i < CNK_FEATURE_COUNT; i++)
-        if (wanted & 1u << i) cnk_meta_command_feature(&command, (cnk_feature)i, 1);
+    for (int i = 0; i < CNK_FEATURE_COUNT; i++) {
+        /* A late wish must not lower the level. */
+        const uint16_t level = level_of(wanted, i), has = cnk_meta_image_head(cnk_publisher_meta(pub))->features[i];
+        if (level > 0) cnk_meta_command_feature(&command, (cnk_feature)i, level > has ? level : has);
+    }
     rc = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index);
     cnk_meta_command_free(&command);
     if (rc != 0) {

@@ -121,6 +121,9 @@ typedef struct cnk_partition {
         bool busy;         /* a task of it is under way */
         uint32_t failures; /* since one worked */
         uint64_t from_ns;  /* not before */
+        uint64_t page_ns;  /* no page is made or unfolded before */
+        int64_t week;      /* of the last sweep for orphans; 0: not known yet */
+        bool uploads_next; /* uploads take turns with the other tasks */
         cnk_list again_node;
     } archive;
     cnk_manifest *manifest;       /* NULL: nothing of it is in the object store */
@@ -557,6 +560,8 @@ typedef struct cnk_features cnk_features;
 int cnk_features_new(cnk_broker *broker);
 void cnk_features_free(cnk_broker *broker);
 bool cnk_feature_ready(cnk_shard *shard, cnk_feature feature); /* false: it has been asked for; ask again later */
+bool cnk_feature_level_ready(cnk_shard *shard, cnk_feature feature, uint16_t level); /* the same, for level 1 or 2 */
+void cnk_features_asked(cnk_shard *shard, uint32_t wanted); /* by another node's cnk_ask_features */
 /* On shard 0: once a feature is in force, so that the next may simply be proposed. */
 void cnk_features_when_marked(cnk_broker *broker, cnk_wait *wait);
 

@@ -270,9 +270,7 @@ static int on_producer_ids(cnk_nodes *n, const cnk_asked *asked) {
 /* ---- features: who needs one asks again later anyway ------------------------------------------------------------------------ */
 
 static int on_features(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
-    const uint32_t wanted = cnk_read_le32(&r);
-    for (int i = 0; i < CNK_FEATURE_COUNT; i++)
-        if (wanted & 1u << i) (void)cnk_feature_ready(cnk_nodes_shard(n), (cnk_feature)i);
+    cnk_features_asked(cnk_nodes_shard(n), cnk_read_le32(&r));
     cnk_cluster_answer(n->cluster, asked, 0, NULL);
     return 0;
 }

@@ -11,6 +11,10 @@
       "Old records go there, and are read from there.")                                                               \
     X(STORE_LOCAL, STORAGE, "object.store.local.bytes", BYTES, "0", 0, CNK_INT64_MAX, "", 0, "",                      \
       "Disk space for old records that are in the object store as well. 0: half of the file system.")                 \
+    X(DEBUG_PAGE, STORAGE, "debug.store.page.segments", INT, "1024", 1, 1024, "", HIDDEN, "",                         \
+      "For tests: the number of segments in a page.")                                                                 \
+    X(DEBUG_ORPHAN, STORAGE, "debug.store.orphan.ms", MS, "86400000", 1, CNK_INT32_MAX, "", HIDDEN, "",               \
+      "For tests: the age at which objects go that no list has.")                                                     \
     X(STORE_RATE, STORAGE, "object.store.upload.rate", BYTES, "0", 0, CNK_INT64_MAX, "", 0, "",                       \
       "Bytes that a node uploads in a second, at most; a limit below 100 KB counts as 100 KB. 0: no limit.")          \
     X(STORE_BACKUP, STORAGE, "object.store.backup.ms", MS, "1m", 0, CNK_INT32_MAX, "", 0, "",                        \

@@ -23,7 +23,7 @@ static const struct {
     [CNK_FEATURE_CLUSTER] = {"cluster", {1, 2, 3}},
     [CNK_FEATURE_MEMBERS] = {"members", {1, 1, 1}},
     [CNK_FEATURE_SECURITY] = {"security", {1, 3, 3}},
-    [CNK_FEATURE_SEGMENTS] = {"segments", {0, 1, 1}},
+    [CNK_FEATURE_SEGMENTS] = {"segments", {0, 1, 2}},
 };
 
 bool cnk_meta_feature_allowed(const uint16_t *levels, cnk_feature feature, uint16_t level) {

@@ -139,6 +139,8 @@ static const plain_metric plain[] = {
     GAUGE("chronik_storage_usage_bytes", storage_bytes, "Bytes on disk: write-ahead log and packs."),
     /* the object store */
     GAUGE("chronik_store_segments", tier.segments, "Objects with records of this node's partitions."),
+    GAUGE("chronik_store_pages", tier.pages, "Objects that each list up to 1,024 old segments."),
+    COUNTER("chronik_store_page_reads_total", tier.page_reads, "Requests for such pages."),
     COUNTER("chronik_store_uploads_total", tier.uploads, "Objects that this node has put into the store."),
     COUNTER("chronik_store_uploaded_bytes_total", tier.uploaded_bytes, "Their bytes."),
     COUNTER("chronik_store_upload_failures_total", tier.upload_failures, "Uploads that failed, and are tried again."),

@@ -354,6 +354,8 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     o.store = node->store.ops;
     o.store_self = node->store.self;
     o.store_local_bytes = cnk_node_store_local_bytes(node);
+    o.store_page_segments = (uint32_t)cnk_conf_int(c, CNK_CONF_DEBUG_PAGE);
+    o.store_orphan_ms = cnk_conf_int(c, CNK_CONF_DEBUG_ORPHAN);
     o.backup_ms = cnk_conf_int(c, CNK_CONF_STORE_BACKUP);
     o.wal_dir = node->wal_dir;
     o.identity = node->identity_path;

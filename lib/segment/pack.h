@@ -279,6 +279,10 @@ typedef struct cnk_segment {
     uint64_t bytes, directory_pos;
     uint32_t directory_len, directory_crc;
     cnk_pack_section section;
+    struct { /* all 0, unless the row stands for a page of segments (page.h) */
+        uint32_t count, crc;
+        uint64_t segment_bytes;
+    } page;
 } cnk_segment;
 void cnk_segment_write(const cnk_segment *segment, cnk_writer *out);
 int cnk_segment_read(cnk_reader *in, cnk_segment *ret_segment); /* ECORRUPT, EUNSUPPORTED */

@@ -14,7 +14,7 @@ void cnk_segment_write(const cnk_segment *s, cnk_writer *out) {
 
 int cnk_segment_read(cnk_reader *in, cnk_segment *ret) {
     uint32_t must = 0;
-    ret->term = cnk_read_le32(in);
+    *ret = (cnk_segment){.term = cnk_read_le32(in)};
     const uint8_t *uid = cnk_read_bytes(in, sizeof ret->uid);
     ret->bytes = cnk_read_le64(in);
     ret->directory_pos = cnk_read_le64(in);

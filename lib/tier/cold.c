@@ -26,12 +26,7 @@ typedef struct stretch {
     bool full; /* the next row does not fit, or lies behind `end` */
 } stretch;
 
-typedef struct found {
-    cnk_pack *pack; /* in use */
-    const cnk_pack_section *s;
-    uint32_t instance;
-    bool open;
-} found;
+typedef tier_found found;
 
 static uint64_t cold_bytes_hint(void *self, uint64_t stream, int64_t offset, int64_t end, uint64_t limit);
 static int cold_read(void *self, uint64_t stream, int64_t offset, int64_t end, uint32_t bytes_max, bool one_always,
@@ -47,8 +42,9 @@ const cnk_log_cold cnk_tier_cold_ops = {sizeof(cnk_log_cold), NULL,           co
 /* ---- finding ---- */
 
 /* Takes into use the pack with the first section that ends after the offset and begins below `end`. ENOTFOUND:
- * there is none; ECORRUPT: the offset is known to be missing. */
-static int find(cnk_tier *t, uint64_t stream, int64_t offset, int64_t end, chronik_error *err, found *ret_found) {
+ * there is none; ECORRUPT: the offset is known to be missing. With `enters`, a page is read, and gives its segment. */
+static int find_row(cnk_tier *t, uint64_t stream, int64_t offset, int64_t end, bool enters, chronik_error *err,
+                    found *ret_found) {
     int rc = CHRONIK_ENOTFOUND;
     cnk_tier_lock(t);
     const tier_stream *s = cnk_tier_found_locked(t, stream);
@@ -56,12 +52,24 @@ static int find(cnk_tier *t, uint64_t stream, int64_t offset, int64_t end, chron
     int hole = s ? cnk_tier_hole_check(s, offset, err) : 0;
     if (hole) {
         rc = hole;
+    } else if (x && x->s->first_offset < end && enters) {
+        rc = cnk_tier_use_locked(t, x, (tier_spot){.stream = stream, .offset = offset}, err, ret_found);
     } else if (x && x->s->first_offset < end) {
-        *ret_found = (found){cnk_tier_pack_use_locked(t, x->in), x->s, x->in->instance, x->in->pack->file != NULL};
+        *ret_found = cnk_tier_row_use_locked(t, x);
         rc = 0;
     }
     cnk_tier_unlock(t);
     return rc;
+}
+
+static int find(cnk_tier *t, uint64_t stream, int64_t offset, int64_t end, chronik_error *err, found *ret_found) {
+    return find_row(t, stream, offset, end, true, err, ret_found);
+}
+
+/* Gives a page back for its segment with the offset. After an error nothing is in use. */
+static int enter(cnk_tier *t, uint64_t stream, int64_t offset, chronik_error *err, found *f) {
+    cnk_tier_pack_unuse(t, f->pack);
+    return find(t, stream, offset, INT64_MAX, err, f);
 }
 
 static int open_found(cnk_tier *t, const found *f, chronik_error *err) {
@@ -127,7 +135,7 @@ static void fetch_ahead(cnk_tier *t, const found *f, uint64_t stream, int64_t of
 /* The store has lost an open segment. That is damage unless the segment has been dropped: ENOTFOUND would mean "no more records". */
 static int lost(cnk_tier *t, const found *f, chronik_error *err) {
     cnk_tier_lock(t);
-    const bool wanted = f->pack->owner && f->pack->io != t->io;
+    const bool wanted = f->pack->io != t->io && cnk_tier_section_of_locked(t, NULL, f->s->stream, f->s->last_index);
     cnk_tier_unlock(t);
     return wanted ? cnk_error(err, CHRONIK_ECORRUPT, 0, "%s is missing from the object store", f->pack->path)
                   : CHRONIK_ENOTFOUND;
@@ -315,7 +323,8 @@ static int cold_find_timestamp(void *self, uint64_t stream, int64_t timestamp, i
     int rc = CHRONIK_ENOTFOUND;
     while (rc == CHRONIK_ENOTFOUND && offset < end) {
         found f;
-        rc = find(t, stream, offset, end, err, &f);
+        rc = find_row(t, stream, offset, end, false, err, &f);
+        if (rc == 0 && f.page && f.s->max_timestamp >= timestamp) rc = enter(t, stream, offset, err, &f);
         if (rc) break;
         rc = CHRONIK_ENOTFOUND;
         if (f.s->max_timestamp >= timestamp)
@@ -399,6 +408,13 @@ static bool section_pass(cnk_tier *t, const found *f, int64_t offset, int64_t en
     return true;
 }
 
+/* True: the page's row is enough, because all its segments are counted, or all may go. */
+static bool page_is_whole(const found *f, int64_t offset, int64_t end, bool counting, cnk_log_keeper trial) {
+    const cnk_pack_section *s = f->s;
+    return offset <= s->first_offset && s->end_offset <= end &&
+           (counting || cnk_log_keeper_pass(&trial, s->max_timestamp, s->data_bytes, s->end_offset));
+}
+
 static int cold_find_kept(void *self, uint64_t stream, int64_t end, cnk_log_keeper *k, chronik_error *err) {
     cnk_tier *t = self;
     found f;
@@ -406,13 +422,15 @@ static int cold_find_kept(void *self, uint64_t stream, int64_t end, cnk_log_keep
     for (int counting = k->keep.bytes != UINT64_MAX; counting >= 0; counting--) {
         bool pass = true;
         for (int64_t offset = k->start; pass && offset < end;) {
-            rc = find(t, stream, offset, end, NULL, &f);
+            rc = find_row(t, stream, offset, end, false, NULL, &f);
             if (rc == CHRONIK_ENOTFOUND) break;
             if (rc == CHRONIK_ECORRUPT) {
                 offset = hole_end(t, stream, offset);
                 if (!counting) pass = cnk_log_keeper_pass(k, -1, 0, offset);
                 continue;
             }
+            if (rc == 0 && f.page && !page_is_whole(&f, offset, end, counting, *k))
+                rc = enter(t, stream, offset, NULL, &f);
             if (rc) return cnk_error(err, rc, 0, "stream %016llx cannot be looked through", (unsigned long long)stream);
             if (counting)
                 k->left += bytes_from(t, &f, offset);

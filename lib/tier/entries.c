@@ -9,12 +9,7 @@
 #define WINDOW_BYTES ((size_t)128 << 10) /* read at once */
 #define LEFT_ROWS_MAX 16384u             /* of cnk_tier_entries_left */
 
-typedef struct place {
-    cnk_pack *pack; /* in use */
-    const cnk_pack_section *s;
-    uint32_t instance;
-    bool open;
-} place;
+typedef tier_found place;
 
 typedef struct window { /* a piece of a pack */
     const cnk_pack *pack;
@@ -29,15 +24,12 @@ void cnk_tier_entries_free(cnk_tier_entries *e) {
     *e = (cnk_tier_entries){0};
 }
 
-static int find(cnk_tier *t, uint64_t stream, uint64_t index, place *ret) {
+static int find(cnk_tier *t, uint64_t stream, uint64_t index, chronik_error *err, place *ret) {
     int rc = CHRONIK_ENOTFOUND;
     cnk_tier_lock(t);
     const tier_stream *s = cnk_tier_found_locked(t, stream);
     const tier_section *x = cnk_tier_section_of_locked(t, s, stream, index);
-    if (x) {
-        *ret = (place){cnk_tier_pack_use_locked(t, x->in), x->s, x->in->instance, x->in->pack->file != NULL};
-        rc = 0;
-    }
+    if (x) rc = cnk_tier_use_locked(t, x, (tier_spot){.stream = stream, .index = index}, err, ret);
     cnk_tier_unlock(t);
     return rc;
 }
@@ -129,11 +121,11 @@ int cnk_tier_entries_left(cnk_tier *t, uint64_t stream, uint64_t index, uint64_t
     *ret_next = index;
     while (rc == 0 && !full && *ret_next <= last) {
         place p = {0};
-        if (find(t, stream, *ret_next, &p) != 0) {
+        rc = find(t, stream, *ret_next, err, &p);
+        if (rc == CHRONIK_ENOTFOUND)
             rc = cnk_error(err, CHRONIK_ECORRUPT, 0, "stream %llu: no pack has entry %llu", (unsigned long long)stream,
                            (unsigned long long)*ret_next);
-            break;
-        }
+        if (rc) break;
         rc = p.open ? 0 : cnk_tier_pack_load(t, p.pack, err);
         if (rc == 0) rc = read_left(t, &p, ret_next, last, bytes_max, &w, ret, &full, err);
         cnk_tier_pack_unuse(t, p.pack);
@@ -174,7 +166,8 @@ int cnk_tier_entries_read(cnk_tier *t, uint64_t stream, uint64_t index, uint32_t
     for (uint64_t next = index, before = 0; rc == 0 && !gap && next != before && ret->bytes.len < bytes_max;) {
         place p = {0};
         before = next;
-        if (find(t, stream, next, &p) != 0) break;
+        rc = find(t, stream, next, err, &p);
+        if (rc) break;
         rc = p.open ? 0 : cnk_tier_pack_load(t, p.pack, err);
         if (rc == 0) rc = read_block(t, &p, &next, bytes_max, &w, ret, &gap, err);
         cnk_tier_pack_unuse(t, p.pack);

@@ -2,7 +2,7 @@
  * stream whose topic keeps less. The packs then die like packs of deleted records.
  *
  * An object may vanish at any time after its upload. So entries are only chosen here, and go when a look has found their segment
- * once more (segments.c).
+ * once more (looks.c).
  *
  * A stream loses entries from its front, so its newest part stays. If a crash undoes the deletion of a pack, the next start finds
  * the pack, and lets go of it again. */

@@ -17,6 +17,7 @@
 #include "base/map.h"
 #include "io/cut.h"
 #include "segment/pack.h"
+#include "tier/pages.h"
 #include "tier/tier.h"
 
 #ifdef CNK_TEST_HOOKS
@@ -26,6 +27,16 @@
 #endif
 
 /* ---- the catalog ---- */
+
+typedef struct tier_page {
+    cnk_segment row;
+    uint64_t checked_to; /* up to this index, looks have found the segments whose entries are here too */
+    /* while it is cached */
+    cnk_list link; /* tier->pages */
+    cnk_segment *segments;
+    struct tier_pack **packs; /* one for each segment; NULL until it is used */
+    size_t bytes;
+} tier_page;
 
 typedef struct tier_pack {
     cnk_list link;      /* tier->packs, ascending by seq */
@@ -42,12 +53,26 @@ typedef struct tier_pack {
     /* Neither merged nor spread with the pack before it: what lies between them is elsewhere or missing, there was no room, or nothing
      * would be won. */
     bool apart;
+    tier_page *page; /* the row is a page: its pack is never opened, and its section sums up its segments */
 } tier_pack;
 
 typedef struct tier_section {
     tier_pack *in;
     const cnk_pack_section *s; /* in->pack's */
 } tier_section;
+
+typedef struct tier_found {
+    cnk_pack *pack; /* in use */
+    const cnk_pack_section *s;
+    uint32_t instance;
+    bool open, page;
+} tier_found;
+
+typedef struct tier_spot {
+    uint64_t stream;
+    uint64_t index; /* 0: by the offset */
+    int64_t offset;
+} tier_spot;
 
 typedef struct tier_hole {
     int64_t first_offset, end_offset;
@@ -73,8 +98,10 @@ typedef struct tier_stream {
 
 typedef struct tier_stored { /* what the object store has of a group */
     uint64_t group;
-    uint64_t first_index;   /* what lies before it was in segments that nobody wants any more */
-    tier_section *segments; /* ascending, and apart */
+    uint64_t first_index; /* what lies before it was in segments that nobody wants any more */
+    uint64_t lost_page;   /* the first index of a page that was missing or damaged; 0: none */
+    cnk_segment_name name;
+    tier_section *segments; /* and pages; ascending, and apart */
     size_t count, capacity;
 } tier_stored;
 
@@ -315,6 +342,8 @@ struct cnk_tier {
     uint32_t next_instance;
     tier_death *deaths;
     size_t death_count, death_capacity;
+    cnk_list pages; /* cached ones, the one used last first */
+    uint64_t pages_bytes;
     cnk_list rows;
     cnk_map rows_of;
     uint64_t rows_bytes;
@@ -434,7 +463,29 @@ uint64_t cnk_tier_stored_to_locked(const cnk_tier *t, uint64_t id, uint64_t inde
                                    bool safe); /* safe: to let go of them here */
 void cnk_tier_segments_free(cnk_tier *t);
 uint64_t cnk_tier_front_locked(const tier_stream *s); /* the first index that stays here, so far; s has sections */
-const tier_section *cnk_tier_segment_due_locked(cnk_tier *t, uint64_t group); /* for a look; NULL: none is */
+/* The row with the segment that is due for a look, an index that leads to it, and whether it has had one. NULL: none is due. */
+const tier_section *cnk_tier_row_due_locked(cnk_tier *t, uint64_t group, uint64_t *ret_index, bool *ret_checked);
+/* A segment or a page, which is in no list yet. NULL: no memory. */
+tier_pack *cnk_tier_far_new_locked(cnk_tier *t, const cnk_segment_name *name, const cnk_segment *row);
+void cnk_tier_far_free_locked(cnk_tier *t, tier_pack *p);                                   /* NULL-safe */
+tier_page *cnk_tier_page_locked(const cnk_tier *t, uint64_t group, const cnk_segment *row); /* NULL: not in the list */
+void cnk_tier_page_unload_locked(cnk_tier *t, tier_page *page);
+
+/* looks.c */
+/* Takes into use the segment that is due for a look, as cnk_tier_use_locked does. ENOTFOUND: none is. */
+int cnk_tier_segment_due_locked(cnk_tier *t, uint64_t group, chronik_error *err, tier_found *ret_found,
+                                bool *ret_checked);
+
+/* pages.c */
+tier_found cnk_tier_row_use_locked(cnk_tier *t, const tier_section *x); /* a page stays a page */
+/* Takes the section's pack into use; of a page, the segment at the spot. Releases the mutex while it reads a page, so `x` and all else
+ * that the caller has found are stale afterwards. Errors as cnk_tier_page_get. */
+int cnk_tier_use_locked(cnk_tier *t, const tier_section *x, tier_spot spot, chronik_error *err, tier_found *ret_found);
+
+/* page_store.c */
+const tier_section *cnk_tier_page_lost_locked(const cnk_tier *t, uint64_t group); /* NULL: none is known */
+int cnk_tier_page_replace(cnk_tier *t, cnk_tier_upload *u, chronik_error *err);   /* ENOTFOUND: likewise */
+
 /* deaths.c: home looks what there is to do. Any thread */
 void cnk_tier_nudge(cnk_tier_port *p);
 /* evict.c: home */

@@ -1,7 +1,8 @@
 /* The segments of each group: what the object store has, beside the packs here.
  *
  * Reads use packs here if these have the entries, and segments otherwise. To a reader a segment is a pack whose files are
- * objects. It is opened by the first read, and closed when too many packs are open.
+ * objects. It is opened by the first read, and closed when too many packs are open. A page stands in the list for many segments
+ * (pages.c).
  *
  * Invariants, under the catalog's mutex
  *   - A group's segments ascend and do not overlap.
@@ -9,7 +10,6 @@
 #include <stdio.h>
 
 #include "base/assert.h"
-#include "base/error.h"
 #include "base/mem.h"
 #include "tier/internal.h"
 
@@ -64,13 +64,27 @@ const tier_section *cnk_tier_section_of_locked(const cnk_tier *t, const tier_str
     return stored && n < stored->count && stored->segments[n].s->first_index <= index ? &stored->segments[n] : NULL;
 }
 
+tier_page *cnk_tier_page_locked(const cnk_tier *t, uint64_t group, const cnk_segment *row) {
+    const tier_section *x = cnk_tier_section_of_locked(t, NULL, group, row->section.first_index);
+    return x && memcmp(x->in->pack->uid, row->uid, sizeof row->uid) == 0 ? x->in->page : NULL;
+}
+
+/* The last index of the row that a look has found in the store; less than its first one if there is none. */
+static uint64_t checked_to(const tier_section *x) {
+    return x->in->page ? x->in->page->checked_to : x->in->checked ? x->s->last_index : 0;
+}
+
+static size_t segments_of(const tier_pack *p) { return p->page ? p->page->row.page.count : 1; }
+
 uint64_t cnk_tier_stored_to_locked(const cnk_tier *t, uint64_t id, uint64_t index, bool safe) {
     const tier_stored *stored = cnk_tier_stored_locked(t, id);
     uint64_t to = index - 1;
     for (size_t n = stored ? by_index(stored->segments, stored->count, index) : 0; stored && n < stored->count; n++) {
         const tier_section *x = &stored->segments[n];
-        const bool sure = (x->in->checked || TIER_BUG(UNSEEN)) && x->in->committed;
-        if (x->s->first_index > to + 1 || (safe && !sure && !TIER_BUG(EVICTS_EARLY))) break;
+        const bool sure = (checked_to(x) == x->s->last_index || TIER_BUG(UNSEEN)) && x->in->committed;
+        if (x->s->first_index > to + 1) break;
+        if (safe && !sure && !TIER_BUG(EVICTS_EARLY))
+            return x->in->committed && checked_to(x) > to ? checked_to(x) : to;
         to = x->s->last_index;
     }
     return to;
@@ -87,28 +101,88 @@ bool cnk_tier_segment_key(cnk_tier *t, size_t n, char ret_key[CNK_TIER_KEY_BYTES
     return stored != NULL;
 }
 
+static void range_add(cnk_tier_range *r, const tier_section *x, size_t count) {
+    if (r->count == 0) r->first_offset = x->s->first_offset;
+    r->end_offset = x->s->end_offset;
+    r->count += count;
+    r->key = x->in->pack->path;
+}
+
+/* The last committed row is never a page. */
 void cnk_tier_segments_each(cnk_tier *t, void (*each)(void *arg, const cnk_tier_range *range), void *arg) {
     size_t it = 0;
     cnk_tier_lock(t);
     for (const tier_stored *stored; (stored = cnk_map_next(&t->stored, &it)) != NULL;) {
-        const tier_section *all = stored->segments;
-        size_t n = stored->count;
-        while (n > 0 && !all[n - 1].in->committed) n--;
-        if (n > 0) each(arg, &(cnk_tier_range){all->s->first_offset, all[n - 1].s->end_offset, n, all->in->pack->path});
+        cnk_tier_range segments = {0}, pages = {0};
+        for (size_t n = 0; n < stored->count && stored->segments[n].in->committed; n++) {
+            const tier_section *x = &stored->segments[n];
+            range_add(&segments, x, segments_of(x->in));
+            if (x->in->page) range_add(&pages, x, 1);
+        }
+        if (segments.count > 0) each(arg, &segments);
+        if (pages.count > 0) each(arg, &pages);
     }
     cnk_tier_unlock(t);
 }
 
 /* ---- changing ---- */
 
-static void segment_free_locked(cnk_tier *t, const tier_section *x) {
-    tier_pack *p = x->in;
-    t->stats.segments--;
-    t->stats.segment_bytes -= p->pack->file_bytes;
+tier_pack *cnk_tier_far_new_locked(cnk_tier *t, const cnk_segment_name *name, const cnk_segment *row) {
+    char key[CNK_TIER_KEY_BYTES];
+    tier_pack *p = cnk_calloc(1, sizeof *p);
+    if (!p) return NULL;
+    cnk_segment_key(name, row, key);
+    if (cnk_is_page(row)) p->page = cnk_memdup(&(tier_page){.row = *row}, sizeof *p->page);
+    if (p->page || !cnk_is_page(row)) p->pack = cnk_segment_pack(row, t->options.objects, key);
+    if (!p->pack) {
+        cnk_free(p->page);
+        cnk_free(p);
+        return NULL;
+    }
+    p->far = true;
+    p->instance = t->next_instance++;
+    p->pack->owner = p;
+    return p;
+}
+
+void cnk_tier_far_free_locked(cnk_tier *t, tier_pack *p) {
+    if (!p) return;
     cnk_tier_pack_left_locked(t, p);
     p->pack->owner = NULL; /* readers may still hold the pack */
     cnk_pack_unref(p->pack);
+    cnk_free(p->page);
     cnk_free(p);
+}
+
+void cnk_tier_page_unload_locked(cnk_tier *t, tier_page *page) {
+    if (!page->segments) return;
+    for (uint32_t i = 0; i < page->row.page.count; i++) cnk_tier_far_free_locked(t, page->packs[i]);
+    cnk_list_remove(&page->link);
+    cnk_free(page->segments);
+    cnk_free(page->packs);
+    t->pages_bytes -= page->bytes;
+    *page = (tier_page){.row = page->row, .checked_to = page->checked_to};
+}
+
+static uint64_t bytes_of(const tier_pack *p) { return p->page ? p->page->row.page.segment_bytes : p->pack->file_bytes; }
+
+static int segment_new_locked(cnk_tier *t, const tier_stored *stored, const cnk_segment *row, tier_section *ret) {
+    tier_pack *p = cnk_tier_far_new_locked(t, &stored->name, row);
+    if (!p) return CHRONIK_ENOMEM;
+    t->stats.segments += segments_of(p);
+    t->stats.segment_bytes += bytes_of(p);
+    t->stats.pages += p->page != NULL;
+    *ret = (tier_section){p, p->pack->sections};
+    return 0;
+}
+
+static void segment_free_locked(cnk_tier *t, const tier_section *x) {
+    tier_pack *p = x->in;
+    t->stats.segments -= segments_of(p);
+    t->stats.segment_bytes -= bytes_of(p);
+    t->stats.pages -= p->page != NULL;
+    if (p->page) cnk_tier_page_unload_locked(t, p->page);
+    cnk_tier_far_free_locked(t, p);
 }
 
 static tier_stored *stored_make_locked(cnk_tier *t, uint64_t group) {
@@ -122,36 +196,61 @@ static tier_stored *stored_make_locked(cnk_tier *t, uint64_t group) {
     return NULL;
 }
 
-int cnk_tier_segment_add(cnk_tier *t, uint64_t group, const cnk_segment *segment, const char *key) {
+static int reserve(tier_stored *stored, size_t more) {
+    return cnk_array_reserve((void **)&stored->segments, &stored->capacity, stored->count + more,
+                             sizeof *stored->segments);
+}
+
+int cnk_tier_segment_add(cnk_tier *t, uint64_t group, const cnk_segment *row, const cnk_segment_name *name) {
     CNK_ASSERT(t->options.objects);
-    tier_pack *p = cnk_calloc(1, sizeof *p);
-    if (p) p->pack = cnk_segment_pack(segment, t->options.objects, key);
-    if (!p || !p->pack) {
-        cnk_free(p);
-        return CHRONIK_ENOMEM;
-    }
     cnk_tier_lock(t);
     tier_stored *stored = stored_make_locked(t, group);
-    int rc = stored ? cnk_array_reserve((void **)&stored->segments, &stored->capacity, stored->count + 1,
-                                        sizeof *stored->segments)
-                    : CHRONIK_ENOMEM;
+    int rc = stored ? reserve(stored, 1) : CHRONIK_ENOMEM;
     if (rc == 0) {
-        CNK_ASSERT(stored->count == 0 ||
-                   stored->segments[stored->count - 1].s->last_index < segment->section.first_index);
-        p->far = true;
-        p->instance = t->next_instance++;
-        p->pack->owner = p;
-        stored->segments[stored->count++] = (tier_section){p, p->pack->sections};
-        t->stats.segments++;
-        t->stats.segment_bytes += segment->bytes;
-        t->evicts = true;
+        CNK_ASSERT(stored->count == 0 || stored->segments[stored->count - 1].s->last_index < row->section.first_index);
+        stored->name = *name;
+        rc = segment_new_locked(t, stored, row, &stored->segments[stored->count]);
     }
+    if (rc == 0) stored->count++;
+    t->evicts = true;
     cnk_tier_unlock(t);
-    if (rc) {
-        cnk_pack_unref(p->pack);
-        cnk_free(p);
-    }
     return rc;
+}
+
+/* The new row needs no look where the old ones have had theirs. */
+static void inherit_locked(cnk_tier *t, uint64_t group, const tier_section *x) {
+    const tier_stream *s = cnk_tier_found_locked(t, group);
+    const uint64_t first = s && s->first_wanted > x->s->first_index ? s->first_wanted : x->s->first_index;
+    const uint64_t to = cnk_tier_stored_to_locked(t, group, first, true);
+    x->in->committed = true;
+    x->in->checked = to >= x->s->last_index;
+    if (x->in->page) x->in->page->checked_to = x->in->checked ? x->s->last_index : to;
+}
+
+static void swap_locked(cnk_tier *t, tier_stored *stored, const tier_section *made, size_t count) {
+    tier_section *all = stored->segments;
+    const size_t from = by_index(all, stored->count, made->s->first_index);
+    const size_t end = by_index(all, stored->count, made[count - 1].s->last_index + 1);
+    for (size_t i = 0; i < count; i++) inherit_locked(t, stored->group, &made[i]);
+    for (size_t i = from; i < end; i++) segment_free_locked(t, &all[i]);
+    memmove(all + from + count, all + end, (stored->count - end) * sizeof *all);
+    memcpy(all + from, made, count * sizeof *all);
+    stored->count = stored->count - (end - from) + count;
+}
+
+void cnk_tier_segments_swap(cnk_tier *t, uint64_t group, const cnk_segment *rows, size_t count) {
+    tier_section *made = cnk_calloc(count, sizeof *made);
+    size_t n = 0;
+    cnk_tier_lock(t);
+    tier_stored *stored = cnk_map_get(&t->stored, group);
+    if (made && stored && reserve(stored, count) == 0)
+        while (n < count && segment_new_locked(t, stored, &rows[n], &made[n]) == 0) n++;
+    if (n > 0 && n == count)
+        swap_locked(t, stored, made, count);
+    else
+        while (n > 0) segment_free_locked(t, &made[--n]);
+    cnk_tier_unlock(t);
+    cnk_free(made);
 }
 
 void cnk_tier_segments_commit(cnk_tier *t, uint64_t group, uint64_t last_index) {
@@ -202,7 +301,7 @@ uint64_t cnk_tier_front_locked(const tier_stream *s) {
     return first > s->sections[0].s->first_index ? first : s->sections[0].s->first_index;
 }
 
-const tier_section *cnk_tier_segment_due_locked(cnk_tier *t, uint64_t group) {
+const tier_section *cnk_tier_row_due_locked(cnk_tier *t, uint64_t group, uint64_t *ret_index, bool *ret_checked) {
     const tier_stored *stored = cnk_tier_stored_locked(t, group);
     const tier_stream *s = cnk_tier_found_locked(t, group);
     if (!stored || !s || s->count == 0) return NULL; /* there is nothing here to let go of */
@@ -210,58 +309,10 @@ const tier_section *cnk_tier_segment_due_locked(cnk_tier *t, uint64_t group) {
     for (size_t n = by_index(stored->segments, stored->count, first); n < stored->count; n++) {
         const tier_section *x = &stored->segments[n];
         const bool evicts = x->s->first_index <= first && first <= s->evict_to;
-        if (x->in->committed && (evicts || !x->in->checked)) return x;
+        if (!x->in->committed || (!evicts && checked_to(x) == x->s->last_index)) continue;
+        *ret_index = evicts || first > checked_to(x) ? first : checked_to(x) + 1;
+        *ret_checked = *ret_index <= checked_to(x);
+        return x;
     }
     return NULL;
-}
-
-bool cnk_tier_segment_unchecked(cnk_tier *t, uint64_t group) {
-    cnk_tier_lock(t);
-    const bool is = cnk_tier_segment_due_locked(t, group) != NULL;
-    cnk_tier_unlock(t);
-    return is;
-}
-
-/* The chosen entries that the segment has may go. Without memory, the look is due again. */
-static void note_seen_locked(cnk_tier *t, tier_stream *s, const cnk_pack_section *segment) {
-    if (s->count == 0) return;
-    const uint64_t first = cnk_tier_front_locked(s);
-    const uint64_t last = s->evict_to < segment->last_index ? s->evict_to : segment->last_index;
-    if (segment->first_index > first || first > last) return;
-    if (cnk_tier_name_add(&t->seen, CNK_STREAM_GROUP(s->id)) == 0) s->seen_to = last;
-}
-
-/* One request, which no cache answers. */
-static int check_length(const cnk_pack *pack, chronik_error *err) {
-    const chronik_io *io = pack->io;
-    chronik_error why = CHRONIK_ERROR_INIT;
-    chronik_file *file = NULL;
-    uint64_t len = 0;
-    int rc = io->disk_ops->open(io->disk, pack->path, CHRONIK_OPEN_READ, &why, &file);
-    if (rc == 0) rc = io->disk_ops->size_get(io->disk, file, &why, &len);
-    io->disk_ops->close(io->disk, file);
-    if (rc == CHRONIK_ENOTFOUND || (rc == 0 && len != pack->file_bytes))
-        return cnk_error(err, CHRONIK_ECORRUPT, 0, "%s is %s", pack->path, rc ? "missing" : "damaged");
-    return rc ? cnk_error_because(err, rc, &why) : 0;
-}
-
-/* The first look opens the segment, as readers will. Later ones ask for its length. */
-int cnk_tier_segment_check(cnk_tier *t, uint64_t group, chronik_error *err) {
-    cnk_tier_lock(t);
-    const tier_section *x = cnk_tier_segment_due_locked(t, group);
-    cnk_pack *pack = x ? cnk_tier_pack_use_locked(t, x->in) : NULL;
-    const bool opens = x && !x->in->checked && !pack->file;
-    cnk_tier_unlock(t);
-    if (!pack) return CHRONIK_ENOTFOUND;
-    const int rc = opens ? cnk_tier_pack_load(t, pack, err) : check_length(pack, err);
-    cnk_tier_lock(t);
-    tier_pack *p = pack->owner;
-    tier_stream *s = cnk_tier_found_locked(t, group);
-    if (p && (rc == 0 || rc == CHRONIK_ECORRUPT)) p->checked = rc == 0;
-    if (p && s && rc == 0) note_seen_locked(t, s, pack->sections);
-    t->evicts = true;
-    cnk_tier_unlock(t);
-    cnk_tier_pack_unuse(t, pack);
-    cnk_tier_nudge(t->ports[0]);
-    return rc;
 }

@@ -143,6 +143,7 @@ int cnk_tier_open(const chronik_io *io, cnk_wal *wal, const cnk_tier_options *op
     cnk_list_init(&t->packs);
     cnk_list_init(&t->open);
     cnk_list_init(&t->rows);
+    cnk_list_init(&t->pages);
     cnk_list_init(&t->dropped);
     cnk_list_init(&t->compactions);
     cnk_list_init(&t->takings);

@@ -26,6 +26,7 @@
 
 #include "base/list.h"
 #include "log/log.h"
+#include "segment/key.h"
 #include "segment/pack.h"
 #include "wal/wal.h"
 
@@ -57,7 +58,7 @@ typedef struct cnk_tier_options {
     uint32_t retry_ms;         /* after a failure, doubling up to 64 times that */
     uint64_t row_cache_bytes;  /* row blocks kept in memory */
     uint32_t open_files_max;   /* of packs, that stay open, besides those that are being read; one pack's in any case */
-    uint64_t open_bytes_max;   /* rows of blocks of these; one may have more */
+    uint64_t open_bytes_max;   /* rows of blocks of these; one may have more. As much again for cached pages */
     size_t pool_bytes;         /* a pack writer's pool; 0: its default */
     uint32_t merge_packs;      /* so many small ones become one; at most CNK_TIER_MERGE_MAX; 0: never */
     uint64_t merge_bytes_max;  /* of what they become */
@@ -183,8 +184,8 @@ void cnk_tier_compact(cnk_tier_port *port, cnk_tier_compaction *c);
  * A segment is a pack of one section, an object. Whoever owns the group says which there are, by the group's id. Entries are read from here as
  * long as packs here have them, and else from there. */
 
-/* One more, behind all others, which the store has. ENOMEM. */
-int cnk_tier_segment_add(cnk_tier *tier, uint64_t group, const cnk_segment *segment, const char *key);
+/* One more segment or page, behind all others, which the store has. ENOMEM. */
+int cnk_tier_segment_add(cnk_tier *tier, uint64_t group, const cnk_segment *row, const cnk_segment_name *name);
 /* Those up to the index are so for good: packs here may let go of what they hold, once they have been looked at. */
 void cnk_tier_segments_commit(cnk_tier *tier, uint64_t group, uint64_t last_index);
 /* Those that end before first_index, or begin behind last_index, are none any more. first_index UINT64_MAX: forgets the group. */
@@ -210,7 +211,7 @@ typedef struct cnk_tier_upload {
     void *arg;
     cnk_segment segment;
 } cnk_tier_upload;
-#define CNK_TIER_KEY_BYTES 640
+#define CNK_TIER_KEY_BYTES CNK_SEGMENT_KEY_BYTES
 /* ENOTFOUND: there is nothing to upload. ECORRUPT: what packs here have is damaged. Else what the store says. */
 int cnk_tier_upload_run(cnk_tier *tier, cnk_tier_upload *upload, chronik_error *err);
 
@@ -223,10 +224,10 @@ int cnk_tier_segment_replace(cnk_tier *tier, uint64_t group, const chronik_store
                              chronik_error *err);
 /* The key of the newest segment of the n-th group that has one. False: there are fewer groups. Any thread. */
 bool cnk_tier_segment_key(cnk_tier *tier, size_t n, char ret_key[CNK_TIER_KEY_BYTES]);
-typedef struct cnk_tier_range { /* a group's committed segments */
+typedef struct cnk_tier_range { /* a group's committed segments; or its pages */
     int64_t first_offset, end_offset;
     size_t count;
-    const char *first_key; /* borrowed */
+    const char *key; /* of the last one; borrowed */
 } cnk_tier_range;
 /* Any thread. `each` runs with the tier's mutex held. */
 void cnk_tier_segments_each(cnk_tier *tier, void (*each)(void *arg, const cnk_tier_range *range), void *arg);
@@ -318,6 +319,7 @@ typedef struct cnk_tier_stats {
     uint64_t compactions, compacted_bytes, compacted_records; /* rounds; read; removed */
     uint64_t cold_reads, cold_bytes;
     uint64_t segments, segment_bytes; /* in the object store */
+    uint64_t pages, page_reads;
     uint64_t uploads, uploaded_bytes, upload_failures;
     uint64_t evicted_bytes; /* that the store has, and that are not here any more */
     bool paused;

@@ -218,20 +218,28 @@ static void key_of_lost(void *arg, const cnk_segment *segment, char *ret_key) {
 int cnk_tier_segment_replace(cnk_tier *t, uint64_t group, const chronik_store_ops *store, void *store_self,
                              chronik_error *err) {
     chronik_error why = CHRONIK_ERROR_INIT;
-    cnk_tier_lock(t);
-    const tier_section *x = cnk_tier_segment_due_locked(t, group);
-    cnk_pack *lost = x && !x->in->checked ? cnk_tier_pack_use_locked(t, x->in) : NULL;
-    cnk_tier_unlock(t);
-    if (!lost) return CHRONIK_ENOTFOUND;
     cnk_tier_upload asked = {.store = store,
                              .store_self = store_self,
                              .group = group,
-                             .first_index = lost->sections->first_index,
                              .end = INT64_MAX,
                              .bytes_max = UINT64_MAX,
-                             .key = key_of_lost,
-                             .arg = lost};
-    int rc = run(t, &asked, lost, &why);
+                             .key = key_of_lost};
+    tier_found f;
+    bool checked = false;
+    int rc = cnk_tier_page_replace(t, &asked, err);
+    if (rc != CHRONIK_ENOTFOUND) return rc;
+    cnk_tier_lock(t);
+    rc = cnk_tier_segment_due_locked(t, group, err, &f, &checked);
+    cnk_tier_unlock(t);
+    if (rc) return rc;
+    cnk_pack *lost = f.pack;
+    if (checked) {
+        cnk_tier_pack_unuse(t, lost);
+        return CHRONIK_ENOTFOUND;
+    }
+    asked.first_index = f.s->first_index;
+    asked.arg = lost;
+    rc = run(t, &asked, lost, &why);
     if (rc == CHRONIK_ENOTFOUND)
         rc = cnk_error(&why, CHRONIK_ECORRUPT, 0,
                        "%s is lost, and this disk has only a part of it: see chronik-recovery(7)",

@@ -356,6 +356,8 @@ void cluster_boot(sim *t, node *n) {
         o.store_segment_bytes = t->segment_bytes;
         o.store_check_ms = 5;
         o.store_delete_ms = 100;
+        o.store_page_segments = 2 + (uint32_t)n->index % 3;
+        o.store_orphan_ms = 100;
     }
     int rc = cnk_wal_open(io, &wo, NULL, NULL, &err, &n->wal);
     if (rc == CHRONIK_ECORRUPT && n->rots && strstr(err.text, "some are missing")) {

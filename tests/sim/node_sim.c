@@ -135,6 +135,8 @@ static void store_init(sim_node *node) {
     node->options.store_local_bytes = 1 + cnk_rng_below(&rng, cnk_rng_chance(&rng, 1, 2) ? 10 : 1000000);
     node->options.store_check_ms = 1 + (int64_t)cnk_rng_below(&rng, 100);
     node->options.store_delete_ms = (int64_t)cnk_rng_below(&rng, 500);
+    node->options.store_page_segments = 1 + (uint32_t)cnk_rng_below(&rng, 6);
+    node->options.store_orphan_ms = 20 + (int64_t)cnk_rng_below(&rng, 500);
 }
 
 static void store_open(sim_node *node) {

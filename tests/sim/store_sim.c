@@ -20,7 +20,7 @@ struct sim_store {
     object *late; /* requests that have failed, and are still on their way */
     bool delays;
     int64_t time; /* counts the objects that have arrived */
-    uint64_t changes;
+    uint64_t changes, gets;
     cnk_rng rng;
 };
 
@@ -54,6 +54,7 @@ void sim_store_free(sim_store *s) {
 
 void sim_store_delay(sim_store *s) { s->delays = true; }
 uint64_t sim_store_changes(const sim_store *s) { return s->changes; }
+uint64_t sim_store_gets(const sim_store *s) { return s->gets; }
 
 void sim_store_lose(sim_store *s, const char *key, uint64_t left) {
     object **at = find(s, key);
@@ -151,6 +152,7 @@ static int64_t store_get(void *self, const char *key, uint64_t pos, void *buf, s
     sim_store *s = d->store;
     const int rc = travel(d, err);
     if (rc) return rc;
+    s->gets++;
     object *const *at = find(s, key);
     if (!is_there(at, key)) return cnk_error(err, CHRONIK_ENOTFOUND, 0, "%s: there is no such object", key);
     const uint64_t left = pos < (*at)->len ? (*at)->len - pos : 0;

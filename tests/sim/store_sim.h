@@ -16,6 +16,7 @@ void sim_store_free(sim_store *store); /* NULL-safe */
 void sim_store_delay(sim_store *store);
 void sim_store_settle(sim_store *store);            /* all of these arrive */
 uint64_t sim_store_changes(const sim_store *store); /* requests to put or to delete, so far */
+uint64_t sim_store_gets(const sim_store *store);
 /* The object keeps only so many bytes; 0: it is gone. */
 void sim_store_lose(sim_store *store, const char *key, uint64_t left);
 /* A world's way to it: each call takes time there, and ends with it. While *faulty, some fail, before or after they have had their effect. */

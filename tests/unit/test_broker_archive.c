@@ -4,15 +4,20 @@
 #include "broker/internal.h"
 #include "broker_sim.h"
 #include "replica/internal.h"
+#include "tier/internal.h"
 
-static void setup(void) {
+static void setup_with(uint32_t page_segments) {
     world_new();
+    w.options.store_page_segments = page_segments;
     w.store = sim_store_new(1);
     w.local_bytes = 1;
     w.seal_after_ms = 60000;
     w.options.store_segment_bytes = 20000;
     boot(1);
 }
+
+static void setup(void) { setup_with(CNK_PAGE_SEGMENTS_MAX); }
+static void setup_pages(void) { setup_with(4); }
 
 /* ---- operations --------------------------------------------------------------------------------------------------- */
 
@@ -110,16 +115,40 @@ static void fill(int from, int to) {
     sim_world_run(w.sim, 200 * SIM_SECOND); /* the file is sealed, becomes a pack, and is uploaded */
 }
 
-static size_t objects(void) { return sim_store_count(w.store, "segments/t/0/"); }
+static struct {
+    const char *suffix;
+    size_t count;
+    char keys[8][CNK_TIER_KEY_BYTES]; /* the first ones */
+} listed;
+
+static int note_listed(void *arg, const chronik_store_object *object) {
+    (void)arg;
+    if (!strstr(object->key, listed.suffix)) return 0;
+    if (listed.count < 8) snprintf(listed.keys[listed.count], CNK_TIER_KEY_BYTES, "%s", object->key);
+    listed.count++;
+    return 0;
+}
+
+static size_t list_all(const char *suffix) {
+    sim_store_door door = {.store = w.store};
+    const cnk_store store = sim_store_of(&door);
+    listed.suffix = suffix;
+    listed.count = 0;
+    ck_assert_int_eq(store.ops->list(store.self, "segments/t/0/", NULL, note_listed, NULL, NULL), 0);
+    return listed.count;
+}
+
+static size_t objects(void) { return list_all(".segment"); }
+static size_t pages(void) { return list_all(".page"); }
 
 /* ---- tests -------------------------------------------------------------------------------------------------------- */
 
 /* Objects are found by it, so it never changes. */
 START_TEST(a_segment_has_its_key) {
-    const cnk_manifest_name name = {"segments/t/7/", {{0xab, [15] = 1}}};
+    const cnk_segment_name name = {"segments/t/7/", {{0xab, [15] = 1}}};
     const cnk_segment s = {.term = 30, .uid = {1, 2, 3, 4, 5, 6, 7, 0xf8}, .section.end_offset = INT64_MAX};
     char key[CNK_TIER_KEY_BYTES];
-    cnk_manifest_key(&name, &s, key);
+    cnk_segment_key(&name, &s, key);
     ck_assert_str_eq(key, "segments/t/7/00000000000000000000-09223372036854775806.ab000000000000000000000000000001-30-"
                           "01020304050607f8.segment");
 }
@@ -238,16 +267,17 @@ static void run_abort(void) {
 /* Compaction leaves the store's segments as they are, so readers must still be told of the transaction in them. */
 START_TEST(a_stored_transaction_stays_aborted_when_the_topic_is_compacted) {
     make();
+    fill(0, 6);
     do_it(run_begin_transaction);
     do_it(run_abort);
-    fill(2, 30);
-    ck_assert_int_gt(offset_of(CNK_OFFSET_EARLIEST_LOCAL), 1);
+    fill(8, 30);
+    ck_assert_int_gt(offset_of(CNK_OFFSET_EARLIEST_LOCAL), 7);
     set("cleanup.policy", "compact");
     alter_topic();
     fill(30, 60);
     for (int life = 0; life < 2; life++) {
         ck_assert_int_gt(cnk_replica_dirt(replica(), 0).clean_to, 30);
-        ck_assert_uint_eq(cnk_log_aborted_in(cnk_replica_log(replica()), 0, 2, NULL, 0), 1);
+        ck_assert_uint_eq(cnk_log_aborted_in(cnk_replica_log(replica()), 6, 8, NULL, 0), 1);
         again(1);
     }
 }
@@ -307,7 +337,7 @@ START_TEST(a_deleted_topic_leaves_nothing) {
     make();
     ck_assert_uint_gt(objects(), 0);
     sim_world_run(w.sim, HOURS(2));
-    ck_assert_uint_eq(objects(), 0);
+    ck_assert_uint_eq(objects() + pages(), 0);
     fill(0, 40);
     const size_t count = objects();
     ck_assert_uint_gt(count, 0);
@@ -472,6 +502,181 @@ START_TEST(another_clusters_store_is_refused) {
 }
 END_TEST
 
+/* ---- pages, of four segments with three records each ---------------------------------------------------------------- */
+
+static uint64_t requests_to_read(int64_t offset) {
+    const uint64_t before = sim_store_gets(w.store);
+    const cnk_log_cold *cold = cnk_tier_cold(w.tier);
+    int64_t found = -1;
+    w.door.world = NULL; /* this is no job */
+    ck_assert_int_eq(
+        cold->find_timestamp(cold->self, cnk_replica_stream_id(replica()), 0, offset, offset + 1, &found, NULL), 0);
+    w.door.world = w.sim;
+    ck_assert_int_eq(found, offset);
+    return sim_store_gets(w.store) - before;
+}
+
+/* The first segment is in no page. In the second turn the cache has room for one page. */
+START_TEST(a_page_costs_a_reader_one_request) {
+    make();
+    fill(0, 60);
+    ck_assert_uint_eq(cnk_shard_image(cnk_broker_shard(w.broker, 0))->features[CNK_FEATURE_SEGMENTS], 2);
+    again(1);
+    ck_assert(pages() >= 4 && pages() == stats().pages);
+    if (_i) w.tier->options.open_bytes_max = 1;
+    const uint64_t plain = requests_to_read(0);
+    ck_assert_uint_eq(requests_to_read(3), plain + 1);
+    ck_assert_uint_eq(requests_to_read(6), plain);
+    ck_assert_uint_eq(requests_to_read(30), plain + 1);
+    ck_assert_uint_eq(requests_to_read(9), plain + (unsigned)_i);
+    read_all(0, 60);
+}
+END_TEST
+
+static void fill_slowly(int64_t ret_times[60]) {
+    for (int n = 0; n < 60; n++) {
+        ret_times[n] = now_ms();
+        put(n, 5000);
+        sim_world_run(w.sim, SIM_SECOND);
+    }
+    fill(60, 60);
+}
+
+START_TEST(a_time_is_found_with_one_page) {
+    int64_t times[60];
+    make();
+    fill_slowly(times);
+    again(1);
+    ck_assert_int_eq(offset_of(times[40]), 40);
+    ck_assert_uint_eq(stats().page_reads, 1);
+    for (int n = 0; n < 60; n++) ck_assert_int_eq(offset_of(times[n]), n);
+}
+END_TEST
+
+/* By size or by age, into the middle of a page. Exactly the segments before the start go, and in the end all pages. */
+START_TEST(retention_reaches_into_pages) {
+    make();
+    fill(0, 31);
+    sim_world_run(w.sim, HOURS(2));
+    fill(31, 60);
+    again(1);
+    set(_i ? "retention.ms" : "retention.bytes", _i ? "7000000" : "145000");
+    alter_topic();
+    sim_world_run(w.sim, 4000 * SIM_SECOND);
+    ck_assert_int_eq(offset_of(CNK_OFFSET_EARLIEST), 31);
+    ck_assert_uint_eq(objects(), stats().segments);
+    ck_assert_int_gt(strtoll(strrchr(listed.keys[0], '/') + 1, NULL, 10), 28);
+    ck_assert_uint_eq(pages(), stats().pages + 1);
+    again(2);
+    read_all(31, 60);
+    set("retention.ms", "600000");
+    alter_topic();
+    sim_world_run(w.sim, HOURS(3)); /* the start doubts the clock for an hour */
+    ck_assert_uint_eq(objects() + pages(), 0);
+}
+END_TEST
+
+/* A segment in a page, or the page, which the cache may still have. */
+START_TEST(no_record_leaves_the_disk_for_a_lost_object) {
+    down(true);
+    w.local_bytes = 1 << 30;
+    boot(1);
+    make();
+    fill(0, 60);
+    if (_i & 2) again(1), fill(60, 60);
+    const char *suffix = _i & 1 ? ".page" : ".segment";
+    const size_t before = list_all(suffix);
+    sim_store_lose(w.store, listed.keys[2], 0);
+    set("local.retention.ms", "1000");
+    alter_topic();
+    sim_world_run(w.sim, 100 * SIM_SECOND);
+    ck_assert_uint_eq(list_all(suffix), before);
+    ck_assert_uint_lt(stats().live_bytes, 30000);
+    again(1);
+    read_all(0, 60);
+}
+END_TEST
+
+static int fetch_error(int64_t offset) {
+    fetched = (cnk_fetch_part){.route.topic = {"t", 1}, .leader_epoch = -1, .offset = offset, .bytes_max = 1};
+    do_it(run_fetch);
+    do_it(run_fetch_end);
+    return fetched.error;
+}
+
+/* Another object with the offsets of the listed one, of term 0. */
+static void put_orphan(char *key) {
+    const cnk_store store = sim_store_of(&w.door);
+    const chronik_store_body body = cnk_store_body("x", 1);
+    char *dash = strrchr(key, '-');
+    dash[-1] = '0';
+    memset(dash + 1, 'f', 16);
+    ck_assert_int_eq(store.ops->put(store.self, key, &body, 0, NULL), 0);
+}
+
+/* It is missing, or cut. In the last turn a segment is lost too: then readers get errors, and all else goes on. */
+START_TEST(a_lost_page_is_made_from_its_segments) {
+    make();
+    fill(0, 60);
+    again(1);
+    ck_assert_uint_gt(pages(), 0);
+    sim_store_lose(w.store, listed.keys[0], _i == 1 ? 100 : 0);
+    ck_assert_uint_gt(objects(), 4);
+    put_orphan(listed.keys[2]);
+    if (_i == 2) sim_store_lose(w.store, listed.keys[3], 0);
+    ck_assert_int_eq(fetch_error(4), CHRONIK_ECORRUPTMESSAGE);
+    ck_assert_ptr_nonnull(strstr(w.notice, "chronik-recovery(7)"));
+    cut_part = (cnk_delete_records_part){.route.topic = {"t", 1}, .offset = 4};
+    if (_i == 2) do_it(run_cut);
+    fill(60, 90);
+    fill(90, 90);
+    ck_assert_int_eq(fetch_error(4), _i == 2 ? CHRONIK_ECORRUPTMESSAGE : 0);
+    ck_assert_int_gt(offset_of(CNK_OFFSET_EARLIEST_LOCAL), 80);
+    read_all(_i == 2 ? 15 : 0, 90);
+}
+END_TEST
+
+/* Beside dropped, unfolded and folded segments. From the second turn on a page is lost; the last one puts the mistake back. */
+START_TEST(the_sweep_deletes_only_orphans) {
+    make();
+    fill(0, 60);
+    cut_part = (cnk_delete_records_part){.route.topic = {"t", 1}, .offset = 7};
+    do_it(run_cut);
+    fill(60, 60);
+    const size_t before = objects() + pages();
+    w.options.store_orphan_ms = 10000;
+    again(1);
+    ck_assert_uint_gt(objects(), 8);
+    for (int i = 0; i < 8; i++) put_orphan(listed.keys[i]);
+    ck_assert_uint_gt(pages(), 2);
+    for (int i = 0; i < 2; i++) put_orphan(listed.keys[i]);
+    if (_i > 0) sim_store_lose(w.store, listed.keys[2], 0);
+    cnk_backup_bug = _i == 2 ? CNK_BACKUP_BUG_PAGE_AS_EMPTY : CNK_BACKUP_BUG_NONE;
+    fill(60, 60);
+    cnk_backup_bug = CNK_BACKUP_BUG_NONE;
+    ck_assert_uint_eq(objects() + pages(), _i == 2 ? before - 5 : before);
+    if (_i < 2) read_all(7, 60);
+}
+END_TEST
+
+static TCase *with_pages(void) {
+    TCase *tc = tcase_create("pages");
+    tcase_add_checked_fixture(tc, setup_pages, teardown);
+    tcase_set_timeout(tc, 0);
+    tcase_add_test(tc, records_are_read_from_the_store);
+    tcase_add_test(tc, the_places_have_offsets);
+    tcase_add_test(tc, deleted_records_leave_the_store);
+    tcase_add_test(tc, a_stored_transaction_stays_aborted_when_the_topic_is_compacted);
+    tcase_add_test(tc, a_deleted_topic_leaves_nothing);
+    tcase_add_loop_test(tc, a_page_costs_a_reader_one_request, 0, 2);
+    tcase_add_test(tc, a_time_is_found_with_one_page);
+    tcase_add_loop_test(tc, retention_reaches_into_pages, 0, 2);
+    tcase_add_loop_test(tc, no_record_leaves_the_disk_for_a_lost_object, 0, 4);
+    tcase_add_loop_test(tc, a_lost_page_is_made_from_its_segments, 0, 3);
+    tcase_add_loop_test(tc, the_sweep_deletes_only_orphans, 0, 3);
+    return tc;
+}
+
 int main(void) {
     Suite *s = suite_create("broker: the object store");
     TCase *tc = tcase_create("archive");
@@ -495,6 +700,7 @@ int main(void) {
     tcase_add_test(tc, an_empty_store_is_not_taken);
     tcase_add_test(tc, another_clusters_store_is_refused);
     suite_add_tcase(s, tc);
+    suite_add_tcase(s, with_pages());
     SRunner *r = srunner_create(s);
     srunner_run_all(r, CK_NORMAL);
     const int failed = srunner_ntests_failed(r);
