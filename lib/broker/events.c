@@ -169,7 +169,10 @@ static void on_writable(void *arg) {
     if (shard->broker->options.writable) shard->broker->options.writable(shard->broker->options.hook_arg, shard);
 }
 
-static void on_sealed(void *arg, uint32_t file_seq) { cnk_nodes_sealed(((cnk_shard *)arg)->broker, file_seq); }
+static void on_sealed(void *arg, uint32_t file_seq) {
+    const cnk_broker_options *o = &((cnk_shard *)arg)->broker->options;
+    if (o->sealed) o->sealed(o->hook_arg, file_seq);
+}
 
 static void on_send(void *arg, cnk_replica *replica, const chronik_raft_message *message) {
     cnk_nodes_send(((cnk_shard *)arg)->broker, replica, message);

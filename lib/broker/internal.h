@@ -441,7 +441,6 @@ bool cnk_refill_needs(cnk_partition *p); /* a member does, of what has left the 
 void cnk_refill_answered(cnk_broker *broker, const cnk_replica *replica, const chronik_raft_message *reply);
 void cnk_nodes_lead(cnk_broker *broker, uint64_t stream, int32_t epoch); /* this node does */
 void cnk_nodes_writable(cnk_broker *broker);
-void cnk_nodes_sealed(cnk_broker *broker, uint32_t file_seq);
 int cnk_nodes_park(cnk_broker *broker, cnk_wal_stream *stream); /* the metadata does not know it, or not yet. ENOMEM */
 bool cnk_nodes_parked(const cnk_broker *broker, uint64_t stream);
 int cnk_nodes_unpark(

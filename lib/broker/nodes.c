@@ -6,8 +6,6 @@
  * dropped; the metadata's leader is asked up to which index all is committed; once that is applied here, what is still parked is garbage, and
  * the node is ready.
  *
- * Sealed files of the WAL stay as they are until they take half of its budget: from them nodes that were away are brought up to date.
- *
  * Owner: shard 0's thread. */
 #include "broker/nodes.h"
 
@@ -107,23 +105,8 @@ static void on_up(void *arg, int32_t node, bool up) {
     cnk_shard_retry_later(first(n));
 }
 
-static void let_go(cnk_nodes *n) {
-    const cnk_broker_options *o = &n->broker->options;
-    if (o->sealed) o->sealed(o->hook_arg, n->sealed[0].seq);
-    memmove(n->sealed, n->sealed + 1, --n->sealed_count * sizeof n->sealed[0]);
-}
-
-/* What is kept for others makes room where data wait. */
-static void make_room(cnk_nodes *n) {
-    cnk_wal_stats wal;
-    if (n->sealed_count == 0) return;
-    cnk_wal_stats_get(n->broker->wal, &wal);
-    if (wal.room_bytes < wal.budget_bytes / 8) let_go(n);
-}
-
 static void on_beat(void *arg, int32_t node, uint64_t version) {
     cnk_nodes *n = arg;
-    make_room(n);
     for (size_t i = 0; i < n->known_count; i++)
         if (n->known[i].id == node) n->known[i].version = version;
     cnk_publisher_look(n->broker->publisher);
@@ -282,6 +265,7 @@ static void on_notice(void *arg, int code, const char *text) { cnk_shard_notice(
 static void on_damaged(void *arg, uint64_t stream) { cnk_damage_found(((cnk_nodes *)arg)->broker, stream); }
 static void on_hold(void *arg) { cnk_shard_hold(first(arg)); }
 static void on_release(void *arg) { cnk_shard_release(first(arg)); }
+static uint32_t on_message_bytes(void *arg) { return cnk_replica_message_bytes(first(arg)->replicas); }
 static void on_asked(void *arg, const cnk_asked *asked, cnk_reader question) {
     ((cnk_nodes *)arg)->asked(arg, asked, question);
 }
@@ -315,11 +299,12 @@ int cnk_nodes_new(cnk_broker *broker, chronik_error *err) {
                              .self = {o->node_id, o->directory_id},
                              .nodes = o->nodes,
                              .at = {.wal = o->self.link.wal, .raft = o->self.link.raft},
-                             .hooks = {on_replica,  on_unreachable, on_gone,   on_silent,       on_back,
-                                       on_asked,    on_led,         on_met,    on_up,           on_beat,
-                                       on_founding, on_knows,       on_names,  on_proved,       on_says,
-                                       on_notice,   on_damaged,     on_synced, on_older,        on_acknowledged,
-                                       on_hold,     on_release,     n,         on_is_dismissed, on_dismissed},
+                             .hooks = {on_replica,  on_unreachable, on_gone,          on_silent, on_back,
+                                       on_asked,    on_led,         on_met,           on_up,     on_beat,
+                                       on_founding, on_knows,       on_names,         on_proved, on_says,
+                                       on_notice,   on_damaged,     on_synced,        on_older,  on_acknowledged,
+                                       on_hold,     on_release,     on_message_bytes, n,         on_is_dismissed,
+                                       on_dismissed},
                              .secrets = o->secrets,
                              .proofs = o->proofs};
     memcpy(c.at.host, o->self.link.host, sizeof c.at.host);
@@ -364,31 +349,6 @@ void cnk_nodes_free(cnk_broker *broker) {
     cnk_map_free(&n->parked);
     cnk_free(n);
     broker->nodes = NULL;
-}
-
-/* ---- members that are away ------------------------------------------------------------------------------------------- */
-
-void cnk_nodes_sealed(cnk_broker *broker, uint32_t file_seq) {
-    const cnk_broker_options *o = &broker->options;
-    cnk_nodes *n = broker->nodes;
-    cnk_wal_stats wal;
-    cnk_wal_file *f = n ? cnk_wal_file_pin(broker->wal, file_seq) : NULL;
-    if (f == NULL) {
-        if (o->sealed) o->sealed(o->hook_arg, file_seq);
-        return;
-    }
-    const uint64_t bytes = cnk_wal_file_fill_of(f).bytes;
-    cnk_wal_file_unpin(f);
-    if (n->sealed_count == sizeof n->sealed / sizeof n->sealed[0]) let_go(n);
-    n->sealed[n->sealed_count].seq = file_seq;
-    n->sealed[n->sealed_count++].bytes = bytes;
-    cnk_wal_stats_get(broker->wal, &wal);
-    for (;;) {
-        uint64_t all = bytes; /* of the file that is written now */
-        for (size_t i = 0; i < n->sealed_count; i++) all += n->sealed[i].bytes;
-        if (n->sealed_count == 0 || all <= wal.budget_bytes / 2) return;
-        let_go(n);
-    }
 }
 
 /* ---- a start ---------------------------------------------------------------------------------------------------------- */

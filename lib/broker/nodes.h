@@ -73,11 +73,6 @@ typedef struct cnk_nodes {
     bool registered; /* the metadata says where this node is reached */
     bool registering;
     cnk_cluster_call register_call;
-    struct { /* files that stay in the WAL for nodes that come back, the oldest first */
-        uint32_t seq;
-        uint64_t bytes;
-    } sealed[256];
-    size_t sealed_count;
     cnk_list refills;
     size_t refill_count;
     uint64_t refilled; /* bytes */

@@ -1,9 +1,9 @@
 /* Members that were away for longer than the log reaches back get from packs what they missed.
  *
- *     behind ─► a question: do you have all that has left the log? ─► no, up to here ─► read from packs ─► APPEND ─► yes ─► read on …
+ *     behind ─► a question: do you have all that has left the log? ─► no, up to here ─► read from packs ─► APPEND ─► read on …
  *
  * To Raft these are APPENDs like any other, and their answers count: once the member has all that has left the log, the leader's core goes on by
- * itself. One is on its way at a time.
+ * itself. Several are under way at a time. After a refusal the member is asked again where its log ends.
  *
  * Not so what compaction has been at: of what it has removed nobody knows any more whether the member still has it. So it leaves alone what
  * a member lacks, for a day. And not what retention has deleted. Whoever misses any of that is told to replace its replica by a copy (copy.c).
@@ -12,8 +12,19 @@
 #include "base/mem.h"
 #include "broker/nodes.h"
 
-enum { REFILLS_MAX = 32, REFILL_BYTES = 256 << 10 };
+enum {
+    REFILLS_MAX = 32,
+    REFILL_BYTES = 256 << 10, /* in one APPEND */
+    WINDOW_BYTES = 4 << 20,   /* under way for one partition */
+    WINDOW_MESSAGES = WINDOW_BYTES / REFILL_BYTES,
+    MEMBER_BYTES = 16 << 20 /* under way to one member; beyond that, each partition has one APPEND */
+};
 #define SILENCE_NS UINT64_C(2000000000) /* then the question is asked again */
+
+typedef struct unanswered {
+    uint64_t index, last; /* the entry before those of the APPEND, and the last of them */
+    size_t bytes;
+} unanswered;
 
 typedef struct refill {
     chronik_job job;
@@ -22,12 +33,14 @@ typedef struct refill {
     uint64_t stream, member;
     uint64_t index;    /* the entry before those that come next */
     uint32_t log_term; /* its term */
-    bool
-        known; /* that, and that the member has it; else it is asked first, since what comes next may find no room for long */
-    uint64_t sent_index, sent_to;
-    uint32_t sent_term; /* of the last one */
-    uint64_t asked_ns;
+    bool known;        /* that term. Else the member is asked first, since entries may wait long for room */
+    unanswered sent[WINDOW_MESSAGES]; /* the oldest first */
+    size_t sent_count, sent_bytes;
+    uint64_t active_ns; /* of the last message or answer */
+    bool asks;          /* a question is under way */
     bool reading;
+    bool stale, over;    /* an answer during the read has moved `index`; it has ended the refill */
+    uint64_t read_index; /* the first entry that the job reads */
     int code;
     cnk_tier_entries entries;
 } refill;
@@ -90,28 +103,48 @@ static void give_up(refill *f) {
 
 static int say(refill *f, chronik_raft_message *m) {
     const cnk_wal_place *rows = f->entries.rows;
-    f->sent_index = m->index;
-    f->sent_to = m->index + m->count;
-    f->sent_term = m->count > 0 ? rows[m->count - 1].entry.term : m->log_term;
-    f->asked_ns = cnk_shard_now_ns(cnk_nodes_shard(f->nodes));
-    return cnk_cluster_fill(f->nodes->cluster, f->stream, m, rows, m->count > 0 ? f->entries.bytes.data : NULL,
-                            m->count > 0 ? f->entries.bytes.len : 0);
+    const size_t bytes = m->count > 0 ? f->entries.bytes.len : 0;
+    const int rc =
+        cnk_cluster_fill(f->nodes->cluster, f->stream, m, rows, m->count > 0 ? f->entries.bytes.data : NULL, bytes);
+    if (rc != 0) return rc;
+    f->index = m->index + m->count;
+    f->log_term = m->count > 0 ? rows[m->count - 1].entry.term : m->log_term;
+    f->known = true;
+    f->asks = m->count == 0;
+    f->sent[f->sent_count++] = (unanswered){m->index, f->index, bytes};
+    f->sent_bytes += bytes;
+    f->active_ns = cnk_shard_now_ns(cnk_nodes_shard(f->nodes));
+    f->nodes->refilled += bytes;
+    return 0;
 }
 
 static int64_t read_step(chronik_job *job) {
     refill *f = CNK_CONTAINER(job, refill, job);
-    const bool known = f->known || f->index == 0;
     const uint32_t most = cnk_replica_message_bytes(cnk_nodes_shard(f->nodes)->replicas);
-    f->code = cnk_tier_entries_read(f->nodes->broker->options.tier, f->stream, known ? f->index + 1 : f->index,
+    f->code = cnk_tier_entries_read(f->nodes->broker->options.tier, f->stream, f->read_index,
                                     most < REFILL_BYTES ? most : REFILL_BYTES, &f->entries, NULL);
     return CHRONIK_JOB_DONE;
 }
 
 static void read_done(chronik_job *job);
 
-static void read_on(refill *f) {
+static bool has_room(const refill *f) {
+    size_t bytes = 0;
+    CNK_LIST_EACH (node, &f->nodes->refills) {
+        const refill *other = CNK_CONTAINER(node, refill, node);
+        if (other->member == f->member) bytes += other->sent_bytes;
+    }
+    return f->sent_count < WINDOW_MESSAGES && f->sent_bytes < WINDOW_BYTES && bytes < MEMBER_BYTES;
+}
+
+/* Reads the next entries, unless an answer has to come first. */
+static void read_on(refill *f, const cnk_replica *r) {
     const chronik_io *io = f->nodes->broker->io;
+    if (f->reading) return;
+    if (f->sent_count > 0 && (f->asks || f->index >= cnk_replica_released_index(r) || !has_room(f))) return;
     f->reading = true;
+    f->stale = false;
+    f->read_index = f->known ? f->index + 1 : f->index;
     f->job = (chronik_job){.loop = cnk_nodes_shard(f->nodes)->loop, .step = read_step, .done = read_done};
     cnk_shard_hold(cnk_nodes_shard(f->nodes));
     io->jobs_ops->submit(io->jobs, CHRONIK_LANE_READ, &f->job);
@@ -129,54 +162,76 @@ static void read_done(chronik_job *job) {
     chronik_raft_message m;
     f->reading = false;
     /* Where the fault is here, the member keeps its replica. But the metadata's state is whole without its entries. */
-    if (shard->stopping || r == NULL || cnk_replica_append_of(r, f->member, &m) != 0 ||
-        (cnk_damage_of_entries(f->nodes, r, f->index + 1, f->code) && f->stream != CNK_META_STREAM)) {
+    if (shard->stopping || f->over || r == NULL || cnk_replica_append_of(r, f->member, &m) != 0 ||
+        (!f->stale && cnk_damage_of_entries(f->nodes, r, f->index + 1, f->code) && f->stream != CNK_META_STREAM)) {
         refill_free(f);
-    } else if (f->code != 0) {
-        give_up(f);
+    } else if (f->stale) {
+        read_on(f, r);
+    } else if (f->code != 0 || (f->known && compacted(f, f->entries.rows))) {
+        if (f->sent_count == 0) give_up(f); /* else the next answer brings another try */
     } else {
-        const bool asks = !f->known && f->index > 0;
-        if (asks && f->entries.count > 0) f->log_term = f->entries.rows[0].entry.term;
         m.index = f->index;
-        m.log_term = f->log_term;
-        m.count = asks ? 0 : (uint32_t)f->entries.count;
-        if (f->entries.count == 0)
-            read_on(f);
-        else if (!asks && compacted(f, f->entries.rows))
-            give_up(f);
-        else if (say(f, &m) != 0)
+        m.log_term = f->known ? f->log_term : f->entries.rows[0].entry.term;
+        m.count = f->known ? (uint32_t)f->entries.count : 0;
+        if (say(f, &m) == 0)
+            read_on(f, r);
+        else
             refill_free(f); /* the connection is gone, or the member is full */
-        else if (!asks)
-            f->nodes->refilled += f->entries.bytes.len;
     }
     cnk_shard_release(shard);
+}
+
+/* Forgets the APPENDs under way, and goes on behind this entry. */
+static void restart(refill *f, uint64_t index) {
+    f->index = index;
+    f->log_term = 0;
+    f->known = index == 0;
+    f->sent_count = f->sent_bytes = 0;
+    f->stale = true;
+}
+
+/* Returns false if the refusal is for none of the APPENDs under way. */
+static bool take_refusal(refill *f, const chronik_raft_message *reply) {
+    size_t i = 0;
+    while (i < f->sent_count && f->sent[i].index != reply->index) i++;
+    if (i == f->sent_count) return false;
+    restart(f, reply->hint < reply->index ? reply->hint : reply->index > 0 ? reply->index - 1 : 0);
+    return true;
+}
+
+/* Returns false if the acknowledgement is an old one. It may stand for several APPENDs. It may also end within one, since a member takes only
+ * one configuration from each. */
+static bool take_acknowledgement(refill *f, uint64_t index) {
+    size_t whole = 0;
+    if (f->sent_count == 0 || (index < f->sent[0].last && index <= f->sent[0].index)) return false;
+    while (whole < f->sent_count && f->sent[whole].last <= index) f->sent_bytes -= f->sent[whole++].bytes;
+    if (whole > 0 && f->sent[whole - 1].last == index) {
+        f->sent_count -= whole;
+        memmove(f->sent, f->sent + whole, f->sent_count * sizeof f->sent[0]);
+    } else {
+        restart(f, index);
+    }
+    return true;
 }
 
 void cnk_refill_answered(cnk_broker *broker, const cnk_replica *r, const chronik_raft_message *reply) {
     refill *f = find(broker->nodes, cnk_replica_stream_id(r), reply->from);
     const bool refused = reply->flags & CHRONIK_RAFT_REFUSED;
-    chronik_raft_message m;
-    if (f == NULL || f->reading || cnk_nodes_shard(f->nodes)->stopping) return;
-    if (refused ? reply->index != f->sent_index : reply->index < f->sent_to && reply->index <= f->sent_index)
-        return; /* another one's answer. Of two configurations in a message only the first is taken */
-    if (cnk_replica_append_of(r, f->member, &m) != 0 || (!refused && reply->index >= m.index)) {
+    if (f == NULL || f->over || cnk_nodes_shard(f->nodes)->stopping) return;
+    if (!(refused ? take_refusal(f, reply) : take_acknowledgement(f, reply->index))) return;
+    f->active_ns = cnk_shard_now_ns(cnk_nodes_shard(f->nodes));
+    f->over = !cnk_replica_leads(r) || (!refused && reply->index >= cnk_replica_released_index(r));
+    if (!f->over)
+        read_on(f, r);
+    else if (!f->reading)
         refill_free(f); /* Raft goes on */
-        return;
-    }
-    f->index = !refused                     ? reply->index
-               : reply->hint < reply->index ? reply->hint
-               : reply->index > 0           ? reply->index - 1
-                                            : 0;
-    f->known = !refused && reply->index == f->sent_to;
-    f->log_term = f->known ? f->sent_term : 0;
-    read_on(f);
 }
 
 /* Makes room: whoever is silent begins anew. */
 static void forget_silent(cnk_nodes *n, uint64_t now) {
     CNK_LIST_EACH (node, &n->refills) {
         refill *f = CNK_CONTAINER(node, refill, node);
-        if (!f->reading && now - f->asked_ns > SILENCE_NS) refill_free(f);
+        if (!f->reading && now - f->active_ns > SILENCE_NS) refill_free(f);
     }
 }
 

@@ -90,6 +90,7 @@ typedef struct cnk_cluster_hooks {
     /* Reads of files are under way, which a stop waits for. */
     void (*hold)(void *arg);
     void (*release)(void *arg);
+    uint32_t (*message_bytes)(void *arg); /* see cnk_replica_message_bytes */
     void *arg;
     /* Both may be NULL. Has a recovery given that directory up? And: the node says that one has given up this node's. */
     bool (*is_dismissed)(void *arg, const cnk_voter *who);

@@ -122,7 +122,8 @@ struct cnk_link {
     cnk_writer head;
     cnk_piece *pieces;
     size_t piece_count, piece_capacity, total, sent;
-    struct cnk_cold *cold, *spent; /* spent: its bytes are in the frame */
+    struct cnk_backlog *backlog; /* NULL until it is needed */
+    unsigned next_source;        /* of frames */
 };
 
 static inline void cnk_link_wake(cnk_link *link) { /* NULL-safe */

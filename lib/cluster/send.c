@@ -1,51 +1,19 @@
-/* What a link sends. A frame is a head of our own and, behind it, the entries' bytes where the log has them: in its memory, to which the frame
- * holds references until it is sent, or read from files by a job first. What an APPEND promised is looked up when the frame is made; if it is no
- * longer there, or may be something else, the message is dropped and the member told to be unreachable (replica/README.md). */
+/* What a link sends. A frame is a head of our own and, behind it, the entries' bytes. These are in the log's memory, to which the frame holds
+ * references until it is sent, or in the buffers of the backlog (backlog.h). An APPEND's entries are looked up when the frame is made. If they are
+ * gone, or may have been replaced, the message is dropped and the member is reported as unreachable (replica/README.md). */
 #include "base/assert.h"
 #include "base/mem.h"
+#include "cluster/backlog.h"
 #include "cluster/internal.h"
 
 #define BUFFER_KEPT_BYTES (4u << 20)
-
-typedef struct cold_read {
-    uint32_t file_seq, len, crc;
-    uint64_t pos;
-    size_t at; /* in the buffer */
-} cold_read;
-
-typedef struct cnk_cold { /* entries of the first message that have left memory */
-    chronik_job job;
-    uint64_t stream;
-    cnk_cluster *cluster;
-    cnk_link *link; /* NULL: gone meanwhile */
-    bool done;
-    int code;
-    size_t count;
-    uint8_t *bytes;
-    cold_read reads[];
-} cnk_cold;
+#define FRAME_ITEMS_MAX 1000u
 
 static void frame_make(cnk_link *l);
-
-static void cold_free(cnk_cold *k) {
-    if (k) cnk_free(k->bytes);
-    cnk_free(k);
-}
-
-/* What was read is not needed any more. While it is being read, the job's end frees it. */
-static void cold_leave(cnk_link *l) {
-    if (l->cold && !l->cold->done)
-        l->cold->link = NULL;
-    else
-        cold_free(l->cold);
-    l->cold = NULL;
-}
 
 static void frame_clear(cnk_link *l) {
     for (size_t i = 0; i < l->piece_count; i++)
         if (l->pieces[i].slab) cnk_wal_slab_unref(l->pieces[i].slab);
-    cold_free(l->spent);
-    l->spent = NULL;
     l->piece_count = 0;
     l->total = l->sent = 0;
     if (l->head.capacity > BUFFER_KEPT_BYTES) cnk_writer_free(&l->head);
@@ -54,8 +22,9 @@ static void frame_clear(cnk_link *l) {
 }
 
 void cnk_link_send_nothing(cnk_link *l) {
-    cold_leave(l);
     frame_clear(l);
+    cnk_backlog_free(l->backlog);
+    l->backlog = NULL;
 }
 
 int cnk_link_send(cnk_link *l, struct iovec *iov, int max) {
@@ -136,142 +105,123 @@ static void make_notes(cnk_link *l) {
         cnk_link_end(l);
 }
 
-/* ---- entries that have left memory ---- */
-
-static int64_t cold_step(chronik_job *job) {
-    cnk_cold *k = CNK_CONTAINER(job, cnk_cold, job);
-    for (size_t i = 0; i < k->count && k->code == 0; i++) {
-        const cold_read *r = &k->reads[i];
-        cnk_wal_file *f = cnk_wal_file_pin(k->cluster->options.wal, r->file_seq);
-        k->code = f ? cnk_wal_file_read(f, r->pos, r->len, r->crc, k->bytes + r->at, NULL) : CHRONIK_ENOTFOUND;
-        if (f) cnk_wal_file_unpin(f);
-    }
-    return CHRONIK_JOB_DONE;
-}
-
-static void cold_done(chronik_job *job) {
-    cnk_cold *k = CNK_CONTAINER(job, cnk_cold, job);
-    const cnk_cluster_hooks *h = &k->cluster->options.hooks;
-    k->done = true;
-    if (k->code == CHRONIK_ECORRUPT || k->code == CHRONIK_EIO) h->damaged(h->arg, k->stream);
-    if (k->link)
-        cnk_link_wake(k->link);
-    else
-        cold_free(k);
-    h->release(h->arg);
-}
-
-/* Reads what the message needs from files; the frame is made afterwards. False: no memory, or a stop has begun, which waits for the reads that are
- * under way then, and for no later ones. */
-static bool cold_begin(cnk_link *l, const cnk_replica *r, const chronik_raft_message *m) {
-    const cnk_cluster_options *o = &l->cluster->options;
-    cnk_cold *k = l->cluster->stopping ? NULL : cnk_calloc(1, sizeof *k + m->count * sizeof k->reads[0]);
-    size_t bytes = 0;
-    if (k == NULL) return false;
-    k->stream = cnk_replica_stream_id(r);
-    for (uint32_t i = 0; i < m->count; i++) {
-        cnk_wal_place place;
-        if (cnk_replica_sent(r, m, m->index + 1 + i, &place) != 0 || place.data || place.entry.len == 0) continue;
-        k->reads[k->count++] = (cold_read){place.file_seq, place.entry.len, place.crc, place.file_pos, bytes};
-        bytes += place.entry.len;
-    }
-    k->bytes = cnk_malloc(bytes + 1);
-    if (k->bytes == NULL) {
-        cnk_free(k);
-        return false;
-    }
-    k->cluster = l->cluster;
-    k->link = l;
-    k->job = (chronik_job){.loop = o->loop, .step = cold_step, .done = cold_done};
-    l->cold = k;
-    o->hooks.hold(o->hooks.arg);
-    o->io->jobs_ops->submit(o->io->jobs, CHRONIK_LANE_READ, &k->job);
-    return true;
-}
-
 /* ---- messages ---- */
 
-typedef enum filled { FILLED, FILLED_LATER, FILLED_LOST } filled;
+typedef struct load { /* of the frame that is being made */
+    uint16_t items;
+    size_t payload;
+} load;
 
-/* Where the message's entries are, at this moment. */
-static filled look(const cnk_replica *r, const chronik_raft_message *m, size_t *ret_cold) {
-    *ret_cold = 0;
-    for (uint32_t i = 0; i < m->count; i++) {
-        cnk_wal_place place;
-        if (r == NULL || cnk_replica_sent(r, m, m->index + 1 + i, &place) != 0) return FILLED_LOST;
-        *ret_cold += place.data == NULL && place.entry.len > 0;
-    }
-    return FILLED;
-}
-
-static bool was_read(const cold_read *r, const cnk_wal_place *place) {
-    return r->file_seq == place->file_seq && r->pos == place->file_pos && r->len == place->entry.len;
-}
-
-static filled fill(cnk_link *l, const cnk_outgoing *o, bool first, size_t *payload) {
+/* `payloads`: see cnk_backlog_part. EAGAIN: an entry has left the cache; ENOTFOUND: it is gone; ENOMEM. */
+static int write_entries(cnk_link *l, uint64_t stream, const chronik_raft_message *m, const uint8_t *payloads,
+                         size_t *bytes) {
     const cnk_cluster_hooks *h = &l->cluster->options.hooks;
-    const chronik_raft_message *m = &o->message;
-    const cnk_replica *r = m->count > 0 ? h->replica(h->arg, o->stream) : NULL;
-    size_t cold_count, used = 0;
-    if (look(r, m, &cold_count) == FILLED_LOST) return FILLED_LOST;
-    if (cold_count > 0 && l->cold == NULL) return !first || cold_begin(l, r, m) ? FILLED_LATER : FILLED_LOST;
-    if (cold_count > 0 && !l->cold->done) return FILLED_LATER;
-    if (cold_count > 0 && l->cold->code != 0) return FILLED_LOST;
-    cnk_frame_message_write(&l->head, o->stream, m);
+    const cnk_replica *r = h->replica(h->arg, stream);
     for (uint32_t i = 0; i < m->count; i++) {
         cnk_wal_place place;
-        (void)cnk_replica_sent(r, m, m->index + 1 + i, &place);
+        if (r == NULL || cnk_replica_sent(r, m, m->index + 1 + i, &place) != 0) return CHRONIK_ENOTFOUND;
         cnk_frame_row_write(&l->head, &place);
         if (place.entry.len == 0) continue;
-        if (place.data == NULL) { /* what was there when it was read may have left memory since: then once more */
-            while (used < l->cold->count && !was_read(&l->cold->reads[used], &place)) used++;
-            if (used == l->cold->count) return FILLED_LOST;
-            place.data = l->cold->bytes + l->cold->reads[used].at;
-            place.slab = NULL;
-        }
-        if (!piece_add(l, place.data, place.entry.len, place.slab)) return FILLED_LOST;
-        *payload += place.entry.len;
+        const uint8_t *data = payloads ? payloads + *bytes : place.data;
+        if (data == NULL) return CHRONIK_EAGAIN;
+        if (!piece_add(l, data, place.entry.len, payloads ? NULL : place.slab)) return CHRONIK_ENOMEM;
+        *bytes += place.entry.len;
     }
-    return FILLED;
+    return 0;
 }
 
-/* A message whose entries are gone leaves no trace in the frame. */
-static void make_messages(cnk_link *l) {
-    cnk_peer *p = l->peer;
-    cnk_list *queue = &p->messages[l->class_];
-    size_t payload = 0;
-    uint16_t items = 0;
-    if (!cnk_link_frame_open(l)) return;
-    while (!cnk_list_empty(queue) && payload < CNK_CLUSTER_FRAME_BYTES && items < 1000) {
-        cnk_outgoing *o = CNK_CONTAINER(queue->next, cnk_outgoing, node);
-        const size_t head = l->head.len, pieces = l->piece_count, before = payload;
-        if (pieces > 1 && o->message.count > 0) piece_add(l, NULL, 0, NULL); /* so that it can be taken back */
-        const filled what = fill(l, o, items == 0, &payload);
-        if (what != FILLED) {
-            while (l->piece_count > pieces)
-                if (l->pieces[--l->piece_count].slab) cnk_wal_slab_unref(l->pieces[l->piece_count].slab);
-            l->head.len = head;
-            payload = before;
-        }
-        if (what == FILLED_LATER) break;
-        cnk_list_remove(&o->node);
-        p->message_count[l->class_]--;
-        cnk_free(o);
-        if (what == FILLED_LOST) cnk_peer_lost(p);
-        if (what == FILLED) items++;
-        if (l->cold) { /* it was for this message */
-            if (what == FILLED && l->cold->done) {
-                l->spent = l->cold;
-                l->cold = NULL;
-            }
-            cold_leave(l);
-            break;
-        }
+/* Adds a message to the frame. If its entries fail, it leaves no trace there. */
+static int fill(cnk_link *l, uint64_t stream, const chronik_raft_message *m, const uint8_t *payloads, load *all) {
+    const size_t head = l->head.len, pieces = l->piece_count, last_len = l->pieces[pieces - 1].len;
+    size_t bytes = 0;
+    cnk_frame_message_write(&l->head, stream, m);
+    const int rc = m->count > 0 ? write_entries(l, stream, m, payloads, &bytes) : 0;
+    if (rc == 0) {
+        all->items++;
+        all->payload += bytes;
+        return 0;
     }
-    if (items > 0)
-        cnk_link_frame_seal(l, CNK_FRAME_RAFT, items, payload);
+    while (l->piece_count > pieces)
+        if (l->pieces[--l->piece_count].slab) cnk_wal_slab_unref(l->pieces[l->piece_count].slab);
+    l->pieces[pieces - 1].len = last_len;
+    l->head.len = head;
+    return rc;
+}
+
+static void messages_end(cnk_link *l, load all) {
+    if (all.items > 0)
+        cnk_link_frame_seal(l, CNK_FRAME_RAFT, all.items, all.payload);
     else
         frame_clear(l);
+}
+
+static int on_find(void *arg, uint64_t stream, const chronik_raft_message *m, uint64_t index, cnk_wal_place *ret) {
+    const cnk_cluster_hooks *h = &((const cnk_link *)arg)->cluster->options.hooks;
+    const cnk_replica *r = h->replica(h->arg, stream);
+    return r ? cnk_replica_sent(r, m, index, ret) : CHRONIK_ENOTFOUND;
+}
+
+static void on_read(void *arg) { cnk_link_wake(arg); }
+
+static int postpone(cnk_link *l, const cnk_outgoing *o) {
+    if (l->backlog == NULL)
+        l->backlog = cnk_backlog_new(&(cnk_backlog_options){&l->cluster->options, on_find, on_read, l});
+    return l->backlog ? cnk_backlog_add(l->backlog, o->stream, &o->message) : CHRONIK_ENOMEM;
+}
+
+/* Entries that cannot go into this frame move to the backlog, so other streams pass them. */
+static void make_from_queue(cnk_link *l) {
+    cnk_peer *p = l->peer;
+    cnk_list *queue = &p->messages[l->class_];
+    load all = {0};
+    if (!cnk_link_frame_open(l)) return;
+    while (!cnk_list_empty(queue) && all.items < FRAME_ITEMS_MAX) {
+        cnk_outgoing *o = CNK_CONTAINER(cnk_list_pop_front(queue), cnk_outgoing, node);
+        const bool waits = o->message.count > 0 && (all.payload >= CNK_CLUSTER_FRAME_BYTES ||
+                                                    (l->backlog && cnk_backlog_has(l->backlog, o->stream)));
+        int rc = waits ? CHRONIK_EAGAIN : fill(l, o->stream, &o->message, NULL, &all);
+        if (rc == CHRONIK_EAGAIN) rc = postpone(l, o);
+        if (rc != 0) cnk_peer_lost(p);
+        p->message_count[l->class_]--;
+        cnk_free(o);
+    }
+    messages_end(l, all);
+}
+
+/* Returns true if the entries of a stream were dropped. */
+static bool fill_from_backlog(cnk_link *l, load *all) {
+    bool dropped = false;
+    while (all->payload < CNK_CLUSTER_FRAME_BYTES && all->items < FRAME_ITEMS_MAX) {
+        cnk_backlog_part part;
+        const int rc = cnk_backlog_next(l->backlog, &part);
+        if (rc == CHRONIK_EAGAIN) break;
+        dropped |= rc != 0 || fill(l, part.stream, &part.append, part.payloads, all) != 0;
+    }
+    return dropped;
+}
+
+/* Reads reuse the backlog's buffers, so they begin only while the frame is empty. Dropped entries may free a buffer for the next read. */
+static void make_from_backlog(cnk_link *l) {
+    load all = {0};
+    if (!cnk_link_frame_open(l)) return;
+    while (all.items == 0) {
+        if (!l->cluster->stopping) cnk_backlog_read(l->backlog); /* a stop would not wait for it */
+        if (!fill_from_backlog(l, &all)) break;
+        cnk_peer_lost(l->peer);
+    }
+    messages_end(l, all);
+}
+
+enum { FROM_NOTES, FROM_QUEUE, FROM_BACKLOG };
+
+/* Tries the sources from this one on, until one gives a frame. */
+static void make_from(cnk_link *l, unsigned source) {
+    for (; source <= FROM_BACKLOG && l->total == 0 && !l->over; source++) {
+        if (source == FROM_NOTES && !cnk_list_empty(&l->peer->notes[l->class_])) make_notes(l);
+        if (source == FROM_QUEUE && !cnk_list_empty(&l->peer->messages[l->class_])) make_from_queue(l);
+        if (source == FROM_BACKLOG && l->backlog) make_from_backlog(l);
+        l->next_source = source + 1;
+    }
 }
 
 static void frame_make(cnk_link *l) {
@@ -288,9 +238,8 @@ static void frame_make(cnk_link *l) {
         l->proof_due = false;
         make(l, CNK_FRAME_PROOF, cnk_greet_proof);
     } else if (l->dialled && l->welcomed) {
-        if (!cnk_list_empty(&l->peer->notes[l->class_]))
-            make_notes(l);
-        else if (!cnk_list_empty(&l->peer->messages[l->class_]))
-            make_messages(l);
+        /* On `bulk` the sources take turns. On `fast` a beat must be ahead of the votes that were queued after it. */
+        if (l->class_ == CNK_LINK_BULK) make_from(l, l->next_source);
+        make_from(l, FROM_NOTES);
     }
 }

@@ -120,7 +120,7 @@
       "A file of the write-ahead log is sealed at this age, or earlier for a topic that is due for compaction.")       \
     X(WAL_BUDGET, STORAGE, "wal.budget.bytes", BYTES, "1GiB", 400000, CNK_INT64_MAX, "", 0, "",                       \
       "Disk space of the write-ahead log. Over it produce requests wait until space is free. At least four files, to "\
-      "which it grows by itself where it is not set. Four times as much in a cluster, half of it for nodes that are away.")                                                                \
+      "which it grows by itself where it is not set. Four times as much in a cluster.")                             \
     X(WAL_CACHE, STORAGE, "wal.cache.bytes", BYTES, "64MiB", 1048576, CNK_INT64_MAX, "", 0, "",                       \
       "Memory for the newest data, for each shard: consumers at the tail are served from it.")                        \
     X(WAL_UNSYNCED, STORAGE, "wal.unsynced.bytes", BYTES, "64MiB", 1048576, CNK_INT64_MAX, "", 0, "",                 \

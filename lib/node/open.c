@@ -105,7 +105,7 @@ static cnk_wal_options wal_options(chronik_node *node) {
     const bool copied = node->store.ops && cnk_conf_int(c, CNK_CONF_STORE_BACKUP) > 0;
     if (copied && cnk_conf_source_of(c, CNK_CONF_WAL_BUDGET) == CNK_CONF_FROM_DEFAULT)
         o.budget_bytes += 2 * o.file_bytes; /* a copy holds some while it is stored */
-    if (node->peer_count > 0) {             /* nodes that come back are brought up to date from it: broker/nodes.c */
+    if (node->peer_count > 0) {
         if (cnk_conf_source_of(c, CNK_CONF_WAL_BUDGET) == CNK_CONF_FROM_DEFAULT) o.budget_bytes *= 4;
         o.marks_torn = true;
     }
