@@ -5,14 +5,35 @@
  *  - once there is room again, all is as before. */
 #include "sim/cluster_world.h"
 
-enum { FILLING_STEPS = 5000, QUIET_STEPS = 1500 };
+enum { FILLING_STEPS = 5000, QUIET_STEPS = 1500, LAST_ROOM_BYTES = 4096 };
 
 static bool is_full(const node *n) { return cnk_cluster_full(cnk_broker_cluster(n->broker), n->index + 1); }
 
+static bool has_room(const node *n) {
+    cnk_wal_stats wal;
+    cnk_wal_stats_get(n->wal, &wal);
+    return wal.room_bytes > LAST_ROOM_BYTES;
+}
+
+static void run_convert(void *arg) {
+    node *n = arg;
+    for (size_t i = 0; i < n->late.count; i++) cnk_tier_sealed(n->tier, n->late.files[i]);
+    n->late.count = 0;
+    n->late.so = false;
+}
+
+/* A full node is sent no data, so it keeps the room that its log had. Here packs lag until that room is gone. */
+static void use_up_log(sim *t, node *n) {
+    n->late.so = true;
+    for (const uint64_t until = t->step + FILLING_STEPS; t->step < until && !t->failed && has_room(n);) cluster_step(t);
+}
+
 /* Something else takes what is free on its disk. False: the clients have no more to write. */
 static bool until_full(sim *t, node *n) {
+    if (t->run->seed / 8 % 4 != 1) use_up_log(t, n);
     trace(t, "node %d: its disk fills", n->index + 1);
     sim_disk_space_set(n->disk, sim_disk_space(n->disk) - sim_disk_space_free(n->disk) + below(t, 100000));
+    if (alive(n)) sim_world_on(n->world, 0, run_convert, n);
     for (const uint64_t until = t->step + FILLING_STEPS; t->step < until && !t->failed && !is_full(n);) cluster_step(t);
     return is_full(n);
 }

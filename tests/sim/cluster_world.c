@@ -50,6 +50,26 @@ static void run_refused(void *arg) {
     cnk_cluster_refused(cnk_broker_cluster(the_sim->nodes[c->from].broker), c->to + 1);
 }
 
+/* A queued APPEND must not be filled with the entries of a later leader. */
+static void check_frame(sim *t, const cnk_link *l) {
+    const cnk_cluster_options *o = &l->cluster->options;
+    const uint8_t *frame = l->head.data; /* cluster/frame.h has the layout */
+    if (frame[4] != CNK_FRAME_RAFT) return;
+    cnk_reader head = cnk_reader_of(frame + CNK_FRAME_HEADER_BYTES, cnk_load_le32(frame + 8));
+    while (cnk_reader_left(&head) > 0 && head.error == 0) {
+        chronik_raft_message m;
+        const uint64_t stream = cnk_frame_message_read(&head, &m);
+        for (uint32_t i = 0, before = m.log_term; i < m.count; i++) {
+            const uint32_t term = cnk_read_le32(&head);
+            (void)cnk_read_bytes(&head, CNK_FRAME_ROW_BYTES - 4);
+            if (term < before || term > m.term)
+                violation(t, "node %d sends a replaced entry of stream %llu: it has term %u, the APPEND %u",
+                          (int)o->self.node, (unsigned long long)stream, term, m.term);
+            before = term;
+        }
+    }
+}
+
 static void send_some(sim *t, cnk_link *l, pipe_end *p) {
     struct iovec iov[8];
     while (p->bytes < PIPE_MAX) {
@@ -57,6 +77,7 @@ static void send_some(sim *t, cnk_link *l, pipe_end *p) {
         size_t len = 0, room = t->calm ? CHUNK_MAX : 1 + below(t, CHUNK_MAX);
         for (int i = 0; i < n; i++) len += iov[i].iov_len;
         if (len == 0) return;
+        if (l->sent == 0) check_frame(t, l);
         if (len > room) len = room;
         chunk *c = malloc(sizeof *c + len);
         *c = (chunk){.at = t->step + 1 + below(t, t->calm ? 2 : 8), .len = len};
@@ -154,7 +175,13 @@ static void on_notice(void *arg, int code, const char *text) {
         violation(the_sim, "node %d: %s", n->index + 1, text);
 }
 static void on_proved(void *arg) { ((node *)arg)->proofs = true; }
-static void on_sealed(void *arg, uint32_t file_seq) { cnk_tier_sealed(((node *)arg)->tier, file_seq); }
+static void on_sealed(void *arg, uint32_t file_seq) {
+    node *n = arg;
+    if (n->late.so && n->late.count < sizeof n->late.files / sizeof n->late.files[0])
+        n->late.files[n->late.count++] = file_seq;
+    else
+        cnk_tier_sealed(n->tier, file_seq);
+}
 static void on_damaged(void *arg, uint64_t stream, const chronik_error *what) {
     if (alive(arg) && !((const node *)arg)->rots)
         violation(the_sim, "node %d: stream %llu: %s", ((const node *)arg)->index + 1, (unsigned long long)stream,

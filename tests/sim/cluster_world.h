@@ -64,6 +64,11 @@ typedef struct connection {
 typedef struct node {
     int index;
     sim_disk *disk;
+    struct { /* sealed files of which the tier hears later: cluster_full.c */
+        bool so;
+        uint32_t files[64];
+        size_t count;
+    } late;
     sim_world *world; /* NULL: it is down */
     cnk_wal *wal;
     cnk_tier *tier;

@@ -531,6 +531,17 @@ static void hang(sim *t) {
     cluster_until_well(t, -1, "after a disk has hung");
 }
 
+/* A leader's APPENDs stay in its queues until another leader has replaced their entries. */
+static void hold_appends(sim *t) {
+    const int leader = cluster_leader_of(t, &t->lanes[0]);
+    if (leader < 0) return;
+    trace(t, "node %d sends nothing for a while", leader + 1);
+    for (int i = 0; i < t->count; i++) t->cut[leader][i] = true;
+    cluster_steps(t, 500);
+    memset(t->cut, 0, sizeof t->cut);
+    cluster_until_well(t, -1, "after a node has sent nothing");
+}
+
 static bool has_unstarted_copy(const node *n) {
     const cnk_partition *p;
     for (size_t it = 0; (p = cnk_map_next(&shard_of(n)->partitions, &it)) != NULL;)
@@ -643,6 +654,7 @@ static void heal(sim *t) {
     /* Damage that nobody has found yet is a failure already, and the cluster bears no second one. */
     const bool rots = t->nodes[0].rots;
     if (!t->failed && rots) cluster_false_tear(t);
+    if (!t->failed && !rots && t->run->seed % 8 == 3) hold_appends(t);
     if (!t->failed && !rots) hang(t);
     if (!t->failed && !rots && t->cutting.so) away_for_long(t);
     if (!t->failed && !rots && !t->replaced.done && t->run->seed % 7 < 3) cluster_pair(t);
@@ -766,6 +778,7 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"packs-uncommitted", .replica = CNK_REPLICA_BUG_PACKS_UNCOMMITTED},
                                {"all-wait", .replica = CNK_REPLICA_BUG_ALL_WAIT},
                                {"waits-on", .replica = CNK_REPLICA_BUG_WAITS_ON},
+                               {"fills-late", .replica = CNK_REPLICA_BUG_FILLS_LATE},
                                {"same-name", .replica = CNK_REPLICA_BUG_SAME_NAME},
                                {"copy-early", .replica = CNK_REPLICA_BUG_COPY_EARLY},
                                {"succeeds-early", .replica = CNK_REPLICA_BUG_SUCCEEDS_EARLY},
