@@ -107,6 +107,7 @@ BY_PATH = [
     script('cluster/ci_unmade', 65, f'{CLUSTER} lib/meta lib/broker/topics.c', steady=True),
     Step('oracle', 70, SCRIPT.format('oracle/run'), 'lib/kafka lib/record lib/codec tests/oracle', wide=False),
     script('bench/ci_instructions', 40, f'{lib("base record wal log replica broker kafka")} tests/bench/*instructions*'),
+    script('cluster/ci_catchup', 20, f'{CLUSTER} lib/tier/entries.c'),
     script('cluster/ci_coordinator', 15, f'{CLUSTER} lib/coord'),
     script('cluster/ci_send_offsets', 20, f'{CLUSTER} lib/kafka/brokers.c'),
     script('cluster/ci_fifteen', 30, CLUSTER),

@@ -1,7 +1,7 @@
 /* Small requests: many producers, each with a connection of its own and one record underway, acks=all.
  *
  *   small --broker A --topic T [--partitions N (12)] [--producers N (128)] [--size BYTES (256)] [--seconds N (5)]
- *         [--warmup N (1)] [--pid P[,P…]] [--no-create]
+ *         [--warmup N (1)] [--rate REQUESTS/S (no limit)] [--pid P[,P…]] [--no-create]
  *
  * A client library would take more CPU for each request than a broker, so this one speaks the protocol itself, from one
  * thread. Prints one line of NAME=VALUE: requests a second, percentiles of the time from a request to its answer, the
@@ -27,7 +27,7 @@ typedef struct producer {
 
 static struct {
     const char *broker, *topic, *pids;
-    int partitions, producers, size, seconds, warmup;
+    int partitions, producers, size, seconds, warmup, rate;
     bool create;
 } opt = {.partitions = 12, .producers = 128, .size = 256, .seconds = 5, .warmup = 1, .create = true};
 
@@ -106,10 +106,18 @@ static bool producer_receive(producer *p) {
     return p->answer_len >= 4 && p->answer_len == 4 + be32toh(be) && p->answer_len >= produce_error_at(opt.topic) + 10;
 }
 
+/* Sleeps while the requests are more than a millisecond ahead of the rate. The next answers wait meanwhile, which adds to their times. */
+static void keep_rate(double began, size_t requests) {
+    const double ahead = opt.rate > 0 ? began + (double)requests / opt.rate - now_s() : 0;
+    if (ahead > 0.001) usleep((useconds_t)(ahead * 1e6));
+}
+
 /* Each answer is followed by the next request until `end`, and then by none. */
 static void run(int epoll, double measured_from, double end) {
     struct epoll_event events[256];
     int underway = opt.producers;
+    const double began = now_s();
+    const size_t before = acked;
     for (int i = 0; i < opt.producers; i++) producer_send(&producers[i]);
     while (underway > 0) {
         int n = epoll_wait(epoll, events, sizeof events / sizeof events[0], 60000);
@@ -119,6 +127,7 @@ static void run(int epoll, double measured_from, double end) {
         for (int i = 0; i < n; i++) {
             producer *p = events[i].data.ptr;
             if (!producer_receive(p) || !producer_acked(p, now)) continue;
+            keep_rate(began, acked - before);
             if (now < end)
                 producer_send(p);
             else
@@ -220,6 +229,7 @@ static void options(int argc, char **argv) {
                    {"--size", NULL, &opt.size},
                    {"--seconds", NULL, &opt.seconds},
                    {"--warmup", NULL, &opt.warmup},
+                   {"--rate", NULL, &opt.rate},
                    {"--pid", &opt.pids, NULL}};
         bool known = strcmp(argv[i], "--no-create") == 0;
         if (known) opt.create = false;
