@@ -113,10 +113,8 @@ typedef struct load { /* of the frame that is being made */
 } load;
 
 /* `payloads`: see cnk_backlog_part. EAGAIN: an entry has left the cache; ENOTFOUND: it is gone; ENOMEM. */
-static int write_entries(cnk_link *l, uint64_t stream, const chronik_raft_message *m, const uint8_t *payloads,
+static int write_entries(cnk_link *l, const cnk_replica *r, const chronik_raft_message *m, const uint8_t *payloads,
                          size_t *bytes) {
-    const cnk_cluster_hooks *h = &l->cluster->options.hooks;
-    const cnk_replica *r = h->replica(h->arg, stream);
     for (uint32_t i = 0; i < m->count; i++) {
         cnk_wal_place place;
         if (r == NULL || cnk_replica_sent(r, m, m->index + 1 + i, &place) != 0) return CHRONIK_ENOTFOUND;
@@ -134,8 +132,12 @@ static int write_entries(cnk_link *l, uint64_t stream, const chronik_raft_messag
 static int fill(cnk_link *l, uint64_t stream, const chronik_raft_message *m, const uint8_t *payloads, load *all) {
     const size_t head = l->head.len, pieces = l->piece_count, last_len = l->pieces[pieces - 1].len;
     size_t bytes = 0;
-    cnk_frame_message_write(&l->head, stream, m);
-    const int rc = m->count > 0 ? write_entries(l, stream, m, payloads, &bytes) : 0;
+    const cnk_cluster_hooks *h = &l->cluster->options.hooks;
+    const cnk_replica *r = m->count > 0 ? h->replica(h->arg, stream) : NULL;
+    chronik_raft_message stamped = *m;
+    if (r) cnk_replica_stamp(r, &stamped); /* the backlog may have cut it behind an entry of another term */
+    cnk_frame_message_write(&l->head, stream, &stamped);
+    const int rc = m->count > 0 ? write_entries(l, r, m, payloads, &bytes) : 0;
     if (rc == 0) {
         all->items++;
         all->payload += bytes;
