@@ -32,6 +32,7 @@ static int check_listeners(const cnk_conf *c, size_t nodes, chronik_error *err) 
     for (size_t i = 0; i < count; i++) protocols |= listeners[i].protocol;
     if (!rc) rc = cnk_conf_check_enabled(c, protocols, err);
     if (!rc) rc = cnk_conf_check_guards(c, listeners, count, err);
+    if (!rc && count > 0) rc = cnk_conf_check_overrides(c, err);
     if (rc || count == 0 || nodes == 0 || !cnk_conf_lists_listeners(c)) return rc;
     return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
                      "%s: a node of a cluster has one listener for clients; give it with kafka.port and kafka.protocol",

@@ -61,4 +61,7 @@ int cnk_conf_load_toml(cnk_conf *conf, const char *text, size_t len, const char 
 bool cnk_conf_is_kafkas(const char *text, size_t len, const char *path);
 int cnk_conf_load_kafkas(cnk_conf *conf, const char *text, const char *path, chronik_error *err);
 
+/* overrides.c. EINVAL: an entry of max.connections.per.ip.overrides would narrow access, and cannot be applied. */
+int cnk_conf_check_overrides(const cnk_conf *conf, chronik_error *err);
+
 #endif

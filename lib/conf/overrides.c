@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/error.h"
-#include "conf/conf.h"
+#include "conf/internal.h"
 #include "conf/text.h"
 
 enum { ENTRY_BYTES = 96, ADDRESS_BYTES = 16 };
@@ -49,4 +49,17 @@ int cnk_conf_address_limit(cnk_text list, const char *address, int64_t *limit, c
         at += entry.len + 1;
     }
     return rc;
+}
+
+/* A host name is ignored. That is harmless only if its count is not below the general limit. */
+int cnk_conf_check_overrides(const cnk_conf *conf, chronik_error *err) {
+    uint8_t address[ADDRESS_BYTES];
+    for (const char *p = cnk_conf_text(conf, CNK_CONF_PER_IP_OVERRIDES); *(p += strspn(p, ", "));) {
+        const cnk_text entry = {p, strcspn(p, ",")};
+        int64_t count = 0;
+        if (!read_entry(entry, address, &count) && count < cnk_conf_int(conf, CNK_CONF_PER_IP))
+            return cnk_conf_address_limit(entry, "", &count, err);
+        p += entry.len;
+    }
+    return 0;
 }
