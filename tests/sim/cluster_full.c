@@ -28,11 +28,16 @@ static void use_up_log(sim *t, node *n) {
     for (const uint64_t until = t->step + FILLING_STEPS; t->step < until && !t->failed && has_room(n);) cluster_step(t);
 }
 
-/* Something else takes what is free on its disk. False: the clients have no more to write. */
-static bool until_full(sim *t, node *n) {
-    if (t->run->seed / 8 % 4 != 1) use_up_log(t, n);
+/* Something else takes what is free on its disk. */
+static void take_space(sim *t, const node *n) {
     trace(t, "node %d: its disk fills", n->index + 1);
     sim_disk_space_set(n->disk, sim_disk_space(n->disk) - sim_disk_space_free(n->disk) + below(t, 100000));
+}
+
+/* False: the clients have no more to write. */
+static bool until_full(sim *t, node *n) {
+    if (t->run->seed / 8 % 4 != 1) use_up_log(t, n);
+    take_space(t, n);
     if (alive(n)) sim_world_on(n->world, 0, run_convert, n);
     for (const uint64_t until = t->step + FILLING_STEPS; t->step < until && !t->failed && !is_full(n);) cluster_step(t);
     return is_full(n);
@@ -80,9 +85,12 @@ static uint64_t bulk_bytes(const sim *t) {
 }
 
 /* Each election takes something of the logs' reserves, which deletions need. */
-static void until_quiet(sim *t, const node *n) {
+static void until_quiet(sim *t, const node *first, const node *n) {
     const uint64_t until = t->step + HEALING_STEPS / 4;
     for (bool quiet = false; !quiet && !t->failed;) {
+        /* A node can free space by itself, as its log becomes packs. It is then right to take data. */
+        if (!is_full(first)) take_space(t, first);
+        if (!is_full(n)) take_space(t, n);
         const uint64_t terms = all_terms(n), bytes = bulk_bytes(t);
         for (int i = 0; i < QUIET_STEPS && !t->failed; i++) cluster_step(t);
         quiet = terms == all_terms(n) && bytes == bulk_bytes(t);
@@ -97,7 +105,7 @@ void cluster_fill(sim *t) {
     t->filling = true;
     if (until_full(t, first)) cluster_until_well(t, first->index, "with a full disk");
     if (is_full(first) && until_full(t, second)) {
-        until_quiet(t, second);
+        until_quiet(t, first, second);
         until_cut(t, "with two full disks");
         for (const uint64_t until = t->step + HEALING_STEPS; !t->failed && !has_cut(t, first); cluster_step(t))
             if (t->step > until) violation(t, "a full node keeps deleted records");
