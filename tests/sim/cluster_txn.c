@@ -240,6 +240,23 @@ node *cluster_txns_go_on(sim *t) {
     return &t->nodes[t->txns->writers[1].coordinator];
 }
 
+/* A coordinator decides to commit, and dies before another node has the decision. */
+void cluster_txns_lose_decision(sim *t) {
+    const writer *w = &t->txns->writers[below(t, WRITERS)];
+    t->txns->ending = false;
+    for (int i = 0; i < 2000 && !t->failed && !(w->next == END && w->commits); i++) cluster_step(t);
+    node *n = &t->nodes[w->coordinator];
+    trace(t, "node %d sends no entries, and then dies", n->index + 1);
+    t->withholds = n;
+    cluster_steps(t, 50);
+    cluster_shut(t, n, SIM_CRASH_POWER);
+    t->withholds = NULL;
+    n->back_at = UINT64_MAX;
+    cluster_until_well(t, n->index, "without a coordinator");
+    n->back_at = 0;
+    cluster_until_well(t, -1, "with a coordinator that came back");
+}
+
 void cluster_txns_read(sim *t, int partition, const cnk_batch *b) {
     cluster_txns *x = t->txns;
     cnk_marker marker;

@@ -140,6 +140,7 @@ typedef struct sim {
     connection connections[NODES * (NODES - 1) * CNK_LINK_CLASSES];
     size_t connection_count;
     bool cut[NODES][NODES], calm, failed;
+    const node *withholds; /* its entries stay in its queues, while its other messages pass */
     enum {
         OPEN,
         SECRET,
@@ -295,7 +296,8 @@ void cluster_txns_free(sim *t);
 void cluster_txns_step(sim *t);
 void cluster_txns_woken(sim *t, node *n); /* it has stood still, and has heard nothing since */
 bool cluster_txns_end(sim *t);            /* none begins any more. True: all have ended */
-node *cluster_txns_go_on(sim *t);         /* they begin again. Gives the node that was a coordinator last */
+void cluster_txns_lose_decision(sim *t);
+node *cluster_txns_go_on(sim *t); /* they begin again. Gives the node that was a coordinator last */
 void cluster_txns_read(sim *t, int partition, const cnk_batch *batch); /* then: each batch of TXN_TOPIC, in order */
 void cluster_txns_restart(sim *t); /* the producers start anew, and begin no transaction */
 void cluster_txns_judge(sim *t);

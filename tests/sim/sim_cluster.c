@@ -436,6 +436,7 @@ static void end_transactions(sim *t) {
     node *n = cluster_txns_go_on(t);
     n->still_until = t->step + 300;
     for (t->quiet_until = t->step + 150; t->step <= n->still_until && !t->failed;) cluster_step(t);
+    if (!t->failed && !t->nodes[0].rots && t->run->seed % 16 == 10) cluster_txns_lose_decision(t);
     until_transactions_end(t);
     for (int p = 0; p < PARTITIONS; p++) read_transactions(t, p);
     cluster_txns_judge(t);
