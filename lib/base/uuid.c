@@ -8,7 +8,7 @@
 
 #include <chronik/error.h>
 
-static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+#include "base/base64.h"
 
 void cnk_uuid_make(const uint8_t entropy[16], cnk_uuid *ret_uuid) {
     cnk_uuid u;
@@ -29,29 +29,17 @@ bool cnk_uuid_is_zero(const cnk_uuid *u) {
 bool cnk_uuid_equal(const cnk_uuid *a, const cnk_uuid *b) { return memcmp(a->bytes, b->bytes, sizeof a->bytes) == 0; }
 
 void cnk_uuid_format(const cnk_uuid *u, char ret_text[CNK_UUID_TEXT_SIZE]) {
-    unsigned bits = 0, held = 0, n = 0;
-    for (size_t i = 0; i < sizeof u->bytes; i++) {
-        bits = (bits << 8 | u->bytes[i]) & 0xFFFFu;
-        for (held += 8; held >= 6; held -= 6) ret_text[n++] = alphabet[bits >> (held - 6) & 63u];
-    }
-    ret_text[n++] = alphabet[bits << (6 - held) & 63u];
-    ret_text[n] = '\0';
+    ret_text[cnk_base64_encode(CNK_BASE64_URL, u->bytes, sizeof u->bytes, ret_text)] = '\0';
 }
 
 int cnk_uuid_parse(const char *text, cnk_uuid *ret_uuid) {
-    cnk_uuid u;
-    unsigned bits = 0, held = 0, n = 0;
-    if (strlen(text) != CNK_UUID_TEXT_SIZE - 1) return CHRONIK_EINVAL;
-    for (const char *c = text; *c; c++) {
-        const char *at = strchr(alphabet, *c);
-        if (at == NULL) return CHRONIK_EINVAL;
-        bits = (bits << 6 | (unsigned)(at - alphabet)) & 0x3FFFu;
-        held += 6;
-        if (held < 8) continue;
-        held -= 8;
-        u.bytes[n++] = (uint8_t)(bits >> held);
-    }
-    if (bits & ((1u << held) - 1)) return CHRONIK_EINVAL;
+    cnk_uuid u = {0};
+    char canonical[CNK_UUID_TEXT_SIZE];
+    size_t len = strlen(text);
+    if (len != CNK_UUID_TEXT_SIZE - 1) return CHRONIK_EINVAL;
+    if (!cnk_base64_decode(CNK_BASE64_URL, (cnk_text){text, len}, u.bytes, &len)) return CHRONIK_EINVAL;
+    cnk_uuid_format(&u, canonical);
+    if (strcmp(text, canonical) != 0) return CHRONIK_EINVAL;
     *ret_uuid = u;
     return 0;
 }

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/base64.h"
 #include "search/text.h"
 
 enum { HEADERS_SHOWN_MAX = 256 };
@@ -205,15 +206,8 @@ static void sort(search_page *page) {
 /* ---- JSON ------------------------------------------------------------------------------------------------------------- */
 
 static void put_base64(cnk_writer *w, const uint8_t *p, size_t len) {
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     cnk_put(w, "\"");
-    for (size_t i = 0; i < len; i += 3) {
-        const uint32_t three =
-            (uint32_t)p[i] << 16 | (i + 1 < len ? (uint32_t)p[i + 1] << 8 : 0) | (i + 2 < len ? (uint32_t)p[i + 2] : 0);
-        const char four[4] = {digits[three >> 18], digits[three >> 12 & 63],
-                              i + 1 < len ? digits[three >> 6 & 63] : '=', i + 2 < len ? digits[three & 63] : '='};
-        cnk_write_bytes(w, four, sizeof four);
-    }
+    cnk_base64_write(w, CNK_BASE64_STANDARD, p, len);
     cnk_put(w, "\"");
 }
 

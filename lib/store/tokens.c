@@ -12,6 +12,7 @@
 #include <mbedtls/pk.h>
 #include <mbedtls/version.h>
 
+#include "base/base64.h"
 #include "base/error.h"
 #include "store/internal.h"
 
@@ -59,16 +60,6 @@ static int no_source(const cnk_credentials *c, chronik_error *err) {
 
 /* ---- Google ----------------------------------------------------------------------------------------------------- */
 
-/* RFC 4648, section 5, without padding. */
-static void add_base64url(cnk_writer *out, const void *bytes, size_t len) {
-    for (size_t at = 0; at < len; at += 3) {
-        char text[5];
-        cnk_sign_base64((const uint8_t *)bytes + at, len - at < 3 ? len - at : 3, text, sizeof text);
-        for (const char *p = text; *p && *p != '='; p++)
-            cnk_write_u8(out, (uint8_t)(*p == '+' ? '-' : *p == '/' ? '_' : *p));
-    }
-}
-
 /* Appends the RS256 signature of the text from `from` on. False: the key is no private RSA key. */
 static bool add_signature(cnk_writer *out, size_t from, const char *pem) {
     uint8_t hash[HASH_BYTES], signature[MBEDTLS_PK_SIGNATURE_MAX_SIZE];
@@ -88,7 +79,7 @@ static bool add_signature(cnk_writer *out, size_t from, const char *pem) {
     const bool good = !rc && mbedtls_pk_can_do(&key, MBEDTLS_PK_RSA);
     mbedtls_pk_free(&key);
     cnk_sign_add(out, ".");
-    if (good) add_base64url(out, signature, len);
+    if (good) cnk_base64_write(out, CNK_BASE64_URL, signature, len);
     return good;
 }
 
@@ -103,9 +94,9 @@ static bool add_assertion(cnk_writer *form, const cnk_json_value *account) {
                              "{\"iss\":\"%s\",\"scope\":\"%s\",\"aud\":\"%s\",\"iat\":%" PRId64 ",\"exp\":%" PRId64 "}",
                              email, GOOGLE_SCOPE, GOOGLE_TOKEN_URL, now_s, now_s + ASSERTION_S);
     if (!email[0] || strpbrk(email, "\"\\") || (size_t)len >= sizeof claims) return false;
-    add_base64url(form, header, sizeof header - 1);
+    cnk_base64_write(form, CNK_BASE64_URL, header, sizeof header - 1);
     cnk_sign_add(form, ".");
-    add_base64url(form, claims, (size_t)len);
+    cnk_base64_write(form, CNK_BASE64_URL, claims, (size_t)len);
     return form->error || add_signature(form, from, cnk_answers_member(account, "private_key"));
 }
 
