@@ -161,8 +161,8 @@ enum {
     CHRONIK_LANE_BACKGROUND = 2, /* checkpoints, packs, preparing files; one thread */
     CHRONIK_LANE_COMPUTE = 3, /* what a client waits for and the processor takes long over: records opened, converted */
     CHRONIK_LANE_REMOTE = 4,  /* what waits for other machines; only with a net that has `connect` */
-    CHRONIK_LANE_IDLE =
-        5, /* what nobody waits for, in time that nobody else wants; one thread, which may stand still for seconds */
+    /* Jobs of the lowest priority. They run only on idle CPUs, on one thread, which may stand still for seconds. */
+    CHRONIK_LANE_IDLE = 5,
     CHRONIK_LANE_COUNT = 6
 };
 

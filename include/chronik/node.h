@@ -438,8 +438,8 @@ CHRONIK_API int chronik_consumer_poll(chronik_consumer *consumer, int timeout_ms
 CHRONIK_API int chronik_consumer_poll_sync(chronik_consumer *consumer, int timeout_ms, chronik_error *err,
                                            chronik_event **ret_event);
 
-/* Makes the group remember how far the program is: behind the last record that chronik_event_record has given, or behind the whole
- * event, once that has returned 0 or chronik_event_data was used. A member that takes over begins there. Nothing is committed by
+/* Commits the offset after the last record that chronik_event_record returned. It commits the offset after the whole
+ * event once that function has returned 0 or chronik_event_data was used. A member that takes over begins there. Nothing is committed by
  * itself. EINVAL: no group. EGENERATION, EUNKNOWNMEMBER: the partitions are another member's. EREBALANCE: poll, then commit again. */
 CHRONIK_API int chronik_consumer_commit(chronik_consumer *consumer, chronik_queue *queue, void *opaque);
 CHRONIK_API int chronik_consumer_commit_sync(chronik_consumer *consumer, chronik_error *err);

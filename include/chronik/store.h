@@ -38,8 +38,8 @@ typedef struct chronik_store_body {
  * EAGAIN (it is busy, or does not answer: later), EINVAL (no such key is possible), EIO, ENOMEM. */
 typedef struct chronik_store_ops {
     size_t size; /* sizeof(chronik_store_ops) */
-    /* Writes an object, all or nothing: it is durable when this returns. only_new: EEXIST where there is one with this key. That may be
-     * what this very call has written, if the answer to its first try was lost: who has to know compares. ECORRUPT: the bytes
+    /* Writes an object, all or nothing: it is durable when this returns. only_new: EEXIST where there is one with this key. A retry
+     * can get EEXIST for its own object, if the first response was lost. To find out, read the object and compare it. ECORRUPT: the bytes
      * do not fit their CRC. Else what `body->read` says. */
     int (*put)(void *self, const char *key, const chronik_store_body *body, int only_new, chronik_error *err);
     /* Reads [pos, pos + len), or as far as the object goes, and returns the number of bytes. *ret_length (may be NULL): how long the whole

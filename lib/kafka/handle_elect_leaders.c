@@ -1,5 +1,5 @@
-/* ElectLeaders (KIP-183, KIP-460): every partition has one replica, which leads by itself as soon as it can: nothing is
- * ever to be done, and what cannot lead cannot be made to. */
+/* ElectLeaders (KIP-183, KIP-460): starts no election, because Raft elects a leader as soon as it can. A partition with
+ * a leader, preferred or not, gets ELECTION_NOT_NEEDED. For any other, the response says that no leader is available. */
 #include <inttypes.h>
 
 #include "kafka/internal.h"
