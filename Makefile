@@ -174,15 +174,14 @@ endif
 
 LIB_SOURCES     := $(sort $(wildcard lib/*/*.c))
 LIB_OBJECTS     := $(LIB_SOURCES:%.c=$(B)/obj/%.o)
-# server/chronik*.c are programs; bench_*.c are parts of chronik-bench, which uses librdkafka and not the library; ctl*.c are chronik-ctl,
-# which has the others besides that ask a node; the others are chronikd's.
-PROGRAM_SOURCES := $(sort $(wildcard server/chronik*.c))
-PROGRAMS        := $(filter-out %/chronik-bench,$(PROGRAM_SOURCES:server/%.c=$(B)/bin/%))
+# Each program is a folder of server/. chronikd and chronik-ctl share server/common/.
+server_objects   = $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard $(1:%=server/%/*.c))))
+DAEMON_OBJECTS  := $(call server_objects,chronikd common)
+CTL_OBJECTS     := $(call server_objects,ctl common)
+BENCH_OBJECTS   := $(call server_objects,bench)
+DAEMON          := $(B)/bin/chronikd
 BENCH           := $(if $(filter yes,$(HAVE_RDKAFKA)),$(B)/bin/chronik-bench)
 CTL             := $(if $(CTL_LIBS),$(B)/bin/chronik-ctl)
-DAEMON_PARTS    := $(patsubst %.c,$(B)/obj/%.o,$(sort $(filter-out server/chronik%.c server/bench_%.c server/ctl%.c,$(wildcard server/*.c))))
-CTL_OBJECTS     := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard server/ctl*.c)) $(addprefix server/,ask.c ask_tls.c cluster.c json.c search.c store.c text.c))
-BENCH_OBJECTS   := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard server/*bench*.c)))
 EXAMPLE_SOURCES := $(sort $(wildcard examples/*.c))
 EXAMPLES        := $(EXAMPLE_SOURCES:examples/%.c=$(B)/examples/%)
 # tests/sim/sim_*.c are programs; the other files there are the simulated world, which every test may link.
@@ -201,7 +200,7 @@ HEADERS := $(sort $(wildcard include/chronik/*.h))
 .PHONY: all lib programs completion tests test-programs simulations fuzzers examples manual bench-programs lint install uninstall
 all: lib programs manual completion $(B)/chronik.pc
 lib: $(B)/libchronik.a $(B)/libchronik.so
-programs: $(PROGRAMS) $(B)/bin/chronik-backup $(or $(BENCH),$(B)/without-bench) $(or $(CTL),$(B)/without-ctl)
+programs: $(DAEMON) $(B)/bin/chronik-backup $(or $(BENCH),$(B)/without-bench) $(or $(CTL),$(B)/without-ctl)
 examples: $(EXAMPLES)
 tests: $(UNIT_TESTS) $(SIM_TESTS) $(FUZZ_NAMES:%=$(B)/fuzz/replay_%) $(TEST_PROGRAMS) $(EXAMPLES) $(B)/libchronik.so
 test-programs: $(TEST_PROGRAMS) $(EXAMPLES) $(B)/libchronik.so
@@ -246,7 +245,7 @@ $(B)/obj/tests/%.o: tests/%.c $(B)/flags | $(GEN_HEADERS)
 build/test/obj/tests/unit/%.o: OWN_FLAGS = -O0
 $(B)/obj/server/%.o: server/%.c $(B)/flags
 	@mkdir -p $(@D)
-	$(call say,CC)$(CCACHE) $(CC) -std=c11 -D_GNU_SOURCE -Iinclude -DCNK_VERSION='"$(VERSION)"' $(WARNINGS) $(CFLAGS) -MMD -MP -c -o $@ $<
+	$(call say,CC)$(CCACHE) $(CC) -std=c11 -D_GNU_SOURCE -Iinclude -Ilib -Iserver -DCNK_VERSION='"$(VERSION)"' $(WARNINGS) $(CFLAGS) -MMD -MP -c -o $@ $<
 $(B)/obj/examples/%.o: examples/%.c $(B)/flags
 	@mkdir -p $(@D)
 	$(call say,CC)$(CCACHE) $(CC) -std=c11 -D_GNU_SOURCE -Iinclude $(WARNINGS) $(CFLAGS) -MMD -MP -c -o $@ $<
@@ -264,8 +263,11 @@ $(B)/libchronik.so: $(B)/$(SONAME)
 
 # ---- programs and tests ---------------------------------------------------------------------------------------------
 
-$(B)/bin/chronikd $(B)/crash/prog_broken_chronikd: $(DAEMON_PARTS)
-$(PROGRAMS): $(B)/bin/%: $(B)/obj/server/%.o $(B)/libchronik.a
+# This test program includes chronikd's main.c.
+$(B)/obj/tests/crash/prog_broken_chronikd.o: OWN_FLAGS = -Iserver
+$(B)/crash/prog_broken_chronikd: $(filter-out %/main.o,$(DAEMON_OBJECTS))
+
+$(DAEMON): $(DAEMON_OBJECTS) $(B)/libchronik.a
 	@mkdir -p $(@D)
 	$(call say,LINK)$(CC) -o $@ $(filter %.o,$^) $(B)/libchronik.a $(LDFLAGS) $(LIBS_NEEDED)
 
@@ -360,7 +362,7 @@ $(B)/chronik.pc: pkgconfig/chronik.pc.in $(B)/flags
 
 install: all
 	install -d $(DESTDIR)$(bindir) $(DESTDIR)$(libdir)/pkgconfig $(DESTDIR)$(includedir)/chronik
-	install -m 755 $(PROGRAMS) $(BENCH) $(CTL) $(DESTDIR)$(bindir)
+	install -m 755 $(DAEMON) $(BENCH) $(CTL) $(DESTDIR)$(bindir)
 	ln -sf chronikd $(DESTDIR)$(bindir)/chronik-backup
 	install -m 644 $(B)/libchronik.a $(DESTDIR)$(libdir)
 	install -m 755 $(B)/$(SONAME) $(DESTDIR)$(libdir)/$(SONAME)
@@ -376,7 +378,7 @@ endif
 	@[ -n '$(DESTDIR)' ] || [ "$$(id -u)" != 0 ] || ldconfig || true
 
 uninstall:
-	rm -f $(patsubst $(B)/bin/%,$(DESTDIR)$(bindir)/%,$(PROGRAMS) $(BENCH) $(CTL)) $(DESTDIR)$(libdir)/libchronik.a $(DESTDIR)$(libdir)/$(SONAME) \
+	rm -f $(patsubst $(B)/bin/%,$(DESTDIR)$(bindir)/%,$(DAEMON) $(BENCH) $(CTL)) $(DESTDIR)$(libdir)/libchronik.a $(DESTDIR)$(libdir)/$(SONAME) \
 	    $(DESTDIR)$(bindir)/chronik-backup $(DESTDIR)$(libdir)/libchronik.so $(DESTDIR)$(libdir)/pkgconfig/chronik.pc \
 	    $(HEADERS:include/%=$(DESTDIR)$(includedir)/%) $(foreach m,$(notdir $(MANUAL)),$(DESTDIR)$(mandir)/man$(lastword $(subst ., ,$m))/$m) \
 	    $(DESTDIR)$(bashdir)/chronik-ctl $(DESTDIR)$(zshdir)/_chronik-ctl $(DESTDIR)$(fishdir)/chronik-ctl.fish
@@ -388,11 +390,11 @@ dist:
 
 # ---- for editors, and for clang-tidy --------------------------------------------------------------------------------
 
-ALL_SOURCES := $(LIB_SOURCES) $(wildcard server/*.c) $(EXAMPLE_SOURCES) $(wildcard tests/*/*.c)
+ALL_SOURCES := $(LIB_SOURCES) $(wildcard server/*/*.c) $(EXAMPLE_SOURCES) $(wildcard tests/*/*.c)
 compile_commands.json build/tidy/compile_commands.json: $(B)/flags $(ALL_SOURCES) $(GEN_HEADERS)
 	@mkdir -p $(@D)
 	@{ printf '['; sep=; for f in $(ALL_SOURCES); do \
-	    printf '%s\n{"directory":"%s","file":"%s","command":"%s"}' "$$sep" '$(CURDIR)' "$$f" '$(COMPILE) -Itests -DCNK_VERSION=\\\"$(VERSION)\\\" -c '"$$f"; sep=,; \
+	    printf '%s\n{"directory":"%s","file":"%s","command":"%s"}' "$$sep" '$(CURDIR)' "$$f" '$(COMPILE) -Itests -Iserver -DCNK_VERSION=\\\"$(VERSION)\\\" -c '"$$f"; sep=,; \
 	done; printf '\n]\n'; } >$@
 
 -include $(LIB_OBJECTS:.o=.d) $(GEN_OBJECTS:.o=.d) $(wildcard $(B)/obj/*/*.d $(B)/obj/*/*/*.d $(B)/host/*/*/*.d)

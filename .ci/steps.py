@@ -35,7 +35,7 @@ STORAGE = lib('wal tier segment')
 CLUSTER = lib('raft replica cluster') + ' ' + ' '.join(
     [*(f'lib/broker/{name}.[ch]' for name in 'nodes members moves balance home pairs give copy refill repair renewal in_sync others remote unclean*'.split()),
      *(f'lib/node/{name}.[ch]' for name in 'peer found talk grow admin_nodes'.split())])
-STORE = lib('store backup tier') + ' lib/broker/archive.c lib/broker/backup.c lib/broker/manifest.c lib/broker/orphans.c lib/node/store.c lib/node/recover* server/store.c'
+STORE = lib('store backup tier') + ' lib/broker/archive.c lib/broker/backup.c lib/broker/manifest.c lib/broker/orphans.c lib/node/store.c lib/node/recover* server/common/store.c'
 SECURITY = lib('auth tls') + ' lib/*/*rights* lib/*/*acls* lib/*/*login* lib/node/access.c lib/node/certificates.c lib/node/doors.c lib/node/secure.c'
 SOCKETS = 'lib/node/conn.c lib/node/socket.c lib/node/listen.c lib/node/limits.c lib/node/http*'
 PACKAGES = f'{BUILD_FILES} pkgconfig tools include tests/package lib/chronik.map'
@@ -113,7 +113,7 @@ BY_PATH = [
     script('cluster/ci_fifteen', 30, CLUSTER),
     script('cluster/ci_paged', 25, f'{STORE} lib/segment lib/broker/features.c'),
     script('cluster/ci_rebuilt', 20, f'{CLUSTER} {STORE} lib/broker/rebuild*'),
-    script('cluster/ci_unclean', 60, f'{CLUSTER} lib/meta lib/node/admin_recover.c server/cluster.c', steady=True),
+    script('cluster/ci_unclean', 60, f'{CLUSTER} lib/meta lib/node/admin_recover.c server/common/cluster.c', steady=True),
     script('cluster/ci_diverged', 45, 'lib/raft lib/replica lib/broker/damage.c lib/broker/repair.c'),
     script('cluster/ci_lost_end', 25, 'lib/wal lib/replica lib/broker/events.c'),
     script('cluster/ci_many_ids', 25, CLUSTER),

@@ -1,7 +1,7 @@
-/* chronik-bench's parts; chronik-bench.c says how they work together.
+/* chronik-bench's parts; main.c says how they work together.
  *
- * Threads: the first one plans, watches and reports. Drivers (bench_load.c) or, for metadata, one thread for each
- * client (bench_metadata.c) do the work; each writes the counters of its own bench_driver, and any thread may read
+ * Threads: the first one plans, watches and reports. Drivers (load.c) or, for metadata, one thread for each
+ * client (metadata.c) do the work; each writes the counters of its own bench_driver, and any thread may read
  * them. What is no counter in it belongs to its thread until that has been joined. */
 #ifndef BENCH_H
 #define BENCH_H

@@ -5,7 +5,7 @@
  * On standard output: what was run, the figures, the verdict. On standard error: progress, and why it failed.
  * Exit codes: 0 done and verified; 1 it did not work, or figures differ; 2 wrong options; 130 interrupted twice.
  *
- * A run: find or make the topic; ask for its end offsets; start clients (bench_load.c, bench_metadata.c) and let them
+ * A run: find or make the topic; ask for its end offsets; start clients (load.c, metadata.c) and let them
  * connect; start the clock; wait until the time is up, all is sent or SIGINT comes; wait for what is underway; ask for
  * the end offsets again; read back what lies between; compare. What was acknowledged, how far the end offsets moved and
  * what was read back must be the same for each partition, and the same records at the same offsets.

@@ -1,10 +1,10 @@
-#include "several.h"
+#include "local_cluster.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-int several_take(int *argc, char **argv) {
+int local_cluster_take(int *argc, char **argv) {
     static const char flag[] = "--nodes";
     const size_t len = sizeof flag - 1;
     for (int i = 1; i < *argc; i++) {
@@ -21,7 +21,7 @@ int several_take(int *argc, char **argv) {
         const long n = strtol(value, &end, 10);
         memmove(argv + i, argv + i + words, (size_t)(*argc - i - words + 1) * sizeof *argv);
         *argc -= words;
-        return *end || end == value || n < SEVERAL_MIN || n > SEVERAL_MAX ? 0 : (int)n;
+        return *end || end == value || n < LOCAL_CLUSTER_NODES_MIN || n > LOCAL_CLUSTER_NODES_MAX ? 0 : (int)n;
     }
     return 1;
 }
@@ -38,9 +38,9 @@ static int set_port(chronik_config *config, const char *name, int index, chronik
     return chronik_config_set(config, name, text, err);
 }
 
-int several_set(chronik_config *config, int index, int count, chronik_error *err) {
+int local_cluster_set(chronik_config *config, int index, int count, chronik_error *err) {
     static const char *const ports[] = {"kafka.port", "wal.port", "raft.port", "http.port", "metrics.port"};
-    char peers[SEVERAL_MAX * 96], dir[4096], id[16];
+    char peers[LOCAL_CLUSTER_NODES_MAX * 96], dir[4096], id[16];
     size_t n = 0;
     for (int i = 0; i < count; i++)
         n += (size_t)snprintf(peers + n, sizeof peers - n, "%s127.0.0.1:%ld:%ld:%ld", i ? "," : "",

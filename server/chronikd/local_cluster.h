@@ -1,15 +1,15 @@
 /* `--nodes N`: a cluster in one process, for a first look. */
-#ifndef CHRONIKD_SEVERAL_H
-#define CHRONIKD_SEVERAL_H
+#ifndef CHRONIKD_LOCAL_CLUSTER_H
+#define CHRONIKD_LOCAL_CLUSTER_H
 
 #include <chronik/node.h>
 
-enum { SEVERAL_MIN = 3, SEVERAL_MAX = 7 };
+enum { LOCAL_CLUSTER_NODES_MIN = 3, LOCAL_CLUSTER_NODES_MAX = 7 };
 
 /* Takes `--nodes N` out of the words: N, 1 where it is not there, 0 where N is no number that will do. */
-int several_take(int *argc, char **argv);
+int local_cluster_take(int *argc, char **argv);
 
 /* What is said for all holds for the first node; the others have the next ports and a directory beside the first one's. */
-int several_set(chronik_config *config, int index, int count, chronik_error *err);
+int local_cluster_set(chronik_config *config, int index, int count, chronik_error *err);
 
 #endif

@@ -1,14 +1,14 @@
 /* chronikd: the broker as a program. A thin user of chronik/node.h: options, log lines, signals, exit codes.
  *
  *     chronikd [start] [OPTIONS]     serve until SIGTERM or SIGINT
- *     chronikd start --nodes 3       a cluster in one process (several.c)
+ *     chronikd start --nodes 3       a cluster in one process (local_cluster.c)
  *     chronikd fsck [cut|quarantine]  check the data directory, or repair it
  *     chronikd config                the options in force, and where each comes from
- *     chronikd compact [now|status|config|schedule]   compaction of the node that runs (compact.c)
- *     chronikd cluster …             the nodes of a cluster (cluster.c)
- *     chronikd store check [URL]     whether a bucket or a directory will do as an object store (store.c)
- *     chronikd backup now|list [URL] the copy of a data directory in an object store (store.c)
- *     chronikd search TEXT           finds messages (search.c, which also has its exit codes)
+ *     chronikd compact [now|status|config|schedule]   compaction of the node that runs (common/compact.c)
+ *     chronikd cluster …             the nodes of a cluster (common/cluster.c)
+ *     chronikd store check [URL]     whether a bucket or a directory will do as an object store (common/store.c)
+ *     chronikd backup now|list [URL] the copy of a data directory in an object store (common/store.c)
+ *     chronikd search TEXT           finds messages (common/search.c, which also has its exit codes)
  *     chronikd version               the version
  *     chronikd help                  commands and options
  *
@@ -31,12 +31,11 @@
 
 #include <chronik/node.h>
 
-#include "ask.h"
-#include "cluster.h"
-#include "compact.h"
-#include "search.h"
-#include "several.h"
-#include "store.h"
+#include "common/cluster.h"
+#include "common/compact.h"
+#include "common/search.h"
+#include "common/store.h"
+#include "local_cluster.h"
 
 enum { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2, EXIT_STORAGE = 3 };
 enum { VALUE_BYTES = 1 << 16 }; /* the longest value of an option, with its NUL */
@@ -48,7 +47,7 @@ typedef struct daemon {
         chronik_queue *queue;
         chronik_node *node; /* NULL: not made */
         bool stopped;
-    } nodes[SEVERAL_MAX];
+    } nodes[LOCAL_CLUSTER_NODES_MAX];
     int count;   /* of nodes */
     int signals; /* a signalfd */
     bool stopping;
@@ -227,7 +226,7 @@ static int load(chronik_config *config, int argc, char **argv, int *ret_argc) {
     return EXIT_OK;
 }
 
-/* Each node has all that was said, and several_set makes the difference. The words end up in front of argv: the last one looks
+/* Each node has all that was said, and local_cluster_set makes the difference. The words end up in front of argv: the last one looks
  * at a copy. */
 static int load_all(daemon_state *d, int argc, char **argv, int *ret_argc) {
     for (int i = d->count - 1; i >= 0; i--) {
@@ -289,7 +288,7 @@ static bool all_stopped(const daemon_state *d) {
 
 static void serve(daemon_state *d) {
     while (!all_stopped(d)) {
-        struct pollfd fds[SEVERAL_MAX + 1] = {{d->signals, POLLIN, 0}};
+        struct pollfd fds[LOCAL_CLUSTER_NODES_MAX + 1] = {{d->signals, POLLIN, 0}};
         for (int i = 0; i < d->count; i++) fds[i + 1] = (struct pollfd){chronik_queue_fd(d->nodes[i].queue), POLLIN, 0};
         if (poll(fds, (nfds_t)d->count + 1, -1) < 0 && errno != EINTR) abort();
         struct signalfd_siginfo info;
@@ -346,7 +345,7 @@ static int make_nodes(daemon_state *d) {
     chronik_error err = CHRONIK_ERROR_INIT;
     for (int i = 0; i < d->count; i++) {
         struct one *n = &d->nodes[i];
-        if ((d->count > 1 && several_set(n->config, i, d->count, &err)) || chronik_config_check(n->config, &err))
+        if ((d->count > 1 && local_cluster_set(n->config, i, d->count, &err)) || chronik_config_check(n->config, &err))
             return usage(err.text);
         json = strcasecmp(chronik_config_get(d->config, "log.format"), "json") == 0;
         if (chronik_queue_new(&err, &n->queue) || chronik_node_new(n->config, n->queue, &err, &n->node))
@@ -442,7 +441,7 @@ int main(int argc, char **argv) {
         }
     }
     if (!search_take(&argc, argv, &options)) return EXIT_USAGE;
-    d.count = several_take(&argc, argv);
+    d.count = local_cluster_take(&argc, argv);
     cluster_take(&argc, argv);
     if (d.count == 0) return usage("--nodes takes a number from 3 to 7");
     code = load_all(&d, argc, argv, &words);

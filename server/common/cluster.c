@@ -13,7 +13,6 @@
  *
  * Exit codes: 0; 1 where the node cannot be asked, or refuses; 2 for wrong words. */
 #include "cluster.h"
-#include "ask.h"
 
 #include <netdb.h>
 #include <stdio.h>
@@ -22,6 +21,9 @@
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
+
+#include "http_client.h"
+#include "program.h"
 
 enum { TARGET_BYTES = 2400, HOST_BYTES = 256, LOST_BYTES = 256, TRIES = 100, PAUSE_NS = 100000000 };
 
@@ -32,7 +34,7 @@ static char lost[LOST_BYTES];
 /* Returns the number of words that the option takes, or 0 if it is not one of `cluster`. `next` may be NULL. */
 static int take(const char *word, const char *next, bool recovers) {
     static const char *const valued[] = {"--lost", "--kafka", "--wal", "--raft"};
-    bool *flag = strcmp(word, "--json") == 0                         ? &ask_json
+    bool *flag = strcmp(word, "--json") == 0                         ? &http_wants_json
                  : !recovers                                         ? NULL
                  : strcmp(word, "--empty") == 0                      ? &empty
                  : strcmp(word, "--yes") == 0 || !strcmp(word, "-y") ? &cluster_yes
@@ -61,30 +63,30 @@ void cluster_take(int *argc, char **argv) {
 
 /* The one sentence of the answer: {"status":"…"}, or {"error":"…"}. A report in text is printed whole. A refusal counts only at the last try. */
 static int change(const chronik_config *config, const char *target, int tries) {
-    ask_answer a = {0};
+    http_response a = {0};
     for (;;) {
-        if (ask_node(config, "POST", target, &a)) return 1;
+        if (http_request(config, "POST", target, &a)) return 1;
         if (a.status / 100 == 2 || --tries == 0) break;
         free(a.all);
         nanosleep(&(struct timespec){0, PAUSE_NS}, NULL);
     }
     const bool ok = a.status / 100 == 2;
     char *text = strstr(a.body, "\":\""), *end = text ? strrchr(text + 3, '"') : NULL;
-    if (end && !(ok && ask_json)) *end = '\0';
-    if (ok && (ask_json || !end))
+    if (end && !(ok && http_wants_json)) *end = '\0';
+    if (ok && (http_wants_json || !end))
         fputs(a.body, stdout);
     else if (ok)
         puts(text + 3);
     else
-        ask_fail(end ? text + 3 : a.body, NULL);
+        program_fail(end ? text + 3 : a.body, NULL);
     free(a.all);
     return !ok;
 }
 
 /* Asks for no change, so that nothing happens on a node of a cluster. */
 static bool is_single(const chronik_config *config) {
-    ask_answer a = {0};
-    if (ask_node(config, "POST", "/admin/nodes?add=", &a)) exit(1);
+    http_response a = {0};
+    if (http_request(config, "POST", "/admin/nodes?add=", &a)) exit(1);
     const bool single = strstr(a.body, "this is a single node") != NULL;
     free(a.all);
     return single;
@@ -98,7 +100,7 @@ static bool address_towards(const char *other, char ret[HOST_BYTES]) {
     int host_len = 0;
     if (sscanf(other, other[0] == '[' ? "[%255[^]]]%n" : "%255[^:]%n", host, &host_len) != 1) return false;
     (void)sscanf(other + host_len, ":%*[0-9]:%*[0-9]:%7[0-9]", raft);
-    const int fd = ask_connect(host, raft);
+    const int fd = http_connect(host, raft);
     if (fd < 0) return false;
     const bool found = getsockname(fd, (struct sockaddr *)&own, &len) == 0 &&
                        getnameinfo((struct sockaddr *)&own, len, ret, HOST_BYTES, NULL, 0, NI_NUMERICHOST) == 0;
@@ -116,10 +118,10 @@ static int begin(const chronik_config *config, const char *first) {
     target[len] = '\0';
     if (list[0]) return change(config, target, 1);
     if (strspn(first, "0123456789") == strlen(first))
-        return ask_fail("this is a single node: name the new nodes by their hosts, or give --cluster-peers", NULL);
+        return program_fail("this is a single node: name the new nodes by their hosts, or give --cluster-peers", NULL);
     if (!address_towards(first, own))
-        return ask_fail(first, "no node waits there; start it first, with all nodes in cluster.peers");
-    const char *host = ask_bound(config) ? ask_bound(config) : own;
+        return program_fail(first, "no node waits there; start it first, with all nodes in cluster.peers");
+    const char *host = http_bind_address(config) ? http_bind_address(config) : own;
     snprintf(target + len, sizeof target - len, strchr(host, ':') ? "[%s]" : "%s", host);
     return change(config, target, 1);
 }
@@ -128,7 +130,7 @@ static int recover(const chronik_config *config, int count) {
     char target[TARGET_BYTES];
     for (char *blank; (blank = strchr(lost, ' ')) != NULL;) *blank = ',';
     if (count > 1 || lost[strspn(lost, "0123456789,")]) {
-        ask_fail("name the lost nodes by their ids, with commas between them: cluster recover --lost 2,3", NULL);
+        program_fail("name the lost nodes by their ids, with commas between them: cluster recover --lost 2,3", NULL);
         return 2;
     }
     snprintf(target, sizeof target, "/admin/recover?lost=%s%s%s", lost, empty ? "&empty" : "",
@@ -143,7 +145,7 @@ int cluster(const chronik_config *config, int count, char **words) {
     } changes[] = {{"add-node", "add=", true}, {"remove-node", "remove=", false}, {"replace-node", "replace=", false}};
     char target[TARGET_BYTES];
     if (count == 0 || (count == 1 && strcmp(words[0], "status") == 0))
-        return ask_show(config, "GET", "/admin/status", false);
+        return http_show(config, "GET", "/admin/status", false);
     if (count == 1 && strcmp(words[0], "rebalance") == 0) return change(config, "/admin/nodes?rebalance", 1);
     if (count == 1 && strcmp(words[0], "upgrade") == 0) return change(config, "/admin/nodes?upgrade", 1);
     if (strcmp(words[0], "recover") == 0) return recover(config, count);
@@ -158,7 +160,7 @@ int cluster(const chronik_config *config, int count, char **words) {
         }
         return failed;
     }
-    ask_fail("'cluster' knows status, add-node ID, remove-node ID, replace-node ID, rebalance, upgrade and recover",
-             NULL);
+    program_fail("'cluster' knows status, add-node ID, remove-node ID, replace-node ID, rebalance, upgrade and recover",
+                 NULL);
     return 2;
 }

@@ -7,7 +7,6 @@
  *
  * Exit codes: 0; 1 where the node cannot be asked, or refuses; 2 for wrong words. */
 #include "compact.h"
-#include "ask.h"
 
 #include <ctype.h>
 #include <stdbool.h>
@@ -16,13 +15,16 @@
 #include <string.h>
 #include <time.h>
 
+#include "http_client.h"
+#include "program.h"
+
 enum { TARGET_BYTES = 2048, POLL_MS = 200 };
 
 static int now(const chronik_config *config) {
-    if (ask_show(config, "POST", "/admin/compaction", true)) return 1;
+    if (http_show(config, "POST", "/admin/compaction", true)) return 1;
     for (;;) {
-        ask_answer a = {0};
-        if (ask_node(config, "GET", "/admin/compaction", &a)) return 1;
+        http_response a = {0};
+        if (http_request(config, "GET", "/admin/compaction", &a)) return 1;
         const bool over = a.status != 200 || strncmp(a.body, "running", 7) != 0;
         if (over) fputs(a.body, a.status == 200 ? stdout : stderr);
         const int code = a.status != 200;
@@ -51,21 +53,21 @@ static int set(const chronik_config *config, int count, char **pairs) {
             fprintf(stderr, "chronikd: '%s' is not NAME=VALUE\n", pairs[i]);
             return 2;
         }
-        if (!encode(target, sizeof target - 1, pairs[i])) return ask_fail("that is too much at once", NULL);
+        if (!encode(target, sizeof target - 1, pairs[i])) return program_fail("that is too much at once", NULL);
     }
-    return ask_show(config, "POST", target, true);
+    return http_show(config, "POST", target, true);
 }
 
 int compact(const chronik_config *config, int count, char **words) {
     const char *what = count > 0 ? words[0] : "status";
-    if (strcmp(what, "status") == 0 && count <= 1) return ask_show(config, "GET", "/admin/compaction", false);
+    if (strcmp(what, "status") == 0 && count <= 1) return http_show(config, "GET", "/admin/compaction", false);
     if (strcmp(what, "now") == 0 && count == 1) return now(config);
     if (strcmp(what, "config") == 0)
         return count > 1 ? set(config, count - 1, words + 1)
-                         : ask_show(config, "GET", "/admin/options?prefix=log.cleaner.", false);
+                         : http_show(config, "GET", "/admin/options?prefix=log.cleaner.", false);
     if (strcmp(what, "schedule") == 0 && count <= 2) {
         char pair[64];
-        if (count == 1) return ask_show(config, "GET", "/admin/options?prefix=log.cleaner.hours", false);
+        if (count == 1) return http_show(config, "GET", "/admin/options?prefix=log.cleaner.hours", false);
         snprintf(pair, sizeof pair, "log.cleaner.hours=%.16s", strcmp(words[1], "always") == 0 ? "" : words[1]);
         return set(config, 1, (char *[]){pair});
     }

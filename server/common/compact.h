@@ -1,6 +1,6 @@
 /* `chronikd compact`: the words behind it, of a configuration. The exit code. */
-#ifndef CHRONIKD_COMPACT_H
-#define CHRONIKD_COMPACT_H
+#ifndef SERVER_COMPACT_H
+#define SERVER_COMPACT_H
 
 #include <chronik/node.h>
 

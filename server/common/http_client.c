@@ -1,4 +1,4 @@
-#include "ask.h"
+#include "http_client.h"
 
 #include <errno.h>
 #include <netdb.h>
@@ -9,19 +9,14 @@
 #include <sys/time.h>
 #include <unistd.h>
 
-#include "ask_tls.h"
+#include "http_tls.h"
+#include "program.h"
 
 enum { ANSWER_MAX = 16 << 20, TARGET_BYTES = 4000 };
 
-const char *ask_program = "chronikd";
-const char *ask_login;
-bool ask_json;
-char *(*ask_carrier)(const char *host, const char *port, const char *request, char why[ASK_WHY_BYTES]);
-
-int ask_fail(const char *what, const char *why) {
-    fprintf(stderr, "%s: %s%s%s\n", ask_program, what, why ? ": " : "", why ? why : "");
-    return 1;
-}
+const char *http_authorization;
+bool http_wants_json;
+char *(*http_transport)(const char *host, const char *port, const char *request, char why[HTTP_WHY_BYTES]);
 
 /* As `admin.api.key` says, or what the node has made. */
 static void find_key(const chronik_config *config, char key[1024]) {
@@ -36,13 +31,13 @@ static void find_key(const chronik_config *config, char key[1024]) {
     fclose(f);
 }
 
-int ask_connect(const char *host, const char *port) {
+int http_connect(const char *host, const char *port) {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;
     int fd = -1;
     if (getaddrinfo(host, port, &hints, &found)) return -1;
     for (const struct addrinfo *a = found; a && fd < 0; a = a->ai_next) {
         fd = socket(a->ai_family, a->ai_socktype | SOCK_CLOEXEC, 0);
-        const struct timeval patience = {.tv_sec = ASK_PATIENCE_S};
+        const struct timeval patience = {.tv_sec = HTTP_TIMEOUT_S};
         if (fd >= 0) (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
         if (fd >= 0 && connect(fd, a->ai_addr, a->ai_addrlen) == 0) break;
         if (fd >= 0) close(fd);
@@ -70,7 +65,7 @@ static ssize_t receive_plain(void *fd, char *to, size_t len) {
     return n;
 }
 
-char *ask_receive_all(ssize_t (*receive)(void *arg, char *to, size_t len), void *arg) {
+char *http_receive_all(ssize_t (*receive)(void *arg, char *to, size_t len), void *arg) {
     size_t len = 0, room = 65536;
     char *all = malloc(room);
     for (ssize_t n = 1; all && n > 0 && len < ANSWER_MAX;) {
@@ -86,7 +81,7 @@ char *ask_receive_all(ssize_t (*receive)(void *arg, char *to, size_t len), void 
     return all;
 }
 
-bool ask_stays_here(int fd) {
+bool http_is_local(int fd) {
     char hosts[2][NI_MAXHOST];
     for (int i = 0; i < 2; i++) {
         struct sockaddr_storage a;
@@ -101,12 +96,12 @@ bool ask_stays_here(int fd) {
 static char *exchange(const chronik_config *config, const char *host, const char *port, const char *request,
                       char *why) {
     char *answer = NULL;
-    if (ask_carrier) return ask_carrier(host, port, request, why);
-    int fd = ask_connect(host, port);
-    if (fd >= 0 && ask_tls_wanted(config, fd))
-        answer = ask_tls_exchange(config, fd, host, request, why);
-    else if (fd < 0 || !send_all(fd, request, strlen(request)) || !(answer = ask_receive_all(receive_plain, &fd)))
-        snprintf(why, ASK_WHY_BYTES, "%s", strerror(errno));
+    if (http_transport) return http_transport(host, port, request, why);
+    int fd = http_connect(host, port);
+    if (fd >= 0 && http_tls_wanted(config, fd))
+        answer = http_tls_exchange(config, fd, host, request, why);
+    else if (fd < 0 || !send_all(fd, request, strlen(request)) || !(answer = http_receive_all(receive_plain, &fd)))
+        snprintf(why, HTTP_WHY_BYTES, "%s", strerror(errno));
     if (fd >= 0) close(fd);
     return answer;
 }
@@ -115,52 +110,52 @@ static char *exchange(const chronik_config *config, const char *host, const char
 static char *request_of(const chronik_config *config, const char *method, const char *target, const char *json) {
     char key[1024], length[48] = "", *request;
     find_key(config, key);
-    const char *name = key[0] ? "X-API-Key: " : ask_login ? "Authorization: " : "";
-    const char *value = key[0] || !ask_login ? key : ask_login;
+    const char *name = key[0] ? "X-API-Key: " : http_authorization ? "Authorization: " : "";
+    const char *value = key[0] || !http_authorization ? key : http_authorization;
     if (json) snprintf(length, sizeof length, "Content-Length: %zu\r\n", strlen(json));
     const int len = asprintf(&request, "%s %s HTTP/1.1\r\nHost: localhost\r\nAccept: %s\r\n%s%s%s%s\r\n%s", method,
-                             target, ask_json ? "application/json" : "text/plain", length, name, value,
+                             target, http_wants_json ? "application/json" : "text/plain", length, name, value,
                              name[0] ? "\r\n" : "", json ? json : "");
     return len < 0 ? NULL : request;
 }
 
-const char *ask_bound(const chronik_config *config) {
+const char *http_bind_address(const chronik_config *config) {
     const char *bind = chronik_config_get(config, "bind.addr");
     return strcmp(bind, "0.0.0.0") == 0 || strcmp(bind, "::") == 0 || !bind[0] ? NULL : bind;
 }
 
 static int ask(const chronik_config *config, const char *method, const char *target, const char *json,
-               ask_answer *ret_answer) {
-    char where[300], why[ASK_WHY_BYTES] = "there is no memory";
-    const char *bound = ask_bound(config), *host = bound ? bound : "localhost",
+               http_response *ret_answer) {
+    char where[300], why[HTTP_WHY_BYTES] = "there is no memory";
+    const char *bound = http_bind_address(config), *host = bound ? bound : "localhost",
                *port = chronik_config_get(config, "http.port");
-    if (strlen(target) >= TARGET_BYTES) return ask_fail("the request is too long", NULL);
+    if (strlen(target) >= TARGET_BYTES) return program_fail("the request is too long", NULL);
     snprintf(where, sizeof where, "no chronikd answers at %s:%s (http.port)", host, port);
     char *request = request_of(config, method, target, json);
     ret_answer->all = request ? exchange(config, host, port, request, why) : NULL;
     free(request);
-    if (!ret_answer->all) return ask_fail(where, why);
+    if (!ret_answer->all) return program_fail(where, why);
     const bool silent = ret_answer->all[0] == '\0';
     char *body = strstr(ret_answer->all, "\r\n\r\n");
     if (!body || sscanf(ret_answer->all, "HTTP/1.1 %d", &ret_answer->status) != 1) {
         free(ret_answer->all);
-        return ask_fail(where, silent ? "it says nothing; it may still be starting" : "it is another program");
+        return program_fail(where, silent ? "it says nothing; it may still be starting" : "it is another program");
     }
     ret_answer->body = body + 4;
     return 0;
 }
 
-int ask_node(const chronik_config *config, const char *method, const char *target, ask_answer *ret_answer) {
+int http_request(const chronik_config *config, const char *method, const char *target, http_response *ret_answer) {
     return ask(config, method, target, NULL, ret_answer);
 }
 
-int ask_with(const chronik_config *config, const char *target, const char *json, ask_answer *ret_answer) {
+int http_post_json(const chronik_config *config, const char *target, const char *json, http_response *ret_answer) {
     return ask(config, "POST", target, json, ret_answer);
 }
 
-int ask_show(const chronik_config *config, const char *method, const char *target, bool quiet) {
-    ask_answer a = {0};
-    if (ask_node(config, method, target, &a)) return 1;
+int http_show(const chronik_config *config, const char *method, const char *target, bool quiet) {
+    http_response a = {0};
+    if (http_request(config, method, target, &a)) return 1;
     const bool ok = a.status / 100 == 2;
     if (!ok || !quiet) fputs(a.body, ok ? stdout : stderr);
     free(a.all);

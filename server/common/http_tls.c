@@ -1,6 +1,6 @@
-/* See ask_tls.h. The node's certificate has to be this machine's own (ssl.keystore.location), or one for the host by an authority in
+/* See http_tls.h. The node's certificate has to be this machine's own (ssl.keystore.location), or one for the host by an authority in
  * ssl.truststore.location. Nothing is sent before that is known. Where the node asks for a certificate, it is shown this machine's. */
-#include "ask_tls.h"
+#include "http_tls.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -12,6 +12,7 @@
 #include <mbedtls/error.h>
 #include <mbedtls/ssl.h>
 #include <mbedtls/version.h>
+
 #if MBEDTLS_VERSION_NUMBER >= 0x03000000
 #include <psa/crypto.h>
 #endif
@@ -35,10 +36,10 @@ static bool listens_with_tls(const chronik_config *config) {
     return strstr(listeners, "SSL:") || strstr(chronik_config_get(config, "listener.security.protocol.map"), "SSL");
 }
 
-bool ask_tls_wanted(const chronik_config *config, int fd) {
+bool http_tls_wanted(const chronik_config *config, int fd) {
     if (!chronik_config_get(config, "ssl.keystore.location")[0])
         return chronik_config_get(config, "ssl.truststore.location")[0];
-    return listens_with_tls(config) && !ask_stays_here(fd);
+    return listens_with_tls(config) && !http_is_local(fd);
 }
 
 /* ---- the socket -------------------------------------------------------------------------------------------------- */
@@ -64,10 +65,10 @@ static ssize_t receive(void *arg, char *to, size_t len) {
 
 /* ---- certificates ------------------------------------------------------------------------------------------------ */
 
-static bool fail(char why[ASK_WHY_BYTES], const char *what, int rc) {
+static bool fail(char why[HTTP_WHY_BYTES], const char *what, int rc) {
     char text[128];
     mbedtls_strerror(rc, text, sizeof text);
-    snprintf(why, ASK_WHY_BYTES, "%s: %s", what, text);
+    snprintf(why, HTTP_WHY_BYTES, "%s: %s", what, text);
     return false;
 }
 
@@ -136,7 +137,7 @@ static bool shake(client *c, const chronik_config *config, const char *host, cha
     if (!rc) rc = mbedtls_ssl_handshake(&c->ssl);
     if (rc) return fail(why, "it does not speak TLS with this client", rc);
     if (is_trusted(c, host)) return true;
-    snprintf(why, ASK_WHY_BYTES,
+    snprintf(why, HTTP_WHY_BYTES,
              "its certificate is not trusted, or not for this host; --tls-ca-cert FILE names whom to trust");
     return false;
 }
@@ -151,15 +152,15 @@ static bool deliver(client *c, const char *text, char *why) {
     return true;
 }
 
-char *ask_tls_exchange(const chronik_config *config, int fd, const char *host, const char *request,
-                       char why[ASK_WHY_BYTES]) {
+char *http_tls_exchange(const chronik_config *config, int fd, const char *host, const char *request,
+                        char why[HTTP_WHY_BYTES]) {
     client c = {.fd = fd};
     mbedtls_ssl_init(&c.ssl);
     mbedtls_ssl_config_init(&c.settings);
     mbedtls_x509_crt_init(&c.own);
     mbedtls_x509_crt_init(&c.authorities);
     mbedtls_pk_init(&c.key);
-    char *answer = shake(&c, config, host, why) && deliver(&c, request, why) ? ask_receive_all(receive, &c) : NULL;
+    char *answer = shake(&c, config, host, why) && deliver(&c, request, why) ? http_receive_all(receive, &c) : NULL;
     mbedtls_ssl_free(&c.ssl);
     mbedtls_ssl_config_free(&c.settings);
     mbedtls_x509_crt_free(&c.own);

@@ -1,7 +1,7 @@
 /* Looks into JSON where it lies: a value is a pointer to its first character. The text ends with a NUL. What is no JSON
  * gives NULL or an early end, and never more than there is. */
-#ifndef CHRONIKD_JSON_H
-#define CHRONIKD_JSON_H
+#ifndef SERVER_JSON_H
+#define SERVER_JSON_H
 
 #include <stdbool.h>
 #include <stddef.h>

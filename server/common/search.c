@@ -14,8 +14,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "ask.h"
+#include "http_client.h"
 #include "json.h"
+#include "program.h"
 #include "text.h"
 
 enum { FOUND = 0, NOT_FOUND = 1, FAILED = 2 };
@@ -121,12 +122,12 @@ bool search_take(int *argc, char **argv, search_options *o) {
         if (len == 0) {
             argv[kept] = excludes(argv[i], argv[kept - 1]) ? as_text(o, argv[i]) : argv[i];
             if (argv[kept++]) continue;
-            ask_fail("too much of the text begins with -; put it behind --", NULL);
+            program_fail("too much of the text begins with -; put it behind --", NULL);
             return false;
         }
         const char *value = argv[i][len] ? argv[i] + len + 1 : flags[flag].takes ? argv[++i] : "";
         if (value && set(o, flag, value)) continue;
-        fprintf(stderr, "%s: %s takes a %s\n", ask_program, flags[flag].name,
+        fprintf(stderr, "%s: %s takes a %s\n", program_name, flags[flag].name,
                 flags[flag].what == COUNT ? "number" : "value");
         return false;
     }
@@ -244,15 +245,15 @@ static char *request_of(const searching *s, bool ends) {
 static int tell_error(const char *body) {
     size_t len;
     char *why = json_text(json_member(json_member(body, "error"), "reason"), &len);
-    ask_fail(why ? why : "the node gives no answer to a search", NULL);
+    program_fail(why ? why : "the node gives no answer to a search", NULL);
     free(why);
     return FAILED;
 }
 
-static bool ask_for(searching *s, bool ends, ask_answer *a) {
+static bool ask_for(searching *s, bool ends, http_response *a) {
     char *json = request_of(s, ends);
     memset(a, 0, sizeof *a);
-    const bool failed = !json || ask_with(s->config, s->target, json, a);
+    const bool failed = !json || http_post_json(s->config, s->target, json, a);
     free(json);
     if (failed) return false;
     if (a->status == 200) return true;
@@ -308,7 +309,7 @@ static bool go_on(searching *s, const char *body, long hits) {
 
 static int backwards(searching *s) {
     for (bool more = true; more;) {
-        ask_answer a;
+        http_response a;
         if (!ask_for(s, false, &a)) return FAILED;
         const long hits = s->options->only_count ? number_of(json_member(a.body, "count")) : put_page(s, a.body);
         look_at(s, a.body);
@@ -323,14 +324,14 @@ static int backwards(searching *s) {
         free(a.all);
     }
     if (s->options->only_count) printf("%" PRIu64 "\n", s->found);
-    if (s->partial) ask_fail("not all could be looked at: its node does not answer, or it is damaged", NULL);
+    if (s->partial) program_fail("not all could be looked at: its node does not answer, or it is damaged", NULL);
     return s->partial ? FAILED : s->found ? FOUND : NOT_FOUND;
 }
 
 /* What comes from now on, until Ctrl-C. */
 static int forwards(searching *s) {
     for (s->page = 0;; s->page = PAGE_MAX) {
-        ask_answer a;
+        http_response a;
         if (!ask_for(s, true, &a)) return FAILED;
         const long hits = put_page(s, a.body);
         const char *own = json_member(a.body, "_chronik");
@@ -356,7 +357,7 @@ int search(const chronik_config *config, const search_options *options, int coun
     const char *topics = options->topics ? options->topics : "";
     if (topics[strspn(topics, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-*,")] ||
         strlen(topics) > sizeof s.target - 10) {
-        ask_fail("--topic takes names of topics: orders, payments*, or several with commas", NULL);
+        program_fail("--topic takes names of topics: orders, payments*, or several with commas", NULL);
         return FAILED;
     }
     snprintf(s.target, sizeof s.target, "%s%s/%s", topics[0] ? "/" : "", topics,

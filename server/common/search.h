@@ -1,6 +1,6 @@
 /* `chronikd search`: its options, and the words behind it. */
-#ifndef CHRONIKD_SEARCH_H
-#define CHRONIKD_SEARCH_H
+#ifndef SERVER_SEARCH_H
+#define SERVER_SEARCH_H
 
 #include <stdbool.h>
 

@@ -9,8 +9,6 @@
  * Under the name chronik-backup, chronikd takes these verbs without the word `backup`.
  * Exit codes: 0 it can, or it is whole; 1 it cannot, or cannot be reached; 2 for wrong words. */
 #include "store.h"
-#include "ask.h"
-#include "json.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,6 +16,10 @@
 #include <time.h>
 
 #include <chronik/store.h>
+
+#include "http_client.h"
+#include "json.h"
+#include "program.h"
 
 enum { POLL_MS = 50 };
 
@@ -37,26 +39,26 @@ int store(const chronik_config *config, int count, char **words) {
     const int rc = chronik_store_check(config, count > 1 ? words[1] : NULL, print_line, NULL, &err);
     if (rc == 0) puts("It will do for Chronik.");
     fflush(stdout);
-    if (rc) fprintf(stderr, "%s: %s\n", ask_program, err.text);
+    if (rc) fprintf(stderr, "%s: %s\n", program_name, err.text);
     return rc == 0 ? 0 : rc == CHRONIK_EINVAL ? 2 : 1;
 }
 
 /* Asks the node that runs with this configuration, and waits until the copy is there. */
 static int backup_now(const chronik_config *config) {
-    ask_answer a = {0};
-    if (ask_node(config, "POST", "/admin/backup", &a)) return 1;
+    http_response a = {0};
+    if (http_request(config, "POST", "/admin/backup", &a)) return 1;
     const char *since = json_member(a.body, "since");
     const long long since_ms = since ? strtoll(since, NULL, 10) : 0;
     if (!since) fputs(a.body, stderr);
     free(a.all);
     while (since_ms > 0) {
         nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
-        if (ask_node(config, "GET", "/admin/backup", &a)) return 1;
+        if (http_request(config, "GET", "/admin/backup", &a)) return 1;
         const char *made = json_member(a.body, "made_ms");
         size_t len = 0;
         char *why = json_text(json_member(a.body, "failure"), &len);
         const bool done = made && strtoll(made, NULL, 10) >= since_ms, failed = !made || len > 0;
-        if (!done && failed) ask_fail("the data directory could not be copied", why);
+        if (!done && failed) program_fail("the data directory could not be copied", why);
         free(why);
         free(a.all);
         if (done || failed) return !done;
@@ -82,6 +84,6 @@ int backup(const chronik_config *config, int count, char **words) {
     const int rc = restore ? chronik_store_restore(config, url, print_line, NULL, &err)
                            : chronik_store_backup(config, url, verify, print_line, NULL, &err);
     fflush(stdout);
-    if (rc) fprintf(stderr, "%s: %s\n", ask_program, err.text);
+    if (rc) fprintf(stderr, "%s: %s\n", program_name, err.text);
     return rc == 0 ? 0 : rc == CHRONIK_EINVAL ? 2 : 1;
 }

@@ -1,6 +1,6 @@
 /* `chronikd store` and `chronikd backup`: the words behind them, with a configuration. The exit code. */
-#ifndef CHRONIKD_STORE_H
-#define CHRONIKD_STORE_H
+#ifndef SERVER_STORE_H
+#define SERVER_STORE_H
 
 #include <stdbool.h>
 

@@ -1,6 +1,6 @@
 /* Text from the network, shown so that it cannot command a terminal. */
-#ifndef CHRONIKD_TEXT_H
-#define CHRONIKD_TEXT_H
+#ifndef SERVER_TEXT_H
+#define SERVER_TEXT_H
 
 #include <stdbool.h>
 #include <stddef.h>

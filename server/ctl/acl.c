@@ -1,4 +1,6 @@
 /* Access control lists: a user, an operation, and what it is about. `produce` and `consume` stand for the operations that clients need. */
+#include "acl.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -6,8 +8,11 @@
 
 #include <librdkafka/rdkafka.h>
 
-#include "ctl.h"
-#include "ctl_wire.h"
+#include "admin.h"
+#include "client.h"
+#include "options.h"
+#include "print.h"
+#include "wire.h"
 
 enum { ANY = 1, LITERAL = 3, PREFIXED = 4, DENY = 2, ALLOW = 3 };
 enum { TOPIC = 2, GROUP = 3, CLUSTER = 4, TRANSACTIONAL_ID = 5 };

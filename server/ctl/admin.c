@@ -1,4 +1,6 @@
 /* What several commands ask: topics with their partitions, the controller, offsets, options. */
+#include "admin.h"
+
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -8,8 +10,10 @@
 
 #include <librdkafka/rdkafka.h>
 
-#include "ctl.h"
-#include "ctl_wire.h"
+#include "client.h"
+#include "options.h"
+#include "print.h"
+#include "wire.h"
 
 /* ---- topics ------------------------------------------------------------------------------------------------------- */
 

@@ -1,5 +1,7 @@
 /* A connection to each node that a command has to ask. The first one goes to whichever of the given brokers answers; the others are
  * known from its metadata. On a connection there is one request at a time. */
+#include "client.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,9 +10,12 @@
 
 #include <librdkafka/rdkafka.h>
 
-#include "ctl.h"
-#include "ctl_security.h"
-#include "ctl_wire.h"
+#include "options.h"
+#include "print.h"
+#include "properties.h"
+#include "scram.h"
+#include "stream.h"
+#include "wire.h"
 
 enum { ANSWER_MAX = 1 << 30, PAUSE_MS = 100, DEFAULT_PORT = 9092, CORRELATION_AT = 8 };
 

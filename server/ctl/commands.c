@@ -1,5 +1,17 @@
 /* The table of commands, and that of options. Parsing, help, completion and the manual follow them. */
-#include "ctl.h"
+#include "commands.h"
+
+#include <stddef.h>
+
+#include "acl.h"
+#include "complete.h"
+#include "config.h"
+#include "consume.h"
+#include "daemon.h"
+#include "group.h"
+#include "produce.h"
+#include "topic.h"
+#include "user.h"
 
 #define O(option) (UINT64_C(1) << CTL_##option)
 

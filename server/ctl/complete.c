@@ -1,11 +1,17 @@
 /* Completion: the shell's script gives the line up to the cursor to `chronik-ctl complete`, which prints what may follow, a word a line, with a
  * tab before what it means. Names of topics and groups come from the broker, which gets a second for that. */
+#include "complete.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "ctl.h"
-#include "ctl_security.h"
+#include "admin.h"
+#include "client.h"
+#include "group.h"
+#include "options.h"
+#include "print.h"
+#include "properties.h"
 
 enum { WORDS_MAX = 256 };
 

@@ -1,8 +1,13 @@
+#include "config.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "ctl.h"
+#include "admin.h"
+#include "options.h"
+#include "print.h"
+#include "retention.h"
 
 typedef struct subject { /* whose options */
     int resource;

@@ -1,7 +1,7 @@
 /* Prints records. Without a group, partitions are read from --from to their ends, as they are at the beginning; with one, until its members
  * have come to the ends. Offsets are committed after what they stand for has been written: a record may come twice after a crash, and
  * none is left out. */
-#include "ctl_records.h"
+#include "consume.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -12,7 +12,12 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "text.h"
+#include "common/text.h"
+#include "admin.h"
+#include "client.h"
+#include "options.h"
+#include "print.h"
+#include "records.h"
 
 enum { POLL_MS = 100, COMMIT_MS = 1000 };
 

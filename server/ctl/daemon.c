@@ -1,5 +1,7 @@
-/* cluster, backup and search: chronikd's own code (cluster.c, store.c, search.c) asks the node over HTTP. Where it is follows from -b and from chronikd's options.
+/* cluster, backup and search: chronikd's own code (common/cluster.c, common/store.c, common/search.c) asks the node over HTTP. Where it is follows from -b and from chronikd's options.
  * TLS and a login follow from the client's properties, as for the other commands. */
+#include "daemon.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,12 +10,15 @@
 #include <chronik/store.h>
 #include <openssl/evp.h>
 
-#include "ask.h"
-#include "cluster.h"
-#include "ctl.h"
-#include "ctl_security.h"
-#include "search.h"
-#include "store.h"
+#include "common/cluster.h"
+#include "common/http_client.h"
+#include "common/program.h"
+#include "common/search.h"
+#include "common/store.h"
+#include "options.h"
+#include "print.h"
+#include "properties.h"
+#include "stream.h"
 
 static bool is_here(const char *host) {
     return strcmp(host, "localhost") == 0 || strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0;
@@ -36,15 +41,16 @@ static void set_host(const ctl *c, chronik_config *config) {
 }
 
 /* HTTP's login shows the password, which SCRAM never does. So without TLS it does not leave this machine. */
-static char *carry(const char *host, const char *port, const char *request, char why[ASK_WHY_BYTES]) {
+static char *carry(const char *host, const char *port, const char *request, char why[HTTP_WHY_BYTES]) {
     ctl_stream s;
     char *answer = NULL;
-    if (!ctl_stream_open(&s, host, (int)strtol(port, NULL, 10), ASK_PATIENCE_S * 1000, why, ASK_WHY_BYTES)) return NULL;
-    if (!s.tls && strstr(request, ask_login) && !ask_stays_here(s.fd))
+    if (!ctl_stream_open(&s, host, (int)strtol(port, NULL, 10), HTTP_TIMEOUT_S * 1000, why, HTTP_WHY_BYTES))
+        return NULL;
+    if (!s.tls && strstr(request, http_authorization) && !http_is_local(s.fd))
         ctl_die(CTL_USAGE, "the password is not sent to %s without TLS: -X ssl.ca.location=FILE, or --admin-api-key",
                 host);
-    if (ctl_stream_send(&s, request, strlen(request))) answer = ask_receive_all(ctl_stream_some, &s);
-    if (!answer || !answer[0]) snprintf(why, ASK_WHY_BYTES, "it has closed the connection");
+    if (ctl_stream_send(&s, request, strlen(request))) answer = http_receive_all(ctl_stream_some, &s);
+    if (!answer || !answer[0]) snprintf(why, HTTP_WHY_BYTES, "it has closed the connection");
     ctl_stream_close(&s);
     if (answer && answer[0]) return answer;
     free(answer);
@@ -52,20 +58,20 @@ static char *carry(const char *host, const char *port, const char *request, char
 }
 
 static void follow_properties(void) {
-    if (ctl_secure.tls || ctl_secure.login) ask_carrier = carry;
+    if (ctl_secure.tls || ctl_secure.login) http_transport = carry;
     if (!ctl_secure.login) return;
     const char *pair = ctl_text("%s:%s", ctl_secure.user, ctl_secure.password);
     unsigned char *text = ctl_alloc(strlen(pair) / 3 + 2, 4);
     EVP_EncodeBlock(text, (const unsigned char *)pair, (int)strlen(pair));
-    ask_login = ctl_text("Basic %s", (const char *)text);
+    http_authorization = ctl_text("Basic %s", (const char *)text);
 }
 
 /* The words that are left when chronikd's options are taken out; argv[0] and the command come first. */
 static chronik_config *load(const ctl *c, char **argv, int *argc) {
     chronik_error err = CHRONIK_ERROR_INIT;
     chronik_config *config;
-    ask_program = "chronik-ctl";
-    ask_json |= ctl_json;
+    program_name = "chronik-ctl";
+    http_wants_json |= ctl_json;
     if (chronik_config_new(&config)) ctl_die(CTL_FAILED, "there is no memory");
     if (chronik_config_load_args(config, *argc, argv, &err, argc) || chronik_config_load_env(config, NULL, &err))
         ctl_die(CTL_USAGE, "%s", err.text);
@@ -138,7 +144,7 @@ int ctl_search(const ctl *c) {
         return CTL_OK;
     }
     char **argv = words_of(c, "search", &argc);
-    ask_program = "chronik-ctl";
+    program_name = "chronik-ctl";
     if (!search_take(&argc, argv, &options)) return CTL_USAGE;
     options.json |= ctl_json;
     chronik_config *config = load(c, argv, &argc);

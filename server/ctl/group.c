@@ -1,3 +1,5 @@
+#include "group.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -5,8 +7,11 @@
 
 #include <librdkafka/rdkafka.h>
 
-#include "ctl.h"
-#include "ctl_wire.h"
+#include "admin.h"
+#include "client.h"
+#include "options.h"
+#include "print.h"
+#include "wire.h"
 
 /* ---- what groups have committed ----------------------------------------------------------------------------------- */
 

@@ -1,11 +1,13 @@
 /* Reads a record as consume --json prints it, or as a hit of search --json. Each part of the object is sent, refused, or named in a
  * warning. Only the record's former place is dropped in silence. */
-#include "ctl_json_record.h"
+#include "json_record.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "json.h"
+#include "common/json.h"
+#include "admin.h"
+#include "print.h"
 
 enum { UNKNOWN_MAX = 32 }; /* names that get a warning */
 

@@ -1,8 +1,8 @@
-/* A record from a JSON object, for produce --json (ctl_json_record.c). */
+/* A record from a JSON object, for produce --json (json_record.c). */
 #ifndef CTL_JSON_RECORD_H
 #define CTL_JSON_RECORD_H
 
-#include "ctl_records.h"
+#include "records.h"
 
 typedef struct ctl_json_record {
     char *key, *value; /* NULL: null */

@@ -1,19 +1,13 @@
 /* chronik-ctl: everyday work with a Kafka broker, one command at a time.
  *
- *     ctl_commands.c   the tables of commands and options; ctl_options.c and ctl_complete.c read them
- *     ctl_topic.c, ctl_group.c, ctl_config.c, ctl_acl.c, ctl_user.c   administration
- *     ctl_retention.c  asks before new options delete records
- *     ctl_produce.c, ctl_consume.c   records, through librdkafka; ctl_json_record.c reads them from JSON
- *     ctl_daemon.c     cluster and search, with chronikd's own code
- *     ctl_client.c, ctl_wire.c, ctl_stream.c, ctl_scram.c, ctl_properties.c   the client for administration
+ * One process runs one command, on one thread. So a function that fails prints the cause and ends the program (ctl_die). Responses about
+ * topics and groups stay in memory until the end (ctl_alloc). The memory of each record is freed.
  *
  * There are two clients. librdkafka has what records take: batches, compression, consumer groups. Its version 2.0 cannot change single options
  * or users, nor ask for offsets by time, and offers no way to send a request of one's own. So administration has a client of its
  * own, which speaks one version of each request. Both go by the same properties.
  *
  * Exit codes: 0 done; 1 it did not work; 2 wrong words, or a question that nobody was there to answer. */
-#include "ctl.h"
-
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -21,7 +15,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "ctl_security.h"
+#include "client.h"
+#include "complete.h"
+#include "options.h"
+#include "print.h"
+#include "properties.h"
 
 int main(int argc, char **argv) {
     ctl c;

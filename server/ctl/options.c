@@ -1,9 +1,12 @@
 /* Words into a command with its options, and help. Options of every command may stand anywhere, the others behind the command. */
-#include "ctl.h"
+#include "options.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#include "daemon.h"
+#include "print.h"
 
 enum { HELP_COLUMNS = 96, NEAR = 3, WORD_MAX = 64 };
 

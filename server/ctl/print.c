@@ -1,5 +1,5 @@
 /* Tables, JSON, questions and progress. */
-#include "ctl.h"
+#include "print.h"
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -10,7 +10,9 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "text.h"
+#include "common/text.h"
+#include "client.h"
+#include "options.h"
 
 enum { COLUMNS_MAX = 12, DEPTH_MAX = 8, CELL_LEAST = 8, PROGRESS_MS = 100, BAR = 24 };
 

@@ -1,6 +1,6 @@
 /* Records from the words of the command or from the lines of standard input; with --json from lines like those that consume prints, whose
  * partition does not count: the key chooses it anew. */
-#include "ctl_records.h"
+#include "produce.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -10,7 +10,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "ctl_json_record.h"
+#include "admin.h"
+#include "client.h"
+#include "json_record.h"
+#include "options.h"
+#include "print.h"
+#include "records.h"
 
 enum { POLL_MS = 100 };
 

@@ -1,4 +1,4 @@
-#include "ctl_security.h"
+#include "properties.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -6,7 +6,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "ctl.h"
+#include "options.h"
+#include "print.h"
+#include "stream.h"
 
 enum { PROPERTIES_MAX = 256 };
 

@@ -1,4 +1,4 @@
-#include "ctl_records.h"
+#include "records.h"
 
 #include <pthread.h>
 #include <signal.h>
@@ -7,7 +7,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "ctl_security.h"
+#include "options.h"
+#include "print.h"
+#include "properties.h"
 
 enum { KNOW_MS = 3000, PAUSE_MS = 20 };
 

@@ -1,10 +1,10 @@
-/* librdkafka's handles for produce and consume (ctl_records.c). */
+/* librdkafka's handles for produce and consume (records.c). */
 #ifndef CTL_RECORDS_H
 #define CTL_RECORDS_H
 
 #include <librdkafka/rdkafka.h>
 
-#include "ctl.h"
+#include "commands.h"
 
 /* With the brokers, the login and TLS that the words name. */
 rd_kafka_conf_t *ctl_records_conf(const ctl *c);

@@ -1,11 +1,15 @@
 /* Asks before a change of options deletes records. The broker applies a retention at once, and nothing brings the records back.
  *
  * At a terminal every retention time that deletes records needs a yes. Elsewhere only a number that has probably lost its unit does. */
+#include "retention.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "ctl.h"
+#include "admin.h"
+#include "options.h"
+#include "print.h"
 
 enum { BARE_BELOW = 1000 };
 

@@ -1,4 +1,4 @@
-#include "ctl_security.h"
+#include "scram.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,7 +9,7 @@
 #include <openssl/hmac.h>
 #include <openssl/rand.h>
 
-#include "ctl.h"
+#include "print.h"
 
 enum { ITERATIONS_MAX = 10000000, SALT_MAX = 1024 };
 

@@ -1,4 +1,4 @@
-#include "ctl_security.h"
+#include "stream.h"
 
 #include <errno.h>
 #include <netdb.h>
@@ -16,7 +16,8 @@
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
-#include "ctl.h"
+#include "print.h"
+#include "properties.h"
 
 enum { CONNECT_S = 5 };
 

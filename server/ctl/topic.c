@@ -1,3 +1,5 @@
+#include "topic.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -5,9 +7,13 @@
 
 #include <librdkafka/rdkafka.h>
 
-#include "ctl.h"
-#include "ctl_security.h"
-#include "ctl_wire.h"
+#include "admin.h"
+#include "client.h"
+#include "options.h"
+#include "print.h"
+#include "properties.h"
+#include "retention.h"
+#include "wire.h"
 
 enum { ADMIN_MS = 30000 };
 

@@ -1,4 +1,6 @@
 /* Users who log in with SCRAM. The password stays here: the broker gets what follows from it. */
+#include "user.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,9 +12,12 @@
 #include <librdkafka/rdkafka.h>
 #include <openssl/rand.h>
 
-#include "ctl.h"
-#include "ctl_security.h"
-#include "ctl_wire.h"
+#include "admin.h"
+#include "client.h"
+#include "options.h"
+#include "print.h"
+#include "scram.h"
+#include "wire.h"
 
 enum { ITERATIONS = 8192, SALT_BYTES = 16 };
 

@@ -1,10 +1,10 @@
 /* Versions are the oldest that Kafka 4 answers, so that brokers from 2.7 on do, too. Protocol: kafka.apache.org/protocol. */
-#include "ctl_wire.h"
+#include "wire.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "ctl.h"
+#include "print.h"
 
 const wire_api_row wire_api_rows[WIRE_APIS] = {
     [WIRE_LIST_OFFSETS] = {"ListOffsets", 2, 1, false},

@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-typedef enum wire_api { /* with the one version of each that is spoken: ctl_wire.c */
+typedef enum wire_api { /* with the one version of each that is spoken: wire.c */
                         WIRE_LIST_OFFSETS,
                         WIRE_METADATA,
                         WIRE_OFFSET_COMMIT,
@@ -71,14 +71,5 @@ const unsigned char *wire_get_bytes(wire_answer *a, size_t *ret_len);
 int wire_get_count(wire_answer *a); /* null counts as 0 */
 void wire_get_end(wire_answer *a);
 void wire_skip(wire_answer *a, size_t len);
-
-enum { CTL_ANY_NODE = -1 };
-/* Sends a request to a node, frees it, and waits for the answer, which stays in memory. */
-wire_answer ctl_ask(int32_t node, wire_request *q);
-wire_request ctl_request(wire_api api);
-bool ctl_knows(int32_t node, wire_api api); /* whether the node answers this version */
-bool ctl_reaches(int32_t node);             /* else it has said so; ctl_ask would end the program */
-int32_t ctl_coordinator(const char *group);
-void ctl_nodes_learn(int32_t id, const char *host, int port);
 
 #endif

@@ -1,7 +1,7 @@
 /* chronikd with a bug put back, to see that tests/crash finds it: the variable CNK_TEST_WAL_BUG=ack-before-sync makes
  * the WAL acknowledge what it has written but not synced. Without the variable it is chronikd as it is. Only the test
  * variants of the library have such switches; in the others this program refuses the variable. */
-#include "../../server/chronikd.c" /* NOLINT(bugprone-suspicious-include): the same program */
+#include "chronikd/main.c" /* NOLINT(bugprone-suspicious-include): the same program */
 
 #ifdef CNK_TEST_HOOKS
 #include "wal/internal.h"

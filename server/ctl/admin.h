@@ -1,0 +1,86 @@
+/* Requests that several commands need: metadata, changes at the controller, offsets, configs. */
+#ifndef CTL_ADMIN_H
+#define CTL_ADMIN_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+typedef struct ctl_partition {
+    int32_t id, leader; /* -1: none */
+    int32_t *replicas, *in_sync;
+    int replica_count, in_sync_count;
+} ctl_partition;
+
+typedef struct ctl_topic {
+    const char *name;
+    int error;
+    bool internal;
+    ctl_partition *partitions; /* by their ids */
+    int count;
+} ctl_topic;
+
+typedef struct ctl_topics {
+    ctl_topic *topics; /* by their names */
+    int count;
+    int32_t *nodes;
+    int node_count;
+    int32_t controller;
+} ctl_topics;
+
+ctl_topics ctl_topics_all(void);
+ctl_topics ctl_topics_of(char *const *names, int count); /* with their errors */
+/* Ends the program where one of them does not exist; a name may end in *. */
+ctl_topics ctl_topics_need(char *const *names, int count);
+
+typedef struct ctl_change { /* one item of a request to the controller */
+    const char *name;       /* of the topic, user or broker; NULL for a right */
+    const void *data;       /* the caller's */
+    int error;
+    const char *message; /* may be NULL */
+    bool repeated;       /* an earlier try got NOT_CONTROLLER, and may have been carried out all the same */
+} ctl_change;
+
+/* Sends one request with these changes to the node, and fills in `error` and `message` of each. */
+typedef void ctl_try(int32_t node, ctl_change *const *changes, int count);
+/* Tries the changes. Those that get NOT_CONTROLLER are tried again until --timeout, each time at the current controller. */
+void ctl_ask_controller(ctl_try *send, ctl_change *changes, int count);
+
+typedef enum ctl_place { CTL_START, CTL_END, CTL_OFFSET, CTL_BACK, CTL_TIME } ctl_place;
+
+typedef struct ctl_position { /* where to read from: `start`, `end`, `42`, `-10`, `2h`, `2026-12-24` */
+    ctl_place kind;
+    int64_t number; /* an offset, records before the end, or a time in ms */
+} ctl_position;
+
+ctl_position ctl_position_read(const char *option, const char *text);
+/* 2026-12-24, 2026-12-24T18:30, 2026-12-24T18:30:00.250+01:00; without a zone in UTC. False: it is no date. */
+bool ctl_date_read(const char *text, int64_t *ret_ms);
+int64_t ctl_wall_ms(void); /* Unix time */
+
+typedef struct ctl_spot {
+    const char *topic;
+    int32_t partition;
+    int64_t start, end, at; /* offsets; at: of the position */
+    int error;              /* the partition has none to ask */
+} ctl_spot;
+
+int ctl_spot_compare(const void *a, const void *b); /* by topic and partition */
+/* Sorts the spots, each of which is there once, and fills in `start`, `end` and, for a position, `at`. */
+void ctl_spots_find(ctl_spot *spots, int count, const ctl_position *position);
+ctl_spot *ctl_spots_of(const ctl_topics *topics, int *ret_count);
+/* Ends the program if the position is an offset beyond all spots that looks like a time in milliseconds. */
+void ctl_position_check(const char *option, const ctl_position *position, const ctl_spot *spots, int count);
+
+/* 7d and 10GB for options that end in .ms and .bytes; to be put into a request. Ends the program where there is no =. */
+void ctl_config_split(const char *word, const char **ret_name, const char **ret_value);
+
+typedef struct ctl_setting {
+    const char *name, *value; /* NULL: it has none, or is secret */
+    bool secret;
+    const char *origin; /* topic, broker, cluster, file or default */
+} ctl_setting;
+enum { CTL_RESOURCE_TOPIC = 2, CTL_RESOURCE_BROKER = 4 };
+ctl_setting *ctl_settings_of(int resource, const char *name, int *ret_count);
+void ctl_settings_change(int resource, const char *name, char *const *words, int count, bool set);
+
+#endif

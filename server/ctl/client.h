@@ -1,0 +1,27 @@
+/* The Kafka client for administration: connections to nodes, logins, retries. */
+#ifndef CTL_CLIENT_H
+#define CTL_CLIENT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "commands.h"
+#include "wire.h"
+
+void ctl_client_init(const ctl *c); /* connects with the first request */
+int64_t ctl_now_ms(void);
+const char *ctl_error(int code,
+                      const char *message); /* the broker's own sentence, if it has one, or the code's meaning */
+/* Whether the same request may do better in a moment, in which it has then slept. *began: 0 at first. */
+bool ctl_again(int code, int64_t *began);
+
+enum { CTL_ANY_NODE = -1 };
+/* Sends a request to a node, frees it, and waits for the answer, which stays in memory. */
+wire_answer ctl_ask(int32_t node, wire_request *q);
+wire_request ctl_request(wire_api api);
+bool ctl_knows(int32_t node, wire_api api); /* whether the node answers this version */
+bool ctl_reaches(int32_t node);             /* else it has said so; ctl_ask would end the program */
+int32_t ctl_coordinator(const char *group);
+void ctl_nodes_learn(int32_t id, const char *host, int port);
+
+#endif

@@ -1,0 +1,11 @@
+/* The commands that chronik-ctl shares with chronikd. */
+#ifndef CTL_DAEMON_H
+#define CTL_DAEMON_H
+
+#include "commands.h"
+
+int ctl_cluster(const ctl *c);
+int ctl_backup(const ctl *c);
+int ctl_search(const ctl *c);
+
+#endif

@@ -1,0 +1,12 @@
+/* Asks before new options delete records. */
+#ifndef CTL_RETENTION_H
+#define CTL_RETENTION_H
+
+#include "commands.h"
+
+/* word: NAME=VALUE. Returns a warning if it sets a retention that has probably lost its unit, else NULL. */
+const char *ctl_retention_lacks_unit(const char *word);
+/* Shows which records the new options would delete, and asks. Ends the program without a yes. */
+void ctl_retention_confirm(const ctl *c, int resource, const char *name, char *const *words, int count);
+
+#endif

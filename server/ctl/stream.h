@@ -1,0 +1,22 @@
+/* A connection: TCP, and TLS where the properties say so. */
+#ifndef CTL_STREAM_H
+#define CTL_STREAM_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <sys/types.h>
+
+typedef struct ctl_stream {
+    int fd;
+    void *tls;
+} ctl_stream;
+/* false: why has a sentence. */
+bool ctl_stream_open(ctl_stream *s, const char *host, int port, int timeout_ms, char *why, size_t size);
+bool ctl_stream_send(ctl_stream *s, const void *bytes, size_t len);
+bool ctl_stream_receive(ctl_stream *s, void *bytes, size_t len); /* all of them */
+ssize_t ctl_stream_some(void *stream, char *to, size_t len);     /* the number of bytes; 0 or less: the end */
+void ctl_stream_close(ctl_stream *s);
+/* A store of certificates or a key, PEM or PKCS #12, as PEM. */
+const char *ctl_pem_read(const char *path, const char *password);
+
+#endif
