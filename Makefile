@@ -178,7 +178,7 @@ LIB_OBJECTS     := $(LIB_SOURCES:%.c=$(B)/obj/%.o)
 server_objects   = $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard $(1:%=server/%/*.c))))
 DAEMON_OBJECTS  := $(call server_objects,chronikd common)
 CTL_OBJECTS     := $(call server_objects,ctl common)
-BENCH_OBJECTS   := $(call server_objects,bench)
+BENCH_OBJECTS   := $(call server_objects,bench) $(B)/obj/lib/base/edit_distance.o
 DAEMON          := $(B)/bin/chronikd
 BENCH           := $(if $(filter yes,$(HAVE_RDKAFKA)),$(B)/bin/chronik-bench)
 CTL             := $(if $(CTL_LIBS),$(B)/bin/chronik-ctl)

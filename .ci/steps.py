@@ -131,7 +131,7 @@ BY_PATH = [
     script('diff/ci_kafka_answers', 205, f'{lib("kafka broker coord meta log")} tests/diff'),
     script('node/ci_admin', 55, 'lib/node/admin* lib/node/routes.c lib/node/http* lib/base/json.c'),
     script('node/ci_bindings', 40, f'{BUILD_FILES} include pkgconfig examples/go examples/rust lib/node/call* lib/node/consumer*'),
-    script('node/ci_ctl_input', 5, 'server'),
+    script('node/ci_ctl_input', 5, 'server lib/base/json* lib/base/base64.c'),
     script('node/ci_extremes', 7, 'lib/kafka/* lib/coord/* lib/log/* lib/broker/compaction.c'),
     script('node/ci_http_edges', 5, 'lib/node/http* lib/node/routes.c lib/node/admin* lib/node/search_change.c lib/base/json.c lib/search/aggs.c'),
     script('node/ci_guards', 15, f'{SECURITY} {SOCKETS}'),

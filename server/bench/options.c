@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/edit_distance.h"
+
 const char *const bench_modes[] = {"produce", "consume", "round-trip", "metadata", NULL};
 const char *const bench_codecs[] = {"none", "gzip", "snappy", "lz4", "zstd", NULL};
 const char *const bench_acks[] = {"0", "1", "all", NULL};
@@ -265,31 +267,12 @@ static int set(const option *o, bench_options *to, const char *value) {
 
 static bool takes_value(const option *o) { return o->kind != FLAG && o->kind != FLAG_WITHOUT_EFFECT; }
 
-/* Insertions, deletions and replacements that make one of the other; names are short. */
-static int distance(const char *a, const char *b) {
-    enum { LONGEST = 40 };
-    int row[LONGEST + 1], n = (int)strlen(b);
-    if (n > LONGEST || strlen(a) > LONGEST) return LONGEST;
-    for (int j = 0; j <= n; j++) row[j] = j;
-    for (int i = 1; a[i - 1]; i++) {
-        int diagonal = row[0];
-        row[0] = i;
-        for (int j = 1; j <= n; j++) {
-            int replaced = diagonal + (a[i - 1] != b[j - 1]);
-            diagonal = row[j];
-            int other = (row[j] < row[j - 1] ? row[j] : row[j - 1]) + 1;
-            row[j] = replaced < other ? replaced : other;
-        }
-    }
-    return row[n];
-}
-
 static int unknown(const char *word) {
     const char *nearest = NULL;
-    int best = 4;
+    size_t best = 4;
     for (int i = 0; i < OPTIONS && strncmp(word, "--", 2) == 0; i++) {
         bool begins = word[2] && strncmp(word + 2, table[i].name, strlen(word + 2)) == 0;
-        int d = begins ? 0 : distance(word + 2, table[i].name);
+        size_t d = begins ? 0 : cnk_edit_distance(word + 2, table[i].name, best);
         if (d < best) best = d, nearest = table[i].name;
     }
     if (nearest)

@@ -14,8 +14,9 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/base64.h"
+#include "base/json_view.h"
 #include "http_client.h"
-#include "json.h"
 #include "program.h"
 #include "text.h"
 
@@ -147,11 +148,22 @@ static void put_time(const char *ms_text) {
     printf("%s.%03dZ", text, (int)(ms % 1000));
 }
 
+/* The bytes of the member NAME, or of NAME_base64, to be freed. NULL: there are none. */
+static char *bytes_of(const char *source, const char *name, size_t *ret_len) {
+    char coded[24];
+    char *text = text_from_json(cnk_json_view_member(source, name), ret_len);
+    if (text) return text;
+    snprintf(coded, sizeof coded, "%s_base64", name);
+    text = text_from_json(cnk_json_view_member(source, coded), ret_len);
+    if (text) (void)cnk_base64_decode(CNK_BASE64_STANDARD, (cnk_text){text, *ret_len}, text, ret_len);
+    return text;
+}
+
 static void put_hit(const searching *s, const char *hit) {
-    const char *source = json_member(hit, "_source");
+    const char *source = cnk_json_view_member(hit, "_source");
     size_t len = 0, key_len = 0;
     if (s->options->json) {
-        len = (size_t)(json_end(hit) - hit);
+        len = (size_t)(cnk_json_view_end(hit) - hit);
         if (s->terminal)
             text_put_shown(stdout, hit, len, false);
         else
@@ -159,18 +171,19 @@ static void put_hit(const searching *s, const char *hit) {
         putchar('\n');
         return;
     }
-    char *value = json_bytes(source, "value", &len);
+    char *value = bytes_of(source, "value", &len);
     if (s->options->value) {
         if (value && s->terminal)
             text_put_shown(stdout, value, len, true);
         else if (value)
             fwrite(value, 1, len, stdout);
     } else {
-        char *key = json_bytes(source, "key", &key_len);
-        const char *topic = json_member(source, "topic");
-        put_time(json_member(source, "timestamp"));
-        printf(" %.*s/%ld/%lld ", topic ? (int)(json_end(topic) - topic) - 2 : 0, topic ? topic + 1 : "",
-               strtol(json_member(source, "partition"), NULL, 10), strtoll(json_member(source, "offset"), NULL, 10));
+        char *key = bytes_of(source, "key", &key_len);
+        const char *topic = cnk_json_view_member(source, "topic");
+        put_time(cnk_json_view_member(source, "timestamp"));
+        printf(" %.*s/%ld/%lld ", topic ? (int)(cnk_json_view_end(topic) - topic) - 2 : 0, topic ? topic + 1 : "",
+               strtol(cnk_json_view_member(source, "partition"), NULL, 10),
+               strtoll(cnk_json_view_member(source, "offset"), NULL, 10));
         text_put_shown(stdout, key ? key : "-", key ? key_len : 1, false);
         putchar(' ');
         text_put_shown(stdout, value ? value : "(deleted)", value ? len : 9, false);
@@ -222,7 +235,9 @@ static char *query_of(const search_options *o, int count, char **words) {
     return json;
 }
 
-static char *copy_of(const char *value) { return value ? strndup(value, (size_t)(json_end(value) - value)) : NULL; }
+static char *copy_of(const char *value) {
+    return value ? strndup(value, (size_t)(cnk_json_view_end(value) - value)) : NULL;
+}
 
 /* The next request; `ends`: for following, oldest first. */
 static char *request_of(const searching *s, bool ends) {
@@ -244,7 +259,7 @@ static char *request_of(const searching *s, bool ends) {
 
 static int tell_error(const char *body) {
     size_t len;
-    char *why = json_text(json_member(json_member(body, "error"), "reason"), &len);
+    char *why = text_from_json(cnk_json_view_member(cnk_json_view_member(body, "error"), "reason"), &len);
     program_fail(why ? why : "the node gives no answer to a search", NULL);
     free(why);
     return FAILED;
@@ -268,22 +283,22 @@ static long number_of(const char *value) { return value ? strtol(value, NULL, 10
 
 /* What an answer says of itself. */
 static void look_at(searching *s, const char *body) {
-    const char *own = json_member(body, "_chronik");
-    s->bytes += (uint64_t)number_of(json_member(own, "bytes"));
-    s->partial |= number_of(json_member(json_member(body, "_shards"), "failed")) > 0 ||
-                  json_member(own, "batches_not_opened") != NULL;
+    const char *own = cnk_json_view_member(body, "_chronik");
+    s->bytes += (uint64_t)number_of(cnk_json_view_member(own, "bytes"));
+    s->partial |= number_of(cnk_json_view_member(cnk_json_view_member(body, "_shards"), "failed")) > 0 ||
+                  cnk_json_view_member(own, "batches_not_opened") != NULL;
     if (!isatty(STDERR_FILENO) || s->options->follow) return;
     fprintf(stderr, "\r%" PRIu64 " MB looked through \r", s->bytes / 1000000);
 }
 
 /* Prints the page's hits: how many there were. */
 static long put_page(searching *s, const char *body) {
-    const char *hits = json_member(json_member(body, "hits"), "hits");
+    const char *hits = cnk_json_view_member(cnk_json_view_member(body, "hits"), "hits");
     long n = 0;
-    for (const char *hit = json_next(hits, NULL); hit; hit = json_next(hits, hit), n++) {
+    for (const char *hit = cnk_json_view_next(hits, NULL); hit; hit = cnk_json_view_next(hits, hit), n++) {
         put_hit(s, hit);
         free(s->after);
-        s->after = copy_of(json_member(hit, "sort"));
+        s->after = copy_of(cnk_json_view_member(hit, "sort"));
     }
     fflush(stdout);
     s->found += (uint64_t)n;
@@ -292,17 +307,17 @@ static long put_page(searching *s, const char *body) {
 
 /* Goes on behind what an answer has; false: that was all. */
 static bool go_on(searching *s, const char *body, long hits) {
-    const char *own = json_member(body, "_chronik");
-    const bool full = hits > 0 && (hits >= s->page || is_true(json_member(own, "page_cut")));
+    const char *own = cnk_json_view_member(body, "_chronik");
+    const bool full = hits > 0 && (hits >= s->page || is_true(cnk_json_view_member(own, "page_cut")));
     if (s->options->count > 0 && (s->left -= hits) <= 0) return false;
     if (s->page < PAGE_MAX) s->page *= 4;
     if (s->options->count > 0 && s->page > s->left) s->page = s->left;
     if (s->timeout_s < TIMEOUT_MAX_S) s->timeout_s *= 2;
     if (full) return true;
-    if (!is_true(json_member(body, "timed_out"))) return false;
+    if (!is_true(cnk_json_view_member(body, "timed_out"))) return false;
     free(s->only);
     free(s->after);
-    s->only = copy_of(json_member(own, "left"));
+    s->only = copy_of(cnk_json_view_member(own, "left"));
     s->after = NULL;
     return s->only != NULL;
 }
@@ -311,12 +326,13 @@ static int backwards(searching *s) {
     for (bool more = true; more;) {
         http_response a;
         if (!ask_for(s, false, &a)) return FAILED;
-        const long hits = s->options->only_count ? number_of(json_member(a.body, "count")) : put_page(s, a.body);
+        const long hits =
+            s->options->only_count ? number_of(cnk_json_view_member(a.body, "count")) : put_page(s, a.body);
         look_at(s, a.body);
         if (s->options->only_count) {
             s->found += (uint64_t)hits;
             free(s->only);
-            s->only = copy_of(json_member(json_member(a.body, "_chronik"), "left"));
+            s->only = copy_of(cnk_json_view_member(cnk_json_view_member(a.body, "_chronik"), "left"));
             more = s->only != NULL;
         } else {
             more = go_on(s, a.body, hits);
@@ -334,12 +350,12 @@ static int forwards(searching *s) {
         http_response a;
         if (!ask_for(s, true, &a)) return FAILED;
         const long hits = put_page(s, a.body);
-        const char *own = json_member(a.body, "_chronik");
-        const bool full = s->page > 0 && (hits >= s->page || is_true(json_member(own, "page_cut")));
+        const char *own = cnk_json_view_member(a.body, "_chronik");
+        const bool full = s->page > 0 && (hits >= s->page || is_true(cnk_json_view_member(own, "page_cut")));
         if (!full) {
             free(s->only);
             free(s->after);
-            s->only = copy_of(json_member(own, "ends"));
+            s->only = copy_of(cnk_json_view_member(own, "ends"));
             s->after = NULL;
         }
         free(a.all);

@@ -17,9 +17,10 @@
 
 #include <chronik/store.h>
 
+#include "base/json_view.h"
 #include "http_client.h"
-#include "json.h"
 #include "program.h"
+#include "text.h"
 
 enum { POLL_MS = 50 };
 
@@ -47,16 +48,16 @@ int store(const chronik_config *config, int count, char **words) {
 static int backup_now(const chronik_config *config) {
     http_response a = {0};
     if (http_request(config, "POST", "/admin/backup", &a)) return 1;
-    const char *since = json_member(a.body, "since");
+    const char *since = cnk_json_view_member(a.body, "since");
     const long long since_ms = since ? strtoll(since, NULL, 10) : 0;
     if (!since) fputs(a.body, stderr);
     free(a.all);
     while (since_ms > 0) {
         nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
         if (http_request(config, "GET", "/admin/backup", &a)) return 1;
-        const char *made = json_member(a.body, "made_ms");
+        const char *made = cnk_json_view_member(a.body, "made_ms");
         size_t len = 0;
-        char *why = json_text(json_member(a.body, "failure"), &len);
+        char *why = text_from_json(cnk_json_view_member(a.body, "failure"), &len);
         const bool done = made && strtoll(made, NULL, 10) >= since_ms, failed = !made || len > 0;
         if (!done && failed) program_fail("the data directory could not be copied", why);
         free(why);

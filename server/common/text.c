@@ -1,16 +1,24 @@
 #include "text.h"
 
-/* RFC 3629: no longer than need be, no surrogates, up to U+10FFFF. */
+#include <stdlib.h>
+
+#include "base/json.h"
+#include "base/json_view.h"
+#include "base/utf8.h"
+
+char *text_from_json(const char *value, size_t *ret_len) {
+    if (!value || *value != '"') return NULL;
+    const size_t quoted = (size_t)(cnk_json_view_end(value) - value);
+    char *text = malloc(quoted);
+    if (!text) return NULL;
+    *ret_len = cnk_json_unescape((cnk_text){value + 1, quoted < 2 ? 0 : quoted - 2}, (uint8_t *)text);
+    text[*ret_len] = '\0';
+    return text;
+}
+
 size_t text_char(const char *text, size_t left) {
-    const unsigned char *p = (const unsigned char *)text;
-    if (left == 0) return 0;
-    const size_t len = *p < 0x80 ? 1 : *p > 0xf4 ? 0 : *p >= 0xf0 ? 4 : *p >= 0xe0 ? 3 : *p >= 0xc2 ? 2 : 0;
-    if (len == 0 || len > left) return 0;
-    for (size_t i = 1; i < len; i++)
-        if ((p[i] & 0xc0) != 0x80) return 0;
-    if ((*p == 0xe0 && p[1] < 0xa0) || (*p == 0xed && p[1] > 0x9f)) return 0;
-    if ((*p == 0xf0 && p[1] < 0x90) || (*p == 0xf4 && p[1] > 0x8f)) return 0;
-    return len;
+    const uint8_t *from = (const uint8_t *)text, *p = from;
+    return left > 0 && cnk_utf8_next(&p, from + left) >= 0 ? (size_t)(p - from) : 0;
 }
 
 size_t text_showable(const char *text, size_t left) {

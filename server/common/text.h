@@ -6,6 +6,9 @@
 #include <stddef.h>
 #include <stdio.h>
 
+/* Decodes a string of base/json_view.h. The result has a NUL, and is to be freed. NULL: no string, or no memory. */
+char *text_from_json(const char *value, size_t *ret_len);
+
 size_t text_char(const char *p, size_t left);     /* the bytes of a character of valid UTF-8, or 0 */
 size_t text_showable(const char *p, size_t left); /* likewise, but 0 for a character that can command a terminal */
 /* Control characters, those that turn the direction of text, and bytes that are no text come as \xNN. lines: but for \n and \t. */

@@ -5,7 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/json.h"
+#include "base/base64.h"
+#include "base/json_view.h"
+#include "common/text.h"
 #include "admin.h"
 #include "print.h"
 
@@ -23,8 +25,8 @@ static bool is_null(const char *value) { return !value || *value == 'n'; }
 static char *text_of(const char *value, size_t *ret_len) {
     *ret_len = 0;
     if (is_null(value)) return NULL;
-    *ret_len = (size_t)(json_end(value) - value);
-    char *text = *value == '"' ? json_text(value, ret_len) : strndup(value, *ret_len);
+    *ret_len = (size_t)(cnk_json_view_end(value) - value);
+    char *text = *value == '"' ? text_from_json(value, ret_len) : strndup(value, *ret_len);
     if (!text) ctl_die(CTL_FAILED, "there is no memory");
     return text;
 }
@@ -32,10 +34,7 @@ static char *text_of(const char *value, size_t *ret_len) {
 /* NULL: the value is no string in base64. */
 static char *decoded(const char *value, size_t *ret_len) {
     char *text = *value == '"' ? text_of(value, ret_len) : NULL;
-    if (text && json_is_base64(text, *ret_len)) {
-        *ret_len = json_decode_base64(text, *ret_len);
-        return text;
-    }
+    if (text && cnk_base64_decode(CNK_BASE64_STANDARD, (cnk_text){text, *ret_len}, text, ret_len)) return text;
     free(text);
     return NULL;
 }
@@ -54,12 +53,13 @@ static void warn_once(const char *name) {
 
 static const char *find_members(const char *object, const char *members[MEMBERS]) {
     const char *at = NULL;
-    if (json_member(object, "value_left_out") || json_member(object, "value_size") ||
-        json_member(object, "headers_left_out"))
+    if (cnk_json_view_member(object, "value_left_out") || cnk_json_view_member(object, "value_size") ||
+        cnk_json_view_member(object, "headers_left_out"))
         return "has only a part of its record; copy that record with consume --json";
-    if (!json_member(object, "value") && !json_member(object, "value_base64"))
+    if (!cnk_json_view_member(object, "value") && !cnk_json_view_member(object, "value_base64"))
         return "has no member \"value\", as in " FORM "; to send each line whole, leave out --json";
-    for (const char *value = json_next_member(object, NULL, &at); value; value = json_next_member(object, value, &at)) {
+    for (const char *value = cnk_json_view_next_member(object, NULL, &at); value;
+         value = cnk_json_view_next_member(object, value, &at)) {
         size_t len, i = 0;
         char *name = text_of(at, &len);
         while (i < MEMBERS && strcmp(names[i], name) != 0) i++;
@@ -103,11 +103,11 @@ static const char *read_time(const char *value, int64_t *ret_ms) {
 
 /* value: text, JSON, {"base64":"…"} or null; a list of them where the name is there more than once */
 static const char *add_header(rd_kafka_headers_t *headers, const char *name, const char *value) {
-    const char *why = NULL, *coded = json_member(value, "base64");
+    const char *why = NULL, *coded = cnk_json_view_member(value, "base64");
     size_t name_len, len = 0;
     if (!name || *name != '"') return "has a header without a name; write \"headers\":[[\"NAME\",\"VALUE\"]]";
     if (value && *value == '[') {
-        for (const char *one = json_next(value, NULL); one && !why; one = json_next(value, one))
+        for (const char *one = cnk_json_view_next(value, NULL); one && !why; one = cnk_json_view_next(value, one))
             why = add_header(headers, name, one);
         return why;
     }
@@ -125,12 +125,13 @@ static const char *read_headers(const char *list, rd_kafka_headers_t *headers) {
     static const char form[] = "has headers in another form than [[\"NAME\",\"VALUE\"],…] or {\"NAME\":\"VALUE\",…}";
     const char *name = NULL, *why = NULL;
     if (!is_null(list) && *list != '[' && *list != '{') return form;
-    for (const char *pair = json_next(list, NULL); pair && !why; pair = json_next(list, pair)) {
-        name = json_next(pair, NULL);
-        const char *value = name ? json_next(pair, name) : NULL;
-        why = *pair != '[' || (value && json_next(pair, value)) ? form : add_header(headers, name, value);
+    for (const char *pair = cnk_json_view_next(list, NULL); pair && !why; pair = cnk_json_view_next(list, pair)) {
+        name = cnk_json_view_next(pair, NULL);
+        const char *value = name ? cnk_json_view_next(pair, name) : NULL;
+        why = *pair != '[' || (value && cnk_json_view_next(pair, value)) ? form : add_header(headers, name, value);
     }
-    for (const char *one = json_next_member(list, NULL, &name); one && !why; one = json_next_member(list, one, &name))
+    for (const char *one = cnk_json_view_next_member(list, NULL, &name); one && !why;
+         one = cnk_json_view_next_member(list, one, &name))
         why = add_header(headers, name, one);
     return why;
 }
@@ -139,16 +140,17 @@ static const char *check_syntax(const char *object, const char **ret_end) {
     *ret_end = object;
     if (*object == '[') return "begins a JSON array; jq -c '.[]' makes a line of each element";
     if (*object != '{') return "is no record like " FORM "; to send each line whole, leave out --json";
-    if (json_check(ret_end)) return NULL;
+    if (cnk_json_view_check(ret_end)) return NULL;
     if (!**ret_end) return "ends inside its object; if the JSON is indented, jq -c . makes a line of each object";
-    return ctl_text("is not JSON, or nested deeper than %d levels, from here on: %.20s", JSON_DEPTH_MAX, *ret_end);
+    return ctl_text("is not JSON, or nested deeper than %d levels, from here on: %.20s", CNK_JSON_VIEW_DEPTH_MAX,
+                    *ret_end);
 }
 
 const char *ctl_json_record_read(const char **at, rd_kafka_headers_t *headers, ctl_json_record *r) {
     const char *object = *at, *members[MEMBERS] = {0}, *why = check_syntax(object, at);
     *r = (ctl_json_record){0};
     if (why) return why;
-    const char *hit = json_member(object, "value") ? NULL : json_member(object, "_source");
+    const char *hit = cnk_json_view_member(object, "value") ? NULL : cnk_json_view_member(object, "_source");
     why = find_members(hit ? hit : object, members);
     if (!why) why = read_bytes(members, KEY, &r->key, &r->key_len);
     if (!why) why = read_bytes(members, VALUE, &r->value, &r->value_len);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/edit_distance.h"
 #include "daemon.h"
 #include "print.h"
 
@@ -22,32 +23,13 @@ const ctl_command *ctl_command_of(const char *group, const char *name) {
 
 /* ---- likeness ----------------------------------------------------------------------------------------------------- */
 
-/* Letters to be changed, added or left out (Levenshtein). */
-static int distance(const char *a, const char *b) {
-    int row[WORD_MAX + 1];
-    const int n = (int)strlen(b);
-    if (n > WORD_MAX || strlen(a) > WORD_MAX) return WORD_MAX;
-    for (int i = 0; i <= n; i++) row[i] = i;
-    for (int k = 1; *a; a++, k++) {
-        int corner = row[0];
-        row[0] = k;
-        for (int i = 1; i <= n; i++) {
-            const int above = row[i], changed = corner + (*a != b[i - 1]);
-            int least = above < row[i - 1] ? above + 1 : row[i - 1] + 1;
-            row[i] = changed < least ? changed : least;
-            corner = above;
-        }
-    }
-    return row[n];
-}
-
 const char *ctl_nearest(const char *word, const char *const *candidates, size_t count) {
     const char *found = NULL;
     const int len = (int)strlen(word);
     int least = len < 2 * NEAR ? len / 2 + 1 : NEAR + 1;
     for (size_t i = 0; i < count; i++) {
         const bool begins = len > 1 && strncmp(word, candidates[i], (size_t)len) == 0;
-        const int d = begins ? 0 : distance(word, candidates[i]);
+        const int d = begins ? 0 : (int)cnk_edit_distance(word, candidates[i], (size_t)least);
         if (d >= least) continue;
         least = d;
         found = candidates[i];

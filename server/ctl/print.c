@@ -10,6 +10,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/base64.h"
 #include "common/text.h"
 #include "client.h"
 #include "options.h"
@@ -145,14 +146,11 @@ void ctl_json_number(const char *name, int64_t value) {
 }
 
 static void put_base64(const unsigned char *p, size_t len) {
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    for (; len > 0; p += 3, len -= len < 3 ? len : 3) {
-        const unsigned bits = (unsigned)p[0] << 16 | (len > 1 ? (unsigned)p[1] << 8 : 0) | (len > 2 ? p[2] : 0);
-        putchar(digits[bits >> 18]);
-        putchar(digits[bits >> 12 & 63]);
-        putchar(len > 1 ? digits[bits >> 6 & 63] : '=');
-        putchar(len > 2 ? digits[bits & 63] : '=');
-    }
+    enum { PIECE = 768 }; /* a multiple of 3, so that only the last piece has padding */
+    char text[PIECE / 3 * 4];
+    for (size_t at = 0; at < len; at += PIECE)
+        fwrite(text, 1, cnk_base64_encode(CNK_BASE64_STANDARD, p + at, len - at < PIECE ? len - at : PIECE, text),
+               stdout);
 }
 
 bool ctl_is_text(const char *bytes, size_t len) {

@@ -1,4 +1,4 @@
-/* Base64 against RFC 4648 and mbedtls; the edit distance against known pairs. */
+/* Base64 against RFC 4648 and mbedtls; the edit distance against known pairs; values in JSON text. */
 #include <check.h>
 #include <string.h>
 
@@ -6,6 +6,7 @@
 
 #include "base/base64.h"
 #include "base/edit_distance.h"
+#include "base/json_view.h"
 #include "base/uuid.h"
 
 static void expect_text(cnk_base64_alphabet alphabet, const char *bytes, const char *expected) {
@@ -112,6 +113,43 @@ START_TEST(a_name_that_is_too_long_is_near_nothing) {
 }
 END_TEST
 
+START_TEST(a_json_view_finds_values_as_they_are_written) {
+    const char *text = "{\"ab\":{\"a\":\"}\\\"\"}, \"a\" : [ 1.0 , [2] ]} rest", *name = NULL;
+    const char *array = cnk_json_view_member(text, "a"), *first = cnk_json_view_next(array, NULL);
+    ck_assert_str_eq(cnk_json_view_end(text), " rest");
+    ck_assert_str_eq(first, "1.0 , [2] ]} rest");
+    ck_assert_str_eq(cnk_json_view_next(array, first), "[2] ]} rest");
+    ck_assert_ptr_null(cnk_json_view_next(array, cnk_json_view_next(array, first)));
+    ck_assert_ptr_eq(cnk_json_view_next_member(text, NULL, &name), text + 6);
+    ck_assert_ptr_eq(name, text + 1);
+    ck_assert_ptr_null(cnk_json_view_member(text, "b"));
+    ck_assert_ptr_null(cnk_json_view_member(array, "a"));
+    ck_assert_ptr_null(cnk_json_view_member(NULL, "a"));
+    ck_assert_ptr_null(cnk_json_view_member("{\"b\":\"cut\\", "a"));
+}
+END_TEST
+
+START_TEST(a_json_view_is_lenient_and_finds_the_mistake) {
+    static const struct {
+        const char *text, *rest;
+        bool valid;
+    } rows[] = {
+        {"{}{}", "{}", true},     {"[NaN,-Infinity,+1,.5,]", "", true}, {"[1 2]", "2]", false}, {"[1}", "}", false},
+        {"{a:1}", "a:1}", false}, {"\"\\u12\"", "\\u12\"", false},      {"{\"a\":", "", false}};
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        const char *at = rows[i].text;
+        ck_assert_int_eq(cnk_json_view_check(&at), rows[i].valid);
+        ck_assert_str_eq(at, rows[i].rest);
+    }
+    static char deep[2 * CNK_JSON_VIEW_DEPTH_MAX + 3];
+    const char *outer = deep, *inner = deep + 1;
+    memset(deep, '[', sizeof deep / 2);
+    memset(deep + sizeof deep / 2, ']', sizeof deep / 2);
+    ck_assert(cnk_json_view_check(&inner));
+    ck_assert(!cnk_json_view_check(&outer));
+}
+END_TEST
+
 int main(void) {
     Suite *s = suite_create("base_text");
     TCase *t = tcase_create("base_text");
@@ -123,6 +161,8 @@ int main(void) {
     tcase_add_test(t, a_uuid_has_one_spelling);
     tcase_add_test(t, the_edit_distance_is_exact_below_its_limit);
     tcase_add_test(t, a_name_that_is_too_long_is_near_nothing);
+    tcase_add_test(t, a_json_view_finds_values_as_they_are_written);
+    tcase_add_test(t, a_json_view_is_lenient_and_finds_the_mistake);
     suite_add_tcase(s, t);
     SRunner *r = srunner_create(s);
     srunner_set_fork_status(r, CK_NOFORK);
