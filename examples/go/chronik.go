@@ -144,7 +144,7 @@ type Node struct {
 	consumers map[*Consumer]bool
 }
 
-// Open makes the directory where it is missing. Options are those of chronikd(1): with "kafka.enable": "true" it serves Kafka's clients.
+// Open makes the directory where it is missing. Options are those of chronik.toml(5): with "kafka.enable": "true" it serves Kafka's clients.
 func Open(dir string, options map[string]string) (*Node, error) {
 	var m memory
 	defer m.free()

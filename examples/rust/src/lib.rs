@@ -113,7 +113,7 @@ impl Drop for Node {
 }
 
 impl Node {
-    /// Makes the directory where it is missing. Options are those of chronikd(1): with `("kafka.enable", "true")` it serves Kafka's clients.
+    /// Makes the directory where it is missing. Options are those of chronik.toml(5): with `("kafka.enable", "true")` it serves Kafka's clients.
     pub fn open(dir: &str, options: &[(&str, &str)]) -> Result<Self> {
         let (dir, options, mut failure, mut node) = (name(dir)?, Settings::new(options)?, c::Error::default(), ptr::null_mut());
         // SAFETY: all pointers live until it returns; so they do below.
