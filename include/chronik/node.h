@@ -52,7 +52,7 @@ CHRONIK_API void chronik_assert_handler_set(void (*handler)(const char *expressi
 
 /* ---- configuration ----------------------------------------------------------------------------------------------
  * Options have one name in four spellings: num.partitions, --num-partitions, CHRONIK_NUM_PARTITIONS, num_partitions;
- * every function takes any of them. chronikd(1) lists them. */
+ * every function takes any of them. chronik.toml(5) lists them. */
 
 typedef struct chronik_config chronik_config;
 
@@ -202,7 +202,7 @@ typedef struct chronik_node chronik_node;
 
 /* Opens a data directory, made where it is missing, and returns when the node is ready: chronik_node_new, _start and _wait_ready
  * in one call. It opens no socket, unless the settings say `kafka.enable`, `true` or `http.enable`, `true`.
- * settings: NULL, or name, value, name, value, …, NULL: options of chronikd(1). queue: as below. EBUSY: another node has the
+ * settings: NULL, or name, value, name, value, …, NULL: options of chronik.toml(5). queue: as below. EBUSY: another node has the
  * directory. EINVAL, ECORRUPT, EIO, ENOSPC, ENOMEM. */
 CHRONIK_API int chronik_node_open(const char *data_dir, const char *const *settings, chronik_queue *queue,
                                   chronik_error *err, chronik_node **ret_node);
