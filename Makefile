@@ -212,8 +212,8 @@ bench-programs: $(BENCH_PROGRAMS)
 # lib/<module>/gen/<name>.c are programs that run on the machine that builds. Their results go to $(B)/gen/<module>/.
 
 SCHEMAS     := $(sort $(wildcard lib/kafka/schema/*.schema))
-PAGE        := $(addprefix lib/node/web/,index.html app.js app.css)
-GEN_SOURCES := $(if $(SCHEMAS),$(B)/gen/kafka/messages.c) $(B)/gen/node/page_files.c
+PAGE        := $(addprefix lib/console/web/,index.html app.js app.css)
+GEN_SOURCES := $(if $(SCHEMAS),$(B)/gen/kafka/messages.c) $(B)/gen/console/page_files.c
 GEN_HEADERS := $(if $(SCHEMAS),$(B)/gen/kafka/messages.h)
 GEN_OBJECTS := $(GEN_SOURCES:$(B)/gen/%.c=$(B)/obj/gen/%.o)
 
@@ -222,9 +222,9 @@ $(B)/gen/kafka/messages.c $(B)/gen/kafka/messages.h &: $(B)/host/kafka/gen/schem
 	$(call say,GEN)$(B)/host/kafka/gen/schemagen $(B)/gen $(SCHEMAS)
 	@touch $(B)/gen/kafka/messages.c $(B)/gen/kafka/messages.h
 
-$(B)/gen/node/page_files.c: $(B)/host/node/gen/embed $(PAGE)
+$(B)/gen/console/page_files.c: $(B)/host/console/gen/embed $(PAGE)
 	@mkdir -p $(@D)
-	$(call say,GEN)$(B)/host/node/gen/embed $@ $(PAGE)
+	$(call say,GEN)$(B)/host/console/gen/embed $@ $(PAGE)
 
 $(B)/host/%: lib/%.c $(B)/flags
 	@mkdir -p $(@D)

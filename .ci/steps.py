@@ -35,9 +35,9 @@ STORAGE = lib('wal tier segment')
 CLUSTER = lib('raft replica cluster') + ' ' + ' '.join(
     [*(f'lib/broker/{name}.[ch]' for name in 'nodes members moves balance home pairs give copy refill repair renewal in_sync others remote unclean*'.split()),
      *(f'lib/node/{name}.[ch]' for name in 'peer found talk grow admin_nodes'.split())])
-STORE = lib('store backup tier') + ' lib/broker/archive.c lib/broker/backup.c lib/broker/manifest.c lib/broker/orphans.c lib/node/store.c lib/node/recover* server/common/store.c'
-SECURITY = lib('auth tls') + ' lib/*/*rights* lib/*/*acls* lib/*/*login* lib/node/access.c lib/node/certificates.c lib/node/doors.c lib/node/secure.c'
-SOCKETS = 'lib/node/conn.c lib/node/socket.c lib/node/listen.c lib/node/limits.c lib/node/http*'
+STORE = lib('store backup tier') + ' lib/broker/archive.c lib/broker/backup.c lib/broker/manifest.c lib/broker/orphans.c lib/runtime/store.c lib/node/recover* server/common/store.c'
+SECURITY = lib('auth tls') + ' lib/*/*rights* lib/*/*acls* lib/*/*login* lib/rest/access.c lib/net/certificates.c lib/transport/listener_security.c lib/net/tls_stream.c'
+SOCKETS = 'lib/transport/conn.c lib/net/socket.c lib/transport/listen.c lib/transport/limits.c lib/node/http*'
 PACKAGES = f'{BUILD_FILES} pkgconfig tools include tests/package lib/chronik.map'
 THREADED = lib('base io tls store wal segment search trace log tier backup replica meta cluster broker kafka node')
 
@@ -96,9 +96,9 @@ BY_PATH = [
     script('node/ci_store_clouds', 300, f'{STORE} tests/node/prog_store.c'),
     script('node/ci_store_faults', 650, STORE),
     script('package/ci_debs', 450, PACKAGES),
-    script('node/ci_page', 275, 'lib/node/web lib/node/page* lib/node/search* lib/node/http*', steady=True),
+    script('node/ci_page', 275, 'lib/console/web lib/node/page* lib/node/search* lib/node/http*', steady=True),
     script('node/ci_store', 715, f'{STORE} tests/node/prog_store.c'),
-    script('node/ci_tracing', 150, 'lib/trace lib/kafka/spans.c lib/node/tracing.c lib/store/post.c tests/node/collector'),
+    script('node/ci_tracing', 150, 'lib/trace lib/kafka/spans.c lib/telemetry/span_export.c lib/store/post.c tests/node/collector'),
     script('clients/ci_connect_flink', 200, 'lib/coord lib/log lib/broker/txns.c lib/broker/markers.c tests/clients/exactly_once_more tests/tools/common.py'),
     script('cluster/ci_disks', 145, f'{CLUSTER} {STORAGE} lib/broker/disk.c lib/broker/full.c lib/broker/damage.c lib/broker/scrub.c', steady=True),
     script('crash/ci_soak', 75, f'{STORAGE} {lib("log coord broker")} tests/crash/long_soak', steady=True),
@@ -113,27 +113,27 @@ BY_PATH = [
     script('cluster/ci_fifteen', 30, CLUSTER),
     script('cluster/ci_paged', 25, f'{STORE} lib/segment lib/broker/features.c'),
     script('cluster/ci_rebuilt', 20, f'{CLUSTER} {STORE} lib/broker/rebuild*'),
-    script('cluster/ci_unclean', 60, f'{CLUSTER} lib/meta lib/node/admin_recover.c server/common/cluster.c', steady=True),
+    script('cluster/ci_unclean', 60, f'{CLUSTER} lib/meta lib/rest/admin_recover.c server/common/cluster.c', steady=True),
     script('cluster/ci_diverged', 45, 'lib/raft lib/replica lib/broker/damage.c lib/broker/repair.c'),
     script('cluster/ci_lost_end', 25, 'lib/wal lib/replica lib/broker/events.c'),
     script('cluster/ci_many_ids', 25, CLUSTER),
-    script('cluster/ci_replicas', 20, f'{CLUSTER} lib/broker/produce.c lib/broker/configs.c lib/broker/disk.c lib/node/storage.c lib/node/option_rows.c'),
+    script('cluster/ci_replicas', 20, f'{CLUSTER} lib/broker/produce.c lib/broker/configs.c lib/broker/disk.c lib/runtime/disk_status.c lib/node/option_rows.c'),
     script('cluster/ci_returns', 35, CLUSTER, steady=True),
     script('cluster/ci_shares', 25, CLUSTER),
-    script('cluster/ci_waiting', 10, CLUSTER + ' lib/node/waiting.* lib/node/admin_status.c lib/node/node.c'),
+    script('cluster/ci_waiting', 10, CLUSTER + ' lib/node/waiting.* lib/rest/admin_status.c lib/node/node.c'),
     script('cluster/ci_turnover', 30, CLUSTER),
-    script('cluster/ci_secrets', 20, 'lib/cluster lib/node/peer.c lib/node/found.c lib/node/talk.c tests/cluster/*.txt'),
-    script('cluster/ci_tls', 20, f'lib/cluster lib/node/peer.c {SECURITY}'),
+    script('cluster/ci_secrets', 20, 'lib/cluster lib/transport/peer.c lib/transport/bootstrap.c lib/transport/bootstrap_rpc.c tests/cluster/*.txt'),
+    script('cluster/ci_tls', 20, f'lib/cluster lib/transport/peer.c {SECURITY}'),
     script('crash/ci_abuse', 25, f'{SOCKETS} lib/kafka'),
-    script('crash/ci_full_disk', 75, f'{STORAGE} lib/io lib/broker/full.c lib/node/storage.c'),
+    script('crash/ci_full_disk', 75, f'{STORAGE} lib/io lib/broker/full.c lib/runtime/disk_status.c'),
     script('crash/ci_hostile', 50, f'{SOCKETS} {lib("kafka record codec")} tests/oracle'),
     script('crash/ci_small_disks', 20, f'{STORAGE} {CLUSTER} lib/broker/full.c lib/broker/disk.c lib/coord/runtime.c lib/node/open.c'),
     script('diff/ci_kafka_answers', 205, f'{lib("kafka broker coord meta log")} tests/diff'),
-    script('node/ci_admin', 55, 'lib/node/admin* lib/node/routes.c lib/node/http* lib/base/json.c'),
+    script('node/ci_admin', 55, 'lib/node/admin* lib/rest/routes.c lib/node/http* lib/base/json.c'),
     script('node/ci_bindings', 40, f'{BUILD_FILES} include pkgconfig examples/go examples/rust lib/node/call* lib/node/consumer*'),
     script('node/ci_ctl_input', 5, 'server lib/base/json* lib/base/base64.c'),
     script('node/ci_extremes', 7, 'lib/kafka/* lib/coord/* lib/log/* lib/broker/compaction.c'),
-    script('node/ci_http_edges', 5, 'lib/node/http* lib/node/routes.c lib/node/admin* lib/node/search_change.c lib/base/json.c lib/search/aggs.c'),
+    script('node/ci_http_edges', 5, 'lib/node/http* lib/rest/routes.c lib/node/admin* lib/rest/es_write.c lib/base/json.c lib/search/aggs.c'),
     script('node/ci_guards', 15, f'{SECURITY} {SOCKETS}'),
     script('node/ci_kubernetes', 35, 'examples/kubernetes lib/conf'),
     script('node/ci_limits', 15, f'{SECURITY} {SOCKETS}'),

@@ -14,7 +14,7 @@
 
 #include <chronik/error.h>
 
-#include "auth/pattern.h"
+#include "base/regex.h"
 #include "base/bytes.h"
 
 typedef enum cnk_mechanism { /* SCRAM's numbers are those of Kafka's messages */

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "auth/auth.h"
-#include "auth/pattern.h"
+#include "base/regex.h"
 #include "base/error.h"
 #include "base/mem.h"
 

@@ -26,7 +26,7 @@ enum {
     CNK_ASK_SHARED,       /* of a partition's leader: up to which entry do all members have it? */
     CNK_ASK_DISMISS,      /* of a partition's leader: as JOIN, and take this node out, since its replica is damaged */
     CNK_ASK_RENEW,        /* of a member: replace your replica by a copy, since what it lacks is nowhere */
-    CNK_ASK_SEARCH,       /* of a leader: search these partitions; node/search_share.c has the formats */
+    CNK_ASK_SEARCH,       /* of a leader: search these partitions; query/rpc.c has the formats */
     CNK_ASK_CUT,          /* of a member whose disk is full: delete what lies before these offsets */
     CNK_ASK_UNCLEAN       /* of a survivor: a step of an unclean recovery (unclean.h) */
 };

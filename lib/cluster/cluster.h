@@ -3,7 +3,7 @@
  * Nothing here knows a socket: whoever has the connections moves bytes, as for Kafka's clients (kafka/conn.h). Each node opens two
  * connections to each other one, and sends on its own alone: `fast` for what is small, or urgent, `bulk` for data.
  *
- *     node/peer.c ─ bytes ─► cnk_link ─ messages ─► replicas, and the hooks below
+ *     transport/peer.c ─ bytes ─► cnk_link ─ messages ─► replicas, and the hooks below
  *                 ◄─ bytes ─          ◄─ messages ─ cnk_cluster_send, _call, _answer, _lead
  *
  * What is lost with a connection is told: replicas hear that the member is unreachable, and callers that nobody knows what has become

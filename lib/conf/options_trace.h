@@ -1,5 +1,5 @@
 /* The rows of options.h for tracing, with OpenTelemetry's names. Its variables are often set for all programs of a machine, so a choice that
- * is not offered must not keep the node from starting: choices are texts here, and node/tracing.c judges them. */
+ * is not offered must not keep the node from starting: choices are texts here, and telemetry/span_export.c judges them. */
 #ifndef CNK_CONF_OPTIONS_TRACE_H
 #define CNK_CONF_OPTIONS_TRACE_H
 

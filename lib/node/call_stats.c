@@ -1,7 +1,7 @@
 /* The node's figures, those of /metrics, as an event. */
 #include <string.h>
 
-#include "node/call.h"
+#include "client/call.h"
 
 static void stats_free(node_call *call) { cnk_writer_free(&call->u.stats); }
 

@@ -24,7 +24,7 @@
 #include "conf/conf.h"
 #include "io/event.h"
 #include "kafka/conn.h"
-#include "node/world.h"
+#include "io/gate.h"
 #include "store/store.h"
 #include "tls/tls.h"
 #include "wal/wal.h"

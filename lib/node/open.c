@@ -9,7 +9,7 @@
 #include "io/posix.h"
 #include "io/system.h"
 #include "node/internal.h"
-#include "node/waiting.h"
+#include "transport/announce.h"
 #include "tier/tier.h"
 
 enum {

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "node/consumer.h"
+#include "client/consumer.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

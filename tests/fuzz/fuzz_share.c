@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "node/search.h"
+#include "query/query.h"
 #include "sim/io_sim.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -18,7 +18,7 @@
 #include "backup/backup.h"
 #include "base/mem.h"
 #include "broker/internal.h"
-#include "broker/rebuild.h"
+#include "datadir/rebuild.h"
 #include "codec/codec.h"
 #include "record/record.h"
 #include "sim/node_sim.h"

@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "codec/codec.h"
-#include "node/search.h"
+#include "query/query.h"
 #include "sim/node_sim.h"
 
 enum { PARTITIONS = 2, LIVES = 3, ANSWER_BYTES = 1 << 16, RARE_WORDS = 150 };

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "node/fetched.h"
+#include "log/batch_reader.h"
 #include "record/given.h"
 
 enum { BATCHES = 3, RECORDS = 2 };

@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "kafka_txn.h"
-#include "node/index.h"
+#include "indexer/indexer.h"
 #include "node_host.h"
 
 enum { ANSWER_BYTES = 4 << 20, WAIT_MS = 60000 };

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/page_lag.h"
+#include "console/lag.h"
 
 #define NOW INT64_C(1800000000000)
 #define TOPIC                                                                                                          \

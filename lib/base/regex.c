@@ -1,0 +1,600 @@
+/* See pattern.h. The expression becomes a program, which goes through the text and tries one way after the other, the first of two first. A place
+ * of the program at a place of the text is tried once: what failed there fails again. */
+#include "base/regex.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/error.h"
+#include "base/mem.h"
+#include "base/utf8.h"
+
+enum { STEPS_MAX = 4000, REPEAT_MAX = 1000, DEPTH_MAX = 50, RE2_BYTES_MAX = 4096, UNICODE_MAX = 0x10ffff };
+enum { FOLD = 1, LINES = 2, DOT_ALL = 4 }; /* RE2's flags i, m and s */
+
+typedef enum op { OP_CHAR, OP_SET, OP_SPLIT, OP_JUMP, OP_SAVE, OP_BEGIN, OP_END, OP_EDGE, OP_MATCH } op;
+
+typedef struct range {
+    int32_t from, to;
+} range;
+
+typedef struct step {
+    op op;
+    int32_t a,
+        b; /* CHAR: a character; SPLIT: where first, where then; JUMP: where; SAVE: a place; SET: its ranges, from a up to b; BEGIN and END: 1, of lines too */
+    bool not ; /* SET: all others; EDGE, of a word: anywhere else */
+} step;
+
+struct cnk_pattern {
+    step *steps;
+    size_t count, capacity;
+    range *ranges;
+    size_t range_count, range_capacity;
+    int groups;
+};
+
+typedef struct parser {
+    cnk_pattern *p;
+    cnk_text text;
+    size_t at;
+    int depth;
+    bool re2;
+    unsigned flags;
+    bool quoted; /* between \Q and \E */
+    chronik_error *err;
+} parser;
+
+static int either(parser *r);
+
+static int wrong(const parser *r, const char *what) {
+    return cnk_error(r->err, CHRONIK_EINVAL, 0, "%s, at character %zu of '%.*s'", what, r->at + 1, (int)r->text.len,
+                     r->text.p);
+}
+
+static int add(parser *r, step s) {
+    cnk_pattern *p = r->p;
+    void *steps = p->steps;
+    if (p->count >= STEPS_MAX) return wrong(r, "the expression is too long");
+    if (cnk_array_reserve(&steps, &p->capacity, p->count + 1, sizeof s)) return CHRONIK_ENOMEM;
+    p->steps = steps;
+    p->steps[p->count++] = s;
+    return 0;
+}
+
+static int add_exactly(parser *r, int32_t from, int32_t to) {
+    cnk_pattern *p = r->p;
+    void *ranges = p->ranges;
+    if (cnk_array_reserve(&ranges, &p->range_capacity, p->range_count + 1, sizeof *p->ranges)) return CHRONIK_ENOMEM;
+    p->ranges = ranges;
+    p->ranges[p->range_count++] = (range){from, to};
+    return 0;
+}
+
+static int add_range(parser *r, int32_t from, int32_t to) {
+    int rc = add_exactly(r, from, to);
+    for (int32_t a = 'A'; a <= 'a' && !rc && (r->flags & FOLD); a += 'a' - 'A') {
+        const int32_t low = from > a ? from : a, high = to < a + 25 ? to : a + 25;
+        if (low <= high) rc = add_exactly(r, low ^ 32, high ^ 32);
+    }
+    return rc;
+}
+
+static bool more(const parser *r) { return r->at < r->text.len; }
+static char next(const parser *r) { return more(r) ? r->text.p[r->at] : '\0'; }
+
+static bool skip(parser *r, const char *word) {
+    const size_t len = strlen(word);
+    const bool there = r->at + len <= r->text.len && memcmp(r->text.p + r->at, word, len) == 0;
+    r->at += there ? len : 0;
+    return there;
+}
+
+/* -1: it is not UTF-8. */
+static int32_t character(parser *r) {
+    const uint8_t *p = (const uint8_t *)r->text.p + r->at, *begin = p;
+    const int32_t c = cnk_utf8_next(&p, (const uint8_t *)r->text.p + r->text.len);
+    r->at += (size_t)(p - begin);
+    return c;
+}
+
+/* ---- reading ----------------------------------------------------------------------------------------------------- */
+
+/* pairs: the first and the last character of each range, in their order. others: all but these. */
+static int add_pairs(parser *r, const char *pairs, size_t len, bool others) {
+    int32_t from = 0;
+    for (size_t i = 0; i < len; i += 2) {
+        const int rc = others ? add_range(r, from, pairs[i] - 1) : add_range(r, pairs[i], pairs[i + 1]);
+        if (rc) return rc;
+        from = pairs[i + 1] + 1;
+    }
+    return others ? add_range(r, from, INT32_MAX) : 0;
+}
+
+/* \d, \w and \s add ranges, and their capitals all others. ENOTFOUND: it is another letter. */
+static int add_class(parser *r, char letter) {
+    const char small = (char)(letter | 32), *spaces = r->re2 ? "\t\n\f\r  " : "\t\r  ";
+    const char *of = small == 'd' ? "09" : small == 'w' ? "09AZ__az" : small == 's' ? spaces : NULL;
+    return of ? add_pairs(r, of, strlen(of), letter != small) : CHRONIK_ENOTFOUND;
+}
+
+/* Behind [: in a set of RE2's. */
+static int add_named_class(parser *r) {
+    static const struct {
+        const char *name, *pairs;
+        size_t len;
+    } classes[] = {{"alnum:]", "09AZaz", 6},
+                   {"alpha:]", "AZaz", 4},
+                   {"ascii:]", "\0\177", 2},
+                   {"blank:]", "\t\t  ", 4},
+                   {"cntrl:]", "\0\037\177\177", 4},
+                   {"digit:]", "09", 2},
+                   {"graph:]", "!~", 2},
+                   {"lower:]", "az", 2},
+                   {"print:]", " ~", 2},
+                   {"punct:]", "!/:@[`{~", 8},
+                   {"space:]", "\t\r  ", 4},
+                   {"upper:]", "AZ", 2},
+                   {"word:]", "09AZ__az", 8},
+                   {"xdigit:]", "09AFaf", 6}};
+    const bool others = skip(r, "^");
+    for (size_t i = 0; i < sizeof classes / sizeof classes[0]; i++)
+        if (skip(r, classes[i].name)) return add_pairs(r, classes[i].pairs, classes[i].len, others);
+    return wrong(r, "there is no such class");
+}
+
+/* Up to `most` digits; -1: there are fewer than `least`. */
+static int32_t digits(parser *r, int base, int least, int most) {
+    char text[9] = "";
+    int n = 0;
+    while (n < most && next(r) && strchr(base == 8 ? "01234567" : "0123456789abcdefABCDEF", next(r)))
+        text[n++] = r->text.p[r->at++];
+    const long code = strtol(text, NULL, base);
+    return n < least || code > UNICODE_MAX ? -1 : (int32_t)code;
+}
+
+/* RE2's \x41, \x{41} and \101. */
+static int numbered(parser *r, int32_t *ret) {
+    if (skip(r, "x{")) {
+        *ret = digits(r, 16, 1, 7);
+        if (!skip(r, "}")) *ret = -1;
+    } else {
+        *ret = skip(r, "x") ? digits(r, 16, 2, 2) : digits(r, 8, next(r) == '0' ? 1 : 2, 3);
+    }
+    return *ret < 0 ? wrong(r, "this is no character's number") : 0;
+}
+
+/* Behind a backslash: a character that means itself. */
+static int escaped(parser *r, int32_t *ret) {
+    const char *letters = r->re2 ? "tnrfav" : "tnrfe", *means = r->re2 ? "\t\n\r\f\a\v" : "\t\n\r\f\033";
+    const char c = next(r);
+    if (!c) return wrong(r, "something should follow the backslash");
+    if (r->re2 && (c == 'x' || (c >= '0' && c <= '7'))) return numbered(r, ret);
+    const char *found = strchr(letters, c);
+    if ((c >= '0' && c <= '9') || (!found && ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'))))
+        return wrong(r, "this is not offered behind a backslash");
+    *ret = character(r);
+    if (*ret < 0) return wrong(r, "this is not UTF-8");
+    if (found) *ret = means[found - letters];
+    return 0;
+}
+
+static int set_member(parser *r) {
+    int32_t from, to;
+    int rc = 0;
+    if (r->re2 && skip(r, "[:")) return add_named_class(r);
+    if (!r->re2 && (next(r) == '[' || next(r) == '&'))
+        return wrong(r, "sets in sets are not offered; write \\[ or \\&");
+    if (next(r) == '\\') {
+        r->at++;
+        rc = add_class(r, next(r));
+        r->at += rc == 0;
+        if (rc != CHRONIK_ENOTFOUND) return rc;
+        rc = escaped(r, &from);
+    } else if ((from = character(r)) < 0) {
+        rc = wrong(r, "this is not UTF-8");
+    }
+    if (rc) return rc;
+    to = from;
+    if (next(r) == '-' && r->at + 1 < r->text.len && r->text.p[r->at + 1] != ']') {
+        r->at++;
+        if (next(r) == '\\') {
+            r->at++;
+            rc = escaped(r, &to);
+        } else {
+            to = character(r);
+        }
+        if (!rc && to < from) rc = wrong(r, "the range ends before it begins");
+    }
+    return rc ? rc : add_range(r, from, to);
+}
+
+static int set(parser *r) {
+    step s = {.op = OP_SET, .a = (int32_t)r->p->range_count};
+    s.not = next(r) == '^';
+    r->at += s.not ;
+    int rc = 0;
+    do {
+        if (!more(r)) return wrong(r, "a ] is missing");
+        rc = set_member(r);
+    } while (!rc && next(r) != ']');
+    r->at++;
+    s.b = (int32_t)r->p->range_count;
+    return rc ? rc : add(r, s);
+}
+
+/* Behind RE2's (?: flags like i or -s, up to their : or ). False: there is something else. */
+static bool read_flags(parser *r) {
+    static const char letters[] = "imsU"; /* U changes what groups catch, and nothing else */
+    bool off = false, any = false;
+    for (; next(r) != ':' && next(r) != ')'; r->at++) {
+        const char *found = next(r) ? strchr(letters, next(r)) : NULL;
+        if (!found && (off || next(r) != '-')) return false;
+        const unsigned flag = found ? 1u << (found - letters) : 0;
+        r->flags = off ? r->flags & ~flag : r->flags | flag;
+        off |= !found;
+        any = found;
+    }
+    return any || !off;
+}
+
+static bool is_word(int c) { return c == '_' || (c >= '0' && c <= '9') || ((c | 32) >= 'a' && (c | 32) <= 'z'); }
+
+/* What follows the ( of a group of RE2's. *ret_ended: it has only set flags, for the rest of the group around it. */
+static int re2_group_head(parser *r, bool *ret_ended) {
+    if (skip(r, "?P<") || skip(r, "?<")) {
+        const size_t from = r->at;
+        while (is_word(next(r))) r->at++;
+        return r->at > from && skip(r, ">") ? 0 : wrong(r, "a name and a > should be here");
+    }
+    if (!skip(r, "?")) return 0;
+    if (!read_flags(r)) return wrong(r, "this is no flag");
+    *ret_ended = r->text.p[r->at++] == ')';
+    return 0;
+}
+
+static int group(parser *r) {
+    const unsigned flags = r->flags;
+    bool ended = false;
+    int number = 0, rc = 0;
+    if (r->re2) {
+        rc = re2_group_head(r, &ended);
+        if (rc || ended) return rc;
+    } else if (next(r) == '?') {
+        if (!skip(r, "?:")) return wrong(r, "of groups with a ? only (?: is offered");
+    } else {
+        if (r->p->groups == CNK_PATTERN_GROUPS_MAX) return wrong(r, "there are nine groups at most");
+        number = ++r->p->groups;
+    }
+    if (++r->depth > DEPTH_MAX) return wrong(r, "groups are nested too deep");
+    rc = number ? add(r, (step){.op = OP_SAVE, .a = 2 * number}) : 0;
+    if (!rc) rc = either(r);
+    if (!rc && next(r) != ')') rc = wrong(r, "a ) is missing");
+    r->at++;
+    r->depth--;
+    r->flags = flags;
+    return rc || !number ? rc : add(r, (step){.op = OP_SAVE, .a = 2 * number + 1});
+}
+
+/* In RE2, a { that begins no {m}, {m,} or {m,n} means itself. */
+static bool is_at_quantity(const parser *r) {
+    parser ahead = *r;
+    if (r->quoted || !next(r) || !strchr("*+?{", next(r))) return false;
+    if (!r->re2 || !skip(&ahead, "{")) return true;
+    for (int part = 0; part < 2 && (part == 0 || skip(&ahead, ",")); part++) {
+        if (part == 0 && (next(&ahead) < '0' || next(&ahead) > '9')) return false;
+        while (next(&ahead) >= '0' && next(&ahead) <= '9') ahead.at++;
+    }
+    return next(&ahead) == '}';
+}
+
+/* The ranges from this one on. */
+static int add_set(parser *r, size_t from, bool others) {
+    return add(r, (step){.op = OP_SET, .a = (int32_t)from, .b = (int32_t)r->p->range_count, .not = others});
+}
+
+static int add_character(parser *r, int32_t c) {
+    const size_t from = r->p->range_count;
+    if (c < 0) return wrong(r, "this is not UTF-8");
+    if (!(r->flags & FOLD)) return add(r, (step){.op = OP_CHAR, .a = c});
+    const int rc = add_range(r, c, c);
+    return rc ? rc : add_set(r, from, false);
+}
+
+/* All but the ends of lines. */
+static int dot(parser *r) {
+    const size_t from = r->p->range_count;
+    int rc = r->flags & DOT_ALL ? 0 : add_range(r, '\n', '\n');
+    if (!rc && !r->re2) rc = add_range(r, '\r', '\r');
+    if (!rc && !r->re2) rc = add_range(r, 0x85, 0x85);
+    if (!rc && !r->re2) rc = add_range(r, 0x2028, 0x2029);
+    return rc ? rc : add_set(r, from, true);
+}
+
+static int quoted(parser *r) {
+    const int rc = more(r) && !skip(r, "\\E") ? add_character(r, character(r)) : CHRONIK_ENOTFOUND;
+    r->quoted = rc != CHRONIK_ENOTFOUND && !skip(r, "\\E");
+    return rc == CHRONIK_ENOTFOUND ? 0 : rc;
+}
+
+static int backslash(parser *r) {
+    const size_t from = r->p->range_count;
+    const char c = next(r);
+    int32_t it;
+    if (r->re2 && c && strchr("AzbBQ", c)) {
+        r->at++;
+        return c == 'Q' ? quoted(r)
+                        : add(r, (step){.op = c == 'A'   ? OP_BEGIN
+                                              : c == 'z' ? OP_END
+                                                         : OP_EDGE,
+                                        .not = c == 'B'});
+    }
+    int rc = add_class(r, c);
+    r->at += rc == 0;
+    if (rc != CHRONIK_ENOTFOUND) return rc ? rc : add_set(r, from, false);
+    rc = escaped(r, &it);
+    return rc ? rc : add_character(r, it);
+}
+
+static int atom(parser *r) {
+    const int32_t lines = (r->flags & LINES) != 0;
+    if (r->quoted) return quoted(r);
+    if (is_at_quantity(r)) return wrong(r, "there is nothing to repeat");
+    if (skip(r, "(")) return group(r);
+    if (skip(r, "[")) return set(r);
+    if (skip(r, "^")) return add(r, (step){.op = OP_BEGIN, .a = lines});
+    if (skip(r, "$")) return add(r, (step){.op = OP_END, .a = lines});
+    if (skip(r, ".")) return dot(r);
+    return skip(r, "\\") ? backslash(r) : add_character(r, character(r));
+}
+
+/* Steps from `from` up to `to`, once more; what they point to among themselves moves with them. */
+static int again(parser *r, size_t from, size_t to) {
+    const int32_t shift = (int32_t)(r->p->count - from);
+    for (size_t i = from; i < to; i++) {
+        step s = r->p->steps[i];
+        if (s.op == OP_SPLIT || s.op == OP_JUMP) s.a += shift;
+        if (s.op == OP_SPLIT) s.b += shift;
+        const int rc = add(r, s);
+        if (rc) return rc;
+    }
+    return 0;
+}
+
+static int split(parser *r, size_t at, size_t yes, size_t no, bool lazy) {
+    r->p->steps[at] = (step){.op = OP_SPLIT, .a = (int32_t)(lazy ? no : yes), .b = (int32_t)(lazy ? yes : no)};
+    return 0;
+}
+
+static int number(parser *r, int *ret) {
+    const size_t begin = r->at;
+    for (*ret = 0; next(r) >= '0' && next(r) <= '9' && *ret <= REPEAT_MAX; r->at++) *ret = *ret * 10 + next(r) - '0';
+    return r->at == begin || *ret > REPEAT_MAX ? wrong(r, "a number up to 1000 should be here") : 0;
+}
+
+/* {m}, {m,} and {m,n}; most -1: no limit */
+static int quantity(parser *r, int *least, int *most) {
+    const char c = next(r);
+    *least = c == '+';
+    *most = c == '?' ? 1 : -1;
+    r->at++;
+    if (c != '{') return 0;
+    int rc = number(r, least);
+    *most = *least;
+    if (!rc && next(r) == ',') {
+        r->at++;
+        *most = -1;
+        if (next(r) != '}') rc = number(r, most);
+    }
+    if (!rc && next(r) != '}') rc = wrong(r, "a } is missing");
+    if (!rc && *most >= 0 && *most < *least) rc = wrong(r, "the most is less than the least");
+    r->at++;
+    return rc;
+}
+
+static int repeated(parser *r) {
+    const size_t from = r->p->count;
+    int least, most;
+    int rc = atom(r);
+    if (rc || !is_at_quantity(r)) return rc;
+    const size_t to = r->p->count, size = to - from;
+    if ((rc = quantity(r, &least, &most))) return rc;
+    const bool lazy = next(r) == '?';
+    if (next(r) == '+') return wrong(r, "possessive quantifiers are not offered");
+    r->at += lazy;
+    /* The atom stands there once. So many copies follow it; then it is taken away, and what is to be there is at `to`. */
+    for (int i = 0; i < least && !rc; i++) rc = again(r, from, to);
+    if (most < 0 && !rc) { /* back: SPLIT out, atom, JUMP back */
+        const size_t back = r->p->count;
+        rc = add(r, (step){.op = OP_SPLIT});
+        if (!rc) rc = again(r, from, to);
+        if (!rc) rc = add(r, (step){.op = OP_JUMP, .a = (int32_t)back});
+        if (!rc) rc = split(r, back, back + 1, r->p->count, lazy);
+    }
+    for (int i = least; i < most && !rc; i++) { /* each may be the end */
+        const size_t here = r->p->count;
+        rc = add(r, (step){.op = OP_SPLIT});
+        if (!rc) rc = again(r, from, to);
+        if (!rc) rc = split(r, here, here + 1, here + 1 + size + (size_t)(most - i - 1) * (size + 1), lazy);
+    }
+    if (rc || size == 0) return rc;
+    memmove(r->p->steps + from, r->p->steps + to, (r->p->count - to) * sizeof(step));
+    r->p->count -= size;
+    for (size_t i = from; i < r->p->count; i++) {
+        step *s = &r->p->steps[i];
+        if (s->op == OP_SPLIT || s->op == OP_JUMP) s->a -= (int32_t)size;
+        if (s->op == OP_SPLIT) s->b -= (int32_t)size;
+    }
+    return 0;
+}
+
+static int sequence(parser *r) {
+    int rc = 0;
+    while (!rc && more(r) && (r->quoted || (next(r) != '|' && next(r) != ')'))) rc = repeated(r);
+    return rc;
+}
+
+/* a|b|c: SPLIT a, b' · a · JUMP end · b': SPLIT b, c' … */
+static int either(parser *r) {
+    const size_t from = r->p->count;
+    int rc = sequence(r);
+    if (rc || next(r) != '|') return rc;
+    r->at++;
+    /* Room for a SPLIT in front of what is there already. */
+    if ((rc = add(r, (step){.op = OP_JUMP}))) return rc;
+    memmove(r->p->steps + from + 1, r->p->steps + from, (r->p->count - from - 1) * sizeof(step));
+    for (size_t i = from + 1; i < r->p->count; i++) {
+        step *s = &r->p->steps[i];
+        if (s->op == OP_SPLIT || s->op == OP_JUMP) s->a++;
+        if (s->op == OP_SPLIT) s->b++;
+    }
+    const size_t jump = r->p->count;
+    if ((rc = add(r, (step){.op = OP_JUMP}))) return rc;
+    (void)split(r, from, from + 1, r->p->count, false);
+    rc = either(r);
+    r->p->steps[jump].a = (int32_t)r->p->count;
+    return rc;
+}
+
+static int parse(cnk_text text, bool re2, chronik_error *err, cnk_pattern **ret) {
+    parser r = {.p = cnk_calloc(1, sizeof *r.p), .text = text, .re2 = re2, .err = err};
+    int rc = r.p ? either(&r) : CHRONIK_ENOMEM;
+    if (!rc && more(&r)) rc = wrong(&r, "there is no ( for this");
+    if (!rc) rc = add(&r, (step){.op = OP_MATCH});
+    if (rc) {
+        cnk_pattern_free(r.p);
+        return rc == CHRONIK_ENOMEM ? cnk_error(err, rc, 0, "out of memory") : rc;
+    }
+    *ret = r.p;
+    return 0;
+}
+
+int cnk_pattern_new(cnk_text text, chronik_error *err, cnk_pattern **ret) { return parse(text, false, err, ret); }
+
+int cnk_pattern_new_re2(cnk_text text, chronik_error *err, cnk_pattern **ret) {
+    return text.len > RE2_BYTES_MAX ? cnk_error(err, CHRONIK_EINVAL, 0, "the expression is too long")
+                                    : parse(text, true, err, ret);
+}
+
+void cnk_pattern_free(cnk_pattern *p) {
+    if (!p) return;
+    cnk_free(p->steps);
+    cnk_free(p->ranges);
+    cnk_free(p);
+}
+
+int cnk_pattern_groups(const cnk_pattern *p) { return p->groups; }
+
+/* ---- matching ---------------------------------------------------------------------------------------------------- */
+
+enum { PLACES = 2 * (CNK_PATTERN_GROUPS_MAX + 1) };
+
+typedef struct way { /* to be tried later; or, with place ≥ 0, what a group's place was before */
+    int32_t step, place;
+    size_t at;
+} way;
+
+typedef struct run {
+    const cnk_pattern *p;
+    const uint8_t *text;
+    size_t len;
+    uint8_t *tried; /* a bit for each step at each place of the text */
+    int64_t work;   /* that is left */
+    way *ways;
+    size_t count, capacity;
+    size_t places[PLACES]; /* SIZE_MAX: not there */
+} run;
+
+static int keep(run *u, way w) {
+    void *ways = u->ways;
+    if (cnk_array_reserve(&ways, &u->capacity, u->count + 1, sizeof w)) return CHRONIK_ENOMEM;
+    u->ways = ways;
+    u->ways[u->count++] = w;
+    return 0;
+}
+
+static bool is_new(run *u, int32_t at_step, size_t at) {
+    const size_t bit = (size_t)at_step * (u->len + 1) + at;
+    const bool tried = u->tried[bit / 8] >> bit % 8 & 1;
+    u->tried[bit / 8] |= (uint8_t)(1u << bit % 8);
+    return !tried;
+}
+
+static bool takes(const cnk_pattern *p, const step *s, int32_t c) {
+    bool in = false;
+    if (s->op == OP_CHAR) return c == s->a;
+    for (int32_t i = s->a; i < s->b && !in; i++) in = c >= p->ranges[i].from && c <= p->ranges[i].to;
+    return in != s->not ;
+}
+
+/* From one place on, until it fails (ENOTFOUND) or all matches. */
+static int follow(run *u, int32_t here, size_t at) {
+    int rc = 0;
+    while (!rc && is_new(u, here, at)) {
+        const step *s = &u->p->steps[here++];
+        const uint8_t *from = u->text + at, *p = from;
+        const int before = at > 0 ? from[-1] : -1, behind = at < u->len ? from[0] : -1;
+        u->work -= 1 + (s->op == OP_SET ? (s->b - s->a) / 8 : 0);
+        if (u->work < 0) return CHRONIK_ETOOLARGE;
+        switch (s->op) {
+        case OP_CHAR:
+        case OP_SET:
+            if (at == u->len || !takes(u->p, s, cnk_utf8_next(&p, u->text + u->len))) return CHRONIK_ENOTFOUND;
+            at += (size_t)(p - from);
+            break;
+        case OP_SPLIT:
+            rc = keep(u, (way){.step = s->b, .place = -1, .at = at});
+            here = s->a;
+            break;
+        case OP_JUMP: here = s->a; break;
+        case OP_SAVE:
+            rc = keep(u, (way){.place = s->a, .at = u->places[s->a]});
+            u->places[s->a] = at;
+            break;
+        case OP_BEGIN:
+            if (at > 0 && !(s->a && before == '\n')) return CHRONIK_ENOTFOUND;
+            break;
+        case OP_END:
+            if (at < u->len && !(s->a && behind == '\n')) return CHRONIK_ENOTFOUND;
+            break;
+        case OP_EDGE:
+            if ((is_word(before) != is_word(behind)) == s->not ) return CHRONIK_ENOTFOUND;
+            break;
+        case OP_MATCH: return at == u->len ? 0 : CHRONIK_ENOTFOUND;
+        }
+    }
+    return rc ? rc : CHRONIK_ENOTFOUND;
+}
+
+static int match(const cnk_pattern *p, cnk_text text, int64_t *work, cnk_text groups[CNK_PATTERN_GROUPS_MAX + 1]) {
+    const size_t bytes = p->count * (text.len + 1) / 8 + 1;
+    run u = {.p = p, .text = (const uint8_t *)text.p, .len = text.len, .work = *work - (int64_t)(bytes / 64)};
+    for (int i = 0; i < PLACES; i++) u.places[i] = SIZE_MAX;
+    u.tried = cnk_calloc(bytes, 1);
+    int rc = u.tried ? keep(&u, (way){.place = -1}) : CHRONIK_ENOMEM;
+    if (!rc) rc = CHRONIK_ENOTFOUND;
+    while (rc == CHRONIK_ENOTFOUND && u.count > 0) {
+        const way w = u.ways[--u.count];
+        if (w.place >= 0)
+            u.places[w.place] = w.at;
+        else
+            rc = follow(&u, w.step, w.at);
+    }
+    for (int i = 0; i <= CNK_PATTERN_GROUPS_MAX && !rc; i++) {
+        const size_t from = u.places[2 * i], to = u.places[2 * i + 1];
+        groups[i] = to != SIZE_MAX && from <= to ? (cnk_text){text.p + from, to - from} : (cnk_text){NULL, 0};
+    }
+    if (!rc) groups[0] = text;
+    cnk_free(u.tried);
+    cnk_free(u.ways);
+    *work = u.work;
+    return rc;
+}
+
+int cnk_pattern_match(const cnk_pattern *p, cnk_text text, cnk_text groups[CNK_PATTERN_GROUPS_MAX + 1]) {
+    return match(p, text, &(int64_t){INT64_MAX}, groups);
+}
+
+int cnk_pattern_test(const cnk_pattern *p, cnk_text text, int64_t *work) {
+    cnk_text groups[CNK_PATTERN_GROUPS_MAX + 1];
+    return match(p, text, work, groups);
+}

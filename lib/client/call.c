@@ -1,0 +1,141 @@
+/* Calls in the process. A call is allocated on the caller's thread, sent to a shard by message, run there as an operation of
+ * lib/broker, and answered by its own event, so that answering cannot fail.
+ *
+ *     caller ── message ──► shard: broker operation ── event ──► queue ──► host ── chronik_event_free ──┐
+ *                                                                                                      │
+ *                           shard: gives a fetch's data back ◄── message, while the shard runs ────────┘
+ *
+ * node->holders counts calls that exist (limit CHRONIK_NODE_CALLS_MAX), for each has to do with the node's memory until its event
+ * is freed; node->calls_open those that are not answered yet, and messages that take data home. A node stops only when there is
+ * none of the latter.
+ *
+ * It does not wait for events. Data that comes back while the node stops waits in node->returned; data that comes even later, when
+ * the broker is gone, belongs to its event alone (cnk_fetch_keep). */
+#include "client/call.h"
+
+#include <string.h>
+
+#include "base/error.h"
+#include "base/map.h"
+
+enum { ARENA_CHUNK = 512 };
+
+void cnk_call_free(node_call *call) {
+    chronik_node *node = call->node;
+    if (call->free) call->free(call);
+    cnk_queue_let_go(call->queue);
+    cnk_arena_free(&call->arena);
+    cnk_free(call);
+    cnk_node_let_go(node, 1);
+}
+
+static void release_plain(chronik_event *event) { cnk_call_free(CNK_CONTAINER(event, node_call, event)); }
+
+int cnk_call_new(chronik_node *node, int type, const char *topic, int32_t partition, chronik_queue *queue, void *opaque,
+                 node_call **ret_call) {
+    if (!node || !queue) return CHRONIK_EINVAL;
+    if (cnk_forked(node->process) || cnk_queue_forked(queue)) return CHRONIK_EFORKED;
+    const size_t len = topic ? strlen(topic) : 0;
+    if (len > CNK_TOPIC_NAME_MAX) return CHRONIK_EINVALIDTOPIC;
+    if ((uint32_t)atomic_fetch_add(&node->holders, 1) >= CHRONIK_NODE_CALLS_MAX) {
+        cnk_node_let_go(node, 1);
+        return CHRONIK_EAGAIN;
+    }
+    node_call *call = cnk_calloc(1, sizeof *call + len + 1);
+    if (!call) {
+        cnk_node_let_go(node, 1);
+        return CHRONIK_ENOMEM;
+    }
+    if (topic) memcpy(call->topic, topic, len + 1);
+    call->event =
+        (chronik_event){.type = type, .opaque = opaque, .text = "", .release = release_plain, .a = -1, .b = -1};
+    call->node = node;
+    call->queue = queue;
+    cnk_queue_hold(queue);
+    call->one = NODE_ROW(call->topic, partition);
+    call->context.principal = (cnk_text){"User:ANONYMOUS", 14};
+    call->context.listener = (cnk_text){"INTERNAL", 8};
+    call->context.client_id = (cnk_text){"", 0};
+    cnk_arena_init(&call->arena, ARENA_CHUNK, 0);
+    const uint64_t hash = cnk_hash_bytes(call->topic, len) + (uint64_t)(uint32_t)partition;
+    const bool started = atomic_load(&node->state) != NODE_NEW; /* the start may lower shard_count */
+    call->shard = &node->shards[started ? hash % node->shard_count : 0];
+    *ret_call = call;
+    return 0;
+}
+
+/* Counted as open before the state is looked at, and the stopping node sets its state before it looks at the count: one of the two
+ * sees the other. */
+int cnk_call_send(node_call *call, void (*run)(chronik_post *post)) {
+    chronik_node *node = call->node;
+    atomic_fetch_add(&node->calls_open, 1);
+    int state = atomic_load(&node->state);
+    if (state != NODE_READY) {
+        atomic_fetch_sub(&node->calls_open, 1);
+        cnk_call_free(call);
+        return state < NODE_READY ? CHRONIK_EBUSY : CHRONIK_ESHUTDOWN;
+    }
+    call->post.run = run;
+    call->shard->loop->ops->post(call->shard->loop->self, &call->post);
+    return 0;
+}
+
+/* What went wrong, and where: the topic's name comes last, for a long one may be cut. A text about a topic names what it has to. */
+static const char *explain(node_call *call, int error, const char *text) {
+    const node_row *row = &call->one;
+    for (size_t i = call->row_count; i-- > 0;)
+        if (call->rows[i].error) row = &call->rows[i];
+    const bool own = text && text[0];
+    const char *what = own ? text : chronik_strerror(error), *topic = row->topic;
+    if (!own && (!topic || !topic[0] || error == CHRONIK_ESHUTDOWN || error == CHRONIK_ENOMEM)) return what;
+    if (own && row->partition < 0)
+        cnk_error(&call->error, error, 0, "%s", what);
+    else if (row->partition < 0)
+        cnk_error(&call->error, error, 0, "%s: %s %s", what,
+                  call->event.type == CHRONIK_EVENT_GROUP ? "group" : "topic", topic);
+    else if (error == CHRONIK_EOFFSETRANGE && row->end >= 0)
+        cnk_error(&call->error, error, 0, "%s: %lld is not within %lld to %lld, of partition %d of topic %s", what,
+                  (long long)row->offset, (long long)row->start, (long long)row->end, row->partition, topic);
+    else
+        cnk_error(&call->error, error, 0, "%s: partition %d of topic %s", what, row->partition, topic);
+    return call->error.text;
+}
+
+void cnk_call_answer(node_call *call, int error, const char *text) {
+    chronik_node *node = call->node;
+    chronik_queue *queue = call->queue;
+    call->lends = call->event.type == CHRONIK_EVENT_FETCHED && call->u.fetch.begun;
+    call->queue = NULL;
+    cnk_list_remove(&call->link);
+    call->event.error = error;
+    if (error) call->event.text = call->one.text = explain(call, error, text);
+    cnk_queue_push(queue, &call->event);
+    cnk_queue_let_go(queue);
+    atomic_fetch_sub(&node->calls_open, 1); /* the shard's thread runs: the node's memory stays */
+}
+
+bool cnk_call_begin(node_call *call) {
+    if (call->shard->draining) {
+        cnk_call_answer(call, CHRONIK_ESHUTDOWN, NULL);
+        return false;
+    }
+    cnk_list_push_back(&call->shard->calls, &call->link);
+    return true;
+}
+
+const char *cnk_call_text(node_call *call, const char *text, size_t len) {
+    char *to = cnk_arena_alloc(&call->arena, len + 1);
+    if (!to) return NULL;
+    memcpy(to, text, len);
+    to[len] = 0;
+    return to;
+}
+
+void cnk_node_calls_cancel(node_shard *s, bool all) {
+    CNK_LIST_EACH (l, &s->calls) {
+        node_call *call = CNK_CONTAINER(l, node_call, link);
+        if (call->canceled || (!call->waits && !all)) continue;
+        call->canceled = true;
+        if (call->cancel) call->cancel(call);
+    }
+}

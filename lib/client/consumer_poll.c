@@ -1,0 +1,566 @@
+/* A poll, on its consumer's shard.
+ *
+ *   topics that are missing are made ─► the group's part (consumer_member.c) ─► offsets that the group has committed
+ *       ─► offsets that are no numbers ─► fetch ─► an event with records of one partition
+ *
+ * After each step the poll begins anew, so that each finds the consumer as it is then. A poll that has to wait for something else than
+ * records is parked: whoever brings it, or the consumer's timer, goes on with it. A long fetch ends early where partitions or topics may
+ * be new. */
+#include <string.h>
+
+#include "base/error.h"
+#include "client/consumer.h"
+
+enum { RECHECK_MS = 5000, AGAIN_MS = 100, UNTIL_END_WAIT_MS = 30000 };
+
+enum { LOOK_POSITION, LOOK_INSIDE, LOOK_END };
+typedef struct poll_look {
+    node_slot *slot;
+    int what;
+} poll_look;
+
+/* ---- the end of a poll --------------------------------------------------------------------------------------------- */
+
+/* The consumer may be gone afterwards. */
+static void finish(node_call *call, int error, const char *text) {
+    chronik_consumer *c = call->consumer;
+    c->call = NULL;
+    c->stage = POLL_NONE;
+    c->member.polled_ns = cnk_consumer_now(c);
+    pthread_mutex_lock(&c->mutex);
+    c->polling = false;
+    pthread_mutex_unlock(&c->mutex);
+    cnk_call_answer(call, error, text);
+}
+
+void cnk_poll_fail(node_call *call, int error, const char *text) { finish(call, error, text); }
+
+void cnk_poll_tell(node_call *call, int type, int error) {
+    chronik_consumer *c = call->consumer;
+    size_t count = 0;
+    pthread_mutex_lock(&c->mutex);
+    CNK_LIST_EACH (l, &c->slots) count += CNK_CONTAINER(l, node_slot, node)->owned;
+    call->rows = cnk_arena_alloc(&call->arena, (count + 1) * sizeof *call->rows);
+    CNK_LIST_EACH (l, &c->slots) {
+        const node_slot *slot = CNK_CONTAINER(l, node_slot, node);
+        if (!slot->owned || !call->rows) continue;
+        node_row *row = &call->rows[call->row_count++];
+        *row = NODE_ROW(slot->topic, slot->partition);
+        row->offset = slot->taken >= 0 ? slot->taken : slot->position;
+        row->error = error;
+    }
+    pthread_mutex_unlock(&c->mutex);
+    call->event.type = type;
+    finish(call, call->rows ? error : CHRONIK_ENOMEM, NULL);
+}
+
+static void tell_partition(node_call *call, const char *topic, int32_t partition, int error) {
+    call->one = NODE_ROW(topic, partition);
+    call->one.error = error;
+    call->rows = &call->one;
+    call->row_count = 1;
+    finish(call, error, NULL);
+}
+
+/* Once more, a little later. */
+static void again(node_call *call) {
+    chronik_consumer *c = call->consumer;
+    c->stage = POLL_PARKED;
+    c->again_ns = cnk_consumer_now(c) + AGAIN_MS * UINT64_C(1000000);
+    cnk_consumer_schedule(c);
+}
+
+/* ---- topics -------------------------------------------------------------------------------------------------------- */
+
+static void created(cnk_create_topics *op) {
+    node_call *call = op->arg;
+    const cnk_create_topic *t = &call->consumer->topic;
+    if (t->error && !call->canceled)
+        tell_partition(call, cnk_call_text(call, t->name.p, t->name.len), -1, t->error);
+    else
+        cnk_poll_go_on(call);
+}
+
+static void create(node_call *call, const char *topic) {
+    chronik_consumer *c = call->consumer;
+    c->stage = POLL_CREATES;
+    c->topic = (cnk_create_topic){.name = {topic, strlen(topic)}, .partitions = -1, .replication = -1};
+    c->create = (cnk_create_topics){.context = &call->context,
+                                    .timeout_ms = CALL_TIMEOUT_MS,
+                                    .automatic = true,
+                                    .topics = &c->topic,
+                                    .topic_count = 1,
+                                    .done = created,
+                                    .arg = call};
+    const int rc = cnk_broker_create_topics(c->shard->broker, &c->create);
+    if (rc < 0) c->topic.error = rc;
+    if (rc != CNK_PENDING) created(&c->create);
+}
+
+/* A topic that has been made anew is read from where the program wants to begin, not from where it was in the one before. With the mutex. */
+static void know_topics(chronik_consumer *c, const cnk_view *view) {
+    const cnk_meta_topic *topic = NULL;
+    const char *name = "";
+    CNK_LIST_EACH (l, &c->slots) {
+        node_slot *slot = CNK_CONTAINER(l, node_slot, node);
+        if (!slot->owned) continue;
+        if (strcmp(name, slot->topic) != 0)
+            topic = cnk_view_topic(view, (cnk_text){slot->topic, strlen(slot->topic)}, NULL);
+        name = slot->topic;
+        if (!topic || cnk_uuid_equal(&slot->topic_id, &topic->id)) continue;
+        if (!cnk_uuid_is_zero(&slot->topic_id)) {
+            slot->owned = false;
+            (void)cnk_slot_own(c, name, slot->partition, cnk_subscribed_offset(c, name, slot->partition));
+        }
+        slot->topic_id = topic->id;
+    }
+}
+
+/* Whole topics: all partitions that they have now are the consumer's, unless a group divides them. False: the poll waits, or is over. */
+static bool have_topics(node_call *call) {
+    chronik_consumer *c = call->consumer;
+    const cnk_view view = cnk_view_of(c->shard->broker, &call->context);
+    const char *missing = NULL;
+    bool memory = true;
+    pthread_mutex_lock(&c->mutex);
+    CNK_LIST_EACH (l, &c->subscriptions) {
+        const node_subscription *s = CNK_CONTAINER(l, node_subscription, node);
+        if (s->partition >= 0) continue;
+        const cnk_meta_topic *topic = cnk_view_topic(&view, (cnk_text){s->topic, strlen(s->topic)}, NULL);
+        if (!topic) missing = s->topic; /* a subscription stays as long as the consumer */
+        for (int32_t i = 0; topic && !c->group && memory && i < topic->partition_count; i++)
+            memory = cnk_slot_own(c, s->topic, i, s->offset) != NULL;
+    }
+    know_topics(c, &view);
+    pthread_mutex_unlock(&c->mutex);
+    if (missing)
+        create(call, missing);
+    else if (!memory)
+        finish(call, CHRONIK_ENOMEM, NULL);
+    return !missing && memory;
+}
+
+/* ---- offsets that the group has committed -------------------------------------------------------------------------- */
+
+static void asked(cnk_group_call *op) {
+    node_call *call = op->arg;
+    chronik_consumer *c = call->consumer;
+    int error = op->call.head.error;
+    pthread_mutex_lock(&c->mutex);
+    for (size_t i = 0; i < op->call.topic_count && !error; i++) {
+        const cnk_coord_offset *o = op->call.topics[i].offsets;
+        node_slot *slot = c->parts[i];
+        if (o->error) error = o->error;
+        if (error || !slot->ask_group) continue; /* the program has moved it meanwhile */
+        slot->ask_group = false;
+        if (o->offset >= 0) slot->position = o->offset;
+    }
+    pthread_mutex_unlock(&c->mutex);
+    cnk_broker_group_end(op);
+    if (call->canceled || !error)
+        cnk_poll_go_on(call);
+    else if (cnk_group_passes(error))
+        again(call);
+    else
+        finish(call, error, NULL);
+}
+
+static bool ask_group(node_call *call) {
+    chronik_consumer *c = call->consumer;
+    size_t count = 0, n = 0;
+    const bool none = c->group && cnk_broker_group_partitions(c->shard->broker) == 0; /* there are no groups yet */
+    pthread_mutex_lock(&c->mutex);
+    CNK_LIST_EACH (l, &c->slots) {
+        node_slot *slot = CNK_CONTAINER(l, node_slot, node);
+        slot->ask_group &= !none;
+        count += slot->owned && slot->ask_group;
+    }
+    cnk_coord_topic *topics = count ? cnk_arena_alloc(&call->arena, count * sizeof *topics) : NULL;
+    cnk_coord_offset *offsets = count ? cnk_arena_alloc(&call->arena, count * sizeof *offsets) : NULL;
+    c->parts = count ? cnk_arena_alloc(&call->arena, count * sizeof(node_slot *)) : NULL;
+    const bool memory = count == 0 || (topics && offsets && c->parts);
+    CNK_LIST_EACH (l, &c->slots) {
+        node_slot *slot = CNK_CONTAINER(l, node_slot, node);
+        if (!slot->owned || !slot->ask_group || !memory) continue;
+        offsets[n] = (cnk_coord_offset){.partition = slot->partition, .offset = -1, .leader_epoch = -1};
+        topics[n] =
+            (cnk_coord_topic){.name = {slot->topic, strlen(slot->topic)}, .offsets = &offsets[n], .offset_count = 1};
+        c->parts[n++] = slot;
+    }
+    pthread_mutex_unlock(&c->mutex);
+    if (!memory) finish(call, CHRONIK_ENOMEM, NULL);
+    if (count == 0 || !memory) return memory;
+    c->stage = POLL_ASKS;
+    c->ask = (cnk_group_call){.context = &call->context, .partition = -1, .done = asked, .arg = call};
+    c->ask.call.head.kind = CNK_GROUP_OFFSET_FETCH;
+    c->ask.call.head.key = (cnk_text){c->group, strlen(c->group)};
+    c->ask.call.version = 7;
+    c->ask.call.generation = -1;
+    c->ask.call.topics = topics;
+    c->ask.call.topic_count = count;
+    const int rc = cnk_broker_group(c->shard->broker, &c->ask);
+    if (rc < 0) c->ask.call.head.error = rc;
+    if (rc != CNK_PENDING) asked(&c->ask);
+    return false;
+}
+
+/* ---- offsets that are no numbers ----------------------------------------------------------------------------------- */
+
+static void found(node_slot *slot, const cnk_list_offsets_part *p, int what) {
+    if (what == LOOK_END) {
+        slot->end = p->offset;
+    } else if (what == LOOK_INSIDE) {
+        if (slot->position < p->start) slot->position = p->start;
+        if (slot->position > p->offset) slot->position = p->offset;
+        slot->outside = false;
+    } else if (slot->position < 0) { /* no record of that time or later: the end */
+        slot->position = p->offset >= 0 ? p->offset : CHRONIK_OFFSET_END;
+    }
+}
+
+/* The log has been cut, or the topic deleted: the poll looks again. True: it is something else, which the program is told. With the
+ * mutex. */
+static bool is_wrong(const chronik_consumer *c, node_slot *slot, int error) {
+    if (error == 0 || error == CHRONIK_ECANCELED || error == CHRONIK_ESHUTDOWN) return false;
+    if (error == CHRONIK_EOFFSETRANGE) slot->outside = true;
+    if (error == CHRONIK_EUNKNOWNTOPIC && c->shares) slot->owned = false; /* a new one of its name begins anew */
+    return !slot->outside && slot->owned;
+}
+
+static void listed(cnk_list_offsets *op) {
+    node_call *call = op->arg;
+    chronik_consumer *c = call->consumer;
+    const cnk_list_offsets_part *wrong = NULL;
+    pthread_mutex_lock(&c->mutex);
+    for (size_t i = 0; i < op->part_count; i++) {
+        const cnk_list_offsets_part *p = &op->parts[i];
+        if (is_wrong(c, c->looks[i].slot, p->error)) wrong = p;
+        if (!p->error) found(c->looks[i].slot, p, c->looks[i].what);
+    }
+    pthread_mutex_unlock(&c->mutex);
+    if (wrong && !call->canceled)
+        tell_partition(call, wrong->route.topic.p, wrong->route.partition, wrong->error);
+    else
+        cnk_poll_go_on(call);
+}
+
+/* What is to be found out of the slot; adds it where there is room for it. */
+static size_t looks_of(const chronik_consumer *c, node_slot *slot, poll_look *to, cnk_list_offsets_part *parts) {
+    const bool wanted[] = {[LOOK_POSITION] = slot->position < 0,
+                           [LOOK_INSIDE] = slot->outside,
+                           [LOOK_END] = c->until_end && slot->end < 0};
+    size_t n = 0;
+    for (int what = LOOK_POSITION; what <= LOOK_END && slot->owned; what++) {
+        if (!wanted[what]) continue;
+        if (to) {
+            int64_t timestamp = what == LOOK_INSIDE ? CNK_OFFSET_BOUNDS : CNK_OFFSET_LATEST;
+            if (what == LOOK_POSITION) (void)cnk_offset_asked(slot->position, &timestamp);
+            to[n].slot = slot;
+            to[n].what = what;
+            parts[n] = (cnk_list_offsets_part){.route.topic = {slot->topic, strlen(slot->topic)},
+                                               .route.partition = slot->partition,
+                                               .leader_epoch = -1,
+                                               .timestamp = timestamp};
+        }
+        n++;
+    }
+    return n;
+}
+
+static bool look_up(node_call *call) {
+    chronik_consumer *c = call->consumer;
+    size_t count = 0, n = 0;
+    pthread_mutex_lock(&c->mutex);
+    CNK_LIST_EACH (l, &c->slots) count += looks_of(c, CNK_CONTAINER(l, node_slot, node), NULL, NULL);
+    cnk_list_offsets_part *parts = count ? cnk_arena_alloc(&call->arena, count * sizeof *parts) : NULL;
+    c->looks = count ? cnk_arena_alloc(&call->arena, count * sizeof *c->looks) : NULL;
+    const bool memory = count == 0 || (parts && c->looks);
+    if (count > 0 && memory)
+        CNK_LIST_EACH (l, &c->slots) n += looks_of(c, CNK_CONTAINER(l, node_slot, node), c->looks + n, parts + n);
+    pthread_mutex_unlock(&c->mutex);
+    if (!memory) finish(call, CHRONIK_ENOMEM, NULL);
+    if (count == 0 || !memory) return memory;
+    c->stage = POLL_LISTS;
+    call->u.fetch.list = (cnk_list_offsets){.context = &call->context,
+                                            .read_committed = true,
+                                            .parts = parts,
+                                            .part_count = count,
+                                            .done = listed,
+                                            .arg = call};
+    const int rc = cnk_broker_list_offsets(c->shard->broker, &call->u.fetch.list);
+    if (rc == CNK_DONE) listed(&call->u.fetch.list);
+    if (rc < 0) finish(call, rc, NULL);
+    return false;
+}
+
+/* ---- records ------------------------------------------------------------------------------------------------------- */
+
+/* The records of the n-th partition go to the program. What the fetch has of others is asked for again. */
+static void deliver(node_call *call, size_t n) {
+    chronik_consumer *c = call->consumer;
+    node_slot *slot = c->parts[n];
+    call->u.fetch.part = call->u.fetch.op.parts[n];
+    call->u.fetch.wanted = call->u.fetch.part.offset;
+    pthread_mutex_lock(&c->mutex);
+    call->u.fetch.limit = c->until_end && slot->end >= 0 ? slot->end : INT64_MAX;
+    call->slot = slot;
+    call->slot_epoch = slot->epoch;
+    cnk_fetched_set(&call->u.fetch.got, call->u.fetch.part.slices, call->u.fetch.part.slice_count, call->u.fetch.wanted,
+                    call->u.fetch.limit);
+    cnk_fetched_set_aborted(&call->u.fetch.got, call->u.fetch.part.aborted, call->u.fetch.part.aborted_count);
+    if (c->records_max) cnk_fetched_cut(&call->u.fetch.got, c->records_max);
+    slot->position = cnk_fetched_next_offset(&call->u.fetch.got);
+    c->last = call;
+    pthread_mutex_unlock(&c->mutex);
+    c->turn = n + 1;
+    call->one = NODE_ROW(slot->topic, slot->partition);
+    call->one.offset = call->u.fetch.wanted;
+    call->one.start = call->u.fetch.part.log_start_offset;
+    call->one.end = call->u.fetch.part.high_watermark;
+    call->event.a = call->one.end;
+    call->event.b = call->one.start;
+    call->rows = &call->one;
+    call->row_count = 1;
+    finish(call, 0, NULL);
+}
+
+/* The program may have moved or paused the partition meanwhile. */
+static bool is_there(chronik_consumer *c, const node_slot *slot, int64_t offset) {
+    pthread_mutex_lock(&c->mutex);
+    const bool is = slot->owned && !slot->paused && slot->position == offset;
+    pthread_mutex_unlock(&c->mutex);
+    return is;
+}
+
+static void fetched(cnk_fetch *op) {
+    node_call *call = op->arg;
+    chronik_consumer *c = call->consumer;
+    const size_t count = op->part_count;
+    size_t data = count, wrong = count;
+    bool changed = false;
+    for (size_t i = count; i-- > 0 && !call->canceled;) {
+        const size_t n = (op->first + i) % count;
+        if (op->parts[n].bytes > 0 && is_there(c, c->parts[n], op->parts[n].offset)) data = n;
+        changed |= op->parts[n].bytes > 0;
+        pthread_mutex_lock(&c->mutex);
+        if (is_wrong(c, c->parts[n], op->parts[n].error)) wrong = n;
+        pthread_mutex_unlock(&c->mutex);
+        changed |= op->parts[n].error != 0;
+    }
+    if (data < count) {
+        deliver(call, data);
+        return;
+    }
+    const cnk_fetch_part part = wrong < count ? op->parts[wrong] : (cnk_fetch_part){.error = 0};
+    cnk_broker_fetch_end(op);
+    call->u.fetch.begun = false;
+    const bool late = cnk_consumer_now(c) >= c->deadline_ns;
+    if (part.error)
+        tell_partition(call, c->parts[wrong]->topic, c->parts[wrong]->partition, part.error);
+    else if (late && !changed && !call->canceled)
+        finish(call, c->until_end ? CHRONIK_ETIMEDOUT : 0, NULL);
+    else
+        cnk_poll_go_on(call);
+}
+
+static void fetch(node_call *call) {
+    chronik_consumer *c = call->consumer;
+    size_t count = 0, n = 0;
+    pthread_mutex_lock(&c->mutex);
+    CNK_LIST_EACH (l, &c->slots) count += CNK_CONTAINER(l, node_slot, node)->owned;
+    cnk_fetch_part *parts = cnk_arena_alloc(&call->arena, (count + 1) * sizeof *parts);
+    c->parts = cnk_arena_alloc(&call->arena, (count + 1) * sizeof(node_slot *));
+    CNK_LIST_EACH (l, &c->slots) {
+        node_slot *slot = CNK_CONTAINER(l, node_slot, node);
+        if (!parts || !c->parts || !slot->owned || slot->paused || (c->until_end && slot->position >= slot->end))
+            continue;
+        parts[n] = (cnk_fetch_part){.route.topic = {slot->topic, strlen(slot->topic)},
+                                    .route.partition = slot->partition,
+                                    .leader_epoch = -1,
+                                    .offset = slot->position,
+                                    .bytes_max = c->bytes_max};
+        c->parts[n++] = slot;
+    }
+    pthread_mutex_unlock(&c->mutex);
+    if (!parts || !c->parts) {
+        finish(call, CHRONIK_ENOMEM, NULL);
+        return;
+    }
+    if (c->until_end && n == 0) { /* the next one that asks so begins a new series */
+        c->until_end = false;
+        finish(call, 0, NULL);
+        return;
+    }
+    const uint64_t now = cnk_consumer_now(c);
+    const uint64_t left_ms = now < c->deadline_ns ? (c->deadline_ns - now + 999999) / 1000000 : 0;
+    call->u.fetch.op = (cnk_fetch){.context = &call->context,
+                                   .read_committed = true,
+                                   .max_wait_ms = left_ms < RECHECK_MS ? (int32_t)left_ms : RECHECK_MS,
+                                   .min_bytes = 1,
+                                   .bytes_max = c->bytes_max,
+                                   .watching = true,
+                                   .first = n ? c->turn % n : 0,
+                                   .parts = parts,
+                                   .part_count = n,
+                                   .done = fetched,
+                                   .arg = call};
+    c->stage = POLL_FETCHES;
+    const int rc = cnk_broker_fetch(c->shard->broker, &call->u.fetch.op);
+    if (rc < 0) {
+        finish(call, rc, NULL);
+        return;
+    }
+    call->u.fetch.begun = true;
+    if (rc == CNK_DONE) fetched(&call->u.fetch.op);
+}
+
+/* ---- a poll -------------------------------------------------------------------------------------------------------- */
+
+void cnk_poll_go_on(node_call *call) {
+    chronik_consumer *c = call->consumer;
+    c->stage = POLL_NONE;
+    c->again_ns = UINT64_MAX;
+    if (call->canceled) {
+        finish(call, c->closed ? CHRONIK_ECANCELED : CHRONIK_ESHUTDOWN, NULL);
+        return;
+    }
+    cnk_arena_reset(&call->arena);
+    if (!have_topics(call) || (c->group && c->shares && !cnk_member_ready(c, call)) || !ask_group(call) ||
+        !look_up(call))
+        return;
+    if (c->member.assigned) {
+        c->member.assigned = false;
+        cnk_poll_tell(call, CHRONIK_EVENT_ASSIGNED, 0);
+        return;
+    }
+    fetch(call);
+}
+
+void cnk_poll_cancel(node_call *call) {
+    chronik_consumer *c = call->consumer;
+    switch (c->stage) {
+    case POLL_PARKED: cnk_poll_go_on(call); break;
+    case POLL_CREATES: cnk_broker_create_topics_cancel(&c->create); break;
+    case POLL_ASKS: cnk_broker_group_cancel(&c->ask); break;
+    case POLL_FETCHES: cnk_broker_fetch_cancel(&call->u.fetch.op); break;
+    case POLL_LISTS:
+    case POLL_NONE: break; /* ends soon, and sees it */
+    }
+}
+
+void cnk_poll_unpark(chronik_consumer *c) {
+    if (c->call && c->stage == POLL_PARKED) cnk_poll_go_on(c->call);
+}
+
+void cnk_poll_hurry(chronik_consumer *c) {
+    if (c->call && c->stage == POLL_FETCHES) cnk_broker_fetch_hurry(&c->call->u.fetch.op);
+}
+
+static void run(chronik_post *post) {
+    node_call *call = CNK_CONTAINER(post, node_call, post);
+    chronik_consumer *c = call->consumer;
+    const chronik_loop *loop = c->shard->loop;
+    const int timeout_ms = (int)call->u.fetch.wanted;
+    pthread_mutex_lock(&c->mutex);
+    const bool gone = c->gone;
+    if (timeout_ms == CHRONIK_UNTIL_END && !c->until_end)
+        CNK_LIST_EACH (l, &c->slots) CNK_CONTAINER(l, node_slot, node)->end = -1;
+    pthread_mutex_unlock(&c->mutex);
+    c->call = call;
+    if (gone || c->shard->draining) {
+        finish(call, CHRONIK_ESHUTDOWN, NULL);
+        return;
+    }
+    cnk_list_push_back(&c->shard->calls, &call->link);
+    if (!c->timer && loop->ops->timer_new(loop->self, cnk_consumer_timer, c, &c->timer)) {
+        finish(call, CHRONIK_ENOMEM, NULL);
+        return;
+    }
+    c->until_end = timeout_ms == CHRONIK_UNTIL_END;
+    c->deadline_ns =
+        timeout_ms == -1
+            ? UINT64_MAX
+            : cnk_consumer_now(c) + UINT64_C(1000000) * (uint64_t)(c->until_end ? UNTIL_END_WAIT_MS : timeout_ms);
+    cnk_poll_go_on(call);
+}
+
+static void poll_free(node_call *call) { cnk_consumer_unref(call->consumer); }
+
+/* Records that the program has left in the event come again, unless the next poll has begun. */
+static void release(chronik_event *event) {
+    const node_call *call = CNK_CONTAINER(event, node_call, event);
+    chronik_consumer *c = call->consumer;
+    pthread_mutex_lock(&c->mutex);
+    if (c->last == call) {
+        node_slot *slot = call->slot;
+        c->last = NULL;
+        if (slot->epoch == call->slot_epoch)
+            slot->position = slot->taken > call->u.fetch.wanted ? slot->taken : call->u.fetch.wanted;
+    }
+    pthread_mutex_unlock(&c->mutex);
+    cnk_call_give_back(event);
+}
+
+void cnk_event_taken(const node_call *call, int64_t offset) {
+    chronik_consumer *c = call->consumer;
+    if (!c || !call->slot || cnk_forked(c->node->process)) return;
+    pthread_mutex_lock(&c->mutex);
+    if (call->slot->epoch == call->slot_epoch) call->slot->taken = offset;
+    pthread_mutex_unlock(&c->mutex);
+}
+
+int chronik_consumer_poll(chronik_consumer *c, int timeout_ms, chronik_queue *queue, void *opaque) {
+    if (!c || !queue || timeout_ms < CHRONIK_UNTIL_END) return CHRONIK_EINVAL;
+    if (cnk_forked(c->node->process)) return CHRONIK_EFORKED;
+    pthread_mutex_lock(&c->mutex);
+    int rc = c->gone || c->closed                ? CHRONIK_ESHUTDOWN
+             : cnk_list_empty(&c->subscriptions) ? CHRONIK_EINVAL
+             : c->polling                        ? CHRONIK_EBUSY
+                                                 : 0;
+    if (!rc) c->polling = true;
+    if (!rc) c->last = NULL;
+    pthread_mutex_unlock(&c->mutex);
+    if (rc) return rc;
+    node_call *call;
+    rc = cnk_call_new(c->node, CHRONIK_EVENT_FETCHED, NULL, -1, queue, opaque, &call);
+    if (!rc) {
+        cnk_consumer_ref(c);
+        call->consumer = c;
+        call->shard = c->shard;
+        call->waits = true;
+        call->cancel = cnk_poll_cancel;
+        call->free = poll_free;
+        call->event.release = release;
+        call->event.fetched = &call->u.fetch.got;
+        call->u.fetch.wanted = timeout_ms; /* until the poll runs */
+        rc = cnk_call_send(call, run);
+    }
+    if (!rc) return 0;
+    pthread_mutex_lock(&c->mutex);
+    c->polling = false;
+    pthread_mutex_unlock(&c->mutex);
+    return rc;
+}
+
+/* ---- time ---------------------------------------------------------------------------------------------------------- */
+
+void cnk_consumer_schedule(chronik_consumer *c) {
+    uint64_t at = cnk_member_due(c);
+    if (!c->timer) return;
+    if (c->stage == POLL_PARKED && c->deadline_ns < at) at = c->deadline_ns;
+    if (c->stage == POLL_PARKED && c->again_ns < at) at = c->again_ns;
+    c->shard->loop->ops->timer_set(c->shard->loop->self, c->timer, at);
+}
+
+void cnk_consumer_timer(void *consumer) {
+    chronik_consumer *c = consumer;
+    const uint64_t now = cnk_consumer_now(c);
+    cnk_consumer_ref(c); /* a poll that ends may be the last that holds it */
+    if (c->stage == POLL_PARKED && now >= c->again_ns)
+        cnk_poll_go_on(c->call);
+    else if (c->stage == POLL_PARKED && now >= c->deadline_ns)
+        finish(c->call, c->until_end ? CHRONIK_ETIMEDOUT : 0, NULL);
+    cnk_member_tick(c, now);
+    cnk_consumer_schedule(c);
+    cnk_consumer_unref(c);
+}

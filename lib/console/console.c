@@ -1,0 +1,189 @@
+/* The page for people, on the HTTP port: finds messages, shows what producers send and why consumers lag. lib/console/web has its three files; a browser
+ * asks for the rest here, and of searches (search.c).
+ *
+ *     GET /                             the page, for who accepts HTML
+ *     GET /_page/app.js, /_page/app.css
+ *     GET /_page/topics?filter=&size=   topics, the active ones first
+ *     GET /_page/groups?topic=&partition=, /_page/groups/{group}?filter=&size=
+ *     GET /_page/node
+ *
+ * The page holds no data, so everybody gets it. What the rest may be shown to: access.c.
+ *
+ * Owner: shard 0's thread. */
+#include "console/lag.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/mem.h"
+#include "codec/codec.h"
+
+enum { PATIENCE_MS = 30000 };
+
+/* Texts of messages never become markup; should that ever fail, no script runs but ours, and nothing is sent elsewhere. The hash is that of the one
+ * line of script in index.html. */
+#define POLICY                                                                                                         \
+    "Content-Security-Policy: default-src 'none'; script-src 'self' "                                                  \
+    "'sha256-spa7vPv8WNS25qcqop0k1xbf9SiiPDcmrXSh4LYX/aw='; style-src 'self'; connect-src 'self'; "                    \
+    "frame-ancestors 'none'; base-uri 'none'; form-action 'none'\r\n"                                                  \
+    "Referrer-Policy: no-referrer\r\n"                                                                                 \
+    "Vary: Accept, Accept-Encoding\r\n"
+
+struct node_page {
+    cnk_list asks;
+    cnk_writer packed[3]; /* the files, as browsers take them */
+    lag_groups looks;
+};
+
+static struct node_page *page_of(chronik_node *node) {
+    if (node->page) return node->page;
+    node->page = cnk_calloc(1, sizeof *node->page);
+    if (!node->page) return NULL;
+    cnk_list_init(&node->page->asks);
+    for (size_t i = 0; i < 3; i++) cnk_writer_growing(&node->page->packed[i], 0);
+    return node->page;
+}
+
+void cnk_node_page_free(chronik_node *node) {
+    for (size_t i = 0; node->page && i < 3; i++) cnk_writer_free(&node->page->packed[i]);
+    if (node->page) cnk_lag_free(&node->page->looks);
+    cnk_free(node->page);
+    node->page = NULL;
+}
+
+/* ---- its files -------------------------------------------------------------------------------------------------------- */
+
+static bool accepts(const node_http_request *r, const char *header, const char *what) {
+    const char *value = NULL;
+    const size_t len = cnk_node_http_header(r->head, header, &value);
+    return len != SIZE_MAX && memmem(value, len, what, strlen(what)) != NULL;
+}
+
+static int send_file(node_http_request *r, const char *name, const char *type) {
+    struct node_page *page = page_of(r->node);
+    size_t i = 0;
+    while (i < cnk_page_file_count && strcmp(cnk_page_files[i].name, name) != 0) i++;
+    const cnk_page_file *file = &cnk_page_files[i];
+    r->type = type;
+    r->headers = POLICY;
+    if (page && accepts(r, "Accept-Encoding", "gzip")) {
+        cnk_writer *packed = &page->packed[i];
+        if (packed->len == 0) (void)cnk_codec_compress(CNK_CODEC_GZIP, 9, file->bytes, file->len, packed);
+        if (packed->len > 0) {
+            r->headers = POLICY "Content-Encoding: gzip\r\n";
+            cnk_write_bytes(r->body, packed->data, packed->len);
+            return 200;
+        }
+    }
+    cnk_write_bytes(r->body, file->bytes, file->len);
+    return 200;
+}
+
+/* ---- what it asks ----------------------------------------------------------------------------------------------------- */
+
+static void answered(chronik_post *post) {
+    page_ask *ask = CNK_CONTAINER(post, page_ask, post);
+    if (ask->body.error) ask->status = 503;
+    if (ask->body.error) cnk_writer_free(&ask->body);
+    if (ask->waiter) cnk_node_http_answer_with(ask->waiter, ask->status, "application/json", &ask->body);
+    chronik_node *node = ask->node;
+    cnk_list_remove(&ask->link);
+    cnk_writer_free(&ask->body);
+    cnk_arena_free(&ask->arena);
+    cnk_free(ask);
+    atomic_fetch_sub(&node->calls_open, 1); /* a stop has waited for it */
+}
+
+static void done(page_ask *ask) {
+    const chronik_loop *loop = ask->node->shards[0].loop;
+    ask->post.run = answered;
+    loop->ops->defer(loop->self, &ask->post);
+}
+
+void cnk_node_page_gone(chronik_node *node, const struct http_conn *waiter) {
+    if (!node->page) return;
+    CNK_LIST_EACH (l, &node->page->asks) {
+        page_ask *ask = CNK_CONTAINER(l, page_ask, link);
+        if (ask->waiter == waiter) ask->waiter = NULL;
+    }
+}
+
+static bool keep(page_ask *ask, const char *text, cnk_text *ret) {
+    const size_t len = strlen(text);
+    char *copy = cnk_arena_alloc(&ask->arena, len + 1);
+    if (!copy) return false;
+    memcpy(copy, text, len + 1);
+    *ret = (cnk_text){copy, cnk_node_http_decode(copy)};
+    return true;
+}
+
+static bool read_parameters(page_ask *ask, const char *query) {
+    char copy[2048], *save = NULL;
+    bool ok = true;
+    strncpy(copy, query, sizeof copy - 1);
+    copy[sizeof copy - 1] = '\0';
+    for (char *word = strtok_r(copy, "&", &save); word && ok; word = strtok_r(NULL, "&", &save)) {
+        if (strncmp(word, "filter=", 7) == 0)
+            ok = keep(ask, word + 7, &ask->filter);
+        else if (strncmp(word, "topic=", 6) == 0)
+            ok = keep(ask, word + 6, &ask->topic);
+        else if (strncmp(word, "partition=", 10) == 0)
+            ask->partition = (int32_t)strtol(word + 10, NULL, 10);
+        else if (strncmp(word, "size=", 5) == 0)
+            ask->size = strtoul(word + 5, NULL, 10);
+    }
+    if (ask->size > PAGE_ROWS_MAX) ask->size = PAGE_ROWS_MAX;
+    return ok;
+}
+
+static int begin(const node_http_request *r, void (*answer)(page_ask *ask), const char *group) {
+    struct node_page *page = page_of(r->node);
+    page_ask *ask = page ? cnk_calloc(1, sizeof *ask) : NULL;
+    if (!ask) return cnk_node_http_refuse(r, 503, "out of memory");
+    *ask = (page_ask){.node = r->node,
+                      .waiter = r->waiter,
+                      .partition = -1,
+                      .size = PAGE_ROWS,
+                      .status = 200,
+                      .looks = &page->looks,
+                      .done = done};
+    cnk_node_caller_init(&ask->caller, r);
+    cnk_arena_init(&ask->arena, 4096, 0);
+    cnk_writer_growing(&ask->body, 0);
+    if (!read_parameters(ask, r->query) || (group && !keep(ask, group, &ask->group))) {
+        cnk_arena_free(&ask->arena);
+        cnk_free(ask);
+        return cnk_node_http_refuse(r, 503, "out of memory");
+    }
+    atomic_fetch_add(&r->node->calls_open, 1);
+    cnk_list_push_back(&page->asks, &ask->link);
+    cnk_node_http_wait(r->waiter, PATIENCE_MS);
+    answer(ask);
+    return NODE_HTTP_LATER;
+}
+
+/* ---- paths ------------------------------------------------------------------------------------------------------------ */
+
+int cnk_node_page(node_http_request *r) {
+    static const struct {
+        const char *path;
+        void (*answer)(page_ask *ask);
+    } answers[] = {{"/_page/topics", cnk_page_topics}, {"/_page/groups", cnk_page_groups}};
+    const bool reads = strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0,
+               home = strcmp(r->path, "/") == 0;
+    if (home ? !reads || !accepts(r, "Accept", "text/html") : strncmp(r->path, "/_page/", 7) != 0)
+        return NODE_HTTP_ELSEWHERE;
+    if (!reads) return 405;
+    if (home) return send_file(r, "index.html", "text/html; charset=utf-8");
+    if (strcmp(r->path, "/_page/app.js") == 0) return send_file(r, "app.js", "text/javascript; charset=utf-8");
+    if (strcmp(r->path, "/_page/app.css") == 0) return send_file(r, "app.css", "text/css; charset=utf-8");
+    const char *why;
+    const int may = cnk_node_admit(r, NODE_AREA_MESSAGES, &why);
+    if (may != 200) return cnk_node_http_refuse(r, may, why);
+    if (strcmp(r->path, "/_page/node") == 0) return cnk_page_node(r);
+    if (strncmp(r->path, "/_page/groups/", 14) == 0 && r->path[14]) return begin(r, cnk_page_group, r->path + 14);
+    for (size_t i = 0; i < sizeof answers / sizeof answers[0]; i++)
+        if (strcmp(r->path, answers[i].path) == 0) return begin(r, answers[i].answer, NULL);
+    return cnk_node_http_refuse(r, 404, "there is /_page/topics, /_page/groups and /_page/node");
+}

@@ -1,0 +1,350 @@
+/* One consumer group, and why it lags (page_lag.c):
+ *
+ *     {"now":ms,"group":"billing","state":"Stable","members":4,"partitions":6,"lag":1204,
+ *      "says":"Stuck at one message.","because":"Partition 3 has …","look":"payments/3/46917",
+ *      "rows":[{"topic":"payments","partition":3,"next":46917,"lag":1204,"at":ms,"waits":true,"member":"billing-2","host":"/10.0.3.17"}]}
+ *
+ * look: the message that is to be read next, where that may explain it. at: of the last commit; -1: there is none. waits: for longer than a moment. The
+ * rows that lag most come first; `filter` finds topics and partitions.
+ *
+ *     DESCRIBE ─► OFFSET_FETCH ─► the partitions' ends ─► where their newest messages begin
+ *
+ * Owner: shard 0's thread. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "client/consumer.h"
+#include "console/lag.h"
+
+enum { LOOKS_MAX = 1000 }; /* partitions that lag, of which is asked whether anything has waited */
+
+typedef struct group_member {
+    cnk_text client_id, host, assignment;
+} group_member;
+
+typedef struct group_state {
+    cnk_group_call op;
+    page_offsets offsets;
+    group_member *members;
+    size_t member_count, member; /* member: whose partitions are being taken */
+    size_t committed;            /* of the offsets: the first ones, sorted by their place */
+    cnk_coord_state state;
+} group_state;
+
+static bool copy_text(page_ask *ask, cnk_text text, cnk_text *ret) {
+    char *p = cnk_arena_alloc(&ask->arena, text.len + 1);
+    if (!p) return false;
+    if (text.len) memcpy(p, text.p, text.len);
+    p[text.len] = '\0';
+    *ret = (cnk_text){p, text.len};
+    return true;
+}
+
+/* ---- offsets ---------------------------------------------------------------------------------------------------------- */
+
+static page_offset *offset_add(page_ask *ask, page_offsets *to) {
+    if (to->count == to->capacity) { /* the older ones stay in the arena */
+        const size_t room = to->capacity ? 2 * to->capacity : 64;
+        page_offset *more = cnk_arena_alloc(&ask->arena, room * sizeof *more);
+        if (!more) return NULL;
+        if (to->count) memcpy(more, to->at, to->count * sizeof *more);
+        to->at = more;
+        to->capacity = room;
+    }
+    return &to->at[to->count++];
+}
+
+static bool is_wanted(const page_ask *ask, cnk_text topic, int32_t partition) {
+    return (!ask->topic.p || cnk_text_equal(ask->topic, topic)) && (ask->partition < 0 || ask->partition == partition);
+}
+
+/* Names come from clients, so only those of topics that are there go on. */
+static bool is_topic(const page_ask *ask, cnk_text name) {
+    const cnk_view view = cnk_view_of(cnk_page_shard(ask), &ask->caller.context);
+    return name.p && cnk_view_topic(&view, name, NULL) != NULL;
+}
+
+int cnk_page_offsets_take(page_ask *ask, page_offsets *to, const cnk_group_request *from, size_t group) {
+    for (size_t t = 0; t < from->topic_count; t++) {
+        const cnk_coord_topic *topic = &from->topics[t];
+        cnk_text name = {NULL, 0};
+        if (!is_topic(ask, topic->name)) continue;
+        for (size_t i = 0; i < topic->offset_count && to->count < PAGE_PARTITIONS_MAX; i++) {
+            const cnk_coord_offset *o = &topic->offsets[i];
+            if (o->offset < 0 || !is_wanted(ask, topic->name, o->partition)) continue;
+            if (!name.p && !copy_text(ask, topic->name, &name)) return CHRONIK_ENOMEM;
+            page_offset *row = offset_add(ask, to);
+            if (!row) return CHRONIK_ENOMEM;
+            *row = (page_offset){.group = group,
+                                 .topic = name,
+                                 .partition = o->partition,
+                                 .offset = o->offset,
+                                 .at_ms = o->timestamp_ms,
+                                 .end = -1};
+        }
+    }
+    return 0;
+}
+
+typedef struct ends_state {
+    page_offsets *offsets;
+    void (*then)(page_ask *ask);
+} ends_state;
+
+/* Two parts for each: both ends, and how far committed messages may be read. */
+static void ends_answered(cnk_list_offsets *op) {
+    ends_state *s = op->arg;
+    page_ask *ask = CNK_CONTAINER(op, page_ask, offsets);
+    for (size_t i = 0; i < s->offsets->count; i++) {
+        const cnk_list_offsets_part *bounds = &op->parts[2 * i], *stable = bounds + 1;
+        page_offset *o = &s->offsets->at[i];
+        if (bounds->error) continue;
+        o->start = bounds->start;
+        o->end = bounds->offset;
+        o->stable = stable->error ? o->end : stable->offset;
+    }
+    s->then(ask);
+}
+
+void cnk_page_offsets_ends(page_ask *ask, page_offsets *offsets, void (*then)(page_ask *ask)) {
+    const size_t count = 2 * offsets->count;
+    cnk_list_offsets_part *parts = cnk_arena_alloc(&ask->arena, (count + 1) * sizeof *parts);
+    ends_state *s = cnk_arena_alloc(&ask->arena, sizeof *s);
+    if (!parts || !s) {
+        ask->status = 503;
+        ask->done(ask);
+        return;
+    }
+    for (size_t i = 0; i < count; i++)
+        parts[i] = (cnk_list_offsets_part){.route.topic = offsets->at[i / 2].topic,
+                                           .route.partition = offsets->at[i / 2].partition,
+                                           .leader_epoch = -1,
+                                           .timestamp = i % 2 ? CNK_OFFSET_LATEST : CNK_OFFSET_BOUNDS};
+    *s = (ends_state){offsets, then};
+    ask->offsets = (cnk_list_offsets){.context = &ask->caller.context,
+                                      .read_committed = true,
+                                      .any_replica = true,
+                                      .parts = parts,
+                                      .part_count = count,
+                                      .done = ends_answered,
+                                      .arg = s};
+    const int rc = cnk_broker_list_offsets(cnk_page_shard(ask), &ask->offsets);
+    if (rc == CNK_PENDING) return;
+    for (size_t i = 0; rc < 0 && i < count; i++) parts[i].error = rc;
+    ends_answered(&ask->offsets);
+}
+
+void cnk_page_group_ask(page_ask *ask, cnk_group_call *op, int kind, cnk_text group, int32_t partition) {
+    void (*done)(cnk_group_call * op) = op->done;
+    *op = (cnk_group_call){.context = &ask->caller.context, .partition = partition, .done = done, .arg = ask};
+    op->call.head.kind = kind;
+    op->call.head.key = group;
+    op->call.version = 7;
+    op->call.generation = -1;
+    op->call.all_topics = kind == CNK_GROUP_OFFSET_FETCH;
+}
+
+/* ---- the answer ------------------------------------------------------------------------------------------------------- */
+
+static int by_place(const void *a, const void *b) {
+    const page_offset *x = a, *y = b;
+    const int names = strcmp(x->topic.p, y->topic.p);
+    return names ? names : x->partition < y->partition ? -1 : x->partition > y->partition;
+}
+
+static int by_lag(const void *a, const void *b) {
+    const int64_t x = cnk_page_lag(a), y = cnk_page_lag(b);
+    return x != y ? (x > y ? -1 : 1) : by_place(a, b);
+}
+
+static void put_row(page_ask *ask, const page_offset *o, bool first) {
+    const group_state *s = ask->state;
+    const group_member *m = o->member ? &s->members[o->member - 1] : NULL;
+    cnk_node_putf(&ask->body, "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32 ",\"next\":%" PRId64 ",\"lag\":%" PRId64,
+                  first ? "" : ",", o->topic.p, o->partition, cnk_page_next(o), cnk_page_lag(o));
+    cnk_node_putf(&ask->body, ",\"at\":%" PRId64 ",\"waits\":%s", o->at_ms, o->waits ? "true" : "false");
+    if (m) {
+        cnk_put(&ask->body, ",\"member\":");
+        cnk_json_write(&ask->body, m->client_id.p, m->client_id.len);
+        cnk_put(&ask->body, ",\"host\":");
+        cnk_json_write(&ask->body, m->host.p, m->host.len);
+    }
+    cnk_put(&ask->body, "}");
+}
+
+static bool is_found(const page_ask *ask, const page_offset *o) {
+    char place[300];
+    const int len = snprintf(place, sizeof place, "%s/%" PRId32, o->topic.p, o->partition);
+    return cnk_node_text_has((cnk_text){place, (size_t)len}, ask->filter);
+}
+
+static void put_why(page_ask *ask) {
+    group_state *s = ask->state;
+    lag_view v = {
+        .rows = s->offsets.at, .count = s->offsets.count, .members = s->member_count, .now_ms = cnk_node_wall_ms()};
+    lag_says says;
+    v.settles = s->state == CNK_COORD_PREPARING_REBALANCE || s->state == CNK_COORD_COMPLETING_REBALANCE;
+    v.several = v.count > 1 && strcmp(v.rows[0].topic.p, v.rows[v.count - 1].topic.p) != 0;
+    cnk_lag_rates(ask->looks, ask->group.p, &v);
+    cnk_lag_say(&v, &says);
+    cnk_node_putf(&ask->body, ",\"says\":\"%s\",\"because\":", says.title);
+    cnk_json_write(&ask->body, says.because, strlen(says.because));
+    if (says.at)
+        cnk_node_putf(&ask->body, ",\"look\":\"%s/%" PRId32 "/%" PRId64 "\"", says.at->topic.p, says.at->partition,
+                      cnk_page_next(says.at));
+}
+
+static void put_answer(page_ask *ask) {
+    group_state *s = ask->state;
+    size_t shown = 0;
+    int64_t lag = 0;
+    for (size_t i = 0; i < s->offsets.count; i++) lag += cnk_page_lag(&s->offsets.at[i]);
+    cnk_node_putf(&ask->body, "{\"now\":%" PRId64 ",\"group\":", cnk_node_wall_ms());
+    cnk_json_write(&ask->body, ask->group.p, ask->group.len);
+    cnk_node_putf(&ask->body, ",\"state\":\"%s\",\"members\":%zu,\"partitions\":%zu,\"lag\":%" PRId64,
+                  cnk_coord_state_names[s->state], s->member_count, s->offsets.count, lag);
+    put_why(ask);
+    if (s->offsets.count > 1) qsort(s->offsets.at, s->offsets.count, sizeof *s->offsets.at, by_lag);
+    cnk_put(&ask->body, ",\"rows\":[");
+    for (size_t i = 0; i < s->offsets.count && shown < ask->size; i++)
+        if (is_found(ask, &s->offsets.at[i])) put_row(ask, &s->offsets.at[i], shown++ == 0);
+    cnk_put(&ask->body, "]}\n");
+    ask->done(ask);
+}
+
+/* ---- does anything wait? ------------------------------------------------------------------------------------------------ */
+
+/* The first message that has just come is told; what is to be read before it waits. */
+static void fresh_answered(cnk_list_offsets *op) {
+    page_ask *ask = CNK_CONTAINER(op, page_ask, offsets);
+    group_state *s = ask->state;
+    for (size_t i = 0, part = 0; i < s->offsets.count && part < op->part_count; i++) {
+        page_offset *o = &s->offsets.at[i];
+        if (cnk_page_lag(o) == 0) continue;
+        const cnk_list_offsets_part *p = &op->parts[part++];
+        o->waits = p->error == 0 && (p->offset < 0 || cnk_page_next(o) < p->offset);
+    }
+    put_answer(ask);
+}
+
+static void look_for_waiting(page_ask *ask) {
+    group_state *s = ask->state;
+    size_t count = 0;
+    if (s->offsets.count > 1) qsort(s->offsets.at, s->offsets.count, sizeof *s->offsets.at, by_place);
+    cnk_list_offsets_part *parts = cnk_arena_alloc(&ask->arena, (LOOKS_MAX + 1) * sizeof *parts);
+    for (size_t i = 0; i < s->offsets.count && parts && count < LOOKS_MAX; i++) {
+        const page_offset *o = &s->offsets.at[i];
+        if (cnk_page_lag(o) == 0) continue;
+        parts[count++] = (cnk_list_offsets_part){.route.topic = o->topic,
+                                                 .route.partition = o->partition,
+                                                 .leader_epoch = -1,
+                                                 .timestamp = cnk_node_wall_ms() - LAG_FRESH_MS};
+    }
+    ask->offsets = (cnk_list_offsets){.context = &ask->caller.context,
+                                      .any_replica = true,
+                                      .parts = parts,
+                                      .part_count = count,
+                                      .done = fresh_answered,
+                                      .arg = ask};
+    const int rc = cnk_broker_list_offsets(cnk_page_shard(ask), &ask->offsets);
+    if (rc == CNK_PENDING) return;
+    for (size_t i = 0; rc < 0 && i < count; i++) parts[i].error = rc;
+    fresh_answered(&ask->offsets);
+}
+
+/* ---- the group -------------------------------------------------------------------------------------------------------- */
+
+/* Notes who reads a partition; one of which nothing has been committed gets a row. */
+static int on_assigned(void *arg, cnk_text topic, int32_t partition) {
+    page_ask *ask = arg;
+    group_state *s = ask->state;
+    page_offset row = {.partition = partition, .offset = -1, .at_ms = -1, .end = -1, .member = s->member};
+    if (!is_topic(ask, topic) || s->offsets.count == PAGE_PARTITIONS_MAX) return 0;
+    if (!copy_text(ask, topic, &row.topic)) return CHRONIK_ENOMEM;
+    page_offset *known =
+        s->committed ? bsearch(&row, s->offsets.at, s->committed, sizeof *s->offsets.at, by_place) : NULL;
+    if (known) {
+        known->member = s->member;
+        return 0;
+    }
+    page_offset *more = offset_add(ask, &s->offsets);
+    if (!more) return CHRONIK_ENOMEM;
+    *more = row;
+    return 0;
+}
+
+static void fail(page_ask *ask, int error) {
+    ask->status = error == CHRONIK_EGROUPNOTFOUND ? 404 : error == CHRONIK_EGROUPAUTH ? 403 : 503;
+    cnk_put(&ask->body, "{\"error\":");
+    cnk_json_write(&ask->body, chronik_strerror(error), strlen(chronik_strerror(error)));
+    cnk_put(&ask->body, "}\n");
+    ask->done(ask);
+}
+
+static void fetched(cnk_group_call *op) {
+    page_ask *ask = op->arg;
+    group_state *s = ask->state;
+    int rc = op->call.head.error;
+    if (!rc) rc = cnk_page_offsets_take(ask, &s->offsets, &op->call, 0);
+    cnk_broker_group_end(op);
+    s->committed = s->offsets.count;
+    if (s->committed > 1) qsort(s->offsets.at, s->committed, sizeof *s->offsets.at, by_place);
+    for (s->member = 1; s->member <= s->member_count && !rc; s->member++) {
+        rc = cnk_assignment_read(s->members[s->member - 1].assignment, on_assigned, ask);
+        if (rc == CHRONIK_EGROUPPROTOCOL) rc = 0; /* members of another kind, Kafka Connect's for one */
+    }
+    if (rc)
+        fail(ask, rc);
+    else
+        cnk_page_offsets_ends(ask, &s->offsets, look_for_waiting);
+}
+
+static void ask_for(page_ask *ask, int kind, void (*done)(cnk_group_call *op)) {
+    group_state *s = ask->state;
+    s->op.done = done;
+    cnk_page_group_ask(ask, &s->op, kind, ask->group, -1);
+    const int rc = cnk_broker_group_anywhere(cnk_page_shard(ask), &s->op);
+    if (rc == CNK_PENDING) return;
+    if (rc < 0) s->op.call.head.error = rc;
+    done(&s->op);
+}
+
+static void described(cnk_group_call *op) {
+    page_ask *ask = op->arg;
+    group_state *s = ask->state;
+    const cnk_group_request *from = &op->call;
+    int rc = from->head.error;
+    s->state = rc ? CNK_COORD_DEAD : from->ret_state;
+    s->member_count = rc ? 0 : from->member_count;
+    s->members = cnk_arena_alloc(&ask->arena, (s->member_count + 1) * sizeof *s->members);
+    if (!s->members) rc = CHRONIK_ENOMEM;
+    for (size_t i = 0; i < s->member_count && !rc; i++)
+        if (!copy_text(ask, from->members[i].client_id, &s->members[i].client_id) ||
+            !copy_text(ask, from->members[i].client_host, &s->members[i].host) ||
+            !copy_text(ask, from->members[i].assignment, &s->members[i].assignment))
+            rc = CHRONIK_ENOMEM;
+    cnk_broker_group_end(op);
+    if (rc)
+        fail(ask, rc);
+    else
+        ask_for(ask, CNK_GROUP_OFFSET_FETCH, fetched);
+}
+
+void cnk_page_group(page_ask *ask) {
+    group_state *s = ask->state = cnk_arena_alloc(&ask->arena, sizeof *s);
+    if (!s) {
+        fail(ask, CHRONIK_ENOMEM);
+        return;
+    }
+    *s = (group_state){0};
+    if (!cnk_node_caller_sees(&ask->caller, CNK_RESOURCE_GROUP, ask->group)) {
+        cnk_refused(&ask->caller.context, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_GROUP, ask->group);
+        fail(ask, CHRONIK_EGROUPAUTH);
+        return;
+    }
+    if (cnk_broker_group_partitions(cnk_page_shard(ask)) == 0) /* there has never been a group */
+        fail(ask, CHRONIK_EGROUPNOTFOUND);
+    else
+        ask_for(ask, CNK_GROUP_DESCRIBE, described);
+}

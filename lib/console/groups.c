@@ -1,0 +1,153 @@
+/* All consumer groups, for the page to say who has read a message and who lags:
+ *
+ *     {"now":ms,"total":14,"missing":0,"groups":[{"group":"billing","state":"Stable","partitions":6,"lag":1204,"since":ms,"offset":46917}]}
+ *
+ * With `topic`, "clock" says whose time its messages have, "producer" or "broker", and groups are those that have committed offsets of it, and only these offsets count; likewise with `partition`, whose offset is then told. since: the
+ * earliest commit among the partitions that lag; -1: none does. missing: partitions of the coordinators' topic that nobody could be asked for. The groups
+ * that lag most come first.
+ *
+ *     LIST of each partition ─► OFFSET_FETCH of each group ─► the partitions' ends
+ *
+ * Owner: shard 0's thread. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "console/console.h"
+
+enum { GROUPS_MAX = 10000 };
+
+typedef struct group_row {
+    cnk_text name;
+    cnk_coord_state state;
+    size_t partitions;
+    int64_t lag, since_ms, offset;
+} group_row;
+
+typedef struct groups_state {
+    cnk_group_call op;
+    int32_t partition; /* the next to be listed */
+    int32_t partition_count, missing;
+    group_row *groups;
+    size_t count, capacity, at; /* at: the next to be asked for */
+    page_offsets offsets;
+    int error;
+} groups_state;
+
+/* ---- the answer ------------------------------------------------------------------------------------------------------- */
+
+static int by_lag(const void *a, const void *b) {
+    const group_row *x = a, *y = b;
+    if (x->lag != y->lag) return x->lag > y->lag ? -1 : 1;
+    const size_t len = x->name.len < y->name.len ? x->name.len : y->name.len;
+    const int names = len ? memcmp(x->name.p, y->name.p, len) : 0;
+    return names ? names : x->name.len < y->name.len ? -1 : x->name.len > y->name.len;
+}
+
+static void count(groups_state *s) {
+    for (size_t i = 0; i < s->offsets.count; i++) {
+        const page_offset *o = &s->offsets.at[i];
+        group_row *g = &s->groups[o->group];
+        const int64_t lag = cnk_page_lag(o);
+        g->partitions++;
+        g->lag += lag;
+        g->offset = o->offset;
+        if (lag > 0 && (g->since_ms < 0 || o->at_ms < g->since_ms)) g->since_ms = o->at_ms;
+    }
+}
+
+static void put_answer(page_ask *ask) {
+    groups_state *s = ask->state;
+    size_t total = 0, shown = 0;
+    count(s);
+    if (s->count > 1) qsort(s->groups, s->count, sizeof *s->groups, by_lag);
+    for (size_t i = 0; i < s->count; i++) total += s->groups[i].partitions > 0 || !ask->topic.p;
+    cnk_node_putf(&ask->body, "{\"now\":%" PRId64 ",\"total\":%zu,\"missing\":%" PRId32 "", cnk_node_wall_ms(), total,
+                  s->missing);
+    const cnk_view view = cnk_view_of(cnk_page_shard(ask), &ask->caller.context);
+    const cnk_meta_topic *topic = ask->topic.p ? cnk_view_topic(&view, ask->topic, NULL) : NULL;
+    if (topic) cnk_node_putf(&ask->body, ",\"clock\":\"%s\"", topic->settings.append_time ? "broker" : "producer");
+    cnk_put(&ask->body, ",\"groups\":[");
+    for (size_t i = 0; i < s->count && shown < ask->size; i++) {
+        const group_row *g = &s->groups[i];
+        if ((g->partitions == 0 && ask->topic.p) || !cnk_node_text_has(g->name, ask->filter)) continue;
+        cnk_put(&ask->body, shown++ ? ",\n{\"group\":" : "\n{\"group\":");
+        cnk_json_write(&ask->body, g->name.p, g->name.len);
+        cnk_node_putf(&ask->body, ",\"state\":\"%s\",\"partitions\":%zu,\"lag\":%" PRId64 ",\"since\":%" PRId64,
+                      cnk_coord_state_names[g->state], g->partitions, g->lag, g->since_ms);
+        if (ask->partition >= 0) cnk_node_putf(&ask->body, ",\"offset\":%" PRId64, g->offset);
+        cnk_put(&ask->body, "}");
+    }
+    cnk_put(&ask->body, "]}\n");
+    ask->done(ask);
+}
+
+/* ---- the questions ---------------------------------------------------------------------------------------------------- */
+
+static int group_add(page_ask *ask, const cnk_coord_listed *listed) {
+    groups_state *s = ask->state;
+    if (s->count == GROUPS_MAX || !cnk_node_caller_sees(&ask->caller, CNK_RESOURCE_GROUP, listed->id)) return 0;
+    if (s->count == s->capacity) {
+        const size_t room = s->capacity ? 2 * s->capacity : 64;
+        group_row *more = cnk_arena_alloc(&ask->arena, room * sizeof *more);
+        if (!more) return CHRONIK_ENOMEM;
+        if (s->count) memcpy(more, s->groups, s->count * sizeof *more);
+        s->groups = more;
+        s->capacity = room;
+    }
+    char *name = cnk_arena_alloc(&ask->arena, listed->id.len + 1);
+    if (!name) return CHRONIK_ENOMEM;
+    if (listed->id.len) memcpy(name, listed->id.p, listed->id.len);
+    s->groups[s->count++] =
+        (group_row){.name = {name, listed->id.len}, .state = listed->state, .since_ms = -1, .offset = -1};
+    return 0;
+}
+
+static void take(page_ask *ask) {
+    groups_state *s = ask->state;
+    const cnk_group_request *from = &s->op.call;
+    const bool lists = from->head.kind == CNK_GROUP_LIST;
+    s->missing += lists && from->head.error;
+    for (size_t i = 0; lists && !from->head.error && i < from->ret_group_count && !s->error; i++)
+        s->error = group_add(ask, &from->ret_groups[i]);
+    if (!lists && !from->head.error && !s->error) s->error = cnk_page_offsets_take(ask, &s->offsets, from, s->at - 1);
+    cnk_broker_group_end(&s->op);
+}
+
+static void go_on(page_ask *ask);
+
+static void answered(cnk_group_call *op) {
+    take(op->arg);
+    go_on(op->arg);
+}
+
+static void go_on(page_ask *ask) {
+    groups_state *s = ask->state;
+    while (!s->error && ask->waiter && (s->partition < s->partition_count || s->at < s->count)) {
+        s->op.done = answered;
+        if (s->partition < s->partition_count)
+            cnk_page_group_ask(ask, &s->op, CNK_GROUP_LIST, (cnk_text){"", 0}, s->partition++);
+        else
+            cnk_page_group_ask(ask, &s->op, CNK_GROUP_OFFSET_FETCH, s->groups[s->at++].name, -1);
+        const int rc = cnk_broker_group_anywhere(cnk_page_shard(ask), &s->op);
+        if (rc == CNK_PENDING) return;
+        if (rc < 0) s->op.call.head.error = rc;
+        take(ask);
+    }
+    if (s->error) {
+        ask->status = 503;
+        ask->done(ask);
+    } else {
+        cnk_page_offsets_ends(ask, &s->offsets, put_answer);
+    }
+}
+
+void cnk_page_groups(page_ask *ask) {
+    groups_state *s = ask->state = cnk_arena_alloc(&ask->arena, sizeof *s);
+    if (!s) {
+        ask->status = 503;
+        ask->done(ask);
+        return;
+    }
+    *s = (groups_state){.partition_count = cnk_broker_group_partitions(cnk_page_shard(ask))};
+    go_on(ask);
+}

@@ -1,0 +1,278 @@
+/* Why a consumer group lags, in one sentence: the first that holds.
+ *
+ *     nobody is in the group · its members get their partitions · nobody has a partition · one partition, or all of them, stand still · an open transaction holds readers back ·
+ *     it keeps up · one partition gets most of the messages · it reads less than is produced · it catches up
+ *
+ * Rates need two looks. Samples of the last minute are kept for the groups that somebody looks at, LAG_GROUPS_MAX of them.
+ *
+ * Owner: shard 0's thread. */
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "console/lag.h"
+
+enum {
+    STILL_MS = 20000, /* committed nothing for so long: consumers mostly commit each 5 s */
+    SAMPLE_MS = 5000, /* between samples */
+    SAMPLES = 12
+};
+
+/* ---- how it is written ------------------------------------------------------------------------------------------------ */
+
+static void put(lag_says *to, const char *format, ...) CHRONIK_PRINTF(2, 3);
+static void put(lag_says *to, const char *format, ...) {
+    const size_t len = strlen(to->because);
+    va_list args;
+    va_start(args, format);
+    vsnprintf(to->because + len, sizeof to->because - len, format, args);
+    va_end(args);
+}
+
+static void put_count(lag_says *to, int64_t n, const char *what) {
+    char digits[24], text[32];
+    size_t at = 0;
+    const int len = snprintf(digits, sizeof digits, "%" PRId64, n);
+    for (int i = 0; i < len; i++) {
+        if (i > 0 && (len - i) % 3 == 0) text[at++] = ',';
+        text[at++] = digits[i];
+    }
+    text[at] = '\0';
+    put(to, what ? "%s %s%s" : "%s", text, what, n == 1 ? "" : "s");
+}
+
+static void put_span(lag_says *to, int64_t ms) {
+    static const struct {
+        int64_t ms;
+        const char *name;
+    } units[] = {{86400000, "day"}, {3600000, "hour"}, {60000, "minute"}, {1000, "second"}};
+    size_t i = 0;
+    while (i < 3 && ms < 2 * units[i].ms) i++;
+    put_count(to, ms / units[i].ms, units[i].name);
+}
+
+static void put_partition(lag_says *to, const lag_view *v, const page_offset *o) {
+    if (v->several)
+        put(to, "%s/%" PRId32, o->topic.p, o->partition);
+    else
+        put(to, "partition %" PRId32, o->partition);
+}
+
+/* ---- what is known ---------------------------------------------------------------------------------------------------- */
+
+static bool is_held(const page_offset *o) { return cnk_page_lag(o) > 0 && o->offset >= o->stable; }
+
+static bool is_still(const lag_view *v, const page_offset *o) {
+    return o->waits && !is_held(o) && v->now_ms - o->at_ms > STILL_MS;
+}
+
+static const page_offset *first_that(const lag_view *v, bool (*is)(const lag_view *v, const page_offset *o),
+                                     size_t *ret_count) {
+    const page_offset *first = NULL;
+    *ret_count = 0;
+    for (size_t i = 0; i < v->count; i++) {
+        if (!is(v, &v->rows[i])) continue;
+        if (!first || cnk_page_lag(&v->rows[i]) > cnk_page_lag(first)) first = &v->rows[i];
+        ++*ret_count;
+    }
+    return first;
+}
+
+static bool lags(const lag_view *v, const page_offset *o) {
+    (void)v;
+    return cnk_page_lag(o) > 0;
+}
+static bool waits(const lag_view *v, const page_offset *o) {
+    (void)v;
+    return o->waits;
+}
+static bool is_orphan(const lag_view *v, const page_offset *o) { return lags(v, o) && o->member == 0; }
+static bool held(const lag_view *v, const page_offset *o) {
+    (void)v;
+    return is_held(o);
+}
+
+/* ---- the sentences ---------------------------------------------------------------------------------------------------- */
+
+/* *ret_most: whose partition has got more than half of the new messages, with the lag to show for it. */
+static const page_offset *crowded(const lag_view *v, int64_t lag) {
+    for (size_t i = 0; i < v->count && v->rates.known && v->count > 2; i++) {
+        const page_offset *o = &v->rows[i];
+        if (o->made * 5 > v->rates.made * 3 && cnk_page_lag(o) * 2 > lag) return o;
+    }
+    return NULL;
+}
+
+static void put_rates(lag_says *to, const lag_view *v) {
+    put(to, "It reads ");
+    put_count(to, v->rates.read * 1000 / v->rates.ms, NULL);
+    put(to, " a second, and ");
+    put_count(to, v->rates.made * 1000 / v->rates.ms, NULL);
+    put(to, " are produced. ");
+}
+
+static void say_speed(lag_says *to, const lag_view *v, int64_t lag) {
+    const page_offset *most = crowded(v, lag);
+    if (!v->rates.known) {
+        to->title = "It is behind.";
+        put_count(to, lag, "message");
+        put(to, lag == 1 ? " waits." : " wait.");
+        put(to, " How fast it reads is known in some seconds.");
+    } else if (most) {
+        to->title = "One partition gets most of the messages.";
+        to->at = most;
+        put(to, "%d %% go to ", (int)(most->made * 100 / v->rates.made));
+        put_partition(to, v, most);
+        put(to, ", where only one member can read them. The messages' keys decide that.");
+    } else if (v->rates.read * 50 <= v->rates.made * 51) {
+        to->title = "It reads less than is produced.";
+        put_rates(to, v);
+        if (v->members < v->count)
+            put(to, "More members would help: there are %zu for %zu partitions.", v->members, v->count);
+        else
+            put(to, "More members would not help: each partition has one already.");
+    } else {
+        to->title = "It catches up.";
+        put_rates(to, v);
+        put(to, "Done in about ");
+        put_span(to, lag * v->rates.ms / (v->rates.read - v->rates.made));
+        put(to, ".");
+    }
+}
+
+static void say_still(lag_says *to, const lag_view *v, const page_offset *o, size_t count) {
+    to->title = count == 1         ? "Stuck at one message."
+                : count < v->count ? "Some partitions stand still."
+                                   : "It stands still.";
+    if (count == 1) {
+        put_partition(to, v, o);
+        to->because[0] = v->several ? to->because[0] : 'P';
+    } else {
+        put_count(to, (int64_t)count, "partition");
+    }
+    put(to, count == 1 ? " has stood still for " : " have stood still for ");
+    put_span(to, v->now_ms - o->at_ms);
+    put(to, count < v->count ? "; the others go on." : ".");
+    put(to, count == 1 ? " Its member is in the group, but does not get past the message."
+                       : " The members are there, but commit nothing.");
+}
+
+void cnk_lag_say(const lag_view *v, lag_says *ret) {
+    size_t count;
+    int64_t lag = 0;
+    for (size_t i = 0; i < v->count; i++) lag += cnk_page_lag(&v->rows[i]);
+    *ret = (lag_says){.title = "It keeps up.", .at = first_that(v, lags, &count)};
+    const page_offset *o;
+    if (v->members == 0) {
+        ret->title = "Nobody is in the group.";
+        if (lag > 0) put_count(ret, lag, "message");
+        put(ret, lag == 0 ? "Nothing waits for it either." : lag == 1 ? " waits." : " wait.");
+    } else if (v->settles || v->count == 0) {
+        ret->title = v->settles ? "Its members are being given their partitions." : "Its members have no partitions.";
+        put(ret, v->settles ? "That happens when one comes or goes, and takes some seconds."
+                            : "There is no such topic, or they have not asked for one.");
+    } else if ((o = first_that(v, is_orphan, &count))) {
+        ret->title = "Nobody reads one of the partitions.";
+        ret->at = o;
+        put_count(ret, cnk_page_lag(o), "message");
+        put(ret, " in ");
+        put_partition(ret, v, o);
+        put(ret, ", which no member of the group has.");
+    } else if ((o = first_that(v, is_still, &count))) {
+        ret->at = o;
+        say_still(ret, v, o, count);
+    } else if ((o = first_that(v, held, &count))) {
+        ret->title = "An open transaction holds it back.";
+        ret->at = o;
+        put_count(ret, o->end - o->stable, "message");
+        put(ret, " in ");
+        put_partition(ret, v, o);
+        put(ret, " can be read once a producer has ended its transaction.");
+    } else if (first_that(v, waits, &count)) {
+        say_speed(ret, v, lag);
+    } else {
+        ret->at = NULL;
+        if (lag > 0) put_count(ret, lag, "message");
+        put(ret, lag == 0 ? "Everything has been read." : lag == 1 ? " has just come." : " have just come.");
+    }
+}
+
+/* ---- samples ---------------------------------------------------------------------------------------------------------- */
+
+typedef struct lag_sample {
+    int64_t now_ms;
+    size_t count;
+    struct {
+        int64_t offset, end;
+    } * rows;
+} lag_sample;
+
+struct lag_group {
+    char name[LAG_NAME_MAX + 1];
+    lag_sample samples[SAMPLES]; /* the oldest first */
+    size_t count;
+};
+
+static void sample_drop(struct lag_group *g) {
+    cnk_free(g->samples[0].rows);
+    memmove(g->samples, g->samples + 1, --g->count * sizeof g->samples[0]);
+}
+
+void cnk_lag_free(lag_groups *all) {
+    for (size_t i = 0; i < LAG_GROUPS_MAX; i++) {
+        while (all->at[i] && all->at[i]->count > 0) sample_drop(all->at[i]);
+        cnk_free(all->at[i]);
+        all->at[i] = NULL;
+    }
+}
+
+/* The group's place; else a free one, or that of whom nobody has looked at for longest. */
+static struct lag_group *find(lag_groups *all, const char *name) {
+    struct lag_group **to = &all->at[0];
+    for (size_t i = 0; i < LAG_GROUPS_MAX; i++) {
+        struct lag_group *g = all->at[i];
+        if (g && strcmp(g->name, name) == 0) return g;
+        if (*to && (!g || g->count == 0 ||
+                    ((*to)->count > 0 && g->samples[g->count - 1].now_ms < (*to)->samples[(*to)->count - 1].now_ms)))
+            to = &all->at[i];
+    }
+    while (*to && (*to)->count > 0) sample_drop(*to);
+    if (!*to) *to = cnk_calloc(1, sizeof **to);
+    if (*to) snprintf((*to)->name, sizeof(*to)->name, "%s", name);
+    return *to;
+}
+
+void cnk_lag_rates(lag_groups *all, const char *group, lag_view *v) {
+    struct lag_group *g = strlen(group) <= LAG_NAME_MAX ? find(all, group) : NULL;
+    v->rates.known = false;
+    for (size_t i = 0; i < v->count; i++) /* who has committed nothing yet may have come a moment ago */
+        if (v->rows[i].offset < 0) v->rows[i].at_ms = v->now_ms;
+    if (!g) return;
+    /* Partitions that have come or gone make another row of each. */
+    while (g->count > 0 && (g->samples[0].count != v->count || v->now_ms - g->samples[0].now_ms > SAMPLES * SAMPLE_MS))
+        sample_drop(g);
+    const lag_sample *old = &g->samples[0];
+    for (size_t i = 0; i < v->count && g->count > 0; i++)
+        if (v->rows[i].offset < 0 && old->rows[i].offset < 0) v->rows[i].at_ms = old->now_ms;
+    if (g->count > 0 && v->now_ms - old->now_ms >= SAMPLE_MS) {
+        v->rates = (lag_rates){.known = true, .ms = v->now_ms - old->now_ms};
+        for (size_t i = 0; i < v->count; i++) {
+            v->rows[i].made = v->rows[i].end - old->rows[i].end;
+            v->rates.made += v->rows[i].made;
+            v->rates.read += v->rows[i].offset - old->rows[i].offset;
+        }
+    }
+    if (v->count > LAG_ROWS_MAX || (g->count > 0 && v->now_ms - g->samples[g->count - 1].now_ms < SAMPLE_MS)) return;
+    if (g->count == SAMPLES) sample_drop(g);
+    lag_sample *s = &g->samples[g->count];
+    *s = (lag_sample){.now_ms = v->now_ms, .count = v->count};
+    s->rows = cnk_malloc((v->count + 1) * sizeof *s->rows);
+    if (!s->rows) return;
+    for (size_t i = 0; i < v->count; i++) {
+        s->rows[i].offset = v->rows[i].offset;
+        s->rows[i].end = v->rows[i].end;
+    }
+    g->count++;
+}

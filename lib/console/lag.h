@@ -1,0 +1,45 @@
+/* Why a consumer group lags. page_lag.c says how it is found. */
+#ifndef CNK_NODE_PAGE_LAG_H
+#define CNK_NODE_PAGE_LAG_H
+
+#include "console/console.h"
+
+enum {
+    LAG_FRESH_MS = 10000, /* messages that have just come do not count as waiting */
+    LAG_GROUPS_MAX = 16,
+    LAG_NAME_MAX = 255,
+    LAG_ROWS_MAX = 10000
+};
+
+typedef struct lag_rates {
+    bool known;
+    int64_t ms, made, read; /* in so many ms so many were produced and read */
+} lag_rates;
+
+typedef struct lag_view {
+    page_offset *rows; /* by place */
+    size_t count, members;
+    int64_t now_ms;
+    bool several; /* topics */
+    bool settles; /* the members are being given their partitions */
+    lag_rates rates;
+} lag_view;
+
+typedef struct lag_says {
+    const char *title; /* a short sentence, and what stands behind it */
+    char because[700];
+    const page_offset *at; /* the partition to look at; NULL: none */
+} lag_says;
+
+void cnk_lag_say(const lag_view *view, lag_says *ret_says);
+
+typedef struct lag_groups {
+    struct lag_group *at[LAG_GROUPS_MAX];
+} lag_groups;
+
+/* Fills in the rates, from what was there when somebody looked before, and remembers what is there now. Where nothing has been committed, at_ms becomes
+ * the first look that has seen it so. */
+void cnk_lag_rates(lag_groups *all, const char *group, lag_view *view);
+void cnk_lag_free(lag_groups *all);
+
+#endif

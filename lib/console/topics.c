@@ -1,0 +1,112 @@
+/* The topics, for the page's left column: {"total":5012,"found":12,"topics":[{"topic":"orders","partitions":6,"start":0,"end":48121,"newest":ms}]}
+ *
+ * start and end: the sums of the partitions' first and next offsets, so that two answers give a rate. newest: the time of the newest message; -1: there
+ * is none. "missing" partitions are not on this node. Topics with messages of the last hour come first, the fullest ones before the others.
+ *
+ * Owner: shard 0's thread. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "console/console.h"
+
+enum { ACTIVE_MS = 3600000 };
+
+typedef struct topic_row {
+    const char *name; /* in the arena, as long as the metadata may change */
+    size_t len, first;
+    int32_t partitions, missing;
+    int64_t start, end, newest;
+    bool active;
+} topic_row;
+
+typedef struct topics_state {
+    topic_row *rows;
+    size_t count, total;
+} topics_state;
+
+static int order(const void *a, const void *b) {
+    const topic_row *x = a, *y = b;
+    if (x->active != y->active) return x->active ? -1 : 1;
+    return x->end != y->end ? (x->end > y->end ? -1 : 1) : strcmp(x->name, y->name);
+}
+
+static void answered(cnk_list_offsets *op) {
+    page_ask *ask = op->arg;
+    topics_state *s = ask->state;
+    const int64_t now_ms = cnk_node_wall_ms();
+    for (size_t t = 0; t < s->count; t++) {
+        topic_row *row = &s->rows[t];
+        for (int32_t i = 0; i < row->partitions; i++) {
+            const cnk_list_offsets_part *p = &op->parts[row->first + (size_t)i];
+            row->missing += p->error != 0;
+            if (p->error) continue;
+            row->start += p->start;
+            row->end += p->offset;
+            if (p->record_timestamp > row->newest) row->newest = p->record_timestamp;
+        }
+        row->active = row->newest > now_ms - ACTIVE_MS;
+    }
+    if (s->count > 1) qsort(s->rows, s->count, sizeof *s->rows, order);
+    cnk_node_putf(&ask->body, "{\"now\":%" PRId64 ",\"total\":%zu,\"found\":%zu,\"topics\":[", now_ms, s->total,
+                  s->count);
+    for (size_t t = 0; t < s->count && t < ask->size; t++) {
+        const topic_row *row = &s->rows[t];
+        cnk_node_putf(&ask->body,
+                      "%s\n{\"topic\":\"%s\",\"partitions\":%" PRId32 ",\"missing\":%" PRId32 ",\"start\":%" PRId64
+                      ",\"end\":%" PRId64 ",\"newest\":%" PRId64 "}",
+                      t ? "," : "", row->name, row->partitions, row->missing, row->start, row->end, row->newest);
+    }
+    cnk_put(&ask->body, "]}\n");
+    ask->done(ask);
+}
+
+/* Internal topics are found when their name is asked for. */
+static bool is_wanted(const page_ask *ask, const cnk_meta_topic *topic) {
+    const cnk_text name = {topic->name, topic->name_len};
+    return ask->filter.len > 0 ? cnk_node_text_has(name, ask->filter) : !topic->internal;
+}
+
+static bool take(page_ask *ask, topics_state *s, const cnk_meta_topic *topic, cnk_list_offsets_part *parts) {
+    char *name = cnk_arena_alloc(&ask->arena, (size_t)topic->name_len + 1);
+    if (!name) return false;
+    memcpy(name, topic->name, (size_t)topic->name_len + 1);
+    topic_row *row = &s->rows[s->count++];
+    *row = (topic_row){.name = name,
+                       .len = topic->name_len,
+                       .first = ask->offsets.part_count,
+                       .partitions = topic->partition_count,
+                       .newest = -1};
+    for (int32_t i = 0; i < topic->partition_count; i++)
+        parts[ask->offsets.part_count++] = (cnk_list_offsets_part){
+            .route.topic = {name, row->len}, .route.partition = i, .leader_epoch = -1, .timestamp = CNK_OFFSET_BOUNDS};
+    return true;
+}
+
+void cnk_page_topics(page_ask *ask) {
+    const cnk_view view = cnk_view_of(cnk_page_shard(ask), &ask->caller.context);
+    const cnk_meta_topic *topic;
+    size_t partitions = 0;
+    for (size_t it = 0; (topic = cnk_view_next(&view, &it));)
+        if (is_wanted(ask, topic)) partitions += (size_t)topic->partition_count;
+    if (partitions > PAGE_PARTITIONS_MAX) partitions = PAGE_PARTITIONS_MAX;
+    topics_state *s = ask->state = cnk_arena_alloc(&ask->arena, sizeof *s);
+    cnk_list_offsets_part *parts = cnk_arena_alloc(&ask->arena, (partitions + 1) * sizeof *parts);
+    topic_row *rows = cnk_arena_alloc(&ask->arena, (cnk_view_count(&view) + 1) * sizeof *rows);
+    if (!s || !parts || !rows) {
+        ask->status = 503;
+        ask->done(ask);
+        return;
+    }
+    *s = (topics_state){.rows = rows};
+    ask->offsets = (cnk_list_offsets){
+        .context = &ask->caller.context, .any_replica = true, .parts = parts, .done = answered, .arg = ask};
+    for (size_t it = 0; (topic = cnk_view_next(&view, &it));) {
+        s->total += !topic->internal;
+        const size_t wanted = ask->offsets.part_count + (size_t)topic->partition_count;
+        if (is_wanted(ask, topic) && wanted <= partitions && !take(ask, s, topic, parts)) break;
+    }
+    const int rc = cnk_broker_list_offsets(cnk_page_shard(ask), &ask->offsets);
+    if (rc == CNK_PENDING) return;
+    for (size_t i = 0; rc < 0 && i < ask->offsets.part_count; i++) parts[i].error = rc;
+    answered(&ask->offsets);
+}

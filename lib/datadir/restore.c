@@ -1,0 +1,176 @@
+/* A data directory from the object store: recover.from.
+ *
+ *     lock ─► `recovering` ─► wal/ and packs/ (lib/backup; of a cluster: recover_cluster.c) ─► `identity` ─► `recovering` goes
+ *
+ * Crash rule: while `recovering` is there and `identity` is not, the next try deletes what there is, and begins anew. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/error.h"
+#include "base/mem.h"
+#include "datadir/restore.h"
+
+typedef struct directory {
+    cnk_recovery r;
+    chronik_node *node; /* that starts; NULL: none does */
+    bool identity, data, recovering;
+} directory;
+
+static int note_name(void *arg, const char *name) {
+    directory *d = arg;
+    d->identity |= strcmp(name, "identity") == 0;
+    d->recovering |= strcmp(name, CNK_DIRECTORY_RECOVERING) == 0;
+    d->data |= strcmp(name, "wal") == 0 || strcmp(name, "packs") == 0;
+    return 0;
+}
+
+/* The data directory's name may be new, and so may those above it. These may be unreadable, and are old then. */
+static int sync_names(const cnk_recovery *r, chronik_error *err) {
+    char part[RECOVER_PATH_BYTES];
+    int rc = r->io->disk_ops->sync_dir(r->io->disk, r->path[0] == '/' ? "/" : ".", err);
+    for (size_t i = 1; r->path[i] && r->path[i + 1]; i++) {
+        if (r->path[i] != '/' || r->path[i + 1] == '/') continue;
+        snprintf(part, sizeof part, "%.*s", (int)i, r->path);
+        rc = r->io->disk_ops->sync_dir(r->io->disk, part, err);
+    }
+    return rc;
+}
+
+static int begin(const cnk_recovery *r, chronik_error *err) {
+    char path[RECOVER_PATH_BYTES + 16];
+    chronik_file *file = NULL;
+    snprintf(path, sizeof path, "%s/" CNK_DIRECTORY_RECOVERING, r->path);
+    int rc = r->io->disk_ops->open(r->io->disk, path, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE, err, &file);
+    r->io->disk_ops->close(r->io->disk, file);
+    if (!rc) rc = r->io->disk_ops->sync_dir(r->io->disk, r->path, err);
+    if (!rc) rc = sync_names(r, err);
+    return rc ? rc : cnk_backup_empty(r->io, r->path, err);
+}
+
+static void end(const cnk_recovery *r) {
+    char path[RECOVER_PATH_BYTES + 16];
+    snprintf(path, sizeof path, "%s/" CNK_DIRECTORY_RECOVERING, r->path);
+    (void)r->io->disk_ops->unlink(r->io->disk, path, NULL); /* else it is ignored */
+    (void)r->io->disk_ops->sync_dir(r->io->disk, r->path, NULL);
+}
+
+/* Of a cluster, the oldest copy may be the only one that has some partition. */
+static int64_t moment_of(const cnk_backup_copies *copies, bool cluster) {
+    int64_t ms = copies->at->moment_ms;
+    for (size_t i = 1; cluster && i < copies->listed; i++)
+        if (copies->at[i].moment_ms < ms) ms = copies->at[i].moment_ms;
+    return ms;
+}
+
+static void tell(const cnk_recovery *r, const char *url, bool cluster, const cnk_backup_result *result) {
+    char when[CNK_TIME_TEXT], text[RECOVER_PATH_BYTES + 400];
+    snprintf(text, sizeof text,
+             "the data directory has been recovered from %s: %llu files, %llu MB, as of %s. What was stored later is "
+             "lost. %s",
+             url, (unsigned long long)result->files, (unsigned long long)((result->bytes + 999999) / 1000000),
+             cnk_node_time_text(moment_of(&r->copies, cluster), when),
+             cluster ? "The old nodes must not run any more. This single node has all partitions of the cluster; "
+                       "chronik-recovery(7) says how to add others"
+                     : "The node that made the copy must not run any more");
+    r->line(r->arg, text);
+}
+
+/* Reads all lists, before anything is changed. */
+static int has_cluster(const cnk_recovery *r, chronik_error *err, bool *ret_has) {
+    int rc = 0;
+    for (size_t i = 0; !rc && i < r->copies.listed; i++) {
+        cnk_backup_result result;
+        rc = cnk_backup_look(r->store.ops, r->store.self, &r->copies.at[i], false, err, &result);
+        *ret_has |= !rc && !result.single;
+    }
+    return rc;
+}
+
+/* A node that has only lost its disk, and has recover.from among its options, must not take the store from a living cluster. */
+static int check_alone(const directory *d, chronik_error *err) {
+    if (!d->node || d->node->peer_count == 0) return 0;
+    return cnk_error(err, CHRONIK_EINVAL, 0,
+                     "it has a cluster's copies, and cluster.peers is set. If all nodes are lost, recover on one of "
+                     "them without cluster.peers. To join the others, start without recover.from");
+}
+
+static int restore(cnk_recovery *r, bool cluster, chronik_error *err, cnk_backup_result *ret_result) {
+    const chronik_store_ops *store = r->store.ops;
+    int rc = begin(r, err);
+    if (!rc)
+        rc = cnk_backup_supersede(store, r->store.self, r->copies.at, cluster ? r->copies.count : 1, err,
+                                  &r->recoveries);
+    if (!rc) rc = cnk_backup_find(store, r->store.self, &r->copies, err);
+    if (!rc)
+        rc = cluster ? cnk_recovery_rebuild(r, err, ret_result)
+                     : cnk_backup_restore(r->io, r->path, store, r->store.self, r->copies.at, err, ret_result);
+    if (!rc) rc = cnk_directory_recovered(r->io, r->path, ret_result->identity, r->recoveries, err);
+    if (!rc) end(r);
+    return rc;
+}
+
+static int recover(directory *d, const char *url, chronik_error *err) {
+    cnk_recovery *r = &d->r;
+    chronik_error why = CHRONIK_ERROR_INIT;
+    cnk_store_options options;
+    cnk_backup_result result;
+    bool cluster = false;
+    cnk_store_options_of(r->conf, &options);
+    int rc = cnk_store_open(url, &options, &why, &r->store);
+    const bool opened = rc == 0;
+    if (!rc) rc = cnk_backup_find(r->store.ops, r->store.self, &r->copies, &why);
+    const bool begins_empty =
+        opened && rc == CHRONIK_ENOTFOUND && d->node && cnk_conf_bool(r->conf, CNK_CONF_RECOVER_OPTIONAL);
+    if (!rc) rc = has_cluster(r, &why, &cluster);
+    if (!rc && cluster) rc = check_alone(d, &why);
+    if (!rc && d->node) cnk_node_log(d->node, CHRONIK_LOG_INFO, "recovering the data directory from %s", url);
+    if (!rc) rc = restore(r, cluster, &why, &result);
+    if (!rc) tell(r, url, cluster, &result);
+    cnk_store_close(&r->store);
+    cnk_free(r->copies.at);
+    if (begins_empty) cnk_node_log(d->node, CHRONIK_LOG_WARN, "%s has no copy, so this node begins empty", url);
+    return rc && !begins_empty ? cnk_error(err, rc, 0, "nothing can be recovered from %s: %s", url, why.text) : 0;
+}
+
+static bool has_data(const directory *d) { return d->identity || (d->data && !d->recovering); }
+
+static int recover_if_empty(directory *d, const char *url, chronik_error *err) {
+    const chronik_io *io = d->r.io;
+    chronik_file *lock = NULL;
+    d->r.path = cnk_conf_text(d->r.conf, CNK_CONF_DATA_DIR);
+    int rc = cnk_directory_lock(io, d->r.path, err, &lock);
+    if (rc) return rc;
+    rc = io->disk_ops->list(io->disk, d->r.path, note_name, d, err);
+    if (!rc && !has_data(d)) rc = recover(d, url, err);
+    io->disk_ops->close(io->disk, lock);
+    return rc;
+}
+
+static void log_line(void *arg, const char *text) { cnk_node_log(arg, CHRONIK_LOG_WARN, "%s", text); }
+
+/* With data but no identity, the start says what is wrong. */
+int cnk_node_recover(chronik_node *node, chronik_error *err) {
+    const char *url = cnk_conf_text(node->conf, CNK_CONF_RECOVER_FROM);
+    directory d = {.r = {.io = node->io, .conf = node->conf, .line = log_line, .arg = node}, .node = node};
+    const int rc = url[0] ? recover_if_empty(&d, url, err) : 0;
+    if (!rc && d.identity)
+        cnk_node_log(node, CHRONIK_LOG_INFO, "%s has data, so nothing is recovered from %s", d.r.path, url);
+    return rc;
+}
+
+int chronik_store_restore(const chronik_config *config, const char *url, void (*line)(void *arg, const char *text),
+                          void *arg, chronik_error *err) {
+    char configured[RECOVER_PATH_BYTES];
+    chronik_io *io = NULL;
+    if (!config || !line) return cnk_error(err, CHRONIK_EINVAL, 0, "a config and a function for lines are needed");
+    directory d = {.r = {.conf = cnk_config_conf(config), .line = line, .arg = arg}};
+    if (!url && (!cnk_store_wanted(d.r.conf) || cnk_store_url_of(d.r.conf, configured, sizeof configured)))
+        return cnk_error(err, CHRONIK_EINVAL, 0, "name the object store that has the copy");
+    int rc = chronik_io_posix_new(NULL, err, &io);
+    d.r.io = io;
+    if (!rc) rc = recover_if_empty(&d, url ? url : configured, err);
+    if (!rc && has_data(&d))
+        rc = cnk_error(err, CHRONIK_EEXIST, 0, "%s has data: restore into an empty data.dir", d.r.path);
+    chronik_io_posix_free(io);
+    return rc;
+}

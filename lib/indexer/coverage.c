@@ -1,0 +1,218 @@
+/* Which offsets of a partition have a split. What none has is scanned by searches, and indexed when there is time: the newest first.
+ *
+ * A view never changes: searches go on with the one they have begun with, whose files stay until then. */
+#include "indexer/indexer.h"
+
+#include "base/mem.h"
+
+#ifdef CNK_TEST_HOOKS
+uint64_t cnk_index_tail_bytes = UINT64_C(4) << 20, cnk_index_run_bytes = CNK_RUN_TEXT_MAX, cnk_index_look_ms = 1000;
+unsigned cnk_index_lane = CHRONIK_LANE_IDLE;
+#endif
+
+/* ---- splits ----------------------------------------------------------------------------------------------------------- */
+
+index_split *cnk_index_object_of(const index_split *s, const char *key) {
+    index_split *object = cnk_calloc(1, sizeof *object);
+    char *copy = object ? cnk_memdup(key, strlen(key) + 1) : NULL;
+    if (!copy) {
+        cnk_free(object);
+        return NULL;
+    }
+    *object = (index_split){.bytes = s->bytes, .tail = s->tail, .place = s->place, .key = copy};
+    atomic_store(&object->damaged, atomic_load(&s->damaged) && !s->local);
+    return object;
+}
+
+void cnk_index_split_free(index_split *s) {
+    cnk_free(s->key);
+    cnk_free(s);
+}
+
+void cnk_index_splits_free(cnk_list *list) {
+    for (cnk_list *l; (l = cnk_list_pop_front(list));) cnk_index_split_free(CNK_CONTAINER(l, index_split, link));
+}
+
+bool cnk_index_places_equal(const cnk_split_place *a, const cnk_split_place *b) {
+    return cnk_uuid_equal(&a->topic, &b->topic) && a->partition == b->partition && a->offsets.from == b->offsets.from &&
+           a->offsets.to == b->offsets.to && a->last_crc == b->last_crc && a->made_ms == b->made_ms;
+}
+
+static int64_t span_of(const index_split *s) { return s->place.offsets.to - s->place.offsets.from; }
+
+void cnk_index_found(index_part *part, index_split *split) {
+    cnk_list *at = part->found.next;
+    while (at != &part->found && span_of(CNK_CONTAINER(at, index_split, link)) >= span_of(split)) at = at->next;
+    cnk_list_push_back(at, &split->link); /* before it */
+}
+
+/* sign: 1 or -1. */
+static void count(node_index *x, const index_split *s, int sign) {
+    const uint64_t bytes = (uint64_t)sign * s->bytes;
+    if (s->local) x->bytes += bytes;
+    if (s->local && s->key) x->spare_bytes += bytes;
+    if (s->key) x->stored_bytes += bytes;
+    if (s->bytes > 0) x->splits += (uint64_t)sign;
+}
+
+void cnk_index_key_set(node_index *x, index_split *s, char *key) {
+    count(x, s, -1);
+    cnk_free(s->key);
+    s->key = key;
+    count(x, s, 1);
+}
+
+/* ---- views ------------------------------------------------------------------------------------------------------------ */
+
+size_t cnk_index_before(const index_view *view, int64_t offset) {
+    size_t low = 0, high = view ? view->count : 0;
+    while (low < high) {
+        const size_t middle = low + (high - low) / 2;
+        if (view->at[middle]->place.offsets.from < offset)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+index_split *cnk_index_same(const index_part *part, const index_split *split) {
+    const size_t before = cnk_index_before(part->view, split->place.offsets.to);
+    index_split *s = before > 0 ? part->view->at[before - 1] : NULL;
+    return s && s->bytes == split->bytes && cnk_index_places_equal(&s->place, &split->place) ? s : NULL;
+}
+
+void cnk_index_view_free(node_index *x, index_view *view) {
+    if (!view || --view->refs > 0) return;
+    for (size_t i = 0; i < view->count; i++)
+        if (--view->at[i]->refs == 0) cnk_list_push_back(&x->dead, &view->at[i]->link);
+    cnk_free(view);
+}
+
+static index_view *view_new(size_t room) {
+    index_view *v = cnk_calloc(1, sizeof *v + room * sizeof v->at[0]);
+    if (v) v->refs = 1;
+    return v;
+}
+
+static void view_add(index_view *v, index_split *s) {
+    s->refs++;
+    v->at[v->count++] = s;
+}
+
+static void view_set(node_index *x, index_part *part, index_view *view) {
+    index_view *old = part->view;
+    part->view = view;
+    for (size_t i = 0; old && i < old->count; i++) count(x, old->at[i], -1);
+    for (size_t i = 0; view && i < view->count; i++) count(x, view->at[i], 1);
+    cnk_index_view_free(x, old);
+}
+
+/* What overlaps the offsets goes; `split`, unless NULL, takes its place. False: no memory. */
+static bool replace(node_index *x, index_part *part, cnk_offsets offsets, index_split *split) {
+    const index_view *old = part->view;
+    const size_t all = old ? old->count : 0, before = cnk_index_before(old, offsets.to);
+    index_view *v = view_new(all + 1);
+    if (!v) return false;
+    for (size_t i = 0; old && i < before && old->at[i]->place.offsets.to <= offsets.from; i++) view_add(v, old->at[i]);
+    if (split) view_add(v, split);
+    for (size_t i = before; i < all; i++) view_add(v, old->at[i]);
+    view_set(x, part, v);
+    return true;
+}
+
+/* ---- the budget ------------------------------------------------------------------------------------------------------- */
+
+static bool goes_before(const index_split *a, const index_split *b) {
+    return !a->key != !b->key ? a->key != NULL : a->place.newest_ms < b->place.newest_ms;
+}
+
+/* One file goes: first those that the store has too, the oldest first. False: none could. */
+static bool drop_file(node_index *x) {
+    index_part *from = NULL;
+    const index_split *first = NULL;
+    size_t it = 0;
+    for (index_part *p; (p = cnk_map_next(&x->parts, &it));)
+        for (size_t i = 0; p->view && i < p->view->count; i++) {
+            const index_split *s = p->view->at[i];
+            if (!s->local || (first && !goes_before(s, first))) continue;
+            first = s;
+            from = p;
+        }
+    if (!first) return false;
+    if (!first->key) x->brim_bytes = x->bytes - x->spare_bytes - first->bytes;
+    index_split *object = first->key ? cnk_index_object_of(first, first->key) : NULL;
+    if ((object || !first->key) && replace(x, from, first->place.offsets, object)) return true;
+    if (object) cnk_index_split_free(object);
+    return false;
+}
+
+/* ---- covering --------------------------------------------------------------------------------------------------------- */
+
+bool cnk_index_cover(node_index *x, index_part *part, index_split *split) {
+    if (!replace(x, part, split->place.offsets, split)) return false;
+    while (x->bytes_max > 0 && x->bytes > x->bytes_max && drop_file(x)) {
+    }
+    return true;
+}
+
+/* The object of a split that goes is deleted, unless only its file was damaged: then the object takes its place. */
+static void leave(const node_index *x, index_part *part, const index_split *s) {
+    if (!s->key) return;
+    const bool sound = s->local && !s->stale && s->place.offsets.to > x->start;
+    index_split *object = sound ? NULL : cnk_index_object_of(s, s->key);
+    if (object) cnk_list_push_back(&part->unwanted, &object->link);
+    part->list_due |= !object || atomic_load(&s->damaged);
+}
+
+static bool stays(const node_index *x, const index_split *s) {
+    return s->place.offsets.to > x->start && !s->stale && !atomic_load(&s->damaged);
+}
+
+void cnk_index_uncover(node_index *x, index_part *part, bool all) {
+    const index_view *old = part->view;
+    size_t kept = 0;
+    while (old && !all && kept < old->count && stays(x, old->at[kept])) kept++;
+    if (all) view_set(x, part, NULL);
+    index_view *v = all || !old || kept == old->count ? NULL : view_new(old->count);
+    if (!v) return;
+    for (size_t i = 0; i < old->count; i++)
+        if (stays(x, old->at[i]))
+            view_add(v, old->at[i]);
+        else
+            leave(x, part, old->at[i]);
+    view_set(x, part, v);
+}
+
+/* ---- gaps --------------------------------------------------------------------------------------------------------------- */
+
+/* Old records are indexed only where there is room: what has been dropped for the budget would come back for ever. */
+static bool has_room(const node_index *x) {
+    const uint64_t most = x->brim_bytes < x->bytes_max ? x->brim_bytes : x->bytes_max;
+    return x->bytes_max == 0 || x->bytes - x->spare_bytes < most / 10 * 9;
+}
+
+bool cnk_index_gap(const node_index *x, const index_part *part, cnk_offsets *ret) {
+    const index_view *v = part->view;
+    const uint64_t each = part->record_bytes ? part->record_bytes : 256;
+    /* Compaction and recoveries leave many offsets without a record. */
+    const uint64_t full = cnk_index_run_bytes / each * 9 / 10 + 1, wider = part->empty_offsets * 4;
+    const uint64_t run = wider > full ? wider : full;
+    /* The store may have splits of what it has, until a listing has told. */
+    const int64_t start = part->list_due && x->stored_end > x->start ? x->stored_end : x->start;
+    int64_t high = x->end;
+    for (size_t i = v ? v->count : 0;; i--) {
+        int64_t low = i > 0 ? v->at[i - 1]->place.offsets.to : start;
+        if (low < start) low = start;
+        const bool newest = high == x->end;
+        const uint64_t offsets = high > low ? (uint64_t)(high - low) : 0;
+        const bool enough = !newest || part->record_bytes == 0 || offsets >= cnk_index_tail_bytes / each;
+        const bool wanted = enough && (has_room(x) || (newest && part->fresh));
+        if (offsets > 0 && wanted && high <= x->end) {
+            *ret = (cnk_offsets){offsets > run ? high - (int64_t)run : low, high};
+            return true;
+        }
+        if (i == 0) return false;
+        high = v->at[i - 1]->place.offsets.from;
+    }
+}

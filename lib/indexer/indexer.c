@@ -1,0 +1,262 @@
+/* The index of searchable topics: which partitions there are, and which has its turn.
+ *
+ *     metadata changed, or time for a look ─► partitions with news are due ─► one after the other: a run of records becomes a split, then the next
+ *     has its turn ─► none is due: memory is given back, until the next look
+ *
+ * It reads as a consumer does that reads committed records, and works on the lane IDLE. Where no topic is searchable there is nothing but a timer
+ * that is off. Owner: shard 0's thread. */
+#include "indexer/indexer.h"
+
+#include <stdio.h>
+
+#include "base/mem.h"
+
+static void next_turn(node_index *x);
+
+/* ---- partitions --------------------------------------------------------------------------------------------------------- */
+
+static void look_in(node_index *x, uint64_t ms) {
+    const chronik_loop *loop = cnk_index_loop(x);
+    loop->ops->timer_set(loop->self, x->timer, loop->ops->now_ns(loop->self) + ms * 1000000u);
+}
+
+static uint64_t visit_ms(void) { return cnk_index_look_ms * INDEX_VISIT_LOOKS; }
+
+static index_part *part_of(node_index *x, const cnk_meta_topic *topic, int32_t partition) {
+    const index_key key = {topic->id, partition};
+    index_part *part = cnk_map_get_bytes(&x->parts, &key, sizeof key);
+    if (part) return part;
+    part = cnk_calloc(1, sizeof *part + topic->name_len + 1);
+    if (!part) return NULL;
+    part->key = key;
+    part->list_due = true;
+    memcpy(part->topic, topic->name, topic->name_len);
+    cnk_list_init(&part->found);
+    cnk_list_init(&part->unwanted);
+    if (cnk_map_put_bytes(&x->parts, &part->key, sizeof part->key, part) == 0) return part;
+    cnk_free(part);
+    return NULL;
+}
+
+static void part_empty(node_index *x, index_part *part) {
+    cnk_index_uncover(x, part, true);
+    for (cnk_list *l; (l = cnk_list_pop_front(&part->found));) cnk_list_push_back(&x->dead, l);
+    cnk_index_splits_free(&part->unwanted);
+}
+
+/* Its topic is deleted or is not searchable any more, or this node has no replica of it any more. */
+static void part_free(node_index *x, index_part *part) {
+    cnk_map_remove_bytes(&x->parts, &part->key, sizeof part->key);
+    cnk_list_remove(&part->link);
+    part_empty(x, part);
+    cnk_free(part);
+}
+
+/* True: its leader has something to index, or to try again. */
+static bool has_news(index_part *part, const cnk_meta_leader *leader) {
+    const uint64_t messages = cnk_counter_get(&leader->messages_in), bytes = cnk_counter_get(&leader->bytes_in);
+    if (part->looked && (part->messages == messages || !part->leads)) return false;
+    /* Records may have become larger; compressed ones say little. */
+    if (part->record_bytes > 0 && messages > part->messages &&
+        (bytes - part->bytes) / (messages - part->messages) > part->record_bytes)
+        part->record_bytes = (bytes - part->bytes) / (messages - part->messages);
+    part->fresh |= part->messages != messages;
+    part->messages = messages;
+    part->bytes = bytes;
+    part->looked = true;
+    return true;
+}
+
+/* Without news, too, records expire and go to the store, and a leader elsewhere uploads splits. */
+static void look_at(node_index *x, index_part *part, const cnk_meta_topic *topic) {
+    const cnk_meta_leader *leader = topic->partitions[part->key.partition].leader;
+    const cnk_leader now = cnk_leader_of(leader);
+    const uint64_t now_ns = cnk_index_loop(x)->ops->now_ns(cnk_index_loop(x)->self);
+    part->round = x->round;
+    if (cnk_list_linked(&part->link) || part == x->now) return;
+    if (now.id != part->leader.id || now.epoch != part->leader.epoch || part->retired == topic->settings.searchable) {
+        part->looked = false;
+        part->list_due = true;
+    }
+    part->leader = now;
+    part->leads = now.id == x->node->identity.node_id;
+    part->retired = !topic->settings.searchable;
+    part->compacted = topic->settings.compact;
+    if (has_news(part, leader))
+        x->look_ms = cnk_index_look_ms + x->parts.count; /* looking at 10,000 takes a millisecond */
+    else if (now_ns - part->visited_ns < visit_ms() * 1000000u)
+        return;
+    else if (!part->leads && ++part->visits % INDEX_LIST_VISITS == 0)
+        part->list_due = true;
+    part->visited_ns = now_ns;
+    cnk_list_push_back(&x->due, &part->link);
+}
+
+static bool is_here(const node_index *x, const cnk_meta_partition *p) {
+    for (size_t i = 0; i < p->replica_count; i++)
+        if (p->replicas[i] == x->node->identity.node_id) return true;
+    return cnk_leader_of(p->leader).id == x->node->identity.node_id;
+}
+
+/* A leader deletes the objects of a topic that is not searchable any more, before it forgets the partition. */
+static bool has_objects_left(const index_part *part) {
+    return part->leads && part->listings > 0 &&
+           (!part->retired || part->list_due || !cnk_list_empty(&part->unwanted) || !cnk_list_empty(&part->found));
+}
+
+/* True: there is a searchable topic. */
+static bool look_at_all(node_index *x) {
+    const cnk_view view = cnk_view_of(x->node->shards[0].broker, &cnk_index_context);
+    size_t it = 0;
+    bool any = false;
+    x->round++;
+    if (!x->working) x->cluster_id = view.image->cluster_id;
+    for (const cnk_meta_topic *topic; (topic = cnk_view_next(&view, &it));) {
+        if (!topic->settings.searchable || topic->internal) continue;
+        any = true;
+        for (int32_t p = 0; p < topic->partition_count; p++) {
+            index_part *part = is_here(x, &topic->partitions[p]) ? part_of(x, topic, p) : NULL;
+            if (part) look_at(x, part, topic);
+        }
+    }
+    return any;
+}
+
+static void forget_others(node_index *x) {
+    cnk_list others; /* the map must not change while it is walked */
+    size_t it = 0;
+    cnk_list_init(&others);
+    for (index_part *part; (part = cnk_map_next(&x->parts, &it));) {
+        if (part->round == x->round || part == x->now) continue;
+        const cnk_meta_topic *topic =
+            cnk_meta_topic_by_id(cnk_shard_image(x->node->shards[0].broker), &part->key.topic);
+        if (topic && !topic->settings.searchable && has_objects_left(part)) {
+            look_at(x, part, topic);
+            continue;
+        }
+        cnk_list_remove(&part->link);
+        cnk_list_push_back(&others, &part->link);
+    }
+    for (cnk_list *l; (l = cnk_list_pop_front(&others));) part_free(x, CNK_CONTAINER(l, index_part, link));
+}
+
+static void look(void *arg) {
+    node_index *x = arg;
+    if (atomic_load(&x->stopped)) return;
+    x->look_ms = x->look_ms * 2 < visit_ms() ? x->look_ms * 2 : visit_ms();
+    x->crowded = x->store_down = false;
+    const bool any = look_at_all(x);
+    forget_others(x);
+    if (any || x->parts.count > 0) look_in(x, x->look_ms);
+    if (!x->working && (!cnk_list_empty(&x->due) || !cnk_list_empty(&x->dead) || !x->found)) {
+        x->working = true;
+        atomic_fetch_add(&x->node->calls_open, 1); /* a stop waits for it */
+        cnk_index_then(x, next_turn);
+    }
+}
+
+void cnk_index_damaged(node_index *x, const index_key *key) {
+    index_part *part = cnk_map_get_bytes(&x->parts, key, sizeof *key);
+    cnk_counter_add(&x->damaged, 1);
+    if (!part || atomic_load(&x->stopped)) return;
+    part->looked = false;
+    look_in(x, cnk_index_look_ms);
+}
+
+/* ---- turns -------------------------------------------------------------------------------------------------------------- */
+
+static void rest(node_index *x) {
+    cnk_run_free(x->run);
+    cnk_writer_free(&x->records);
+    x->run = NULL;
+    x->working = false;
+    atomic_fetch_sub(&x->node->calls_open, 1);
+}
+
+/* Files of an earlier start go to their partitions. After a crash one may have been merged of others. */
+static void found_read(node_index *x) {
+    x->found = true;
+    for (cnk_list *l; (l = cnk_list_pop_front(&x->handed));) {
+        index_split *split = CNK_CONTAINER(l, index_split, link);
+        const index_key key = {split->place.topic, split->place.partition};
+        index_part *part = cnk_map_get_bytes(&x->parts, &key, sizeof key);
+        if (part)
+            cnk_index_found(part, split);
+        else
+            cnk_list_push_back(&x->dead, &split->link);
+    }
+    cnk_index_then(x, next_turn);
+}
+
+static void next_turn(node_index *x) {
+    x->now = NULL;
+    if (atomic_load(&x->stopped)) {
+        rest(x);
+    } else if (!x->found) {
+        cnk_index_read_found(x, found_read);
+    } else if (!cnk_list_empty(&x->dead)) {
+        cnk_index_delete_dead(x, next_turn);
+    } else if (!cnk_list_empty(&x->due)) {
+        x->now = CNK_CONTAINER(cnk_list_pop_front(&x->due), index_part, link);
+        cnk_index_part(x);
+    } else {
+        rest(x);
+    }
+}
+
+/* ---- its life ------------------------------------------------------------------------------------------------------------- */
+
+int cnk_node_index_open(chronik_node *node) {
+    const char *data = cnk_conf_text(node->conf, CNK_CONF_DATA_DIR);
+    const chronik_loop *loop = node->shards[0].loop;
+    node_index *x = cnk_calloc(1, sizeof *x);
+    if (!x) return CHRONIK_ENOMEM;
+    node->index = x;
+    x->node = node;
+    x->turn_over = next_turn;
+    x->look_ms = cnk_index_look_ms;
+    cnk_index_pace_begin(x);
+    x->bytes_max = (uint64_t)cnk_conf_int(node->conf, CNK_CONF_INDEX_BYTES);
+    x->brim_bytes = UINT64_MAX;
+    cnk_list_init(&x->due);
+    cnk_list_init(&x->dead);
+    cnk_list_init(&x->handed);
+    cnk_writer_growing(&x->records, 0);
+    x->dir = cnk_malloc(strlen(data) + sizeof "/index");
+    if (!x->dir || loop->ops->timer_new(loop->self, look, x, &x->timer)) return CHRONIK_ENOMEM;
+    sprintf(x->dir, "%s/index", data);
+    cnk_index_list(x);
+    x->found = x->number_count == 0;
+    return 0;
+}
+
+void cnk_node_index_changed(chronik_node *node) {
+    node_index *x = node->index;
+    if (!x || atomic_load(&x->stopped) || atomic_load(&node->state) != NODE_READY) return;
+    x->look_ms = cnk_index_look_ms;
+    look_in(x, cnk_index_look_ms);
+}
+
+void cnk_node_index_stop(chronik_node *node) {
+    if (node->index) atomic_store(&node->index->stopped, true);
+}
+
+void cnk_node_index_free(chronik_node *node) {
+    node_index *x = node->index;
+    size_t it = 0;
+    if (!x) return;
+    for (index_part *part; (part = cnk_map_next(&x->parts, &it));) {
+        part_empty(x, part);
+        cnk_free(part);
+    }
+    cnk_map_free(&x->parts);
+    cnk_index_splits_free(&x->dead); /* their files stay, for the next start */
+    cnk_index_splits_free(&x->handed);
+    if (x->timer) node->shards[0].loop->ops->timer_free(node->shards[0].loop->self, x->timer);
+    cnk_run_free(x->run);
+    cnk_writer_free(&x->records);
+    cnk_free(x->numbers);
+    cnk_free(x->dir);
+    cnk_free(x);
+    node->index = NULL;
+}

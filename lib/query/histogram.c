@@ -1,0 +1,82 @@
+/* How many hits there are over time, as bars. Nobody knows beforehand which time they cover, so the bars become wider as it grows, by steps that
+ * people count in: each is a multiple of the one before it.
+ *
+ * Clocks go wrong. One record of 1970 would leave a single bar for all others, so times before 2000 and after tomorrow are counted apart. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "query/query.h"
+
+#define SECOND 1000
+#define HOUR (INT64_C(3600) * SECOND)
+#define DAY (24 * HOUR)
+#define YEAR_2000 INT64_C(946684800000)
+#define YEAR_2100 INT64_C(4102444800000) /* the widest bars reach so far */
+
+static const int64_t steps[] = {1,           5,           10,        50,        100,      500,      SECOND, 5 * SECOND,
+                                10 * SECOND, 30 * SECOND, HOUR / 60, HOUR / 12, HOUR / 6, HOUR / 2, HOUR,   3 * HOUR,
+                                6 * HOUR,    12 * HOUR,   DAY,       7 * DAY,   28 * DAY, 364 * DAY};
+
+static void widen(search_bars *b) {
+    const int64_t factor = steps[b->step + 1] / steps[b->step], first = b->first / factor;
+    uint64_t wider[SEARCH_BARS] = {0};
+    for (int64_t i = 0; i < b->count; i++) wider[(b->first + i) / factor - first] += b->hits[i];
+    b->count = (b->first + b->count - 1) / factor - first + 1;
+    b->first = first;
+    b->step++;
+    memcpy(b->hits, wider, sizeof wider);
+}
+
+static void add(search_bars *b, int64_t time_ms, uint64_t hits) {
+    for (;; widen(b)) {
+        const int64_t at = time_ms / steps[b->step];
+        const int64_t first = b->count == 0 || at < b->first ? at : b->first;
+        const int64_t end = b->count == 0 || at >= b->first + b->count ? at + 1 : b->first + b->count;
+        if (end - first > SEARCH_BARS) continue;
+        if (b->count > 0 && first < b->first) {
+            const size_t more = (size_t)(b->first - first);
+            memmove(b->hits + more, b->hits, (size_t)b->count * sizeof b->hits[0]);
+            memset(b->hits, 0, more * sizeof b->hits[0]);
+        }
+        b->first = first;
+        b->count = end - first;
+        b->hits[at - first] += hits;
+        return;
+    }
+}
+
+void cnk_bars_add(search_bars *b, int64_t time_ms, int64_t now_ms) {
+    if (time_ms < YEAR_2000 || time_ms > now_ms + DAY || time_ms >= YEAR_2100)
+        b->others++;
+    else
+        add(b, time_ms, 1);
+}
+
+/* u64 others · u8 step · u64 first · u8 count · u64 hits of each. */
+void cnk_bars_write(const search_bars *b, cnk_writer *w) {
+    cnk_write_le64(w, b->others);
+    cnk_write_u8(w, (uint8_t)b->step);
+    cnk_write_le64(w, (uint64_t)b->first);
+    cnk_write_u8(w, (uint8_t)b->count);
+    for (int64_t i = 0; i < b->count; i++) cnk_write_le64(w, b->hits[i]);
+}
+
+void cnk_bars_take(search_bars *b, cnk_reader *r) {
+    b->others += cnk_read_le64(r);
+    const size_t step = cnk_read_u8(r);
+    const uint64_t first = cnk_read_le64(r), count = cnk_read_u8(r);
+    if (count == 0) return;
+    if (step >= sizeof steps / sizeof steps[0] || first < (uint64_t)(YEAR_2000 / steps[step]) || first > YEAR_2100 ||
+        first + count - 1 > (uint64_t)(YEAR_2100 / steps[step]))
+        cnk_reader_fail(r);
+    if (b->count == 0 && !r->error) b->step = step;
+    while (b->step < step && !r->error) widen(b);
+    for (uint64_t i = 0; i < count && !r->error; i++) add(b, (int64_t)(first + i) * steps[step], cnk_read_le64(r));
+}
+
+void cnk_bars_put(cnk_writer *w, const search_bars *b) {
+    cnk_node_putf(w, ",\"bars\":{\"from\":%" PRId64 ",\"step\":%" PRId64 ",\"others\":%" PRIu64 ",\"hits\":[",
+                  b->first * steps[b->step], steps[b->step], b->others);
+    for (int64_t i = 0; i < b->count; i++) cnk_node_putf(w, "%s%" PRIu64, i ? "," : "", b->hits[i]);
+    cnk_put(w, "]}");
+}

@@ -1,0 +1,538 @@
+/* The hits of a search, and its answer.
+ *
+ * Only as many hits are kept as the page has, in copies, since what they were found in is given back. They stand in a heap whose first is the
+ * one that would be the last of the page, so that a better one takes its place. */
+#include "query/query.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/base64.h"
+#include "search/text.h"
+
+enum { HEADERS_SHOWN_MAX = 256 };
+
+/* ---- order ------------------------------------------------------------------------------------------------------------ */
+
+static int compare_places(cnk_text a_topic, int32_t a, cnk_text b_topic, int32_t b) {
+    const size_t len = a_topic.len < b_topic.len ? a_topic.len : b_topic.len;
+    const int order = a_topic.p == b_topic.p ? 0 : memcmp(a_topic.p, b_topic.p, len);
+    if (order) return order;
+    if (a_topic.len != b_topic.len) return a_topic.len < b_topic.len ? -1 : 1;
+    return (a > b) - (a < b);
+}
+
+/* Negative: a comes first. By the order's keys, topic, partition; then the newer offset, unless the oldest time comes first. */
+static int compare(const search_page *page, const search_after *a, const search_after *b) {
+    const int way = page->kind.by_time && !page->kind.descending ? 1 : -1;
+    int order = page->order ? cnk_order_compare(page->order, a->rank, b->rank)
+                            : way * ((a->timestamp > b->timestamp) - (a->timestamp < b->timestamp));
+    if (!order) order = compare_places(a->topic, a->partition, b->topic, b->partition);
+    return order ? order : way * ((a->offset > b->offset) - (a->offset < b->offset));
+}
+
+static search_after place_of(const search_target *t, const cnk_record *r, const char *rank) {
+    return (search_after){
+        .timestamp = r->timestamp, .offset = r->offset, .topic = t->topic, .partition = t->partition, .rank = rank};
+}
+
+static int compare_hits(const search_page *page, const search_hit *a, const search_hit *b) {
+    const search_after x = place_of(a->target, &a->record, a->rank.p), y = place_of(b->target, &b->record, b->rank.p);
+    return compare(page, &x, &y);
+}
+
+cnk_bar cnk_page_bar(const search_page *page, const search_target *t, int64_t below) {
+    const search_hit *last = page->hits[0];
+    const int order = compare_places(t->topic, t->partition, last->target->topic, last->target->partition);
+    const bool loses_ties = order > 0 || (order == 0 && below <= last->record.offset);
+    return (cnk_bar){last->score, page->kind.keys == 1 && loses_ties};
+}
+
+/* ---- the heap --------------------------------------------------------------------------------------------------------- */
+
+static void sink(search_page *page) {
+    for (size_t i = 0;;) {
+        size_t last = i;
+        for (size_t child = 2 * i + 1; child <= 2 * i + 2 && child < page->count; child++)
+            if (compare_hits(page, page->hits[child], page->hits[last]) > 0) last = child;
+        if (last == i) return;
+        search_hit *hit = page->hits[i];
+        page->hits[i] = page->hits[last];
+        page->hits[last] = hit;
+        i = last;
+    }
+}
+
+static void rise(search_page *page) {
+    for (size_t i = page->count - 1; i > 0;) {
+        const size_t parent = (i - 1) / 2;
+        if (compare_hits(page, page->hits[i], page->hits[parent]) <= 0) return;
+        search_hit *hit = page->hits[i];
+        page->hits[i] = page->hits[parent];
+        page->hits[parent] = hit;
+        i = parent;
+    }
+}
+
+static void drop_last(search_page *page) {
+    search_hit *last = page->hits[0];
+    page->bytes -= last->bytes;
+    page->hits[0] = page->hits[--page->count];
+    sink(page);
+    cnk_free(last);
+}
+
+/* Not in the middle of a character. */
+static int32_t whole_character(const uint8_t *value, int32_t at, int32_t len) {
+    for (int i = 0; i < 3 && at > 0 && at < len && (value[at] & 0xc0) == 0x80; i++) at--;
+    return at;
+}
+
+/* The piece of the value that is shown: *ret_from up to the end that it gives. */
+static int32_t cut_value(const search_page *page, const cnk_record *r, int32_t *ret_from) {
+    int32_t from = page->value_from;
+    *ret_from = 0;
+    if (!r->value || page->value_bytes == 0 || (from <= 0 && r->value_len <= page->value_bytes)) return r->value_len;
+    if (from >= 0) { /* bytes, not text */
+        if (from > r->value_len) from = r->value_len;
+        *ret_from = from;
+        return r->value_len - from > page->value_bytes ? from + page->value_bytes : r->value_len;
+    }
+    from = (int32_t)cnk_query_first(page->query, r->value, (size_t)r->value_len) - page->value_bytes / 4;
+    if (from > r->value_len - page->value_bytes) from = r->value_len - page->value_bytes;
+    if (from < 0) from = 0;
+    *ret_from = whole_character(r->value, from, r->value_len);
+    return whole_character(r->value, from + page->value_bytes, r->value_len);
+}
+
+static search_hit *copy(const search_hit *of) {
+    const cnk_record *r = &of->record;
+    const size_t key = r->key ? (size_t)r->key_len : 0, value = r->value ? (size_t)r->value_len : 0;
+    const size_t bytes = sizeof(search_hit) + key + value + r->headers_len + of->rank.len;
+    search_hit *hit = cnk_malloc(bytes);
+    if (!hit) return NULL;
+    *hit = *of;
+    hit->bytes = bytes;
+    uint8_t *to = hit->data;
+    if (r->key) hit->record.key = memcpy(to, r->key, key);
+    if (r->value) hit->record.value = memcpy(to + key, r->value, value);
+    if (r->headers_len) memcpy(to + key + value, r->headers, r->headers_len);
+    hit->record.headers = to + key + value;
+    if (of->rank.p) hit->rank.p = memcpy(to + key + value + r->headers_len, of->rank.p, of->rank.len);
+    return hit;
+}
+
+static bool has_place(const search_page *page, const search_target *target, const cnk_record *record, cnk_text rank) {
+    const search_after here = place_of(target, record, rank.p);
+    if (page->wanted == 0 || (page->after.set && compare(page, &here, &page->after) <= 0)) return false;
+    if (page->count < page->wanted) return true;
+    const search_after last = place_of(page->hits[0]->target, &page->hits[0]->record, page->hits[0]->rank.p);
+    return compare(page, &here, &last) <= 0;
+}
+
+void cnk_page_cut(search_page *page, size_t count) {
+    while (page->count > count) drop_last(page);
+    if (page->wanted > count) page->wanted = count;
+    page->cut = true;
+}
+
+int cnk_page_offer_hit(search_page *page, const search_hit *offered) {
+    if (!has_place(page, offered->target, &offered->record, offered->rank)) return 0;
+    void *items = page->hits;
+    if (cnk_array_reserve(&items, &page->capacity, page->count + 1, sizeof(search_hit *))) return CHRONIK_ENOMEM;
+    page->hits = items;
+    search_hit *hit = copy(offered);
+    if (!hit) return CHRONIK_ENOMEM;
+    page->hits[page->count++] = hit;
+    page->bytes += hit->bytes;
+    rise(page);
+    if (page->count > page->wanted) drop_last(page);
+    while (page->bytes > SEARCH_HITS_BYTES && page->count > 1) cnk_page_cut(page, page->count - 1);
+    return 0;
+}
+
+int cnk_page_offer(search_page *page, const search_target *target, const cnk_record *r, cnk_text rank, float score) {
+    if (!has_place(page, target, r, rank)) return 0;
+    search_hit hit = {.target = target, .value_size = r->value_len, .score = score, .rank = rank, .record = *r};
+    const int32_t end = cut_value(page, r, &hit.value_from);
+    if (r->value) hit.record.value += hit.value_from;
+    if (r->value) hit.record.value_len = end - hit.value_from;
+    return cnk_page_offer_hit(page, &hit);
+}
+
+int cnk_page_take_bare(search_page *page, search_hit ***ret_hits, size_t *ret_count) {
+    const size_t count = page->count;
+    search_hit **bare = *ret_hits = cnk_calloc(count + 1, sizeof(search_hit *));
+    if (!bare) return CHRONIK_ENOMEM;
+    *ret_count = page->count = 0;
+    for (size_t i = 0; i < count; i++) {
+        search_hit *hit = page->hits[i];
+        if (hit->bare) {
+            bare[(*ret_count)++] = hit;
+            page->bytes -= hit->bytes;
+        } else {
+            page->hits[page->count++] = hit;
+            rise(page);
+        }
+    }
+    return 0;
+}
+
+bool cnk_page_is_full(const search_page *page) { return page->count >= page->wanted; }
+
+void cnk_page_free(search_page *page) {
+    for (size_t i = 0; i < page->count; i++) cnk_free(page->hits[i]);
+    cnk_free(page->hits);
+    cnk_order_free(page->order);
+    page->order = NULL;
+    page->hits = NULL;
+    page->count = 0;
+}
+
+/* The hits in their order: the heap gives away its last one again and again. */
+static void sort(search_page *page) {
+    const size_t count = page->count;
+    while (page->count > 1) {
+        search_hit *last = page->hits[0];
+        page->hits[0] = page->hits[--page->count];
+        sink(page);
+        page->hits[page->count] = last;
+    }
+    page->count = count;
+}
+
+/* ---- JSON ------------------------------------------------------------------------------------------------------------- */
+
+static void put_base64(cnk_writer *w, const uint8_t *p, size_t len) {
+    cnk_put(w, "\"");
+    cnk_base64_write(w, CNK_BASE64_STANDARD, p, len);
+    cnk_put(w, "\"");
+}
+
+static bool is_text(const uint8_t *p, size_t len) {
+    for (const uint8_t *end = p + len; p < end;)
+        if (cnk_utf8_next(&p, end) < 0) return false;
+    return true;
+}
+
+/* "name":"text", or "name_base64":"…" where it is none. */
+static void put_bytes(cnk_writer *w, const char *name, const uint8_t *p, size_t len) {
+    const bool text = !p || is_text(p, len);
+    cnk_node_putf(w, ",\"%s%s\":", name, text ? "" : "_base64");
+    if (!p)
+        cnk_put(w, "null");
+    else if (text)
+        cnk_json_write(w, p, len);
+    else
+        put_base64(w, p, len);
+}
+
+static void put_header_value(cnk_writer *w, const cnk_record_header *h) {
+    if (!h->value) {
+        cnk_put(w, "null");
+    } else if (is_text(h->value, (size_t)h->value_len)) {
+        cnk_json_write(w, h->value, (size_t)h->value_len);
+    } else {
+        cnk_put(w, "{\"base64\":");
+        put_base64(w, h->value, (size_t)h->value_len);
+        cnk_put(w, "}");
+    }
+}
+
+static bool same_name(const cnk_record_header *a, const cnk_record_header *b) {
+    return a->key_len == b->key_len && memcmp(a->key, b->key, (size_t)a->key_len) == 0;
+}
+
+/* All of them, in their order: [["name","value"], …]. */
+static void put_header_list(cnk_writer *w, const cnk_record *r) {
+    cnk_record_header h;
+    cnk_reader reader = cnk_record_headers(r);
+    cnk_put(w, ",\"headers\":[");
+    for (size_t i = 0; cnk_record_header_next(&reader, &h) == 1; i++) {
+        cnk_put(w, i ? ",[" : "[");
+        cnk_json_write(w, h.key, (size_t)h.key_len);
+        cnk_put(w, ",");
+        put_header_value(w, &h);
+        cnk_put(w, "]");
+    }
+    cnk_put(w, "]");
+}
+
+/* Each name once: repeated ones have a list of values. */
+static void put_headers(cnk_writer *w, const cnk_record *r) {
+    cnk_record_header headers[HEADERS_SHOWN_MAX];
+    cnk_reader reader = cnk_record_headers(r);
+    size_t count = 0;
+    while (count < HEADERS_SHOWN_MAX && cnk_record_header_next(&reader, &headers[count]) == 1) count++;
+    cnk_put(w, ",\"headers\":{");
+    for (size_t i = 0, names = 0; i < count; i++) {
+        size_t before = 0, same = 0;
+        while (before < i && !same_name(&headers[before], &headers[i])) before++;
+        if (before < i) continue;
+        if (names++) cnk_put(w, ",");
+        cnk_json_write(w, headers[i].key, (size_t)headers[i].key_len);
+        cnk_put(w, ":");
+        for (size_t n = i + 1; n < count; n++) same += same_name(&headers[n], &headers[i]);
+        if (same) cnk_put(w, "[");
+        put_header_value(w, &headers[i]);
+        for (size_t n = i + 1; same && n < count; n++)
+            if (same_name(&headers[n], &headers[i])) {
+                cnk_put(w, ",");
+                put_header_value(w, &headers[n]);
+            }
+        if (same) cnk_put(w, "]");
+    }
+    cnk_put(w, "}");
+    if ((size_t)r->header_count > count) cnk_node_putf(w, ",\"headers_left_out\":%zu", (size_t)r->header_count - count);
+}
+
+static void put_source(cnk_writer *w, const node_search *s, const search_hit *hit, bool with_value) {
+    const cnk_record *r = &hit->record;
+    const unsigned wanted = s->source;
+    const size_t begin = w->len;
+    if (wanted & SOURCE_TOPIC) cnk_node_putf(w, ",\"topic\":\"%s\"", hit->target->topic.p);
+    if (wanted & SOURCE_PARTITION) cnk_node_putf(w, ",\"partition\":%" PRId32, hit->target->partition);
+    if (wanted & SOURCE_OFFSET) cnk_node_putf(w, ",\"offset\":%" PRId64, r->offset);
+    if (wanted & SOURCE_TIMESTAMP) cnk_node_putf(w, ",\"timestamp\":%" PRId64, r->timestamp);
+    if (wanted & SOURCE_KEY) put_bytes(w, "key", r->key, r->key ? (size_t)r->key_len : 0);
+    if (wanted & SOURCE_VALUE && with_value)
+        put_bytes(w, "value", r->value, r->value ? (size_t)r->value_len : 0);
+    else if (wanted & SOURCE_VALUE)
+        cnk_node_putf(w, ",\"value_left_out\":%" PRId32, r->value_len);
+    if (wanted & SOURCE_VALUE && r->value && r->value_len < hit->value_size)
+        cnk_node_putf(w, ",\"value_from\":%" PRId32 ",\"value_size\":%" PRId32, hit->value_from, hit->value_size);
+    if (wanted & SOURCE_HEADERS) (s->header_list ? put_header_list : put_headers)(w, r);
+    if (w->error) return;
+    if (w->len > begin)
+        w->data[begin] = '{'; /* instead of the first comma */
+    else
+        cnk_put(w, "{");
+    cnk_put(w, "}");
+}
+
+static void put_score(cnk_writer *w, const node_search *s, const search_hit *hit) {
+    if (s->scorer && hit)
+        cnk_score_put(w, hit->score);
+    else
+        cnk_put(w, "null");
+}
+
+static void put_sort(cnk_writer *w, const node_search *s, const search_hit *hit) {
+    cnk_put(w, ",\"_score\":");
+    put_score(w, s, hit);
+    cnk_put(w, ",\"sort\":[");
+    if (s->page.order)
+        cnk_order_put(s->page.order, hit->rank.p, w);
+    else
+        cnk_node_putf(w, "%" PRId64 ",", hit->record.timestamp);
+    cnk_node_putf(w, "\"%s/%" PRId32 "/%" PRId64 "\"]", hit->target->topic.p, hit->target->partition,
+                  hit->record.offset);
+}
+
+static void put_hit(cnk_writer *w, const node_search *s, const search_hit *hit, bool with_value) {
+    const cnk_record *r = &hit->record;
+    const char *topic = hit->target->topic.p; /* its letters need no escapes */
+    const int32_t partition = hit->target->partition;
+    cnk_node_putf(w, "{\"_index\":\"%s\",\"_id\":\"%" PRId32 "-%" PRId64 "\"", topic, partition, r->offset);
+    if (s->kind == SEARCH_DOCUMENT) cnk_put(w, ",\"found\":true");
+    if (s->kind != SEARCH_DOCUMENT) put_sort(w, s, hit);
+    if (s->source) cnk_put(w, ",\"_source\":");
+    if (s->source) put_source(w, s, hit, with_value);
+    cnk_put(w, "}");
+}
+
+/* The answer has a limit: a page ends before it, and a hit that is too large for it alone lacks its value. */
+static void put_hits(cnk_writer *w, node_search *s) {
+    for (size_t i = s->from; i < s->page.count; i++) {
+        const size_t before = w->len;
+        if (i > s->from) cnk_put(w, ",\n");
+        put_hit(w, s, s->page.hits[i], true);
+        if (w->len < SEARCH_ANSWER_BYTES && !w->error) continue;
+        s->page.cut = true;
+        w->len = before;
+        if (w->error == CHRONIK_ETOOLARGE) w->error = 0;
+        if (i > s->from) return;
+        put_hit(w, s, s->page.hits[i], false);
+        return;
+    }
+}
+
+/* ---- what was looked at ----------------------------------------------------------------------------------------------- */
+
+static void put_shards(cnk_writer *w, const node_search *s) {
+    size_t failed = 0, told = 0;
+    for (size_t i = 0; i < s->target_count; i++) failed += s->targets[i].error != 0;
+    cnk_node_putf(w, "\"_shards\":{\"total\":%zu,\"successful\":%zu,\"skipped\":0,\"failed\":%zu", s->target_count,
+                  s->target_count - failed, failed);
+    for (size_t i = 0; i < s->target_count && told < 10; i++) { /* the first few */
+        const search_target *t = &s->targets[i];
+        if (!t->error) continue;
+        cnk_node_putf(w, "%s{\"index\":", told++ ? "," : ",\"failures\":[");
+        cnk_json_write(w, t->topic.p, t->topic.len);
+        cnk_node_putf(w, ",\"shard\":%" PRId32 ",\"reason\":{\"type\":\"%s\",\"reason\":\"%s\"}}", t->partition,
+                      t->error == CHRONIK_ENOTLEADER ? "led_by_another_node" : "partition_exception",
+                      t->error == CHRONIK_ENOTLEADER
+                          ? "this node has no replica, and the partition's leader does not answer"
+                          : chronik_strerror(t->error));
+    }
+    cnk_put(w, told ? "]}" : "}");
+}
+
+static void put_range(cnk_writer *w, const search_target *t, int64_t from, int64_t to, size_t *count) {
+    if (from >= to) return;
+    cnk_node_putf(w, "%s{\"topic\":", (*count)++ ? "," : "");
+    cnk_json_write(w, t->topic.p, t->topic.len);
+    cnk_node_putf(w, ",\"partition\":%" PRId32 ",\"from\":%" PRId64, t->partition, from);
+    if (to < INT64_MAX) cnk_node_putf(w, ",\"to\":%" PRId64, to);
+    cnk_put(w, "}");
+}
+
+static void put_own(cnk_writer *w, const node_search *s) {
+    size_t held = 0, count = 0;
+    for (size_t i = 0; i < s->target_count; i++) held += s->targets[i].held;
+    cnk_node_putf(w, "\"_chronik\":{\"bytes\":%" PRIu64, s->bytes + s->afar.bytes);
+    if (held) cnk_node_putf(w, ",\"partitions_behind_open_transactions\":%zu", held);
+    if (s->judged) cnk_node_putf(w, ",\"counted_by_index\":%" PRIu64, s->judged);
+    if (s->unread) cnk_node_putf(w, ",\"batches_not_opened\":%" PRIu64, s->unread);
+    if (s->page.cut) cnk_put(w, ",\"page_cut\":true");
+    if (s->bars.wanted) cnk_bars_put(w, &s->bars);
+    if (s->timed_out) {
+        cnk_put(w, ",\"left\":[");
+        for (size_t i = 0; i < s->target_count; i++) {
+            const search_target *t = &s->targets[i];
+            if (t->error) continue;
+            put_range(w, t, t->floor, t->low, &count);
+            put_range(w, t, t->at, t->high, &count);
+        }
+        cnk_put(w, "]");
+    }
+    if (s->tells_ends) {
+        cnk_put(w, ",\"ends\":[");
+        count = 0;
+        for (size_t i = 0; i < s->target_count; i++)
+            if (!s->targets[i].error) put_range(w, &s->targets[i], s->targets[i].end, INT64_MAX, &count);
+        cnk_put(w, "]");
+    }
+    cnk_put(w, "}");
+}
+
+/* All that could match has been looked at. */
+static bool is_whole(const node_search *s) {
+    bool whole = !s->timed_out && !s->skipped && s->unread == 0;
+    for (size_t i = 0; i < s->target_count && whole; i++) {
+        const search_target *t = &s->targets[i];
+        whole = !t->error && t->low <= t->start && t->at >= t->high;
+    }
+    return whole;
+}
+
+/* ---- answers ---------------------------------------------------------------------------------------------------------- */
+
+void cnk_search_error_put_as(cnk_writer *w, int status, const char *type, const char *text) {
+    for (int i = 0; i < 2; i++) {
+        cnk_node_putf(
+            w, i ? ",\"type\":\"%s\",\"reason\":" : "{\"error\":{\"root_cause\":[{\"type\":\"%s\",\"reason\":", type);
+        cnk_json_write(w, text, strlen(text));
+        if (i == 0) cnk_put(w, "}]");
+    }
+    cnk_node_putf(w, "},\"status\":%d}\n", status);
+}
+
+void cnk_search_error_put(cnk_writer *w, int status, const char *text) {
+    const char *type = status == 404                    ? "index_not_found_exception"
+                       : status == 401 || status == 403 ? "security_exception"
+                       : status >= 500                  ? "unavailable_exception"
+                                                        : "parsing_exception";
+    cnk_search_error_put_as(w, status, type, text);
+}
+
+static void answer_hits(node_search *s, cnk_writer *w) {
+    const chronik_io *io = s->node->io;
+    cnk_node_putf(w, "{\"took\":%" PRIu64 ",\"timed_out\":%s,",
+                  (io->jobs_ops->now_ns(io->jobs) - s->begun_ns) / 1000000, s->timed_out ? "true" : "false");
+    put_shards(w, s);
+    cnk_put(w, ",\"hits\":{");
+    if (s->track >= 0)
+        cnk_node_putf(w, "\"total\":{\"value\":%" PRIu64 ",\"relation\":\"%s\"},", s->found,
+                      is_whole(s) ? "eq" : "gte");
+    cnk_put(w, "\"max_score\":");
+    put_score(w, s, s->page.count > 0 && s->page.kind.by_score && s->page.kind.descending ? s->page.hits[0] : NULL);
+    cnk_put(w, ",\"hits\":[");
+    put_hits(w, s);
+    cnk_put(w, "]},");
+    if (s->aggs) {
+        cnk_put(w, "\"aggregations\":");
+        cnk_aggs_put(s->aggs, w);
+        cnk_put(w, ",");
+    }
+    put_own(w, s);
+    cnk_put(w, "}\n");
+}
+
+static void answer_count(node_search *s, cnk_writer *w) {
+    cnk_node_putf(w, "{\"count\":%" PRIu64 ",\"timed_out\":%s,", s->found, s->timed_out ? "true" : "false");
+    put_shards(w, s);
+    cnk_put(w, ",");
+    put_own(w, s);
+    cnk_put(w, "}\n");
+}
+
+static void answer_document(node_search *s, cnk_writer *w) {
+    const bool deleted = s->page.count > 0 && s->by_key && !s->page.hits[0]->record.value;
+    if (s->page.count > 0 && !deleted) {
+        put_hits(w, s);
+        cnk_put(w, "\n");
+    } else if (deleted || is_whole(s)) {
+        s->status = 404;
+        cnk_put(w, "{\"found\":false}\n");
+    } else {
+        s->status = 504;
+        cnk_search_error_put(w, s->status, "not all records could be looked at");
+    }
+}
+
+/* Its bytes alone. */
+static void answer_value(node_search *s, cnk_writer *w) {
+    const cnk_record *r = s->page.count > 0 ? &s->page.hits[0]->record : NULL;
+    if (r && r->value)
+        cnk_write_bytes(w, r->value, (size_t)r->value_len);
+    else
+        answer_document(s, w);
+}
+
+/* A row for each topic. */
+static void answer_topics(node_search *s, cnk_writer *w) {
+    size_t rows = 0;
+    if (s->text && s->head_line) cnk_put(w, "health status index pri docs.count\n");
+    if (!s->text) cnk_put(w, "[");
+    for (size_t i = 0, next; i < s->target_count; i = next) {
+        const cnk_text topic = s->targets[i].topic;
+        int64_t records = 0;
+        bool whole = true;
+        for (next = i; next < s->target_count && s->targets[next].topic.p == topic.p; next++) {
+            const search_target *t = &s->targets[next];
+            whole &= t->error == 0;
+            if (!t->error) records += t->end - t->start;
+        }
+        const char *health = whole ? "green" : "yellow";
+        if (s->text)
+            cnk_node_putf(w, "%s open %s %zu %" PRId64 "\n", health, topic.p, next - i, records);
+        else
+            cnk_node_putf(w,
+                          "%s\n{\"health\":\"%s\",\"status\":\"open\",\"index\":\"%s\",\"pri\":\"%zu\","
+                          "\"docs.count\":\"%" PRId64 "\"}",
+                          rows++ ? "," : "", health, topic.p, next - i, records);
+    }
+    if (!s->text) cnk_put(w, "]\n");
+}
+
+void cnk_search_answer(node_search *s) {
+    static void (*const answers[])(node_search * s, cnk_writer * w) = {
+        [SEARCH_HITS] = answer_hits,   [SEARCH_COUNT] = answer_count,   [SEARCH_DOCUMENT] = answer_document,
+        [SEARCH_VALUE] = answer_value, [SEARCH_TOPICS] = answer_topics, [SEARCH_FIELDS] = cnk_search_fields_put};
+    sort(&s->page);
+    s->status = 200;
+    answers[s->kind](s, &s->answer);
+}

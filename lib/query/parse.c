@@ -1,0 +1,460 @@
+/* What a search is asked, in its address and in its body. Nothing is passed over: what is not offered is refused by its name. */
+#include "query/query.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/error.h"
+
+enum { PATTERNS_MAX = 100, BODY_MEMORY_MAX = 16 << 20 };
+
+static int refuse(chronik_error *err, const char *what, cnk_text name) {
+    cnk_error(err, CHRONIK_EINVAL, 0, "%s '%.*s' is not offered", what, (int)(name.len < 60 ? name.len : 60), name.p);
+    return 400;
+}
+
+static int wrong(chronik_error *err, const char *text) {
+    cnk_error(err, CHRONIK_EINVAL, 0, "%s", text);
+    return 400;
+}
+
+static bool read_number(cnk_text text, int64_t high, int64_t *ret) {
+    char copy[24] = "", *end;
+    if (text.len == 0 || text.len > 19) return false;
+    memcpy(copy, text.p, text.len);
+    const long long n = strtoll(copy, &end, 10);
+    if (*end || n < 0 || n > high) return false;
+    *ret = n;
+    return true;
+}
+
+/* ---- single values, from the address or the body -------------------------------------------------------------------- */
+
+static int set_size(node_search *s, cnk_text text, bool from, chronik_error *err) {
+    int64_t n;
+    if (!read_number(text, SEARCH_PAGE_MAX, &n))
+        return wrong(err, "from and size are up to 10000 together; search_after goes further");
+    *(from ? &s->from : &s->size) = (size_t)n;
+    return 200;
+}
+
+/* Of the value. */
+static int set_bytes(cnk_text text, int32_t *ret, chronik_error *err) {
+    int64_t n;
+    if (!read_number(text, INT32_MAX, &n)) return wrong(err, "it is a number of bytes");
+    *ret = (int32_t)n;
+    return 200;
+}
+
+static int set_timeout(node_search *s, cnk_text text, chronik_error *err) {
+    char copy[16] = "", unit[3] = "", more;
+    long n = 0;
+    if (text.len < sizeof copy) memcpy(copy, text.p, text.len);
+    const int got = sscanf(copy, "%8ld%2[a-z]%c", &n, unit, &more);
+    const int64_t ms = strcmp(unit, "ms") == 0  ? n
+                       : strcmp(unit, "s") == 0 ? n * 1000
+                       : strcmp(unit, "m") == 0 ? n * 60000
+                                                : -1;
+    if (got != 2 || ms < 1 || ms > SEARCH_TIMEOUT_MAX_MS) return wrong(err, "timeout is from 1ms to 10m: 500ms, 10s");
+    s->timeout_ms = ms;
+    return 200;
+}
+
+static int set_track(node_search *s, cnk_text text, chronik_error *err) {
+    if (cnk_text_is(text, "true"))
+        s->track = INT64_MAX;
+    else if (cnk_text_is(text, "false"))
+        s->track = -1;
+    else if (!read_number(text, INT64_MAX - 1, &s->track))
+        return wrong(err, "track_total_hits is true, false or a number");
+    return 200;
+}
+
+/* The next key. Without an order the best score comes first, and of fields the least value. */
+static int add_sort(node_search *s, cnk_text field, cnk_text order, chronik_error *err) {
+    if (order.p && !cnk_text_is(order, "asc") && !cnk_text_is(order, "desc"))
+        return wrong(err, "the order is asc or desc");
+    if (cnk_text_is(field, "_doc")) return 200; /* topic, partition and offset follow anyway */
+    const int rc =
+        cnk_order_add(&s->page.order, field, order.p ? cnk_text_is(order, "desc") : cnk_text_is(field, "_score"), err);
+    return rc == 0 ? 200 : rc == CHRONIK_ENOMEM ? 503 : 400;
+}
+
+/* field:desc,other */
+static int set_sort(node_search *s, char *list, chronik_error *err) {
+    int status = 200;
+    for (char *save = NULL, *key = strtok_r(list, ",", &save); key && status == 200; key = strtok_r(NULL, ",", &save)) {
+        char *colon = strrchr(key, ':');
+        if (colon) *colon = '\0';
+        status = add_sort(s, cnk_text_of(key), colon ? cnk_text_of(colon + 1) : (cnk_text){NULL, 0}, err);
+    }
+    return status;
+}
+
+static const struct {
+    const char *name;
+    unsigned bit;
+} sources[] = {{"topic", SOURCE_TOPIC},    {"partition", SOURCE_PARTITION},
+               {"offset", SOURCE_OFFSET},  {"timestamp", SOURCE_TIMESTAMP},
+               {"key", SOURCE_KEY},        {"value", SOURCE_VALUE},
+               {"headers", SOURCE_HEADERS}};
+
+static int add_source(unsigned *bits, cnk_text name, chronik_error *err) {
+    for (size_t i = 0; i < sizeof sources / sizeof sources[0]; i++)
+        if (cnk_text_is(name, sources[i].name)) {
+            *bits |= sources[i].bit;
+            return 200;
+        }
+    return refuse(err, "_source takes topic, partition, offset, timestamp, key, value and headers;", name);
+}
+
+/* ---- the address ---------------------------------------------------------------------------------------------------- */
+
+static int set_words(node_search *s, cnk_text text, int64_t now_ms, chronik_error *err) {
+    const int rc = cnk_query_parse_text(text, CNK_QUERY_LUCENE, now_ms, err, &s->query);
+    return rc == 0 ? 200 : rc == CHRONIK_ENOMEM ? 503 : 400;
+}
+
+static int set_parameter(node_search *s, const char *name, char *value, int64_t now_ms, chronik_error *err) {
+    static const char *const harmless[] = {"pretty", "ignore_unavailable", "allow_no_indices", "expand_wildcards"};
+    const cnk_text text = {value, cnk_node_http_decode(value)};
+    if (strcmp(name, "q") == 0 && !s->query) return set_words(s, text, now_ms, err);
+    if (s->kind == SEARCH_VALUE && strcmp(name, "from") == 0) return set_bytes(text, &s->page.value_from, err);
+    if (s->kind == SEARCH_VALUE && strcmp(name, "size") == 0) return set_bytes(text, &s->page.value_bytes, err);
+    if (strcmp(name, "size") == 0 || strcmp(name, "from") == 0) return set_size(s, text, name[0] == 'f', err);
+    if (strcmp(name, "timeout") == 0) return set_timeout(s, text, err);
+    if (strcmp(name, "track_total_hits") == 0) return set_track(s, text, err);
+    if (strcmp(name, "sort") == 0) return set_sort(s, value, err);
+    if (strcmp(name, "_source") == 0) {
+        int status = 200;
+        s->source = cnk_text_is(text, "true") ? SOURCE_ALL : 0;
+        if (cnk_text_is(text, "true") || cnk_text_is(text, "false")) return 200;
+        for (char *save = NULL, *word = strtok_r(value, ",", &save); word && status == 200;
+             word = strtok_r(NULL, ",", &save))
+            status = add_source(&s->source, cnk_text_of(word), err);
+        return status;
+    }
+    if (s->kind == SEARCH_TOPICS && strcmp(name, "format") == 0) {
+        s->text = cnk_text_is(text, "text");
+        return s->text || cnk_text_is(text, "json") ? 200 : wrong(err, "format is text or json");
+    }
+    if (s->kind == SEARCH_TOPICS && strcmp(name, "v") == 0) {
+        s->head_line = true;
+        return 200;
+    }
+    for (size_t i = 0; i < sizeof harmless / sizeof harmless[0]; i++)
+        if (strcmp(name, harmless[i]) == 0) return 200;
+    return refuse(err, "the parameter", cnk_text_of(name));
+}
+
+static int read_address(node_search *s, cnk_text query, int64_t now_ms, chronik_error *err) {
+    char copy[2048], *save = NULL;
+    int status = 200;
+    snprintf(copy, sizeof copy, "%.*s", (int)query.len, query.p ? query.p : "");
+    for (char *word = strtok_r(copy, "&", &save); word && status == 200; word = strtok_r(NULL, "&", &save)) {
+        char *value = strchr(word, '=');
+        if (value) *value++ = '\0';
+        cnk_node_http_decode(word);
+        status = set_parameter(s, word, value ? value : word + strlen(word), now_ms, err);
+    }
+    return status;
+}
+
+/* ---- the body ------------------------------------------------------------------------------------------------------- */
+
+static cnk_text scalar(const cnk_json_value *v) {
+    return v->type == CNK_JSON_TRUE    ? cnk_text_of("true")
+           : v->type == CNK_JSON_FALSE ? cnk_text_of("false")
+           : v->text.p                 ? v->text
+                                       : cnk_text_of("");
+}
+
+/* "amount", {"amount":"desc"} or {"amount":{"order":"desc"}}. */
+static int body_key(node_search *s, const cnk_json_value *v, chronik_error *err) {
+    const cnk_text none = {NULL, 0};
+    if (v->type == CNK_JSON_STRING) return add_sort(s, v->text, none, err);
+    if (v->type != CNK_JSON_OBJECT || v->count != 1) return wrong(err, "each key of a sort names one field");
+    const cnk_json_value *order = v->first;
+    if (order->type == CNK_JSON_OBJECT) {
+        for (const cnk_json_value *m = order->first; m; m = m->next)
+            if (!cnk_text_is(m->name, "order") && !cnk_text_is(m->name, "unmapped_type") &&
+                !cnk_text_is(m->name, "format") && !(cnk_text_is(m->name, "missing") && cnk_json_is(m, "_last")))
+                return refuse(err, "sort:", m->name);
+        order = cnk_json_member(order, "order");
+    }
+    return add_sort(s, v->first->name, order ? scalar(order) : none, err);
+}
+
+/* Instead of the address's. */
+static int body_sort(node_search *s, const cnk_json_value *v, chronik_error *err) {
+    int status = 200;
+    cnk_order_free(s->page.order);
+    s->page.order = NULL;
+    if (v->type != CNK_JSON_ARRAY) return body_key(s, v, err);
+    for (const cnk_json_value *key = v->first; key && status == 200; key = key->next) status = body_key(s, key, err);
+    return status;
+}
+
+/* All keys are known. The order by time alone needs no ranks. */
+static void sort_settle(search_page *page) {
+    if (page->order) page->kind = cnk_order_kind_of(page->order);
+    if (!page->kind.by_time || page->kind.keys > 1) return;
+    cnk_order_free(page->order);
+    page->order = NULL;
+}
+
+bool cnk_search_keep_text(node_search *s, cnk_text text, cnk_text *ret) {
+    char *p = cnk_arena_alloc(&s->arena, text.len + 1);
+    if (!p) return false;
+    if (text.len) memcpy(p, text.p, text.len);
+    p[text.len] = '\0';
+    *ret = (cnk_text){p, text.len};
+    return true;
+}
+
+/* A value for each key, and "topic/partition/offset", as a hit's sort has it. */
+static int body_after(node_search *s, const cnk_json_value *v, chronik_error *err) {
+    char topic[CNK_TOPIC_NAME_MAX + 1];
+    long long offset, timestamp = 0;
+    int partition;
+    cnk_text rank = {"", 0};
+    const cnk_json_value *last = v->type == CNK_JSON_ARRAY && v->count == s->page.kind.keys + 1 ? v->first : NULL;
+    while (last && last->next) last = last->next;
+    if (!last || last->type != CNK_JSON_STRING ||
+        sscanf(last->text.p, "%249[^/]/%9d/%19lld", topic, &partition, &offset) != 3 ||
+        !(s->page.order ? cnk_order_read(s->page.order, v->first, &rank)
+                        : v->first->type == CNK_JSON_NUMBER && sscanf(v->first->text.p, "%19lld", &timestamp) == 1))
+        return wrong(err, "search_after is the sort of the last hit");
+    if (!cnk_search_keep_text(s, rank, &rank)) return 503;
+    s->page.after =
+        (search_after){.set = true, .timestamp = timestamp, .offset = offset, .partition = partition, .rank = rank.p};
+    return cnk_search_keep_text(s, cnk_text_of(topic), &s->page.after.topic) ? 200 : 503;
+}
+
+static int body_source(node_search *s, const cnk_json_value *v, chronik_error *err) {
+    int status = 200;
+    s->source = v->type == CNK_JSON_TRUE ? SOURCE_ALL : 0;
+    if (v->type == CNK_JSON_TRUE || v->type == CNK_JSON_FALSE) return 200;
+    if (v->type == CNK_JSON_STRING) return add_source(&s->source, v->text, err);
+    if (v->type != CNK_JSON_ARRAY) return wrong(err, "_source is true, false, a name or a list of names");
+    for (const cnk_json_value *m = v->first; m && status == 200; m = m->next)
+        status = add_source(&s->source, scalar(m), err);
+    return status;
+}
+
+static bool number_of(const cnk_json_value *object, const char *name, int64_t fallback, int64_t *ret) {
+    const cnk_json_value *v = cnk_json_member(object, name);
+    *ret = fallback;
+    return !v || (v->type == CNK_JSON_NUMBER && read_number(v->text, INT64_MAX, ret));
+}
+
+/* Ranges of partitions, as an answer's `left` and `ends` have them. */
+static int body_only(node_search *s, const cnk_json_value *list, chronik_error *err) {
+    if (list->type != CNK_JSON_ARRAY || list->count > SEARCH_TARGETS_MAX)
+        return wrong(err, "_chronik.only is a list, as _chronik.left of an answer");
+    s->targets = cnk_calloc(list->count + 1, sizeof *s->targets);
+    if (!s->targets) return 503;
+    for (const cnk_json_value *v = list->first; v; v = v->next) {
+        search_target *t = &s->targets[s->target_count++];
+        const cnk_json_value *topic = cnk_json_member(v, "topic");
+        int64_t partition;
+        if (!topic || topic->type != CNK_JSON_STRING || !number_of(v, "partition", 0, &partition) ||
+            partition > INT32_MAX || !number_of(v, "from", 0, &t->start) || !number_of(v, "to", INT64_MAX, &t->end))
+            return wrong(err, "_chronik.only has a topic, a partition, from and to in each row");
+        t->partition = (int32_t)partition;
+        if (!cnk_search_keep_text(s, topic->text, &t->topic)) return 503;
+    }
+    return 200;
+}
+
+static int body_own(node_search *s, const cnk_json_value *v, chronik_error *err) {
+    int status = 200;
+    for (const cnk_json_value *m = v->first; m && status == 200; m = m->next)
+        if (cnk_text_is(m->name, "only") && !s->targets)
+            status = body_only(s, m, err);
+        else if (cnk_text_is(m->name, "ends"))
+            s->tells_ends = m->type == CNK_JSON_TRUE;
+        else if (cnk_text_is(m->name, "bars"))
+            s->bars.wanted = m->type == CNK_JSON_TRUE;
+        else if (cnk_text_is(m->name, "header_list"))
+            s->header_list = m->type == CNK_JSON_TRUE;
+        else if (cnk_text_is(m->name, "value_bytes"))
+            status = set_bytes(scalar(m), &s->page.value_bytes, err);
+        else
+            status = refuse(err, "_chronik:", m->name);
+    return status;
+}
+
+static int body_member(node_search *s, const cnk_json_value *m, int64_t now_ms, chronik_error *err) {
+    if (cnk_text_is(m->name, "query") && !s->query) {
+        const int rc = cnk_query_parse(m, now_ms, err, &s->query);
+        return rc == 0 ? 200 : rc == CHRONIK_ENOMEM ? 503 : 400;
+    }
+    if (cnk_text_is(m->name, "_chronik")) return body_own(s, m, err);
+    if (s->kind == SEARCH_COUNT) return refuse(err, "_count:", m->name);
+    if (cnk_text_is(m->name, "size") || cnk_text_is(m->name, "from"))
+        return set_size(s, scalar(m), m->name.p[0] == 'f', err);
+    if (cnk_text_is(m->name, "timeout")) return set_timeout(s, scalar(m), err);
+    if (cnk_text_is(m->name, "track_total_hits")) return set_track(s, scalar(m), err);
+    if (cnk_text_is(m->name, "sort")) return body_sort(s, m, err);
+    if (cnk_text_is(m->name, "search_after")) return 200; /* read_body takes it once the order is known */
+    if (cnk_text_is(m->name, "track_scores")) {
+        s->tracks_scores = m->type == CNK_JSON_TRUE;
+        return 200;
+    }
+    if (cnk_text_is(m->name, "_source")) return body_source(s, m, err);
+    if ((cnk_text_is(m->name, "aggs") || cnk_text_is(m->name, "aggregations")) && !s->aggs) {
+        const int rc = cnk_aggs_parse(m, now_ms, err, &s->aggs);
+        return rc == 0 ? 200 : rc == CHRONIK_ENOMEM ? 503 : 400;
+    }
+    return refuse(err, "in a search", m->name);
+}
+
+static int read_body(node_search *s, cnk_text content, int64_t now_ms, chronik_error *err) {
+    const cnk_json_value *tree;
+    cnk_arena arena;
+    int status = 200;
+    cnk_arena_init(&arena, 4096, BODY_MEMORY_MAX);
+    const int rc = cnk_json_tree(content.p, content.len, &arena, err, &tree);
+    if (rc)
+        status = rc == CHRONIK_ENOMEM ? 503 : 400;
+    else if (tree->type != CNK_JSON_OBJECT)
+        status = wrong(err, "the body of a search is an object");
+    for (const cnk_json_value *m = status == 200 ? tree->first : NULL; m && status == 200; m = m->next)
+        status = body_member(s, m, now_ms, err);
+    const cnk_json_value *after = status == 200 ? cnk_json_member(tree, "search_after") : NULL;
+    if (after) sort_settle(&s->page);
+    if (after) status = body_after(s, after, err);
+    cnk_arena_free(&arena);
+    return status;
+}
+
+/* ---- topics --------------------------------------------------------------------------------------------------------- */
+
+static bool matches(const char *pattern, const char *name) {
+    const char *star = NULL, *again = NULL;
+    while (*name) {
+        if (*pattern == '*') {
+            star = ++pattern;
+            again = name;
+        } else if (*pattern == *name) {
+            pattern++;
+            name++;
+        } else if (star) {
+            pattern = star;
+            name = ++again;
+        } else {
+            return false;
+        }
+    }
+    while (*pattern == '*') pattern++;
+    return *pattern == '\0';
+}
+
+static bool is_wanted(char **patterns, size_t count, const cnk_meta_topic *topic) {
+    for (size_t i = 0; i < count; i++) {
+        const bool exact = !strchr(patterns[i], '*');
+        if (exact ? strcmp(patterns[i], topic->name) == 0 : !topic->internal && matches(patterns[i], topic->name))
+            return true;
+    }
+    return false;
+}
+
+static bool add_topic(node_search *s, const cnk_meta_topic *topic, size_t *room) {
+    const size_t wanted = s->target_count + (size_t)topic->partition_count;
+    const char *made_with = s->kind == SEARCH_FIELDS ? cnk_meta_topic_config(topic, CNK_TOPIC_MAPPINGS) : NULL;
+    cnk_text name, mappings = {NULL, 0};
+    if (made_with && !cnk_search_keep_text(s, cnk_text_of(made_with), &mappings)) return false;
+    if (wanted > *room) {
+        void *more = cnk_realloc(s->targets, (wanted * 2) * sizeof *s->targets);
+        if (!more) return false;
+        s->targets = more;
+        *room = wanted * 2;
+    }
+    if (!cnk_search_keep_text(s, (cnk_text){topic->name, topic->name_len}, &name)) return false;
+    for (int32_t p = 0; p < topic->partition_count; p++)
+        s->targets[s->target_count++] = (search_target){
+            .topic = name, .partition = p, .end = INT64_MAX, .topic_id = topic->id, .mappings = mappings.p};
+    return true;
+}
+
+static int find_topics(node_search *s, char *index, chronik_error *err) {
+    const cnk_view view = cnk_view_of(s->node->shards[0].broker, &s->caller.context);
+    char all[] = "*", *patterns[PATTERNS_MAX], *save = NULL;
+    size_t count = 0, room = 0, it = 0;
+    if (!index || strcmp(index, "_all") == 0) index = all;
+    for (char *name = strtok_r(index, ",", &save); name; name = strtok_r(NULL, ",", &save)) {
+        if (count == PATTERNS_MAX)
+            return wrong(err, "up to 100 topics and patterns can be named; a pattern may have a *");
+        patterns[count++] = name;
+        if (strchr(name, '*')) continue;
+        if (!cnk_may_use(view.context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, cnk_text_of(name))) {
+            cnk_refused(view.context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, cnk_text_of(name));
+            cnk_error(err, CHRONIK_ETOPICAUTH, 0, "%s needs the right READ on the topic '%.249s'", s->caller.principal,
+                      name);
+            return 403;
+        }
+        if (cnk_view_topic(&view, cnk_text_of(name), NULL)) continue;
+        cnk_error(err, CHRONIK_ENOTFOUND, 0, "there is no topic '%.249s'", name);
+        return 404;
+    }
+    for (const cnk_meta_topic *t; (t = cnk_view_next(&view, &it));) {
+        if (!is_wanted(patterns, count, t) || cnk_may(&s->caller.context, CNK_RIGHT_READ, t)) continue;
+        if (s->target_count + (size_t)t->partition_count > SEARCH_TARGETS_MAX)
+            return wrong(err, "these are more than 100000 partitions: name fewer topics");
+        if (!add_topic(s, t, &room)) return 503;
+    }
+    return 200;
+}
+
+/* Ranges name their topics themselves, which may have gone. */
+static void check_targets(node_search *s) {
+    const cnk_view view = cnk_view_of(s->node->shards[0].broker, &s->caller.context);
+    for (size_t i = 0; i < s->target_count; i++) {
+        const cnk_meta_topic *topic = cnk_view_topic(&view, s->targets[i].topic, NULL);
+        if (!topic || cnk_may(&s->caller.context, CNK_RIGHT_READ, topic))
+            s->targets[i].error = CHRONIK_ENOTFOUND;
+        else
+            s->targets[i].topic_id = topic->id;
+    }
+}
+
+int cnk_search_read_key(node_search *s, cnk_text key) {
+    cnk_query_free(s->query);
+    s->query = NULL;
+    s->by_key = true;
+    return cnk_search_keep_text(s, key, &s->request.key) && cnk_query_of_key(key, &s->query) == 0 ? 200 : 503;
+}
+
+int cnk_search_read_request(node_search *s, const search_request *request, chronik_error *err) {
+    const int64_t now_ms = request->now_ms;
+    int status = read_address(s, request->address, now_ms, err);
+    if (status == 200 && request->body.len > 0) status = read_body(s, request->body, now_ms, err);
+    if (status == 200 && s->from + s->size > SEARCH_PAGE_MAX)
+        status = wrong(err, "from and size are up to 10000 together; search_after goes further");
+    if (status == 200 && !s->query && cnk_query_parse(NULL, now_ms, err, &s->query)) status = 503;
+    if (status != 200) return status;
+    sort_settle(&s->page);
+    s->page.wanted = s->from + s->size;
+    if (s->kind == SEARCH_HITS && s->size == 0 && s->track == 0) s->track = SEARCH_TOTAL_DEFAULT;
+    if (s->kind == SEARCH_VALUE && (s->page.value_bytes == 0 || s->page.value_bytes > SEARCH_ANSWER_BYTES))
+        s->page.value_bytes = SEARCH_ANSWER_BYTES;
+    return request->key.p ? cnk_search_read_key(s, request->key) : 200;
+}
+
+int cnk_search_read(node_search *s, const node_http_request *r, char *index, chronik_error *err) {
+    const chronik_loop *loop = s->node->shards[0].loop;
+    const search_request request = {
+        .address = cnk_text_of(r->query), .body = r->content, .now_ms = loop->ops->wall_ms(loop->self)};
+    const int status = cnk_search_read_request(s, &request, err);
+    if (status != 200) return status;
+    s->request.now_ms = request.now_ms;
+    if (s->node->broker && cnk_broker_cluster(s->node->broker) &&
+        !(cnk_search_keep_text(s, request.address, &s->request.address) &&
+          cnk_search_keep_text(s, request.body, &s->request.body)))
+        return 503;
+    if (!s->targets) return find_topics(s, index, err);
+    check_targets(s);
+    return 200;
+}

@@ -1,0 +1,81 @@
+/* What scores need to know of the records: how long they are, and how many meet each condition. A sample tells it: the newest SAMPLE_RECORDS
+ * offsets, shared out among up to SAMPLE_TARGETS partitions. It does not depend on an index, so neither does a score.
+ *
+ * A partition that cannot be read has failed for the whole search. Owner: shard 0's thread, but for `learn`, which is a job's. */
+#include "query/query.h"
+
+enum { SAMPLE_RECORDS = 1024, SAMPLE_TARGETS = 8, SAMPLE_BYTES = 4 << 20 };
+
+static size_t targets_of(const node_search *s) {
+    return s->open_count < SAMPLE_TARGETS ? s->open_count : SAMPLE_TARGETS;
+}
+
+static search_target *target_of(const node_search *s) {
+    return s->open[(s->sample.targets - 1) * s->open_count / targets_of(s)];
+}
+
+static bool is_full(const node_search *s) { return s->sample.bytes >= SAMPLE_BYTES / targets_of(s); }
+
+static void learn_batch(node_search *s) {
+    const search_target *t = target_of(s);
+    const cnk_search_place place = {t->topic, t->partition};
+    cnk_records records;
+    cnk_record r;
+    if (cnk_records_open(&s->fetched.batch, SEARCH_OPENED_BYTES, &records)) return;
+    while (!s->error && !is_full(s) && cnk_records_next(&records, &r) == 1 && r.offset < s->sample.end) {
+        if (r.offset < s->sample.at) continue;
+        s->error = cnk_scorer_learn(s->scorer, &s->matcher, &place, &r);
+        s->sample.bytes += (uint64_t)(r.value_len > 0 ? r.value_len : 0);
+    }
+    cnk_records_close(&records);
+}
+
+static int64_t learn(chronik_job *job) {
+    node_search *s = CNK_CONTAINER(job, node_search, job);
+    const chronik_io *io = s->node->io;
+    const uint64_t until = io->jobs_ops->now_ns(io->jobs) + SEARCH_STEP_NS;
+    while (!s->error && !is_full(s) && !atomic_load(&s->stopped) && cnk_fetched_batch(&s->fetched) == 1) {
+        learn_batch(s);
+        if (io->jobs_ops->now_ns(io->jobs) >= until) return 0;
+    }
+    s->next = cnk_fetched_next_offset(&s->fetched);
+    return CHRONIK_JOB_DONE;
+}
+
+static void learnt(chronik_job *job) {
+    node_search *s = CNK_CONTAINER(job, node_search, job);
+    s->sample.at = s->next > s->sample.at && !is_full(s) ? s->next : s->sample.end;
+    cnk_fetched_free(&s->fetched);
+    cnk_search_fetch_end(s);
+    cnk_search_go_on(s);
+}
+
+static void fetched(cnk_fetch *op) {
+    node_search *s = op->arg;
+    if (!s->part.error) {
+        cnk_search_hand_over(s, s->sample.at, learn, learnt);
+        return;
+    }
+    if (s->part.error != CHRONIK_EOFFSETRANGE) target_of(s)->error = s->part.error; /* else retention was faster */
+    s->sample.at = s->sample.end;
+    cnk_search_fetch_end(s);
+    cnk_search_go_on(s);
+}
+
+bool cnk_search_sample(node_search *s) {
+    search_sample *p = &s->sample;
+    if (p->at >= p->end && p->targets == targets_of(s)) {
+        cnk_scorer_settle(s->scorer);
+        p->settled = true;
+        return false;
+    }
+    if (p->at >= p->end) {
+        const int64_t share = (int64_t)(SAMPLE_RECORDS / targets_of(s));
+        p->targets++;
+        p->end = target_of(s)->end;
+        p->at = p->end - target_of(s)->start > share ? p->end - share : target_of(s)->start;
+        p->bytes = 0;
+    }
+    cnk_search_fetch(s, target_of(s), p->at, SEARCH_FETCH_BYTES, fetched);
+    return true;
+}

@@ -1,0 +1,80 @@
+/* Paths below /admin that existing scripts use. The three changes are other spellings of POST /admin/nodes.
+ *
+ *     GET  /admin/health        {"status":"ok","node_id":1,"is_leader":true,"cluster_nodes":3}; the status is that of /health
+ *     POST /admin/add-node      {"node_id":4,"kafka_addr":"…","wal_addr":"…","raft_addr":"…"}
+ *     POST /admin/remove-node   {"node_id":4,"force":false}
+ *     POST /admin/rebalance
+ *
+ * Owner: shard 0's thread. */
+#include "rest/admin_compat.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/json.h"
+
+int cnk_node_admin_health(node_http_request *r) {
+    const cnk_meta_nodes *nodes = cnk_shard_image(cnk_broker_shard(r->node->broker, 0))->nodes;
+    const int32_t self = r->node->identity.node_id;
+    cnk_wal_stats wal;
+    cnk_wal_stats_get(r->node->wal, &wal);
+    r->text = false;
+    cnk_node_putf(r->body, "{\"status\":\"%s\",\"node_id\":%" PRId32 ",\"is_leader\":%s,\"cluster_nodes\":%zu}\n",
+                  wal.fenced ? "fenced"
+                  : wal.full ? "full"
+                             : "ok",
+                  self, cnk_broker_controller(r->node->broker) == self ? "true" : "false",
+                  nodes ? (size_t)nodes->count : 1);
+    return wal.fenced ? 503 : 200;
+}
+
+static int change_nodes(node_http_request *r, const char *query) {
+    const char *sent = r->query;
+    r->query = query;
+    const int status = cnk_node_admin_nodes(r);
+    r->query = sent;
+    return status;
+}
+
+static bool is_allowed(const cnk_json_value *member, bool adds) {
+    if (cnk_text_is(member->name, "node_id")) return true;
+    if (!adds)
+        return cnk_text_is(member->name, "force") && (member->type == CNK_JSON_TRUE || member->type == CNK_JSON_FALSE);
+    return member->type == CNK_JSON_STRING &&
+           (cnk_text_is(member->name, "kafka_addr") || cnk_text_is(member->name, "wal_addr") ||
+            cnk_text_is(member->name, "raft_addr"));
+}
+
+/* -1: the body does not have the path's form. */
+static int64_t id_of(const cnk_json_value *body, bool adds) {
+    const cnk_json_value *id = cnk_json_member(body, "node_id");
+    if (!id || id->type != CNK_JSON_NUMBER || strspn(id->text.p, "0123456789") != id->text.len) return -1;
+    for (const cnk_json_value *member = body->first; member; member = member->next)
+        if (!is_allowed(member, adds)) return -1;
+    const int64_t number = strtoll(id->text.p, NULL, 10);
+    return number <= INT32_MAX ? number : -1;
+}
+
+static int change_node(node_http_request *r, bool adds) {
+    cnk_arena arena;
+    const cnk_json_value *body = NULL;
+    char query[32];
+    cnk_arena_init(&arena, 4096, 0);
+    const int rc = cnk_json_tree(r->content.p, r->content.len, &arena, NULL, &body);
+    const int64_t id = rc ? -1 : id_of(body, adds);
+    cnk_arena_free(&arena);
+    if (rc == CHRONIK_ENOMEM) return cnk_node_http_refuse(r, 503, "out of memory");
+    if (id < 0)
+        return cnk_node_http_refuse(
+            r, 400,
+            adds ? "send an object with the number node_id; the texts kafka_addr, wal_addr and raft_addr are optional"
+                 : "send an object with the number node_id; force is optional, and true or false");
+    snprintf(query, sizeof query, "%s=%" PRId64, adds ? "add" : "remove", id);
+    return change_nodes(r, query);
+}
+
+int cnk_node_admin_add_node(node_http_request *r) { return change_node(r, true); }
+int cnk_node_admin_remove_node(node_http_request *r) { return change_node(r, false); }
+int cnk_node_admin_rebalance(node_http_request *r) { return change_nodes(r, "rebalance"); }

@@ -1,0 +1,213 @@
+/* POST /admin/recover?lost=2,3[&yes][&empty]: an unclean recovery (broker/op_unclean.h), or without `yes` its plan. The report is JSON, or
+ * text for people.
+ *
+ * Owner: shard 0's thread. */
+#include "rest/admin_recover.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/json.h"
+#include "base/mem.h"
+
+typedef struct request {
+    chronik_node *node;
+    cnk_unclean_options options;
+    bool text;
+    cnk_writer body;
+    size_t rows, of_fate[CNK_UNCLEAN_UNNAMED + 1];
+} request;
+
+/* ---- the report ----------------------------------------------------------------------------------------------------- */
+
+static void put_row_text(request *q, const char *topic, long long number, const cnk_unclean_row *row) {
+    static const char *const fates[] = {[CNK_UNCLEAN_GOES_ON] = "",
+                                        [CNK_UNCLEAN_DAMAGED] = "  (this replica is damaged)",
+                                        [CNK_UNCLEAN_EMPTY] = "no replica is left: it begins empty",
+                                        [CNK_UNCLEAN_OFFLINE] = "no replica is left: it stays offline",
+                                        [CNK_UNCLEAN_BROKEN] = "it stays offline: run chronikd fsck on that node",
+                                        [CNK_UNCLEAN_UNNAMED] = "  (its topic is lost; it stays on the disk, unread)"};
+    char when[CNK_TIME_TEXT] = "-";
+    if (q->rows == 0)
+        cnk_node_putf(&q->body, "%-32s %9s %5s %14s  %s\n", "TOPIC", "PARTITION", "NODE", "END OFFSET",
+                      "NEWEST RECORD");
+    cnk_node_putf(&q->body, "%-32s %9lld ", topic ? topic : "(stream)", number);
+    if (row->node >= 0) cnk_node_putf(&q->body, "%5d ", (int)row->node);
+    if (row->end_offset >= 0)
+        cnk_node_putf(&q->body, "%14lld  %s", (long long)row->end_offset,
+                      row->newest_ms < 0 ? when : cnk_node_time_text(row->newest_ms, when));
+    cnk_node_putf(&q->body, "%s\n", fates[row->fate]);
+}
+
+static void put_member(cnk_writer *w, const char *name, long long value) {
+    if (value < 0)
+        cnk_node_putf(w, ",\"%s\":null", name);
+    else
+        cnk_node_putf(w, ",\"%s\":%lld", name, value);
+}
+
+static void put_row_json(request *q, const char *topic, long long number, const cnk_unclean_row *row) {
+    static const char *const fates[] = {
+        [CNK_UNCLEAN_GOES_ON] = "survives", [CNK_UNCLEAN_DAMAGED] = "damaged",   [CNK_UNCLEAN_EMPTY] = "empty",
+        [CNK_UNCLEAN_OFFLINE] = "offline",  [CNK_UNCLEAN_BROKEN] = "unreadable", [CNK_UNCLEAN_UNNAMED] = "unnamed"};
+    cnk_node_putf(&q->body, "%s\n{\"state\":\"%s\"", q->rows ? "," : "", fates[row->fate]);
+    if (topic) cnk_node_putf(&q->body, ",\"topic\":\"%s\"", topic);
+    put_member(&q->body, topic ? "partition" : "stream", number);
+    put_member(&q->body, "node", row->node);
+    put_member(&q->body, "end_offset", row->end_offset);
+    put_member(&q->body, "newest_ms", row->newest_ms);
+    cnk_put(&q->body, "}");
+}
+
+static void put_row(request *q, const char *topic, long long number, const cnk_unclean_row *row) {
+    (q->text ? put_row_text : put_row_json)(q, topic, number, row);
+    q->rows++;
+    q->of_fate[row->fate]++;
+}
+
+static void put_rows(request *q, const cnk_unclean_report *report) {
+    const cnk_unclean_row *row;
+    for (size_t t = 0; t < report->image->topic_count; t++) {
+        const cnk_meta_topic *topic = report->image->by_name[t];
+        for (int32_t i = 0; i < topic->partition_total; i++)
+            if ((row = cnk_map_get(&report->rows, topic->partitions[i].stream)) != NULL)
+                put_row(q, topic->name, i, row);
+    }
+    for (size_t it = 0; (row = cnk_map_next(&report->rows, &it)) != NULL;)
+        if (row->fate == CNK_UNCLEAN_UNNAMED) put_row(q, NULL, (long long)row->stream, row);
+}
+
+static void put_next_steps(request *q, const cnk_meta_image *image) {
+    for (size_t i = 0; image->nodes && i < image->nodes->count; i++) {
+        const int node = image->nodes->at[i].who.node;
+        if (!cnk_broker_node_up(q->node->broker, node) && !(image->nodes->at[i].flags & CNK_NODE_LEAVES))
+            cnk_node_putf(&q->body,
+                          "Start node %d with an empty data directory, and run: chronikd cluster replace-node %d\n",
+                          node, node);
+    }
+}
+
+static void put_text(request *q, const cnk_unclean_report *report) {
+    cnk_writer *w = &q->body;
+    put_rows(q, report);
+    const size_t go_on = q->of_fate[CNK_UNCLEAN_GOES_ON] + q->of_fate[CNK_UNCLEAN_DAMAGED];
+    const bool needed = go_on > 0 || q->of_fate[CNK_UNCLEAN_EMPTY] > 0 || report->metadata_node >= 0;
+    if (q->rows > 0) cnk_put(w, "\n");
+    if (go_on > 0)
+        cnk_node_putf(w,
+                      "Partitions that go on from a surviving replica: %zu. Records behind its end are lost, even "
+                      "acknowledged ones.\n",
+                      go_on);
+    if (q->of_fate[CNK_UNCLEAN_OFFLINE] > 0)
+        cnk_node_putf(w, "Partitions without a replica: %zu. With --empty they begin again, without their records.\n",
+                      q->of_fate[CNK_UNCLEAN_OFFLINE]);
+    if (report->metadata_node >= 0)
+        cnk_node_putf(
+            w, "The metadata goes on from node %d. Changes of topics, users and ACLs that it has missed are lost.\n",
+            (int)report->metadata_node);
+    if (report->newer_node >= 0)
+        cnk_node_putf(w, "This list may lack topics. Run the command on node %d for the whole one.\n",
+                      (int)report->newer_node);
+    if (report->aborted > 0)
+        cnk_node_putf(w, "Transactions that were aborted, counted for each partition: %zu.\n", report->aborted);
+    if (report->unchecked) cnk_put(w, "A transaction coordinator stays offline, so open transactions are not ended.\n");
+    if (needed && !q->options.carry_out) {
+        if (q->node->store.ops)
+            cnk_put(w, "The object store may have newer records, which this plan gives up. Compare with: chronikd "
+                       "backup list\n");
+        cnk_put(w, "This is the plan, and nothing has changed. Add --yes to carry it out. The lost data directories "
+                   "can never return then.\n");
+        return;
+    }
+    cnk_put(w, needed        ? "The cluster is recovered.\n"
+               : q->rows > 0 ? "All other partitions have a majority.\n"
+                             : "Every partition has a majority, so there is nothing to recover.\n");
+    put_next_steps(q, report->image);
+}
+
+static void put_json(request *q, const cnk_unclean_report *report) {
+    cnk_node_putf(&q->body, "{\"changed\":%s,\"complete\":%s,\"aborted\":%zu", report->changed ? "true" : "false",
+                  report->newer_node < 0 && !report->unchecked ? "true" : "false", report->aborted);
+    put_member(&q->body, "metadata_node", report->metadata_node);
+    cnk_put(&q->body, ",\"partitions\":[");
+    put_rows(q, report);
+    cnk_put(&q->body, "]}\n");
+}
+
+static void on_done(void *arg, int code, const cnk_unclean_report *report) {
+    request *q = arg;
+    chronik_node *node = q->node;
+    cnk_writer_growing(&q->body, 0);
+    if (code != 0) {
+        cnk_put(&q->body, "{\"error\":");
+        cnk_json_write(&q->body, report->why, strlen(report->why));
+        cnk_put(&q->body, "}\n");
+    } else {
+        (q->text ? put_text : put_json)(q, report);
+    }
+    if (node->nodes_waiter)
+        cnk_node_http_answer_with(node->nodes_waiter,
+                                  code == 0                ? 200
+                                  : code == CHRONIK_EINVAL ? 409
+                                                           : 503,
+                                  q->text && code == 0 ? "text/plain; charset=utf-8" : "application/json", &q->body);
+    node->nodes_change = false;
+    node->nodes_waiter = NULL;
+    cnk_writer_free(&q->body);
+    cnk_free(q);
+}
+
+/* ---- the request ---------------------------------------------------------------------------------------------------- */
+
+static bool read_lost(char *text, cnk_meta_list *lost) {
+    char *rest = NULL, *end;
+    for (const char *id = strtok_r(text, ", ", &rest); id; id = strtok_r(NULL, ", ", &rest)) {
+        const long long node = strtoll(id, &end, 10);
+        if (*end || node < 0 || node > INT32_MAX || lost->count == CNK_META_REPLICAS_MAX) return false;
+        lost->node[lost->count++] = (int32_t)node;
+    }
+    return true;
+}
+
+/* `yes=false` must not count as yes. */
+static bool read_flag(const char *value, bool *ret) {
+    *ret = value == NULL || strcmp(value, "true") == 0;
+    return *ret || strcmp(value, "false") == 0;
+}
+
+static bool read_query(const char *query, cnk_unclean_options *o) {
+    char text[400], *rest = NULL;
+    bool good = strlen(query) < sizeof text;
+    if (!good) return false;
+    memcpy(text, query, strlen(query) + 1);
+    for (char *name = strtok_r(text, "&", &rest); name && good; name = strtok_r(NULL, "&", &rest)) {
+        char *value = strchr(name, '=');
+        if (value) *value++ = '\0';
+        if (value) value[cnk_node_http_decode(value)] = '\0';
+        good = strcmp(name, "yes") == 0     ? read_flag(value, &o->carry_out)
+               : strcmp(name, "empty") == 0 ? read_flag(value, &o->empty)
+                                            : strcmp(name, "lost") == 0 && value && read_lost(value, &o->lost);
+    }
+    return good;
+}
+
+int cnk_node_admin_recover(node_http_request *r) {
+    chronik_node *node = r->node;
+    cnk_unclean_options options = {.done = on_done};
+    if (!read_query(r->query, &options))
+        return cnk_node_http_refuse(r, 400, "it takes lost=ID,ID with the numbers of up to 15 nodes, yes and empty");
+    if (node->peer_count == 0)
+        return cnk_node_http_refuse(r, 409, "this is a single node; chronik-recovery(7) says how to recover one");
+    if (node->nodes_change) return cnk_node_http_refuse(r, 409, "another change of the nodes is under way; try again");
+    request *q = options.arg = cnk_calloc(1, sizeof *q);
+    if (q) *q = (request){.node = node, .options = options, .text = cnk_node_http_wants_text(r->head)};
+    const int rc = q ? cnk_broker_unclean(node->broker, &options) : CHRONIK_ENOMEM;
+    if (rc != 0) {
+        cnk_free(q);
+        return cnk_node_http_refuse(r, 503, chronik_strerror(rc));
+    }
+    node->nodes_change = true;
+    node->nodes_waiter = r->waiter;
+    cnk_node_http_wait(r->waiter, CNK_UNCLEAN_TIMEOUT_MS);
+    return NODE_HTTP_LATER;
+}

@@ -1,0 +1,281 @@
+/* Topics and groups over HTTP: the calls of chronik/node.h.
+ *
+ *     GET    /admin/topics            {"topics":[{"topic":"orders","partitions":6,"messages":48121}]}
+ *     POST   /admin/topics            makes one: {"topic":"orders","partitions":6,"replication_factor":3,"config":{"retention.ms":"86400000"}}
+ *     GET    /admin/topics/{topic}    its partitions, and its options as they are in force
+ *     PATCH  /admin/topics/{topic}    {"partitions":12,"config":{"retention.ms":null}}: null goes back to the default
+ *     DELETE /admin/topics/{topic}
+ *     GET    /admin/groups            {"groups":[{"group":"billing","state":"Stable"}]}
+ *     GET    /admin/groups/{group}    how far it is
+ *
+ * Answers leave out the topics, groups and options that a user may not describe.
+ *
+ * Owner: shard 0's thread. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/error.h"
+#include "base/json.h"
+#include "rest/call.h"
+
+enum { SETTINGS_MAX = 64 };
+
+typedef struct topic_call topic_call;
+typedef void put_answer(cnk_writer *body, chronik_event *event, const topic_call *call);
+
+struct topic_call {
+    http_call http;
+    int status; /* of success */
+    put_answer *put;
+    bool shows_config; /* of the topic that the path names */
+};
+
+/* ---- answers ---------------------------------------------------------------------------------------------------------- */
+
+static void put_text(cnk_writer *body, const char *text) { cnk_json_write(body, text, strlen(text)); }
+
+static bool sees(const topic_call *call, cnk_resource resource, const char *name) {
+    return cnk_node_caller_sees(&call->http.caller, resource, (cnk_text){name, strlen(name)});
+}
+
+static void put_topics(cnk_writer *body, chronik_event *e, const topic_call *call) {
+    char last[CNK_TOPIC_NAME_MAX + 1] = "";
+    int64_t partitions = 0, messages = 0;
+    bool more = chronik_event_next_partition(e) == 1;
+    cnk_put(body, "{\"topics\":[");
+    for (size_t shown = 0; more;) {
+        snprintf(last, sizeof last, "%s", chronik_event_topic(e));
+        for (partitions = messages = 0; more && strcmp(last, chronik_event_topic(e)) == 0; partitions++) {
+            messages += chronik_event_end_offset(e) - chronik_event_start_offset(e);
+            more = chronik_event_next_partition(e) == 1;
+        }
+        if (!sees(call, CNK_RESOURCE_TOPIC, last)) continue;
+        cnk_node_putf(body, "%s\n{\"topic\":\"%s\",\"partitions\":%" PRId64 ",\"messages\":%" PRId64 "}",
+                      shown++ ? "," : "", last, partitions, messages);
+    }
+    cnk_put(body, "]}\n");
+}
+
+static void put_topic(cnk_writer *body, chronik_event *e, const topic_call *call) {
+    const char *name, *value;
+    cnk_node_putf(body, "{\"partitions\":[");
+    for (bool first = true; chronik_event_next_partition(e) == 1; first = false)
+        cnk_node_putf(body, "%s\n{\"partition\":%" PRId32 ",\"start\":%" PRId64 ",\"end\":%" PRId64 "}",
+                      first ? "" : ",", chronik_event_partition(e), chronik_event_start_offset(e),
+                      chronik_event_end_offset(e));
+    cnk_put(body, "],\n\"config\":{");
+    for (bool first = true; call->shows_config && chronik_event_next_value(e, &name, &value) == 1; first = false) {
+        cnk_node_putf(body, "%s\n\"%s\":", first ? "" : ",", name);
+        put_text(body, value);
+    }
+    cnk_put(body, "}}\n");
+}
+
+static void put_done(cnk_writer *body, chronik_event *e, const topic_call *call) {
+    (void)call;
+    cnk_node_putf(body, "{\"partitions\":%" PRId64 "}\n", chronik_event_a(e));
+}
+
+static void put_gone(cnk_writer *body, chronik_event *e, const topic_call *call) {
+    (void)e, (void)call;
+    cnk_put(body, "{}\n");
+}
+
+static void put_groups(cnk_writer *body, chronik_event *e, const topic_call *call) {
+    const char *name, *value;
+    cnk_put(body, "{\"groups\":[");
+    for (size_t shown = 0; chronik_event_next_value(e, &name, &value) == 1;) {
+        if (!sees(call, CNK_RESOURCE_GROUP, name)) continue;
+        cnk_put(body, shown++ == 0 ? "\n{\"group\":" : ",\n{\"group\":");
+        put_text(body, name);
+        cnk_put(body, ",\"state\":");
+        put_text(body, value);
+        cnk_put(body, "}");
+    }
+    cnk_put(body, "]}\n");
+}
+
+static void put_group(cnk_writer *body, chronik_event *e, const topic_call *call) {
+    const char *name = "", *value = "";
+    int64_t all = 0;
+    (void)chronik_event_next_value(e, &name, &value);
+    cnk_put(body, "{\"group\":");
+    put_text(body, name);
+    cnk_put(body, ",\"state\":");
+    put_text(body, value);
+    cnk_put(body, ",\"partitions\":[");
+    for (size_t shown = 0; chronik_event_next_partition(e) == 1;) {
+        if (!sees(call, CNK_RESOURCE_TOPIC, chronik_event_topic(e))) continue;
+        const int64_t start = chronik_event_start_offset(e), end = chronik_event_end_offset(e);
+        const int64_t next = chronik_event_offset(e) < start ? start : chronik_event_offset(e);
+        const int64_t lag = end > next ? end - next : 0;
+        cnk_node_putf(body,
+                      "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32 ",\"offset\":%" PRId64 ",\"end\":%" PRId64
+                      ",\"lag\":%" PRId64 "}",
+                      shown++ ? "," : "", chronik_event_topic(e), chronik_event_partition(e), chronik_event_offset(e),
+                      end, lag);
+        all += lag;
+    }
+    cnk_node_putf(body, "],\"lag\":%" PRId64 "}\n", all);
+}
+
+/* ---- calls ------------------------------------------------------------------------------------------------------------ */
+
+static int answer(const http_call *http, chronik_event *event, int error, const char *why, cnk_writer *body) {
+    const topic_call *call = (const topic_call *)http;
+    if (!error) {
+        call->put(body, event, call);
+        return call->status;
+    }
+    cnk_put(body, "{\"error\":");
+    put_text(body, why);
+    cnk_put(body, "}\n");
+    return cnk_http_status_of(error);
+}
+
+static topic_call *call_new(const node_http_request *r, int status, put_answer *put) {
+    topic_call *call = cnk_http_call_new(r, sizeof *call, answer);
+    if (!call) return NULL;
+    call->status = status;
+    call->put = put;
+    call->shows_config = cnk_may_use(&call->http.caller.context, CNK_RIGHT_DESCRIBE_CONFIGS, CNK_RESOURCE_TOPIC,
+                                     (cnk_text){r->name, strlen(r->name)});
+    return call;
+}
+
+/* ---- requests with a body ---------------------------------------------------------------------------------------------- */
+
+typedef struct wish {
+    cnk_arena arena;
+    const char *topic;
+    chronik_topic_options options;
+    const char *settings[2 * SETTINGS_MAX + 1];
+    char why[200];
+} wish;
+
+static bool take_number(wish *w, const cnk_json_value *v, long max, long *ret) {
+    char *end = NULL;
+    const long n = v->type == CNK_JSON_NUMBER ? strtol(v->text.p, &end, 10) : 0;
+    const bool ok = end && *end == '\0' && n >= 1 && n <= max;
+    if (!ok) snprintf(w->why, sizeof w->why, "%.40s is a whole number from 1 to %ld", v->name.p, max);
+    *ret = n;
+    return ok;
+}
+
+static bool take_config(wish *w, const cnk_json_value *config, bool changes) {
+    size_t n = 0;
+    if (config->type != CNK_JSON_OBJECT || config->count > SETTINGS_MAX) {
+        snprintf(w->why, sizeof w->why, "config is an object with up to %d options", SETTINGS_MAX);
+        return false;
+    }
+    for (const cnk_json_value *v = config->first; v; v = v->next) {
+        const bool plain =
+            v->type != CNK_JSON_OBJECT && v->type != CNK_JSON_ARRAY && (changes || v->type != CNK_JSON_NULL);
+        if (!plain) snprintf(w->why, sizeof w->why, "the option %.80s needs a text or a number", v->name.p);
+        if (!plain) return false;
+        w->settings[n++] = v->name.p;
+        w->settings[n++] = v->type == CNK_JSON_NULL    ? "default"
+                           : v->type == CNK_JSON_TRUE  ? "true"
+                           : v->type == CNK_JSON_FALSE ? "false"
+                                                       : v->text.p;
+    }
+    w->options.settings = w->settings;
+    return true;
+}
+
+static bool take_member(wish *w, const cnk_json_value *v, bool changes) {
+    long n = 0;
+    if (!changes && strcmp(v->name.p, "topic") == 0 && v->type == CNK_JSON_STRING && strlen(v->text.p) == v->text.len) {
+        w->topic = v->text.p;
+        return true;
+    }
+    if (strcmp(v->name.p, "partitions") == 0) {
+        if (!take_number(w, v, INT32_MAX, &n)) return false;
+        w->options.partitions = (int32_t)n;
+        return true;
+    }
+    if (!changes && strcmp(v->name.p, "replication_factor") == 0) {
+        if (!take_number(w, v, INT16_MAX, &n)) return false;
+        w->options.replication = (int16_t)n;
+        return true;
+    }
+    if (strcmp(v->name.p, "config") == 0) return take_config(w, v, changes);
+    snprintf(w->why, sizeof w->why, "it takes %spartitions%s and config, not %.60s", changes ? "" : "topic, ",
+             changes ? "" : ", replication_factor", v->name.p);
+    return false;
+}
+
+/* False: w->why says what is wrong. */
+static bool read_wish(const node_http_request *r, bool changes, wish *w) {
+    const cnk_json_value *body = NULL;
+    chronik_error err = CHRONIK_ERROR_INIT;
+    *w = (wish){.options = CHRONIK_TOPIC_OPTIONS_INIT};
+    cnk_arena_init(&w->arena, 4096, 0);
+    if (cnk_json_tree(r->content.p, r->content.len, &w->arena, &err, &body) || body->type != CNK_JSON_OBJECT) {
+        snprintf(w->why, sizeof w->why, "the request needs a JSON object%s%.150s", err.text[0] ? ": " : "", err.text);
+        return false;
+    }
+    for (const cnk_json_value *v = body->first; v; v = v->next)
+        if (!take_member(w, v, changes)) return false;
+    if (!changes && !w->topic) snprintf(w->why, sizeof w->why, "the topic's name is missing: \"topic\"");
+    return changes || w->topic;
+}
+
+/* The rights of CreateTopics, CreatePartitions and IncrementalAlterConfigs. A change of nothing counts as one of options. */
+static bool may_wish(const node_http_request *r, const topic_call *call, const wish *w) {
+    const cnk_text cluster = {CNK_CLUSTER_NAME, sizeof CNK_CLUSTER_NAME - 1};
+    const bool grows = w->options.partitions > 0;
+    if (w->topic)
+        return cnk_may_use(&call->http.caller.context, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cluster) ||
+               cnk_node_may(r, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, w->topic);
+    if (grows && !cnk_node_may(r, CNK_RIGHT_ALTER, CNK_RESOURCE_TOPIC, r->name)) return false;
+    return (grows && !w->options.settings) || cnk_node_may(r, CNK_RIGHT_ALTER_CONFIGS, CNK_RESOURCE_TOPIC, r->name);
+}
+
+static int with_wish(node_http_request *r, bool changes) {
+    wish *w = cnk_malloc(sizeof *w);
+    topic_call *call = w ? call_new(r, changes ? 200 : 201, put_done) : NULL;
+    if (!call) {
+        cnk_free(w);
+        return cnk_node_http_refuse(r, 503, "out of memory");
+    }
+    int status;
+    const bool valid = read_wish(r, changes, w);
+    if (valid && may_wish(r, call, w)) {
+        chronik_queue *queue = call->http.queue;
+        const cnk_context *user = &call->http.caller.context;
+        status = cnk_http_call_begun(r, &call->http,
+                                     changes ? cnk_topic_alter_for(r->node, user, r->name, &w->options, queue, call)
+                                             : cnk_topic_create_for(r->node, user, w->topic, &w->options, queue, call));
+    } else {
+        cnk_http_call_free(&call->http);
+        status = valid ? 403 : cnk_node_http_refuse(r, 400, w->why);
+    }
+    cnk_arena_free(&w->arena);
+    cnk_free(w);
+    return status;
+}
+
+int cnk_node_topic_post(node_http_request *r) { return with_wish(r, false); }
+int cnk_node_topic_patch(node_http_request *r) { return with_wish(r, true); }
+
+/* ---- the others --------------------------------------------------------------------------------------------------------- */
+
+static int without_body(node_http_request *r, put_answer *put,
+                        int (*ask)(chronik_node *node, const char *name, chronik_queue *queue, void *opaque)) {
+    topic_call *call = call_new(r, 200, put);
+    if (!call) return cnk_node_http_refuse(r, 503, "out of memory");
+    return cnk_http_call_begun(r, &call->http, ask(r->node, r->name[0] ? r->name : NULL, call->http.queue, call));
+}
+
+static int delete_topic(chronik_node *node, const char *name, chronik_queue *queue, void *call) {
+    return cnk_topic_delete_for(node, &((http_call *)call)->caller.context, name, NULL, queue, call);
+}
+
+int cnk_node_topics_get(node_http_request *r) { return without_body(r, put_topics, chronik_topic_describe); }
+int cnk_node_topic_get(node_http_request *r) { return without_body(r, put_topic, chronik_topic_describe); }
+int cnk_node_topic_delete(node_http_request *r) { return without_body(r, put_gone, delete_topic); }
+int cnk_node_groups_get(node_http_request *r) { return without_body(r, put_groups, chronik_group_describe); }
+int cnk_node_group_get(node_http_request *r) { return without_body(r, put_group, chronik_group_describe); }

@@ -1,0 +1,121 @@
+/* Several searches in one request (_msearch), one after the other. They come as pairs of lines: an object that says where to search, and the search.
+ *
+ * Each is answered as it would be alone, with its status, in the same order. One that is wrong does not keep the others from their answers.
+ * search.c carries them out; here are the lines and the answer.
+ *
+ * Owner: shard 0's thread. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/error.h"
+#include "query/query.h"
+
+enum { SEARCHES_MAX = 1000, ANSWER_BYTES_MAX = 4 * SEARCH_ANSWER_BYTES, HEAD_MEMORY_MAX = 1 << 20 };
+
+static uint64_t now_ns(const search_many *m) {
+    const chronik_loop *loop = m->request.node->shards[0].loop;
+    return loop->ops->now_ns(loop->self);
+}
+
+void cnk_search_many_free(search_many *m) {
+    if (!m) return;
+    cnk_writer_free(&m->answer);
+    cnk_free(m);
+}
+
+/* ---- what is asked ---------------------------------------------------------------------------------------------------- */
+
+static cnk_text next_line(search_many *m) {
+    const size_t left = m->content.len - m->at;
+    const char *from = m->content.p + m->at, *end = memchr(from, '\n', left);
+    const size_t len = end ? (size_t)(end - from) : left;
+    m->at += len + (end != NULL);
+    return (cnk_text){from, len};
+}
+
+/* A name, or a list of names, becomes "a,b,c". */
+static bool take_index(const cnk_json_value *v, char *to, size_t size) {
+    const cnk_json_value *only = v->type == CNK_JSON_ARRAY ? v->first : v;
+    size_t at = 0;
+    to[0] = '\0';
+    for (; only; only = v->type == CNK_JSON_ARRAY ? only->next : NULL) {
+        if (only->type != CNK_JSON_STRING || at + only->text.len + 2 > size) return false;
+        at += (size_t)snprintf(to + at, size - at, "%s%s", at ? "," : "", only->text.p);
+    }
+    return true;
+}
+
+/* {"index":…}, with what clients add and nothing here depends on. */
+static int read_head(cnk_text line, char *index, size_t size, chronik_error *err) {
+    static const char *const harmless[] = {"ignore_unavailable",
+                                           "allow_no_indices",
+                                           "expand_wildcards",
+                                           "preference",
+                                           "search_type",
+                                           "request_cache",
+                                           "type"};
+    const cnk_json_value *head = NULL;
+    cnk_arena arena;
+    cnk_arena_init(&arena, 1024, HEAD_MEMORY_MAX);
+    int rc = line.len > 0 ? cnk_json_tree(line.p, line.len, &arena, err, &head) : 0;
+    if (!rc && head && head->type != CNK_JSON_OBJECT)
+        rc = cnk_error(err, CHRONIK_EINVAL, 0, "each search is two lines: {\"index\":\"…\"}, and the search");
+    for (const cnk_json_value *v = !rc && head ? head->first : NULL; v && !rc; v = v->next) {
+        size_t i = 0;
+        if (cnk_text_is(v->name, "index")) {
+            if (!take_index(v, index, size))
+                rc = cnk_error(err, CHRONIK_EINVAL, 0, "index is a topic, or a list of topics");
+            continue;
+        }
+        while (i < sizeof harmless / sizeof harmless[0] && !cnk_text_is(v->name, harmless[i])) i++;
+        if (i == sizeof harmless / sizeof harmless[0])
+            rc = cnk_error(err, CHRONIK_EINVAL, 0, "_msearch: '%.60s' is not offered", v->name.p);
+    }
+    cnk_arena_free(&arena);
+    return rc == 0 ? 200 : rc == CHRONIK_ENOMEM ? 503 : 400;
+}
+
+/* ---- the answer ------------------------------------------------------------------------------------------------------- */
+
+void cnk_search_many_refuse(search_many *m, int status, const char *why) {
+    cnk_put(&m->answer, m->count > 1 ? ",\n" : "");
+    cnk_search_error_put(&m->answer, status, why);
+}
+
+void cnk_search_many_take(search_many *m, int status, const cnk_writer *answer) {
+    const size_t len = answer->len > 2 ? answer->len - 2 : 0; /* without "}\n" */
+    cnk_put(&m->answer, m->count > 1 ? ",\n" : "");
+    cnk_write_bytes(&m->answer, answer->data, len);
+    cnk_put(&m->answer, status == 200 ? ",\"status\":200}" : "}");
+}
+
+bool cnk_search_many_next(search_many *m, char *index, size_t size, int *ret_status, chronik_error *err) {
+    const cnk_text head = next_line(m);
+    if (head.len == 0 && m->at >= m->content.len) { /* the end, or an empty line there */
+        cnk_node_putf(&m->answer, "],\"took\":%" PRIu64 "}\n", (now_ns(m) - m->begun_ns) / 1000000);
+        return false;
+    }
+    m->request.content = next_line(m);
+    m->count++;
+    snprintf(index, size, "%s", m->index);
+    *ret_status = read_head(head, index, size, err);
+    if (*ret_status != 200 || (m->count <= SEARCHES_MAX && m->answer.len <= ANSWER_BYTES_MAX)) return true;
+    cnk_error(err, CHRONIK_EINVAL, 0, "up to %d searches go together, and their answers up to %d MB", SEARCHES_MAX,
+              ANSWER_BYTES_MAX >> 20);
+    *ret_status = 400;
+    return true;
+}
+
+search_many *cnk_search_many_new(const node_http_request *r, const char *index) {
+    search_many *m = cnk_calloc(1, sizeof *m);
+    if (!m) return NULL;
+    m->content = r->content;
+    m->request = (node_http_request){
+        .node = r->node, .waiter = r->waiter, .query = "", .peer = r->peer, .principal = r->principal};
+    m->begun_ns = now_ns(m);
+    snprintf(m->index, sizeof m->index, "%s", index);
+    cnk_writer_growing(&m->answer, 0);
+    cnk_put(&m->answer, "{\"responses\":[");
+    return m;
+}

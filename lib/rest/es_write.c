@@ -1,0 +1,328 @@
+/* Changes over HTTP, as clients of Elasticsearch ask for them. They need the key, or a login with the right that Kafka's protocol asks for.
+ *
+ *     PUT /{index}                    makes a searchable, compacted topic, and marks it with the option search.mappings
+ *     DELETE /{index}                 deletes a topic with that mark; any other keeps its records, and is not searchable any more
+ *     POST /{index}/_doc              appends a record; PUT or POST /{index}/_doc/{id}: with this key
+ *     DELETE /{index}/_doc/{id}       appends a tombstone
+ *     POST /{index}/_refresh          does nothing: what is acknowledged is found
+ *
+ * Owner: shard 0's thread. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/error.h"
+#include "rest/call.h"
+#include "query/query.h"
+
+enum { ID_BYTES_MAX = 512, ID_RANDOM_BYTES = 12, PROPERTIES_DEPTH_MAX = 20, BODY_MEMORY_MAX = 16 << 20 };
+
+typedef struct change {
+    http_call call;
+    char index[CNK_TOPIC_NAME_MAX + 1];
+    char id[ID_BYTES_MAX];
+    size_t id_len; /* 0: the record has no key */
+    bool deletes;  /* a document */
+    bool keeps;    /* the topic of a deleted index */
+} change;
+
+static int refuse(const node_http_request *r, int status, const char *why) {
+    cnk_search_error_put(r->body, status, why);
+    return status;
+}
+
+static bool may(const node_http_request *r, const change *c, cnk_right right) {
+    char why[NODE_WHY_BYTES];
+    if (cnk_node_caller_may(&c->call.caller, right, CNK_RESOURCE_TOPIC, c->index, why)) return true;
+    (void)refuse(r, 403, why);
+    return false;
+}
+
+static const cnk_meta_topic *topic_of(const node_http_request *r, const change *c) {
+    const cnk_view view = cnk_view_of(r->node->shards[0].broker, &c->call.caller.context);
+    return cnk_view_topic(&view, cnk_text_of(c->index), NULL);
+}
+
+/* ---- answers ------------------------------------------------------------------------------------------------------------ */
+
+static int put_failure(int error, const char *why, cnk_writer *body) {
+    const int status = error == CHRONIK_ETOPICEXISTS ? 400 : cnk_http_status_of(error);
+    if (error == CHRONIK_ETOPICEXISTS)
+        cnk_search_error_put_as(body, status, "resource_already_exists_exception", why);
+    else
+        cnk_search_error_put(body, status,
+                             error == CHRONIK_ENOTLEADER ? "another node leads the partition: ask that one" : why);
+    return status;
+}
+
+static int put_index(const http_call *call, chronik_event *event, int error, const char *why, cnk_writer *body) {
+    const change *c = (const change *)call;
+    (void)event;
+    if (error) return put_failure(error, why, body);
+    cnk_node_putf(body, "{\"acknowledged\":true,\"shards_acknowledged\":true,\"index\":\"%s\"%s}\n", c->index,
+                  c->keeps ? ",\"_chronik\":{\"topic_kept\":true}" : "");
+    return 200;
+}
+
+/* The log is not searched for an older record of the key: so every document is "created". */
+static int put_document(const http_call *call, chronik_event *event, int error, const char *why, cnk_writer *body) {
+    const change *c = (const change *)call;
+    if (error) return put_failure(error, why, body);
+    (void)chronik_event_next_partition(event);
+    const int64_t offset = chronik_event_offset(event);
+    cnk_node_putf(body, "{\"_index\":\"%s\",\"_id\":", c->index);
+    if (c->id_len > 0)
+        cnk_json_write(body, c->id, c->id_len);
+    else
+        cnk_node_putf(body, "\"%" PRId32 "-%" PRId64 "\"", chronik_event_partition(event), offset);
+    cnk_node_putf(
+        body, ",\"result\":\"%s\",\"_seq_no\":%" PRId64 ",\"_shards\":{\"total\":1,\"successful\":1,\"failed\":0}}\n",
+        c->deletes ? "deleted" : "created", offset);
+    return c->deletes ? 200 : 201;
+}
+
+/* ---- making an index ---------------------------------------------------------------------------------------------------- */
+
+static int not_offered(chronik_error *err, const char *where, cnk_text name) {
+    return cnk_error(err, CHRONIK_EINVAL, 0, "%s '%.60s' is not offered", where, name.p);
+}
+
+static bool is_plain_type(cnk_text name) {
+    static const char *const types[] = {"text",  "keyword", "long",    "integer", "short", "byte",
+                                        "float", "double",  "boolean", "date",    "object"};
+    for (size_t i = 0; i < sizeof types / sizeof types[0]; i++)
+        if (cnk_text_is(name, types[i])) return true;
+    return false;
+}
+
+static int copy_field(const cnk_json_value *field, int depth, cnk_writer *to, chronik_error *err);
+
+static int copy_fields(const cnk_json_value *fields, int depth, cnk_writer *to, chronik_error *err) {
+    int rc = fields->type == CNK_JSON_OBJECT ? 0 : cnk_error(err, CHRONIK_EINVAL, 0, "properties are an object");
+    cnk_put(to, "{");
+    for (const cnk_json_value *f = fields->first; f && !rc; f = f->next) {
+        if (f != fields->first) cnk_put(to, ",");
+        cnk_json_write(to, f->name.p, f->name.len);
+        cnk_put(to, ":");
+        rc = copy_field(f, depth + 1, to, err);
+    }
+    cnk_put(to, "}");
+    return rc;
+}
+
+/* Only what is true of every field is taken: a plain type, and fields in it. All records are analysed in the same way. */
+static int copy_field(const cnk_json_value *field, int depth, cnk_writer *to, chronik_error *err) {
+    int rc = 0;
+    if (field->type != CNK_JSON_OBJECT || depth > PROPERTIES_DEPTH_MAX)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "mappings are objects, up to %d deep", PROPERTIES_DEPTH_MAX);
+    cnk_put(to, "{");
+    for (const cnk_json_value *m = field->first; m && !rc; m = m->next) {
+        const bool is_type = cnk_text_is(m->name, "type") && m->type == CNK_JSON_STRING;
+        if (!is_type && !cnk_text_is(m->name, "properties") && !cnk_text_is(m->name, "fields"))
+            return not_offered(err, "in mappings", m->name);
+        if (is_type && !is_plain_type(m->text)) return not_offered(err, "the type", m->text);
+        cnk_node_putf(to, "%s\"%s\":", m == field->first ? "" : ",", m->name.p);
+        if (is_type)
+            cnk_json_write(to, m->text.p, m->text.len);
+        else
+            rc = copy_fields(m, depth, to, err);
+    }
+    cnk_put(to, "}");
+    return rc;
+}
+
+static int read_count(const cnk_json_value *v, long least, long most, chronik_error *err, long *ret) {
+    char *end = NULL;
+    *ret = v->text.len > 0 ? strtol(v->text.p, &end, 10) : 0;
+    if (end && !*end && *ret >= least && *ret <= most) return 0;
+    return cnk_error(err, CHRONIK_EINVAL, 0, "%.40s is a whole number from %ld to %ld", v->name.p, least, most);
+}
+
+/* Shards are partitions. Elasticsearch does not count the first replica. */
+static int read_settings(const cnk_json_value *settings, chronik_topic_options *o, chronik_error *err) {
+    int rc = settings->type == CNK_JSON_OBJECT ? 0 : cnk_error(err, CHRONIK_EINVAL, 0, "settings are an object");
+    for (const cnk_json_value *m = settings->first; m && !rc; m = m->next) {
+        const char *name = m->name.p + (strncmp(m->name.p, "index.", 6) == 0 ? 6 : 0);
+        long n = 0;
+        if (cnk_text_is(m->name, "index") && cnk_text_is(settings->name, "settings")) {
+            rc = read_settings(m, o, err);
+        } else if (strcmp(name, "number_of_shards") == 0) {
+            rc = read_count(m, 1, INT32_MAX, err, &n);
+            o->partitions = (int32_t)n;
+        } else if (strcmp(name, "number_of_replicas") == 0) {
+            rc = read_count(m, 0, INT16_MAX - 1, err, &n);
+            o->replication = (int16_t)(rc ? -1 : n + 1);
+        } else {
+            rc = not_offered(err, "the setting", m->name);
+        }
+    }
+    return rc;
+}
+
+/* `mappings` gets a text that ends with a NUL. */
+static int read_index(cnk_text content, chronik_topic_options *o, cnk_writer *mappings, chronik_error *err) {
+    const cnk_json_value *body = NULL;
+    cnk_arena arena;
+    cnk_arena_init(&arena, 4096, BODY_MEMORY_MAX);
+    int rc = content.len > 0 ? cnk_json_tree(content.p, content.len, &arena, err, &body) : 0;
+    if (!rc && body && body->type != CNK_JSON_OBJECT) rc = cnk_error(err, CHRONIK_EINVAL, 0, "the body is an object");
+    for (const cnk_json_value *m = !rc && body ? body->first : NULL; m && !rc; m = m->next)
+        rc = cnk_text_is(m->name, "settings")                         ? read_settings(m, o, err)
+             : cnk_text_is(m->name, "mappings") && mappings->len == 0 ? copy_field(m, 0, mappings, err)
+                                                                      : not_offered(err, "in an index", m->name);
+    cnk_arena_free(&arena);
+    if (mappings->len == 0) cnk_put(mappings, "{}");
+    cnk_write_u8(mappings, 0);
+    if (!rc && mappings->error == CHRONIK_ETOOLARGE)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "mappings may have %d bytes", CNK_META_CONFIG_VALUE_MAX);
+    return rc ? rc : mappings->error;
+}
+
+static int index_put(node_http_request *r, change *c) {
+    const cnk_text cluster = cnk_text_of(CNK_CLUSTER_NAME);
+    chronik_topic_options o = CHRONIK_TOPIC_OPTIONS_INIT;
+    chronik_error err = CHRONIK_ERROR_INIT;
+    cnk_writer mappings;
+    if (!cnk_may_use(&c->call.caller.context, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cluster) &&
+        !may(r, c, CNK_RIGHT_CREATE))
+        return 403;
+    cnk_writer_growing(&mappings, CNK_META_CONFIG_VALUE_MAX + 1);
+    int rc = read_index(r->content, &o, &mappings, &err);
+    const char *const settings[] = {
+        "searchable", "true", "cleanup.policy", "compact", CNK_TOPIC_MAPPINGS, (const char *)mappings.data, NULL};
+    o.settings = settings;
+    if (!rc) rc = cnk_topic_create_as_index(r->node, &c->call.caller.context, c->index, &o, c->call.queue, c);
+    cnk_writer_free(&mappings);
+    return rc ? put_failure(rc, err.code ? err.text : chronik_strerror(rc), r->body) : NODE_HTTP_LATER;
+}
+
+/* ---- what needs a topic ------------------------------------------------------------------------------------------------- */
+
+static int started(const node_http_request *r, int rc) {
+    return rc ? put_failure(rc, chronik_strerror(rc), r->body) : NODE_HTTP_LATER;
+}
+
+static int refuse_topic(const node_http_request *r, const change *c, const cnk_meta_topic *topic) {
+    char why[CNK_TOPIC_NAME_MAX + 60];
+    snprintf(why, sizeof why, topic ? "the topic '%s' is the broker's own" : "there is no topic '%s'; PUT makes it",
+             c->index);
+    return refuse(r, topic ? 400 : 404, why);
+}
+
+/* By its id: another topic may have the name by the time that the metadata's leader hears of it. */
+static int index_delete(node_http_request *r, change *c) {
+    static const char *const off[] = {"searchable", "false", "searchable.enabled", "default", NULL};
+    const cnk_context *user = &c->call.caller.context;
+    const cnk_meta_topic *topic = topic_of(r, c);
+    chronik_topic_options o = CHRONIK_TOPIC_OPTIONS_INIT;
+    if (!may(r, c, CNK_RIGHT_DELETE)) return 403;
+    if (!topic || topic->internal) return refuse_topic(r, c, topic);
+    c->keeps = cnk_meta_topic_config(topic, CNK_TOPIC_MAPPINGS) == NULL;
+    if (!c->keeps) return started(r, cnk_topic_delete_for(r->node, user, c->index, &topic->id, c->call.queue, c));
+    if (!may(r, c, CNK_RIGHT_ALTER_CONFIGS)) return 403;
+    o.settings = off;
+    return started(r, cnk_topic_alter_for(r->node, user, c->index, &o, c->call.queue, c));
+}
+
+/* NULL: the text is a JSON object. */
+static const char *why_no_document(cnk_text text) {
+    static const char form[] = "a document is a JSON object";
+    cnk_json json;
+    cnk_json_open(&json, text.p, text.len);
+    cnk_json_type type = text.len > 0 ? cnk_json_next(&json) : CNK_JSON_ERROR;
+    if (type != CNK_JSON_OBJECT) return form;
+    while (type != CNK_JSON_END && type != CNK_JSON_ERROR) type = cnk_json_next(&json);
+    _Static_assert(CNK_JSON_DEPTH_MAX == 512, "the sentence names the limit");
+    if (type == CNK_JSON_END) return NULL;
+    return json.depth == CNK_JSON_DEPTH_MAX ? "the document is nested too deep; the limit is 512 levels" : form;
+}
+
+static void make_id(const chronik_io *io, change *c) {
+    uint8_t random[ID_RANDOM_BYTES];
+    io->entropy(io->entropy_self, random, sizeof random);
+    for (size_t i = 0; i < sizeof random; i++) c->id_len += (size_t)snprintf(c->id + c->id_len, 3, "%02x", random[i]);
+}
+
+static int document_write(node_http_request *r, change *c) {
+    const cnk_meta_topic *topic = topic_of(r, c);
+    chronik_record record = CHRONIK_RECORD_INIT;
+    if (!may(r, c, CNK_RIGHT_WRITE)) return 403;
+    if (!topic || topic->internal) return refuse_topic(r, c, topic);
+    const char *why = c->deletes ? NULL : why_no_document(r->content);
+    if (why) return refuse(r, 400, why);
+    if (c->id_len == 0 && topic->settings.compact) make_id(r->node->io, c); /* its records need keys */
+    record.key = c->id_len > 0 ? c->id : NULL;
+    record.key_len = c->id_len;
+    record.value = c->deletes ? NULL : r->content.p;
+    record.value_len = c->deletes ? 0 : r->content.len;
+    c->call.put = put_document;
+    return started(r, chronik_produce(r->node, c->index, -1, &record, 1, c->call.queue, c));
+}
+
+/* ---- requests ----------------------------------------------------------------------------------------------------------- */
+
+typedef int change_run(node_http_request *r, change *c);
+
+/* `rest` is the path behind the index. NULL: it is no change. */
+static change_run *run_of(const char *method, const char *rest) {
+    const bool puts = strcmp(method, "PUT") == 0, deletes = strcmp(method, "DELETE") == 0;
+    const bool posts = strcmp(method, "POST") == 0;
+    if (!rest[0]) return puts ? index_put : deletes ? index_delete : NULL;
+    if (strcmp(rest, "/_doc") == 0 || strcmp(rest, "/_doc/") == 0) return posts ? document_write : NULL;
+    return strncmp(rest, "/_doc/", 6) == 0 && (puts || posts || deletes) ? document_write : NULL;
+}
+
+static int read_address(const node_http_request *r, const char *rest, change *c, chronik_error *err) {
+    char text[SEARCH_INDEX_TEXT], *save = NULL;
+    int32_t partition;
+    int64_t offset;
+    snprintf(text, sizeof text, "%.*s", (int)(rest - r->path - 1), r->path + 1);
+    const size_t len = cnk_node_http_decode(text);
+    if (len >= sizeof c->index || strcspn(text, "*,") < len)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "a change names one index, without a pattern");
+    memcpy(c->index, text, len + 1);
+    snprintf(text, sizeof text, "%s", strlen(rest) > 6 ? rest + 6 : "");
+    c->id_len = cnk_node_http_decode(text);
+    if (c->id_len > sizeof c->id) return cnk_error(err, CHRONIK_EINVAL, 0, "an id may have %d bytes", ID_BYTES_MAX);
+    memcpy(c->id, text, c->id_len);
+    if (cnk_search_id_is_place(text, &partition, &offset))
+        return cnk_error(err, CHRONIK_EINVAL, 0, "an id like 3-1201 names an offset, which cannot be changed");
+    snprintf(text, sizeof text, "%s", r->query);
+    for (char *word = strtok_r(text, "&", &save); word; word = strtok_r(NULL, "&", &save)) {
+        word[strcspn(word, "=")] = '\0';
+        if (strcmp(word, "refresh") != 0 && strcmp(word, "pretty") != 0)
+            return not_offered(err, "the parameter", cnk_text_of(word));
+    }
+    return 0;
+}
+
+static int refresh(node_http_request *r) {
+    const char *why;
+    const int status = cnk_node_admit(r, NODE_AREA_MESSAGES, &why);
+    if (status != 200) return refuse(r, status, why);
+    cnk_put(r->body, "{\"_shards\":{\"total\":1,\"successful\":1,\"failed\":0}}\n");
+    return 200;
+}
+
+int cnk_node_search_change(node_http_request *r) {
+    if (r->path[0] != '/' || !r->path[1] || cnk_node_path_is_fixed(r->path)) return NODE_HTTP_ELSEWHERE;
+    const char *rest = r->path + 1 + strcspn(r->path + 1, "/"), *why;
+    if (strcmp(rest[0] ? rest : r->path, "/_refresh") == 0) return refresh(r);
+    change_run *run = !rest[0] && r->path[1] == '_' ? NULL : run_of(r->method, rest);
+    if (!run) return NODE_HTTP_ELSEWHERE;
+    int status = cnk_node_admit(r, NODE_AREA_ADMIN_CHANGE, &why);
+    if (status == 401 || status == 403) cnk_node_audit_request(r, "refused");
+    if (status != 200) return refuse(r, status, why);
+    change *c = cnk_http_call_new(r, sizeof *c, put_index);
+    if (!c) return refuse(r, 503, "out of memory");
+    c->deletes = strcmp(r->method, "DELETE") == 0;
+    chronik_error err = CHRONIK_ERROR_INIT;
+    status = read_address(r, rest, c, &err) ? refuse(r, 400, err.text) : run(r, c);
+    if (status != NODE_HTTP_LATER) {
+        cnk_http_call_free(&c->call);
+        return status;
+    }
+    if (run != document_write) cnk_node_audit_request(r, "changed");
+    return cnk_http_call_begun(r, &c->call, 0);
+}

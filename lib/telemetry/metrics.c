@@ -1,0 +1,400 @@
+/* What /metrics tells, in Prometheus' text format 0.0.4. chronik_metrics(7) is the list, and a test holds both to each other.
+ *
+ * All figures are counters that their owners write without locks and any thread may read; what a look costs, it costs
+ * here. Each family is there from the start, with its HELP and TYPE, though it may have no sample yet.
+ *
+ * Limits: one series for each API that has been asked for, CNK_LATENCY_BUCKETS and CNK_SIZES_BUCKETS buckets of a
+ * histogram, metrics.topics.max topics; the topics seen are remembered in some 100 bytes each.
+ *
+ * Owner: shard 0's thread. */
+#include <inttypes.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "node/internal.h"
+#include "telemetry/metrics.h"
+
+typedef struct node_metrics {
+    metrics_topics topics;
+    double started; /* the process, Unix time; 0: not known */
+} node_metrics;
+
+enum { BUDGET_PRODUCE, BUDGET_CONTROL, BUDGET_SESSIONS, BUDGET_HOT, BUDGET_COLD, BUDGET_UNSYNCED, BUDGETS };
+
+/* Everything that is a number, from all over the node. */
+typedef struct totals {
+    cnk_shard_stats broker; /* of all shards; not its budgets */
+    cnk_kafka_use budgets[BUDGETS];
+    cnk_wal_stats wal;
+    cnk_tier_stats tier;
+    cnk_members_stats members;
+    uint64_t connections, accepted, received_bytes, sent_bytes, storage_bytes, ready, wal_full, fenced, paused, damaged,
+        rights_refused, acls, spans_sent, spans_dropped;
+} totals;
+
+typedef struct plain_metric { /* a uint64_t of totals */
+    const char *name, *type, *help;
+    size_t at;
+} plain_metric;
+
+#define COUNTER(name, field, help)                                                                                     \
+    { name, "counter", help, offsetof(totals, field) }
+#define GAUGE(name, field, help)                                                                                       \
+    { name, "gauge", help, offsetof(totals, field) }
+
+static const plain_metric plain[] = {
+    GAUGE("chronik_ready", ready, "1 while the node serves."),
+    GAUGE("chronik_fenced", fenced, "1 once a write or a sync has failed, until the next start."),
+    COUNTER("chronik_damaged_places_total", damaged,
+            "Places on the disk, found since the start, that cannot be read; the log names each."),
+    /* bytes and records, in and out */
+    COUNTER("chronik_messages_received_total", broker.produce_records, "Messages received in sound batches."),
+    COUNTER("chronik_messages_stored_total", broker.stored_records, "Messages that are durable."),
+    COUNTER("chronik_produced_batches_total", broker.produce_parts, "Record batches received."),
+    COUNTER("chronik_produced_bytes_total", broker.produce_bytes, "Bytes of record batches received."),
+    COUNTER("chronik_fetched_partitions_total", broker.fetch_parts, "Partitions in answered fetches."),
+    COUNTER("chronik_fetched_bytes_total", broker.fetch_bytes, "Bytes of record batches served."),
+    COUNTER("chronik_fetched_cold_bytes_total", broker.fetch_cold_bytes, "Of these, bytes that were read from files."),
+    COUNTER("chronik_fetched_ahead_bytes_total", broker.fetch_ahead_bytes,
+            "Of these, bytes that had been read already: ahead, or for another consumer."),
+    COUNTER("chronik_received_bytes_total", received_bytes, "Bytes received from Kafka clients."),
+    COUNTER("chronik_sent_bytes_total", sent_bytes, "Bytes sent to Kafka clients."),
+    /* connections */
+    GAUGE("chronik_active_connections", connections, "Connections of Kafka clients."),
+    COUNTER("chronik_accepted_connections_total", accepted, "Connections accepted."),
+    COUNTER("chronik_rights_refused_total", rights_refused, "What clients wanted to do, and had no right to."),
+    GAUGE("chronik_acls", acls, "Access control lists."),
+    COUNTER("chronik_spans_sent_total", spans_sent, "Spans of traces that the collector has taken."),
+    COUNTER("chronik_spans_dropped_total", spans_dropped,
+            "Spans that found no room, or that the collector did not take."),
+    /* what waits */
+    GAUGE("chronik_waiting_fetches", broker.waiting_fetches, "Fetches that wait for data."),
+    GAUGE("chronik_waiting_produces", broker.waiting_parts,
+          "Batches that wait for room in the log, or for a conversion."),
+    COUNTER("chronik_refused_produces_total", broker.waiting.refused, "Batches refused since too many waited."),
+    /* partitions, producers */
+    GAUGE("chronik_partitions", broker.partitions, "Partitions."),
+    GAUGE("chronik_producers", broker.producers, "Idempotent producers remembered."),
+    COUNTER("chronik_expired_bytes_total", broker.expired_bytes,
+            "Bytes of records that went for their age or for the size of their log."),
+    COUNTER("chronik_compactions_total", tier.compactions, "Rounds of compaction, each of one partition."),
+    COUNTER("chronik_compacted_bytes_total", tier.compacted_bytes, "Bytes that compaction has read."),
+    COUNTER("chronik_compacted_records_total", tier.compacted_records, "Records that compaction has removed."),
+    GAUGE("chronik_uncompacted_permille", broker.dirty_permille,
+          "How much of the partition that needs it most is not compacted yet, in thousandths."),
+    COUNTER("chronik_producers_evicted_total", broker.producers_evicted,
+            "Idempotent producers forgotten before their time, for there were too many."),
+    /* the write-ahead log */
+    COUNTER("chronik_wal_syncs_total", wal.syncs, "Syncs of the write-ahead log."),
+    COUNTER("chronik_wal_blocks_total", wal.blocks, "Blocks made durable."),
+    COUNTER("chronik_wal_entries_total", wal.rows, "Entries made durable."),
+    COUNTER("chronik_wal_payload_bytes_total", wal.payload_bytes, "Bytes of entries made durable."),
+    COUNTER("chronik_wal_written_bytes_total", wal.bytes_written, "Bytes written, with what surrounds the entries."),
+    GAUGE("chronik_wal_queued_entries", wal.queued_rows, "Entries that wait for the writer."),
+    GAUGE("chronik_wal_queued_bytes", wal.queued_bytes, "Bytes of entries that wait for the writer."),
+    GAUGE("chronik_wal_files", wal.files_live, "Files in use."),
+    GAUGE("chronik_wal_spare_files", wal.files_spare, "Files that are prepared, and free."),
+    GAUGE("chronik_wal_disk_bytes", wal.bytes_on_disk, "Bytes of all files."),
+    GAUGE("chronik_wal_budget_bytes", wal.budget_bytes, "What wal.budget.bytes comes to."),
+    GAUGE("chronik_wal_room_bytes", wal.room_bytes, "Bytes of data that may be accepted before a file is freed."),
+    GAUGE("chronik_wal_group_room_bytes", wal.headroom_bytes,
+          "Bytes that consumer groups may write before a file is freed."),
+    COUNTER("chronik_wal_room_refused_total", wal.room_refused, "How often data found no room, and waited."),
+    COUNTER("chronik_wal_checkpoints_total", wal.checkpoints, "Checkpoints taken."),
+    GAUGE("chronik_wal_full", wal_full, "1 while the disk has no room for the next file."),
+    /* the cluster */
+    GAUGE("chronik_nodes", members.nodes, "Nodes of the cluster, this one among them."),
+    GAUGE("chronik_nodes_up", members.up, "Of these, nodes that are up, as this one sees it."),
+    GAUGE("chronik_partitions_led", members.led, "Partitions that this node leads."),
+    GAUGE("chronik_replicas_missing", members.missing,
+          "Replicas of these partitions whose node is down, or that are out of sync."),
+    GAUGE("chronik_replicas_damaged", members.damaged, "Replicas on this node that are damaged, and wait for a copy."),
+    COUNTER("chronik_replicas_repaired_total", members.repaired, "Damaged replicas that copies have replaced."),
+    GAUGE("chronik_replicas_unsure", members.unsure,
+          "Replicas on this node that may have lost their last write, and have not caught up yet."),
+    COUNTER("chronik_replicas_scrubbed_bytes_total", members.scrubbed, "Bytes that were read only to find damage."),
+    COUNTER("chronik_replicas_refilled_bytes_total", members.refilled,
+            "Bytes that nodes which had been away for long got from this one's packs."),
+    /* packs */
+    GAUGE("chronik_packs", tier.packs, "Packs."),
+    GAUGE("chronik_packs_open", tier.packs_open, "Packs whose files are open."),
+    GAUGE("chronik_packs_bytes", tier.pack_bytes, "Bytes of packs."),
+    GAUGE("chronik_packs_live_bytes", tier.live_bytes, "Of these, bytes of topics that are there."),
+    COUNTER("chronik_packs_written_total", tier.packs_written, "Packs written."),
+    COUNTER("chronik_packs_in_place_total", tier.packs_in_place,
+            "Packs written that keep the file of the write-ahead log which has their entries."),
+    COUNTER("chronik_packs_written_bytes_total", tier.bytes_converted,
+            "Bytes moved from the write-ahead log to packs."),
+    COUNTER("chronik_packs_rewritten_total", tier.packs_rewritten, "Packs thinned out."),
+    COUNTER("chronik_packs_merged_total", tier.packs_merged, "Small packs that have become parts of larger ones."),
+    COUNTER("chronik_packs_deleted_total", tier.packs_deleted, "Packs deleted."),
+    COUNTER("chronik_packs_catalog_failures_total", tier.catalog_failures,
+            "How often the packs' catalog file could not be written."),
+    COUNTER("chronik_packs_reads_total", tier.cold_reads, "Reads from packs."),
+    COUNTER("chronik_packs_read_bytes_total", tier.cold_bytes, "Bytes read from packs."),
+    GAUGE("chronik_packs_waiting_files", tier.files_waiting, "Files of the write-ahead log that are to become packs."),
+    GAUGE("chronik_packs_paused", paused, "1 while packs cannot be written."),
+    GAUGE("chronik_storage_usage_bytes", storage_bytes, "Bytes on disk: write-ahead log and packs."),
+    /* the object store */
+    GAUGE("chronik_store_segments", tier.segments, "Objects with records of this node's partitions."),
+    GAUGE("chronik_store_pages", tier.pages, "Objects that each list up to 1,024 old segments."),
+    COUNTER("chronik_store_page_reads_total", tier.page_reads, "Requests for such pages."),
+    COUNTER("chronik_store_uploads_total", tier.uploads, "Objects that this node has put into the store."),
+    COUNTER("chronik_store_uploaded_bytes_total", tier.uploaded_bytes, "Their bytes."),
+    COUNTER("chronik_store_upload_failures_total", tier.upload_failures, "Uploads that failed, and are tried again."),
+    COUNTER("chronik_store_evicted_bytes_total", tier.evicted_bytes,
+            "Bytes of records that are in the store, and no longer on disk."),
+    /* groups */
+    GAUGE("chronik_group_members", broker.groups.members, "Members of groups."),
+    COUNTER("chronik_group_rebalances_total", broker.groups.rebalances, "Rebalances begun."),
+    COUNTER("chronik_group_offset_commits_total", broker.groups.offset_commits, "Offsets that were committed."),
+    /* transactions */
+    GAUGE("chronik_transactions_open", broker.groups.txns_open, "Transactions that are open, or being ended."),
+    COUNTER("chronik_transactions_committed_total", broker.groups.txns_committed, "Transactions that were committed."),
+    COUNTER("chronik_transactions_aborted_total", broker.groups.txns_aborted, "Transactions that were aborted."),
+    COUNTER("chronik_transactions_timed_out_total", broker.groups.txns_timed_out,
+            "Transactions aborted since their producers took too long."),
+    COUNTER("chronik_transactions_fenced_total", broker.groups.txns_fenced,
+            "Transactions aborted since another producer came with their id."),
+};
+
+/* ---- numbers -------------------------------------------------------------------------------------------------------- */
+
+static void add_latency(cnk_latency_counts *to, const cnk_latency_counts *from) {
+    for (size_t b = 0; b < CNK_LATENCY_BUCKETS; b++) to->buckets[b] += from->buckets[b];
+    to->sum_ns += from->sum_ns;
+}
+
+static void add_shard(cnk_shard_stats *to, const cnk_shard_stats *from) {
+    to->produce_parts += from->produce_parts;
+    to->produce_bytes += from->produce_bytes;
+    to->produce_records += from->produce_records;
+    to->stored_records += from->stored_records;
+    to->fetch_parts += from->fetch_parts;
+    to->fetch_bytes += from->fetch_bytes;
+    to->fetch_cold_bytes += from->fetch_cold_bytes;
+    to->fetch_ahead_bytes += from->fetch_ahead_bytes;
+    to->partitions += from->partitions;
+    to->producers += from->producers;
+    to->producers_evicted += from->producers_evicted;
+    to->expired_bytes += from->expired_bytes;
+    if (from->dirty_permille > to->dirty_permille) to->dirty_permille = from->dirty_permille;
+    to->damaged_places += from->damaged_places;
+    to->waiting_fetches += from->waiting_fetches;
+    to->waiting_parts += from->waiting_parts;
+    to->waiting.refused += from->waiting.refused;
+    for (size_t i = 0; i < CNK_COORD_STATES; i++) to->groups.groups[i] += from->groups.groups[i];
+    to->groups.members += from->groups.members;
+    to->groups.rebalances += from->groups.rebalances;
+    to->groups.offset_commits += from->groups.offset_commits;
+    to->groups.txns_open += from->groups.txns_open;
+    to->groups.txns_committed += from->groups.txns_committed;
+    to->groups.txns_aborted += from->groups.txns_aborted;
+    to->groups.txns_timed_out += from->groups.txns_timed_out;
+    to->groups.txns_fenced += from->groups.txns_fenced;
+    add_latency(&to->produce_latency, &from->produce_latency);
+    add_latency(&to->fetch_latency, &from->fetch_latency);
+}
+
+static void add_use(cnk_kafka_use *to, uint64_t limit, uint64_t used, uint64_t refused) {
+    to->limit += limit;
+    to->used += used;
+    to->refused += refused;
+}
+
+static void add_budgets(cnk_kafka_use *b, const cnk_shard_stats *one, const cnk_kafka *kafka) {
+    cnk_kafka_stats k;
+    cnk_kafka_stats_get(kafka, &k);
+    add_use(&b[BUDGET_PRODUCE], k.produce.limit, k.produce.used, k.produce.refused);
+    add_use(&b[BUDGET_CONTROL], k.control.limit, k.control.used, k.control.refused);
+    add_use(&b[BUDGET_SESSIONS], k.sessions.limit, k.sessions.used, k.sessions.refused);
+    add_use(&b[BUDGET_HOT], one->pinned.limit, one->pinned.used, one->pinned.refused);
+    add_use(&b[BUDGET_COLD], one->cold.limit, one->cold.used, one->cold.refused);
+}
+
+static void gather(const chronik_node *node, totals *t) {
+    *t = (totals){.connections = atomic_load(&node->connections), .ready = atomic_load(&node->state) == NODE_READY};
+    for (size_t i = 0; i < node->shard_count; i++) {
+        const node_shard *s = &node->shards[i];
+        cnk_shard_stats one;
+        cnk_shard_stats_get(s->broker, &one);
+        add_shard(&t->broker, &one);
+        add_budgets(t->budgets, &one, s->kafka);
+        t->received_bytes += cnk_counter_get(&s->received_bytes);
+        t->sent_bytes += cnk_counter_get(&s->sent_bytes);
+        t->accepted += cnk_counter_get(&s->accepted);
+    }
+    cnk_broker_members_get(node->broker, &t->members);
+    cnk_wal_stats_get(node->wal, &t->wal);
+    cnk_tier_stats_get(node->tier, &t->tier);
+    add_use(&t->budgets[BUDGET_UNSYNCED], t->wal.unsynced_bytes_max, t->wal.unsynced_bytes, t->wal.unsynced_refused);
+    t->storage_bytes = t->wal.bytes_on_disk + t->tier.pack_bytes;
+    t->wal_full = t->wal.full;
+    const cnk_meta_acls *acls = cnk_shard_image(node->shards[0].broker)->acls;
+    t->acls = acls ? acls->count : 0;
+    t->rights_refused = atomic_load(&node->rights_refused);
+    cnk_node_tracing_count(node, &t->spans_sent, &t->spans_dropped);
+    t->fenced = t->wal.fenced;
+    t->paused = t->tier.paused;
+    t->damaged = t->broker.damaged_places + atomic_load(&node->damaged);
+}
+
+static void put_plain(cnk_writer *w, const totals *t) {
+    for (size_t i = 0; i < sizeof plain / sizeof plain[0]; i++) {
+        uint64_t value;
+        memcpy(&value, (const char *)t + plain[i].at, sizeof value);
+        cnk_metrics_one(w, plain[i].name, plain[i].type, plain[i].help, value);
+    }
+}
+
+static void put_histograms(cnk_writer *w, const totals *t) {
+    cnk_metrics_head(w, "chronik_produce_latency_seconds", "histogram", "From a produce request to its answer.");
+    cnk_metrics_latency(w, "chronik_produce_latency_seconds", "", &t->broker.produce_latency);
+    cnk_metrics_head(w, "chronik_fetch_latency_seconds", "histogram",
+                     "From a fetch to its answer, with the time that it waited for data.");
+    cnk_metrics_latency(w, "chronik_fetch_latency_seconds", "", &t->broker.fetch_latency);
+    cnk_metrics_head(w, "chronik_wal_sync_latency_seconds", "histogram", "How long syncs of the write-ahead log took.");
+    cnk_metrics_latency(w, "chronik_wal_sync_latency_seconds", "", &t->wal.sync_latency);
+    cnk_metrics_sizes(w, "chronik_wal_sync_entries", "Entries that one sync has made durable.", &t->wal.sync_rows);
+    cnk_metrics_sizes(w, "chronik_wal_sync_bytes", "Bytes of entries that one sync has made durable.",
+                      &t->wal.sync_bytes);
+}
+
+static void put_groups(cnk_writer *w, const cnk_coord_stats *groups) {
+    cnk_metrics_head(w, "chronik_groups", "gauge", "Groups, by state.");
+    for (size_t i = 0; i < CNK_COORD_STATES; i++) {
+        cnk_metrics_series(w, "chronik_groups", "state", cnk_coord_state_names[i], strlen(cnk_coord_state_names[i]));
+        cnk_metrics_value(w, groups->groups[i]);
+    }
+}
+
+/* ---- requests, connections, memory ---------------------------------------------------------------------------------- */
+
+/* Only what has been asked for: the list stays short, and an old client stands out. */
+static void put_requests(cnk_writer *w, const chronik_node *node) {
+    char text[256];
+    size_t len = 0;
+    const char *name;
+    cnk_metrics_head(w, "chronik_requests_total", "counter", "Requests of Kafka clients, by API and version.");
+    for (size_t row = 0; (name = cnk_kafka_api_name(row, &len)) != NULL; row++)
+        for (int v = 0; v < CNK_KAFKA_VERSIONS_MAX; v++) {
+            uint64_t n = 0;
+            for (size_t i = 0; i < node->shard_count; i++)
+                n += cnk_counter_get(&node->shards[i].counts.requests[row][v]);
+            if (n == 0) continue;
+            snprintf(text, sizeof text, "chronik_requests_total{api=\"%.*s\",version=\"%d\"} %" PRIu64 "\n", (int)len,
+                     name, v, n);
+            cnk_put(w, text);
+        }
+    cnk_metrics_head(
+        w, "chronik_request_latency_seconds", "histogram",
+        "From the end of a request's header to its answer, by API; a fetch may wait for data, a member for its group.");
+    for (size_t row = 0; (name = cnk_kafka_api_name(row, &len)) != NULL; row++) {
+        cnk_latency_counts l = {{0}, 0};
+        uint64_t n = 0;
+        for (size_t i = 0; i < node->shard_count; i++) cnk_latency_read(&node->shards[i].counts.latency[row], &l);
+        for (size_t b = 0; b < CNK_LATENCY_BUCKETS; b++) n += l.buckets[b];
+        snprintf(text, sizeof text, "api=\"%.*s\",", (int)len, name);
+        if (n > 0) cnk_metrics_latency(w, "chronik_request_latency_seconds", text, &l);
+    }
+}
+
+static void put_closed(cnk_writer *w, const chronik_node *node) {
+    static const char *const names[NODE_CLOSE_REASONS] = {
+        [NODE_CLOSE_PEER] = "peer",         [NODE_CLOSE_PROTOCOL] = "protocol", [NODE_CLOSE_SLOW] = "slow",
+        [NODE_CLOSE_MEMORY] = "memory",     [NODE_CLOSE_IDLE] = "idle",         [NODE_CLOSE_SHUTDOWN] = "shutdown",
+        [NODE_CLOSE_LIMIT] = "connections", [NODE_CLOSE_CUT_OFF] = "cut_off"};
+    cnk_metrics_head(w, "chronik_closed_connections_total", "counter", "Connections closed, by reason.");
+    for (size_t why = 0; why < NODE_CLOSE_REASONS; why++) {
+        uint64_t n = 0;
+        for (size_t i = 0; i < node->shard_count; i++) n += cnk_counter_get(&node->shards[i].closed_for[why]);
+        cnk_metrics_series(w, "chronik_closed_connections_total", "reason", names[why], strlen(names[why]));
+        cnk_metrics_value(w, n);
+    }
+}
+
+static void put_backends(cnk_writer *w, const chronik_node *node, const totals *t) {
+    static const char name[] = "chronik_storage_backend_bytes";
+    const char *store = cnk_node_store_name(node);
+    cnk_metrics_head(w, name, "gauge", "Bytes on disk, and in the object store.");
+    cnk_metrics_series(w, name, "backend", "disk", 4);
+    cnk_metrics_value(w, t->storage_bytes);
+    if (!store) return;
+    cnk_metrics_series(w, name, "backend", store, strlen(store));
+    cnk_metrics_value(w, t->tier.segment_bytes);
+}
+
+static void put_backup(cnk_writer *w, const chronik_node *node) {
+    static const char name[] = "chronik_backup_timestamp_seconds";
+    cnk_metrics_head(w, name, "gauge",
+                     "Unix time of the data directory's copy in the object store; 0: not since the start.");
+    cnk_write_bytes(w, name, sizeof name - 1);
+    cnk_metrics_number(w, (double)cnk_broker_copied_ms(node->broker) / 1000);
+}
+
+static void put_budgets(cnk_writer *w, const cnk_kafka_use *uses) {
+    static const char *const names[BUDGETS] = {
+        [BUDGET_PRODUCE] = "receive_produce", [BUDGET_CONTROL] = "receive_other", [BUDGET_SESSIONS] = "fetch_sessions",
+        [BUDGET_HOT] = "fetch_memory",        [BUDGET_COLD] = "fetch_files",      [BUDGET_UNSYNCED] = "wal_unsynced"};
+    static const struct {
+        const char *name, *type, *help;
+        size_t at;
+    } rows[] = {
+        {"chronik_memory_limit_bytes", "gauge", "Memory that a budget allows, of all shards.",
+         offsetof(cnk_kafka_use, limit)},
+        {"chronik_memory_used_bytes", "gauge", "Of this, reserved now.", offsetof(cnk_kafka_use, used)},
+        {"chronik_memory_refused_total", "counter", "How often somebody found none, and waited or did without.",
+         offsetof(cnk_kafka_use, refused)},
+    };
+    for (size_t r = 0; r < sizeof rows / sizeof rows[0]; r++) {
+        cnk_metrics_head(w, rows[r].name, rows[r].type, rows[r].help);
+        for (size_t i = 0; i < BUDGETS; i++) {
+            uint64_t value;
+            memcpy(&value, (const char *)&uses[i] + rows[r].at, sizeof value);
+            cnk_metrics_series(w, rows[r].name, "budget", names[i], strlen(names[i]));
+            cnk_metrics_value(w, value);
+        }
+    }
+}
+
+/* ---- all of it ------------------------------------------------------------------------------------------------------ */
+
+static node_metrics *remembered(chronik_node *node) {
+    if (!node->metrics && (node->metrics = cnk_calloc(1, sizeof *node->metrics)) != NULL)
+        node->metrics->started = cnk_metrics_process_started();
+    return node->metrics;
+}
+
+void cnk_node_metrics_put(chronik_node *node, cnk_writer *to) {
+    node_metrics *m = remembered(node);
+    totals t;
+    if (!m) {
+        to->error = CHRONIK_ENOMEM;
+        return;
+    }
+    gather(node, &t);
+    cnk_metrics_head(to, "chronik_build_info", "gauge", "1, with the version.");
+    cnk_metrics_series(to, "chronik_build_info", "version", CNK_VERSION, sizeof CNK_VERSION - 1);
+    cnk_metrics_value(to, 1);
+    put_plain(to, &t);
+    put_histograms(to, &t);
+    put_requests(to, node);
+    put_closed(to, node);
+    put_groups(to, &t.broker.groups);
+    put_budgets(to, t.budgets);
+    put_backends(to, node, &t);
+    put_backup(to, node);
+    cnk_node_searches_put(node, to);
+    if (cnk_node_was_ready(node))
+        cnk_metrics_topics(to, &m->topics, node->tier, cnk_shard_image(node->shards[0].broker),
+                           (size_t)cnk_conf_int(node->conf, CNK_CONF_METRICS_TOPICS));
+    cnk_metrics_process(to, m->started);
+}
+
+void cnk_node_metrics_free(chronik_node *node) {
+    if (node->metrics) cnk_metrics_topics_free(&node->metrics->topics);
+    cnk_free(node->metrics);
+    node->metrics = NULL;
+}

@@ -1,0 +1,132 @@
+/* Kafka clients whose connection the host has accepted: what is special about them, and those that come with a socket. */
+#include <stdio.h>
+
+#include "base/error.h"
+#include "base/mem.h"
+#include "io/posix.h"
+#include "transport/conn.h"
+
+typedef struct guest_settings {
+    const char *address, *principal, *host; /* NULL: not given */
+} guest_settings;
+
+static int settings_read(const char *const *settings, chronik_error *err, guest_settings *ret) {
+    for (; settings && settings[0]; settings += 2) {
+        const char *name = settings[0], *value = settings[1];
+        if (!value) return cnk_error(err, CHRONIK_EINVAL, 0, "the setting %s has no value", name);
+        if (strcmp(name, "advertised.addr") == 0)
+            ret->address = value;
+        else if (strcmp(name, "principal") == 0)
+            ret->principal = value;
+        else if (strcmp(name, "client.host") == 0)
+            ret->host = value;
+        else
+            return cnk_error(err, CHRONIK_EINVAL, 0,
+                             "%s is no setting of a connection; there are advertised.addr, principal, client.host",
+                             name);
+    }
+    return 0;
+}
+
+typedef struct told_address {
+    char host[256];
+    uint16_t port;
+} told_address;
+
+/* What has not been said before. */
+static void complete(told_address *to, const char *host, uint16_t port) {
+    if (!to->host[0]) snprintf(to->host, sizeof to->host, "%s", host);
+    if (!to->port) to->port = port;
+}
+
+static int address_find(const chronik_node *node, const char *given, const chronik_address *local, chronik_error *err,
+                        told_address *to) {
+    const char *listener = chronik_node_address(node, "kafka");
+    if (given) {
+        const int rc = cnk_node_advertised_parse(given, to->host, sizeof to->host, &to->port, err);
+        if (rc) return rc;
+    }
+    complete(to, node->advertised_host, node->advertised_port);
+    complete(to, local->host, local->port);
+    if (listener) {
+        told_address own = {.port = 0};
+        const int rc = cnk_node_advertised_parse(listener, own.host, sizeof own.host, &own.port, err);
+        if (rc) return rc;
+        complete(to, own.host, own.port);
+    }
+    if (to->host[0] && to->port) return 0;
+    return cnk_error(err, CHRONIK_EINVAL, 0,
+                     "clients connect anew, and nobody has said where: the setting advertised.addr does, as host:port");
+}
+
+static int guest_new(const char *principal, const told_address *to, chronik_error *err, cnk_kafka_guest **ret_guest) {
+    const size_t principal_len = strlen(principal), host_len = strlen(to->host);
+    cnk_kafka_guest *g = cnk_malloc(sizeof *g + principal_len + host_len);
+    if (!g) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+    memcpy(g->texts, principal, principal_len);
+    memcpy(g->texts + principal_len, to->host, host_len);
+    g->principal = (cnk_text){g->texts, principal_len};
+    g->host = (cnk_text){g->texts + principal_len, host_len};
+    g->port = to->port;
+    *ret_guest = g;
+    return 0;
+}
+
+static int guest_read(const chronik_node *node, const char *const *settings, chronik_error *err, node_arrival *a) {
+    guest_settings given = {NULL, "User:ANONYMOUS", NULL};
+    told_address to = {.port = 0};
+    int rc = settings_read(settings, err, &given);
+    if (!rc) rc = address_find(node, given.address, &a->local, err, &to);
+    if (rc) return rc;
+    if (given.host && strlen(given.host) >= sizeof a->peer.host)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "client.host has more than %zu bytes", sizeof a->peer.host - 1);
+    if (given.host) snprintf(a->peer.host, sizeof a->peer.host, "%s", given.host);
+    /* Members of groups without a host are taken for those of the process, which end with it (coord/classic.c). */
+    if (!a->peer.host[0]) snprintf(a->peer.host, sizeof a->peer.host, "local");
+    return guest_new(given.principal, &to, err, &a->guest);
+}
+
+/* What notes the sockets of an io, for forked children; NULL: that is the host's business. */
+static cnk_descriptors *notes_of(const chronik_io *io) {
+    return io && io->net_ops == &cnk_posix_net_ops ? io->net : NULL;
+}
+
+/* Counted before the state is looked at, and a stopping node sets its state before it looks at the count: one of the two sees the
+ * other. */
+int cnk_node_guest_arrive(chronik_node *node, const char *const *settings, chronik_error *err, node_arrival *a) {
+    const bool room = cnk_node_conn_enter(node);
+    const int state = atomic_load(&node->state);
+    int rc = 0;
+    if (state < NODE_READY)
+        rc = cnk_error(err, CHRONIK_EBUSY, 0, "the node is not ready yet");
+    else if (state > NODE_READY)
+        rc = cnk_error(err, CHRONIK_ESHUTDOWN, 0, "the node is stopping, or has stopped");
+    else if (!room)
+        rc = cnk_error(err, CHRONIK_EAGAIN, 0, "there are as many connections as max.connections allows");
+    else
+        rc = guest_read(node, settings, err, a);
+    if (!rc && !a->io) {
+        a->io = node->io;
+        a->loop = a->shard->loop;
+        (void)cnk_descriptors_note(notes_of(a->io), a->fd);
+    }
+    if (!rc && cnk_node_conn_send(a)) {
+        rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+        cnk_free(a->guest);
+    }
+    if (rc && room) cnk_node_conn_leave(node);
+    return rc;
+}
+
+int chronik_node_serve(chronik_node *node, int fd, const char *const *settings, chronik_error *err) {
+    node_arrival a = {.fd = fd};
+    int rc = node ? 0 : cnk_error(err, CHRONIK_EINVAL, 0, "there is no node");
+    if (!rc && cnk_forked(node->process)) rc = cnk_node_forked(err);
+    if (!rc) rc = cnk_socket_adopt(fd, err, &a.local, &a.peer);
+    if (!rc) {
+        a.shard = cnk_node_shard_next(node);
+        rc = cnk_node_guest_arrive(node, settings, err, &a);
+    }
+    if (rc) cnk_descriptors_close(notes_of(a.io), fd);
+    return rc;
+}
