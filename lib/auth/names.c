@@ -171,7 +171,7 @@ int cnk_certificate_name(const uint8_t *der, size_t len, char *ret_text, size_t 
 /* ---- rules ------------------------------------------------------------------------------------------------------- */
 
 typedef struct rule {
-    cnk_pattern *pattern; /* NULL: DEFAULT, the name as it is */
+    cnk_regex *pattern; /* NULL: DEFAULT, the name as it is */
     cnk_text to;
     char letters; /* 'L', 'U' or 0 */
 } rule;
@@ -205,7 +205,7 @@ static int read_rule(const char **p, rule *r, chronik_error *err) {
         return cnk_error(err, CHRONIK_EINVAL, 0,
                          "RULE:expression/replacement/ has three slashes or a colon and two: one is missing");
     if (**p == 'L' || **p == 'U') r->letters = *(*p)++;
-    return cnk_pattern_new(pattern, err, &r->pattern);
+    return cnk_regex_new(pattern, err, &r->pattern);
 }
 
 int cnk_name_rules_new(const char *text, chronik_error *err, cnk_name_rules **ret) {
@@ -234,13 +234,13 @@ int cnk_name_rules_new(const char *text, chronik_error *err, cnk_name_rules **re
 }
 
 void cnk_name_rules_free(cnk_name_rules *all) {
-    for (size_t i = 0; all && i < all->count; i++) cnk_pattern_free(all->rules[i].pattern);
+    for (size_t i = 0; all && i < all->count; i++) cnk_regex_free(all->rules[i].pattern);
     cnk_free(all);
 }
 
 /* $1 is what the first group has caught; of a group that is not there it is a text. */
 static void replace(cnk_writer *w, const rule *r, const cnk_text groups[]) {
-    const int count = cnk_pattern_groups(r->pattern);
+    const int count = cnk_regex_groups(r->pattern);
     for (size_t i = 0; i < r->to.len; i++) {
         const char c = r->to.p[i], then = i + 1 < r->to.len ? r->to.p[i + 1] : '\0';
         if (c == '$' && then >= '0' && then <= '0' + count) {
@@ -260,10 +260,10 @@ int cnk_name_rules_apply(const cnk_name_rules *all, const char *name, char *ret_
     const cnk_text text = {name, strlen(name)};
     for (size_t i = 0; i < all->count; i++) {
         const rule *r = &all->rules[i];
-        cnk_text groups[CNK_PATTERN_GROUPS_MAX + 1];
+        cnk_text groups[CNK_REGEX_GROUPS_MAX + 1];
         cnk_writer w;
         cnk_writer_fixed(&w, (uint8_t *)ret_text, size - 1);
-        const int rc = r->pattern ? cnk_pattern_match(r->pattern, text, groups) : 0;
+        const int rc = r->pattern ? cnk_regex_match(r->pattern, text, groups) : 0;
         if (rc == CHRONIK_ENOTFOUND) continue;
         if (rc) return rc;
         if (r->pattern)

@@ -1,37 +1,38 @@
 /* Prometheus' text format 0.0.4. */
+#include "base/prometheus.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "node/internal.h"
-#include "telemetry/metrics.h"
+#include "base/put.h"
 
-void cnk_metrics_head(cnk_writer *w, const char *name, const char *type, const char *help) {
+void cnk_prometheus_head(cnk_writer *w, const char *name, const char *type, const char *help) {
     char text[512];
     snprintf(text, sizeof text, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
     cnk_put(w, text);
 }
 
-void cnk_metrics_value(cnk_writer *w, uint64_t value) {
+void cnk_prometheus_value(cnk_writer *w, uint64_t value) {
     char text[32];
     snprintf(text, sizeof text, " %" PRIu64 "\n", value);
     cnk_put(w, text);
 }
 
-void cnk_metrics_number(cnk_writer *w, double value) {
+void cnk_prometheus_number(cnk_writer *w, double value) {
     char text[40];
     snprintf(text, sizeof text, " %.15g\n", value);
     cnk_put(w, text);
 }
 
-void cnk_metrics_one(cnk_writer *w, const char *name, const char *type, const char *help, uint64_t value) {
-    cnk_metrics_head(w, name, type, help);
+void cnk_prometheus_one(cnk_writer *w, const char *name, const char *type, const char *help, uint64_t value) {
+    cnk_prometheus_head(w, name, type, help);
     cnk_put(w, name);
-    cnk_metrics_value(w, value);
+    cnk_prometheus_value(w, value);
 }
 
 /* In a value a backslash, a quote and a line feed are escaped. */
-void cnk_metrics_series(cnk_writer *w, const char *name, const char *label, const char *value, size_t len) {
+void cnk_prometheus_series(cnk_writer *w, const char *name, const char *label, const char *value, size_t len) {
     cnk_put(w, name);
     cnk_put(w, "{");
     cnk_put(w, label);
@@ -72,13 +73,13 @@ static void put_histogram(cnk_writer *w, const char *name, const char *label, co
     cnk_put(w, text);
 }
 
-void cnk_metrics_latency(cnk_writer *w, const char *name, const char *label, const cnk_latency_counts *l) {
+void cnk_prometheus_latency(cnk_writer *w, const char *name, const char *label, const cnk_latency_counts *l) {
     histogram h = {l->buckets, CNK_LATENCY_BUCKETS, latency_bound, (double)l->sum_ns / 1e9};
     put_histogram(w, name, label, &h);
 }
 
-void cnk_metrics_sizes(cnk_writer *w, const char *name, const char *help, const cnk_sizes_counts *s) {
+void cnk_prometheus_sizes(cnk_writer *w, const char *name, const char *help, const cnk_sizes_counts *s) {
     histogram h = {s->buckets, CNK_SIZES_BUCKETS, sizes_bound, (double)s->sum};
-    cnk_metrics_head(w, name, "histogram", help);
+    cnk_prometheus_head(w, name, "histogram", help);
     put_histogram(w, name, "", &h);
 }

@@ -1,4 +1,4 @@
-/* See pattern.h. The expression becomes a program, which goes through the text and tries one way after the other, the first of two first. A place
+/* See regex.h. The expression becomes a program, which goes through the text and tries one way after the other, the first of two first. A place
  * of the program at a place of the text is tried once: what failed there fails again. */
 #include "base/regex.h"
 
@@ -25,7 +25,7 @@ typedef struct step {
     bool not ; /* SET: all others; EDGE, of a word: anywhere else */
 } step;
 
-struct cnk_pattern {
+struct cnk_regex {
     step *steps;
     size_t count, capacity;
     range *ranges;
@@ -34,7 +34,7 @@ struct cnk_pattern {
 };
 
 typedef struct parser {
-    cnk_pattern *p;
+    cnk_regex *p;
     cnk_text text;
     size_t at;
     int depth;
@@ -52,7 +52,7 @@ static int wrong(const parser *r, const char *what) {
 }
 
 static int add(parser *r, step s) {
-    cnk_pattern *p = r->p;
+    cnk_regex *p = r->p;
     void *steps = p->steps;
     if (p->count >= STEPS_MAX) return wrong(r, "the expression is too long");
     if (cnk_array_reserve(&steps, &p->capacity, p->count + 1, sizeof s)) return CHRONIK_ENOMEM;
@@ -62,7 +62,7 @@ static int add(parser *r, step s) {
 }
 
 static int add_exactly(parser *r, int32_t from, int32_t to) {
-    cnk_pattern *p = r->p;
+    cnk_regex *p = r->p;
     void *ranges = p->ranges;
     if (cnk_array_reserve(&ranges, &p->range_capacity, p->range_count + 1, sizeof *p->ranges)) return CHRONIK_ENOMEM;
     p->ranges = ranges;
@@ -262,7 +262,7 @@ static int group(parser *r) {
     } else if (next(r) == '?') {
         if (!skip(r, "?:")) return wrong(r, "of groups with a ? only (?: is offered");
     } else {
-        if (r->p->groups == CNK_PATTERN_GROUPS_MAX) return wrong(r, "there are nine groups at most");
+        if (r->p->groups == CNK_REGEX_GROUPS_MAX) return wrong(r, "there are nine groups at most");
         number = ++r->p->groups;
     }
     if (++r->depth > DEPTH_MAX) return wrong(r, "groups are nested too deep");
@@ -455,38 +455,38 @@ static int either(parser *r) {
     return rc;
 }
 
-static int parse(cnk_text text, bool re2, chronik_error *err, cnk_pattern **ret) {
+static int parse(cnk_text text, bool re2, chronik_error *err, cnk_regex **ret) {
     parser r = {.p = cnk_calloc(1, sizeof *r.p), .text = text, .re2 = re2, .err = err};
     int rc = r.p ? either(&r) : CHRONIK_ENOMEM;
     if (!rc && more(&r)) rc = wrong(&r, "there is no ( for this");
     if (!rc) rc = add(&r, (step){.op = OP_MATCH});
     if (rc) {
-        cnk_pattern_free(r.p);
+        cnk_regex_free(r.p);
         return rc == CHRONIK_ENOMEM ? cnk_error(err, rc, 0, "out of memory") : rc;
     }
     *ret = r.p;
     return 0;
 }
 
-int cnk_pattern_new(cnk_text text, chronik_error *err, cnk_pattern **ret) { return parse(text, false, err, ret); }
+int cnk_regex_new(cnk_text text, chronik_error *err, cnk_regex **ret) { return parse(text, false, err, ret); }
 
-int cnk_pattern_new_re2(cnk_text text, chronik_error *err, cnk_pattern **ret) {
+int cnk_regex_new_re2(cnk_text text, chronik_error *err, cnk_regex **ret) {
     return text.len > RE2_BYTES_MAX ? cnk_error(err, CHRONIK_EINVAL, 0, "the expression is too long")
                                     : parse(text, true, err, ret);
 }
 
-void cnk_pattern_free(cnk_pattern *p) {
+void cnk_regex_free(cnk_regex *p) {
     if (!p) return;
     cnk_free(p->steps);
     cnk_free(p->ranges);
     cnk_free(p);
 }
 
-int cnk_pattern_groups(const cnk_pattern *p) { return p->groups; }
+int cnk_regex_groups(const cnk_regex *p) { return p->groups; }
 
 /* ---- matching ---------------------------------------------------------------------------------------------------- */
 
-enum { PLACES = 2 * (CNK_PATTERN_GROUPS_MAX + 1) };
+enum { PLACES = 2 * (CNK_REGEX_GROUPS_MAX + 1) };
 
 typedef struct way { /* to be tried later; or, with place ≥ 0, what a group's place was before */
     int32_t step, place;
@@ -494,7 +494,7 @@ typedef struct way { /* to be tried later; or, with place ≥ 0, what a group's 
 } way;
 
 typedef struct run {
-    const cnk_pattern *p;
+    const cnk_regex *p;
     const uint8_t *text;
     size_t len;
     uint8_t *tried; /* a bit for each step at each place of the text */
@@ -519,7 +519,7 @@ static bool is_new(run *u, int32_t at_step, size_t at) {
     return !tried;
 }
 
-static bool takes(const cnk_pattern *p, const step *s, int32_t c) {
+static bool takes(const cnk_regex *p, const step *s, int32_t c) {
     bool in = false;
     if (s->op == OP_CHAR) return c == s->a;
     for (int32_t i = s->a; i < s->b && !in; i++) in = c >= p->ranges[i].from && c <= p->ranges[i].to;
@@ -565,7 +565,7 @@ static int follow(run *u, int32_t here, size_t at) {
     return rc ? rc : CHRONIK_ENOTFOUND;
 }
 
-static int match(const cnk_pattern *p, cnk_text text, int64_t *work, cnk_text groups[CNK_PATTERN_GROUPS_MAX + 1]) {
+static int match(const cnk_regex *p, cnk_text text, int64_t *work, cnk_text groups[CNK_REGEX_GROUPS_MAX + 1]) {
     const size_t bytes = p->count * (text.len + 1) / 8 + 1;
     run u = {.p = p, .text = (const uint8_t *)text.p, .len = text.len, .work = *work - (int64_t)(bytes / 64)};
     for (int i = 0; i < PLACES; i++) u.places[i] = SIZE_MAX;
@@ -579,7 +579,7 @@ static int match(const cnk_pattern *p, cnk_text text, int64_t *work, cnk_text gr
         else
             rc = follow(&u, w.step, w.at);
     }
-    for (int i = 0; i <= CNK_PATTERN_GROUPS_MAX && !rc; i++) {
+    for (int i = 0; i <= CNK_REGEX_GROUPS_MAX && !rc; i++) {
         const size_t from = u.places[2 * i], to = u.places[2 * i + 1];
         groups[i] = to != SIZE_MAX && from <= to ? (cnk_text){text.p + from, to - from} : (cnk_text){NULL, 0};
     }
@@ -590,11 +590,11 @@ static int match(const cnk_pattern *p, cnk_text text, int64_t *work, cnk_text gr
     return rc;
 }
 
-int cnk_pattern_match(const cnk_pattern *p, cnk_text text, cnk_text groups[CNK_PATTERN_GROUPS_MAX + 1]) {
+int cnk_regex_match(const cnk_regex *p, cnk_text text, cnk_text groups[CNK_REGEX_GROUPS_MAX + 1]) {
     return match(p, text, &(int64_t){INT64_MAX}, groups);
 }
 
-int cnk_pattern_test(const cnk_pattern *p, cnk_text text, int64_t *work) {
-    cnk_text groups[CNK_PATTERN_GROUPS_MAX + 1];
+int cnk_regex_test(const cnk_regex *p, cnk_text text, int64_t *work) {
+    cnk_text groups[CNK_REGEX_GROUPS_MAX + 1];
     return match(p, text, work, groups);
 }

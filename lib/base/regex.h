@@ -4,8 +4,8 @@
  * And as RE2 has them, which Kafka's clients send. There all is offered but \p, and (?i) knows the letters of ASCII alone.
  *
  * A match takes time and memory in proportion to the expression's length times that of the text, whatever they are. */
-#ifndef CNK_AUTH_PATTERN_H
-#define CNK_AUTH_PATTERN_H
+#ifndef CNK_BASE_REGEX_H
+#define CNK_BASE_REGEX_H
 
 #include <stdbool.h>
 
@@ -13,20 +13,20 @@
 
 #include "base/bytes.h"
 
-enum { CNK_PATTERN_GROUPS_MAX = 9 };
+enum { CNK_REGEX_GROUPS_MAX = 9 };
 
-typedef struct cnk_pattern cnk_pattern;
+typedef struct cnk_regex cnk_regex;
 
 /* EINVAL with the place and what is wrong there, ENOMEM. */
-int cnk_pattern_new(cnk_text text, chronik_error *err, cnk_pattern **ret_pattern);
-void cnk_pattern_free(cnk_pattern *pattern); /* NULL-safe */
-int cnk_pattern_groups(const cnk_pattern *pattern);
+int cnk_regex_new(cnk_text text, chronik_error *err, cnk_regex **ret_pattern);
+void cnk_regex_free(cnk_regex *pattern); /* NULL-safe */
+int cnk_regex_groups(const cnk_regex *pattern);
 /* Does all of the text match? Then groups[0] is all of it, and the others what they have caught; p NULL: nothing. ENOTFOUND: no; ENOMEM. */
-int cnk_pattern_match(const cnk_pattern *pattern, cnk_text text, cnk_text groups[CNK_PATTERN_GROUPS_MAX + 1]);
+int cnk_regex_match(const cnk_regex *pattern, cnk_text text, cnk_text groups[CNK_REGEX_GROUPS_MAX + 1]);
 
 /* The same in RE2's syntax, without groups that catch. */
-int cnk_pattern_new_re2(cnk_text text, chronik_error *err, cnk_pattern **ret_pattern);
+int cnk_regex_new_re2(cnk_text text, chronik_error *err, cnk_regex **ret_pattern);
 /* Does all of the text match? 0, ENOTFOUND or ENOMEM. Takes the steps that it does off *work, a few nanoseconds each. ETOOLARGE: they are used up. */
-int cnk_pattern_test(const cnk_pattern *pattern, cnk_text text, int64_t *work);
+int cnk_regex_test(const cnk_regex *pattern, cnk_text text, int64_t *work);
 
 #endif

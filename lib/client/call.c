@@ -5,11 +5,11 @@
  *                                                                                                      │
  *                           shard: gives a fetch's data back ◄── message, while the shard runs ────────┘
  *
- * node->holders counts calls that exist (limit CHRONIK_NODE_CALLS_MAX), for each has to do with the node's memory until its event
- * is freed; node->calls_open those that are not answered yet, and messages that take data home. A node stops only when there is
+ * rt->holders counts calls that exist (limit CHRONIK_NODE_CALLS_MAX), for each has to do with the node's memory until its event
+ * is freed; rt->calls_open those that are not answered yet, and messages that take data home. A node stops only when there is
  * none of the latter.
  *
- * It does not wait for events. Data that comes back while the node stops waits in node->returned; data that comes even later, when
+ * It does not wait for events. Data that comes back while the node stops waits in client->returned; data that comes even later, when
  * the broker is gone, belongs to its event alone (cnk_fetch_keep). */
 #include "client/call.h"
 
@@ -17,63 +17,78 @@
 
 #include "base/error.h"
 #include "base/map.h"
+#include "base/mem.h"
+#include "client/client.h"
+#include "runtime/queue.h"
+#include "runtime/runtime.h"
+#include "runtime/state.h"
 
 enum { ARENA_CHUNK = 512 };
 
-void cnk_call_free(node_call *call) {
-    chronik_node *node = call->node;
+void cnk_client_init(cnk_client *client) {
+    cnk_list_init(&client->returned);
+    for (size_t i = 0; i < CNK_BROKER_SHARDS_MAX; i++) {
+        cnk_list_init(&client->shards[i].calls);
+        cnk_list_init(&client->shards[i].consumers);
+        cnk_list_init(&client->shards[i].departing);
+    }
+}
+
+void cnk_call_free(client_call *call) {
+    cnk_runtime *rt = call->rt;
     if (call->free) call->free(call);
     cnk_queue_let_go(call->queue);
     cnk_arena_free(&call->arena);
     cnk_free(call);
-    cnk_node_let_go(node, 1);
+    cnk_runtime_release(rt, 1);
 }
 
-static void release_plain(chronik_event *event) { cnk_call_free(CNK_CONTAINER(event, node_call, event)); }
+static void release_plain(chronik_event *event) { cnk_call_free(CNK_CONTAINER(event, client_call, event)); }
 
 int cnk_call_new(chronik_node *node, int type, const char *topic, int32_t partition, chronik_queue *queue, void *opaque,
-                 node_call **ret_call) {
+                 client_call **ret_call) {
+    cnk_runtime *rt = cnk_runtime_of(node);
     if (!node || !queue) return CHRONIK_EINVAL;
-    if (cnk_forked(node->process) || cnk_queue_forked(queue)) return CHRONIK_EFORKED;
+    if (cnk_forked(rt->process) || cnk_queue_forked(queue)) return CHRONIK_EFORKED;
     const size_t len = topic ? strlen(topic) : 0;
     if (len > CNK_TOPIC_NAME_MAX) return CHRONIK_EINVALIDTOPIC;
-    if ((uint32_t)atomic_fetch_add(&node->holders, 1) >= CHRONIK_NODE_CALLS_MAX) {
-        cnk_node_let_go(node, 1);
+    if ((uint32_t)atomic_fetch_add(&rt->holders, 1) >= CHRONIK_NODE_CALLS_MAX) {
+        cnk_runtime_release(rt, 1);
         return CHRONIK_EAGAIN;
     }
-    node_call *call = cnk_calloc(1, sizeof *call + len + 1);
+    client_call *call = cnk_calloc(1, sizeof *call + len + 1);
     if (!call) {
-        cnk_node_let_go(node, 1);
+        cnk_runtime_release(rt, 1);
         return CHRONIK_ENOMEM;
     }
     if (topic) memcpy(call->topic, topic, len + 1);
     call->event =
         (chronik_event){.type = type, .opaque = opaque, .text = "", .release = release_plain, .a = -1, .b = -1};
-    call->node = node;
+    call->rt = rt;
     call->queue = queue;
     cnk_queue_hold(queue);
-    call->one = NODE_ROW(call->topic, partition);
+    call->one = CLIENT_ROW(call->topic, partition);
     call->context.principal = (cnk_text){"User:ANONYMOUS", 14};
     call->context.listener = (cnk_text){"INTERNAL", 8};
     call->context.client_id = (cnk_text){"", 0};
     cnk_arena_init(&call->arena, ARENA_CHUNK, 0);
     const uint64_t hash = cnk_hash_bytes(call->topic, len) + (uint64_t)(uint32_t)partition;
-    const bool started = atomic_load(&node->state) != NODE_NEW; /* the start may lower shard_count */
-    call->shard = &node->shards[started ? hash % node->shard_count : 0];
+    const bool started = atomic_load(&rt->state) != CNK_RUNTIME_NEW; /* the start may lower shard_count */
+    call->shard = &rt->shards[started ? hash % rt->shard_count : 0];
     *ret_call = call;
     return 0;
 }
 
 /* Counted as open before the state is looked at, and the stopping node sets its state before it looks at the count: one of the two
  * sees the other. */
-int cnk_call_send(node_call *call, void (*run)(chronik_post *post)) {
-    chronik_node *node = call->node;
-    atomic_fetch_add(&node->calls_open, 1);
-    int state = atomic_load(&node->state);
-    if (state != NODE_READY) {
-        atomic_fetch_sub(&node->calls_open, 1);
+int cnk_call_send(client_call *call, void (*run)(chronik_post *post)) {
+    cnk_runtime *rt = call->rt;
+    atomic_fetch_add(&rt->calls_open, 1);
+    int state = atomic_load(&rt->state);
+    if (state != CNK_RUNTIME_READY) {
+        atomic_fetch_sub(&rt->calls_open, 1);
         cnk_call_free(call);
-        return state < NODE_READY ? CHRONIK_EBUSY : CHRONIK_ESHUTDOWN;
+        return state < CNK_RUNTIME_READY ? CHRONIK_EBUSY : CHRONIK_ESHUTDOWN;
     }
     call->post.run = run;
     call->shard->loop->ops->post(call->shard->loop->self, &call->post);
@@ -81,8 +96,8 @@ int cnk_call_send(node_call *call, void (*run)(chronik_post *post)) {
 }
 
 /* What went wrong, and where: the topic's name comes last, for a long one may be cut. A text about a topic names what it has to. */
-static const char *explain(node_call *call, int error, const char *text) {
-    const node_row *row = &call->one;
+static const char *explain(client_call *call, int error, const char *text) {
+    const client_row *row = &call->one;
     for (size_t i = call->row_count; i-- > 0;)
         if (call->rows[i].error) row = &call->rows[i];
     const bool own = text && text[0];
@@ -101,8 +116,8 @@ static const char *explain(node_call *call, int error, const char *text) {
     return call->error.text;
 }
 
-void cnk_call_answer(node_call *call, int error, const char *text) {
-    chronik_node *node = call->node;
+void cnk_call_answer(client_call *call, int error, const char *text) {
+    cnk_runtime *rt = call->rt;
     chronik_queue *queue = call->queue;
     call->lends = call->event.type == CHRONIK_EVENT_FETCHED && call->u.fetch.begun;
     call->queue = NULL;
@@ -111,19 +126,19 @@ void cnk_call_answer(node_call *call, int error, const char *text) {
     if (error) call->event.text = call->one.text = explain(call, error, text);
     cnk_queue_push(queue, &call->event);
     cnk_queue_let_go(queue);
-    atomic_fetch_sub(&node->calls_open, 1); /* the shard's thread runs: the node's memory stays */
+    atomic_fetch_sub(&rt->calls_open, 1); /* the shard's thread runs: the node's memory stays */
 }
 
-bool cnk_call_begin(node_call *call) {
+bool cnk_call_begin(client_call *call) {
     if (call->shard->draining) {
         cnk_call_answer(call, CHRONIK_ESHUTDOWN, NULL);
         return false;
     }
-    cnk_list_push_back(&call->shard->calls, &call->link);
+    cnk_list_push_back(&cnk_client_shard_of(call->shard)->calls, &call->link);
     return true;
 }
 
-const char *cnk_call_text(node_call *call, const char *text, size_t len) {
+const char *cnk_call_text(client_call *call, const char *text, size_t len) {
     char *to = cnk_arena_alloc(&call->arena, len + 1);
     if (!to) return NULL;
     memcpy(to, text, len);
@@ -131,9 +146,9 @@ const char *cnk_call_text(node_call *call, const char *text, size_t len) {
     return to;
 }
 
-void cnk_node_calls_cancel(node_shard *s, bool all) {
-    CNK_LIST_EACH (l, &s->calls) {
-        node_call *call = CNK_CONTAINER(l, node_call, link);
+void cnk_client_calls_cancel(cnk_runtime_shard *s, bool all) {
+    CNK_LIST_EACH (l, &cnk_client_shard_of(s)->calls) {
+        client_call *call = CNK_CONTAINER(l, client_call, link);
         if (call->canceled || (!call->waits && !all)) continue;
         call->canceled = true;
         if (call->cancel) call->cancel(call);

@@ -1,69 +1,74 @@
 /* Reading a partition, and finding offsets in it. */
+#include "client/call_fetch.h"
+
 #include <string.h>
 
 #include "client/call.h"
+#include "client/client.h"
+#include "log/batch_reader.h"
+#include "runtime/runtime.h"
 
-static void list_start(node_call *call);
+static void list_start(client_call *call);
 
 /* ---- fetch --------------------------------------------------------------------------------------------------------- */
 
 static void fetch_end_here(chronik_post *post) {
-    node_call *call = CNK_CONTAINER(post, node_call, post);
-    chronik_node *node = call->node;
+    client_call *call = CNK_CONTAINER(post, client_call, post);
+    cnk_runtime *rt = call->rt;
     cnk_broker_fetch_end(&call->u.fetch.op);
     cnk_call_free(call);
-    atomic_fetch_sub(&node->calls_open, 1);
+    atomic_fetch_sub(&rt->calls_open, 1);
 }
 
 /* The data belongs to the shard, and goes home by message, as long as the shard runs. */
 void cnk_call_give_back(chronik_event *event) {
-    node_call *call = CNK_CONTAINER(event, node_call, event);
-    chronik_node *node = call->node;
-    cnk_fetched_free(&call->u.fetch.got);
+    client_call *call = CNK_CONTAINER(event, client_call, event);
+    cnk_runtime *rt = call->rt;
+    cnk_log_batch_reader_free(&call->u.fetch.got);
     bool mine = !call->lends;
     if (call->lends) {
-        pthread_mutex_lock(&node->mutex);
-        if (node->lent == NODE_LENT_SHARDS) {
-            atomic_fetch_add(&node->calls_open, 1);
+        pthread_mutex_lock(&rt->mutex);
+        if (rt->client->lent == CLIENT_LENT_SHARDS) {
+            atomic_fetch_add(&rt->calls_open, 1);
             call->post.run = fetch_end_here;
             call->shard->loop->ops->post(call->shard->loop->self, &call->post);
-        } else if (node->lent == NODE_LENT_RETURNS) {
-            cnk_list_push_back(&node->returned, &call->link);
+        } else if (rt->client->lent == CLIENT_LENT_RETURNS) {
+            cnk_list_push_back(&rt->client->returned, &call->link);
         } else { /* events may share memory */
             cnk_broker_fetch_end(&call->u.fetch.op);
             mine = true;
         }
-        pthread_mutex_unlock(&node->mutex);
+        pthread_mutex_unlock(&rt->mutex);
     }
     if (mine) cnk_call_free(call);
 }
 
-bool cnk_node_lent_wait(chronik_node *node) {
-    pthread_mutex_lock(&node->mutex);
-    const bool none = atomic_load(&node->calls_open) == 0;
-    if (none) node->lent = NODE_LENT_RETURNS;
-    pthread_mutex_unlock(&node->mutex);
+bool cnk_client_lent_wait(cnk_runtime *rt) {
+    pthread_mutex_lock(&rt->mutex);
+    const bool none = atomic_load(&rt->calls_open) == 0;
+    if (none) rt->client->lent = CLIENT_LENT_RETURNS;
+    pthread_mutex_unlock(&rt->mutex);
     return none;
 }
 
-void cnk_node_lent_stay(chronik_node *node) {
+void cnk_client_lent_stay(cnk_runtime *rt) {
     cnk_list returned;
     cnk_list_init(&returned);
-    pthread_mutex_lock(&node->mutex);
-    node->lent = NODE_LENT_STAYS;
-    for (cnk_list *l; (l = cnk_list_pop_front(&node->returned));) {
-        cnk_broker_fetch_end(&CNK_CONTAINER(l, node_call, link)->u.fetch.op);
+    pthread_mutex_lock(&rt->mutex);
+    rt->client->lent = CLIENT_LENT_STAYS;
+    for (cnk_list *l; (l = cnk_list_pop_front(&rt->client->returned));) {
+        cnk_broker_fetch_end(&CNK_CONTAINER(l, client_call, link)->u.fetch.op);
         cnk_list_push_back(&returned, l);
     }
-    pthread_mutex_unlock(&node->mutex);
-    for (cnk_list *l; (l = cnk_list_pop_front(&returned));) cnk_call_free(CNK_CONTAINER(l, node_call, link));
+    pthread_mutex_unlock(&rt->mutex);
+    for (cnk_list *l; (l = cnk_list_pop_front(&returned));) cnk_call_free(CNK_CONTAINER(l, client_call, link));
 }
 
 static void fetch_done(cnk_fetch *op) {
-    node_call *call = op->arg;
+    client_call *call = op->arg;
     const cnk_fetch_part *p = &call->u.fetch.part;
-    cnk_fetched_set(&call->u.fetch.got, p->slices, p->slice_count, call->u.fetch.wanted, call->u.fetch.limit);
-    cnk_fetched_set_aborted(&call->u.fetch.got, p->aborted, p->aborted_count);
+    cnk_log_batch_reader_set(&call->u.fetch.got, p->slices, p->slice_count, call->u.fetch.wanted, call->u.fetch.limit);
+    cnk_log_batch_reader_set_aborted(&call->u.fetch.got, p->aborted, p->aborted_count);
     call->event.a = p->high_watermark;
     call->event.b = p->log_start_offset;
     call->one.offset = call->u.fetch.wanted;
@@ -75,10 +80,10 @@ static void fetch_done(cnk_fetch *op) {
     cnk_call_answer(call, p->error == CHRONIK_ECANCELED ? CHRONIK_ESHUTDOWN : p->error, NULL);
 }
 
-static void fetch_start(node_call *call, int64_t offset) {
+static void fetch_start(client_call *call, int64_t offset) {
     call->u.fetch.listing = false;
     call->u.fetch.part.offset = call->u.fetch.wanted = offset;
-    cnk_fetched_set(&call->u.fetch.got, NULL, 0, offset, call->u.fetch.limit); /* until there is an answer */
+    cnk_log_batch_reader_set(&call->u.fetch.got, NULL, 0, offset, call->u.fetch.limit); /* until there is an answer */
     int rc = cnk_broker_fetch(call->shard->broker, &call->u.fetch.op);
     if (rc < 0) {
         cnk_call_answer(call, rc, NULL);
@@ -93,7 +98,7 @@ static void fetch_start(node_call *call, int64_t offset) {
 
 /* The start, the end, or a time's offset is known now. Without a record of that time or later it is the end. */
 static void list_done(cnk_list_offsets *op) {
-    node_call *call = op->arg;
+    client_call *call = op->arg;
     cnk_list_offsets_part *p = &call->u.fetch.list_part;
     if (p->error || call->canceled) {
         cnk_call_answer(call, p->error ? p->error : CHRONIK_ESHUTDOWN, NULL);
@@ -105,13 +110,13 @@ static void list_done(cnk_list_offsets *op) {
     }
 }
 
-static void list_start(node_call *call) {
+static void list_start(client_call *call) {
     CNK_CALL_STARTED(call, cnk_broker_list_offsets(call->shard->broker, &call->u.fetch.list), list_done,
                      &call->u.fetch.list);
 }
 
 static void fetch_run(chronik_post *post) {
-    node_call *call = CNK_CONTAINER(post, node_call, post);
+    client_call *call = CNK_CONTAINER(post, client_call, post);
     if (!cnk_call_begin(call)) return;
     if (call->u.fetch.listing)
         list_start(call);
@@ -119,7 +124,7 @@ static void fetch_run(chronik_post *post) {
         fetch_start(call, call->u.fetch.part.offset);
 }
 
-static void fetch_cancel(node_call *call) {
+static void fetch_cancel(client_call *call) {
     if (call->u.fetch.listing)
         cnk_broker_list_offsets_cancel(&call->u.fetch.list);
     else if (call->u.fetch.begun)
@@ -130,11 +135,11 @@ int chronik_fetch(chronik_node *node, const char *topic, int32_t partition, int6
                   const chronik_fetch_options *given, chronik_queue *queue, void *opaque) {
     chronik_fetch_options o = CHRONIK_FETCH_OPTIONS_INIT;
     int64_t timestamp;
-    const bool listing = cnk_offset_asked(offset, &timestamp);
+    const bool listing = cnk_client_offset_asked(offset, &timestamp);
     if (!topic || (offset < 0 && !listing) ||
         (given && !cnk_sized_read(&o, sizeof o, given, CNK_SIZED_FIRST(chronik_fetch_options, max_bytes))))
         return CHRONIK_EINVAL;
-    node_call *call;
+    client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_FETCHED, topic, partition, queue, opaque, &call);
     if (rc) return rc;
     call->waits = true;
@@ -173,11 +178,11 @@ int chronik_fetch(chronik_node *node, const char *topic, int32_t partition, int6
 
 /* ---- which number an offset is ------------------------------------------------------------------------------------- */
 
-static void find_start(node_call *call);
+static void find_start(client_call *call);
 
 /* The bounds come first, and say whether there is such a partition; then a time is looked up. */
 static void find_done(cnk_list_offsets *op) {
-    node_call *call = op->arg;
+    client_call *call = op->arg;
     cnk_list_offsets_part *p = &call->u.find.part;
     const int64_t wanted = call->u.find.wanted;
     if (p->error || call->canceled) {
@@ -191,7 +196,7 @@ static void find_done(cnk_list_offsets *op) {
                            : wanted == CHRONIK_OFFSET_END ? p->offset
                                                           : wanted;
         if (wanted < CHRONIK_OFFSET_START) {
-            (void)cnk_offset_asked(wanted, &p->timestamp);
+            (void)cnk_client_offset_asked(wanted, &p->timestamp);
             find_start(call);
             return;
         }
@@ -205,20 +210,20 @@ static void find_done(cnk_list_offsets *op) {
     cnk_call_answer(call, 0, NULL);
 }
 
-static void find_start(node_call *call) {
+static void find_start(client_call *call) {
     CNK_CALL_STARTED(call, cnk_broker_list_offsets(call->shard->broker, &call->u.find.op), find_done, &call->u.find.op);
 }
 
 static void find_run(chronik_post *post) {
-    node_call *call = CNK_CONTAINER(post, node_call, post);
+    client_call *call = CNK_CONTAINER(post, client_call, post);
     if (cnk_call_begin(call)) find_start(call);
 }
 
 int chronik_offset_find(chronik_node *node, const char *topic, int32_t partition, int64_t offset, chronik_queue *queue,
                         void *opaque) {
     int64_t timestamp;
-    if (!topic || (offset < 0 && !cnk_offset_asked(offset, &timestamp))) return CHRONIK_EINVAL;
-    node_call *call;
+    if (!topic || (offset < 0 && !cnk_client_offset_asked(offset, &timestamp))) return CHRONIK_EINVAL;
+    client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_OFFSET, topic, partition, queue, opaque, &call);
     if (rc) return rc;
     call->u.find.wanted = offset;

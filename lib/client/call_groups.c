@@ -7,16 +7,16 @@
 
 #include "client/call.h"
 
-static void ask(node_call *call, int kind, int32_t partition);
+static void ask(client_call *call, int kind, int32_t partition);
 
-static void finish(node_call *call, int error) {
+static void finish(client_call *call, int error) {
     cnk_call_answer(call, call->canceled && error ? CHRONIK_ESHUTDOWN : error, NULL);
 }
 
-static int value_add(node_call *call, cnk_text name, const char *value) {
+static int value_add(client_call *call, cnk_text name, const char *value) {
     if (call->value_count == call->u.group.room) { /* the older ones stay in the arena */
         const size_t room = call->u.group.room ? 2 * call->u.group.room : 16;
-        node_value *more = cnk_arena_alloc(&call->arena, room * sizeof *more);
+        client_value *more = cnk_arena_alloc(&call->arena, room * sizeof *more);
         if (!more) return CHRONIK_ENOMEM;
         if (call->value_count) memcpy(more, call->values, call->value_count * sizeof *more);
         call->values = more;
@@ -24,14 +24,14 @@ static int value_add(node_call *call, cnk_text name, const char *value) {
     }
     const char *text = cnk_call_text(call, name.p, name.len);
     if (!text) return CHRONIK_ENOMEM;
-    call->values[call->value_count++] = (node_value){text, value};
+    call->values[call->value_count++] = (client_value){text, value};
     return 0;
 }
 
 /* ---- the ends ------------------------------------------------------------------------------------------------------ */
 
 static void listed(cnk_list_offsets *op) {
-    node_call *call = op->arg;
+    client_call *call = op->arg;
     for (size_t i = 0; i < op->part_count; i++) {
         call->rows[i].error = op->parts[i].error;
         if (op->parts[i].error) continue;
@@ -42,16 +42,16 @@ static void listed(cnk_list_offsets *op) {
 }
 
 static int row_order(const void *a, const void *b) {
-    const node_row *x = a, *y = b;
+    const client_row *x = a, *y = b;
     const int c = strcmp(x->topic, y->topic);
     return c ? c : x->partition < y->partition ? -1 : x->partition > y->partition;
 }
 
 /* The committed offsets as rows; the parts of the question for their ends. */
-static int take_offsets(node_call *call, const cnk_group_request *from) {
+static int take_offsets(client_call *call, const cnk_group_request *from) {
     size_t count = 0;
     for (size_t t = 0; t < from->topic_count; t++) count += from->topics[t].offset_count;
-    node_row *rows = cnk_arena_alloc(&call->arena, (count + 1) * sizeof *rows);
+    client_row *rows = cnk_arena_alloc(&call->arena, (count + 1) * sizeof *rows);
     cnk_list_offsets_part *parts = cnk_arena_alloc(&call->arena, (count + 1) * sizeof *parts);
     if (!rows || !parts) return CHRONIK_ENOMEM;
     size_t n = 0;
@@ -61,7 +61,7 @@ static int take_offsets(node_call *call, const cnk_group_request *from) {
         if (!name) return CHRONIK_ENOMEM;
         for (size_t i = 0; i < topic->offset_count; i++) {
             if (topic->offsets[i].offset < 0) continue;
-            rows[n] = NODE_ROW(name, topic->offsets[i].partition);
+            rows[n] = CLIENT_ROW(name, topic->offsets[i].partition);
             rows[n++].offset = topic->offsets[i].offset;
         }
     }
@@ -81,7 +81,7 @@ static int take_offsets(node_call *call, const cnk_group_request *from) {
 /* ---- the coordinators' answers ------------------------------------------------------------------------------------- */
 
 static void described(cnk_group_call *op) {
-    node_call *call = op->arg;
+    client_call *call = op->arg;
     const cnk_group_request *from = &op->call;
     int rc = from->head.error;
     if (!rc) rc = value_add(call, (cnk_text){call->topic, strlen(call->topic)}, cnk_coord_state_names[from->ret_state]);
@@ -93,7 +93,7 @@ static void described(cnk_group_call *op) {
 }
 
 static void fetched(cnk_group_call *op) {
-    node_call *call = op->arg;
+    client_call *call = op->arg;
     int rc = op->call.head.error;
     if (!rc) rc = take_offsets(call, &op->call);
     cnk_broker_group_end(op);
@@ -107,7 +107,7 @@ static void fetched(cnk_group_call *op) {
 }
 
 static void one_listed(cnk_group_call *op) {
-    node_call *call = op->arg;
+    client_call *call = op->arg;
     const cnk_group_request *from = &op->call;
     int rc = from->head.error == CHRONIK_ENOTCOORDINATOR ? 0 : from->head.error;
     for (size_t i = 0; i < from->ret_group_count && !from->head.error && !rc; i++)
@@ -121,7 +121,7 @@ static void one_listed(cnk_group_call *op) {
         ask(call, CNK_GROUP_LIST, next);
 }
 
-static void ask(node_call *call, int kind, int32_t partition) {
+static void ask(client_call *call, int kind, int32_t partition) {
     cnk_group_call *op = &call->u.group.op;
     *op = (cnk_group_call){.context = &call->context, .partition = partition, .arg = call};
     op->done = kind == CNK_GROUP_LIST ? one_listed : kind == CNK_GROUP_DESCRIBE ? described : fetched;
@@ -136,7 +136,7 @@ static void ask(node_call *call, int kind, int32_t partition) {
 }
 
 static void run(chronik_post *post) {
-    node_call *call = CNK_CONTAINER(post, node_call, post);
+    client_call *call = CNK_CONTAINER(post, client_call, post);
     if (!cnk_call_begin(call)) return;
     const bool none = cnk_broker_group_partitions(call->shard->broker) == 0; /* there has never been a group */
     if (none)
@@ -147,11 +147,11 @@ static void run(chronik_post *post) {
         ask(call, CNK_GROUP_LIST, 0);
 }
 
-static void cancel(node_call *call) { cnk_broker_group_cancel(&call->u.group.op); }
+static void cancel(client_call *call) { cnk_broker_group_cancel(&call->u.group.op); }
 
 int chronik_group_describe(chronik_node *node, const char *group, chronik_queue *queue, void *opaque) {
     if (group && !group[0]) return CHRONIK_EINVALIDGROUP;
-    node_call *call;
+    client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_GROUP, group, -1, queue, opaque, &call);
     if (rc) return rc;
     call->cancel = cancel;

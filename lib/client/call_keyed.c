@@ -6,12 +6,16 @@
  *
  * Who appends so is always told what has become of each partition's records: once they are in the log their commit is waited for
  * (cnk_produce.certain), however long that takes. */
+#include "client/call_keyed.h"
+
 #include <limits.h>
 #include <string.h>
 
 #include "base/bytes.h"
-#include "codec/codec.h"
 #include "client/call.h"
+#include "codec/codec.h"
+#include "io/system.h"
+#include "runtime/runtime.h"
 
 typedef struct keyed_record {
     cnk_record_spec spec;
@@ -25,7 +29,7 @@ enum { POSITIVE = INT32_MAX };
 
 static void run(chronik_post *post);
 static void keyed_done(cnk_produce *op);
-static void go_on(node_call *call);
+static void go_on(client_call *call);
 
 /* MurmurHash2 with the seed of Kafka's Java client, without its sign: so both choose the same partition. */
 static uint32_t hash_of(const uint8_t *key, size_t len) {
@@ -56,7 +60,7 @@ static const void *copy(uint8_t **at, const void *from, size_t len) {
 }
 
 /* One copy of all that the records point to. */
-static int take_records(node_call *call, const chronik_record *records, size_t count, int64_t now) {
+static int take_records(client_call *call, const chronik_record *records, size_t count, int64_t now) {
     size_t bytes = 0, headers = 0;
     for (size_t i = 0; i < count; i++) {
         chronik_record r;
@@ -99,26 +103,27 @@ static int take_records(node_call *call, const chronik_record *records, size_t c
     return 0;
 }
 
-static void keyed_free(node_call *call) {
+static void keyed_free(client_call *call) {
     for (size_t i = 0; i < call->u.keyed.op.part_count; i++) cnk_writer_free(&call->u.keyed.batches[i]);
 }
 
-static void keyed_cancel(node_call *call) {
+static void keyed_cancel(client_call *call) {
     if (call->u.keyed.create.admin)
         cnk_broker_create_topics_cancel(&call->u.keyed.create);
     else if (call->u.keyed.op.part_count > 0)
         cnk_broker_produce_cancel(&call->u.keyed.op);
 }
 
-int cnk_produce_keyed(chronik_node *node, const char *topic, const chronik_record *records, size_t record_count,
-                      chronik_queue *queue, void *opaque) {
-    node_call *call;
+int cnk_client_produce_keyed(chronik_node *node, const char *topic, const chronik_record *records, size_t record_count,
+                             chronik_queue *queue, void *opaque) {
+    cnk_runtime *rt = cnk_runtime_of(node);
+    client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_PRODUCED, topic, -1, queue, opaque, &call);
     if (rc) return rc;
     call->free = keyed_free;
     call->cancel = keyed_cancel;
-    call->u.keyed.turn = atomic_fetch_add(&node->keyless, 1);
-    rc = take_records(call, records, record_count, cnk_node_wall_ms());
+    call->u.keyed.turn = atomic_fetch_add(&rt->client->keyless, 1);
+    rc = take_records(call, records, record_count, cnk_wall_ms());
     if (rc) {
         cnk_call_free(call);
         return rc;
@@ -128,7 +133,7 @@ int cnk_produce_keyed(chronik_node *node, const char *topic, const chronik_recor
 
 /* ---- the shard's thread -------------------------------------------------------------------------------------------- */
 
-static int encode(node_call *call, uint32_t first, cnk_writer *to) {
+static int encode(client_call *call, uint32_t first, cnk_writer *to) {
     cnk_batch_builder builder;
     int rc = 0;
     cnk_batch_builder_init(&builder, CNK_CODEC_NONE, CNK_CODEC_LEVEL_DEFAULT, 0);
@@ -141,7 +146,7 @@ static int encode(node_call *call, uint32_t first, cnk_writer *to) {
 }
 
 /* The records in lists by partition, in their order; gives the number of partitions that have any. */
-static size_t sort(node_call *call, uint32_t partitions, uint32_t *heads) {
+static size_t sort(client_call *call, uint32_t partitions, uint32_t *heads) {
     size_t used = 0;
     for (uint32_t p = 0; p < partitions; p++) heads[p] = NO_NEXT;
     for (size_t i = call->u.keyed.record_count; i-- > 0;) {
@@ -155,7 +160,7 @@ static size_t sort(node_call *call, uint32_t partitions, uint32_t *heads) {
     return used;
 }
 
-static int make_batches(node_call *call, uint32_t partitions) {
+static int make_batches(client_call *call, uint32_t partitions) {
     uint32_t *heads = cnk_arena_alloc(&call->arena, partitions * sizeof *heads);
     const size_t used = heads ? sort(call, partitions, heads) : 0;
     cnk_produce_part *parts = cnk_arena_alloc(&call->arena, used * sizeof *parts + 1);
@@ -185,7 +190,7 @@ static int make_batches(node_call *call, uint32_t partitions) {
     return 0;
 }
 
-static void produce(node_call *call, uint32_t partitions) {
+static void produce(client_call *call, uint32_t partitions) {
     const int rc = make_batches(call, partitions);
     CNK_CALL_STARTED(call, rc ? rc : cnk_broker_produce(call->shard->broker, &call->u.keyed.op), keyed_done,
                      &call->u.keyed.op);
@@ -193,12 +198,12 @@ static void produce(node_call *call, uint32_t partitions) {
 
 /* The event speaks of the first record first; the error is the first one of a partition. */
 static void keyed_done(cnk_produce *op) {
-    node_call *call = op->arg;
+    client_call *call = op->arg;
     const char *text = NULL;
     int error = 0;
     for (size_t i = 0; i < op->part_count; i++) {
         const cnk_produce_part *p = &op->parts[i];
-        call->rows[i] = NODE_ROW(call->topic, p->route.partition);
+        call->rows[i] = CLIENT_ROW(call->topic, p->route.partition);
         call->rows[i].error = p->error;
         call->rows[i].text = p->error_text;
         call->rows[i].offset = p->base_offset;
@@ -217,14 +222,14 @@ static void keyed_done(cnk_produce *op) {
 }
 
 static void created(cnk_create_topics *op) {
-    node_call *call = op->arg;
+    client_call *call = op->arg;
     if (call->u.keyed.topic.error)
         cnk_call_answer(call, call->u.keyed.topic.error, call->u.keyed.topic.error_text);
     else
         go_on(call);
 }
 
-static void create(node_call *call) {
+static void create(client_call *call) {
     call->u.keyed.created = true;
     call->u.keyed.topic =
         (cnk_create_topic){.name = {call->topic, strlen(call->topic)}, .partitions = -1, .replication = -1};
@@ -239,7 +244,7 @@ static void create(node_call *call) {
                      &call->u.keyed.create);
 }
 
-static void go_on(node_call *call) {
+static void go_on(client_call *call) {
     const cnk_view view = cnk_view_of(call->shard->broker, &call->context);
     const cnk_meta_topic *topic = cnk_view_topic(&view, (cnk_text){call->topic, strlen(call->topic)}, NULL);
     if (call->canceled)
@@ -253,6 +258,6 @@ static void go_on(node_call *call) {
 }
 
 static void run(chronik_post *post) {
-    node_call *call = CNK_CONTAINER(post, node_call, post);
+    client_call *call = CNK_CONTAINER(post, client_call, post);
     if (cnk_call_begin(call)) go_on(call);
 }

@@ -1,11 +1,13 @@
 /* Appending to a partition that the caller names. call_keyed.c chooses partitions itself. */
 #include <string.h>
 
-#include "codec/codec.h"
 #include "client/call.h"
+#include "client/call_keyed.h"
+#include "codec/codec.h"
+#include "io/system.h"
 
 static void produce_done(cnk_produce *op) {
-    node_call *call = op->arg;
+    client_call *call = op->arg;
     const cnk_produce_part *p = &call->u.produce.part;
     call->event.a = p->base_offset;
     call->event.b = p->log_append_time_ms;
@@ -17,17 +19,17 @@ static void produce_done(cnk_produce *op) {
 }
 
 static void produce_run(chronik_post *post) {
-    node_call *call = CNK_CONTAINER(post, node_call, post);
+    client_call *call = CNK_CONTAINER(post, client_call, post);
     if (!cnk_call_begin(call)) return;
     CNK_CALL_STARTED(call, cnk_broker_produce(call->shard->broker, &call->u.produce.op), produce_done,
                      &call->u.produce.op);
 }
 
-static void produce_cancel(node_call *call) { cnk_broker_produce_cancel(&call->u.produce.op); }
+static void produce_cancel(client_call *call) { cnk_broker_produce_cancel(&call->u.produce.op); }
 
-static void produce_free(node_call *call) { cnk_writer_free(&call->u.produce.batch); }
+static void produce_free(client_call *call) { cnk_writer_free(&call->u.produce.batch); }
 
-static int produce_send(node_call *call, int32_t partition, const void *data, size_t len) {
+static int produce_send(client_call *call, int32_t partition, const void *data, size_t len) {
     call->u.produce.part = (cnk_produce_part){.route.topic = {call->topic, strlen(call->topic)},
                                               .route.partition = partition,
                                               .data = data,
@@ -47,7 +49,7 @@ static int produce_send(node_call *call, int32_t partition, const void *data, si
 int chronik_produce_batch(chronik_node *node, const char *topic, int32_t partition, const void *batch, size_t batch_len,
                           chronik_queue *queue, void *opaque) {
     if (!topic || !batch || batch_len > UINT32_MAX) return CHRONIK_EINVAL;
-    node_call *call;
+    client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_PRODUCED, topic, partition, queue, opaque, &call);
     return rc ? rc : produce_send(call, partition, batch, batch_len);
 }
@@ -55,8 +57,8 @@ int chronik_produce_batch(chronik_node *node, const char *topic, int32_t partiti
 int chronik_produce(chronik_node *node, const char *topic, int32_t partition, const chronik_record *records,
                     size_t record_count, chronik_queue *queue, void *opaque) {
     if (!topic || !records || !record_count) return CHRONIK_EINVAL;
-    if (partition == -1) return cnk_produce_keyed(node, topic, records, record_count, queue, opaque);
-    node_call *call;
+    if (partition == -1) return cnk_client_produce_keyed(node, topic, records, record_count, queue, opaque);
+    client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_PRODUCED, topic, partition, queue, opaque, &call);
     if (rc) return rc;
     call->free = produce_free;
@@ -64,7 +66,7 @@ int chronik_produce(chronik_node *node, const char *topic, int32_t partition, co
     cnk_batch_builder_init(&builder, CNK_CODEC_NONE, CNK_CODEC_LEVEL_DEFAULT, 0);
     cnk_batch_builder_producer(&builder, -1, -1, -1);
     cnk_writer_growing(&call->u.produce.batch, 0);
-    rc = cnk_batch_builder_take(&builder, records, 0, record_count, cnk_node_wall_ms());
+    rc = cnk_batch_builder_take(&builder, records, 0, record_count, cnk_wall_ms());
     if (!rc) rc = cnk_batch_builder_finish(&builder, &call->u.produce.batch);
     cnk_batch_builder_free(&builder);
     if (rc) {

@@ -1,4 +1,6 @@
 /* Calls about topics: made, described, altered, deleted. Each is answered by a TOPIC event. */
+#include "client/call_topics.h"
+
 #include <string.h>
 
 #include "client/call.h"
@@ -6,7 +8,7 @@
 /* ---- settings: name, value, name, value, …, NULL ------------------------------------------------------------------ */
 
 /* Copies them into the call. EINVAL: a name without a value. */
-static int take_settings(node_call *call, const char *const *from, cnk_topic_setting **ret_settings,
+static int take_settings(client_call *call, const char *const *from, cnk_topic_setting **ret_settings,
                          size_t *ret_count) {
     size_t count = 0;
     while (from && from[count]) count++;
@@ -25,7 +27,7 @@ static int take_settings(node_call *call, const char *const *from, cnk_topic_set
 }
 
 /* The call counts for the limits of a tenant. ENOMEM. */
-static int take_tenant(node_call *call, const cnk_context *of) {
+static int take_tenant(client_call *call, const cnk_context *of) {
     if (!of || of->tenant == 0) return 0;
     call->context.tenant = of->tenant;
     call->context.principal = (cnk_text){cnk_call_text(call, of->principal.p, of->principal.len), of->principal.len};
@@ -35,20 +37,20 @@ static int take_tenant(node_call *call, const cnk_context *of) {
 /* ---- making ------------------------------------------------------------------------------------------------------- */
 
 static void create_done(cnk_create_topics *op) {
-    node_call *call = op->arg;
+    client_call *call = op->arg;
     const cnk_create_topic *t = &call->u.create.topic;
     call->event.a = t->partitions_made;
     cnk_call_answer(call, t->error, t->error_text);
 }
 
 static void create_run(chronik_post *post) {
-    node_call *call = CNK_CONTAINER(post, node_call, post);
+    client_call *call = CNK_CONTAINER(post, client_call, post);
     if (!cnk_call_begin(call)) return;
     CNK_CALL_STARTED(call, cnk_broker_create_topics(call->shard->broker, &call->u.create.op), create_done,
                      &call->u.create.op);
 }
 
-static void create_cancel(node_call *call) { cnk_broker_create_topics_cancel(&call->u.create.op); }
+static void create_cancel(client_call *call) { cnk_broker_create_topics_cancel(&call->u.create.op); }
 
 /* NULL: the defaults stay. */
 static bool take_options(const chronik_topic_options *given, chronik_topic_options *to) {
@@ -59,7 +61,7 @@ static int create(chronik_node *node, const cnk_context *user, const char *topic
                   bool index, chronik_queue *queue, void *opaque) {
     chronik_topic_options o = CHRONIK_TOPIC_OPTIONS_INIT;
     if (!topic || !take_options(given, &o)) return CHRONIK_EINVAL;
-    node_call *call;
+    client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_TOPIC, topic, -1, queue, opaque, &call);
     if (rc) return rc;
     cnk_create_topic *t = &call->u.create.topic;
@@ -87,40 +89,40 @@ int chronik_topic_create(chronik_node *node, const char *topic, const chronik_to
     return create(node, NULL, topic, given, false, queue, opaque);
 }
 
-int cnk_topic_create_for(chronik_node *node, const cnk_context *user, const char *topic,
-                         const chronik_topic_options *given, chronik_queue *queue, void *opaque) {
+int cnk_client_topic_create_for(chronik_node *node, const cnk_context *user, const char *topic,
+                                const chronik_topic_options *given, chronik_queue *queue, void *opaque) {
     return create(node, user, topic, given, false, queue, opaque);
 }
 
-int cnk_topic_create_as_index(chronik_node *node, const cnk_context *user, const char *topic,
-                              const chronik_topic_options *given, chronik_queue *queue, void *opaque) {
+int cnk_client_topic_create_as_index(chronik_node *node, const cnk_context *user, const char *topic,
+                                     const chronik_topic_options *given, chronik_queue *queue, void *opaque) {
     return create(node, user, topic, given, true, queue, opaque);
 }
 
 /* ---- deleting ----------------------------------------------------------------------------------------------------- */
 
 static void delete_done(cnk_delete_topics *op) {
-    node_call *call = op->arg;
+    client_call *call = op->arg;
     cnk_call_answer(call, call->u.delete_.topic.error, call->u.delete_.topic.error_text);
 }
 
 static void delete_run(chronik_post *post) {
-    node_call *call = CNK_CONTAINER(post, node_call, post);
+    client_call *call = CNK_CONTAINER(post, client_call, post);
     if (!cnk_call_begin(call)) return;
     CNK_CALL_STARTED(call, cnk_broker_delete_topics(call->shard->broker, &call->u.delete_.op), delete_done,
                      &call->u.delete_.op);
 }
 
-static void delete_cancel(node_call *call) { cnk_broker_delete_topics_cancel(&call->u.delete_.op); }
+static void delete_cancel(client_call *call) { cnk_broker_delete_topics_cancel(&call->u.delete_.op); }
 
 int chronik_topic_delete(chronik_node *node, const char *topic, chronik_queue *queue, void *opaque) {
-    return cnk_topic_delete_for(node, NULL, topic, NULL, queue, opaque);
+    return cnk_client_topic_delete_for(node, NULL, topic, NULL, queue, opaque);
 }
 
-int cnk_topic_delete_for(chronik_node *node, const cnk_context *user, const char *topic, const cnk_uuid *id,
-                         chronik_queue *queue, void *opaque) {
+int cnk_client_topic_delete_for(chronik_node *node, const cnk_context *user, const char *topic, const cnk_uuid *id,
+                                chronik_queue *queue, void *opaque) {
     if (!topic) return CHRONIK_EINVAL;
-    node_call *call;
+    client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_TOPIC, topic, -1, queue, opaque, &call);
     if (rc) return rc;
     if ((rc = take_tenant(call, user))) {
@@ -144,10 +146,10 @@ int cnk_topic_delete_for(chronik_node *node, const cnk_context *user, const char
 
 enum { CHECK_SETTINGS, CHECK_PARTITIONS, CHANGE_SETTINGS, CHANGE_PARTITIONS, CHANGED };
 
-static void alter_next(node_call *call);
+static void alter_next(client_call *call);
 
 static void settings_done(cnk_alter_configs *op) {
-    node_call *call = op->arg;
+    client_call *call = op->arg;
     const cnk_alter_topic *t = &call->u.alter.settings;
     if (t->error)
         cnk_call_answer(call, t->error, t->error_text);
@@ -156,7 +158,7 @@ static void settings_done(cnk_alter_configs *op) {
 }
 
 static void partitions_done(cnk_create_partitions *op) {
-    node_call *call = op->arg;
+    client_call *call = op->arg;
     const cnk_grow_topic *t = &call->u.alter.growth;
     if (t->error)
         cnk_call_answer(call, t->error, t->error_text);
@@ -164,14 +166,14 @@ static void partitions_done(cnk_create_partitions *op) {
         alter_next(call);
 }
 
-static void alter_over(node_call *call) {
+static void alter_over(client_call *call) {
     const cnk_view view = cnk_view_of(call->shard->broker, &call->context);
     const cnk_meta_topic *topic = cnk_view_topic(&view, call->u.alter.settings.name, NULL);
     if (topic) call->event.a = topic->partition_count;
     cnk_call_answer(call, topic ? 0 : CHRONIK_EUNKNOWNTOPIC, NULL);
 }
 
-static void alter_next(node_call *call) {
+static void alter_next(client_call *call) {
     const bool settings = call->u.alter.settings.setting_count > 0, partitions = call->u.alter.growth.count >= 0;
     int step = call->u.alter.step;
     if (!(settings && partitions) && step < CHANGE_SETTINGS) step = CHANGE_SETTINGS;
@@ -193,7 +195,7 @@ static void alter_next(node_call *call) {
 }
 
 static void alter_run(chronik_post *post) {
-    node_call *call = CNK_CONTAINER(post, node_call, post);
+    client_call *call = CNK_CONTAINER(post, client_call, post);
     if (!cnk_call_begin(call)) return;
     const cnk_view view = cnk_view_of(call->shard->broker, &call->context);
     const cnk_meta_topic *topic = cnk_view_topic(&view, call->u.alter.settings.name, NULL);
@@ -205,23 +207,23 @@ static void alter_run(chronik_post *post) {
     alter_next(call);
 }
 
-static void alter_cancel(node_call *call) {
+static void alter_cancel(client_call *call) {
     cnk_broker_alter_configs_cancel(&call->u.alter.configs);
     cnk_broker_create_partitions_cancel(&call->u.alter.partitions);
 }
 
 int chronik_topic_alter(chronik_node *node, const char *topic, const chronik_topic_options *given, chronik_queue *queue,
                         void *opaque) {
-    return cnk_topic_alter_for(node, NULL, topic, given, queue, opaque);
+    return cnk_client_topic_alter_for(node, NULL, topic, given, queue, opaque);
 }
 
-int cnk_topic_alter_for(chronik_node *node, const cnk_context *user, const char *topic,
-                        const chronik_topic_options *given, chronik_queue *queue, void *opaque) {
+int cnk_client_topic_alter_for(chronik_node *node, const cnk_context *user, const char *topic,
+                               const chronik_topic_options *given, chronik_queue *queue, void *opaque) {
     chronik_topic_options o = CHRONIK_TOPIC_OPTIONS_INIT;
     if (!topic || !given || !take_options(given, &o)) return CHRONIK_EINVAL;
     if (o.replication != -1 && o.replication != 1) return CHRONIK_EINVALIDREPLICATION;
     if (o.partitions < -1 || o.partitions == 0) return CHRONIK_EINVALIDPARTITIONS;
-    node_call *call;
+    client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_TOPIC, topic, -1, queue, opaque, &call);
     if (rc) return rc;
     cnk_topic_setting *settings;
@@ -259,15 +261,15 @@ int cnk_topic_alter_for(chronik_node *node, const cnk_context *user, const char 
 /* ---- describing ---------------------------------------------------------------------------------------------------- */
 
 static int note_setting(void *arg, const cnk_config_row *row) {
-    node_call *call = arg;
+    client_call *call = arg;
     const char *value = row->value && !row->sensitive ? row->value : "";
     value = cnk_call_text(call, value, strlen(value));
     if (!value) return CHRONIK_ENOMEM;
-    call->values[call->value_count++] = (node_value){row->name, value};
+    call->values[call->value_count++] = (client_value){row->name, value};
     return 0;
 }
 
-static int describe_settings(node_call *call) {
+static int describe_settings(client_call *call) {
     call->values = cnk_arena_alloc(&call->arena, cnk_topic_option_count() * sizeof *call->values);
     if (!call->values) return CHRONIK_ENOMEM;
     return cnk_broker_topic_configs(call->shard->broker, &call->context, (cnk_text){call->topic, strlen(call->topic)},
@@ -275,11 +277,11 @@ static int describe_settings(node_call *call) {
 }
 
 static void describe_done(cnk_list_offsets *op) {
-    node_call *call = op->arg;
+    client_call *call = op->arg;
     int rc = 0;
     for (size_t i = 0; i < op->part_count; i++) {
         const cnk_list_offsets_part *from = &op->parts[i];
-        call->rows[i] = NODE_ROW(from->route.topic.p, from->route.partition);
+        call->rows[i] = CLIENT_ROW(from->route.topic.p, from->route.partition);
         call->rows[i].error = from->error;
         if (from->error) continue;
         call->rows[i].start = from->start;
@@ -292,7 +294,7 @@ static void describe_done(cnk_list_offsets *op) {
     cnk_call_answer(call, call->canceled ? CHRONIK_ESHUTDOWN : rc, NULL);
 }
 
-static int ask_of(node_call *call, const cnk_meta_topic *topic, cnk_list_offsets_part **at) {
+static int ask_of(client_call *call, const cnk_meta_topic *topic, cnk_list_offsets_part **at) {
     const cnk_text name = {cnk_call_text(call, topic->name, topic->name_len), topic->name_len};
     if (!name.p) return CHRONIK_ENOMEM;
     for (int32_t i = 0; i < topic->partition_count; i++)
@@ -301,7 +303,7 @@ static int ask_of(node_call *call, const cnk_meta_topic *topic, cnk_list_offsets
     return 0;
 }
 
-static int describe_begin(node_call *call) {
+static int describe_begin(client_call *call) {
     const cnk_view view = cnk_view_of(call->shard->broker, &call->context);
     const cnk_meta_topic *topic = NULL;
     size_t count = 0;
@@ -324,13 +326,13 @@ static int describe_begin(node_call *call) {
 }
 
 static void describe_run(chronik_post *post) {
-    node_call *call = CNK_CONTAINER(post, node_call, post);
+    client_call *call = CNK_CONTAINER(post, client_call, post);
     if (!cnk_call_begin(call)) return;
     CNK_CALL_STARTED(call, describe_begin(call), describe_done, &call->u.describe.op);
 }
 
 int chronik_topic_describe(chronik_node *node, const char *topic, chronik_queue *queue, void *opaque) {
-    node_call *call;
+    client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_TOPIC, topic, -1, queue, opaque, &call);
     if (rc) return rc;
     call->u.describe.all = !topic;

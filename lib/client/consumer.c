@@ -7,51 +7,61 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "base/mem.h"
+#include "client/call.h"
+#include "client/client.h"
+#include "client/consumer_member.h"
+#include "client/consumer_poll.h"
+#include "runtime/runtime.h"
+#include "runtime/state.h"
 
 enum { BYTES_DEFAULT = 1 << 20, POLL_INTERVAL_DEFAULT_MS = 300000 };
 
 /* ---- life ---------------------------------------------------------------------------------------------------------- */
 
 static void destroy(chronik_consumer *c) {
-    for (cnk_list *l; (l = cnk_list_pop_front(&c->slots));) cnk_free(CNK_CONTAINER(l, node_slot, node));
-    for (cnk_list *l; (l = cnk_list_pop_front(&c->subscriptions));) cnk_free(CNK_CONTAINER(l, node_subscription, node));
+    for (cnk_list *l; (l = cnk_list_pop_front(&c->slots));) cnk_free(CNK_CONTAINER(l, client_slot, node));
+    for (cnk_list *l; (l = cnk_list_pop_front(&c->subscriptions));)
+        cnk_free(CNK_CONTAINER(l, client_subscription, node));
     cnk_map_free(&c->slot_of);
     cnk_arena_free(&c->member.arena);
     cnk_free(c->member.id);
     cnk_free(c->group);
     cnk_free(c->instance);
     pthread_mutex_destroy(&c->mutex);
-    chronik_node *node = c->node;
+    cnk_runtime *rt = c->rt;
     cnk_free(c);
-    cnk_node_let_go(node, NODE_HOLDER);
+    cnk_runtime_release(rt, CNK_RUNTIME_HOLDER);
 }
 
-void cnk_consumer_ref(chronik_consumer *c) { atomic_fetch_add(&c->refs, 1); }
+void cnk_client_consumer_ref(chronik_consumer *c) { atomic_fetch_add(&c->refs, 1); }
 
-void cnk_consumer_unref(chronik_consumer *c) {
+void cnk_client_consumer_unref(chronik_consumer *c) {
     if (atomic_fetch_sub(&c->refs, 1) == 1) destroy(c);
 }
 
-uint64_t cnk_consumer_now(const chronik_consumer *c) { return c->shard->loop->ops->now_ns(c->shard->loop->self); }
+uint64_t cnk_client_consumer_now(const chronik_consumer *c) {
+    return c->shard->loop->ops->now_ns(c->shard->loop->self);
+}
 
 /* A message to the shard: counted as open before the state is looked at, as calls are (cnk_call_send). False: the node is not ready, or
  * not any more. */
 static bool send(chronik_consumer *c, chronik_post *post, void (*run)(chronik_post *post)) {
-    atomic_fetch_add(&c->node->calls_open, 1);
-    if (atomic_load(&c->node->state) != NODE_READY) {
-        atomic_fetch_sub(&c->node->calls_open, 1);
+    atomic_fetch_add(&c->rt->calls_open, 1);
+    if (atomic_load(&c->rt->state) != CNK_RUNTIME_READY) {
+        atomic_fetch_sub(&c->rt->calls_open, 1);
         return false;
     }
-    cnk_consumer_ref(c);
+    cnk_client_consumer_ref(c);
     post->run = run;
     c->shard->loop->ops->post(c->shard->loop->self, post);
     return true;
 }
 
 static void sent(chronik_consumer *c) {
-    chronik_node *node = c->node;
-    cnk_consumer_unref(c);
-    atomic_fetch_sub(&node->calls_open, 1);
+    cnk_runtime *rt = c->rt;
+    cnk_client_consumer_unref(c);
+    atomic_fetch_sub(&rt->calls_open, 1);
 }
 
 /* The shard forgets it. On the shard's thread; once. */
@@ -64,32 +74,33 @@ static void detach(chronik_consumer *c) {
     cnk_list_remove(&c->link);
     if (c->call) {
         c->call->canceled = true;
-        cnk_poll_cancel(c->call);
+        cnk_client_poll_cancel(c->call);
     }
-    cnk_member_end(c);
-    if (cnk_member_asks(c)) cnk_list_push_back(&c->shard->departing, &c->link);
+    cnk_client_member_end(c);
+    if (cnk_client_member_asks(c)) cnk_list_push_back(&cnk_client_shard_of(c->shard)->departing, &c->link);
     if (c->timer) c->shard->loop->ops->timer_free(c->shard->loop->self, c->timer);
     c->timer = NULL;
-    cnk_consumer_unref(c);
+    cnk_client_consumer_unref(c);
 }
 
-void cnk_node_consumers_stop(node_shard *s) {
-    while (!cnk_list_empty(&s->consumers)) detach(CNK_CONTAINER(s->consumers.next, chronik_consumer, link));
+void cnk_client_consumers_stop(cnk_runtime_shard *s) {
+    while (!cnk_list_empty(&cnk_client_shard_of(s)->consumers))
+        detach(CNK_CONTAINER(cnk_client_shard_of(s)->consumers.next, chronik_consumer, link));
 }
 
 /* A coordinator may be unable to answer, for the disk is full. */
-void cnk_node_consumers_cancel(node_shard *s) {
-    CNK_LIST_EACH (l, &s->departing) {
+void cnk_client_consumers_cancel(cnk_runtime_shard *s) {
+    CNK_LIST_EACH (l, &cnk_client_shard_of(s)->departing) {
         chronik_consumer *c = CNK_CONTAINER(l, chronik_consumer, link);
-        cnk_consumer_ref(c); /* what is cancelled may be over at once */
-        cnk_member_cancel(c);
-        cnk_consumer_unref(c);
+        cnk_client_consumer_ref(c); /* what is cancelled may be over at once */
+        cnk_client_member_cancel(c);
+        cnk_client_consumer_unref(c);
     }
 }
 
 static void run_attach(chronik_post *post) {
     chronik_consumer *c = CNK_CONTAINER(post, chronik_consumer, attach_post);
-    cnk_list_push_back(&c->shard->consumers, &c->link);
+    cnk_list_push_back(&cnk_client_shard_of(c->shard)->consumers, &c->link);
     if (c->shard->draining) detach(c);
     sent(c);
 }
@@ -131,16 +142,17 @@ static int take_settings(chronik_consumer *c, const char *const *s, chronik_erro
 
 int chronik_consumer_new(chronik_node *node, const char *group, const char *const *settings, chronik_error *err,
                          chronik_consumer **ret_consumer) {
+    cnk_runtime *rt = cnk_runtime_of(node);
     if (!node || !ret_consumer) return cnk_error(err, CHRONIK_EINVAL, 0, "a consumer needs a node");
-    if (cnk_forked(node->process)) return cnk_node_forked(err);
+    if (cnk_forked(rt->process)) return cnk_runtime_forked(err);
     if (group && !group[0]) return cnk_error(err, CHRONIK_EINVALIDGROUP, 0, "the group's name is empty");
     if (group && strlen(group) > INT16_MAX)
         return cnk_error(err, CHRONIK_EINVALIDGROUP, 0, "the group's name has more than %d bytes", INT16_MAX);
     chronik_consumer *c = cnk_calloc(1, sizeof *c);
     if (!c) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     pthread_mutex_init(&c->mutex, NULL);
-    c->node = node;
-    atomic_fetch_add(&node->holders, NODE_HOLDER);
+    c->rt = rt;
+    atomic_fetch_add(&rt->holders, CNK_RUNTIME_HOLDER);
     c->refs = 2; /* the owner's and the shard's */
     c->bytes_max = BYTES_DEFAULT;
     c->poll_interval_ms = POLL_INTERVAL_DEFAULT_MS;
@@ -155,13 +167,13 @@ int chronik_consumer_new(chronik_node *node, const char *group, const char *cons
     int rc = 0;
     if (group && !(c->group = copy(group))) rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     if (!rc) rc = take_settings(c, settings, err);
-    const int state = atomic_load(&node->state);
-    if (!rc && state != NODE_READY) {
-        rc = state < NODE_READY ? CHRONIK_EBUSY : CHRONIK_ESHUTDOWN;
+    const int state = atomic_load(&rt->state);
+    if (!rc && state != CNK_RUNTIME_READY) {
+        rc = state < CNK_RUNTIME_READY ? CHRONIK_EBUSY : CHRONIK_ESHUTDOWN;
         cnk_error(err, rc, 0, "the node is not ready");
     }
     if (!rc) {
-        c->shard = &node->shards[atomic_fetch_add(&node->keyless, 1) % node->shard_count];
+        c->shard = &rt->shards[atomic_fetch_add(&rt->client->keyless, 1) % rt->shard_count];
         if (!send(c, &c->attach_post, run_attach)) rc = cnk_error(err, CHRONIK_ESHUTDOWN, 0, "the node is stopping");
     }
     if (rc)
@@ -172,13 +184,13 @@ int chronik_consumer_new(chronik_node *node, const char *group, const char *cons
 }
 
 void chronik_consumer_free(chronik_consumer *c) {
-    if (!c || cnk_forked(c->node->process)) return;
+    if (!c || cnk_forked(c->rt->process)) return;
     atomic_store(&c->closed, true);
     pthread_mutex_lock(&c->mutex);
     const bool gone = c->gone;
     pthread_mutex_unlock(&c->mutex);
     if (!gone) (void)send(c, &c->free_post, run_free); /* else the stopping shard detaches it */
-    cnk_consumer_unref(c);
+    cnk_client_consumer_unref(c);
 }
 
 /* ---- what it reads ------------------------------------------------------------------------------------------------- */
@@ -192,10 +204,10 @@ static size_t key_of(char key[KEY_MAX], const char *topic, int32_t partition) {
     return 4 + len;
 }
 
-node_slot *cnk_slot_own(chronik_consumer *c, const char *topic, int32_t partition, int64_t offset) {
+client_slot *cnk_client_slot_own(chronik_consumer *c, const char *topic, int32_t partition, int64_t offset) {
     char key[KEY_MAX];
     const size_t len = key_of(key, topic, partition);
-    node_slot *slot = cnk_map_get_bytes(&c->slot_of, key, len);
+    client_slot *slot = cnk_map_get_bytes(&c->slot_of, key, len);
     if (slot && slot->owned) return slot;
     if (!slot) {
         slot = cnk_calloc(1, sizeof *slot + len - 4 + 1);
@@ -219,9 +231,9 @@ node_slot *cnk_slot_own(chronik_consumer *c, const char *topic, int32_t partitio
     return slot;
 }
 
-int64_t cnk_subscribed_offset(const chronik_consumer *c, const char *topic, int32_t partition) {
+int64_t cnk_client_subscribed_offset(const chronik_consumer *c, const char *topic, int32_t partition) {
     CNK_LIST_EACH (l, &c->subscriptions) {
-        const node_subscription *s = CNK_CONTAINER(l, node_subscription, node);
+        const client_subscription *s = CNK_CONTAINER(l, client_subscription, node);
         if ((s->partition == -1 || s->partition == partition) && strcmp(s->topic, topic) == 0) return s->offset;
     }
     return CHRONIK_OFFSET_END;
@@ -232,7 +244,7 @@ static void run_wake(chronik_post *post) {
     pthread_mutex_lock(&c->mutex);
     c->waking = false;
     pthread_mutex_unlock(&c->mutex);
-    cnk_poll_hurry(c);
+    cnk_client_poll_hurry(c);
     sent(c);
 }
 
@@ -244,7 +256,7 @@ static void wake(chronik_consumer *c) {
 
 static bool is_offset(int64_t offset) {
     int64_t timestamp;
-    return offset >= 0 || cnk_offset_asked(offset, &timestamp);
+    return offset >= 0 || cnk_client_offset_asked(offset, &timestamp);
 }
 
 int chronik_consumer_subscribe(chronik_consumer *c, const char *topic, int32_t partition, int64_t offset,
@@ -252,10 +264,10 @@ int chronik_consumer_subscribe(chronik_consumer *c, const char *topic, int32_t p
     chronik_error why;
     if (!c || !topic || partition < -1 || !is_offset(offset))
         return cnk_error(err, CHRONIK_EINVAL, 0, "a topic, a partition from 0 or -1, and an offset are needed");
-    if (cnk_forked(c->node->process)) return cnk_node_forked(err);
+    if (cnk_forked(c->rt->process)) return cnk_runtime_forked(err);
     const size_t len = strlen(topic);
     if (cnk_topic_name_check(topic, len, &why)) return cnk_error(err, CHRONIK_EINVALIDTOPIC, 0, "%s", why.text);
-    node_subscription *s = cnk_calloc(1, sizeof *s + len + 1);
+    client_subscription *s = cnk_calloc(1, sizeof *s + len + 1);
     if (!s) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     memcpy(s->topic, topic, len);
     s->partition = partition;
@@ -265,7 +277,7 @@ int chronik_consumer_subscribe(chronik_consumer *c, const char *topic, int32_t p
     if (c->group && !cnk_list_empty(&c->subscriptions) && c->shares != (partition == -1))
         rc = cnk_error(err, CHRONIK_EINVAL, 0,
                        "in a group, a consumer has either whole topics or partitions of its own");
-    if (!rc && partition >= 0 && !cnk_slot_own(c, topic, partition, offset))
+    if (!rc && partition >= 0 && !cnk_client_slot_own(c, topic, partition, offset))
         rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     if (!rc) {
         c->shares = partition == -1;
@@ -280,13 +292,13 @@ int chronik_consumer_subscribe(chronik_consumer *c, const char *topic, int32_t p
 
 /* For the partitions that are meant, with the mutex: topic NULL or partition -1: all. */
 static int for_each(chronik_consumer *c, const char *topic, int32_t partition, chronik_error *err,
-                    void (*change)(node_slot *slot, int64_t offset), int64_t offset) {
+                    void (*change)(client_slot *slot, int64_t offset), int64_t offset) {
     if (!c) return cnk_error(err, CHRONIK_EINVAL, 0, "a consumer is needed");
-    if (cnk_forked(c->node->process)) return cnk_node_forked(err);
+    if (cnk_forked(c->rt->process)) return cnk_runtime_forked(err);
     bool found = false;
     pthread_mutex_lock(&c->mutex);
     CNK_LIST_EACH (l, &c->slots) {
-        node_slot *slot = CNK_CONTAINER(l, node_slot, node);
+        client_slot *slot = CNK_CONTAINER(l, client_slot, node);
         if (!slot->owned || (topic && strcmp(slot->topic, topic) != 0) ||
             (partition >= 0 && slot->partition != partition))
             continue;
@@ -298,14 +310,14 @@ static int for_each(chronik_consumer *c, const char *topic, int32_t partition, c
     return found ? 0 : cnk_error(err, CHRONIK_ENOTFOUND, 0, "the consumer does not have the partition");
 }
 
-static void move(node_slot *slot, int64_t offset) {
+static void move(client_slot *slot, int64_t offset) {
     slot->position = offset;
     slot->outside = slot->ask_group = false;
     slot->epoch++;
     slot->taken = offset >= 0 ? offset : -1;
 }
 
-static void rest(node_slot *slot, int64_t on) { slot->paused = on; }
+static void rest(client_slot *slot, int64_t on) { slot->paused = on; }
 
 int chronik_consumer_seek(chronik_consumer *c, const char *topic, int32_t partition, int64_t offset,
                           chronik_error *err) {

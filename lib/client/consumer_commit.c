@@ -2,10 +2,12 @@
  * the consumer's shard. */
 #include <string.h>
 
+#include "client/call.h"
 #include "client/consumer.h"
+#include "runtime/runtime.h"
 
 static void committed(cnk_group_call *op) {
-    node_call *call = op->arg;
+    client_call *call = op->arg;
     int error = op->call.head.error;
     for (size_t i = 0; i < op->call.topic_count; i++) {
         const int own = op->call.topics[i].offsets[0].error;
@@ -17,7 +19,7 @@ static void committed(cnk_group_call *op) {
 }
 
 static void run(chronik_post *post) {
-    node_call *call = CNK_CONTAINER(post, node_call, post);
+    client_call *call = CNK_CONTAINER(post, client_call, post);
     cnk_group_call *op = &call->u.commit;
     if (!cnk_call_begin(call)) return;
     if (op->call.topic_count == 0) {
@@ -29,24 +31,24 @@ static void run(chronik_post *post) {
     if (rc != CNK_PENDING) committed(op);
 }
 
-static void cancel(node_call *call) { cnk_broker_group_cancel(&call->u.commit); }
+static void cancel(client_call *call) { cnk_broker_group_cancel(&call->u.commit); }
 
-static void commit_free(node_call *call) { cnk_consumer_unref(call->consumer); }
+static void commit_free(client_call *call) { cnk_client_consumer_unref(call->consumer); }
 
-static bool is_taken(const node_slot *slot) { return slot->owned && slot->taken >= 0; }
+static bool is_taken(const client_slot *slot) { return slot->owned && slot->taken >= 0; }
 
 /* With the mutex. */
-static int take(chronik_consumer *c, node_call *call) {
+static int take(chronik_consumer *c, client_call *call) {
     cnk_group_request *to = &call->u.commit.call;
     size_t count = 0, n = 0;
-    CNK_LIST_EACH (l, &c->slots) count += is_taken(CNK_CONTAINER(l, node_slot, node));
+    CNK_LIST_EACH (l, &c->slots) count += is_taken(CNK_CONTAINER(l, client_slot, node));
     cnk_coord_topic *topics = cnk_arena_alloc(&call->arena, (count + 1) * sizeof *topics);
     cnk_coord_offset *offsets = cnk_arena_alloc(&call->arena, (count + 1) * sizeof *offsets);
     call->rows = cnk_arena_alloc(&call->arena, (count + 1) * sizeof *call->rows);
     const char *id = c->member.id ? cnk_call_text(call, c->member.id, strlen(c->member.id)) : "";
     if (!topics || !offsets || !call->rows || !id) return CHRONIK_ENOMEM;
     CNK_LIST_EACH (l, &c->slots) {
-        const node_slot *slot = CNK_CONTAINER(l, node_slot, node);
+        const client_slot *slot = CNK_CONTAINER(l, client_slot, node);
         if (!is_taken(slot)) continue;
         offsets[n] = (cnk_coord_offset){.partition = slot->partition,
                                         .offset = slot->taken,
@@ -55,7 +57,7 @@ static int take(chronik_consumer *c, node_call *call) {
                                         .metadata = {"", 0}};
         topics[n] =
             (cnk_coord_topic){.name = {slot->topic, strlen(slot->topic)}, .offsets = &offsets[n], .offset_count = 1};
-        call->rows[n] = NODE_ROW(slot->topic, slot->partition);
+        call->rows[n] = CLIENT_ROW(slot->topic, slot->partition);
         call->rows[n++].offset = slot->taken;
     }
     call->row_count = n;
@@ -68,15 +70,15 @@ static int take(chronik_consumer *c, node_call *call) {
 
 int chronik_consumer_commit(chronik_consumer *c, chronik_queue *queue, void *opaque) {
     if (!c || !queue || !c->group) return CHRONIK_EINVAL;
-    if (cnk_forked(c->node->process)) return CHRONIK_EFORKED;
+    if (cnk_forked(c->rt->process)) return CHRONIK_EFORKED;
     pthread_mutex_lock(&c->mutex);
     const bool gone = c->gone;
     pthread_mutex_unlock(&c->mutex);
     if (gone) return CHRONIK_ESHUTDOWN;
-    node_call *call;
-    int rc = cnk_call_new(c->node, CHRONIK_EVENT_COMMITTED, NULL, -1, queue, opaque, &call);
+    client_call *call;
+    int rc = cnk_call_new(cnk_runtime_node(c->rt), CHRONIK_EVENT_COMMITTED, NULL, -1, queue, opaque, &call);
     if (rc) return rc;
-    cnk_consumer_ref(c);
+    cnk_client_consumer_ref(c);
     call->consumer = c;
     call->shard = c->shard;
     call->cancel = cancel;

@@ -8,16 +8,23 @@
  * program does; if it does not poll for max.poll.interval.ms the member leaves, as Kafka's clients do.
  *
  * Owner: the consumer's shard. */
+#include "client/consumer_member.h"
+
 #include <string.h>
 
+#include "base/mem.h"
+#include "client/call.h"
 #include "client/consumer.h"
+#include "client/consumer_poll.h"
+#include "client/consumer_protocol.h"
+#include "runtime/runtime.h"
 
 enum { SESSION_MS = 10000, HEARTBEAT_MS = 1000, RETRY_MS = 100 };
 #define NS_OF_MS UINT64_C(1000000)
 
 static void join(chronik_consumer *c);
 
-bool cnk_group_passes(int error) {
+bool cnk_client_group_passes(int error) {
     return error == CHRONIK_ENOTCOORDINATOR || error == CHRONIK_ECOORDINATORLOADING ||
            error == CHRONIK_ECOORDINATORUNAVAILABLE || error == CHRONIK_EAGAIN || error == CHRONIK_ENOMEM ||
            error == CHRONIK_ETIMEDOUT || error == CHRONIK_ESTORAGE;
@@ -28,8 +35,8 @@ bool cnk_group_passes(int error) {
 
 static void start(chronik_consumer *c, cnk_group_call *op, bool *busy, void (*done)(cnk_group_call *op)) {
     *busy = true;
-    cnk_consumer_ref(c);
-    atomic_fetch_add(&c->node->calls_open, 1);
+    cnk_client_consumer_ref(c);
+    atomic_fetch_add(&c->rt->calls_open, 1);
     op->context = &c->context;
     op->partition = -1;
     op->done = done;
@@ -40,26 +47,27 @@ static void start(chronik_consumer *c, cnk_group_call *op, bool *busy, void (*do
     if (rc != CNK_PENDING) done(op);
 }
 
-bool cnk_member_asks(const chronik_consumer *c) {
-    const node_member *m = &c->member;
+bool cnk_client_member_asks(const chronik_consumer *c) {
+    const client_member *m = &c->member;
     return m->busy || m->beating || m->leaving || m->creating;
 }
 
 static void home(chronik_consumer *c, bool *busy) {
     *busy = false;
-    if (c->gone && !cnk_member_asks(c)) cnk_list_remove(&c->link); /* from the shard's list of those that depart */
+    if (c->gone && !cnk_client_member_asks(c))
+        cnk_list_remove(&c->link); /* from the shard's list of those that depart */
 }
 
 static void over(chronik_consumer *c, cnk_group_call *op, bool *busy) {
-    chronik_node *node = c->node;
+    cnk_runtime *rt = c->rt;
     home(c, busy);
     cnk_broker_group_end(op);
-    cnk_consumer_unref(c);
-    atomic_fetch_sub(&node->calls_open, 1);
+    cnk_client_consumer_unref(c);
+    atomic_fetch_sub(&rt->calls_open, 1);
 }
 
 static void identify(const chronik_consumer *c, cnk_group_request *call) {
-    const node_member *m = &c->member;
+    const client_member *m = &c->member;
     call->version = 5;
     call->member_id = m->id ? (cnk_text){m->id, strlen(m->id)} : (cnk_text){"", 0};
     call->instance_id = c->instance ? (cnk_text){c->instance, strlen(c->instance)} : (cnk_text){NULL, 0};
@@ -69,7 +77,7 @@ static void identify(const chronik_consumer *c, cnk_group_request *call) {
 
 /* NULL: the coordinator gives a new one. */
 static void id_set(chronik_consumer *c, const cnk_text *id, int32_t generation) {
-    node_member *m = &c->member;
+    client_member *m = &c->member;
     char *text = id && id->p ? cnk_memdup(id->p, id->len + 1) : NULL;
     if (text) text[id->len] = 0;
     pthread_mutex_lock(&c->mutex);
@@ -88,7 +96,7 @@ static void left(cnk_group_call *op) {
 
 /* A static member stays in the group, and finds its partitions again when it comes back. */
 static void leave(chronik_consumer *c) {
-    node_member *m = &c->member;
+    client_member *m = &c->member;
     if (c->instance || !m->id || m->leaving) return;
     pthread_mutex_lock(&c->mutex);
     m->left_id = m->id;
@@ -104,21 +112,21 @@ static void leave(chronik_consumer *c) {
 
 static void join_later(chronik_consumer *c, uint64_t ms) {
     c->member.state = MEMBER_OUT;
-    c->member.retry_ns = cnk_consumer_now(c) + ms * NS_OF_MS;
-    cnk_consumer_schedule(c);
+    c->member.retry_ns = cnk_client_consumer_now(c) + ms * NS_OF_MS;
+    cnk_client_consumer_schedule(c);
 }
 
 /* The coordinator's no. What passes is asked again; the poll hears of all else. */
 static void refused(chronik_consumer *c, int error) {
-    node_member *m = &c->member;
+    client_member *m = &c->member;
     m->state = MEMBER_OUT;
     if (c->gone) return;
     if (error == CHRONIK_EUNKNOWNMEMBER || error == CHRONIK_EGENERATION) id_set(c, NULL, -1);
-    if (cnk_group_passes(error) || error == CHRONIK_EREBALANCE || error == CHRONIK_EUNKNOWNMEMBER ||
+    if (cnk_client_group_passes(error) || error == CHRONIK_EREBALANCE || error == CHRONIK_EUNKNOWNMEMBER ||
         error == CHRONIK_EGENERATION)
         join_later(c, RETRY_MS);
     else if (c->call && c->stage == POLL_PARKED)
-        cnk_poll_fail(c->call, error, NULL);
+        cnk_client_poll_fail(c->call, error, NULL);
 }
 
 static int own(void *arg, cnk_text topic, int32_t partition) {
@@ -127,16 +135,17 @@ static int own(void *arg, cnk_text topic, int32_t partition) {
     if (topic.len > CNK_TOPIC_NAME_MAX || partition < 0) return CHRONIK_EGROUPPROTOCOL;
     memcpy(name, topic.p, topic.len);
     name[topic.len] = 0;
-    return cnk_slot_own(c, name, partition, cnk_subscribed_offset(c, name, partition)) ? 0 : CHRONIK_ENOMEM;
+    return cnk_client_slot_own(c, name, partition, cnk_client_subscribed_offset(c, name, partition)) ? 0
+                                                                                                     : CHRONIK_ENOMEM;
 }
 
 static void synced(cnk_group_call *op) {
     chronik_consumer *c = op->arg;
-    node_member *m = &c->member;
+    client_member *m = &c->member;
     int error = op->call.head.error;
     if (!error) {
         pthread_mutex_lock(&c->mutex);
-        error = cnk_assignment_read(op->call.ret_assignment, own, c);
+        error = cnk_client_assignment_read(op->call.ret_assignment, own, c);
         pthread_mutex_unlock(&c->mutex);
     }
     if (error) {
@@ -145,9 +154,9 @@ static void synced(cnk_group_call *op) {
         m->state = MEMBER_IN;
         m->assigned = true;
         m->rejoins = false;
-        m->beat_ns = cnk_consumer_now(c) + HEARTBEAT_MS * NS_OF_MS;
-        cnk_consumer_schedule(c);
-        cnk_poll_unpark(c);
+        m->beat_ns = cnk_client_consumer_now(c) + HEARTBEAT_MS * NS_OF_MS;
+        cnk_client_consumer_schedule(c);
+        cnk_client_poll_unpark(c);
     }
     over(c, op, &m->busy);
 }
@@ -164,7 +173,7 @@ static int64_t partitions_now(chronik_consumer *c) {
     int64_t all = 0;
     pthread_mutex_lock(&c->mutex);
     CNK_LIST_EACH (l, &c->subscriptions) {
-        const char *topic = CNK_CONTAINER(l, node_subscription, node)->topic;
+        const char *topic = CNK_CONTAINER(l, client_subscription, node)->topic;
         all += partitions_of(c, (cnk_text){topic, strlen(topic)});
     }
     pthread_mutex_unlock(&c->mutex);
@@ -172,7 +181,7 @@ static int64_t partitions_now(chronik_consumer *c) {
 }
 
 static void sync(chronik_consumer *c, cnk_coord_member *members, size_t count) {
-    node_member *m = &c->member;
+    client_member *m = &c->member;
     m->op = (cnk_group_call){.call = {.head = {.kind = CNK_GROUP_SYNC}, .members = members, .member_count = count}};
     identify(c, &m->op.call);
     m->op.call.protocol_type = (cnk_text){"consumer", 8};
@@ -182,7 +191,7 @@ static void sync(chronik_consumer *c, cnk_coord_member *members, size_t count) {
 
 static void joined(cnk_group_call *op) {
     chronik_consumer *c = op->arg;
-    node_member *m = &c->member;
+    client_member *m = &c->member;
     cnk_group_request *call = &op->call;
     int error = call->head.error;
     cnk_coord_member *members = NULL;
@@ -202,7 +211,8 @@ static void joined(cnk_group_call *op) {
         /* The call's memory ends with it: what the sync says is copied by the assignment. */
         count = call->member_count;
         members = cnk_arena_alloc(&m->arena, (count + 1) * sizeof *members);
-        error = members ? cnk_range_assign(&call->head.arena, call->members, count, partitions_of, c) : CHRONIK_ENOMEM;
+        error = members ? cnk_client_range_assign(&call->head.arena, call->members, count, partitions_of, c)
+                        : CHRONIK_ENOMEM;
         for (size_t i = 0; i < count && !error; i++) {
             const cnk_coord_member *from = &call->members[i];
             char *id = cnk_arena_alloc(&m->arena, from->id.len + from->assignment.len + 1);
@@ -215,8 +225,8 @@ static void joined(cnk_group_call *op) {
         }
         m->partitions = partitions_now(c);
     }
-    cnk_consumer_ref(c); /* the next call begins when this one is over */
-    atomic_fetch_add(&c->node->calls_open, 1);
+    cnk_client_consumer_ref(c); /* the next call begins when this one is over */
+    atomic_fetch_add(&c->rt->calls_open, 1);
     over(c, op, &m->busy);
     if (named && m->id && !c->gone)
         join(c);
@@ -224,29 +234,29 @@ static void joined(cnk_group_call *op) {
         refused(c, error);
     else if (!c->gone)
         sync(c, members, count);
-    chronik_node *node = c->node;
-    cnk_consumer_unref(c);
-    atomic_fetch_sub(&node->calls_open, 1);
+    cnk_runtime *rt = c->rt;
+    cnk_client_consumer_unref(c);
+    atomic_fetch_sub(&rt->calls_open, 1);
 }
 
 static void topic_made(cnk_create_topics *op) {
     chronik_consumer *c = op->arg;
-    chronik_node *node = c->node;
+    cnk_runtime *rt = c->rt;
     home(c, &c->member.creating);
     if (c->member.topic.error)
         refused(c, CHRONIK_ECOORDINATORUNAVAILABLE);
     else if (!c->gone)
         join(c);
-    cnk_consumer_unref(c);
-    atomic_fetch_sub(&node->calls_open, 1);
+    cnk_client_consumer_unref(c);
+    atomic_fetch_sub(&rt->calls_open, 1);
 }
 
 /* The topic that groups live in is made with the first one. */
 static void make_topic(chronik_consumer *c) {
-    node_member *m = &c->member;
+    client_member *m = &c->member;
     m->creating = true;
-    cnk_consumer_ref(c);
-    atomic_fetch_add(&c->node->calls_open, 1);
+    cnk_client_consumer_ref(c);
+    atomic_fetch_add(&c->rt->calls_open, 1);
     m->topic = (cnk_create_topic){
         .name = {CNK_COORD_GROUPS_TOPIC, sizeof CNK_COORD_GROUPS_TOPIC - 1}, .partitions = -1, .replication = -1};
     m->create = (cnk_create_topics){.context = &c->context,
@@ -264,12 +274,12 @@ static void make_topic(chronik_consumer *c) {
 
 /* The subscription, in the member's memory; NULL: there is none. */
 static cnk_coord_protocol *protocol(chronik_consumer *c) {
-    node_member *m = &c->member;
+    client_member *m = &c->member;
     size_t count = 0, bytes = 10;
     pthread_mutex_lock(&c->mutex);
     c->resubscribed = false;
     CNK_LIST_EACH (l, &c->subscriptions) {
-        bytes += 2 + strlen(CNK_CONTAINER(l, node_subscription, node)->topic);
+        bytes += 2 + strlen(CNK_CONTAINER(l, client_subscription, node)->topic);
         count++;
     }
     cnk_text *topics = cnk_arena_alloc(&m->arena, count * sizeof *topics + 1);
@@ -277,7 +287,7 @@ static cnk_coord_protocol *protocol(chronik_consumer *c) {
     cnk_coord_protocol *p = cnk_arena_alloc(&m->arena, sizeof *p);
     size_t n = 0;
     CNK_LIST_EACH (l, &c->subscriptions) {
-        const char *topic = CNK_CONTAINER(l, node_subscription, node)->topic;
+        const char *topic = CNK_CONTAINER(l, client_subscription, node)->topic;
         bool known = !topics;
         for (size_t i = 0; i < n && !known; i++) known = strcmp(topics[i].p, topic) == 0;
         if (!known) topics[n++] = (cnk_text){topic, strlen(topic)};
@@ -286,13 +296,13 @@ static cnk_coord_protocol *protocol(chronik_consumer *c) {
     if (!topics || !room || !p) return NULL;
     cnk_writer w;
     cnk_writer_fixed(&w, room, bytes);
-    cnk_subscription_write(&w, topics, n);
+    cnk_client_subscription_write(&w, topics, n);
     *p = (cnk_coord_protocol){.name = {"range", 5}, .metadata = {room, w.len}};
     return p;
 }
 
 static void join(chronik_consumer *c) {
-    node_member *m = &c->member;
+    client_member *m = &c->member;
     cnk_shard *shard = c->shard->broker;
     m->state = MEMBER_JOINING;
     m->retry_ns = UINT64_MAX;
@@ -327,7 +337,7 @@ static bool has_any(chronik_consumer *c, bool give_up) {
     bool any = false;
     pthread_mutex_lock(&c->mutex);
     CNK_LIST_EACH (l, &c->slots) {
-        node_slot *slot = CNK_CONTAINER(l, node_slot, node);
+        client_slot *slot = CNK_CONTAINER(l, client_slot, node);
         any |= slot->owned;
         if (slot->owned && give_up) slot->epoch++;
         slot->owned &= !give_up;
@@ -336,17 +346,17 @@ static bool has_any(chronik_consumer *c, bool give_up) {
     return any;
 }
 
-bool cnk_member_ready(chronik_consumer *c, node_call *call) {
-    node_member *m = &c->member;
+bool cnk_client_member_ready(chronik_consumer *c, client_call *call) {
+    client_member *m = &c->member;
     pthread_mutex_lock(&c->mutex);
     const bool resubscribed = c->resubscribed;
     pthread_mutex_unlock(&c->mutex);
-    m->polled_ns = cnk_consumer_now(c);
+    m->polled_ns = cnk_client_consumer_now(c);
     m->rejoins |= m->state == MEMBER_IN && resubscribed;
     if (m->lost || (m->rejoins && m->state == MEMBER_IN)) {
         if (!m->told && !m->assigned && has_any(c, false)) {
             m->told = true;
-            cnk_poll_tell(call, CHRONIK_EVENT_REVOKED, m->lost);
+            cnk_client_poll_tell(call, CHRONIK_EVENT_REVOKED, m->lost);
             return false;
         }
         (void)has_any(c, true);
@@ -358,7 +368,7 @@ bool cnk_member_ready(chronik_consumer *c, node_call *call) {
     if (m->state == MEMBER_IN) return true;
     c->stage = POLL_PARKED;
     if (m->state == MEMBER_OUT && m->retry_ns <= m->polled_ns && !m->busy && !m->creating) join(c);
-    if (c->call == call && c->stage == POLL_PARKED) cnk_consumer_schedule(c);
+    if (c->call == call && c->stage == POLL_PARKED) cnk_client_consumer_schedule(c);
     return false;
 }
 
@@ -366,19 +376,19 @@ bool cnk_member_ready(chronik_consumer *c, node_call *call) {
 
 static void beaten(cnk_group_call *op) {
     chronik_consumer *c = op->arg;
-    node_member *m = &c->member;
+    client_member *m = &c->member;
     const int error = op->call.head.error;
     if (error == CHRONIK_EREBALANCE) m->rejoins = true;
     if (error == CHRONIK_EUNKNOWNMEMBER || error == CHRONIK_EGENERATION || error == CHRONIK_EFENCEDINSTANCE) {
         m->lost = error;
         id_set(c, NULL, -1);
     }
-    if (m->rejoins || m->lost) cnk_poll_hurry(c);
+    if (m->rejoins || m->lost) cnk_client_poll_hurry(c);
     over(c, op, &m->beating);
 }
 
-void cnk_member_tick(chronik_consumer *c, uint64_t now) {
-    node_member *m = &c->member;
+void cnk_client_member_tick(chronik_consumer *c, uint64_t now) {
+    client_member *m = &c->member;
     if (c->gone || !c->group || !c->shares) return;
     if (m->state == MEMBER_OUT && c->call && c->stage == POLL_PARKED && now >= m->retry_ns && !m->busy &&
         !m->creating) {
@@ -395,7 +405,7 @@ void cnk_member_tick(chronik_consumer *c, uint64_t now) {
     }
     if (m->leads && partitions_now(c) != m->partitions) {
         m->rejoins = true;
-        cnk_poll_hurry(c);
+        cnk_client_poll_hurry(c);
     }
     if (m->beating) return;
     m->beat = (cnk_group_call){.call = {.head = {.kind = CNK_GROUP_HEARTBEAT}}};
@@ -403,25 +413,25 @@ void cnk_member_tick(chronik_consumer *c, uint64_t now) {
     start(c, &m->beat, &m->beating, beaten);
 }
 
-uint64_t cnk_member_due(const chronik_consumer *c) {
-    const node_member *m = &c->member;
+uint64_t cnk_client_member_due(const chronik_consumer *c) {
+    const client_member *m = &c->member;
     if (!c->group || !c->shares) return UINT64_MAX;
     if (m->state == MEMBER_IN && !m->lost) return m->beat_ns;
     return m->state == MEMBER_OUT && c->stage == POLL_PARKED ? m->retry_ns : UINT64_MAX;
 }
 
-void cnk_member_cancel(chronik_consumer *c) {
-    node_member *m = &c->member;
+void cnk_client_member_cancel(chronik_consumer *c) {
+    client_member *m = &c->member;
     if (m->leaving) cnk_broker_group_cancel(&m->leave);
     if (m->beating) cnk_broker_group_cancel(&m->beat);
     if (m->busy) cnk_broker_group_cancel(&m->op);
     if (m->creating) cnk_broker_create_topics_cancel(&m->create);
 }
 
-void cnk_member_end(chronik_consumer *c) {
-    const node_member *m = &c->member;
+void cnk_client_member_end(chronik_consumer *c) {
+    const client_member *m = &c->member;
     if (m->state == MEMBER_JOINING && !m->id && !c->instance) return; /* what is under way ends soon, and leaves */
     const bool in = m->state != MEMBER_OUT && !m->lost;
-    cnk_member_cancel(c);
+    cnk_client_member_cancel(c);
     if (in) leave(c);
 }

@@ -6,46 +6,54 @@
  * After each step the poll begins anew, so that each finds the consumer as it is then. A poll that has to wait for something else than
  * records is parked: whoever brings it, or the consumer's timer, goes on with it. A long fetch ends early where partitions or topics may
  * be new. */
+#include "client/consumer_poll.h"
+
 #include <string.h>
 
 #include "base/error.h"
+#include "client/call.h"
+#include "client/call_fetch.h"
+#include "client/client.h"
 #include "client/consumer.h"
+#include "client/consumer_member.h"
+#include "log/batch_reader.h"
+#include "runtime/runtime.h"
 
 enum { RECHECK_MS = 5000, AGAIN_MS = 100, UNTIL_END_WAIT_MS = 30000 };
 
 enum { LOOK_POSITION, LOOK_INSIDE, LOOK_END };
 typedef struct poll_look {
-    node_slot *slot;
+    client_slot *slot;
     int what;
 } poll_look;
 
 /* ---- the end of a poll --------------------------------------------------------------------------------------------- */
 
 /* The consumer may be gone afterwards. */
-static void finish(node_call *call, int error, const char *text) {
+static void finish(client_call *call, int error, const char *text) {
     chronik_consumer *c = call->consumer;
     c->call = NULL;
     c->stage = POLL_NONE;
-    c->member.polled_ns = cnk_consumer_now(c);
+    c->member.polled_ns = cnk_client_consumer_now(c);
     pthread_mutex_lock(&c->mutex);
     c->polling = false;
     pthread_mutex_unlock(&c->mutex);
     cnk_call_answer(call, error, text);
 }
 
-void cnk_poll_fail(node_call *call, int error, const char *text) { finish(call, error, text); }
+void cnk_client_poll_fail(client_call *call, int error, const char *text) { finish(call, error, text); }
 
-void cnk_poll_tell(node_call *call, int type, int error) {
+void cnk_client_poll_tell(client_call *call, int type, int error) {
     chronik_consumer *c = call->consumer;
     size_t count = 0;
     pthread_mutex_lock(&c->mutex);
-    CNK_LIST_EACH (l, &c->slots) count += CNK_CONTAINER(l, node_slot, node)->owned;
+    CNK_LIST_EACH (l, &c->slots) count += CNK_CONTAINER(l, client_slot, node)->owned;
     call->rows = cnk_arena_alloc(&call->arena, (count + 1) * sizeof *call->rows);
     CNK_LIST_EACH (l, &c->slots) {
-        const node_slot *slot = CNK_CONTAINER(l, node_slot, node);
+        const client_slot *slot = CNK_CONTAINER(l, client_slot, node);
         if (!slot->owned || !call->rows) continue;
-        node_row *row = &call->rows[call->row_count++];
-        *row = NODE_ROW(slot->topic, slot->partition);
+        client_row *row = &call->rows[call->row_count++];
+        *row = CLIENT_ROW(slot->topic, slot->partition);
         row->offset = slot->taken >= 0 ? slot->taken : slot->position;
         row->error = error;
     }
@@ -54,8 +62,8 @@ void cnk_poll_tell(node_call *call, int type, int error) {
     finish(call, call->rows ? error : CHRONIK_ENOMEM, NULL);
 }
 
-static void tell_partition(node_call *call, const char *topic, int32_t partition, int error) {
-    call->one = NODE_ROW(topic, partition);
+static void tell_partition(client_call *call, const char *topic, int32_t partition, int error) {
+    call->one = CLIENT_ROW(topic, partition);
     call->one.error = error;
     call->rows = &call->one;
     call->row_count = 1;
@@ -63,25 +71,25 @@ static void tell_partition(node_call *call, const char *topic, int32_t partition
 }
 
 /* Once more, a little later. */
-static void again(node_call *call) {
+static void again(client_call *call) {
     chronik_consumer *c = call->consumer;
     c->stage = POLL_PARKED;
-    c->again_ns = cnk_consumer_now(c) + AGAIN_MS * UINT64_C(1000000);
-    cnk_consumer_schedule(c);
+    c->again_ns = cnk_client_consumer_now(c) + AGAIN_MS * UINT64_C(1000000);
+    cnk_client_consumer_schedule(c);
 }
 
 /* ---- topics -------------------------------------------------------------------------------------------------------- */
 
 static void created(cnk_create_topics *op) {
-    node_call *call = op->arg;
+    client_call *call = op->arg;
     const cnk_create_topic *t = &call->consumer->topic;
     if (t->error && !call->canceled)
         tell_partition(call, cnk_call_text(call, t->name.p, t->name.len), -1, t->error);
     else
-        cnk_poll_go_on(call);
+        cnk_client_poll_go_on(call);
 }
 
-static void create(node_call *call, const char *topic) {
+static void create(client_call *call, const char *topic) {
     chronik_consumer *c = call->consumer;
     c->stage = POLL_CREATES;
     c->topic = (cnk_create_topic){.name = {topic, strlen(topic)}, .partitions = -1, .replication = -1};
@@ -102,7 +110,7 @@ static void know_topics(chronik_consumer *c, const cnk_view *view) {
     const cnk_meta_topic *topic = NULL;
     const char *name = "";
     CNK_LIST_EACH (l, &c->slots) {
-        node_slot *slot = CNK_CONTAINER(l, node_slot, node);
+        client_slot *slot = CNK_CONTAINER(l, client_slot, node);
         if (!slot->owned) continue;
         if (strcmp(name, slot->topic) != 0)
             topic = cnk_view_topic(view, (cnk_text){slot->topic, strlen(slot->topic)}, NULL);
@@ -110,26 +118,26 @@ static void know_topics(chronik_consumer *c, const cnk_view *view) {
         if (!topic || cnk_uuid_equal(&slot->topic_id, &topic->id)) continue;
         if (!cnk_uuid_is_zero(&slot->topic_id)) {
             slot->owned = false;
-            (void)cnk_slot_own(c, name, slot->partition, cnk_subscribed_offset(c, name, slot->partition));
+            (void)cnk_client_slot_own(c, name, slot->partition, cnk_client_subscribed_offset(c, name, slot->partition));
         }
         slot->topic_id = topic->id;
     }
 }
 
 /* Whole topics: all partitions that they have now are the consumer's, unless a group divides them. False: the poll waits, or is over. */
-static bool have_topics(node_call *call) {
+static bool have_topics(client_call *call) {
     chronik_consumer *c = call->consumer;
     const cnk_view view = cnk_view_of(c->shard->broker, &call->context);
     const char *missing = NULL;
     bool memory = true;
     pthread_mutex_lock(&c->mutex);
     CNK_LIST_EACH (l, &c->subscriptions) {
-        const node_subscription *s = CNK_CONTAINER(l, node_subscription, node);
+        const client_subscription *s = CNK_CONTAINER(l, client_subscription, node);
         if (s->partition >= 0) continue;
         const cnk_meta_topic *topic = cnk_view_topic(&view, (cnk_text){s->topic, strlen(s->topic)}, NULL);
         if (!topic) missing = s->topic; /* a subscription stays as long as the consumer */
         for (int32_t i = 0; topic && !c->group && memory && i < topic->partition_count; i++)
-            memory = cnk_slot_own(c, s->topic, i, s->offset) != NULL;
+            memory = cnk_client_slot_own(c, s->topic, i, s->offset) != NULL;
     }
     know_topics(c, &view);
     pthread_mutex_unlock(&c->mutex);
@@ -143,13 +151,13 @@ static bool have_topics(node_call *call) {
 /* ---- offsets that the group has committed -------------------------------------------------------------------------- */
 
 static void asked(cnk_group_call *op) {
-    node_call *call = op->arg;
+    client_call *call = op->arg;
     chronik_consumer *c = call->consumer;
     int error = op->call.head.error;
     pthread_mutex_lock(&c->mutex);
     for (size_t i = 0; i < op->call.topic_count && !error; i++) {
         const cnk_coord_offset *o = op->call.topics[i].offsets;
-        node_slot *slot = c->parts[i];
+        client_slot *slot = c->parts[i];
         if (o->error) error = o->error;
         if (error || !slot->ask_group) continue; /* the program has moved it meanwhile */
         slot->ask_group = false;
@@ -158,29 +166,29 @@ static void asked(cnk_group_call *op) {
     pthread_mutex_unlock(&c->mutex);
     cnk_broker_group_end(op);
     if (call->canceled || !error)
-        cnk_poll_go_on(call);
-    else if (cnk_group_passes(error))
+        cnk_client_poll_go_on(call);
+    else if (cnk_client_group_passes(error))
         again(call);
     else
         finish(call, error, NULL);
 }
 
-static bool ask_group(node_call *call) {
+static bool ask_group(client_call *call) {
     chronik_consumer *c = call->consumer;
     size_t count = 0, n = 0;
     const bool none = c->group && cnk_broker_group_partitions(c->shard->broker) == 0; /* there are no groups yet */
     pthread_mutex_lock(&c->mutex);
     CNK_LIST_EACH (l, &c->slots) {
-        node_slot *slot = CNK_CONTAINER(l, node_slot, node);
+        client_slot *slot = CNK_CONTAINER(l, client_slot, node);
         slot->ask_group &= !none;
         count += slot->owned && slot->ask_group;
     }
     cnk_coord_topic *topics = count ? cnk_arena_alloc(&call->arena, count * sizeof *topics) : NULL;
     cnk_coord_offset *offsets = count ? cnk_arena_alloc(&call->arena, count * sizeof *offsets) : NULL;
-    c->parts = count ? cnk_arena_alloc(&call->arena, count * sizeof(node_slot *)) : NULL;
+    c->parts = count ? cnk_arena_alloc(&call->arena, count * sizeof(client_slot *)) : NULL;
     const bool memory = count == 0 || (topics && offsets && c->parts);
     CNK_LIST_EACH (l, &c->slots) {
-        node_slot *slot = CNK_CONTAINER(l, node_slot, node);
+        client_slot *slot = CNK_CONTAINER(l, client_slot, node);
         if (!slot->owned || !slot->ask_group || !memory) continue;
         offsets[n] = (cnk_coord_offset){.partition = slot->partition, .offset = -1, .leader_epoch = -1};
         topics[n] =
@@ -206,7 +214,7 @@ static bool ask_group(node_call *call) {
 
 /* ---- offsets that are no numbers ----------------------------------------------------------------------------------- */
 
-static void found(node_slot *slot, const cnk_list_offsets_part *p, int what) {
+static void found(client_slot *slot, const cnk_list_offsets_part *p, int what) {
     if (what == LOOK_END) {
         slot->end = p->offset;
     } else if (what == LOOK_INSIDE) {
@@ -220,7 +228,7 @@ static void found(node_slot *slot, const cnk_list_offsets_part *p, int what) {
 
 /* The log has been cut, or the topic deleted: the poll looks again. True: it is something else, which the program is told. With the
  * mutex. */
-static bool is_wrong(const chronik_consumer *c, node_slot *slot, int error) {
+static bool is_wrong(const chronik_consumer *c, client_slot *slot, int error) {
     if (error == 0 || error == CHRONIK_ECANCELED || error == CHRONIK_ESHUTDOWN) return false;
     if (error == CHRONIK_EOFFSETRANGE) slot->outside = true;
     if (error == CHRONIK_EUNKNOWNTOPIC && c->shares) slot->owned = false; /* a new one of its name begins anew */
@@ -228,7 +236,7 @@ static bool is_wrong(const chronik_consumer *c, node_slot *slot, int error) {
 }
 
 static void listed(cnk_list_offsets *op) {
-    node_call *call = op->arg;
+    client_call *call = op->arg;
     chronik_consumer *c = call->consumer;
     const cnk_list_offsets_part *wrong = NULL;
     pthread_mutex_lock(&c->mutex);
@@ -241,11 +249,11 @@ static void listed(cnk_list_offsets *op) {
     if (wrong && !call->canceled)
         tell_partition(call, wrong->route.topic.p, wrong->route.partition, wrong->error);
     else
-        cnk_poll_go_on(call);
+        cnk_client_poll_go_on(call);
 }
 
 /* What is to be found out of the slot; adds it where there is room for it. */
-static size_t looks_of(const chronik_consumer *c, node_slot *slot, poll_look *to, cnk_list_offsets_part *parts) {
+static size_t looks_of(const chronik_consumer *c, client_slot *slot, poll_look *to, cnk_list_offsets_part *parts) {
     const bool wanted[] = {[LOOK_POSITION] = slot->position < 0,
                            [LOOK_INSIDE] = slot->outside,
                            [LOOK_END] = c->until_end && slot->end < 0};
@@ -254,7 +262,7 @@ static size_t looks_of(const chronik_consumer *c, node_slot *slot, poll_look *to
         if (!wanted[what]) continue;
         if (to) {
             int64_t timestamp = what == LOOK_INSIDE ? CNK_OFFSET_BOUNDS : CNK_OFFSET_LATEST;
-            if (what == LOOK_POSITION) (void)cnk_offset_asked(slot->position, &timestamp);
+            if (what == LOOK_POSITION) (void)cnk_client_offset_asked(slot->position, &timestamp);
             to[n].slot = slot;
             to[n].what = what;
             parts[n] = (cnk_list_offsets_part){.route.topic = {slot->topic, strlen(slot->topic)},
@@ -267,16 +275,16 @@ static size_t looks_of(const chronik_consumer *c, node_slot *slot, poll_look *to
     return n;
 }
 
-static bool look_up(node_call *call) {
+static bool look_up(client_call *call) {
     chronik_consumer *c = call->consumer;
     size_t count = 0, n = 0;
     pthread_mutex_lock(&c->mutex);
-    CNK_LIST_EACH (l, &c->slots) count += looks_of(c, CNK_CONTAINER(l, node_slot, node), NULL, NULL);
+    CNK_LIST_EACH (l, &c->slots) count += looks_of(c, CNK_CONTAINER(l, client_slot, node), NULL, NULL);
     cnk_list_offsets_part *parts = count ? cnk_arena_alloc(&call->arena, count * sizeof *parts) : NULL;
     c->looks = count ? cnk_arena_alloc(&call->arena, count * sizeof *c->looks) : NULL;
     const bool memory = count == 0 || (parts && c->looks);
     if (count > 0 && memory)
-        CNK_LIST_EACH (l, &c->slots) n += looks_of(c, CNK_CONTAINER(l, node_slot, node), c->looks + n, parts + n);
+        CNK_LIST_EACH (l, &c->slots) n += looks_of(c, CNK_CONTAINER(l, client_slot, node), c->looks + n, parts + n);
     pthread_mutex_unlock(&c->mutex);
     if (!memory) finish(call, CHRONIK_ENOMEM, NULL);
     if (count == 0 || !memory) return memory;
@@ -296,24 +304,24 @@ static bool look_up(node_call *call) {
 /* ---- records ------------------------------------------------------------------------------------------------------- */
 
 /* The records of the n-th partition go to the program. What the fetch has of others is asked for again. */
-static void deliver(node_call *call, size_t n) {
+static void deliver(client_call *call, size_t n) {
     chronik_consumer *c = call->consumer;
-    node_slot *slot = c->parts[n];
+    client_slot *slot = c->parts[n];
     call->u.fetch.part = call->u.fetch.op.parts[n];
     call->u.fetch.wanted = call->u.fetch.part.offset;
     pthread_mutex_lock(&c->mutex);
     call->u.fetch.limit = c->until_end && slot->end >= 0 ? slot->end : INT64_MAX;
     call->slot = slot;
     call->slot_epoch = slot->epoch;
-    cnk_fetched_set(&call->u.fetch.got, call->u.fetch.part.slices, call->u.fetch.part.slice_count, call->u.fetch.wanted,
-                    call->u.fetch.limit);
-    cnk_fetched_set_aborted(&call->u.fetch.got, call->u.fetch.part.aborted, call->u.fetch.part.aborted_count);
-    if (c->records_max) cnk_fetched_cut(&call->u.fetch.got, c->records_max);
-    slot->position = cnk_fetched_next_offset(&call->u.fetch.got);
+    cnk_log_batch_reader_set(&call->u.fetch.got, call->u.fetch.part.slices, call->u.fetch.part.slice_count,
+                             call->u.fetch.wanted, call->u.fetch.limit);
+    cnk_log_batch_reader_set_aborted(&call->u.fetch.got, call->u.fetch.part.aborted, call->u.fetch.part.aborted_count);
+    if (c->records_max) cnk_log_batch_reader_cut(&call->u.fetch.got, c->records_max);
+    slot->position = cnk_log_batch_reader_next_offset(&call->u.fetch.got);
     c->last = call;
     pthread_mutex_unlock(&c->mutex);
     c->turn = n + 1;
-    call->one = NODE_ROW(slot->topic, slot->partition);
+    call->one = CLIENT_ROW(slot->topic, slot->partition);
     call->one.offset = call->u.fetch.wanted;
     call->one.start = call->u.fetch.part.log_start_offset;
     call->one.end = call->u.fetch.part.high_watermark;
@@ -325,7 +333,7 @@ static void deliver(node_call *call, size_t n) {
 }
 
 /* The program may have moved or paused the partition meanwhile. */
-static bool is_there(chronik_consumer *c, const node_slot *slot, int64_t offset) {
+static bool is_there(chronik_consumer *c, const client_slot *slot, int64_t offset) {
     pthread_mutex_lock(&c->mutex);
     const bool is = slot->owned && !slot->paused && slot->position == offset;
     pthread_mutex_unlock(&c->mutex);
@@ -333,7 +341,7 @@ static bool is_there(chronik_consumer *c, const node_slot *slot, int64_t offset)
 }
 
 static void fetched(cnk_fetch *op) {
-    node_call *call = op->arg;
+    client_call *call = op->arg;
     chronik_consumer *c = call->consumer;
     const size_t count = op->part_count;
     size_t data = count, wrong = count;
@@ -354,24 +362,24 @@ static void fetched(cnk_fetch *op) {
     const cnk_fetch_part part = wrong < count ? op->parts[wrong] : (cnk_fetch_part){.error = 0};
     cnk_broker_fetch_end(op);
     call->u.fetch.begun = false;
-    const bool late = cnk_consumer_now(c) >= c->deadline_ns;
+    const bool late = cnk_client_consumer_now(c) >= c->deadline_ns;
     if (part.error)
         tell_partition(call, c->parts[wrong]->topic, c->parts[wrong]->partition, part.error);
     else if (late && !changed && !call->canceled)
         finish(call, c->until_end ? CHRONIK_ETIMEDOUT : 0, NULL);
     else
-        cnk_poll_go_on(call);
+        cnk_client_poll_go_on(call);
 }
 
-static void fetch(node_call *call) {
+static void fetch(client_call *call) {
     chronik_consumer *c = call->consumer;
     size_t count = 0, n = 0;
     pthread_mutex_lock(&c->mutex);
-    CNK_LIST_EACH (l, &c->slots) count += CNK_CONTAINER(l, node_slot, node)->owned;
+    CNK_LIST_EACH (l, &c->slots) count += CNK_CONTAINER(l, client_slot, node)->owned;
     cnk_fetch_part *parts = cnk_arena_alloc(&call->arena, (count + 1) * sizeof *parts);
-    c->parts = cnk_arena_alloc(&call->arena, (count + 1) * sizeof(node_slot *));
+    c->parts = cnk_arena_alloc(&call->arena, (count + 1) * sizeof(client_slot *));
     CNK_LIST_EACH (l, &c->slots) {
-        node_slot *slot = CNK_CONTAINER(l, node_slot, node);
+        client_slot *slot = CNK_CONTAINER(l, client_slot, node);
         if (!parts || !c->parts || !slot->owned || slot->paused || (c->until_end && slot->position >= slot->end))
             continue;
         parts[n] = (cnk_fetch_part){.route.topic = {slot->topic, strlen(slot->topic)},
@@ -391,7 +399,7 @@ static void fetch(node_call *call) {
         finish(call, 0, NULL);
         return;
     }
-    const uint64_t now = cnk_consumer_now(c);
+    const uint64_t now = cnk_client_consumer_now(c);
     const uint64_t left_ms = now < c->deadline_ns ? (c->deadline_ns - now + 999999) / 1000000 : 0;
     call->u.fetch.op = (cnk_fetch){.context = &call->context,
                                    .read_committed = true,
@@ -416,7 +424,7 @@ static void fetch(node_call *call) {
 
 /* ---- a poll -------------------------------------------------------------------------------------------------------- */
 
-void cnk_poll_go_on(node_call *call) {
+void cnk_client_poll_go_on(client_call *call) {
     chronik_consumer *c = call->consumer;
     c->stage = POLL_NONE;
     c->again_ns = UINT64_MAX;
@@ -425,21 +433,21 @@ void cnk_poll_go_on(node_call *call) {
         return;
     }
     cnk_arena_reset(&call->arena);
-    if (!have_topics(call) || (c->group && c->shares && !cnk_member_ready(c, call)) || !ask_group(call) ||
+    if (!have_topics(call) || (c->group && c->shares && !cnk_client_member_ready(c, call)) || !ask_group(call) ||
         !look_up(call))
         return;
     if (c->member.assigned) {
         c->member.assigned = false;
-        cnk_poll_tell(call, CHRONIK_EVENT_ASSIGNED, 0);
+        cnk_client_poll_tell(call, CHRONIK_EVENT_ASSIGNED, 0);
         return;
     }
     fetch(call);
 }
 
-void cnk_poll_cancel(node_call *call) {
+void cnk_client_poll_cancel(client_call *call) {
     chronik_consumer *c = call->consumer;
     switch (c->stage) {
-    case POLL_PARKED: cnk_poll_go_on(call); break;
+    case POLL_PARKED: cnk_client_poll_go_on(call); break;
     case POLL_CREATES: cnk_broker_create_topics_cancel(&c->create); break;
     case POLL_ASKS: cnk_broker_group_cancel(&c->ask); break;
     case POLL_FETCHES: cnk_broker_fetch_cancel(&call->u.fetch.op); break;
@@ -448,51 +456,51 @@ void cnk_poll_cancel(node_call *call) {
     }
 }
 
-void cnk_poll_unpark(chronik_consumer *c) {
-    if (c->call && c->stage == POLL_PARKED) cnk_poll_go_on(c->call);
+void cnk_client_poll_unpark(chronik_consumer *c) {
+    if (c->call && c->stage == POLL_PARKED) cnk_client_poll_go_on(c->call);
 }
 
-void cnk_poll_hurry(chronik_consumer *c) {
+void cnk_client_poll_hurry(chronik_consumer *c) {
     if (c->call && c->stage == POLL_FETCHES) cnk_broker_fetch_hurry(&c->call->u.fetch.op);
 }
 
 static void run(chronik_post *post) {
-    node_call *call = CNK_CONTAINER(post, node_call, post);
+    client_call *call = CNK_CONTAINER(post, client_call, post);
     chronik_consumer *c = call->consumer;
     const chronik_loop *loop = c->shard->loop;
     const int timeout_ms = (int)call->u.fetch.wanted;
     pthread_mutex_lock(&c->mutex);
     const bool gone = c->gone;
     if (timeout_ms == CHRONIK_UNTIL_END && !c->until_end)
-        CNK_LIST_EACH (l, &c->slots) CNK_CONTAINER(l, node_slot, node)->end = -1;
+        CNK_LIST_EACH (l, &c->slots) CNK_CONTAINER(l, client_slot, node)->end = -1;
     pthread_mutex_unlock(&c->mutex);
     c->call = call;
     if (gone || c->shard->draining) {
         finish(call, CHRONIK_ESHUTDOWN, NULL);
         return;
     }
-    cnk_list_push_back(&c->shard->calls, &call->link);
-    if (!c->timer && loop->ops->timer_new(loop->self, cnk_consumer_timer, c, &c->timer)) {
+    cnk_list_push_back(&cnk_client_shard_of(c->shard)->calls, &call->link);
+    if (!c->timer && loop->ops->timer_new(loop->self, cnk_client_consumer_timer, c, &c->timer)) {
         finish(call, CHRONIK_ENOMEM, NULL);
         return;
     }
     c->until_end = timeout_ms == CHRONIK_UNTIL_END;
-    c->deadline_ns =
-        timeout_ms == -1
-            ? UINT64_MAX
-            : cnk_consumer_now(c) + UINT64_C(1000000) * (uint64_t)(c->until_end ? UNTIL_END_WAIT_MS : timeout_ms);
-    cnk_poll_go_on(call);
+    c->deadline_ns = timeout_ms == -1
+                         ? UINT64_MAX
+                         : cnk_client_consumer_now(c) +
+                               UINT64_C(1000000) * (uint64_t)(c->until_end ? UNTIL_END_WAIT_MS : timeout_ms);
+    cnk_client_poll_go_on(call);
 }
 
-static void poll_free(node_call *call) { cnk_consumer_unref(call->consumer); }
+static void poll_free(client_call *call) { cnk_client_consumer_unref(call->consumer); }
 
 /* Records that the program has left in the event come again, unless the next poll has begun. */
 static void release(chronik_event *event) {
-    const node_call *call = CNK_CONTAINER(event, node_call, event);
+    const client_call *call = CNK_CONTAINER(event, client_call, event);
     chronik_consumer *c = call->consumer;
     pthread_mutex_lock(&c->mutex);
     if (c->last == call) {
-        node_slot *slot = call->slot;
+        client_slot *slot = call->slot;
         c->last = NULL;
         if (slot->epoch == call->slot_epoch)
             slot->position = slot->taken > call->u.fetch.wanted ? slot->taken : call->u.fetch.wanted;
@@ -501,9 +509,9 @@ static void release(chronik_event *event) {
     cnk_call_give_back(event);
 }
 
-void cnk_event_taken(const node_call *call, int64_t offset) {
+void cnk_client_event_taken(const client_call *call, int64_t offset) {
     chronik_consumer *c = call->consumer;
-    if (!c || !call->slot || cnk_forked(c->node->process)) return;
+    if (!c || !call->slot || cnk_forked(c->rt->process)) return;
     pthread_mutex_lock(&c->mutex);
     if (call->slot->epoch == call->slot_epoch) call->slot->taken = offset;
     pthread_mutex_unlock(&c->mutex);
@@ -511,7 +519,7 @@ void cnk_event_taken(const node_call *call, int64_t offset) {
 
 int chronik_consumer_poll(chronik_consumer *c, int timeout_ms, chronik_queue *queue, void *opaque) {
     if (!c || !queue || timeout_ms < CHRONIK_UNTIL_END) return CHRONIK_EINVAL;
-    if (cnk_forked(c->node->process)) return CHRONIK_EFORKED;
+    if (cnk_forked(c->rt->process)) return CHRONIK_EFORKED;
     pthread_mutex_lock(&c->mutex);
     int rc = c->gone || c->closed                ? CHRONIK_ESHUTDOWN
              : cnk_list_empty(&c->subscriptions) ? CHRONIK_EINVAL
@@ -521,14 +529,14 @@ int chronik_consumer_poll(chronik_consumer *c, int timeout_ms, chronik_queue *qu
     if (!rc) c->last = NULL;
     pthread_mutex_unlock(&c->mutex);
     if (rc) return rc;
-    node_call *call;
-    rc = cnk_call_new(c->node, CHRONIK_EVENT_FETCHED, NULL, -1, queue, opaque, &call);
+    client_call *call;
+    rc = cnk_call_new(cnk_runtime_node(c->rt), CHRONIK_EVENT_FETCHED, NULL, -1, queue, opaque, &call);
     if (!rc) {
-        cnk_consumer_ref(c);
+        cnk_client_consumer_ref(c);
         call->consumer = c;
         call->shard = c->shard;
         call->waits = true;
-        call->cancel = cnk_poll_cancel;
+        call->cancel = cnk_client_poll_cancel;
         call->free = poll_free;
         call->event.release = release;
         call->event.fetched = &call->u.fetch.got;
@@ -544,23 +552,23 @@ int chronik_consumer_poll(chronik_consumer *c, int timeout_ms, chronik_queue *qu
 
 /* ---- time ---------------------------------------------------------------------------------------------------------- */
 
-void cnk_consumer_schedule(chronik_consumer *c) {
-    uint64_t at = cnk_member_due(c);
+void cnk_client_consumer_schedule(chronik_consumer *c) {
+    uint64_t at = cnk_client_member_due(c);
     if (!c->timer) return;
     if (c->stage == POLL_PARKED && c->deadline_ns < at) at = c->deadline_ns;
     if (c->stage == POLL_PARKED && c->again_ns < at) at = c->again_ns;
     c->shard->loop->ops->timer_set(c->shard->loop->self, c->timer, at);
 }
 
-void cnk_consumer_timer(void *consumer) {
+void cnk_client_consumer_timer(void *consumer) {
     chronik_consumer *c = consumer;
-    const uint64_t now = cnk_consumer_now(c);
-    cnk_consumer_ref(c); /* a poll that ends may be the last that holds it */
+    const uint64_t now = cnk_client_consumer_now(c);
+    cnk_client_consumer_ref(c); /* a poll that ends may be the last that holds it */
     if (c->stage == POLL_PARKED && now >= c->again_ns)
-        cnk_poll_go_on(c->call);
+        cnk_client_poll_go_on(c->call);
     else if (c->stage == POLL_PARKED && now >= c->deadline_ns)
         finish(c->call, c->until_end ? CHRONIK_ETIMEDOUT : 0, NULL);
-    cnk_member_tick(c, now);
-    cnk_consumer_schedule(c);
-    cnk_consumer_unref(c);
+    cnk_client_member_tick(c, now);
+    cnk_client_consumer_schedule(c);
+    cnk_client_consumer_unref(c);
 }

@@ -4,10 +4,10 @@
  *     assignment     i16 version · i32 topics · each: i16 length, name, i32 partitions, each i32 · i32 length of user data (-1: none)
  *
  * A reader takes every version, and passes over what later ones add. */
+#include "client/consumer_protocol.h"
+
 #include <stdlib.h>
 #include <string.h>
-
-#include "client/consumer.h"
 
 typedef struct share { /* a member's part of a topic */
     cnk_text topic;
@@ -25,7 +25,7 @@ static cnk_text read_text(cnk_reader *r) {
     return (cnk_text){(const char *)cnk_read_bytes(r, len), len};
 }
 
-void cnk_subscription_write(cnk_writer *to, const cnk_text *topics, size_t count) {
+void cnk_client_subscription_write(cnk_writer *to, const cnk_text *topics, size_t count) {
     cnk_write_be16(to, 0);
     cnk_write_be32(to, (uint32_t)count);
     for (size_t i = 0; i < count; i++) write_text(to, topics[i]);
@@ -113,8 +113,8 @@ static int write_assignment(cnk_arena *arena, const share *shares, size_t count,
     return w.error;
 }
 
-int cnk_range_assign(cnk_arena *arena, cnk_coord_member *members, size_t count,
-                     int32_t (*partitions_of)(void *arg, cnk_text topic), void *arg) {
+int cnk_client_range_assign(cnk_arena *arena, cnk_coord_member *members, size_t count,
+                            int32_t (*partitions_of)(void *arg, cnk_text topic), void *arg) {
     size_t n = 0;
     if (count > 1) qsort(members, count, sizeof *members, member_order);
     int rc = read_shares(members, count, NULL, &n);
@@ -138,7 +138,7 @@ int cnk_range_assign(cnk_arena *arena, cnk_coord_member *members, size_t count,
 
 /* ---- every member -------------------------------------------------------------------------------------------------- */
 
-int cnk_assignment_read(cnk_text bytes, int (*each)(void *arg, cnk_text topic, int32_t partition), void *arg) {
+int cnk_client_assignment_read(cnk_text bytes, int (*each)(void *arg, cnk_text topic, int32_t partition), void *arg) {
     if (bytes.len == 0) return 0; /* a member that gets nothing */
     cnk_reader r = cnk_reader_of(bytes.p, bytes.len);
     (void)cnk_read_be16(&r);

@@ -1,60 +1,62 @@
 /* What an event says of partitions, its names with values, its data and records. On the thread that has the event. */
-#include "client/consumer.h"
+#include "client/call.h"
+#include "client/consumer_poll.h"
+#include "log/batch_reader.h"
 
 /* The partition at hand; NULL: the event is of none. */
-static const node_row *row_of(const chronik_event *event) {
+static const client_row *row_of(const chronik_event *event) {
     if (event && event->row) return event->row;
-    const node_call *call = event ? cnk_call_of(event) : NULL;
+    const client_call *call = event ? cnk_call_of(event) : NULL;
     if (!call) return NULL;
     if (call->row_count > 0) return &call->rows[call->row_at ? call->row_at - 1 : 0];
     return call->topic[0] ? &call->one : NULL;
 }
 
 int chronik_event_next_partition(chronik_event *event) {
-    node_call *call = event ? cnk_call_of(event) : NULL;
+    client_call *call = event ? cnk_call_of(event) : NULL;
     if (!call || call->row_at >= call->row_count) return 0;
-    const node_row *row = &call->rows[call->row_at++];
+    const client_row *row = &call->rows[call->row_at++];
     event->error = row->error;
     event->text = row->text ? row->text : row->error ? chronik_strerror(row->error) : "";
     return 1;
 }
 
 int chronik_event_next_value(chronik_event *event, const char **ret_name, const char **ret_value) {
-    node_call *call = event ? cnk_call_of(event) : NULL;
+    client_call *call = event ? cnk_call_of(event) : NULL;
     if (!call || call->value_at >= call->value_count) return 0;
-    const node_value *v = &call->values[call->value_at++];
+    const client_value *v = &call->values[call->value_at++];
     if (ret_name) *ret_name = v->name;
     if (ret_value) *ret_value = v->value;
     return 1;
 }
 
 const char *chronik_event_topic(const chronik_event *event) {
-    const node_row *row = row_of(event);
+    const client_row *row = row_of(event);
     return row ? row->topic : NULL;
 }
 
 int32_t chronik_event_partition(const chronik_event *event) {
-    const node_row *row = row_of(event);
+    const client_row *row = row_of(event);
     return row ? row->partition : -1;
 }
 
 int64_t chronik_event_offset(const chronik_event *event) {
-    const node_row *row = row_of(event);
+    const client_row *row = row_of(event);
     return row ? row->offset : -1;
 }
 
 int64_t chronik_event_start_offset(const chronik_event *event) {
-    const node_row *row = row_of(event);
+    const client_row *row = row_of(event);
     return row ? row->start : -1;
 }
 
 int64_t chronik_event_end_offset(const chronik_event *event) {
-    const node_row *row = row_of(event);
+    const client_row *row = row_of(event);
     return row ? row->end : -1;
 }
 
 int64_t chronik_event_time_ms(const chronik_event *event) {
-    const node_row *row = row_of(event);
+    const client_row *row = row_of(event);
     return row ? row->time_ms : event ? event->time_ms : 0;
 }
 
@@ -62,21 +64,21 @@ int64_t chronik_event_time_ms(const chronik_event *event) {
 
 /* A consumer remembers how far the program is. */
 static void taken(const chronik_event *event, int64_t offset) {
-    const node_call *call = cnk_call_of(event);
-    if (call) cnk_event_taken(call, offset);
+    const client_call *call = cnk_call_of(event);
+    if (call) cnk_client_event_taken(call, offset);
 }
 
 const void *chronik_event_data(const chronik_event *event, size_t n, size_t *ret_len) {
     if (!event || event->type != CHRONIK_EVENT_FETCHED || !ret_len) return NULL;
-    const cnk_fetched *f = event->fetched;
+    const cnk_log_batch_reader *f = event->fetched;
     if (n >= f->slice_count) return NULL;
-    taken(event, cnk_fetched_next_offset(f));
+    taken(event, cnk_log_batch_reader_next_offset(f));
     *ret_len = f->slices[n].iov_len;
     return f->slices[n].iov_base;
 }
 
 int64_t chronik_event_next_offset(const chronik_event *event) {
-    return event && event->type == CHRONIK_EVENT_FETCHED ? cnk_fetched_next_offset(event->fetched) : -1;
+    return event && event->type == CHRONIK_EVENT_FETCHED ? cnk_log_batch_reader_next_offset(event->fetched) : -1;
 }
 
 int chronik_event_record(chronik_event *event, chronik_record *ret_record) {
@@ -85,7 +87,7 @@ int chronik_event_record(chronik_event *event, chronik_record *ret_record) {
     if (event->type != CHRONIK_EVENT_FETCHED) return CHRONIK_EINVAL;
     if (ret_record->size < CNK_RECORD_FIRST || ret_record->size > CNK_SIZED_MAX) return CHRONIK_EINVAL;
     int64_t to = -1;
-    const int rc = cnk_fetched_record(event->fetched, ret_record, &to);
+    const int rc = cnk_log_batch_reader_record(event->fetched, ret_record, &to);
     if (to >= 0) taken(event, to);
     return rc;
 }

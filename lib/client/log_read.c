@@ -2,19 +2,21 @@
 #include <chronik/log.h>
 
 #include "base/error.h"
-#include "log/public.h"
+#include "base/mem.h"
 #include "client/call.h"
+#include "log/batch_reader.h"
+#include "log/public.h"
 
 typedef struct log_event {
     chronik_event event;
-    node_row row;
-    cnk_fetched got;
+    client_row row;
+    cnk_log_batch_reader got;
     struct iovec slice;
 } log_event;
 
 static void release(chronik_event *event) {
     log_event *e = CNK_CONTAINER(event, log_event, event);
-    cnk_fetched_free(&e->got);
+    cnk_log_batch_reader_free(&e->got);
     cnk_free(e->slice.iov_base);
     cnk_free(e);
 }
@@ -30,12 +32,12 @@ int chronik_log_read(chronik_log *log, int64_t offset, uint32_t bytes_max, chron
         cnk_free(e);
         return rc;
     }
-    e->row = NODE_ROW(NULL, -1);
+    e->row = CLIENT_ROW(NULL, -1);
     e->row.offset = batches.offset;
     e->row.start = batches.start;
     e->row.end = batches.end;
     e->slice = (struct iovec){batches.data, batches.len};
-    cnk_fetched_set(&e->got, &e->slice, batches.len > 0, batches.offset, INT64_MAX);
+    cnk_log_batch_reader_set(&e->got, &e->slice, batches.len > 0, batches.offset, INT64_MAX);
     e->event = (chronik_event){.type = CHRONIK_EVENT_FETCHED,
                                .a = batches.end,
                                .b = batches.start,

@@ -1,10 +1,12 @@
 /* The option advertised.addr: the address that clients are told to come to. conf refuses those that no client can reach, but
  * for a program's: that is taken as it stands, since the program's own clients may know what to do with it. */
+#include "conf/advertised.h"
+
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/error.h"
-#include "node/internal.h"
+#include "conf/conf.h"
 
 /* All that stands before the last colon is the host. */
 static int take_as_it_stands(const char *text, char *host, size_t size, uint16_t *ret_port, chronik_error *err) {
@@ -26,7 +28,7 @@ static int take_as_it_stands(const char *text, char *host, size_t size, uint16_t
     return 0;
 }
 
-int cnk_node_advertised_parse(const char *text, char *host, size_t size, uint16_t *ret_port, chronik_error *err) {
+int cnk_conf_advertised_parse(const char *text, char *host, size_t size, uint16_t *ret_port, chronik_error *err) {
     if (cnk_conf_address(text, "advertised.addr", host, size, ret_port, NULL) == 0) return 0;
     return take_as_it_stands(text, host, size, ret_port, err);
 }

@@ -1,5 +1,5 @@
 /* The page for people, on the HTTP port: finds messages, shows what producers send and why consumers lag. lib/console/web has its three files; a browser
- * asks for the rest here, and of searches (search.c).
+ * asks for the rest here, and of searches (rest/es_search.c).
  *
  *     GET /                             the page, for who accepts HTML
  *     GET /_page/app.js, /_page/app.css
@@ -7,10 +7,10 @@
  *     GET /_page/groups?topic=&partition=, /_page/groups/{group}?filter=&size=
  *     GET /_page/node
  *
- * The page holds no data, so everybody gets it. What the rest may be shown to: access.c.
+ * The page holds no data, so everybody gets it. What the rest may be shown to: rest/access.c.
  *
  * Owner: shard 0's thread. */
-#include "console/lag.h"
+#include "console/console.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +18,16 @@
 
 #include "base/mem.h"
 #include "codec/codec.h"
+#include "console/group.h"
+#include "console/groups.h"
+#include "console/lag.h"
+#include "console/node.h"
+#include "console/topics.h"
+#include "http/server.h"
+#include "http/text.h"
+#include "rest/access.h"
+#include "rest/rest.h"
+#include "runtime/runtime.h"
 
 enum { PATIENCE_MS = 30000 };
 
@@ -30,41 +40,41 @@ enum { PATIENCE_MS = 30000 };
     "Referrer-Policy: no-referrer\r\n"                                                                                 \
     "Vary: Accept, Accept-Encoding\r\n"
 
-struct node_page {
+struct console_page {
     cnk_list asks;
     cnk_writer packed[3]; /* the files, as browsers take them */
     lag_groups looks;
 };
 
-static struct node_page *page_of(chronik_node *node) {
-    if (node->page) return node->page;
-    node->page = cnk_calloc(1, sizeof *node->page);
-    if (!node->page) return NULL;
-    cnk_list_init(&node->page->asks);
-    for (size_t i = 0; i < 3; i++) cnk_writer_growing(&node->page->packed[i], 0);
-    return node->page;
+static struct console_page *page_of(cnk_console *console) {
+    if (console->page) return console->page;
+    console->page = cnk_calloc(1, sizeof *console->page);
+    if (!console->page) return NULL;
+    cnk_list_init(&console->page->asks);
+    for (size_t i = 0; i < 3; i++) cnk_writer_growing(&console->page->packed[i], 0);
+    return console->page;
 }
 
-void cnk_node_page_free(chronik_node *node) {
-    for (size_t i = 0; node->page && i < 3; i++) cnk_writer_free(&node->page->packed[i]);
-    if (node->page) cnk_lag_free(&node->page->looks);
-    cnk_free(node->page);
-    node->page = NULL;
+void cnk_console_free(cnk_console *console) {
+    for (size_t i = 0; console->page && i < 3; i++) cnk_writer_free(&console->page->packed[i]);
+    if (console->page) cnk_console_lag_free(&console->page->looks);
+    cnk_free(console->page);
+    console->page = NULL;
 }
 
 /* ---- its files -------------------------------------------------------------------------------------------------------- */
 
-static bool accepts(const node_http_request *r, const char *header, const char *what) {
+static bool accepts(const cnk_http_request *r, const char *header, const char *what) {
     const char *value = NULL;
-    const size_t len = cnk_node_http_header(r->head, header, &value);
+    const size_t len = cnk_http_header(r->head, header, &value);
     return len != SIZE_MAX && memmem(value, len, what, strlen(what)) != NULL;
 }
 
-static int send_file(node_http_request *r, const char *name, const char *type) {
-    struct node_page *page = page_of(r->node);
+static int send_file(cnk_console *console, cnk_http_request *r, const char *name, const char *type) {
+    struct console_page *page = page_of(console);
     size_t i = 0;
-    while (i < cnk_page_file_count && strcmp(cnk_page_files[i].name, name) != 0) i++;
-    const cnk_page_file *file = &cnk_page_files[i];
+    while (i < cnk_console_file_count && strcmp(cnk_console_files[i].name, name) != 0) i++;
+    const cnk_console_file *file = &cnk_console_files[i];
     r->type = type;
     r->headers = POLICY;
     if (page && accepts(r, "Accept-Encoding", "gzip")) {
@@ -86,24 +96,24 @@ static void answered(chronik_post *post) {
     page_ask *ask = CNK_CONTAINER(post, page_ask, post);
     if (ask->body.error) ask->status = 503;
     if (ask->body.error) cnk_writer_free(&ask->body);
-    if (ask->waiter) cnk_node_http_answer_with(ask->waiter, ask->status, "application/json", &ask->body);
-    chronik_node *node = ask->node;
+    if (ask->waiter) cnk_http_answer_with(ask->waiter, ask->status, "application/json", &ask->body);
+    cnk_runtime *rt = ask->rt;
     cnk_list_remove(&ask->link);
     cnk_writer_free(&ask->body);
     cnk_arena_free(&ask->arena);
     cnk_free(ask);
-    atomic_fetch_sub(&node->calls_open, 1); /* a stop has waited for it */
+    atomic_fetch_sub(&rt->calls_open, 1); /* a stop has waited for it */
 }
 
 static void done(page_ask *ask) {
-    const chronik_loop *loop = ask->node->shards[0].loop;
+    const chronik_loop *loop = ask->rt->shards[0].loop;
     ask->post.run = answered;
     loop->ops->defer(loop->self, &ask->post);
 }
 
-void cnk_node_page_gone(chronik_node *node, const struct http_conn *waiter) {
-    if (!node->page) return;
-    CNK_LIST_EACH (l, &node->page->asks) {
+void cnk_console_gone(cnk_console *console, const cnk_http_conn *waiter) {
+    if (!console->page) return;
+    CNK_LIST_EACH (l, &console->page->asks) {
         page_ask *ask = CNK_CONTAINER(l, page_ask, link);
         if (ask->waiter == waiter) ask->waiter = NULL;
     }
@@ -114,7 +124,7 @@ static bool keep(page_ask *ask, const char *text, cnk_text *ret) {
     char *copy = cnk_arena_alloc(&ask->arena, len + 1);
     if (!copy) return false;
     memcpy(copy, text, len + 1);
-    *ret = (cnk_text){copy, cnk_node_http_decode(copy)};
+    *ret = (cnk_text){copy, cnk_http_decode(copy)};
     return true;
 }
 
@@ -137,53 +147,54 @@ static bool read_parameters(page_ask *ask, const char *query) {
     return ok;
 }
 
-static int begin(const node_http_request *r, void (*answer)(page_ask *ask), const char *group) {
-    struct node_page *page = page_of(r->node);
+static int begin(cnk_console *console, const cnk_http_request *r, void (*answer)(page_ask *ask), const char *group) {
+    struct console_page *page = page_of(console);
     page_ask *ask = page ? cnk_calloc(1, sizeof *ask) : NULL;
-    if (!ask) return cnk_node_http_refuse(r, 503, "out of memory");
-    *ask = (page_ask){.node = r->node,
+    if (!ask) return cnk_http_refuse(r, 503, "out of memory");
+    *ask = (page_ask){.rt = cnk_rest_of(r)->rt,
                       .waiter = r->waiter,
                       .partition = -1,
                       .size = PAGE_ROWS,
                       .status = 200,
                       .looks = &page->looks,
                       .done = done};
-    cnk_node_caller_init(&ask->caller, r);
+    cnk_rest_caller_init(&ask->caller, r);
     cnk_arena_init(&ask->arena, 4096, 0);
     cnk_writer_growing(&ask->body, 0);
     if (!read_parameters(ask, r->query) || (group && !keep(ask, group, &ask->group))) {
         cnk_arena_free(&ask->arena);
         cnk_free(ask);
-        return cnk_node_http_refuse(r, 503, "out of memory");
+        return cnk_http_refuse(r, 503, "out of memory");
     }
-    atomic_fetch_add(&r->node->calls_open, 1);
+    atomic_fetch_add(&ask->rt->calls_open, 1);
     cnk_list_push_back(&page->asks, &ask->link);
-    cnk_node_http_wait(r->waiter, PATIENCE_MS);
+    cnk_http_wait(r->waiter, PATIENCE_MS);
     answer(ask);
-    return NODE_HTTP_LATER;
+    return CNK_HTTP_LATER;
 }
 
 /* ---- paths ------------------------------------------------------------------------------------------------------------ */
 
-int cnk_node_page(node_http_request *r) {
+int cnk_console_serve(cnk_console *console, cnk_http_request *r) {
     static const struct {
         const char *path;
         void (*answer)(page_ask *ask);
-    } answers[] = {{"/_page/topics", cnk_page_topics}, {"/_page/groups", cnk_page_groups}};
+    } answers[] = {{"/_page/topics", cnk_console_topics}, {"/_page/groups", cnk_console_groups}};
     const bool reads = strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0,
                home = strcmp(r->path, "/") == 0;
     if (home ? !reads || !accepts(r, "Accept", "text/html") : strncmp(r->path, "/_page/", 7) != 0)
-        return NODE_HTTP_ELSEWHERE;
+        return CNK_HTTP_ELSEWHERE;
     if (!reads) return 405;
-    if (home) return send_file(r, "index.html", "text/html; charset=utf-8");
-    if (strcmp(r->path, "/_page/app.js") == 0) return send_file(r, "app.js", "text/javascript; charset=utf-8");
-    if (strcmp(r->path, "/_page/app.css") == 0) return send_file(r, "app.css", "text/css; charset=utf-8");
+    if (home) return send_file(console, r, "index.html", "text/html; charset=utf-8");
+    if (strcmp(r->path, "/_page/app.js") == 0) return send_file(console, r, "app.js", "text/javascript; charset=utf-8");
+    if (strcmp(r->path, "/_page/app.css") == 0) return send_file(console, r, "app.css", "text/css; charset=utf-8");
     const char *why;
-    const int may = cnk_node_admit(r, NODE_AREA_MESSAGES, &why);
-    if (may != 200) return cnk_node_http_refuse(r, may, why);
-    if (strcmp(r->path, "/_page/node") == 0) return cnk_page_node(r);
-    if (strncmp(r->path, "/_page/groups/", 14) == 0 && r->path[14]) return begin(r, cnk_page_group, r->path + 14);
+    const int may = cnk_rest_admit(r, REST_AREA_MESSAGES, &why);
+    if (may != 200) return cnk_http_refuse(r, may, why);
+    if (strcmp(r->path, "/_page/node") == 0) return cnk_console_node(r);
+    if (strncmp(r->path, "/_page/groups/", 14) == 0 && r->path[14])
+        return begin(console, r, cnk_console_group, r->path + 14);
     for (size_t i = 0; i < sizeof answers / sizeof answers[0]; i++)
-        if (strcmp(r->path, answers[i].path) == 0) return begin(r, answers[i].answer, NULL);
-    return cnk_node_http_refuse(r, 404, "there is /_page/topics, /_page/groups and /_page/node");
+        if (strcmp(r->path, answers[i].path) == 0) return begin(console, r, answers[i].answer, NULL);
+    return cnk_http_refuse(r, 404, "there is /_page/topics, /_page/groups and /_page/node");
 }

@@ -1,18 +1,20 @@
-/* What the files of the page for people share. page.c has its files, its paths and the life of what is asked; page_topics.c, page_groups.c and
- * page_node.c the answers. */
-#ifndef CNK_NODE_PAGE_H
-#define CNK_NODE_PAGE_H
+/* What the files of the page for people share. console.c has its files, its paths and the life of what is asked; topics.c, groups.c and
+ * node.c the answers. */
+#ifndef CNK_CONSOLE_CONSOLE_H
+#define CNK_CONSOLE_CONSOLE_H
 
 #include "base/json.h"
-#include "node/internal.h"
+#include "http/server.h"
+#include "runtime/caller.h"
+#include "runtime/runtime.h"
 
-typedef struct cnk_page_file { /* of lib/console/web, by the build */
+typedef struct cnk_console_file { /* of lib/console/web, by the build */
     const char *name;
     const unsigned char *bytes;
     size_t len;
-} cnk_page_file;
-extern const cnk_page_file cnk_page_files[];
-extern const size_t cnk_page_file_count;
+} cnk_console_file;
+extern const cnk_console_file cnk_console_files[];
+extern const size_t cnk_console_file_count;
 
 enum {
     PAGE_ROWS = 100,             /* unless `size` says otherwise */
@@ -20,12 +22,16 @@ enum {
     PAGE_PARTITIONS_MAX = 100000 /* looked at for one answer */
 };
 
+typedef struct cnk_console {   /* zeroed at first; shard 0's */
+    struct console_page *page; /* NULL: nobody has looked yet */
+} cnk_console;
+
 typedef struct page_ask page_ask;
 struct page_ask {
-    cnk_list link; /* node_page.asks */
-    chronik_node *node;
-    struct http_conn *waiter; /* NULL: gone */
-    node_caller caller;
+    cnk_list link; /* console_page.asks */
+    cnk_runtime *rt;
+    cnk_http_conn *waiter; /* NULL: gone */
+    cnk_runtime_caller caller;
     cnk_arena arena;
     cnk_text group, filter, topic; /* p NULL: none */
     int32_t partition;             /* -1: all */
@@ -36,18 +42,10 @@ struct page_ask {
     chronik_post post;
     cnk_list_offsets offsets;
     void *state;              /* of the answer's file; in the arena */
-    struct lag_groups *looks; /* page_lag.c's */
+    struct lag_groups *looks; /* lag.c's */
 };
 
-static inline cnk_shard *cnk_page_shard(const page_ask *ask) { return ask->node->shards[0].broker; }
-
-/* Each answers with ask->done, perhaps from inside. */
-void cnk_page_topics(page_ask *ask);
-void cnk_page_groups(page_ask *ask); /* all of them */
-void cnk_page_group(page_ask *ask);
-int cnk_page_node(node_http_request *r); /* the status */
-
-/* ---- page_group.c: offsets that groups have committed ---------------------------------------------------------------- */
+static inline cnk_shard *cnk_console_shard(const page_ask *ask) { return ask->rt->shards[0].broker; }
 
 typedef struct page_offset {
     size_t group; /* which, of several */
@@ -65,15 +63,13 @@ typedef struct page_offsets {
     size_t count, capacity;
 } page_offsets;
 
-/* Those of the topic and the partition that are asked for; ENOMEM. Texts are copied. */
-int cnk_page_offsets_take(page_ask *ask, page_offsets *to, const cnk_group_request *from, size_t group);
-/* Fills in the partitions' starts and ends, then calls `then`, perhaps from inside. */
-void cnk_page_offsets_ends(page_ask *ask, page_offsets *offsets, void (*then)(page_ask *ask));
-static inline int64_t cnk_page_next(const page_offset *o) { return o->offset < o->start ? o->start : o->offset; }
-static inline int64_t cnk_page_lag(const page_offset *o) {
-    return o->end > cnk_page_next(o) ? o->end - cnk_page_next(o) : 0;
+static inline int64_t cnk_console_next(const page_offset *o) { return o->offset < o->start ? o->start : o->offset; }
+static inline int64_t cnk_console_lag(const page_offset *o) {
+    return o->end > cnk_console_next(o) ? o->end - cnk_console_next(o) : 0;
 }
-/* Prepares a question that groups are asked anywhere: CNK_GROUP_LIST of a partition, or another for one group. */
-void cnk_page_group_ask(page_ask *ask, cnk_group_call *op, int kind, cnk_text group, int32_t partition);
+
+int cnk_console_serve(cnk_console *console, cnk_http_request *r); /* the status, CNK_HTTP_LATER or CNK_HTTP_ELSEWHERE */
+void cnk_console_gone(cnk_console *console, const cnk_http_conn *waiter);
+void cnk_console_free(cnk_console *console);
 
 #endif

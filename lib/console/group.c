@@ -1,4 +1,4 @@
-/* One consumer group, and why it lags (page_lag.c):
+/* One consumer group, and why it lags (lag.c):
  *
  *     {"now":ms,"group":"billing","state":"Stable","members":4,"partitions":6,"lag":1204,
  *      "says":"Stuck at one message.","because":"Partition 3 has …","look":"payments/3/46917",
@@ -10,12 +10,19 @@
  *     DESCRIBE ─► OFFSET_FETCH ─► the partitions' ends ─► where their newest messages begin
  *
  * Owner: shard 0's thread. */
+#include "console/group.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/consumer.h"
+#include "base/put.h"
+#include "client/consumer_protocol.h"
+#include "console/console.h"
 #include "console/lag.h"
+#include "http/text.h"
+#include "io/system.h"
+#include "runtime/caller.h"
 
 enum { LOOKS_MAX = 1000 }; /* partitions that lag, of which is asked whether anything has waited */
 
@@ -61,11 +68,11 @@ static bool is_wanted(const page_ask *ask, cnk_text topic, int32_t partition) {
 
 /* Names come from clients, so only those of topics that are there go on. */
 static bool is_topic(const page_ask *ask, cnk_text name) {
-    const cnk_view view = cnk_view_of(cnk_page_shard(ask), &ask->caller.context);
+    const cnk_view view = cnk_view_of(cnk_console_shard(ask), &ask->caller.context);
     return name.p && cnk_view_topic(&view, name, NULL) != NULL;
 }
 
-int cnk_page_offsets_take(page_ask *ask, page_offsets *to, const cnk_group_request *from, size_t group) {
+int cnk_console_offsets_take(page_ask *ask, page_offsets *to, const cnk_group_request *from, size_t group) {
     for (size_t t = 0; t < from->topic_count; t++) {
         const cnk_coord_topic *topic = &from->topics[t];
         cnk_text name = {NULL, 0};
@@ -107,7 +114,7 @@ static void ends_answered(cnk_list_offsets *op) {
     s->then(ask);
 }
 
-void cnk_page_offsets_ends(page_ask *ask, page_offsets *offsets, void (*then)(page_ask *ask)) {
+void cnk_console_offsets_ends(page_ask *ask, page_offsets *offsets, void (*then)(page_ask *ask)) {
     const size_t count = 2 * offsets->count;
     cnk_list_offsets_part *parts = cnk_arena_alloc(&ask->arena, (count + 1) * sizeof *parts);
     ends_state *s = cnk_arena_alloc(&ask->arena, sizeof *s);
@@ -129,13 +136,13 @@ void cnk_page_offsets_ends(page_ask *ask, page_offsets *offsets, void (*then)(pa
                                       .part_count = count,
                                       .done = ends_answered,
                                       .arg = s};
-    const int rc = cnk_broker_list_offsets(cnk_page_shard(ask), &ask->offsets);
+    const int rc = cnk_broker_list_offsets(cnk_console_shard(ask), &ask->offsets);
     if (rc == CNK_PENDING) return;
     for (size_t i = 0; rc < 0 && i < count; i++) parts[i].error = rc;
     ends_answered(&ask->offsets);
 }
 
-void cnk_page_group_ask(page_ask *ask, cnk_group_call *op, int kind, cnk_text group, int32_t partition) {
+void cnk_console_group_ask(page_ask *ask, cnk_group_call *op, int kind, cnk_text group, int32_t partition) {
     void (*done)(cnk_group_call * op) = op->done;
     *op = (cnk_group_call){.context = &ask->caller.context, .partition = partition, .done = done, .arg = ask};
     op->call.head.kind = kind;
@@ -154,16 +161,16 @@ static int by_place(const void *a, const void *b) {
 }
 
 static int by_lag(const void *a, const void *b) {
-    const int64_t x = cnk_page_lag(a), y = cnk_page_lag(b);
+    const int64_t x = cnk_console_lag(a), y = cnk_console_lag(b);
     return x != y ? (x > y ? -1 : 1) : by_place(a, b);
 }
 
 static void put_row(page_ask *ask, const page_offset *o, bool first) {
     const group_state *s = ask->state;
     const group_member *m = o->member ? &s->members[o->member - 1] : NULL;
-    cnk_node_putf(&ask->body, "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32 ",\"next\":%" PRId64 ",\"lag\":%" PRId64,
-                  first ? "" : ",", o->topic.p, o->partition, cnk_page_next(o), cnk_page_lag(o));
-    cnk_node_putf(&ask->body, ",\"at\":%" PRId64 ",\"waits\":%s", o->at_ms, o->waits ? "true" : "false");
+    cnk_putf(&ask->body, "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32 ",\"next\":%" PRId64 ",\"lag\":%" PRId64,
+             first ? "" : ",", o->topic.p, o->partition, cnk_console_next(o), cnk_console_lag(o));
+    cnk_putf(&ask->body, ",\"at\":%" PRId64 ",\"waits\":%s", o->at_ms, o->waits ? "true" : "false");
     if (m) {
         cnk_put(&ask->body, ",\"member\":");
         cnk_json_write(&ask->body, m->client_id.p, m->client_id.len);
@@ -176,34 +183,34 @@ static void put_row(page_ask *ask, const page_offset *o, bool first) {
 static bool is_found(const page_ask *ask, const page_offset *o) {
     char place[300];
     const int len = snprintf(place, sizeof place, "%s/%" PRId32, o->topic.p, o->partition);
-    return cnk_node_text_has((cnk_text){place, (size_t)len}, ask->filter);
+    return cnk_http_text_has((cnk_text){place, (size_t)len}, ask->filter);
 }
 
 static void put_why(page_ask *ask) {
     group_state *s = ask->state;
     lag_view v = {
-        .rows = s->offsets.at, .count = s->offsets.count, .members = s->member_count, .now_ms = cnk_node_wall_ms()};
+        .rows = s->offsets.at, .count = s->offsets.count, .members = s->member_count, .now_ms = cnk_wall_ms()};
     lag_says says;
     v.settles = s->state == CNK_COORD_PREPARING_REBALANCE || s->state == CNK_COORD_COMPLETING_REBALANCE;
     v.several = v.count > 1 && strcmp(v.rows[0].topic.p, v.rows[v.count - 1].topic.p) != 0;
-    cnk_lag_rates(ask->looks, ask->group.p, &v);
-    cnk_lag_say(&v, &says);
-    cnk_node_putf(&ask->body, ",\"says\":\"%s\",\"because\":", says.title);
+    cnk_console_lag_rates(ask->looks, ask->group.p, &v);
+    cnk_console_lag_say(&v, &says);
+    cnk_putf(&ask->body, ",\"says\":\"%s\",\"because\":", says.title);
     cnk_json_write(&ask->body, says.because, strlen(says.because));
     if (says.at)
-        cnk_node_putf(&ask->body, ",\"look\":\"%s/%" PRId32 "/%" PRId64 "\"", says.at->topic.p, says.at->partition,
-                      cnk_page_next(says.at));
+        cnk_putf(&ask->body, ",\"look\":\"%s/%" PRId32 "/%" PRId64 "\"", says.at->topic.p, says.at->partition,
+                 cnk_console_next(says.at));
 }
 
 static void put_answer(page_ask *ask) {
     group_state *s = ask->state;
     size_t shown = 0;
     int64_t lag = 0;
-    for (size_t i = 0; i < s->offsets.count; i++) lag += cnk_page_lag(&s->offsets.at[i]);
-    cnk_node_putf(&ask->body, "{\"now\":%" PRId64 ",\"group\":", cnk_node_wall_ms());
+    for (size_t i = 0; i < s->offsets.count; i++) lag += cnk_console_lag(&s->offsets.at[i]);
+    cnk_putf(&ask->body, "{\"now\":%" PRId64 ",\"group\":", cnk_wall_ms());
     cnk_json_write(&ask->body, ask->group.p, ask->group.len);
-    cnk_node_putf(&ask->body, ",\"state\":\"%s\",\"members\":%zu,\"partitions\":%zu,\"lag\":%" PRId64,
-                  cnk_coord_state_names[s->state], s->member_count, s->offsets.count, lag);
+    cnk_putf(&ask->body, ",\"state\":\"%s\",\"members\":%zu,\"partitions\":%zu,\"lag\":%" PRId64,
+             cnk_coord_state_names[s->state], s->member_count, s->offsets.count, lag);
     put_why(ask);
     if (s->offsets.count > 1) qsort(s->offsets.at, s->offsets.count, sizeof *s->offsets.at, by_lag);
     cnk_put(&ask->body, ",\"rows\":[");
@@ -221,9 +228,9 @@ static void fresh_answered(cnk_list_offsets *op) {
     group_state *s = ask->state;
     for (size_t i = 0, part = 0; i < s->offsets.count && part < op->part_count; i++) {
         page_offset *o = &s->offsets.at[i];
-        if (cnk_page_lag(o) == 0) continue;
+        if (cnk_console_lag(o) == 0) continue;
         const cnk_list_offsets_part *p = &op->parts[part++];
-        o->waits = p->error == 0 && (p->offset < 0 || cnk_page_next(o) < p->offset);
+        o->waits = p->error == 0 && (p->offset < 0 || cnk_console_next(o) < p->offset);
     }
     put_answer(ask);
 }
@@ -235,11 +242,11 @@ static void look_for_waiting(page_ask *ask) {
     cnk_list_offsets_part *parts = cnk_arena_alloc(&ask->arena, (LOOKS_MAX + 1) * sizeof *parts);
     for (size_t i = 0; i < s->offsets.count && parts && count < LOOKS_MAX; i++) {
         const page_offset *o = &s->offsets.at[i];
-        if (cnk_page_lag(o) == 0) continue;
+        if (cnk_console_lag(o) == 0) continue;
         parts[count++] = (cnk_list_offsets_part){.route.topic = o->topic,
                                                  .route.partition = o->partition,
                                                  .leader_epoch = -1,
-                                                 .timestamp = cnk_node_wall_ms() - LAG_FRESH_MS};
+                                                 .timestamp = cnk_wall_ms() - LAG_FRESH_MS};
     }
     ask->offsets = (cnk_list_offsets){.context = &ask->caller.context,
                                       .any_replica = true,
@@ -247,7 +254,7 @@ static void look_for_waiting(page_ask *ask) {
                                       .part_count = count,
                                       .done = fresh_answered,
                                       .arg = ask};
-    const int rc = cnk_broker_list_offsets(cnk_page_shard(ask), &ask->offsets);
+    const int rc = cnk_broker_list_offsets(cnk_console_shard(ask), &ask->offsets);
     if (rc == CNK_PENDING) return;
     for (size_t i = 0; rc < 0 && i < count; i++) parts[i].error = rc;
     fresh_answered(&ask->offsets);
@@ -286,25 +293,25 @@ static void fetched(cnk_group_call *op) {
     page_ask *ask = op->arg;
     group_state *s = ask->state;
     int rc = op->call.head.error;
-    if (!rc) rc = cnk_page_offsets_take(ask, &s->offsets, &op->call, 0);
+    if (!rc) rc = cnk_console_offsets_take(ask, &s->offsets, &op->call, 0);
     cnk_broker_group_end(op);
     s->committed = s->offsets.count;
     if (s->committed > 1) qsort(s->offsets.at, s->committed, sizeof *s->offsets.at, by_place);
     for (s->member = 1; s->member <= s->member_count && !rc; s->member++) {
-        rc = cnk_assignment_read(s->members[s->member - 1].assignment, on_assigned, ask);
+        rc = cnk_client_assignment_read(s->members[s->member - 1].assignment, on_assigned, ask);
         if (rc == CHRONIK_EGROUPPROTOCOL) rc = 0; /* members of another kind, Kafka Connect's for one */
     }
     if (rc)
         fail(ask, rc);
     else
-        cnk_page_offsets_ends(ask, &s->offsets, look_for_waiting);
+        cnk_console_offsets_ends(ask, &s->offsets, look_for_waiting);
 }
 
 static void ask_for(page_ask *ask, int kind, void (*done)(cnk_group_call *op)) {
     group_state *s = ask->state;
     s->op.done = done;
-    cnk_page_group_ask(ask, &s->op, kind, ask->group, -1);
-    const int rc = cnk_broker_group_anywhere(cnk_page_shard(ask), &s->op);
+    cnk_console_group_ask(ask, &s->op, kind, ask->group, -1);
+    const int rc = cnk_broker_group_anywhere(cnk_console_shard(ask), &s->op);
     if (rc == CNK_PENDING) return;
     if (rc < 0) s->op.call.head.error = rc;
     done(&s->op);
@@ -331,19 +338,19 @@ static void described(cnk_group_call *op) {
         ask_for(ask, CNK_GROUP_OFFSET_FETCH, fetched);
 }
 
-void cnk_page_group(page_ask *ask) {
+void cnk_console_group(page_ask *ask) {
     group_state *s = ask->state = cnk_arena_alloc(&ask->arena, sizeof *s);
     if (!s) {
         fail(ask, CHRONIK_ENOMEM);
         return;
     }
     *s = (group_state){0};
-    if (!cnk_node_caller_sees(&ask->caller, CNK_RESOURCE_GROUP, ask->group)) {
+    if (!cnk_runtime_caller_sees(&ask->caller, CNK_RESOURCE_GROUP, ask->group)) {
         cnk_refused(&ask->caller.context, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_GROUP, ask->group);
         fail(ask, CHRONIK_EGROUPAUTH);
         return;
     }
-    if (cnk_broker_group_partitions(cnk_page_shard(ask)) == 0) /* there has never been a group */
+    if (cnk_broker_group_partitions(cnk_console_shard(ask)) == 0) /* there has never been a group */
         fail(ask, CHRONIK_EGROUPNOTFOUND);
     else
         ask_for(ask, CNK_GROUP_DESCRIBE, described);

@@ -9,10 +9,17 @@
  *     LIST of each partition ─► OFFSET_FETCH of each group ─► the partitions' ends
  *
  * Owner: shard 0's thread. */
+#include "console/groups.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/put.h"
 #include "console/console.h"
+#include "console/group.h"
+#include "http/text.h"
+#include "io/system.h"
+#include "runtime/caller.h"
 
 enum { GROUPS_MAX = 10000 };
 
@@ -47,7 +54,7 @@ static void count(groups_state *s) {
     for (size_t i = 0; i < s->offsets.count; i++) {
         const page_offset *o = &s->offsets.at[i];
         group_row *g = &s->groups[o->group];
-        const int64_t lag = cnk_page_lag(o);
+        const int64_t lag = cnk_console_lag(o);
         g->partitions++;
         g->lag += lag;
         g->offset = o->offset;
@@ -61,20 +68,20 @@ static void put_answer(page_ask *ask) {
     count(s);
     if (s->count > 1) qsort(s->groups, s->count, sizeof *s->groups, by_lag);
     for (size_t i = 0; i < s->count; i++) total += s->groups[i].partitions > 0 || !ask->topic.p;
-    cnk_node_putf(&ask->body, "{\"now\":%" PRId64 ",\"total\":%zu,\"missing\":%" PRId32 "", cnk_node_wall_ms(), total,
-                  s->missing);
-    const cnk_view view = cnk_view_of(cnk_page_shard(ask), &ask->caller.context);
+    cnk_putf(&ask->body, "{\"now\":%" PRId64 ",\"total\":%zu,\"missing\":%" PRId32 "", cnk_wall_ms(), total,
+             s->missing);
+    const cnk_view view = cnk_view_of(cnk_console_shard(ask), &ask->caller.context);
     const cnk_meta_topic *topic = ask->topic.p ? cnk_view_topic(&view, ask->topic, NULL) : NULL;
-    if (topic) cnk_node_putf(&ask->body, ",\"clock\":\"%s\"", topic->settings.append_time ? "broker" : "producer");
+    if (topic) cnk_putf(&ask->body, ",\"clock\":\"%s\"", topic->settings.append_time ? "broker" : "producer");
     cnk_put(&ask->body, ",\"groups\":[");
     for (size_t i = 0; i < s->count && shown < ask->size; i++) {
         const group_row *g = &s->groups[i];
-        if ((g->partitions == 0 && ask->topic.p) || !cnk_node_text_has(g->name, ask->filter)) continue;
+        if ((g->partitions == 0 && ask->topic.p) || !cnk_http_text_has(g->name, ask->filter)) continue;
         cnk_put(&ask->body, shown++ ? ",\n{\"group\":" : "\n{\"group\":");
         cnk_json_write(&ask->body, g->name.p, g->name.len);
-        cnk_node_putf(&ask->body, ",\"state\":\"%s\",\"partitions\":%zu,\"lag\":%" PRId64 ",\"since\":%" PRId64,
-                      cnk_coord_state_names[g->state], g->partitions, g->lag, g->since_ms);
-        if (ask->partition >= 0) cnk_node_putf(&ask->body, ",\"offset\":%" PRId64, g->offset);
+        cnk_putf(&ask->body, ",\"state\":\"%s\",\"partitions\":%zu,\"lag\":%" PRId64 ",\"since\":%" PRId64,
+                 cnk_coord_state_names[g->state], g->partitions, g->lag, g->since_ms);
+        if (ask->partition >= 0) cnk_putf(&ask->body, ",\"offset\":%" PRId64, g->offset);
         cnk_put(&ask->body, "}");
     }
     cnk_put(&ask->body, "]}\n");
@@ -85,7 +92,7 @@ static void put_answer(page_ask *ask) {
 
 static int group_add(page_ask *ask, const cnk_coord_listed *listed) {
     groups_state *s = ask->state;
-    if (s->count == GROUPS_MAX || !cnk_node_caller_sees(&ask->caller, CNK_RESOURCE_GROUP, listed->id)) return 0;
+    if (s->count == GROUPS_MAX || !cnk_runtime_caller_sees(&ask->caller, CNK_RESOURCE_GROUP, listed->id)) return 0;
     if (s->count == s->capacity) {
         const size_t room = s->capacity ? 2 * s->capacity : 64;
         group_row *more = cnk_arena_alloc(&ask->arena, room * sizeof *more);
@@ -109,7 +116,8 @@ static void take(page_ask *ask) {
     s->missing += lists && from->head.error;
     for (size_t i = 0; lists && !from->head.error && i < from->ret_group_count && !s->error; i++)
         s->error = group_add(ask, &from->ret_groups[i]);
-    if (!lists && !from->head.error && !s->error) s->error = cnk_page_offsets_take(ask, &s->offsets, from, s->at - 1);
+    if (!lists && !from->head.error && !s->error)
+        s->error = cnk_console_offsets_take(ask, &s->offsets, from, s->at - 1);
     cnk_broker_group_end(&s->op);
 }
 
@@ -125,10 +133,10 @@ static void go_on(page_ask *ask) {
     while (!s->error && ask->waiter && (s->partition < s->partition_count || s->at < s->count)) {
         s->op.done = answered;
         if (s->partition < s->partition_count)
-            cnk_page_group_ask(ask, &s->op, CNK_GROUP_LIST, (cnk_text){"", 0}, s->partition++);
+            cnk_console_group_ask(ask, &s->op, CNK_GROUP_LIST, (cnk_text){"", 0}, s->partition++);
         else
-            cnk_page_group_ask(ask, &s->op, CNK_GROUP_OFFSET_FETCH, s->groups[s->at++].name, -1);
-        const int rc = cnk_broker_group_anywhere(cnk_page_shard(ask), &s->op);
+            cnk_console_group_ask(ask, &s->op, CNK_GROUP_OFFSET_FETCH, s->groups[s->at++].name, -1);
+        const int rc = cnk_broker_group_anywhere(cnk_console_shard(ask), &s->op);
         if (rc == CNK_PENDING) return;
         if (rc < 0) s->op.call.head.error = rc;
         take(ask);
@@ -137,17 +145,17 @@ static void go_on(page_ask *ask) {
         ask->status = 503;
         ask->done(ask);
     } else {
-        cnk_page_offsets_ends(ask, &s->offsets, put_answer);
+        cnk_console_offsets_ends(ask, &s->offsets, put_answer);
     }
 }
 
-void cnk_page_groups(page_ask *ask) {
+void cnk_console_groups(page_ask *ask) {
     groups_state *s = ask->state = cnk_arena_alloc(&ask->arena, sizeof *s);
     if (!s) {
         ask->status = 503;
         ask->done(ask);
         return;
     }
-    *s = (groups_state){.partition_count = cnk_broker_group_partitions(cnk_page_shard(ask))};
+    *s = (groups_state){.partition_count = cnk_broker_group_partitions(cnk_console_shard(ask))};
     go_on(ask);
 }

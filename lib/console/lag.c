@@ -6,13 +6,15 @@
  * Rates need two looks. Samples of the last minute are kept for the groups that somebody looks at, LAG_GROUPS_MAX of them.
  *
  * Owner: shard 0's thread. */
+#include "console/lag.h"
+
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
-#include "console/lag.h"
+#include "console/console.h"
 
 enum {
     STILL_MS = 20000, /* committed nothing for so long: consumers mostly commit each 5 s */
@@ -62,7 +64,7 @@ static void put_partition(lag_says *to, const lag_view *v, const page_offset *o)
 
 /* ---- what is known ---------------------------------------------------------------------------------------------------- */
 
-static bool is_held(const page_offset *o) { return cnk_page_lag(o) > 0 && o->offset >= o->stable; }
+static bool is_held(const page_offset *o) { return cnk_console_lag(o) > 0 && o->offset >= o->stable; }
 
 static bool is_still(const lag_view *v, const page_offset *o) {
     return o->waits && !is_held(o) && v->now_ms - o->at_ms > STILL_MS;
@@ -74,7 +76,7 @@ static const page_offset *first_that(const lag_view *v, bool (*is)(const lag_vie
     *ret_count = 0;
     for (size_t i = 0; i < v->count; i++) {
         if (!is(v, &v->rows[i])) continue;
-        if (!first || cnk_page_lag(&v->rows[i]) > cnk_page_lag(first)) first = &v->rows[i];
+        if (!first || cnk_console_lag(&v->rows[i]) > cnk_console_lag(first)) first = &v->rows[i];
         ++*ret_count;
     }
     return first;
@@ -82,7 +84,7 @@ static const page_offset *first_that(const lag_view *v, bool (*is)(const lag_vie
 
 static bool lags(const lag_view *v, const page_offset *o) {
     (void)v;
-    return cnk_page_lag(o) > 0;
+    return cnk_console_lag(o) > 0;
 }
 static bool waits(const lag_view *v, const page_offset *o) {
     (void)v;
@@ -100,7 +102,7 @@ static bool held(const lag_view *v, const page_offset *o) {
 static const page_offset *crowded(const lag_view *v, int64_t lag) {
     for (size_t i = 0; i < v->count && v->rates.known && v->count > 2; i++) {
         const page_offset *o = &v->rows[i];
-        if (o->made * 5 > v->rates.made * 3 && cnk_page_lag(o) * 2 > lag) return o;
+        if (o->made * 5 > v->rates.made * 3 && cnk_console_lag(o) * 2 > lag) return o;
     }
     return NULL;
 }
@@ -159,10 +161,10 @@ static void say_still(lag_says *to, const lag_view *v, const page_offset *o, siz
                        : " The members are there, but commit nothing.");
 }
 
-void cnk_lag_say(const lag_view *v, lag_says *ret) {
+void cnk_console_lag_say(const lag_view *v, lag_says *ret) {
     size_t count;
     int64_t lag = 0;
-    for (size_t i = 0; i < v->count; i++) lag += cnk_page_lag(&v->rows[i]);
+    for (size_t i = 0; i < v->count; i++) lag += cnk_console_lag(&v->rows[i]);
     *ret = (lag_says){.title = "It keeps up.", .at = first_that(v, lags, &count)};
     const page_offset *o;
     if (v->members == 0) {
@@ -176,7 +178,7 @@ void cnk_lag_say(const lag_view *v, lag_says *ret) {
     } else if ((o = first_that(v, is_orphan, &count))) {
         ret->title = "Nobody reads one of the partitions.";
         ret->at = o;
-        put_count(ret, cnk_page_lag(o), "message");
+        put_count(ret, cnk_console_lag(o), "message");
         put(ret, " in ");
         put_partition(ret, v, o);
         put(ret, ", which no member of the group has.");
@@ -220,7 +222,7 @@ static void sample_drop(struct lag_group *g) {
     memmove(g->samples, g->samples + 1, --g->count * sizeof g->samples[0]);
 }
 
-void cnk_lag_free(lag_groups *all) {
+void cnk_console_lag_free(lag_groups *all) {
     for (size_t i = 0; i < LAG_GROUPS_MAX; i++) {
         while (all->at[i] && all->at[i]->count > 0) sample_drop(all->at[i]);
         cnk_free(all->at[i]);
@@ -244,7 +246,7 @@ static struct lag_group *find(lag_groups *all, const char *name) {
     return *to;
 }
 
-void cnk_lag_rates(lag_groups *all, const char *group, lag_view *v) {
+void cnk_console_lag_rates(lag_groups *all, const char *group, lag_view *v) {
     struct lag_group *g = strlen(group) <= LAG_NAME_MAX ? find(all, group) : NULL;
     v->rates.known = false;
     for (size_t i = 0; i < v->count; i++) /* who has committed nothing yet may have come a moment ago */

@@ -1,6 +1,6 @@
-/* Why a consumer group lags. page_lag.c says how it is found. */
-#ifndef CNK_NODE_PAGE_LAG_H
-#define CNK_NODE_PAGE_LAG_H
+/* Why a consumer group lags. lag.c says how it is found. */
+#ifndef CNK_CONSOLE_LAG_H
+#define CNK_CONSOLE_LAG_H
 
 #include "console/console.h"
 
@@ -31,7 +31,7 @@ typedef struct lag_says {
     const page_offset *at; /* the partition to look at; NULL: none */
 } lag_says;
 
-void cnk_lag_say(const lag_view *view, lag_says *ret_says);
+void cnk_console_lag_say(const lag_view *view, lag_says *ret_says);
 
 typedef struct lag_groups {
     struct lag_group *at[LAG_GROUPS_MAX];
@@ -39,7 +39,7 @@ typedef struct lag_groups {
 
 /* Fills in the rates, from what was there when somebody looked before, and remembers what is there now. Where nothing has been committed, at_ms becomes
  * the first look that has seen it so. */
-void cnk_lag_rates(lag_groups *all, const char *group, lag_view *view);
-void cnk_lag_free(lag_groups *all);
+void cnk_console_lag_rates(lag_groups *all, const char *group, lag_view *view);
+void cnk_console_lag_free(lag_groups *all);
 
 #endif

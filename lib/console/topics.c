@@ -4,10 +4,15 @@
  * is none. "missing" partitions are not on this node. Topics with messages of the last hour come first, the fullest ones before the others.
  *
  * Owner: shard 0's thread. */
+#include "console/topics.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/put.h"
 #include "console/console.h"
+#include "http/text.h"
+#include "io/system.h"
 
 enum { ACTIVE_MS = 3600000 };
 
@@ -33,7 +38,7 @@ static int order(const void *a, const void *b) {
 static void answered(cnk_list_offsets *op) {
     page_ask *ask = op->arg;
     topics_state *s = ask->state;
-    const int64_t now_ms = cnk_node_wall_ms();
+    const int64_t now_ms = cnk_wall_ms();
     for (size_t t = 0; t < s->count; t++) {
         topic_row *row = &s->rows[t];
         for (int32_t i = 0; i < row->partitions; i++) {
@@ -47,14 +52,13 @@ static void answered(cnk_list_offsets *op) {
         row->active = row->newest > now_ms - ACTIVE_MS;
     }
     if (s->count > 1) qsort(s->rows, s->count, sizeof *s->rows, order);
-    cnk_node_putf(&ask->body, "{\"now\":%" PRId64 ",\"total\":%zu,\"found\":%zu,\"topics\":[", now_ms, s->total,
-                  s->count);
+    cnk_putf(&ask->body, "{\"now\":%" PRId64 ",\"total\":%zu,\"found\":%zu,\"topics\":[", now_ms, s->total, s->count);
     for (size_t t = 0; t < s->count && t < ask->size; t++) {
         const topic_row *row = &s->rows[t];
-        cnk_node_putf(&ask->body,
-                      "%s\n{\"topic\":\"%s\",\"partitions\":%" PRId32 ",\"missing\":%" PRId32 ",\"start\":%" PRId64
-                      ",\"end\":%" PRId64 ",\"newest\":%" PRId64 "}",
-                      t ? "," : "", row->name, row->partitions, row->missing, row->start, row->end, row->newest);
+        cnk_putf(&ask->body,
+                 "%s\n{\"topic\":\"%s\",\"partitions\":%" PRId32 ",\"missing\":%" PRId32 ",\"start\":%" PRId64
+                 ",\"end\":%" PRId64 ",\"newest\":%" PRId64 "}",
+                 t ? "," : "", row->name, row->partitions, row->missing, row->start, row->end, row->newest);
     }
     cnk_put(&ask->body, "]}\n");
     ask->done(ask);
@@ -63,7 +67,7 @@ static void answered(cnk_list_offsets *op) {
 /* Internal topics are found when their name is asked for. */
 static bool is_wanted(const page_ask *ask, const cnk_meta_topic *topic) {
     const cnk_text name = {topic->name, topic->name_len};
-    return ask->filter.len > 0 ? cnk_node_text_has(name, ask->filter) : !topic->internal;
+    return ask->filter.len > 0 ? cnk_http_text_has(name, ask->filter) : !topic->internal;
 }
 
 static bool take(page_ask *ask, topics_state *s, const cnk_meta_topic *topic, cnk_list_offsets_part *parts) {
@@ -82,8 +86,8 @@ static bool take(page_ask *ask, topics_state *s, const cnk_meta_topic *topic, cn
     return true;
 }
 
-void cnk_page_topics(page_ask *ask) {
-    const cnk_view view = cnk_view_of(cnk_page_shard(ask), &ask->caller.context);
+void cnk_console_topics(page_ask *ask) {
+    const cnk_view view = cnk_view_of(cnk_console_shard(ask), &ask->caller.context);
     const cnk_meta_topic *topic;
     size_t partitions = 0;
     for (size_t it = 0; (topic = cnk_view_next(&view, &it));)
@@ -105,7 +109,7 @@ void cnk_page_topics(page_ask *ask) {
         const size_t wanted = ask->offsets.part_count + (size_t)topic->partition_count;
         if (is_wanted(ask, topic) && wanted <= partitions && !take(ask, s, topic, parts)) break;
     }
-    const int rc = cnk_broker_list_offsets(cnk_page_shard(ask), &ask->offsets);
+    const int rc = cnk_broker_list_offsets(cnk_console_shard(ask), &ask->offsets);
     if (rc == CNK_PENDING) return;
     for (size_t i = 0; rc < 0 && i < ask->offsets.part_count; i++) parts[i].error = rc;
     answered(&ask->offsets);

@@ -2,11 +2,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include <chronik/io_posix.h>
 #include <chronik/wal.h>
 
 #include "base/error.h"
 #include "base/mem.h"
-#include "node/internal.h"
+#include "datadir/identity.h"
+#include "runtime/runtime.h"
 #include "tier/tier.h"
 
 enum { PATH_BYTES = 4300 };

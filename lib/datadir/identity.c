@@ -41,6 +41,8 @@
  *     the rename undone                  as without the line
  *
  * Where the line cannot be written, as on a full disk, the node serves all the same, and the next start tries again. */
+#include "datadir/identity.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -49,7 +51,7 @@
 #include "base/crc32c.h"
 #include "base/error.h"
 #include "base/mem.h"
-#include "node/internal.h"
+#include "runtime/runtime.h"
 
 #define FORM "chronik-directory="
 

@@ -291,7 +291,7 @@ static int copy_all(rebuild *b) {
     return rc ? rc : finish(b);
 }
 
-int cnk_rebuild(const cnk_rebuild_options *options, chronik_error *err, cnk_uuid *ret_cluster_id) {
+int cnk_datadir_rebuild(const cnk_rebuild_options *options, chronik_error *err, cnk_uuid *ret_cluster_id) {
     chronik_error why = CHRONIK_ERROR_INIT;
     rebuild b = {.of = options, .err = &why, .sources = cnk_calloc(options->source_count, sizeof *b.sources)};
     int rc = b.sources ? open_sources(&b) : CHRONIK_ENOMEM;

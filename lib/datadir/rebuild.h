@@ -1,8 +1,8 @@
 /* rebuild: makes one node's data directory from copies of a lost cluster's directories. lib/backup/README.md says what is chosen, and why.
  *
  * Everything blocks, on a thread that has a loop to itself. */
-#ifndef CNK_BROKER_REBUILD_H
-#define CNK_BROKER_REBUILD_H
+#ifndef CNK_DATADIR_REBUILD_H
+#define CNK_DATADIR_REBUILD_H
 
 #include <chronik/io.h>
 
@@ -28,6 +28,6 @@ typedef struct cnk_rebuild_options {
 } cnk_rebuild_options;
 
 /* Durable when it returns 0. After a failure or a crash, all directories are garbage. */
-int cnk_rebuild(const cnk_rebuild_options *options, chronik_error *err, cnk_uuid *ret_cluster_id);
+int cnk_datadir_rebuild(const cnk_rebuild_options *options, chronik_error *err, cnk_uuid *ret_cluster_id);
 
 #endif

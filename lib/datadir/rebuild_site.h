@@ -1,6 +1,6 @@
 /* A data directory that a rebuild has open, without a broker: a source, or the new one. */
-#ifndef CNK_BROKER_REBUILD_SITE_H
-#define CNK_BROKER_REBUILD_SITE_H
+#ifndef CNK_DATADIR_REBUILD_SITE_H
+#define CNK_DATADIR_REBUILD_SITE_H
 
 #include "base/map.h"
 #include "broker/manifest.h"

@@ -1,18 +1,27 @@
 /* A data directory from the object store: recover.from.
  *
- *     lock ─► `recovering` ─► wal/ and packs/ (lib/backup; of a cluster: recover_cluster.c) ─► `identity` ─► `recovering` goes
+ *     lock ─► `recovering` ─► wal/ and packs/ (lib/backup; of a cluster: restore_cluster.c) ─► `identity` ─► `recovering` goes
  *
  * Crash rule: while `recovering` is there and `identity` is not, the next try deletes what there is, and begins anew. */
+#include "datadir/restore.h"
+
 #include <stdio.h>
 #include <string.h>
 
+#include <chronik/io_posix.h>
+
 #include "base/error.h"
 #include "base/mem.h"
-#include "datadir/restore.h"
+#include "datadir/identity.h"
+#include "datadir/restore_cluster.h"
+#include "runtime/config.h"
+#include "runtime/runtime.h"
+#include "runtime/state.h"
+#include "runtime/store.h"
 
 typedef struct directory {
     cnk_recovery r;
-    chronik_node *node; /* that starts; NULL: none does */
+    cnk_runtime *rt; /* that starts; NULL: none does */
     bool identity, data, recovering;
 } directory;
 
@@ -68,7 +77,7 @@ static void tell(const cnk_recovery *r, const char *url, bool cluster, const cnk
              "the data directory has been recovered from %s: %llu files, %llu MB, as of %s. What was stored later is "
              "lost. %s",
              url, (unsigned long long)result->files, (unsigned long long)((result->bytes + 999999) / 1000000),
-             cnk_node_time_text(moment_of(&r->copies, cluster), when),
+             cnk_runtime_time_text(moment_of(&r->copies, cluster), when),
              cluster ? "The old nodes must not run any more. This single node has all partitions of the cluster; "
                        "chronik-recovery(7) says how to add others"
                      : "The node that made the copy must not run any more");
@@ -88,7 +97,7 @@ static int has_cluster(const cnk_recovery *r, chronik_error *err, bool *ret_has)
 
 /* A node that has only lost its disk, and has recover.from among its options, must not take the store from a living cluster. */
 static int check_alone(const directory *d, chronik_error *err) {
-    if (!d->node || d->node->peer_count == 0) return 0;
+    if (!d->rt || d->rt->peer_count == 0) return 0;
     return cnk_error(err, CHRONIK_EINVAL, 0,
                      "it has a cluster's copies, and cluster.peers is set. If all nodes are lost, recover on one of "
                      "them without cluster.peers. To join the others, start without recover.from");
@@ -102,7 +111,7 @@ static int restore(cnk_recovery *r, bool cluster, chronik_error *err, cnk_backup
                                   &r->recoveries);
     if (!rc) rc = cnk_backup_find(store, r->store.self, &r->copies, err);
     if (!rc)
-        rc = cluster ? cnk_recovery_rebuild(r, err, ret_result)
+        rc = cluster ? cnk_datadir_restore_cluster(r, err, ret_result)
                      : cnk_backup_restore(r->io, r->path, store, r->store.self, r->copies.at, err, ret_result);
     if (!rc) rc = cnk_directory_recovered(r->io, r->path, ret_result->identity, r->recoveries, err);
     if (!rc) end(r);
@@ -120,15 +129,15 @@ static int recover(directory *d, const char *url, chronik_error *err) {
     const bool opened = rc == 0;
     if (!rc) rc = cnk_backup_find(r->store.ops, r->store.self, &r->copies, &why);
     const bool begins_empty =
-        opened && rc == CHRONIK_ENOTFOUND && d->node && cnk_conf_bool(r->conf, CNK_CONF_RECOVER_OPTIONAL);
+        opened && rc == CHRONIK_ENOTFOUND && d->rt && cnk_conf_bool(r->conf, CNK_CONF_RECOVER_OPTIONAL);
     if (!rc) rc = has_cluster(r, &why, &cluster);
     if (!rc && cluster) rc = check_alone(d, &why);
-    if (!rc && d->node) cnk_node_log(d->node, CHRONIK_LOG_INFO, "recovering the data directory from %s", url);
+    if (!rc && d->rt) cnk_runtime_log(d->rt, CHRONIK_LOG_INFO, "recovering the data directory from %s", url);
     if (!rc) rc = restore(r, cluster, &why, &result);
     if (!rc) tell(r, url, cluster, &result);
     cnk_store_close(&r->store);
     cnk_free(r->copies.at);
-    if (begins_empty) cnk_node_log(d->node, CHRONIK_LOG_WARN, "%s has no copy, so this node begins empty", url);
+    if (begins_empty) cnk_runtime_log(d->rt, CHRONIK_LOG_WARN, "%s has no copy, so this node begins empty", url);
     return rc && !begins_empty ? cnk_error(err, rc, 0, "nothing can be recovered from %s: %s", url, why.text) : 0;
 }
 
@@ -146,15 +155,15 @@ static int recover_if_empty(directory *d, const char *url, chronik_error *err) {
     return rc;
 }
 
-static void log_line(void *arg, const char *text) { cnk_node_log(arg, CHRONIK_LOG_WARN, "%s", text); }
+static void log_line(void *arg, const char *text) { cnk_runtime_log(arg, CHRONIK_LOG_WARN, "%s", text); }
 
 /* With data but no identity, the start says what is wrong. */
-int cnk_node_recover(chronik_node *node, chronik_error *err) {
-    const char *url = cnk_conf_text(node->conf, CNK_CONF_RECOVER_FROM);
-    directory d = {.r = {.io = node->io, .conf = node->conf, .line = log_line, .arg = node}, .node = node};
+int cnk_datadir_restore(cnk_runtime *rt, chronik_error *err) {
+    const char *url = cnk_conf_text(rt->conf, CNK_CONF_RECOVER_FROM);
+    directory d = {.r = {.io = rt->io, .conf = rt->conf, .line = log_line, .arg = rt}, .rt = rt};
     const int rc = url[0] ? recover_if_empty(&d, url, err) : 0;
     if (!rc && d.identity)
-        cnk_node_log(node, CHRONIK_LOG_INFO, "%s has data, so nothing is recovered from %s", d.r.path, url);
+        cnk_runtime_log(rt, CHRONIK_LOG_INFO, "%s has data, so nothing is recovered from %s", d.r.path, url);
     return rc;
 }
 

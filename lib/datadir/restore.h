@@ -1,9 +1,9 @@
-/* What recover.c and recover_cluster.c share. */
-#ifndef CNK_NODE_RECOVER_H
-#define CNK_NODE_RECOVER_H
+/* Restores a data directory from its backup in the object store. */
+#ifndef CNK_DATADIR_RESTORE_H
+#define CNK_DATADIR_RESTORE_H
 
 #include "backup/backup.h"
-#include "node/internal.h"
+#include "runtime/runtime.h"
 #include "store/store.h"
 
 enum { RECOVER_PATH_BYTES = 4200 };
@@ -19,7 +19,7 @@ typedef struct cnk_recovery {
     uint32_t recoveries; /* with this one */
 } cnk_recovery;
 
-/* Makes wal/ and packs/ from all copies. Of the result, the identity is a new one, and the sizes are sums. */
-int cnk_recovery_rebuild(const cnk_recovery *r, chronik_error *err, cnk_backup_result *ret_result);
+/* Where recover.from asks for it, and the data directory is empty: makes it from the newest copy there. */
+int cnk_datadir_restore(cnk_runtime *rt, chronik_error *err);
 
 #endif

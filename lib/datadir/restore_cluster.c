@@ -2,7 +2,9 @@
  *
  *     each copy is restored into recovering.{number}/ ─► datadir/rebuild.c makes wal/ and packs/ of them ─► these directories go
  *
- * It happens under the crash rule of recover.c. Runs on the thread that starts the node, with a loop of its own. */
+ * It happens under the crash rule of restore.c. Runs on the thread that starts the node, with a loop of its own. */
+#include "datadir/restore_cluster.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -10,9 +12,12 @@
 #include "base/crc32c.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "datadir/identity.h"
 #include "datadir/rebuild.h"
-#include "io/event.h"
 #include "datadir/restore.h"
+#include "io/event.h"
+#include "io/system.h"
+#include "runtime/store.h"
 
 #define FILE_BYTES (UINT64_C(16) << 20) /* little is written to the logs */
 #define LOOK_NS UINT64_C(500000)
@@ -68,7 +73,7 @@ static int restore_source(rebuilding *b, const cnk_backup_copy *copy, cnk_backup
     sum->bytes += one.bytes;
     cnk_uuid_format(&copy->directory_id, id);
     snprintf(text, sizeof text, "copy %zu is of directory %s: %llu MB, as of %s", ++b->count, id,
-             (unsigned long long)((one.bytes + 999999) / 1000000), cnk_node_time_text(copy->moment_ms, when));
+             (unsigned long long)((one.bytes + 999999) / 1000000), cnk_runtime_time_text(copy->moment_ms, when));
     say(b, text);
     return 0;
 }
@@ -89,7 +94,7 @@ static int restore_sources(rebuilding *b, cnk_backup_result *sum, chronik_error 
     return rc;
 }
 
-/* As directory.c has it. The metadata has features. */
+/* As identity.c has it. The metadata has features. */
 static void write_identity(const cnk_voter *self, const cnk_uuid *cluster_id, cnk_backup_result *result) {
     char directory[CNK_UUID_TEXT_SIZE], cluster[CNK_UUID_TEXT_SIZE], *text = result->identity;
     cnk_uuid_format(&self->directory, directory);
@@ -115,7 +120,7 @@ static int rebuild(rebuilding *b, cnk_backup_result *result, chronik_error *err)
                              .file_bytes = FILE_BYTES,
                              .self.node = named ? (int32_t)cnk_conf_int(r->conf, CNK_CONF_NODE_ID) : 1,
                              .recoveries = r->recoveries,
-                             .now_ms = cnk_node_wall_ms()};
+                             .now_ms = cnk_wall_ms()};
     cnk_objects *objects = NULL;
     cnk_uuid cluster_id;
     uint8_t entropy[16];
@@ -125,7 +130,7 @@ static int rebuild(rebuilding *b, cnk_backup_result *result, chronik_error *err)
     if (!rc) rc = cnk_objects_new(r->io, &r->store, false, &objects);
     if (rc) cnk_error(err, rc, 0, "out of memory");
     if (!rc) o.objects = cnk_objects_io(objects);
-    if (!rc) rc = cnk_rebuild(&o, err, &cluster_id);
+    if (!rc) rc = cnk_datadir_rebuild(&o, err, &cluster_id);
     if (!rc) rc = cnk_backup_announce(r->store.ops, r->store.self, &o.self.directory, r->recoveries, err);
     if (!rc) write_identity(&o.self, &cluster_id, result);
     cnk_objects_free(objects);
@@ -133,7 +138,7 @@ static int rebuild(rebuilding *b, cnk_backup_result *result, chronik_error *err)
     return rc;
 }
 
-int cnk_recovery_rebuild(const cnk_recovery *r, chronik_error *err, cnk_backup_result *ret_result) {
+int cnk_datadir_restore_cluster(const cnk_recovery *r, chronik_error *err, cnk_backup_result *ret_result) {
     rebuilding *b = cnk_calloc(1, sizeof *b);
     if (!b) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     b->r = r;

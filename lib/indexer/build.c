@@ -5,9 +5,15 @@
  * The log's memory is held while its records are copied, and no longer: the lane IDLE may stand still.
  *
  * A copied record is a `copied` and its key, value and headers. */
+#include "indexer/build.h"
+
 #include "base/assert.h"
 #include "base/mem.h"
+#include "indexer/coverage.h"
+#include "indexer/files.h"
 #include "indexer/indexer.h"
+#include "indexer/jobs.h"
+#include "log/batch_reader.h"
 
 enum { COPIED_RECORD, COPIED_UNKNOWN, COPIED_BATCH };
 
@@ -23,59 +29,59 @@ typedef struct copied {
 /* ---- a split ---------------------------------------------------------------------------------------------------------------- */
 
 /* What is damaged in the log is scanned, and not tried again before the next start. */
-static void read_failed(node_index *x, int error) {
+static void read_failed(cnk_indexer *x, int error) {
     index_split *split = NULL;
     if (error == CHRONIK_ECORRUPT || error == CHRONIK_ECORRUPTMESSAGE) split = cnk_calloc(1, sizeof *split);
     if (split) {
         split->scanned = true;
         split->place.offsets = (cnk_offsets){x->at, x->wanted.to};
         split->place.newest_ms = INT64_MAX;
-        if (cnk_index_cover(x, x->now, split)) {
-            cnk_index_part_end(x, true);
+        if (cnk_indexer_cover(x, x->now, split)) {
+            cnk_indexer_part_end(x, true);
             return;
         }
         cnk_free(split);
     }
-    cnk_index_part_failed(x);
+    cnk_indexer_part_failed(x);
 }
 
-static void split_drop(node_index *x) {
+static void split_drop(cnk_indexer *x) {
     cnk_list_push_back(&x->dead, &x->split->link);
     x->split = NULL;
 }
 
-static void written(node_index *x) {
+static void written(cnk_indexer *x) {
     const uint64_t offsets = (uint64_t)(x->split->place.offsets.to - x->split->place.offsets.from);
     if (!x->error) x->now->record_bytes = x->split->place.text / offsets + 1;
     if (!x->error) cnk_counter_add(&x->text, x->split->place.text);
     if (!x->error) x->now->fresh = false;
-    cnk_index_written(x);
+    cnk_indexer_written(x);
 }
 
 static int64_t finish_step(chronik_job *job) {
-    node_index *x = CNK_CONTAINER(job, node_index, job);
+    cnk_indexer *x = CNK_CONTAINER(job, cnk_indexer, job);
     if (atomic_load(&x->stopped)) return CHRONIK_JOB_DONE;
     return cnk_run_finish(x->run, &x->split->place, &x->made) ? CHRONIK_JOB_DONE : x->pause_ns;
 }
 
-static void finished(node_index *x) {
+static void finished(cnk_indexer *x) {
     if (atomic_load(&x->stopped)) {
         cnk_free(x->split);
         x->split = NULL;
-        cnk_index_part_end(x, false);
+        cnk_indexer_part_end(x, false);
         return;
     }
-    cnk_index_write(x, written);
+    cnk_indexer_write(x, written);
 }
 
 /* x->at: up to there the run has everything. */
-static void run_end(node_index *x) {
+static void run_end(cnk_indexer *x) {
     index_part *part = x->now;
     const int64_t to =
         x->any && x->last.end < x->at ? x->last.end : x->at; /* the log is recognized by its last batch */
     const uint64_t text = cnk_run_text(x->run), offsets = (uint64_t)(to - x->wanted.from);
     if (offsets == 0) {
-        cnk_index_part_failed(x);
+        cnk_indexer_part_failed(x);
         return;
     }
     /* There were fewer bytes than had been expected: it waits for more. */
@@ -83,12 +89,12 @@ static void run_end(node_index *x) {
     if (x->any && x->wanted.to == x->end && text < cnk_index_tail_bytes / 4 &&
         (part->record_bytes == 0 || each < part->record_bytes)) {
         part->record_bytes = each;
-        cnk_index_part_end(x, true);
+        cnk_indexer_part_end(x, true);
         return;
     }
     x->split = cnk_calloc(1, sizeof *x->split);
     if (!x->split) {
-        cnk_index_part_failed(x);
+        cnk_indexer_part_failed(x);
         return;
     }
     x->split->place = (cnk_split_place){.topic = part->key.topic,
@@ -97,27 +103,27 @@ static void run_end(node_index *x) {
                                         .last_offset = x->last.offset,
                                         .offsets = {x->wanted.from, to},
                                         .newest_ms = x->newest_ms,
-                                        .made_ms = cnk_index_loop(x)->ops->wall_ms(cnk_index_loop(x)->self),
+                                        .made_ms = cnk_indexer_loop(x)->ops->wall_ms(cnk_indexer_loop(x)->self),
                                         .text = text};
     part->empty_offsets = x->any ? 0 : offsets;
     if (x->any) {
         x->split->number = x->next_number++;
-        cnk_index_job(x, cnk_index_lane, finish_step, finished);
-    } else if (cnk_index_cover(x, part, x->split)) { /* markers, aborted records, or none at all */
+        cnk_indexer_job(x, cnk_index_lane, finish_step, finished);
+    } else if (cnk_indexer_cover(x, part, x->split)) { /* markers, aborted records, or none at all */
         x->split = NULL;
-        cnk_index_part_end(x, true);
+        cnk_indexer_part_end(x, true);
     } else {
         split_drop(x);
-        cnk_index_part_failed(x);
+        cnk_indexer_part_failed(x);
     }
 }
 
 /* ---- records into the run --------------------------------------------------------------------------------------------------- */
 
-static void read_more(node_index *x);
+static void read_more(cnk_indexer *x);
 
 /* False: the run is full. */
-static bool take(node_index *x, const copied *c, const uint8_t *bytes, index_batch *batch) {
+static bool take(cnk_indexer *x, const copied *c, const uint8_t *bytes, index_batch *batch) {
     bool took = true;
     if (c->kind == COPIED_BATCH) {
         *batch = (index_batch){c->offset, c->end, c->timestamp, c->crc};
@@ -146,8 +152,8 @@ static bool take(node_index *x, const copied *c, const uint8_t *bytes, index_bat
 }
 
 static int64_t take_step(chronik_job *job) {
-    node_index *x = CNK_CONTAINER(job, node_index, job);
-    const chronik_io *io = x->node->io;
+    cnk_indexer *x = CNK_CONTAINER(job, cnk_indexer, job);
+    const chronik_io *io = x->rt->io;
     const uint64_t until = io->jobs_ops->now_ns(io->jobs) + INDEX_STEP_NS;
     for (size_t i = 0; x->taken < x->records.len && !atomic_load(&x->stopped); i++) {
         copied c;
@@ -167,11 +173,11 @@ static int64_t take_step(chronik_job *job) {
     return CHRONIK_JOB_DONE;
 }
 
-static void taken(node_index *x) {
+static void taken(cnk_indexer *x) {
     const bool moved = x->next > x->at;
     if (moved) x->at = x->next;
     if (atomic_load(&x->stopped))
-        cnk_index_part_end(x, false);
+        cnk_indexer_part_end(x, false);
     else if (x->full || x->at >= x->wanted.to || !moved)
         run_end(x);
     else
@@ -180,7 +186,7 @@ static void taken(node_index *x) {
 
 /* ---- copying ---------------------------------------------------------------------------------------------------------------- */
 
-static void copy_record(node_index *x, const cnk_record *r) {
+static void copy_record(cnk_indexer *x, const cnk_record *r) {
     const uint64_t bytes =
         (uint64_t)(r->key_len > 0 ? r->key_len : 0) + (uint64_t)(r->value_len > 0 ? r->value_len : 0) + r->headers_len;
     copied c = {
@@ -197,13 +203,13 @@ static void copy_record(node_index *x, const cnk_record *r) {
 }
 
 /* Searches tell of what does not open, so they are to come by it. */
-static void copy_unknown(node_index *x, int64_t offset) {
+static void copy_unknown(cnk_indexer *x, int64_t offset) {
     const copied c = {.offset = offset > x->at ? offset : x->at, .kind = COPIED_UNKNOWN};
     cnk_write_bytes(&x->records, &c, sizeof c);
 }
 
 /* x->next: behind what has been copied of it. */
-static void copy_batch(node_index *x, const cnk_batch *b) {
+static void copy_batch(cnk_indexer *x, const cnk_batch *b) {
     const copied head = {.offset = b->base_offset,
                          .timestamp = b->max_timestamp,
                          .end = b->base_offset + b->last_offset_delta + 1,
@@ -227,43 +233,43 @@ static void copy_batch(node_index *x, const cnk_batch *b) {
 }
 
 static int64_t copy_step(chronik_job *job) {
-    node_index *x = CNK_CONTAINER(job, node_index, job);
-    const int rc = x->records.len < INDEX_RECORDS_BYTES ? cnk_fetched_batch(&x->fetched) : 0;
+    cnk_indexer *x = CNK_CONTAINER(job, cnk_indexer, job);
+    const int rc = x->records.len < INDEX_RECORDS_BYTES ? cnk_log_batch_reader_batch(&x->fetched) : 0;
     if (rc == 1 && x->fetched.batch.base_offset < x->wanted.to) {
         copy_batch(x, &x->fetched.batch);
         if (!x->error && !x->records.error && !atomic_load(&x->stopped)) return 0;
     }
     if (rc < 0) x->error = rc;
     if (x->records.error) x->error = x->records.error;
-    if (x->records.len < INDEX_RECORDS_BYTES) x->next = cnk_fetched_next_offset(&x->fetched);
+    if (x->records.len < INDEX_RECORDS_BYTES) x->next = cnk_log_batch_reader_next_offset(&x->fetched);
     return CHRONIK_JOB_DONE;
 }
 
-void cnk_index_fetch_end(node_index *x) {
-    cnk_fetched_free(&x->fetched);
+void cnk_indexer_fetch_end(cnk_indexer *x) {
+    cnk_log_batch_reader_free(&x->fetched);
     if (x->fetch_open) cnk_broker_fetch_end(&x->fetch);
 }
 
-static void copied_all(node_index *x) {
-    cnk_index_fetch_end(x);
+static void copied_all(cnk_indexer *x) {
+    cnk_indexer_fetch_end(x);
     if (atomic_load(&x->stopped))
-        cnk_index_part_end(x, false);
+        cnk_indexer_part_end(x, false);
     else if (x->error)
         read_failed(x, x->error);
     else
-        cnk_index_job(x, cnk_index_lane, take_step, taken);
+        cnk_indexer_job(x, cnk_index_lane, take_step, taken);
 }
 
 /* ---- reading ---------------------------------------------------------------------------------------------------------------- */
 
-void cnk_index_fetch(node_index *x, int64_t offset, uint32_t bytes, void (*done)(cnk_fetch *op)) {
-    x->fetched = (cnk_fetched){0};
+void cnk_indexer_fetch(cnk_indexer *x, int64_t offset, uint32_t bytes, void (*done)(cnk_fetch *op)) {
+    x->fetched = (cnk_log_batch_reader){0};
     x->part = (cnk_fetch_part){.route.topic_id = x->now->key.topic,
                                .route.partition = x->now->key.partition,
                                .leader_epoch = -1,
                                .offset = offset,
                                .bytes_max = bytes};
-    x->fetch = (cnk_fetch){.context = &cnk_index_context,
+    x->fetch = (cnk_fetch){.context = &cnk_indexer_context,
                            .read_committed = true,
                            .any_replica = true,
                            .bytes_max = bytes,
@@ -271,7 +277,7 @@ void cnk_index_fetch(node_index *x, int64_t offset, uint32_t bytes, void (*done)
                            .part_count = 1,
                            .done = done,
                            .arg = x};
-    const int rc = cnk_broker_fetch(x->node->shards[0].broker, &x->fetch);
+    const int rc = cnk_broker_fetch(x->rt->shards[0].broker, &x->fetch);
     x->fetch_open = rc >= 0;
     if (rc == CNK_PENDING) return;
     if (rc < 0) x->part.error = rc;
@@ -279,28 +285,28 @@ void cnk_index_fetch(node_index *x, int64_t offset, uint32_t bytes, void (*done)
 }
 
 static void fetched(cnk_fetch *op) {
-    node_index *x = op->arg;
+    cnk_indexer *x = op->arg;
     const cnk_fetch_part *p = &x->part;
     if (p->error) {
         const int error = p->error;
-        cnk_index_fetch_end(x);
+        cnk_indexer_fetch_end(x);
         read_failed(x, error);
         return;
     }
-    cnk_fetched_set(&x->fetched, p->slices, p->slice_count, x->at, x->wanted.to);
-    cnk_fetched_set_aborted(&x->fetched, p->aborted, p->aborted_count);
+    cnk_log_batch_reader_set(&x->fetched, p->slices, p->slice_count, x->at, x->wanted.to);
+    cnk_log_batch_reader_set_aborted(&x->fetched, p->aborted, p->aborted_count);
     x->records.len = x->taken = 0;
     x->next = x->at;
     x->error = 0;
-    cnk_index_job(x, CHRONIK_LANE_COMPUTE, copy_step, copied_all);
+    cnk_indexer_job(x, CHRONIK_LANE_COMPUTE, copy_step, copied_all);
 }
 
-static void read_more(node_index *x) { cnk_index_fetch(x, x->at, INDEX_READ_BYTES, fetched); }
+static void read_more(cnk_indexer *x) { cnk_indexer_fetch(x, x->at, INDEX_READ_BYTES, fetched); }
 
-void cnk_index_run(node_index *x) {
+void cnk_indexer_build(cnk_indexer *x) {
     if (!x->run) x->run = cnk_run_new();
     if (!x->run) {
-        cnk_index_part_failed(x);
+        cnk_indexer_part_failed(x);
         return;
     }
     cnk_run_begin(x->run, x->wanted.from);

@@ -1,9 +1,10 @@
 /* Which offsets of a partition have a split. What none has is scanned by searches, and indexed when there is time: the newest first.
  *
  * A view never changes: searches go on with the one they have begun with, whose files stay until then. */
-#include "indexer/indexer.h"
+#include "indexer/coverage.h"
 
 #include "base/mem.h"
+#include "indexer/indexer.h"
 
 #ifdef CNK_TEST_HOOKS
 uint64_t cnk_index_tail_bytes = UINT64_C(4) << 20, cnk_index_run_bytes = CNK_RUN_TEXT_MAX, cnk_index_look_ms = 1000;
@@ -12,7 +13,7 @@ unsigned cnk_index_lane = CHRONIK_LANE_IDLE;
 
 /* ---- splits ----------------------------------------------------------------------------------------------------------- */
 
-index_split *cnk_index_object_of(const index_split *s, const char *key) {
+index_split *cnk_indexer_object_of(const index_split *s, const char *key) {
     index_split *object = cnk_calloc(1, sizeof *object);
     char *copy = object ? cnk_memdup(key, strlen(key) + 1) : NULL;
     if (!copy) {
@@ -24,30 +25,30 @@ index_split *cnk_index_object_of(const index_split *s, const char *key) {
     return object;
 }
 
-void cnk_index_split_free(index_split *s) {
+void cnk_indexer_split_free(index_split *s) {
     cnk_free(s->key);
     cnk_free(s);
 }
 
-void cnk_index_splits_free(cnk_list *list) {
-    for (cnk_list *l; (l = cnk_list_pop_front(list));) cnk_index_split_free(CNK_CONTAINER(l, index_split, link));
+void cnk_indexer_splits_free(cnk_list *list) {
+    for (cnk_list *l; (l = cnk_list_pop_front(list));) cnk_indexer_split_free(CNK_CONTAINER(l, index_split, link));
 }
 
-bool cnk_index_places_equal(const cnk_split_place *a, const cnk_split_place *b) {
+bool cnk_indexer_places_equal(const cnk_split_place *a, const cnk_split_place *b) {
     return cnk_uuid_equal(&a->topic, &b->topic) && a->partition == b->partition && a->offsets.from == b->offsets.from &&
            a->offsets.to == b->offsets.to && a->last_crc == b->last_crc && a->made_ms == b->made_ms;
 }
 
 static int64_t span_of(const index_split *s) { return s->place.offsets.to - s->place.offsets.from; }
 
-void cnk_index_found(index_part *part, index_split *split) {
+void cnk_indexer_found(index_part *part, index_split *split) {
     cnk_list *at = part->found.next;
     while (at != &part->found && span_of(CNK_CONTAINER(at, index_split, link)) >= span_of(split)) at = at->next;
     cnk_list_push_back(at, &split->link); /* before it */
 }
 
 /* sign: 1 or -1. */
-static void count(node_index *x, const index_split *s, int sign) {
+static void count(cnk_indexer *x, const index_split *s, int sign) {
     const uint64_t bytes = (uint64_t)sign * s->bytes;
     if (s->local) x->bytes += bytes;
     if (s->local && s->key) x->spare_bytes += bytes;
@@ -55,7 +56,7 @@ static void count(node_index *x, const index_split *s, int sign) {
     if (s->bytes > 0) x->splits += (uint64_t)sign;
 }
 
-void cnk_index_key_set(node_index *x, index_split *s, char *key) {
+void cnk_indexer_key_set(cnk_indexer *x, index_split *s, char *key) {
     count(x, s, -1);
     cnk_free(s->key);
     s->key = key;
@@ -64,7 +65,7 @@ void cnk_index_key_set(node_index *x, index_split *s, char *key) {
 
 /* ---- views ------------------------------------------------------------------------------------------------------------ */
 
-size_t cnk_index_before(const index_view *view, int64_t offset) {
+size_t cnk_indexer_before(const index_view *view, int64_t offset) {
     size_t low = 0, high = view ? view->count : 0;
     while (low < high) {
         const size_t middle = low + (high - low) / 2;
@@ -76,13 +77,13 @@ size_t cnk_index_before(const index_view *view, int64_t offset) {
     return low;
 }
 
-index_split *cnk_index_same(const index_part *part, const index_split *split) {
-    const size_t before = cnk_index_before(part->view, split->place.offsets.to);
+index_split *cnk_indexer_same(const index_part *part, const index_split *split) {
+    const size_t before = cnk_indexer_before(part->view, split->place.offsets.to);
     index_split *s = before > 0 ? part->view->at[before - 1] : NULL;
-    return s && s->bytes == split->bytes && cnk_index_places_equal(&s->place, &split->place) ? s : NULL;
+    return s && s->bytes == split->bytes && cnk_indexer_places_equal(&s->place, &split->place) ? s : NULL;
 }
 
-void cnk_index_view_free(node_index *x, index_view *view) {
+void cnk_indexer_view_free(cnk_indexer *x, index_view *view) {
     if (!view || --view->refs > 0) return;
     for (size_t i = 0; i < view->count; i++)
         if (--view->at[i]->refs == 0) cnk_list_push_back(&x->dead, &view->at[i]->link);
@@ -100,18 +101,18 @@ static void view_add(index_view *v, index_split *s) {
     v->at[v->count++] = s;
 }
 
-static void view_set(node_index *x, index_part *part, index_view *view) {
+static void view_set(cnk_indexer *x, index_part *part, index_view *view) {
     index_view *old = part->view;
     part->view = view;
     for (size_t i = 0; old && i < old->count; i++) count(x, old->at[i], -1);
     for (size_t i = 0; view && i < view->count; i++) count(x, view->at[i], 1);
-    cnk_index_view_free(x, old);
+    cnk_indexer_view_free(x, old);
 }
 
 /* What overlaps the offsets goes; `split`, unless NULL, takes its place. False: no memory. */
-static bool replace(node_index *x, index_part *part, cnk_offsets offsets, index_split *split) {
+static bool replace(cnk_indexer *x, index_part *part, cnk_offsets offsets, index_split *split) {
     const index_view *old = part->view;
-    const size_t all = old ? old->count : 0, before = cnk_index_before(old, offsets.to);
+    const size_t all = old ? old->count : 0, before = cnk_indexer_before(old, offsets.to);
     index_view *v = view_new(all + 1);
     if (!v) return false;
     for (size_t i = 0; old && i < before && old->at[i]->place.offsets.to <= offsets.from; i++) view_add(v, old->at[i]);
@@ -128,7 +129,7 @@ static bool goes_before(const index_split *a, const index_split *b) {
 }
 
 /* One file goes: first those that the store has too, the oldest first. False: none could. */
-static bool drop_file(node_index *x) {
+static bool drop_file(cnk_indexer *x) {
     index_part *from = NULL;
     const index_split *first = NULL;
     size_t it = 0;
@@ -141,15 +142,15 @@ static bool drop_file(node_index *x) {
         }
     if (!first) return false;
     if (!first->key) x->brim_bytes = x->bytes - x->spare_bytes - first->bytes;
-    index_split *object = first->key ? cnk_index_object_of(first, first->key) : NULL;
+    index_split *object = first->key ? cnk_indexer_object_of(first, first->key) : NULL;
     if ((object || !first->key) && replace(x, from, first->place.offsets, object)) return true;
-    if (object) cnk_index_split_free(object);
+    if (object) cnk_indexer_split_free(object);
     return false;
 }
 
 /* ---- covering --------------------------------------------------------------------------------------------------------- */
 
-bool cnk_index_cover(node_index *x, index_part *part, index_split *split) {
+bool cnk_indexer_cover(cnk_indexer *x, index_part *part, index_split *split) {
     if (!replace(x, part, split->place.offsets, split)) return false;
     while (x->bytes_max > 0 && x->bytes > x->bytes_max && drop_file(x)) {
     }
@@ -157,19 +158,19 @@ bool cnk_index_cover(node_index *x, index_part *part, index_split *split) {
 }
 
 /* The object of a split that goes is deleted, unless only its file was damaged: then the object takes its place. */
-static void leave(const node_index *x, index_part *part, const index_split *s) {
+static void leave(const cnk_indexer *x, index_part *part, const index_split *s) {
     if (!s->key) return;
     const bool sound = s->local && !s->stale && s->place.offsets.to > x->start;
-    index_split *object = sound ? NULL : cnk_index_object_of(s, s->key);
+    index_split *object = sound ? NULL : cnk_indexer_object_of(s, s->key);
     if (object) cnk_list_push_back(&part->unwanted, &object->link);
     part->list_due |= !object || atomic_load(&s->damaged);
 }
 
-static bool stays(const node_index *x, const index_split *s) {
+static bool stays(const cnk_indexer *x, const index_split *s) {
     return s->place.offsets.to > x->start && !s->stale && !atomic_load(&s->damaged);
 }
 
-void cnk_index_uncover(node_index *x, index_part *part, bool all) {
+void cnk_indexer_uncover(cnk_indexer *x, index_part *part, bool all) {
     const index_view *old = part->view;
     size_t kept = 0;
     while (old && !all && kept < old->count && stays(x, old->at[kept])) kept++;
@@ -187,12 +188,12 @@ void cnk_index_uncover(node_index *x, index_part *part, bool all) {
 /* ---- gaps --------------------------------------------------------------------------------------------------------------- */
 
 /* Old records are indexed only where there is room: what has been dropped for the budget would come back for ever. */
-static bool has_room(const node_index *x) {
+static bool has_room(const cnk_indexer *x) {
     const uint64_t most = x->brim_bytes < x->bytes_max ? x->brim_bytes : x->bytes_max;
     return x->bytes_max == 0 || x->bytes - x->spare_bytes < most / 10 * 9;
 }
 
-bool cnk_index_gap(const node_index *x, const index_part *part, cnk_offsets *ret) {
+bool cnk_indexer_gap(const cnk_indexer *x, const index_part *part, cnk_offsets *ret) {
     const index_view *v = part->view;
     const uint64_t each = part->record_bytes ? part->record_bytes : 256;
     /* Compaction and recoveries leave many offsets without a record. */

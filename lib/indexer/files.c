@@ -2,15 +2,18 @@
  *
  * Write order: NUMBER.new → its bytes → renamed. Nothing is synced, and no checkpoint knows of it. Crash rule: a file may be missing, short or
  * damaged at any time; then it is deleted, and its records are scanned. */
-#include "indexer/indexer.h"
+#include "indexer/files.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "indexer/coverage.h"
+#include "indexer/indexer.h"
+#include "indexer/jobs.h"
 
 /* The caller frees it; NULL: no memory. */
-static char *name_of(const node_index *x, uint64_t number, const char *ending) {
+static char *name_of(const cnk_indexer *x, uint64_t number, const char *ending) {
     const size_t size = strlen(x->dir) + INDEX_NAME_BYTES;
     char *name = cnk_malloc(size);
     if (name) snprintf(name, size, "%s/%016llx%s", x->dir, (unsigned long long)number, ending);
@@ -20,7 +23,7 @@ static char *name_of(const node_index *x, uint64_t number, const char *ending) {
 /* ---- at the start ------------------------------------------------------------------------------------------------------- */
 
 static int on_name(void *arg, const char *name) {
-    node_index *x = arg;
+    cnk_indexer *x = arg;
     char *end;
     const uint64_t number = strtoull(name, &end, 16);
     void *items = x->numbers;
@@ -36,14 +39,14 @@ static int on_name(void *arg, const char *name) {
     return 0;
 }
 
-void cnk_index_list(node_index *x) {
-    const chronik_io *io = x->node->io;
+void cnk_indexer_list(cnk_indexer *x) {
+    const chronik_io *io = x->rt->io;
     (void)io->disk_ops->list(io->disk, x->dir, on_name, x, NULL);
 }
 
 /* Its directory; NULL: it is none that can be used. */
-static index_split *read_found(const node_index *x, uint64_t number) {
-    const chronik_io *io = x->node->io;
+static index_split *read_found(const cnk_indexer *x, uint64_t number) {
+    const chronik_io *io = x->rt->io;
     chronik_file *file = NULL;
     index_split *split = NULL;
     uint8_t trailer[CNK_SPLIT_TRAILER_BYTES], *tail = NULL;
@@ -68,18 +71,18 @@ out:
     return split;
 }
 
-static void remove_file(const node_index *x, uint64_t number) {
+static void remove_file(const cnk_indexer *x, uint64_t number) {
     static const char *const endings[] = {".split", ".new"};
     for (int i = 0; i < 2; i++) {
         char *name = name_of(x, number, endings[i]);
-        if (name) (void)x->node->io->disk_ops->unlink(x->node->io->disk, name, NULL);
+        if (name) (void)x->rt->io->disk_ops->unlink(x->rt->io->disk, name, NULL);
         cnk_free(name);
     }
 }
 
 /* One at a time: the next step of the job has the next. */
 static int64_t read_step(chronik_job *job) {
-    node_index *x = CNK_CONTAINER(job, node_index, job);
+    cnk_indexer *x = CNK_CONTAINER(job, cnk_indexer, job);
     if (x->number_count == 0 || atomic_load(&x->stopped)) return CHRONIK_JOB_DONE;
     const uint64_t number = x->numbers[--x->number_count];
     index_split *split = read_found(x, number);
@@ -90,40 +93,40 @@ static int64_t read_step(chronik_job *job) {
     return 0;
 }
 
-void cnk_index_read_found(node_index *x, void (*then)(node_index *x)) {
-    cnk_index_job(x, CHRONIK_LANE_BACKGROUND, read_step, then);
+void cnk_indexer_read_found(cnk_indexer *x, void (*then)(cnk_indexer *x)) {
+    cnk_indexer_job(x, CHRONIK_LANE_BACKGROUND, read_step, then);
 }
 
 /* ---- reading ------------------------------------------------------------------------------------------------------------ */
 
-int cnk_index_directory(const index_split *split, const uint8_t *tail, cnk_split *ret) {
+int cnk_indexer_directory(const index_split *split, const uint8_t *tail, cnk_split *ret) {
     const int rc = cnk_split_open(tail, split->tail, split->bytes, ret);
-    return rc ? rc : cnk_index_places_equal(&ret->place, &split->place) ? 0 : CHRONIK_ECORRUPT;
+    return rc ? rc : cnk_indexer_places_equal(&ret->place, &split->place) ? 0 : CHRONIK_ECORRUPT;
 }
 
-int cnk_index_read(void *reader, uint64_t pos, void *to, size_t len) {
+int cnk_indexer_read(void *reader, uint64_t pos, void *to, size_t len) {
     const index_reader *r = reader;
     const int64_t n = r->io->disk_ops->read(r->io->disk, r->file, to, len, pos, NULL);
     return n == (int64_t)len ? 0 : n < 0 ? (int)n : CHRONIK_ECORRUPT;
 }
 
-int cnk_index_reader_open(const node_index *x, const index_split *split, index_reader *r) {
+int cnk_indexer_reader_open(const cnk_indexer *x, const index_split *split, index_reader *r) {
     char *name = name_of(x, split->number, ".split");
-    r->io = x->node->io;
+    r->io = x->rt->io;
     r->tail = cnk_malloc(split->tail);
     int rc = name && r->tail ? 0 : CHRONIK_ENOMEM;
     if (!rc) rc = r->io->disk_ops->open(r->io->disk, name, CHRONIK_OPEN_READ, NULL, &r->file);
-    if (!rc) rc = cnk_index_read(r, split->bytes - split->tail, r->tail, split->tail);
+    if (!rc) rc = cnk_indexer_read(r, split->bytes - split->tail, r->tail, split->tail);
     cnk_free(name);
-    return rc ? rc : cnk_index_directory(split, r->tail, &r->directory);
+    return rc ? rc : cnk_indexer_directory(split, r->tail, &r->directory);
 }
 
-void cnk_index_reader_close(index_reader *r) {
+void cnk_indexer_reader_close(index_reader *r) {
     if (r->file) r->io->disk_ops->close(r->io->disk, r->file);
     cnk_free(r->tail);
 }
 
-int cnk_index_blame(index_split *split, int error) {
+int cnk_indexer_blame(index_split *split, int error) {
     if (error == CHRONIK_ECORRUPT || error == CHRONIK_ENOTFOUND || error == CHRONIK_EIO ||
         error == CHRONIK_EUNSUPPORTED)
         atomic_store(&split->damaged, true);
@@ -133,32 +136,32 @@ int cnk_index_blame(index_split *split, int error) {
 /* ---- deleting ----------------------------------------------------------------------------------------------------------- */
 
 static int64_t delete_step(chronik_job *job) {
-    node_index *x = CNK_CONTAINER(job, node_index, job);
+    cnk_indexer *x = CNK_CONTAINER(job, cnk_indexer, job);
     cnk_list *first = cnk_list_pop_front(&x->handed);
     if (!first) return CHRONIK_JOB_DONE;
     index_split *split = CNK_CONTAINER(first, index_split, link);
     if (split->local) remove_file(x, split->number);
-    cnk_index_split_free(split);
+    cnk_indexer_split_free(split);
     return 0;
 }
 
-void cnk_index_delete_dead(node_index *x, void (*then)(node_index *x)) {
+void cnk_indexer_delete_dead(cnk_indexer *x, void (*then)(cnk_indexer *x)) {
     cnk_list_move(&x->dead, &x->handed);
-    cnk_index_job(x, CHRONIK_LANE_BACKGROUND, delete_step, then);
+    cnk_indexer_job(x, CHRONIK_LANE_BACKGROUND, delete_step, then);
 }
 
 /* ---- writing ------------------------------------------------------------------------------------------------------------ */
 
-static bool has_room(node_index *x) {
-    const chronik_io *io = x->node->io;
+static bool has_room(cnk_indexer *x) {
+    const chronik_io *io = x->rt->io;
     chronik_disk_space space = {0};
     if (io->disk_ops->space(io->disk, x->dir, NULL, &space)) return true; /* it is not known */
     if (x->bytes_max == 0) x->bytes_max = space.total_bytes / INDEX_SHARE + 1;
     return space.usable_bytes >= space.total_bytes / INDEX_SHARE;
 }
 
-int cnk_index_create(node_index *x, uint64_t number, chronik_file **ret_file) {
-    const chronik_io *io = x->node->io;
+int cnk_indexer_create(cnk_indexer *x, uint64_t number, chronik_file **ret_file) {
+    const chronik_io *io = x->rt->io;
     char *name = name_of(x, number, ".new");
     int rc = name ? io->disk_ops->mkdir(io->disk, x->dir, NULL) : CHRONIK_ENOMEM;
     if (!rc || rc == CHRONIK_EEXIST) rc = has_room(x) ? 0 : CHRONIK_ENOSPC;
@@ -169,8 +172,8 @@ int cnk_index_create(node_index *x, uint64_t number, chronik_file **ret_file) {
     return rc;
 }
 
-int cnk_index_append(const node_index *x, chronik_file *file, index_split *split, cnk_text bytes, bool last) {
-    const chronik_io *io = x->node->io;
+int cnk_indexer_append(const cnk_indexer *x, chronik_file *file, index_split *split, cnk_text bytes, bool last) {
+    const chronik_io *io = x->rt->io;
     const struct iovec all = {(void *)(uintptr_t)bytes.p, bytes.len};
     const uint64_t pos = split->bytes;
     split->bytes += bytes.len;
@@ -179,8 +182,8 @@ int cnk_index_append(const node_index *x, chronik_file *file, index_split *split
     return io->disk_ops->write(io->disk, file, &all, 1, pos, NULL);
 }
 
-int cnk_index_publish(const node_index *x, uint64_t number, chronik_file *file, int error) {
-    const chronik_io *io = x->node->io;
+int cnk_indexer_publish(const cnk_indexer *x, uint64_t number, chronik_file *file, int error) {
+    const chronik_io *io = x->rt->io;
     char *name = name_of(x, number, ".split"), *new = name_of(x, number, ".new");
     if (file) io->disk_ops->close(io->disk, file);
     if (!error) error = name && new ? io->disk_ops->rename(io->disk, new, name, NULL) : CHRONIK_ENOMEM;
@@ -191,14 +194,14 @@ int cnk_index_publish(const node_index *x, uint64_t number, chronik_file *file, 
 }
 
 static int64_t write_step(chronik_job *job) {
-    node_index *x = CNK_CONTAINER(job, node_index, job);
+    cnk_indexer *x = CNK_CONTAINER(job, cnk_indexer, job);
     chronik_file *file = NULL;
-    int rc = cnk_index_create(x, x->split->number, &file);
-    if (!rc) rc = cnk_index_append(x, file, x->split, x->made, true);
-    x->error = cnk_index_publish(x, x->split->number, file, rc);
+    int rc = cnk_indexer_create(x, x->split->number, &file);
+    if (!rc) rc = cnk_indexer_append(x, file, x->split, x->made, true);
+    x->error = cnk_indexer_publish(x, x->split->number, file, rc);
     return CHRONIK_JOB_DONE;
 }
 
-void cnk_index_write(node_index *x, void (*then)(node_index *x)) {
-    cnk_index_job(x, CHRONIK_LANE_BACKGROUND, write_step, then);
+void cnk_indexer_write(cnk_indexer *x, void (*then)(cnk_indexer *x)) {
+    cnk_indexer_job(x, CHRONIK_LANE_BACKGROUND, write_step, then);
 }

@@ -10,19 +10,24 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "indexer/coverage.h"
+#include "indexer/files.h"
+#include "indexer/jobs.h"
+#include "indexer/schedule.h"
+#include "runtime/runtime.h"
 
-static void next_turn(node_index *x);
+static void next_turn(cnk_indexer *x);
 
 /* ---- partitions --------------------------------------------------------------------------------------------------------- */
 
-static void look_in(node_index *x, uint64_t ms) {
-    const chronik_loop *loop = cnk_index_loop(x);
+static void look_in(cnk_indexer *x, uint64_t ms) {
+    const chronik_loop *loop = cnk_indexer_loop(x);
     loop->ops->timer_set(loop->self, x->timer, loop->ops->now_ns(loop->self) + ms * 1000000u);
 }
 
 static uint64_t visit_ms(void) { return cnk_index_look_ms * INDEX_VISIT_LOOKS; }
 
-static index_part *part_of(node_index *x, const cnk_meta_topic *topic, int32_t partition) {
+static index_part *part_of(cnk_indexer *x, const cnk_meta_topic *topic, int32_t partition) {
     const index_key key = {topic->id, partition};
     index_part *part = cnk_map_get_bytes(&x->parts, &key, sizeof key);
     if (part) return part;
@@ -38,14 +43,14 @@ static index_part *part_of(node_index *x, const cnk_meta_topic *topic, int32_t p
     return NULL;
 }
 
-static void part_empty(node_index *x, index_part *part) {
-    cnk_index_uncover(x, part, true);
+static void part_empty(cnk_indexer *x, index_part *part) {
+    cnk_indexer_uncover(x, part, true);
     for (cnk_list *l; (l = cnk_list_pop_front(&part->found));) cnk_list_push_back(&x->dead, l);
-    cnk_index_splits_free(&part->unwanted);
+    cnk_indexer_splits_free(&part->unwanted);
 }
 
 /* Its topic is deleted or is not searchable any more, or this node has no replica of it any more. */
-static void part_free(node_index *x, index_part *part) {
+static void part_free(cnk_indexer *x, index_part *part) {
     cnk_map_remove_bytes(&x->parts, &part->key, sizeof part->key);
     cnk_list_remove(&part->link);
     part_empty(x, part);
@@ -68,10 +73,10 @@ static bool has_news(index_part *part, const cnk_meta_leader *leader) {
 }
 
 /* Without news, too, records expire and go to the store, and a leader elsewhere uploads splits. */
-static void look_at(node_index *x, index_part *part, const cnk_meta_topic *topic) {
+static void look_at(cnk_indexer *x, index_part *part, const cnk_meta_topic *topic) {
     const cnk_meta_leader *leader = topic->partitions[part->key.partition].leader;
     const cnk_leader now = cnk_leader_of(leader);
-    const uint64_t now_ns = cnk_index_loop(x)->ops->now_ns(cnk_index_loop(x)->self);
+    const uint64_t now_ns = cnk_indexer_loop(x)->ops->now_ns(cnk_indexer_loop(x)->self);
     part->round = x->round;
     if (cnk_list_linked(&part->link) || part == x->now) return;
     if (now.id != part->leader.id || now.epoch != part->leader.epoch || part->retired == topic->settings.searchable) {
@@ -79,7 +84,7 @@ static void look_at(node_index *x, index_part *part, const cnk_meta_topic *topic
         part->list_due = true;
     }
     part->leader = now;
-    part->leads = now.id == x->node->identity.node_id;
+    part->leads = now.id == x->rt->identity.node_id;
     part->retired = !topic->settings.searchable;
     part->compacted = topic->settings.compact;
     if (has_news(part, leader))
@@ -92,10 +97,10 @@ static void look_at(node_index *x, index_part *part, const cnk_meta_topic *topic
     cnk_list_push_back(&x->due, &part->link);
 }
 
-static bool is_here(const node_index *x, const cnk_meta_partition *p) {
+static bool is_here(const cnk_indexer *x, const cnk_meta_partition *p) {
     for (size_t i = 0; i < p->replica_count; i++)
-        if (p->replicas[i] == x->node->identity.node_id) return true;
-    return cnk_leader_of(p->leader).id == x->node->identity.node_id;
+        if (p->replicas[i] == x->rt->identity.node_id) return true;
+    return cnk_leader_of(p->leader).id == x->rt->identity.node_id;
 }
 
 /* A leader deletes the objects of a topic that is not searchable any more, before it forgets the partition. */
@@ -105,8 +110,8 @@ static bool has_objects_left(const index_part *part) {
 }
 
 /* True: there is a searchable topic. */
-static bool look_at_all(node_index *x) {
-    const cnk_view view = cnk_view_of(x->node->shards[0].broker, &cnk_index_context);
+static bool look_at_all(cnk_indexer *x) {
+    const cnk_view view = cnk_view_of(x->rt->shards[0].broker, &cnk_indexer_context);
     size_t it = 0;
     bool any = false;
     x->round++;
@@ -122,14 +127,13 @@ static bool look_at_all(node_index *x) {
     return any;
 }
 
-static void forget_others(node_index *x) {
+static void forget_others(cnk_indexer *x) {
     cnk_list others; /* the map must not change while it is walked */
     size_t it = 0;
     cnk_list_init(&others);
     for (index_part *part; (part = cnk_map_next(&x->parts, &it));) {
         if (part->round == x->round || part == x->now) continue;
-        const cnk_meta_topic *topic =
-            cnk_meta_topic_by_id(cnk_shard_image(x->node->shards[0].broker), &part->key.topic);
+        const cnk_meta_topic *topic = cnk_meta_topic_by_id(cnk_shard_image(x->rt->shards[0].broker), &part->key.topic);
         if (topic && !topic->settings.searchable && has_objects_left(part)) {
             look_at(x, part, topic);
             continue;
@@ -141,7 +145,7 @@ static void forget_others(node_index *x) {
 }
 
 static void look(void *arg) {
-    node_index *x = arg;
+    cnk_indexer *x = arg;
     if (atomic_load(&x->stopped)) return;
     x->look_ms = x->look_ms * 2 < visit_ms() ? x->look_ms * 2 : visit_ms();
     x->crowded = x->store_down = false;
@@ -150,12 +154,12 @@ static void look(void *arg) {
     if (any || x->parts.count > 0) look_in(x, x->look_ms);
     if (!x->working && (!cnk_list_empty(&x->due) || !cnk_list_empty(&x->dead) || !x->found)) {
         x->working = true;
-        atomic_fetch_add(&x->node->calls_open, 1); /* a stop waits for it */
-        cnk_index_then(x, next_turn);
+        atomic_fetch_add(&x->rt->calls_open, 1); /* a stop waits for it */
+        cnk_indexer_then(x, next_turn);
     }
 }
 
-void cnk_index_damaged(node_index *x, const index_key *key) {
+void cnk_indexer_damaged(cnk_indexer *x, const index_key *key) {
     index_part *part = cnk_map_get_bytes(&x->parts, key, sizeof *key);
     cnk_counter_add(&x->damaged, 1);
     if (!part || atomic_load(&x->stopped)) return;
@@ -165,40 +169,40 @@ void cnk_index_damaged(node_index *x, const index_key *key) {
 
 /* ---- turns -------------------------------------------------------------------------------------------------------------- */
 
-static void rest(node_index *x) {
+static void rest(cnk_indexer *x) {
     cnk_run_free(x->run);
     cnk_writer_free(&x->records);
     x->run = NULL;
     x->working = false;
-    atomic_fetch_sub(&x->node->calls_open, 1);
+    atomic_fetch_sub(&x->rt->calls_open, 1);
 }
 
 /* Files of an earlier start go to their partitions. After a crash one may have been merged of others. */
-static void found_read(node_index *x) {
+static void found_read(cnk_indexer *x) {
     x->found = true;
     for (cnk_list *l; (l = cnk_list_pop_front(&x->handed));) {
         index_split *split = CNK_CONTAINER(l, index_split, link);
         const index_key key = {split->place.topic, split->place.partition};
         index_part *part = cnk_map_get_bytes(&x->parts, &key, sizeof key);
         if (part)
-            cnk_index_found(part, split);
+            cnk_indexer_found(part, split);
         else
             cnk_list_push_back(&x->dead, &split->link);
     }
-    cnk_index_then(x, next_turn);
+    cnk_indexer_then(x, next_turn);
 }
 
-static void next_turn(node_index *x) {
+static void next_turn(cnk_indexer *x) {
     x->now = NULL;
     if (atomic_load(&x->stopped)) {
         rest(x);
     } else if (!x->found) {
-        cnk_index_read_found(x, found_read);
+        cnk_indexer_read_found(x, found_read);
     } else if (!cnk_list_empty(&x->dead)) {
-        cnk_index_delete_dead(x, next_turn);
+        cnk_indexer_delete_dead(x, next_turn);
     } else if (!cnk_list_empty(&x->due)) {
         x->now = CNK_CONTAINER(cnk_list_pop_front(&x->due), index_part, link);
-        cnk_index_part(x);
+        cnk_indexer_turn_begin(x);
     } else {
         rest(x);
     }
@@ -206,17 +210,17 @@ static void next_turn(node_index *x) {
 
 /* ---- its life ------------------------------------------------------------------------------------------------------------- */
 
-int cnk_node_index_open(chronik_node *node) {
-    const char *data = cnk_conf_text(node->conf, CNK_CONF_DATA_DIR);
-    const chronik_loop *loop = node->shards[0].loop;
-    node_index *x = cnk_calloc(1, sizeof *x);
+int cnk_indexer_open(cnk_runtime *rt, cnk_indexer **ret_indexer) {
+    const char *data = cnk_conf_text(rt->conf, CNK_CONF_DATA_DIR);
+    const chronik_loop *loop = rt->shards[0].loop;
+    cnk_indexer *x = cnk_calloc(1, sizeof *x);
     if (!x) return CHRONIK_ENOMEM;
-    node->index = x;
-    x->node = node;
+    *ret_indexer = x;
+    x->rt = rt;
     x->turn_over = next_turn;
     x->look_ms = cnk_index_look_ms;
-    cnk_index_pace_begin(x);
-    x->bytes_max = (uint64_t)cnk_conf_int(node->conf, CNK_CONF_INDEX_BYTES);
+    cnk_indexer_pace_begin(x);
+    x->bytes_max = (uint64_t)cnk_conf_int(rt->conf, CNK_CONF_INDEX_BYTES);
     x->brim_bytes = UINT64_MAX;
     cnk_list_init(&x->due);
     cnk_list_init(&x->dead);
@@ -225,24 +229,22 @@ int cnk_node_index_open(chronik_node *node) {
     x->dir = cnk_malloc(strlen(data) + sizeof "/index");
     if (!x->dir || loop->ops->timer_new(loop->self, look, x, &x->timer)) return CHRONIK_ENOMEM;
     sprintf(x->dir, "%s/index", data);
-    cnk_index_list(x);
+    cnk_indexer_list(x);
     x->found = x->number_count == 0;
     return 0;
 }
 
-void cnk_node_index_changed(chronik_node *node) {
-    node_index *x = node->index;
-    if (!x || atomic_load(&x->stopped) || atomic_load(&node->state) != NODE_READY) return;
+void cnk_indexer_changed(cnk_indexer *x) {
+    if (!x || atomic_load(&x->stopped) || atomic_load(&x->rt->state) != CNK_RUNTIME_READY) return;
     x->look_ms = cnk_index_look_ms;
     look_in(x, cnk_index_look_ms);
 }
 
-void cnk_node_index_stop(chronik_node *node) {
-    if (node->index) atomic_store(&node->index->stopped, true);
+void cnk_indexer_stop(cnk_indexer *x) {
+    if (x) atomic_store(&x->stopped, true);
 }
 
-void cnk_node_index_free(chronik_node *node) {
-    node_index *x = node->index;
+void cnk_indexer_free(cnk_indexer *x) {
     size_t it = 0;
     if (!x) return;
     for (index_part *part; (part = cnk_map_next(&x->parts, &it));) {
@@ -250,13 +252,12 @@ void cnk_node_index_free(chronik_node *node) {
         cnk_free(part);
     }
     cnk_map_free(&x->parts);
-    cnk_index_splits_free(&x->dead); /* their files stay, for the next start */
-    cnk_index_splits_free(&x->handed);
-    if (x->timer) node->shards[0].loop->ops->timer_free(node->shards[0].loop->self, x->timer);
+    cnk_indexer_splits_free(&x->dead); /* their files stay, for the next start */
+    cnk_indexer_splits_free(&x->handed);
+    if (x->timer) cnk_indexer_loop(x)->ops->timer_free(cnk_indexer_loop(x)->self, x->timer);
     cnk_run_free(x->run);
     cnk_writer_free(&x->records);
     cnk_free(x->numbers);
     cnk_free(x->dir);
     cnk_free(x);
-    node->index = NULL;
 }

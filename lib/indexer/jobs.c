@@ -1,19 +1,22 @@
 /* How the work of the index goes on: step by step, after a job, and at the end of a partition's turn. Owner: shard 0's thread. */
-#include "io/system.h"
+#include "indexer/jobs.h"
+
+#include "indexer/coverage.h"
 #include "indexer/indexer.h"
+#include "io/system.h"
 
 #define PACE_NS UINT64_C(200000000)     /* producers are measured for so long at least */
 #define BUSY_BYTES (UINT64_C(32) << 20) /* a second, for each processor */
 
-const cnk_context cnk_index_context = {
+const cnk_context cnk_indexer_context = {
     .principal = {"User:ANONYMOUS", 14}, .listener = {"INDEX", 5}, .client_id = {"", 0}};
 
-void cnk_index_then(node_index *x, void (*step)(node_index *x)) {
+void cnk_indexer_then(cnk_indexer *x, void (*step)(cnk_indexer *x)) {
     x->then = step;
     if (x->going) return;
     x->going = true;
     while (x->then) {
-        void (*now)(node_index *) = x->then;
+        void (*now)(cnk_indexer *) = x->then;
         x->then = NULL;
         now(x);
     }
@@ -23,19 +26,19 @@ void cnk_index_then(node_index *x, void (*step)(node_index *x)) {
 /* A tenth of the time between two looks, which is fifty steps. */
 static int64_t long_pause_ns(void) { return (int64_t)cnk_index_look_ms * 1000 * 1000 / 10; }
 
-void cnk_index_pace_begin(node_index *x) {
-    x->pace.always = cnk_conf_int(x->node->conf, CNK_CONF_JOBS) != 0;
+void cnk_indexer_pace_begin(cnk_indexer *x) {
+    x->pace.always = cnk_conf_int(x->rt->conf, CNK_CONF_JOBS) != 0;
     x->pause_ns = x->pace.always ? long_pause_ns() : 0;
 }
 
 /* A thread that runs only on idle processors still slows the busy ones: they share cores, caches and the disk. So it works for a fiftieth of the
  * time while producers are busy. It could not keep up with them anyway. */
-static void pace(node_index *x) {
-    const uint64_t now = cnk_index_loop(x)->ops->now_ns(cnk_index_loop(x)->self), ns = now - x->pace.at_ns;
+static void pace(cnk_indexer *x) {
+    const uint64_t now = cnk_indexer_loop(x)->ops->now_ns(cnk_indexer_loop(x)->self), ns = now - x->pace.at_ns;
     cnk_wal_stats wal;
     if (x->pace.always || ns < PACE_NS) return;
     if (x->pace.rate_max == 0) x->pace.rate_max = BUSY_BYTES * cnk_processors();
-    cnk_wal_stats_get(x->node->wal, &wal);
+    cnk_wal_stats_get(x->rt->wal, &wal);
     const double rate = (double)(wal.payload_bytes - x->pace.bytes) * 1e9 / (double)ns;
     x->pause_ns = rate > (double)x->pace.rate_max ? long_pause_ns() : 0;
     x->pace.at_ns = now;
@@ -43,38 +46,38 @@ static void pace(node_index *x) {
 }
 
 static void job_done(chronik_job *job) {
-    node_index *x = CNK_CONTAINER(job, node_index, job);
-    cnk_index_then(x, x->after);
+    cnk_indexer *x = CNK_CONTAINER(job, cnk_indexer, job);
+    cnk_indexer_then(x, x->after);
 }
 
-void cnk_index_job(node_index *x, unsigned lane, int64_t (*step)(chronik_job *job), void (*then)(node_index *x)) {
+void cnk_indexer_job(cnk_indexer *x, unsigned lane, int64_t (*step)(chronik_job *job), void (*then)(cnk_indexer *x)) {
     pace(x);
     x->after = then;
-    x->job = (chronik_job){.loop = cnk_index_loop(x), .step = step, .done = job_done};
-    x->node->io->jobs_ops->submit(x->node->io->jobs, lane, &x->job);
+    x->job = (chronik_job){.loop = cnk_indexer_loop(x), .step = step, .done = job_done};
+    x->rt->io->jobs_ops->submit(x->rt->io->jobs, lane, &x->job);
 }
 
-void cnk_index_go_on(node_index *x) { cnk_index_then(x, x->turn); }
+void cnk_indexer_go_on(cnk_indexer *x) { cnk_indexer_then(x, x->turn); }
 
-void cnk_index_part_end(node_index *x, bool again) {
+void cnk_indexer_part_end(cnk_indexer *x, bool again) {
     if (again) cnk_list_push_back(&x->due, &x->now->link);
-    cnk_index_then(x, x->turn_over);
+    cnk_indexer_then(x, x->turn_over);
 }
 
-void cnk_index_part_failed(node_index *x) {
+void cnk_indexer_part_failed(cnk_indexer *x) {
     if (x->now->leads) x->now->looked = false;
-    cnk_index_part_end(x, false);
+    cnk_indexer_part_end(x, false);
 }
 
-void cnk_index_written(node_index *x) {
+void cnk_indexer_written(cnk_indexer *x) {
     index_split *split = x->split;
     x->split = NULL;
     x->crowded |= x->error == CHRONIK_ENOSPC;
     split->local = !x->error;
-    if (!x->error && cnk_index_cover(x, x->now, split)) {
-        cnk_index_part_end(x, true);
+    if (!x->error && cnk_indexer_cover(x, x->now, split)) {
+        cnk_indexer_part_end(x, true);
         return;
     }
     cnk_list_push_back(&x->dead, &split->link);
-    cnk_index_part_failed(x);
+    cnk_indexer_part_failed(x);
 }

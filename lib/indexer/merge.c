@@ -1,9 +1,14 @@
 /* Merges neighbouring splits of like size, so that a search opens few. Only splits that have a file here are merged.
  *
- * The new file is written as every split is (index_file.c), and then covers what its parts did. A crash in between leaves both; the next start
+ * The new file is written as every split is (files.c), and then covers what its parts did. A crash in between leaves both; the next start
  * takes the larger. The job runs on the lane BACKGROUND, for it reads and writes. It has work only after idle time has made splits. */
+#include "indexer/merge.h"
+
 #include "base/mem.h"
+#include "indexer/coverage.h"
+#include "indexer/files.h"
 #include "indexer/indexer.h"
+#include "indexer/jobs.h"
 
 enum { MERGE_LEAST = 8 };
 
@@ -29,7 +34,7 @@ static bool choose_from(const index_view *view, size_t first, uint64_t bytes_max
         bytes += s->bytes;
         tails += s->tail; /* each document has a byte there at least */
         if (tails > CNK_SPLIT_DOCUMENTS_MAX) break;
-        if (!s->local || bytes > bytes_max || sum + s->place.text > cnk_index_full_bytes()) break;
+        if (!s->local || bytes > bytes_max || sum + s->place.text > cnk_indexer_full_bytes()) break;
         sum += s->place.text;
         if (s->place.text > largest) largest = s->place.text;
         m->parts[count++] = s;
@@ -38,53 +43,53 @@ static bool choose_from(const index_view *view, size_t first, uint64_t bytes_max
     return m->count > 0;
 }
 
-static int open_all(node_index *x, struct index_merge *m) {
+static int open_all(cnk_indexer *x, struct index_merge *m) {
     cnk_merge_input inputs[CNK_MERGE_MAX];
     for (size_t i = 0; i < m->count; i++) {
-        const int rc = cnk_index_reader_open(x, m->parts[i], &m->readers[i]);
-        if (rc) return cnk_index_blame(m->parts[i], rc);
-        inputs[i] = (cnk_merge_input){&m->readers[i].directory, cnk_index_read, &m->readers[i]};
+        const int rc = cnk_indexer_reader_open(x, m->parts[i], &m->readers[i]);
+        if (rc) return cnk_indexer_blame(m->parts[i], rc);
+        inputs[i] = (cnk_merge_input){&m->readers[i].directory, cnk_indexer_read, &m->readers[i]};
     }
     const int rc = cnk_merge_new(inputs, m->count, &m->merge);
-    return rc ? rc : cnk_index_create(x, x->split->number, &m->file);
+    return rc ? rc : cnk_indexer_create(x, x->split->number, &m->file);
 }
 
 /* 1: more follows. */
-static int write_more(node_index *x, struct index_merge *m) {
+static int write_more(cnk_indexer *x, struct index_merge *m) {
     cnk_text bytes;
     const int more = cnk_merge_next(m->merge, &bytes);
     const size_t failed = cnk_merge_failed(m->merge);
-    if (more < 0) return failed < m->count ? cnk_index_blame(m->parts[failed], more) : more;
-    const int rc = cnk_index_append(x, m->file, x->split, bytes, !more);
+    if (more < 0) return failed < m->count ? cnk_indexer_blame(m->parts[failed], more) : more;
+    const int rc = cnk_indexer_append(x, m->file, x->split, bytes, !more);
     x->split->place = *cnk_merge_place(m->merge);
     return rc ? rc : more;
 }
 
 static int64_t merge_step(chronik_job *job) {
-    node_index *x = CNK_CONTAINER(job, node_index, job);
+    cnk_indexer *x = CNK_CONTAINER(job, cnk_indexer, job);
     struct index_merge *m = x->merge;
     int rc = atomic_load(&x->stopped) ? CHRONIK_ESHUTDOWN : m->merge ? 0 : open_all(x, m);
     if (!rc) rc = write_more(x, m);
     if (rc == 1) return x->pause_ns;
-    x->error = cnk_index_publish(x, x->split->number, m->file, rc);
+    x->error = cnk_indexer_publish(x, x->split->number, m->file, rc);
     cnk_merge_free(m->merge);
-    for (size_t i = 0; i < m->count; i++) cnk_index_reader_close(&m->readers[i]);
+    for (size_t i = 0; i < m->count; i++) cnk_indexer_reader_close(&m->readers[i]);
     return CHRONIK_JOB_DONE;
 }
 
-static void merged(node_index *x) {
+static void merged(cnk_indexer *x) {
     struct index_merge *m = x->merge;
     bool damaged = false;
     for (size_t i = 0; i < m->count; i++) damaged |= atomic_load(&m->parts[i]->damaged);
     if (damaged) cnk_counter_add(&x->damaged, 1);
-    cnk_index_view_free(x, m->view);
+    cnk_indexer_view_free(x, m->view);
     cnk_free(m);
     x->merge = NULL;
     if (!x->error) cnk_counter_add(&x->merges, 1);
-    cnk_index_written(x);
+    cnk_indexer_written(x);
 }
 
-bool cnk_index_merge(node_index *x) {
+bool cnk_indexer_merge(cnk_indexer *x) {
     index_view *view = x->now->view;
     struct index_merge m = {.view = view};
     const uint64_t bytes_max = x->bytes_max ? x->bytes_max / 4 : UINT64_MAX; /* the budget drops whole files */
@@ -100,6 +105,6 @@ bool cnk_index_merge(node_index *x) {
     }
     view->refs++;
     x->split->number = x->next_number++;
-    cnk_index_job(x, CHRONIK_LANE_BACKGROUND, merge_step, merged);
+    cnk_indexer_job(x, CHRONIK_LANE_BACKGROUND, merge_step, merged);
     return true;
 }

@@ -1,10 +1,14 @@
 /* Fetches what a search needs of splits that only the object store has. Many splits go through each step together, so the search waits for the
  * store twice, however many words it has:
  *
- *     up to FAR_SPLITS splits ─► their directories ─► the blocks of the query's terms and columns ─► index_look.c finds them in memory
+ *     up to FAR_SPLITS splits ─► their directories ─► the blocks of the query's terms and columns ─► lookup.c finds them in memory
  *
  * Owner: shard 0's thread; a read belongs to its job. Jobs of the search look at the result only while no wave is under way. */
+#include "indexer/remote_read.h"
+
 #include "base/mem.h"
+#include "indexer/coverage.h"
+#include "indexer/files.h"
 #include "indexer/indexer.h"
 
 enum {
@@ -39,7 +43,7 @@ struct far_split {
 };
 
 struct index_far {
-    node_index *index;
+    cnk_indexer *index;
     const cnk_terms *terms;
     const atomic_bool *stopped;
     far_split *at[FAR_KEPT];
@@ -57,7 +61,7 @@ struct index_far {
 static int64_t read_step(chronik_job *job) {
     far_read *r = CNK_CONTAINER(job, far_read, job);
     far_split *f = r->of;
-    const cnk_store *store = &f->far->index->node->store_to_read;
+    const cnk_store *store = &f->far->index->rt->store_to_read;
     chronik_error err = CHRONIK_ERROR_INIT;
     const size_t len = (size_t)r->at.len;
     r->bytes = cnk_malloc(len);
@@ -65,7 +69,7 @@ static int64_t read_step(chronik_job *job) {
                         : !r->bytes                  ? CHRONIK_ENOMEM
                                     : store->ops->get(store->self, f->split->key, r->at.pos, r->bytes, len, &err, NULL);
     r->error = got == (int64_t)len ? 0 : got == CHRONIK_EIO ? CHRONIK_EAGAIN : got < 0 ? (int)got : CHRONIK_ECORRUPT;
-    if (!r->error && r == &f->tail) r->error = cnk_index_directory(f->split, r->bytes, &f->directory);
+    if (!r->error && r == &f->tail) r->error = cnk_indexer_directory(f->split, r->bytes, &f->directory);
     return CHRONIK_JOB_DONE;
 }
 
@@ -82,10 +86,10 @@ static void read_done(chronik_job *job) {
 }
 
 static void pump(index_far *far) {
-    const chronik_io *io = far->index->node->io;
+    const chronik_io *io = far->index->rt->io;
     for (cnk_list *l; far->running < FAR_READS && (l = cnk_list_pop_front(&far->waiting)); far->running++) {
         far_read *r = CNK_CONTAINER(l, far_read, link);
-        r->job = (chronik_job){.loop = cnk_index_loop(far->index), .step = read_step, .done = read_done};
+        r->job = (chronik_job){.loop = cnk_indexer_loop(far->index), .step = read_step, .done = read_done};
         io->jobs_ops->submit(io->jobs, CHRONIK_LANE_REMOTE, &r->job);
     }
     if (far->running == 0) far->then(far);
@@ -150,7 +154,7 @@ static far_split *find(const index_far *far, const index_look *look, const index
     return NULL;
 }
 
-index_far *cnk_index_far_new(node_index *x, const cnk_terms *terms, const atomic_bool *stopped) {
+index_far *cnk_indexer_remote_new(cnk_indexer *x, const cnk_terms *terms, const atomic_bool *stopped) {
     index_far *far = cnk_calloc(1, sizeof *far);
     if (!far) return NULL;
     far->index = x;
@@ -160,7 +164,7 @@ index_far *cnk_index_far_new(node_index *x, const cnk_terms *terms, const atomic
     return far;
 }
 
-void cnk_index_far_begin(index_far *far) {
+void cnk_indexer_remote_begin(index_far *far) {
     size_t kept = 0;
     uint64_t bytes = 0;
     for (size_t i = 0; i < far->count; i++) {
@@ -177,11 +181,11 @@ void cnk_index_far_begin(index_far *far) {
     far->bytes = 0;
 }
 
-bool cnk_index_far_add(index_far *far, const index_look *look, int64_t floor) {
-    for (size_t i = cnk_index_before(look->view, look->below); i-- > 0;) {
+bool cnk_indexer_remote_add(index_far *far, const index_look *look, int64_t floor) {
+    for (size_t i = cnk_indexer_before(look->view, look->below); i-- > 0;) {
         const index_split *s = look->view->at[i];
         if (s->place.offsets.to <= floor) break;
-        if (!cnk_index_is_far(s) || find(far, look, s)) continue;
+        if (!cnk_indexer_is_remote(s) || find(far, look, s)) continue;
         if (far->count - far->first == FAR_SPLITS || (far->bytes > 0 && far->bytes + s->tail > FAR_BYTES)) return false;
         far_split *f = cnk_calloc(1, sizeof *f);
         if (!f) return false;
@@ -192,7 +196,7 @@ bool cnk_index_far_add(index_far *far, const index_look *look, int64_t floor) {
     return true;
 }
 
-bool cnk_index_far_fetch(index_far *far, void (*done)(void *arg), void *arg) {
+bool cnk_indexer_remote_fetch(index_far *far, void (*done)(void *arg), void *arg) {
     if (far->count == far->first) return false;
     far->done = done;
     far->arg = arg;
@@ -201,7 +205,7 @@ bool cnk_index_far_fetch(index_far *far, void (*done)(void *arg), void *arg) {
     return true;
 }
 
-void cnk_index_far_free(index_far *far) {
+void cnk_indexer_remote_free(index_far *far) {
     for (size_t i = 0; far && i < far->count; i++) split_free(far->at[i]);
     cnk_free(far);
 }
@@ -218,12 +222,12 @@ static int read_piece(void *arg, uint64_t pos, void *to, size_t len) {
     return CHRONIK_ECORRUPT;
 }
 
-bool cnk_index_far_has(const index_far *far, const index_look *look, const index_split *split) {
+bool cnk_indexer_remote_has(const index_far *far, const index_look *look, const index_split *split) {
     return find(far, look, split) != NULL;
 }
 
-int cnk_index_far_find(const index_far *far, const index_look *look, const index_split *split,
-                       const cnk_split_question *question, cnk_split_answer *answer) {
+int cnk_indexer_remote_find(const index_far *far, const index_look *look, const index_split *split,
+                            const cnk_split_question *question, cnk_split_answer *answer) {
     far_split *f = find(far, look, split);
     if (f && f->error && INDEX_BUG(STORE_SILENT)) answer->below = question->within.from;
     if (f && f->error && INDEX_BUG(STORE_SILENT)) return 0;

@@ -1,11 +1,18 @@
 /* A partition's turn. It does the first of these that is due, and has another turn if that may have led to more:
  *
  *     its ends ─► drop what is below the start, or damaged ─► compare files and objects that were found with the log ─► delete unwanted objects ─►
- *     list objects ─► drop what has words of deleted records ─► merge ─► upload ─► index the newest gap (index_part.c)
+ *     list objects ─► drop what has words of deleted records ─► merge ─► upload ─► index the newest gap (build.c)
  *
  * Only a leader merges, uploads and indexes. Other replicas use the objects, and the files of their own time as leader. */
+#include "indexer/schedule.h"
+
 #include "base/mem.h"
+#include "indexer/build.h"
+#include "indexer/coverage.h"
 #include "indexer/indexer.h"
+#include "indexer/jobs.h"
+#include "indexer/merge.h"
+#include "indexer/upload.h"
 
 #define WEEK_MS INT64_C(604800000)
 
@@ -13,13 +20,13 @@ enum { BATCH_CRC_AT = 17, BATCH_CRC_END = 21 };
 
 /* ---- splits that were found --------------------------------------------------------------------------------------------------- */
 
-static void reject(node_index *x, index_split *split) {
+static void reject(cnk_indexer *x, index_split *split) {
     cnk_list_push_back(split->local ? &x->dead : &x->now->unwanted, &split->link);
 }
 
 /* The log may have been repaired, restored or compacted since: then another batch stands there. */
 static void compared(cnk_fetch *op) {
-    node_index *x = op->arg;
+    cnk_indexer *x = op->arg;
     index_split *split = x->split;
     uint8_t head[BATCH_CRC_END];
     const int error = x->part.put_off ? CHRONIK_EAGAIN : x->part.error;
@@ -32,27 +39,27 @@ static void compared(cnk_fetch *op) {
         same = (int64_t)cnk_load_be64(head) == split->place.last_offset &&
                cnk_load_be32(head + BATCH_CRC_AT) == split->place.last_crc;
     }
-    cnk_index_fetch_end(x);
+    cnk_indexer_fetch_end(x);
     x->split = NULL;
-    if (!told || (same && !cnk_index_cover(x, x->now, split))) {
+    if (!told || (same && !cnk_indexer_cover(x, x->now, split))) {
         cnk_list_push_front(&x->now->found, &split->link);
-        cnk_index_part_failed(x);
+        cnk_indexer_part_failed(x);
         return;
     }
     if (!same) reject(x, split);
     x->now->list_due |= same && object; /* it may have replaced splits that have objects */
-    cnk_index_go_on(x);
+    cnk_indexer_go_on(x);
 }
 
 typedef enum verdict { COMPARE, REJECT, FORGET, LATER } verdict;
 
 /* An object wins over files, for it serves all nodes; but not over a file that was merged of it, and waits for its upload. */
-static verdict judge(const node_index *x, const index_split *split) {
+static verdict judge(const cnk_indexer *x, const index_split *split) {
     const index_view *v = x->now->view;
     const cnk_offsets o = split->place.offsets;
     if (o.to <= x->start || atomic_load(&split->damaged)) return REJECT;
     if (o.to > x->end) return !split->local ? FORGET : x->now->leads ? REJECT : LATER;
-    for (size_t i = cnk_index_before(v, o.to); i-- > 0 && v->at[i]->place.offsets.to > o.from;) {
+    for (size_t i = cnk_indexer_before(v, o.to); i-- > 0 && v->at[i]->place.offsets.to > o.from;) {
         const cnk_offsets other = v->at[i]->place.offsets;
         if (split->local || (v->at[i]->key && other.to - other.from >= o.to - o.from)) return REJECT;
         if (v->at[i]->local && other.from <= o.from && other.to >= o.to) return FORGET;
@@ -61,17 +68,17 @@ static verdict judge(const node_index *x, const index_split *split) {
 }
 
 /* True: one is being compared. */
-static bool recognize(node_index *x) {
+static bool recognize(cnk_indexer *x) {
     CNK_LIST_EACH (l, &x->now->found) {
         index_split *split = CNK_CONTAINER(l, index_split, link);
         const verdict what = judge(x, split);
         if (what == LATER) continue;
         cnk_list_remove(l);
         if (what == REJECT) reject(x, split);
-        if (what == FORGET) cnk_index_split_free(split);
+        if (what == FORGET) cnk_indexer_split_free(split);
         if (what != COMPARE) continue;
         x->split = split;
-        cnk_index_fetch(x, split->place.last_offset, 1, compared);
+        cnk_indexer_fetch(x, split->place.last_offset, 1, compared);
         return true;
     }
     return false;
@@ -80,8 +87,8 @@ static bool recognize(node_index *x) {
 /* ---- the turn ----------------------------------------------------------------------------------------------------------------- */
 
 /* Records may have been deleted for what they say. So once a week, and after a start, splits of earlier weeks go that may have their words. */
-static void renew(node_index *x, index_part *part) {
-    const chronik_loop *loop = cnk_index_loop(x);
+static void renew(cnk_indexer *x, index_part *part) {
+    const chronik_loop *loop = cnk_indexer_loop(x);
     const int64_t week = loop->ops->wall_ms(loop->self) / WEEK_MS;
     if (part->week == week) return;
     part->week = week;
@@ -90,46 +97,46 @@ static void renew(node_index *x, index_part *part) {
         s->stale = s->bytes > 0 && s->place.made_ms < week * WEEK_MS && (s->local || part->leads) &&
                    (part->compacted || s->place.offsets.from < x->start);
     }
-    cnk_index_uncover(x, part, false);
+    cnk_indexer_uncover(x, part, false);
 }
 
-static void turn(node_index *x) {
+static void turn(cnk_indexer *x) {
     index_part *part = x->now;
     if (atomic_load(&x->stopped)) {
-        cnk_index_part_end(x, false);
+        cnk_indexer_part_end(x, false);
         return;
     }
-    if (recognize(x) || cnk_index_remove_object(x) || cnk_index_list_objects(x)) return;
+    if (recognize(x) || cnk_indexer_remove_object(x) || cnk_indexer_list_objects(x)) return;
     if (!part->list_due || x->stored_end < 0) renew(x, part);
-    if (cnk_index_remove_object(x)) return;
+    if (cnk_indexer_remove_object(x)) return;
     if (part->leads && !part->retired) {
-        if ((!x->crowded && cnk_index_merge(x)) || cnk_index_upload(x)) return;
-        if (!x->crowded && cnk_index_gap(x, part, &x->wanted)) {
-            cnk_index_run(x);
+        if ((!x->crowded && cnk_indexer_merge(x)) || cnk_indexer_upload(x)) return;
+        if (!x->crowded && cnk_indexer_gap(x, part, &x->wanted)) {
+            cnk_indexer_build(x);
             return;
         }
     }
-    cnk_index_part_end(x, false);
+    cnk_indexer_part_end(x, false);
 }
 
-static void ends_known(node_index *x) {
+static void ends_known(cnk_indexer *x) {
     const cnk_list_offsets_part *bounds = &x->asked[0], *stable = &x->asked[1], *stored = &x->asked[2];
     const bool has_store = x->list.part_count > 2;
     if (bounds->error || stable->error || (has_store && stored->error)) {
-        cnk_index_part_failed(x);
+        cnk_indexer_part_failed(x);
         return;
     }
     x->start = x->now->retired ? INT64_MAX : bounds->start;
     x->end = stable->offset;
     x->stored_end = has_store && stored->offset >= 0 ? stored->offset : -1;
     if (x->end < bounds->offset && x->now->leads) x->now->looked = false; /* a transaction is open */
-    cnk_index_uncover(x, x->now, false);
+    cnk_indexer_uncover(x, x->now, false);
     turn(x);
 }
 
-static void listed(cnk_list_offsets *op) { cnk_index_then(op->arg, ends_known); }
+static void listed(cnk_list_offsets *op) { cnk_indexer_then(op->arg, ends_known); }
 
-void cnk_index_part(node_index *x) {
+void cnk_indexer_turn_begin(cnk_indexer *x) {
     static const int64_t questions[] = {CNK_OFFSET_BOUNDS, CNK_OFFSET_LATEST, CNK_OFFSET_EARLIEST_PENDING_UPLOAD};
     x->turn = turn;
     for (int i = 0; i < 3; i++)
@@ -137,14 +144,14 @@ void cnk_index_part(node_index *x) {
                                               .route.partition = x->now->key.partition,
                                               .leader_epoch = -1,
                                               .timestamp = questions[i]};
-    x->list = (cnk_list_offsets){.context = &cnk_index_context,
+    x->list = (cnk_list_offsets){.context = &cnk_indexer_context,
                                  .read_committed = true,
                                  .any_replica = true,
                                  .parts = x->asked,
-                                 .part_count = x->node->store_to_read.ops ? 3 : 2,
+                                 .part_count = x->rt->store_to_read.ops ? 3 : 2,
                                  .done = listed,
                                  .arg = x};
-    const int rc = cnk_broker_list_offsets(x->node->shards[0].broker, &x->list);
-    if (rc == CNK_DONE) cnk_index_then(x, ends_known);
-    if (rc < 0) cnk_index_part_failed(x);
+    const int rc = cnk_broker_list_offsets(x->rt->shards[0].broker, &x->list);
+    if (rc == CNK_DONE) cnk_indexer_then(x, ends_known);
+    if (rc < 0) cnk_indexer_part_failed(x);
 }

@@ -6,6 +6,8 @@
  * - Only the leader uploads and deletes. Two nodes that both think they lead can waste work, and do no other harm.
  * - A merged split is uploaded before the objects of its parts are deleted.
  * - The objects of a deleted topic go with its segments, whose keys have the same beginning and the same id (broker/archive.c). */
+#include "indexer/upload.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,11 +15,15 @@
 #include "backup/backup.h"
 #include "base/crc32c.h"
 #include "base/mem.h"
+#include "indexer/coverage.h"
+#include "indexer/files.h"
 #include "indexer/indexer.h"
+#include "indexer/jobs.h"
+#include "runtime/runtime.h"
 
 enum { KEY_BYTES = CNK_TOPIC_NAME_MAX + 256, ID_TEXT = 2 * sizeof(cnk_uuid) + 1, RIPE_SHARE = 16 };
 
-static const cnk_store *store_of(const node_index *x) { return &x->node->store_to_read; }
+static const cnk_store *store_of(const cnk_indexer *x) { return &x->rt->store_to_read; }
 
 /* ---- keys --------------------------------------------------------------------------------------------------------------- */
 
@@ -70,22 +76,22 @@ static bool read_key(const index_part *part, const chronik_store_object *object,
 /* ---- jobs --------------------------------------------------------------------------------------------------------------- */
 
 /* Nothing is changed in a store that is another cluster's, or by a directory that has been recovered elsewhere. Asked once a minute. */
-static int claim(node_index *x) {
-    const chronik_node *node = x->node;
-    const cnk_identity *id = &node->identity;
+static int claim(cnk_indexer *x) {
+    const cnk_runtime *rt = x->rt;
+    const cnk_identity *id = &rt->identity;
     const cnk_store *store = store_of(x);
-    const uint64_t now_ns = node->io->jobs_ops->now_ns(node->io->jobs);
+    const uint64_t now_ns = rt->io->jobs_ops->now_ns(rt->io->jobs);
     chronik_error err = CHRONIK_ERROR_INIT;
     if (now_ns < x->ours_ns) return 0;
-    int rc = cnk_backup_claim(store->ops, store->self, &x->cluster_id, node->peer_count ? NULL : &id->directory_id,
-                              node->tier, &err, NULL);
+    int rc = cnk_backup_claim(store->ops, store->self, &x->cluster_id, rt->peer_count ? NULL : &id->directory_id,
+                              rt->tier, &err, NULL);
     if (!rc) rc = cnk_backup_superseded(store->ops, store->self, &id->directory_id, id->recoveries, &err);
     if (!rc) x->ours_ns = now_ns + UINT64_C(60000000000);
     return rc;
 }
 
 /* The store is left alone until the next look. */
-static void store_failed(node_index *x) {
+static void store_failed(cnk_indexer *x) {
     x->store_down = true;
     x->now->looked = false;
     cnk_counter_add(&x->store_failures, 1);
@@ -94,16 +100,16 @@ static void store_failed(node_index *x) {
 /* ---- listing ------------------------------------------------------------------------------------------------------------ */
 
 static int on_object(void *arg, const chronik_store_object *object) {
-    node_index *x = arg;
+    cnk_indexer *x = arg;
     index_split found = {0};
     if (!read_key(x->now, object, &found)) return 0;
-    index_split *split = cnk_index_object_of(&found, object->key);
+    index_split *split = cnk_indexer_object_of(&found, object->key);
     if (split) cnk_list_push_back(&x->handed, &split->link);
     return split ? 0 : CHRONIK_ENOMEM;
 }
 
 static int64_t list_step(chronik_job *job) {
-    node_index *x = CNK_CONTAINER(job, node_index, job);
+    cnk_indexer *x = CNK_CONTAINER(job, cnk_indexer, job);
     chronik_error err = CHRONIK_ERROR_INIT;
     char prefix[KEY_BYTES];
     put_prefix(x->now, prefix);
@@ -112,80 +118,80 @@ static int64_t list_step(chronik_job *job) {
 }
 
 /* Objects that cover already stay what they are; the others wait to be compared with the log. */
-static void sort_out(node_index *x, index_part *part) {
+static void sort_out(cnk_indexer *x, index_part *part) {
     const unsigned listing = ++part->listings;
     for (cnk_list *l; (l = cnk_list_pop_front(&x->handed));) {
         index_split *object = CNK_CONTAINER(l, index_split, link);
-        index_split *known = cnk_index_same(part, object);
+        index_split *known = cnk_indexer_same(part, object);
         if (!known) {
-            cnk_index_found(part, object);
+            cnk_indexer_found(part, object);
             continue;
         }
         known->listing = listing;
         if (!known->key) {
-            cnk_index_key_set(x, known, object->key);
+            cnk_indexer_key_set(x, known, object->key);
             object->key = NULL;
         }
-        cnk_index_split_free(object);
+        cnk_indexer_split_free(object);
     }
     for (size_t i = 0; part->view && i < part->view->count; i++) { /* somebody has deleted these */
         index_split *s = part->view->at[i];
         if (!s->key || s->listing == listing) continue;
         if (s->local)
-            cnk_index_key_set(x, s, NULL);
+            cnk_indexer_key_set(x, s, NULL);
         else
             atomic_store(&s->damaged, true);
     }
-    cnk_index_uncover(x, part, false);
+    cnk_indexer_uncover(x, part, false);
 }
 
-static void listed(node_index *x) {
+static void listed(cnk_indexer *x) {
     if (x->error) {
         store_failed(x);
-        cnk_index_splits_free(&x->handed);
+        cnk_indexer_splits_free(&x->handed);
     } else {
         sort_out(x, x->now);
         x->now->list_due = false;
     }
-    cnk_index_go_on(x);
+    cnk_indexer_go_on(x);
 }
 
 /* Objects outlive the last segment if the node stops between the two deletions. */
-static bool may_have_objects(const node_index *x) {
+static bool may_have_objects(const cnk_indexer *x) {
     return x->stored_end >= 0 || x->now->listings > 0 || (store_of(x)->ops && x->start > 0 && !x->now->retired);
 }
 
-bool cnk_index_list_objects(node_index *x) {
+bool cnk_indexer_list_objects(cnk_indexer *x) {
     if (!x->now->list_due || x->store_down || !may_have_objects(x)) return false;
-    cnk_index_job(x, CHRONIK_LANE_REMOTE, list_step, listed);
+    cnk_indexer_job(x, CHRONIK_LANE_REMOTE, list_step, listed);
     return true;
 }
 
 /* ---- deleting ----------------------------------------------------------------------------------------------------------- */
 
 static int64_t remove_step(chronik_job *job) {
-    node_index *x = CNK_CONTAINER(job, node_index, job);
+    cnk_indexer *x = CNK_CONTAINER(job, cnk_indexer, job);
     chronik_error err = CHRONIK_ERROR_INIT;
     x->error = claim(x);
     if (!x->error) x->error = store_of(x)->ops->remove(store_of(x)->self, x->split->key, &err);
     return CHRONIK_JOB_DONE;
 }
 
-static void removed(node_index *x) {
+static void removed(cnk_indexer *x) {
     if (x->error) store_failed(x);
     if (x->error)
         cnk_list_push_back(&x->now->unwanted, &x->split->link);
     else
-        cnk_index_split_free(x->split);
+        cnk_indexer_split_free(x->split);
     x->split = NULL;
-    cnk_index_go_on(x);
+    cnk_indexer_go_on(x);
 }
 
-bool cnk_index_remove_object(node_index *x) {
-    if (!x->now->leads || INDEX_BUG(OBJECTS_STAY)) cnk_index_splits_free(&x->now->unwanted);
+bool cnk_indexer_remove_object(cnk_indexer *x) {
+    if (!x->now->leads || INDEX_BUG(OBJECTS_STAY)) cnk_indexer_splits_free(&x->now->unwanted);
     if (x->store_down || cnk_list_empty(&x->now->unwanted)) return false;
     x->split = CNK_CONTAINER(cnk_list_pop_front(&x->now->unwanted), index_split, link);
-    cnk_index_job(x, CHRONIK_LANE_REMOTE, remove_step, removed);
+    cnk_indexer_job(x, CHRONIK_LANE_REMOTE, remove_step, removed);
     return true;
 }
 
@@ -199,7 +205,7 @@ typedef struct summing {
 
 static int read_and_sum(void *arg, uint64_t pos, void *to, size_t len) {
     summing *s = arg;
-    const int rc = pos == s->bytes ? cnk_index_read(&s->reader, pos, to, len) : CHRONIK_ECORRUPT;
+    const int rc = pos == s->bytes ? cnk_indexer_read(&s->reader, pos, to, len) : CHRONIK_ECORRUPT;
     if (!rc) s->crc = cnk_crc32c(s->crc, to, len);
     s->bytes += len;
     return rc;
@@ -207,24 +213,24 @@ static int read_and_sum(void *arg, uint64_t pos, void *to, size_t len) {
 
 /* A file is never synced, so all of it is checked first. */
 static int64_t upload_step(chronik_job *job) {
-    node_index *x = CNK_CONTAINER(job, node_index, job);
+    cnk_indexer *x = CNK_CONTAINER(job, cnk_indexer, job);
     index_split *split = x->uploading;
     chronik_error err = CHRONIK_ERROR_INIT;
     summing s = {0};
-    int rc = cnk_index_reader_open(x, split, &s.reader);
+    int rc = cnk_indexer_reader_open(x, split, &s.reader);
     if (!rc) rc = cnk_split_check(&s.reader.directory, read_and_sum, &s);
-    rc = rc ? cnk_index_blame(split, rc) : claim(x);
+    rc = rc ? cnk_indexer_blame(split, rc) : claim(x);
     if (!rc) {
         const chronik_store_body body = {sizeof body, split->bytes, cnk_crc32c(s.crc, s.reader.tail, split->tail),
-                                         cnk_index_read, &s.reader};
+                                         cnk_indexer_read, &s.reader};
         rc = store_of(x)->ops->put(store_of(x)->self, x->upload_key, &body, 1, &err);
     }
     x->error = rc == CHRONIK_EEXIST ? 0 : rc;
-    cnk_index_reader_close(&s.reader);
+    cnk_indexer_reader_close(&s.reader);
     return CHRONIK_JOB_DONE;
 }
 
-static void uploaded(node_index *x) {
+static void uploaded(cnk_indexer *x) {
     if (atomic_load(&x->uploading->damaged))
         cnk_counter_add(&x->damaged, 1);
     else if (x->error)
@@ -232,25 +238,25 @@ static void uploaded(node_index *x) {
     if (x->error)
         cnk_free(x->upload_key);
     else
-        cnk_index_key_set(x, x->uploading, x->upload_key);
+        cnk_indexer_key_set(x, x->uploading, x->upload_key);
     x->now->list_due = true; /* it may replace objects; after an error it may be there all the same */
     x->upload_key = NULL;
     x->uploading = NULL;
-    cnk_index_part_end(x, true);
+    cnk_indexer_part_end(x, true);
 }
 
 /* Large enough to be worth an object; or no merge will come to it soon, for it lies between splits that have one. */
 static bool is_ripe(const index_view *v, size_t i) {
     const index_split *s = v->at[i];
     if (!s->local || s->key || atomic_load(&s->damaged)) return false;
-    if (s->place.text >= cnk_index_full_bytes() / RIPE_SHARE) return true;
+    if (s->place.text >= cnk_indexer_full_bytes() / RIPE_SHARE) return true;
     size_t newer = i + 1, older = i;
     while (newer < v->count && v->at[newer]->bytes == 0) newer++;
     while (older > 0 && !v->at[older - 1]->key) older--;
     return older > 0 && newer < v->count && v->at[newer]->key;
 }
 
-bool cnk_index_upload(node_index *x) {
+bool cnk_indexer_upload(cnk_indexer *x) {
     const index_view *v = x->now->view;
     if (x->store_down || x->now->listings == 0) return false;
     for (size_t i = v ? v->count : 0; i-- > 0;) {
@@ -258,7 +264,7 @@ bool cnk_index_upload(node_index *x) {
         x->upload_key = key_of(x->now, v->at[i]);
         if (!x->upload_key) return false;
         x->uploading = v->at[i]; /* only turns change a view, so it stays */
-        cnk_index_job(x, CHRONIK_LANE_REMOTE, upload_step, uploaded);
+        cnk_indexer_job(x, CHRONIK_LANE_REMOTE, upload_step, uploaded);
         return true;
     }
     return false;

@@ -30,13 +30,13 @@ typedef struct post_list {
 typedef struct world_loop {
     chronik_loop handle; /* what the node sees of a host's loop */
     const chronik_loop *inner, *seen;
-    cnk_world *world;
+    cnk_io_gate *world;
     post_list posted, deferred; /* held */
     chronik_timer *timer;       /* jobs=inline */
     chronik_post *delayed;      /* jobs, by due_ns, ascending */
 } world_loop;
 
-struct cnk_world {
+struct cnk_io_gate {
     chronik_io io;
     const chronik_io *inner;
     bool inline_jobs;
@@ -64,7 +64,7 @@ static chronik_post *list_pop(post_list *l) {
 }
 
 /* True: it waits in the list. */
-static bool hold(cnk_world *w, post_list *list, chronik_post *post) {
+static bool hold(cnk_io_gate *w, post_list *list, chronik_post *post) {
     if (!atomic_load_explicit(&w->held, memory_order_acquire)) return false;
     pthread_mutex_lock(&w->mutex);
     bool held = atomic_load_explicit(&w->held, memory_order_relaxed);
@@ -200,7 +200,7 @@ static void on_timer(void *arg) {
 }
 
 static void submit(void *self, unsigned lane, chronik_job *job) {
-    cnk_world *w = self;
+    cnk_io_gate *w = self;
     CNK_ASSERT(lane < CHRONIK_LANE_COUNT);
     /* A host's own lanes may have been made before there was this one. */
     if (lane == CHRONIK_LANE_IDLE && w->inner->jobs_ops != &cnk_posix_jobs_ops) lane = CHRONIK_LANE_BACKGROUND;
@@ -216,7 +216,7 @@ static void submit(void *self, unsigned lane, chronik_job *job) {
 }
 
 static uint64_t jobs_now_ns(void *self) {
-    cnk_world *w = self;
+    cnk_io_gate *w = self;
     return w->inner->jobs_ops->now_ns(w->inner->jobs);
 }
 
@@ -224,9 +224,9 @@ static const chronik_jobs_ops jobs_ops = {.size = sizeof(chronik_jobs_ops), .sub
 
 /* ---- life --------------------------------------------------------------------------------------------------------- */
 
-int cnk_world_new(const chronik_io *io, const chronik_loop *const *loops, size_t loop_count, bool host_loops,
-                  bool inline_jobs, chronik_error *err, cnk_world **ret_world) {
-    cnk_world *w = cnk_calloc(1, sizeof *w + loop_count * sizeof w->loops[0]);
+int cnk_io_gate_new(const chronik_io *io, const chronik_loop *const *loops, size_t loop_count, bool host_loops,
+                    bool inline_jobs, chronik_error *err, cnk_io_gate **ret_world) {
+    cnk_io_gate *w = cnk_calloc(1, sizeof *w + loop_count * sizeof w->loops[0]);
     if (!w || pthread_mutex_init(&w->mutex, NULL)) {
         cnk_free(w);
         return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
@@ -251,18 +251,18 @@ int cnk_world_new(const chronik_io *io, const chronik_loop *const *loops, size_t
         if (!rc && inline_jobs) rc = l->inner->ops->timer_new(l->inner->self, on_timer, l, &l->timer);
     }
     if (rc) {
-        cnk_world_free(w);
+        cnk_io_gate_free(w);
         return cnk_error(err, rc, 0, "out of memory");
     }
     *ret_world = w;
     return 0;
 }
 
-const chronik_io *cnk_world_io(cnk_world *w) { return &w->io; }
-const chronik_loop *cnk_world_loop(cnk_world *w, size_t i) { return w->loops[i].seen; }
+const chronik_io *cnk_io_gate_io(cnk_io_gate *w) { return &w->io; }
+const chronik_loop *cnk_io_gate_loop(cnk_io_gate *w, size_t i) { return w->loops[i].seen; }
 
 /* Each sender's order is kept: whoever finds `held` gone comes after all that waited. */
-void cnk_world_let(cnk_world *w) {
+void cnk_io_gate_open(cnk_io_gate *w) {
     pthread_mutex_lock(&w->mutex);
     post_list jobs[CHRONIK_LANE_COUNT];
     for (size_t i = 0; i < w->loop_count; i++) {
@@ -281,7 +281,7 @@ void cnk_world_let(cnk_world *w) {
         for (chronik_post *p; (p = list_pop(&jobs[i]));) submit(w, i, CNK_CONTAINER(p, chronik_job, post));
 }
 
-void cnk_world_free(cnk_world *w) {
+void cnk_io_gate_free(cnk_io_gate *w) {
     if (!w) return;
     for (size_t i = 0; i < w->loop_count; i++)
         if (w->loops[i].timer) w->loops[i].inner->ops->timer_free(w->loops[i].inner->self, w->loops[i].timer);

@@ -74,3 +74,9 @@ void cnk_wakeup_close(cnk_wakeup *wakeup) {
     if (wakeup->write >= 0 && wakeup->write != wakeup->read) close(wakeup->write);
     *wakeup = (cnk_wakeup)CNK_WAKEUP_INIT;
 }
+
+int64_t cnk_wall_ms(void) {
+    struct timespec t;
+    clock_gettime(CLOCK_REALTIME, &t);
+    return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
+}

@@ -17,6 +17,8 @@ unsigned cnk_processors_quota(const char *groups, const char *root);
 uint64_t cnk_memory(void);
 uint64_t cnk_memory_limit(const char *groups, const char *root); /* as cnk_processors_quota */
 
+int64_t cnk_wall_ms(void); /* Unix time */
+
 void cnk_thread_name_set(const char *name); /* the calling thread's; at most 15 bytes */
 
 /* A condition variable whose timed waits use the clock of cnk_posix_now_ns. 0 or an errno. */

@@ -23,7 +23,7 @@ static bool wanted(const list_state *s, const cnk_txn_listed *t, int64_t now_ms)
     return s->in.duration_filter < 0 || (t->start_ms >= 0 && now_ms - t->start_ms > s->in.duration_filter);
 }
 
-static int fill(cnk_kafka_request *r, const list_state *s, const cnk_pattern *pattern,
+static int fill(cnk_kafka_request *r, const list_state *s, const cnk_regex *pattern,
                 cnk_list_transactions_response *out) {
     int64_t work = WORK_BASE;
     struct timespec now;
@@ -40,7 +40,7 @@ static int fill(cnk_kafka_request *r, const list_state *s, const cnk_pattern *pa
             if (!wanted(s, t, (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000)) continue;
             if (!cnk_kafka_may_see(r, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_TXN_ID, cnk_kafka_string_from(t->id))) continue;
             work += WORK_OF_BYTE * (int64_t)t->id.len;
-            const int code = pattern ? cnk_pattern_test(pattern, t->id, &work) : 0;
+            const int code = pattern ? cnk_regex_test(pattern, t->id, &work) : 0;
             if (code == CHRONIK_ENOTFOUND) continue;
             if (code) return code;
             out->transaction_states.items[out->transaction_states.count++] =
@@ -57,10 +57,10 @@ static int answer(cnk_kafka_request *r) {
     cnk_list_transactions_response out;
     cnk_kafka_defaults(cnk_list_transactions_response_message.root, &out);
     const cnk_text expression = cnk_kafka_text_of(s->in.transactional_id_pattern);
-    cnk_pattern *pattern = NULL;
-    int code = expression.len > 0 ? cnk_pattern_new_re2(expression, NULL, &pattern) : 0;
+    cnk_regex *pattern = NULL;
+    int code = expression.len > 0 ? cnk_regex_new_re2(expression, NULL, &pattern) : 0;
     if (!code) code = fill(r, s, pattern, &out);
-    cnk_pattern_free(pattern);
+    cnk_regex_free(pattern);
     if (code == CHRONIK_EINVAL || code == CHRONIK_ETOOLARGE) {
         out.error_code = CNK_KAFKA_INVALID_REGULAR_EXPRESSION;
         out.transaction_states.count = 0;

@@ -9,7 +9,7 @@ enum {
     DECOMPRESSED_MAX = 256 << 20 /* of one batch */
 };
 
-static cnk_slices all_of(const cnk_fetched *f) {
+static cnk_slices all_of(const cnk_log_batch_reader *f) {
     cnk_slices all = {f->slices, 0, 0};
     for (size_t i = 0; i < f->slice_count; i++) all.left += f->slices[i].iov_len;
     return all;
@@ -36,8 +36,8 @@ static int next_batch(cnk_slices *at, cnk_writer *joined, cnk_batch *ret) {
     return rc ? rc : 1;
 }
 
-void cnk_fetched_set(cnk_fetched *fetched, const struct iovec *slices, size_t slice_count, int64_t wanted,
-                     int64_t limit) {
+void cnk_log_batch_reader_set(cnk_log_batch_reader *fetched, const struct iovec *slices, size_t slice_count,
+                              int64_t wanted, int64_t limit) {
     fetched->slices = slices;
     fetched->slice_count = slice_count;
     fetched->wanted = wanted;
@@ -45,7 +45,7 @@ void cnk_fetched_set(cnk_fetched *fetched, const struct iovec *slices, size_t sl
     fetched->at = all_of(fetched);
 }
 
-void cnk_fetched_set_aborted(cnk_fetched *fetched, const cnk_log_aborted *rows, size_t count) {
+void cnk_log_batch_reader_set_aborted(cnk_log_batch_reader *fetched, const cnk_log_aborted *rows, size_t count) {
     fetched->aborted.rows = rows;
     fetched->aborted.count = count;
     fetched->aborted.next = fetched->aborted.producer_count = 0;
@@ -81,7 +81,7 @@ static int64_t end_of(const cnk_batch *b, int64_t from, bool first, int64_t *lef
     return *left ? INT64_MAX : end;
 }
 
-void cnk_fetched_cut(cnk_fetched *fetched, int32_t records_max) {
+void cnk_log_batch_reader_cut(cnk_log_batch_reader *fetched, int32_t records_max) {
     int64_t left = records_max, end = INT64_MAX;
     cnk_aborted aborted = {.rows = fetched->aborted.rows, .count = fetched->aborted.count};
     cnk_slices at = all_of(fetched);
@@ -96,14 +96,14 @@ void cnk_fetched_cut(cnk_fetched *fetched, int32_t records_max) {
     if (end < fetched->limit) fetched->limit = end;
 }
 
-void cnk_fetched_free(cnk_fetched *fetched) {
+void cnk_log_batch_reader_free(cnk_log_batch_reader *fetched) {
     if (fetched->batch_open) cnk_records_close(&fetched->records);
     cnk_free(fetched->headers);
     cnk_writer_free(&fetched->joined);
     cnk_free(fetched->aborted.producers);
 }
 
-int64_t cnk_fetched_next_offset(const cnk_fetched *fetched) {
+int64_t cnk_log_batch_reader_next_offset(const cnk_log_batch_reader *fetched) {
     /* After the last batch, whether its records have been looked at or not. */
     int64_t next = fetched->wanted;
     for (cnk_slices at = all_of(fetched); at.left >= CNK_BATCH_HEADER_BYTES;) {
@@ -119,7 +119,7 @@ int64_t cnk_fetched_next_offset(const cnk_fetched *fetched) {
     return next < fetched->limit ? next : fetched->limit;
 }
 
-int cnk_fetched_batch(cnk_fetched *f) {
+int cnk_log_batch_reader_batch(cnk_log_batch_reader *f) {
     for (;;) {
         f->before = f->at;
         int rc = next_batch(&f->at, &f->joined, &f->batch);
@@ -132,8 +132,8 @@ int cnk_fetched_batch(cnk_fetched *f) {
 }
 
 /* Opens the next batch with records to give: 1, 0 at the end, or an error, with the batch left behind. */
-static int open_batch(cnk_fetched *f) {
-    int rc = cnk_fetched_batch(f);
+static int open_batch(cnk_log_batch_reader *f) {
+    int rc = cnk_log_batch_reader_batch(f);
     if (rc != 1) return rc;
     rc = cnk_records_open(&f->batch, DECOMPRESSED_MAX, &f->records);
     if (rc == CHRONIK_ENOMEM) f->at = f->before;
@@ -142,7 +142,7 @@ static int open_batch(cnk_fetched *f) {
     return 1;
 }
 
-static int give_record(cnk_fetched *f, const cnk_record *r, chronik_record *ret) {
+static int give_record(cnk_log_batch_reader *f, const cnk_record *r, chronik_record *ret) {
     if (r->header_count > HEADERS_MAX) return CHRONIK_ETOOLARGE;
     void *items = f->headers;
     if (cnk_array_reserve(&items, &f->headers_capacity, (size_t)r->header_count + 1, sizeof *f->headers))
@@ -165,11 +165,11 @@ static int give_record(cnk_fetched *f, const cnk_record *r, chronik_record *ret)
     return cnk_sized_write(ret, &given, sizeof given, CNK_RECORD_FIRST) ? 1 : CHRONIK_EINVAL;
 }
 
-int cnk_fetched_record(cnk_fetched *f, chronik_record *ret_record, int64_t *ret_taken) {
+int cnk_log_batch_reader_record(cnk_log_batch_reader *f, chronik_record *ret_record, int64_t *ret_taken) {
     for (;;) {
         if (!f->batch_open) {
             int rc = open_batch(f);
-            if (rc == 0) *ret_taken = cnk_fetched_next_offset(f);
+            if (rc == 0) *ret_taken = cnk_log_batch_reader_next_offset(f);
             if (rc != 1) return rc;
         }
         cnk_record r;

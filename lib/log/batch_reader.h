@@ -1,10 +1,10 @@
 /* What a FETCHED event has brought, whether a node's call has made it or not. One thread at a time. */
-#ifndef CNK_NODE_FETCHED_H
-#define CNK_NODE_FETCHED_H
-
-#include <chronik/node.h>
+#ifndef CNK_LOG_BATCH_READER_H
+#define CNK_LOG_BATCH_READER_H
 
 #include <sys/uio.h>
+
+#include <chronik/node.h>
 
 #include "base/rope.h"
 #include "log/log.h"
@@ -18,7 +18,7 @@ typedef struct cnk_aborted {
     size_t producer_count, producer_capacity;
 } cnk_aborted;
 
-typedef struct cnk_fetched {
+typedef struct cnk_log_batch_reader {
     const struct iovec *slices; /* whole batches, of which one may lie in two slices; borrowed */
     size_t slice_count;
     int64_t wanted, limit; /* the first offset that was asked for; none from there on */
@@ -31,21 +31,23 @@ typedef struct cnk_fetched {
     cnk_records records;
     chronik_header *headers;
     size_t headers_capacity;
-} cnk_fetched;
+} cnk_log_batch_reader;
 
 /* The event's data from now on. */
-void cnk_fetched_set(cnk_fetched *fetched, const struct iovec *slices, size_t slice_count, int64_t wanted,
-                     int64_t limit);
-void cnk_fetched_set_aborted(cnk_fetched *fetched, const cnk_log_aborted *rows, size_t count); /* behind it */
+void cnk_log_batch_reader_set(cnk_log_batch_reader *fetched, const struct iovec *slices, size_t slice_count,
+                              int64_t wanted, int64_t limit);
+/* Behind it. */
+void cnk_log_batch_reader_set_aborted(cnk_log_batch_reader *fetched, const cnk_log_aborted *rows, size_t count);
 /* No more than so many records: what is left is fetched again. A batch that lacks records (compaction) is given whole. */
-void cnk_fetched_cut(cnk_fetched *fetched, int32_t records_max);
-void cnk_fetched_free(cnk_fetched *fetched); /* what reading records has taken; nothing where all is 0 */
+void cnk_log_batch_reader_cut(cnk_log_batch_reader *fetched, int32_t records_max);
+/* What reading records has taken; nothing where all is 0. */
+void cnk_log_batch_reader_free(cnk_log_batch_reader *fetched);
 
 /* Puts the next batch that has records for the reader into `batch`: 1; 0 at the end; an error, with the batch left behind. Not beside the next
  * but one. */
-int cnk_fetched_batch(cnk_fetched *fetched);
-int64_t cnk_fetched_next_offset(const cnk_fetched *fetched); /* where the next fetch goes on */
+int cnk_log_batch_reader_batch(cnk_log_batch_reader *fetched);
+int64_t cnk_log_batch_reader_next_offset(const cnk_log_batch_reader *fetched); /* where the next fetch goes on */
 /* As chronik_event_record. *ret_taken: up to which offset the program has the records; as it was after an error. */
-int cnk_fetched_record(cnk_fetched *fetched, chronik_record *ret_record, int64_t *ret_taken);
+int cnk_log_batch_reader_record(cnk_log_batch_reader *fetched, chronik_record *ret_record, int64_t *ret_taken);
 
 #endif

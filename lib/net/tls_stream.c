@@ -1,19 +1,24 @@
-/* TLS between a socket and conn.c. To conn.c a secure connection is a socket on a loop, as in carrier.c: the tables below are what it
+/* TLS between a socket and its user. To the user a secure connection is a socket on a loop: the tables below are what it
  * moves plaintext through, and what tells it when it can.
  *
- *     socket ─► in ─► session ─► receive ─► conn.c
- *     socket ◄─ out ◄─ session ◄─ deliver ◄─ conn.c
+ *     socket ─► in ─► session ─► receive ─► the user
+ *     socket ◄─ out ◄─ session ◄─ deliver ◄─ the user
  *
- *     HANDSHAKE ◄──bytes──► a job of the lane `compute` ──► OPEN ──► BROKEN: over, or not what it should be; conn.c closes it
+ *     HANDSHAKE ◄──bytes──► a job of the lane `compute` ──► OPEN ──► BROKEN: over, or not what it should be; the user closes it
  *
  * While a job works on the session, nobody else touches it, nor the socket. Memory lives until job and message are over.
  * Threads: all is the shard's, but the session and the wire while a job has them. */
+#include "net/tls_stream.h"
+
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/error.h"
+#include "base/list.h"
 #include "base/mem.h"
-#include "transport/conn.h"
+#include "net/certificates.h"
 
 enum {
     IN_BYTES = 64 << 10,         /* ciphertext received at a time */
@@ -27,21 +32,19 @@ enum {
     RECORD_VERSION = 3
 };
 
-struct node_secure {
-    node_carried carried; /* the first member, since `io.net` is the connection */
+struct cnk_net_tls_stream {
     chronik_io io;
     chronik_loop loop;
-    node_shard *shard;
-    size_t *count; /* of those like it, until their memory is freed */
+    cnk_net_tls_group *group;
     const chronik_io *under;
     const chronik_loop *under_loop;
     int fd;
     chronik_watch *watch;
     unsigned watched; /* on the socket */
-    unsigned wanted;  /* by conn.c */
+    unsigned wanted;  /* by the user */
     void (*ready)(void *arg, unsigned events);
     void *ready_arg;
-    node_tls *shown;
+    cnk_net_tls *shown;
     const cnk_tls_provider *tls; /* its */
     cnk_tls_session *session;
     cnk_tls_wire wire;
@@ -58,22 +61,21 @@ struct node_secure {
     uint8_t in[IN_BYTES];
 };
 
-static void let_go(node_secure *s) {
+static void let_go(cnk_net_tls_stream *s) {
     if (!s->closed || s->working || s->posted || s->held) return;
-    node_shard *shard = s->shard;
-    size_t *count = s->count;
+    cnk_net_tls_group *group = s->group;
     s->tls->session_free(s->session);
-    cnk_node_tls_drop(s->shown);
+    cnk_net_tls_drop(s->shown);
     cnk_writer_free(&s->wire.out);
     cnk_free(s);
-    *count -= 1;
-    if (shard->draining) cnk_node_shard_check(shard);
+    group->count--;
+    group->freed(group->arg);
 }
 
 /* ---- the socket -------------------------------------------------------------------------------------------------- */
 
 /* Sends what is sealed. Whether all of it is gone. */
-static bool send_sealed(node_secure *s) {
+static bool send_sealed(cnk_net_tls_stream *s) {
     cnk_writer *out = &s->wire.out;
     while (s->out_sent < out->len) {
         const struct iovec iov = {out->data + s->out_sent, out->len - s->out_sent};
@@ -87,14 +89,14 @@ static bool send_sealed(node_secure *s) {
 }
 
 /* The same where nothing follows at once: a large buffer is given back. */
-static bool flush(node_secure *s) {
+static bool flush(cnk_net_tls_stream *s) {
     if (!send_sealed(s)) return false;
     if (s->wire.out.capacity > KEPT_BYTES) cnk_writer_free(&s->wire.out);
     return true;
 }
 
 /* Receives where all has been read. False: there is nothing, or nothing more will come. */
-static bool fill(node_secure *s) {
+static bool fill(cnk_net_tls_stream *s) {
     const struct iovec iov = {s->in, sizeof s->in};
     if (s->wire.in_len > 0) return true;
     const ssize_t n = s->under->net_ops->recv(s->under->net, s->fd, &iov, 1);
@@ -105,7 +107,7 @@ static bool fill(node_secure *s) {
     return true;
 }
 
-static void watch(node_secure *s) {
+static void watch(cnk_net_tls_stream *s) {
     const bool unsent = !s->working && s->wire.out.len > 0; /* the wire is the job's while it works */
     unsigned events = s->state == OPEN ? s->wanted : s->state == HANDSHAKE ? (unsigned)CHRONIK_WATCH_READ : 0u;
     if (unsent && s->state != BROKEN) events |= CHRONIK_WATCH_WRITE;
@@ -115,21 +117,21 @@ static void watch(node_secure *s) {
     s->under_loop->ops->watch_set(s->under_loop->self, s->watch, events);
 }
 
-/* conn.c may close the connection in there, which it may not from within its own calls: then by message. */
-static void tell(node_secure *s, unsigned events) {
+/* The user may close the connection in there, which it may not from within its own calls: then by message. */
+static void tell(cnk_net_tls_stream *s, unsigned events) {
     if (events & (s->wanted | (unsigned)CHRONIK_WATCH_FAILED)) s->ready(s->ready_arg, events);
 }
 
 static void run_again(chronik_post *post) {
-    node_secure *s = CNK_CONTAINER(post, node_secure, again);
+    cnk_net_tls_stream *s = CNK_CONTAINER(post, cnk_net_tls_stream, again);
     s->posted = false;
-    s->held = true; /* lives, though conn.c may close it */
+    s->held = true; /* lives, though the user may close it */
     if (!s->closed) tell(s, s->state == BROKEN ? CHRONIK_WATCH_READ | CHRONIK_WATCH_WRITE : CHRONIK_WATCH_READ);
     s->held = false;
     let_go(s);
 }
 
-static void look_again(node_secure *s) {
+static void look_again(cnk_net_tls_stream *s) {
     if (s->posted) return;
     s->posted = true;
     s->again.run = run_again;
@@ -139,14 +141,14 @@ static void look_again(node_secure *s) {
 /* ---- the handshake ----------------------------------------------------------------------------------------------- */
 
 static int64_t shake(chronik_job *job) {
-    node_secure *s = CNK_CONTAINER(job, node_secure, job);
+    cnk_net_tls_stream *s = CNK_CONTAINER(job, cnk_net_tls_stream, job);
     if (s->closed) return CHRONIK_JOB_DONE; /* else a storm would queue jobs, and their memory, without end */
     s->result = s->tls->handshake(s->session, &s->why);
     return CHRONIK_JOB_DONE;
 }
 
 static void shaken(chronik_job *job) {
-    node_secure *s = CNK_CONTAINER(job, node_secure, job);
+    cnk_net_tls_stream *s = CNK_CONTAINER(job, cnk_net_tls_stream, job);
     s->working = false;
     if (s->closed) {
         let_go(s);
@@ -158,22 +160,22 @@ static void shaken(chronik_job *job) {
         s->state = BROKEN;
         char what[sizeof s->why.text + 128];
         snprintf(what, sizeof what, "the TLS handshake with %s has failed: %s", s->peer, s->why.text);
-        cnk_node_conn_tell(s->shard, what);
+        s->group->refused(s->group->arg, what);
     }
     if (s->state != HANDSHAKE) look_again(s);
     watch(s);
 }
 
-static void shake_on(node_secure *s) {
+static void shake_on(cnk_net_tls_stream *s) {
     if (s->working || (!s->begins && !fill(s))) return;
     s->begins = false;
     s->working = true;
-    s->job = (chronik_job){.loop = s->shard->loop, .step = shake, .done = shaken};
-    s->shard->node->io->jobs_ops->submit(s->shard->node->io->jobs, CHRONIK_LANE_COMPUTE, &s->job);
+    s->job = (chronik_job){.loop = s->under_loop, .step = shake, .done = shaken};
+    s->under->jobs_ops->submit(s->under->jobs, CHRONIK_LANE_COMPUTE, &s->job);
 }
 
 static void on_socket(void *arg, unsigned events) {
-    node_secure *s = arg;
+    cnk_net_tls_stream *s = arg;
     if (events & CHRONIK_WATCH_FAILED) {
         tell(s, events);
         return;
@@ -188,11 +190,11 @@ static void on_socket(void *arg, unsigned events) {
     if (events & s->wanted) tell(s, events & s->wanted);
 }
 
-/* ---- the loop and the network, as conn.c sees them ---------------------------------------------------------------- */
+/* ---- the loop and the network, as the user sees them ---------------------------------------------------------------- */
 
 static int watch_new(void *self, int fd, void (*ready)(void *arg, unsigned events), void *arg,
                      chronik_watch **ret_watch) {
-    node_secure *s = self;
+    cnk_net_tls_stream *s = self;
     const int rc = s->under_loop->ops->watch_new(s->under_loop->self, fd, on_socket, s, &s->watch);
     if (rc) return rc;
     s->ready = ready;
@@ -204,7 +206,7 @@ static int watch_new(void *self, int fd, void (*ready)(void *arg, unsigned event
 }
 
 static void watch_set(void *self, chronik_watch *ignored, unsigned events) {
-    node_secure *s = self;
+    cnk_net_tls_stream *s = self;
     (void)ignored;
     const unsigned more = events & ~s->wanted;
     s->wanted = events;
@@ -213,19 +215,19 @@ static void watch_set(void *self, chronik_watch *ignored, unsigned events) {
 }
 
 static void watch_free(void *self, chronik_watch *ignored) {
-    node_secure *s = self;
+    cnk_net_tls_stream *s = self;
     (void)ignored;
     if (s->watch) s->under_loop->ops->watch_free(s->under_loop->self, s->watch);
     s->watch = NULL;
 }
 
 static ssize_t receive(void *self, int fd, const struct iovec *iov, int iov_count) {
-    node_secure *s = self;
+    cnk_net_tls_stream *s = self;
     const size_t room = iov->iov_len < READ_BYTES ? iov->iov_len : READ_BYTES;
     size_t done = 0;
     int fills = 0;
     (void)fd;
-    (void)iov_count; /* cnk_socket_receive gives one */
+    (void)iov_count; /* cnk_net_socket_receive gives one */
     while (s->state == OPEN && done < room) {
         const ssize_t n = s->tls->read(s->session, (uint8_t *)iov->iov_base + done, room - done);
         if (n > 0)
@@ -240,7 +242,7 @@ static ssize_t receive(void *self, int fd, const struct iovec *iov, int iov_coun
 }
 
 /* Seals up to a record: one large piece, or several small ones together. The bytes taken; negative: no. */
-static ssize_t seal(node_secure *s, const struct iovec *iov, int count, size_t skip) {
+static ssize_t seal(cnk_net_tls_stream *s, const struct iovec *iov, int count, size_t skip) {
     uint8_t together[CNK_TLS_RECORD_BYTES];
     size_t len = 0;
     if (iov->iov_len - skip >= PIECE_BYTES)
@@ -254,14 +256,14 @@ static ssize_t seal(node_secure *s, const struct iovec *iov, int count, size_t s
 }
 
 /* At once: a buffer that grows record by record is copied again and again. Without memory, sealing fails. */
-static void make_room(node_secure *s, const struct iovec *iov, int count) {
+static void make_room(cnk_net_tls_stream *s, const struct iovec *iov, int count) {
     size_t all = 0;
     for (int i = 0; i < count && all < SEAL_BYTES; i++) all += iov[i].iov_len;
     if (s->wire.out.len == 0) (void)cnk_writer_reserve(&s->wire.out, all < SEAL_BYTES ? all : SEAL_BYTES);
 }
 
 static ssize_t deliver(void *self, int fd, const struct iovec *iov, int count) {
-    node_secure *s = self;
+    cnk_net_tls_stream *s = self;
     size_t done = 0, skip = 0;
     (void)fd;
     if (s->state == HANDSHAKE) return CHRONIK_EAGAIN;
@@ -282,7 +284,7 @@ static ssize_t deliver(void *self, int fd, const struct iovec *iov, int count) {
 }
 
 static void end(void *self, int fd) {
-    node_secure *s = self;
+    cnk_net_tls_stream *s = self;
     if (!s->working && s->state == OPEN) s->tls->end(s->session);
     if (!s->working) (void)flush(s);
     s->closed = true;
@@ -296,56 +298,51 @@ static const chronik_net_ops net_ops = {.size = sizeof net_ops, .recv = receive,
 
 /* ---- opening ----------------------------------------------------------------------------------------------------- */
 
-int cnk_node_secure_new(const node_arrival *a, node_secure **ret_secure) {
-    return cnk_node_secure_as(a, NODE_TLS_CLIENTS, NULL, (cnk_text){NULL, 0}, ret_secure);
-}
-
-int cnk_node_secure_as(const node_arrival *a, node_tls_use use, const char *host, cnk_text first,
-                       node_secure **ret_secure) {
+int cnk_net_tls_stream_new(cnk_net_tls_group *group, int fd, cnk_net_tls_use use, const char *peer, cnk_text first,
+                           cnk_net_tls_stream **ret_secure) {
     if (first.len > IN_BYTES) return CHRONIK_EPROTO;
-    node_secure *s = cnk_malloc(sizeof *s);
+    cnk_net_tls_stream *s = cnk_malloc(sizeof *s);
     if (!s) return CHRONIK_ENOMEM;
-    memset(s, 0, offsetof(node_secure, in));
+    memset(s, 0, offsetof(cnk_net_tls_stream, in));
     s->io = (chronik_io){.size = sizeof s->io, .net_ops = &net_ops, .net = s};
     s->loop = (chronik_loop){&loop_ops, s};
-    s->shard = a->shard;
-    s->under = a->io;
-    s->under_loop = a->loop;
-    s->fd = a->fd;
-    s->shown = cnk_node_tls_take(a->shard->node, use);
-    s->tls = cnk_node_tls_provider(s->shown);
-    memcpy(s->peer, a->peer.host, sizeof s->peer);
+    s->group = group;
+    s->under = group->io;
+    s->under_loop = group->loop;
+    s->fd = fd;
+    s->shown = cnk_net_tls_take(group->certificates, use);
+    s->tls = cnk_net_tls_provider(s->shown);
+    snprintf(s->peer, sizeof s->peer, "%s", peer);
     cnk_writer_growing(&s->wire.out, 0);
-    int rc = s->tls->session_new(cnk_node_tls_context(s->shown), &s->wire, &s->session);
-    if (!rc && host) rc = s->tls->expect(s->session, host);
+    int rc = s->tls->session_new(cnk_net_tls_context(s->shown), &s->wire, &s->session);
+    if (!rc && use == CNK_NET_TLS_DIALS) rc = s->tls->expect(s->session, peer);
     if (rc) {
         s->tls->session_free(s->session);
-        cnk_node_tls_drop(s->shown);
+        cnk_net_tls_drop(s->shown);
         cnk_free(s);
         return rc;
     }
-    s->begins = host != NULL;
+    s->begins = use == CNK_NET_TLS_DIALS;
     if (first.len > 0) memcpy(s->in, first.p, first.len);
     s->wire.in = s->in;
     s->wire.in_len = first.len;
-    s->count = use == NODE_TLS_CLIENTS ? &a->shard->secure_count : &a->shard->node->nodes_tls_count;
-    *s->count += 1;
+    group->count++;
     *ret_secure = s;
     return 0;
 }
 
-bool cnk_node_secure_begins(const uint8_t *bytes, size_t len) {
+bool cnk_net_tls_stream_begins(const uint8_t *bytes, size_t len) {
     return len > 2 && bytes[0] == RECORD_HANDSHAKE && bytes[1] == RECORD_VERSION && bytes[2] > 0;
 }
 
-void cnk_node_secure_drop(node_secure *s) {
+void cnk_net_tls_stream_drop(cnk_net_tls_stream *s) {
     s->closed = true;
     let_go(s);
 }
 
-const chronik_io *cnk_node_secure_io(const node_secure *s) { return &s->io; }
-const chronik_loop *cnk_node_secure_loop(const node_secure *s) { return &s->loop; }
-ssize_t cnk_node_secure_peer(node_secure *s, const uint8_t **ret) { return s->tls->peer(s->session, ret); }
-const char *cnk_node_secure_host(const node_secure *s) { return s->tls->host(s->session); }
-bool cnk_node_secure_unsent(const node_secure *s) { return s->state == OPEN && s->wire.out.len > 0; }
-bool cnk_node_secure_open(const node_secure *s) { return s->state == OPEN; }
+const chronik_io *cnk_net_tls_stream_io(const cnk_net_tls_stream *s) { return &s->io; }
+const chronik_loop *cnk_net_tls_stream_loop(const cnk_net_tls_stream *s) { return &s->loop; }
+ssize_t cnk_net_tls_stream_peer(cnk_net_tls_stream *s, const uint8_t **ret) { return s->tls->peer(s->session, ret); }
+const char *cnk_net_tls_stream_host(const cnk_net_tls_stream *s) { return s->tls->host(s->session); }
+bool cnk_net_tls_stream_unsent(const cnk_net_tls_stream *s) { return s->state == OPEN && s->wire.out.len > 0; }
+bool cnk_net_tls_stream_open(const cnk_net_tls_stream *s) { return s->state == OPEN; }

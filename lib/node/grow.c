@@ -11,21 +11,29 @@
 #include <stdio.h>
 
 #include "base/error.h"
-#include "node/internal.h"
+#include "datadir/identity.h"
+#include "net/certificates.h"
+#include "node/node.h"
 #include "node/option_rows.h"
+#include "runtime/disk_status.h"
+#include "runtime/runtime.h"
+#include "runtime/state.h"
+#include "transport/bootstrap.h"
+#include "transport/listen.h"
+#include "transport/peer.h"
 
 static int check(const chronik_node *node, chronik_error *err) {
     const char *why = NULL;
-    if (node->peer_count > 0)
+    if (node->rt.peer_count > 0)
         why = "this node belongs to a cluster already";
-    else if (node->shard_count > 1)
+    else if (node->rt.shard_count > 1)
         why = "a node of a cluster has one shard for now; start this one with shards=1";
     else if (node->host_loops)
         why = "a node on a host's loops cannot be one of a cluster";
-    else if (atomic_load(&node->state) != NODE_READY || !node->identity.log_made)
+    else if (atomic_load(&node->rt.state) != CNK_RUNTIME_READY || !node->rt.identity.log_made)
         why = "the node is not ready";
-    else if ((cnk_conf_int(node->conf, CNK_CONF_INTER_BROKER) & CNK_CONF_SSL) &&
-             !cnk_node_tls_has(node, NODE_TLS_DIALS))
+    else if ((cnk_conf_int(node->rt.conf, CNK_CONF_INTER_BROKER) & CNK_CONF_SSL) &&
+             !cnk_net_tls_has(node->transport.certificates, CNK_NET_TLS_DIALS))
         why =
             "nodes show each other certificates; start this one with ssl.keystore.location and ssl.truststore.location";
     return why ? cnk_error(err, CHRONIK_EINVAL, 0, "%s", why) : 0;
@@ -37,54 +45,57 @@ static int own_entry(const chronik_node *node, const char *list, cnk_conf_peer *
     size_t count, at = 0;
     const int rc = cnk_conf_peers_read(list, "begin", all, CNK_CONF_PEERS_MAX, &count, err);
     if (rc) return rc;
-    while (count > 1 && at < count && all[at].id != node->identity.node_id) at++;
+    while (count > 1 && at < count && all[at].id != node->rt.identity.node_id) at++;
     if (at == count)
         return cnk_error(err, CHRONIK_EINVAL, 0, "the list has no node %d, which is this one",
-                         (int)node->identity.node_id);
+                         (int)node->rt.identity.node_id);
     *ret = all[at];
-    ret->id = node->identity.node_id;
+    ret->id = node->rt.identity.node_id;
     return 0;
 }
 
 static uint16_t port_of(const chronik_node *node, const char *listener, uint16_t otherwise) {
-    for (size_t i = 0; i < node->listener_count; i++)
-        if (strcmp(node->listeners[i].name, listener) == 0) return node->listeners[i].local.port;
+    for (size_t i = 0; i < node->transport.listener_count; i++)
+        if (strcmp(node->transport.listeners[i].name, listener) == 0) return node->transport.listeners[i].local.port;
     return otherwise;
 }
 
 static int write_down(chronik_node *node, chronik_error *err) {
-    cnk_conf_peer *self = &node->peers[0];
+    cnk_conf_peer *self = &node->transport.peers[0];
     cnk_founding alone;
     self->kafka = port_of(node, "kafka", self->kafka);
     self->wal = port_of(node, "wal", self->wal);
     self->raft = port_of(node, "raft", self->raft);
-    int rc = cnk_node_founding_alone(node, &alone, err);
-    snprintf(node->identity.self, sizeof node->identity.self, strchr(self->host, ':') ? "[%s]:%u:%u:%u" : "%s:%u:%u:%u",
-             self->host, self->kafka, self->wal, self->raft);
+    int rc = cnk_transport_bootstrap_alone(&node->transport, &alone, err);
+    snprintf(node->rt.identity.self, sizeof node->rt.identity.self,
+             strchr(self->host, ':') ? "[%s]:%u:%u:%u" : "%s:%u:%u:%u", self->host, self->kafka, self->wal, self->raft);
     if (!rc)
-        rc = cnk_directory_found(node->io, cnk_conf_text(node->conf, CNK_CONF_DATA_DIR), &node->identity, &alone, err);
-    return rc ? rc : cnk_node_found(node, err);
+        rc = cnk_directory_found(node->rt.io, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), &node->rt.identity,
+                                 &alone, err);
+    return rc ? rc : cnk_transport_bootstrap(&node->transport, err);
 }
 
 int cnk_node_grow(chronik_node *node, const char *list, chronik_error *err) {
-    const size_t listeners = node->listener_count;
+    const size_t listeners = node->transport.listener_count;
     int rc = check(node, err);
-    if (!rc) rc = own_entry(node, list, &node->peers[0], err);
+    if (!rc) rc = own_entry(node, list, &node->transport.peers[0], err);
     if (rc) return rc;
-    node->peer_count = 1;
-    rc = cnk_node_peers_listen(node, err);
+    node->rt.peer_count = 1;
+    rc = cnk_transport_peers_listen(&node->transport, err);
     if (!rc) rc = write_down(node, err);
     if (!rc) rc = cnk_node_broker_grow(node, err);
     if (rc) { /* it can be tried again */
-        while (node->listener_count > listeners)
-            node->io->net_ops->close(node->io->net, node->listeners[--node->listener_count].fd);
-        node->peer_count = 0;
+        while (node->transport.listener_count > listeners)
+            node->rt.io->net_ops->close(node->rt.io->net,
+                                        node->transport.listeners[--node->transport.listener_count].fd);
+        node->rt.peer_count = 0;
         return rc;
     }
-    cnk_node_log(node, CHRONIK_LOG_INFO, "the cluster has begun; this is node %d, at %s", (int)node->identity.node_id,
-                 node->identity.self);
+    cnk_runtime_log(&node->rt, CHRONIK_LOG_INFO, "the cluster has begun; this is node %d, at %s",
+                    (int)node->rt.identity.node_id, node->rt.identity.self);
     cnk_node_rows_cluster(node);
-    (void)cnk_node_is_full(node); /* starts its timer */
-    if (cnk_node_peers_open(node) != 0) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory; restart the node");
-    return cnk_node_peers_accept_start(node, err);
+    (void)cnk_runtime_is_full(&node->rt); /* starts its timer */
+    if (cnk_transport_peers_open(&node->transport) != 0)
+        return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory; restart the node");
+    return cnk_transport_peers_accept_start(&node->transport, err);
 }

@@ -5,8 +5,22 @@
 
 #include "base/error.h"
 #include "base/mem.h"
+#include "client/call.h"
+#include "conf/advertised.h"
+#include "console/console.h"
+#include "http/server.h"
 #include "io/system.h"
-#include "node/internal.h"
+#include "node/node.h"
+#include "node/option_rows.h"
+#include "query/query.h"
+#include "rest/rest.h"
+#include "runtime/config.h"
+#include "runtime/queue.h"
+#include "runtime/runtime.h"
+#include "runtime/state.h"
+#include "telemetry/metrics.h"
+#include "telemetry/telemetry.h"
+#include "transport/transport.h"
 
 static char *join(const char *dir, const char *name) {
     size_t n = strlen(dir), m = strlen(name);
@@ -19,83 +33,102 @@ static char *join(const char *dir, const char *name) {
 }
 
 /* Everything that needs neither disk nor network. Accepts a half-made node. */
-static void node_free(chronik_node *node) {
-    cnk_node_metrics_free(node);
-    cnk_node_searches_free(node);
-    cnk_node_page_free(node);
+static void node_free(cnk_runtime *rt) {
+    chronik_node *node = cnk_runtime_node(rt);
+    cnk_telemetry_metrics_free(&node->telemetry);
+    cnk_console_free(&node->console);
     cnk_node_rows_free(node);
     cnk_free(node->ready_event);
     cnk_free(node->failed_event);
     cnk_free(node->fenced_event);
     cnk_free(node->stopped_event);
-    cnk_free(node->wal_dir);
+    cnk_free(node->rt.wal_dir);
     cnk_free(node->data_dir);
     cnk_free(node->pack_dir);
     cnk_free(node->identity_path);
-    cnk_free(node->shards);
+    cnk_free(node->rt.shards);
+    cnk_free(node->transport.shards);
+    cnk_free(node->threads);
     cnk_free(node->loops);
-    cnk_conf_free(node->conf);
-    cnk_queue_let_go(node->queue);
-    pthread_cond_destroy(&node->changed);
-    pthread_mutex_destroy(&node->mutex);
+    cnk_conf_free(node->rt.conf);
+    cnk_queue_let_go(node->rt.queue);
+    pthread_cond_destroy(&node->rt.changed);
+    pthread_mutex_destroy(&node->rt.mutex);
     cnk_free(node);
 }
 
-void cnk_node_let_go(chronik_node *node, uint64_t holders) {
-    if (atomic_fetch_sub(&node->holders, holders) == holders) node_free(node);
+/* Gives each service the lower ones that it uses. */
+static void wire(chronik_node *node) {
+    cnk_runtime *rt = &node->rt;
+    cnk_transport *transport = &node->transport;
+    rt->client = &node->client;
+    rt->transport = transport;
+    transport->rt = rt;
+    transport->http = &node->http;
+    for (size_t i = 0; i < rt->shard_count; i++) {
+        rt->shards[i] = (cnk_runtime_shard){.rt = rt, .index = i};
+        node->threads[i] = (node_thread){.node = node, .index = i};
+        transport->shards[i].transport = transport;
+        transport->shards[i].base = &rt->shards[i];
+    }
+    cnk_client_init(&node->client);
+    cnk_http_init(&node->http, &transport->shards[0].tls, &cnk_node_http_hooks, node);
+    cnk_query_service_init(&node->searches, rt);
+    node->telemetry = (cnk_telemetry){.rt = rt, .transport = transport, .searches = &node->searches};
+    node->rest = (cnk_rest){.rt = rt, .transport = transport, .searches = &node->searches, .grow = cnk_node_grow};
 }
 
 static int make(chronik_node *node, const chronik_config *config, size_t loop_count, chronik_error *err) {
-    int rc = cnk_conf_copy(cnk_config_conf(config), &node->conf);
+    int rc = cnk_conf_copy(cnk_config_conf(config), &node->rt.conf);
     if (rc) return rc;
-    if ((rc = cnk_conf_check(node->conf, err))) return rc;
-    const char *advertised = cnk_conf_text(node->conf, CNK_CONF_ADVERTISED_ADDR);
-    if (advertised[0] && (rc = cnk_node_advertised_parse(advertised, node->advertised_host,
-                                                         sizeof node->advertised_host, &node->advertised_port, err)))
+    if ((rc = cnk_conf_check(node->rt.conf, err))) return rc;
+    const char *advertised = cnk_conf_text(node->rt.conf, CNK_CONF_ADVERTISED_ADDR);
+    if (advertised[0] &&
+        (rc = cnk_conf_advertised_parse(advertised, node->transport.advertised_host,
+                                        sizeof node->transport.advertised_host, &node->transport.advertised_port, err)))
         return rc;
-    node->shard_count = loop_count ? loop_count : (size_t)cnk_conf_int(node->conf, CNK_CONF_SHARDS);
-    if (node->shard_count > CNK_BROKER_SHARDS_MAX)
+    node->rt.shard_count = loop_count ? loop_count : (size_t)cnk_conf_int(node->rt.conf, CNK_CONF_SHARDS);
+    if (node->rt.shard_count > CNK_BROKER_SHARDS_MAX)
         return cnk_error(err, CHRONIK_EINVAL, 0, "at most %d loops can serve", CNK_BROKER_SHARDS_MAX);
-    atomic_store(&node->log_level, (int)cnk_conf_int(node->conf, CNK_CONF_LOG_LEVEL));
-    const char *dir = cnk_conf_text(node->conf, CNK_CONF_DATA_DIR);
-    node->wal_dir = join(dir, "wal");
+    atomic_store(&node->rt.log_level, (int)cnk_conf_int(node->rt.conf, CNK_CONF_LOG_LEVEL));
+    const char *dir = cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR);
+    node->rt.wal_dir = join(dir, "wal");
     node->pack_dir = join(dir, "packs");
     node->identity_path = join(dir, "identity");
-    node->shards = cnk_calloc(node->shard_count, sizeof *node->shards);
-    node->loops = cnk_calloc(node->shard_count, sizeof *node->loops);
-    node->ready_event = cnk_node_event_new(CHRONIK_EVENT_READY);
-    node->failed_event = cnk_node_event_new(CHRONIK_EVENT_FAILED);
-    node->fenced_event = cnk_node_event_new(CHRONIK_EVENT_FENCED);
-    node->stopped_event = cnk_node_event_new(CHRONIK_EVENT_STOPPED);
-    if (!node->wal_dir || !node->pack_dir || !node->identity_path || !node->shards || !node->loops ||
-        !node->ready_event || !node->failed_event || !node->fenced_event || !node->stopped_event)
+    node->rt.shards = cnk_calloc(node->rt.shard_count, sizeof *node->rt.shards);
+    node->transport.shards = cnk_calloc(node->rt.shard_count, sizeof *node->transport.shards);
+    node->threads = cnk_calloc(node->rt.shard_count, sizeof *node->threads);
+    node->loops = cnk_calloc(node->rt.shard_count, sizeof *node->loops);
+    node->ready_event = cnk_runtime_event_new(CHRONIK_EVENT_READY);
+    node->failed_event = cnk_runtime_event_new(CHRONIK_EVENT_FAILED);
+    node->fenced_event = cnk_runtime_event_new(CHRONIK_EVENT_FENCED);
+    node->stopped_event = cnk_runtime_event_new(CHRONIK_EVENT_STOPPED);
+    if (!node->rt.wal_dir || !node->pack_dir || !node->identity_path || !node->rt.shards || !node->transport.shards ||
+        !node->threads || !node->loops || !node->ready_event || !node->failed_event || !node->fenced_event ||
+        !node->stopped_event)
         return CHRONIK_ENOMEM;
-    for (size_t i = 0; i < node->shard_count; i++) {
-        node->shards[i].node = node;
-        node->shards[i].index = i;
-    }
+    wire(node);
     return 0;
 }
 
 static int node_new(const chronik_config *config, size_t loop_count, chronik_queue *queue, chronik_error *err,
                     chronik_node **ret_node) {
     if (!config) return cnk_error(err, CHRONIK_EINVAL, 0, "a node needs a config");
-    if (cnk_queue_forked(queue)) return cnk_node_forked(err);
+    if (cnk_queue_forked(queue)) return cnk_runtime_forked(err);
     chronik_node *node = cnk_calloc(1, sizeof *node);
     if (!node) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
-    pthread_mutex_init(&node->mutex, NULL);
-    (void)cnk_condition_init(&node->changed); /* fails on no system that we know */
-    node->process = cnk_process();
-    node->queue = queue;
+    pthread_mutex_init(&node->rt.mutex, NULL);
+    (void)cnk_condition_init(&node->rt.changed); /* fails on no system that we know */
+    node->rt.process = cnk_process();
+    node->rt.queue = queue;
     cnk_queue_hold(queue);
-    atomic_init(&node->holders, NODE_HOLDER);
-    cnk_list_init(&node->returned);
-    cnk_list_init(&node->https);
-    cnk_list_init(&node->damages);
+    atomic_init(&node->rt.holders, CNK_RUNTIME_HOLDER);
+    node->rt.free = node_free;
+    cnk_list_init(&node->rt.disk.damages);
     int rc = make(node, config, loop_count, err);
     if (rc) {
         if (rc == CHRONIK_ENOMEM) cnk_error(err, rc, 0, "out of memory");
-        node_free(node);
+        node_free(&node->rt);
         return rc;
     }
     *ret_node = node;
@@ -113,9 +146,9 @@ int chronik_node_new_on(const chronik_config *config, const chronik_io *io, cons
     int rc = node_new(config, loop_count, queue, err, &node);
     if (rc) return rc;
     node->host_loops = true;
-    node->io = io;
+    node->rt.io = io;
     for (size_t i = 0; i < loop_count; i++)
-        node->shards[i].loop = node->shards[i].host_loop = node->loops[i] = loops[i];
+        node->rt.shards[i].loop = node->threads[i].host_loop = node->loops[i] = loops[i];
     *ret_node = node;
     return 0;
 }

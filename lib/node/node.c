@@ -7,24 +7,39 @@
  *
  * Owner: shard 0's thread drives the state from OPENING on; `state` is atomic, and changes under `mutex`, so that
  * waiting threads see it. open.c opens, stop.c stops. */
+#include "node/node.h"
+
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 
+#include <chronik/io_posix.h>
+
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "client/call_fetch.h"
+#include "datadir/identity.h"
+#include "datadir/restore.h"
+#include "io/event.h"
+#include "io/gate.h"
 #include "io/lossy.h"
 #include "io/system.h"
-#include "node/internal.h"
+#include "rest/access.h"
+#include "rest/login.h"
+#include "runtime/runtime.h"
+#include "runtime/state.h"
+#include "transport/bootstrap.h"
+#include "transport/listen.h"
+#include "transport/listener_security.h"
 
 const char *chronik_version(void) { return CNK_VERSION; }
 
 /* ---- threads ----------------------------------------------------------------------------------------------------- */
 
-static int start_thread(node_shard *s, void *(*run)(void *), chronik_error *err) {
+static int start_thread(node_thread *s, void *(*run)(void *), chronik_error *err) {
     sigset_t all, before;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
@@ -35,14 +50,14 @@ static int start_thread(node_shard *s, void *(*run)(void *), chronik_error *err)
     return 0;
 }
 
-static void name_thread(const node_shard *s) {
+static void name_thread(const node_thread *s) {
     char name[16];
     snprintf(name, sizeof name, "chronik-%zu", s->index % 1000);
     cnk_thread_name_set(name);
 }
 
 static void *other_shard_main(void *arg) {
-    node_shard *s = arg;
+    node_thread *s = arg;
     name_thread(s);
     cnk_event_loop_run(s->own_loop);
     return NULL;
@@ -50,47 +65,48 @@ static void *other_shard_main(void *arg) {
 
 /* The opening has failed: says so, and that is all. */
 static void fail_opening(chronik_node *node, int rc, const chronik_error *err) {
-    pthread_mutex_lock(&node->mutex);
+    pthread_mutex_lock(&node->rt.mutex);
     node->opening_failed = true;
-    pthread_mutex_unlock(&node->mutex);
+    pthread_mutex_unlock(&node->rt.mutex);
     if (rc == CHRONIK_ESHUTDOWN) { /* as it was asked to, before it could begin */
-        cnk_node_log(node, CHRONIK_LOG_INFO, "%s", err->text);
-        cnk_node_ready_set(node, rc, err);
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_INFO, "%s", err->text);
+        cnk_runtime_ready_set(&node->rt, rc, err);
         return;
     }
     node->stop_code = rc;
-    cnk_node_log(node, CHRONIK_LOG_ERROR, "cannot start: %s", err->text);
-    cnk_node_tell(node, &node->failed_event, rc, err->text);
-    cnk_node_ready_set(node, rc, err);
+    cnk_runtime_log(&node->rt, CHRONIK_LOG_ERROR, "cannot start: %s", err->text);
+    cnk_runtime_notify(&node->rt, &node->failed_event, rc, err->text);
+    cnk_runtime_ready_set(&node->rt, rc, err);
 }
 
 static void *first_shard_main(void *arg) {
-    node_shard *s = arg;
+    node_thread *s = arg;
     chronik_node *node = s->node;
     chronik_error err = CHRONIK_ERROR_INIT;
     name_thread(s);
-    int rc = cnk_node_found(node, &err);
+    int rc = cnk_transport_bootstrap(&node->transport, &err);
     if (!rc) rc = cnk_node_open(node, &err);
-    for (size_t i = 1; !rc && i < node->shard_count; i++) rc = start_thread(&node->shards[i], other_shard_main, &err);
+    for (size_t i = 1; !rc && i < node->rt.shard_count; i++)
+        rc = start_thread(&node->threads[i], other_shard_main, &err);
     if (rc) {
         fail_opening(node, rc, &err);
     } else {
-        cnk_world_let(node->world);
+        cnk_io_gate_open(node->world);
         cnk_event_loop_run(s->own_loop);
     }
-    for (size_t i = 1; i < node->shard_count; i++) {
-        node_shard *other = &node->shards[i];
+    for (size_t i = 1; i < node->rt.shard_count; i++) {
+        node_thread *other = &node->threads[i];
         if (!other->has_thread) continue;
         cnk_event_loop_stop(other->own_loop);
         pthread_join(other->thread, NULL);
         other->has_thread = false;
     }
-    cnk_node_ready_set(node, CHRONIK_ESHUTDOWN, NULL);
+    cnk_runtime_ready_set(&node->rt, CHRONIK_ESHUTDOWN, NULL);
     chronik_event *event = node->stopped_event;
     node->stopped_event = NULL;
     int code = node->stop_code;
-    cnk_node_tell(node, &event, code, code ? chronik_strerror(code) : "");
-    cnk_node_state_set(node, NODE_STOPPED);
+    cnk_runtime_notify(&node->rt, &event, code, code ? chronik_strerror(code) : "");
+    cnk_runtime_state_set(&node->rt, CNK_RUNTIME_STOPPED);
     return NULL;
 }
 
@@ -98,9 +114,10 @@ static void *first_shard_main(void *arg) {
 
 /* A node that has begun its cluster while it ran (grow.c) needs no cluster.peers. */
 static int take_self(chronik_node *node, chronik_error *err) {
-    if (node->peer_count > 0) return 0;
-    const int rc = cnk_conf_peers_read(node->identity.self, "cluster.self", node->peers, 1, &node->peer_count, err);
-    node->peers[0].id = node->identity.node_id;
+    if (node->rt.peer_count > 0) return 0;
+    const int rc = cnk_conf_peers_read(node->rt.identity.self, "cluster.self", node->transport.peers, 1,
+                                       &node->rt.peer_count, err);
+    node->transport.peers[0].id = node->rt.identity.node_id;
     return rc;
 }
 
@@ -110,115 +127,119 @@ static int no_cluster(chronik_error *err) {
 
 static int take_world(chronik_node *node, chronik_error *err) {
     chronik_error why = CHRONIK_ERROR_INIT;
-    const cnk_conf *c = node->conf;
+    const cnk_conf *c = node->rt.conf;
     int rc = 0;
-    if (!node->io) {
+    if (!node->rt.io) {
         rc = chronik_io_posix_new(NULL, err, &node->own_io);
         if (rc) return rc;
-        node->io = node->own_io;
+        node->rt.io = node->own_io;
     }
     if (cnk_conf_bool(c, CNK_CONF_DEBUG_LOSSY_DISK)) {
-        rc = cnk_lossy_new(node->io, 0, err, &node->lossy_io);
+        rc = cnk_lossy_new(node->rt.io, 0, err, &node->lossy_io);
         if (rc) return rc;
-        node->io = node->lossy_io;
+        node->rt.io = node->lossy_io;
     }
-    rc = cnk_conf_peers(c, node->peers, CNK_CONF_PEERS_MAX, &node->peer_count, err);
+    rc = cnk_conf_peers(c, node->transport.peers, CNK_CONF_PEERS_MAX, &node->rt.peer_count, err);
     if (rc) return rc;
-    if (node->peer_count > 0 && node->host_loops) return no_cluster(err);
+    if (node->rt.peer_count > 0 && node->host_loops) return no_cluster(err);
     bool named = cnk_conf_source_of(c, CNK_CONF_NODE_ID) != CNK_CONF_FROM_DEFAULT;
-    rc = cnk_node_recover(node, err);
+    rc = cnk_datadir_restore(&node->rt, err);
     if (rc) return rc;
-    rc = cnk_directory_take(node->io, cnk_conf_text(c, CNK_CONF_DATA_DIR),
-                            named ? (int32_t)cnk_conf_int(c, CNK_CONF_NODE_ID) : -1, err, &node->lock, &node->identity);
+    rc = cnk_directory_take(node->rt.io, cnk_conf_text(c, CNK_CONF_DATA_DIR),
+                            named ? (int32_t)cnk_conf_int(c, CNK_CONF_NODE_ID) : -1, err, &node->lock,
+                            &node->rt.identity);
     if (!rc) rc = take_self(node, err);
     if (rc) return rc;
-    if (node->peer_count > 0 && node->host_loops) return no_cluster(err);
-    if (node->peer_count > 0 && node->shard_count > 1) {
-        cnk_node_log(node, CHRONIK_LOG_WARN, "shards=%zu has no effect: a node of a cluster runs one shard",
-                     node->shard_count);
-        node->shard_count = 1;
+    if (node->rt.peer_count > 0 && node->host_loops) return no_cluster(err);
+    if (node->rt.peer_count > 0 && node->rt.shard_count > 1) {
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, "shards=%zu has no effect: a node of a cluster runs one shard",
+                        node->rt.shard_count);
+        node->rt.shard_count = 1;
     }
-    rc = cnk_node_listen(node, err);
-    if (!rc && cnk_conf_bool(c, CNK_CONF_HTTP_ENABLE) && cnk_node_admin_key(node, &why))
-        cnk_node_log(node, CHRONIK_LOG_WARN, "%s: without a key nothing can be changed over HTTP", why.text);
+    rc = cnk_transport_listen(&node->transport, err);
+    if (!rc && cnk_conf_bool(c, CNK_CONF_HTTP_ENABLE) && cnk_rest_admin_key(&node->rest, &why))
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, "%s: without a key nothing can be changed over HTTP", why.text);
     return rc;
 }
 
 /* Puts the world between the node and what it was given; then the timer for the stop. */
 static int enter_world(chronik_node *node, chronik_error *err) {
-    bool inline_jobs = cnk_conf_int(node->conf, CNK_CONF_JOBS) != 0;
-    int rc = cnk_world_new(node->io, node->loops, node->shard_count, node->host_loops, inline_jobs, err, &node->world);
+    bool inline_jobs = cnk_conf_int(node->rt.conf, CNK_CONF_JOBS) != 0;
+    int rc = cnk_io_gate_new(node->rt.io, node->loops, node->rt.shard_count, node->host_loops, inline_jobs, err,
+                             &node->world);
     if (rc) return rc;
-    node->io = cnk_world_io(node->world);
-    for (size_t i = 0; i < node->shard_count; i++)
-        node->shards[i].loop = node->loops[i] = cnk_world_loop(node->world, i);
+    node->rt.io = cnk_io_gate_io(node->world);
+    for (size_t i = 0; i < node->rt.shard_count; i++)
+        node->rt.shards[i].loop = node->loops[i] = cnk_io_gate_loop(node->world, i);
     rc = cnk_node_stop_timer_new(node);
     return rc ? cnk_error(err, rc, 0, "out of memory") : 0;
 }
 
 static void close_world(chronik_node *node) {
-    cnk_node_listeners_close(node);
-    if (node->lock) node->io->disk_ops->close(node->io->disk, node->lock);
+    cnk_transport_listeners_close(&node->transport);
+    if (node->lock) node->rt.io->disk_ops->close(node->rt.io->disk, node->lock);
     node->lock = NULL;
-    node->listener_count = 0;
-    cnk_node_doors_close(node);
-    cnk_world_free(node->world);
-    for (size_t i = 0; node->host_loops && i < node->shard_count; i++)
-        node->shards[i].loop = node->loops[i] = node->shards[i].host_loop;
+    node->transport.listener_count = 0;
+    cnk_rest_logins_free(&node->rest);
+    cnk_transport_security_close(&node->transport);
+    cnk_io_gate_free(node->world);
+    for (size_t i = 0; node->host_loops && i < node->rt.shard_count; i++)
+        node->rt.shards[i].loop = node->loops[i] = node->threads[i].host_loop;
     cnk_lossy_free(node->lossy_io);
     chronik_io_posix_free(node->own_io);
     node->world = NULL;
     node->lossy_io = node->own_io = NULL;
-    if (!node->host_loops) node->io = NULL;
+    if (!node->host_loops) node->rt.io = NULL;
 }
 
 /* ---- starting ---------------------------------------------------------------------------------------------------- */
 
 static int start_own(chronik_node *node, chronik_error *err) {
-    for (size_t i = 0; i < node->shard_count; i++) {
-        node_shard *s = &node->shards[i];
+    for (size_t i = 0; i < node->rt.shard_count; i++) {
+        node_thread *s = &node->threads[i];
         if (s->own_loop) continue; /* from a start that failed before */
         int rc = cnk_event_loop_new(NULL, err, &s->own_loop);
         if (rc) return rc;
-        s->loop = node->loops[i] = cnk_event_loop_get(s->own_loop);
+        node->rt.shards[i].loop = node->loops[i] = cnk_event_loop_get(s->own_loop);
     }
     int rc = enter_world(node, err);
     if (rc) return rc;
-    cnk_node_state_set(node, NODE_OPENING);
-    rc = start_thread(&node->shards[0], first_shard_main, err);
-    if (rc) cnk_node_state_set(node, NODE_NEW);
+    cnk_runtime_state_set(&node->rt, CNK_RUNTIME_OPENING);
+    rc = start_thread(&node->threads[0], first_shard_main, err);
+    if (rc) cnk_runtime_state_set(&node->rt, CNK_RUNTIME_NEW);
     return rc;
 }
 
 static int start_on_host(chronik_node *node, chronik_error *err) {
     int rc = enter_world(node, err);
     if (rc) return rc;
-    cnk_node_state_set(node, NODE_OPENING);
+    cnk_runtime_state_set(&node->rt, CNK_RUNTIME_OPENING);
     rc = cnk_node_open(node, err);
     if (!rc) {
-        cnk_world_let(node->world);
+        cnk_io_gate_open(node->world);
         return 0;
     }
     cnk_node_close(node);
-    pthread_mutex_lock(&node->mutex);
-    atomic_store(&node->state, NODE_NEW); /* a stop that was asked for meanwhile is dropped with the other messages */
-    node->stop_asked = node->stopper.posted = false;
-    pthread_mutex_unlock(&node->mutex);
+    pthread_mutex_lock(&node->rt.mutex);
+    atomic_store(&node->rt.state,
+                 CNK_RUNTIME_NEW); /* a stop that was asked for meanwhile is dropped with the other messages */
+    node->rt.stop_asked = node->stopper.posted = false;
+    pthread_mutex_unlock(&node->rt.mutex);
     return rc;
 }
 
 int chronik_node_start(chronik_node *node, chronik_error *err) {
     if (!node) return cnk_error(err, CHRONIK_EINVAL, 0, "there is no node");
-    if (cnk_forked(node->process)) return cnk_node_forked(err);
-    if (atomic_load(&node->state) != NODE_NEW)
+    if (cnk_forked(node->rt.process)) return cnk_runtime_forked(err);
+    if (atomic_load(&node->rt.state) != CNK_RUNTIME_NEW)
         return cnk_error(err, CHRONIK_EINVAL, 0, "the node has been started already");
-    const chronik_io *host_io = node->io;
+    const chronik_io *host_io = node->rt.io;
     int rc = take_world(node, err);
     if (!rc) rc = node->host_loops ? start_on_host(node, err) : start_own(node, err);
     if (!rc) return 0;
     cnk_node_stop_timer_free(node);
-    if (node->io) close_world(node);
-    node->io = host_io;
+    if (node->rt.io) close_world(node);
+    node->rt.io = host_io;
     return rc;
 }
 
@@ -226,8 +247,8 @@ int chronik_node_start(chronik_node *node, chronik_error *err) {
 
 /* Waits for `changed`, with the mutex held, until the time: false. */
 static bool wait_changed(chronik_node *node, const struct timespec *until) {
-    if (!until) return pthread_cond_wait(&node->changed, &node->mutex) == 0;
-    return pthread_cond_timedwait(&node->changed, &node->mutex, until) != ETIMEDOUT;
+    if (!until) return pthread_cond_wait(&node->rt.changed, &node->rt.mutex) == 0;
+    return pthread_cond_timedwait(&node->rt.changed, &node->rt.mutex, until) != ETIMEDOUT;
 }
 
 static struct timespec time_in(int timeout_ms) {
@@ -241,78 +262,110 @@ static struct timespec time_in(int timeout_ms) {
 
 int chronik_node_wait_ready(chronik_node *node, int timeout_ms, chronik_error *err) {
     if (!node) return cnk_error(err, CHRONIK_EINVAL, 0, "there is no node");
-    if (cnk_forked(node->process)) return cnk_node_forked(err);
+    if (cnk_forked(node->rt.process)) return cnk_runtime_forked(err);
     struct timespec until = time_in(timeout_ms < 0 ? 0 : timeout_ms);
-    pthread_mutex_lock(&node->mutex);
-    while (!node->ready_known && wait_changed(node, timeout_ms < 0 ? NULL : &until)) {
+    pthread_mutex_lock(&node->rt.mutex);
+    while (!node->rt.ready_known && wait_changed(node, timeout_ms < 0 ? NULL : &until)) {
     }
-    int rc = node->ready_known ? node->ready_code : CHRONIK_ETIMEDOUT;
-    if (rc && node->ready_known && node->ready_error.code && err)
-        *err = node->ready_error;
+    int rc = node->rt.ready_known ? node->rt.ready_code : CHRONIK_ETIMEDOUT;
+    if (rc && node->rt.ready_known && node->rt.ready_error.code && err)
+        *err = node->rt.ready_error;
     else if (rc)
         cnk_error(err, rc, 0, "%s", chronik_strerror(rc));
-    pthread_mutex_unlock(&node->mutex);
+    pthread_mutex_unlock(&node->rt.mutex);
     return rc;
 }
 
 int chronik_node_wait_stopped(chronik_node *node, int timeout_ms) {
     if (!node) return CHRONIK_EINVAL;
-    if (cnk_forked(node->process)) return CHRONIK_EFORKED;
+    if (cnk_forked(node->rt.process)) return CHRONIK_EFORKED;
     struct timespec until = time_in(timeout_ms < 0 ? 0 : timeout_ms);
-    pthread_mutex_lock(&node->mutex);
-    while (atomic_load(&node->state) != NODE_STOPPED && wait_changed(node, timeout_ms < 0 ? NULL : &until)) {
+    pthread_mutex_lock(&node->rt.mutex);
+    while (atomic_load(&node->rt.state) != CNK_RUNTIME_STOPPED && wait_changed(node, timeout_ms < 0 ? NULL : &until)) {
     }
-    int rc = atomic_load(&node->state) == NODE_STOPPED ? node->stop_code : CHRONIK_ETIMEDOUT;
-    pthread_mutex_unlock(&node->mutex);
+    int rc = atomic_load(&node->rt.state) == CNK_RUNTIME_STOPPED ? node->stop_code : CHRONIK_ETIMEDOUT;
+    pthread_mutex_unlock(&node->rt.mutex);
     return rc;
 }
 
 /* No loop runs it any more: all files are closed. What events and consumers still need of it goes with the last of them. */
 static void close_all(chronik_node *node) {
     cnk_node_stop_timer_free(node);
-    if (atomic_load(&node->state) == NODE_STOPPED) cnk_node_close(node);
-    cnk_node_lent_stay(node);
-    if (node->io) close_world(node);
-    for (size_t i = 0; i < node->shard_count; i++) {
-        cnk_event_loop_free(node->shards[i].own_loop);
-        node->shards[i].own_loop = NULL;
+    if (atomic_load(&node->rt.state) == CNK_RUNTIME_STOPPED) cnk_node_close(node);
+    cnk_client_lent_stay(&node->rt);
+    if (node->rt.io) close_world(node);
+    for (size_t i = 0; i < node->rt.shard_count; i++) {
+        cnk_event_loop_free(node->threads[i].own_loop);
+        node->threads[i].own_loop = NULL;
     }
-    cnk_node_let_go(node, NODE_HOLDER);
+    cnk_runtime_release(&node->rt, CNK_RUNTIME_HOLDER);
 }
 
 static void close_orphan(chronik_post *post) { close_all(CNK_CONTAINER(post, chronik_node, orphan_post)); }
 
 /* Later, for it is the broker that calls. Of a node on several loops the memory stays: there is no thread on which all are at rest. */
 void cnk_node_orphan_end(chronik_node *node) {
-    pthread_mutex_lock(&node->mutex);
+    pthread_mutex_lock(&node->rt.mutex);
     const bool orphaned = node->orphaned;
-    pthread_mutex_unlock(&node->mutex);
-    if (!orphaned || node->shard_count > 1) return;
+    pthread_mutex_unlock(&node->rt.mutex);
+    if (!orphaned || node->rt.shard_count > 1) return;
     node->orphan_post.run = close_orphan;
-    node->shards[0].host_loop->ops->post(node->shards[0].host_loop->self, &node->orphan_post);
+    node->threads[0].host_loop->ops->post(node->threads[0].host_loop->self, &node->orphan_post);
 }
 
 /* In a forked child: its copies of the descriptors close, and the memory stays as it is. */
 static void leave(chronik_node *node) {
-    for (size_t i = 0; i < node->shard_count; i++) cnk_event_loop_free(node->shards[i].own_loop);
+    for (size_t i = 0; i < node->rt.shard_count; i++) cnk_event_loop_free(node->threads[i].own_loop);
     chronik_io_posix_free(node->own_io);
 }
 
 void chronik_node_free(chronik_node *node) {
     if (!node) return;
-    if (cnk_forked(node->process)) {
+    if (cnk_forked(node->rt.process)) {
         leave(node);
         return;
     }
     chronik_node_stop(node, 0);
-    if (node->shards[0].has_thread) {
-        pthread_join(node->shards[0].thread, NULL);
-        node->shards[0].has_thread = false;
+    if (node->threads[0].has_thread) {
+        pthread_join(node->threads[0].thread, NULL);
+        node->threads[0].has_thread = false;
     }
-    pthread_mutex_lock(&node->mutex);
-    const int state = atomic_load(&node->state);
-    node->orphaned = state != NODE_NEW && state != NODE_STOPPED;
+    pthread_mutex_lock(&node->rt.mutex);
+    const int state = atomic_load(&node->rt.state);
+    node->orphaned = state != CNK_RUNTIME_NEW && state != CNK_RUNTIME_STOPPED;
     const bool orphaned = node->orphaned;
-    pthread_mutex_unlock(&node->mutex);
+    pthread_mutex_unlock(&node->rt.mutex);
     if (!orphaned) close_all(node);
+}
+
+/* ---- a node in one call -------------------------------------------------------------------------------------------- */
+
+static int configure(chronik_config *config, const char *data_dir, const char *const *settings, chronik_error *err) {
+    int rc = chronik_config_set(config, "data.dir", data_dir, err);
+    if (!rc) rc = chronik_config_set(config, "kafka.enable", "false", err);
+    if (!rc) rc = chronik_config_set(config, "http.enable", "false", err);
+    for (; settings && settings[0] && !rc; settings += 2) {
+        if (!settings[1]) return cnk_error(err, CHRONIK_EINVAL, 0, "the setting %s has no value", settings[0]);
+        rc = chronik_config_set(config, settings[0], settings[1], err);
+    }
+    return rc;
+}
+
+int chronik_node_open(const char *data_dir, const char *const *settings, chronik_queue *queue, chronik_error *err,
+                      chronik_node **ret_node) {
+    if (!data_dir || !ret_node) return cnk_error(err, CHRONIK_EINVAL, 0, "a node needs a data directory");
+    chronik_config *config = NULL;
+    chronik_node *node = NULL;
+    int rc = chronik_config_new(&config);
+    if (rc) return cnk_error(err, rc, 0, "out of memory");
+    rc = configure(config, data_dir, settings, err);
+    if (!rc) rc = chronik_node_new(config, queue, err, &node);
+    chronik_config_free(config);
+    if (!rc) rc = chronik_node_start(node, err);
+    if (!rc) rc = chronik_node_wait_ready(node, -1, err);
+    if (rc)
+        chronik_node_free(node);
+    else
+        *ret_node = node;
+    return rc;
 }

@@ -6,16 +6,34 @@
 
 #include "base/error.h"
 #include "base/mem.h"
+#include "datadir/identity.h"
+#include "indexer/indexer.h"
 #include "io/posix.h"
 #include "io/system.h"
-#include "node/internal.h"
-#include "transport/announce.h"
+#include "net/certificates.h"
+#include "node/node.h"
+#include "node/option_rows.h"
+#include "query/scatter.h"
+#include "rest/call.h"
+#include "runtime/disk_status.h"
+#include "runtime/queue.h"
+#include "runtime/runtime.h"
+#include "runtime/state.h"
+#include "runtime/store.h"
+#include "telemetry/span_export.h"
 #include "tier/tier.h"
+#include "transport/announce.h"
+#include "transport/conn.h"
+#include "transport/limits.h"
+#include "transport/listen.h"
+#include "transport/peer.h"
+#include "transport/transport.h"
 
 enum {
     RETENTION_GRACE_MS =
         86400000, /* from the first start after an earlier release, whose users had set a retention in vain */
     DIR_NAME_MAX = 4096,
+    DESCRIPTORS_KEPT = 256, /* besides packs and files of the log: HTTP, listeners, loops, files on their way */
     WAL_FILES_OF_DISK = 32, /* by default, a file of the log takes one such part of the disk at most */
     WAL_FILE_BYTES_MIN = 8000000,
     PACK_END_BYTES = 64 << 10 /* what is read of a pack when it is opened */
@@ -24,63 +42,65 @@ enum {
 /* ---- the log and packs ------------------------------------------------------------------------------------------- */
 
 static void tell_progress(chronik_node *node, uint64_t done, uint64_t all) {
-    chronik_event *event = cnk_node_event_new(CHRONIK_EVENT_PROGRESS);
+    chronik_event *event = cnk_runtime_event_new(CHRONIK_EVENT_PROGRESS);
     if (event) {
         event->a = (int64_t)done;
         event->b = (int64_t)all;
-        cnk_queue_push(node->queue, event);
+        cnk_queue_push(node->rt.queue, event);
     }
 }
 
 static void on_progress(void *arg, uint64_t done, uint64_t all) {
     chronik_node *node = arg;
     tell_progress(node, done, all);
-    cnk_node_log(node, CHRONIK_LOG_INFO, "recovering: %llu of %llu MB read", (unsigned long long)(done / 1000000),
-                 (unsigned long long)(all / 1000000));
+    cnk_runtime_log(&node->rt, CHRONIK_LOG_INFO, "recovering: %llu of %llu MB read",
+                    (unsigned long long)(done / 1000000), (unsigned long long)(all / 1000000));
 }
 
 static void on_tier_paused(void *arg, const chronik_error *why) {
-    cnk_node_log(arg, CHRONIK_LOG_WARN, "packs cannot be written for now, so the write-ahead log keeps its files: %s",
-                 why->text);
+    cnk_runtime_log(cnk_runtime_of(arg), CHRONIK_LOG_WARN,
+                    "packs cannot be written for now, so the write-ahead log keeps its files: %s", why->text);
 }
 
-static void on_tier_resumed(void *arg) { cnk_node_log(arg, CHRONIK_LOG_INFO, "packs are being written again"); }
+static void on_tier_resumed(void *arg) {
+    cnk_runtime_log(cnk_runtime_of(arg), CHRONIK_LOG_INFO, "packs are being written again");
+}
 
 /* For each pack the end is read, which is of some such length. */
 static void on_tier_progress(void *arg, uint64_t done, uint64_t all) {
     tell_progress(arg, done * PACK_END_BYTES, all * PACK_END_BYTES);
-    cnk_node_log(arg, CHRONIK_LOG_INFO, "recovering: %llu of %llu packs opened", (unsigned long long)done,
-                 (unsigned long long)all);
+    cnk_runtime_log(cnk_runtime_of(arg), CHRONIK_LOG_INFO, "recovering: %llu of %llu packs opened",
+                    (unsigned long long)done, (unsigned long long)all);
 }
 
 static void on_tier_rested(void *arg) {
     const chronik_node *node = arg;
-    cnk_shard_memory_freed(cnk_broker_shard(node->broker, 0));
+    cnk_shard_memory_freed(cnk_broker_shard(node->rt.broker, 0));
 }
 
 static void on_tier_damaged(void *arg, uint64_t stream, const chronik_error *what) {
-    cnk_node_damaged(arg, stream, what);
+    cnk_runtime_damaged(cnk_runtime_of(arg), stream, what);
 }
 
 /* Clients must not take the descriptors without which the log and packs could not go on: of what the process may have,
  * connections get what is left by storage, and half at least. */
 static void share_descriptors(chronik_node *node, const cnk_wal_options *wal, cnk_tier_options *tier) {
     struct rlimit files = {0, 0};
-    node->connections_room = UINT64_MAX;
+    node->transport.connections_room = UINT64_MAX;
     if (getrlimit(RLIMIT_NOFILE, &files) || files.rlim_cur == RLIM_INFINITY) return;
     uint64_t limit = files.rlim_cur;
     if (tier->open_files_max > limit / 8 + 1) tier->open_files_max = (uint32_t)(limit / 8) + 1;
-    uint64_t storage = NODE_DESCRIPTORS_KEPT + tier->open_files_max + wal->budget_bytes / wal->file_bytes;
+    uint64_t storage = DESCRIPTORS_KEPT + tier->open_files_max + wal->budget_bytes / wal->file_bytes;
     if (storage > limit / 2) storage = limit / 2;
-    node->connections_room = limit - storage;
+    node->transport.connections_room = limit - storage;
 }
 
 /* The log keeps three files even when it is empty. On a small disk, default files would leave no room for records. */
 static void fit_to_disk(chronik_node *node, cnk_wal_options *o) {
-    const cnk_conf *c = node->conf;
+    const cnk_conf *c = node->rt.conf;
     chronik_disk_space space = {0};
     if (cnk_conf_source_of(c, CNK_CONF_WAL_ROTATION_SIZE) != CNK_CONF_FROM_DEFAULT ||
-        node->io->disk_ops->space(node->io->disk, cnk_conf_text(c, CNK_CONF_DATA_DIR), NULL, &space) != 0)
+        node->rt.io->disk_ops->space(node->rt.io->disk, cnk_conf_text(c, CNK_CONF_DATA_DIR), NULL, &space) != 0)
         return;
     const uint64_t share = space.total_bytes / WAL_FILES_OF_DISK;
     if (share == 0 || share >= o->file_bytes) return;
@@ -88,24 +108,25 @@ static void fit_to_disk(chronik_node *node, cnk_wal_options *o) {
     if (cnk_conf_source_of(c, CNK_CONF_WAL_BUDGET) == CNK_CONF_FROM_DEFAULT)
         o->budget_bytes = o->budget_bytes * bytes / o->file_bytes;
     o->file_bytes = bytes;
-    cnk_node_log(node, CHRONIK_LOG_INFO, "the disk has %llu MB, so a file of the log gets %llu MB (wal.rotation.size)",
-                 (unsigned long long)(space.total_bytes / 1000000), (unsigned long long)(bytes / 1000000));
+    cnk_runtime_log(&node->rt, CHRONIK_LOG_INFO,
+                    "the disk has %llu MB, so a file of the log gets %llu MB (wal.rotation.size)",
+                    (unsigned long long)(space.total_bytes / 1000000), (unsigned long long)(bytes / 1000000));
 }
 
 static cnk_wal_options wal_options(chronik_node *node) {
     static const uint32_t linger_us[] = {500, 2000, 10000, 50000, 100000}; /* adaptive, low, medium, high, ultra */
-    const cnk_conf *c = node->conf;
+    const cnk_conf *c = node->rt.conf;
     int64_t profile = cnk_conf_int(c, CNK_CONF_WAL_PROFILE);
     cnk_wal_options o = CNK_WAL_OPTIONS_INIT;
-    o.dir = node->wal_dir;
+    o.dir = node->rt.wal_dir;
     o.file_bytes = (uint64_t)cnk_conf_int(c, CNK_CONF_WAL_ROTATION_SIZE);
     o.budget_bytes = (uint64_t)cnk_conf_int(c, CNK_CONF_WAL_BUDGET);
     fit_to_disk(node, &o);
     if (o.budget_bytes < 4 * o.file_bytes) o.budget_bytes = 4 * o.file_bytes; /* not set: conf has seen to that */
-    const bool copied = node->store.ops && cnk_conf_int(c, CNK_CONF_STORE_BACKUP) > 0;
+    const bool copied = node->rt.store.ops && cnk_conf_int(c, CNK_CONF_STORE_BACKUP) > 0;
     if (copied && cnk_conf_source_of(c, CNK_CONF_WAL_BUDGET) == CNK_CONF_FROM_DEFAULT)
         o.budget_bytes += 2 * o.file_bytes; /* a copy holds some while it is stored */
-    if (node->peer_count > 0) {
+    if (node->rt.peer_count > 0) {
         if (cnk_conf_source_of(c, CNK_CONF_WAL_BUDGET) == CNK_CONF_FROM_DEFAULT) o.budget_bytes *= 4;
         o.marks_torn = true;
     }
@@ -122,13 +143,13 @@ static cnk_wal_options wal_options(chronik_node *node) {
 static void note_log(chronik_node *node) {
     chronik_error why = CHRONIK_ERROR_INIT;
     cnk_wal_stats wal;
-    cnk_wal_stats_get(node->wal, &wal);
+    cnk_wal_stats_get(node->rt.wal, &wal);
     if (wal.files_live + wal.files_spare == 0) return; /* the disk is full */
-    node->expiring_new = node->identity.expiring_since_ms < 0;
-    if (cnk_directory_log_note(node->io, cnk_conf_text(node->conf, CNK_CONF_DATA_DIR), &node->identity,
-                               cnk_node_wall_ms(), &why))
-        cnk_node_log(node, CHRONIK_LOG_WARN,
-                     "it cannot be noted that there is a log, so its loss would not be noticed: %s", why.text);
+    node->expiring_new = node->rt.identity.expiring_since_ms < 0;
+    if (cnk_directory_log_note(node->rt.io, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), &node->rt.identity,
+                               cnk_wall_ms(), &why))
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
+                        "it cannot be noted that there is a log, so its loss would not be noticed: %s", why.text);
 }
 
 static int open_storage(chronik_node *node, chronik_error *err) {
@@ -137,95 +158,114 @@ static int open_storage(chronik_node *node, chronik_error *err) {
     cnk_wal_options wal = wal_options(node);
     cnk_tier_options tier = CNK_TIER_OPTIONS_INIT;
     tier.dir = node->pack_dir;
-    tier.objects = cnk_objects_io(node->objects);
-    tier.local_bytes = cnk_node_store_local_bytes(node);
+    tier.objects = cnk_objects_io(node->rt.objects);
+    tier.local_bytes = cnk_runtime_store_local_bytes(&node->rt);
     share_descriptors(node, &wal, &tier);
-    int rc = cnk_directory_log_check(node->io, cnk_conf_text(node->conf, CNK_CONF_DATA_DIR), &node->identity, err);
-    if (!rc) rc = cnk_wal_open(node->io, &wal, on_progress, node, err, &node->wal);
+    int rc =
+        cnk_directory_log_check(node->rt.io, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), &node->rt.identity, err);
+    if (!rc) rc = cnk_wal_open(node->rt.io, &wal, on_progress, node, err, &node->rt.wal);
     if (!rc) note_log(node);
-    if (!rc && cnk_wal_was_torn(node->wal))
-        cnk_node_log(node, CHRONIK_LOG_WARN,
-                     "the last write to the log is not whole, or is missing; until this node has caught up, it "
-                     "elects leaders only together with all others, or after a minute");
-    return rc ? rc : cnk_tier_open(node->io, node->wal, &tier, &events, node, err, &node->tier);
+    if (!rc && cnk_wal_was_torn(node->rt.wal))
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
+                        "the last write to the log is not whole, or is missing; until this node has caught up, it "
+                        "elects leaders only together with all others, or after a minute");
+    return rc ? rc : cnk_tier_open(node->rt.io, node->rt.wal, &tier, &events, node, err, &node->rt.tier);
 }
 
 /* ---- the broker: its hooks --------------------------------------------------------------------------------------- */
 
 /* Open, but never to be ready: says so, and stops. Any thread. */
 static void fail_start(chronik_node *node, int code, const chronik_error *why) {
-    pthread_mutex_lock(&node->mutex);
+    pthread_mutex_lock(&node->rt.mutex);
     chronik_event *event = node->failed_event;
     node->failed_event = NULL;
-    pthread_mutex_unlock(&node->mutex);
-    cnk_node_tell(node, &event, code, why->text);
-    cnk_node_ready_set(node, code, why);
+    pthread_mutex_unlock(&node->rt.mutex);
+    cnk_runtime_notify(&node->rt, &event, code, why->text);
+    cnk_runtime_ready_set(&node->rt, code, why);
     chronik_node_stop(node, 0);
 }
 
 static void on_sealed(void *arg, uint32_t file_seq) {
     chronik_node *node = arg;
-    cnk_tier_sealed(node->tier, file_seq);
+    cnk_tier_sealed(node->rt.tier, file_seq);
 }
 
 static void on_fenced(void *arg, const chronik_error *why) {
     chronik_node *node = arg;
-    pthread_mutex_lock(&node->mutex);
+    pthread_mutex_lock(&node->rt.mutex);
     chronik_event *event = node->fenced_event;
     node->fenced_event = NULL;
-    pthread_mutex_unlock(&node->mutex);
+    pthread_mutex_unlock(&node->rt.mutex);
     if (!event) return;
     int code = why->code ? why->code : CHRONIK_EFENCED;
-    cnk_node_log(node, CHRONIK_LOG_ERROR, "fenced: %s; no write is accepted until a new start", why->text);
-    cnk_node_tell(node, &event, code, why->text);
-    if (atomic_load(&node->state) == NODE_OPENING) fail_start(node, code, why); /* it will never lead anything */
+    cnk_runtime_log(&node->rt, CHRONIK_LOG_ERROR, "fenced: %s; no write is accepted until a new start", why->text);
+    cnk_runtime_notify(&node->rt, &event, code, why->text);
+    if (atomic_load(&node->rt.state) == CNK_RUNTIME_OPENING)
+        fail_start(node, code, why); /* it will never lead anything */
 }
 
 /* The broker serves: so do we. On shard 0's thread. */
 static void on_ready(void *arg) {
     chronik_node *node = arg;
     chronik_error err = CHRONIK_ERROR_INIT;
-    char text[NODE_LISTENERS_MAX * (NODE_ADDRESS_TEXT + 66)] = "";
-    if (node->stop_begun || cnk_node_ready_known(node)) return;
-    int rc = cnk_node_accept_start(node, &err);
+    char text[TRANSPORT_LISTENERS_MAX * (TRANSPORT_ADDRESS_TEXT + 66)] = "";
+    if (node->stop_begun || cnk_runtime_ready_known(&node->rt)) return;
+    int rc = cnk_transport_accept_start(&node->transport, &err);
     if (rc) {
         fail_start(node, rc, &err);
         return;
     }
-    for (size_t i = 0; i < node->listener_count; i++) {
+    for (size_t i = 0; i < node->transport.listener_count; i++) {
         size_t n = strlen(text);
-        snprintf(text + n, sizeof text - n, "%s%s=%s", n ? " " : "", node->listeners[i].name, node->listeners[i].text);
+        snprintf(text + n, sizeof text - n, "%s%s=%s", n ? " " : "", node->transport.listeners[i].name,
+                 node->transport.listeners[i].text);
     }
-    cnk_tier_start(node->tier);
-    cnk_node_state_set(node, NODE_READY);
-    cnk_node_damages_tell(node);
-    (void)cnk_node_is_full(node);
-    cnk_node_index_changed(node);
-    cnk_node_ready_set(node, 0, NULL);
-    cnk_node_tell(node, &node->ready_event, 0, text);
+    cnk_tier_start(node->rt.tier);
+    cnk_runtime_state_set(&node->rt, CNK_RUNTIME_READY);
+    cnk_runtime_damages_log(&node->rt);
+    (void)cnk_runtime_is_full(&node->rt);
+    cnk_indexer_changed(node->searches.indexer);
+    cnk_runtime_ready_set(&node->rt, 0, NULL);
+    cnk_runtime_notify(&node->rt, &node->ready_event, 0, text);
 }
 
 static void on_crowded(void *arg, cnk_shard *shard) {
     chronik_node *node = arg;
-    cnk_kafka_crowded(node->shards[cnk_shard_index(shard)].kafka);
+    cnk_kafka_crowded(node->transport.shards[cnk_shard_index(shard)].kafka);
 }
 
-static void on_writable(void *arg, cnk_shard *shard) { cnk_node_room_wanted(arg, cnk_shard_loop(shard)); }
+static void on_writable(void *arg, cnk_shard *shard) {
+    cnk_runtime_room_wanted(cnk_runtime_of(arg), cnk_shard_loop(shard));
+}
 
-static void on_metadata(void *arg) { cnk_node_index_changed(arg); }
+static void on_metadata(void *arg) {
+    const chronik_node *node = arg;
+    cnk_indexer_changed(node->searches.indexer);
+}
+
+static void on_met(void *arg, const cnk_meta_node *other) {
+    chronik_node *node = arg;
+    cnk_transport_peer_met(&node->transport, other);
+}
+
+static int on_search(void *arg, const cnk_asked *asked, cnk_reader question) {
+    chronik_node *node = arg;
+    return cnk_query_serve_peer(&node->searches, asked, question);
+}
 
 static void on_notice(void *arg, int code, const char *text) {
-    cnk_node_log(arg,
-                 code == CHRONIK_ECORRUPT ? CHRONIK_LOG_ERROR
-                 : code                   ? CHRONIK_LOG_WARN
-                                          : CHRONIK_LOG_INFO,
-                 "%s", text);
+    cnk_runtime_log(cnk_runtime_of(arg),
+                    code == CHRONIK_ECORRUPT ? CHRONIK_LOG_ERROR
+                    : code                   ? CHRONIK_LOG_WARN
+                                             : CHRONIK_LOG_INFO,
+                    "%s", text);
 }
 
 static int on_space(void *arg, uint64_t *ret_total_bytes, uint64_t *ret_usable_bytes) {
     const chronik_node *node = arg;
     chronik_disk_space space = {0};
-    int rc = node->io->disk_ops->space(node->io->disk, cnk_conf_text(node->conf, CNK_CONF_DATA_DIR), NULL, &space);
+    int rc =
+        node->rt.io->disk_ops->space(node->rt.io->disk, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), NULL, &space);
     *ret_total_bytes = space.total_bytes;
     *ret_usable_bytes = space.usable_bytes;
     return rc;
@@ -233,20 +273,20 @@ static int on_space(void *arg, uint64_t *ret_total_bytes, uint64_t *ret_usable_b
 
 static int on_first_feature(void *arg, chronik_error *err) {
     const chronik_node *node = arg;
-    return cnk_directory_features_note(node->io, cnk_conf_text(node->conf, CNK_CONF_DATA_DIR), err);
+    return cnk_directory_features_note(node->rt.io, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), err);
 }
 
 /* All nodes of a cluster that was founded without a secret have one now. */
 static void on_proved(void *arg) {
     chronik_node *node = arg;
     chronik_error why = CHRONIK_ERROR_INIT;
-    cnk_founding f = node->identity.founding;
+    cnk_founding f = node->rt.identity.founding;
     f.proofs = true;
-    if (cnk_directory_found(node->io, cnk_conf_text(node->conf, CNK_CONF_DATA_DIR), &node->identity, &f, &why))
-        cnk_node_log(node, CHRONIK_LOG_WARN, "%s: after its next start this node lets others in without a proof again",
-                     why.text);
-    cnk_node_log(node, CHRONIK_LOG_INFO,
-                 "all nodes of the cluster prove who they are; from now on, others are refused");
+    if (cnk_directory_found(node->rt.io, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), &node->rt.identity, &f, &why))
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
+                        "%s: after its next start this node lets others in without a proof again", why.text);
+    cnk_runtime_log(&node->rt, CHRONIK_LOG_INFO,
+                    "all nodes of the cluster prove who they are; from now on, others are refused");
 }
 
 /* ---- the broker -------------------------------------------------------------------------------------------------- */
@@ -254,59 +294,61 @@ static void on_proved(void *arg) {
 /* The directory's absolute name, where it has one: clients are told it. */
 static char *name_of_dir(const chronik_node *node, const char *dir) {
     char name[DIR_NAME_MAX];
-    bool has_one = cnk_disk_absolute(node->io->disk_ops, node->io->disk, dir, name, sizeof name) == 0;
+    bool has_one = cnk_disk_absolute(node->rt.io->disk_ops, node->rt.io->disk, dir, name, sizeof name) == 0;
     return cnk_strdup(has_one ? name : dir);
 }
 
 /* Where clients reach the nodes: as each says itself; until then at the names by which the nodes know each other. */
 static void set_cluster(const chronik_node *node, cnk_broker_options *o, cnk_meta_node *addresses) {
-    const cnk_founding *f = &node->identity.founding;
-    o->default_replication_factor = (int16_t)cnk_conf_replicas(node->conf, node->peer_count);
-    o->replication_implied = cnk_conf_source_of(node->conf, CNK_CONF_REPLICATION_FACTOR) == CNK_CONF_FROM_DEFAULT;
-    o->scrub_ms = cnk_conf_int(node->conf, CNK_CONF_SCRUB_MS);
-    o->met = cnk_node_peer_met;
+    const cnk_founding *f = &node->rt.identity.founding;
+    o->default_replication_factor = (int16_t)cnk_conf_replicas(node->rt.conf, node->rt.peer_count);
+    o->replication_implied = cnk_conf_source_of(node->rt.conf, CNK_CONF_REPLICATION_FACTOR) == CNK_CONF_FROM_DEFAULT;
+    o->scrub_ms = cnk_conf_int(node->rt.conf, CNK_CONF_SCRUB_MS);
+    o->met = on_met;
     o->nodes = f->nodes;
     o->founding_number = f->number;
-    o->secrets = node->secrets;
+    o->secrets = node->transport.secrets;
     o->proofs = f->proofs;
     o->proved = on_proved;
     o->addresses = addresses;
-    for (size_t p = 0; p < node->peer_count; p++) {
-        cnk_meta_node at = {.port = node->peers[p].kafka};
-        memcpy(at.host, node->peers[p].host, sizeof at.host);
+    for (size_t p = 0; p < node->rt.peer_count; p++) {
+        cnk_meta_node at = {.port = node->transport.peers[p].kafka};
+        memcpy(at.host, node->transport.peers[p].host, sizeof at.host);
         for (size_t i = 0; i < f->nodes.count; i++)
-            if (node->peers[p].id == f->nodes.voter[i].node) addresses[i] = at;
-        if (node->peers[p].id != o->node_id) continue;
+            if (node->transport.peers[p].id == f->nodes.voter[i].node) addresses[i] = at;
+        if (node->transport.peers[p].id != o->node_id) continue;
         o->self = at;
         memcpy(o->self.link.host, at.host, sizeof at.host);
-        snprintf(o->self.rack, sizeof o->self.rack, "%s", cnk_conf_text(node->conf, CNK_CONF_RACK));
-        o->self.link.wal = node->peers[p].wal;
-        o->self.link.raft = node->peers[p].raft;
-        if (node->advertised_host[0]) memcpy(o->self.host, node->advertised_host, sizeof o->self.host);
-        for (size_t l = 0; l < node->listener_count; l++)
-            if (node->listeners[l].kind == LISTENER_KAFKA) o->self.port = node->listeners[l].local.port;
-        if (node->advertised_port) o->self.port = node->advertised_port;
+        snprintf(o->self.rack, sizeof o->self.rack, "%s", cnk_conf_text(node->rt.conf, CNK_CONF_RACK));
+        o->self.link.wal = node->transport.peers[p].wal;
+        o->self.link.raft = node->transport.peers[p].raft;
+        if (node->transport.advertised_host[0])
+            memcpy(o->self.host, node->transport.advertised_host, sizeof o->self.host);
+        for (size_t l = 0; l < node->transport.listener_count; l++)
+            if (node->transport.listeners[l].kind == LISTENER_KAFKA)
+                o->self.port = node->transport.listeners[l].local.port;
+        if (node->transport.advertised_port) o->self.port = node->transport.advertised_port;
     }
 }
 
 int cnk_node_broker_grow(chronik_node *node, chronik_error *err) {
-    cnk_broker_options o = *cnk_broker_settings(node->broker);
+    cnk_broker_options o = *cnk_broker_settings(node->rt.broker);
     set_cluster(node, &o, node->addresses);
-    return cnk_broker_grow(node->broker, &o, err);
+    return cnk_broker_grow(node->rt.broker, &o, err);
 }
 
 static int open_broker(chronik_node *node, chronik_error *err) {
-    const cnk_conf *c = node->conf;
+    const cnk_conf *c = node->rt.conf;
     const char *hours = cnk_conf_text(c, CNK_CONF_CLEANER_HOURS);
     if (cnk_broker_option_check("log.cleaner.hours", hours, strlen(hours), CNK_META_ALL_BROKERS, err))
         return CHRONIK_EINVAL;
     cnk_broker_options o = CNK_BROKER_OPTIONS_INIT;
-    o.node_id = node->identity.node_id;
+    o.node_id = node->rt.identity.node_id;
     o.debug_follower = (int32_t)cnk_conf_int(c, CNK_CONF_DEBUG_FOLLOWER);
-    o.directory_id = node->identity.directory_id;
-    o.cluster_id = node->identity.cluster_id;
+    o.directory_id = node->rt.identity.directory_id;
+    o.cluster_id = node->rt.identity.cluster_id;
     o.loops = node->loops;
-    o.shard_count = node->shard_count;
+    o.shard_count = node->rt.shard_count;
     o.num_partitions = (int32_t)cnk_conf_int(c, CNK_CONF_NUM_PARTITIONS);
     set_cluster(node, &o, node->addresses);
     o.auto_create_topics = cnk_conf_bool(c, CNK_CONF_AUTO_CREATE);
@@ -324,9 +366,9 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     if (cnk_conf_source_of(c, CNK_CONF_CLEANER_MEMORY) == CNK_CONF_FROM_DEFAULT && share > 0 &&
         share < o.compaction_keys_bytes)
         o.compaction_keys_bytes = share;
-    if (node->identity.expiring_since_ms > 0) {
-        o.retention_old_from_ms = node->identity.expiring_since_ms + RETENTION_GRACE_MS;
-        o.features_from_ms = node->identity.expiring_since_ms + cnk_conf_int(c, CNK_CONF_FEATURES_WAIT);
+    if (node->rt.identity.expiring_since_ms > 0) {
+        o.retention_old_from_ms = node->rt.identity.expiring_since_ms + RETENTION_GRACE_MS;
+        o.features_from_ms = node->rt.identity.expiring_since_ms + cnk_conf_int(c, CNK_CONF_FEATURES_WAIT);
     }
     o.offsets_partitions = (int32_t)cnk_conf_int(c, CNK_CONF_OFFSETS_PARTITIONS);
     o.offsets_segment_bytes = cnk_conf_int(c, CNK_CONF_OFFSETS_SEGMENT);
@@ -349,17 +391,17 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     o.data_dir = node->data_dir;
     o.space = on_space;
     o.fetch_held_bytes_max = o.fetch_pinned_bytes_max + (uint64_t)cnk_conf_int(c, CNK_CONF_WAL_CACHE);
-    o.cold = cnk_tier_cold(node->tier);
-    o.tier = node->tier;
-    o.store = node->store.ops;
-    o.store_self = node->store.self;
-    o.store_local_bytes = cnk_node_store_local_bytes(node);
+    o.cold = cnk_tier_cold(node->rt.tier);
+    o.tier = node->rt.tier;
+    o.store = node->rt.store.ops;
+    o.store_self = node->rt.store.self;
+    o.store_local_bytes = cnk_runtime_store_local_bytes(&node->rt);
     o.store_page_segments = (uint32_t)cnk_conf_int(c, CNK_CONF_DEBUG_PAGE);
     o.store_orphan_ms = cnk_conf_int(c, CNK_CONF_DEBUG_ORPHAN);
     o.backup_ms = cnk_conf_int(c, CNK_CONF_STORE_BACKUP);
-    o.wal_dir = node->wal_dir;
+    o.wal_dir = node->rt.wal_dir;
     o.identity = node->identity_path;
-    o.recoveries = node->identity.recoveries;
+    o.recoveries = node->rt.identity.recoveries;
     o.sealed = on_sealed;
     o.ready = on_ready;
     o.fenced = on_fenced;
@@ -368,46 +410,46 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     o.metadata = on_metadata;
     o.notice = on_notice;
     o.first_feature = on_first_feature;
-    o.search = cnk_node_search_asked;
+    o.search = on_search;
     o.hook_arg = node;
-    int rc = cnk_broker_open(node->io, node->wal, &o, err, &node->broker);
+    int rc = cnk_broker_open(node->rt.io, node->rt.wal, &o, err, &node->rt.broker);
     if (rc) return rc;
-    cnk_broker_on_options(node->broker, cnk_node_limits_read, node);
-    cnk_node_limits_read(node);
+    cnk_broker_on_options(node->rt.broker, cnk_transport_limits_read, &node->transport);
+    cnk_transport_limits_read(&node->transport);
     return 0;
 }
 
 /* ---- shards ------------------------------------------------------------------------------------------------------ */
 
 static int open_shards(chronik_node *node, chronik_error *err) {
-    const cnk_conf *c = node->conf;
+    const cnk_conf *c = node->rt.conf;
     cnk_kafka_options o = CNK_KAFKA_OPTIONS_INIT;
     o.frame_bytes_max = (uint32_t)cnk_conf_int(c, CNK_CONF_REQUEST_MAX);
     o.fetch_bytes_max = (int32_t)cnk_conf_int(c, CNK_CONF_FETCH_MAX);
     int64_t memory = cnk_conf_int(c, CNK_CONF_RECEIVE_MEMORY);
     if (memory > 0) o.produce_bytes_max = o.control_bytes_max = (uint64_t)memory;
-    o.advertised_host = node->advertised_host;
-    if (cnk_conf_text(node->conf, CNK_CONF_RACK)[0]) o.rack = cnk_conf_text(node->conf, CNK_CONF_RACK);
-    o.advertised_port = node->advertised_port;
-    o.io = node->io;
-    o.tracer = node->tracer;
-    o.greeted = cnk_node_waiting_greeted;
-    o.greeted_arg = node;
-    o.users = node->users;
-    o.login_secret = (cnk_text){(const char *)&node->identity.cluster_id, sizeof node->identity.cluster_id};
-    o.authorizer = node->authorizer.enforced || node->authorizer.audit ? &node->authorizer : NULL;
+    o.advertised_host = node->transport.advertised_host;
+    if (cnk_conf_text(node->rt.conf, CNK_CONF_RACK)[0]) o.rack = cnk_conf_text(node->rt.conf, CNK_CONF_RACK);
+    o.advertised_port = node->transport.advertised_port;
+    o.io = node->rt.io;
+    o.tracer = node->rt.tracer;
+    o.greeted = cnk_transport_waiting_greeted;
+    o.greeted_arg = &node->transport;
+    o.users = node->transport.users;
+    o.login_secret = (cnk_text){(const char *)&node->rt.identity.cluster_id, sizeof node->rt.identity.cluster_id};
+    o.authorizer = node->rt.authorizer.enforced || node->rt.authorizer.audit ? &node->rt.authorizer : NULL;
     o.mechanisms_off = ~cnk_conf_mechanisms(c);
     o.login_delay_ms = (uint32_t)cnk_conf_int(c, CNK_CONF_SASL_FAILED_DELAY);
     o.login_valid_ms = cnk_conf_int(c, CNK_CONF_REAUTH_MS);
     uint64_t slots = (uint64_t)cnk_conf_int(c, CNK_CONF_FETCH_SESSIONS);
-    o.session_slots = (uint32_t)((slots + node->shard_count - 1) / node->shard_count);
-    for (size_t i = 0; i < node->shard_count; i++) {
-        node->io->entropy(node->io->entropy_self, &o.session_seed, sizeof o.session_seed);
-        node_shard *s = &node->shards[i];
-        s->broker = cnk_broker_shard(node->broker, i);
+    o.session_slots = (uint32_t)((slots + node->rt.shard_count - 1) / node->rt.shard_count);
+    for (size_t i = 0; i < node->rt.shard_count; i++) {
+        node->rt.io->entropy(node->rt.io->entropy_self, &o.session_seed, sizeof o.session_seed);
+        cnk_transport_shard *s = &node->transport.shards[i];
+        s->base->broker = cnk_broker_shard(node->rt.broker, i);
         o.counts = &s->counts;
-        int rc = cnk_kafka_new(s->broker, &o, &s->kafka);
-        if (!rc) rc = cnk_node_shard_conns_init(s);
+        int rc = cnk_kafka_new(s->base->broker, &o, &s->kafka);
+        if (!rc) rc = cnk_transport_shard_conns_init(s);
         if (rc) return cnk_error(err, rc, 0, "out of memory");
     }
     return 0;
@@ -416,44 +458,43 @@ static int open_shards(chronik_node *node, chronik_error *err) {
 /* ---- all of it --------------------------------------------------------------------------------------------------- */
 
 int cnk_node_open(chronik_node *node, chronik_error *err) {
-    node->paths = &cnk_node_admin_paths;
-    int rc = cnk_node_store_open(node, err);
+    int rc = cnk_runtime_store_open(&node->rt, err);
     if (!rc) rc = open_storage(node, err);
     if (!rc) rc = open_broker(node, err);
-    if (!rc) rc = cnk_node_store_claim(node, err);
-    if (!rc) cnk_node_tracing_open(node);
+    if (!rc) rc = cnk_runtime_store_claim(&node->rt, err);
+    if (!rc) cnk_telemetry_tracing_open(&node->telemetry);
     if (!rc) rc = open_shards(node, err);
-    if (!rc && (rc = cnk_node_storage_watch(node)) != 0) cnk_error(err, rc, 0, "out of memory");
-    if (!rc && (rc = cnk_node_certificates_watch(node)) != 0) cnk_error(err, rc, 0, "out of memory");
-    if (!rc && (rc = cnk_node_index_open(node)) != 0) cnk_error(err, rc, 0, "out of memory");
-    if (!rc && (rc = cnk_node_peers_open(node)) != 0) cnk_error(err, rc, 0, "out of memory");
-    if (!rc) rc = cnk_node_peers_accept_start(node, err);
-    cnk_node_damages_tell(node); /* with the topics' names, where these are known */
+    if (!rc && (rc = cnk_runtime_disk_watch(&node->rt)) != 0) cnk_error(err, rc, 0, "out of memory");
+    if (!rc && (rc = cnk_net_certificates_watch(node->transport.certificates, node->rt.io, node->loops[0])) != 0)
+        cnk_error(err, rc, 0, "out of memory");
+    if (!rc && (rc = cnk_indexer_open(&node->rt, &node->searches.indexer)) != 0) cnk_error(err, rc, 0, "out of memory");
+    if (!rc && (rc = cnk_transport_peers_open(&node->transport)) != 0) cnk_error(err, rc, 0, "out of memory");
+    if (!rc) rc = cnk_transport_peers_accept_start(&node->transport, err);
+    cnk_runtime_damages_log(&node->rt); /* with the topics' names, where these are known */
     if (!rc) cnk_node_warn(node);
     return rc;
 }
 
 void cnk_node_close(chronik_node *node) {
-    cnk_node_index_free(node);
-    cnk_node_storage_unwatch(node);
-    cnk_node_certificates_unwatch(node);
-    cnk_node_http_calls_free(node);
-    cnk_node_peers_free(node);
-    for (size_t i = 0; i < node->shard_count; i++) {
-        node_shard *s = &node->shards[i];
-        if (s->sweep) s->loop->ops->timer_free(s->loop->self, s->sweep);
-        s->sweep = NULL;
-        if (s->tick) s->loop->ops->timer_free(s->loop->self, s->tick); /* the last connection ended between two ticks */
+    cnk_indexer_free(node->searches.indexer);
+    node->searches.indexer = NULL;
+    cnk_runtime_disk_unwatch(&node->rt);
+    cnk_net_certificates_unwatch(node->transport.certificates);
+    cnk_rest_calls_free(&node->rest);
+    cnk_transport_peers_free(&node->transport);
+    for (size_t i = 0; i < node->rt.shard_count; i++) {
+        node_thread *s = &node->threads[i];
+        /* The last connection may have ended between two ticks. */
+        if (s->tick) node->loops[i]->ops->timer_free(node->loops[i]->self, s->tick);
         s->tick = NULL;
-        cnk_kafka_free(s->kafka);
-        s->kafka = NULL;
+        cnk_transport_shard_free(&node->transport.shards[i]);
     }
-    cnk_node_tracing_close(node);
-    cnk_broker_free(node->broker);
-    cnk_tier_free(node->tier);
-    cnk_wal_free(node->wal);
-    node->broker = NULL;
-    node->tier = NULL;
-    node->wal = NULL;
-    cnk_node_store_close(node);
+    cnk_telemetry_tracing_close(&node->telemetry);
+    cnk_broker_free(node->rt.broker);
+    cnk_tier_free(node->rt.tier);
+    cnk_wal_free(node->rt.wal);
+    node->rt.broker = NULL;
+    node->rt.tier = NULL;
+    node->rt.wal = NULL;
+    cnk_runtime_store_close(&node->rt);
 }

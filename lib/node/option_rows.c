@@ -8,6 +8,8 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "node/node.h"
+#include "transport/transport.h"
 
 enum { ROWS_MAX = 384 };
 
@@ -27,7 +29,7 @@ int cnk_node_rows_make(chronik_node *node) {
     if (rc == 0) rc = add_dynamic_options(node);
     if (rc == 0) rc = add_kafkas_names(node);
     qsort(node->rows, node->row_count, sizeof *node->rows, by_name);
-    if (rc == 0 && node->peer_count > 0) cnk_node_rows_cluster(node);
+    if (rc == 0 && node->rt.peer_count > 0) cnk_node_rows_cluster(node);
     return rc;
 }
 
@@ -38,7 +40,7 @@ void cnk_node_rows_cluster(chronik_node *node) {
     CNK_ASSERT(row != NULL);
     row->fallback = "3";
     if (row->set) return;
-    CNK_ASSERT(cnk_conf_replicas(node->conf, node->peer_count) == 3);
+    CNK_ASSERT(cnk_conf_replicas(node->rt.conf, node->rt.peer_count) == 3);
     row->value = row->fallback;
 }
 
@@ -65,13 +67,13 @@ static int add_options(chronik_node *node) {
         cnk_broker_config_row row = {.name = o->name,
                                      .fallback = o->fallback[0] ? o->fallback : NULL,
                                      .type = kafka_type(o),
-                                     .set = cnk_conf_source_of(node->conf, o->id) != CNK_CONF_FROM_DEFAULT,
+                                     .set = cnk_conf_source_of(node->rt.conf, o->id) != CNK_CONF_FROM_DEFAULT,
                                      .sensitive = (o->flags & CNK_CONF_SECRET) != 0,
                                      .doc = o->doc};
         if ((o->flags & CNK_CONF_HIDDEN) || is_of_listeners(o->id)) continue;
-        if (cnk_conf_format(node->conf, o->id, text, sizeof text)) text[0] = '\0';
+        if (cnk_conf_format(node->rt.conf, o->id, text, sizeof text)) text[0] = '\0';
         if (cnk_broker_option_find(o->name, strlen(o->name), &dynamic)) row.fallback = dynamic.row.default_value;
-        if (row.set || (row.fallback && cnk_conf_is_set(node->conf, o->id))) row.value = text;
+        if (row.set || (row.fallback && cnk_conf_is_set(node->rt.conf, o->id))) row.value = text;
         rc = add(node, row);
     }
     return rc;
@@ -116,8 +118,8 @@ static int rows_make(const chronik_node *node, listener_rows *r) {
     cnk_writer_growing(&r->bound, 0);
     cnk_writer_growing(&r->told, 0);
     cnk_writer_growing(&r->map, 0);
-    for (size_t i = 0; i < node->listener_count; i++) {
-        const node_listener *l = &node->listeners[i];
+    for (size_t i = 0; i < node->transport.listener_count; i++) {
+        const transport_listener *l = &node->transport.listeners[i];
         if (!l->title[0]) continue;
         const int port = l->door.port ? l->door.port : l->local.port;
         put(&r->bound, "%s://%s", l->title, l->text);
@@ -125,7 +127,7 @@ static int rows_make(const chronik_node *node, listener_rows *r) {
         if (l->door.host)
             put(&r->told, strchr(l->door.host, ':') ? "%s://[%s]:%d" : "%s://%s:%d", l->title, l->door.host, port);
     }
-    if (r->bound.len == 0) put(&r->bound, "PLAINTEXT://:%d", (int)cnk_conf_int(node->conf, CNK_CONF_KAFKA_PORT));
+    if (r->bound.len == 0) put(&r->bound, "PLAINTEXT://:%d", (int)cnk_conf_int(node->rt.conf, CNK_CONF_KAFKA_PORT));
     if (r->map.len == 0) put(&r->map, "PLAINTEXT:PLAINTEXT");
     cnk_write_u8(&r->bound, 0);
     cnk_write_u8(&r->told, 0);
@@ -146,11 +148,11 @@ static int add_kafkas_names(chronik_node *node) {
 
 static int add_names(chronik_node *node, const listener_rows *listeners) {
     char id[16];
-    const char *dir = node->data_dir ? node->data_dir : cnk_conf_text(node->conf, CNK_CONF_DATA_DIR);
+    const char *dir = node->data_dir ? node->data_dir : cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR);
     const char *bound = (const char *)listeners->bound.data, *told = (const char *)listeners->told.data;
     const char *map = (const char *)listeners->map.data;
     snprintf(id, sizeof id, "%d",
-             node->lock ? (int)node->identity.node_id : (int)cnk_conf_int(node->conf, CNK_CONF_NODE_ID));
+             node->lock ? (int)node->rt.identity.node_id : (int)cnk_conf_int(node->rt.conf, CNK_CONF_NODE_ID));
     const struct {
         const char *name, *value, *fallback;
         cnk_config_type type;

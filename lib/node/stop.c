@@ -2,8 +2,20 @@
  * clients while others take over what it leads; all listeners close; every shard stops reading and lets requests end, and at the deadline
  * closes its connections; when no shard has a connection or a call, a last copy goes to the object store; the tier ends its jobs; the broker stops, which drains the WAL's ports;
  * then the loops. */
-#include "node/internal.h"
+#include "client/call.h"
+#include "client/call_fetch.h"
+#include "client/consumer.h"
+#include "indexer/indexer.h"
+#include "node/node.h"
+#include "runtime/runtime.h"
+#include "runtime/state.h"
+#include "runtime/store.h"
+#include "telemetry/span_export.h"
 #include "tier/tier.h"
+#include "transport/conn.h"
+#include "transport/listen.h"
+#include "transport/peer.h"
+#include "transport/transport.h"
 
 enum {
     STOP_TICK_MS = 5, /* how often a stopping node looks whether all is closed */
@@ -14,62 +26,67 @@ enum {
 
 static void shard_closed(chronik_post *post);
 static void shard_stop(chronik_post *post);
+static void on_conns_closed(const cnk_runtime_shard *shard);
+
+static cnk_runtime_shard *shard_of(const node_thread *s) { return &s->node->rt.shards[s->index]; }
+static cnk_transport_shard *conns_of(const node_thread *s) { return &s->node->transport.shards[s->index]; }
 
 /* ---- shard 0's part ---------------------------------------------------------------------------------------------- */
 
 static void finish_loops(chronik_node *node) {
     if (node->host_loops) {
-        cnk_node_ready_set(node, CHRONIK_ESHUTDOWN, NULL);
+        cnk_runtime_ready_set(&node->rt, CHRONIK_ESHUTDOWN, NULL);
         chronik_event *event = node->stopped_event;
         node->stopped_event = NULL;
         int code = node->stop_code;
-        atomic_fetch_add(&node->holders, NODE_HOLDER); /* its owner may free it as soon as he knows */
-        cnk_node_state_set(node, NODE_STOPPED);
-        cnk_node_tell(node, &event, code, code ? chronik_strerror(code) : "");
+        atomic_fetch_add(&node->rt.holders, CNK_RUNTIME_HOLDER); /* its owner may free it as soon as he knows */
+        cnk_runtime_state_set(&node->rt, CNK_RUNTIME_STOPPED);
+        cnk_runtime_notify(&node->rt, &event, code, code ? chronik_strerror(code) : "");
         cnk_node_orphan_end(node);
-        cnk_node_let_go(node, NODE_HOLDER);
+        cnk_runtime_release(&node->rt, CNK_RUNTIME_HOLDER);
         return;
     }
-    for (size_t i = 0; i < node->shard_count; i++) cnk_event_loop_stop(node->shards[i].own_loop);
+    for (size_t i = 0; i < node->rt.shard_count; i++) cnk_event_loop_stop(node->threads[i].own_loop);
 }
 
 static void broker_stopped(void *arg, int code) {
     chronik_node *node = arg;
-    cnk_node_peers_close(node);
+    cnk_transport_peers_close(&node->transport);
     node->stop_code = code;
     if (code)
-        cnk_node_log(node, CHRONIK_LOG_ERROR, "stopped, but not everything could be synced: %s",
-                     chronik_strerror(code));
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_ERROR, "stopped, but not everything could be synced: %s",
+                        chronik_strerror(code));
     else
-        cnk_node_log(node, CHRONIK_LOG_INFO, "stopped; everything is synced");
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_INFO, "stopped; everything is synced");
     finish_loops(node);
 }
 
 static void on_deadline(chronik_post *post) {
-    node_shard *s = CNK_CONTAINER(post, node_shard, close_post);
-    cnk_node_calls_cancel(s, true);
-    cnk_node_consumers_cancel(s);
-    if (s->kafka) cnk_node_shard_close_all(s);
-    cnk_node_shard_check(s);
+    node_thread *s = CNK_CONTAINER(post, node_thread, close_post);
+    cnk_client_calls_cancel(shard_of(s), true);
+    cnk_client_consumers_cancel(shard_of(s));
+    if (conns_of(s)->kafka) cnk_transport_shard_close_all(conns_of(s));
+    cnk_transport_shard_check(conns_of(s));
 }
 
 static void tier_drained(void *arg) {
     chronik_node *node = arg;
-    cnk_broker_stop(node->broker, broker_stopped, node);
+    cnk_broker_stop(node->rt.broker, broker_stopped, node);
 }
 
 /* From here on nobody is let in. */
 static void drain(chronik_node *node) {
     node->drains = true;
-    cnk_node_index_stop(node);
-    cnk_node_listeners_close(node);
-    cnk_node_peers_quiet(node);
-    for (size_t i = 0; i < node->shard_count; i++) {
-        node_shard *s = &node->shards[i];
+    node->transport.shard_closed = on_conns_closed;
+    cnk_indexer_stop(node->searches.indexer);
+    cnk_transport_listeners_close(&node->transport);
+    cnk_transport_peers_quiet(&node->transport);
+    for (size_t i = 0; i < node->rt.shard_count; i++) {
+        node_thread *s = &node->threads[i];
         s->close_post.run = on_deadline;
         s->down_post.run = shard_closed;
         s->stop_post.run = shard_stop;
-        s->loop->ops->post(s->loop->self, &s->stop_post);
+        node->loops[i]->ops->post(node->loops[i]->self, &s->stop_post);
     }
 }
 
@@ -78,21 +95,22 @@ static void drain(chronik_node *node) {
  * Some clients give up when a connection ends before its first answer, but not when it is refused. So new ones are refused a little earlier. */
 static bool leave(chronik_node *node, uint64_t now) {
     const bool has_time = now < node->stop_deadline_ns;
-    if (node->peer_count == 0) return false;
-    if (has_time && now < node->needed_until_ns && cnk_broker_is_needed(node->broker)) return true;
+    if (node->rt.peer_count == 0) return false;
+    if (has_time && now < node->needed_until_ns && cnk_broker_is_needed(node->rt.broker)) return true;
     node->needed_until_ns = 0;
     if (node->leaving_ns == 0) node->leaving_ns = now;
-    cnk_node_kafka_listeners_close(node);
-    node->hands_over |= cnk_broker_hand_over(node->broker); /* again: others give partitions back until it has gone */
+    cnk_transport_kafka_listeners_close(&node->transport);
+    node->hands_over |=
+        cnk_broker_hand_over(node->rt.broker); /* again: others give partitions back until it has gone */
     const uint64_t ms = (now - node->leaving_ns) / 1000000u;
-    return has_time && ((ms < GREETING_MS && atomic_load(&node->connections) > 0) ||
-                        (ms < HAND_OVER_MS && node->hands_over && cnk_broker_leads(node->broker)));
+    return has_time && ((ms < GREETING_MS && atomic_load(&node->transport.connections) > 0) ||
+                        (ms < HAND_OVER_MS && node->hands_over && cnk_broker_leads(node->rt.broker)));
 }
 
 /* Looks whether everything has ended; at the deadline, ends it. */
 static void stop_tick(void *arg) {
     chronik_node *node = arg;
-    const chronik_loop *loop = node->shards[0].loop;
+    const chronik_loop *loop = node->rt.shards[0].loop;
     uint64_t now = loop->ops->now_ns(loop->self);
     if (node->broker_stopping) return;
     if (!node->drains && leave(node, now)) {
@@ -102,37 +120,38 @@ static void stop_tick(void *arg) {
     if (!node->drains) drain(node);
     if (now >= node->stop_deadline_ns) {
         node->stop_deadline_ns = UINT64_MAX; /* once */
-        for (size_t i = 0; i < node->shard_count; i++) {
-            node_shard *s = &node->shards[i];
-            s->loop->ops->post(s->loop->self, &s->close_post);
+        for (size_t i = 0; i < node->rt.shard_count; i++) {
+            node_thread *s = &node->threads[i];
+            node->loops[i]->ops->post(node->loops[i]->self, &s->close_post);
         }
     }
     /* A connection that the host sends may be on its way to a shard that has closed. No message of one follows its end, so they are
      * looked at before the calls. */
-    const bool busy =
-        cnk_node_peers_busy(node) || node->shards_closed < node->shard_count || atomic_load(&node->connections);
-    if (cnk_node_store_copies(node, !busy) || busy || !cnk_node_tracing_settled(node) || !cnk_node_lent_wait(node)) {
+    const bool busy = cnk_transport_peers_busy(&node->transport) || node->shards_closed < node->rt.shard_count ||
+                      atomic_load(&node->transport.connections);
+    if (cnk_runtime_store_copies(&node->rt, !busy, node->stop_deadline_ns == UINT64_MAX) || busy ||
+        !cnk_telemetry_tracing_settled(&node->telemetry) || !cnk_client_lent_wait(&node->rt)) {
         loop->ops->timer_set(loop->self, node->stop_timer, now + (uint64_t)STOP_TICK_MS * 1000000u);
         return;
     }
     node->broker_stopping = true;
     cnk_node_stop_timer_free(node);
-    cnk_tier_drain(node->tier, tier_drained, node);
+    cnk_tier_drain(node->rt.tier, tier_drained, node);
 }
 
 int cnk_node_stop_timer_new(chronik_node *node) {
-    const chronik_loop *loop = node->shards[0].loop;
+    const chronik_loop *loop = node->rt.shards[0].loop;
     return loop->ops->timer_new(loop->self, stop_tick, node, &node->stop_timer);
 }
 
 void cnk_node_stop_timer_free(chronik_node *node) {
-    if (node->stop_timer) node->shards[0].loop->ops->timer_free(node->shards[0].loop->self, node->stop_timer);
+    if (node->stop_timer) node->rt.shards[0].loop->ops->timer_free(node->rt.shards[0].loop->self, node->stop_timer);
     node->stop_timer = NULL;
 }
 
 /* A shard has closed; on shard 0's thread. */
 static void shard_closed(chronik_post *post) {
-    chronik_node *node = CNK_CONTAINER(post, node_shard, down_post)->node;
+    chronik_node *node = CNK_CONTAINER(post, node_thread, down_post)->node;
     node->shards_closed++;
     stop_tick(node);
 }
@@ -142,19 +161,27 @@ static void shard_closed(chronik_post *post) {
 static void on_shard_tick(void *arg);
 
 static void shard_stop(chronik_post *post) {
-    node_shard *s = CNK_CONTAINER(post, node_shard, stop_post);
-    cnk_node_shard_drain(s);
-    cnk_node_calls_cancel(s, false);
-    cnk_node_consumers_stop(s);
+    node_thread *s = CNK_CONTAINER(post, node_thread, stop_post);
+    cnk_transport_shard_drain(conns_of(s));
+    cnk_client_calls_cancel(shard_of(s), false);
+    cnk_client_consumers_stop(shard_of(s));
     on_shard_tick(s);
+}
+
+static void on_conns_closed(const cnk_runtime_shard *shard) {
+    chronik_node *node = cnk_runtime_node(shard->rt);
+    node_thread *s = &node->threads[shard->index];
+    if (s->tick) shard->loop->ops->timer_free(shard->loop->self, s->tick);
+    s->tick = NULL;
+    node->loops[0]->ops->post(node->loops[0]->self, &s->down_post);
 }
 
 /* Operations of connections that are closed already end a little later, without telling: looks again. */
 static void on_shard_tick(void *arg) {
-    node_shard *s = arg;
-    const chronik_loop *loop = s->loop;
-    cnk_node_shard_check(s);
-    if (s->closed) return;
+    node_thread *s = arg;
+    const chronik_loop *loop = shard_of(s)->loop;
+    cnk_transport_shard_check(conns_of(s));
+    if (conns_of(s)->closed) return;
     if (!s->tick && loop->ops->timer_new(loop->self, on_shard_tick, s, &s->tick)) {
         /* No memory for a timer: asks again by message. */
         s->stop_post.run = shard_stop;
@@ -167,11 +194,11 @@ static void on_shard_tick(void *arg) {
 /* On shard 0's thread: the beginning, or a nearer deadline. */
 static void stop_message(chronik_post *post) {
     chronik_node *node = CNK_CONTAINER(post, node_stopper, post)->node;
-    const chronik_loop *loop = node->shards[0].loop;
-    pthread_mutex_lock(&node->mutex);
+    const chronik_loop *loop = node->rt.shards[0].loop;
+    pthread_mutex_lock(&node->rt.mutex);
     node->stopper.posted = false;
     int deadline_ms = node->stopper.deadline_ms;
-    pthread_mutex_unlock(&node->mutex);
+    pthread_mutex_unlock(&node->rt.mutex);
     uint64_t until = loop->ops->now_ns(loop->self) + (uint64_t)deadline_ms * 1000000u;
     if (node->stop_begun) {
         if (until < node->stop_deadline_ns && node->stop_deadline_ns != UINT64_MAX) node->stop_deadline_ns = until;
@@ -179,36 +206,37 @@ static void stop_message(chronik_post *post) {
         return;
     }
     node->stop_begun = true;
-    cnk_node_store_stop(node, deadline_ms);
+    cnk_runtime_store_stop(&node->rt, deadline_ms);
     node->stop_deadline_ns = until;
-    cnk_node_state_set(node, NODE_STOPPING);
-    cnk_node_ready_set(node, CHRONIK_ESHUTDOWN, NULL);
-    cnk_node_log(node, CHRONIK_LOG_INFO, "stopping");
+    cnk_runtime_state_set(&node->rt, CNK_RUNTIME_STOPPING);
+    cnk_runtime_ready_set(&node->rt, CHRONIK_ESHUTDOWN, NULL);
+    cnk_runtime_log(&node->rt, CHRONIK_LOG_INFO, "stopping");
     const uint64_t now = loop->ops->now_ns(loop->self);
     const int needed_ms = deadline_ms / 2 < NEEDED_MS_MAX ? deadline_ms / 2 : NEEDED_MS_MAX;
-    if (needed_ms > 0 && cnk_broker_is_needed(node->broker)) {
+    if (needed_ms > 0 && cnk_broker_is_needed(node->rt.broker)) {
         node->needed_until_ns = now + (uint64_t)needed_ms * 1000000u;
-        cnk_node_log(node, CHRONIK_LOG_WARN,
-                     "another node is still catching up; this one serves until it has, for %d ms at most", needed_ms);
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
+                        "another node is still catching up; this one serves until it has, for %d ms at most",
+                        needed_ms);
     }
     if (!leave(node, now)) drain(node);
     loop->ops->timer_set(loop->self, node->stop_timer, now + (uint64_t)STOP_TICK_MS * 1000000u);
 }
 
 void chronik_node_stop(chronik_node *node, int deadline_ms) {
-    if (!node || cnk_forked(node->process)) return;
-    pthread_mutex_lock(&node->mutex);
-    int state = atomic_load(&node->state);
-    if (state != NODE_NEW && state != NODE_STOPPED && !node->opening_failed) {
-        if (deadline_ms < 0) deadline_ms = (int)cnk_conf_int(node->conf, CNK_CONF_STOP_TIMEOUT);
-        if (!node->stop_asked || deadline_ms < node->stopper.deadline_ms) node->stopper.deadline_ms = deadline_ms;
-        node->stop_asked = true;
+    if (!node || cnk_forked(node->rt.process)) return;
+    pthread_mutex_lock(&node->rt.mutex);
+    int state = atomic_load(&node->rt.state);
+    if (state != CNK_RUNTIME_NEW && state != CNK_RUNTIME_STOPPED && !node->opening_failed) {
+        if (deadline_ms < 0) deadline_ms = (int)cnk_conf_int(node->rt.conf, CNK_CONF_STOP_TIMEOUT);
+        if (!node->rt.stop_asked || deadline_ms < node->stopper.deadline_ms) node->stopper.deadline_ms = deadline_ms;
+        node->rt.stop_asked = true;
         if (!node->stopper.posted) {
             node->stopper.posted = true;
             node->stopper.node = node;
             node->stopper.post.run = stop_message;
-            node->shards[0].loop->ops->post(node->shards[0].loop->self, &node->stopper.post);
+            node->rt.shards[0].loop->ops->post(node->rt.shards[0].loop->self, &node->stopper.post);
         }
     }
-    pthread_mutex_unlock(&node->mutex);
+    pthread_mutex_unlock(&node->rt.mutex);
 }

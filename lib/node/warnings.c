@@ -4,29 +4,34 @@
 #include <sys/stat.h>
 
 #include "auth/auth.h"
-#include "node/internal.h"
+#include "net/certificates.h"
+#include "node/node.h"
+#include "runtime/state.h"
+#include "transport/transport.h"
 
 enum { KEY_BYTES_MIN = 16 }; /* a wrong key is refused at once, and may be tried again */
 
 static bool is_loopback(const char *host) { return strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0; }
 
-static void warn_of_listener(chronik_node *node, const node_listener *l) {
+static void warn_of_listener(chronik_node *node, const transport_listener *l) {
     const bool login = l->protocol & CNK_CONF_SASL_PLAINTEXT, tls = l->protocol & CNK_CONF_SSL;
-    const bool certificates = tls && (cnk_conf_bool(node->conf, CNK_CONF_TLS_REQUIRE) ||
-                                      cnk_conf_int(node->conf, CNK_CONF_SSL_CLIENT_AUTH) == CNK_TLS_CLIENTS_REQUIRED);
-    if (!login && !certificates && !node->authorizer.enforced)
-        cnk_node_log(node, CHRONIK_LOG_WARN,
-                     "whoever reaches %s may read and write everything: name users in sasl.users, or set bind.addr to "
-                     "127.0.0.1; see chronik-security(7)",
-                     l->text);
+    const bool certificates =
+        tls && (cnk_conf_bool(node->rt.conf, CNK_CONF_TLS_REQUIRE) ||
+                cnk_conf_int(node->rt.conf, CNK_CONF_SSL_CLIENT_AUTH) == CNK_TLS_CLIENTS_REQUIRED);
+    if (!login && !certificates && !node->rt.authorizer.enforced)
+        cnk_runtime_log(
+            &node->rt, CHRONIK_LOG_WARN,
+            "whoever reaches %s may read and write everything: name users in sasl.users, or set bind.addr to "
+            "127.0.0.1; see chronik-security(7)",
+            l->text);
     if (login && !tls)
-        cnk_node_log(
-            node, CHRONIK_LOG_WARN,
+        cnk_runtime_log(
+            &node->rt, CHRONIK_LOG_WARN,
             "clients log in at %s without TLS, and others on the way can listen: give a certificate as tls.cert",
             l->text);
-    if (login && !node->authorizer.enforced)
-        cnk_node_log(
-            node, CHRONIK_LOG_WARN,
+    if (login && !node->rt.authorizer.enforced)
+        cnk_runtime_log(
+            &node->rt, CHRONIK_LOG_WARN,
             "whoever logs in at %s may do everything, and make users: set authorizer.class.name, and give rights "
             "with kafka-acls.sh",
             l->text);
@@ -34,66 +39,69 @@ static void warn_of_listener(chronik_node *node, const node_listener *l) {
 
 /* Files of a disk that is no file system have no such rights, and are not found. */
 static void warn_of_key(chronik_node *node, cnk_conf_id id) {
-    const char *path = cnk_conf_text(node->conf, id);
+    const char *path = cnk_conf_text(node->rt.conf, id);
     struct stat st;
-    if (cnk_node_tls_has(node, NODE_TLS_CLIENTS) && path[0] && stat(path, &st) == 0 && (st.st_mode & S_IROTH))
-        cnk_node_log(node, CHRONIK_LOG_WARN, "every user of this machine can read the private key in %s: chmod o-r %s",
-                     path, path);
+    if (cnk_net_tls_has(node->transport.certificates, CNK_NET_TLS_CLIENTS) && path[0] && stat(path, &st) == 0 &&
+        (st.st_mode & S_IROTH))
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
+                        "every user of this machine can read the private key in %s: chmod o-r %s", path, path);
 }
 
 static void warn_of_mechanisms(chronik_node *node) {
-    const char *list = cnk_conf_text(node->conf, CNK_CONF_SASL_MECHANISMS);
+    const char *list = cnk_conf_text(node->rt.conf, CNK_CONF_SASL_MECHANISMS);
     bool logins = false;
-    for (size_t i = 0; i < node->listener_count; i++) logins |= node->listeners[i].door.login;
+    for (size_t i = 0; i < node->transport.listener_count; i++) logins |= node->transport.listeners[i].door.login;
     if (!logins || (!cnk_conf_list_has(list, "GSSAPI") && !cnk_conf_list_has(list, "OAUTHBEARER"))) return;
-    const unsigned offered = cnk_conf_mechanisms(node->conf);
-    cnk_node_log(node, CHRONIK_LOG_WARN,
-                 "GSSAPI and OAUTHBEARER are not supported: leave them out of sasl.enabled.mechanisms. Clients may log "
-                 "in with%s%s%s",
-                 offered & 1u << CNK_PLAIN ? " PLAIN" : "", offered & 1u << CNK_SCRAM_SHA_256 ? " SCRAM-SHA-256" : "",
-                 offered & 1u << CNK_SCRAM_SHA_512 ? " SCRAM-SHA-512" : "");
+    const unsigned offered = cnk_conf_mechanisms(node->rt.conf);
+    cnk_runtime_log(
+        &node->rt, CHRONIK_LOG_WARN,
+        "GSSAPI and OAUTHBEARER are not supported: leave them out of sasl.enabled.mechanisms. Clients may log "
+        "in with%s%s%s",
+        offered & 1u << CNK_PLAIN ? " PLAIN" : "", offered & 1u << CNK_SCRAM_SHA_256 ? " SCRAM-SHA-256" : "",
+        offered & 1u << CNK_SCRAM_SHA_512 ? " SCRAM-SHA-512" : "");
 }
 
 static void warn_of_nodes(chronik_node *node) {
     const char *wal = cnk_conf_option_at(CNK_CONF_WAL_PORT)->name, *raft = cnk_conf_option_at(CNK_CONF_RAFT_PORT)->name;
-    if (node->secrets.count == 0)
-        cnk_node_log(node, CHRONIK_LOG_WARN,
-                     "whoever reaches the ports %s and %s can take part in the cluster: give all nodes the same "
-                     "cluster.secret, one after the other; see chronik-cluster(7)",
-                     wal, raft);
-    else if (!node->identity.founding.proofs)
-        cnk_node_log(node, CHRONIK_LOG_WARN,
-                     "nodes without a cluster.secret can take part in the cluster until all nodes have it");
-    if (node->users && !cnk_node_tls_has(node, NODE_TLS_DIALS))
-        cnk_node_log(node, CHRONIK_LOG_WARN,
-                     "this node speaks to the others without TLS, and whoever is on the way can listen: set "
-                     "security.inter.broker.protocol=SSL, or let nobody else reach their ports %s and %s",
-                     wal, raft);
+    if (node->transport.secrets.count == 0)
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
+                        "whoever reaches the ports %s and %s can take part in the cluster: give all nodes the same "
+                        "cluster.secret, one after the other; see chronik-cluster(7)",
+                        wal, raft);
+    else if (!node->rt.identity.founding.proofs)
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
+                        "nodes without a cluster.secret can take part in the cluster until all nodes have it");
+    if (node->transport.users && !cnk_net_tls_has(node->transport.certificates, CNK_NET_TLS_DIALS))
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
+                        "this node speaks to the others without TLS, and whoever is on the way can listen: set "
+                        "security.inter.broker.protocol=SSL, or let nobody else reach their ports %s and %s",
+                        wal, raft);
 }
 
 void cnk_node_warn(chronik_node *node) {
-    const size_t key_len = strlen(cnk_conf_text(node->conf, CNK_CONF_ADMIN_API_KEY));
+    const size_t key_len = strlen(cnk_conf_text(node->rt.conf, CNK_CONF_ADMIN_API_KEY));
     bool open = false;
-    for (size_t i = 0; i < node->listener_count; i++) {
-        const node_listener *l = &node->listeners[i];
+    for (size_t i = 0; i < node->transport.listener_count; i++) {
+        const transport_listener *l = &node->transport.listeners[i];
         if (is_loopback(l->local.host)) continue;
         open = true;
         if (l->kind == LISTENER_KAFKA || l->title[0]) warn_of_listener(node, l);
-        if (strcmp(l->name, "http") == 0 && cnk_conf_bool(node->conf, CNK_CONF_HTTP_OPEN))
-            cnk_node_log(node, CHRONIK_LOG_WARN,
-                         "whoever reaches %s may search all topics: leave out http.open, or set bind.addr to 127.0.0.1",
-                         l->text);
+        if (strcmp(l->name, "http") == 0 && cnk_conf_bool(node->rt.conf, CNK_CONF_HTTP_OPEN))
+            cnk_runtime_log(
+                &node->rt, CHRONIK_LOG_WARN,
+                "whoever reaches %s may search all topics: leave out http.open, or set bind.addr to 127.0.0.1",
+                l->text);
         if (strcmp(l->name, "http") == 0 && key_len > 0 && key_len < KEY_BYTES_MIN)
-            cnk_node_log(node, CHRONIK_LOG_WARN,
-                         "whoever reaches %s can guess an admin.api.key of fewer than %d characters: make one with "
-                         "openssl rand -hex 24",
-                         l->text, KEY_BYTES_MIN);
+            cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
+                            "whoever reaches %s can guess an admin.api.key of fewer than %d characters: make one with "
+                            "openssl rand -hex 24",
+                            l->text, KEY_BYTES_MIN);
     }
     warn_of_mechanisms(node);
-    if (open && node->peer_count > 0) warn_of_nodes(node);
-    if (node->authorizer.enforced && !node->authorizer.super_users[0] && !node->authorizer.open)
-        cnk_node_log(
-            node, CHRONIK_LOG_WARN,
+    if (open && node->rt.peer_count > 0) warn_of_nodes(node);
+    if (node->rt.authorizer.enforced && !node->rt.authorizer.super_users[0] && !node->rt.authorizer.open)
+        cnk_runtime_log(
+            &node->rt, CHRONIK_LOG_WARN,
             "there are rights, and nobody who can give them at first: name a user in super.users, as User:alice");
-    warn_of_key(node, cnk_conf_text(node->conf, CNK_CONF_TLS_KEY)[0] ? CNK_CONF_TLS_KEY : CNK_CONF_SSL_KEYSTORE);
+    warn_of_key(node, cnk_conf_text(node->rt.conf, CNK_CONF_TLS_KEY)[0] ? CNK_CONF_TLS_KEY : CNK_CONF_SSL_KEYSTORE);
 }

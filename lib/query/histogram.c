@@ -2,9 +2,12 @@
  * people count in: each is a multiple of the one before it.
  *
  * Clocks go wrong. One record of 1970 would leave a single bar for all others, so times before 2000 and after tomorrow are counted apart. */
+#include "query/histogram.h"
+
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/put.h"
 #include "query/query.h"
 
 #define SECOND 1000
@@ -45,7 +48,7 @@ static void add(search_bars *b, int64_t time_ms, uint64_t hits) {
     }
 }
 
-void cnk_bars_add(search_bars *b, int64_t time_ms, int64_t now_ms) {
+void cnk_query_histogram_add(search_bars *b, int64_t time_ms, int64_t now_ms) {
     if (time_ms < YEAR_2000 || time_ms > now_ms + DAY || time_ms >= YEAR_2100)
         b->others++;
     else
@@ -53,7 +56,7 @@ void cnk_bars_add(search_bars *b, int64_t time_ms, int64_t now_ms) {
 }
 
 /* u64 others · u8 step · u64 first · u8 count · u64 hits of each. */
-void cnk_bars_write(const search_bars *b, cnk_writer *w) {
+void cnk_query_histogram_write(const search_bars *b, cnk_writer *w) {
     cnk_write_le64(w, b->others);
     cnk_write_u8(w, (uint8_t)b->step);
     cnk_write_le64(w, (uint64_t)b->first);
@@ -61,7 +64,7 @@ void cnk_bars_write(const search_bars *b, cnk_writer *w) {
     for (int64_t i = 0; i < b->count; i++) cnk_write_le64(w, b->hits[i]);
 }
 
-void cnk_bars_take(search_bars *b, cnk_reader *r) {
+void cnk_query_histogram_take(search_bars *b, cnk_reader *r) {
     b->others += cnk_read_le64(r);
     const size_t step = cnk_read_u8(r);
     const uint64_t first = cnk_read_le64(r), count = cnk_read_u8(r);
@@ -74,9 +77,9 @@ void cnk_bars_take(search_bars *b, cnk_reader *r) {
     for (uint64_t i = 0; i < count && !r->error; i++) add(b, (int64_t)(first + i) * steps[step], cnk_read_le64(r));
 }
 
-void cnk_bars_put(cnk_writer *w, const search_bars *b) {
-    cnk_node_putf(w, ",\"bars\":{\"from\":%" PRId64 ",\"step\":%" PRId64 ",\"others\":%" PRIu64 ",\"hits\":[",
-                  b->first * steps[b->step], steps[b->step], b->others);
-    for (int64_t i = 0; i < b->count; i++) cnk_node_putf(w, "%s%" PRIu64, i ? "," : "", b->hits[i]);
+void cnk_query_histogram_put(cnk_writer *w, const search_bars *b) {
+    cnk_putf(w, ",\"bars\":{\"from\":%" PRId64 ",\"step\":%" PRId64 ",\"others\":%" PRIu64 ",\"hits\":[",
+             b->first * steps[b->step], steps[b->step], b->others);
+    for (int64_t i = 0; i < b->count; i++) cnk_putf(w, "%s%" PRIu64, i ? "," : "", b->hits[i]);
     cnk_put(w, "]}");
 }

@@ -2,7 +2,7 @@
  *
  * Only as many hits are kept as the page has, in copies, since what they were found in is given back. They stand in a heap whose first is the
  * one that would be the last of the page, so that a better one takes its place. */
-#include "query/query.h"
+#include "query/hits.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -10,6 +10,11 @@
 #include <string.h>
 
 #include "base/base64.h"
+#include "base/mem.h"
+#include "base/put.h"
+#include "query/histogram.h"
+#include "query/mapping.h"
+#include "query/query.h"
 #include "search/text.h"
 
 enum { HEADERS_SHOWN_MAX = 256 };
@@ -43,7 +48,7 @@ static int compare_hits(const search_page *page, const search_hit *a, const sear
     return compare(page, &x, &y);
 }
 
-cnk_bar cnk_page_bar(const search_page *page, const search_target *t, int64_t below) {
+cnk_bar cnk_query_hits_bar(const search_page *page, const search_target *t, int64_t below) {
     const search_hit *last = page->hits[0];
     const int order = compare_places(t->topic, t->partition, last->target->topic, last->target->partition);
     const bool loses_ties = order > 0 || (order == 0 && below <= last->record.offset);
@@ -132,13 +137,13 @@ static bool has_place(const search_page *page, const search_target *target, cons
     return compare(page, &here, &last) <= 0;
 }
 
-void cnk_page_cut(search_page *page, size_t count) {
+void cnk_query_hits_cut(search_page *page, size_t count) {
     while (page->count > count) drop_last(page);
     if (page->wanted > count) page->wanted = count;
     page->cut = true;
 }
 
-int cnk_page_offer_hit(search_page *page, const search_hit *offered) {
+int cnk_query_hits_offer_hit(search_page *page, const search_hit *offered) {
     if (!has_place(page, offered->target, &offered->record, offered->rank)) return 0;
     void *items = page->hits;
     if (cnk_array_reserve(&items, &page->capacity, page->count + 1, sizeof(search_hit *))) return CHRONIK_ENOMEM;
@@ -149,20 +154,21 @@ int cnk_page_offer_hit(search_page *page, const search_hit *offered) {
     page->bytes += hit->bytes;
     rise(page);
     if (page->count > page->wanted) drop_last(page);
-    while (page->bytes > SEARCH_HITS_BYTES && page->count > 1) cnk_page_cut(page, page->count - 1);
+    while (page->bytes > SEARCH_HITS_BYTES && page->count > 1) cnk_query_hits_cut(page, page->count - 1);
     return 0;
 }
 
-int cnk_page_offer(search_page *page, const search_target *target, const cnk_record *r, cnk_text rank, float score) {
+int cnk_query_hits_offer(search_page *page, const search_target *target, const cnk_record *r, cnk_text rank,
+                         float score) {
     if (!has_place(page, target, r, rank)) return 0;
     search_hit hit = {.target = target, .value_size = r->value_len, .score = score, .rank = rank, .record = *r};
     const int32_t end = cut_value(page, r, &hit.value_from);
     if (r->value) hit.record.value += hit.value_from;
     if (r->value) hit.record.value_len = end - hit.value_from;
-    return cnk_page_offer_hit(page, &hit);
+    return cnk_query_hits_offer_hit(page, &hit);
 }
 
-int cnk_page_take_bare(search_page *page, search_hit ***ret_hits, size_t *ret_count) {
+int cnk_query_hits_take_bare(search_page *page, search_hit ***ret_hits, size_t *ret_count) {
     const size_t count = page->count;
     search_hit **bare = *ret_hits = cnk_calloc(count + 1, sizeof(search_hit *));
     if (!bare) return CHRONIK_ENOMEM;
@@ -180,9 +186,9 @@ int cnk_page_take_bare(search_page *page, search_hit ***ret_hits, size_t *ret_co
     return 0;
 }
 
-bool cnk_page_is_full(const search_page *page) { return page->count >= page->wanted; }
+bool cnk_query_hits_is_full(const search_page *page) { return page->count >= page->wanted; }
 
-void cnk_page_free(search_page *page) {
+void cnk_query_hits_free(search_page *page) {
     for (size_t i = 0; i < page->count; i++) cnk_free(page->hits[i]);
     cnk_free(page->hits);
     cnk_order_free(page->order);
@@ -220,7 +226,7 @@ static bool is_text(const uint8_t *p, size_t len) {
 /* "name":"text", or "name_base64":"…" where it is none. */
 static void put_bytes(cnk_writer *w, const char *name, const uint8_t *p, size_t len) {
     const bool text = !p || is_text(p, len);
-    cnk_node_putf(w, ",\"%s%s\":", name, text ? "" : "_base64");
+    cnk_putf(w, ",\"%s%s\":", name, text ? "" : "_base64");
     if (!p)
         cnk_put(w, "null");
     else if (text)
@@ -285,24 +291,24 @@ static void put_headers(cnk_writer *w, const cnk_record *r) {
         if (same) cnk_put(w, "]");
     }
     cnk_put(w, "}");
-    if ((size_t)r->header_count > count) cnk_node_putf(w, ",\"headers_left_out\":%zu", (size_t)r->header_count - count);
+    if ((size_t)r->header_count > count) cnk_putf(w, ",\"headers_left_out\":%zu", (size_t)r->header_count - count);
 }
 
-static void put_source(cnk_writer *w, const node_search *s, const search_hit *hit, bool with_value) {
+static void put_source(cnk_writer *w, const query_search *s, const search_hit *hit, bool with_value) {
     const cnk_record *r = &hit->record;
     const unsigned wanted = s->source;
     const size_t begin = w->len;
-    if (wanted & SOURCE_TOPIC) cnk_node_putf(w, ",\"topic\":\"%s\"", hit->target->topic.p);
-    if (wanted & SOURCE_PARTITION) cnk_node_putf(w, ",\"partition\":%" PRId32, hit->target->partition);
-    if (wanted & SOURCE_OFFSET) cnk_node_putf(w, ",\"offset\":%" PRId64, r->offset);
-    if (wanted & SOURCE_TIMESTAMP) cnk_node_putf(w, ",\"timestamp\":%" PRId64, r->timestamp);
+    if (wanted & SOURCE_TOPIC) cnk_putf(w, ",\"topic\":\"%s\"", hit->target->topic.p);
+    if (wanted & SOURCE_PARTITION) cnk_putf(w, ",\"partition\":%" PRId32, hit->target->partition);
+    if (wanted & SOURCE_OFFSET) cnk_putf(w, ",\"offset\":%" PRId64, r->offset);
+    if (wanted & SOURCE_TIMESTAMP) cnk_putf(w, ",\"timestamp\":%" PRId64, r->timestamp);
     if (wanted & SOURCE_KEY) put_bytes(w, "key", r->key, r->key ? (size_t)r->key_len : 0);
     if (wanted & SOURCE_VALUE && with_value)
         put_bytes(w, "value", r->value, r->value ? (size_t)r->value_len : 0);
     else if (wanted & SOURCE_VALUE)
-        cnk_node_putf(w, ",\"value_left_out\":%" PRId32, r->value_len);
+        cnk_putf(w, ",\"value_left_out\":%" PRId32, r->value_len);
     if (wanted & SOURCE_VALUE && r->value && r->value_len < hit->value_size)
-        cnk_node_putf(w, ",\"value_from\":%" PRId32 ",\"value_size\":%" PRId32, hit->value_from, hit->value_size);
+        cnk_putf(w, ",\"value_from\":%" PRId32 ",\"value_size\":%" PRId32, hit->value_from, hit->value_size);
     if (wanted & SOURCE_HEADERS) (s->header_list ? put_header_list : put_headers)(w, r);
     if (w->error) return;
     if (w->len > begin)
@@ -312,30 +318,29 @@ static void put_source(cnk_writer *w, const node_search *s, const search_hit *hi
     cnk_put(w, "}");
 }
 
-static void put_score(cnk_writer *w, const node_search *s, const search_hit *hit) {
+static void put_score(cnk_writer *w, const query_search *s, const search_hit *hit) {
     if (s->scorer && hit)
         cnk_score_put(w, hit->score);
     else
         cnk_put(w, "null");
 }
 
-static void put_sort(cnk_writer *w, const node_search *s, const search_hit *hit) {
+static void put_sort(cnk_writer *w, const query_search *s, const search_hit *hit) {
     cnk_put(w, ",\"_score\":");
     put_score(w, s, hit);
     cnk_put(w, ",\"sort\":[");
     if (s->page.order)
         cnk_order_put(s->page.order, hit->rank.p, w);
     else
-        cnk_node_putf(w, "%" PRId64 ",", hit->record.timestamp);
-    cnk_node_putf(w, "\"%s/%" PRId32 "/%" PRId64 "\"]", hit->target->topic.p, hit->target->partition,
-                  hit->record.offset);
+        cnk_putf(w, "%" PRId64 ",", hit->record.timestamp);
+    cnk_putf(w, "\"%s/%" PRId32 "/%" PRId64 "\"]", hit->target->topic.p, hit->target->partition, hit->record.offset);
 }
 
-static void put_hit(cnk_writer *w, const node_search *s, const search_hit *hit, bool with_value) {
+static void put_hit(cnk_writer *w, const query_search *s, const search_hit *hit, bool with_value) {
     const cnk_record *r = &hit->record;
     const char *topic = hit->target->topic.p; /* its letters need no escapes */
     const int32_t partition = hit->target->partition;
-    cnk_node_putf(w, "{\"_index\":\"%s\",\"_id\":\"%" PRId32 "-%" PRId64 "\"", topic, partition, r->offset);
+    cnk_putf(w, "{\"_index\":\"%s\",\"_id\":\"%" PRId32 "-%" PRId64 "\"", topic, partition, r->offset);
     if (s->kind == SEARCH_DOCUMENT) cnk_put(w, ",\"found\":true");
     if (s->kind != SEARCH_DOCUMENT) put_sort(w, s, hit);
     if (s->source) cnk_put(w, ",\"_source\":");
@@ -344,7 +349,7 @@ static void put_hit(cnk_writer *w, const node_search *s, const search_hit *hit, 
 }
 
 /* The answer has a limit: a page ends before it, and a hit that is too large for it alone lacks its value. */
-static void put_hits(cnk_writer *w, node_search *s) {
+static void put_hits(cnk_writer *w, query_search *s) {
     for (size_t i = s->from; i < s->page.count; i++) {
         const size_t before = w->len;
         if (i > s->from) cnk_put(w, ",\n");
@@ -361,43 +366,42 @@ static void put_hits(cnk_writer *w, node_search *s) {
 
 /* ---- what was looked at ----------------------------------------------------------------------------------------------- */
 
-static void put_shards(cnk_writer *w, const node_search *s) {
+static void put_shards(cnk_writer *w, const query_search *s) {
     size_t failed = 0, told = 0;
     for (size_t i = 0; i < s->target_count; i++) failed += s->targets[i].error != 0;
-    cnk_node_putf(w, "\"_shards\":{\"total\":%zu,\"successful\":%zu,\"skipped\":0,\"failed\":%zu", s->target_count,
-                  s->target_count - failed, failed);
+    cnk_putf(w, "\"_shards\":{\"total\":%zu,\"successful\":%zu,\"skipped\":0,\"failed\":%zu", s->target_count,
+             s->target_count - failed, failed);
     for (size_t i = 0; i < s->target_count && told < 10; i++) { /* the first few */
         const search_target *t = &s->targets[i];
         if (!t->error) continue;
-        cnk_node_putf(w, "%s{\"index\":", told++ ? "," : ",\"failures\":[");
+        cnk_putf(w, "%s{\"index\":", told++ ? "," : ",\"failures\":[");
         cnk_json_write(w, t->topic.p, t->topic.len);
-        cnk_node_putf(w, ",\"shard\":%" PRId32 ",\"reason\":{\"type\":\"%s\",\"reason\":\"%s\"}}", t->partition,
-                      t->error == CHRONIK_ENOTLEADER ? "led_by_another_node" : "partition_exception",
-                      t->error == CHRONIK_ENOTLEADER
-                          ? "this node has no replica, and the partition's leader does not answer"
-                          : chronik_strerror(t->error));
+        cnk_putf(w, ",\"shard\":%" PRId32 ",\"reason\":{\"type\":\"%s\",\"reason\":\"%s\"}}", t->partition,
+                 t->error == CHRONIK_ENOTLEADER ? "led_by_another_node" : "partition_exception",
+                 t->error == CHRONIK_ENOTLEADER ? "this node has no replica, and the partition's leader does not answer"
+                                                : chronik_strerror(t->error));
     }
     cnk_put(w, told ? "]}" : "}");
 }
 
 static void put_range(cnk_writer *w, const search_target *t, int64_t from, int64_t to, size_t *count) {
     if (from >= to) return;
-    cnk_node_putf(w, "%s{\"topic\":", (*count)++ ? "," : "");
+    cnk_putf(w, "%s{\"topic\":", (*count)++ ? "," : "");
     cnk_json_write(w, t->topic.p, t->topic.len);
-    cnk_node_putf(w, ",\"partition\":%" PRId32 ",\"from\":%" PRId64, t->partition, from);
-    if (to < INT64_MAX) cnk_node_putf(w, ",\"to\":%" PRId64, to);
+    cnk_putf(w, ",\"partition\":%" PRId32 ",\"from\":%" PRId64, t->partition, from);
+    if (to < INT64_MAX) cnk_putf(w, ",\"to\":%" PRId64, to);
     cnk_put(w, "}");
 }
 
-static void put_own(cnk_writer *w, const node_search *s) {
+static void put_own(cnk_writer *w, const query_search *s) {
     size_t held = 0, count = 0;
     for (size_t i = 0; i < s->target_count; i++) held += s->targets[i].held;
-    cnk_node_putf(w, "\"_chronik\":{\"bytes\":%" PRIu64, s->bytes + s->afar.bytes);
-    if (held) cnk_node_putf(w, ",\"partitions_behind_open_transactions\":%zu", held);
-    if (s->judged) cnk_node_putf(w, ",\"counted_by_index\":%" PRIu64, s->judged);
-    if (s->unread) cnk_node_putf(w, ",\"batches_not_opened\":%" PRIu64, s->unread);
+    cnk_putf(w, "\"_chronik\":{\"bytes\":%" PRIu64, s->bytes + s->afar.bytes);
+    if (held) cnk_putf(w, ",\"partitions_behind_open_transactions\":%zu", held);
+    if (s->judged) cnk_putf(w, ",\"counted_by_index\":%" PRIu64, s->judged);
+    if (s->unread) cnk_putf(w, ",\"batches_not_opened\":%" PRIu64, s->unread);
     if (s->page.cut) cnk_put(w, ",\"page_cut\":true");
-    if (s->bars.wanted) cnk_bars_put(w, &s->bars);
+    if (s->bars.wanted) cnk_query_histogram_put(w, &s->bars);
     if (s->timed_out) {
         cnk_put(w, ",\"left\":[");
         for (size_t i = 0; i < s->target_count; i++) {
@@ -419,7 +423,7 @@ static void put_own(cnk_writer *w, const node_search *s) {
 }
 
 /* All that could match has been looked at. */
-static bool is_whole(const node_search *s) {
+static bool is_whole(const query_search *s) {
     bool whole = !s->timed_out && !s->skipped && s->unread == 0;
     for (size_t i = 0; i < s->target_count && whole; i++) {
         const search_target *t = &s->targets[i];
@@ -430,33 +434,32 @@ static bool is_whole(const node_search *s) {
 
 /* ---- answers ---------------------------------------------------------------------------------------------------------- */
 
-void cnk_search_error_put_as(cnk_writer *w, int status, const char *type, const char *text) {
+void cnk_query_error_put_as(cnk_writer *w, int status, const char *type, const char *text) {
     for (int i = 0; i < 2; i++) {
-        cnk_node_putf(
-            w, i ? ",\"type\":\"%s\",\"reason\":" : "{\"error\":{\"root_cause\":[{\"type\":\"%s\",\"reason\":", type);
+        cnk_putf(w,
+                 i ? ",\"type\":\"%s\",\"reason\":" : "{\"error\":{\"root_cause\":[{\"type\":\"%s\",\"reason\":", type);
         cnk_json_write(w, text, strlen(text));
         if (i == 0) cnk_put(w, "}]");
     }
-    cnk_node_putf(w, "},\"status\":%d}\n", status);
+    cnk_putf(w, "},\"status\":%d}\n", status);
 }
 
-void cnk_search_error_put(cnk_writer *w, int status, const char *text) {
+void cnk_query_error_put(cnk_writer *w, int status, const char *text) {
     const char *type = status == 404                    ? "index_not_found_exception"
                        : status == 401 || status == 403 ? "security_exception"
                        : status >= 500                  ? "unavailable_exception"
                                                         : "parsing_exception";
-    cnk_search_error_put_as(w, status, type, text);
+    cnk_query_error_put_as(w, status, type, text);
 }
 
-static void answer_hits(node_search *s, cnk_writer *w) {
-    const chronik_io *io = s->node->io;
-    cnk_node_putf(w, "{\"took\":%" PRIu64 ",\"timed_out\":%s,",
-                  (io->jobs_ops->now_ns(io->jobs) - s->begun_ns) / 1000000, s->timed_out ? "true" : "false");
+static void answer_hits(query_search *s, cnk_writer *w) {
+    const chronik_io *io = s->rt->io;
+    cnk_putf(w, "{\"took\":%" PRIu64 ",\"timed_out\":%s,", (io->jobs_ops->now_ns(io->jobs) - s->begun_ns) / 1000000,
+             s->timed_out ? "true" : "false");
     put_shards(w, s);
     cnk_put(w, ",\"hits\":{");
     if (s->track >= 0)
-        cnk_node_putf(w, "\"total\":{\"value\":%" PRIu64 ",\"relation\":\"%s\"},", s->found,
-                      is_whole(s) ? "eq" : "gte");
+        cnk_putf(w, "\"total\":{\"value\":%" PRIu64 ",\"relation\":\"%s\"},", s->found, is_whole(s) ? "eq" : "gte");
     cnk_put(w, "\"max_score\":");
     put_score(w, s, s->page.count > 0 && s->page.kind.by_score && s->page.kind.descending ? s->page.hits[0] : NULL);
     cnk_put(w, ",\"hits\":[");
@@ -471,15 +474,15 @@ static void answer_hits(node_search *s, cnk_writer *w) {
     cnk_put(w, "}\n");
 }
 
-static void answer_count(node_search *s, cnk_writer *w) {
-    cnk_node_putf(w, "{\"count\":%" PRIu64 ",\"timed_out\":%s,", s->found, s->timed_out ? "true" : "false");
+static void answer_count(query_search *s, cnk_writer *w) {
+    cnk_putf(w, "{\"count\":%" PRIu64 ",\"timed_out\":%s,", s->found, s->timed_out ? "true" : "false");
     put_shards(w, s);
     cnk_put(w, ",");
     put_own(w, s);
     cnk_put(w, "}\n");
 }
 
-static void answer_document(node_search *s, cnk_writer *w) {
+static void answer_document(query_search *s, cnk_writer *w) {
     const bool deleted = s->page.count > 0 && s->by_key && !s->page.hits[0]->record.value;
     if (s->page.count > 0 && !deleted) {
         put_hits(w, s);
@@ -489,12 +492,12 @@ static void answer_document(node_search *s, cnk_writer *w) {
         cnk_put(w, "{\"found\":false}\n");
     } else {
         s->status = 504;
-        cnk_search_error_put(w, s->status, "not all records could be looked at");
+        cnk_query_error_put(w, s->status, "not all records could be looked at");
     }
 }
 
 /* Its bytes alone. */
-static void answer_value(node_search *s, cnk_writer *w) {
+static void answer_value(query_search *s, cnk_writer *w) {
     const cnk_record *r = s->page.count > 0 ? &s->page.hits[0]->record : NULL;
     if (r && r->value)
         cnk_write_bytes(w, r->value, (size_t)r->value_len);
@@ -503,7 +506,7 @@ static void answer_value(node_search *s, cnk_writer *w) {
 }
 
 /* A row for each topic. */
-static void answer_topics(node_search *s, cnk_writer *w) {
+static void answer_topics(query_search *s, cnk_writer *w) {
     size_t rows = 0;
     if (s->text && s->head_line) cnk_put(w, "health status index pri docs.count\n");
     if (!s->text) cnk_put(w, "[");
@@ -518,20 +521,20 @@ static void answer_topics(node_search *s, cnk_writer *w) {
         }
         const char *health = whole ? "green" : "yellow";
         if (s->text)
-            cnk_node_putf(w, "%s open %s %zu %" PRId64 "\n", health, topic.p, next - i, records);
+            cnk_putf(w, "%s open %s %zu %" PRId64 "\n", health, topic.p, next - i, records);
         else
-            cnk_node_putf(w,
-                          "%s\n{\"health\":\"%s\",\"status\":\"open\",\"index\":\"%s\",\"pri\":\"%zu\","
-                          "\"docs.count\":\"%" PRId64 "\"}",
-                          rows++ ? "," : "", health, topic.p, next - i, records);
+            cnk_putf(w,
+                     "%s\n{\"health\":\"%s\",\"status\":\"open\",\"index\":\"%s\",\"pri\":\"%zu\","
+                     "\"docs.count\":\"%" PRId64 "\"}",
+                     rows++ ? "," : "", health, topic.p, next - i, records);
     }
     if (!s->text) cnk_put(w, "]\n");
 }
 
-void cnk_search_answer(node_search *s) {
-    static void (*const answers[])(node_search * s, cnk_writer * w) = {
+void cnk_query_answer(query_search *s) {
+    static void (*const answers[])(query_search * s, cnk_writer * w) = {
         [SEARCH_HITS] = answer_hits,   [SEARCH_COUNT] = answer_count,   [SEARCH_DOCUMENT] = answer_document,
-        [SEARCH_VALUE] = answer_value, [SEARCH_TOPICS] = answer_topics, [SEARCH_FIELDS] = cnk_search_fields_put};
+        [SEARCH_VALUE] = answer_value, [SEARCH_TOPICS] = answer_topics, [SEARCH_FIELDS] = cnk_query_fields_put};
     sort(&s->page);
     s->status = 200;
     answers[s->kind](s, &s->answer);

@@ -1,8 +1,11 @@
 /* Which fields the records of a topic have (_mapping): those of the newest ones, with their kinds. There is no schema: other records may have others.
  *
  * Owner: the job of the search. */
+#include "query/mapping.h"
+
 #include <string.h>
 
+#include "base/put.h"
 #include "query/query.h"
 
 enum { FIELDS_MAX = 1000, DEPTH_MAX = 20, TREE_MEMORY_MAX = 16 << 20 };
@@ -16,7 +19,7 @@ typedef struct field {
 } field;
 
 typedef struct fields {
-    node_search *search;
+    query_search *search;
     size_t count;
 } fields;
 
@@ -111,7 +114,7 @@ static void put_fields(cnk_writer *w, const field *first) {
     }
 }
 
-static void put_topic(node_search *s, cnk_writer *w, const search_target *first) {
+static void put_topic(query_search *s, cnk_writer *w, const search_target *first) {
     const cnk_text topic = first->topic;
     fields f = {.search = s};
     field value = {.name = {"value", 5}}, headers = {.name = {"headers", 7}, .kind = KIND_OBJECT};
@@ -136,7 +139,7 @@ static void put_topic(node_search *s, cnk_writer *w, const search_target *first)
     cnk_put(w, "}}}");
 }
 
-void cnk_search_fields_put(node_search *s, cnk_writer *w) {
+void cnk_query_fields_put(query_search *s, cnk_writer *w) {
     cnk_put(w, "{");
     for (size_t i = 0; i < s->target_count; i++) {
         if (i > 0 && s->targets[i].topic.p == s->targets[i - 1].topic.p) continue; /* another partition of it */

@@ -1,42 +1,44 @@
 /* What /metrics tells of searches. */
+#include "query/metrics.h"
+
 #include <string.h>
 
-#include "telemetry/metrics.h"
+#include "base/prometheus.h"
+#include "indexer/indexer.h"
 #include "query/query.h"
 
-void cnk_node_searches_put(const chronik_node *node, cnk_writer *w) {
+void cnk_query_metrics_put(const cnk_query_service *all, cnk_writer *w) {
     static const char *const names[SEARCH_OUTCOMES] = {"whole", "partial", "failed", "abandoned"};
-    const struct node_searches *all = node->searches;
     cnk_latency_counts latency = {{0}, 0};
-    cnk_metrics_head(w, "chronik_searches_total", "counter", "Searches over HTTP, by outcome.");
+    cnk_prometheus_head(w, "chronik_searches_total", "counter", "Searches over HTTP, by outcome.");
     for (size_t i = 0; i < SEARCH_OUTCOMES; i++) {
-        cnk_metrics_series(w, "chronik_searches_total", "outcome", names[i], strlen(names[i]));
-        cnk_metrics_value(w, all ? cnk_counter_get(&all->outcomes[i]) : 0);
+        cnk_prometheus_series(w, "chronik_searches_total", "outcome", names[i], strlen(names[i]));
+        cnk_prometheus_value(w, cnk_counter_get(&all->outcomes[i]));
     }
-    cnk_metrics_one(w, "chronik_search_bytes_total", "counter", "Bytes of records that searches have looked through.",
-                    all ? cnk_counter_get(&all->bytes) : 0);
-    cnk_metrics_head(w, "chronik_search_latency_seconds", "histogram", "From a search's turn to its answer.");
-    if (all) cnk_latency_read(&all->latency, &latency);
-    cnk_metrics_latency(w, "chronik_search_latency_seconds", "", &latency);
-    const node_index *index = node->index;
-    cnk_metrics_one(w, "chronik_search_index_bytes", "gauge", "Disk space of the indexes of searchable topics.",
-                    index ? index->bytes : 0);
-    cnk_metrics_one(w, "chronik_search_indexed_bytes_total", "counter", "Bytes of records that have been indexed.",
-                    index ? cnk_counter_get(&index->text) : 0);
-    cnk_metrics_one(w, "chronik_search_index_splits", "gauge", "Parts of the indexes, here or in the object store.",
-                    index ? index->splits : 0);
-    cnk_metrics_one(w, "chronik_search_index_merges_total", "counter", "Times that splits were merged into one.",
-                    index ? cnk_counter_get(&index->merges) : 0);
-    cnk_metrics_one(w, "chronik_search_index_stored_bytes", "gauge", "Bytes of the splits in the object store.",
-                    index ? index->stored_bytes : 0);
-    cnk_metrics_one(w, "chronik_search_index_store_failures_total", "counter",
-                    "Uploads, listings and deletions of splits that failed.",
-                    index ? cnk_counter_get(&index->store_failures) : 0);
-    cnk_metrics_one(w, "chronik_search_index_store_reads_total", "counter", "Reads of splits in the object store.",
-                    index ? cnk_counter_get(&index->store_reads) : 0);
-    cnk_metrics_one(w, "chronik_search_index_store_read_bytes_total", "counter", "Bytes that these reads brought.",
-                    index ? cnk_counter_get(&index->store_read_bytes) : 0);
-    cnk_metrics_one(w, "chronik_search_index_damaged_total", "counter",
-                    "Times that a split was damaged or missing. Its records are scanned instead.",
-                    index ? cnk_counter_get(&index->damaged) : 0);
+    cnk_prometheus_one(w, "chronik_search_bytes_total", "counter",
+                       "Bytes of records that searches have looked through.", cnk_counter_get(&all->bytes));
+    cnk_prometheus_head(w, "chronik_search_latency_seconds", "histogram", "From a search's turn to its answer.");
+    cnk_latency_read(&all->latency, &latency);
+    cnk_prometheus_latency(w, "chronik_search_latency_seconds", "", &latency);
+    const cnk_indexer *index = all->indexer;
+    cnk_prometheus_one(w, "chronik_search_index_bytes", "gauge", "Disk space of the indexes of searchable topics.",
+                       index ? index->bytes : 0);
+    cnk_prometheus_one(w, "chronik_search_indexed_bytes_total", "counter", "Bytes of records that have been indexed.",
+                       index ? cnk_counter_get(&index->text) : 0);
+    cnk_prometheus_one(w, "chronik_search_index_splits", "gauge", "Parts of the indexes, here or in the object store.",
+                       index ? index->splits : 0);
+    cnk_prometheus_one(w, "chronik_search_index_merges_total", "counter", "Times that splits were merged into one.",
+                       index ? cnk_counter_get(&index->merges) : 0);
+    cnk_prometheus_one(w, "chronik_search_index_stored_bytes", "gauge", "Bytes of the splits in the object store.",
+                       index ? index->stored_bytes : 0);
+    cnk_prometheus_one(w, "chronik_search_index_store_failures_total", "counter",
+                       "Uploads, listings and deletions of splits that failed.",
+                       index ? cnk_counter_get(&index->store_failures) : 0);
+    cnk_prometheus_one(w, "chronik_search_index_store_reads_total", "counter", "Reads of splits in the object store.",
+                       index ? cnk_counter_get(&index->store_reads) : 0);
+    cnk_prometheus_one(w, "chronik_search_index_store_read_bytes_total", "counter", "Bytes that these reads brought.",
+                       index ? cnk_counter_get(&index->store_read_bytes) : 0);
+    cnk_prometheus_one(w, "chronik_search_index_damaged_total", "counter",
+                       "Times that a split was damaged or missing. Its records are scanned instead.",
+                       index ? cnk_counter_get(&index->damaged) : 0);
 }

@@ -1,11 +1,14 @@
 /* What a search is asked, in its address and in its body. Nothing is passed over: what is not offered is refused by its name. */
-#include "query/query.h"
+#include "query/parse.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/error.h"
+#include "base/mem.h"
+#include "http/text.h"
+#include "query/query.h"
 
 enum { PATTERNS_MAX = 100, BODY_MEMORY_MAX = 16 << 20 };
 
@@ -31,7 +34,7 @@ static bool read_number(cnk_text text, int64_t high, int64_t *ret) {
 
 /* ---- single values, from the address or the body -------------------------------------------------------------------- */
 
-static int set_size(node_search *s, cnk_text text, bool from, chronik_error *err) {
+static int set_size(query_search *s, cnk_text text, bool from, chronik_error *err) {
     int64_t n;
     if (!read_number(text, SEARCH_PAGE_MAX, &n))
         return wrong(err, "from and size are up to 10000 together; search_after goes further");
@@ -47,7 +50,7 @@ static int set_bytes(cnk_text text, int32_t *ret, chronik_error *err) {
     return 200;
 }
 
-static int set_timeout(node_search *s, cnk_text text, chronik_error *err) {
+static int set_timeout(query_search *s, cnk_text text, chronik_error *err) {
     char copy[16] = "", unit[3] = "", more;
     long n = 0;
     if (text.len < sizeof copy) memcpy(copy, text.p, text.len);
@@ -61,7 +64,7 @@ static int set_timeout(node_search *s, cnk_text text, chronik_error *err) {
     return 200;
 }
 
-static int set_track(node_search *s, cnk_text text, chronik_error *err) {
+static int set_track(query_search *s, cnk_text text, chronik_error *err) {
     if (cnk_text_is(text, "true"))
         s->track = INT64_MAX;
     else if (cnk_text_is(text, "false"))
@@ -72,7 +75,7 @@ static int set_track(node_search *s, cnk_text text, chronik_error *err) {
 }
 
 /* The next key. Without an order the best score comes first, and of fields the least value. */
-static int add_sort(node_search *s, cnk_text field, cnk_text order, chronik_error *err) {
+static int add_sort(query_search *s, cnk_text field, cnk_text order, chronik_error *err) {
     if (order.p && !cnk_text_is(order, "asc") && !cnk_text_is(order, "desc"))
         return wrong(err, "the order is asc or desc");
     if (cnk_text_is(field, "_doc")) return 200; /* topic, partition and offset follow anyway */
@@ -82,7 +85,7 @@ static int add_sort(node_search *s, cnk_text field, cnk_text order, chronik_erro
 }
 
 /* field:desc,other */
-static int set_sort(node_search *s, char *list, chronik_error *err) {
+static int set_sort(query_search *s, char *list, chronik_error *err) {
     int status = 200;
     for (char *save = NULL, *key = strtok_r(list, ",", &save); key && status == 200; key = strtok_r(NULL, ",", &save)) {
         char *colon = strrchr(key, ':');
@@ -111,14 +114,14 @@ static int add_source(unsigned *bits, cnk_text name, chronik_error *err) {
 
 /* ---- the address ---------------------------------------------------------------------------------------------------- */
 
-static int set_words(node_search *s, cnk_text text, int64_t now_ms, chronik_error *err) {
+static int set_words(query_search *s, cnk_text text, int64_t now_ms, chronik_error *err) {
     const int rc = cnk_query_parse_text(text, CNK_QUERY_LUCENE, now_ms, err, &s->query);
     return rc == 0 ? 200 : rc == CHRONIK_ENOMEM ? 503 : 400;
 }
 
-static int set_parameter(node_search *s, const char *name, char *value, int64_t now_ms, chronik_error *err) {
+static int set_parameter(query_search *s, const char *name, char *value, int64_t now_ms, chronik_error *err) {
     static const char *const harmless[] = {"pretty", "ignore_unavailable", "allow_no_indices", "expand_wildcards"};
-    const cnk_text text = {value, cnk_node_http_decode(value)};
+    const cnk_text text = {value, cnk_http_decode(value)};
     if (strcmp(name, "q") == 0 && !s->query) return set_words(s, text, now_ms, err);
     if (s->kind == SEARCH_VALUE && strcmp(name, "from") == 0) return set_bytes(text, &s->page.value_from, err);
     if (s->kind == SEARCH_VALUE && strcmp(name, "size") == 0) return set_bytes(text, &s->page.value_bytes, err);
@@ -148,14 +151,14 @@ static int set_parameter(node_search *s, const char *name, char *value, int64_t 
     return refuse(err, "the parameter", cnk_text_of(name));
 }
 
-static int read_address(node_search *s, cnk_text query, int64_t now_ms, chronik_error *err) {
+static int read_address(query_search *s, cnk_text query, int64_t now_ms, chronik_error *err) {
     char copy[2048], *save = NULL;
     int status = 200;
     snprintf(copy, sizeof copy, "%.*s", (int)query.len, query.p ? query.p : "");
     for (char *word = strtok_r(copy, "&", &save); word && status == 200; word = strtok_r(NULL, "&", &save)) {
         char *value = strchr(word, '=');
         if (value) *value++ = '\0';
-        cnk_node_http_decode(word);
+        cnk_http_decode(word);
         status = set_parameter(s, word, value ? value : word + strlen(word), now_ms, err);
     }
     return status;
@@ -171,7 +174,7 @@ static cnk_text scalar(const cnk_json_value *v) {
 }
 
 /* "amount", {"amount":"desc"} or {"amount":{"order":"desc"}}. */
-static int body_key(node_search *s, const cnk_json_value *v, chronik_error *err) {
+static int body_key(query_search *s, const cnk_json_value *v, chronik_error *err) {
     const cnk_text none = {NULL, 0};
     if (v->type == CNK_JSON_STRING) return add_sort(s, v->text, none, err);
     if (v->type != CNK_JSON_OBJECT || v->count != 1) return wrong(err, "each key of a sort names one field");
@@ -187,7 +190,7 @@ static int body_key(node_search *s, const cnk_json_value *v, chronik_error *err)
 }
 
 /* Instead of the address's. */
-static int body_sort(node_search *s, const cnk_json_value *v, chronik_error *err) {
+static int body_sort(query_search *s, const cnk_json_value *v, chronik_error *err) {
     int status = 200;
     cnk_order_free(s->page.order);
     s->page.order = NULL;
@@ -204,7 +207,7 @@ static void sort_settle(search_page *page) {
     page->order = NULL;
 }
 
-bool cnk_search_keep_text(node_search *s, cnk_text text, cnk_text *ret) {
+bool cnk_query_keep_text(query_search *s, cnk_text text, cnk_text *ret) {
     char *p = cnk_arena_alloc(&s->arena, text.len + 1);
     if (!p) return false;
     if (text.len) memcpy(p, text.p, text.len);
@@ -214,7 +217,7 @@ bool cnk_search_keep_text(node_search *s, cnk_text text, cnk_text *ret) {
 }
 
 /* A value for each key, and "topic/partition/offset", as a hit's sort has it. */
-static int body_after(node_search *s, const cnk_json_value *v, chronik_error *err) {
+static int body_after(query_search *s, const cnk_json_value *v, chronik_error *err) {
     char topic[CNK_TOPIC_NAME_MAX + 1];
     long long offset, timestamp = 0;
     int partition;
@@ -226,13 +229,13 @@ static int body_after(node_search *s, const cnk_json_value *v, chronik_error *er
         !(s->page.order ? cnk_order_read(s->page.order, v->first, &rank)
                         : v->first->type == CNK_JSON_NUMBER && sscanf(v->first->text.p, "%19lld", &timestamp) == 1))
         return wrong(err, "search_after is the sort of the last hit");
-    if (!cnk_search_keep_text(s, rank, &rank)) return 503;
+    if (!cnk_query_keep_text(s, rank, &rank)) return 503;
     s->page.after =
         (search_after){.set = true, .timestamp = timestamp, .offset = offset, .partition = partition, .rank = rank.p};
-    return cnk_search_keep_text(s, cnk_text_of(topic), &s->page.after.topic) ? 200 : 503;
+    return cnk_query_keep_text(s, cnk_text_of(topic), &s->page.after.topic) ? 200 : 503;
 }
 
-static int body_source(node_search *s, const cnk_json_value *v, chronik_error *err) {
+static int body_source(query_search *s, const cnk_json_value *v, chronik_error *err) {
     int status = 200;
     s->source = v->type == CNK_JSON_TRUE ? SOURCE_ALL : 0;
     if (v->type == CNK_JSON_TRUE || v->type == CNK_JSON_FALSE) return 200;
@@ -250,7 +253,7 @@ static bool number_of(const cnk_json_value *object, const char *name, int64_t fa
 }
 
 /* Ranges of partitions, as an answer's `left` and `ends` have them. */
-static int body_only(node_search *s, const cnk_json_value *list, chronik_error *err) {
+static int body_only(query_search *s, const cnk_json_value *list, chronik_error *err) {
     if (list->type != CNK_JSON_ARRAY || list->count > SEARCH_TARGETS_MAX)
         return wrong(err, "_chronik.only is a list, as _chronik.left of an answer");
     s->targets = cnk_calloc(list->count + 1, sizeof *s->targets);
@@ -263,12 +266,12 @@ static int body_only(node_search *s, const cnk_json_value *list, chronik_error *
             partition > INT32_MAX || !number_of(v, "from", 0, &t->start) || !number_of(v, "to", INT64_MAX, &t->end))
             return wrong(err, "_chronik.only has a topic, a partition, from and to in each row");
         t->partition = (int32_t)partition;
-        if (!cnk_search_keep_text(s, topic->text, &t->topic)) return 503;
+        if (!cnk_query_keep_text(s, topic->text, &t->topic)) return 503;
     }
     return 200;
 }
 
-static int body_own(node_search *s, const cnk_json_value *v, chronik_error *err) {
+static int body_own(query_search *s, const cnk_json_value *v, chronik_error *err) {
     int status = 200;
     for (const cnk_json_value *m = v->first; m && status == 200; m = m->next)
         if (cnk_text_is(m->name, "only") && !s->targets)
@@ -286,7 +289,7 @@ static int body_own(node_search *s, const cnk_json_value *v, chronik_error *err)
     return status;
 }
 
-static int body_member(node_search *s, const cnk_json_value *m, int64_t now_ms, chronik_error *err) {
+static int body_member(query_search *s, const cnk_json_value *m, int64_t now_ms, chronik_error *err) {
     if (cnk_text_is(m->name, "query") && !s->query) {
         const int rc = cnk_query_parse(m, now_ms, err, &s->query);
         return rc == 0 ? 200 : rc == CHRONIK_ENOMEM ? 503 : 400;
@@ -311,7 +314,7 @@ static int body_member(node_search *s, const cnk_json_value *m, int64_t now_ms, 
     return refuse(err, "in a search", m->name);
 }
 
-static int read_body(node_search *s, cnk_text content, int64_t now_ms, chronik_error *err) {
+static int read_body(query_search *s, cnk_text content, int64_t now_ms, chronik_error *err) {
     const cnk_json_value *tree;
     cnk_arena arena;
     int status = 200;
@@ -361,26 +364,26 @@ static bool is_wanted(char **patterns, size_t count, const cnk_meta_topic *topic
     return false;
 }
 
-static bool add_topic(node_search *s, const cnk_meta_topic *topic, size_t *room) {
+static bool add_topic(query_search *s, const cnk_meta_topic *topic, size_t *room) {
     const size_t wanted = s->target_count + (size_t)topic->partition_count;
     const char *made_with = s->kind == SEARCH_FIELDS ? cnk_meta_topic_config(topic, CNK_TOPIC_MAPPINGS) : NULL;
     cnk_text name, mappings = {NULL, 0};
-    if (made_with && !cnk_search_keep_text(s, cnk_text_of(made_with), &mappings)) return false;
+    if (made_with && !cnk_query_keep_text(s, cnk_text_of(made_with), &mappings)) return false;
     if (wanted > *room) {
         void *more = cnk_realloc(s->targets, (wanted * 2) * sizeof *s->targets);
         if (!more) return false;
         s->targets = more;
         *room = wanted * 2;
     }
-    if (!cnk_search_keep_text(s, (cnk_text){topic->name, topic->name_len}, &name)) return false;
+    if (!cnk_query_keep_text(s, (cnk_text){topic->name, topic->name_len}, &name)) return false;
     for (int32_t p = 0; p < topic->partition_count; p++)
         s->targets[s->target_count++] = (search_target){
             .topic = name, .partition = p, .end = INT64_MAX, .topic_id = topic->id, .mappings = mappings.p};
     return true;
 }
 
-static int find_topics(node_search *s, char *index, chronik_error *err) {
-    const cnk_view view = cnk_view_of(s->node->shards[0].broker, &s->caller.context);
+static int find_topics(query_search *s, char *index, chronik_error *err) {
+    const cnk_view view = cnk_view_of(s->rt->shards[0].broker, &s->caller.context);
     char all[] = "*", *patterns[PATTERNS_MAX], *save = NULL;
     size_t count = 0, room = 0, it = 0;
     if (!index || strcmp(index, "_all") == 0) index = all;
@@ -409,8 +412,8 @@ static int find_topics(node_search *s, char *index, chronik_error *err) {
 }
 
 /* Ranges name their topics themselves, which may have gone. */
-static void check_targets(node_search *s) {
-    const cnk_view view = cnk_view_of(s->node->shards[0].broker, &s->caller.context);
+static void check_targets(query_search *s) {
+    const cnk_view view = cnk_view_of(s->rt->shards[0].broker, &s->caller.context);
     for (size_t i = 0; i < s->target_count; i++) {
         const cnk_meta_topic *topic = cnk_view_topic(&view, s->targets[i].topic, NULL);
         if (!topic || cnk_may(&s->caller.context, CNK_RIGHT_READ, topic))
@@ -420,14 +423,14 @@ static void check_targets(node_search *s) {
     }
 }
 
-int cnk_search_read_key(node_search *s, cnk_text key) {
+int cnk_query_read_key(query_search *s, cnk_text key) {
     cnk_query_free(s->query);
     s->query = NULL;
     s->by_key = true;
-    return cnk_search_keep_text(s, key, &s->request.key) && cnk_query_of_key(key, &s->query) == 0 ? 200 : 503;
+    return cnk_query_keep_text(s, key, &s->request.key) && cnk_query_of_key(key, &s->query) == 0 ? 200 : 503;
 }
 
-int cnk_search_read_request(node_search *s, const search_request *request, chronik_error *err) {
+int cnk_query_read_request(query_search *s, const search_request *request, chronik_error *err) {
     const int64_t now_ms = request->now_ms;
     int status = read_address(s, request->address, now_ms, err);
     if (status == 200 && request->body.len > 0) status = read_body(s, request->body, now_ms, err);
@@ -440,19 +443,18 @@ int cnk_search_read_request(node_search *s, const search_request *request, chron
     if (s->kind == SEARCH_HITS && s->size == 0 && s->track == 0) s->track = SEARCH_TOTAL_DEFAULT;
     if (s->kind == SEARCH_VALUE && (s->page.value_bytes == 0 || s->page.value_bytes > SEARCH_ANSWER_BYTES))
         s->page.value_bytes = SEARCH_ANSWER_BYTES;
-    return request->key.p ? cnk_search_read_key(s, request->key) : 200;
+    return request->key.p ? cnk_query_read_key(s, request->key) : 200;
 }
 
-int cnk_search_read(node_search *s, const node_http_request *r, char *index, chronik_error *err) {
-    const chronik_loop *loop = s->node->shards[0].loop;
-    const search_request request = {
-        .address = cnk_text_of(r->query), .body = r->content, .now_ms = loop->ops->wall_ms(loop->self)};
-    const int status = cnk_search_read_request(s, &request, err);
+int cnk_query_read(query_search *s, cnk_text address, cnk_text body, char *index, chronik_error *err) {
+    const chronik_loop *loop = s->rt->shards[0].loop;
+    const search_request request = {.address = address, .body = body, .now_ms = loop->ops->wall_ms(loop->self)};
+    const int status = cnk_query_read_request(s, &request, err);
     if (status != 200) return status;
     s->request.now_ms = request.now_ms;
-    if (s->node->broker && cnk_broker_cluster(s->node->broker) &&
-        !(cnk_search_keep_text(s, request.address, &s->request.address) &&
-          cnk_search_keep_text(s, request.body, &s->request.body)))
+    if (s->rt->broker && cnk_broker_cluster(s->rt->broker) &&
+        !(cnk_query_keep_text(s, request.address, &s->request.address) &&
+          cnk_query_keep_text(s, request.body, &s->request.body)))
         return 503;
     if (!s->targets) return find_topics(s, index, err);
     check_targets(s);

@@ -1,7 +1,15 @@
 /* A search is made and freed, for a client or for another node. Owner: shard 0's thread. */
 #include "query/query.h"
 
-void cnk_search_kind_set(node_search *s, search_answer kind) {
+#include "base/mem.h"
+#include "indexer/lookup.h"
+#include "indexer/remote_read.h"
+#include "query/fetch_hits.h"
+#include "query/hits.h"
+#include "runtime/caller.h"
+#include "runtime/runtime.h"
+
+void cnk_query_kind_set(query_search *s, search_answer kind) {
     s->kind = kind;
     s->size = kind == SEARCH_DOCUMENT || kind == SEARCH_VALUE ? 1
               : kind == SEARCH_HITS                           ? SEARCH_PAGE_DEFAULT
@@ -12,22 +20,21 @@ void cnk_search_kind_set(node_search *s, search_answer kind) {
     s->page.value_from = kind == SEARCH_VALUE ? 0 : -1;
 }
 
-node_search *cnk_search_new(const node_http_request *r, search_answer kind) {
-    struct node_searches *all = r->node->searches;
-    if (!all) {
-        all = cnk_calloc(1, sizeof *all);
-        if (!all) return NULL;
-        cnk_list_init(&all->running);
-        cnk_list_init(&all->waiting);
-        cnk_list_init(&all->for_others);
-        r->node->searches = all;
-    }
-    node_search *s = cnk_calloc(1, sizeof *s);
+void cnk_query_service_init(cnk_query_service *service, cnk_runtime *rt) {
+    *service = (cnk_query_service){.rt = rt};
+    cnk_list_init(&service->running);
+    cnk_list_init(&service->waiting);
+    cnk_list_init(&service->for_others);
+}
+
+query_search *cnk_query_search_new(cnk_query_service *service, const char *principal, const chronik_address *peer,
+                                   search_answer kind) {
+    query_search *s = cnk_calloc(1, sizeof *s);
     if (!s) return NULL;
-    s->node = r->node;
-    s->waiter = r->waiter;
-    cnk_search_kind_set(s, kind);
-    cnk_node_caller_init(&s->caller, r);
+    s->rt = service->rt;
+    s->service = service;
+    cnk_query_kind_set(s, kind);
+    cnk_runtime_caller_init(&s->caller, s->rt, principal, peer);
     s->timeout_ms = SEARCH_TIMEOUT_MS;
     s->source = SOURCE_ALL;
     s->page.kind = (cnk_order_kind){.keys = 1, .by_time = true, .descending = true};
@@ -36,14 +43,14 @@ node_search *cnk_search_new(const node_http_request *r, search_answer kind) {
     return s;
 }
 
-void cnk_search_clock_start(node_search *s) {
-    const chronik_loop *loop = s->node->shards[0].loop;
+void cnk_query_clock_start(query_search *s) {
+    const chronik_loop *loop = s->rt->shards[0].loop;
     s->begun_ns = loop->ops->now_ns(loop->self);
     s->begun_ms = loop->ops->wall_ms(loop->self);
     s->deadline_ns = s->begun_ns + (uint64_t)s->timeout_ms * 1000000u;
 }
 
-void cnk_search_afar_free(node_search *s) {
+void cnk_query_scatter_free(query_search *s) {
     for (size_t i = 0; i < s->afar.count; i++) {
         cnk_free(s->afar.shares[i].targets);
         cnk_free(s->afar.shares[i].answer);
@@ -53,17 +60,17 @@ void cnk_search_afar_free(node_search *s) {
     s->afar.count = 0;
 }
 
-void cnk_search_free(node_search *s) {
-    for (size_t i = 0; i < s->target_count; i++) cnk_index_look_free(s->targets[i].look);
-    cnk_search_afar_free(s);
-    cnk_index_far_free(s->far);
+void cnk_query_search_free(query_search *s) {
+    for (size_t i = 0; i < s->target_count; i++) cnk_indexer_lookup_free(s->targets[i].look);
+    cnk_query_scatter_free(s);
+    cnk_indexer_remote_free(s->far);
     cnk_scorer_free(s->scorer);
     cnk_terms_free(s->terms);
     cnk_aggs_free(s->aggs);
     cnk_query_free(s->query);
     cnk_matcher_free(&s->matcher);
-    cnk_page_free(&s->page);
-    cnk_search_bare_free(&s->bare);
+    cnk_query_hits_free(&s->page);
+    cnk_query_bare_free(&s->bare);
     cnk_writer_free(&s->answer);
     cnk_free(s->targets);
     cnk_free(s->parts);

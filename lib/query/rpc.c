@@ -8,6 +8,12 @@
  *             u32 hits, each: u32 target · i64 offset · i64 timestamp · f32 score · i32 value_from · i32 value_size · u32 headers ·
  *             texts: key, value, headers, rank
  *             the bars and the aggregations, if the search has them */
+#include "query/rpc.h"
+
+#include "base/mem.h"
+#include "query/histogram.h"
+#include "query/hits.h"
+#include "query/parse.h"
 #include "query/query.h"
 
 enum { FLAG_TIMED_OUT = 1, FLAG_SKIPPED = 2, FLAG_CUT = 4 };
@@ -20,7 +26,7 @@ static int64_t take_offset(cnk_reader *r) {
 
 /* ---- the question ------------------------------------------------------------------------------------------------------- */
 
-void cnk_share_ask(const node_search *s, const search_share *share, int64_t timeout_ms, cnk_writer *w) {
+void cnk_query_subquery_ask(const query_search *s, const search_share *share, int64_t timeout_ms, cnk_writer *w) {
     cnk_write_u8(w, SHARE_BEGIN);
     cnk_write_le64(w, share->number);
     cnk_write_u8(w, (uint8_t)s->kind);
@@ -39,7 +45,7 @@ void cnk_share_ask(const node_search *s, const search_share *share, int64_t time
     }
 }
 
-int cnk_share_read(node_search *s, cnk_reader *r) {
+int cnk_query_subquery_read(query_search *s, cnk_reader *r) {
     const uint8_t kind = cnk_read_u8(r);
     search_request request = {.now_ms = take_offset(r)};
     const int64_t timeout_ms = take_offset(r);
@@ -51,8 +57,8 @@ int cnk_share_read(node_search *s, cnk_reader *r) {
         request.now_ms > SEARCH_NOW_MS_MAX)
         return CHRONIK_EPROTO;
     chronik_error err = CHRONIK_ERROR_INIT;
-    cnk_search_kind_set(s, (search_answer)kind);
-    if (cnk_search_read_request(s, &request, &err) != 200) return CHRONIK_EUNSUPPORTED; /* it is of another release */
+    cnk_query_kind_set(s, (search_answer)kind);
+    if (cnk_query_read_request(s, &request, &err) != 200) return CHRONIK_EUNSUPPORTED; /* it is of another release */
     s->timeout_ms = timeout_ms;
     cnk_free(s->targets);
     s->targets = cnk_calloc((size_t)count + 1, sizeof *s->targets);
@@ -69,7 +75,7 @@ int cnk_share_read(node_search *s, cnk_reader *r) {
 
 /* ---- the answer --------------------------------------------------------------------------------------------------------- */
 
-static void put_hit(const node_search *s, const search_hit *hit, cnk_writer *w) {
+static void put_hit(const query_search *s, const search_hit *hit, cnk_writer *w) {
     const cnk_record *r = &hit->record;
     uint32_t score;
     memcpy(&score, &hit->score, sizeof score);
@@ -86,7 +92,7 @@ static void put_hit(const node_search *s, const search_hit *hit, cnk_writer *w) 
     cnk_write_text(w, hit->rank);
 }
 
-void cnk_share_answer(const node_search *s, cnk_writer *w) {
+void cnk_query_subquery_answer(const query_search *s, cnk_writer *w) {
     const uint64_t sums[] = {s->found, s->judged, s->bytes, s->unread};
     for (size_t i = 0; i < sizeof sums / sizeof sums[0]; i++) cnk_write_le64(w, sums[i]);
     cnk_write_u8(w,
@@ -99,7 +105,7 @@ void cnk_share_answer(const node_search *s, cnk_writer *w) {
     }
     cnk_write_le32(w, (uint32_t)s->page.count);
     for (size_t i = 0; i < s->page.count; i++) put_hit(s, s->page.hits[i], w);
-    if (s->bars.wanted) cnk_bars_write(&s->bars, w);
+    if (s->bars.wanted) cnk_query_histogram_write(&s->bars, w);
     if (s->aggs) cnk_aggs_write(s->aggs, w);
 }
 
@@ -111,7 +117,7 @@ static void take_target(search_target *t, cnk_reader *r) {
     t->afar = true;
 }
 
-static int take_hit(node_search *s, const search_share *share, cnk_reader *r) {
+static int take_hit(query_search *s, const search_share *share, cnk_reader *r) {
     const uint32_t target = cnk_read_le32(r);
     search_hit hit = {.record.offset = take_offset(r)};
     hit.record.timestamp = (int64_t)cnk_read_le64(r);
@@ -132,10 +138,10 @@ static int take_hit(node_search *s, const search_share *share, cnk_reader *r) {
     hit.record.value_len = value.p ? (int32_t)value.len : -1;
     hit.record.headers = (const uint8_t *)headers.p;
     hit.record.headers_len = (uint32_t)headers.len;
-    return cnk_page_offer_hit(&s->page, &hit);
+    return cnk_query_hits_offer_hit(&s->page, &hit);
 }
 
-int cnk_share_take(node_search *s, const search_share *share, cnk_reader *r) {
+int cnk_query_subquery_take(query_search *s, const search_share *share, cnk_reader *r) {
     uint64_t *const sums[] = {&s->found, &s->judged, &s->afar.bytes, &s->unread};
     int rc = 0;
     for (size_t i = 0; i < sizeof sums / sizeof sums[0]; i++) *sums[i] += cnk_read_le64(r);
@@ -145,8 +151,8 @@ int cnk_share_take(node_search *s, const search_share *share, cnk_reader *r) {
     for (size_t i = 0; i < share->count; i++) take_target(share->targets[i], r);
     const uint32_t hits = cnk_read_le32(r);
     for (uint32_t i = 0; i < hits && !rc; i++) rc = take_hit(s, share, r);
-    if (flags & FLAG_CUT && hits > 0) cnk_page_cut(&s->page, hits);
-    if (!rc && s->bars.wanted) cnk_bars_take(&s->bars, r);
+    if (flags & FLAG_CUT && hits > 0) cnk_query_hits_cut(&s->page, hits);
+    if (!rc && s->bars.wanted) cnk_query_histogram_take(&s->bars, r);
     if (!rc && s->aggs) rc = cnk_aggs_take(s->aggs, r);
     return rc ? rc : r->error ? CHRONIK_EPROTO : 0;
 }

@@ -2,21 +2,25 @@
  * offsets, shared out among up to SAMPLE_TARGETS partitions. It does not depend on an index, so neither does a score.
  *
  * A partition that cannot be read has failed for the whole search. Owner: shard 0's thread, but for `learn`, which is a job's. */
+#include "query/sample.h"
+
+#include "log/batch_reader.h"
+#include "query/jobs.h"
 #include "query/query.h"
 
 enum { SAMPLE_RECORDS = 1024, SAMPLE_TARGETS = 8, SAMPLE_BYTES = 4 << 20 };
 
-static size_t targets_of(const node_search *s) {
+static size_t targets_of(const query_search *s) {
     return s->open_count < SAMPLE_TARGETS ? s->open_count : SAMPLE_TARGETS;
 }
 
-static search_target *target_of(const node_search *s) {
+static search_target *target_of(const query_search *s) {
     return s->open[(s->sample.targets - 1) * s->open_count / targets_of(s)];
 }
 
-static bool is_full(const node_search *s) { return s->sample.bytes >= SAMPLE_BYTES / targets_of(s); }
+static bool is_full(const query_search *s) { return s->sample.bytes >= SAMPLE_BYTES / targets_of(s); }
 
-static void learn_batch(node_search *s) {
+static void learn_batch(query_search *s) {
     const search_target *t = target_of(s);
     const cnk_search_place place = {t->topic, t->partition};
     cnk_records records;
@@ -31,38 +35,38 @@ static void learn_batch(node_search *s) {
 }
 
 static int64_t learn(chronik_job *job) {
-    node_search *s = CNK_CONTAINER(job, node_search, job);
-    const chronik_io *io = s->node->io;
+    query_search *s = CNK_CONTAINER(job, query_search, job);
+    const chronik_io *io = s->rt->io;
     const uint64_t until = io->jobs_ops->now_ns(io->jobs) + SEARCH_STEP_NS;
-    while (!s->error && !is_full(s) && !atomic_load(&s->stopped) && cnk_fetched_batch(&s->fetched) == 1) {
+    while (!s->error && !is_full(s) && !atomic_load(&s->stopped) && cnk_log_batch_reader_batch(&s->fetched) == 1) {
         learn_batch(s);
         if (io->jobs_ops->now_ns(io->jobs) >= until) return 0;
     }
-    s->next = cnk_fetched_next_offset(&s->fetched);
+    s->next = cnk_log_batch_reader_next_offset(&s->fetched);
     return CHRONIK_JOB_DONE;
 }
 
 static void learnt(chronik_job *job) {
-    node_search *s = CNK_CONTAINER(job, node_search, job);
+    query_search *s = CNK_CONTAINER(job, query_search, job);
     s->sample.at = s->next > s->sample.at && !is_full(s) ? s->next : s->sample.end;
-    cnk_fetched_free(&s->fetched);
-    cnk_search_fetch_end(s);
-    cnk_search_go_on(s);
+    cnk_log_batch_reader_free(&s->fetched);
+    cnk_query_fetch_end(s);
+    cnk_query_go_on(s);
 }
 
 static void fetched(cnk_fetch *op) {
-    node_search *s = op->arg;
+    query_search *s = op->arg;
     if (!s->part.error) {
-        cnk_search_hand_over(s, s->sample.at, learn, learnt);
+        cnk_query_hand_over(s, s->sample.at, learn, learnt);
         return;
     }
     if (s->part.error != CHRONIK_EOFFSETRANGE) target_of(s)->error = s->part.error; /* else retention was faster */
     s->sample.at = s->sample.end;
-    cnk_search_fetch_end(s);
-    cnk_search_go_on(s);
+    cnk_query_fetch_end(s);
+    cnk_query_go_on(s);
 }
 
-bool cnk_search_sample(node_search *s) {
+bool cnk_query_sample(query_search *s) {
     search_sample *p = &s->sample;
     if (p->at >= p->end && p->targets == targets_of(s)) {
         cnk_scorer_settle(s->scorer);
@@ -76,6 +80,6 @@ bool cnk_search_sample(node_search *s) {
         p->at = p->end - target_of(s)->start > share ? p->end - share : target_of(s)->start;
         p->bytes = 0;
     }
-    cnk_search_fetch(s, target_of(s), p->at, SEARCH_FETCH_BYTES, fetched);
+    cnk_query_fetch(s, target_of(s), p->at, SEARCH_FETCH_BYTES, fetched);
     return true;
 }

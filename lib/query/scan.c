@@ -12,7 +12,16 @@
  * By score, a full page sets a bar, and what the index says cannot reach it is passed over. In other orders all that may match is judged.
  *
  * Owner: shard 0's thread, but for `look`, which is a job's. */
+#include "query/scan.h"
+
+#include "base/mem.h"
+#include "indexer/lookup.h"
+#include "log/batch_reader.h"
+#include "query/fetch_hits.h"
+#include "query/index_scan.h"
+#include "query/jobs.h"
 #include "query/query.h"
+#include "query/sample.h"
 
 enum {
     STEP_FIRST = 4096, /* offsets */
@@ -21,27 +30,27 @@ enum {
 
 enum { ASK_BOUNDS, ASK_ENDS, ASK_TIMES, ASKED };
 
-static const chronik_loop *loop_of(const node_search *s) { return s->node->shards[0].loop; }
-static cnk_shard *shard_of(const node_search *s) { return s->node->shards[0].broker; }
-static uint64_t now_ns(const node_search *s) { return loop_of(s)->ops->now_ns(loop_of(s)->self); }
+static const chronik_loop *loop_of(const query_search *s) { return s->rt->shards[0].loop; }
+static cnk_shard *shard_of(const query_search *s) { return s->rt->shards[0].broker; }
+static uint64_t now_ns(const query_search *s) { return loop_of(s)->ops->now_ns(loop_of(s)->self); }
 
 static bool is_read(const search_target *t);
-static void push(node_search *s, search_target *t);
+static void push(query_search *s, search_target *t);
 
 /* ---- offsets ---------------------------------------------------------------------------------------------------------- */
 
-static int64_t asked_of_all(const node_search *s) {
+static int64_t asked_of_all(const query_search *s) {
     return s->lists == ASK_BOUNDS ? CNK_OFFSET_BOUNDS
            : s->lists == ASK_ENDS ? CNK_OFFSET_LATEST
                                   : cnk_query_times_of(s->query).from_ms;
 }
 
 static void part_for(cnk_list_offsets_part *part, const search_target *t, int64_t timestamp) {
-    *part = (cnk_list_offsets_part){.route = cnk_search_route(t), .leader_epoch = -1, .timestamp = timestamp};
+    *part = (cnk_list_offsets_part){.route = cnk_query_route(t), .leader_epoch = -1, .timestamp = timestamp};
 }
 
 /* What a question has brought for a target. */
-static void answered(node_search *s, search_target *t, const cnk_list_offsets_part *p) {
+static void answered(query_search *s, search_target *t, const cnk_list_offsets_part *p) {
     if (t->error) return;
     t->error = p->error;
     if (p->error) return;
@@ -65,7 +74,7 @@ static void answered(node_search *s, search_target *t, const cnk_list_offsets_pa
 }
 
 static void all_answered(cnk_list_offsets *op) {
-    node_search *s = op->arg;
+    query_search *s = op->arg;
     for (size_t i = 0, part = 0; i < s->target_count; i++)
         if (!s->targets[i].afar) answered(s, &s->targets[i], &s->parts[part++]);
     s->lists++;
@@ -75,19 +84,19 @@ static void all_answered(cnk_list_offsets *op) {
         if (t->afar) continue;
         t->start = t->floor;
         if (is_read(t)) continue;
-        cnk_search_look_begin(s, t);
+        cnk_query_look_begin(s, t);
         push(s, t);
     }
-    cnk_search_go_on(s);
+    cnk_query_go_on(s);
 }
 
 static void one_answered(cnk_list_offsets *op) {
-    node_search *s = op->arg;
+    query_search *s = op->arg;
     answered(s, s->now, &s->parts[0]);
-    cnk_search_go_on(s);
+    cnk_query_go_on(s);
 }
 
-static void ask(node_search *s, size_t count, void (*done)(cnk_list_offsets *op)) {
+static void ask(query_search *s, size_t count, void (*done)(cnk_list_offsets *op)) {
     s->list = (cnk_list_offsets){.context = &s->caller.context,
                                  .read_committed = true,
                                  .any_replica = true,
@@ -101,7 +110,7 @@ static void ask(node_search *s, size_t count, void (*done)(cnk_list_offsets *op)
     done(&s->list);
 }
 
-static void ask_all(node_search *s) {
+static void ask_all(query_search *s) {
     size_t count = 0;
     for (size_t i = 0; i < s->target_count; i++)
         if (!s->targets[i].afar) part_for(&s->parts[count++], &s->targets[i], asked_of_all(s));
@@ -112,18 +121,18 @@ static void ask_all(node_search *s) {
 
 /* The next window, further back, once one has been read. */
 static void window_next(search_target *t) {
-    const int64_t step = cnk_search_window_take(t);
+    const int64_t step = cnk_query_window_take(t);
     t->high = t->low;
     t->low = t->high - t->floor > step ? t->high - step : t->floor;
     t->at = t->low;
 }
 
 static void looked(chronik_job *job) {
-    node_search *s = CNK_CONTAINER(job, node_search, job);
+    query_search *s = CNK_CONTAINER(job, query_search, job);
     search_target *t = s->now;
     const int64_t from = t->at;
-    cnk_fetched_free(&s->fetched);
-    cnk_search_fetch_end(s);
+    cnk_log_batch_reader_free(&s->fetched);
+    cnk_query_fetch_end(s);
     s->reads++;
     if (s->next > t->at) {
         t->idle = 0;
@@ -133,17 +142,17 @@ static void looked(chronik_job *job) {
         t->step = offsets * SEARCH_FETCH_BYTES / bytes + 1;
         if (t->step > SEARCH_WINDOW_MAX) t->step = SEARCH_WINDOW_MAX;
     } else if (++t->idle > SEARCH_IDLE_READS_MAX) {
-        t->error = cnk_search_idle_error(s);
+        t->error = cnk_query_idle_error(s);
     }
-    cnk_search_go_on(s);
+    cnk_query_go_on(s);
 }
 
 /* True: there are records to look for; the scan stands at the next batch. */
-static bool open_batch(node_search *s) {
+static bool open_batch(query_search *s) {
     const search_target *t = s->now;
     const cnk_search_place place = {t->topic, t->partition};
     for (;;) {
-        const int rc = cnk_fetched_batch(&s->fetched);
+        const int rc = cnk_log_batch_reader_batch(&s->fetched);
         if (rc == 0) return false;
         const cnk_batch *b = &s->fetched.batch;
         if (rc == 1 && b->base_offset >= t->high) return false;
@@ -159,15 +168,15 @@ static bool open_batch(node_search *s) {
     return true;
 }
 
-static int found(node_search *s, const cnk_record *record) {
-    if (s->now->look && cnk_index_look_has_counted(s->now->look, record->offset)) return 0;
+static int found(query_search *s, const cnk_record *record) {
+    if (s->now->look && cnk_indexer_lookup_has_counted(s->now->look, record->offset)) return 0;
     s->found++;
-    return cnk_search_take_match(s, record, NULL);
+    return cnk_query_take_match(s, record, NULL);
 }
 
 static int64_t look(chronik_job *job) {
-    node_search *s = CNK_CONTAINER(job, node_search, job);
-    const chronik_io *io = s->node->io;
+    query_search *s = CNK_CONTAINER(job, query_search, job);
+    const chronik_io *io = s->rt->io;
     const uint64_t until = io->jobs_ops->now_ns(io->jobs) + SEARCH_STEP_NS;
     cnk_record record;
     while (!atomic_load(&s->stopped)) {
@@ -186,12 +195,12 @@ static int64_t look(chronik_job *job) {
     }
     if (s->scanning) cnk_scan_close(&s->scan);
     s->scanning = false;
-    s->next = cnk_fetched_next_offset(&s->fetched);
+    s->next = cnk_log_batch_reader_next_offset(&s->fetched);
     return CHRONIK_JOB_DONE;
 }
 
 static void fetch_done(cnk_fetch *op) {
-    node_search *s = op->arg;
+    query_search *s = op->arg;
     const cnk_fetch_part *p = &s->part;
     search_target *t = s->now;
     if (p->error == CHRONIK_EOFFSETRANGE && p->log_start_offset > t->at) { /* retention was faster */
@@ -202,16 +211,16 @@ static void fetch_done(cnk_fetch *op) {
     } else if (p->error) {
         t->error = p->error;
     } else {
-        cnk_search_hand_over(s, t->at, look, looked);
+        cnk_query_hand_over(s, t->at, look, looked);
         return;
     }
-    cnk_search_fetch_end(s);
-    cnk_search_go_on(s);
+    cnk_query_fetch_end(s);
+    cnk_query_go_on(s);
 }
 
-static void fetch(node_search *s) {
+static void fetch(query_search *s) {
     const search_target *t = s->now;
-    cnk_search_fetch(s, t, t->at, cnk_search_bytes_for(t, t->high - t->at), fetch_done);
+    cnk_query_fetch(s, t, t->at, cnk_query_bytes_for(t, t->high - t->at), fetch_done);
 }
 
 /* ---- which comes next ------------------------------------------------------------------------------------------------- */
@@ -219,13 +228,13 @@ static void fetch(node_search *s) {
 static bool is_read(const search_target *t) { return t->error || (t->at >= t->high && t->low <= t->floor); }
 
 /* s->open is a heap: the one whose next records are the newest comes first. */
-static void push(node_search *s, search_target *t) {
+static void push(query_search *s, search_target *t) {
     size_t i = s->open_count++;
     for (; i > 0 && s->open[(i - 1) / 2]->newest_ms < t->newest_ms; i = (i - 1) / 2) s->open[i] = s->open[(i - 1) / 2];
     s->open[i] = t;
 }
 
-static search_target *pop(node_search *s) {
+static search_target *pop(query_search *s) {
     search_target *first = s->open[0], *moved = s->open[--s->open_count];
     size_t i = 0;
     for (size_t child; (child = 2 * i + 1) < s->open_count; i = child) {
@@ -238,35 +247,35 @@ static search_target *pop(node_search *s) {
 }
 
 /* The one at hand until its window has been read; then the newest. NULL: all have been read. */
-static search_target *choose(node_search *s) {
+static search_target *choose(query_search *s) {
     if (s->now && !is_read(s->now)) {
-        if (s->now->at < s->now->high || s->asked_index || cnk_search_is_counting(s->now)) return s->now;
+        if (s->now->at < s->now->high || s->asked_index || cnk_query_is_counting(s->now)) return s->now;
         push(s, s->now);
     }
     while (s->open_count > 0 && s->open[0]->error) (void)pop(s);
     return s->open_count > 0 ? pop(s) : NULL;
 }
 
-static bool is_given_up(node_search *s) {
-    if ((!s->waiter && s->number == 0) || s->node->shards[0].draining) atomic_store(&s->stopped, true);
+static bool is_given_up(query_search *s) {
+    if ((!s->waiter && s->number == 0) || s->rt->shards[0].draining) atomic_store(&s->stopped, true);
     return atomic_load(&s->stopped) || s->error;
 }
 
 /* Nobody waits any more, or a limit has been reached; but each search reads something, so that one which goes on with what another has left
  * gets to an end. */
-static bool is_over(node_search *s) {
+static bool is_over(query_search *s) {
     if (is_given_up(s)) return true;
-    s->timed_out = !cnk_search_is_counting(s->now) && s->reads > 0 &&
+    s->timed_out = !cnk_query_is_counting(s->now) && s->reads > 0 &&
                    (now_ns(s) >= s->deadline_ns || s->bytes >= SEARCH_READ_BYTES_MAX);
     return s->timed_out;
 }
 
-static void finish(node_search *s) {
+static void finish(query_search *s) {
     s->timed_out |= s->afar.timed_out;
-    if (is_given_up(s) || !cnk_search_fill(s)) s->walked(s);
+    if (is_given_up(s) || !cnk_query_fetch_hits(s)) s->walked(s);
 }
 
-static void step(node_search *s) {
+static void step(query_search *s) {
     const bool asks = s->lists < ASKED && !(s->lists == ASK_ENDS && s->kind == SEARCH_TOPICS);
     if (s->bare.begun) {
         finish(s);
@@ -277,8 +286,8 @@ static void step(node_search *s) {
         return;
     }
     const bool done =
-        asks || s->kind == SEARCH_TOPICS || is_over(s) || (s->page.wanted == 0 && cnk_search_has_enough(s));
-    if (!done && s->scorer && !s->sample.settled && cnk_search_sample(s)) return;
+        asks || s->kind == SEARCH_TOPICS || is_over(s) || (s->page.wanted == 0 && cnk_query_has_enough(s));
+    if (!done && s->scorer && !s->sample.settled && cnk_query_sample(s)) return;
     s->now = done ? NULL : choose(s);
     s->asked_index = false;
     if (!s->now) {
@@ -286,7 +295,7 @@ static void step(node_search *s) {
         return;
     }
     if (s->now->at >= s->now->high) {
-        const int64_t oldest_ms = s->page.kind.by_time && s->page.kind.descending && cnk_search_has_enough(s)
+        const int64_t oldest_ms = s->page.kind.by_time && s->page.kind.descending && cnk_query_has_enough(s)
                                       ? s->page.hits[0]->record.timestamp
                                       : INT64_MIN;
         if (oldest_ms >= 0 && oldest_ms > s->now->settled_ms) {
@@ -297,7 +306,7 @@ static void step(node_search *s) {
         }
         if (!s->now->look) {
             window_next(s->now);
-        } else if (!cnk_search_window_named(s, s->now)) {
+        } else if (!cnk_query_window_named(s, s->now)) {
             return;
         } else if (is_read(s->now)) {
             s->again = true;
@@ -307,17 +316,17 @@ static void step(node_search *s) {
     fetch(s);
 }
 
-void cnk_search_walk(node_search *s) {
+void cnk_query_scan(query_search *s) {
     s->parts = cnk_calloc(s->target_count + 1, sizeof *s->parts);
     s->open = cnk_calloc(s->target_count + 1, sizeof(search_target *));
     s->page.query = s->query;
     s->step = step;
     if (!s->error && s->page.wanted > 0 && (s->page.kind.scores || s->tracks_scores))
         s->error = cnk_scorer_new(s->query, &s->scorer);
-    cnk_search_terms_make(s);
+    cnk_query_terms_make(s);
     if (!s->parts || !s->open) s->error = CHRONIK_ENOMEM;
     if (s->error || s->target_count == 0)
         s->walked(s);
     else
-        cnk_search_go_on(s);
+        cnk_query_go_on(s);
 }

@@ -1,6 +1,6 @@
 /* Who may ask over HTTP.
  *
- * Whoever shows the key may do everything. A user who logs in (http_login.c) may do what the ACLs allow. Without either:
+ * Whoever shows the key may do everything. A user who logs in (login.c) may do what the ACLs allow. Without either:
  *
  *     paths                       open to                                          until there is
  *     /metrics, /openapi.json     everybody                                        a user, or an authorizer; but see metrics.open
@@ -16,33 +16,39 @@
  * refused, so no page that an administrator looks at can use his rights.
  *
  * Owner: shard 0's thread; the key is there before any loop runs. */
+#include "rest/access.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "http/server.h"
+#include "http/text.h"
 #include "rest/admin_recover.h"
-#include "node/internal.h"
+#include "rest/rest.h"
+#include "runtime/caller.h"
+#include "runtime/runtime.h"
 
 enum { KEY_BYTES = 24 };
 
 /* ---- the key ------------------------------------------------------------------------------------------------------ */
 
-static int read_key(chronik_node *node, const char *path, chronik_error *err) {
-    const chronik_io *io = node->io;
+static int read_key(cnk_rest *rest, const char *path, chronik_error *err) {
+    const chronik_io *io = rest->rt->io;
     chronik_file *file = NULL;
     int rc = io->disk_ops->open(io->disk, path, CHRONIK_OPEN_READ, err, &file);
     if (rc) return rc;
-    const int64_t n = io->disk_ops->read(io->disk, file, node->admin_key, sizeof node->admin_key - 1, 0, err);
+    const int64_t n = io->disk_ops->read(io->disk, file, rest->admin_key, sizeof rest->admin_key - 1, 0, err);
     io->disk_ops->close(io->disk, file);
     if (n < 0) return (int)n;
-    node->admin_key[n] = '\0';
-    node->admin_key[strcspn(node->admin_key, "\r\n")] = '\0';
-    return node->admin_key[0] ? 0 : CHRONIK_ENOTFOUND;
+    rest->admin_key[n] = '\0';
+    rest->admin_key[strcspn(rest->admin_key, "\r\n")] = '\0';
+    return rest->admin_key[0] ? 0 : CHRONIK_ENOTFOUND;
 }
 
-static int make_key(chronik_node *node, const char *path, chronik_error *err) {
-    const chronik_io *io = node->io;
+static int make_key(cnk_rest *rest, const char *path, chronik_error *err) {
+    const chronik_io *io = rest->rt->io;
     chronik_file *file = NULL;
     uint8_t random[KEY_BYTES];
     char text[2 * KEY_BYTES + 2];
@@ -55,33 +61,34 @@ static int make_key(chronik_node *node, const char *path, chronik_error *err) {
     struct iovec iov = {text, 2 * KEY_BYTES + 1};
     rc = io->disk_ops->write(io->disk, file, &iov, 1, 0, err);
     io->disk_ops->close(io->disk, file); /* one that a crash loses is made again */
-    if (rc == 0) snprintf(node->admin_key, sizeof node->admin_key, "%.*s", 2 * KEY_BYTES, text);
+    if (rc == 0) snprintf(rest->admin_key, sizeof rest->admin_key, "%.*s", 2 * KEY_BYTES, text);
     return rc;
 }
 
-int cnk_node_admin_key(chronik_node *node, chronik_error *err) {
+int cnk_rest_admin_key(cnk_rest *rest, chronik_error *err) {
     char path[4200];
-    snprintf(node->admin_key, sizeof node->admin_key, "%s", cnk_conf_text(node->conf, CNK_CONF_ADMIN_API_KEY));
-    if (node->admin_key[0]) return 0;
-    snprintf(path, sizeof path, "%s/admin.key", cnk_conf_text(node->conf, CNK_CONF_DATA_DIR));
-    const int rc = read_key(node, path, NULL);
-    return rc == CHRONIK_ENOTFOUND ? make_key(node, path, err) : rc;
+    snprintf(rest->admin_key, sizeof rest->admin_key, "%s", cnk_conf_text(rest->rt->conf, CNK_CONF_ADMIN_API_KEY));
+    if (rest->admin_key[0]) return 0;
+    snprintf(path, sizeof path, "%s/admin.key", cnk_conf_text(rest->rt->conf, CNK_CONF_DATA_DIR));
+    const int rc = read_key(rest, path, NULL);
+    return rc == CHRONIK_ENOTFOUND ? make_key(rest, path, err) : rc;
 }
 
 /* Takes as long for every key of a length. */
-static bool is_key(const chronik_node *node, const char *text, size_t len) {
+static bool is_key(const cnk_rest *rest, const char *text, size_t len) {
     unsigned char differs = 0;
-    if (len == SIZE_MAX || len == 0 || len != strlen(node->admin_key)) return false;
-    for (size_t i = 0; i < len; i++) differs |= (unsigned char)(text[i] ^ node->admin_key[i]);
+    if (len == SIZE_MAX || len == 0 || len != strlen(rest->admin_key)) return false;
+    for (size_t i = 0; i < len; i++) differs |= (unsigned char)(text[i] ^ rest->admin_key[i]);
     return differs == 0;
 }
 
-bool cnk_node_shows_key(const node_http_request *r) {
+bool cnk_rest_shows_key(const cnk_http_request *r) {
     const char *text = NULL;
-    size_t len = cnk_node_http_header(r->head, "X-API-Key", &text);
-    if (is_key(r->node, text, len)) return true;
-    len = cnk_node_http_header(r->head, "Authorization", &text);
-    return len != SIZE_MAX && len > 7 && strncasecmp(text, "Bearer ", 7) == 0 && is_key(r->node, text + 7, len - 7);
+    size_t len = cnk_http_header(r->head, "X-API-Key", &text);
+    if (is_key(cnk_rest_of(r), text, len)) return true;
+    len = cnk_http_header(r->head, "Authorization", &text);
+    return len != SIZE_MAX && len > 7 && strncasecmp(text, "Bearer ", 7) == 0 &&
+           is_key(cnk_rest_of(r), text + 7, len - 7);
 }
 
 /* ---- where it comes from ------------------------------------------------------------------------------------------ */
@@ -108,20 +115,19 @@ static bool is_passed_on(const char *head) {
     return false;
 }
 
-bool cnk_node_is_loopback(const chronik_address *peer) { return is_loopback(peer->host, strlen(peer->host)); }
+bool cnk_rest_is_loopback(const chronik_address *peer) { return is_loopback(peer->host, strlen(peer->host)); }
 
-static bool is_local(const node_http_request *r) {
+static bool is_local(const cnk_http_request *r) {
     const char *text = NULL;
-    const size_t len = cnk_node_http_header(r->head, "Host", &text);
-    return cnk_node_is_loopback(r->peer) && len != SIZE_MAX && is_loopback(text, host_of(text, len)) &&
+    const size_t len = cnk_http_header(r->head, "Host", &text);
+    return cnk_rest_is_loopback(r->peer) && len != SIZE_MAX && is_loopback(text, host_of(text, len)) &&
            !is_passed_on(r->head);
 }
 
 /* A browser names the page that asks. */
-static bool is_foreign(const node_http_request *r) {
+static bool is_foreign(const cnk_http_request *r) {
     const char *origin = NULL, *host = NULL;
-    const size_t len = cnk_node_http_header(r->head, "Origin", &origin),
-                 host_len = cnk_node_http_header(r->head, "Host", &host);
+    const size_t len = cnk_http_header(r->head, "Origin", &origin), host_len = cnk_http_header(r->head, "Host", &host);
     const char *at = len == SIZE_MAX ? NULL : memchr(origin, '/', len);
     if (len == SIZE_MAX) return false;
     if (!at || host_len == SIZE_MAX || len < (size_t)(at + 2 - origin)) return true;
@@ -132,17 +138,17 @@ static bool is_foreign(const node_http_request *r) {
 
 #define SHOW_KEY "show the key as X-API-Key: admin.api.key, or what the file admin.key in the data directory has"
 
-bool cnk_node_has_users(const chronik_node *node) {
-    const cnk_meta_users *users = cnk_shard_image(node->shards[0].broker)->users;
-    return node->users || (users && users->count > 0);
+bool cnk_rest_has_users(const cnk_rest *rest) {
+    const cnk_meta_users *users = cnk_shard_image(rest->rt->shards[0].broker)->users;
+    return rest->transport->users || (users && users->count > 0);
 }
 
-static int admit_stranger(const node_http_request *r, node_area area, const char **ret_why) {
-    const cnk_conf *conf = r->node->conf;
-    const bool users = cnk_node_has_users(r->node);
+static int admit_stranger(const cnk_http_request *r, rest_area area, const char **ret_why) {
+    const cnk_conf *conf = cnk_rest_of(r)->rt->conf;
+    const bool users = cnk_rest_has_users(cnk_rest_of(r));
     *ret_why = r->login_refused ? r->login_refused : users ? "log in (curl -u NAME), or " SHOW_KEY : SHOW_KEY;
-    if (users || r->node->authorizer.enforced || area == NODE_AREA_ADMIN_CHANGE) return 401;
-    if (area == NODE_AREA_ADMIN_READ) return is_local(r) ? 200 : 401;
+    if (users || cnk_rest_of(r)->rt->authorizer.enforced || area == REST_AREA_ADMIN_CHANGE) return 401;
+    if (area == REST_AREA_ADMIN_READ) return is_local(r) ? 200 : 401;
     if (cnk_conf_text(conf, CNK_CONF_ADMIN_API_KEY)[0]) return 401;
     *ret_why = "messages are shown to this machine alone. For other machines, start the broker with a key "
                "(admin.api.key, or CHRONIK_ADMIN_API_KEY) and show it; or with http.open=true, and everybody may who "
@@ -150,61 +156,39 @@ static int admit_stranger(const node_http_request *r, node_area area, const char
     return is_local(r) || cnk_conf_bool(conf, CNK_CONF_HTTP_OPEN) ? 200 : 403;
 }
 
-int cnk_node_admit(const node_http_request *r, node_area area, const char **ret_why) {
-    const bool is_public = area == NODE_AREA_METRICS || area == NODE_AREA_OPENAPI;
+int cnk_rest_admit(const cnk_http_request *r, rest_area area, const char **ret_why) {
+    const bool is_public = area == REST_AREA_METRICS || area == REST_AREA_OPENAPI;
     *ret_why = "a page from elsewhere may not ask";
-    if (is_public && !cnk_node_has_users(r->node) && !r->node->authorizer.enforced) return 200;
+    if (is_public && !cnk_rest_has_users(cnk_rest_of(r)) && !cnk_rest_of(r)->rt->authorizer.enforced) return 200;
     if (is_foreign(r)) return 403;
     /* Until the node is ready, its users and ACLs may be old ones. So only the key counts. */
     *ret_why = "the node is not ready, so " SHOW_KEY;
-    if (atomic_load(&r->node->state) < NODE_READY && strcmp(r->path, CNK_NODE_RECOVER_PATH) == 0)
-        return cnk_node_shows_key(r) ? 200 : 401;
+    if (atomic_load(&cnk_rest_of(r)->rt->state) < CNK_RUNTIME_READY && strcmp(r->path, CNK_REST_RECOVER_PATH) == 0)
+        return cnk_rest_shows_key(r) ? 200 : 401;
     *ret_why = "the node is not ready";
-    if (!is_public && atomic_load(&r->node->state) != NODE_READY) return 503;
-    return r->principal || cnk_node_shows_key(r) ? 200 : admit_stranger(r, area, ret_why);
+    if (!is_public && atomic_load(&cnk_rest_of(r)->rt->state) != CNK_RUNTIME_READY) return 503;
+    return r->principal || cnk_rest_shows_key(r) ? 200 : admit_stranger(r, area, ret_why);
 }
 
 /* ---- the rights of users ------------------------------------------------------------------------------------------ */
 
-void cnk_node_caller_init(node_caller *c, const node_http_request *r) {
-    snprintf(c->principal, sizeof c->principal, "%s", r->principal ? r->principal : "User:ANONYMOUS");
-    c->context = (cnk_context){
-        .principal = {c->principal, strlen(c->principal)}, .listener = {"HTTP", 4}, .client_id = {"HTTP", 4}};
-    if (!r->principal) return; /* admitted by the key, or where no ACLs count */
-    c->peer = *r->peer;
-    cnk_asker_init(&c->asker, &r->node->authorizer, r->node->shards[0].broker, c->context.principal,
-                   (cnk_text){c->peer.host, strlen(c->peer.host)});
-    c->context.asker = &c->asker;
-    c->context.tenant = cnk_tenant_of(c->context.principal, &c->asker);
+void cnk_rest_caller_init(cnk_runtime_caller *caller, const cnk_http_request *r) {
+    cnk_runtime_caller_init(caller, cnk_rest_of(r)->rt, r->principal, r->peer);
 }
 
-bool cnk_node_caller_sees(const node_caller *c, cnk_resource resource, cnk_text name) {
-    return cnk_may_use(&c->context, CNK_RIGHT_DESCRIBE, resource, name);
-}
-
-bool cnk_node_caller_may(const node_caller *c, cnk_right right, cnk_resource resource, const char *name,
-                         char ret_why[NODE_WHY_BYTES]) {
-    const cnk_text text = {name, strlen(name)};
-    if (cnk_may_use(&c->context, right, resource, text)) return true;
-    cnk_refused(&c->context, right, resource, text);
-    snprintf(ret_why, NODE_WHY_BYTES, "%s needs the right %s on the %s '%.255s'", c->principal, cnk_right_name(right),
-             cnk_resource_name(resource), name);
-    return false;
-}
-
-bool cnk_node_may(const node_http_request *r, cnk_right right, cnk_resource resource, const char *name) {
-    char why[NODE_WHY_BYTES];
-    node_caller c;
-    cnk_node_caller_init(&c, r);
-    if (cnk_node_caller_may(&c, right, resource, name, why)) return true;
-    (void)cnk_node_http_refuse(r, 403, why);
+bool cnk_rest_may(const cnk_http_request *r, cnk_right right, cnk_resource resource, const char *name) {
+    char why[CNK_RUNTIME_WHY_BYTES];
+    cnk_runtime_caller c;
+    cnk_rest_caller_init(&c, r);
+    if (cnk_runtime_caller_may(&c, right, resource, name, why)) return true;
+    (void)cnk_http_refuse(r, 403, why);
     return false;
 }
 
 /* Never what is behind the '?': an option may be a secret. */
-void cnk_node_audit_request(const node_http_request *r, const char *event) {
-    const cnk_authorizer *a = &r->node->authorizer;
-    const char *who = r->principal ? r->principal : cnk_node_shows_key(r) ? "Key:admin" : "User:ANONYMOUS";
+void cnk_rest_audit_request(const cnk_http_request *r, const char *event) {
+    const cnk_authorizer *a = &cnk_rest_of(r)->rt->authorizer;
+    const char *who = r->principal ? r->principal : cnk_rest_shows_key(r) ? "Key:admin" : "User:ANONYMOUS";
     const cnk_audit entry = {.event = event,
                              .action = r->method,
                              .resource = "path",

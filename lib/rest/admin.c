@@ -8,6 +8,8 @@
  *     POST /admin/options      ?name=value&…: changes them while the broker runs, as kafka-configs.sh does; an empty value takes it back
  *
  * Owner: shard 0's thread. */
+#include "rest/admin.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,40 +18,44 @@
 #include "base/error.h"
 #include "base/json.h"
 #include "base/mem.h"
-#include "node/internal.h"
+#include "base/put.h"
+#include "http/server.h"
+#include "http/text.h"
+#include "io/system.h"
+#include "rest/rest.h"
 #include "tier/tier.h"
 
 enum { CHANGES_MAX = 16, TEXT_BYTES = 2048 };
 
-static int refuse(const node_http_request *r, int status, const char *why) {
-    cnk_node_putf(r->body, "{\"error\":\"%s\"}\n", why);
+static int refuse(const cnk_http_request *r, int status, const char *why) {
+    cnk_putf(r->body, "{\"error\":\"%s\"}\n", why);
     return status;
 }
 
 /* ---- compaction --------------------------------------------------------------------------------------------------- */
 
-static void put_partition(const node_http_request *r, const cnk_meta_topic *topic, int32_t number, bool first) {
-    const cnk_tier_dirt dirt = cnk_tier_dirt_of(r->node->tier, topic->partitions[number].stream, INT64_MAX);
+static void put_partition(const cnk_http_request *r, const cnk_meta_topic *topic, int32_t number, bool first) {
+    const cnk_tier_dirt dirt = cnk_tier_dirt_of(cnk_rest_of(r)->rt->tier, topic->partitions[number].stream, INT64_MAX);
     const uint64_t bytes = dirt.clean_bytes + dirt.dirty_bytes;
     if (r->text && bytes > 0)
-        cnk_node_putf(r->body, "%-40s %9" PRId32 " %15" PRIu64 " %12.0f %%\n", topic->name, number, bytes,
-                      100.0 * (double)dirt.dirty_bytes / (double)bytes);
+        cnk_putf(r->body, "%-40s %9" PRId32 " %15" PRIu64 " %12.0f %%\n", topic->name, number, bytes,
+                 100.0 * (double)dirt.dirty_bytes / (double)bytes);
     else if (!r->text)
-        cnk_node_putf(r->body,
-                      "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32 ",\"bytes\":%" PRIu64 ",\"dirty_bytes\":%" PRIu64
-                      "}",
-                      first ? "" : ",", topic->name, number, bytes, dirt.dirty_bytes);
+        cnk_putf(r->body,
+                 "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32 ",\"bytes\":%" PRIu64 ",\"dirty_bytes\":%" PRIu64 "}",
+                 first ? "" : ",", topic->name, number, bytes, dirt.dirty_bytes);
 }
 
-int cnk_node_compaction_get(node_http_request *r) {
-    const cnk_meta_image *image = cnk_shard_image(cnk_broker_shard(r->node->broker, 0));
+int cnk_rest_compaction_get(cnk_http_request *r) {
+    const cnk_meta_image *image = cnk_shard_image(cnk_broker_shard(cnk_rest_of(r)->rt->broker, 0));
     bool running = false, first = true;
-    for (size_t i = 0; i < r->node->shard_count; i++) running |= !cnk_compaction_is_done(r->node->shards[i].broker);
+    for (size_t i = 0; i < cnk_rest_of(r)->rt->shard_count; i++)
+        running |= !cnk_compaction_is_done(cnk_rest_of(r)->rt->shards[i].broker);
     if (r->text)
-        cnk_node_putf(r->body, "%s\n%-40s %9s %15s %14s\n", running ? "running" : "idle", "TOPIC", "PARTITION", "BYTES",
-                      "NOT COMPACTED");
+        cnk_putf(r->body, "%s\n%-40s %9s %15s %14s\n", running ? "running" : "idle", "TOPIC", "PARTITION", "BYTES",
+                 "NOT COMPACTED");
     else
-        cnk_node_putf(r->body, "{\"running\":%s,\"partitions\":[", running ? "true" : "false");
+        cnk_putf(r->body, "{\"running\":%s,\"partitions\":[", running ? "true" : "false");
     for (size_t t = 0; t < image->topic_count; t++) {
         const cnk_meta_topic *topic = image->by_name[t];
         for (int32_t i = 0; topic->settings.compact && i < topic->partition_count; i++, first = false)
@@ -59,49 +65,49 @@ int cnk_node_compaction_get(node_http_request *r) {
     return 200;
 }
 
-int cnk_node_compaction_post(node_http_request *r) {
-    for (size_t i = 0; i < r->node->shard_count; i++) cnk_compaction_now(r->node->shards[i].broker);
+int cnk_rest_compaction_post(cnk_http_request *r) {
+    for (size_t i = 0; i < cnk_rest_of(r)->rt->shard_count; i++)
+        cnk_compaction_now(cnk_rest_of(r)->rt->shards[i].broker);
     cnk_put(r->body, "{\"status\":\"compacting\"}\n");
     return 202;
 }
 
 /* ---- copies ------------------------------------------------------------------------------------------------------- */
 
-int cnk_node_backup_get(node_http_request *r) {
-    const char *why = cnk_broker_copy_failure(r->node->broker);
+int cnk_rest_backup_get(cnk_http_request *r) {
+    const char *why = cnk_broker_copy_failure(cnk_rest_of(r)->rt->broker);
     r->text = false;
-    cnk_node_putf(r->body, "{\"made_ms\":%" PRId64 ",\"failure\":", cnk_broker_copied_ms(r->node->broker));
+    cnk_putf(r->body, "{\"made_ms\":%" PRId64 ",\"failure\":", cnk_broker_copied_ms(cnk_rest_of(r)->rt->broker));
     cnk_json_write(r->body, why, strlen(why));
     cnk_put(r->body, "}\n");
     return 200;
 }
 
-int cnk_node_backup_post(node_http_request *r) {
-    const int64_t now_ms = cnk_node_wall_ms();
-    if (!cnk_broker_copy_now(r->node->broker))
+int cnk_rest_backup_post(cnk_http_request *r) {
+    const int64_t now_ms = cnk_wall_ms();
+    if (!cnk_broker_copy_now(cnk_rest_of(r)->rt->broker))
         return refuse(r, 409,
                       "the data directory is not copied: that needs object.store.url and object.store.backup.ms");
-    cnk_node_putf(r->body, "{\"since\":%" PRId64 "}\n", now_ms);
+    cnk_putf(r->body, "{\"since\":%" PRId64 "}\n", now_ms);
     return 202;
 }
 
 /* ---- options ------------------------------------------------------------------------------------------------------ */
 
-typedef struct node_change {
-    struct node_change *next; /* node->changes */
-    chronik_node *node;
-    struct http_conn *waiter; /* NULL: gone */
-    node_http_answer *answer;
+typedef struct options_change {
+    struct options_change *next; /* rest->changes */
+    cnk_rest *rest;
+    cnk_http_conn *waiter; /* NULL: gone */
     cnk_context context;
     cnk_alter_configs op;
     cnk_alter_topic broker;
     cnk_topic_setting settings[CHANGES_MAX];
     uint8_t kinds[CHANGES_MAX];
     char id[16], text[TEXT_BYTES];
-} node_change;
+} options_change;
 
 typedef struct rows_arg {
-    const node_http_request *r;
+    const cnk_http_request *r;
     char prefix[64];
     bool first;
 } rows_arg;
@@ -110,7 +116,7 @@ static void put_json_text(cnk_writer *w, const char *text) {
     cnk_put(w, "\"");
     for (const char *p = text; *p; p++)
         if (*p == '"' || *p == '\\' || (unsigned char)*p < 0x20)
-            cnk_node_putf(w, "\\u%04x", (unsigned)*p);
+            cnk_putf(w, "\\u%04x", (unsigned)*p);
         else
             cnk_write_u8(w, (uint8_t)*p);
     cnk_put(w, "\"");
@@ -121,33 +127,33 @@ static int put_option(void *arg, const cnk_config_row *row) {
     if (strncmp(row->name, a->prefix, strlen(a->prefix)) != 0) return 0;
     const char *value = row->value ? row->value : "";
     if (a->r->text) {
-        cnk_node_putf(a->r->body, "%-42s %s\n", row->name, value);
+        cnk_putf(a->r->body, "%-42s %s\n", row->name, value);
     } else {
-        cnk_node_putf(a->r->body, "%s\n\"%s\":", a->first ? "" : ",", row->name);
+        cnk_putf(a->r->body, "%s\n\"%s\":", a->first ? "" : ",", row->name);
         put_json_text(a->r->body, value);
     }
     a->first = false;
     return 0;
 }
 
-int cnk_node_options_get(node_http_request *r) {
+int cnk_rest_options_get(cnk_http_request *r) {
     rows_arg a = {.r = r, .first = true};
     if (sscanf(r->query, "prefix=%63[a-z0-9.]", a.prefix) != 1) a.prefix[0] = '\0';
     if (!r->text) cnk_put(r->body, "{");
-    (void)cnk_broker_node_configs(cnk_broker_shard(r->node->broker, 0), put_option, &a);
+    (void)cnk_broker_node_configs(cnk_broker_shard(cnk_rest_of(r)->rt->broker, 0), put_option, &a);
     if (!r->text) cnk_put(r->body, "}\n");
     return 200;
 }
 
-static void change_free(node_change *c) {
-    node_change **at = &c->node->changes;
+static void change_free(options_change *c) {
+    options_change **at = &c->rest->changes;
     while (*at != c) at = &(*at)->next;
     *at = c->next;
     cnk_free(c);
 }
 
 static void change_done(cnk_alter_configs *op) {
-    node_change *c = op->arg;
+    options_change *c = op->arg;
     if (c->waiter) {
         cnk_writer body;
         cnk_writer_growing(&body, 0);
@@ -157,17 +163,17 @@ static void change_done(cnk_alter_configs *op) {
             put_json_text(&body, c->broker.error_text[0] ? c->broker.error_text : chronik_strerror(c->broker.error));
         cnk_put(&body, "}\n");
         cnk_write_u8(&body, 0);
-        c->answer(c->waiter, c->broker.error ? 400 : 200, body.error ? "{}" : (const char *)body.data);
+        cnk_http_answer(c->waiter, c->broker.error ? 400 : 200, body.error ? "{}" : (const char *)body.data);
         cnk_writer_free(&body);
     }
     change_free(c);
 }
 
-int cnk_node_options_post(node_http_request *r) {
+int cnk_rest_options_post(cnk_http_request *r) {
     if (strlen(r->query) >= TEXT_BYTES) return refuse(r, 414, "the address is too long; change fewer options at once");
-    node_change *c = cnk_calloc(1, sizeof *c);
+    options_change *c = cnk_calloc(1, sizeof *c);
     if (!c) return refuse(r, 503, "out of memory");
-    snprintf(c->id, sizeof c->id, "%" PRId32, r->node->identity.node_id);
+    snprintf(c->id, sizeof c->id, "%" PRId32, cnk_rest_of(r)->rt->identity.node_id);
     snprintf(c->text, sizeof c->text, "%s", r->query);
     c->broker =
         (cnk_alter_topic){.broker = true, .name = {c->id, strlen(c->id)}, .settings = c->settings, .changes = c->kinds};
@@ -179,23 +185,22 @@ int cnk_node_options_post(node_http_request *r) {
             return refuse(r, 400, "it takes up to 16 of name=value");
         }
         *value++ = '\0';
-        c->settings[n] = (cnk_topic_setting){{word, cnk_node_http_decode(word)}, {value, cnk_node_http_decode(value)}};
+        c->settings[n] = (cnk_topic_setting){{word, cnk_http_decode(word)}, {value, cnk_http_decode(value)}};
         c->kinds[n] = value[0] ? CNK_CHANGE_SET : CNK_CHANGE_DELETE;
         c->broker.setting_count++;
     }
-    c->node = r->node;
+    c->rest = cnk_rest_of(r);
     c->waiter = r->waiter;
-    c->answer = r->answer;
-    c->next = r->node->changes;
-    r->node->changes = c;
+    c->next = cnk_rest_of(r)->changes;
+    cnk_rest_of(r)->changes = c;
     c->op = (cnk_alter_configs){.context = &c->context,
                                 .timeout_ms = 9000,
                                 .topics = &c->broker,
                                 .topic_count = 1,
                                 .done = change_done,
                                 .arg = c};
-    const int rc = cnk_broker_alter_configs(cnk_broker_shard(r->node->broker, 0), &c->op);
-    if (rc == CNK_PENDING) return NODE_HTTP_LATER;
+    const int rc = cnk_broker_alter_configs(cnk_broker_shard(cnk_rest_of(r)->rt->broker, 0), &c->op);
+    if (rc == CNK_PENDING) return CNK_HTTP_LATER;
     const int error = rc < 0 ? rc : c->broker.error;
     if (error) cnk_put(r->body, "{\"error\":");
     if (error) put_json_text(r->body, c->broker.error_text[0] ? c->broker.error_text : chronik_strerror(error));
@@ -204,8 +209,8 @@ int cnk_node_options_post(node_http_request *r) {
     return error ? 400 : 200;
 }
 
-void cnk_node_admin_gone(chronik_node *node, const struct http_conn *waiter) {
-    for (node_change *c = node->changes; c; c = c->next)
+void cnk_rest_changes_gone(cnk_rest *rest, const cnk_http_conn *waiter) {
+    for (options_change *c = rest->changes; c; c = c->next)
         if (c->waiter == waiter) c->waiter = NULL;
-    if (node->nodes_waiter == waiter) node->nodes_waiter = NULL;
+    if (rest->nodes_waiter == waiter) rest->nodes_waiter = NULL;
 }

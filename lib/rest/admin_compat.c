@@ -14,26 +14,31 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "base/put.h"
+#include "http/server.h"
+#include "http/text.h"
+#include "rest/admin_nodes.h"
+#include "rest/rest.h"
 
-int cnk_node_admin_health(node_http_request *r) {
-    const cnk_meta_nodes *nodes = cnk_shard_image(cnk_broker_shard(r->node->broker, 0))->nodes;
-    const int32_t self = r->node->identity.node_id;
+int cnk_rest_admin_health(cnk_http_request *r) {
+    const cnk_meta_nodes *nodes = cnk_shard_image(cnk_broker_shard(cnk_rest_of(r)->rt->broker, 0))->nodes;
+    const int32_t self = cnk_rest_of(r)->rt->identity.node_id;
     cnk_wal_stats wal;
-    cnk_wal_stats_get(r->node->wal, &wal);
+    cnk_wal_stats_get(cnk_rest_of(r)->rt->wal, &wal);
     r->text = false;
-    cnk_node_putf(r->body, "{\"status\":\"%s\",\"node_id\":%" PRId32 ",\"is_leader\":%s,\"cluster_nodes\":%zu}\n",
-                  wal.fenced ? "fenced"
-                  : wal.full ? "full"
-                             : "ok",
-                  self, cnk_broker_controller(r->node->broker) == self ? "true" : "false",
-                  nodes ? (size_t)nodes->count : 1);
+    cnk_putf(r->body, "{\"status\":\"%s\",\"node_id\":%" PRId32 ",\"is_leader\":%s,\"cluster_nodes\":%zu}\n",
+             wal.fenced ? "fenced"
+             : wal.full ? "full"
+                        : "ok",
+             self, cnk_broker_controller(cnk_rest_of(r)->rt->broker) == self ? "true" : "false",
+             nodes ? (size_t)nodes->count : 1);
     return wal.fenced ? 503 : 200;
 }
 
-static int change_nodes(node_http_request *r, const char *query) {
+static int change_nodes(cnk_http_request *r, const char *query) {
     const char *sent = r->query;
     r->query = query;
-    const int status = cnk_node_admin_nodes(r);
+    const int status = cnk_rest_admin_nodes(r);
     r->query = sent;
     return status;
 }
@@ -57,7 +62,7 @@ static int64_t id_of(const cnk_json_value *body, bool adds) {
     return number <= INT32_MAX ? number : -1;
 }
 
-static int change_node(node_http_request *r, bool adds) {
+static int change_node(cnk_http_request *r, bool adds) {
     cnk_arena arena;
     const cnk_json_value *body = NULL;
     char query[32];
@@ -65,9 +70,9 @@ static int change_node(node_http_request *r, bool adds) {
     const int rc = cnk_json_tree(r->content.p, r->content.len, &arena, NULL, &body);
     const int64_t id = rc ? -1 : id_of(body, adds);
     cnk_arena_free(&arena);
-    if (rc == CHRONIK_ENOMEM) return cnk_node_http_refuse(r, 503, "out of memory");
+    if (rc == CHRONIK_ENOMEM) return cnk_http_refuse(r, 503, "out of memory");
     if (id < 0)
-        return cnk_node_http_refuse(
+        return cnk_http_refuse(
             r, 400,
             adds ? "send an object with the number node_id; the texts kafka_addr, wal_addr and raft_addr are optional"
                  : "send an object with the number node_id; force is optional, and true or false");
@@ -75,6 +80,6 @@ static int change_node(node_http_request *r, bool adds) {
     return change_nodes(r, query);
 }
 
-int cnk_node_admin_add_node(node_http_request *r) { return change_node(r, true); }
-int cnk_node_admin_remove_node(node_http_request *r) { return change_node(r, false); }
-int cnk_node_admin_rebalance(node_http_request *r) { return change_nodes(r, "rebalance"); }
+int cnk_rest_admin_add_node(cnk_http_request *r) { return change_node(r, true); }
+int cnk_rest_admin_remove_node(cnk_http_request *r) { return change_node(r, false); }
+int cnk_rest_admin_rebalance(cnk_http_request *r) { return change_nodes(r, "rebalance"); }

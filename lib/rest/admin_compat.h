@@ -1,12 +1,12 @@
-/* admin_compat.c: shard 0's thread. Each returns the status, or NODE_HTTP_LATER. */
-#ifndef CNK_NODE_ADMIN_COMPAT_H
-#define CNK_NODE_ADMIN_COMPAT_H
+/* admin_compat.c: shard 0's thread. Each returns the status, or CNK_HTTP_LATER. */
+#ifndef CNK_REST_ADMIN_COMPAT_H
+#define CNK_REST_ADMIN_COMPAT_H
 
-#include "node/internal.h"
+#include "http/server.h"
 
-int cnk_node_admin_health(node_http_request *request);
-int cnk_node_admin_add_node(node_http_request *request);
-int cnk_node_admin_remove_node(node_http_request *request);
-int cnk_node_admin_rebalance(node_http_request *request);
+int cnk_rest_admin_health(cnk_http_request *request);
+int cnk_rest_admin_add_node(cnk_http_request *request);
+int cnk_rest_admin_remove_node(cnk_http_request *request);
+int cnk_rest_admin_rebalance(cnk_http_request *request);
 
 #endif

@@ -1,13 +1,18 @@
 /* POST /admin/nodes?add=4, remove=4, replace=4, rebalance or upgrade: what becomes of the cluster's nodes. The answer says what has begun: {"status":"…"}; GET
  * /admin/status shows how far it is. One at a time. Instead of an id it takes the address of a node that waits.
- * begin=ADDRESS makes a single node the first of a cluster (grow.c).
+ * begin=ADDRESS makes a single node the first of a cluster (node/grow.c).
  *
  * Owner: shard 0's thread. */
+#include "rest/admin_nodes.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/internal.h"
+#include "base/put.h"
+#include "http/server.h"
+#include "rest/rest.h"
+#include "runtime/runtime.h"
 
 enum { BODY_BYTES = 400 };
 
@@ -18,16 +23,16 @@ static void put(char body[BODY_BYTES], int code, const char *text) {
 static int status_of(int code) { return code == 0 ? 202 : code == CHRONIK_EINVAL ? 409 : 503; }
 
 static void on_done(void *arg, int code, const char *text) {
-    chronik_node *node = arg;
+    cnk_rest *rest = arg;
     char body[BODY_BYTES];
     put(body, code, text);
-    node->nodes_change = false;
-    if (node->nodes_waiter) node->nodes_answer(node->nodes_waiter, status_of(code), body);
-    node->nodes_waiter = NULL;
+    rest->nodes_change = false;
+    if (rest->nodes_waiter) cnk_http_answer(rest->nodes_waiter, status_of(code), body);
+    rest->nodes_waiter = NULL;
 }
 
-static int refuse(const node_http_request *r, int status, const char *text) {
-    cnk_node_putf(r->body, "{\"error\":\"%s\"}\n", text);
+static int refuse(const cnk_http_request *r, int status, const char *text) {
+    cnk_putf(r->body, "{\"error\":\"%s\"}\n", text);
     return status;
 }
 
@@ -46,10 +51,11 @@ static long id_of(const cnk_broker *broker, const char *text) {
     return -1;
 }
 
-static int begin(const node_http_request *r, const char *list) {
+static int begin(const cnk_http_request *r, const char *list) {
     chronik_error err = CHRONIK_ERROR_INIT;
-    if (cnk_node_grow(r->node, list, &err) == 0) {
-        cnk_node_putf(r->body, "{\"status\":\"this node is the first of a cluster\"}\n");
+    const cnk_rest *rest = cnk_rest_of(r);
+    if (rest->grow(cnk_runtime_node(rest->rt), list, &err) == 0) {
+        cnk_putf(r->body, "{\"status\":\"this node is the first of a cluster\"}\n");
         return 202;
     }
     for (char *p = err.text; *p; p++)
@@ -57,7 +63,7 @@ static int begin(const node_http_request *r, const char *list) {
     return refuse(r, 409, err.text);
 }
 
-int cnk_node_admin_nodes(node_http_request *r) {
+int cnk_rest_admin_nodes(cnk_http_request *r) {
     static const char *const names[] = {[CNK_NODE_ADD] = "add=",
                                         [CNK_NODE_REMOVE] = "remove=",
                                         [CNK_NODE_REPLACE] = "replace=",
@@ -68,18 +74,18 @@ int cnk_node_admin_nodes(node_http_request *r) {
     while (what < sizeof names / sizeof names[0] && strncmp(r->query, names[what], strlen(names[what])) != 0) what++;
     if (what == sizeof names / sizeof names[0])
         return refuse(r, 400, "it takes add=ID, remove=ID, replace=ID, rebalance, upgrade or begin=ADDRESS");
-    if (r->node->peer_count == 0)
+    if (cnk_rest_of(r)->rt->peer_count == 0)
         return refuse(r, 409, "this is a single node; 'chronikd cluster add-node HOST' begins a cluster");
-    const long id = what >= CNK_NODE_REBALANCE ? 0 : id_of(r->node->broker, r->query + strlen(names[what]));
+    const long id = what >= CNK_NODE_REBALANCE ? 0 : id_of(cnk_rest_of(r)->rt->broker, r->query + strlen(names[what]));
     if (id < 0) return refuse(r, 400, "give the id of a node, or the host of one that waits to be let in");
-    if (r->node->nodes_change) return refuse(r, 409, "another change is being written down; try again");
-    r->node->nodes_change = true;
-    r->node->nodes_waiter = r->waiter;
-    r->node->nodes_answer = r->answer;
-    const int rc = cnk_broker_change_node(r->node->broker, (cnk_node_change)what, (int32_t)id, on_done, r->node);
-    if (rc == 0) return NODE_HTTP_LATER;
-    r->node->nodes_change = false;
-    r->node->nodes_waiter = NULL;
+    if (cnk_rest_of(r)->nodes_change) return refuse(r, 409, "another change is being written down; try again");
+    cnk_rest_of(r)->nodes_change = true;
+    cnk_rest_of(r)->nodes_waiter = r->waiter;
+    const int rc =
+        cnk_broker_change_node(cnk_rest_of(r)->rt->broker, (cnk_node_change)what, (int32_t)id, on_done, cnk_rest_of(r));
+    if (rc == 0) return CNK_HTTP_LATER;
+    cnk_rest_of(r)->nodes_change = false;
+    cnk_rest_of(r)->nodes_waiter = NULL;
     return refuse(r, 503,
                   "the nodes have no leader at the moment; try again. If half of them or more are lost for good, run "
                   "'chronikd cluster recover --lost ID,ID'");

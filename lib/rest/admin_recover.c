@@ -9,9 +9,14 @@
 
 #include "base/json.h"
 #include "base/mem.h"
+#include "base/put.h"
+#include "http/server.h"
+#include "http/text.h"
+#include "rest/rest.h"
+#include "runtime/store.h"
 
 typedef struct request {
-    chronik_node *node;
+    cnk_rest *rest;
     cnk_unclean_options options;
     bool text;
     cnk_writer body;
@@ -29,29 +34,28 @@ static void put_row_text(request *q, const char *topic, long long number, const 
                                         [CNK_UNCLEAN_UNNAMED] = "  (its topic is lost; it stays on the disk, unread)"};
     char when[CNK_TIME_TEXT] = "-";
     if (q->rows == 0)
-        cnk_node_putf(&q->body, "%-32s %9s %5s %14s  %s\n", "TOPIC", "PARTITION", "NODE", "END OFFSET",
-                      "NEWEST RECORD");
-    cnk_node_putf(&q->body, "%-32s %9lld ", topic ? topic : "(stream)", number);
-    if (row->node >= 0) cnk_node_putf(&q->body, "%5d ", (int)row->node);
+        cnk_putf(&q->body, "%-32s %9s %5s %14s  %s\n", "TOPIC", "PARTITION", "NODE", "END OFFSET", "NEWEST RECORD");
+    cnk_putf(&q->body, "%-32s %9lld ", topic ? topic : "(stream)", number);
+    if (row->node >= 0) cnk_putf(&q->body, "%5d ", (int)row->node);
     if (row->end_offset >= 0)
-        cnk_node_putf(&q->body, "%14lld  %s", (long long)row->end_offset,
-                      row->newest_ms < 0 ? when : cnk_node_time_text(row->newest_ms, when));
-    cnk_node_putf(&q->body, "%s\n", fates[row->fate]);
+        cnk_putf(&q->body, "%14lld  %s", (long long)row->end_offset,
+                 row->newest_ms < 0 ? when : cnk_runtime_time_text(row->newest_ms, when));
+    cnk_putf(&q->body, "%s\n", fates[row->fate]);
 }
 
 static void put_member(cnk_writer *w, const char *name, long long value) {
     if (value < 0)
-        cnk_node_putf(w, ",\"%s\":null", name);
+        cnk_putf(w, ",\"%s\":null", name);
     else
-        cnk_node_putf(w, ",\"%s\":%lld", name, value);
+        cnk_putf(w, ",\"%s\":%lld", name, value);
 }
 
 static void put_row_json(request *q, const char *topic, long long number, const cnk_unclean_row *row) {
     static const char *const fates[] = {
         [CNK_UNCLEAN_GOES_ON] = "survives", [CNK_UNCLEAN_DAMAGED] = "damaged",   [CNK_UNCLEAN_EMPTY] = "empty",
         [CNK_UNCLEAN_OFFLINE] = "offline",  [CNK_UNCLEAN_BROKEN] = "unreadable", [CNK_UNCLEAN_UNNAMED] = "unnamed"};
-    cnk_node_putf(&q->body, "%s\n{\"state\":\"%s\"", q->rows ? "," : "", fates[row->fate]);
-    if (topic) cnk_node_putf(&q->body, ",\"topic\":\"%s\"", topic);
+    cnk_putf(&q->body, "%s\n{\"state\":\"%s\"", q->rows ? "," : "", fates[row->fate]);
+    if (topic) cnk_putf(&q->body, ",\"topic\":\"%s\"", topic);
     put_member(&q->body, topic ? "partition" : "stream", number);
     put_member(&q->body, "node", row->node);
     put_member(&q->body, "end_offset", row->end_offset);
@@ -80,10 +84,10 @@ static void put_rows(request *q, const cnk_unclean_report *report) {
 static void put_next_steps(request *q, const cnk_meta_image *image) {
     for (size_t i = 0; image->nodes && i < image->nodes->count; i++) {
         const int node = image->nodes->at[i].who.node;
-        if (!cnk_broker_node_up(q->node->broker, node) && !(image->nodes->at[i].flags & CNK_NODE_LEAVES))
-            cnk_node_putf(&q->body,
-                          "Start node %d with an empty data directory, and run: chronikd cluster replace-node %d\n",
-                          node, node);
+        if (!cnk_broker_node_up(q->rest->rt->broker, node) && !(image->nodes->at[i].flags & CNK_NODE_LEAVES))
+            cnk_putf(&q->body,
+                     "Start node %d with an empty data directory, and run: chronikd cluster replace-node %d\n", node,
+                     node);
     }
 }
 
@@ -94,25 +98,25 @@ static void put_text(request *q, const cnk_unclean_report *report) {
     const bool needed = go_on > 0 || q->of_fate[CNK_UNCLEAN_EMPTY] > 0 || report->metadata_node >= 0;
     if (q->rows > 0) cnk_put(w, "\n");
     if (go_on > 0)
-        cnk_node_putf(w,
-                      "Partitions that go on from a surviving replica: %zu. Records behind its end are lost, even "
-                      "acknowledged ones.\n",
-                      go_on);
+        cnk_putf(w,
+                 "Partitions that go on from a surviving replica: %zu. Records behind its end are lost, even "
+                 "acknowledged ones.\n",
+                 go_on);
     if (q->of_fate[CNK_UNCLEAN_OFFLINE] > 0)
-        cnk_node_putf(w, "Partitions without a replica: %zu. With --empty they begin again, without their records.\n",
-                      q->of_fate[CNK_UNCLEAN_OFFLINE]);
+        cnk_putf(w, "Partitions without a replica: %zu. With --empty they begin again, without their records.\n",
+                 q->of_fate[CNK_UNCLEAN_OFFLINE]);
     if (report->metadata_node >= 0)
-        cnk_node_putf(
-            w, "The metadata goes on from node %d. Changes of topics, users and ACLs that it has missed are lost.\n",
-            (int)report->metadata_node);
+        cnk_putf(w,
+                 "The metadata goes on from node %d. Changes of topics, users and ACLs that it has missed are lost.\n",
+                 (int)report->metadata_node);
     if (report->newer_node >= 0)
-        cnk_node_putf(w, "This list may lack topics. Run the command on node %d for the whole one.\n",
-                      (int)report->newer_node);
+        cnk_putf(w, "This list may lack topics. Run the command on node %d for the whole one.\n",
+                 (int)report->newer_node);
     if (report->aborted > 0)
-        cnk_node_putf(w, "Transactions that were aborted, counted for each partition: %zu.\n", report->aborted);
+        cnk_putf(w, "Transactions that were aborted, counted for each partition: %zu.\n", report->aborted);
     if (report->unchecked) cnk_put(w, "A transaction coordinator stays offline, so open transactions are not ended.\n");
     if (needed && !q->options.carry_out) {
-        if (q->node->store.ops)
+        if (q->rest->rt->store.ops)
             cnk_put(w, "The object store may have newer records, which this plan gives up. Compare with: chronikd "
                        "backup list\n");
         cnk_put(w, "This is the plan, and nothing has changed. Add --yes to carry it out. The lost data directories "
@@ -126,8 +130,8 @@ static void put_text(request *q, const cnk_unclean_report *report) {
 }
 
 static void put_json(request *q, const cnk_unclean_report *report) {
-    cnk_node_putf(&q->body, "{\"changed\":%s,\"complete\":%s,\"aborted\":%zu", report->changed ? "true" : "false",
-                  report->newer_node < 0 && !report->unchecked ? "true" : "false", report->aborted);
+    cnk_putf(&q->body, "{\"changed\":%s,\"complete\":%s,\"aborted\":%zu", report->changed ? "true" : "false",
+             report->newer_node < 0 && !report->unchecked ? "true" : "false", report->aborted);
     put_member(&q->body, "metadata_node", report->metadata_node);
     cnk_put(&q->body, ",\"partitions\":[");
     put_rows(q, report);
@@ -136,7 +140,7 @@ static void put_json(request *q, const cnk_unclean_report *report) {
 
 static void on_done(void *arg, int code, const cnk_unclean_report *report) {
     request *q = arg;
-    chronik_node *node = q->node;
+    cnk_rest *rest = q->rest;
     cnk_writer_growing(&q->body, 0);
     if (code != 0) {
         cnk_put(&q->body, "{\"error\":");
@@ -145,14 +149,14 @@ static void on_done(void *arg, int code, const cnk_unclean_report *report) {
     } else {
         (q->text ? put_text : put_json)(q, report);
     }
-    if (node->nodes_waiter)
-        cnk_node_http_answer_with(node->nodes_waiter,
-                                  code == 0                ? 200
-                                  : code == CHRONIK_EINVAL ? 409
-                                                           : 503,
-                                  q->text && code == 0 ? "text/plain; charset=utf-8" : "application/json", &q->body);
-    node->nodes_change = false;
-    node->nodes_waiter = NULL;
+    if (rest->nodes_waiter)
+        cnk_http_answer_with(rest->nodes_waiter,
+                             code == 0                ? 200
+                             : code == CHRONIK_EINVAL ? 409
+                                                      : 503,
+                             q->text && code == 0 ? "text/plain; charset=utf-8" : "application/json", &q->body);
+    rest->nodes_change = false;
+    rest->nodes_waiter = NULL;
     cnk_writer_free(&q->body);
     cnk_free(q);
 }
@@ -183,7 +187,7 @@ static bool read_query(const char *query, cnk_unclean_options *o) {
     for (char *name = strtok_r(text, "&", &rest); name && good; name = strtok_r(NULL, "&", &rest)) {
         char *value = strchr(name, '=');
         if (value) *value++ = '\0';
-        if (value) value[cnk_node_http_decode(value)] = '\0';
+        if (value) value[cnk_http_decode(value)] = '\0';
         good = strcmp(name, "yes") == 0     ? read_flag(value, &o->carry_out)
                : strcmp(name, "empty") == 0 ? read_flag(value, &o->empty)
                                             : strcmp(name, "lost") == 0 && value && read_lost(value, &o->lost);
@@ -191,23 +195,23 @@ static bool read_query(const char *query, cnk_unclean_options *o) {
     return good;
 }
 
-int cnk_node_admin_recover(node_http_request *r) {
-    chronik_node *node = r->node;
+int cnk_rest_admin_recover(cnk_http_request *r) {
+    cnk_rest *rest = cnk_rest_of(r);
     cnk_unclean_options options = {.done = on_done};
     if (!read_query(r->query, &options))
-        return cnk_node_http_refuse(r, 400, "it takes lost=ID,ID with the numbers of up to 15 nodes, yes and empty");
-    if (node->peer_count == 0)
-        return cnk_node_http_refuse(r, 409, "this is a single node; chronik-recovery(7) says how to recover one");
-    if (node->nodes_change) return cnk_node_http_refuse(r, 409, "another change of the nodes is under way; try again");
+        return cnk_http_refuse(r, 400, "it takes lost=ID,ID with the numbers of up to 15 nodes, yes and empty");
+    if (rest->rt->peer_count == 0)
+        return cnk_http_refuse(r, 409, "this is a single node; chronik-recovery(7) says how to recover one");
+    if (rest->nodes_change) return cnk_http_refuse(r, 409, "another change of the nodes is under way; try again");
     request *q = options.arg = cnk_calloc(1, sizeof *q);
-    if (q) *q = (request){.node = node, .options = options, .text = cnk_node_http_wants_text(r->head)};
-    const int rc = q ? cnk_broker_unclean(node->broker, &options) : CHRONIK_ENOMEM;
+    if (q) *q = (request){.rest = rest, .options = options, .text = cnk_http_wants_text(r->head)};
+    const int rc = q ? cnk_broker_unclean(rest->rt->broker, &options) : CHRONIK_ENOMEM;
     if (rc != 0) {
         cnk_free(q);
-        return cnk_node_http_refuse(r, 503, chronik_strerror(rc));
+        return cnk_http_refuse(r, 503, chronik_strerror(rc));
     }
-    node->nodes_change = true;
-    node->nodes_waiter = r->waiter;
-    cnk_node_http_wait(r->waiter, CNK_UNCLEAN_TIMEOUT_MS);
-    return NODE_HTTP_LATER;
+    rest->nodes_change = true;
+    rest->nodes_waiter = r->waiter;
+    cnk_http_wait(r->waiter, CNK_UNCLEAN_TIMEOUT_MS);
+    return CNK_HTTP_LATER;
 }

@@ -10,14 +10,19 @@
  * For people only partitions that want attention are listed.
  *
  * Owner: shard 0's thread. */
+#include "rest/admin_status.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "node/internal.h"
+#include "base/put.h"
+#include "http/server.h"
+#include "rest/rest.h"
 #include "transport/announce.h"
+#include "transport/transport.h"
 
 typedef struct status {
-    const node_http_request *r;
+    const cnk_http_request *r;
     const cnk_broker *broker;
     const cnk_meta_image *image;
     int32_t self, leader;
@@ -42,15 +47,16 @@ static int put_replicas(const status *s, const cnk_meta_topic *topic, int32_t nu
     if (!s->r->text) cnk_put(s->r->body, "[");
     for (unsigned i = 0; i < p->replica_count; i++)
         if (!only_in_sync || in_sync(s, topic, number, p->replicas[i]))
-            cnk_node_putf(s->r->body, "%s%" PRId32, count++ ? "," : "", p->replicas[i]);
+            cnk_putf(s->r->body, "%s%" PRId32, count++ ? "," : "", p->replicas[i]);
     if (!s->r->text) cnk_put(s->r->body, "]");
     return count;
 }
 
 static void put_partition(const status *s, const cnk_meta_topic *topic, int32_t number, bool first) {
     const cnk_meta_partition *p = &topic->partitions[number];
-    cnk_node_putf(s->r->body, "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32 ",\"leader\":%" PRId32 ",\"replicas\":",
-                  first ? "" : ",", topic->name, number, leader_of(s, p));
+    cnk_putf(s->r->body,
+             "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32 ",\"leader\":%" PRId32 ",\"replicas\":", first ? "" : ",",
+             topic->name, number, leader_of(s, p));
     (void)put_replicas(s, topic, number, false);
     cnk_put(s->r->body, ",\"isr\":");
     (void)put_replicas(s, topic, number, true);
@@ -74,16 +80,16 @@ static void put_ailing(const status *s) {
             char leader[16] = "none";
             if (is_well(s, topic, i)) continue;
             if (ailing++ == 0)
-                cnk_node_putf(w, "\n%-40s %9s %6s  %s\n", "TOPIC", "PARTITION", "LEADER", "IN SYNC / REPLICAS");
+                cnk_putf(w, "\n%-40s %9s %6s  %s\n", "TOPIC", "PARTITION", "LEADER", "IN SYNC / REPLICAS");
             if (leader_of(s, p) >= 0) snprintf(leader, sizeof leader, "%" PRId32, leader_of(s, p));
-            cnk_node_putf(w, "%-40s %9" PRId32 " %6s  ", topic->name, i, leader);
+            cnk_putf(w, "%-40s %9" PRId32 " %6s  ", topic->name, i, leader);
             (void)put_replicas(s, topic, i, true);
             cnk_put(w, " / ");
             (void)put_replicas(s, topic, i, false);
             cnk_put(w, "\n");
         }
-    cnk_node_putf(w, "\n%zu partition%s, %zu of them with a replica missing or without a leader\n", all,
-                  all == 1 ? "" : "s", ailing);
+    cnk_putf(w, "\n%zu partition%s, %zu of them with a replica missing or without a leader\n", all, all == 1 ? "" : "s",
+             ailing);
 }
 
 static size_t led_by(const status *s, int32_t node) {
@@ -97,31 +103,31 @@ static size_t led_by(const status *s, int32_t node) {
 static void put_node(const status *s, int32_t id, const char *address, bool first) {
     const bool up = cnk_broker_node_up(s->broker, id), leads = id == s->leader;
     if (s->r->text)
-        cnk_node_putf(s->r->body, "%4" PRId32 " %-28s %-6s %6zu%s%s\n", id, address,
-                      cnk_broker_node_state(s->broker, id), led_by(s, id), leads ? "  leads the metadata" : "",
-                      id != s->self ? ""
-                      : leads       ? ", answers here"
-                                    : "  answers here");
+        cnk_putf(s->r->body, "%4" PRId32 " %-28s %-6s %6zu%s%s\n", id, address, cnk_broker_node_state(s->broker, id),
+                 led_by(s, id), leads ? "  leads the metadata" : "",
+                 id != s->self ? ""
+                 : leads       ? ", answers here"
+                               : "  answers here");
     else
-        cnk_node_putf(s->r->body,
-                      "%s{\"node_id\":%" PRId32 ",\"address\":\"%s\",\"is_leader\":%s,\"up\":%s,\"state\":\"%s\"}",
-                      first ? "" : ",", id, address, leads ? "true" : "false", up ? "true" : "false",
-                      cnk_broker_node_state(s->broker, id));
+        cnk_putf(s->r->body,
+                 "%s{\"node_id\":%" PRId32 ",\"address\":\"%s\",\"is_leader\":%s,\"up\":%s,\"state\":\"%s\"}",
+                 first ? "" : ",", id, address, leads ? "true" : "false", up ? "true" : "false",
+                 cnk_broker_node_state(s->broker, id));
 }
 
 /* A single node knows no ids of others, so its command names the address. */
 static void put_announced(const status *s) {
     cnk_conf_peer peers[CNK_CONF_PEERS_MAX];
-    const size_t count = cnk_node_waiting_list(s->r->node, peers);
+    const size_t count = cnk_transport_waiting_list(cnk_rest_of(s->r)->transport, peers);
     for (const cnk_conf_peer *p = peers; p < peers + count; p++) {
         const bool v6 = strchr(p->host, ':') != NULL;
         if (s->r->text) {
-            cnk_node_putf(s->r->body, "%4" PRId32 " %s:%u waits to be let in: ", p->id, p->host, p->kafka);
-            cnk_node_putf(s->r->body, "chronikd cluster add-node %s%s%s:%u:%u:%u\n", v6 ? "[" : "", p->host,
-                          v6 ? "]" : "", p->kafka, p->wal, p->raft);
+            cnk_putf(s->r->body, "%4" PRId32 " %s:%u waits to be let in: ", p->id, p->host, p->kafka);
+            cnk_putf(s->r->body, "chronikd cluster add-node %s%s%s:%u:%u:%u\n", v6 ? "[" : "", p->host, v6 ? "]" : "",
+                     p->kafka, p->wal, p->raft);
         } else {
-            cnk_node_putf(s->r->body, "%s{\"node_id\":%" PRId32 ",\"address\":\"%s:%u\"}", p == peers ? "" : ",", p->id,
-                          p->host, p->kafka);
+            cnk_putf(s->r->body, "%s{\"node_id\":%" PRId32 ",\"address\":\"%s:%u\"}", p == peers ? "" : ",", p->id,
+                     p->host, p->kafka);
         }
     }
 }
@@ -132,15 +138,15 @@ static void put_waiting(const status *s) {
     uint16_t port;
     bool first = true;
     if (!s->r->text) cnk_put(s->r->body, "],\"waiting\":[");
-    if (s->r->node->peer_count == 0) put_announced(s);
+    if (cnk_rest_of(s->r)->rt->peer_count == 0) put_announced(s);
     for (size_t it = 0; cnk_broker_waits(s->broker, &it, &id, host, &port); first = false) {
         const bool known = cnk_meta_node_find(s->image, id) != NULL;
         if (s->r->text)
-            cnk_node_putf(s->r->body, "%4" PRId32 " %s:%u waits to be let in: chronikd cluster %s-node %" PRId32 "\n",
-                          id, host, (unsigned)port, known ? "replace" : "add", id);
+            cnk_putf(s->r->body, "%4" PRId32 " %s:%u waits to be let in: chronikd cluster %s-node %" PRId32 "\n", id,
+                     host, (unsigned)port, known ? "replace" : "add", id);
         else
-            cnk_node_putf(s->r->body, "%s{\"node_id\":%" PRId32 ",\"address\":\"%s:%u\"}", first ? "" : ",", id, host,
-                          (unsigned)port);
+            cnk_putf(s->r->body, "%s{\"node_id\":%" PRId32 ",\"address\":\"%s:%u\"}", first ? "" : ",", id, host,
+                     (unsigned)port);
     }
 }
 
@@ -150,8 +156,8 @@ static void put_upgrade(const status *s) {
     if (node < 0)
         cnk_put(s->r->body, "\nAll nodes run this release. To use its new features: chronikd cluster upgrade\n");
     else
-        cnk_node_putf(s->r->body,
-                      "\nNew features wait for node %" PRId32 ", which is down or runs an earlier release\n", node);
+        cnk_putf(s->r->body, "\nNew features wait for node %" PRId32 ", which is down or runs an earlier release\n",
+                 node);
 }
 
 static void put_advice(const status *s, const cnk_members_stats *members) {
@@ -162,40 +168,40 @@ static void put_advice(const status *s, const cnk_members_stats *members) {
         const cnk_meta_node *node = &s->image->nodes->at[i];
         const int id = node->who.node;
         if (node->flags & CNK_NODE_LEAVES)
-            cnk_node_putf(s->r->body, "\nNode %d is being removed\n", id);
+            cnk_putf(s->r->body, "\nNode %d is being removed\n", id);
         else if (cnk_meta_is_dismissed(s->image, &node->who))
-            cnk_node_putf(
+            cnk_putf(
                 s->r->body,
                 "\nNode %d is lost. Start it with an empty data directory, then: chronikd cluster replace-node %d\n",
                 id, id);
     }
 }
 
-int cnk_node_admin_status(node_http_request *r) {
-    const chronik_node *node = r->node;
-    const status s = {r, node->broker, cnk_shard_image(cnk_broker_shard(node->broker, 0)), node->identity.node_id,
-                      cnk_broker_controller(node->broker)};
+int cnk_rest_admin_status(cnk_http_request *r) {
+    const cnk_rest *rest = cnk_rest_of(r);
+    const status s = {r, rest->rt->broker, cnk_shard_image(cnk_broker_shard(rest->rt->broker, 0)),
+                      rest->rt->identity.node_id, cnk_broker_controller(rest->rt->broker)};
     const cnk_meta_nodes *nodes = s.image->nodes;
     if (r->text)
-        cnk_node_putf(r->body, "%4s %-28s %-6s %6s\n", "NODE", "ADDRESS", "STATE", "LEADS");
+        cnk_putf(r->body, "%4s %-28s %-6s %6s\n", "NODE", "ADDRESS", "STATE", "LEADS");
     else
-        cnk_node_putf(r->body, "{\"node_id\":%" PRId32 ",\"leader_id\":%" PRId32 ",\"is_leader\":%s,\"nodes\":[",
-                      s.self, s.leader, s.leader == s.self ? "true" : "false");
+        cnk_putf(r->body, "{\"node_id\":%" PRId32 ",\"leader_id\":%" PRId32 ",\"is_leader\":%s,\"nodes\":[", s.self,
+                 s.leader, s.leader == s.self ? "true" : "false");
     for (size_t i = 0; nodes && i < nodes->count; i++) {
         char address[300];
         snprintf(address, sizeof address, "%s:%u", nodes->at[i].host, (unsigned)nodes->at[i].port);
         put_node(&s, nodes->at[i].who.node, address, i == 0);
     }
     size_t own = 0;
-    while (own + 1 < node->listener_count && node->listeners[own].kind != LISTENER_KAFKA) own++;
-    if (nodes == NULL) put_node(&s, s.self, node->listener_count > 0 ? node->listeners[own].text : "", true);
+    while (own + 1 < rest->transport->listener_count && rest->transport->listeners[own].kind != LISTENER_KAFKA) own++;
+    if (nodes == NULL)
+        put_node(&s, s.self, rest->transport->listener_count > 0 ? rest->transport->listeners[own].text : "", true);
     put_waiting(&s);
     cnk_members_stats members;
     cnk_broker_members_get(s.broker, &members);
     if (r->text) {
         if (members.damaged > 0)
-            cnk_node_putf(r->body, "\nDamaged replicas on this node, which wait for a copy: %" PRIu64 "\n",
-                          members.damaged);
+            cnk_putf(r->body, "\nDamaged replicas on this node, which wait for a copy: %" PRIu64 "\n", members.damaged);
         put_advice(&s, &members);
         put_upgrade(&s);
         put_ailing(&s);
@@ -206,7 +212,7 @@ int cnk_node_admin_status(node_http_request *r) {
     for (size_t t = 0; t < s.image->topic_count; t++)
         for (int32_t i = 0; i < s.image->by_name[t]->partition_count; i++, first = false)
             put_partition(&s, s.image->by_name[t], i, first);
-    cnk_node_putf(r->body, "],\"damaged_replicas\":%" PRIu64 ",\"upgrade_due\":%s}\n", members.damaged,
-                  cnk_broker_upgrade_due(s.broker) ? "true" : "false");
+    cnk_putf(r->body, "],\"damaged_replicas\":%" PRIu64 ",\"upgrade_due\":%s}\n", members.damaged,
+             cnk_broker_upgrade_due(s.broker) ? "true" : "false");
     return 200;
 }

@@ -11,6 +11,8 @@
  * Answers leave out the topics, groups and options that a user may not describe.
  *
  * Owner: shard 0's thread. */
+#include "rest/admin_topics.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,7 +20,16 @@
 
 #include "base/error.h"
 #include "base/json.h"
+#include "base/mem.h"
+#include "base/put.h"
+#include "client/call_topics.h"
+#include "http/server.h"
+#include "http/text.h"
+#include "rest/access.h"
 #include "rest/call.h"
+#include "rest/rest.h"
+#include "runtime/caller.h"
+#include "runtime/runtime.h"
 
 enum { SETTINGS_MAX = 64 };
 
@@ -26,7 +37,7 @@ typedef struct topic_call topic_call;
 typedef void put_answer(cnk_writer *body, chronik_event *event, const topic_call *call);
 
 struct topic_call {
-    http_call http;
+    rest_call http;
     int status; /* of success */
     put_answer *put;
     bool shows_config; /* of the topic that the path names */
@@ -37,7 +48,7 @@ struct topic_call {
 static void put_text(cnk_writer *body, const char *text) { cnk_json_write(body, text, strlen(text)); }
 
 static bool sees(const topic_call *call, cnk_resource resource, const char *name) {
-    return cnk_node_caller_sees(&call->http.caller, resource, (cnk_text){name, strlen(name)});
+    return cnk_runtime_caller_sees(&call->http.caller, resource, (cnk_text){name, strlen(name)});
 }
 
 static void put_topics(cnk_writer *body, chronik_event *e, const topic_call *call) {
@@ -52,22 +63,21 @@ static void put_topics(cnk_writer *body, chronik_event *e, const topic_call *cal
             more = chronik_event_next_partition(e) == 1;
         }
         if (!sees(call, CNK_RESOURCE_TOPIC, last)) continue;
-        cnk_node_putf(body, "%s\n{\"topic\":\"%s\",\"partitions\":%" PRId64 ",\"messages\":%" PRId64 "}",
-                      shown++ ? "," : "", last, partitions, messages);
+        cnk_putf(body, "%s\n{\"topic\":\"%s\",\"partitions\":%" PRId64 ",\"messages\":%" PRId64 "}", shown++ ? "," : "",
+                 last, partitions, messages);
     }
     cnk_put(body, "]}\n");
 }
 
 static void put_topic(cnk_writer *body, chronik_event *e, const topic_call *call) {
     const char *name, *value;
-    cnk_node_putf(body, "{\"partitions\":[");
+    cnk_putf(body, "{\"partitions\":[");
     for (bool first = true; chronik_event_next_partition(e) == 1; first = false)
-        cnk_node_putf(body, "%s\n{\"partition\":%" PRId32 ",\"start\":%" PRId64 ",\"end\":%" PRId64 "}",
-                      first ? "" : ",", chronik_event_partition(e), chronik_event_start_offset(e),
-                      chronik_event_end_offset(e));
+        cnk_putf(body, "%s\n{\"partition\":%" PRId32 ",\"start\":%" PRId64 ",\"end\":%" PRId64 "}", first ? "" : ",",
+                 chronik_event_partition(e), chronik_event_start_offset(e), chronik_event_end_offset(e));
     cnk_put(body, "],\n\"config\":{");
     for (bool first = true; call->shows_config && chronik_event_next_value(e, &name, &value) == 1; first = false) {
-        cnk_node_putf(body, "%s\n\"%s\":", first ? "" : ",", name);
+        cnk_putf(body, "%s\n\"%s\":", first ? "" : ",", name);
         put_text(body, value);
     }
     cnk_put(body, "}}\n");
@@ -75,7 +85,7 @@ static void put_topic(cnk_writer *body, chronik_event *e, const topic_call *call
 
 static void put_done(cnk_writer *body, chronik_event *e, const topic_call *call) {
     (void)call;
-    cnk_node_putf(body, "{\"partitions\":%" PRId64 "}\n", chronik_event_a(e));
+    cnk_putf(body, "{\"partitions\":%" PRId64 "}\n", chronik_event_a(e));
 }
 
 static void put_gone(cnk_writer *body, chronik_event *e, const topic_call *call) {
@@ -111,19 +121,19 @@ static void put_group(cnk_writer *body, chronik_event *e, const topic_call *call
         const int64_t start = chronik_event_start_offset(e), end = chronik_event_end_offset(e);
         const int64_t next = chronik_event_offset(e) < start ? start : chronik_event_offset(e);
         const int64_t lag = end > next ? end - next : 0;
-        cnk_node_putf(body,
-                      "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32 ",\"offset\":%" PRId64 ",\"end\":%" PRId64
-                      ",\"lag\":%" PRId64 "}",
-                      shown++ ? "," : "", chronik_event_topic(e), chronik_event_partition(e), chronik_event_offset(e),
-                      end, lag);
+        cnk_putf(body,
+                 "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32 ",\"offset\":%" PRId64 ",\"end\":%" PRId64
+                 ",\"lag\":%" PRId64 "}",
+                 shown++ ? "," : "", chronik_event_topic(e), chronik_event_partition(e), chronik_event_offset(e), end,
+                 lag);
         all += lag;
     }
-    cnk_node_putf(body, "],\"lag\":%" PRId64 "}\n", all);
+    cnk_putf(body, "],\"lag\":%" PRId64 "}\n", all);
 }
 
 /* ---- calls ------------------------------------------------------------------------------------------------------------ */
 
-static int answer(const http_call *http, chronik_event *event, int error, const char *why, cnk_writer *body) {
+static int answer(const rest_call *http, chronik_event *event, int error, const char *why, cnk_writer *body) {
     const topic_call *call = (const topic_call *)http;
     if (!error) {
         call->put(body, event, call);
@@ -132,11 +142,11 @@ static int answer(const http_call *http, chronik_event *event, int error, const 
     cnk_put(body, "{\"error\":");
     put_text(body, why);
     cnk_put(body, "}\n");
-    return cnk_http_status_of(error);
+    return cnk_rest_status_of(error);
 }
 
-static topic_call *call_new(const node_http_request *r, int status, put_answer *put) {
-    topic_call *call = cnk_http_call_new(r, sizeof *call, answer);
+static topic_call *call_new(const cnk_http_request *r, int status, put_answer *put) {
+    topic_call *call = cnk_rest_call_new(r, sizeof *call, answer);
     if (!call) return NULL;
     call->status = status;
     call->put = put;
@@ -208,7 +218,7 @@ static bool take_member(wish *w, const cnk_json_value *v, bool changes) {
 }
 
 /* False: w->why says what is wrong. */
-static bool read_wish(const node_http_request *r, bool changes, wish *w) {
+static bool read_wish(const cnk_http_request *r, bool changes, wish *w) {
     const cnk_json_value *body = NULL;
     chronik_error err = CHRONIK_ERROR_INIT;
     *w = (wish){.options = CHRONIK_TOPIC_OPTIONS_INIT};
@@ -224,58 +234,61 @@ static bool read_wish(const node_http_request *r, bool changes, wish *w) {
 }
 
 /* The rights of CreateTopics, CreatePartitions and IncrementalAlterConfigs. A change of nothing counts as one of options. */
-static bool may_wish(const node_http_request *r, const topic_call *call, const wish *w) {
+static bool may_wish(const cnk_http_request *r, const topic_call *call, const wish *w) {
     const cnk_text cluster = {CNK_CLUSTER_NAME, sizeof CNK_CLUSTER_NAME - 1};
     const bool grows = w->options.partitions > 0;
     if (w->topic)
         return cnk_may_use(&call->http.caller.context, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cluster) ||
-               cnk_node_may(r, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, w->topic);
-    if (grows && !cnk_node_may(r, CNK_RIGHT_ALTER, CNK_RESOURCE_TOPIC, r->name)) return false;
-    return (grows && !w->options.settings) || cnk_node_may(r, CNK_RIGHT_ALTER_CONFIGS, CNK_RESOURCE_TOPIC, r->name);
+               cnk_rest_may(r, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, w->topic);
+    if (grows && !cnk_rest_may(r, CNK_RIGHT_ALTER, CNK_RESOURCE_TOPIC, r->name)) return false;
+    return (grows && !w->options.settings) || cnk_rest_may(r, CNK_RIGHT_ALTER_CONFIGS, CNK_RESOURCE_TOPIC, r->name);
 }
 
-static int with_wish(node_http_request *r, bool changes) {
+static int with_wish(cnk_http_request *r, bool changes) {
     wish *w = cnk_malloc(sizeof *w);
     topic_call *call = w ? call_new(r, changes ? 200 : 201, put_done) : NULL;
     if (!call) {
         cnk_free(w);
-        return cnk_node_http_refuse(r, 503, "out of memory");
+        return cnk_http_refuse(r, 503, "out of memory");
     }
     int status;
     const bool valid = read_wish(r, changes, w);
     if (valid && may_wish(r, call, w)) {
         chronik_queue *queue = call->http.queue;
         const cnk_context *user = &call->http.caller.context;
-        status = cnk_http_call_begun(r, &call->http,
-                                     changes ? cnk_topic_alter_for(r->node, user, r->name, &w->options, queue, call)
-                                             : cnk_topic_create_for(r->node, user, w->topic, &w->options, queue, call));
+        status = cnk_rest_call_begun(r, &call->http,
+                                     changes ? cnk_client_topic_alter_for(cnk_runtime_node(cnk_rest_of(r)->rt), user,
+                                                                          r->name, &w->options, queue, call)
+                                             : cnk_client_topic_create_for(cnk_runtime_node(cnk_rest_of(r)->rt), user,
+                                                                           w->topic, &w->options, queue, call));
     } else {
-        cnk_http_call_free(&call->http);
-        status = valid ? 403 : cnk_node_http_refuse(r, 400, w->why);
+        cnk_rest_call_free(&call->http);
+        status = valid ? 403 : cnk_http_refuse(r, 400, w->why);
     }
     cnk_arena_free(&w->arena);
     cnk_free(w);
     return status;
 }
 
-int cnk_node_topic_post(node_http_request *r) { return with_wish(r, false); }
-int cnk_node_topic_patch(node_http_request *r) { return with_wish(r, true); }
+int cnk_rest_topic_post(cnk_http_request *r) { return with_wish(r, false); }
+int cnk_rest_topic_patch(cnk_http_request *r) { return with_wish(r, true); }
 
 /* ---- the others --------------------------------------------------------------------------------------------------------- */
 
-static int without_body(node_http_request *r, put_answer *put,
+static int without_body(cnk_http_request *r, put_answer *put,
                         int (*ask)(chronik_node *node, const char *name, chronik_queue *queue, void *opaque)) {
     topic_call *call = call_new(r, 200, put);
-    if (!call) return cnk_node_http_refuse(r, 503, "out of memory");
-    return cnk_http_call_begun(r, &call->http, ask(r->node, r->name[0] ? r->name : NULL, call->http.queue, call));
+    if (!call) return cnk_http_refuse(r, 503, "out of memory");
+    return cnk_rest_call_begun(
+        r, &call->http, ask(cnk_runtime_node(cnk_rest_of(r)->rt), r->name[0] ? r->name : NULL, call->http.queue, call));
 }
 
 static int delete_topic(chronik_node *node, const char *name, chronik_queue *queue, void *call) {
-    return cnk_topic_delete_for(node, &((http_call *)call)->caller.context, name, NULL, queue, call);
+    return cnk_client_topic_delete_for(node, &((rest_call *)call)->caller.context, name, NULL, queue, call);
 }
 
-int cnk_node_topics_get(node_http_request *r) { return without_body(r, put_topics, chronik_topic_describe); }
-int cnk_node_topic_get(node_http_request *r) { return without_body(r, put_topic, chronik_topic_describe); }
-int cnk_node_topic_delete(node_http_request *r) { return without_body(r, put_gone, delete_topic); }
-int cnk_node_groups_get(node_http_request *r) { return without_body(r, put_groups, chronik_group_describe); }
-int cnk_node_group_get(node_http_request *r) { return without_body(r, put_group, chronik_group_describe); }
+int cnk_rest_topics_get(cnk_http_request *r) { return without_body(r, put_topics, chronik_topic_describe); }
+int cnk_rest_topic_get(cnk_http_request *r) { return without_body(r, put_topic, chronik_topic_describe); }
+int cnk_rest_topic_delete(cnk_http_request *r) { return without_body(r, put_gone, delete_topic); }
+int cnk_rest_groups_get(cnk_http_request *r) { return without_body(r, put_groups, chronik_group_describe); }
+int cnk_rest_group_get(cnk_http_request *r) { return without_body(r, put_group, chronik_group_describe); }

@@ -7,19 +7,24 @@
  * A password becomes a credential for each mechanism, in a job, for that takes milliseconds; then it is wiped.
  *
  * Owner: shard 0's thread; the job has the credentials while it runs. */
+#include "rest/admin_users.h"
+
 #include <stdio.h>
 #include <string.h>
 
+#include "auth/auth.h"
 #include "base/json.h"
 #include "base/mem.h"
-#include "node/internal.h"
+#include "base/put.h"
+#include "http/server.h"
+#include "rest/rest.h"
 
 enum { ITERATIONS = 8192, SALT_BYTES = 24, PASSWORD_MAX = 1000 };
 
 typedef struct user_change {
     struct user_change *next; /* node->user_changes */
-    chronik_node *node;
-    struct http_conn *waiter; /* NULL: gone */
+    cnk_rest *rest;
+    cnk_http_conn *waiter; /* NULL: gone */
     chronik_job job;
     char name[CNK_USER_BYTES_MAX + 1], password[PASSWORD_MAX + 1];
     size_t password_len;
@@ -29,15 +34,15 @@ typedef struct user_change {
     int code, status; /* status: of success */
 } user_change;
 
-static int refuse(const node_http_request *r, int status, const char *why) {
+static int refuse(const cnk_http_request *r, int status, const char *why) {
     cnk_put(r->body, "{\"error\":");
     cnk_json_write(r->body, why, strlen(why));
     cnk_put(r->body, "}\n");
     return status;
 }
 
-int cnk_node_users_get(node_http_request *r) {
-    const cnk_meta_users *users = cnk_shard_image(r->node->shards[0].broker)->users;
+int cnk_rest_users_get(cnk_http_request *r) {
+    const cnk_meta_users *users = cnk_shard_image(cnk_rest_of(r)->rt->shards[0].broker)->users;
     cnk_text last = {NULL, 0};
     cnk_put(r->body, "{\"users\":[");
     for (size_t i = 0; users && i < users->count; i++) {
@@ -54,27 +59,27 @@ int cnk_node_users_get(node_http_request *r) {
 /* ---- changes ---------------------------------------------------------------------------------------------------------- */
 
 static void finish(user_change *c, int code) {
-    chronik_node *node = c->node;
+    cnk_rest *rest = c->rest;
     cnk_writer body;
-    user_change **at = &node->user_changes;
+    user_change **at = &rest->user_changes;
     const bool missing = code == CHRONIK_ENOTFOUND, wrong = code == CHRONIK_EINVAL || code == CHRONIK_EINVALIDREQUEST;
     cnk_writer_growing(&body, 0);
     cnk_put(&body, code ? "{\"error\":" : "{");
     if (code) cnk_json_write(&body, chronik_strerror(code), strlen(chronik_strerror(code)));
     cnk_put(&body, "}\n");
     if (c->waiter)
-        cnk_node_http_answer_with(c->waiter,
-                                  code == 0 ? c->status
-                                  : missing ? 404
-                                  : wrong   ? 400
-                                            : 503,
-                                  "application/json", &body);
+        cnk_http_answer_with(c->waiter,
+                             code == 0 ? c->status
+                             : missing ? 404
+                             : wrong   ? 400
+                                       : 503,
+                             "application/json", &body);
     cnk_writer_free(&body);
     while (*at != c) at = &(*at)->next;
     *at = c->next;
     cnk_wipe(c, sizeof *c);
     cnk_free(c);
-    atomic_fetch_sub(&node->calls_open, 1); /* a stop has waited for it */
+    atomic_fetch_sub(&rest->rt->calls_open, 1); /* a stop has waited for it */
 }
 
 static void altered(cnk_alter_users *op) { finish(op->arg, op->users->error); }
@@ -83,7 +88,7 @@ static void alter(user_change *c) {
     c->user.name = (cnk_text){c->name, strlen(c->name)};
     c->user.credentials = c->credentials;
     c->op = (cnk_alter_users){.timeout_ms = 9000, .users = &c->user, .user_count = 1, .done = altered, .arg = c};
-    const int rc = cnk_broker_alter_users(c->node->shards[0].broker, &c->op);
+    const int rc = cnk_broker_alter_users(c->rest->rt->shards[0].broker, &c->op);
     if (rc != CNK_PENDING) finish(c, rc < 0 ? rc : c->user.error);
 }
 
@@ -103,21 +108,21 @@ static void hashed(chronik_job *job) {
         alter(c);
 }
 
-static user_change *change_new(const node_http_request *r, int status) {
+static user_change *change_new(const cnk_http_request *r, int status) {
     user_change *c = cnk_calloc(1, sizeof *c);
     if (!c) return NULL;
-    c->node = r->node;
+    c->rest = cnk_rest_of(r);
     c->waiter = r->waiter;
     c->status = status;
-    c->next = r->node->user_changes;
-    r->node->user_changes = c;
-    atomic_fetch_add(&r->node->calls_open, 1);
-    cnk_node_http_wait(r->waiter, 0);
+    c->next = cnk_rest_of(r)->user_changes;
+    cnk_rest_of(r)->user_changes = c;
+    atomic_fetch_add(&cnk_rest_of(r)->rt->calls_open, 1);
+    cnk_http_wait(r->waiter, 0);
     return c;
 }
 
-void cnk_node_users_gone(const chronik_node *node, const struct http_conn *waiter) {
-    for (user_change *c = node->user_changes; c; c = c->next)
+void cnk_rest_users_gone(const cnk_rest *rest, const cnk_http_conn *waiter) {
+    for (user_change *c = rest->user_changes; c; c = c->next)
         if (c->waiter == waiter) c->waiter = NULL;
 }
 
@@ -131,10 +136,10 @@ static bool take(const cnk_json_value *body, const char *name, char *to, size_t 
     return true;
 }
 
-int cnk_node_user_post(node_http_request *r) {
+int cnk_rest_user_post(cnk_http_request *r) {
     char name[CNK_USER_BYTES_MAX + 1], password[PASSWORD_MAX + 1];
     const cnk_json_value *body = NULL;
-    const chronik_io *io = r->node->io;
+    const chronik_io *io = cnk_rest_of(r)->rt->io;
     size_t name_len, password_len;
     cnk_arena arena;
     cnk_arena_init(&arena, 4096, 0);
@@ -157,13 +162,13 @@ int cnk_node_user_post(node_http_request *r) {
         to->salt_len = SALT_BYTES;
         io->entropy(io->entropy_self, to->salt, SALT_BYTES);
     }
-    c->job = (chronik_job){.loop = r->node->shards[0].loop, .step = hash, .done = hashed};
+    c->job = (chronik_job){.loop = cnk_rest_of(r)->rt->shards[0].loop, .step = hash, .done = hashed};
     io->jobs_ops->submit(io->jobs, CHRONIK_LANE_COMPUTE, &c->job);
-    return NODE_HTTP_LATER;
+    return CNK_HTTP_LATER;
 }
 
-int cnk_node_user_delete(node_http_request *r) {
-    const cnk_meta_image *image = cnk_shard_image(r->node->shards[0].broker);
+int cnk_rest_user_delete(cnk_http_request *r) {
+    const cnk_meta_image *image = cnk_shard_image(cnk_rest_of(r)->rt->shards[0].broker);
     const cnk_text name = {r->name, strlen(r->name)};
     cnk_credential gone[2];
     size_t count = 0;
@@ -178,5 +183,5 @@ int cnk_node_user_delete(node_http_request *r) {
     memcpy(c->credentials, gone, sizeof gone);
     c->user.credential_count = count;
     alter(c);
-    return NODE_HTTP_LATER;
+    return CNK_HTTP_LATER;
 }

@@ -1,17 +1,20 @@
 #include "rest/call.h"
 
 #include "base/mem.h"
+#include "http/server.h"
+#include "rest/access.h"
+#include "rest/rest.h"
 
 enum { PATIENCE_MS = 30000 };
 
-struct node_http_calls {
+struct rest_calls {
     chronik_queue *queue;
     chronik_watch *watch;
     const chronik_loop *loop;
     cnk_list open;
 };
 
-int cnk_http_status_of(int error) {
+int cnk_rest_status_of(int error) {
     switch (error) {
     case CHRONIK_EUNKNOWNTOPIC:
     case CHRONIK_EUNKNOWNTOPICID:
@@ -34,24 +37,24 @@ int cnk_http_status_of(int error) {
     }
 }
 
-void cnk_http_call_free(http_call *call) {
+void cnk_rest_call_free(rest_call *call) {
     cnk_list_remove(&call->link);
     cnk_free(call);
 }
 
-static void answer(http_call *call, chronik_event *event) {
+static void answer(rest_call *call, chronik_event *event) {
     const int error = chronik_event_error(event);
     const char *text = chronik_event_text(event), *why = text[0] ? text : chronik_strerror(error);
     cnk_writer body;
     cnk_writer_growing(&body, 0);
     const int status = call->put(call, event, error, error ? why : NULL, &body);
-    if (call->waiter) cnk_node_http_answer_with(call->waiter, status, "application/json", &body);
+    if (call->waiter) cnk_http_answer_with(call->waiter, status, "application/json", &body);
     cnk_writer_free(&body);
-    cnk_http_call_free(call);
+    cnk_rest_call_free(call);
 }
 
 static void on_events(void *arg, unsigned events) {
-    const struct node_http_calls *all = arg;
+    const struct rest_calls *all = arg;
     chronik_event *event = NULL;
     (void)events;
     while (chronik_queue_poll(all->queue, 0, &event) == 1 && event) {
@@ -60,11 +63,11 @@ static void on_events(void *arg, unsigned events) {
     }
 }
 
-static struct node_http_calls *calls_of(chronik_node *node) {
-    if (node->http_calls) return node->http_calls;
-    struct node_http_calls *all = cnk_calloc(1, sizeof *all);
+static struct rest_calls *calls_of(cnk_rest *rest) {
+    if (rest->http_calls) return rest->http_calls;
+    struct rest_calls *all = cnk_calloc(1, sizeof *all);
     if (!all) return NULL;
-    all->loop = node->shards[0].loop;
+    all->loop = rest->rt->shards[0].loop;
     cnk_list_init(&all->open);
     int rc = chronik_queue_new(NULL, &all->queue);
     if (!rc) rc = all->loop->ops->watch_new(all->loop->self, chronik_queue_fd(all->queue), on_events, all, &all->watch);
@@ -74,43 +77,43 @@ static struct node_http_calls *calls_of(chronik_node *node) {
         return NULL;
     }
     all->loop->ops->watch_set(all->loop->self, all->watch, CHRONIK_WATCH_READ);
-    return node->http_calls = all;
+    return rest->http_calls = all;
 }
 
-void *cnk_http_call_new(const node_http_request *r, size_t size, http_call_put *put) {
-    struct node_http_calls *all = calls_of(r->node);
-    http_call *call = all ? cnk_calloc(1, size) : NULL;
+void *cnk_rest_call_new(const cnk_http_request *r, size_t size, rest_call_put *put) {
+    struct rest_calls *all = calls_of(cnk_rest_of(r));
+    rest_call *call = all ? cnk_calloc(1, size) : NULL;
     if (!call) return NULL;
-    *call = (http_call){.waiter = r->waiter, .queue = all->queue, .put = put};
-    cnk_node_caller_init(&call->caller, r);
+    *call = (rest_call){.waiter = r->waiter, .queue = all->queue, .put = put};
+    cnk_rest_caller_init(&call->caller, r);
     cnk_list_push_back(&all->open, &call->link);
     return call;
 }
 
-int cnk_http_call_begun(const node_http_request *r, http_call *call, int rc) {
+int cnk_rest_call_begun(const cnk_http_request *r, rest_call *call, int rc) {
     if (rc == 0) {
-        cnk_node_http_wait(r->waiter, PATIENCE_MS);
-        return NODE_HTTP_LATER;
+        cnk_http_wait(r->waiter, PATIENCE_MS);
+        return CNK_HTTP_LATER;
     }
     const int status = call->put(call, NULL, rc, chronik_strerror(rc), r->body);
-    cnk_http_call_free(call);
+    cnk_rest_call_free(call);
     return status;
 }
 
-void cnk_node_http_calls_gone(const chronik_node *node, const struct http_conn *waiter) {
-    if (!node->http_calls) return;
-    CNK_LIST_EACH (l, &node->http_calls->open) {
-        http_call *call = CNK_CONTAINER(l, http_call, link);
+void cnk_rest_calls_gone(const cnk_rest *rest, const cnk_http_conn *waiter) {
+    if (!rest->http_calls) return;
+    CNK_LIST_EACH (l, &rest->http_calls->open) {
+        rest_call *call = CNK_CONTAINER(l, rest_call, link);
         if (call->waiter == waiter) call->waiter = NULL;
     }
 }
 
-void cnk_node_http_calls_free(chronik_node *node) {
-    struct node_http_calls *all = node->http_calls;
+void cnk_rest_calls_free(cnk_rest *rest) {
+    struct rest_calls *all = rest->http_calls;
     if (!all) return;
     all->loop->ops->watch_free(all->loop->self, all->watch);
-    while (!cnk_list_empty(&all->open)) cnk_free(CNK_CONTAINER(cnk_list_pop_front(&all->open), http_call, link));
+    while (!cnk_list_empty(&all->open)) cnk_free(CNK_CONTAINER(cnk_list_pop_front(&all->open), rest_call, link));
     chronik_queue_free(all->queue);
     cnk_free(all);
-    node->http_calls = NULL;
+    rest->http_calls = NULL;
 }

@@ -1,24 +1,31 @@
 /* Several searches in one request (_msearch), one after the other. They come as pairs of lines: an object that says where to search, and the search.
  *
  * Each is answered as it would be alone, with its status, in the same order. One that is wrong does not keep the others from their answers.
- * search.c carries them out; here are the lines and the answer.
+ * es_search.c carries them out; here are the lines and the answer.
  *
  * Owner: shard 0's thread. */
+#include "rest/es_msearch.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/error.h"
+#include "base/mem.h"
+#include "base/put.h"
+#include "http/server.h"
+#include "query/hits.h"
 #include "query/query.h"
+#include "rest/rest.h"
 
 enum { SEARCHES_MAX = 1000, ANSWER_BYTES_MAX = 4 * SEARCH_ANSWER_BYTES, HEAD_MEMORY_MAX = 1 << 20 };
 
 static uint64_t now_ns(const search_many *m) {
-    const chronik_loop *loop = m->request.node->shards[0].loop;
+    const chronik_loop *loop = cnk_rest_of(&m->request)->rt->shards[0].loop;
     return loop->ops->now_ns(loop->self);
 }
 
-void cnk_search_many_free(search_many *m) {
+void cnk_rest_msearch_free(search_many *m) {
     if (!m) return;
     cnk_writer_free(&m->answer);
     cnk_free(m);
@@ -78,22 +85,22 @@ static int read_head(cnk_text line, char *index, size_t size, chronik_error *err
 
 /* ---- the answer ------------------------------------------------------------------------------------------------------- */
 
-void cnk_search_many_refuse(search_many *m, int status, const char *why) {
+void cnk_rest_msearch_refuse(search_many *m, int status, const char *why) {
     cnk_put(&m->answer, m->count > 1 ? ",\n" : "");
-    cnk_search_error_put(&m->answer, status, why);
+    cnk_query_error_put(&m->answer, status, why);
 }
 
-void cnk_search_many_take(search_many *m, int status, const cnk_writer *answer) {
+void cnk_rest_msearch_take(search_many *m, int status, const cnk_writer *answer) {
     const size_t len = answer->len > 2 ? answer->len - 2 : 0; /* without "}\n" */
     cnk_put(&m->answer, m->count > 1 ? ",\n" : "");
     cnk_write_bytes(&m->answer, answer->data, len);
     cnk_put(&m->answer, status == 200 ? ",\"status\":200}" : "}");
 }
 
-bool cnk_search_many_next(search_many *m, char *index, size_t size, int *ret_status, chronik_error *err) {
+bool cnk_rest_msearch_next(search_many *m, char *index, size_t size, int *ret_status, chronik_error *err) {
     const cnk_text head = next_line(m);
     if (head.len == 0 && m->at >= m->content.len) { /* the end, or an empty line there */
-        cnk_node_putf(&m->answer, "],\"took\":%" PRIu64 "}\n", (now_ns(m) - m->begun_ns) / 1000000);
+        cnk_putf(&m->answer, "],\"took\":%" PRIu64 "}\n", (now_ns(m) - m->begun_ns) / 1000000);
         return false;
     }
     m->request.content = next_line(m);
@@ -107,12 +114,12 @@ bool cnk_search_many_next(search_many *m, char *index, size_t size, int *ret_sta
     return true;
 }
 
-search_many *cnk_search_many_new(const node_http_request *r, const char *index) {
+search_many *cnk_rest_msearch_new(const cnk_http_request *r, const char *index) {
     search_many *m = cnk_calloc(1, sizeof *m);
     if (!m) return NULL;
     m->content = r->content;
-    m->request = (node_http_request){
-        .node = r->node, .waiter = r->waiter, .query = "", .peer = r->peer, .principal = r->principal};
+    m->request = (cnk_http_request){
+        .service = r->service, .waiter = r->waiter, .query = "", .peer = r->peer, .principal = r->principal};
     m->begun_ns = now_ns(m);
     snprintf(m->index, sizeof m->index, "%s", index);
     cnk_writer_growing(&m->answer, 0);

@@ -8,37 +8,48 @@
  *     GET /{index}/_mapping, /{index}        which fields the newest records have
  *     GET, POST /_msearch, /{index}/_msearch several searches
  *
- * An index is a topic, or several: a,b,c*. Fixed paths win over a topic's name. search_change.c has what writes.
+ * An index is a topic, or several: a,b,c*. Fixed paths win over a topic's name. es_write.c has what writes.
  *
  * SEARCHES_RUNNING_MAX go on at a time; the others wait for their turn, and their time counts from then on. A client that closes ends its search.
  *
  * Owner: shard 0's thread. */
-#include "query/query.h"
+#include "rest/es_search.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+
+#include "http/server.h"
+#include "http/text.h"
+#include "query/hits.h"
+#include "query/parse.h"
+#include "query/query.h"
+#include "query/scatter.h"
+#include "rest/access.h"
+#include "rest/es_msearch.h"
+#include "rest/rest.h"
+#include "rest/routes.h"
+#include "runtime/caller.h"
 
 /* ---- turns ------------------------------------------------------------------------------------------------------------ */
 
 static bool many_go_on(search_many *many);
 static void many_answer(search_many *many);
 
-static void begin_next(chronik_node *node) {
-    struct node_searches *all = node->searches;
+static void begin_next(cnk_query_service *all) {
     while (all->running_count < SEARCHES_RUNNING_MAX && !cnk_list_empty(&all->waiting)) {
-        node_search *s = CNK_CONTAINER(cnk_list_pop_front(&all->waiting), node_search, link);
+        query_search *s = CNK_CONTAINER(cnk_list_pop_front(&all->waiting), query_search, link);
         cnk_list_push_back(&all->running, &s->link);
         all->running_count++;
-        cnk_search_clock_start(s);
-        cnk_node_http_wait(s->waiter, s->timeout_ms);
-        cnk_search_afar(s);
+        cnk_query_clock_start(s);
+        cnk_http_wait(s->waiter, s->timeout_ms);
+        cnk_query_scatter(s);
     }
 }
 
-static void count_end(const node_search *s) {
-    struct node_searches *all = s->node->searches;
-    const chronik_loop *loop = s->node->shards[0].loop;
+static void count_end(const query_search *s) {
+    cnk_query_service *all = s->service;
+    const chronik_loop *loop = s->rt->shards[0].loop;
     size_t failed = s->unread > 0;
     for (size_t i = 0; i < s->target_count; i++) failed += s->targets[i].error != 0;
     const int outcome = !s->waiter                   ? SEARCH_ABANDONED
@@ -51,71 +62,65 @@ static void count_end(const node_search *s) {
 }
 
 static void answered(chronik_job *job) {
-    node_search *s = CNK_CONTAINER(job, node_search, job);
-    chronik_node *node = s->node;
+    query_search *s = CNK_CONTAINER(job, query_search, job);
+    cnk_query_service *all = s->service;
     if (s->answer.error) s->error = s->answer.error;
     count_end(s);
     if (s->waiter && s->error) {
         cnk_writer_free(&s->answer);
         cnk_writer_growing(&s->answer, 0);
         if (s->error == CHRONIK_ETOOLARGE)
-            cnk_search_error_put(&s->answer, s->status = 400,
-                                 "the aggregations need more than 65536 buckets: take wider ones, or search for less");
+            cnk_query_error_put(&s->answer, s->status = 400,
+                                "the aggregations need more than 65536 buckets: take wider ones, or search for less");
         else
-            cnk_search_error_put(&s->answer, s->status = 503, chronik_strerror(s->error));
+            cnk_query_error_put(&s->answer, s->status = 503, chronik_strerror(s->error));
     }
     cnk_list_remove(&s->link);
-    node->searches->running_count--;
+    all->running_count--;
     if (s->many && s->waiter) {
-        cnk_search_many_take(s->many, s->status, &s->answer);
+        cnk_rest_msearch_take(s->many, s->status, &s->answer);
         if (!many_go_on(s->many)) many_answer(s->many);
     } else if (s->many) {
-        cnk_search_many_free(s->many);
+        cnk_rest_msearch_free(s->many);
     } else if (s->waiter) {
-        cnk_node_http_answer_with(s->waiter, s->status,
-                                  s->text                                       ? "text/plain; charset=utf-8"
-                                  : s->kind == SEARCH_VALUE && s->status == 200 ? "application/octet-stream"
-                                                                                : "application/json",
-                                  &s->answer);
+        cnk_http_answer_with(s->waiter, s->status,
+                             s->text                                       ? "text/plain; charset=utf-8"
+                             : s->kind == SEARCH_VALUE && s->status == 200 ? "application/octet-stream"
+                                                                           : "application/json",
+                             &s->answer);
     }
-    cnk_search_free(s);
-    begin_next(node);
-    atomic_fetch_sub(&node->calls_open, 1); /* a stop has waited for it */
+    cnk_query_search_free(s);
+    begin_next(all);
+    atomic_fetch_sub(&all->rt->calls_open, 1); /* a stop has waited for it */
 }
 
 static int64_t answer(chronik_job *job) {
-    node_search *s = CNK_CONTAINER(job, node_search, job);
-    if (!atomic_load(&s->stopped) && !s->error) cnk_search_answer(s);
+    query_search *s = CNK_CONTAINER(job, query_search, job);
+    if (!atomic_load(&s->stopped) && !s->error) cnk_query_answer(s);
     return CHRONIK_JOB_DONE;
 }
 
-static void walked(node_search *s) {
-    s->job = (chronik_job){.loop = s->node->shards[0].loop, .step = answer, .done = answered};
-    s->node->io->jobs_ops->submit(s->node->io->jobs, CHRONIK_LANE_COMPUTE, &s->job);
+static void walked(query_search *s) {
+    s->job = (chronik_job){.loop = s->rt->shards[0].loop, .step = answer, .done = answered};
+    s->rt->io->jobs_ops->submit(s->rt->io->jobs, CHRONIK_LANE_COMPUTE, &s->job);
 }
 
-void cnk_node_search_gone(chronik_node *node, const struct http_conn *waiter) {
-    struct node_searches *all = node->searches;
-    if (!all) return;
+void cnk_rest_es_gone(cnk_rest *rest, const cnk_http_conn *waiter) {
+    cnk_query_service *all = rest->searches;
     CNK_LIST_EACH (l, &all->running) {
-        node_search *s = CNK_CONTAINER(l, node_search, link);
+        query_search *s = CNK_CONTAINER(l, query_search, link);
         if (s->waiter != waiter) continue;
         s->waiter = NULL;
         atomic_store(&s->stopped, true);
     }
     CNK_LIST_EACH (l, &all->waiting) {
-        node_search *s = CNK_CONTAINER(l, node_search, link);
+        query_search *s = CNK_CONTAINER(l, query_search, link);
         if (s->waiter != waiter) continue;
         cnk_list_remove(&s->link);
-        cnk_search_many_free(s->many);
-        cnk_search_free(s);
-        atomic_fetch_sub(&node->calls_open, 1);
+        cnk_rest_msearch_free(s->many);
+        cnk_query_search_free(s);
+        atomic_fetch_sub(&rest->rt->calls_open, 1);
     }
-}
-
-void cnk_node_searches_free(chronik_node *node) {
-    cnk_free(node->searches);
-    node->searches = NULL;
 }
 
 /* ---- paths ------------------------------------------------------------------------------------------------------------ */
@@ -156,23 +161,23 @@ static bool read_path(char *path, search_answer *ret_kind, char **ret_index, cha
     return false;
 }
 
-static int refuse(const node_http_request *r, int status, const char *why) {
-    cnk_search_error_put(r->body, status, why);
+static int refuse(const cnk_http_request *r, int status, const char *why) {
+    cnk_query_error_put(r->body, status, why);
     return status;
 }
 
-bool cnk_search_id_is_place(const char *id, int32_t *ret_partition, int64_t *ret_offset) {
+bool cnk_rest_es_id_is_place(const char *id, int32_t *ret_partition, int64_t *ret_offset) {
     char more;
     return sscanf(id, "%9" SCNd32 "-%18" SCNd64 "%c", ret_partition, ret_offset, &more) == 2 && *ret_partition >= 0 &&
            *ret_offset >= 0;
 }
 
 /* {partition}-{offset}: that record alone. */
-static int read_id(node_search *s, char *id) {
-    const cnk_text text = {id, cnk_node_http_decode(id)};
+static int read_id(query_search *s, char *id) {
+    const cnk_text text = {id, cnk_http_decode(id)};
     int32_t partition;
     int64_t offset;
-    if (!cnk_search_id_is_place(id, &partition, &offset)) return cnk_search_read_key(s, text);
+    if (!cnk_rest_es_id_is_place(id, &partition, &offset)) return cnk_query_read_key(s, text);
     for (size_t i = 0; i < s->target_count; i++)
         if (s->targets[i].partition == partition) {
             s->targets[0] = s->targets[i];
@@ -185,27 +190,29 @@ static int read_id(node_search *s, char *id) {
     return 200;
 }
 
-static int read_request(node_search *s, const node_http_request *r, char *index, char *id, chronik_error *err) {
-    if (index) cnk_node_http_decode(index);
-    const int status = cnk_search_read(s, r, index, err);
+static int read_request(query_search *s, const cnk_http_request *r, char *index, char *id, chronik_error *err) {
+    if (index) cnk_http_decode(index);
+    const int status = cnk_query_read(s, cnk_text_of(r->query), r->content, index, err);
     return status == 200 && id ? read_id(s, id) : status;
 }
 
-static int begin(const node_http_request *r, search_answer kind, char *index, char *id, search_many *many,
+static int begin(const cnk_http_request *r, search_answer kind, char *index, char *id, search_many *many,
                  chronik_error *err) {
-    node_search *s = cnk_search_new(r, kind);
+    cnk_query_service *all = cnk_rest_of(r)->searches;
+    query_search *s = cnk_query_search_new(all, r->principal, r->peer, kind);
     if (!s) return 503;
+    s->waiter = r->waiter;
     const int status = read_request(s, r, index, id, err);
     if (status != 200) {
-        cnk_search_free(s);
+        cnk_query_search_free(s);
         return status;
     }
     s->many = many;
     s->walked = walked;
-    atomic_fetch_add(&r->node->calls_open, 1);
-    cnk_list_push_back(&r->node->searches->waiting, &s->link);
-    cnk_node_http_wait(r->waiter, s->timeout_ms);
-    begin_next(r->node);
+    atomic_fetch_add(&all->rt->calls_open, 1);
+    cnk_list_push_back(&all->waiting, &s->link);
+    cnk_http_wait(r->waiter, s->timeout_ms);
+    begin_next(all);
     return 200;
 }
 
@@ -215,10 +222,10 @@ static int begin(const node_http_request *r, search_answer kind, char *index, ch
 static bool many_go_on(search_many *m) {
     char index[SEARCH_INDEX_TEXT];
     chronik_error err = CHRONIK_ERROR_INIT;
-    for (int status; cnk_search_many_next(m, index, sizeof index, &status, &err);) {
+    for (int status; cnk_rest_msearch_next(m, index, sizeof index, &status, &err);) {
         if (status == 200) status = begin(&m->request, SEARCH_HITS, index[0] ? index : NULL, NULL, m, &err);
         if (status == 200) return true;
-        cnk_search_many_refuse(m, status, status == 503 ? "out of memory" : err.text);
+        cnk_rest_msearch_refuse(m, status, status == 503 ? "out of memory" : err.text);
     }
     return false;
 }
@@ -228,49 +235,49 @@ static void many_answer(search_many *m) {
     if (m->answer.error) {
         cnk_writer_free(&m->answer);
         cnk_writer_growing(&m->answer, 0);
-        cnk_search_error_put(&m->answer, status, "out of memory");
+        cnk_query_error_put(&m->answer, status, "out of memory");
     }
-    cnk_node_http_answer_with(m->request.waiter, status, "application/json", &m->answer);
-    cnk_search_many_free(m);
+    cnk_http_answer_with(m->request.waiter, status, "application/json", &m->answer);
+    cnk_rest_msearch_free(m);
 }
 
-static int many_begin(const node_http_request *r, const char *index) {
+static int many_begin(const cnk_http_request *r, const char *index) {
     if (r->content.len == 0)
         return refuse(r, 400, "the body has two lines for each search: {\"index\":\"…\"}, and the search");
-    search_many *m = cnk_search_many_new(r, index);
+    search_many *m = cnk_rest_msearch_new(r, index);
     if (!m) return refuse(r, 503, "out of memory");
-    if (many_go_on(m)) return NODE_HTTP_LATER;
+    if (many_go_on(m)) return CNK_HTTP_LATER;
     cnk_write_bytes(r->body, m->answer.data, m->answer.len);
-    cnk_search_many_free(m);
+    cnk_rest_msearch_free(m);
     return 200;
 }
 
 /* ---- requests ---------------------------------------------------------------------------------------------------------- */
 
 /* The name of any other API of Elasticsearch's begins with one underscore. */
-static int refuse_by_name(const node_http_request *r) {
+static int refuse_by_name(const cnk_http_request *r) {
     char why[120];
     const char *name = strstr(r->path, "/_");
     while (name && name[2] == '_') name = strstr(name + 1, "/_");
-    if (!name) return NODE_HTTP_ELSEWHERE;
+    if (!name) return CNK_HTTP_ELSEWHERE;
     snprintf(why, sizeof why, "'%s %.60s' is not offered", r->method, name + 1);
     return refuse(r, 400, why);
 }
 
 /* GET /{index}. Whoever may not read the topic is told what everybody is of an unknown path. */
-static bool names_a_topic(const node_http_request *r) {
+static bool names_a_topic(const cnk_http_request *r) {
     const cnk_text name = {r->path + 1, r->path[0] == '/' ? strlen(r->path + 1) : 0};
-    node_caller caller;
+    cnk_runtime_caller caller;
     const char *why;
-    if (name.len == 0 || name.p[0] == '_' || strchr(name.p, '/') || cnk_node_path_is_fixed(r->path) ||
-        cnk_node_admit(r, NODE_AREA_MESSAGES, &why) != 200)
+    if (name.len == 0 || name.p[0] == '_' || strchr(name.p, '/') || cnk_rest_path_is_fixed(r->path) ||
+        cnk_rest_admit(r, REST_AREA_MESSAGES, &why) != 200)
         return false;
-    cnk_node_caller_init(&caller, r);
-    const cnk_view view = cnk_view_of(r->node->shards[0].broker, &caller.context);
+    cnk_rest_caller_init(&caller, r);
+    const cnk_view view = cnk_view_of(cnk_rest_of(r)->rt->shards[0].broker, &caller.context);
     return cnk_view_topic(&view, name, NULL) && cnk_may_use(&caller.context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, name);
 }
 
-int cnk_node_search(node_http_request *r) {
+int cnk_rest_es_search(cnk_http_request *r) {
     char path[2048], *index, *id;
     search_answer kind;
     chronik_error err = CHRONIK_ERROR_INIT;
@@ -282,9 +289,9 @@ int cnk_node_search(node_http_request *r) {
     if (!reads &&
         (strcmp(r->method, "POST") != 0 || (kind != SEARCH_HITS && kind != SEARCH_COUNT && kind != SEARCH_MANY)))
         return refuse_by_name(r);
-    const int may = cnk_node_admit(r, NODE_AREA_MESSAGES, &why);
+    const int may = cnk_rest_admit(r, REST_AREA_MESSAGES, &why);
     if (may != 200) return refuse(r, may, why);
     if (kind == SEARCH_MANY) return many_begin(r, index ? index : "");
     const int status = begin(r, kind, index, id, NULL, &err);
-    return status == 200 ? NODE_HTTP_LATER : refuse(r, status, status == 503 ? "out of memory" : err.text);
+    return status == 200 ? CNK_HTTP_LATER : refuse(r, status, status == 503 ? "out of memory" : err.text);
 }

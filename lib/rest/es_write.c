@@ -7,19 +7,32 @@
  *     POST /{index}/_refresh          does nothing: what is acknowledged is found
  *
  * Owner: shard 0's thread. */
+#include "rest/es_write.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/error.h"
-#include "rest/call.h"
+#include "base/put.h"
+#include "client/call_topics.h"
+#include "http/server.h"
+#include "http/text.h"
+#include "query/hits.h"
 #include "query/query.h"
+#include "rest/access.h"
+#include "rest/call.h"
+#include "rest/es_search.h"
+#include "rest/rest.h"
+#include "rest/routes.h"
+#include "runtime/caller.h"
+#include "runtime/runtime.h"
 
 enum { ID_BYTES_MAX = 512, ID_RANDOM_BYTES = 12, PROPERTIES_DEPTH_MAX = 20, BODY_MEMORY_MAX = 16 << 20 };
 
 typedef struct change {
-    http_call call;
+    rest_call call;
     char index[CNK_TOPIC_NAME_MAX + 1];
     char id[ID_BYTES_MAX];
     size_t id_len; /* 0: the record has no key */
@@ -27,58 +40,58 @@ typedef struct change {
     bool keeps;    /* the topic of a deleted index */
 } change;
 
-static int refuse(const node_http_request *r, int status, const char *why) {
-    cnk_search_error_put(r->body, status, why);
+static int refuse(const cnk_http_request *r, int status, const char *why) {
+    cnk_query_error_put(r->body, status, why);
     return status;
 }
 
-static bool may(const node_http_request *r, const change *c, cnk_right right) {
-    char why[NODE_WHY_BYTES];
-    if (cnk_node_caller_may(&c->call.caller, right, CNK_RESOURCE_TOPIC, c->index, why)) return true;
+static bool may(const cnk_http_request *r, const change *c, cnk_right right) {
+    char why[CNK_RUNTIME_WHY_BYTES];
+    if (cnk_runtime_caller_may(&c->call.caller, right, CNK_RESOURCE_TOPIC, c->index, why)) return true;
     (void)refuse(r, 403, why);
     return false;
 }
 
-static const cnk_meta_topic *topic_of(const node_http_request *r, const change *c) {
-    const cnk_view view = cnk_view_of(r->node->shards[0].broker, &c->call.caller.context);
+static const cnk_meta_topic *topic_of(const cnk_http_request *r, const change *c) {
+    const cnk_view view = cnk_view_of(cnk_rest_of(r)->rt->shards[0].broker, &c->call.caller.context);
     return cnk_view_topic(&view, cnk_text_of(c->index), NULL);
 }
 
 /* ---- answers ------------------------------------------------------------------------------------------------------------ */
 
 static int put_failure(int error, const char *why, cnk_writer *body) {
-    const int status = error == CHRONIK_ETOPICEXISTS ? 400 : cnk_http_status_of(error);
+    const int status = error == CHRONIK_ETOPICEXISTS ? 400 : cnk_rest_status_of(error);
     if (error == CHRONIK_ETOPICEXISTS)
-        cnk_search_error_put_as(body, status, "resource_already_exists_exception", why);
+        cnk_query_error_put_as(body, status, "resource_already_exists_exception", why);
     else
-        cnk_search_error_put(body, status,
-                             error == CHRONIK_ENOTLEADER ? "another node leads the partition: ask that one" : why);
+        cnk_query_error_put(body, status,
+                            error == CHRONIK_ENOTLEADER ? "another node leads the partition: ask that one" : why);
     return status;
 }
 
-static int put_index(const http_call *call, chronik_event *event, int error, const char *why, cnk_writer *body) {
+static int put_index(const rest_call *call, chronik_event *event, int error, const char *why, cnk_writer *body) {
     const change *c = (const change *)call;
     (void)event;
     if (error) return put_failure(error, why, body);
-    cnk_node_putf(body, "{\"acknowledged\":true,\"shards_acknowledged\":true,\"index\":\"%s\"%s}\n", c->index,
-                  c->keeps ? ",\"_chronik\":{\"topic_kept\":true}" : "");
+    cnk_putf(body, "{\"acknowledged\":true,\"shards_acknowledged\":true,\"index\":\"%s\"%s}\n", c->index,
+             c->keeps ? ",\"_chronik\":{\"topic_kept\":true}" : "");
     return 200;
 }
 
 /* The log is not searched for an older record of the key: so every document is "created". */
-static int put_document(const http_call *call, chronik_event *event, int error, const char *why, cnk_writer *body) {
+static int put_document(const rest_call *call, chronik_event *event, int error, const char *why, cnk_writer *body) {
     const change *c = (const change *)call;
     if (error) return put_failure(error, why, body);
     (void)chronik_event_next_partition(event);
     const int64_t offset = chronik_event_offset(event);
-    cnk_node_putf(body, "{\"_index\":\"%s\",\"_id\":", c->index);
+    cnk_putf(body, "{\"_index\":\"%s\",\"_id\":", c->index);
     if (c->id_len > 0)
         cnk_json_write(body, c->id, c->id_len);
     else
-        cnk_node_putf(body, "\"%" PRId32 "-%" PRId64 "\"", chronik_event_partition(event), offset);
-    cnk_node_putf(
-        body, ",\"result\":\"%s\",\"_seq_no\":%" PRId64 ",\"_shards\":{\"total\":1,\"successful\":1,\"failed\":0}}\n",
-        c->deletes ? "deleted" : "created", offset);
+        cnk_putf(body, "\"%" PRId32 "-%" PRId64 "\"", chronik_event_partition(event), offset);
+    cnk_putf(body,
+             ",\"result\":\"%s\",\"_seq_no\":%" PRId64 ",\"_shards\":{\"total\":1,\"successful\":1,\"failed\":0}}\n",
+             c->deletes ? "deleted" : "created", offset);
     return c->deletes ? 200 : 201;
 }
 
@@ -122,7 +135,7 @@ static int copy_field(const cnk_json_value *field, int depth, cnk_writer *to, ch
         if (!is_type && !cnk_text_is(m->name, "properties") && !cnk_text_is(m->name, "fields"))
             return not_offered(err, "in mappings", m->name);
         if (is_type && !is_plain_type(m->text)) return not_offered(err, "the type", m->text);
-        cnk_node_putf(to, "%s\"%s\":", m == field->first ? "" : ",", m->name.p);
+        cnk_putf(to, "%s\"%s\":", m == field->first ? "" : ",", m->name.p);
         if (is_type)
             cnk_json_write(to, m->text.p, m->text.len);
         else
@@ -179,7 +192,7 @@ static int read_index(cnk_text content, chronik_topic_options *o, cnk_writer *ma
     return rc ? rc : mappings->error;
 }
 
-static int index_put(node_http_request *r, change *c) {
+static int index_put(cnk_http_request *r, change *c) {
     const cnk_text cluster = cnk_text_of(CNK_CLUSTER_NAME);
     chronik_topic_options o = CHRONIK_TOPIC_OPTIONS_INIT;
     chronik_error err = CHRONIK_ERROR_INIT;
@@ -192,18 +205,20 @@ static int index_put(node_http_request *r, change *c) {
     const char *const settings[] = {
         "searchable", "true", "cleanup.policy", "compact", CNK_TOPIC_MAPPINGS, (const char *)mappings.data, NULL};
     o.settings = settings;
-    if (!rc) rc = cnk_topic_create_as_index(r->node, &c->call.caller.context, c->index, &o, c->call.queue, c);
+    if (!rc)
+        rc = cnk_client_topic_create_as_index(cnk_runtime_node(cnk_rest_of(r)->rt), &c->call.caller.context, c->index,
+                                              &o, c->call.queue, c);
     cnk_writer_free(&mappings);
-    return rc ? put_failure(rc, err.code ? err.text : chronik_strerror(rc), r->body) : NODE_HTTP_LATER;
+    return rc ? put_failure(rc, err.code ? err.text : chronik_strerror(rc), r->body) : CNK_HTTP_LATER;
 }
 
 /* ---- what needs a topic ------------------------------------------------------------------------------------------------- */
 
-static int started(const node_http_request *r, int rc) {
-    return rc ? put_failure(rc, chronik_strerror(rc), r->body) : NODE_HTTP_LATER;
+static int started(const cnk_http_request *r, int rc) {
+    return rc ? put_failure(rc, chronik_strerror(rc), r->body) : CNK_HTTP_LATER;
 }
 
-static int refuse_topic(const node_http_request *r, const change *c, const cnk_meta_topic *topic) {
+static int refuse_topic(const cnk_http_request *r, const change *c, const cnk_meta_topic *topic) {
     char why[CNK_TOPIC_NAME_MAX + 60];
     snprintf(why, sizeof why, topic ? "the topic '%s' is the broker's own" : "there is no topic '%s'; PUT makes it",
              c->index);
@@ -211,7 +226,7 @@ static int refuse_topic(const node_http_request *r, const change *c, const cnk_m
 }
 
 /* By its id: another topic may have the name by the time that the metadata's leader hears of it. */
-static int index_delete(node_http_request *r, change *c) {
+static int index_delete(cnk_http_request *r, change *c) {
     static const char *const off[] = {"searchable", "false", "searchable.enabled", "default", NULL};
     const cnk_context *user = &c->call.caller.context;
     const cnk_meta_topic *topic = topic_of(r, c);
@@ -219,10 +234,13 @@ static int index_delete(node_http_request *r, change *c) {
     if (!may(r, c, CNK_RIGHT_DELETE)) return 403;
     if (!topic || topic->internal) return refuse_topic(r, c, topic);
     c->keeps = cnk_meta_topic_config(topic, CNK_TOPIC_MAPPINGS) == NULL;
-    if (!c->keeps) return started(r, cnk_topic_delete_for(r->node, user, c->index, &topic->id, c->call.queue, c));
+    if (!c->keeps)
+        return started(r, cnk_client_topic_delete_for(cnk_runtime_node(cnk_rest_of(r)->rt), user, c->index, &topic->id,
+                                                      c->call.queue, c));
     if (!may(r, c, CNK_RIGHT_ALTER_CONFIGS)) return 403;
     o.settings = off;
-    return started(r, cnk_topic_alter_for(r->node, user, c->index, &o, c->call.queue, c));
+    return started(
+        r, cnk_client_topic_alter_for(cnk_runtime_node(cnk_rest_of(r)->rt), user, c->index, &o, c->call.queue, c));
 }
 
 /* NULL: the text is a JSON object. */
@@ -244,25 +262,26 @@ static void make_id(const chronik_io *io, change *c) {
     for (size_t i = 0; i < sizeof random; i++) c->id_len += (size_t)snprintf(c->id + c->id_len, 3, "%02x", random[i]);
 }
 
-static int document_write(node_http_request *r, change *c) {
+static int document_write(cnk_http_request *r, change *c) {
     const cnk_meta_topic *topic = topic_of(r, c);
     chronik_record record = CHRONIK_RECORD_INIT;
     if (!may(r, c, CNK_RIGHT_WRITE)) return 403;
     if (!topic || topic->internal) return refuse_topic(r, c, topic);
     const char *why = c->deletes ? NULL : why_no_document(r->content);
     if (why) return refuse(r, 400, why);
-    if (c->id_len == 0 && topic->settings.compact) make_id(r->node->io, c); /* its records need keys */
+    if (c->id_len == 0 && topic->settings.compact) make_id(cnk_rest_of(r)->rt->io, c); /* its records need keys */
     record.key = c->id_len > 0 ? c->id : NULL;
     record.key_len = c->id_len;
     record.value = c->deletes ? NULL : r->content.p;
     record.value_len = c->deletes ? 0 : r->content.len;
     c->call.put = put_document;
-    return started(r, chronik_produce(r->node, c->index, -1, &record, 1, c->call.queue, c));
+    return started(r,
+                   chronik_produce(cnk_runtime_node(cnk_rest_of(r)->rt), c->index, -1, &record, 1, c->call.queue, c));
 }
 
 /* ---- requests ----------------------------------------------------------------------------------------------------------- */
 
-typedef int change_run(node_http_request *r, change *c);
+typedef int change_run(cnk_http_request *r, change *c);
 
 /* `rest` is the path behind the index. NULL: it is no change. */
 static change_run *run_of(const char *method, const char *rest) {
@@ -273,20 +292,20 @@ static change_run *run_of(const char *method, const char *rest) {
     return strncmp(rest, "/_doc/", 6) == 0 && (puts || posts || deletes) ? document_write : NULL;
 }
 
-static int read_address(const node_http_request *r, const char *rest, change *c, chronik_error *err) {
+static int read_address(const cnk_http_request *r, const char *rest, change *c, chronik_error *err) {
     char text[SEARCH_INDEX_TEXT], *save = NULL;
     int32_t partition;
     int64_t offset;
     snprintf(text, sizeof text, "%.*s", (int)(rest - r->path - 1), r->path + 1);
-    const size_t len = cnk_node_http_decode(text);
+    const size_t len = cnk_http_decode(text);
     if (len >= sizeof c->index || strcspn(text, "*,") < len)
         return cnk_error(err, CHRONIK_EINVAL, 0, "a change names one index, without a pattern");
     memcpy(c->index, text, len + 1);
     snprintf(text, sizeof text, "%s", strlen(rest) > 6 ? rest + 6 : "");
-    c->id_len = cnk_node_http_decode(text);
+    c->id_len = cnk_http_decode(text);
     if (c->id_len > sizeof c->id) return cnk_error(err, CHRONIK_EINVAL, 0, "an id may have %d bytes", ID_BYTES_MAX);
     memcpy(c->id, text, c->id_len);
-    if (cnk_search_id_is_place(text, &partition, &offset))
+    if (cnk_rest_es_id_is_place(text, &partition, &offset))
         return cnk_error(err, CHRONIK_EINVAL, 0, "an id like 3-1201 names an offset, which cannot be changed");
     snprintf(text, sizeof text, "%s", r->query);
     for (char *word = strtok_r(text, "&", &save); word; word = strtok_r(NULL, "&", &save)) {
@@ -297,32 +316,32 @@ static int read_address(const node_http_request *r, const char *rest, change *c,
     return 0;
 }
 
-static int refresh(node_http_request *r) {
+static int refresh(cnk_http_request *r) {
     const char *why;
-    const int status = cnk_node_admit(r, NODE_AREA_MESSAGES, &why);
+    const int status = cnk_rest_admit(r, REST_AREA_MESSAGES, &why);
     if (status != 200) return refuse(r, status, why);
     cnk_put(r->body, "{\"_shards\":{\"total\":1,\"successful\":1,\"failed\":0}}\n");
     return 200;
 }
 
-int cnk_node_search_change(node_http_request *r) {
-    if (r->path[0] != '/' || !r->path[1] || cnk_node_path_is_fixed(r->path)) return NODE_HTTP_ELSEWHERE;
+int cnk_rest_es_write(cnk_http_request *r) {
+    if (r->path[0] != '/' || !r->path[1] || cnk_rest_path_is_fixed(r->path)) return CNK_HTTP_ELSEWHERE;
     const char *rest = r->path + 1 + strcspn(r->path + 1, "/"), *why;
     if (strcmp(rest[0] ? rest : r->path, "/_refresh") == 0) return refresh(r);
     change_run *run = !rest[0] && r->path[1] == '_' ? NULL : run_of(r->method, rest);
-    if (!run) return NODE_HTTP_ELSEWHERE;
-    int status = cnk_node_admit(r, NODE_AREA_ADMIN_CHANGE, &why);
-    if (status == 401 || status == 403) cnk_node_audit_request(r, "refused");
+    if (!run) return CNK_HTTP_ELSEWHERE;
+    int status = cnk_rest_admit(r, REST_AREA_ADMIN_CHANGE, &why);
+    if (status == 401 || status == 403) cnk_rest_audit_request(r, "refused");
     if (status != 200) return refuse(r, status, why);
-    change *c = cnk_http_call_new(r, sizeof *c, put_index);
+    change *c = cnk_rest_call_new(r, sizeof *c, put_index);
     if (!c) return refuse(r, 503, "out of memory");
     c->deletes = strcmp(r->method, "DELETE") == 0;
     chronik_error err = CHRONIK_ERROR_INIT;
     status = read_address(r, rest, c, &err) ? refuse(r, 400, err.text) : run(r, c);
-    if (status != NODE_HTTP_LATER) {
-        cnk_http_call_free(&c->call);
+    if (status != CNK_HTTP_LATER) {
+        cnk_rest_call_free(&c->call);
         return status;
     }
-    if (run != document_write) cnk_node_audit_request(r, "changed");
-    return cnk_http_call_begun(r, &c->call, 0);
+    if (run != document_write) cnk_rest_audit_request(r, "changed");
+    return cnk_rest_call_begun(r, &c->call, 0);
 }

@@ -5,15 +5,23 @@
  * name and password. The HMAC's key includes the user's stored key: a changed password or a deleted user counts at once.
  *
  * Owner: shard 0's thread; a check's `sasl` is its job's meanwhile. */
+#include "rest/login.h"
+
 #include <stdio.h>
 #include <strings.h>
 
+#include "auth/auth.h"
 #include "base/mem.h"
-#include "node/internal.h"
+#include "http/server.h"
+#include "http/text.h"
+#include "net/certificates.h"
+#include "rest/access.h"
+#include "rest/rest.h"
+#include "runtime/caller.h"
 
 enum { CHECKS_MAX = 32, CHECKS_OF_ADDRESS_MAX = 16, REMEMBERED_MAX = 256, REMEMBER_S = 300, SECRET_BYTES = 32 };
 
-struct node_logins {
+struct rest_logins {
     cnk_list checks; /* under way, also those whose client has gone */
     uint8_t secret[SECRET_BYTES];
     struct remembered {
@@ -25,8 +33,8 @@ struct node_logins {
 typedef struct login_check {
     cnk_list link; /* in logins->checks */
     chronik_job job;
-    chronik_node *node;
-    node_login *login; /* NULL: gone */
+    cnk_rest *rest;
+    rest_login *login; /* NULL: gone */
     chronik_address peer;
     cnk_sasl sasl;
     uint8_t mark[CNK_HMAC_BYTES];
@@ -38,13 +46,13 @@ typedef struct login_check {
 static uint64_t now_ns(const login_check *c) { return c->job.loop->ops->now_ns(c->job.loop->self); }
 
 static struct remembered *place_of(const login_check *c) {
-    return &c->node->logins->remembered[cnk_load_be32(c->mark) % REMEMBERED_MAX];
+    return &c->rest->logins->remembered[cnk_load_be32(c->mark) % REMEMBERED_MAX];
 }
 
 /* ---- the end of a check -------------------------------------------------------------------------------------------- */
 
-static void put_principal(const login_check *c, char to[NODE_PRINCIPAL_BYTES]) {
-    snprintf(to, NODE_PRINCIPAL_BYTES, "User:%.*s", (int)c->sasl.user_len, c->sasl.user);
+static void put_principal(const login_check *c, char to[CNK_RUNTIME_PRINCIPAL_BYTES]) {
+    snprintf(to, CNK_RUNTIME_PRINCIPAL_BYTES, "User:%.*s", (int)c->sasl.user_len, c->sasl.user);
 }
 
 static void check_end(login_check *c, bool right) {
@@ -59,17 +67,17 @@ static void check_end(login_check *c, bool right) {
 }
 
 static void audit(const login_check *c, bool right) {
-    char principal[NODE_PRINCIPAL_BYTES] = "User:ANONYMOUS";
-    node_caller caller;
+    char principal[CNK_RUNTIME_PRINCIPAL_BYTES] = "User:ANONYMOUS";
+    cnk_runtime_caller caller;
     if (right) put_principal(c, principal);
-    cnk_node_caller_init(&caller, &(node_http_request){.node = c->node, .peer = &c->peer, .principal = principal});
+    cnk_runtime_caller_init(&caller, c->rest->rt, principal, &c->peer);
     cnk_logged_in(&caller.context, right, (cnk_text){c->sasl.user, c->sasl.user_len}, (cnk_text){"Basic", 5});
 }
 
 static void on_hashed(chronik_job *job) {
     login_check *c = CNK_CONTAINER(job, login_check, job);
-    chronik_node *node = c->node;
-    node_login *login = c->login;
+    cnk_rest *rest = c->rest;
+    rest_login *login = c->login;
     const bool right = c->sasl.state == CNK_SASL_DONE;
     if (right) {
         memcpy(place_of(c)->mark, c->mark, sizeof c->mark);
@@ -79,7 +87,7 @@ static void on_hashed(chronik_job *job) {
     cnk_list_remove(&c->link);
     check_end(c, right);
     if (login) login->done(login);
-    atomic_fetch_sub(&node->calls_open, 1); /* a stop has waited for it */
+    atomic_fetch_sub(&rest->rt->calls_open, 1); /* a stop has waited for it */
 }
 
 static int64_t hash(chronik_job *job) {
@@ -94,15 +102,15 @@ static int64_t hash(chronik_job *job) {
 
 /* Finds the credential and makes the mark. Unknown users get a credential that nothing fits, so they cost the same time. ENOMEM. */
 static int look_up(login_check *c) {
-    const chronik_node *node = c->node;
+    const cnk_rest *rest = c->rest;
     cnk_sasl *s = &c->sasl;
     const cnk_text name = {s->user, s->user_len};
     char key[SECRET_BYTES + CNK_HMAC_BYTES];
-    const cnk_credential *found = cnk_users_find(node->users, name, CNK_PLAIN);
-    if (!found) found = cnk_meta_user_find(cnk_shard_image(node->shards[0].broker), name, CNK_PLAIN);
+    const cnk_credential *found = cnk_users_find(rest->transport->users, name, CNK_PLAIN);
+    if (!found) found = cnk_meta_user_find(cnk_shard_image(rest->rt->shards[0].broker), name, CNK_PLAIN);
     s->known = found != NULL;
     if (found) s->credential = *found;
-    memcpy(key, node->logins->secret, SECRET_BYTES);
+    memcpy(key, rest->logins->secret, SECRET_BYTES);
     int rc = found ? 0 : cnk_credential_unknown(&s->credential, CNK_PLAIN, (cnk_text){key, SECRET_BYTES}, name);
     memcpy(key + SECRET_BYTES, s->credential.stored_key, CNK_HMAC_BYTES);
     if (!rc) rc = cnk_hmac((cnk_text){key, sizeof key}, (cnk_text){(const char *)s->token, s->token_len}, c->mark);
@@ -111,7 +119,7 @@ static int look_up(login_check *c) {
 }
 
 /* No address takes all places. */
-static bool has_room(const struct node_logins *logins, const chronik_address *peer) {
+static bool has_room(const struct rest_logins *logins, const chronik_address *peer) {
     size_t all = 0, own = 0;
     CNK_LIST_EACH (l, &logins->checks) {
         all++;
@@ -121,22 +129,22 @@ static bool has_room(const struct node_logins *logins, const chronik_address *pe
 }
 
 /* NULL: no memory, or too many checks. Remembered logins are refused then too: otherwise guessing them would take no time. */
-static login_check *check_new(node_login *login, const node_http_request *r) {
+static login_check *check_new(rest_login *login, const cnk_http_request *r) {
     static const uint8_t no_nonce[CNK_SASL_NONCE_BYTES];
-    chronik_node *node = r->node;
-    if (!node->logins) {
-        node->logins = cnk_calloc(1, sizeof *node->logins);
-        if (!node->logins) return NULL;
-        cnk_list_init(&node->logins->checks);
-        node->io->entropy(node->io->entropy_self, node->logins->secret, SECRET_BYTES);
+    cnk_rest *rest = cnk_rest_of(r);
+    if (!rest->logins) {
+        rest->logins = cnk_calloc(1, sizeof *rest->logins);
+        if (!rest->logins) return NULL;
+        cnk_list_init(&rest->logins->checks);
+        rest->rt->io->entropy(rest->rt->io->entropy_self, rest->logins->secret, SECRET_BYTES);
     }
-    login_check *c = has_room(node->logins, r->peer) ? cnk_calloc(1, sizeof *c) : NULL;
+    login_check *c = has_room(rest->logins, r->peer) ? cnk_calloc(1, sizeof *c) : NULL;
     if (!c) return NULL;
-    c->job = (chronik_job){.loop = node->shards[0].loop, .step = hash, .done = on_hashed};
-    c->node = node;
+    c->job = (chronik_job){.loop = rest->rt->shards[0].loop, .step = hash, .done = on_hashed};
+    c->rest = rest;
     c->login = login;
     c->peer = *r->peer;
-    c->delay_ns = cnk_conf_int(node->conf, CNK_CONF_SASL_FAILED_DELAY) * 1000000;
+    c->delay_ns = cnk_conf_int(rest->rt->conf, CNK_CONF_SASL_FAILED_DELAY) * 1000000;
     cnk_sasl_begin(&c->sasl, CNK_PLAIN, no_nonce);
     return c;
 }
@@ -144,24 +152,25 @@ static login_check *check_new(node_login *login, const node_http_request *r) {
 /* p NULL: the request has no login. */
 static cnk_text find_pair(const char *head, bool *ret_base64) {
     const char *text = NULL;
-    size_t len = cnk_node_http_header(head, "X-API-Key", &text);
+    size_t len = cnk_http_header(head, "X-API-Key", &text);
     *ret_base64 = len == SIZE_MAX || !memchr(text, ':', len);
     if (!*ret_base64) return (cnk_text){text, len};
-    len = cnk_node_http_header(head, "Authorization", &text);
+    len = cnk_http_header(head, "Authorization", &text);
     if (len == SIZE_MAX || len <= 6 || strncasecmp(text, "Basic ", 6) != 0) return (cnk_text){NULL, 0};
     return (cnk_text){text + 6, len - 6};
 }
 
-void cnk_node_login_begin(node_login *login, const node_http_request *r, bool over_tls) {
-    chronik_node *node = r->node;
+void cnk_rest_login_begin(rest_login *login, const cnk_http_request *r, bool over_tls) {
+    cnk_rest *rest = cnk_rest_of(r);
     bool base64;
     const cnk_text pair = find_pair(r->head, &base64);
-    if (!pair.p || !cnk_node_has_users(node) || cnk_node_shows_key(r)) return;
-    if (!(cnk_conf_mechanisms(node->conf) & 1u << CNK_PLAIN)) {
+    if (!pair.p || !cnk_rest_has_users(rest) || cnk_rest_shows_key(r)) return;
+    if (!(cnk_conf_mechanisms(rest->rt->conf) & 1u << CNK_PLAIN)) {
         login->refused = "passwords are not accepted, since sasl.enabled.mechanisms has no PLAIN: show the key";
         return;
     }
-    if (!over_tls && cnk_node_tls_has(node, NODE_TLS_CLIENTS) && !cnk_node_is_loopback(r->peer)) {
+    if (!over_tls && cnk_net_tls_has(rest->transport->certificates, CNK_NET_TLS_CLIENTS) &&
+        !cnk_rest_is_loopback(r->peer)) {
         login->refused = "other machines log in over TLS: use https:// with the same port";
         return;
     }
@@ -175,18 +184,18 @@ void cnk_node_login_begin(node_login *login, const node_http_request *r, bool ov
         check_end(c, c->code == 0);
         return;
     }
-    cnk_list_push_back(&node->logins->checks, &c->link);
-    atomic_fetch_add(&node->calls_open, 1);
-    node->io->jobs_ops->submit(node->io->jobs, CHRONIK_LANE_COMPUTE, &c->job);
+    cnk_list_push_back(&rest->logins->checks, &c->link);
+    atomic_fetch_add(&rest->rt->calls_open, 1);
+    rest->rt->io->jobs_ops->submit(rest->rt->io->jobs, CHRONIK_LANE_COMPUTE, &c->job);
 }
 
-void cnk_node_login_cancel(node_login *login) {
+void cnk_rest_login_cancel(rest_login *login) {
     if (login->check) login->check->login = NULL;
     login->check = NULL;
 }
 
-void cnk_node_logins_free(chronik_node *node) {
-    if (node->logins) cnk_wipe(node->logins, sizeof *node->logins);
-    cnk_free(node->logins);
-    node->logins = NULL;
+void cnk_rest_logins_free(cnk_rest *rest) {
+    if (rest->logins) cnk_wipe(rest->logins, sizeof *rest->logins);
+    cnk_free(rest->logins);
+    rest->logins = NULL;
 }

@@ -5,16 +5,28 @@
  * Who may: access.c admits a request; a user then needs the right that Kafka's protocol asks for the same thing.
  *
  * Owner: shard 0's thread. */
+#include "rest/routes.h"
+
 #include <stdio.h>
 #include <string.h>
 
+#include "base/put.h"
+#include "http/server.h"
+#include "http/text.h"
+#include "rest/access.h"
+#include "rest/admin.h"
 #include "rest/admin_compat.h"
+#include "rest/admin_nodes.h"
 #include "rest/admin_recover.h"
-#include "node/internal.h"
+#include "rest/admin_status.h"
+#include "rest/admin_topics.h"
+#include "rest/admin_users.h"
+#include "rest/call.h"
+#include "rest/rest.h"
 
 typedef struct route {
     const char *method, *path; /* {name} stands for the path's last part */
-    int (*run)(node_http_request *r);
+    int (*run)(cnk_http_request *r);
     cnk_resource resource; /* the cluster, or the one that the path names */
     cnk_right right;       /* that a user needs on it; NONE: `run` asks for rights itself */
     const char *summary;
@@ -37,9 +49,9 @@ typedef struct route {
 #define RECOVER_EMPTY QUERY("empty", "true lets partitions without a surviving replica begin empty")
 
 static const route routes[] = {
-    {"GET", "/admin/status", cnk_node_admin_status, ON(CLUSTER, DESCRIBE), "The nodes, and who leads which partition",
+    {"GET", "/admin/status", cnk_rest_admin_status, ON(CLUSTER, DESCRIBE), "The nodes, and who leads which partition",
      "", NULL, 200, "{\"node_id\":1,\"leader_id\":1,\"is_leader\":true,\"nodes\":[],\"waiting\":[],\"partitions\":[]}"},
-    {"POST", "/admin/nodes", cnk_node_admin_nodes, ON(CLUSTER, ALTER),
+    {"POST", "/admin/nodes", cnk_rest_admin_nodes, ON(CLUSTER, ALTER),
      "Let a node in, take it out, give it an empty disk, spread the partitions, or use a new release's features",
      QUERY("add", "the id of a node, or the host of one that waits") "," QUERY("remove", "an id") "," QUERY(
          "replace",
@@ -50,77 +62,77 @@ static const route routes[] = {
                                                                                       "at which the nodes of its new "
                                                                                       "cluster reach it"),
      NULL, 202, "{\"status\":\"node 4 is let in\"}"},
-    {"POST", CNK_NODE_RECOVER_PATH, cnk_node_admin_recover, ON(CLUSTER, ALTER),
+    {"POST", CNK_REST_RECOVER_PATH, cnk_rest_admin_recover, ON(CLUSTER, ALTER),
      "Go on from the surviving replicas after a majority is lost for good. Acknowledged records may be lost",
      RECOVER_LOST "," RECOVER_YES "," RECOVER_EMPTY, NULL, 200,
      "{\"changed\":false,\"complete\":true,\"aborted\":0,\"metadata_node\":1,\"partitions\":[{\"state\":\"survives\","
      "\"topic\":\"orders\",\"partition\":0,\"node\":1,\"end_offset\":48121,\"newest_ms\":1798106400000}]}"},
-    {"GET", "/admin/health", cnk_node_admin_health, ON(CLUSTER, DESCRIBE),
+    {"GET", "/admin/health", cnk_rest_admin_health, ON(CLUSTER, DESCRIBE),
      "Whether this node can write, and its place in the cluster", "", NULL, 200,
      "{\"status\":\"ok\",\"node_id\":1,\"is_leader\":true,\"cluster_nodes\":3}"},
-    {"POST", "/admin/add-node", cnk_node_admin_add_node, ON(CLUSTER, ALTER),
+    {"POST", "/admin/add-node", cnk_rest_admin_add_node, ON(CLUSTER, ALTER),
      "The same as /admin/nodes?add=ID. The node tells its own addresses, so those in the body have no effect", "",
      "{\"type\":\"object\",\"required\":[\"node_id\"],\"additionalProperties\":false,\"properties\":{" NODE_ID
      ",\"kafka_addr\":{\"type\":\"string\"},\"wal_addr\":{\"type\":\"string\"},\"raft_addr\":{\"type\":\"string\"}},"
      "\"example\":{\"node_id\":4}}",
      202, "{\"status\":\"node 4 is let in\"}"},
-    {"POST", "/admin/remove-node", cnk_node_admin_remove_node, ON(CLUSTER, ALTER),
+    {"POST", "/admin/remove-node", cnk_rest_admin_remove_node, ON(CLUSTER, ALTER),
      "The same as /admin/nodes?remove=ID. Other nodes always get its partitions first, so force has no effect", "",
      "{\"type\":\"object\",\"required\":[\"node_id\"],\"additionalProperties\":false,\"properties\":{" NODE_ID
      ",\"force\":{\"type\":\"boolean\"}},\"example\":{\"node_id\":4}}",
      202, "{\"status\":\"…\"}"},
-    {"POST", "/admin/rebalance", cnk_node_admin_rebalance, ON(CLUSTER, ALTER), "The same as /admin/nodes?rebalance", "",
+    {"POST", "/admin/rebalance", cnk_rest_admin_rebalance, ON(CLUSTER, ALTER), "The same as /admin/nodes?rebalance", "",
      NULL, 202, "{\"status\":\"…\"}"},
-    {"GET", "/admin/topics", cnk_node_topics_get, ON(TOPIC, NONE), "All topics but internal ones", "", NULL, 200,
+    {"GET", "/admin/topics", cnk_rest_topics_get, ON(TOPIC, NONE), "All topics but internal ones", "", NULL, 200,
      "{\"topics\":[{\"topic\":\"orders\",\"partitions\":6,\"messages\":48121}]}"},
-    {"POST", "/admin/topics", cnk_node_topic_post, ON(TOPIC, NONE), "Make a topic", "",
+    {"POST", "/admin/topics", cnk_rest_topic_post, ON(TOPIC, NONE), "Make a topic", "",
      "{\"type\":\"object\",\"required\":[\"topic\"],\"additionalProperties\":false,\"properties\":{\"topic\":{\"type\":"
      "\"string\",\"pattern\":\"^[a-zA-Z0-9._-]{1,249}$\"}," PARTITIONS
      ",\"replication_factor\":{\"type\":\"integer\",\"minimum\":1,\"maximum\":7}," CONFIG
      "},\"example\":{\"topic\":\"orders\",\"partitions\":6,\"config\":{\"retention.ms\":\"86400000\"}}}",
      201, "{\"partitions\":6}"},
-    {"GET", "/admin/topics/{topic}", cnk_node_topic_get, ON(TOPIC, DESCRIBE),
+    {"GET", "/admin/topics/{topic}", cnk_rest_topic_get, ON(TOPIC, DESCRIBE),
      "A topic's partitions, and its options as they are in force", "", NULL, 200,
      "{\"partitions\":[{\"partition\":0,\"start\":0,\"end\":48121}],\"config\":{\"retention.ms\":\"86400000\"}}"},
-    {"PATCH", "/admin/topics/{topic}", cnk_node_topic_patch, ON(TOPIC, NONE),
+    {"PATCH", "/admin/topics/{topic}", cnk_rest_topic_patch, ON(TOPIC, NONE),
      "Give a topic more partitions, or other options; null takes an option back", "",
      "{\"type\":\"object\",\"additionalProperties\":false,\"properties\":{" PARTITIONS
      ",\"config\":{\"type\":\"object\",\"additionalProperties\":{\"type\":\"string\",\"nullable\":true}}},\"example\":{"
      "\"partitions\":12,\"config\":{\"retention.ms\":null}}}",
      200, "{\"partitions\":12}"},
-    {"DELETE", "/admin/topics/{topic}", cnk_node_topic_delete, ON(TOPIC, DELETE),
+    {"DELETE", "/admin/topics/{topic}", cnk_rest_topic_delete, ON(TOPIC, DELETE),
      "Delete a topic with all its messages", "", NULL, 200, "{}"},
-    {"GET", "/admin/groups", cnk_node_groups_get, ON(GROUP, NONE), "All consumer groups", "", NULL, 200,
+    {"GET", "/admin/groups", cnk_rest_groups_get, ON(GROUP, NONE), "All consumer groups", "", NULL, 200,
      "{\"groups\":[{\"group\":\"billing\",\"state\":\"Stable\"}]}"},
-    {"GET", "/admin/groups/{group}", cnk_node_group_get, ON(GROUP, DESCRIBE), "How far a consumer group is", "", NULL,
+    {"GET", "/admin/groups/{group}", cnk_rest_group_get, ON(GROUP, DESCRIBE), "How far a consumer group is", "", NULL,
      200,
      "{\"group\":\"billing\",\"state\":\"Stable\",\"partitions\":[{\"topic\":\"orders\",\"partition\":0,\"offset\":"
      "48000,"
      "\"end\":48121,\"lag\":121}],\"lag\":121}"},
-    {"GET", "/admin/users", cnk_node_users_get, ON(CLUSTER, DESCRIBE),
+    {"GET", "/admin/users", cnk_rest_users_get, ON(CLUSTER, DESCRIBE),
      "The users that may log in, but for those that an option names", "", NULL, 200, "{\"users\":[\"alice\"]}"},
-    {"POST", "/admin/users", cnk_node_user_post, ON(CLUSTER, ALTER), "Make a user, or give one another password", "",
+    {"POST", "/admin/users", cnk_rest_user_post, ON(CLUSTER, ALTER), "Make a user, or give one another password", "",
      "{\"type\":\"object\",\"required\":[\"user\",\"password\"],\"additionalProperties\":false,\"properties\":{"
      "\"user\":{\"type\":"
      "\"string\",\"minLength\":1},\"password\":{\"type\":\"string\",\"minLength\":1}"
      "},"
      "\"example\":{\"user\":\"alice\",\"password\":\"wonderland\"}}",
      201, "{}"},
-    {"DELETE", "/admin/users/{user}", cnk_node_user_delete, ON(CLUSTER, ALTER), "Delete a user", "", NULL, 200, "{}"},
-    {"GET", "/admin/options", cnk_node_options_get, ON(CLUSTER, DESCRIBE_CONFIGS),
+    {"DELETE", "/admin/users/{user}", cnk_rest_user_delete, ON(CLUSTER, ALTER), "Delete a user", "", NULL, 200, "{}"},
+    {"GET", "/admin/options", cnk_rest_options_get, ON(CLUSTER, DESCRIBE_CONFIGS),
      "The broker's options, as they stand", QUERY("prefix", "of their names"), NULL, 200,
      "{\"log.retention.ms\":\"604800000\"}"},
-    {"POST", "/admin/options", cnk_node_options_post, ON(CLUSTER, ALTER_CONFIGS),
+    {"POST", "/admin/options", cnk_rest_options_post, ON(CLUSTER, ALTER_CONFIGS),
      "Change options while the broker runs: the address has name=value for each; an empty value takes it back", "",
      NULL, 200, "{}"},
-    {"GET", "/admin/backup", cnk_node_backup_get, ON(CLUSTER, DESCRIBE),
+    {"GET", "/admin/backup", cnk_rest_backup_get, ON(CLUSTER, DESCRIBE),
      "Of which time the object store has a copy of the data directory", "", NULL, 200,
      "{\"made_ms\":1798101779283,\"failure\":\"\"}"},
-    {"POST", "/admin/backup", cnk_node_backup_post, ON(CLUSTER, ALTER), "Copy the data directory now", "", NULL, 202,
+    {"POST", "/admin/backup", cnk_rest_backup_post, ON(CLUSTER, ALTER), "Copy the data directory now", "", NULL, 202,
      "{\"since\":1798101779283}"},
-    {"GET", "/admin/compaction", cnk_node_compaction_get, ON(CLUSTER, DESCRIBE), "What is still to be compacted", "",
+    {"GET", "/admin/compaction", cnk_rest_compaction_get, ON(CLUSTER, DESCRIBE), "What is still to be compacted", "",
      NULL, 200, "{\"running\":false,\"partitions\":[]}"},
-    {"POST", "/admin/compaction", cnk_node_compaction_post, ON(CLUSTER, ALTER), "Compact all that there is, now", "",
+    {"POST", "/admin/compaction", cnk_rest_compaction_post, ON(CLUSTER, ALTER), "Compact all that there is, now", "",
      NULL, 202, "{\"status\":\"compacting\"}"}};
 
 enum { ROUTES = sizeof routes / sizeof routes[0] };
@@ -132,8 +144,8 @@ static void put_parameters(cnk_writer *w, const route *t) {
     if (!name && !t->query[0]) return;
     cnk_put(w, ",\"parameters\":[");
     if (name)
-        cnk_node_putf(w, "{\"name\":\"%.*s\",\"in\":\"path\",\"required\":true,\"schema\":{\"type\":\"string\"}}%s",
-                      (int)strcspn(name + 1, "}"), name + 1, t->query[0] ? "," : "");
+        cnk_putf(w, "{\"name\":\"%.*s\",\"in\":\"path\",\"required\":true,\"schema\":{\"type\":\"string\"}}%s",
+                 (int)strcspn(name + 1, "}"), name + 1, t->query[0] ? "," : "");
     cnk_put(w, t->query);
     cnk_put(w, "]");
 }
@@ -143,7 +155,7 @@ static void put_route(cnk_writer *w, const route *t) {
     size_t n = 0;
     for (; t->method[n]; n++) method[n] = (char)(t->method[n] | 0x20);
     method[n] = '\0';
-    cnk_node_putf(w, "\n\"%s\":{\"summary\":\"%s\"", method, t->summary);
+    cnk_putf(w, "\n\"%s\":{\"summary\":\"%s\"", method, t->summary);
     if (strcmp(t->method, "GET") == 0)
         cnk_put(w, ",\"security\":[{\"key\":[]},{\"login\":[]},{}]"); /* for this machine */
     put_parameters(w, t);
@@ -152,24 +164,23 @@ static void put_route(cnk_writer *w, const route *t) {
         cnk_put(w, t->body);
         cnk_put(w, "}}}");
     }
-    cnk_node_putf(
-        w,
-        ",\"responses\":{\"%d\":{\"description\":\"It is done, or has begun\",\"content\":{\"application/json\":{"
-        "\"schema\":{\"type\":\"object\"},\"example\":",
-        t->status);
+    cnk_putf(w,
+             ",\"responses\":{\"%d\":{\"description\":\"It is done, or has begun\",\"content\":{\"application/json\":{"
+             "\"schema\":{\"type\":\"object\"},\"example\":",
+             t->status);
     cnk_put(w, t->answer);
     cnk_put(w, "}}},\"default\":{\"$ref\":\"#/components/responses/Error\"}}}");
 }
 
-static int openapi(node_http_request *r) {
+int cnk_rest_openapi(cnk_http_request *r) {
     const char *why;
-    const int status = cnk_node_admit(r, NODE_AREA_OPENAPI, &why);
-    if (status != 200) return cnk_node_http_refuse(r, status, why);
-    cnk_node_putf(r->body,
-                  "{\"openapi\":\"3.0.3\",\"info\":{\"title\":\"Chronik\",\"version\":\"%s\",\"description\":\"What "
-                  "administrators ask. Show the key, or log in. Without users and ACLs, this machine may read without "
-                  "either.\"},",
-                  CNK_VERSION);
+    const int status = cnk_rest_admit(r, REST_AREA_OPENAPI, &why);
+    if (status != 200) return cnk_http_refuse(r, status, why);
+    cnk_putf(r->body,
+             "{\"openapi\":\"3.0.3\",\"info\":{\"title\":\"Chronik\",\"version\":\"%s\",\"description\":\"What "
+             "administrators ask. Show the key, or log in. Without users and ACLs, this machine may read without "
+             "either.\"},",
+             CNK_VERSION);
     cnk_put(r->body,
             "\"security\":[{\"key\":[]},{\"login\":[]}],\"components\":{\"securitySchemes\":{"
             "\"login\":{\"type\":\"http\",\"scheme\":\"basic\"},\"key\":{\"type\":\"apiKey\",\"in\":"
@@ -181,7 +192,7 @@ static int openapi(node_http_request *r) {
         if (same)
             cnk_put(r->body, ",");
         else
-            cnk_node_putf(r->body, "%s\n\"%s\":{", i ? "}," : "", routes[i].path);
+            cnk_putf(r->body, "%s\n\"%s\":{", i ? "}," : "", routes[i].path);
         put_route(r->body, &routes[i]);
     }
     cnk_put(r->body, "}}}\n");
@@ -191,7 +202,7 @@ static int openapi(node_http_request *r) {
 /* ---- requests ---------------------------------------------------------------------------------------------------------- */
 
 /* Notes the path's name, if it has one. */
-static bool fits(node_http_request *r, const route *t) {
+static bool fits(cnk_http_request *r, const route *t) {
     const size_t len = strcspn(t->path, "{");
     r->name[0] = '\0';
     if (strncmp(r->path, t->path, len) != 0) return false;
@@ -199,60 +210,65 @@ static bool fits(node_http_request *r, const route *t) {
     const char *name = r->path + len;
     if (!name[0] || strchr(name, '/') || strlen(name) >= sizeof r->name) return false;
     memcpy(r->name, name, strlen(name) + 1);
-    r->name[cnk_node_http_decode(r->name)] = '\0';
+    r->name[cnk_http_decode(r->name)] = '\0';
     return r->name[0] != '\0';
 }
 
 static bool changes_nodes(const route *t) {
-    return t->run == cnk_node_admin_nodes || t->run == cnk_node_admin_add_node ||
-           t->run == cnk_node_admin_remove_node || t->run == cnk_node_admin_rebalance ||
-           t->run == cnk_node_admin_recover;
+    return t->run == cnk_rest_admin_nodes || t->run == cnk_rest_admin_add_node ||
+           t->run == cnk_rest_admin_remove_node || t->run == cnk_rest_admin_rebalance ||
+           t->run == cnk_rest_admin_recover;
 }
 
-static int run(node_http_request *r, const route *t) {
+static int run(cnk_http_request *r, const route *t) {
     const char *name = t->resource == CNK_RESOURCE_CLUSTER ? CNK_CLUSTER_NAME : r->name;
     /* Without ACLs every client of Kafka can make itself a user. That must not let a node in. */
-    if (changes_nodes(t) && r->principal && !r->node->authorizer.enforced) {
-        cnk_node_audit_request(r, "refused");
-        return cnk_node_http_refuse(r, 403, "without an authorizer, only the key changes the nodes");
+    if (changes_nodes(t) && r->principal && !cnk_rest_of(r)->rt->authorizer.enforced) {
+        cnk_rest_audit_request(r, "refused");
+        return cnk_http_refuse(r, 403, "without an authorizer, only the key changes the nodes");
     }
-    const int status = t->right == CNK_RIGHT_NONE || cnk_node_may(r, t->right, t->resource, name) ? t->run(r) : 403;
+    const int status = t->right == CNK_RIGHT_NONE || cnk_rest_may(r, t->right, t->resource, name) ? t->run(r) : 403;
     r->route = t->path;
     if (status == 403)
         r->text = false;
-    else if (strcmp(t->method, "GET") != 0 && (status == NODE_HTTP_LATER || status < 300))
-        cnk_node_audit_request(r, "changed");
+    else if (strcmp(t->method, "GET") != 0 && (status == CNK_HTTP_LATER || status < 300))
+        cnk_rest_audit_request(r, "changed");
     return status;
 }
 
-static int admin(node_http_request *r) {
+int cnk_rest_admin(cnk_http_request *r) {
     const bool reads = strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0;
     bool known = false;
     const char *why;
-    const int status = cnk_node_admit(r, reads ? NODE_AREA_ADMIN_READ : NODE_AREA_ADMIN_CHANGE, &why);
-    if (status == 401 || status == 403) cnk_node_audit_request(r, "refused");
-    if (status != 200) return cnk_node_http_refuse(r, status, why);
-    r->text = reads && cnk_node_http_wants_text(r->head);
+    const int status = cnk_rest_admit(r, reads ? REST_AREA_ADMIN_READ : REST_AREA_ADMIN_CHANGE, &why);
+    if (status == 401 || status == 403) cnk_rest_audit_request(r, "refused");
+    if (status != 200) return cnk_http_refuse(r, status, why);
+    r->text = reads && cnk_http_wants_text(r->head);
     for (size_t i = 0; i < ROUTES; i++) {
         if (!fits(r, &routes[i])) continue;
         known = true;
         if (strcmp(reads ? "GET" : r->method, routes[i].method) == 0) return run(r, &routes[i]);
     }
     r->text = false;
-    if (!known) return cnk_node_http_refuse(r, 404, "there is no such path; /openapi.json has them all");
+    if (!known) return cnk_http_refuse(r, 404, "there is no such path; /openapi.json has them all");
     size_t n = 0;
     for (size_t i = 0; i < ROUTES; i++)
         if (fits(r, &routes[i]))
             n += (size_t)snprintf(r->allow + n, sizeof r->allow - n, "%s%s", n ? ", " : "Allow: ", routes[i].method);
     snprintf(r->allow + n, sizeof r->allow - n, "\r\n");
     r->headers = r->allow;
-    return cnk_node_http_refuse(r, 405, "this path takes other methods; /openapi.json has them all");
+    return cnk_http_refuse(r, 405, "this path takes other methods; /openapi.json has them all");
 }
 
-static void gone(chronik_node *node, const struct http_conn *waiter) {
-    cnk_node_admin_gone(node, waiter);
-    cnk_node_http_calls_gone(node, waiter);
-    cnk_node_users_gone(node, waiter);
+void cnk_rest_gone(cnk_rest *rest, const cnk_http_conn *waiter) {
+    cnk_rest_changes_gone(rest, waiter);
+    cnk_rest_calls_gone(rest, waiter);
+    cnk_rest_users_gone(rest, waiter);
 }
 
-const cnk_node_paths cnk_node_admin_paths = {admin, openapi, cnk_node_search_change, gone};
+bool cnk_rest_path_is_fixed(const char *path) {
+    static const char *const fixed[] = {"/admin", "/health", "/metrics", "/openapi.json", "/ready"};
+    for (size_t i = 0; i < sizeof fixed / sizeof fixed[0]; i++)
+        if (strcmp(path, fixed[i]) == 0) return true;
+    return false;
+}

@@ -7,20 +7,24 @@
  * refusals. Texts of clients are cut at TEXT_MAX bytes, and escaped.
  *
  * Nothing waits for the file, and nothing is synced: after a crash of the machine the last lines may be missing. */
+#include "runtime/audit.h"
+
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 
 #include "base/error.h"
-#include "base/mem.h"
 #include "base/json.h"
+#include "base/mem.h"
 #include "base/siphash.h"
-#include "node/internal.h"
+#include "io/system.h"
+#include "runtime/runtime.h"
+#include "runtime/state.h"
 
 enum { LINES_MAX = 1000, TEXT_MAX = 256, WAITING_MAX = 8 << 20, SEEN = 256 };
 
-struct node_audit {
-    chronik_node *node;
+struct runtime_audit {
+    cnk_runtime *rt;
     chronik_file *file; /* NULL: lines go to the log */
     pthread_mutex_t mutex;
     cnk_writer waiting, writing; /* writing: the job's, while it is busy */
@@ -40,8 +44,8 @@ struct node_audit {
 /* ---- the file ---------------------------------------------------------------------------------------------------- */
 
 /* Appends what `writing` has. */
-static void write_lines(struct node_audit *a) {
-    const chronik_io *io = a->node->io;
+static void write_lines(struct runtime_audit *a) {
+    const chronik_io *io = a->rt->io;
     const struct iovec iov = {a->writing.data, a->writing.len};
     chronik_error why = CHRONIK_ERROR_INIT;
     uint64_t end = 0;
@@ -49,14 +53,14 @@ static void write_lines(struct node_audit *a) {
     int rc = io->disk_ops->size_get(io->disk, a->file, &why, &end); /* somebody may have truncated it */
     if (rc == 0) rc = io->disk_ops->write(io->disk, a->file, &iov, 1, end, &why);
     if (rc != 0 && !a->failed)
-        cnk_node_log(a->node, CHRONIK_LOG_ERROR, "the audit log cannot be written, and goes on without these lines: %s",
-                     why.text);
+        cnk_runtime_log(a->rt, CHRONIK_LOG_ERROR,
+                        "the audit log cannot be written, and goes on without these lines: %s", why.text);
     a->failed = rc != 0;
     a->writing.len = 0;
 }
 
 static int64_t write_waiting(chronik_job *job) {
-    struct node_audit *a = CNK_CONTAINER(job, struct node_audit, job);
+    struct runtime_audit *a = CNK_CONTAINER(job, struct runtime_audit, job);
     pthread_mutex_lock(&a->mutex);
     const cnk_writer empty = a->writing;
     a->writing = a->waiting;
@@ -66,20 +70,20 @@ static int64_t write_waiting(chronik_job *job) {
     return CHRONIK_JOB_DONE;
 }
 
-static void submit(struct node_audit *a);
+static void submit(struct runtime_audit *a);
 
 static void written(chronik_job *job) {
-    struct node_audit *a = CNK_CONTAINER(job, struct node_audit, job);
+    struct runtime_audit *a = CNK_CONTAINER(job, struct runtime_audit, job);
     pthread_mutex_lock(&a->mutex);
     a->busy = false;
     if (a->waiting.len > 0) submit(a);
     pthread_mutex_unlock(&a->mutex);
 }
 
-static void submit(struct node_audit *a) {
+static void submit(struct runtime_audit *a) {
     a->busy = true;
-    a->job = (chronik_job){.loop = a->node->shards[0].loop, .step = write_waiting, .done = written};
-    a->node->io->jobs_ops->submit(a->node->io->jobs, CHRONIK_LANE_BACKGROUND, &a->job);
+    a->job = (chronik_job){.loop = a->rt->shards[0].loop, .step = write_waiting, .done = written};
+    a->rt->io->jobs_ops->submit(a->rt->io->jobs, CHRONIK_LANE_BACKGROUND, &a->job);
 }
 
 /* ---- lines ------------------------------------------------------------------------------------------------------- */
@@ -112,7 +116,8 @@ static void put_number(cnk_writer *w, const char *name, uint64_t value) {
 }
 
 /* False: it is only counted. */
-static bool is_said(struct node_audit *a, const cnk_writer *body, bool change, int64_t now_ms, unsigned *ret_repeated) {
+static bool is_said(struct runtime_audit *a, const cnk_writer *body, bool change, int64_t now_ms,
+                    unsigned *ret_repeated) {
     const uint64_t what = cnk_siphash_of(a->secret, body->data, body->len).part[0];
     const size_t at = what % SEEN;
     const bool same = a->seen[at].what == what;
@@ -146,7 +151,7 @@ static void put_event(cnk_writer *w, const cnk_audit *e) {
 }
 
 /* A line, to the log or to the file. False: there is no room. */
-static bool say(struct node_audit *a, const cnk_writer *body, int64_t now_ms, unsigned repeated) {
+static bool say(struct runtime_audit *a, const cnk_writer *body, int64_t now_ms, unsigned repeated) {
     cnk_writer *w = &a->waiting;
     if (w->len + body->len > WAITING_MAX) return false;
     const size_t from = w->len;
@@ -164,20 +169,20 @@ static bool say(struct node_audit *a, const cnk_writer *body, int64_t now_ms, un
         if (!a->busy && !a->settled) submit(a);
         return true;
     }
-    cnk_node_log(a->node, CHRONIK_LOG_INFO, "audit: %.*s", (int)(w->len - from - 1), (const char *)w->data + from);
+    cnk_runtime_log(a->rt, CHRONIK_LOG_INFO, "audit: %.*s", (int)(w->len - from - 1), (const char *)w->data + from);
     w->len = from;
     return true;
 }
 
 /* Any thread. */
 static void on_audit(void *arg, const cnk_audit *e) {
-    chronik_node *node = arg;
-    struct node_audit *a = node->audit;
+    cnk_runtime *rt = arg;
+    struct runtime_audit *a = rt->audit;
     uint8_t bytes[8 * (6 * TEXT_MAX + 32)]; /* a byte takes six at most */
-    const int64_t now_ms = cnk_node_wall_ms();
+    const int64_t now_ms = cnk_wall_ms();
     unsigned repeated;
     cnk_writer body;
-    if (strcmp(e->event, "refused") == 0) atomic_fetch_add(&node->rights_refused, 1);
+    if (strcmp(e->event, "refused") == 0) atomic_fetch_add(&rt->rights_refused, 1);
     if (!a) return;
     cnk_writer_fixed(&body, bytes, sizeof bytes);
     put_event(&body, e);
@@ -188,7 +193,7 @@ static void on_audit(void *arg, const cnk_audit *e) {
 }
 
 /* What has only been counted, at the end. */
-static void say_rest(struct node_audit *a) {
+static void say_rest(struct runtime_audit *a) {
     uint8_t bytes[64];
     cnk_writer body;
     for (size_t i = 0; i < SEEN; i++) a->unsaid += a->seen[i].repeated;
@@ -196,41 +201,41 @@ static void say_rest(struct node_audit *a) {
     cnk_writer_fixed(&body, bytes, sizeof bytes);
     put(&body, "event", cnk_text_of("end"));
     a->settled = true;
-    (void)say(a, &body, cnk_node_wall_ms(), 0);
+    (void)say(a, &body, cnk_wall_ms(), 0);
 }
 
 /* ---- opening and closing ------------------------------------------------------------------------------------------ */
 
-static int open_file(struct node_audit *a, const char *path, chronik_error *err) {
-    const chronik_io *io = a->node->io;
+static int open_file(struct runtime_audit *a, const char *path, chronik_error *err) {
+    const chronik_io *io = a->rt->io;
     const unsigned flags = CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE | CHRONIK_OPEN_PRIVATE;
     chronik_error why = CHRONIK_ERROR_INIT;
     const int rc = io->disk_ops->open(io->disk, path, flags, &why, &a->file);
     return rc ? cnk_error(err, rc, 0, "audit.log: %s", why.text) : 0;
 }
 
-int cnk_node_audit_open(chronik_node *node, chronik_error *err) {
-    const char *path = cnk_conf_text(node->conf, CNK_CONF_AUDIT_LOG);
-    cnk_authorizer *to = &node->authorizer;
-    *to = (cnk_authorizer){.enforced = cnk_conf_text(node->conf, CNK_CONF_AUTHORIZER)[0] != 0,
-                           .open = cnk_conf_bool(node->conf, CNK_CONF_ALLOW_IF_NO_ACL),
-                           .super_users = cnk_conf_text(node->conf, CNK_CONF_SUPER_USERS)};
+int cnk_runtime_audit_open(cnk_runtime *rt, chronik_error *err) {
+    const char *path = cnk_conf_text(rt->conf, CNK_CONF_AUDIT_LOG);
+    cnk_authorizer *to = &rt->authorizer;
+    *to = (cnk_authorizer){.enforced = cnk_conf_text(rt->conf, CNK_CONF_AUTHORIZER)[0] != 0,
+                           .open = cnk_conf_bool(rt->conf, CNK_CONF_ALLOW_IF_NO_ACL),
+                           .super_users = cnk_conf_text(rt->conf, CNK_CONF_SUPER_USERS)};
     to->audit = to->enforced || path[0] ? on_audit : NULL;
-    to->audit_arg = node;
+    to->audit_arg = rt;
     if (!path[0]) return 0;
-    struct node_audit *a = cnk_calloc(1, sizeof *a);
+    struct runtime_audit *a = cnk_calloc(1, sizeof *a);
     if (!a) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
-    a->node = node;
+    a->rt = rt;
     pthread_mutex_init(&a->mutex, NULL);
     cnk_writer_growing(&a->waiting, 0);
     cnk_writer_growing(&a->writing, 0);
-    node->io->entropy(node->io->entropy_self, a->secret, sizeof a->secret);
-    node->audit = a;
+    rt->io->entropy(rt->io->entropy_self, a->secret, sizeof a->secret);
+    rt->audit = a;
     return strcmp(path, "log") == 0 ? 0 : open_file(a, path, err);
 }
 
-bool cnk_node_audit_settled(chronik_node *node) {
-    struct node_audit *a = node->audit;
+bool cnk_runtime_audit_settled(cnk_runtime *rt) {
+    struct runtime_audit *a = rt->audit;
     if (!a) return true;
     pthread_mutex_lock(&a->mutex);
     a->settled = !a->busy; /* what still comes is written at the end */
@@ -239,17 +244,17 @@ bool cnk_node_audit_settled(chronik_node *node) {
     return settled;
 }
 
-void cnk_node_audit_close(chronik_node *node) {
-    struct node_audit *a = node->audit;
+void cnk_runtime_audit_close(cnk_runtime *rt) {
+    struct runtime_audit *a = rt->audit;
     if (!a) return;
     if (a->file) {
         say_rest(a);
         write_waiting(&a->job);
-        node->io->disk_ops->close(node->io->disk, a->file);
+        rt->io->disk_ops->close(rt->io->disk, a->file);
     }
     cnk_writer_free(&a->waiting);
     cnk_writer_free(&a->writing);
     pthread_mutex_destroy(&a->mutex);
     cnk_free(a);
-    node->audit = NULL;
+    rt->audit = NULL;
 }

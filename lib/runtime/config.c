@@ -1,4 +1,6 @@
 /* The public face of lib/conf: chronik_config and the table of options. */
+#include "runtime/config.h"
+
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -6,7 +8,6 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "io/posix.h"
-#include "node/internal.h"
 
 struct chronik_config {
     cnk_conf *conf;

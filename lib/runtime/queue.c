@@ -1,9 +1,12 @@
 /* The host's queue of events: a list under a mutex, and a descriptor that is readable while the list holds anything. Any
  * thread may push and poll. Events are allocated by those who push them (with the call they answer, mostly), so that
  * pushing cannot fail; the number of calls is bounded, and so is that of log lines. */
+#include "runtime/queue.h"
+
 #include <errno.h>
 #include <poll.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -12,8 +15,8 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "base/process.h"
 #include "io/system.h"
-#include "node/internal.h"
 
 struct chronik_queue {
     uint32_t process;

@@ -1,14 +1,20 @@
 /* A node's object store; and chronik_store_check, which tries one out. */
-#include <chronik/store.h>
+#include "runtime/store.h"
+
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
 
+#include <chronik/io_posix.h>
+#include <chronik/store.h>
+
 #include "backup/backup.h"
 #include "base/error.h"
 #include "base/mem.h"
-#include "node/internal.h"
+#include "runtime/config.h"
+#include "runtime/runtime.h"
+#include "runtime/state.h"
 #include "store/store.h"
 
 enum { URL_BYTES = 4096, LINE_BYTES = 200, TIMEOUT_MS = 15000 }; /* who looks on wants to know soon */
@@ -16,7 +22,7 @@ enum { READ_TIMEOUT_MS = 15000 }; /* clients wait for 30 s, and try again after 
 enum { CURRENT_MS = 1800000 };    /* an older copy may name segments that retention has deleted */
 enum { START_TIMEOUT_MS = 5000 }; /* a store that is down must not keep a node down */
 
-const char *cnk_node_time_text(int64_t ms, char ret_text[CNK_TIME_TEXT]) {
+const char *cnk_runtime_time_text(int64_t ms, char ret_text[CNK_TIME_TEXT]) {
     const time_t seconds = (time_t)(ms / 1000);
     struct tm utc;
     strftime(ret_text, CNK_TIME_TEXT, "%Y-%m-%d %H:%M:%S UTC", gmtime_r(&seconds, &utc));
@@ -62,7 +68,7 @@ static int show_copy(const cnk_store *store, const cnk_backup_copy *copy, bool n
     char text[LINE_BYTES], when[CNK_TIME_TEXT], id[CNK_UUID_TEXT_SIZE];
     cnk_uuid_format(&copy->directory_id, id);
     snprintf(text, sizeof text, "%s copy is as of %s, of directory %s%s", newest ? "the newest" : "another",
-             cnk_node_time_text(copy->moment_ms, when), id,
+             cnk_runtime_time_text(copy->moment_ms, when), id,
              copy->superseded > copy->recoveries ? ", which has been recovered since" : "");
     line(arg, text);
     const int rc = cnk_backup_look(store->ops, store->self, copy, verify, err, &result);
@@ -94,135 +100,137 @@ int chronik_store_backup(const chronik_config *config, const char *url, int veri
 
 /* ---- the node's ------------------------------------------------------------------------------------------------------ */
 
-static void on_told(void *arg, const char *text) { cnk_node_log(arg, CHRONIK_LOG_WARN, "the object store: %s", text); }
+static void on_told(void *arg, const char *text) {
+    cnk_runtime_log(arg, CHRONIK_LOG_WARN, "the object store: %s", text);
+}
 
 /* On the disk that has the packs already, a directory that was not asked for as a store would only take their space again. */
-static bool is_same_disk(const chronik_node *node, const char *url) {
+static bool is_same_disk(const cnk_runtime *rt, const char *url) {
     struct stat here, there;
-    return !cnk_conf_text(node->conf, CNK_CONF_STORE_URL)[0] && !strstr(url, "://") &&
-           stat(cnk_conf_text(node->conf, CNK_CONF_DATA_DIR), &here) == 0 && stat(url, &there) == 0 &&
+    return !cnk_conf_text(rt->conf, CNK_CONF_STORE_URL)[0] && !strstr(url, "://") &&
+           stat(cnk_conf_text(rt->conf, CNK_CONF_DATA_DIR), &here) == 0 && stat(url, &there) == 0 &&
            here.st_dev == there.st_dev;
 }
 
 /* Only the store's answer stops the start: it is not this node's, or the node has a successor. Every upload and copy asks again. */
-int cnk_node_store_claim(chronik_node *node, chronik_error *err) {
-    const cnk_identity *id = &node->identity;
+int cnk_runtime_store_claim(cnk_runtime *rt, chronik_error *err) {
+    const cnk_identity *id = &rt->identity;
     char url[URL_BYTES];
     chronik_error why = CHRONIK_ERROR_INIT;
     cnk_store_options options;
     cnk_store store = {0};
     bool unprotected = false;
-    if (!node->store.ops || cnk_store_url_of(node->conf, url, sizeof url)) return 0;
-    cnk_store_options_of(node->conf, &options);
+    if (!rt->store.ops || cnk_store_url_of(rt->conf, url, sizeof url)) return 0;
+    cnk_store_options_of(rt->conf, &options);
     options.timeout_ms = START_TIMEOUT_MS;
     int rc = cnk_store_open(url, &options, &why, &store);
     if (!rc)
-        rc = cnk_backup_claim(store.ops, store.self, &id->cluster_id, node->peer_count ? NULL : &id->directory_id,
-                              node->tier, &why, &unprotected);
+        rc = cnk_backup_claim(store.ops, store.self, &id->cluster_id, rt->peer_count ? NULL : &id->directory_id,
+                              rt->tier, &why, &unprotected);
     if (!rc) rc = cnk_backup_superseded(store.ops, store.self, &id->directory_id, id->recoveries, &why);
     cnk_store_close(&store);
     if (rc == CHRONIK_EEXIST || rc == CHRONIK_EFENCED)
         return cnk_error(err, CHRONIK_EACCES, 0, "the object store cannot be used: %s", why.text);
     if (rc)
-        cnk_node_log(node, CHRONIK_LOG_WARN, "the object store cannot be used now, and will be tried again: %s",
-                     why.text);
+        cnk_runtime_log(rt, CHRONIK_LOG_WARN, "the object store cannot be used now, and will be tried again: %s",
+                        why.text);
     if (unprotected)
-        cnk_node_log(node, CHRONIK_LOG_WARN,
-                     "%s is unprotected against a second cluster: it ignores put if absent. Make sure that no other "
-                     "cluster uses it",
-                     url);
+        cnk_runtime_log(rt, CHRONIK_LOG_WARN,
+                        "%s is unprotected against a second cluster: it ignores put if absent. Make sure that no other "
+                        "cluster uses it",
+                        url);
     return 0;
 }
 
-int cnk_node_store_open(chronik_node *node, chronik_error *err) {
+int cnk_runtime_store_open(cnk_runtime *rt, chronik_error *err) {
     char url[URL_BYTES];
     cnk_store_options options;
     int rc = 0;
-    if (cnk_store_wanted(node->conf)) {
-        if (node->io->net_ops->size < sizeof(chronik_net_ops))
+    if (cnk_store_wanted(rt->conf)) {
+        if (rt->io->net_ops->size < sizeof(chronik_net_ops))
             return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
                              "an object store needs the lane of jobs that wait for other machines, which the host's io "
                              "does not have");
-        if (cnk_store_url_of(node->conf, url, sizeof url))
+        if (cnk_store_url_of(rt->conf, url, sizeof url))
             return cnk_error(err, CHRONIK_EINVAL, 0, "the object store has too long a name");
-        cnk_store_options_of(node->conf, &options);
-        atomic_store(&node->store_given_up, false);
-        atomic_store(&node->store_reads_given_up, false);
-        options.given_up = &node->store_given_up;
+        cnk_store_options_of(rt->conf, &options);
+        atomic_store(&rt->remote.given_up, false);
+        atomic_store(&rt->remote.reads_given_up, false);
+        options.given_up = &rt->remote.given_up;
         options.tell = on_told;
-        options.tell_arg = node;
-        if (is_same_disk(node, url))
-            cnk_node_log(node, CHRONIK_LOG_WARN,
-                         "%s is on the data directory's own disk, where everything would be stored twice: it is not "
-                         "used. To have it all the same, set object.store.url=file://%s",
-                         url, url);
+        options.tell_arg = rt;
+        if (is_same_disk(rt, url))
+            cnk_runtime_log(rt, CHRONIK_LOG_WARN,
+                            "%s is on the data directory's own disk, where everything would be stored twice: it is not "
+                            "used. To have it all the same, set object.store.url=file://%s",
+                            url, url);
         else
-            rc = cnk_store_open(url, &options, err, &node->store);
+            rc = cnk_store_open(url, &options, err, &rt->store);
         options.timeout_ms = READ_TIMEOUT_MS;
-        options.given_up = &node->store_reads_given_up;
+        options.given_up = &rt->remote.reads_given_up;
         options.tell = NULL;
-        if (!rc && node->store.ops) rc = cnk_store_open(url, &options, err, &node->store_to_read);
-        node->store_kind = cnk_store_kind(url);
+        if (!rc && rt->store.ops) rc = cnk_store_open(url, &options, err, &rt->store_to_read);
+        rt->remote.kind = cnk_store_kind(url);
     }
-    const bool ahead = cnk_conf_int(node->conf, CNK_CONF_JOBS) == 0; /* inline jobs would hold up the loop */
-    if (!rc && (rc = cnk_objects_new(node->io, &node->store_to_read, ahead, &node->objects)) != 0)
+    const bool ahead = cnk_conf_int(rt->conf, CNK_CONF_JOBS) == 0; /* inline jobs would hold up the loop */
+    if (!rc && (rc = cnk_objects_new(rt->io, &rt->store_to_read, ahead, &rt->objects)) != 0)
         cnk_error(err, rc, 0, "out of memory");
     return rc;
 }
 
 /* The last copy may take three quarters of the stop's time. Inline jobs would hold up the loop for longer. */
-void cnk_node_store_stop(chronik_node *node, int deadline_ms) {
-    const chronik_loop *loop = node->shards[0].loop;
-    const bool copies = node->store.ops && cnk_conf_int(node->conf, CNK_CONF_STORE_BACKUP) > 0 && deadline_ms > 0 &&
-                        cnk_conf_int(node->conf, CNK_CONF_JOBS) == 0 && atomic_load(&node->state) == NODE_READY;
-    node->last_copy_until_ns = copies ? loop->ops->now_ns(loop->self) + (uint64_t)deadline_ms * 750000u : 0;
-    node->last_copy_ms = 0;
-    atomic_store(&node->store_reads_given_up, true);
-    atomic_store(&node->store_given_up, !copies);
+void cnk_runtime_store_stop(cnk_runtime *rt, int deadline_ms) {
+    const chronik_loop *loop = rt->shards[0].loop;
+    const bool copies = rt->store.ops && cnk_conf_int(rt->conf, CNK_CONF_STORE_BACKUP) > 0 && deadline_ms > 0 &&
+                        cnk_conf_int(rt->conf, CNK_CONF_JOBS) == 0 && atomic_load(&rt->state) == CNK_RUNTIME_READY;
+    rt->remote.last_copy_until_ns = copies ? loop->ops->now_ns(loop->self) + (uint64_t)deadline_ms * 750000u : 0;
+    rt->remote.last_copy_ms = 0;
+    atomic_store(&rt->remote.reads_given_up, true);
+    atomic_store(&rt->remote.given_up, !copies);
 }
 
 /* Why the stop goes on without the copy; "": it has the copy; NULL: it waits. */
-static const char *last_copy_outcome(const chronik_node *node) {
-    const chronik_loop *loop = node->shards[0].loop;
-    const char *failure = cnk_broker_copy_failure(node->broker);
+static const char *last_copy_outcome(const cnk_runtime *rt, bool overdue) {
+    const chronik_loop *loop = rt->shards[0].loop;
+    const char *failure = cnk_broker_copy_failure(rt->broker);
     chronik_error fenced;
-    cnk_wal_fenced_by(node->wal, &fenced);
-    if (node->last_copy_ms > 0 && cnk_broker_copied_ms(node->broker) >= node->last_copy_ms) return "";
-    if (node->last_copy_ms > 0 && failure[0]) return failure;
+    cnk_wal_fenced_by(rt->wal, &fenced);
+    if (rt->remote.last_copy_ms > 0 && cnk_broker_copied_ms(rt->broker) >= rt->remote.last_copy_ms) return "";
+    if (rt->remote.last_copy_ms > 0 && failure[0]) return failure;
     if (fenced.code) return "the node is fenced";
-    const bool late = loop->ops->now_ns(loop->self) >= node->last_copy_until_ns || node->stop_deadline_ns == UINT64_MAX;
+    const bool late = loop->ops->now_ns(loop->self) >= rt->remote.last_copy_until_ns || overdue;
     return late ? "the time is over, which shutdown.timeout.ms sets" : NULL;
 }
 
-bool cnk_node_store_copies(chronik_node *node, bool quiet) {
-    const chronik_loop *loop = node->shards[0].loop;
-    if (node->last_copy_until_ns == 0) return false;
-    const char *outcome = last_copy_outcome(node);
-    if (!outcome && quiet && node->last_copy_ms == 0) {
-        node->last_copy_ms = loop->ops->wall_ms(loop->self);
-        (void)cnk_broker_copy_now(node->broker);
+bool cnk_runtime_store_copies(cnk_runtime *rt, bool quiet, bool overdue) {
+    const chronik_loop *loop = rt->shards[0].loop;
+    if (rt->remote.last_copy_until_ns == 0) return false;
+    const char *outcome = last_copy_outcome(rt, overdue);
+    if (!outcome && quiet && rt->remote.last_copy_ms == 0) {
+        rt->remote.last_copy_ms = loop->ops->wall_ms(loop->self);
+        (void)cnk_broker_copy_now(rt->broker);
     }
     if (!outcome) return true;
     if (outcome[0])
-        cnk_node_log(node, CHRONIK_LOG_WARN, "the object store gets no last copy, so keep this disk: %s", outcome);
-    node->last_copy_until_ns = 0;
-    atomic_store(&node->store_given_up, true);
+        cnk_runtime_log(rt, CHRONIK_LOG_WARN, "the object store gets no last copy, so keep this disk: %s", outcome);
+    rt->remote.last_copy_until_ns = 0;
+    atomic_store(&rt->remote.given_up, true);
     return false;
 }
 
-void cnk_node_store_close(chronik_node *node) {
-    cnk_objects_free(node->objects);
-    node->objects = NULL;
-    cnk_store_close(&node->store_to_read);
-    cnk_store_close(&node->store);
+void cnk_runtime_store_close(cnk_runtime *rt) {
+    cnk_objects_free(rt->objects);
+    rt->objects = NULL;
+    cnk_store_close(&rt->store_to_read);
+    cnk_store_close(&rt->store);
 }
 
-const char *cnk_node_store_name(const chronik_node *node) { return node->store.ops ? node->store_kind : NULL; }
+const char *cnk_runtime_store_name(const cnk_runtime *rt) { return rt->store.ops ? rt->remote.kind : NULL; }
 
-uint64_t cnk_node_store_local_bytes(const chronik_node *node) {
+uint64_t cnk_runtime_store_local_bytes(const cnk_runtime *rt) {
     chronik_disk_space space = {0};
-    const uint64_t bytes = (uint64_t)cnk_conf_int(node->conf, CNK_CONF_STORE_LOCAL);
-    if (!node->store.ops || bytes > 0) return bytes;
-    (void)node->io->disk_ops->space(node->io->disk, cnk_conf_text(node->conf, CNK_CONF_DATA_DIR), NULL, &space);
+    const uint64_t bytes = (uint64_t)cnk_conf_int(rt->conf, CNK_CONF_STORE_LOCAL);
+    if (!rt->store.ops || bytes > 0) return bytes;
+    (void)rt->io->disk_ops->space(rt->io->disk, cnk_conf_text(rt->conf, CNK_CONF_DATA_DIR), NULL, &space);
     return space.total_bytes / 2;
 }

@@ -7,19 +7,30 @@
  * histogram, metrics.topics.max topics; the topics seen are remembered in some 100 bytes each.
  *
  * Owner: shard 0's thread. */
+#include "telemetry/metrics.h"
+
 #include <inttypes.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
-#include "node/internal.h"
-#include "telemetry/metrics.h"
+#include "base/prometheus.h"
+#include "base/put.h"
+#include "query/metrics.h"
+#include "runtime/runtime.h"
+#include "runtime/state.h"
+#include "runtime/store.h"
+#include "telemetry/metrics_process.h"
+#include "telemetry/metrics_topics.h"
+#include "telemetry/span_export.h"
+#include "telemetry/telemetry.h"
+#include "transport/transport.h"
 
-typedef struct node_metrics {
+typedef struct telemetry_metrics {
     metrics_topics topics;
     double started; /* the process, Unix time; 0: not known */
-} node_metrics;
+} telemetry_metrics;
 
 enum { BUDGET_PRODUCE, BUDGET_CONTROL, BUDGET_SESSIONS, BUDGET_HOT, BUDGET_COLD, BUDGET_UNSYNCED, BUDGETS };
 
@@ -214,124 +225,129 @@ static void add_budgets(cnk_kafka_use *b, const cnk_shard_stats *one, const cnk_
     add_use(&b[BUDGET_COLD], one->cold.limit, one->cold.used, one->cold.refused);
 }
 
-static void gather(const chronik_node *node, totals *t) {
-    *t = (totals){.connections = atomic_load(&node->connections), .ready = atomic_load(&node->state) == NODE_READY};
-    for (size_t i = 0; i < node->shard_count; i++) {
-        const node_shard *s = &node->shards[i];
+static void gather(const cnk_telemetry *telemetry, totals *t) {
+    *t = (totals){.connections = atomic_load(&telemetry->transport->connections),
+                  .ready = atomic_load(&telemetry->rt->state) == CNK_RUNTIME_READY};
+    for (size_t i = 0; i < telemetry->rt->shard_count; i++) {
+        const cnk_transport_shard *s = &telemetry->transport->shards[i];
         cnk_shard_stats one;
-        cnk_shard_stats_get(s->broker, &one);
+        cnk_shard_stats_get(s->base->broker, &one);
         add_shard(&t->broker, &one);
         add_budgets(t->budgets, &one, s->kafka);
         t->received_bytes += cnk_counter_get(&s->received_bytes);
         t->sent_bytes += cnk_counter_get(&s->sent_bytes);
         t->accepted += cnk_counter_get(&s->accepted);
     }
-    cnk_broker_members_get(node->broker, &t->members);
-    cnk_wal_stats_get(node->wal, &t->wal);
-    cnk_tier_stats_get(node->tier, &t->tier);
+    cnk_broker_members_get(telemetry->rt->broker, &t->members);
+    cnk_wal_stats_get(telemetry->rt->wal, &t->wal);
+    cnk_tier_stats_get(telemetry->rt->tier, &t->tier);
     add_use(&t->budgets[BUDGET_UNSYNCED], t->wal.unsynced_bytes_max, t->wal.unsynced_bytes, t->wal.unsynced_refused);
     t->storage_bytes = t->wal.bytes_on_disk + t->tier.pack_bytes;
     t->wal_full = t->wal.full;
-    const cnk_meta_acls *acls = cnk_shard_image(node->shards[0].broker)->acls;
+    const cnk_meta_acls *acls = cnk_shard_image(telemetry->rt->shards[0].broker)->acls;
     t->acls = acls ? acls->count : 0;
-    t->rights_refused = atomic_load(&node->rights_refused);
-    cnk_node_tracing_count(node, &t->spans_sent, &t->spans_dropped);
+    t->rights_refused = atomic_load(&telemetry->rt->rights_refused);
+    cnk_telemetry_tracing_count(telemetry, &t->spans_sent, &t->spans_dropped);
     t->fenced = t->wal.fenced;
     t->paused = t->tier.paused;
-    t->damaged = t->broker.damaged_places + atomic_load(&node->damaged);
+    t->damaged = t->broker.damaged_places + atomic_load(&telemetry->rt->disk.damaged);
 }
 
 static void put_plain(cnk_writer *w, const totals *t) {
     for (size_t i = 0; i < sizeof plain / sizeof plain[0]; i++) {
         uint64_t value;
         memcpy(&value, (const char *)t + plain[i].at, sizeof value);
-        cnk_metrics_one(w, plain[i].name, plain[i].type, plain[i].help, value);
+        cnk_prometheus_one(w, plain[i].name, plain[i].type, plain[i].help, value);
     }
 }
 
 static void put_histograms(cnk_writer *w, const totals *t) {
-    cnk_metrics_head(w, "chronik_produce_latency_seconds", "histogram", "From a produce request to its answer.");
-    cnk_metrics_latency(w, "chronik_produce_latency_seconds", "", &t->broker.produce_latency);
-    cnk_metrics_head(w, "chronik_fetch_latency_seconds", "histogram",
-                     "From a fetch to its answer, with the time that it waited for data.");
-    cnk_metrics_latency(w, "chronik_fetch_latency_seconds", "", &t->broker.fetch_latency);
-    cnk_metrics_head(w, "chronik_wal_sync_latency_seconds", "histogram", "How long syncs of the write-ahead log took.");
-    cnk_metrics_latency(w, "chronik_wal_sync_latency_seconds", "", &t->wal.sync_latency);
-    cnk_metrics_sizes(w, "chronik_wal_sync_entries", "Entries that one sync has made durable.", &t->wal.sync_rows);
-    cnk_metrics_sizes(w, "chronik_wal_sync_bytes", "Bytes of entries that one sync has made durable.",
-                      &t->wal.sync_bytes);
+    cnk_prometheus_head(w, "chronik_produce_latency_seconds", "histogram", "From a produce request to its answer.");
+    cnk_prometheus_latency(w, "chronik_produce_latency_seconds", "", &t->broker.produce_latency);
+    cnk_prometheus_head(w, "chronik_fetch_latency_seconds", "histogram",
+                        "From a fetch to its answer, with the time that it waited for data.");
+    cnk_prometheus_latency(w, "chronik_fetch_latency_seconds", "", &t->broker.fetch_latency);
+    cnk_prometheus_head(w, "chronik_wal_sync_latency_seconds", "histogram",
+                        "How long syncs of the write-ahead log took.");
+    cnk_prometheus_latency(w, "chronik_wal_sync_latency_seconds", "", &t->wal.sync_latency);
+    cnk_prometheus_sizes(w, "chronik_wal_sync_entries", "Entries that one sync has made durable.", &t->wal.sync_rows);
+    cnk_prometheus_sizes(w, "chronik_wal_sync_bytes", "Bytes of entries that one sync has made durable.",
+                         &t->wal.sync_bytes);
 }
 
 static void put_groups(cnk_writer *w, const cnk_coord_stats *groups) {
-    cnk_metrics_head(w, "chronik_groups", "gauge", "Groups, by state.");
+    cnk_prometheus_head(w, "chronik_groups", "gauge", "Groups, by state.");
     for (size_t i = 0; i < CNK_COORD_STATES; i++) {
-        cnk_metrics_series(w, "chronik_groups", "state", cnk_coord_state_names[i], strlen(cnk_coord_state_names[i]));
-        cnk_metrics_value(w, groups->groups[i]);
+        cnk_prometheus_series(w, "chronik_groups", "state", cnk_coord_state_names[i], strlen(cnk_coord_state_names[i]));
+        cnk_prometheus_value(w, groups->groups[i]);
     }
 }
 
 /* ---- requests, connections, memory ---------------------------------------------------------------------------------- */
 
 /* Only what has been asked for: the list stays short, and an old client stands out. */
-static void put_requests(cnk_writer *w, const chronik_node *node) {
+static void put_requests(cnk_writer *w, const cnk_telemetry *telemetry) {
     char text[256];
     size_t len = 0;
     const char *name;
-    cnk_metrics_head(w, "chronik_requests_total", "counter", "Requests of Kafka clients, by API and version.");
+    cnk_prometheus_head(w, "chronik_requests_total", "counter", "Requests of Kafka clients, by API and version.");
     for (size_t row = 0; (name = cnk_kafka_api_name(row, &len)) != NULL; row++)
         for (int v = 0; v < CNK_KAFKA_VERSIONS_MAX; v++) {
             uint64_t n = 0;
-            for (size_t i = 0; i < node->shard_count; i++)
-                n += cnk_counter_get(&node->shards[i].counts.requests[row][v]);
+            for (size_t i = 0; i < telemetry->rt->shard_count; i++)
+                n += cnk_counter_get(&telemetry->transport->shards[i].counts.requests[row][v]);
             if (n == 0) continue;
             snprintf(text, sizeof text, "chronik_requests_total{api=\"%.*s\",version=\"%d\"} %" PRIu64 "\n", (int)len,
                      name, v, n);
             cnk_put(w, text);
         }
-    cnk_metrics_head(
+    cnk_prometheus_head(
         w, "chronik_request_latency_seconds", "histogram",
         "From the end of a request's header to its answer, by API; a fetch may wait for data, a member for its group.");
     for (size_t row = 0; (name = cnk_kafka_api_name(row, &len)) != NULL; row++) {
         cnk_latency_counts l = {{0}, 0};
         uint64_t n = 0;
-        for (size_t i = 0; i < node->shard_count; i++) cnk_latency_read(&node->shards[i].counts.latency[row], &l);
+        for (size_t i = 0; i < telemetry->rt->shard_count; i++)
+            cnk_latency_read(&telemetry->transport->shards[i].counts.latency[row], &l);
         for (size_t b = 0; b < CNK_LATENCY_BUCKETS; b++) n += l.buckets[b];
         snprintf(text, sizeof text, "api=\"%.*s\",", (int)len, name);
-        if (n > 0) cnk_metrics_latency(w, "chronik_request_latency_seconds", text, &l);
+        if (n > 0) cnk_prometheus_latency(w, "chronik_request_latency_seconds", text, &l);
     }
 }
 
-static void put_closed(cnk_writer *w, const chronik_node *node) {
-    static const char *const names[NODE_CLOSE_REASONS] = {
-        [NODE_CLOSE_PEER] = "peer",         [NODE_CLOSE_PROTOCOL] = "protocol", [NODE_CLOSE_SLOW] = "slow",
-        [NODE_CLOSE_MEMORY] = "memory",     [NODE_CLOSE_IDLE] = "idle",         [NODE_CLOSE_SHUTDOWN] = "shutdown",
-        [NODE_CLOSE_LIMIT] = "connections", [NODE_CLOSE_CUT_OFF] = "cut_off"};
-    cnk_metrics_head(w, "chronik_closed_connections_total", "counter", "Connections closed, by reason.");
-    for (size_t why = 0; why < NODE_CLOSE_REASONS; why++) {
+static void put_closed(cnk_writer *w, const cnk_telemetry *telemetry) {
+    static const char *const names[TRANSPORT_CLOSE_REASONS] = {
+        [TRANSPORT_CLOSE_PEER] = "peer",         [TRANSPORT_CLOSE_PROTOCOL] = "protocol",
+        [TRANSPORT_CLOSE_SLOW] = "slow",         [TRANSPORT_CLOSE_MEMORY] = "memory",
+        [TRANSPORT_CLOSE_IDLE] = "idle",         [TRANSPORT_CLOSE_SHUTDOWN] = "shutdown",
+        [TRANSPORT_CLOSE_LIMIT] = "connections", [TRANSPORT_CLOSE_CUT_OFF] = "cut_off"};
+    cnk_prometheus_head(w, "chronik_closed_connections_total", "counter", "Connections closed, by reason.");
+    for (size_t why = 0; why < TRANSPORT_CLOSE_REASONS; why++) {
         uint64_t n = 0;
-        for (size_t i = 0; i < node->shard_count; i++) n += cnk_counter_get(&node->shards[i].closed_for[why]);
-        cnk_metrics_series(w, "chronik_closed_connections_total", "reason", names[why], strlen(names[why]));
-        cnk_metrics_value(w, n);
+        for (size_t i = 0; i < telemetry->rt->shard_count; i++)
+            n += cnk_counter_get(&telemetry->transport->shards[i].closed_for[why]);
+        cnk_prometheus_series(w, "chronik_closed_connections_total", "reason", names[why], strlen(names[why]));
+        cnk_prometheus_value(w, n);
     }
 }
 
-static void put_backends(cnk_writer *w, const chronik_node *node, const totals *t) {
+static void put_backends(cnk_writer *w, const cnk_telemetry *telemetry, const totals *t) {
     static const char name[] = "chronik_storage_backend_bytes";
-    const char *store = cnk_node_store_name(node);
-    cnk_metrics_head(w, name, "gauge", "Bytes on disk, and in the object store.");
-    cnk_metrics_series(w, name, "backend", "disk", 4);
-    cnk_metrics_value(w, t->storage_bytes);
+    const char *store = cnk_runtime_store_name(telemetry->rt);
+    cnk_prometheus_head(w, name, "gauge", "Bytes on disk, and in the object store.");
+    cnk_prometheus_series(w, name, "backend", "disk", 4);
+    cnk_prometheus_value(w, t->storage_bytes);
     if (!store) return;
-    cnk_metrics_series(w, name, "backend", store, strlen(store));
-    cnk_metrics_value(w, t->tier.segment_bytes);
+    cnk_prometheus_series(w, name, "backend", store, strlen(store));
+    cnk_prometheus_value(w, t->tier.segment_bytes);
 }
 
-static void put_backup(cnk_writer *w, const chronik_node *node) {
+static void put_backup(cnk_writer *w, const cnk_telemetry *telemetry) {
     static const char name[] = "chronik_backup_timestamp_seconds";
-    cnk_metrics_head(w, name, "gauge",
-                     "Unix time of the data directory's copy in the object store; 0: not since the start.");
+    cnk_prometheus_head(w, name, "gauge",
+                        "Unix time of the data directory's copy in the object store; 0: not since the start.");
     cnk_write_bytes(w, name, sizeof name - 1);
-    cnk_metrics_number(w, (double)cnk_broker_copied_ms(node->broker) / 1000);
+    cnk_prometheus_number(w, (double)cnk_broker_copied_ms(telemetry->rt->broker) / 1000);
 }
 
 static void put_budgets(cnk_writer *w, const cnk_kafka_use *uses) {
@@ -349,52 +365,53 @@ static void put_budgets(cnk_writer *w, const cnk_kafka_use *uses) {
          offsetof(cnk_kafka_use, refused)},
     };
     for (size_t r = 0; r < sizeof rows / sizeof rows[0]; r++) {
-        cnk_metrics_head(w, rows[r].name, rows[r].type, rows[r].help);
+        cnk_prometheus_head(w, rows[r].name, rows[r].type, rows[r].help);
         for (size_t i = 0; i < BUDGETS; i++) {
             uint64_t value;
             memcpy(&value, (const char *)&uses[i] + rows[r].at, sizeof value);
-            cnk_metrics_series(w, rows[r].name, "budget", names[i], strlen(names[i]));
-            cnk_metrics_value(w, value);
+            cnk_prometheus_series(w, rows[r].name, "budget", names[i], strlen(names[i]));
+            cnk_prometheus_value(w, value);
         }
     }
 }
 
 /* ---- all of it ------------------------------------------------------------------------------------------------------ */
 
-static node_metrics *remembered(chronik_node *node) {
-    if (!node->metrics && (node->metrics = cnk_calloc(1, sizeof *node->metrics)) != NULL)
-        node->metrics->started = cnk_metrics_process_started();
-    return node->metrics;
+static telemetry_metrics *remembered(cnk_telemetry *telemetry) {
+    if (!telemetry->metrics && (telemetry->metrics = cnk_calloc(1, sizeof *telemetry->metrics)) != NULL)
+        telemetry->metrics->started = cnk_telemetry_metrics_process_started();
+    return telemetry->metrics;
 }
 
-void cnk_node_metrics_put(chronik_node *node, cnk_writer *to) {
-    node_metrics *m = remembered(node);
+void cnk_telemetry_metrics_put(cnk_telemetry *telemetry, cnk_writer *to) {
+    telemetry_metrics *m = remembered(telemetry);
     totals t;
     if (!m) {
         to->error = CHRONIK_ENOMEM;
         return;
     }
-    gather(node, &t);
-    cnk_metrics_head(to, "chronik_build_info", "gauge", "1, with the version.");
-    cnk_metrics_series(to, "chronik_build_info", "version", CNK_VERSION, sizeof CNK_VERSION - 1);
-    cnk_metrics_value(to, 1);
+    gather(telemetry, &t);
+    cnk_prometheus_head(to, "chronik_build_info", "gauge", "1, with the version.");
+    cnk_prometheus_series(to, "chronik_build_info", "version", CNK_VERSION, sizeof CNK_VERSION - 1);
+    cnk_prometheus_value(to, 1);
     put_plain(to, &t);
     put_histograms(to, &t);
-    put_requests(to, node);
-    put_closed(to, node);
+    put_requests(to, telemetry);
+    put_closed(to, telemetry);
     put_groups(to, &t.broker.groups);
     put_budgets(to, t.budgets);
-    put_backends(to, node, &t);
-    put_backup(to, node);
-    cnk_node_searches_put(node, to);
-    if (cnk_node_was_ready(node))
-        cnk_metrics_topics(to, &m->topics, node->tier, cnk_shard_image(node->shards[0].broker),
-                           (size_t)cnk_conf_int(node->conf, CNK_CONF_METRICS_TOPICS));
-    cnk_metrics_process(to, m->started);
+    put_backends(to, telemetry, &t);
+    put_backup(to, telemetry);
+    cnk_query_metrics_put(telemetry->searches, to);
+    if (cnk_runtime_was_ready(telemetry->rt))
+        cnk_telemetry_metrics_topics(to, &m->topics, telemetry->rt->tier,
+                                     cnk_shard_image(telemetry->rt->shards[0].broker),
+                                     (size_t)cnk_conf_int(telemetry->rt->conf, CNK_CONF_METRICS_TOPICS));
+    cnk_telemetry_metrics_process(to, m->started);
 }
 
-void cnk_node_metrics_free(chronik_node *node) {
-    if (node->metrics) cnk_metrics_topics_free(&node->metrics->topics);
-    cnk_free(node->metrics);
-    node->metrics = NULL;
+void cnk_telemetry_metrics_free(cnk_telemetry *telemetry) {
+    if (telemetry->metrics) cnk_telemetry_metrics_topics_free(&telemetry->metrics->topics);
+    cnk_free(telemetry->metrics);
+    telemetry->metrics = NULL;
 }

@@ -1,4 +1,6 @@
 /* What /metrics tells of the process, under the names that Prometheus' own clients use. */
+#include "telemetry/metrics_process.h"
+
 #include <dirent.h>
 #include <stdio.h>
 #include <string.h>
@@ -6,8 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "node/internal.h"
-#include "telemetry/metrics.h"
+#include "base/prometheus.h"
+#include "base/put.h"
 
 static bool read_proc(const char *path, const char *begins, char *text, size_t size) {
     FILE *f = fopen(path, "re");
@@ -18,7 +20,7 @@ static bool read_proc(const char *path, const char *begins, char *text, size_t s
 }
 
 /* The 22nd field of /proc/self/stat, which comes after a name that may hold anything, is in ticks since the boot. */
-double cnk_metrics_process_started(void) {
+double cnk_telemetry_metrics_process_started(void) {
     char text[2048];
     unsigned long long ticks = 0, boot = 0;
     if (!read_proc("/proc/self/stat", "", text, sizeof text)) return 0;
@@ -40,7 +42,7 @@ static uint64_t open_files(void) {
     return n > 3 ? n - 3 : 0;
 }
 
-void cnk_metrics_process(cnk_writer *w, double started) {
+void cnk_telemetry_metrics_process(cnk_writer *w, double started) {
     struct rusage use = {0};
     struct rlimit files = {0, 0};
     char text[256];
@@ -49,15 +51,15 @@ void cnk_metrics_process(cnk_writer *w, double started) {
     getrusage(RUSAGE_SELF, &use);
     getrlimit(RLIMIT_NOFILE, &files);
     if (read_proc("/proc/self/statm", "", text, sizeof text)) sscanf(text, "%llu %llu", &pages, &resident);
-    cnk_metrics_head(w, "process_cpu_seconds_total", "counter", "CPU time of the process, user and system.");
+    cnk_prometheus_head(w, "process_cpu_seconds_total", "counter", "CPU time of the process, user and system.");
     cnk_put(w, "process_cpu_seconds_total");
-    cnk_metrics_number(w, (double)(use.ru_utime.tv_sec + use.ru_stime.tv_sec) +
-                              (double)(use.ru_utime.tv_usec + use.ru_stime.tv_usec) / 1e6);
-    cnk_metrics_one(w, "process_resident_memory_bytes", "gauge", "Resident memory of the process.", resident * page);
-    cnk_metrics_one(w, "process_virtual_memory_bytes", "gauge", "Virtual memory of the process.", pages * page);
-    cnk_metrics_one(w, "process_open_fds", "gauge", "Open file descriptors.", open_files());
-    cnk_metrics_one(w, "process_max_fds", "gauge", "Limit of open file descriptors.", (uint64_t)files.rlim_cur);
-    cnk_metrics_head(w, "process_start_time_seconds", "gauge", "When the process started, Unix time.");
+    cnk_prometheus_number(w, (double)(use.ru_utime.tv_sec + use.ru_stime.tv_sec) +
+                                 (double)(use.ru_utime.tv_usec + use.ru_stime.tv_usec) / 1e6);
+    cnk_prometheus_one(w, "process_resident_memory_bytes", "gauge", "Resident memory of the process.", resident * page);
+    cnk_prometheus_one(w, "process_virtual_memory_bytes", "gauge", "Virtual memory of the process.", pages * page);
+    cnk_prometheus_one(w, "process_open_fds", "gauge", "Open file descriptors.", open_files());
+    cnk_prometheus_one(w, "process_max_fds", "gauge", "Limit of open file descriptors.", (uint64_t)files.rlim_cur);
+    cnk_prometheus_head(w, "process_start_time_seconds", "gauge", "When the process started, Unix time.");
     cnk_put(w, "process_start_time_seconds");
-    cnk_metrics_number(w, started);
+    cnk_prometheus_number(w, started);
 }

@@ -1,12 +1,14 @@
 /* What /metrics tells of topics. The first metrics.topics.max of them that a look finds have series of their own, until they
  * are deleted; those of all others are added up as OTHER, which is no topic's name. So that this sum never goes down, it is
  * kept, and grows by what each of these topics has gained since the last look. */
+#include "telemetry/metrics_topics.h"
+
 #include <stddef.h>
 #include <string.h>
 
 #include "base/mem.h"
-#include "node/internal.h"
-#include "telemetry/metrics.h"
+#include "base/prometheus.h"
+#include "io/system.h"
 
 #define OTHER "(other)"
 
@@ -68,7 +70,7 @@ static void forget_gone(metrics_topics *m) {
 
 /* Internal topics are the coordinators' alone. */
 static void look_at_topics(metrics_topics *m, cnk_tier *tier, const cnk_meta_image *image, size_t named_max) {
-    const int64_t now_ms = cnk_node_wall_ms();
+    const int64_t now_ms = cnk_wall_ms();
     m->looks++;
     m->other.partitions = m->other.packed_bytes = m->other.oldest_s = m->other.held_s = 0;
     for (size_t i = 0; i < image->topic_count; i++) {
@@ -92,8 +94,8 @@ static void look_at_topics(metrics_topics *m, cnk_tier *tier, const cnk_meta_ima
     forget_gone(m);
 }
 
-void cnk_metrics_topics(cnk_writer *w, metrics_topics *m, cnk_tier *tier, const cnk_meta_image *image,
-                        size_t named_max) {
+void cnk_telemetry_metrics_topics(cnk_writer *w, metrics_topics *m, cnk_tier *tier, const cnk_meta_image *image,
+                                  size_t named_max) {
     static const struct {
         const char *name, *type, *help;
         size_t at;
@@ -116,22 +118,22 @@ void cnk_metrics_topics(cnk_writer *w, metrics_topics *m, cnk_tier *tier, const 
     look_at_topics(m, tier, image, named_max);
     for (size_t r = 0; r < sizeof rows / sizeof rows[0]; r++) {
         uint64_t value;
-        cnk_metrics_head(w, rows[r].name, rows[r].type, rows[r].help);
+        cnk_prometheus_head(w, rows[r].name, rows[r].type, rows[r].help);
         for (size_t i = 0; i < image->topic_count; i++) {
             const cnk_meta_topic *topic = image->by_name[i];
             const topic_seen *seen = cnk_map_get_bytes(&m->seen, topic->id.bytes, sizeof topic->id.bytes);
             if (!seen || !seen->named) continue;
             memcpy(&value, (const char *)&seen->counts + rows[r].at, sizeof value);
-            cnk_metrics_series(w, rows[r].name, "topic", topic->name, topic->name_len);
-            cnk_metrics_value(w, value);
+            cnk_prometheus_series(w, rows[r].name, "topic", topic->name, topic->name_len);
+            cnk_prometheus_value(w, value);
         }
         memcpy(&value, (const char *)&m->other + rows[r].at, sizeof value);
-        cnk_metrics_series(w, rows[r].name, "topic", OTHER, sizeof OTHER - 1);
-        cnk_metrics_value(w, value);
+        cnk_prometheus_series(w, rows[r].name, "topic", OTHER, sizeof OTHER - 1);
+        cnk_prometheus_value(w, value);
     }
 }
 
-void cnk_metrics_topics_free(metrics_topics *m) {
+void cnk_telemetry_metrics_topics_free(metrics_topics *m) {
     topic_seen *seen;
     for (size_t it = 0; (seen = cnk_map_next(&m->seen, &it)) != NULL;) cnk_free(seen);
     cnk_map_free(&m->seen);

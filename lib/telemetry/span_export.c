@@ -6,20 +6,23 @@
  * after STOP_MS.
  *
  * Owner: shard 0's thread; `batch`, `count`, `status`, `answer` and `why` are the job's while it is busy. */
+#include "telemetry/span_export.h"
+
 #include <stdio.h>
 #include <strings.h>
 
 #include "base/error.h"
 #include "base/mem.h"
-#include "node/internal.h"
+#include "runtime/state.h"
 #include "store/post.h"
+#include "telemetry/telemetry.h"
 #include "trace/trace.h"
 
 enum { HEADERS_MAX = 32, URL_BYTES = 4096, TRIES_MAX = 5, STOP_MS = 2000, PAUSE_MS_MIN = 10, TIMEOUT_MS_MAX = 600000 };
 enum { RETRY_S_MAX = 300 };
 
-typedef struct node_tracing {
-    chronik_node *node;
+typedef struct telemetry_tracing {
+    cnk_telemetry *telemetry;
     const chronik_loop *loop;
     cnk_poster poster;
     char url[URL_BYTES];
@@ -37,16 +40,16 @@ typedef struct node_tracing {
     uint64_t stop_ns; /* when to give up; 0: the node does not stop */
     bool busy, failing, flushed;
     atomic_bool given_up;
-} node_tracing;
+} telemetry_tracing;
 
 /* ---- sending ------------------------------------------------------------------------------------------------------- */
 
-static uint64_t in_ms(const node_tracing *t, uint64_t ms) {
+static uint64_t in_ms(const telemetry_tracing *t, uint64_t ms) {
     return t->loop->ops->now_ns(t->loop->self) + ms * 1000000u;
 }
 
-static void pause_sending(node_tracing *t) {
-    const uint64_t ms = (uint64_t)cnk_conf_int(t->node->conf, CNK_CONF_OTEL_DELAY);
+static void pause_sending(telemetry_tracing *t) {
+    const uint64_t ms = (uint64_t)cnk_conf_int(t->telemetry->rt->conf, CNK_CONF_OTEL_DELAY);
     const uint64_t pause_ms = (ms < PAUSE_MS_MIN ? PAUSE_MS_MIN : ms) << t->tries;
     const int64_t asked_s = t->answer.retry_s < RETRY_S_MAX ? t->answer.retry_s : RETRY_S_MAX;
     const uint64_t asked_ms = t->tries > 0 && asked_s > 0 ? (uint64_t)asked_s * 1000 : 0;
@@ -54,11 +57,11 @@ static void pause_sending(node_tracing *t) {
 }
 
 static int64_t post(chronik_job *job) {
-    node_tracing *t = CNK_CONTAINER(job, node_tracing, job);
+    telemetry_tracing *t = CNK_CONTAINER(job, telemetry_tracing, job);
     if (t->count == 0) {
         cnk_writer_free(&t->batch);
         cnk_writer_growing(&t->batch, 0);
-        t->count = cnk_tracer_take(t->node->tracer, &t->batch);
+        t->count = cnk_tracer_take(t->telemetry->rt->tracer, &t->batch);
     }
     if (t->count > 0)
         t->status =
@@ -66,19 +69,20 @@ static int64_t post(chronik_job *job) {
     return CHRONIK_JOB_DONE;
 }
 
-static void tell(node_tracing *t, bool failing) {
+static void tell(telemetry_tracing *t, bool failing) {
     if (failing == t->failing) return;
     t->failing = failing;
     if (!failing)
-        cnk_node_log(t->node, CHRONIK_LOG_INFO, "the collector takes traces again");
+        cnk_runtime_log(t->telemetry->rt, CHRONIK_LOG_INFO, "the collector takes traces again");
     else if (t->status < 0)
-        cnk_node_log(t->node, CHRONIK_LOG_WARN, "traces do not reach the collector: %s", t->why.text);
+        cnk_runtime_log(t->telemetry->rt, CHRONIK_LOG_WARN, "traces do not reach the collector: %s", t->why.text);
     else
-        cnk_node_log(t->node, CHRONIK_LOG_WARN, "the collector refuses traces with HTTP status %d", t->status);
+        cnk_runtime_log(t->telemetry->rt, CHRONIK_LOG_WARN, "the collector refuses traces with HTTP status %d",
+                        t->status);
 }
 
 /* ExportTraceServiceResponse.partial_success.rejected_spans: field 1 of field 1. */
-static size_t rejected_spans(const node_tracing *t) {
+static size_t rejected_spans(const telemetry_tracing *t) {
     cnk_reader in = cnk_reader_of(t->answer.head, sizeof t->answer.head);
     if (cnk_read_u8(&in) != 0x0a || cnk_read_uvarint(&in) == 0 || cnk_read_u8(&in) != 0x08) return 0;
     const size_t rejected = cnk_read_uvarint(&in);
@@ -86,7 +90,7 @@ static size_t rejected_spans(const node_tracing *t) {
 }
 
 /* OTLP names the answers after which a client tries again. */
-static void take_result(node_tracing *t) {
+static void take_result(telemetry_tracing *t) {
     const bool taken = t->status / 100 == 2;
     const bool passing = t->status < 0 || t->status == 429 || (t->status >= 502 && t->status <= 504);
     tell(t, !taken);
@@ -98,26 +102,26 @@ static void take_result(node_tracing *t) {
 }
 
 static void on_posted(chronik_job *job) {
-    node_tracing *t = CNK_CONTAINER(job, node_tracing, job);
+    telemetry_tracing *t = CNK_CONTAINER(job, telemetry_tracing, job);
     t->busy = false;
     if (t->count > 0) take_result(t);
     if (t->timer) pause_sending(t);
 }
 
 static void send_batch(void *arg) {
-    node_tracing *t = arg;
+    telemetry_tracing *t = arg;
     t->busy = true;
     t->job = (chronik_job){.loop = t->loop, .step = post, .done = on_posted};
-    t->node->io->jobs_ops->submit(t->node->io->jobs, CHRONIK_LANE_REMOTE, &t->job);
+    t->telemetry->rt->io->jobs_ops->submit(t->telemetry->rt->io->jobs, CHRONIK_LANE_REMOTE, &t->job);
 }
 
-static void timer_end(node_tracing *t) {
+static void timer_end(telemetry_tracing *t) {
     if (t->timer) t->loop->ops->timer_free(t->loop->self, t->timer);
     t->timer = NULL;
 }
 
-bool cnk_node_tracing_settled(chronik_node *node) {
-    node_tracing *t = node->tracing;
+bool cnk_telemetry_tracing_settled(cnk_telemetry *telemetry) {
+    telemetry_tracing *t = telemetry->tracing;
     if (!t) return true;
     timer_end(t);
     if (!t->stop_ns) t->stop_ns = in_ms(t, STOP_MS);
@@ -128,10 +132,10 @@ bool cnk_node_tracing_settled(chronik_node *node) {
     return false;
 }
 
-void cnk_node_tracing_count(const chronik_node *node, uint64_t *ret_sent, uint64_t *ret_dropped) {
-    const node_tracing *t = node->tracing;
+void cnk_telemetry_tracing_count(const cnk_telemetry *telemetry, uint64_t *ret_sent, uint64_t *ret_dropped) {
+    const telemetry_tracing *t = telemetry->tracing;
     *ret_sent = t ? t->sent : 0;
-    *ret_dropped = t ? t->dropped + cnk_tracer_dropped(node->tracer) : 0;
+    *ret_dropped = t ? t->dropped + cnk_tracer_dropped(telemetry->rt->tracer) : 0;
 }
 
 /* ---- opening and closing ------------------------------------------------------------------------------------------- */
@@ -140,7 +144,7 @@ static const char *either(const cnk_conf *c, cnk_conf_id stronger, cnk_conf_id w
     return cnk_conf_text(c, cnk_conf_text(c, stronger)[0] ? stronger : weaker);
 }
 
-static int read_url(node_tracing *t, const cnk_conf *c, chronik_error *err) {
+static int read_url(telemetry_tracing *t, const cnk_conf *c, chronik_error *err) {
     const char *url = either(c, CNK_CONF_OTEL_TRACES_ENDPOINT, CNK_CONF_OTEL_ENDPOINT);
     if (strncasecmp(either(c, CNK_CONF_OTEL_TRACES_PROTOCOL, CNK_CONF_OTEL_PROTOCOL), "http/", 5) != 0)
         return cnk_error(
@@ -155,7 +159,7 @@ static int read_url(node_tracing *t, const cnk_conf *c, chronik_error *err) {
     return 0;
 }
 
-static int read_headers(node_tracing *t, const cnk_conf *c, chronik_error *err) {
+static int read_headers(telemetry_tracing *t, const cnk_conf *c, chronik_error *err) {
     const char *list = either(c, CNK_CONF_OTEL_TRACES_HEADERS, CNK_CONF_OTEL_HEADERS);
     cnk_trace_pair pair;
     int rc;
@@ -173,9 +177,9 @@ static int read_headers(node_tracing *t, const cnk_conf *c, chronik_error *err) 
                      HEADERS_MAX);
 }
 
-static int open_poster(node_tracing *t, chronik_error *err) {
-    const cnk_conf *c = t->node->conf;
-    const chronik_net_ops *net = t->node->io->net_ops;
+static int open_poster(telemetry_tracing *t, chronik_error *err) {
+    const cnk_conf *c = t->telemetry->rt->conf;
+    const chronik_net_ops *net = t->telemetry->rt->io->net_ops;
     const int64_t ms = cnk_conf_int(c, CNK_CONF_OTEL_TIMEOUT);
     if (cnk_conf_int(c, CNK_CONF_JOBS) != 0 || !net || net->size <= offsetof(chronik_net_ops, connect) || !net->connect)
         return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "it needs jobs=threads, and an io that can connect");
@@ -189,65 +193,66 @@ static int open_poster(node_tracing *t, chronik_error *err) {
     return cnk_error(err, rc, 0, "it needs libcurl (Debian: libcurl4), which a static chronikd cannot open");
 }
 
-static int open_tracer(chronik_node *node, chronik_error *err) {
-    const cnk_conf *c = node->conf;
+static int open_tracer(cnk_telemetry *telemetry, chronik_error *err) {
+    const cnk_conf *c = telemetry->rt->conf;
     char instance[16];
     cnk_tracer_options o = {.service = cnk_conf_text(c, CNK_CONF_OTEL_SERVICE),
                             .attributes = cnk_conf_text(c, CNK_CONF_OTEL_ATTRIBUTES),
                             .instance = instance};
-    snprintf(instance, sizeof instance, "%d", (int)node->identity.node_id);
-    node->io->entropy(node->io->entropy_self, o.seed, sizeof o.seed);
+    snprintf(instance, sizeof instance, "%d", (int)telemetry->rt->identity.node_id);
+    telemetry->rt->io->entropy(telemetry->rt->io->entropy_self, o.seed, sizeof o.seed);
     int rc = cnk_sampler_read(cnk_conf_text(c, CNK_CONF_OTEL_SAMPLER), cnk_conf_text(c, CNK_CONF_OTEL_RATIO), err,
                               &o.sampler);
     if (rc) return rc;
-    rc = cnk_tracer_new(&o, &node->tracer);
+    rc = cnk_tracer_new(&o, &telemetry->rt->tracer);
     if (rc != CHRONIK_EINVAL) return rc;
     return cnk_error(err, rc, 0, "otel.resource.attributes must be pairs name=value, with commas between them");
 }
 
-static int start(chronik_node *node, chronik_error *err) {
-    node_tracing *t = node->tracing = cnk_calloc(1, sizeof *t);
+static int start(cnk_telemetry *telemetry, chronik_error *err) {
+    telemetry_tracing *t = telemetry->tracing = cnk_calloc(1, sizeof *t);
     if (!t) return CHRONIK_ENOMEM;
-    t->node = node;
-    t->loop = node->shards[0].loop;
+    t->telemetry = telemetry;
+    t->loop = telemetry->rt->shards[0].loop;
     t->why = (chronik_error)CHRONIK_ERROR_INIT;
     cnk_arena_init(&t->arena, 1024, 0);
     cnk_writer_growing(&t->batch, 0);
-    int rc = read_url(t, node->conf, err);
-    if (!rc) rc = read_headers(t, node->conf, err);
-    if (!rc) rc = open_tracer(node, err);
+    int rc = read_url(t, telemetry->rt->conf, err);
+    if (!rc) rc = read_headers(t, telemetry->rt->conf, err);
+    if (!rc) rc = open_tracer(telemetry, err);
     if (!rc) rc = open_poster(t, err);
     if (!rc) rc = t->loop->ops->timer_new(t->loop->self, send_batch, t, &t->timer);
     if (!rc) pause_sending(t);
     return rc;
 }
 
-void cnk_node_tracing_open(chronik_node *node) {
-    const cnk_conf *c = node->conf;
+void cnk_telemetry_tracing_open(cnk_telemetry *telemetry) {
+    const cnk_conf *c = telemetry->rt->conf;
     chronik_error why = CHRONIK_ERROR_INIT;
     if (!either(c, CNK_CONF_OTEL_TRACES_ENDPOINT, CNK_CONF_OTEL_ENDPOINT)[0] ||
         !strstr(cnk_conf_text(c, CNK_CONF_OTEL_EXPORTER), "otlp") ||
         strcasecmp(cnk_conf_text(c, CNK_CONF_OTEL_DISABLED), "true") == 0)
         return;
-    const int rc = start(node, &why);
+    const int rc = start(telemetry, &why);
     if (rc == 0) {
-        cnk_node_log(node, CHRONIK_LOG_INFO, "tracing is on, with the sampler %s",
-                     cnk_conf_text(c, CNK_CONF_OTEL_SAMPLER));
+        cnk_runtime_log(telemetry->rt, CHRONIK_LOG_INFO, "tracing is on, with the sampler %s",
+                        cnk_conf_text(c, CNK_CONF_OTEL_SAMPLER));
         return;
     }
-    cnk_node_log(node, CHRONIK_LOG_WARN, "tracing is off: %s", why.text[0] ? why.text : chronik_strerror(rc));
-    cnk_node_tracing_close(node);
+    cnk_runtime_log(telemetry->rt, CHRONIK_LOG_WARN, "tracing is off: %s",
+                    why.text[0] ? why.text : chronik_strerror(rc));
+    cnk_telemetry_tracing_close(telemetry);
 }
 
-void cnk_node_tracing_close(chronik_node *node) {
-    node_tracing *t = node->tracing;
+void cnk_telemetry_tracing_close(cnk_telemetry *telemetry) {
+    telemetry_tracing *t = telemetry->tracing;
     if (!t) return;
     timer_end(t);
     cnk_poster_close(&t->poster);
-    cnk_tracer_free(node->tracer);
+    cnk_tracer_free(telemetry->rt->tracer);
     cnk_writer_free(&t->batch);
     cnk_arena_free(&t->arena);
     cnk_free(t);
-    node->tracing = NULL;
-    node->tracer = NULL;
+    telemetry->tracing = NULL;
+    telemetry->rt->tracer = NULL;
 }

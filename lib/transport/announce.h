@@ -2,18 +2,18 @@
  *
  * An announcement is an ApiVersions request whose client id is "chronik-waits ID@HOST:KAFKA:WAL:RAFT". It proves nothing, and only the status
  * shows it. */
-#ifndef CNK_NODE_WAITING_H
-#define CNK_NODE_WAITING_H
+#ifndef CNK_TRANSPORT_ANNOUNCE_H
+#define CNK_TRANSPORT_ANNOUNCE_H
 
-#include "node/internal.h"
+#include "transport/transport.h"
 
 /* Announces `self` to the node `to`, and ignores failures. It blocks while it connects. */
-void cnk_node_waiting_announce(const chronik_node *node, const cnk_conf_peer *self, const cnk_conf_peer *to);
+void cnk_transport_waiting_announce(const cnk_transport *transport, const cnk_conf_peer *self, const cnk_conf_peer *to);
 
-/* cnk_kafka_options.greeted; `arg` is the node. Any shard's thread. */
-void cnk_node_waiting_greeted(void *arg, cnk_text client_id);
+/* cnk_kafka_options.greeted; `arg` is the transport. Any shard's thread. */
+void cnk_transport_waiting_greeted(void *arg, cnk_text client_id);
 
 /* Copies the nodes that have announced themselves in the last seconds, and returns their number. Any thread. */
-size_t cnk_node_waiting_list(chronik_node *node, cnk_conf_peer ret_peers[CNK_CONF_PEERS_MAX]);
+size_t cnk_transport_waiting_list(cnk_transport *transport, cnk_conf_peer ret_peers[CNK_CONF_PEERS_MAX]);
 
 #endif

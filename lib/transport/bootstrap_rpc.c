@@ -1,102 +1,107 @@
-/* See talk.h. */
+/* See bootstrap_rpc.h. */
 #include "transport/bootstrap_rpc.h"
 
+#include "auth/auth.h"
 #include "base/mem.h"
-#include "transport/conn.h"
+#include "net/certificates.h"
+#include "net/tls_stream.h"
+#include "transport/transport.h"
 
-static bool send_whole(const chronik_node *node, const node_talk *t, const uint8_t *bytes, size_t len) {
+static bool send_whole(const cnk_transport *transport, const transport_rpc *t, const uint8_t *bytes, size_t len) {
     const struct iovec iov = {(void *)(uintptr_t)bytes, len};
-    return len == 0 || node->io->net_ops->send(node->io->net, t->fd, &iov, 1) == (ssize_t)len;
+    return len == 0 || transport->rt->io->net_ops->send(transport->rt->io->net, t->fd, &iov, 1) == (ssize_t)len;
 }
 
-static bool flush(const chronik_node *node, node_talk *t) {
-    const bool sent = t->wire.out.error == 0 && send_whole(node, t, t->wire.out.data, t->wire.out.len);
+static bool flush(const cnk_transport *transport, transport_rpc *t) {
+    const bool sent = t->wire.out.error == 0 && send_whole(transport, t, t->wire.out.data, t->wire.out.len);
     t->wire.out.len = 0;
     return sent;
 }
 
-static int go_secure(chronik_node *node, node_talk *t, node_tls_use use, const char *host) {
+static int go_secure(cnk_transport *transport, transport_rpc *t, cnk_net_tls_use use, const char *host) {
     cnk_writer_growing(&t->wire.out, 0);
-    t->shown = cnk_node_tls_take(node, use);
-    t->tls = cnk_node_tls_provider(t->shown);
-    const int rc = t->tls->session_new(cnk_node_tls_context(t->shown), &t->wire, &t->session);
+    t->shown = cnk_net_tls_take(transport->certificates, use);
+    t->tls = cnk_net_tls_provider(t->shown);
+    const int rc = t->tls->session_new(cnk_net_tls_context(t->shown), &t->wire, &t->session);
     return rc || !host ? rc : t->tls->expect(t->session, host);
 }
 
-static int shake(const chronik_node *node, node_talk *t, chronik_error *err) {
+static int shake(const cnk_transport *transport, transport_rpc *t, chronik_error *err) {
     const int rc = t->tls->handshake(t->session, err);
-    if (!flush(node, t)) return CHRONIK_ECLOSED;
+    if (!flush(transport, t)) return CHRONIK_ECLOSED;
     if (rc) return rc;
     t->open = true;
-    return t->say_len == 0 || cnk_talk_say(node, t, t->say, t->say_len) ? 0 : CHRONIK_ECLOSED;
+    return t->say_len == 0 || cnk_transport_rpc_send(transport, t, t->say, t->say_len) ? 0 : CHRONIK_ECLOSED;
 }
 
-node_talk *cnk_talk_new(chronik_node *node, int fd, const char *host) {
-    node_talk *t = cnk_calloc(1, sizeof *t);
+transport_rpc *cnk_transport_rpc_new(cnk_transport *transport, int fd, const char *host) {
+    transport_rpc *t = cnk_calloc(1, sizeof *t);
     if (!t) {
-        node->io->net_ops->close(node->io->net, fd);
+        transport->rt->io->net_ops->close(transport->rt->io->net, fd);
         return NULL;
     }
     t->fd = fd;
     t->dialled = host != NULL;
-    if (!host || !cnk_node_tls_has(node, NODE_TLS_DIALS)) return t;
-    int rc = go_secure(node, t, NODE_TLS_DIALS, host);
-    if (!rc) rc = shake(node, t, NULL);
+    if (!host || !cnk_net_tls_has(transport->certificates, CNK_NET_TLS_DIALS)) return t;
+    int rc = go_secure(transport, t, CNK_NET_TLS_DIALS, host);
+    if (!rc) rc = shake(transport, t, NULL);
     if (rc == CHRONIK_EAGAIN) return t;
-    cnk_talk_free(node, t);
+    cnk_transport_rpc_free(transport, t);
     return NULL;
 }
 
-void cnk_talk_free(const chronik_node *node, node_talk *t) {
+void cnk_transport_rpc_free(const cnk_transport *transport, transport_rpc *t) {
     if (!t) return;
     if (t->session) t->tls->session_free(t->session);
-    cnk_node_tls_drop(t->shown);
+    cnk_net_tls_drop(t->shown);
     cnk_writer_free(&t->wire.out);
-    node->io->net_ops->close(node->io->net, t->fd);
+    transport->rt->io->net_ops->close(transport->rt->io->net, t->fd);
     cnk_wipe(t, sizeof *t); /* it may have heard a secret */
     cnk_free(t);
 }
 
-bool cnk_talk_say(const chronik_node *node, node_talk *t, const uint8_t *bytes, size_t len) {
-    if (!t->session) return send_whole(node, t, bytes, len);
-    if (t->open) return t->tls->write(t->session, bytes, len) == (ssize_t)len && flush(node, t);
+bool cnk_transport_rpc_send(const cnk_transport *transport, transport_rpc *t, const uint8_t *bytes, size_t len) {
+    if (!t->session) return send_whole(transport, t, bytes, len);
+    if (t->open) return t->tls->write(t->session, bytes, len) == (ssize_t)len && flush(transport, t);
     if (len > sizeof t->say) return false;
     memcpy(t->say, bytes, len);
     t->say_len = len;
     return true;
 }
 
-static ssize_t receive(const chronik_node *node, const node_talk *t, void *to, size_t size) {
+static ssize_t receive(const cnk_transport *transport, const transport_rpc *t, void *to, size_t size) {
     const struct iovec iov = {to, size};
-    const ssize_t n = node->io->net_ops->recv(node->io->net, t->fd, &iov, 1);
+    const ssize_t n = transport->rt->io->net_ops->recv(transport->rt->io->net, t->fd, &iov, 1);
     return n == 0 ? CHRONIK_ECLOSED : n;
 }
 
-static ssize_t hear_secure(chronik_node *node, node_talk *t, chronik_error *err) {
-    const int rc = t->open ? 0 : shake(node, t, err);
+static ssize_t hear_secure(cnk_transport *transport, transport_rpc *t, chronik_error *err) {
+    const int rc = t->open ? 0 : shake(transport, t, err);
     if (rc) return rc;
     const ssize_t n = t->tls->read(t->session, t->bytes + t->len, sizeof t->bytes - t->len);
     if (n > 0) t->len += (size_t)n;
     return n;
 }
 
-ssize_t cnk_talk_hear(chronik_node *node, node_talk *t, chronik_error *err) {
+ssize_t cnk_transport_rpc_receive(cnk_transport *transport, transport_rpc *t, chronik_error *err) {
     ssize_t n;
     if (t->session) {
-        n = t->wire.in_len > 0 ? 1 : receive(node, t, t->in, sizeof t->in);
+        n = t->wire.in_len > 0 ? 1 : receive(transport, t, t->in, sizeof t->in);
         if (n <= 0) return n;
         if (t->wire.in_len == 0) t->wire.in = t->in, t->wire.in_len = (size_t)n;
-        return hear_secure(node, t, err);
+        return hear_secure(transport, t, err);
     }
-    n = receive(node, t, t->bytes + t->len, sizeof t->bytes - t->len);
+    n = receive(transport, t, t->bytes + t->len, sizeof t->bytes - t->len);
     if (n <= 0) return n;
-    if (t->dialled || t->len > 0 || !cnk_node_secure_begins(t->bytes, (size_t)n)) {
+    if (t->dialled || t->len > 0 || !cnk_net_tls_stream_begins(t->bytes, (size_t)n)) {
         t->len += (size_t)n;
         return n;
     }
     memcpy(t->in, t->bytes, (size_t)n);
     t->wire.in = t->in;
     t->wire.in_len = (size_t)n;
-    const int rc = cnk_node_tls_has(node, NODE_TLS_NODES) ? go_secure(node, t, NODE_TLS_NODES, NULL) : CHRONIK_EPROTO;
-    return rc ? rc : hear_secure(node, t, err);
+    const int rc = cnk_net_tls_has(transport->certificates, CNK_NET_TLS_NODES)
+                       ? go_secure(transport, t, CNK_NET_TLS_NODES, NULL)
+                       : CHRONIK_EPROTO;
+    return rc ? rc : hear_secure(transport, t, err);
 }

@@ -1,68 +1,52 @@
-/* How connections reach their shard: those of the listener, and those that the host has accepted (chronik/kafka.h). */
-#ifndef CNK_NODE_ARRIVAL_H
-#define CNK_NODE_ARRIVAL_H
+/* Kafka's connections, and how they reach their shard: those of the listener, and those that the host has accepted (chronik/kafka.h). */
+#ifndef CNK_TRANSPORT_CONN_H
+#define CNK_TRANSPORT_CONN_H
 
 #include <chronik/kafka.h>
 
-#include "node/internal.h"
+#include "transport/limits.h"
+#include "transport/transport.h"
 
 /* What `net` points to in an io that is not the node's: there conn.c leaves word why it closes the connection, just before. */
-typedef struct node_carried {
-    node_close why;
-} node_carried;
+typedef struct transport_carried {
+    transport_close why;
+} transport_carried;
 
 /* What a connection's bytes come through, and whose it is. */
-typedef struct node_arrival {
-    node_shard *shard;
+typedef struct transport_arrival {
+    cnk_transport_shard *shard;
     const chronik_io *io;     /* its net_ops move the bytes of `fd`, … */
     const chronik_loop *loop; /* … and its watch_… functions tell when they can */
     int fd;
     chronik_address local, peer;
-    cnk_kafka_guest *guest;        /* NULL: it came through a listener, … */
-    const node_listener *listener; /* … this one */
-    bool displaces;                /* max.connections is reached: it stays only in the place of a fresh one */
-    node_tally *of_address;        /* NULL: it has no limit */
-} node_arrival;
+    cnk_kafka_guest *guest;             /* NULL: it came through a listener, … */
+    const transport_listener *listener; /* … this one */
+    bool displaces;                     /* max.connections is reached: it stays only in the place of a fresh one */
+    transport_tally *of_address;        /* NULL: it has no limit */
+} transport_arrival;
 
-/* ---- conn.c ------------------------------------------------------------------------------------------------------ */
-
-/* Counts one more connection, if there may be one: what cnk_node_conn_arrive needs. Any thread. */
-bool cnk_node_conn_enter(chronik_node *node);
-void cnk_node_conn_leave(chronik_node *node); /* it does not come after all */
+/* Counts one more connection, if there may be one: what cnk_transport_conn_arrive needs. Any thread. */
+bool cnk_transport_conn_enter(cnk_transport *transport);
+void cnk_transport_conn_leave(cnk_transport *transport); /* it does not come after all */
 /* Opens the connection, or closes it where that cannot be. Takes all of it. The shard's thread. */
-void cnk_node_conn_arrive(const node_arrival *arrival);
+void cnk_transport_conn_arrive(const transport_arrival *arrival);
 /* The same by message, from any thread. ENOMEM: nothing has been taken. */
-int cnk_node_conn_send(const node_arrival *arrival);
+int cnk_transport_conn_send(const transport_arrival *arrival);
 /* The shard of the next connection. Any thread. */
-static inline node_shard *cnk_node_shard_next(chronik_node *node) {
-    return &node->shards[atomic_fetch_add_explicit(&node->next_shard, 1, memory_order_relaxed) % node->shard_count];
+static inline cnk_transport_shard *cnk_transport_shard_next(cnk_transport *transport) {
+    return &transport->shards[atomic_fetch_add_explicit(&transport->next_shard, 1, memory_order_relaxed) %
+                              transport->rt->shard_count];
 }
-
-/* ---- secure.c: the shard's thread --------------------------------------------------------------------------------- */
-
-typedef struct node_secure node_secure; /* TLS on a connection */
-/* Does not take the socket, until it is closed through this io. ENOMEM. */
-int cnk_node_secure_new(const node_arrival *arrival, node_secure **ret_secure);
-/* The same between nodes, and for HTTP. `host`: this side dials, and that is the name that the other one's certificate must have; NULL: it listens, and has
- * received `first` already. EPROTO: that is too much. */
-int cnk_node_secure_as(const node_arrival *arrival, node_tls_use use, const char *host, cnk_text first,
-                       node_secure **ret_secure);
-/* Are these the first bytes of a TLS connection? No greeting of a node's is so long that it begins like this. */
-bool cnk_node_secure_begins(const uint8_t *bytes, size_t len);
-void cnk_node_secure_drop(node_secure *secure); /* instead of a close: the socket stays the caller's */
-const chronik_io *cnk_node_secure_io(const node_secure *secure);
-const chronik_loop *cnk_node_secure_loop(const node_secure *secure);
-bool cnk_node_secure_open(const node_secure *secure); /* the handshake is over */
-bool cnk_node_secure_unsent(
-    const node_secure *secure); /* a close would lose bytes; it is writable once they are sent */
-ssize_t cnk_node_secure_peer(node_secure *secure,
-                             const uint8_t **ret_der);       /* the client's certificate; see cnk_tls_provider */
-const char *cnk_node_secure_host(const node_secure *secure); /* that the client means; "" until it is over */
-
-/* ---- serve.c: any thread ----------------------------------------------------------------------------------------- */
-
-/* A connection of the host's: counts it, reads the settings, and sends it to `arrival`'s shard. `arrival` has the addresses, as far as
- * they are known; io NULL: a socket's. On failure nothing has been taken. */
-int cnk_node_guest_arrive(chronik_node *node, const char *const *settings, chronik_error *err, node_arrival *arrival);
+/* Gives the socket to the next shard. Shard 0's thread. */
+void cnk_transport_conn_accept(const transport_listener *listener, int fd, const chronik_address *local,
+                               const chronik_address *peer);
+/* The rest is for the shard's thread. */
+int cnk_transport_shard_conns_init(cnk_transport_shard *shard);
+void cnk_transport_shard_free(cnk_transport_shard *shard); /* its timer and its protocol; accepts a half-made one */
+/* No request is read any more; what is under way may end. */
+void cnk_transport_shard_drain(cnk_transport_shard *shard);
+void cnk_transport_shard_close_all(cnk_transport_shard *shard); /* at the deadline */
+/* The shard has perhaps nothing open any more: looks, and if so closes it and calls `shard_closed`. */
+void cnk_transport_shard_check(cnk_transport_shard *shard);
 
 #endif

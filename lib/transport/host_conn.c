@@ -15,26 +15,31 @@
  * `mutex` guards all but what never changes and the shard's own. */
 #include "base/error.h"
 #include "base/mem.h"
+#include "runtime/queue.h"
+#include "runtime/runtime.h"
+#include "runtime/state.h"
 #include "transport/conn.h"
 #include "transport/pipe.h"
+#include "transport/serve.h"
+#include "transport/transport.h"
 
 enum {
-    PIPE_LOW = NODE_PIPE_BYTES_MAX / 2, /* who waits for room is told when no more than this is left */
-    RECEIVE_PIECES = 64                 /* nearly all that a pipe can have */
+    PIPE_LOW = TRANSPORT_PIPE_BYTES_MAX / 2, /* who waits for room is told when no more than this is left */
+    RECEIVE_PIECES = 64                      /* nearly all that a pipe can have */
 };
 
 struct chronik_conn {
-    node_carried carried; /* the first member, since `io.net` is the connection */
+    transport_carried carried; /* the first member, since `io.net` is the connection */
     chronik_io io;
     chronik_loop loop;
-    chronik_node *node;
-    node_shard *shard;
+    cnk_transport *transport;
+    cnk_transport_shard *shard;
     chronik_queue *queue;
     chronik_event event;
     chronik_post post;
     _Atomic uint32_t refs;
     pthread_mutex_t mutex;
-    node_pipe in, out;
+    transport_pipe in, out;
     size_t shown; /* bytes of `out` that the host has been given */
     int ended;    /* why the shard has closed it; 0: it has not */
     bool freed;   /* by its owner */
@@ -50,13 +55,13 @@ struct chronik_conn {
 
 static void unref(chronik_conn *c) {
     if (atomic_fetch_sub(&c->refs, 1) != 1) return;
-    cnk_pipe_free(&c->in);
-    cnk_pipe_free(&c->out);
+    cnk_transport_pipe_free(&c->in);
+    cnk_transport_pipe_free(&c->out);
     pthread_mutex_destroy(&c->mutex);
     cnk_queue_let_go(c->queue);
-    chronik_node *node = c->node;
+    cnk_transport *transport = c->transport;
     cnk_free(c);
-    cnk_node_let_go(node, NODE_HOLDER);
+    cnk_runtime_release(transport->rt, CNK_RUNTIME_HOLDER);
 }
 
 /* ---- telling the host ---------------------------------------------------------------------------------------------- */
@@ -104,7 +109,7 @@ static void wake(chronik_conn *c) {
     if (post) {
         c->woken = true;
         atomic_fetch_add(&c->refs, 1);
-        atomic_fetch_add(&c->node->calls_open, 1);
+        atomic_fetch_add(&c->transport->rt->calls_open, 1);
     }
     pthread_mutex_unlock(&c->mutex);
     if (post) c->shard->loop->ops->post(c->shard->loop->self, &c->post);
@@ -112,7 +117,7 @@ static void wake(chronik_conn *c) {
 
 static void run(chronik_post *post) {
     chronik_conn *c = CNK_CONTAINER(post, chronik_conn, post);
-    chronik_node *node = c->node;
+    cnk_transport *transport = c->transport;
     pthread_mutex_lock(&c->mutex);
     const unsigned events = c->ended ? 0 : happens(c);
     pthread_mutex_unlock(&c->mutex);
@@ -121,7 +126,7 @@ static void run(chronik_post *post) {
     c->woken = false;
     wake(c);
     unref(c);
-    atomic_fetch_sub(&node->calls_open, 1);
+    atomic_fetch_sub(&transport->rt->calls_open, 1);
 }
 
 /* ---- the loop and the network, as the shard sees them ---------------------------------------------------------------- */
@@ -154,9 +159,9 @@ static ssize_t receive(void *self, int fd, const struct iovec *iov, int iov_coun
     struct iovec from[RECEIVE_PIECES];
     size_t done = 0;
     (void)fd;
-    (void)iov_count; /* cnk_socket_receive gives one */
+    (void)iov_count; /* cnk_net_socket_receive gives one */
     pthread_mutex_lock(&c->mutex);
-    const int count = cnk_pipe_look(&c->in, from, RECEIVE_PIECES);
+    const int count = cnk_transport_pipe_look(&c->in, from, RECEIVE_PIECES);
     const bool over = c->freed && count == 0;
     pthread_mutex_unlock(&c->mutex);
     if (count == 0) return over ? 0 : CHRONIK_EAGAIN;
@@ -166,7 +171,7 @@ static ssize_t receive(void *self, int fd, const struct iovec *iov, int iov_coun
         done += len;
     }
     pthread_mutex_lock(&c->mutex);
-    cnk_pipe_take(&c->in, done);
+    cnk_transport_pipe_take(&c->in, done);
     tell(c);
     return (ssize_t)done;
 }
@@ -178,19 +183,19 @@ static ssize_t deliver(void *self, int fd, const struct iovec *iov, int iov_coun
     const bool over = c->freed;
     pthread_mutex_unlock(&c->mutex);
     if (over) return CHRONIK_ECLOSED;
-    const ssize_t done = cnk_pipe_put(&c->out, &c->mutex, iov, iov_count);
+    const ssize_t done = cnk_transport_pipe_put(&c->out, &c->mutex, iov, iov_count);
     if (done < 0) return done;
     pthread_mutex_lock(&c->mutex);
     tell(c);
     return done > 0 ? done : CHRONIK_EAGAIN;
 }
 
-static int reason(node_close why) {
+static int reason(transport_close why) {
     switch (why) {
-    case NODE_CLOSE_PROTOCOL: return CHRONIK_EPROTO;
-    case NODE_CLOSE_SHUTDOWN: return CHRONIK_ESHUTDOWN;
-    case NODE_CLOSE_SLOW:
-    case NODE_CLOSE_IDLE: return CHRONIK_ETIMEDOUT;
+    case TRANSPORT_CLOSE_PROTOCOL: return CHRONIK_EPROTO;
+    case TRANSPORT_CLOSE_SHUTDOWN: return CHRONIK_ESHUTDOWN;
+    case TRANSPORT_CLOSE_SLOW:
+    case TRANSPORT_CLOSE_IDLE: return CHRONIK_ETIMEDOUT;
     default: return CHRONIK_ECLOSED;
     }
 }
@@ -200,7 +205,7 @@ static void end(void *self, int fd) {
     (void)fd;
     pthread_mutex_lock(&c->mutex);
     c->ended = reason(c->carried.why);
-    cnk_pipe_free(&c->in);
+    cnk_transport_pipe_free(&c->in);
     c->wants_bytes = c->wants_room = false;
     c->tell_again = true;
     tell(c);
@@ -214,19 +219,20 @@ static const chronik_net_ops net_ops = {.size = sizeof net_ops, .recv = receive,
 /* ---- the host's functions ------------------------------------------------------------------------------------------- */
 
 /* The node is there as long as the connection. */
-static bool forked(const chronik_conn *c) { return cnk_forked(c->node->process); }
+static bool forked(const chronik_conn *c) { return cnk_forked(c->transport->rt->process); }
 
 int chronik_conn_new(chronik_node *node, const char *const *settings, chronik_queue *queue, void *opaque,
                      chronik_error *err, chronik_conn **ret_conn) {
     if (!node || !queue || !ret_conn) return cnk_error(err, CHRONIK_EINVAL, 0, "a connection needs a node and a queue");
-    if (cnk_forked(node->process) || cnk_queue_forked(queue)) return cnk_node_forked(err);
+    cnk_transport *transport = cnk_runtime_of(node)->transport;
+    if (cnk_forked(transport->rt->process) || cnk_queue_forked(queue)) return cnk_runtime_forked(err);
     chronik_conn *c = cnk_calloc(1, sizeof *c);
     if (!c) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     c->io = (chronik_io){.size = sizeof c->io, .net_ops = &net_ops, .net = c};
     c->loop = (chronik_loop){&loop_ops, c};
-    c->node = node;
-    atomic_fetch_add(&node->holders, NODE_HOLDER);
-    c->shard = cnk_node_shard_next(node);
+    c->transport = transport;
+    atomic_fetch_add(&transport->rt->holders, CNK_RUNTIME_HOLDER);
+    c->shard = cnk_transport_shard_next(transport);
     c->queue = queue;
     cnk_queue_hold(queue);
     c->event =
@@ -234,11 +240,11 @@ int chronik_conn_new(chronik_node *node, const char *const *settings, chronik_qu
     c->post.run = run;
     atomic_init(&c->refs, 2); /* the owner's and the shard's */
     pthread_mutex_init(&c->mutex, NULL);
-    cnk_pipe_init(&c->in);
-    cnk_pipe_init(&c->out);
+    cnk_transport_pipe_init(&c->in);
+    cnk_transport_pipe_init(&c->out);
     c->wants_bytes = true;
-    node_arrival a = {.shard = c->shard, .io = &c->io, .loop = &c->loop, .fd = -1};
-    const int rc = cnk_node_guest_arrive(node, settings, err, &a);
+    transport_arrival a = {.shard = c->shard, .io = &c->io, .loop = &c->loop, .fd = -1};
+    const int rc = cnk_transport_host_conn_arrive(transport, settings, err, &a);
     if (rc) {
         atomic_store(&c->refs, 1);
         unref(c);
@@ -265,7 +271,7 @@ int64_t chronik_conn_recv(chronik_conn *c, const void *data, size_t len) {
     pthread_mutex_unlock(&c->mutex);
     if (ended) return ended;
     const struct iovec iov = {(void *)(uintptr_t)data, len};
-    const ssize_t taken = cnk_pipe_put(&c->in, &c->mutex, &iov, 1);
+    const ssize_t taken = cnk_transport_pipe_put(&c->in, &c->mutex, &iov, 1);
     if (taken < 0) return taken;
     pthread_mutex_lock(&c->mutex);
     wake(c);
@@ -280,7 +286,7 @@ int chronik_conn_send(chronik_conn *c, struct iovec *iov, int iov_max) {
     if (!c || !iov || iov_max < 1) return CHRONIK_EINVAL;
     if (forked(c)) return CHRONIK_EFORKED;
     pthread_mutex_lock(&c->mutex);
-    int count = cnk_pipe_look(&c->out, iov, iov_max);
+    int count = cnk_transport_pipe_look(&c->out, iov, iov_max);
     size_t bytes = 0;
     for (int i = 0; i < count; i++) bytes += iov[i].iov_len;
     if (bytes > c->shown) c->shown = bytes;
@@ -299,7 +305,7 @@ int chronik_conn_sent(chronik_conn *c, size_t len) {
     const bool right = len <= c->shown;
     if (right) {
         c->shown -= len;
-        cnk_pipe_take(&c->out, len);
+        cnk_transport_pipe_take(&c->out, len);
     }
     wake(c);
     return right ? 0 : CHRONIK_EINVAL;

@@ -9,14 +9,20 @@
  * A node may have two addresses: the one in cluster.peers, and the one at which it was let in. Either may be out of date, so they are tried in
  * turn until the node has answered at one. A dial ends when its node has left the cluster, and is used again for a later node.
  *
- * With TLS (secure.c) a connection is the same, with another io and another loop beneath its socket. Who dials chooses; who accepts sees it from the
+ * With TLS (net/tls_stream.c) a connection is the same, with another io and another loop beneath its socket. Who dials chooses; who accepts sees it from the
  * first bytes. */
+#include "transport/peer.h"
+
 #include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "cluster/cluster.h"
-#include "transport/conn.h"
+#include "net/certificates.h"
+#include "net/socket.h"
+#include "net/tls_stream.h"
+#include "runtime/state.h"
+#include "transport/transport.h"
 
 enum {
     REDIAL_FIRST_MS = 5,
@@ -28,18 +34,18 @@ enum {
     STRANGERS_MAX = 64 /* connections whose other end has not proved yet that it is a node */
 };
 
-typedef struct node_peers node_peers;
+typedef struct transport_peers transport_peers;
 
 typedef struct peer_conn {
     cnk_list link, woken;
-    node_peers *peers;
+    transport_peers *peers;
     struct dial *dial; /* NULL: the other node has opened it */
-    node_socket socket;
+    cnk_net_socket socket;
     cnk_link *to;
     uint64_t since_ns;
-    bool answered;       /* dialled, and the node that is meant has answered */
-    bool fresh;          /* accepted, and nothing received yet: it may speak TLS */
-    node_secure *secure; /* NULL: without TLS */
+    bool answered;              /* dialled, and the node that is meant has answered */
+    bool fresh;                 /* accepted, and nothing received yet: it may speak TLS */
+    cnk_net_tls_stream *secure; /* NULL: without TLS */
 } peer_conn;
 
 typedef struct address {
@@ -50,7 +56,7 @@ typedef struct address {
 typedef struct dial {
     chronik_job job;
     cnk_list link;
-    node_peers *peers;
+    transport_peers *peers;
     cnk_voter who; /* node NO_NODE: the dial is free. Directory zero: not known yet */
     cnk_link_class class_;
     address listed, admitted; /* in cluster.peers; in the metadata */
@@ -66,8 +72,8 @@ typedef struct dial {
     int code, fd;
 } dial;
 
-struct node_peers {
-    chronik_node *node;
+struct transport_peers {
+    cnk_transport *transport;
     cnk_cluster *cluster;
     cnk_list conns, woken;
     chronik_post post;
@@ -77,7 +83,7 @@ struct node_peers {
 };
 
 static void redial(dial *d) {
-    const chronik_loop *loop = d->peers->node->shards[0].loop;
+    const chronik_loop *loop = d->peers->transport->rt->shards[0].loop;
     const uint32_t ms = d->pause_ms;
     d->pause_ms = ms == 0 ? REDIAL_FIRST_MS : ms * 2 < REDIAL_MS ? ms * 2 : REDIAL_MS;
     if (!d->peers->quiet)
@@ -108,7 +114,7 @@ static void choose_address(dial *d) {
 
 /* Logs the address once for each outage. */
 static void try_failed(dial *d) {
-    const chronik_loop *loop = d->peers->node->shards[0].loop;
+    const chronik_loop *loop = d->peers->transport->rt->shards[0].loop;
     const uint64_t now = loop->ops->now_ns(loop->self);
     char second[sizeof d->at.host + 16] = "";
     if (d->failing_ns == 0) d->failing_ns = now;
@@ -117,8 +123,8 @@ static void try_failed(dial *d) {
     const address *other = same_address(&d->at, &d->listed) ? &d->admitted : &d->listed;
     if (!d->settled && has_two_addresses(d)) snprintf(second, sizeof second, " or %s:%u", other->host, other->port);
     d->logged = true;
-    cnk_node_log(
-        d->peers->node, CHRONIK_LOG_WARN,
+    cnk_runtime_log(
+        d->peers->transport->rt, CHRONIK_LOG_WARN,
         "node %d does not answer at %s:%u%s. Start it, or check the network. If it has a new address, put that "
         "into cluster.peers on all nodes",
         (int)d->who.node, d->at.host, d->at.port, second);
@@ -134,12 +140,12 @@ static void try_succeeded(peer_conn *c) {
 
 static void conn_close(peer_conn *c) {
     dial *d = c->dial;
-    const chronik_loop *loop = c->peers->node->shards[0].loop;
+    const chronik_loop *loop = c->peers->transport->rt->shards[0].loop;
     const bool soon = loop->ops->now_ns(loop->self) - c->since_ns < REDIAL_MS * UINT64_C(1000000);
     cnk_list_remove(&c->link);
     cnk_list_remove(&c->woken);
     cnk_link_close(c->to);
-    cnk_socket_close(&c->socket);
+    cnk_net_socket_close(&c->socket);
     if (d && !c->answered) try_failed(d);
     cnk_free(c);
     if (d) {
@@ -151,11 +157,11 @@ static void conn_close(peer_conn *c) {
 
 /* False: the connection is broken. */
 static bool send_all(peer_conn *c, bool *ret_blocked) {
-    struct iovec iov[NODE_IOV_MAX];
-    for (int n; !*ret_blocked && (n = cnk_link_send(c->to, iov, NODE_IOV_MAX)) > 0;) {
+    struct iovec iov[TRANSPORT_IOV_MAX];
+    for (int n; !*ret_blocked && (n = cnk_link_send(c->to, iov, TRANSPORT_IOV_MAX)) > 0;) {
         size_t all = 0;
         for (int i = 0; i < n; i++) all += iov[i].iov_len;
-        const ssize_t sent = cnk_socket_send(&c->socket, iov, n);
+        const ssize_t sent = cnk_net_socket_send(&c->socket, iov, n);
         if (sent < 0) return false;
         cnk_link_sent(c->to, (size_t)sent);
         *ret_blocked = (size_t)sent < all;
@@ -167,16 +173,14 @@ static void on_wake(void *arg);
 static void on_socket(void *arg, unsigned events);
 
 /* `host`: this node has dialled it. The descriptor stays the caller's where this fails. */
-static int socket_open_secure(peer_conn *c, int fd, node_tls_use use, const char *host, cnk_text first) {
-    const chronik_node *node = c->peers->node;
-    node_arrival a = {.shard = &node->shards[0], .io = node->io, .loop = node->shards[0].loop, .fd = fd};
-    node_secure *secure;
-    snprintf(a.peer.host, sizeof a.peer.host, "%s", host ? host : "another node");
-    int rc = cnk_node_secure_as(&a, use, host, first, &secure);
+static int socket_open_secure(peer_conn *c, int fd, cnk_net_tls_use use, const char *peer, cnk_text first) {
+    cnk_net_tls_stream *secure;
+    int rc = cnk_net_tls_stream_new(&c->peers->transport->peer_tls, fd, use, peer, first, &secure);
     if (rc) return rc;
-    rc = cnk_socket_open(&c->socket, cnk_node_secure_io(secure), cnk_node_secure_loop(secure), fd, on_socket, c);
+    rc = cnk_net_socket_open(&c->socket, cnk_net_tls_stream_io(secure), cnk_net_tls_stream_loop(secure), fd, on_socket,
+                             c);
     if (rc)
-        cnk_node_secure_drop(secure);
+        cnk_net_tls_stream_drop(secure);
     else
         c->secure = secure;
     return rc;
@@ -184,11 +188,11 @@ static int socket_open_secure(peer_conn *c, int fd, node_tls_use use, const char
 
 /* The first bytes are TLS: they go there. */
 static bool go_secure(peer_conn *c, const void *first, size_t len) {
-    const chronik_node *node = c->peers->node;
-    node_socket plain = c->socket;
-    if (!cnk_node_tls_has(node, NODE_TLS_NODES)) return false;
+    const cnk_transport *transport = c->peers->transport;
+    cnk_net_socket plain = c->socket;
+    if (!cnk_net_tls_has(transport->certificates, CNK_NET_TLS_NODES)) return false;
     plain.loop->ops->watch_free(plain.loop->self, plain.watch);
-    if (socket_open_secure(c, plain.fd, NODE_TLS_NODES, NULL, (cnk_text){first, len}) == 0) return true;
+    if (socket_open_secure(c, plain.fd, CNK_NET_TLS_NODES, "another node", (cnk_text){first, len}) == 0) return true;
     c->socket = plain;
     c->socket.watch = NULL;
     return false;
@@ -206,12 +210,12 @@ static void pump(peer_conn *c) {
             on_wake(c); /* after the others */
             break;
         }
-        const ssize_t got = cnk_socket_receive(&c->socket, to, room);
+        const ssize_t got = cnk_net_socket_receive(&c->socket, to, room);
         if (got < 0) goto close;
         if (got == 0) break;
         if (c->fresh) {
             c->fresh = false;
-            if (cnk_node_secure_begins(to, (size_t)got)) {
+            if (cnk_net_tls_stream_begins(to, (size_t)got)) {
                 if (!go_secure(c, to, (size_t)got)) goto close;
                 break;
             }
@@ -223,15 +227,15 @@ static void pump(peer_conn *c) {
     if (!send_all(c, &blocked) || cnk_link_over(c->to)) goto close;
     if (c->dial && !c->answered && cnk_link_known(c->to)) try_succeeded(c);
     const bool reads = cnk_link_space(c->to, &to, &room);
-    cnk_socket_watch(&c->socket,
-                     (reads ? (unsigned)CHRONIK_WATCH_READ : 0u) | (blocked ? (unsigned)CHRONIK_WATCH_WRITE : 0u));
+    cnk_net_socket_watch(&c->socket,
+                         (reads ? (unsigned)CHRONIK_WATCH_READ : 0u) | (blocked ? (unsigned)CHRONIK_WATCH_WRITE : 0u));
     return;
 close:
     conn_close(c);
 }
 
 static void run_woken(chronik_post *post) {
-    node_peers *p = CNK_CONTAINER(post, node_peers, post);
+    transport_peers *p = CNK_CONTAINER(post, transport_peers, post);
     cnk_list batch;
     p->posted = false;
     cnk_list_init(&batch);
@@ -241,8 +245,8 @@ static void run_woken(chronik_post *post) {
 
 static void on_wake(void *arg) {
     peer_conn *c = arg;
-    node_peers *p = c->peers;
-    const chronik_loop *loop = p->node->shards[0].loop;
+    transport_peers *p = c->peers;
+    const chronik_loop *loop = p->transport->rt->shards[0].loop;
     if (!cnk_list_linked(&c->woken)) cnk_list_push_back(&p->woken, &c->woken);
     if (p->posted) return;
     p->posted = true;
@@ -258,11 +262,11 @@ static void on_socket(void *arg, unsigned events) {
 
 /* ---- connections ------------------------------------------------------------------------------------------------------- */
 
-static peer_conn *conn_new(node_peers *p, dial *d, int fd) {
+static peer_conn *conn_new(transport_peers *p, dial *d, int fd) {
     peer_conn *c = cnk_calloc(1, sizeof *c);
     int rc = c ? 0 : CHRONIK_ENOMEM;
     if (!rc) {
-        const chronik_loop *loop = p->node->shards[0].loop;
+        const chronik_loop *loop = p->transport->rt->shards[0].loop;
         c->peers = p;
         c->dial = d;
         c->fresh = d == NULL;
@@ -271,13 +275,14 @@ static peer_conn *conn_new(node_peers *p, dial *d, int fd) {
                : cnk_link_accepted(p->cluster, on_wake, c, &c->to);
     }
     if (!rc) {
-        const bool secure = d && cnk_node_tls_has(p->node, NODE_TLS_DIALS);
-        rc = secure ? socket_open_secure(c, fd, NODE_TLS_DIALS, d->at.host, (cnk_text){NULL, 0})
-                    : cnk_socket_open(&c->socket, p->node->io, p->node->shards[0].loop, fd, on_socket, c);
+        const bool secure = d && cnk_net_tls_has(p->transport->certificates, CNK_NET_TLS_DIALS);
+        rc = secure ? socket_open_secure(c, fd, CNK_NET_TLS_DIALS, d->at.host, (cnk_text){NULL, 0})
+                    : cnk_net_socket_open(&c->socket, p->transport->rt->io, p->transport->rt->shards[0].loop, fd,
+                                          on_socket, c);
         if (rc) cnk_link_close(c->to);
     }
     if (rc) {
-        p->node->io->net_ops->close(p->node->io->net, fd);
+        p->transport->rt->io->net_ops->close(p->transport->rt->io->net, fd);
         cnk_free(c);
         return NULL;
     }
@@ -287,7 +292,7 @@ static peer_conn *conn_new(node_peers *p, dial *d, int fd) {
 }
 
 /* One more takes the place of the oldest. */
-static void limit_strangers(node_peers *p) {
+static void limit_strangers(transport_peers *p) {
     peer_conn *oldest = NULL;
     size_t count = 0;
     CNK_LIST_EACH (l, &p->conns) {
@@ -298,30 +303,30 @@ static void limit_strangers(node_peers *p) {
     if (count >= STRANGERS_MAX) conn_close(oldest);
 }
 
-void cnk_node_peer_accept(chronik_node *node, int fd) {
-    if (node->links == NULL || node->links->closing) {
-        node->io->net_ops->close(node->io->net, fd);
+void cnk_transport_peer_accept(cnk_transport *transport, int fd) {
+    if (transport->links == NULL || transport->links->closing) {
+        transport->rt->io->net_ops->close(transport->rt->io->net, fd);
         return;
     }
-    limit_strangers(node->links);
-    (void)conn_new(node->links, NULL, fd);
+    limit_strangers(transport->links);
+    (void)conn_new(transport->links, NULL, fd);
 }
 
 static int64_t dial_step(chronik_job *job) {
     dial *d = CNK_CONTAINER(job, dial, job);
-    const chronik_io *io = d->peers->node->io;
+    const chronik_io *io = d->peers->transport->rt->io;
     d->code = io->net_ops->connect(io->net, d->at.host, d->at.port, CONNECT_MS, NULL, &d->fd);
     return CHRONIK_JOB_DONE;
 }
 
 static void dial_done(chronik_job *job) {
     dial *d = CNK_CONTAINER(job, dial, job);
-    node_peers *p = d->peers;
+    transport_peers *p = d->peers;
     const bool refused = d->code == CHRONIK_ECLOSED;
     d->busy = false;
     p->busy--;
-    if (d->code == 0 && (p->closing || (p->quiet && cnk_node_tls_has(p->node, NODE_TLS_DIALS))))
-        p->node->io->net_ops->close(p->node->io->net, d->fd);
+    if (d->code == 0 && (p->closing || (p->quiet && cnk_net_tls_has(p->transport->certificates, CNK_NET_TLS_DIALS))))
+        p->transport->rt->io->net_ops->close(p->transport->rt->io->net, d->fd);
     else if (d->code == 0)
         d->conn = conn_new(p, d, d->fd);
     else if (refused && !p->closing && (d->settled || d->refused || !has_two_addresses(d)))
@@ -333,7 +338,7 @@ static void dial_done(chronik_job *job) {
 
 static void dial_now(void *arg) {
     dial *d = arg;
-    const chronik_io *io = d->peers->node->io;
+    const chronik_io *io = d->peers->transport->rt->io;
     if (d->busy || d->conn || d->peers->quiet) return;
     if (!cnk_cluster_has(d->peers->cluster, d->who.node)) {
         d->who.node = NO_NODE;
@@ -342,13 +347,13 @@ static void dial_now(void *arg) {
     choose_address(d);
     d->busy = true;
     d->peers->busy++;
-    d->job = (chronik_job){.loop = d->peers->node->shards[0].loop, .step = dial_step, .done = dial_done};
+    d->job = (chronik_job){.loop = d->peers->transport->rt->shards[0].loop, .step = dial_step, .done = dial_done};
     io->jobs_ops->submit(io->jobs, CHRONIK_LANE_REMOTE, &d->job);
 }
 
 /* ---- life --------------------------------------------------------------------------------------------------------------- */
 
-static dial *dial_find(const node_peers *p, int32_t id, cnk_link_class class_) {
+static dial *dial_find(const transport_peers *p, int32_t id, cnk_link_class class_) {
     CNK_LIST_EACH (l, &p->dials) {
         dial *d = CNK_CONTAINER(l, dial, link);
         if (d->who.node == id && d->class_ == class_) return d;
@@ -357,8 +362,8 @@ static dial *dial_find(const node_peers *p, int32_t id, cnk_link_class class_) {
 }
 
 /* A dial without a node. NULL: no memory. */
-static dial *dial_take(node_peers *p, cnk_link_class class_) {
-    const chronik_loop *loop = p->node->shards[0].loop;
+static dial *dial_take(transport_peers *p, cnk_link_class class_) {
+    const chronik_loop *loop = p->transport->rt->shards[0].loop;
     dial *d = dial_find(p, NO_NODE, class_);
     if (d) {
         *d = (dial){.link = d->link, .timer = d->timer};
@@ -376,15 +381,15 @@ static dial *dial_take(node_peers *p, cnk_link_class class_) {
     return d;
 }
 
-static address listed_address(const chronik_node *node, int32_t id, cnk_link_class class_) {
-    for (const cnk_conf_peer *to = node->peers; to < node->peers + node->peer_count; to++)
+static address listed_address(const cnk_transport *transport, int32_t id, cnk_link_class class_) {
+    for (const cnk_conf_peer *to = transport->peers; to < transport->peers + transport->rt->peer_count; to++)
         if (to->id == id) return address_of(class_, to->host, to->wal, to->raft);
     return (address){.port = 0};
 }
 
 /* Begins to dial the node, or notes its new address. */
-static int dial_node(node_peers *p, const cnk_meta_node *other, cnk_link_class class_) {
-    const address listed = listed_address(p->node, other->who.node, class_);
+static int dial_node(transport_peers *p, const cnk_meta_node *other, cnk_link_class class_) {
+    const address listed = listed_address(p->transport, other->who.node, class_);
     const address admitted = address_of(class_, other->link.host, other->link.wal, other->link.raft);
     if (!listed.host[0] && !admitted.host[0]) return 0;
     dial *d = dial_find(p, other->who.node, class_);
@@ -402,32 +407,33 @@ static int dial_node(node_peers *p, const cnk_meta_node *other, cnk_link_class c
     return 0;
 }
 
-static int dial_both(node_peers *p, const cnk_meta_node *other) {
+static int dial_both(transport_peers *p, const cnk_meta_node *other) {
     const int rc = dial_node(p, other, CNK_LINK_FAST);
     return rc ? rc : dial_node(p, other, CNK_LINK_BULK);
 }
 
 /* After a failure, the next change of the metadata tries again. */
-void cnk_node_peer_met(void *arg, const cnk_meta_node *other) {
-    chronik_node *node = arg;
-    if (node->links && !node->links->closing && dial_both(node->links, other) != 0)
-        cnk_node_log(node, CHRONIK_LOG_ERROR, "out of memory for the connections to node %d; restart this node",
-                     (int)other->who.node);
+void cnk_transport_peer_met(cnk_transport *transport, const cnk_meta_node *other) {
+    if (transport->links && !transport->links->closing && dial_both(transport->links, other) != 0)
+        cnk_runtime_log(transport->rt, CHRONIK_LOG_ERROR,
+                        "out of memory for the connections to node %d; restart this node", (int)other->who.node);
 }
 
-int cnk_node_peers_open(chronik_node *node) {
+int cnk_transport_peers_open(cnk_transport *transport) {
     int rc = 0;
-    if (node->peer_count == 0) return 0;
-    node_peers *p = cnk_calloc(1, sizeof *p);
+    if (transport->rt->peer_count == 0) return 0;
+    transport_peers *p = cnk_calloc(1, sizeof *p);
     if (!p) return CHRONIK_ENOMEM;
-    node->links = p;
-    p->node = node;
-    p->cluster = cnk_broker_cluster(node->broker);
+    transport->links = p;
+    transport->peer_tls = transport->shards[0].tls; /* counted apart: they outlive the shard's clients */
+    transport->peer_tls.count = 0;
+    p->transport = transport;
+    p->cluster = cnk_broker_cluster(transport->rt->broker);
     p->post.run = run_woken;
     cnk_list_init(&p->conns);
     cnk_list_init(&p->dials);
     cnk_list_init(&p->woken);
-    const cnk_meta_image *image = cnk_shard_image(cnk_broker_shard(node->broker, 0));
+    const cnk_meta_image *image = cnk_shard_image(cnk_broker_shard(transport->rt->broker, 0));
     int32_t others[CNK_CLUSTER_NODES_MAX];
     const size_t count = cnk_cluster_others(p->cluster, others);
     for (size_t i = 0; i < count && rc == 0; i++) {
@@ -438,18 +444,18 @@ int cnk_node_peers_open(chronik_node *node) {
 }
 
 /* Handshakes are jobs, which must not begin any more. */
-void cnk_node_peers_quiet(chronik_node *node) {
-    if (!node->links) return;
-    node->links->quiet = true;
-    CNK_LIST_EACH (l, &node->links->conns) {
+void cnk_transport_peers_quiet(cnk_transport *transport) {
+    if (!transport->links) return;
+    transport->links->quiet = true;
+    CNK_LIST_EACH (l, &transport->links->conns) {
         peer_conn *c = CNK_CONTAINER(l, peer_conn, link);
-        if (c->secure && !cnk_node_secure_open(c->secure)) conn_close(c);
+        if (c->secure && !cnk_net_tls_stream_open(c->secure)) conn_close(c);
     }
 }
 
-void cnk_node_peers_close(chronik_node *node) {
-    node_peers *p = node->links;
-    const chronik_loop *loop = node->shards[0].loop;
+void cnk_transport_peers_close(cnk_transport *transport) {
+    transport_peers *p = transport->links;
+    const chronik_loop *loop = transport->rt->shards[0].loop;
     if (!p || p->closing) return;
     p->closing = p->quiet = true;
     CNK_LIST_EACH (l, &p->conns) conn_close(CNK_CONTAINER(l, peer_conn, link));
@@ -457,17 +463,17 @@ void cnk_node_peers_close(chronik_node *node) {
 }
 
 /* What is closed lives on while a job has it. */
-bool cnk_node_peers_busy(const chronik_node *node) {
+bool cnk_transport_peers_busy(const cnk_transport *transport) {
     size_t secure = 0;
-    if (!node->links) return false;
-    CNK_LIST_EACH (l, &node->links->conns) secure += CNK_CONTAINER(l, peer_conn, link)->secure != NULL;
-    return node->links->busy > 0 || node->nodes_tls_count > secure;
+    if (!transport->links) return false;
+    CNK_LIST_EACH (l, &transport->links->conns) secure += CNK_CONTAINER(l, peer_conn, link)->secure != NULL;
+    return transport->links->busy > 0 || transport->peer_tls.count > secure;
 }
 
-void cnk_node_peers_free(chronik_node *node) {
-    cnk_node_peers_close(node);
-    for (cnk_list *l; node->links && (l = cnk_list_pop_front(&node->links->dials));)
+void cnk_transport_peers_free(cnk_transport *transport) {
+    cnk_transport_peers_close(transport);
+    for (cnk_list *l; transport->links && (l = cnk_list_pop_front(&transport->links->dials));)
         cnk_free(CNK_CONTAINER(l, dial, link));
-    cnk_free(node->links);
-    node->links = NULL;
+    cnk_free(transport->links);
+    transport->links = NULL;
 }

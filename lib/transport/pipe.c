@@ -16,12 +16,12 @@ typedef struct block {
 /* Larger ones would come from the kernel each time, page by page. */
 enum { BLOCK_MIN = 4096 - sizeof(block), BLOCK_MAX = 65536 - sizeof(block) };
 
-void cnk_pipe_init(node_pipe *p) {
+void cnk_transport_pipe_init(transport_pipe *p) {
     cnk_list_init(&p->blocks);
     p->bytes = 0;
 }
 
-void cnk_pipe_free(node_pipe *p) {
+void cnk_transport_pipe_free(transport_pipe *p) {
     for (cnk_list *l; (l = cnk_list_pop_front(&p->blocks));) cnk_free(CNK_CONTAINER(l, block, link));
     p->bytes = 0;
 }
@@ -42,11 +42,11 @@ static void fill(block *b, const struct iovec **iov, size_t *offset, size_t len)
     }
 }
 
-ssize_t cnk_pipe_put(node_pipe *p, pthread_mutex_t *mutex, const struct iovec *iov, int count) {
+ssize_t cnk_transport_pipe_put(transport_pipe *p, pthread_mutex_t *mutex, const struct iovec *iov, int count) {
     size_t all = 0, done = 0, offset = 0;
     for (int i = 0; i < count; i++) all += iov[i].iov_len;
     pthread_mutex_lock(mutex);
-    all = least(all, NODE_PIPE_BYTES_MAX - p->bytes);
+    all = least(all, TRANSPORT_PIPE_BYTES_MAX - p->bytes);
     if (!cnk_list_empty(&p->blocks)) {
         block *last = CNK_CONTAINER(p->blocks.prev, block, link);
         done = least(all, last->size - last->end);
@@ -70,7 +70,7 @@ ssize_t cnk_pipe_put(node_pipe *p, pthread_mutex_t *mutex, const struct iovec *i
     return (ssize_t)done;
 }
 
-int cnk_pipe_look(const node_pipe *p, struct iovec *iov, int max) {
+int cnk_transport_pipe_look(const transport_pipe *p, struct iovec *iov, int max) {
     int count = 0;
     CNK_LIST_EACH (l, &p->blocks) {
         if (count == max) break;
@@ -80,7 +80,7 @@ int cnk_pipe_look(const node_pipe *p, struct iovec *iov, int max) {
     return count;
 }
 
-void cnk_pipe_take(node_pipe *p, size_t len) {
+void cnk_transport_pipe_take(transport_pipe *p, size_t len) {
     CNK_ASSERT(len <= p->bytes);
     p->bytes -= len;
     while (len > 0) {

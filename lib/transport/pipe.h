@@ -1,7 +1,7 @@
-/* Bytes on their way from one thread to another: copied in, read in place, and never more than NODE_PIPE_BYTES_MAX. One thread puts,
+/* Bytes on their way from one thread to another: copied in, read in place, and never more than TRANSPORT_PIPE_BYTES_MAX. One thread puts,
  * one takes. The mutex is the owner's; it is held for small copies only. */
-#ifndef CNK_NODE_PIPE_H
-#define CNK_NODE_PIPE_H
+#ifndef CNK_TRANSPORT_PIPE_H
+#define CNK_TRANSPORT_PIPE_H
 
 #include <pthread.h>
 #include <sys/uio.h>
@@ -10,21 +10,21 @@
 
 #include "base/list.h"
 
-enum { NODE_PIPE_BYTES_MAX = CHRONIK_CONN_BYTES_MAX };
+enum { TRANSPORT_PIPE_BYTES_MAX = CHRONIK_CONN_BYTES_MAX };
 
-typedef struct node_pipe {
+typedef struct transport_pipe {
     cnk_list blocks;
     size_t bytes;
-} node_pipe;
+} transport_pipe;
 
-void cnk_pipe_init(node_pipe *pipe);
-void cnk_pipe_free(node_pipe *pipe); /* what is in it */
+void cnk_transport_pipe_init(transport_pipe *pipe);
+void cnk_transport_pipe_free(transport_pipe *pipe); /* what is in it */
 
 /* Without the mutex. The number of bytes taken, fewer where the pipe is full; ENOMEM: none, for there is no memory. */
-ssize_t cnk_pipe_put(node_pipe *pipe, pthread_mutex_t *mutex, const struct iovec *iov, int count);
+ssize_t cnk_transport_pipe_put(transport_pipe *pipe, pthread_mutex_t *mutex, const struct iovec *iov, int count);
 
 /* With the mutex. The oldest bytes, in at most `max` pieces, and how many pieces. They stay where they are until they are taken. */
-int cnk_pipe_look(const node_pipe *pipe, struct iovec *iov, int max);
-void cnk_pipe_take(node_pipe *pipe, size_t len);
+int cnk_transport_pipe_look(const transport_pipe *pipe, struct iovec *iov, int max);
+void cnk_transport_pipe_take(transport_pipe *pipe, size_t len);
 
 #endif

@@ -1,10 +1,16 @@
 /* Kafka clients whose connection the host has accepted: what is special about them, and those that come with a socket. */
+#include "transport/serve.h"
+
 #include <stdio.h>
 
 #include "base/error.h"
 #include "base/mem.h"
+#include "conf/advertised.h"
 #include "io/posix.h"
+#include "runtime/runtime.h"
+#include "runtime/state.h"
 #include "transport/conn.h"
+#include "transport/transport.h"
 
 typedef struct guest_settings {
     const char *address, *principal, *host; /* NULL: not given */
@@ -39,18 +45,18 @@ static void complete(told_address *to, const char *host, uint16_t port) {
     if (!to->port) to->port = port;
 }
 
-static int address_find(const chronik_node *node, const char *given, const chronik_address *local, chronik_error *err,
-                        told_address *to) {
-    const char *listener = chronik_node_address(node, "kafka");
+static int address_find(const cnk_transport *transport, const char *given, const chronik_address *local,
+                        chronik_error *err, told_address *to) {
+    const char *listener = chronik_node_address(cnk_runtime_node(transport->rt), "kafka");
     if (given) {
-        const int rc = cnk_node_advertised_parse(given, to->host, sizeof to->host, &to->port, err);
+        const int rc = cnk_conf_advertised_parse(given, to->host, sizeof to->host, &to->port, err);
         if (rc) return rc;
     }
-    complete(to, node->advertised_host, node->advertised_port);
+    complete(to, transport->advertised_host, transport->advertised_port);
     complete(to, local->host, local->port);
     if (listener) {
         told_address own = {.port = 0};
-        const int rc = cnk_node_advertised_parse(listener, own.host, sizeof own.host, &own.port, err);
+        const int rc = cnk_conf_advertised_parse(listener, own.host, sizeof own.host, &own.port, err);
         if (rc) return rc;
         complete(to, own.host, own.port);
     }
@@ -72,11 +78,12 @@ static int guest_new(const char *principal, const told_address *to, chronik_erro
     return 0;
 }
 
-static int guest_read(const chronik_node *node, const char *const *settings, chronik_error *err, node_arrival *a) {
+static int guest_read(const cnk_transport *transport, const char *const *settings, chronik_error *err,
+                      transport_arrival *a) {
     guest_settings given = {NULL, "User:ANONYMOUS", NULL};
     told_address to = {.port = 0};
     int rc = settings_read(settings, err, &given);
-    if (!rc) rc = address_find(node, given.address, &a->local, err, &to);
+    if (!rc) rc = address_find(transport, given.address, &a->local, err, &to);
     if (rc) return rc;
     if (given.host && strlen(given.host) >= sizeof a->peer.host)
         return cnk_error(err, CHRONIK_EINVAL, 0, "client.host has more than %zu bytes", sizeof a->peer.host - 1);
@@ -93,39 +100,41 @@ static cnk_descriptors *notes_of(const chronik_io *io) {
 
 /* Counted before the state is looked at, and a stopping node sets its state before it looks at the count: one of the two sees the
  * other. */
-int cnk_node_guest_arrive(chronik_node *node, const char *const *settings, chronik_error *err, node_arrival *a) {
-    const bool room = cnk_node_conn_enter(node);
-    const int state = atomic_load(&node->state);
+int cnk_transport_host_conn_arrive(cnk_transport *transport, const char *const *settings, chronik_error *err,
+                                   transport_arrival *a) {
+    const bool room = cnk_transport_conn_enter(transport);
+    const int state = atomic_load(&transport->rt->state);
     int rc = 0;
-    if (state < NODE_READY)
+    if (state < CNK_RUNTIME_READY)
         rc = cnk_error(err, CHRONIK_EBUSY, 0, "the node is not ready yet");
-    else if (state > NODE_READY)
+    else if (state > CNK_RUNTIME_READY)
         rc = cnk_error(err, CHRONIK_ESHUTDOWN, 0, "the node is stopping, or has stopped");
     else if (!room)
         rc = cnk_error(err, CHRONIK_EAGAIN, 0, "there are as many connections as max.connections allows");
     else
-        rc = guest_read(node, settings, err, a);
+        rc = guest_read(transport, settings, err, a);
     if (!rc && !a->io) {
-        a->io = node->io;
+        a->io = transport->rt->io;
         a->loop = a->shard->loop;
         (void)cnk_descriptors_note(notes_of(a->io), a->fd);
     }
-    if (!rc && cnk_node_conn_send(a)) {
+    if (!rc && cnk_transport_conn_send(a)) {
         rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
         cnk_free(a->guest);
     }
-    if (rc && room) cnk_node_conn_leave(node);
+    if (rc && room) cnk_transport_conn_leave(transport);
     return rc;
 }
 
 int chronik_node_serve(chronik_node *node, int fd, const char *const *settings, chronik_error *err) {
-    node_arrival a = {.fd = fd};
-    int rc = node ? 0 : cnk_error(err, CHRONIK_EINVAL, 0, "there is no node");
-    if (!rc && cnk_forked(node->process)) rc = cnk_node_forked(err);
+    cnk_transport *transport = node ? cnk_runtime_of(node)->transport : NULL;
+    transport_arrival a = {.fd = fd};
+    int rc = transport ? 0 : cnk_error(err, CHRONIK_EINVAL, 0, "there is no node");
+    if (!rc && cnk_forked(transport->rt->process)) rc = cnk_runtime_forked(err);
     if (!rc) rc = cnk_socket_adopt(fd, err, &a.local, &a.peer);
     if (!rc) {
-        a.shard = cnk_node_shard_next(node);
-        rc = cnk_node_guest_arrive(node, settings, err, &a);
+        a.shard = cnk_transport_shard_next(transport);
+        rc = cnk_transport_host_conn_arrive(transport, settings, err, &a);
     }
     if (rc) cnk_descriptors_close(notes_of(a.io), fd);
     return rc;

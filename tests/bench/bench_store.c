@@ -11,7 +11,7 @@
 #include "base/assert.h"
 #include "broker/manifest.h"
 #include "io/posix.h"
-#include "node/internal.h"
+#include "node/node.h"
 #include "store/store.h"
 
 enum {
@@ -101,7 +101,7 @@ static int measure_manifest(const char *directory) {
     const uint64_t began_ns = cnk_posix_now_ns();
     CNK_ASSERT(chronik_node_open(directory, NULL, NULL, NULL, &node) == 0);
     const uint64_t open_ns = cnk_posix_now_ns();
-    CNK_ASSERT(cnk_manifest_restore(&m, node->tier, GROUP, state.data, state.len) == 0 && m->count == SEGMENTS);
+    CNK_ASSERT(cnk_manifest_restore(&m, node->rt.tier, GROUP, state.data, state.len) == 0 && m->count == SEGMENTS);
     printf("%f %f\n", (double)(open_ns - began_ns) / 1e6, (double)(cnk_posix_now_ns() - open_ns) / 1e6);
     cnk_manifest_free(m);
     cnk_writer_free(&state);

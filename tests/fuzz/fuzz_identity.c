@@ -7,7 +7,8 @@
 
 #include "base/assert.h"
 #include "base/crc32c.h"
-#include "node/internal.h"
+#include "datadir/identity.h"
+#include "runtime/runtime.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "client/consumer.h"
+#include "client/consumer_protocol.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -36,7 +36,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     uint64_t sum = 0;
     given g;
     cnk_arena arena;
-    (void)cnk_assignment_read((cnk_text){(const char *)data, size}, pass, &sum);
+    (void)cnk_client_assignment_read((cnk_text){(const char *)data, size}, pass, &sum);
     for (size_t i = 0, at = 0; i < MEMBERS; i++) {
         const size_t left = size - at, len = i == MEMBERS - 1 || left == 0 ? left : data[at] < left ? data[at] : left;
         members[i].metadata = (cnk_text){(const char *)data + at, len};
@@ -44,8 +44,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     }
     memset(&g, 0, sizeof g);
     cnk_arena_init(&arena, 1024, 0);
-    if (cnk_range_assign(&arena, members, MEMBERS, partitions_of, NULL) == 0) {
-        for (size_t i = 0; i < MEMBERS; i++) CNK_ASSERT(cnk_assignment_read(members[i].assignment, note, &g) == 0);
+    if (cnk_client_range_assign(&arena, members, MEMBERS, partitions_of, NULL) == 0) {
+        for (size_t i = 0; i < MEMBERS; i++)
+            CNK_ASSERT(cnk_client_assignment_read(members[i].assignment, note, &g) == 0);
         for (size_t t = 0; t < TOPICS; t++)
             for (size_t p = 0; p < PARTITIONS; p++) CNK_ASSERT(g.times[t][p] == g.times[t][0] && g.times[t][p] <= 1);
     }

@@ -40,12 +40,12 @@ static void rules(const uint8_t *data, size_t size) {
 
 static void expression(const uint8_t *data, size_t size) {
     const uint8_t *end = size > 0 ? memchr(data, 1, size) : NULL;
-    cnk_pattern *p = NULL;
+    cnk_regex *p = NULL;
     int64_t work = 100000;
-    if (!end || cnk_pattern_new_re2((cnk_text){(const char *)data, (size_t)(end - data)}, NULL, &p)) return;
-    const int rc = cnk_pattern_test(p, (cnk_text){(const char *)end + 1, (size_t)(data + size - end - 1)}, &work);
+    if (!end || cnk_regex_new_re2((cnk_text){(const char *)data, (size_t)(end - data)}, NULL, &p)) return;
+    const int rc = cnk_regex_test(p, (cnk_text){(const char *)end + 1, (size_t)(data + size - end - 1)}, &work);
     CNK_ASSERT(rc == CHRONIK_ENOMEM || (rc == CHRONIK_ETOOLARGE) == (work < 0));
-    cnk_pattern_free(p);
+    cnk_regex_free(p);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {

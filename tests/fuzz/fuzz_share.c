@@ -3,7 +3,12 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/mem.h"
+#include "query/hits.h"
+#include "query/parse.h"
 #include "query/query.h"
+#include "query/rpc.h"
+#include "runtime/runtime.h"
 #include "sim/io_sim.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -14,28 +19,29 @@ static const char *const bodies[] = {
     "\"timestamp\","
     "\"calendar_interval\":\"month\",\"min_doc_count\":1}},\"s\":{\"stats\":{\"field\":\"n\"}}}}}}"};
 
-static void take_answer(node_search *s, const char *body, cnk_reader *r) {
-    CNK_ASSERT(cnk_search_read_request(s, &(search_request){.body = cnk_text_of(body)}, NULL) == 200);
+static void take_answer(query_search *s, const char *body, cnk_reader *r) {
+    CNK_ASSERT(cnk_query_read_request(s, &(search_request){.body = cnk_text_of(body)}, NULL) == 200);
     search_target *target = s->targets = cnk_calloc(1, sizeof *s->targets);
     target->topic = cnk_text_of("t");
     s->target_count = 1;
-    const int rc = cnk_share_take(s, &(search_share){.targets = &target, .count = 1}, r);
+    const int rc = cnk_query_subquery_take(s, &(search_share){.targets = &target, .count = 1}, r);
     CNK_ASSERT(rc == 0 || rc == CHRONIK_EPROTO || rc == CHRONIK_ETOOLARGE);
-    if (rc == 0) cnk_search_answer(s);
+    if (rc == 0) cnk_query_answer(s);
     CNK_ASSERT(s->page.count <= s->page.wanted && s->answer.error == 0);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    static chronik_node node;
+    static cnk_runtime rt;
+    cnk_query_service searches;
     if (size == 0) return 0;
-    if (!node.io) node.io = sim_world_io(sim_world_new(sim_disk_new(1, NULL), NULL)); /* for its clock */
-    node_search *s = cnk_search_new(&(node_http_request){.node = &node}, SEARCH_HITS);
+    if (!rt.io) rt.io = sim_world_io(sim_world_new(sim_disk_new(1, NULL), NULL)); /* for its clock */
+    cnk_query_service_init(&searches, &rt);
+    query_search *s = cnk_query_search_new(&searches, NULL, NULL, SEARCH_HITS);
     cnk_reader r = cnk_reader_of(data + 1, size - 1);
     if (data[0] % 2)
         take_answer(s, bodies[(size_t)data[0] / 2 % (sizeof bodies / sizeof bodies[0])], &r);
-    else if (cnk_share_read(s, &r) == 0)
-        cnk_share_answer(s, &s->answer);
-    cnk_search_free(s);
-    cnk_node_searches_free(&node);
+    else if (cnk_query_subquery_read(s, &r) == 0)
+        cnk_query_subquery_answer(s, &s->answer);
+    cnk_query_search_free(s);
     return 0;
 }

@@ -407,7 +407,7 @@ static int rebuild(sim *t, const cnk_store *store, const cnk_backup_copy *copy, 
                                    .file_bytes = t->node.wal_options.file_bytes,
                                    .self = {t->node.options.node_id, t->node.options.directory_id},
                                    .recoveries = recoveries};
-    rc = cnk_rebuild(&o, err, &cluster_id);
+    rc = cnk_datadir_rebuild(&o, err, &cluster_id);
     cnk_objects_free(objects);
     totals.rebuilds++;
     return rc;

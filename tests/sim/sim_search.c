@@ -15,7 +15,12 @@
 #include <string.h>
 
 #include "codec/codec.h"
+#include "indexer/indexer.h"
+#include "query/hits.h"
+#include "query/parse.h"
 #include "query/query.h"
+#include "query/scan.h"
+#include "runtime/runtime.h"
 #include "sim/node_sim.h"
 
 enum { PARTITIONS = 2, LIVES = 3, ANSWER_BYTES = 1 << 16, RARE_WORDS = 150 };
@@ -25,9 +30,10 @@ typedef struct sim sim;
 struct sim {
     cnk_rng rng;
     sim_node node;
-    chronik_node indexed, plain; /* as much of a node as searches need; `plain` has no index */
-    node_shard shard;
-    sim_store_door door; /* the index has one of its own, which may fail while records can be read */
+    cnk_runtime rt; /* as much of one as searches need */
+    cnk_runtime_shard shard;
+    cnk_query_service indexed, plain; /* `plain` has no index */
+    sim_store_door door;              /* the index has one of its own, which may fail while records can be read */
     bool compacted, store_fails;
     int64_t ends[PARTITIONS]; /* that have been acknowledged */
     /* the call under way: there is one at a time */
@@ -47,12 +53,12 @@ struct sim {
         cnk_delete_records_part trim;
         cnk_txn_partition txn;
     } part;
-    chronik_node *asked;
+    cnk_query_service *asked;
     char query[300], body[8192];
     bool hurried;    /* searches end at their first chance */
     char left[4096]; /* what the last one has not looked at; "": nothing */
     uint64_t found;
-    node_search *search;
+    query_search *search;
 };
 
 static sim *the_sim;
@@ -100,7 +106,7 @@ static int start_txn(sim *t, cnk_shard *shard) { return cnk_broker_txn(shard, &t
 
 static int tell_index(sim *t, cnk_shard *shard) {
     (void)shard;
-    cnk_node_index_changed(&t->indexed);
+    cnk_indexer_changed(t->indexed.indexer);
     return CNK_DONE;
 }
 
@@ -227,42 +233,42 @@ static void trim(sim *t, int partition) {
 
 /* ---- searches ------------------------------------------------------------------------------------------------------------ */
 
-static void on_walked(node_search *s) {
+static void on_walked(query_search *s) {
     (void)s;
     the_sim->done = true;
 }
 
 static int start_search(sim *t, cnk_shard *shard) {
-    const node_http_request r = {.node = t->asked, .query = "", .content = text(t->body), .waiter = (void *)t};
     chronik_error err = CHRONIK_ERROR_INIT;
     char index[] = "t*";
     (void)shard;
-    t->search = cnk_search_new(&r, SEARCH_HITS);
-    if (!t->search || cnk_search_read(t->search, &r, index, &err) != 200) abort();
+    t->search = cnk_query_search_new(t->asked, NULL, NULL, SEARCH_HITS);
+    if (!t->search || cnk_query_read(t->search, text(""), text(t->body), index, &err) != 200) abort();
+    t->search->waiter = t;
     t->search->walked = on_walked;
     t->search->deadline_ns = t->hurried ? 0 : UINT64_MAX;
-    cnk_search_walk(t->search);
+    cnk_query_scan(t->search);
     return CNK_PENDING;
 }
 
 static int free_search(sim *t, cnk_shard *shard) {
     (void)shard;
-    if (t->search) cnk_search_free(t->search);
+    if (t->search) cnk_query_search_free(t->search);
     t->search = NULL;
     return CNK_DONE;
 }
 
 /* The hits of the answer, with their number if all were to be counted. False: something could not be read. */
-static bool search(sim *t, chronik_node *node, char ret[ANSWER_BYTES]) {
+static bool search(sim *t, cnk_query_service *service, char ret[ANSWER_BYTES]) {
     if (!lives(t)) return false;
-    t->asked = node;
+    t->asked = service;
     if (!call(t, start_search)) return false;
-    node_search *s = t->search;
+    query_search *s = t->search;
     bool whole = !s->error && s->unread == 0;
     for (size_t i = 0; i < s->target_count; i++) whole &= s->targets[i].error == 0;
     totals.skipping += s->skipped;
     totals.judging += s->judged > 0;
-    cnk_search_answer(s);
+    cnk_query_answer(s);
     cnk_write_u8(&s->answer, 0);
     const char *from = strstr((char *)s->answer.data, s->track > 0 ? "\"total\":{" : "\"max_score\"");
     const char *left = strstr(from, "\"left\":");
@@ -297,7 +303,7 @@ static void draw_question(sim *t) {
 
 static void say_splits(const sim *t) {
     size_t it = 0;
-    for (const index_part *part; (part = cnk_map_next(&t->indexed.index->parts, &it));)
+    for (const index_part *part; (part = cnk_map_next(&t->indexed.indexer->parts, &it));)
         for (size_t i = 0; part->view && i < part->view->count; i++) {
             const index_split *s = part->view->at[i];
             sim_node_say(&t->node, "partition %d, %lld to %lld: %llu bytes, file %lld, object %s",
@@ -354,7 +360,7 @@ static void file_name(uint64_t number, char name[64]) {
 
 static void harm(sim *t) {
     char name[64];
-    for (uint64_t n = 0; n < t->indexed.index->next_number; n++) {
+    for (uint64_t n = 0; n < t->indexed.indexer->next_number; n++) {
         file_name(n, name);
         if (!sim_disk_exists(t->node.disk, name) || sim_disk_size(t->node.disk, name) == 0 || chance(t, 1, 2)) continue;
         const uint64_t pos = (uint64_t)below(t, (int)sim_disk_size(t->node.disk, name));
@@ -385,7 +391,7 @@ static size_t objects_of_splits(sim *t) {
 }
 
 static void check_rest(sim *t) {
-    const node_index *x = t->indexed.index;
+    const cnk_indexer *x = t->indexed.indexer;
     size_t it = 0, files = 0, objects = 0;
     char name[64];
     for (const index_part *part; (part = cnk_map_next(&x->parts, &it));) {
@@ -411,11 +417,11 @@ static void check_rest(sim *t) {
         sim_node_wrong(&t->node, "the store has %zu splits, and %zu are known", objects_of_splits(t), objects);
 }
 
-static bool is_idle(void *arg) { return !((sim *)arg)->indexed.index->working; }
+static bool is_idle(void *arg) { return !((sim *)arg)->indexed.indexer->working; }
 
 static void come_to_rest(sim *t) {
     sim_world_run(t->node.world, SIM_SECOND);
-    for (int n = 0; n < 10 && t->indexed.index->stored_bytes > t->indexed.index->spare_bytes; n++) compare(t);
+    for (int n = 0; n < 10 && t->indexed.indexer->stored_bytes > t->indexed.indexer->spare_bytes; n++) compare(t);
     t->store_fails = false;
     for (int round = 0; round < 2 && lives(t); round++) {
         for (int n = 0; n < 2; n++) compare(t);
@@ -456,42 +462,42 @@ static void work(sim *t) {
 
 static void index_open(sim *t) {
     const sim_node *n = &t->node;
-    chronik_node *const nodes[] = {&t->indexed, &t->plain};
     t->door = (sim_store_door){n->store, n->world, &t->store_fails};
     t->store_fails = t->node.run->seed % 4 != 0;
     t->shard.loop = n->loops[0];
     t->shard.broker = cnk_broker_shard(n->broker, 0);
-    t->indexed.wal = n->wal;
-    t->indexed.tier = n->tier;
-    for (int i = 0; i < 2; i++) {
-        nodes[i]->io = sim_world_io(n->world);
-        nodes[i]->shards = &t->shard;
-        nodes[i]->identity.node_id = n->options.node_id;
-        nodes[i]->identity.directory_id = n->options.directory_id;
-        if (n->stores) nodes[i]->store_to_read = sim_store_of(&t->door);
-        atomic_store(&nodes[i]->state, NODE_READY);
-    }
-    if (cnk_node_index_open(&t->indexed)) abort();
+    t->rt.wal = n->wal;
+    t->rt.tier = n->tier;
+    t->rt.io = sim_world_io(n->world);
+    t->rt.shards = &t->shard;
+    t->rt.identity.node_id = n->options.node_id;
+    t->rt.identity.directory_id = n->options.directory_id;
+    if (n->stores) t->rt.store_to_read = sim_store_of(&t->door);
+    atomic_store(&t->rt.state, CNK_RUNTIME_READY);
+    cnk_query_service_init(&t->indexed, &t->rt);
+    cnk_query_service_init(&t->plain, &t->rt);
+    if (cnk_indexer_open(&t->rt, &t->indexed.indexer)) abort();
     (void)call(t, tell_index);
 }
 
 static bool is_over(void *arg) {
     const sim *t = arg;
-    return t->done && atomic_load(&t->indexed.calls_open) == 0;
+    return t->done && atomic_load(&t->rt.calls_open) == 0;
 }
 
 static void run_free(void *arg) {
     sim *t = arg;
     free_search(t, NULL);
-    cnk_node_index_free(&t->indexed);
+    cnk_indexer_free(t->indexed.indexer);
+    t->indexed.indexer = NULL;
 }
 
 /* As a node does it: the broker stops once the index and searches have. */
 static void life_end(sim *t) {
     sim_node_kill(&t->node);
-    const node_index *x = t->indexed.index;
+    const cnk_indexer *x = t->indexed.indexer;
     if (x) {
-        cnk_node_index_stop(&t->indexed);
+        cnk_indexer_stop(t->indexed.indexer);
         if (t->search) t->search->waiter = NULL;
         if (!t->search) t->done = true;
         if (!sim_world_run_until(t->node.world, is_over, t, 600 * SIM_SECOND)) {
@@ -518,7 +524,7 @@ static void plan_faults(sim *t) {
 }
 
 static void configure(sim *t) {
-    cnk_conf **conf = &t->indexed.conf;
+    cnk_conf **conf = &t->rt.conf;
     const char *budget = chance(t, 1, 2) ? "1073741824" : chance(t, 1, 2) ? "12000" : "3000";
     if (cnk_conf_new(conf) || cnk_conf_set(*conf, "data.dir", ".", CNK_CONF_FROM_PROGRAM, "", NULL) ||
         cnk_conf_set(*conf, "search.index.bytes", budget, CNK_CONF_FROM_PROGRAM, "", NULL))
@@ -548,14 +554,12 @@ static bool run_seed(sim_run *run) {
             if (life < LIVES) plan_faults(t);
             for (int n = 10 + below(t, 30); n > 0 && lives(t); n--) work(t);
             if (life == LIVES) come_to_rest(t);
-            files = t->indexed.index->next_number;
+            files = t->indexed.indexer->next_number;
         }
         life_end(t);
     }
     const bool good = sim_node_over(&t->node);
-    cnk_conf_free(t->indexed.conf);
-    cnk_node_searches_free(&t->indexed);
-    cnk_node_searches_free(&t->plain);
+    cnk_conf_free(t->rt.conf);
     free(t);
     return good;
 }

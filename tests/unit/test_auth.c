@@ -300,16 +300,16 @@ END_TEST
 /* tests/diff/Txn.java compares what RE2's expressions mean with Kafka. */
 START_TEST(test_an_expression_gets_only_so_much_work) {
     static char text[4097];
-    cnk_pattern *p;
+    cnk_regex *p;
     int64_t work = 100000;
     memset(text, 'a', sizeof text);
-    ck_assert_int_eq(cnk_pattern_new_re2((cnk_text){text, sizeof text}, NULL, &p), CHRONIK_EINVAL);
-    ck_assert_int_eq(cnk_pattern_new_re2((cnk_text){"(.*){900}b", 10}, NULL, &p), 0);
-    ck_assert_int_eq(cnk_pattern_test(p, (cnk_text){"aab", 3}, &work), 0);
+    ck_assert_int_eq(cnk_regex_new_re2((cnk_text){text, sizeof text}, NULL, &p), CHRONIK_EINVAL);
+    ck_assert_int_eq(cnk_regex_new_re2((cnk_text){"(.*){900}b", 10}, NULL, &p), 0);
+    ck_assert_int_eq(cnk_regex_test(p, (cnk_text){"aab", 3}, &work), 0);
     ck_assert(work > 0 && work < 100000);
-    ck_assert_int_eq(cnk_pattern_test(p, (cnk_text){text, sizeof text}, &work), CHRONIK_ETOOLARGE);
+    ck_assert_int_eq(cnk_regex_test(p, (cnk_text){text, sizeof text}, &work), CHRONIK_ETOOLARGE);
     ck_assert_int_eq(work, -1);
-    cnk_pattern_free(p);
+    cnk_regex_free(p);
 }
 END_TEST
 

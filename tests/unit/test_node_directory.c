@@ -6,8 +6,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <chronik/io_posix.h>
+
 #include "base/mem.h"
-#include "node/internal.h"
+#include "datadir/identity.h"
+#include "runtime/runtime.h"
 
 static char root[64], dir[128];
 static chronik_io *io;

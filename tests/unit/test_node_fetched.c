@@ -29,11 +29,11 @@ static void setup(void) {
 static void teardown(void) { cnk_writer_free(&bytes); }
 
 /* Offsets come one by one, from `wanted` on. */
-static void check_records(cnk_fetched *f, int64_t wanted, int64_t end) {
+static void check_records(cnk_log_batch_reader *f, int64_t wanted, int64_t end) {
     int64_t taken = 0;
     int rc;
     chronik_record r = CHRONIK_RECORD_INIT;
-    for (int64_t offset = wanted; (rc = cnk_fetched_record(f, &r, &taken)) == 1; offset++) {
+    for (int64_t offset = wanted; (rc = cnk_log_batch_reader_record(f, &r, &taken)) == 1; offset++) {
         ck_assert_int_eq(r.offset, offset);
         ck_assert_int_eq(taken, offset + 1);
         ck_assert(r.value_len == 5 && memcmp(r.value, "value", 5) == 0);
@@ -46,16 +46,16 @@ START_TEST(a_batch_may_lie_in_two_slices) {
     for (size_t cut = 0; cut <= bytes.len; cut++)
         for (int64_t wanted = 0; wanted < BATCHES * RECORDS; wanted++) {
             const struct iovec slices[] = {{bytes.data, cut}, {bytes.data + cut, bytes.len - cut}};
-            cnk_fetched f = {0};
-            cnk_fetched_set(&f, slices, 2, wanted, INT64_MAX);
-            ck_assert_int_eq(cnk_fetched_next_offset(&f), BATCHES * RECORDS);
+            cnk_log_batch_reader f = {0};
+            cnk_log_batch_reader_set(&f, slices, 2, wanted, INT64_MAX);
+            ck_assert_int_eq(cnk_log_batch_reader_next_offset(&f), BATCHES * RECORDS);
             check_records(&f, wanted, BATCHES * RECORDS);
-            cnk_fetched_free(&f);
-            f = (cnk_fetched){0};
-            cnk_fetched_set(&f, slices, 2, wanted, INT64_MAX);
-            cnk_fetched_cut(&f, 1);
+            cnk_log_batch_reader_free(&f);
+            f = (cnk_log_batch_reader){0};
+            cnk_log_batch_reader_set(&f, slices, 2, wanted, INT64_MAX);
+            cnk_log_batch_reader_cut(&f, 1);
             check_records(&f, wanted, wanted + 1);
-            cnk_fetched_free(&f);
+            cnk_log_batch_reader_free(&f);
         }
 }
 END_TEST
@@ -64,12 +64,12 @@ START_TEST(what_is_cut_short_is_an_error_once) {
     chronik_record r = CHRONIK_RECORD_INIT;
     int64_t taken;
     const struct iovec slice = {bytes.data, bytes.len - 1};
-    cnk_fetched f = {0};
-    cnk_fetched_set(&f, &slice, 1, 0, INT64_MAX);
-    for (int i = 0; i < (BATCHES - 1) * RECORDS; i++) ck_assert_int_eq(cnk_fetched_record(&f, &r, &taken), 1);
-    ck_assert_int_eq(cnk_fetched_record(&f, &r, &taken), CHRONIK_ECORRUPTMESSAGE);
-    ck_assert_int_eq(cnk_fetched_record(&f, &r, &taken), 0);
-    cnk_fetched_free(&f);
+    cnk_log_batch_reader f = {0};
+    cnk_log_batch_reader_set(&f, &slice, 1, 0, INT64_MAX);
+    for (int i = 0; i < (BATCHES - 1) * RECORDS; i++) ck_assert_int_eq(cnk_log_batch_reader_record(&f, &r, &taken), 1);
+    ck_assert_int_eq(cnk_log_batch_reader_record(&f, &r, &taken), CHRONIK_ECORRUPTMESSAGE);
+    ck_assert_int_eq(cnk_log_batch_reader_record(&f, &r, &taken), 0);
+    cnk_log_batch_reader_free(&f);
 }
 END_TEST
 

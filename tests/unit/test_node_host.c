@@ -4,9 +4,11 @@
  *
  * Whatever fails, each call of the API ends, the node stops, memory, descriptors and messages are given back (the
  * sanitizer and this test look), and what was acknowledged is there in the end. */
+#include <arpa/inet.h>
 #include <check.h>
 #include <dirent.h>
 #include <errno.h>
+#include <event2/event.h>
 #include <fcntl.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -14,9 +16,6 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
-#include <arpa/inet.h>
-
-#include <event2/event.h>
 
 #include <chronik/io_event.h>
 #include <chronik/io_posix.h>
@@ -25,7 +24,7 @@
 #include <chronik/node_loop.h>
 
 #include "base/mem.h"
-#include "node/internal.h"
+#include "transport/transport.h"
 
 static char root[64];
 static chronik_error err;
@@ -506,8 +505,8 @@ START_TEST(large_answers_go_out_in_shares) {
             whole += got[i] > (size_t)VALUES * VALUE;
         }
     }
-    ck_assert_uint_le(most, 2 * NODE_SEND_BYTES_MAX); /* of its events, and of its messages */
-    ck_assert_uint_gt(most, NODE_SEND_BYTES_MAX / 2);
+    ck_assert_uint_le(most, 2 * TRANSPORT_SEND_BYTES_MAX); /* of its events, and of its messages */
+    ck_assert_uint_gt(most, TRANSPORT_SEND_BYTES_MAX / 2);
     for (int i = 0; i < READERS; i++) close(fds[i]);
     stop(&h);
     host_free(&h);

@@ -8,8 +8,9 @@
 
 #include "base/mem.h"
 #include "base/rng.h"
-#include "kafka_txn.h"
 #include "indexer/indexer.h"
+#include "kafka_txn.h"
+#include "node/node.h"
 #include "node_host.h"
 
 enum { ANSWER_BYTES = 4 << 20, WAIT_MS = 60000 };
@@ -392,9 +393,9 @@ static void compact_both(void) {
     int calls = 0;
     do {
         ck_assert_int_lt(calls++, WAIT_MS / 50);
-        for (size_t k = 0; k < node->shard_count; k++) cnk_compaction_now(node->shards[k].broker);
-        for (size_t k = 0; k < node->shard_count; k++)
-            while (!cnk_compaction_is_done(node->shards[k].broker)) usleep(2000);
+        for (size_t k = 0; k < node->rt.shard_count; k++) cnk_compaction_now(node->rt.shards[k].broker);
+        for (size_t k = 0; k < node->rt.shard_count; k++)
+            while (!cnk_compaction_is_done(node->rt.shards[k].broker)) usleep(2000);
     } while (has_a_key_twice("with") || has_a_key_twice("none"));
 }
 

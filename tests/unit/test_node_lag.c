@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "console/console.h"
 #include "console/lag.h"
 
 #define NOW INT64_C(1800000000000)
@@ -24,7 +25,7 @@ static page_offset part(int32_t partition, int64_t read, int64_t ago_ms, bool wa
 static lag_says say(page_offset *rows, size_t count, size_t members, lag_rates rates) {
     const lag_view v = {.rows = rows, .count = count, .members = members, .now_ms = NOW, .rates = rates};
     lag_says says;
-    cnk_lag_say(&v, &says);
+    cnk_console_lag_say(&v, &says);
     return says;
 }
 
@@ -49,7 +50,7 @@ END_TEST
 START_TEST(it_settles) {
     const lag_view v = {.members = 2, .now_ms = NOW, .settles = true};
     lag_says says;
-    cnk_lag_say(&v, &says);
+    cnk_console_lag_say(&v, &says);
     ck_assert_str_eq(says.title, "Its members are being given their partitions.");
     expect(say(NULL, 0, 2, unknown), "Its members have no partitions.",
            "There is no such topic, or they have not asked for one.", NULL);
@@ -115,47 +116,47 @@ START_TEST(rates) {
     page_offset rows[] = {part(0, 100, 0, true), part(1, 100, 0, true)};
     lag_view v = {.rows = rows, .count = 2, .members = 1, .now_ms = NOW};
     char name[16];
-    cnk_lag_rates(&all, "billing", &v);
+    cnk_console_lag_rates(&all, "billing", &v);
     ck_assert(!v.rates.known);
     v.now_ms += 1000;
-    cnk_lag_rates(&all, "billing", &v);
+    cnk_console_lag_rates(&all, "billing", &v);
     ck_assert(!v.rates.known);
     v.now_ms += 9000;
     rows[0].offset += 50;
     rows[1].end += 300;
-    cnk_lag_rates(&all, "billing", &v);
+    cnk_console_lag_rates(&all, "billing", &v);
     ck_assert(v.rates.known);
     ck_assert_int_eq(v.rates.ms, 10000);
     ck_assert_int_eq(v.rates.read, 50);
     ck_assert_int_eq(v.rates.made, 300);
     ck_assert_int_eq(rows[1].made, 300);
-    cnk_lag_rates(&all, "mailer", &v);
+    cnk_console_lag_rates(&all, "mailer", &v);
     ck_assert(!v.rates.known);
     v.now_ms += 10000;
     v.count = 1; /* another number of partitions */
-    cnk_lag_rates(&all, "billing", &v);
+    cnk_console_lag_rates(&all, "billing", &v);
     ck_assert(!v.rates.known);
     v.now_ms += 100000; /* nobody has looked for long */
-    cnk_lag_rates(&all, "billing", &v);
+    cnk_console_lag_rates(&all, "billing", &v);
     ck_assert(!v.rates.known);
     rows[0].offset = -1; /* nothing has been committed yet */
-    cnk_lag_rates(&all, "fresh", &v);
+    cnk_console_lag_rates(&all, "fresh", &v);
     ck_assert_int_eq(rows[0].at_ms, v.now_ms);
     v.now_ms += 30000;
-    cnk_lag_rates(&all, "fresh", &v);
+    cnk_console_lag_rates(&all, "fresh", &v);
     ck_assert_int_eq(rows[0].at_ms, v.now_ms - 30000);
     for (int i = 0; i < 3 * LAG_GROUPS_MAX; i++) {
         snprintf(name, sizeof name, "g%d", i);
         v.now_ms++;
-        cnk_lag_rates(&all, name, &v);
+        cnk_console_lag_rates(&all, name, &v);
     }
     for (int i = 0; i < 30; i++) { /* more than are kept */
         v.now_ms += 5000;
-        cnk_lag_rates(&all, "g47", &v);
+        cnk_console_lag_rates(&all, "g47", &v);
     }
     ck_assert(v.rates.known);
     ck_assert_int_le(v.rates.ms, 60000);
-    cnk_lag_free(&all);
+    cnk_console_lag_free(&all);
 }
 END_TEST
 

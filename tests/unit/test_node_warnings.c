@@ -1,6 +1,7 @@
 /* node: what is told at the start of what is open. The listeners are said to be reachable, and are not: nothing is bound. */
-#include "node/internal.h"
+#include "node/node.h"
 #include "node_host.h"
+#include "transport/transport.h"
 
 typedef struct listener {
     const char *host;
@@ -17,19 +18,20 @@ static const char *warnings(listener where, const char *const *options) {
     for (; *options; options += 2)
         ck_assert_msg(chronik_config_set(config, options[0], options[1], &err) == 0, "%s", err.text);
     host h = host_with(config);
-    node_listener *l = &h.node->listeners[h.node->listener_count++];
-    *l = (node_listener){.name = "kafka", .kind = LISTENER_KAFKA, .title = "X", .protocol = where.protocol};
-    if (!where.protocol && strcmp(where.host, "::") == 0) *l = (node_listener){.name = "http", .kind = LISTENER_HTTP};
+    transport_listener *l = &h.node->transport.listeners[h.node->transport.listener_count++];
+    *l = (transport_listener){.name = "kafka", .kind = LISTENER_KAFKA, .title = "X", .protocol = where.protocol};
+    if (!where.protocol && strcmp(where.host, "::") == 0)
+        *l = (transport_listener){.name = "http", .kind = LISTENER_HTTP};
     snprintf(l->local.host, sizeof l->local.host, "%s", where.host);
     snprintf(l->text, sizeof l->text, "%s:9092", where.host);
-    h.node->authorizer.enforced = cnk_conf_text(h.node->conf, CNK_CONF_AUTHORIZER)[0] != 0;
-    h.node->authorizer.super_users = cnk_conf_text(h.node->conf, CNK_CONF_SUPER_USERS);
-    h.node->peer_count = peers;
-    h.node->secrets.count = has;
-    h.node->identity.founding.proofs = wants;
+    h.node->rt.authorizer.enforced = cnk_conf_text(h.node->rt.conf, CNK_CONF_AUTHORIZER)[0] != 0;
+    h.node->rt.authorizer.super_users = cnk_conf_text(h.node->rt.conf, CNK_CONF_SUPER_USERS);
+    h.node->rt.peer_count = peers;
+    h.node->transport.secrets.count = has;
+    h.node->rt.identity.founding.proofs = wants;
     cnk_node_warn(h.node);
-    h.node->peer_count = 0;
-    h.node->listener_count = 0;
+    h.node->rt.peer_count = 0;
+    h.node->transport.listener_count = 0;
     all[0] = 0;
     chronik_event *e = NULL;
     while (chronik_queue_poll(h.queue, 0, &e) == 1) {

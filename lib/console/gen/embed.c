@@ -1,6 +1,6 @@
 /* embed: turns the page's files into C. A host program, run at build time:
  *
- *     embed OUT FILE…      writes cnk_page_files (console/console.h), in the order of the arguments
+ *     embed OUT FILE…      writes cnk_console_files (console/console.h), in the order of the arguments
  *
  * Lines of a script that are comments alone stay empty, so browsers do not load them, and errors have the right line. */
 #include <stdbool.h>
@@ -48,11 +48,11 @@ int main(int argc, char **argv) {
     }
     fputs("#include \"console/console.h\"\n", out);
     for (int i = 2; i < argc && !failed; i++) failed = put_file(out, argv[i], i);
-    fputs("const cnk_page_file cnk_page_files[] = {\n", out);
+    fputs("const cnk_console_file cnk_console_files[] = {\n", out);
     for (int i = 2; i < argc; i++) {
         const char *name = strrchr(argv[i], '/');
         fprintf(out, "    {\"%s\", file%d, sizeof file%d},\n", name ? name + 1 : argv[i], i, i);
     }
-    fprintf(out, "};\nconst size_t cnk_page_file_count = %d;\n", argc - 2);
+    fprintf(out, "};\nconst size_t cnk_console_file_count = %d;\n", argc - 2);
     return fclose(out) || failed;
 }

@@ -1,0 +1,12 @@
+/* The fetched data that events have lent. */
+#ifndef CNK_CLIENT_CALL_FETCH_H
+#define CNK_CLIENT_CALL_FETCH_H
+
+#include "client/call.h"
+#include "runtime/runtime.h"
+
+void cnk_call_give_back(chronik_event *event); /* the data goes home */
+bool cnk_client_lent_wait(cnk_runtime *rt); /* from now on it is kept for the end; false: calls are still under way */
+void cnk_client_lent_stay(cnk_runtime *rt); /* the broker is gone */
+
+#endif

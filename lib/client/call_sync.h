@@ -1,0 +1,10 @@
+/* Calls that wait. */
+#ifndef CNK_CLIENT_CALL_SYNC_H
+#define CNK_CLIENT_CALL_SYNC_H
+
+#include <chronik/node.h>
+
+/* Waits for the one event of a queue from cnk_queue_new_waiter, and frees the queue. `rc`: of the call. ret_event NULL: only the code is wanted. */
+int cnk_client_await(chronik_queue *queue, int rc, chronik_error *err, chronik_event **ret_event);
+
+#endif

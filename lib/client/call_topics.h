@@ -1,0 +1,18 @@
+/* chronik_topic_create, _alter and _delete within the limits of a user. `user` NULL: without limits. */
+#ifndef CNK_CLIENT_CALL_TOPICS_H
+#define CNK_CLIENT_CALL_TOPICS_H
+
+#include "client/call.h"
+
+int cnk_client_topic_create_for(chronik_node *node, const cnk_context *user, const char *topic,
+                                const chronik_topic_options *options, chronik_queue *queue, void *opaque);
+int cnk_client_topic_alter_for(chronik_node *node, const cnk_context *user, const char *topic,
+                               const chronik_topic_options *options, chronik_queue *queue, void *opaque);
+/* As cnk_client_topic_create_for; the options may have CNK_TOPIC_MAPPINGS. */
+int cnk_client_topic_create_as_index(chronik_node *node, const cnk_context *user, const char *topic,
+                                     const chronik_topic_options *options, chronik_queue *queue, void *opaque);
+/* `id`: only the topic that has it; NULL: whichever has the name. */
+int cnk_client_topic_delete_for(chronik_node *node, const cnk_context *user, const char *topic, const cnk_uuid *id,
+                                chronik_queue *queue, void *opaque);
+
+#endif

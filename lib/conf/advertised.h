@@ -1,0 +1,13 @@
+/* Reads the address that clients are told. */
+#ifndef CNK_CONF_ADVERTISED_H
+#define CNK_CONF_ADVERTISED_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include <chronik/error.h>
+
+/* "host", "host:port", "[v6]:port". Port 0: none was given. EINVAL. */
+int cnk_conf_advertised_parse(const char *text, char *host, size_t size, uint16_t *ret_port, chronik_error *err);
+
+#endif

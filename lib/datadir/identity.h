@@ -1,0 +1,33 @@
+/* The data directory's lock and its file `identity`. All functions block. */
+#ifndef CNK_DATADIR_IDENTITY_H
+#define CNK_DATADIR_IDENTITY_H
+
+#include "runtime/runtime.h"
+
+#define CNK_DIRECTORY_RECOVERING "recovering" /* a file that is there until a restore is complete */
+
+/* Makes the directory where it is missing, and locks it. EBUSY, EINVAL (it is Kafka's), EIO. */
+int cnk_directory_lock(const chronik_io *io, const char *path, chronik_error *err, chronik_file **ret_lock);
+/* Makes the directory where it is missing, locks it, and reads or writes its identity; node_id -1: the directory's, or
+ * 1 where it is new. *ret_lock is closed by the
+ * caller at the very end. EBUSY, EINVAL (another node's directory), ECORRUPT, EIO. */
+int cnk_directory_take(const chronik_io *io, const char *path, int32_t node_id, chronik_error *err,
+                       chronik_file **ret_lock, cnk_identity *ret_identity);
+/* Before the log is opened. ECORRUPT: there was one, and it is missing. */
+int cnk_directory_log_check(const chronik_io *io, const char *path, const cnk_identity *identity, chronik_error *err);
+/* After the log has been opened, with a file in it: notes that there is one, and since when records expire, unless that has been
+ * noted. */
+int cnk_directory_log_note(const chronik_io *io, const char *path, cnk_identity *identity, int64_t now_ms,
+                           chronik_error *err);
+/* Before the first feature of the metadata (meta/features.c): releases that know none refuse the directory from then on. */
+int cnk_directory_features_note(const chronik_io *io, const char *path, chronik_error *err);
+/* What has become of the founding: written, durable, and in the identity. */
+int cnk_directory_found(const chronik_io *io, const char *path, cnk_identity *identity, const cnk_founding *founding,
+                        chronik_error *err);
+/* The identity of a directory that has been made from a copy: the copied one's text, but for the number of recoveries. */
+int cnk_directory_recovered(const chronik_io *io, const char *path, const char *copied, uint32_t recoveries,
+                            chronik_error *err);
+/* Gives a directory that nobody knows yet another id, which is made of a key. */
+int cnk_directory_key(const chronik_io *io, const char *path, cnk_identity *identity, chronik_error *err);
+
+#endif

@@ -1,0 +1,14 @@
+/* Reads and writes the text of requests and responses. */
+#ifndef CNK_HTTP_TEXT_H
+#define CNK_HTTP_TEXT_H
+
+#include "http/server.h"
+
+int cnk_http_refuse(const cnk_http_request *request, int status, const char *why); /* returns status */
+size_t cnk_http_decode(char *text); /* percent-encoding, in place: the length */
+/* a header's value, without blanks around it: its length; SIZE_MAX: there is none. */
+size_t cnk_http_header(const char *head, const char *name, const char **ret_value);
+bool cnk_http_wants_text(const char *head);           /* by its header Accept */
+bool cnk_http_text_has(cnk_text text, cnk_text part); /* the case of ASCII letters does not matter */
+
+#endif

@@ -1,0 +1,16 @@
+/* The steps and jobs of a partition's turn. */
+#ifndef CNK_INDEXER_JOBS_H
+#define CNK_INDEXER_JOBS_H
+
+#include "indexer/indexer.h"
+
+void cnk_indexer_pace_begin(cnk_indexer *x);
+/* The next step, also from inside of the one before. */
+void cnk_indexer_then(cnk_indexer *x, void (*step)(cnk_indexer *x));
+void cnk_indexer_job(cnk_indexer *x, unsigned lane, int64_t (*step)(chronik_job *job), void (*then)(cnk_indexer *x));
+void cnk_indexer_go_on(cnk_indexer *x);                /* with the turn */
+void cnk_indexer_part_end(cnk_indexer *x, bool again); /* again: it has another, after the others */
+void cnk_indexer_part_failed(cnk_indexer *x);          /* it has another at the next look */
+void cnk_indexer_written(cnk_indexer *x);              /* ends the turn: x->split has its file, unless x->error */
+
+#endif

@@ -1,0 +1,177 @@
+/* The HTTP server's hooks: logs a request in, hands it to the service that has its path, and answers the probes.
+ *
+ *     /health   200: a new start would mend nothing; 503 once the node is fenced, which one does mend.
+ *               {"status":"ok"}; "full" while the disk is; "fenced". Behind it "damaged":N where N places were found since the
+ *               start that cannot be read: the status stays, for probes that look for it.
+ *     /ready    200 while the node serves producers and consumers; 503 before and after that, while producers are refused
+ *               because the disk is full ("full"), and once the node is fenced
+ *     /metrics  what telemetry/metrics.c tells, in Prometheus' text format 0.0.4
+ *
+ * A node of a cluster answers these three while it waits to get ready, and no other path. Its ACLs may be old then, so /metrics names no topic.
+ *
+ * Owner: shard 0's thread. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/put.h"
+#include "console/console.h"
+#include "http/server.h"
+#include "http/text.h"
+#include "node/node.h"
+#include "rest/access.h"
+#include "rest/admin_recover.h"
+#include "rest/es_search.h"
+#include "rest/es_write.h"
+#include "rest/login.h"
+#include "rest/routes.h"
+#include "runtime/disk_status.h"
+#include "runtime/runtime.h"
+#include "runtime/state.h"
+#include "telemetry/metrics.h"
+#include "trace/trace.h"
+
+typedef struct conn_state { /* cnk_http_state */
+    cnk_http_conn *conn;
+    rest_login login;
+    const char *route; /* for its span; NULL: it gets none */
+} conn_state;
+
+/* ---- paths -------------------------------------------------------------------------------------------------------- */
+
+static int put_health(chronik_node *node, cnk_writer *body) {
+    cnk_wal_stats wal;
+    char text[96], damaged[40] = "";
+    const uint64_t places = cnk_runtime_damage_count(&node->rt);
+    cnk_wal_stats_get(node->rt.wal, &wal);
+    if (places) snprintf(damaged, sizeof damaged, ",\"damaged\":%" PRIu64, places);
+    snprintf(text, sizeof text, "{\"status\":\"%s\"%s}\n", wal.fenced ? "fenced" : wal.full ? "full" : "ok", damaged);
+    cnk_put(body, text);
+    return wal.fenced ? 503 : 200;
+}
+
+static int put_ready(chronik_node *node, cnk_writer *body) {
+    cnk_wal_stats wal;
+    cnk_wal_stats_get(node->rt.wal, &wal);
+    const int state = atomic_load(&node->rt.state);
+    const char *status = state > CNK_RUNTIME_READY                                      ? "not ready"
+                         : wal.fenced                                                   ? "fenced"
+                         : state == CNK_RUNTIME_READY && cnk_runtime_is_full(&node->rt) ? "full"
+                         : cnk_broker_controller(node->rt.broker) < 0                   ? "without a majority"
+                         : state < CNK_RUNTIME_READY                                    ? "not ready"
+                                                                                        : "ready";
+    cnk_put(body, "{\"status\":\"");
+    cnk_put(body, status);
+    cnk_put(body, "\"}\n");
+    return strcmp(status, "ready") == 0 ? 200 : 503;
+}
+
+/* Metrics name all topics, so a user needs a right on the cluster. */
+static int put_metrics(chronik_node *node, cnk_http_request *r) {
+    if (!cnk_conf_bool(node->rt.conf, CNK_CONF_METRICS_OPEN)) {
+        const char *why;
+        const int status = cnk_rest_admit(r, REST_AREA_METRICS, &why);
+        if (status != 200) return cnk_http_refuse(r, status, why);
+        if (!cnk_rest_may(r, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_CLUSTER, CNK_CLUSTER_NAME)) return 403;
+    }
+    r->type = "text/plain; version=0.0.4; charset=utf-8";
+    cnk_telemetry_metrics_put(&node->telemetry, r->body);
+    return 200;
+}
+
+static int probe(chronik_node *node, cnk_http_request *r) {
+    if (strcmp(r->path, "/metrics") == 0) return put_metrics(node, r);
+    if (strcmp(r->path, "/health") == 0) return put_health(node, r->body);
+    if (strcmp(r->path, "/ready") == 0) return put_ready(node, r->body);
+    return CNK_HTTP_ELSEWHERE;
+}
+
+static int status_for(chronik_node *node, cnk_http_request *r) {
+    const bool reads = strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0;
+    int status = reads ? probe(node, r) : CNK_HTTP_ELSEWHERE;
+    if (status != CNK_HTTP_ELSEWHERE) return status;
+    if (!cnk_runtime_was_ready(&node->rt) && strcmp(r->path, CNK_REST_RECOVER_PATH) != 0)
+        return cnk_http_refuse(
+            r, 503,
+            "the node is not ready: it has started, and needs a majority of the cluster's nodes to catch up. "
+            "If these are lost for good, see 'chronikd cluster recover'");
+    if (strncmp(r->path, "/admin/", 7) == 0) return cnk_rest_admin(r);
+    status = cnk_console_serve(&node->console, r);
+    if (status == CNK_HTTP_ELSEWHERE) status = cnk_rest_es_write(r);
+    if (status == CNK_HTTP_ELSEWHERE) status = cnk_rest_es_search(r);
+    if (status != CNK_HTTP_ELSEWHERE) return status;
+    if (!reads) return 405;
+    if (strcmp(r->path, "/openapi.json") == 0) return cnk_rest_openapi(r);
+    cnk_put(r->body, "{\"error\":\"there is /health, /ready, /metrics, /_search, /TOPIC/_search, /openapi.json, and / "
+                     "for browsers\"}\n");
+    return 404;
+}
+
+/* ---- hooks -------------------------------------------------------------------------------------------------------- */
+
+static void on_login(rest_login *login) { cnk_http_resume(CNK_CONTAINER(login, conn_state, login)->conn); }
+
+static bool on_head(void *arg, cnk_http_request *r, bool over_tls) {
+    chronik_node *node = arg;
+    conn_state *state = cnk_http_state(r->waiter);
+    state->conn = r->waiter;
+    state->login.done = on_login;
+    r->service = &node->rest;
+    cnk_rest_login_begin(&state->login, r, over_tls);
+    return !state->login.check;
+}
+
+/* Some clients log in only when asked to. The page always sends X-API-Key, so that the browser opens no dialog over its form. */
+static const char *challenge(const chronik_node *node, const char *head) {
+    const char *key;
+    if (!cnk_rest_has_users(&node->rest) || cnk_http_header(head, "X-API-Key", &key) != SIZE_MAX) return NULL;
+    return "WWW-Authenticate: Basic realm=\"Chronik\", charset=\"UTF-8\"\r\n";
+}
+
+static int on_request(void *arg, cnk_http_request *r) {
+    chronik_node *node = arg;
+    conn_state *state = cnk_http_state(r->waiter);
+    if (state->login.busy) return cnk_http_refuse(r, 503, "too many logins at once; try again");
+    r->service = &node->rest;
+    r->principal = state->login.principal[0] ? state->login.principal : NULL;
+    r->login_refused = state->login.refused;
+    const int status = status_for(node, r);
+    if (status == 401) r->headers = challenge(node, r->head);
+    state->route = r->route;
+    return status;
+}
+
+static void make_span(const chronik_node *node, const cnk_http_closed *c, const conn_state *state) {
+    const chronik_loop *loop = node->rt.shards[0].loop;
+    const cnk_text method = {c->head, strspn(c->head, "ABCDEFGHIJKLMNOPQRSTUVWXYZ")};
+    cnk_text header = {NULL, 0};
+    cnk_trace_parent parent;
+    cnk_span span;
+    char name[64];
+    header.len = cnk_http_header(c->head, "traceparent", &header.p);
+    const bool joins = header.p && cnk_trace_parent_read(header, &parent);
+    if (!cnk_span_begin(&span, node->rt.tracer, joins ? &parent : NULL)) return;
+    snprintf(name, sizeof name, "%.*s %s", (int)method.len, method.p, state->route);
+    cnk_span_text(&span, "http.request.method", method);
+    cnk_span_text(&span, "http.route", (cnk_text){state->route, strlen(state->route)});
+    cnk_span_text(&span, "client.address", (cnk_text){c->peer->host, strlen(c->peer->host)});
+    cnk_span_text(&span, "enduser.id", (cnk_text){state->login.principal, strlen(state->login.principal)});
+    if (c->status) cnk_span_number(&span, "http.response.status_code", c->status);
+    const char *error = c->status == 0     ? "closed before the answer"
+                        : c->status >= 500 ? cnk_http_reason(c->status)
+                                           : NULL;
+    cnk_span_end(&span, name, loop->ops->wall_ms(loop->self), loop->ops->now_ns(loop->self) - c->begun_ns, error);
+}
+
+static void on_closed(void *arg, const cnk_http_closed *c) {
+    chronik_node *node = arg;
+    conn_state *state = cnk_http_state(c->conn);
+    if (node->rt.tracer && state->route) make_span(node, c, state);
+    cnk_rest_login_cancel(&state->login);
+    if (!c->waiting) return;
+    cnk_rest_gone(&node->rest, c->conn);
+    cnk_rest_es_gone(&node->rest, c->conn);
+    cnk_console_gone(&node->console, c->conn);
+}
+
+const cnk_http_hooks cnk_node_http_hooks = {
+    .state_bytes = sizeof(conn_state), .head = on_head, .request = on_request, .closed = on_closed};

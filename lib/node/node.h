@@ -1,0 +1,100 @@
+/* A node: the state of each service, and what their start and stop need. README.md draws its life. */
+#ifndef CNK_NODE_NODE_H
+#define CNK_NODE_NODE_H
+
+#include <stddef.h>
+
+#include <chronik/node_loop.h>
+
+#include "client/client.h"
+#include "console/console.h"
+#include "http/server.h"
+#include "io/event.h"
+#include "io/gate.h"
+#include "query/query.h"
+#include "rest/rest.h"
+#include "runtime/runtime.h"
+#include "telemetry/telemetry.h"
+#include "transport/transport.h"
+
+typedef struct node_thread { /* runs one shard, and stops it */
+    chronik_node *node;
+    size_t index;
+    const chronik_loop *host_loop; /* as given; NULL: own_loop */
+    cnk_event_loop *own_loop;      /* NULL on a host's loop */
+    pthread_t thread;
+    bool has_thread;
+    chronik_post stop_post, close_post;
+    chronik_post down_post; /* to shard 0: nothing is open here any more */
+    chronik_timer *tick;
+} node_thread;
+
+/* The message that makes a node stop, and what it says; under the node's mutex. */
+typedef struct node_stopper {
+    chronik_post post;
+    chronik_node *node;
+    int deadline_ms;
+    bool posted;
+} node_stopper;
+
+struct chronik_node {
+    cnk_runtime rt;
+    cnk_client client;
+    cnk_transport transport;
+    cnk_http_server http;
+    cnk_query_service searches; /* also holds the indexer */
+    cnk_telemetry telemetry;
+    cnk_rest rest;
+    cnk_console console;
+
+    /* threads and I/O */
+    node_thread *threads;
+    const chronik_loop **loops;
+    bool host_loops;
+    chronik_io *own_io; /* NULL: the host's */
+    chronik_io *lossy_io;
+    cnk_io_gate *world; /* from the start to the end; `rt.io` is its */
+    chronik_file *lock;
+
+    /* the broker's options point here */
+    bool expiring_new;                           /* the first start in which records expire, of an older directory */
+    cnk_meta_node addresses[CNK_CONF_PEERS_MAX]; /* where clients reach the nodes at first */
+    cnk_broker_config_row *rows;
+    char **row_texts;
+    size_t row_count;
+    char *pack_dir, *identity_path;
+    char *data_dir; /* its absolute path, where it has one */
+
+    chronik_event *ready_event, *failed_event, *fenced_event, *stopped_event;
+
+    /* stopping; shard 0's */
+    uint64_t stop_deadline_ns;
+    chronik_timer *stop_timer;
+    uint64_t needed_until_ns, leaving_ns;
+    bool stop_begun, hands_over, drains, broker_stopping;
+    size_t shards_closed;
+    int stop_code;
+
+    /* under `rt.mutex` */
+    bool opening_failed;
+    bool orphaned; /* freed by its owner, while a host's loop runs it */
+    chronik_post orphan_post;
+    node_stopper stopper;
+};
+_Static_assert(offsetof(chronik_node, rt) == 0, "cnk_runtime_of casts a node");
+
+extern const cnk_http_hooks cnk_node_http_hooks; /* http_routes.c; their argument is the node */
+
+/* Stopped on a host's loop: frees it, if its owner has left that to the loop. */
+void cnk_node_orphan_end(chronik_node *node);
+int cnk_node_open(chronik_node *node,
+                  chronik_error *err); /* open.c, while no loop runs; close it after a failure too */
+void cnk_node_close(chronik_node *node);
+/* grow.c: a single node that serves becomes a cluster's. `list`: its address, or all as in cluster.peers. */
+int cnk_node_grow(chronik_node *node, const char *list, chronik_error *err);
+int cnk_node_broker_grow(chronik_node *node, chronik_error *err); /* open.c */
+int cnk_node_stop_timer_new(chronik_node *node);                  /* before anybody can ask for a stop; ENOMEM */
+void cnk_node_stop_timer_free(chronik_node *node);
+void cnk_node_warn(chronik_node *node); /* warnings.c */
+
+#endif

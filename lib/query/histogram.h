@@ -1,0 +1,13 @@
+/* Counts hits over time. */
+#ifndef CNK_QUERY_HISTOGRAM_H
+#define CNK_QUERY_HISTOGRAM_H
+
+#include "query/query.h"
+
+void cnk_query_histogram_add(search_bars *bars, int64_t time_ms, int64_t now_ms);
+/* For another node, which adds them to its own. */
+void cnk_query_histogram_write(const search_bars *bars, cnk_writer *to);
+void cnk_query_histogram_take(search_bars *bars, cnk_reader *from); /* an error stays in the reader */
+void cnk_query_histogram_put(cnk_writer *to, const search_bars *bars);
+
+#endif

@@ -1,0 +1,21 @@
+/* The top hits, and the response. */
+#ifndef CNK_QUERY_HITS_H
+#define CNK_QUERY_HITS_H
+
+#include "query/query.h"
+
+/* `rank` is by page->order. 0 or ENOMEM. */
+int cnk_query_hits_offer(search_page *page, const search_target *target, const cnk_record *record, cnk_text rank,
+                         float score);
+int cnk_query_hits_offer_hit(search_page *page, const search_hit *hit); /* with its value as it is; it is copied */
+void cnk_query_hits_cut(search_page *page, size_t count);               /* hits behind so many may be missing */
+int cnk_query_hits_take_bare(search_page *page, search_hit ***ret_hits, size_t *ret_count); /* off the page. ENOMEM */
+/* What the target's records below the offset must score to get onto a full page whose first key is the score. */
+cnk_bar cnk_query_hits_bar(const search_page *page, const search_target *target, int64_t below);
+bool cnk_query_hits_is_full(const search_page *page);
+void cnk_query_hits_free(search_page *page);
+void cnk_query_answer(query_search *s); /* writes s->answer; in a job */
+void cnk_query_error_put(cnk_writer *to, int status, const char *text);
+void cnk_query_error_put_as(cnk_writer *to, int status, const char *type, const char *text);
+
+#endif

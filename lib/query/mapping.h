@@ -1,0 +1,9 @@
+/* Lists the fields that records have. */
+#ifndef CNK_QUERY_MAPPING_H
+#define CNK_QUERY_MAPPING_H
+
+#include "query/query.h"
+
+void cnk_query_fields_put(query_search *s, cnk_writer *w);
+
+#endif

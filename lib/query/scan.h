@@ -1,0 +1,9 @@
+/* Scans the partitions, from the newest records back. Shard 0's thread. */
+#ifndef CNK_QUERY_SCAN_H
+#define CNK_QUERY_SCAN_H
+
+#include "query/query.h"
+
+void cnk_query_scan(query_search *s); /* until s->walked, possibly from inside */
+
+#endif

@@ -1,0 +1,30 @@
+/* Admits HTTP requests, and checks their users' ACLs. Shard 0's thread; the key is read before any loop runs. */
+#ifndef CNK_REST_ACCESS_H
+#define CNK_REST_ACCESS_H
+
+#include "http/server.h"
+#include "rest/rest.h"
+#include "runtime/caller.h"
+
+/* The kinds of paths; access.c has the table. */
+typedef enum rest_area {
+    REST_AREA_METRICS,
+    REST_AREA_OPENAPI,
+    REST_AREA_MESSAGES,
+    REST_AREA_ADMIN_READ,
+    REST_AREA_ADMIN_CHANGE
+} rest_area;
+
+void cnk_rest_caller_init(cnk_runtime_caller *caller, const cnk_http_request *request); /* of an admitted request */
+/* Reads the key that administrators show, or makes one. It is in the data directory, which who may read it owns. */
+int cnk_rest_admin_key(cnk_rest *rest, chronik_error *err);
+bool cnk_rest_shows_key(const cnk_http_request *request);
+bool cnk_rest_is_loopback(const chronik_address *peer);
+bool cnk_rest_has_users(const cnk_rest *rest);
+/* 200: the request may go on, a user's as far as ACLs allow it. Otherwise the status of the refusal, and why. */
+int cnk_rest_admit(const cnk_http_request *request, rest_area area, const char **ret_why);
+/* Whether ACLs allow it. If not, the audit log is told, and the request's body has the answer for a 403. */
+bool cnk_rest_may(const cnk_http_request *request, cnk_right right, cnk_resource resource, const char *name);
+void cnk_rest_audit_request(const cnk_http_request *request, const char *event);
+
+#endif

@@ -1,0 +1,16 @@
+/* /admin/options, /admin/compaction and /admin/backup. Each handler returns the status, or CNK_HTTP_LATER. */
+#ifndef CNK_REST_ADMIN_H
+#define CNK_REST_ADMIN_H
+
+#include "http/server.h"
+#include "rest/rest.h"
+
+int cnk_rest_compaction_get(cnk_http_request *request);
+int cnk_rest_compaction_post(cnk_http_request *request);
+int cnk_rest_backup_get(cnk_http_request *request);
+int cnk_rest_backup_post(cnk_http_request *request);
+int cnk_rest_options_get(cnk_http_request *request);
+int cnk_rest_options_post(cnk_http_request *request);
+void cnk_rest_changes_gone(cnk_rest *rest, const cnk_http_conn *waiter);
+
+#endif

@@ -1,0 +1,13 @@
+/* /admin/users. Each handler returns the status, or CNK_HTTP_LATER. */
+#ifndef CNK_REST_ADMIN_USERS_H
+#define CNK_REST_ADMIN_USERS_H
+
+#include "http/server.h"
+#include "rest/rest.h"
+
+int cnk_rest_users_get(cnk_http_request *request);
+int cnk_rest_user_post(cnk_http_request *request);
+int cnk_rest_user_delete(cnk_http_request *request);
+void cnk_rest_users_gone(const cnk_rest *rest, const cnk_http_conn *waiter);
+
+#endif

@@ -1,0 +1,25 @@
+/* Several searches in one request (_msearch). Shard 0's thread. */
+#ifndef CNK_REST_ES_MSEARCH_H
+#define CNK_REST_ES_MSEARCH_H
+
+#include "http/server.h"
+#include "query/query.h"
+#include "rest/rest.h"
+
+struct search_many {
+    cnk_http_request request; /* as each search sees it */
+    cnk_text content;         /* the connection's, as long as it waits */
+    size_t at, count;
+    char index[SEARCH_INDEX_TEXT]; /* of the path; "": all */
+    cnk_writer answer;
+    uint64_t begun_ns;
+};
+
+search_many *cnk_rest_msearch_new(const cnk_http_request *r, const char *index); /* NULL: no memory */
+void cnk_rest_msearch_free(search_many *many);                                   /* NULL-safe */
+/* The next search: `request` has it, and `index` where to look; or *ret_status says that it is wrong. False: there is none, and `answer` is whole. */
+bool cnk_rest_msearch_next(search_many *many, char *index, size_t size, int *ret_status, chronik_error *err);
+void cnk_rest_msearch_take(search_many *many, int status, const cnk_writer *answer);
+void cnk_rest_msearch_refuse(search_many *many, int status, const char *why);
+
+#endif

@@ -1,0 +1,12 @@
+/* Elasticsearch's paths that read. Shard 0's thread. */
+#ifndef CNK_REST_ES_SEARCH_H
+#define CNK_REST_ES_SEARCH_H
+
+#include "http/server.h"
+#include "rest/rest.h"
+
+bool cnk_rest_es_id_is_place(const char *id, int32_t *ret_partition, int64_t *ret_offset); /* {partition}-{offset} */
+int cnk_rest_es_search(cnk_http_request *request); /* the status, CNK_HTTP_LATER, or ELSEWHERE: it is no path for it */
+void cnk_rest_es_gone(cnk_rest *rest, const cnk_http_conn *waiter); /* nobody waits any more */
+
+#endif

@@ -1,0 +1,28 @@
+/* The state of the admin API and of Elasticsearch's API. Shard 0's thread. */
+#ifndef CNK_REST_REST_H
+#define CNK_REST_REST_H
+
+#include "http/server.h"
+#include "runtime/runtime.h"
+#include "transport/transport.h"
+
+typedef struct cnk_rest {
+    cnk_runtime *rt;
+    cnk_transport *transport;
+    struct cnk_query_service *searches;
+    /* Makes a single node the first of a cluster. `list`: its address, or all as in cluster.peers. */
+    int (*grow)(chronik_node *node, const char *list, chronik_error *err);
+
+    char admin_key[1024];             /* "": none */
+    struct rest_logins *logins;       /* login.c's; NULL: nobody has tried yet */
+    struct rest_calls *http_calls;    /* call.c's; NULL: none has been made yet */
+    struct user_change *user_changes; /* admin_users.c's, under way */
+    struct options_change *changes;   /* admin.c's changes of options, under way */
+    bool nodes_change;                /* a change of the cluster's nodes is under way, … */
+    cnk_http_conn *nodes_waiter;      /* … for this client; NULL: it has gone */
+} cnk_rest;
+
+/* Every handler here expects a cnk_rest as the request's service. */
+static inline cnk_rest *cnk_rest_of(const cnk_http_request *r) { return r->service; }
+
+#endif

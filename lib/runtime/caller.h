@@ -1,0 +1,29 @@
+/* The user on whose behalf an HTTP request or a search runs. Shard 0's thread. */
+#ifndef CNK_RUNTIME_CALLER_H
+#define CNK_RUNTIME_CALLER_H
+
+#include "auth/auth.h"
+#include "runtime/runtime.h"
+
+enum {
+    CNK_RUNTIME_PRINCIPAL_BYTES = sizeof "User:" + CNK_USER_BYTES_MAX,
+    CNK_RUNTIME_WHY_BYTES = CNK_RUNTIME_PRINCIPAL_BYTES + 400
+};
+
+/* It points into itself, so it must not move. */
+typedef struct cnk_runtime_caller {
+    cnk_context context;
+    cnk_asker asker;
+    chronik_address peer;
+    char principal[CNK_RUNTIME_PRINCIPAL_BYTES];
+} cnk_runtime_caller;
+
+/* Copies both. principal NULL: no ACLs count, and `peer` is not read. */
+void cnk_runtime_caller_init(cnk_runtime_caller *caller, cnk_runtime *rt, const char *principal,
+                             const chronik_address *peer);
+/* Whether ACLs allow it. A refusal goes to the audit log, and into `ret_why`. */
+bool cnk_runtime_caller_may(const cnk_runtime_caller *caller, cnk_right right, cnk_resource resource, const char *name,
+                            char ret_why[CNK_RUNTIME_WHY_BYTES]);
+bool cnk_runtime_caller_sees(const cnk_runtime_caller *caller, cnk_resource resource, cnk_text name); /* in a list */
+
+#endif

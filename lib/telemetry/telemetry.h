@@ -1,0 +1,15 @@
+/* The state of a node's metrics and of its export of spans. Shard 0's thread. */
+#ifndef CNK_TELEMETRY_TELEMETRY_H
+#define CNK_TELEMETRY_TELEMETRY_H
+
+#include "runtime/runtime.h"
+
+typedef struct cnk_telemetry {
+    cnk_runtime *rt;
+    const struct cnk_transport *transport;
+    const struct cnk_query_service *searches;
+    struct telemetry_tracing *tracing; /* span_export.c's; NULL: off */
+    struct telemetry_metrics *metrics; /* metrics.c's, kept from one scrape to the next; NULL: none yet */
+} cnk_telemetry;
+
+#endif

@@ -1,0 +1,128 @@
+/* The state of a node's listeners and connections. Shard 0's thread owns it, except where a member says otherwise. */
+#ifndef CNK_TRANSPORT_TRANSPORT_H
+#define CNK_TRANSPORT_TRANSPORT_H
+
+#include "auth/auth.h"
+#include "base/map.h"
+#include "base/metric.h"
+#include "kafka/conn.h"
+#include "net/certificates.h"
+#include "net/tls_stream.h"
+#include "runtime/runtime.h"
+
+/* Limits. */
+enum {
+    TRANSPORT_ACCEPTS_MAX = 4,             /* connections taken in one go, so that a storm of them starves nobody */
+    TRANSPORT_PUMP_BYTES_MAX = 4 << 20,    /* received from one connection in one go, likewise */
+    TRANSPORT_SEND_BYTES_MAX = 512 << 10,  /* sent to all connections of a shard in one go, likewise */
+    TRANSPORT_SEND_SMALL_BYTES = 64 << 10, /* responses up to this size always go */
+    TRANSPORT_IOV_MAX = 64,                /* pieces in one send */
+    TRANSPORT_ADDRESS_TEXT = 96,
+    TRANSPORT_LISTENERS_MAX = CNK_CONF_LISTENERS_MAX + 4,
+    TRANSPORT_FRESH_MAX = 512,  /* a shard's connections before their handshake or login; one more ends the oldest */
+    TRANSPORT_FRESH_MS = 30000, /* for both */
+    TRANSPORT_HELD_MAX = 16,    /* sockets over their address's quota that wait to be closed */
+    TRANSPORT_SWEEP_MS = 1000   /* how often idle connections are looked for, while any can be idle */
+};
+
+/* Why connections were closed; telemetry/metrics.c has their names. */
+typedef enum transport_close {
+    TRANSPORT_CLOSE_PEER,     /* it has closed, or is gone */
+    TRANSPORT_CLOSE_PROTOCOL, /* cnk_kafka_why */
+    TRANSPORT_CLOSE_SLOW,
+    TRANSPORT_CLOSE_MEMORY,
+    TRANSPORT_CLOSE_CUT_OFF,
+    TRANSPORT_CLOSE_IDLE,
+    TRANSPORT_CLOSE_SHUTDOWN,
+    TRANSPORT_CLOSE_LIMIT, /* max.connections, and those of limits.c */
+    TRANSPORT_CLOSE_REASONS
+} transport_close;
+
+typedef struct cnk_transport cnk_transport;
+
+typedef struct cnk_transport_shard { /* its thread's */
+    cnk_transport *transport;
+    cnk_runtime_shard *base;
+    const chronik_loop *loop; /* base->loop */
+    cnk_kafka *kafka;
+    cnk_net_tls_group tls;     /* of Kafka's clients, and on shard 0 of HTTP's */
+    cnk_list conns;            /* transport_conn.link */
+    cnk_list fresh;            /* transport_conn.fresh, the oldest first */
+    atomic_size_t fresh_count; /* shard 0 reads it, too */
+    cnk_list woken;            /* transport_conn.woken: the deferred message has work for them */
+    chronik_post defer_post;
+    bool defer_posted;
+    size_t send_left; /* of this go, once something large has been sent */
+    chronik_post send_post;
+    bool send_posted;
+    chronik_timer *sweep;
+    uint64_t sweep_ns; /* the timer's; UINT64_MAX: it is not set */
+    bool stormed;      /* many connections were fresh at once, and their memory is still to be given back */
+    bool trimming;     /* which this job does */
+    chronik_job trim;
+    bool closed;
+    cnk_counter conn_count, accepted, received_bytes, sent_bytes, closed_for[TRANSPORT_CLOSE_REASONS];
+    cnk_kafka_counts counts;
+} cnk_transport_shard;
+
+typedef struct transport_listener {
+    const char *name;
+    int fd;
+    chronik_address local;
+    chronik_watch *watch;
+    chronik_timer *retry; /* after EMFILE, or too many connections in a second */
+    bool failing;         /* which has been told */
+    cnk_transport *transport;
+    enum { LISTENER_KAFKA, LISTENER_HTTP, LISTENER_PEERS } kind;
+    char text[TRANSPORT_ADDRESS_TEXT];
+    char title[64]; /* Kafka's name of it; "": it is not for Kafka clients */
+    cnk_conf_protocol protocol;
+    cnk_kafka_door door;
+    char told_host[CNK_CONF_HOST_BYTES]; /* door.host */
+} transport_listener;
+
+struct cnk_transport {
+    cnk_runtime *rt;
+    struct cnk_http_server *http;                         /* gets the connections of HTTP's listeners */
+    void (*shard_closed)(const cnk_runtime_shard *shard); /* a draining shard has nothing open; on its thread */
+    cnk_transport_shard *shards;
+    _Atomic size_t next_shard; /* for the next connection */
+
+    /* listeners */
+    transport_listener listeners[TRANSPORT_LISTENERS_MAX];
+    _Atomic size_t listener_count; /* grows when a cluster begins */
+    char advertised_host[256];     /* "": each connection's own address */
+    uint16_t advertised_port;
+    struct cnk_users *users;            /* those of sasl.users; NULL: none */
+    struct cnk_name_rules *name_rules;  /* of clients with certificates; NULL: no listener has TLS */
+    cnk_net_certificates *certificates; /* NULL: without TLS */
+
+    /* clients' connections */
+    _Atomic uint64_t connections, connections_max;
+    uint64_t connections_room; /* for which there are descriptors */
+    bool connections_told;     /* the log has said that there are so many */
+    struct {                   /* limits.c's */
+        int64_t per_address, per_second;
+        bool has_overrides;
+        int64_t accepted; /* in the second that ends at … */
+        uint64_t second_end_ns;
+        int held[TRANSPORT_HELD_MAX]; /* sockets over their address's quota, until … */
+        size_t held_count;
+        chronik_timer *held_timer; /* … this closes them; NULL: none are held */
+    } limits;
+    cnk_map tallies; /* limits.c's: transport_tally, by address or principal; under the runtime's mutex */
+    _Atomic uint64_t refused_told_ns, refused_untold; /* when a refusal was last logged; refusals since */
+
+    /* the other nodes */
+    cnk_conf_peer peers[CNK_CONF_PEERS_MAX]; /* rt->peer_count of them */
+    cnk_secrets secrets;                     /* cluster.secret, or the one that the bootstrap has drawn */
+    char drawn_secret[CNK_UUID_TEXT_SIZE];
+    struct transport_peers *links; /* peer.c's */
+    cnk_net_tls_group peer_tls;    /* likewise */
+    struct {
+        cnk_conf_peer peer;
+        uint64_t until_ns;
+    } waiting[CNK_CONF_PEERS_MAX]; /* announce.c's; under the runtime's mutex */
+};
+
+#endif
