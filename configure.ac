@@ -34,7 +34,6 @@ AC_CHECK_HEADER([mbedtls/version.h], [
 LIBS_NEEDED=
 MISSING=
 CNK_NEED([event2/event.h], [event_base_new], [event_core], [libevent])
-CNK_NEED([event2/http.h], [evhttp_new], [event_extra], [libevent])
 CNK_NEED([zlib.h], [inflate], [z], [zlib])
 CNK_NEED([zstd.h], [ZSTD_decompressStream], [zstd], [zstd])
 CNK_NEED([lz4frame.h], [LZ4F_decompress], [lz4], [lz4])
