@@ -36,12 +36,12 @@ static bool is_host(const char *p, size_t len, bool brackets) {
 static int read_one(const char *text, size_t len, const char *at, cnk_conf_peer *ret, chronik_error *err) {
     const char *p = text, *end = text + len, *sign = memchr(text, '@', len);
     uint16_t *const ports[] = {&ret->kafka, &ret->wal, &ret->raft};
-    *ret = (cnk_conf_peer){.kafka = 9092, .wal = 9291, .raft = 5001};
+    *ret = (cnk_conf_peer){.id = -1, .kafka = 9092, .wal = 9291, .raft = 5001};
     if (sign) {
         char *stop;
         const long id = strtol(p, &stop, 10);
-        if (stop != sign || id < 1 || id > INT32_MAX)
-            return bad(err, at, text, len, "has no id from 1 on before its @");
+        if (stop != sign || stop == p || id < 0 || id > INT32_MAX)
+            return bad(err, at, text, len, "has no id from 0 on before its @");
         ret->id = (int32_t)id;
         p = sign + 1;
     }
@@ -93,8 +93,8 @@ int cnk_conf_peers_read(const char *text, const char *at, cnk_conf_peer *ret, si
         p += all + (p[all] == ',');
     }
     for (size_t i = 0; i < *ret_count; i++) {
-        const bool has = ret[i].id > 0;
-        if (has != (ret[0].id > 0))
+        const bool has = ret[i].id >= 0;
+        if (has != (ret[0].id >= 0))
             return cnk_error(err, CHRONIK_EINVAL, 0,
                              "%s: some nodes have ids and others have none; give all of them one, or none", at);
         if (!has) ret[i].id = -(int32_t)(i + 1);
