@@ -32,3 +32,14 @@ int cnk_conf_advertised_parse(const char *text, char *host, size_t size, uint16_
     if (cnk_conf_address(text, "advertised.addr", host, size, ret_port, NULL) == 0) return 0;
     return take_as_it_stands(text, host, size, ret_port, err);
 }
+
+int cnk_conf_advertised_http_check(const char *url, const char *at, chronik_error *err) {
+    char host[CNK_CONF_HOST_BYTES];
+    uint16_t port;
+    if (!url[0]) return 0;
+    const size_t scheme = strncmp(url, "http://", 7) == 0 ? 7 : strncmp(url, "https://", 8) == 0 ? 8 : 0;
+    if (scheme == 0 || strpbrk(url + scheme, "/@?#"))
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "%s: give http://host:port or https://host:port, without a login or a path", at);
+    return cnk_conf_address(url + scheme, at, host, sizeof host, &port, err);
+}

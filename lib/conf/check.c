@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "conf/advertised.h"
 #include "conf/internal.h"
 #include "conf/text.h"
 
@@ -57,7 +58,8 @@ static int check_addresses(const cnk_conf *c, chronik_error *err) {
     if (from_people(c, CNK_CONF_BIND_ADDR) && colon && (bind[0] == '[' || colon == strrchr(bind, ':')))
         return cnk_error(err, CHRONIK_EINVAL, 0, "%s: '%s' has more than an address; give its port as kafka.port",
                          cnk_conf_origin(c, CNK_CONF_BIND_ADDR), cnk_text_show(bind, strlen(bind), buf));
-    return 0;
+    return cnk_conf_advertised_http_check(cnk_conf_text(c, CNK_CONF_ADVERTISED_HTTP),
+                                          cnk_conf_origin(c, CNK_CONF_ADVERTISED_HTTP), err);
 }
 
 /* Whoever gives this node an id means one of the list's. */

@@ -67,6 +67,9 @@
     X(HTTP_PORT, NET, "http.port", PORT, "6092", 0, 65535, "", 0, "unified.api.port",                                 \
       "The port for /health, /ready, /metrics and searches; 0: the kernel picks one. Where the default is taken, the broker serves "\
       "without.")                                                                                                     \
+    X(ADVERTISED_HTTP, NET, "advertised.http", TEXT, "", 0, 255, "url", 0, "",                                        \
+      "Where chronik-ctl finds this node's HTTP port: http://host:port or https://host:port. Where unset, the "       \
+      "listener's advertised host and http.port.")                                                                    \
     X(HTTP_ENABLE, NET, "http.enable", BOOL, "true", 0, 0, "", 0, "", "Whether to listen for HTTP at all.")           \
     X(HTTP_OPEN, NET, "http.open", BOOL, "false", 0, 0, "", 0, "",                                                    \
       "Whether everybody who reaches the HTTP port may search in messages, as long as there is no admin.api.key, "    \

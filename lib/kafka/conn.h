@@ -120,6 +120,11 @@ typedef struct cnk_kafka_door {
     const char *host; /* that they are told to come to; NULL: that of their connection, … */
     uint16_t port;    /* … and 0: its port */
     bool login;       /* they log in first */
+    struct {
+        const char *url; /* advertised.http; "": the advertised host, with the next two */
+        uint16_t port;   /* 0: the node has no HTTP port */
+        bool tls;
+    } http;
 } cnk_kafka_door;
 /* Borrows the door for the connection's life. Before the first byte is received. */
 void cnk_kafka_conn_door(cnk_kafka_conn *conn, const cnk_kafka_door *door);

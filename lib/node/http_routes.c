@@ -2,7 +2,8 @@
  *
  *     /health   200: a new start would mend nothing; 503 once the node is fenced, which one does mend.
  *               {"status":"ok"}; "full" while the disk is; "fenced". Behind it "damaged":N where N places were found since the
- *               start that cannot be read: the status stays, for probes that look for it.
+ *               start that cannot be read: the status stays, for probes that look for it. The header Chronik-Cluster-Id lets
+ *               chronik-ctl see that the port belongs to the broker that it means.
  *     /ready    200 while the node serves producers and consumers; 503 before and after that, while producers are refused
  *               because the disk is full ("full"), and once the node is fenced
  *     /metrics  what telemetry/metrics.c tells, in Prometheus' text format 0.0.4
@@ -38,14 +39,17 @@ typedef struct conn_state { /* cnk_http_state */
 
 /* ---- paths -------------------------------------------------------------------------------------------------------- */
 
-static int put_health(chronik_node *node, cnk_writer *body) {
+static int put_health(chronik_node *node, cnk_http_request *r) {
     cnk_wal_stats wal;
-    char text[96], damaged[40] = "";
+    char text[96], damaged[40] = "", cluster[CNK_UUID_TEXT_SIZE];
     const uint64_t places = cnk_runtime_damage_count(&node->rt);
     cnk_wal_stats_get(node->rt.wal, &wal);
     if (places) snprintf(damaged, sizeof damaged, ",\"damaged\":%" PRIu64, places);
     snprintf(text, sizeof text, "{\"status\":\"%s\"%s}\n", wal.fenced ? "fenced" : wal.full ? "full" : "ok", damaged);
-    cnk_put(body, text);
+    cnk_put(r->body, text);
+    cnk_uuid_format(&node->rt.identity.cluster_id, cluster);
+    snprintf(r->allow, sizeof r->allow, "Chronik-Cluster-Id: %s\r\n", cluster);
+    r->headers = r->allow;
     return wal.fenced ? 503 : 200;
 }
 
@@ -80,7 +84,7 @@ static int put_metrics(chronik_node *node, cnk_http_request *r) {
 
 static int probe(chronik_node *node, cnk_http_request *r) {
     if (strcmp(r->path, "/metrics") == 0) return put_metrics(node, r);
-    if (strcmp(r->path, "/health") == 0) return put_health(node, r->body);
+    if (strcmp(r->path, "/health") == 0) return put_health(node, r);
     if (strcmp(r->path, "/ready") == 0) return put_ready(node, r->body);
     return CNK_HTTP_ELSEWHERE;
 }

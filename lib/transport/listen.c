@@ -70,6 +70,16 @@ static int listen_at(cnk_transport *transport, const char *name, cnk_conf_id por
     return rc;
 }
 
+/* Kafka's listeners tell chronik-ctl of the HTTP port, which is the last listener. */
+static void advertise_http(cnk_transport *transport) {
+    const transport_listener *http = &transport->listeners[transport->listener_count - 1];
+    for (transport_listener *l = transport->listeners; l < http; l++) {
+        l->door.http.url = cnk_conf_text(transport->rt->conf, CNK_CONF_ADVERTISED_HTTP);
+        l->door.http.port = http->local.port;
+        l->door.http.tls = (l->protocol & CNK_CONF_SSL) != 0;
+    }
+}
+
 /* A port that nobody asked for is no reason not to serve: two nodes on one machine would be in each other's way. */
 static int listen_http(cnk_transport *transport, chronik_error *err) {
     chronik_error why = CHRONIK_ERROR_INIT;
@@ -79,6 +89,7 @@ static int listen_http(cnk_transport *transport, chronik_error *err) {
         return 0;
     }
     if (rc && err) *err = why;
+    if (!rc) advertise_http(transport);
     return rc;
 }
 

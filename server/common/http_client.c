@@ -16,7 +16,8 @@ enum { ANSWER_MAX = 16 << 20, TARGET_BYTES = 4000 };
 
 const char *http_authorization;
 bool http_wants_json;
-char *(*http_transport)(const char *host, const char *port, const char *request, char why[HTTP_WHY_BYTES]);
+http_carrier *http_transport;
+void (*http_locate)(http_address *at);
 
 /* As `admin.api.key` says, or what the node has made. */
 static void find_key(const chronik_config *config, char key[1024]) {
@@ -93,13 +94,13 @@ bool http_is_local(int fd) {
     return strcmp(hosts[0], hosts[1]) == 0;
 }
 
-static char *exchange(const chronik_config *config, const char *host, const char *port, const char *request,
-                      char *why) {
+char *http_exchange(const chronik_config *config, const http_address *at, const char *request,
+                    char why[HTTP_WHY_BYTES]) {
     char *answer = NULL;
-    if (http_transport) return http_transport(host, port, request, why);
-    int fd = http_connect(host, port);
+    if (http_transport) return http_transport(at->host, at->port, request, why);
+    int fd = http_connect(at->host, at->port);
     if (fd >= 0 && http_tls_wanted(config, fd))
-        answer = http_tls_exchange(config, fd, host, request, why);
+        answer = http_tls_exchange(config, fd, at->host, request, why);
     else if (fd < 0 || !send_all(fd, request, strlen(request)) || !(answer = http_receive_all(receive_plain, &fd)))
         snprintf(why, HTTP_WHY_BYTES, "%s", strerror(errno));
     if (fd >= 0) close(fd);
@@ -124,15 +125,26 @@ const char *http_bind_address(const chronik_config *config) {
     return strcmp(bind, "0.0.0.0") == 0 || strcmp(bind, "::") == 0 || !bind[0] ? NULL : bind;
 }
 
+static http_address address_of(const chronik_config *config) {
+    static http_address located;
+    const char *bound = http_bind_address(config);
+    http_address at = {bound ? bound : "localhost", chronik_config_get(config, "http.port")};
+    if (!http_locate) return at;
+    if (!located.host) {
+        located = at;
+        http_locate(&located);
+    }
+    return located;
+}
+
 static int ask(const chronik_config *config, const char *method, const char *target, const char *json,
                http_response *ret_answer) {
     char where[300], why[HTTP_WHY_BYTES] = "there is no memory";
-    const char *bound = http_bind_address(config), *host = bound ? bound : "localhost",
-               *port = chronik_config_get(config, "http.port");
+    const http_address at = address_of(config);
     if (strlen(target) >= TARGET_BYTES) return program_fail("the request is too long", NULL);
-    snprintf(where, sizeof where, "no chronikd answers at %s:%s (http.port)", host, port);
+    snprintf(where, sizeof where, "no chronikd answers at %s:%s (http.port)", at.host, at.port);
     char *request = request_of(config, method, target, json);
-    ret_answer->all = request ? exchange(config, host, port, request, why) : NULL;
+    ret_answer->all = request ? http_exchange(config, &at, request, why) : NULL;
     free(request);
     if (!ret_answer->all) return program_fail(where, why);
     const bool silent = ret_answer->all[0] == '\0';

@@ -27,7 +27,18 @@ int http_show(const chronik_config *config, const char *method, const char *targ
 
 enum { HTTP_WHY_BYTES = 256, HTTP_TIMEOUT_S = 120 };
 /* A program's own way, where it sets one: sends the request and returns all of the answer, to be freed. NULL: `why` says what went wrong. */
-extern char *(*http_transport)(const char *host, const char *port, const char *request, char why[HTTP_WHY_BYTES]);
+typedef char *http_carrier(const char *host, const char *port, const char *request, char why[HTTP_WHY_BYTES]);
+extern http_carrier *http_transport;
+
+typedef struct http_address {
+    const char *host, *port;
+} http_address;
+/* Where a program sets it: called before the first request with the address of the configuration, which it may change. */
+extern void (*http_locate)(http_address *at);
+/* Sends a request as it stands, without a key. Returns as an http_carrier does. */
+char *http_exchange(const chronik_config *config, const http_address *at, const char *request,
+                    char why[HTTP_WHY_BYTES]);
+
 extern const char
     *http_authorization; /* the value of Authorization, which stands in for the key where there is none; NULL: none */
 /* Calls `receive` until it returns 0 or less. All that has come, with a NUL behind it, to be freed; NULL: no memory. */

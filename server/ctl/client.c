@@ -261,6 +261,8 @@ bool ctl_knows(int32_t id, wire_api api) {
     return n->versions[row->key].min <= row->version && row->version <= n->versions[row->key].max;
 }
 
+const char *ctl_host(int32_t id) { return find_node(id)->host; }
+
 wire_request ctl_request(wire_api api) { return wire_new(api, ++correlation); }
 
 wire_answer ctl_ask(int32_t id, wire_request *q) {

@@ -21,6 +21,7 @@ wire_answer ctl_ask(int32_t node, wire_request *q);
 wire_request ctl_request(wire_api api);
 bool ctl_knows(int32_t node, wire_api api); /* whether the node answers this version */
 bool ctl_reaches(int32_t node);             /* else it has said so; ctl_ask would end the program */
+const char *ctl_host(int32_t node);
 int32_t ctl_coordinator(const char *group);
 void ctl_nodes_learn(int32_t id, const char *host, int port);
 

@@ -1,4 +1,4 @@
-/* cluster, backup and search: chronikd's own code (common/cluster.c, common/store.c, common/search.c) asks the node over HTTP. Where it is follows from -b and from chronikd's options.
+/* cluster, backup and search: chronikd's own code (common/cluster.c, common/store.c, common/search.c) asks the node over HTTP. locate.c finds it.
  * TLS and a login follow from the client's properties, as for the other commands. */
 #include "daemon.h"
 
@@ -15,30 +15,11 @@
 #include "common/program.h"
 #include "common/search.h"
 #include "common/store.h"
+#include "locate.h"
 #include "options.h"
 #include "print.h"
 #include "properties.h"
 #include "stream.h"
-
-static bool is_here(const char *host) {
-    return strcmp(host, "localhost") == 0 || strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0;
-}
-
-/* The first broker's host. The key in the data directory is for the node of this machine, so it is sent to no other. */
-static void set_host(const ctl *c, chronik_config *config) {
-    chronik_error err = CHRONIK_ERROR_INIT;
-    char *host = ctl_text("%s", ctl_value(c, CTL_BROKERS));
-    if (strcmp(host, "localhost:9092") == 0) return; /* nothing was said, or nothing else */
-    host[strcspn(host, ",")] = '\0';
-    char *colon = strrchr(host, ':');
-    if (colon && strchr(host, ':') == colon) *colon = '\0';
-    if (*host == '[') host++;
-    host[strcspn(host, "]")] = '\0';
-    if (chronik_config_set(config, "bind.addr", host, &err)) ctl_die(CTL_USAGE, "%s", err.text);
-    if (!is_here(host) && strcmp(chronik_config_origin(config, "data.dir"), "default") == 0 &&
-        chronik_config_set(config, "data.dir", "/nonexistent", &err))
-        ctl_die(CTL_USAGE, "%s", err.text);
-}
 
 /* HTTP's login shows the password, which SCRAM never does. So without TLS it does not leave this machine. */
 static char *carry(const char *host, const char *port, const char *request, char why[HTTP_WHY_BYTES]) {
@@ -46,7 +27,7 @@ static char *carry(const char *host, const char *port, const char *request, char
     char *answer = NULL;
     if (!ctl_stream_open(&s, host, (int)strtol(port, NULL, 10), HTTP_TIMEOUT_S * 1000, why, HTTP_WHY_BYTES))
         return NULL;
-    if (!s.tls && strstr(request, http_authorization) && !http_is_local(s.fd))
+    if (!s.tls && http_authorization && strstr(request, http_authorization) && !http_is_local(s.fd))
         ctl_die(CTL_USAGE, "the password is not sent to %s without TLS: -X ssl.ca.location=FILE, or --admin-api-key",
                 host);
     if (ctl_stream_send(&s, request, strlen(request))) answer = http_receive_all(ctl_stream_some, &s);
@@ -77,7 +58,7 @@ static chronik_config *load(const ctl *c, char **argv, int *argc) {
         ctl_die(CTL_USAGE, "%s", err.text);
     const char *file = chronik_config_get(config, "config");
     if (file[0] && chronik_config_load_file(config, file, &err)) ctl_die(CTL_USAGE, "%s", err.text);
-    set_host(c, config);
+    ctl_locate(c, config, carry);
     follow_properties();
     return config;
 }

@@ -28,6 +28,7 @@ const wire_api_row wire_api_rows[WIRE_APIS] = {
     [WIRE_INCREMENTAL_ALTER_CONFIGS] = {"IncrementalAlterConfigs", 44, 0, false},
     [WIRE_DESCRIBE_USERS] = {"DescribeUserScramCredentials", 50, 0, true},
     [WIRE_ALTER_USERS] = {"AlterUserScramCredentials", 51, 0, true},
+    [WIRE_DESCRIBE_CLUSTER] = {"DescribeCluster", 60, 0, true},
     [WIRE_DESCRIBE_CONSUMER_GROUPS] = {"ConsumerGroupDescribe", 69, 0, true},
 };
 
@@ -86,6 +87,12 @@ void wire_count(wire_request *q, int count) {
 
 void wire_end(wire_request *q) {
     if (wire_api_rows[q->api].flexible) put_varint(q, 0);
+}
+
+void wire_end_tagged(wire_request *q, uint32_t tag) {
+    put_varint(q, 1);
+    put_varint(q, tag);
+    put_varint(q, 0);
 }
 
 wire_request wire_new(wire_api api, int32_t correlation) {
@@ -169,10 +176,19 @@ int wire_get_count(wire_answer *a) {
     return count > 0 ? (int)count : 0;
 }
 
-void wire_get_end(wire_answer *a) {
-    if (!wire_api_rows[a->api].flexible) return;
+bool wire_get_end_tagged(wire_answer *a, uint32_t tag, wire_answer *ret_field) {
+    bool found = false;
     for (uint32_t tags = get_varint(a); tags > 0; tags--) {
-        get_varint(a);
-        take(a, get_varint(a));
+        const uint32_t number = get_varint(a), len = get_varint(a);
+        take(a, len);
+        if (number != tag) continue;
+        *ret_field = (wire_answer){.api = a->api, .data = a->data, .p = a->p - len, .end = a->p};
+        found = true;
     }
+    return found;
+}
+
+void wire_get_end(wire_answer *a) {
+    wire_answer unused;
+    if (wire_api_rows[a->api].flexible) (void)wire_get_end_tagged(a, 0, &unused);
 }

@@ -29,6 +29,7 @@ typedef enum wire_api { /* with the one version of each that is spoken: wire.c *
                         WIRE_INCREMENTAL_ALTER_CONFIGS,
                         WIRE_DESCRIBE_USERS,
                         WIRE_ALTER_USERS,
+                        WIRE_DESCRIBE_CLUSTER,
                         WIRE_DESCRIBE_CONSUMER_GROUPS,
                         WIRE_APIS
 } wire_api;
@@ -55,6 +56,7 @@ void wire_text(wire_request *q, const char *text); /* NULL: null */
 void wire_bytes(wire_request *q, const void *bytes, size_t len);
 void wire_count(wire_request *q, int count); /* -1: null */
 void wire_end(wire_request *q);
+void wire_end_tagged(wire_request *q, uint32_t tag); /* with one tagged field, which is empty */
 
 typedef struct wire_answer {
     wire_api api;
@@ -70,6 +72,8 @@ char *wire_get_nullable(wire_answer *a); /* null: NULL */
 const unsigned char *wire_get_bytes(wire_answer *a, size_t *ret_len);
 int wire_get_count(wire_answer *a); /* null counts as 0 */
 void wire_get_end(wire_answer *a);
+/* The same, and gives the bytes of one tagged field. False: it is not there. */
+bool wire_get_end_tagged(wire_answer *a, uint32_t tag, wire_answer *ret_field);
 void wire_skip(wire_answer *a, size_t len);
 
 #endif

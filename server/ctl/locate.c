@@ -1,0 +1,176 @@
+/* See locate.h. The broker tells its HTTP address and its cluster's id in DescribeCluster. A key, a password or a change goes to a port only
+ * after /health has shown the same id there.
+ *
+ * The Kafka port may not answer although HTTP does: the node waits for a majority, or wants a login from somebody who has only the key. Then
+ * http.port is used unchecked. */
+#include "locate.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "client.h"
+#include "common/http_client.h"
+#include "options.h"
+#include "print.h"
+#include "properties.h"
+
+#define DEFAULT_KAFKA_PORT "9092"
+#define DEFAULT_BROKER "localhost:" DEFAULT_KAFKA_PORT
+#define CLUSTER_HEADER "\r\nChronik-Cluster-Id: "
+
+enum { TAG_HTTP = 1000, ASK_TIMEOUT_S = 5, URL_BYTES = 300, CLUSTER_ID_BYTES = 64 };
+
+typedef struct description {
+    char host[URL_BYTES]; /* the one of -b that has answered */
+    char cluster[CLUSTER_ID_BYTES];
+    bool tagged;         /* false: an earlier release, or another kind of broker */
+    char url[URL_BYTES]; /* "": the node has no HTTP port */
+} description;
+
+static const ctl *command;
+static chronik_config *settings;
+static http_carrier *tls_carrier;
+
+static bool is_here(const char *host) {
+    return strcmp(host, "localhost") == 0 || strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0;
+}
+
+static bool is_given(const char *option) { return strcmp(chronik_config_origin(settings, option), "default") != 0; }
+
+static void set(const char *option, const char *value) {
+    chronik_error err = CHRONIK_ERROR_INIT;
+    if (chronik_config_set(settings, option, value, &err)) ctl_die(CTL_USAGE, "%s", err.text);
+}
+
+/* The first of [SCHEME://]HOST[:PORT],… */
+static http_address split(const char *list, const char *default_port) {
+    char *first = ctl_text("%.*s", (int)strcspn(list, ","), list), *scheme = strstr(first, "://");
+    char *host = scheme ? scheme + 3 : first, *colon = strrchr(host, ':');
+    const bool has_port = colon && (strchr(host, ':') == colon || colon[-1] == ']');
+    if (has_port) *colon = '\0';
+    if (*host == '[') host++;
+    host[strcspn(host, "]")] = '\0';
+    return (http_address){host, has_port ? colon + 1 : default_port};
+}
+
+/* ---- the Kafka port ----------------------------------------------------------------------------------------------- */
+
+static bool describe(description *ret) {
+    wire_request q = ctl_request(WIRE_DESCRIBE_CLUSTER);
+    wire_i8(&q, 0); /* without authorized operations */
+    wire_end_tagged(&q, TAG_HTTP);
+    wire_answer a = ctl_ask(CTL_ANY_NODE, &q);
+    wire_get_i32(&a); /* throttle time */
+    if (wire_get_i16(&a) != 0) return false;
+    wire_get_text(&a); /* error message */
+    snprintf(ret->cluster, sizeof ret->cluster, "%s", wire_get_text(&a));
+    wire_get_i32(&a);                                          /* controller */
+    for (int count = wire_get_count(&a); count > 0; count--) { /* id, host, port, rack */
+        wire_get_i32(&a);
+        wire_get_text(&a);
+        wire_get_i32(&a);
+        wire_get_text(&a);
+        wire_get_end(&a);
+    }
+    wire_get_i32(&a); /* authorized operations */
+    wire_answer tag;
+    ret->tagged = wire_get_end_tagged(&a, TAG_HTTP, &tag);
+    if (ret->tagged) snprintf(ret->url, sizeof ret->url, "%s", wire_get_text(&tag));
+    snprintf(ret->host, sizeof ret->host, "%s", ctl_host(CTL_ANY_NODE));
+    return true;
+}
+
+/* The Kafka client ends its process at any failure, so it runs in a child. NULL: it has failed. */
+static const description *try_describe(void) {
+    const unsigned timeout_s = (unsigned)ctl_number(command, CTL_TIMEOUT, ASK_TIMEOUT_S, 1, 86400);
+    description *shared = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    fflush(NULL);
+    signal(SIGCHLD, SIG_DFL);
+    const pid_t child = shared == MAP_FAILED ? -1 : fork();
+    if (child < 0) ctl_die(CTL_FAILED, "there is no memory, or no further process is allowed");
+    if (child == 0) {
+        alarm(timeout_s);
+        _exit(freopen("/dev/null", "w", stderr) && describe(shared) ? CTL_OK : CTL_FAILED);
+    }
+    int status = 0;
+    return waitpid(child, &status, 0) == child && status == 0 ? shared : NULL;
+}
+
+/* The two default ports belong together. Any other Kafka port has at least to be open. */
+static void go_unchecked(const char *brokers, const http_address *at) {
+    const http_address first = split(brokers, DEFAULT_KAFKA_PORT);
+    if (is_given("http.port") || strcmp(first.port, DEFAULT_KAFKA_PORT) == 0) return;
+    const int fd = http_connect(first.host, first.port);
+    if (fd < 0)
+        ctl_die(CTL_FAILED, "no broker answers at %s; name another with -b, or its HTTP port with --http-port",
+                brokers);
+    close(fd);
+    ctl_note("%s does not tell its HTTP port, so port %s is asked; --http-port names another", brokers, at->port);
+}
+
+/* ---- the HTTP port ------------------------------------------------------------------------------------------------ */
+
+/* NULL: the port is one of this cluster's. */
+static const char *objection(const http_address *at, const char *cluster) {
+    char why[HTTP_WHY_BYTES] = "";
+    char *answer = http_exchange(settings, at, "GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n", why);
+    if (!answer) return ctl_text("does not answer: %s", why);
+    const char *header = strcasestr(answer, CLUSTER_HEADER), *id = header ? header + strlen(CLUSTER_HEADER) : "";
+    const bool same = strcspn(id, "\r") == strlen(cluster) && strncmp(id, cluster, strlen(cluster)) == 0;
+    const char *text = !header ? "shows no cluster id" : same ? NULL : "belongs to another cluster";
+    free(answer);
+    return text;
+}
+
+/* The host of -b is a second try: inside a container the advertised host may be out of reach. On this machine it is the first. */
+static http_address follow_url(const char *brokers, const description *d) {
+    if (!d->url[0])
+        ctl_die(CTL_FAILED, "the broker at %s has no HTTP port; start it with http.enable and a free http.port",
+                brokers);
+    const bool https = strncmp(d->url, "https://", 8) == 0;
+    ctl_secure.tls |= https;
+    if (https) http_transport = tls_carrier;
+    const http_address told = split(d->url, https ? "443" : "80"), near = {d->host, told.port};
+    const bool differ = strcmp(told.host, near.host) != 0;
+    if (differ && is_here(near.host) && !objection(&near, d->cluster)) return near;
+    const char *why = objection(&told, d->cluster);
+    if (!why) return told;
+    if (differ && !is_here(near.host) && !objection(&near, d->cluster)) return near;
+    ctl_die(CTL_FAILED, "the broker at %s names %s, which %s; set its advertised.http, or give --http-port", brokers,
+            d->url, why);
+}
+
+static void locate(http_address *at) {
+    const char *brokers = ctl_value(command, CTL_BROKERS);
+    const description *d = try_describe();
+    if (!d || !d->tagged) {
+        go_unchecked(brokers, at);
+    } else if (!is_given("http.port")) {
+        *at = follow_url(brokers, d);
+    } else {
+        const char *why = objection(at, d->cluster);
+        if (why)
+            ctl_die(CTL_FAILED, "%s:%s (%s) %s; leave the port out, and the broker at %s tells its own", at->host,
+                    at->port, chronik_config_origin(settings, "http.port"), why, brokers);
+    }
+    /* The key in the default data directory is for the node of this machine. */
+    if (!is_here(at->host) && !is_given("data.dir")) set("data.dir", "/nonexistent");
+}
+
+void ctl_locate(const ctl *c, chronik_config *config, http_carrier *over_tls) {
+    const char *brokers = ctl_value(c, CTL_BROKERS);
+    int it = 0;
+    command = c;
+    settings = config;
+    tls_carrier = over_tls;
+    if (strcmp(brokers, DEFAULT_BROKER) != 0)
+        set("bind.addr", split(brokers, DEFAULT_KAFKA_PORT).host);
+    else if (is_given("bind.addr") || is_given("config") || (is_given("http.port") && !ctl_next(c, CTL_BROKERS, &it)))
+        return; /* chronikd's own options name the node */
+    http_locate = locate;
+}

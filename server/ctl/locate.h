@@ -1,0 +1,14 @@
+/* Finds the HTTP port of the broker that -b names. */
+#ifndef CTL_LOCATE_H
+#define CTL_LOCATE_H
+
+#include <chronik/node.h>
+
+#include "commands.h"
+#include "common/http_client.h"
+
+/* Directs the HTTP client to that broker. Nothing is sent until the client's first request; the program ends then if the port cannot be
+ * found, or belongs to another cluster. Borrows its arguments. `over_tls` carries the requests if the broker names an https address. */
+void ctl_locate(const ctl *c, chronik_config *config, http_carrier *over_tls);
+
+#endif
