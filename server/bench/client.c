@@ -242,7 +242,7 @@ void bench_offsets_query(const bench_options *o, rd_kafka_t *rk, bench_range *ra
         while ((rc = rd_kafka_query_watermark_offsets(rk, o->topic, p, &ranges[p].start, &ranges[p].end,
                                                       QUERY_TIMEOUT_MS)) != 0) {
             if (bench_now_ns() > until || bench_interrupts != interrupts)
-                bench_die(BENCH_EXIT_WRONG, "topic %s, partition %d: its offsets cannot be had: %s", o->topic, p,
+                bench_die(BENCH_EXIT_WRONG, "topic %s, partition %d: its offsets cannot be read: %s", o->topic, p,
                           rd_kafka_err2str(rc));
             nanosleep(&(struct timespec){0, 20000000}, NULL);
         }

@@ -443,7 +443,7 @@ void bench_load_start(bench_run *run) {
     producers_start(run);
     for (int i = 0; i < run->driver_count; i++)
         if (pthread_create(&run->drivers[i].thread, NULL, drive, &run->drivers[i]))
-            bench_die(BENCH_EXIT_WRONG, "no further thread can be had");
+            bench_die(BENCH_EXIT_WRONG, "cannot start another thread");
 }
 
 void bench_run_join(bench_run *run) {

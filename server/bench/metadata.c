@@ -95,7 +95,7 @@ void bench_metadata_start(bench_run *run) {
         rd_kafka_resp_err_t rc = ask(run->drivers[i].clients, run, CONNECT_TIMEOUT_MS);
         if (rc) bench_die(BENCH_EXIT_WRONG, "client %d does not connect: %s", i, rd_kafka_err2str(rc));
         if (pthread_create(&run->drivers[i].thread, NULL, ask_on, &run->drivers[i]))
-            bench_die(BENCH_EXIT_WRONG, "no further thread can be had; fewer clients (-c) need fewer");
+            bench_die(BENCH_EXIT_WRONG, "cannot start another thread; use fewer clients (-c)");
     }
 }
 

@@ -32,11 +32,10 @@ typedef struct option {
 
 static const option table[] = {
     {'b', "bootstrap-servers", "host:port,…", "localhost:9092", "KAFKA_BOOTSTRAP_SERVERS", TEXT, AT(brokers), 0, 0, 0,
-     NULL, "The broker, or some of a cluster."},
+     NULL, "The broker, or several brokers of a cluster."},
     {'t', "topic", "name", "chronik-bench", "KAFKA_TOPIC", TEXT, AT(topic), 0, 0, 0, NULL, "The topic."},
     {'m', "mode", NULL, "produce", NULL, CHOICE, AT(mode), 0, 0, 0, bench_modes,
-     "produce: as -c producers; consume: what is in the topic, from its start; round-trip: produce, and consume at the "
-     "tail; "
+     "produce: as -c producers; consume: read the topic from its start; round-trip: produce, and consume at the tail; "
      "metadata: ask for the topic's metadata."},
     {'c', "concurrency", "clients", "64", NULL, NUMBER, AT(clients), 0, 1, 10000, NULL,
      "Clients, each with a connection of its own. There are at most as many consumers as partitions."},
@@ -45,8 +44,7 @@ static const option table[] = {
     {'d', "duration", "time", "60s", NULL, TIME, AT(duration_ms), AT(duration_given), 0, YEAR_MS, NULL,
      "How long to measure, after the warm-up; 0: until SIGINT. With -n and without -d: until all are sent."},
     {'w', "warmup-duration", "time", "5s", NULL, TIME, AT(warmup_ms), AT(warmup_given), 0, YEAR_MS, NULL,
-     "What happens in this time is verified, but not in the figures. Where it is not given, it is 0 with -n and for "
-     "consume."},
+     "Messages of the warm-up are verified, but not measured. Where it is not given, it is 0 with -n and for consume."},
     {'n', "message-count", "messages", "0", NULL, NUMBER, AT(message_count), 0, 0, INT64_MAX, NULL,
      "End after so many messages or, for metadata, requests; 0: no limit."},
     {0, "rate-limit", "per-second", "0", NULL, NUMBER, AT(rate_limit), 0, 0, 100000000, NULL,
@@ -57,7 +55,8 @@ static const option table[] = {
      "Messages of a producer that are underway at once, unless --rate-limit is given. 1: the next is sent when the "
      "last one "
      "has been acknowledged. Some thousands, with --linger-ms 5, measure throughput."},
-    {0, "acks", NULL, "all", NULL, CHOICE, AT(acks), 0, 0, 0, bench_acks, "What an acknowledgement means; -1 is all."},
+    {0, "acks", NULL, "all", NULL, CHOICE, AT(acks), 0, 0, 0, bench_acks,
+     "The replicas that must acknowledge a message; -1 is all."},
     {0, "compression", NULL, "none", NULL, CHOICE, AT(compression), 0, 0, 0, bench_codecs, "Codec of the producers."},
     {0, "linger-ms", "ms", "0", NULL, NUMBER, AT(linger_ms), 0, 0, 900000, NULL,
      "How long a producer waits for more messages before it sends a batch."},
@@ -79,12 +78,12 @@ static const option table[] = {
      "Write all figures and the histogram there."},
     {0, "json-output", "file", "", NULL, TEXT, AT(json_output), 0, 0, 0, NULL, "The same as JSON."},
     {0, "progress", NULL, NULL, NULL, FLAG, AT(progress), 0, 0, 0, NULL,
-     "A line on standard error each second; so it is anyway where that is a terminal."},
+     "A line on standard error each second. This is the default on a terminal."},
     {0, "report-interval-secs", "seconds", "1", NULL, NUMBER, AT(report_interval_s), 0, 1, 3600, NULL,
      "Time between two such lines, and of the intervals in files."},
     {'X', "property", "name=value", NULL, NULL, PROPERTY, 0, 0, 0, 0, NULL,
      "A property of librdkafka for every client, for example security.protocol=ssl. May be given more than once."},
-    {'v', "verbose", NULL, NULL, NULL, FLAG, AT(verbose), 0, 0, 0, NULL, "Show what librdkafka logs."},
+    {'v', "verbose", NULL, NULL, NULL, FLAG, AT(verbose), 0, 0, 0, NULL, "Show librdkafka's log."},
     {0, "consumer-group", "name", NULL, NULL, WITHOUT_EFFECT, 0, 0, 0, 0, any_value, "Accepted, and without effect."},
     {0, "payload-pattern", "pattern", NULL, NULL, WITHOUT_EFFECT, 0, 0, 0, 0, any_value,
      "Accepted, and without effect."},
@@ -136,7 +135,7 @@ static void print_option(const option *o) {
 }
 
 static int help(void) {
-    puts("chronik-bench: puts a load on a Kafka broker, measures, and verifies what it measured.\n\n"
+    puts("chronik-bench: puts a load on a Kafka broker, measures, and verifies the results.\n\n"
          "  chronik-bench [OPTIONS]   run\n"
          "  chronik-bench version     print the version\n"
          "  chronik-bench help        print this\n\n"

@@ -146,7 +146,7 @@ static void print_verdict(const bench_options *o, const bench_result *r) {
 
 void bench_report_text(const bench_options *o, const bench_result *r) {
     const char *what = o->mode == BENCH_METADATA ? "requests" : "messages";
-    if (r->interrupted) puts("interrupted: what follows is of the time until then");
+    if (r->interrupted) puts("interrupted: the figures cover the time until then");
     if (r->counted && r->seconds > 0) {
         printf("measured %.1f s after %.1f s of warm-up: %llu %s, %.0f/s", r->seconds, (double)o->warmup_ms / 1e3,
                (unsigned long long)r->counted, what, per_s(r));

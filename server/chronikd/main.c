@@ -181,29 +181,30 @@ static int help(void) {
          "  chronikd [start] [OPTIONS]   serve until SIGTERM or SIGINT\n"
          "  chronikd start --nodes 3     the same as a cluster of three nodes in one process, for a first look\n"
          "  chronikd fsck                check the data directory that --data-dir names; exit code 1: it is damaged\n"
-         "  chronikd fsck cut            repair the write-ahead log: keep all that is whole, put damaged files aside\n"
-         "  chronikd fsck quarantine     replace damaged packs by what is whole of them, and put them aside\n"
+         "  chronikd fsck cut            repair the write-ahead log: keep all intact data, put damaged files aside\n"
+         "  chronikd fsck quarantine     replace damaged packs with their intact parts, and put them aside\n"
          "  chronikd config              print the options in force, and where each comes from\n"
-         "  chronikd compact             how much of which topic a running chronikd has not compacted yet\n"
-         "  chronikd compact now         compact all of it, and return when that is done\n"
+         "  chronikd compact             print each topic's uncompacted data in a running chronikd\n"
+         "  chronikd compact now         compact that data, and return when that is done\n"
          "  chronikd compact config      print the options of compaction, or change them: NAME=VALUE\n"
-         "  chronikd compact schedule    print the hours in which it may begin, or set them: 22-6, or always\n"
+         "  chronikd compact schedule    print the hours in which compaction may begin, or set them: 22-6, or always\n"
          "  chronikd cluster status      print the nodes, and the partitions with a replica missing or without a "
          "leader\n"
-         "  chronikd cluster add-node ID       let a new node in, which waits with an empty data directory\n"
-         "  chronikd cluster replace-node ID   likewise, in the place of a node that has lost its disk\n"
-         "  chronikd cluster remove-node ID    give a node's partitions to others; then it is gone\n"
-         "  chronikd cluster rebalance         give all nodes their share of the partitions\n"
+         "  chronikd cluster add-node ID       add a new node that waits with an empty data directory\n"
+         "  chronikd cluster replace-node ID   replace a node that has lost its disk with an empty one\n"
+         "  chronikd cluster remove-node ID    move a node's partitions to other nodes, then remove it\n"
+         "  chronikd cluster rebalance         spread the partitions evenly over the nodes\n"
          "  chronikd cluster upgrade           use the features of a new release, once all nodes run it\n"
          "  chronikd cluster recover --lost ID,ID [--empty] [--yes]   go on after a majority is lost for good\n"
          "  chronikd store check [URL]   try out a store for old data: s3://bucket/prefix, or a directory\n"
-         "  chronikd backup now|list|verify|restore  the data directory's copy there; also named chronik-backup\n"
+         "  chronikd backup now|list|verify|restore  the data directory's backup in that store; also named "
+         "chronik-backup\n"
          "  chronikd search TEXT         find messages, newest first: 'declined card', 'user.id:7', '-refund'\n"
          "  chronikd version             print the version\n"
          "  chronikd help                print this\n\n"
          "Every option is also an environment variable (CHRONIK_NUM_PARTITIONS for --num-partitions) and a key\n"
          "of the TOML file that --config names (num_partitions), which may also be Kafka's server.properties.\n"
-         "Flags are stronger than variables, and variables than the file. Its default stands in brackets.");
+         "Flags override variables, and variables override the file. Defaults are in brackets.");
     search_help();
     const char *section = "";
     size_t it = 0;
@@ -448,7 +449,7 @@ int main(int argc, char **argv) {
     if (code) goto out;
     const char *command = words > 1 ? argv[1] : "start";
     if (d.count > 1 && strcmp(command, "start") != 0) {
-        code = usage("--nodes goes with start alone");
+        code = usage("--nodes works only with start");
         goto out;
     }
     if (is_chronik_backup(argv[0]))

@@ -53,7 +53,8 @@ static int set(const chronik_config *config, int count, char **pairs) {
             fprintf(stderr, "chronikd: '%s' is not NAME=VALUE\n", pairs[i]);
             return 2;
         }
-        if (!encode(target, sizeof target - 1, pairs[i])) return program_fail("that is too much at once", NULL);
+        if (!encode(target, sizeof target - 1, pairs[i]))
+            return program_fail("the request is too long; set fewer options at once", NULL);
     }
     return http_show(config, "POST", target, true);
 }

@@ -126,7 +126,7 @@ const char *http_bind_address(const chronik_config *config) {
 
 static int ask(const chronik_config *config, const char *method, const char *target, const char *json,
                http_response *ret_answer) {
-    char where[300], why[HTTP_WHY_BYTES] = "there is no memory";
+    char where[300], why[HTTP_WHY_BYTES] = "out of memory";
     const char *bound = http_bind_address(config), *host = bound ? bound : "localhost",
                *port = chronik_config_get(config, "http.port");
     if (strlen(target) >= TARGET_BYTES) return program_fail("the request is too long", NULL);
@@ -139,7 +139,8 @@ static int ask(const chronik_config *config, const char *method, const char *tar
     char *body = strstr(ret_answer->all, "\r\n\r\n");
     if (!body || sscanf(ret_answer->all, "HTTP/1.1 %d", &ret_answer->status) != 1) {
         free(ret_answer->all);
-        return program_fail(where, silent ? "it says nothing; it may still be starting" : "it is another program");
+        return program_fail(where, silent ? "the server sent no response; it may still be starting"
+                                          : "another program listens on that port");
     }
     ret_answer->body = body + 4;
     return 0;

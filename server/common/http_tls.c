@@ -135,10 +135,11 @@ static bool shake(client *c, const chronik_config *config, const char *host, cha
     if (!rc) rc = mbedtls_ssl_set_hostname(&c->ssl, host);
     mbedtls_ssl_set_bio(&c->ssl, c, to_socket, from_socket, NULL);
     if (!rc) rc = mbedtls_ssl_handshake(&c->ssl);
-    if (rc) return fail(why, "it does not speak TLS with this client", rc);
+    if (rc) return fail(why, "the TLS handshake failed", rc);
     if (is_trusted(c, host)) return true;
-    snprintf(why, HTTP_WHY_BYTES,
-             "its certificate is not trusted, or not for this host; --tls-ca-cert FILE names whom to trust");
+    snprintf(
+        why, HTTP_WHY_BYTES,
+        "its certificate is not trusted, or not for this host; --tls-ca-cert FILE names the CA certificates to trust");
     return false;
 }
 

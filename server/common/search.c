@@ -63,15 +63,14 @@ static bool set(search_options *o, size_t flag, const char *value) {
 
 void search_help(void) {
     puts("\nsearch\n"
-         "  --topic NAMES   -t\n        In these topics: orders, payments*, or several with commas. Where unset, in "
-         "all.\n"
-         "  --since TIME\n        From then on: 2h, 2026-12-24, 2026-12-24T18:30:00+01:00.\n"
-         "  --until TIME\n        Up to then.\n"
-         "  -n NUMBER\n        The newest ones alone.\n"
-         "  --follow   -f\n        What comes from now on, until Ctrl-C.\n"
-         "  --count\n        How many there are.\n"
-         "  --json\n        A line of JSON for each.\n"
-         "  --value\n        Their values alone.");
+         "  --topic NAMES   -t\n        Only these topics: orders, payments*, or several with commas. Default: all.\n"
+         "  --since TIME\n        The earliest timestamp: 2h, 2026-12-24, 2026-12-24T18:30:00+01:00.\n"
+         "  --until TIME\n        The latest timestamp.\n"
+         "  -n NUMBER\n        Print at most this number of messages, the newest ones.\n"
+         "  --follow   -f\n        Print new messages as they arrive, until Ctrl-C.\n"
+         "  --count\n        Print only the number of matches.\n"
+         "  --json\n        Print a line of JSON for each message.\n"
+         "  --value\n        Print only the values.");
 }
 
 /* How long the flag's name is, where the word is one: --topic=NAME, too. */
@@ -123,7 +122,7 @@ bool search_take(int *argc, char **argv, search_options *o) {
         if (len == 0) {
             argv[kept] = excludes(argv[i], argv[kept - 1]) ? as_text(o, argv[i]) : argv[i];
             if (argv[kept++]) continue;
-            program_fail("too much of the text begins with -; put it behind --", NULL);
+            program_fail("too many search terms begin with -; put -- before them", NULL);
             return false;
         }
         const char *value = argv[i][len] ? argv[i] + len + 1 : flags[flag].takes ? argv[++i] : "";
@@ -260,7 +259,7 @@ static char *request_of(const searching *s, bool ends) {
 static int tell_error(const char *body) {
     size_t len;
     char *why = text_from_json(cnk_json_view_member(cnk_json_view_member(body, "error"), "reason"), &len);
-    program_fail(why ? why : "the node gives no answer to a search", NULL);
+    program_fail(why ? why : "the node refused the search", NULL);
     free(why);
     return FAILED;
 }
@@ -288,7 +287,7 @@ static void look_at(searching *s, const char *body) {
     s->partial |= number_of(cnk_json_view_member(cnk_json_view_member(body, "_shards"), "failed")) > 0 ||
                   cnk_json_view_member(own, "batches_not_opened") != NULL;
     if (!isatty(STDERR_FILENO) || s->options->follow) return;
-    fprintf(stderr, "\r%" PRIu64 " MB looked through \r", s->bytes / 1000000);
+    fprintf(stderr, "\r%" PRIu64 " MB searched \r", s->bytes / 1000000);
 }
 
 /* Prints the page's hits: how many there were. */
@@ -340,7 +339,8 @@ static int backwards(searching *s) {
         free(a.all);
     }
     if (s->options->only_count) printf("%" PRIu64 "\n", s->found);
-    if (s->partial) program_fail("not all could be looked at: its node does not answer, or it is damaged", NULL);
+    if (s->partial)
+        program_fail("some records were not searched: their node does not answer, or they are damaged", NULL);
     return s->partial ? FAILED : s->found ? FOUND : NOT_FOUND;
 }
 

@@ -38,7 +38,7 @@ int store(const chronik_config *config, int count, char **words) {
         return 2;
     }
     const int rc = chronik_store_check(config, count > 1 ? words[1] : NULL, print_line, NULL, &err);
-    if (rc == 0) puts("It will do for Chronik.");
+    if (rc == 0) puts("Chronik can use this store.");
     fflush(stdout);
     if (rc) fprintf(stderr, "%s: %s\n", program_name, err.text);
     return rc == 0 ? 0 : rc == CHRONIK_EINVAL ? 2 : 1;

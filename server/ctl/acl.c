@@ -50,7 +50,7 @@ typedef struct rules {
 
 static void add(rules *r, rule one) {
     r->list = realloc(r->list, (size_t)(r->count + 1) * sizeof *r->list);
-    if (!r->list) ctl_die(CTL_FAILED, "there is no memory");
+    if (!r->list) ctl_die(CTL_FAILED, "out of memory");
     r->list[r->count++] = one;
 }
 
@@ -63,7 +63,7 @@ static int operation_of(const char *word) {
         if (strcasecmp(word, operations[i]) == 0) return i;
     const char *nearest = ctl_nearest(word, operations + 2, OPERATIONS - 2);
     ctl_die(CTL_USAGE, "there is no operation %s; %s%s", word,
-            nearest ? "did you mean " : "take produce, consume, or one like read: ",
+            nearest ? "did you mean " : "use produce, consume, or a single operation: ",
             nearest ? nearest : "all, read, write, create, delete, alter, describe");
 }
 
@@ -113,7 +113,7 @@ static rules rules_of(const ctl *c, int first_word) {
     const rules subjects = subjects_of(c);
     rules all = {0};
     const char *host = ctl_value(c, CTL_HOST);
-    if (subjects.count == 0) ctl_die(CTL_USAGE, "say what it is about: --topic NAME, --group NAME, --cluster");
+    if (subjects.count == 0) ctl_die(CTL_USAGE, "name the ACL's resource: --topic NAME, --group NAME, --cluster");
     for (int s = 0; s < subjects.count; s++)
         for (int w = first_word; w < c->count; w++) {
             int found[3];
@@ -128,7 +128,8 @@ static rules rules_of(const ctl *c, int first_word) {
             }
         }
     if (all.count == 0)
-        ctl_die(CTL_USAGE, "%s is not for that; produce and consume want --topic NAME", c->words[first_word]);
+        ctl_die(CTL_USAGE, "%s does not apply to this resource; produce and consume need --topic NAME",
+                c->words[first_word]);
     return all;
 }
 
@@ -146,7 +147,7 @@ static void put_filter(wire_request *q, const rule *r) {
 
 static const char *refusal(int error, const char *message) {
     if (error == RD_KAFKA_RESP_ERR_SECURITY_DISABLED)
-        return "the broker asks nobody for rights; its option authorizer.class.name turns them on";
+        return "the broker does not check ACLs; set its option authorizer.class.name to turn them on";
     return ctl_error(error, message);
 }
 
@@ -288,8 +289,7 @@ int ctl_acl_remove(const ctl *c) {
         for (int k = 0; k < some.count; k++) add(&found, some.list[k]);
     }
     if (found.count == 0)
-        ctl_die(CTL_FAILED, "there is no such right; 'chronik-ctl acl list %s' shows those that there are",
-                c->words[0]);
+        ctl_die(CTL_FAILED, "there is no such ACL; 'chronik-ctl acl list %s' shows the existing ones", c->words[0]);
     if (!ctl_value(c, CTL_YES)) print_rules(&found);
     ctl_confirm(c, "Remove %s", found.count == 1 ? "this" : "these");
     return change_rules(try_remove, &found);

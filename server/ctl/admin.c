@@ -132,7 +132,7 @@ void ctl_ask_controller(ctl_try *send, ctl_change *changes, int count) {
     do {
         for (int i = 0; i < count; i++) { /* for a change that the answer leaves out */
             pending[i]->error = RD_KAFKA_RESP_ERR_UNKNOWN;
-            pending[i]->message = "the broker says nothing about it";
+            pending[i]->message = "the broker's response has no result for it";
         }
         send(find_controller(), pending, count);
         int left = 0;
@@ -406,7 +406,7 @@ ctl_setting *ctl_settings_of(int resource, const char *name, int *ret_count) {
     wire_i8(&q, 0);     /* without synonyms */
     wire_answer a = ctl_ask(node_of(resource, name), &q);
     wire_get_i32(&a); /* throttled for so long */
-    if (wire_get_count(&a) != 1) ctl_die(CTL_FAILED, "the broker says nothing about %s", name);
+    if (wire_get_count(&a) != 1) ctl_die(CTL_FAILED, "the broker's response has no result for %s", name);
     const int error = wire_get_i16(&a);
     const char *message = wire_get_text(&a);
     if (error) ctl_die(CTL_FAILED, "%s: %s", name, ctl_error(error, message));

@@ -90,13 +90,13 @@ static wire_answer exchange(node *n, wire_request *q) {
     if (head[0] == 0x15 && head[1] == 3) /* an alert of TLS */
         ctl_die(CTL_FAILED, "%s:%d speaks TLS: -X security.protocol=SSL, or SASL_SSL with a login", n->host, n->port);
     if (size < 4 || size > ANSWER_MAX)
-        ctl_die(CTL_FAILED, "what answers at %s:%d is no Kafka broker", n->host, n->port);
+        ctl_die(CTL_FAILED, "the server at %s:%d is not a Kafka broker; check the host and the port", n->host, n->port);
     a.p = a.data = malloc(size);
-    if (!a.data) ctl_die(CTL_FAILED, "there is no memory");
+    if (!a.data) ctl_die(CTL_FAILED, "out of memory");
     a.end = a.data + size;
     if (!ctl_stream_receive(&n->stream, a.data, size)) silent(n, q->api, began);
     if (memcmp(a.data, q->data + CORRELATION_AT, 4) != 0)
-        ctl_die(CTL_FAILED, "what answers at %s:%d is no Kafka broker", n->host, n->port);
+        ctl_die(CTL_FAILED, "the server at %s:%d is not a Kafka broker; check the host and the port", n->host, n->port);
     wire_skip(&a, 4);
     wire_get_end(&a);
     free(q->data);
@@ -143,7 +143,8 @@ static void log_in(node *n) {
         const char *offered = "";
         for (int count = wire_get_count(&a); count > 0; count--)
             offered = ctl_text("%s%s%s", offered, *offered ? ", " : "", wire_get_text(&a));
-        ctl_die(CTL_FAILED, "the broker does not log in with %s, but with %s: -X sasl.mechanism=NAME",
+        ctl_die(CTL_FAILED,
+                "the broker does not offer the mechanism %s, only %s; choose one with -X sasl.mechanism=NAME",
                 ctl_secure.mechanism, offered);
     }
     if (error) ctl_die(CTL_FAILED, "%s:%d wants no login here: %s", n->host, n->port, ctl_error(error, NULL));
@@ -160,11 +161,13 @@ static void log_in(node *n) {
         .hash = ctl_secure.mechanism + strlen("SCRAM-"), .user = ctl_secure.user, .password = ctl_secure.password};
     char *first = ctl_scram_first(&s), *said = authenticate(n, first, strlen(first)),
          *final = ctl_scram_final(&s, said);
-    if (!final) ctl_die(CTL_FAILED, "%s:%d makes no sense while %s logs in", n->host, n->port, ctl_secure.user);
+    if (!final)
+        ctl_die(CTL_FAILED, "%s:%d sent an invalid SCRAM message during the login of %s", n->host, n->port,
+                ctl_secure.user);
     char *proof = authenticate(n, final, strlen(final));
     if (!ctl_scram_verify(&s, proof))
-        ctl_die(CTL_FAILED, "%s:%d does not know the password of %s itself, so it is not to be trusted", n->host,
-                n->port, ctl_secure.user);
+        ctl_die(CTL_FAILED, "%s:%d failed to prove that it knows the password of %s; check that it is the right broker",
+                n->host, n->port, ctl_secure.user);
     free(first);
     free(said);
     free(final);
@@ -235,8 +238,8 @@ static node *try_node(int32_t id, char *why, size_t size) {
 static const char *unreachable(int32_t id, const char *why) {
     const node *n = nodes;
     while (n->id != id) n = n->next;
-    return ctl_text("node %" PRId32 " cannot be reached at %s:%d, where it says that it is (advertised.addr): %s", id,
-                    n->host, n->port, why);
+    return ctl_text("node %" PRId32 " cannot be reached at %s:%d, the address that it advertises (advertised.addr): %s",
+                    id, n->host, n->port, why);
 }
 
 static node *find_node(int32_t id) {
@@ -266,7 +269,7 @@ wire_request ctl_request(wire_api api) { return wire_new(api, ++correlation); }
 wire_answer ctl_ask(int32_t id, wire_request *q) {
     node *n = find_node(id);
     if (!ctl_knows(id, q->api))
-        ctl_die(CTL_FAILED, "%s:%d does not offer this: it has no %s of version %d", n->host, n->port,
+        ctl_die(CTL_FAILED, "%s:%d does not support this command: it lacks %s version %d", n->host, n->port,
                 wire_api_rows[q->api].name, wire_api_rows[q->api].version);
     return exchange(n, q);
 }

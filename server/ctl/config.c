@@ -26,7 +26,7 @@ static subject subject_of(const ctl *c) {
     if (c->count == 0 || strchr(c->words[0], '='))
         ctl_die(CTL_USAGE, "name a topic first, or a broker: --broker 1, --broker all");
     const ctl_topics topic = ctl_topics_need(c->words, 1);
-    if (topic.count != 1) ctl_die(CTL_USAGE, "name one topic, and no pattern");
+    if (topic.count != 1) ctl_die(CTL_USAGE, "name one topic; this command takes no pattern");
     return (subject){CTL_RESOURCE_TOPIC, topic.topics[0].name, c->words + 1, c->count - 1};
 }
 

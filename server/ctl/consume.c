@@ -179,7 +179,9 @@ static void commit(consuming *s) {
                 s->parts[i].spot.at;
     if (list->cnt > 0 && fflush(stdout) == 0 && !ferror(stdout)) {
         const rd_kafka_resp_err_t error = rd_kafka_commit(s->rk, list, 0);
-        if (error) ctl_note("group %s: what was read is not committed: %s", s->group, ctl_error(error, NULL));
+        if (error)
+            ctl_note("group %s: the offsets of the consumed records were not committed: %s", s->group,
+                     ctl_error(error, NULL));
         for (int i = 0; i < s->part_count && !error; i++) s->parts[i].spot.at = -1;
     }
     rd_kafka_topic_partition_list_destroy(list);
@@ -265,7 +267,8 @@ static void read_on(consuming *s) {
         }
         if (m || s->waits || s->follow) heard_ms = ctl_now_ms();
         if (ctl_now_ms() - heard_ms > patience_ms)
-            ctl_die(CTL_FAILED, "nothing has come for %" PRId64 " s: %s", patience_ms / 1000, ctl_records_trouble());
+            ctl_die(CTL_FAILED, "no record has arrived for %" PRId64 " s: %s", patience_ms / 1000,
+                    ctl_records_trouble());
         if (s->group && ctl_now_ms() - s->committed_ms > COMMIT_MS) commit(s);
     }
 }
@@ -312,7 +315,7 @@ int ctl_consume(const ctl *c) {
                    .follow = ctl_value(c, CTL_FOLLOW) != NULL,
                    .committed_ms = ctl_now_ms()};
     if (s.group && ctl_value(c, CTL_PARTITION))
-        ctl_die(CTL_USAGE, "a group shares out all partitions: leave --partition out");
+        ctl_die(CTL_USAGE, "a group assigns the partitions itself; leave --partition out");
     if (s.format) check_format(s.format);
     s.rk = open_consumer(&s);
     if (s.group)

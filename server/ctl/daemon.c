@@ -72,7 +72,7 @@ static chronik_config *load(const ctl *c, char **argv, int *argc) {
     chronik_config *config;
     program_name = "chronik-ctl";
     http_wants_json |= ctl_json;
-    if (chronik_config_new(&config)) ctl_die(CTL_FAILED, "there is no memory");
+    if (chronik_config_new(&config)) ctl_die(CTL_FAILED, "out of memory");
     if (chronik_config_load_args(config, *argc, argv, &err, argc) || chronik_config_load_env(config, NULL, &err))
         ctl_die(CTL_USAGE, "%s", err.text);
     const char *file = chronik_config_get(config, "config");
@@ -99,7 +99,7 @@ int ctl_cluster(const ctl *c) {
     cluster_take(&argc, argv);
     chronik_config *config = load(c, argv, &argc);
     if (strcmp(c->command->name, "remove-node") == 0 && argc == 4)
-        ctl_confirm(c, "Give the partitions of node %s to others, and let it go", argv[3]);
+        ctl_confirm(c, "Move the partitions of node %s to other nodes, and remove it", argv[3]);
     const int code = cluster(config, argc - 2, argv + 2);
     chronik_config_free(config);
     return code;

@@ -34,7 +34,7 @@ static committed ask_committed(const char *group, int32_t node) {
             const int count = wire_get_count(&a);
             room += count;
             found.spots = realloc(found.spots, (size_t)(room + 1) * sizeof *found.spots);
-            if (!found.spots) ctl_die(CTL_FAILED, "there is no memory");
+            if (!found.spots) ctl_die(CTL_FAILED, "out of memory");
             for (int i = 0; i < count; i++) {
                 ctl_spot s = {.topic = topic, .partition = wire_get_i32(&a)};
                 s.at = wire_get_i64(&a);
@@ -80,7 +80,7 @@ static listed *list_groups(int *ret_count) {
             error = wire_get_i16(&a);
             const int more = wire_get_count(&a);
             groups = realloc(groups, (size_t)(count + more + 1) * sizeof *groups);
-            if (!groups) ctl_die(CTL_FAILED, "there is no memory");
+            if (!groups) ctl_die(CTL_FAILED, "out of memory");
             for (int i = 0; i < more; i++) {
                 groups[count].name = wire_get_text(&a);
                 wire_get_text(&a); /* the protocol of its members */
@@ -163,7 +163,7 @@ typedef struct group {
 
 static void add_reader(group *g, const char *topic, int32_t partition, const char *client, const char *host) {
     g->readers = realloc(g->readers, (size_t)(g->reader_count + 1) * sizeof *g->readers);
-    if (!g->readers) ctl_die(CTL_FAILED, "there is no memory");
+    if (!g->readers) ctl_die(CTL_FAILED, "out of memory");
     g->readers[g->reader_count++] = (reader){{.topic = topic, .partition = partition, .at = -1}, client, host};
 }
 
@@ -182,7 +182,7 @@ static int describe_classic(group *g) {
     wire_count(&q, 1);
     wire_text(&q, g->name);
     wire_answer a = ctl_ask(g->node, &q);
-    if (wire_get_count(&a) != 1) ctl_die(CTL_FAILED, "the broker says nothing about group %s", g->name);
+    if (wire_get_count(&a) != 1) ctl_die(CTL_FAILED, "the broker's response has no result for group %s", g->name);
     const int error = wire_get_i16(&a);
     wire_get_text(&a);
     g->state = wire_get_text(&a);
@@ -225,7 +225,7 @@ static int describe_new(group *g) {
     wire_end(&q);
     wire_answer a = ctl_ask(g->node, &q);
     wire_get_i32(&a); /* throttled for so long */
-    if (wire_get_count(&a) != 1) ctl_die(CTL_FAILED, "the broker says nothing about group %s", g->name);
+    if (wire_get_count(&a) != 1) ctl_die(CTL_FAILED, "the broker's response has no result for group %s", g->name);
     const int error = wire_get_i16(&a);
     wire_get_text(&a);
     wire_get_text(&a);
@@ -288,7 +288,7 @@ static committed places_of(const group *g) {
     const int count = own.count;
     ctl_sort(own.spots, count, sizeof *own.spots, ctl_spot_compare);
     own.spots = realloc(own.spots, (size_t)(count + g->reader_count + 1) * sizeof *own.spots);
-    if (!own.spots) ctl_die(CTL_FAILED, "there is no memory");
+    if (!own.spots) ctl_die(CTL_FAILED, "out of memory");
     for (int i = 0; i < g->reader_count; i++)
         if (!ctl_find(&g->readers[i].spot, own.spots, count, sizeof *own.spots, ctl_spot_compare))
             own.spots[own.count++] = g->readers[i].spot;
@@ -442,7 +442,7 @@ static void note_new(const char *name) {
 
 int ctl_group_reset(const ctl *c) {
     const char *where = ctl_value(c, CTL_TO);
-    if (!where) ctl_die(CTL_USAGE, "say where group %s shall go on: --to start, --to end, --to 2h", c->words[0]);
+    if (!where) ctl_die(CTL_USAGE, "give the new position of group %s: --to start, --to end, --to 2h", c->words[0]);
     const ctl_position position = ctl_position_read("--to", where);
     const bool ahead = where[strspn(where, " ")] == '+';
     if (ahead && position.kind != CTL_OFFSET)
@@ -458,7 +458,7 @@ int ctl_group_reset(const ctl *c) {
                 g.reader_count ? ctl_text("%s at %s", g.readers[0].client, g.readers[0].host) : "");
     committed to = chosen(c, &own);
     if (to.count == 0)
-        ctl_die(CTL_FAILED, "group %s has committed nothing there; --topic NAME says where it shall begin", g.name);
+        ctl_die(CTL_FAILED, "group %s has no committed offsets there; choose a topic with --topic NAME", g.name);
     ctl_spots_find(to.spots, to.count, &position);
     for (int i = 0; i < to.count; i++)
         if (to.spots[i].error)
@@ -473,7 +473,7 @@ int ctl_group_reset(const ctl *c) {
     if (is_new) note_new(g.name);
     preview(&to, &own);
     if (ctl_value(c, CTL_DRY_RUN)) return CTL_OK;
-    ctl_confirm(c, "Let group %s go on there", g.name);
+    ctl_confirm(c, "Move group %s to these offsets", g.name);
     commit(&g, &to);
     return CTL_OK;
 }
@@ -487,7 +487,7 @@ static bool delete_group(const char *name) {
         wire_text(&q, name);
         wire_answer a = ctl_ask(ctl_coordinator(name), &q);
         wire_get_i32(&a); /* throttled for so long */
-        if (wire_get_count(&a) != 1) ctl_die(CTL_FAILED, "the broker says nothing about group %s", name);
+        if (wire_get_count(&a) != 1) ctl_die(CTL_FAILED, "the broker's response has no result for group %s", name);
         wire_get_text(&a);
         const int error = wire_get_i16(&a);
         if (!error) return true;
@@ -501,9 +501,9 @@ static bool delete_group(const char *name) {
 
 int ctl_group_delete(const ctl *c) {
     int failed = 0;
-    ctl_confirm(c, "Forget how far %s %s",
+    ctl_confirm(c, "Delete %s and %s committed offsets",
                 c->count == 1 ? ctl_text("group %s", c->words[0]) : ctl_text("these %d groups", c->count),
-                c->count == 1 ? "has read" : "have read");
+                c->count == 1 ? "its" : "their");
     for (int i = 0; i < c->count; i++) failed += !delete_group(c->words[i]);
     return failed ? CTL_FAILED : CTL_OK;
 }

@@ -27,7 +27,7 @@ static char *text_of(const char *value, size_t *ret_len) {
     if (is_null(value)) return NULL;
     *ret_len = (size_t)(cnk_json_view_end(value) - value);
     char *text = *value == '"' ? text_from_json(value, ret_len) : strndup(value, *ret_len);
-    if (!text) ctl_die(CTL_FAILED, "there is no memory");
+    if (!text) ctl_die(CTL_FAILED, "out of memory");
     return text;
 }
 

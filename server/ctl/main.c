@@ -42,6 +42,6 @@ int main(int argc, char **argv) {
     const int why = errno;
     (void)poll(&output, 1, 0);
     if (!(output.revents & POLLERR)) /* else nobody wants to read on */
-        ctl_note("not all could be written%s%s", why ? ": " : "", why ? strerror(why) : "");
+        ctl_note("the output could not be written completely%s%s", why ? ": " : "", why ? strerror(why) : "");
     return code ? code : CTL_FAILED;
 }

@@ -82,9 +82,9 @@ static void help_command(const ctl_command *command) {
            command->name ? command->name : "", *command->words ? " " : "", command->words);
     print_filled(command->doc, 0);
     if (command->of_daemon)
-        print_filled("It asks chronikd's port for HTTP, and takes the options of chronikd that say where that is: "
-                     "--http-port, --admin-api-key.",
-                     0);
+        print_filled(
+            "It uses chronikd's HTTP port, and takes chronikd's options for that port: --http-port, --admin-api-key.",
+            0);
     if (command->run == ctl_search)
         ctl_search(NULL);
     else
@@ -161,7 +161,7 @@ int ctl_manual(void) {
     }
     puts(".SH OPTIONS\nThese go with every command:");
     for (int i = 0; i <= CTL_HELP; i++) print_roff_option(i);
-    puts(".PP\nThese with some:");
+    puts(".PP\nThese go with some commands:");
     for (int i = CTL_HELP + 1; i < CTL_OPTIONS; i++) print_roff_option(i);
     return CTL_OK;
 }
@@ -200,7 +200,7 @@ static void check_count(const ctl *c, const char *group) {
     if (c->count > k->most && k->most >= 0)
         ctl_die(CTL_USAGE, "'%s' is one word too many; type: chronik-ctl %s%s%s %s", c->words[k->most], k->group,
                 k->name ? " " : "", k->name ? k->name : "", k->words);
-    ctl_die(CTL_USAGE, "something is missing; type: chronik-ctl %s%s%s %s", k->group, k->name ? " " : "",
+    ctl_die(CTL_USAGE, "an argument is missing; type: chronik-ctl %s%s%s %s", k->group, k->name ? " " : "",
             k->name ? k->name : "", k->words);
 }
 
@@ -236,7 +236,8 @@ static _Noreturn void tell_unknown(const ctl_command *command, const char *word)
     const char *nearest = word[1] == '-' ? ctl_nearest(word + 2, names, count) : NULL;
     if (nearest) ctl_die(CTL_USAGE, "there is no option %s here; did you mean --%s?", word, nearest);
     if (!command) ctl_die(CTL_USAGE, "there is no option %s before a command; see: chronik-ctl help", word);
-    ctl_die(CTL_USAGE, "there is no option %s here; see: chronik-ctl %s%s%s --help. What is no option stands behind --",
+    ctl_die(CTL_USAGE,
+            "there is no option %s here; see: chronik-ctl %s%s%s --help. Put -- before an argument that begins with -",
             word, command->group, command->name ? " " : "", command->name ? command->name : "");
 }
 

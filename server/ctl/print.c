@@ -51,7 +51,7 @@ void ctl_note(const char *format, ...) {
 
 void *ctl_alloc(size_t count, size_t size) {
     void *p = calloc(count ? count : 1, size);
-    if (!p) ctl_die(CTL_FAILED, "there is no memory");
+    if (!p) ctl_die(CTL_FAILED, "out of memory");
     return p;
 }
 
@@ -70,7 +70,7 @@ char *ctl_text(const char *format, ...) {
     va_start(args, format);
     const int len = vasprintf(&text, format, args);
     va_end(args);
-    if (len < 0) ctl_die(CTL_FAILED, "there is no memory");
+    if (len < 0) ctl_die(CTL_FAILED, "out of memory");
     return text;
 }
 
@@ -204,12 +204,12 @@ void ctl_cell(ctl_table *t, const char *format, ...) {
     if (t->cells == t->room) {
         t->room = t->room ? t->room * 2 : 64;
         t->cell = realloc(t->cell, (size_t)t->room * sizeof *t->cell);
-        if (!t->cell) ctl_die(CTL_FAILED, "there is no memory");
+        if (!t->cell) ctl_die(CTL_FAILED, "out of memory");
     }
     va_start(args, format);
     const int len = vasprintf(&t->cell[t->cells++], format, args);
     va_end(args);
-    if (len < 0) ctl_die(CTL_FAILED, "there is no memory");
+    if (len < 0) ctl_die(CTL_FAILED, "out of memory");
 }
 
 void ctl_cell_number(ctl_table *t, bool known, int64_t number) {
@@ -328,7 +328,7 @@ void ctl_confirm(const ctl *c, const char *format, ...) {
     if (ctl_value(c, CTL_YES)) return;
     va_start(args, format);
     char *question = NULL;
-    if (vasprintf(&question, format, args) < 0) ctl_die(CTL_FAILED, "there is no memory");
+    if (vasprintf(&question, format, args) < 0) ctl_die(CTL_FAILED, "out of memory");
     va_end(args);
     fflush(stdout);
     if (!ctl_can_ask()) ctl_die(CTL_USAGE, "%s? Nothing was changed. --yes does it", question);

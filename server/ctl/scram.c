@@ -19,13 +19,13 @@ size_t ctl_scram_salted(const char *hash, const char *password, const void *salt
                         unsigned char ret[CTL_HASH_MAX]) {
     const EVP_MD *md = digest_of(hash);
     if (!PKCS5_PBKDF2_HMAC(password, -1, salt, (int)salt_len, iterations, md, EVP_MD_get_size(md), ret))
-        ctl_die(CTL_FAILED, "the password cannot be prepared");
+        ctl_die(CTL_FAILED, "OpenSSL cannot hash the password");
     return (size_t)EVP_MD_get_size(md);
 }
 
 static char *base64(const unsigned char *bytes, size_t len) { /* to be freed */
     char *text = calloc(len / 3 + 2, 4);
-    if (!text) ctl_die(CTL_FAILED, "there is no memory");
+    if (!text) ctl_die(CTL_FAILED, "out of memory");
     EVP_EncodeBlock((unsigned char *)text, bytes, (int)len);
     return text;
 }
@@ -49,7 +49,7 @@ static char *escaped(const char *name) {
 
 char *ctl_scram_first(ctl_scram *s) {
     unsigned char random[18];
-    if (RAND_bytes(random, sizeof random) != 1) ctl_die(CTL_FAILED, "there are no random numbers");
+    if (RAND_bytes(random, sizeof random) != 1) ctl_die(CTL_FAILED, "OpenSSL cannot generate random numbers");
     char *nonce = base64(random, sizeof random);
     snprintf(s->nonce, sizeof s->nonce, "%s", nonce);
     free(nonce);

@@ -66,8 +66,8 @@ const char *ctl_pem_read(const char *path, const char *password) {
     const char *text = text_of(all);
     if (!strstr(text, "-----BEGIN"))
         ctl_die(CTL_USAGE,
-                "%s is neither PEM nor PKCS #12. Java's old format becomes one with: keytool -importkeystore "
-                "-srckeystore %s -destkeystore new.p12 -deststoretype pkcs12",
+                "%s is neither PEM nor PKCS #12. Convert a JKS file with: keytool -importkeystore -srckeystore %s "
+                "-destkeystore new.p12 -deststoretype pkcs12",
                 path, path);
     return text;
 }
@@ -89,7 +89,7 @@ static void trust(SSL_CTX *context, const char *pem) {
     }
     BIO_free(from);
     ERR_clear_error(); /* the end of the text counts as an error */
-    if (count == 0) ctl_die(CTL_USAGE, "the file of authorities has no certificate in it (ssl.truststore.location)");
+    if (count == 0) ctl_die(CTL_USAGE, "the CA file contains no certificate (ssl.truststore.location)");
 }
 
 static void present(SSL_CTX *context) {
@@ -111,7 +111,7 @@ static SSL_CTX *context_of(void) {
     static SSL_CTX *context;
     if (context) return context;
     context = SSL_CTX_new(TLS_client_method());
-    if (!context) ctl_die(CTL_FAILED, "there is no TLS: %s", tls_reason());
+    if (!context) ctl_die(CTL_FAILED, "TLS cannot be set up: %s", tls_reason());
     SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
     SSL_CTX_set_options(context, SSL_OP_IGNORE_UNEXPECTED_EOF);
     SSL_CTX_set_verify(context, ctl_secure.any_certificate ? SSL_VERIFY_NONE : SSL_VERIFY_PEER, NULL);
@@ -135,10 +135,11 @@ static bool start_tls(ctl_stream *s, const char *host, char *why, size_t size) {
     if (SSL_set_fd(tls, s->fd) && SSL_connect(tls) == 1) return true;
     const long verdict = SSL_get_verify_result(tls);
     if (verdict != X509_V_OK)
-        snprintf(why, size, "its certificate is not trusted: %s. -X ssl.ca.location=FILE names whom to trust",
+        snprintf(why, size,
+                 "its certificate is not trusted: %s. -X ssl.ca.location=FILE names the CA certificates to trust",
                  X509_verify_cert_error_string(verdict));
     else
-        snprintf(why, size, "it does not speak TLS with this client: %s", tls_reason());
+        snprintf(why, size, "the TLS handshake failed: %s", tls_reason());
     return false;
 }
 

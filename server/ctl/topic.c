@@ -234,9 +234,9 @@ int ctl_topic_alter(const ctl *c) {
     int count = 0;
     for (int it = 0; (word = ctl_next(c, CTL_CONFIG, &it));) options[count++] = ctl_text("%s", word);
     if (!partitions && !count)
-        ctl_die(CTL_USAGE, "say what is to change: -p 12 for more partitions, or -c retention.ms=7d for an option");
+        ctl_die(CTL_USAGE, "name the change: -p 12 for more partitions, or -c retention.ms=7d for an option");
     const ctl_topics found = ctl_topics_need(c->words, 1);
-    if (found.count != 1) ctl_die(CTL_USAGE, "name one topic, and no pattern");
+    if (found.count != 1) ctl_die(CTL_USAGE, "name one topic; this command takes no pattern");
     ctl_retention_confirm(c, CTL_RESOURCE_TOPIC, found.topics[0].name, options, count);
     if (count) ctl_settings_change(CTL_RESOURCE_TOPIC, found.topics[0].name, options, count, true);
     if (partitions) add_partitions(&found.topics[0], partitions);
@@ -286,8 +286,8 @@ int ctl_topic_delete(const ctl *c) {
     if (c->count == 0) return CTL_OK;
     const ctl_topics found = ctl_topics_need(c->words, c->count);
     if (!ctl_value(c, CTL_YES)) show_records(&found);
-    ctl_confirm(c, "Delete %s%s with all that %s", found.count == 1 ? "topic " : "these topics",
-                found.count == 1 ? found.topics[0].name : "", found.count == 1 ? "it holds" : "they hold");
+    ctl_confirm(c, "Delete %s%s and all %s records", found.count == 1 ? "topic " : "these topics",
+                found.count == 1 ? found.topics[0].name : "", found.count == 1 ? "its" : "their");
     ctl_change *changes = ctl_alloc((size_t)found.count, sizeof *changes);
     for (int i = 0; i < found.count; i++) changes[i].name = found.topics[i].name;
     ctl_ask_controller(try_delete, changes, found.count);

@@ -46,7 +46,7 @@ static credential *ask_users(int *ret_count) {
         wire_get_text(&a);
         for (int n = wire_get_count(&a); n > 0; n--) {
             found = realloc(found, (size_t)(count + 1) * sizeof *found);
-            if (!found) ctl_die(CTL_FAILED, "there is no memory");
+            if (!found) ctl_die(CTL_FAILED, "out of memory");
             const int mechanism = wire_get_i8(&a);
             found[count++] = (credential){user, mechanism, wire_get_i32(&a)};
             wire_get_end(&a);
@@ -91,14 +91,14 @@ static char *read_password(const char *question) {
         fputc('\n', stderr);
     }
     if (n > 0) line[strcspn(line, "\r\n")] = '\0';
-    if (n <= 0 || !*line) ctl_die(CTL_USAGE, "there is no password; it is the first line of standard input");
+    if (n <= 0 || !*line) ctl_die(CTL_USAGE, "the password is missing; give it as the first line of standard input");
     return line;
 }
 
 static const char *new_password(const char *user) {
     const char *password = read_password(ctl_text("New password of %s: ", user));
     if (isatty(STDIN_FILENO) && strcmp(read_password("Once more: "), password) != 0)
-        ctl_die(CTL_FAILED, "these are not the same; nothing was changed");
+        ctl_die(CTL_FAILED, "the passwords differ; nothing was changed");
     return password;
 }
 
@@ -143,7 +143,7 @@ static void try_add(int32_t node, ctl_change *const *changes, int count) {
 
 static bool add_credential(const char *user, int mechanism, const char *password) {
     new_credential one = {.mechanism = mechanism};
-    if (RAND_bytes(one.salt, sizeof one.salt) != 1) ctl_die(CTL_FAILED, "there are no random numbers");
+    if (RAND_bytes(one.salt, sizeof one.salt) != 1) ctl_die(CTL_FAILED, "OpenSSL cannot generate random numbers");
     const char *hash = mechanisms[mechanism] + strlen("SCRAM-");
     one.salted_len = ctl_scram_salted(hash, password, one.salt, sizeof one.salt, ITERATIONS, one.salted);
     ctl_change change = {.name = user, .data = &one};

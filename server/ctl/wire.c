@@ -37,7 +37,7 @@ static void put(wire_request *q, const void *bytes, size_t len) {
     if (q->room - q->len < len) {
         q->room = (q->room + len) * 2;
         q->data = realloc(q->data, q->room);
-        if (!q->data) ctl_die(CTL_FAILED, "there is no memory");
+        if (!q->data) ctl_die(CTL_FAILED, "out of memory");
     }
     if (len) memcpy(q->data + q->len, bytes, len);
     q->len += len;
@@ -105,7 +105,7 @@ wire_request wire_new(wire_api api, int32_t correlation) {
 
 static const unsigned char *take(wire_answer *a, size_t len) {
     if ((size_t)(a->end - a->p) < len)
-        ctl_die(CTL_FAILED, "the broker's answer to %s makes no sense: it is too short", wire_api_rows[a->api].name);
+        ctl_die(CTL_FAILED, "the broker's response to %s is invalid: it is too short", wire_api_rows[a->api].name);
     a->p += len;
     return a->p - len;
 }
@@ -164,7 +164,7 @@ int wire_get_count(wire_answer *a) {
     const bool flexible = wire_api_rows[a->api].flexible;
     const int64_t count = flexible ? (int64_t)get_varint(a) - 1 : wire_get_i32(a);
     if (count > a->end - a->p)
-        ctl_die(CTL_FAILED, "the broker's answer to %s makes no sense: %lld elements", wire_api_rows[a->api].name,
+        ctl_die(CTL_FAILED, "the broker's response to %s is invalid: %lld elements", wire_api_rows[a->api].name,
                 (long long)count);
     return count > 0 ? (int)count : 0;
 }

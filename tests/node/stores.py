@@ -21,7 +21,7 @@ import urllib.request
 import lib
 from lib import CACHE, clean_env
 
-FITS = 'It will do for Chronik.\n'
+FITS = 'Chronik can use this store.\n'
 # Azurite's documented defaults
 AZURE_ACCOUNT, AZURE_KEY = 'devstoreaccount1', 'Eby8vdM02xNOcqFlqUwJPLlmEtlCDXJ1OUzFT50uSRZ6IFsuFq2UVErCz4I6tq/K1SZFPTOtr/KBHBeksoGMGw=='
 
