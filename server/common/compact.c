@@ -26,7 +26,10 @@ static int now(const chronik_config *config) {
         http_response a = {0};
         if (http_request(config, "GET", "/admin/compaction", &a)) return 1;
         const bool over = a.status != 200 || strncmp(a.body, "running", 7) != 0;
-        if (over) fputs(a.body, a.status == 200 ? stdout : stderr);
+        if (a.status != 200)
+            http_print_error(&a);
+        else if (over)
+            fputs(a.body, stdout);
         const int code = a.status != 200;
         free(a.all);
         if (over) return code;

@@ -9,8 +9,10 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "base/json_view.h"
 #include "http_tls.h"
 #include "program.h"
+#include "text.h"
 
 enum { ANSWER_MAX = 16 << 20, TARGET_BYTES = 4000 };
 
@@ -154,11 +156,22 @@ int http_post_json(const chronik_config *config, const char *target, const char 
     return ask(config, "POST", target, json, ret_answer);
 }
 
+void http_print_error(const http_response *response) {
+    size_t len;
+    char *message = http_wants_json ? NULL : text_from_json(cnk_json_view_member(response->body, "error"), &len);
+    if (message)
+        program_fail(message, NULL);
+    else
+        fputs(response->body, stderr);
+    free(message);
+}
+
 int http_show(const chronik_config *config, const char *method, const char *target, bool quiet) {
     http_response a = {0};
     if (http_request(config, method, target, &a)) return 1;
     const bool ok = a.status / 100 == 2;
-    if (!ok || !quiet) fputs(a.body, ok ? stdout : stderr);
+    if (!ok) http_print_error(&a);
+    if (ok && !quiet) fputs(a.body, stdout);
     free(a.all);
     return !ok;
 }

@@ -50,7 +50,7 @@ static int backup_now(const chronik_config *config) {
     if (http_request(config, "POST", "/admin/backup", &a)) return 1;
     const char *since = cnk_json_view_member(a.body, "since");
     const long long since_ms = since ? strtoll(since, NULL, 10) : 0;
-    if (!since) fputs(a.body, stderr);
+    if (!since) http_print_error(&a);
     free(a.all);
     while (since_ms > 0) {
         nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
