@@ -133,7 +133,7 @@ BY_PATH = [
     script('diff/ci_kafka_answers', 205, f'{lib("kafka broker coord meta log")} tests/diff'),
     script('node/ci_admin', 55, f'{HTTP} lib/rest/admin* lib/rest/routes.c lib/base/json.c'),
     script('node/ci_bindings', 40, f'{BUILD_FILES} include pkgconfig examples/go examples/rust lib/client lib/node/call_stats.c'),
-    script('node/ci_ctl_input', 5, 'server lib/base/json* lib/base/base64.c'),
+    script('node/ci_ctl_input', 15, 'server lib/base/json* lib/base/base64.c'),
     script('node/ci_extremes', 7, 'lib/kafka/* lib/coord/* lib/log/* lib/broker/compaction.c'),
     script('node/ci_http_edges', 5, f'{HTTP} lib/rest/routes.c lib/rest/admin* lib/rest/es_write.c lib/base/json.c lib/search/aggs.c'),
     script('node/ci_guards', 15, f'{SECURITY} {SOCKETS}'),

@@ -17,7 +17,7 @@
 #include "print.h"
 #include "records.h"
 
-enum { POLL_MS = 100 };
+enum { POLL_MS = 100, METADATA_MS = 2000 };
 
 /* As seconds these are the years 2001 to 2286; as milliseconds, the first months of 1970. */
 #define SECONDS_FROM INT64_C(1000000000)
@@ -42,11 +42,38 @@ typedef struct record {
     rd_kafka_headers_t *headers; /* taken */
 } record;
 
+static bool names_node(const char *text, const rd_kafka_metadata_t *metadata, int32_t id) {
+    for (int i = 0; i < metadata->broker_cnt; i++) {
+        const rd_kafka_metadata_broker_t *node = &metadata->brokers[i];
+        if (node->id == id) return strstr(text, ctl_text("%s:%d/", node->host, node->port)) != NULL;
+    }
+    return false;
+}
+
+/* librdkafka retries NOT_ENOUGH_REPLICAS silently until the record times out, and its last error is then about the
+ * follower that is down. So that error is shown only if it is about the leader, or if all replicas are in sync. */
+static const char *explain_timeout(rd_kafka_t *rk, const rd_kafka_message_t *m, const char *last_error) {
+    const rd_kafka_metadata_t *metadata;
+    const char *cause = last_error;
+    if (rd_kafka_metadata(rk, 0, m->rkt, &metadata, METADATA_MS)) return cause;
+    for (int i = 0; metadata->topic_cnt == 1 && i < metadata->topics[0].partition_cnt; i++) {
+        const rd_kafka_metadata_partition_t *part = &metadata->topics[0].partitions[i];
+        if (part->id != m->partition || part->leader < 0 || part->isr_cnt >= part->replica_cnt) continue;
+        cause = ctl_text("the write timed out. Partition %" PRId32
+                         " has %d of %d replicas in sync, probably fewer than min.insync.replicas. Bring the other "
+                         "replicas back, or lower that option",
+                         part->id, part->isr_cnt, part->replica_cnt);
+        if (names_node(last_error, metadata, part->leader)) cause = ctl_text("%s; %s", last_error, cause);
+    }
+    rd_kafka_metadata_destroy(metadata);
+    return cause;
+}
+
 static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaque) {
     producing *p = opaque;
-    (void)rk;
     if (!m->err || p->failed++) return;
     const char *trouble = m->err < 0 ? ctl_records_trouble() : ""; /* librdkafka has given up, for a reason */
+    if (m->err == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT) trouble = explain_timeout(rk, m, trouble);
     ctl_note("topic %s: %s", p->topic, *trouble ? trouble : ctl_error(m->err, NULL));
 }
 
