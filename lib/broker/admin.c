@@ -191,7 +191,7 @@ void cnk_admin_end(cnk_admin *admin, int code) {
 static void run_at_first(chronik_post *post) {
     cnk_admin *admin = CNK_CONTAINER(post, cnk_admin, post);
     const cnk_broker *broker = admin->home->broker;
-    if (broker->send_admin == NULL || !broker->send_admin(admin)) admin->at_first(admin);
+    if (broker->nodes == NULL || !broker->hooks->forward_admin(admin)) admin->at_first(admin);
 }
 
 void cnk_admin_home_version(cnk_admin *admin) {

@@ -116,16 +116,6 @@ int64_t cnk_broker_copied_ms(const cnk_broker *broker) {
     return broker->copier ? atomic_load_explicit(&broker->copier->done_ms, memory_order_relaxed) : 0;
 }
 
-/* ---- after a recovery ------------------------------------------------------------------------------------------------- */
-
-uint32_t cnk_copier_epoch_floor(const cnk_broker *broker) {
-    return BACKUP_BUG(NO_LEAP) ? 0 : broker->options.recoveries << CNK_BACKUP_EPOCH_BITS;
-}
-
-int64_t cnk_copier_producer_floor(const cnk_broker *broker) {
-    return BACKUP_BUG(NO_LEAP) ? 0 : (int64_t)broker->options.recoveries << CNK_BACKUP_PRODUCER_BITS;
-}
-
 /* ---- copies ----------------------------------------------------------------------------------------------------------- */
 
 bool cnk_broker_copy_now(cnk_broker *broker) {

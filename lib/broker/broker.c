@@ -35,6 +35,15 @@ static int recover_stream(cnk_broker *broker, cnk_wal_stream *stream, place *whe
 static int complete_partitions(cnk_broker *broker, place *places, size_t count, size_t *ret_starting,
                                chronik_error *err);
 
+static const cnk_shard_hooks hooks = {.partition_events = &cnk_partition_events,
+                                      .partition_leave = cnk_partition_leave,
+                                      .leadership_answered = cnk_partition_leadership_answered,
+                                      .image_apply = cnk_shard_image_apply,
+                                      .metadata_changed = cnk_controller_metadata_changed,
+                                      .read_index_answered = cnk_controller_confirm,
+                                      .forward_admin = cnk_remote_forward_admin,
+                                      .serve_rpc = cnk_remote_serve};
+
 int cnk_broker_open(const chronik_io *io, cnk_wal *wal, const cnk_broker_options *options, chronik_error *err,
                     cnk_broker **ret_broker) {
     size_t starting = 0;
@@ -49,9 +58,10 @@ int cnk_broker_open(const chronik_io *io, cnk_wal *wal, const cnk_broker_options
     }
     broker->io = io;
     broker->wal = wal;
+    broker->hooks = &hooks;
     broker->options = *options;
     broker->shard_count = options->shard_count;
-    rc = cnk_publisher_new(broker, cnk_shard_image_apply, err);
+    rc = cnk_publisher_new(broker, err);
     if (rc == 0 && (rc = cnk_features_new(broker)) != 0) cnk_error(err, rc, 0, "out of memory for the broker");
     for (size_t i = 0; rc == 0 && i < broker->shard_count; i++) {
         rc = cnk_shard_open(broker, i, err);
@@ -85,7 +95,6 @@ out:
 static int open_nodes(cnk_broker *broker, chronik_error *err) {
     const int rc = cnk_nodes_new(broker, err);
     if (rc != 0 || broker->nodes == NULL) return rc;
-    cnk_remote_open(broker);
     cnk_moves_open(broker);
     cnk_disk_watch(broker);
     cnk_repair_open(broker);

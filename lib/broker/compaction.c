@@ -233,6 +233,7 @@ static void begin(cnk_compactor *c, const candidate *chosen, int64_t now_ms) {
                                      .bytes_per_s = bytes_per_s(c->shard),
                                      .done = on_done};
     c->busy = true;
+    c->shard->compacting = CNK_STREAM_GROUP(c->round.stream);
     c->round_for = c->sealed;
     cnk_shard_hold(c->shard);
     cnk_replica_compact(chosen->p->replica, &c->round);
@@ -289,6 +290,7 @@ static void on_done(cnk_tier_compaction *round) {
     cnk_partition *p = cnk_shard_partition(shard, CNK_STREAM_GROUP(round->stream));
     const cnk_meta_topic *topic = p ? cnk_meta_topic_by_id(shard->image, &p->topic_id) : NULL;
     c->busy = false;
+    c->shard->compacting = 0;
     cnk_free(c->aborted);
     c->aborted = NULL;
     if (p && p->replica) cnk_compaction_forget_aborted(p);
@@ -328,11 +330,6 @@ static void begin_all(chronik_post *post) {
     c->sealed = c->asked;
     cnk_wal_seal(cnk_replica_shard_port(shard->replicas));
     due_in(c, WAIT_MS);
-}
-
-bool cnk_compaction_is_at(const cnk_shard *shard, uint64_t stream) {
-    const cnk_compactor *c = shard->compactor;
-    return c->busy && CNK_STREAM_GROUP(c->round.stream) == stream;
 }
 
 bool cnk_compaction_is_done(const cnk_shard *shard) {

@@ -314,11 +314,12 @@ static void on_notice(void *arg, int code, const char *text) {
 static int on_mark(void *arg, const cnk_marker *marker, const cnk_txn_partition *partitions, size_t count,
                    void (*done)(void *arg, int code), void *done_arg, cnk_coord_marks **ret_marks) {
     cnk_shard *shard = ((const cnk_coordinator *)arg)->shard;
-    return shard->markers.send(shard, marker, partitions, count, done, done_arg, ret_marks);
+    return cnk_markers_send(shard, marker, partitions, count, done, done_arg, ret_marks);
 }
 
 static void on_unmark(void *arg, cnk_coord_marks *marks) {
-    ((const cnk_coordinator *)arg)->shard->markers.forget(marks);
+    (void)arg;
+    cnk_markers_forget(marks);
 }
 
 static void on_fetched(cnk_fetch *op) { run_fetched(&((cnk_coordinator *)op->arg)->read.post); }

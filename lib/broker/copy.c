@@ -119,8 +119,9 @@ static void create(copy *c) {
         end(c, false);
         return;
     }
-    const int rc = cnk_replica_create_copy(cnk_nodes_shard(c->nodes)->replicas, c->name, &c->origin, c->state,
-                                           c->state_len, &cnk_partition_events, p, &why, &p->replica);
+    const int rc =
+        cnk_replica_create_copy(cnk_nodes_shard(c->nodes)->replicas, c->name, &c->origin, c->state, c->state_len,
+                                p->shard->broker->hooks->partition_events, p, &why, &p->replica);
     if (rc == 0) p->fresh = false;
     if (rc != 0 && rc != CHRONIK_EAGAIN && rc != CHRONIK_ENOSPC && rc != CHRONIK_ESHUTDOWN)
         cnk_shard_notice(p->shard, rc, "a copy of stream %llu cannot be used: %s", (unsigned long long)p->stream,

@@ -23,7 +23,7 @@ static void answered(cnk_nodes *n, int code, uint64_t index) {
     if (code != 0) return;
     n->current.answered = n->current.asked;
     n->current.index = index;
-    n->current.heard(n);
+    n->broker->hooks->read_index_answered(n);
 }
 
 static void on_confirmed(cnk_replica_confirm *c, int code) {

@@ -47,8 +47,6 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
     shard->index = index;
     shard->loop = broker->options.loops[index];
     shard->flush.run = run_flush;
-    shard->markers.send = cnk_markers_send;
-    shard->markers.forget = cnk_markers_forget;
     cnk_list *const lists[] = {&shard->produce.blocked,
                                &shard->starting,
                                &shard->moved,

@@ -156,3 +156,8 @@ static void committed(cnk_wait *wait, int code) {
     cnk_features *f = CNK_CONTAINER(wait, cnk_features, wait);
     over(f, code, chronik_strerror(code));
 }
+
+void cnk_moves_begin(const cnk_broker *broker, cnk_meta_command *command) {
+    if (cnk_meta_image_head(cnk_publisher_meta(broker->publisher))->features[CNK_FEATURE_MEMBERS] == 0)
+        cnk_meta_command_feature(command, CNK_FEATURE_MEMBERS, 1);
+}

@@ -16,10 +16,6 @@
 #include "base/mem.h"
 #include "codec/codec.h"
 
-#ifdef CNK_TEST_HOOKS
-enum cnk_broker_bug cnk_broker_bug;
-#endif
-
 static int state_new(cnk_shard *shard, cnk_fetch *op, cnk_fetch_state **ret_state);
 static void state_free(cnk_fetch_state *state);
 static void free_memory(cnk_fetch_state *state);

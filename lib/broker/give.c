@@ -22,7 +22,7 @@ int cnk_give_state(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     cnk_wal_origin origin;
     cnk_writer w, state;
     if (r == NULL) return CHRONIK_ENOTLEADER;
-    if (cnk_compaction_is_at(cnk_nodes_shard(n), stream)) return CHRONIK_EAGAIN;
+    if (cnk_nodes_shard(n)->compacting == stream) return CHRONIK_EAGAIN;
     const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), stream);
     if (p && p->replica && cnk_archive_pass_gap(p) != 0) return CHRONIK_EAGAIN;
     cnk_writer_growing(&state, CNK_WAL_BLOB_MAX);

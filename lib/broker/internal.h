@@ -108,7 +108,6 @@ typedef struct cnk_partition {
         uint32_t asked, confirmed; /* questions so far; those up to it have been answered with yes */
         bool busy, asking;
         cnk_list offsets; /* parts of ListOffsets that wait for it */
-        void (*answered)(struct cnk_partition *partition);
     } confirm;
     struct {
         int64_t from_ms;   /* not before */
@@ -216,6 +215,7 @@ struct cnk_shard {
     } expiry;
     struct cnk_retention *retention;
     struct cnk_compactor *compactor;
+    uint64_t compacting; /* the stream under compaction; 0: none */
     struct cnk_archive *archive;
     struct {
         int64_t next, end; /* of the block */
@@ -228,10 +228,6 @@ struct cnk_shard {
     } producer_ids;
     struct {
         cnk_list later; /* markers that could not be written yet, on the owner */
-        /* What coordinators ask for: cnk_markers_send and cnk_markers_forget. */
-        int (*send)(cnk_shard *shard, const cnk_marker *marker, const cnk_txn_partition *partitions, size_t count,
-                    void (*done)(void *arg, int code), void *arg, cnk_coord_marks **ret_marks);
-        void (*forget)(cnk_coord_marks *marks);
     } markers;
     struct {
         size_t count;
@@ -257,12 +253,31 @@ typedef struct cnk_throttle cnk_throttle;
 void cnk_throttle_free(cnk_broker *broker);
 #define CNK_THROTTLE_NS_MAX UINT64_C(3600000000000) /* that one request may cost */
 
+struct cnk_admin;
+struct cnk_nodes;
+
+/* The calls from the broker's lower modules to its higher ones. broker.c fills them in; none is NULL. */
+typedef struct cnk_shard_hooks {
+    /* On the partition's shard. */
+    const cnk_replica_events *partition_events;    /* for every partition's replica */
+    void (*partition_leave)(cnk_partition *p);     /* this node is no member: frees the partition */
+    void (*leadership_answered)(cnk_partition *p); /* the question of cnk_route_doubtful has its answer */
+    /* On each shard: the metadata has changed. Takes the reference. */
+    void (*image_apply)(cnk_shard *shard, cnk_meta_image *image);
+    /* On shard 0, and only in a cluster. */
+    void (*metadata_changed)(struct cnk_nodes *nodes);
+    void (*read_index_answered)(struct cnk_nodes *nodes);
+    bool (*forward_admin)(struct cnk_admin *admin); /* to the metadata's leader; false: it is this node */
+    void (*serve_rpc)(struct cnk_nodes *nodes, const struct cnk_asked *asked, cnk_reader question);
+} cnk_shard_hooks;
+
 struct cnk_broker {
     const chronik_io *io;
     cnk_wal *wal;
     cnk_broker_options options;
     cnk_shard *shards;
     size_t shard_count, shards_open;
+    const cnk_shard_hooks *hooks;
     cnk_publisher *publisher;
     struct cnk_features *features;
     _Atomic(cnk_throttle *) throttle; /* throttle.c's; NULL: nobody has had a quota yet */
@@ -270,8 +285,6 @@ struct cnk_broker {
         store_ours_ns; /* until then the object store is this node's, as far as is known; 0: it has to be asked */
     struct cnk_copier *copier; /* NULL: the data directory is not copied */
     struct cnk_nodes *nodes;   /* NULL: there is no other */
-    bool (*send_admin)(
-        struct cnk_admin *admin); /* to the metadata's leader; false: it is this node. NULL: there is no other */
     void (*stopped)(void *arg, int code);
     void *stopped_arg;
     size_t shards_draining;
@@ -387,8 +400,7 @@ bool cnk_convert_cancel(cnk_produce_part *part);                 /* true: it had
 void cnk_convert_free(cnk_produce_part *part);                   /* after it has come; NULL-safe */
 
 /* publish.c: shard 0 */
-/* image: on each shard, the metadata has changed; takes the reference. */
-int cnk_publisher_new(cnk_broker *broker, void (*image)(cnk_shard *shard, cnk_meta_image *image), chronik_error *err);
+int cnk_publisher_new(cnk_broker *broker, chronik_error *err);
 void cnk_publisher_free(cnk_publisher *publisher);
 int cnk_publisher_recover(cnk_broker *broker, cnk_wal_stream *stream, chronik_error *err); /* NULL: a new one */
 int cnk_publisher_start(cnk_broker *broker, size_t partitions_starting, chronik_error *err);
@@ -455,7 +467,16 @@ bool cnk_nodes_retry(cnk_broker *broker); /* true: there is something to try aga
 /* The nodes that the image has; before it has any, those that the cluster began with. None: it is a single node. */
 cnk_voters cnk_nodes_of(const cnk_broker *broker, const cnk_meta_image *image);
 
-void cnk_remote_open(cnk_broker *broker); /* remote.c: other nodes may ask from now on */
+/* Sends the operation to the metadata's leader. False: this node carries it out. */
+bool cnk_remote_forward_admin(struct cnk_admin *admin);
+/* Answers another node's request, at once or later. */
+void cnk_remote_serve(struct cnk_nodes *nodes, const struct cnk_asked *asked, cnk_reader question);
+void cnk_controller_metadata_changed(struct cnk_nodes *nodes);
+void cnk_controller_confirm(struct cnk_nodes *nodes); /* takes the steps of the node's start that are due */
+/* The others have been asked whether this node still leads it: reads and writes go on. */
+void cnk_partition_leadership_answered(cnk_partition *p);
+/* True: a new stream is made here, as on the other nodes. False: it has to be a copy of theirs. */
+bool cnk_shard_may_bootstrap(const cnk_broker *broker, const cnk_meta_topic *topic, int32_t number);
 /* What the first change of members needs in force goes into the same command. */
 void cnk_moves_begin(const cnk_broker *broker, cnk_meta_command *command);
 void cnk_topics_give_up(cnk_broker *broker); /* topics.c, each round: deletes topics that do not come online */
@@ -527,7 +548,6 @@ int cnk_compaction_new(cnk_shard *shard);
 void cnk_compaction_free(cnk_shard *shard);
 void cnk_compaction_start(cnk_shard *shard);
 void cnk_compaction_forget_aborted(const cnk_partition *p); /* transactions of which compaction has left no record */
-bool cnk_compaction_is_at(const cnk_shard *shard, uint64_t stream);
 
 /* backup.c */
 typedef struct cnk_copier cnk_copier;

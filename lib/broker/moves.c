@@ -184,7 +184,7 @@ static void tend_partition(cnk_nodes *n, const cnk_meta_topic *topic, int32_t nu
     cnk_voters wanted;
     if (p) p->unwanted = !cnk_shard_has(cnk_nodes_shard(n), mp);
     if (p && p->unwanted && !p->gone && BROKER_BUG(BY_TARGET)) {
-        cnk_partition_leave(p);
+        p->shard->broker->hooks->partition_leave(p);
         return;
     }
     const bool leads = p && !p->gone && p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
@@ -325,7 +325,7 @@ static void on_stale(cnk_cluster_call *call, int code, cnk_reader answer) {
     n->asks_stale = false;
     if (code == 0 && answer.error == 0 && member == 0 && p && !p->gone && !cnk_nodes_shard(n)->stopping &&
         !cnk_partition_founds(p))
-        cnk_partition_leave(p);
+        p->shard->broker->hooks->partition_leave(p);
 }
 
 static bool is_led_elsewhere(const cnk_partition *p) {
@@ -379,11 +379,6 @@ static void on_due(cnk_deadline *deadline) {
     }
     cnk_meta_image_unref((cnk_meta_image *)(uintptr_t)image);
     if (!cnk_nodes_shard(n)->stopping) again(n);
-}
-
-void cnk_moves_begin(const cnk_broker *broker, cnk_meta_command *command) {
-    if (cnk_meta_image_head(cnk_publisher_meta(broker->publisher))->features[CNK_FEATURE_MEMBERS] == 0)
-        cnk_meta_command_feature(command, CNK_FEATURE_MEMBERS, 1);
 }
 
 void cnk_moves_open(cnk_broker *broker) {

@@ -31,9 +31,7 @@ typedef struct early {
     cnk_meta_list out_of_sync;
 } early;
 
-static void look(cnk_nodes *n);
 static void on_registered(cnk_cluster_call *call, int code, cnk_reader answer);
-static void on_image(cnk_nodes *n);
 
 static cnk_shard *first(const void *nodes) { return &((const cnk_nodes *)nodes)->broker->shards[0]; }
 static uint64_t now_ns(const cnk_nodes *n) { return cnk_shard_now_ns(first(n)); }
@@ -267,7 +265,7 @@ static void on_hold(void *arg) { cnk_shard_hold(first(arg)); }
 static void on_release(void *arg) { cnk_shard_release(first(arg)); }
 static uint32_t on_message_bytes(void *arg) { return cnk_replica_message_bytes(first(arg)->replicas); }
 static void on_asked(void *arg, const cnk_asked *asked, cnk_reader question) {
-    ((cnk_nodes *)arg)->asked(arg, asked, question);
+    ((cnk_nodes *)arg)->broker->hooks->serve_rpc(arg, asked, question);
 }
 
 /* ---- life ------------------------------------------------------------------------------------------------------------ */
@@ -280,7 +278,6 @@ int cnk_nodes_new(cnk_broker *broker, chronik_error *err) {
     cnk_nodes *n = cnk_calloc(1, sizeof *n);
     if (n == NULL) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory for the cluster");
     n->broker = broker;
-    n->image = on_image;
     for (size_t i = 0; i < o->nodes.count; i++)
         if (o->nodes.voter[i].node != o->node_id) {
             n->known[n->known_count].down_ns = now_ns(n);
@@ -290,7 +287,6 @@ int cnk_nodes_new(cnk_broker *broker, chronik_error *err) {
     cnk_list_init(&n->copies);
     cnk_list_init(&n->behind.all);
     cnk_list_init(&n->damage.all);
-    n->current.heard = look;
     n->register_call.done = on_registered;
     cnk_cluster_options c = {.io = broker->io,
                              .loop = broker->shards[0].loop,
@@ -424,9 +420,10 @@ int cnk_nodes_unpark(cnk_partition *partition) {
     cnk_nodes *n = partition->shard->broker->nodes;
     parked *p = n ? cnk_map_get(&n->parked, partition->stream) : NULL;
     if (p == NULL) return CHRONIK_ENOTFOUND;
-    const int rc = p->state_len > 0 ? cnk_partition_events.restore(partition, p->state, p->state_len, p->applied) : 0;
+    const cnk_replica_events *events = partition->shard->broker->hooks->partition_events;
+    const int rc = p->state_len > 0 ? events->restore(partition, p->state, p->state_len, p->applied) : 0;
     if (rc != 0) return rc;
-    if (p->replica) cnk_replica_adopt(p->replica, &cnk_partition_events, partition);
+    if (p->replica) cnk_replica_adopt(p->replica, events, partition);
     partition->replica = p->replica;
     partition->manifest = p->manifest;
     p->manifest = NULL;
@@ -447,7 +444,7 @@ static void drop_parked(cnk_nodes *n) {
     }
 }
 
-static void look(cnk_nodes *n) {
+void cnk_controller_confirm(cnk_nodes *n) {
     const cnk_replica *meta = cnk_publisher_replica(n->broker->publisher);
     if (n->confirmed || n->current.answered == 0) return;
     if (cnk_replica_commit_index(meta) < n->current.index && !BROKER_BUG(DROPS_EARLY)) return;
@@ -561,11 +558,11 @@ static void stand_soon(cnk_nodes *n) {
     (void)cnk_shard_deadline_set(first(n), &n->stand, now_ns(n) + n->stand_ms * UINT64_C(1000000));
 }
 
-static void on_image(cnk_nodes *n) {
+void cnk_controller_metadata_changed(cnk_nodes *n) {
     meet_all(n);
     take_early(n);
     cnk_cluster_version(n->cluster, first(n)->image->version);
-    look(n);
+    cnk_controller_confirm(n);
     if (n->registered && !is_registered(n)) { /* what an earlier start has said is committed only now */
         n->registered = false;
         cnk_shard_retry_later(first(n));
@@ -577,7 +574,7 @@ bool cnk_nodes_retry(cnk_broker *broker) {
     cnk_nodes *n = broker->nodes;
     if (n == NULL) return false;
     if (n->current.answered == 0) cnk_current_ask(n);
-    look(n);
+    cnk_controller_confirm(n);
     if (!n->confirmed) cnk_current_tell_wait(n);
     if (!n->registered) enroll(n);
     return !n->confirmed || !n->registered;

@@ -44,8 +44,6 @@ enum {
 
 typedef struct cnk_nodes {
     cnk_broker *broker;
-    void (*image)(struct cnk_nodes *nodes); /* the metadata has changed */
-    void (*asked)(struct cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
     void (*acknowledged)(struct cnk_nodes *nodes, uint64_t stream); /* a member has more of it. May be NULL */
     cnk_cluster *cluster;
     cnk_map parked; /* nodes.c's, by stream */
@@ -68,7 +66,6 @@ typedef struct cnk_nodes {
         bool busy;
         cnk_cluster_call call;
         cnk_replica_confirm confirm;
-        void (*heard)(struct cnk_nodes *nodes);
     } current;
     bool registered; /* the metadata says where this node is reached */
     bool registering;

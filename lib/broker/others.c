@@ -48,7 +48,7 @@ uint64_t cnk_nodes_version(const cnk_broker *broker, uint64_t version) {
 }
 
 void cnk_nodes_image(cnk_broker *broker) {
-    if (broker->nodes) broker->nodes->image(broker->nodes);
+    if (broker->nodes) broker->hooks->metadata_changed(broker->nodes);
 }
 
 cnk_voters cnk_nodes_of(const cnk_broker *broker, const cnk_meta_image *image) {

@@ -44,8 +44,7 @@ const cnk_replica_events cnk_partition_events = {.committed = on_committed,
                                                  .snapshot = on_snapshot,
                                                  .restore = on_restore};
 
-/* The others have been asked whether this node still leads it: reads and writes go on. */
-static void on_answered(cnk_partition *p) {
+void cnk_partition_leadership_answered(cnk_partition *p) {
     cnk_fetch_moved(p);
     cnk_list_offsets_retry(p);
     cnk_produce_retry(p);
@@ -71,7 +70,6 @@ int cnk_partition_new(cnk_shard *shard, const cnk_meta_topic *topic, int32_t num
     p->up->post.run = cnk_publisher_partition_up;
     p->topic_id = topic->id;
     p->number = number;
-    p->confirm.answered = on_answered;
     p->held.first = -1;
     cnk_list_init(&p->produce.fifo);
     cnk_list_init(&p->produce.waiting);
@@ -119,24 +117,12 @@ static int found(const cnk_partition *p) {
                : 0;
 }
 
-/* A new stream is made here, as by the others, or is a copy of theirs. */
-static bool may_found(const cnk_broker *broker, const cnk_meta_topic *topic, int32_t number) {
-    const cnk_voter self = {broker->options.node_id, broker->options.directory_id};
-    if (BROKER_BUG(REFOUNDS) && cnk_shard_has(&broker->shards[0], &topic->partitions[number])) return true;
-    return broker->nodes == NULL || cnk_meta_may_found(topic, number, &self);
-}
-
-bool cnk_partition_founds(const cnk_partition *p) {
-    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
-    return topic == NULL || may_found(p->shard->broker, topic, p->number);
-}
-
 /* This node has it, or is to have it. A founder counts until all know that it does not, wherever the partition is to be by now. */
 static bool belongs_here(const cnk_shard *shard, const cnk_meta_topic *topic, int32_t number) {
     return cnk_shard_has(shard, &topic->partitions[number]) ||
            cnk_nodes_parked(shard->broker, topic->partitions[number].stream) ||
            cnk_copy_renews(shard->broker, topic->partitions[number].stream) ||
-           (cnk_meta_move_of(topic, number) && may_found(shard->broker, topic, number));
+           (cnk_meta_move_of(topic, number) && cnk_shard_may_bootstrap(shard->broker, topic, number));
 }
 
 static void begin_later(cnk_partition *p) {

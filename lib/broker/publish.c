@@ -30,7 +30,6 @@ typedef struct target { /* a shard that gets images */
 
 struct cnk_publisher {
     cnk_broker *broker;
-    void (*image)(cnk_shard *shard, cnk_meta_image *image);
     cnk_meta *meta;
     cnk_meta_options meta_options;
     cnk_replica *replica;
@@ -86,11 +85,10 @@ static const cnk_replica_events meta_events = {.committed = on_committed,
                                                .received = on_received,
                                                .taken_back = on_taken_back};
 
-int cnk_publisher_new(cnk_broker *broker, void (*image)(cnk_shard *shard, cnk_meta_image *image), chronik_error *err) {
+int cnk_publisher_new(cnk_broker *broker, chronik_error *err) {
     cnk_publisher *pub = cnk_calloc(1, sizeof *pub);
     if (pub == NULL) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory for the metadata");
     pub->broker = broker;
-    pub->image = image;
     pub->led.post.run = run_led;
     atomic_init(&pub->epoch, -1);
     pub->meta_options = (cnk_meta_options){.broker_value = broker_value,
@@ -321,7 +319,7 @@ static void on_committed(void *arg, cnk_replica *replica, uint64_t commit_index)
     (void)replica;
     if (shard->image != now) {
         const bool options = pub->options_changed && !same_options(pub, shard->image, now);
-        pub->image(shard, cnk_meta_image_ref(now));
+        pub->broker->hooks->image_apply(shard, cnk_meta_image_ref(now));
         if (options) pub->options_changed(pub->options_arg);
         if (pub->broker->options.metadata) pub->broker->options.metadata(pub->broker->options.hook_arg);
         for (size_t i = 1; i < pub->broker->shard_count; i++) send_image(&pub->targets[i]);
@@ -463,7 +461,7 @@ static void send_image(target *t) {
 static void image_arrived(chronik_post *post) {
     target *t = CNK_CONTAINER(post, target, post);
     const chronik_loop *home = t->publisher->broker->shards[0].loop;
-    t->publisher->image(t->shard, t->sending);
+    t->shard->broker->hooks->image_apply(t->shard, t->sending);
     t->sending = NULL;
     t->post.run = image_acked;
     home->ops->post(home->self, &t->post);

@@ -175,8 +175,7 @@ static void admin_answered(cnk_cluster_call *call, int code, cnk_reader answer) 
         cnk_admin_home(admin);
 }
 
-/* False: it is carried out here. */
-static bool send_admin(cnk_admin *admin) {
+bool cnk_remote_forward_admin(cnk_admin *admin) {
     cnk_nodes *n = admin->home->broker->nodes;
     const int32_t leader = n ? cnk_broker_controller(n->broker) : -1;
     if (n == NULL || leader == n->broker->options.node_id || admin->from_afar) return false;
@@ -418,12 +417,7 @@ static int carry_out(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     }
 }
 
-static void on_asked(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
+void cnk_remote_serve(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     const int rc = cnk_nodes_shard(n)->stopping ? CHRONIK_ESHUTDOWN : carry_out(n, asked, question);
     if (rc != 0) cnk_cluster_answer(n->cluster, asked, rc, NULL);
-}
-
-void cnk_remote_open(cnk_broker *broker) {
-    broker->send_admin = send_admin;
-    broker->nodes->asked = on_asked;
 }

@@ -39,7 +39,7 @@ static void on_answer(cnk_cluster_call *call, int code, cnk_reader answer) {
     if (code != 0 || answer.error != 0 || member != 0 || p == NULL || p->gone || !p->damaged || shard->stopping ||
         cnk_partition_founds(p) || !drop_offline(d))
         return;
-    cnk_partition_leave(p);
+    p->shard->broker->hooks->partition_leave(p);
 }
 
 static bool ask(cnk_damage *d, const cnk_partition *p) {

@@ -69,7 +69,7 @@ static void on_confirmed(cnk_replica_confirm *question, int code) {
     p->confirm.busy = false;
     if (code == 0) p->confirm.confirmed = p->confirm.asked;
     if (p->confirm.asking) return;
-    p->confirm.answered(p);
+    p->shard->broker->hooks->leadership_answered(p);
 }
 
 bool cnk_route_doubtful(cnk_partition *p, uint32_t *asked) {

@@ -14,7 +14,12 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "backup/backup.h"
 #include "broker/internal.h"
+
+#ifdef CNK_TEST_HOOKS
+enum cnk_broker_bug cnk_broker_bug;
+#endif
 
 static void on_timer(void *arg);
 static void heap_up(cnk_shard *shard, size_t slot);
@@ -282,4 +287,25 @@ bool cnk_shard_has(const cnk_shard *shard, const cnk_meta_partition *p) {
     for (unsigned n = 0; n < p->replica_count; n++)
         if (p->replicas[n] == shard->broker->options.node_id) return true;
     return false;
+}
+
+/* ---- new logs, epochs and producer ids --------------------------------------------------------------------------- */
+
+bool cnk_shard_may_bootstrap(const cnk_broker *broker, const cnk_meta_topic *topic, int32_t number) {
+    const cnk_voter self = {broker->options.node_id, broker->options.directory_id};
+    if (BROKER_BUG(REFOUNDS) && cnk_shard_has(&broker->shards[0], &topic->partitions[number])) return true;
+    return broker->nodes == NULL || cnk_meta_may_found(topic, number, &self);
+}
+
+bool cnk_partition_founds(const cnk_partition *p) {
+    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
+    return topic == NULL || cnk_shard_may_bootstrap(p->shard->broker, topic, p->number);
+}
+
+uint32_t cnk_copier_epoch_floor(const cnk_broker *broker) {
+    return BACKUP_BUG(NO_LEAP) ? 0 : broker->options.recoveries << CNK_BACKUP_EPOCH_BITS;
+}
+
+int64_t cnk_copier_producer_floor(const cnk_broker *broker) {
+    return BACKUP_BUG(NO_LEAP) ? 0 : (int64_t)broker->options.recoveries << CNK_BACKUP_PRODUCER_BITS;
 }

@@ -141,8 +141,8 @@ static int begin_empty(cnk_partition *p, const cnk_meta_topic *topic, const cnk_
     if (p->replica || !p->fresh || cnk_partition_founds(p)) return CHRONIK_EAGAIN;
     int rc = cnk_copy_forget(p);
     if (rc == 0)
-        rc = cnk_replica_create_empty(p->shard->replicas, p->stream, o->term, offset, &cnk_partition_events, p,
-                                      &p->replica);
+        rc = cnk_replica_create_empty(p->shard->replicas, p->stream, o->term, offset,
+                                      p->shard->broker->hooks->partition_events, p, &p->replica);
     if (rc != 0) return rc;
     p->fresh = false;
     cnk_shard_notice(p->shard, CHRONIK_ENOTENOUGHREPLICAS,
