@@ -2,6 +2,10 @@
  * record's body does (meta/acls.c), in the value of one of the item's settings. */
 #include "base/mem.h"
 #include "broker/admin.h"
+#include "broker/features.h"
+#include "broker/op_acls.h"
+#include "broker/op_topics.h"
+#include "broker/publish.h"
 
 static void propose(cnk_wait *wait, int code);
 static void answer(cnk_admin *admin, int code);

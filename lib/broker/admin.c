@@ -18,6 +18,10 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "broker/admin.h"
+#include "broker/op_topics.h"
+#include "broker/others.h"
+#include "broker/publish.h"
+#include "broker/route.h"
 
 static void run_at_first(chronik_post *post);
 static void refusal_committed(cnk_wait *wait, int code);

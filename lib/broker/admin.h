@@ -3,7 +3,9 @@
 #define CNK_BROKER_ADMIN_H
 
 #include "base/mem.h"
-#include "broker/internal.h"
+#include "broker/op_configs.h"
+#include "broker/op_topics.h"
+#include "broker/publish.h"
 #include "cluster/cluster.h"
 
 typedef struct cnk_admin cnk_admin;
@@ -94,13 +96,6 @@ int cnk_admin_refuse(cnk_admin_item *item, int code, const char *format, ...) CH
 /* Kafka's rules for the replicas of one partition: 0, or it is refused. */
 int cnk_admin_check_nodes(const cnk_admin *admin, cnk_admin_item *item, const cnk_topic_assignment *assignment);
 
-/* mutations.c. On the caller's shard: copies who asks. ENOMEM. */
-int cnk_admin_asked_by(cnk_admin *admin, const cnk_context *context, bool lenient);
-/* On shard 0: the item is to delete, or to make, so many partitions. 0, or it is refused: EBUSY by the quota, EPOLICY by the limit. */
-int cnk_admin_mutate(cnk_admin *admin, cnk_admin_item *item, int32_t partitions);
-int cnk_admin_make(cnk_admin *admin, cnk_admin_item *item, int32_t partitions);
-uint64_t cnk_admin_maker(const cnk_admin *admin); /* for cnk_meta_command_maker */
-
 /* Another node has carried it out: home when this one has its version. */
 void cnk_admin_home_version(cnk_admin *admin);
 
@@ -117,5 +112,8 @@ void cnk_admin_alter_quotas(cnk_admin *admin);
 
 /* The caller's operation is over before the answer has come home. */
 void cnk_admin_end(cnk_admin *admin, int code);
+
+void cnk_admin_stop(cnk_shard *shard);
+void cnk_admin_close(cnk_shard *shard);
 
 #endif

@@ -9,6 +9,12 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "broker/admin.h"
+#include "broker/mutations.h"
+#include "broker/op_configs.h"
+#include "broker/op_topics.h"
+#include "broker/place.h"
+#include "broker/publish.h"
+#include "broker/route.h"
 
 static void grow_answer(cnk_admin *admin, int code);
 static int check_growth(cnk_admin *admin, cnk_admin_item *item);

@@ -22,8 +22,11 @@
 #include "backup/backup.h"
 #include "base/error.h"
 #include "base/mem.h"
-#include "broker/internal.h"
 #include "broker/orphans.h"
+#include "broker/archive.h"
+#include "broker/features.h"
+#include "broker/publish.h"
+#include "broker/tiered.h"
 
 #define LOOKS_MAX 1000u /* partitions in one go */
 #define PAUSE_NS UINT64_C(1000000)

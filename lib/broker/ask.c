@@ -3,7 +3,8 @@
  *
  * Owner: shard 0's thread. */
 #include "base/mem.h"
-#include "broker/nodes.h"
+#include "broker/ask.h"
+#include "broker/others.h"
 
 /* What cannot be asked is answered at once, with the code or, where that is 0, the reason. */
 static bool ask(const cnk_nodes *n, int32_t node, uint16_t kind, const cnk_writer *question, int code,

@@ -1,5 +1,4 @@
-/* Copies the data directory to the object store (lib/backup), a job for each copy. Shard 0 begins them. And what counts on after a recovery
- * leaves out what the lost node may have given out.
+/* Copies the data directory to the object store (lib/backup), a job for each copy. Shard 0 begins them.
  *
  * Owner: shard 0's thread; `backup` is the job's while one is under way. */
 #include <stdio.h>
@@ -7,7 +6,8 @@
 
 #include "backup/backup.h"
 #include "base/mem.h"
-#include "broker/internal.h"
+#include "broker/backup.h"
+#include "broker/op_backup.h"
 
 enum { SOON_MS = 50 };
 

@@ -5,7 +5,10 @@
  *
  * Owner: shard 0's thread. */
 #include "base/mem.h"
-#include "broker/nodes.h"
+#include "broker/balance.h"
+#include "broker/others.h"
+#include "broker/place.h"
+#include "broker/publish.h"
 
 enum {
     MOVES_MAX = 32,   /* at a time */

@@ -11,7 +11,9 @@
  * Owner: the partition's shard. */
 #include "base/assert.h"
 #include "base/mem.h"
-#include "broker/internal.h"
+#include "broker/ask.h"
+#include "broker/claims.h"
+#include "broker/op_txns.h"
 #include "cluster/cluster.h"
 
 typedef struct claim {

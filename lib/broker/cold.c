@@ -25,6 +25,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "broker/cold.h"
+#include "broker/damage.h"
 
 typedef struct reader { /* someone will go on here */
     int64_t offset;

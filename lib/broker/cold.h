@@ -80,4 +80,7 @@ void cnk_cold_keep(cnk_cold_want *want);        /* what he has outlives the brok
 void cnk_cold_ahead(const cnk_cold_want *want,
                     uint32_t bytes); /* the reader comes for it next: there are no more of them */
 
+void cnk_cold_stop(cnk_shard *shard);
+void cnk_cold_close(cnk_shard *shard);
+
 #endif

@@ -23,7 +23,13 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "broker/internal.h"
+#include "broker/compaction.h"
+#include "broker/configs.h"
+#include "broker/coordinators.h"
+#include "broker/damage.h"
+#include "broker/op_compaction.h"
+#include "broker/publish.h"
+#include "broker/refill.h"
 
 #define WAIT_MS 50u          /* between looks, while sealed files become packs */
 #define SEAL_AGE_MS 1000u    /* no younger file of the WAL is sealed for a topic */

@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "broker/internal.h"
+#include "broker/configs.h"
+#include "broker/publish.h"
+#include "broker/view.h"
 
 #define MIN_INSYNC "min.insync.replicas"
 

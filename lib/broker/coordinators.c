@@ -12,7 +12,9 @@
  * Owner of a trip: the caller's shard. The call in it belongs to the coordinator's shard between the two messages. */
 #include "base/assert.h"
 #include "base/mem.h"
-#include "broker/internal.h"
+#include "broker/coordinators.h"
+#include "broker/markers.h"
+#include "broker/op_fetch.h"
 
 #define CHECKPOINTS_NOTED 4u
 

@@ -15,6 +15,11 @@
  * Owner: shard 0's thread. */
 #include "base/mem.h"
 #include "broker/nodes.h"
+#include "broker/ask.h"
+#include "broker/copy.h"
+#include "broker/give.h"
+#include "broker/others.h"
+#include "broker/renewal.h"
 #include "cluster/frame.h"
 
 enum { COPIES_MAX = 4, TAKE_BYTES = 8 << 20, TAKE_ROWS = 100000 };
@@ -22,7 +27,7 @@ enum { COPIES_MAX = 4, TAKE_BYTES = 8 << 20, TAKE_ROWS = 100000 };
 #define SILENCE_NS UINT64_C(5000000000) /* data may be lost with their connection, though the node is up */
 
 typedef struct copy {
-    cnk_list node; /* in nodes->copies */
+    cnk_list node; /* in nodes->controller->copies */
     cnk_nodes *nodes;
     cnk_partition *p; /* NULL: gone */
     uint64_t stream, name;
@@ -48,7 +53,7 @@ typedef struct copy {
 static void ask_entries(copy *c);
 
 static copy *find(const cnk_nodes *n, uint64_t stream) {
-    CNK_LIST_EACH (node, &n->copies)
+    CNK_LIST_EACH (node, &n->controller->copies)
         if (CNK_CONTAINER(node, copy, node)->stream == stream) return CNK_CONTAINER(node, copy, node);
     return NULL;
 }
@@ -57,7 +62,7 @@ static copy *find(const cnk_nodes *n, uint64_t stream) {
 static void end(copy *c, bool whole) {
     if (c->name != 0 && !whole) cnk_replica_copy_dropped(cnk_nodes_shard(c->nodes)->replicas, c->name);
     cnk_list_remove(&c->node);
-    c->nodes->copy_count--;
+    c->nodes->controller->copy_count--;
     cnk_free(c->state);
     cnk_free(c->rows);
     cnk_writer_free(&c->bytes);
@@ -65,25 +70,25 @@ static void end(copy *c, bool whole) {
 }
 
 void cnk_copies_free(cnk_nodes *n) {
-    while (!cnk_list_empty(&n->copies)) {
-        copy *c = CNK_CONTAINER(n->copies.next, copy, node);
+    while (!cnk_list_empty(&n->controller->copies)) {
+        copy *c = CNK_CONTAINER(n->controller->copies.next, copy, node);
         c->name = 0;
         end(c, false);
     }
-    cnk_map_free(&n->retired);
+    cnk_map_free(&n->controller->retired);
 }
 
 bool cnk_copy_renews(const cnk_broker *broker, uint64_t stream) {
-    return broker->nodes && cnk_map_get(&broker->nodes->retired, stream) != NULL;
+    return broker->nodes && cnk_map_get(&broker->nodes->controller->retired, stream) != NULL;
 }
 
 int cnk_copy_forget(const cnk_partition *p) {
     cnk_nodes *n = p->shard->broker->nodes;
     if (n == NULL) return 0;
-    cnk_wal_stream *retired = cnk_map_get(&n->retired, p->stream);
+    cnk_wal_stream *retired = cnk_map_get(&n->controller->retired, p->stream);
     const int rc = retired ? cnk_replica_drop_left(p->shard->replicas, retired) : 0;
     if (rc != 0) return rc;
-    cnk_map_remove(&n->retired, p->stream);
+    cnk_map_remove(&n->controller->retired, p->stream);
     copy *c = find(n, p->stream);
     if (c == NULL) return 0;
     c->p = NULL;
@@ -111,7 +116,7 @@ static void asks(copy *c, void (*done)(cnk_cluster_call *call, int code, cnk_rea
 
 static void create(copy *c) {
     cnk_partition *p = c->p;
-    const cnk_wal_stream *retired = cnk_map_get(&c->nodes->retired, p->stream);
+    const cnk_wal_stream *retired = cnk_map_get(&c->nodes->controller->retired, p->stream);
     chronik_error why = CHRONIK_ERROR_INIT;
     c->whole = true;
     if (p->replica) return;
@@ -133,9 +138,9 @@ static void create(copy *c) {
 
 int cnk_copy_succeed(const cnk_partition *p) {
     cnk_nodes *n = p->shard->broker->nodes;
-    cnk_wal_stream *retired = n ? cnk_map_get(&n->retired, p->stream) : NULL;
+    cnk_wal_stream *retired = n ? cnk_map_get(&n->controller->retired, p->stream) : NULL;
     const int rc = retired ? cnk_replica_succeed(p->replica, retired) : 0;
-    if (retired && rc == 0) cnk_map_remove(&n->retired, p->stream);
+    if (retired && rc == 0) cnk_map_remove(&n->controller->retired, p->stream);
     return rc;
 }
 
@@ -288,15 +293,15 @@ static void look_at(copy *c) {
 /* NULL: not now. */
 static copy *copy_new(cnk_partition *p, int32_t from) {
     cnk_nodes *n = p->shard->broker->nodes;
-    copy *c = n->copy_count < COPIES_MAX ? cnk_calloc(1, sizeof *c) : NULL;
+    copy *c = n->controller->copy_count < COPIES_MAX ? cnk_calloc(1, sizeof *c) : NULL;
     if (c == NULL) return NULL;
     c->nodes = n;
     c->p = p;
     c->stream = p->stream;
     c->from = from;
     cnk_writer_growing(&c->bytes, 0);
-    cnk_list_push_back(&n->copies, &c->node);
-    n->copy_count++;
+    cnk_list_push_back(&n->controller->copies, &c->node);
+    n->controller->copy_count++;
     return c;
 }
 
@@ -344,7 +349,8 @@ static int retire(copy *c) {
     cnk_partition *p = c->p;
     cnk_wal_stream *stream = cnk_replica_stream(p->replica);
     if (cnk_replica_role_of(p->replica) != CNK_ROLE_FOLLOWER || !cnk_replica_origin_replaces(&c->origin, stream) ||
-        cnk_replica_state_keep(p->replica) != 0 || cnk_map_put(&c->nodes->retired, p->stream, stream) != 0) {
+        cnk_replica_state_keep(p->replica) != 0 ||
+        cnk_map_put(&c->nodes->controller->retired, p->stream, stream) != 0) {
         end(c, false);
         return CHRONIK_ECANCELED;
     }

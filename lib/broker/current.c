@@ -7,7 +7,10 @@
  * Owner: shard 0's thread. */
 #include <stdio.h>
 
-#include "broker/nodes.h"
+#include "broker/ask.h"
+#include "broker/current.h"
+#include "broker/others.h"
+#include "broker/publish.h"
 
 #define WAIT_FIRST_NS UINT64_C(5000000000)  /* a start that takes longer says why, */
 #define WAIT_AGAIN_NS UINT64_C(60000000000) /* and again after this */

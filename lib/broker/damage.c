@@ -13,7 +13,9 @@
 
 #include "base/error.h"
 #include "base/mem.h"
-#include "broker/nodes.h"
+#include "broker/damage.h"
+#include "broker/others.h"
+#include "broker/tiered.h"
 
 #define PATIENCE_ROUNDS 30u /* for so long readers are told to try again: another node is about to lead */
 

@@ -11,7 +11,11 @@
  *
  * Owner: each part's current shard, by message. */
 #include "base/assert.h"
-#include "broker/internal.h"
+#include "broker/delete_records.h"
+#include "broker/features.h"
+#include "broker/fetch.h"
+#include "broker/op_partitions.h"
+#include "broker/route.h"
 
 static void run_at_owner(chronik_post *post);
 static int cut(cnk_shard *shard, cnk_partition *p, cnk_delete_records_part *part);

@@ -2,7 +2,10 @@
  *
  * Owner: each part's current shard, by message. */
 #include "base/mem.h"
-#include "broker/internal.h"
+#include "broker/op_partitions.h"
+#include "broker/op_peers.h"
+#include "broker/publish.h"
+#include "broker/route.h"
 
 static void run_at_owner(chronik_post *post);
 static void run_at_home(chronik_post *post);

@@ -5,6 +5,13 @@
  *
  * Owner: shard 0's thread. */
 #include "broker/nodes.h"
+#include "broker/delete_records.h"
+#include "broker/disk.h"
+#include "broker/full.h"
+#include "broker/markers.h"
+#include "broker/others.h"
+#include "broker/produce.h"
+#include "broker/publish.h"
 
 #define LOOK_TICKS 4u
 #define HUNG_LOOKS 5u       /* without a sync, while something waits for one */
@@ -13,10 +20,10 @@
 /* A log that has all the files it may have makes no new one, so it does not find the disk full. It stays so until packs are written again. */
 static bool is_starved(cnk_nodes *n, const cnk_wal_stats *wal) {
     cnk_tier_stats tier = {0};
-    const bool refuses = n->disk.starved || wal->room_refused != n->disk.refused;
-    n->disk.refused = wal->room_refused;
+    const bool refuses = n->controller->disk.starved || wal->room_refused != n->controller->disk.refused;
+    n->controller->disk.refused = wal->room_refused;
     if (refuses && n->broker->options.tier) cnk_tier_stats_get(n->broker->options.tier, &tier);
-    return n->disk.starved = tier.paused;
+    return n->controller->disk.starved = tier.paused;
 }
 
 static cnk_disk_state look(cnk_nodes *n) {
@@ -24,11 +31,13 @@ static cnk_disk_state look(cnk_nodes *n) {
     const uint64_t durable = cnk_wal_port_durable(port);
     cnk_wal_stats wal;
     cnk_wal_stats_get(n->broker->wal, &wal);
-    n->disk.stalled = durable == n->disk.durable && durable < cnk_wal_port_appended(port) ? n->disk.stalled + 1 : 0;
-    n->disk.durable = durable;
+    n->controller->disk.stalled = durable == n->controller->disk.durable && durable < cnk_wal_port_appended(port)
+                                      ? n->controller->disk.stalled + 1
+                                      : 0;
+    n->controller->disk.durable = durable;
     if (wal.fenced) return CNK_DISK_FAILED;
     if (is_starved(n, &wal) || wal.full) return CNK_DISK_FULL;
-    return n->disk.stalled >= HUNG_LOOKS ? CNK_DISK_HUNG : CNK_DISK_WELL;
+    return n->controller->disk.stalled >= HUNG_LOOKS ? CNK_DISK_HUNG : CNK_DISK_WELL;
 }
 
 /* The log has its own lines for a full disk and a failed one. */
@@ -56,17 +65,17 @@ static void abandon(cnk_partition *p) {
 
 static void step_back(cnk_nodes *n) {
     cnk_partition *p;
-    n->disk.turn++;
-    (void)cnk_nodes_step_back(n, cnk_publisher_replica(n->broker->publisher), n->disk.turn);
+    n->controller->disk.turn++;
+    (void)cnk_nodes_step_back(n, cnk_publisher_replica(n->broker->publisher), n->controller->disk.turn);
     for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;) {
         if (p->replica == NULL || p->gone) continue;
-        (void)cnk_nodes_step_back(n, p->replica, n->disk.turn);
-        if (n->disk.stalled >= ABANDONED_LOOKS) abandon(p);
+        (void)cnk_nodes_step_back(n, p->replica, n->controller->disk.turn);
+        if (n->controller->disk.stalled >= ABANDONED_LOOKS) abandon(p);
     }
 }
 
 static void on_due(cnk_deadline *deadline) {
-    cnk_nodes *n = CNK_CONTAINER(deadline, cnk_nodes, disk.due);
+    cnk_nodes *n = &CNK_CONTAINER(deadline, cnk_controller, disk.due)->nodes;
     if (cnk_nodes_shard(n)->stopping) return;
     const cnk_disk_state now = look(n);
     tell(n, now);
@@ -76,6 +85,6 @@ static void on_due(cnk_deadline *deadline) {
 }
 
 void cnk_disk_watch(cnk_broker *broker) {
-    broker->nodes->disk.due.fire = on_due;
-    cnk_nodes_after(broker->nodes, &broker->nodes->disk.due, LOOK_TICKS);
+    broker->nodes->controller->disk.due.fire = on_due;
+    cnk_nodes_after(broker->nodes, &broker->nodes->controller->disk.due, LOOK_TICKS);
 }

@@ -13,7 +13,9 @@
  *
  * Owner: the shard's thread. */
 #include "base/error.h"
-#include "broker/internal.h"
+#include "broker/configs.h"
+#include "broker/expiry.h"
+#include "broker/held.h"
 
 #define LOOKS_MAX 4000u /* producers and partitions looked at in one go */
 #define PAUSE_NS UINT64_C(1000000)

@@ -8,7 +8,9 @@
  * Owner: shard 0, by message. */
 #include "base/assert.h"
 #include "base/mem.h"
-#include "broker/internal.h"
+#include "broker/ask.h"
+#include "broker/features.h"
+#include "broker/publish.h"
 #include "cluster/cluster.h"
 
 enum { LEVELS = 2, LEVEL_BITS = 16 };

@@ -11,6 +11,9 @@
  *
  * Owner: the caller's shard. */
 #include "broker/fetch.h"
+#include "broker/cold.h"
+#include "broker/op_fetch.h"
+#include "broker/route.h"
 
 #include "base/assert.h"
 #include "base/mem.h"

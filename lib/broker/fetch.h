@@ -22,7 +22,7 @@
 #include <stdatomic.h>
 
 #include "broker/cold.h"
-#include "broker/internal.h"
+#include "broker/op_fetch.h"
 
 #define CNK_FETCH_ABORTED_MAX                                                                                          \
     4096u /* aborted transactions told for one partition of one answer; it is cut to fewer offsets where there are more */
@@ -117,5 +117,12 @@ void cnk_fetch_owner_keep(cnk_subfetch *g); /* what it lends outlives the broker
 void cnk_fetch_collected(chronik_post *post);
 void cnk_fetch_wake(chronik_post *post);
 void cnk_fetch_released(chronik_post *post);
+
+/* Events of partitions and shards. */
+void cnk_fetch_moved(cnk_partition *p);
+void cnk_fetch_flush(cnk_shard *shard);
+void cnk_fetch_stop(cnk_shard *shard);
+void cnk_fetch_keep(cnk_shard *shard); /* before any shard is closed */
+void cnk_fetch_close(cnk_shard *shard);
 
 #endif

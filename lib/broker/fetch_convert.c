@@ -17,6 +17,8 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "broker/fetch.h"
+#include "broker/damage.h"
+#include "broker/op_fetch.h"
 #include "record/message_set.h"
 
 typedef struct piece { /* of the converted bytes, one part's */

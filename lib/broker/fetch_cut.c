@@ -1,6 +1,7 @@
 /* Cuts an answer to its size (KIP-74), before any cold data is read. */
 #include "base/assert.h"
 #include "broker/fetch.h"
+#include "broker/op_fetch.h"
 
 /* Keeps whole batches up to the limit; their lengths stand in their headers. */
 static uint32_t trim_hot(cnk_subfetch *g, cnk_fetch_want *w, uint32_t limit) {

@@ -7,6 +7,9 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "broker/fetch.h"
+#include "broker/cold.h"
+#include "broker/route.h"
+#include "broker/watch.h"
 
 static void clear(cnk_subfetch *g);
 static void collect_want(cnk_subfetch *g, cnk_fetch_want *w);

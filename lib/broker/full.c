@@ -10,6 +10,9 @@
  *
  * Owner: shard 0's thread. */
 #include "broker/nodes.h"
+#include "broker/ask.h"
+#include "broker/full.h"
+#include "broker/others.h"
 
 #define TELL_LOOKS 25u
 #define START_BYTES 16u
@@ -85,9 +88,9 @@ static void tell_replicas(const cnk_nodes *n) {
 }
 
 void cnk_full_look(cnk_nodes *n) {
-    const bool was = n->full_looks > 0;
-    n->full_looks = is_any_other_full(n) ? n->full_looks + 1 : 0;
-    if (was || n->full_looks > 0) tell_replicas(n);
-    for (size_t i = 0; n->full_looks % TELL_LOOKS == 1 && i < n->known_count; i++)
+    const bool was = n->controller->full_looks > 0;
+    n->controller->full_looks = is_any_other_full(n) ? n->controller->full_looks + 1 : 0;
+    if (was || n->controller->full_looks > 0) tell_replicas(n);
+    for (size_t i = 0; n->controller->full_looks % TELL_LOOKS == 1 && i < n->known_count; i++)
         if (cnk_cluster_full(n->cluster, n->known[i].id) && !BROKER_BUG(KEEPS_DELETED)) tell_starts(n, n->known[i].id);
 }

@@ -4,6 +4,12 @@
  * Owner: shard 0's thread; the job reads. */
 #include "base/mem.h"
 #include "broker/nodes.h"
+#include "broker/configs.h"
+#include "broker/damage.h"
+#include "broker/give.h"
+#include "broker/others.h"
+#include "broker/refill.h"
+#include "broker/tiered.h"
 #include "cluster/frame.h"
 #include "segment/pack.h"
 
@@ -98,13 +104,14 @@ int64_t cnk_give_throttle(const cnk_nodes *n) {
 static void pay(cnk_nodes *n, uint64_t bytes) {
     cnk_shard *shard = cnk_nodes_shard(n);
     const uint64_t now = cnk_shard_now_ns(shard), produced = cnk_counter_get(&shard->stats.produce_bytes);
-    if (produced != n->given.produced) n->given.produced_ns = now;
-    n->given.produced = produced;
-    const bool busy = produced > 0 && now - n->given.produced_ns < SECOND_NS;
+    if (produced != n->controller->given.produced) n->controller->given.produced_ns = now;
+    n->controller->given.produced = produced;
+    const bool busy = produced > 0 && now - n->controller->given.produced_ns < SECOND_NS;
     int64_t rate = cnk_give_throttle(n);
     if (rate == INT64_MAX && busy) rate = RATE_BYTES;
     if (rate < RATE_BYTES_MIN) rate = RATE_BYTES_MIN;
-    n->given.free_ns = (n->given.free_ns > now ? n->given.free_ns : now) + bytes * SECOND_NS / (uint64_t)rate;
+    n->controller->given.free_ns =
+        (n->controller->given.free_ns > now ? n->controller->given.free_ns : now) + bytes * SECOND_NS / (uint64_t)rate;
 }
 
 static void send_entries(giving *g) {
@@ -204,7 +211,7 @@ int cnk_give_entries(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) 
     g.term = cnk_read_le32(&question);
     g.index = cnk_read_le64(&question);
     g.last = cnk_read_le64(&question);
-    if (n->given.free_ns > cnk_shard_now_ns(cnk_nodes_shard(n)) + BURST_NS) return CHRONIK_EAGAIN;
+    if (n->controller->given.free_ns > cnk_shard_now_ns(cnk_nodes_shard(n)) + BURST_NS) return CHRONIK_EAGAIN;
     return read_begin(question.error ? NULL : cnk_nodes_replica(n, g.stream), &g);
 }
 
@@ -218,7 +225,7 @@ static bool is_wanted(const cnk_nodes *n, const struct cnk_check *c) {
 static void check_on(cnk_nodes *n, struct cnk_check *c, const cnk_replica *r) {
     cnk_tier *tier = n->broker->options.tier;
     unsigned reading = 0;
-    for (size_t i = 0; i < CNK_NODES_CHECKS_MAX; i++) reading += n->checks[i].reading;
+    for (size_t i = 0; i < CNK_NODES_CHECKS_MAX; i++) reading += n->controller->checks[i].reading;
     if (c->next < cnk_replica_first_index(r)) c->next = cnk_replica_first_index(r);
     if (tier) c->next = cnk_tier_unstored_index(tier, c->stream, c->next);
     const giving g = {.nodes = n, .check = c, .stream = c->stream, .term = c->term, .index = c->next, .last = c->last};
@@ -228,7 +235,7 @@ static void check_on(cnk_nodes *n, struct cnk_check *c, const cnk_replica *r) {
 bool cnk_give_checked(cnk_nodes *n, const cnk_replica *r) {
     const uint64_t stream = cnk_replica_stream_id(r);
     struct cnk_check *c = NULL, *unused = NULL;
-    for (struct cnk_check *at = n->checks; at < n->checks + CNK_NODES_CHECKS_MAX; at++) {
+    for (struct cnk_check *at = n->controller->checks; at < n->controller->checks + CNK_NODES_CHECKS_MAX; at++) {
         if (!at->reading && !is_wanted(n, at))
             unused = at;
         else if (at->stream == stream && at->term == cnk_replica_term(r))

@@ -11,7 +11,10 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "broker/nodes.h"
+#include "broker/ask.h"
+#include "broker/group_ask.h"
+#include "broker/op_groups.h"
+#include "broker/others.h"
 
 /* ---- the answer as bytes ---------------------------------------------------------------------------------------------- */
 

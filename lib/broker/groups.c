@@ -8,7 +8,9 @@
  * a commit, so it cannot replace offsets of the new topic. The client asks again.
  *
  * Owner of an operation: the caller's shard. */
-#include "broker/internal.h"
+#include "broker/claims.h"
+#include "broker/coordinators.h"
+#include "broker/op_groups.h"
 
 static bool outdated(const cnk_shard *owner, const cnk_coordinator_trip *trip);
 static void over(cnk_coordinator_trip *trip);

@@ -4,7 +4,7 @@
  * producer's timeout, of which transaction.max.timeout.ms is the most; what is open for longer has lost its coordinator's attention.
  *
  * Owner: the partition's shard. */
-#include "broker/internal.h"
+#include "broker/held.h"
 
 #define PATIENCE_MS 10000
 

@@ -3,6 +3,10 @@
  *
  * Owner: shard 0's thread. */
 #include "broker/nodes.h"
+#include "broker/home.h"
+#include "broker/op_nodes.h"
+#include "broker/others.h"
+#include "broker/publish.h"
 
 static bool goes_home(const cnk_nodes *n, const cnk_meta_partition *mp) {
     uint64_t has;
@@ -16,7 +20,7 @@ static bool goes_home(const cnk_nodes *n, const cnk_meta_partition *mp) {
 }
 
 static void on_balance(cnk_deadline *deadline) {
-    cnk_nodes *n = CNK_CONTAINER(deadline, cnk_nodes, balance);
+    cnk_nodes *n = &CNK_CONTAINER(deadline, cnk_controller, balance)->nodes;
     const cnk_meta_image *image = cnk_nodes_shard(n)->image;
     size_t handed = 0;
     const size_t most = CNK_NODES_BALANCE_MAX + cnk_nodes_shard(n)->partitions.count / CNK_NODES_BALANCE_PART;
@@ -37,7 +41,7 @@ bool cnk_broker_hand_over(cnk_broker *broker) {
     bool any = cnk_replica_hand_over(cnk_publisher_replica(broker->publisher), 0) == 0;
     for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;)
         if (p->replica && !p->gone) any |= cnk_replica_hand_over(p->replica, 0) == 0;
-    if (n->balance.slot != 0) cnk_shard_deadline_clear(cnk_nodes_shard(n), &n->balance);
+    if (n->controller->balance.slot != 0) cnk_shard_deadline_clear(cnk_nodes_shard(n), &n->controller->balance);
     return any;
 }
 
@@ -50,6 +54,6 @@ bool cnk_broker_leads(const cnk_broker *broker) {
 }
 
 void cnk_home_begin(cnk_nodes *n) {
-    n->balance.fire = on_balance;
-    cnk_nodes_after(n, &n->balance, CNK_NODES_BALANCE_TICKS);
+    n->controller->balance.fire = on_balance;
+    cnk_nodes_after(n, &n->controller->balance, CNK_NODES_BALANCE_TICKS);
 }

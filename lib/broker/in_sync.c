@@ -12,7 +12,7 @@
 #include "broker/in_sync.h"
 
 #include "base/mem.h"
-#include "broker/nodes.h"
+#include "broker/others.h"
 
 #define LATE_ROUNDS 10u
 #define UNKNOWN_ROUNDS 60u /* that a list is kept of a partition which the metadata does not have */

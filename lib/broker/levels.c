@@ -1,6 +1,9 @@
 /* Setting the levels of Kafka's features (KIP-584), which are stored with our own (meta/features.c). admin.c shows the steps. */
 #include "base/assert.h"
 #include "broker/admin.h"
+#include "broker/features.h"
+#include "broker/op_configs.h"
+#include "broker/publish.h"
 
 static void propose(cnk_wait *wait, int code);
 static void answer(cnk_admin *admin, int code);

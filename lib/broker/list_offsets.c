@@ -13,7 +13,11 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/mem.h"
-#include "broker/internal.h"
+#include "broker/damage.h"
+#include "broker/list_offsets.h"
+#include "broker/op_offsets.h"
+#include "broker/route.h"
+#include "broker/tiered.h"
 #include "record/record.h"
 
 #define LOOKS_MAX 16              /* so often what is found may be gone before it is read */

@@ -16,7 +16,13 @@
  * Owner of the whole: the coordinator's shard. Of each marker: the partition's, until it comes home. */
 #include "base/assert.h"
 #include "base/mem.h"
-#include "broker/internal.h"
+#include "broker/ask.h"
+#include "broker/claims.h"
+#include "broker/coordinators.h"
+#include "broker/current.h"
+#include "broker/markers.h"
+#include "broker/op_txns.h"
+#include "broker/produce.h"
 #include "cluster/cluster.h"
 
 typedef struct mark {

@@ -6,7 +6,12 @@
 #include <stdio.h>
 
 #include "base/mem.h"
-#include "broker/nodes.h"
+#include "broker/ask.h"
+#include "broker/features.h"
+#include "broker/members.h"
+#include "broker/op_nodes.h"
+#include "broker/others.h"
+#include "broker/publish.h"
 
 typedef struct change {
     cnk_wait wait;

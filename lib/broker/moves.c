@@ -12,6 +12,18 @@
  * Owner: shard 0's thread. */
 #include "base/mem.h"
 #include "broker/nodes.h"
+#include "broker/ask.h"
+#include "broker/balance.h"
+#include "broker/features.h"
+#include "broker/give.h"
+#include "broker/in_sync.h"
+#include "broker/moves.h"
+#include "broker/others.h"
+#include "broker/pairs.h"
+#include "broker/produce.h"
+#include "broker/publish.h"
+#include "broker/refill.h"
+#include "broker/topics.h"
 
 #define CAUGHT_UP 100u /* entries: whoever lacks no more may vote */
 
@@ -319,10 +331,10 @@ int cnk_moves_dismiss(cnk_nodes *n, const cnk_asked *asked, cnk_reader question)
 /* ---- replicas that may not be wanted any more ------------------------------------------------------------------------------ */
 
 static void on_stale(cnk_cluster_call *call, int code, cnk_reader answer) {
-    cnk_nodes *n = CNK_CONTAINER(call, cnk_nodes, stale_call);
+    cnk_nodes *n = &CNK_CONTAINER(call, cnk_controller, stale_call)->nodes;
     const uint8_t member = cnk_read_u8(&answer);
-    cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), n->stale);
-    n->asks_stale = false;
+    cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), n->controller->stale);
+    n->controller->asks_stale = false;
     if (code == 0 && answer.error == 0 && member == 0 && p && !p->gone && !cnk_nodes_shard(n)->stopping &&
         !cnk_partition_founds(p))
         p->shard->broker->hooks->partition_leave(p);
@@ -341,7 +353,7 @@ static const cnk_partition *next_of(const cnk_nodes *n, bool (*wanted)(const cnk
     for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;) {
         if (!wanted(p)) continue;
         if (lowest == NULL || p->stream < lowest->stream) lowest = p;
-        if (p->stream > n->stale && (next == NULL || p->stream < next->stream)) next = p;
+        if (p->stream > n->controller->stale && (next == NULL || p->stream < next->stream)) next = p;
     }
     return next ? next : lowest;
 }
@@ -349,21 +361,21 @@ static const cnk_partition *next_of(const cnk_nodes *n, bool (*wanted)(const cnk
 /* One is asked about in each round, each in its turn. Where nothing is suspect, the others: a replica that sleeps hears nothing, not even that
  * its group has gone on without it. */
 static void ask_stale(cnk_nodes *n) {
-    if (n->asks_stale) return;
+    if (n->controller->asks_stale) return;
     const cnk_partition *next = next_of(n, is_stale);
     if (next == NULL) next = next_of(n, is_led_elsewhere);
     if (next == NULL) return;
-    n->stale = next->stream;
-    n->stale_call.done = on_stale;
-    n->asks_stale = cnk_ask_member(n, next, CNK_ASK_JOIN, false, &n->stale_call) == 0;
+    n->controller->stale = next->stream;
+    n->controller->stale_call.done = on_stale;
+    n->controller->asks_stale = cnk_ask_member(n, next, CNK_ASK_JOIN, false, &n->controller->stale_call) == 0;
 }
 
 /* ---- rounds ----------------------------------------------------------------------------------------------------------------- */
 
-static void again(cnk_nodes *n) { cnk_nodes_after(n, &n->members, CNK_NODES_MEMBERS_TICKS); }
+static void again(cnk_nodes *n) { cnk_nodes_after(n, &n->controller->members, CNK_NODES_MEMBERS_TICKS); }
 
 static void on_due(cnk_deadline *deadline) {
-    cnk_nodes *n = CNK_CONTAINER(deadline, cnk_nodes, members);
+    cnk_nodes *n = &CNK_CONTAINER(deadline, cnk_controller, members)->nodes;
     const cnk_meta_image *image = cnk_meta_image_ref(cnk_nodes_shard(n)->image);
     if (!cnk_nodes_shard(n)->stopping && n->confirmed) {
         const cnk_voters all = cnk_balance_voters(n, image);
@@ -382,7 +394,7 @@ static void on_due(cnk_deadline *deadline) {
 }
 
 void cnk_moves_open(cnk_broker *broker) {
-    broker->nodes->members.fire = on_due;
-    broker->nodes->acknowledged = answer_producers;
+    broker->nodes->controller->members.fire = on_due;
+    broker->nodes->controller->acknowledged = answer_producers;
     again(broker->nodes);
 }

@@ -5,6 +5,9 @@
  *
  * Owner: as admin.c says. */
 #include "broker/admin.h"
+#include "broker/mutations.h"
+#include "broker/publish.h"
+#include "broker/throttle.h"
 
 int cnk_admin_asked_by(cnk_admin *admin, const cnk_context *context, bool lenient) {
     cnk_admin_asker *a = &admin->asker;

@@ -8,6 +8,15 @@
  *
  * Owner: shard 0's thread. */
 #include "broker/nodes.h"
+#include "broker/ask.h"
+#include "broker/copy.h"
+#include "broker/current.h"
+#include "broker/damage.h"
+#include "broker/home.h"
+#include "broker/in_sync.h"
+#include "broker/others.h"
+#include "broker/publish.h"
+#include "broker/refill.h"
 
 #include <stdio.h>
 
@@ -68,13 +77,14 @@ static bool set_leader(cnk_nodes *n, uint64_t stream, cnk_leader leader, const c
 /* The metadata may not have come so far yet. */
 static void on_led(void *arg, uint64_t stream, cnk_leader leader, const cnk_meta_list *out) {
     cnk_nodes *n = arg;
-    if (stream == CNK_META_STREAM || set_leader(n, stream, leader, out) || n->early.count >= CNK_NODES_EARLY_MAX)
+    if (stream == CNK_META_STREAM || set_leader(n, stream, leader, out) ||
+        n->controller->early.count >= CNK_NODES_EARLY_MAX)
         return;
-    early *kept = cnk_map_get(&n->early, stream);
+    early *kept = cnk_map_get(&n->controller->early, stream);
     if (leader.epoch == CNK_CLUSTER_RESIGNED || (kept && kept->leader.epoch > leader.epoch)) return;
     if (kept == NULL) {
         kept = cnk_malloc(sizeof *kept);
-        if (kept && cnk_map_put(&n->early, stream, kept) != 0) {
+        if (kept && cnk_map_put(&n->controller->early, stream, kept) != 0) {
             cnk_free(kept);
             kept = NULL;
         }
@@ -256,7 +266,7 @@ static void on_dismissed(void *arg, int32_t node) {
 
 static void on_acknowledged(void *arg, uint64_t stream) {
     cnk_nodes *n = arg;
-    if (n->acknowledged) n->acknowledged(n, stream);
+    if (n->controller->acknowledged) n->controller->acknowledged(n, stream);
 }
 
 static void on_notice(void *arg, int code, const char *text) { cnk_shard_notice(first(arg), code, "%s", text); }
@@ -275,19 +285,21 @@ int cnk_nodes_new(cnk_broker *broker, chronik_error *err) {
     if (o->nodes.count == 0) return 0;
     if (broker->shard_count > 1)
         return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "a node of a cluster has one shard for now; set shards to 1");
-    cnk_nodes *n = cnk_calloc(1, sizeof *n);
-    if (n == NULL) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory for the cluster");
+    cnk_controller *controller = cnk_calloc(1, sizeof *controller);
+    if (controller == NULL) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory for the cluster");
+    cnk_nodes *n = &controller->nodes;
+    n->controller = controller;
     n->broker = broker;
     for (size_t i = 0; i < o->nodes.count; i++)
         if (o->nodes.voter[i].node != o->node_id) {
             n->known[n->known_count].down_ns = now_ns(n);
             n->known[n->known_count++].id = o->nodes.voter[i].node;
         }
-    cnk_list_init(&n->refills);
-    cnk_list_init(&n->copies);
+    cnk_list_init(&n->controller->refills);
+    cnk_list_init(&n->controller->copies);
     cnk_list_init(&n->behind.all);
     cnk_list_init(&n->damage.all);
-    n->register_call.done = on_registered;
+    n->controller->register_call.done = on_registered;
     cnk_cluster_options c = {.io = broker->io,
                              .loop = broker->shards[0].loop,
                              .wal = broker->wal,
@@ -306,7 +318,7 @@ int cnk_nodes_new(cnk_broker *broker, chronik_error *err) {
     memcpy(c.at.host, o->self.link.host, sizeof c.at.host);
     const int rc = cnk_cluster_new(&c, &n->cluster);
     if (rc != 0) {
-        cnk_free(n);
+        cnk_free(n->controller);
         return cnk_error(err, rc, 0, "out of memory for the cluster");
     }
     broker->nodes = n;
@@ -315,8 +327,8 @@ int cnk_nodes_new(cnk_broker *broker, chronik_error *err) {
 
 static void free_early(cnk_nodes *n) {
     void *leader;
-    for (size_t it = 0; (leader = cnk_map_next(&n->early, &it)) != NULL;) cnk_free(leader);
-    cnk_map_free(&n->early);
+    for (size_t it = 0; (leader = cnk_map_next(&n->controller->early, &it)) != NULL;) cnk_free(leader);
+    cnk_map_free(&n->controller->early);
 }
 
 void cnk_nodes_stop(cnk_broker *broker) {
@@ -341,9 +353,9 @@ void cnk_nodes_free(cnk_broker *broker) {
     cnk_cluster_free(n->cluster);
     free_early(n);
     parked *p;
-    for (size_t it = 0; (p = cnk_map_next(&n->parked, &it)) != NULL;) parked_free(p);
-    cnk_map_free(&n->parked);
-    cnk_free(n);
+    for (size_t it = 0; (p = cnk_map_next(&n->controller->parked, &it)) != NULL;) parked_free(p);
+    cnk_map_free(&n->controller->parked);
+    cnk_free(n->controller);
     broker->nodes = NULL;
 }
 
@@ -394,7 +406,7 @@ int cnk_nodes_park(cnk_broker *broker, cnk_wal_stream *stream) {
     const uint64_t id = CNK_STREAM_GROUP(cnk_wal_stream_state(stream)->id);
     chronik_error why = CHRONIK_ERROR_INIT;
     parked *p = cnk_calloc(1, sizeof *p);
-    int rc = p ? cnk_map_put(&n->parked, id, p) : CHRONIK_ENOMEM;
+    int rc = p ? cnk_map_put(&n->controller->parked, id, p) : CHRONIK_ENOMEM;
     if (rc != 0) {
         cnk_free(p);
         return rc;
@@ -413,12 +425,12 @@ int cnk_nodes_park(cnk_broker *broker, cnk_wal_stream *stream) {
 }
 
 bool cnk_nodes_parked(const cnk_broker *broker, uint64_t stream) {
-    return broker->nodes && cnk_map_get(&broker->nodes->parked, stream) != NULL;
+    return broker->nodes && cnk_map_get(&broker->nodes->controller->parked, stream) != NULL;
 }
 
 int cnk_nodes_unpark(cnk_partition *partition) {
     cnk_nodes *n = partition->shard->broker->nodes;
-    parked *p = n ? cnk_map_get(&n->parked, partition->stream) : NULL;
+    parked *p = n ? cnk_map_get(&n->controller->parked, partition->stream) : NULL;
     if (p == NULL) return CHRONIK_ENOTFOUND;
     const cnk_replica_events *events = partition->shard->broker->hooks->partition_events;
     const int rc = p->state_len > 0 ? events->restore(partition, p->state, p->state_len, p->applied) : 0;
@@ -427,7 +439,7 @@ int cnk_nodes_unpark(cnk_partition *partition) {
     partition->replica = p->replica;
     partition->manifest = p->manifest;
     p->manifest = NULL;
-    cnk_map_remove(&n->parked, partition->stream);
+    cnk_map_remove(&n->controller->parked, partition->stream);
     parked_free(p);
     return 0;
 }
@@ -435,7 +447,7 @@ int cnk_nodes_unpark(cnk_partition *partition) {
 /* What the metadata does not know now, though it has come so far, was deleted. What cannot be dropped now has its turn after the next start. */
 static void drop_parked(cnk_nodes *n) {
     parked *p;
-    for (size_t it = 0; (p = cnk_map_next(&n->parked, &it)) != NULL;) {
+    for (size_t it = 0; (p = cnk_map_next(&n->controller->parked, &it)) != NULL;) {
         const uint64_t id = p->replica ? cnk_replica_stream_id(p->replica) : 0;
         if (cnk_meta_stream_left_out(first(n)->image, id)) continue;
         if (p->replica == NULL || cnk_replica_drop(p->replica) != 0) continue; /* checkpoints still ask for its state */
@@ -466,7 +478,7 @@ void cnk_controller_confirm(cnk_nodes *n) {
 static void on_registered(cnk_cluster_call *call, int code, cnk_reader answer) {
     (void)answer;
     (void)code;
-    CNK_CONTAINER(call, cnk_nodes, register_call)->registering = false;
+    CNK_CONTAINER(call, cnk_controller, register_call)->registering = false;
 }
 
 int cnk_nodes_enroll(cnk_nodes *n, const cnk_meta_node *says, uint64_t *ret_index) {
@@ -494,9 +506,9 @@ static bool is_registered(const cnk_nodes *n) {
 static void enroll(cnk_nodes *n) {
     const cnk_broker_options *o = &n->broker->options;
     const int32_t leader = cnk_broker_controller(n->broker);
-    if (cnk_meta_node_find(first(n)->image, o->node_id) == NULL || n->registering || leader < 0) return;
-    n->registered = is_registered(n);
-    if (n->registered) return;
+    if (cnk_meta_node_find(first(n)->image, o->node_id) == NULL || n->controller->registering || leader < 0) return;
+    n->controller->registered = is_registered(n);
+    if (n->controller->registered) return;
     cnk_meta_node self = o->self;
     self.who = (cnk_voter){o->node_id, o->directory_id};
     memset(&self.link, 0, sizeof self.link); /* somebody let it in, and knows that */
@@ -507,17 +519,18 @@ static void enroll(cnk_nodes *n) {
     if (leader == o->node_id)
         (void)cnk_nodes_enroll(n, &self, &index);
     else
-        n->registering = cnk_cluster_ask(n->cluster, leader, CNK_ASK_NODE, &command.bytes, &n->register_call) == 0;
+        n->controller->registering =
+            cnk_cluster_ask(n->cluster, leader, CNK_ASK_NODE, &command.bytes, &n->controller->register_call) == 0;
     cnk_meta_command_free(&command);
 }
 
 /* ---- news of the metadata ---------------------------------------------------------------------------------------------- */
 
 static void take_early(cnk_nodes *n) {
-    cnk_map all = n->early;
+    cnk_map all = n->controller->early;
     early *e;
     if (all.count == 0) return;
-    n->early = (cnk_map){0};
+    n->controller->early = (cnk_map){0};
     for (size_t it = 0; (e = cnk_map_next(&all, &it)) != NULL;) {
         on_led(n, e->stream, e->leader, &e->out_of_sync);
         cnk_free(e);
@@ -545,17 +558,18 @@ static bool stand(const cnk_nodes *n) {
 }
 
 static void on_stand(cnk_deadline *deadline) {
-    cnk_nodes *n = CNK_CONTAINER(deadline, cnk_nodes, stand);
+    cnk_nodes *n = &CNK_CONTAINER(deadline, cnk_controller, stand)->nodes;
     if (!stand(n) || first(n)->stopping) return;
-    n->stand_ms = n->stand_ms < CNK_RETRY_MS ? n->stand_ms * 2 : CNK_RETRY_MS;
-    (void)cnk_shard_deadline_set(first(n), deadline, now_ns(n) + n->stand_ms * UINT64_C(1000000));
+    n->controller->stand_ms = n->controller->stand_ms < CNK_RETRY_MS ? n->controller->stand_ms * 2 : CNK_RETRY_MS;
+    (void)cnk_shard_deadline_set(first(n), deadline, now_ns(n) + n->controller->stand_ms * UINT64_C(1000000));
 }
 
 static void stand_soon(cnk_nodes *n) {
-    n->stand_ms = CNK_NODES_STAND_MS;
-    n->stand.fire = on_stand;
-    if (n->stand.slot != 0) cnk_shard_deadline_clear(first(n), &n->stand);
-    (void)cnk_shard_deadline_set(first(n), &n->stand, now_ns(n) + n->stand_ms * UINT64_C(1000000));
+    n->controller->stand_ms = CNK_NODES_STAND_MS;
+    n->controller->stand.fire = on_stand;
+    if (n->controller->stand.slot != 0) cnk_shard_deadline_clear(first(n), &n->controller->stand);
+    (void)cnk_shard_deadline_set(first(n), &n->controller->stand,
+                                 now_ns(n) + n->controller->stand_ms * UINT64_C(1000000));
 }
 
 void cnk_controller_metadata_changed(cnk_nodes *n) {
@@ -563,8 +577,8 @@ void cnk_controller_metadata_changed(cnk_nodes *n) {
     take_early(n);
     cnk_cluster_version(n->cluster, first(n)->image->version);
     cnk_controller_confirm(n);
-    if (n->registered && !is_registered(n)) { /* what an earlier start has said is committed only now */
-        n->registered = false;
+    if (n->controller->registered && !is_registered(n)) { /* what an earlier start has said is committed only now */
+        n->controller->registered = false;
         cnk_shard_retry_later(first(n));
     }
     if (!first(n)->stopping) stand_soon(n);
@@ -576,6 +590,6 @@ bool cnk_nodes_retry(cnk_broker *broker) {
     if (n->current.answered == 0) cnk_current_ask(n);
     cnk_controller_confirm(n);
     if (!n->confirmed) cnk_current_tell_wait(n);
-    if (!n->registered) enroll(n);
-    return !n->confirmed || !n->registered;
+    if (!n->controller->registered) enroll(n);
+    return !n->confirmed || !n->controller->registered;
 }

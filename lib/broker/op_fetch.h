@@ -62,6 +62,7 @@ void cnk_broker_fetch_cancel(cnk_fetch *op);
 void cnk_broker_fetch_hurry(cnk_fetch *op);
 /* Gives the data back. Once, after CNK_DONE or `done`; the same thread. */
 void cnk_broker_fetch_end(cnk_fetch *op);
+bool cnk_shard_reads_wait(const cnk_shard *shard); /* its thread: fetches wait for the buffers of cold reads */
 
 /* ---- watching ---------------------------------------------------------------------------------------------------
  * Who has read partitions to their ends is told when it is worth asking again (K8), so a fetch of few among many costs

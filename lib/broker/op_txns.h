@@ -3,7 +3,7 @@
 #define CNK_BROKER_OP_TXNS_H
 
 #include "broker/op_coordinators.h"
-#include "broker/op_topics.h"
+#include "broker/op_producer_ids.h"
 #include "coord/txn_request.h"
 
 /* One request for one transactional id, at its coordinator: the partition of __transaction_state that the id hashes to. */

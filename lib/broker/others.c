@@ -1,7 +1,8 @@
 /* What the broker's parts tell other nodes, and want to know of them. Nothing here calls those parts, so all may call it.
  *
  * Owner: shard 0's thread. */
-#include "broker/nodes.h"
+#include "broker/in_sync.h"
+#include "broker/others.h"
 
 cnk_cluster *cnk_broker_cluster(const cnk_broker *broker) { return broker->nodes ? broker->nodes->cluster : NULL; }
 
@@ -167,7 +168,7 @@ void cnk_broker_members_get(const cnk_broker *broker, cnk_members_stats *ret) {
         ret->refilled = broker->nodes->refilled;
         ret->damaged = broker->nodes->damage.by_stream.count + broker->nodes->renewal.damaged;
         ret->unsure = cnk_replica_shard_unsure_count(broker->shards[0].replicas);
-        ret->scrubbed = broker->nodes->scrub.bytes;
+        ret->scrubbed = broker->nodes->scrubbed;
         ret->repaired = broker->nodes->damage.repaired;
     }
     for (size_t i = 0; i < all.count; i++) ret->up += cnk_broker_node_up(broker, all.voter[i].node);

@@ -10,6 +10,9 @@
  *
  * Owner: shard 0's thread. */
 #include "broker/nodes.h"
+#include "broker/current.h"
+#include "broker/others.h"
+#include "broker/pairs.h"
 
 enum { TELL_FIRST_ROUNDS = 3, TELL_AGAIN_ROUNDS = 60 };
 
@@ -36,8 +39,8 @@ static bool has_lost_majority(const cnk_nodes *n, const cnk_partition *p) {
 }
 
 static void tell_stranded(cnk_nodes *n, size_t count) {
-    n->pairs.stranded_rounds = count > 0 ? n->pairs.stranded_rounds + 1 : 0;
-    if (n->pairs.stranded_rounds % TELL_AGAIN_ROUNDS == TELL_FIRST_ROUNDS)
+    n->controller->pairs.stranded_rounds = count > 0 ? n->controller->pairs.stranded_rounds + 1 : 0;
+    if (n->controller->pairs.stranded_rounds % TELL_AGAIN_ROUNDS == TELL_FIRST_ROUNDS)
         cnk_shard_notice(
             cnk_nodes_shard(n), CHRONIK_ENOTENOUGHREPLICAS,
             "partitions here whose majority was on replaced or removed nodes: %zu. See 'chronikd cluster recover'",
@@ -46,23 +49,24 @@ static void tell_stranded(cnk_nodes *n, size_t count) {
 
 void cnk_pairs_look(cnk_nodes *n) {
     const cnk_broker_options *o = &n->broker->options;
-    const bool current = n->pairs.member != 0 && cnk_nodes_current(n->broker, &n->pairs.since);
+    const bool current = n->controller->pairs.member != 0 && cnk_nodes_current(n->broker, &n->controller->pairs.since);
     const cnk_partition *p;
     uint64_t next = 0;
     size_t alone = 0, stranded = 0;
-    if ((n->pairs.member != 0 && !current) || is_dismissed(n, &(cnk_voter){o->node_id, o->directory_id})) return;
+    if ((n->controller->pairs.member != 0 && !current) || is_dismissed(n, &(cnk_voter){o->node_id, o->directory_id}))
+        return;
     for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;) {
         const cnk_voter *partner = lost_partner(n, p);
         stranded += has_lost_majority(n, p);
-        if (partner && cnk_replica_member(partner) != n->pairs.member)
+        if (partner && cnk_replica_member(partner) != n->controller->pairs.member)
             next = cnk_replica_member(partner);
         else if (partner)
             alone += cnk_replica_go_alone(p->replica) == 0; /* else in a later round */
     }
     tell_stranded(n, stranded);
-    n->pairs.member = next;
-    n->pairs.since = 0;
-    if (next != 0) (void)cnk_nodes_current(n->broker, &n->pairs.since);
+    n->controller->pairs.member = next;
+    n->controller->pairs.since = 0;
+    if (next != 0) (void)cnk_nodes_current(n->broker, &n->controller->pairs.since);
     if (alone > 0)
         cnk_shard_notice(cnk_nodes_shard(n), 0, "partitions that go on with one of their two replicas: %zu", alone);
 }

@@ -12,7 +12,25 @@
  * Owner: the shard's thread; the opening thread before the loop runs. */
 #include "base/assert.h"
 #include "base/mem.h"
-#include "broker/internal.h"
+#include "broker/archive.h"
+#include "broker/claims.h"
+#include "broker/compaction.h"
+#include "broker/configs.h"
+#include "broker/coordinators.h"
+#include "broker/copy.h"
+#include "broker/damage.h"
+#include "broker/delete_records.h"
+#include "broker/expiry.h"
+#include "broker/fetch.h"
+#include "broker/held.h"
+#include "broker/list_offsets.h"
+#include "broker/markers.h"
+#include "broker/nodes.h"
+#include "broker/others.h"
+#include "broker/partition.h"
+#include "broker/produce.h"
+#include "broker/publish.h"
+#include "broker/retention.h"
 
 static void on_committed(void *arg, cnk_replica *replica, uint64_t commit_index);
 static void on_truncated(void *arg, cnk_replica *replica, uint64_t last_index_kept);

@@ -1,6 +1,7 @@
 /* Where new partitions go: to different racks, and there to the nodes that have the fewest replicas, and lead the fewest partitions. Nodes that
  * are down get some only where there are not enough others. The partitions of one command are counted as they are placed. */
-#include "broker/internal.h"
+#include "broker/others.h"
+#include "broker/place.h"
 
 uint8_t cnk_place_rack(const cnk_meta_image *image, int32_t id) {
     const cnk_meta_node *node = cnk_meta_node_find(image, id);

@@ -24,7 +24,11 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "broker/in_sync.h"
-#include "broker/internal.h"
+#include "broker/claims.h"
+#include "broker/convert.h"
+#include "broker/op_produce.h"
+#include "broker/produce.h"
+#include "broker/route.h"
 #include "record/message_set.h"
 
 #define NOTHING_TO_DO 1

@@ -6,7 +6,10 @@
  * Owner: the shard's thread. */
 #include "base/assert.h"
 #include "base/mem.h"
-#include "broker/internal.h"
+#include "broker/ask.h"
+#include "broker/op_producer_ids.h"
+#include "broker/producer_ids.h"
+#include "broker/publish.h"
 #include "cluster/cluster.h"
 
 typedef struct remote_block {

@@ -16,8 +16,10 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/mem.h"
-#include "broker/internal.h"
 #include "broker/refusals.h"
+#include "broker/configs.h"
+#include "broker/others.h"
+#include "broker/publish.h"
 
 typedef struct target { /* a shard that gets images */
     chronik_post post;  /* there, then back */

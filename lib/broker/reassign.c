@@ -3,6 +3,9 @@
 
 #include "base/assert.h"
 #include "broker/admin.h"
+#include "broker/features.h"
+#include "broker/op_topics.h"
+#include "broker/publish.h"
 
 static void answer(cnk_admin *admin, int code);
 

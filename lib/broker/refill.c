@@ -11,6 +11,11 @@
  * Owner: shard 0's thread; the job reads. */
 #include "base/mem.h"
 #include "broker/nodes.h"
+#include "broker/ask.h"
+#include "broker/damage.h"
+#include "broker/others.h"
+#include "broker/publish.h"
+#include "broker/refill.h"
 
 enum {
     REFILLS_MAX = 32,
@@ -54,17 +59,18 @@ cnk_replica *cnk_nodes_replica(const cnk_nodes *n, uint64_t stream) {
 
 static void refill_free(refill *f) {
     cnk_list_remove(&f->node);
-    f->nodes->refill_count--;
+    f->nodes->controller->refill_count--;
     cnk_tier_entries_free(&f->entries);
     cnk_free(f);
 }
 
 void cnk_refills_free(cnk_nodes *n) {
-    while (!cnk_list_empty(&n->refills)) refill_free(CNK_CONTAINER(n->refills.next, refill, node));
+    while (!cnk_list_empty(&n->controller->refills))
+        refill_free(CNK_CONTAINER(n->controller->refills.next, refill, node));
 }
 
 static refill *find(const cnk_nodes *n, uint64_t stream, uint64_t member) {
-    CNK_LIST_EACH (node, &n->refills) {
+    CNK_LIST_EACH (node, &n->controller->refills) {
         refill *f = CNK_CONTAINER(node, refill, node);
         if (f->stream == stream && f->member == member) return f;
     }
@@ -89,8 +95,8 @@ static void give_up(refill *f) {
         if (cnk_replica_member(&all.voter[i]) == f->member) node = all.voter[i].node;
     const cnk_meta_topic *topic = cnk_nodes_topic(cnk_nodes_shard(n)->image, f->stream, &partition);
     if (node >= 0) ask_to_renew(f, node);
-    if (topic && (n->told_behind_ns == 0 || now - n->told_behind_ns > UINT64_C(60000000000))) {
-        n->told_behind_ns = now;
+    if (topic && (n->controller->told_behind_ns == 0 || now - n->controller->told_behind_ns > UINT64_C(60000000000))) {
+        n->controller->told_behind_ns = now;
         cnk_shard_notice(
             cnk_nodes_shard(n),
             f->code ? CHRONIK_ENOTFOUND : 0, /* it is no damage if a segment has gone during the read */
@@ -130,7 +136,7 @@ static void read_done(chronik_job *job);
 
 static bool has_room(const refill *f) {
     size_t bytes = 0;
-    CNK_LIST_EACH (node, &f->nodes->refills) {
+    CNK_LIST_EACH (node, &f->nodes->controller->refills) {
         const refill *other = CNK_CONTAINER(node, refill, node);
         if (other->member == f->member) bytes += other->sent_bytes;
     }
@@ -229,7 +235,7 @@ void cnk_refill_answered(cnk_broker *broker, const cnk_replica *r, const chronik
 
 /* Makes room: whoever is silent begins anew. */
 static void forget_silent(cnk_nodes *n, uint64_t now) {
-    CNK_LIST_EACH (node, &n->refills) {
+    CNK_LIST_EACH (node, &n->controller->refills) {
         refill *f = CNK_CONTAINER(node, refill, node);
         if (!f->reading && now - f->active_ns > SILENCE_NS) refill_free(f);
     }
@@ -242,14 +248,14 @@ void cnk_nodes_behind(cnk_broker *broker, const cnk_replica *r, uint64_t member)
     if (broker->options.tier == NULL || cnk_nodes_shard(n)->stopping || cnk_replica_append_of(r, member, &m) != 0)
         return;
     forget_silent(n, now);
-    if (find(n, cnk_replica_stream_id(r), member) || n->refill_count >= REFILLS_MAX) return;
+    if (find(n, cnk_replica_stream_id(r), member) || n->controller->refill_count >= REFILLS_MAX) return;
     refill *f = cnk_calloc(1, sizeof *f);
     if (f == NULL) return;
     f->nodes = n;
     f->stream = cnk_replica_stream_id(r);
     f->member = member;
-    cnk_list_push_back(&n->refills, &f->node);
-    n->refill_count++;
+    cnk_list_push_back(&n->controller->refills, &f->node);
+    n->controller->refill_count++;
     if (say(f, &m) != 0) refill_free(f);
 }
 

@@ -12,6 +12,23 @@
 #include "base/mem.h"
 #include "broker/nodes.h"
 #include "broker/unclean.h"
+#include "broker/admin.h"
+#include "broker/ask.h"
+#include "broker/copy.h"
+#include "broker/features.h"
+#include "broker/full.h"
+#include "broker/give.h"
+#include "broker/group_ask.h"
+#include "broker/markers.h"
+#include "broker/members.h"
+#include "broker/moves.h"
+#include "broker/op_topics.h"
+#include "broker/op_txns.h"
+#include "broker/others.h"
+#include "broker/producer_ids.h"
+#include "broker/publish.h"
+#include "broker/refill.h"
+#include "broker/remote.h"
 
 #define REMOTE_MS 60000 /* an operation of another node's ends here at the latest */
 

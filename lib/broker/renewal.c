@@ -9,6 +9,12 @@
  *
  * Owner: shard 0's thread. */
 #include "broker/nodes.h"
+#include "broker/ask.h"
+#include "broker/damage.h"
+#include "broker/give.h"
+#include "broker/others.h"
+#include "broker/publish.h"
+#include "broker/renewal.h"
 
 #define LOOK_TICKS 2u
 #define SILENCE_LOOKS 50u /* the answer may be lost with its connection, though the node is up */

@@ -15,6 +15,10 @@
  *
  * Owner: shard 0's thread. */
 #include "broker/nodes.h"
+#include "broker/ask.h"
+#include "broker/damage.h"
+#include "broker/others.h"
+#include "broker/repair.h"
 
 #define REPAIRS_MAX 32u  /* that ask in one round */
 #define EAGER_TURNS 4u   /* hand-overs without a pause */

@@ -29,7 +29,8 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "broker/clock_file.h"
-#include "broker/internal.h"
+#include "broker/features.h"
+#include "broker/retention.h"
 
 #define LOOKS_MAX 1000u /* partitions in one go */
 #define PAUSE_NS UINT64_C(1000000)

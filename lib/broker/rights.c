@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "broker/broker.h"
+#include "broker/op_shard.h"
 
 _Static_assert(CNK_RIGHT_COUNT <= 16, "a bit for each");
 

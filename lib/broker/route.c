@@ -4,7 +4,7 @@
  *
  * All operations on partitions use these functions. An operation checks its own further conditions itself, such as a
  * commit in the leader's term. */
-#include "broker/internal.h"
+#include "broker/route.h"
 
 int cnk_route_find(cnk_shard *home, const cnk_context *context, cnk_right right, cnk_route *route,
                    const cnk_meta_topic **ret_topic) {

@@ -7,6 +7,10 @@
  *
  * Owner: shard 0's thread; the job reads. */
 #include "broker/nodes.h"
+#include "broker/damage.h"
+#include "broker/others.h"
+#include "broker/refill.h"
+#include "broker/scrub.h"
 
 #define MS UINT64_C(1000000)
 #define PIECE_BYTES (1u << 20)
@@ -16,7 +20,7 @@ static void on_due(cnk_deadline *deadline);
 
 static void wait_ms(cnk_nodes *n, uint64_t ms) {
     cnk_shard *shard = cnk_nodes_shard(n);
-    (void)cnk_shard_deadline_set(shard, &n->scrub.due, cnk_shard_now_ns(shard) + ms * MS);
+    (void)cnk_shard_deadline_set(shard, &n->controller->scrub.due, cnk_shard_now_ns(shard) + ms * MS);
 }
 
 void cnk_scrub_open(cnk_broker *broker) {
@@ -24,7 +28,7 @@ void cnk_scrub_open(cnk_broker *broker) {
     uint64_t any;
     if (broker->options.scrub_ms <= 0 || broker->options.tier == NULL) return;
     io->entropy(io->entropy_self, &any, sizeof any);
-    broker->nodes->scrub.due.fire = on_due;
+    broker->nodes->controller->scrub.due.fire = on_due;
     wait_ms(broker->nodes, any % (uint64_t)broker->options.scrub_ms);
 }
 
@@ -46,47 +50,49 @@ static const cnk_partition *partition_after(const cnk_nodes *n, uint64_t stream)
 }
 
 static int64_t read_step(chronik_job *job) {
-    cnk_nodes *n = CNK_CONTAINER(job, cnk_nodes, scrub.job);
+    cnk_nodes *n = &CNK_CONTAINER(job, cnk_controller, scrub.job)->nodes;
     cnk_tier_entries entries = {0};
-    n->scrub.code = cnk_tier_entries_left(n->broker->options.tier, n->scrub.stream, n->scrub.next, n->scrub.last,
-                                          PIECE_BYTES, &entries, &n->scrub.next, NULL);
-    n->scrub.read_bytes = entries.bytes.len;
+    n->controller->scrub.code =
+        cnk_tier_entries_left(n->broker->options.tier, n->controller->scrub.stream, n->controller->scrub.next,
+                              n->controller->scrub.last, PIECE_BYTES, &entries, &n->controller->scrub.next, NULL);
+    n->controller->scrub.read_bytes = entries.bytes.len;
     cnk_tier_entries_free(&entries);
     return CHRONIK_JOB_DONE;
 }
 
 /* The replica may have been deleted during a read. So a failure counts when the next read fails, too. */
 static void read_done(chronik_job *job) {
-    cnk_nodes *n = CNK_CONTAINER(job, cnk_nodes, scrub.job);
+    cnk_nodes *n = &CNK_CONTAINER(job, cnk_controller, scrub.job)->nodes;
     cnk_shard *shard = cnk_nodes_shard(n);
-    const cnk_replica *r = shard->stopping ? NULL : cnk_nodes_replica(n, n->scrub.stream);
-    const bool twice = n->scrub.code != 0 && n->scrub.failed;
-    n->scrub.failed = n->scrub.code != 0 && !twice;
-    n->scrub.bytes += n->scrub.read_bytes;
-    if (twice && r) (void)cnk_damage_of_entries(n, r, n->scrub.next, n->scrub.code);
-    if (twice) n->scrub.next = UINT64_MAX;
-    if (!shard->stopping) cnk_nodes_after(n, &n->scrub.due, PAUSE_TICKS);
+    const cnk_replica *r = shard->stopping ? NULL : cnk_nodes_replica(n, n->controller->scrub.stream);
+    const bool twice = n->controller->scrub.code != 0 && n->controller->scrub.failed;
+    n->controller->scrub.failed = n->controller->scrub.code != 0 && !twice;
+    n->scrubbed += n->controller->scrub.read_bytes;
+    if (twice && r) (void)cnk_damage_of_entries(n, r, n->controller->scrub.next, n->controller->scrub.code);
+    if (twice) n->controller->scrub.next = UINT64_MAX;
+    if (!shard->stopping) cnk_nodes_after(n, &n->controller->scrub.due, PAUSE_TICKS);
     cnk_shard_release(shard);
 }
 
 static void on_due(cnk_deadline *deadline) {
-    cnk_nodes *n = CNK_CONTAINER(deadline, cnk_nodes, scrub.due);
+    cnk_nodes *n = &CNK_CONTAINER(deadline, cnk_controller, scrub.due)->nodes;
     cnk_shard *shard = cnk_nodes_shard(n);
     if (shard->stopping) return;
-    const cnk_partition *p = cnk_shard_partition(shard, n->scrub.stream);
-    n->scrub.next = packed_from(n, p, n->scrub.next);
-    if (n->scrub.next == 0 || n->scrub.next > n->scrub.last) { /* what has come since waits for the next pass */
-        p = partition_after(n, n->scrub.stream);
-        n->scrub.stream = p ? p->stream : 0;
-        n->scrub.next = packed_from(n, p, 1);
-        n->scrub.last = p ? cnk_replica_released_index(p->replica) : 0;
-        n->scrub.failed = false;
+    const cnk_partition *p = cnk_shard_partition(shard, n->controller->scrub.stream);
+    n->controller->scrub.next = packed_from(n, p, n->controller->scrub.next);
+    if (n->controller->scrub.next == 0 ||
+        n->controller->scrub.next > n->controller->scrub.last) { /* what has come since waits for the next pass */
+        p = partition_after(n, n->controller->scrub.stream);
+        n->controller->scrub.stream = p ? p->stream : 0;
+        n->controller->scrub.next = packed_from(n, p, 1);
+        n->controller->scrub.last = p ? cnk_replica_released_index(p->replica) : 0;
+        n->controller->scrub.failed = false;
     }
     if (p == NULL) {
         wait_ms(n, (uint64_t)n->broker->options.scrub_ms);
         return;
     }
-    n->scrub.job = (chronik_job){.loop = shard->loop, .step = read_step, .done = read_done};
+    n->controller->scrub.job = (chronik_job){.loop = shard->loop, .step = read_step, .done = read_done};
     cnk_shard_hold(shard);
-    n->broker->io->jobs_ops->submit(n->broker->io->jobs, CHRONIK_LANE_READ, &n->scrub.job);
+    n->broker->io->jobs_ops->submit(n->broker->io->jobs, CHRONIK_LANE_READ, &n->controller->scrub.job);
 }

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/siphash.h"
 #include "broker/internal.h"
+#include "broker/throttle.h"
 
 enum { ACCOUNTS = 16384, PROBES = 8 };
 typedef enum book { USERS, CLIENTS, ADDRESSES, BOOKS } book;

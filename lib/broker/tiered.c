@@ -1,5 +1,5 @@
 /* See tiered.h. */
-#include "broker/internal.h"
+#include "broker/tiered.h"
 
 int64_t cnk_archive_local_start(const cnk_partition *p) {
     const int64_t start = cnk_log_start(cnk_replica_log(p->replica));

@@ -8,6 +8,13 @@
 #include "base/mem.h"
 #include "broker/admin.h"
 #include "broker/refusals.h"
+#include "broker/mutations.h"
+#include "broker/op_topics.h"
+#include "broker/others.h"
+#include "broker/place.h"
+#include "broker/publish.h"
+#include "broker/route.h"
+#include "broker/topics.h"
 
 #define HOPELESS_ROUNDS 60 /* a minute */
 #define UNHEARD_TERMS 16   /* that another node may have begun, and not told yet */

@@ -1,7 +1,10 @@
 /* Calls for transactional ids. Where the coordinator needs a new producer id, the caller's shard gets one, and asks again with it.
  *
  * Owner of an operation: the caller's shard. */
-#include "broker/internal.h"
+#include "broker/coordinators.h"
+#include "broker/features.h"
+#include "broker/op_producer_ids.h"
+#include "broker/op_txns.h"
 
 static void over(cnk_coordinator_trip *trip);
 static void id_given(cnk_init_producer *ids);

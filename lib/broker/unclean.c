@@ -11,6 +11,10 @@
  *
  * Owner: shard 0's thread. */
 #include "broker/unclean.h"
+#include "broker/ask.h"
+#include "broker/nodes.h"
+#include "broker/op_unclean.h"
+#include "broker/others.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -61,7 +65,7 @@ static void finish(recovery *x) {
     void *row;
     for (size_t i = 0; i < x->question.survivors.count; i++) cnk_list_remove(&x->calls[i].call.node);
     cnk_shard_deadline_clear(cnk_nodes_shard(x->nodes), &x->due);
-    x->nodes->unclean.driven = NULL;
+    x->nodes->controller->unclean.driven = NULL;
     x->report.image = cnk_nodes_head(x->nodes);
     x->options.done(x->options.arg, x->code, &x->report);
     for (size_t it = 0; (row = cnk_map_next(&x->report.rows, &it)) != NULL;) cnk_free(row);
@@ -339,8 +343,8 @@ int cnk_broker_unclean(cnk_broker *broker, const cnk_unclean_options *options) {
     int32_t others[CNK_CLUSTER_NODES_MAX];
     if (n == NULL) return CHRONIK_EUNSUPPORTED;
     if (cnk_nodes_shard(n)->stopping) return CHRONIK_ESHUTDOWN;
-    if (n->unclean.driven) return CHRONIK_EBUSY;
-    recovery *x = n->unclean.driven = cnk_calloc(1, sizeof *x);
+    if (n->controller->unclean.driven) return CHRONIK_EBUSY;
+    recovery *x = n->controller->unclean.driven = cnk_calloc(1, sizeof *x);
     if (x == NULL) return CHRONIK_ENOMEM;
     x->nodes = n;
     x->options = *options;
@@ -361,7 +365,7 @@ int cnk_broker_unclean(cnk_broker *broker, const cnk_unclean_options *options) {
 }
 
 void cnk_unclean_stop(cnk_broker *broker) {
-    recovery *x = broker->nodes ? broker->nodes->unclean.driven : NULL;
+    recovery *x = broker->nodes ? broker->nodes->controller->unclean.driven : NULL;
     if (x == NULL || x->store.busy) return;
     fail(x, CHRONIK_ESHUTDOWN, "the node stops. " AGAIN);
     finish(x);

@@ -12,7 +12,7 @@
 #ifndef CNK_BROKER_UNCLEAN_H
 #define CNK_BROKER_UNCLEAN_H
 
-#include "broker/nodes.h"
+#include "broker/others.h"
 
 typedef enum cnk_unclean_step {                     /* nodes tell each other these numbers */
                                 CNK_UNCLEAN_CLAIM,  /* from now on other recoveries are refused. Answer: 16 directory */
@@ -97,5 +97,7 @@ int cnk_hanging_remove(cnk_hanging *hanging, cnk_reader answer);
 void cnk_hanging_write(const cnk_hanging *hanging, cnk_writer *question);
 int cnk_hanging_abort(cnk_nodes *nodes, cnk_reader question, cnk_writer *answer); /* answer: u32 aborted */
 void cnk_hanging_clear(cnk_hanging *hanging);
+
+void cnk_unclean_stop(cnk_broker *broker); /* ends the recovery that this node drives */
 
 #endif

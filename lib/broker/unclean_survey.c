@@ -9,6 +9,8 @@
 
 #include "base/mem.h"
 #include "broker/unclean.h"
+#include "broker/nodes.h"
+#include "broker/others.h"
 
 enum { LEADS = 1, CHANGES = 2, DAMAGED = 4, BROKEN = 8, HAS_LOST = 16 };
 
@@ -132,7 +134,7 @@ void cnk_survey_write(const cnk_nodes *n, const cnk_unclean_question *q, cnk_wri
         write_replica(w, &s);
     }
     for (size_t it = 0; (p = cnk_map_next(&shard->partitions, &it)) != NULL;) {
-        const bool renews = cnk_map_get(&n->retired, p->stream) != NULL;
+        const bool renews = cnk_map_get(&n->controller->retired, p->stream) != NULL;
         if (p->replica || p->gone || (p->fresh && !renews)) continue;
         write_replica(
             w, &(surveyed){

@@ -6,6 +6,11 @@
 
 #include "backup/backup.h"
 #include "broker/unclean.h"
+#include "broker/copy.h"
+#include "broker/nodes.h"
+#include "broker/others.h"
+#include "broker/publish.h"
+#include "broker/refill.h"
 
 #define EMPTY_OFFSET_BITS 40 /* an empty partition's old end is unknown, so each recovery begins it this much later */
 
@@ -204,8 +209,8 @@ int cnk_unclean_answer(cnk_nodes *n, cnk_reader r, cnk_writer *answer) {
     if (cnk_nodes_shard(n)->fenced) return refuse(answer, CHRONIK_EINVAL, self, "is fenced. Its log says why");
     int rc = check_nodes(n, &q, answer);
     if (rc != 0) return rc;
-    if (q.id != 0 && q.step == CNK_UNCLEAN_CLAIM) n->unclean.claim = q.id;
-    if (q.id != 0 && q.id != n->unclean.claim)
+    if (q.id != 0 && q.step == CNK_UNCLEAN_CLAIM) n->controller->unclean.claim = q.id;
+    if (q.id != 0 && q.id != n->controller->unclean.claim)
         return refuse(answer, CHRONIK_EBUSY, self,
                       "has restarted, or takes part in another recovery. Run the command again");
     rc = carry_out(n, &q, r, answer);

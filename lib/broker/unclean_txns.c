@@ -13,6 +13,9 @@
 
 #include "base/mem.h"
 #include "broker/unclean.h"
+#include "broker/coordinators.h"
+#include "broker/markers.h"
+#include "broker/others.h"
 
 typedef struct cnk_hanging_txn {
     uint64_t stream;

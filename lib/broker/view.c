@@ -1,6 +1,8 @@
 /* The metadata as a request may see it. Protocol handlers find and list topics only through these functions, which ask for the request's rights
  * (rights.c). */
-#include "broker/broker.h"
+#include "broker/op_shard.h"
+#include "broker/rights.h"
+#include "broker/view.h"
 
 cnk_view cnk_view_of(const cnk_shard *shard, const cnk_context *context) {
     return (cnk_view){cnk_shard_image(shard), context, CNK_RIGHT_DESCRIBE};

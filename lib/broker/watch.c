@@ -13,7 +13,9 @@
  * A watch that fires while it is being disarmed is not reported. Messages keep their order, so this one arrives before
  * the reply to the disarming. Within one shard there are no messages, and disarming takes effect at once. */
 #include "base/assert.h"
-#include "broker/internal.h"
+#include "broker/op_fetch.h"
+#include "broker/route.h"
+#include "broker/watch.h"
 
 static void run_arm(chronik_post *post);
 static bool as_told(const cnk_partition *p, const cnk_watch *w);

@@ -2,6 +2,7 @@
  * coordinators know. Each group is judged once, and its winner is a survivor. */
 #include "base/assert.h"
 #include "broker/unclean.h"
+#include "broker/broker.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

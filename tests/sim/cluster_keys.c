@@ -2,6 +2,7 @@
  * soon as compaction lets them. In the end the partition is moved, and each replica is read. Checked:
  *  - a key whose deletion was acknowledged is gone, also from a replica that was copied or was away meanwhile;
  *  - the other keys are there. */
+#include "broker/refill.h"
 #include "sim/cluster_world.h"
 
 enum { KEYS_MAX = 1500, LAG = 40, PRODUCER = 2000, PAUSE_MS = 2000 };
@@ -176,7 +177,7 @@ static void move_slowly(sim *t) {
             sim_world_on(first->world, 0, cluster_run_reassign, t);
         }
         for (int i = 0; i < NODES; i++) {
-            uint64_t *free_ns = &t->nodes[i].broker->nodes->given.free_ns;
+            uint64_t *free_ns = &t->nodes[i].broker->nodes->controller->given.free_ns;
             if (*free_ns != paid[i]) paid[i] = *free_ns += PAUSE_MS * SIM_MILLISECOND;
         }
         cluster_step(t);

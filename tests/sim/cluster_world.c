@@ -1,4 +1,6 @@
 /* The nodes of sim_cluster, each a whole broker in a simulated world, and the connections between them. */
+#include "broker/copy.h"
+#include "broker/refill.h"
 #include "sim/cluster_world.h"
 
 sim *the_sim;
@@ -242,7 +244,8 @@ static void check_voters(sim *t, const node *n) {
 void cluster_check_votes(sim *t, node *n) {
     const cnk_wal_stream *retired;
     if (n->broker == NULL || n->broker->nodes == NULL) return;
-    for (size_t it = 0; (retired = cnk_map_next(&n->broker->nodes->retired, &it)) != NULL;) check_vote(t, n, retired);
+    for (size_t it = 0; (retired = cnk_map_next(&n->broker->nodes->controller->retired, &it)) != NULL;)
+        check_vote(t, n, retired);
     if (n->broker->nodes->renewal.retired) check_vote(t, n, n->broker->nodes->renewal.retired);
     if (t->grows.so) check_voters(t, n);
 }

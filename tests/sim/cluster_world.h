@@ -9,6 +9,7 @@
 
 #include "base/rng.h"
 #include "broker/nodes.h"
+#include "broker/broker.h"
 #include "cluster/internal.h"
 #include "codec/codec.h"
 #include "record/record.h"

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "broker/internal.h"
+#include "broker/publish.h"
 #include "sim/fsck.h"
 
 #define STOP_NS (1000 * SIM_SECOND)

@@ -18,6 +18,7 @@
 #include "backup/backup.h"
 #include "base/mem.h"
 #include "broker/internal.h"
+#include "broker/backup.h"
 #include "datadir/rebuild.h"
 #include "codec/codec.h"
 #include "record/record.h"

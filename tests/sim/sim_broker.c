@@ -29,6 +29,7 @@
 #include "base/map.h"
 #include "base/rng.h"
 #include "broker/internal.h"
+#include "broker/features.h"
 #include "codec/codec.h"
 #include "record/record.h"
 #include "sim/node_sim.h"

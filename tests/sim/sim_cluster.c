@@ -349,7 +349,7 @@ void cluster_tell_state(const sim *t, const int32_t *before) {
         tell_replica(t, "    its metadata", meta);
         trace(t, "node %d: metadata up to %llu of %llu, %s, %zu members to refill", i + 1,
               (unsigned long long)cnk_replica_commit_index(meta), (unsigned long long)own->current.index,
-              own->confirmed ? "confirmed" : "an old one", own->refill_count);
+              own->confirmed ? "confirmed" : "an old one", own->controller->refill_count);
     }
     for (int i = 0; i < LANES; i++) tell_replicas(t, &t->lanes[i]);
     for (int i = 0; i < LANES; i++)

@@ -3,6 +3,7 @@
  *
  * Only five voters can bring a cut entry back (Raft, figure 8). Here the produce is told of a cut, and the entry stays in the log. */
 #include "broker/internal.h"
+#include "broker/produce.h"
 #include "broker_sim.h"
 
 static cnk_partition *partition;

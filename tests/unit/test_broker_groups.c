@@ -6,6 +6,7 @@
 #include "base/crc32c.h"
 #include "broker/cold.h"
 #include "broker/internal.h"
+#include "broker/coordinators.h"
 #include "broker_world.h"
 
 static world w;

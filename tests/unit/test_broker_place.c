@@ -4,6 +4,8 @@
 
 #include "base/rng.h"
 #include "broker/internal.h"
+#include "broker/broker.h"
+#include "broker/place.h"
 
 static cnk_rng rng;
 static cnk_placer placer;
