@@ -2,7 +2,7 @@
 #ifndef CNK_BROKER_EVENTS_H
 #define CNK_BROKER_EVENTS_H
 
-#include "broker/internal.h"
+#include "shard/shard.h"
 
 int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err);
 void cnk_shard_stop(cnk_shard *shard); /* any thread; the last shard's end calls broker->stopped */

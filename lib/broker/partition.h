@@ -2,7 +2,7 @@
 #ifndef CNK_BROKER_PARTITION_H
 #define CNK_BROKER_PARTITION_H
 
-#include "broker/internal.h"
+#include "shard/shard.h"
 
 extern const cnk_replica_events cnk_partition_events;
 int cnk_partition_new(cnk_shard *shard, const cnk_meta_topic *topic, int32_t number, cnk_partition **ret_partition);

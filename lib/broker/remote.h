@@ -2,7 +2,7 @@
 #ifndef CNK_BROKER_REMOTE_H
 #define CNK_BROKER_REMOTE_H
 
-#include "broker/internal.h"
+#include "shard/shard.h"
 
 /* Sends the operation to the metadata's leader. False: this node carries it out. */
 bool cnk_remote_forward_admin(struct cnk_admin *admin);

@@ -3,7 +3,7 @@
 #define CNK_DATADIR_REBUILD_SITE_H
 
 #include "base/map.h"
-#include "broker/manifest.h"
+#include "replica/manifest.h"
 #include "datadir/rebuild.h"
 #include "meta/meta.h"
 

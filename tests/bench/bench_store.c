@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "broker/manifest.h"
+#include "replica/manifest.h"
 #include "io/posix.h"
 #include "node/node.h"
 #include "store/store.h"

@@ -1,7 +1,7 @@
 /* The answers that the driver of an unclean recovery gets. The input is cut in three: two survivors' surveys, and the transactions that
  * coordinators know. Each group is judged once, and its winner is a survivor. */
 #include "base/assert.h"
-#include "broker/unclean.h"
+#include "controller/unclean.h"
 #include "broker/broker.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

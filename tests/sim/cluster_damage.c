@@ -1,5 +1,5 @@
 /* Damage in sim_cluster: bits flip in records and in the metadata's commands. */
-#include "broker/damage.h"
+#include "shard/damage.h"
 #include "sim/cluster_world.h"
 #include "wal/internal.h"
 

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/rng.h"
-#include "broker/nodes.h"
+#include "controller/controller.h"
 #include "broker/broker.h"
 #include "cluster/internal.h"
 #include "codec/codec.h"

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/internal.h"
-#include "broker/publish.h"
+#include "shard/shard.h"
+#include "shard/publish.h"
 #include "sim/fsck.h"
 
 #define STOP_NS (1000 * SIM_SECOND)

@@ -17,8 +17,8 @@
 
 #include "backup/backup.h"
 #include "base/mem.h"
-#include "broker/internal.h"
-#include "broker/backup.h"
+#include "shard/shard.h"
+#include "housekeeping/backup.h"
 #include "datadir/rebuild.h"
 #include "codec/codec.h"
 #include "record/record.h"

@@ -22,7 +22,7 @@
 #include <string.h>
 
 #include "base/rng.h"
-#include "broker/internal.h"
+#include "shard/shard.h"
 #include "codec/codec.h"
 #include "coord/txn.h"
 #include "record/record.h"

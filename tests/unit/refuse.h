@@ -2,9 +2,9 @@
 #ifndef REFUSE_H
 #define REFUSE_H
 
-#include "broker/internal.h"
+#include "shard/shard.h"
 #include "broker/broker.h"
-#include "broker/publish.h"
+#include "shard/publish.h"
 
 /* On the shard's thread: all its streams with the code, the metadata's among them; 0: they take proposals again. */
 static inline void refuse_all(const cnk_shard *shard, int code) {

@@ -1,7 +1,7 @@
 /* Old records go to the object store, are read from there, and go from there when nobody wants them: a broker in the simulated world, with its
  * clock. */
 #include "backup/backup.h"
-#include "broker/internal.h"
+#include "shard/shard.h"
 #include "broker_sim.h"
 #include "replica/internal.h"
 #include "tier/internal.h"

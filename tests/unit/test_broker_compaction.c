@@ -1,6 +1,6 @@
 /* Which partitions are compacted, and when: a broker in the simulated world, with its clock. */
 #include "backup/backup.h"
-#include "broker/internal.h"
+#include "shard/shard.h"
 #include "broker_sim.h"
 #include "cold_read.h"
 #include "tier/internal.h"

@@ -7,8 +7,8 @@
 #include <stdatomic.h>
 #include <sys/stat.h>
 
-#include "broker/internal.h"
-#include "broker/damage.h"
+#include "shard/shard.h"
+#include "shard/damage.h"
 #include "tier/tier.h"
 
 enum { BATCHES = 40, RECORDS = 3, BAD = 17, BAD_OFFSET = BAD * RECORDS, END = BATCHES * RECORDS };

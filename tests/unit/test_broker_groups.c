@@ -4,9 +4,9 @@
 #include <semaphore.h>
 
 #include "base/crc32c.h"
-#include "broker/cold.h"
-#include "broker/internal.h"
-#include "broker/coordinators.h"
+#include "request/read_cache.h"
+#include "shard/shard.h"
+#include "request/coordinators.h"
 #include "broker_world.h"
 
 static world w;

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 
 #include "base/rng.h"
-#include "broker/internal.h"
+#include "shard/shard.h"
 #include "broker/broker.h"
-#include "broker/place.h"
+#include "admin/placement.h"
 
 static cnk_rng rng;
 static cnk_placer placer;

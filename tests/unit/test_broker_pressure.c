@@ -1,7 +1,7 @@
 /* The broker at its limits: no room in the WAL, many requests at once, cancelled ones, slow readers, cold data. */
 #include "broker_world.h"
 #include "job_gate.h"
-#include "broker/internal.h"
+#include "shard/shard.h"
 #include "wal/internal.h"
 
 static world w;

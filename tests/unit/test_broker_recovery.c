@@ -5,7 +5,7 @@
 #include "broker_world.h"
 
 #include "base/error.h"
-#include "broker/internal.h"
+#include "shard/shard.h"
 #include "job_gate.h"
 #include "wal/internal.h"
 

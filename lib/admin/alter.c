@@ -1,0 +1,401 @@
+/* Adding partitions to topics, and changing configurations of topics and brokers.
+ *
+ * Shard 0 checks the request against the head (the metadata with all proposed changes) and commits the change. The
+ * answer comes when every shard knows it. admin.c shows the steps. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "admin/admin.h"
+#include "admin/mutation_quota.h"
+#include "admin/op_configs.h"
+#include "admin/op_topics.h"
+#include "admin/placement.h"
+#include "base/assert.h"
+#include "base/error.h"
+#include "base/mem.h"
+#include "shard/publish.h"
+#include "shard/route.h"
+
+static void grow_answer(cnk_admin *admin, int code);
+static int check_growth(cnk_admin *admin, cnk_admin_item *item);
+static int check_new_nodes(const cnk_admin *admin, cnk_admin_item *item);
+static int add_partitions(cnk_admin *admin, cnk_admin_item *item, cnk_placer *placer, cnk_meta_command *command,
+                          uint64_t *next_stream);
+static void alter_answer(cnk_admin *admin, int code);
+static int find_topic(const cnk_admin *admin, cnk_admin_item *item);
+static int32_t node_of(const cnk_admin_item *item);
+static bool retention_changed(const cnk_admin_item *item, const cnk_meta_config *configs, size_t count);
+static int changed_configs(cnk_admin *admin, cnk_admin_item *item, cnk_meta_config **ret_configs, size_t *ret_count);
+static int check_together(const cnk_admin *admin, cnk_admin_item *item, const cnk_meta_config *configs, size_t count);
+static int change_one(cnk_admin *admin, cnk_admin_item *item, size_t which, cnk_meta_config *configs, size_t *count);
+static int check_value(cnk_admin_item *item, const char *name, cnk_text value);
+static int list_value(cnk_admin *admin, cnk_admin_item *item, const char *name, const char *now, uint8_t change,
+                      cnk_text words, cnk_text *ret_value);
+static bool list_has(const char *list, const char *word, size_t len);
+
+/* ---- partitions ------------------------------------------------------------------------------------------------- */
+
+int cnk_broker_create_partitions(cnk_shard *shard, cnk_create_partitions *op) {
+    cnk_admin *admin = NULL;
+    if (op->topic_count > CNK_CREATE_TOPICS_MAX) return CHRONIK_ETOOLARGE;
+    int rc = cnk_admin_new(shard, op->topic_count, op->timeout_ms, op, &admin);
+    if (rc != 0) return rc;
+    admin->kind = CNK_ADMIN_GROW;
+    admin->at_first = cnk_admin_create_partitions;
+    admin->answer = grow_answer;
+    rc = cnk_admin_asked_by(admin, op->context, op->lenient);
+    admin->validate_only = op->validate_only;
+    for (size_t i = 0; i < op->topic_count && rc == 0; i++) {
+        const cnk_grow_topic *t = &op->topics[i];
+        cnk_admin_item *item = &admin->items[i];
+        item->partitions = t->count;
+        item->assigned = t->assigned;
+        rc = cnk_admin_text(admin, t->name.p ? t->name : (cnk_text){"", 0}, &item->name);
+        if (rc == 0) rc = cnk_admin_assignments(admin, item, t->assignments, t->assignment_count);
+    }
+    return cnk_admin_start(admin, rc, &op->admin);
+}
+
+void cnk_broker_create_partitions_cancel(cnk_create_partitions *op) {
+    if (op->admin) cnk_admin_end(op->admin, CHRONIK_ECANCELED);
+}
+
+void cnk_admin_create_partitions(cnk_admin *admin) {
+    const cnk_broker *broker = admin->home->broker;
+    cnk_publisher *pub = broker->publisher;
+    cnk_meta *meta = cnk_publisher_meta(pub);
+    cnk_placer placer = cnk_placer_of(broker, cnk_meta_image_head(meta));
+    cnk_meta_command command;
+    uint64_t index = 0, next_stream = 0;
+    size_t proposed = 0;
+    int rc = 0;
+    cnk_meta_command_init(&command);
+    for (size_t i = 0; i < admin->item_count; i++) {
+        cnk_admin_item *item = &admin->items[i];
+        if (check_growth(admin, item) != 0 || admin->validate_only) continue;
+        proposed += add_partitions(admin, item, &placer, &command, &next_stream) == 0;
+    }
+    if (proposed > 0) rc = cnk_meta_propose(meta, cnk_publisher_replica(pub), &command, &index);
+    cnk_meta_command_free(&command);
+    admin->open = 1;
+    for (size_t i = 0; i < admin->item_count; i++) {
+        cnk_admin_item *item = &admin->items[i];
+        item->topic = NULL; /* the head's, which has moved on */
+        if (item->error != 0 || admin->validate_only) continue;
+        if (rc != 0) {
+            cnk_admin_refuse(item, cnk_route_error(rc), "The metadata cannot take the partitions: %s",
+                             chronik_strerror(rc));
+            continue;
+        }
+        admin->open++;
+        cnk_publisher_when_online(pub, &item->wait, &item->id, index);
+    }
+    if (--admin->open == 0) cnk_admin_home_committed(admin);
+}
+
+static void grow_answer(cnk_admin *admin, int code) {
+    cnk_create_partitions *op = admin->op;
+    op->throttle_ns = code == 0 ? admin->asker.throttle_ns : 0;
+    for (size_t i = 0; i < admin->item_count; i++) {
+        op->topics[i].error = code != 0 ? code : admin->items[i].error;
+        snprintf(op->topics[i].error_text, sizeof op->topics[i].error_text, "%s", code ? "" : admin->items[i].text);
+    }
+    op->admin = NULL;
+    op->done(op);
+}
+
+static int check_growth(cnk_admin *admin, cnk_admin_item *item) {
+    if (find_topic(admin, item) != 0) return item->error;
+    /* What they hold is found by a hash over the number of partitions. */
+    if (item->topic->internal || cnk_coord_topic_is_internal(item->name.p, item->name.len))
+        return cnk_admin_refuse(item, CHRONIK_EINVALIDREQUEST,
+                                "The number of partitions of the internal topic %s cannot be changed.",
+                                item->topic->name);
+    const int now = (int)item->topic->partition_total;
+    if (item->partitions == now)
+        return cnk_admin_refuse(item, CHRONIK_EINVALIDPARTITIONS, "Topic already has %d partition(s).", now);
+    if (item->partitions < now)
+        return cnk_admin_refuse(item, CHRONIK_EINVALIDPARTITIONS,
+                                "The topic %s currently has %d partition(s); %d would not be an increase.",
+                                item->topic->name, now, (int)item->partitions);
+    if (item->partitions > CNK_TOPIC_PARTITIONS_MAX)
+        return cnk_admin_refuse(item, CHRONIK_EINVALIDPARTITIONS, "A topic has at most %d partitions.",
+                                CNK_TOPIC_PARTITIONS_MAX);
+    if (item->assigned && check_new_nodes(admin, item) != 0) return item->error;
+    return cnk_admin_make(admin, item, item->partitions - now);
+}
+
+static int check_new_nodes(const cnk_admin *admin, cnk_admin_item *item) {
+    const int added = (int)(item->partitions - item->topic->partition_total);
+    if (item->assignment_count != (size_t)added)
+        return cnk_admin_refuse(
+            item, CHRONIK_EINVALIDASSIGNMENT,
+            "Attempted to add %d additional partition(s), but only %zu assignment(s) were specified.", added,
+            item->assignment_count);
+    for (size_t i = 0; i < item->assignment_count; i++)
+        if (cnk_admin_check_nodes(admin, item, &item->assignments[i]) != 0) return item->error;
+    return 0;
+}
+
+/* As many replicas as the topic's first partition has. */
+static int add_partitions(cnk_admin *admin, cnk_admin_item *item, cnk_placer *placer, cnk_meta_command *command,
+                          uint64_t *next_stream) {
+    const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(admin->home->broker->publisher));
+    const size_t count = (size_t)(item->partitions - item->topic->partition_total);
+    uint8_t *counts = cnk_arena_alloc(&admin->arena, count);
+    int32_t *nodes = cnk_arena_alloc(&admin->arena, count * CNK_META_REPLICAS_MAX * sizeof *nodes), *next = nodes;
+    if (counts == NULL || nodes == NULL) return cnk_admin_refuse(item, CHRONIK_ENOMEM, "Out of memory.");
+    for (size_t i = 0; i < count; i++) {
+        const cnk_topic_assignment *asked = item->assigned ? &item->assignments[i] : NULL;
+        counts[i] = asked ? (uint8_t)asked->node_count : item->topic->partitions[0].replica_count;
+        if (asked)
+            memcpy(next, asked->nodes, counts[i] * sizeof *next);
+        else
+            cnk_place(placer, counts[i], next);
+        next += counts[i];
+    }
+    cnk_meta_command_partitions(command, head, next_stream, &item->id, (int32_t)count, nodes, counts);
+    cnk_meta_command_maker(command, &item->id, item->topic->partition_total, (int32_t)count, cnk_admin_maker(admin));
+    return 0;
+}
+
+/* ---- configurations --------------------------------------------------------------------------------------------- */
+
+int cnk_broker_alter_configs(cnk_shard *shard, cnk_alter_configs *op) {
+    cnk_admin *admin = NULL;
+    if (op->topic_count > CNK_CREATE_TOPICS_MAX) return CHRONIK_ETOOLARGE;
+    int rc = cnk_admin_new(shard, op->topic_count, op->timeout_ms, op, &admin);
+    if (rc != 0) return rc;
+    admin->kind = CNK_ADMIN_ALTER;
+    admin->at_first = cnk_admin_alter_configs;
+    admin->answer = alter_answer;
+    admin->validate_only = op->validate_only;
+    for (size_t i = 0; i < op->topic_count && rc == 0; i++) {
+        const cnk_alter_topic *t = &op->topics[i];
+        cnk_admin_item *item = &admin->items[i];
+        rc = cnk_admin_text(admin, t->name.p ? t->name : (cnk_text){"", 0}, &item->name);
+        item->broker = t->broker;
+        if (rc == 0) rc = cnk_admin_settings(admin, item, t->settings, t->setting_count);
+        if (rc != 0 || t->changes == NULL) continue;
+        uint8_t *changes = cnk_arena_alloc(&admin->arena, t->setting_count + 1);
+        if (changes == NULL)
+            rc = CHRONIK_ENOMEM;
+        else if (t->setting_count > 0)
+            memcpy(changes, t->changes, t->setting_count);
+        item->changes = changes;
+    }
+    return cnk_admin_start(admin, rc, &op->admin);
+}
+
+void cnk_broker_alter_configs_cancel(cnk_alter_configs *op) {
+    if (op->admin) cnk_admin_end(op->admin, CHRONIK_ECANCELED);
+}
+
+void cnk_admin_alter_configs(cnk_admin *admin) {
+    cnk_publisher *pub = admin->home->broker->publisher;
+    cnk_meta_command command;
+    size_t proposed = 0;
+    int rc = 0;
+    cnk_meta_command_init(&command);
+    for (size_t i = 0; i < admin->item_count; i++) {
+        cnk_admin_item *item = &admin->items[i];
+        cnk_meta_config *configs = NULL;
+        size_t count = 0;
+        if ((!item->broker && find_topic(admin, item) != 0) || changed_configs(admin, item, &configs, &count) != 0 ||
+            admin->validate_only)
+            continue;
+        if (item->broker)
+            cnk_meta_command_broker_configs(&command, node_of(item), configs, count);
+        else
+            cnk_meta_command_configs(&command, &item->id, configs, count, retention_changed(item, configs, count));
+        proposed++;
+    }
+    if (proposed > 0)
+        rc = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &admin->version);
+    cnk_meta_command_free(&command);
+    cnk_admin_home_everywhere(admin, rc);
+}
+
+static void alter_answer(cnk_admin *admin, int code) {
+    cnk_alter_configs *op = admin->op;
+    for (size_t i = 0; i < admin->item_count; i++) {
+        op->topics[i].error = code != 0 ? code : admin->items[i].error;
+        snprintf(op->topics[i].error_text, sizeof op->topics[i].error_text, "%s", code ? "" : admin->items[i].text);
+    }
+    op->admin = NULL;
+    op->done(op);
+}
+
+/* In the head; a topic that the request names twice would lose one of its changes. */
+static int find_topic(const cnk_admin *admin, cnk_admin_item *item) {
+    const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(admin->home->broker->publisher));
+    item->topic = cnk_meta_topic_by_name(head, item->name.p, item->name.len);
+    if (item->topic == NULL)
+        return cnk_admin_refuse(item, CHRONIK_EUNKNOWNTOPIC, "The topic '%.*s' does not exist.", (int)item->name.len,
+                                item->name.p);
+    item->id = item->topic->id;
+    for (const cnk_admin_item *other = admin->items; other < item; other++)
+        if (other->topic == item->topic)
+            return cnk_admin_refuse(item, CHRONIK_EINVALIDREQUEST, "The topic is named twice.");
+    return 0;
+}
+
+/* Is the topic's retention another than it was, be it only that it is the topic's own now? */
+static bool retention_changed(const cnk_admin_item *item, const cnk_meta_config *configs, size_t count) {
+    static const char *const names[] = {"retention.ms", "retention.bytes"};
+    for (size_t n = 0; n < sizeof names / sizeof names[0]; n++) {
+        const char *before = cnk_meta_topic_config(item->topic, names[n]), *now = NULL;
+        for (size_t i = 0; i < count; i++)
+            if (strcmp(configs[i].name, names[n]) == 0) now = configs[i].value;
+        if (now && (before == NULL || strcmp(before, now) != 0)) return true;
+    }
+    return false;
+}
+
+static int compare_configs(const void *a, const void *b) {
+    return strcmp(((const cnk_meta_config *)a)->name, ((const cnk_meta_config *)b)->name);
+}
+
+/* Its caller has seen to it that the name is a node's id, or empty. */
+static int32_t node_of(const cnk_admin_item *item) {
+    return item->name.len > 0 ? (int32_t)strtol(item->name.p, NULL, 10) : CNK_META_ALL_BROKERS;
+}
+
+/* What the topic or the broker has in the head. */
+static const cnk_meta_config *configs_now(const cnk_admin *admin, const cnk_admin_item *item, size_t *ret_count) {
+    const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(admin->home->broker->publisher));
+    const cnk_meta_broker *broker = item->broker ? cnk_meta_broker_find(head, node_of(item)) : NULL;
+    *ret_count = broker ? broker->config_count : item->broker ? 0 : item->topic->config_count;
+    return broker ? broker->configs : item->broker ? NULL : item->topic->configs;
+}
+
+/* What it has after the item's changes, sorted, in the operation's memory. */
+static int changed_configs(cnk_admin *admin, cnk_admin_item *item, cnk_meta_config **ret_configs, size_t *ret_count) {
+    size_t count;
+    const cnk_meta_config *now = configs_now(admin, item, &count);
+    if (item->changes == NULL) count = 0;
+    cnk_meta_config *configs = cnk_arena_alloc(&admin->arena, (count + item->setting_count + 1) * sizeof *configs);
+    if (configs == NULL) return cnk_admin_refuse(item, CHRONIK_ENOMEM, "Out of memory.");
+    /* The head's texts: borrowed until the command is written, before anything can change it. */
+    if (count > 0) memcpy(configs, now, count * sizeof *configs);
+    for (size_t i = 0; i < item->setting_count; i++)
+        if (change_one(admin, item, i, configs, &count) != 0) return item->error;
+    if (check_together(admin, item, configs, count) != 0) return item->error;
+    qsort(configs, count, sizeof *configs, compare_configs);
+    *ret_configs = configs;
+    *ret_count = count;
+    return 0;
+}
+
+/* Options that contradict each other are refused, unless they did so before: another option may be changed then. */
+static int check_together(const cnk_admin *admin, cnk_admin_item *item, const cnk_meta_config *configs, size_t count) {
+    cnk_publisher *pub = admin->home->broker->publisher;
+    const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
+    const cnk_meta_options *options = cnk_publisher_meta_options(pub);
+    chronik_error err = CHRONIK_ERROR_INIT;
+    size_t before;
+    const cnk_meta_config *now = configs_now(admin, item, &before);
+    if (item->broker) {
+        const int32_t node = node_of(item);
+        const int rc = cnk_broker_options_agree(head, options, node, configs, count, &err);
+        if (rc == 0 || cnk_broker_options_agree(head, options, node, now, before, NULL) != 0) return 0;
+        return cnk_admin_refuse(item, rc, "%s", err.text);
+    }
+    if (cnk_topic_options_agree(head, options, configs, count, &err) == 0 ||
+        cnk_topic_options_agree(head, options, now, before, NULL) != 0)
+        return 0;
+    return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "%s", err.text);
+}
+
+static int change_one(cnk_admin *admin, cnk_admin_item *item, size_t which, cnk_meta_config *configs, size_t *count) {
+    const cnk_topic_setting *s = &item->settings[which];
+    const uint8_t change = item->changes ? item->changes[which] : CNK_CHANGE_SET;
+    const char *name = s->name.p ? s->name.p : "";
+    cnk_text value = s->value;
+    size_t at = 0;
+    while (at < *count && strcmp(configs[at].name, name) != 0) at++;
+    if (change == CNK_CHANGE_DELETE) { /* also what there is none of */
+        if (at < *count) configs[at] = configs[--*count];
+        return 0;
+    }
+    if (!item->broker && cnk_topic_option_is_foreign(name)) return 0;
+    if (value.p == NULL)
+        return cnk_admin_refuse(item, CHRONIK_EINVALIDREQUEST, "Null value not supported for : %s", name);
+    if (change != CNK_CHANGE_SET &&
+        list_value(admin, item, name, at < *count ? configs[at].value : NULL, change, s->value, &value) != 0)
+        return item->error;
+    if (check_value(item, name, value) != 0) return item->error;
+    configs[at].name = (char *)(uintptr_t)name;
+    configs[at].value = (char *)(uintptr_t)value.p;
+    *count += at == *count;
+    return 0;
+}
+
+static int check_value(cnk_admin_item *item, const char *name, cnk_text value) {
+    chronik_error err = CHRONIK_ERROR_INIT;
+    int rc;
+    if (item->broker) {
+        const int32_t node = node_of(item);
+        if (node != CNK_META_ALL_BROKERS && strcmp(name, "min.insync.replicas") == 0) /* KIP-966 */
+            return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG,
+                                    "Broker-level min.insync.replicas cannot be altered: set it for all brokers.");
+        rc = cnk_broker_option_check(name, value.p, value.len, node, &err);
+    } else {
+        const cnk_topic_option *option = cnk_topic_option_find(name, strlen(name));
+        if (option == NULL)
+            return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "Unknown topic config name: %s", name);
+        rc = cnk_topic_option_check(option, value.p, value.len, &err);
+    }
+    return rc == 0 ? 0 : cnk_admin_refuse(item, rc, "%s", err.text);
+}
+
+/* The list that is set (`now`), else the one in force for a topic, or a broker's default: with the words appended that it
+ * lacks, or taken away. */
+static int list_value(cnk_admin *admin, cnk_admin_item *item, const char *name, const char *now, uint8_t change,
+                      cnk_text words, cnk_text *ret_value) {
+    cnk_publisher *pub = admin->home->broker->publisher;
+    const cnk_topic_option *option = cnk_topic_option_find(name, strlen(name));
+    cnk_broker_option of_broker;
+    if (item->broker) option = cnk_broker_option_find(name, strlen(name), &of_broker) ? &of_broker.row : NULL;
+    if (option == NULL)
+        return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "Unknown %s config name: %s",
+                                item->broker ? "broker" : "topic", name);
+    if (option->type != CNK_CONFIG_LIST)
+        return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "Can't %s to key %s because its type is not LIST.",
+                                change == CNK_CHANGE_APPEND ? "append" : "subtract", name);
+    if (now == NULL)
+        now = item->broker ? option->default_value
+                           : cnk_meta_option_value(cnk_meta_image_head(cnk_publisher_meta(pub)),
+                                                   cnk_publisher_meta_options(pub), NULL, 0, option);
+    char *out = cnk_arena_alloc(&admin->arena, strlen(now) + words.len + 2);
+    size_t len = 0;
+    if (out == NULL) return cnk_admin_refuse(item, CHRONIK_ENOMEM, "Out of memory.");
+    out[0] = 0;
+    for (int pass = 0; pass < 2; pass++) { /* what is there, then what comes */
+        const char *p = pass == 0 ? now : words.p;
+        if (pass == 1 && change == CNK_CHANGE_SUBTRACT) break;
+        while (*p) {
+            const size_t word = strcspn(p, ",");
+            bool in = word > 0 && !list_has(out, p, word);
+            if (pass == 0 && change == CNK_CHANGE_SUBTRACT && list_has(words.p, p, word)) in = false;
+            if (in) {
+                if (len > 0) out[len++] = ',';
+                memcpy(out + len, p, word);
+                len += word;
+                out[len] = 0;
+            }
+            p += word + (p[word] == ',');
+        }
+    }
+    *ret_value = (cnk_text){out, len};
+    return 0;
+}
+
+static bool list_has(const char *list, const char *word, size_t len) {
+    for (const char *p = list; *p;) {
+        const size_t n = strcspn(p, ",");
+        if (n == len && memcmp(p, word, len) == 0) return true;
+        p += n + (p[n] == ',');
+    }
+    return false;
+}

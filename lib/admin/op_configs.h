@@ -1,0 +1,71 @@
+/* Changing configurations. broker.h has the rules of all operations. */
+#ifndef CNK_ADMIN_OP_CONFIGS_H
+#define CNK_ADMIN_OP_CONFIGS_H
+
+#include "admin/op_topics.h"
+
+/* ---- changing configurations ------------------------------------------------------------------------------------ */
+
+enum { /* Kafka's AlterConfigOp (KIP-339); the last two for lists only */
+       CNK_CHANGE_SET = 0,
+       CNK_CHANGE_DELETE = 1,
+       CNK_CHANGE_APPEND = 2,
+       CNK_CHANGE_SUBTRACT = 3
+};
+
+typedef struct cnk_alter_topic {
+    /* asked */
+    bool broker; /* options of this node, by its id, or of all brokers, by an empty name; else of a topic */
+    cnk_text name;
+    const cnk_topic_setting *settings; /* each name once */
+    const uint8_t *changes;            /* of them; NULL: they are all that the topic has from now on */
+    size_t setting_count;
+    /* answered */
+    int error;
+    char error_text[248]; /* "": none */
+} cnk_alter_topic;
+
+typedef struct cnk_alter_configs cnk_alter_configs;
+struct cnk_alter_configs {
+    const cnk_context *context;
+    int32_t timeout_ms;
+    bool validate_only;
+    cnk_alter_topic *topics; /* each topic and broker once, or EINVALIDREQUEST */
+    size_t topic_count;
+    void (*done)(cnk_alter_configs *op);
+    void *arg;
+    struct cnk_admin *admin; /* the broker's */
+};
+
+/* The changes of a topic, or of a broker, happen together or not at all. Done when every shard goes by them. */
+int cnk_broker_alter_configs(cnk_shard *shard, cnk_alter_configs *op);
+void cnk_broker_alter_configs_cancel(cnk_alter_configs *op);
+
+/* ---- levels of Kafka's features ----------------------------------------------------------------------------------- */
+
+typedef enum cnk_level_change { CNK_LEVEL_UP = 1, CNK_LEVEL_DOWN = 2, CNK_LEVEL_DOWN_ANYWAY = 3 } cnk_level_change;
+
+typedef struct cnk_level {
+    cnk_feature feature;
+    int level, newest;
+    cnk_level_change change; /* that the caller means it to be */
+} cnk_level;
+
+typedef struct cnk_set_levels cnk_set_levels;
+struct cnk_set_levels {
+    int32_t timeout_ms;
+    bool validate_only;
+    const cnk_level *levels;
+    size_t count;
+    int error;      /* answered */
+    size_t refused; /* EINVALIDREQUEST: which level */
+    void (*done)(cnk_set_levels *op);
+    void *arg;
+    struct cnk_admin *admin; /* the broker's */
+};
+
+/* All of them, or none. Done when every shard goes by them. */
+int cnk_broker_set_levels(cnk_shard *shard, cnk_set_levels *op);
+void cnk_broker_set_levels_cancel(cnk_set_levels *op);
+
+#endif

@@ -1,0 +1,33 @@
+/* Users that log in. broker.h has the rules of all operations. */
+#ifndef CNK_ADMIN_OP_USERS_H
+#define CNK_ADMIN_OP_USERS_H
+
+#include "auth/auth.h"
+#include "shard/context.h"
+
+#define CNK_USERS_MAX 10000 /* credentials in the metadata */
+
+typedef struct cnk_alter_user {
+    /* asked */
+    cnk_text name;                     /* 1 to CNK_USER_BYTES_MAX bytes */
+    const cnk_credential *credentials; /* with iterations 0: the one for this mechanism goes */
+    size_t credential_count;           /* at most one for each mechanism */
+    /* answered: ENOTFOUND: there is none that could go; nothing of this user has changed then */
+    int error;
+} cnk_alter_user;
+
+typedef struct cnk_alter_users cnk_alter_users;
+struct cnk_alter_users {
+    int32_t timeout_ms;
+    cnk_alter_user *users; /* each name once */
+    size_t user_count;
+    void (*done)(cnk_alter_users *op);
+    void *arg;
+    struct cnk_admin *admin; /* the broker's */
+};
+
+/* Done when all shards know the users as they are now. */
+int cnk_broker_alter_users(cnk_shard *shard, cnk_alter_users *op);
+void cnk_broker_alter_users_cancel(cnk_alter_users *op);
+
+#endif

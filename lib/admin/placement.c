@@ -1,0 +1,59 @@
+/* Where new partitions go: to different racks, and there to the nodes that have the fewest replicas, and lead the fewest partitions. Nodes that
+ * are down get some only where there are not enough others. The partitions of one command are counted as they are placed. */
+#include "admin/placement.h"
+#include "shard/peers.h"
+
+uint8_t cnk_place_rack(const cnk_meta_image *image, int32_t id) {
+    const cnk_meta_node *node = cnk_meta_node_find(image, id);
+    uint8_t first = 0;
+    if (node == NULL || node->rack[0] == 0) return 0;
+    while (strcmp(image->nodes->at[first].rack, node->rack) != 0) first++;
+    return first + 1;
+}
+
+cnk_placer cnk_placer_of(const cnk_broker *broker, const cnk_meta_image *image) {
+    const cnk_voters nodes = cnk_nodes_of(broker, image);
+    cnk_placer p = {.count = nodes.count ? nodes.count : 1};
+    p.node[0].id = broker->options.node_id;
+    p.node[0].up = true;
+    for (size_t i = 0; i < nodes.count; i++) {
+        p.node[i].id = nodes.voter[i].node;
+        p.node[i].up = cnk_broker_node_up(broker, nodes.voter[i].node);
+        p.node[i].rack = cnk_place_rack(image, nodes.voter[i].node);
+        if (p.node[i].id == broker->options.debug_follower) p.node[i].leaders = UINT32_MAX / 2;
+    }
+    for (size_t t = 0; t < image->topic_count && p.count > 1; t++)
+        for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) {
+            const cnk_meta_partition *mp = &image->by_id[t]->partitions[i];
+            for (size_t n = 0; n < p.count; n++)
+                for (unsigned r = 0; r < mp->replica_count; r++) {
+                    p.node[n].replicas += mp->replicas[r] == p.node[n].id;
+                    p.node[n].leaders += r == 0 && mp->replicas[r] == p.node[n].id;
+                }
+        }
+    return p;
+}
+
+/* in_rack: the partition's replicas so far. */
+static bool is_better(const cnk_placer *p, size_t a, size_t b, const uint8_t *in_rack, bool leads) {
+    if (p->node[a].up != p->node[b].up) return p->node[a].up;
+    if (in_rack[p->node[a].rack] != in_rack[p->node[b].rack])
+        return in_rack[p->node[a].rack] < in_rack[p->node[b].rack];
+    if (leads && p->node[a].leaders != p->node[b].leaders) return p->node[a].leaders < p->node[b].leaders;
+    return p->node[a].replicas < p->node[b].replicas;
+}
+
+void cnk_place(cnk_placer *p, int replicas, int32_t *ret_nodes) {
+    bool taken[CNK_META_NODES_MAX] = {false};
+    uint8_t in_rack[CNK_META_NODES_MAX + 1] = {0};
+    for (int r = 0; r < replicas; r++) {
+        size_t best = p->count;
+        for (size_t n = 0; n < p->count; n++)
+            if (!taken[n] && (best == p->count || is_better(p, n, best, in_rack, r == 0))) best = n;
+        taken[best] = true;
+        if (p->node[best].rack != 0) in_rack[p->node[best].rack]++;
+        p->node[best].replicas++;
+        p->node[best].leaders += r == 0;
+        ret_nodes[r] = p->node[best].id;
+    }
+}

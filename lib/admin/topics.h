@@ -1,0 +1,9 @@
+/* Periodic work on topics that are being created. For shard 0's thread. */
+#ifndef CNK_ADMIN_TOPICS_H
+#define CNK_ADMIN_TOPICS_H
+
+#include "shard/shard.h"
+
+void cnk_topics_give_up(cnk_broker *broker); /* each round: deletes topics that do not come online */
+
+#endif

@@ -1,9 +1,0 @@
-/* Resumes the ListOffsets requests that wait for a confirmed leader. For the shard's thread. */
-#ifndef CNK_BROKER_LIST_OFFSETS_H
-#define CNK_BROKER_LIST_OFFSETS_H
-
-#include "broker/internal.h"
-
-void cnk_list_offsets_retry(cnk_partition *p);
-
-#endif

@@ -1,0 +1,283 @@
+/* Partitions go to nodes that are to fill, and away from nodes that leave. The metadata's leader chooses, a few at a time; moves.c brings it about. All
+ * else stays where it is: somebody may have wanted it there.
+ *
+ * The first of a partition's replicas is its preferred leader (home.c). Leaders are shared out within each topic, since topics differ in their load.
+ *
+ * Owner: shard 0's thread. */
+#include "admin/placement.h"
+#include "base/mem.h"
+#include "controller/balancer.h"
+#include "shard/peers.h"
+#include "shard/publish.h"
+
+enum {
+    MOVES_MAX = 32,   /* at a time */
+    CHANGES_MAX = 256 /* of preferred leaders, in one round */
+};
+
+typedef struct load {
+    const cnk_meta_node *node;
+    size_t replicas, firsts; /* it leads those where it comes first, as long as it can */
+    size_t topic_firsts;     /* the same, of the topic at hand */
+    uint8_t rack;
+} load;
+
+typedef struct balance {
+    cnk_nodes *nodes;
+    const cnk_meta_image *head;
+    load load[CNK_META_NODES_MAX];
+    size_t count, staying, replicas, moving;
+    cnk_meta_command command;
+    size_t changes;
+    bool racks; /* some node has one */
+    bool waits; /* a partition cannot grow yet */
+} balance;
+
+static load *load_of(balance *b, int32_t node) {
+    for (size_t i = 0; i < b->count; i++)
+        if (b->load[i].node->who.node == node) return &b->load[i];
+    return NULL;
+}
+
+static bool leaves(const load *l) { return l->node->flags & CNK_NODE_LEAVES; }
+static size_t share(const balance *b) { return b->staying ? b->replicas / b->staying : 0; }
+
+static void count(balance *b) {
+    for (size_t i = 0; i < b->head->nodes->count; i++, b->count++) {
+        b->load[i].node = &b->head->nodes->at[i];
+        b->load[i].rack = cnk_place_rack(b->head, b->load[i].node->who.node);
+        b->racks |= b->load[i].rack != 0;
+        b->staying += !leaves(&b->load[i]);
+    }
+    for (size_t t = 0; t < b->head->topic_count; t++) {
+        const cnk_meta_topic *topic = b->head->by_id[t];
+        for (size_t m = 0; m < topic->move_count; m++) b->moving += topic->moves[m].previous.count > 0;
+        for (int32_t i = 0; i < topic->partition_total; i++)
+            for (unsigned r = 0; r < topic->partitions[i].replica_count; r++, b->replicas++) {
+                load *l = load_of(b, topic->partitions[i].replicas[r]);
+                if (l == NULL) continue;
+                l->replicas++;
+                l->firsts += r == 0;
+            }
+    }
+}
+
+static void count_topic(balance *b, const cnk_meta_topic *topic) {
+    for (size_t i = 0; i < b->count; i++) b->load[i].topic_firsts = 0;
+    for (int32_t i = 0; i < topic->partition_total; i++) {
+        load *l = load_of(b, topic->partitions[i].replicas[0]);
+        if (l) l->topic_firsts++;
+    }
+}
+
+/* The replicas in the node's rack, but for the one that goes. */
+static unsigned neighbours(balance *b, const cnk_meta_list *replicas, const load *goes, const load *l) {
+    unsigned count = 0;
+    for (unsigned r = 0; r < replicas->count && l->rack != 0; r++) {
+        const load *other = load_of(b, replicas->node[r]);
+        count += other && other != goes && other->rack == l->rack;
+    }
+    return count;
+}
+
+/* A new node tells its rack a moment after it has come. */
+static bool may_fill(const balance *b, const load *l) {
+    return (l->node->flags & CNK_NODE_FILLS) && (l->rack != 0 || !b->racks) &&
+           cnk_broker_node_up(b->nodes->broker, l->node->who.node);
+}
+
+/* Racks count first. A node's share may be out of reach, but those of one rack can have the same. */
+static bool is_gain(balance *b, const cnk_meta_list *replicas, const load *from, const load *to) {
+    const unsigned before = neighbours(b, replicas, from, from), after = neighbours(b, replicas, from, to);
+    if (before != after) return after < before;
+    if (to->rack != 0 && to->rack == from->rack) return from->replicas > to->replicas + 1;
+    return from->replicas > share(b) && to->replicas < share(b);
+}
+
+/* Takes the place of `from`, or with NULL one more: the node with the fewest replicas in its rack, then the one that has least. NULL: there is none. */
+static load *taker(balance *b, const cnk_meta_list *replicas, const load *from) {
+    load *best = NULL;
+    unsigned fewest = 0;
+    for (load *l = b->load; l < b->load + b->count; l++) {
+        if (leaves(l) || !cnk_broker_node_up(b->nodes->broker, l->node->who.node) ||
+            cnk_meta_list_has(replicas, l->node->who.node))
+            continue;
+        if (from && !leaves(from) && !(may_fill(b, l) && is_gain(b, replicas, from, l))) continue;
+        const unsigned near = neighbours(b, replicas, from, l);
+        if (best && (near > fewest || (near == fewest && l->replicas >= best->replicas))) continue;
+        best = l;
+        fewest = near;
+    }
+    return best;
+}
+
+static bool leads_less(const load *a, const load *b) {
+    return a->topic_firsts != b->topic_firsts ? a->topic_firsts < b->topic_firsts : a->firsts < b->firsts;
+}
+
+/* The node that leads least comes first; in a tie the order stays. `before` was first so far. `fills`: only a node that is to fill may pass it. */
+static void choose_first(balance *b, int32_t before, cnk_meta_list *to, bool fills) {
+    unsigned least = 0;
+    load *led = load_of(b, before);
+    if (led) {
+        led->firsts--;
+        led->topic_firsts--;
+    }
+    for (unsigned r = 1; r < to->count; r++) {
+        const load *l = load_of(b, to->node[r]), *best = load_of(b, to->node[least]);
+        if (l && best && !leaves(l) && (!fills || may_fill(b, l)) && leads_less(l, best)) least = r;
+    }
+    const int32_t first = to->node[least];
+    to->node[least] = to->node[0];
+    to->node[0] = first;
+    led = load_of(b, first);
+    if (led) {
+        led->firsts++;
+        led->topic_firsts++;
+    }
+}
+
+/* What a single node had, or had to make alone, gets as many replicas as new topics have, once there are so many nodes. */
+static bool grow(balance *b, const cnk_meta_topic *topic, int32_t partition) {
+    const size_t wanted = (size_t)b->nodes->broker->options.default_replication_factor;
+    const cnk_meta_partition *p = &topic->partitions[partition];
+    cnk_meta_move move = cnk_meta_move_begin(topic, partition);
+    cnk_meta_list to = {.count = p->replica_count};
+    if (!(topic->grows || topic->internal) || p->replica_count >= wanted || b->staying < wanted) return false;
+    if (p->state != CNK_PARTITION_ONLINE) {
+        b->waits = true;
+        return false;
+    }
+    memcpy(to.node, p->replicas, sizeof to.node);
+    move.previous = to;
+    for (load *l; to.count < wanted && (l = taker(b, &to, NULL)) != NULL; to.count++) {
+        to.node[to.count] = l->node->who.node;
+        l->replicas++;
+    }
+    if (to.count < wanted) { /* a node is down */
+        b->waits = true;
+        return false;
+    }
+    choose_first(b, to.node[0], &to, false);
+    cnk_meta_command_target(&b->command, &topic->id, &to, &move);
+    b->moving++;
+    b->changes++;
+    return true;
+}
+
+/* One replica goes elsewhere, from a node that leaves, or from the one that has most. */
+static void look_at(balance *b, const cnk_meta_topic *topic, int32_t partition) {
+    const cnk_meta_partition *p = &topic->partitions[partition];
+    cnk_meta_move move = cnk_meta_move_begin(topic, partition);
+    cnk_meta_list to = {.count = p->replica_count};
+    load *from = NULL, *with = NULL;
+    unsigned at = 0;
+    if (move.previous.count > 0 || grow(b, topic, partition) || p->state != CNK_PARTITION_ONLINE) return;
+    memcpy(to.node, p->replicas, sizeof to.node);
+    for (unsigned r = 0; r < to.count; r++) {
+        load *l = load_of(b, to.node[r]);
+        if (l == NULL || (from && (leaves(from) || (!leaves(l) && l->replicas <= from->replicas)))) continue;
+        load *other = taker(b, &to, l);
+        if (other == NULL) continue;
+        from = l;
+        with = other;
+        at = r;
+    }
+    if (from == NULL) return;
+    move.previous = to;
+    to.node[at] = with->node->who.node;
+    choose_first(b, p->replicas[0], &to, false);
+    cnk_meta_command_target(&b->command, &topic->id, &to, &move);
+    from->replicas--;
+    with->replicas++;
+    b->moving++;
+    b->changes++;
+}
+
+/* A node that is to fill becomes the preferred leader if it leads too few partitions. No replica moves. */
+static void share_lead(balance *b, const cnk_meta_topic *topic, int32_t partition) {
+    const cnk_meta_partition *p = &topic->partitions[partition];
+    cnk_meta_list to = {.count = p->replica_count};
+    if (p->state != CNK_PARTITION_ONLINE) return;
+    memcpy(to.node, p->replicas, sizeof to.node);
+    choose_first(b, to.node[0], &to, true);
+    if (to.node[0] == p->replicas[0]) return;
+    const cnk_meta_move move = cnk_meta_move_begin(topic, partition);
+    cnk_meta_command_target(&b->command, &topic->id, &to, &move);
+    b->changes++;
+}
+
+static void each_partition(balance *b, void (*visit)(balance *b, const cnk_meta_topic *topic, int32_t partition)) {
+    for (size_t t = 0; t < b->head->topic_count; t++) {
+        const cnk_meta_topic *topic = b->head->by_id[t];
+        count_topic(b, topic);
+        for (int32_t i = 0; i < topic->partition_total && b->moving < MOVES_MAX && b->changes < CHANGES_MAX; i++)
+            visit(b, topic, i);
+    }
+}
+
+/* Does anything still come from the node, or is to be there? */
+static bool is_used(const cnk_meta_image *image, int32_t node) {
+    for (size_t t = 0; t < image->topic_count; t++) {
+        const cnk_meta_topic *topic = image->by_id[t];
+        for (size_t m = 0; m < topic->move_count; m++)
+            if (cnk_meta_list_has(&topic->moves[m].previous, node)) return true;
+        for (int32_t i = 0; i < topic->partition_total; i++)
+            for (unsigned r = 0; r < topic->partitions[i].replica_count; r++)
+                if (topic->partitions[i].replicas[r] == node) return true;
+    }
+    return false;
+}
+
+cnk_voters cnk_balance_voters(const cnk_nodes *n, const cnk_meta_image *image) {
+    const cnk_voters all = cnk_nodes_of(n->broker, image);
+    cnk_voters voters = {.count = 0};
+    for (size_t i = 0; i < all.count; i++) {
+        const cnk_meta_node *node = cnk_meta_node_find(image, all.voter[i].node);
+        if (cnk_meta_is_dismissed(image, &all.voter[i])) continue;
+        if (node == NULL || !(node->flags & CNK_NODE_LEAVES) || is_used(image, node->who.node))
+            voters.voter[voters.count++] = all.voter[i];
+    }
+    return voters.count > 0 ? voters : all;
+}
+
+/* The others close their connections to a node that is gone. If it still voted on the metadata, the change of voters could lack its majority for good. */
+static bool may_go(const balance *b, int32_t node) {
+    const cnk_replica *meta = cnk_publisher_replica(b->nodes->broker->publisher);
+    const cnk_voters *voters = &cnk_replica_config_of(meta)->new_;
+    for (size_t i = 0; i < voters->count; i++)
+        if (voters->voter[i].node == node) return false;
+    return cnk_replica_settled(meta) && !is_used(b->head, node);
+}
+
+/* Nothing is left to move: whoever has its share is like all others, and whoever was to leave is gone. */
+static void finish(balance *b) {
+    for (size_t i = 0; i < b->count; i++) {
+        cnk_meta_node node = *b->load[i].node;
+        if (leaves(&b->load[i]) && may_go(b, node.who.node)) {
+            cnk_meta_command_node_gone(&b->command, node.who.node);
+            b->changes++;
+        } else if (node.flags == CNK_NODE_FILLS && !b->waits && may_fill(b, &b->load[i])) {
+            node.flags = 0; /* one that is down gets its share later */
+            cnk_meta_command_node(&b->command, &node);
+            b->changes++;
+        }
+    }
+}
+
+void cnk_balance(cnk_nodes *n) {
+    cnk_publisher *pub = n->broker->publisher;
+    const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
+    balance b = {.nodes = n, .head = head};
+    bool wanted = false;
+    uint64_t index;
+    for (size_t i = 0; head->nodes && i < head->nodes->count; i++) wanted |= head->nodes->at[i].flags != 0;
+    if (!wanted || cnk_replica_role_of(cnk_publisher_replica(pub)) != CNK_ROLE_LEADER) return;
+    count(&b);
+    cnk_meta_command_init(&b.command);
+    each_partition(&b, look_at);
+    if (b.moving == 0) each_partition(&b, share_lead);
+    if (b.moving == 0 && b.changes == 0) finish(&b);
+    if (b.changes > 0) (void)cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &b.command, &index);
+    cnk_meta_command_free(&b.command);
+}

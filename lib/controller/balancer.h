@@ -1,0 +1,13 @@
+/* Chooses the partitions that move when nodes join or leave. For shard 0's thread. */
+#ifndef CNK_CONTROLLER_BALANCER_H
+#define CNK_CONTROLLER_BALANCER_H
+
+#include "shard/peers.h"
+
+/* The next moves, where nodes are to fill or to leave */
+void cnk_balance(cnk_nodes *nodes);
+
+/* The nodes that are to vote on the metadata: all, except dismissed ones, and those that leave and have no partition left. */
+cnk_voters cnk_balance_voters(const cnk_nodes *nodes, const cnk_meta_image *image);
+
+#endif

@@ -1,0 +1,595 @@
+/* The broker as one of several.
+ *
+ *   replicas ─ messages ─► cluster ─► other nodes        who leads, what each knows, what is asked: the hooks below
+ *
+ * A start: the metadata that was recovered may be old, for others have gone on meanwhile. So streams that it does not know are parked, not
+ * dropped; the metadata's leader is asked up to which index all is committed; once that is applied here, what is still parked is garbage, and
+ * the node is ready.
+ *
+ * Owner: shard 0's thread. */
+#include "controller/catch_up.h"
+#include "controller/controller.h"
+#include "controller/preferred_leader.h"
+#include "controller/snapshot_receive.h"
+#include "shard/damage.h"
+#include "shard/isr.h"
+#include "shard/peers.h"
+#include "shard/publish.h"
+#include "shard/read_index.h"
+#include "shard/rpc_client.h"
+
+#include <stdio.h>
+
+#include "base/assert.h"
+#include "base/error.h"
+#include "base/mem.h"
+
+typedef struct parked {   /* a stream that was recovered, and that the metadata does not know, or not yet */
+    cnk_replica *replica; /* NULL: it is damaged */
+    uint8_t *state;       /* a coordinator's, from the checkpoint; NULL: none */
+    size_t state_len;
+    uint64_t applied;
+    cnk_tier *tier;
+    uint64_t stream;
+    cnk_manifest *manifest;
+} parked;
+
+typedef struct early {
+    uint64_t stream;
+    cnk_leader leader;
+    cnk_meta_list out_of_sync;
+} early;
+
+static void on_registered(cnk_cluster_call *call, int code, cnk_reader answer);
+
+static cnk_shard *first(const void *nodes) { return &((const cnk_nodes *)nodes)->broker->shards[0]; }
+static uint64_t now_ns(const cnk_nodes *n) { return cnk_shard_now_ns(first(n)); }
+
+/* ---- hooks ---------------------------------------------------------------------------------------------------------- */
+
+static cnk_replica *on_replica(void *arg, uint64_t stream) { return cnk_nodes_replica(arg, stream); }
+
+static void on_unreachable(void *arg, uint64_t member) { cnk_replica_shard_unreachable(first(arg)->replicas, member); }
+static void on_gone(void *arg, uint64_t member) { cnk_replica_shard_gone(first(arg)->replicas, member); }
+static void on_silent(void *arg, uint64_t member, bool since_now) {
+    cnk_replica_shard_silent(first(arg)->replicas, member, since_now);
+}
+static void on_back(void *arg, uint64_t member) { cnk_replica_shard_back(first(arg)->replicas, member); }
+
+/* Most partitions of a small cluster are here: there are thousands to be told of at once when a node has died. */
+static bool set_leader(cnk_nodes *n, uint64_t stream, cnk_leader leader, const cnk_meta_list *out) {
+    const cnk_partition *p = cnk_shard_partition(first(n), stream);
+    int32_t partition = p ? p->number : 0;
+    const cnk_meta_topic *topic = p ? cnk_meta_topic_any_by_id(first(n)->image, &p->topic_id)
+                                    : cnk_nodes_topic(first(n)->image, stream, &partition);
+    if (topic == NULL) return false;
+    cnk_meta_leader *now = topic->partitions[partition].leader;
+    if (leader.epoch == CNK_CLUSTER_RESIGNED) {
+        if (cnk_leader_of(now).id == leader.id) cnk_leader_set(now, (cnk_leader){-1, cnk_leader_of(now).epoch});
+        return true;
+    }
+    if (leader.epoch >= cnk_leader_of(now).epoch) cnk_in_sync_heard(n, stream, out);
+    if (leader.epoch > cnk_leader_of(now).epoch) cnk_leader_set(now, leader);
+    cnk_publisher_led(n->broker->publisher, topic);
+    return true;
+}
+
+/* The metadata may not have come so far yet. */
+static void on_led(void *arg, uint64_t stream, cnk_leader leader, const cnk_meta_list *out) {
+    cnk_nodes *n = arg;
+    if (stream == CNK_META_STREAM || set_leader(n, stream, leader, out) ||
+        n->controller->early.count >= CNK_NODES_EARLY_MAX)
+        return;
+    early *kept = cnk_map_get(&n->controller->early, stream);
+    if (leader.epoch == CNK_CLUSTER_RESIGNED || (kept && kept->leader.epoch > leader.epoch)) return;
+    if (kept == NULL) {
+        kept = cnk_malloc(sizeof *kept);
+        if (kept && cnk_map_put(&n->controller->early, stream, kept) != 0) {
+            cnk_free(kept);
+            kept = NULL;
+        }
+    }
+    if (kept) *kept = (early){stream, leader, *out};
+}
+
+static void on_met(void *arg, int32_t node) {
+    const cnk_nodes *n = arg;
+    const cnk_partition *p;
+    for (size_t it = 0; (p = cnk_map_next(&first(n)->partitions, &it)) != NULL;)
+        if (p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER)
+            cnk_in_sync_tell(n, node, p->stream, (int32_t)cnk_replica_term(p->replica));
+}
+
+static bool has_left(const cnk_nodes *n, int32_t node) {
+    return n->confirmed && first(n)->image->nodes && cnk_meta_node_find(first(n)->image, node) == NULL;
+}
+
+static void on_up(void *arg, int32_t node, bool up) {
+    cnk_nodes *n = arg;
+    for (size_t i = 0; i < n->known_count; i++)
+        if (n->known[i].id == node) n->known[i].down_ns = up ? 0 : now_ns(n);
+    if (!has_left(n, node))
+        cnk_shard_notice(first(n), up ? 0 : CHRONIK_ECLOSED, "node %d is %s", (int)node, up ? "up" : "down");
+    cnk_shard_retry_later(first(n));
+}
+
+static void on_beat(void *arg, int32_t node, uint64_t version) {
+    cnk_nodes *n = arg;
+    for (size_t i = 0; i < n->known_count; i++)
+        if (n->known[i].id == node) n->known[i].version = version;
+    cnk_publisher_look(n->broker->publisher);
+}
+
+static cnk_founding on_founding(void *arg) {
+    const cnk_broker_options *o = &((const cnk_nodes *)arg)->broker->options;
+    return (cnk_founding){
+        .stage = CNK_FOUND_BEGUN, .number = o->founding_number, .cluster_id = o->cluster_id, .nodes = o->nodes};
+}
+
+static bool on_names(void *arg, const cnk_voter *who) {
+    const cnk_meta_node *known = cnk_meta_node_find(first(arg)->image, who->node);
+    return known && cnk_uuid_equal(&known->who.directory, &who->directory);
+}
+
+static void forget(cnk_nodes *n, size_t at) {
+    (void)cnk_cluster_node_set(n->cluster, &(cnk_voter){.node = n->known[at].id});
+    n->known[at] = n->known[--n->known_count];
+}
+
+/* The founders and old metadata may fill the table with nodes that have left. The one that is down longest makes room; it is met again if it comes. */
+static void make_place(cnk_nodes *n, int32_t node) {
+    while (n->known_count >= CNK_CLUSTER_NODES_MAX - 1 && !cnk_cluster_has(n->cluster, node)) {
+        size_t at = n->known_count;
+        for (size_t i = 0; i < n->known_count; i++)
+            if (!cnk_cluster_up(n->cluster, n->known[i].id) &&
+                (at == n->known_count || n->known[i].down_ns < n->known[at].down_ns))
+                at = i;
+        if (at == n->known_count) return;
+        forget(n, at);
+    }
+}
+
+/* Until it knows all that is committed, a node believes whoever shows the cluster's id: what it has may be old, or nothing at all. */
+static bool on_knows(void *arg, const cnk_voter *who) {
+    cnk_nodes *n = arg;
+    if (!n->confirmed) make_place(n, who->node);
+    return !n->confirmed || on_names(arg, who);
+}
+
+/* There may be nodes that this one does not know yet. */
+static bool on_proved(void *arg) {
+    const cnk_nodes *n = arg;
+    const cnk_broker_options *o = &n->broker->options;
+    if (!n->confirmed) return false;
+    if (o->proved) o->proved(o->hook_arg);
+    return true;
+}
+
+/* What only the node's old directory had, nobody leads any more. */
+static void forget_lost(const cnk_nodes *n, int32_t node) {
+    const cnk_meta_image *image = first(n)->image;
+    for (size_t t = 0; t < image->topic_count; t++)
+        for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) {
+            const cnk_meta_partition *p = &image->by_id[t]->partitions[i];
+            const cnk_leader leader = cnk_leader_of(p->leader);
+            if (p->replica_count == 1 && p->replicas[0] == node && leader.id == node)
+                cnk_leader_set(p->leader, (cnk_leader){-1, leader.epoch});
+        }
+}
+
+/* Nodes come, and get other directories. What an old image says of one that is known already is not taken. */
+static void meet(cnk_nodes *n, const cnk_meta_node *node) {
+    const cnk_broker_options *o = &n->broker->options;
+    size_t at = 0;
+    while (at < n->known_count && n->known[at].id != node->who.node) at++;
+    if (node->who.node == o->node_id || (at < n->known_count && !n->confirmed) || at == CNK_CLUSTER_NODES_MAX ||
+        cnk_cluster_node_set(n->cluster, &node->who) != 0)
+        return;
+    if (at == n->known_count) {
+        memset(&n->known[at], 0, sizeof n->known[at]);
+        n->known[n->known_count].down_ns = now_ns(n);
+        n->known[n->known_count++].id = node->who.node;
+    }
+    if (!cnk_uuid_is_zero(&n->known[at].directory) && !cnk_uuid_equal(&n->known[at].directory, &node->who.directory))
+        forget_lost(n, node->who.node);
+    n->known[at].directory = node->who.directory;
+    if (o->met) o->met(o->hook_arg, node);
+}
+
+static bool is_founder(const cnk_broker_options *o, const cnk_voter *who) {
+    for (size_t i = 0; i < o->nodes.count; i++)
+        if (cnk_uuid_equal(&o->nodes.voter[i].directory, &who->directory)) return true;
+    return false;
+}
+
+/* What this node has may be from before the other one came, or came back at another address. */
+static void on_says(void *arg, const cnk_stranger *at) {
+    cnk_nodes *n = arg;
+    const cnk_broker_options *o = &n->broker->options;
+    cnk_meta_node node = {.who = at->who};
+    if (n->confirmed) return;
+    memcpy(node.link.host, at->host, sizeof node.link.host);
+    node.link.wal = at->wal;
+    node.link.raft = at->raft;
+    meet(n, &node);
+    if (o->met && !is_founder(o, &at->who)) o->met(o->hook_arg, &node);
+}
+
+/* Nodes that have left go first, since new ones may need their places. */
+static void meet_all(cnk_nodes *n) {
+    const cnk_meta_nodes *nodes = first(n)->image->nodes;
+    for (size_t i = n->known_count; i-- > 0;) {
+        if (!has_left(n, n->known[i].id)) continue;
+        if (!cnk_uuid_is_zero(&n->known[i].directory)) /* else it is a founder that had left before this start */
+            cnk_shard_notice(first(n), 0, "node %d has left the cluster; stop it if it still runs",
+                             (int)n->known[i].id);
+        forget(n, i);
+    }
+    for (size_t i = 0; nodes && i < nodes->count; i++) meet(n, &nodes->at[i]);
+}
+
+void cnk_nodes_begin(cnk_broker *broker) {
+    if (broker->nodes == NULL) return;
+    meet_all(broker->nodes);
+    cnk_shard_retry_later(first(broker->nodes));
+}
+
+void cnk_nodes_grown(cnk_broker *broker) {
+    broker->nodes->confirmed = true;
+    cnk_home_begin(broker->nodes);
+    cnk_nodes_begin(broker);
+}
+
+static uint64_t on_synced(void *arg) { return cnk_wal_durable_lsn(((const cnk_nodes *)arg)->broker->wal); }
+
+static void on_older(void *arg, int32_t node) {
+    cnk_replica_shard_unsure(first(arg)->replicas);
+    cnk_shard_notice(
+        first(arg), CHRONIK_ECORRUPT,
+        "this node had synced more than it has now, as node %d knows: was it started on an older copy of its data?",
+        (int)node);
+}
+
+/* By the head, since a node that has just started knows of no commit. */
+static bool on_is_dismissed(void *arg, const cnk_voter *who) {
+    return cnk_meta_is_dismissed(cnk_nodes_head(arg), who) && !BROKER_BUG(LOST_RETURN);
+}
+
+static void on_dismissed(void *arg, int32_t node) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    cnk_error(&why, CHRONIK_EFENCED, 0,
+              "node %d says that the cluster was recovered without this data directory. Move it aside, start with an "
+              "empty one, and run 'chronikd cluster replace-node'",
+              (int)node);
+    cnk_wal_fence(((const cnk_nodes *)arg)->broker->wal, &why);
+}
+
+static void on_acknowledged(void *arg, uint64_t stream) {
+    cnk_nodes *n = arg;
+    if (n->controller->acknowledged) n->controller->acknowledged(n, stream);
+}
+
+static void on_notice(void *arg, int code, const char *text) { cnk_shard_notice(first(arg), code, "%s", text); }
+static void on_damaged(void *arg, uint64_t stream) { cnk_damage_found(((cnk_nodes *)arg)->broker, stream); }
+static void on_hold(void *arg) { cnk_shard_hold(first(arg)); }
+static void on_release(void *arg) { cnk_shard_release(first(arg)); }
+static uint32_t on_message_bytes(void *arg) { return cnk_replica_message_bytes(first(arg)->replicas); }
+static void on_asked(void *arg, const cnk_asked *asked, cnk_reader question) {
+    ((cnk_nodes *)arg)->broker->hooks->serve_rpc(arg, asked, question);
+}
+
+/* ---- life ------------------------------------------------------------------------------------------------------------ */
+
+int cnk_nodes_new(cnk_broker *broker, chronik_error *err) {
+    const cnk_broker_options *o = &broker->options;
+    if (o->nodes.count == 0) return 0;
+    if (broker->shard_count > 1)
+        return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "a node of a cluster has one shard for now; set shards to 1");
+    cnk_controller *controller = cnk_calloc(1, sizeof *controller);
+    if (controller == NULL) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory for the cluster");
+    cnk_nodes *n = &controller->nodes;
+    n->controller = controller;
+    n->broker = broker;
+    for (size_t i = 0; i < o->nodes.count; i++)
+        if (o->nodes.voter[i].node != o->node_id) {
+            n->known[n->known_count].down_ns = now_ns(n);
+            n->known[n->known_count++].id = o->nodes.voter[i].node;
+        }
+    cnk_list_init(&n->controller->refills);
+    cnk_list_init(&n->controller->copies);
+    cnk_list_init(&n->behind.all);
+    cnk_list_init(&n->damage.all);
+    n->controller->register_call.done = on_registered;
+    cnk_cluster_options c = {.io = broker->io,
+                             .loop = broker->shards[0].loop,
+                             .wal = broker->wal,
+                             .cluster_id = o->cluster_id,
+                             .self = {o->node_id, o->directory_id},
+                             .nodes = o->nodes,
+                             .at = {.wal = o->self.link.wal, .raft = o->self.link.raft},
+                             .hooks = {on_replica,  on_unreachable, on_gone,          on_silent, on_back,
+                                       on_asked,    on_led,         on_met,           on_up,     on_beat,
+                                       on_founding, on_knows,       on_names,         on_proved, on_says,
+                                       on_notice,   on_damaged,     on_synced,        on_older,  on_acknowledged,
+                                       on_hold,     on_release,     on_message_bytes, n,         on_is_dismissed,
+                                       on_dismissed},
+                             .secrets = o->secrets,
+                             .proofs = o->proofs};
+    memcpy(c.at.host, o->self.link.host, sizeof c.at.host);
+    const int rc = cnk_cluster_new(&c, &n->cluster);
+    if (rc != 0) {
+        cnk_free(n->controller);
+        return cnk_error(err, rc, 0, "out of memory for the cluster");
+    }
+    broker->nodes = n;
+    return 0;
+}
+
+static void free_early(cnk_nodes *n) {
+    void *leader;
+    for (size_t it = 0; (leader = cnk_map_next(&n->controller->early, &it)) != NULL;) cnk_free(leader);
+    cnk_map_free(&n->controller->early);
+}
+
+void cnk_nodes_stop(cnk_broker *broker) {
+    if (broker->nodes == NULL) return;
+    cnk_list_remove(&broker->nodes->current.confirm.node);
+    cnk_cluster_stop(broker->nodes->cluster);
+}
+
+static void parked_free(parked *p) {
+    cnk_manifest_free(p->manifest);
+    cnk_free(p->state);
+    cnk_free(p);
+}
+
+void cnk_nodes_free(cnk_broker *broker) {
+    cnk_nodes *n = broker->nodes;
+    if (n == NULL) return;
+    cnk_refills_free(n);
+    cnk_copies_free(n);
+    cnk_in_sync_free(n);
+    cnk_damages_free(n);
+    cnk_cluster_free(n->cluster);
+    free_early(n);
+    parked *p;
+    for (size_t it = 0; (p = cnk_map_next(&n->controller->parked, &it)) != NULL;) parked_free(p);
+    cnk_map_free(&n->controller->parked);
+    cnk_free(n->controller);
+    broker->nodes = NULL;
+}
+
+/* ---- a start ---------------------------------------------------------------------------------------------------------- */
+
+/* What a coordinator's snapshot is to it, it stays to whoever the stream belongs to. */
+static int parked_snapshot(void *arg, cnk_writer *out) {
+    const parked *p = arg;
+    if (p->manifest) return cnk_manifest_snapshot(p->manifest, out);
+    cnk_write_bytes(out, p->state, p->state_len);
+    return out->error;
+}
+
+static int parked_restore(void *arg, const uint8_t *state, size_t len, uint64_t applied_index) {
+    parked *p = arg;
+    if (cnk_manifest_is(state, len)) return cnk_manifest_restore(&p->manifest, p->tier, p->stream, state, len);
+    p->state = cnk_memdup(state, len);
+    p->state_len = len;
+    p->applied = applied_index;
+    return p->state ? 0 : CHRONIK_ENOMEM;
+}
+
+static int parked_apply(void *arg, cnk_replica *replica, uint64_t index, const uint8_t *command, size_t len) {
+    parked *p = arg;
+    (void)replica;
+    return cnk_manifest_apply(&p->manifest, p->tier, p->stream, index, command, len);
+}
+
+static int parked_received(void *arg, cnk_replica *replica, uint64_t index, const uint8_t *command, size_t len) {
+    parked *p = arg;
+    (void)replica;
+    return cnk_manifest_received(&p->manifest, p->tier, p->stream, index, command, len);
+}
+
+static void parked_taken_back(void *arg, cnk_replica *replica, uint64_t last_index_kept) {
+    (void)replica;
+    cnk_manifest_taken_back(((const parked *)arg)->manifest, last_index_kept);
+}
+
+static const cnk_replica_events parked_events = {.snapshot = parked_snapshot,
+                                                 .restore = parked_restore,
+                                                 .apply = parked_apply,
+                                                 .received = parked_received,
+                                                 .taken_back = parked_taken_back};
+
+int cnk_nodes_park(cnk_broker *broker, cnk_wal_stream *stream) {
+    cnk_nodes *n = broker->nodes;
+    const uint64_t id = CNK_STREAM_GROUP(cnk_wal_stream_state(stream)->id);
+    chronik_error why = CHRONIK_ERROR_INIT;
+    parked *p = cnk_calloc(1, sizeof *p);
+    int rc = p ? cnk_map_put(&n->controller->parked, id, p) : CHRONIK_ENOMEM;
+    if (rc != 0) {
+        cnk_free(p);
+        return rc;
+    }
+    p->tier = broker->options.tier;
+    p->stream = id;
+    rc = cnk_wal_stream_state(stream)->damaged
+             ? CHRONIK_ECORRUPT
+             : cnk_replica_recover(first(n)->replicas, stream, &parked_events, p, &why, &p->replica);
+    if (rc == 0 || rc == CHRONIK_ENOMEM) return rc;
+    cnk_replica_leave(first(n)->replicas, stream);
+    if (rc == CHRONIK_ECORRUPT) cnk_damage_offline(broker, stream);
+    cnk_shard_notice(first(n), rc, "stream %llu is offline: %s", (unsigned long long)id,
+                     why.text[0] ? why.text : "synced entries are corrupt");
+    return 0;
+}
+
+bool cnk_nodes_parked(const cnk_broker *broker, uint64_t stream) {
+    return broker->nodes && cnk_map_get(&broker->nodes->controller->parked, stream) != NULL;
+}
+
+int cnk_nodes_unpark(cnk_partition *partition) {
+    cnk_nodes *n = partition->shard->broker->nodes;
+    parked *p = n ? cnk_map_get(&n->controller->parked, partition->stream) : NULL;
+    if (p == NULL) return CHRONIK_ENOTFOUND;
+    const cnk_replica_events *events = partition->shard->broker->hooks->partition_events;
+    const int rc = p->state_len > 0 ? events->restore(partition, p->state, p->state_len, p->applied) : 0;
+    if (rc != 0) return rc;
+    if (p->replica) cnk_replica_adopt(p->replica, events, partition);
+    partition->replica = p->replica;
+    partition->manifest = p->manifest;
+    p->manifest = NULL;
+    cnk_map_remove(&n->controller->parked, partition->stream);
+    parked_free(p);
+    return 0;
+}
+
+/* What the metadata does not know now, though it has come so far, was deleted. What cannot be dropped now has its turn after the next start. */
+static void drop_parked(cnk_nodes *n) {
+    parked *p;
+    for (size_t it = 0; (p = cnk_map_next(&n->controller->parked, &it)) != NULL;) {
+        const uint64_t id = p->replica ? cnk_replica_stream_id(p->replica) : 0;
+        if (cnk_meta_stream_left_out(first(n)->image, id)) continue;
+        if (p->replica == NULL || cnk_replica_drop(p->replica) != 0) continue; /* checkpoints still ask for its state */
+        p->replica = NULL;
+        if (n->broker->options.dropped) n->broker->options.dropped(n->broker->options.hook_arg, id);
+    }
+}
+
+void cnk_controller_confirm(cnk_nodes *n) {
+    const cnk_replica *meta = cnk_publisher_replica(n->broker->publisher);
+    if (n->confirmed || n->current.answered == 0) return;
+    if (cnk_replica_commit_index(meta) < n->current.index && !BROKER_BUG(DROPS_EARLY)) return;
+    n->confirmed = true;
+    meet_all(n);
+    drop_parked(n);
+    cnk_home_begin(n);
+    if (cnk_broker_upgrade_due(n->broker))
+        cnk_shard_notice(
+            first(n), CHRONIK_EUNSUPPORTED,
+            "the cluster uses only what an earlier release knows%s. Once all nodes run this release: chronikd cluster "
+            "upgrade",
+            first(n)->image->features[CNK_FEATURE_CLUSTER] == 1 ? ": no ACLs, quotas or object store" : "");
+    cnk_publisher_look(n->broker->publisher);
+}
+
+/* ---- where this node is reached ---------------------------------------------------------------------------------------- */
+
+static void on_registered(cnk_cluster_call *call, int code, cnk_reader answer) {
+    (void)answer;
+    (void)code;
+    CNK_CONTAINER(call, cnk_controller, register_call)->registering = false;
+}
+
+int cnk_nodes_enroll(cnk_nodes *n, const cnk_meta_node *says, uint64_t *ret_index) {
+    cnk_publisher *pub = n->broker->publisher;
+    const cnk_meta_node *known = cnk_meta_node_find(cnk_meta_image_head(cnk_publisher_meta(pub)), says->who.node);
+    if (known == NULL || !cnk_uuid_equal(&known->who.directory, &says->who.directory)) return CHRONIK_ENOTFOUND;
+    cnk_meta_node node = *known;
+    cnk_meta_command command;
+    memcpy(node.host, says->host, sizeof node.host);
+    memcpy(node.rack, says->rack, sizeof node.rack);
+    node.port = says->port;
+    cnk_meta_command_init(&command);
+    cnk_meta_command_node(&command, &node);
+    const int rc = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, ret_index);
+    cnk_meta_command_free(&command);
+    return rc;
+}
+
+static bool is_registered(const cnk_nodes *n) {
+    const cnk_meta_node *self = &n->broker->options.self,
+                        *now = cnk_meta_node_find(first(n)->image, n->broker->options.node_id);
+    return now && now->port == self->port && strcmp(now->host, self->host) == 0 && strcmp(now->rack, self->rack) == 0;
+}
+
+static void enroll(cnk_nodes *n) {
+    const cnk_broker_options *o = &n->broker->options;
+    const int32_t leader = cnk_broker_controller(n->broker);
+    if (cnk_meta_node_find(first(n)->image, o->node_id) == NULL || n->controller->registering || leader < 0) return;
+    n->controller->registered = is_registered(n);
+    if (n->controller->registered) return;
+    cnk_meta_node self = o->self;
+    self.who = (cnk_voter){o->node_id, o->directory_id};
+    memset(&self.link, 0, sizeof self.link); /* somebody let it in, and knows that */
+    cnk_meta_command command;
+    cnk_meta_command_init(&command);
+    cnk_meta_command_node(&command, &self);
+    uint64_t index;
+    if (leader == o->node_id)
+        (void)cnk_nodes_enroll(n, &self, &index);
+    else
+        n->controller->registering =
+            cnk_cluster_ask(n->cluster, leader, CNK_ASK_NODE, &command.bytes, &n->controller->register_call) == 0;
+    cnk_meta_command_free(&command);
+}
+
+/* ---- news of the metadata ---------------------------------------------------------------------------------------------- */
+
+static void take_early(cnk_nodes *n) {
+    cnk_map all = n->controller->early;
+    early *e;
+    if (all.count == 0) return;
+    n->controller->early = (cnk_map){0};
+    for (size_t it = 0; (e = cnk_map_next(&all, &it)) != NULL;) {
+        on_led(n, e->stream, e->leader, &e->out_of_sync);
+        cnk_free(e);
+    }
+    cnk_map_free(&all);
+}
+
+/* Who is to lead a new partition stands soon, when the others have it, too, and again until somebody leads. */
+static bool stand(const cnk_nodes *n) {
+    const cnk_shard *shard = first(n);
+    bool again = false;
+    for (size_t t = 0; t < shard->image->topic_count; t++) {
+        const cnk_meta_topic *topic = shard->image->by_id[t];
+        if (cnk_meta_topic_whole(topic)) continue;
+        for (int32_t i = 0; i < topic->partition_total; i++) {
+            const cnk_meta_partition *mp = &topic->partitions[i];
+            if (mp->state == CNK_PARTITION_ONLINE || mp->replicas[0] != n->broker->options.node_id) continue;
+            const cnk_partition *p = cnk_shard_partition(shard, mp->stream);
+            if (p == NULL || p->replica == NULL || cnk_replica_leader(p->replica) >= 0) continue;
+            cnk_replica_stand(p->replica);
+            again = true;
+        }
+    }
+    return again;
+}
+
+static void on_stand(cnk_deadline *deadline) {
+    cnk_nodes *n = &CNK_CONTAINER(deadline, cnk_controller, stand)->nodes;
+    if (!stand(n) || first(n)->stopping) return;
+    n->controller->stand_ms = n->controller->stand_ms < CNK_RETRY_MS ? n->controller->stand_ms * 2 : CNK_RETRY_MS;
+    (void)cnk_shard_deadline_set(first(n), deadline, now_ns(n) + n->controller->stand_ms * UINT64_C(1000000));
+}
+
+static void stand_soon(cnk_nodes *n) {
+    n->controller->stand_ms = CNK_NODES_STAND_MS;
+    n->controller->stand.fire = on_stand;
+    if (n->controller->stand.slot != 0) cnk_shard_deadline_clear(first(n), &n->controller->stand);
+    (void)cnk_shard_deadline_set(first(n), &n->controller->stand,
+                                 now_ns(n) + n->controller->stand_ms * UINT64_C(1000000));
+}
+
+void cnk_controller_metadata_changed(cnk_nodes *n) {
+    meet_all(n);
+    take_early(n);
+    cnk_cluster_version(n->cluster, first(n)->image->version);
+    cnk_controller_confirm(n);
+    if (n->controller->registered && !is_registered(n)) { /* what an earlier start has said is committed only now */
+        n->controller->registered = false;
+        cnk_shard_retry_later(first(n));
+    }
+    if (!first(n)->stopping) stand_soon(n);
+}
+
+bool cnk_nodes_retry(cnk_broker *broker) {
+    cnk_nodes *n = broker->nodes;
+    if (n == NULL) return false;
+    if (n->current.answered == 0) cnk_current_ask(n);
+    cnk_controller_confirm(n);
+    if (!n->confirmed) cnk_current_tell_wait(n);
+    if (!n->controller->registered) enroll(n);
+    return !n->confirmed || !n->controller->registered;
+}

@@ -1,0 +1,90 @@
+/* The controller's state, and a node's life in its cluster. A single node has no controller, and the calls that take
+ * the broker change nothing there. For shard 0's thread. */
+#ifndef CNK_CONTROLLER_CONTROLLER_H
+#define CNK_CONTROLLER_CONTROLLER_H
+
+#include "shard/peers.h"
+
+#define CNK_NODES_BALANCE_TICKS 100u /* between rounds in which partitions go back to whoever is to lead them */
+#define CNK_NODES_BALANCE_MAX 20     /* in one round, and one in so many of all that are here: */
+#define CNK_NODES_BALANCE_PART 50
+#define CNK_NODES_MEMBERS_TICKS 20u /* between rounds in which partitions get other members */
+#define CNK_NODES_AWAY_MS 86400000u /* for so long compaction leaves alone what a node that is away will need */
+#define CNK_NODES_CHECKS_MAX 16u    /* replicas that a leader checks at a time, for the repair of others */
+#define CNK_NODES_EARLY_MAX 100000u
+#define CNK_NODES_STAND_MS 5u /* until an election in a new partition; then twice that, and so on */
+
+typedef struct cnk_controller {
+    cnk_nodes nodes;                                                /* the part that lower modules see */
+    void (*acknowledged)(struct cnk_nodes *nodes, uint64_t stream); /* a member has more of it. May be NULL */
+    cnk_map parked;                                                 /* nodes.c's, by stream */
+    cnk_map early;                                                  /* leaders of streams that it does not know yet */
+    bool registered;                                                /* the metadata says where this node is reached */
+    bool registering;
+    cnk_cluster_call register_call;
+    cnk_list refills;
+    size_t refill_count;
+    uint64_t told_behind_ns;
+    cnk_deadline stand, balance, members;
+    cnk_list copies;
+    size_t copy_count;
+    cnk_map retired; /* copy.c: by stream, the cnk_wal_stream of a replica that a copy is replacing */
+    uint64_t stale;  /* the stream whose replica was asked about last */
+    cnk_cluster_call stale_call;
+    bool asks_stale;
+    uint64_t stand_ms;
+    struct {
+        cnk_deadline due;
+        uint64_t durable;       /* rows, at the last look */
+        uint64_t refused;       /* data, for want of room, until then */
+        bool starved;           /* packs cannot be written, and the log has used up its budget */
+        uint32_t stalled, turn; /* looks */
+    } disk;
+    struct {             /* pairs.c */
+        uint64_t member; /* a partner that seems to be dismissed; 0: none does */
+        uint64_t since;  /* see cnk_nodes_current */
+        uint32_t stranded_rounds;
+    } pairs;
+    struct {
+        struct cnk_unclean *driven; /* the recovery that this node drives, or NULL */
+        uint64_t claim;             /* the only recovery that may change anything here */
+    } unclean;
+    uint32_t full_looks; /* since another node has been full: full.c */
+    struct {
+        cnk_deadline due;
+        chronik_job job;
+        uint64_t stream, next, last; /* that is being read, and its entries that are left */
+        uint64_t read_bytes;         /* by the job */
+        int code;
+        bool failed; /* the read before */
+    } scrub;
+    struct {                            /* give.c: the rate of copies */
+        uint64_t produced, produced_ns; /* bytes of clients, and when they were seen to grow */
+        uint64_t free_ns;               /* what has been given is paid for by then */
+    } given;
+    struct cnk_check {   /* give.c: a replica that is led here is read from end to end */
+        uint64_t stream; /* 0: the place is free */
+        uint64_t next, last;
+        uint32_t term, round; /* round: when it was asked for last */
+        bool reading;
+    } checks[CNK_NODES_CHECKS_MAX];
+} cnk_controller;
+
+int cnk_nodes_new(cnk_broker *broker, chronik_error *err);
+void cnk_nodes_begin(cnk_broker *broker); /* the metadata has been recovered */
+void cnk_nodes_grown(cnk_broker *broker); /* of a single node that runs: it knows all that is committed */
+void cnk_nodes_stop(cnk_broker *broker);
+void cnk_nodes_free(cnk_broker *broker);
+int cnk_nodes_park(cnk_broker *broker, cnk_wal_stream *stream); /* the metadata does not know it, or not yet. ENOMEM */
+bool cnk_nodes_parked(const cnk_broker *broker, uint64_t stream);
+
+/* Gives it the replica of its stream; NULL: damaged. ENOTFOUND: there is none; ENOMEM. */
+int cnk_nodes_unpark(cnk_partition *partition);
+bool cnk_nodes_retry(cnk_broker *broker); /* true: there is something to try again */
+void cnk_controller_metadata_changed(struct cnk_nodes *nodes);
+void cnk_controller_confirm(struct cnk_nodes *nodes); /* confirms the metadata once the read index is committed */
+
+/* On the metadata's leader: the node is reached there. All else that is known of it stays. */
+int cnk_nodes_enroll(cnk_nodes *nodes, const cnk_meta_node *says, uint64_t *ret_index);
+
+#endif

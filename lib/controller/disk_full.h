@@ -1,0 +1,10 @@
+/* Keeps deletion at work while disks are full. For shard 0's thread. */
+#ifndef CNK_CONTROLLER_DISK_FULL_H
+#define CNK_CONTROLLER_DISK_FULL_H
+
+#include "shard/peers.h"
+
+void cnk_full_look(cnk_nodes *nodes);
+int cnk_full_cut_asked(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
+
+#endif

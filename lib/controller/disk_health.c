@@ -1,0 +1,90 @@
+/* Watches this node's disk. While it hangs or is full, other nodes lead.
+ *
+ * Raft does not notice either: heartbeats need no disk. So the node looks for itself, and tells the others in its beats.
+ * Looks are counted, not timed, since a process that has stood still knows nothing about its disk.
+ *
+ * Owner: shard 0's thread. */
+#include "controller/controller.h"
+#include "controller/disk_full.h"
+#include "controller/disk_health.h"
+#include "request/delete_records.h"
+#include "request/markers.h"
+#include "request/produce.h"
+#include "shard/peers.h"
+#include "shard/publish.h"
+
+#define LOOK_TICKS 4u
+#define HUNG_LOOKS 5u       /* without a sync, while something waits for one */
+#define ABANDONED_LOOKS 10u /* then waiting producers are sent to the new leaders */
+
+/* A log that has all the files it may have makes no new one, so it does not find the disk full. It stays so until packs are written again. */
+static bool is_starved(cnk_nodes *n, const cnk_wal_stats *wal) {
+    cnk_tier_stats tier = {0};
+    const bool refuses = n->controller->disk.starved || wal->room_refused != n->controller->disk.refused;
+    n->controller->disk.refused = wal->room_refused;
+    if (refuses && n->broker->options.tier) cnk_tier_stats_get(n->broker->options.tier, &tier);
+    return n->controller->disk.starved = tier.paused;
+}
+
+static cnk_disk_state look(cnk_nodes *n) {
+    const cnk_wal_port *port = cnk_replica_shard_port(cnk_nodes_shard(n)->replicas);
+    const uint64_t durable = cnk_wal_port_durable(port);
+    cnk_wal_stats wal;
+    cnk_wal_stats_get(n->broker->wal, &wal);
+    n->controller->disk.stalled = durable == n->controller->disk.durable && durable < cnk_wal_port_appended(port)
+                                      ? n->controller->disk.stalled + 1
+                                      : 0;
+    n->controller->disk.durable = durable;
+    if (wal.fenced) return CNK_DISK_FAILED;
+    if (is_starved(n, &wal) || wal.full) return CNK_DISK_FULL;
+    return n->controller->disk.stalled >= HUNG_LOOKS ? CNK_DISK_HUNG : CNK_DISK_WELL;
+}
+
+/* The log has its own lines for a full disk and a failed one. */
+static void tell(cnk_nodes *n, cnk_disk_state now) {
+    cnk_condition own = cnk_cluster_condition(n->cluster, n->broker->options.node_id);
+    const cnk_headroom headroom = now == CNK_DISK_FULL ? cnk_wal_headroom(n->broker->wal) : CNK_HEADROOM_NONE;
+    if (own.disk == now && own.headroom == headroom) return;
+    if (now == CNK_DISK_HUNG)
+        cnk_shard_notice(cnk_nodes_shard(n), CHRONIK_ETIMEDOUT,
+                         "the disk hangs: other nodes lead this one's partitions where they can");
+    if (own.disk == CNK_DISK_HUNG && now == CNK_DISK_WELL)
+        cnk_shard_notice(cnk_nodes_shard(n), 0, "the disk works again");
+    own.disk = (uint8_t)now;
+    own.headroom = (uint8_t)headroom;
+    cnk_cluster_condition_set(n->cluster, own);
+}
+
+/* A commit counts here only once this disk has it, so these would wait for the disk. */
+static void abandon(cnk_partition *p) {
+    if (cnk_replica_role_of(p->replica) != CNK_ROLE_FOLLOWER) return;
+    cnk_produce_abandon(p);
+    cnk_markers_truncated(p, 0);
+    cnk_delete_records_gone(p, CHRONIK_ENOTLEADER);
+}
+
+static void step_back(cnk_nodes *n) {
+    cnk_partition *p;
+    n->controller->disk.turn++;
+    (void)cnk_nodes_step_back(n, cnk_publisher_replica(n->broker->publisher), n->controller->disk.turn);
+    for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;) {
+        if (p->replica == NULL || p->gone) continue;
+        (void)cnk_nodes_step_back(n, p->replica, n->controller->disk.turn);
+        if (n->controller->disk.stalled >= ABANDONED_LOOKS) abandon(p);
+    }
+}
+
+static void on_due(cnk_deadline *deadline) {
+    cnk_nodes *n = &CNK_CONTAINER(deadline, cnk_controller, disk.due)->nodes;
+    if (cnk_nodes_shard(n)->stopping) return;
+    const cnk_disk_state now = look(n);
+    tell(n, now);
+    if ((now == CNK_DISK_HUNG || now == CNK_DISK_FULL) && !BROKER_BUG(HANGS_ON)) step_back(n);
+    cnk_full_look(n);
+    cnk_nodes_after(n, deadline, LOOK_TICKS);
+}
+
+void cnk_disk_watch(cnk_broker *broker) {
+    broker->nodes->controller->disk.due.fire = on_due;
+    cnk_nodes_after(broker->nodes, &broker->nodes->controller->disk.due, LOOK_TICKS);
+}

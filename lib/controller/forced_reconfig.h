@@ -1,0 +1,9 @@
+/* Lets one of two voters go on when the other is gone for good. For shard 0's thread. */
+#ifndef CNK_CONTROLLER_FORCED_RECONFIG_H
+#define CNK_CONTROLLER_FORCED_RECONFIG_H
+
+#include "shard/peers.h"
+
+void cnk_pairs_look(cnk_nodes *nodes);
+
+#endif

@@ -1,0 +1,27 @@
+/* Adds, removes and replaces nodes, and hands leadership over before a stop. */
+#ifndef CNK_CONTROLLER_OP_NODES_H
+#define CNK_CONTROLLER_OP_NODES_H
+
+#include "shard/context.h"
+
+/* Who waits to be let in, one after the other; start with *it = 0. Shard 0's thread. */
+bool cnk_broker_waits(const cnk_broker *broker, size_t *it, int32_t *ret_node, char ret_host[256], uint16_t *ret_port);
+
+typedef enum cnk_node_change {
+    CNK_NODE_ADD,       /* whoever waits to be let in under the id */
+    CNK_NODE_REMOVE,    /* others get what it has first */
+    CNK_NODE_REPLACE,   /* it has lost its disk, and whoever waits at its address with an empty one takes its place */
+    CNK_NODE_REBALANCE, /* no node in particular: all get their share of the partitions */
+    CNK_NODE_UPGRADE    /* likewise: all run this release, so its features may be used */
+} cnk_node_change;      /* nodes tell each other these numbers */
+
+/* Shard 0's thread. 0: `done` comes, perhaps from inside, with a sentence for people. EUNSUPPORTED: there is no cluster; ENOTCONTROLLER, ECLOSED: again
+ * soon; ENOMEM. */
+int cnk_broker_change_node(cnk_broker *broker, cnk_node_change what, int32_t node,
+                           void (*done)(void *arg, int code, const char *text), void *arg);
+
+/* Shard 0's thread, before a stop: other nodes are to lead what this one does. False: there is nothing to wait for. */
+bool cnk_broker_hand_over(cnk_broker *broker);
+bool cnk_broker_leads(const cnk_broker *broker); /* anything that another node could */
+
+#endif

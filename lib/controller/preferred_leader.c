@@ -1,0 +1,59 @@
+/* Leaders go home: the first of a partition's replicas is to lead it, so that all nodes have the same to do. After a failure others lead;
+ * once the first one has been well for a whole round, and has all that is committed, it gets its partition back.
+ *
+ * Owner: shard 0's thread. */
+#include "controller/controller.h"
+#include "controller/op_nodes.h"
+#include "controller/preferred_leader.h"
+#include "shard/peers.h"
+#include "shard/publish.h"
+
+static bool goes_home(const cnk_nodes *n, const cnk_meta_partition *mp) {
+    uint64_t has;
+    bool steady = false;
+    for (size_t i = 0; i < n->known_count; i++) steady |= n->known[i].id == mp->replicas[0] && n->known[i].rounds > 1;
+    const cnk_partition *p = steady ? cnk_shard_partition(cnk_nodes_shard(n), mp->stream) : NULL;
+    if (p == NULL || p->gone || p->replica == NULL || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) return false;
+    const uint64_t member = cnk_nodes_member(n, mp->replicas[0]);
+    return cnk_replica_match(p->replica, member, &has) == 0 && has >= cnk_replica_commit_index(p->replica) &&
+           cnk_replica_hand_over(p->replica, member) == 0;
+}
+
+static void on_balance(cnk_deadline *deadline) {
+    cnk_nodes *n = &CNK_CONTAINER(deadline, cnk_controller, balance)->nodes;
+    const cnk_meta_image *image = cnk_nodes_shard(n)->image;
+    size_t handed = 0;
+    const size_t most = CNK_NODES_BALANCE_MAX + cnk_nodes_shard(n)->partitions.count / CNK_NODES_BALANCE_PART;
+    if (cnk_nodes_shard(n)->stopping) return;
+    for (size_t i = 0; i < n->known_count; i++)
+        n->known[i].rounds = cnk_nodes_well(n, n->known[i].id) ? n->known[i].rounds + 1 : 0;
+    for (size_t t = 0; t < image->topic_count; t++)
+        for (int32_t i = 0; i < image->by_id[t]->partition_total && handed < most; i++)
+            handed += goes_home(n, &image->by_id[t]->partitions[i]);
+    cnk_nodes_after(n, deadline, CNK_NODES_BALANCE_TICKS);
+}
+
+/* Before a stop, others take over at once, while clients are still told where to go. */
+bool cnk_broker_hand_over(cnk_broker *broker) {
+    cnk_nodes *n = broker->nodes;
+    const cnk_partition *p;
+    if (n == NULL) return false;
+    bool any = cnk_replica_hand_over(cnk_publisher_replica(broker->publisher), 0) == 0;
+    for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;)
+        if (p->replica && !p->gone) any |= cnk_replica_hand_over(p->replica, 0) == 0;
+    if (n->controller->balance.slot != 0) cnk_shard_deadline_clear(cnk_nodes_shard(n), &n->controller->balance);
+    return any;
+}
+
+bool cnk_broker_leads(const cnk_broker *broker) {
+    const cnk_partition *p;
+    if (broker->nodes == NULL) return false;
+    for (size_t it = 0; (p = cnk_map_next(&broker->shards[0].partitions, &it)) != NULL;)
+        if (p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER) return true;
+    return cnk_replica_role_of(cnk_publisher_replica(broker->publisher)) == CNK_ROLE_LEADER;
+}
+
+void cnk_home_begin(cnk_nodes *n) {
+    n->controller->balance.fire = on_balance;
+    cnk_nodes_after(n, &n->controller->balance, CNK_NODES_BALANCE_TICKS);
+}

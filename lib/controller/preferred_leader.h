@@ -1,0 +1,9 @@
+/* Returns leadership to each partition's preferred leader. For shard 0's thread. */
+#ifndef CNK_CONTROLLER_PREFERRED_LEADER_H
+#define CNK_CONTROLLER_PREFERRED_LEADER_H
+
+#include "shard/peers.h"
+
+void cnk_home_begin(cnk_nodes *nodes);
+
+#endif

@@ -1,0 +1,400 @@
+/* Partitions get the members that they are to have.
+ *
+ *     the metadata: which nodes are to have it ──► the partition's leader: lets them in as learners, when they ask ──► all of them have what is
+ *     committed: they vote, and whoever is not wanted goes ──► the metadata: it has moved
+ *
+ * What is wanted may change at any time: the next step goes from what there is to what is wanted then. A node whose directory is another one
+ * than it was is another member. The metadata's own members are all nodes, until one that leaves has no partition left.
+ *
+ * Only the leader says who is a member. A node that has a replica and hears of no leader asks; so it learns that it is none any more, though it was
+ * away when that was decided.
+ *
+ * Owner: shard 0's thread. */
+#include "admin/topics.h"
+#include "base/mem.h"
+#include "controller/balancer.h"
+#include "controller/catch_up.h"
+#include "controller/controller.h"
+#include "controller/forced_reconfig.h"
+#include "controller/reassignment.h"
+#include "controller/snapshot_send.h"
+#include "request/produce.h"
+#include "shard/features.h"
+#include "shard/isr.h"
+#include "shard/peers.h"
+#include "shard/publish.h"
+#include "shard/rpc_client.h"
+
+#define CAUGHT_UP 100u /* entries: whoever lacks no more may vote */
+
+static bool has(const cnk_voters *set, const cnk_voter *who) {
+    for (size_t i = 0; i < set->count; i++)
+        if (set->voter[i].node == who->node && cnk_uuid_equal(&set->voter[i].directory, &who->directory)) return true;
+    return false;
+}
+
+static bool same(const cnk_voters *a, const cnk_voters *b) {
+    for (size_t i = 0; i < a->count; i++)
+        if (!has(b, &a->voter[i])) return false;
+    return a->count == b->count;
+}
+
+static void add(cnk_voters *set, const cnk_voter *who) {
+    if (set->count < CNK_REPLICA_VOTERS_MAX && !has(set, who)) set->voter[set->count++] = *who;
+}
+
+/* False: one of the nodes is not known. */
+static bool wanted_of(const cnk_nodes *n, const cnk_meta_partition *mp, cnk_voters *ret) {
+    *ret = (cnk_voters){.count = 0};
+    for (unsigned i = 0; i < mp->replica_count; i++) {
+        const cnk_meta_node *node = cnk_meta_node_find(cnk_nodes_shard(n)->image, mp->replicas[i]);
+        if (node == NULL) return false;
+        add(ret, &node->who);
+    }
+    return true;
+}
+
+/* ---- the leader's side -------------------------------------------------------------------------------------------------- */
+
+static bool caught_up(const cnk_replica *r, const cnk_voter *who) {
+    uint64_t index;
+    return cnk_replica_match(r, cnk_replica_member(who), &index) == 0 && index > 0 && /* it has a log at all */
+           index + CAUGHT_UP >= cnk_replica_commit_index(r);
+}
+
+/* Whoever leads and is not to stay gives the lead to one who is, if there is one: without that the others would notice only after a while. */
+static bool hands_over(cnk_replica *r, const cnk_voters *wanted, const cnk_voter *self) {
+    const cnk_voters *now = &cnk_replica_config_of(r)->new_;
+    if (has(wanted, self)) return false;
+    for (size_t i = 0; i < wanted->count; i++)
+        if (has(now, &wanted->voter[i]) && caught_up(r, &wanted->voter[i]) &&
+            cnk_replica_hand_over(r, cnk_replica_member(&wanted->voter[i])) == 0)
+            return true;
+    return false;
+}
+
+static void configure(cnk_nodes *n, cnk_replica *r, const cnk_replica_config *next) {
+    const cnk_replica_config *now = cnk_replica_config_of(r);
+    if ((same(&next->new_, &now->new_) && same(&next->learners, &now->learners)) ||
+        !cnk_feature_ready(cnk_nodes_shard(n), CNK_FEATURE_MEMBERS))
+        return;
+    (void)cnk_replica_configure(r, next); /* else in the next round */
+}
+
+/* `new_ones`: whoever is missing has never had a log of the group, and may be let in without being asked. */
+static void tend(cnk_nodes *n, cnk_replica *r, const cnk_voters *wanted, bool new_ones) {
+    const cnk_broker_options *o = &n->broker->options;
+    const cnk_voter self = {o->node_id, o->directory_id};
+    if (cnk_replica_role_of(r) != CNK_ROLE_LEADER || !cnk_replica_settled(r)) return;
+    const cnk_replica_config *now = cnk_replica_config_of(r);
+    cnk_replica_config next = {.new_ = now->new_};
+    bool ready = true;
+    for (size_t i = 0; i < wanted->count; i++) {
+        const cnk_voter *w = &wanted->voter[i];
+        if (has(&next.new_, w)) continue;
+        const bool learns = has(&now->learners, w);
+        if (learns || new_ones)
+            add(BROKER_BUG(TWO_VOTERS) && learns && caught_up(r, w) ? &next.new_ : &next.learners, w);
+        ready = ready && ((learns && caught_up(r, w)) || BROKER_BUG(VOTES_AT_ONCE));
+    }
+    if (ready) next = (cnk_replica_config){.new_ = *wanted};
+    if (!ready || !hands_over(r, wanted, &self)) configure(n, r, &next);
+}
+
+/* All nodes have the metadata, and vote on it. */
+static bool is_everywhere(const cnk_nodes *n) {
+    const cnk_replica *r = cnk_publisher_replica(n->broker->publisher);
+    const cnk_voters all = cnk_balance_voters(n, cnk_nodes_shard(n)->image);
+    return cnk_replica_settled(r) && same(&cnk_replica_config_of(r)->new_, &all);
+}
+
+/* The metadata is told what has become of a partition: it is where it is to be, which counts once the metadata is there, too; or (`left`, a node) a member begins anew, and so has not belonged to it all
+ * the time. */
+static bool note(cnk_nodes *n, const cnk_uuid *id, int32_t partition, const cnk_meta_list *replicas, int32_t left) {
+    cnk_publisher *pub = n->broker->publisher;
+    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(cnk_meta_image_head(cnk_publisher_meta(pub)), id);
+    if (topic == NULL || partition < 0 || partition >= topic->partition_total) return false;
+    const cnk_meta_partition *p = &topic->partitions[partition];
+    cnk_meta_move move = cnk_meta_move_begin(topic, partition);
+    if (p->replica_count != replicas->count ||
+        memcmp(p->replicas, replicas->node, replicas->count * sizeof replicas->node[0]) != 0 ||
+        (left < 0 ? move.previous.count == 0 || !is_everywhere(n) : !cnk_meta_list_has(&move.stayed, left)))
+        return false; /* it has been told already, or is to go elsewhere now */
+    if (left < 0) move.previous.count = 0;
+    cnk_meta_list others = {.count = 0};
+    for (unsigned i = 0; i < move.stayed.count; i++)
+        if (move.stayed.node[i] != left) others.node[others.count++] = move.stayed.node[i];
+    cnk_meta_move_left(&move, left < 0 ? replicas : &others);
+    cnk_meta_command command;
+    uint64_t index;
+    cnk_meta_command_init(&command);
+    cnk_moves_begin(n->broker, &command);
+    cnk_meta_command_target(&command, id, replicas, &move);
+    const int rc = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index);
+    cnk_meta_command_free(&command);
+    return rc == 0;
+}
+
+int cnk_moves_moved(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
+    const cnk_uuid id = cnk_read_uuid(&r);
+    const int32_t partition = (int32_t)cnk_read_le32(&r);
+    const int32_t left = (int32_t)cnk_read_le32(&r);
+    cnk_meta_list replicas = {.count = cnk_read_u8(&r)};
+    if (replicas.count > CNK_META_REPLICAS_MAX) return CHRONIK_EPROTO;
+    for (unsigned i = 0; i < replicas.count; i++) replicas.node[i] = (int32_t)cnk_read_le32(&r);
+    if (r.error != 0) return CHRONIK_EPROTO;
+    (void)note(n, &id, partition, &replicas, left);
+    cnk_cluster_answer(n->cluster, asked, 0, NULL);
+    return 0;
+}
+
+/* 16 topic id · i32 partition · i32 who begins anew (-1: nobody) · u8 replicas · i32 node for each */
+static void tell(cnk_nodes *n, const cnk_meta_topic *topic, int32_t partition, int32_t left) {
+    const cnk_meta_partition *p = &topic->partitions[partition];
+    const int32_t leader = cnk_broker_controller(n->broker);
+    uint8_t bytes[128];
+    cnk_writer w;
+    if (leader == n->broker->options.node_id) {
+        cnk_meta_list replicas = {.count = p->replica_count};
+        memcpy(replicas.node, p->replicas, sizeof replicas.node);
+        (void)note(n, &topic->id, partition, &replicas, left);
+        return;
+    }
+    cnk_writer_fixed(&w, bytes, sizeof bytes);
+    cnk_write_uuid(&w, &topic->id);
+    cnk_write_le32(&w, (uint32_t)partition);
+    cnk_write_le32(&w, (uint32_t)left);
+    cnk_write_u8(&w, p->replica_count);
+    for (unsigned i = 0; i < p->replica_count; i++) cnk_write_le32(&w, (uint32_t)p->replicas[i]);
+    cnk_ask_tell(n, leader, CNK_ASK_MOVED, &w); /* unless it is heard, it is told again */
+}
+
+/* Producers whose batches are committed may still wait for min.insync.replicas. */
+static void answer_producers(cnk_nodes *n, uint64_t stream) {
+    cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), stream);
+    if (p && !p->gone && p->replica) cnk_produce_committed(p, cnk_replica_commit_index(p->replica));
+}
+
+/* Other nodes name the last leader until they hear of the next. That may be this node, even from before its start. So while it knows no
+ * leader, it says in each round that it is none. */
+static void disclaim(const cnk_nodes *n, const cnk_partition *p) {
+    if (cnk_leader_of(p->leader).id < 0 && !(p->replica && cnk_replica_leads(p->replica)))
+        cnk_cluster_lead(n->cluster, -1, p->stream, CNK_CLUSTER_RESIGNED, &(cnk_meta_list){.count = 0});
+}
+
+/* A dismissed directory never catches up, so the other new members do not wait for it. But the group keeps its number of voters. */
+static cnk_voters without_dismissed(const cnk_nodes *n, const cnk_voters *wanted, const cnk_voters *now) {
+    cnk_voters others = {.count = 0};
+    for (const cnk_voter *v = wanted->voter; v < wanted->voter + wanted->count; v++)
+        if (has(now, v) || !cnk_meta_is_dismissed(cnk_nodes_shard(n)->image, v)) add(&others, v);
+    return others.count >= now->count ? others : *wanted;
+}
+
+static void tend_partition(cnk_nodes *n, const cnk_meta_topic *topic, int32_t number) {
+    const cnk_meta_partition *mp = &topic->partitions[number];
+    cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), mp->stream);
+    cnk_voters wanted;
+    if (p) p->unwanted = !cnk_shard_has(cnk_nodes_shard(n), mp);
+    if (p && p->unwanted && !p->gone && BROKER_BUG(BY_TARGET)) {
+        p->shard->broker->hooks->partition_leave(p);
+        return;
+    }
+    const bool leads = p && !p->gone && p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
+    cnk_in_sync_look(n, mp, leads ? p->replica : NULL);
+    answer_producers(n, mp->stream);
+    if (p && !p->gone) disclaim(n, p);
+    if (!leads || mp->state != CNK_PARTITION_ONLINE || !wanted_of(n, mp, &wanted)) return;
+    const cnk_replica_config *now = cnk_replica_config_of(p->replica);
+    const cnk_meta_move move = cnk_meta_move_begin(topic, number);
+    if (cnk_nodes_shard(n)->image->dismissed.count > 0) wanted = without_dismissed(n, &wanted, &now->new_);
+    const bool there = same(&now->new_, &wanted) && now->learners.count == 0;
+    if (!there) tend(n, p->replica, &wanted, false);
+    if (there && move.previous.count > 0 && cnk_replica_settled(p->replica)) tell(n, topic, number, -1);
+}
+
+/* ---- who asks to be let in, or whether it still is ------------------------------------------------------------------------ */
+
+typedef struct leaving {
+    cnk_replica_confirm confirm;
+    cnk_nodes *nodes;
+    cnk_asked asked;
+    uint64_t stream;
+    cnk_voter who;
+} leaving;
+
+static bool is_member(const cnk_replica *r, const cnk_voter *who) {
+    const cnk_replica_config *c = cnk_replica_config_of(r);
+    return has(&c->new_, who) || has(&c->old, who) || has(&c->learners, who);
+}
+
+static void answer_member(const cnk_nodes *n, const cnk_asked *asked, int code, bool member) {
+    uint8_t byte = member;
+    const cnk_writer w = {.data = &byte, .len = 1};
+    cnk_cluster_answer(n->cluster, asked, code, &w);
+}
+
+/* A founder that is no member goes only once all know that: else it could found the partition again. */
+static bool founded(cnk_nodes *n, uint64_t stream, int32_t node) {
+    int32_t partition = 0;
+    const cnk_meta_topic *topic = cnk_nodes_topic(cnk_nodes_shard(n)->image, stream, &partition);
+    if (topic == NULL) return true;
+    const cnk_meta_move move = cnk_meta_move_begin(topic, partition);
+    if (!cnk_meta_list_has(&move.stayed, node)) return false;
+    tell(n, topic, partition, node);
+    return true;
+}
+
+/* A majority has said that this node leads: what it says of the members is no old news. */
+static void on_confirmed(cnk_replica_confirm *c, int code) {
+    leaving *l = CNK_CONTAINER(c, leaving, confirm);
+    const cnk_replica *r = cnk_nodes_replica(l->nodes, l->stream);
+    if (code == 0 && (r == NULL || !cnk_replica_settled(r))) code = CHRONIK_EAGAIN;
+    const bool member = code != 0 || is_member(r, &l->who);
+    if (!member && founded(l->nodes, l->stream, l->who.node)) code = CHRONIK_EAGAIN;
+    answer_member(l->nodes, &l->asked, code, member);
+    cnk_free(l);
+}
+
+static int confirm(cnk_nodes *n, const cnk_asked *asked, cnk_replica *r, const cnk_voter *who) {
+    leaving *l = cnk_calloc(1, sizeof *l);
+    if (l == NULL) return CHRONIK_ENOMEM;
+    *l = (leaving){
+        .confirm.run = on_confirmed, .nodes = n, .asked = *asked, .stream = cnk_replica_stream_id(r), .who = *who};
+    cnk_replica_confirm_leader(r, &l->confirm);
+    return 0;
+}
+
+/* The question is cnk_ask_member's. */
+int cnk_moves_join(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
+    const uint64_t stream = cnk_read_le64(&question);
+    const bool joins = cnk_read_u8(&question) != 0;
+    const cnk_meta_node *node = cnk_meta_node_find(cnk_nodes_shard(n)->image, asked->from);
+    int32_t partition = 0;
+    const cnk_meta_topic *topic = cnk_nodes_topic(cnk_nodes_shard(n)->image, stream, &partition);
+    cnk_replica *r = cnk_nodes_replica(n, stream);
+    cnk_voters wanted;
+    if (question.error != 0) return CHRONIK_EPROTO;
+    if (r == NULL || node == NULL || topic == NULL || cnk_replica_role_of(r) != CNK_ROLE_LEADER)
+        return CHRONIK_ENOTLEADER;
+    const bool member = cnk_replica_settled(r) && is_member(r, &node->who);
+    if (!member && !joins) return confirm(n, asked, r, &node->who);
+    if (!member && cnk_replica_settled(r) && wanted_of(n, &topic->partitions[partition], &wanted) &&
+        has(&wanted, &node->who)) {
+        cnk_replica_config next = *cnk_replica_config_of(r);
+        add(&next.learners, &node->who);
+        configure(n, r, &next);
+    }
+    answer_member(n, asked, 0, member);
+    return 0;
+}
+
+/* One voter is out at a time, and only while most of the others are well. */
+static bool may_do_without(const cnk_nodes *n, const cnk_replica *r, const cnk_voter *who, size_t wanted) {
+    const cnk_voters *now = &cnk_replica_config_of(r)->new_;
+    size_t well = 0;
+    if (!has(now, who)) return true;
+    for (size_t i = 0; i < now->count; i++)
+        well +=
+            now->voter[i].node != who->node && cnk_nodes_well(n, now->voter[i].node) && caught_up(r, &now->voter[i]);
+    return now->count >= wanted && well * 2 >= now->count;
+}
+
+static cnk_voters without(const cnk_voters *set, int32_t node) {
+    cnk_voters others = {.count = 0};
+    for (size_t i = 0; i < set->count; i++)
+        if (set->voter[i].node != node) add(&others, &set->voter[i]);
+    return others;
+}
+
+/* repair.c has the whole order. ECORRUPT: this replica is damaged, too. */
+int cnk_moves_dismiss(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
+    cnk_reader head = question;
+    const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), cnk_read_le64(&head));
+    const cnk_meta_topic *topic =
+        p && !p->gone ? cnk_meta_topic_any_by_id(cnk_nodes_shard(n)->image, &p->topic_id) : NULL;
+    const cnk_meta_node *node = cnk_meta_node_find(cnk_nodes_shard(n)->image, asked->from);
+    cnk_replica *r = topic && node ? p->replica : NULL;
+    if (r == NULL || cnk_replica_role_of(r) != CNK_ROLE_LEADER) return CHRONIK_ENOTLEADER;
+    if (!is_member(r, &node->who)) return cnk_moves_join(n, asked, question);
+    if (p->damaged) return CHRONIK_ECORRUPT;
+    if (cnk_give_checked(n, r) && cnk_replica_settled(r) &&
+        may_do_without(n, r, &node->who, topic->partitions[p->number].replica_count) &&
+        !founded(n, p->stream, asked->from)) {
+        const cnk_replica_config *now = cnk_replica_config_of(r);
+        configure(n, r,
+                  &(cnk_replica_config){.new_ = without(&now->new_, asked->from),
+                                        .learners = without(&now->learners, asked->from)});
+    }
+    return CHRONIK_EAGAIN;
+}
+
+/* ---- replicas that may not be wanted any more ------------------------------------------------------------------------------ */
+
+static void on_stale(cnk_cluster_call *call, int code, cnk_reader answer) {
+    cnk_nodes *n = &CNK_CONTAINER(call, cnk_controller, stale_call)->nodes;
+    const uint8_t member = cnk_read_u8(&answer);
+    cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), n->controller->stale);
+    n->controller->asks_stale = false;
+    if (code == 0 && answer.error == 0 && member == 0 && p && !p->gone && !cnk_nodes_shard(n)->stopping &&
+        !cnk_partition_founds(p))
+        p->shard->broker->hooks->partition_leave(p);
+}
+
+static bool is_led_elsewhere(const cnk_partition *p) {
+    return !p->gone && p->replica && cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER;
+}
+
+static bool is_stale(const cnk_partition *p) {
+    return is_led_elsewhere(p) && (p->unwanted || cnk_replica_is_deserted(p->replica));
+}
+
+static const cnk_partition *next_of(const cnk_nodes *n, bool (*wanted)(const cnk_partition *p)) {
+    const cnk_partition *p, *next = NULL, *lowest = NULL;
+    for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;) {
+        if (!wanted(p)) continue;
+        if (lowest == NULL || p->stream < lowest->stream) lowest = p;
+        if (p->stream > n->controller->stale && (next == NULL || p->stream < next->stream)) next = p;
+    }
+    return next ? next : lowest;
+}
+
+/* One is asked about in each round, each in its turn. Where nothing is suspect, the others: a replica that sleeps hears nothing, not even that
+ * its group has gone on without it. */
+static void ask_stale(cnk_nodes *n) {
+    if (n->controller->asks_stale) return;
+    const cnk_partition *next = next_of(n, is_stale);
+    if (next == NULL) next = next_of(n, is_led_elsewhere);
+    if (next == NULL) return;
+    n->controller->stale = next->stream;
+    n->controller->stale_call.done = on_stale;
+    n->controller->asks_stale = cnk_ask_member(n, next, CNK_ASK_JOIN, false, &n->controller->stale_call) == 0;
+}
+
+/* ---- rounds ----------------------------------------------------------------------------------------------------------------- */
+
+static void again(cnk_nodes *n) { cnk_nodes_after(n, &n->controller->members, CNK_NODES_MEMBERS_TICKS); }
+
+static void on_due(cnk_deadline *deadline) {
+    cnk_nodes *n = &CNK_CONTAINER(deadline, cnk_controller, members)->nodes;
+    const cnk_meta_image *image = cnk_meta_image_ref(cnk_nodes_shard(n)->image);
+    if (!cnk_nodes_shard(n)->stopping && n->confirmed) {
+        const cnk_voters all = cnk_balance_voters(n, image);
+        tend(n, cnk_publisher_replica(n->broker->publisher), &all, true);
+        for (size_t t = 0; t < image->topic_count; t++)
+            for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) tend_partition(n, image->by_id[t], i);
+        n->round++;
+        cnk_in_sync_round(n);
+        ask_stale(n);
+        cnk_pairs_look(n);
+        cnk_balance(n);
+        cnk_topics_give_up(n->broker);
+    }
+    cnk_meta_image_unref((cnk_meta_image *)(uintptr_t)image);
+    if (!cnk_nodes_shard(n)->stopping) again(n);
+}
+
+void cnk_moves_open(cnk_broker *broker) {
+    broker->nodes->controller->members.fire = on_due;
+    broker->nodes->controller->acknowledged = answer_producers;
+    again(broker->nodes);
+}

@@ -1,0 +1,103 @@
+/* Unclean recovery, as its files share it. The node that gets the command drives it, and asks all survivors the same questions.
+ *
+ *     unclean.c           the driver: surveys, takes the next step, and surveys again until nothing is left to do
+ *     unclean_survey.c    a survivor's list of its replicas, and the verdict on each group
+ *     unclean_survivor.c  a survivor checks a question, and carries the step out
+ *     unclean_txns.c      finds and aborts the transactions that no coordinator will end
+ *
+ * A question, little-endian: u8 step · u64 id of the recovery (0: only a plan) · u8 lost nodes, each i32 · the survivors as a set
+ * · the step's body. A set: u8 count, each: i32 node · 16 directory. An answer with an error may have a sentence.
+ *
+ * Owner: shard 0's thread. */
+#ifndef CNK_CONTROLLER_UNCLEAN_H
+#define CNK_CONTROLLER_UNCLEAN_H
+
+#include "shard/peers.h"
+
+typedef enum cnk_unclean_step {                     /* nodes tell each other these numbers */
+                                CNK_UNCLEAN_CLAIM,  /* from now on other recoveries are refused. Answer: 16 directory */
+                                CNK_UNCLEAN_SURVEY, /* answer: unclean_survey.c */
+                                CNK_UNCLEAN_DISMISS, /* the set of lost directories · an order, if the metadata has no majority */
+                                CNK_UNCLEAN_FORCE, /* orders */
+                                CNK_UNCLEAN_KNOWN, /* these two: unclean_txns.c */
+                                CNK_UNCLEAN_ABORT
+} cnk_unclean_step;
+
+typedef struct cnk_unclean_question {
+    uint8_t step;
+    uint64_t id;
+    cnk_meta_list lost;
+    cnk_voters survivors; /* CLAIM has no directories yet */
+} cnk_unclean_question;
+
+typedef struct cnk_unclean_order { /* u64 stream · i32 node · u32 term · u64 last index */
+    uint64_t stream;
+    int32_t node; /* it is to lead */
+    uint32_t term;
+    uint64_t last_index; /* of its replica in the survey; 0: it has none, and begins an empty one */
+} cnk_unclean_order;
+
+/* ---- unclean_survey.c ---- */
+
+typedef enum cnk_group_verdict {
+    CNK_GROUP_LED,      /* it has a leader with a majority */
+    CNK_GROUP_ELECTS,   /* the survivors can elect one */
+    CNK_GROUP_CHANGES,  /* its logs are still changing: survey again */
+    CNK_GROUP_STRANDED, /* no survivor can be elected */
+    CNK_GROUP_BROKEN    /* no replica can be opened */
+} cnk_group_verdict;
+
+typedef struct cnk_surveyed_group {
+    cnk_group_verdict verdict;
+    cnk_unclean_order order; /* for its best replica */
+    int64_t end_offset, newest_ms;
+    bool damaged; /* that replica */
+    bool behind;  /* the driver's own replica has less */
+} cnk_surveyed_group;
+
+typedef struct cnk_survey {
+    struct cnk_surveyed_replica *replicas;
+    size_t count, capacity;
+    cnk_surveyed_group *groups; /* after cnk_survey_judge, by stream */
+    size_t group_count;
+    cnk_voters lost;          /* the directories to dismiss */
+    size_t current, informed; /* survivors that have current metadata; that have this recovery's dismissal */
+} cnk_survey;
+
+void cnk_unclean_set_write(cnk_writer *w, const cnk_voters *set);
+cnk_voters cnk_unclean_set_read(cnk_reader *r);
+int cnk_unclean_set_find(const cnk_voters *set, const cnk_voter *who); /* its place, or -1 */
+void cnk_unclean_set_add(cnk_voters *set, const cnk_voter *who);
+
+void cnk_survey_write(const cnk_nodes *nodes, const cnk_unclean_question *question, cnk_writer *answer);
+int cnk_survey_add(cnk_survey *survey, size_t survivor, cnk_reader *answer); /* EPROTO, ENOMEM */
+int cnk_survey_judge(cnk_survey *survey, const cnk_voters *survivors);       /* the driver is the first. ENOMEM */
+const cnk_surveyed_group *cnk_survey_find(const cnk_survey *survey, uint64_t stream); /* NULL: no survivor has it */
+void cnk_survey_clear(cnk_survey *survey);
+
+/* ---- unclean_survivor.c ---- */
+
+void cnk_unclean_question_write(cnk_writer *w, const cnk_unclean_question *question);
+void cnk_unclean_order_write(cnk_writer *w, const cnk_unclean_order *order);
+int cnk_unclean_answer(cnk_nodes *nodes, cnk_reader question, cnk_writer *answer);
+int cnk_unclean_asked(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question); /* for remote.c */
+
+/* ---- unclean_txns.c ---- */
+
+typedef struct cnk_hanging {    /* the driver's */
+    struct cnk_hanging_txn *at; /* open transactions that no coordinator has named so far */
+    size_t count, capacity;
+    cnk_map coordinators; /* the streams of those that have answered */
+} cnk_hanging;
+
+int cnk_hanging_write_open(const cnk_nodes *nodes, cnk_writer *answer); /* the end of the answer to SURVEY */
+int cnk_hanging_add(cnk_hanging *hanging, cnk_reader answer);
+void cnk_hanging_write_known(const cnk_nodes *nodes, cnk_writer *answer); /* the answer to KNOWN */
+int cnk_hanging_remove(cnk_hanging *hanging, cnk_reader answer);
+void cnk_hanging_write(const cnk_hanging *hanging, cnk_writer *question);
+int cnk_hanging_abort(cnk_nodes *nodes, cnk_reader question, cnk_writer *answer); /* answer: u32 aborted */
+void cnk_hanging_clear(cnk_hanging *hanging);
+
+void cnk_unclean_stop(cnk_broker *broker); /* ends the recovery that this node drives */
+
+#endif

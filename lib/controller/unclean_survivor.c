@@ -1,0 +1,231 @@
+/* A survivor's part in an unclean recovery. It checks each question against its own view of the nodes, and carries out the orders that
+ * name it. An order that does not fit the replica any more is passed over: the next survey shows that.
+ *
+ * Owner: shard 0's thread. */
+#include <stdio.h>
+
+#include "backup/backup.h"
+#include "controller/catch_up.h"
+#include "controller/controller.h"
+#include "controller/snapshot_receive.h"
+#include "controller/unclean.h"
+#include "shard/peers.h"
+#include "shard/publish.h"
+
+#define EMPTY_OFFSET_BITS 40 /* an empty partition's old end is unknown, so each recovery begins it this much later */
+
+void cnk_unclean_question_write(cnk_writer *w, const cnk_unclean_question *q) {
+    cnk_write_u8(w, q->step);
+    cnk_write_le64(w, q->id);
+    cnk_write_u8(w, q->lost.count);
+    for (size_t i = 0; i < q->lost.count; i++) cnk_write_le32(w, (uint32_t)q->lost.node[i]);
+    cnk_unclean_set_write(w, &q->survivors);
+}
+
+static cnk_unclean_question read_question(cnk_reader *r) {
+    cnk_unclean_question q = {.step = cnk_read_u8(r)};
+    q.id = cnk_read_le64(r);
+    q.lost.count = cnk_read_u8(r);
+    if (q.lost.count > CNK_META_REPLICAS_MAX) cnk_reader_fail(r);
+    for (size_t i = 0; i < q.lost.count && r->error == 0; i++) q.lost.node[i] = (int32_t)cnk_read_le32(r);
+    q.survivors = cnk_unclean_set_read(r);
+    return q;
+}
+
+void cnk_unclean_order_write(cnk_writer *w, const cnk_unclean_order *o) {
+    cnk_write_le64(w, o->stream);
+    cnk_write_le32(w, (uint32_t)o->node);
+    cnk_write_le32(w, o->term);
+    cnk_write_le64(w, o->last_index);
+}
+
+static bool read_order(cnk_reader *r, cnk_unclean_order *ret) {
+    if (cnk_reader_left(r) == 0) return false;
+    ret->stream = cnk_read_le64(r);
+    ret->node = (int32_t)cnk_read_le32(r);
+    ret->term = cnk_read_le32(r);
+    ret->last_index = cnk_read_le64(r);
+    return r->error == 0;
+}
+
+/* ---- checks --------------------------------------------------------------------------------------------------------- */
+
+static int refuse(cnk_writer *answer, int code, int32_t node, const char *why) {
+    char text[300];
+    snprintf(text, sizeof text, "node %d %s", (int)node, why);
+    cnk_write_bytes(answer, text, strlen(text));
+    return code;
+}
+
+static bool survives(const cnk_unclean_question *q, int32_t node) {
+    for (size_t i = 0; i < q->survivors.count; i++)
+        if (q->survivors.voter[i].node == node) return true;
+    return false;
+}
+
+/* Each node that this one knows must take part, or be named as lost and be down. */
+static int check_nodes(const cnk_nodes *n, const cnk_unclean_question *q, cnk_writer *answer) {
+    const cnk_voters all = cnk_nodes_of(n->broker, cnk_nodes_head(n));
+    int32_t others[CNK_CLUSTER_NODES_MAX];
+    for (size_t i = cnk_cluster_others(n->cluster, others); i-- > 0;)
+        if (cnk_cluster_up(n->cluster, others[i]) && !survives(q, others[i]))
+            return refuse(answer, CHRONIK_EINVAL, others[i],
+                          "is up, but not all survivors reach it. Repair the network, or stop that node");
+    for (const cnk_voter *v = all.voter; v < all.voter + all.count; v++)
+        if (cnk_cluster_answers(n->cluster, v->node) && !survives(q, v->node))
+            return refuse(answer, CHRONIK_EINVAL, v->node,
+                          "runs with its data, and refuses this node. If this node was removed or replaced, stop it. "
+                          "Else compare cluster.secret");
+    for (const cnk_voter *v = all.voter; v < all.voter + all.count; v++)
+        if (!survives(q, v->node) && !cnk_meta_list_has(&q->lost, v->node) &&
+            !cnk_meta_is_dismissed(cnk_nodes_head(n), v))
+            return refuse(answer, CHRONIK_EINVAL, v->node,
+                          "is down. Start it, or name it in --lost if its data is gone for good");
+    return 0;
+}
+
+/* ---- orders --------------------------------------------------------------------------------------------------------- */
+
+/* The other surviving members stay as learners, so they keep their replicas. */
+static int force(const cnk_nodes *n, const cnk_unclean_question *q, const cnk_unclean_order *o, cnk_replica_forced f) {
+    cnk_replica *r = cnk_nodes_replica(n, o->stream);
+    if (!r || cnk_replica_is_vacant(r) || cnk_wal_stream_state(cnk_replica_stream(r))->last_index != o->last_index)
+        return CHRONIK_EAGAIN;
+    const cnk_replica_config *now = cnk_replica_config_of(r);
+    for (const cnk_voter *v = q->survivors.voter; v < q->survivors.voter + q->survivors.count; v++)
+        if (v->node != o->node &&
+            (cnk_unclean_set_find(&now->new_, v) >= 0 || cnk_unclean_set_find(&now->old, v) >= 0 ||
+             cnk_unclean_set_find(&now->learners, v) >= 0))
+            cnk_unclean_set_add(&f.learners, v);
+    f.term = o->term;
+    return cnk_replica_force(r, &f);
+}
+
+/* Only the metadata's leader does it. */
+static int propose(const cnk_nodes *n, const cnk_meta_command *command) {
+    const cnk_publisher *pub = n->broker->publisher;
+    uint64_t index;
+    const int rc = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), command, &index);
+    return rc == CHRONIK_ENOTCONTROLLER ? CHRONIK_EAGAIN : rc;
+}
+
+static int dismiss(const cnk_nodes *n, const cnk_unclean_question *q, cnk_reader r) {
+    const cnk_voters lost = cnk_unclean_set_read(&r);
+    cnk_unclean_order o = {0};
+    cnk_meta_command command;
+    const bool forced = read_order(&r, &o);
+    if (r.error != 0 || (forced && o.stream != CNK_META_STREAM)) return CHRONIK_EPROTO;
+    if (forced ? o.node != n->broker->options.node_id : cnk_nodes_head(n)->dismissed.id == q->id) return 0;
+    cnk_meta_command_init(&command);
+    cnk_meta_command_dismiss(&command, cnk_nodes_head(n), q->id, &lost);
+    const int rc = forced ? force(n, q, &o, (cnk_replica_forced){.command = &command.bytes}) : propose(n, &command);
+    cnk_meta_command_free(&command);
+    if (rc == 0 && forced)
+        cnk_shard_notice(cnk_nodes_shard(n), CHRONIK_ENOTENOUGHREPLICAS,
+                         "recovery: the metadata goes on from this node's replica");
+    return rc;
+}
+
+/* An empty partition needs a survivor among its nodes. That one takes the first one's place. False: it has one. */
+static bool place(const cnk_nodes *n, const cnk_unclean_order *o, cnk_meta_command *command) {
+    int32_t number = 0;
+    const cnk_meta_topic *topic = cnk_nodes_topic(cnk_nodes_head(n), o->stream, &number);
+    if (topic == NULL) return false;
+    cnk_meta_list to = {.count = topic->partitions[number].replica_count};
+    memcpy(to.node, topic->partitions[number].replicas, sizeof to.node);
+    if (cnk_meta_list_has(&to, o->node)) return false;
+    cnk_meta_move move = cnk_meta_move_begin(topic, number);
+    to.node[0] = o->node;
+    move.previous.count = move.stayed.count = 0;
+    cnk_meta_command_target(command, &topic->id, &to, &move);
+    return true;
+}
+
+static int begin_empty(cnk_partition *p, const cnk_meta_topic *topic, const cnk_unclean_order *o) {
+    const int64_t offset = (int64_t)p->shard->image->dismissed.recoveries << EMPTY_OFFSET_BITS;
+    if (p->replica || !p->fresh || cnk_partition_founds(p)) return CHRONIK_EAGAIN;
+    int rc = cnk_copy_forget(p);
+    if (rc == 0)
+        rc = cnk_replica_create_empty(p->shard->replicas, p->stream, o->term, offset,
+                                      p->shard->broker->hooks->partition_events, p, &p->replica);
+    if (rc != 0) return rc;
+    p->fresh = false;
+    cnk_shard_notice(p->shard, CHRONIK_ENOTENOUGHREPLICAS,
+                     "recovery: partition %d of topic %s begins empty, at offset %lld", (int)p->number, topic->name,
+                     (long long)offset);
+    return 0;
+}
+
+/* Nobody outside keeps offsets of internal topics, so these leave none out. */
+static int recover_partition(const cnk_nodes *n, const cnk_unclean_question *q, const cnk_unclean_order *o) {
+    cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), o->stream);
+    const cnk_meta_topic *topic = p && !p->gone ? cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id) : NULL;
+    if (topic == NULL) return CHRONIK_EAGAIN;
+    if (o->last_index == 0) return begin_empty(p, topic, o);
+    const int32_t offsets = topic->internal || BROKER_BUG(NO_GAP) ? 0 : CNK_BACKUP_LEAP;
+    const int rc = force(n, q, o, (cnk_replica_forced){.offsets = offsets});
+    if (rc == 0)
+        cnk_shard_notice(
+            p->shard, CHRONIK_ENOTENOUGHREPLICAS,
+            "recovery: partition %d of topic %s goes on from this node's replica, which ends at offset %lld",
+            (int)p->number, topic->name, (long long)(cnk_log_end(cnk_replica_log(p->replica)) - offsets));
+    return rc;
+}
+
+static int recover_partitions(const cnk_nodes *n, const cnk_unclean_question *q, cnk_reader r) {
+    const int32_t self = n->broker->options.node_id;
+    cnk_meta_command command;
+    bool placed = false;
+    int rc = 0;
+    cnk_meta_command_init(&command);
+    for (cnk_unclean_order o; rc == 0 && read_order(&r, &o);) {
+        if (o.last_index == 0 && cnk_broker_controller(n->broker) == self) placed |= place(n, &o, &command);
+        if (o.node == self) rc = recover_partition(n, q, &o);
+        if (rc == CHRONIK_EAGAIN) rc = 0;
+    }
+    if (rc == 0 && placed) rc = propose(n, &command);
+    cnk_meta_command_free(&command);
+    return r.error ? CHRONIK_EPROTO : rc;
+}
+
+/* ---- questions ------------------------------------------------------------------------------------------------------ */
+
+static int carry_out(cnk_nodes *n, const cnk_unclean_question *q, cnk_reader body, cnk_writer *answer) {
+    switch (q->step) {
+    case CNK_UNCLEAN_CLAIM: cnk_write_uuid(answer, &n->broker->options.directory_id); return 0;
+    case CNK_UNCLEAN_SURVEY: cnk_survey_write(n, q, answer); return cnk_hanging_write_open(n, answer);
+    case CNK_UNCLEAN_DISMISS: return dismiss(n, q, body);
+    case CNK_UNCLEAN_FORCE: return recover_partitions(n, q, body);
+    case CNK_UNCLEAN_KNOWN: cnk_hanging_write_known(n, answer); return 0;
+    case CNK_UNCLEAN_ABORT: return cnk_hanging_abort(n, body, answer);
+    default: return CHRONIK_EUNSUPPORTED;
+    }
+}
+
+int cnk_unclean_answer(cnk_nodes *n, cnk_reader r, cnk_writer *answer) {
+    const int32_t self = n->broker->options.node_id;
+    const cnk_unclean_question q = read_question(&r);
+    if (r.error != 0 || (q.id == 0 && q.step > CNK_UNCLEAN_SURVEY)) return CHRONIK_EPROTO;
+    if (cnk_nodes_shard(n)->fenced) return refuse(answer, CHRONIK_EINVAL, self, "is fenced. Its log says why");
+    int rc = check_nodes(n, &q, answer);
+    if (rc != 0) return rc;
+    if (q.id != 0 && q.step == CNK_UNCLEAN_CLAIM) n->controller->unclean.claim = q.id;
+    if (q.id != 0 && q.id != n->controller->unclean.claim)
+        return refuse(answer, CHRONIK_EBUSY, self,
+                      "has restarted, or takes part in another recovery. Run the command again");
+    rc = carry_out(n, &q, r, answer);
+    if (rc == 0 || rc == CHRONIK_EAGAIN) return answer->error;
+    answer->len = 0;
+    return rc != CHRONIK_ENOSPC
+               ? rc
+               : refuse(answer, rc, self, "has a full disk. Free some space there, and run the command again");
+}
+
+int cnk_unclean_asked(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
+    cnk_writer answer;
+    cnk_writer_growing(&answer, 0);
+    const int rc = cnk_unclean_answer(n, question, &answer);
+    cnk_cluster_answer(n->cluster, asked, rc, &answer);
+    cnk_writer_free(&answer);
+    return 0;
+}

@@ -1,0 +1,196 @@
+/* Copies the data directory to the object store (lib/backup), a job for each copy. Shard 0 begins them.
+ *
+ * Owner: shard 0's thread; `backup` is the job's while one is under way. */
+#include <stdio.h>
+#include <time.h>
+
+#include "backup/backup.h"
+#include "base/mem.h"
+#include "housekeeping/backup.h"
+#include "housekeeping/op_backup.h"
+
+enum { SOON_MS = 50 };
+
+struct cnk_copier {
+    cnk_shard *shard;
+    cnk_deadline deadline;
+    chronik_job job;
+    cnk_backup *backup;
+    atomic_bool stopping;
+    atomic_llong done_ms; /* when the moment was of which there is a copy; wall clock; 0: there is none */
+    int64_t begun_ms;
+    int code;
+    chronik_error error;
+    cnk_uuid cluster_id;
+    bool single;  /* the node was in no cluster when this copy began */
+    bool claimed; /* the store's owner has been checked for this copy */
+    bool busy;
+    bool again;                                 /* somebody has asked for one of a later moment */
+    bool told;                                  /* that it fails */
+    char why[sizeof((chronik_error *)0)->text]; /* the last try failed; "": it did not */
+};
+
+static void on_due(cnk_deadline *deadline);
+
+int cnk_copier_new(cnk_broker *broker) {
+    const cnk_broker_options *o = &broker->options;
+    cnk_copier *c = NULL;
+    if (o->store == NULL || o->backup_ms == 0 || o->tier == NULL) return 0;
+    const cnk_backup_options options = {.io = broker->io,
+                                        .wal = broker->wal,
+                                        .tier = o->tier,
+                                        .wal_dir = o->wal_dir,
+                                        .identity = o->identity,
+                                        .store = o->store,
+                                        .store_self = o->store_self,
+                                        .directory_id = o->directory_id,
+                                        .recoveries = o->recoveries};
+    c = cnk_calloc(1, sizeof *c);
+    if (c == NULL || cnk_backup_new(&options, &c->backup) != 0) {
+        cnk_free(c);
+        return CHRONIK_ENOMEM;
+    }
+    c->shard = &broker->shards[0];
+    c->deadline.fire = on_due;
+    broker->copier = c;
+    return 0;
+}
+
+void cnk_copier_free(cnk_broker *broker) {
+    if (broker->copier == NULL) return;
+    cnk_backup_free(broker->copier->backup);
+    cnk_free(broker->copier);
+    broker->copier = NULL;
+}
+
+static void due_in(cnk_copier *c, int64_t ms) {
+    cnk_shard *shard = c->shard;
+    if (shard->stopping || shard->fenced || c->busy || c->deadline.slot != 0) return;
+    if (cnk_shard_deadline_set(shard, &c->deadline, cnk_shard_now_ns(shard) + (uint64_t)ms * UINT64_C(1000000)) != 0)
+        cnk_shard_retry_later(shard);
+}
+
+/* At the first start after a recovery. The batches that leave out offsets show it, and are not committed yet. */
+static void tell_topic(cnk_broker *broker, const cnk_meta_topic *topic) {
+    int64_t offsets = 0, newest_ms = -1, at;
+    char when[64] = "";
+    bool leaps = false;
+    struct tm utc;
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        const uint64_t stream = topic->partitions[i].stream;
+        const cnk_partition *p = cnk_shard_partition(cnk_shard_owner(broker, stream), stream);
+        const cnk_log *log = p && p->replica ? cnk_replica_log(p->replica) : NULL;
+        if (!log) continue;
+        leaps |= cnk_log_end(log) - cnk_log_high_watermark(log) >= CNK_BACKUP_LEAP;
+        offsets += cnk_log_high_watermark(log) - cnk_log_start(log);
+        if (cnk_log_max_timestamp(log, &at) > newest_ms) newest_ms = cnk_log_max_timestamp(log, &at);
+    }
+    if (!leaps) return;
+    const time_t seconds = (time_t)(newest_ms / 1000);
+    if (newest_ms >= 0 && gmtime_r(&seconds, &utc))
+        strftime(when, sizeof when, ", the newest record of %Y-%m-%d %H:%M:%S UTC", &utc);
+    cnk_shard_notice(&broker->shards[0], 0, "recovered topic %s: %d partitions, %lld offsets%s", topic->name,
+                     (int)topic->partition_count, (long long)offsets, when);
+}
+
+/* A new node must soon have a copy: until then its store has an owner, and nothing to recover. With segments it waits until these are
+ * checked, or the copy would have all of their packs. */
+static int64_t first_copy_ms(const cnk_broker *broker) {
+    char key[CNK_TIER_KEY_BYTES];
+    const int64_t ms = broker->options.backup_ms;
+    return ms < SOON_MS || cnk_tier_segment_key(broker->options.tier, 0, key) ? ms : SOON_MS;
+}
+
+void cnk_copier_start(cnk_broker *broker) {
+    const cnk_meta_image *image = broker->shards[0].image;
+    for (size_t t = 0; t < image->topic_count && broker->options.recoveries > 0; t++)
+        tell_topic(broker, image->by_name[t]);
+    if (broker->copier) due_in(broker->copier, first_copy_ms(broker));
+}
+
+void cnk_copier_stop(cnk_broker *broker) {
+    if (broker->copier) atomic_store(&broker->copier->stopping, true);
+}
+
+int64_t cnk_broker_copied_ms(const cnk_broker *broker) {
+    return broker->copier ? atomic_load_explicit(&broker->copier->done_ms, memory_order_relaxed) : 0;
+}
+
+/* ---- copies ----------------------------------------------------------------------------------------------------------- */
+
+bool cnk_broker_copy_now(cnk_broker *broker) {
+    cnk_copier *c = broker->copier;
+    if (c == NULL) return false;
+    c->again = c->busy;
+    c->why[0] = '\0';
+    if (c->busy) return true;
+    cnk_shard_deadline_clear(c->shard, &c->deadline);
+    on_due(&c->deadline);
+    return true;
+}
+
+const char *cnk_broker_copy_failure(const cnk_broker *broker) { return broker->copier ? broker->copier->why : ""; }
+
+bool cnk_copier_busy(const cnk_broker *broker) { return broker->copier && broker->copier->busy; }
+
+static int64_t step(chronik_job *job) {
+    cnk_copier *c = CNK_CONTAINER(job, cnk_copier, job);
+    if (atomic_load(&c->stopping)) {
+        c->code = CHRONIK_ESHUTDOWN;
+        cnk_backup_abandon(c->backup);
+        return CHRONIK_JOB_DONE;
+    }
+    if (!c->claimed) {
+        const cnk_broker_options *o = &c->shard->broker->options;
+        const cnk_uuid *single = c->single ? &o->directory_id : NULL;
+        c->code = cnk_backup_claim(o->store, o->store_self, &c->cluster_id, single, o->tier, &c->error, NULL);
+        if (c->code) return CHRONIK_JOB_DONE;
+        c->claimed = true;
+    }
+    c->code = cnk_backup_step(c->backup, c->begun_ms, &c->error);
+    return c->code > 0 ? 0 : CHRONIK_JOB_DONE;
+}
+
+static void done(chronik_job *job) {
+    cnk_copier *c = CNK_CONTAINER(job, cnk_copier, job);
+    cnk_shard *shard = c->shard;
+    const bool hurry = c->code == CHRONIK_EAGAIN && !c->error.text[0]; /* it was no moment for a copy */
+    c->why[0] = '\0';
+    if (c->code < 0 && !hurry)
+        snprintf(c->why, sizeof c->why, "%s", c->error.text[0] ? c->error.text : chronik_strerror(c->code));
+    if (c->why[0] && !shard->stopping) cnk_tier_upload_failed(shard->broker->options.tier);
+    /* Records that this node acknowledged from now on would be lost. */
+    if (c->code == CHRONIK_EFENCED && !shard->stopping) cnk_wal_fence(shard->broker->wal, &c->error);
+    if (c->code == 0) {
+        atomic_store(&c->done_ms, c->begun_ms);
+        c->told = false;
+    } else if (!hurry && !shard->stopping && !c->told) {
+        c->told = true;
+        cnk_shard_notice(shard, CHRONIK_EIO, "the data directory could not be copied to the object store: %s", c->why);
+    }
+    c->busy = false;
+    const int64_t ms = shard->broker->options.backup_ms;
+    const bool soon = (hurry || c->again) && ms > SOON_MS;
+    c->again &= hurry;
+    due_in(c, soon ? SOON_MS : ms);
+    cnk_shard_release(shard);
+}
+
+static void on_due(cnk_deadline *deadline) {
+    cnk_copier *c = CNK_CONTAINER(deadline, cnk_copier, deadline);
+    const chronik_io *io = c->shard->broker->io;
+    if (c->shard->stopping || c->shard->fenced) return;
+    c->cluster_id = c->shard->image->cluster_id;
+    if (cnk_uuid_is_zero(&c->cluster_id)) { /* the node has no metadata yet */
+        due_in(c, SOON_MS);
+        return;
+    }
+    c->single = c->shard->broker->nodes == NULL;
+    c->claimed = false;
+    c->begun_ms = cnk_shard_wall_ms(c->shard);
+    c->error = (chronik_error)CHRONIK_ERROR_INIT;
+    c->job = (chronik_job){.loop = c->shard->loop, .step = step, .done = done};
+    c->busy = true;
+    cnk_shard_hold(c->shard);
+    io->jobs_ops->submit(io->jobs, CHRONIK_LANE_REMOTE, &c->job);
+}

@@ -1,0 +1,14 @@
+/* Schedules backups of the data directory to the object store. */
+#ifndef CNK_HOUSEKEEPING_BACKUP_H
+#define CNK_HOUSEKEEPING_BACKUP_H
+
+#include "shard/shard.h"
+
+typedef struct cnk_copier cnk_copier;
+int cnk_copier_new(cnk_broker *broker); /* none, where nothing is copied */
+void cnk_copier_free(cnk_broker *broker);
+void cnk_copier_start(cnk_broker *broker);      /* again: nothing, but where there was no memory */
+void cnk_copier_stop(cnk_broker *broker);       /* any thread */
+bool cnk_copier_busy(const cnk_broker *broker); /* shard 0's thread: a copy is under way */
+
+#endif

@@ -1,0 +1,13 @@
+/* Backups of the data directory: their state, and one on request. */
+#ifndef CNK_HOUSEKEEPING_OP_BACKUP_H
+#define CNK_HOUSEKEEPING_OP_BACKUP_H
+
+#include "shard/context.h"
+
+/* There is a copy of the data directory as it was then; wall clock; 0: none by this process. Any thread. */
+int64_t cnk_broker_copied_ms(const cnk_broker *broker);
+/* Makes one of this moment or a later one. Shard 0's thread. False: it is not copied at all. */
+bool cnk_broker_copy_now(cnk_broker *broker);
+const char *cnk_broker_copy_failure(const cnk_broker *broker); /* of the last try; "": none. Shard 0's thread */
+
+#endif

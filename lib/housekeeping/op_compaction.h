@@ -1,0 +1,11 @@
+/* Compaction on request. */
+#ifndef CNK_HOUSEKEEPING_OP_COMPACTION_H
+#define CNK_HOUSEKEEPING_OP_COMPACTION_H
+
+#include "shard/context.h"
+
+/* Compacts all that there is, as soon as can be, also what has not left the write-ahead log. Any thread, while the broker runs. */
+void cnk_compaction_now(cnk_shard *shard);
+bool cnk_compaction_is_done(const cnk_shard *shard); /* all that was asked for before; any thread */
+
+#endif

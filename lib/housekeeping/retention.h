@@ -1,0 +1,16 @@
+/* Deletes records by age and by log size. For the shard's thread. */
+#ifndef CNK_HOUSEKEEPING_RETENTION_H
+#define CNK_HOUSEKEEPING_RETENTION_H
+
+#include "shard/shard.h"
+
+typedef struct cnk_retention cnk_retention;
+int cnk_retention_new(cnk_shard *shard);
+void cnk_retention_free(cnk_shard *shard);
+void cnk_retention_start(cnk_shard *shard);
+void cnk_retention_changed(cnk_shard *shard, const cnk_meta_topic *topic); /* its options may have */
+void cnk_retention_added(cnk_shard *shard, const cnk_meta_topic *topic);
+void cnk_retention_led(cnk_partition *p); /* it leads now */
+void cnk_retention_soon(cnk_shard *shard);
+
+#endif

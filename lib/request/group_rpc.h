@@ -1,0 +1,10 @@
+/* Describes this node's consumer groups to other nodes. For shard 0's thread. */
+#ifndef CNK_REQUEST_GROUP_RPC_H
+#define CNK_REQUEST_GROUP_RPC_H
+
+#include "shard/peers.h"
+
+/* Another node's request, which remote.c passes on. */
+int cnk_group_asked(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
+
+#endif

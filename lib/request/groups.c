@@ -1,0 +1,104 @@
+/* Calls for consumer groups. A topic never gets the offsets of a deleted topic with the same name.
+ *
+ * Reading offsets: the caller's shard looks up in its image which topic has the name now. Only offsets of that topic
+ * are returned. Offsets of an earlier topic may still be stored, after a crash or if the log had no room for their
+ * deletion.
+ *
+ * Committing offsets: the caller's shard may not know yet that a topic is deleted. The coordinator's shard refuses such
+ * a commit, so it cannot replace offsets of the new topic. The client asks again.
+ *
+ * Owner of an operation: the caller's shard. */
+#include "request/coordinators.h"
+#include "request/op_groups.h"
+#include "request/txn_verify.h"
+
+static bool outdated(const cnk_shard *owner, const cnk_coordinator_trip *trip);
+static void over(cnk_coordinator_trip *trip);
+static void claim(cnk_partition *p, cnk_coordinator_trip *trip);
+static void ids_fill(const cnk_shard *shard, cnk_group_request *call);
+static void offsets_sift(const cnk_shard *shard, cnk_group_request *call);
+
+int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
+    cnk_coord_call *head = &op->call.head;
+    if (shard->stopping) return CHRONIK_ESHUTDOWN;
+    /* A heartbeat is answered as by Kafka: no session ends while the coordinator loads. */
+    head->while_loading = head->kind == CNK_GROUP_HEARTBEAT ? 0 : CHRONIK_ECOORDINATORLOADING;
+    head->current = shard->broker->nodes && head->kind == CNK_GROUP_OFFSET_FETCH;
+    op->image_version = shard->image->version;
+    op->trip.call = head;
+    op->trip.outdated = outdated;
+    op->trip.over = over;
+    op->trip.first = op->claim.transactional_id.p ? claim : NULL;
+    if (!cnk_coordinator_find(shard, CNK_COORD_GROUPS_TOPIC, op->partition, &op->trip)) return CNK_DONE;
+    if (head->kind == CNK_GROUP_OFFSET_FETCH && !op->call.all_topics) ids_fill(shard, &op->call);
+    cnk_coordinator_ask(&op->trip);
+    return CNK_PENDING;
+}
+
+static void claimed(cnk_claimant *claimant, int code) {
+    cnk_coordinator_trip *trip = &CNK_CONTAINER(claimant, cnk_group_call, claimant)->trip;
+    if (code == CNK_CLAIM_ANEW)
+        claim(cnk_shard_partition(cnk_shard_owner(trip->home->broker, trip->stream), trip->stream), trip);
+    else
+        cnk_coordinator_go_on(trip, code);
+}
+
+static void claim(cnk_partition *p, cnk_coordinator_trip *trip) {
+    cnk_group_call *op = CNK_CONTAINER(trip, cnk_group_call, trip);
+    op->claimant.run = claimed;
+    if (cnk_claim_joins(p, op->claim.producer_id, op->claim.producer_epoch, &op->claimant)) return;
+    const int rc = cnk_claim_begin(p, &op->claim, &op->claimant);
+    if (rc != 0) claimed(&op->claimant, rc);
+}
+
+void cnk_broker_group_cancel(cnk_group_call *op) { cnk_coordinator_cancel(&op->trip); }
+
+void cnk_broker_group_end(cnk_group_call *op) { cnk_arena_free(&op->call.head.arena); }
+
+int32_t cnk_broker_group_partitions(cnk_shard *shard) {
+    const cnk_meta_topic *topic =
+        cnk_meta_topic_by_name(shard->image, CNK_COORD_GROUPS_TOPIC, sizeof CNK_COORD_GROUPS_TOPIC - 1);
+    return topic ? topic->partition_count : 0;
+}
+
+static void over(cnk_coordinator_trip *trip) {
+    cnk_group_call *op = CNK_CONTAINER(trip, cnk_group_call, trip);
+    if (op->call.head.kind == CNK_GROUP_OFFSET_FETCH && op->call.all_topics && op->call.head.error == 0)
+        offsets_sift(trip->home, &op->call);
+    op->done(op);
+}
+
+static void ids_fill(const cnk_shard *shard, cnk_group_request *call) {
+    for (size_t i = 0; i < call->topic_count; i++) {
+        cnk_coord_topic *t = &call->topics[i];
+        if (!cnk_uuid_is_zero(&t->id) || BROKER_BUG(RESUME)) continue;
+        const cnk_meta_topic *now = cnk_meta_topic_by_name(shard->image, t->name.p, t->name.len);
+        if (now) t->id = now->id;
+    }
+}
+
+/* Of all that a group has: topics that are there get their ids, and keep what is theirs. */
+static void offsets_sift(const cnk_shard *shard, cnk_group_request *call) {
+    size_t topics = 0;
+    ids_fill(shard, call);
+    for (size_t i = 0; i < call->topic_count; i++) {
+        cnk_coord_topic *t = &call->topics[i];
+        size_t offsets = 0;
+        for (size_t n = 0; n < t->offset_count; n++)
+            if (!cnk_coord_other_topic(&t->id, &t->offsets[n].topic_id)) t->offsets[offsets++] = t->offsets[n];
+        t->offset_count = offsets;
+        if (offsets > 0) call->topics[topics++] = *t;
+    }
+    call->topic_count = topics;
+}
+
+/* Is it a commit for a topic that the caller's shard knows still, and this one knows to be gone? */
+static bool outdated(const cnk_shard *owner, const cnk_coordinator_trip *trip) {
+    const cnk_group_call *op = CNK_CONTAINER(trip, cnk_group_call, trip);
+    if (op->call.head.kind != CNK_GROUP_OFFSET_COMMIT || op->image_version >= owner->image->version) return false;
+    for (size_t i = 0; i < op->call.topic_count; i++) {
+        const cnk_uuid *id = &op->call.topics[i].id;
+        if (!cnk_uuid_is_zero(id) && !cnk_meta_topic_by_id(owner->image, id)) return true;
+    }
+    return false;
+}

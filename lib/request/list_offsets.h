@@ -1,0 +1,9 @@
+/* Resumes the ListOffsets requests that wait for a confirmed leader. For the shard's thread. */
+#ifndef CNK_REQUEST_LIST_OFFSETS_H
+#define CNK_REQUEST_LIST_OFFSETS_H
+
+#include "shard/shard.h"
+
+void cnk_list_offsets_retry(cnk_partition *p);
+
+#endif

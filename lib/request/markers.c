@@ -1,0 +1,319 @@
+/* Writes the markers that end a transaction into its partitions, for the coordinator.
+ *
+ *   coordinator's shard: mark ──one message for each partition──► owner: propose ─┬─ appended ──► waiting (by index) ──committed──┐
+ *        ▲                                                                        └─ not now ───► retried with the next chance    │
+ *        └─────────────────────────────────── the last one that comes home ends it ◄─────────────────────────────────────────────┘
+ *
+ * A marker is retried for as long as it takes: while it is missing, readers of committed records wait. Where the partition is gone, or has a
+ * newer epoch of the producer and no open transaction of it, there is nothing to end. With an open one the refusal is ETXNSTATE: the
+ * coordinator must not complete its transaction, and tries again. Markers may be repeated (log/transactions.c), so nothing is remembered here: after
+ * a crash the coordinator sends them again.
+ *
+ * In a cluster only current metadata can say that a partition is gone (current.c). A partition without a leader, or one that has left
+ * this node, is still there. A node that is asked by another one writes the marker or refuses it, and never keeps it for later: by then
+ * a repeated one may have been written, and the producer's next transaction be open.
+ *
+ * Owner of the whole: the coordinator's shard. Of each marker: the partition's, until it comes home. */
+#include "base/assert.h"
+#include "base/mem.h"
+#include "cluster/cluster.h"
+#include "request/coordinators.h"
+#include "request/markers.h"
+#include "request/op_txns.h"
+#include "request/produce.h"
+#include "request/txn_verify.h"
+#include "shard/read_index.h"
+#include "shard/rpc_client.h"
+
+typedef struct mark {
+    cnk_coord_marks *all;
+    chronik_post post;
+    cnk_list node; /* in p->markers.waiting, or in shard->markers.later */
+    cnk_shard *owner;
+    uint64_t stream, index;
+    size_t which; /* of the partitions that were asked for */
+    int code;
+    cnk_text topic; /* where another node may lead it; else p is NULL */
+    int32_t partition;
+    uint64_t missing; /* since when the metadata lacks it, for cnk_nodes_current */
+    cnk_cluster_call call;
+} mark;
+
+struct cnk_coord_marks {
+    cnk_shard *home;
+    cnk_marker marker;
+    void (*done)(void *arg, int code); /* NULL: nobody waits for it any more */
+    void *arg;
+    int code;
+    int *codes; /* NULL; or of each partition */
+    size_t open, count;
+    chronik_post post; /* of one without partitions */
+    mark marks[];      /* then their topics' names */
+};
+
+static void run_at_owner(chronik_post *post);
+static void run_at_home(chronik_post *post);
+
+/* Never inside the starting call. */
+static void send(cnk_shard *from, cnk_shard *to, chronik_post *post) {
+    if (from == to)
+        to->loop->ops->defer(to->loop->self, post);
+    else
+        to->loop->ops->post(to->loop->self, post);
+}
+
+static const cnk_meta_partition *find(const cnk_shard *shard, cnk_text name, int32_t partition) {
+    const cnk_meta_topic *topic = cnk_meta_topic_by_name(shard->image, name.p, name.len);
+    return topic && partition >= 0 && partition < topic->partition_count ? &topic->partitions[partition] : NULL;
+}
+
+/* ---- the coordinator's shard ------------------------------------------------------------------------------------ */
+
+static void end_if_all(cnk_coord_marks *all) {
+    cnk_shard *home = all->home;
+    if (all->open > 0) return;
+    for (const mark *m = all->marks; m < all->marks + all->count && all->codes; m++)
+        all->codes[m->which] = m->code == CHRONIK_ETXNSTATE ? CHRONIK_EPRODUCEREPOCH : m->code; /* as Kafka answers */
+    if (all->done) all->done(all->arg, all->code);
+    cnk_free(all);
+    cnk_shard_release(home);
+}
+
+static void run_none(chronik_post *post) { end_if_all(CNK_CONTAINER(post, cnk_coord_marks, post)); }
+
+int cnk_markers_send(cnk_shard *shard, const cnk_marker *marker, const cnk_txn_partition *partitions, size_t count,
+                     void (*done)(void *arg, int code), void *arg, cnk_coord_marks **ret_marks) {
+    const bool cluster = shard->broker->nodes != NULL;
+    size_t name_bytes = 0;
+    for (size_t i = 0; i < count && cluster; i++) name_bytes += partitions[i].topic.len;
+    cnk_coord_marks *all = cnk_calloc(1, sizeof *all + count * sizeof(mark) + name_bytes);
+    if (all == NULL) return CHRONIK_ENOMEM;
+    char *names = (char *)&all->marks[count];
+    *all = (cnk_coord_marks){.home = shard, .marker = *marker, .done = done, .arg = arg, .post.run = run_none};
+    cnk_shard_hold(shard);
+    for (size_t i = 0; i < count; i++) {
+        const cnk_txn_partition *p = &partitions[i];
+        const cnk_meta_partition *found = find(shard, p->topic, p->partition);
+        if (found == NULL && (!cluster || p->topic.len == 0)) continue; /* deleted */
+        mark *m = &all->marks[all->open++];
+        m->all = all;
+        m->which = i;
+        m->stream = found ? found->stream : 0;
+        m->owner = cnk_shard_owner(shard->broker, m->stream);
+        m->post.run = run_at_owner;
+        cnk_list_init(&m->node);
+        if (!cluster) continue;
+        m->topic = (cnk_text){memcpy(names, p->topic.p, p->topic.len), p->topic.len};
+        m->partition = p->partition;
+        names += p->topic.len;
+    }
+    const size_t open = all->count = all->open; /* `all` may end with the last of them, but not in here */
+    for (size_t i = 0; i < open; i++) send(shard, all->marks[i].owner, &all->marks[i].post);
+    if (open == 0) send(shard, shard, &all->post);
+    *ret_marks = all;
+    return 0;
+}
+
+int cnk_marker_write_here(cnk_shard *shard, const cnk_marker *marker, uint64_t stream,
+                          void (*done)(void *arg, int code), void *arg) {
+    const cnk_partition *p = cnk_shard_partition(shard, stream);
+    if (p == NULL || p->replica == NULL || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER)
+        return CHRONIK_ENOTLEADER;
+    cnk_coord_marks *all = cnk_calloc(1, sizeof *all + sizeof(mark));
+    if (all == NULL) return CHRONIK_ENOMEM;
+    *all = (cnk_coord_marks){.home = shard, .marker = *marker, .done = done, .arg = arg, .open = 1, .count = 1};
+    all->marks[0] = (mark){.all = all, .stream = stream, .owner = shard, .post.run = run_at_owner};
+    cnk_list_init(&all->marks[0].node);
+    cnk_shard_hold(shard);
+    send(shard, shard, &all->marks[0].post);
+    return 0;
+}
+
+void cnk_markers_forget(cnk_coord_marks *all) {
+    all->done = NULL;
+    all->codes = NULL;
+}
+
+static void written(void *arg, int code) {
+    cnk_write_marker *op = arg;
+    (void)code;
+    op->marks = NULL;
+    op->done(op);
+}
+
+int cnk_broker_write_marker(cnk_shard *shard, cnk_write_marker *op) {
+    if (shard->stopping) return CHRONIK_ESHUTDOWN;
+    for (size_t i = 0; i < op->count; i++) op->errors[i] = CHRONIK_EUNKNOWNTOPIC;
+    const int rc = cnk_markers_send(shard, &op->marker, op->partitions, op->count, written, op, &op->marks);
+    if (rc != 0) return rc;
+    op->marks->codes = op->errors;
+    return CNK_PENDING;
+}
+
+void cnk_broker_write_marker_cancel(cnk_write_marker *op) {
+    if (op->marks == NULL) return;
+    cnk_markers_forget(op->marks);
+    for (size_t i = 0; i < op->count; i++) op->errors[i] = CHRONIK_ECANCELED;
+    written(op, 0);
+}
+
+static void run_at_home(chronik_post *post) {
+    cnk_coord_marks *all = CNK_CONTAINER(post, mark, post)->all;
+    all->open--;
+    end_if_all(all);
+}
+
+/* ---- the partition's shard -------------------------------------------------------------------------------------- */
+
+static void go_home(mark *m, int code) {
+    const bool nothing_to_end = code == CHRONIK_EUNKNOWNTOPIC || code == CHRONIK_EPRODUCEREPOCH;
+    cnk_list_remove(&m->node);
+    m->code = code;
+    if (code != 0 && !nothing_to_end) __atomic_store_n(&m->all->code, code, __ATOMIC_RELAXED); /* any of them will do */
+    m->post.run = run_at_home;
+    send(m->owner, m->all->home, &m->post);
+}
+
+/* By index; nearly always the last. */
+static void wait_for_commit(cnk_partition *p, mark *m) {
+    cnk_list *before = p->markers.waiting.prev;
+    while (before != &p->markers.waiting && CNK_CONTAINER(before, mark, node)->index > m->index) before = before->prev;
+    cnk_list_push_front(before, &m->node);
+}
+
+int cnk_marker_propose(cnk_partition *p, const cnk_marker *marker, cnk_replica_place *place) {
+    if (!BROKER_BUG(CLAIM_STALE)) {
+        cnk_claims_void(p, marker->producer_id);
+        cnk_produce_unclaim(p, marker->producer_id);
+    }
+    if (p->coordinator) return cnk_coordinator_marker(p, marker, place);
+    return cnk_replica_propose_marker(p->replica, marker, cnk_shard_wall_ms(p->shard), place);
+}
+
+/* Not yet: the partition has no leader, or another one than was thought. */
+static void later(mark *m) {
+    if (m->owner->broker->nodes && m->topic.p == NULL) { /* the node that has asked tries again */
+        go_home(m, CHRONIK_ENOTLEADER);
+        return;
+    }
+    cnk_list_push_back(&m->owner->markers.later, &m->node);
+    cnk_shard_retry_later(m->owner);
+}
+
+static void afar_written(cnk_cluster_call *call, int code, cnk_reader answer) {
+    mark *m = CNK_CONTAINER(call, mark, call);
+    (void)answer;
+    if (m->owner->stopping)
+        go_home(m, CHRONIK_ESHUTDOWN);
+    else if (code == 0 || code == CHRONIK_EPRODUCEREPOCH || code == CHRONIK_ETXNSTATE ||
+             code == CHRONIK_ETXNCOORDINATOR)
+        go_home(m, code);
+    else
+        later(m);
+}
+
+/* False: this node leads the partition. */
+static bool send_afar(mark *m) {
+    const cnk_meta_partition *found = find(m->owner, m->topic, m->partition);
+    if (found == NULL) {
+        if (cnk_nodes_current(m->owner->broker, &m->missing))
+            go_home(m, CHRONIK_EUNKNOWNTOPIC);
+        else
+            later(m);
+        return true;
+    }
+    m->stream = found->stream;
+    const cnk_partition *p = cnk_shard_partition(m->owner, m->stream);
+    const cnk_replica_role role = p && p->replica ? cnk_replica_role_of(p->replica) : CNK_ROLE_FOLLOWER;
+    if (role == CNK_ROLE_LEADER || role == CNK_ROLE_ELECTED) return false;
+    const int32_t leader = cnk_leader_of(found->leader).id;
+    m->call.done = afar_written;
+    if (leader < 0 && BROKER_BUG(MARKER_DROPPED))
+        go_home(m, CHRONIK_EUNKNOWNTOPIC);
+    else if (!cnk_ask_marker(m->owner, m->stream, &m->all->marker, leader, &m->call))
+        later(m);
+    return true;
+}
+
+/* Once for each producer in a row, since the coordinator repeats the marker. */
+static void tell_refusal(cnk_partition *p, const cnk_marker *marker) {
+    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
+    if (topic == NULL || p->markers.refused == (uint64_t)marker->producer_id + 1) return;
+    p->markers.refused = (uint64_t)marker->producer_id + 1;
+    cnk_shard_notice(p->shard, CHRONIK_ETXNSTATE,
+                     "partition %d of topic %s refuses a marker of producer %lld in epoch %d, because a later "
+                     "transaction is open; if that stays open, see kafka-transactions.sh find-hanging",
+                     (int)p->number, topic->name, (long long)marker->producer_id, (int)marker->producer_epoch);
+}
+
+static void write_marker(mark *m) {
+    cnk_shard *shard = m->owner;
+    cnk_replica_place place = {0, -1, -1};
+    if (shard->stopping || (m->topic.p && m->all->done == NULL)) { /* the next coordinator sends its own */
+        go_home(m, CHRONIK_ESHUTDOWN);
+        return;
+    }
+    if (m->topic.p && send_afar(m)) return;
+    cnk_partition *p = cnk_shard_partition(shard, m->stream);
+    if (p == NULL || p->gone) {
+        go_home(m, shard->broker->nodes ? CHRONIK_ENOTLEADER : CHRONIK_EUNKNOWNTOPIC);
+        return;
+    }
+    /* It cannot be read now. Once it can, the transaction that is open there must not become part of the producer's next one. */
+    if (p->replica == NULL) {
+        later(m);
+        return;
+    }
+    const int rc = cnk_marker_propose(p, &m->all->marker, &place);
+    m->index = place.index;
+    if (rc == CHRONIK_EPRODUCEREPOCH &&
+        cnk_log_in_transaction(cnk_replica_log(p->replica), m->all->marker.producer_id)) {
+        tell_refusal(p, &m->all->marker);
+        go_home(m, CHRONIK_ETXNSTATE);
+    } else if (rc == CHRONIK_EPRODUCEREPOCH || rc == CHRONIK_ETXNCOORDINATOR || rc == CHRONIK_ESHUTDOWN ||
+               rc == CHRONIK_EFENCED) {
+        go_home(m, rc);
+    } else if (rc != 0 && rc != CHRONIK_EDUPLICATE) {
+        later(m);
+    } else if (m->index <= cnk_replica_commit_index(p->replica) || (rc != 0 && BROKER_BUG(REPEAT_EARLY))) {
+        go_home(m, 0);
+    } else {
+        wait_for_commit(p, m);
+    }
+}
+
+static void run_at_owner(chronik_post *post) { write_marker(CNK_CONTAINER(post, mark, post)); }
+
+bool cnk_markers_retry(cnk_shard *shard) {
+    cnk_list due; /* each once, also those that go back */
+    cnk_list_init(&due);
+    while (!cnk_list_empty(&shard->markers.later)) cnk_list_push_back(&due, cnk_list_pop_front(&shard->markers.later));
+    while (!cnk_list_empty(&due)) write_marker(CNK_CONTAINER(cnk_list_pop_front(&due), mark, node));
+    return !cnk_list_empty(&shard->markers.later);
+}
+
+void cnk_markers_committed(cnk_partition *p, uint64_t commit_index) {
+    while (!cnk_list_empty(&p->markers.waiting)) {
+        mark *m = CNK_CONTAINER(p->markers.waiting.next, mark, node);
+        if (m->index > commit_index) break;
+        go_home(m, 0);
+    }
+}
+
+void cnk_markers_truncated(cnk_partition *p, uint64_t last_index_kept) {
+    while (!cnk_list_empty(&p->markers.waiting)) {
+        mark *m = CNK_CONTAINER(p->markers.waiting.prev, mark, node);
+        if (m->index <= last_index_kept) break;
+        cnk_list_remove(&m->node);
+        later(m);
+    }
+}
+
+void cnk_markers_gone(cnk_partition *p, int code) {
+    while (!cnk_list_empty(&p->markers.waiting)) go_home(CNK_CONTAINER(p->markers.waiting.next, mark, node), code);
+}
+
+void cnk_markers_stop(cnk_shard *shard) {
+    while (!cnk_list_empty(&shard->markers.later))
+        go_home(CNK_CONTAINER(shard->markers.later.next, mark, node), CHRONIK_ESHUTDOWN);
+}

@@ -1,0 +1,101 @@
+/* Fetching records, and watching partitions for new ones. broker.h has the rules of all operations. */
+#ifndef CNK_REQUEST_OP_FETCH_H
+#define CNK_REQUEST_OP_FETCH_H
+
+#include "shard/context.h"
+
+/* ---- fetch ------------------------------------------------------------------------------------------------------ */
+
+typedef struct cnk_fetch cnk_fetch;
+
+typedef struct cnk_fetch_part {
+    /* asked */
+    cnk_route route;
+    int32_t leader_epoch; /* the client's current leader epoch; negative: none */
+    int64_t offset;
+    uint32_t bytes_max;
+    /* answered */
+    int error;
+    int64_t high_watermark, last_stable_offset, log_start_offset; /* -1: not known; also told with EOFFSETRANGE */
+    const struct iovec *slices; /* whole batches, the first of which may begin before the offset; until `_end` */
+    size_t slice_count;
+    uint32_t bytes; /* of all slices */
+    bool put_off; /* there seem to be batches, but the answer has none: it had no room, or they have moved. Ask again */
+    size_t aborted_count; /* read_committed: aborted transactions, by first offset */
+    const struct cnk_log_aborted *aborted;
+    /* the broker's */
+    uint32_t sub, slot;
+} cnk_fetch_part;
+
+typedef enum cnk_fetch_format { CNK_FETCH_AS_STORED, CNK_FETCH_FORMAT_0, CNK_FETCH_FORMAT_1 } cnk_fetch_format;
+
+struct cnk_fetch {
+    /* asked */
+    const cnk_context *context;
+    int32_t max_wait_ms;
+    uint32_t min_bytes, bytes_max;
+    bool read_committed;
+    bool any_replica; /* also where another node leads: what has been committed, as far as this one knows */
+    bool
+        exact_max; /* versions below 3: the batch that is served to make progress is cut to its partition's bytes_max */
+    bool watching; /* waits although it asks for nothing: cnk_broker_fetch_hurry may come */
+    bool no_zstd;  /* versions below 4: topics whose compression.type is zstd are refused (EUNSUPPORTEDCODEC) */
+    cnk_fetch_format format; /* versions below 4: what is answered are message sets (record/message_set.h) */
+    size_t first;            /* the part to start with; the next fetch of the same parts starts with `next` */
+    cnk_fetch_part *parts;
+    size_t part_count;
+    void (*done)(cnk_fetch *op);
+    void *arg;
+    /* answered */
+    size_t next;       /* the first part for which there was no room, or the second one */
+    uint64_t bytes;    /* of all parts */
+    uint64_t ended_ns; /* of the loop's clock, when it was done */
+    /* the broker's */
+    cnk_shard *shard;
+    struct cnk_fetch_state *state;
+};
+
+/* Long poll (K7): done with min_bytes, with any part's error, at max_wait_ms, or on cancel. */
+int cnk_broker_fetch(cnk_shard *shard, cnk_fetch *op);
+void cnk_broker_fetch_cancel(cnk_fetch *op);
+/* Done soon, with what there is, as if its time were over; one that is reading already goes on. Possibly from inside. */
+void cnk_broker_fetch_hurry(cnk_fetch *op);
+/* Gives the data back. Once, after CNK_DONE or `done`; the same thread. */
+void cnk_broker_fetch_end(cnk_fetch *op);
+bool cnk_shard_reads_wait(const cnk_shard *shard); /* its thread: fetches wait for the buffers of cold reads */
+
+/* ---- watching ---------------------------------------------------------------------------------------------------
+ * Who has read partitions to their ends is told when it is worth asking again (K8), so a fetch of few among many costs
+ * what the few cost. A watch is armed with what its holder has been told; it fires once, as soon as that is no longer so,
+ * or the partition is gone, or leads elsewhere; rarely for nothing. All on the watcher's shard's thread. */
+
+typedef struct cnk_watcher cnk_watcher;
+typedef struct cnk_watch cnk_watch;
+
+struct cnk_watcher {
+    cnk_shard *shard;
+    void (*news)(cnk_watcher *watcher); /* cnk_watch_next has some; never from inside a function of this section */
+    void (*off)(cnk_watch *watch);      /* after cnk_watch_disarm has said false: nobody touches it any more */
+    cnk_list fired, node;               /* the broker's */
+};
+
+struct cnk_watch { /* zeroed at first */
+    cnk_watcher *watcher;
+    cnk_list node; /* in the partition's watches, or the watcher's fired */
+    cnk_route route;
+    int64_t high_watermark, log_start;
+    chronik_post post, disarm_post;
+    enum { CNK_WATCH_IDLE, CNK_WATCH_ARMED, CNK_WATCH_FIRED, CNK_WATCH_DISARMING } state; /* the watcher's shard's */
+};
+
+void cnk_watcher_init(cnk_watcher *watcher, cnk_shard *shard, void (*news)(cnk_watcher *watcher),
+                      void (*off)(cnk_watch *watch));
+/* None of its watches is armed, fired or being disarmed. */
+void cnk_watcher_close(cnk_watcher *watcher);
+/* An idle watch, whose route says what is watched. False: there is no such partition. */
+bool cnk_watch_arm(cnk_watcher *watcher, cnk_watch *watch, int64_t high_watermark, int64_t log_start);
+cnk_watch *cnk_watch_next(cnk_watcher *watcher); /* one that has fired, and is idle now; NULL: none is left */
+/* True: it is idle now. False: it will be, and `off` says when. */
+bool cnk_watch_disarm(cnk_watch *watch);
+
+#endif

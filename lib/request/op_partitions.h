@@ -1,0 +1,82 @@
+/* Deleting records, and describing partitions. broker.h has the rules of all operations. */
+#ifndef CNK_REQUEST_OP_PARTITIONS_H
+#define CNK_REQUEST_OP_PARTITIONS_H
+
+#include "shard/context.h"
+
+/* ---- deleting records ------------------------------------------------------------------------------------------- */
+
+#define CNK_DELETE_TO_HIGH_WATERMARK INT64_C(-1)
+
+typedef struct cnk_delete_records cnk_delete_records;
+
+typedef struct cnk_delete_records_part {
+    /* asked */
+    cnk_route route;
+    int64_t offset; /* the first one that stays */
+    /* answered */
+    int error;
+    int64_t low_watermark; /* the log's start now; -1: none */
+    /* the broker's */
+    chronik_post post;
+    cnk_list node;
+    cnk_delete_records *op;
+    uint64_t rows;
+} cnk_delete_records_part;
+
+struct cnk_delete_records {
+    const cnk_context *context;
+    cnk_delete_records_part *parts;
+    size_t part_count;
+    void (*done)(cnk_delete_records *op);
+    void *arg;
+    cnk_op head;
+};
+
+/* Each part: done when the log's start is durable. EOFFSETRANGE (negative, or above the high watermark), EPOLICY (the
+ * topic's cleanup.policy has no delete), EINVALIDTOPIC (an internal one). There is no timeout and nothing to cancel: `done` comes with
+ * the next sync, or when the storage has failed. */
+int cnk_broker_delete_records(cnk_shard *shard, cnk_delete_records *op);
+
+/* ---- describing partitions -------------------------------------------------------------------------------------- */
+
+typedef struct cnk_describe cnk_describe;
+
+typedef struct cnk_describe_part {
+    /* asked */
+    cnk_route route;
+    /* answered */
+    int error;
+    uint64_t bytes;                           /* of its batches, in the WAL and in packs */
+    const struct cnk_log_producer *producers; /* where asked for; until `_end` */
+    size_t producer_count;
+    /* the broker's */
+    chronik_post post;
+    cnk_describe *op;
+} cnk_describe_part;
+
+struct cnk_describe {
+    const cnk_context *context;
+    bool producers; /* asked for */
+    cnk_describe_part *parts;
+    size_t part_count;
+    void (*done)(cnk_describe *op);
+    void *arg;
+    cnk_op head;
+};
+
+/* Each part is answered by the shard that owns it, at once: there is nothing to cancel. `_end` once, after CNK_DONE or
+ * `done`. */
+int cnk_broker_describe(cnk_shard *shard, cnk_describe *op);
+void cnk_broker_describe_end(cnk_describe *op);
+
+/* The group of the metadata, as this node sees it; a little stale. */
+typedef struct cnk_quorum {
+    int32_t leader, epoch; /* -1: unknown */
+    uint64_t commit_index;
+    cnk_voters voters;
+    uint64_t index[CNK_REPLICA_VOTERS_MAX]; /* that each has; the leader knows, others take what is committed */
+} cnk_quorum;
+void cnk_broker_quorum(cnk_shard *shard, cnk_quorum *ret_quorum);
+
+#endif

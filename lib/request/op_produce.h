@@ -1,0 +1,91 @@
+/* Producing records. broker.h has the rules of all operations. */
+#ifndef CNK_REQUEST_OP_PRODUCE_H
+#define CNK_REQUEST_OP_PRODUCE_H
+
+#include "request/op_coordinators.h"
+
+/* ---- produce ---------------------------------------------------------------------------------------------------- */
+
+typedef struct cnk_produce cnk_produce;
+
+typedef struct cnk_produce_part {
+    /* asked */
+    cnk_route route;
+    const uint8_t *data; /* the partition's record data; NULL: null */
+    uint32_t len;
+    /* answered */
+    int error;
+    int32_t fault_record;     /* the record at fault (RecordErrors); -1: none */
+    const char *error_text;   /* a constant sentence, or NULL */
+    cnk_record_fault *faults; /* with `list_faults`, all records at fault; the caller's to free (cnk_free), or NULL */
+    uint32_t fault_count;
+    int64_t base_offset, log_append_time_ms, log_start_offset; /* -1: none */
+    /* the broker's */
+    uint32_t doubt; /* cnk_route_doubtful */
+    chronik_post post;
+    cnk_list node;
+    cnk_produce *op;
+    chronik_post cancel_post, taken_post;
+    uint64_t index;
+    uint32_t term; /* of its entry; only for callers in this process */
+    cnk_batch batch;
+    struct cnk_conversion *conversion; /* to the topic's codec; NULL: none under way */
+    uint32_t bytes_max;
+    int32_t min_insync, codec_level;
+    uint8_t codec; /* to convert to; CNK_TOPIC_CODEC_PRODUCER: as it is */
+    uint8_t step;
+    bool append_time;
+    bool unopened; /* too large to be opened in passing: a job judges it */
+    bool old_set;  /* a message set of format 0 or 1, of which a batch is made */
+    bool held;     /* its data is still needed (the caller's shard knows) */
+    bool claimed;  /* the coordinator has said that the batch's transaction includes the partition */
+    cnk_claimant claimant;
+} cnk_produce_part;
+
+struct cnk_produce {
+    /* asked */
+    const cnk_context *context;
+    int16_t acks; /* -1, 1, 0 */
+    int32_t timeout_ms;
+    int16_t version;           /* of Kafka's Produce; in-process: CNK_PRODUCE_VERSION_INTERNAL */
+    cnk_text transactional_id; /* of transactional batches; p NULL: none */
+    bool list_faults;
+    bool
+        certain; /* what has been appended is waited for, whatever the time: no part's fate stays open but by a stop, or ESTORAGE */
+    cnk_produce_part *parts;
+    size_t part_count;
+    void (*done)(cnk_produce *op);
+    void (*taken)(cnk_produce *op); /* NULL, or: the data is needed no longer; once, before `done`, never from inside */
+    void *arg;
+    /* answered: after starting: does the broker still need the parts' record data? Where not, the caller may reuse that
+     * memory at once (but not the parts). From CNK_DONE, `taken` or `done` on it never does. */
+    bool data_needed;
+    uint64_t ended_ns; /* of the loop's clock, when it was done */
+    /* the broker's */
+    cnk_shard *shard;
+    size_t open_parts, cancels, held_parts;
+    cnk_deadline deadline;
+    uint64_t begun_ns;
+    cnk_list node, done_node, taken_node;
+    int stop_code, next_stop_code;
+    bool starting;
+};
+
+#define CNK_PRODUCE_VERSION_INTERNAL INT16_MAX
+#define CNK_PRODUCE_FAULTS_MAX 32768u /* records that one operation lists as at fault, shared by its parts */
+
+/* Appends each part's one batch; below version 3 also a message set (record/message_set.h), one without a whole message
+ * being done with base offset -1. acks=0 is done once appended; acks=1 and -1 once committed, which is synced. A part
+ * whose append cannot get room in the WAL waits in its partition's queue until the operation's timeout (ETIMEDOUT); so
+ * does one that is appended and not committed. acks other than these: EINVALIDACKS in each part. A partition that comes
+ * twice gets both batches, in order. */
+int cnk_broker_produce(cnk_shard *shard, cnk_produce *op);
+/* With acks=0 nothing is taken back: such a client closes as soon as it has sent, and what waits for a conversion or for
+ * room goes on, until the operation's timeout at the latest. */
+void cnk_broker_produce_cancel(cnk_produce *op);
+
+/* For produce.c and convert.c: how many records a part may list, and what a validation has found. */
+uint32_t cnk_produce_faults_max(const cnk_produce *op);
+void cnk_produce_faulty(cnk_produce_part *part, const cnk_batch_fault *fault);
+
+#endif

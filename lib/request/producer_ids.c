@@ -1,0 +1,148 @@
+/* Producer ids. Each shard hands them out from a durable block, and gets the next block through shard 0.
+ *
+ * A block is committed before its first id is used, so no id is given out twice. Ids that a shard has not used when it
+ * stops are lost, which does no harm.
+ *
+ * Owner: the shard's thread. */
+#include "base/assert.h"
+#include "base/mem.h"
+#include "cluster/cluster.h"
+#include "request/op_producer_ids.h"
+#include "request/producer_ids.h"
+#include "shard/publish.h"
+#include "shard/rpc_client.h"
+
+typedef struct remote_block {
+    cnk_cluster_call call;
+    cnk_shard *shard;
+} remote_block;
+
+static bool give(cnk_init_producer *op);
+static void ask(cnk_shard *shard);
+static void run_on_first(chronik_post *post);
+static void run_answer(chronik_post *post);
+static void committed(cnk_wait *wait, int code);
+
+int cnk_broker_init_producer(cnk_shard *shard, cnk_init_producer *op) {
+    if (shard->stopping) return CHRONIK_ESHUTDOWN;
+    op->shard = shard;
+    op->error = 0;
+    op->ret_producer_id = -1;
+    op->ret_producer_epoch = -1;
+    cnk_list_init(&op->node);
+    if (op->transactional_id.p) {
+        op->error = CHRONIK_ETXNIDAUTH;
+        return CNK_DONE;
+    }
+    if (give(op)) return CNK_DONE;
+    cnk_list_push_back(&shard->producer_ids.waiting, &op->node); /* bounded: one for each connection */
+    ask(shard);
+    return CNK_PENDING;
+}
+
+void cnk_broker_init_producer_cancel(cnk_init_producer *op) {
+    if (!cnk_list_linked(&op->node)) return;
+    cnk_list_remove(&op->node);
+    op->error = CHRONIK_ECANCELED;
+    op->done(op);
+}
+
+void cnk_producers_stop(cnk_shard *shard) {
+    for (cnk_list *node; (node = cnk_list_pop_front(&shard->producer_ids.waiting)) != NULL;) {
+        cnk_init_producer *op = CNK_CONTAINER(node, cnk_init_producer, node);
+        op->error = CHRONIK_ESHUTDOWN;
+        op->done(op);
+    }
+}
+
+static bool give(cnk_init_producer *op) {
+    cnk_shard *shard = op->shard;
+    if (shard->producer_ids.next >= shard->producer_ids.end) return false;
+    op->ret_producer_id = shard->producer_ids.next++;
+    op->ret_producer_epoch = 0;
+    return true;
+}
+
+static void ask(cnk_shard *shard) {
+    cnk_shard *first = &shard->broker->shards[0];
+    if (shard->producer_ids.asked) return;
+    shard->producer_ids.asked = true;
+    shard->producer_ids.post.run = run_on_first;
+    cnk_shard_post(shard, first, &shard->producer_ids.post);
+}
+
+int cnk_producer_block(cnk_broker *broker, cnk_wait *wait, int64_t *ret_from) {
+    cnk_publisher *pub = broker->publisher;
+    cnk_meta_command command;
+    uint64_t index = 0;
+    const int64_t next = cnk_meta_image_head(cnk_publisher_meta(pub))->next_producer_id;
+    const int64_t floor = cnk_copier_producer_floor(broker);
+    *ret_from = next > floor ? next : floor;
+    cnk_meta_command_init(&command);
+    cnk_meta_command_producer_block(&command, *ret_from + CNK_META_PRODUCER_BLOCK);
+    const int rc = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index);
+    cnk_meta_command_free(&command);
+    if (rc == 0) cnk_publisher_when_committed(pub, wait, index);
+    return rc;
+}
+
+/* Kafka's word for a block that has not come yet: clients ask again. */
+static int later(int code) {
+    return code == CHRONIK_ENOTCONTROLLER || code == CHRONIK_ECLOSED ? CHRONIK_ECOORDINATORLOADING : code;
+}
+
+static void given(cnk_cluster_call *call, int code, cnk_reader answer) {
+    cnk_shard *shard = CNK_CONTAINER(call, remote_block, call)->shard;
+    shard->producer_ids.from = (int64_t)cnk_read_le64(&answer);
+    cnk_free(CNK_CONTAINER(call, remote_block, call));
+    committed(&shard->producer_ids.wait, later(code ? code : answer.error));
+}
+
+/* On shard 0: the block is taken in the metadata, here or at their leader. */
+static void run_on_first(chronik_post *post) {
+    cnk_shard *shard = CNK_CONTAINER(post, cnk_shard, producer_ids.post);
+    shard->producer_ids.wait.run = committed;
+    if (shard->broker->nodes) {
+        remote_block *b = cnk_calloc(1, sizeof *b);
+        if (b == NULL) {
+            committed(&shard->producer_ids.wait, CHRONIK_ENOMEM);
+            return;
+        }
+        b->call.done = given;
+        b->shard = shard;
+        if (cnk_ask_producer_ids(shard->broker, &b->call)) return;
+        cnk_free(b);
+    }
+    const int rc = cnk_producer_block(shard->broker, &shard->producer_ids.wait, &shard->producer_ids.from);
+    if (rc != 0) committed(&shard->producer_ids.wait, later(rc));
+}
+
+static void committed(cnk_wait *wait, int code) {
+    cnk_shard *shard = CNK_CONTAINER(wait, cnk_shard, producer_ids.wait);
+    shard->producer_ids.code = code;
+    shard->producer_ids.post.run = run_answer;
+    if (shard->index == 0) /* never inside the asking call */
+        shard->loop->ops->defer(shard->loop->self, &shard->producer_ids.post);
+    else
+        shard->loop->ops->post(shard->loop->self, &shard->producer_ids.post);
+}
+
+static void run_answer(chronik_post *post) {
+    cnk_shard *shard = CNK_CONTAINER(post, cnk_shard, producer_ids.post);
+    int code = shard->producer_ids.code;
+    shard->producer_ids.asked = false;
+    if (code == 0) {
+        shard->producer_ids.next = shard->producer_ids.from;
+        shard->producer_ids.end = shard->producer_ids.from + CNK_META_PRODUCER_BLOCK;
+    }
+    while (!cnk_list_empty(&shard->producer_ids.waiting)) {
+        cnk_init_producer *op = CNK_CONTAINER(shard->producer_ids.waiting.next, cnk_init_producer, node);
+        if (code == 0 && !give(op)) {
+            ask(shard);
+            return;
+        }
+        cnk_list_remove(&op->node);
+        op->error = code;
+        op->done(op);
+    }
+}

@@ -1,0 +1,16 @@
+/* Verifies that a transaction includes a partition (KIP-890). For the shard's thread. */
+#ifndef CNK_REQUEST_TXN_VERIFY_H
+#define CNK_REQUEST_TXN_VERIFY_H
+
+#include "request/op_coordinators.h"
+#include "shard/shard.h"
+
+/* Waits behind the claim that the producer has here already; false: it has none. */
+bool cnk_claim_joins(cnk_partition *p, int64_t producer_id, int16_t epoch, cnk_claimant *claimant);
+
+/* 0: `run` comes; else it does not. */
+int cnk_claim_begin(cnk_partition *p, const cnk_claim *what, cnk_claimant *claimant);
+void cnk_claims_void(cnk_partition *p, int64_t producer_id); /* a marker has come */
+void cnk_claims_gone(cnk_partition *p, int code);
+
+#endif

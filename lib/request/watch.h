@@ -1,0 +1,10 @@
+/* The events that fire watches. For the shard's thread. */
+#ifndef CNK_REQUEST_WATCH_H
+#define CNK_REQUEST_WATCH_H
+
+#include "shard/shard.h"
+
+void cnk_watch_moved(cnk_partition *p);
+void cnk_watch_flush(cnk_shard *shard);
+
+#endif

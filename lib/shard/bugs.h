@@ -1,0 +1,45 @@
+/* Bugs that a test can put back, to see that the simulation finds them. */
+#ifndef CNK_SHARD_BUGS_H
+#define CNK_SHARD_BUGS_H
+
+#ifdef CNK_TEST_HOOKS
+enum cnk_broker_bug {
+    CNK_BROKER_BUG_NONE,
+    CNK_BROKER_BUG_LOSE_WAKE,      /* a fetch forgets that data has come while other shards had not answered */
+    CNK_BROKER_BUG_WATCH_BLIND,    /* a watch does not look at what has happened before it was armed */
+    CNK_BROKER_BUG_RESUME,         /* a topic that is made anew has the offsets of the one before */
+    CNK_BROKER_BUG_TOMBSTONE,      /* tombstones that a coordinator may still need are compacted away */
+    CNK_BROKER_BUG_SURE,           /* a leader refuses offsets and sequences without asking whether it still leads */
+    CNK_BROKER_BUG_HANGS_ON,       /* a node whose disk hangs keeps what it leads */
+    CNK_BROKER_BUG_MARKER_DROPPED, /* a partition without a leader is taken for a deleted one */
+    CNK_BROKER_BUG_CLAIM_STALE,    /* the coordinator's word counts although a marker has come since */
+    CNK_BROKER_BUG_REPEAT_EARLY,   /* a repeated marker is done before the first one is committed */
+    CNK_BROKER_BUG_BY_WATERMARK,   /* a reader of committed records is woken only if it is at the high watermark */
+    CNK_BROKER_BUG_COLD_STALE,     /* what was read before a compaction is served after it */
+    CNK_BROKER_BUG_WANTS_GAP,      /* a replica wants entries that the uploader has passed over */
+    CNK_BROKER_BUG_BY_TARGET,      /* a node deletes its replica because the metadata wants it elsewhere */
+    CNK_BROKER_BUG_VOTES_AT_ONCE,  /* a new member votes before it has learned anything */
+    CNK_BROKER_BUG_REFOUNDS,       /* a node without its replica makes an empty one, and votes */
+    CNK_BROKER_BUG_DROPS_EARLY,    /* a start drops streams that its old metadata does not know */
+    CNK_BROKER_BUG_UNSEEN,         /* a segment is recorded though its upload has failed */
+    CNK_BROKER_BUG_BY_NAME,        /* a deleted topic's objects are found by its name, which may be in use again */
+    CNK_BROKER_BUG_TAKES_DATA,     /* a leader takes data for which a majority has no room */
+    CNK_BROKER_BUG_KEEPS_DELETED,  /* a full node keeps records until it gets the entry that deletes them */
+    CNK_BROKER_BUG_SPARES_NOTHING, /* tombstones go while a member is copying the records before them */
+    CNK_BROKER_BUG_SENDS_TERM_0,   /* a new node has to be sent a single node's first entry, which has term 0 */
+    CNK_BROKER_BUG_TWO_VOTERS,     /* each new member votes as soon as it has caught up, so one voter becomes two */
+    CNK_BROKER_BUG_ENDS_UNASKED,   /* a leader names a partition's end without asking whether it still leads */
+    CNK_BROKER_BUG_GOES_ALONE,     /* one of two voters goes on alone whenever it hears no leader */
+    CNK_BROKER_BUG_LOST_RETURN,    /* directories that a recovery has given up are let in again */
+    CNK_BROKER_BUG_ANY_WINS,       /* a recovery takes the first surviving replica, not the newest */
+    CNK_BROKER_BUG_NO_GAP,         /* a recovery gives out the lost offsets again */
+    CNK_BROKER_BUG_LEAVES_OPEN,    /* a recovery leaves transactions open that no coordinator knows */
+    CNK_BROKER_BUG_COUNT
+};
+extern enum cnk_broker_bug cnk_broker_bug;
+#define BROKER_BUG(b) (cnk_broker_bug == CNK_BROKER_BUG_##b)
+#else
+#define BROKER_BUG(b) 0
+#endif
+
+#endif

@@ -1,0 +1,46 @@
+/* The options of topics and brokers that are in force. For the shard's thread. */
+#ifndef CNK_SHARD_CONFIGS_H
+#define CNK_SHARD_CONFIGS_H
+
+#include "shard/context.h"
+
+/* The number that has been set for a broker's option while it runs, for this node or else for all; else `otherwise`. */
+int64_t cnk_shard_option(const cnk_shard *shard, const char *name, int64_t otherwise);
+
+/* `changed` is called on shard 0's thread after options of this broker have changed. Set it before the loops run. */
+void cnk_broker_on_options(cnk_broker *broker, void (*changed)(void *arg), void *arg);
+
+/* ---- configurations --------------------------------------------------------------------------------------------- */
+
+enum { /* Kafka's ConfigSource */
+       CNK_SOURCE_TOPIC = 1,
+       CNK_SOURCE_BROKER = 2,      /* set for this broker while it runs */
+       CNK_SOURCE_ALL_BROKERS = 3, /* likewise, for all of them */
+       CNK_SOURCE_STATIC_BROKER = 4,
+       CNK_SOURCE_DEFAULT = 5
+};
+
+typedef struct cnk_config_synonym {
+    const char *name, *value;
+    uint8_t source;
+} cnk_config_synonym;
+
+#define CNK_CONFIG_SYNONYMS_MAX 13 /* a topic's own; of brokers, three names (ms, minutes, hours) from four sources */
+
+typedef struct cnk_config_row {
+    const char *name, *value; /* value NULL: null, or sensitive */
+    cnk_config_type type;
+    uint8_t source;
+    bool read_only, sensitive;
+    const char *doc;
+    cnk_config_synonym synonyms[CNK_CONFIG_SYNONYMS_MAX]; /* the one in force first */
+    size_t synonym_count;
+} cnk_config_row;
+
+/* Calls back for each option, by name, with a row that is valid during the call; a non-zero return ends the walk and is
+ * returned. EUNKNOWNTOPIC; EINVALIDTOPIC. */
+int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_text topic,
+                             int (*each)(void *arg, const cnk_config_row *row), void *arg);
+int cnk_broker_node_configs(cnk_shard *shard, int (*each)(void *arg, const cnk_config_row *row), void *arg);
+
+#endif

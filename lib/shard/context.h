@@ -1,0 +1,78 @@
+/* Types that every operation of the broker needs: shards, the caller's context, results, routes, deadlines. broker.h
+ * has the rules of all operations. */
+#ifndef CNK_SHARD_CONTEXT_H
+#define CNK_SHARD_CONTEXT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/uio.h>
+
+#include <chronik/error.h>
+#include <chronik/io.h>
+
+#include "base/list.h"
+#include "base/metric.h"
+#include "base/uuid.h"
+#include "coord/coord.h"
+#include "log/log.h"
+#include "meta/meta.h"
+#include "record/batch.h"
+#include "replica/replica.h"
+#include "wal/wal.h"
+
+typedef struct cnk_broker cnk_broker;
+typedef struct cnk_shard cnk_shard;
+
+enum { CNK_PENDING = 0, CNK_DONE = 1 };
+
+/* Named limits (T8); those with an option say so. */
+#define CNK_BROKER_SHARDS_MAX 64
+#define CNK_FETCH_PARTS_MAX 100000 /* partitions in one request */
+#define CNK_PRODUCE_PARTS_MAX 100000
+#define CNK_FETCH_SLICES_MAX 65536      /* slices in one answer of one owning shard */
+#define CNK_CREATE_TOPICS_MAX 10000     /* topics in one request */
+#define CNK_CREATE_PARTITIONS_MAX 10000 /* and their partitions */
+
+/* The broker's: something that happens at a time, unless it is taken back before. */
+typedef struct cnk_deadline {
+    uint64_t at_ns;
+    size_t slot; /* in the shard's heap, from 1; 0: not in it */
+    void (*fire)(struct cnk_deadline *deadline);
+} cnk_deadline;
+
+/* How a part of an operation finds its partition. */
+typedef struct cnk_route {
+    /* asked */
+    cnk_text topic; /* by name; p NULL: by topic_id */
+    cnk_uuid topic_id;
+    int32_t partition;
+    /* answered */
+    cnk_leader leader; /* with ENOTLEADER, EFENCEDEPOCH and EUNKNOWNEPOCH */
+    /* the broker's */
+    uint64_t stream; /* 0: there is no such partition */
+    cnk_shard *owner;
+} cnk_route;
+
+/* What every operation on partitions begins with: it is over when all its parts have come home. The broker's. */
+typedef struct cnk_op {
+    cnk_shard *home;
+    size_t open; /* parts under way, and the starting call */
+    cnk_list node;
+    void (*finish)(struct cnk_op *op); /* at the flush: never inside the starting call */
+} cnk_op;
+
+/* Who asks (K12). Borrowed until the operation is done. */
+typedef struct cnk_context {
+    uint64_t connection; /* cnk_broker_connect; 0: in-process */
+    cnk_text principal;  /* "User:ANONYMOUS" */
+    cnk_text listener;
+    cnk_text client_id;
+    const chronik_address *peer, *local; /* NULL: in-process */
+    uint64_t deadline_ns;                /* of the loop's clock; 0: none */
+    uint64_t begun_ns;                   /* of the loop's clock, when the request had come; 0: nobody has looked */
+    uint64_t tenant;                     /* rights.h; 0: none */
+    struct cnk_asker *asker;             /* rights.h; NULL: everything is allowed */
+} cnk_context;
+
+#endif

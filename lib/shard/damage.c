@@ -1,0 +1,194 @@
+/* Stored records that cannot be read. Each damaged place is counted, and logged once with its location and the remedy.
+ *
+ * Readers come to the same place again and again, on several shards. So the broker remembers the places that it has
+ * logged, as hashes of the partition and of the text that describes the place. That text names the file and the damaged
+ * offsets. It never names the reader's own offset, so it is the same for all readers. The table only grows. A place
+ * that finds no room in it is counted each time, and not logged.
+ *
+ * In a cluster the replica is noted, and repair.c replaces it. So is a replica whose log has diverged.
+ *
+ * Any shard's thread. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/error.h"
+#include "base/mem.h"
+#include "shard/damage.h"
+#include "shard/peers.h"
+#include "shard/tiered.h"
+
+#define PATIENCE_ROUNDS 30u /* for so long readers are told to try again: another node is about to lead */
+
+enum { NEW_PLACE, KNOWN_PLACE, NO_ROOM };
+
+static int note_place(cnk_broker *broker, uint64_t stream, const char *text);
+static const cnk_damage *note_read(cnk_shard *shard, uint64_t stream, int64_t offset, int code);
+static const char *remedy(const cnk_log_cold *cold, uint64_t stream, int64_t offset, int code);
+
+int cnk_shard_damaged(cnk_shard *shard, uint64_t stream, int64_t offset, const chronik_error *why) {
+    int32_t number = 0;
+    if (why->code == CHRONIK_ENOMEM) return CHRONIK_ENOMEM;
+    /* Clients raise the first, and retry the second. */
+    const bool corrupt = why->code == CHRONIK_ECORRUPT || why->code == CHRONIK_EUNSUPPORTEDFORMAT;
+    const cnk_damage *repair = note_read(shard, stream, offset, why->code);
+    const bool soon = repair && repair->nodes->round - repair->round < PATIENCE_ROUNDS;
+    const int answer = corrupt && !soon ? CHRONIK_ECORRUPTMESSAGE : CHRONIK_ESTORAGE;
+    const cnk_meta_topic *topic = cnk_nodes_topic(shard->image, stream, &number);
+    if (topic == NULL) return answer; /* deleted while it was read, and its files with it */
+    const int place = note_place(shard->broker, stream, why->text);
+    if (place == KNOWN_PLACE) return answer;
+    if (why->code == CHRONIK_EAGAIN || why->code == CHRONIK_EACCES) { /* they are as they were; clients ask again */
+        if (place == NEW_PLACE)
+            cnk_shard_notice(shard, why->code, "readers of topic %s, partition %d wait at offset %lld: %s", topic->name,
+                             (int)number, (long long)offset, why->text);
+        return answer;
+    }
+    cnk_counter_add(&shard->stats.damaged_places, 1);
+    if (place == NO_ROOM) return answer;
+    const bool groups = topic->internal && strcmp(topic->name, CNK_COORD_GROUPS_TOPIC) == 0;
+    cnk_shard_notice(shard, CHRONIK_ECORRUPT, "topic %s, partition %d, offset %lld: records cannot be read: %s. %s%s",
+                     topic->name, (int)number, (long long)offset, why->text,
+                     groups ? "Consumer groups whose offsets are in this partition wait for it. " : "",
+                     repair ? "Another node takes over, and this replica is copied anew"
+                            : remedy(shard->broker->options.cold, stream, offset, why->code));
+    return answer;
+}
+
+/* Slots are taken in order, and never given back. */
+static int note_place(cnk_broker *broker, uint64_t stream, const char *text) {
+    uint64_t key = cnk_hash_u64(stream ^ cnk_hash_bytes(text, strlen(text)));
+    if (key == 0) key = 1;
+    for (size_t i = 0; i < CNK_DAMAGED_PLACES_MAX; i++) {
+        uint64_t found = 0;
+        if (atomic_compare_exchange_strong(&broker->damaged[i], &found, key)) return NEW_PLACE;
+        if (found == key) return KNOWN_PLACE;
+    }
+    return NO_ROOM;
+}
+
+static const char *remedy(const cnk_log_cold *cold, uint64_t stream, int64_t offset, int code) {
+    if (code == CHRONIK_ECORRUPT && cold && cold->is_far && cold->is_far(cold->self, stream, offset))
+        return "See A LOST SEGMENT in chronik-recovery(7)";
+    switch (code) {
+    case CHRONIK_ECORRUPT:
+        return "Consumers get CORRUPT_MESSAGE there, and can be set to go on behind it. Stop chronikd, and "
+               "`chronikd fsck` lists all damage; `chronikd fsck cut` (files in wal) or `chronikd fsck quarantine` "
+               "(packs) takes it out of the way";
+    case CHRONIK_EUNSUPPORTED: return "A newer chronikd can read them";
+    case CHRONIK_EUNSUPPORTEDFORMAT: return "Consumers that speak Fetch 4 or later get them as they are";
+    default: return "The disk may be failing: the system's log says more";
+    }
+}
+
+/* ---- replicas that are to be replaced ---- */
+
+static bool is_damage(int code) { return code == CHRONIK_ECORRUPT || code == CHRONIK_EIO; }
+
+/* NULL: no memory. */
+static cnk_damage *note_replica(cnk_nodes *n, uint64_t stream) {
+    cnk_damage *d = cnk_map_get(&n->damage.by_stream, stream);
+    if (d) return d;
+    d = cnk_calloc(1, sizeof *d);
+    if (d == NULL || cnk_map_put(&n->damage.by_stream, stream, d) != 0) {
+        cnk_free(d);
+        return NULL;
+    }
+    *d = (cnk_damage){.nodes = n, .stream = stream, .round = n->round};
+    cnk_list_push_back(&n->damage.all, &d->node);
+    return d;
+}
+
+void cnk_damage_found(cnk_broker *broker, uint64_t stream) {
+    if (broker->nodes && stream == CNK_META_STREAM) {
+        broker->nodes->renewal.damaged = true;
+        cnk_renewal_after(broker->nodes, 0);
+        return;
+    }
+    cnk_partition *p = broker->nodes ? cnk_shard_partition(&broker->shards[0], stream) : NULL;
+    if (p && !p->gone && p->replica && cnk_replica_config_of(p->replica)->new_.count > 1)
+        p->damaged = note_replica(broker->nodes, stream) != NULL;
+}
+
+void cnk_damage_offline(cnk_broker *broker, cnk_wal_stream *stream) {
+    cnk_damage *d =
+        broker->nodes ? note_replica(broker->nodes, CNK_STREAM_GROUP(cnk_wal_stream_state(stream)->id)) : NULL;
+    if (d) d->offline = stream;
+}
+
+/* Other replicas have the same objects in the store, so they cannot help with those. NULL: there is no repair. */
+static const cnk_damage *note_read(cnk_shard *shard, uint64_t stream, int64_t offset, int code) {
+    cnk_broker *broker = shard->broker;
+    const cnk_partition *p = broker->nodes && is_damage(code) ? cnk_shard_partition(shard, stream) : NULL;
+    if (p == NULL || p->replica == NULL || offset < cnk_archive_local_start(p)) return NULL;
+    cnk_damage_found(broker, stream);
+    return cnk_map_get(&broker->nodes->damage.by_stream, stream);
+}
+
+bool cnk_damage_of_entries(cnk_nodes *n, const cnk_replica *r, uint64_t index, int code) {
+    const uint64_t stream = cnk_replica_stream_id(r);
+    cnk_tier *tier = n->broker->options.tier;
+    const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), stream);
+    if (!is_damage(code) || (p && cnk_archive_pass_gap(p) != 0)) return false;
+    if (index < cnk_replica_first_index(r)) return false; /* it has been deleted meanwhile */
+    if (tier && cnk_tier_unstored_index(tier, stream, index) > index) return false;
+    cnk_damage_found(n->broker, stream);
+    return true;
+}
+
+/* Other metadata may give the same ids to other partitions and producers, so nothing on this node can be trusted. */
+static void stop_node(cnk_broker *broker) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    cnk_error(&why, CHRONIK_ECORRUPT, 0,
+              "the majority has other metadata than this node. Move its data directory aside, start it empty, and run "
+              "`chronikd cluster replace-node %d`",
+              (int)broker->options.node_id);
+    cnk_wal_fence(broker->wal, &why);
+}
+
+static int32_t node_of(const cnk_shard *shard, const cnk_replica *r, uint64_t member) {
+    const cnk_voters sets[] = {cnk_replica_config_of(r)->new_, cnk_nodes_of(shard->broker, shard->image)};
+    for (size_t s = 0; s < sizeof sets / sizeof sets[0]; s++)
+        for (size_t i = 0; i < sets[s].count; i++)
+            if (cnk_replica_member(&sets[s].voter[i]) == member) return sets[s].voter[i].node;
+    return -1;
+}
+
+static const char *const consequences[] = {[CNK_DIFFERS_IN_TAIL] = "this node gives up its newest entries",
+                                           [CNK_DIFFERS_FROM_VOTER] = "its vote is ignored",
+                                           [CNK_DIFFERS_FROM_LEADER] = "it is not followed"};
+
+void cnk_damage_diverged(cnk_shard *shard, const cnk_replica *r, cnk_replica_difference what,
+                         const chronik_raft_message *m) {
+    const uint64_t stream = cnk_replica_stream_id(r);
+    const int32_t node = node_of(shard, r, m->from);
+    const cnk_partition *p = cnk_shard_partition(shard, stream);
+    const cnk_meta_topic *topic = p ? cnk_meta_topic_any_by_id(shard->image, &p->topic_id) : NULL;
+    char name[300] = "the metadata";
+    if (p) snprintf(name, sizeof name, "partition %d of topic %s", (int)p->number, topic ? topic->name : "(deleted)");
+    if (what != CNK_DIFFERS_FROM_MAJORITY) {
+        cnk_shard_notice(shard, CHRONIK_ECORRUPT,
+                         "%s has diverged: node %d contradicts this log, so %s. Some node has lost synced data, or "
+                         "was started on an older copy of it. Start all nodes: the majority's log stays",
+                         name, (int)node, consequences[what]);
+    } else if (stream == CNK_META_STREAM) {
+        stop_node(shard->broker);
+    } else if (p) {
+        cnk_leader_set(p->leader, (cnk_leader){node, (int32_t)m->term}); /* this node may have led the same term */
+        cnk_damage_found(shard->broker, stream);
+        cnk_shard_notice(shard, CHRONIK_ECORRUPT, "%s gives up its log, since the majority has another one: %s", name,
+                         p->damaged ? "it is copied anew, and records that only this node has are lost"
+                                    : "it is not served here. Replace this node");
+    }
+}
+
+void cnk_damage_free(cnk_nodes *n, cnk_damage *d) {
+    cnk_map_remove(&n->damage.by_stream, d->stream);
+    cnk_list_remove(&d->node);
+    cnk_list_remove(&d->call.node);
+    cnk_free(d);
+}
+
+void cnk_damages_free(cnk_nodes *n) {
+    while (!cnk_list_empty(&n->damage.all)) cnk_damage_free(n, CNK_CONTAINER(n->damage.all.next, cnk_damage, node));
+    cnk_map_free(&n->damage.by_stream);
+}

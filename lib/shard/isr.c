@@ -1,0 +1,186 @@
+/* Which replicas are out of sync. A partition's leader judges once a round, and tells all nodes when the list changes.
+ *
+ *     a replica that lacks entries which were committed a round ago     is out of sync
+ *     on a node that is down, or whose disk is not well                 at once
+ *     that does not vote, or needs entries that have left the WAL       at once
+ *     any other one                                                     after LATE_ROUNDS
+ *
+ * It is in sync again in the first round in which it has them. The list is for people, tools, stops and min.insync.replicas: commits do not use it.
+ * A partition whose replicas lack nothing takes no memory here.
+ *
+ * Owner: shard 0's thread. */
+#include "shard/isr.h"
+
+#include "base/mem.h"
+#include "shard/peers.h"
+
+#define LATE_ROUNDS 10u
+#define UNKNOWN_ROUNDS 60u /* that a list is kept of a partition which the metadata does not have */
+
+typedef struct behind {
+    cnk_list node; /* in nodes->behind.all, the one looked at last at the end */
+    uint64_t stream;
+    uint64_t committed; /* a round ago; 0: another node led then */
+    uint32_t round;
+    cnk_meta_list out;
+    uint8_t late[CNK_META_REPLICAS_MAX]; /* rounds, by the replica's place in the metadata */
+} behind;
+
+static void forget(cnk_nodes *n, behind *l) {
+    if (l == NULL) return;
+    cnk_map_remove(&n->behind.by_stream, l->stream);
+    cnk_list_remove(&l->node);
+    cnk_free(l);
+}
+
+static void touch(cnk_nodes *n, behind *l) {
+    l->round = n->round;
+    cnk_list_remove(&l->node);
+    cnk_list_push_back(&n->behind.all, &l->node);
+}
+
+/* NULL: no memory. */
+static behind *keep(cnk_nodes *n, uint64_t stream) {
+    behind *l = cnk_map_get(&n->behind.by_stream, stream);
+    if (l) return l;
+    l = cnk_calloc(1, sizeof *l);
+    if (l == NULL || cnk_map_put(&n->behind.by_stream, stream, l) != 0) {
+        cnk_free(l);
+        return NULL;
+    }
+    l->stream = stream;
+    touch(n, l);
+    return l;
+}
+
+void cnk_in_sync_free(cnk_nodes *n) {
+    while (!cnk_list_empty(&n->behind.all)) forget(n, CNK_CONTAINER(n->behind.all.next, behind, node));
+    cnk_map_free(&n->behind.by_stream);
+}
+
+void cnk_in_sync_round(cnk_nodes *n) {
+    CNK_LIST_EACH (node, &n->behind.all) {
+        if (n->round - CNK_CONTAINER(node, behind, node)->round < UNKNOWN_ROUNDS) return;
+        forget(n, CNK_CONTAINER(node, behind, node));
+    }
+}
+
+void cnk_in_sync_tell(const cnk_nodes *n, int32_t node, uint64_t stream, int32_t epoch) {
+    const behind *l = cnk_map_get(&n->behind.by_stream, stream);
+    cnk_meta_list out = {.count = 0};
+    for (unsigned i = 0; l && i < l->out.count; i++) /* a new leader begins with the last one's list */
+        if (l->out.node[i] != n->broker->options.node_id) out.node[out.count++] = l->out.node[i];
+    cnk_cluster_lead(n->cluster, node, stream, epoch, &out);
+}
+
+void cnk_in_sync_heard(cnk_nodes *n, uint64_t stream, const cnk_meta_list *out) {
+    forget(n, cnk_map_get(&n->behind.by_stream, stream));
+    behind *l = out->count > 0 ? keep(n, stream) : NULL;
+    if (l) l->out = *out;
+}
+
+static bool lacks(const cnk_nodes *n, const cnk_replica *r, int32_t node, uint64_t index) {
+    uint64_t has;
+    return node != n->broker->options.node_id &&
+           (cnk_replica_match(r, cnk_nodes_member(n, node), &has) != 0 || has < index);
+}
+
+static bool votes(const cnk_nodes *n, const cnk_replica *r, int32_t node) {
+    const cnk_voters *voters = &cnk_replica_config_of(r)->new_;
+    for (size_t i = 0; i < voters->count; i++)
+        if (cnk_replica_member(&voters->voter[i]) == cnk_nodes_member(n, node)) return true;
+    return false;
+}
+
+static void judge(cnk_nodes *n, const cnk_meta_partition *mp, const cnk_replica *r, behind *l) {
+    const uint64_t committed = cnk_replica_commit_index(r);
+    cnk_meta_list out = {.count = 0};
+    for (unsigned i = 0; i < mp->replica_count; i++) {
+        const int32_t node = mp->replicas[i];
+        if (!lacks(n, r, node, l->committed ? l->committed : committed))
+            l->late[i] = 0;
+        else if (cnk_meta_list_has(&l->out, node) || !cnk_nodes_well(n, node) || !votes(n, r, node) ||
+                 cnk_replica_is_behind(r, cnk_nodes_member(n, node)) || ++l->late[i] >= LATE_ROUNDS)
+            out.node[out.count++] = node;
+    }
+    l->committed = committed;
+    if (out.count == l->out.count && memcmp(out.node, l->out.node, out.count * sizeof out.node[0]) == 0) return;
+    l->out = out;
+    cnk_in_sync_tell(n, -1, l->stream, (int32_t)cnk_replica_term(r));
+}
+
+void cnk_in_sync_look(cnk_nodes *n, const cnk_meta_partition *mp, const cnk_replica *led) {
+    behind *l = cnk_map_get(&n->behind.by_stream, mp->stream);
+    bool any = false;
+    if (l) touch(n, l);
+    if (led == NULL) return;
+    for (unsigned i = 0; i < mp->replica_count; i++)
+        any |= lacks(n, led, mp->replicas[i], cnk_replica_commit_index(led));
+    if (any) l = keep(n, mp->stream);
+    if (l) judge(n, mp, led, l);
+    if (!any) forget(n, l);
+}
+
+static bool needs_this_node(const cnk_nodes *n, const cnk_replica *r, const cnk_meta_list *out) {
+    const cnk_voters *voters = &cnk_replica_config_of(r)->new_;
+    size_t in_sync = 0, well = 0;
+    for (size_t i = 0; i < voters->count; i++) {
+        const int32_t node = voters->voter[i].node;
+        if (node == n->broker->options.node_id || !cnk_nodes_well(n, node)) continue;
+        well++;
+        in_sync += !cnk_meta_list_has(out, node);
+    }
+    return in_sync * 2 <= voters->count && well * 2 > voters->count;
+}
+
+bool cnk_broker_is_needed(const cnk_broker *broker) {
+    cnk_nodes *n = broker->nodes;
+    if (n == NULL) return false;
+    CNK_LIST_EACH (node, &n->behind.all) {
+        const behind *l = CNK_CONTAINER(node, behind, node);
+        const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), l->stream);
+        const cnk_replica *r = p && !p->gone ? p->replica : NULL;
+        if (r && !cnk_meta_list_has(&l->out, broker->options.node_id) && needs_this_node(n, r, &l->out)) return true;
+    }
+    return false;
+}
+
+bool cnk_broker_in_sync(const cnk_broker *broker, const cnk_meta_partition *mp, int32_t node) {
+    if (broker->nodes == NULL) return true;
+    if (!cnk_cluster_up(broker->nodes->cluster, node)) return false;
+    const behind *l = cnk_map_get(&broker->nodes->behind.by_stream, mp->stream);
+    return l == NULL || cnk_leader_of(mp->leader).id == node || !cnk_meta_list_has(&l->out, node);
+}
+
+/* ---- min.insync.replicas ---- */
+
+/* A commit alone shows that so many replicas have the entry. */
+static bool is_within_majority(const cnk_partition *p, int32_t minimum) {
+    return p->shard->broker->nodes == NULL || minimum <= cnk_replica_config_of(p->replica)->new_.count / 2 + 1;
+}
+
+bool cnk_in_sync_enough(const cnk_partition *p, int32_t minimum) {
+    const cnk_voters *voters = &cnk_replica_config_of(p->replica)->new_;
+    const cnk_nodes *n = p->shard->broker->nodes;
+    int32_t count = 0;
+    if (minimum > voters->count) return false;
+    if (is_within_majority(p, minimum) || !cnk_replica_leads(p->replica)) return true; /* a follower names the leader */
+    const behind *l = cnk_map_get(&n->behind.by_stream, p->stream);
+    for (size_t i = 0; i < voters->count; i++) {
+        const int32_t node = voters->voter[i].node;
+        count += node == n->broker->options.node_id ||
+                 (cnk_cluster_up(n->cluster, node) && !(l && cnk_meta_list_has(&l->out, node)));
+    }
+    return count >= minimum;
+}
+
+int cnk_in_sync_reached(const cnk_partition *p, int32_t minimum, uint64_t index) {
+    const cnk_voters *voters = &cnk_replica_config_of(p->replica)->new_;
+    int32_t count = 0;
+    if (is_within_majority(p, minimum)) return 0;
+    if (!cnk_replica_leads(p->replica)) return CHRONIK_ENOTLEADER;
+    for (size_t i = 0; i < voters->count; i++) /* an entry counts as committed here once this disk has it */
+        count += !lacks(p->shard->broker->nodes, p->replica, voters->voter[i].node, index);
+    if (count >= minimum) return 0;
+    return cnk_in_sync_enough(p, minimum) ? CHRONIK_EAGAIN : CHRONIK_ETIMEDOUT;
+}

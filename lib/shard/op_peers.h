@@ -1,0 +1,37 @@
+/* The other nodes as the broker's callers see them: their state, the controller, in-sync replicas. */
+#ifndef CNK_SHARD_OP_PEERS_H
+#define CNK_SHARD_OP_PEERS_H
+
+#include "shard/context.h"
+
+struct cnk_cluster_call;
+
+bool cnk_broker_node_up(const cnk_broker *broker, int32_t node);
+/* Clients are told of it. They drop their connections to a node that is not listed, so a short break between nodes does not count. */
+bool cnk_broker_node_listed(const cnk_broker *broker, int32_t node);
+bool cnk_broker_node_ended(const cnk_broker *broker, int32_t node); /* its process is known to be gone */
+int32_t cnk_broker_controller(const cnk_broker *broker); /* who leads the metadata; -1: nobody, as far as is known */
+struct cnk_cluster *cnk_broker_cluster(const cnk_broker *broker); /* its connections; NULL: there is none */
+/* Shard 0's thread, in a cluster; as cnk_cluster_ask. `call` NULL: nobody waits for the answer. */
+int cnk_broker_ask_search(cnk_broker *broker, int32_t node, const cnk_writer *question, struct cnk_cluster_call *call);
+
+/* Shard 0's thread. What is missing: replicas on other nodes, of partitions that this one leads, whose node is down, or that are out of sync. */
+typedef struct cnk_members_stats {
+    uint64_t nodes, up, led, missing;
+    uint64_t damaged, repaired, unsure; /* replicas here */
+    uint64_t refilled;                  /* bytes that others got from packs */
+    uint64_t scrubbed;                  /* bytes that were read only to find damage */
+} cnk_members_stats;
+void cnk_broker_members_get(const cnk_broker *broker, cnk_members_stats *ret_stats);
+/* Its node is up, and the partition's leader has not said that it lags. */
+bool cnk_broker_in_sync(const cnk_broker *broker, const cnk_meta_partition *partition, int32_t node);
+const char *cnk_broker_node_state(const cnk_broker *broker,
+                                  int32_t node);       /* up, down; or its disk: hung, full, fenced */
+bool cnk_broker_upgrade_due(const cnk_broker *broker); /* the cluster uses only what an earlier release knows */
+/* A node that is down, or runs an earlier release; -1: there is none. */
+int32_t cnk_broker_upgrade_lacks(const cnk_broker *broker, const cnk_meta_image *image);
+
+/* Shard 0's thread, before a stop: some partition has no majority in sync without this node, but will when others have caught up. */
+bool cnk_broker_is_needed(const cnk_broker *broker);
+
+#endif

@@ -1,0 +1,45 @@
+/* A shard as the broker's callers see it: its loop, connections, metadata and metrics. */
+#ifndef CNK_SHARD_OP_SHARD_H
+#define CNK_SHARD_OP_SHARD_H
+
+#include "coord/group_request.h"
+#include "shard/context.h"
+
+const chronik_loop *cnk_shard_loop(const cnk_shard *shard); /* any thread */
+size_t cnk_shard_index(const cnk_shard *shard);             /* any thread */
+cnk_broker *cnk_shard_broker(const cnk_shard *shard);       /* any thread */
+cnk_wal_port *cnk_shard_port(const cnk_shard *shard);
+/* Its thread: much memory has been freed, here or by somebody else in the process. After five seconds without traffic the
+ * allocator gives it back to the system. */
+void cnk_shard_memory_freed(cnk_shard *shard);
+
+/* Opening and closing of connections (K12): gives the connection its identity. */
+uint64_t cnk_broker_connect(cnk_shard *shard, const chronik_address *peer);
+void cnk_broker_disconnect(cnk_shard *shard, uint64_t connection);
+
+/* The newest image that this shard holds. Borrowed until the shard's next event: cnk_meta_image_ref to keep it. */
+cnk_meta_image *cnk_shard_image(const cnk_shard *shard);
+
+/* Any thread. An operation that finds no room waits, goes another way, or is refused: each counts as refused. */
+typedef struct cnk_shard_budget {
+    uint64_t limit, used, refused;
+} cnk_shard_budget;
+
+typedef struct cnk_shard_stats {
+    uint64_t produce_parts, produce_bytes, produce_records, fetch_parts, fetch_bytes, fetch_cold_bytes;
+    uint64_t fetch_ahead_bytes; /* of the cold ones: were being read, or had been, when they were asked for */
+    uint64_t stored_records;    /* committed */
+    uint64_t partitions, connections, producers, waiting_parts, waiting_fetches, pinned_bytes, cold_bytes;
+    uint64_t producers_evicted; /* over a cap: forgotten before their time */
+    uint64_t expired_bytes;     /* of records that went for their age, or for the size of the log */
+    uint64_t dirty_permille;    /* of the partition that most is to be compacted of; of several shards the greatest */
+    uint64_t damaged_places;    /* found by readers since the start, each counted once */
+    cnk_shard_budget pinned, cold; /* bytes: hot ones that answers hold, those read from files */
+    cnk_shard_budget waiting;      /* parts: that wait for room or a conversion */
+    cnk_coord_stats groups;
+    cnk_latency_counts produce_latency, fetch_latency; /* from an operation's start until it is done */
+} cnk_shard_stats;
+
+void cnk_shard_stats_get(cnk_shard *shard, cnk_shard_stats *ret_stats); /* any thread; a little stale */
+
+#endif

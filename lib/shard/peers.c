@@ -1,0 +1,178 @@
+/* What the broker's parts tell other nodes, and want to know of them. Nothing here calls those parts, so all may call it.
+ *
+ * Owner: shard 0's thread. */
+#include "shard/isr.h"
+#include "shard/peers.h"
+
+cnk_cluster *cnk_broker_cluster(const cnk_broker *broker) { return broker->nodes ? broker->nodes->cluster : NULL; }
+
+bool cnk_broker_node_up(const cnk_broker *broker, int32_t node) {
+    return broker->nodes ? cnk_cluster_up(broker->nodes->cluster, node) : node == broker->options.node_id;
+}
+
+bool cnk_broker_node_listed(const cnk_broker *broker, int32_t node) {
+    return broker->nodes ? cnk_cluster_listed(broker->nodes->cluster, node) : node == broker->options.node_id;
+}
+
+bool cnk_broker_node_ended(const cnk_broker *broker, int32_t node) {
+    return broker->nodes && cnk_cluster_ended(broker->nodes->cluster, node);
+}
+
+void cnk_nodes_send(cnk_broker *broker, cnk_replica *replica, const chronik_raft_message *message) {
+    if (broker->nodes) cnk_cluster_send(broker->nodes->cluster, replica, message);
+}
+
+void cnk_nodes_lead(cnk_broker *broker, uint64_t stream, int32_t epoch) {
+    if (broker->nodes) cnk_in_sync_tell(broker->nodes, -1, stream, epoch);
+}
+
+void cnk_nodes_writable(cnk_broker *broker) {
+    if (broker->nodes) cnk_cluster_writable(broker->nodes->cluster);
+}
+
+bool cnk_nodes_confirmed(const cnk_broker *broker) { return broker->nodes == NULL || broker->nodes->confirmed; }
+
+/* The least that all nodes go by that are up, and do not lag behind for long. */
+uint64_t cnk_nodes_version(const cnk_broker *broker, uint64_t version) {
+    cnk_nodes *n = broker->nodes;
+    for (size_t i = 0; n && i < n->known_count; i++) {
+        const bool lags = n->known[i].version < version && cnk_cluster_up(n->cluster, n->known[i].id);
+        if (!lags) {
+            n->known[i].behind_ns = 0;
+            continue;
+        }
+        if (n->known[i].behind_ns == 0) n->known[i].behind_ns = cnk_shard_now_ns(&broker->shards[0]);
+        if (cnk_shard_now_ns(&broker->shards[0]) - n->known[i].behind_ns < CNK_NODES_LAG_MS * UINT64_C(1000000))
+            version = n->known[i].version;
+    }
+    return version;
+}
+
+void cnk_nodes_image(cnk_broker *broker) {
+    if (broker->nodes) broker->hooks->metadata_changed(broker->nodes);
+}
+
+cnk_voters cnk_nodes_of(const cnk_broker *broker, const cnk_meta_image *image) {
+    if (image->nodes == NULL) return broker->options.nodes;
+    cnk_voters all = {.count = (uint8_t)(image->nodes->count < CNK_REPLICA_VOTERS_MAX ? image->nodes->count
+                                                                                      : CNK_REPLICA_VOTERS_MAX)};
+    for (size_t i = 0; i < all.count; i++) all.voter[i] = image->nodes->at[i].who;
+    return all;
+}
+
+uint64_t cnk_nodes_member(const cnk_nodes *n, int32_t node) {
+    const cnk_meta_node *known = cnk_meta_node_find(cnk_nodes_shard(n)->image, node);
+    if (known) return cnk_replica_member(&known->who);
+    const cnk_voters all = cnk_nodes_of(n->broker, cnk_nodes_shard(n)->image);
+    for (size_t i = 0; i < all.count; i++)
+        if (all.voter[i].node == node) return cnk_replica_member(&all.voter[i]);
+    return 0;
+}
+
+/* Streams ascend within a topic. */
+const cnk_meta_topic *cnk_nodes_topic(const cnk_meta_image *image, uint64_t stream, int32_t *ret_partition) {
+    for (size_t t = 0; t < image->topic_count; t++) {
+        const cnk_meta_topic *topic = image->by_id[t];
+        const int32_t count = topic->partition_total;
+        if (stream < topic->partitions[0].stream || stream > topic->partitions[count - 1].stream) continue;
+        int32_t low = 0, high = count - 1;
+        while (low < high) {
+            const int32_t middle = low + (high - low) / 2;
+            if (topic->partitions[middle].stream < stream)
+                low = middle + 1;
+            else
+                high = middle;
+        }
+        *ret_partition = low;
+        if (topic->partitions[low].stream == stream) return topic;
+    }
+    return NULL;
+}
+
+bool cnk_nodes_well(const cnk_nodes *n, int32_t node) {
+    return cnk_cluster_up(n->cluster, node) && cnk_cluster_condition(n->cluster, node).disk == CNK_DISK_WELL;
+}
+
+void cnk_nodes_after(const cnk_nodes *n, cnk_deadline *deadline, uint32_t ticks) {
+    cnk_shard *shard = cnk_nodes_shard(n);
+    const uint64_t tick_ms = n->broker->options.tick_ms ? n->broker->options.tick_ms : CNK_REPLICA_TICK_MS;
+    (void)cnk_shard_deadline_set(shard, deadline, cnk_shard_now_ns(shard) + ticks * tick_ms * UINT64_C(1000000));
+}
+
+/* Adds those of the voters that are well and have all that is committed. False: no majority of them is well. */
+static bool add_heirs(const cnk_nodes *n, const cnk_replica *r, const cnk_voters *voters, uint64_t *heirs,
+                      size_t *count) {
+    size_t well = 0;
+    uint64_t has;
+    for (size_t i = 0; i < voters->count; i++) {
+        const cnk_voter *v = &voters->voter[i];
+        if (!cnk_nodes_well(n, v->node)) continue;
+        well++;
+        if (v->node != n->broker->options.node_id && cnk_replica_match(r, cnk_replica_member(v), &has) == 0 &&
+            has >= cnk_replica_commit_index(r))
+            heirs[(*count)++] = cnk_replica_member(v);
+    }
+    return well * 2 > voters->count;
+}
+
+/* Without a majority that is well, the election could fail, and then nobody would serve readers either. While the members change, only a voter
+ * that is to go may have everything. */
+bool cnk_nodes_step_back(const cnk_nodes *n, cnk_replica *r, uint32_t turn) {
+    const cnk_replica_config *members = cnk_replica_config_of(r);
+    uint64_t heirs[CNK_REPLICA_VOTERS_MAX];
+    size_t count = 0;
+    if (!cnk_replica_leads(r) || !add_heirs(n, r, &members->new_, heirs, &count)) return false;
+    if (count == 0 && !add_heirs(n, r, &members->old, heirs, &count)) return false;
+    return count > 0 &&
+           cnk_replica_hand_over(r, heirs[(cnk_hash_u64(cnk_replica_stream_id(r)) % count + turn) % count]) == 0;
+}
+
+/* ---- looking ---- */
+
+const char *cnk_broker_node_state(const cnk_broker *broker, int32_t node) {
+    if (!cnk_broker_node_up(broker, node)) return "down";
+    switch (broker->nodes ? cnk_cluster_condition(broker->nodes->cluster, node).disk : CNK_DISK_WELL) {
+    case CNK_DISK_WELL: return "up";
+    case CNK_DISK_HUNG: return "hung";
+    case CNK_DISK_FULL: return "full";
+    default: return "fenced";
+    }
+}
+
+bool cnk_broker_upgrade_due(const cnk_broker *broker) {
+    const uint16_t level = broker->shards[0].image->features[CNK_FEATURE_CLUSTER];
+    return broker->nodes && level > 0 && level < CNK_META_CLUSTER_LEVEL;
+}
+
+int32_t cnk_broker_upgrade_lacks(const cnk_broker *broker, const cnk_meta_image *image) {
+    for (size_t i = 0; broker->nodes && image->nodes && i < image->nodes->count; i++) {
+        const int32_t node = image->nodes->at[i].who.node;
+        if (!cnk_broker_node_up(broker, node) ||
+            cnk_cluster_condition(broker->nodes->cluster, node).level < CNK_META_CLUSTER_LEVEL)
+            return node;
+    }
+    return -1;
+}
+
+static void look_at(const cnk_broker *broker, const cnk_meta_partition *mp, cnk_members_stats *ret) {
+    if (cnk_leader_of(mp->leader).id != broker->options.node_id) return;
+    ret->led++;
+    for (unsigned i = 0; i < mp->replica_count; i++) ret->missing += !cnk_broker_in_sync(broker, mp, mp->replicas[i]);
+}
+
+void cnk_broker_members_get(const cnk_broker *broker, cnk_members_stats *ret) {
+    const cnk_meta_image *image = broker->shards[0].image;
+    const cnk_voters all = cnk_nodes_of(broker, image);
+    *ret = (cnk_members_stats){.nodes = all.count ? all.count : 1, .up = all.count ? 0 : 1};
+    if (broker->nodes) {
+        ret->refilled = broker->nodes->refilled;
+        ret->damaged = broker->nodes->damage.by_stream.count + broker->nodes->renewal.damaged;
+        ret->unsure = cnk_replica_shard_unsure_count(broker->shards[0].replicas);
+        ret->scrubbed = broker->nodes->scrubbed;
+        ret->repaired = broker->nodes->damage.repaired;
+    }
+    for (size_t i = 0; i < all.count; i++) ret->up += cnk_broker_node_up(broker, all.voter[i].node);
+    for (size_t t = 0; t < image->topic_count; t++)
+        for (int32_t i = 0; i < image->by_id[t]->partition_total; i++)
+            look_at(broker, &image->by_id[t]->partitions[i], ret);
+}

@@ -1,0 +1,81 @@
+/* The other nodes of a cluster, as the broker's parts see them. For shard 0's thread, which is the only one in a
+ * cluster. On a single node, broker->nodes is NULL. */
+#ifndef CNK_SHARD_PEERS_H
+#define CNK_SHARD_PEERS_H
+
+#include "cluster/cluster.h"
+#include "shard/op_peers.h"
+#include "shard/publish.h"
+
+/* A change of the metadata is answered so long after it at the latest, whoever lags behind. */
+#define CNK_NODES_LAG_MS 500u
+
+typedef struct cnk_nodes {
+    cnk_broker *broker;
+    struct cnk_controller *controller; /* nodes.h; the struct that contains this one */
+    cnk_cluster *cluster;
+    struct {
+        int32_t id;
+        cnk_uuid directory; /* zero: not known yet */
+        uint64_t version;   /* of the metadata that it goes by */
+        uint64_t behind_ns; /* since when it lags; 0: it does not */
+        uint64_t down_ns;   /* since when it is; 0: it is up */
+        uint32_t rounds;    /* of balancing, that it has been up */
+    } known[CNK_CLUSTER_NODES_MAX];
+    size_t known_count;
+    /* What was recovered may be old: nothing is dropped, and nobody served, before this node knows all that is committed. */
+    bool confirmed;
+    uint64_t tell_wait_ns;        /* until then: when it next says what it waits for */
+    struct {                      /* current.c */
+        uint64_t asked, answered; /* questions, numbered from 1 */
+        uint64_t index;           /* of the last answer */
+        bool busy;
+        cnk_cluster_call call;
+        cnk_replica_confirm confirm;
+    } current;
+    uint64_t refilled, scrubbed; /* bytes */
+    uint32_t round;              /* of moves.c */
+    struct {
+        cnk_map by_stream;
+        cnk_list all;
+    } behind; /* in_sync.c */
+    struct {
+        cnk_map by_stream;
+        cnk_list all; /* cnk_damage */
+        cnk_deadline due;
+        uint64_t tier_found, repaired;
+    } damage;
+    struct { /* of the metadata's replica */
+        cnk_deadline due;
+        cnk_cluster_call call;
+        cnk_wal_stream *retired; /* the old replica's, until it is dropped */
+        int32_t from;            /* the leader that has asked for it; -1: none has */
+        uint32_t patience, turn; /* patience: looks that are left for an answer; 0: nothing is asked */
+        int told;                /* the failure that was logged last */
+        bool damaged, copied;    /* copied: and not started yet */
+    } renewal;
+} cnk_nodes;
+
+static inline cnk_shard *cnk_nodes_shard(const cnk_nodes *n) { return &n->broker->shards[0]; }
+static inline const cnk_meta_image *cnk_nodes_head(const cnk_nodes *n) {
+    return cnk_meta_image_head(cnk_publisher_meta(n->broker->publisher));
+}
+
+void cnk_nodes_send(cnk_broker *broker, cnk_replica *replica, const chronik_raft_message *message);
+void cnk_nodes_lead(cnk_broker *broker, uint64_t stream, int32_t epoch); /* this node does */
+void cnk_nodes_writable(cnk_broker *broker);
+void cnk_nodes_image(cnk_broker *broker);                               /* the metadata has changed */
+bool cnk_nodes_confirmed(const cnk_broker *broker);                     /* it is as new as that of the others was */
+uint64_t cnk_nodes_version(const cnk_broker *broker, uint64_t version); /* that all nodes have, as far as they are up */
+
+/* The nodes that the image has; before it has any, those that the cluster began with. None: it is a single node. */
+cnk_voters cnk_nodes_of(const cnk_broker *broker, const cnk_meta_image *image);
+const cnk_meta_topic *cnk_nodes_topic(const cnk_meta_image *image, uint64_t stream, int32_t *ret_partition);
+uint64_t cnk_nodes_member(const cnk_nodes *nodes, int32_t node); /* as Raft names it; 0: there is none */
+bool cnk_nodes_well(const cnk_nodes *nodes, int32_t node);       /* it is up, and its disk is well */
+void cnk_nodes_after(const cnk_nodes *nodes, cnk_deadline *deadline, uint32_t ticks);
+
+/* Hands the lead to a node that is well and has all that is committed; `turn` chooses among several. False: none can have it. */
+bool cnk_nodes_step_back(const cnk_nodes *nodes, cnk_replica *replica, uint32_t turn);
+
+#endif

@@ -1,0 +1,87 @@
+/* Is this node's metadata current? That a topic is missing here means little: the node may not have heard of it yet.
+ *
+ *     ask the metadata's leader how far it is committed ─► a majority confirms ─► that much is applied here
+ *
+ * One question is under way at a time, and serves all who came before it began.
+ *
+ * Owner: shard 0's thread. */
+#include <stdio.h>
+
+#include "shard/peers.h"
+#include "shard/publish.h"
+#include "shard/read_index.h"
+#include "shard/rpc_client.h"
+
+#define WAIT_FIRST_NS UINT64_C(5000000000)  /* a start that takes longer says why, */
+#define WAIT_AGAIN_NS UINT64_C(60000000000) /* and again after this */
+
+int32_t cnk_broker_controller(const cnk_broker *broker) {
+    if (broker->nodes == NULL) return broker->options.node_id;
+    const int32_t leader = cnk_replica_leader(cnk_publisher_replica(broker->publisher));
+    return leader >= 0 && cnk_broker_node_up(broker, leader) ? leader : -1;
+}
+
+static void answered(cnk_nodes *n, int code, uint64_t index) {
+    n->current.busy = false;
+    if (code != 0) return;
+    n->current.answered = n->current.asked;
+    n->current.index = index;
+    n->broker->hooks->read_index_answered(n);
+}
+
+static void on_confirmed(cnk_replica_confirm *c, int code) {
+    answered(CNK_CONTAINER(c, cnk_nodes, current.confirm), code, c->index);
+}
+
+static void on_answer(cnk_cluster_call *call, int code, cnk_reader answer) {
+    const uint64_t index = cnk_read_le64(&answer);
+    answered(CNK_CONTAINER(call, cnk_nodes, current.call), code ? code : answer.error, index);
+}
+
+void cnk_current_ask(cnk_nodes *n) {
+    const int32_t leader = cnk_broker_controller(n->broker);
+    const cnk_writer nothing = {0};
+    if (n->current.busy || leader < 0 || cnk_nodes_shard(n)->stopping) return;
+    n->current.busy = true;
+    n->current.asked++;
+    n->current.confirm.run = on_confirmed;
+    n->current.call.done = on_answer;
+    if (leader == n->broker->options.node_id)
+        cnk_replica_confirm_leader(cnk_publisher_replica(n->broker->publisher), &n->current.confirm);
+    else if (cnk_cluster_ask(n->cluster, leader, CNK_ASK_CONFIRM, &nothing, &n->current.call) != 0)
+        n->current.busy = false;
+}
+
+bool cnk_nodes_current(cnk_broker *broker, uint64_t *since) {
+    cnk_nodes *n = broker->nodes;
+    if (*since == 0) *since = n->current.asked + 1;
+    if (n->current.answered < *since) {
+        cnk_current_ask(n);
+        return false;
+    }
+    return cnk_replica_commit_index(cnk_publisher_replica(n->broker->publisher)) >= n->current.index &&
+           cnk_nodes_shard(n)->image->version >= cnk_meta_image_now(cnk_publisher_meta(broker->publisher))->version;
+}
+
+void cnk_current_tell_wait(cnk_nodes *n) {
+    const uint64_t now = cnk_shard_now_ns(cnk_nodes_shard(n));
+    char down[CNK_CLUSTER_NODES_MAX * sizeof ", 2147483647"] = "";
+    if (n->tell_wait_ns == 0) n->tell_wait_ns = now + WAIT_FIRST_NS;
+    if (now < n->tell_wait_ns) return;
+    n->tell_wait_ns = now + WAIT_AGAIN_NS;
+    const cnk_meta_image *image = cnk_nodes_shard(n)->image;
+    int32_t others[CNK_CLUSTER_NODES_MAX];
+    const size_t count = cnk_cluster_others(n->cluster, others);
+    for (size_t i = 0; i < count; i++) {
+        const size_t len = strlen(down);
+        const bool has_left = image->nodes && cnk_meta_node_find(image, others[i]) == NULL;
+        if (has_left || cnk_broker_node_up(n->broker, others[i])) continue;
+        snprintf(down + len, sizeof down - len, "%s%d", len ? ", " : "", (int)others[i]);
+    }
+    cnk_shard_notice(
+        cnk_nodes_shard(n), CHRONIK_ENOTCONTROLLER, "not ready yet: %s; nodes that are down: %s%s",
+        cnk_broker_controller(n->broker) < 0 ? "it waits for a majority to elect a leader" : "it fetches the metadata",
+        down[0] ? down : "none",
+        down[0] && cnk_broker_controller(n->broker) < 0 ? ". If they are lost for good, see 'chronikd cluster recover'"
+                                                        : "");
+}

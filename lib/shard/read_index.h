@@ -1,0 +1,12 @@
+/* Checks that this node's metadata is current (Raft's ReadIndex). For shard 0's thread. */
+#ifndef CNK_SHARD_READ_INDEX_H
+#define CNK_SHARD_READ_INDEX_H
+
+#include "shard/peers.h"
+
+/* In a cluster: the image has all that was committed before the first of these calls. *since is 0 then; after false, call again. */
+bool cnk_nodes_current(cnk_broker *broker, uint64_t *since);
+void cnk_current_ask(cnk_nodes *nodes);       /* unless a question is under way, or nobody leads */
+void cnk_current_tell_wait(cnk_nodes *nodes); /* again and again, while a node that starts is not confirmed */
+
+#endif

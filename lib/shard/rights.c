@@ -1,0 +1,108 @@
+/* See rights.h. All rights are asked here; what ACLs say is in meta/acls.c. */
+#include "shard/rights.h"
+
+#include <string.h>
+
+#include "shard/op_shard.h"
+
+_Static_assert(CNK_RIGHT_COUNT <= 16, "a bit for each");
+
+/* One of those between the semicolons. */
+static bool is_super(const char *list, cnk_text principal) {
+    while (list && *list) {
+        const size_t len = strcspn(list, ";");
+        size_t from = 0, to = len;
+        while (from < to && list[from] == ' ') from++;
+        while (to > from && list[to - 1] == ' ') to--;
+        if (to > from && cnk_text_equal((cnk_text){list + from, to - from}, principal)) return true;
+        list += len + (list[len] == ';');
+    }
+    return false;
+}
+
+void cnk_asker_init(cnk_asker *asker, const cnk_authorizer *authorizer, const cnk_shard *shard, cnk_text principal,
+                    cnk_text host) {
+    *asker = (cnk_asker){.authorizer = authorizer, .shard = shard, .principal = principal, .host = host};
+    asker->super = !authorizer->enforced || is_super(authorizer->super_users, principal);
+}
+
+static cnk_acl question(const cnk_asker *asker, cnk_right right, cnk_resource resource, cnk_text name) {
+    return (cnk_acl){.resource = (uint8_t)resource,
+                     .right = (uint8_t)right,
+                     .name = name,
+                     .principal = asker->principal,
+                     .host = asker->host};
+}
+
+static bool ask(const cnk_asker *asker, cnk_right right, cnk_resource resource, cnk_text name) {
+    const cnk_acl who = question(asker, right, resource, name);
+    const cnk_verdict verdict = cnk_meta_acls_ask(cnk_shard_image(asker->shard)->acls, &who);
+    return verdict == CNK_VERDICT_ALLOWED || (verdict == CNK_VERDICT_NONE && asker->authorizer->open);
+}
+
+bool cnk_may_use(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name) {
+    const cnk_asker *asker = context ? context->asker : NULL;
+    return !asker || asker->super || ask(asker, right, resource, name);
+}
+
+/* Kafka first asks for a name that no resource has, so that it finds out what holds for all. */
+bool cnk_may_use_any(const cnk_context *context, cnk_right right, cnk_resource resource) {
+    const cnk_text some = {"hardcode", 8};
+    if (cnk_may_use(context, right, resource, some)) return true;
+    const cnk_acl who = question(context->asker, right, resource, some);
+    return cnk_meta_acls_ask_any(cnk_shard_image(context->asker->shard)->acls, &who);
+}
+
+static bool may_topic(cnk_asker *asker, cnk_right right, const cnk_meta_topic *topic) {
+    const uint64_t version = cnk_shard_image(asker->shard)->version;
+    const size_t at = (uintptr_t)topic / sizeof *topic % CNK_ASKER_TOPICS;
+    const uint16_t bit = (uint16_t)(1u << right);
+    if (asker->version != version) {
+        memset(asker->known, 0, sizeof asker->known);
+        asker->version = version;
+    }
+    if (asker->known[at].topic != topic) {
+        asker->known[at].topic = topic;
+        asker->known[at].asked = asker->known[at].allowed = 0;
+    }
+    if (!(asker->known[at].asked & bit)) {
+        asker->known[at].asked |= bit;
+        if (ask(asker, right, CNK_RESOURCE_TOPIC, (cnk_text){topic->name, topic->name_len}))
+            asker->known[at].allowed |= bit;
+    }
+    return asker->known[at].allowed & bit;
+}
+
+/* Internal topics are the coordinators': clients read them. */
+int cnk_may(const cnk_context *context, cnk_right right, const cnk_meta_topic *topic) {
+    cnk_asker *asker = context ? context->asker : NULL;
+    if (asker && !asker->super && !may_topic(asker, right, topic)) return CHRONIK_ETOPICAUTH;
+    return topic->internal && (right == CNK_RIGHT_WRITE || right == CNK_RIGHT_DELETE) ? CHRONIK_EINVALIDTOPIC : 0;
+}
+
+/* ---- the audit log ----------------------------------------------------------------------------------------------- */
+
+static void tell(const cnk_context *context, cnk_audit entry) {
+    const cnk_asker *asker = context ? context->asker : NULL;
+    if (!asker || !asker->authorizer->audit) return;
+    entry.principal = asker->principal;
+    entry.host = asker->host;
+    entry.client_id = context->client_id;
+    asker->authorizer->audit(asker->authorizer->audit_arg, &entry);
+}
+
+void cnk_refused(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name) {
+    tell(context, (cnk_audit){.event = "refused",
+                              .action = cnk_right_name(right),
+                              .resource = cnk_resource_name(resource),
+                              .name = name});
+}
+
+void cnk_logged_in(const cnk_context *context, bool done, cnk_text user, cnk_text mechanism) {
+    tell(context, (cnk_audit){.event = done ? "login" : "login refused", .name = user, .detail = mechanism});
+}
+
+void cnk_changed(const cnk_context *context, const char *action, const char *resource, cnk_text name, cnk_text detail) {
+    tell(context,
+         (cnk_audit){.event = "changed", .action = action, .resource = resource, .name = name, .detail = detail});
+}

@@ -1,0 +1,79 @@
+/* Rights: who asks, and what he may do. Where no authorizer is configured, and nobody writes down who changes what, a context has no asker:
+ * everything is allowed, and nothing is looked up. */
+#ifndef CNK_SHARD_RIGHTS_H
+#define CNK_SHARD_RIGHTS_H
+
+#include <string.h>
+
+#include "base/siphash.h"
+#include "shard/context.h"
+#include "shard/shares.h"
+
+/* Something for the audit log. Borrowed for the call. */
+typedef struct cnk_audit {
+    const char *event;        /* "refused", "changed", "login", "login refused" */
+    const char *action;       /* a right, or an API; NULL: none */
+    const char *resource;     /* "topic", …; NULL: none */
+    cnk_text name, detail;    /* as clients have sent them; p NULL: none */
+    cnk_text principal, host; /* whose request it was */
+    cnk_text client_id;
+} cnk_audit;
+
+/* What every asker goes by; never changes: any thread. */
+typedef struct cnk_authorizer {
+    bool enforced;                                    /* ACLs count; else everything is allowed */
+    bool open;                                        /* allow.everyone.if.no.acl.found */
+    const char *super_users;                          /* "User:a;User:b" */
+    void (*audit)(void *arg, const cnk_audit *entry); /* any shard's thread; NULL: nobody writes it down */
+    void *audit_arg;
+} cnk_authorizer;
+
+enum { CNK_ASKER_TOPICS = 64 };
+
+/* Whoever is behind a connection. It remembers what it was told of topics, as long as the metadata stays the same: else every request would
+ * search the ACLs for each of its partitions. Its shard's thread. */
+typedef struct cnk_asker {
+    const cnk_authorizer *authorizer;
+    const cnk_shard *shard;
+    cnk_text principal, host;
+    bool super;
+    uint64_t version; /* of the metadata that `known` is about */
+    struct {
+        const cnk_meta_topic *topic;
+        uint16_t asked, allowed; /* bits of rights */
+    } known[CNK_ASKER_TOPICS];
+} cnk_asker;
+
+/* The texts are borrowed. Again, where somebody has logged in. */
+void cnk_asker_init(cnk_asker *asker, const cnk_authorizer *authorizer, const cnk_shard *shard, cnk_text principal,
+                    cnk_text host);
+
+/* The name by which quotas know a principal. */
+static inline cnk_text cnk_user_of(cnk_text principal) {
+    const size_t type = sizeof "User:" - 1;
+    if (principal.len < type || memcmp(principal.p, "User:", type) != 0) return principal;
+    return (cnk_text){principal.p + type, principal.len - type};
+}
+
+/* A tenant is a known user who is no super user; its share of memory and its partitions are limited. Its number is odd, and stands in the metadata,
+ * so it never changes. 0: the principal is none. asker: the principal's, or NULL. */
+static inline uint64_t cnk_tenant_of(cnk_text principal, const cnk_asker *asker) {
+    static const uint64_t key[2] = {0, 0};
+    if (asker && asker->authorizer->enforced && asker->super) return 0;
+    if (cnk_text_equal(cnk_user_of(principal), (cnk_text){"ANONYMOUS", sizeof "ANONYMOUS" - 1})) return 0;
+    return cnk_siphash_of(key, principal.p, principal.len).part[0] | 1u;
+}
+
+/* 0, or why not: ETOPICAUTH; EINVALIDTOPIC: nobody may, since the topic is a coordinator's. context NULL: in-process. */
+int cnk_may(const cnk_context *context, cnk_right right, const cnk_meta_topic *topic);
+/* The same of anything, whether it is there or not. */
+bool cnk_may_use(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name);
+/* … of at least one resource of the kind. */
+bool cnk_may_use_any(const cnk_context *context, cnk_right right, cnk_resource resource);
+/* He may not, and has asked for it: the audit log gets a line. */
+void cnk_refused(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name);
+void cnk_logged_in(const cnk_context *context, bool done, cnk_text user, cnk_text mechanism); /* or not */
+/* He has changed something; action: an API. */
+void cnk_changed(const cnk_context *context, const char *action, const char *resource, cnk_text name, cnk_text detail);
+
+#endif

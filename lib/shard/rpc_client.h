@@ -1,0 +1,42 @@
+/* Requests to other nodes. remote.c answers them. For shard 0's thread. */
+#ifndef CNK_SHARD_RPC_CLIENT_H
+#define CNK_SHARD_RPC_CLIENT_H
+
+#include "shard/peers.h"
+
+/* What one node asks another; not changed once released. */
+enum {
+    CNK_ASK_ADMIN = 1,    /* an administrative operation: of the metadata's leader, like the next five */
+    CNK_ASK_PRODUCER_IDS, /* a block of them */
+    CNK_ASK_FEATURES,     /* u32 bits: bring them into force */
+    CNK_ASK_CONFIRM,      /* up to which index is the metadata committed? */
+    CNK_ASK_NODE,         /* a NODE record: that is where I am reached */
+    CNK_ASK_CLAIM,        /* of a coordinator of transactions */
+    CNK_ASK_MARKER,       /* of a partition's leader, like the next three */
+    CNK_ASK_JOIN,         /* is this node a member? If it is to be one, it becomes one */
+    CNK_ASK_STATE,        /* of the replica, for a copy */
+    CNK_ASK_ENTRIES,      /* that the state stands on */
+    CNK_ASK_MOVED,        /* of the metadata's leader: a partition is where it is to be */
+    CNK_ASK_CHANGE,       /* likewise: a node is to come, to leave, or to get another disk */
+    CNK_ASK_GROUP,        /* of a coordinator of groups: what it has */
+    CNK_ASK_SHARED,       /* of a partition's leader: up to which entry do all members have it? */
+    CNK_ASK_DISMISS,      /* of a partition's leader: as JOIN, and take this node out, since its replica is damaged */
+    CNK_ASK_RENEW,        /* of a member: replace your replica by a copy, since what it lacks is nowhere */
+    CNK_ASK_SEARCH,       /* of a leader: search these partitions; query/rpc.c has the formats */
+    CNK_ASK_CUT,          /* of a member whose disk is full: delete what lies before these offsets */
+    CNK_ASK_UNCLEAN       /* of a survivor: a step of an unclean recovery (unclean.h) */
+};
+
+/* Operations that another node has to carry out; false: this one does. Else `call` is done, perhaps from inside */
+bool cnk_ask_producer_ids(cnk_broker *broker, struct cnk_cluster_call *call);
+bool cnk_ask_features(cnk_broker *broker, uint32_t wanted, struct cnk_cluster_call *call);
+bool cnk_ask_claim(cnk_shard *shard, const cnk_txn_request *what, struct cnk_cluster_call *call);
+bool cnk_ask_marker(cnk_shard *shard, uint64_t stream, const cnk_marker *marker, int32_t leader,
+                    struct cnk_cluster_call *call);
+
+/* Asks the partition's leader JOIN or DISMISS. `joins`: this node has no replica, and wants one */
+int cnk_ask_member(cnk_nodes *nodes, const cnk_partition *partition, uint16_t kind, bool joins, cnk_cluster_call *call);
+int cnk_ask_state(cnk_nodes *nodes, int32_t node, uint64_t stream, cnk_cluster_call *call);
+void cnk_ask_tell(const cnk_nodes *nodes, int32_t node, uint16_t kind, const cnk_writer *what); /* it may be lost */
+
+#endif
