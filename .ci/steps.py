@@ -33,15 +33,16 @@ PRODUCT = f'{BUILD_FILES} include lib server'
 PROGRAMS_IN_C = f'{BUILD_FILES} include tests/*.h tests/unit tests/sim/*.[ch] tests/fuzz'
 STORAGE = lib('wal tier segment')
 CLUSTER = lib('raft replica cluster') + ' ' + ' '.join(
-    [*(f'lib/broker/{name}.[ch]' for name in 'nodes members moves balance home pairs give copy refill repair renewal in_sync others remote unclean*'.split()),
+    [*(f'lib/controller/{name}.[ch]' for name in 'controller membership reassignment balancer preferred_leader forced_reconfig snapshot_* catch_up *repair unclean*'.split()),
+     'lib/shard/isr.[ch] lib/shard/peers.[ch] lib/shard/rpc_client.[ch] lib/broker/remote.[ch]',
      'lib/transport/peer.* lib/transport/bootstrap* lib/node/grow.c lib/rest/admin_nodes.*'])
-STORE = lib('store backup tier') + ' lib/broker/archive.c lib/broker/backup.c lib/broker/manifest.c lib/broker/orphans.c lib/runtime/store.c lib/datadir/restore* server/common/store.c'
+STORE = lib('store backup tier') + ' lib/housekeeping/archive.c lib/housekeeping/backup.c lib/replica/manifest.c lib/shard/tiered.c lib/housekeeping/orphans.c lib/runtime/store.c lib/datadir/restore* server/common/store.c'
 SECURITY = lib('auth tls') + ' lib/*/*rights* lib/*/*acls* lib/*/*login* lib/base/regex.* lib/runtime/caller.* lib/rest/access.c lib/net/certificates.c lib/transport/listener_security.c lib/net/tls_stream.c'
 HTTP = 'lib/http lib/node/http_routes.c lib/rest/call.* lib/rest/login.*'
 SOCKETS = 'lib/transport/conn.c lib/net/socket.c lib/transport/listen.c lib/transport/limits.c ' + HTTP
 PACKAGES = f'{BUILD_FILES} pkgconfig tools include tests/package lib/chronik.map'
 SERVICES = lib('net http runtime datadir client indexer transport query telemetry rest console node')
-THREADED = lib('base io tls store wal segment search trace log tier backup replica meta cluster broker kafka') + ' ' + SERVICES
+THREADED = lib('base io tls store wal segment search trace log tier backup replica meta cluster shard request admin controller housekeeping broker kafka') + ' ' + SERVICES
 
 BUILD = '''make CC={0} {1} all examples {3} && make CC={0} VARIANT=test {2} tests && make -n CC={0} {1} run >/dev/null &&
 {{ make -q CC={0} {1} all examples || {{ echo 'a second build makes files that are up to date'; exit 1; }}; }}'''
@@ -82,13 +83,13 @@ GATE = [
 # When time is short, the later ones are skipped.
 BY_PATH = [
     Step('tsan', 850, 'WERROR= make check-tsan', f'{PROGRAMS_IN_C} {THREADED}'),
-    script('sim/ci_bugs', 240, 'tests/sim ' + lib('wal tier backup log raft replica coord cluster broker search'), wide=True),
+    script('sim/ci_bugs', 240, 'tests/sim ' + lib('wal tier backup log raft replica coord cluster shard request admin controller housekeeping broker search'), wide=True),
     setup('secure', 80, f'{SECURITY} {SOCKETS} lib/kafka'),
     setup('store', 65, STORE),
-    setup('shards', 80, lib('broker kafka') + ' ' + SERVICES),
+    setup('shards', 80, lib('shard request admin controller housekeeping broker kafka') + ' ' + SERVICES),
     more_seeds('cluster', 480, f'{CLUSTER} lib/meta'),
     more_seeds('kafka', 180, 'lib/kafka'),
-    more_seeds('broker', 200, lib('broker log meta')),
+    more_seeds('broker', 200, lib('shard request admin controller housekeeping broker log meta')),
     more_seeds('compact', 110, 'lib/tier lib/segment'),
     more_seeds('backup', 90, f'{STORAGE} lib/backup'),
     more_seeds('tier', 65, STORAGE),
@@ -101,25 +102,25 @@ BY_PATH = [
     script('node/ci_page', 275, f'{HTTP} lib/console lib/query lib/rest/es_*', steady=True),
     script('node/ci_store', 715, f'{STORE} tests/node/prog_store.c'),
     script('node/ci_tracing', 150, 'lib/trace lib/kafka/spans.c lib/telemetry/span_export.c lib/store/post.c tests/node/collector'),
-    script('clients/ci_connect_flink', 200, 'lib/coord lib/log lib/broker/txns.c lib/broker/markers.c tests/clients/exactly_once_more tests/tools/common.py'),
-    script('cluster/ci_disks', 145, f'{CLUSTER} {STORAGE} lib/broker/disk.c lib/broker/full.c lib/broker/damage.c lib/broker/scrub.c', steady=True),
-    script('crash/ci_soak', 75, f'{STORAGE} {lib("log coord broker")} tests/crash/long_soak', steady=True),
+    script('clients/ci_connect_flink', 200, 'lib/coord lib/log lib/request/txns.c lib/request/markers.c tests/clients/exactly_once_more tests/tools/common.py'),
+    script('cluster/ci_disks', 145, f'{CLUSTER} {STORAGE} lib/controller/disk_health.c lib/controller/disk_full.c lib/shard/damage.c lib/controller/scrub.c', steady=True),
+    script('crash/ci_soak', 75, f'{STORAGE} {lib("log coord shard request admin controller housekeeping broker")} tests/crash/long_soak', steady=True),
     script('sim/ci_raft', 60, 'lib/raft tests/sim/*raft*'),
     script('cluster/ci_torn', 140, f'{CLUSTER} lib/wal', steady=True),
-    script('cluster/ci_unmade', 65, f'{CLUSTER} lib/meta lib/broker/topics.c', steady=True),
+    script('cluster/ci_unmade', 65, f'{CLUSTER} lib/meta lib/admin/topics.c', steady=True),
     Step('oracle', 70, SCRIPT.format('oracle/run'), 'lib/kafka lib/record lib/codec tests/oracle', wide=False),
-    script('bench/ci_instructions', 40, f'{lib("base record wal log replica broker kafka")} tests/bench/*instructions*'),
+    script('bench/ci_instructions', 40, f'{lib("base record wal log replica shard request admin controller housekeeping broker kafka")} tests/bench/*instructions*'),
     script('cluster/ci_catchup', 20, f'{CLUSTER} lib/tier/entries.c'),
     script('cluster/ci_coordinator', 15, f'{CLUSTER} lib/coord'),
     script('cluster/ci_send_offsets', 20, f'{CLUSTER} lib/kafka/brokers.c'),
     script('cluster/ci_fifteen', 30, CLUSTER),
-    script('cluster/ci_paged', 25, f'{STORE} lib/segment lib/broker/features.c'),
+    script('cluster/ci_paged', 25, f'{STORE} lib/segment lib/shard/features.c'),
     script('cluster/ci_rebuilt', 20, f'{CLUSTER} {STORE} lib/datadir/rebuild*'),
     script('cluster/ci_unclean', 60, f'{CLUSTER} lib/meta lib/rest/admin_recover.c server/common/cluster.c', steady=True),
-    script('cluster/ci_diverged', 45, 'lib/raft lib/replica lib/broker/damage.c lib/broker/repair.c'),
+    script('cluster/ci_diverged', 45, 'lib/raft lib/replica lib/shard/damage.c lib/controller/repair.c'),
     script('cluster/ci_lost_end', 25, 'lib/wal lib/replica lib/broker/events.c'),
     script('cluster/ci_many_ids', 25, CLUSTER),
-    script('cluster/ci_replicas', 20, f'{CLUSTER} lib/broker/produce.c lib/broker/configs.c lib/broker/disk.c lib/runtime/disk_status.c lib/node/option_rows.c'),
+    script('cluster/ci_replicas', 20, f'{CLUSTER} lib/request/produce.c lib/shard/configs.c lib/controller/disk_health.c lib/runtime/disk_status.c lib/node/option_rows.c'),
     script('cluster/ci_returns', 35, CLUSTER, steady=True),
     script('cluster/ci_shares', 25, CLUSTER),
     script('cluster/ci_waiting', 10, CLUSTER + ' lib/transport/announce.* lib/rest/admin_status.c lib/node/node.c'),
@@ -127,14 +128,14 @@ BY_PATH = [
     script('cluster/ci_secrets', 20, 'lib/cluster lib/transport/peer.c lib/transport/bootstrap.c lib/transport/bootstrap_rpc.c tests/cluster/*.txt'),
     script('cluster/ci_tls', 20, f'lib/cluster lib/transport/peer.c {SECURITY}'),
     script('crash/ci_abuse', 25, f'{SOCKETS} lib/kafka'),
-    script('crash/ci_full_disk', 75, f'{STORAGE} lib/io lib/broker/full.c lib/runtime/disk_status.c'),
+    script('crash/ci_full_disk', 75, f'{STORAGE} lib/io lib/controller/disk_full.c lib/runtime/disk_status.c'),
     script('crash/ci_hostile', 50, f'{SOCKETS} {lib("kafka record codec")} tests/oracle'),
-    script('crash/ci_small_disks', 20, f'{STORAGE} {CLUSTER} lib/broker/full.c lib/broker/disk.c lib/coord/runtime.c lib/node/open.c'),
-    script('diff/ci_kafka_answers', 205, f'{lib("kafka broker coord meta log")} tests/diff'),
+    script('crash/ci_small_disks', 20, f'{STORAGE} {CLUSTER} lib/controller/disk_full.c lib/controller/disk_health.c lib/coord/runtime.c lib/node/open.c'),
+    script('diff/ci_kafka_answers', 205, f'{lib("kafka shard request admin controller housekeeping broker coord meta log")} tests/diff'),
     script('node/ci_admin', 55, f'{HTTP} lib/rest/admin* lib/rest/routes.c lib/base/json.c'),
     script('node/ci_bindings', 40, f'{BUILD_FILES} include pkgconfig examples/go examples/rust lib/client lib/node/call_stats.c'),
     script('node/ci_ctl_input', 15, 'server lib/base/json* lib/base/base64.c'),
-    script('node/ci_extremes', 7, 'lib/kafka/* lib/coord/* lib/log/* lib/broker/compaction.c'),
+    script('node/ci_extremes', 7, 'lib/kafka/* lib/coord/* lib/log/* lib/housekeeping/compaction.c'),
     script('node/ci_http_edges', 5, f'{HTTP} lib/rest/routes.c lib/rest/admin* lib/rest/es_write.c lib/base/json.c lib/search/aggs.c'),
     script('node/ci_guards', 15, f'{SECURITY} {SOCKETS}'),
     script('node/ci_kubernetes', 35, 'examples/kubernetes lib/conf'),
@@ -142,11 +143,11 @@ BY_PATH = [
     script('node/ci_metrics', 25, 'lib/*/*metric* lib/base/prometheus.* tests/node/check_metrics'),
     script('node/ci_monitoring', 20, 'examples/monitoring lib/*/*metric* lib/base/prometheus.* tests/node/alerts-test.yml'),
     script('node/ci_musl', 135, f'{BUILD_FILES} include lib tests/node/prog_crc32c.c'),
-    script('node/ci_quiet_topics', 20, f'{STORAGE} lib/broker/compaction.c lib/broker/refill.c lib/broker/nodes.c'),
-    script('node/ci_tenants_cluster', 5, 'lib/*/*quota* lib/broker/mutations.c lib/broker/throttle.c lib/broker/remote.c'),
+    script('node/ci_quiet_topics', 20, f'{STORAGE} lib/housekeeping/compaction.c lib/controller/catch_up.c lib/controller/controller.c'),
+    script('node/ci_tenants_cluster', 5, 'lib/*/*quota* lib/shard/throttle.c lib/broker/remote.c'),
     script('package/ci_image', 120, PACKAGES),
     script('package/ci_outside', 120, PACKAGES),
-    script('tools/ci_connect', 35, 'lib/coord lib/broker/compaction.c tests/tools/connect.xml'),
+    script('tools/ci_connect', 35, 'lib/coord lib/housekeeping/compaction.c tests/tools/connect.xml'),
     script('tools/ci_ctl', 125, 'server man/chronik-ctl.1.in tests/node/ctl.py'),
     script('tools/ci_operators', 170, f'{lib("kafka meta conf")} tests/tools/operators'),
     script('tools/ci_reassign', 25, f'{CLUSTER} lib/*/*reassign*'),

@@ -48,7 +48,7 @@ typedef enum cnk_admin_kind {
     CNK_ADMIN_QUOTAS
 } cnk_admin_kind; /* nodes tell each other these numbers */
 
-typedef struct cnk_admin_asker { /* mutations.c */
+typedef struct cnk_admin_asker { /* mutation_quota.c */
     cnk_text user, client;       /* user.p NULL: no quota applies */
     uint64_t tenant;
     bool lenient;
@@ -99,7 +99,7 @@ int cnk_admin_check_nodes(const cnk_admin *admin, cnk_admin_item *item, const cn
 /* Another node has carried it out: home when this one has its version. */
 void cnk_admin_home_version(cnk_admin *admin);
 
-/* topics.c, alter.c, levels.c, reassign.c, users.c, acls.c: what is done on shard 0 */
+/* topics.c, alter.c, update_features.c, reassign.c, users.c, acls.c: what is done on shard 0 */
 void cnk_admin_create_topics(cnk_admin *admin);
 void cnk_admin_delete_topics(cnk_admin *admin);
 void cnk_admin_create_partitions(cnk_admin *admin);

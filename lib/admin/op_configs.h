@@ -1,4 +1,4 @@
-/* Changing configurations. broker.h has the rules of all operations. */
+/* Changing configurations. broker/broker.h has the rules of all operations. */
 #ifndef CNK_ADMIN_OP_CONFIGS_H
 #define CNK_ADMIN_OP_CONFIGS_H
 

@@ -1,4 +1,4 @@
-/* Setting quotas. broker.h has the rules of all operations. */
+/* Setting quotas. broker/broker.h has the rules of all operations. */
 #ifndef CNK_ADMIN_OP_QUOTAS_H
 #define CNK_ADMIN_OP_QUOTAS_H
 

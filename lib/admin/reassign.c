@@ -1,4 +1,4 @@
-/* Partitions are given other nodes (KIP-455). Shard 0 checks and commits what is wanted; moves.c brings it about. admin.c shows the steps. */
+/* Partitions are given other nodes (KIP-455). Shard 0 checks and commits what is wanted; controller/reassignment.c brings it about. admin.c shows the steps. */
 #include <stdio.h>
 
 #include "admin/admin.h"

@@ -162,7 +162,7 @@ static void refuse_many(cnk_admin *admin) {
                          CNK_CREATE_PARTITIONS_MAX);
 }
 
-/* See refusals.h. */
+/* See shard/refused_topics.h. */
 static void watch_refusal(const cnk_admin *admin, const cnk_admin_item *item) {
     cnk_refusals *refusals = cnk_publisher_refusals(admin->home->broker->publisher);
     const uint64_t now_ns = cnk_shard_now_ns(admin->home);

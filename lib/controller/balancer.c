@@ -1,7 +1,7 @@
-/* Partitions go to nodes that are to fill, and away from nodes that leave. The metadata's leader chooses, a few at a time; moves.c brings it about. All
+/* Partitions go to nodes that are to fill, and away from nodes that leave. The metadata's leader chooses, a few at a time; reassignment.c brings it about. All
  * else stays where it is: somebody may have wanted it there.
  *
- * The first of a partition's replicas is its preferred leader (home.c). Leaders are shared out within each topic, since topics differ in their load.
+ * The first of a partition's replicas is its preferred leader (preferred_leader.c). Leaders are shared out within each topic, since topics differ in their load.
  *
  * Owner: shard 0's thread. */
 #include "admin/placement.h"

@@ -6,7 +6,7 @@
  * itself. Several are under way at a time. After a refusal the member is asked again where its log ends.
  *
  * Not so what compaction has been at: of what it has removed nobody knows any more whether the member still has it. So it leaves alone what
- * a member lacks, for a day. And not what retention has deleted. Whoever misses any of that is told to replace its replica by a copy (copy.c).
+ * a member lacks, for a day. And not what retention has deleted. Whoever misses any of that is told to replace its replica by a copy (snapshot_receive.c).
  *
  * Owner: shard 0's thread; the job reads. */
 #include "base/mem.h"

@@ -17,7 +17,7 @@
 typedef struct cnk_controller {
     cnk_nodes nodes;                                                /* the part that lower modules see */
     void (*acknowledged)(struct cnk_nodes *nodes, uint64_t stream); /* a member has more of it. May be NULL */
-    cnk_map parked;                                                 /* nodes.c's, by stream */
+    cnk_map parked;                                                 /* controller.c's, by stream */
     cnk_map early;                                                  /* leaders of streams that it does not know yet */
     bool registered;                                                /* the metadata says where this node is reached */
     bool registering;
@@ -28,7 +28,7 @@ typedef struct cnk_controller {
     cnk_deadline stand, balance, members;
     cnk_list copies;
     size_t copy_count;
-    cnk_map retired; /* copy.c: by stream, the cnk_wal_stream of a replica that a copy is replacing */
+    cnk_map retired; /* snapshot_receive.c: by stream, the cnk_wal_stream of a replica that a copy is replacing */
     uint64_t stale;  /* the stream whose replica was asked about last */
     cnk_cluster_call stale_call;
     bool asks_stale;
@@ -40,7 +40,7 @@ typedef struct cnk_controller {
         bool starved;           /* packs cannot be written, and the log has used up its budget */
         uint32_t stalled, turn; /* looks */
     } disk;
-    struct {             /* pairs.c */
+    struct {             /* forced_reconfig.c */
         uint64_t member; /* a partner that seems to be dismissed; 0: none does */
         uint64_t since;  /* see cnk_nodes_current */
         uint32_t stranded_rounds;
@@ -49,7 +49,7 @@ typedef struct cnk_controller {
         struct cnk_unclean *driven; /* the recovery that this node drives, or NULL */
         uint64_t claim;             /* the only recovery that may change anything here */
     } unclean;
-    uint32_t full_looks; /* since another node has been full: full.c */
+    uint32_t full_looks; /* since another node has been full: disk_full.c */
     struct {
         cnk_deadline due;
         chronik_job job;
@@ -58,11 +58,11 @@ typedef struct cnk_controller {
         int code;
         bool failed; /* the read before */
     } scrub;
-    struct {                            /* give.c: the rate of copies */
+    struct {                            /* snapshot_send.c: the rate of copies */
         uint64_t produced, produced_ns; /* bytes of clients, and when they were seen to grow */
         uint64_t free_ns;               /* what has been given is paid for by then */
     } given;
-    struct cnk_check {   /* give.c: a replica that is led here is read from end to end */
+    struct cnk_check {   /* snapshot_send.c: a replica that is led here is read from end to end */
         uint64_t stream; /* 0: the place is free */
         uint64_t next, last;
         uint32_t term, round; /* round: when it was asked for last */

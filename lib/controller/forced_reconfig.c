@@ -1,5 +1,5 @@
 /* Partitions with two voters, of which one is gone for good. They have no majority, so Raft cannot take it out. But the other one has all
- * that was committed, and goes on alone; moves.c then gives it new members.
+ * that was committed, and goes on alone; reassignment.c then gives it new members.
  *
  * Both must never do so. A node is *dismissed* once it is to leave, or its directory is replaced, and that is never taken back. A replica
  * goes on only if its partner is dismissed and its own node is not: whoever was dismissed first cannot see that.

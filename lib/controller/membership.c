@@ -1,4 +1,4 @@
-/* Nodes come to the cluster, leave it, and get other disks: the metadata's leader writes down what is wanted, and balance.c and moves.c bring it about.
+/* Nodes come to the cluster, leave it, and get other disks: the metadata's leader writes down what is wanted, and balancer.c and reassignment.c bring it about.
  *
  * Who comes has an empty data directory, and asks all that its list names whether it is in the cluster. Somebody has to let it in.
  *

@@ -1,12 +1,12 @@
 /* A damaged replica is replaced by a copy of a sound one.
  *
  *     here                                      the leader
- *     damage is found (damage.c)
+ *     damage is found (shard/damage.c)
  *     hand the lead over
- *     ask to be taken out, once a round ──────► reads all of its own replica (give.c)
- *                                               sound, and the others are well: takes this member out (moves.c)
+ *     ask to be taken out, once a round ──────► reads all of its own replica (snapshot_send.c)
+ *                                               sound, and the others are well: takes this member out (reassignment.c)
  *     delete the replica ◄───────────────────── a majority confirms that it is no member
- *     copy the partition anew (copy.c)
+ *     copy the partition anew (snapshot_receive.c)
  *
  * So a damaged replica stays until another one is known to be whole, and its votes count until the group does without them.
  * A leader that finds damage of its own hands over, too. If no replica is whole, none is deleted.

@@ -325,7 +325,7 @@ int cnk_copy_partition(cnk_partition *p) {
 
 /* ---- renewing ------------------------------------------------------------------------------------------------------------- */
 
-/* The question is refill.c's. It may be an old one, from before a copy. It comes again when a full disk has room for one. */
+/* The question is catch_up.c's. It may be an old one, from before a copy. It comes again when a full disk has room for one. */
 int cnk_copy_renew_asked(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     cnk_shard *shard = cnk_nodes_shard(n);
     const uint64_t stream = cnk_read_le64(&question), has = cnk_read_le64(&question);

@@ -1,5 +1,5 @@
 /* What a joining node gets of a partition that this one leads: the state, and the entries that it stands on, out of packs and out of the log.
- * copy.c has the other side. Before a damaged replica is deleted, the same entries are read once without being sent: a check.
+ * snapshot_receive.c has the other side. Before a damaged replica is deleted, the same entries are read once without being sent: a check.
  *
  * Owner: shard 0's thread; the job reads. */
 #include "base/mem.h"

@@ -1,4 +1,4 @@
-/* Sends a snapshot of a replica that this node leads. remote.c passes the requests on.
+/* Sends a snapshot of a replica that this node leads. broker/remote.c passes the requests on.
  * For shard 0's thread. */
 #ifndef CNK_CONTROLLER_SNAPSHOT_SEND_H
 #define CNK_CONTROLLER_SNAPSHOT_SEND_H

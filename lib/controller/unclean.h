@@ -80,7 +80,7 @@ void cnk_survey_clear(cnk_survey *survey);
 void cnk_unclean_question_write(cnk_writer *w, const cnk_unclean_question *question);
 void cnk_unclean_order_write(cnk_writer *w, const cnk_unclean_order *order);
 int cnk_unclean_answer(cnk_nodes *nodes, cnk_reader question, cnk_writer *answer);
-int cnk_unclean_asked(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question); /* for remote.c */
+int cnk_unclean_asked(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question); /* for broker/remote.c */
 
 /* ---- unclean_txns.c ---- */
 

@@ -1,4 +1,4 @@
-/* Moves old records to the object store, and deletes objects there. broker/manifest.c keeps the list of a partition's objects.
+/* Moves old records to the object store, and deletes objects there. replica/manifest.c keeps the list of a partition's objects.
  *
  *   packs have enough records behind the last segment ──► upload ──► the partition's log records the segment
  *   the list has a page's worth of new rows ──► put the page, read it back ──► the log folds the rows into one

@@ -5,7 +5,7 @@
  * - An object is a copy of a split's file. Like a file it may be missing or damaged at any time, and counts only once the log has its last batch.
  * - Only the leader uploads and deletes. Two nodes that both think they lead can waste work, and do no other harm.
  * - A merged split is uploaded before the objects of its parts are deleted.
- * - The objects of a deleted topic go with its segments, whose keys have the same beginning and the same id (broker/archive.c). */
+ * - The objects of a deleted topic go with its segments, whose keys have the same beginning and the same id (housekeeping/archive.c). */
 #include "indexer/upload.h"
 
 #include <inttypes.h>

@@ -447,7 +447,7 @@ struct cnk_kafka_conn {
     struct cnk_kafka_login *login; /* NULL: none is under way */
     cnk_text principal;            /* who has logged in; ours */
     uint64_t login_end_ns;         /* when that login expires; 0: never */
-    uint64_t tenant;               /* broker/rights.h */
+    uint64_t tenant;               /* shard/rights.h */
     cnk_asker *asker;              /* where there is an authorizer; ours */
     bool locked;                   /* until then, where one has to; login.h */
     bool bare;                     /* what comes are tokens without a header */

@@ -1,4 +1,4 @@
-/* The data directories that unclean recoveries have given up (broker/unclean.h). No node talks to them again.
+/* The data directories that unclean recoveries have given up (controller/unclean.h). No node talks to them again.
  *
  * DISMISSED, a record of the metadata: u32 recoveries so far · u64 id of the last one · u8 directories, each: i32 node · 16 directory
  * · u64 the first stream id that its recovery left out. It replaces the whole list. */

@@ -1,7 +1,7 @@
 /* Fetch below version 4: answers with message sets of format 0 or 1.
  *
  * A job converts the batches of the answer part by part, in the order in which the parts are served
- * (record/message_set.h). It takes turns with the conversions of convert.c.
+ * (record/message_set.h). It takes turns with the conversions of produce_convert.c.
  *
  * Size: an answer has at most CNK_FETCH_CONVERTED_BYTES of message sets. Its first batch is converted whatever its
  * size. The client asks again for the rest. The room counts as that of cold reads until the answer is given back.

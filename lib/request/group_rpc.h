@@ -4,7 +4,7 @@
 
 #include "shard/peers.h"
 
-/* Another node's request, which remote.c passes on. */
+/* Another node's request, which broker/remote.c passes on. */
 int cnk_group_asked(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
 
 #endif

@@ -9,7 +9,7 @@
  * coordinator must not complete its transaction, and tries again. Markers may be repeated (log/transactions.c), so nothing is remembered here: after
  * a crash the coordinator sends them again.
  *
- * In a cluster only current metadata can say that a partition is gone (current.c). A partition without a leader, or one that has left
+ * In a cluster only current metadata can say that a partition is gone (shard/read_index.c). A partition without a leader, or one that has left
  * this node, is still there. A node that is asked by another one writes the marker or refuses it, and never keeps it for later: by then
  * a repeated one may have been written, and the producer's next transaction be open.
  *

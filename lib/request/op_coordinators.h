@@ -5,7 +5,7 @@
 
 #include "shard/context.h"
 
-/* Who waits for an answer of the coordinator of transactions (claims.c). On the partition's shard. */
+/* Who waits for an answer of the coordinator of transactions (txn_verify.c). On the partition's shard. */
 #define CNK_CLAIM_ANEW 1 /* the answer was about another epoch */
 typedef struct cnk_claimant {
     cnk_list node;

@@ -1,4 +1,4 @@
-/* Fetching records, and watching partitions for new ones. broker.h has the rules of all operations. */
+/* Fetching records, and watching partitions for new ones. broker/broker.h has the rules of all operations. */
 #ifndef CNK_REQUEST_OP_FETCH_H
 #define CNK_REQUEST_OP_FETCH_H
 

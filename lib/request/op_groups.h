@@ -1,4 +1,4 @@
-/* Calls to the coordinators of consumer groups. broker.h has the rules of all operations. */
+/* Calls to the coordinators of consumer groups. broker/broker.h has the rules of all operations. */
 #ifndef CNK_REQUEST_OP_GROUPS_H
 #define CNK_REQUEST_OP_GROUPS_H
 

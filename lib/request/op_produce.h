@@ -1,4 +1,4 @@
-/* Producing records. broker.h has the rules of all operations. */
+/* Producing records. broker/broker.h has the rules of all operations. */
 #ifndef CNK_REQUEST_OP_PRODUCE_H
 #define CNK_REQUEST_OP_PRODUCE_H
 
@@ -84,7 +84,7 @@ int cnk_broker_produce(cnk_shard *shard, cnk_produce *op);
  * room goes on, until the operation's timeout at the latest. */
 void cnk_broker_produce_cancel(cnk_produce *op);
 
-/* For produce.c and convert.c: how many records a part may list, and what a validation has found. */
+/* For produce.c and produce_convert.c: how many records a part may list, and what a validation has found. */
 uint32_t cnk_produce_faults_max(const cnk_produce *op);
 void cnk_produce_faulty(cnk_produce_part *part, const cnk_batch_fault *fault);
 

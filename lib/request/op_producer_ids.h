@@ -1,4 +1,4 @@
-/* Producer ids. broker.h has the rules of all operations. */
+/* Producer ids. broker/broker.h has the rules of all operations. */
 #ifndef CNK_REQUEST_OP_PRODUCER_IDS_H
 #define CNK_REQUEST_OP_PRODUCER_IDS_H
 

@@ -1,4 +1,4 @@
-/* Calls to the coordinators of transactions. broker.h has the rules of all operations. */
+/* Calls to the coordinators of transactions. broker/broker.h has the rules of all operations. */
 #ifndef CNK_REQUEST_OP_TXNS_H
 #define CNK_REQUEST_OP_TXNS_H
 

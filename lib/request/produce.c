@@ -5,9 +5,9 @@
  *        │                                                      └─ error ──┐                               │
  *        └──────────────────────────message────────────────────────────────┴───────────────────────────────┘
  *
- * A batch that would begin a transaction waits until the coordinator has confirmed it (claims.c).
+ * A batch that would begin a transaction waits until the coordinator has confirmed it (txn_verify.c).
  *
- * Batches that need a job first (convert.c) go through the fifo, too, and keep their place there (T4).
+ * Batches that need a job first (produce_convert.c) go through the fifo, too, and keep their place there (T4).
  *
  * If the owner is the caller's own shard there is no message. Then the bytes are in the WAL when the starting call
  * returns, unless the part is in the fifo.

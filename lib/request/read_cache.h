@@ -1,5 +1,5 @@
-/* Cold reads: data that is not in memory, from files of the WAL and from the cold tier. cold.c shares the data among
- * all readers on the shard, and reads ahead of them. cold_read.c is the job that reads. */
+/* Cold reads: data that is not in memory, from files of the WAL and from the cold tier. read_cache.c shares the data among
+ * all readers on the shard, and reads ahead of them. read_job.c is the job that reads. */
 #ifndef CNK_REQUEST_READ_CACHE_H
 #define CNK_REQUEST_READ_CACHE_H
 
@@ -54,7 +54,7 @@ struct cnk_cold_want {
     bool one_always;      /* the first batch, even if it does not fit */
     uint32_t ahead_max;   /* what he asks for at most when he goes on */
     uint32_t *ahead_left; /* bytes that may still be read ahead, for all his wants together */
-    /* cold.c's */
+    /* read_cache.c's */
     bool sequential; /* begins where an earlier one ended */
     cnk_list node;   /* in extent->wants, while it waits */
     cnk_extent *extent;
@@ -68,7 +68,7 @@ struct cnk_cold_want {
 };
 
 void cnk_cold_read_start(cnk_cold_read *read, const chronik_loop *loop,
-                         void (*done)(chronik_job *job)); /* cold_read.c */
+                         void (*done)(chronik_job *job)); /* read_job.c */
 
 bool cnk_cold_room(cnk_shard *home, uint64_t bytes);    /* makes it; false: there is none while others hold theirs */
 void cnk_cold_reserve(cnk_shard *home, uint64_t bytes); /* for what is no extent */

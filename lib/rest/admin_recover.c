@@ -1,4 +1,4 @@
-/* POST /admin/recover?lost=2,3[&yes][&empty]: an unclean recovery (broker/op_unclean.h), or without `yes` its plan. The report is JSON, or
+/* POST /admin/recover?lost=2,3[&yes][&empty]: an unclean recovery (controller/op_unclean.h), or without `yes` its plan. The report is JSON, or
  * text for people.
  *
  * Owner: shard 0's thread. */

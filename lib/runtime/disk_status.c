@@ -4,7 +4,7 @@
  * in those that it has. Whoever was refused is woken from time to time, and that is when we look: nothing runs for it on a
  * node that has room. While it is full a timer looks for the end.
  * In a cluster, leaders stop sending data before the log has to refuse any. So a node is full there as soon as it tells the others
- * so (broker/disk.c), and the timer always runs.
+ * so (controller/disk_health.c), and the timer always runs.
  *
  * Damage is noticed on any thread, also while the node opens. Lines are written on shard 0's thread, which knows the topics'
  * names: at once, or when the node is open.

@@ -1,4 +1,4 @@
-/* Types that every operation of the broker needs: shards, the caller's context, results, routes, deadlines. broker.h
+/* Types that every operation of the broker needs: shards, the caller's context, results, routes, deadlines. broker/broker.h
  * has the rules of all operations. */
 #ifndef CNK_SHARD_CONTEXT_H
 #define CNK_SHARD_CONTEXT_H

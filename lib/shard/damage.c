@@ -5,7 +5,7 @@
  * offsets. It never names the reader's own offset, so it is the same for all readers. The table only grows. A place
  * that finds no room in it is counted each time, and not logged.
  *
- * In a cluster the replica is noted, and repair.c replaces it. So is a replica whose log has diverged.
+ * In a cluster the replica is noted, and controller/repair.c replaces it. So is a replica whose log has diverged.
  *
  * Any shard's thread. */
 #include <stdio.h>

@@ -12,7 +12,7 @@
 
 typedef struct cnk_nodes {
     cnk_broker *broker;
-    struct cnk_controller *controller; /* nodes.h; the struct that contains this one */
+    struct cnk_controller *controller; /* controller/controller.h; the struct that contains this one */
     cnk_cluster *cluster;
     struct {
         int32_t id;
@@ -26,7 +26,7 @@ typedef struct cnk_nodes {
     /* What was recovered may be old: nothing is dropped, and nobody served, before this node knows all that is committed. */
     bool confirmed;
     uint64_t tell_wait_ns;        /* until then: when it next says what it waits for */
-    struct {                      /* current.c */
+    struct {                      /* read_index.c */
         uint64_t asked, answered; /* questions, numbered from 1 */
         uint64_t index;           /* of the last answer */
         bool busy;
@@ -34,11 +34,11 @@ typedef struct cnk_nodes {
         cnk_replica_confirm confirm;
     } current;
     uint64_t refilled, scrubbed; /* bytes */
-    uint32_t round;              /* of moves.c */
+    uint32_t round;              /* of controller/reassignment.c */
     struct {
         cnk_map by_stream;
         cnk_list all;
-    } behind; /* in_sync.c */
+    } behind; /* isr.c */
     struct {
         cnk_map by_stream;
         cnk_list all; /* cnk_damage */

@@ -9,7 +9,7 @@ void cnk_publisher_free(cnk_publisher *publisher);
 int cnk_publisher_recover(cnk_broker *broker, cnk_wal_stream *stream, chronik_error *err); /* NULL: a new one */
 int cnk_publisher_start(cnk_broker *broker, size_t partitions_starting, chronik_error *err);
 
-/* A copy replaces the replica (renewal.c). Between the two, the publisher has one that is offline. */
+/* A copy replaces the replica (controller/metadata_repair.c). Between the two, the publisher has one that is offline. */
 int cnk_publisher_retire(cnk_publisher *publisher);  /* EBUSY: it leads; ENOMEM */
 void cnk_publisher_vacate(cnk_publisher *publisher); /* there is no replica to retire */
 int cnk_publisher_copy(cnk_publisher *publisher, const cnk_wal_origin *origin, const uint8_t *state, size_t len,

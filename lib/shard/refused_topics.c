@@ -1,4 +1,4 @@
-/* See refusals.h. */
+/* See refused_topics.h. */
 #include "shard/refused_topics.h"
 
 #include "base/crc32c.h"

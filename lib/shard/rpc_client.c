@@ -1,4 +1,4 @@
-/* What this node asks another, but administrative operations (remote.c, which also has the answers). Little-endian; a text is u32 length
+/* What this node asks another, but administrative operations (broker/remote.c, which also has the answers). Little-endian; a text is u32 length
  * (0xffffffff: null) · bytes. The formats stand beside the functions that write them.
  *
  * Owner: shard 0's thread. */

@@ -1,4 +1,4 @@
-/* Requests to other nodes. remote.c answers them. For shard 0's thread. */
+/* Requests to other nodes. broker/remote.c answers them. For shard 0's thread. */
 #ifndef CNK_SHARD_RPC_CLIENT_H
 #define CNK_SHARD_RPC_CLIENT_H
 
@@ -24,7 +24,7 @@ enum {
     CNK_ASK_RENEW,        /* of a member: replace your replica by a copy, since what it lacks is nowhere */
     CNK_ASK_SEARCH,       /* of a leader: search these partitions; query/rpc.c has the formats */
     CNK_ASK_CUT,          /* of a member whose disk is full: delete what lies before these offsets */
-    CNK_ASK_UNCLEAN       /* of a survivor: a step of an unclean recovery (unclean.h) */
+    CNK_ASK_UNCLEAN       /* of a survivor: a step of an unclean recovery (controller/unclean.h) */
 };
 
 /* Operations that another node has to carry out; false: this one does. Else `call` is done, perhaps from inside */

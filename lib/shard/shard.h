@@ -35,7 +35,7 @@
 #define CNK_MEMORY_IDLE_MS 5000 /* after it, without cold reads and conversions, their memory goes back to the system */
 
 typedef struct cnk_publisher cnk_publisher;     /* shard 0's; publish.c */
-typedef struct cnk_coordinator cnk_coordinator; /* coordinators.c */
+typedef struct cnk_coordinator cnk_coordinator; /* request/coordinators.c */
 
 /* A partition on the shard that owns its stream. Each nested struct is its part's alone (tests/lint/check_layers). */
 typedef struct cnk_partition {
@@ -53,7 +53,7 @@ typedef struct cnk_partition {
     bool fresh;                /* the stream is still to be made */
     bool gone;                 /* the topic is deleted; the stream could not be dropped yet */
     bool damaged;              /* in a cluster: its replica is to be replaced */
-    bool unwanted;             /* the metadata gives it to other nodes; moves.c's */
+    bool unwanted;             /* the metadata gives it to other nodes; controller/reassignment.c's */
     bool moved;                /* the high watermark has moved since readers were woken */
     cnk_list moved_node;       /* in shard->moved */
     struct {
@@ -249,7 +249,7 @@ struct cnk_shard {
 struct cnk_admin;
 struct cnk_nodes;
 
-/* The calls from the broker's lower modules to its higher ones. broker.c fills them in; none is NULL. */
+/* The calls from the broker's lower modules to its higher ones. broker/broker.c fills them in; none is NULL. */
 typedef struct cnk_shard_hooks {
     /* On the partition's shard. */
     const cnk_replica_events *partition_events;    /* for every partition's replica */
