@@ -71,7 +71,7 @@ void cnk_admin_alter_acls(cnk_admin *admin) {
         return;
     }
     admin->wait.run = propose;
-    cnk_features_when_marked(admin->home->broker, &admin->wait);
+    cnk_shard_features_when_marked(admin->home->broker, &admin->wait);
 }
 
 /* The feature comes before the first record that needs it. */

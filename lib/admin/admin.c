@@ -205,7 +205,7 @@ void cnk_admin_home_version(cnk_admin *admin) {
 
 void cnk_admin_home_everywhere(cnk_admin *admin, int rc) {
     for (size_t i = 0; i < admin->item_count && rc != 0; i++)
-        if (admin->items[i].error == 0) admin->items[i].error = cnk_route_error(rc);
+        if (admin->items[i].error == 0) admin->items[i].error = cnk_shard_route_error(rc);
     if (admin->version == 0 || rc != 0) {
         cnk_admin_home_committed(admin);
         return;
@@ -250,7 +250,7 @@ int cnk_admin_refuse(cnk_admin_item *item, int code, const char *format, ...) {
 
 int cnk_admin_check_nodes(const cnk_admin *admin, cnk_admin_item *item, const cnk_topic_assignment *a) {
     const cnk_broker *broker = admin->home->broker;
-    const cnk_voters all = cnk_nodes_of(broker, broker->shards[0].image);
+    const cnk_voters all = cnk_shard_peers_of(broker, broker->shards[0].image);
     if (a->node_count == 0)
         return cnk_admin_refuse(item, CHRONIK_EINVALIDASSIGNMENT,
                                 "The manual partition assignment includes an empty replica list.");

@@ -64,7 +64,7 @@ void cnk_admin_create_partitions(cnk_admin *admin) {
     const cnk_broker *broker = admin->home->broker;
     cnk_publisher *pub = broker->publisher;
     cnk_meta *meta = cnk_publisher_meta(pub);
-    cnk_placer placer = cnk_placer_of(broker, cnk_meta_image_head(meta));
+    cnk_placer placer = cnk_admin_placer_of(broker, cnk_meta_image_head(meta));
     cnk_meta_command command;
     uint64_t index = 0, next_stream = 0;
     size_t proposed = 0;
@@ -83,7 +83,7 @@ void cnk_admin_create_partitions(cnk_admin *admin) {
         item->topic = NULL; /* the head's, which has moved on */
         if (item->error != 0 || admin->validate_only) continue;
         if (rc != 0) {
-            cnk_admin_refuse(item, cnk_route_error(rc), "The metadata cannot take the partitions: %s",
+            cnk_admin_refuse(item, cnk_shard_route_error(rc), "The metadata cannot take the partitions: %s",
                              chronik_strerror(rc));
             continue;
         }
@@ -151,7 +151,7 @@ static int add_partitions(cnk_admin *admin, cnk_admin_item *item, cnk_placer *pl
         if (asked)
             memcpy(next, asked->nodes, counts[i] * sizeof *next);
         else
-            cnk_place(placer, counts[i], next);
+            cnk_admin_place(placer, counts[i], next);
         next += counts[i];
     }
     cnk_meta_command_partitions(command, head, next_stream, &item->id, (int32_t)count, nodes, counts);

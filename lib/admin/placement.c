@@ -3,7 +3,7 @@
 #include "admin/placement.h"
 #include "shard/peers.h"
 
-uint8_t cnk_place_rack(const cnk_meta_image *image, int32_t id) {
+uint8_t cnk_admin_place_rack(const cnk_meta_image *image, int32_t id) {
     const cnk_meta_node *node = cnk_meta_node_find(image, id);
     uint8_t first = 0;
     if (node == NULL || node->rack[0] == 0) return 0;
@@ -11,15 +11,15 @@ uint8_t cnk_place_rack(const cnk_meta_image *image, int32_t id) {
     return first + 1;
 }
 
-cnk_placer cnk_placer_of(const cnk_broker *broker, const cnk_meta_image *image) {
-    const cnk_voters nodes = cnk_nodes_of(broker, image);
+cnk_placer cnk_admin_placer_of(const cnk_broker *broker, const cnk_meta_image *image) {
+    const cnk_voters nodes = cnk_shard_peers_of(broker, image);
     cnk_placer p = {.count = nodes.count ? nodes.count : 1};
     p.node[0].id = broker->options.node_id;
     p.node[0].up = true;
     for (size_t i = 0; i < nodes.count; i++) {
         p.node[i].id = nodes.voter[i].node;
         p.node[i].up = cnk_broker_node_up(broker, nodes.voter[i].node);
-        p.node[i].rack = cnk_place_rack(image, nodes.voter[i].node);
+        p.node[i].rack = cnk_admin_place_rack(image, nodes.voter[i].node);
         if (p.node[i].id == broker->options.debug_follower) p.node[i].leaders = UINT32_MAX / 2;
     }
     for (size_t t = 0; t < image->topic_count && p.count > 1; t++)
@@ -43,7 +43,7 @@ static bool is_better(const cnk_placer *p, size_t a, size_t b, const uint8_t *in
     return p->node[a].replicas < p->node[b].replicas;
 }
 
-void cnk_place(cnk_placer *p, int replicas, int32_t *ret_nodes) {
+void cnk_admin_place(cnk_placer *p, int replicas, int32_t *ret_nodes) {
     bool taken[CNK_META_NODES_MAX] = {false};
     uint8_t in_rack[CNK_META_NODES_MAX + 1] = {0};
     for (int r = 0; r < replicas; r++) {

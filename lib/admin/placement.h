@@ -16,8 +16,9 @@ typedef struct cnk_placer {
 } cnk_placer;
 
 /* The same number for the same rack; 0: it has none. */
-uint8_t cnk_place_rack(const cnk_meta_image *image, int32_t node);
-cnk_placer cnk_placer_of(const cnk_broker *broker, const cnk_meta_image *image);
-void cnk_place(cnk_placer *placer, int replicas, int32_t *ret_nodes); /* at most placer->count; the first is to lead */
+uint8_t cnk_admin_place_rack(const cnk_meta_image *image, int32_t node);
+cnk_placer cnk_admin_placer_of(const cnk_broker *broker, const cnk_meta_image *image);
+void cnk_admin_place(cnk_placer *placer, int replicas,
+                     int32_t *ret_nodes); /* at most placer->count; the first is to lead */
 
 #endif

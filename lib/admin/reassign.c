@@ -94,7 +94,7 @@ void cnk_admin_reassign(cnk_admin *admin) {
     size_t count = 0;
     int rc = 0;
     cnk_meta_command_init(&command);
-    cnk_moves_begin(admin->home->broker, &command);
+    cnk_shard_feature_add_members(admin->home->broker, &command);
     for (size_t i = 0; i < admin->item_count; i++) {
         cnk_meta_list to;
         cnk_meta_move move;

@@ -167,9 +167,9 @@ static void watch_refusal(const cnk_admin *admin, const cnk_admin_item *item) {
     cnk_refusals *refusals = cnk_publisher_refusals(admin->home->broker->publisher);
     const uint64_t now_ns = cnk_shard_now_ns(admin->home);
     if (admin->validate_only || item->error == CHRONIK_ETOPICEXISTS) return;
-    if (item->error != 0 && !admin->automatic) cnk_refusals_add(refusals, item->name, item->error, now_ns);
+    if (item->error != 0 && !admin->automatic) cnk_shard_refusals_add(refusals, item->name, item->error, now_ns);
     if (item->error != 0 || item->partitions_made == 0) return;
-    const int refused = cnk_refusals_take(refusals, item->name, now_ns);
+    const int refused = cnk_shard_refusals_take(refusals, item->name, now_ns);
     if (refused != 0 && admin->automatic)
         cnk_shard_notice(admin->home, refused,
                          "topic %s gets the default options, since its creation was refused (%s): set its "
@@ -184,7 +184,7 @@ void cnk_admin_create_topics(cnk_admin *admin) {
     uint64_t index = 0, next_stream = 0, existing = cnk_meta_image_head(meta)->version;
     size_t proposed = 0;
     int rc = 0;
-    cnk_placer placer = cnk_placer_of(admin->home->broker, cnk_meta_image_head(meta));
+    cnk_placer placer = cnk_admin_placer_of(admin->home->broker, cnk_meta_image_head(meta));
     cnk_meta_command_init(&command);
     refuse_many(admin);
     for (size_t i = 0; i < admin->item_count; i++) {
@@ -203,7 +203,8 @@ void cnk_admin_create_topics(cnk_admin *admin) {
         if (item->error != 0 || admin->validate_only) continue;
         bool is_new = item->partitions_made > 0;
         if (is_new && rc != 0) {
-            cnk_admin_refuse(item, cnk_route_error(rc), "The metadata cannot take the topic: %s", chronik_strerror(rc));
+            cnk_admin_refuse(item, cnk_shard_route_error(rc), "The metadata cannot take the topic: %s",
+                             chronik_strerror(rc));
             continue;
         }
         admin->open++;
@@ -250,8 +251,8 @@ static int check_layout(const cnk_admin *admin, cnk_admin_item *item) {
     item->replication_made = item->replication == -1 ? o->default_replication_factor : item->replication;
     const own_topic *own = own_topic_of(admin, item);
     /* By the image that the topic is written by: a node that has just been proposed decides whether it may still grow. */
-    const cnk_voters all =
-        cnk_nodes_of(admin->home->broker, cnk_meta_image_head(cnk_publisher_meta(admin->home->broker->publisher)));
+    const cnk_voters all = cnk_shard_peers_of(admin->home->broker,
+                                              cnk_meta_image_head(cnk_publisher_meta(admin->home->broker->publisher)));
     const int nodes = all.count > 0 ? all.count : 1;
     if (item->replication == -1 && item->replication_made > nodes && o->replication_implied && o->nodes.count == 1)
         item->replication_made = 1; /* it gets more when the cluster has grown */
@@ -373,7 +374,7 @@ static int32_t *replicas_of(cnk_admin *admin, const cnk_admin_item *item, cnk_pl
         if (asked)
             memcpy(next, asked->nodes, counts[i] * sizeof *next);
         else
-            cnk_place(placer, counts[i], next);
+            cnk_admin_place(placer, counts[i], next);
         next += counts[i];
     }
     return all;
@@ -458,7 +459,7 @@ static bool has_majority(const cnk_broker *broker, const cnk_meta_partition *p) 
 }
 
 /* Nobody can see such a topic, so nobody could delete it. */
-void cnk_topics_give_up(cnk_broker *broker) {
+void cnk_admin_topics_give_up(cnk_broker *broker) {
     cnk_publisher *pub = broker->publisher;
     const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
     for (size_t t = 0; t < head->topic_count && cnk_publisher_epoch(pub) >= 0; t++) {

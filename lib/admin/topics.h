@@ -4,6 +4,6 @@
 
 #include "shard/shard.h"
 
-void cnk_topics_give_up(cnk_broker *broker); /* each round: deletes topics that do not come online */
+void cnk_admin_topics_give_up(cnk_broker *broker); /* each round: deletes topics that do not come online */
 
 #endif

@@ -47,7 +47,7 @@ void cnk_admin_set_levels(cnk_admin *admin) {
         return;
     }
     admin->wait.run = propose;
-    cnk_features_when_marked(admin->home->broker, &admin->wait);
+    cnk_shard_features_when_marked(admin->home->broker, &admin->wait);
 }
 
 static void propose(cnk_wait *wait, int code) {

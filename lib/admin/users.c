@@ -74,7 +74,7 @@ void cnk_admin_alter_users(cnk_admin *admin) {
         return;
     }
     admin->wait.run = propose;
-    cnk_features_when_marked(admin->home->broker, &admin->wait);
+    cnk_shard_features_when_marked(admin->home->broker, &admin->wait);
 }
 
 /* The feature comes before the first record that needs it. */

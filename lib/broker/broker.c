@@ -80,23 +80,24 @@ int cnk_broker_open(const chronik_io *io, cnk_wal *wal, const cnk_broker_options
     broker->options = *options;
     broker->shard_count = options->shard_count;
     rc = cnk_publisher_new(broker, err);
-    if (rc == 0 && (rc = cnk_features_new(broker)) != 0) cnk_error(err, rc, 0, "out of memory for the broker");
+    if (rc == 0 && (rc = cnk_shard_features_new(broker)) != 0) cnk_error(err, rc, 0, "out of memory for the broker");
     for (size_t i = 0; rc == 0 && i < broker->shard_count; i++) {
         rc = cnk_shard_open(broker, i, err);
         broker->shards_open += rc == 0;
     }
-    if (rc == 0 && (rc = cnk_copier_new(broker)) != 0) cnk_error(err, rc, 0, "out of memory for the broker");
+    if (rc == 0 && (rc = cnk_housekeeping_backup_new(broker)) != 0)
+        cnk_error(err, rc, 0, "out of memory for the broker");
     if (rc == 0) rc = open_nodes(broker, err);
     if (rc == 0) rc = recover_metadata(broker, err);
-    if (rc == 0) cnk_nodes_begin(broker);
+    if (rc == 0) cnk_controller_begin(broker);
     if (rc == 0) rc = recover_partitions(broker, &starting, err);
     if (rc == 0) rc = cnk_publisher_start(broker, starting, err);
     for (size_t i = 0; rc == 0 && i < broker->shard_count; i++) {
-        cnk_retention_start(&broker->shards[i]);
-        cnk_compaction_start(&broker->shards[i]);
-        cnk_archive_start(&broker->shards[i]);
+        cnk_housekeeping_retention_start(&broker->shards[i]);
+        cnk_housekeeping_compaction_start(&broker->shards[i]);
+        cnk_housekeeping_archive_start(&broker->shards[i]);
     }
-    if (rc == 0) cnk_copier_start(broker);
+    if (rc == 0) cnk_housekeeping_backup_start(broker);
     if (rc == CHRONIK_EFENCED) {
         chronik_error why;
         cnk_wal_fenced_by(wal, &why);
@@ -111,13 +112,13 @@ out:
 }
 
 static int open_nodes(cnk_broker *broker, chronik_error *err) {
-    const int rc = cnk_nodes_new(broker, err);
+    const int rc = cnk_controller_new(broker, err);
     if (rc != 0 || broker->nodes == NULL) return rc;
-    cnk_moves_open(broker);
-    cnk_disk_watch(broker);
-    cnk_repair_open(broker);
-    cnk_renewal_open(broker);
-    cnk_scrub_open(broker);
+    cnk_controller_reassign_open(broker);
+    cnk_controller_disk_watch(broker);
+    cnk_controller_repair_open(broker);
+    cnk_controller_meta_repair_open(broker);
+    cnk_controller_scrub_open(broker);
     return 0;
 }
 
@@ -143,7 +144,7 @@ int cnk_broker_grow(cnk_broker *broker, const cnk_broker_options *options, chron
         take_cluster(&broker->options, &before);
         return rc;
     }
-    cnk_nodes_grown(broker);
+    cnk_controller_grown(broker);
     cnk_publisher_grown(broker->publisher);
     return 0;
 }
@@ -152,11 +153,11 @@ void cnk_broker_free(cnk_broker *broker) {
     if (broker == NULL) return;
     for (size_t i = 0; i < broker->shards_open; i++) cnk_fetch_keep(&broker->shards[i]);
     for (size_t i = 0; i < broker->shards_open; i++) cnk_shard_close(&broker->shards[i]);
-    cnk_nodes_free(broker);
-    cnk_copier_free(broker);
+    cnk_controller_free(broker);
+    cnk_housekeeping_backup_free(broker);
     cnk_publisher_free(broker->publisher);
-    cnk_features_free(broker);
-    cnk_throttle_free(broker);
+    cnk_shard_features_free(broker);
+    cnk_shard_throttle_free(broker);
     cnk_free(broker->shards);
     cnk_free(broker);
 }
@@ -171,7 +172,7 @@ void cnk_broker_stop(cnk_broker *broker, void (*stopped)(void *arg, int code), v
     broker->stopped = stopped;
     broker->stopped_arg = arg;
     broker->shards_draining = broker->shard_count;
-    cnk_copier_stop(broker);
+    cnk_housekeeping_backup_stop(broker);
     for (size_t i = 0; i < broker->shard_count; i++) cnk_shard_stop(&broker->shards[i]);
 }
 
@@ -214,7 +215,7 @@ static int recover_metadata(cnk_broker *broker, chronik_error *err) {
              : cnk_publisher_recover(broker, found, &why);
     if (rc != 0 && (rc != CHRONIK_ECORRUPT || found == NULL || broker->nodes == NULL))
         return cnk_error_because(err, rc, &why);
-    if (rc != 0) cnk_renewal_begin(broker, found);
+    if (rc != 0) cnk_controller_meta_repair_begin(broker, found);
     cnk_meta_image *image = cnk_meta_image_now(cnk_publisher_meta(broker->publisher));
     for (size_t i = 0; i < broker->shard_count; i++) broker->shards[i].image = cnk_meta_image_ref(image);
     return 0;
@@ -280,7 +281,7 @@ static int recover_stream(cnk_broker *broker, cnk_wal_stream *stream, place *whe
     cnk_shard *shard = cnk_shard_owner(broker, id);
     cnk_partition *p = NULL;
     if (where == NULL && broker->nodes) {
-        const int rc = cnk_nodes_park(broker, stream);
+        const int rc = cnk_controller_park(broker, stream);
         return rc == 0 ? 0 : cnk_error(err, rc, 0, "out of memory for the partitions");
     } /* it may be newer than what was recovered of the metadata */
     if (where == NULL) {
@@ -300,7 +301,7 @@ static int recover_stream(cnk_broker *broker, cnk_wal_stream *stream, place *whe
     if (rc == CHRONIK_ENOMEM) return cnk_error_because(err, rc, &why);
     if (rc != 0) { /* S6: exactly this stream is offline */
         cnk_replica_leave(shard->replicas, stream);
-        if (rc == CHRONIK_ECORRUPT) cnk_damage_offline(broker, stream);
+        if (rc == CHRONIK_ECORRUPT) cnk_shard_damage_offline(broker, stream);
         cnk_shard_notice(shard, rc, "partition %d of topic %s is offline: %s", (int)where->number, where->topic->name,
                          why.text[0]     ? why.text
                          : broker->nodes ? "synced entries are corrupt; another replica replaces it, if there is one"

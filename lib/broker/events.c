@@ -57,9 +57,9 @@ static void shard_stopped(chronik_post *post);
 
 static void close_parts(cnk_shard *shard) {
     cnk_coord_shard_free(shard->coord_shard);
-    cnk_retention_free(shard);
-    cnk_compaction_free(shard);
-    cnk_archive_free(shard);
+    cnk_housekeeping_retention_free(shard);
+    cnk_housekeeping_compaction_free(shard);
+    cnk_housekeeping_archive_free(shard);
     cnk_replica_shard_close(shard->replicas);
     cnk_shard_services_close(shard);
 }
@@ -119,9 +119,9 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
                                    .tick_ms = broker->options.tick_ms,
                                    .sleep_ticks = broker->options.sleep_ticks,
                                    .arg = shard};
-    if (rc == 0) rc = cnk_retention_new(shard);
-    if (rc == 0) rc = cnk_compaction_new(shard);
-    if (rc == 0) rc = cnk_archive_new(shard);
+    if (rc == 0) rc = cnk_housekeeping_retention_new(shard);
+    if (rc == 0) rc = cnk_housekeeping_compaction_new(shard);
+    if (rc == 0) rc = cnk_housekeeping_archive_new(shard);
     if (rc == 0) rc = cnk_replica_shard_open(&o, &shard->replicas);
     if (rc == 0) return 0;
     close_parts(shard);
@@ -167,11 +167,11 @@ static void on_committed_end(void *arg) {
 
 static void retry(cnk_shard *shard) {
     bool again = !shard->fenced && cnk_partitions_retry(shard);
-    again |= cnk_markers_retry(shard);
-    cnk_archive_start(shard);
-    if (shard->index == 0) cnk_copier_start(shard->broker);
+    again |= cnk_request_markers_retry(shard);
+    cnk_housekeeping_archive_start(shard);
+    if (shard->index == 0) cnk_housekeeping_backup_start(shard->broker);
     if (shard->index == 0 && !shard->fenced) again |= cnk_publisher_retry(shard->broker->publisher);
-    if (shard->index == 0 && !shard->fenced) again |= cnk_nodes_retry(shard->broker);
+    if (shard->index == 0 && !shard->fenced) again |= cnk_controller_retry(shard->broker);
     if (again) cnk_shard_retry_later(shard);
 }
 
@@ -185,8 +185,8 @@ static void on_writable(void *arg) {
     cnk_shard *shard = arg;
     retry(shard);
     cnk_produce_writable(shard);
-    cnk_coordinators_writable(shard);
-    cnk_nodes_writable(shard->broker);
+    cnk_request_coordinators_writable(shard);
+    cnk_shard_peers_writable(shard->broker);
     if (shard->broker->options.writable) shard->broker->options.writable(shard->broker->options.hook_arg, shard);
 }
 
@@ -196,11 +196,11 @@ static void on_sealed(void *arg, uint32_t file_seq) {
 }
 
 static void on_send(void *arg, cnk_replica *replica, const chronik_raft_message *message) {
-    cnk_nodes_send(((cnk_shard *)arg)->broker, replica, message);
+    cnk_shard_peers_send(((cnk_shard *)arg)->broker, replica, message);
 }
 
 static void on_answered(void *arg, cnk_replica *replica, const chronik_raft_message *reply) {
-    cnk_refill_answered(((cnk_shard *)arg)->broker, replica, reply);
+    cnk_controller_catch_up_answered(((cnk_shard *)arg)->broker, replica, reply);
 }
 
 static void on_impatient(void *arg) {
@@ -228,7 +228,7 @@ static void on_gave_up(void *arg, cnk_replica *replica, uint64_t entries) {
 }
 
 static void on_differs(void *arg, cnk_replica *replica, cnk_replica_difference what, const chronik_raft_message *m) {
-    cnk_damage_diverged(arg, replica, what, m);
+    cnk_shard_damage_diverged(arg, replica, what, m);
 }
 
 static bool saves_tags(void *arg) {
@@ -237,7 +237,7 @@ static bool saves_tags(void *arg) {
 }
 
 static void on_behind(void *arg, cnk_replica *replica, uint64_t member) {
-    cnk_nodes_behind(((cnk_shard *)arg)->broker, replica, member);
+    cnk_controller_catch_up_begin(((cnk_shard *)arg)->broker, replica, member);
 }
 
 /* ---- the end ---------------------------------------------------------------------------------------------------- */
@@ -248,8 +248,8 @@ static void give_up(cnk_shard *shard) {
     for (size_t it = 0; (p = cnk_map_next(&shard->partitions, &it)) != NULL;) {
         cnk_produce_gone(p, CHRONIK_ESTORAGE);
         cnk_delete_records_gone(p, CHRONIK_ESTORAGE);
-        cnk_claims_gone(p, CHRONIK_ESTORAGE);
-        cnk_markers_gone(p, CHRONIK_ESTORAGE);
+        cnk_request_verify_gone(p, CHRONIK_ESTORAGE);
+        cnk_request_markers_gone(p, CHRONIK_ESTORAGE);
         cnk_list_offsets_retry(p);
     }
     cnk_delete_records_fail(shard, CHRONIK_ESTORAGE);
@@ -258,7 +258,7 @@ static void give_up(cnk_shard *shard) {
 static void on_fenced(void *arg, const chronik_error *why) {
     cnk_shard *shard = arg;
     shard->fenced = true;
-    cnk_coordinators_stop(shard);
+    cnk_request_coordinators_stop(shard);
     give_up(shard);
     if (shard->index == 0) cnk_publisher_fail(shard->broker->publisher, CHRONIK_ESTORAGE);
     if (shard->broker->options.fenced) shard->broker->options.fenced(shard->broker->options.hook_arg, why);
@@ -272,13 +272,13 @@ void cnk_shard_stop(cnk_shard *shard) {
 static void run_stop(chronik_post *post) {
     cnk_shard *shard = CNK_CONTAINER(post, cnk_shard, stop.post);
     shard->stopping = true;
-    cnk_coordinators_stop(shard);
+    cnk_request_coordinators_stop(shard);
     cnk_fetch_stop(shard);
     cnk_cold_stop(shard);
     cnk_produce_stop(shard);
-    cnk_markers_stop(shard);
-    cnk_unclean_stop(shard->broker);
-    cnk_nodes_stop(shard->broker);
+    cnk_request_markers_stop(shard);
+    cnk_controller_unclean_stop(shard->broker);
+    cnk_controller_stop(shard->broker);
     cnk_producers_stop(shard);
     cnk_admin_stop(shard);
     cnk_shard_flush(shard);

@@ -43,22 +43,23 @@ static bool partition_drop(cnk_partition *p);
 /* A coordinator's partition has nothing in the object store. */
 static int on_snapshot(void *arg, cnk_writer *out) {
     const cnk_partition *p = arg;
-    return p->coordinator ? cnk_coordinator_snapshot(arg, out) : cnk_manifest_snapshot(p->manifest, out);
+    return p->coordinator ? cnk_request_coordinator_snapshot(arg, out)
+                          : cnk_replica_manifest_snapshot(p->manifest, out);
 }
 
 static int on_restore(void *arg, const uint8_t *state, size_t len, uint64_t applied_index) {
     cnk_partition *p = arg;
-    return cnk_manifest_is(state, len)
-               ? cnk_manifest_restore(&p->manifest, p->shard->broker->options.tier, p->stream, state, len)
-               : cnk_coordinator_restore(arg, state, len, applied_index);
+    return cnk_replica_manifest_is(state, len)
+               ? cnk_replica_manifest_restore(&p->manifest, p->shard->broker->options.tier, p->stream, state, len)
+               : cnk_request_coordinator_restore(arg, state, len, applied_index);
 }
 
 const cnk_replica_events cnk_partition_events = {.committed = on_committed,
                                                  .truncated = on_truncated,
                                                  .role = on_role,
-                                                 .apply = cnk_archive_apply,
-                                                 .received = cnk_archive_received,
-                                                 .taken_back = cnk_archive_taken_back,
+                                                 .apply = cnk_housekeeping_archive_apply,
+                                                 .received = cnk_housekeeping_archive_received,
+                                                 .taken_back = cnk_housekeeping_archive_taken_back,
                                                  .snapshot = on_snapshot,
                                                  .restore = on_restore};
 
@@ -99,8 +100,8 @@ int cnk_partition_new(cnk_shard *shard, const cnk_meta_topic *topic, int32_t num
     cnk_list_init(&p->watch.armed);
     cnk_list_init(&p->delete_records.waiting);
     p->expiry.round = shard->expiry.round; /* its first look is in the next one */
-    if (cnk_coordinator_new(p, topic) != 0 || cnk_map_put(&shard->partitions, p->stream, p) != 0) {
-        cnk_coordinator_free(p);
+    if (cnk_request_coordinator_new(p, topic) != 0 || cnk_map_put(&shard->partitions, p->stream, p) != 0) {
+        cnk_request_coordinator_free(p);
         cnk_free(p->up);
         cnk_free(p);
         return CHRONIK_ENOMEM;
@@ -113,8 +114,8 @@ int cnk_partition_new(cnk_shard *shard, const cnk_meta_topic *topic, int32_t num
 }
 
 void cnk_partition_free(cnk_partition *p) {
-    cnk_coordinator_free(p);
-    cnk_manifest_free(p->manifest);
+    cnk_request_coordinator_free(p);
+    cnk_replica_manifest_free(p->manifest);
     cnk_list_remove(&p->produce.blocked_node);
     cnk_list_remove(&p->starting_node);
     cnk_list_remove(&p->moved_node);
@@ -138,8 +139,8 @@ static int found(const cnk_partition *p) {
 /* This node has it, or is to have it. A founder counts until all know that it does not, wherever the partition is to be by now. */
 static bool belongs_here(const cnk_shard *shard, const cnk_meta_topic *topic, int32_t number) {
     return cnk_shard_has(shard, &topic->partitions[number]) ||
-           cnk_nodes_parked(shard->broker, topic->partitions[number].stream) ||
-           cnk_copy_renews(shard->broker, topic->partitions[number].stream) ||
+           cnk_controller_parked(shard->broker, topic->partitions[number].stream) ||
+           cnk_controller_snapshot_renews(shard->broker, topic->partitions[number].stream) ||
            (cnk_meta_move_of(topic, number) && cnk_shard_may_bootstrap(shard->broker, topic, number));
 }
 
@@ -150,7 +151,7 @@ static void begin_later(cnk_partition *p) {
 
 /* Nothing that waited for the old replica may see the copy, whose entries at the same indexes may be others. So it gets a new partition. */
 static void renew(cnk_partition *p) {
-    const int rc = cnk_copy_renew(p);
+    const int rc = cnk_controller_snapshot_renew(p);
     p->renew.so = rc == CHRONIK_EAGAIN;
     p->renew.retires = rc == 0;
     if (p->renew.so) begin_later(p);
@@ -160,18 +161,18 @@ static void renew(cnk_partition *p) {
 void cnk_partition_begin(cnk_partition *p) {
     chronik_error err = CHRONIK_ERROR_INIT;
     int rc = 0;
-    if (p->fresh && cnk_copy_renews(p->shard->broker, p->stream)) {
-        rc = cnk_copy_partition(p);
+    if (p->fresh && cnk_controller_snapshot_renews(p->shard->broker, p->stream)) {
+        rc = cnk_controller_snapshot_install(p);
     } else if (p->fresh) {
         const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
-        rc = cnk_nodes_unpark(p);
-        if (rc == CHRONIK_ENOTFOUND && !cnk_nodes_confirmed(p->shard->broker))
+        rc = cnk_controller_unpark(p);
+        if (rc == CHRONIK_ENOTFOUND && !cnk_shard_peers_confirmed(p->shard->broker))
             rc = CHRONIK_EAGAIN; /* it may have been deleted: the metadata is an old one */
         else if (rc == CHRONIK_ENOTFOUND && topic && !belongs_here(p->shard, topic, p->number)) {
             partition_gone(p, CHRONIK_ENOTLEADER); /* it is to be elsewhere by now */
             return;
-        } else if (rc == CHRONIK_ENOTFOUND && !cnk_partition_founds(p))
-            rc = cnk_copy_partition(p);
+        } else if (rc == CHRONIK_ENOTFOUND && !cnk_shard_bootstraps(p))
+            rc = cnk_controller_snapshot_install(p);
         else if (rc == CHRONIK_ENOTFOUND)
             rc = cnk_replica_create(p->shard->replicas, p->stream, &cnk_partition_events, p, &err, &p->replica);
         else if (rc == 0 && p->replica == NULL)
@@ -179,18 +180,19 @@ void cnk_partition_begin(cnk_partition *p) {
     }
     if (rc == 0) {
         p->fresh = false;
-        rc = cnk_coordinator_begin(p);
+        rc = cnk_request_coordinator_begin(p);
     }
-    if (rc == 0) rc = cnk_copy_succeed(p);
+    if (rc == 0) rc = cnk_controller_snapshot_succeed(p);
     if (rc == 0) rc = found(p);
     if (rc == 0) {
-        const uint32_t floor = cnk_copier_epoch_floor(p->shard->broker);
+        const uint32_t floor = cnk_shard_epoch_floor(p->shard->broker);
         rc = cnk_replica_start(p->replica, floor > p->epoch_floor ? floor : p->epoch_floor, &err);
-        if (rc == CHRONIK_ECORRUPT) cnk_damage_found(p->shard->broker, p->stream); /* in a cluster it is replaced */
+        if (rc == CHRONIK_ECORRUPT)
+            cnk_shard_damage_found(p->shard->broker, p->stream); /* in a cluster it is replaced */
     }
     if (rc == 0) {
         p->counted_to = cnk_log_high_watermark(cnk_replica_log(p->replica));
-        cnk_compaction_forget_aborted(p);
+        cnk_housekeeping_compaction_forget_aborted(p);
     }
     cnk_list_remove(&p->starting_node);
     if (rc == CHRONIK_EAGAIN || rc == CHRONIK_ENOSPC || rc == CHRONIK_ENOMEM)
@@ -225,7 +227,7 @@ void cnk_partitions_moved(cnk_shard *shard) {
         cnk_partition *p = CNK_CONTAINER(node, cnk_partition, moved_node);
         cnk_list_remove(&p->moved_node);
         p->moved = false;
-        cnk_held_moved(p);
+        cnk_housekeeping_watchdog_moved(p);
         cnk_fetch_moved(p);
     }
 }
@@ -252,14 +254,16 @@ void cnk_shard_image_apply(cnk_shard *shard, cnk_meta_image *image) {
         else if (c > 0 || old->by_id[i]->partition_total < image->by_id[j]->partition_total ||
                  (old->by_id[i] != image->by_id[j] && image->by_id[j]->move_count > 0))
             topic_added(shard, image->by_id[j]);
-        if (c > 0) cnk_retention_added(shard, image->by_id[j]);
+        if (c > 0) cnk_housekeeping_retention_added(shard, image->by_id[j]);
         if (c == 0 && !same_retention(&old->by_id[i]->settings, &image->by_id[j]->settings))
-            cnk_retention_changed(shard, image->by_id[j]);
+            cnk_housekeeping_retention_changed(shard, image->by_id[j]);
         i += c <= 0;
         j += c >= 0;
     }
-    if (old && memcmp(old->features, image->features, sizeof old->features) != 0) cnk_retention_soon(shard);
-    if (old && backoff_ms != cnk_shard_option(shard, "log.cleaner.backoff.ms", -1)) cnk_compaction_start(shard);
+    if (old && memcmp(old->features, image->features, sizeof old->features) != 0)
+        cnk_housekeeping_retention_soon(shard);
+    if (old && backoff_ms != cnk_shard_option(shard, "log.cleaner.backoff.ms", -1))
+        cnk_housekeeping_compaction_start(shard);
     cnk_meta_image_unref(old);
 }
 
@@ -282,7 +286,7 @@ static void topic_added(cnk_shard *shard, const cnk_meta_topic *topic) {
 }
 
 static void topic_removed(cnk_shard *shard, const cnk_meta_topic *topic) {
-    cnk_coordinators_topic_removed(shard, topic);
+    cnk_request_coordinators_topic_removed(shard, topic);
     for (int32_t i = 0; i < topic->partition_total; i++) {
         cnk_partition *p = cnk_map_get(&shard->partitions, topic->partitions[i].stream);
         if (p == NULL) {
@@ -299,9 +303,9 @@ static void topic_removed(cnk_shard *shard, const cnk_meta_topic *topic) {
 static void partition_gone(cnk_partition *p, int code) {
     cnk_shard *shard = p->shard;
     p->gone = true;
-    cnk_coordinator_free(p);
-    cnk_claims_gone(p, code);
-    cnk_markers_gone(p, code == CHRONIK_EUNKNOWNTOPIC ? 0 : code);
+    cnk_request_coordinator_free(p);
+    cnk_request_verify_gone(p, code);
+    cnk_request_markers_gone(p, code == CHRONIK_EUNKNOWNTOPIC ? 0 : code);
     cnk_produce_gone(p, code);
     cnk_delete_records_gone(p, code);
     cnk_fetch_moved(p);
@@ -325,7 +329,7 @@ static bool partition_drop(cnk_partition *p) {
     cnk_shard *shard = p->shard;
     if (p->renew.retires)
         cnk_replica_retire(p->replica);
-    else if (cnk_copy_forget(p) != 0 || (p->replica && cnk_replica_drop(p->replica) != 0))
+    else if (cnk_controller_snapshot_forget(p) != 0 || (p->replica && cnk_replica_drop(p->replica) != 0))
         return false;
     if (shard->broker->options.dropped) shard->broker->options.dropped(shard->broker->options.hook_arg, p->stream);
     cnk_map_remove(&shard->partitions, p->stream);
@@ -340,8 +344,8 @@ static void on_committed(void *arg, cnk_replica *replica, uint64_t commit_index)
     cnk_counter_add(&p->shard->stats.stored_records, (uint64_t)(high_watermark - p->counted_to));
     p->counted_to = high_watermark;
     cnk_produce_committed(p, commit_index);
-    cnk_coordinator_committed(p, commit_index);
-    cnk_markers_committed(p, commit_index);
+    cnk_request_coordinator_committed(p, commit_index);
+    cnk_request_markers_committed(p, commit_index);
     cnk_delete_records_committed(p, commit_index);
     if (!p->moved) {
         p->moved = true;
@@ -353,19 +357,19 @@ static void on_committed(void *arg, cnk_replica *replica, uint64_t commit_index)
 static void on_truncated(void *arg, cnk_replica *replica, uint64_t last_index_kept) {
     cnk_partition *p = arg;
     (void)replica;
-    cnk_claims_gone(p, CHRONIK_ENOTLEADER);
+    cnk_request_verify_gone(p, CHRONIK_ENOTLEADER);
     cnk_produce_truncated(p, last_index_kept);
-    cnk_markers_truncated(p, last_index_kept);
+    cnk_request_markers_truncated(p, last_index_kept);
     cnk_delete_records_gone(p, CHRONIK_ENOTLEADER);
-    cnk_coordinator_resign(p);
+    cnk_request_coordinator_resign(p);
 }
 
 /* Another node leads from now on. What has been appended here may still be committed, or is truncated: then its producers are told. */
 static void deposed(cnk_partition *p) {
     const cnk_leader told = cnk_leader_of(p->leader);
     if (told.id == p->shard->broker->options.node_id) cnk_leader_set(p->leader, (cnk_leader){-1, told.epoch});
-    cnk_coordinator_resign(p);
-    cnk_claims_gone(p, CHRONIK_ENOTLEADER);
+    cnk_request_coordinator_resign(p);
+    cnk_request_verify_gone(p, CHRONIK_ENOTLEADER);
     cnk_produce_retry(p); /* what waits for room is refused */
     cnk_list_offsets_retry(p);
     cnk_shard_flush(p->shard);
@@ -378,11 +382,11 @@ static void on_role(void *arg, cnk_replica *replica, cnk_replica_role role, uint
     if (role == CNK_ROLE_FOLLOWER) deposed(p);
     if (role != CNK_ROLE_LEADER || p->gone) return;
     cnk_expiry_led(p);
-    cnk_retention_led(p);
-    cnk_held_moved(p);
-    cnk_coordinator_lead(p);
+    cnk_housekeeping_retention_led(p);
+    cnk_housekeeping_watchdog_moved(p);
+    cnk_request_coordinator_lead(p);
     cnk_leader_set(p->leader, (cnk_leader){cnk_replica_leader(replica), (int32_t)term});
-    cnk_nodes_lead(p->shard->broker, p->stream, (int32_t)term);
+    cnk_shard_peers_lead(p->shard->broker, p->stream, (int32_t)term);
     cnk_up_message *up = p->up;
     p->up = NULL;
     if (up) { /* always by message: shard 0's own partitions must not propose inside a commit */

@@ -286,7 +286,7 @@ static int on_producer_ids(cnk_nodes *n, const cnk_asked *asked) {
 /* ---- features: who needs one asks again later anyway ------------------------------------------------------------------------ */
 
 static int on_features(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
-    cnk_features_asked(cnk_nodes_shard(n), cnk_read_le32(&r));
+    cnk_shard_features_asked(cnk_nodes_shard(n), cnk_read_le32(&r));
     cnk_cluster_answer(n->cluster, asked, 0, NULL);
     return 0;
 }
@@ -323,7 +323,7 @@ static int on_node(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     uint64_t index;
     cnk_meta_node says;
     if (!cnk_meta_command_is_node(&command, asked->from, &says)) return CHRONIK_EPROTO;
-    const int rc = cnk_nodes_enroll(n, &says, &index);
+    const int rc = cnk_controller_enroll(n, &says, &index);
     if (rc == 0) cnk_cluster_answer(n->cluster, asked, 0, NULL);
     return rc;
 }
@@ -401,7 +401,7 @@ static int on_marker(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     foreign_marker *f = cnk_malloc(sizeof *f);
     if (f == NULL) return CHRONIK_ENOMEM;
     *f = (foreign_marker){n, *asked};
-    const int rc = cnk_marker_write_here(cnk_nodes_shard(n), &marker, stream, marker_written, f);
+    const int rc = cnk_request_marker_write_here(cnk_nodes_shard(n), &marker, stream, marker_written, f);
     if (rc != 0) cnk_free(f);
     return rc;
 }
@@ -418,17 +418,17 @@ static int carry_out(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     case CNK_ASK_NODE: return on_node(n, asked, r);
     case CNK_ASK_CLAIM: return on_claim(n, asked, r);
     case CNK_ASK_MARKER: return on_marker(n, asked, r);
-    case CNK_ASK_JOIN: return cnk_moves_join(n, asked, r);
-    case CNK_ASK_DISMISS: return cnk_moves_dismiss(n, asked, r);
-    case CNK_ASK_RENEW: return cnk_copy_renew_asked(n, asked, r);
-    case CNK_ASK_CUT: return cnk_full_cut_asked(n, asked, r);
-    case CNK_ASK_UNCLEAN: return cnk_unclean_asked(n, asked, r);
-    case CNK_ASK_SHARED: return cnk_refill_shared(n, asked, r);
-    case CNK_ASK_STATE: return cnk_give_state(n, asked, r);
-    case CNK_ASK_ENTRIES: return cnk_give_entries(n, asked, r);
-    case CNK_ASK_MOVED: return cnk_moves_moved(n, asked, r);
-    case CNK_ASK_CHANGE: return cnk_members_change(n, asked, r);
-    case CNK_ASK_GROUP: return cnk_group_asked(n, asked, r);
+    case CNK_ASK_JOIN: return cnk_controller_reassign_join(n, asked, r);
+    case CNK_ASK_DISMISS: return cnk_controller_reassign_dismiss(n, asked, r);
+    case CNK_ASK_RENEW: return cnk_controller_snapshot_renew_asked(n, asked, r);
+    case CNK_ASK_CUT: return cnk_controller_disk_full_cut_asked(n, asked, r);
+    case CNK_ASK_UNCLEAN: return cnk_controller_unclean_asked(n, asked, r);
+    case CNK_ASK_SHARED: return cnk_controller_catch_up_shared(n, asked, r);
+    case CNK_ASK_STATE: return cnk_controller_snapshot_send_state(n, asked, r);
+    case CNK_ASK_ENTRIES: return cnk_controller_snapshot_send_entries(n, asked, r);
+    case CNK_ASK_MOVED: return cnk_controller_reassign_moved(n, asked, r);
+    case CNK_ASK_CHANGE: return cnk_controller_membership_change(n, asked, r);
+    case CNK_ASK_GROUP: return cnk_request_group_serve(n, asked, r);
     case CNK_ASK_SEARCH: return o->search ? o->search(o->hook_arg, asked, r) : CHRONIK_EUNSUPPORTED;
     default: return CHRONIK_EUNSUPPORTED;
     }

@@ -245,8 +245,8 @@ static void create(client_call *call) {
 }
 
 static void go_on(client_call *call) {
-    const cnk_view view = cnk_view_of(call->shard->broker, &call->context);
-    const cnk_meta_topic *topic = cnk_view_topic(&view, (cnk_text){call->topic, strlen(call->topic)}, NULL);
+    const cnk_view view = cnk_shard_view_of(call->shard->broker, &call->context);
+    const cnk_meta_topic *topic = cnk_shard_view_topic(&view, (cnk_text){call->topic, strlen(call->topic)}, NULL);
     if (call->canceled)
         cnk_call_answer(call, CHRONIK_ESHUTDOWN, NULL);
     else if (topic && topic->partition_count > 0)

@@ -167,8 +167,8 @@ static void partitions_done(cnk_create_partitions *op) {
 }
 
 static void alter_over(client_call *call) {
-    const cnk_view view = cnk_view_of(call->shard->broker, &call->context);
-    const cnk_meta_topic *topic = cnk_view_topic(&view, call->u.alter.settings.name, NULL);
+    const cnk_view view = cnk_shard_view_of(call->shard->broker, &call->context);
+    const cnk_meta_topic *topic = cnk_shard_view_topic(&view, call->u.alter.settings.name, NULL);
     if (topic) call->event.a = topic->partition_count;
     cnk_call_answer(call, topic ? 0 : CHRONIK_EUNKNOWNTOPIC, NULL);
 }
@@ -197,8 +197,8 @@ static void alter_next(client_call *call) {
 static void alter_run(chronik_post *post) {
     client_call *call = CNK_CONTAINER(post, client_call, post);
     if (!cnk_call_begin(call)) return;
-    const cnk_view view = cnk_view_of(call->shard->broker, &call->context);
-    const cnk_meta_topic *topic = cnk_view_topic(&view, call->u.alter.settings.name, NULL);
+    const cnk_view view = cnk_shard_view_of(call->shard->broker, &call->context);
+    const cnk_meta_topic *topic = cnk_shard_view_topic(&view, call->u.alter.settings.name, NULL);
     if (!topic) {
         cnk_call_answer(call, CHRONIK_EUNKNOWNTOPIC, NULL);
         return;
@@ -304,21 +304,21 @@ static int ask_of(client_call *call, const cnk_meta_topic *topic, cnk_list_offse
 }
 
 static int describe_begin(client_call *call) {
-    const cnk_view view = cnk_view_of(call->shard->broker, &call->context);
+    const cnk_view view = cnk_shard_view_of(call->shard->broker, &call->context);
     const cnk_meta_topic *topic = NULL;
     size_t count = 0;
     if (!call->u.describe.all) {
-        topic = cnk_view_topic(&view, (cnk_text){call->topic, strlen(call->topic)}, NULL);
+        topic = cnk_shard_view_topic(&view, (cnk_text){call->topic, strlen(call->topic)}, NULL);
         if (!topic) return CHRONIK_EUNKNOWNTOPIC;
         count = (size_t)topic->partition_count;
     }
-    for (size_t it = 0; call->u.describe.all && (topic = cnk_view_next(&view, &it));)
+    for (size_t it = 0; call->u.describe.all && (topic = cnk_shard_view_next(&view, &it));)
         count += topic->internal ? 0 : (size_t)topic->partition_count;
     cnk_list_offsets_part *parts = cnk_arena_alloc(&call->arena, (count + 1) * sizeof *parts), *at = parts;
     call->rows = cnk_arena_alloc(&call->arena, (count + 1) * sizeof *call->rows);
     int rc = parts && call->rows ? 0 : CHRONIK_ENOMEM;
     if (!call->u.describe.all && !rc) rc = ask_of(call, topic, &at);
-    for (size_t it = 0; call->u.describe.all && !rc && (topic = cnk_view_next(&view, &it));)
+    for (size_t it = 0; call->u.describe.all && !rc && (topic = cnk_shard_view_next(&view, &it));)
         if (!topic->internal) rc = ask_of(call, topic, &at);
     call->u.describe.op = (cnk_list_offsets){
         .context = &call->context, .parts = parts, .part_count = count, .done = describe_done, .arg = call};

@@ -163,8 +163,8 @@ static void synced(cnk_group_call *op) {
 
 static int32_t partitions_of(void *arg, cnk_text topic) {
     const chronik_consumer *c = arg;
-    const cnk_view view = cnk_view_of(c->shard->broker, &c->context);
-    const cnk_meta_topic *t = cnk_view_topic(&view, topic, NULL);
+    const cnk_view view = cnk_shard_view_of(c->shard->broker, &c->context);
+    const cnk_meta_topic *t = cnk_shard_view_topic(&view, topic, NULL);
     return t ? t->partition_count : 0;
 }
 

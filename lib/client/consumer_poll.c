@@ -113,7 +113,7 @@ static void know_topics(chronik_consumer *c, const cnk_view *view) {
         client_slot *slot = CNK_CONTAINER(l, client_slot, node);
         if (!slot->owned) continue;
         if (strcmp(name, slot->topic) != 0)
-            topic = cnk_view_topic(view, (cnk_text){slot->topic, strlen(slot->topic)}, NULL);
+            topic = cnk_shard_view_topic(view, (cnk_text){slot->topic, strlen(slot->topic)}, NULL);
         name = slot->topic;
         if (!topic || cnk_uuid_equal(&slot->topic_id, &topic->id)) continue;
         if (!cnk_uuid_is_zero(&slot->topic_id)) {
@@ -127,14 +127,14 @@ static void know_topics(chronik_consumer *c, const cnk_view *view) {
 /* Whole topics: all partitions that they have now are the consumer's, unless a group divides them. False: the poll waits, or is over. */
 static bool have_topics(client_call *call) {
     chronik_consumer *c = call->consumer;
-    const cnk_view view = cnk_view_of(c->shard->broker, &call->context);
+    const cnk_view view = cnk_shard_view_of(c->shard->broker, &call->context);
     const char *missing = NULL;
     bool memory = true;
     pthread_mutex_lock(&c->mutex);
     CNK_LIST_EACH (l, &c->subscriptions) {
         const client_subscription *s = CNK_CONTAINER(l, client_subscription, node);
         if (s->partition >= 0) continue;
-        const cnk_meta_topic *topic = cnk_view_topic(&view, (cnk_text){s->topic, strlen(s->topic)}, NULL);
+        const cnk_meta_topic *topic = cnk_shard_view_topic(&view, (cnk_text){s->topic, strlen(s->topic)}, NULL);
         if (!topic) missing = s->topic; /* a subscription stays as long as the consumer */
         for (int32_t i = 0; topic && !c->group && memory && i < topic->partition_count; i++)
             memory = cnk_client_slot_own(c, s->topic, i, s->offset) != NULL;

@@ -68,8 +68,8 @@ static bool is_wanted(const page_ask *ask, cnk_text topic, int32_t partition) {
 
 /* Names come from clients, so only those of topics that are there go on. */
 static bool is_topic(const page_ask *ask, cnk_text name) {
-    const cnk_view view = cnk_view_of(cnk_console_shard(ask), &ask->caller.context);
-    return name.p && cnk_view_topic(&view, name, NULL) != NULL;
+    const cnk_view view = cnk_shard_view_of(cnk_console_shard(ask), &ask->caller.context);
+    return name.p && cnk_shard_view_topic(&view, name, NULL) != NULL;
 }
 
 int cnk_console_offsets_take(page_ask *ask, page_offsets *to, const cnk_group_request *from, size_t group) {
@@ -346,7 +346,7 @@ void cnk_console_group(page_ask *ask) {
     }
     *s = (group_state){0};
     if (!cnk_runtime_caller_sees(&ask->caller, CNK_RESOURCE_GROUP, ask->group)) {
-        cnk_refused(&ask->caller.context, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_GROUP, ask->group);
+        cnk_shard_audit_refusal(&ask->caller.context, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_GROUP, ask->group);
         fail(ask, CHRONIK_EGROUPAUTH);
         return;
     }

@@ -70,8 +70,8 @@ static void put_answer(page_ask *ask) {
     for (size_t i = 0; i < s->count; i++) total += s->groups[i].partitions > 0 || !ask->topic.p;
     cnk_putf(&ask->body, "{\"now\":%" PRId64 ",\"total\":%zu,\"missing\":%" PRId32 "", cnk_wall_ms(), total,
              s->missing);
-    const cnk_view view = cnk_view_of(cnk_console_shard(ask), &ask->caller.context);
-    const cnk_meta_topic *topic = ask->topic.p ? cnk_view_topic(&view, ask->topic, NULL) : NULL;
+    const cnk_view view = cnk_shard_view_of(cnk_console_shard(ask), &ask->caller.context);
+    const cnk_meta_topic *topic = ask->topic.p ? cnk_shard_view_topic(&view, ask->topic, NULL) : NULL;
     if (topic) cnk_putf(&ask->body, ",\"clock\":\"%s\"", topic->settings.append_time ? "broker" : "producer");
     cnk_put(&ask->body, ",\"groups\":[");
     for (size_t i = 0; i < s->count && shown < ask->size; i++) {

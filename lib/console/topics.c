@@ -87,15 +87,15 @@ static bool take(page_ask *ask, topics_state *s, const cnk_meta_topic *topic, cn
 }
 
 void cnk_console_topics(page_ask *ask) {
-    const cnk_view view = cnk_view_of(cnk_console_shard(ask), &ask->caller.context);
+    const cnk_view view = cnk_shard_view_of(cnk_console_shard(ask), &ask->caller.context);
     const cnk_meta_topic *topic;
     size_t partitions = 0;
-    for (size_t it = 0; (topic = cnk_view_next(&view, &it));)
+    for (size_t it = 0; (topic = cnk_shard_view_next(&view, &it));)
         if (is_wanted(ask, topic)) partitions += (size_t)topic->partition_count;
     if (partitions > PAGE_PARTITIONS_MAX) partitions = PAGE_PARTITIONS_MAX;
     topics_state *s = ask->state = cnk_arena_alloc(&ask->arena, sizeof *s);
     cnk_list_offsets_part *parts = cnk_arena_alloc(&ask->arena, (partitions + 1) * sizeof *parts);
-    topic_row *rows = cnk_arena_alloc(&ask->arena, (cnk_view_count(&view) + 1) * sizeof *rows);
+    topic_row *rows = cnk_arena_alloc(&ask->arena, (cnk_shard_view_count(&view) + 1) * sizeof *rows);
     if (!s || !parts || !rows) {
         ask->status = 503;
         ask->done(ask);
@@ -104,7 +104,7 @@ void cnk_console_topics(page_ask *ask) {
     *s = (topics_state){.rows = rows};
     ask->offsets = (cnk_list_offsets){
         .context = &ask->caller.context, .any_replica = true, .parts = parts, .done = answered, .arg = ask};
-    for (size_t it = 0; (topic = cnk_view_next(&view, &it));) {
+    for (size_t it = 0; (topic = cnk_shard_view_next(&view, &it));) {
         s->total += !topic->internal;
         const size_t wanted = ask->offsets.part_count + (size_t)topic->partition_count;
         if (is_wanted(ask, topic) && wanted <= partitions && !take(ask, s, topic, parts)) break;

@@ -45,7 +45,7 @@ static size_t share(const balance *b) { return b->staying ? b->replicas / b->sta
 static void count(balance *b) {
     for (size_t i = 0; i < b->head->nodes->count; i++, b->count++) {
         b->load[i].node = &b->head->nodes->at[i];
-        b->load[i].rack = cnk_place_rack(b->head, b->load[i].node->who.node);
+        b->load[i].rack = cnk_admin_place_rack(b->head, b->load[i].node->who.node);
         b->racks |= b->load[i].rack != 0;
         b->staying += !leaves(&b->load[i]);
     }
@@ -229,8 +229,8 @@ static bool is_used(const cnk_meta_image *image, int32_t node) {
     return false;
 }
 
-cnk_voters cnk_balance_voters(const cnk_nodes *n, const cnk_meta_image *image) {
-    const cnk_voters all = cnk_nodes_of(n->broker, image);
+cnk_voters cnk_controller_balance_voters(const cnk_nodes *n, const cnk_meta_image *image) {
+    const cnk_voters all = cnk_shard_peers_of(n->broker, image);
     cnk_voters voters = {.count = 0};
     for (size_t i = 0; i < all.count; i++) {
         const cnk_meta_node *node = cnk_meta_node_find(image, all.voter[i].node);
@@ -265,7 +265,7 @@ static void finish(balance *b) {
     }
 }
 
-void cnk_balance(cnk_nodes *n) {
+void cnk_controller_balance(cnk_nodes *n) {
     cnk_publisher *pub = n->broker->publisher;
     const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
     balance b = {.nodes = n, .head = head};

@@ -5,9 +5,9 @@
 #include "shard/peers.h"
 
 /* The next moves, where nodes are to fill or to leave */
-void cnk_balance(cnk_nodes *nodes);
+void cnk_controller_balance(cnk_nodes *nodes);
 
 /* The nodes that are to vote on the metadata: all, except dismissed ones, and those that leave and have no partition left. */
-cnk_voters cnk_balance_voters(const cnk_nodes *nodes, const cnk_meta_image *image);
+cnk_voters cnk_controller_balance_voters(const cnk_nodes *nodes, const cnk_meta_image *image);
 
 #endif

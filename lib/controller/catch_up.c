@@ -50,7 +50,7 @@ typedef struct refill {
     cnk_tier_entries entries;
 } refill;
 
-cnk_replica *cnk_nodes_replica(const cnk_nodes *n, uint64_t stream) {
+cnk_replica *cnk_controller_replica(const cnk_nodes *n, uint64_t stream) {
     cnk_replica *metadata = cnk_publisher_replica(n->broker->publisher);
     if (stream == CNK_META_STREAM) return cnk_replica_is_vacant(metadata) ? NULL : metadata;
     const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), stream);
@@ -64,7 +64,7 @@ static void refill_free(refill *f) {
     cnk_free(f);
 }
 
-void cnk_refills_free(cnk_nodes *n) {
+void cnk_controller_catch_up_free(cnk_nodes *n) {
     while (!cnk_list_empty(&n->controller->refills))
         refill_free(CNK_CONTAINER(n->controller->refills.next, refill, node));
 }
@@ -82,18 +82,18 @@ static void ask_to_renew(const refill *f, int32_t node) {
     uint8_t bytes[16];
     cnk_store_le64(bytes, f->stream);
     cnk_store_le64(bytes + 8, f->index);
-    cnk_ask_tell(f->nodes, node, CNK_ASK_RENEW, &(cnk_writer){.data = bytes, .len = sizeof bytes});
+    cnk_shard_rpc_notify(f->nodes, node, CNK_ASK_RENEW, &(cnk_writer){.data = bytes, .len = sizeof bytes});
 }
 
 /* Comes again and again while the member is behind. It is logged at most once a minute, whichever it is. */
 static void give_up(refill *f) {
     cnk_nodes *n = f->nodes;
-    const cnk_voters all = cnk_nodes_of(n->broker, cnk_nodes_shard(n)->image);
+    const cnk_voters all = cnk_shard_peers_of(n->broker, cnk_nodes_shard(n)->image);
     const uint64_t now = cnk_shard_now_ns(cnk_nodes_shard(n));
     int32_t partition = 0, node = -1;
     for (size_t i = 0; i < all.count; i++)
         if (cnk_replica_member(&all.voter[i]) == f->member) node = all.voter[i].node;
-    const cnk_meta_topic *topic = cnk_nodes_topic(cnk_nodes_shard(n)->image, f->stream, &partition);
+    const cnk_meta_topic *topic = cnk_shard_peers_topic(cnk_nodes_shard(n)->image, f->stream, &partition);
     if (node >= 0) ask_to_renew(f, node);
     if (topic && (n->controller->told_behind_ns == 0 || now - n->controller->told_behind_ns > UINT64_C(60000000000))) {
         n->controller->told_behind_ns = now;
@@ -164,12 +164,13 @@ static bool compacted(const refill *f, const cnk_wal_place *row) {
 static void read_done(chronik_job *job) {
     refill *f = CNK_CONTAINER(job, refill, job);
     cnk_shard *shard = cnk_nodes_shard(f->nodes);
-    const cnk_replica *r = cnk_nodes_replica(f->nodes, f->stream);
+    const cnk_replica *r = cnk_controller_replica(f->nodes, f->stream);
     chronik_raft_message m;
     f->reading = false;
     /* Where the fault is here, the member keeps its replica. But the metadata's state is whole without its entries. */
     if (shard->stopping || f->over || r == NULL || cnk_replica_append_of(r, f->member, &m) != 0 ||
-        (!f->stale && cnk_damage_of_entries(f->nodes, r, f->index + 1, f->code) && f->stream != CNK_META_STREAM)) {
+        (!f->stale && cnk_shard_damage_of_entries(f->nodes, r, f->index + 1, f->code) &&
+         f->stream != CNK_META_STREAM)) {
         refill_free(f);
     } else if (f->stale) {
         read_on(f, r);
@@ -220,7 +221,7 @@ static bool take_acknowledgement(refill *f, uint64_t index) {
     return true;
 }
 
-void cnk_refill_answered(cnk_broker *broker, const cnk_replica *r, const chronik_raft_message *reply) {
+void cnk_controller_catch_up_answered(cnk_broker *broker, const cnk_replica *r, const chronik_raft_message *reply) {
     refill *f = find(broker->nodes, cnk_replica_stream_id(r), reply->from);
     const bool refused = reply->flags & CHRONIK_RAFT_REFUSED;
     if (f == NULL || f->over || cnk_nodes_shard(f->nodes)->stopping) return;
@@ -241,7 +242,7 @@ static void forget_silent(cnk_nodes *n, uint64_t now) {
     }
 }
 
-void cnk_nodes_behind(cnk_broker *broker, const cnk_replica *r, uint64_t member) {
+void cnk_controller_catch_up_begin(cnk_broker *broker, const cnk_replica *r, uint64_t member) {
     cnk_nodes *n = broker->nodes;
     const uint64_t now = cnk_shard_now_ns(cnk_nodes_shard(n));
     chronik_raft_message m;
@@ -268,14 +269,14 @@ static uint64_t shared_index(const cnk_nodes *n, const cnk_replica *r) {
         const uint64_t since = n->known[i].down_ns;
         if (since != 0 && cnk_shard_now_ns(cnk_nodes_shard(n)) - since > CNK_NODES_AWAY_MS * UINT64_C(1000000))
             continue;
-        if (cnk_replica_match(r, cnk_nodes_member(n, n->known[i].id), &has) == 0 && has < shared) shared = has;
+        if (cnk_replica_match(r, cnk_shard_peers_member(n, n->known[i].id), &has) == 0 && has < shared) shared = has;
     }
     return shared;
 }
 
 /* u64 stream. The answer: u64 index */
-int cnk_refill_shared(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
-    const cnk_replica *r = cnk_nodes_replica(n, cnk_read_le64(&question));
+int cnk_controller_catch_up_shared(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
+    const cnk_replica *r = cnk_controller_replica(n, cnk_read_le64(&question));
     uint8_t bytes[8];
     if (r == NULL || cnk_replica_role_of(r) != CNK_ROLE_LEADER) return CHRONIK_ENOTLEADER;
     cnk_store_le64(bytes, shared_index(n, r));
@@ -308,7 +309,7 @@ static void ask_shared(const cnk_nodes *n, const cnk_partition *p) {
 }
 
 /* A follower may lead tomorrow, so it spares the same entries. It goes by the leader's last answer, and asks for the next look. */
-bool cnk_refill_needs(cnk_partition *p) {
+bool cnk_controller_catch_up_needs(cnk_partition *p) {
     const cnk_nodes *n = p->shard->broker->nodes;
     if (n == NULL) return false;
     const uint64_t released = cnk_replica_released_index(p->replica);

@@ -5,11 +5,12 @@
 #include "shard/peers.h"
 
 /* The member needs entries that have left the log. */
-void cnk_nodes_behind(cnk_broker *broker, const cnk_replica *replica, uint64_t member);
-bool cnk_refill_needs(cnk_partition *p); /* a member does, of what has left the log */
-void cnk_refill_answered(cnk_broker *broker, const cnk_replica *replica, const chronik_raft_message *reply);
-cnk_replica *cnk_nodes_replica(const cnk_nodes *nodes, uint64_t stream); /* NULL: it is not here */
-int cnk_refill_shared(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
-void cnk_refills_free(cnk_nodes *nodes);
+void cnk_controller_catch_up_begin(cnk_broker *broker, const cnk_replica *replica, uint64_t member);
+bool cnk_controller_catch_up_needs(cnk_partition *p); /* a member does, of what has left the log */
+void cnk_controller_catch_up_answered(cnk_broker *broker, const cnk_replica *replica,
+                                      const chronik_raft_message *reply);
+cnk_replica *cnk_controller_replica(const cnk_nodes *nodes, uint64_t stream); /* NULL: it is not here */
+int cnk_controller_catch_up_shared(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
+void cnk_controller_catch_up_free(cnk_nodes *nodes);
 
 #endif

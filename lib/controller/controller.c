@@ -47,7 +47,7 @@ static uint64_t now_ns(const cnk_nodes *n) { return cnk_shard_now_ns(first(n)); 
 
 /* ---- hooks ---------------------------------------------------------------------------------------------------------- */
 
-static cnk_replica *on_replica(void *arg, uint64_t stream) { return cnk_nodes_replica(arg, stream); }
+static cnk_replica *on_replica(void *arg, uint64_t stream) { return cnk_controller_replica(arg, stream); }
 
 static void on_unreachable(void *arg, uint64_t member) { cnk_replica_shard_unreachable(first(arg)->replicas, member); }
 static void on_gone(void *arg, uint64_t member) { cnk_replica_shard_gone(first(arg)->replicas, member); }
@@ -61,14 +61,14 @@ static bool set_leader(cnk_nodes *n, uint64_t stream, cnk_leader leader, const c
     const cnk_partition *p = cnk_shard_partition(first(n), stream);
     int32_t partition = p ? p->number : 0;
     const cnk_meta_topic *topic = p ? cnk_meta_topic_any_by_id(first(n)->image, &p->topic_id)
-                                    : cnk_nodes_topic(first(n)->image, stream, &partition);
+                                    : cnk_shard_peers_topic(first(n)->image, stream, &partition);
     if (topic == NULL) return false;
     cnk_meta_leader *now = topic->partitions[partition].leader;
     if (leader.epoch == CNK_CLUSTER_RESIGNED) {
         if (cnk_leader_of(now).id == leader.id) cnk_leader_set(now, (cnk_leader){-1, cnk_leader_of(now).epoch});
         return true;
     }
-    if (leader.epoch >= cnk_leader_of(now).epoch) cnk_in_sync_heard(n, stream, out);
+    if (leader.epoch >= cnk_leader_of(now).epoch) cnk_shard_isr_heard(n, stream, out);
     if (leader.epoch > cnk_leader_of(now).epoch) cnk_leader_set(now, leader);
     cnk_publisher_led(n->broker->publisher, topic);
     return true;
@@ -97,7 +97,7 @@ static void on_met(void *arg, int32_t node) {
     const cnk_partition *p;
     for (size_t it = 0; (p = cnk_map_next(&first(n)->partitions, &it)) != NULL;)
         if (p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER)
-            cnk_in_sync_tell(n, node, p->stream, (int32_t)cnk_replica_term(p->replica));
+            cnk_shard_isr_tell(n, node, p->stream, (int32_t)cnk_replica_term(p->replica));
 }
 
 static bool has_left(const cnk_nodes *n, int32_t node) {
@@ -228,16 +228,16 @@ static void meet_all(cnk_nodes *n) {
     for (size_t i = 0; nodes && i < nodes->count; i++) meet(n, &nodes->at[i]);
 }
 
-void cnk_nodes_begin(cnk_broker *broker) {
+void cnk_controller_begin(cnk_broker *broker) {
     if (broker->nodes == NULL) return;
     meet_all(broker->nodes);
     cnk_shard_retry_later(first(broker->nodes));
 }
 
-void cnk_nodes_grown(cnk_broker *broker) {
+void cnk_controller_grown(cnk_broker *broker) {
     broker->nodes->confirmed = true;
-    cnk_home_begin(broker->nodes);
-    cnk_nodes_begin(broker);
+    cnk_controller_preferred_leader_begin(broker->nodes);
+    cnk_controller_begin(broker);
 }
 
 static uint64_t on_synced(void *arg) { return cnk_wal_durable_lsn(((const cnk_nodes *)arg)->broker->wal); }
@@ -270,7 +270,7 @@ static void on_acknowledged(void *arg, uint64_t stream) {
 }
 
 static void on_notice(void *arg, int code, const char *text) { cnk_shard_notice(first(arg), code, "%s", text); }
-static void on_damaged(void *arg, uint64_t stream) { cnk_damage_found(((cnk_nodes *)arg)->broker, stream); }
+static void on_damaged(void *arg, uint64_t stream) { cnk_shard_damage_found(((cnk_nodes *)arg)->broker, stream); }
 static void on_hold(void *arg) { cnk_shard_hold(first(arg)); }
 static void on_release(void *arg) { cnk_shard_release(first(arg)); }
 static uint32_t on_message_bytes(void *arg) { return cnk_replica_message_bytes(first(arg)->replicas); }
@@ -280,7 +280,7 @@ static void on_asked(void *arg, const cnk_asked *asked, cnk_reader question) {
 
 /* ---- life ------------------------------------------------------------------------------------------------------------ */
 
-int cnk_nodes_new(cnk_broker *broker, chronik_error *err) {
+int cnk_controller_new(cnk_broker *broker, chronik_error *err) {
     const cnk_broker_options *o = &broker->options;
     if (o->nodes.count == 0) return 0;
     if (broker->shard_count > 1)
@@ -331,25 +331,25 @@ static void free_early(cnk_nodes *n) {
     cnk_map_free(&n->controller->early);
 }
 
-void cnk_nodes_stop(cnk_broker *broker) {
+void cnk_controller_stop(cnk_broker *broker) {
     if (broker->nodes == NULL) return;
     cnk_list_remove(&broker->nodes->current.confirm.node);
     cnk_cluster_stop(broker->nodes->cluster);
 }
 
 static void parked_free(parked *p) {
-    cnk_manifest_free(p->manifest);
+    cnk_replica_manifest_free(p->manifest);
     cnk_free(p->state);
     cnk_free(p);
 }
 
-void cnk_nodes_free(cnk_broker *broker) {
+void cnk_controller_free(cnk_broker *broker) {
     cnk_nodes *n = broker->nodes;
     if (n == NULL) return;
-    cnk_refills_free(n);
-    cnk_copies_free(n);
-    cnk_in_sync_free(n);
-    cnk_damages_free(n);
+    cnk_controller_catch_up_free(n);
+    cnk_controller_snapshots_free(n);
+    cnk_shard_isr_free(n);
+    cnk_shard_damages_free(n);
     cnk_cluster_free(n->cluster);
     free_early(n);
     parked *p;
@@ -364,14 +364,15 @@ void cnk_nodes_free(cnk_broker *broker) {
 /* What a coordinator's snapshot is to it, it stays to whoever the stream belongs to. */
 static int parked_snapshot(void *arg, cnk_writer *out) {
     const parked *p = arg;
-    if (p->manifest) return cnk_manifest_snapshot(p->manifest, out);
+    if (p->manifest) return cnk_replica_manifest_snapshot(p->manifest, out);
     cnk_write_bytes(out, p->state, p->state_len);
     return out->error;
 }
 
 static int parked_restore(void *arg, const uint8_t *state, size_t len, uint64_t applied_index) {
     parked *p = arg;
-    if (cnk_manifest_is(state, len)) return cnk_manifest_restore(&p->manifest, p->tier, p->stream, state, len);
+    if (cnk_replica_manifest_is(state, len))
+        return cnk_replica_manifest_restore(&p->manifest, p->tier, p->stream, state, len);
     p->state = cnk_memdup(state, len);
     p->state_len = len;
     p->applied = applied_index;
@@ -381,18 +382,18 @@ static int parked_restore(void *arg, const uint8_t *state, size_t len, uint64_t 
 static int parked_apply(void *arg, cnk_replica *replica, uint64_t index, const uint8_t *command, size_t len) {
     parked *p = arg;
     (void)replica;
-    return cnk_manifest_apply(&p->manifest, p->tier, p->stream, index, command, len);
+    return cnk_replica_manifest_apply(&p->manifest, p->tier, p->stream, index, command, len);
 }
 
 static int parked_received(void *arg, cnk_replica *replica, uint64_t index, const uint8_t *command, size_t len) {
     parked *p = arg;
     (void)replica;
-    return cnk_manifest_received(&p->manifest, p->tier, p->stream, index, command, len);
+    return cnk_replica_manifest_received(&p->manifest, p->tier, p->stream, index, command, len);
 }
 
 static void parked_taken_back(void *arg, cnk_replica *replica, uint64_t last_index_kept) {
     (void)replica;
-    cnk_manifest_taken_back(((const parked *)arg)->manifest, last_index_kept);
+    cnk_replica_manifest_taken_back(((const parked *)arg)->manifest, last_index_kept);
 }
 
 static const cnk_replica_events parked_events = {.snapshot = parked_snapshot,
@@ -401,7 +402,7 @@ static const cnk_replica_events parked_events = {.snapshot = parked_snapshot,
                                                  .received = parked_received,
                                                  .taken_back = parked_taken_back};
 
-int cnk_nodes_park(cnk_broker *broker, cnk_wal_stream *stream) {
+int cnk_controller_park(cnk_broker *broker, cnk_wal_stream *stream) {
     cnk_nodes *n = broker->nodes;
     const uint64_t id = CNK_STREAM_GROUP(cnk_wal_stream_state(stream)->id);
     chronik_error why = CHRONIK_ERROR_INIT;
@@ -418,17 +419,17 @@ int cnk_nodes_park(cnk_broker *broker, cnk_wal_stream *stream) {
              : cnk_replica_recover(first(n)->replicas, stream, &parked_events, p, &why, &p->replica);
     if (rc == 0 || rc == CHRONIK_ENOMEM) return rc;
     cnk_replica_leave(first(n)->replicas, stream);
-    if (rc == CHRONIK_ECORRUPT) cnk_damage_offline(broker, stream);
+    if (rc == CHRONIK_ECORRUPT) cnk_shard_damage_offline(broker, stream);
     cnk_shard_notice(first(n), rc, "stream %llu is offline: %s", (unsigned long long)id,
                      why.text[0] ? why.text : "synced entries are corrupt");
     return 0;
 }
 
-bool cnk_nodes_parked(const cnk_broker *broker, uint64_t stream) {
+bool cnk_controller_parked(const cnk_broker *broker, uint64_t stream) {
     return broker->nodes && cnk_map_get(&broker->nodes->controller->parked, stream) != NULL;
 }
 
-int cnk_nodes_unpark(cnk_partition *partition) {
+int cnk_controller_unpark(cnk_partition *partition) {
     cnk_nodes *n = partition->shard->broker->nodes;
     parked *p = n ? cnk_map_get(&n->controller->parked, partition->stream) : NULL;
     if (p == NULL) return CHRONIK_ENOTFOUND;
@@ -463,7 +464,7 @@ void cnk_controller_confirm(cnk_nodes *n) {
     n->confirmed = true;
     meet_all(n);
     drop_parked(n);
-    cnk_home_begin(n);
+    cnk_controller_preferred_leader_begin(n);
     if (cnk_broker_upgrade_due(n->broker))
         cnk_shard_notice(
             first(n), CHRONIK_EUNSUPPORTED,
@@ -481,7 +482,7 @@ static void on_registered(cnk_cluster_call *call, int code, cnk_reader answer) {
     CNK_CONTAINER(call, cnk_controller, register_call)->registering = false;
 }
 
-int cnk_nodes_enroll(cnk_nodes *n, const cnk_meta_node *says, uint64_t *ret_index) {
+int cnk_controller_enroll(cnk_nodes *n, const cnk_meta_node *says, uint64_t *ret_index) {
     cnk_publisher *pub = n->broker->publisher;
     const cnk_meta_node *known = cnk_meta_node_find(cnk_meta_image_head(cnk_publisher_meta(pub)), says->who.node);
     if (known == NULL || !cnk_uuid_equal(&known->who.directory, &says->who.directory)) return CHRONIK_ENOTFOUND;
@@ -517,7 +518,7 @@ static void enroll(cnk_nodes *n) {
     cnk_meta_command_node(&command, &self);
     uint64_t index;
     if (leader == o->node_id)
-        (void)cnk_nodes_enroll(n, &self, &index);
+        (void)cnk_controller_enroll(n, &self, &index);
     else
         n->controller->registering =
             cnk_cluster_ask(n->cluster, leader, CNK_ASK_NODE, &command.bytes, &n->controller->register_call) == 0;
@@ -584,12 +585,12 @@ void cnk_controller_metadata_changed(cnk_nodes *n) {
     if (!first(n)->stopping) stand_soon(n);
 }
 
-bool cnk_nodes_retry(cnk_broker *broker) {
+bool cnk_controller_retry(cnk_broker *broker) {
     cnk_nodes *n = broker->nodes;
     if (n == NULL) return false;
-    if (n->current.answered == 0) cnk_current_ask(n);
+    if (n->current.answered == 0) cnk_shard_read_index_ask(n);
     cnk_controller_confirm(n);
-    if (!n->confirmed) cnk_current_tell_wait(n);
+    if (!n->confirmed) cnk_shard_read_index_tell_wait(n);
     if (!n->controller->registered) enroll(n);
     return !n->confirmed || !n->controller->registered;
 }

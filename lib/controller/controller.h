@@ -42,7 +42,7 @@ typedef struct cnk_controller {
     } disk;
     struct {             /* forced_reconfig.c */
         uint64_t member; /* a partner that seems to be dismissed; 0: none does */
-        uint64_t since;  /* see cnk_nodes_current */
+        uint64_t since;  /* see cnk_shard_metadata_current */
         uint32_t stranded_rounds;
     } pairs;
     struct {
@@ -70,21 +70,22 @@ typedef struct cnk_controller {
     } checks[CNK_NODES_CHECKS_MAX];
 } cnk_controller;
 
-int cnk_nodes_new(cnk_broker *broker, chronik_error *err);
-void cnk_nodes_begin(cnk_broker *broker); /* the metadata has been recovered */
-void cnk_nodes_grown(cnk_broker *broker); /* of a single node that runs: it knows all that is committed */
-void cnk_nodes_stop(cnk_broker *broker);
-void cnk_nodes_free(cnk_broker *broker);
-int cnk_nodes_park(cnk_broker *broker, cnk_wal_stream *stream); /* the metadata does not know it, or not yet. ENOMEM */
-bool cnk_nodes_parked(const cnk_broker *broker, uint64_t stream);
+int cnk_controller_new(cnk_broker *broker, chronik_error *err);
+void cnk_controller_begin(cnk_broker *broker); /* the metadata has been recovered */
+void cnk_controller_grown(cnk_broker *broker); /* of a single node that runs: it knows all that is committed */
+void cnk_controller_stop(cnk_broker *broker);
+void cnk_controller_free(cnk_broker *broker);
+int cnk_controller_park(cnk_broker *broker,
+                        cnk_wal_stream *stream); /* the metadata does not know it, or not yet. ENOMEM */
+bool cnk_controller_parked(const cnk_broker *broker, uint64_t stream);
 
 /* Gives it the replica of its stream; NULL: damaged. ENOTFOUND: there is none; ENOMEM. */
-int cnk_nodes_unpark(cnk_partition *partition);
-bool cnk_nodes_retry(cnk_broker *broker); /* true: there is something to try again */
+int cnk_controller_unpark(cnk_partition *partition);
+bool cnk_controller_retry(cnk_broker *broker); /* true: there is something to try again */
 void cnk_controller_metadata_changed(struct cnk_nodes *nodes);
 void cnk_controller_confirm(struct cnk_nodes *nodes); /* confirms the metadata once the read index is committed */
 
 /* On the metadata's leader: the node is reached there. All else that is known of it stays. */
-int cnk_nodes_enroll(cnk_nodes *nodes, const cnk_meta_node *says, uint64_t *ret_index);
+int cnk_controller_enroll(cnk_nodes *nodes, const cnk_meta_node *says, uint64_t *ret_index);
 
 #endif

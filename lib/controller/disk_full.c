@@ -39,7 +39,7 @@ static bool is_majority_full(const cnk_nodes *n, const cnk_replica *r, cnk_headr
 
 /* For each partition: u64 stream · i64 its start */
 static void tell_starts(const cnk_nodes *n, int32_t node) {
-    const uint64_t member = cnk_nodes_member(n, node);
+    const uint64_t member = cnk_shard_peers_member(n, node);
     const cnk_partition *p;
     cnk_writer w;
     uint64_t has;
@@ -51,15 +51,15 @@ static void tell_starts(const cnk_nodes *n, int32_t node) {
         cnk_write_le64(&w, p->stream);
         cnk_write_le64(&w, (uint64_t)start);
         if (w.error != 0 || w.len < STARTS_MAX * START_BYTES) continue;
-        cnk_ask_tell(n, node, CNK_ASK_CUT, &w);
+        cnk_shard_rpc_notify(n, node, CNK_ASK_CUT, &w);
         w.len = 0;
     }
-    if (w.error == 0 && w.len > 0) cnk_ask_tell(n, node, CNK_ASK_CUT, &w);
+    if (w.error == 0 && w.len > 0) cnk_shard_rpc_notify(n, node, CNK_ASK_CUT, &w);
     cnk_writer_free(&w);
 }
 
 /* What fails is told again. */
-int cnk_full_cut_asked(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
+int cnk_controller_disk_full_cut_asked(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     if (cnk_reader_left(&question) % START_BYTES != 0) return CHRONIK_EPROTO;
     while (cnk_reader_left(&question) > 0) {
         const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), cnk_read_le64(&question));
@@ -87,7 +87,7 @@ static void tell_replicas(const cnk_nodes *n) {
     if (writable) cnk_replica_shard_writable(cnk_nodes_shard(n)->replicas);
 }
 
-void cnk_full_look(cnk_nodes *n) {
+void cnk_controller_disk_full_look(cnk_nodes *n) {
     const bool was = n->controller->full_looks > 0;
     n->controller->full_looks = is_any_other_full(n) ? n->controller->full_looks + 1 : 0;
     if (was || n->controller->full_looks > 0) tell_replicas(n);

@@ -4,7 +4,7 @@
 
 #include "shard/peers.h"
 
-void cnk_full_look(cnk_nodes *nodes);
-int cnk_full_cut_asked(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
+void cnk_controller_disk_full_look(cnk_nodes *nodes);
+int cnk_controller_disk_full_cut_asked(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
 
 #endif

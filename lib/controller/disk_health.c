@@ -59,17 +59,17 @@ static void tell(cnk_nodes *n, cnk_disk_state now) {
 static void abandon(cnk_partition *p) {
     if (cnk_replica_role_of(p->replica) != CNK_ROLE_FOLLOWER) return;
     cnk_produce_abandon(p);
-    cnk_markers_truncated(p, 0);
+    cnk_request_markers_truncated(p, 0);
     cnk_delete_records_gone(p, CHRONIK_ENOTLEADER);
 }
 
 static void step_back(cnk_nodes *n) {
     cnk_partition *p;
     n->controller->disk.turn++;
-    (void)cnk_nodes_step_back(n, cnk_publisher_replica(n->broker->publisher), n->controller->disk.turn);
+    (void)cnk_shard_peers_step_back(n, cnk_publisher_replica(n->broker->publisher), n->controller->disk.turn);
     for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;) {
         if (p->replica == NULL || p->gone) continue;
-        (void)cnk_nodes_step_back(n, p->replica, n->controller->disk.turn);
+        (void)cnk_shard_peers_step_back(n, p->replica, n->controller->disk.turn);
         if (n->controller->disk.stalled >= ABANDONED_LOOKS) abandon(p);
     }
 }
@@ -80,11 +80,11 @@ static void on_due(cnk_deadline *deadline) {
     const cnk_disk_state now = look(n);
     tell(n, now);
     if ((now == CNK_DISK_HUNG || now == CNK_DISK_FULL) && !BROKER_BUG(HANGS_ON)) step_back(n);
-    cnk_full_look(n);
-    cnk_nodes_after(n, deadline, LOOK_TICKS);
+    cnk_controller_disk_full_look(n);
+    cnk_shard_peers_after(n, deadline, LOOK_TICKS);
 }
 
-void cnk_disk_watch(cnk_broker *broker) {
+void cnk_controller_disk_watch(cnk_broker *broker) {
     broker->nodes->controller->disk.due.fire = on_due;
-    cnk_nodes_after(broker->nodes, &broker->nodes->controller->disk.due, LOOK_TICKS);
+    cnk_shard_peers_after(broker->nodes, &broker->nodes->controller->disk.due, LOOK_TICKS);
 }

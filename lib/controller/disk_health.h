@@ -4,6 +4,6 @@
 
 #include "shard/shard.h"
 
-void cnk_disk_watch(cnk_broker *broker);
+void cnk_controller_disk_watch(cnk_broker *broker);
 
 #endif

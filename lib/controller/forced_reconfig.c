@@ -47,9 +47,10 @@ static void tell_stranded(cnk_nodes *n, size_t count) {
             count);
 }
 
-void cnk_pairs_look(cnk_nodes *n) {
+void cnk_controller_forced_reconfig_look(cnk_nodes *n) {
     const cnk_broker_options *o = &n->broker->options;
-    const bool current = n->controller->pairs.member != 0 && cnk_nodes_current(n->broker, &n->controller->pairs.since);
+    const bool current =
+        n->controller->pairs.member != 0 && cnk_shard_metadata_current(n->broker, &n->controller->pairs.since);
     const cnk_partition *p;
     uint64_t next = 0;
     size_t alone = 0, stranded = 0;
@@ -66,7 +67,7 @@ void cnk_pairs_look(cnk_nodes *n) {
     tell_stranded(n, stranded);
     n->controller->pairs.member = next;
     n->controller->pairs.since = 0;
-    if (next != 0) (void)cnk_nodes_current(n->broker, &n->controller->pairs.since);
+    if (next != 0) (void)cnk_shard_metadata_current(n->broker, &n->controller->pairs.since);
     if (alone > 0)
         cnk_shard_notice(cnk_nodes_shard(n), 0, "partitions that go on with one of their two replicas: %zu", alone);
 }

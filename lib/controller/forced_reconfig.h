@@ -4,6 +4,6 @@
 
 #include "shard/peers.h"
 
-void cnk_pairs_look(cnk_nodes *nodes);
+void cnk_controller_forced_reconfig_look(cnk_nodes *nodes);
 
 #endif

@@ -143,7 +143,7 @@ static void carry_out(change *x) {
         return;
     }
     cnk_meta_command_init(&command);
-    cnk_moves_begin(x->nodes->broker, &command);
+    cnk_shard_feature_add_members(x->nodes->broker, &command);
     if (x->what == CNK_NODE_UPGRADE) cnk_meta_command_feature(&command, CNK_FEATURE_CLUSTER, CNK_META_CLUSTER_LEVEL);
     if (x->what < CNK_NODE_REBALANCE) cnk_meta_command_node(&command, &node);
     if (x->what == CNK_NODE_REPLACE) begin_anew(&command, head, x->node);
@@ -185,7 +185,7 @@ static void answer_afar(void *arg, int code, const char *text) {
 }
 
 /* u8 what · i32 node. Answered by a sentence. */
-int cnk_members_change(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
+int cnk_controller_membership_change(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     const uint8_t what = cnk_read_u8(&question);
     const int32_t node = (int32_t)cnk_read_le32(&question);
     if (question.error != 0 || what > CNK_NODE_UPGRADE) return CHRONIK_EPROTO;

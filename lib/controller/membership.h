@@ -5,6 +5,6 @@
 #include "shard/peers.h"
 
 /* Another node's request, which broker/remote.c passes on. */
-int cnk_members_change(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
+int cnk_controller_membership_change(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
 
 #endif

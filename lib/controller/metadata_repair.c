@@ -34,7 +34,8 @@ static void on_state(cnk_cluster_call *call, int code, cnk_reader answer) {
     cnk_wal_origin origin;
     uint32_t term;
     n->renewal.patience = 0;
-    if (code != 0 || cnk_nodes_shard(n)->stopping || cnk_give_origin_read(&answer, &term, &origin) != 0) return;
+    if (code != 0 || cnk_nodes_shard(n)->stopping || cnk_controller_snapshot_origin_read(&answer, &term, &origin) != 0)
+        return;
     origin.first_index = origin.last_index + 1;
     cnk_wal_stream *old = n->renewal.retired ? n->renewal.retired : cnk_replica_stream(replica_of(n));
     if (!may_replace(n, &origin, old) || (n->renewal.retired == NULL && cnk_publisher_retire(pub) != 0)) return;
@@ -60,13 +61,14 @@ static int32_t whom_to_ask(cnk_nodes *n) {
 
 static void ask(cnk_nodes *n) {
     n->renewal.call.done = on_state;
-    n->renewal.patience = cnk_ask_state(n, whom_to_ask(n), CNK_META_STREAM, &n->renewal.call) == 0 ? SILENCE_LOOKS : 0;
+    n->renewal.patience =
+        cnk_shard_rpc_state(n, whom_to_ask(n), CNK_META_STREAM, &n->renewal.call) == 0 ? SILENCE_LOOKS : 0;
 }
 
 static void start(cnk_nodes *n) {
     if (n->renewal.retired && cnk_replica_succeed(replica_of(n), n->renewal.retired) != 0) return;
     n->renewal.retired = NULL;
-    if (cnk_replica_start(replica_of(n), cnk_copier_epoch_floor(n->broker), NULL) != 0) return;
+    if (cnk_replica_start(replica_of(n), cnk_shard_epoch_floor(n->broker), NULL) != 0) return;
     if (n->renewal.damaged)
         cnk_shard_notice(cnk_nodes_shard(n), 0, "the metadata is repaired: it was copied from another node");
     n->damage.repaired += n->renewal.damaged;
@@ -86,31 +88,31 @@ static void on_due(cnk_deadline *deadline) {
         if (--n->renewal.patience == 0) cnk_list_remove(&n->renewal.call.node);
     } else if (leads) {
         n->renewal.from = -1;
-        if (n->renewal.damaged) (void)cnk_nodes_step_back(n, replica_of(n), n->renewal.turn++);
+        if (n->renewal.damaged) (void)cnk_shard_peers_step_back(n, replica_of(n), n->renewal.turn++);
     } else if (is_wanted(n)) {
         ask(n);
     }
     if (is_wanted(n) || n->renewal.copied || n->renewal.patience > 0)
-        cnk_renewal_after(n, leads ? CNK_NODES_MEMBERS_TICKS : LOOK_TICKS);
+        cnk_shard_meta_repair_after(n, leads ? CNK_NODES_MEMBERS_TICKS : LOOK_TICKS);
 }
 
-void cnk_renewal_asked(cnk_nodes *n, int32_t from, uint64_t has) {
+void cnk_controller_meta_repair_asked(cnk_nodes *n, int32_t from, uint64_t has) {
     if (n->renewal.due.slot != 0 || cnk_replica_commit_index(replica_of(n)) > has) return;
     n->renewal.from = from;
-    cnk_renewal_after(n, 0);
+    cnk_shard_meta_repair_after(n, 0);
 }
 
-void cnk_renewal_begin(cnk_broker *broker, cnk_wal_stream *damaged) {
+void cnk_controller_meta_repair_begin(cnk_broker *broker, cnk_wal_stream *damaged) {
     cnk_replica_leave(broker->shards[0].replicas, damaged);
     cnk_publisher_vacate(broker->publisher);
     broker->nodes->renewal.retired = damaged;
-    cnk_damage_found(broker, CNK_META_STREAM);
+    cnk_shard_damage_found(broker, CNK_META_STREAM);
     cnk_shard_notice(&broker->shards[0], CHRONIK_ECORRUPT,
                      "the metadata is damaged here: this node waits for a copy from the one that leads. If no other "
                      "node has it, see chronikd fsck");
 }
 
-void cnk_renewal_open(cnk_broker *broker) {
+void cnk_controller_meta_repair_open(cnk_broker *broker) {
     broker->nodes->renewal.due.fire = on_due;
     broker->nodes->renewal.from = -1;
 }

@@ -4,10 +4,11 @@
 
 #include "shard/peers.h"
 
-void cnk_renewal_open(cnk_broker *broker);
-void cnk_renewal_begin(cnk_broker *broker, cnk_wal_stream *damaged); /* the metadata's, which was not recovered */
+void cnk_controller_meta_repair_open(cnk_broker *broker);
+void cnk_controller_meta_repair_begin(cnk_broker *broker,
+                                      cnk_wal_stream *damaged); /* the metadata's, which was not recovered */
 
 /* The leader lacks what comes behind the entry that this node `has` */
-void cnk_renewal_asked(cnk_nodes *nodes, int32_t from, uint64_t has);
+void cnk_controller_meta_repair_asked(cnk_nodes *nodes, int32_t from, uint64_t has);
 
 #endif

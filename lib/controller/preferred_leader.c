@@ -14,7 +14,7 @@ static bool goes_home(const cnk_nodes *n, const cnk_meta_partition *mp) {
     for (size_t i = 0; i < n->known_count; i++) steady |= n->known[i].id == mp->replicas[0] && n->known[i].rounds > 1;
     const cnk_partition *p = steady ? cnk_shard_partition(cnk_nodes_shard(n), mp->stream) : NULL;
     if (p == NULL || p->gone || p->replica == NULL || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) return false;
-    const uint64_t member = cnk_nodes_member(n, mp->replicas[0]);
+    const uint64_t member = cnk_shard_peers_member(n, mp->replicas[0]);
     return cnk_replica_match(p->replica, member, &has) == 0 && has >= cnk_replica_commit_index(p->replica) &&
            cnk_replica_hand_over(p->replica, member) == 0;
 }
@@ -26,11 +26,11 @@ static void on_balance(cnk_deadline *deadline) {
     const size_t most = CNK_NODES_BALANCE_MAX + cnk_nodes_shard(n)->partitions.count / CNK_NODES_BALANCE_PART;
     if (cnk_nodes_shard(n)->stopping) return;
     for (size_t i = 0; i < n->known_count; i++)
-        n->known[i].rounds = cnk_nodes_well(n, n->known[i].id) ? n->known[i].rounds + 1 : 0;
+        n->known[i].rounds = cnk_shard_peers_well(n, n->known[i].id) ? n->known[i].rounds + 1 : 0;
     for (size_t t = 0; t < image->topic_count; t++)
         for (int32_t i = 0; i < image->by_id[t]->partition_total && handed < most; i++)
             handed += goes_home(n, &image->by_id[t]->partitions[i]);
-    cnk_nodes_after(n, deadline, CNK_NODES_BALANCE_TICKS);
+    cnk_shard_peers_after(n, deadline, CNK_NODES_BALANCE_TICKS);
 }
 
 /* Before a stop, others take over at once, while clients are still told where to go. */
@@ -53,7 +53,7 @@ bool cnk_broker_leads(const cnk_broker *broker) {
     return cnk_replica_role_of(cnk_publisher_replica(broker->publisher)) == CNK_ROLE_LEADER;
 }
 
-void cnk_home_begin(cnk_nodes *n) {
+void cnk_controller_preferred_leader_begin(cnk_nodes *n) {
     n->controller->balance.fire = on_balance;
-    cnk_nodes_after(n, &n->controller->balance, CNK_NODES_BALANCE_TICKS);
+    cnk_shard_peers_after(n, &n->controller->balance, CNK_NODES_BALANCE_TICKS);
 }

@@ -4,6 +4,6 @@
 
 #include "shard/peers.h"
 
-void cnk_home_begin(cnk_nodes *nodes);
+void cnk_controller_preferred_leader_begin(cnk_nodes *nodes);
 
 #endif

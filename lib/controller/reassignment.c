@@ -76,7 +76,7 @@ static bool hands_over(cnk_replica *r, const cnk_voters *wanted, const cnk_voter
 static void configure(cnk_nodes *n, cnk_replica *r, const cnk_replica_config *next) {
     const cnk_replica_config *now = cnk_replica_config_of(r);
     if ((same(&next->new_, &now->new_) && same(&next->learners, &now->learners)) ||
-        !cnk_feature_ready(cnk_nodes_shard(n), CNK_FEATURE_MEMBERS))
+        !cnk_shard_feature_ready(cnk_nodes_shard(n), CNK_FEATURE_MEMBERS))
         return;
     (void)cnk_replica_configure(r, next); /* else in the next round */
 }
@@ -104,7 +104,7 @@ static void tend(cnk_nodes *n, cnk_replica *r, const cnk_voters *wanted, bool ne
 /* All nodes have the metadata, and vote on it. */
 static bool is_everywhere(const cnk_nodes *n) {
     const cnk_replica *r = cnk_publisher_replica(n->broker->publisher);
-    const cnk_voters all = cnk_balance_voters(n, cnk_nodes_shard(n)->image);
+    const cnk_voters all = cnk_controller_balance_voters(n, cnk_nodes_shard(n)->image);
     return cnk_replica_settled(r) && same(&cnk_replica_config_of(r)->new_, &all);
 }
 
@@ -128,14 +128,14 @@ static bool note(cnk_nodes *n, const cnk_uuid *id, int32_t partition, const cnk_
     cnk_meta_command command;
     uint64_t index;
     cnk_meta_command_init(&command);
-    cnk_moves_begin(n->broker, &command);
+    cnk_shard_feature_add_members(n->broker, &command);
     cnk_meta_command_target(&command, id, replicas, &move);
     const int rc = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index);
     cnk_meta_command_free(&command);
     return rc == 0;
 }
 
-int cnk_moves_moved(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
+int cnk_controller_reassign_moved(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     const cnk_uuid id = cnk_read_uuid(&r);
     const int32_t partition = (int32_t)cnk_read_le32(&r);
     const int32_t left = (int32_t)cnk_read_le32(&r);
@@ -166,7 +166,7 @@ static void tell(cnk_nodes *n, const cnk_meta_topic *topic, int32_t partition, i
     cnk_write_le32(&w, (uint32_t)left);
     cnk_write_u8(&w, p->replica_count);
     for (unsigned i = 0; i < p->replica_count; i++) cnk_write_le32(&w, (uint32_t)p->replicas[i]);
-    cnk_ask_tell(n, leader, CNK_ASK_MOVED, &w); /* unless it is heard, it is told again */
+    cnk_shard_rpc_notify(n, leader, CNK_ASK_MOVED, &w); /* unless it is heard, it is told again */
 }
 
 /* Producers whose batches are committed may still wait for min.insync.replicas. */
@@ -200,7 +200,7 @@ static void tend_partition(cnk_nodes *n, const cnk_meta_topic *topic, int32_t nu
         return;
     }
     const bool leads = p && !p->gone && p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
-    cnk_in_sync_look(n, mp, leads ? p->replica : NULL);
+    cnk_shard_isr_look(n, mp, leads ? p->replica : NULL);
     answer_producers(n, mp->stream);
     if (p && !p->gone) disclaim(n, p);
     if (!leads || mp->state != CNK_PARTITION_ONLINE || !wanted_of(n, mp, &wanted)) return;
@@ -236,7 +236,7 @@ static void answer_member(const cnk_nodes *n, const cnk_asked *asked, int code, 
 /* A founder that is no member goes only once all know that: else it could found the partition again. */
 static bool founded(cnk_nodes *n, uint64_t stream, int32_t node) {
     int32_t partition = 0;
-    const cnk_meta_topic *topic = cnk_nodes_topic(cnk_nodes_shard(n)->image, stream, &partition);
+    const cnk_meta_topic *topic = cnk_shard_peers_topic(cnk_nodes_shard(n)->image, stream, &partition);
     if (topic == NULL) return true;
     const cnk_meta_move move = cnk_meta_move_begin(topic, partition);
     if (!cnk_meta_list_has(&move.stayed, node)) return false;
@@ -247,7 +247,7 @@ static bool founded(cnk_nodes *n, uint64_t stream, int32_t node) {
 /* A majority has said that this node leads: what it says of the members is no old news. */
 static void on_confirmed(cnk_replica_confirm *c, int code) {
     leaving *l = CNK_CONTAINER(c, leaving, confirm);
-    const cnk_replica *r = cnk_nodes_replica(l->nodes, l->stream);
+    const cnk_replica *r = cnk_controller_replica(l->nodes, l->stream);
     if (code == 0 && (r == NULL || !cnk_replica_settled(r))) code = CHRONIK_EAGAIN;
     const bool member = code != 0 || is_member(r, &l->who);
     if (!member && founded(l->nodes, l->stream, l->who.node)) code = CHRONIK_EAGAIN;
@@ -264,14 +264,14 @@ static int confirm(cnk_nodes *n, const cnk_asked *asked, cnk_replica *r, const c
     return 0;
 }
 
-/* The question is cnk_ask_member's. */
-int cnk_moves_join(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
+/* The question is cnk_shard_rpc_member's. */
+int cnk_controller_reassign_join(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     const uint64_t stream = cnk_read_le64(&question);
     const bool joins = cnk_read_u8(&question) != 0;
     const cnk_meta_node *node = cnk_meta_node_find(cnk_nodes_shard(n)->image, asked->from);
     int32_t partition = 0;
-    const cnk_meta_topic *topic = cnk_nodes_topic(cnk_nodes_shard(n)->image, stream, &partition);
-    cnk_replica *r = cnk_nodes_replica(n, stream);
+    const cnk_meta_topic *topic = cnk_shard_peers_topic(cnk_nodes_shard(n)->image, stream, &partition);
+    cnk_replica *r = cnk_controller_replica(n, stream);
     cnk_voters wanted;
     if (question.error != 0) return CHRONIK_EPROTO;
     if (r == NULL || node == NULL || topic == NULL || cnk_replica_role_of(r) != CNK_ROLE_LEADER)
@@ -294,8 +294,8 @@ static bool may_do_without(const cnk_nodes *n, const cnk_replica *r, const cnk_v
     size_t well = 0;
     if (!has(now, who)) return true;
     for (size_t i = 0; i < now->count; i++)
-        well +=
-            now->voter[i].node != who->node && cnk_nodes_well(n, now->voter[i].node) && caught_up(r, &now->voter[i]);
+        well += now->voter[i].node != who->node && cnk_shard_peers_well(n, now->voter[i].node) &&
+                caught_up(r, &now->voter[i]);
     return now->count >= wanted && well * 2 >= now->count;
 }
 
@@ -307,7 +307,7 @@ static cnk_voters without(const cnk_voters *set, int32_t node) {
 }
 
 /* repair.c has the whole order. ECORRUPT: this replica is damaged, too. */
-int cnk_moves_dismiss(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
+int cnk_controller_reassign_dismiss(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     cnk_reader head = question;
     const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), cnk_read_le64(&head));
     const cnk_meta_topic *topic =
@@ -315,9 +315,9 @@ int cnk_moves_dismiss(cnk_nodes *n, const cnk_asked *asked, cnk_reader question)
     const cnk_meta_node *node = cnk_meta_node_find(cnk_nodes_shard(n)->image, asked->from);
     cnk_replica *r = topic && node ? p->replica : NULL;
     if (r == NULL || cnk_replica_role_of(r) != CNK_ROLE_LEADER) return CHRONIK_ENOTLEADER;
-    if (!is_member(r, &node->who)) return cnk_moves_join(n, asked, question);
+    if (!is_member(r, &node->who)) return cnk_controller_reassign_join(n, asked, question);
     if (p->damaged) return CHRONIK_ECORRUPT;
-    if (cnk_give_checked(n, r) && cnk_replica_settled(r) &&
+    if (cnk_controller_snapshot_checked(n, r) && cnk_replica_settled(r) &&
         may_do_without(n, r, &node->who, topic->partitions[p->number].replica_count) &&
         !founded(n, p->stream, asked->from)) {
         const cnk_replica_config *now = cnk_replica_config_of(r);
@@ -336,7 +336,7 @@ static void on_stale(cnk_cluster_call *call, int code, cnk_reader answer) {
     cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), n->controller->stale);
     n->controller->asks_stale = false;
     if (code == 0 && answer.error == 0 && member == 0 && p && !p->gone && !cnk_nodes_shard(n)->stopping &&
-        !cnk_partition_founds(p))
+        !cnk_shard_bootstraps(p))
         p->shard->broker->hooks->partition_leave(p);
 }
 
@@ -367,33 +367,33 @@ static void ask_stale(cnk_nodes *n) {
     if (next == NULL) return;
     n->controller->stale = next->stream;
     n->controller->stale_call.done = on_stale;
-    n->controller->asks_stale = cnk_ask_member(n, next, CNK_ASK_JOIN, false, &n->controller->stale_call) == 0;
+    n->controller->asks_stale = cnk_shard_rpc_member(n, next, CNK_ASK_JOIN, false, &n->controller->stale_call) == 0;
 }
 
 /* ---- rounds ----------------------------------------------------------------------------------------------------------------- */
 
-static void again(cnk_nodes *n) { cnk_nodes_after(n, &n->controller->members, CNK_NODES_MEMBERS_TICKS); }
+static void again(cnk_nodes *n) { cnk_shard_peers_after(n, &n->controller->members, CNK_NODES_MEMBERS_TICKS); }
 
 static void on_due(cnk_deadline *deadline) {
     cnk_nodes *n = &CNK_CONTAINER(deadline, cnk_controller, members)->nodes;
     const cnk_meta_image *image = cnk_meta_image_ref(cnk_nodes_shard(n)->image);
     if (!cnk_nodes_shard(n)->stopping && n->confirmed) {
-        const cnk_voters all = cnk_balance_voters(n, image);
+        const cnk_voters all = cnk_controller_balance_voters(n, image);
         tend(n, cnk_publisher_replica(n->broker->publisher), &all, true);
         for (size_t t = 0; t < image->topic_count; t++)
             for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) tend_partition(n, image->by_id[t], i);
         n->round++;
-        cnk_in_sync_round(n);
+        cnk_shard_isr_round(n);
         ask_stale(n);
-        cnk_pairs_look(n);
-        cnk_balance(n);
-        cnk_topics_give_up(n->broker);
+        cnk_controller_forced_reconfig_look(n);
+        cnk_controller_balance(n);
+        cnk_admin_topics_give_up(n->broker);
     }
     cnk_meta_image_unref((cnk_meta_image *)(uintptr_t)image);
     if (!cnk_nodes_shard(n)->stopping) again(n);
 }
 
-void cnk_moves_open(cnk_broker *broker) {
+void cnk_controller_reassign_open(cnk_broker *broker) {
     broker->nodes->controller->members.fire = on_due;
     broker->nodes->controller->acknowledged = answer_producers;
     again(broker->nodes);

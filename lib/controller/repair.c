@@ -41,7 +41,7 @@ static void on_answer(cnk_cluster_call *call, int code, cnk_reader answer) {
         cnk_list_push_back(&d->nodes->damage.all, &d->node);
     }
     if (code != 0 || answer.error != 0 || member != 0 || p == NULL || p->gone || !p->damaged || shard->stopping ||
-        cnk_partition_founds(p) || !drop_offline(d))
+        cnk_shard_bootstraps(p) || !drop_offline(d))
         return;
     p->shard->broker->hooks->partition_leave(p);
 }
@@ -49,7 +49,7 @@ static void on_answer(cnk_cluster_call *call, int code, cnk_reader answer) {
 static bool ask(cnk_damage *d, const cnk_partition *p) {
     d->call.done = on_answer;
     cnk_list_remove(&d->call.node); /* the last question's answer is late, or lost */
-    return cnk_ask_member(d->nodes, p, CNK_ASK_DISMISS, false, &d->call) == 0;
+    return cnk_shard_rpc_member(d->nodes, p, CNK_ASK_DISMISS, false, &d->call) == 0;
 }
 
 /* Also before its first commit, which may need entries that it cannot give. */
@@ -57,7 +57,7 @@ static bool leads(const cnk_partition *p) { return p->replica && cnk_replica_lea
 
 static void hand_over(cnk_nodes *n, cnk_damage *d, cnk_replica *r) {
     if (d->turn >= EAGER_TURNS && n->round - d->turn_round < PAUSE_ROUNDS) return;
-    if (!cnk_nodes_step_back(n, r, d->turn)) return;
+    if (!cnk_shard_peers_step_back(n, r, d->turn)) return;
     d->turn++;
     d->turn_round = n->round;
 }
@@ -81,16 +81,16 @@ static void ask_tier(cnk_nodes *n) {
     const uint64_t found = tier ? cnk_tier_damage_count(tier) : 0;
     if (found == n->damage.tier_found) return;
     n->damage.tier_found = found;
-    if (cnk_tier_stream_damaged(tier, CNK_META_STREAM)) cnk_damage_found(n->broker, CNK_META_STREAM);
+    if (cnk_tier_stream_damaged(tier, CNK_META_STREAM)) cnk_shard_damage_found(n->broker, CNK_META_STREAM);
     for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;)
-        if (p->replica && cnk_tier_stream_damaged(tier, p->stream)) cnk_damage_found(n->broker, p->stream);
+        if (p->replica && cnk_tier_stream_damaged(tier, p->stream)) cnk_shard_damage_found(n->broker, p->stream);
 }
 
 static void on_due(cnk_deadline *deadline) {
     cnk_nodes *n = CNK_CONTAINER(deadline, cnk_nodes, damage.due);
     unsigned asked = 0;
     if (cnk_nodes_shard(n)->stopping) return;
-    cnk_nodes_after(n, deadline, CNK_NODES_MEMBERS_TICKS);
+    cnk_shard_peers_after(n, deadline, CNK_NODES_MEMBERS_TICKS);
     if (!n->confirmed || cnk_nodes_shard(n)->image_incomplete) return;
     ask_tier(n);
     CNK_LIST_EACH (node, &n->damage.all) {
@@ -98,7 +98,7 @@ static void on_due(cnk_deadline *deadline) {
         cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), d->stream);
         if (p && d->offline) p->damaged = true;
         if (is_over(n, d, p))
-            cnk_damage_free(n, d);
+            cnk_shard_damage_free(n, d);
         else if (p == NULL || p->gone || !p->damaged)
             continue;
         else if (leads(p))
@@ -108,7 +108,7 @@ static void on_due(cnk_deadline *deadline) {
     }
 }
 
-void cnk_repair_open(cnk_broker *broker) {
+void cnk_controller_repair_open(cnk_broker *broker) {
     broker->nodes->damage.due.fire = on_due;
-    cnk_nodes_after(broker->nodes, &broker->nodes->damage.due, CNK_NODES_MEMBERS_TICKS);
+    cnk_shard_peers_after(broker->nodes, &broker->nodes->damage.due, CNK_NODES_MEMBERS_TICKS);
 }

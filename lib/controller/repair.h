@@ -4,6 +4,6 @@
 
 #include "shard/shard.h"
 
-void cnk_repair_open(cnk_broker *broker);
+void cnk_controller_repair_open(cnk_broker *broker);
 
 #endif

@@ -23,7 +23,7 @@ static void wait_ms(cnk_nodes *n, uint64_t ms) {
     (void)cnk_shard_deadline_set(shard, &n->controller->scrub.due, cnk_shard_now_ns(shard) + ms * MS);
 }
 
-void cnk_scrub_open(cnk_broker *broker) {
+void cnk_controller_scrub_open(cnk_broker *broker) {
     const chronik_io *io = broker->io;
     uint64_t any;
     if (broker->options.scrub_ms <= 0 || broker->options.tier == NULL) return;
@@ -64,13 +64,13 @@ static int64_t read_step(chronik_job *job) {
 static void read_done(chronik_job *job) {
     cnk_nodes *n = &CNK_CONTAINER(job, cnk_controller, scrub.job)->nodes;
     cnk_shard *shard = cnk_nodes_shard(n);
-    const cnk_replica *r = shard->stopping ? NULL : cnk_nodes_replica(n, n->controller->scrub.stream);
+    const cnk_replica *r = shard->stopping ? NULL : cnk_controller_replica(n, n->controller->scrub.stream);
     const bool twice = n->controller->scrub.code != 0 && n->controller->scrub.failed;
     n->controller->scrub.failed = n->controller->scrub.code != 0 && !twice;
     n->scrubbed += n->controller->scrub.read_bytes;
-    if (twice && r) (void)cnk_damage_of_entries(n, r, n->controller->scrub.next, n->controller->scrub.code);
+    if (twice && r) (void)cnk_shard_damage_of_entries(n, r, n->controller->scrub.next, n->controller->scrub.code);
     if (twice) n->controller->scrub.next = UINT64_MAX;
-    if (!shard->stopping) cnk_nodes_after(n, &n->controller->scrub.due, PAUSE_TICKS);
+    if (!shard->stopping) cnk_shard_peers_after(n, &n->controller->scrub.due, PAUSE_TICKS);
     cnk_shard_release(shard);
 }
 

@@ -4,6 +4,6 @@
 
 #include "shard/shard.h"
 
-void cnk_scrub_open(cnk_broker *broker);
+void cnk_controller_scrub_open(cnk_broker *broker);
 
 #endif

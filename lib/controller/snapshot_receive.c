@@ -69,7 +69,7 @@ static void end(copy *c, bool whole) {
     cnk_free(c);
 }
 
-void cnk_copies_free(cnk_nodes *n) {
+void cnk_controller_snapshots_free(cnk_nodes *n) {
     while (!cnk_list_empty(&n->controller->copies)) {
         copy *c = CNK_CONTAINER(n->controller->copies.next, copy, node);
         c->name = 0;
@@ -78,11 +78,11 @@ void cnk_copies_free(cnk_nodes *n) {
     cnk_map_free(&n->controller->retired);
 }
 
-bool cnk_copy_renews(const cnk_broker *broker, uint64_t stream) {
+bool cnk_controller_snapshot_renews(const cnk_broker *broker, uint64_t stream) {
     return broker->nodes && cnk_map_get(&broker->nodes->controller->retired, stream) != NULL;
 }
 
-int cnk_copy_forget(const cnk_partition *p) {
+int cnk_controller_snapshot_forget(const cnk_partition *p) {
     cnk_nodes *n = p->shard->broker->nodes;
     if (n == NULL) return 0;
     cnk_wal_stream *retired = cnk_map_get(&n->controller->retired, p->stream);
@@ -136,7 +136,7 @@ static void create(copy *c) {
     end(c, rc == 0);
 }
 
-int cnk_copy_succeed(const cnk_partition *p) {
+int cnk_controller_snapshot_succeed(const cnk_partition *p) {
     cnk_nodes *n = p->shard->broker->nodes;
     cnk_wal_stream *retired = n ? cnk_map_get(&n->controller->retired, p->stream) : NULL;
     const int rc = retired ? cnk_replica_succeed(p->replica, retired) : 0;
@@ -172,7 +172,7 @@ static void take(copy *c) {
                                   .first_index = c->first,
                                   .last_index = c->next - 1,
                                   .first_offset = c->first_offset,
-                                  .throttled = cnk_give_throttle(c->nodes) != INT64_MAX,
+                                  .throttled = cnk_controller_snapshot_throttle(c->nodes) != INT64_MAX,
                                   .done = on_taken};
     c->busy = true;
     cnk_shard_hold(cnk_nodes_shard(c->nodes));
@@ -239,7 +239,7 @@ static int pass_stored(copy *c) {
     cnk_segment last;
     if (c->nodes->broker->options.store == NULL) return 0;
     int rc = cnk_replica_state_machine(c->state, c->state_len, &machine, &len);
-    if (rc == 0) rc = cnk_manifest_last(machine, len, &last);
+    if (rc == 0) rc = cnk_replica_manifest_last(machine, len, &last);
     if (rc != 0 || last.section.last_index < c->next || last.section.last_index > c->origin.last_index)
         return rc == CHRONIK_ENOTFOUND ? 0 : rc;
     c->first = c->next = last.section.last_index + 1;
@@ -248,7 +248,7 @@ static int pass_stored(copy *c) {
 }
 
 static int read_state(copy *c, cnk_reader r) {
-    if (cnk_give_origin_read(&r, &c->term, &c->origin) != 0) return CHRONIK_EPROTO;
+    if (cnk_controller_snapshot_origin_read(&r, &c->term, &c->origin) != 0) return CHRONIK_EPROTO;
     c->state_len = cnk_reader_left(&r);
     c->state = cnk_memdup(r.p, c->state_len);
     if (c->state == NULL) return CHRONIK_ENOMEM;
@@ -270,7 +270,7 @@ static void on_state(cnk_cluster_call *call, int code, cnk_reader answer) {
 
 static void ask_state(copy *c) {
     asks(c, on_state);
-    if (cnk_ask_state(c->nodes, c->from, c->stream, &c->call) != 0) (void)goes_on(c, CHRONIK_ECLOSED);
+    if (cnk_shard_rpc_state(c->nodes, c->from, c->stream, &c->call) != 0) (void)goes_on(c, CHRONIK_ECLOSED);
 }
 
 static void on_joined(cnk_cluster_call *call, int code, cnk_reader answer) {
@@ -305,7 +305,7 @@ static copy *copy_new(cnk_partition *p, int32_t from) {
     return c;
 }
 
-int cnk_copy_partition(cnk_partition *p) {
+int cnk_controller_snapshot_install(cnk_partition *p) {
     cnk_nodes *n = p->shard->broker->nodes;
     copy *c = find(n, p->stream);
     if (c && c->whole) {
@@ -319,19 +319,19 @@ int cnk_copy_partition(cnk_partition *p) {
     c = copy_new(p, leader);
     if (c == NULL) return CHRONIK_EAGAIN;
     asks(c, on_joined);
-    if (cnk_ask_member(n, p, CNK_ASK_JOIN, true, &c->call) != 0) (void)goes_on(c, CHRONIK_ECLOSED);
+    if (cnk_shard_rpc_member(n, p, CNK_ASK_JOIN, true, &c->call) != 0) (void)goes_on(c, CHRONIK_ECLOSED);
     return CHRONIK_EAGAIN;
 }
 
 /* ---- renewing ------------------------------------------------------------------------------------------------------------- */
 
 /* The question is catch_up.c's. It may be an old one, from before a copy. It comes again when a full disk has room for one. */
-int cnk_copy_renew_asked(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
+int cnk_controller_snapshot_renew_asked(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     cnk_shard *shard = cnk_nodes_shard(n);
     const uint64_t stream = cnk_read_le64(&question), has = cnk_read_le64(&question);
     cnk_partition *p = cnk_shard_partition(shard, stream);
     if (question.error != 0) return CHRONIK_EPROTO;
-    if (stream == CNK_META_STREAM) cnk_renewal_asked(n, asked->from, has);
+    if (stream == CNK_META_STREAM) cnk_controller_meta_repair_asked(n, asked->from, has);
     const bool full = cnk_cluster_full(n->cluster, n->broker->options.node_id);
     if (p && !p->gone && p->replica && !full && !cnk_list_linked(&p->starting_node) &&
         cnk_replica_commit_index(p->replica) <= has) {
@@ -358,7 +358,7 @@ static int retire(copy *c) {
     return 0;
 }
 
-int cnk_copy_renew(cnk_partition *p) {
+int cnk_controller_snapshot_renew(cnk_partition *p) {
     copy *c = find(p->shard->broker->nodes, p->stream);
     if (c && c->whole) return retire(c);
     if (c == NULL && p->renew.from < 0) return CHRONIK_ECANCELED;

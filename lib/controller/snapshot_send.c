@@ -22,15 +22,15 @@ enum { GIVE_BYTES = 1 << 20, GIVE_ROWS = 16384, CHECK_READS_MAX = 4 };
 
 /* Not while compaction is at it: tombstones might go between two questions, and older records of their keys stay. Afterwards it leaves alone
  * what a member lacks. */
-int cnk_give_state(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
+int cnk_controller_snapshot_send_state(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     const uint64_t stream = cnk_read_le64(&question);
-    const cnk_replica *r = question.error ? NULL : cnk_nodes_replica(n, stream);
+    const cnk_replica *r = question.error ? NULL : cnk_controller_replica(n, stream);
     cnk_wal_origin origin;
     cnk_writer w, state;
     if (r == NULL) return CHRONIK_ENOTLEADER;
     if (cnk_nodes_shard(n)->compacting == stream) return CHRONIK_EAGAIN;
     const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), stream);
-    if (p && p->replica && cnk_archive_pass_gap(p) != 0) return CHRONIK_EAGAIN;
+    if (p && p->replica && cnk_shard_tiered_pass_gap(p) != 0) return CHRONIK_EAGAIN;
     cnk_writer_growing(&state, CNK_WAL_BLOB_MAX);
     int rc = cnk_replica_origin_get(r, &origin, &state);
     if (rc == 0) {
@@ -52,7 +52,7 @@ int cnk_give_state(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
 }
 
 /* u32 term of the leader · u64 index · u32 its term · i64 next offset · u64 first index · i64 start offset · the state */
-int cnk_give_origin_read(cnk_reader *r, uint32_t *ret_term, cnk_wal_origin *ret) {
+int cnk_controller_snapshot_origin_read(cnk_reader *r, uint32_t *ret_term, cnk_wal_origin *ret) {
     *ret_term = cnk_read_le32(r);
     *ret = (cnk_wal_origin){.last_index = cnk_read_le64(r)};
     ret->last_term = cnk_read_le32(r);
@@ -96,7 +96,7 @@ static int64_t read_step(chronik_job *job) {
     return CHRONIK_JOB_DONE;
 }
 
-int64_t cnk_give_throttle(const cnk_nodes *n) {
+int64_t cnk_controller_snapshot_throttle(const cnk_nodes *n) {
     return cnk_shard_option(cnk_nodes_shard(n), "leader.replication.throttled.rate", INT64_MAX);
 }
 
@@ -107,7 +107,7 @@ static void pay(cnk_nodes *n, uint64_t bytes) {
     if (produced != n->controller->given.produced) n->controller->given.produced_ns = now;
     n->controller->given.produced = produced;
     const bool busy = produced > 0 && now - n->controller->given.produced_ns < SECOND_NS;
-    int64_t rate = cnk_give_throttle(n);
+    int64_t rate = cnk_controller_snapshot_throttle(n);
     if (rate == INT64_MAX && busy) rate = RATE_BYTES;
     if (rate < RATE_BYTES_MIN) rate = RATE_BYTES_MIN;
     n->controller->given.free_ns =
@@ -143,13 +143,13 @@ static bool has_gap(const cnk_tier_entries *e) {
 static void read_done(chronik_job *job) {
     giving *g = CNK_CONTAINER(job, giving, job);
     cnk_shard *shard = cnk_nodes_shard(g->nodes);
-    const cnk_replica *r = shard->stopping ? NULL : cnk_nodes_replica(g->nodes, g->stream);
+    const cnk_replica *r = shard->stopping ? NULL : cnk_controller_replica(g->nodes, g->stream);
     const bool same = r && cnk_replica_term(r) == g->term;
     if (g->check && g->code == 0 && has_gap(&g->entries)) {
         g->code = CHRONIK_ECORRUPT;
         g->next = g->index;
     }
-    if (same) (void)cnk_damage_of_entries(g->nodes, r, g->packed ? g->next : g->index, g->code);
+    if (same) (void)cnk_shard_damage_of_entries(g->nodes, r, g->packed ? g->next : g->index, g->code);
     if (g->check == NULL) {
         send_entries(g);
     } else {
@@ -206,13 +206,13 @@ static int read_begin(const cnk_replica *r, const giving *wanted) {
     return 0;
 }
 
-int cnk_give_entries(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
+int cnk_controller_snapshot_send_entries(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     giving g = {.nodes = n, .asked = *asked, .stream = cnk_read_le64(&question)};
     g.term = cnk_read_le32(&question);
     g.index = cnk_read_le64(&question);
     g.last = cnk_read_le64(&question);
     if (n->controller->given.free_ns > cnk_shard_now_ns(cnk_nodes_shard(n)) + BURST_NS) return CHRONIK_EAGAIN;
-    return read_begin(question.error ? NULL : cnk_nodes_replica(n, g.stream), &g);
+    return read_begin(question.error ? NULL : cnk_controller_replica(n, g.stream), &g);
 }
 
 /* ---- checks ---- */
@@ -232,7 +232,7 @@ static void check_on(cnk_nodes *n, struct cnk_check *c, const cnk_replica *r) {
     if (c->next <= c->last && is_wanted(n, c) && reading < CHECK_READS_MAX) c->reading = read_begin(r, &g) == 0;
 }
 
-bool cnk_give_checked(cnk_nodes *n, const cnk_replica *r) {
+bool cnk_controller_snapshot_checked(cnk_nodes *n, const cnk_replica *r) {
     const uint64_t stream = cnk_replica_stream_id(r);
     struct cnk_check *c = NULL, *unused = NULL;
     for (struct cnk_check *at = n->controller->checks; at < n->controller->checks + CNK_NODES_CHECKS_MAX; at++) {

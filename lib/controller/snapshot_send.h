@@ -5,12 +5,13 @@
 
 #include "shard/peers.h"
 
-int cnk_give_state(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
-int cnk_give_origin_read(cnk_reader *answer, uint32_t *ret_term, cnk_wal_origin *ret_origin); /* the state follows */
-int64_t cnk_give_throttle(const cnk_nodes *nodes); /* bytes in a second; INT64_MAX: none is set */
-int cnk_give_entries(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
+int cnk_controller_snapshot_send_state(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
+int cnk_controller_snapshot_origin_read(cnk_reader *answer, uint32_t *ret_term,
+                                        cnk_wal_origin *ret_origin); /* the state follows */
+int64_t cnk_controller_snapshot_throttle(const cnk_nodes *nodes);    /* bytes in a second; INT64_MAX: none is set */
+int cnk_controller_snapshot_send_entries(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
 
 /* Has all of this replica been read lately, without a fault? If not, that begins or goes on; ask again each round. */
-bool cnk_give_checked(cnk_nodes *nodes, const cnk_replica *led);
+bool cnk_controller_snapshot_checked(cnk_nodes *nodes, const cnk_replica *led);
 
 #endif

@@ -70,8 +70,8 @@ static void finish(recovery *x) {
     x->options.done(x->options.arg, x->code, &x->report);
     for (size_t it = 0; (row = cnk_map_next(&x->report.rows, &it)) != NULL;) cnk_free(row);
     cnk_map_free(&x->report.rows);
-    cnk_survey_clear(&x->survey);
-    cnk_hanging_clear(&x->hanging);
+    cnk_controller_survey_clear(&x->survey);
+    cnk_controller_hanging_clear(&x->hanging);
     cnk_free(x);
 }
 
@@ -81,10 +81,10 @@ static int take_answer(recovery *x, size_t survivor, cnk_reader r) {
     switch (x->question.step) {
     case CNK_UNCLEAN_CLAIM: x->question.survivors.voter[survivor].directory = cnk_read_uuid(&r); return r.error;
     case CNK_UNCLEAN_SURVEY: {
-        const int rc = cnk_survey_add(&x->survey, survivor, &r);
-        return rc ? rc : cnk_hanging_add(&x->hanging, r);
+        const int rc = cnk_controller_survey_add(&x->survey, survivor, &r);
+        return rc ? rc : cnk_controller_hanging_add(&x->hanging, r);
     }
-    case CNK_UNCLEAN_KNOWN: return cnk_hanging_remove(&x->hanging, r);
+    case CNK_UNCLEAN_KNOWN: return cnk_controller_hanging_remove(&x->hanging, r);
     case CNK_UNCLEAN_ABORT: x->report.aborted += cnk_read_le32(&r); return r.error;
     default: return 0;
     }
@@ -110,12 +110,12 @@ static void ask(recovery *x, cnk_unclean_step step, const cnk_writer *body) {
     cnk_writer_growing(&question, 0);
     cnk_writer_growing(&own, 0);
     x->question.step = (uint8_t)step;
-    cnk_unclean_question_write(&question, &x->question);
+    cnk_controller_unclean_question_write(&question, &x->question);
     if (body) cnk_write_bytes(&question, body->data, body->len);
     if (body && body->error) question.error = body->error;
     x->open = all->count;
     int rc = question.error ? question.error
-                            : cnk_unclean_answer(x->nodes, cnk_reader_of(question.data, question.len), &own);
+                            : cnk_controller_unclean_answer(x->nodes, cnk_reader_of(question.data, question.len), &own);
     on_answer(&x->calls[0].call, rc, cnk_reader_of(own.data, own.error ? 0 : own.len));
     for (size_t i = 1; i < all->count && x->code == 0; i++) {
         rc = cnk_cluster_ask(x->nodes->cluster, all->voter[i].node, CNK_ASK_UNCLEAN, &question, &x->calls[i].call);
@@ -126,16 +126,16 @@ static void ask(recovery *x, cnk_unclean_step step, const cnk_writer *body) {
 }
 
 static void survey(recovery *x) {
-    cnk_survey_clear(&x->survey);
-    cnk_hanging_clear(&x->hanging);
+    cnk_controller_survey_clear(&x->survey);
+    cnk_controller_hanging_clear(&x->hanging);
     ask(x, CNK_UNCLEAN_SURVEY, NULL);
 }
 
 /* `metadata`: its group, if that is to be forced. */
 static void dismiss(recovery *x, const cnk_surveyed_group *metadata, cnk_writer *body) {
     body->len = 0;
-    cnk_unclean_set_write(body, &x->survey.lost);
-    if (metadata) cnk_unclean_order_write(body, &metadata->order);
+    cnk_controller_unclean_set_write(body, &x->survey.lost);
+    if (metadata) cnk_controller_unclean_order_write(body, &metadata->order);
     x->report.changed = true;
     ask(x, CNK_UNCLEAN_DISMISS, body);
 }
@@ -187,7 +187,7 @@ static bool has_founder(const recovery *x, const cnk_meta_topic *topic, const cn
 
 /* Notes the partition in the report, and adds its order. Returns false if the driver has to wait for it. */
 static bool plan_partition(recovery *x, const cnk_meta_topic *topic, const cnk_meta_partition *mp, cnk_writer *orders) {
-    const cnk_surveyed_group *g = cnk_survey_find(&x->survey, mp->stream);
+    const cnk_surveyed_group *g = cnk_controller_survey_find(&x->survey, mp->stream);
     const bool online = mp->state == CNK_PARTITION_ONLINE;
     const bool blank = g == NULL || g->order.last_index <= 1; /* any founder writes the first entry by itself */
     if (g && g->verdict == CNK_GROUP_LED) return true;
@@ -204,7 +204,7 @@ static bool plan_partition(recovery *x, const cnk_meta_topic *topic, const cnk_m
         return true;
     }
     const cnk_unclean_order order = g ? g->order : order_empty(x, mp);
-    cnk_unclean_order_write(orders, &order);
+    cnk_controller_unclean_order_write(orders, &order);
     return true;
 }
 
@@ -284,10 +284,10 @@ static bool recover_partitions(recovery *x, cnk_writer *body) {
 
 static bool after_survey(recovery *x, cnk_writer *body) {
     const bool real = x->options.carry_out;
-    if (cnk_survey_judge(&x->survey, &x->question.survivors) != 0)
+    if (cnk_controller_survey_judge(&x->survey, &x->question.survivors) != 0)
         fail(x, CHRONIK_ENOMEM, "there is no memory for the plan");
     if (!x->checked) check_lost(x);
-    const cnk_surveyed_group *meta = x->code == 0 ? cnk_survey_find(&x->survey, CNK_META_STREAM) : NULL;
+    const cnk_surveyed_group *meta = x->code == 0 ? cnk_controller_survey_find(&x->survey, CNK_META_STREAM) : NULL;
     if (meta == NULL || meta->order.last_index <= 1) {
         fail(x, CHRONIK_EINVAL, "no survivor has intact metadata. See chronikd fsck, and chronik-recovery(7)");
         return true;
@@ -308,7 +308,7 @@ static bool after_known(recovery *x, cnk_writer *body) {
     const cnk_meta_topic *topic =
         cnk_meta_topic_by_name(cnk_nodes_shard(x->nodes)->image, CNK_COORD_TXN_TOPIC, sizeof CNK_COORD_TXN_TOPIC - 1);
     if (x->hanging.count == 0) return true;
-    cnk_hanging_write(&x->hanging, body);
+    cnk_controller_hanging_write(&x->hanging, body);
     if (topic && x->hanging.coordinators.count < (size_t)topic->partition_count)
         survey(x); /* a coordinator is loading */
     else
@@ -335,7 +335,7 @@ static void on_due(cnk_deadline *deadline) {
     if (over || x->code != 0)
         end(x);
     else
-        cnk_nodes_after(x->nodes, &x->due, PAUSE_TICKS);
+        cnk_shard_peers_after(x->nodes, &x->due, PAUSE_TICKS);
 }
 
 int cnk_broker_unclean(cnk_broker *broker, const cnk_unclean_options *options) {
@@ -360,11 +360,11 @@ int cnk_broker_unclean(cnk_broker *broker, const cnk_unclean_options *options) {
     x->due.fire = on_due;
     x->end_ns = cnk_shard_now_ns(cnk_nodes_shard(n)) + CNK_UNCLEAN_TIMEOUT_MS * UINT64_C(1000000);
     ask(x, CNK_UNCLEAN_CLAIM, NULL);
-    cnk_nodes_after(n, &x->due, 1);
+    cnk_shard_peers_after(n, &x->due, 1);
     return 0;
 }
 
-void cnk_unclean_stop(cnk_broker *broker) {
+void cnk_controller_unclean_stop(cnk_broker *broker) {
     recovery *x = broker->nodes ? broker->nodes->controller->unclean.driven : NULL;
     if (x == NULL || x->store.busy) return;
     fail(x, CHRONIK_ESHUTDOWN, "the node stops. " AGAIN);

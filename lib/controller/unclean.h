@@ -58,29 +58,31 @@ typedef struct cnk_surveyed_group {
 typedef struct cnk_survey {
     struct cnk_surveyed_replica *replicas;
     size_t count, capacity;
-    cnk_surveyed_group *groups; /* after cnk_survey_judge, by stream */
+    cnk_surveyed_group *groups; /* after cnk_controller_survey_judge, by stream */
     size_t group_count;
     cnk_voters lost;          /* the directories to dismiss */
     size_t current, informed; /* survivors that have current metadata; that have this recovery's dismissal */
 } cnk_survey;
 
-void cnk_unclean_set_write(cnk_writer *w, const cnk_voters *set);
-cnk_voters cnk_unclean_set_read(cnk_reader *r);
-int cnk_unclean_set_find(const cnk_voters *set, const cnk_voter *who); /* its place, or -1 */
-void cnk_unclean_set_add(cnk_voters *set, const cnk_voter *who);
+void cnk_controller_unclean_set_write(cnk_writer *w, const cnk_voters *set);
+cnk_voters cnk_controller_unclean_set_read(cnk_reader *r);
+int cnk_controller_unclean_set_find(const cnk_voters *set, const cnk_voter *who); /* its place, or -1 */
+void cnk_controller_unclean_set_add(cnk_voters *set, const cnk_voter *who);
 
-void cnk_survey_write(const cnk_nodes *nodes, const cnk_unclean_question *question, cnk_writer *answer);
-int cnk_survey_add(cnk_survey *survey, size_t survivor, cnk_reader *answer); /* EPROTO, ENOMEM */
-int cnk_survey_judge(cnk_survey *survey, const cnk_voters *survivors);       /* the driver is the first. ENOMEM */
-const cnk_surveyed_group *cnk_survey_find(const cnk_survey *survey, uint64_t stream); /* NULL: no survivor has it */
-void cnk_survey_clear(cnk_survey *survey);
+void cnk_controller_survey_write(const cnk_nodes *nodes, const cnk_unclean_question *question, cnk_writer *answer);
+int cnk_controller_survey_add(cnk_survey *survey, size_t survivor, cnk_reader *answer); /* EPROTO, ENOMEM */
+int cnk_controller_survey_judge(cnk_survey *survey, const cnk_voters *survivors); /* the driver is the first. ENOMEM */
+const cnk_surveyed_group *cnk_controller_survey_find(const cnk_survey *survey,
+                                                     uint64_t stream); /* NULL: no survivor has it */
+void cnk_controller_survey_clear(cnk_survey *survey);
 
 /* ---- unclean_survivor.c ---- */
 
-void cnk_unclean_question_write(cnk_writer *w, const cnk_unclean_question *question);
-void cnk_unclean_order_write(cnk_writer *w, const cnk_unclean_order *order);
-int cnk_unclean_answer(cnk_nodes *nodes, cnk_reader question, cnk_writer *answer);
-int cnk_unclean_asked(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question); /* for broker/remote.c */
+void cnk_controller_unclean_question_write(cnk_writer *w, const cnk_unclean_question *question);
+void cnk_controller_unclean_order_write(cnk_writer *w, const cnk_unclean_order *order);
+int cnk_controller_unclean_answer(cnk_nodes *nodes, cnk_reader question, cnk_writer *answer);
+int cnk_controller_unclean_asked(cnk_nodes *nodes, const cnk_asked *asked,
+                                 cnk_reader question); /* for broker/remote.c */
 
 /* ---- unclean_txns.c ---- */
 
@@ -90,14 +92,14 @@ typedef struct cnk_hanging {    /* the driver's */
     cnk_map coordinators; /* the streams of those that have answered */
 } cnk_hanging;
 
-int cnk_hanging_write_open(const cnk_nodes *nodes, cnk_writer *answer); /* the end of the answer to SURVEY */
-int cnk_hanging_add(cnk_hanging *hanging, cnk_reader answer);
-void cnk_hanging_write_known(const cnk_nodes *nodes, cnk_writer *answer); /* the answer to KNOWN */
-int cnk_hanging_remove(cnk_hanging *hanging, cnk_reader answer);
-void cnk_hanging_write(const cnk_hanging *hanging, cnk_writer *question);
-int cnk_hanging_abort(cnk_nodes *nodes, cnk_reader question, cnk_writer *answer); /* answer: u32 aborted */
-void cnk_hanging_clear(cnk_hanging *hanging);
+int cnk_controller_hanging_write_open(const cnk_nodes *nodes, cnk_writer *answer); /* the end of the answer to SURVEY */
+int cnk_controller_hanging_add(cnk_hanging *hanging, cnk_reader answer);
+void cnk_controller_hanging_write_known(const cnk_nodes *nodes, cnk_writer *answer); /* the answer to KNOWN */
+int cnk_controller_hanging_remove(cnk_hanging *hanging, cnk_reader answer);
+void cnk_controller_hanging_write(const cnk_hanging *hanging, cnk_writer *question);
+int cnk_controller_hanging_abort(cnk_nodes *nodes, cnk_reader question, cnk_writer *answer); /* answer: u32 aborted */
+void cnk_controller_hanging_clear(cnk_hanging *hanging);
 
-void cnk_unclean_stop(cnk_broker *broker); /* ends the recovery that this node drives */
+void cnk_controller_unclean_stop(cnk_broker *broker); /* ends the recovery that this node drives */
 
 #endif

@@ -29,7 +29,7 @@ typedef struct cnk_surveyed_replica {
 
 /* ---- sets of members ------------------------------------------------------------------------------------------------ */
 
-void cnk_unclean_set_write(cnk_writer *w, const cnk_voters *set) {
+void cnk_controller_unclean_set_write(cnk_writer *w, const cnk_voters *set) {
     cnk_write_u8(w, set->count);
     for (size_t i = 0; i < set->count; i++) {
         cnk_write_le32(w, (uint32_t)set->voter[i].node);
@@ -37,7 +37,7 @@ void cnk_unclean_set_write(cnk_writer *w, const cnk_voters *set) {
     }
 }
 
-cnk_voters cnk_unclean_set_read(cnk_reader *r) {
+cnk_voters cnk_controller_unclean_set_read(cnk_reader *r) {
     cnk_voters set = {.count = 0};
     const uint8_t count = cnk_read_u8(r);
     if (count > CNK_REPLICA_VOTERS_MAX) cnk_reader_fail(r);
@@ -48,14 +48,15 @@ cnk_voters cnk_unclean_set_read(cnk_reader *r) {
     return set;
 }
 
-int cnk_unclean_set_find(const cnk_voters *set, const cnk_voter *who) {
+int cnk_controller_unclean_set_find(const cnk_voters *set, const cnk_voter *who) {
     for (int i = 0; i < set->count; i++)
         if (set->voter[i].node == who->node && cnk_uuid_equal(&set->voter[i].directory, &who->directory)) return i;
     return -1;
 }
 
-void cnk_unclean_set_add(cnk_voters *set, const cnk_voter *who) {
-    if (set->count < CNK_REPLICA_VOTERS_MAX && cnk_unclean_set_find(set, who) < 0) set->voter[set->count++] = *who;
+void cnk_controller_unclean_set_add(cnk_voters *set, const cnk_voter *who) {
+    if (set->count < CNK_REPLICA_VOTERS_MAX && cnk_controller_unclean_set_find(set, who) < 0)
+        set->voter[set->count++] = *who;
 }
 
 /* ---- a survivor's answer -------------------------------------------------------------------------------------------- */
@@ -91,12 +92,12 @@ static void count_voters(surveyed *s, const cnk_replica_config *config, const cn
         const cnk_voters *set = i == 0 ? &config->new_ : &config->old;
         s->voters[i].count = set->count;
         for (const cnk_voter *v = set->voter; v < set->voter + set->count; v++) {
-            const int place = cnk_unclean_set_find(survivors, v);
+            const int place = cnk_controller_unclean_set_find(survivors, v);
             if (place >= 0) {
                 s->voters[i].survivors |= (uint16_t)(1u << place);
             } else {
                 s->flags |= HAS_LOST;
-                cnk_unclean_set_add(lost, v);
+                cnk_controller_unclean_set_add(lost, v);
             }
         }
     }
@@ -117,13 +118,14 @@ static surveyed describe(const cnk_nodes *n, const cnk_replica *r) {
     return s;
 }
 
-void cnk_survey_write(const cnk_nodes *n, const cnk_unclean_question *q, cnk_writer *w) {
+void cnk_controller_survey_write(const cnk_nodes *n, const cnk_unclean_question *q, cnk_writer *w) {
     const cnk_shard *shard = cnk_nodes_shard(n);
     const cnk_partition *p;
     cnk_voters lost = {.count = 0};
     for (size_t i = 0; i < q->lost.count; i++) {
         const cnk_meta_node *node = cnk_meta_node_find(cnk_nodes_head(n), q->lost.node[i]);
-        if (node && cnk_unclean_set_find(&q->survivors, &node->who) < 0) cnk_unclean_set_add(&lost, &node->who);
+        if (node && cnk_controller_unclean_set_find(&q->survivors, &node->who) < 0)
+            cnk_controller_unclean_set_add(&lost, &node->who);
     }
     cnk_write_u8(w, n->confirmed);
     cnk_write_u8(w, shard->image->dismissed.id == q->id);
@@ -141,12 +143,12 @@ void cnk_survey_write(const cnk_nodes *n, const cnk_unclean_question *q, cnk_wri
                    .stream = p->stream, .flags = BROKEN | (renews ? CHANGES : 0), .end_offset = -1, .newest_ms = -1});
     }
     cnk_write_le64(w, 0);
-    cnk_unclean_set_write(w, &lost);
+    cnk_controller_unclean_set_write(w, &lost);
 }
 
 /* ---- the driver's verdicts ------------------------------------------------------------------------------------------ */
 
-int cnk_survey_add(cnk_survey *survey, size_t survivor, cnk_reader *r) {
+int cnk_controller_survey_add(cnk_survey *survey, size_t survivor, cnk_reader *r) {
     survey->current += cnk_read_u8(r) != 0;
     survey->informed += cnk_read_u8(r) != 0;
     for (uint64_t stream; (stream = cnk_read_le64(r)) != 0 && r->error == 0;) {
@@ -164,8 +166,8 @@ int cnk_survey_add(cnk_survey *survey, size_t survivor, cnk_reader *r) {
             return CHRONIK_ENOMEM;
         survey->replicas[survey->count++] = s;
     }
-    const cnk_voters lost = cnk_unclean_set_read(r);
-    for (size_t i = 0; i < lost.count; i++) cnk_unclean_set_add(&survey->lost, &lost.voter[i]);
+    const cnk_voters lost = cnk_controller_unclean_set_read(r);
+    for (size_t i = 0; i < lost.count; i++) cnk_controller_unclean_set_add(&survey->lost, &lost.voter[i]);
     return r->error ? CHRONIK_EPROTO : 0;
 }
 
@@ -225,7 +227,7 @@ static int by_stream(const void *one, const void *other) {
     return a->stream != b->stream ? (a->stream < b->stream ? -1 : 1) : a->survivor - b->survivor;
 }
 
-int cnk_survey_judge(cnk_survey *survey, const cnk_voters *survivors) {
+int cnk_controller_survey_judge(cnk_survey *survey, const cnk_voters *survivors) {
     survey->groups = cnk_calloc(survey->count + 1, sizeof *survey->groups);
     if (survey->groups == NULL) return CHRONIK_ENOMEM;
     if (survey->count > 0) qsort(survey->replicas, survey->count, sizeof *survey->replicas, by_stream);
@@ -241,11 +243,11 @@ static int to_group(const void *key, const void *group) {
     return a < b ? -1 : a > b;
 }
 
-const cnk_surveyed_group *cnk_survey_find(const cnk_survey *survey, uint64_t stream) {
+const cnk_surveyed_group *cnk_controller_survey_find(const cnk_survey *survey, uint64_t stream) {
     return bsearch(&stream, survey->groups, survey->group_count, sizeof *survey->groups, to_group);
 }
 
-void cnk_survey_clear(cnk_survey *survey) {
+void cnk_controller_survey_clear(cnk_survey *survey) {
     cnk_free(survey->replicas);
     cnk_free(survey->groups);
     *survey = (cnk_survey){0};

@@ -14,12 +14,12 @@
 
 #define EMPTY_OFFSET_BITS 40 /* an empty partition's old end is unknown, so each recovery begins it this much later */
 
-void cnk_unclean_question_write(cnk_writer *w, const cnk_unclean_question *q) {
+void cnk_controller_unclean_question_write(cnk_writer *w, const cnk_unclean_question *q) {
     cnk_write_u8(w, q->step);
     cnk_write_le64(w, q->id);
     cnk_write_u8(w, q->lost.count);
     for (size_t i = 0; i < q->lost.count; i++) cnk_write_le32(w, (uint32_t)q->lost.node[i]);
-    cnk_unclean_set_write(w, &q->survivors);
+    cnk_controller_unclean_set_write(w, &q->survivors);
 }
 
 static cnk_unclean_question read_question(cnk_reader *r) {
@@ -28,11 +28,11 @@ static cnk_unclean_question read_question(cnk_reader *r) {
     q.lost.count = cnk_read_u8(r);
     if (q.lost.count > CNK_META_REPLICAS_MAX) cnk_reader_fail(r);
     for (size_t i = 0; i < q.lost.count && r->error == 0; i++) q.lost.node[i] = (int32_t)cnk_read_le32(r);
-    q.survivors = cnk_unclean_set_read(r);
+    q.survivors = cnk_controller_unclean_set_read(r);
     return q;
 }
 
-void cnk_unclean_order_write(cnk_writer *w, const cnk_unclean_order *o) {
+void cnk_controller_unclean_order_write(cnk_writer *w, const cnk_unclean_order *o) {
     cnk_write_le64(w, o->stream);
     cnk_write_le32(w, (uint32_t)o->node);
     cnk_write_le32(w, o->term);
@@ -65,7 +65,7 @@ static bool survives(const cnk_unclean_question *q, int32_t node) {
 
 /* Each node that this one knows must take part, or be named as lost and be down. */
 static int check_nodes(const cnk_nodes *n, const cnk_unclean_question *q, cnk_writer *answer) {
-    const cnk_voters all = cnk_nodes_of(n->broker, cnk_nodes_head(n));
+    const cnk_voters all = cnk_shard_peers_of(n->broker, cnk_nodes_head(n));
     int32_t others[CNK_CLUSTER_NODES_MAX];
     for (size_t i = cnk_cluster_others(n->cluster, others); i-- > 0;)
         if (cnk_cluster_up(n->cluster, others[i]) && !survives(q, others[i]))
@@ -88,15 +88,15 @@ static int check_nodes(const cnk_nodes *n, const cnk_unclean_question *q, cnk_wr
 
 /* The other surviving members stay as learners, so they keep their replicas. */
 static int force(const cnk_nodes *n, const cnk_unclean_question *q, const cnk_unclean_order *o, cnk_replica_forced f) {
-    cnk_replica *r = cnk_nodes_replica(n, o->stream);
+    cnk_replica *r = cnk_controller_replica(n, o->stream);
     if (!r || cnk_replica_is_vacant(r) || cnk_wal_stream_state(cnk_replica_stream(r))->last_index != o->last_index)
         return CHRONIK_EAGAIN;
     const cnk_replica_config *now = cnk_replica_config_of(r);
     for (const cnk_voter *v = q->survivors.voter; v < q->survivors.voter + q->survivors.count; v++)
-        if (v->node != o->node &&
-            (cnk_unclean_set_find(&now->new_, v) >= 0 || cnk_unclean_set_find(&now->old, v) >= 0 ||
-             cnk_unclean_set_find(&now->learners, v) >= 0))
-            cnk_unclean_set_add(&f.learners, v);
+        if (v->node != o->node && (cnk_controller_unclean_set_find(&now->new_, v) >= 0 ||
+                                   cnk_controller_unclean_set_find(&now->old, v) >= 0 ||
+                                   cnk_controller_unclean_set_find(&now->learners, v) >= 0))
+            cnk_controller_unclean_set_add(&f.learners, v);
     f.term = o->term;
     return cnk_replica_force(r, &f);
 }
@@ -110,7 +110,7 @@ static int propose(const cnk_nodes *n, const cnk_meta_command *command) {
 }
 
 static int dismiss(const cnk_nodes *n, const cnk_unclean_question *q, cnk_reader r) {
-    const cnk_voters lost = cnk_unclean_set_read(&r);
+    const cnk_voters lost = cnk_controller_unclean_set_read(&r);
     cnk_unclean_order o = {0};
     cnk_meta_command command;
     const bool forced = read_order(&r, &o);
@@ -129,7 +129,7 @@ static int dismiss(const cnk_nodes *n, const cnk_unclean_question *q, cnk_reader
 /* An empty partition needs a survivor among its nodes. That one takes the first one's place. False: it has one. */
 static bool place(const cnk_nodes *n, const cnk_unclean_order *o, cnk_meta_command *command) {
     int32_t number = 0;
-    const cnk_meta_topic *topic = cnk_nodes_topic(cnk_nodes_head(n), o->stream, &number);
+    const cnk_meta_topic *topic = cnk_shard_peers_topic(cnk_nodes_head(n), o->stream, &number);
     if (topic == NULL) return false;
     cnk_meta_list to = {.count = topic->partitions[number].replica_count};
     memcpy(to.node, topic->partitions[number].replicas, sizeof to.node);
@@ -143,8 +143,8 @@ static bool place(const cnk_nodes *n, const cnk_unclean_order *o, cnk_meta_comma
 
 static int begin_empty(cnk_partition *p, const cnk_meta_topic *topic, const cnk_unclean_order *o) {
     const int64_t offset = (int64_t)p->shard->image->dismissed.recoveries << EMPTY_OFFSET_BITS;
-    if (p->replica || !p->fresh || cnk_partition_founds(p)) return CHRONIK_EAGAIN;
-    int rc = cnk_copy_forget(p);
+    if (p->replica || !p->fresh || cnk_shard_bootstraps(p)) return CHRONIK_EAGAIN;
+    int rc = cnk_controller_snapshot_forget(p);
     if (rc == 0)
         rc = cnk_replica_create_empty(p->shard->replicas, p->stream, o->term, offset,
                                       p->shard->broker->hooks->partition_events, p, &p->replica);
@@ -193,16 +193,18 @@ static int recover_partitions(const cnk_nodes *n, const cnk_unclean_question *q,
 static int carry_out(cnk_nodes *n, const cnk_unclean_question *q, cnk_reader body, cnk_writer *answer) {
     switch (q->step) {
     case CNK_UNCLEAN_CLAIM: cnk_write_uuid(answer, &n->broker->options.directory_id); return 0;
-    case CNK_UNCLEAN_SURVEY: cnk_survey_write(n, q, answer); return cnk_hanging_write_open(n, answer);
+    case CNK_UNCLEAN_SURVEY:
+        cnk_controller_survey_write(n, q, answer);
+        return cnk_controller_hanging_write_open(n, answer);
     case CNK_UNCLEAN_DISMISS: return dismiss(n, q, body);
     case CNK_UNCLEAN_FORCE: return recover_partitions(n, q, body);
-    case CNK_UNCLEAN_KNOWN: cnk_hanging_write_known(n, answer); return 0;
-    case CNK_UNCLEAN_ABORT: return cnk_hanging_abort(n, body, answer);
+    case CNK_UNCLEAN_KNOWN: cnk_controller_hanging_write_known(n, answer); return 0;
+    case CNK_UNCLEAN_ABORT: return cnk_controller_hanging_abort(n, body, answer);
     default: return CHRONIK_EUNSUPPORTED;
     }
 }
 
-int cnk_unclean_answer(cnk_nodes *n, cnk_reader r, cnk_writer *answer) {
+int cnk_controller_unclean_answer(cnk_nodes *n, cnk_reader r, cnk_writer *answer) {
     const int32_t self = n->broker->options.node_id;
     const cnk_unclean_question q = read_question(&r);
     if (r.error != 0 || (q.id == 0 && q.step > CNK_UNCLEAN_SURVEY)) return CHRONIK_EPROTO;
@@ -221,10 +223,10 @@ int cnk_unclean_answer(cnk_nodes *n, cnk_reader r, cnk_writer *answer) {
                : refuse(answer, rc, self, "has a full disk. Free some space there, and run the command again");
 }
 
-int cnk_unclean_asked(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
+int cnk_controller_unclean_asked(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     cnk_writer answer;
     cnk_writer_growing(&answer, 0);
-    const int rc = cnk_unclean_answer(n, question, &answer);
+    const int rc = cnk_controller_unclean_answer(n, question, &answer);
     cnk_cluster_answer(n->cluster, asked, rc, &answer);
     cnk_writer_free(&answer);
     return 0;

@@ -57,7 +57,7 @@ static const cnk_log *held_log(const cnk_partition *p) {
     return cnk_log_last_stable(log) < cnk_log_high_watermark(log) ? log : NULL;
 }
 
-int cnk_hanging_write_open(const cnk_nodes *n, cnk_writer *w) {
+int cnk_controller_hanging_write_open(const cnk_nodes *n, cnk_writer *w) {
     const cnk_partition *p;
     for (size_t it = 0; !BROKER_BUG(LEAVES_OPEN) && (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;) {
         const cnk_log *log = held_log(p);
@@ -82,12 +82,12 @@ static void write_known(void *arg, int64_t producer_id, int16_t epoch, const cnk
             &(row){.stream = topic->partitions[in->partition].stream, .producer_id = producer_id, .epoch = epoch});
 }
 
-void cnk_hanging_write_known(const cnk_nodes *n, cnk_writer *w) {
+void cnk_controller_hanging_write_known(const cnk_nodes *n, cnk_writer *w) {
     listing l = {cnk_nodes_shard(n)->image, w};
     const cnk_meta_topic *topic = cnk_meta_topic_by_name(l.image, CNK_COORD_TXN_TOPIC, sizeof CNK_COORD_TXN_TOPIC - 1);
     for (int32_t i = 0; topic && i < topic->partition_count; i++) {
         const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), topic->partitions[i].stream);
-        const cnk_coord *coord = p ? cnk_coordinator_of(p) : NULL;
+        const cnk_coord *coord = p ? cnk_request_coordinator_of(p) : NULL;
         if (coord && cnk_txns_visit_open(coord, write_known, &l))
             write_row(w, &(row){.stream = p->stream, .producer_id = -1});
     }
@@ -109,13 +109,13 @@ static int abort_one(cnk_partition *p, const row *t) {
         const cnk_marker marker = {.producer_id = t->producer_id,
                                    .producer_epoch = t->epoch,
                                    .coordinator_epoch = all[i].coordinator_epoch < 0 ? 0 : all[i].coordinator_epoch};
-        rc = cnk_marker_propose(p, &marker, &place);
+        rc = cnk_request_marker_propose(p, &marker, &place);
     }
     cnk_free(all);
     return rc;
 }
 
-int cnk_hanging_abort(cnk_nodes *n, cnk_reader r, cnk_writer *answer) {
+int cnk_controller_hanging_abort(cnk_nodes *n, cnk_reader r, cnk_writer *answer) {
     uint32_t aborted = 0;
     for (row t; read_row(&r, &t);) {
         const int rc = abort_one(cnk_shard_partition(cnk_nodes_shard(n), t.stream), &t);
@@ -134,7 +134,7 @@ static int compare(const void *one, const void *other) {
     return a->producer_id < b->producer_id ? -1 : a->producer_id > b->producer_id;
 }
 
-int cnk_hanging_add(cnk_hanging *o, cnk_reader r) {
+int cnk_controller_hanging_add(cnk_hanging *o, cnk_reader r) {
     const size_t before = o->count;
     for (row t; read_row(&r, &t);) {
         if (before > 0 && bsearch(&t, o->at, before, sizeof t, compare)) continue; /* the lead has moved meanwhile */
@@ -146,7 +146,7 @@ int cnk_hanging_add(cnk_hanging *o, cnk_reader r) {
 }
 
 /* A coordinator that has lost the producer's last epochs cannot end the transaction: the partition refuses its marker. */
-int cnk_hanging_remove(cnk_hanging *o, cnk_reader r) {
+int cnk_controller_hanging_remove(cnk_hanging *o, cnk_reader r) {
     size_t kept = 0;
     for (row t; read_row(&r, &t);) {
         row *open = o->count > 0 ? bsearch(&t, o->at, o->count, sizeof t, compare) : NULL;
@@ -159,11 +159,11 @@ int cnk_hanging_remove(cnk_hanging *o, cnk_reader r) {
     return r.error ? CHRONIK_EPROTO : 0;
 }
 
-void cnk_hanging_write(const cnk_hanging *o, cnk_writer *w) {
+void cnk_controller_hanging_write(const cnk_hanging *o, cnk_writer *w) {
     for (size_t i = 0; i < o->count; i++) write_row(w, &o->at[i]);
 }
 
-void cnk_hanging_clear(cnk_hanging *o) {
+void cnk_controller_hanging_clear(cnk_hanging *o) {
     cnk_free(o->at);
     cnk_map_free(&o->coordinators);
     *o = (cnk_hanging){0};

@@ -10,14 +10,15 @@
 
 static int on_apply(void *arg, cnk_replica *replica, uint64_t index, const uint8_t *command, size_t len) {
     cnk_site_stream *s = arg;
-    return s->group == CNK_META_STREAM ? cnk_meta_apply(s->site->meta, replica, index, command, len)
-                                       : cnk_manifest_apply(&s->manifest, s->site->tier, s->group, index, command, len);
+    return s->group == CNK_META_STREAM
+               ? cnk_meta_apply(s->site->meta, replica, index, command, len)
+               : cnk_replica_manifest_apply(&s->manifest, s->site->tier, s->group, index, command, len);
 }
 
 static int on_snapshot(void *arg, cnk_writer *out) {
     const cnk_site_stream *s = arg;
     if (s->group == CNK_META_STREAM) return cnk_meta_snapshot(s->site->meta, out);
-    if (s->manifest) return cnk_manifest_snapshot(s->manifest, out);
+    if (s->manifest) return cnk_replica_manifest_snapshot(s->manifest, out);
     cnk_write_bytes(out, s->state, s->state_len);
     return out->error;
 }
@@ -25,7 +26,8 @@ static int on_snapshot(void *arg, cnk_writer *out) {
 static int on_restore(void *arg, const uint8_t *state, size_t len, uint64_t applied_index) {
     cnk_site_stream *s = arg;
     if (s->group == CNK_META_STREAM) return cnk_meta_restore(s->site->meta, state, len, applied_index);
-    if (cnk_manifest_is(state, len)) return cnk_manifest_restore(&s->manifest, s->site->tier, s->group, state, len);
+    if (cnk_replica_manifest_is(state, len))
+        return cnk_replica_manifest_restore(&s->manifest, s->site->tier, s->group, state, len);
     s->state = cnk_memdup(state, len);
     s->state_len = len;
     return s->state ? 0 : CHRONIK_ENOMEM;
@@ -62,7 +64,7 @@ cnk_site_stream *cnk_site_add(cnk_site *site, uint64_t group) {
 }
 
 static void stream_free(cnk_site_stream *s) {
-    cnk_manifest_free(s->manifest);
+    cnk_replica_manifest_free(s->manifest);
     cnk_free(s->state);
     cnk_free(s);
 }

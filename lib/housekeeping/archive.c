@@ -83,7 +83,7 @@ static void on_due(cnk_deadline *deadline);
 static void on_again(cnk_deadline *deadline);
 static void check_next(cnk_archive *a);
 
-int cnk_archive_new(cnk_shard *shard) {
+int cnk_housekeeping_archive_new(cnk_shard *shard) {
     shard->archive = cnk_calloc(1, sizeof *shard->archive);
     if (shard->archive == NULL) return CHRONIK_ENOMEM;
     shard->archive->shard = shard;
@@ -94,7 +94,7 @@ int cnk_archive_new(cnk_shard *shard) {
     return 0;
 }
 
-void cnk_archive_free(cnk_shard *shard) {
+void cnk_housekeeping_archive_free(cnk_shard *shard) {
     cnk_free(shard->archive);
     shard->archive = NULL;
 }
@@ -109,7 +109,7 @@ static uint64_t round_ns(const cnk_shard *shard) {
     return (uint64_t)shard->broker->options.store_check_ms * UINT64_C(1000000);
 }
 
-void cnk_archive_start(cnk_shard *shard) { due_in(shard->archive, round_ns(shard)); }
+void cnk_housekeeping_archive_start(cnk_shard *shard) { due_in(shard->archive, round_ns(shard)); }
 
 /* The last task may not have been all. What it has proposed is committed by then, mostly. */
 static void look_again(cnk_archive *a, cnk_partition *p) {
@@ -207,7 +207,7 @@ static int carry_out(task *k) {
     case SWEEP: return sweep(k);
     case FOLD: return cnk_tier_page_put(o->tier, &k->upload, &k->name, k->segments, (uint32_t)k->count, &k->error);
     case UNFOLD: return cnk_tier_page_get(o->tier, k->stream, &k->name, &k->page.segment, &k->error, &k->segments);
-    case ORPHANS: return cnk_orphans_step(k->orphans, o->store, o->store_self, &k->error);
+    case ORPHANS: return cnk_housekeeping_orphans_step(k->orphans, o->store, o->store_self, &k->error);
     }
     return CHRONIK_EINVAL;
 }
@@ -253,7 +253,7 @@ static task *task_new(cnk_shard *shard, task_kind kind) {
 
 static void task_free(task *k) {
     cnk_shard *shard = k->shard;
-    cnk_orphans_free(k->orphans);
+    cnk_housekeeping_orphans_free(k->orphans);
     cnk_free(k->segments);
     cnk_free(k);
     cnk_shard_release(shard);
@@ -287,12 +287,12 @@ static void recorded(task *k, cnk_partition *p) {
     if (!leads)
         k->code = CHRONIK_ENOTLEADER;
     else if (k->kind == FOLD)
-        k->code = cnk_manifest_fold(p->manifest, p->replica, &k->upload.segment);
+        k->code = cnk_replica_manifest_fold(p->manifest, p->replica, &k->upload.segment);
     else if (k->kind == UNFOLD) /* or it is read again */
-        (void)cnk_manifest_unfold(p->manifest, p->replica, &k->page.segment, k->segments);
+        (void)cnk_replica_manifest_unfold(p->manifest, p->replica, &k->page.segment, k->segments);
     else
-        k->code =
-            cnk_manifest_record(&p->manifest, k->shard->broker->options.tier, p->replica, &k->name, &k->upload.segment);
+        k->code = cnk_replica_manifest_record(&p->manifest, k->shard->broker->options.tier, p->replica, &k->name,
+                                              &k->upload.segment);
 }
 
 /* The upload is nobody's: the same task deletes it. */
@@ -330,7 +330,7 @@ static void done(chronik_job *job) {
         return;
     }
     if (k->code == 0 && k->kind == DELETE && !k->orphan && p && p->manifest && p->replica)
-        (void)cnk_manifest_forget(p->manifest, p->replica, k->end_index); /* else they are deleted again */
+        (void)cnk_replica_manifest_forget(p->manifest, p->replica, k->end_index); /* else they are deleted again */
     if (p) p->archive.busy = false;
     if (p && (k->code == 0 || k->code == CHRONIK_ENOTFOUND || k->code == CHRONIK_ENOTLEADER))
         p->archive.failures = 0;
@@ -385,9 +385,9 @@ static void orphans_swept(chronik_job *job) {
         submit(k);
         return;
     }
-    if (cnk_orphans_deleted(k->orphans) > 0)
+    if (cnk_housekeeping_orphans_deleted(k->orphans) > 0)
         cnk_shard_notice(shard, 0, "%s: deleted %zu objects that were uploaded and never recorded", k->name.place,
-                         cnk_orphans_deleted(k->orphans));
+                         cnk_housekeeping_orphans_deleted(k->orphans));
     if (k->code < 0 && !shard->stopping)
         cnk_shard_notice(shard, CHRONIK_EIO,
                          "%s: the search for unused objects has ended early, and is repeated in a week: %s",
@@ -405,11 +405,11 @@ static void orphans_due(cnk_archive *a, cnk_partition *p) {
     if (p->archive.week == 0 || p->manifest == NULL || p->manifest->end_index == 0 ||
         cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER)
         p->archive.week = week;
-    if (p->archive.week == week || a->seeks_orphans || cnk_manifest_busy(p->manifest)) return;
-    cnk_orphans *orphans = cnk_orphans_new(p->manifest, cnk_replica_term(p->replica), now_ms - day_ms);
+    if (p->archive.week == week || a->seeks_orphans || cnk_replica_manifest_busy(p->manifest)) return;
+    cnk_orphans *orphans = cnk_housekeeping_orphans_new(p->manifest, cnk_replica_term(p->replica), now_ms - day_ms);
     task *k = orphans ? task_new(a->shard, ORPHANS) : NULL;
     if (k == NULL) {
-        cnk_orphans_free(orphans);
+        cnk_housekeeping_orphans_free(orphans);
         return;
     }
     k->name = p->manifest->name;
@@ -440,11 +440,11 @@ static bool may_upload(const cnk_archive *a, const cnk_partition *p) {
 
 static void upload(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
     const cnk_broker_options *o = &a->shard->broker->options;
-    const uint64_t next = cnk_manifest_next(p->manifest), enough = segment_bytes(a);
+    const uint64_t next = cnk_replica_manifest_next(p->manifest), enough = segment_bytes(a);
     const cnk_tier_pending pending = cnk_tier_pending_of(o->tier, p->stream, next);
     a->seen += pending.bytes > 0;
     if (pending.bytes == 0 || (pending.bytes < enough && !pending.presses)) return;
-    if (!may_upload(a, p) || !cnk_feature_ready(a->shard, CNK_FEATURE_SEGMENTS)) return;
+    if (!may_upload(a, p) || !cnk_shard_feature_ready(a->shard, CNK_FEATURE_SEGMENTS)) return;
     task *k = begin(a, p, topic, UPLOAD);
     if (k == NULL) return;
     k->upload.first_index = next;
@@ -455,8 +455,9 @@ static void upload(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic
 
 static bool fold_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
     size_t first = 0;
-    const uint32_t count = cnk_manifest_foldable(p->manifest, a->shard->broker->options.store_page_segments, &first);
-    if (count == 0 || !cnk_feature_level_ready(a->shard, CNK_FEATURE_SEGMENTS, LEVEL_PAGES)) return false;
+    const uint32_t count =
+        cnk_replica_manifest_foldable(p->manifest, a->shard->broker->options.store_page_segments, &first);
+    if (count == 0 || !cnk_shard_feature_level_ready(a->shard, CNK_FEATURE_SEGMENTS, LEVEL_PAGES)) return false;
     cnk_segment *segments = cnk_malloc(count * sizeof *segments);
     task *k = segments ? begin(a, p, topic, FOLD) : NULL;
     if (k == NULL) {
@@ -490,8 +491,8 @@ static bool drop_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *top
     task *k = BACKUP_BUG(DELETES_EARLY) ? begin(a, p, topic, DELETE) : NULL;
     if (k) cnk_segment_key(&m->name, &m->segments[0].segment, k->keys[k->count++]);
     if (k) submit(k);
-    (void)cnk_manifest_drop(m, p->replica, m->segments[n - 1].segment.section.last_index + 1,
-                            cnk_shard_wall_ms(a->shard)); /* else with the next round */
+    (void)cnk_replica_manifest_drop(m, p->replica, m->segments[n - 1].segment.section.last_index + 1,
+                                    cnk_shard_wall_ms(a->shard)); /* else with the next round */
     return true;
 }
 
@@ -532,7 +533,7 @@ static bool check_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *to
 }
 
 static void lead(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
-    if (cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER || cnk_manifest_busy(p->manifest)) return;
+    if (cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER || cnk_replica_manifest_busy(p->manifest)) return;
     if (drop_due(a, p, topic)) return;
     const bool uploads_first = p->archive.uploads_next;
     if (topic->settings.stored && uploads_first) upload(a, p, topic);
@@ -545,7 +546,7 @@ static void look(cnk_archive *a, cnk_partition *p) {
     const cnk_meta_topic *topic = cnk_meta_topic_by_id(a->shard->image, &p->topic_id);
     if (p->replica == NULL || p->gone || p->archive.busy || topic == NULL || topic->internal) return;
     if (cnk_shard_now_ns(a->shard) < p->archive.from_ns) return;
-    (void)cnk_archive_pass_gap(p); /* else with the next round */
+    (void)cnk_shard_tiered_pass_gap(p); /* else with the next round */
     let_go(a, p, &topic->settings);
     orphans_due(a, p);
     if (p->archive.failures == 0 && check_due(a, p, topic)) {
@@ -592,7 +593,7 @@ static void on_again(cnk_deadline *deadline) {
     while (!cnk_list_empty(&due)) {
         cnk_partition *p = CNK_CONTAINER(cnk_list_pop_front(&due), cnk_partition, archive.again_node);
         if (a->shard->stopping || a->shard->fenced) continue;
-        if (cnk_manifest_busy(p->manifest))
+        if (cnk_replica_manifest_busy(p->manifest))
             look_again(a, p);
         else
             look(a, p);
@@ -604,19 +605,21 @@ static void on_again(cnk_deadline *deadline) {
 
 static cnk_tier *tier_of(const cnk_partition *p) { return p->shard->broker->options.tier; }
 
-int cnk_archive_apply(void *arg, cnk_replica *replica, uint64_t index, const uint8_t *command, size_t len) {
+int cnk_housekeeping_archive_apply(void *arg, cnk_replica *replica, uint64_t index, const uint8_t *command,
+                                   size_t len) {
     cnk_partition *p = arg;
     (void)replica;
-    return cnk_manifest_apply(&p->manifest, tier_of(p), p->stream, index, command, len);
+    return cnk_replica_manifest_apply(&p->manifest, tier_of(p), p->stream, index, command, len);
 }
 
-int cnk_archive_received(void *arg, cnk_replica *replica, uint64_t index, const uint8_t *command, size_t len) {
+int cnk_housekeeping_archive_received(void *arg, cnk_replica *replica, uint64_t index, const uint8_t *command,
+                                      size_t len) {
     cnk_partition *p = arg;
     (void)replica;
-    return cnk_manifest_received(&p->manifest, tier_of(p), p->stream, index, command, len);
+    return cnk_replica_manifest_received(&p->manifest, tier_of(p), p->stream, index, command, len);
 }
 
-void cnk_archive_taken_back(void *arg, cnk_replica *replica, uint64_t last_index_kept) {
+void cnk_housekeeping_archive_taken_back(void *arg, cnk_replica *replica, uint64_t last_index_kept) {
     (void)replica;
-    cnk_manifest_taken_back(((const cnk_partition *)arg)->manifest, last_index_kept);
+    cnk_replica_manifest_taken_back(((const cnk_partition *)arg)->manifest, last_index_kept);
 }

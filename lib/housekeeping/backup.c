@@ -32,7 +32,7 @@ struct cnk_copier {
 
 static void on_due(cnk_deadline *deadline);
 
-int cnk_copier_new(cnk_broker *broker) {
+int cnk_housekeeping_backup_new(cnk_broker *broker) {
     const cnk_broker_options *o = &broker->options;
     cnk_copier *c = NULL;
     if (o->store == NULL || o->backup_ms == 0 || o->tier == NULL) return 0;
@@ -56,7 +56,7 @@ int cnk_copier_new(cnk_broker *broker) {
     return 0;
 }
 
-void cnk_copier_free(cnk_broker *broker) {
+void cnk_housekeeping_backup_free(cnk_broker *broker) {
     if (broker->copier == NULL) return;
     cnk_backup_free(broker->copier->backup);
     cnk_free(broker->copier);
@@ -101,14 +101,14 @@ static int64_t first_copy_ms(const cnk_broker *broker) {
     return ms < SOON_MS || cnk_tier_segment_key(broker->options.tier, 0, key) ? ms : SOON_MS;
 }
 
-void cnk_copier_start(cnk_broker *broker) {
+void cnk_housekeeping_backup_start(cnk_broker *broker) {
     const cnk_meta_image *image = broker->shards[0].image;
     for (size_t t = 0; t < image->topic_count && broker->options.recoveries > 0; t++)
         tell_topic(broker, image->by_name[t]);
     if (broker->copier) due_in(broker->copier, first_copy_ms(broker));
 }
 
-void cnk_copier_stop(cnk_broker *broker) {
+void cnk_housekeeping_backup_stop(cnk_broker *broker) {
     if (broker->copier) atomic_store(&broker->copier->stopping, true);
 }
 
@@ -131,7 +131,7 @@ bool cnk_broker_copy_now(cnk_broker *broker) {
 
 const char *cnk_broker_copy_failure(const cnk_broker *broker) { return broker->copier ? broker->copier->why : ""; }
 
-bool cnk_copier_busy(const cnk_broker *broker) { return broker->copier && broker->copier->busy; }
+bool cnk_housekeeping_backup_busy(const cnk_broker *broker) { return broker->copier && broker->copier->busy; }
 
 static int64_t step(chronik_job *job) {
     cnk_copier *c = CNK_CONTAINER(job, cnk_copier, job);

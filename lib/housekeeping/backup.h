@@ -5,10 +5,10 @@
 #include "shard/shard.h"
 
 typedef struct cnk_copier cnk_copier;
-int cnk_copier_new(cnk_broker *broker); /* none, where nothing is copied */
-void cnk_copier_free(cnk_broker *broker);
-void cnk_copier_start(cnk_broker *broker);      /* again: nothing, but where there was no memory */
-void cnk_copier_stop(cnk_broker *broker);       /* any thread */
-bool cnk_copier_busy(const cnk_broker *broker); /* shard 0's thread: a copy is under way */
+int cnk_housekeeping_backup_new(cnk_broker *broker); /* none, where nothing is copied */
+void cnk_housekeeping_backup_free(cnk_broker *broker);
+void cnk_housekeeping_backup_start(cnk_broker *broker);      /* again: nothing, but where there was no memory */
+void cnk_housekeeping_backup_stop(cnk_broker *broker);       /* any thread */
+bool cnk_housekeeping_backup_busy(const cnk_broker *broker); /* shard 0's thread: a copy is under way */
 
 #endif

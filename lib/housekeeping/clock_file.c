@@ -22,7 +22,7 @@ static chronik_file *open_file(const chronik_io *io, const char *dir, unsigned f
     return io->disk_ops->open(io->disk, path, flags, NULL, &file) ? NULL : file;
 }
 
-bool cnk_clock_file_read(const chronik_io *io, const char *dir, cnk_clock_reading *ret_reading) {
+bool cnk_housekeeping_clock_read(const chronik_io *io, const char *dir, cnk_clock_reading *ret_reading) {
     uint8_t bytes[FILE_BYTES];
     chronik_file *file = open_file(io, dir, CHRONIK_OPEN_READ);
     if (!file) return false;
@@ -35,7 +35,7 @@ bool cnk_clock_file_read(const chronik_io *io, const char *dir, cnk_clock_readin
     return true;
 }
 
-void cnk_clock_file_write(const chronik_io *io, const char *dir, const cnk_clock_reading *reading) {
+void cnk_housekeeping_clock_write(const chronik_io *io, const char *dir, const cnk_clock_reading *reading) {
     uint8_t bytes[FILE_BYTES];
     chronik_file *file = open_file(io, dir, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE);
     if (!file) return;

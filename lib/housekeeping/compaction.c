@@ -12,7 +12,7 @@
  *  - In a cluster each replica is compacted by its own node, once no member lacks what is in its packs.
  *  - Rounds begin only in the hours of log.cleaner.hours.
  *
- * cnk_compaction_now seals the open file of the WAL. Then every partition has its turn, at any hour.
+ * cnk_housekeeping_compaction_now seals the open file of the WAL. Then every partition has its turn, at any hour.
  *
  * Tombstones of coordinators: a start loads a coordinator from a snapshot in one of the last two checkpoints, and then
  * from the log after it. So tombstones after that snapshot stay in the topic, however old they are. Without them a
@@ -60,7 +60,7 @@ static void on_due(cnk_deadline *deadline);
 static void on_done(cnk_tier_compaction *round);
 static void begin_all(chronik_post *post);
 
-int cnk_compaction_new(cnk_shard *shard) {
+int cnk_housekeeping_compaction_new(cnk_shard *shard) {
     shard->compactor = cnk_calloc(1, sizeof *shard->compactor);
     if (shard->compactor == NULL) return CHRONIK_ENOMEM;
     shard->compactor->shard = shard;
@@ -69,7 +69,7 @@ int cnk_compaction_new(cnk_shard *shard) {
     return 0;
 }
 
-void cnk_compaction_free(cnk_shard *shard) {
+void cnk_housekeeping_compaction_free(cnk_shard *shard) {
     if (shard->compactor) cnk_free(shard->compactor->aborted);
     cnk_free(shard->compactor);
     shard->compactor = NULL;
@@ -91,7 +91,7 @@ static uint64_t backoff_ms(const cnk_shard *shard) {
     return ms > 0 ? (uint64_t)ms : 1;
 }
 
-void cnk_compaction_start(cnk_shard *shard) {
+void cnk_housekeeping_compaction_start(cnk_shard *shard) {
     shard->compactor->looked_ms = cnk_shard_wall_ms(shard);
     shard->compactor->pause_ms = UINT64_MAX;
     due_in(shard->compactor, backoff_ms(shard));
@@ -108,7 +108,7 @@ typedef struct candidate {
 
 /* In the object store older records may have their keys, from before the topic was compacted. */
 static int64_t tombstones_end(const cnk_partition *p) {
-    return p->manifest && p->manifest->count > 0 ? 0 : cnk_coordinator_tombstones_end(p);
+    return p->manifest && p->manifest->count > 0 ? 0 : cnk_request_coordinator_tombstones_end(p);
 }
 
 static double ratio_of(uint64_t dirty_bytes, uint64_t clean_bytes) {
@@ -166,7 +166,7 @@ static void look(cnk_compactor *c, const cnk_meta_topic *topic, cnk_partition *p
     const bool due = ratio > s->dirty_ratio || late ||
                      (tombstones && now_ms - p->compaction.round_ms >= (int64_t)backoff_ms(c->shard));
     if (all ? p->compaction.done_for == c->sealed : now_ms < p->compaction.from_ms || !due) return;
-    if (cnk_refill_needs(p) && !BROKER_BUG(SPARES_NOTHING)) return;
+    if (cnk_controller_catch_up_needs(p) && !BROKER_BUG(SPARES_NOTHING)) return;
     if (late) ratio += 1;
     if (best->p == NULL || ratio > best->ratio) *best = (candidate){p, topic, ratio, end};
 }
@@ -200,7 +200,7 @@ static const char *option_text(const cnk_shard *shard, const char *name) {
 
 /* Only packs are compacted: segments in the object store keep their aborted records. The tier is asked, since a round may have been at an
  * earlier replica of the partition. */
-void cnk_compaction_forget_aborted(const cnk_partition *p) {
+void cnk_housekeeping_compaction_forget_aborted(const cnk_partition *p) {
     const cnk_manifest *m = p->manifest;
     const int64_t from = m && m->count > 0 ? m->segments[m->count - 1].segment.section.end_offset : 0;
     cnk_log_cleaned(cnk_replica_log(p->replica), from, cnk_replica_dirt(p->replica, 0).clean_to);
@@ -299,7 +299,7 @@ static void on_done(cnk_tier_compaction *round) {
     c->shard->compacting = 0;
     cnk_free(c->aborted);
     c->aborted = NULL;
-    if (p && p->replica) cnk_compaction_forget_aborted(p);
+    if (p && p->replica) cnk_housekeeping_compaction_forget_aborted(p);
     cnk_shard_release(shard);
     if (shard->stopping || shard->fenced) return;
     if (topic && !round->more) {
@@ -310,7 +310,7 @@ static void on_done(cnk_tier_compaction *round) {
                                                  : young_ms > YOUNG_MS_MAX ? YOUNG_MS_MAX
                                                                            : young_ms);
     }
-    if (topic && round->code == CHRONIK_ECORRUPT) cnk_damage_found(shard->broker, p->stream);
+    if (topic && round->code == CHRONIK_ECORRUPT) cnk_shard_damage_found(shard->broker, p->stream);
     if (topic && round->code && round->code != CHRONIK_ESHUTDOWN)
         cnk_shard_notice(shard, round->code, "partition %d of topic %s cannot be compacted: %s", (int)p->number,
                          topic->name, round->error.text[0] ? round->error.text : chronik_strerror(round->code));
@@ -319,7 +319,7 @@ static void on_done(cnk_tier_compaction *round) {
 
 /* ---- all at once ------------------------------------------------------------------------------------------------ */
 
-void cnk_compaction_now(cnk_shard *shard) {
+void cnk_housekeeping_compaction_now(cnk_shard *shard) {
     cnk_compactor *c = shard->compactor;
     atomic_fetch_add(&c->asked, 1);
     if (atomic_exchange(&c->posted, true)) return;
@@ -338,7 +338,7 @@ static void begin_all(chronik_post *post) {
     due_in(c, WAIT_MS);
 }
 
-bool cnk_compaction_is_done(const cnk_shard *shard) {
+bool cnk_housekeeping_compaction_is_done(const cnk_shard *shard) {
     const cnk_compactor *c = shard->compactor;
     return atomic_load(&c->asked) == atomic_load(&c->done);
 }

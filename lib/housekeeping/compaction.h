@@ -5,9 +5,10 @@
 #include "shard/shard.h"
 
 typedef struct cnk_compactor cnk_compactor;
-int cnk_compaction_new(cnk_shard *shard);
-void cnk_compaction_free(cnk_shard *shard);
-void cnk_compaction_start(cnk_shard *shard);
-void cnk_compaction_forget_aborted(const cnk_partition *p); /* transactions of which compaction has left no record */
+int cnk_housekeeping_compaction_new(cnk_shard *shard);
+void cnk_housekeeping_compaction_free(cnk_shard *shard);
+void cnk_housekeeping_compaction_start(cnk_shard *shard);
+void cnk_housekeeping_compaction_forget_aborted(
+    const cnk_partition *p); /* transactions of which compaction has left no record */
 
 #endif

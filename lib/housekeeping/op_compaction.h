@@ -5,7 +5,7 @@
 #include "shard/context.h"
 
 /* Compacts all that there is, as soon as can be, also what has not left the write-ahead log. Any thread, while the broker runs. */
-void cnk_compaction_now(cnk_shard *shard);
-bool cnk_compaction_is_done(const cnk_shard *shard); /* all that was asked for before; any thread */
+void cnk_housekeeping_compaction_now(cnk_shard *shard);
+bool cnk_housekeeping_compaction_is_done(const cnk_shard *shard); /* all that was asked for before; any thread */
 
 #endif

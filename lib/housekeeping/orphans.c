@@ -29,7 +29,7 @@ struct cnk_orphans {
     cnk_segment rows[]; /* dropped ones, then the others; ascending by their ends */
 };
 
-cnk_orphans *cnk_orphans_new(const cnk_manifest *m, uint32_t term, int64_t before_ms) {
+cnk_orphans *cnk_housekeeping_orphans_new(const cnk_manifest *m, uint32_t term, int64_t before_ms) {
     cnk_orphans *o = cnk_calloc(1, sizeof *o + (m->dropped_count + m->count) * sizeof *o->rows);
     if (o == NULL) return NULL;
     o->tier = m->tier;
@@ -43,14 +43,14 @@ cnk_orphans *cnk_orphans_new(const cnk_manifest *m, uint32_t term, int64_t befor
     return o;
 }
 
-void cnk_orphans_free(cnk_orphans *o) {
+void cnk_housekeeping_orphans_free(cnk_orphans *o) {
     if (o == NULL) return;
     cnk_free(o->found);
     cnk_free(o->segments);
     cnk_free(o);
 }
 
-size_t cnk_orphans_deleted(const cnk_orphans *o) { return o->deleted; }
+size_t cnk_housekeeping_orphans_deleted(const cnk_orphans *o) { return o->deleted; }
 
 static int note_key(void *arg, const chronik_store_object *object) {
     cnk_orphans *o = arg;
@@ -96,7 +96,7 @@ static int is_orphan(cnk_orphans *o, const cnk_segment *object, chronik_error *e
     return row && !is_same(row, object);
 }
 
-int cnk_orphans_step(cnk_orphans *o, const chronik_store_ops *store, void *self, chronik_error *err) {
+int cnk_housekeeping_orphans_step(cnk_orphans *o, const chronik_store_ops *store, void *self, chronik_error *err) {
     o->found_count = 0;
     const int more = store->list(self, o->name.place, o->after[0] ? o->after : NULL, note_key, o, err);
     for (size_t i = 0; more >= 0 && i < o->found_count; i++) {

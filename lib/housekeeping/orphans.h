@@ -15,10 +15,11 @@ typedef struct cnk_orphans cnk_orphans;
 
 /* Begins a sweep with a copy of the list. The caller leads, and has committed an entry in `term`. Objects that were written at
  * `before_ms` or later stay. NULL: no memory. */
-cnk_orphans *cnk_orphans_new(const cnk_manifest *manifest, uint32_t term, int64_t before_ms);
+cnk_orphans *cnk_housekeeping_orphans_new(const cnk_manifest *manifest, uint32_t term, int64_t before_ms);
 /* Sweeps the next keys. Blocks; any thread. 1: there are more; 0: that was all. An error ends the sweep. */
-int cnk_orphans_step(cnk_orphans *orphans, const chronik_store_ops *store, void *store_self, chronik_error *err);
-size_t cnk_orphans_deleted(const cnk_orphans *orphans);
-void cnk_orphans_free(cnk_orphans *orphans); /* NULL-safe */
+int cnk_housekeeping_orphans_step(cnk_orphans *orphans, const chronik_store_ops *store, void *store_self,
+                                  chronik_error *err);
+size_t cnk_housekeeping_orphans_deleted(const cnk_orphans *orphans);
+void cnk_housekeeping_orphans_free(cnk_orphans *orphans); /* NULL-safe */
 
 #endif

@@ -83,7 +83,7 @@ static void look(cnk_partition *p, int64_t cutoff_ms) {
     if (p->replica == NULL || p->gone || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) return;
     const cnk_log *log = cnk_replica_log(p->replica);
     int64_t before = p->expiry.bound;
-    cnk_held_check(p);
+    cnk_housekeeping_watchdog_check(p);
     p->expiry.bound = cnk_log_end(log);
     if (p->expiry.index > cnk_log_commit_index(log)) return; /* the last one is under way */
     if (cnk_log_expirable(log, cutoff_ms, before))

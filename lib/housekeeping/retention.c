@@ -79,7 +79,7 @@ static int64_t step(chronik_job *job);
 static void done(chronik_job *job);
 static void found(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k);
 
-int cnk_retention_new(cnk_shard *shard) {
+int cnk_housekeeping_retention_new(cnk_shard *shard) {
     shard->retention = cnk_calloc(1, sizeof *shard->retention);
     if (shard->retention == NULL) return CHRONIK_ENOMEM;
     shard->retention->shard = shard;
@@ -89,7 +89,7 @@ int cnk_retention_new(cnk_shard *shard) {
     return 0;
 }
 
-void cnk_retention_free(cnk_shard *shard) {
+void cnk_housekeeping_retention_free(cnk_shard *shard) {
     cnk_free(shard->retention);
     shard->retention = NULL;
 }
@@ -140,7 +140,7 @@ static void tell_of_kept(cnk_shard *shard) {
         count, image->by_name[first]->name, image->by_name[first]->name);
 }
 
-void cnk_retention_start(cnk_shard *shard) {
+void cnk_housekeeping_retention_start(cnk_shard *shard) {
     cnk_retention *r = shard->retention;
     r->wall_ms = cnk_shard_wall_ms(shard);
     r->now_ns = cnk_shard_now_ns(shard);
@@ -153,25 +153,25 @@ void cnk_retention_start(cnk_shard *shard) {
     round_by(r, FIRST_MS);
 }
 
-void cnk_retention_added(cnk_shard *shard, const cnk_meta_topic *topic) {
+void cnk_housekeeping_retention_added(cnk_shard *shard, const cnk_meta_topic *topic) {
     const cnk_topic_settings *s = &topic->settings;
     if (shard->retention && s->delete_ && s->retention_ms >= 0) round_by(shard->retention, s->retention_ms);
 }
 
-void cnk_retention_led(cnk_partition *p) { p->retention.index = 0; }
+void cnk_housekeeping_retention_led(cnk_partition *p) { p->retention.index = 0; }
 
-void cnk_retention_soon(cnk_shard *shard) {
+void cnk_housekeeping_retention_soon(cnk_shard *shard) {
     if (shard->retention == NULL) return;
     shard->retention->again = true;
     due_in(shard->retention, 0);
 }
 
-void cnk_retention_changed(cnk_shard *shard, const cnk_meta_topic *topic) {
+void cnk_housekeeping_retention_changed(cnk_shard *shard, const cnk_meta_topic *topic) {
     for (int32_t i = 0; i < topic->partition_count; i++) {
         cnk_partition *p = cnk_shard_partition(shard, topic->partitions[i].stream);
         if (p) p->retention.changed = true;
     }
-    cnk_retention_soon(shard);
+    cnk_housekeeping_retention_soon(shard);
 }
 
 /* ---- the clock -------------------------------------------------------------------------------------------------- */
@@ -223,7 +223,7 @@ static void clock_start(cnk_retention *r) {
     const char *dir = broker->options.data_dir;
     cnk_clock_reading last = {0};
     if (broker->options.retention_check_ms == 0) return;
-    const bool stored = dir && cnk_clock_file_read(broker->io, dir, &last);
+    const bool stored = dir && cnk_housekeeping_clock_read(broker->io, dir, &last);
     const int64_t records_ms = distance_to_records_ms(broker, r->wall_ms);
     const int64_t away_ms = stored ? distance_ms(last.wall_ms, r->wall_ms) : records_ms;
     const int64_t doubt_ms = away_ms > CLOCK_DOUBT_MS ? CLOCK_DOUBT_MS : last.doubt_ms - away_ms;
@@ -234,7 +234,7 @@ static void clock_start(cnk_retention *r) {
                                               : "the clock is over an hour away from the newest records";
     }
     if (!dir) return;
-    cnk_clock_file_write(broker->io, dir, &(cnk_clock_reading){r->wall_ms, doubt_left_ms(r)});
+    cnk_housekeeping_clock_write(broker->io, dir, &(cnk_clock_reading){r->wall_ms, doubt_left_ms(r)});
     note_later(r);
 }
 
@@ -250,7 +250,7 @@ static void tell_of_pause(cnk_retention *r) {
 static int64_t note(chronik_job *job) {
     const cnk_retention *r = CNK_CONTAINER(job, cnk_retention, note_job);
     const cnk_broker *broker = r->shard->broker;
-    cnk_clock_file_write(broker->io, broker->options.data_dir, &r->reading);
+    cnk_housekeeping_clock_write(broker->io, broker->options.data_dir, &r->reading);
     return CHRONIK_JOB_DONE;
 }
 
@@ -408,7 +408,7 @@ static void found(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topi
         return;
     }
     int rc = CHRONIK_EAGAIN;
-    if (cnk_feature_ready(r->shard, CNK_FEATURE_TRIM))
+    if (cnk_shard_feature_ready(r->shard, CNK_FEATURE_TRIM))
         rc = cnk_replica_propose_trim(p->replica, k->start, &p->retention.index);
     if (rc == 0)
         cnk_counter_add(&r->shard->stats.expired_bytes, k->freed);

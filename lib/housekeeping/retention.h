@@ -5,12 +5,12 @@
 #include "shard/shard.h"
 
 typedef struct cnk_retention cnk_retention;
-int cnk_retention_new(cnk_shard *shard);
-void cnk_retention_free(cnk_shard *shard);
-void cnk_retention_start(cnk_shard *shard);
-void cnk_retention_changed(cnk_shard *shard, const cnk_meta_topic *topic); /* its options may have */
-void cnk_retention_added(cnk_shard *shard, const cnk_meta_topic *topic);
-void cnk_retention_led(cnk_partition *p); /* it leads now */
-void cnk_retention_soon(cnk_shard *shard);
+int cnk_housekeeping_retention_new(cnk_shard *shard);
+void cnk_housekeeping_retention_free(cnk_shard *shard);
+void cnk_housekeeping_retention_start(cnk_shard *shard);
+void cnk_housekeeping_retention_changed(cnk_shard *shard, const cnk_meta_topic *topic); /* its options may have */
+void cnk_housekeeping_retention_added(cnk_shard *shard, const cnk_meta_topic *topic);
+void cnk_housekeeping_retention_led(cnk_partition *p); /* it leads now */
+void cnk_housekeeping_retention_soon(cnk_shard *shard);
 
 #endif

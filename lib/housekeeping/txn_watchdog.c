@@ -8,7 +8,7 @@
 
 #define PATIENCE_MS 10000
 
-void cnk_held_moved(cnk_partition *p) {
+void cnk_housekeeping_watchdog_moved(cnk_partition *p) {
     const cnk_log *log = cnk_replica_log(p->replica);
     const int64_t stable = cnk_log_last_stable(log);
     if (stable == cnk_log_high_watermark(log)) {
@@ -22,7 +22,7 @@ void cnk_held_moved(cnk_partition *p) {
     }
 }
 
-void cnk_held_check(cnk_partition *p) {
+void cnk_housekeeping_watchdog_check(cnk_partition *p) {
     const int64_t since_ms = atomic_load_explicit(&p->leader->held_since_ms, memory_order_relaxed);
     const int64_t patience_ms = (int64_t)p->shard->broker->options.groups.transaction_max_ms + PATIENCE_MS;
     if (p->held.first < 0 || p->held.told || cnk_shard_wall_ms(p->shard) - since_ms <= patience_ms) return;

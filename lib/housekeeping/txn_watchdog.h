@@ -4,7 +4,7 @@
 
 #include "shard/shard.h"
 
-void cnk_held_moved(cnk_partition *p); /* the high watermark has */
-void cnk_held_check(cnk_partition *p); /* now and then */
+void cnk_housekeeping_watchdog_moved(cnk_partition *p); /* the high watermark has */
+void cnk_housekeeping_watchdog_check(cnk_partition *p); /* now and then */
 
 #endif

@@ -111,12 +111,12 @@ static bool has_objects_left(const index_part *part) {
 
 /* True: there is a searchable topic. */
 static bool look_at_all(cnk_indexer *x) {
-    const cnk_view view = cnk_view_of(x->rt->shards[0].broker, &cnk_indexer_context);
+    const cnk_view view = cnk_shard_view_of(x->rt->shards[0].broker, &cnk_indexer_context);
     size_t it = 0;
     bool any = false;
     x->round++;
     if (!x->working) x->cluster_id = view.image->cluster_id;
-    for (const cnk_meta_topic *topic; (topic = cnk_view_next(&view, &it));) {
+    for (const cnk_meta_topic *topic; (topic = cnk_shard_view_next(&view, &it));) {
         if (!topic->settings.searchable || topic->internal) continue;
         any = true;
         for (int32_t p = 0; p < topic->partition_count; p++) {

@@ -333,7 +333,7 @@ void cnk_kafka_conn_sent(cnk_kafka_conn *conn, size_t len) {
 
 cnk_shard *cnk_kafka_request_shard(const cnk_kafka_request *r) { return r->conn->kafka->shard; }
 cnk_view cnk_kafka_request_view(const cnk_kafka_request *r) {
-    cnk_view view = cnk_view_of(r->conn->kafka->shard, &r->context);
+    cnk_view view = cnk_shard_view_of(r->conn->kafka->shard, &r->context);
     view.right = r->api->needs.of_topics;
     return view;
 }

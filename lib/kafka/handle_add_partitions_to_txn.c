@@ -79,8 +79,8 @@ static int collect(cnk_kafka_request *r, add_state *s, size_t n) {
     for (int32_t t = 0; t < s->asked[n].topics.count; t++) {
         const topic_in *in = &s->asked[n].topics.items[t];
         const cnk_text name = cnk_kafka_text_of(in->name);
-        const cnk_meta_topic *topic = cnk_view_topic(&view, name, &(cnk_uuid){{0}});
-        const int why = topic || r->version >= 4 ? CHRONIK_EUNKNOWNTOPIC : cnk_view_missing(&view, name, NULL);
+        const cnk_meta_topic *topic = cnk_shard_view_topic(&view, name, &(cnk_uuid){{0}});
+        const int why = topic || r->version >= 4 ? CHRONIK_EUNKNOWNTOPIC : cnk_shard_view_missing(&view, name, NULL);
         for (int32_t i = 0; i < in->partitions.count; i++) {
             const int32_t partition = in->partitions.items[i];
             const bool there = topic && partition >= 0 && partition < topic->partition_count;

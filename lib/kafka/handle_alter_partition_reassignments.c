@@ -131,7 +131,7 @@ static int start(cnk_kafka_request *r, reassign_state *s) {
 static int fill_topic(cnk_kafka_request *r, reassign_state *s, const topic_in *in, topic_out *out) {
     const cnk_view view = cnk_kafka_request_view(r);
     const cnk_text name = cnk_kafka_text_of(in->name);
-    const cnk_meta_topic *t = cnk_view_topic(&view, name, NULL);
+    const cnk_meta_topic *t = cnk_shard_view_topic(&view, name, NULL);
     int code = 0;
     out->name = in->name;
     out->partitions.items = cnk_kafka_request_alloc(r, (size_t)in->partitions.count, sizeof(part_out));

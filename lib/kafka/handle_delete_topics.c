@@ -79,7 +79,7 @@ static void refuse_aliases(cnk_kafka_request *r, delete_state *s, named *seen) {
     for (int32_t i = 0; i < s->out_count; i++) {
         topic_out *out = &s->out[i];
         if (out->error_code || out->name.len < 0 || seen->ids.count == 0) continue;
-        const cnk_meta_topic *t = cnk_view_topic(&view, cnk_kafka_text_of(out->name), NULL);
+        const cnk_meta_topic *t = cnk_shard_view_topic(&view, cnk_kafka_text_of(out->name), NULL);
         const topic_out *other = t ? cnk_map_get_bytes(&seen->ids, t->id.bytes, sizeof t->id) : NULL;
         if (other && other->error_code == 0)
             out_error(out, CNK_KAFKA_INVALID_REQUEST,
@@ -94,7 +94,7 @@ static bool refused(const cnk_kafka_request *r, topic_out *out) {
     if (!r->context.asker) return false;
     if (name.len < 0) {
         view.right = 0;
-        const cnk_meta_topic *t = cnk_view_topic(&view, (cnk_text){NULL, 0}, &out->topic_id);
+        const cnk_meta_topic *t = cnk_shard_view_topic(&view, (cnk_text){NULL, 0}, &out->topic_id);
         if (!t) out_error(out, CNK_KAFKA_UNKNOWN_TOPIC_ID, NULL);
         if (!t) return true;
         name = (cnk_kafka_string){t->name, t->name_len};

@@ -137,7 +137,7 @@ static int check(gather *g, bool *ret_walk) {
         const cnk_view view = cnk_kafka_request_view(g->r);
         if (cnk_topic_name_check(name, len, &err))
             return fail(g->r, g->out, CNK_KAFKA_INVALID_TOPIC_EXCEPTION, "", err.text, strlen(err.text));
-        *ret_walk = cnk_view_topic(&view, (cnk_text){name, len}, NULL) != NULL;
+        *ret_walk = cnk_shard_view_topic(&view, (cnk_text){name, len}, NULL) != NULL;
         if (!*ret_walk) g->out->error_code = CNK_KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
         return 0;
     }

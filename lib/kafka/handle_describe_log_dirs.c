@@ -65,10 +65,10 @@ static int fill_all(cnk_kafka_request *r, dirs_state *s) {
     const cnk_view view = cnk_kafka_request_view(r);
     const cnk_meta_topic *topic;
     size_t count = 0;
-    for (size_t it = 0; (topic = cnk_view_next(&view, &it));) count += (size_t)topic->partition_count;
+    for (size_t it = 0; (topic = cnk_shard_view_next(&view, &it));) count += (size_t)topic->partition_count;
     s->op.parts = cnk_kafka_request_alloc(r, count, sizeof *s->op.parts);
     if (!s->op.parts) return CHRONIK_ENOMEM;
-    for (size_t it = 0; (topic = cnk_view_next(&view, &it));) {
+    for (size_t it = 0; (topic = cnk_shard_view_next(&view, &it));) {
         cnk_text name;
         if (!cnk_kafka_request_text(r, (cnk_kafka_string){topic->name, topic->name_len}, &name)) return CHRONIK_ENOMEM;
         for (int32_t i = 0; i < topic->partition_count; i++)

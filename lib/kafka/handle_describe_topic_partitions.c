@@ -102,18 +102,18 @@ static int add_topic(page *g, cnk_kafka_string name, const cnk_meta_topic *t, bo
 
 static int fill(page *g) {
     const cnk_view view = cnk_kafka_request_view(g->r);
-    const size_t named = (size_t)g->in.topics.count, max = named ? named : cnk_view_count(&view);
+    const size_t named = (size_t)g->in.topics.count, max = named ? named : cnk_shard_view_count(&view);
     const cnk_meta_topic *t;
     bool more = true;
     int code = 0;
     g->out.topics.items = cnk_kafka_request_alloc(g->r, max, sizeof(topic_out));
     if (!g->out.topics.items) return CHRONIK_ENOMEM;
-    for (size_t it = 0; named == 0 && more && code == 0 && (t = cnk_view_next(&view, &it));)
+    for (size_t it = 0; named == 0 && more && code == 0 && (t = cnk_shard_view_next(&view, &it));)
         code = add_topic(g, (cnk_kafka_string){t->name, t->name_len}, t, &more);
     for (size_t i = 0; i < named && more && code == 0; i++) {
         const cnk_kafka_string name = g->in.topics.items[i].name;
         if (i > 0 && name_order(name, g->in.topics.items[i - 1].name) == 0) continue;
-        code = add_topic(g, name, cnk_view_topic(&view, cnk_kafka_text_of(name), NULL), &more);
+        code = add_topic(g, name, cnk_shard_view_topic(&view, cnk_kafka_text_of(name), NULL), &more);
     }
     return code;
 }

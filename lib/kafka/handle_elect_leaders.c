@@ -41,10 +41,10 @@ static int elect(cnk_kafka_request *r, const cnk_elect_leaders_request *in, cons
 /* Of all: those that lead, as they should, are not named. */
 static int fill_all(cnk_kafka_request *r, const cnk_elect_leaders_request *in, const cnk_view *view,
                     cnk_elect_leaders_response *out) {
-    out->replica_election_results.items = cnk_kafka_request_alloc(r, cnk_view_count(view), sizeof(topic_out));
+    out->replica_election_results.items = cnk_kafka_request_alloc(r, cnk_shard_view_count(view), sizeof(topic_out));
     if (!out->replica_election_results.items) return CHRONIK_ENOMEM;
     const cnk_meta_topic *t;
-    for (size_t it = 0; (t = cnk_view_next(view, &it));) {
+    for (size_t it = 0; (t = cnk_shard_view_next(view, &it));) {
         topic_out *topic = &out->replica_election_results.items[out->replica_election_results.count++];
         topic->topic = (cnk_kafka_string){t->name, t->name_len};
         topic->partition_result.items = cnk_kafka_request_alloc(r, (size_t)t->partition_count, sizeof(part_out));
@@ -65,7 +65,7 @@ static int fill_named(cnk_kafka_request *r, const cnk_elect_leaders_request *in,
     if (!out->replica_election_results.items) return CHRONIK_ENOMEM;
     for (int32_t i = 0; i < in->topic_partitions.count; i++) {
         const cnk_elect_leaders_request_topic_partitions *from = &in->topic_partitions.items[i];
-        const cnk_meta_topic *t = cnk_view_topic(view, cnk_kafka_text_of(from->topic), NULL);
+        const cnk_meta_topic *t = cnk_shard_view_topic(view, cnk_kafka_text_of(from->topic), NULL);
         topic_out *topic = &out->replica_election_results.items[out->replica_election_results.count++];
         topic->topic = from->topic;
         topic->partition_result.items = cnk_kafka_request_alloc(r, (size_t)from->partitions.count, sizeof(part_out));

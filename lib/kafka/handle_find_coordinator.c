@@ -42,7 +42,7 @@ static bool find(const cnk_kafka_request *r, const find_state *s, cnk_kafka_stri
     const cnk_view view = cnk_kafka_request_view(r);
     const char *name = s->in.key_type == KEY_GROUP ? CNK_COORD_GROUPS_TOPIC : CNK_COORD_TXN_TOPIC;
     if (view.image->nodes == NULL) return cnk_kafka_broker_find(r, cnk_kafka_node_id(r), ret);
-    const cnk_meta_topic *t = cnk_view_topic(&view, (cnk_text){name, strlen(name)}, NULL);
+    const cnk_meta_topic *t = cnk_shard_view_topic(&view, (cnk_text){name, strlen(name)}, NULL);
     if (t == NULL) return false;
     const int32_t partition = cnk_coord_partition_of(cnk_kafka_text_of(key), t->partition_count);
     return cnk_kafka_broker_find(r, cnk_kafka_leader(r, &t->partitions[partition]).id, ret);

@@ -55,7 +55,7 @@ int cnk_kafka_handle_init_producer_id(cnk_kafka_request *r) {
     }
     if (in.transactional_id.len > 0) return with_transactions(r, s, &in);
     if (!cnk_kafka_may_see(r, CNK_RIGHT_IDEMPOTENT_WRITE, CNK_RESOURCE_CLUSTER, CNK_KAFKA_STRING(CNK_CLUSTER_NAME)) &&
-        !cnk_may_use_any(&r->context, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC)) {
+        !cnk_shard_may_use_any(&r->context, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC)) {
         (void)cnk_kafka_may_all(r, CNK_RIGHT_IDEMPOTENT_WRITE); /* which is written down */
         code = answer(r, CNK_KAFKA_CLUSTER_AUTHORIZATION_FAILED, -1, -1);
         return code ? code : CNK_DONE;

@@ -61,12 +61,12 @@ static int fill(cnk_kafka_request *r, const cnk_list_partition_reassignments_req
     const cnk_meta_topic *t;
     int code = 0;
     out->topics.items =
-        cnk_kafka_request_alloc(r, all ? cnk_view_count(&view) : (size_t)in->topics.count, sizeof(topic_out));
+        cnk_kafka_request_alloc(r, all ? cnk_shard_view_count(&view) : (size_t)in->topics.count, sizeof(topic_out));
     if (!out->topics.items) return CHRONIK_ENOMEM;
-    for (size_t it = 0; all && code == 0 && (t = cnk_view_next(&view, &it));) code = add_topic(r, t, NULL, out);
+    for (size_t it = 0; all && code == 0 && (t = cnk_shard_view_next(&view, &it));) code = add_topic(r, t, NULL, out);
     for (int32_t i = 0; i < in->topics.count && code == 0; i++) {
         const topic_in *asked = &in->topics.items[i];
-        code = add_topic(r, cnk_view_topic(&view, cnk_kafka_text_of(asked->name), NULL), asked, out);
+        code = add_topic(r, cnk_shard_view_topic(&view, cnk_kafka_text_of(asked->name), NULL), asked, out);
     }
     return code;
 }

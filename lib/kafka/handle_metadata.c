@@ -75,13 +75,13 @@ static void fill_unknown(const cnk_view *view, const asked *a, topic_out *out) {
 
 static int fill_topics(cnk_kafka_request *r, const metadata_state *s, const cnk_view *view,
                        cnk_metadata_response *out) {
-    const size_t max = s->all ? cnk_view_count(view) : s->topic_count;
+    const size_t max = s->all ? cnk_shard_view_count(view) : s->topic_count;
     size_t it = 0;
     out->topics.items = cnk_kafka_request_alloc(r, max, sizeof(topic_out));
     if (!out->topics.items) return CHRONIK_ENOMEM;
     for (size_t i = 0; i < max; i++) {
         const cnk_meta_topic *t =
-            s->all ? cnk_view_next(view, &it) : cnk_view_topic(view, s->topics[i].name, &s->topics[i].id);
+            s->all ? cnk_shard_view_next(view, &it) : cnk_shard_view_topic(view, s->topics[i].name, &s->topics[i].id);
         if (s->all && !t) break;
         topic_out *topic = &out->topics.items[out->topics.count++];
         topic->topic_authorized_operations = CNK_KAFKA_OPERATIONS_UNASKED;
@@ -166,9 +166,10 @@ static int create_missing(cnk_kafka_request *r, metadata_state *s) {
         return CNK_DONE;
     for (size_t i = 0; i < s->topic_count; i++) {
         asked *a = &s->topics[i];
-        if (!a->name.p || cnk_view_topic(&view, a->name, &a->id) || cnk_topic_name_check(a->name.p, a->name.len, NULL))
+        if (!a->name.p || cnk_shard_view_topic(&view, a->name, &a->id) ||
+            cnk_topic_name_check(a->name.p, a->name.len, NULL))
             continue;
-        if (cnk_view_missing(&view, a->name, &a->id) == CHRONIK_ETOPICAUTH) continue;
+        if (cnk_shard_view_missing(&view, a->name, &a->id) == CHRONIK_ETOPICAUTH) continue;
         if (!cnk_kafka_may_create(r, cnk_kafka_string_from(a->name))) {
             a->error = CHRONIK_ETOPICAUTH;
             continue;

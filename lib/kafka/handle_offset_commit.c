@@ -32,7 +32,8 @@ static int answer(cnk_kafka_request *r) {
 
 static const cnk_meta_topic *find(const cnk_kafka_request *r, const topic_in *in) {
     const cnk_view view = cnk_kafka_request_view(r);
-    return cnk_view_topic(&view, r->version >= 10 ? (cnk_text){NULL, 0} : cnk_kafka_text_of(in->name), &in->topic_id);
+    return cnk_shard_view_topic(&view, r->version >= 10 ? (cnk_text){NULL, 0} : cnk_kafka_text_of(in->name),
+                                &in->topic_id);
 }
 
 /* Who has no right to the group learns nothing of the topics. */

@@ -29,7 +29,7 @@ static int answer(cnk_kafka_request *r) {
 static int collect_topic(cnk_kafka_request *r, delete_state *s, size_t t, cnk_group_request *call) {
     const cnk_offset_delete_request_offset_delete_request_topic *in = &s->in.topics.items[t];
     const cnk_view view = cnk_kafka_request_view(r);
-    const cnk_meta_topic *topic = cnk_view_topic(&view, cnk_kafka_text_of(in->name), NULL);
+    const cnk_meta_topic *topic = cnk_shard_view_topic(&view, cnk_kafka_text_of(in->name), NULL);
     const size_t count = in->partitions.count > 0 ? (size_t)in->partitions.count : 0;
     cnk_coord_topic *to = &call->topics[call->topic_count];
     part_out **parts = s->parts[call->topic_count] = cnk_kafka_request_alloc(r, count, sizeof *parts);

@@ -52,7 +52,7 @@ static int16_t missing(const cnk_kafka_request *r, const topic_in *t) {
     const cnk_text none = {NULL, 0};
     const cnk_view view = cnk_kafka_request_view(r);
     if (r->version >= 10)
-        return cnk_view_topic(&view, none, &t->topic_id) ? 0 : cnk_kafka_missing(&view, none, &t->topic_id);
+        return cnk_shard_view_topic(&view, none, &t->topic_id) ? 0 : cnk_kafka_missing(&view, none, &t->topic_id);
     return cnk_kafka_may_see(r, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_TOPIC, t->name) ? 0
                                                                                  : CNK_KAFKA_TOPIC_AUTHORIZATION_FAILED;
 }
@@ -164,7 +164,8 @@ static int widen(cnk_kafka_request *r, fetch_state *s) {
 
 static int collect_topic(cnk_kafka_request *r, const topic_in *in, cnk_group_request *call) {
     const cnk_view view = cnk_kafka_request_view(r);
-    const cnk_meta_topic *topic = r->version >= 10 ? cnk_view_topic(&view, (cnk_text){NULL, 0}, &in->topic_id) : NULL;
+    const cnk_meta_topic *topic =
+        r->version >= 10 ? cnk_shard_view_topic(&view, (cnk_text){NULL, 0}, &in->topic_id) : NULL;
     if (missing(r, in)) return 0;
     cnk_coord_topic *to = &call->topics[call->topic_count];
     const cnk_kafka_string name = topic ? (cnk_kafka_string){topic->name, topic->name_len} : in->name;

@@ -142,12 +142,12 @@ static int refuse_acks(cnk_kafka_request *r, produce_state *s) {
     const cnk_view view = cnk_kafka_request_view(r);
     for (uint32_t i = 0; i < s->in.part_count; i++) {
         cnk_produce_part *p = &s->in.parts[i];
-        const cnk_meta_topic *t = cnk_view_topic(&view, p->route.topic, &p->route.topic_id);
+        const cnk_meta_topic *t = cnk_shard_view_topic(&view, p->route.topic, &p->route.topic_id);
         p->fault_record = -1;
         p->route.leader.id = p->route.leader.epoch = -1;
         p->error = CHRONIK_EINVALIDACKS;
         if (!t)
-            p->error = cnk_view_missing(&view, p->route.topic, &p->route.topic_id);
+            p->error = cnk_shard_view_missing(&view, p->route.topic, &p->route.topic_id);
         else if (p->route.partition < 0 || p->route.partition >= t->partition_count)
             p->error = CHRONIK_EUNKNOWNTOPIC;
     }

@@ -40,7 +40,7 @@ static int answer(cnk_kafka_request *r) {
 static int collect_topic(cnk_kafka_request *r, commit_state *s, const topic_in *in, topic_out *out) {
     const cnk_view view = cnk_kafka_request_view(r);
     const cnk_text name = r->version >= 6 ? (cnk_text){NULL, 0} : cnk_kafka_text_of(in->name);
-    const cnk_meta_topic *topic = cnk_view_topic(&view, name, &in->topic_id);
+    const cnk_meta_topic *topic = cnk_shard_view_topic(&view, name, &in->topic_id);
     const int16_t missing =
         topic || s->refused ? CNK_KAFKA_UNKNOWN_TOPIC_OR_PARTITION : cnk_kafka_missing(&view, name, &in->topic_id);
     const size_t count = in->partitions.count > 0 ? (size_t)in->partitions.count : 0;

@@ -269,7 +269,8 @@ bool cnk_kafka_may_ask(const cnk_kafka_request *r);                  /* … what
 /* The same, where no is nothing but left out. */
 static inline bool cnk_kafka_may_see(const cnk_kafka_request *r, cnk_right right, cnk_resource resource,
                                      cnk_kafka_string name) {
-    return !r->context.asker || cnk_may_use(&r->context, right, resource, (cnk_text){name.data, (size_t)name.len});
+    return !r->context.asker ||
+           cnk_shard_may_use(&r->context, right, resource, (cnk_text){name.data, (size_t)name.len});
 }
 /* Are there ACLs at all? */
 static inline bool cnk_kafka_has_rights(const cnk_kafka_request *r) {
@@ -280,7 +281,7 @@ bool cnk_kafka_may_create(const cnk_kafka_request *r, cnk_kafka_string topic);
 int32_t cnk_kafka_cluster_operations(const cnk_kafka_request *r); /* none, where he may not even describe it */
 /* Which of these operations he may do: bits, as answers have them. */
 int32_t cnk_kafka_operations(const cnk_kafka_request *r, cnk_resource resource, cnk_kafka_string name, int32_t all);
-/* Why cnk_view_topic has found nothing. */
+/* Why cnk_shard_view_topic has found nothing. */
 int16_t cnk_kafka_missing(const cnk_view *view, cnk_text name, const cnk_uuid *id);
 /* It is done. For the audit log. */
 void cnk_kafka_changed(const cnk_kafka_request *r, cnk_resource resource, cnk_text name, cnk_text detail);
@@ -499,8 +500,8 @@ static inline cnk_text cnk_kafka_conn_principal(const cnk_kafka_conn *c) {
 static inline void cnk_kafka_conn_asks(cnk_kafka_conn *c) {
     const cnk_text principal = cnk_kafka_conn_principal(c);
     if (c->asker)
-        cnk_asker_init(c->asker, c->kafka->options.authorizer, c->kafka->shard, principal,
-                       (cnk_text){c->peer.host, strlen(c->peer.host)});
+        cnk_shard_asker_init(c->asker, c->kafka->options.authorizer, c->kafka->shard, principal,
+                             (cnk_text){c->peer.host, strlen(c->peer.host)});
     c->tenant = cnk_tenant_of(principal, c->asker);
 }
 

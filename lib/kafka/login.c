@@ -92,8 +92,8 @@ static int answer(cnk_kafka_request *r, const cnk_sasl *s) {
 static void tell(cnk_kafka_request *r, const cnk_sasl *s) {
     const char *mechanism = cnk_mechanism_name(s->mechanism);
     r->context.asker = r->conn->asker;
-    cnk_logged_in(&r->context, s->state == CNK_SASL_DONE, (cnk_text){s->user, s->user_len},
-                  (cnk_text){mechanism, strlen(mechanism)});
+    cnk_shard_audit_login(&r->context, s->state == CNK_SASL_DONE, (cnk_text){s->user, s->user_len},
+                          (cnk_text){mechanism, strlen(mechanism)});
 }
 
 static void on_over(chronik_job *job) {

@@ -6,7 +6,7 @@
 
 bool cnk_kafka_may(const cnk_kafka_request *r, cnk_right right, cnk_resource resource, cnk_kafka_string name) {
     if (cnk_kafka_may_see(r, right, resource, name)) return true;
-    cnk_refused(&r->context, right, resource, (cnk_text){name.data, (size_t)name.len});
+    cnk_shard_audit_refusal(&r->context, right, resource, (cnk_text){name.data, (size_t)name.len});
     return false;
 }
 
@@ -45,7 +45,7 @@ bool cnk_kafka_may_create(const cnk_kafka_request *r, cnk_kafka_string topic) {
 }
 
 int16_t cnk_kafka_missing(const cnk_view *view, cnk_text name, const cnk_uuid *id) {
-    return cnk_kafka_error(cnk_view_missing(view, name, id));
+    return cnk_kafka_error(cnk_shard_view_missing(view, name, id));
 }
 
 void cnk_kafka_changed(const cnk_kafka_request *r, cnk_resource resource, cnk_text name, cnk_text detail) {
@@ -53,7 +53,7 @@ void cnk_kafka_changed(const cnk_kafka_request *r, cnk_resource resource, cnk_te
     const char *request = r->api->request->root->name; /* "CreateTopicsRequest" */
     if (!r->context.asker) return;
     snprintf(action, sizeof action, "%.*s", (int)(strlen(request) - strlen("Request")), request);
-    cnk_changed(&r->context, action, cnk_resource_name(resource), name, detail);
+    cnk_shard_audit_change(&r->context, action, cnk_resource_name(resource), name, detail);
 }
 
 void cnk_kafka_acl_changed(const cnk_kafka_request *r, const cnk_acl *a) {

@@ -13,8 +13,8 @@ typedef struct subject {    /* of a span */
 
 /* Returns the topic's name; "" where it is unknown, or hidden from the client. */
 static const char *put_partition(cnk_span *span, const cnk_kafka_request *r, const subject *s) {
-    const cnk_view view = cnk_view_of(r->conn->kafka->shard, &r->context);
-    const cnk_meta_topic *topic = cnk_view_topic(&view, s->route->topic, &s->route->topic_id);
+    const cnk_view view = cnk_shard_view_of(r->conn->kafka->shard, &r->context);
+    const cnk_meta_topic *topic = cnk_shard_view_topic(&view, s->route->topic, &s->route->topic_id);
     char number[16];
     const int len = snprintf(number, sizeof number, "%d", (int)s->route->partition);
     cnk_span_text(span, "messaging.destination.name",

@@ -383,7 +383,7 @@ static bool add_topic(query_search *s, const cnk_meta_topic *topic, size_t *room
 }
 
 static int find_topics(query_search *s, char *index, chronik_error *err) {
-    const cnk_view view = cnk_view_of(s->rt->shards[0].broker, &s->caller.context);
+    const cnk_view view = cnk_shard_view_of(s->rt->shards[0].broker, &s->caller.context);
     char all[] = "*", *patterns[PATTERNS_MAX], *save = NULL;
     size_t count = 0, room = 0, it = 0;
     if (!index || strcmp(index, "_all") == 0) index = all;
@@ -392,18 +392,18 @@ static int find_topics(query_search *s, char *index, chronik_error *err) {
             return wrong(err, "up to 100 topics and patterns can be named; a pattern may have a *");
         patterns[count++] = name;
         if (strchr(name, '*')) continue;
-        if (!cnk_may_use(view.context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, cnk_text_of(name))) {
-            cnk_refused(view.context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, cnk_text_of(name));
+        if (!cnk_shard_may_use(view.context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, cnk_text_of(name))) {
+            cnk_shard_audit_refusal(view.context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, cnk_text_of(name));
             cnk_error(err, CHRONIK_ETOPICAUTH, 0, "%s needs the right READ on the topic '%.249s'", s->caller.principal,
                       name);
             return 403;
         }
-        if (cnk_view_topic(&view, cnk_text_of(name), NULL)) continue;
+        if (cnk_shard_view_topic(&view, cnk_text_of(name), NULL)) continue;
         cnk_error(err, CHRONIK_ENOTFOUND, 0, "there is no topic '%.249s'", name);
         return 404;
     }
-    for (const cnk_meta_topic *t; (t = cnk_view_next(&view, &it));) {
-        if (!is_wanted(patterns, count, t) || cnk_may(&s->caller.context, CNK_RIGHT_READ, t)) continue;
+    for (const cnk_meta_topic *t; (t = cnk_shard_view_next(&view, &it));) {
+        if (!is_wanted(patterns, count, t) || cnk_shard_may(&s->caller.context, CNK_RIGHT_READ, t)) continue;
         if (s->target_count + (size_t)t->partition_count > SEARCH_TARGETS_MAX)
             return wrong(err, "these are more than 100000 partitions: name fewer topics");
         if (!add_topic(s, t, &room)) return 503;
@@ -413,10 +413,10 @@ static int find_topics(query_search *s, char *index, chronik_error *err) {
 
 /* Ranges name their topics themselves, which may have gone. */
 static void check_targets(query_search *s) {
-    const cnk_view view = cnk_view_of(s->rt->shards[0].broker, &s->caller.context);
+    const cnk_view view = cnk_shard_view_of(s->rt->shards[0].broker, &s->caller.context);
     for (size_t i = 0; i < s->target_count; i++) {
-        const cnk_meta_topic *topic = cnk_view_topic(&view, s->targets[i].topic, NULL);
-        if (!topic || cnk_may(&s->caller.context, CNK_RIGHT_READ, topic))
+        const cnk_meta_topic *topic = cnk_shard_view_topic(&view, s->targets[i].topic, NULL);
+        if (!topic || cnk_shard_may(&s->caller.context, CNK_RIGHT_READ, topic))
             s->targets[i].error = CHRONIK_ENOTFOUND;
         else
             s->targets[i].topic_id = topic->id;

@@ -44,7 +44,7 @@ static int make(cnk_manifest **manifest, cnk_tier *tier, uint64_t group) {
     return 0;
 }
 
-void cnk_manifest_free(cnk_manifest *m) {
+void cnk_replica_manifest_free(cnk_manifest *m) {
     if (m == NULL) return;
     if (m->tier) cnk_tier_segments_cut(m->tier, m->group, UINT64_MAX, UINT64_MAX);
     cnk_free(m->segments);
@@ -60,8 +60,8 @@ static uint64_t end_of(const cnk_manifest *m) {
     return last > m->end_index ? last : m->end_index;
 }
 
-uint64_t cnk_manifest_next(const cnk_manifest *m) { return m ? end_of(m) + 1 : 1; }
-bool cnk_manifest_busy(const cnk_manifest *m) {
+uint64_t cnk_replica_manifest_next(const cnk_manifest *m) { return m ? end_of(m) + 1 : 1; }
+bool cnk_replica_manifest_busy(const cnk_manifest *m) {
     return m && (m->order_count > 0 || (m->count > 0 && m->segments[m->count - 1].entry != 0));
 }
 
@@ -144,7 +144,7 @@ static size_t row_behind(const cnk_manifest *m, uint64_t index) {
 }
 
 /* A gap between two segments ends a page early. */
-uint32_t cnk_manifest_foldable(const cnk_manifest *m, uint32_t size, size_t *ret_first) {
+uint32_t cnk_replica_manifest_foldable(const cnk_manifest *m, uint32_t size, size_t *ret_first) {
     if (m == NULL || size == 0) return 0;
     const size_t behind = row_behind(m, m->folded_index), first = behind > 0 ? behind : 1;
     if (first + size >= m->count || m->segments[first + size].entry != 0) return 0;
@@ -158,7 +158,7 @@ uint32_t cnk_manifest_foldable(const cnk_manifest *m, uint32_t size, size_t *ret
 static void fold(cnk_manifest *m, const cnk_segment *page) {
     const uint32_t count = page->page.count;
     size_t first = 0;
-    if (cnk_manifest_foldable(m, count, &first) != count) return;
+    if (cnk_replica_manifest_foldable(m, count, &first) != count) return;
     cnk_stored_segment *rows = m->segments + first;
     if (rows->segment.section.first_index != page->section.first_index ||
         rows[count - 1].segment.section.last_index != page->section.last_index)
@@ -237,8 +237,8 @@ static int receive(cnk_manifest *m, uint64_t entry, const uint8_t *command, size
     return rc;
 }
 
-int cnk_manifest_received(cnk_manifest **manifest, cnk_tier *tier, uint64_t group, uint64_t index,
-                          const uint8_t *command, size_t len) {
+int cnk_replica_manifest_received(cnk_manifest **manifest, cnk_tier *tier, uint64_t group, uint64_t index,
+                                  const uint8_t *command, size_t len) {
     const int rc = make(manifest, tier, group);
     return rc == 0 ? receive(*manifest, index, command, len) : rc;
 }
@@ -266,8 +266,8 @@ static bool commit(cnk_manifest *m, uint64_t index) {
 }
 
 /* At a recovery nobody has received it before. */
-int cnk_manifest_apply(cnk_manifest **manifest, cnk_tier *tier, uint64_t group, uint64_t index, const uint8_t *command,
-                       size_t len) {
+int cnk_replica_manifest_apply(cnk_manifest **manifest, cnk_tier *tier, uint64_t group, uint64_t index,
+                               const uint8_t *command, size_t len) {
     int rc = make(manifest, tier, group);
     if (rc != 0 || commit(*manifest, index) || command == NULL) return rc;
     rc = receive(*manifest, index, command, len);
@@ -275,7 +275,7 @@ int cnk_manifest_apply(cnk_manifest **manifest, cnk_tier *tier, uint64_t group, 
     return rc;
 }
 
-void cnk_manifest_taken_back(cnk_manifest *m, uint64_t last_index_kept) {
+void cnk_replica_manifest_taken_back(cnk_manifest *m, uint64_t last_index_kept) {
     if (m == NULL) return;
     const size_t before = m->count;
     while (m->order_count > 0 && m->orders[m->order_count - 1].entry > last_index_kept)
@@ -294,7 +294,7 @@ static int read_row(bool pages, cnk_reader *in, cnk_segment *ret_row) {
     return pages ? cnk_page_row_read(in, ret_row) : cnk_segment_read(in, ret_row);
 }
 
-int cnk_manifest_snapshot(const cnk_manifest *m, cnk_writer *out) {
+int cnk_replica_manifest_snapshot(const cnk_manifest *m, cnk_writer *out) {
     uint32_t count = 0;
     while (m && count < m->count && m->segments[count].entry == 0) count++;
     if (m == NULL || m->end_index == 0) return out->error;
@@ -319,12 +319,12 @@ int cnk_manifest_snapshot(const cnk_manifest *m, cnk_writer *out) {
     return out->error;
 }
 
-bool cnk_manifest_is(const uint8_t *state, size_t len) { return len > 4 && cnk_load_le32(state) == MAGIC; }
+bool cnk_replica_manifest_is(const uint8_t *state, size_t len) { return len > 4 && cnk_load_le32(state) == MAGIC; }
 
-int cnk_manifest_last(const uint8_t *state, size_t len, cnk_segment *ret_segment) {
+int cnk_replica_manifest_last(const uint8_t *state, size_t len, cnk_segment *ret_segment) {
     cnk_segment_name name;
     cnk_reader in = cnk_reader_of(state, len);
-    if (!cnk_manifest_is(state, len)) return CHRONIK_ENOTFOUND;
+    if (!cnk_replica_manifest_is(state, len)) return CHRONIK_ENOTFOUND;
     (void)cnk_read_bytes(&in, 5);
     read_name(&in, &name);
     (void)cnk_read_bytes(&in, 16);
@@ -349,13 +349,14 @@ static int restore_dropped(cnk_manifest *m, bool pages, cnk_reader *in) {
     return rc;
 }
 
-int cnk_manifest_restore(cnk_manifest **manifest, cnk_tier *tier, uint64_t group, const uint8_t *state, size_t len) {
+int cnk_replica_manifest_restore(cnk_manifest **manifest, cnk_tier *tier, uint64_t group, const uint8_t *state,
+                                 size_t len) {
     cnk_reader in = cnk_reader_of(state, len);
     (void)cnk_read_le32(&in);
     const uint8_t version = cnk_read_u8(&in);
     const bool pages = version == VERSION_PAGES;
     if (version != VERSION && !pages) return CHRONIK_EUNSUPPORTED;
-    cnk_manifest_free(*manifest);
+    cnk_replica_manifest_free(*manifest);
     *manifest = NULL;
     int rc = make(manifest, tier, group);
     if (rc != 0) return rc;
@@ -399,7 +400,7 @@ static int propose(cnk_manifest *m, cnk_replica *replica, cnk_writer *w) {
     if (rc == 0) rc = cnk_replica_propose_command(replica, w->data, w->len, &index);
     cnk_writer_free(w);
     if (rc != 0) {
-        cnk_manifest_taken_back(m, UNPROPOSED - 1);
+        cnk_replica_manifest_taken_back(m, UNPROPOSED - 1);
         return rc;
     }
     if (m->order_count > orders) m->orders[orders].entry = index;
@@ -407,8 +408,8 @@ static int propose(cnk_manifest *m, cnk_replica *replica, cnk_writer *w) {
     return 0;
 }
 
-int cnk_manifest_record(cnk_manifest **manifest, cnk_tier *tier, cnk_replica *replica, const cnk_segment_name *name,
-                        const cnk_segment *segment) {
+int cnk_replica_manifest_record(cnk_manifest **manifest, cnk_tier *tier, cnk_replica *replica,
+                                const cnk_segment_name *name, const cnk_segment *segment) {
     cnk_writer w;
     const int rc = make(manifest, tier, cnk_replica_stream_id(replica));
     if (rc != 0) return rc;
@@ -418,7 +419,7 @@ int cnk_manifest_record(cnk_manifest **manifest, cnk_tier *tier, cnk_replica *re
     return propose(*manifest, replica, &w);
 }
 
-int cnk_manifest_drop(cnk_manifest *m, cnk_replica *replica, uint64_t first_index, int64_t now_ms) {
+int cnk_replica_manifest_drop(cnk_manifest *m, cnk_replica *replica, uint64_t first_index, int64_t now_ms) {
     cnk_writer w;
     head(&w, DROP);
     cnk_write_le64(&w, first_index);
@@ -426,21 +427,22 @@ int cnk_manifest_drop(cnk_manifest *m, cnk_replica *replica, uint64_t first_inde
     return propose(m, replica, &w);
 }
 
-int cnk_manifest_forget(cnk_manifest *m, cnk_replica *replica, uint64_t first_index) {
+int cnk_replica_manifest_forget(cnk_manifest *m, cnk_replica *replica, uint64_t first_index) {
     cnk_writer w;
     head(&w, FORGET);
     cnk_write_le64(&w, first_index);
     return propose(m, replica, &w);
 }
 
-int cnk_manifest_fold(cnk_manifest *m, cnk_replica *replica, const cnk_segment *page) {
+int cnk_replica_manifest_fold(cnk_manifest *m, cnk_replica *replica, const cnk_segment *page) {
     cnk_writer w;
     head(&w, FOLD);
     cnk_page_row_write(page, &w);
     return propose(m, replica, &w);
 }
 
-int cnk_manifest_unfold(cnk_manifest *m, cnk_replica *replica, const cnk_segment *page, const cnk_segment *segments) {
+int cnk_replica_manifest_unfold(cnk_manifest *m, cnk_replica *replica, const cnk_segment *page,
+                                const cnk_segment *segments) {
     cnk_writer w;
     head(&w, UNFOLD);
     cnk_page_row_write(page, &w);

@@ -39,36 +39,37 @@ typedef struct cnk_manifest {
 } cnk_manifest;
 
 /* The machine's part of the group's events (replica/replica.h). *manifest may be NULL, and is made when there is something in it. */
-int cnk_manifest_received(cnk_manifest **manifest, cnk_tier *tier, uint64_t group, uint64_t index,
-                          const uint8_t *command, size_t len);
-int cnk_manifest_apply(cnk_manifest **manifest, cnk_tier *tier, uint64_t group, uint64_t index, const uint8_t *command,
-                       size_t len);
-void cnk_manifest_taken_back(cnk_manifest *manifest, uint64_t last_index_kept);
-int cnk_manifest_snapshot(const cnk_manifest *manifest, cnk_writer *out);
-bool cnk_manifest_is(const uint8_t *state, size_t len); /* such a snapshot */
+int cnk_replica_manifest_received(cnk_manifest **manifest, cnk_tier *tier, uint64_t group, uint64_t index,
+                                  const uint8_t *command, size_t len);
+int cnk_replica_manifest_apply(cnk_manifest **manifest, cnk_tier *tier, uint64_t group, uint64_t index,
+                               const uint8_t *command, size_t len);
+void cnk_replica_manifest_taken_back(cnk_manifest *manifest, uint64_t last_index_kept);
+int cnk_replica_manifest_snapshot(const cnk_manifest *manifest, cnk_writer *out);
+bool cnk_replica_manifest_is(const uint8_t *state, size_t len); /* such a snapshot */
 /* The last segment of a snapshot: ENOTFOUND: it has none; ECORRUPT. */
-int cnk_manifest_last(const uint8_t *state, size_t len, cnk_segment *ret_segment);
-int cnk_manifest_restore(cnk_manifest **manifest, cnk_tier *tier, uint64_t group, const uint8_t *state, size_t len);
-void cnk_manifest_free(cnk_manifest *manifest); /* NULL-safe; the tier forgets the segments */
+int cnk_replica_manifest_last(const uint8_t *state, size_t len, cnk_segment *ret_segment);
+int cnk_replica_manifest_restore(cnk_manifest **manifest, cnk_tier *tier, uint64_t group, const uint8_t *state,
+                                 size_t len);
+void cnk_replica_manifest_free(cnk_manifest *manifest); /* NULL-safe; the tier forgets the segments */
 
 /* The leader's: each proposes a command. What cnk_replica_propose_command says, or ENOMEM. */
-int cnk_manifest_record(cnk_manifest **manifest, cnk_tier *tier, cnk_replica *replica, const cnk_segment_name *name,
-                        const cnk_segment *segment);
+int cnk_replica_manifest_record(cnk_manifest **manifest, cnk_tier *tier, cnk_replica *replica,
+                                const cnk_segment_name *name, const cnk_segment *segment);
 /* Segments that end before the index have no record that is wanted; */
-int cnk_manifest_drop(cnk_manifest *manifest, cnk_replica *replica, uint64_t first_index, int64_t now_ms);
-int cnk_manifest_forget(cnk_manifest *manifest, cnk_replica *replica,
-                        uint64_t first_index); /* and their objects are deleted */
+int cnk_replica_manifest_drop(cnk_manifest *manifest, cnk_replica *replica, uint64_t first_index, int64_t now_ms);
+int cnk_replica_manifest_forget(cnk_manifest *manifest, cnk_replica *replica,
+                                uint64_t first_index); /* and their objects are deleted */
 
 /* A page that the store has takes the place of its segments. */
-int cnk_manifest_fold(cnk_manifest *manifest, cnk_replica *replica, const cnk_segment *page);
+int cnk_replica_manifest_fold(cnk_manifest *manifest, cnk_replica *replica, const cnk_segment *page);
 /* The first row is a page. These are its segments, which take its place. */
-int cnk_manifest_unfold(cnk_manifest *manifest, cnk_replica *replica, const cnk_segment *page,
-                        const cnk_segment *segments);
+int cnk_replica_manifest_unfold(cnk_manifest *manifest, cnk_replica *replica, const cnk_segment *page,
+                                const cnk_segment *segments);
 
 /* How many rows make the next page, of `size` at most, and which is the first of them. 0: no page is due. NULL-safe. */
-uint32_t cnk_manifest_foldable(const cnk_manifest *manifest, uint32_t size, size_t *ret_first);
+uint32_t cnk_replica_manifest_foldable(const cnk_manifest *manifest, uint32_t size, size_t *ret_first);
 /* The entry from which on nothing has been recorded. */
-uint64_t cnk_manifest_next(const cnk_manifest *manifest); /* NULL: 1 */
-bool cnk_manifest_busy(const cnk_manifest *manifest);     /* something is not committed yet */
+uint64_t cnk_replica_manifest_next(const cnk_manifest *manifest); /* NULL: 1 */
+bool cnk_replica_manifest_busy(const cnk_manifest *manifest);     /* something is not committed yet */
 
 #endif

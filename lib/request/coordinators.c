@@ -1,6 +1,6 @@
 /* Calls to coordinators, and the services that a coordinator needs from its partition.
  *
- *   caller's shard: cnk_coordinator_ask ──call──► owner of the partition: cnk_coord_call_start … done
+ *   caller's shard: cnk_request_coordinator_ask ──call──► owner of the partition: cnk_coord_call_start … done
  *        ▲                                           │
  *        └──────────────── the answer ◄──────────────┘
  *
@@ -58,7 +58,8 @@ static void run_fetched(chronik_post *post);
 
 /* ---- the caller's shard ----------------------------------------------------------------------------------------- */
 
-bool cnk_coordinator_find(cnk_shard *home, const char *topic_name, int32_t partition, cnk_coordinator_trip *trip) {
+bool cnk_request_coordinator_find(cnk_shard *home, const char *topic_name, int32_t partition,
+                                  cnk_coordinator_trip *trip) {
     const cnk_meta_topic *topic = cnk_meta_topic_by_name(home->image, topic_name, strlen(topic_name));
     cnk_coord_call *call = trip->call;
     trip->home = home;
@@ -75,13 +76,13 @@ bool cnk_coordinator_find(cnk_shard *home, const char *topic_name, int32_t parti
     return true;
 }
 
-void cnk_coordinator_ask(cnk_coordinator_trip *trip) {
+void cnk_request_coordinator_ask(cnk_coordinator_trip *trip) {
     trip->post.run = run_at_owner;
     cnk_list_push_back(&trip->home->coordinators.calls, &trip->node); /* bounded: one request for each connection */
     send(trip->home, cnk_shard_owner(trip->home->broker, trip->stream), &trip->post);
 }
 
-void cnk_coordinator_cancel(cnk_coordinator_trip *trip) {
+void cnk_request_coordinator_cancel(cnk_coordinator_trip *trip) {
     if (trip->back || trip->canceling || !cnk_list_linked(&trip->node)) return;
     trip->canceling = true;
     trip->cancel_post.run = run_cancel;
@@ -128,7 +129,7 @@ static void run_at_owner(chronik_post *post) {
         cnk_coord_call_start(c->coord, trip->call);
 }
 
-void cnk_coordinator_go_on(cnk_coordinator_trip *trip, int code) {
+void cnk_request_coordinator_go_on(cnk_coordinator_trip *trip, int code) {
     const cnk_partition *p = cnk_shard_partition(cnk_shard_owner(trip->home->broker, trip->stream), trip->stream);
     const cnk_coordinator *c = p ? p->coordinator : NULL;
     if (code == CHRONIK_ENOTLEADER) code = CHRONIK_ENOTCOORDINATOR; /* whoever leads the partition has its groups */
@@ -155,7 +156,7 @@ static void run_cancel(chronik_post *post) {
 
 /* ---- a partition's coordinator ---------------------------------------------------------------------------------- */
 
-int cnk_coordinator_new(cnk_partition *p, const cnk_meta_topic *topic) {
+int cnk_request_coordinator_new(cnk_partition *p, const cnk_meta_topic *topic) {
     const cnk_coord_machine *machine =
         topic->internal ? cnk_coord_machine_of((cnk_text){topic->name, topic->name_len}) : NULL;
     if (machine == NULL) return 0;
@@ -170,7 +171,7 @@ int cnk_coordinator_new(cnk_partition *p, const cnk_meta_topic *topic) {
     return 0;
 }
 
-int cnk_coordinator_begin(cnk_partition *p) {
+int cnk_request_coordinator_begin(cnk_partition *p) {
     cnk_coordinator *c = p->coordinator;
     if (c && strcmp(cnk_coord_machine_topic(c->machine), CNK_COORD_GROUPS_TOPIC) == 0)
         cnk_wal_stream_prioritize(cnk_replica_stream(p->replica));
@@ -184,7 +185,7 @@ int cnk_coordinator_begin(cnk_partition *p) {
     return 0;
 }
 
-void cnk_coordinator_free(cnk_partition *p) {
+void cnk_request_coordinator_free(cnk_partition *p) {
     cnk_coordinator *c = p->coordinator;
     if (c == NULL) return;
     p->coordinator = NULL;
@@ -200,35 +201,37 @@ void cnk_coordinator_free(cnk_partition *p) {
         cnk_free(c);
 }
 
-const cnk_coord *cnk_coordinator_of(const cnk_partition *p) { return p->coordinator ? p->coordinator->coord : NULL; }
+const cnk_coord *cnk_request_coordinator_of(const cnk_partition *p) {
+    return p->coordinator ? p->coordinator->coord : NULL;
+}
 
-void cnk_coordinator_lead(cnk_partition *p) {
+void cnk_request_coordinator_lead(cnk_partition *p) {
     if (p->coordinator && p->coordinator->coord) cnk_coord_lead(p->coordinator->coord);
 }
 
-void cnk_coordinator_resign(cnk_partition *p) {
+void cnk_request_coordinator_resign(cnk_partition *p) {
     if (p->coordinator && p->coordinator->coord) cnk_coord_resign(p->coordinator->coord);
 }
 
-void cnk_coordinator_committed(cnk_partition *p, uint64_t commit_index) {
+void cnk_request_coordinator_committed(cnk_partition *p, uint64_t commit_index) {
     if (p->coordinator && p->coordinator->coord) cnk_coord_committed(p->coordinator->coord, commit_index);
 }
 
-int cnk_coordinator_marker(cnk_partition *p, const cnk_marker *marker, cnk_replica_place *ret_place) {
+int cnk_request_coordinator_marker(cnk_partition *p, const cnk_marker *marker, cnk_replica_place *ret_place) {
     return p->coordinator->coord ? cnk_coord_marker(p->coordinator->coord, marker, ret_place) : CHRONIK_EAGAIN;
 }
 
-void cnk_coordinators_stop(cnk_shard *shard) {
+void cnk_request_coordinators_stop(cnk_shard *shard) {
     CNK_LIST_EACH (node, &shard->coordinators.begun)
         cnk_coord_resign(CNK_CONTAINER(node, cnk_coordinator, node)->coord);
 }
 
-void cnk_coordinators_writable(cnk_shard *shard) {
+void cnk_request_coordinators_writable(cnk_shard *shard) {
     CNK_LIST_EACH (node, &shard->coordinators.begun)
         cnk_coord_writable(CNK_CONTAINER(node, cnk_coordinator, node)->coord);
 }
 
-void cnk_coordinators_topic_removed(cnk_shard *shard, const cnk_meta_topic *topic) {
+void cnk_request_coordinators_topic_removed(cnk_shard *shard, const cnk_meta_topic *topic) {
     cnk_text name = {topic->name, topic->name_len};
     if (shard->stopping || shard->fenced) return;
     CNK_LIST_EACH (node, &shard->coordinators.begun)
@@ -248,7 +251,7 @@ static void snapshot_note(cnk_coordinator *c) {
 
 /* One of the last two checkpoints is loaded, or one that is being written. The one that was begun when there were two fewer, and
  * all after it, are those, or as old. */
-int64_t cnk_coordinator_tombstones_end(const cnk_partition *p) {
+int64_t cnk_request_coordinator_tombstones_end(const cnk_partition *p) {
     const cnk_coordinator *c = p->coordinator;
     cnk_wal_stats wal;
     int64_t end = 0;
@@ -261,7 +264,7 @@ int64_t cnk_coordinator_tombstones_end(const cnk_partition *p) {
     return end;
 }
 
-int cnk_coordinator_snapshot(void *partition, cnk_writer *out) {
+int cnk_request_coordinator_snapshot(void *partition, cnk_writer *out) {
     cnk_coordinator *c = ((const cnk_partition *)partition)->coordinator;
     if (c && c->coord) {
         snapshot_note(c);
@@ -271,7 +274,7 @@ int cnk_coordinator_snapshot(void *partition, cnk_writer *out) {
     return out->error;
 }
 
-int cnk_coordinator_restore(void *partition, const uint8_t *state, size_t len, uint64_t applied_index) {
+int cnk_request_coordinator_restore(void *partition, const uint8_t *state, size_t len, uint64_t applied_index) {
     cnk_coordinator *c = ((const cnk_partition *)partition)->coordinator;
     (void)applied_index;
     if (c == NULL) return 0;
@@ -316,12 +319,12 @@ static void on_notice(void *arg, int code, const char *text) {
 static int on_mark(void *arg, const cnk_marker *marker, const cnk_txn_partition *partitions, size_t count,
                    void (*done)(void *arg, int code), void *done_arg, cnk_coord_marks **ret_marks) {
     cnk_shard *shard = ((const cnk_coordinator *)arg)->shard;
-    return cnk_markers_send(shard, marker, partitions, count, done, done_arg, ret_marks);
+    return cnk_request_markers_send(shard, marker, partitions, count, done, done_arg, ret_marks);
 }
 
 static void on_unmark(void *arg, cnk_coord_marks *marks) {
     (void)arg;
-    cnk_markers_forget(marks);
+    cnk_request_markers_forget(marks);
 }
 
 static void on_fetched(cnk_fetch *op) { run_fetched(&((cnk_coordinator *)op->arg)->read.post); }

@@ -33,7 +33,7 @@ int cnk_broker_delete_records(cnk_shard *shard, cnk_delete_records *op) {
         part->op = op;
         part->low_watermark = -1;
         cnk_list_init(&part->node);
-        part->error = cnk_route_find(shard, op->context, CNK_RIGHT_DELETE, &part->route, &topic);
+        part->error = cnk_shard_route_find(shard, op->context, CNK_RIGHT_DELETE, &part->route, &topic);
         if (part->error == 0 && !topic->settings.delete_) part->error = CHRONIK_EPOLICY;
         if (part->error != 0) continue;
         op->head.open++;
@@ -65,7 +65,7 @@ static void run_at_owner(chronik_post *post) {
     cnk_delete_records_part *part = CNK_CONTAINER(post, cnk_delete_records_part, post);
     cnk_shard *shard = part->route.owner;
     cnk_partition *p;
-    int error = cnk_route_partition(shard, part->route.stream, &p);
+    int error = cnk_shard_route_partition(shard, part->route.stream, &p);
     if (error == 0 && shard->fenced) error = CHRONIK_ESTORAGE;
     if (error == 0 && cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) error = CHRONIK_ENOTLEADER;
     if (error == 0) error = cut(shard, p, part);
@@ -77,7 +77,7 @@ static void run_at_owner(chronik_post *post) {
 static int cut(cnk_shard *shard, cnk_partition *p, cnk_delete_records_part *part) {
     const cnk_log *log = cnk_replica_log(p->replica);
     if (part->offset == CNK_DELETE_TO_HIGH_WATERMARK) part->offset = cnk_log_high_watermark(log);
-    if (shard->broker->nodes && !cnk_feature_ready(shard, CNK_FEATURE_TRIM))
+    if (shard->broker->nodes && !cnk_shard_feature_ready(shard, CNK_FEATURE_TRIM))
         return CHRONIK_ENOTLEADER; /* clients try again */
     int rc;
     if (shard->image->features[CNK_FEATURE_TRIM] > 0 && part->offset > cnk_log_start(log)) {
@@ -87,7 +87,7 @@ static int cut(cnk_shard *shard, cnk_partition *p, cnk_delete_records_part *part
         rc = cnk_replica_trim(p->replica, part->offset, &part->rows);
         if (rc == 0) is_cut(shard, p, part);
     }
-    return cnk_route_error(rc);
+    return cnk_shard_route_error(rc);
 }
 
 /* The start has moved, by the last of the port's rows. */
@@ -110,7 +110,7 @@ void cnk_delete_records_committed(cnk_partition *p, uint64_t commit_index) {
         if (rc == 0)
             is_cut(p->shard, p, part);
         else
-            answer(p->shard, part, cnk_route_error(rc));
+            answer(p->shard, part, cnk_shard_route_error(rc));
     }
 }
 

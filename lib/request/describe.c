@@ -21,8 +21,8 @@ int cnk_broker_describe(cnk_shard *shard, cnk_describe *op) {
         part->bytes = 0;
         part->producers = NULL;
         part->producer_count = 0;
-        part->error = cnk_route_find(shard, op->context, op->producers ? CNK_RIGHT_READ : CNK_RIGHT_DESCRIBE,
-                                     &part->route, &topic);
+        part->error = cnk_shard_route_find(shard, op->context, op->producers ? CNK_RIGHT_READ : CNK_RIGHT_DESCRIBE,
+                                           &part->route, &topic);
         if (part->error != 0) continue;
         op->head.open++;
         part->post.run = run_at_owner;
@@ -59,7 +59,7 @@ void cnk_broker_quorum(cnk_shard *shard, cnk_quorum *ret_quorum) {
 static void run_at_owner(chronik_post *post) {
     cnk_describe_part *part = CNK_CONTAINER(post, cnk_describe_part, post);
     cnk_partition *p;
-    part->error = cnk_route_partition(part->route.owner, part->route.stream, &p);
+    part->error = cnk_shard_route_partition(part->route.owner, part->route.stream, &p);
     if (part->error == 0) {
         const cnk_log *log = cnk_replica_log(p->replica);
         part->bytes = cnk_log_bytes(log);

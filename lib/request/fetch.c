@@ -225,7 +225,7 @@ static int assign(cnk_fetch_state *state) {
         part->bytes = 0;
         part->put_off = false;
         part->sub = NO_SUBFETCH;
-        part->error = cnk_route_find(state->home, op->context, CNK_RIGHT_READ, &part->route, &topic);
+        part->error = cnk_shard_route_find(state->home, op->context, CNK_RIGHT_READ, &part->route, &topic);
         if (part->error == 0 && op->no_zstd && topic->settings.codec == CNK_CODEC_ZSTD)
             part->error = CHRONIK_EUNSUPPORTEDCODEC;
         if (part->error != 0) {
@@ -423,7 +423,7 @@ static void share_return(cnk_fetch_state *state) {
 /* Cuts, and begins to read what is cold of that. False: waits for room. */
 static bool cold_begin(cnk_fetch_state *state) {
     cnk_shard *shard = state->home;
-    bool cold = cnk_fetch_cut(state);
+    bool cold = cnk_request_fetch_cut(state);
     uint64_t conversion = conversion_room(state);
     if (!cold && conversion == 0) return true;
     if (has_its_share(state) || !cnk_cold_room(shard, conversion + cold_ask(state))) {

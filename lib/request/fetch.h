@@ -36,7 +36,7 @@ typedef struct cnk_fetch_want {
     /* asked */
     uint32_t bytes_max;
     int32_t leader_epoch;
-    uint32_t doubt; /* the owner's: cnk_route_doubtful */
+    uint32_t doubt; /* the owner's: cnk_shard_route_doubtful */
     /* answered by the owner */
     int error;
     int64_t high_watermark, last_stable, log_start;
@@ -103,7 +103,7 @@ struct cnk_fetch_state {
 #define NO_SUBFETCH UINT32_MAX /* of a part that is answered without its owner */
 
 /* fetch_cut.c */
-bool cnk_fetch_cut(cnk_fetch_state *state); /* true: some of it must be read from files */
+bool cnk_request_fetch_cut(cnk_fetch_state *state); /* true: some of it must be read from files */
 /* fetch_convert.c */
 bool cnk_fetch_convert_begin(
     cnk_fetch_state *state); /* false: there is nothing to convert; else cnk_fetch_converted comes */

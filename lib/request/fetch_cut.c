@@ -44,7 +44,7 @@ static uint64_t cut_part(cnk_fetch_state *state, cnk_fetch_part *part, uint64_t 
 /* In the order of the request, from `first` on; the first partition that has data is served whatever its size; for old clients,
  * whose limits are exact, fetch_convert.c cuts its batch. Cold data in one answer is capped, so that read buffers are reused; but
  * old clients could be left without a batch for ever. True: some of it is cold. */
-bool cnk_fetch_cut(cnk_fetch_state *state) {
+bool cnk_request_fetch_cut(cnk_fetch_state *state) {
     cnk_fetch *op = state->op;
     uint64_t left = op->bytes_max;
     uint32_t cold_left = op->exact_max ? UINT32_MAX : state->home->broker->options.fetch_cold_answer_max;

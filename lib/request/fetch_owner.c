@@ -136,14 +136,14 @@ static int list_aborted(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log *log) 
 
 static int check_want(const cnk_subfetch *g, cnk_fetch_want *w, cnk_partition **ret_partition) {
     const cnk_shard *shard = g->owner;
-    int rc = cnk_route_partition(shard, w->read.stream, ret_partition);
+    int rc = cnk_shard_route_partition(shard, w->read.stream, ret_partition);
     if (rc == 0 && shard->stopping) rc = CHRONIK_ESHUTDOWN;
-    if (rc == 0 && !g->any_replica) rc = cnk_route_leads(*ret_partition, w->leader_epoch, &w->leader);
+    if (rc == 0 && !g->any_replica) rc = cnk_shard_route_leads(*ret_partition, w->leader_epoch, &w->leader);
     if (rc != 0) return rc;
     const cnk_log *log = cnk_replica_log((*ret_partition)->replica);
     if (w->read.offset < cnk_log_start(log)) return CHRONIK_EOFFSETRANGE;
     if (w->read.offset <= cnk_log_end(log)) return 0; /* R7: between the watermark and the end is fine */
-    return !g->any_replica && cnk_route_doubtful(*ret_partition, &w->doubt) ? 0 : CHRONIK_EOFFSETRANGE;
+    return !g->any_replica && cnk_shard_route_doubtful(*ret_partition, &w->doubt) ? 0 : CHRONIK_EOFFSETRANGE;
 }
 
 /* Small answers that nobody reads hold little, but much of the WAL's memory with it, and that is capped too. The last part of

@@ -187,7 +187,7 @@ static void done(cnk_group_call *op) {
     cnk_free(f);
 }
 
-int cnk_group_asked(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
+int cnk_request_group_serve(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     const int kind = cnk_read_u8(&r);
     const int32_t partition = (int32_t)cnk_read_le32(&r);
     const cnk_text group = cnk_read_text(&r);

@@ -5,6 +5,6 @@
 #include "shard/peers.h"
 
 /* Another node's request, which broker/remote.c passes on. */
-int cnk_group_asked(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
+int cnk_request_group_serve(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
 
 #endif

@@ -29,9 +29,9 @@ int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
     op->trip.outdated = outdated;
     op->trip.over = over;
     op->trip.first = op->claim.transactional_id.p ? claim : NULL;
-    if (!cnk_coordinator_find(shard, CNK_COORD_GROUPS_TOPIC, op->partition, &op->trip)) return CNK_DONE;
+    if (!cnk_request_coordinator_find(shard, CNK_COORD_GROUPS_TOPIC, op->partition, &op->trip)) return CNK_DONE;
     if (head->kind == CNK_GROUP_OFFSET_FETCH && !op->call.all_topics) ids_fill(shard, &op->call);
-    cnk_coordinator_ask(&op->trip);
+    cnk_request_coordinator_ask(&op->trip);
     return CNK_PENDING;
 }
 
@@ -40,18 +40,18 @@ static void claimed(cnk_claimant *claimant, int code) {
     if (code == CNK_CLAIM_ANEW)
         claim(cnk_shard_partition(cnk_shard_owner(trip->home->broker, trip->stream), trip->stream), trip);
     else
-        cnk_coordinator_go_on(trip, code);
+        cnk_request_coordinator_go_on(trip, code);
 }
 
 static void claim(cnk_partition *p, cnk_coordinator_trip *trip) {
     cnk_group_call *op = CNK_CONTAINER(trip, cnk_group_call, trip);
     op->claimant.run = claimed;
-    if (cnk_claim_joins(p, op->claim.producer_id, op->claim.producer_epoch, &op->claimant)) return;
-    const int rc = cnk_claim_begin(p, &op->claim, &op->claimant);
+    if (cnk_request_verify_joins(p, op->claim.producer_id, op->claim.producer_epoch, &op->claimant)) return;
+    const int rc = cnk_request_verify_begin(p, &op->claim, &op->claimant);
     if (rc != 0) claimed(&op->claimant, rc);
 }
 
-void cnk_broker_group_cancel(cnk_group_call *op) { cnk_coordinator_cancel(&op->trip); }
+void cnk_broker_group_cancel(cnk_group_call *op) { cnk_request_coordinator_cancel(&op->trip); }
 
 void cnk_broker_group_end(cnk_group_call *op) { cnk_arena_free(&op->call.head.arena); }
 

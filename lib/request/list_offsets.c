@@ -70,7 +70,7 @@ int cnk_broker_list_offsets(cnk_shard *shard, cnk_list_offsets *op) {
         part->offset = part->record_timestamp = -1;
         part->offset_epoch = -1;
         cnk_list_init(&part->node);
-        part->error = cnk_route_find(shard, op->context, CNK_RIGHT_DESCRIBE, &part->route, &topic);
+        part->error = cnk_shard_route_find(shard, op->context, CNK_RIGHT_DESCRIBE, &part->route, &topic);
         if (part->error != 0) continue;
         op->head.open++;
         part->post.run = run_at_owner;
@@ -104,15 +104,15 @@ static void answer(cnk_shard *owner, cnk_list_offsets_part *part, int error) {
 static bool is_doubtful(cnk_partition *p, cnk_list_offsets_part *part) {
     return part->op->current && !part->op->any_replica && part->timestamp != CNK_OFFSET_EARLIEST &&
            cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER && !BROKER_BUG(ENDS_UNASKED) &&
-           cnk_route_doubtful(p, &part->doubt);
+           cnk_shard_route_doubtful(p, &part->doubt);
 }
 
 static void run_at_owner(chronik_post *post) {
     cnk_list_offsets_part *part = CNK_CONTAINER(post, cnk_list_offsets_part, post);
     cnk_shard *shard = part->route.owner;
     cnk_partition *p;
-    int error = cnk_route_partition(shard, part->route.stream, &p);
-    if (error == 0 && !part->op->any_replica) error = cnk_route_leads(p, part->leader_epoch, &part->route.leader);
+    int error = cnk_shard_route_partition(shard, part->route.stream, &p);
+    if (error == 0 && !part->op->any_replica) error = cnk_shard_route_leads(p, part->leader_epoch, &part->route.leader);
     if (error != 0)
         answer(shard, part, error);
     else if (!is_doubtful(p, part))
@@ -141,7 +141,7 @@ static void serve(cnk_shard *shard, cnk_partition *p, cnk_list_offsets_part *par
             serve_end(p, part, committed ? cnk_log_last_stable(log) : cnk_log_high_watermark(log));
         return;
     case CNK_OFFSET_EARLIEST: serve_end(p, part, cnk_log_start(log)); return;
-    case CNK_OFFSET_EARLIEST_LOCAL: serve_end(p, part, cnk_archive_local_start(p)); return;
+    case CNK_OFFSET_EARLIEST_LOCAL: serve_end(p, part, cnk_shard_tiered_local_start(p)); return;
     case CNK_OFFSET_BOUNDS:
         part->start = cnk_log_start(log);
         part->record_timestamp = cnk_log_max_timestamp(log, &(int64_t){0});
@@ -151,8 +151,8 @@ static void serve(cnk_shard *shard, cnk_partition *p, cnk_list_offsets_part *par
         cnk_log_epoch_end(log, part->asked_epoch, &part->offset_epoch, &part->offset);
         answer(shard, part, 0);
         return;
-    case CNK_OFFSET_LATEST_TIERED: serve_stored(p, part, cnk_archive_stored_end(p), -1); return;
-    case CNK_OFFSET_EARLIEST_PENDING_UPLOAD: serve_stored(p, part, cnk_archive_stored_end(p), 0); return;
+    case CNK_OFFSET_LATEST_TIERED: serve_stored(p, part, cnk_shard_tiered_stored_end(p), -1); return;
+    case CNK_OFFSET_EARLIEST_PENDING_UPLOAD: serve_stored(p, part, cnk_shard_tiered_stored_end(p), 0); return;
     default:
         if (shard->lookups.running >= CNK_TIMESTAMP_JOBS_MAX)
             cnk_list_push_back(&shard->lookups.waiting, &part->node);

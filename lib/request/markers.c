@@ -35,7 +35,7 @@ typedef struct mark {
     int code;
     cnk_text topic; /* where another node may lead it; else p is NULL */
     int32_t partition;
-    uint64_t missing; /* since when the metadata lacks it, for cnk_nodes_current */
+    uint64_t missing; /* since when the metadata lacks it, for cnk_shard_metadata_current */
     cnk_cluster_call call;
 } mark;
 
@@ -81,8 +81,8 @@ static void end_if_all(cnk_coord_marks *all) {
 
 static void run_none(chronik_post *post) { end_if_all(CNK_CONTAINER(post, cnk_coord_marks, post)); }
 
-int cnk_markers_send(cnk_shard *shard, const cnk_marker *marker, const cnk_txn_partition *partitions, size_t count,
-                     void (*done)(void *arg, int code), void *arg, cnk_coord_marks **ret_marks) {
+int cnk_request_markers_send(cnk_shard *shard, const cnk_marker *marker, const cnk_txn_partition *partitions,
+                             size_t count, void (*done)(void *arg, int code), void *arg, cnk_coord_marks **ret_marks) {
     const bool cluster = shard->broker->nodes != NULL;
     size_t name_bytes = 0;
     for (size_t i = 0; i < count && cluster; i++) name_bytes += partitions[i].topic.len;
@@ -114,8 +114,8 @@ int cnk_markers_send(cnk_shard *shard, const cnk_marker *marker, const cnk_txn_p
     return 0;
 }
 
-int cnk_marker_write_here(cnk_shard *shard, const cnk_marker *marker, uint64_t stream,
-                          void (*done)(void *arg, int code), void *arg) {
+int cnk_request_marker_write_here(cnk_shard *shard, const cnk_marker *marker, uint64_t stream,
+                                  void (*done)(void *arg, int code), void *arg) {
     const cnk_partition *p = cnk_shard_partition(shard, stream);
     if (p == NULL || p->replica == NULL || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER)
         return CHRONIK_ENOTLEADER;
@@ -129,7 +129,7 @@ int cnk_marker_write_here(cnk_shard *shard, const cnk_marker *marker, uint64_t s
     return 0;
 }
 
-void cnk_markers_forget(cnk_coord_marks *all) {
+void cnk_request_markers_forget(cnk_coord_marks *all) {
     all->done = NULL;
     all->codes = NULL;
 }
@@ -144,7 +144,7 @@ static void written(void *arg, int code) {
 int cnk_broker_write_marker(cnk_shard *shard, cnk_write_marker *op) {
     if (shard->stopping) return CHRONIK_ESHUTDOWN;
     for (size_t i = 0; i < op->count; i++) op->errors[i] = CHRONIK_EUNKNOWNTOPIC;
-    const int rc = cnk_markers_send(shard, &op->marker, op->partitions, op->count, written, op, &op->marks);
+    const int rc = cnk_request_markers_send(shard, &op->marker, op->partitions, op->count, written, op, &op->marks);
     if (rc != 0) return rc;
     op->marks->codes = op->errors;
     return CNK_PENDING;
@@ -152,7 +152,7 @@ int cnk_broker_write_marker(cnk_shard *shard, cnk_write_marker *op) {
 
 void cnk_broker_write_marker_cancel(cnk_write_marker *op) {
     if (op->marks == NULL) return;
-    cnk_markers_forget(op->marks);
+    cnk_request_markers_forget(op->marks);
     for (size_t i = 0; i < op->count; i++) op->errors[i] = CHRONIK_ECANCELED;
     written(op, 0);
 }
@@ -181,12 +181,12 @@ static void wait_for_commit(cnk_partition *p, mark *m) {
     cnk_list_push_front(before, &m->node);
 }
 
-int cnk_marker_propose(cnk_partition *p, const cnk_marker *marker, cnk_replica_place *place) {
+int cnk_request_marker_propose(cnk_partition *p, const cnk_marker *marker, cnk_replica_place *place) {
     if (!BROKER_BUG(CLAIM_STALE)) {
-        cnk_claims_void(p, marker->producer_id);
+        cnk_request_verify_void(p, marker->producer_id);
         cnk_produce_unclaim(p, marker->producer_id);
     }
-    if (p->coordinator) return cnk_coordinator_marker(p, marker, place);
+    if (p->coordinator) return cnk_request_coordinator_marker(p, marker, place);
     return cnk_replica_propose_marker(p->replica, marker, cnk_shard_wall_ms(p->shard), place);
 }
 
@@ -216,7 +216,7 @@ static void afar_written(cnk_cluster_call *call, int code, cnk_reader answer) {
 static bool send_afar(mark *m) {
     const cnk_meta_partition *found = find(m->owner, m->topic, m->partition);
     if (found == NULL) {
-        if (cnk_nodes_current(m->owner->broker, &m->missing))
+        if (cnk_shard_metadata_current(m->owner->broker, &m->missing))
             go_home(m, CHRONIK_EUNKNOWNTOPIC);
         else
             later(m);
@@ -230,7 +230,7 @@ static bool send_afar(mark *m) {
     m->call.done = afar_written;
     if (leader < 0 && BROKER_BUG(MARKER_DROPPED))
         go_home(m, CHRONIK_EUNKNOWNTOPIC);
-    else if (!cnk_ask_marker(m->owner, m->stream, &m->all->marker, leader, &m->call))
+    else if (!cnk_shard_rpc_marker(m->owner, m->stream, &m->all->marker, leader, &m->call))
         later(m);
     return true;
 }
@@ -264,7 +264,7 @@ static void write_marker(mark *m) {
         later(m);
         return;
     }
-    const int rc = cnk_marker_propose(p, &m->all->marker, &place);
+    const int rc = cnk_request_marker_propose(p, &m->all->marker, &place);
     m->index = place.index;
     if (rc == CHRONIK_EPRODUCEREPOCH &&
         cnk_log_in_transaction(cnk_replica_log(p->replica), m->all->marker.producer_id)) {
@@ -284,7 +284,7 @@ static void write_marker(mark *m) {
 
 static void run_at_owner(chronik_post *post) { write_marker(CNK_CONTAINER(post, mark, post)); }
 
-bool cnk_markers_retry(cnk_shard *shard) {
+bool cnk_request_markers_retry(cnk_shard *shard) {
     cnk_list due; /* each once, also those that go back */
     cnk_list_init(&due);
     while (!cnk_list_empty(&shard->markers.later)) cnk_list_push_back(&due, cnk_list_pop_front(&shard->markers.later));
@@ -292,7 +292,7 @@ bool cnk_markers_retry(cnk_shard *shard) {
     return !cnk_list_empty(&shard->markers.later);
 }
 
-void cnk_markers_committed(cnk_partition *p, uint64_t commit_index) {
+void cnk_request_markers_committed(cnk_partition *p, uint64_t commit_index) {
     while (!cnk_list_empty(&p->markers.waiting)) {
         mark *m = CNK_CONTAINER(p->markers.waiting.next, mark, node);
         if (m->index > commit_index) break;
@@ -300,7 +300,7 @@ void cnk_markers_committed(cnk_partition *p, uint64_t commit_index) {
     }
 }
 
-void cnk_markers_truncated(cnk_partition *p, uint64_t last_index_kept) {
+void cnk_request_markers_truncated(cnk_partition *p, uint64_t last_index_kept) {
     while (!cnk_list_empty(&p->markers.waiting)) {
         mark *m = CNK_CONTAINER(p->markers.waiting.prev, mark, node);
         if (m->index <= last_index_kept) break;
@@ -309,11 +309,11 @@ void cnk_markers_truncated(cnk_partition *p, uint64_t last_index_kept) {
     }
 }
 
-void cnk_markers_gone(cnk_partition *p, int code) {
+void cnk_request_markers_gone(cnk_partition *p, int code) {
     while (!cnk_list_empty(&p->markers.waiting)) go_home(CNK_CONTAINER(p->markers.waiting.next, mark, node), code);
 }
 
-void cnk_markers_stop(cnk_shard *shard) {
+void cnk_request_markers_stop(cnk_shard *shard) {
     while (!cnk_list_empty(&shard->markers.later))
         go_home(CNK_CONTAINER(shard->markers.later.next, mark, node), CHRONIK_ESHUTDOWN);
 }

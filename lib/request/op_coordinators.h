@@ -27,7 +27,7 @@ struct cnk_coordinator_trip {
     /* On the coordinator's shard: is the call refused for what its caller's shard has not heard yet? NULL: never. */
     bool (*outdated)(const cnk_shard *owner, const cnk_coordinator_trip *trip);
     void (*over)(cnk_coordinator_trip *trip); /* on the caller's shard */
-    /* On the coordinator's shard, before the call: cnk_coordinator_go_on follows, perhaps from inside. NULL: nothing is. */
+    /* On the coordinator's shard, before the call: cnk_request_coordinator_go_on follows, perhaps from inside. NULL: nothing is. */
     void (*first)(struct cnk_partition *p, cnk_coordinator_trip *trip);
     /* coordinators.c's */
     chronik_post post, cancel_post;

@@ -21,7 +21,7 @@ typedef struct cnk_produce_part {
     uint32_t fault_count;
     int64_t base_offset, log_append_time_ms, log_start_offset; /* -1: none */
     /* the broker's */
-    uint32_t doubt; /* cnk_route_doubtful */
+    uint32_t doubt; /* cnk_shard_route_doubtful */
     chronik_post post;
     cnk_list node;
     cnk_produce *op;

@@ -166,7 +166,7 @@ static int check_part(cnk_shard *shard, const cnk_produce *op, cnk_produce_part 
     const cnk_meta_topic *topic = NULL;
     part->route.owner = NULL;
     if (op->acks < -1 || op->acks > 1) return CHRONIK_EINVALIDACKS;
-    int rc = cnk_route_find(shard, op->context, CNK_RIGHT_WRITE, &part->route, &topic);
+    int rc = cnk_shard_route_find(shard, op->context, CNK_RIGHT_WRITE, &part->route, &topic);
     if (rc == 0) rc = validate(shard, op, topic, part);
     if (rc != 0) {
         part->route.owner = NULL; /* it goes nowhere */
@@ -316,12 +316,12 @@ static void run_at_owner(chronik_post *post) {
     cnk_produce_part *part = CNK_CONTAINER(post, cnk_produce_part, post);
     cnk_shard *shard = part->route.owner;
     cnk_partition *p;
-    const int rc = cnk_route_partition(shard, part->route.stream, &p);
+    const int rc = cnk_shard_route_partition(shard, part->route.stream, &p);
     if (rc != 0) {
         answer(shard, part, rc);
     } else if (shard->stopping) {
         answer(shard, part, CHRONIK_ESHUTDOWN);
-    } else if (part->op->acks == -1 && !cnk_in_sync_enough(p, part->min_insync)) {
+    } else if (part->op->acks == -1 && !cnk_shard_isr_enough(p, part->min_insync)) {
         refuse(p, part, CHRONIK_ENOTENOUGHREPLICAS);
     } else if (needs_conversion(part) || !cnk_list_empty(&p->produce.fifo)) {
         enqueue(p, part); /* T4: behind those who wait already */
@@ -392,7 +392,7 @@ static void claim(cnk_partition *p, cnk_produce_part *part) {
     part->claimant.run = on_claimed;
     part->step = STEP_CLAIMING;
     cnk_counter_add(&p->shard->stats.waiting_parts, 1);
-    const int rc = cnk_claim_begin(p, &what, &part->claimant);
+    const int rc = cnk_request_verify_begin(p, &what, &part->claimant);
     if (rc != 0) on_claimed(&part->claimant, rc);
 }
 
@@ -410,7 +410,7 @@ static int propose(cnk_partition *p, cnk_produce_part *part) {
     if (cnk_batch_transactional(&part->batch)) {
         part->claimant.run = on_claimed;
         if (!part->claimed &&
-            cnk_claim_joins(p, part->batch.producer_id, part->batch.producer_epoch, &part->claimant)) {
+            cnk_request_verify_joins(p, part->batch.producer_id, part->batch.producer_epoch, &part->claimant)) {
             cnk_list_remove(&part->node);
             part->step = STEP_CLAIMING;
             cnk_counter_add(&p->shard->stats.waiting_parts, 1);
@@ -423,7 +423,7 @@ static int propose(cnk_partition *p, cnk_produce_part *part) {
     if (rc == CHRONIK_EAGAIN) return rc;
     if (rc != 0 && !whole(part)) rc = CHRONIK_ECORRUPTMESSAGE;
     if (rc == CHRONIK_EOUTOFORDER) rc = cnk_log_refusal(cnk_replica_log(p->replica), &part->batch);
-    if ((rc == CHRONIK_EOUTOFORDER || rc == CHRONIK_EUNKNOWNPRODUCER) && cnk_route_doubtful(p, &part->doubt))
+    if ((rc == CHRONIK_EOUTOFORDER || rc == CHRONIK_EUNKNOWNPRODUCER) && cnk_shard_route_doubtful(p, &part->doubt))
         return CHRONIK_EAGAIN; /* another leader may have what is missing here */
     cnk_list_remove(&part->node);
     if (rc == CHRONIK_ECLAIM) {
@@ -466,8 +466,8 @@ static void remember_refused(cnk_partition *p, const cnk_produce_part *part, int
 }
 
 static void refuse(cnk_partition *p, cnk_produce_part *part, int rc) {
-    rc = cnk_route_error(rc);
-    if (rc == CHRONIK_ENOTLEADER) part->route.leader = cnk_route_leader(p);
+    rc = cnk_shard_route_error(rc);
+    if (rc == CHRONIK_ENOTLEADER) part->route.leader = cnk_shard_route_leader(p);
     if (retriable(rc)) remember_refused(p, part, rc);
     answer(p->shard, part, rc);
 }
@@ -515,7 +515,7 @@ static void wait_for_commit(cnk_partition *p, cnk_produce_part *part) {
 
 /* For a committed part: its answer, or EAGAIN while it waits for min.insync.replicas. A `certain` caller takes an error for "not stored". */
 static int replicated(const cnk_partition *p, const cnk_produce_part *part) {
-    const int rc = part->op->acks == -1 ? cnk_in_sync_reached(p, part->min_insync, part->index) : 0;
+    const int rc = part->op->acks == -1 ? cnk_shard_isr_reached(p, part->min_insync, part->index) : 0;
     if (part->op->certain && rc != CHRONIK_EAGAIN) return 0;
     return rc == CHRONIK_ENOTLEADER && is_local(part) ? CHRONIK_ETIMEDOUT : rc;
 }

@@ -76,7 +76,7 @@ int cnk_producer_block(cnk_broker *broker, cnk_wait *wait, int64_t *ret_from) {
     cnk_meta_command command;
     uint64_t index = 0;
     const int64_t next = cnk_meta_image_head(cnk_publisher_meta(pub))->next_producer_id;
-    const int64_t floor = cnk_copier_producer_floor(broker);
+    const int64_t floor = cnk_shard_producer_floor(broker);
     *ret_from = next > floor ? next : floor;
     cnk_meta_command_init(&command);
     cnk_meta_command_producer_block(&command, *ret_from + CNK_META_PRODUCER_BLOCK);
@@ -110,7 +110,7 @@ static void run_on_first(chronik_post *post) {
         }
         b->call.done = given;
         b->shard = shard;
-        if (cnk_ask_producer_ids(shard->broker, &b->call)) return;
+        if (cnk_shard_rpc_producer_ids(shard->broker, &b->call)) return;
         cnk_free(b);
     }
     const int rc = cnk_producer_block(shard->broker, &shard->producer_ids.wait, &shard->producer_ids.from);

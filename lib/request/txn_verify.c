@@ -4,7 +4,7 @@
  *                                                ▲ later batches of the producer wait behind it, in order
  *
  * A batch that is late must not begin a transaction that nobody ends: readers of committed records would wait for ever. So the answer counts
- * only if no marker of the producer has come meanwhile (cnk_claims_void); else it is asked for again. Between the answer and the append there is no
+ * only if no marker of the producer has come meanwhile (cnk_request_verify_void); else it is asked for again. Between the answer and the append there is no
  * gap: batches that then wait for room lose what they have claimed with the next marker, too.
  * The answer is about one epoch. Batches of another epoch only keep their place, and then ask for themselves.
  *
@@ -67,7 +67,7 @@ static void ask(claim *c) {
     c->stale = false;
     c->partition.error = 0;
     c->call.done = afar_answered;
-    if (cnk_ask_claim(c->shard, &c->op.call, &c->call)) return;
+    if (cnk_shard_rpc_verify(c->shard, &c->op.call, &c->call)) return;
     c->op.done = answered;
     const int rc = cnk_broker_txn(c->shard, &c->op);
     if (rc == CNK_PENDING) return;
@@ -82,14 +82,14 @@ static void answered(cnk_txn_call *op) {
     told(c, error);
 }
 
-bool cnk_claim_joins(cnk_partition *p, int64_t producer_id, int16_t epoch, cnk_claimant *claimant) {
+bool cnk_request_verify_joins(cnk_partition *p, int64_t producer_id, int16_t epoch, cnk_claimant *claimant) {
     claimant->epoch = epoch;
     claim *c = cnk_list_empty(&p->claims.open) ? NULL : find(p, producer_id);
     if (c) cnk_list_push_back(&c->claimants, &claimant->node);
     return c != NULL;
 }
 
-int cnk_claim_begin(cnk_partition *p, const cnk_claim *what, cnk_claimant *claimant) {
+int cnk_request_verify_begin(cnk_partition *p, const cnk_claim *what, cnk_claimant *claimant) {
     const cnk_meta_topic *topic = cnk_meta_topic_by_id(p->shard->image, &p->topic_id);
     if (topic == NULL) return CHRONIK_EUNKNOWNTOPIC;
     claim *c = cnk_calloc(1, sizeof *c + what->transactional_id.len + topic->name_len + 1);
@@ -117,13 +117,13 @@ int cnk_claim_begin(cnk_partition *p, const cnk_claim *what, cnk_claimant *claim
     return 0;
 }
 
-void cnk_claims_void(cnk_partition *p, int64_t producer_id) {
+void cnk_request_verify_void(cnk_partition *p, int64_t producer_id) {
     claim *c = cnk_list_empty(&p->claims.open) ? NULL : find(p, producer_id);
     if (c) c->stale = true;
 }
 
 /* The partition is gone, or leads no more: the answers find nobody. */
-void cnk_claims_gone(cnk_partition *p, int code) {
+void cnk_request_verify_gone(cnk_partition *p, int code) {
     for (cnk_list *node; (node = cnk_list_pop_front(&p->claims.open)) != NULL;) {
         claim *c = CNK_CONTAINER(node, claim, node);
         while (!cnk_list_empty(&c->claimants)) {

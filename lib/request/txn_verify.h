@@ -6,11 +6,11 @@
 #include "shard/shard.h"
 
 /* Waits behind the claim that the producer has here already; false: it has none. */
-bool cnk_claim_joins(cnk_partition *p, int64_t producer_id, int16_t epoch, cnk_claimant *claimant);
+bool cnk_request_verify_joins(cnk_partition *p, int64_t producer_id, int16_t epoch, cnk_claimant *claimant);
 
 /* 0: `run` comes; else it does not. */
-int cnk_claim_begin(cnk_partition *p, const cnk_claim *what, cnk_claimant *claimant);
-void cnk_claims_void(cnk_partition *p, int64_t producer_id); /* a marker has come */
-void cnk_claims_gone(cnk_partition *p, int code);
+int cnk_request_verify_begin(cnk_partition *p, const cnk_claim *what, cnk_claimant *claimant);
+void cnk_request_verify_void(cnk_partition *p, int64_t producer_id); /* a marker has come */
+void cnk_request_verify_gone(cnk_partition *p, int code);
 
 #endif

@@ -26,13 +26,13 @@ int cnk_broker_txn(cnk_shard *shard, cnk_txn_call *op) {
     head->current = shard->broker->nodes && head->kind != CNK_TXN_LIST;
     cnk_list_init(&op->ids.node);
     ask(op);
-    const bool found = cnk_coordinator_find(shard, CNK_COORD_TXN_TOPIC, op->partition, &op->trip);
-    if (found && head->kind == CNK_TXN_INIT && !cnk_feature_ready(shard, CNK_FEATURE_TRANSACTIONS)) {
+    const bool found = cnk_request_coordinator_find(shard, CNK_COORD_TXN_TOPIC, op->partition, &op->trip);
+    if (found && head->kind == CNK_TXN_INIT && !cnk_shard_feature_ready(shard, CNK_FEATURE_TRANSACTIONS)) {
         head->error = CHRONIK_ECOORDINATORLOADING;
         return CNK_DONE;
     }
     if (!found) return CNK_DONE;
-    cnk_coordinator_ask(&op->trip);
+    cnk_request_coordinator_ask(&op->trip);
     return CNK_PENDING;
 }
 
@@ -40,12 +40,12 @@ void cnk_broker_txn_cancel(cnk_txn_call *op) {
     if (cnk_list_linked(&op->ids.node))
         cnk_broker_init_producer_cancel(&op->ids);
     else
-        cnk_coordinator_cancel(&op->trip);
+        cnk_request_coordinator_cancel(&op->trip);
 }
 
 void cnk_broker_txn_end(cnk_txn_call *op) { cnk_arena_free(&op->call.head.arena); }
 
-void cnk_broker_txn_expected(cnk_shard *shard) { (void)cnk_feature_ready(shard, CNK_FEATURE_TRANSACTIONS); }
+void cnk_broker_txn_expected(cnk_shard *shard) { (void)cnk_shard_feature_ready(shard, CNK_FEATURE_TRANSACTIONS); }
 
 int32_t cnk_broker_txn_partitions(cnk_shard *shard) {
     const cnk_meta_topic *topic =
@@ -73,8 +73,8 @@ static void id_given(cnk_init_producer *ids) {
     if (ids->error == 0) {
         ask(op);
         cnk_arena_free(&head->arena);
-        if (cnk_coordinator_find(op->shard, CNK_COORD_TXN_TOPIC, op->partition, &op->trip)) {
-            cnk_coordinator_ask(&op->trip);
+        if (cnk_request_coordinator_find(op->shard, CNK_COORD_TXN_TOPIC, op->partition, &op->trip)) {
+            cnk_request_coordinator_ask(&op->trip);
             return;
         }
     }

@@ -40,7 +40,7 @@ bool cnk_watch_arm(cnk_watcher *watcher, cnk_watch *w, int64_t high_watermark, i
     cnk_shard *shard = watcher->shard;
     const cnk_meta_topic *found = NULL;
     CNK_ASSERT(w->state == CNK_WATCH_IDLE);
-    if (cnk_route_find(shard, NULL, CNK_RIGHT_READ, &w->route, &found) != 0) return false;
+    if (cnk_shard_route_find(shard, NULL, CNK_RIGHT_READ, &w->route, &found) != 0) return false;
     w->watcher = watcher;
     w->high_watermark = high_watermark;
     w->log_start = log_start;
@@ -75,7 +75,7 @@ bool cnk_watch_disarm(cnk_watch *w) {
 static void run_arm(chronik_post *post) {
     cnk_watch *w = CNK_CONTAINER(post, cnk_watch, post);
     cnk_partition *p;
-    const int rc = cnk_route_partition(w->route.owner, w->route.stream, &p);
+    const int rc = cnk_shard_route_partition(w->route.owner, w->route.stream, &p);
     if (rc == 0 && (as_told(p, w) || BROKER_BUG(WATCH_BLIND)))
         cnk_list_push_back(&p->watch.armed, &w->node);
     else
@@ -84,7 +84,7 @@ static void run_arm(chronik_post *post) {
 
 static bool as_told(const cnk_partition *p, const cnk_watch *w) {
     const cnk_log *log = cnk_replica_log(p->replica);
-    return cnk_route_leader(p).id >= 0 && cnk_log_high_watermark(log) == w->high_watermark &&
+    return cnk_shard_route_leader(p).id >= 0 && cnk_log_high_watermark(log) == w->high_watermark &&
            cnk_log_start(log) == w->log_start;
 }
 

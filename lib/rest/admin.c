@@ -50,7 +50,7 @@ int cnk_rest_compaction_get(cnk_http_request *r) {
     const cnk_meta_image *image = cnk_shard_image(cnk_broker_shard(cnk_rest_of(r)->rt->broker, 0));
     bool running = false, first = true;
     for (size_t i = 0; i < cnk_rest_of(r)->rt->shard_count; i++)
-        running |= !cnk_compaction_is_done(cnk_rest_of(r)->rt->shards[i].broker);
+        running |= !cnk_housekeeping_compaction_is_done(cnk_rest_of(r)->rt->shards[i].broker);
     if (r->text)
         cnk_putf(r->body, "%s\n%-40s %9s %15s %14s\n", running ? "running" : "idle", "TOPIC", "PARTITION", "BYTES",
                  "NOT COMPACTED");
@@ -67,7 +67,7 @@ int cnk_rest_compaction_get(cnk_http_request *r) {
 
 int cnk_rest_compaction_post(cnk_http_request *r) {
     for (size_t i = 0; i < cnk_rest_of(r)->rt->shard_count; i++)
-        cnk_compaction_now(cnk_rest_of(r)->rt->shards[i].broker);
+        cnk_housekeeping_compaction_now(cnk_rest_of(r)->rt->shards[i].broker);
     cnk_put(r->body, "{\"status\":\"compacting\"}\n");
     return 202;
 }

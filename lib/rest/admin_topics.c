@@ -150,8 +150,8 @@ static topic_call *call_new(const cnk_http_request *r, int status, put_answer *p
     if (!call) return NULL;
     call->status = status;
     call->put = put;
-    call->shows_config = cnk_may_use(&call->http.caller.context, CNK_RIGHT_DESCRIBE_CONFIGS, CNK_RESOURCE_TOPIC,
-                                     (cnk_text){r->name, strlen(r->name)});
+    call->shows_config = cnk_shard_may_use(&call->http.caller.context, CNK_RIGHT_DESCRIBE_CONFIGS, CNK_RESOURCE_TOPIC,
+                                           (cnk_text){r->name, strlen(r->name)});
     return call;
 }
 
@@ -238,7 +238,7 @@ static bool may_wish(const cnk_http_request *r, const topic_call *call, const wi
     const cnk_text cluster = {CNK_CLUSTER_NAME, sizeof CNK_CLUSTER_NAME - 1};
     const bool grows = w->options.partitions > 0;
     if (w->topic)
-        return cnk_may_use(&call->http.caller.context, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cluster) ||
+        return cnk_shard_may_use(&call->http.caller.context, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cluster) ||
                cnk_rest_may(r, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, w->topic);
     if (grows && !cnk_rest_may(r, CNK_RIGHT_ALTER, CNK_RESOURCE_TOPIC, r->name)) return false;
     return (grows && !w->options.settings) || cnk_rest_may(r, CNK_RIGHT_ALTER_CONFIGS, CNK_RESOURCE_TOPIC, r->name);

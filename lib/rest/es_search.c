@@ -273,8 +273,9 @@ static bool names_a_topic(const cnk_http_request *r) {
         cnk_rest_admit(r, REST_AREA_MESSAGES, &why) != 200)
         return false;
     cnk_rest_caller_init(&caller, r);
-    const cnk_view view = cnk_view_of(cnk_rest_of(r)->rt->shards[0].broker, &caller.context);
-    return cnk_view_topic(&view, name, NULL) && cnk_may_use(&caller.context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, name);
+    const cnk_view view = cnk_shard_view_of(cnk_rest_of(r)->rt->shards[0].broker, &caller.context);
+    return cnk_shard_view_topic(&view, name, NULL) &&
+           cnk_shard_may_use(&caller.context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, name);
 }
 
 int cnk_rest_es_search(cnk_http_request *r) {

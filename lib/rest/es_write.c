@@ -53,8 +53,8 @@ static bool may(const cnk_http_request *r, const change *c, cnk_right right) {
 }
 
 static const cnk_meta_topic *topic_of(const cnk_http_request *r, const change *c) {
-    const cnk_view view = cnk_view_of(cnk_rest_of(r)->rt->shards[0].broker, &c->call.caller.context);
-    return cnk_view_topic(&view, cnk_text_of(c->index), NULL);
+    const cnk_view view = cnk_shard_view_of(cnk_rest_of(r)->rt->shards[0].broker, &c->call.caller.context);
+    return cnk_shard_view_topic(&view, cnk_text_of(c->index), NULL);
 }
 
 /* ---- answers ------------------------------------------------------------------------------------------------------------ */
@@ -197,7 +197,7 @@ static int index_put(cnk_http_request *r, change *c) {
     chronik_topic_options o = CHRONIK_TOPIC_OPTIONS_INIT;
     chronik_error err = CHRONIK_ERROR_INIT;
     cnk_writer mappings;
-    if (!cnk_may_use(&c->call.caller.context, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cluster) &&
+    if (!cnk_shard_may_use(&c->call.caller.context, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cluster) &&
         !may(r, c, CNK_RIGHT_CREATE))
         return 403;
     cnk_writer_growing(&mappings, CNK_META_CONFIG_VALUE_MAX + 1);

@@ -71,7 +71,7 @@ static void audit(const login_check *c, bool right) {
     cnk_runtime_caller caller;
     if (right) put_principal(c, principal);
     cnk_runtime_caller_init(&caller, c->rest->rt, principal, &c->peer);
-    cnk_logged_in(&caller.context, right, (cnk_text){c->sasl.user, c->sasl.user_len}, (cnk_text){"Basic", 5});
+    cnk_shard_audit_login(&caller.context, right, (cnk_text){c->sasl.user, c->sasl.user_len}, (cnk_text){"Basic", 5});
 }
 
 static void on_hashed(chronik_job *job) {

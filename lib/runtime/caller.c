@@ -11,21 +11,21 @@ void cnk_runtime_caller_init(cnk_runtime_caller *c, cnk_runtime *rt, const char 
         .principal = {c->principal, strlen(c->principal)}, .listener = {"HTTP", 4}, .client_id = {"HTTP", 4}};
     if (!principal) return; /* admitted by the key, or where no ACLs count */
     c->peer = *peer;
-    cnk_asker_init(&c->asker, &rt->authorizer, rt->shards[0].broker, c->context.principal,
-                   (cnk_text){c->peer.host, strlen(c->peer.host)});
+    cnk_shard_asker_init(&c->asker, &rt->authorizer, rt->shards[0].broker, c->context.principal,
+                         (cnk_text){c->peer.host, strlen(c->peer.host)});
     c->context.asker = &c->asker;
     c->context.tenant = cnk_tenant_of(c->context.principal, &c->asker);
 }
 
 bool cnk_runtime_caller_sees(const cnk_runtime_caller *c, cnk_resource resource, cnk_text name) {
-    return cnk_may_use(&c->context, CNK_RIGHT_DESCRIBE, resource, name);
+    return cnk_shard_may_use(&c->context, CNK_RIGHT_DESCRIBE, resource, name);
 }
 
 bool cnk_runtime_caller_may(const cnk_runtime_caller *c, cnk_right right, cnk_resource resource, const char *name,
                             char ret_why[CNK_RUNTIME_WHY_BYTES]) {
     const cnk_text text = {name, strlen(name)};
-    if (cnk_may_use(&c->context, right, resource, text)) return true;
-    cnk_refused(&c->context, right, resource, text);
+    if (cnk_shard_may_use(&c->context, right, resource, text)) return true;
+    cnk_shard_audit_refusal(&c->context, right, resource, text);
     snprintf(ret_why, CNK_RUNTIME_WHY_BYTES, "%s needs the right %s on the %s '%.255s'", c->principal,
              cnk_right_name(right), cnk_resource_name(resource), name);
     return false;

@@ -22,10 +22,10 @@ int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_t
                              int (*each)(void *arg, const cnk_config_row *row), void *arg) {
     const cnk_meta_options *options = cnk_publisher_meta_options(shard->broker->publisher);
     if (cnk_topic_name_check(topic.p, topic.len, NULL) != 0) return CHRONIK_EINVALIDTOPIC;
-    cnk_view view = cnk_view_of(shard, context);
+    cnk_view view = cnk_shard_view_of(shard, context);
     view.right = CNK_RIGHT_DESCRIBE_CONFIGS;
     const cnk_meta_image *image = view.image;
-    const cnk_meta_topic *t = cnk_view_topic(&view, topic, NULL);
+    const cnk_meta_topic *t = cnk_shard_view_topic(&view, topic, NULL);
     if (t == NULL) return CHRONIK_EUNKNOWNTOPIC;
     for (size_t i = 0; i < cnk_topic_option_count(); i++) {
         const cnk_topic_option *o = cnk_topic_option_at(i);

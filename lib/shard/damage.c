@@ -33,7 +33,7 @@ int cnk_shard_damaged(cnk_shard *shard, uint64_t stream, int64_t offset, const c
     const cnk_damage *repair = note_read(shard, stream, offset, why->code);
     const bool soon = repair && repair->nodes->round - repair->round < PATIENCE_ROUNDS;
     const int answer = corrupt && !soon ? CHRONIK_ECORRUPTMESSAGE : CHRONIK_ESTORAGE;
-    const cnk_meta_topic *topic = cnk_nodes_topic(shard->image, stream, &number);
+    const cnk_meta_topic *topic = cnk_shard_peers_topic(shard->image, stream, &number);
     if (topic == NULL) return answer; /* deleted while it was read, and its files with it */
     const int place = note_place(shard->broker, stream, why->text);
     if (place == KNOWN_PLACE) return answer;
@@ -98,10 +98,10 @@ static cnk_damage *note_replica(cnk_nodes *n, uint64_t stream) {
     return d;
 }
 
-void cnk_damage_found(cnk_broker *broker, uint64_t stream) {
+void cnk_shard_damage_found(cnk_broker *broker, uint64_t stream) {
     if (broker->nodes && stream == CNK_META_STREAM) {
         broker->nodes->renewal.damaged = true;
-        cnk_renewal_after(broker->nodes, 0);
+        cnk_shard_meta_repair_after(broker->nodes, 0);
         return;
     }
     cnk_partition *p = broker->nodes ? cnk_shard_partition(&broker->shards[0], stream) : NULL;
@@ -109,7 +109,7 @@ void cnk_damage_found(cnk_broker *broker, uint64_t stream) {
         p->damaged = note_replica(broker->nodes, stream) != NULL;
 }
 
-void cnk_damage_offline(cnk_broker *broker, cnk_wal_stream *stream) {
+void cnk_shard_damage_offline(cnk_broker *broker, cnk_wal_stream *stream) {
     cnk_damage *d =
         broker->nodes ? note_replica(broker->nodes, CNK_STREAM_GROUP(cnk_wal_stream_state(stream)->id)) : NULL;
     if (d) d->offline = stream;
@@ -119,19 +119,19 @@ void cnk_damage_offline(cnk_broker *broker, cnk_wal_stream *stream) {
 static const cnk_damage *note_read(cnk_shard *shard, uint64_t stream, int64_t offset, int code) {
     cnk_broker *broker = shard->broker;
     const cnk_partition *p = broker->nodes && is_damage(code) ? cnk_shard_partition(shard, stream) : NULL;
-    if (p == NULL || p->replica == NULL || offset < cnk_archive_local_start(p)) return NULL;
-    cnk_damage_found(broker, stream);
+    if (p == NULL || p->replica == NULL || offset < cnk_shard_tiered_local_start(p)) return NULL;
+    cnk_shard_damage_found(broker, stream);
     return cnk_map_get(&broker->nodes->damage.by_stream, stream);
 }
 
-bool cnk_damage_of_entries(cnk_nodes *n, const cnk_replica *r, uint64_t index, int code) {
+bool cnk_shard_damage_of_entries(cnk_nodes *n, const cnk_replica *r, uint64_t index, int code) {
     const uint64_t stream = cnk_replica_stream_id(r);
     cnk_tier *tier = n->broker->options.tier;
     const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), stream);
-    if (!is_damage(code) || (p && cnk_archive_pass_gap(p) != 0)) return false;
+    if (!is_damage(code) || (p && cnk_shard_tiered_pass_gap(p) != 0)) return false;
     if (index < cnk_replica_first_index(r)) return false; /* it has been deleted meanwhile */
     if (tier && cnk_tier_unstored_index(tier, stream, index) > index) return false;
-    cnk_damage_found(n->broker, stream);
+    cnk_shard_damage_found(n->broker, stream);
     return true;
 }
 
@@ -146,7 +146,7 @@ static void stop_node(cnk_broker *broker) {
 }
 
 static int32_t node_of(const cnk_shard *shard, const cnk_replica *r, uint64_t member) {
-    const cnk_voters sets[] = {cnk_replica_config_of(r)->new_, cnk_nodes_of(shard->broker, shard->image)};
+    const cnk_voters sets[] = {cnk_replica_config_of(r)->new_, cnk_shard_peers_of(shard->broker, shard->image)};
     for (size_t s = 0; s < sizeof sets / sizeof sets[0]; s++)
         for (size_t i = 0; i < sets[s].count; i++)
             if (cnk_replica_member(&sets[s].voter[i]) == member) return sets[s].voter[i].node;
@@ -157,8 +157,8 @@ static const char *const consequences[] = {[CNK_DIFFERS_IN_TAIL] = "this node gi
                                            [CNK_DIFFERS_FROM_VOTER] = "its vote is ignored",
                                            [CNK_DIFFERS_FROM_LEADER] = "it is not followed"};
 
-void cnk_damage_diverged(cnk_shard *shard, const cnk_replica *r, cnk_replica_difference what,
-                         const chronik_raft_message *m) {
+void cnk_shard_damage_diverged(cnk_shard *shard, const cnk_replica *r, cnk_replica_difference what,
+                               const chronik_raft_message *m) {
     const uint64_t stream = cnk_replica_stream_id(r);
     const int32_t node = node_of(shard, r, m->from);
     const cnk_partition *p = cnk_shard_partition(shard, stream);
@@ -174,21 +174,22 @@ void cnk_damage_diverged(cnk_shard *shard, const cnk_replica *r, cnk_replica_dif
         stop_node(shard->broker);
     } else if (p) {
         cnk_leader_set(p->leader, (cnk_leader){node, (int32_t)m->term}); /* this node may have led the same term */
-        cnk_damage_found(shard->broker, stream);
+        cnk_shard_damage_found(shard->broker, stream);
         cnk_shard_notice(shard, CHRONIK_ECORRUPT, "%s gives up its log, since the majority has another one: %s", name,
                          p->damaged ? "it is copied anew, and records that only this node has are lost"
                                     : "it is not served here. Replace this node");
     }
 }
 
-void cnk_damage_free(cnk_nodes *n, cnk_damage *d) {
+void cnk_shard_damage_free(cnk_nodes *n, cnk_damage *d) {
     cnk_map_remove(&n->damage.by_stream, d->stream);
     cnk_list_remove(&d->node);
     cnk_list_remove(&d->call.node);
     cnk_free(d);
 }
 
-void cnk_damages_free(cnk_nodes *n) {
-    while (!cnk_list_empty(&n->damage.all)) cnk_damage_free(n, CNK_CONTAINER(n->damage.all.next, cnk_damage, node));
+void cnk_shard_damages_free(cnk_nodes *n) {
+    while (!cnk_list_empty(&n->damage.all))
+        cnk_shard_damage_free(n, CNK_CONTAINER(n->damage.all.next, cnk_damage, node));
     cnk_map_free(&n->damage.by_stream);
 }

@@ -20,18 +20,18 @@ typedef struct cnk_damage { /* of a replica here, until it is replaced */
 int cnk_shard_damaged(cnk_shard *shard, uint64_t stream, int64_t offset, const chronik_error *why);
 
 /* The replica is to be replaced by a copy of another node's, if there is one */
-void cnk_damage_found(cnk_broker *broker, uint64_t stream);
-void cnk_damage_diverged(cnk_shard *shard, const cnk_replica *replica, cnk_replica_difference what,
-                         const chronik_raft_message *message);
-void cnk_damage_offline(cnk_broker *broker, cnk_wal_stream *stream); /* after cnk_replica_leave */
+void cnk_shard_damage_found(cnk_broker *broker, uint64_t stream);
+void cnk_shard_damage_diverged(cnk_shard *shard, const cnk_replica *replica, cnk_replica_difference what,
+                               const chronik_raft_message *message);
+void cnk_shard_damage_offline(cnk_broker *broker, cnk_wal_stream *stream); /* after cnk_replica_leave */
 
 /* A leader's read from the entry on has failed with the code. True: that is damage of its replica, which is noted */
-bool cnk_damage_of_entries(cnk_nodes *nodes, const cnk_replica *replica, uint64_t index, int code);
-void cnk_damage_free(cnk_nodes *nodes, cnk_damage *damage);
-void cnk_damages_free(cnk_nodes *nodes);
+bool cnk_shard_damage_of_entries(cnk_nodes *nodes, const cnk_replica *replica, uint64_t index, int code);
+void cnk_shard_damage_free(cnk_nodes *nodes, cnk_damage *damage);
+void cnk_shard_damages_free(cnk_nodes *nodes);
 
-static inline void cnk_renewal_after(cnk_nodes *n, uint32_t ticks) {
-    if (n->renewal.due.slot == 0) cnk_nodes_after(n, &n->renewal.due, ticks);
+static inline void cnk_shard_meta_repair_after(cnk_nodes *n, uint32_t ticks) {
+    if (n->renewal.due.slot == 0) cnk_shard_peers_after(n, &n->renewal.due, ticks);
 }
 
 #endif

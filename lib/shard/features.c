@@ -23,7 +23,7 @@ struct cnk_features {
     chronik_post post;
     chronik_job job;
     cnk_wait wait;
-    cnk_list waits; /* cnk_features_when_marked; shard 0's */
+    cnk_list waits; /* cnk_shard_features_when_marked; shard 0's */
     cnk_cluster_call call;
     int code;
     chronik_error error;
@@ -34,7 +34,7 @@ static int64_t mark(chronik_job *job);
 static void marked(chronik_job *job);
 static void committed(cnk_wait *wait, int code);
 
-int cnk_features_new(cnk_broker *broker) {
+int cnk_shard_features_new(cnk_broker *broker) {
     broker->features = cnk_calloc(1, sizeof *broker->features);
     if (broker->features == NULL) return CHRONIK_ENOMEM;
     broker->features->broker = broker;
@@ -44,7 +44,7 @@ int cnk_features_new(cnk_broker *broker) {
     return 0;
 }
 
-void cnk_features_free(cnk_broker *broker) { cnk_free(broker->features); }
+void cnk_shard_features_free(cnk_broker *broker) { cnk_free(broker->features); }
 
 static uint32_t bit_of(int feature, int level) { return 1u << (feature + (level - 1) * LEVEL_BITS); }
 
@@ -54,14 +54,16 @@ static uint16_t level_of(uint32_t wanted, int feature) {
     return level;
 }
 
-bool cnk_feature_ready(cnk_shard *shard, cnk_feature feature) { return cnk_feature_level_ready(shard, feature, 1); }
-
-void cnk_features_asked(cnk_shard *shard, uint32_t wanted) {
-    for (int i = 0; i < CNK_FEATURE_COUNT; i++)
-        (void)cnk_feature_level_ready(shard, (cnk_feature)i, level_of(wanted, i));
+bool cnk_shard_feature_ready(cnk_shard *shard, cnk_feature feature) {
+    return cnk_shard_feature_level_ready(shard, feature, 1);
 }
 
-bool cnk_feature_level_ready(cnk_shard *shard, cnk_feature feature, uint16_t level) {
+void cnk_shard_features_asked(cnk_shard *shard, uint32_t wanted) {
+    for (int i = 0; i < CNK_FEATURE_COUNT; i++)
+        (void)cnk_shard_feature_level_ready(shard, (cnk_feature)i, level_of(wanted, i));
+}
+
+bool cnk_shard_feature_level_ready(cnk_shard *shard, cnk_feature feature, uint16_t level) {
     cnk_features *f = shard->broker->features;
     if (shard->image->features[feature] >= level) return true;
     if (!cnk_meta_feature_allowed(shard->image->features, feature, level)) return false;
@@ -73,7 +75,7 @@ bool cnk_feature_level_ready(cnk_shard *shard, cnk_feature feature, uint16_t lev
     return false;
 }
 
-void cnk_features_when_marked(cnk_broker *broker, cnk_wait *wait) {
+void cnk_shard_features_when_marked(cnk_broker *broker, cnk_wait *wait) {
     const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(broker->publisher));
     for (int i = 0; i < CNK_FEATURE_COUNT; i++) {
         if (head->features[i] == 0) continue;
@@ -81,7 +83,7 @@ void cnk_features_when_marked(cnk_broker *broker, cnk_wait *wait) {
         return;
     }
     cnk_list_push_back(&broker->features->waits, &wait->node);
-    (void)cnk_feature_ready(&broker->shards[0], CNK_FEATURE_TRANSACTIONS);
+    (void)cnk_shard_feature_ready(&broker->shards[0], CNK_FEATURE_TRANSACTIONS);
 }
 
 static void over(cnk_features *f, int code, const char *why) {
@@ -132,7 +134,7 @@ static void propose(cnk_features *f) {
         return;
     }
     f->call.done = asked;
-    if (cnk_ask_features(f->broker, wanted, &f->call)) return;
+    if (cnk_shard_rpc_features(f->broker, wanted, &f->call)) return;
     cnk_meta_command_init(&command);
     for (int i = 0; i < CNK_FEATURE_COUNT; i++) {
         /* A late wish must not lower the level. */
@@ -159,7 +161,7 @@ static void committed(cnk_wait *wait, int code) {
     over(f, code, chronik_strerror(code));
 }
 
-void cnk_moves_begin(const cnk_broker *broker, cnk_meta_command *command) {
+void cnk_shard_feature_add_members(const cnk_broker *broker, cnk_meta_command *command) {
     if (cnk_meta_image_head(cnk_publisher_meta(broker->publisher))->features[CNK_FEATURE_MEMBERS] == 0)
         cnk_meta_command_feature(command, CNK_FEATURE_MEMBERS, 1);
 }

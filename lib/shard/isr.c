@@ -53,19 +53,19 @@ static behind *keep(cnk_nodes *n, uint64_t stream) {
     return l;
 }
 
-void cnk_in_sync_free(cnk_nodes *n) {
+void cnk_shard_isr_free(cnk_nodes *n) {
     while (!cnk_list_empty(&n->behind.all)) forget(n, CNK_CONTAINER(n->behind.all.next, behind, node));
     cnk_map_free(&n->behind.by_stream);
 }
 
-void cnk_in_sync_round(cnk_nodes *n) {
+void cnk_shard_isr_round(cnk_nodes *n) {
     CNK_LIST_EACH (node, &n->behind.all) {
         if (n->round - CNK_CONTAINER(node, behind, node)->round < UNKNOWN_ROUNDS) return;
         forget(n, CNK_CONTAINER(node, behind, node));
     }
 }
 
-void cnk_in_sync_tell(const cnk_nodes *n, int32_t node, uint64_t stream, int32_t epoch) {
+void cnk_shard_isr_tell(const cnk_nodes *n, int32_t node, uint64_t stream, int32_t epoch) {
     const behind *l = cnk_map_get(&n->behind.by_stream, stream);
     cnk_meta_list out = {.count = 0};
     for (unsigned i = 0; l && i < l->out.count; i++) /* a new leader begins with the last one's list */
@@ -73,7 +73,7 @@ void cnk_in_sync_tell(const cnk_nodes *n, int32_t node, uint64_t stream, int32_t
     cnk_cluster_lead(n->cluster, node, stream, epoch, &out);
 }
 
-void cnk_in_sync_heard(cnk_nodes *n, uint64_t stream, const cnk_meta_list *out) {
+void cnk_shard_isr_heard(cnk_nodes *n, uint64_t stream, const cnk_meta_list *out) {
     forget(n, cnk_map_get(&n->behind.by_stream, stream));
     behind *l = out->count > 0 ? keep(n, stream) : NULL;
     if (l) l->out = *out;
@@ -82,13 +82,13 @@ void cnk_in_sync_heard(cnk_nodes *n, uint64_t stream, const cnk_meta_list *out) 
 static bool lacks(const cnk_nodes *n, const cnk_replica *r, int32_t node, uint64_t index) {
     uint64_t has;
     return node != n->broker->options.node_id &&
-           (cnk_replica_match(r, cnk_nodes_member(n, node), &has) != 0 || has < index);
+           (cnk_replica_match(r, cnk_shard_peers_member(n, node), &has) != 0 || has < index);
 }
 
 static bool votes(const cnk_nodes *n, const cnk_replica *r, int32_t node) {
     const cnk_voters *voters = &cnk_replica_config_of(r)->new_;
     for (size_t i = 0; i < voters->count; i++)
-        if (cnk_replica_member(&voters->voter[i]) == cnk_nodes_member(n, node)) return true;
+        if (cnk_replica_member(&voters->voter[i]) == cnk_shard_peers_member(n, node)) return true;
     return false;
 }
 
@@ -99,17 +99,17 @@ static void judge(cnk_nodes *n, const cnk_meta_partition *mp, const cnk_replica 
         const int32_t node = mp->replicas[i];
         if (!lacks(n, r, node, l->committed ? l->committed : committed))
             l->late[i] = 0;
-        else if (cnk_meta_list_has(&l->out, node) || !cnk_nodes_well(n, node) || !votes(n, r, node) ||
-                 cnk_replica_is_behind(r, cnk_nodes_member(n, node)) || ++l->late[i] >= LATE_ROUNDS)
+        else if (cnk_meta_list_has(&l->out, node) || !cnk_shard_peers_well(n, node) || !votes(n, r, node) ||
+                 cnk_replica_is_behind(r, cnk_shard_peers_member(n, node)) || ++l->late[i] >= LATE_ROUNDS)
             out.node[out.count++] = node;
     }
     l->committed = committed;
     if (out.count == l->out.count && memcmp(out.node, l->out.node, out.count * sizeof out.node[0]) == 0) return;
     l->out = out;
-    cnk_in_sync_tell(n, -1, l->stream, (int32_t)cnk_replica_term(r));
+    cnk_shard_isr_tell(n, -1, l->stream, (int32_t)cnk_replica_term(r));
 }
 
-void cnk_in_sync_look(cnk_nodes *n, const cnk_meta_partition *mp, const cnk_replica *led) {
+void cnk_shard_isr_look(cnk_nodes *n, const cnk_meta_partition *mp, const cnk_replica *led) {
     behind *l = cnk_map_get(&n->behind.by_stream, mp->stream);
     bool any = false;
     if (l) touch(n, l);
@@ -126,7 +126,7 @@ static bool needs_this_node(const cnk_nodes *n, const cnk_replica *r, const cnk_
     size_t in_sync = 0, well = 0;
     for (size_t i = 0; i < voters->count; i++) {
         const int32_t node = voters->voter[i].node;
-        if (node == n->broker->options.node_id || !cnk_nodes_well(n, node)) continue;
+        if (node == n->broker->options.node_id || !cnk_shard_peers_well(n, node)) continue;
         well++;
         in_sync += !cnk_meta_list_has(out, node);
     }
@@ -159,7 +159,7 @@ static bool is_within_majority(const cnk_partition *p, int32_t minimum) {
     return p->shard->broker->nodes == NULL || minimum <= cnk_replica_config_of(p->replica)->new_.count / 2 + 1;
 }
 
-bool cnk_in_sync_enough(const cnk_partition *p, int32_t minimum) {
+bool cnk_shard_isr_enough(const cnk_partition *p, int32_t minimum) {
     const cnk_voters *voters = &cnk_replica_config_of(p->replica)->new_;
     const cnk_nodes *n = p->shard->broker->nodes;
     int32_t count = 0;
@@ -174,7 +174,7 @@ bool cnk_in_sync_enough(const cnk_partition *p, int32_t minimum) {
     return count >= minimum;
 }
 
-int cnk_in_sync_reached(const cnk_partition *p, int32_t minimum, uint64_t index) {
+int cnk_shard_isr_reached(const cnk_partition *p, int32_t minimum, uint64_t index) {
     const cnk_voters *voters = &cnk_replica_config_of(p->replica)->new_;
     int32_t count = 0;
     if (is_within_majority(p, minimum)) return 0;
@@ -182,5 +182,5 @@ int cnk_in_sync_reached(const cnk_partition *p, int32_t minimum, uint64_t index)
     for (size_t i = 0; i < voters->count; i++) /* an entry counts as committed here once this disk has it */
         count += !lacks(p->shard->broker->nodes, p->replica, voters->voter[i].node, index);
     if (count >= minimum) return 0;
-    return cnk_in_sync_enough(p, minimum) ? CHRONIK_EAGAIN : CHRONIK_ETIMEDOUT;
+    return cnk_shard_isr_enough(p, minimum) ? CHRONIK_EAGAIN : CHRONIK_ETIMEDOUT;
 }

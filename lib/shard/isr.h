@@ -6,21 +6,21 @@
 #include "shard/peers.h"
 
 /* False: the batch must be refused, since fewer than `minimum` replicas are in sync. */
-bool cnk_in_sync_enough(const cnk_partition *partition, int32_t minimum);
+bool cnk_shard_isr_enough(const cnk_partition *partition, int32_t minimum);
 
 /* Have `minimum` replicas synced the committed entry? 0: they have. Otherwise:
  *  EAGAIN      not yet
  *  ETIMEDOUT   too few are left in sync
  *  ENOTLEADER  this node no longer leads, so it cannot tell */
-int cnk_in_sync_reached(const cnk_partition *partition, int32_t minimum, uint64_t index);
+int cnk_shard_isr_reached(const cnk_partition *partition, int32_t minimum, uint64_t index);
 
 /* The list of replicas that are out of sync. */
 
 /* Each round; or NULL. */
-void cnk_in_sync_look(cnk_nodes *nodes, const cnk_meta_partition *partition, const cnk_replica *led);
-void cnk_in_sync_round(cnk_nodes *nodes);
-void cnk_in_sync_tell(const cnk_nodes *nodes, int32_t node, uint64_t stream, int32_t epoch); /* as cnk_cluster_lead */
-void cnk_in_sync_heard(cnk_nodes *nodes, uint64_t stream, const cnk_meta_list *out_of_sync);
-void cnk_in_sync_free(cnk_nodes *nodes);
+void cnk_shard_isr_look(cnk_nodes *nodes, const cnk_meta_partition *partition, const cnk_replica *led);
+void cnk_shard_isr_round(cnk_nodes *nodes);
+void cnk_shard_isr_tell(const cnk_nodes *nodes, int32_t node, uint64_t stream, int32_t epoch); /* as cnk_cluster_lead */
+void cnk_shard_isr_heard(cnk_nodes *nodes, uint64_t stream, const cnk_meta_list *out_of_sync);
+void cnk_shard_isr_free(cnk_nodes *nodes);
 
 #endif

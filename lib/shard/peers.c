@@ -18,22 +18,22 @@ bool cnk_broker_node_ended(const cnk_broker *broker, int32_t node) {
     return broker->nodes && cnk_cluster_ended(broker->nodes->cluster, node);
 }
 
-void cnk_nodes_send(cnk_broker *broker, cnk_replica *replica, const chronik_raft_message *message) {
+void cnk_shard_peers_send(cnk_broker *broker, cnk_replica *replica, const chronik_raft_message *message) {
     if (broker->nodes) cnk_cluster_send(broker->nodes->cluster, replica, message);
 }
 
-void cnk_nodes_lead(cnk_broker *broker, uint64_t stream, int32_t epoch) {
-    if (broker->nodes) cnk_in_sync_tell(broker->nodes, -1, stream, epoch);
+void cnk_shard_peers_lead(cnk_broker *broker, uint64_t stream, int32_t epoch) {
+    if (broker->nodes) cnk_shard_isr_tell(broker->nodes, -1, stream, epoch);
 }
 
-void cnk_nodes_writable(cnk_broker *broker) {
+void cnk_shard_peers_writable(cnk_broker *broker) {
     if (broker->nodes) cnk_cluster_writable(broker->nodes->cluster);
 }
 
-bool cnk_nodes_confirmed(const cnk_broker *broker) { return broker->nodes == NULL || broker->nodes->confirmed; }
+bool cnk_shard_peers_confirmed(const cnk_broker *broker) { return broker->nodes == NULL || broker->nodes->confirmed; }
 
 /* The least that all nodes go by that are up, and do not lag behind for long. */
-uint64_t cnk_nodes_version(const cnk_broker *broker, uint64_t version) {
+uint64_t cnk_shard_peers_version(const cnk_broker *broker, uint64_t version) {
     cnk_nodes *n = broker->nodes;
     for (size_t i = 0; n && i < n->known_count; i++) {
         const bool lags = n->known[i].version < version && cnk_cluster_up(n->cluster, n->known[i].id);
@@ -48,11 +48,11 @@ uint64_t cnk_nodes_version(const cnk_broker *broker, uint64_t version) {
     return version;
 }
 
-void cnk_nodes_image(cnk_broker *broker) {
+void cnk_shard_peers_image(cnk_broker *broker) {
     if (broker->nodes) broker->hooks->metadata_changed(broker->nodes);
 }
 
-cnk_voters cnk_nodes_of(const cnk_broker *broker, const cnk_meta_image *image) {
+cnk_voters cnk_shard_peers_of(const cnk_broker *broker, const cnk_meta_image *image) {
     if (image->nodes == NULL) return broker->options.nodes;
     cnk_voters all = {.count = (uint8_t)(image->nodes->count < CNK_REPLICA_VOTERS_MAX ? image->nodes->count
                                                                                       : CNK_REPLICA_VOTERS_MAX)};
@@ -60,17 +60,17 @@ cnk_voters cnk_nodes_of(const cnk_broker *broker, const cnk_meta_image *image) {
     return all;
 }
 
-uint64_t cnk_nodes_member(const cnk_nodes *n, int32_t node) {
+uint64_t cnk_shard_peers_member(const cnk_nodes *n, int32_t node) {
     const cnk_meta_node *known = cnk_meta_node_find(cnk_nodes_shard(n)->image, node);
     if (known) return cnk_replica_member(&known->who);
-    const cnk_voters all = cnk_nodes_of(n->broker, cnk_nodes_shard(n)->image);
+    const cnk_voters all = cnk_shard_peers_of(n->broker, cnk_nodes_shard(n)->image);
     for (size_t i = 0; i < all.count; i++)
         if (all.voter[i].node == node) return cnk_replica_member(&all.voter[i]);
     return 0;
 }
 
 /* Streams ascend within a topic. */
-const cnk_meta_topic *cnk_nodes_topic(const cnk_meta_image *image, uint64_t stream, int32_t *ret_partition) {
+const cnk_meta_topic *cnk_shard_peers_topic(const cnk_meta_image *image, uint64_t stream, int32_t *ret_partition) {
     for (size_t t = 0; t < image->topic_count; t++) {
         const cnk_meta_topic *topic = image->by_id[t];
         const int32_t count = topic->partition_total;
@@ -89,11 +89,11 @@ const cnk_meta_topic *cnk_nodes_topic(const cnk_meta_image *image, uint64_t stre
     return NULL;
 }
 
-bool cnk_nodes_well(const cnk_nodes *n, int32_t node) {
+bool cnk_shard_peers_well(const cnk_nodes *n, int32_t node) {
     return cnk_cluster_up(n->cluster, node) && cnk_cluster_condition(n->cluster, node).disk == CNK_DISK_WELL;
 }
 
-void cnk_nodes_after(const cnk_nodes *n, cnk_deadline *deadline, uint32_t ticks) {
+void cnk_shard_peers_after(const cnk_nodes *n, cnk_deadline *deadline, uint32_t ticks) {
     cnk_shard *shard = cnk_nodes_shard(n);
     const uint64_t tick_ms = n->broker->options.tick_ms ? n->broker->options.tick_ms : CNK_REPLICA_TICK_MS;
     (void)cnk_shard_deadline_set(shard, deadline, cnk_shard_now_ns(shard) + ticks * tick_ms * UINT64_C(1000000));
@@ -106,7 +106,7 @@ static bool add_heirs(const cnk_nodes *n, const cnk_replica *r, const cnk_voters
     uint64_t has;
     for (size_t i = 0; i < voters->count; i++) {
         const cnk_voter *v = &voters->voter[i];
-        if (!cnk_nodes_well(n, v->node)) continue;
+        if (!cnk_shard_peers_well(n, v->node)) continue;
         well++;
         if (v->node != n->broker->options.node_id && cnk_replica_match(r, cnk_replica_member(v), &has) == 0 &&
             has >= cnk_replica_commit_index(r))
@@ -117,7 +117,7 @@ static bool add_heirs(const cnk_nodes *n, const cnk_replica *r, const cnk_voters
 
 /* Without a majority that is well, the election could fail, and then nobody would serve readers either. While the members change, only a voter
  * that is to go may have everything. */
-bool cnk_nodes_step_back(const cnk_nodes *n, cnk_replica *r, uint32_t turn) {
+bool cnk_shard_peers_step_back(const cnk_nodes *n, cnk_replica *r, uint32_t turn) {
     const cnk_replica_config *members = cnk_replica_config_of(r);
     uint64_t heirs[CNK_REPLICA_VOTERS_MAX];
     size_t count = 0;
@@ -162,7 +162,7 @@ static void look_at(const cnk_broker *broker, const cnk_meta_partition *mp, cnk_
 
 void cnk_broker_members_get(const cnk_broker *broker, cnk_members_stats *ret) {
     const cnk_meta_image *image = broker->shards[0].image;
-    const cnk_voters all = cnk_nodes_of(broker, image);
+    const cnk_voters all = cnk_shard_peers_of(broker, image);
     *ret = (cnk_members_stats){.nodes = all.count ? all.count : 1, .up = all.count ? 0 : 1};
     if (broker->nodes) {
         ret->refilled = broker->nodes->refilled;

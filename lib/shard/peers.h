@@ -61,21 +61,22 @@ static inline const cnk_meta_image *cnk_nodes_head(const cnk_nodes *n) {
     return cnk_meta_image_head(cnk_publisher_meta(n->broker->publisher));
 }
 
-void cnk_nodes_send(cnk_broker *broker, cnk_replica *replica, const chronik_raft_message *message);
-void cnk_nodes_lead(cnk_broker *broker, uint64_t stream, int32_t epoch); /* this node does */
-void cnk_nodes_writable(cnk_broker *broker);
-void cnk_nodes_image(cnk_broker *broker);                               /* the metadata has changed */
-bool cnk_nodes_confirmed(const cnk_broker *broker);                     /* it is as new as that of the others was */
-uint64_t cnk_nodes_version(const cnk_broker *broker, uint64_t version); /* that all nodes have, as far as they are up */
+void cnk_shard_peers_send(cnk_broker *broker, cnk_replica *replica, const chronik_raft_message *message);
+void cnk_shard_peers_lead(cnk_broker *broker, uint64_t stream, int32_t epoch); /* this node does */
+void cnk_shard_peers_writable(cnk_broker *broker);
+void cnk_shard_peers_image(cnk_broker *broker);           /* the metadata has changed */
+bool cnk_shard_peers_confirmed(const cnk_broker *broker); /* it is as new as that of the others was */
+uint64_t cnk_shard_peers_version(const cnk_broker *broker,
+                                 uint64_t version); /* that all nodes have, as far as they are up */
 
 /* The nodes that the image has; before it has any, those that the cluster began with. None: it is a single node. */
-cnk_voters cnk_nodes_of(const cnk_broker *broker, const cnk_meta_image *image);
-const cnk_meta_topic *cnk_nodes_topic(const cnk_meta_image *image, uint64_t stream, int32_t *ret_partition);
-uint64_t cnk_nodes_member(const cnk_nodes *nodes, int32_t node); /* as Raft names it; 0: there is none */
-bool cnk_nodes_well(const cnk_nodes *nodes, int32_t node);       /* it is up, and its disk is well */
-void cnk_nodes_after(const cnk_nodes *nodes, cnk_deadline *deadline, uint32_t ticks);
+cnk_voters cnk_shard_peers_of(const cnk_broker *broker, const cnk_meta_image *image);
+const cnk_meta_topic *cnk_shard_peers_topic(const cnk_meta_image *image, uint64_t stream, int32_t *ret_partition);
+uint64_t cnk_shard_peers_member(const cnk_nodes *nodes, int32_t node); /* as Raft names it; 0: there is none */
+bool cnk_shard_peers_well(const cnk_nodes *nodes, int32_t node);       /* it is up, and its disk is well */
+void cnk_shard_peers_after(const cnk_nodes *nodes, cnk_deadline *deadline, uint32_t ticks);
 
 /* Hands the lead to a node that is well and has all that is committed; `turn` chooses among several. False: none can have it. */
-bool cnk_nodes_step_back(const cnk_nodes *nodes, cnk_replica *replica, uint32_t turn);
+bool cnk_shard_peers_step_back(const cnk_nodes *nodes, cnk_replica *replica, uint32_t turn);
 
 #endif

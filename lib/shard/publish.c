@@ -160,7 +160,7 @@ int cnk_publisher_start(cnk_broker *broker, size_t partitions_starting, chronik_
     const uint32_t term = nodes->count > 1 || BROKER_BUG(SENDS_TERM_0);
     const int rc = nodes->count > 0 ? cnk_replica_found(pub->replica, nodes, term) : 0;
     if (rc != 0) return cnk_error(err, rc, 0, "the metadata cannot be founded");
-    return cnk_replica_start(pub->replica, cnk_copier_epoch_floor(broker), err);
+    return cnk_replica_start(pub->replica, cnk_shard_epoch_floor(broker), err);
 }
 
 int cnk_publisher_retire(cnk_publisher *pub) {
@@ -326,7 +326,7 @@ static void on_committed(void *arg, cnk_replica *replica, uint64_t commit_index)
         if (pub->broker->options.metadata) pub->broker->options.metadata(pub->broker->options.hook_arg);
         for (size_t i = 1; i < pub->broker->shard_count; i++) send_image(&pub->targets[i]);
     }
-    cnk_nodes_image(pub->broker);
+    cnk_shard_peers_image(pub->broker);
     while (!cnk_list_empty(&pub->committed_waits)) {
         cnk_wait *wait = CNK_CONTAINER(pub->committed_waits.next, cnk_wait, node);
         if (wait->at > commit_index) break; /* in order of index */
@@ -482,7 +482,7 @@ static uint64_t version_everywhere(const cnk_publisher *pub) {
     uint64_t least = pub->broker->shards[0].image->version;
     for (size_t i = 1; i < pub->broker->shard_count; i++)
         if (pub->targets[i].acked < least) least = pub->targets[i].acked;
-    return cnk_nodes_version(pub->broker, least);
+    return cnk_shard_peers_version(pub->broker, least);
 }
 
 static void waits_check(cnk_publisher *pub) {
@@ -519,8 +519,9 @@ static bool is_rack_known(const cnk_broker *broker) {
 static void ready_check(cnk_publisher *pub) {
     /* Topics that were being created when the last run ended are not waited for: nobody was told that they exist. */
     const bool alone = pub->broker->nodes == NULL;
-    if (pub->ready || (alone && !pub->leads) || !cnk_nodes_confirmed(pub->broker) || pub->partitions_starting > 0 ||
-        !is_rack_known(pub->broker) || cnk_uuid_is_zero(&pub->broker->shards[0].image->cluster_id) ||
+    if (pub->ready || (alone && !pub->leads) || !cnk_shard_peers_confirmed(pub->broker) ||
+        pub->partitions_starting > 0 || !is_rack_known(pub->broker) ||
+        cnk_uuid_is_zero(&pub->broker->shards[0].image->cluster_id) ||
         (alone && version_everywhere(pub) < pub->broker->shards[0].image->version))
         return;
     pub->ready = true;

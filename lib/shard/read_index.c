@@ -38,7 +38,7 @@ static void on_answer(cnk_cluster_call *call, int code, cnk_reader answer) {
     answered(CNK_CONTAINER(call, cnk_nodes, current.call), code ? code : answer.error, index);
 }
 
-void cnk_current_ask(cnk_nodes *n) {
+void cnk_shard_read_index_ask(cnk_nodes *n) {
     const int32_t leader = cnk_broker_controller(n->broker);
     const cnk_writer nothing = {0};
     if (n->current.busy || leader < 0 || cnk_nodes_shard(n)->stopping) return;
@@ -52,18 +52,18 @@ void cnk_current_ask(cnk_nodes *n) {
         n->current.busy = false;
 }
 
-bool cnk_nodes_current(cnk_broker *broker, uint64_t *since) {
+bool cnk_shard_metadata_current(cnk_broker *broker, uint64_t *since) {
     cnk_nodes *n = broker->nodes;
     if (*since == 0) *since = n->current.asked + 1;
     if (n->current.answered < *since) {
-        cnk_current_ask(n);
+        cnk_shard_read_index_ask(n);
         return false;
     }
     return cnk_replica_commit_index(cnk_publisher_replica(n->broker->publisher)) >= n->current.index &&
            cnk_nodes_shard(n)->image->version >= cnk_meta_image_now(cnk_publisher_meta(broker->publisher))->version;
 }
 
-void cnk_current_tell_wait(cnk_nodes *n) {
+void cnk_shard_read_index_tell_wait(cnk_nodes *n) {
     const uint64_t now = cnk_shard_now_ns(cnk_nodes_shard(n));
     char down[CNK_CLUSTER_NODES_MAX * sizeof ", 2147483647"] = "";
     if (n->tell_wait_ns == 0) n->tell_wait_ns = now + WAIT_FIRST_NS;

@@ -5,8 +5,8 @@
 #include "shard/peers.h"
 
 /* In a cluster: the image has all that was committed before the first of these calls. *since is 0 then; after false, call again. */
-bool cnk_nodes_current(cnk_broker *broker, uint64_t *since);
-void cnk_current_ask(cnk_nodes *nodes);       /* unless a question is under way, or nobody leads */
-void cnk_current_tell_wait(cnk_nodes *nodes); /* again and again, while a node that starts is not confirmed */
+bool cnk_shard_metadata_current(cnk_broker *broker, uint64_t *since);
+void cnk_shard_read_index_ask(cnk_nodes *nodes);       /* unless a question is under way, or nobody leads */
+void cnk_shard_read_index_tell_wait(cnk_nodes *nodes); /* again and again, while a node that starts is not confirmed */
 
 #endif

@@ -11,14 +11,14 @@ static struct cnk_refusal *find(cnk_refusals *r, uint32_t name_crc) {
     return NULL;
 }
 
-void cnk_refusals_add(cnk_refusals *r, cnk_text topic, int error, uint64_t now_ns) {
+void cnk_shard_refusals_add(cnk_refusals *r, cnk_text topic, int error, uint64_t now_ns) {
     const uint32_t name_crc = cnk_crc32c(0, topic.p, topic.len);
     struct cnk_refusal *place = find(r, name_crc);
     if (!place) place = &r->items[r->next++ % CNK_REFUSALS_MAX];
     *place = (struct cnk_refusal){name_crc, seconds(now_ns), error};
 }
 
-int cnk_refusals_take(cnk_refusals *r, cnk_text topic, uint64_t now_ns) {
+int cnk_shard_refusals_take(cnk_refusals *r, cnk_text topic, uint64_t now_ns) {
     struct cnk_refusal *found = find(r, cnk_crc32c(0, topic.p, topic.len));
     if (!found) return 0;
     const int error = found->error;

@@ -22,8 +22,8 @@ typedef struct cnk_refusals {
 struct cnk_publisher;
 cnk_refusals *cnk_publisher_refusals(struct cnk_publisher *publisher);
 
-void cnk_refusals_add(cnk_refusals *refusals, cnk_text topic, int error, uint64_t now_ns);
+void cnk_shard_refusals_add(cnk_refusals *refusals, cnk_text topic, int error, uint64_t now_ns);
 /* Forgets the topic, and returns the error of its refusal; 0: there was none lately. */
-int cnk_refusals_take(cnk_refusals *refusals, cnk_text topic, uint64_t now_ns);
+int cnk_shard_refusals_take(cnk_refusals *refusals, cnk_text topic, uint64_t now_ns);
 
 #endif

@@ -20,8 +20,8 @@ static bool is_super(const char *list, cnk_text principal) {
     return false;
 }
 
-void cnk_asker_init(cnk_asker *asker, const cnk_authorizer *authorizer, const cnk_shard *shard, cnk_text principal,
-                    cnk_text host) {
+void cnk_shard_asker_init(cnk_asker *asker, const cnk_authorizer *authorizer, const cnk_shard *shard,
+                          cnk_text principal, cnk_text host) {
     *asker = (cnk_asker){.authorizer = authorizer, .shard = shard, .principal = principal, .host = host};
     asker->super = !authorizer->enforced || is_super(authorizer->super_users, principal);
 }
@@ -40,15 +40,15 @@ static bool ask(const cnk_asker *asker, cnk_right right, cnk_resource resource, 
     return verdict == CNK_VERDICT_ALLOWED || (verdict == CNK_VERDICT_NONE && asker->authorizer->open);
 }
 
-bool cnk_may_use(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name) {
+bool cnk_shard_may_use(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name) {
     const cnk_asker *asker = context ? context->asker : NULL;
     return !asker || asker->super || ask(asker, right, resource, name);
 }
 
 /* Kafka first asks for a name that no resource has, so that it finds out what holds for all. */
-bool cnk_may_use_any(const cnk_context *context, cnk_right right, cnk_resource resource) {
+bool cnk_shard_may_use_any(const cnk_context *context, cnk_right right, cnk_resource resource) {
     const cnk_text some = {"hardcode", 8};
-    if (cnk_may_use(context, right, resource, some)) return true;
+    if (cnk_shard_may_use(context, right, resource, some)) return true;
     const cnk_acl who = question(context->asker, right, resource, some);
     return cnk_meta_acls_ask_any(cnk_shard_image(context->asker->shard)->acls, &who);
 }
@@ -74,7 +74,7 @@ static bool may_topic(cnk_asker *asker, cnk_right right, const cnk_meta_topic *t
 }
 
 /* Internal topics are the coordinators': clients read them. */
-int cnk_may(const cnk_context *context, cnk_right right, const cnk_meta_topic *topic) {
+int cnk_shard_may(const cnk_context *context, cnk_right right, const cnk_meta_topic *topic) {
     cnk_asker *asker = context ? context->asker : NULL;
     if (asker && !asker->super && !may_topic(asker, right, topic)) return CHRONIK_ETOPICAUTH;
     return topic->internal && (right == CNK_RIGHT_WRITE || right == CNK_RIGHT_DELETE) ? CHRONIK_EINVALIDTOPIC : 0;
@@ -91,18 +91,19 @@ static void tell(const cnk_context *context, cnk_audit entry) {
     asker->authorizer->audit(asker->authorizer->audit_arg, &entry);
 }
 
-void cnk_refused(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name) {
+void cnk_shard_audit_refusal(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name) {
     tell(context, (cnk_audit){.event = "refused",
                               .action = cnk_right_name(right),
                               .resource = cnk_resource_name(resource),
                               .name = name});
 }
 
-void cnk_logged_in(const cnk_context *context, bool done, cnk_text user, cnk_text mechanism) {
+void cnk_shard_audit_login(const cnk_context *context, bool done, cnk_text user, cnk_text mechanism) {
     tell(context, (cnk_audit){.event = done ? "login" : "login refused", .name = user, .detail = mechanism});
 }
 
-void cnk_changed(const cnk_context *context, const char *action, const char *resource, cnk_text name, cnk_text detail) {
+void cnk_shard_audit_change(const cnk_context *context, const char *action, const char *resource, cnk_text name,
+                            cnk_text detail) {
     tell(context,
          (cnk_audit){.event = "changed", .action = action, .resource = resource, .name = name, .detail = detail});
 }

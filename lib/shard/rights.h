@@ -45,8 +45,8 @@ typedef struct cnk_asker {
 } cnk_asker;
 
 /* The texts are borrowed. Again, where somebody has logged in. */
-void cnk_asker_init(cnk_asker *asker, const cnk_authorizer *authorizer, const cnk_shard *shard, cnk_text principal,
-                    cnk_text host);
+void cnk_shard_asker_init(cnk_asker *asker, const cnk_authorizer *authorizer, const cnk_shard *shard,
+                          cnk_text principal, cnk_text host);
 
 /* The name by which quotas know a principal. */
 static inline cnk_text cnk_user_of(cnk_text principal) {
@@ -65,15 +65,16 @@ static inline uint64_t cnk_tenant_of(cnk_text principal, const cnk_asker *asker)
 }
 
 /* 0, or why not: ETOPICAUTH; EINVALIDTOPIC: nobody may, since the topic is a coordinator's. context NULL: in-process. */
-int cnk_may(const cnk_context *context, cnk_right right, const cnk_meta_topic *topic);
+int cnk_shard_may(const cnk_context *context, cnk_right right, const cnk_meta_topic *topic);
 /* The same of anything, whether it is there or not. */
-bool cnk_may_use(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name);
+bool cnk_shard_may_use(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name);
 /* … of at least one resource of the kind. */
-bool cnk_may_use_any(const cnk_context *context, cnk_right right, cnk_resource resource);
+bool cnk_shard_may_use_any(const cnk_context *context, cnk_right right, cnk_resource resource);
 /* He may not, and has asked for it: the audit log gets a line. */
-void cnk_refused(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name);
-void cnk_logged_in(const cnk_context *context, bool done, cnk_text user, cnk_text mechanism); /* or not */
+void cnk_shard_audit_refusal(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name);
+void cnk_shard_audit_login(const cnk_context *context, bool done, cnk_text user, cnk_text mechanism); /* or not */
 /* He has changed something; action: an API. */
-void cnk_changed(const cnk_context *context, const char *action, const char *resource, cnk_text name, cnk_text detail);
+void cnk_shard_audit_change(const cnk_context *context, const char *action, const char *resource, cnk_text name,
+                            cnk_text detail);
 
 #endif

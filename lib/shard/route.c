@@ -1,13 +1,13 @@
 /* Finds a request's partition: its shard, the caller's rights and the leader, or the error if one of them is missing.
  *
- *   caller's shard: cnk_route_find ──message──► route->owner: cnk_route_partition ──► cnk_route_leads
+ *   caller's shard: cnk_shard_route_find ──message──► route->owner: cnk_shard_route_partition ──► cnk_shard_route_leads
  *
  * All operations on partitions use these functions. An operation checks its own further conditions itself, such as a
  * commit in the leader's term. */
 #include "shard/route.h"
 
-int cnk_route_find(cnk_shard *home, const cnk_context *context, cnk_right right, cnk_route *route,
-                   const cnk_meta_topic **ret_topic) {
+int cnk_shard_route_find(cnk_shard *home, const cnk_context *context, cnk_right right, cnk_route *route,
+                         const cnk_meta_topic **ret_topic) {
     const cnk_text name = route->topic;
     const cnk_meta_topic *topic = name.p ? cnk_meta_topic_by_name(home->image, name.p, name.len)
                                          : cnk_meta_topic_by_id(home->image, &route->topic_id);
@@ -16,11 +16,12 @@ int cnk_route_find(cnk_shard *home, const cnk_context *context, cnk_right right,
     route->owner = NULL;
     if (topic == NULL && name.p == NULL) return CHRONIK_EUNKNOWNTOPICID;
     /* Rights come first: whoever has none does not learn what there is. */
-    const int rc = topic                                                   ? cnk_may(context, right, topic)
-                   : cnk_may_use(context, right, CNK_RESOURCE_TOPIC, name) ? CHRONIK_EUNKNOWNTOPIC
-                                                                           : CHRONIK_ETOPICAUTH;
+    const int rc = topic                                                         ? cnk_shard_may(context, right, topic)
+                   : cnk_shard_may_use(context, right, CNK_RESOURCE_TOPIC, name) ? CHRONIK_EUNKNOWNTOPIC
+                                                                                 : CHRONIK_ETOPICAUTH;
     if (rc == CHRONIK_ETOPICAUTH)
-        cnk_refused(context, right, CNK_RESOURCE_TOPIC, topic ? (cnk_text){topic->name, topic->name_len} : name);
+        cnk_shard_audit_refusal(context, right, CNK_RESOURCE_TOPIC,
+                                topic ? (cnk_text){topic->name, topic->name_len} : name);
     else if (topic && (route->partition < 0 || route->partition >= topic->partition_count))
         return CHRONIK_EUNKNOWNTOPIC;
     if (rc != 0) return rc;
@@ -35,7 +36,7 @@ int cnk_route_find(cnk_shard *home, const cnk_context *context, cnk_right right,
     return CHRONIK_ENOTLEADER;
 }
 
-int cnk_route_partition(const cnk_shard *owner, uint64_t stream, cnk_partition **ret_partition) {
+int cnk_shard_route_partition(const cnk_shard *owner, uint64_t stream, cnk_partition **ret_partition) {
     cnk_partition *p = cnk_shard_partition(owner, stream);
     *ret_partition = p;
     if (p == NULL || p->gone) return CHRONIK_EUNKNOWNTOPIC;
@@ -47,7 +48,7 @@ static bool leads(const cnk_partition *p) {
     return role == CNK_ROLE_LEADER || role == CNK_ROLE_ELECTED;
 }
 
-cnk_leader cnk_route_leader(const cnk_partition *p) {
+cnk_leader cnk_shard_route_leader(const cnk_partition *p) {
     if (p->shard->broker->nodes && !leads(p)) {
         const cnk_leader told = cnk_leader_of(p->leader);
         return told.id == p->shard->broker->options.node_id ? (cnk_leader){-1, -1} : told;
@@ -55,8 +56,8 @@ cnk_leader cnk_route_leader(const cnk_partition *p) {
     return (cnk_leader){cnk_replica_leader(p->replica), (int32_t)cnk_replica_term(p->replica)};
 }
 
-int cnk_route_leads(const cnk_partition *p, int32_t epoch, cnk_leader *ret_leader) {
-    const cnk_leader now = cnk_route_leader(p);
+int cnk_shard_route_leads(const cnk_partition *p, int32_t epoch, cnk_leader *ret_leader) {
+    const cnk_leader now = cnk_shard_route_leader(p);
     const bool here = now.id >= 0 && (p->shard->broker->nodes == NULL || leads(p));
     if (here && (epoch == -1 || epoch == now.epoch)) return 0;
     *ret_leader = now;
@@ -72,7 +73,7 @@ static void on_confirmed(cnk_replica_confirm *question, int code) {
     p->shard->broker->hooks->leadership_answered(p);
 }
 
-bool cnk_route_doubtful(cnk_partition *p, uint32_t *asked) {
+bool cnk_shard_route_doubtful(cnk_partition *p, uint32_t *asked) {
     if (p->shard->broker->nodes == NULL || BROKER_BUG(SURE)) return false;
     if (*asked == 0) *asked = p->confirm.asked + 1;
     if ((int32_t)(p->confirm.confirmed - *asked) >= 0) return false;
@@ -86,6 +87,6 @@ bool cnk_route_doubtful(cnk_partition *p, uint32_t *asked) {
     return (int32_t)(p->confirm.confirmed - *asked) < 0;
 }
 
-int cnk_route_error(int rc) {
+int cnk_shard_route_error(int rc) {
     return rc == CHRONIK_ENOSPC || rc == CHRONIK_EFENCED || rc == CHRONIK_ECORRUPT ? CHRONIK_ESTORAGE : rc;
 }

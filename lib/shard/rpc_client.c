@@ -20,7 +20,7 @@ static void on_told(cnk_cluster_call *call, int code, cnk_reader answer) {
     cnk_free(call);
 }
 
-void cnk_ask_tell(const cnk_nodes *n, int32_t node, uint16_t kind, const cnk_writer *what) {
+void cnk_shard_rpc_notify(const cnk_nodes *n, int32_t node, uint16_t kind, const cnk_writer *what) {
     cnk_cluster_call *call = cnk_calloc(1, sizeof *call);
     if (call == NULL) return;
     call->done = on_told;
@@ -29,12 +29,12 @@ void cnk_ask_tell(const cnk_nodes *n, int32_t node, uint16_t kind, const cnk_wri
 
 int cnk_broker_ask_search(cnk_broker *broker, int32_t node, const cnk_writer *question, cnk_cluster_call *call) {
     if (call) return cnk_cluster_ask(broker->nodes->cluster, node, CNK_ASK_SEARCH, question, call);
-    cnk_ask_tell(broker->nodes, node, CNK_ASK_SEARCH, question);
+    cnk_shard_rpc_notify(broker->nodes, node, CNK_ASK_SEARCH, question);
     return 0;
 }
 
 /* False: it is taken here. `call`, once: i64 the block's first id. */
-bool cnk_ask_producer_ids(cnk_broker *broker, cnk_cluster_call *call) {
+bool cnk_shard_rpc_producer_ids(cnk_broker *broker, cnk_cluster_call *call) {
     const cnk_nodes *n = broker->nodes;
     const int32_t leader = n ? cnk_broker_controller(broker) : -1;
     const cnk_writer nothing = {0};
@@ -42,7 +42,7 @@ bool cnk_ask_producer_ids(cnk_broker *broker, cnk_cluster_call *call) {
     return ask(n, leader, CNK_ASK_PRODUCER_IDS, &nothing, 0, call);
 }
 
-bool cnk_ask_features(cnk_broker *broker, uint32_t wanted, cnk_cluster_call *call) {
+bool cnk_shard_rpc_features(cnk_broker *broker, uint32_t wanted, cnk_cluster_call *call) {
     const cnk_nodes *n = broker->nodes;
     const int32_t leader = n ? cnk_broker_controller(broker) : -1;
     uint8_t bytes[4];
@@ -54,7 +54,7 @@ bool cnk_ask_features(cnk_broker *broker, uint32_t wanted, cnk_cluster_call *cal
 }
 
 /* text id · u8 adds · i64 producer · i16 epoch · text topic · i32 partition */
-bool cnk_ask_claim(cnk_shard *shard, const cnk_txn_request *what, cnk_cluster_call *call) {
+bool cnk_shard_rpc_verify(cnk_shard *shard, const cnk_txn_request *what, cnk_cluster_call *call) {
     const cnk_nodes *n = shard->broker->nodes;
     const cnk_meta_topic *topic =
         n ? cnk_meta_topic_by_name(shard->image, CNK_COORD_TXN_TOPIC, sizeof CNK_COORD_TXN_TOPIC - 1) : NULL;
@@ -76,8 +76,8 @@ bool cnk_ask_claim(cnk_shard *shard, const cnk_txn_request *what, cnk_cluster_ca
 }
 
 /* i64 producer · i16 epoch · i32 coordinator's epoch · u8 flags (1 commit, 2 bumped) · u64 stream */
-bool cnk_ask_marker(cnk_shard *shard, uint64_t stream, const cnk_marker *marker, int32_t leader,
-                    cnk_cluster_call *call) {
+bool cnk_shard_rpc_marker(cnk_shard *shard, uint64_t stream, const cnk_marker *marker, int32_t leader,
+                          cnk_cluster_call *call) {
     const cnk_nodes *n = shard->broker->nodes;
     uint8_t bytes[32];
     cnk_writer w;
@@ -92,7 +92,7 @@ bool cnk_ask_marker(cnk_shard *shard, uint64_t stream, const cnk_marker *marker,
 }
 
 /* u64 stream · u8 0: it has a replica, and only asks */
-int cnk_ask_member(cnk_nodes *n, const cnk_partition *p, uint16_t kind, bool joins, cnk_cluster_call *call) {
+int cnk_shard_rpc_member(cnk_nodes *n, const cnk_partition *p, uint16_t kind, bool joins, cnk_cluster_call *call) {
     uint8_t bytes[9];
     cnk_store_le64(bytes, p->stream);
     bytes[8] = joins;
@@ -101,7 +101,7 @@ int cnk_ask_member(cnk_nodes *n, const cnk_partition *p, uint16_t kind, bool joi
 }
 
 /* u64 stream */
-int cnk_ask_state(cnk_nodes *n, int32_t node, uint64_t stream, cnk_cluster_call *call) {
+int cnk_shard_rpc_state(cnk_nodes *n, int32_t node, uint64_t stream, cnk_cluster_call *call) {
     uint8_t bytes[8];
     cnk_store_le64(bytes, stream);
     return cnk_cluster_ask(n->cluster, node, CNK_ASK_STATE, &(cnk_writer){.data = bytes, .len = sizeof bytes}, call);

@@ -28,15 +28,17 @@ enum {
 };
 
 /* Operations that another node has to carry out; false: this one does. Else `call` is done, perhaps from inside */
-bool cnk_ask_producer_ids(cnk_broker *broker, struct cnk_cluster_call *call);
-bool cnk_ask_features(cnk_broker *broker, uint32_t wanted, struct cnk_cluster_call *call);
-bool cnk_ask_claim(cnk_shard *shard, const cnk_txn_request *what, struct cnk_cluster_call *call);
-bool cnk_ask_marker(cnk_shard *shard, uint64_t stream, const cnk_marker *marker, int32_t leader,
-                    struct cnk_cluster_call *call);
+bool cnk_shard_rpc_producer_ids(cnk_broker *broker, struct cnk_cluster_call *call);
+bool cnk_shard_rpc_features(cnk_broker *broker, uint32_t wanted, struct cnk_cluster_call *call);
+bool cnk_shard_rpc_verify(cnk_shard *shard, const cnk_txn_request *what, struct cnk_cluster_call *call);
+bool cnk_shard_rpc_marker(cnk_shard *shard, uint64_t stream, const cnk_marker *marker, int32_t leader,
+                          struct cnk_cluster_call *call);
 
 /* Asks the partition's leader JOIN or DISMISS. `joins`: this node has no replica, and wants one */
-int cnk_ask_member(cnk_nodes *nodes, const cnk_partition *partition, uint16_t kind, bool joins, cnk_cluster_call *call);
-int cnk_ask_state(cnk_nodes *nodes, int32_t node, uint64_t stream, cnk_cluster_call *call);
-void cnk_ask_tell(const cnk_nodes *nodes, int32_t node, uint16_t kind, const cnk_writer *what); /* it may be lost */
+int cnk_shard_rpc_member(cnk_nodes *nodes, const cnk_partition *partition, uint16_t kind, bool joins,
+                         cnk_cluster_call *call);
+int cnk_shard_rpc_state(cnk_nodes *nodes, int32_t node, uint64_t stream, cnk_cluster_call *call);
+void cnk_shard_rpc_notify(const cnk_nodes *nodes, int32_t node, uint16_t kind,
+                          const cnk_writer *what); /* it may be lost */
 
 #endif

@@ -297,15 +297,15 @@ bool cnk_shard_may_bootstrap(const cnk_broker *broker, const cnk_meta_topic *top
     return broker->nodes == NULL || cnk_meta_may_found(topic, number, &self);
 }
 
-bool cnk_partition_founds(const cnk_partition *p) {
+bool cnk_shard_bootstraps(const cnk_partition *p) {
     const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
     return topic == NULL || cnk_shard_may_bootstrap(p->shard->broker, topic, p->number);
 }
 
-uint32_t cnk_copier_epoch_floor(const cnk_broker *broker) {
+uint32_t cnk_shard_epoch_floor(const cnk_broker *broker) {
     return BACKUP_BUG(NO_LEAP) ? 0 : broker->options.recoveries << CNK_BACKUP_EPOCH_BITS;
 }
 
-int64_t cnk_copier_producer_floor(const cnk_broker *broker) {
+int64_t cnk_shard_producer_floor(const cnk_broker *broker) {
     return BACKUP_BUG(NO_LEAP) ? 0 : (int64_t)broker->options.recoveries << CNK_BACKUP_PRODUCER_BITS;
 }

@@ -254,7 +254,7 @@ typedef struct cnk_shard_hooks {
     /* On the partition's shard. */
     const cnk_replica_events *partition_events;    /* for every partition's replica */
     void (*partition_leave)(cnk_partition *p);     /* this node is no member: frees the partition */
-    void (*leadership_answered)(cnk_partition *p); /* the question of cnk_route_doubtful has its answer */
+    void (*leadership_answered)(cnk_partition *p); /* the question of cnk_shard_route_doubtful has its answer */
     /* On each shard: the metadata has changed. Takes the reference. */
     void (*image_apply)(cnk_shard *shard, cnk_meta_image *image);
     /* On shard 0, and only in a cluster. */
@@ -321,13 +321,13 @@ typedef struct cnk_turn { /* a conversion's job, that is submitted in its turn *
 } cnk_turn;
 void cnk_turn_take(cnk_shard *shard, cnk_turn *turn);
 void cnk_turn_end(cnk_shard *shard);               /* from the job's `done` */
-bool cnk_partition_founds(const cnk_partition *p); /* this node may begin its log, if it has none */
+bool cnk_shard_bootstraps(const cnk_partition *p); /* this node may begin its log, if it has none */
 
 /* True: a new stream is made here, as on the other nodes. False: it has to be a copy of theirs. */
 bool cnk_shard_may_bootstrap(const cnk_broker *broker, const cnk_meta_topic *topic, int32_t number);
 
 /* Leader epochs and producer ids that a node before the last recovery may have given out lie below. */
-uint32_t cnk_copier_epoch_floor(const cnk_broker *broker);
-int64_t cnk_copier_producer_floor(const cnk_broker *broker);
+uint32_t cnk_shard_epoch_floor(const cnk_broker *broker);
+int64_t cnk_shard_producer_floor(const cnk_broker *broker);
 
 #endif

@@ -113,4 +113,4 @@ uint64_t cnk_shard_throttle_address_ns(cnk_shard *shard, cnk_text address) {
     return charge(find(t->accounts[ADDRESSES], id, now), now, WINDOW_NS, SECOND_NS / quota, true);
 }
 
-void cnk_throttle_free(cnk_broker *broker) { cnk_free(atomic_load(&broker->throttle)); }
+void cnk_shard_throttle_free(cnk_broker *broker) { cnk_free(atomic_load(&broker->throttle)); }

@@ -14,7 +14,7 @@ uint32_t cnk_shard_fetch_quota_bytes(const cnk_shard *shard, cnk_text user, cnk_
 uint64_t cnk_shard_throttle_address_ns(cnk_shard *shard, cnk_text address);
 
 typedef struct cnk_throttle cnk_throttle;
-void cnk_throttle_free(cnk_broker *broker);
+void cnk_shard_throttle_free(cnk_broker *broker);
 #define CNK_THROTTLE_NS_MAX UINT64_C(3600000000000) /* that one request may cost */
 
 #endif

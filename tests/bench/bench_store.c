@@ -89,7 +89,7 @@ static void write_terabyte(cnk_writer *out) {
                             .end_index = (uint64_t)SEGMENTS * ENTRIES,
                             .segments = segments,
                             .count = SEGMENTS};
-    CNK_ASSERT(cnk_manifest_snapshot(&m, out) == 0);
+    CNK_ASSERT(cnk_replica_manifest_snapshot(&m, out) == 0);
 }
 
 static int measure_manifest(const char *directory) {
@@ -101,9 +101,10 @@ static int measure_manifest(const char *directory) {
     const uint64_t began_ns = cnk_posix_now_ns();
     CNK_ASSERT(chronik_node_open(directory, NULL, NULL, NULL, &node) == 0);
     const uint64_t open_ns = cnk_posix_now_ns();
-    CNK_ASSERT(cnk_manifest_restore(&m, node->rt.tier, GROUP, state.data, state.len) == 0 && m->count == SEGMENTS);
+    CNK_ASSERT(cnk_replica_manifest_restore(&m, node->rt.tier, GROUP, state.data, state.len) == 0 &&
+               m->count == SEGMENTS);
     printf("%f %f\n", (double)(open_ns - began_ns) / 1e6, (double)(cnk_posix_now_ns() - open_ns) / 1e6);
-    cnk_manifest_free(m);
+    cnk_replica_manifest_free(m);
     cnk_writer_free(&state);
     chronik_node_free(node);
     return 0;

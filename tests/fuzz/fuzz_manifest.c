@@ -42,14 +42,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         const uint16_t len = cnk_read_le16(&in);
         const uint8_t *bytes = cnk_read_bytes(&in, len);
         if (in.error) break;
-        if (kind == 0) (void)cnk_manifest_received(&m, NULL, 1, ++entry, bytes, len);
-        while (kind == 1 && applied < entry) CNK_ASSERT(cnk_manifest_apply(&m, NULL, 1, ++applied, NULL, 0) == 0);
-        if (kind == 2 && applied < entry) cnk_manifest_taken_back(m, --entry);
-        if (kind == 3) (void)cnk_manifest_last(bytes, len, &last);
-        if (kind == 3 && cnk_manifest_restore(&m, NULL, 1, bytes, len) != 0) break;
+        if (kind == 0) (void)cnk_replica_manifest_received(&m, NULL, 1, ++entry, bytes, len);
+        while (kind == 1 && applied < entry)
+            CNK_ASSERT(cnk_replica_manifest_apply(&m, NULL, 1, ++applied, NULL, 0) == 0);
+        if (kind == 2 && applied < entry) cnk_replica_manifest_taken_back(m, --entry);
+        if (kind == 3) (void)cnk_replica_manifest_last(bytes, len, &last);
+        if (kind == 3 && cnk_replica_manifest_restore(&m, NULL, 1, bytes, len) != 0) break;
         if (kind == 4) try_page(cnk_reader_of(bytes, len));
         if (kind == 5) try_key(bytes, len);
     }
-    cnk_manifest_free(m);
+    cnk_replica_manifest_free(m);
     return 0;
 }

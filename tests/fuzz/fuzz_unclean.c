@@ -14,15 +14,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (part == 0) return 0;
     for (size_t i = 0; i < survivors.count; i++) {
         cnk_reader r = cnk_reader_of(data + i * part, part);
-        if (cnk_survey_add(&survey, i, &r) == 0) (void)cnk_hanging_add(&hanging, r);
+        if (cnk_controller_survey_add(&survey, i, &r) == 0) (void)cnk_controller_hanging_add(&hanging, r);
     }
-    CNK_ASSERT(cnk_survey_judge(&survey, &survivors) == 0);
+    CNK_ASSERT(cnk_controller_survey_judge(&survey, &survivors) == 0);
     for (const cnk_surveyed_group *g = survey.groups; g < survey.groups + survey.group_count; g++)
-        CNK_ASSERT(cnk_survey_find(&survey, g->order.stream) == g && (g->order.node == 4 || g->order.node == 7));
+        CNK_ASSERT(cnk_controller_survey_find(&survey, g->order.stream) == g &&
+                   (g->order.node == 4 || g->order.node == 7));
     const size_t open = hanging.count;
-    (void)cnk_hanging_remove(&hanging, cnk_reader_of(data + 2 * part, size - 2 * part));
+    (void)cnk_controller_hanging_remove(&hanging, cnk_reader_of(data + 2 * part, size - 2 * part));
     CNK_ASSERT(hanging.count <= open);
-    cnk_survey_clear(&survey);
-    cnk_hanging_clear(&hanging);
+    cnk_controller_survey_clear(&survey);
+    cnk_controller_hanging_clear(&hanging);
     return 0;
 }

@@ -121,7 +121,7 @@ void cluster_flip_back(node *n) {
     sim_disk_each(n->disk, flip_back, n->disk);
 }
 
-static void run_doubt(void *arg) { cnk_damage_found(((node *)arg)->broker, CNK_META_STREAM); }
+static void run_doubt(void *arg) { cnk_shard_damage_found(((node *)arg)->broker, CNK_META_STREAM); }
 
 /* Then it has no old entries any more. Where it leads, nodes that were away need copies, too. */
 void cluster_doubt_metadata(sim *t, node *n) {

@@ -157,7 +157,9 @@ static bool is_moving(const node *n) {
     return m && m->previous.count > 0;
 }
 
-static bool has_keys(const node *n) { return cnk_nodes_replica(n->broker->nodes, keys_partition(n)->stream) != NULL; }
+static bool has_keys(const node *n) {
+    return cnk_controller_replica(n->broker->nodes, keys_partition(n)->stream) != NULL;
+}
 
 /* The partition leaves its first node. The leader pauses after each part of the copy, as under a throttle, and the writer goes on. */
 static void move_slowly(sim *t) {

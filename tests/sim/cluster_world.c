@@ -212,7 +212,8 @@ static void end_tail(reader *r, const node *n) {
 
 /* It has a vote, though it has never taken part. */
 static bool is_successor(const cnk_partition *p) {
-    return cnk_copy_renews(p->shard->broker, p->stream) || cnk_wal_stream_state(p->replica->stream)->voted_for != 0;
+    return cnk_controller_snapshot_renews(p->shard->broker, p->stream) ||
+           cnk_wal_stream_state(p->replica->stream)->voted_for != 0;
 }
 
 static void note_copies(node *n) {
@@ -227,7 +228,7 @@ static void note_copies(node *n) {
 
 static void check_vote(sim *t, const node *n, const cnk_wal_stream *retired) {
     const cnk_wal_state *old = cnk_wal_stream_state(retired);
-    const cnk_replica *r = cnk_nodes_replica(n->broker->nodes, CNK_STREAM_GROUP(old->id));
+    const cnk_replica *r = cnk_controller_replica(n->broker->nodes, CNK_STREAM_GROUP(old->id));
     const cnk_wal_state *copy = r && r->stream ? cnk_wal_stream_state(r->stream) : old;
     if (copy->term < old->term || (copy->term == old->term && copy->voted_for != old->voted_for))
         violation(t, "node %d has forgotten its vote in stream %llu", n->index + 1, (unsigned long long)r->id);
@@ -253,7 +254,7 @@ void cluster_check_votes(sim *t, node *n) {
 static void check_copies(sim *t, const node *n) {
     for (int i = 0; i < LANES && n->copies[i] && !n->rots; i++) {
         const cnk_partition *p = cnk_shard_partition(shard_of(n), n->copies[i]);
-        if (!(p && p->replica) && !cnk_nodes_parked(n->broker, n->copies[i]))
+        if (!(p && p->replica) && !cnk_controller_parked(n->broker, n->copies[i]))
             violation(t, "node %d has forgotten its replica of stream %llu", n->index + 1,
                       (unsigned long long)n->copies[i]);
     }

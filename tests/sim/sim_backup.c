@@ -187,7 +187,7 @@ static void check_failures(sim *t) {
 
 /* What is acknowledged by now is in the next copy that begins. */
 static void note_end(sim *t) {
-    if (cnk_copier_busy(t->node.broker)) return;
+    if (cnk_housekeeping_backup_busy(t->node.broker)) return;
     for (int p = 0; p < PARTITIONS; p++) t->logs[p].copying = t->logs[p].end;
 }
 

@@ -1299,7 +1299,7 @@ static void start_cut(sim *t) {
         chance(t, 1, 6) ? l->high_watermark : l->start + (int64_t)below(t, (uint64_t)left + (chance(t, 1, 10) ? 3 : 1));
     if (o->cut_part.offset > l->start_unsure) l->start_unsure = o->cut_part.offset;
     /* From here on cuts go through the groups, as those of retention do. */
-    if (chance(t, 1, 20)) (void)cnk_feature_ready(cnk_broker_shard(t->node.broker, o->shard), CNK_FEATURE_TRIM);
+    if (chance(t, 1, 20)) (void)cnk_shard_feature_ready(cnk_broker_shard(t->node.broker, o->shard), CNK_FEATURE_TRIM);
     o->cut = (cnk_delete_records){.parts = &o->cut_part, .part_count = 1, .done = on_cut, .arg = o};
     o->rc = cnk_broker_delete_records(cnk_broker_shard(t->node.broker, o->shard), &o->cut);
     if (o->rc == CNK_DONE) on_cut(&o->cut);

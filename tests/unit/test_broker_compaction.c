@@ -393,7 +393,7 @@ START_TEST(test_only_topics_that_ask_for_it) {
 }
 END_TEST
 
-static void run_now(void) { cnk_compaction_now(cnk_broker_shard(w.broker, 0)), w.over = true; }
+static void run_now(void) { cnk_housekeeping_compaction_now(cnk_broker_shard(w.broker, 0)), w.over = true; }
 
 START_TEST(test_all_at_once) {
     make_compacted();
@@ -405,9 +405,9 @@ START_TEST(test_all_at_once) {
     sim_world_run(w.sim, HOURS(1));
     ck_assert_int_eq(left(), 0); /* all in the log's open file */
     do_it(run_now);
-    ck_assert(!cnk_compaction_is_done(cnk_broker_shard(w.broker, 0)));
+    ck_assert(!cnk_housekeeping_compaction_is_done(cnk_broker_shard(w.broker, 0)));
     sim_world_run(w.sim, 10 * SIM_SECOND);
-    ck_assert(cnk_compaction_is_done(cnk_broker_shard(w.broker, 0)));
+    ck_assert(cnk_housekeeping_compaction_is_done(cnk_broker_shard(w.broker, 0)));
     ck_assert_int_eq(left(), 100);
 }
 END_TEST
@@ -424,10 +424,10 @@ START_TEST(test_all_at_once_waits_for_a_slow_disk) {
     sim_world_run(w.sim, 10 * SIM_SECOND); /* the witness of the last commit */
     do_it(run_now);
     sim_world_run(w.sim, 10 * SIM_SECOND);
-    ck_assert(!cnk_compaction_is_done(cnk_broker_shard(w.broker, 0)));
+    ck_assert(!cnk_housekeeping_compaction_is_done(cnk_broker_shard(w.broker, 0)));
     sim_world_hang(w.sim, false);
     sim_world_run(w.sim, 10 * SIM_SECOND);
-    ck_assert(cnk_compaction_is_done(cnk_broker_shard(w.broker, 0)));
+    ck_assert(cnk_housekeeping_compaction_is_done(cnk_broker_shard(w.broker, 0)));
     ck_assert_int_eq(left(), 100);
 }
 END_TEST

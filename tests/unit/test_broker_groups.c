@@ -334,7 +334,7 @@ START_TEST(test_a_topic_made_anew_resumes_nowhere) {
 END_TEST
 
 static int removed_start(call *c) {
-    cnk_coordinators_topic_removed(c->shard, c->op);
+    cnk_request_coordinators_topic_removed(c->shard, c->op);
     return CNK_DONE;
 }
 

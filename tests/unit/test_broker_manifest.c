@@ -10,7 +10,7 @@ static uint64_t entry, applied;
 static cnk_writer command;
 
 static void teardown(void) {
-    cnk_manifest_free(m);
+    cnk_replica_manifest_free(m);
     m = NULL;
 }
 
@@ -36,13 +36,14 @@ static void begin(uint8_t kind) {
 
 /* Check's assertions cost a system call each, also if they hold. */
 static void receive(void) {
-    if (cnk_manifest_received(&m, NULL, 1, ++entry, command.data, command.len)) ck_abort_msg("a command is refused");
+    if (cnk_replica_manifest_received(&m, NULL, 1, ++entry, command.data, command.len))
+        ck_abort_msg("a command is refused");
     cnk_writer_free(&command);
 }
 
 static void commit(void) {
     while (applied < entry)
-        if (cnk_manifest_apply(&m, NULL, 1, ++applied, NULL, 0)) ck_abort_msg("a command is not applied");
+        if (cnk_replica_manifest_apply(&m, NULL, 1, ++applied, NULL, 0)) ck_abort_msg("a command is not applied");
 }
 
 static void record(uint64_t n) {
@@ -84,10 +85,10 @@ static size_t restart(uint8_t version) {
     cnk_writer w;
     cnk_segment last;
     cnk_writer_growing(&w, 0);
-    ck_assert_int_eq(cnk_manifest_snapshot(m, &w), 0);
+    ck_assert_int_eq(cnk_replica_manifest_snapshot(m, &w), 0);
     ck_assert_uint_eq(w.data[4], version);
-    ck_assert_int_eq(cnk_manifest_restore(&m, NULL, 1, w.data, w.len), 0);
-    ck_assert_int_eq(cnk_manifest_last(w.data, w.len, &last), 0);
+    ck_assert_int_eq(cnk_replica_manifest_restore(&m, NULL, 1, w.data, w.len), 0);
+    ck_assert_int_eq(cnk_replica_manifest_last(w.data, w.len, &last), 0);
     ck_assert_uint_eq(last.section.last_index, m->end_index);
     const size_t len = w.len;
     cnk_writer_free(&w);
@@ -100,14 +101,15 @@ START_TEST(a_million_segments_need_a_short_snapshot) {
     size_t first;
     for (uint64_t n = 1; n <= all; n++) {
         record_all(n, n);
-        if (cnk_manifest_foldable(m, 1024, &first)) page(FOLD, m->segments[first].segment.section.first_index, 1024);
+        if (cnk_replica_manifest_foldable(m, 1024, &first))
+            page(FOLD, m->segments[first].segment.section.first_index, 1024);
     }
     drop(2);
     page(UNFOLD, 2, 1024);
     commit();
     ck_assert_uint_lt(restart(2), 375000);
     ck_assert_uint_eq(m->count, 1024 + 975 + 1024);
-    ck_assert_uint_eq(cnk_manifest_next(m), all + 1);
+    ck_assert_uint_eq(cnk_replica_manifest_next(m), all + 1);
 }
 END_TEST
 
@@ -126,9 +128,9 @@ START_TEST(only_a_committed_fold_that_fits_changes_the_list) {
     size_t first;
     record_all(1, 3);
     record_all(5, 9);
-    ck_assert_uint_eq(cnk_manifest_foldable(m, 4, &first), 2);
+    ck_assert_uint_eq(cnk_replica_manifest_foldable(m, 4, &first), 2);
     page(FOLD, 2, 2);
-    cnk_manifest_taken_back(m, --entry);
+    cnk_replica_manifest_taken_back(m, --entry);
     page(FOLD, 1, 2);
     page(FOLD, 2, 3);
     page(UNFOLD, 1, 2);
@@ -156,7 +158,7 @@ START_TEST(an_unfolded_page_is_dropped_with_its_last_segment) {
     commit();
     restart(2);
     ck_assert(m->dropped_count == 100 && cnk_is_page(&m->unfolded));
-    ck_assert_uint_eq(cnk_manifest_foldable(m, 100, &first), 0);
+    ck_assert_uint_eq(cnk_replica_manifest_foldable(m, 100, &first), 0);
     drop(102);
     commit();
     restart(2);

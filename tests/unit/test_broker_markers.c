@@ -45,7 +45,8 @@ static void on_marked(void *arg, int code) {
 
 static void run_mark(void) {
     cnk_coord_marks *marks;
-    ck_assert_int_eq(cnk_markers_send(cnk_broker_shard(w.broker, 0), &marker, &where, 1, on_marked, NULL, &marks), 0);
+    ck_assert_int_eq(
+        cnk_request_markers_send(cnk_broker_shard(w.broker, 0), &marker, &where, 1, on_marked, NULL, &marks), 0);
 }
 
 static void on_written(cnk_write_marker *op) { (void)op, w.over = true; }

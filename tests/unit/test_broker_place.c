@@ -31,7 +31,7 @@ static void place(int replicas) {
     int32_t nodes[CNK_META_NODES_MAX];
     bool taken[CNK_META_NODES_MAX] = {false};
     int up = 0, used = 0;
-    cnk_place(&placer, replicas, nodes);
+    cnk_admin_place(&placer, replicas, nodes);
     for (size_t i = 0; i < placer.count; i++) up += placer.node[i].up;
     for (int r = 0; r < replicas; r++) {
         const size_t i = at(nodes[r]);
@@ -113,7 +113,7 @@ START_TEST(replicas_go_to_different_racks) {
     for (int p = 0; p < 42; p++) {
         int32_t nodes[3];
         unsigned racks = 0;
-        cnk_place(&placer, 3, nodes);
+        cnk_admin_place(&placer, 3, nodes);
         for (int r = 0; r < 3; r++) racks |= 1u << placer.node[at(nodes[r])].rack;
         ck_assert_uint_eq(racks, 2 | 4 | 8);
     }
@@ -140,11 +140,11 @@ START_TEST(partitions_that_are_there_count) {
     cnk_meta_command_topic(&c, cnk_meta_image_head(meta), &next, &spec);
     ck_assert_int_eq(cnk_meta_apply(meta, NULL, 1, c.bytes.data, c.bytes.len), 0);
     broker->options.node_id = 2;
-    placer = cnk_placer_of(broker, cnk_meta_image_now(meta));
+    placer = cnk_admin_placer_of(broker, cnk_meta_image_now(meta));
     ck_assert_uint_eq(placer.count, 1);
     place(1);
     broker->options.nodes = (cnk_voters){3, {{.node = 1}, {.node = 2}, {.node = 3}}};
-    placer = cnk_placer_of(broker, cnk_meta_image_now(meta));
+    placer = cnk_admin_placer_of(broker, cnk_meta_image_now(meta));
     ck_assert_uint_eq(placer.count, 3);
     for (size_t i = 0; i < 3; i++) {
         ck_assert_int_eq(placer.node[i].id, (int)i + 1);

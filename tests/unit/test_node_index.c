@@ -393,9 +393,9 @@ static void compact_both(void) {
     int calls = 0;
     do {
         ck_assert_int_lt(calls++, WAIT_MS / 50);
-        for (size_t k = 0; k < node->rt.shard_count; k++) cnk_compaction_now(node->rt.shards[k].broker);
+        for (size_t k = 0; k < node->rt.shard_count; k++) cnk_housekeeping_compaction_now(node->rt.shards[k].broker);
         for (size_t k = 0; k < node->rt.shard_count; k++)
-            while (!cnk_compaction_is_done(node->rt.shards[k].broker)) usleep(2000);
+            while (!cnk_housekeeping_compaction_is_done(node->rt.shards[k].broker)) usleep(2000);
     } while (has_a_key_twice("with") || has_a_key_twice("none"));
 }
 
