@@ -217,8 +217,8 @@ void cnk_admin_home_everywhere(cnk_admin *admin, int rc) {
 static void topic_online(cnk_topic_wait *wait, int code) {
     cnk_admin_item *item = CNK_CONTAINER(wait, cnk_admin_item, wait);
     if (code != 0)
-        cnk_admin_refuse(item, code == CHRONIK_ENOTFOUND ? CHRONIK_EUNKNOWNTOPIC : code, "The topic is not there: %s",
-                         chronik_strerror(code));
+        cnk_admin_refuse(item, code == CHRONIK_ENOTFOUND ? CHRONIK_EUNKNOWNTOPIC : code,
+                         "The topic is not available: %s", chronik_strerror(code));
     if (--item->admin->open == 0) cnk_admin_home(item->admin);
 }
 

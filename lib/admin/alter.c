@@ -83,7 +83,7 @@ void cnk_admin_create_partitions(cnk_admin *admin) {
         item->topic = NULL; /* the head's, which has moved on */
         if (item->error != 0 || admin->validate_only) continue;
         if (rc != 0) {
-            cnk_admin_refuse(item, cnk_shard_route_error(rc), "The metadata cannot take the partitions: %s",
+            cnk_admin_refuse(item, cnk_shard_route_error(rc), "The partitions cannot be added to the metadata: %s",
                              chronik_strerror(rc));
             continue;
         }

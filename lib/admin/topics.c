@@ -203,7 +203,7 @@ void cnk_admin_create_topics(cnk_admin *admin) {
         if (item->error != 0 || admin->validate_only) continue;
         bool is_new = item->partitions_made > 0;
         if (is_new && rc != 0) {
-            cnk_admin_refuse(item, cnk_shard_route_error(rc), "The metadata cannot take the topic: %s",
+            cnk_admin_refuse(item, cnk_shard_route_error(rc), "The topic cannot be added to the metadata: %s",
                              chronik_strerror(rc));
             continue;
         }
@@ -425,10 +425,10 @@ static void add_topic(cnk_admin *admin, cnk_admin_item *item, cnk_placer *placer
     if (!own_topic_of(admin, item))
         cnk_meta_command_maker(command, &item->id, 0, item->partitions_made, cnk_admin_maker(admin));
     if (item->replication_made == 2 && !spec.internal)
-        cnk_shard_notice(
-            admin->home, CHRONIK_EINVALIDREPLICATION,
-            "topic %s gets two replicas: a partition has no leader while either is down. Three bear a failure",
-            item->name.p);
+        cnk_shard_notice(admin->home, CHRONIK_EINVALIDREPLICATION,
+                         "topic %s gets two replicas: a partition has no leader while either is down. Use three to "
+                         "survive the failure of a node",
+                         item->name.p);
 }
 
 void cnk_admin_delete_topics(cnk_admin *admin) {
@@ -475,7 +475,8 @@ void cnk_admin_topics_give_up(cnk_broker *broker) {
                                 cnk_shard_wall_ms(&broker->shards[0]));
         if (cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index) == 0)
             cnk_shard_notice(&broker->shards[0], CHRONIK_ETIMEDOUT,
-                             "topic %s is not made: the nodes of its partition %d are down", topic->name, (int)l->led);
+                             "topic %s is not created: the nodes of its partition %d are down", topic->name,
+                             (int)l->led);
         cnk_meta_command_free(&command);
     }
 }

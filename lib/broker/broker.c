@@ -178,9 +178,10 @@ void cnk_broker_stop(cnk_broker *broker, void (*stopped)(void *arg, int code), v
 
 static int check_options(const cnk_broker_options *o, chronik_error *err) {
     if (o->shard_count == 0 || o->shard_count > CNK_BROKER_SHARDS_MAX)
-        return cnk_error(err, CHRONIK_EINVAL, 0, "the number of shards is from 1 to %d", CNK_BROKER_SHARDS_MAX);
+        return cnk_error(err, CHRONIK_EINVAL, 0, "the number of shards must be from 1 to %d", CNK_BROKER_SHARDS_MAX);
     if (o->node_id < 0 || o->num_partitions < 1 || o->num_partitions > CNK_TOPIC_PARTITIONS_MAX)
-        return cnk_error(err, CHRONIK_EINVAL, 0, "the node id must not be negative, and num.partitions be from 1 to %d",
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "the node id must not be negative, and num.partitions must be from 1 to %d",
                          CNK_TOPIC_PARTITIONS_MAX);
     return 0;
 }
@@ -232,7 +233,7 @@ static int drop_left_over(cnk_broker *broker, bool of_metadata, chronik_error *e
             rc = cnk_replica_drop_stream(cnk_shard_owner(broker, group)->replicas, stream);
     }
     cnk_map_free(&copies);
-    return rc == 0 ? 0 : cnk_error(err, rc, 0, "what a copy of a replica has left cannot be dropped");
+    return rc == 0 ? 0 : cnk_error(err, rc, 0, "cannot drop a stream that is left over from installing a snapshot");
 }
 
 static int recover_partitions(cnk_broker *broker, size_t *ret_starting, chronik_error *err) {
@@ -272,8 +273,8 @@ static int leap(cnk_partition *p, const cnk_meta_topic *topic, cnk_wal_stream *s
     if (members->old.count + members->new_.count + members->learners.count != 1) return 0;
     const int rc = cnk_backup_leap(stream, cnk_replica_log(p->replica), recoveries);
     if (rc == 0) return 0;
-    return cnk_error(err, rc, 0, "partition %d of topic %s cannot leave out the offsets that were lost: %s",
-                     (int)p->number, topic->name, chronik_strerror(rc));
+    return cnk_error(err, rc, 0, "partition %d of topic %s cannot skip the offsets that were lost: %s", (int)p->number,
+                     topic->name, chronik_strerror(rc));
 }
 
 static int recover_stream(cnk_broker *broker, cnk_wal_stream *stream, place *where, chronik_error *err) {

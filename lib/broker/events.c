@@ -208,7 +208,7 @@ static void on_impatient(void *arg) {
     if (!shard->impatient)
         cnk_shard_notice(
             shard, CHRONIK_ETIMEDOUT,
-            "not all nodes have come within a minute; this node may lack entries, but now helps to elect leaders");
+            "some nodes are still down after a minute; this node may lack entries, but now helps to elect leaders");
     shard->impatient = true;
 }
 

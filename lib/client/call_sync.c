@@ -92,7 +92,7 @@ int chronik_consumer_poll_sync(chronik_consumer *consumer, int timeout_ms, chron
                                chronik_event **ret_event) {
     chronik_queue *queue;
     chronik_event *event = NULL;
-    if (!ret_event) return cnk_error(err, CHRONIK_EINVAL, 0, "nowhere to put the event");
+    if (!ret_event) return cnk_error(err, CHRONIK_EINVAL, 0, "ret_event must not be NULL");
     int rc = cnk_queue_new_waiter(err, &queue);
     if (!rc) rc = cnk_client_await(queue, chronik_consumer_poll(consumer, timeout_ms, queue, NULL), err, &event);
     if (rc) return rc;

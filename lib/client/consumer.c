@@ -276,7 +276,7 @@ int chronik_consumer_subscribe(chronik_consumer *c, const char *topic, int32_t p
     pthread_mutex_lock(&c->mutex);
     if (c->group && !cnk_list_empty(&c->subscriptions) && c->shares != (partition == -1))
         rc = cnk_error(err, CHRONIK_EINVAL, 0,
-                       "in a group, a consumer has either whole topics or partitions of its own");
+                       "a consumer in a group cannot subscribe to both whole topics and single partitions");
     if (!rc && partition >= 0 && !cnk_client_slot_own(c, topic, partition, offset))
         rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     if (!rc) {
@@ -307,7 +307,7 @@ static int for_each(chronik_consumer *c, const char *topic, int32_t partition, c
     }
     if (found) wake(c);
     pthread_mutex_unlock(&c->mutex);
-    return found ? 0 : cnk_error(err, CHRONIK_ENOTFOUND, 0, "the consumer does not have the partition");
+    return found ? 0 : cnk_error(err, CHRONIK_ENOTFOUND, 0, "the partition is not assigned to the consumer");
 }
 
 static void move(client_slot *slot, int64_t offset) {
@@ -321,7 +321,7 @@ static void rest(client_slot *slot, int64_t on) { slot->paused = on; }
 
 int chronik_consumer_seek(chronik_consumer *c, const char *topic, int32_t partition, int64_t offset,
                           chronik_error *err) {
-    if (!is_offset(offset)) return cnk_error(err, CHRONIK_EINVAL, 0, "this is no offset");
+    if (!is_offset(offset)) return cnk_error(err, CHRONIK_EINVAL, 0, "the offset is not valid");
     return for_each(c, topic, partition, err, move, offset);
 }
 

@@ -23,7 +23,7 @@ static void release(chronik_event *event) {
 
 int chronik_log_read(chronik_log *log, int64_t offset, uint32_t bytes_max, chronik_error *err,
                      chronik_event **ret_event) {
-    if (!log || !ret_event) return cnk_error(err, CHRONIK_EINVAL, 0, "no log is given, or no place for the event");
+    if (!log || !ret_event) return cnk_error(err, CHRONIK_EINVAL, 0, "log and ret_event must not be NULL");
     log_event *e = cnk_calloc(1, sizeof *e);
     if (!e) return cnk_error(err, CHRONIK_ENOMEM, 0, "no memory for an event");
     cnk_log_batches batches;

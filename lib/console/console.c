@@ -196,5 +196,5 @@ int cnk_console_serve(cnk_console *console, cnk_http_request *r) {
         return begin(console, r, cnk_console_group, r->path + 14);
     for (size_t i = 0; i < sizeof answers / sizeof answers[0]; i++)
         if (strcmp(r->path, answers[i].path) == 0) return begin(console, r, answers[i].answer, NULL);
-    return cnk_http_refuse(r, 404, "there is /_page/topics, /_page/groups and /_page/node");
+    return cnk_http_refuse(r, 404, "no such path; try /_page/topics, /_page/groups or /_page/node");
 }

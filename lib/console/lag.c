@@ -121,7 +121,7 @@ static void say_speed(lag_says *to, const lag_view *v, int64_t lag) {
         to->title = "It is behind.";
         put_count(to, lag, "message");
         put(to, lag == 1 ? " waits." : " wait.");
-        put(to, " How fast it reads is known in some seconds.");
+        put(to, " Its reading rate will be known in a few seconds.");
     } else if (most) {
         to->title = "One partition gets most of the messages.";
         to->at = most;
@@ -170,11 +170,11 @@ void cnk_console_lag_say(const lag_view *v, lag_says *ret) {
     if (v->members == 0) {
         ret->title = "Nobody is in the group.";
         if (lag > 0) put_count(ret, lag, "message");
-        put(ret, lag == 0 ? "Nothing waits for it either." : lag == 1 ? " waits." : " wait.");
+        put(ret, lag == 0 ? "No messages are waiting." : lag == 1 ? " waits." : " wait.");
     } else if (v->settles || v->count == 0) {
         ret->title = v->settles ? "Its members are being given their partitions." : "Its members have no partitions.";
-        put(ret, v->settles ? "That happens when one comes or goes, and takes some seconds."
-                            : "There is no such topic, or they have not asked for one.");
+        put(ret, v->settles ? "This happens when a member joins or leaves, and takes a few seconds."
+                            : "Their topic does not exist, or they have not subscribed to one.");
     } else if ((o = first_that(v, is_orphan, &count))) {
         ret->title = "Nobody reads one of the partitions.";
         ret->at = o;

@@ -97,12 +97,11 @@ static void give_up(refill *f) {
     if (node >= 0) ask_to_renew(f, node);
     if (topic && (n->controller->told_behind_ns == 0 || now - n->controller->told_behind_ns > UINT64_C(60000000000))) {
         n->controller->told_behind_ns = now;
-        cnk_shard_notice(
-            cnk_nodes_shard(n),
-            f->code ? CHRONIK_ENOTFOUND : 0, /* it is no damage if a segment has gone during the read */
-            "node %d was away for long: what its replica of partition %d of %s misses has been compacted or deleted, "
-            "so it gets a new one",
-            (int)node, (int)partition, topic->name);
+        cnk_shard_notice(cnk_nodes_shard(n),
+                         f->code ? CHRONIK_ENOTFOUND : 0, /* it is no damage if a segment has gone during the read */
+                         "node %d was away too long: its replica of partition %d of %s lacks records that have been "
+                         "compacted or deleted, so it gets a snapshot",
+                         (int)node, (int)partition, topic->name);
     }
     refill_free(f);
 }

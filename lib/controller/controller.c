@@ -246,7 +246,7 @@ static void on_older(void *arg, int32_t node) {
     cnk_replica_shard_unsure(first(arg)->replicas);
     cnk_shard_notice(
         first(arg), CHRONIK_ECORRUPT,
-        "this node had synced more than it has now, as node %d knows: was it started on an older copy of its data?",
+        "node %d reports that this node has lost synced data: was this node started on an older copy of its data?",
         (int)node);
 }
 
@@ -284,7 +284,7 @@ int cnk_controller_new(cnk_broker *broker, chronik_error *err) {
     const cnk_broker_options *o = &broker->options;
     if (o->nodes.count == 0) return 0;
     if (broker->shard_count > 1)
-        return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "a node of a cluster has one shard for now; set shards to 1");
+        return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "a node of a cluster supports only one shard; set shards to 1");
     cnk_controller *controller = cnk_calloc(1, sizeof *controller);
     if (controller == NULL) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory for the cluster");
     cnk_nodes *n = &controller->nodes;
@@ -466,11 +466,11 @@ void cnk_controller_confirm(cnk_nodes *n) {
     drop_parked(n);
     cnk_controller_preferred_leader_begin(n);
     if (cnk_broker_upgrade_due(n->broker))
-        cnk_shard_notice(
-            first(n), CHRONIK_EUNSUPPORTED,
-            "the cluster uses only what an earlier release knows%s. Once all nodes run this release: chronikd cluster "
-            "upgrade",
-            first(n)->image->features[CNK_FEATURE_CLUSTER] == 1 ? ": no ACLs, quotas or object store" : "");
+        cnk_shard_notice(first(n), CHRONIK_EUNSUPPORTED,
+                         "the cluster uses only the features of an earlier release%s. Once all nodes run this release: "
+                         "chronikd cluster upgrade",
+                         first(n)->image->features[CNK_FEATURE_CLUSTER] == 1 ? ": no ACLs, quotas or object store"
+                                                                             : "");
     cnk_publisher_look(n->broker->publisher);
 }
 

@@ -47,7 +47,7 @@ static void tell(cnk_nodes *n, cnk_disk_state now) {
     if (own.disk == now && own.headroom == headroom) return;
     if (now == CNK_DISK_HUNG)
         cnk_shard_notice(cnk_nodes_shard(n), CHRONIK_ETIMEDOUT,
-                         "the disk hangs: other nodes lead this one's partitions where they can");
+                         "the disk hangs: other nodes take over as leaders of this node's partitions where they can");
     if (own.disk == CNK_DISK_HUNG && now == CNK_DISK_WELL)
         cnk_shard_notice(cnk_nodes_shard(n), 0, "the disk works again");
     own.disk = (uint8_t)now;

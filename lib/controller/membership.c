@@ -33,8 +33,8 @@ static void answer(change *x, int code, const char *text) {
 static void on_committed(cnk_wait *wait, int code) {
     static const char *const texts[] = {
         [CNK_NODE_ADD] = "the node is in the cluster, and gets its share of the partitions",
-        [CNK_NODE_REMOVE] = "others get the node's partitions; then it is no node of the cluster any more",
-        [CNK_NODE_REPLACE] = "the node gets all that it is to have",
+        [CNK_NODE_REMOVE] = "the node's partitions move to other nodes; then it leaves the cluster",
+        [CNK_NODE_REPLACE] = "the node is replaced, and gets its replicas from the other nodes",
         [CNK_NODE_REBALANCE] = "partitions move until all nodes have their share",
         [CNK_NODE_UPGRADE] = "the cluster uses all features of this release; earlier releases cannot run in it"};
     change *x = CNK_CONTAINER(wait, change, wait);
@@ -64,7 +64,7 @@ static const char *may_come(change *x, const cnk_meta_image *head) {
     for (size_t i = 0; i < head->nodes->count && head->nodes->count == CNK_CLUSTER_NODES_EARLIER; i++) {
         const int32_t node = head->nodes->at[i].who.node;
         if (!cnk_cluster_earlier(x->nodes->cluster, node)) continue;
-        snprintf(x->text, sizeof x->text, "node %d is down, or runs an earlier release, which bears just %d nodes",
+        snprintf(x->text, sizeof x->text, "node %d is down, or runs an earlier release, which supports only %d nodes",
                  (int)node, CNK_CLUSTER_NODES_EARLIER);
         return x->text;
     }
@@ -77,13 +77,13 @@ static const char *changed(change *x, const cnk_meta_image *head, cnk_meta_node 
     cnk_stranger who;
     const bool waits = cnk_cluster_stranger(x->nodes->cluster, x->node, &who);
     if (x->what == CNK_NODE_ADD && known)
-        return "the cluster has a node with this id already; for one with an empty disk there is replace-node";
+        return "the cluster has a node with this id already; if that node has an empty disk, use replace-node";
     if (x->what != CNK_NODE_ADD && known == NULL) return "the cluster has no node with this id";
     if (x->what == CNK_NODE_REPLACE && cnk_cluster_up(x->nodes->cluster, x->node))
-        return "the node is up, with the data directory that it has always had";
+        return "the node is up and still has its data directory; only a node with an empty disk can be replaced";
     if (x->what != CNK_NODE_REMOVE && !waits)
-        return "nobody waits at the node's address; start chronikd there first, with an empty data.dir, and with all "
-               "nodes in cluster.peers";
+        return "no node is waiting to join at that address; start chronikd there first, with an empty data.dir, and "
+               "with all nodes in cluster.peers";
     if (x->what == CNK_NODE_ADD && may_come(x, head)) return x->text;
     *node = known ? *known : (cnk_meta_node){.port = who.kafka, .flags = CNK_NODE_FILLS};
     if (x->what == CNK_NODE_REMOVE) {
@@ -134,7 +134,7 @@ static void carry_out(change *x) {
     cnk_meta_node node;
     cnk_meta_command command;
     uint64_t index;
-    const char *why = head->nodes == NULL             ? "the cluster is only just beginning"
+    const char *why = head->nodes == NULL             ? "the cluster is still forming; try again"
                       : x->what == CNK_NODE_REBALANCE ? NULL
                       : x->what == CNK_NODE_UPGRADE   ? may_upgrade(x, head)
                                                       : changed(x, head, &node);

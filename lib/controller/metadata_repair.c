@@ -45,7 +45,7 @@ static void on_state(cnk_cluster_call *call, int code, cnk_reader answer) {
     if (rc == 0 || rc == CHRONIK_EAGAIN || rc == CHRONIK_ENOSPC || rc == CHRONIK_EFENCED || rc == n->renewal.told)
         return;
     n->renewal.told = rc;
-    cnk_shard_notice(cnk_nodes_shard(n), rc, "a copy of the metadata cannot be used: %s",
+    cnk_shard_notice(cnk_nodes_shard(n), rc, "a snapshot of the metadata cannot be used: %s",
                      why.text[0] ? why.text : chronik_strerror(rc));
 }
 
@@ -108,8 +108,8 @@ void cnk_controller_meta_repair_begin(cnk_broker *broker, cnk_wal_stream *damage
     broker->nodes->renewal.retired = damaged;
     cnk_shard_damage_found(broker, CNK_META_STREAM);
     cnk_shard_notice(&broker->shards[0], CHRONIK_ECORRUPT,
-                     "the metadata is damaged here: this node waits for a copy from the one that leads. If no other "
-                     "node has it, see chronikd fsck");
+                     "the metadata is damaged here: this node waits for a snapshot from the leader. If no other node "
+                     "has the metadata, see chronikd fsck");
 }
 
 void cnk_controller_meta_repair_open(cnk_broker *broker) {

@@ -129,7 +129,7 @@ static void create(copy *c) {
                                 p->shard->broker->hooks->partition_events, p, &why, &p->replica);
     if (rc == 0) p->fresh = false;
     if (rc != 0 && rc != CHRONIK_EAGAIN && rc != CHRONIK_ENOSPC && rc != CHRONIK_ESHUTDOWN)
-        cnk_shard_notice(p->shard, rc, "a copy of stream %llu cannot be used: %s", (unsigned long long)p->stream,
+        cnk_shard_notice(p->shard, rc, "a snapshot of stream %llu cannot be used: %s", (unsigned long long)p->stream,
                          why.text[0] ? why.text : chronik_strerror(rc));
     /* The retired replica does not vote, so there may be no leader to give another copy. */
     if (retired && (rc == CHRONIK_EAGAIN || rc == CHRONIK_ENOSPC || rc == CHRONIK_ENOMEM)) return;

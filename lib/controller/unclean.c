@@ -367,6 +367,6 @@ int cnk_broker_unclean(cnk_broker *broker, const cnk_unclean_options *options) {
 void cnk_controller_unclean_stop(cnk_broker *broker) {
     recovery *x = broker->nodes ? broker->nodes->controller->unclean.driven : NULL;
     if (x == NULL || x->store.busy) return;
-    fail(x, CHRONIK_ESHUTDOWN, "the node stops. " AGAIN);
+    fail(x, CHRONIK_ESHUTDOWN, "the node is stopping. " AGAIN);
     finish(x);
 }

@@ -66,14 +66,14 @@ static int check(const chronik_io *io, const char *dir, unsigned flags, teller *
     snprintf(path, sizeof path, "%s/identity", dir);
     snprintf(packs, sizeof packs, "%s/wal", dir);
     if (!is_file(io, path) && !is_directory(io, packs))
-        return cnk_error(err, CHRONIK_ENOTFOUND, 0, "%s: there is no data directory of a node", dir);
+        return cnk_error(err, CHRONIK_ENOTFOUND, 0, "%s: this is not a node's data directory", dir);
     int rc = cnk_directory_take(io, dir, -1, err, &lock, &id);
     if (rc && rc != CHRONIK_ECORRUPT) return rc;
     if (flags && !(flags & CHRONIK_FSCK_ANYWAY) && id.founding.stage == CNK_FOUND_BEGUN) {
         io->disk_ops->close(io->disk, lock);
         return cnk_error(err, CHRONIK_EINVAL, 0,
-                         "%s belongs to a cluster, and a repair here gives up records that other nodes may have. Start "
-                         "the node, or replace it; if no replica is whole, add the word 'anyway'",
+                         "%s belongs to a cluster, and a repair here discards records that other nodes may have. Start "
+                         "the node, or replace it; if no replica is intact, add the word 'anyway'",
                          dir);
     }
     say(t, rc ? err->text : "identity: sound");
@@ -92,7 +92,7 @@ int chronik_fsck(const char *data_dir, unsigned flags, void (*line)(void *arg, c
     chronik_error own = CHRONIK_ERROR_INIT;
     if (!data_dir || (flags & ~(unsigned)(CHRONIK_FSCK_CUT | CHRONIK_FSCK_QUARANTINE | CHRONIK_FSCK_ANYWAY)))
         return cnk_error(err, CHRONIK_EINVAL, 0,
-                         "a directory is needed, and no other flags than CUT, QUARANTINE and ANYWAY");
+                         "a directory is needed, and the only valid flags are CUT, QUARANTINE and ANYWAY");
     int rc = chronik_io_posix_new(NULL, err, &io);
     if (rc) return rc;
     rc = check(io, data_dir, flags, &t, &own);

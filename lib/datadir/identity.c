@@ -161,7 +161,7 @@ static int parse_identity(const char *path, const char *text, chronik_error *err
     id.log_made = made && made < crc_line;
     id.key = (cnk_uuid){{0}};
     if (field(text, "directory.key", buf, sizeof buf) && cnk_uuid_parse(buf, &id.key))
-        return corrupt(err, path, "its directory.key is none");
+        return corrupt(err, path, "its directory.key is not valid");
     id.expiring_since_ms = field(text, "expiring.since", buf, sizeof buf) ? strtoll(buf, NULL, 10) : -1;
     id.recoveries = field(text, "recovered", buf, sizeof buf) ? (uint32_t)strtoul(buf, NULL, 10) : 0;
     if (parse_founding(text, &id)) return corrupt(err, path, "it does not say which nodes the cluster has");
@@ -226,7 +226,7 @@ static int make_identity(const chronik_io *io, const char *dir, const char *path
     if (rc < 0) return rc;
     if (has & HAS_BEGUN)
         return cnk_error(err, CHRONIK_ECORRUPT, 0,
-                         "%s: a recovery has not come to its end; start again with the same recover.from", dir);
+                         "%s: a recovery was interrupted; start again with the same recover.from", dir);
     if (has & HAS_DATA) return corrupt(err, path, "it is missing, though the directory holds data");
     uint8_t entropy[32];
     io->entropy(io->entropy_self, entropy, sizeof entropy);
@@ -267,12 +267,11 @@ int cnk_directory_lock(const chronik_io *io, const char *dir, chronik_error *err
     if (rc) return rc;
     snprintf(path, sizeof path, "%s/lock", dir);
     rc = io->disk_ops->lock(io->disk, path, err, ret_lock);
-    return rc != CHRONIK_EBUSY
-               ? rc
-               : cnk_error(err, rc, 0,
-                           "%s is in use by another node, or by a child of a killed one; stop that, or give another "
-                           "data.dir",
-                           dir);
+    return rc != CHRONIK_EBUSY ? rc
+                               : cnk_error(err, rc, 0,
+                                           "%s is in use by another node, or by a killed node's child; stop that "
+                                           "process, or give another data.dir",
+                                           dir);
 }
 
 int cnk_directory_take(const chronik_io *io, const char *dir, int32_t node_id, chronik_error *err,
@@ -448,7 +447,7 @@ int cnk_directory_key(const chronik_io *io, const char *dir, cnk_identity *ident
     cnk_uuid_format(&id, name);
     cnk_uuid_format(&key, key_text);
     char *at = strstr(old, "\ndirectory.id=");
-    if (!at) return corrupt(err, dir, "its identity begins with another line than it should");
+    if (!at) return corrupt(err, dir, "its identity file begins with an unexpected line");
     memcpy(at + strlen("\ndirectory.id="), name, CNK_UUID_TEXT_SIZE - 1);
     n = (size_t)snprintf(text, sizeof text, "%.*sdirectory.key=%s\n", (int)len, old, key_text);
     rc = write_identity(io, dir, text, n, err);

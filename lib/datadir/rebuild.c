@@ -44,7 +44,7 @@ static int open_sources(rebuild *b) {
         if (!rc && cnk_uuid_is_zero(&b->cluster_id)) b->cluster_id = cnk_meta_image_now(site->meta)->cluster_id;
         if (rc || site->unreadable == 0) continue;
         char text[LINE_BYTES];
-        snprintf(text, sizeof text, "%zu replicas in copy %zu are damaged, and are not used", site->unreadable,
+        snprintf(text, sizeof text, "%zu replicas in backup %zu are damaged, and are not used", site->unreadable,
                  b->count);
         b->of->line(b->of->arg, text);
     }
@@ -222,11 +222,11 @@ static int copy_partition(rebuild *b, const cnk_meta_topic *topic, int32_t numbe
     uint64_t damaged = 0;
     if (!from) {
         if (topic->partitions[number].state == CNK_PARTITION_ONLINE)
-            tell_partition(b, topic, number, "is in no copy: its records are lost, and it begins empty");
+            tell_partition(b, topic, number, "is in no backup: its records are lost, and it begins empty");
         return create(b, topic->partitions[number].stream, topic->epoch_floor, &empty);
     }
     const int rc = copy_entries(b, from, &damaged);
-    snprintf(text, sizeof text, "is taken from copy %zu, where %llu of its batches are damaged",
+    snprintf(text, sizeof text, "is taken from backup %zu, where %llu of its batches are damaged",
              (size_t)(from->site - b->sources) + 1, (unsigned long long)damaged);
     if (damaged > 0) tell_partition(b, topic, number, text);
     return rc ? rc : copy_state(b, from);
@@ -280,7 +280,7 @@ static int finish(rebuild *b) {
 
 static int copy_all(rebuild *b) {
     const cnk_site_stream *meta = cnk_uuid_is_zero(&b->cluster_id) ? NULL : newest(b, CNK_META_STREAM);
-    if (!meta) return cnk_error(b->err, CHRONIK_ECORRUPT, 0, "no copy has the cluster's metadata");
+    if (!meta) return cnk_error(b->err, CHRONIK_ECORRUPT, 0, "no backup has the cluster's metadata");
     const cnk_meta_image *image = cnk_meta_image_now(meta->site->meta);
     int rc = cnk_site_open(&b->to, b->of, b->of->dir, b->err);
     if (!rc) cnk_tier_start(b->to.tier);

@@ -74,13 +74,13 @@ static int64_t moment_of(const cnk_backup_copies *copies, bool cluster) {
 static void tell(const cnk_recovery *r, const char *url, bool cluster, const cnk_backup_result *result) {
     char when[CNK_TIME_TEXT], text[RECOVER_PATH_BYTES + 400];
     snprintf(text, sizeof text,
-             "the data directory has been recovered from %s: %llu files, %llu MB, as of %s. What was stored later is "
+             "the data directory has been recovered from %s: %llu files, %llu MB, as of %s. Data stored after that is "
              "lost. %s",
              url, (unsigned long long)result->files, (unsigned long long)((result->bytes + 999999) / 1000000),
              cnk_runtime_time_text(moment_of(&r->copies, cluster), when),
              cluster ? "The old nodes must not run any more. This single node has all partitions of the cluster; "
                        "chronik-recovery(7) says how to add others"
-                     : "The node that made the copy must not run any more");
+                     : "The node that made the backup must not run any more");
     r->line(r->arg, text);
 }
 
@@ -99,7 +99,7 @@ static int has_cluster(const cnk_recovery *r, chronik_error *err, bool *ret_has)
 static int check_alone(const directory *d, chronik_error *err) {
     if (!d->rt || d->rt->peer_count == 0) return 0;
     return cnk_error(err, CHRONIK_EINVAL, 0,
-                     "it has a cluster's copies, and cluster.peers is set. If all nodes are lost, recover on one of "
+                     "it has a cluster's backups, and cluster.peers is set. If all nodes are lost, recover on one of "
                      "them without cluster.peers. To join the others, start without recover.from");
 }
 
@@ -137,7 +137,7 @@ static int recover(directory *d, const char *url, chronik_error *err) {
     if (!rc) tell(r, url, cluster, &result);
     cnk_store_close(&r->store);
     cnk_free(r->copies.at);
-    if (begins_empty) cnk_runtime_log(d->rt, CHRONIK_LOG_WARN, "%s has no copy, so this node begins empty", url);
+    if (begins_empty) cnk_runtime_log(d->rt, CHRONIK_LOG_WARN, "%s has no backup, so this node begins empty", url);
     return rc && !begins_empty ? cnk_error(err, rc, 0, "nothing can be recovered from %s: %s", url, why.text) : 0;
 }
 
@@ -171,10 +171,10 @@ int chronik_store_restore(const chronik_config *config, const char *url, void (*
                           void *arg, chronik_error *err) {
     char configured[RECOVER_PATH_BYTES];
     chronik_io *io = NULL;
-    if (!config || !line) return cnk_error(err, CHRONIK_EINVAL, 0, "a config and a function for lines are needed");
+    if (!config || !line) return cnk_error(err, CHRONIK_EINVAL, 0, "a config and a line callback are needed");
     directory d = {.r = {.conf = cnk_config_conf(config), .line = line, .arg = arg}};
     if (!url && (!cnk_store_wanted(d.r.conf) || cnk_store_url_of(d.r.conf, configured, sizeof configured)))
-        return cnk_error(err, CHRONIK_EINVAL, 0, "name the object store that has the copy");
+        return cnk_error(err, CHRONIK_EINVAL, 0, "name the object store that has the backup");
     int rc = chronik_io_posix_new(NULL, err, &io);
     d.r.io = io;
     if (!rc) rc = recover_if_empty(&d, url ? url : configured, err);

@@ -72,7 +72,7 @@ static int restore_source(rebuilding *b, const cnk_backup_copy *copy, cnk_backup
     sum->files += one.files;
     sum->bytes += one.bytes;
     cnk_uuid_format(&copy->directory_id, id);
-    snprintf(text, sizeof text, "copy %zu is of directory %s: %llu MB, as of %s", ++b->count, id,
+    snprintf(text, sizeof text, "backup %zu is of directory %s: %llu MB, as of %s", ++b->count, id,
              (unsigned long long)((one.bytes + 999999) / 1000000), cnk_runtime_time_text(copy->moment_ms, when));
     say(b, text);
     return 0;
@@ -83,7 +83,7 @@ static int restore_sources(rebuilding *b, cnk_backup_result *sum, chronik_error 
     const cnk_recovery *r = b->r;
     int rc = 0;
     if (r->copies.listed > CNK_REBUILD_SOURCES_MAX)
-        return cnk_error(err, CHRONIK_ETOOLARGE, 0, "it has copies of more than %u directories; move the oldest away",
+        return cnk_error(err, CHRONIK_ETOOLARGE, 0, "it has backups of more than %u directories; move the oldest away",
                          CNK_REBUILD_SOURCES_MAX);
     for (int singles = 0; singles < 2; singles++)
         for (size_t i = 0; !rc && i < r->copies.listed; i++) {

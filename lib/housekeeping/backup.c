@@ -166,7 +166,7 @@ static void done(chronik_job *job) {
         c->told = false;
     } else if (!hurry && !shard->stopping && !c->told) {
         c->told = true;
-        cnk_shard_notice(shard, CHRONIK_EIO, "the data directory could not be copied to the object store: %s", c->why);
+        cnk_shard_notice(shard, CHRONIK_EIO, "the backup of the data directory to the object store failed: %s", c->why);
     }
     c->busy = false;
     const int64_t ms = shard->broker->options.backup_ms;

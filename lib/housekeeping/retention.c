@@ -132,12 +132,11 @@ static void tell_of_kept(cnk_shard *shard) {
         if (count++ == 0) first = i;
     }
     if (count == 0) return;
-    cnk_shard_notice(
-        shard, 0,
-        "%zu topics, %s among them, were made while nothing expired, and keep all their records until their "
-        "retention is set: kafka-configs.sh --alter --entity-type topics --entity-name %s --add-config "
-        "retention.ms=604800000",
-        count, image->by_name[first]->name, image->by_name[first]->name);
+    cnk_shard_notice(shard, 0,
+                     "%zu topics, %s among them, were created by a release without retention, and keep all their "
+                     "records until their retention is set: kafka-configs.sh --alter --entity-type topics "
+                     "--entity-name %s --add-config retention.ms=604800000",
+                     count, image->by_name[first]->name, image->by_name[first]->name);
 }
 
 void cnk_housekeeping_retention_start(cnk_shard *shard) {
@@ -192,7 +191,7 @@ static void clock_read(cnk_retention *r) {
         r->doubt_until_ms = (int64_t)(now_ns / 1000000) + CLOCK_DOUBT_MS;
         cnk_shard_notice(
             r->shard, CHRONIK_EINVAL,
-            "the clock has leapt by %lld minutes: no record expires by age for an hour, in case it is wrong",
+            "the clock has jumped by %lld minutes: no record expires by age for an hour, in case the clock is wrong",
             (long long)(leapt_ms / 60000));
     }
 }
@@ -229,7 +228,7 @@ static void clock_start(cnk_retention *r) {
     const int64_t doubt_ms = away_ms > CLOCK_DOUBT_MS ? CLOCK_DOUBT_MS : last.doubt_ms - away_ms;
     if (records_ms >= 0 && doubt_ms > 0) {
         r->doubt_until_ms = (int64_t)(r->now_ns / 1000000) + doubt_ms;
-        r->untold = away_ms <= CLOCK_DOUBT_MS ? "the clock leapt before the last stop"
+        r->untold = away_ms <= CLOCK_DOUBT_MS ? "the clock jumped before the last stop"
                     : stored                  ? "the clock is over an hour away from the broker's last run"
                                               : "the clock is over an hour away from the newest records";
     }
@@ -297,8 +296,8 @@ static void round_over(cnk_retention *r) {
     r->old_told = true;
     const int64_t hours = (r->shard->broker->options.retention_old_from_ms - r->wall_ms) / 3600000;
     cnk_shard_notice(r->shard, 0,
-                     "topics have a retention that the release before this one did not apply: %llu MB of their records "
-                     "will go, in %lld hours; to keep them set retention.ms=-1",
+                     "topics have a retention that the previous release did not apply: %llu MB of their records will "
+                     "be deleted in %lld hours; to keep them set retention.ms=-1",
                      (unsigned long long)(r->old_topics_bytes / 1000000), (long long)hours);
 }
 

@@ -142,7 +142,7 @@ static void answer(cnk_http_conn *c, int refused) {
     int status = refused;
     if (!status && !read_line(c->head, method, path, query)) status = 400;
     if ((!status || status == 431) && has_long_target(c->head))
-        status = cnk_http_refuse(&r, 414, "the address has more than 2047 bytes; send a long search as a POST's body");
+        status = cnk_http_refuse(&r, 414, "the URL has more than 2047 bytes; send a long search as a POST's body");
     if (!status) status = c->server->hooks->request(c->server->arg, &r);
     const char *type = r.type ? r.type : r.text ? "text/plain; charset=utf-8" : "application/json";
     c->without_body = strcmp(method, "HEAD") == 0;

@@ -76,11 +76,10 @@ static int listen_fail(chronik_error *err, const char *host, uint16_t port) {
     int e = errno;
     const char *shown = *host ? host : "*";
     if (e == EADDRINUSE)
-        return cnk_error(
-            err, CHRONIK_EBUSY, e,
-            "cannot listen on %s:%u, for a process does, perhaps the child of a killed one; choose another port, or 0 "
-            "for any free one",
-            shown, port);
+        return cnk_error(err, CHRONIK_EBUSY, e,
+                         "%s:%u is in use by another process, perhaps a killed node's child. Choose another port, or 0 "
+                         "for any free one",
+                         shown, port);
     return cnk_error(err, cnk_error_from_errno(e), e, "cannot listen on %s:%u", shown, port);
 }
 

@@ -170,8 +170,8 @@ static int make(cnk_net_certificates *certs, cnk_net_tls_use use, const texts *t
                       "tls.provider is openssl, and libssl.so.3 cannot be opened; install it, or leave the option out");
     else if (clients != CNK_TLS_CLIENTS_NONE && !t->authorities)
         rc = cnk_error(err, CHRONIK_EINVAL, 0,
-                       "clients are to show certificates, and nobody says whose; give the PEM file with their "
-                       "authorities as ssl.truststore.location");
+                       "client certificates cannot be verified without a CA; set ssl.truststore.location to the PEM "
+                       "file of their authorities");
     else if ((rc = made->provider->open(&o, &why, &made->context, ret_left_s)) != 0)
         cnk_error(err, rc, 0, "%s: %s",
                   rc == CHRONIK_EUNSUPPORTED ? "TLS"

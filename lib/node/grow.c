@@ -27,15 +27,15 @@ static int check(const chronik_node *node, chronik_error *err) {
     if (node->rt.peer_count > 0)
         why = "this node belongs to a cluster already";
     else if (node->rt.shard_count > 1)
-        why = "a node of a cluster has one shard for now; start this one with shards=1";
+        why = "a node of a cluster supports only one shard; start this one with shards=1";
     else if (node->host_loops)
-        why = "a node on a host's loops cannot be one of a cluster";
+        why = "a node that runs on the host's event loops cannot be part of a cluster";
     else if (atomic_load(&node->rt.state) != CNK_RUNTIME_READY || !node->rt.identity.log_made)
         why = "the node is not ready";
     else if ((cnk_conf_int(node->rt.conf, CNK_CONF_INTER_BROKER) & CNK_CONF_SSL) &&
              !cnk_net_tls_has(node->transport.certificates, CNK_NET_TLS_DIALS))
-        why =
-            "nodes show each other certificates; start this one with ssl.keystore.location and ssl.truststore.location";
+        why = "TLS between nodes needs certificates; start this node with ssl.keystore.location and "
+              "ssl.truststore.location";
     return why ? cnk_error(err, CHRONIK_EINVAL, 0, "%s", why) : 0;
 }
 
@@ -47,7 +47,7 @@ static int own_entry(const chronik_node *node, const char *list, cnk_conf_peer *
     if (rc) return rc;
     while (count > 1 && at < count && all[at].id != node->rt.identity.node_id) at++;
     if (at == count)
-        return cnk_error(err, CHRONIK_EINVAL, 0, "the list has no node %d, which is this one",
+        return cnk_error(err, CHRONIK_EINVAL, 0, "the list must include this node, whose id is %d",
                          (int)node->rt.identity.node_id);
     *ret = all[at];
     ret->id = node->rt.identity.node_id;

@@ -101,8 +101,8 @@ static int status_for(chronik_node *node, cnk_http_request *r) {
     if (status != CNK_HTTP_ELSEWHERE) return status;
     if (!reads) return 405;
     if (strcmp(r->path, "/openapi.json") == 0) return cnk_rest_openapi(r);
-    cnk_put(r->body, "{\"error\":\"there is /health, /ready, /metrics, /_search, /TOPIC/_search, /openapi.json, and / "
-                     "for browsers\"}\n");
+    cnk_put(r->body, "{\"error\":\"no such path; try /health, /ready, /metrics, /_search, /TOPIC/_search, "
+                     "/openapi.json, or / in a browser\"}\n");
     return 404;
 }
 

@@ -122,7 +122,8 @@ static int take_self(chronik_node *node, chronik_error *err) {
 }
 
 static int no_cluster(chronik_error *err) {
-    return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "a node on a host's loops cannot be one of a cluster");
+    return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
+                     "a node that runs on the host's event loops cannot be part of a cluster");
 }
 
 static int take_world(chronik_node *node, chronik_error *err) {

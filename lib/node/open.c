@@ -149,7 +149,8 @@ static void note_log(chronik_node *node) {
     if (cnk_directory_log_note(node->rt.io, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), &node->rt.identity,
                                cnk_wall_ms(), &why))
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
-                        "it cannot be noted that there is a log, so its loss would not be noticed: %s", why.text);
+                        "cannot record that the write-ahead log exists, so its loss would not be noticed: %s",
+                        why.text);
 }
 
 static int open_storage(chronik_node *node, chronik_error *err) {
@@ -167,8 +168,8 @@ static int open_storage(chronik_node *node, chronik_error *err) {
     if (!rc) note_log(node);
     if (!rc && cnk_wal_was_torn(node->rt.wal))
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
-                        "the last write to the log is not whole, or is missing; until this node has caught up, it "
-                        "elects leaders only together with all others, or after a minute");
+                        "the last write to the log is incomplete or missing; until this node has caught up, it helps "
+                        "to elect leaders only when all nodes take part, or after a minute");
     return rc ? rc : cnk_tier_open(node->rt.io, node->rt.wal, &tier, &events, node, err, &node->rt.tier);
 }
 
@@ -198,7 +199,7 @@ static void on_fenced(void *arg, const chronik_error *why) {
     pthread_mutex_unlock(&node->rt.mutex);
     if (!event) return;
     int code = why->code ? why->code : CHRONIK_EFENCED;
-    cnk_runtime_log(&node->rt, CHRONIK_LOG_ERROR, "fenced: %s; no write is accepted until a new start", why->text);
+    cnk_runtime_log(&node->rt, CHRONIK_LOG_ERROR, "fenced: %s; no write is accepted until a restart", why->text);
     cnk_runtime_notify(&node->rt, &event, code, why->text);
     if (atomic_load(&node->rt.state) == CNK_RUNTIME_OPENING)
         fail_start(node, code, why); /* it will never lead anything */
@@ -284,9 +285,9 @@ static void on_proved(void *arg) {
     f.proofs = true;
     if (cnk_directory_found(node->rt.io, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), &node->rt.identity, &f, &why))
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
-                        "%s: after its next start this node lets others in without a proof again", why.text);
+                        "%s: after its next start this node accepts unauthenticated nodes again", why.text);
     cnk_runtime_log(&node->rt, CHRONIK_LOG_INFO,
-                    "all nodes of the cluster prove who they are; from now on, others are refused");
+                    "all nodes of the cluster authenticate; from now on, unauthenticated nodes are refused");
 }
 
 /* ---- the broker -------------------------------------------------------------------------------------------------- */

@@ -159,15 +159,15 @@ static int add_names(chronik_node *node, const listener_rows *listeners) {
         const char *doc;
     } names[] = {
         {"advertised.listeners", told[0] ? told : NULL, NULL, CNK_CONFIG_LIST,
-         "The address that clients are told to come to. See advertised.addr."},
+         "The address that clients are told to connect to. See advertised.addr."},
         {"broker.id", id, "-1", CNK_CONFIG_INT, "See node.id."},
         {"controller.listener.names", "PLAINTEXT", NULL, CNK_CONFIG_LIST,
          "Each listener takes administrative requests."},
-        {"listener.security.protocol.map", map, NULL, CNK_CONFIG_STRING, "What each listener speaks."},
+        {"listener.security.protocol.map", map, NULL, CNK_CONFIG_STRING, "The security protocol of each listener."},
         {"listeners", bound, NULL, CNK_CONFIG_LIST, "The addresses for Kafka clients. See also kafka.port."},
         {"log.dir", dir, NULL, CNK_CONFIG_LIST, "See data.dir."},
         {"log.dirs", dir, NULL, CNK_CONFIG_LIST, "See data.dir."},
-        {"process.roles", "broker,controller", NULL, CNK_CONFIG_LIST, "What this node is."},
+        {"process.roles", "broker,controller", NULL, CNK_CONFIG_LIST, "The roles of this node."},
         {"security.inter.broker.protocol", "PLAINTEXT", "PLAINTEXT", CNK_CONFIG_STRING, "There is one broker."},
     };
     int rc = 0;

@@ -19,22 +19,20 @@ static void warn_of_listener(chronik_node *node, const transport_listener *l) {
         tls && (cnk_conf_bool(node->rt.conf, CNK_CONF_TLS_REQUIRE) ||
                 cnk_conf_int(node->rt.conf, CNK_CONF_SSL_CLIENT_AUTH) == CNK_TLS_CLIENTS_REQUIRED);
     if (!login && !certificates && !node->rt.authorizer.enforced)
-        cnk_runtime_log(
-            &node->rt, CHRONIK_LOG_WARN,
-            "whoever reaches %s may read and write everything: name users in sasl.users, or set bind.addr to "
-            "127.0.0.1; see chronik-security(7)",
-            l->text);
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
+                        "any client that reaches %s may read and write everything: name users in sasl.users, or set "
+                        "bind.addr to 127.0.0.1; see chronik-security(7)",
+                        l->text);
     if (login && !tls)
-        cnk_runtime_log(
-            &node->rt, CHRONIK_LOG_WARN,
-            "clients log in at %s without TLS, and others on the way can listen: give a certificate as tls.cert",
-            l->text);
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
+                        "clients log in at %s without TLS, so their traffic can be read on the network: give a "
+                        "certificate as tls.cert",
+                        l->text);
     if (login && !node->rt.authorizer.enforced)
-        cnk_runtime_log(
-            &node->rt, CHRONIK_LOG_WARN,
-            "whoever logs in at %s may do everything, and make users: set authorizer.class.name, and give rights "
-            "with kafka-acls.sh",
-            l->text);
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
+                        "any user that logs in at %s may do everything, even create users: set authorizer.class.name, "
+                        "and add ACLs with kafka-acls.sh",
+                        l->text);
 }
 
 /* Files of a disk that is no file system have no such rights, and are not found. */
@@ -65,16 +63,16 @@ static void warn_of_nodes(chronik_node *node) {
     const char *wal = cnk_conf_option_at(CNK_CONF_WAL_PORT)->name, *raft = cnk_conf_option_at(CNK_CONF_RAFT_PORT)->name;
     if (node->transport.secrets.count == 0)
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
-                        "whoever reaches the ports %s and %s can take part in the cluster: give all nodes the same "
-                        "cluster.secret, one after the other; see chronik-cluster(7)",
+                        "any machine that reaches the ports %s and %s can take part in the cluster: give all nodes the "
+                        "same cluster.secret, one after the other; see chronik-cluster(7)",
                         wal, raft);
     else if (!node->rt.identity.founding.proofs)
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
                         "nodes without a cluster.secret can take part in the cluster until all nodes have it");
     if (node->transport.users && !cnk_net_tls_has(node->transport.certificates, CNK_NET_TLS_DIALS))
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
-                        "this node speaks to the others without TLS, and whoever is on the way can listen: set "
-                        "security.inter.broker.protocol=SSL, or let nobody else reach their ports %s and %s",
+                        "this node speaks to the others without TLS, so their traffic can be read on the network: set "
+                        "security.inter.broker.protocol=SSL, or close their ports %s and %s to all other machines",
                         wal, raft);
 }
 
@@ -89,12 +87,12 @@ void cnk_node_warn(chronik_node *node) {
         if (strcmp(l->name, "http") == 0 && cnk_conf_bool(node->rt.conf, CNK_CONF_HTTP_OPEN))
             cnk_runtime_log(
                 &node->rt, CHRONIK_LOG_WARN,
-                "whoever reaches %s may search all topics: leave out http.open, or set bind.addr to 127.0.0.1",
+                "any client that reaches %s may search all topics: leave out http.open, or set bind.addr to 127.0.0.1",
                 l->text);
         if (strcmp(l->name, "http") == 0 && key_len > 0 && key_len < KEY_BYTES_MIN)
             cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
-                            "whoever reaches %s can guess an admin.api.key of fewer than %d characters: make one with "
-                            "openssl rand -hex 24",
+                            "any client that reaches %s can guess an admin.api.key of fewer than %d characters: make "
+                            "one with openssl rand -hex 24",
                             l->text, KEY_BYTES_MIN);
     }
     warn_of_mechanisms(node);
@@ -102,6 +100,6 @@ void cnk_node_warn(chronik_node *node) {
     if (node->rt.authorizer.enforced && !node->rt.authorizer.super_users[0] && !node->rt.authorizer.open)
         cnk_runtime_log(
             &node->rt, CHRONIK_LOG_WARN,
-            "there are rights, and nobody who can give them at first: name a user in super.users, as User:alice");
+            "ACLs are enforced, but no user may create the first one: name a user in super.users, such as User:alice");
     warn_of_key(node, cnk_conf_text(node->rt.conf, CNK_CONF_TLS_KEY)[0] ? CNK_CONF_TLS_KEY : CNK_CONF_SSL_KEYSTORE);
 }

@@ -492,7 +492,7 @@ static void answer_document(query_search *s, cnk_writer *w) {
         cnk_put(w, "{\"found\":false}\n");
     } else {
         s->status = 504;
-        cnk_query_error_put(w, s->status, "not all records could be looked at");
+        cnk_query_error_put(w, s->status, "not all records could be searched");
     }
 }
 

@@ -37,7 +37,7 @@ static bool read_number(cnk_text text, int64_t high, int64_t *ret) {
 static int set_size(query_search *s, cnk_text text, bool from, chronik_error *err) {
     int64_t n;
     if (!read_number(text, SEARCH_PAGE_MAX, &n))
-        return wrong(err, "from and size are up to 10000 together; search_after goes further");
+        return wrong(err, "from and size must be whole numbers, up to 10000 in sum; use search_after to go further");
     *(from ? &s->from : &s->size) = (size_t)n;
     return 200;
 }
@@ -45,7 +45,8 @@ static int set_size(query_search *s, cnk_text text, bool from, chronik_error *er
 /* Of the value. */
 static int set_bytes(cnk_text text, int32_t *ret, chronik_error *err) {
     int64_t n;
-    if (!read_number(text, INT32_MAX, &n)) return wrong(err, "it is a number of bytes");
+    if (!read_number(text, INT32_MAX, &n))
+        return wrong(err, "a size or position within a value must be a number of bytes");
     *ret = (int32_t)n;
     return 200;
 }
@@ -59,7 +60,8 @@ static int set_timeout(query_search *s, cnk_text text, chronik_error *err) {
                        : strcmp(unit, "s") == 0 ? n * 1000
                        : strcmp(unit, "m") == 0 ? n * 60000
                                                 : -1;
-    if (got != 2 || ms < 1 || ms > SEARCH_TIMEOUT_MAX_MS) return wrong(err, "timeout is from 1ms to 10m: 500ms, 10s");
+    if (got != 2 || ms < 1 || ms > SEARCH_TIMEOUT_MAX_MS)
+        return wrong(err, "timeout must be from 1ms to 10m, such as 500ms or 10s");
     s->timeout_ms = ms;
     return 200;
 }
@@ -70,14 +72,14 @@ static int set_track(query_search *s, cnk_text text, chronik_error *err) {
     else if (cnk_text_is(text, "false"))
         s->track = -1;
     else if (!read_number(text, INT64_MAX - 1, &s->track))
-        return wrong(err, "track_total_hits is true, false or a number");
+        return wrong(err, "track_total_hits must be true, false or a number");
     return 200;
 }
 
 /* The next key. Without an order the best score comes first, and of fields the least value. */
 static int add_sort(query_search *s, cnk_text field, cnk_text order, chronik_error *err) {
     if (order.p && !cnk_text_is(order, "asc") && !cnk_text_is(order, "desc"))
-        return wrong(err, "the order is asc or desc");
+        return wrong(err, "the order must be asc or desc");
     if (cnk_text_is(field, "_doc")) return 200; /* topic, partition and offset follow anyway */
     const int rc =
         cnk_order_add(&s->page.order, field, order.p ? cnk_text_is(order, "desc") : cnk_text_is(field, "_score"), err);
@@ -140,7 +142,7 @@ static int set_parameter(query_search *s, const char *name, char *value, int64_t
     }
     if (s->kind == SEARCH_TOPICS && strcmp(name, "format") == 0) {
         s->text = cnk_text_is(text, "text");
-        return s->text || cnk_text_is(text, "json") ? 200 : wrong(err, "format is text or json");
+        return s->text || cnk_text_is(text, "json") ? 200 : wrong(err, "format must be text or json");
     }
     if (s->kind == SEARCH_TOPICS && strcmp(name, "v") == 0) {
         s->head_line = true;
@@ -177,7 +179,7 @@ static cnk_text scalar(const cnk_json_value *v) {
 static int body_key(query_search *s, const cnk_json_value *v, chronik_error *err) {
     const cnk_text none = {NULL, 0};
     if (v->type == CNK_JSON_STRING) return add_sort(s, v->text, none, err);
-    if (v->type != CNK_JSON_OBJECT || v->count != 1) return wrong(err, "each key of a sort names one field");
+    if (v->type != CNK_JSON_OBJECT || v->count != 1) return wrong(err, "each key of a sort must name one field");
     const cnk_json_value *order = v->first;
     if (order->type == CNK_JSON_OBJECT) {
         for (const cnk_json_value *m = order->first; m; m = m->next)
@@ -228,7 +230,7 @@ static int body_after(query_search *s, const cnk_json_value *v, chronik_error *e
         sscanf(last->text.p, "%249[^/]/%9d/%19lld", topic, &partition, &offset) != 3 ||
         !(s->page.order ? cnk_order_read(s->page.order, v->first, &rank)
                         : v->first->type == CNK_JSON_NUMBER && sscanf(v->first->text.p, "%19lld", &timestamp) == 1))
-        return wrong(err, "search_after is the sort of the last hit");
+        return wrong(err, "search_after must be the sort values of the last hit");
     if (!cnk_query_keep_text(s, rank, &rank)) return 503;
     s->page.after =
         (search_after){.set = true, .timestamp = timestamp, .offset = offset, .partition = partition, .rank = rank.p};
@@ -240,7 +242,7 @@ static int body_source(query_search *s, const cnk_json_value *v, chronik_error *
     s->source = v->type == CNK_JSON_TRUE ? SOURCE_ALL : 0;
     if (v->type == CNK_JSON_TRUE || v->type == CNK_JSON_FALSE) return 200;
     if (v->type == CNK_JSON_STRING) return add_source(&s->source, v->text, err);
-    if (v->type != CNK_JSON_ARRAY) return wrong(err, "_source is true, false, a name or a list of names");
+    if (v->type != CNK_JSON_ARRAY) return wrong(err, "_source must be true, false, a name or a list of names");
     for (const cnk_json_value *m = v->first; m && status == 200; m = m->next)
         status = add_source(&s->source, scalar(m), err);
     return status;
@@ -255,7 +257,7 @@ static bool number_of(const cnk_json_value *object, const char *name, int64_t fa
 /* Ranges of partitions, as an answer's `left` and `ends` have them. */
 static int body_only(query_search *s, const cnk_json_value *list, chronik_error *err) {
     if (list->type != CNK_JSON_ARRAY || list->count > SEARCH_TARGETS_MAX)
-        return wrong(err, "_chronik.only is a list, as _chronik.left of an answer");
+        return wrong(err, "_chronik.only must be a list, like _chronik.left in a response");
     s->targets = cnk_calloc(list->count + 1, sizeof *s->targets);
     if (!s->targets) return 503;
     for (const cnk_json_value *v = list->first; v; v = v->next) {
@@ -264,7 +266,7 @@ static int body_only(query_search *s, const cnk_json_value *list, chronik_error 
         int64_t partition;
         if (!topic || topic->type != CNK_JSON_STRING || !number_of(v, "partition", 0, &partition) ||
             partition > INT32_MAX || !number_of(v, "from", 0, &t->start) || !number_of(v, "to", INT64_MAX, &t->end))
-            return wrong(err, "_chronik.only has a topic, a partition, from and to in each row");
+            return wrong(err, "_chronik.only must have a topic, a partition, from and to in each row");
         t->partition = (int32_t)partition;
         if (!cnk_query_keep_text(s, topic->text, &t->topic)) return 503;
     }
@@ -323,7 +325,7 @@ static int read_body(query_search *s, cnk_text content, int64_t now_ms, chronik_
     if (rc)
         status = rc == CHRONIK_ENOMEM ? 503 : 400;
     else if (tree->type != CNK_JSON_OBJECT)
-        status = wrong(err, "the body of a search is an object");
+        status = wrong(err, "the body of a search must be an object");
     for (const cnk_json_value *m = status == 200 ? tree->first : NULL; m && status == 200; m = m->next)
         status = body_member(s, m, now_ms, err);
     const cnk_json_value *after = status == 200 ? cnk_json_member(tree, "search_after") : NULL;
@@ -394,8 +396,8 @@ static int find_topics(query_search *s, char *index, chronik_error *err) {
         if (strchr(name, '*')) continue;
         if (!cnk_shard_may_use(view.context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, cnk_text_of(name))) {
             cnk_shard_audit_refusal(view.context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, cnk_text_of(name));
-            cnk_error(err, CHRONIK_ETOPICAUTH, 0, "%s needs the right READ on the topic '%.249s'", s->caller.principal,
-                      name);
+            cnk_error(err, CHRONIK_ETOPICAUTH, 0, "%s needs the permission READ on the topic '%.249s'",
+                      s->caller.principal, name);
             return 403;
         }
         if (cnk_shard_view_topic(&view, cnk_text_of(name), NULL)) continue;
@@ -405,7 +407,7 @@ static int find_topics(query_search *s, char *index, chronik_error *err) {
     for (const cnk_meta_topic *t; (t = cnk_shard_view_next(&view, &it));) {
         if (!is_wanted(patterns, count, t) || cnk_shard_may(&s->caller.context, CNK_RIGHT_READ, t)) continue;
         if (s->target_count + (size_t)t->partition_count > SEARCH_TARGETS_MAX)
-            return wrong(err, "these are more than 100000 partitions: name fewer topics");
+            return wrong(err, "the search covers more than 100000 partitions: name fewer topics");
         if (!add_topic(s, t, &room)) return 503;
     }
     return 200;
@@ -435,7 +437,7 @@ int cnk_query_read_request(query_search *s, const search_request *request, chron
     int status = read_address(s, request->address, now_ms, err);
     if (status == 200 && request->body.len > 0) status = read_body(s, request->body, now_ms, err);
     if (status == 200 && s->from + s->size > SEARCH_PAGE_MAX)
-        status = wrong(err, "from and size are up to 10000 together; search_after goes further");
+        status = wrong(err, "from and size must be whole numbers, up to 10000 in sum; use search_after to go further");
     if (status == 200 && !s->query && cnk_query_parse(NULL, now_ms, err, &s->query)) status = 503;
     if (status != 200) return status;
     sort_settle(&s->page);

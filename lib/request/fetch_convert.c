@@ -130,7 +130,7 @@ static void done(chronik_job *job) {
 static int tell(const cnk_fetch_state *state, const cnk_fetch_part *part, const piece *from) {
     chronik_error why;
     cnk_error(&why, CHRONIK_EUNSUPPORTEDFORMAT, 0,
-              "offsets %lld to %lld: the batch cannot be converted for consumers of old: %s", (long long)from->at,
+              "offsets %lld to %lld: the batch cannot be converted for old consumers: %s", (long long)from->at,
               (long long)from->end - 1, chronik_strerror(from->cause));
     return cnk_shard_damaged(state->home, state->subs[part->sub].wants[part->slot].read.stream, part->offset, &why);
 }

@@ -353,7 +353,7 @@ static int find_in_wal(lookup *l) {
 static int find_in_batch(lookup *l, int64_t base_offset, const uint8_t *data, size_t len) {
     cnk_batch batch;
     if (cnk_batch_parse(data, len, &batch) != 0)
-        return cnk_error(&l->why, CHRONIK_ECORRUPT, 0, "there is no batch where one was stored");
+        return cnk_error(&l->why, CHRONIK_ECORRUPT, 0, "a stored batch is missing");
     l->moved = batch.base_offset != base_offset;
     if (l->moved) return CHRONIK_ENOTFOUND;
     int rc = l->timestamp == CNK_OFFSET_MAX_TIMESTAMP

@@ -136,7 +136,8 @@ static bool is_foreign(const cnk_http_request *r) {
 
 /* ---- who is let in ------------------------------------------------------------------------------------------------ */
 
-#define SHOW_KEY "show the key as X-API-Key: admin.api.key, or what the file admin.key in the data directory has"
+#define SHOW_KEY                                                                                                       \
+    "send the key as X-API-Key: it is admin.api.key, or the content of the file admin.key in the data directory"
 
 bool cnk_rest_has_users(const cnk_rest *rest) {
     const cnk_meta_users *users = cnk_shard_image(rest->rt->shards[0].broker)->users;
@@ -150,15 +151,15 @@ static int admit_stranger(const cnk_http_request *r, rest_area area, const char 
     if (users || cnk_rest_of(r)->rt->authorizer.enforced || area == REST_AREA_ADMIN_CHANGE) return 401;
     if (area == REST_AREA_ADMIN_READ) return is_local(r) ? 200 : 401;
     if (cnk_conf_text(conf, CNK_CONF_ADMIN_API_KEY)[0]) return 401;
-    *ret_why = "messages are shown to this machine alone. For other machines, start the broker with a key "
-               "(admin.api.key, or CHRONIK_ADMIN_API_KEY) and show it; or with http.open=true, and everybody may who "
-               "reaches the port";
+    *ret_why = "only clients on this machine may read messages. For other machines, start the broker with a key "
+               "(admin.api.key, or CHRONIK_ADMIN_API_KEY) and send it as X-API-Key; or set http.open=true, which "
+               "admits every client that reaches the port";
     return is_local(r) || cnk_conf_bool(conf, CNK_CONF_HTTP_OPEN) ? 200 : 403;
 }
 
 int cnk_rest_admit(const cnk_http_request *r, rest_area area, const char **ret_why) {
     const bool is_public = area == REST_AREA_METRICS || area == REST_AREA_OPENAPI;
-    *ret_why = "a page from elsewhere may not ask";
+    *ret_why = "cross-origin requests are refused: the Origin header must match the Host header";
     if (is_public && !cnk_rest_has_users(cnk_rest_of(r)) && !cnk_rest_of(r)->rt->authorizer.enforced) return 200;
     if (is_foreign(r)) return 403;
     /* Until the node is ready, its users and ACLs may be old ones. So only the key counts. */

@@ -86,8 +86,7 @@ int cnk_rest_backup_get(cnk_http_request *r) {
 int cnk_rest_backup_post(cnk_http_request *r) {
     const int64_t now_ms = cnk_wall_ms();
     if (!cnk_broker_copy_now(cnk_rest_of(r)->rt->broker))
-        return refuse(r, 409,
-                      "the data directory is not copied: that needs object.store.url and object.store.backup.ms");
+        return refuse(r, 409, "backups are off: set object.store.url and object.store.backup.ms");
     cnk_putf(r->body, "{\"since\":%" PRId64 "}\n", now_ms);
     return 202;
 }
@@ -170,7 +169,7 @@ static void change_done(cnk_alter_configs *op) {
 }
 
 int cnk_rest_options_post(cnk_http_request *r) {
-    if (strlen(r->query) >= TEXT_BYTES) return refuse(r, 414, "the address is too long; change fewer options at once");
+    if (strlen(r->query) >= TEXT_BYTES) return refuse(r, 414, "the URL is too long; change fewer options at once");
     options_change *c = cnk_calloc(1, sizeof *c);
     if (!c) return refuse(r, 503, "out of memory");
     snprintf(c->id, sizeof c->id, "%" PRId32, cnk_rest_of(r)->rt->identity.node_id);
@@ -182,7 +181,7 @@ int cnk_rest_options_post(cnk_http_request *r) {
         const size_t n = c->broker.setting_count;
         if (!value || n == CHANGES_MAX) {
             cnk_free(c);
-            return refuse(r, 400, "it takes up to 16 of name=value");
+            return refuse(r, 400, "give up to 16 options, each as name=value");
         }
         *value++ = '\0';
         c->settings[n] = (cnk_topic_setting){{word, cnk_http_decode(word)}, {value, cnk_http_decode(value)}};

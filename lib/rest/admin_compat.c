@@ -74,7 +74,7 @@ static int change_node(cnk_http_request *r, bool adds) {
     if (id < 0)
         return cnk_http_refuse(
             r, 400,
-            adds ? "send an object with the number node_id; the texts kafka_addr, wal_addr and raft_addr are optional"
+            adds ? "send an object with the number node_id; the strings kafka_addr, wal_addr and raft_addr are optional"
                  : "send an object with the number node_id; force is optional, and true or false");
     snprintf(query, sizeof query, "%s=%" PRId64, adds ? "add" : "remove", id);
     return change_nodes(r, query);

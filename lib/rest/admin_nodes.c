@@ -73,12 +73,12 @@ int cnk_rest_admin_nodes(cnk_http_request *r) {
     if (strncmp(r->query, "begin=", 6) == 0) return begin(r, r->query + 6);
     while (what < sizeof names / sizeof names[0] && strncmp(r->query, names[what], strlen(names[what])) != 0) what++;
     if (what == sizeof names / sizeof names[0])
-        return refuse(r, 400, "it takes add=ID, remove=ID, replace=ID, rebalance, upgrade or begin=ADDRESS");
+        return refuse(r, 400, "give one of add=ID, remove=ID, replace=ID, rebalance, upgrade or begin=ADDRESS");
     if (cnk_rest_of(r)->rt->peer_count == 0)
         return refuse(r, 409, "this is a single node; 'chronikd cluster add-node HOST' begins a cluster");
     const long id = what >= CNK_NODE_REBALANCE ? 0 : id_of(cnk_rest_of(r)->rt->broker, r->query + strlen(names[what]));
-    if (id < 0) return refuse(r, 400, "give the id of a node, or the host of one that waits to be let in");
-    if (cnk_rest_of(r)->nodes_change) return refuse(r, 409, "another change is being written down; try again");
+    if (id < 0) return refuse(r, 400, "give the id of a node, or the host of a node that is waiting to join");
+    if (cnk_rest_of(r)->nodes_change) return refuse(r, 409, "another change is being committed; try again");
     cnk_rest_of(r)->nodes_change = true;
     cnk_rest_of(r)->nodes_waiter = r->waiter;
     const int rc =

@@ -99,7 +99,7 @@ static void put_text(request *q, const cnk_unclean_report *report) {
     if (q->rows > 0) cnk_put(w, "\n");
     if (go_on > 0)
         cnk_putf(w,
-                 "Partitions that go on from a surviving replica: %zu. Records behind its end are lost, even "
+                 "Partitions that go on from a surviving replica: %zu. Records past that replica's end are lost, even "
                  "acknowledged ones.\n",
                  go_on);
     if (q->of_fate[CNK_UNCLEAN_OFFLINE] > 0)
@@ -110,7 +110,7 @@ static void put_text(request *q, const cnk_unclean_report *report) {
                  "The metadata goes on from node %d. Changes of topics, users and ACLs that it has missed are lost.\n",
                  (int)report->metadata_node);
     if (report->newer_node >= 0)
-        cnk_putf(w, "This list may lack topics. Run the command on node %d for the whole one.\n",
+        cnk_putf(w, "This list may lack topics. Run the command on node %d for the full list.\n",
                  (int)report->newer_node);
     if (report->aborted > 0)
         cnk_putf(w, "Transactions that were aborted, counted for each partition: %zu.\n", report->aborted);
@@ -199,7 +199,8 @@ int cnk_rest_admin_recover(cnk_http_request *r) {
     cnk_rest *rest = cnk_rest_of(r);
     cnk_unclean_options options = {.done = on_done};
     if (!read_query(r->query, &options))
-        return cnk_http_refuse(r, 400, "it takes lost=ID,ID with the numbers of up to 15 nodes, yes and empty");
+        return cnk_http_refuse(
+            r, 400, "give lost=ID,ID with the ids of up to 15 nodes; the parameters yes and empty are optional");
     if (rest->rt->peer_count == 0)
         return cnk_http_refuse(r, 409, "this is a single node; chronik-recovery(7) says how to recover one");
     if (rest->nodes_change) return cnk_http_refuse(r, 409, "another change of the nodes is under way; try again");

@@ -201,7 +201,8 @@ int cnk_rest_admin_status(cnk_http_request *r) {
     cnk_broker_members_get(s.broker, &members);
     if (r->text) {
         if (members.damaged > 0)
-            cnk_putf(r->body, "\nDamaged replicas on this node, which wait for a copy: %" PRIu64 "\n", members.damaged);
+            cnk_putf(r->body, "\nDamaged replicas on this node, which wait for a snapshot: %" PRIu64 "\n",
+                     members.damaged);
         put_advice(&s, &members);
         put_upgrade(&s);
         put_ailing(&s);

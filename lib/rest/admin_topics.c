@@ -169,7 +169,7 @@ static bool take_number(wish *w, const cnk_json_value *v, long max, long *ret) {
     char *end = NULL;
     const long n = v->type == CNK_JSON_NUMBER ? strtol(v->text.p, &end, 10) : 0;
     const bool ok = end && *end == '\0' && n >= 1 && n <= max;
-    if (!ok) snprintf(w->why, sizeof w->why, "%.40s is a whole number from 1 to %ld", v->name.p, max);
+    if (!ok) snprintf(w->why, sizeof w->why, "%.40s must be a whole number from 1 to %ld", v->name.p, max);
     *ret = n;
     return ok;
 }
@@ -177,13 +177,13 @@ static bool take_number(wish *w, const cnk_json_value *v, long max, long *ret) {
 static bool take_config(wish *w, const cnk_json_value *config, bool changes) {
     size_t n = 0;
     if (config->type != CNK_JSON_OBJECT || config->count > SETTINGS_MAX) {
-        snprintf(w->why, sizeof w->why, "config is an object with up to %d options", SETTINGS_MAX);
+        snprintf(w->why, sizeof w->why, "config must be an object with up to %d options", SETTINGS_MAX);
         return false;
     }
     for (const cnk_json_value *v = config->first; v; v = v->next) {
         const bool plain =
             v->type != CNK_JSON_OBJECT && v->type != CNK_JSON_ARRAY && (changes || v->type != CNK_JSON_NULL);
-        if (!plain) snprintf(w->why, sizeof w->why, "the option %.80s needs a text or a number", v->name.p);
+        if (!plain) snprintf(w->why, sizeof w->why, "the option %.80s needs a string or a number", v->name.p);
         if (!plain) return false;
         w->settings[n++] = v->name.p;
         w->settings[n++] = v->type == CNK_JSON_NULL    ? "default"
@@ -212,7 +212,7 @@ static bool take_member(wish *w, const cnk_json_value *v, bool changes) {
         return true;
     }
     if (strcmp(v->name.p, "config") == 0) return take_config(w, v, changes);
-    snprintf(w->why, sizeof w->why, "it takes %spartitions%s and config, not %.60s", changes ? "" : "topic, ",
+    snprintf(w->why, sizeof w->why, "the request takes %spartitions%s and config, not %.60s", changes ? "" : "topic, ",
              changes ? "" : ", replication_factor", v->name.p);
     return false;
 }

@@ -147,7 +147,7 @@ int cnk_rest_user_post(cnk_http_request *r) {
                        take(body, "user", name, sizeof name, &name_len) &&
                        take(body, "password", password, sizeof password, &password_len);
     cnk_arena_free(&arena);
-    if (!right) return refuse(r, 400, "it takes a JSON object with the texts user and password, and nothing else");
+    if (!right) return refuse(r, 400, "send a JSON object with the strings user and password, and nothing else");
     user_change *c = change_new(r, 201);
     if (!c) return refuse(r, 503, "out of memory");
     memcpy(c->name, name, name_len + 1);

@@ -67,12 +67,12 @@ static int read_head(cnk_text line, char *index, size_t size, chronik_error *err
     cnk_arena_init(&arena, 1024, HEAD_MEMORY_MAX);
     int rc = line.len > 0 ? cnk_json_tree(line.p, line.len, &arena, err, &head) : 0;
     if (!rc && head && head->type != CNK_JSON_OBJECT)
-        rc = cnk_error(err, CHRONIK_EINVAL, 0, "each search is two lines: {\"index\":\"…\"}, and the search");
+        rc = cnk_error(err, CHRONIK_EINVAL, 0, "each search must be two lines: {\"index\":\"…\"}, and the search");
     for (const cnk_json_value *v = !rc && head ? head->first : NULL; v && !rc; v = v->next) {
         size_t i = 0;
         if (cnk_text_is(v->name, "index")) {
             if (!take_index(v, index, size))
-                rc = cnk_error(err, CHRONIK_EINVAL, 0, "index is a topic, or a list of topics");
+                rc = cnk_error(err, CHRONIK_EINVAL, 0, "index must be a topic, or a list of topics");
             continue;
         }
         while (i < sizeof harmless / sizeof harmless[0] && !cnk_text_is(v->name, harmless[i])) i++;
@@ -108,8 +108,8 @@ bool cnk_rest_msearch_next(search_many *m, char *index, size_t size, int *ret_st
     snprintf(index, size, "%s", m->index);
     *ret_status = read_head(head, index, size, err);
     if (*ret_status != 200 || (m->count <= SEARCHES_MAX && m->answer.len <= ANSWER_BYTES_MAX)) return true;
-    cnk_error(err, CHRONIK_EINVAL, 0, "up to %d searches go together, and their answers up to %d MB", SEARCHES_MAX,
-              ANSWER_BYTES_MAX >> 20);
+    cnk_error(err, CHRONIK_EINVAL, 0, "a request may have up to %d searches, and their responses up to %d MB in all",
+              SEARCHES_MAX, ANSWER_BYTES_MAX >> 20);
     *ret_status = 400;
     return true;
 }

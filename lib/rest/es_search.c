@@ -70,8 +70,9 @@ static void answered(chronik_job *job) {
         cnk_writer_free(&s->answer);
         cnk_writer_growing(&s->answer, 0);
         if (s->error == CHRONIK_ETOOLARGE)
-            cnk_query_error_put(&s->answer, s->status = 400,
-                                "the aggregations need more than 65536 buckets: take wider ones, or search for less");
+            cnk_query_error_put(
+                &s->answer, s->status = 400,
+                "the aggregations need more than 65536 buckets: use wider buckets, or narrow the search");
         else
             cnk_query_error_put(&s->answer, s->status = 503, chronik_strerror(s->error));
     }
@@ -243,7 +244,7 @@ static void many_answer(search_many *m) {
 
 static int many_begin(const cnk_http_request *r, const char *index) {
     if (r->content.len == 0)
-        return refuse(r, 400, "the body has two lines for each search: {\"index\":\"…\"}, and the search");
+        return refuse(r, 400, "the body must have two lines for each search: {\"index\":\"…\"}, and the search");
     search_many *m = cnk_rest_msearch_new(r, index);
     if (!m) return refuse(r, 503, "out of memory");
     if (many_go_on(m)) return CNK_HTTP_LATER;

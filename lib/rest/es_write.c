@@ -64,8 +64,9 @@ static int put_failure(int error, const char *why, cnk_writer *body) {
     if (error == CHRONIK_ETOPICEXISTS)
         cnk_query_error_put_as(body, status, "resource_already_exists_exception", why);
     else
-        cnk_query_error_put(body, status,
-                            error == CHRONIK_ENOTLEADER ? "another node leads the partition: ask that one" : why);
+        cnk_query_error_put(
+            body, status,
+            error == CHRONIK_ENOTLEADER ? "another node leads the partition: send the request to that node" : why);
     return status;
 }
 
@@ -112,7 +113,7 @@ static bool is_plain_type(cnk_text name) {
 static int copy_field(const cnk_json_value *field, int depth, cnk_writer *to, chronik_error *err);
 
 static int copy_fields(const cnk_json_value *fields, int depth, cnk_writer *to, chronik_error *err) {
-    int rc = fields->type == CNK_JSON_OBJECT ? 0 : cnk_error(err, CHRONIK_EINVAL, 0, "properties are an object");
+    int rc = fields->type == CNK_JSON_OBJECT ? 0 : cnk_error(err, CHRONIK_EINVAL, 0, "properties must be an object");
     cnk_put(to, "{");
     for (const cnk_json_value *f = fields->first; f && !rc; f = f->next) {
         if (f != fields->first) cnk_put(to, ",");
@@ -128,7 +129,8 @@ static int copy_fields(const cnk_json_value *fields, int depth, cnk_writer *to, 
 static int copy_field(const cnk_json_value *field, int depth, cnk_writer *to, chronik_error *err) {
     int rc = 0;
     if (field->type != CNK_JSON_OBJECT || depth > PROPERTIES_DEPTH_MAX)
-        return cnk_error(err, CHRONIK_EINVAL, 0, "mappings are objects, up to %d deep", PROPERTIES_DEPTH_MAX);
+        return cnk_error(err, CHRONIK_EINVAL, 0, "mappings must be objects, nested up to %d deep",
+                         PROPERTIES_DEPTH_MAX);
     cnk_put(to, "{");
     for (const cnk_json_value *m = field->first; m && !rc; m = m->next) {
         const bool is_type = cnk_text_is(m->name, "type") && m->type == CNK_JSON_STRING;
@@ -149,12 +151,12 @@ static int read_count(const cnk_json_value *v, long least, long most, chronik_er
     char *end = NULL;
     *ret = v->text.len > 0 ? strtol(v->text.p, &end, 10) : 0;
     if (end && !*end && *ret >= least && *ret <= most) return 0;
-    return cnk_error(err, CHRONIK_EINVAL, 0, "%.40s is a whole number from %ld to %ld", v->name.p, least, most);
+    return cnk_error(err, CHRONIK_EINVAL, 0, "%.40s must be a whole number from %ld to %ld", v->name.p, least, most);
 }
 
 /* Shards are partitions. Elasticsearch does not count the first replica. */
 static int read_settings(const cnk_json_value *settings, chronik_topic_options *o, chronik_error *err) {
-    int rc = settings->type == CNK_JSON_OBJECT ? 0 : cnk_error(err, CHRONIK_EINVAL, 0, "settings are an object");
+    int rc = settings->type == CNK_JSON_OBJECT ? 0 : cnk_error(err, CHRONIK_EINVAL, 0, "settings must be an object");
     for (const cnk_json_value *m = settings->first; m && !rc; m = m->next) {
         const char *name = m->name.p + (strncmp(m->name.p, "index.", 6) == 0 ? 6 : 0);
         long n = 0;
@@ -179,7 +181,8 @@ static int read_index(cnk_text content, chronik_topic_options *o, cnk_writer *ma
     cnk_arena arena;
     cnk_arena_init(&arena, 4096, BODY_MEMORY_MAX);
     int rc = content.len > 0 ? cnk_json_tree(content.p, content.len, &arena, err, &body) : 0;
-    if (!rc && body && body->type != CNK_JSON_OBJECT) rc = cnk_error(err, CHRONIK_EINVAL, 0, "the body is an object");
+    if (!rc && body && body->type != CNK_JSON_OBJECT)
+        rc = cnk_error(err, CHRONIK_EINVAL, 0, "the body must be an object");
     for (const cnk_json_value *m = !rc && body ? body->first : NULL; m && !rc; m = m->next)
         rc = cnk_text_is(m->name, "settings")                         ? read_settings(m, o, err)
              : cnk_text_is(m->name, "mappings") && mappings->len == 0 ? copy_field(m, 0, mappings, err)
@@ -188,7 +191,7 @@ static int read_index(cnk_text content, chronik_topic_options *o, cnk_writer *ma
     if (mappings->len == 0) cnk_put(mappings, "{}");
     cnk_write_u8(mappings, 0);
     if (!rc && mappings->error == CHRONIK_ETOOLARGE)
-        return cnk_error(err, CHRONIK_EINVAL, 0, "mappings may have %d bytes", CNK_META_CONFIG_VALUE_MAX);
+        return cnk_error(err, CHRONIK_EINVAL, 0, "mappings may have at most %d bytes", CNK_META_CONFIG_VALUE_MAX);
     return rc ? rc : mappings->error;
 }
 
@@ -220,7 +223,8 @@ static int started(const cnk_http_request *r, int rc) {
 
 static int refuse_topic(const cnk_http_request *r, const change *c, const cnk_meta_topic *topic) {
     char why[CNK_TOPIC_NAME_MAX + 60];
-    snprintf(why, sizeof why, topic ? "the topic '%s' is the broker's own" : "there is no topic '%s'; PUT makes it",
+    snprintf(why, sizeof why,
+             topic ? "the topic '%s' is internal to the broker" : "there is no topic '%s'; create it with PUT",
              c->index);
     return refuse(r, topic ? 400 : 404, why);
 }
@@ -245,7 +249,7 @@ static int index_delete(cnk_http_request *r, change *c) {
 
 /* NULL: the text is a JSON object. */
 static const char *why_no_document(cnk_text text) {
-    static const char form[] = "a document is a JSON object";
+    static const char form[] = "a document must be a JSON object";
     cnk_json json;
     cnk_json_open(&json, text.p, text.len);
     cnk_json_type type = text.len > 0 ? cnk_json_next(&json) : CNK_JSON_ERROR;
@@ -299,11 +303,12 @@ static int read_address(const cnk_http_request *r, const char *rest, change *c, 
     snprintf(text, sizeof text, "%.*s", (int)(rest - r->path - 1), r->path + 1);
     const size_t len = cnk_http_decode(text);
     if (len >= sizeof c->index || strcspn(text, "*,") < len)
-        return cnk_error(err, CHRONIK_EINVAL, 0, "a change names one index, without a pattern");
+        return cnk_error(err, CHRONIK_EINVAL, 0, "a change must name one index, without a pattern");
     memcpy(c->index, text, len + 1);
     snprintf(text, sizeof text, "%s", strlen(rest) > 6 ? rest + 6 : "");
     c->id_len = cnk_http_decode(text);
-    if (c->id_len > sizeof c->id) return cnk_error(err, CHRONIK_EINVAL, 0, "an id may have %d bytes", ID_BYTES_MAX);
+    if (c->id_len > sizeof c->id)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "an id may have at most %d bytes", ID_BYTES_MAX);
     memcpy(c->id, text, c->id_len);
     if (cnk_rest_es_id_is_place(text, &partition, &offset))
         return cnk_error(err, CHRONIK_EINVAL, 0, "an id like 3-1201 names an offset, which cannot be changed");

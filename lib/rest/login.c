@@ -166,12 +166,13 @@ void cnk_rest_login_begin(rest_login *login, const cnk_http_request *r, bool ove
     const cnk_text pair = find_pair(r->head, &base64);
     if (!pair.p || !cnk_rest_has_users(rest) || cnk_rest_shows_key(r)) return;
     if (!(cnk_conf_mechanisms(rest->rt->conf) & 1u << CNK_PLAIN)) {
-        login->refused = "passwords are not accepted, since sasl.enabled.mechanisms has no PLAIN: show the key";
+        login->refused =
+            "passwords are not accepted, since sasl.enabled.mechanisms has no PLAIN: send the key as X-API-Key";
         return;
     }
     if (!over_tls && cnk_net_tls_has(rest->transport->certificates, CNK_NET_TLS_CLIENTS) &&
         !cnk_rest_is_loopback(r->peer)) {
-        login->refused = "other machines log in over TLS: use https:// with the same port";
+        login->refused = "a login from another machine needs TLS: use https:// with the same port";
         return;
     }
     login_check *c = login->check = check_new(login, r);

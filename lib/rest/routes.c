@@ -225,7 +225,8 @@ static int run(cnk_http_request *r, const route *t) {
     /* Without ACLs every client of Kafka can make itself a user. That must not let a node in. */
     if (changes_nodes(t) && r->principal && !cnk_rest_of(r)->rt->authorizer.enforced) {
         cnk_rest_audit_request(r, "refused");
-        return cnk_http_refuse(r, 403, "without an authorizer, only the key changes the nodes");
+        return cnk_http_refuse(r, 403,
+                               "without an authorizer, a login may not change the nodes: send the key as X-API-Key");
     }
     const int status = t->right == CNK_RIGHT_NONE || cnk_rest_may(r, t->right, t->resource, name) ? t->run(r) : 403;
     r->route = t->path;

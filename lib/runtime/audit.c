@@ -53,8 +53,8 @@ static void write_lines(struct runtime_audit *a) {
     int rc = io->disk_ops->size_get(io->disk, a->file, &why, &end); /* somebody may have truncated it */
     if (rc == 0) rc = io->disk_ops->write(io->disk, a->file, &iov, 1, end, &why);
     if (rc != 0 && !a->failed)
-        cnk_runtime_log(a->rt, CHRONIK_LOG_ERROR,
-                        "the audit log cannot be written, and goes on without these lines: %s", why.text);
+        cnk_runtime_log(a->rt, CHRONIK_LOG_ERROR, "the audit log cannot be written, so some lines are lost: %s",
+                        why.text);
     a->failed = rc != 0;
     a->writing.len = 0;
 }

@@ -88,11 +88,10 @@ static int check_typed_dir(const cnk_conf *conf, chronik_error *err) {
     cnk_posix_disk disk = {.buffered = true};
     const char *typed = cnk_conf_typed_dir(conf);
     if (!typed || !typed[0] || cnk_posix_disk_ops.list(&disk, typed, stop_at_identity, NULL, NULL) <= 0) return 0;
-    return cnk_error(
-        err, CHRONIK_EINVAL, 0,
-        "%s: there is data in a directory that is really called '%s', which now means %s; rename it to that, or "
-        "give its name with a '/' at the end",
-        cnk_conf_origin(conf, CNK_CONF_DATA_DIR), typed, cnk_conf_text(conf, CNK_CONF_DATA_DIR));
+    return cnk_error(err, CHRONIK_EINVAL, 0,
+                     "%s: a directory literally named '%s' holds data, but that name now means %s; rename it to that, "
+                     "or give its name with a '/' at the end",
+                     cnk_conf_origin(conf, CNK_CONF_DATA_DIR), typed, cnk_conf_text(conf, CNK_CONF_DATA_DIR));
 }
 
 int chronik_config_check(const chronik_config *config, chronik_error *err) {

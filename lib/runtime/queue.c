@@ -37,7 +37,7 @@ typedef struct log_event {
 } log_event;
 
 int chronik_queue_new(chronik_error *err, chronik_queue **ret_queue) {
-    if (!ret_queue) return cnk_error(err, CHRONIK_EINVAL, 0, "nowhere to put the queue");
+    if (!ret_queue) return cnk_error(err, CHRONIK_EINVAL, 0, "ret_queue must not be NULL");
     chronik_queue *q = cnk_calloc(1, sizeof *q);
     if (!q) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     q->process = cnk_process();

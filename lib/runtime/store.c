@@ -33,10 +33,10 @@ static int open_to_look(const chronik_config *config, const char *url, void (*li
                         void *arg, chronik_error *err, cnk_store *ret_store) {
     char configured[URL_BYTES];
     cnk_store_options options;
-    if (!config || !line) return cnk_error(err, CHRONIK_EINVAL, 0, "a config and a function for lines are needed");
+    if (!config || !line) return cnk_error(err, CHRONIK_EINVAL, 0, "a config and a line callback are needed");
     const cnk_conf *conf = cnk_config_conf(config);
     if (!url && cnk_store_url_of(conf, configured, sizeof configured))
-        return cnk_error(err, CHRONIK_EINVAL, 0, "the configured store has too long a name");
+        return cnk_error(err, CHRONIK_EINVAL, 0, "the configured store's URL is too long");
     cnk_store_options_of(conf, &options);
     options.timeout_ms = TIMEOUT_MS;
     options.tell = line;
@@ -67,7 +67,7 @@ static int show_copy(const cnk_store *store, const cnk_backup_copy *copy, bool n
     cnk_backup_result result;
     char text[LINE_BYTES], when[CNK_TIME_TEXT], id[CNK_UUID_TEXT_SIZE];
     cnk_uuid_format(&copy->directory_id, id);
-    snprintf(text, sizeof text, "%s copy is as of %s, of directory %s%s", newest ? "the newest" : "another",
+    snprintf(text, sizeof text, "%s backup is as of %s, of directory %s%s", newest ? "the newest" : "another",
              cnk_runtime_time_text(copy->moment_ms, when), id,
              copy->superseded > copy->recoveries ? ", which has been recovered since" : "");
     line(arg, text);
@@ -75,7 +75,7 @@ static int show_copy(const cnk_store *store, const cnk_backup_copy *copy, bool n
     if (rc) return rc;
     snprintf(text, sizeof text, "it has %llu files of %llu MB%s%s", (unsigned long long)result.files,
              (unsigned long long)((result.bytes + 999999) / 1000000), result.single ? "" : " of a cluster's node",
-             verify ? ", all of them whole" : "");
+             verify ? ", all of them intact" : "");
     line(arg, text);
     return 0;
 }
@@ -136,8 +136,8 @@ int cnk_runtime_store_claim(cnk_runtime *rt, chronik_error *err) {
                         why.text);
     if (unprotected)
         cnk_runtime_log(rt, CHRONIK_LOG_WARN,
-                        "%s is unprotected against a second cluster: it ignores put if absent. Make sure that no other "
-                        "cluster uses it",
+                        "%s is unprotected against a second cluster: it ignores conditional writes (put if absent). "
+                        "Make sure that no other cluster uses it",
                         url);
     return 0;
 }
@@ -148,11 +148,11 @@ int cnk_runtime_store_open(cnk_runtime *rt, chronik_error *err) {
     int rc = 0;
     if (cnk_store_wanted(rt->conf)) {
         if (rt->io->net_ops->size < sizeof(chronik_net_ops))
-            return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
-                             "an object store needs the lane of jobs that wait for other machines, which the host's io "
-                             "does not have");
+            return cnk_error(
+                err, CHRONIK_EUNSUPPORTED, 0,
+                "an object store needs the thread pool for network jobs, which the host's io does not have");
         if (cnk_store_url_of(rt->conf, url, sizeof url))
-            return cnk_error(err, CHRONIK_EINVAL, 0, "the object store has too long a name");
+            return cnk_error(err, CHRONIK_EINVAL, 0, "the object store's URL is too long");
         cnk_store_options_of(rt->conf, &options);
         atomic_store(&rt->remote.given_up, false);
         atomic_store(&rt->remote.reads_given_up, false);
@@ -161,8 +161,8 @@ int cnk_runtime_store_open(cnk_runtime *rt, chronik_error *err) {
         options.tell_arg = rt;
         if (is_same_disk(rt, url))
             cnk_runtime_log(rt, CHRONIK_LOG_WARN,
-                            "%s is on the data directory's own disk, where everything would be stored twice: it is not "
-                            "used. To have it all the same, set object.store.url=file://%s",
+                            "%s is not used: it is on the data directory's own disk, so everything would be stored "
+                            "twice. To use it anyway, set object.store.url=file://%s",
                             url, url);
         else
             rc = cnk_store_open(url, &options, err, &rt->store);
@@ -199,7 +199,7 @@ static const char *last_copy_outcome(const cnk_runtime *rt, bool overdue) {
     if (rt->remote.last_copy_ms > 0 && failure[0]) return failure;
     if (fenced.code) return "the node is fenced";
     const bool late = loop->ops->now_ns(loop->self) >= rt->remote.last_copy_until_ns || overdue;
-    return late ? "the time is over, which shutdown.timeout.ms sets" : NULL;
+    return late ? "shutdown.timeout.ms has expired" : NULL;
 }
 
 bool cnk_runtime_store_copies(cnk_runtime *rt, bool quiet, bool overdue) {
@@ -212,7 +212,8 @@ bool cnk_runtime_store_copies(cnk_runtime *rt, bool quiet, bool overdue) {
     }
     if (!outcome) return true;
     if (outcome[0])
-        cnk_runtime_log(rt, CHRONIK_LOG_WARN, "the object store gets no last copy, so keep this disk: %s", outcome);
+        cnk_runtime_log(rt, CHRONIK_LOG_WARN, "the final backup to the object store failed, so keep this disk: %s",
+                        outcome);
     rt->remote.last_copy_until_ns = 0;
     atomic_store(&rt->remote.given_up, true);
     return false;

@@ -49,7 +49,7 @@ int cnk_shard_damaged(cnk_shard *shard, uint64_t stream, int64_t offset, const c
     cnk_shard_notice(shard, CHRONIK_ECORRUPT, "topic %s, partition %d, offset %lld: records cannot be read: %s. %s%s",
                      topic->name, (int)number, (long long)offset, why->text,
                      groups ? "Consumer groups whose offsets are in this partition wait for it. " : "",
-                     repair ? "Another node takes over, and this replica is copied anew"
+                     repair ? "Another node takes over, and this replica is rebuilt from it"
                             : remedy(shard->broker->options.cold, stream, offset, why->code));
     return answer;
 }
@@ -71,11 +71,10 @@ static const char *remedy(const cnk_log_cold *cold, uint64_t stream, int64_t off
         return "See A LOST SEGMENT in chronik-recovery(7)";
     switch (code) {
     case CHRONIK_ECORRUPT:
-        return "Consumers get CORRUPT_MESSAGE there, and can be set to go on behind it. Stop chronikd, and "
-               "`chronikd fsck` lists all damage; `chronikd fsck cut` (files in wal) or `chronikd fsck quarantine` "
-               "(packs) takes it out of the way";
+        return "Consumers get CORRUPT_MESSAGE there until they seek past it. Stop chronikd, and run `chronikd fsck` to "
+               "list all damage; `chronikd fsck cut` (files in wal) or `chronikd fsck quarantine` (packs) removes it";
     case CHRONIK_EUNSUPPORTED: return "A newer chronikd can read them";
-    case CHRONIK_EUNSUPPORTEDFORMAT: return "Consumers that speak Fetch 4 or later get them as they are";
+    case CHRONIK_EUNSUPPORTEDFORMAT: return "Consumers that use Fetch 4 or later can read them";
     default: return "The disk may be failing: the system's log says more";
     }
 }
@@ -139,8 +138,8 @@ bool cnk_shard_damage_of_entries(cnk_nodes *n, const cnk_replica *r, uint64_t in
 static void stop_node(cnk_broker *broker) {
     chronik_error why = CHRONIK_ERROR_INIT;
     cnk_error(&why, CHRONIK_ECORRUPT, 0,
-              "the majority has other metadata than this node. Move its data directory aside, start it empty, and run "
-              "`chronikd cluster replace-node %d`",
+              "this node's metadata differs from the majority's. Move its data directory aside, start it empty, and "
+              "run `chronikd cluster replace-node %d`",
               (int)broker->options.node_id);
     cnk_wal_fence(broker->wal, &why);
 }

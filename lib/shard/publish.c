@@ -137,8 +137,7 @@ int cnk_publisher_recover(cnk_broker *broker, cnk_wal_stream *stream, chronik_er
     const cnk_uuid *found = &cnk_meta_image_now(pub->meta)->cluster_id, *asked = &broker->options.cluster_id;
     if (!cnk_uuid_is_zero(found) && !cnk_uuid_is_zero(asked) && !cnk_uuid_equal(found, asked))
         return cnk_error(err, CHRONIK_EINVAL, 0,
-                         "the data directory's metadata belong to another cluster than its "
-                         "identity file says");
+                         "the data directory's metadata belongs to another cluster than the one in its identity file");
     pub->cluster_id = *asked;
     if (cnk_uuid_is_zero(asked)) {
         uint8_t entropy[16];
@@ -159,7 +158,7 @@ int cnk_publisher_start(cnk_broker *broker, size_t partitions_starting, chronik_
     /* What a single node has begun has this entry in term 0. Raft takes no such entry from others, so each node writes it. */
     const uint32_t term = nodes->count > 1 || BROKER_BUG(SENDS_TERM_0);
     const int rc = nodes->count > 0 ? cnk_replica_found(pub->replica, nodes, term) : 0;
-    if (rc != 0) return cnk_error(err, rc, 0, "the metadata cannot be founded");
+    if (rc != 0) return cnk_error(err, rc, 0, "the metadata cannot be initialized");
     return cnk_replica_start(pub->replica, cnk_shard_epoch_floor(broker), err);
 }
 

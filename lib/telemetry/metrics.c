@@ -61,7 +61,7 @@ static const plain_metric plain[] = {
     COUNTER("chronik_damaged_places_total", damaged,
             "Places on the disk, found since the start, that cannot be read; the log names each."),
     /* bytes and records, in and out */
-    COUNTER("chronik_messages_received_total", broker.produce_records, "Messages received in sound batches."),
+    COUNTER("chronik_messages_received_total", broker.produce_records, "Messages received in valid batches."),
     COUNTER("chronik_messages_stored_total", broker.stored_records, "Messages that are durable."),
     COUNTER("chronik_produced_batches_total", broker.produce_parts, "Record batches received."),
     COUNTER("chronik_produced_bytes_total", broker.produce_bytes, "Bytes of record batches received."),
@@ -75,7 +75,7 @@ static const plain_metric plain[] = {
     /* connections */
     GAUGE("chronik_active_connections", connections, "Connections of Kafka clients."),
     COUNTER("chronik_accepted_connections_total", accepted, "Connections accepted."),
-    COUNTER("chronik_rights_refused_total", rights_refused, "What clients wanted to do, and had no right to."),
+    COUNTER("chronik_rights_refused_total", rights_refused, "Operations of clients that authorization refused."),
     GAUGE("chronik_acls", acls, "Access control lists."),
     COUNTER("chronik_spans_sent_total", spans_sent, "Spans of traces that the collector has taken."),
     COUNTER("chronik_spans_dropped_total", spans_dropped,
@@ -89,26 +89,27 @@ static const plain_metric plain[] = {
     GAUGE("chronik_partitions", broker.partitions, "Partitions."),
     GAUGE("chronik_producers", broker.producers, "Idempotent producers remembered."),
     COUNTER("chronik_expired_bytes_total", broker.expired_bytes,
-            "Bytes of records that went for their age or for the size of their log."),
+            "Bytes of records that retention has deleted, by age or by size."),
     COUNTER("chronik_compactions_total", tier.compactions, "Rounds of compaction, each of one partition."),
     COUNTER("chronik_compacted_bytes_total", tier.compacted_bytes, "Bytes that compaction has read."),
     COUNTER("chronik_compacted_records_total", tier.compacted_records, "Records that compaction has removed."),
     GAUGE("chronik_uncompacted_permille", broker.dirty_permille,
-          "How much of the partition that needs it most is not compacted yet, in thousandths."),
+          "The largest uncompacted share of any partition, in thousandths."),
     COUNTER("chronik_producers_evicted_total", broker.producers_evicted,
-            "Idempotent producers forgotten before their time, for there were too many."),
+            "Idempotent producers forgotten early because there were too many."),
     /* the write-ahead log */
     COUNTER("chronik_wal_syncs_total", wal.syncs, "Syncs of the write-ahead log."),
     COUNTER("chronik_wal_blocks_total", wal.blocks, "Blocks made durable."),
     COUNTER("chronik_wal_entries_total", wal.rows, "Entries made durable."),
     COUNTER("chronik_wal_payload_bytes_total", wal.payload_bytes, "Bytes of entries made durable."),
-    COUNTER("chronik_wal_written_bytes_total", wal.bytes_written, "Bytes written, with what surrounds the entries."),
+    COUNTER("chronik_wal_written_bytes_total", wal.bytes_written,
+            "Bytes written, including the framing of the entries."),
     GAUGE("chronik_wal_queued_entries", wal.queued_rows, "Entries that wait for the writer."),
     GAUGE("chronik_wal_queued_bytes", wal.queued_bytes, "Bytes of entries that wait for the writer."),
     GAUGE("chronik_wal_files", wal.files_live, "Files in use."),
     GAUGE("chronik_wal_spare_files", wal.files_spare, "Files that are prepared, and free."),
     GAUGE("chronik_wal_disk_bytes", wal.bytes_on_disk, "Bytes of all files."),
-    GAUGE("chronik_wal_budget_bytes", wal.budget_bytes, "What wal.budget.bytes comes to."),
+    GAUGE("chronik_wal_budget_bytes", wal.budget_bytes, "The effective value of wal.budget.bytes."),
     GAUGE("chronik_wal_room_bytes", wal.room_bytes, "Bytes of data that may be accepted before a file is freed."),
     GAUGE("chronik_wal_group_room_bytes", wal.headroom_bytes,
           "Bytes that consumer groups may write before a file is freed."),
@@ -121,18 +122,19 @@ static const plain_metric plain[] = {
     GAUGE("chronik_partitions_led", members.led, "Partitions that this node leads."),
     GAUGE("chronik_replicas_missing", members.missing,
           "Replicas of these partitions whose node is down, or that are out of sync."),
-    GAUGE("chronik_replicas_damaged", members.damaged, "Replicas on this node that are damaged, and wait for a copy."),
-    COUNTER("chronik_replicas_repaired_total", members.repaired, "Damaged replicas that copies have replaced."),
+    GAUGE("chronik_replicas_damaged", members.damaged,
+          "Replicas on this node that are damaged, and wait for a snapshot."),
+    COUNTER("chronik_replicas_repaired_total", members.repaired, "Damaged replicas that snapshots have replaced."),
     GAUGE("chronik_replicas_unsure", members.unsure,
           "Replicas on this node that may have lost their last write, and have not caught up yet."),
     COUNTER("chronik_replicas_scrubbed_bytes_total", members.scrubbed, "Bytes that were read only to find damage."),
     COUNTER("chronik_replicas_refilled_bytes_total", members.refilled,
-            "Bytes that nodes which had been away for long got from this one's packs."),
+            "Bytes sent from this node's packs to replicas that were far behind."),
     /* packs */
     GAUGE("chronik_packs", tier.packs, "Packs."),
     GAUGE("chronik_packs_open", tier.packs_open, "Packs whose files are open."),
     GAUGE("chronik_packs_bytes", tier.pack_bytes, "Bytes of packs."),
-    GAUGE("chronik_packs_live_bytes", tier.live_bytes, "Of these, bytes of topics that are there."),
+    GAUGE("chronik_packs_live_bytes", tier.live_bytes, "Of these, bytes of topics that still exist."),
     COUNTER("chronik_packs_written_total", tier.packs_written, "Packs written."),
     COUNTER("chronik_packs_in_place_total", tier.packs_in_place,
             "Packs written that keep the file of the write-ahead log which has their entries."),
@@ -344,8 +346,7 @@ static void put_backends(cnk_writer *w, const cnk_telemetry *telemetry, const to
 
 static void put_backup(cnk_writer *w, const cnk_telemetry *telemetry) {
     static const char name[] = "chronik_backup_timestamp_seconds";
-    cnk_prometheus_head(w, name, "gauge",
-                        "Unix time of the data directory's copy in the object store; 0: not since the start.");
+    cnk_prometheus_head(w, name, "gauge", "Unix time of the last backup in the object store; 0: none since the start.");
     cnk_write_bytes(w, name, sizeof name - 1);
     cnk_prometheus_number(w, (double)cnk_broker_copied_ms(telemetry->rt->broker) / 1000);
 }
@@ -361,7 +362,7 @@ static void put_budgets(cnk_writer *w, const cnk_kafka_use *uses) {
         {"chronik_memory_limit_bytes", "gauge", "Memory that a budget allows, of all shards.",
          offsetof(cnk_kafka_use, limit)},
         {"chronik_memory_used_bytes", "gauge", "Of this, reserved now.", offsetof(cnk_kafka_use, used)},
-        {"chronik_memory_refused_total", "counter", "How often somebody found none, and waited or did without.",
+        {"chronik_memory_refused_total", "counter", "How often a budget had no memory left for a reservation.",
          offsetof(cnk_kafka_use, refused)},
     };
     for (size_t r = 0; r < sizeof rows / sizeof rows[0]; r++) {

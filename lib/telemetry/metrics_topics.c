@@ -107,7 +107,7 @@ void cnk_telemetry_metrics_topics(cnk_writer *w, metrics_topics *m, cnk_tier *ti
         {"chronik_topic_bytes_out_total", "counter", "Bytes of record batches served.",
          offsetof(topic_counts, bytes_out)},
         {"chronik_topic_partitions", "gauge", "Partitions.", offsetof(topic_counts, partitions)},
-        {"chronik_topic_packed_bytes", "gauge", "Bytes in packs; what is newer is in the write-ahead log.",
+        {"chronik_topic_packed_bytes", "gauge", "Bytes in packs; newer records are in the write-ahead log.",
          offsetof(topic_counts, packed_bytes)},
         {"chronik_topic_oldest_seconds", "gauge", "Age of the oldest records in packs, to within a pack.",
          offsetof(topic_counts, oldest_s)},

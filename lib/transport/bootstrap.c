@@ -168,7 +168,7 @@ static bool believes(founder *f, const talk *t, const cnk_found_say *s) {
     snprintf(text, sizeof text, "%s:%u %s", p->host, (unsigned)p->raft,
              has_secret(f->transport)
                  ? "has another cluster.secret than this node, or none: give the same to all nodes"
-                 : "wants a cluster.secret, and this node has none: give it the one of the others");
+                 : "wants a cluster.secret, and this node has none: set the same one as on the other nodes");
     tell_refused(f, false, text);
     return false;
 }
@@ -176,7 +176,7 @@ static bool believes(founder *f, const talk *t, const cnk_found_say *s) {
 static void answer(founder *f, const talk *t, const cnk_found_say *asks) {
     const bool refuses =
         has_secret(f->transport) && !cnk_found_proves(asks, &f->transport->secrets, true, &asks->nonce);
-    if (refuses) tell_refused(f, true, "a node came here that has another cluster.secret than this one, or none");
+    if (refuses) tell_refused(f, true, "refused a node that has another cluster.secret than this one, or none");
     if (!refuses || asks->bits)
         (void)say(f, t->with, asks, refuses, &asks->nonce); /* earlier releases would believe it */
 }
@@ -246,8 +246,7 @@ static void tell(founder *f, cnk_found_why why, size_t place) {
     f->told_ms = now_ms(f);
     if (why == CNK_FOUND_WAITS)
         cnk_runtime_log(f->transport->rt, CHRONIK_LOG_INFO,
-                        "the cluster begins when all its nodes are there: waiting for %s:%u", p->host,
-                        (unsigned)p->raft);
+                        "the cluster begins when all its nodes are up: waiting for %s:%u", p->host, (unsigned)p->raft);
     else if (why == CNK_FOUND_TWICE)
         cnk_runtime_log(f->transport->rt, CHRONIK_LOG_WARN,
                         "%s:%u in cluster.peers leads to the same node as another address", p->host, (unsigned)p->raft);
@@ -286,10 +285,9 @@ static bool settle_secret(founder *f, cnk_founding *next, bool new) {
     else if (now->number == next->number && cnk_uuid_equal(&now->cluster_id, &next->cluster_id))
         next->secret = now->secret;
     if (cnk_uuid_is_zero(&next->secret))
-        tell_refused(
-            f, false,
-            "the cluster's secret is not told to this node: if this stays so, give it an empty data.dir, or the "
-            "cluster.secret of the others");
+        tell_refused(f, false,
+                     "this node has not received the cluster's secret: if this persists, give it an empty data.dir, or "
+                     "the cluster.secret of the others");
     return !cnk_uuid_is_zero(&next->secret);
 }
 
@@ -328,7 +326,8 @@ static int check(const cnk_transport *transport, chronik_error *err) {
     const char *dir = cnk_conf_text(transport->rt->conf, CNK_CONF_DATA_DIR);
     const bool fresh = transport->rt->identity.founding.stage == CNK_FOUND_FRESH;
     if (transport->rt->peer_count == 0 && !fresh)
-        return cnk_error(err, CHRONIK_EINVAL, 0, "%s is a node's of a cluster; name its nodes in cluster.peers", dir);
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "%s belongs to a node of a cluster; name the cluster's nodes in cluster.peers", dir);
     return 0;
 }
 
@@ -398,7 +397,8 @@ int cnk_transport_bootstrap(cnk_transport *transport, chronik_error *err) {
     if (!rc && transport->rt->identity.founding.stage != CNK_FOUND_BEGUN) rc = found(transport, err);
     if (!rc) rc = take_secrets(transport, err);
     if (!rc && transport->rt->identity.founding.proofs && transport->secrets.count == 0)
-        rc = cnk_error(err, CHRONIK_EINVAL, 0,
-                       "the nodes of this cluster prove who they are: give this one the cluster.secret of the others");
+        rc = cnk_error(
+            err, CHRONIK_EINVAL, 0,
+            "this cluster requires its nodes to authenticate: give this node the cluster.secret of the others");
     return rc;
 }

@@ -199,7 +199,7 @@ static bool name_client(transport_conn *c) {
     if (rc == 0) rc = cnk_kafka_conn_known(c->kafka, (cnk_text){user, strlen(user)});
     if (rc == 0) return true;
     if (rc == CHRONIK_ENOTFOUND)
-        snprintf(what, sizeof what, "no rule of ssl.principal.mapping.rules is for the certificate of %s", name);
+        snprintf(what, sizeof what, "no rule of ssl.principal.mapping.rules matches the certificate of %s", name);
     else
         snprintf(what, sizeof what, "the name in a client's certificate cannot be used: %s", chronik_strerror(rc));
     log_refusal(c->shard, what);
@@ -211,7 +211,7 @@ static transport_close tell_limit(const cnk_transport_shard *s, int code, cnk_te
     if (code == CHRONIK_ENOMEM) return TRANSPORT_CLOSE_MEMORY;
     for (size_t i = 0; i < who.len && i < sizeof name - 1; i++)
         name[i] = (char)((unsigned char)who.p[i] < ' ' ? '.' : who.p[i]);
-    snprintf(what, sizeof what, "%s has all the connections that %s allows", name, option);
+    snprintf(what, sizeof what, "%s has reached the limit of connections that %s sets", name, option);
     log_refusal(s, what);
     return TRANSPORT_CLOSE_LIMIT;
 }
@@ -468,8 +468,8 @@ static cnk_transport_shard *enter_instead(cnk_transport *transport) {
     cnk_transport_shard *most = &transport->shards[0];
     if (!transport->connections_told)
         cnk_runtime_log(transport->rt, CHRONIK_LOG_WARN,
-                        "%llu connections are all that max.connections and the limit of open files allow; "
-                        "more are closed at once",
+                        "the limit of %llu connections is reached, so new ones are closed at once; raise "
+                        "max.connections or the limit of open files",
                         (unsigned long long)transport->connections_max);
     transport->connections_told = true;
     for (size_t i = 1; i < transport->rt->shard_count; i++)

@@ -33,11 +33,10 @@ static int want_nodes_tls(const cnk_transport *transport, bool wanted[CNK_NET_TL
     if (transport->rt->peer_count == 0 ? !(dials && can) : !dials && !can)
         return 0; /* a single node may begin a cluster */
     if (!can)
-        return cnk_error(
-            err, CHRONIK_EINVAL, 0,
-            "%s: nodes show each other certificates; give this one's as ssl.keystore.location, and those of "
-            "the authorities as ssl.truststore.location",
-            cnk_conf_origin(c, CNK_CONF_INTER_BROKER));
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "%s: TLS between nodes needs certificates; set ssl.keystore.location to this node's, and "
+                         "ssl.truststore.location to those of the authorities",
+                         cnk_conf_origin(c, CNK_CONF_INTER_BROKER));
     wanted[CNK_NET_TLS_NODES] = true;
     wanted[CNK_NET_TLS_DIALS] = dials;
     return 0;

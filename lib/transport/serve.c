@@ -28,7 +28,7 @@ static int settings_read(const char *const *settings, chronik_error *err, guest_
             ret->host = value;
         else
             return cnk_error(err, CHRONIK_EINVAL, 0,
-                             "%s is no setting of a connection; there are advertised.addr, principal, client.host",
+                             "%s is not a setting of a connection; use advertised.addr, principal or client.host",
                              name);
     }
     return 0;
@@ -62,7 +62,7 @@ static int address_find(const cnk_transport *transport, const char *given, const
     }
     if (to->host[0] && to->port) return 0;
     return cnk_error(err, CHRONIK_EINVAL, 0,
-                     "clients connect anew, and nobody has said where: the setting advertised.addr does, as host:port");
+                     "clients need an address for further connections: give the setting advertised.addr as host:port");
 }
 
 static int guest_new(const char *principal, const told_address *to, chronik_error *err, cnk_kafka_guest **ret_guest) {

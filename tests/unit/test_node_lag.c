@@ -40,7 +40,7 @@ static const lag_rates unknown = {.known = false};
 START_TEST(nobody) {
     page_offset rows[] = {part(0, 1000, 5000, false), part(1, 999, 5000, true)};
     expect(say(rows, 2, 0, unknown), "Nobody is in the group.", "1 message waits.", &rows[1]);
-    expect(say(rows, 1, 0, unknown), "Nobody is in the group.", "Nothing waits for it either.", NULL);
+    expect(say(rows, 1, 0, unknown), "Nobody is in the group.", "No messages are waiting.", NULL);
     rows[1].member = 0;
     expect(say(rows, 2, 1, unknown), "Nobody reads one of the partitions.",
            "1 message in partition 1, which no member of the group has.", &rows[1]);
@@ -53,7 +53,7 @@ START_TEST(it_settles) {
     cnk_console_lag_say(&v, &says);
     ck_assert_str_eq(says.title, "Its members are being given their partitions.");
     expect(say(NULL, 0, 2, unknown), "Its members have no partitions.",
-           "There is no such topic, or they have not asked for one.", NULL);
+           "Their topic does not exist, or they have not subscribed to one.", NULL);
 }
 END_TEST
 
@@ -82,7 +82,7 @@ START_TEST(speed) {
     page_offset rows[] = {part(0, 500, 1000, true), part(1, 400, 1000, true), part(2, 300, 1000, true)};
     lag_rates rates = {.known = true, .ms = 10000, .made = 20000, .read = 10000};
     expect(say(rows, 3, 2, unknown), "It is behind.",
-           "1,800 messages wait. How fast it reads is known in some seconds.", &rows[2]);
+           "1,800 messages wait. Its reading rate will be known in a few seconds.", &rows[2]);
     expect(say(rows, 3, 2, rates), "It reads less than is produced.",
            "It reads 1,000 a second, and 2,000 are produced. More members would help: there are 2 for 3 partitions.",
            &rows[2]);

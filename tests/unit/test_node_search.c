@@ -350,7 +350,7 @@ START_TEST(requests_that_are_refused) {
         {"/t/_search", "", "{'highlight':{}}", "400", "'highlight' is not offered"},
         {"/t/_search", "", "{'aggs':{'a':{'percentiles':{'field':'b'}}}}", "400", "percentiles"},
         {"/t/_search", "", "{'query':", "400", "not JSON"},
-        {"/t/_search", "", "[]", "400", "is an object"},
+        {"/t/_search", "", "[]", "400", "must be an object"},
         {"/t/_search", "", "{'size':10001}", "400", "up to 10000"},
         {"/t/_search", "", "{'size':9000,'from':9000}", "400", "up to 10000"},
         {"/t/_search", "", "{'sort':'_all'}", "400", "sorting by '_all'"},

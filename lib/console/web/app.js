@@ -59,7 +59,7 @@ let key = sessionStorage.getItem('key'), keyComes = null, lastAnswer = Date.now(
 function login(refused) {
   if (key !== refused) return null; // another request has got one meanwhile
   if (!keyComes) {
-    $('login-why').textContent = refused ? 'That was not it.' : 'admin.api.key, or the file admin.key in its data directory';
+    $('login-why').textContent = refused ? 'Wrong name, password or key.' : 'admin.api.key, or the file admin.key in its data directory';
     $('bar').hidden = $('login').hidden = false;
     $('key').focus();
     keyComes = new Promise(done => $('login').addEventListener('submit', done, { once: true }));
@@ -74,7 +74,7 @@ $('login').addEventListener('submit', e => {
   keyComes = null;
 });
 function gone(seconds) {
-  $('gone').textContent = seconds ? `The node has not answered since ${clock(lastAnswer, 1000)}: what you see is from then. The next try is in ${seconds} s.` : '';
+  $('gone').textContent = seconds ? `The node has not answered since ${clock(lastAnswer, 1000)}: the page shows data from then. The next try is in ${seconds} s.` : '';
   $('gone').hidden = !seconds;
   $('bar').hidden = !seconds && $('login').hidden;
 }
@@ -265,7 +265,7 @@ const sum = (title, ...more) => el('div.sum', el('h2', { role: 'status' }, title
 
 function row({ _source: s }, words, gap) {
   const place = placeOf(s), v = valueOf(s, 'value');
-  let text = v.none ? '(no value: deleted)' : v.bytes ? v.text || `${size(s.value_size || v.bytes.length)} that are no text` : line(s.value_from ? v.text.replace(/^[^\s",]*/, '') : v.text, s.value_size);
+  let text = v.none ? '(no value: deleted)' : v.bytes ? v.text || `${size(s.value_size || v.bytes.length)} of binary data` : line(s.value_from ? v.text.replace(/^[^\s",]*/, '') : v.text, s.value_size);
   const at = words ? text.search(words) : 0; // it begins shortly before the first word
   if (at > 50) text = '… ' + text.slice(at - 30).replace(/^[^\s,{]{0,24}[\s,{]/, '');
   return el('li', el('a', { href: link({ place }), 'data-place': place, 'aria-current': place === now.place },
@@ -375,7 +375,7 @@ function draw(f) {
     sum(f.arrival ? now.topic : total + (trail && topics > 1 ? ` in ${topics} topics` : ''), f.arrival && soft(total),
       !!(now.from || now.to) && el('span', `${clock(now.from, 1000)} to ${clock(now.to, 1000)} `, button('all time', () => narrow(0, 0), '.plain')),
       b && b.step * b.hits.length > 5000 && soft('most at ', button(clock(most, b.step), () => narrow(most, most + b.step), '.plain')),
-      f.arrival ? soft('the last to come first') : button(now.old ? 'Oldest first' : 'Newest first', () => go(link({ old: now.old ? 0 : 1 })), '.plain')),
+      f.arrival ? soft('latest arrival first') : button(now.old ? 'Oldest first' : 'Newest first', () => go(link({ old: now.old ? 0 : 1 })), '.plain')),
     b && bars(b), el('ul.rows', hits.map((h, i) => row(h, f.words, gap(i)))), end(f));
 }
 // Either "all there are", or what was not looked at.
@@ -505,9 +505,9 @@ function valueParts(s, words, more) {
   if (v.none) return [el('h3', 'Value'), soft('None: with this message the key is deleted.')];
   const body = v.bytes ? el('pre.hex', hex(v.bytes)) : el('pre', v.all ? laidOut(v.all, words) : covered(v.text, words));
   return [
-    el('h3', `Value, ${size(lengthOf(s))}, ${v.all ? 'JSON' : v.bytes ? 'no text' : 'text'}${v.schema === undefined ? '' : `, schema ${v.schema}`}`, button('Download', () => download(s).catch(failed), '.plain')),
+    el('h3', `Value, ${size(lengthOf(s))}, ${v.all ? 'JSON' : v.bytes ? 'binary' : 'text'}${v.schema === undefined ? '' : `, schema ${v.schema}`}`, button('Download', () => download(s).catch(failed), '.plain')),
     number && el('p', `As a number: ${number}`), v.bytes && !number && v.text && el('pre', shown(v.text, words)), body,
-    body.textContent.includes(DOTS) && soft('Covered, to keep it from screenshots. Whoever may read the topic can read it.'),
+    body.textContent.includes(DOTS) && soft('Masked for screenshots. Any user with access to the topic can read it.'),
     s.value_size && el('div.more', button('Show more', more), el('span', `The first ${size(s.shown)} are here.`))];
 }
 
@@ -593,7 +593,7 @@ const isBehind = (g, now) => g.lag > 0 && (g.state === 'Empty' || g.lag >= 10000
 
 const groups = () => every(5000, async signal => {
   const a = await ask('_page/groups?size=1000', null, signal);
-  page(sum(many(a.total, 'consumer group'), a.missing > 0 && soft('not all could be asked for')),
+  page(sum(many(a.total, 'consumer group'), a.missing > 0 && soft('the list is incomplete')),
     el('div.card', table(['Group', 'Messages to read', 'Members', ''], a.groups.map(g => [groupLink(g.group), count(g.lag), g.state === 'Stable' ? 'reading' : g.state === 'Empty' ? 'none' : 'being given partitions', isBehind(g, a.now) && el('b', 'behind')]))));
 });
 
@@ -614,12 +614,12 @@ async function group(name) {
   });
 }
 
-const WELL = { ok: 'All is well.', full: 'The disk is full: producers wait.', fenced: 'The disk has failed: nothing is written until a new start.' };
+const WELL = { ok: 'All is well.', full: 'The disk is full: producers wait.', fenced: 'The disk has failed: nothing is written until a restart.' };
 const node = () => every(5000, async signal => {
   const n = info = await ask('_page/node', null, signal);
   page(sum(`Node ${n.node}`, soft(`Chronik ${n.version}`)),
     card([el('b', WELL[n.status] || `It is ${n.status}.`), n.damaged ? ` ${many(n.damaged, 'place')} on the disk cannot be read: the log names them.` : ''],
-      (n.disk ? `Messages take ${size(n.disk.used)}; ${size(n.disk.usable)} of ${size(n.disk.total)} are free. ` : '') + `Kafka clients come to ${broker()}.`),
+      (n.disk ? `Messages take ${size(n.disk.used)}; ${size(n.disk.usable)} of ${size(n.disk.total)} are free. ` : '') + `Kafka clients connect to ${broker()}.`),
     n.nodes.length > 0 && el('div.card', table(['Node', 'Address', ''], n.nodes.map(x => [x.node, `${x.address}:${x.port}`, x.up ? 'up' : el('b', 'down')]))));
 });
 
@@ -627,7 +627,7 @@ const KEYS = { '/': 'the field', j: 'next message of the list', k: 'the one befo
 function keys() {
   const letters = el('input', { type: 'checkbox', change: () => localStorage.setItem('letters', letters.checked ? '' : 'off') });
   letters.checked = !localStorage.getItem('letters');
-  page(sum('Keys'), el('div.card', el('dl', Object.entries(KEYS).map(([k, text]) => [el('dt', el('kbd', k)), el('dd', text)]))), el('label', letters, ' Single letters do something'));
+  page(sum('Keys'), el('div.card', el('dl', Object.entries(KEYS).map(([k, text]) => [el('dt', el('kbd', k)), el('dd', text)]))), el('label', letters, ' Single-letter shortcuts'));
 }
 document.addEventListener('keydown', e => {
   if (e.ctrlKey || e.altKey || e.metaKey || e.isComposing) return;
