@@ -71,7 +71,7 @@ static void audit(const login_check *c, bool right) {
     cnk_runtime_caller caller;
     if (right) put_principal(c, principal);
     cnk_runtime_caller_init(&caller, c->rest->rt, principal, &c->peer);
-    cnk_logged_in(&caller.context, right, (cnk_text){c->sasl.user, c->sasl.user_len}, (cnk_text){"Basic", 5});
+    cnk_shard_audit_login(&caller.context, right, (cnk_text){c->sasl.user, c->sasl.user_len}, (cnk_text){"Basic", 5});
 }
 
 static void on_hashed(chronik_job *job) {
@@ -166,12 +166,13 @@ void cnk_rest_login_begin(rest_login *login, const cnk_http_request *r, bool ove
     const cnk_text pair = find_pair(r->head, &base64);
     if (!pair.p || !cnk_rest_has_users(rest) || cnk_rest_shows_key(r)) return;
     if (!(cnk_conf_mechanisms(rest->rt->conf) & 1u << CNK_PLAIN)) {
-        login->refused = "passwords are not accepted, since sasl.enabled.mechanisms has no PLAIN: show the key";
+        login->refused =
+            "passwords are not accepted, since sasl.enabled.mechanisms has no PLAIN: send the key as X-API-Key";
         return;
     }
     if (!over_tls && cnk_net_tls_has(rest->transport->certificates, CNK_NET_TLS_CLIENTS) &&
         !cnk_rest_is_loopback(r->peer)) {
-        login->refused = "other machines log in over TLS: use https:// with the same port";
+        login->refused = "a login from another machine needs TLS: use https:// with the same port";
         return;
     }
     login_check *c = login->check = check_new(login, r);

@@ -26,7 +26,10 @@ static int now(const chronik_config *config) {
         http_response a = {0};
         if (http_request(config, "GET", "/admin/compaction", &a)) return 1;
         const bool over = a.status != 200 || strncmp(a.body, "running", 7) != 0;
-        if (over) fputs(a.body, a.status == 200 ? stdout : stderr);
+        if (a.status != 200)
+            http_print_error(&a);
+        else if (over)
+            fputs(a.body, stdout);
         const int code = a.status != 200;
         free(a.all);
         if (over) return code;
@@ -53,7 +56,8 @@ static int set(const chronik_config *config, int count, char **pairs) {
             fprintf(stderr, "chronikd: '%s' is not NAME=VALUE\n", pairs[i]);
             return 2;
         }
-        if (!encode(target, sizeof target - 1, pairs[i])) return program_fail("that is too much at once", NULL);
+        if (!encode(target, sizeof target - 1, pairs[i]))
+            return program_fail("the request is too long; set fewer options at once", NULL);
     }
     return http_show(config, "POST", target, true);
 }

@@ -9,8 +9,10 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "base/json_view.h"
 #include "http_tls.h"
 #include "program.h"
+#include "text.h"
 
 enum { ANSWER_MAX = 16 << 20, TARGET_BYTES = 4000 };
 
@@ -139,7 +141,7 @@ static http_address address_of(const chronik_config *config) {
 
 static int ask(const chronik_config *config, const char *method, const char *target, const char *json,
                http_response *ret_answer) {
-    char where[300], why[HTTP_WHY_BYTES] = "there is no memory";
+    char where[300], why[HTTP_WHY_BYTES] = "out of memory";
     const http_address at = address_of(config);
     if (strlen(target) >= TARGET_BYTES) return program_fail("the request is too long", NULL);
     snprintf(where, sizeof where, "no chronikd answers at %s:%s (http.port)", at.host, at.port);
@@ -151,7 +153,8 @@ static int ask(const chronik_config *config, const char *method, const char *tar
     char *body = strstr(ret_answer->all, "\r\n\r\n");
     if (!body || sscanf(ret_answer->all, "HTTP/1.1 %d", &ret_answer->status) != 1) {
         free(ret_answer->all);
-        return program_fail(where, silent ? "it says nothing; it may still be starting" : "it is another program");
+        return program_fail(where, silent ? "the server sent no response; it may still be starting"
+                                          : "another program listens on that port");
     }
     ret_answer->body = body + 4;
     return 0;
@@ -165,11 +168,22 @@ int http_post_json(const chronik_config *config, const char *target, const char 
     return ask(config, "POST", target, json, ret_answer);
 }
 
+void http_print_error(const http_response *response) {
+    size_t len;
+    char *message = http_wants_json ? NULL : text_from_json(cnk_json_view_member(response->body, "error"), &len);
+    if (message)
+        program_fail(message, NULL);
+    else
+        fputs(response->body, stderr);
+    free(message);
+}
+
 int http_show(const chronik_config *config, const char *method, const char *target, bool quiet) {
     http_response a = {0};
     if (http_request(config, method, target, &a)) return 1;
     const bool ok = a.status / 100 == 2;
-    if (!ok || !quiet) fputs(a.body, ok ? stdout : stderr);
+    if (!ok) http_print_error(&a);
+    if (ok && !quiet) fputs(a.body, stdout);
     free(a.all);
     return !ok;
 }

@@ -38,7 +38,7 @@ int store(const chronik_config *config, int count, char **words) {
         return 2;
     }
     const int rc = chronik_store_check(config, count > 1 ? words[1] : NULL, print_line, NULL, &err);
-    if (rc == 0) puts("It will do for Chronik.");
+    if (rc == 0) puts("Chronik can use this store.");
     fflush(stdout);
     if (rc) fprintf(stderr, "%s: %s\n", program_name, err.text);
     return rc == 0 ? 0 : rc == CHRONIK_EINVAL ? 2 : 1;
@@ -50,7 +50,7 @@ static int backup_now(const chronik_config *config) {
     if (http_request(config, "POST", "/admin/backup", &a)) return 1;
     const char *since = cnk_json_view_member(a.body, "since");
     const long long since_ms = since ? strtoll(since, NULL, 10) : 0;
-    if (!since) fputs(a.body, stderr);
+    if (!since) http_print_error(&a);
     free(a.all);
     while (since_ms > 0) {
         nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);

@@ -1,5 +1,6 @@
 /* A partition refuses a marker of an older epoch. The coordinator may complete its transaction only if none is open there. */
-#include "broker/internal.h"
+#include "shard/shard.h"
+#include "request/markers.h"
 #include "broker_sim.h"
 
 enum { PRODUCER = 7, EPOCH = 5 };
@@ -44,7 +45,8 @@ static void on_marked(void *arg, int code) {
 
 static void run_mark(void) {
     cnk_coord_marks *marks;
-    ck_assert_int_eq(cnk_markers_send(cnk_broker_shard(w.broker, 0), &marker, &where, 1, on_marked, NULL, &marks), 0);
+    ck_assert_int_eq(
+        cnk_request_markers_send(cnk_broker_shard(w.broker, 0), &marker, &where, 1, on_marked, NULL, &marks), 0);
 }
 
 static void on_written(cnk_write_marker *op) { (void)op, w.over = true; }
