@@ -23,6 +23,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "meta/addresses.h"
 
 typedef struct parked {   /* a stream that was recovered, and that the metadata does not know, or not yet */
     cnk_replica *replica; /* NULL: it is damaged */
@@ -190,10 +191,13 @@ static void meet(cnk_nodes *n, const cnk_meta_node *node) {
         n->known[n->known_count].down_ns = now_ns(n);
         n->known[n->known_count++].id = node->who.node;
     }
-    if (!cnk_uuid_is_zero(&n->known[at].directory) && !cnk_uuid_equal(&n->known[at].directory, &node->who.directory))
+    if (!cnk_uuid_is_zero(&n->known[at].directory) && !cnk_uuid_equal(&n->known[at].directory, &node->who.directory)) {
         forget_lost(n, node->who.node);
+        n->known[at].moved.host[0] = 0;
+    }
     n->known[at].directory = node->who.directory;
-    if (o->met) o->met(o->hook_arg, node);
+    const cnk_meta_link *link = n->known[at].moved.host[0] ? &n->known[at].moved : &node->link;
+    if (o->met) o->met(o->hook_arg, &(cnk_meta_node){.who = node->who, .link = *link});
 }
 
 static bool is_founder(const cnk_broker_options *o, const cnk_voter *who) {
@@ -202,17 +206,29 @@ static bool is_founder(const cnk_broker_options *o, const cnk_voter *who) {
     return false;
 }
 
+/* A node cannot register a new address before it is dialled there, so its greeting counts. True: it has moved. */
+static bool note_move(cnk_nodes *n, const cnk_meta_node *says) {
+    const cnk_meta_node *known = cnk_meta_node_find(first(n)->image, says->who.node);
+    for (size_t i = 0; known && i < n->known_count; i++) {
+        cnk_meta_link *moved = &n->known[i].moved;
+        if (n->known[i].id != says->who.node) continue;
+        if (moved->host[0] || cnk_meta_node_has_moved(known, &says->link)) *moved = says->link;
+        return moved->host[0] != 0;
+    }
+    return false;
+}
+
 /* What this node has may be from before the other one came, or came back at another address. */
 static void on_says(void *arg, const cnk_stranger *at) {
     cnk_nodes *n = arg;
     const cnk_broker_options *o = &n->broker->options;
     cnk_meta_node node = {.who = at->who};
-    if (n->confirmed) return;
     memcpy(node.link.host, at->host, sizeof node.link.host);
     node.link.wal = at->wal;
     node.link.raft = at->raft;
-    meet(n, &node);
-    if (o->met && !is_founder(o, &at->who)) o->met(o->hook_arg, &node);
+    const bool moved = note_move(n, &node);
+    if (!n->confirmed) meet(n, &node);
+    if (o->met && (moved || (!n->confirmed && !is_founder(o, &at->who)))) o->met(o->hook_arg, &node);
 }
 
 /* Nodes that have left go first, since new ones may need their places. */
@@ -458,6 +474,7 @@ static void drop_parked(cnk_nodes *n) {
 }
 
 void cnk_controller_confirm(cnk_nodes *n) {
+    const cnk_meta_node *self = &n->broker->options.self;
     const cnk_replica *meta = cnk_publisher_replica(n->broker->publisher);
     if (n->confirmed || n->current.answered == 0) return;
     if (cnk_replica_commit_index(meta) < n->current.index && !BROKER_BUG(DROPS_EARLY)) return;
@@ -471,6 +488,9 @@ void cnk_controller_confirm(cnk_nodes *n) {
                          "chronikd cluster upgrade",
                          first(n)->image->features[CNK_FEATURE_CLUSTER] == 1 ? ": no ACLs, quotas or object store"
                                                                              : "");
+    if (cnk_meta_listeners_wait(first(n)->image) && self->listener_count > 1)
+        cnk_shard_notice(first(n), CHRONIK_EUNSUPPORTED,
+                         "only the listener %s is served until 'chronikd cluster upgrade'", self->listeners[0].name);
     cnk_publisher_look(n->broker->publisher);
 }
 
@@ -488,9 +508,7 @@ int cnk_controller_enroll(cnk_nodes *n, const cnk_meta_node *says, uint64_t *ret
     if (known == NULL || !cnk_uuid_equal(&known->who.directory, &says->who.directory)) return CHRONIK_ENOTFOUND;
     cnk_meta_node node = *known;
     cnk_meta_command command;
-    memcpy(node.host, says->host, sizeof node.host);
-    memcpy(node.rack, says->rack, sizeof node.rack);
-    node.port = says->port;
+    cnk_meta_node_update(cnk_meta_image_head(cnk_publisher_meta(pub)), &node, says);
     cnk_meta_command_init(&command);
     cnk_meta_command_node(&command, &node);
     const int rc = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, ret_index);
@@ -501,7 +519,7 @@ int cnk_controller_enroll(cnk_nodes *n, const cnk_meta_node *says, uint64_t *ret
 static bool is_registered(const cnk_nodes *n) {
     const cnk_meta_node *self = &n->broker->options.self,
                         *now = cnk_meta_node_find(first(n)->image, n->broker->options.node_id);
-    return now && now->port == self->port && strcmp(now->host, self->host) == 0 && strcmp(now->rack, self->rack) == 0;
+    return now && cnk_meta_node_is_current(first(n)->image, now, self);
 }
 
 static void enroll(cnk_nodes *n) {

@@ -1,8 +1,9 @@
 /* The brokers as clients are told of them: this node alone, by the address at which the client came, or those of the cluster that are up, by the
- * addresses that the metadata has; where too few are up, all of them. */
+ * addresses that the metadata has for the client's listener; where too few are up, all of them. */
 #include <string.h>
 
 #include "kafka/internal.h"
+#include "meta/addresses.h"
 
 static const cnk_meta_image *image_of(const cnk_kafka_request *r) { return cnk_kafka_request_view(r).image; }
 static const cnk_broker *broker_of(const cnk_kafka_request *r) { return cnk_shard_broker(cnk_kafka_request_shard(r)); }
@@ -13,11 +14,24 @@ static cnk_kafka_broker self_of(const cnk_kafka_request *r) {
     return b;
 }
 
-static cnk_kafka_broker broker_at(const cnk_meta_node *n) {
-    return (cnk_kafka_broker){.id = n->who.node,
-                              .host = cnk_kafka_string_of(n->host),
-                              .port = n->port,
+/* False: the node has no listener for this client. A connection that the host has accepted counts as one of the main listener. */
+static bool broker_at(const cnk_kafka_request *r, const cnk_meta_node *n, cnk_kafka_broker *ret) {
+    const cnk_meta_node *self = cnk_meta_node_find(image_of(r), cnk_kafka_node_id(r));
+    const cnk_text listener = r->conn->door ? r->context.listener : (cnk_text){NULL, 0};
+    const char *host;
+    uint16_t port;
+    if (!cnk_meta_node_address(self, listener, n, &host, &port)) return false;
+    *ret = (cnk_kafka_broker){.id = n->who.node,
+                              .host = cnk_kafka_string_of(host),
+                              .port = port,
                               .rack = cnk_kafka_string_of(n->rack[0] ? n->rack : NULL)};
+    return true;
+}
+
+bool cnk_kafka_lacks_listener(const cnk_kafka_request *r, int32_t id) {
+    const cnk_meta_node *node = cnk_meta_node_find(image_of(r), id);
+    cnk_kafka_broker unused;
+    return node && !broker_at(r, node, &unused);
 }
 
 /* Without a majority it may be this node that is cut off, or was removed: then clients have to go on at the others. */
@@ -45,25 +59,23 @@ size_t cnk_kafka_brokers(const cnk_kafka_request *r, cnk_kafka_broker *ret) {
     const bool all = lacks_majority(r);
     size_t count = 0;
     for (size_t i = 0; nodes && i < nodes->count; i++)
-        if (all || cnk_broker_node_listed(broker_of(r), nodes->at[i].who.node)) ret[count++] = broker_at(&nodes->at[i]);
+        if (all || cnk_broker_node_listed(broker_of(r), nodes->at[i].who.node))
+            count += broker_at(r, &nodes->at[i], &ret[count]);
     if (nodes == NULL) ret[count++] = self_of(r);
     return count;
 }
 
 bool cnk_kafka_broker_find(const cnk_kafka_request *r, int32_t id, cnk_kafka_broker *ret) {
     const cnk_meta_node *node = cnk_meta_node_find(image_of(r), id);
-    if (node)
-        *ret = broker_at(node);
-    else if (image_of(r)->nodes == NULL && id == cnk_kafka_node_id(r))
-        *ret = self_of(r);
-    else
-        return false;
+    if (node ? !broker_at(r, node, ret) : image_of(r)->nodes || id != cnk_kafka_node_id(r)) return false;
+    if (!node) *ret = self_of(r);
     return cnk_broker_node_up(broker_of(r), id);
 }
 
 int32_t cnk_kafka_controller(const cnk_kafka_request *r) {
     const int32_t controller = cnk_broker_controller(broker_of(r));
-    return controller >= 0 ? controller : cnk_kafka_node_id(r); /* any node takes administrative requests */
+    const bool reached = controller >= 0 && !cnk_kafka_lacks_listener(r, controller);
+    return reached ? controller : cnk_kafka_node_id(r); /* any node takes administrative requests */
 }
 
 cnk_leader cnk_kafka_leader(const cnk_kafka_request *r, const cnk_meta_partition *p) {

@@ -38,6 +38,10 @@ static int fill_partition(cnk_kafka_request *r, const cnk_meta_topic *t, int32_t
     out->leader_id = leader.id;
     out->leader_epoch = leader.epoch;
     if (out->leader_id < 0) out->error_code = CNK_KAFKA_LEADER_NOT_AVAILABLE;
+    if (cnk_kafka_lacks_listener(r, leader.id)) {
+        out->leader_id = -1;
+        out->error_code = CNK_KAFKA_LISTENER_NOT_FOUND;
+    }
     out->replica_nodes.items = sets.all;
     out->replica_nodes.count = sets.count;
     out->isr_nodes.items = sets.in_sync;

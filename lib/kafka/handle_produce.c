@@ -25,7 +25,8 @@ static int16_t part_error(const cnk_kafka_request *r, const cnk_produce_part *p)
 }
 
 static bool tells_leader(const cnk_kafka_request *r, const cnk_produce_part *p) { /* KIP-951 */
-    return r->version >= 10 && p->error == CHRONIK_ENOTLEADER && p->route.leader.id >= 0;
+    return r->version >= 10 && p->error == CHRONIK_ENOTLEADER && p->route.leader.id >= 0 &&
+           !cnk_kafka_lacks_listener(r, p->route.leader.id);
 }
 
 /* Each record at fault: clients fail those with the error, and the batch's others as innocent (KIP-467). */

@@ -250,6 +250,7 @@ bool cnk_kafka_broker_find(const cnk_kafka_request *r, int32_t id,
 /* The answer names nobody who leads. If the others may go on without this node, the connection ends behind it. */
 void cnk_kafka_send_on(cnk_kafka_request *r);
 int32_t cnk_kafka_controller(const cnk_kafka_request *r);
+bool cnk_kafka_lacks_listener(const cnk_kafka_request *r, int32_t id); /* the node has none for this client */
 cnk_leader cnk_kafka_leader(const cnk_kafka_request *r,
                             const cnk_meta_partition *partition); /* id -1: none that is up */
 typedef struct cnk_kafka_replica_sets {

@@ -157,7 +157,8 @@ typedef enum cnk_feature {
 } cnk_feature;
 
 /* The level of the feature `cluster` says which release all nodes of a cluster have at least. This is the newest. */
-#define CNK_META_CLUSTER_LEVEL 3
+#define CNK_META_CLUSTER_LEVEL 4
+#define CNK_META_LISTENERS_LEVEL 4 /* from this one on, NODE records have listeners */
 /* May the feature come into force beside `levels`, those of an image? In a cluster, only if every node knows it. */
 bool cnk_meta_feature_allowed(const uint16_t *levels, cnk_feature feature, uint16_t level);
 
@@ -221,16 +222,31 @@ typedef struct cnk_meta_broker { /* options set while brokers run; immutable */
     cnk_meta_config *configs; /* sorted by name */
 } cnk_meta_broker;
 
+#define CNK_META_LISTENERS_MAX 8 /* of a node */
+
+typedef struct cnk_meta_listener {
+    char name[64], host[256];
+    uint16_t port;
+    uint8_t protocol; /* bits: 1 TLS, 2 logins */
+} cnk_meta_listener;
+
+typedef struct cnk_meta_link {
+    char host[256];
+    uint16_t wal, raft;
+} cnk_meta_link;
+
 typedef struct cnk_meta_node { /* of a cluster */
     cnk_voter who;
     uint16_t port;
     char host[256]; /* where Kafka's clients reach it */
     char rack[64];  /* "": none */
     uint8_t flags;
-    struct { /* where the other nodes reach it; host "": as cluster.peers says */
-        char host[256];
-        uint16_t wal, raft;
-    } link;
+    cnk_meta_link
+        link; /* where the other nodes reach it since it was let in, or has moved; host "": as cluster.peers says */
+    /* The node registers the rest itself, from CNK_META_LISTENERS_LEVEL on. */
+    cnk_meta_link own; /* its entry in its own cluster.peers; host "": it has not registered */
+    uint8_t listener_count;
+    cnk_meta_listener listeners[CNK_META_LISTENERS_MAX]; /* the first is the main one, at `host` and `port` */
 } cnk_meta_node;
 enum {
     CNK_NODE_FILLS = 1, /* it gets its share of the partitions */

@@ -2,7 +2,9 @@
  *
  * NODE, a record of the metadata: i32 node · 16 directory · u16 host length · host · u16 port · u16 rack length · rack. In place of what
  * was known of the node. Then, where one of them is not zero: u8 flags (1, 2: meta.h; 128: it is none any more) · u16 host length · host · u16 WAL port ·
- * u16 Raft port, for the other nodes.
+ * u16 Raft port, for the other nodes. Then, once the node has registered them: its own host and ports for other nodes, in the same form ·
+ * u8 count · each listener: u16 length · name · u8 protocol · u16 length · host · u16 port. That part waits for CNK_META_LISTENERS_LEVEL, because
+ * an earlier release drops it when it rewrites the record.
  *
  * Founders stand behind a TOPIC and behind PARTITIONS: u8 count · each: i32 node · 16 directory. They are the same in all replicas, whatever
  * has become of the nodes by then, so all write the same first entry. */
@@ -33,16 +35,29 @@ static void write_voter(const cnk_voter *v, cnk_writer *w) {
     cnk_write_bytes(w, v->directory.bytes, sizeof v->directory.bytes);
 }
 
+static void write_link(const cnk_meta_link *link, cnk_writer *w) {
+    write_text(w, link->host);
+    cnk_write_le16(w, link->wal);
+    cnk_write_le16(w, link->raft);
+}
+
 void cnk_meta_node_write(const cnk_meta_node *node, cnk_writer *w) {
     write_voter(&node->who, w);
     write_text(w, node->host);
     cnk_write_le16(w, node->port);
     write_text(w, node->rack);
-    if (node->flags == 0 && node->link.host[0] == 0) return; /* earlier releases know no more */
+    if (node->flags == 0 && !node->link.host[0] && !node->own.host[0]) return; /* earlier releases know no more */
     cnk_write_u8(w, node->flags);
-    write_text(w, node->link.host);
-    cnk_write_le16(w, node->link.wal);
-    cnk_write_le16(w, node->link.raft);
+    write_link(&node->link, w);
+    if (!node->own.host[0]) return;
+    write_link(&node->own, w);
+    cnk_write_u8(w, node->listener_count);
+    for (const cnk_meta_listener *l = node->listeners; l < node->listeners + node->listener_count; l++) {
+        write_text(w, l->name);
+        cnk_write_u8(w, l->protocol);
+        write_text(w, l->host);
+        cnk_write_le16(w, l->port);
+    }
 }
 
 static void read_text(cnk_reader *r, char *to, size_t size) {
@@ -62,6 +77,25 @@ static void read_voter(cnk_reader *r, cnk_voter *ret) {
     if (id) memcpy(ret->directory.bytes, id, sizeof ret->directory.bytes);
 }
 
+static void read_link(cnk_reader *r, cnk_meta_link *ret) {
+    read_text(r, ret->host, sizeof ret->host);
+    ret->wal = cnk_read_le16(r);
+    ret->raft = cnk_read_le16(r);
+}
+
+static void read_registered(cnk_reader *r, cnk_meta_node *ret) {
+    read_link(r, &ret->own);
+    const uint8_t count = cnk_read_u8(r);
+    if (!ret->own.host[0] || count > CNK_META_LISTENERS_MAX) cnk_reader_fail(r);
+    while (r->error == 0 && ret->listener_count < count) {
+        cnk_meta_listener *l = &ret->listeners[ret->listener_count++];
+        read_text(r, l->name, sizeof l->name);
+        l->protocol = cnk_read_u8(r);
+        read_text(r, l->host, sizeof l->host);
+        l->port = cnk_read_le16(r);
+    }
+}
+
 int cnk_meta_node_read(cnk_reader *body, cnk_meta_node *ret, bool *ret_gone) {
     *ret = (cnk_meta_node){.port = 0};
     read_voter(body, &ret->who);
@@ -70,10 +104,9 @@ int cnk_meta_node_read(cnk_reader *body, cnk_meta_node *ret, bool *ret_gone) {
     read_text(body, ret->rack, sizeof ret->rack);
     if (cnk_reader_left(body) > 0) {
         ret->flags = cnk_read_u8(body);
-        read_text(body, ret->link.host, sizeof ret->link.host);
-        ret->link.wal = cnk_read_le16(body);
-        ret->link.raft = cnk_read_le16(body);
+        read_link(body, &ret->link);
     }
+    if (cnk_reader_left(body) > 0) read_registered(body, ret);
     *ret_gone = ret->flags & GONE;
     return body->error != 0 || ret->who.node < 0 ? CHRONIK_ECORRUPT : 0;
 }

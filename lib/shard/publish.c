@@ -16,6 +16,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "meta/addresses.h"
 #include "shard/configs.h"
 #include "shard/peers.h"
 #include "shard/publish.h"
@@ -388,6 +389,7 @@ static void propose_founding(cnk_publisher *pub) {
     for (size_t i = 0; i < o->nodes.count; i++) {
         cnk_meta_node node = o->addresses[i];
         node.who = o->nodes.voter[i];
+        if (node.who.node == o->node_id) cnk_meta_node_update(head, &node, &o->self);
         cnk_meta_command_node(&command, &node);
     }
     (void)cnk_meta_propose(pub->meta, pub->replica, &command, &index); /* it stays due if that fails */
@@ -509,17 +511,20 @@ static void waits_check(cnk_publisher *pub) {
     }
 }
 
-/* Topics that are made once all nodes are ready go by their racks. */
-static bool is_rack_known(const cnk_broker *broker) {
+/* Topics that are made once all nodes are ready go by their racks. Clients must be told this node's present addresses. */
+static bool is_registered(const cnk_broker *broker) {
     const cnk_meta_node *self = cnk_meta_node_find(broker->shards[0].image, broker->options.node_id);
-    return self == NULL || strcmp(self->rack, broker->options.self.rack) == 0;
+    const cnk_meta_node *says = &broker->options.self;
+    if (self == NULL) return true;
+    return says->own.host[0] ? cnk_meta_node_is_current(broker->shards[0].image, self, says)
+                             : strcmp(self->rack, says->rack) == 0;
 }
 
 static void ready_check(cnk_publisher *pub) {
     /* Topics that were being created when the last run ended are not waited for: nobody was told that they exist. */
     const bool alone = pub->broker->nodes == NULL;
     if (pub->ready || (alone && !pub->leads) || !cnk_shard_peers_confirmed(pub->broker) ||
-        pub->partitions_starting > 0 || !is_rack_known(pub->broker) ||
+        pub->partitions_starting > 0 || !is_registered(pub->broker) ||
         cnk_uuid_is_zero(&pub->broker->shards[0].image->cluster_id) ||
         (alone && version_everywhere(pub) < pub->broker->shards[0].image->version))
         return;

@@ -6,7 +6,7 @@
  * A node that refuses a connection has no process any more: its partitions are to get other leaders at once. A dying process may still take
  * the first new connection, so the second try comes soon.
  *
- * A node may have two addresses: the one in cluster.peers, and the one at which it was let in. Either may be out of date, so they are tried in
+ * A node may have two addresses: the one in cluster.peers, and the one at which it was let in or has moved to. Either may be out of date, so they are tried in
  * turn until the node has answered at one. A dial ends when its node has left the cluster, and is used again for a later node.
  *
  * With TLS (net/tls_stream.c) a connection is the same, with another io and another loop beneath its socket. Who dials chooses; who accepts sees it from the

@@ -1,4 +1,5 @@
 /* The nodes of a cluster in the metadata: NODE records, what the image makes of them, the founders of partitions, snapshots. */
+#include "meta/addresses.h"
 #include "base/rng.h"
 #include "meta_world.h"
 
@@ -186,6 +187,55 @@ START_TEST(a_command_that_is_a_nodes) {
 }
 END_TEST
 
+/* Each letter is a listener's name and port; S has TLS. */
+static cnk_meta_node listening(const char *letters) {
+    cnk_meta_node n = node_of(1, "host");
+    n.own = (cnk_meta_link){"own", 1, 2};
+    n.port = (uint16_t)(letters[0] ? letters[0] : '?');
+    for (; *letters; letters++)
+        n.listeners[n.listener_count++] = (cnk_meta_listener){{*letters}, "host", (uint16_t)*letters, *letters == 'S'};
+    return n;
+}
+
+START_TEST(listeners_wait_for_the_upgrade_and_a_link_for_a_move) {
+    cnk_meta_node known = node_of(1, "host"), says = listening("ABCDEFGS");
+    cnk_meta_command c;
+    add_nodes(1);
+    cnk_meta_node_update(now(), &known, &says);
+    ck_assert(known.listener_count == 0 && cnk_meta_node_is_current(now(), &known, &says));
+    cnk_meta_command_init(&c);
+    cnk_meta_command_feature(&c, CNK_FEATURE_CLUSTER, CNK_META_LISTENERS_LEVEL);
+    ck_assert_int_eq(apply(&c), 0);
+    ck_assert(!cnk_meta_node_is_current(now(), &known, &says));
+    cnk_meta_node_update(now(), &known, &says);
+    ck_assert_int_eq(add_node(&known), 0);
+    ck_assert(cnk_meta_node_is_current(now(), cnk_meta_node_find(now(), 1), &says));
+    ck_assert_str_eq(known.link.host, "");
+    says.own.raft = 3;
+    cnk_meta_node_update(now(), &known, &says);
+    ck_assert_uint_eq(known.link.raft, 3);
+}
+END_TEST
+
+START_TEST(a_client_is_told_the_listener_that_matches_its_own) {
+    static const struct {
+        const char *self, *by, *other;
+        char told; /* 0: none */
+    } cases[] = {{"AB", "B", "bA", 'b'}, {"AB", "B", "A", 0},   {"AB", "A", "CB", 0}, {"AB", "A", "P", 'P'},
+                 {"P", "P", "AB", 'A'},  {"P", "P", "AP", 'P'}, {"AP", "A", "P", 0},  {"SA", "S", "P", 0},
+                 {"S", "S", "P", 'P'},   {"AB", "A", "", '?'},  {"AB", "B", "", 0},   {"", "P", "AB", 'A'},
+                 {"AB", "", "BA", 'A'}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const cnk_meta_node self = listening(cases[i].self), other = listening(cases[i].other);
+        const char *host;
+        uint16_t port = 0;
+        const bool found =
+            cnk_meta_node_address(&self, (cnk_text){cases[i].by, strlen(cases[i].by)}, &other, &host, &port);
+        ck_assert_msg(found == (cases[i].told != 0) && port == cases[i].told, "case %zu: %d", i, port);
+    }
+}
+END_TEST
+
 START_TEST(founders_of_partitions) {
     static const int32_t replicas[] = {5, 4, 1};
     static const uint8_t counts[] = {2, 1};
@@ -259,6 +309,8 @@ int main(void) {
     tcase_add_test(t, what_other_nodes_need_to_know_is_kept);
     tcase_add_test(t, a_node_that_is_gone);
     tcase_add_test(t, a_command_that_is_a_nodes);
+    tcase_add_test(t, listeners_wait_for_the_upgrade_and_a_link_for_a_move);
+    tcase_add_test(t, a_client_is_told_the_listener_that_matches_its_own);
     tcase_add_test(t, founders_of_partitions);
     tcase_add_test(t, a_single_nodes_topics_have_no_founders);
 #ifdef CNK_TEST_HOOKS
