@@ -5,6 +5,7 @@
 #include "base/error.h"
 #include "conf/advertised.h"
 #include "conf/internal.h"
+#include "conf/listener_check.h"
 #include "conf/text.h"
 
 static int check_ports(const cnk_conf *c, chronik_error *err) {
@@ -22,22 +23,6 @@ static int check_ports(const cnk_conf *c, chronik_error *err) {
                                  cnk_conf_option_at(ports[i])->name, cnk_conf_option_at(ports[j])->name, a);
         }
     return 0;
-}
-
-/* In a cluster each node is known by one address. */
-static int check_listeners(const cnk_conf *c, size_t nodes, chronik_error *err) {
-    cnk_conf_listener listeners[CNK_CONF_LISTENERS_MAX];
-    size_t count = 0;
-    unsigned protocols = cnk_conf_int(c, CNK_CONF_INTER_BROKER) & CNK_CONF_SSL;
-    int rc = cnk_conf_bool(c, CNK_CONF_KAFKA_ENABLE) ? cnk_conf_listeners(c, listeners, &count, err) : 0;
-    for (size_t i = 0; i < count; i++) protocols |= listeners[i].protocol;
-    if (!rc) rc = cnk_conf_check_enabled(c, protocols, err);
-    if (!rc) rc = cnk_conf_check_guards(c, listeners, count, err);
-    if (!rc && count > 0) rc = cnk_conf_check_overrides(c, err);
-    if (rc || count == 0 || nodes == 0 || !cnk_conf_lists_listeners(c)) return rc;
-    return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
-                     "%s: a node of a cluster has one listener for clients; give it with kafka.port and kafka.protocol",
-                     cnk_conf_origin(c, CNK_CONF_LISTENERS));
 }
 
 /* What a program sets is taken as it stands: its clients may be in the same process. */
@@ -111,7 +96,7 @@ int cnk_conf_check(const cnk_conf *c, chronik_error *err) {
     size_t nodes, secret_count;
     rc = cnk_conf_peers(c, peers, CNK_CONF_PEERS_MAX, &nodes, err);
     if (!rc) rc = check_node(c, peers, nodes, err);
-    if (!rc) rc = check_listeners(c, nodes, err);
+    if (!rc) rc = cnk_conf_check_listeners(c, err);
     cnk_text secrets[CNK_CONF_SECRETS_MAX];
     if (!rc) rc = cnk_conf_secrets(c, secrets, &secret_count, err);
     if (rc) return rc;

@@ -9,6 +9,7 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "conf/internal.h"
+#include "conf/scope.h"
 #include "conf/text.h"
 #include "conf/value.h"
 
@@ -17,6 +18,7 @@
 #define HIDDEN CNK_CONF_HIDDEN
 #define SECRET CNK_CONF_SECRET
 #define DYNAMIC CNK_CONF_DYNAMIC
+#define LISTENER CNK_CONF_LISTENER
 
 static const cnk_conf_option options[CNK_CONF_COUNT] = {
 #define CNK_X(id, section, name, type, fallback, min, max, unit, flags, others, doc)                                   \
@@ -45,6 +47,8 @@ struct cnk_conf {
     size_t note_count, note_capacity;
     cnk_conf_guard *guards; /* the texts of each are one allocation, which begins with the key */
     size_t guard_count, guard_capacity;
+    cnk_conf_scope *scopes;
+    size_t scope_count, scope_capacity;
 };
 
 /* ---- the table ------------------------------------------------------------------------------------------------- */
@@ -89,6 +93,8 @@ void cnk_conf_free(cnk_conf *c) {
     cnk_free(c->notes);
     for (size_t i = 0; i < c->guard_count; i++) cnk_free((void *)(uintptr_t)c->guards[i].key);
     cnk_free(c->guards);
+    for (size_t i = 0; i < c->scope_count; i++) cnk_conf_free(c->scopes[i].own);
+    cnk_free(c->scopes);
     cnk_free(c->typed_dir);
     cnk_free(c->foreign_dir);
     cnk_free(c);
@@ -99,16 +105,45 @@ static int copy_text(const char *from, char **ret_to) {
     return from && !*ret_to ? CHRONIK_ENOMEM : 0;
 }
 
+int cnk_conf_rewrite(cnk_conf *c, cnk_conf_id id, const char *text) {
+    char *copy;
+    if (copy_text(text, &copy)) return CHRONIK_ENOMEM;
+    cnk_free(c->values[id].text);
+    c->values[id].text = copy;
+    return 0;
+}
+
+int cnk_conf_assign(cnk_conf *c, cnk_conf_id id, const cnk_conf *from) {
+    const value given = from ? from->values[id] : (value){.number = default_number(&options[id])};
+    value *v = &c->values[id];
+    v->number = given.number;
+    v->source = given.source;
+    cnk_free(v->origin);
+    return copy_text(given.origin, &v->origin) ? CHRONIK_ENOMEM : cnk_conf_rewrite(c, id, given.text);
+}
+
+/* With a copy of `from`; NULL: without values. */
+static int scope_add(cnk_conf *c, const char *name, const cnk_conf *from) {
+    void *items = c->scopes;
+    if (cnk_array_reserve(&items, &c->scope_capacity, c->scope_count + 1, sizeof *c->scopes)) return CHRONIK_ENOMEM;
+    c->scopes = items;
+    cnk_conf_scope *scope = &c->scopes[c->scope_count];
+    snprintf(scope->name, sizeof scope->name, "%s", name);
+    const int rc = from ? cnk_conf_copy(from, &scope->own) : cnk_conf_new(&scope->own);
+    if (!rc) c->scope_count++;
+    return rc;
+}
+
+const cnk_conf_scope *cnk_conf_scope_at(const cnk_conf *c, size_t index) {
+    return index < c->scope_count ? &c->scopes[index] : NULL;
+}
+
 int cnk_conf_copy(const cnk_conf *from, cnk_conf **ret_conf) {
     cnk_conf *c;
     int rc = cnk_conf_new(&c);
     if (rc) return rc;
-    for (size_t i = 0; !rc && i < CNK_CONF_COUNT; i++) {
-        c->values[i].number = from->values[i].number;
-        c->values[i].source = from->values[i].source;
-        rc = copy_text(from->values[i].text, &c->values[i].text);
-        if (!rc) rc = copy_text(from->values[i].origin, &c->values[i].origin);
-    }
+    for (size_t i = 0; !rc && i < CNK_CONF_COUNT; i++) rc = cnk_conf_assign(c, (cnk_conf_id)i, from);
+    for (size_t i = 0; !rc && i < from->scope_count; i++) rc = scope_add(c, from->scopes[i].name, from->scopes[i].own);
     for (size_t i = 0; !rc && i < from->guard_count; i++) rc = cnk_conf_guard_add(c, &from->guards[i]);
     if (!rc) rc = copy_text(from->typed_dir, &c->typed_dir);
     if (!rc) rc = copy_text(from->foreign_dir, &c->foreign_dir);
@@ -240,13 +275,28 @@ static int put_value(cnk_conf *c, const cnk_conf_option *o, char *text, int64_t 
     return 0;
 }
 
+static int set_in_scope(cnk_conf *c, const char *name, const char *typed, cnk_conf_source source, const char *at,
+                        chronik_error *err) {
+    char scope[CNK_CONF_SCOPE_BYTES];
+    const cnk_conf_option *o = cnk_conf_scope_split(name, scope);
+    if (!o) return cnk_conf_unknown(at, name, err);
+    size_t i = 0;
+    while (i < c->scope_count && !cnk_conf_scope_equal(c->scopes[i].name, scope, SIZE_MAX)) i++;
+    if (i == CNK_CONF_SCOPES_MAX)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "%s: options name more than %d listeners; remove the unused ones", at,
+                         CNK_CONF_SCOPES_MAX);
+    if (i == c->scope_count && scope_add(c, scope, NULL))
+        return cnk_error(err, CHRONIK_ENOMEM, 0, "%s: out of memory", at);
+    return cnk_conf_set(c->scopes[i].own, o->name, typed, source, at, err);
+}
+
 int cnk_conf_set(cnk_conf *c, const char *name, const char *typed, cnk_conf_source source, const char *where,
                  chronik_error *err) {
     const char *at = where ? where : name;
     char *text = NULL, buf[CNK_TEXT_SHOWN_MAX];
     int64_t number;
     const cnk_conf_option *o = cnk_conf_option_find(name);
-    if (!o) return cnk_conf_unknown(at, name, err);
+    if (!o) return set_in_scope(c, name, typed, source, at, err);
     int rc = read_typed(o, typed, source, at, err, &text);
     if (rc) return rc;
     value *v = &c->values[o->id];

@@ -46,7 +46,8 @@ enum {
     CNK_CONF_REFUSED = 2,   /* promises what is not there yet: only the default is accepted */
     CNK_CONF_HIDDEN = 4,    /* for developers: not in the help */
     CNK_CONF_SECRET = 8,    /* its value is never shown */
-    CNK_CONF_DYNAMIC = 16   /* may change while the node runs */
+    CNK_CONF_DYNAMIC = 16,  /* may change while the node runs */
+    CNK_CONF_LISTENER = 32  /* a listener may have its own: listener.name.NAME.OPTION */
 };
 
 typedef struct cnk_conf_option {
@@ -156,9 +157,10 @@ typedef struct cnk_conf_listener {
     uint16_t port;
     char told_host[CNK_CONF_HOST_BYTES]; /* that its clients are told; "", 0: advertised.listeners has none */
     uint16_t told_port;
+    bool inner; /* inter.broker.listener.name names it, and there are others */
 } cnk_conf_listener;
 
-/* At least one; ret: room for CNK_CONF_LISTENERS_MAX. EINVAL, EUNSUPPORTED. */
+/* At least one, the inner one last; ret: room for CNK_CONF_LISTENERS_MAX. EINVAL, EUNSUPPORTED. */
 int cnk_conf_listeners(const cnk_conf *conf, cnk_conf_listener *ret, size_t *ret_count, chronik_error *err);
 /* Whether they are those of the option `listeners`; else there is one, that of kafka.port. */
 bool cnk_conf_lists_listeners(const cnk_conf *conf);

@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "conf/internal.h"
+#include "conf/scope.h"
 
 static const char *const protocols[] = {"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"};
 
@@ -31,7 +32,7 @@ bool cnk_conf_entry_find(const char *list, const char *name, size_t name_len, cn
 
 bool cnk_conf_key_is_of(const char *key, const char *name, size_t name_len) {
     const size_t prefix = strlen(CNK_CONF_LISTENER_PREFIX);
-    return strncmp(key, CNK_CONF_LISTENER_PREFIX, prefix) == 0 && strncasecmp(key + prefix, name, name_len) == 0 &&
+    return strncmp(key, CNK_CONF_LISTENER_PREFIX, prefix) == 0 && cnk_conf_scope_equal(key + prefix, name, name_len) &&
            key[prefix + name_len] == '.';
 }
 

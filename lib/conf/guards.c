@@ -2,6 +2,7 @@
  * the start, unless it narrows nothing: no served listener uses it, or its value allows all that the node allows.
  *
  * kafka.c keeps them while it reads a file. They are judged after the last source, since flags change the listeners. Pure.
+ * An option that a listener may have (scope.h) is judged only if a flag has replaced that listener.
  *
  * Kafka's other options in ssl.* and sasl.* are about the broker's own key and login, or about mechanisms that are not offered. */
 #include <stdio.h>
@@ -11,6 +12,8 @@
 
 #include "base/error.h"
 #include "conf/internal.h"
+#include "conf/listener_options.h"
+#include "conf/scope.h"
 
 #define PREFIX CNK_CONF_LISTENER_PREFIX
 #define SECURITY "org.apache.kafka.common.security."
@@ -27,14 +30,10 @@ typedef struct rule {
 
 /* ---- values that allow all that the node allows ------------------------------------------------------------------ */
 
-static int64_t client_auth(const cnk_conf *conf) {
-    return cnk_conf_bool(conf, CNK_CONF_TLS_REQUIRE) ? 2 : cnk_conf_int(conf, CNK_CONF_SSL_CLIENT_AUTH);
-}
-
 static bool asks_no_more(const cnk_conf *conf, const char *name, const char *value) {
     (void)name;
     const int asked = strcasecmp(value, "none") == 0 ? 0 : strcasecmp(value, "requested") == 0 ? 1 : 2;
-    return asked <= client_auth(conf);
+    return asked <= cnk_conf_client_auth(conf);
 }
 
 static bool is_same(const cnk_conf *conf, const char *name, const char *value) {
@@ -134,8 +133,7 @@ static const rule rules[] = {
     {"ssl.provider", TLS, "SunJSSE", NULL, JAVA "see tls.provider, and leave it out"},
     {"ssl.trustmanager.algorithm", TLS | CERTIFICATES, "PKIX SunPKIX SunX509 X509 X.509", NULL,
      "certificates are checked by PKIX alone; leave it out"},
-    {"ssl.truststore.certificates", TLS | CERTIFICATES, "", NULL,
-     "authorities are read from a file; give it as ssl.truststore.location, and leave this out"},
+    {"ssl.truststore.certificates", TLS | CERTIFICATES, "", is_same, NULL},
     {"ssl.truststore.location", TLS | CERTIFICATES, "", is_same, NULL},
 };
 
@@ -170,34 +168,38 @@ static bool is_of_mechanism_not_offered(const cnk_conf *conf, const char *key, c
 
 /* ---- judging ----------------------------------------------------------------------------------------------------- */
 
-static bool is_used(const cnk_conf *conf, const cnk_conf_guard *g, const rule *r, const cnk_conf_listener *listeners,
-                    size_t count) {
-    const unsigned certificates = client_auth(conf) > 0 ? CERTIFICATES : 0;
-    if (!has_prefix(g->key) && r->needs == ALWAYS) return true;
-    if (!has_prefix(g->key) && (r->needs & TLS) && (cnk_conf_int(conf, CNK_CONF_INTER_BROKER) & CNK_CONF_SSL))
-        return true;
-    for (size_t i = 0; i < count; i++) {
-        const char *name = listeners[i].name;
-        const bool meant =
-            !has_prefix(g->key) ||
-            (cnk_conf_lists_listeners(conf) ? cnk_conf_key_is_of(g->key, name, strlen(name)) : g->served);
-        if (meant && (((unsigned)listeners[i].protocol | certificates) & r->needs) == r->needs) return true;
-    }
-    return false;
+static bool is_applied(const char *key, const cnk_conf_listener *l) {
+    char scope[CNK_CONF_SCOPE_BYTES];
+    const cnk_conf_option *o = cnk_conf_scope_split(key, scope);
+    return o && cnk_conf_scope_applies(scope, o->id, l->name);
 }
 
-int cnk_conf_check_guards(const cnk_conf *conf, const cnk_conf_listener *listeners, size_t count, chronik_error *err) {
+/* The nameless listener of kafka.port stands for all that the file names. */
+static bool is_for(const cnk_conf *conf, const cnk_conf_guard *g, const cnk_conf_listener *l) {
+    char scope[CNK_CONF_SCOPE_BYTES];
+    if (!cnk_conf_lists_listeners(conf) && !cnk_conf_text(conf, CNK_CONF_LISTENER_NAME)[0])
+        return g->served && !is_applied(g->key, l);
+    return cnk_conf_key_is_of(g->key, l->name, strlen(l->name)) && !cnk_conf_scope_split(g->key, scope);
+}
+
+static bool is_used(const cnk_conf *conf, const cnk_conf_guard *g, const rule *r, const cnk_conf_listener *l) {
+    const unsigned certificates = cnk_conf_client_auth(conf) > 0 ? CERTIFICATES : 0;
+    const bool nodes_tls = cnk_conf_int(conf, CNK_CONF_INTER_BROKER) & CNK_CONF_SSL;
+    if (!l) return !has_prefix(g->key) && (r->needs == ALWAYS || ((r->needs & TLS) && nodes_tls));
+    return (!has_prefix(g->key) || is_for(conf, g, l)) &&
+           (((unsigned)l->protocol | certificates) & r->needs) == r->needs;
+}
+
+int cnk_conf_check_guards(const cnk_conf *conf, const cnk_conf_listener *listener, chronik_error *err) {
     const cnk_conf_guard *g;
     for (size_t i = 0; (g = cnk_conf_guard_at(conf, i)); i++) {
         const rule *r = rule_of(g->key);
-        if (!r || !g->value[0] || !is_used(conf, g, r, listeners, count) ||
-            is_of_mechanism_not_offered(conf, g->key, r) || cnk_conf_is_among(r->stock, g->value) ||
-            (r->allows_all && r->allows_all(conf, r->name, g->value)))
+        if (!r || !g->value[0] || !is_used(conf, g, r, listener) || is_of_mechanism_not_offered(conf, g->key, r) ||
+            cnk_conf_is_among(r->stock, g->value) || (r->allows_all && r->allows_all(conf, r->name, g->value)))
             continue;
         if (r->why) return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "%s: %s: %s", g->where, g->key, r->why);
         return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
-                         "%s: %s: a listener has no options of its own, so this guard would not hold; set %s for all "
-                         "listeners",
+                         "%s: %s: this guard would not hold for that listener alone; set %s for all listeners",
                          g->where, g->key, r->name);
     }
     return 0;

@@ -44,8 +44,8 @@ typedef struct cnk_conf_guard {
 int cnk_conf_guard_add(cnk_conf *conf, const cnk_conf_guard *guard);         /* copies it. ENOMEM */
 const cnk_conf_guard *cnk_conf_guard_at(const cnk_conf *conf, size_t index); /* NULL past the end */
 
-/* guards.c. EUNSUPPORTED with the remedy: a guard would not hold on one of these listeners. */
-int cnk_conf_check_guards(const cnk_conf *conf, const cnk_conf_listener *listeners, size_t count, chronik_error *err);
+/* guards.c. EUNSUPPORTED with the remedy: a guard would not hold on the listener, whose options `conf` has. NULL: on the node. */
+int cnk_conf_check_guards(const cnk_conf *conf, const cnk_conf_listener *listener, chronik_error *err);
 
 /* hide.c: writes the text without the secrets in it; returns as snprintf does. */
 int cnk_conf_hide(const cnk_conf_option *option, const char *text, char *buf, size_t size);
@@ -60,6 +60,9 @@ int cnk_conf_load_toml(cnk_conf *conf, const char *text, size_t len, const char 
 /* kafka.c: whether this is Kafka's server.properties; and its options. `text` as cnk_text_decode gives it. */
 bool cnk_conf_is_kafkas(const char *text, size_t len, const char *path);
 int cnk_conf_load_kafkas(cnk_conf *conf, const char *text, const char *path, chronik_error *err);
+
+/* Appends the value of one key in a file of properties. EINVAL: it is missing or empty. ENOMEM. */
+int cnk_conf_property_write(const char *text, const char *path, const char *key, cnk_writer *out, chronik_error *err);
 
 /* overrides.c. EINVAL: an entry of max.connections.per.ip.overrides would narrow access, and cannot be applied. */
 int cnk_conf_check_overrides(const cnk_conf *conf, chronik_error *err);

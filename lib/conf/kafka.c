@@ -11,6 +11,7 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "conf/internal.h"
+#include "conf/scope.h"
 #include "conf/text.h"
 
 enum { PROPERTIES_MAX = 10000, WHERE_BYTES = 256, LISTENERS_BYTES = 4000 };
@@ -140,6 +141,26 @@ static int read_all(properties *f, const char *text, chronik_error *err) {
     return rc ? cnk_error(err, rc, 0, "%s: out of memory", f->path) : 0;
 }
 
+static void properties_free(properties *f) {
+    for (size_t i = 0; i < f->count; i++) {
+        cnk_free(f->items[i].key);
+        cnk_free(f->items[i].value);
+    }
+    cnk_free(f->items);
+}
+
+int cnk_conf_property_write(const char *text, const char *path, const char *key, cnk_writer *out, chronik_error *err) {
+    properties f = {.path = path};
+    int rc = read_all(&f, text, err);
+    const property *p = rc ? NULL : find(&f, key);
+    if (p && p->value[0])
+        cnk_write_bytes(out, p->value, strlen(p->value));
+    else if (!rc)
+        rc = cnk_error(err, CHRONIK_EINVAL, 0, "%s has no value for '%s'; add it", path, key);
+    properties_free(&f);
+    return rc;
+}
+
 /* ---- the file as a whole ---------------------------------------------------------------------------------------- */
 
 static bool is_one_of(const char *const *words, const char *from, size_t len) {
@@ -188,8 +209,18 @@ static const char *value_of(const properties *f, const char *key) {
     return p ? p->value : "";
 }
 
-/* What is left out where others remain: the listener between brokers, and those with TLS, where the key is in none of our forms. */
+/* Listeners to leave out of a list: the one between brokers, and those with TLS for which the file has no keystore. */
 enum { LEAVE_NONE = 0, LEAVE_BROKERS = 1, LEAVE_TLS = 2 };
+
+/* The type PEM is enough, since a flag may name the file. */
+static bool has_keystore(const properties *f, const cnk_conf_entry *e) {
+    for (size_t i = 0; i < f->count; i++) {
+        const char *key = f->items[i].key, *value = f->items[i].value;
+        if (cnk_conf_key_is_of(key, e->name, e->name_len)) key += strlen(CNK_CONF_LISTENER_PREFIX) + e->name_len + 1;
+        if (value[0] && cnk_conf_is_among("ssl.keystore.location ssl.keystore.key", key)) return true;
+    }
+    return strcasecmp(value_of(f, "ssl.keystore.type"), "PEM") == 0;
+}
 
 static bool is_served(const properties *f, const cnk_conf_entry *e, int leave) {
     const char *between = value_of(f, "inter.broker.listener.name");
@@ -198,7 +229,7 @@ static bool is_served(const properties *f, const cnk_conf_entry *e, int leave) {
     if ((leave & LEAVE_BROKERS) && strlen(between) == e->name_len && strncasecmp(between, e->name, e->name_len) == 0)
         return false;
     const int protocol = cnk_conf_protocol_of(value_of(f, "listener.security.protocol.map"), e->name, e->name_len);
-    return protocol >= 0 && !((leave & LEAVE_TLS) && (protocol & CNK_CONF_SSL));
+    return protocol >= 0 && !((leave & LEAVE_TLS) && (protocol & CNK_CONF_SSL) && !has_keystore(f, e));
 }
 
 /* Their number; `list`: they themselves, `names`: their names, both with commas. */
@@ -224,7 +255,7 @@ static int set(cnk_conf *conf, const char *name, const char *value, const char *
 /* One is what bind.addr, kafka.port, kafka.protocol and advertised.addr say, so that flags may change each. */
 static int take_one(cnk_conf *conf, const properties *f, const char *list, bool binds, const char *where,
                     chronik_error *err) {
-    char host[LISTENERS_BYTES] = "", port[8] = "", told[LISTENERS_BYTES] = "";
+    char host[LISTENERS_BYTES] = "", port[8] = "", told[LISTENERS_BYTES] = "", name[LISTENERS_BYTES];
     cnk_conf_entry e = {0}, advertised;
     (void)cnk_conf_entry_next(&list, &e);
     const char *map = value_of(f, "listener.security.protocol.map");
@@ -236,35 +267,37 @@ static int take_one(cnk_conf *conf, const properties *f, const char *list, bool 
     if (binds) snprintf(port, sizeof port, "%.*s", (int)(e.value + e.value_len - colon - 1), colon + 1);
     if (cnk_conf_entry_find(value_of(f, "advertised.listeners"), e.name, e.name_len, &advertised))
         snprintf(told, sizeof told, "%.*s", (int)advertised.value_len, advertised.value);
+    snprintf(name, sizeof name, "%.*s", (int)e.name_len, e.name);
     int rc = set(conf, "bind.addr", host, where, err);
+    if (!rc) rc = set(conf, "kafka.listener.name", name, where, err);
     if (!rc) rc = set(conf, "kafka.port", port, where, err);
     if (!rc) rc = set(conf, "kafka.protocol", cnk_conf_protocol_name((cnk_conf_protocol)protocol), where, err);
+    if (!rc && strrchr(told, ':') == told) /* advertised.addr cannot name a port alone */
+        return set(conf, "advertised.listeners", value_of(f, "advertised.listeners"), where, err);
     return rc ? rc : set(conf, "advertised.addr", told, where, err);
 }
 
 /* `list`: those that are served; it stays as it is where the file names none. */
 static int take_listeners(cnk_conf *conf, const properties *f, char list[LISTENERS_BYTES], chronik_error *err) {
-    static const int tries[] = {LEAVE_BROKERS | LEAVE_TLS, LEAVE_TLS, LEAVE_BROKERS, LEAVE_NONE};
-    char where[WHERE_BYTES], names[LISTENERS_BYTES];
+    char where[WHERE_BYTES], names[LISTENERS_BYTES], outer[LISTENERS_BYTES];
     const property *bind = find(f, "listeners"), *told = find(f, "advertised.listeners"), *first = bind ? bind : told;
     if (!first || !first->value[0]) return 0;
-    const bool pem = strcasecmp(value_of(f, "ssl.keystore.type"), "PEM") == 0;
     const int all = choose(f, first->value, LEAVE_NONE, list, names);
-    int count = 0;
+    const int outer_count = choose(f, first->value, LEAVE_TLS | LEAVE_BROKERS, outer, names);
+    const int count =
+        choose(f, first->value, bind || !outer_count ? LEAVE_TLS : LEAVE_TLS | LEAVE_BROKERS, list, names);
     snprintf(where, sizeof where, "%s:%d: %s", f->path, first->line, first->key);
-    for (size_t i = pem ? 2 : 0; !count && i < (pem ? 4 : 2); i++)
-        count = choose(f, first->value, tries[i], list, names);
     if (!count)
-        return cnk_error(
-            err, CHRONIK_EUNSUPPORTED, 0,
-            "%s: no listener can be served: none is for clients, or they speak TLS with keys that are in no "
-            "PEM file. Convert the keystore with `openssl pkcs12 -in FILE -nodes -out k.pem`, and set "
-            "ssl.keystore.type=PEM; or add a listener such as PLAINTEXT://:9092",
-            where);
+        return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
+                         "%s: no listener can be served: none is for clients, or they speak TLS without a keystore. "
+                         "Set ssl.keystore.location, or add a listener such as PLAINTEXT://:9092",
+                         where);
     if (count < all && cnk_conf_note(conf, false, "%s: %s alone %s served", where, names, count > 1 ? "are" : "is"))
         return cnk_error(err, CHRONIK_ENOMEM, 0, "%s: out of memory", where);
     if (count == 1) return take_one(conf, f, list, bind != NULL, where, err);
-    int rc = set(conf, "listeners", list, where, err);
+    int rc = outer_count == 1 ? take_one(conf, f, outer, bind != NULL, where, err) : 0;
+    if (!rc) rc = set(conf, "listeners", list, where, err);
+    if (!rc) rc = set(conf, "inter.broker.listener.name", value_of(f, "inter.broker.listener.name"), where, err);
     if (!rc) rc = set(conf, "advertised.listeners", value_of(f, "advertised.listeners"), where, err);
     return rc ? rc
               : set(conf, "listener.security.protocol.map", value_of(f, "listener.security.protocol.map"), where, err);
@@ -286,13 +319,15 @@ static bool is_of_listeners(const char *key) {
 /* 1: it has no counterpart. */
 static int take_property(cnk_conf *conf, const properties *f, const property *p, chronik_error *err) {
     static const char *const dirs[] = {"log.dirs", "log.dir", NULL};
-    char where[WHERE_BYTES];
+    static const char implied[] = "config.providers config.providers.file.class ssl.truststore.type";
+    char where[WHERE_BYTES], scope[CNK_CONF_SCOPE_BYTES];
     const char *key = strcmp(p->key, "port") == 0        ? "kafka.port"
                       : strcmp(p->key, "host.name") == 0 ? "bind.addr"
                                                          : p->key;
     const cnk_conf_option *o = cnk_conf_option_find(key);
     snprintf(where, sizeof where, "%s:%d: %s", f->path, p->line, p->key);
-    if (is_of_listeners(p->key)) return 0;
+    if (is_of_listeners(p->key) || cnk_conf_is_among(implied, p->key)) return 0;
+    if (cnk_conf_scope_split(key, scope)) return set(conf, key, p->value, where, err);
     if (is_one_of(dirs, p->key, strlen(p->key)))
         return cnk_conf_set_foreign_dir(conf, where) ? cnk_error(err, CHRONIK_ENOMEM, 0, "%s: out of memory", where)
                                                      : 0;
@@ -349,10 +384,6 @@ int cnk_conf_load_kafkas(cnk_conf *conf, const char *text, const char *path, chr
         (rc = cnk_conf_note(conf, false, "%s: Kafka's options without a counterpart are left out: %s", path, left)))
         cnk_error(err, rc, 0, "%s: out of memory", path);
     cnk_free(left);
-    for (size_t i = 0; i < f.count; i++) {
-        cnk_free(f.items[i].key);
-        cnk_free(f.items[i].value);
-    }
-    cnk_free(f.items);
+    properties_free(&f);
     return rc;
 }

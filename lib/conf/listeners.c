@@ -6,7 +6,9 @@
 #include <strings.h>
 
 #include "base/error.h"
+#include "conf/advertised.h"
 #include "conf/internal.h"
+#include "conf/listener_options.h"
 #include "conf/text.h"
 
 /* ---- one listener ------------------------------------------------------------------------------------------------ */
@@ -49,6 +51,13 @@ static int read_told(const context *c, cnk_conf_listener *l) {
     if (e.value_len >= sizeof text) return bad(c, &e, "is too long");
     memcpy(text, e.value, e.value_len);
     text[e.value_len] = '\0';
+    if (strrchr(text, ':') == text) { /* a port alone */
+        const context told = {c->conf, cnk_conf_origin(c->conf, CNK_CONF_ADVERTISED_LISTENERS), c->err};
+        cnk_conf_listener address = {.port = 0};
+        const int rc = read_bind(&told, &e, &address);
+        l->told_port = address.port;
+        return rc;
+    }
     return cnk_conf_address(text, cnk_conf_origin(c->conf, CNK_CONF_ADVERTISED_LISTENERS), l->told_host,
                             sizeof l->told_host, &l->told_port, c->err);
 }
@@ -79,17 +88,20 @@ bool cnk_conf_lists_listeners(const cnk_conf *conf) {
 static cnk_conf_protocol own_protocol(const cnk_conf *conf) {
     const int64_t said = cnk_conf_int(conf, CNK_CONF_KAFKA_PROTOCOL);
     if (said > 0) return (cnk_conf_protocol)(said - 1);
-    const bool tls = cnk_conf_text(conf, CNK_CONF_SSL_KEYSTORE)[0], login = cnk_conf_text(conf, CNK_CONF_SASL_USERS)[0];
+    const bool tls = cnk_conf_has_keystore(conf);
+    const bool login = cnk_conf_text(conf, CNK_CONF_SASL_USERS)[0] || cnk_conf_text(conf, CNK_CONF_JAAS)[0];
     return (cnk_conf_protocol)((tls ? CNK_CONF_SSL : 0) | (login ? CNK_CONF_SASL_PLAINTEXT : 0));
 }
 
-static int take_own(const cnk_conf *conf, cnk_conf_listener *l) {
+static int take_own(const context *c, cnk_conf_listener *l) {
+    const cnk_conf *conf = c->conf;
+    const char *name = cnk_conf_text(conf, CNK_CONF_LISTENER_NAME);
     const bool anywhere = cnk_conf_source_of(conf, CNK_CONF_BIND_ADDR) == CNK_CONF_FROM_DEFAULT;
     l->protocol = own_protocol(conf);
-    snprintf(l->name, sizeof l->name, "%s", cnk_conf_protocol_name(l->protocol));
+    snprintf(l->name, sizeof l->name, "%s", name[0] ? name : cnk_conf_protocol_name(l->protocol));
     snprintf(l->host, sizeof l->host, "%s", anywhere ? "" : cnk_conf_text(conf, CNK_CONF_BIND_ADDR));
     l->port = (uint16_t)cnk_conf_int(conf, CNK_CONF_KAFKA_PORT);
-    return 0;
+    return name[0] && !cnk_conf_text(conf, CNK_CONF_ADVERTISED_ADDR)[0] ? read_told(c, l) : 0;
 }
 
 static int check_pair(const context *c, const cnk_conf_listener *a, const cnk_conf_listener *b) {
@@ -119,29 +131,35 @@ static int take_list(const context *c, cnk_conf_listener *ret, size_t *ret_count
     return rc;
 }
 
-/* What a listener with TLS needs. */
-static int check_tls(const cnk_conf *conf, const cnk_conf_listener *l, chronik_error *err) {
-    const char *type = cnk_conf_text(conf, CNK_CONF_SSL_KEYSTORE_TYPE);
-    if (!(l->protocol & CNK_CONF_SSL)) return 0;
-    if (strcasecmp(type, "PEM") != 0)
-        return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
-                         "%s: keys are read from PEM files. Make one from the keystore: keytool -importkeystore "
-                         "-srckeystore FILE -destkeystore k.p12 -deststoretype PKCS12 && openssl pkcs12 -in k.p12 "
-                         "-nodes -out k.pem; then set ssl.keystore.type=PEM and ssl.keystore.location=k.pem",
-                         cnk_conf_origin(conf, CNK_CONF_SSL_KEYSTORE_TYPE));
-    if (cnk_conf_text(conf, CNK_CONF_SSL_KEYSTORE)[0]) return 0;
-    return cnk_error(err, CHRONIK_EINVAL, 0,
-                     "the listener %s speaks TLS, and there is no certificate; give the PEM file with certificate and "
-                     "key as ssl.keystore.location",
-                     l->name);
+static void put_inner_last(const cnk_conf *conf, cnk_conf_listener *all, size_t count) {
+    for (size_t i = 0; i < count; i++) {
+        if (strcasecmp(all[i].name, cnk_conf_text(conf, CNK_CONF_INNER_LISTENER)) != 0) continue;
+        const cnk_conf_listener inner = all[i];
+        memmove(&all[i], &all[i + 1], (count - i - 1) * sizeof *all);
+        all[count - 1] = inner;
+        all[count - 1].inner = true;
+        return;
+    }
+}
+
+/* If a server.properties has one listener besides the inner one, stronger sources change it as they change a single one. */
+static int apply_stronger(const cnk_conf *conf, cnk_conf_listener *all, size_t count, chronik_error *err) {
+    const cnk_conf_source listed = cnk_conf_source_of(conf, CNK_CONF_LISTENERS);
+    const char *told = cnk_conf_text(conf, CNK_CONF_ADVERTISED_ADDR);
+    if (cnk_conf_source_of(conf, CNK_CONF_LISTENER_NAME) != listed) return 0;
+    for (size_t i = 0; i < count && cnk_conf_source_of(conf, CNK_CONF_BIND_ADDR) > listed; i++)
+        snprintf(all[i].host, sizeof all[i].host, "%s", cnk_conf_text(conf, CNK_CONF_BIND_ADDR));
+    all->protocol = own_protocol(conf);
+    return told[0] ? cnk_conf_advertised_parse(told, all->told_host, sizeof all->told_host, &all->told_port, err) : 0;
 }
 
 int cnk_conf_listeners(const cnk_conf *conf, cnk_conf_listener *ret, size_t *ret_count, chronik_error *err) {
     const context c = {conf, cnk_conf_origin(conf, CNK_CONF_LISTENERS), err};
     size_t count = 1;
     memset(ret, 0, CNK_CONF_LISTENERS_MAX * sizeof *ret);
-    int rc = cnk_conf_lists_listeners(conf) ? take_list(&c, ret, &count) : take_own(conf, ret);
-    for (size_t i = 0; !rc && i < count; i++) rc = check_tls(conf, &ret[i], err);
+    int rc = cnk_conf_lists_listeners(conf) ? take_list(&c, ret, &count) : take_own(&c, ret);
+    if (!rc && count > 1) put_inner_last(conf, ret, count);
+    if (!rc && count > 1) rc = apply_stronger(conf, ret, count, err);
     if (!rc) *ret_count = count;
     return rc;
 }

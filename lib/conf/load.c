@@ -9,6 +9,7 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "conf/internal.h"
+#include "conf/scope.h"
 #include "conf/text.h"
 #include "conf/toml.h"
 #include "conf/value.h"
@@ -57,6 +58,28 @@ const cnk_conf_option *cnk_conf_option_find(const char *name) {
         if (cnk_conf_is_among(o->others, name) || (!exact && cnk_conf_is_among(o->others, folded))) return o;
     }
     return NULL;
+}
+
+const cnk_conf_option *cnk_conf_scope_split(const char *name, char ret_scope[CNK_CONF_SCOPE_BYTES]) {
+    name += strncmp(name, "CHRONIK_", 8) == 0 ? 8 : strncmp(name, "--", 2) == 0 ? 2 : 0;
+    if (!cnk_conf_scope_equal(name, CNK_CONF_LISTENER_PREFIX, strlen(CNK_CONF_LISTENER_PREFIX))) return NULL;
+    name += strlen(CNK_CONF_LISTENER_PREFIX);
+    for (size_t len = 0; name[len] && len < CNK_CONF_SCOPE_BYTES; len++) {
+        if (len == 0 || !strchr("._-", name[len])) continue;
+        const cnk_conf_option *o = cnk_conf_option_find(name + len + 1);
+        if (!o || !(o->flags & CNK_CONF_LISTENER)) continue;
+        memcpy(ret_scope, name, len);
+        ret_scope[len] = '\0';
+        return o;
+    }
+    return NULL;
+}
+
+/* Also behind a listener's prefix. */
+static const cnk_conf_option *find_any(const char *name) {
+    char scope[CNK_CONF_SCOPE_BYTES];
+    const cnk_conf_option *o = cnk_conf_option_find(name);
+    return o ? o : cnk_conf_scope_split(name, scope);
 }
 
 const char *cnk_conf_nearest(const char *name) {
@@ -243,8 +266,8 @@ static int take_item(void *arg, const cnk_toml_item *item) {
         if (strncmp(item->key, "peers.", 6) == 0) return take_peer(w, item, where);
         return cnk_error(w->err, CHRONIK_EINVAL, 0, "%s: there is no such array of tables", where);
     }
-    if (!cnk_conf_option_find(item->key)) return cnk_conf_unknown(where, item->key, w->err);
-    if (cnk_conf_option_find(item->key)->id == CNK_CONF_CONFIG)
+    if (!find_any(item->key)) return cnk_conf_unknown(where, item->key, w->err);
+    if (find_any(item->key)->id == CNK_CONF_CONFIG)
         return cnk_error(w->err, CHRONIK_EINVAL, 0, "%s: a file cannot name another; leave it out", where);
     return cnk_conf_set(w->conf, item->key, item->value, CNK_CONF_FROM_FILE, where, w->err);
 }
@@ -303,7 +326,7 @@ static const cnk_conf_option *read_flag(const char *word, char name[NAME_MAX_BYT
     if (len >= NAME_MAX_BYTES) len = NAME_MAX_BYTES - 1; /* no option's name is so long */
     memcpy(name, word, len);
     name[len] = '\0';
-    const cnk_conf_option *o = cnk_conf_option_find(name);
+    const cnk_conf_option *o = find_any(name);
     if (!joined || !o) return o;
     *ret_value = value_behind(o, word + 2);
     return *ret_value ? o : NULL;
@@ -339,7 +362,7 @@ int cnk_conf_load_args(cnk_conf *conf, int argc, char **argv, chronik_error *err
             value = argv[++i];
         if (!value)
             return cnk_error(err, CHRONIK_EINVAL, 0, "%s: the value is missing; give it after a blank or a '='", name);
-        int rc = cnk_conf_set(conf, o->name, value, CNK_CONF_FROM_FLAG, name, err);
+        int rc = cnk_conf_set(conf, name, value, CNK_CONF_FROM_FLAG, name, err);
         if (rc) return rc;
     }
     *ret_argc = kept;

@@ -4,7 +4,7 @@
  *
  * TYPE: BOOL, INT, BYTES (suffixes KB MB GB TB, decimal, and KiB MiB GiB TiB), MS (suffixes ms s m h d, 1h30m), PORT, TEXT
  * (with the unit "path": a leading ~ is the home directory), CHOICE. min and max are inclusive; for TEXT they are lengths.
- * FLAGS: 0, or NO_EFFECT, 0, REFUSED, HIDDEN, SECRET, DYNAMIC.
+ * FLAGS: 0, or NO_EFFECT, 0, REFUSED, HIDDEN, SECRET, DYNAMIC, LISTENER.
  * Other names: `-x` is a short flag; a name in capitals is an environment variable, taken as it stands; all else is one
  * more dotted name, with its four spellings. conf.h explains the flags. */
 #ifndef CNK_CONF_OPTIONS_H
@@ -64,10 +64,14 @@
       "The address that clients of each of these listeners are told to come to. See advertised.addr.")                \
     X(PROTOCOL_MAP, NET, "listener.security.protocol.map", TEXT, "", 0, 4000, "NAME:protocol,…", 0, "",               \
       "The protocols of listeners that are not called by one.")                                                       \
+    X(INNER_LISTENER, NET, "inter.broker.listener.name", TEXT, "", 0, 255, "", 0, "",                                 \
+      "The listener that Kafka's brokers use among themselves. It serves clients here, and comes last among listeners.")\
+    X(LISTENER_NAME, NET, "kafka.listener.name", TEXT, "", 0, 255, "", HIDDEN, "",                                    \
+      "The name that server.properties gives to the listener of kafka.port.")                                         \
     X(HTTP_PORT, NET, "http.port", PORT, "6092", 0, 65535, "", 0, "unified.api.port",                                 \
       "The port for /health, /ready, /metrics and searches; 0: the kernel picks one. Where the default is taken, the broker serves "\
       "without.")                                                                                                     \
-    X(ADVERTISED_HTTP, NET, "advertised.http", TEXT, "", 0, 255, "url", 0, "",                                        \
+    X(ADVERTISED_HTTP, NET, "advertised.http", TEXT, "", 0, 255, "url", LISTENER, "",                                 \
       "Where chronik-ctl finds this node's HTTP port: http://host:port or https://host:port. Where unset, the "       \
       "listener's advertised host and http.port.")                                                                    \
     X(HTTP_ENABLE, NET, "http.enable", BOOL, "true", 0, 0, "", 0, "", "Whether to listen for HTTP at all.")           \
@@ -242,13 +246,15 @@
     X(SASL_USERS, SECURITY, "sasl.users", TEXT, "", 0, 65535, "user:password,…", SECRET, "",                          \
       "The users that may log in. Where kafka.protocol is auto, clients then have to.")                               \
     X(SASL_MECHANISMS, SECURITY, "sasl.enabled.mechanisms", TEXT, "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512", 0, 1023,       \
-      "mechanism,…", 0, "",                                                                                           \
+      "mechanism,…", LISTENER, "",                                                                                    \
       "The mechanisms by which clients may log in. Without PLAIN, the HTTP port accepts no password.")                \
+    X(JAAS, SECURITY, "plain.sasl.jaas.config", TEXT, "", 0, 65535, "", SECRET | LISTENER, "",                        \
+      "Kafka's JAAS line for PLAIN, usually behind listener.name.NAME. If it names users, PLAIN admits only those.")  \
     X(SASL_NO_DEFAULTS, SECURITY, "sasl.no.defaults", BOOL, "true", 0, 0, "", NO_EFFECT, "",                          \
       "No users exist by default, whatever this says.")                                                               \
     X(SASL_FAILED_DELAY, SECURITY, "connection.failed.authentication.delay.ms", MS, "100", 0, 10000, "", 0, "",       \
       "How long a client waits for the answer to a login that has failed.")                                           \
-    X(REAUTH_MS, SECURITY, "connections.max.reauth.ms", MS, "0", 0, CNK_INT64_MAX, "", 0, "",                         \
+    X(REAUTH_MS, SECURITY, "connections.max.reauth.ms", MS, "0", 0, CNK_INT64_MAX, "", LISTENER, "",                  \
       "How long a login is valid. Clients log in again on the same connection before then, or are disconnected. "     \
       "0: as long as the connection.")                                                                                \
     X(AUTHORIZER, SECURITY, "authorizer.class.name", TEXT, "", 0, 255, "", 0, "",                                     \
@@ -260,21 +266,31 @@
       "Whether everybody may do everything with what no ACL is about.")                                               \
     X(AUDIT_LOG, SECURITY, "audit.log", TEXT, "", 0, 4000, "path", 0, "",                                             \
       "The file for who was refused what, who has changed something, and who has logged in. log: the log.")           \
-    X(SSL_KEYSTORE, SECURITY, "ssl.keystore.location", TEXT, "", 0, 4000, "path", 0, "tls.cert",                      \
-      "The PEM file with the certificate for TLS, those of the authorities between, and the private key.")            \
-    X(SSL_KEYSTORE_TYPE, SECURITY, "ssl.keystore.type", TEXT, "PEM", 0, 255, "", 0, "",                               \
-      "The form of that file. PEM is read, Java's forms are not.")                                                    \
-    X(TLS_KEY, SECURITY, "tls.key", TEXT, "", 0, 4000, "path", 0, "",                                                 \
+    X(SSL_KEYSTORE, SECURITY, "ssl.keystore.location", TEXT, "", 0, 4000, "path", LISTENER, "tls.cert",               \
+      "The file with the certificate for TLS, its intermediate authorities, and the private key: PEM or PKCS #12.")   \
+    X(SSL_KEYSTORE_TYPE, SECURITY, "ssl.keystore.type", TEXT, "PEM", 0, 255, "", LISTENER, "",                        \
+      "PEM or PKCS12; the file's contents decide between them. JKS is refused.")                                      \
+    X(SSL_KEYSTORE_PASSWORD, SECURITY, "ssl.keystore.password", TEXT, "", 0, 1023, "", SECRET | LISTENER, "",         \
+      "The password of a keystore in PKCS #12.")                                                                      \
+    X(SSL_KEYSTORE_KEY, SECURITY, "ssl.keystore.key", TEXT, "", 0, 65535, "PEM", SECRET | LISTENER, "",               \
+      "The private key itself, instead of ssl.keystore.location.")                                                    \
+    X(SSL_KEYSTORE_CHAIN, SECURITY, "ssl.keystore.certificate.chain", TEXT, "", 0, 65535, "PEM", SECRET | LISTENER, "",\
+      "The certificate of ssl.keystore.key, followed by its intermediate authorities.")                               \
+    X(TLS_KEY, SECURITY, "tls.key", TEXT, "", 0, 4000, "path", LISTENER, "",                                          \
       "The private key, where it has a PEM file of its own.")                                                         \
-    X(SSL_KEY_PASSWORD, SECURITY, "ssl.key.password", TEXT, "", 0, 1023, "", SECRET, "",                              \
+    X(SSL_KEY_PASSWORD, SECURITY, "ssl.key.password", TEXT, "", 0, 1023, "", SECRET | LISTENER, "",                   \
       "The password of the private key, where it has one.")                                                           \
-    X(SSL_TRUSTSTORE, SECURITY, "ssl.truststore.location", TEXT, "", 0, 4000, "path", 0, "tls.ca.cert",               \
-      "The PEM file with the authorities whose client certificates are accepted.")                                    \
-    X(SSL_CLIENT_AUTH, SECURITY, "ssl.client.auth", CHOICE, "none", 0, 0, "none|requested|required", 0, "",           \
-      "Whether clients show a certificate, on listeners with TLS.")                                                   \
-    X(SSL_PROTOCOLS, SECURITY, "ssl.enabled.protocols", TEXT, "TLSv1.2,TLSv1.3", 0, 1023, "version,…", 0, "",         \
+    X(SSL_TRUSTSTORE, SECURITY, "ssl.truststore.location", TEXT, "", 0, 4000, "path", LISTENER, "tls.ca.cert",        \
+      "The file with the authorities whose client certificates are accepted: PEM or PKCS #12.")                       \
+    X(SSL_TRUSTSTORE_PASSWORD, SECURITY, "ssl.truststore.password", TEXT, "", 0, 1023, "", SECRET | LISTENER, "",     \
+      "The password of a truststore in PKCS #12.")                                                                    \
+    X(SSL_AUTHORITIES, SECURITY, "ssl.truststore.certificates", TEXT, "", 0, 1048575, "PEM", SECRET | LISTENER, "",   \
+      "The authorities themselves, instead of ssl.truststore.location.")                                              \
+    X(SSL_CLIENT_AUTH, SECURITY, "ssl.client.auth", CHOICE, "none", 0, 0, "none|requested|required", LISTENER, "",    \
+      "Whether clients show a certificate on SSL listeners. For SASL_SSL see chronik-security(7).")                   \
+    X(SSL_PROTOCOLS, SECURITY, "ssl.enabled.protocols", TEXT, "TLSv1.2,TLSv1.3", 0, 1023, "version,…", LISTENER, "",  \
       "The versions of TLS, for clients, HTTP and other nodes. Older ones than these two are never spoken.")          \
-    X(PRINCIPAL_RULES, SECURITY, "ssl.principal.mapping.rules", TEXT, "DEFAULT", 0, 65535, "rule,…", 0, "",            \
+    X(PRINCIPAL_RULES, SECURITY, "ssl.principal.mapping.rules", TEXT, "DEFAULT", 0, 65535, "rule,…", LISTENER, "",     \
       "Which user a client's certificate makes it, where it does not log in. DEFAULT: the whole name in it. "          \
       "RULE:^CN=(.*?),.*$/$1/L: what the expression has caught, in small letters.")                                   \
     X(TLS_PROVIDER, SECURITY, "tls.provider", CHOICE, "auto", 0, 0, "auto|openssl|mbedtls", 0, "",                    \

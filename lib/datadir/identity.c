@@ -8,6 +8,7 @@
  *         node.id=1
  *         directory.id=<22 characters of base64>    random
  *         cluster.id=<22 characters of base64>      random, unless the cluster has one already
+ *         defaults=2                                in a directory without it, an upgrade opens no listener and drops no guard
  *         wal=made                                  wal/ has held a log
  *         recovered=<how often>                     it was made from a copy in the object store
  *         expiring.since=<Unix time, ms>            the first start of a release in which records expire; 0: it made this
@@ -159,6 +160,7 @@ static int parse_identity(const char *path, const char *text, chronik_error *err
         return corrupt(err, path, "it has no ids");
     const char *made = strstr(text, "\nwal=made\n");
     id.log_made = made && made < crc_line;
+    id.earlier = !field(text, "defaults", buf, sizeof buf);
     id.key = (cnk_uuid){{0}};
     if (field(text, "directory.key", buf, sizeof buf) && cnk_uuid_parse(buf, &id.key))
         return corrupt(err, path, "its directory.key is not valid");
@@ -235,9 +237,9 @@ static int make_identity(const chronik_io *io, const char *dir, const char *path
     cnk_uuid_make(entropy + 16, &id.cluster_id);
     cnk_uuid_format(&id.directory_id, directory_id);
     cnk_uuid_format(&id.cluster_id, cluster_id);
-    int len =
-        snprintf(text, sizeof text, FORM "1\nnode.id=%" PRId32 "\ndirectory.id=%s\ncluster.id=%s\nexpiring.since=0\n",
-                 id.node_id, directory_id, cluster_id);
+    int len = snprintf(text, sizeof text,
+                       FORM "1\nnode.id=%" PRId32 "\ndirectory.id=%s\ncluster.id=%s\nexpiring.since=0\ndefaults=2\n",
+                       id.node_id, directory_id, cluster_id);
     rc = sync_parents(io, dir, err);
     if (!rc) rc = write_identity(io, dir, text, (size_t)len, err);
     if (!rc) *ret = id;

@@ -27,6 +27,7 @@
 
 #include <chronik/io.h>
 
+#include "auth/auth.h"
 #include "base/metric.h"
 #include "broker/broker.h"
 
@@ -65,9 +66,7 @@ typedef struct cnk_kafka_options {
     const chronik_io *io;             /* its jobs hash passwords */
     const struct cnk_users *users;    /* NULL: none */
     cnk_text login_secret;            /* what salts of unknown names are made from */
-    unsigned mechanisms_off;          /* 1 << cnk_mechanism: these are not offered */
     uint32_t login_delay_ms;          /* until the answer to a login that has failed */
-    int64_t login_valid_ms;           /* connections.max.reauth.ms; 0: as long as the connection */
     const cnk_authorizer *authorizer; /* borrowed; NULL: everybody may do everything */
     /* Gets the client id of each ApiVersions request, on connections without a login or an authorizer. May be NULL. */
     void (*greeted)(void *arg, cnk_text client_id);
@@ -117,9 +116,12 @@ int cnk_kafka_conn_new(cnk_kafka *kafka, const char *listener, const chronik_add
 
 /* What a listener says to all who come through it. */
 typedef struct cnk_kafka_door {
-    const char *host; /* that they are told to come to; NULL: that of their connection, … */
-    uint16_t port;    /* … and 0: its port */
-    bool login;       /* they log in first */
+    const char *host;        /* that they are told to come to; NULL: that of their connection, … */
+    uint16_t port;           /* … and 0: its port */
+    bool login;              /* they log in first */
+    unsigned mechanisms_off; /* 1 << cnk_mechanism: these are not offered */
+    int64_t login_valid_ms[CNK_MECHANISM_COUNT]; /* connections.max.reauth.ms; 0: as long as the connection */
+    const struct cnk_users *plain_users;         /* the only users that PLAIN admits; NULL: it admits all */
     struct {
         const char *url; /* advertised.http; "": the advertised host, with the next two */
         uint16_t port;   /* 0: the node has no HTTP port */

@@ -7,7 +7,7 @@ static bool takes_login(const cnk_kafka_request *r) {
 }
 
 static bool is_offered(const cnk_kafka_conn *c, int mechanism) {
-    return mechanism >= 0 && !(c->kafka->options.mechanisms_off & 1u << mechanism);
+    return mechanism >= 0 && !(c->door->mechanisms_off & 1u << mechanism);
 }
 
 /* What is wrong ends the connection, as in Kafka. */

@@ -30,13 +30,16 @@ static bool fits_connection(const cnk_kafka_conn *c, const cnk_sasl *s) {
     return s->mechanism == c->mechanism && cnk_text_equal(user, (cnk_text){s->user, s->user_len});
 }
 
-static int64_t valid_ms(const cnk_kafka *k) {
-    return k->options.login_valid_ms < VALID_MS_MAX ? k->options.login_valid_ms : VALID_MS_MAX;
+static int64_t valid_ms(const cnk_kafka_conn *c, const cnk_sasl *s) {
+    const int64_t ms = c->door->login_valid_ms[s->mechanism];
+    return ms < VALID_MS_MAX ? ms : VALID_MS_MAX;
 }
 
 /* NULL: there is no such user. */
 static const cnk_credential *credential_of(const cnk_kafka_request *r, const cnk_sasl *s) {
     const cnk_text name = {s->user, s->user_len};
+    const cnk_users *only = s->mechanism == CNK_PLAIN ? r->conn->door->plain_users : NULL;
+    if (only) return cnk_users_find(only, name, CNK_PLAIN);
     const cnk_credential *found = cnk_users_find(r->conn->kafka->options.users, name, s->mechanism);
     return found ? found : cnk_meta_user_find(cnk_kafka_request_view(r).image, name, s->mechanism);
 }
@@ -56,7 +59,7 @@ static int open_up(cnk_kafka_conn *c, const cnk_sasl *s) {
     const cnk_kafka *k = c->kafka;
     const int rc = c->principal.p ? 0 : cnk_kafka_conn_known(c, (cnk_text){s->user, s->user_len});
     if (rc) return rc;
-    if (valid_ms(k) > 0) c->login_end_ns = k->loop->ops->now_ns(k->loop->self) + (uint64_t)valid_ms(k) * 1000000u;
+    if (valid_ms(c, s) > 0) c->login_end_ns = k->loop->ops->now_ns(k->loop->self) + (uint64_t)valid_ms(c, s) * 1000000u;
     c->mechanism = (uint8_t)s->mechanism;
     c->locked = c->bare = false;
     c->frame_bytes_max = c->kafka->options.frame_bytes_max;
@@ -80,7 +83,7 @@ static int answer(cnk_kafka_request *r, const cnk_sasl *s) {
     cnk_sasl_authenticate_response out;
     cnk_kafka_defaults(cnk_sasl_authenticate_response_message.root, &out);
     out.auth_bytes = cnk_kafka_bytes_from((cnk_text){s->answer, s->answer_len});
-    if (s->state == CNK_SASL_DONE) out.session_lifetime_ms = valid_ms(r->conn->kafka);
+    if (s->state == CNK_SASL_DONE) out.session_lifetime_ms = valid_ms(r->conn, s);
     if (s->state == CNK_SASL_FAILED) {
         out.error_code = CNK_KAFKA_SASL_AUTHENTICATION_FAILED;
         out.error_message = CNK_KAFKA_STRING(FAILED);

@@ -4,6 +4,7 @@
  *     timer ─► a job reads the files ─► other texts than before? ─► makes contexts of them ─► new connections take these
  *                                                                └─► which fails: the old ones stay, and the log says why
  *
+ * Each keystore is renewed by itself, so one bad file holds back no other listener.
  * A context lives until its last connection has ended. `tls` changes under `mutex`; cnk_net_tls_has needs no lock. */
 #include "net/certificates.h"
 
@@ -15,14 +16,14 @@
 
 #include <chronik/node.h>
 
-#include "auth/auth.h"
 #include "base/error.h"
 #include "base/list.h"
 #include "base/mem.h"
-#include "base/siphash.h"
+#include "conf/listener_options.h"
 #include "io/system.h"
+#include "net/keystore.h"
 
-enum { PEM_BYTES_MAX = 1 << 20, EXPIRES_SOON_DAYS = 30, DAY_MS = 86400000, LOG_LINE_BYTES = 1024 };
+enum { EXPIRES_SOON_DAYS = 30, DAY_MS = 86400000, LOG_LINE_BYTES = 1024 };
 
 struct cnk_net_tls {
     atomic_uint refs;
@@ -30,9 +31,11 @@ struct cnk_net_tls {
     cnk_tls_context *context;
 };
 
-typedef struct texts {
-    char *certificates, *key, *authorities;
-} texts;
+typedef struct renewal {    /* of one use */
+    uint64_t used, refused; /* hashes of keystores; a refused one is logged when it is found a second time */
+    bool refused_told;
+    int64_t ends_ms, told_days; /* the certificate's end; the days left in the last warning */
+} renewal;
 
 struct cnk_net_certificates {
     cnk_net_certificates_options options;
@@ -41,10 +44,8 @@ struct cnk_net_certificates {
     const chronik_loop *loop;
     chronik_timer *timer;
     chronik_job job;
-    bool busy, stops;       /* the loop's */
-    uint64_t used, refused; /* hashes of texts: refused ones are told of when they are found a second time */
-    bool refused_told;
-    int64_t ends_ms, told_days; /* when the certificate does; what was told of it last */
+    bool busy, stops; /* the loop's */
+    renewal renewals[CNK_NET_TLS_USES];
 };
 
 CHRONIK_PRINTF(3, 4) static void log_line(const cnk_net_certificates *certs, int level, const char *format, ...) {
@@ -54,58 +55,6 @@ CHRONIK_PRINTF(3, 4) static void log_line(const cnk_net_certificates *certs, int
     vsnprintf(line, sizeof line, format, args);
     va_end(args);
     certs->options.log(certs->options.arg, level, line);
-}
-
-/* ---- files ------------------------------------------------------------------------------------------------------- */
-
-/* A file as text; NULL where the option is not set. */
-static int read_pem(const cnk_net_certificates *certs, cnk_conf_id id, chronik_error *err, char **ret_text) {
-    const chronik_io *io = certs->options.io;
-    const char *path = cnk_conf_text(certs->options.conf, id);
-    chronik_file *file = NULL;
-    chronik_error why = CHRONIK_ERROR_INIT;
-    if (!path[0]) return 0;
-    if (cnk_conf_is_pasted(certs->options.conf, id))
-        return cnk_error(err, CHRONIK_EINVAL, 0,
-                         "%s holds a key or a certificate; put it into a file, and give the file's name",
-                         cnk_conf_option_at(id)->name);
-    char *text = cnk_malloc(PEM_BYTES_MAX + 1);
-    if (!text) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
-    int64_t n = io->disk_ops->open(io->disk, path, CHRONIK_OPEN_READ, &why, &file);
-    if (n == 0) n = io->disk_ops->read(io->disk, file, text, PEM_BYTES_MAX, 0, &why);
-    if (file) io->disk_ops->close(io->disk, file);
-    if (n < 0) {
-        cnk_free(text);
-        return cnk_error(err, (int)n, 0, "%s: %s", cnk_conf_option_at(id)->name, why.text);
-    }
-    text[n] = '\0';
-    *ret_text = text;
-    return 0;
-}
-
-static void forget(char *text) {
-    if (text) cnk_wipe(text, strlen(text));
-    cnk_free(text);
-}
-
-static void texts_free(texts *t) {
-    forget(t->certificates);
-    forget(t->key);
-    cnk_free(t->authorities);
-}
-
-static int texts_read(const cnk_net_certificates *certs, chronik_error *err, texts *t) {
-    int rc = read_pem(certs, CNK_CONF_SSL_KEYSTORE, err, &t->certificates);
-    if (!rc) rc = read_pem(certs, CNK_CONF_TLS_KEY, err, &t->key);
-    return rc ? rc : read_pem(certs, CNK_CONF_SSL_TRUSTSTORE, err, &t->authorities);
-}
-
-static uint64_t texts_hash(const texts *t) {
-    const char *const all[] = {t->certificates, t->key, t->authorities};
-    uint64_t seed[2] = {0};
-    for (size_t i = 0; i < sizeof all / sizeof *all; i++)
-        if (all[i]) seed[0] = cnk_siphash_of(seed, all[i], strlen(all[i])).part[0] + i;
-    return seed[0];
 }
 
 /* ---- contexts ---------------------------------------------------------------------------------------------------- */
@@ -139,18 +88,18 @@ static const cnk_tls_provider *choose_provider(const cnk_conf *c) {
     return openssl || wanted == OPENSSL ? openssl : &cnk_tls_mbedtls;
 }
 
-static int make(cnk_net_certificates *certs, cnk_net_tls_use use, const texts *t, chronik_error *err, cnk_net_tls **ret,
-                int64_t *ret_left_s) {
-    const cnk_conf *c = certs->options.conf;
-    const cnk_tls_clients clients = use == CNK_NET_TLS_DIALS ? CNK_TLS_CLIENTS_NONE
-                                    : use == CNK_NET_TLS_NODES || cnk_conf_bool(c, CNK_CONF_TLS_REQUIRE)
-                                        ? CNK_TLS_CLIENTS_REQUIRED
-                                        : (cnk_tls_clients)cnk_conf_int(c, CNK_CONF_SSL_CLIENT_AUTH);
+static int make(cnk_net_certificates *certs, cnk_net_tls_use use, const cnk_net_keystore *k, chronik_error *err,
+                cnk_net_tls **ret, int64_t *ret_left_s) {
+    const cnk_conf *c = certs->options.of_use[use];
+    const int key = k->part[CNK_NET_KEY] ? CNK_NET_KEY : CNK_NET_CHAIN;
+    const cnk_tls_clients clients = use == CNK_NET_TLS_DIALS   ? CNK_TLS_CLIENTS_NONE
+                                    : use == CNK_NET_TLS_NODES ? CNK_TLS_CLIENTS_REQUIRED
+                                                               : (cnk_tls_clients)cnk_conf_client_auth(c);
     const unsigned versions = cnk_conf_tls_versions(c);
-    const cnk_tls_options o = {.certificates = t->certificates,
-                               .key = t->key ? t->key : t->certificates,
+    const cnk_tls_options o = {.certificates = k->part[CNK_NET_CHAIN],
+                               .key = k->part[key],
                                .password = cnk_conf_text(c, CNK_CONF_SSL_KEY_PASSWORD),
-                               .authorities = t->authorities,
+                               .authorities = k->part[CNK_NET_AUTHORITIES],
                                .clients = clients,
                                .versions = versions == CNK_CONF_TLS_1_2   ? CNK_TLS_ONLY_1_2
                                            : versions == CNK_CONF_TLS_1_3 ? CNK_TLS_ONLY_1_3
@@ -168,15 +117,12 @@ static int make(cnk_net_certificates *certs, cnk_net_tls_use use, const texts *t
         rc =
             cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
                       "tls.provider is openssl, and libssl.so.3 cannot be opened; install it, or leave the option out");
-    else if (clients != CNK_TLS_CLIENTS_NONE && !t->authorities)
+    else if (clients != CNK_TLS_CLIENTS_NONE && !o.authorities)
         rc = cnk_error(err, CHRONIK_EINVAL, 0,
                        "client certificates cannot be verified without a CA; set ssl.truststore.location to the PEM "
                        "file of their authorities");
     else if ((rc = made->provider->open(&o, &why, &made->context, ret_left_s)) != 0)
-        cnk_error(err, rc, 0, "%s: %s",
-                  rc == CHRONIK_EUNSUPPORTED ? "TLS"
-                                             : cnk_conf_text(c, t->key ? CNK_CONF_TLS_KEY : CNK_CONF_SSL_KEYSTORE),
-                  why.text);
+        cnk_error(err, rc, 0, "%s: %s", rc == CHRONIK_EUNSUPPORTED ? "TLS" : cnk_net_keystore_name(c, key), why.text);
     if (rc)
         cnk_free(made);
     else
@@ -184,73 +130,82 @@ static int make(cnk_net_certificates *certs, cnk_net_tls_use use, const texts *t
     return rc;
 }
 
-/* All that are wanted, or none. */
-static int make_all(cnk_net_certificates *certs, const bool wanted[CNK_NET_TLS_USES], const texts *t,
-                    chronik_error *err, int64_t *ret_left_s) {
-    cnk_net_tls *made[CNK_NET_TLS_USES] = {0};
-    int rc = 0;
-    for (int use = 0; use < CNK_NET_TLS_USES && !rc; use++)
-        if (wanted[use]) rc = make(certs, (cnk_net_tls_use)use, t, err, &made[use], ret_left_s);
-    if (!rc) {
-        pthread_mutex_lock(&certs->mutex);
-        for (int use = 0; use < CNK_NET_TLS_USES; use++) made[use] = atomic_exchange(&certs->tls[use], made[use]);
-        pthread_mutex_unlock(&certs->mutex);
-    }
-    for (int use = 0; use < CNK_NET_TLS_USES; use++)
-        cnk_net_tls_drop(made[use]); /* those from before, or those that are of no use */
-    return rc;
+/* ---- renewal ----------------------------------------------------------------------------------------------------- */
+
+static int install(cnk_net_certificates *certs, int use, cnk_net_keystore *k, chronik_error *err) {
+    cnk_net_tls *made = NULL;
+    int64_t left_s = 0;
+    int rc = cnk_net_keystore_decode(k, certs->options.of_use[use], err);
+    if (!rc) rc = make(certs, (cnk_net_tls_use)use, k, err, &made, &left_s);
+    if (rc) return rc;
+    pthread_mutex_lock(&certs->mutex);
+    cnk_net_tls *old = atomic_exchange(&certs->tls[use], made);
+    pthread_mutex_unlock(&certs->mutex);
+    cnk_net_tls_drop(old);
+    certs->renewals[use] =
+        (renewal){.used = k->hash, .ends_ms = cnk_wall_ms() + left_s * 1000, .told_days = EXPIRES_SOON_DAYS};
+    return 0;
+}
+
+/* Whether two uses have the same keystore and truststore. They are read once then, and the log speaks of them once. */
+static bool share_files(const cnk_net_certificates *certs, int a, int b) {
+    const cnk_conf *const *of = certs->options.of_use;
+    return of[a] && of[b] && cnk_net_keystore_same(of[a], of[b]);
+}
+
+static bool is_first_with_files(const cnk_net_certificates *certs, int use) {
+    for (int before = 0; before < use; before++)
+        if (share_files(certs, before, use)) return false;
+    return certs->options.of_use[use] != NULL;
 }
 
 /* Once a day from a month before its end. */
-static void tell_expiry(cnk_net_certificates *certs, int64_t now_ms) {
-    const char *path = cnk_conf_text(certs->options.conf, CNK_CONF_SSL_KEYSTORE);
-    const int64_t days = certs->ends_ms < now_ms ? -1 : (certs->ends_ms - now_ms) / DAY_MS;
-    if (days >= EXPIRES_SOON_DAYS || days == certs->told_days) return;
-    certs->told_days = days;
+static void tell_expiry(cnk_net_certificates *certs, int use) {
+    renewal *r = &certs->renewals[use];
+    const char *path = cnk_net_keystore_name(certs->options.of_use[use], CNK_NET_CHAIN);
+    const int64_t now_ms = cnk_wall_ms(), days = r->ends_ms < now_ms ? -1 : (r->ends_ms - now_ms) / DAY_MS;
+    if (days >= EXPIRES_SOON_DAYS || days == r->told_days) return;
+    r->told_days = days;
     if (days < 0)
         log_line(certs, CHRONIK_LOG_WARN, "the certificate in %s has expired: clients will refuse it", path);
     else
         log_line(certs, CHRONIK_LOG_WARN, "the certificate in %s expires in %d days", path, (int)days);
 }
 
-static void took(cnk_net_certificates *certs, uint64_t hash, int64_t left_s) {
-    const int64_t now_ms = cnk_wall_ms();
-    certs->used = hash;
-    certs->ends_ms = now_ms + left_s * 1000;
-    certs->told_days = EXPIRES_SOON_DAYS;
-    tell_expiry(certs, now_ms);
+/* Reads the files of `first`, and renews the contexts that were made from other contents. *hash: of the contents; 0: unreadable. */
+static int load(cnk_net_certificates *certs, int first, chronik_error *err, uint64_t *hash) {
+    cnk_net_keystore k = {.hash = 0};
+    int rc = cnk_net_keystore_read(&k, certs->options.io, certs->options.of_use[first], err);
+    for (int use = CNK_NET_TLS_USES - 1; !rc && use >= first; use--)
+        if (share_files(certs, first, use) && certs->renewals[use].used != k.hash) rc = install(certs, use, &k, err);
+    *hash = k.hash;
+    cnk_net_keystore_free(&k);
+    if (!rc) tell_expiry(certs, first);
+    return rc;
 }
 
-/* ---- renewal ----------------------------------------------------------------------------------------------------- */
-
 /* While a new certificate is written, it may not fit its key, or be cut off: that is told once it has stayed so. */
-static void refuse(cnk_net_certificates *certs, uint64_t hash, const chronik_error *why) {
-    const bool same = certs->refused == hash;
-    if (same && !certs->refused_told)
+static void refuse(const cnk_net_certificates *certs, renewal *r, uint64_t hash, const chronik_error *why) {
+    const bool same = r->refused == hash;
+    if (same && !r->refused_told)
         log_line(certs, CHRONIK_LOG_WARN, "the certificates have changed, and cannot be used; the old ones stay: %s",
                  why->text);
-    certs->refused_told = same;
-    certs->refused = hash;
+    r->refused_told = same;
+    r->refused = hash;
 }
 
 static int64_t look(chronik_job *job) {
     cnk_net_certificates *certs = CNK_CONTAINER(job, cnk_net_certificates, job);
-    chronik_error why = CHRONIK_ERROR_INIT;
-    bool wanted[CNK_NET_TLS_USES];
-    int64_t left_s = 0;
-    texts t = {0};
-    for (int use = 0; use < CNK_NET_TLS_USES; use++) wanted[use] = cnk_net_tls_has(certs, (cnk_net_tls_use)use);
-    int rc = texts_read(certs, &why, &t);
-    const uint64_t hash = rc ? 0 : texts_hash(&t);
-    if (!rc && hash == certs->used) {
-        tell_expiry(certs, cnk_wall_ms());
-    } else if (rc || make_all(certs, wanted, &t, &why, &left_s)) {
-        refuse(certs, hash, &why);
-    } else {
-        log_line(certs, CHRONIK_LOG_INFO, "the certificates have changed: new connections get the new ones");
-        took(certs, hash, left_s);
+    for (int use = 0; use < CNK_NET_TLS_USES; use++) {
+        chronik_error why = CHRONIK_ERROR_INIT;
+        const uint64_t before = certs->renewals[use].used;
+        uint64_t hash;
+        if (!is_first_with_files(certs, use)) continue;
+        if (load(certs, use, &why, &hash))
+            refuse(certs, &certs->renewals[use], hash, &why);
+        else if (hash != before)
+            log_line(certs, CHRONIK_LOG_INFO, "the certificates have changed: new connections get the new ones");
     }
-    texts_free(&t);
     return CHRONIK_JOB_DONE;
 }
 
@@ -277,18 +232,16 @@ static void on_time(void *arg) {
 
 /* ---- opening and closing ------------------------------------------------------------------------------------------ */
 
-int cnk_net_certificates_open(const cnk_net_certificates_options *options, const bool wanted[CNK_NET_TLS_USES],
-                              chronik_error *err, cnk_net_certificates **ret_certificates) {
-    int64_t left_s = 0;
-    texts t = {0};
+int cnk_net_certificates_open(const cnk_net_certificates_options *options, chronik_error *err,
+                              cnk_net_certificates **ret_certificates) {
+    uint64_t hash;
     cnk_net_certificates *certs = cnk_calloc(1, sizeof *certs);
     if (!certs) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     certs->options = *options;
     pthread_mutex_init(&certs->mutex, NULL);
-    int rc = texts_read(certs, err, &t);
-    if (!rc) rc = make_all(certs, wanted, &t, err, &left_s);
-    if (!rc) took(certs, texts_hash(&t), left_s);
-    texts_free(&t);
+    int rc = 0;
+    for (int use = 0; !rc && use < CNK_NET_TLS_USES; use++)
+        if (is_first_with_files(certs, use)) rc = load(certs, use, err, &hash);
     if (rc)
         cnk_net_certificates_close(certs);
     else

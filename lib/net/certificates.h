@@ -11,22 +11,24 @@ typedef struct cnk_net_certificates cnk_net_certificates;
 typedef struct cnk_net_tls cnk_net_tls; /* a counted reference to the TLS context of one use */
 
 typedef enum cnk_net_tls_use {
-    CNK_NET_TLS_CLIENTS, /* on all listeners */
-    CNK_NET_TLS_NODES,   /* to nodes that connect */
-    CNK_NET_TLS_DIALS,   /* to nodes that this one dials */
-    CNK_NET_TLS_USES
+    CNK_NET_TLS_CLIENTS,  /* to HTTP's clients; there is one if any listener has TLS */
+    CNK_NET_TLS_NODES,    /* to nodes that connect */
+    CNK_NET_TLS_DIALS,    /* to nodes that this one dials */
+    CNK_NET_TLS_LISTENER, /* to Kafka's clients: add the listener's index */
+    CNK_NET_TLS_USES = CNK_NET_TLS_LISTENER + CNK_CONF_LISTENERS_MAX
 } cnk_net_tls_use;
 
 typedef struct cnk_net_certificates_options { /* all is borrowed */
     const cnk_conf *conf;
+    const cnk_conf *of_use[CNK_NET_TLS_USES]; /* the ssl.* options of each use; NULL: it is not wanted */
     const chronik_io *io;
     void (*log)(void *arg, int level, const char *text); /* any thread */
     void *arg;
 } cnk_net_certificates_options;
 
 /* Reads the files. EINVAL with the remedy, ENOMEM, errors of files. */
-int cnk_net_certificates_open(const cnk_net_certificates_options *options, const bool wanted[CNK_NET_TLS_USES],
-                              chronik_error *err, cnk_net_certificates **ret_certificates);
+int cnk_net_certificates_open(const cnk_net_certificates_options *options, chronik_error *err,
+                              cnk_net_certificates **ret_certificates);
 
 /* These four take NULL for "no TLS". They run on the loop's thread, or while the loop does not run. */
 /* Begins to reload, with jobs of `io`. ENOMEM. */

@@ -323,12 +323,8 @@ static void set_cluster(const chronik_node *node, cnk_broker_options *o, cnk_met
         snprintf(o->self.rack, sizeof o->self.rack, "%s", cnk_conf_text(node->rt.conf, CNK_CONF_RACK));
         o->self.link.wal = node->transport.peers[p].wal;
         o->self.link.raft = node->transport.peers[p].raft;
-        if (node->transport.advertised_host[0])
-            memcpy(o->self.host, node->transport.advertised_host, sizeof o->self.host);
-        for (size_t l = 0; l < node->transport.listener_count; l++)
-            if (node->transport.listeners[l].kind == LISTENER_KAFKA)
-                o->self.port = node->transport.listeners[l].local.port;
-        if (node->transport.advertised_port) o->self.port = node->transport.advertised_port;
+        o->self.own = o->self.link;
+        cnk_transport_listeners_describe(&node->transport, &o->self);
     }
 }
 
@@ -439,9 +435,7 @@ static int open_shards(chronik_node *node, chronik_error *err) {
     o.users = node->transport.users;
     o.login_secret = (cnk_text){(const char *)&node->rt.identity.cluster_id, sizeof node->rt.identity.cluster_id};
     o.authorizer = node->rt.authorizer.enforced || node->rt.authorizer.audit ? &node->rt.authorizer : NULL;
-    o.mechanisms_off = ~cnk_conf_mechanisms(c);
     o.login_delay_ms = (uint32_t)cnk_conf_int(c, CNK_CONF_SASL_FAILED_DELAY);
-    o.login_valid_ms = cnk_conf_int(c, CNK_CONF_REAUTH_MS);
     uint64_t slots = (uint64_t)cnk_conf_int(c, CNK_CONF_FETCH_SESSIONS);
     o.session_slots = (uint32_t)((slots + node->rt.shard_count - 1) / node->rt.shard_count);
     for (size_t i = 0; i < node->rt.shard_count; i++) {

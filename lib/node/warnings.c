@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 
 #include "auth/auth.h"
+#include "conf/listener_options.h"
 #include "net/certificates.h"
 #include "node/node.h"
 #include "runtime/state.h"
@@ -15,10 +16,14 @@ static bool is_loopback(const char *host) { return strncmp(host, "127.", 4) == 0
 
 static void warn_of_listener(chronik_node *node, const transport_listener *l) {
     const bool login = l->protocol & CNK_CONF_SASL_PLAINTEXT, tls = l->protocol & CNK_CONF_SSL;
-    const bool certificates =
-        tls && (cnk_conf_bool(node->rt.conf, CNK_CONF_TLS_REQUIRE) ||
-                cnk_conf_int(node->rt.conf, CNK_CONF_SSL_CLIENT_AUTH) == CNK_TLS_CLIENTS_REQUIRED);
-    if (!login && !certificates && !node->rt.authorizer.enforced)
+    const bool strangers = !cnk_conf_listener_authenticates(node->rt.conf, l->title, l->protocol);
+    if (strangers && l->inner)
+        cnk_runtime_log(
+            &node->rt, CHRONIK_LOG_WARN,
+            "the listener %s of inter.broker.listener.name serves clients at %s without a login. The nodes do not "
+            "need it: remove it, or keep strangers from its port",
+            l->title, l->text);
+    else if (strangers && !node->rt.authorizer.enforced)
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
                         "any client that reaches %s may read and write everything: name users in sasl.users, or set "
                         "bind.addr to 127.0.0.1; see chronik-security(7)",
@@ -35,22 +40,28 @@ static void warn_of_listener(chronik_node *node, const transport_listener *l) {
                         l->text);
 }
 
+/* "": the listener has no key in a file. */
+static const char *key_file_of(const transport_listener *l) {
+    if (!l->conf || !(l->protocol & CNK_CONF_SSL)) return "";
+    return cnk_conf_text(l->conf,
+                         cnk_conf_text(l->conf, CNK_CONF_TLS_KEY)[0] ? CNK_CONF_TLS_KEY : CNK_CONF_SSL_KEYSTORE);
+}
+
 /* Files of a disk that is no file system have no such rights, and are not found. */
-static void warn_of_key(chronik_node *node, cnk_conf_id id) {
-    const char *path = cnk_conf_text(node->rt.conf, id);
+static void warn_of_key(chronik_node *node, const transport_listener *l) {
+    const char *path = key_file_of(l);
     struct stat st;
-    if (cnk_net_tls_has(node->transport.certificates, CNK_NET_TLS_CLIENTS) && path[0] && stat(path, &st) == 0 &&
-        (st.st_mode & S_IROTH))
+    for (const transport_listener *before = node->transport.listeners; before < l; before++)
+        if (strcmp(key_file_of(before), path) == 0) return;
+    if (path[0] && stat(path, &st) == 0 && (st.st_mode & S_IROTH))
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
                         "every user of this machine can read the private key in %s: chmod o-r %s", path, path);
 }
 
-static void warn_of_mechanisms(chronik_node *node) {
-    const char *list = cnk_conf_text(node->rt.conf, CNK_CONF_SASL_MECHANISMS);
-    bool logins = false;
-    for (size_t i = 0; i < node->transport.listener_count; i++) logins |= node->transport.listeners[i].door.login;
-    if (!logins || (!cnk_conf_list_has(list, "GSSAPI") && !cnk_conf_list_has(list, "OAUTHBEARER"))) return;
-    const unsigned offered = cnk_conf_mechanisms(node->rt.conf);
+static void warn_of_mechanisms(chronik_node *node, const transport_listener *l) {
+    const char *list = l->door.login ? cnk_conf_text(l->conf, CNK_CONF_SASL_MECHANISMS) : "";
+    if (!cnk_conf_list_has(list, "GSSAPI") && !cnk_conf_list_has(list, "OAUTHBEARER")) return;
+    const unsigned offered = ~l->door.mechanisms_off;
     cnk_runtime_log(
         &node->rt, CHRONIK_LOG_WARN,
         "GSSAPI and OAUTHBEARER are not supported: leave them out of sasl.enabled.mechanisms. Clients may log "
@@ -69,7 +80,7 @@ static void warn_of_nodes(chronik_node *node) {
     else if (!node->rt.identity.founding.proofs)
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
                         "nodes without a cluster.secret can take part in the cluster until all nodes have it");
-    if (node->transport.users && !cnk_net_tls_has(node->transport.certificates, CNK_NET_TLS_DIALS))
+    if (node->transport.has_users && !cnk_net_tls_has(node->transport.certificates, CNK_NET_TLS_DIALS))
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
                         "this node speaks to the others without TLS, so their traffic can be read on the network: set "
                         "security.inter.broker.protocol=SSL, or close their ports %s and %s to all other machines",
@@ -81,6 +92,8 @@ void cnk_node_warn(chronik_node *node) {
     bool open = false;
     for (size_t i = 0; i < node->transport.listener_count; i++) {
         const transport_listener *l = &node->transport.listeners[i];
+        warn_of_mechanisms(node, l);
+        warn_of_key(node, l);
         if (is_loopback(l->local.host)) continue;
         open = true;
         if (l->kind == LISTENER_KAFKA || l->title[0]) warn_of_listener(node, l);
@@ -95,11 +108,9 @@ void cnk_node_warn(chronik_node *node) {
                             "one with openssl rand -hex 24",
                             l->text, KEY_BYTES_MIN);
     }
-    warn_of_mechanisms(node);
     if (open && node->rt.peer_count > 0) warn_of_nodes(node);
     if (node->rt.authorizer.enforced && !node->rt.authorizer.super_users[0] && !node->rt.authorizer.open)
         cnk_runtime_log(
             &node->rt, CHRONIK_LOG_WARN,
             "ACLs are enforced, but no user may create the first one: name a user in super.users, such as User:alice");
-    warn_of_key(node, cnk_conf_text(node->rt.conf, CNK_CONF_TLS_KEY)[0] ? CNK_CONF_TLS_KEY : CNK_CONF_SSL_KEYSTORE);
 }

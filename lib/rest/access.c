@@ -141,7 +141,7 @@ static bool is_foreign(const cnk_http_request *r) {
 
 bool cnk_rest_has_users(const cnk_rest *rest) {
     const cnk_meta_users *users = cnk_shard_image(rest->rt->shards[0].broker)->users;
-    return rest->transport->users || (users && users->count > 0);
+    return rest->transport->has_users || (users && users->count > 0);
 }
 
 static int admit_stranger(const cnk_http_request *r, rest_area area, const char **ret_why) {

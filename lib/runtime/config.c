@@ -7,6 +7,7 @@
 
 #include "base/error.h"
 #include "base/mem.h"
+#include "conf/listener_options.h"
 #include "io/posix.h"
 
 struct chronik_config {
@@ -39,10 +40,17 @@ int chronik_config_set(chronik_config *config, const char *name, const char *val
     return cnk_conf_set(config->conf, name, value, CNK_CONF_FROM_PROGRAM, NULL, err);
 }
 
+/* The options that hold the value: the node's, or a listener's. NULL: there is no such name. */
+static const cnk_conf *look_up(const chronik_config *config, const char *name, const cnk_conf_option **ret_option) {
+    *ret_option = cnk_conf_option_find(name);
+    return *ret_option ? config->conf : cnk_conf_listener_lookup(config->conf, name, ret_option);
+}
+
 const char *chronik_config_get(const chronik_config *config, const char *name) {
     if (!config || !name) return NULL;
-    const cnk_conf_option *o = cnk_conf_option_find(name);
-    return o ? cnk_conf_text(config->conf, o->id) : NULL;
+    const cnk_conf_option *o;
+    const cnk_conf *conf = look_up(config, name, &o);
+    return o ? cnk_conf_text(conf, o->id) : NULL;
 }
 
 int chronik_config_load_file(chronik_config *config, const char *path, chronik_error *err) {
@@ -110,18 +118,20 @@ static int format_replicas(const cnk_conf *conf, char *buf, size_t size) {
 
 int chronik_config_format(const chronik_config *config, const char *name, char *buf, size_t size) {
     if (!config || !name || !buf) return CHRONIK_EINVAL;
-    const cnk_conf_option *o = cnk_conf_option_find(name);
+    const cnk_conf_option *o;
+    const cnk_conf *conf = look_up(config, name, &o);
     if (!o) return CHRONIK_EINVAL;
-    if ((o->flags & CNK_CONF_SECRET) && cnk_conf_text(config->conf, o->id)[0])
+    if ((o->flags & CNK_CONF_SECRET) && cnk_conf_text(conf, o->id)[0])
         return snprintf(buf, size, "(hidden)") < (int)size ? 0 : CHRONIK_ETOOLARGE;
     if (o->id == CNK_CONF_REPLICATION_FACTOR) return format_replicas(config->conf, buf, size);
-    return cnk_conf_format(config->conf, o->id, buf, size);
+    return cnk_conf_format(conf, o->id, buf, size);
 }
 
 const char *chronik_config_origin(const chronik_config *config, const char *name) {
     if (!config || !name) return NULL;
-    const cnk_conf_option *o = cnk_conf_option_find(name);
-    return o ? cnk_conf_origin(config->conf, o->id) : NULL;
+    const cnk_conf_option *o;
+    const cnk_conf *conf = look_up(config, name, &o);
+    return o ? cnk_conf_origin(conf, o->id) : NULL;
 }
 
 const char *chronik_config_next_note(const chronik_config *config, size_t *it, int *ret_level) {

@@ -34,6 +34,7 @@ typedef struct cnk_identity {
     cnk_uuid directory_id, cluster_id;
     cnk_uuid key;  /* that directory_id is made of; zero: it is of none */
     bool log_made; /* wal/ has held a log */
+    bool earlier;  /* an earlier release made the directory, and the defaults of that release hold */
     /* The first start of a release in which records expire, Unix time; 0: one has made the directory; -1: not noted yet. */
     int64_t expiring_since_ms;
     cnk_founding founding; /* of the cluster that it belongs to, if any */

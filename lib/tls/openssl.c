@@ -9,6 +9,7 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "tls/host.h"
+#include "tls/pem.h"
 
 /* Its numbers, by its names. */
 enum {
@@ -27,7 +28,9 @@ enum {
     ERROR_ZERO_RETURN = 6,
     BIO_TYPE_SOURCE_SINK = 0x0400,
     BIO_RETRY_READ = 0x01 | 0x08,
-    BIO_FLUSH = 11
+    BIO_INFO = 3,
+    BIO_FLUSH = 11,
+    V_FLAG_PARTIAL_CHAIN = 0x80000 /* an authority in the truststore need not be a root */
 };
 #define OP_NO_TICKET (UINT64_C(1) << 14)
 #define OP_NO_COMPRESSION (UINT64_C(1) << 17)
@@ -89,6 +92,17 @@ typedef int password_callback(char *buf, int size, int writes, void *arg);
     X(int, X509_STORE_add_cert, (void *store, void *certificate))                                                      \
     X(int, ASN1_TIME_diff, (int *days, int *seconds, const void *from, const void *to))                                \
     X(void, EVP_PKEY_free, (void *key))                                                                                \
+    X(int, X509_STORE_set_flags, (void *store, unsigned long flags))                                                   \
+    X(void *, d2i_PKCS12, (void **into, const unsigned char **from, long len))                                         \
+    X(int, PKCS12_parse, (void *store, const char *password, void **key, void **certificate, void **others))           \
+    X(void, PKCS12_free, (void *store))                                                                                \
+    X(void *, OPENSSL_sk_shift, (void *stack))                                                                         \
+    X(void, OPENSSL_sk_free, (void *stack))                                                                            \
+    X(const void *, BIO_s_mem, (void))                                                                                 \
+    X(long, BIO_ctrl, (void *bio, int what, long number, void *arg))                                                   \
+    X(int, PEM_write_bio_X509, (void *bio, const void *certificate))                                                   \
+    X(int, PEM_write_bio_PrivateKey, (void *bio, const void *key, const void *cipher, const unsigned char *secret,     \
+                                      int len, password_callback *password, void *arg))                                \
     X(void, ERR_clear_error, (void))                                                                                   \
     X(unsigned long, ERR_get_error, (void))                                                                            \
     X(const char *, ERR_reason_error_string, (unsigned long error))
@@ -255,6 +269,49 @@ static int read_authorities(void *context, const char *pem, chronik_error *err) 
     return rc || count > 0 ? rc : fail(err, "there is no certificate in ssl.truststore.location", "give a PEM file");
 }
 
+/* ---- PKCS #12 ---------------------------------------------------------------------------------------------------- */
+
+/* Frees its arguments, of which each may be NULL. NULL: no memory. */
+static char *pem_of(void *key, void *own, void *others) {
+    void *bio = ssl.BIO_new(ssl.BIO_s_mem());
+    char *bytes = NULL;
+    bool written = bio && (!own || ssl.PEM_write_bio_X509(bio, own));
+    for (void *next; (next = ssl.OPENSSL_sk_shift(others)) != NULL; ssl.X509_free(next))
+        written = written && ssl.PEM_write_bio_X509(bio, next);
+    written = written && (!key || ssl.PEM_write_bio_PrivateKey(bio, key, NULL, NULL, 0, NULL, NULL));
+    const long len = written ? ssl.BIO_ctrl(bio, BIO_INFO, 0, (void *)&bytes) : -1;
+    char *pem = len >= 0 ? cnk_calloc(1, (size_t)len + 1) : NULL;
+    if (pem && bytes) memcpy(pem, bytes, (size_t)len);
+    ssl.BIO_free(bio);
+    ssl.OPENSSL_sk_free(others);
+    ssl.X509_free(own);
+    ssl.EVP_PKEY_free(key);
+    return pem;
+}
+
+int cnk_tls_pem_of_pkcs12(cnk_text file, const char *secret, chronik_error *err, char **ret_pem) {
+    const unsigned char *from = (const unsigned char *)file.p;
+    void *key = NULL, *own = NULL, *others = NULL;
+    if (!cnk_tls_openssl())
+        return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
+                         "PKCS #12 needs OpenSSL 3, which this program lacks; convert the file: openssl pkcs12 -in "
+                         "FILE -nodes -out k.pem");
+    ssl.ERR_clear_error();
+    void *store = ssl.d2i_PKCS12(NULL, &from, (long)file.len);
+    if (!store) return fail(err, "the file is neither PEM nor PKCS #12", "give one of these");
+    const bool opened = ssl.PKCS12_parse(store, secret, &key, &own, &others);
+    ssl.PKCS12_free(store);
+    char *pem = pem_of(key, own, others);
+    if (!opened) {
+        cnk_free(pem);
+        return fail(err, "the store cannot be opened",
+                    "check its password. If its ciphers are old: openssl pkcs12 -legacy -in FILE -nodes -out k.pem");
+    }
+    if (!pem) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+    *ret_pem = pem;
+    return 0;
+}
+
 /* ---- contexts ---------------------------------------------------------------------------------------------------- */
 
 static void context_close(cnk_tls_context *c) {
@@ -273,6 +330,7 @@ static bool configure(void *context, const cnk_tls_options *o) {
     if (o->versions == CNK_TLS_ONLY_1_2 && !ssl.SSL_CTX_ctrl(context, CTRL_MAX_PROTO_VERSION, TLS1_2, NULL))
         return false;
     return ssl.SSL_CTX_ctrl(context, CTRL_MIN_PROTO_VERSION, o->versions == CNK_TLS_ONLY_1_3 ? TLS1_3 : TLS1_2, NULL) &&
+           ssl.X509_STORE_set_flags(ssl.SSL_CTX_get_cert_store(context), V_FLAG_PARTIAL_CHAIN) &&
            ssl.SSL_CTX_set_num_tickets(context, 0) &&
            ssl.SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20");
 }

@@ -24,7 +24,8 @@ typedef struct transport_conn {
     cnk_list fresh; /* until the client has shown what its listener wants: TLS, a login */
     cnk_transport_shard *shard;
     cnk_net_socket socket;
-    cnk_net_tls_stream *secure; /* NULL: without TLS */
+    cnk_net_tls_stream *secure;       /* NULL: without TLS */
+    const cnk_name_rules *name_rules; /* its listener's, with TLS */
     cnk_kafka_conn *kafka;
     transport_tally *of_address, *of_user; /* NULL: it has no limit */
     bool named;                            /* by its certificate, if it has shown one; or it logs in */
@@ -195,7 +196,7 @@ static bool name_client(transport_conn *c) {
     const ssize_t len = cnk_net_tls_stream_peer(c->secure, &der);
     if (len == 0) return true;
     int rc = len < 0 ? (int)len : cnk_certificate_name(der, (size_t)len, name, sizeof name);
-    if (rc == 0) rc = cnk_name_rules_apply(c->shard->transport->name_rules, name, user, sizeof user);
+    if (rc == 0) rc = cnk_name_rules_apply(c->name_rules, name, user, sizeof user);
     if (rc == 0) rc = cnk_kafka_conn_known(c->kafka, (cnk_text){user, strlen(user)});
     if (rc == 0) return true;
     if (rc == CHRONIK_ENOTFOUND)
@@ -376,8 +377,9 @@ static void fresh_begin(transport_conn *c) {
 static int socket_open(transport_conn *c, const transport_arrival *a) {
     if (!a->listener || !(a->listener->protocol & CNK_CONF_SSL))
         return cnk_net_socket_open(&c->socket, a->io, a->loop, a->fd, on_socket, c);
-    int rc = cnk_net_tls_stream_new(&a->shard->tls, a->fd, CNK_NET_TLS_CLIENTS, a->peer.host, (cnk_text){NULL, 0},
-                                    &c->secure);
+    c->name_rules = a->listener->name_rules;
+    int rc =
+        cnk_net_tls_stream_new(&a->shard->tls, a->fd, a->listener->tls, a->peer.host, (cnk_text){NULL, 0}, &c->secure);
     if (rc) return rc;
     rc = cnk_net_socket_open(&c->socket, cnk_net_tls_stream_io(c->secure), cnk_net_tls_stream_loop(c->secure), a->fd,
                              on_socket, c);

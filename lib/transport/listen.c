@@ -7,7 +7,9 @@
 
 #include "base/assert.h"
 #include "base/error.h"
+#include "conf/listener_options.h"
 #include "http/server.h"
+#include "meta/addresses.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
 #include "transport/conn.h"
@@ -74,7 +76,7 @@ static int listen_at(cnk_transport *transport, const char *name, cnk_conf_id por
 static void advertise_http(cnk_transport *transport) {
     const transport_listener *http = &transport->listeners[transport->listener_count - 1];
     for (transport_listener *l = transport->listeners; l < http; l++) {
-        l->door.http.url = cnk_conf_text(transport->rt->conf, CNK_CONF_ADVERTISED_HTTP);
+        l->door.http.url = cnk_conf_text(l->conf, CNK_CONF_ADVERTISED_HTTP);
         l->door.http.port = http->local.port;
         l->door.http.tls = (l->protocol & CNK_CONF_SSL) != 0;
     }
@@ -93,6 +95,37 @@ static int listen_http(cnk_transport *transport, chronik_error *err) {
     return rc;
 }
 
+static bool is_for_other_use(const cnk_transport *transport, uint16_t port) {
+    const bool of_nodes =
+        port == port_of(transport, CNK_CONF_WAL_PORT) || port == port_of(transport, CNK_CONF_RAFT_PORT);
+    return port != 0 &&
+           ((of_nodes && transport->rt->peer_count > 0) || port == port_of(transport, CNK_CONF_HTTP_PORT) ||
+            port == port_of(transport, CNK_CONF_METRICS_PORT));
+}
+
+/* Earlier releases left the inner listener closed. On their directories it must neither let strangers into a closed node, nor stop the
+ * start. False: it stays closed. */
+static bool listen_inner_after_upgrade(cnk_transport *transport, const cnk_conf_listener *all, size_t count) {
+    const cnk_conf_listener *inner = &all[count - 1];
+    chronik_error why = CHRONIK_ERROR_INIT;
+    bool alone_open = true;
+    for (size_t i = 0; i < count; i++)
+        alone_open &=
+            cnk_conf_listener_authenticates(transport->rt->conf, all[i].name, all[i].protocol) != all[i].inner;
+    if (alone_open)
+        cnk_error(&why, CHRONIK_EINVAL, 0,
+                  "it alone has no login. To open it, give it a login, or leave out inter.broker.listener.name");
+    else if (is_for_other_use(transport, inner->port))
+        cnk_error(&why, CHRONIK_EBUSY, 0, "the node needs port %u for another use. Give the listener its own",
+                  inner->port);
+    else if (listen_on(transport, "kafka", inner->host, inner->port, &why) == 0)
+        return true;
+    cnk_runtime_log(transport->rt, CHRONIK_LOG_WARN,
+                    "the listener %s stays closed, as in the release that made this data directory: %s", inner->name,
+                    why.text);
+    return false;
+}
+
 /* The first is "kafka" to programs, the others have Kafka's names. */
 static int listen_kafka(cnk_transport *transport, chronik_error *err) {
     const bool listed = cnk_conf_lists_listeners(transport->rt->conf);
@@ -100,12 +133,19 @@ static int listen_kafka(cnk_transport *transport, chronik_error *err) {
     size_t count = 0;
     int rc = cnk_conf_listeners(transport->rt->conf, all, &count, err);
     for (size_t i = 0; !rc && i < count; i++) {
-        rc = listed ? listen_on(transport, "kafka", all[i].host, all[i].port, err)
-                    : listen_at(transport, "kafka", CNK_CONF_KAFKA_PORT, err);
+        if (!listed)
+            rc = listen_at(transport, "kafka", CNK_CONF_KAFKA_PORT, err);
+        else if (!all[i].inner || !transport->rt->identity.earlier)
+            rc = listen_on(transport, "kafka", all[i].host, all[i].port, err);
+        else if (!listen_inner_after_upgrade(transport, all, count))
+            break;
         if (rc) break;
         transport_listener *l = &transport->listeners[transport->listener_count - 1];
         cnk_transport_listener_set(transport, l, &all[i]);
         if (i > 0) l->name = l->title;
+        const bool of_bind_addr = !listed || (i == 0 && cnk_conf_text(transport->rt->conf, CNK_CONF_LISTENER_NAME)[0]);
+        if (!of_bind_addr && reachable(l->local.host) == l->local.host)
+            memcpy(l->listed_host, all[i].host, sizeof l->listed_host);
     }
     return rc;
 }
@@ -137,6 +177,36 @@ const char *chronik_node_address(const chronik_node *node, const char *listener)
     for (size_t i = 0; i < transport->listener_count; i++)
         if (strcmp(transport->listeners[i].name, listener) == 0) return transport->listeners[i].text;
     return NULL;
+}
+
+/* ---- in a cluster ------------------------------------------------------------------------------------------------ */
+
+_Static_assert(CNK_CONF_LISTENERS_MAX <= CNK_META_LISTENERS_MAX, "the metadata holds all listeners");
+
+void cnk_transport_listeners_describe(const cnk_transport *transport, cnk_meta_node *self) {
+    for (size_t i = 0; i < transport->listener_count && transport->listeners[i].kind == LISTENER_KAFKA; i++) {
+        const transport_listener *l = &transport->listeners[i];
+        const char *host = l->door.host                         ? l->told_host
+                           : l->listed_host[0] && !l->door.port ? l->listed_host
+                                                                : self->host;
+        cnk_meta_listener *to = &self->listeners[self->listener_count++];
+        memcpy(to->name, l->title, sizeof to->name);
+        memcpy(to->host, host, sizeof to->host);
+        to->port = l->door.port ? l->door.port : l->local.port;
+        to->protocol = (uint8_t)l->protocol;
+    }
+    const char *host = self->listener_count ? self->listeners[0].host : transport->advertised_host;
+    const uint16_t port = self->listener_count ? self->listeners[0].port : transport->advertised_port;
+    if (host[0]) memcpy(self->host, host, sizeof self->host);
+    if (port) self->port = port;
+}
+
+/* Until the metadata has a further listener, its clients would be told the addresses of the main one. */
+static bool is_served(const transport_listener *l) {
+    const cnk_runtime *rt = l->transport->rt;
+    if (l == l->transport->listeners) return true;
+    const cnk_meta_node *self = cnk_meta_node_find(cnk_shard_image(rt->shards[0].broker), rt->identity.node_id);
+    return !self || cnk_meta_listener_find(self, (cnk_text){l->title, strlen(l->title)});
 }
 
 /* ---- accepting --------------------------------------------------------------------------------------------------- */
@@ -189,8 +259,10 @@ static void on_arrival(void *arg, unsigned events) {
             cnk_transport_peer_accept(transport, fd);
         else if (l->kind == LISTENER_HTTP)
             cnk_http_accept(transport->http, fd, &peer);
-        else
+        else if (is_served(l))
             cnk_transport_conn_accept(l, fd, &local, &peer);
+        else
+            transport->rt->io->net_ops->close(transport->rt->io->net, fd);
         if (l->kind == LISTENER_KAFKA && is_over_rate(transport)) return;
     }
 }

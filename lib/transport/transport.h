@@ -78,7 +78,13 @@ typedef struct transport_listener {
     char title[64]; /* Kafka's name of it; "": it is not for Kafka clients */
     cnk_conf_protocol protocol;
     cnk_kafka_door door;
-    char told_host[CNK_CONF_HOST_BYTES]; /* door.host */
+    char told_host[CNK_CONF_HOST_BYTES];   /* door.host */
+    char listed_host[CNK_CONF_HOST_BYTES]; /* in the option `listeners`; "": all addresses, or bind.addr */
+    bool inner;                            /* inter.broker.listener.name names it */
+    cnk_conf *conf;                        /* the node's options, with this listener's own in their place */
+    cnk_net_tls_use tls;
+    struct cnk_users *plain_users;     /* of its JAAS line; NULL: none */
+    struct cnk_name_rules *name_rules; /* of clients with certificates; NULL: it has no TLS */
 } transport_listener;
 
 struct cnk_transport {
@@ -88,13 +94,14 @@ struct cnk_transport {
     cnk_transport_shard *shards;
     _Atomic size_t next_shard; /* for the next connection */
 
-    /* listeners */
+    /* listeners: Kafka's come first, and the first of them is the main one */
     transport_listener listeners[TRANSPORT_LISTENERS_MAX];
     _Atomic size_t listener_count; /* grows when a cluster begins */
     char advertised_host[256];     /* "": each connection's own address */
     uint16_t advertised_port;
-    struct cnk_users *users;            /* those of sasl.users; NULL: none */
-    struct cnk_name_rules *name_rules;  /* of clients with certificates; NULL: no listener has TLS */
+    struct cnk_users *users; /* those of sasl.users; NULL: none */
+    bool has_users;          /* there, or in a JAAS line */
+    cnk_conf *tls_conf;      /* the node's options without references, for HTTP and other nodes; NULL: unused */
     cnk_net_certificates *certificates; /* NULL: without TLS */
 
     /* clients' connections */

@@ -37,7 +37,8 @@ static bool listens_with_tls(const chronik_config *config) {
 }
 
 bool http_tls_wanted(const chronik_config *config, int fd) {
-    if (!chronik_config_get(config, "ssl.keystore.location")[0])
+    if (!chronik_config_get(config, "ssl.keystore.location")[0] && !chronik_config_get(config, "ssl.keystore.key")[0] &&
+        !(chronik_config_get(config, "listeners")[0] && http_is_local(fd)))
         return chronik_config_get(config, "ssl.truststore.location")[0];
     return listens_with_tls(config) && !http_is_local(fd);
 }

@@ -26,13 +26,13 @@ static void flag(const char *name, const char *value) {
     ck_assert_msg(cnk_conf_set(conf, name, value, CNK_CONF_FROM_FLAG, name, &err) == 0, "%s", err.text);
 }
 
-/* OUT is served; IN is between brokers. A second listener for clients, MORE, speaks plain text. */
+/* IN is between brokers. It and a second listener for clients, MORE, speak plain text. */
 static void load(const char *protocol, bool more, const char *lines) {
     char text[2000];
     snprintf(text, sizeof text,
              "listeners=OUT://:1,IN://:2,CONTROLLER://:3%s\ninter.broker.listener.name=IN\n"
              "controller.listener.names=CONTROLLER\n"
-             "listener.security.protocol.map=OUT:%s,IN:SASL_SSL,CONTROLLER:SSL,MORE:PLAINTEXT\n"
+             "listener.security.protocol.map=OUT:%s,IN:PLAINTEXT,CONTROLLER:SSL,MORE:PLAINTEXT\n"
              "ssl.keystore.type=PEM\nssl.keystore.location=k.pem\n%s\n",
              more ? ",MORE://:4" : "", protocol, lines);
     again();
@@ -60,13 +60,6 @@ START_TEST(a_guard_that_would_not_hold_stops_the_start) {
         {"PLAINTEXT", OUT "principal.builder.class=com.example.Builder", "ssl.principal.mapping.rules"},
         {"PLAINTEXT", OUT "max.connections=5", "set max.connections for all listeners"},
         {"PLAINTEXT", OUT "max.connection.creation.rate=5", "for all listeners"},
-        {"SSL", OUT "ssl.client.auth=required", "set ssl.client.auth for all listeners"},
-        {"SSL", "listener.name.OUT.ssl.client.auth=required\nssl.client.auth=requested", "for all listeners"},
-        {"SASL_SSL", OUT "ssl.client.auth=requested", "for all listeners"},
-        {"SSL", OUT "ssl.enabled.protocols=TLSv1.3", "set ssl.enabled.protocols for all listeners"},
-        {"SSL", OUT "ssl.truststore.location=other.pem" CLIENTS, "for all listeners"},
-        {"SSL", OUT "ssl.principal.mapping.rules=RULE:CN=(a)/$1/" CLIENTS, "for all listeners"},
-        {"SSL", "ssl.truststore.certificates=hunter2" CLIENTS, "ssl.truststore.location"},
         {"SSL", "ssl.trustmanager.algorithm=SPIFFE" CLIENTS, "leave it out"},
         {"SSL", "ssl.cipher.suites=TLS_AES_256_GCM_SHA384", "leave it out if these will do"},
         {"SSL", "ssl.engine.factory.class=com.example.Factory", "leave it out"},
@@ -75,13 +68,11 @@ START_TEST(a_guard_that_would_not_hold_stops_the_start) {
         {"SSL", "ssl.enabled.protocols=TLSv1.1", "add TLSv1.2 or TLSv1.3"},
         {"PLAINTEXT", "ssl.provider=BCJSSE\nsecurity.inter.broker.protocol=SSL", "tls.provider"},
         {"SASL_SSL", "sasl.enabled.mechanisms=OAUTHBEARER", "add PLAIN"},
-        {"SASL_SSL", OUT "sasl.enabled.mechanisms=SCRAM-SHA-512", "for all listeners"},
-        {"SASL_SSL", OUT "sasl.enabled.mechanisms=GSSAPI", "for all listeners"},
-        {"SASL_SSL", OUT "plain.connections.max.reauth.ms=1000", "for all listeners"},
-        {"SASL_SSL", OUT "connections.max.reauth.ms=1000\nconnections.max.reauth.ms=1001", "for all listeners"},
         {"SASL_SSL", OUT "plain.sasl.server.callback.handler.class=com.example.Ldap", "sasl.users"},
         {"SASL_SSL", OUT "scram-sha-512.sasl.jaas.config=com.example.Module required x=\"hunter2\";", "sasl.users"},
-        {"SASL_SSL", PLAIN_LINE "user_a=\"hunter2\" user_bob=\"x\";\nsasl.users=a:x,b:y", "leave it out"},
+        {"SASL_SSL", OUT "sasl.enabled.mechanisms=GSSAPI", "add PLAIN"},
+        {"SASL_SSL", OUT "plain.sasl.jaas.config=com.example.Module required x=\"hunter2\";", "sasl.users"},
+        {"PLAINTEXT", "listener.name.in.max.connections=5", "for all listeners"},
         {"SASL_SSL", "sasl.server.max.receive.size=1000", "leave it out"}};
     for (size_t i = 0; i < 2 * (sizeof cases / sizeof *cases); i++) {
         const char *lines = cases[i / 2].lines;
@@ -91,6 +82,34 @@ START_TEST(a_guard_that_would_not_hold_stops_the_start) {
         ck_assert_msg(check() == CHRONIK_EUNSUPPORTED, "%s", lines);
         ck_assert_msg(strstr(err.text, key) && strstr(err.text, cases[i / 2].remedy), "%s", err.text);
         ck_assert_ptr_null(strstr(err.text, "hunter2"));
+    }
+}
+END_TEST
+
+START_TEST(a_flag_that_replaces_the_listeners_does_not_drop_their_guards) {
+    static const struct {
+        const char *protocol, *lines, *remedy;
+    } cases[] = {
+        {"SSL", OUT "ssl.client.auth=required", "set ssl.client.auth for all listeners"},
+        {"SSL", "listener.name.OUT.ssl.client.auth=required\nssl.client.auth=requested", "for all listeners"},
+        {"SASL_SSL", OUT "ssl.client.auth=requested", "for all listeners"},
+        {"SSL", OUT "ssl.enabled.protocols=TLSv1.3", "set ssl.enabled.protocols for all listeners"},
+        {"SSL", OUT "ssl.truststore.location=other.pem" CLIENTS, "for all listeners"},
+        {"SSL", OUT "ssl.principal.mapping.rules=RULE:CN=(a)/$1/" CLIENTS, "for all listeners"},
+        {"SSL", OUT "ssl.truststore.certificates=hunter2" CLIENTS, "for all listeners"},
+        {"SASL_SSL", OUT "sasl.enabled.mechanisms=SCRAM-SHA-512", "for all listeners"},
+        {"SASL_SSL", OUT "sasl.enabled.mechanisms=GSSAPI", "for all listeners"},
+        {"SASL_SSL", OUT "plain.connections.max.reauth.ms=1000", "for all listeners"},
+        {"SASL_SSL", OUT "connections.max.reauth.ms=1000\nconnections.max.reauth.ms=1001", "for all listeners"},
+        {"SASL_SSL", PLAIN_LINE "user_a=\"hunter2\" user_bob=\"x\";\nsasl.users=a:x,b:y", "leave it out"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        load(cases[i].protocol, true, cases[i].lines);
+        ck_assert_msg(check() == 0 || strstr(cases[i].lines, "GSSAPI"), "%s", err.text);
+        flag("kafka.port", "5");
+        flag("kafka.protocol", cases[i].protocol);
+        ck_assert_msg(check() == CHRONIK_EUNSUPPORTED, "%s", cases[i].lines);
+        ck_assert_msg(strstr(err.text, cases[i].remedy) && !strstr(err.text, "hunter2"), "%s", err.text);
     }
 }
 END_TEST
@@ -110,7 +129,8 @@ START_TEST(a_value_that_narrows_nothing_does_not) {
                 "listener.name.more.ssl.client.auth=required\nlistener.name.outer.max.connections=1"},
         {"SSL", OUT "ssl.client.auth=none\n" OUT "ssl.truststore.location=other.pem"},
         {"SSL", OUT "ssl.client.auth=required\n" OUT "ssl.truststore.location=a\nssl.truststore.location=a" CLIENTS},
-        {"SSL", "ssl.enabled.protocols=TLSv1.3\n" OUT "ssl.enabled.protocols=TLSv1.2, TLSv1.3\n"
+        {"SSL", "ssl.enabled.protocols=TLSv1.3\n" OUT "ssl.enabled.protocols=TLSv1.2, TLSv1.3"},
+        {"SSL", "ssl.enabled.protocols=TLSv1.3\n"
                 "ssl.cipher.suites=TLS_AES_128_GCM_SHA256,TLS_AES_256_GCM_SHA384,TLS_CHACHA20_POLY1305_SHA256"},
         {"SSL", OUT "max.connections=5\nmax.connections=5\n" OUT "max.connection.creation.rate=2147483647"},
         {"SASL_SSL", OUT "sasl.enabled.mechanisms=PLAIN,OAUTHBEARER\nsasl.enabled.mechanisms=PLAIN"},
@@ -133,7 +153,7 @@ START_TEST(guards_are_judged_after_the_flags) {
     flag("kafka.protocol", "SSL");
     ck_assert_int_eq(check(), CHRONIK_EUNSUPPORTED);
     ck_assert_ptr_eq(strstr(err.text, "server.properties:7: ssl.cipher.suites: "), err.text);
-    load("PLAINTEXT", false, "listener.name.ssl.ssl.client.auth=required");
+    load("PLAINTEXT", false, "listener.name.ssl.ssl.cipher.suites=X");
     flag("listeners", "SSL://:5");
     ck_assert_int_eq(check(), CHRONIK_EUNSUPPORTED);
 }
@@ -211,6 +231,7 @@ int main(void) {
     TCase *t = tcase_create("conf_guards");
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_test(t, a_guard_that_would_not_hold_stops_the_start);
+    tcase_add_test(t, a_flag_that_replaces_the_listeners_does_not_drop_their_guards);
     tcase_add_test(t, a_value_that_narrows_nothing_does_not);
     tcase_add_test(t, guards_are_judged_after_the_flags);
     tcase_add_test(t, lists_become_bits);

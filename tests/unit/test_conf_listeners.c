@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "conf/conf.h"
+#include "conf/jaas.h"
+#include "conf/listener_options.h"
 
 static cnk_conf *conf;
 static chronik_error err;
@@ -85,9 +87,74 @@ START_TEST(what_is_wrong_is_told) {
                      0);
     ck_assert_int_eq(cnk_conf_check(conf, &err), CHRONIK_EUNSUPPORTED);
     ck_assert_ptr_nonnull(strstr(err.text, "openssl pkcs12"));
-    teardown(), setup(); /* a node of a cluster has one address */
-    ck_assert_int_eq(set("listeners", "PLAINTEXT://:1") | set("cluster.peers", "a,b,c"), 0);
-    ck_assert_int_eq(cnk_conf_check(conf, &err), CHRONIK_EUNSUPPORTED);
+}
+END_TEST
+
+START_TEST(a_node_of_a_cluster_takes_a_list) {
+    ck_assert_int_eq(set("listeners", "PLAINTEXT://:1,SASL_PLAINTEXT://:2") | set("cluster.peers", "a,b,c"), 0);
+    ck_assert_int_eq(cnk_conf_check(conf, &err), 0);
+}
+END_TEST
+
+static void load(const char *path, const char *text) {
+    ck_assert_msg(cnk_conf_load_file(conf, text, strlen(text), path, &err) == 0, "%s", err.text);
+}
+
+START_TEST(the_inner_listener_comes_last_and_flags_change_the_other) {
+    load("s.properties",
+         "listeners=IN://:1,OUT://:2\nadvertised.listeners=IN://:3,OUT://b:4\ninter.broker.listener.name=IN\n"
+         "listener.security.protocol.map=IN:PLAINTEXT,OUT:SASL_PLAINTEXT\n");
+    ck_assert_int_eq(read_listeners(), 0);
+    ck_assert_str_eq(shown, "OUT SASL_PLAINTEXT '' 2 'b' 4; IN PLAINTEXT '' 1 '' 3");
+    ck_assert_int_eq(set("bind.addr", "::1") | set("advertised.addr", "c:5"), 0);
+    ck_assert_int_eq(read_listeners(), 0);
+    ck_assert_str_eq(shown, "OUT SASL_PLAINTEXT '::1' 2 'c' 5; IN PLAINTEXT '::1' 1 '' 3");
+    ck_assert_int_eq(set("kafka.port", "6"), 0);
+    ck_assert_int_eq(read_listeners(), 0);
+    ck_assert_str_eq(shown, "OUT SASL_PLAINTEXT '::1' 6 '' 0");
+}
+END_TEST
+
+START_TEST(a_listener_has_options_of_its_own_in_every_spelling) {
+    char variable[] = "CHRONIK_LISTENER_NAME_SASL_SSL_PLAIN_CONNECTIONS_MAX_REAUTH_MS=5s",
+         *environment[] = {variable, NULL};
+    char flag[] = "--listener-name-sasl-ssl-ssl-client-auth=none", *argv[] = {flag, flag};
+    cnk_conf *own;
+    int argc;
+    load("c.toml",
+         "listeners = 'SASL_SSL://:1'\ntls.cert = 'all.pem'\ntls.key = 'all.key'\ntls.require.client.cert = true\n"
+         "[listener.name.SASL_SSL]\nssl.keystore.location = 'own.pem'\nssl.client.auth = 'requested'\n");
+    ck_assert_int_eq(cnk_conf_load_env(conf, environment, &err) | cnk_conf_load_args(conf, 2, argv, &err, &argc), 0);
+    ck_assert_msg(cnk_conf_check(conf, &err) == 0, "%s", err.text);
+    ck_assert_int_eq(cnk_conf_of_listener(conf, "SASL_SSL", &own), 0);
+    ck_assert_str_eq(cnk_conf_text(own, CNK_CONF_SSL_KEYSTORE), "own.pem");
+    ck_assert_str_eq(cnk_conf_text(own, CNK_CONF_TLS_KEY), "");
+    ck_assert(cnk_conf_client_auth(own) == 0 && cnk_conf_client_auth(conf) == 2);
+    ck_assert(cnk_conf_reauth_ms(own, "SASL_SSL", 0) == 5000 && cnk_conf_reauth_ms(own, "SASL_SSL", 1) == 0);
+    cnk_conf_free(own);
+    ck_assert_int_eq(set("listener.name.sasl_ssl.num.partitions", "2"), CHRONIK_EINVAL);
+    ck_assert_int_eq(set("listener.name.sasl.ssl.client.auth", "required"), 0);
+    ck_assert_int_eq(cnk_conf_check(conf, &err), CHRONIK_EINVAL);
+    ck_assert_ptr_nonnull(strstr(err.text, "no listener is called sasl;"));
+}
+END_TEST
+
+START_TEST(a_jaas_line_names_users) {
+    static const char *const cases[][2] = {
+        {";", ""},
+        {"username=\"a\" password=\"user_x=y;\" user_a = b;", "a:b,"},
+        {"user_a='x,y:\\'' /* user_b=c */ \"user_d@e\"=\"\\\\\"; // end", "a:x\\,y\\:',d@e:\\\\,"},
+        {"user_a=\"hunter2\"", NULL},
+        {"user_a=\"hunter2;", NULL},
+        {"user_a=\"\";", NULL},
+        {"user_a=b; other.Module required;", NULL}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        char line[200];
+        snprintf(line, sizeof line, "org.apache.kafka.common.security.plain.PlainLoginModule required %s", cases[i][0]);
+        ck_assert_int_eq(cnk_conf_jaas_users(line, "here", &err, shown), cases[i][1] ? 0 : CHRONIK_EINVAL);
+        if (cases[i][1]) ck_assert_str_eq(shown, cases[i][1]);
+        ck_assert_ptr_null(strstr(err.text, "hunter2"));
+    }
 }
 END_TEST
 
@@ -98,6 +165,10 @@ int main(void) {
     tcase_add_test(t, one_port_speaks_what_there_is_for);
     tcase_add_test(t, a_list_names_several);
     tcase_add_test(t, what_is_wrong_is_told);
+    tcase_add_test(t, a_node_of_a_cluster_takes_a_list);
+    tcase_add_test(t, the_inner_listener_comes_last_and_flags_change_the_other);
+    tcase_add_test(t, a_listener_has_options_of_its_own_in_every_spelling);
+    tcase_add_test(t, a_jaas_line_names_users);
     suite_add_tcase(s, t);
     SRunner *r = srunner_create(s);
     srunner_run_all(r, CK_ENV);

@@ -395,9 +395,10 @@ START_TEST(listeners_of_kafkas_are_served) {
                                           "listener.security.protocol.map=IN:PLAINTEXT,OUT:PLAINTEXT\n"),
                      0);
     ck_assert_int_eq(cnk_conf_int(conf, CNK_CONF_KAFKA_PORT), 2);
-    ck_assert_ptr_nonnull(note_with("OUT alone is served"));
+    ck_assert_str_eq(cnk_conf_text(conf, CNK_CONF_LISTENERS), "IN://:1,OUT://:2");
     again();
     ck_assert_int_eq(load("s.properties", "listeners=SSL://:1,PLAINTEXT://[::1]:2\n"), 0);
+    ck_assert_ptr_nonnull(note_with("PLAINTEXT alone is served"));
     ck_assert_int_eq(cnk_conf_int(conf, CNK_CONF_KAFKA_PORT), 2);
     ck_assert_str_eq(cnk_conf_text(conf, CNK_CONF_BIND_ADDR), "::1");
     again();

@@ -9,13 +9,15 @@
 
 static cnk_kafka *kafka;
 static client c;
+static cnk_kafka_door door;
 static char answer[2048]; /* the last token of the server */
 static size_t answer_len;
 static int64_t lifetime_ms; /* that came with it */
 
 static void open_one(void) {
     client_open(&c, kafka);
-    cnk_kafka_conn_door(c.conn, &login_door);
+    door = login_door;
+    cnk_kafka_conn_door(c.conn, &door);
 }
 
 static void setup(void) {
@@ -279,7 +281,7 @@ END_TEST
 #define SECOND_NS UINT64_C(1000000000)
 
 static void log_in_for_a_second(void) {
-    kafka->options.login_valid_ms = 1000;
+    for (int m = 0; m < CNK_MECHANISM_COUNT; m++) door.login_valid_ms[m] = 1000;
     ck_assert_int_eq(shake(1, "PLAIN"), 0);
     ck_assert_int_eq(say_bytes("\0alice\0secret", 13), 0);
     ck_assert_int_eq(lifetime_ms, 1000);
@@ -319,7 +321,7 @@ START_TEST(a_renewal_keeps_user_and_mechanism) {
 END_TEST
 
 START_TEST(the_longest_login_does_not_overflow) {
-    kafka->options.login_valid_ms = INT64_MAX;
+    for (int m = 0; m < CNK_MECHANISM_COUNT; m++) door.login_valid_ms[m] = INT64_MAX;
     ck_assert_int_eq(shake(1, "PLAIN"), 0);
     ck_assert_int_eq(say_bytes("\0alice\0secret", 13), 0);
     ck_assert(lifetime_ms > 0 && lifetime_ms < INT64_MAX / 1000000);
