@@ -33,7 +33,11 @@ void cnk_cluster_stop(cnk_cluster *c) {
     c->stopping = true;
     if (c->timer) loop->ops->timer_free(loop->self, c->timer);
     c->timer = NULL;
-    for (size_t i = 0; i < c->peer_count; i++) cnk_peer_calls_end(&c->peers[i]);
+    for (size_t i = 0; i < c->peer_count; i++) {
+        cnk_peer_calls_end(&c->peers[i]);
+        cnk_calls_caller_end(&c->peers[i].caller);
+        cnk_calls_server_end(&c->peers[i].server);
+    }
 }
 
 void cnk_cluster_free(cnk_cluster *c) {
@@ -44,12 +48,6 @@ void cnk_cluster_free(cnk_cluster *c) {
     cnk_free(c->entries);
     cnk_free(c->rows);
     cnk_free(c);
-}
-
-cnk_peer *cnk_cluster_peer(cnk_cluster *c, int32_t node) {
-    for (size_t i = 0; i < c->peer_count; i++)
-        if (c->peers[i].who.node == node) return &c->peers[i];
-    return NULL;
 }
 
 static uint64_t now_ns(const cnk_cluster *c) { return c->options.loop->ops->now_ns(c->options.loop->self); }
@@ -93,6 +91,8 @@ int cnk_cluster_node_set(cnk_cluster *c, const cnk_voter *who) {
         for (int l = 0; l < CNK_LINK_CLASSES; l++) cnk_list_init(&p->messages[l]);
         for (int l = 0; l < CNK_LINK_CLASSES; l++) cnk_list_init(&p->notes[l]);
         cnk_list_init(&p->calls);
+        cnk_calls_caller_init(&p->caller);
+        cnk_calls_server_init(&p->server, &c->calls_hooks);
     }
     p->who = *who;
     p->member = cnk_replica_member(who);
@@ -427,10 +427,12 @@ static void on_timer(void *arg) {
     for (size_t i = 0; i < c->peer_count; i++) end_ungreeted(&c->peers[i]);
     for (size_t i = 0; i < c->peer_count; i++) /* it may have come back during the recovery */
         if (cnk_cluster_is_dismissed(c, &c->peers[i].who)) links_end(&c->peers[i]);
+    for (size_t i = 0; i < c->peer_count; i++) cnk_calls_caller_tick(&c->peers[i]);
+    for (size_t i = 0; i < c->peer_count; i++) cnk_calls_wire_tick(&c->peers[i].server.wire);
     beat(c);
     look_for_proofs(c);
     cnk_cluster_writable(c);
-    loop->ops->timer_set(loop->self, c->timer, now_ns(c) + CNK_CLUSTER_BEAT_MS * UINT64_C(1000000));
+    if (!c->stopping) loop->ops->timer_set(loop->self, c->timer, now_ns(c) + CNK_CLUSTER_BEAT_MS * UINT64_C(1000000));
 }
 
 /* ---- what is heard -------------------------------------------------------------------------------------------------- */

@@ -1,7 +1,8 @@
 /* cluster: the other nodes: what travels between them, and how a cluster begins.
  *
  * Nothing here knows a socket: whoever has the connections moves bytes, as for Kafka's clients (kafka/conn.h). Each node opens two
- * connections to each other one, and sends on its own alone: `fast` for what is small, or urgent, `bulk` for data.
+ * connections to each other one, and sends on its own alone: `fast` for what is small, or urgent, `bulk` for data. A third one,
+ * `calls`, is opened on demand, and carries its own answers (calls.h).
  *
  *     transport/peer.c ─ bytes ─► cnk_link ─ messages ─► replicas, and the hooks below
  *                 ◄─ bytes ─          ◄─ messages ─ cnk_cluster_send, _call, _answer, _lead
@@ -45,7 +46,7 @@
 typedef struct cnk_cluster cnk_cluster;
 typedef struct cnk_link cnk_link;
 
-typedef enum cnk_link_class { CNK_LINK_FAST, CNK_LINK_BULK, CNK_LINK_CLASSES } cnk_link_class;
+typedef enum cnk_link_class { CNK_LINK_FAST, CNK_LINK_BULK, CNK_LINK_CALLS, CNK_LINK_CLASSES } cnk_link_class;
 
 /* A question of another node's, for the answer. */
 typedef struct cnk_asked {

@@ -5,8 +5,8 @@
  *
  *   HELLO    u16 version · u8 class · u8 zero · 16 cluster · i32 node · 16 directory · i32 the node that is meant
  *            · where the sender is reached, as in found.h · 16 random (earlier releases leave both out, or the last)
- *   WELCOME  u16 version · u16 bits (1: its groups may sleep; 2: PROOFs are wanted) · i32 node · 16 directory · with the second bit: 16 random.
- *            The answer, also where it is none; who sends it takes what comes, or closes
+ *   WELCOME  u16 version · u16 bits (1: its groups may sleep; 2: PROOFs are wanted; 4: it offers the link `calls`) · i32 node · 16 directory
+ *            · with the second bit: 16 random. The answer, also where it is none; who sends it takes what comes, or closes
  *   PROOF    u8 refuses (1: what the other node has proved is wrong, or missing; 2: its directory is dismissed) · proofs (proof.h)
  *   RAFT     messages, each: u64 stream · u8 type · u8 flags · u16 zero · u32 term · u64 index · u64 commit · u64 hint · u32 log term ·
  *            u32 round · u32 entries, each: u32 term · u16 kind · u16 zero · u32 count · i64 base offset · i64 greatest timestamp ·
@@ -17,6 +17,11 @@
  *            · u64 the same, as the receiver's last incarnation said it · u8 headroom of a full disk
  *            (earlier releases end after the version, after the level, or before the headroom)
  *   FOUND    found.c                                        from a node that has no cluster yet; answered by the same
+ *
+ * After its greeting, the link `calls` has only these. Their payloads are record batches, which have their own CRCs.
+ *
+ *   REQUEST  u64 id · u16 kind · u16 zero · question · payload      RESPONSE  u64 id · i32 code · answer · payload
+ *   CANCEL   u64 id · u32 zero; a RESPONSE still follows            ALIVE     12 zeros; the beat of both ends
  *
  * From and to are known from HELLO. */
 #ifndef CNK_CLUSTER_FRAME_H
@@ -34,15 +39,21 @@ enum {
     CNK_FRAME_LED,
     CNK_FRAME_BEAT,
     CNK_FRAME_FOUND,
-    CNK_FRAME_PROOF
+    CNK_FRAME_PROOF,
+    CNK_FRAME_REQUEST,
+    CNK_FRAME_RESPONSE,
+    CNK_FRAME_CANCEL,
+    CNK_FRAME_ALIVE
 };
 #define CNK_FRAME_VERSION 1u
 #define CNK_FRAME_SLEEPS 1u /* in WELCOME */
 #define CNK_FRAME_PROVES 2u
+#define CNK_FRAME_OFFERS_CALLS 4u
 #define CNK_FRAME_DISMISSED 2u /* in PROOF */
 #define CNK_FRAME_HEADER_BYTES 16u
 #define CNK_FRAME_MESSAGE_BYTES 52u
 #define CNK_FRAME_ROW_BYTES 52u
+#define CNK_FRAME_CALL_BYTES 12u /* before the question or the answer */
 
 typedef struct cnk_frame {
     uint8_t type;

@@ -84,6 +84,7 @@ static int admit(cnk_link *l, bool proven) {
     p->proven = proven;
     l->peer = p;
     put(&p->in[l->class_], l);
+    if (l->class_ == CNK_LINK_CALLS) cnk_calls_server_open(&p->server, l);
     if (l->class_ == CNK_LINK_FAST) { /* it counts when it beats */
         p->link = ++c->next_link;
         p->heard_ns = c->options.loop->ops->now_ns(c->options.loop->self) - CNK_CLUSTER_SILENCE_MS * UINT64_C(1000000);
@@ -112,8 +113,10 @@ static int begin(cnk_link *l, bool proven) {
     l->welcomed = true;
     p->welcomed_ns = 0;
     p->proven = proven;
-    p->sleeps = l->sleeps;
+    p->sleeps = l->bits & CNK_FRAME_SLEEPS;
+    p->offers_calls = l->bits & CNK_FRAME_OFFERS_CALLS;
     put(&p->out[l->class_], l);
+    if (l->class_ == CNK_LINK_CALLS) cnk_calls_caller_open(p, l);
     cnk_peer_check(p);
     if (l->class_ == CNK_LINK_FAST) {
         cnk_peer_beat(p);
@@ -140,6 +143,7 @@ static int on_hello(cnk_link *l, cnk_reader r) {
     l->proves = cnk_reader_left(&r) > 0;
     if (l->proves) (void)cnk_read_uuid(&r);
     if (r.error != 0 || class_ >= CNK_LINK_CLASSES) return CHRONIK_EPROTO;
+    if (class_ == CNK_LINK_CALLS && c->calls_hooks.serve == NULL) return CHRONIK_EPROTO;
     if (version != CNK_FRAME_VERSION) return refuse(l, -1, "a node of another version wants to talk to this one");
     if (!cnk_uuid_equal(&cluster, &c->options.cluster_id)) return refuse(l, -1, "a node of another cluster came here");
     if (!l->proves && c->options.proofs)
@@ -163,7 +167,7 @@ static int on_welcome(cnk_link *l, cnk_reader r) {
     l->proves = bits & CNK_FRAME_PROVES;
     if (l->proves) (void)cnk_read_uuid(&r);
     if (r.error != 0 || version != CNK_FRAME_VERSION) return CHRONIK_EPROTO;
-    l->sleeps = bits & CNK_FRAME_SLEEPS;
+    l->bits = bits;
     if (l->from.who.node != l->peer->who.node) return refuse_other(l);
     const chronik_loop *loop = l->cluster->options.loop;
     if (cnk_uuid_equal(&l->from.who.directory, &l->peer->who.directory))

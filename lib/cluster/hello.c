@@ -34,8 +34,9 @@ void cnk_greet_hello(cnk_link *l, cnk_writer *w) {
 
 void cnk_greet_welcome(cnk_link *l, cnk_writer *w) {
     const cnk_cluster_options *o = &l->cluster->options;
+    const unsigned offers = l->cluster->calls_hooks.serve ? CNK_FRAME_OFFERS_CALLS : 0u;
     cnk_write_le16(w, CNK_FRAME_VERSION);
-    cnk_write_le16(w, CNK_FRAME_SLEEPS | (l->proves ? CNK_FRAME_PROVES : 0u));
+    cnk_write_le16(w, (uint16_t)(CNK_FRAME_SLEEPS | offers | (l->proves ? CNK_FRAME_PROVES : 0u)));
     cnk_write_le32(w, (uint32_t)o->self.node);
     cnk_write_uuid(w, &o->self.directory);
     if (!l->proves) return;

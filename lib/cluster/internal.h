@@ -2,6 +2,8 @@
 #ifndef CNK_CLUSTER_INTERNAL_H
 #define CNK_CLUSTER_INTERNAL_H
 
+#include "cluster/calls_caller.h"
+#include "cluster/calls_server.h"
 #include "cluster/cluster.h"
 #include "cluster/frame.h"
 
@@ -39,10 +41,16 @@ typedef struct cnk_peer {
     bool sleeps;          /* it understands groups that sleep; earlier releases do not */
     bool lost;            /* something that was sent: replicas are to hear of it */
     bool proven;          /* it knows the secret */
+    bool offers_calls;    /* as its last WELCOME said */
+    cnk_calls_caller caller;
+    cnk_calls_server server;
 } cnk_peer;
 
 struct cnk_cluster {
     cnk_cluster_options options;
+    cnk_calls_hooks calls_hooks; /* zeroed: this node does not offer the link */
+    void (*dial)(void *arg, int32_t node);
+    void *dial_arg;
     chronik_timer *timer;
     chronik_post lost_post;
     bool lost_posted, stopping, older;
@@ -68,12 +76,18 @@ struct cnk_cluster {
     cnk_peer peers[CNK_CLUSTER_NODES_MAX];
 };
 
+/* NULL: there is none. */
+static inline cnk_peer *cnk_cluster_peer(cnk_cluster *c, int32_t node) {
+    for (size_t i = 0; i < c->peer_count; i++)
+        if (c->peers[i].who.node == node) return &c->peers[i];
+    return NULL;
+}
+
 /* cluster.c */
 static inline bool cnk_cluster_is_dismissed(const cnk_cluster *c, const cnk_voter *who) {
     const cnk_cluster_hooks *h = &c->options.hooks;
     return h->is_dismissed && h->is_dismissed(h->arg, who);
 }
-cnk_peer *cnk_cluster_peer(cnk_cluster *cluster, int32_t node); /* NULL: there is none */
 void cnk_cluster_stranger_heard(cnk_cluster *cluster, const cnk_stranger *who);
 void cnk_peer_lost(cnk_peer *peer);  /* told later */
 void cnk_peer_check(cnk_peer *peer); /* is it up? */
@@ -98,13 +112,14 @@ struct cnk_link {
     cnk_peer *peer; /* NULL: it has not said who it is */
     cnk_link_class class_;
     bool dialled, greeted, welcomed, over;
+    cnk_calls_wire *calls; /* NULL unless it is the peer's greeted link of that class */
     /* greet.c's, until it is known who that is */
     bool proves;       /* the other node knows of proofs */
     bool proof_due;    /* is to be sent */
     bool answer_due;   /* to a node that looks for its cluster; it is in `said` */
     bool dismisses;    /* it is refused because a recovery has given its directory up */
     bool refuses;      /* what was proved was wrong: the other node is told, and the connection ends */
-    bool sleeps;       /* WELCOME's bit */
+    uint16_t bits;     /* of WELCOME */
     int32_t to;        /* that HELLO means */
     cnk_stranger from; /* who the other node says it is, and where */
     cnk_writer said;   /* both greetings */

@@ -3,7 +3,7 @@
  *   dialled:  HELLO ──► … WELCOME ──► PROOF … PROOF ──► frames of messages and notes, made when the socket can take them (send.c)
  *   accepted: HELLO ──► WELCOME … PROOF ──► PROOF, then frames are taken, one message after the other (receive.c)
  *
- * greet.c has all up to the second PROOF. */
+ * greet.c has all up to the second PROOF. After it, both ends of the link `calls` send (calls_wire.h) and receive. */
 #include "base/mem.h"
 #include "cluster/internal.h"
 
@@ -40,11 +40,22 @@ int cnk_link_accepted(cnk_cluster *c, void (*wake)(void *arg), void *arg, cnk_li
     return link_new(c, wake, arg, ret);
 }
 
+/* The other links do not depend on this one, so replicas hear nothing. */
+static void calls_close(cnk_peer *p, const cnk_link *l) {
+    const bool awaited = p->dialled[CNK_LINK_CALLS] == l;
+    if (awaited) p->dialled[CNK_LINK_CALLS] = NULL;
+    if (p->out[CNK_LINK_CALLS] == l) p->out[CNK_LINK_CALLS] = NULL;
+    if (p->in[CNK_LINK_CALLS] == l) p->in[CNK_LINK_CALLS] = NULL;
+    if (awaited || p->caller.wire.link == l) cnk_calls_caller_end(&p->caller);
+    if (p->server.wire.link == l) cnk_calls_server_end(&p->server);
+}
+
 void cnk_link_close(cnk_link *l) {
     cnk_peer *p = l->peer;
     cnk_link **place = p == NULL ? NULL : l->dialled ? &p->out[l->class_] : &p->in[l->class_];
     cnk_link_send_nothing(l);
     cnk_list_remove(&l->blocked);
+    if (p && l->class_ == CNK_LINK_CALLS) calls_close(p, l);
     if (p && p->dialled[l->class_] == l) p->dialled[l->class_] = NULL;
     if (place && *place == l) {
         *place = NULL;

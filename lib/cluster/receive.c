@@ -27,7 +27,7 @@ bool cnk_link_space(cnk_link *l, void **ret_to, size_t *ret_len) {
             l->capacity = CNK_LINK_BUFFER_BYTES;
         }
     }
-    const size_t room = l->needed * 2 < BUFFER_KEPT_BYTES ? l->needed * 2 : l->needed;
+    const size_t room = l->needed * 2 < BUFFER_KEPT_BYTES && !l->calls ? l->needed * 2 : l->needed;
     if (l->needed > l->capacity) {
         uint8_t *larger = cnk_malloc(room);
         if (larger == NULL) {
@@ -52,6 +52,7 @@ bool cnk_link_space(cnk_link *l, void **ret_to, size_t *ret_len) {
 
 void cnk_link_added(cnk_link *l, size_t len) {
     l->end += len;
+    if (l->calls) l->calls->silent_ms = 0; /* a beat may wait behind a large frame */
     take_frames(l);
 }
 
@@ -133,6 +134,49 @@ static int take_messages(cnk_link *l, const cnk_frame *f) {
     return 0;
 }
 
+/* Takes the next frame out of the buffer, and returns its memory, or NULL. A large frame has a buffer of exactly its
+ * size, which is given away. A small one is copied, so that keeping it costs little. */
+static uint8_t *frame_detach(cnk_link *l, size_t len) {
+    uint8_t *frame = l->buffer + l->begin;
+    if (len < l->capacity) {
+        l->begin += len;
+        return cnk_memdup(frame, len);
+    }
+    uint8_t *next = cnk_malloc(CNK_LINK_BUFFER_BYTES);
+    if (next == NULL) return NULL;
+    l->buffer = next;
+    l->capacity = CNK_LINK_BUFFER_BYTES;
+    l->end = 0;
+    return frame;
+}
+
+static int take_call(cnk_link *l, uint8_t type, cnk_calls_message *m) {
+    const uint64_t id = cnk_read_le64(&m->head);
+    const uint32_t number = cnk_read_le32(&m->head);
+    if (m->head.error != 0 || l->cluster->stopping) return CHRONIK_EPROTO;
+    if (type == CNK_FRAME_ALIVE) return 0;
+    if (l->dialled != (type == CNK_FRAME_RESPONSE)) return CHRONIK_EPROTO;
+    if (type == CNK_FRAME_RESPONSE) return cnk_calls_caller_response(&l->peer->caller, id, (int)number, m);
+    if (type == CNK_FRAME_REQUEST) return cnk_calls_server_request(&l->peer->server, id, (uint16_t)number, m);
+    if (type != CNK_FRAME_CANCEL) return CHRONIK_EPROTO;
+    cnk_calls_server_cancel(&l->peer->server, id);
+    return 0;
+}
+
+/* The link `calls` never waits: its sender keeps the limits. */
+static void take_calls_frame(cnk_link *l, const cnk_frame *f) {
+    const size_t head_len = cnk_reader_left(&f->head), payload_len = cnk_reader_left(&f->payload);
+    uint8_t *memory = frame_detach(l, f->len);
+    if (memory == NULL) {
+        cnk_link_end(l);
+        return;
+    }
+    uint8_t *head = memory + CNK_FRAME_HEADER_BYTES;
+    cnk_calls_message m = {cnk_reader_of(head, head_len), {head + head_len, payload_len}, memory};
+    if (take_call(l, f->type, &m) != 0) cnk_link_end(l);
+    cnk_free(m.memory);
+}
+
 static int take_frame(cnk_link *l, const cnk_frame *f) {
     if (l->dialled && l->welcomed) return CHRONIK_EPROTO; /* everything comes on the other node's connections */
     if (l->dialled || l->peer == NULL) return cnk_greet_take(l, f);
@@ -144,8 +188,12 @@ static void take_frames(cnk_link *l) {
         cnk_frame f;
         int rc = cnk_frame_read(l->buffer + l->begin, l->end - l->begin, &f, &l->needed);
         if (rc == CHRONIK_EAGAIN) { /* for whoever has not said who he is, no more is set aside than a greeting needs */
-            if ((l->dialled || l->peer == NULL) && l->needed > CNK_LINK_BUFFER_BYTES) cnk_link_end(l);
+            if ((l->dialled || l->peer == NULL) && !l->calls && l->needed > CNK_LINK_BUFFER_BYTES) cnk_link_end(l);
             return;
+        }
+        if (rc == 0 && l->calls) {
+            take_calls_frame(l, &f);
+            continue;
         }
         if (rc == 0) rc = take_frame(l, &f);
         if (rc == CHRONIK_EAGAIN) {

@@ -30,6 +30,7 @@ void cnk_link_send_nothing(cnk_link *l) {
 int cnk_link_send(cnk_link *l, struct iovec *iov, int max) {
     int count = 0;
     if (l->total == 0 && !l->over) frame_make(l);
+    if (l->total == 0 && l->calls) return cnk_calls_wire_send(l->calls, iov, max);
     size_t skip = l->sent;
     for (size_t i = 0; i < l->piece_count && count < max; i++) {
         const cnk_piece *p = &l->pieces[i];
@@ -44,6 +45,10 @@ int cnk_link_send(cnk_link *l, struct iovec *iov, int max) {
 }
 
 void cnk_link_sent(cnk_link *l, size_t len) {
+    if (l->total == 0 && l->calls) {
+        cnk_calls_wire_sent(l->calls, len);
+        return;
+    }
     l->sent += len;
     CNK_ASSERT(l->sent <= l->total);
     if (l->sent < l->total) return;

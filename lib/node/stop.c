@@ -135,6 +135,7 @@ static void stop_tick(void *arg) {
         return;
     }
     node->broker_stopping = true;
+    cnk_transport_peers_calls_quiet(&node->transport);
     cnk_node_stop_timer_free(node);
     cnk_tier_drain(node->rt.tier, tier_drained, node);
 }

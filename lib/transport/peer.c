@@ -3,6 +3,8 @@
  *
  *     dial ─ a job connects ─► open ─ broken ─► dial again: at once, then after pauses that double up to REDIAL_MS
  *
+ * The third connection, `calls`, is dialled only while calls wait for it. A stopping node still dials it, to finish its own operations.
+ *
  * A node that refuses a connection has no process any more: its partitions are to get other leaders at once. A dying process may still take
  * the first new connection, so the second try comes soon.
  *
@@ -17,7 +19,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "cluster/cluster.h"
+#include "cluster/calls.h"
 #include "net/certificates.h"
 #include "net/socket.h"
 #include "net/tls_stream.h"
@@ -77,16 +79,23 @@ struct transport_peers {
     cnk_cluster *cluster;
     cnk_list conns, woken;
     chronik_post post;
-    bool posted, quiet, closing; /* quiet: nothing is opened any more */
+    bool posted, closing;
+    bool quiet, calls_quiet; /* `fast` and `bulk` are not opened any more; nor is `calls` */
     size_t busy;
     cnk_list dials;
 };
+
+static bool is_quiet(const dial *d) { return d->class_ == CNK_LINK_CALLS ? d->peers->calls_quiet : d->peers->quiet; }
+
+static bool is_wanted(const dial *d) {
+    return d->class_ != CNK_LINK_CALLS || cnk_calls_wanted(d->peers->cluster, d->who.node);
+}
 
 static void redial(dial *d) {
     const chronik_loop *loop = d->peers->transport->rt->shards[0].loop;
     const uint32_t ms = d->pause_ms;
     d->pause_ms = ms == 0 ? REDIAL_FIRST_MS : ms * 2 < REDIAL_MS ? ms * 2 : REDIAL_MS;
-    if (!d->peers->quiet)
+    if (!is_quiet(d))
         loop->ops->timer_set(loop->self, d->timer, loop->ops->now_ns(loop->self) + ms * UINT64_C(1000000));
 }
 
@@ -117,6 +126,7 @@ static void try_failed(dial *d) {
     const chronik_loop *loop = d->peers->transport->rt->shards[0].loop;
     const uint64_t now = loop->ops->now_ns(loop->self);
     char second[sizeof d->at.host + 16] = "";
+    if (d->class_ == CNK_LINK_CALLS) return; /* `bulk` has the same address */
     if (d->failing_ns == 0) d->failing_ns = now;
     if (d->logged || d->peers->quiet || now - d->failing_ns < TELL_MS * UINT64_C(1000000)) return;
     if (d->class_ != CNK_LINK_FAST && !cnk_cluster_up(d->peers->cluster, d->who.node)) return; /* one line is enough */
@@ -322,10 +332,10 @@ static int64_t dial_step(chronik_job *job) {
 static void dial_done(chronik_job *job) {
     dial *d = CNK_CONTAINER(job, dial, job);
     transport_peers *p = d->peers;
-    const bool refused = d->code == CHRONIK_ECLOSED;
+    const bool refused = d->code == CHRONIK_ECLOSED && d->class_ != CNK_LINK_CALLS;
     d->busy = false;
     p->busy--;
-    if (d->code == 0 && (p->closing || (p->quiet && cnk_net_tls_has(p->transport->certificates, CNK_NET_TLS_DIALS))))
+    if (d->code == 0 && (p->closing || (is_quiet(d) && cnk_net_tls_has(p->transport->certificates, CNK_NET_TLS_DIALS))))
         p->transport->rt->io->net_ops->close(p->transport->rt->io->net, d->fd);
     else if (d->code == 0)
         d->conn = conn_new(p, d, d->fd);
@@ -333,17 +343,19 @@ static void dial_done(chronik_job *job) {
         cnk_cluster_refused(p->cluster, d->who.node);
     d->refused = refused;
     if (d->code != 0) try_failed(d);
+    if (d->conn == NULL && d->class_ == CNK_LINK_CALLS && !p->closing) cnk_calls_dial_failed(p->cluster, d->who.node);
     if (d->conn == NULL) redial(d);
 }
 
 static void dial_now(void *arg) {
     dial *d = arg;
     const chronik_io *io = d->peers->transport->rt->io;
-    if (d->busy || d->conn || d->peers->quiet) return;
+    if (d->busy || d->conn || is_quiet(d)) return;
     if (!cnk_cluster_has(d->peers->cluster, d->who.node)) {
         d->who.node = NO_NODE;
         return;
     }
+    if (!is_wanted(d)) return;
     choose_address(d);
     d->busy = true;
     d->peers->busy++;
@@ -364,6 +376,11 @@ static dial *dial_find(const transport_peers *p, int32_t id, cnk_link_class clas
 /* A dial without a node. NULL: no memory. */
 static dial *dial_take(transport_peers *p, cnk_link_class class_) {
     const chronik_loop *loop = p->transport->rt->shards[0].loop;
+    CNK_LIST_EACH (l, &p->dials) { /* an idle dial of `calls` has no timer that would notice its node's leaving */
+        dial *idle = CNK_CONTAINER(l, dial, link);
+        if (!idle->busy && !idle->conn && !cnk_cluster_has(p->cluster, idle->who.node) && !is_wanted(idle))
+            idle->who.node = NO_NODE;
+    }
     dial *d = dial_find(p, NO_NODE, class_);
     if (d) {
         *d = (dial){.link = d->link, .timer = d->timer};
@@ -407,14 +424,27 @@ static int dial_node(transport_peers *p, const cnk_meta_node *other, cnk_link_cl
     return 0;
 }
 
-static int dial_both(transport_peers *p, const cnk_meta_node *other) {
-    const int rc = dial_node(p, other, CNK_LINK_FAST);
-    return rc ? rc : dial_node(p, other, CNK_LINK_BULK);
+static int dial_all(transport_peers *p, const cnk_meta_node *other) {
+    int rc = 0;
+    for (int l = 0; l < CNK_LINK_CLASSES && rc == 0; l++) rc = dial_node(p, other, (cnk_link_class)l);
+    return rc;
+}
+
+/* The callers pause between their tries, so the dial begins at once. It goes where `bulk` has found the node. */
+static void on_calls_wanted(void *arg, int32_t node) {
+    const transport_peers *p = arg;
+    const chronik_loop *loop = p->transport->rt->shards[0].loop;
+    const dial *bulk = dial_find(p, node, CNK_LINK_BULK);
+    dial *d = dial_find(p, node, CNK_LINK_CALLS);
+    if (d == NULL || d->busy) return;
+    d->settled = bulk && bulk->settled;
+    if (d->settled) d->at = bulk->at;
+    loop->ops->timer_set(loop->self, d->timer, loop->ops->now_ns(loop->self));
 }
 
 /* After a failure, the next change of the metadata tries again. */
 void cnk_transport_peer_met(cnk_transport *transport, const cnk_meta_node *other) {
-    if (transport->links && !transport->links->closing && dial_both(transport->links, other) != 0)
+    if (transport->links && !transport->links->closing && dial_all(transport->links, other) != 0)
         cnk_runtime_log(transport->rt, CHRONIK_LOG_ERROR,
                         "out of memory for the connections to node %d; restart this node", (int)other->who.node);
 }
@@ -433,15 +463,18 @@ int cnk_transport_peers_open(cnk_transport *transport) {
     cnk_list_init(&p->conns);
     cnk_list_init(&p->dials);
     cnk_list_init(&p->woken);
+    cnk_calls_dialler_set(p->cluster, on_calls_wanted, p);
     const cnk_meta_image *image = cnk_shard_image(cnk_broker_shard(transport->rt->broker, 0));
     int32_t others[CNK_CLUSTER_NODES_MAX];
     const size_t count = cnk_cluster_others(p->cluster, others);
     for (size_t i = 0; i < count && rc == 0; i++) {
         const cnk_meta_node *known = cnk_meta_node_find(image, others[i]);
-        rc = dial_both(p, known ? known : &(cnk_meta_node){.who.node = others[i]});
+        rc = dial_all(p, known ? known : &(cnk_meta_node){.who.node = others[i]});
     }
     return rc;
 }
+
+static bool is_in_handshake(const peer_conn *c) { return c->secure && !cnk_net_tls_stream_open(c->secure); }
 
 /* Handshakes are jobs, which must not begin any more. */
 void cnk_transport_peers_quiet(cnk_transport *transport) {
@@ -449,8 +482,15 @@ void cnk_transport_peers_quiet(cnk_transport *transport) {
     transport->links->quiet = true;
     CNK_LIST_EACH (l, &transport->links->conns) {
         peer_conn *c = CNK_CONTAINER(l, peer_conn, link);
-        if (c->secure && !cnk_net_tls_stream_open(c->secure)) conn_close(c);
+        if (is_in_handshake(c) && (c->dial == NULL || is_quiet(c->dial))) conn_close(c);
     }
+}
+
+void cnk_transport_peers_calls_quiet(cnk_transport *transport) {
+    transport_peers *p = transport->links;
+    if (!p) return;
+    p->calls_quiet = true;
+    cnk_calls_dialler_set(p->cluster, NULL, NULL);
 }
 
 void cnk_transport_peers_close(cnk_transport *transport) {
@@ -458,6 +498,7 @@ void cnk_transport_peers_close(cnk_transport *transport) {
     const chronik_loop *loop = transport->rt->shards[0].loop;
     if (!p || p->closing) return;
     p->closing = p->quiet = true;
+    cnk_transport_peers_calls_quiet(transport);
     CNK_LIST_EACH (l, &p->conns) conn_close(CNK_CONTAINER(l, peer_conn, link));
     CNK_LIST_EACH (l, &p->dials) loop->ops->timer_free(loop->self, CNK_CONTAINER(l, dial, link)->timer);
 }
@@ -466,7 +507,11 @@ void cnk_transport_peers_close(cnk_transport *transport) {
 bool cnk_transport_peers_busy(const cnk_transport *transport) {
     size_t secure = 0;
     if (!transport->links) return false;
-    CNK_LIST_EACH (l, &transport->links->conns) secure += CNK_CONTAINER(l, peer_conn, link)->secure != NULL;
+    CNK_LIST_EACH (l, &transport->links->conns) {
+        const peer_conn *c = CNK_CONTAINER(l, peer_conn, link);
+        if (c->dial && is_in_handshake(c)) return true; /* of `calls`; its next step is a job */
+        secure += c->secure != NULL;
+    }
     return transport->links->busy > 0 || transport->peer_tls.count > secure;
 }
 

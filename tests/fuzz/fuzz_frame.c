@@ -1,6 +1,7 @@
 /* What comes from another node: frames of every type, and founding records. Two nodes have greeted each other; then one of them gets the input
  * on a connection. Byte 0: bit 0 puts lengths and checksums right first; bits 1 and 2 choose the connection: one that has not said who it is, the
- * fast one, the one for data, one on which a WELCOME is expected; the upper half is how much comes at once.
+ * fast one, the one for data, one on which a WELCOME is expected; the upper half is how much comes at once. Bit 3 chooses the
+ * link `calls` instead: its serving end, or with bit 1 the calling end.
  *
  * The connection ends or goes on, and what it answers is a whole frame. Founding records, messages and rows that are read come out the same when
  * they are written. */
@@ -9,11 +10,12 @@
 
 #include "base/assert.h"
 #include "base/crc32c.h"
+#include "cluster/calls.h"
 #include "cluster/frame.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-enum { FRESH, FAST, BULK, DIALLED };
+enum { FRESH, FAST, BULK, DIALLED, SERVING, CALLING };
 
 /* ---- the world ---------------------------------------------------------------------------------------------------- */
 
@@ -88,6 +90,27 @@ static uint64_t h_synced(void *arg) { return (void)arg, 0; }
 static void h_older(void *arg, int32_t who) { (void)arg, (void)who; }
 static void on_wake(void *arg) { (void)arg; }
 
+static uint8_t records[CNK_CALLS_COPY_BYTES + 1];
+static const struct iovec borrowed = {records, sizeof records};
+static size_t unreleased; /* served calls */
+
+static void message_read(cnk_calls_message *m) {
+    while (cnk_reader_left(&m->head) > 0) sum += cnk_read_u8(&m->head);
+    sum += cnk_crc32c(0, m->payload.iov_base, m->payload.iov_len);
+}
+static void h_answer(void *arg, cnk_calls_served *call) {
+    (void)arg;
+    unreleased -= !cnk_calls_answer(call, 0, NULL, &borrowed, call->kind >> 1 & 1);
+}
+/* Calls of an even kind wait until they are cancelled. */
+static void h_serve(void *arg, cnk_calls_served *call, cnk_calls_message *question) {
+    CNK_ASSERT(call->from == 2);
+    message_read(question);
+    unreleased++;
+    if (call->kind & 1) h_answer(arg, call);
+}
+static void h_released(void *arg, cnk_calls_served *call) { (void)arg, (void)call, unreleased--; }
+
 static cnk_cluster *node_new(int32_t id) {
     const cnk_cluster_options o = {.io = &io,
                                    .loop = &loop,
@@ -116,6 +139,7 @@ static cnk_cluster *node_new(int32_t id) {
                                              .notice = h_notice}};
     cnk_cluster *c = NULL;
     CNK_ASSERT(cnk_cluster_new(&o, &c) == 0);
+    cnk_calls_offer(c, &(cnk_calls_hooks){h_serve, h_answer, h_released, NULL});
     return c;
 }
 
@@ -155,6 +179,25 @@ static void on_answer(cnk_cluster_call *call, int code, cnk_reader answer) {
     CNK_ASSERT(call->id != 0); /* it comes once */
     call->id = 0;
     while (cnk_reader_left(&answer) > 0) sum += cnk_read_u8(&answer);
+}
+
+static void on_response(cnk_calls_call *call, int code, cnk_calls_message *answer) {
+    CNK_ASSERT(answer ? call->sent : code == CHRONIK_ECLOSED);
+    if (answer) message_read(answer);
+}
+
+enum { SENT, CANCELLED, HALF_SENT, QUEUED, CALL_STATES };
+
+/* Makes one call in each state. Their ids begin at 1. */
+static void calls_begin(cnk_cluster *us, cnk_link *link, cnk_calls_call calls[CALL_STATES]) {
+    struct iovec iov;
+    for (int i = 0; i < CALL_STATES; i++) {
+        calls[i] = (cnk_calls_call){.payload = &borrowed, .payload_count = i >= HALF_SENT, .done = on_response};
+        CNK_ASSERT(cnk_calls_send(us, 2, NULL, &calls[i]) == 0);
+    }
+    CNK_ASSERT(cnk_link_send(link, &iov, 1) == 1);
+    cnk_link_sent(link, iov.iov_len);
+    cnk_calls_cancel(&calls[CANCELLED]);
 }
 
 /* ---- the input ---------------------------------------------------------------------------------------------------- */
@@ -245,7 +288,7 @@ static bool check_answer(cnk_link *link) {
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (size == 0) return 0;
-    const int kind = data[0] >> 1 & 3;
+    const int kind = data[0] & 8 ? SERVING + (data[0] >> 1 & 1) : data[0] >> 1 & 3;
     const size_t len = size - 1, step = data[0] >> 4 ? (size_t)1 << (data[0] >> 4) : len;
     uint8_t *input = malloc(len + 1);
     CNK_ASSERT(input != NULL);
@@ -259,11 +302,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (kind == BULK) own = join(other, us, 1, CNK_LINK_BULK);
     if (kind == FRESH) CNK_ASSERT(cnk_link_accepted(us, on_wake, NULL, &own.accepted) == 0);
     if (kind == DIALLED) CNK_ASSERT(cnk_link_dialled(us, 2, CNK_LINK_BULK, on_wake, NULL, &own.accepted) == 0);
-    cnk_link *const link = own.accepted;
+    if (kind == SERVING) own = join(other, us, 1, CNK_LINK_CALLS);
+    if (kind == CALLING) own = join(us, other, 2, CNK_LINK_CALLS);
+    cnk_link *const link = kind == CALLING ? own.dialled : own.accepted;
+    cnk_calls_call calls[CALL_STATES] = {{0}};
+    if (kind == CALLING) calls_begin(us, link, calls);
     cnk_cluster_call call = {.done = on_answer};
     cnk_writer question = {.error = 0};
     CNK_ASSERT(cnk_cluster_up(us, 2) && cnk_cluster_ask(us, 2, 1, &question, &call) == 0);
-    bool known = kind == FAST || kind == BULK;
+    bool known = kind != FRESH && kind != DIALLED;
     for (size_t at = 0; at < len;) {
         void *to;
         size_t room;
@@ -277,7 +324,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         if (kind == FRESH && check_answer(link)) known = true;
     }
     if (link != in.accepted) cnk_link_close(link);
-    if (kind == BULK) cnk_link_close(own.dialled);
+    if (kind == BULK || kind == SERVING) cnk_link_close(own.dialled);
+    if (kind == CALLING) cnk_link_close(own.accepted);
+    for (int i = 0; i < CALL_STATES; i++) CNK_ASSERT(calls[i].request == NULL);
+    CNK_ASSERT(unreleased == 0);
     cnk_link_close(in.accepted), cnk_link_close(in.dialled);
     cnk_link_close(out.accepted), cnk_link_close(out.dialled);
     cnk_cluster_free(us);

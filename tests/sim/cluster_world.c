@@ -49,7 +49,11 @@ static void run_accept(void *arg) {
 }
 static void run_refused(void *arg) {
     const connection *c = arg;
-    cnk_cluster_refused(cnk_broker_cluster(the_sim->nodes[c->from].broker), c->to + 1);
+    cnk_cluster *cluster = cnk_broker_cluster(the_sim->nodes[c->from].broker);
+    if (c->class_ == CNK_LINK_CALLS)
+        cnk_calls_dial_failed(cluster, c->to + 1);
+    else
+        cnk_cluster_refused(cluster, c->to + 1);
 }
 
 /* A queued APPEND must not be filled with the entries of a later leader. */
@@ -79,7 +83,7 @@ static void send_some(sim *t, cnk_link *l, pipe_end *p) {
         size_t len = 0, room = t->calm ? CHUNK_MAX : 1 + below(t, CHUNK_MAX);
         for (int i = 0; i < n; i++) len += iov[i].iov_len;
         if (len == 0) return;
-        if (l->sent == 0) check_frame(t, l);
+        if (l->sent == 0 && l->class_ != CNK_LINK_CALLS) check_frame(t, l);
         if (len > room) len = room;
         chunk *c = malloc(sizeof *c + len);
         *c = (chunk){.at = t->step + 1 + below(t, t->calm ? 2 : 8), .len = len};
@@ -130,11 +134,26 @@ static bool knows(const node *n, const node *other) {
     return cluster && cnk_cluster_has(cluster, other->index + 1);
 }
 
+/* The link `calls` exists only on demand, and is cut alone now and then. Behind a cut the caller gives up by itself,
+ * while the other end may still get the bytes that were under way. Returns false if nothing passes in this step. */
+static bool calls_pass(sim *t, connection *c) {
+    const node *from = &t->nodes[c->from], *to = &t->nodes[c->to];
+    uint64_t *until = &t->calls_cut_until[c->from][c->to];
+    if (c->out == NULL && !cnk_calls_wanted(cnk_broker_cluster(from->broker), c->to + 1)) return false;
+    if (!t->calm && t->step >= *until && chance(t, 1, 5000)) *until = t->step + below(t, chance(t, 1, 4) ? 5000 : 500);
+    if (!t->cut[c->from][c->to] && (t->calm || t->step >= *until)) return true;
+    if (c->out == NULL || !cnk_link_over(c->out)) return false;
+    if (awake(t, to) && chance(t, 1, 2)) sim_world_on(to->world, 0, run_in, c);
+    if (alive(to)) disconnect(t, c);
+    return false;
+}
+
 void cluster_connections(sim *t) {
     for (size_t i = 0; i < t->connection_count; i++) {
         connection *c = &t->connections[i];
         node *from = &t->nodes[c->from], *to = &t->nodes[c->to];
         if (!awake(t, from) || !knows(from, to)) continue;
+        if (c->class_ == CNK_LINK_CALLS && !calls_pass(t, c)) continue;
         if (c->out == NULL && t->step >= c->next && !t->cut[c->from][c->to]) {
             if (to->world == NULL || (to->broker && cnk_broker_cluster(to->broker) == NULL)) {
                 cluster_totals.refused++;

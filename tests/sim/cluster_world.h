@@ -141,7 +141,8 @@ typedef struct sim {
     connection connections[NODES * (NODES - 1) * CNK_LINK_CLASSES];
     size_t connection_count;
     bool cut[NODES][NODES], calm, failed;
-    const node *withholds; /* its entries stay in its queues, while its other messages pass */
+    uint64_t calls_cut_until[NODES][NODES]; /* the step until which the link `calls` alone passes nothing */
+    const node *withholds;                  /* its entries stay in its queues, while its other messages pass */
     enum {
         OPEN,
         SECRET,
