@@ -172,7 +172,7 @@ static bool send_all(peer_conn *c, bool *ret_blocked) {
 static void on_wake(void *arg);
 static void on_socket(void *arg, unsigned events);
 
-/* `host`: this node has dialled it. The descriptor stays the caller's where this fails. */
+/* The descriptor stays the caller's where this fails. */
 static int socket_open_secure(peer_conn *c, int fd, cnk_net_tls_use use, const char *peer, cnk_text first) {
     cnk_net_tls_stream *secure;
     int rc = cnk_net_tls_stream_new(&c->peers->transport->peer_tls, fd, use, peer, first, &secure);
