@@ -47,6 +47,7 @@ THREADED = lib('base io tls store wal segment search trace log tier backup repli
 BUILD = '''make CC={0} {1} all examples {3} && make CC={0} VARIANT=test {2} tests && make -n CC={0} {1} run >/dev/null &&
 {{ make -q CC={0} {1} all examples || {{ echo 'a second build makes files that are up to date'; exit 1; }}; }}'''
 # With --once, tests/run exits with 75 if the script may run once more. runner.py does that when nothing else runs.
+EMBEDDED = 'tests/unit/test_node* tests/unit/node_*.h tests/unit/other_nodes'
 SCRIPT = 'tests/run --suite ci --once --timeout $limit --script tests/{}'
 
 
@@ -76,7 +77,7 @@ GATE = [
     Step('sim', 240, 'make sim', f'{BUILD_FILES} include lib tests/sim/*.[ch] tests/sim/seeds', gate=True),
     Step('clients', 380, SCRIPT.format('clients/run -- --install'), f'{PRODUCT} {HARNESS} tests/clients', gate=True),
     Step('exactly-once', 130, 'tests/clients/exactly_once/run --install', f'{PRODUCT} {HARNESS} tests/clients', gate=True),
-    setup('cluster', 70, PRODUCT, gate=True),
+    setup('cluster', 100, f'{PRODUCT} {EMBEDDED}', gate=True),
     script('cluster/ci_cluster', 60, f'{PRODUCT} tests/cluster/run', gate=True, steady=True),
 ]
 
@@ -84,6 +85,7 @@ GATE = [
 BY_PATH = [
     Step('tsan', 850, 'WERROR= make check-tsan', f'{PROGRAMS_IN_C} {THREADED}'),
     script('sim/ci_bugs', 240, 'tests/sim ' + lib('wal tier backup log raft replica coord cluster shard request admin controller housekeeping broker search'), wide=True),
+    setup('bystander', 120, f'{CLUSTER} {SERVICES} {EMBEDDED}'),
     setup('secure', 80, f'{SECURITY} {SOCKETS} lib/kafka'),
     setup('store', 65, STORE),
     setup('shards', 80, lib('shard request admin controller housekeeping broker kafka') + ' ' + SERVICES),

@@ -20,7 +20,7 @@ cnk_placer cnk_admin_placer_of(const cnk_broker *broker, const cnk_meta_image *i
         p.node[i].id = nodes.voter[i].node;
         p.node[i].up = cnk_broker_node_up(broker, nodes.voter[i].node);
         p.node[i].rack = cnk_admin_place_rack(image, nodes.voter[i].node);
-        if (p.node[i].id == broker->options.debug_follower) p.node[i].leaders = UINT32_MAX / 2;
+        p.node[i].last = p.node[i].id == broker->options.debug_follower;
     }
     for (size_t t = 0; t < image->topic_count && p.count > 1; t++)
         for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) {
@@ -36,6 +36,7 @@ cnk_placer cnk_admin_placer_of(const cnk_broker *broker, const cnk_meta_image *i
 
 /* in_rack: the partition's replicas so far. */
 static bool is_better(const cnk_placer *p, size_t a, size_t b, const uint8_t *in_rack, bool leads) {
+    if (p->node[a].last != p->node[b].last) return p->node[b].last;
     if (p->node[a].up != p->node[b].up) return p->node[a].up;
     if (in_rack[p->node[a].rack] != in_rack[p->node[b].rack])
         return in_rack[p->node[a].rack] < in_rack[p->node[b].rack];

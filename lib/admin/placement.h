@@ -10,6 +10,7 @@ typedef struct cnk_placer {
     struct {
         int32_t id;
         bool up;
+        bool last; /* debug.follower: it never leads, and gets a replica only if all others have one */
         uint8_t rack;
         uint32_t replicas, leaders; /* of partitions that it has, and leads by preference */
     } node[CNK_META_NODES_MAX];

@@ -18,6 +18,11 @@ def entries():
                 sys.exit(f'{PATH}:{number}: expected SCRIPT TEST SETUP,… and then "does not apply: …" or "fault: …"')
 
 
+def of(script, setup):
+    """The lines for `cluster` hold for `bystander`, too."""
+    return [e for e in entries() if e.script == script and (setup in e.setups or (setup == 'bystander' and 'cluster' in e.setups))]
+
+
 def reason(script, test, setup):
     """None where the test runs."""
-    return next((e.reason for e in entries() if e.script == script and e.test in (test, '*') and setup in e.setups), None)
+    return next((e.reason for e in of(script, setup) if e.test in (test, '*')), None)

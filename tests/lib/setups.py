@@ -101,12 +101,16 @@ class Three(WithFolder):
 
     def __init__(self):
         super().__init__()
-        self.cluster = Cluster(self.folder, relayed=False)
+        self.cluster = Cluster(self.folder, relayed=False, founders=(1, *self.OTHERS))
+        self.options = None  # the test's, at the last start
 
-    def prepare(self, daemon):
-        self.cluster.options, self.cluster.env = [*daemon.options, '--debug-follower', '1'], daemon.env
+    def start_others(self, options, env):
+        self.options, self.cluster.options, self.cluster.env = options, [*options, '--debug-follower', '1'], env
         for node in self.OTHERS:
             self.cluster.start(node)
+
+    def prepare(self, daemon):
+        self.start_others(daemon.options, daemon.env)
         return ['--node-id', '1', '--cluster-peers', self.cluster.peers(1), *self.cluster.options]
 
     def started(self, addresses):
@@ -114,7 +118,7 @@ class Three(WithFolder):
             until(lambda: self.cluster.ready(node), f'node {node} does not get ready')
         kafka = Routed(addresses['kafka'])
         if not re.search(r'(?i)sasl.users|tls.cert|listeners', str([self.cluster.options, self.cluster.env])):  # a stranger would be logged
-            kafka.wait_for_leaders(nodes=3)
+            kafka.wait_for_leaders(nodes=len(self.cluster.founders))
         return {**addresses, 'kafka': kafka}
 
     def stopped(self, sig):
@@ -133,10 +137,16 @@ class Three(WithFolder):
         super().close()
 
 
-KINDS = {'single': Single, 'cluster': Three, 'secure': Secure, 'store': Store, 'shards': Shards}
+class Four(Three):
+    """The test's broker is node 1 of four. The other three have all replicas."""
+    OTHERS = (2, 3, 4)
+
+
+KINDS = {'single': Single, 'cluster': Three, 'bystander': Four, 'secure': Secure, 'store': Store, 'shards': Shards}
 NAME = os.environ.get('CNK_TEST_SETUP') or 'single'
 if NAME not in KINDS:
     sys.exit(f'CNK_TEST_SETUP={NAME}: the set-ups are {", ".join(KINDS)}')
+IS_CLUSTER = issubclass(KINDS[NAME], Three)
 USER = 'tester' if NAME == 'secure' else 'ANONYMOUS'  # the broker's name for the test's clients
 in_use = {}  # data directory → its set-up
 

@@ -2,8 +2,10 @@
 import collections
 import glob
 import os
+import re
 import subprocess
 
+from . import setups
 from .programs import ROOT
 
 # target: what make builds for it in the chosen variant. None: it is a script.
@@ -59,6 +61,14 @@ def starts_a_daemon(script):
     return not script.name.startswith('lint/') and 'Daemon(' in text and 'main(globals())' in text
 
 
+def embedded(built):
+    """The unit tests whose node follows the set-up (tests/unit/node_host.h)."""
+    def follows(name):
+        with open(f'{ROOT}/tests/unit/{name}.c') as f:
+            return re.search(r'(?s)node_host\.h.*\bhost_(open|started)\(', f.read())
+    return [compiled(built, 'unit', name) for name in stems('unit/test_*') if follows(name)]
+
+
 def changed_files():
     """Those that are not committed. If there are none, those of the last commit."""
     def git(*words):
@@ -85,7 +95,7 @@ def programs(suite, built, words):
         'slow': lambda: [p for p in checks() if p.name in SLOW],
         'unit': lambda: units(built) + simulations(built, words),
         'quick': lambda: quick(built, changed_files()),
-        'setup': lambda: [s for s in scripts('*/check_*', words) if starts_a_daemon(s)],
+        'setup': lambda: [s for s in scripts('*/check_*', words) if starts_a_daemon(s)] + embedded(built) * setups.IS_CLUSTER,
         'sim': lambda: simulations(built, words) if words else seeded(built),
         'lint': lambda: scripts('lint/check_*', words),
         'ci': lambda: scripts('*/ci_*', words),

@@ -1,4 +1,5 @@
-/* A node in the test's own process, in a directory of the test's own. */
+/* A node in the test's own process, in a directory of the test's own. host_open and host_started follow
+ * CNK_TEST_SETUP: their node may be one of a cluster, and never lead. */
 #ifndef TESTS_NODE_HOST_H
 #define TESTS_NODE_HOST_H
 
@@ -9,6 +10,8 @@
 #include <unistd.h>
 
 #include <chronik/node.h>
+
+#include "unit/node_setup.h"
 
 static char root[64];
 static chronik_error err;
@@ -23,10 +26,12 @@ static inline void root_make(void) {
     strcpy(root, "/tmp/chronik-test-XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(root));
     memset(&err, 0, sizeof err);
+    setup_begin();
 }
 
 static inline void root_remove(void) {
     char command[160];
+    setup_end();
     snprintf(command, sizeof command, "rm -rf '%s'", root);
     ck_assert_int_eq(system(command), 0);
 }
@@ -52,6 +57,27 @@ static inline host host_with(chronik_config *config) {
 static inline void host_up(host *h) {
     ck_assert_msg(chronik_node_start(h->node, &err) == 0, "%s", err.text);
     ck_assert_msg(chronik_node_wait_ready(h->node, 20000, &err) == 0, "%s", err.text);
+}
+
+/* config_in, host_with and host_up, in the set-up. */
+static inline host host_started(const char *dir, const char *name, const char *value) {
+    const char *const settings[] = {name, value, NULL};
+    chronik_config *c = config_in(dir, name, value);
+    for (const char *const *s = setup_start(dir, settings); *s; s += 2)
+        ck_assert_msg(chronik_config_set(c, s[0], s[1], &err) == 0, "%s", err.text);
+    host h = host_with(c);
+    host_up(&h);
+    setup_wait(dir);
+    return h;
+}
+
+/* chronik_node_open, in the set-up. */
+static inline chronik_node *host_open(const char *dir, const char *const *settings) {
+    chronik_node *opened = NULL;
+    const int rc = chronik_node_open(dir, setup_start(dir, settings), NULL, &err, &opened);
+    ck_assert_msg(rc == 0, "%s", err.text);
+    setup_wait(dir);
+    return opened;
 }
 
 static inline void host_end(host *h) {

@@ -34,9 +34,9 @@ static chronik_config *config_for(const char *name, const char *shards) {
 static host host_new(const char *name, const char *shards) { return host_with(config_for(name, shards)); }
 
 static host host_start(const char *name, const char *shards) {
-    host h = host_new(name, shards);
-    host_up(&h);
-    return h;
+    char dir[128];
+    snprintf(dir, sizeof dir, "%s/%s", root, name);
+    return host_started(dir, "shards", shards);
 }
 
 /* The next event that is not a log line. */

@@ -18,8 +18,7 @@ static chronik_node *node;
 static void open_node(const char *name, const char *const *settings) {
     char dir[160];
     snprintf(dir, sizeof dir, "%s/%s", root, name);
-    const int rc = chronik_node_open(dir, settings, NULL, &err, &node);
-    ck_assert_msg(rc == 0, "%s", err.text);
+    node = host_open(dir, settings);
 }
 
 static int append(const char *topic, int32_t partition, const char *key, const char *value, int64_t time_ms,

@@ -20,8 +20,7 @@ static void poll_pause(void) { usleep(1000); }
 static void open_with(const char *const *settings) {
     char dir[160];
     snprintf(dir, sizeof dir, "%s/data", root);
-    const int rc = chronik_node_open(dir, settings, NULL, &err, &node);
-    ck_assert_msg(rc == 0, "%s", err.text);
+    node = host_open(dir, settings);
 }
 
 /* Whoever waited for a session's end or for more members would wait for an hour. */
