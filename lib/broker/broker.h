@@ -37,6 +37,7 @@
 #include "housekeeping/op_backup.h"
 #include "housekeeping/op_compaction.h"
 #include "request/op_fetch.h"
+#include "request/op_forward.h"
 #include "request/op_groups.h"
 #include "request/op_offsets.h"
 #include "request/op_partitions.h"

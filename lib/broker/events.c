@@ -25,6 +25,7 @@
 #include "request/coordinators.h"
 #include "request/delete_records.h"
 #include "request/fetch.h"
+#include "request/forward_events.h"
 #include "request/list_offsets.h"
 #include "request/markers.h"
 #include "request/produce.h"
@@ -88,6 +89,8 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
                                &shard->expiry.partitions,
                                &shard->coordinators.begun,
                                &shard->coordinators.calls,
+                               &shard->forward.calls,
+                               &shard->forward.pauses,
                                &shard->cold.extents,
                                &shard->cold.streams,
                                &shard->produce.taken,
@@ -272,6 +275,7 @@ void cnk_shard_stop(cnk_shard *shard) {
 static void run_stop(chronik_post *post) {
     cnk_shard *shard = CNK_CONTAINER(post, cnk_shard, stop.post);
     shard->stopping = true;
+    cnk_request_forward_stop(shard);
     cnk_request_coordinators_stop(shard);
     cnk_fetch_stop(shard);
     cnk_cold_stop(shard);

@@ -23,6 +23,7 @@
 #include "request/coordinators.h"
 #include "request/delete_records.h"
 #include "request/fetch.h"
+#include "request/forward_events.h"
 #include "request/list_offsets.h"
 #include "request/markers.h"
 #include "request/produce.h"
@@ -386,6 +387,7 @@ static void on_role(void *arg, cnk_replica *replica, cnk_replica_role role, uint
     cnk_housekeeping_watchdog_moved(p);
     cnk_request_coordinator_lead(p);
     cnk_leader_set(p->leader, (cnk_leader){cnk_replica_leader(replica), (int32_t)term});
+    cnk_request_forward_wake(p->shard);
     cnk_shard_peers_lead(p->shard->broker, p->stream, (int32_t)term);
     cnk_up_message *up = p->up;
     p->up = NULL;

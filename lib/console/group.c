@@ -311,7 +311,7 @@ static void ask_for(page_ask *ask, int kind, void (*done)(cnk_group_call *op)) {
     group_state *s = ask->state;
     s->op.done = done;
     cnk_console_group_ask(ask, &s->op, kind, ask->group, -1);
-    const int rc = cnk_broker_group_anywhere(cnk_console_shard(ask), &s->op);
+    const int rc = cnk_broker_group(cnk_console_shard(ask), &s->op);
     if (rc == CNK_PENDING) return;
     if (rc < 0) s->op.call.head.error = rc;
     done(&s->op);

@@ -136,7 +136,7 @@ static void go_on(page_ask *ask) {
             cnk_console_group_ask(ask, &s->op, CNK_GROUP_LIST, (cnk_text){"", 0}, s->partition++);
         else
             cnk_console_group_ask(ask, &s->op, CNK_GROUP_OFFSET_FETCH, s->groups[s->at++].name, -1);
-        const int rc = cnk_broker_group_anywhere(cnk_console_shard(ask), &s->op);
+        const int rc = cnk_broker_group(cnk_console_shard(ask), &s->op);
         if (rc == CNK_PENDING) return;
         if (rc < 0) s->op.call.head.error = rc;
         take(ask);

@@ -11,6 +11,8 @@
 #include "controller/controller.h"
 #include "controller/preferred_leader.h"
 #include "controller/snapshot_receive.h"
+#include "request/forward_events.h"
+#include "request/forward_rows.h"
 #include "shard/damage.h"
 #include "shard/isr.h"
 #include "shard/peers.h"
@@ -70,7 +72,10 @@ static bool set_leader(cnk_nodes *n, uint64_t stream, cnk_leader leader, const c
         return true;
     }
     if (leader.epoch >= cnk_leader_of(now).epoch) cnk_shard_isr_heard(n, stream, out);
-    if (leader.epoch > cnk_leader_of(now).epoch) cnk_leader_set(now, leader);
+    if (leader.epoch > cnk_leader_of(now).epoch) {
+        cnk_leader_set(now, leader);
+        cnk_request_forward_wake(first(n));
+    }
     cnk_publisher_led(n->broker->publisher, topic);
     return true;
 }
@@ -337,6 +342,7 @@ int cnk_controller_new(cnk_broker *broker, chronik_error *err) {
         cnk_free(n->controller);
         return cnk_error(err, rc, 0, "out of memory for the cluster");
     }
+    cnk_request_forward_offer(first(n), n->cluster);
     broker->nodes = n;
     return 0;
 }

@@ -408,6 +408,7 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     o.notice = on_notice;
     o.first_feature = on_first_feature;
     o.search = on_search;
+    o.authorizer = &node->rt.authorizer;
     o.hook_arg = node;
     int rc = cnk_broker_open(node->rt.io, node->rt.wal, &o, err, &node->rt.broker);
     if (rc) return rc;

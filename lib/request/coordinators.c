@@ -72,6 +72,7 @@ bool cnk_request_coordinator_find(cnk_shard *home, const char *topic_name, int32
     call->error = CHRONIK_ENOTCOORDINATOR;
     if (topic == NULL || partition >= topic->partition_count) return false;
     if (partition < 0) partition = cnk_coord_partition_of(call->key, topic->partition_count);
+    trip->partition = partition;
     trip->stream = topic->partitions[partition].stream;
     return true;
 }

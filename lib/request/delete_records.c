@@ -13,6 +13,7 @@
 #include "base/assert.h"
 #include "request/delete_records.h"
 #include "request/fetch.h"
+#include "request/forward_partitions.h"
 #include "request/op_partitions.h"
 #include "shard/features.h"
 #include "shard/route.h"
@@ -35,13 +36,19 @@ int cnk_broker_delete_records(cnk_shard *shard, cnk_delete_records *op) {
         cnk_list_init(&part->node);
         part->error = cnk_shard_route_find(shard, op->context, CNK_RIGHT_DELETE, &part->route, &topic);
         if (part->error == 0 && !topic->settings.delete_) part->error = CHRONIK_EPOLICY;
-        if (part->error != 0) continue;
+        if (part->error == 0 && cnk_request_forward_timed(shard, op->context)) part->error = CHRONIK_ENOTLEADER;
+        if (part->error != 0) {
+            cnk_request_forward_delete_records(part);
+            continue;
+        }
         op->head.open++;
         part->post.run = run_at_owner;
         cnk_shard_post(shard, part->route.owner, &part->post);
     }
     return cnk_op_begun(&op->head);
 }
+
+void cnk_broker_delete_records_cancel(cnk_delete_records *op) { cnk_request_forward_parts_cancel(&op->head); }
 
 /* Rows of the port are durable in order. */
 void cnk_delete_records_durable(cnk_shard *shard) {
@@ -127,7 +134,9 @@ static void answer(cnk_shard *owner, cnk_delete_records_part *part, int error) {
 }
 
 static void run_at_home(chronik_post *post) {
-    cnk_op_part_home(&CNK_CONTAINER(post, cnk_delete_records_part, post)->op->head);
+    cnk_delete_records_part *part = CNK_CONTAINER(post, cnk_delete_records_part, post);
+    if (part->error != 0) cnk_request_forward_delete_records(part);
+    cnk_op_part_home(&part->op->head);
 }
 
 static void finish(cnk_op *head) {

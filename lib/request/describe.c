@@ -2,6 +2,7 @@
  *
  * Owner: each part's current shard, by message. */
 #include "base/mem.h"
+#include "request/forward_partitions.h"
 #include "request/op_partitions.h"
 #include "shard/op_peers.h"
 #include "shard/publish.h"
@@ -23,13 +24,18 @@ int cnk_broker_describe(cnk_shard *shard, cnk_describe *op) {
         part->producer_count = 0;
         part->error = cnk_shard_route_find(shard, op->context, op->producers ? CNK_RIGHT_READ : CNK_RIGHT_DESCRIBE,
                                            &part->route, &topic);
-        if (part->error != 0) continue;
+        if (part->error != 0) {
+            cnk_request_forward_describe(part);
+            continue;
+        }
         op->head.open++;
         part->post.run = run_at_owner;
         cnk_shard_post(shard, part->route.owner, &part->post);
     }
     return cnk_op_begun(&op->head);
 }
+
+void cnk_broker_describe_cancel(cnk_describe *op) { cnk_request_forward_parts_cancel(&op->head); }
 
 void cnk_broker_describe_end(cnk_describe *op) {
     for (size_t i = 0; i < op->part_count; i++) cnk_free((void *)(uintptr_t)op->parts[i].producers);
@@ -60,6 +66,8 @@ static void run_at_owner(chronik_post *post) {
     cnk_describe_part *part = CNK_CONTAINER(post, cnk_describe_part, post);
     cnk_partition *p;
     part->error = cnk_shard_route_partition(part->route.owner, part->route.stream, &p);
+    if (part->error == 0 && cnk_request_forwards(p->shard, part->op->context))
+        part->error = cnk_shard_route_leads(p, -1, &part->route.leader);
     if (part->error == 0) {
         const cnk_log *log = cnk_replica_log(p->replica);
         part->bytes = cnk_log_bytes(log);
@@ -72,7 +80,9 @@ static void run_at_owner(chronik_post *post) {
 }
 
 static void run_at_home(chronik_post *post) {
-    cnk_op_part_home(&CNK_CONTAINER(post, cnk_describe_part, post)->op->head);
+    cnk_describe_part *part = CNK_CONTAINER(post, cnk_describe_part, post);
+    if (part->error != 0) cnk_request_forward_describe(part);
+    cnk_op_part_home(&part->op->head);
 }
 
 static void finish(cnk_op *head) {

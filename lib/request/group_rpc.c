@@ -1,5 +1,5 @@
-/* Looking at consumer groups wherever they are. Calls that change nothing go to the node that leads the group's partition, and are carried out
- * there as at home.
+/* Looking at consumer groups, between this node and one of an earlier release, which has no link `calls` (E4). Calls that
+ * change nothing go to the node that leads the group's partition, and are carried out there as at home.
  *
  * Question, little-endian: u8 kind · i32 partition (-1: the group's) · text group
  * Answer to LIST:         u32 groups, each: text id · u8 state
@@ -114,6 +114,7 @@ static int read_answer(cnk_reader *r, cnk_group_request *to) {
 typedef struct far_group {
     cnk_cluster_call call;
     cnk_group_call *op;
+    void (*over)(cnk_group_call *op);
 } far_group;
 
 static void answered(cnk_cluster_call *call, int code, cnk_reader answer) {
@@ -129,40 +130,26 @@ static void answered(cnk_cluster_call *call, int code, cnk_reader answer) {
         code = read_answer(&r, &op->call);
     }
     head->error = code == CHRONIK_ECLOSED ? CHRONIK_ENOTCOORDINATOR : code;
+    f->over(op);
     cnk_free(f);
-    op->done(op);
 }
 
-/* Who leads the group's partition; -1: this node, or nobody knows. */
-static int32_t other_leader(const cnk_shard *shard, const cnk_group_call *op) {
-    const cnk_meta_topic *topic =
-        cnk_meta_topic_by_name(shard->image, CNK_COORD_GROUPS_TOPIC, sizeof CNK_COORD_GROUPS_TOPIC - 1);
-    if (shard->broker->nodes == NULL || topic == NULL || op->partition >= topic->partition_count) return -1;
-    const int32_t partition =
-        op->partition >= 0 ? op->partition : cnk_coord_partition_of(op->call.head.key, topic->partition_count);
-    const int32_t leader = cnk_leader_of(topic->partitions[partition].leader).id;
-    return leader == shard->broker->options.node_id ? -1 : leader;
-}
-
-int cnk_broker_group_anywhere(cnk_shard *shard, cnk_group_call *op) {
-    const int32_t leader = other_leader(shard, op);
+bool cnk_request_group_ask(cnk_shard *shard, cnk_group_call *op, void (*over)(cnk_group_call *op)) {
+    const int kind = op->call.head.kind;
+    const bool known =
+        kind == CNK_GROUP_LIST || kind == CNK_GROUP_DESCRIBE || (kind == CNK_GROUP_OFFSET_FETCH && op->call.all_topics);
+    far_group *f = known && !shard->stopping ? cnk_malloc(sizeof *f) : NULL;
     cnk_writer w;
-    if (leader < 0) return cnk_broker_group(shard, op);
-    if (shard->stopping) return CHRONIK_ESHUTDOWN;
-    far_group *f = cnk_malloc(sizeof *f);
-    if (f == NULL) return CHRONIK_ENOMEM;
-    *f = (far_group){.call.done = answered, .op = op};
-    cnk_arena_init(&op->call.head.arena, 1024, 0);
+    if (f == NULL) return false;
+    *f = (far_group){.call.done = answered, .op = op, .over = over};
     cnk_writer_growing(&w, 0);
-    cnk_write_u8(&w, (uint8_t)op->call.head.kind);
+    cnk_write_u8(&w, (uint8_t)kind);
     cnk_write_le32(&w, (uint32_t)op->partition);
-    cnk_write_text(&w, op->call.head.key);
-    const int rc = cnk_cluster_ask(shard->broker->nodes->cluster, leader, CNK_ASK_GROUP, &w, &f->call);
+    cnk_write_text(&w, op->call.head.key.p ? op->call.head.key : cnk_text_of(""));
+    const int rc = cnk_cluster_ask(shard->broker->nodes->cluster, op->node, CNK_ASK_GROUP, &w, &f->call);
     cnk_writer_free(&w);
-    if (rc == 0) return CNK_PENDING;
-    cnk_free(f);
-    op->call.head.error = rc == CHRONIK_ECLOSED ? CHRONIK_ENOTCOORDINATOR : rc;
-    return CNK_DONE;
+    if (rc != 0) cnk_free(f);
+    return rc == 0;
 }
 
 /* ---- who is asked ----------------------------------------------------------------------------------------------------- */

@@ -1,8 +1,13 @@
-/* Describes this node's consumer groups to other nodes. For shard 0's thread. */
+/* Looks at consumer groups together with nodes of an earlier release. For shard 0's thread. */
 #ifndef CNK_REQUEST_GROUP_RPC_H
 #define CNK_REQUEST_GROUP_RPC_H
 
+#include "request/op_groups.h"
 #include "shard/peers.h"
+
+/* Asks op->node for LIST, DESCRIBE, or OFFSET_FETCH of all topics. Returns true, and `over` follows; the call cannot be
+ * cancelled. False: it is of another kind, or cannot be sent. */
+bool cnk_request_group_ask(cnk_shard *shard, cnk_group_call *op, void (*over)(cnk_group_call *op));
 
 /* Another node's request, which broker/remote.c passes on. */
 int cnk_request_group_serve(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);

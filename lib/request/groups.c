@@ -9,7 +9,8 @@
  *
  * Owner of an operation: the caller's shard. */
 #include "request/coordinators.h"
-#include "request/op_groups.h"
+#include "request/forward_groups.h"
+#include "request/groups.h"
 #include "request/txn_verify.h"
 
 static bool outdated(const cnk_shard *owner, const cnk_coordinator_trip *trip);
@@ -25,11 +26,14 @@ int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
     head->while_loading = head->kind == CNK_GROUP_HEARTBEAT ? 0 : CHRONIK_ECOORDINATORLOADING;
     head->current = shard->broker->nodes && head->kind == CNK_GROUP_OFFSET_FETCH;
     op->image_version = shard->image->version;
+    op->node = -1;
+    op->forward = NULL;
     op->trip.call = head;
     op->trip.outdated = outdated;
     op->trip.over = over;
     op->trip.first = op->claim.transactional_id.p ? claim : NULL;
     if (!cnk_request_coordinator_find(shard, CNK_COORD_GROUPS_TOPIC, op->partition, &op->trip)) return CNK_DONE;
+    if (cnk_request_forwards(shard, op->context)) return cnk_request_forward_group(shard, op);
     if (head->kind == CNK_GROUP_OFFSET_FETCH && !op->call.all_topics) ids_fill(shard, &op->call);
     cnk_request_coordinator_ask(&op->trip);
     return CNK_PENDING;
@@ -51,7 +55,12 @@ static void claim(cnk_partition *p, cnk_coordinator_trip *trip) {
     if (rc != 0) claimed(&op->claimant, rc);
 }
 
-void cnk_broker_group_cancel(cnk_group_call *op) { cnk_request_coordinator_cancel(&op->trip); }
+void cnk_broker_group_cancel(cnk_group_call *op) {
+    if (op->forward)
+        cnk_request_forward_cancel(op->forward);
+    else
+        cnk_request_coordinator_cancel(&op->trip);
+}
 
 void cnk_broker_group_end(cnk_group_call *op) { cnk_arena_free(&op->call.head.arena); }
 
@@ -92,13 +101,15 @@ static void offsets_sift(const cnk_shard *shard, cnk_group_request *call) {
     call->topic_count = topics;
 }
 
-/* Is it a commit for a topic that the caller's shard knows still, and this one knows to be gone? */
 static bool outdated(const cnk_shard *owner, const cnk_coordinator_trip *trip) {
-    const cnk_group_call *op = CNK_CONTAINER(trip, cnk_group_call, trip);
-    if (op->call.head.kind != CNK_GROUP_OFFSET_COMMIT || op->image_version >= owner->image->version) return false;
+    return cnk_request_group_outdated(owner, CNK_CONTAINER(trip, cnk_group_call, trip));
+}
+
+bool cnk_request_group_outdated(const cnk_shard *shard, const cnk_group_call *op) {
+    if (op->call.head.kind != CNK_GROUP_OFFSET_COMMIT || op->image_version >= shard->image->version) return false;
     for (size_t i = 0; i < op->call.topic_count; i++) {
         const cnk_uuid *id = &op->call.topics[i].id;
-        if (!cnk_uuid_is_zero(id) && !cnk_meta_topic_by_id(owner->image, id)) return true;
+        if (!cnk_uuid_is_zero(id) && !cnk_meta_topic_by_id(shard->image, id)) return true;
     }
     return false;
 }

@@ -14,6 +14,7 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "record/record.h"
+#include "request/forward_partitions.h"
 #include "request/list_offsets.h"
 #include "request/op_offsets.h"
 #include "shard/damage.h"
@@ -71,7 +72,12 @@ int cnk_broker_list_offsets(cnk_shard *shard, cnk_list_offsets *op) {
         part->offset_epoch = -1;
         cnk_list_init(&part->node);
         part->error = cnk_shard_route_find(shard, op->context, CNK_RIGHT_DESCRIBE, &part->route, &topic);
-        if (part->error != 0) continue;
+        if (part->error == 0 && op->current && !op->any_replica && cnk_request_forward_timed(shard, op->context))
+            part->error = CHRONIK_ENOTLEADER;
+        if (part->error != 0) {
+            cnk_request_forward_offsets(part);
+            continue;
+        }
         op->head.open++;
         part->post.run = run_at_owner;
         cnk_shard_post(shard, part->route.owner, &part->post);
@@ -79,7 +85,7 @@ int cnk_broker_list_offsets(cnk_shard *shard, cnk_list_offsets *op) {
     return cnk_op_begun(&op->head);
 }
 
-void cnk_broker_list_offsets_cancel(cnk_list_offsets *op) { (void)op; }
+void cnk_broker_list_offsets_cancel(cnk_list_offsets *op) { cnk_request_forward_parts_cancel(&op->head); }
 
 static void finish(cnk_op *head) {
     cnk_list_offsets *op = CNK_CONTAINER(head, cnk_list_offsets, head);
@@ -87,7 +93,9 @@ static void finish(cnk_op *head) {
 }
 
 static void run_at_home(chronik_post *post) {
-    cnk_op_part_home(&CNK_CONTAINER(post, cnk_list_offsets_part, post)->op->head);
+    cnk_list_offsets_part *part = CNK_CONTAINER(post, cnk_list_offsets_part, post);
+    if (part->error != 0) cnk_request_forward_offsets(part);
+    cnk_op_part_home(&part->op->head);
 }
 
 static void answer(cnk_shard *owner, cnk_list_offsets_part *part, int error) {

@@ -34,6 +34,7 @@ struct cnk_coordinator_trip {
     cnk_list node; /* in home->coordinators.calls */
     cnk_shard *home;
     uint64_t stream;
+    int32_t partition;
     bool back, canceling;
     bool canceled; /* the coordinator's shard has been told */
 };

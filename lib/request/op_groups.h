@@ -19,7 +19,10 @@ struct cnk_group_call {
     int32_t partition; /* of the topic, for what asks a partition rather than a group; -1: the group's */
     void (*done)(cnk_group_call *op);
     void *arg;
+    /* answered */
+    int32_t node; /* with `anywhere`: the node that was asked last; -1: none */
     /* the broker's */
+    struct cnk_forward *forward; /* NULL: the call is not at another node */
     cnk_coordinator_trip trip;
     cnk_claimant claimant;
     uint64_t image_version; /* of the image that its topics' ids are from */
@@ -28,8 +31,6 @@ struct cnk_group_call {
 /* ENOTCOORDINATOR where there is no such topic, or the partition is not led here. OFFSET_FETCH: topics that are asked for
  * without their ids are those that have the names now, and so are all of a group's; the ids are filled in. */
 int cnk_broker_group(cnk_shard *shard, cnk_group_call *op);
-/* LIST, DESCRIBE, and OFFSET_FETCH of all topics: also where another node leads the group's partition. It cannot be cancelled. */
-int cnk_broker_group_anywhere(cnk_shard *shard, cnk_group_call *op);
 void cnk_broker_group_cancel(cnk_group_call *op);
 /* Gives the answer's memory back. Once, after CNK_DONE or `done`. */
 void cnk_broker_group_end(cnk_group_call *op);

@@ -34,9 +34,10 @@ struct cnk_delete_records {
 };
 
 /* Each part: done when the log's start is durable. EOFFSETRANGE (negative, or above the high watermark), EPOLICY (the
- * topic's cleanup.policy has no delete), EINVALIDTOPIC (an internal one). There is no timeout and nothing to cancel: `done` comes with
- * the next sync, or when the storage has failed. */
+ * topic's cleanup.policy has no delete), EINVALIDTOPIC (an internal one). Only forwarded parts have a deadline, and can be
+ * cancelled. Others end with the next sync, or when the storage has failed. */
 int cnk_broker_delete_records(cnk_shard *shard, cnk_delete_records *op);
+void cnk_broker_delete_records_cancel(cnk_delete_records *op);
 
 /* ---- describing partitions -------------------------------------------------------------------------------------- */
 
@@ -65,9 +66,10 @@ struct cnk_describe {
     cnk_op head;
 };
 
-/* Each part is answered by the shard that owns it, at once: there is nothing to cancel. `_end` once, after CNK_DONE or
- * `done`. */
+/* Each part is answered by the shard that owns it, at once. With `anywhere` the leader answers; only such parts can be
+ * cancelled. `_end` once, after CNK_DONE or `done`. */
 int cnk_broker_describe(cnk_shard *shard, cnk_describe *op);
+void cnk_broker_describe_cancel(cnk_describe *op);
 void cnk_broker_describe_end(cnk_describe *op);
 
 /* The group of the metadata, as this node sees it; a little stale. */

@@ -16,7 +16,10 @@ struct cnk_txn_call {
     int32_t partition; /* of the topic, for what asks a partition rather than an id; -1: the id's */
     void (*done)(cnk_txn_call *op);
     void *arg;
+    /* answered */
+    int32_t node; /* with `anywhere`: the node that was asked last; -1: none */
     /* the broker's */
+    struct cnk_forward *forward; /* NULL: the call is not at another node */
     cnk_coordinator_trip trip;
     cnk_init_producer ids; /* a new producer id, where the coordinator needs one */
     cnk_shard *shard;

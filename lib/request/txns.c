@@ -2,6 +2,7 @@
  *
  * Owner of an operation: the caller's shard. */
 #include "request/coordinators.h"
+#include "request/forward_txns.h"
 #include "request/op_producer_ids.h"
 #include "request/op_txns.h"
 #include "shard/features.h"
@@ -21,12 +22,15 @@ int cnk_broker_txn(cnk_shard *shard, cnk_txn_call *op) {
     cnk_coord_call *head = &op->call.head;
     if (shard->stopping) return CHRONIK_ESHUTDOWN;
     op->shard = shard;
+    op->node = -1;
+    op->forward = NULL;
     op->call.spare_id = -1;
     head->while_loading = CHRONIK_ECOORDINATORLOADING;
     head->current = shard->broker->nodes && head->kind != CNK_TXN_LIST;
     cnk_list_init(&op->ids.node);
     ask(op);
     const bool found = cnk_request_coordinator_find(shard, CNK_COORD_TXN_TOPIC, op->partition, &op->trip);
+    if (found && cnk_request_forwards(shard, op->context)) return cnk_request_forward_txn(shard, op);
     if (found && head->kind == CNK_TXN_INIT && !cnk_shard_feature_ready(shard, CNK_FEATURE_TRANSACTIONS)) {
         head->error = CHRONIK_ECOORDINATORLOADING;
         return CNK_DONE;
@@ -37,7 +41,9 @@ int cnk_broker_txn(cnk_shard *shard, cnk_txn_call *op) {
 }
 
 void cnk_broker_txn_cancel(cnk_txn_call *op) {
-    if (cnk_list_linked(&op->ids.node))
+    if (op->forward)
+        cnk_request_forward_cancel(op->forward);
+    else if (cnk_list_linked(&op->ids.node))
         cnk_broker_init_producer_cancel(&op->ids);
     else
         cnk_request_coordinator_cancel(&op->trip);

@@ -34,6 +34,11 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_ANY_WINS,       /* a recovery takes the first surviving replica, not the newest */
     CNK_BROKER_BUG_NO_GAP,         /* a recovery gives out the lost offsets again */
     CNK_BROKER_BUG_LEAVES_OPEN,    /* a recovery leaves transactions open that no coordinator knows */
+    CNK_BROKER_BUG_ANY_EPOCH,      /* a leader serves a forwarded call of an earlier epoch */
+    CNK_BROKER_BUG_ANY_IMAGE,      /* a leader serves a forwarded call although its metadata is older */
+    CNK_BROKER_BUG_TRUSTS_CALLER,  /* a leader leaves the rights to the node that forwards */
+    CNK_BROKER_BUG_STOP_IS_FINAL,  /* a forwarded call ends with its leader's ESHUTDOWN */
+    CNK_BROKER_BUG_UNKNOWN_EARLY,  /* old metadata decides that a forwarded call's topic is unknown */
     CNK_BROKER_BUG_COUNT
 };
 extern enum cnk_broker_bug cnk_broker_bug;

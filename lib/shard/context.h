@@ -60,7 +60,18 @@ typedef struct cnk_op {
     size_t open; /* parts under way, and the starting call */
     cnk_list node;
     void (*finish)(struct cnk_op *op); /* at the flush: never inside the starting call */
+    cnk_list forwarded;                /* parts at other nodes; request/forward_partitions.c */
+    bool canceled;
 } cnk_op;
+
+/* Whether an operation goes on to the node that leads (E1), and on whose behalf (E8). See request/op_forward.h. */
+typedef enum cnk_anywhere {
+    CNK_ANYWHERE_NO,     /* Kafka's clients find the leader themselves */
+    CNK_ANYWHERE_USER,   /* the principal, at the asker's host or else the peer's; the leader checks its rights too */
+    CNK_ANYWHERE_HOST,   /* the host program, or the admin key: everything is allowed */
+    CNK_ANYWHERE_BROKER, /* the broker itself: likewise */
+    CNK_ANYWHERE_KINDS
+} cnk_anywhere;
 
 /* Who asks (K12). Borrowed until the operation is done. */
 typedef struct cnk_context {
@@ -73,6 +84,7 @@ typedef struct cnk_context {
     uint64_t begun_ns;                   /* of the loop's clock, when the request had come; 0: nobody has looked */
     uint64_t tenant;                     /* rights.h; 0: none */
     struct cnk_asker *asker;             /* rights.h; NULL: everything is allowed */
+    cnk_anywhere anywhere;
 } cnk_context;
 
 #endif

@@ -36,6 +36,7 @@ typedef struct cnk_shard_stats {
     uint64_t damaged_places;    /* found by readers since the start, each counted once */
     cnk_shard_budget pinned, cold; /* bytes: hot ones that answers hold, those read from files */
     cnk_shard_budget waiting;      /* parts: that wait for room or a conversion */
+    uint64_t forward_calls, forward_retries, forward_failures, forward_served;
     cnk_coord_stats groups;
     cnk_latency_counts produce_latency, fetch_latency; /* from an operation's start until it is done */
 } cnk_shard_stats;

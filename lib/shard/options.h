@@ -81,10 +81,11 @@ typedef struct cnk_broker_options {
     int64_t store_orphan_ms;      /* the age at which orphans go. They are sought once in seven times that */
     uint32_t store_page_segments; /* segments in a page, at most CNK_PAGE_SEGMENTS_MAX */
     /* The data directory is copied there, too. The texts are borrowed for the broker's life. */
-    int64_t backup_ms;    /* how often; 0: never */
-    const char *wal_dir;  /* the log's */
-    const char *identity; /* a file; NULL: there is none */
-    uint32_t recoveries;  /* of the directory, from such a copy */
+    int64_t backup_ms;                       /* how often; 0: never */
+    const char *wal_dir;                     /* the log's */
+    const char *identity;                    /* a file; NULL: there is none */
+    uint32_t recoveries;                     /* of the directory, from such a copy */
+    const struct cnk_authorizer *authorizer; /* for calls that other nodes forward; borrowed; NULL: all is allowed */
     /* Hooks, all optional, called with `hook_arg`. sealed: on shard 0's thread, a WAL file wants to be converted (on
      * every shard's port). dropped: on the owner's thread, a stream is gone and its packs are garbage. */
     void (*sealed)(void *hook_arg, uint32_t file_seq);

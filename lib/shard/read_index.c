@@ -63,6 +63,14 @@ bool cnk_shard_metadata_current(cnk_broker *broker, uint64_t *since) {
            cnk_nodes_shard(n)->image->version >= cnk_meta_image_now(cnk_publisher_meta(broker->publisher))->version;
 }
 
+/* Equal images may differ in their versions: one from a checkpoint also counts the entries that changed nothing. */
+bool cnk_shard_metadata_has(const cnk_shard *shard, uint64_t version) {
+    cnk_publisher *publisher = shard->broker->publisher;
+    return shard->image->version >= version ||
+           (cnk_replica_commit_index(cnk_publisher_replica(publisher)) >= version &&
+            shard->image->version >= cnk_meta_image_now(cnk_publisher_meta(publisher))->version);
+}
+
 void cnk_shard_read_index_tell_wait(cnk_nodes *n) {
     const uint64_t now = cnk_shard_now_ns(cnk_nodes_shard(n));
     char down[CNK_CLUSTER_NODES_MAX * sizeof ", 2147483647"] = "";

@@ -67,6 +67,7 @@ void cnk_shard_flush(cnk_shard *shard) {
 void cnk_op_begin(cnk_op *op, cnk_shard *home, void (*finish)(cnk_op *op)) {
     *op = (cnk_op){.home = home, .open = 1, .finish = finish};
     cnk_list_init(&op->node);
+    cnk_list_init(&op->forwarded);
 }
 
 int cnk_op_begun(cnk_op *op) { return --op->open == 0 ? CNK_DONE : CNK_PENDING; }
@@ -127,6 +128,10 @@ void cnk_shard_stats_get(cnk_shard *shard, cnk_shard_stats *ret) {
                              .expired_bytes = cnk_counter_get(&shard->stats.expired_bytes),
                              .dirty_permille = cnk_counter_get(&shard->stats.dirty_permille),
                              .damaged_places = cnk_counter_get(&shard->stats.damaged_places),
+                             .forward_calls = cnk_counter_get(&shard->stats.forward_calls),
+                             .forward_retries = cnk_counter_get(&shard->stats.forward_retries),
+                             .forward_failures = cnk_counter_get(&shard->stats.forward_failures),
+                             .forward_served = cnk_counter_get(&shard->stats.forward_served),
                              .stored_records = cnk_counter_get(&shard->stats.stored_records)};
     const cnk_broker_options *o = &shard->broker->options;
     ret->pinned =

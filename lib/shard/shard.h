@@ -235,6 +235,12 @@ struct cnk_shard {
         cnk_list begun; /* of partitions of this shard */
         cnk_list calls; /* open ones of this shard */
     } coordinators;
+    struct {
+        cnk_list calls;  /* that this shard has started */
+        cnk_list pauses; /* they wait for a leader */
+        chronik_post wake;
+        bool waking;
+    } forward;
 
     struct {
         cnk_counter produce_parts, produce_bytes, produce_records, fetch_parts, fetch_bytes, fetch_cold_bytes;
@@ -242,6 +248,7 @@ struct cnk_shard {
         cnk_counter stored_records, fetch_ahead_bytes;
         cnk_counter pinned_refused, cold_refused, parts_refused, producers_evicted;
         cnk_counter damaged_places, expired_bytes, dirty_permille;
+        cnk_counter forward_calls, forward_retries, forward_failures, forward_served;
         cnk_latency produce_latency, fetch_latency;
     } stats;
 };

@@ -88,6 +88,14 @@ static const plain_metric plain[] = {
     /* partitions, producers */
     GAUGE("chronik_partitions", broker.partitions, "Partitions."),
     GAUGE("chronik_producers", broker.producers, "Idempotent producers remembered."),
+    COUNTER("chronik_forward_calls_total", broker.forward_calls,
+            "Calls that this node has forwarded to a leader or coordinator on another node."),
+    COUNTER("chronik_forward_retries_total", broker.forward_retries,
+            "Tries of forwarded calls that failed for a cause that may pass."),
+    COUNTER("chronik_forward_failures_total", broker.forward_failures,
+            "Forwarded calls that no leader or coordinator answered in the end."),
+    COUNTER("chronik_forward_served_total", broker.forward_served,
+            "Forwarded calls that this node has received from other nodes."),
     COUNTER("chronik_expired_bytes_total", broker.expired_bytes,
             "Bytes of records that retention has deleted, by age or by size."),
     COUNTER("chronik_compactions_total", tier.compactions, "Rounds of compaction, each of one partition."),
@@ -192,6 +200,10 @@ static void add_shard(cnk_shard_stats *to, const cnk_shard_stats *from) {
     to->partitions += from->partitions;
     to->producers += from->producers;
     to->producers_evicted += from->producers_evicted;
+    to->forward_calls += from->forward_calls;
+    to->forward_retries += from->forward_retries;
+    to->forward_failures += from->forward_failures;
+    to->forward_served += from->forward_served;
     to->expired_bytes += from->expired_bytes;
     if (from->dirty_permille > to->dirty_permille) to->dirty_permille = from->dirty_permille;
     to->damaged_places += from->damaged_places;

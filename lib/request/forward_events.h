@@ -1,0 +1,10 @@
+/* The events that forwarding has to know of. For the shard's thread. */
+#ifndef CNK_REQUEST_FORWARD_EVENTS_H
+#define CNK_REQUEST_FORWARD_EVENTS_H
+
+#include "shard/context.h"
+
+void cnk_request_forward_wake(cnk_shard *shard); /* some partition has a new leader */
+void cnk_request_forward_stop(cnk_shard *shard); /* ends the shard's own calls with ESHUTDOWN, and all pauses */
+
+#endif

@@ -1,0 +1,12 @@
+/* The operations that other nodes may forward to this one. */
+#ifndef CNK_REQUEST_FORWARD_ROWS_H
+#define CNK_REQUEST_FORWARD_ROWS_H
+
+#include "cluster/cluster.h"
+#include "request/forward.h"
+
+const cnk_forward_row *cnk_request_forward_row(unsigned kind); /* NULL: unknown. Any thread */
+/* Has the shard serve the calls that arrive at the cluster, which runs on its loop. Before the first connection. */
+void cnk_request_forward_offer(cnk_shard *shard, cnk_cluster *cluster);
+
+#endif
