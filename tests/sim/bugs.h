@@ -9,7 +9,7 @@
 #include "tier/tier.h"
 #include "wal/internal.h"
 
-enum { SIM_BUGS_MAX = 40 };
+enum { SIM_BUGS_MAX = 80 };
 
 typedef struct sim_bug {
     const char *name; /* NULL: the table's end */

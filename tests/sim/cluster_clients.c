@@ -229,6 +229,7 @@ void cluster_clients(sim *t) {
             l->at = (int)any_node(t);
     }
     if (t->txns && !t->unclean) cluster_txns_step(t);
+    if (t->groups && !t->unclean && !t->filling) cluster_groups_step(t);
     if (t->keys && !t->unclean) cluster_keys_step(t);
     if (t->cutting.so && !t->calm && chance(t, 1, 200)) cluster_cut(t);
     tail(t, &t->tail, &t->lanes[below(t, LANES)], (int)any_node(t));

@@ -114,6 +114,7 @@ static void on_called(cnk_txn_call *op) {
 }
 
 static void run_call(void *arg) {
+    static const cnk_context anywhere = {.anywhere = CNK_ANYWHERE_HOST};
     writer *w = arg;
     for (int i = 0; i < PARTITIONS; i++) w->added[i] = (cnk_txn_partition){.topic = text(TXN_TOPIC), .partition = i};
     w->added[PARTITIONS] =
@@ -132,6 +133,7 @@ static void run_call(void *arg) {
                                       .partition_count = w->txn % 8 == 7 ? PARTITIONS + 1 : PARTITIONS},
                              .done = on_called,
                              .arg = w};
+    if (the_sim->groups) w->call.context = &anywhere;
     if (w->next == END && w->commits) the_sim->txns->txns[w->txn].outcome = UNKNOWN;
     const int rc = cnk_broker_txn(shard_of(&the_sim->nodes[w->at]), &w->call);
     if (rc < 0) w->call.call.head.error = rc;

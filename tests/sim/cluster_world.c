@@ -385,6 +385,7 @@ void cluster_boot(sim *t, node *n) {
     o.scrub_ms = t->scrub_ms;
     o.tick_ms = TICK_MS;
     o.sleep_ticks = t->sleep_ticks;
+    if (t->groups) o.offsets_partitions = PARTITIONS;
     o.transactions_partitions = PARTITIONS;
     o.loops = &n->loop;
     o.shard_count = 1;

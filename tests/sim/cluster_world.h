@@ -33,7 +33,10 @@ enum {
     HEALING_STEPS = 60000, /* longer than files of the log wait that could not be emptied: lib/tier/convert.c */
     ANSWER_MS = 300,
     CHUNK_MAX = 30000,
-    PIPE_MAX = 200000
+    PIPE_MAX = 200000,
+    FORWARDING_SEEDS_FROM = 2000000,
+    COORDINATOR_SEEDS_FROM = 2500000, /* calls to coordinators are forwarded, too */
+    FORWARDING_SEEDS_END = 3000000
 };
 
 #define CUT_TOPIC "one"
@@ -162,9 +165,11 @@ typedef struct sim {
     lane lanes[LANES];
     maker makers[TOPICS];
     churn churn;
-    struct cluster_txns *txns; /* NULL: there are no transactions */
-    struct cluster_keys *keys; /* NULL: no keys are deleted */
-    int count;                 /* of nodes */
+    struct cluster_txns *txns;     /* NULL: there are no transactions */
+    struct cluster_groups *groups; /* NULL: no calls to coordinators are forwarded */
+    bool forwards;                 /* some clients ask any node, which forwards their calls */
+    struct cluster_keys *keys;     /* NULL: no keys are deleted */
+    int count;                     /* of nodes */
     struct {
         bool busy, lost;
         int at;
@@ -266,6 +271,15 @@ void cluster_false_tear(sim *t); /* the first node's last block is damaged, and 
 void cluster_flip_back(node *n); /* in the log */
 void cluster_doubt_metadata(sim *t, node *n); /* the node is told that it is damaged */
 bool cluster_metadata_is_alike(const sim *t);
+
+/* cluster_forward.c */
+void cluster_forward_scenes(sim *t);
+
+/* cluster_groups.c */
+void cluster_groups_new(sim *t);
+void cluster_groups_step(sim *t);
+void cluster_groups_until_served(sim *t);
+cnk_group_request cluster_group_request(int kind, const char *group, cnk_coord_topic *topic); /* topic: or NULL */
 
 /* cluster_full.c */
 void cluster_fill(sim *t);

@@ -21,7 +21,8 @@
  *  - each acknowledged batch is at its offset, once, and in order, whichever node is asked: one after the other is taken away, and the next leader read.
  * In half of the seeds there are transactions, too: cluster_txn.c. In some, keys are deleted (cluster_keys.c), disks fill
  * (cluster_full.c), they rot (cluster_damage.c), or a partition has just two replicas (cluster_pair.c). Some end with the loss
- * of a majority (cluster_unclean.c).
+ * of a majority (cluster_unclean.c). From seed 2,500,000 to 2,999,999, any node forwards calls to coordinators (cluster_groups.c);
+ * those that end in 99 play the scenes of cluster_forward.c.
  * With --bug a known mistake is put back; the run then succeeds when it is found, and says after how many seeds.
  *
  * Exit code 0: all seeds clean (or the bug found). The last line is `N passed, M failed`. */
@@ -694,11 +695,19 @@ static void heal(sim *t) {
         cluster_step(t);
         if (t->step > until) violation(t, "the metadata is not repaired, or nodes have different ones");
     }
+    if (t->groups) cluster_groups_until_served(t);
     if (t->txns) end_transactions(t);
     if (t->keys) cluster_keys_end(t);
     if (!rots) until_compacted(t);
     if (!t->failed && !rots) doze(t);
     if (!t->failed && !rots && !t->grows.so && t->run->seed % 11 < 4) cluster_unclean(t);
+}
+
+/* `make hunt` takes its seeds from the clock, in microseconds. Half of those forward. */
+static void choose_forwarding(sim *t, uint64_t seed) {
+    const bool hunted = seed >= UINT64_C(1000000000000000);
+    t->forwards = hunted ? seed % 17 < 8 : seed >= FORWARDING_SEEDS_FROM && seed < FORWARDING_SEEDS_END;
+    if (t->forwards && (hunted ? seed % 17 < 4 : seed >= COORDINATOR_SEEDS_FROM)) cluster_groups_new(t);
 }
 
 static bool run_seed(sim_run *run) {
@@ -723,6 +732,7 @@ static bool run_seed(sim_run *run) {
                 k->back.end = &k->back.first;
             }
     }
+    choose_forwarding(t, run->seed);
     t->secrets = run->seed / 2 % 3;
     t->nodes[0].rots = run->seed % 5 == 0;
     if (run->seed / 2 % 2) cluster_txns_new(t);
@@ -748,9 +758,12 @@ static bool run_seed(sim_run *run) {
         t->lanes[i].partition = i % PARTITIONS;
         cnk_writer_growing(&t->lanes[i].bytes, 0);
     }
-    const uint64_t steps = below(t, CHAOS_STEPS);
-    while (t->step < steps && !t->failed) cluster_step(t);
-    heal(t);
+    if (t->groups && run->seed % 100 == 99) { /* four nodes, with transactions */
+        cluster_forward_scenes(t);
+    } else {
+        cluster_steps(t, below(t, CHAOS_STEPS));
+        heal(t);
+    }
     const bool ok = !t->failed;
     t->failed = true; /* nothing more is said */
     for (int i = 0; i < t->count; i++) {
@@ -760,6 +773,7 @@ static bool run_seed(sim_run *run) {
     for (int i = 0; i < LANES; i++) cnk_writer_free(&t->lanes[i].bytes);
     cluster_txns_free(t);
     cluster_keys_free(t);
+    free(t->groups);
     sim_store_free(t->store);
     free(t);
     return ok;
@@ -802,6 +816,11 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"spares-nothing", .broker = CNK_BROKER_BUG_SPARES_NOTHING},
                                {"sends-term-0", .broker = CNK_BROKER_BUG_SENDS_TERM_0},
                                {"two-voters", .broker = CNK_BROKER_BUG_TWO_VOTERS},
+                               {"any-epoch", .broker = CNK_BROKER_BUG_ANY_EPOCH},
+                               {"any-image", .broker = CNK_BROKER_BUG_ANY_IMAGE},
+                               {"trusts-caller", .broker = CNK_BROKER_BUG_TRUSTS_CALLER},
+                               {"stop-is-final", .broker = CNK_BROKER_BUG_STOP_IS_FINAL},
+                               {"unknown-early", .broker = CNK_BROKER_BUG_UNKNOWN_EARLY},
                                {"ends-unasked", .broker = CNK_BROKER_BUG_ENDS_UNASKED},
                                {"lost-return", .broker = CNK_BROKER_BUG_LOST_RETURN},
                                {"any-wins", .broker = CNK_BROKER_BUG_ANY_WINS},

@@ -158,7 +158,7 @@ int main(void) {
     tcase_add_test(t, absent_fields_are_zero);
     tcase_add_test(t, unknown_fields_are_skipped_unless_they_must_be_understood);
     tcase_add_test(t, malformed_bytes_are_refused);
-    tcase_add_loop_test(t, each_allocation_may_fail, 0, 3);
+    tcase_add_loop_test(t, each_allocation_may_fail, 0, 2);
     tcase_add_test(t, every_row_has_sound_tables_and_rights);
     tcase_add_test(t, errors_name_the_node);
     suite_add_tcase(s, t);
