@@ -19,6 +19,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "client/client.h"
+#include "runtime/caller.h"
 #include "runtime/queue.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
@@ -71,11 +72,22 @@ int cnk_call_new(chronik_node *node, int type, const char *topic, int32_t partit
     call->context.principal = (cnk_text){"User:ANONYMOUS", 14};
     call->context.listener = (cnk_text){"INTERNAL", 8};
     call->context.client_id = (cnk_text){"", 0};
+    call->context.anywhere = CNK_ANYWHERE_HOST;
     cnk_arena_init(&call->arena, ARENA_CHUNK, 0);
     const uint64_t hash = cnk_hash_bytes(call->topic, len) + (uint64_t)(uint32_t)partition;
     const bool started = atomic_load(&rt->state) != CNK_RUNTIME_NEW; /* the start may lower shard_count */
     call->shard = &rt->shards[started ? hash % rt->shard_count : 0];
     *ret_call = call;
+    return 0;
+}
+
+int cnk_call_for_user(client_call *call, const cnk_context *user) {
+    if (!user || user->anywhere != CNK_ANYWHERE_USER) return 0;
+    cnk_runtime_caller *copy = cnk_arena_alloc(&call->arena, sizeof *copy);
+    if (!copy) return CHRONIK_ENOMEM;
+    cnk_runtime_caller_init(copy, call->rt, user->asker ? user->principal.p : NULL, user->peer);
+    call->context = copy->context;
+    call->shard = &call->rt->shards[0]; /* the asker reads that shard's metadata */
     return 0;
 }
 

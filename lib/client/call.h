@@ -122,6 +122,9 @@ static inline bool cnk_client_event_has_data(const chronik_event *event) { retur
 /* A call that has been counted, or an error: see node.h. topic NULL: of none. partition: calls for the same one are begun in their order. */
 int cnk_call_new(chronik_node *node, int type, const char *topic, int32_t partition, chronik_queue *queue, void *opaque,
                  client_call **ret_call);
+/* Gives an unsent call a user's rights and limits. `user` is the context of a cnk_runtime_caller, and is copied; NULL:
+ * the host asks. On the thread of that caller. Returns 0 or ENOMEM. */
+int cnk_call_for_user(client_call *call, const cnk_context *user);
 void cnk_call_free(client_call *call); /* not sent */
 /* Sends it on its way to its shard; on failure it is freed. */
 int cnk_call_send(client_call *call, void (*run)(chronik_post *post));

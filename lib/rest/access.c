@@ -173,8 +173,12 @@ int cnk_rest_admit(const cnk_http_request *r, rest_area area, const char **ret_w
 
 /* ---- the rights of users ------------------------------------------------------------------------------------------ */
 
+const chronik_address *cnk_rest_user_address(const cnk_http_request *r) {
+    return r->principal || !cnk_rest_shows_key(r) ? r->peer : NULL;
+}
+
 void cnk_rest_caller_init(cnk_runtime_caller *caller, const cnk_http_request *r) {
-    cnk_runtime_caller_init(caller, cnk_rest_of(r)->rt, r->principal, r->peer);
+    cnk_runtime_caller_init(caller, cnk_rest_of(r)->rt, r->principal, cnk_rest_user_address(r));
 }
 
 bool cnk_rest_may(const cnk_http_request *r, cnk_right right, cnk_resource resource, const char *name) {

@@ -15,6 +15,8 @@ typedef enum rest_area {
     REST_AREA_ADMIN_CHANGE
 } rest_area;
 
+/* The client's address. NULL: the request speaks for the admin key, and not for a user. */
+const chronik_address *cnk_rest_user_address(const cnk_http_request *request);
 void cnk_rest_caller_init(cnk_runtime_caller *caller, const cnk_http_request *request); /* of an admitted request */
 /* Reads the key that administrators show, or makes one. It is in the data directory, which who may read it owns. */
 int cnk_rest_admin_key(cnk_rest *rest, chronik_error *err);

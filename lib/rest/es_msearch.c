@@ -16,6 +16,7 @@
 #include "http/server.h"
 #include "query/hits.h"
 #include "query/query.h"
+#include "rest/access.h"
 #include "rest/rest.h"
 
 enum { SEARCHES_MAX = 1000, ANSWER_BYTES_MAX = 4 * SEARCH_ANSWER_BYTES, HEAD_MEMORY_MAX = 1 << 20 };
@@ -118,8 +119,12 @@ search_many *cnk_rest_msearch_new(const cnk_http_request *r, const char *index) 
     search_many *m = cnk_calloc(1, sizeof *m);
     if (!m) return NULL;
     m->content = r->content;
-    m->request = (cnk_http_request){
-        .service = r->service, .waiter = r->waiter, .query = "", .peer = r->peer, .principal = r->principal};
+    m->request = (cnk_http_request){.service = r->service,
+                                    .waiter = r->waiter,
+                                    .query = "",
+                                    .head = "",
+                                    .peer = cnk_rest_user_address(r),
+                                    .principal = r->principal};
     m->begun_ns = now_ns(m);
     snprintf(m->index, sizeof m->index, "%s", index);
     cnk_writer_growing(&m->answer, 0);

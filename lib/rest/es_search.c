@@ -200,7 +200,7 @@ static int read_request(query_search *s, const cnk_http_request *r, char *index,
 static int begin(const cnk_http_request *r, search_answer kind, char *index, char *id, search_many *many,
                  chronik_error *err) {
     cnk_query_service *all = cnk_rest_of(r)->searches;
-    query_search *s = cnk_query_search_new(all, r->principal, r->peer, kind);
+    query_search *s = cnk_query_search_new(all, r->principal, cnk_rest_user_address(r), kind);
     if (!s) return 503;
     s->waiter = r->waiter;
     const int status = read_request(s, r, index, id, err);

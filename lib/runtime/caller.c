@@ -9,8 +9,11 @@ void cnk_runtime_caller_init(cnk_runtime_caller *c, cnk_runtime *rt, const char 
     snprintf(c->principal, sizeof c->principal, "%s", principal ? principal : "User:ANONYMOUS");
     c->context = (cnk_context){
         .principal = {c->principal, strlen(c->principal)}, .listener = {"HTTP", 4}, .client_id = {"HTTP", 4}};
-    if (!principal) return; /* admitted by the key, or where no ACLs count */
+    c->context.anywhere = peer ? CNK_ANYWHERE_USER : CNK_ANYWHERE_HOST;
+    if (!peer) return;
     c->peer = *peer;
+    c->context.peer = &c->peer;
+    if (!principal) return; /* this node has no ACLs, but a leader may have */
     cnk_shard_asker_init(&c->asker, &rt->authorizer, rt->shards[0].broker, c->context.principal,
                          (cnk_text){c->peer.host, strlen(c->peer.host)});
     c->context.asker = &c->asker;

@@ -18,7 +18,8 @@ typedef struct cnk_runtime_caller {
     char principal[CNK_RUNTIME_PRINCIPAL_BYTES];
 } cnk_runtime_caller;
 
-/* Copies both. principal NULL: no ACLs count, and `peer` is not read. */
+/* Copies both. Both NULL: the admin key or another node asks, and may do everything. Only `principal` NULL:
+ * User:ANONYMOUS asks, on a node without an authorizer. The context has `anywhere` (E8). */
 void cnk_runtime_caller_init(cnk_runtime_caller *caller, cnk_runtime *rt, const char *principal,
                              const chronik_address *peer);
 /* Whether ACLs allow it. A refusal goes to the audit log, and into `ret_why`. */
