@@ -138,6 +138,8 @@ BY_PATH = [
     script('diff/ci_kafka_answers', 205, f'{lib("kafka shard request admin controller housekeeping broker coord meta log")} tests/diff'),
     script('node/ci_admin', 55, f'{HTTP} lib/rest/admin* lib/rest/routes.c lib/base/json.c'),
     script('node/ci_bindings', 40, f'{BUILD_FILES} include pkgconfig examples/go examples/rust lib/client lib/node/call_stats.c'),
+    script('node/ci_kafka_env', 5, 'lib/conf lib/datadir server/chronikd'),
+    script('cluster/ci_compose', 45, 'lib/conf lib/datadir lib/transport lib/kafka/brokers.c tools/package/Dockerfile'),
     script('node/ci_ctl_locate', 10, 'server lib/kafka/handle_describe_cluster.c lib/node/http_routes.c lib/transport/listen* lib/conf/advertised.c'),
     script('node/ci_ctl_input', 15, 'server lib/base/json* lib/base/base64.c'),
     script('node/ci_extremes', 7, 'lib/kafka/* lib/coord/* lib/log/* lib/housekeeping/compaction.c'),

@@ -76,6 +76,12 @@ CHRONIK_API int chronik_config_load_file(chronik_config *config, const char *pat
  * files with variables keep, are dropped, as from flags. */
 CHRONIK_API int chronik_config_load_env(chronik_config *config, char *const *environment, chronik_error *err);
 
+/* For a program that stands in for a container image of Kafka, as chronikd does; no other function reads these variables. With the
+ * option kafka.environment, takes KAFKA_* and KAFKA_CFG_* as chronik-compose(7) describes; without it, names them in a note.
+ * `environment` as above. Call it after all other sources: it yields to them, and looks into data.dir.
+ * EINVAL, EUNSUPPORTED: err names the variable and the remedy. ENOMEM. */
+CHRONIK_API int chronik_config_load_kafka_env(chronik_config *config, char *const *environment, chronik_error *err);
+
 /* Options from a command line. Words that are no options stay in argv, argv[0] first; *ret_argc is their number. */
 CHRONIK_API int chronik_config_load_args(chronik_config *config, int argc, char **argv, chronik_error *err,
                                          int *ret_argc);

@@ -174,6 +174,17 @@ int cnk_conf_note(cnk_conf *c, bool quiet, const char *format, ...) {
     return 0;
 }
 
+void cnk_conf_note_retract(cnk_conf *c, const char *variable) {
+    const size_t len = strlen(variable);
+    size_t kept = 0;
+    for (size_t i = 0; i < c->note_count; i++)
+        if (strncmp(c->notes[i].text, variable, len) == 0 && c->notes[i].text[len] == ' ')
+            cnk_free(c->notes[i].text);
+        else
+            c->notes[kept++] = c->notes[i];
+    c->note_count = kept;
+}
+
 const char *cnk_conf_note_at(const cnk_conf *c, size_t index, bool *ret_quiet) {
     if (index >= c->note_count) return NULL;
     *ret_quiet = c->notes[index].quiet;

@@ -27,18 +27,18 @@ static bool names_port_of_service(const char *name) {
 }
 
 /* Kubernetes gives every pod variables for each service; those for chronik, or chronik-kafka, look like ours. */
-static bool is_of_service(const char *name, const char *value) {
+bool cnk_conf_is_of_service(const char *name, const char *value) {
     return strncmp(name, "CHRONIK_SERVICE_", 16) == 0 || strncmp(name, "CHRONIK_PORT_", 13) == 0 ||
            ends_with(name, "_SERVICE_HOST") || ends_with(name, "_SERVICE_PORT") || strstr(name, "_SERVICE_PORT_") ||
            names_port_of_service(name) || (ends_with(name, "_PORT") && is_url_of_service(value));
 }
 
-/* Variables of images that people come from. What they say is not taken, since it may be meant for another program; but where
- * it is not what holds anyway, it is told. */
+/* Variables of images that people come from. They may be meant for another program, so only kafka.environment has them read.
+ * Otherwise a note names each that differs from the value in force. */
 static const struct foreign {
     const char *name, *option;
-} foreign[] = {{"KAFKA_LISTENERS", "bind.addr"},
-               {"KAFKA_ADVERTISED_LISTENERS", "advertised.addr"},
+} foreign[] = {{"KAFKA_LISTENERS", "listeners"},
+               {"KAFKA_ADVERTISED_LISTENERS", "advertised.listeners"},
                {"KAFKA_PORT", "kafka.port"},
                {"KAFKA_LOG_DIRS", "data.dir"},
                {"ADMIN_PORT", "http.port"},
@@ -91,7 +91,7 @@ static int set_ours(cnk_conf *conf, const char *name, const char *value, chronik
     if (strncmp(name, "CHRONIK_TEST_", 13) == 0) return 0; /* our tests start programs in their own environment */
     if (strcmp(name, "CHRONIK_BOOTSTRAP_SERVERS") == 0 || strcmp(name, "CHRONIK_COMMAND_CONFIG") == 0)
         return 0; /* chronik-ctl's */
-    if (is_of_service(name, value)) return cnk_conf_note(conf, true, "%s is Kubernetes' and not read", name);
+    if (cnk_conf_is_of_service(name, value)) return cnk_conf_note(conf, true, "%s is Kubernetes' and not read", name);
     const cnk_conf_option *o = option_of_foreign(name);
     if (o) return note_foreign(conf, o, name, value);
     return cnk_conf_set(conf, name, value, CNK_CONF_FROM_ENV, name, err);
@@ -127,7 +127,8 @@ static bool is_foreign_token(char *const *environment, const char *name) {
 static int set_ambient(cnk_conf *conf, char *const *environment, const char *name, const char *value,
                        chronik_error *err) {
     const cnk_conf_option *o = option_of_foreign(name);
-    if (o && is_of_service(name, value)) return cnk_conf_note(conf, true, "%s is Kubernetes' and not read", name);
+    if (o && cnk_conf_is_of_service(name, value))
+        return cnk_conf_note(conf, true, "%s is Kubernetes' and not read", name);
     if (o) return note_foreign(conf, o, name, value);
     for (const char *p = name; *p; p++)
         if (islower((unsigned char)*p)) return 0;
@@ -160,4 +161,20 @@ int cnk_conf_load_env(cnk_conf *conf, char *const *environment, chronik_error *e
         if (rc) return rc;
     }
     return 0;
+}
+
+int cnk_conf_load_foreign(cnk_conf *conf, char *const *environment, chronik_error *err) {
+    int rc = 0;
+    for (size_t i = 0; environment && !rc && i < sizeof foreign / sizeof *foreign; i++) {
+        const char *name = foreign[i].name, *value = value_in(environment, name, strlen(name));
+        const cnk_conf_option *o = cnk_conf_option_find(foreign[i].option);
+        if (strncmp(name, "KAFKA_", 6) == 0 || strncmp(name, "CHRONIK_", 8) == 0) continue;
+        if (!value[0] || cnk_conf_is_of_service(name, value) ||
+            cnk_conf_source_of(conf, o->id) != CNK_CONF_FROM_DEFAULT)
+            continue;
+        if (o->id == CNK_CONF_COMPRESSION_TYPE && strcasecmp(value, "none") == 0) value = "producer";
+        cnk_conf_note_retract(conf, name);
+        rc = cnk_conf_set(conf, o->name, value, CNK_CONF_FROM_AMBIENT, name, err);
+    }
+    return rc;
 }

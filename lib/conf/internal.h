@@ -12,6 +12,13 @@ int cnk_conf_unknown(const char *where, const char *name, chronik_error *err);
 
 /* Adds a sentence about a source; quiet: for the level debug. ENOMEM. */
 int cnk_conf_note(cnk_conf *conf, bool quiet, const char *format, ...) CHRONIK_PRINTF(3, 4);
+/* Drops the notes that begin with this variable's name. */
+void cnk_conf_note_retract(cnk_conf *conf, const char *variable);
+
+/* environment.c: whether Kubernetes has set this variable for a service. */
+bool cnk_conf_is_of_service(const char *name, const char *value);
+/* Takes the variables of Chronik Stream's image, such as ADMIN_PORT, which cnk_conf_load_env only names. */
+int cnk_conf_load_foreign(cnk_conf *conf, char *const *environment, chronik_error *err);
 
 /* A file names a directory with Kafka's data: cnk_conf_check wants data.dir then. ENOMEM. */
 int cnk_conf_set_foreign_dir(cnk_conf *conf, const char *where);
@@ -60,6 +67,9 @@ int cnk_conf_load_toml(cnk_conf *conf, const char *text, size_t len, const char 
 /* kafka.c: whether this is Kafka's server.properties; and its options. `text` as cnk_text_decode gives it. */
 bool cnk_conf_is_kafkas(const char *text, size_t len, const char *path);
 int cnk_conf_load_kafkas(cnk_conf *conf, const char *text, const char *path, chronik_error *err);
+/* The same for variables, as the source AMBIENT. */
+struct cnk_conf_variables;
+int cnk_conf_load_variables(cnk_conf *conf, const struct cnk_conf_variables *list, chronik_error *err);
 
 /* Appends the value of one key in a file of properties. EINVAL: it is missing or empty. ENOMEM. */
 int cnk_conf_property_write(const char *text, const char *path, const char *key, cnk_writer *out, chronik_error *err);

@@ -13,18 +13,21 @@
 #include "conf/internal.h"
 #include "conf/scope.h"
 #include "conf/text.h"
+#include "conf/variables.h"
 
 enum { PROPERTIES_MAX = 10000, WHERE_BYTES = 256, LISTENERS_BYTES = 4000 };
 
 typedef struct property {
     char *key, *value;
     int line;
+    const char *variable; /* that it comes from; NULL: from a file */
 } property;
 
 typedef struct properties {
     property *items;
     size_t count, capacity;
     const char *path;
+    cnk_conf_source source;
 } properties;
 
 /* ---- reading --------------------------------------------------------------------------------------------------- */
@@ -64,6 +67,16 @@ static void read_escape(const char **p, char **to) {
     *p += **p != '\0';
 }
 
+/* `to` may be `p`, or lie before it. */
+static void unescape(const char *p, char *to) {
+    while (*p)
+        if (*p == '\\')
+            p++, read_escape(&p, &to);
+        else
+            *to++ = *p++;
+    *to = '\0';
+}
+
 /* Splits `text` in place: a word up to a '=', ':' or blank that no backslash precedes, and the rest. */
 static void split(char *text, char **ret_key, char **ret_value) {
     const char *p = text;
@@ -80,12 +93,7 @@ static void split(char *text, char **ret_key, char **ret_value) {
     while (*p == ' ' || *p == '\t' || *p == '\f') p++;
     *to++ = '\0';
     *ret_value = to;
-    while (*p)
-        if (*p == '\\')
-            p++, read_escape(&p, &to);
-        else
-            *to++ = *p++;
-    *to = '\0';
+    unescape(p, to);
 }
 
 static property *find(const properties *f, const char *key) {
@@ -116,7 +124,7 @@ static int add(properties *f, const char *key, const char *value, int line) {
         return CHRONIK_ENOMEM;
     }
     f->items = items;
-    f->items[f->count++] = (property){name, copy, line};
+    f->items[f->count++] = (property){name, copy, line, NULL};
     return 0;
 }
 
@@ -214,6 +222,7 @@ enum { LEAVE_NONE = 0, LEAVE_BROKERS = 1, LEAVE_TLS = 2 };
 
 /* The type PEM is enough, since a flag may name the file. */
 static bool has_keystore(const properties *f, const cnk_conf_entry *e) {
+    if (f->source == CNK_CONF_FROM_AMBIENT) return true; /* another source may have it; else the start stops */
     for (size_t i = 0; i < f->count; i++) {
         const char *key = f->items[i].key, *value = f->items[i].value;
         if (cnk_conf_key_is_of(key, e->name, e->name_len)) key += strlen(CNK_CONF_LISTENER_PREFIX) + e->name_len + 1;
@@ -248,8 +257,18 @@ static int choose(const properties *f, const char *from, int leave, char list[LI
     return count;
 }
 
-static int set(cnk_conf *conf, const char *name, const char *value, const char *where, chronik_error *err) {
-    return value[0] ? cnk_conf_set(conf, name, value, CNK_CONF_FROM_FILE, where, err) : 0;
+static void place_of(const properties *f, const property *p, char where[WHERE_BYTES]) {
+    if (p->variable)
+        snprintf(where, WHERE_BYTES, "%s", p->variable);
+    else
+        snprintf(where, WHERE_BYTES, "%s:%d: %s", f->path, p->line, p->key);
+}
+
+static int set(cnk_conf *conf, const properties *f, const char *name, const char *value, const char *where,
+               chronik_error *err) {
+    const property *own = find(f, strcmp(name, "advertised.addr") == 0 ? "advertised.listeners" : name);
+    if (own && own->variable) where = own->variable;
+    return value[0] ? cnk_conf_set(conf, name, value, f->source, where, err) : 0;
 }
 
 /* One is what bind.addr, kafka.port, kafka.protocol and advertised.addr say, so that flags may change each. */
@@ -268,13 +287,13 @@ static int take_one(cnk_conf *conf, const properties *f, const char *list, bool 
     if (cnk_conf_entry_find(value_of(f, "advertised.listeners"), e.name, e.name_len, &advertised))
         snprintf(told, sizeof told, "%.*s", (int)advertised.value_len, advertised.value);
     snprintf(name, sizeof name, "%.*s", (int)e.name_len, e.name);
-    int rc = set(conf, "bind.addr", host, where, err);
-    if (!rc) rc = set(conf, "kafka.listener.name", name, where, err);
-    if (!rc) rc = set(conf, "kafka.port", port, where, err);
-    if (!rc) rc = set(conf, "kafka.protocol", cnk_conf_protocol_name((cnk_conf_protocol)protocol), where, err);
+    int rc = set(conf, f, "bind.addr", host, where, err);
+    if (!rc) rc = set(conf, f, "kafka.listener.name", name, where, err);
+    if (!rc) rc = set(conf, f, "kafka.port", port, where, err);
+    if (!rc) rc = set(conf, f, "kafka.protocol", cnk_conf_protocol_name((cnk_conf_protocol)protocol), where, err);
     if (!rc && strrchr(told, ':') == told) /* advertised.addr cannot name a port alone */
-        return set(conf, "advertised.listeners", value_of(f, "advertised.listeners"), where, err);
-    return rc ? rc : set(conf, "advertised.addr", told, where, err);
+        return set(conf, f, "advertised.listeners", value_of(f, "advertised.listeners"), where, err);
+    return rc ? rc : set(conf, f, "advertised.addr", told, where, err);
 }
 
 /* `list`: those that are served; it stays as it is where the file names none. */
@@ -286,7 +305,7 @@ static int take_listeners(cnk_conf *conf, const properties *f, char list[LISTENE
     const int outer_count = choose(f, first->value, LEAVE_TLS | LEAVE_BROKERS, outer, names);
     const int count =
         choose(f, first->value, bind || !outer_count ? LEAVE_TLS : LEAVE_TLS | LEAVE_BROKERS, list, names);
-    snprintf(where, sizeof where, "%s:%d: %s", f->path, first->line, first->key);
+    place_of(f, first, where);
     if (!count)
         return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
                          "%s: no listener can be served: none is for clients, or they speak TLS without a keystore. "
@@ -296,11 +315,12 @@ static int take_listeners(cnk_conf *conf, const properties *f, char list[LISTENE
         return cnk_error(err, CHRONIK_ENOMEM, 0, "%s: out of memory", where);
     if (count == 1) return take_one(conf, f, list, bind != NULL, where, err);
     int rc = outer_count == 1 ? take_one(conf, f, outer, bind != NULL, where, err) : 0;
-    if (!rc) rc = set(conf, "listeners", list, where, err);
-    if (!rc) rc = set(conf, "inter.broker.listener.name", value_of(f, "inter.broker.listener.name"), where, err);
-    if (!rc) rc = set(conf, "advertised.listeners", value_of(f, "advertised.listeners"), where, err);
+    if (!rc) rc = set(conf, f, "listeners", list, where, err);
+    if (!rc) rc = set(conf, f, "inter.broker.listener.name", value_of(f, "inter.broker.listener.name"), where, err);
+    if (!rc) rc = set(conf, f, "advertised.listeners", value_of(f, "advertised.listeners"), where, err);
     return rc ? rc
-              : set(conf, "listener.security.protocol.map", value_of(f, "listener.security.protocol.map"), where, err);
+              : set(conf, f, "listener.security.protocol.map", value_of(f, "listener.security.protocol.map"), where,
+                    err);
 }
 
 /* ---- the options ------------------------------------------------------------------------------------------------ */
@@ -325,15 +345,15 @@ static int take_property(cnk_conf *conf, const properties *f, const property *p,
                       : strcmp(p->key, "host.name") == 0 ? "bind.addr"
                                                          : p->key;
     const cnk_conf_option *o = cnk_conf_option_find(key);
-    snprintf(where, sizeof where, "%s:%d: %s", f->path, p->line, p->key);
+    place_of(f, p, where);
     if (is_of_listeners(p->key) || cnk_conf_is_among(implied, p->key)) return 0;
-    if (cnk_conf_scope_split(key, scope)) return set(conf, key, p->value, where, err);
+    if (cnk_conf_scope_split(key, scope)) return set(conf, f, key, p->value, where, err);
     if (is_one_of(dirs, p->key, strlen(p->key)))
         return cnk_conf_set_foreign_dir(conf, where) ? cnk_error(err, CHRONIK_ENOMEM, 0, "%s: out of memory", where)
                                                      : 0;
     if (!o || o->id == CNK_CONF_CONFIG) return 1;
     if (o->id == CNK_CONF_NODE_ID && strcmp(p->value, "-1") == 0) return 0; /* Kafka's word for "choose one" */
-    return cnk_conf_set(conf, key, p->value, CNK_CONF_FROM_FILE, where, err);
+    return cnk_conf_set(conf, key, p->value, f->source, where, err);
 }
 
 static bool is_of_one(const char *key, const char *listeners) {
@@ -350,7 +370,7 @@ static int keep_guards(cnk_conf *conf, const properties *f, const char *served, 
         char where[WHERE_BYTES];
         if (cnk_conf_option_find(p->key)) continue;
         snprintf(where, sizeof where, "%s:%d", slash ? slash + 1 : f->path, p->line);
-        const cnk_conf_guard guard = {p->key, p->value, where,
+        const cnk_conf_guard guard = {p->key, p->value, p->variable ? p->variable : where,
                                       served[0] ? is_of_one(p->key, served) : !is_of_one(p->key, controllers)};
         if (cnk_conf_guard_add(conf, &guard)) return cnk_error(err, CHRONIK_ENOMEM, 0, "%s: out of memory", where);
     }
@@ -370,20 +390,44 @@ static int note_key(char **list, const char *key) {
     return 0;
 }
 
-int cnk_conf_load_kafkas(cnk_conf *conf, const char *text, const char *path, chronik_error *err) {
-    properties f = {.path = path};
+static int take_all(cnk_conf *conf, const properties *f, chronik_error *err) {
     char *left = NULL, served[LISTENERS_BYTES] = "";
-    int rc = read_all(&f, text, err);
-    for (size_t i = 0; !rc && i < f.count; i++) {
-        rc = take_property(conf, &f, &f.items[i], err);
-        if (rc == 1 && (rc = note_key(&left, f.items[i].key))) cnk_error(err, rc, 0, "%s: out of memory", path);
+    int rc = 0;
+    for (size_t i = 0; !rc && i < f->count; i++) {
+        const property *p = &f->items[i];
+        rc = take_property(conf, f, p, err);
+        if (rc == 1 && (rc = note_key(&left, p->variable ? p->variable : p->key)))
+            cnk_error(err, rc, 0, "%s: out of memory", f->path);
     }
-    if (!rc) rc = take_listeners(conf, &f, served, err);
-    if (!rc) rc = keep_guards(conf, &f, served, err);
+    if (!rc) rc = take_listeners(conf, f, served, err);
+    if (!rc) rc = keep_guards(conf, f, served, err);
     if (!rc && left &&
-        (rc = cnk_conf_note(conf, false, "%s: Kafka's options without a counterpart are left out: %s", path, left)))
-        cnk_error(err, rc, 0, "%s: out of memory", path);
+        (rc = cnk_conf_note(conf, false, "%s: Kafka's options without a counterpart are left out: %s", f->path, left)))
+        cnk_error(err, rc, 0, "%s: out of memory", f->path);
     cnk_free(left);
+    return rc;
+}
+
+int cnk_conf_load_kafkas(cnk_conf *conf, const char *text, const char *path, chronik_error *err) {
+    properties f = {.path = path, .source = CNK_CONF_FROM_FILE};
+    int rc = read_all(&f, text, err);
+    if (!rc) rc = take_all(conf, &f, err);
+    properties_free(&f);
+    return rc;
+}
+
+/* The images write the values into a file, so its escapes count. sasl.users has escapes of its own. */
+int cnk_conf_load_variables(cnk_conf *conf, const cnk_conf_variables *list, chronik_error *err) {
+    properties f = {.path = "the environment", .source = CNK_CONF_FROM_AMBIENT};
+    int rc = 0;
+    for (size_t i = 0; !rc && i < list->count; i++) {
+        const cnk_conf_variable *v = &list->items[i];
+        if (!v->key[0] || (rc = add(&f, v->key, v->value, 0))) continue;
+        property *p = find(&f, v->key);
+        p->variable = v->name;
+        if (strcmp(v->key, "sasl.users") != 0) unescape(p->value, p->value);
+    }
+    if (!rc) rc = take_all(conf, &f, err);
     properties_free(&f);
     return rc;
 }

@@ -21,6 +21,9 @@
     /* the node */                                                                                                    \
     X(CONFIG, NODE, "config", TEXT, "", 0, 4095, "path", 0, "-c",                                                     \
       "The file with options, TOML or Kafka's server.properties. Flags and environment variables are stronger.")      \
+    X(KAFKA_ENVIRONMENT, NODE, "kafka.environment", BOOL, "false", 0, 0, "", 0, "",                                   \
+      "Whether chronikd reads the variables of Kafka's container images, KAFKA_* and KAFKA_CFG_*. Chronik's image "   \
+      "sets it. See chronik-compose(7).")                                                                             \
     X(DATA_DIR, NODE, "data.dir", TEXT, "./data", 1, 4000, "path", 0, "-d log.dirs log.dir",                          \
       "The directory that holds everything. Made where missing. One process at a time may use it.")                   \
     X(NODE_ID, NODE, "node.id", INT, "1", 0, CNK_INT32_MAX, "", 0, "broker.id",                                       \

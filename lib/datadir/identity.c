@@ -305,6 +305,13 @@ int cnk_directory_take(const chronik_io *io, const char *dir, int32_t node_id, c
     return 0;
 }
 
+int cnk_directory_peek(const chronik_io *io, const char *dir, cnk_identity *ret_identity) {
+    char path[PATH_BYTES], text[IDENTITY_BYTES_MAX];
+    snprintf(path, sizeof path, "%s/identity", dir);
+    const int rc = read_identity(io, path, NULL, text);
+    return rc ? rc : parse_identity(path, text, NULL, ret_identity);
+}
+
 static int stop_at_log(void *arg, const char *name) {
     (void)arg;
     const char *suffix = strrchr(name, '.');

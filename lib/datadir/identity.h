@@ -13,6 +13,8 @@ int cnk_directory_lock(const chronik_io *io, const char *path, chronik_error *er
  * caller at the very end. EBUSY, EINVAL (another node's directory), ECORRUPT, EIO. */
 int cnk_directory_take(const chronik_io *io, const char *path, int32_t node_id, chronik_error *err,
                        chronik_file **ret_lock, cnk_identity *ret_identity);
+/* Reads the identity without the lock, and changes nothing. ENOTFOUND, ECORRUPT, EUNSUPPORTED, EIO. */
+int cnk_directory_peek(const chronik_io *io, const char *path, cnk_identity *ret_identity);
 /* Before the log is opened. ECORRUPT: there was one, and it is missing. */
 int cnk_directory_log_check(const chronik_io *io, const char *path, const cnk_identity *identity, chronik_error *err);
 /* After the log has been opened, with a file in it: notes that there is one, and since when records expire, unless that has been

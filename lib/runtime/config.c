@@ -17,6 +17,7 @@ struct chronik_config {
 enum { FILE_BYTES_MAX = 1 << 20 };
 
 const cnk_conf *cnk_config_conf(const chronik_config *config) { return config->conf; }
+cnk_conf *cnk_config_edit(chronik_config *config) { return config->conf; }
 
 int chronik_config_new(chronik_config **ret_config) {
     if (!ret_config) return CHRONIK_EINVAL;

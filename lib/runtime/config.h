@@ -5,5 +5,6 @@
 #include "runtime/runtime.h"
 
 const cnk_conf *cnk_config_conf(const chronik_config *config);
+cnk_conf *cnk_config_edit(chronik_config *config);
 
 #endif

@@ -240,6 +240,10 @@ static int load_all(daemon_state *d, int argc, char **argv, int *ret_argc) {
         const int code = load(d->nodes[i].config, argc, i ? words : argv, ret_argc);
         free(words);
         if (code) return code;
+        chronik_error err = CHRONIK_ERROR_INIT;
+        if ((d->count > 1 && local_cluster_set(d->nodes[i].config, i, d->count, &err)) ||
+            chronik_config_load_kafka_env(d->nodes[i].config, NULL, &err))
+            return usage(err.text);
     }
     d->config = d->nodes[0].config;
     return EXIT_OK;
@@ -346,8 +350,7 @@ static int make_nodes(daemon_state *d) {
     chronik_error err = CHRONIK_ERROR_INIT;
     for (int i = 0; i < d->count; i++) {
         struct one *n = &d->nodes[i];
-        if ((d->count > 1 && local_cluster_set(n->config, i, d->count, &err)) || chronik_config_check(n->config, &err))
-            return usage(err.text);
+        if (chronik_config_check(n->config, &err)) return usage(err.text);
         json = strcasecmp(chronik_config_get(d->config, "log.format"), "json") == 0;
         if (chronik_queue_new(&err, &n->queue) || chronik_node_new(n->config, n->queue, &err, &n->node))
             return usage(err.text);

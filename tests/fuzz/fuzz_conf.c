@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "conf/conf.h"
+#include "conf/image.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -55,6 +56,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         rc = cnk_conf_load_args(conf, count, words, &err, &count);
     else
         rc = cnk_conf_load_env(conf, words, &err);
+    if (rc == 0 && data[0] % 4 == 2) { /* the next bits describe the data directory */
+        const cnk_conf_directory directory = {data[0] & 4, data[0] & 8, data[0] & 16, 1};
+        rc = cnk_conf_load_image(conf, words, &directory, &err);
+    }
     CNK_ASSERT(rc == 0 || err.text[0] || rc == CHRONIK_ENOMEM);
     if (rc == 0) {
         check_shown(conf);

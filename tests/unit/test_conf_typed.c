@@ -203,7 +203,7 @@ END_TEST
 START_TEST(variables_of_other_images_are_told) {
     static const char *const told[][2] = {{"STORAGE_BACKEND=s3", "object.store.backend"},
                                           {"OBJECT_STORE_TYPE=gcs", "object.store.backend"},
-                                          {"KAFKA_LISTENERS=PLAINTEXT://:1", "bind.addr"},
+                                          {"KAFKA_LISTENERS=PLAINTEXT://:1", "is listeners"},
                                           {"KAFKA_PORT=19092", "kafka.port"},
                                           {"ADMIN_PORT=3000", "http.port"},
                                           {"METRICS_PORT=9093", "metrics.port"},
@@ -218,6 +218,11 @@ START_TEST(variables_of_other_images_are_told) {
         const char *note = cnk_conf_note_at(conf, 0, &quiet);
         ck_assert_msg(note && strstr(note, told[i][1]) && !quiet, "%s: %s", told[i][0], note);
     }
+    again(); /* even with the option, only cnk_conf_load_image reads them */
+    ck_assert_int_eq(env("CHRONIK_KAFKA_ENVIRONMENT=true"), 0);
+    ck_assert_int_eq(env("KAFKA_NUM_PARTITIONS=6") | env("ADMIN_PORT=3000"), 0);
+    ck_assert_int_eq(cnk_conf_int(conf, CNK_CONF_NUM_PARTITIONS), 1);
+    ck_assert_int_eq(cnk_conf_int(conf, CNK_CONF_HTTP_PORT), 6092);
     again(); /* what holds anyway needs no word */
     ck_assert_int_eq(env("KAFKA_PORT=9092") | env("STORAGE_BACKEND=local") | env("METRICS_PORT="), 0);
     ck_assert_ptr_null(cnk_conf_note_at(conf, 0, &quiet));

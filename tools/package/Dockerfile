@@ -4,6 +4,7 @@
 #     docker run -p 127.0.0.1:9092:9092 -e CHRONIK_ADVERTISED_ADDR=localhost -v chronik:/data chronik
 #
 # Options are variables (CHRONIK_…) or follow the image's name: `docker run chronik start --num-partitions 12`.
+# The variables of Kafka's images (KAFKA_…) work too: see chronik-compose(7).
 # For a bucket of S3, Google Cloud Storage or Azure, build the larger variant: add `--build-arg STORE=yes`.
 
 FROM debian:bookworm-slim AS build
@@ -29,7 +30,7 @@ RUN if [ "$STORE" = yes ]; then tools/package/with-store /image; fi
 FROM scratch
 COPY --from=build /image /
 COPY --from=build --chown=1000:1000 /empty /data
-ENV CHRONIK_DATA_DIR=/data
+ENV CHRONIK_DATA_DIR=/data CHRONIK_KAFKA_ENVIRONMENT=true
 USER 1000:1000
 VOLUME /data
 EXPOSE 9092 6092

@@ -1,0 +1,254 @@
+/* See variables.h. In a name, _ stands for a dot, __ for _, and ___ for a hyphen. Pure. */
+#include "conf/variables.h"
+
+#include <ctype.h>
+#include <fnmatch.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/error.h"
+#include "base/mem.h"
+#include "base/put.h"
+#include "conf/internal.h"
+#include "conf/text.h"
+
+#define PREFIX "KAFKA_"
+#define BITNAMI_PREFIX "KAFKA_CFG_"
+#define SECRETS_DIR "/etc/kafka/secrets/"
+
+enum { VALUE_BYTES_MAX = 1 << 20 };
+
+static bool begins(const char *text, const char *prefix) { return strncmp(text, prefix, strlen(prefix)) == 0; }
+
+/* ---- the list ---------------------------------------------------------------------------------------------------- */
+
+cnk_conf_variable *cnk_conf_variables_find(const cnk_conf_variables *list, const char *key) {
+    for (size_t i = 0; i < list->count; i++)
+        if (strcmp(list->items[i].key, key) == 0) return &list->items[i];
+    return NULL;
+}
+
+const char *cnk_conf_variables_value(const cnk_conf_variables *list, const char *key) {
+    const cnk_conf_variable *v = cnk_conf_variables_find(list, key);
+    return v ? v->value : "";
+}
+
+const cnk_conf_variable *cnk_conf_variables_take(cnk_conf_variables *list, const char *key) {
+    cnk_conf_variable *v = cnk_conf_variables_find(list, key);
+    if (v) v->key[0] = '\0';
+    return v;
+}
+
+void cnk_conf_variables_free(cnk_conf_variables *list) {
+    for (size_t i = 0; i < list->count; i++) cnk_free(list->items[i].value);
+    cnk_free(list->items);
+}
+
+/* Copies the texts. Pointers to the list's items are void afterwards. */
+static int add(cnk_conf_variables *list, const char *name, const char *key, const char *value, size_t len) {
+    cnk_conf_variable v = {.value = cnk_calloc(len + 1, 1)};
+    void *items = list->items;
+    snprintf(v.name, sizeof v.name, "%s", name);
+    snprintf(v.key, sizeof v.key, "%s", key);
+    if (!v.value || cnk_array_reserve(&items, &list->capacity, list->count + 1, sizeof v)) {
+        cnk_free(v.value);
+        return CHRONIK_ENOMEM;
+    }
+    if (len) memcpy(v.value, value, len);
+    list->items = items;
+    list->items[list->count++] = v;
+    return 0;
+}
+
+/* Frees the writer. */
+static int add_written(cnk_conf_variables *list, const char *name, const char *key, cnk_writer *w) {
+    const int rc = w->error ? CHRONIK_ENOMEM : add(list, name, key, (const char *)w->data, w->len);
+    cnk_writer_free(w);
+    return rc;
+}
+
+/* ---- reading ----------------------------------------------------------------------------------------------------- */
+
+/* For the JVM, its log, the installation or a client. KAFKA_OPTS counts where it names a file of users. */
+static bool is_for_others(const char *name, const char *value) {
+    static const char *const patterns[] = {
+        "OPTS", "*_OPTS", "JMX_*", "*LOG4J*", "DEBUG", "HOME", "VERSION", "BOOTSTRAP_SERVER*", "BROKERS"};
+    if (strstr(value, "java.security.auth.login.config")) return false;
+    for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
+        if (fnmatch(patterns[i], name + strlen(PREFIX), 0) == 0) return true;
+    return cnk_conf_is_of_service(name, value);
+}
+
+static void key_of(const char *name, char *key) {
+    const char *p = name + strlen(begins(name, BITNAMI_PREFIX) ? BITNAMI_PREFIX : PREFIX);
+    while (*p) {
+        const size_t run = begins(p, "___") ? 3 : begins(p, "__") ? 2 : 1;
+        *key++ = (char)(*p == '_' ? "._-"[run - 1] : tolower((unsigned char)*p));
+        p += run;
+    }
+    *key = '\0';
+}
+
+int cnk_conf_variables_read(cnk_conf_variables *list, char *const *environment) {
+    for (; environment && *environment; environment++) {
+        char name[CNK_CONF_VARIABLE_BYTES], key[CNK_CONF_VARIABLE_BYTES];
+        size_t len = strcspn(*environment, "=");
+        if (!begins(*environment, PREFIX) || !(*environment)[len]) continue;
+        snprintf(name, sizeof name, "%.*s", (int)len, *environment);
+        const char *value = cnk_text_trim(*environment + len + 1, true, &len);
+        if (len == 0 || is_for_others(name, value)) continue;
+        key_of(name, key);
+        if (add(list, name, key, value, len)) return CHRONIK_ENOMEM;
+    }
+    return 0;
+}
+
+/* ---- the start scripts ------------------------------------------------------------------------------------------- */
+
+/* Without `listeners`, the images listen at the advertised ports, on all addresses. bind.addr narrows "all". */
+static int complete_listeners(cnk_conf_variables *list, const cnk_conf *conf) {
+    const cnk_conf_variable *given = cnk_conf_variables_take(list, "listeners");
+    const cnk_conf_variable *from = given ? given : cnk_conf_variables_find(list, "advertised.listeners");
+    const bool bound = cnk_conf_source_of(conf, CNK_CONF_BIND_ADDR) != CNK_CONF_FROM_DEFAULT;
+    const char *host = bound ? cnk_conf_text(conf, CNK_CONF_BIND_ADDR) : "";
+    cnk_conf_entry e;
+    cnk_writer w;
+    if (!from) return 0;
+    cnk_writer_growing(&w, VALUE_BYTES_MAX);
+    for (const char *p = from->value; cnk_conf_entry_next(&p, &e);) {
+        const char *port = memrchr(e.value, ':', e.value_len), *rest = e.value;
+        if (w.len) cnk_put(&w, ",");
+        cnk_write_bytes(&w, e.name, (size_t)(e.value - e.name));
+        if (port &&
+            (!given || port == e.value || (bound && (begins(e.value, "0.0.0.0:") || begins(e.value, "[::]:"))))) {
+            cnk_putf(&w, strchr(host, ':') ? "[%s]" : "%s", host);
+            rest = port;
+        }
+        cnk_write_bytes(&w, rest, (size_t)(e.value + e.value_len - rest));
+    }
+    return add_written(list, from->name, "listeners", &w);
+}
+
+static bool is_spelling_of(const char *text, const cnk_conf_entry *listener) {
+    for (size_t i = 0; i < listener->name_len; i++)
+        if (text[i] != tolower((unsigned char)listener->name[i]) &&
+            (text[i] != '.' || !strchr("_-", listener->name[i])))
+            return false;
+    return text[listener->name_len] == '.';
+}
+
+static bool begins_option(const char *text) {
+    static const char *const words[] = {"ssl.",         "sasl.", "plain.",      "scram",
+                                        "connections.", "max.",  "advertised.", "principal."};
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if (begins(text, words[i])) return true;
+    return false;
+}
+
+/* listener.name.sasl.ssl.… means the listener SASL_SSL, if there is one. The longest name that an option follows wins. */
+static void mend_listener_name(char *key, const char *listeners) {
+    cnk_conf_entry e, best = {0};
+    if (!begins(key, CNK_CONF_LISTENER_PREFIX)) return;
+    char *name = key + strlen(CNK_CONF_LISTENER_PREFIX);
+    while (cnk_conf_entry_next(&listeners, &e)) {
+        if (!is_spelling_of(name, &e) || e.name_len <= best.name_len) continue;
+        if (!cnk_conf_key_is_of(key, e.name, e.name_len) && !begins_option(name + e.name_len + 1)) continue;
+        best = e;
+    }
+    for (size_t i = 0; i < best.name_len; i++) name[i] = (char)tolower((unsigned char)best.name[i]);
+}
+
+/* Other names of options, such as Bitnami's KAFKA_TLS_OUTSIDE_CLIENT_AUTH. */
+static void rename_key(cnk_conf_variable *v) {
+    static const char *const names[][2] = {{"tls.client.auth", "ssl.client.auth"},
+                                           {"broker.id", "node.id"},
+                                           {"tls.type", "ssl.keystore.type"},
+                                           {"initial.controllers", "controller.quorum.voters"}};
+    char listener[CNK_CONF_VARIABLE_BYTES];
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (strcmp(v->key, names[i][0]) == 0) snprintf(v->key, sizeof v->key, "%s", names[i][1]);
+    if (fnmatch("tls.*.client.auth", v->key, 0) != 0) return;
+    snprintf(listener, sizeof listener, "%.*s", (int)(strlen(v->key) - strlen("tls..client.auth")),
+             v->key + strlen("tls."));
+    snprintf(v->key, sizeof v->key, CNK_CONF_LISTENER_PREFIX "%s.ssl.client.auth", listener);
+}
+
+static int place_secret(cnk_conf_variables *list, const char *key, const char *option) {
+    const cnk_conf_variable *file = cnk_conf_variables_take(list, key);
+    cnk_writer w;
+    if (!file || cnk_conf_variables_find(list, option)) return 0;
+    cnk_writer_growing(&w, VALUE_BYTES_MAX);
+    cnk_put(&w, SECRETS_DIR);
+    cnk_put(&w, file->value);
+    return add_written(list, file->name, option, &w);
+}
+
+/* Bitnami's image asks the clients of an SSL listener for certificates, unless it is told otherwise. */
+static int require_certificates(cnk_conf_variables *list) {
+    const cnk_conf_variable *listeners = cnk_conf_variables_find(list, "listeners");
+    const char *map = cnk_conf_variables_value(list, "listener.security.protocol.map");
+    cnk_conf_entry e;
+    if (!listeners || !begins(listeners->name, BITNAMI_PREFIX) || cnk_conf_variables_find(list, "ssl.client.auth"))
+        return 0;
+    for (const char *p = listeners->value; cnk_conf_entry_next(&p, &e);)
+        if (cnk_conf_protocol_of(map, e.name, e.name_len) == CNK_CONF_SSL)
+            return add(list, "the default of KAFKA_TLS_CLIENT_AUTH", "ssl.client.auth", "required", strlen("required"));
+    return 0;
+}
+
+/* Moves a word of Bitnami's list into the form of sasl.users. */
+static void put_word(cnk_writer *w, const char **p) {
+    static const char separators[] = ",; ";
+    for (; **p && !strchr(separators, **p); ++*p) {
+        if (**p == ':' || **p == '\\') cnk_put(w, "\\");
+        cnk_write_bytes(w, *p, 1);
+    }
+    *p += strspn(*p, separators);
+}
+
+static int pair_users(cnk_conf_variables *list, chronik_error *err) {
+    const cnk_conf_variable *users = cnk_conf_variables_take(list, "client.users");
+    const cnk_conf_variable *passwords = users ? cnk_conf_variables_take(list, "client.passwords") : NULL;
+    cnk_writer w;
+    if (!users) return 0;
+    const char *user = users->value, *password = passwords ? passwords->value : "";
+    cnk_writer_growing(&w, VALUE_BYTES_MAX);
+    while (*user && *password) {
+        if (w.len) cnk_put(&w, ",");
+        put_word(&w, &user);
+        cnk_put(&w, ":");
+        put_word(&w, &password);
+    }
+    if (!*user && !*password) return add_written(list, users->name, "sasl.users", &w);
+    cnk_writer_free(&w);
+    return cnk_error(err, CHRONIK_EINVAL, 0, "%s: give one password for each user in KAFKA_CLIENT_PASSWORDS",
+                     users->name);
+}
+
+/* The environment has no order, so neither of two values can be the last. */
+static int merge_twins(cnk_conf_variables *list, chronik_error *err) {
+    for (size_t i = 0; i < list->count; i++) {
+        cnk_conf_variable *v = &list->items[i];
+        const cnk_conf_variable *first = v->key[0] ? cnk_conf_variables_find(list, v->key) : NULL;
+        if (!first || first == v) continue;
+        if (strcmp(first->value, v->value) != 0)
+            return cnk_error(err, CHRONIK_EINVAL, 0, "%s and %s give one option two values; leave one of them out",
+                             first->name, v->name);
+        v->key[0] = '\0';
+    }
+    return 0;
+}
+
+int cnk_conf_variables_translate(cnk_conf_variables *list, const cnk_conf *conf, chronik_error *err) {
+    int rc = merge_twins(list, err);
+    if (!rc) rc = complete_listeners(list, conf);
+    for (size_t i = 0; !rc && i < list->count; i++) {
+        rename_key(&list->items[i]);
+        mend_listener_name(list->items[i].key, cnk_conf_variables_value(list, "listeners"));
+    }
+    if (!rc) rc = place_secret(list, "ssl.keystore.filename", "ssl.keystore.location");
+    if (!rc) rc = place_secret(list, "ssl.truststore.filename", "ssl.truststore.location");
+    if (!rc) rc = require_certificates(list);
+    if (!rc) rc = pair_users(list, err);
+    return rc ? rc : merge_twins(list, err);
+}

@@ -1,0 +1,31 @@
+/* The variables KAFKA_* and KAFKA_CFG_* as the lines of a server.properties. Private to conf. */
+#ifndef CNK_CONF_VARIABLES_H
+#define CNK_CONF_VARIABLES_H
+
+#include "conf/conf.h"
+
+enum { CNK_CONF_VARIABLE_BYTES = 200 };
+
+typedef struct cnk_conf_variable {
+    char name[CNK_CONF_VARIABLE_BYTES];    /* KAFKA_CFG_NUM_PARTITIONS */
+    char key[2 * CNK_CONF_VARIABLE_BYTES]; /* num.partitions; "": it has been dealt with */
+    char *value;
+} cnk_conf_variable;
+
+typedef struct cnk_conf_variables {
+    cnk_conf_variable *items;
+    size_t count, capacity;
+} cnk_conf_variables;
+
+/* Collects those that may be options of a broker, and have a value. `list` starts as zeros, and is freed also after a failure. ENOMEM. */
+int cnk_conf_variables_read(cnk_conf_variables *list, char *const *environment);
+/* Does the work of the images' start scripts: their own variables become Kafka's options. EINVAL with the remedy, ENOMEM. */
+int cnk_conf_variables_translate(cnk_conf_variables *list, const cnk_conf *conf, chronik_error *err);
+void cnk_conf_variables_free(cnk_conf_variables *list);
+
+cnk_conf_variable *cnk_conf_variables_find(const cnk_conf_variables *list, const char *key); /* NULL: none */
+const char *cnk_conf_variables_value(const cnk_conf_variables *list, const char *key);       /* "": none */
+/* Finds a variable, and marks it as dealt with. */
+const cnk_conf_variable *cnk_conf_variables_take(cnk_conf_variables *list, const char *key);
+
+#endif

@@ -1,0 +1,144 @@
+/* See voters.h. A voter is ID@HOST:PORT. Its port serves for elections; its other ports are taken to be this node's. Pure. */
+#include "conf/voters.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/error.h"
+#include "base/put.h"
+#include "conf/internal.h"
+
+enum { PEERS_BYTES_MAX = 1 << 20 };
+
+typedef struct voter {
+    long id, port;
+    cnk_text host; /* with its brackets */
+} voter;
+
+typedef struct quorum {
+    const char *at;
+    voter voters[CNK_CONF_PEERS_MAX];
+    size_t count;
+} quorum;
+
+static bool is_given(const cnk_conf *conf, cnk_conf_id id) {
+    return cnk_conf_source_of(conf, id) != CNK_CONF_FROM_DEFAULT;
+}
+
+/* A directory's id may follow the port. */
+static bool read_voter(const char *text, voter *ret) {
+    char *end;
+    ret->id = strtol(text, &end, 10);
+    if (end == text || *end != '@') return false;
+    const char *host = end + 1, *colon = host + (*host == '[' ? strcspn(host, "],") : 0);
+    colon += strcspn(colon, ":,");
+    if (*colon != ':') return false;
+    ret->host = (cnk_text){host, (size_t)(colon - host)};
+    ret->port = strtol(colon + 1, &end, 10);
+    return ret->port > 0 && ret->port <= UINT16_MAX && (!*end || strchr(":, ", *end));
+}
+
+static int read_quorum(const char *text, quorum *q, chronik_error *err) {
+    for (const char *p = text; *(p += strspn(p, ", ")); p += strcspn(p, ",")) {
+        if (q->count == CNK_CONF_PEERS_MAX)
+            return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "%s: a cluster has at most %d nodes", q->at,
+                             CNK_CONF_PEERS_MAX);
+        voter *v = &q->voters[q->count++];
+        if (!read_voter(p, v))
+            return cnk_error(err, CHRONIK_EINVAL, 0, "%s: give ID@host:port for each node, with commas between them",
+                             q->at);
+        for (const voter *other = q->voters; other < v; other++)
+            if (other->host.len == v->host.len && strncasecmp(other->host.p, v->host.p, v->host.len) == 0)
+                return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
+                                 "%s: nodes on one host need three ports each; name them in CHRONIK_CLUSTER_PEERS, as "
+                                 "ID@host:kafka:wal:raft,…",
+                                 q->at);
+    }
+    return 0;
+}
+
+static int check_member(const cnk_conf *conf, const cnk_conf_variables *list, const quorum *q, chronik_error *err) {
+    const char *id = cnk_conf_variables_value(list, "node.id");
+    if (is_given(conf, CNK_CONF_NODE_ID)) id = cnk_conf_text(conf, CNK_CONF_NODE_ID);
+    bool member = !id[0];
+    for (size_t i = 0; i < q->count; i++) member |= q->voters[i].id == strtol(id, NULL, 10);
+    if (member) return 0;
+    return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
+                     "%s: node %.12s is no voter, and separate controllers are not supported; remove their containers, "
+                     "and name all brokers as voters",
+                     q->at, id);
+}
+
+/* Each node registers its true address later, so any port of a listener will do. */
+static long kafka_port(const cnk_conf *conf, const cnk_conf_variables *list) {
+    const char *listeners = cnk_conf_variables_value(list, "listeners");
+    cnk_conf_entry e, unused;
+    while (!is_given(conf, CNK_CONF_KAFKA_PORT) && cnk_conf_entry_next(&listeners, &e)) {
+        const char *colon = memrchr(e.value, ':', e.value_len);
+        if (colon && !cnk_conf_entry_find(cnk_conf_variables_value(list, "controller.listener.names"), e.name,
+                                          e.name_len, &unused))
+            return strtol(colon + 1, NULL, 10);
+    }
+    return (long)cnk_conf_int(conf, CNK_CONF_KAFKA_PORT);
+}
+
+static int set_peers(cnk_conf *conf, const quorum *q, long kafka, chronik_error *err) {
+    cnk_writer w;
+    cnk_writer_growing(&w, PEERS_BYTES_MAX);
+    for (const voter *v = q->voters; v < q->voters + q->count; v++) {
+        const long raft = is_given(conf, CNK_CONF_RAFT_PORT) ? (long)cnk_conf_int(conf, CNK_CONF_RAFT_PORT) : v->port;
+        cnk_putf(&w, "%s%ld@", w.len ? "," : "", v->id);
+        cnk_write_bytes(&w, v->host.p, v->host.len);
+        cnk_putf(&w, ":%ld:%ld:%ld", kafka, (long)cnk_conf_int(conf, CNK_CONF_WAL_PORT), raft);
+    }
+    cnk_write_bytes(&w, "", 1);
+    const int rc = w.error
+                       ? CHRONIK_ENOMEM
+                       : cnk_conf_set(conf, "cluster.peers", (const char *)w.data, CNK_CONF_FROM_AMBIENT, q->at, err);
+    cnk_writer_free(&w);
+    return rc;
+}
+
+/* ZooKeeper and a dynamic quorum do not name the nodes. Several brokers must not become single nodes unnoticed. */
+static int check_alone(cnk_conf *conf, cnk_conf_variables *list, bool only_broker, chronik_error *err) {
+    const cnk_conf_variable *servers = cnk_conf_variables_take(list, "controller.quorum.bootstrap.servers");
+    const cnk_conf_variable *v = servers ? servers : cnk_conf_variables_take(list, "zookeeper.connect");
+    if (!v) return 0;
+    if (only_broker || (servers && strchr(servers->value, ',')) ||
+        strtol(cnk_conf_variables_value(list, "offsets.topic.replication.factor"), NULL, 10) > 1)
+        return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
+                         "%s does not name the brokers; name them in CHRONIK_CLUSTER_PEERS, as "
+                         "1@host1,2@host2,3@host3, or set CHRONIK_CLUSTER_ENABLED=false for a single node",
+                         v->name);
+    return cnk_conf_note(
+        conf, false,
+        "%s is not used, and this is a single node; for a cluster, name the brokers in CHRONIK_CLUSTER_PEERS", v->name);
+}
+
+int cnk_conf_voters_take(cnk_conf *conf, cnk_conf_variables *list, const cnk_conf_directory *directory,
+                         chronik_error *err) {
+    const cnk_conf_variable *roles = cnk_conf_variables_take(list, "process.roles");
+    const cnk_conf_variable *voters = cnk_conf_variables_take(list, "controller.quorum.voters");
+    if (roles && !cnk_conf_list_has(roles->value, "broker"))
+        return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
+                         "%s: a node cannot be only a controller; remove this container, and name the brokers as the "
+                         "quorum's voters",
+                         roles->name);
+    if (is_given(conf, CNK_CONF_CLUSTER_PEERS) ||
+        (is_given(conf, CNK_CONF_CLUSTER_ENABLED) && !cnk_conf_bool(conf, CNK_CONF_CLUSTER_ENABLED)))
+        return voters ? cnk_conf_note(conf, false, "%s is not applied, since cluster.peers or cluster.enabled is set",
+                                      voters->name)
+                      : 0;
+    if (directory->began_alone && voters && strchr(voters->value, ','))
+        return cnk_conf_note(
+            conf, false,
+            "%s is not applied, since %s began as a single node; chronik-cluster(7) shows how to add nodes",
+            voters->name, cnk_conf_text(conf, CNK_CONF_DATA_DIR));
+    if (directory->began_alone) return 0;
+    if (!voters) return check_alone(conf, list, roles && !cnk_conf_list_has(roles->value, "controller"), err);
+    quorum q = {.at = voters->name};
+    int rc = read_quorum(voters->value, &q, err);
+    if (!rc) rc = check_member(conf, list, &q, err);
+    return rc || q.count < 2 ? rc : set_peers(conf, &q, kafka_port(conf, list), err);
+}
