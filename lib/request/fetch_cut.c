@@ -12,7 +12,7 @@ static uint32_t trim_hot(cnk_subfetch *g, cnk_fetch_want *w, uint32_t limit) {
         size_t at = 0;
         while (at < slice->iov_len) {
             uint32_t bytes = 12u + cnk_load_be32((const uint8_t *)slice->iov_base + at + 8);
-            CNK_ASSERT(bytes <= slice->iov_len - at); /* validated when it was appended */
+            CNK_ASSERT(bytes <= slice->iov_len - at); /* fetch_owner.c has checked that */
             if (kept + bytes > limit) {
                 slice->iov_len = at;
                 w->slice_count = i + (at > 0);

@@ -160,6 +160,11 @@ static bool is_over(const cnk_subfetch *g, uint32_t more) {
            cnk_wal_port_held_bytes(cnk_shard_port(g->owner)) >= held_max;
 }
 
+/* Batches from other nodes are not validated. One with a wrong length is read from its file, which reports the damage. */
+static bool has_right_length(const cnk_log_piece *piece) {
+    return piece->bytes >= CNK_BATCH_HEADER_BYTES && cnk_load_be32(piece->data + 8) == piece->bytes - 12;
+}
+
 /* Hot data up to the first batch that is not in memory; or, where the first one is not, what lies in files; or a hint
  * of what the cold tier has. The first batch is taken whatever its size: the caller's shard decides about it. */
 static int gather(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log *log) {
@@ -181,7 +186,8 @@ static int gather(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log *log) {
             return 0;
         }
         bool over = is_over(g, piece.bytes);
-        bool hot = piece.where == CNK_LOG_HOT && !over && g->slice_count < CNK_FETCH_SLICES_MAX;
+        bool hot =
+            piece.where == CNK_LOG_HOT && !over && g->slice_count < CNK_FETCH_SLICES_MAX && has_right_length(&piece);
         if (piece.where == CNK_LOG_HOT && over) cnk_counter_add(&g->owner->stats.pinned_refused, 1);
         if (taken > 0 && hot != (w->hot_bytes > 0)) return 0;
         if (!hot && w->read.piece_count == CNK_FETCH_FILE_PIECES_MAX) return 0;

@@ -290,7 +290,7 @@ static size_t find_batches(const cnk_extent *e, const cnk_cold_want *w, cnk_slic
         cnk_slices_copy(&look, head, HEAD);
         size_t len = 12u + (size_t)cnk_load_be32(head + 8);
         int64_t next = (int64_t)(cnk_load_be64(head) + cnk_load_be32(head + 23) + 1);
-        CNK_ASSERT(len <= at.left); /* validated when it was appended, and its CRC was checked */
+        CNK_ASSERT(len <= at.left); /* the job that read it has checked that */
         if (next > w->offset) {
             bool fits = taken + len <= w->allotted || (taken == 0 && w->one_always);
             if (!fits || next > w->end) return taken;

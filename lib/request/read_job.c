@@ -1,7 +1,8 @@
 /* The job that reads an extent: batches of one partition that are not in memory.
  *
  * Batches that lie close together in a WAL file are read at once. The answer is sent from the memory that they are read
- * into. Each batch is checked against its CRC there.
+ * into. Each batch is checked against its CRC there. The length in its header is checked too: a peer or a store may have
+ * given wrong bytes with a right CRC.
  *
  *  - If the data has moved to the cold tier meanwhile, the job returns ENOTFOUND, and the fetch collects once more.
  *  - If a batch is damaged, the job returns the sound batches before it.
@@ -12,6 +13,7 @@
 
 #include "base/assert.h"
 #include "base/crc32c.h"
+#include "base/error.h"
 #include "base/mem.h"
 #include "request/read_cache.h"
 
@@ -19,6 +21,8 @@
 #define SPAN_BYTES_MAX (1u << 20) /* read from a file at once */
 
 static int64_t step(chronik_job *job);
+static bool has_whole_batches(const cnk_rope *rope);
+static int read_first_whole(cnk_cold_read *r);
 static int read_pieces(cnk_cold_read *r);
 static size_t span_of(const cnk_file_piece *pieces, size_t count);
 static int take_pieces(const cnk_file_piece *pieces, size_t n, const uint8_t *chunk, uint64_t at, uint64_t end,
@@ -37,8 +41,36 @@ static int64_t step(chronik_job *job) {
     cnk_cold_read *r = CNK_CONTAINER(job, cnk_cold_read, job);
     r->next = r->offset;
     r->code = r->pieces ? read_pieces(r) : read_tier(r);
+    if (r->code == 0 && !has_whole_batches(&r->rope)) r->code = read_first_whole(r);
     r->why.code = r->code;
     return CHRONIK_JOB_DONE;
+}
+
+/* Whether the lengths in the headers lead exactly to the end. */
+static bool has_whole_batches(const cnk_rope *rope) {
+    cnk_slices at = {rope->slices, 0, rope->len};
+    while (at.left >= CNK_BATCH_HEADER_BYTES) {
+        uint8_t head[12];
+        cnk_slices_copy(&at, head, sizeof head);
+        const uint32_t rest = cnk_load_be32(head + 8);
+        if (rest < CNK_BATCH_HEADER_BYTES - sizeof head || rest > at.left) return false;
+        cnk_slices_copy(&at, NULL, rest);
+    }
+    return at.left == 0;
+}
+
+/* One of the batches has a wrong length. Readers go on batch by batch until they reach it. */
+static int read_first_whole(cnk_cold_read *r) {
+    const cnk_log_cold *cold = r->broker->options.cold;
+    cnk_rope_cut(&r->rope, 0);
+    const int rc = r->pieces
+                       ? read_alone(r, r->pieces)
+                       : cold->read(cold->self, r->stream, r->offset, r->end, 1, true, &r->rope, &r->next, &r->why);
+    if (rc == 0 && has_whole_batches(&r->rope)) return 0;
+    const long long last = r->next - 1;
+    cnk_rope_cut(&r->rope, 0);
+    r->next = r->offset;
+    return rc ? rc : cnk_error(&r->why, CHRONIK_ECORRUPT, 0, "the batch up to offset %lld has a wrong length", last);
 }
 
 /* Where the disk fails, it may be behind the first batch. */

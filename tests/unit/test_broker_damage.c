@@ -15,9 +15,22 @@ enum { BATCHES = 40, RECORDS = 3, BAD = 17, BAD_OFFSET = BAD * RECORDS, END = BA
 
 static world w;
 static size_t value_len;
+static int32_t length_error; /* is added to the length in the header of batch BAD */
 
 /* A text that is in one batch only. */
 static void mark(char *text_out, size_t size, int batch) { snprintf(text_out, size, "<batch %d of them>", batch); }
+
+/* Appends the batch unvalidated, as a follower does. All checksums are right. */
+static int append_malformed(call *c) {
+    cnk_writer *bytes = c->op;
+    cnk_batch batch;
+    cnk_replica_place place;
+    const cnk_partition *p = cnk_shard_partition(c->shard, cnk_shard_image(c->shard)->by_id[0]->partitions[1].stream);
+    ck_assert_int_eq(cnk_batch_parse(bytes->data, bytes->len, &batch), 0);
+    cnk_store_be32(bytes->data + 8, cnk_load_be32(bytes->data + 8) + (uint32_t)length_error);
+    ck_assert_int_eq(cnk_replica_propose_batch(p->replica, &batch, -1, false, &place), 0);
+    return CNK_DONE;
+}
 
 /* The mark stands in the middle, more than a page from the neighbours. */
 static void put(int batch) {
@@ -37,6 +50,12 @@ static void put(int batch) {
     ck_assert_int_eq(cnk_batch_builder_finish(&b, &out), 0);
     cnk_batch_builder_free(&b);
     free(value);
+    if (batch == BAD && length_error != 0) {
+        call_begin(&w, 0, &c, append_malformed, &out);
+        ck_assert_int_eq(call_wait(&c), 0);
+        cnk_writer_free(&out);
+        return;
+    }
     cnk_produce_part part = {
         .route.topic = text("t"), .route.partition = 1, .data = out.data, .len = (uint32_t)out.len};
     cnk_produce op = {.acks = -1, .timeout_ms = 60000, .version = 11, .parts = &part, .part_count = 1};
@@ -162,6 +181,35 @@ START_TEST(test_a_damaged_batch) {
     ck_assert_int_eq(offset, BAD_OFFSET + 2 * RECORDS);
     ck_assert_int_eq(w.notices, 2);
     ck_assert_uint_eq(places(), 2);
+    world_free(&w);
+}
+END_TEST
+
+static void open_in_memory(void) {
+    world_new(&w, 1);
+    value_len = 3000;
+    ck_assert_int_eq(create(&w, "t", 2), 0);
+    for (int i = 0; i < BATCHES; i++) put(i);
+}
+
+START_TEST(test_a_batch_with_a_wrong_length) {
+    static const int32_t errors[] = {1 << 30, 1, -1};
+    static const uint32_t limits[] = {30000, 1000, 1u << 20};
+    length_error = errors[_i % 3];
+    if (_i / 3 < WHERES)
+        open_old(1, _i / 3);
+    else
+        open_in_memory();
+    length_error = 0;
+    for (size_t i = 0; i < sizeof limits / sizeof *limits; i++) {
+        int64_t offset = 0;
+        ck_assert_int_eq(read_on(0, &offset, limits[i]), CHRONIK_ECORRUPTMESSAGE);
+        ck_assert_int_eq(offset, BAD_OFFSET);
+        offset += RECORDS;
+        ck_assert_int_eq(read_on(0, &offset, limits[i]), 0);
+    }
+    ck_assert_int_eq(w.notices, 1);
+    ck_assert_msg(strstr(w.notice, "topic t, partition 1") && strstr(w.notice, "wrong length"), "%s", w.notice);
     world_free(&w);
 }
 END_TEST
@@ -350,6 +398,7 @@ int main(void) {
     TCase *t = tcase_create("broker_damage");
     tcase_set_timeout(t, 0);
     tcase_add_loop_test(t, test_a_damaged_batch, 0, 2 * WHERES);
+    tcase_add_loop_test(t, test_a_batch_with_a_wrong_length, 0, 3 * (WHERES + 1));
     tcase_add_loop_test(t, test_what_is_read_ahead_is_not_told, 0, 2);
     tcase_add_loop_test(t, test_a_disk_that_cannot_read, 0, 2);
     tcase_add_loop_test(t, test_nothing_is_left_at_an_offset, 0, 2);
