@@ -166,7 +166,8 @@ static void run_at_home(chronik_post *post) {
 /* ---- the partition's shard -------------------------------------------------------------------------------------- */
 
 static void go_home(mark *m, int code) {
-    const bool nothing_to_end = code == CHRONIK_EUNKNOWNTOPIC || code == CHRONIK_EPRODUCEREPOCH;
+    const bool for_peer = m->owner->broker->nodes && m->topic.p == NULL; /* that node judges the refusal itself */
+    const bool nothing_to_end = code == CHRONIK_EUNKNOWNTOPIC || (code == CHRONIK_EPRODUCEREPOCH && !for_peer);
     cnk_list_remove(&m->node);
     m->code = code;
     if (code != 0 && !nothing_to_end) __atomic_store_n(&m->all->code, code, __ATOMIC_RELAXED); /* any of them will do */
