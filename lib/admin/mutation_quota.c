@@ -9,6 +9,9 @@
 #include "shard/publish.h"
 #include "shard/throttle.h"
 
+/* Stream ids have 48 bits. The margin is more than one request can take. */
+#define NEXT_STREAM_MAX (CNK_STREAM_GROUP(UINT64_MAX) - (UINT64_C(1) << 28))
+
 int cnk_admin_asked_by(cnk_admin *admin, const cnk_context *context, bool lenient) {
     cnk_admin_asker *a = &admin->asker;
     if (!context || (context->connection == 0 && context->tenant == 0)) return 0; /* the host, or the key */
@@ -43,6 +46,13 @@ static int64_t made_by(const cnk_meta_image *image, uint64_t maker) {
         for (int32_t p = 0; p < image->by_name[i]->partition_total; p++)
             count += image->by_name[i]->partitions[p].maker == maker;
     return count;
+}
+
+int cnk_admin_check_stream_ids(const cnk_admin *admin, cnk_admin_item *item) {
+    const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(admin->home->broker->publisher));
+    if (head->next_stream <= NEXT_STREAM_MAX) return 0;
+    return cnk_admin_refuse(item, CHRONIK_EPOLICY,
+                            "Recoveries have used up the ids for new partitions. Mirror the topics to a new cluster.");
 }
 
 int cnk_admin_make(cnk_admin *admin, cnk_admin_item *item, int32_t partitions) {

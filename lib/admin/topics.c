@@ -218,6 +218,7 @@ static void check_topic(cnk_admin *admin, cnk_admin_item *item) {
     int rc = check_name(admin, item);
     if (rc == 0 && cnk_uuid_is_zero(&item->id)) rc = check_layout(admin, item);
     if (rc == 0 && cnk_uuid_is_zero(&item->id)) rc = check_settings(admin, item);
+    if (rc == 0 && cnk_uuid_is_zero(&item->id)) rc = cnk_admin_check_stream_ids(admin, item);
     if (rc == 0 && cnk_uuid_is_zero(&item->id) && !own_topic_of(admin, item))
         rc = cnk_admin_make(admin, item, item->partitions_made);
     CNK_ASSERT(rc == item->error);

@@ -78,6 +78,11 @@ int cnk_producer_block(cnk_broker *broker, cnk_wait *wait, int64_t *ret_from) {
     const int64_t next = cnk_meta_image_head(cnk_publisher_meta(pub))->next_producer_id;
     const int64_t floor = cnk_shard_producer_floor(broker);
     *ret_from = next > floor ? next : floor;
+    if (*ret_from > INT64_MAX - CNK_META_PRODUCER_BLOCK) {
+        cnk_shard_notice(&broker->shards[0], CHRONIK_EPOLICY,
+                         "the producer ids are used up; mirror the topics to a new cluster");
+        return CHRONIK_EPOLICY;
+    }
     cnk_meta_command_init(&command);
     cnk_meta_command_producer_block(&command, *ret_from + CNK_META_PRODUCER_BLOCK);
     const int rc = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index);

@@ -189,11 +189,19 @@ void cnk_wal_space_step(cnk_wal *wal) {
     pthread_mutex_unlock(&wal->mutex);
 }
 
+/* Readers name a file by 32 bits. So the log takes no more writes when it needs a higher number. */
+static int fence_after_last_number(cnk_wal *wal, chronik_error *err) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    cnk_error(&why, CHRONIK_ETOOLARGE, 0, "%s: the file numbers are used up; move the topics to a new node", wal->dir);
+    cnk_wal_fence(wal, &why);
+    return cnk_error_because(err, why.code, &why);
+}
+
 /* Creates the temporary file and takes its space. */
 static int prep_start(cnk_wal *wal, uint64_t number, uint64_t bytes, chronik_error *err) {
     const chronik_disk_ops *ops = wal->io->disk_ops;
     cnk_wal_file *f = NULL;
-    int code = prep_path(wal);
+    int code = number > UINT32_MAX ? fence_after_last_number(wal, err) : prep_path(wal);
     if (code == 0) code = cnk_wal_file_new(wal, number, &f);
     if (code) return code;
     f->bytes = bytes;
@@ -386,7 +394,7 @@ void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f) {
     bool fits = wal->locked.disk_bytes + f->bytes <= wal->options.budget_bytes || writer_waits(wal);
     bool again = fits && cnk_wal_files_spare_count(wal) < CNK_WAL_SPARES && size_suits(wal, f) &&
                  !atomic_load(&wal->fenced) && !f->kept && (!f->found || CNK_WAL_BUG(FOUND_USED_AGAIN)) &&
-                 !(f->unwritten && commits_short(wal)) && !wal->locked.tight;
+                 !(f->unwritten && commits_short(wal)) && !wal->locked.tight && wal->locked.next_number <= UINT32_MAX;
     uint64_t number = again ? wal->locked.next_number++ : 0;
     pthread_mutex_unlock(&wal->mutex);
     cnk_wal_file_forget_rows(f);
