@@ -18,15 +18,18 @@ bool cnk_conf_list_has(const char *list, const char *word) {
     return false;
 }
 
-/* A bit for each of the words that the list has. An empty list has all. */
+/* A bit for each of the words that the list has. */
 static unsigned bits_of(const char *list, const char *const *words) {
     unsigned bits = 0;
     for (unsigned i = 0; words[i]; i++)
-        if (!list[0] || cnk_conf_list_has(list, words[i])) bits |= 1u << i;
+        if (cnk_conf_list_has(list, words[i])) bits |= 1u << i;
     return bits;
 }
 
-unsigned cnk_conf_versions_in(const char *list) { return bits_of(list, versions); }
+/* As in Kafka, an empty list allows all versions, but no mechanism. */
+unsigned cnk_conf_versions_in(const char *list) {
+    return list[0] ? bits_of(list, versions) : CNK_CONF_TLS_1_2 | CNK_CONF_TLS_1_3;
+}
 
 unsigned cnk_conf_mechanisms_in(const char *list) { return bits_of(list, mechanisms); }
 
@@ -34,10 +37,8 @@ unsigned cnk_conf_tls_versions(const cnk_conf *conf) {
     return cnk_conf_versions_in(cnk_conf_text(conf, CNK_CONF_SSL_PROTOCOLS));
 }
 
-/* GSSAPI alone is Kafka's default, which files and images write out. */
 unsigned cnk_conf_mechanisms(const cnk_conf *conf) {
-    const char *list = cnk_conf_text(conf, CNK_CONF_SASL_MECHANISMS);
-    return cnk_conf_mechanisms_in(strcasecmp(list, "GSSAPI") == 0 ? "" : list);
+    return cnk_conf_mechanisms_in(cnk_conf_text(conf, CNK_CONF_SASL_MECHANISMS));
 }
 
 static int refuse(const cnk_conf *conf, cnk_conf_id id, const char *remedy, chronik_error *err) {

@@ -105,6 +105,10 @@ static bool admits_users(const cnk_conf *conf, const char *name, const char *val
 /* ---- the table --------------------------------------------------------------------------------------------------- */
 
 #define JAVA "Java classes cannot be loaded, so this guard would not hold; "
+#define NO_QUOTA "9223372036854775807"
+#define QUOTA(key)                                                                                                     \
+    "this quota would not hold; leave it out, and set " key                                                            \
+    " with kafka-configs.sh --entity-type clients --entity-default"
 
 static const rule rules[] = {
     {"alter.config.policy.class.name", ALWAYS, "", NULL, JAVA "use ACLs, and leave it out"},
@@ -115,6 +119,8 @@ static const rule rules[] = {
     {"max.connections", ALWAYS, "", is_no_lower, NULL},
     {"principal.builder.class", ALWAYS, SECURITY "authenticator.DefaultKafkaPrincipalBuilder", NULL,
      JAVA "use ssl.principal.mapping.rules, and leave it out"},
+    {"quota.consumer.default", ALWAYS, NO_QUOTA, NULL, QUOTA("consumer_byte_rate")},
+    {"quota.producer.default", ALWAYS, NO_QUOTA, NULL, QUOTA("producer_byte_rate")},
     {"sasl.enabled.mechanisms", LOGIN, "", has_mechanisms, NULL},
     {"sasl.jaas.config", LOGIN, "", admits_users,
      "this line is not applied, and users that it refuses could log in; name the users in sasl.users, and leave it "
@@ -186,13 +192,17 @@ static bool is_used(const cnk_conf *conf, const cnk_conf_guard *g, const rule *r
     return false;
 }
 
+/* An empty value means unset, but an empty list of mechanisms admits nobody. */
+static bool is_stock(const rule *r, const char *value) {
+    return value[0] ? cnk_conf_is_among(r->stock, value) : r->allows_all != has_mechanisms;
+}
+
 int cnk_conf_check_guards(const cnk_conf *conf, const cnk_conf_listener *listeners, size_t count, chronik_error *err) {
     const cnk_conf_guard *g;
     for (size_t i = 0; (g = cnk_conf_guard_at(conf, i)); i++) {
         const rule *r = rule_of(g->key);
-        if (!r || !g->value[0] || !is_used(conf, g, r, listeners, count) ||
-            is_of_mechanism_not_offered(conf, g->key, r) || cnk_conf_is_among(r->stock, g->value) ||
-            (r->allows_all && r->allows_all(conf, r->name, g->value)))
+        if (!r || is_stock(r, g->value) || !is_used(conf, g, r, listeners, count) ||
+            is_of_mechanism_not_offered(conf, g->key, r) || (r->allows_all && r->allows_all(conf, r->name, g->value)))
             continue;
         if (r->why) return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "%s: %s: %s", g->where, g->key, r->why);
         return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,

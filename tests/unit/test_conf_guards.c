@@ -56,6 +56,8 @@ START_TEST(a_guard_that_would_not_hold_stops_the_start) {
         {"PLAINTEXT", "create.topic.policy.class.name=com.example.Policy", "use ACLs"},
         {"PLAINTEXT", "alter.config.policy.class.name=com.example.Policy", "use ACLs"},
         {"PLAINTEXT", "client.quota.callback.class=com.example.Quotas", "kafka-configs.sh"},
+        {"PLAINTEXT", "quota.producer.default=1048576", "producer_byte_rate"},
+        {"PLAINTEXT", "quota.consumer.default=1048576", "consumer_byte_rate"},
         {"PLAINTEXT", "principal.builder.class=com.example.Builder", "ssl.principal.mapping.rules"},
         {"PLAINTEXT", OUT "principal.builder.class=com.example.Builder", "ssl.principal.mapping.rules"},
         {"PLAINTEXT", OUT "max.connections=5", "set max.connections for all listeners"},
@@ -75,6 +77,9 @@ START_TEST(a_guard_that_would_not_hold_stops_the_start) {
         {"SSL", "ssl.enabled.protocols=TLSv1.1", "add TLSv1.2 or TLSv1.3"},
         {"PLAINTEXT", "ssl.provider=BCJSSE\nsecurity.inter.broker.protocol=SSL", "tls.provider"},
         {"SASL_SSL", "sasl.enabled.mechanisms=OAUTHBEARER", "add PLAIN"},
+        {"SASL_SSL", "sasl.enabled.mechanisms=GSSAPI", "add PLAIN"},
+        {"SASL_SSL", "sasl.enabled.mechanisms=", "add PLAIN"},
+        {"SASL_SSL", OUT "sasl.enabled.mechanisms=", "for all listeners"},
         {"SASL_SSL", OUT "sasl.enabled.mechanisms=SCRAM-SHA-512", "for all listeners"},
         {"SASL_SSL", OUT "sasl.enabled.mechanisms=GSSAPI", "for all listeners"},
         {"SASL_SSL", OUT "plain.connections.max.reauth.ms=1000", "for all listeners"},
@@ -101,11 +106,12 @@ START_TEST(a_value_that_narrows_nothing_does_not) {
     } cases[] = {
         {"SASL_SSL", "alter.config.policy.class.name=\ncreate.topic.policy.class.name=\nssl.cipher.suites=\n"
                      "principal.builder.class=" SECURITY "authenticator.DefaultKafkaPrincipalBuilder\n"
-                     "sasl.enabled.mechanisms=GSSAPI\nsasl.server.max.receive.size=524288\nssl.protocol=TLSv1.3\n"
+                     "sasl.enabled.mechanisms=GSSAPI,PLAIN\nsasl.server.max.receive.size=524288\nssl.protocol=TLSv1.3\n"
                      "ssl.enabled.protocols=TLSv1.2,TLSv1.1,TLSv1\nssl.trustmanager.algorithm=PKIX\n"
                      "ssl.truststore.type=PEM\nssl.keystore.password=x\nsasl.kerberos.service.name=kafka" CLIENTS},
         {"PLAINTEXT", "ssl.cipher.suites=X\nssl.enabled.protocols=TLSv1\nsasl.enabled.mechanisms=OAUTHBEARER\n" OUT
                       "ssl.client.auth=required"},
+        {"PLAINTEXT", "sasl.enabled.mechanisms=GSSAPI\nquota.producer.default=9223372036854775807"},
         {"SSL", "listener.name.in.ssl.client.auth=required\nlistener.name.controller.ssl.client.auth=required\n"
                 "listener.name.more.ssl.client.auth=required\nlistener.name.outer.max.connections=1"},
         {"SSL", OUT "ssl.client.auth=none\n" OUT "ssl.truststore.location=other.pem"},
