@@ -11,6 +11,7 @@
 #include "sim/cluster_world.h"
 
 enum { WRITERS = 2, TXNS_MAX = 2000, TIMEOUT_MS = 800000 };
+enum { COMMIT_WAIT_STEPS_MAX = 2000 };  /* for a producer to reach a commit; then its coordinator dies anyway */
 #define FIRST_MS INT64_C(1700000000000) /* a record's timestamp is this, and its transaction's number */
 
 typedef enum outcome { ABORTED, UNKNOWN, COMMITTED } outcome;
@@ -244,7 +245,7 @@ node *cluster_txns_go_on(sim *t) {
 void cluster_txns_lose_decision(sim *t) {
     const writer *w = &t->txns->writers[below(t, WRITERS)];
     t->txns->ending = false;
-    for (int i = 0; i < 2000 && !t->failed && !(w->next == END && w->commits); i++) cluster_step(t);
+    for (int i = 0; i < COMMIT_WAIT_STEPS_MAX && !t->failed && !(w->next == END && w->commits); i++) cluster_step(t);
     node *n = &t->nodes[w->coordinator];
     trace(t, "node %d sends no entries, and then dies", n->index + 1);
     t->withholds = n;
