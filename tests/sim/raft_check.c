@@ -26,7 +26,7 @@ static unsigned long long ull(uint64_t x) { return x; }
  * up through the given index": the chain is a hash of them all. What a leader has appended counts once somebody else
  * has it, or it is durable: before, a crash takes it back together with the vote. */
 void rw_check_appended(raft_world *w, rw_node *n, const rw_log *log, uint64_t index) {
-    const rw_entry *e = &log->entry[index];
+    const rw_entry *e = &log->entry[rw_slot(index)];
     uint64_t key = index << 32 | e->term;
     unsigned at = (unsigned)((key * UINT64_C(0x9e3779b97f4a7c15)) >> 49);
     while (w->chains[at].key != 0 && w->chains[at].key != key) at = (at + 1) % (1 << 15);
@@ -37,7 +37,7 @@ void rw_check_appended(raft_world *w, rw_node *n, const rw_log *log, uint64_t in
         rw_violation(w, "log matching: %d has another entry %llu of term %u than somebody before", n->id, ull(index),
                      e->term);
     }
-    if (index > log->first && log->entry[index - 1].term > e->term)
+    if (index > log->first && log->entry[rw_slot(index - 1)].term > e->term)
         rw_violation(w, "%d: terms go down at %llu", n->id, ull(index));
 }
 
@@ -57,7 +57,7 @@ void rw_check_config(raft_world *w, rw_node *n, uint64_t index) {
     uint64_t before_at;
     int before = rw_config_in_log(&n->log, index - 1, &before_at);
     if (before < 0 || index == 1) return;
-    const chronik_raft_config *a = &w->configs[before], *b = &w->configs[n->log.entry[index].config];
+    const chronik_raft_config *a = &w->configs[before], *b = &w->configs[n->log.entry[rw_slot(index)].config];
     unsigned all = (1u << (w->pool + 1)) - 2;
     for (unsigned mask = 0; mask <= all; mask += 2)
         if (quorum(a, mask) && quorum(b, all & ~mask)) {
@@ -97,26 +97,26 @@ void rw_check_config_used(raft_world *w, rw_node *n) {
  * terms". */
 void rw_check_role(raft_world *w, rw_node *n) {
     uint32_t t = n->st.term;
-    if (t >= 4096) {
+    if (t - w->term_base >= RW_TERMS) {
         rw_violation(w, "too many terms");
         return;
     }
     bool elected =
         n->raft->vote_lsn <= n->durable_lsn || !cnk_raft_sole_voter(n->raft); /* an only voter does not wait */
-    bool other = w->leaders[t].node != n->id || w->leaders[t].incarnation != n->incarnation;
-    if (w->leaders[t].term == t && other && elected)
-        rw_violation(w, "election safety: %d and %d both lead in term %u", w->leaders[t].node, n->id, t);
+    bool other = w->leaders[t % RW_TERMS].node != n->id || w->leaders[t % RW_TERMS].incarnation != n->incarnation;
+    if (w->leaders[t % RW_TERMS].term == t && other && elected)
+        rw_violation(w, "election safety: %d and %d both lead in term %u", w->leaders[t % RW_TERMS].node, n->id, t);
     if (elected) {
-        w->leaders[t].incarnation = n->incarnation;
-        w->elections += w->leaders[t].term != t;
-        w->leaders[t].term = t;
-        w->leaders[t].node = n->id;
+        w->leaders[t % RW_TERMS].incarnation = n->incarnation;
+        w->elections += w->leaders[t % RW_TERMS].term != t;
+        w->leaders[t % RW_TERMS].term = t;
+        w->leaders[t % RW_TERMS].node = n->id;
     }
     for (uint64_t i = w->commit; i >= n->log.first && i > 0; i--) {
-        if (w->committed[i].term >= t) continue;
-        if (i > n->log.last || n->log.entry[i].chain != w->committed[i].chain)
+        if (w->committed[rw_slot(i)].term >= t) continue;
+        if (i > n->log.last || n->log.entry[rw_slot(i)].chain != w->committed[rw_slot(i)].chain)
             rw_violation(w, "leader completeness: %d leads in term %u without entry %llu, committed in term %u", n->id,
-                         t, ull(i), w->committed[i].term);
+                         t, ull(i), w->committed[rw_slot(i)].term);
         return; /* the chain covers those before */
     }
 }
@@ -124,7 +124,7 @@ void rw_check_role(raft_world *w, rw_node *n) {
 static bool disk_has(const raft_world *w, const rw_node *p, uint64_t index, uint64_t chain) {
     (void)w;
     if (index < p->disk.first) return p->disk.snapshot.index >= index;
-    return index <= p->disk.last && p->disk.entry[index].chain == chain;
+    return index <= p->disk.last && p->disk.entry[rw_slot(index)].chain == chain;
 }
 
 /* A leader has just committed: the entry is durable on a majority, the leader's own configuration decides of whom. What
@@ -134,7 +134,8 @@ static void check_durable(raft_world *w, rw_node *n, uint64_t index) {
     int config = rw_config_in_log(&n->log, n->log.last, &at);
     unsigned mask = 0;
     for (unsigned i = 1; i <= w->pool; i++)
-        if (w->node[i].ever_lost || disk_has(w, &w->node[i], index, n->log.entry[index].chain)) mask |= 1u << i;
+        if (w->node[i].ever_lost || disk_has(w, &w->node[i], index, n->log.entry[rw_slot(index)].chain))
+            mask |= 1u << i;
     if (config >= 0 && !quorum(&w->configs[config], mask))
         rw_violation(w, "%d commits %llu, which is not durable on a majority", n->id, ull(index));
 }
@@ -152,22 +153,23 @@ void rw_check_commit(raft_world *w, rw_node *n, uint64_t index) {
         return;
     }
     for (uint64_t i = n->commit + 1 < n->log.first ? n->log.first : n->commit + 1; i <= index; i++) {
-        const rw_entry *e = &n->log.entry[i];
+        const rw_entry *e = &n->log.entry[rw_slot(i)];
         if (i <= w->commit) {
-            if (w->committed[i].chain != e->chain)
+            if (w->committed[rw_slot(i)].chain != e->chain)
                 rw_violation(w, "state machine safety: %d commits another entry %llu than somebody before", n->id,
                              ull(i));
-            if (leads && n->st.term < w->committed[i].term) w->committed[i].term = n->st.term;
+            if (leads && n->st.term < w->committed[rw_slot(i)].term) w->committed[rw_slot(i)].term = n->st.term;
         } else if (!leads) {
             rw_violation(w, "%d commits %llu, which no leader has", n->id, ull(i));
             return;
         } else {
-            w->committed[i].chain = e->chain;
-            w->committed[i].term = n->st.term;
+            w->committed[rw_slot(i)].chain = e->chain;
+            w->committed[rw_slot(i)].term = n->st.term;
             w->commit = i;
         }
     }
-    if (n->log.snapshot.index == index && index <= w->commit && w->committed[index].chain != n->log.snapshot.chain)
+    if (n->log.snapshot.index == index && index <= w->commit &&
+        w->committed[rw_slot(index)].chain != n->log.snapshot.chain)
         rw_violation(w, "%d has a snapshot of what was never committed", n->id);
     if (index < n->log.first && index > w->commit) rw_violation(w, "%d has a snapshot from the future", n->id);
     n->commit = index;
@@ -200,7 +202,7 @@ void rw_check_sleep(raft_world *w, rw_node *n) {
     chronik_raft_config_get(n->raft, &c);
     for (unsigned i = 0; i < c.voter_count; i++) {
         const rw_node *p = &w->node[c.voters[i]];
-        if (!p->ever_lost && !n->silent[p->id] && !disk_has(w, p, last, n->log.entry[last].chain))
+        if (!p->ever_lost && !n->silent[p->id] && !disk_has(w, p, last, n->log.entry[rw_slot(last)].chain))
             rw_violation(w, "%d sleeps, but %d has not got entry %llu", n->id, p->id, ull(last));
     }
     if (n->commit != last) rw_violation(w, "%d sleeps with entries that are not committed", n->id);

@@ -49,13 +49,13 @@ void raft_model_reset(raft_model *m) {
 
 static uint32_t term_of(const model_node *n, uint64_t index) {
     if (index + 1 == n->first) return n->snapshot_term;
-    return index >= n->first && index <= n->last ? n->log[index].term : 0;
+    return index >= n->first && index <= n->last ? n->log[rw_slot(index)].term : 0;
 }
 
 /* The latest configuration in the log (4.1), committed or not. */
 static int config_of(const model_node *n, uint64_t up_to, uint64_t *ret_index) {
     for (*ret_index = up_to; *ret_index >= n->first; --*ret_index)
-        if (n->log[*ret_index].config >= 0) return n->log[*ret_index].config;
+        if (n->log[rw_slot(*ret_index)].config >= 0) return n->log[rw_slot(*ret_index)].config;
     *ret_index = 0;
     return n->snapshot_config;
 }
@@ -96,7 +96,8 @@ static void start(model_node *n, const rw_node *from) {
     n->commit = n->first - 1;
     n->lost = from->log.lost;
     for (uint64_t i = n->first; i <= n->last; i++)
-        n->log[i] = (model_entry){from->log.entry[i].term, from->log.entry[i].id, 0, from->log.entry[i].config};
+        n->log[rw_slot(i)] = (model_entry){from->log.entry[rw_slot(i)].term, from->log.entry[rw_slot(i)].id, 0,
+                                           from->log.entry[rw_slot(i)].config};
 }
 
 /* ---- writes ---------------------------------------------------------------------------------------------------- */
@@ -163,7 +164,7 @@ static const char *writes_entry(const raft_world *w, model_node *n, int self, co
         if (broken == NULL) broken = writes_own_entry(w, n, op);
     }
     n->last = op->index;
-    n->log[op->index] = (model_entry){op->term, op->entry.id, op->lsn, op->entry.config};
+    n->log[rw_slot(op->index)] = (model_entry){op->term, op->entry.id, op->lsn, op->entry.config};
     return broken;
 }
 
@@ -207,7 +208,7 @@ static const char *sends(model_node *n, int self, const rw_message *x) {
         break;
     case CHRONIK_RAFT_APPEND_REPLY:
         if (m->flags & CHRONIK_RAFT_REFUSED) break;
-        if (m->index > n->last || (m->index >= n->first && n->log[m->index].lsn > n->synced))
+        if (m->index > n->last || (m->index >= n->first && n->log[rw_slot(m->index)].lsn > n->synced))
             return "acknowledges what is not synced (3.8)";
         if (m->index > n->agreed && m->index > n->commit) return "acknowledges what the leader has not sent";
         break;
@@ -217,7 +218,7 @@ static const char *sends(model_node *n, int self, const rw_message *x) {
             return "sends the wrong term of the entry before";
         if (m->commit > n->commit) return "tells of a commit that is none";
         for (uint32_t i = 0; i < m->count; i++)
-            if (x->entry[i].id != n->log[m->index + 1 + i].id) return "sends entries that are not in its log";
+            if (x->entry[i].id != n->log[rw_slot(m->index + 1 + i)].id) return "sends entries that are not in its log";
         break;
     case CHRONIK_RAFT_HEARTBEAT:
         if (n->leads && m->commit > n->acked[m->to]) return "a heartbeat tells more than the member is known to have";
@@ -263,7 +264,7 @@ static void follows(model_node *n) {
         bool agrees = m->index + 1 < n->first || (m->index <= n->last && term_of(n, m->index) == m->log_term);
         uint64_t up_to = m->index;
         for (uint32_t i = 0; i < m->count && agrees; i++) /* as far as it has taken them */
-            if (up_to + 1 < n->first || (up_to + 1 <= n->last && n->log[up_to + 1].id == x->entry[i].id))
+            if (up_to + 1 < n->first || (up_to + 1 <= n->last && n->log[rw_slot(up_to + 1)].id == x->entry[i].id))
                 up_to++;
             else
                 break;
@@ -286,7 +287,7 @@ static const char *commits(const raft_world *w, model_node *n, int self, uint64_
         return index > n->agreed ? "commits what is not known to be the leader's (3.5)" : NULL;
     }
     if (term_of(n, index) != n->term) return "commits an entry of an earlier term by counting (3.6.2)";
-    unsigned who = n->log[index].lsn <= n->synced ? 1u << self : 0;
+    unsigned who = n->log[rw_slot(index)].lsn <= n->synced ? 1u << self : 0;
     for (int i = 1; i < RW_NODES; i++)
         if (i != self && !n->broken[i] && n->acked[i] >= index) who |= 1u << i;
     return quorum(w, n, who) ? NULL : "commits without a majority of acknowledgements of its term (3.6.2)";

@@ -82,9 +82,8 @@ static bool may_harm(raft_world *w, const rw_node *victim) {
     for (unsigned i = 1; i <= w->pool; i++) {
         rw_node *n = &w->node[i];
         if (n != victim && (n->damaged || n->gone || n->disk.lost)) return false;
-        for (uint64_t k = 0; k <= n->log.last; k++) { /* any configuration that is about */
-            if (k > 0 && k < n->log.first) continue;
-            int config = k == 0 ? n->log.snapshot.config : n->log.entry[k].config;
+        for (uint64_t k = n->log.first - 1; k <= n->log.last; k++) { /* any configuration that is about */
+            int config = k < n->log.first ? n->log.snapshot.config : n->log.entry[rw_slot(k)].config;
             if (config < 0) continue;
             const chronik_raft_config *c = &w->configs[config];
             if (in_config(c, (uint64_t)victim->id) && (c->voter_count < 3 || (c->old_count > 0 && c->old_count < 3)))
@@ -118,13 +117,14 @@ static void compact(raft_world *w, rw_node *n, uint64_t dice) {
     if (!n->up || n->commit < n->log.first) return;
     uint64_t index = n->log.first + dice % (n->commit - n->log.first + 1), at;
     if (index >= n->disk.last || index < n->disk.first || n->disk.first != n->log.first ||
-        n->disk.entry[index].chain != n->log.entry[index].chain)
+        n->disk.entry[rw_slot(index)].chain != n->log.entry[rw_slot(index)].chain)
         return;
     for (unsigned i = 0; i < n->op_count; i++) { /* nothing that will change what lies before */
         const rw_op *op = &n->op[(n->op_first + i) % RW_OPS];
         if (op->type == CHRONIK_RAFT_DO_RESET || (op->type == CHRONIK_RAFT_DO_TRUNCATE && op->index <= index)) return;
     }
-    rw_snapshot s = {index, n->log.entry[index].chain, n->log.entry[index].term, rw_config_in_log(&n->log, index, &at)};
+    rw_snapshot s = {index, n->log.entry[rw_slot(index)].chain, n->log.entry[rw_slot(index)].term,
+                     rw_config_in_log(&n->log, index, &at)};
     n->log.snapshot = n->disk.snapshot = s;
     n->log.first = n->disk.first = index + 1;
     rw_record(w, &(raft_record){.kind = RAFT_COMPACT, .node = n->id, .index = index});
@@ -171,7 +171,7 @@ void rw_act(raft_world *w, rw_action *a) {
     switch (a->kind) {
     case RW_PROPOSE:
         n = some_leader(w, a->a);
-        if (n && n->log.last < RW_LOG / 3)
+        if (n && n->log.last - w->index_base < RW_LOG / 3)
             rw_step(w, n, &(chronik_raft_event){.type = CHRONIK_RAFT_PROPOSE, .count = 1 + (uint32_t)(a->b % 5)}, NULL);
         break;
     case RW_READ:
@@ -268,7 +268,7 @@ void rw_heal(raft_world *w) {
 void rw_load(raft_world *w) {
     rw_node *n = rw_leader(w);
     if (!w->loading) return;
-    if (n && n->log.last < RW_LOG - 300)
+    if (n && n->log.last - w->index_base < RW_LOG - 300)
         rw_step(w, n, &(chronik_raft_event){.type = CHRONIK_RAFT_PROPOSE, .count = 1}, NULL);
     rw_push(w, 2500, RW_EV_LOAD, 0, 0, NULL);
 }
@@ -326,6 +326,13 @@ static void show(raft_world *w) {
     }
 }
 
+/* No election follows the last term, so the group may stay without a leader. */
+static bool terms_used_up(const raft_world *w) {
+    for (unsigned i = 1; i <= w->pool; i++)
+        if (w->node[i].log.term == CHRONIK_RAFT_TERM_MAX) return true;
+    return false;
+}
+
 /* After the chaos, and then again and again: a leader, progress under load, and in the end agreement (and sleep). */
 void rw_look(raft_world *w) {
     if (!w->healed) rw_heal(w);
@@ -338,7 +345,7 @@ void rw_look(raft_world *w) {
         }
     }
     if (!w->loading) removed_leave(w);
-    if (!w->loading && all_agree(w)) {
+    if ((!w->loading && all_agree(w)) || terms_used_up(w)) {
         w->end = w->time;
         return;
     }

@@ -37,7 +37,7 @@ static uint32_t log_term(void *arg, uint64_t index) {
                      (unsigned long long)index);
         return 1;
     }
-    return n->log.entry[index].term;
+    return n->log.entry[rw_slot(index)].term;
 }
 
 static uint64_t log_fit(void *arg, uint64_t first, uint64_t last, uint32_t bytes_max, uint32_t *ret_bytes) {
@@ -45,8 +45,9 @@ static uint64_t log_fit(void *arg, uint64_t first, uint64_t last, uint32_t bytes
     uint64_t at = first, sum = 0;
     if (first < n->log.first || last > n->log.last || first > last)
         rw_violation(n->world, "%d: asked for the size of entries that its log does not hold", n->id);
-    sum = n->log.entry[at].bytes;
-    while (at < last && sum + n->log.entry[at + 1].bytes <= bytes_max) sum += n->log.entry[++at].bytes;
+    sum = n->log.entry[rw_slot(at)].bytes;
+    while (at < last && sum + n->log.entry[rw_slot(at + 1)].bytes <= bytes_max)
+        sum += n->log.entry[rw_slot(++at)].bytes;
     *ret_bytes = (uint32_t)sum;
     return at;
 }
@@ -55,7 +56,7 @@ static uint64_t log_fit(void *arg, uint64_t first, uint64_t last, uint32_t bytes
 
 raft_world *raft_world_new(void) {
     raft_world *w = calloc(1, sizeof *w);
-    w->leaders = calloc(4096, sizeof *w->leaders);
+    w->leaders = calloc(RW_TERMS, sizeof *w->leaders);
     w->chains = calloc(1 << 15, sizeof *w->chains);
     w->model = raft_model_new();
     for (int i = 1; i < RW_NODES; i++) w->node[i].memory = malloc(2 * chronik_raft_size(CHRONIK_RAFT_MEMBERS_MAX));
@@ -75,6 +76,7 @@ static void clear(raft_world *w, uint64_t seed, bool trace) {
     w->trace = trace;
     w->time = w->seq = w->end = w->commit = w->next_id = w->goal = w->snapshot_min = 0;
     w->failed = w->healed = w->loading = false;
+    w->index_base = w->term_base = 0;
     w->what[0] = 0;
     w->heap_count = w->plan_count = 0;
     w->config_count = 0;
@@ -82,7 +84,7 @@ static void clear(raft_world *w, uint64_t seed, bool trace) {
     for (unsigned i = 0; i < RW_MESSAGES; i++) w->message_free[w->free_count++] = i;
     memset(w->blocked, 0, sizeof w->blocked);
     memset(w->link_count, 0, sizeof w->link_count);
-    memset(w->leaders, 0, 4096 * sizeof *w->leaders);
+    memset(w->leaders, 0, RW_TERMS * sizeof *w->leaders);
     memset(w->chains, 0, (1 << 15) * sizeof *w->chains);
     raft_model_reset(w->model);
     for (int i = 0; i < RW_NODES; i++) {
@@ -103,15 +105,30 @@ static void clear(raft_world *w, uint64_t seed, bool trace) {
     }
 }
 
+/* Indexes soon pass 2^31, 2^32 or 2^63. Terms end at 2^31 - 1, and half of the seeds have only a few left. */
+static void begin_near_limits(raft_world *w) {
+    static const unsigned bits[] = {31, 32, 63};
+    w->index_base = (UINT64_C(1) << bits[w->seed % 3]) - 2 - rw_dice(w, 70, 0, 0) % 30;
+    w->term_base = CHRONIK_RAFT_TERM_MAX - (w->seed % 2 ? RW_TERMS - 1 : 2 + (uint32_t)(rw_dice(w, 71, 0, 0) % 8));
+    w->commit = w->index_base;
+    w->committed[rw_slot(w->commit)].chain = 0;
+}
+
 /* The founders' logs begin with the same configuration. */
 static void found(raft_world *w, unsigned voters) {
     chronik_raft_config *c = &w->configs[w->config_count++];
     memset(c, 0, sizeof *c);
     for (unsigned i = 1; i <= voters; i++) c->voters[c->voter_count++] = i;
-    rw_entry first = {.term = 1, .bytes = 60, .id = 0, .chain = mix(17), .config = 0};
+    const uint64_t index = w->index_base + 1;
+    rw_entry first = {.term = w->term_base + 1, .bytes = 60, .id = 0, .chain = mix(17), .config = 0};
     for (unsigned i = 1; i <= voters; i++) {
         rw_log *l[2] = {&w->node[i].log, &w->node[i].disk};
-        for (int k = 0; k < 2; k++) l[k]->term = 1, l[k]->last = 1, l[k]->entry[1] = first;
+        for (int k = 0; k < 2; k++) {
+            l[k]->term = first.term;
+            l[k]->first = l[k]->last = index;
+            l[k]->entry[rw_slot(index)] = first;
+            if (index > 1) l[k]->snapshot = (rw_snapshot){w->index_base, 0, w->term_base, 0};
+        }
     }
 }
 
@@ -126,6 +143,7 @@ bool raft_world_run(raft_world *w, uint64_t seed, bool trace, const bool *left_o
     w->settings.message_bytes_max = (uint32_t)(60 + rw_dice(w, 5, 0, 0) % 400);
     w->settings.window_bytes_max = (uint32_t)(600 + rw_dice(w, 6, 0, 0) % 1500);
     w->settings.log = (chronik_raft_log){log_term, log_fit};
+    if (seed >= RW_SEED_NEAR_LIMITS) begin_near_limits(w);
     found(w, voters);
     for (unsigned i = 1; i <= w->pool; i++) {
         w->node[i].drift = RW_TICK_US * (90 + rw_dice(w, 7, i, 0) % 21) / 100;
@@ -223,9 +241,9 @@ rw_node *rw_leader(raft_world *w) {
 
 int rw_config_in_log(const rw_log *l, uint64_t up_to, uint64_t *ret_index) {
     for (uint64_t i = up_to; i >= l->first; i--)
-        if (l->entry[i].config >= 0) {
+        if (l->entry[rw_slot(i)].config >= 0) {
             *ret_index = i;
-            return l->entry[i].config;
+            return l->entry[rw_slot(i)].config;
         }
     *ret_index = 0;
     return l->snapshot.config;
@@ -402,11 +420,11 @@ static void carry_out(raft_world *w, rw_node *n, chronik_raft_effects *effects, 
 static void append(raft_world *w, rw_node *n, const chronik_raft_effect *e, const rw_message *message) {
     for (uint32_t i = 0; i < e->count && !w->failed; i++) {
         rw_op op = {.type = CHRONIK_RAFT_DO_APPEND, .lsn = e->lsn - e->count + 1 + i, .index = e->index + i};
-        if (op.index >= RW_LOG - 1) {
+        if (op.index - w->index_base >= RW_LOG - 1) {
             rw_violation(w, "the simulation's log is full");
             return;
         }
-        uint64_t chain = op.index == n->log.first ? n->log.snapshot.chain : n->log.entry[op.index - 1].chain;
+        uint64_t chain = op.index == n->log.first ? n->log.snapshot.chain : n->log.entry[rw_slot(op.index - 1)].chain;
         if (op.index == 1) chain = 0;
         if (e->kind == CHRONIK_RAFT_ENTRIES) {
             op.entry = message->entry[(e->entries - message->m.entries) + (ptrdiff_t)i];
@@ -421,7 +439,7 @@ static void append(raft_world *w, rw_node *n, const chronik_raft_effect *e, cons
                     op.entry.config = w->config_count++, w->configs[op.entry.config] = *e->config;
             }
         }
-        op.entry.chain = op.index == 1 ? mix(17) : mix(mix(chain + op.entry.term) + op.entry.id);
+        op.entry.chain = op.index == w->index_base + 1 ? mix(17) : mix(mix(chain + op.entry.term) + op.entry.id);
         op.term = op.entry.term;
         persist(w, n, &op);
         if (e->kind == CHRONIK_RAFT_ENTRIES) rw_check_appended(w, n, &n->log, op.index);
@@ -449,7 +467,7 @@ static void op_apply(rw_log *l, const rw_op *op) {
     switch (op->type) {
     case CHRONIK_RAFT_DO_VOTE: l->term = op->term, l->vote = op->vote; break;
     case CHRONIK_RAFT_DO_TRUNCATE: l->last = op->index; break;
-    case CHRONIK_RAFT_DO_APPEND: l->entry[op->index] = op->entry, l->last = op->index; break;
+    case CHRONIK_RAFT_DO_APPEND: l->entry[rw_slot(op->index)] = op->entry, l->last = op->index; break;
     case CHRONIK_RAFT_DO_RESET:
         l->snapshot = op->snapshot;
         l->first = op->index + 1, l->last = op->index;
@@ -500,7 +518,7 @@ static void hold(raft_world *w, rw_node *n, const chronik_raft_effect *e) {
         rw_violation(w, "%d sends %u entries in one message", n->id, m.m.count);
         return;
     }
-    for (uint32_t i = 0; i < m.m.count; i++) m.entry[i] = n->log.entry[m.m.index + 1 + i];
+    for (uint32_t i = 0; i < m.m.count; i++) m.entry[i] = n->log.entry[rw_slot(m.m.index + 1 + i)];
     rw_check_message(w, &m);
     if (m.lsn <= n->durable_lsn)
         transmit(w, n, &m);

@@ -22,6 +22,7 @@
 enum {
     RW_NODES = 9,       /* ids 1 to 8; 0 is nobody */
     RW_LOG = 4096,      /* entries in a run */
+    RW_TERMS = 4096,    /* terms in a run */
     RW_BATCH = 64,      /* entries in one message */
     RW_MESSAGES = 2048, /* on their way */
     RW_HELD = 128,      /* messages that wait for a sync */
@@ -32,6 +33,12 @@ enum {
     RW_READS = 16,
     RW_TICK_US = 10000
 };
+
+/* Seeds from this one on begin with terms and indexes near their limits. */
+#define RW_SEED_NEAR_LIMITS UINT64_C(1000000000000000000)
+
+/* The place of an index in an array of RW_LOG entries. */
+static inline size_t rw_slot(uint64_t index) { return (size_t)(index % RW_LOG); }
 
 typedef struct rw_entry {
     uint32_t term;
@@ -173,6 +180,8 @@ typedef struct raft_model raft_model;
 
 typedef struct raft_world {
     uint64_t seed, time, seq, end;
+    uint64_t index_base; /* the index before the founders' first entry */
+    uint32_t term_base;  /* the term before that entry's */
     bool failed, healed, trace, loading, no_model;
     char what[400];
     chronik_raft_settings settings;
