@@ -117,7 +117,7 @@ BY_PATH = [
     script('cluster/ci_paged', 25, f'{STORE} lib/segment lib/shard/features.c'),
     script('cluster/ci_rebuilt', 20, f'{CLUSTER} {STORE} lib/datadir/rebuild*'),
     script('cluster/ci_unclean', 60, f'{CLUSTER} lib/meta lib/rest/admin_recover.c server/common/cluster.c', steady=True),
-    script('cluster/ci_diverged', 45, 'lib/raft lib/replica lib/shard/damage.c lib/controller/repair.c'),
+    script('cluster/ci_diverged', 70, 'lib/raft lib/replica lib/shard/damage.c lib/controller/repair.c'),
     script('cluster/ci_lost_end', 25, 'lib/wal lib/replica lib/broker/events.c'),
     script('cluster/ci_many_ids', 25, CLUSTER),
     script('cluster/ci_replicas', 20, f'{CLUSTER} lib/request/produce.c lib/shard/configs.c lib/controller/disk_health.c lib/runtime/disk_status.c lib/node/option_rows.c'),

@@ -460,7 +460,10 @@ static void drop_parked(cnk_nodes *n) {
 void cnk_controller_confirm(cnk_nodes *n) {
     const cnk_replica *meta = cnk_publisher_replica(n->broker->publisher);
     if (n->confirmed || n->current.answered == 0) return;
-    if (cnk_replica_commit_index(meta) < n->current.index && !BROKER_BUG(DROPS_EARLY)) return;
+    /* A log that has diverged may be long enough, but it has no entry of the leader's term. */
+    const bool caught_up = cnk_replica_commit_index(meta) >= n->current.index &&
+                           cnk_wal_stream_state(cnk_replica_stream(meta))->last_term >= n->current.term;
+    if (!caught_up && !BROKER_BUG(DROPS_EARLY)) return;
     n->confirmed = true;
     meet_all(n);
     drop_parked(n);

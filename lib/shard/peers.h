@@ -29,6 +29,8 @@ typedef struct cnk_nodes {
     struct {                      /* read_index.c */
         uint64_t asked, answered; /* questions, numbered from 1 */
         uint64_t index;           /* of the last answer */
+        uint32_t asked_term;      /* the leader's term at the last question, */
+        uint32_t term;            /* and at the answered one */
         bool busy;
         cnk_cluster_call call;
         cnk_replica_confirm confirm;

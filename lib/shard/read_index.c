@@ -26,6 +26,7 @@ static void answered(cnk_nodes *n, int code, uint64_t index) {
     if (code != 0) return;
     n->current.answered = n->current.asked;
     n->current.index = index;
+    n->current.term = n->current.asked_term;
     n->broker->hooks->read_index_answered(n);
 }
 
@@ -44,6 +45,7 @@ void cnk_shard_read_index_ask(cnk_nodes *n) {
     if (n->current.busy || leader < 0 || cnk_nodes_shard(n)->stopping) return;
     n->current.busy = true;
     n->current.asked++;
+    n->current.asked_term = cnk_wal_stream_state(cnk_replica_stream(cnk_publisher_replica(n->broker->publisher)))->term;
     n->current.confirm.run = on_confirmed;
     n->current.call.done = on_answer;
     if (leader == n->broker->options.node_id)
