@@ -240,7 +240,7 @@ bool cnk_pack_section_sound(const cnk_pack *p, const cnk_pack_section *s) {
     return s->data_bytes <= (p->in_place ? s->control_bytes + p->source_bytes : limit - s->pos - s->control_bytes);
 }
 
-/* Its blocks are its own, and follow each other. */
+/* Its blocks are its own, follow each other, and reach its end. */
 static bool section_blocks_sound(const cnk_pack *p, const cnk_pack_section *s) {
     if (s->block_count == 0 || s->block_first >= p->block_count || s->block_count > p->block_count - s->block_first)
         return false;
@@ -256,7 +256,7 @@ static bool section_blocks_sound(const cnk_pack *p, const cnk_pack_section *s) {
             return false;
         rows += b->rows;
     }
-    return rows == s->entries;
+    return rows == s->entries && p->blocks[s->block_first + s->block_count - 1].end_offset == s->end_offset;
 }
 
 static int read_directory(cnk_pack *p, const uint8_t *d, chronik_error *err) {

@@ -91,6 +91,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
             const cnk_pack_section *s = &p->sections[i];
             CNK_ASSERT(cnk_pack_find(p, s->stream) == s);
             (void)cnk_pack_block_of_offset(p, s, s->first_offset);
+            CNK_ASSERT(cnk_pack_block_of_offset(p, s, s->end_offset - 1) != UINT32_MAX); /* readers rely on it */
             (void)cnk_pack_block_of_index(p, s, s->last_index);
             (void)cnk_pack_block_of_timestamp(p, s, 0);
             for (uint32_t b = s->block_first; b < s->block_first + s->block_count; b++) walk(p, s, b, buf);
