@@ -125,7 +125,7 @@ static const cnk_topic_option idle[] = {
      "Accepted for compatibility: see ssl.enabled.protocols."},
     {"ssl.secure.random.implementation", CNK_CONFIG_STRING, NULL, NULL, 0, 0, NULL, JAVA},
     {"ssl.truststore.type", CNK_CONFIG_STRING, "PEM", NULL, 0, 0, NULL,
-     "Accepted for compatibility: the file is read as PEM."},
+     "Accepted for compatibility: the file's contents decide."},
     {"transaction.partition.verification.enable", CNK_CONFIG_BOOLEAN, "true", NULL, 0, 0, NULL, IDLE},
 };
 
