@@ -54,16 +54,29 @@ void cnk_batch_place(uint8_t *head, int64_t base_offset, int32_t leader_epoch) {
 
 /* The CRC is linear: what the header's change does to its own CRC, moved past the records, is what it does to the
  * whole. So the records are not read again, and a batch that was damaged before stays recognisable as damaged. */
+static void derive_crc(const cnk_batch *b, uint8_t header[CNK_BATCH_HEADER_BYTES]) {
+    const size_t covered = CNK_BATCH_HEADER_BYTES - CNK_BATCH_CRC_FROM;
+    uint32_t before = cnk_crc32c(0, b->data + CNK_BATCH_CRC_FROM, covered);
+    uint32_t after = cnk_crc32c(0, header + CNK_BATCH_CRC_FROM, covered);
+    uint32_t crc = cnk_crc32c_combine(before ^ after, b->crc, b->len - CNK_BATCH_HEADER_BYTES);
+    cnk_store_be32(header + 17, crc);
+}
+
 static void stamp(const cnk_batch *b, unsigned attributes, int64_t max_timestamp,
                   uint8_t ret_header[CNK_BATCH_HEADER_BYTES]) {
-    const size_t covered = CNK_BATCH_HEADER_BYTES - CNK_BATCH_CRC_FROM;
     memcpy(ret_header, b->data, CNK_BATCH_HEADER_BYTES);
-    uint32_t before = cnk_crc32c(0, ret_header + CNK_BATCH_CRC_FROM, covered);
     cnk_store_be16(ret_header + 21, (uint16_t)attributes);
     cnk_store_be64(ret_header + 35, (uint64_t)max_timestamp);
-    uint32_t after = cnk_crc32c(0, ret_header + CNK_BATCH_CRC_FROM, covered);
-    uint32_t crc = cnk_crc32c_combine(before ^ after, b->crc, b->len - CNK_BATCH_HEADER_BYTES);
-    cnk_store_be32(ret_header + 17, crc);
+    derive_crc(b, ret_header);
+}
+
+void cnk_batch_stamp_producer(const cnk_batch *b, int64_t id, int16_t epoch, int32_t sequence,
+                              uint8_t ret_header[CNK_BATCH_HEADER_BYTES]) {
+    memcpy(ret_header, b->data, CNK_BATCH_HEADER_BYTES);
+    cnk_store_be64(ret_header + 43, (uint64_t)id);
+    cnk_store_be16(ret_header + 51, (uint16_t)epoch);
+    cnk_store_be32(ret_header + 53, (uint32_t)sequence);
+    derive_crc(b, ret_header);
 }
 
 void cnk_batch_stamp_append_time(const cnk_batch *b, int64_t now_ms, uint8_t ret_header[CNK_BATCH_HEADER_BYTES]) {

@@ -115,4 +115,9 @@ void cnk_batch_stamp_append_time(const cnk_batch *b, int64_t now_ms, uint8_t ret
  * True: what cnk_batch_validate has found to be right differs from what the batch says, and `ret_header` is as above. */
 bool cnk_batch_correct_times(const cnk_batch *b, uint8_t ret_header[CNK_BATCH_HEADER_BYTES]);
 
+/* `ret_header` becomes a copy of the header with this producer. Its CRC is derived from the old one, so damage still
+ * shows. */
+void cnk_batch_stamp_producer(const cnk_batch *b, int64_t id, int16_t epoch, int32_t sequence,
+                              uint8_t ret_header[CNK_BATCH_HEADER_BYTES]);
+
 #endif

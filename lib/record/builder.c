@@ -9,6 +9,7 @@
 
 #define ATTRIBUTES_COUNTED 1u  /* a record's attributes byte */
 #define RECORD_BYTES_USUAL 16u /* besides what it carries */
+#define JOIN_GROWTH_MAX 14u    /* of a record: 1 byte of its length, 9 of its timestamp, 4 of its offset */
 #define ROOM_MADE_MAX (1u << 20)
 
 void cnk_batch_builder_init(cnk_batch_builder *builder, unsigned codec, int level, size_t bytes_max) {
@@ -100,6 +101,41 @@ int cnk_batch_builder_add(cnk_batch_builder *builder, const cnk_record_spec *rec
     if (first || record->timestamp > builder->max_timestamp) builder->max_timestamp = record->timestamp;
     builder->base_timestamp = base;
     builder->count++;
+    return 0;
+}
+
+size_t cnk_batch_joined_bytes_max(const cnk_batch *batch) {
+    return batch->len - CNK_BATCH_HEADER_BYTES + (size_t)batch->count * JOIN_GROWTH_MAX;
+}
+
+/* Only a record's length and its two deltas change. */
+int cnk_batch_builder_join(cnk_batch_builder *builder, const cnk_batch *batch) {
+    cnk_writer *w = &builder->out;
+    const bool first = builder->count == 0;
+    const size_t header = first ? CNK_BATCH_HEADER_BYTES : 0;
+    const int error = cnk_writer_reserve(w, header + cnk_batch_joined_bytes_max(batch));
+    w->error = 0;
+    if (error) return error;
+    if (first) builder->base_timestamp = batch->base_timestamp;
+    if (first || batch->max_timestamp > builder->max_timestamp) builder->max_timestamp = batch->max_timestamp;
+    const uint64_t shift = (uint64_t)batch->base_timestamp - (uint64_t)builder->base_timestamp;
+    cnk_reader r = cnk_reader_of(batch->data + CNK_BATCH_HEADER_BYTES, batch->len - CNK_BATCH_HEADER_BYTES);
+    uint8_t *p = w->data + w->len + header;
+    for (int32_t i = 0; i < batch->count; i++) {
+        const size_t len = (size_t)cnk_read_varint(&r);
+        const uint8_t *end = r.p + len;
+        uint8_t head[ATTRIBUTES_COUNTED + 10 + 5] = {cnk_read_u8(&r)};
+        uint8_t *h = put_varint(head + ATTRIBUTES_COUNTED, (int64_t)((uint64_t)cnk_read_varint(&r) + shift));
+        h = put_varint(h, builder->count++);
+        (void)cnk_read_varint(&r);
+        const size_t rest = (size_t)(end - r.p);
+        p = put_varint(p, (h - head) + (int64_t)rest);
+        for (const uint8_t *from = head; from < h;) *p++ = *from++;
+        memcpy(p, r.p, rest);
+        p += rest;
+        r.p = end;
+    }
+    w->len = (size_t)(p - w->data);
     return 0;
 }
 

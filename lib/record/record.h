@@ -119,6 +119,10 @@ void cnk_batch_builder_expect(cnk_batch_builder *builder, size_t records, size_t
 /* 0, ENOMEM, ETOOLARGE (the batch is as before, and can be finished), EINVAL (a length beyond 2^31 - 1, or a header
  * without key). */
 int cnk_batch_builder_add(cnk_batch_builder *builder, const cnk_record_spec *record);
+/* Adds all records of an uncompressed batch that cnk_batch_validate has passed. Returns 0, ENOMEM or ETOOLARGE; after an
+ * error the builder is as before. */
+int cnk_batch_builder_join(cnk_batch_builder *builder, const cnk_batch *batch);
+size_t cnk_batch_joined_bytes_max(const cnk_batch *batch); /* a bound on the bytes that this adds */
 /* Appends the finished batch to `out` and empties the builder for the next one (producer fields stay). EINVAL without
  * records, ENOMEM, ETOOLARGE; on failure `out` is as it was, and so is the builder. */
 int cnk_batch_builder_finish(cnk_batch_builder *builder, cnk_writer *out);
