@@ -111,7 +111,8 @@ extern "C" {
     X(EUNSTABLEOFFSET, 107, "a transaction that is not complete has an offset of the group")                          \
     X(ETXNABORTABLE, 108, "the transaction can only be aborted")                                                      \
     X(ETXNNOTFOUND, 109, "unknown transactional id")                                                                  \
-    X(EGROUPAUTH, 110, "not authorised for the group")
+    X(EGROUPAUTH, 110, "not authorised for the group")                                                                \
+    X(ECONFLICT, 111, "the partition does not end at the expected offset")
 /* clang-format on */
 
 enum {

@@ -350,7 +350,14 @@ typedef struct chronik_record {
 
 /* Appends the records to a partition, as one batch: all of them or none. They are durable when the event says so.
  * `records` is copied (encoded) before the call returns. Records per call: any number that fits max.message.bytes.
- * EUNKNOWNTOPIC, EMESSAGETOOLARGE, ENOTLEADER (not appended), ESTORAGE, ETIMEDOUT (unknown whether appended), …
+ *
+ * Any node of a cluster takes records. It brings them to the partition's leader, and tries for 30 s while leaders change.
+ * Acknowledged records are in the log once, in the order of the calls that name the partition. A failed call does not stop later
+ * ones. Readers may find the records of several calls in one batch. The error says whether the call may be repeated:
+ *  - ETIMEDOUT, ESTORAGE, ESHUTDOWN: the outcome is open. The records are in the log once at most, and a repeat may double them.
+ *  - ELEADERUNAVAILABLE (no leader took them in time), ENOTENOUGHREPLICAS, EAGAIN, ENOMEM: they are not in the log. Repeat later.
+ *  - ENOTLEADER: they are not in the log, because the leader runs an earlier release. Upgrade that node, or produce there.
+ *  - EUNKNOWNTOPIC, EMESSAGETOOLARGE and all others: they are not in the log. Mend the cause before a repeat.
  *
  * partition -1: each record goes to the partition of its key, the one that Kafka's Java client chooses. The records without a key
  * go together to one partition, another one with each call. A missing topic is made, where the option auto.create.topics.enable
@@ -364,7 +371,10 @@ CHRONIK_API int chronik_produce_sync(chronik_node *node, const char *topic, int3
                                      int64_t *ret_offset);
 
 /* As chronik_produce, from a record batch (Kafka's format v2) that is there already, compressed or not. Its bytes are
- * borrowed until the event; they are copied once, into the log's own memory. */
+ * borrowed until the event; they are copied once, into the log's own memory.
+ *
+ * Where another node leads, five such batches of a partition are under way at a time, so prefer large ones. They are stored with a
+ * producer id of this node. A batch that has its own keeps it, and travels alone. */
 CHRONIK_API int chronik_produce_batch(chronik_node *node, const char *topic, int32_t partition, const void *batch,
                                       size_t batch_len, chronik_queue *queue, void *opaque);
 

@@ -29,6 +29,7 @@
 #include "request/list_offsets.h"
 #include "request/markers.h"
 #include "request/produce.h"
+#include "request/produce_queue.h"
 #include "request/producer_ids.h"
 #include "request/read_cache.h"
 #include "request/txn_verify.h"
@@ -137,6 +138,7 @@ void cnk_shard_close(cnk_shard *shard) {
     cnk_admin_close(shard);
     cnk_fetch_close(shard);
     cnk_cold_close(shard);
+    cnk_produce_queues_free(shard);
     for (size_t it = 0; (p = cnk_map_next(&shard->partitions, &it)) != NULL;) cnk_partition_free(p);
     cnk_map_free(&shard->partitions);
     close_parts(shard);

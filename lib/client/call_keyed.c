@@ -5,7 +5,7 @@
  *                                                        └── none: makes it, and looks again
  *
  * Who appends so is always told what has become of each partition's records: once they are in the log their commit is waited for
- * (cnk_produce.certain), however long that takes. */
+ * (cnk_produce.certain), however long that takes. If another node leads and gives no answer in time, the error is ESTORAGE. */
 #include "client/call_keyed.h"
 
 #include <limits.h>
@@ -114,8 +114,8 @@ static void keyed_cancel(client_call *call) {
         cnk_broker_produce_cancel(&call->u.keyed.op);
 }
 
-int cnk_client_produce_keyed(chronik_node *node, const char *topic, const chronik_record *records, size_t record_count,
-                             chronik_queue *queue, void *opaque) {
+int cnk_client_produce_keyed(chronik_node *node, const cnk_context *user, const char *topic,
+                             const chronik_record *records, size_t record_count, chronik_queue *queue, void *opaque) {
     cnk_runtime *rt = cnk_runtime_of(node);
     client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_PRODUCED, topic, -1, queue, opaque, &call);
@@ -123,7 +123,8 @@ int cnk_client_produce_keyed(chronik_node *node, const char *topic, const chroni
     call->free = keyed_free;
     call->cancel = keyed_cancel;
     call->u.keyed.turn = atomic_fetch_add(&rt->client->keyless, 1);
-    rc = take_records(call, records, record_count, cnk_wall_ms());
+    rc = cnk_call_for_user(call, user);
+    if (!rc) rc = take_records(call, records, record_count, cnk_wall_ms());
     if (rc) {
         cnk_call_free(call);
         return rc;
@@ -171,6 +172,7 @@ static int make_batches(client_call *call, uint32_t partitions) {
                                      .acks = -1,
                                      .timeout_ms = CALL_TIMEOUT_MS,
                                      .certain = true,
+                                     .joinable = true,
                                      .version = CNK_PRODUCE_VERSION_INTERNAL,
                                      .parts = parts,
                                      .done = keyed_done,
@@ -196,6 +198,19 @@ static void produce(client_call *call, uint32_t partitions) {
                      &call->u.keyed.op);
 }
 
+/* Only a stop cancels a call. */
+int cnk_client_produce_error(const cnk_produce_part *part) {
+    return part->error == CHRONIK_ECANCELED ? CHRONIK_ESHUTDOWN : part->error;
+}
+
+const char *cnk_client_produce_why(client_call *call, const cnk_produce_part *part) {
+    char why[CNK_FORWARD_WHY_BYTES];
+    const bool too_old = part->error == CHRONIK_ENOTLEADER && part->route.owner == NULL;
+    if (part->error != CHRONIK_ELEADERUNAVAILABLE && !too_old) return part->error_text;
+    cnk_broker_forward_why(part->error, part->route.leader.id, why);
+    return cnk_call_text(call, why, strlen(why));
+}
+
 /* The event speaks of the first record first; the error is the first one of a partition. */
 static void keyed_done(cnk_produce *op) {
     client_call *call = op->arg;
@@ -204,13 +219,13 @@ static void keyed_done(cnk_produce *op) {
     for (size_t i = 0; i < op->part_count; i++) {
         const cnk_produce_part *p = &op->parts[i];
         call->rows[i] = CLIENT_ROW(call->topic, p->route.partition);
-        call->rows[i].error = p->error;
-        call->rows[i].text = p->error_text;
+        call->rows[i].error = cnk_client_produce_error(p);
+        call->rows[i].text = cnk_client_produce_why(call, p);
         call->rows[i].offset = p->base_offset;
         call->rows[i].time_ms = p->log_append_time_ms;
         if (p->error && !error) {
-            error = p->error;
-            text = p->error_text;
+            error = call->rows[i].error;
+            text = call->rows[i].text;
         }
         if (p->route.partition == call->u.keyed.first_partition) {
             call->event.a = p->base_offset;

@@ -4,7 +4,12 @@
 
 #include "client/call.h"
 
-int cnk_client_produce_keyed(chronik_node *node, const char *topic, const chronik_record *records, size_t record_count,
-                             chronik_queue *queue, void *opaque);
+/* `user` is as for cnk_call_for_user; NULL: the host program asks. */
+int cnk_client_produce_keyed(chronik_node *node, const cnk_context *user, const char *topic,
+                             const chronik_record *records, size_t record_count, chronik_queue *queue, void *opaque);
+
+/* A part's error as chronik/node.h has it, and its text, which may be NULL and lasts as long as the call. */
+int cnk_client_produce_error(const cnk_produce_part *part);
+const char *cnk_client_produce_why(client_call *call, const cnk_produce_part *part);
 
 #endif

@@ -9,13 +9,14 @@
 static void produce_done(cnk_produce *op) {
     client_call *call = op->arg;
     const cnk_produce_part *p = &call->u.produce.part;
+    const char *text = cnk_client_produce_why(call, p);
     call->event.a = p->base_offset;
     call->event.b = p->log_append_time_ms;
     call->one.offset = p->base_offset;
     call->one.time_ms = p->log_append_time_ms;
     call->rows = &call->one;
     call->row_count = 1;
-    cnk_call_answer(call, p->error, p->error_text);
+    cnk_call_answer(call, cnk_client_produce_error(p), text);
 }
 
 static void produce_run(chronik_post *post) {
@@ -38,6 +39,7 @@ static int produce_send(client_call *call, int32_t partition, const void *data, 
                                        .acks = -1,
                                        .timeout_ms = CALL_TIMEOUT_MS,
                                        .version = CNK_PRODUCE_VERSION_INTERNAL,
+                                       .joinable = data == call->u.produce.batch.data,
                                        .parts = &call->u.produce.part,
                                        .part_count = 1,
                                        .done = produce_done,
@@ -57,7 +59,7 @@ int chronik_produce_batch(chronik_node *node, const char *topic, int32_t partiti
 int chronik_produce(chronik_node *node, const char *topic, int32_t partition, const chronik_record *records,
                     size_t record_count, chronik_queue *queue, void *opaque) {
     if (!topic || !records || !record_count) return CHRONIK_EINVAL;
-    if (partition == -1) return cnk_client_produce_keyed(node, topic, records, record_count, queue, opaque);
+    if (partition == -1) return cnk_client_produce_keyed(node, NULL, topic, records, record_count, queue, opaque);
     client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_PRODUCED, topic, partition, queue, opaque, &call);
     if (rc) return rc;

@@ -3,6 +3,7 @@
 
 #include "request/forward_groups.h"
 #include "request/forward_partitions.h"
+#include "request/forward_produce.h"
 #include "request/forward_serve.h"
 #include "request/forward_txns.h"
 
@@ -12,6 +13,7 @@ static const cnk_forward_row *const rows[CNK_FORWARD_KINDS] = {
     [CNK_FORWARD_DELETE_RECORDS] = &cnk_request_delete_records_row,
     [CNK_FORWARD_GROUP] = &cnk_request_group_row,
     [CNK_FORWARD_TXN] = &cnk_request_txn_row,
+    [CNK_FORWARD_PRODUCE] = &cnk_request_produce_row,
 };
 
 const cnk_forward_row *cnk_request_forward_row(unsigned kind) { return kind < CNK_FORWARD_KINDS ? rows[kind] : NULL; }

@@ -13,6 +13,10 @@ typedef struct cnk_produce_part {
     cnk_route route;
     const uint8_t *data; /* the partition's record data; NULL: null */
     uint32_t len;
+    bool compares; /* compare and append (E13): ECONFLICT unless the log ends at `expected_end`; in-process only */
+    bool pinned;   /* the broker's own callers: ENOTLEADER unless this node leads in `leader_epoch` */
+    int64_t expected_end;
+    int32_t leader_epoch;
     /* answered */
     int error;
     int32_t fault_record;     /* the record at fault (RecordErrors); -1: none */
@@ -20,6 +24,7 @@ typedef struct cnk_produce_part {
     cnk_record_fault *faults; /* with `list_faults`, all records at fault; the caller's to free (cnk_free), or NULL */
     uint32_t fault_count;
     int64_t base_offset, log_append_time_ms, log_start_offset; /* -1: none */
+    int64_t end_offset;                                        /* with ECONFLICT: the log's committed end */
     /* the broker's */
     uint32_t doubt; /* cnk_shard_route_doubtful */
     chronik_post post;
@@ -39,7 +44,11 @@ typedef struct cnk_produce_part {
     bool old_set;  /* a message set of format 0 or 1, of which a batch is made */
     bool held;     /* its data is still needed (the caller's shard knows) */
     bool claimed;  /* the coordinator has said that the batch's transaction includes the partition */
+    bool joins;    /* it is validated, and may share a batch with its neighbours in the queue */
+    uint8_t place; /* in the queue */
     cnk_claimant claimant;
+    struct cnk_produce_queue *queue; /* with `anywhere`, until it is answered; the caller's shard's */
+    cnk_list queue_node;
 } cnk_produce_part;
 
 struct cnk_produce {
@@ -52,6 +61,9 @@ struct cnk_produce {
     bool list_faults;
     bool
         certain; /* what has been appended is waited for, whatever the time: no part's fate stays open but by a stop, or ESTORAGE */
+    bool
+        joinable; /* the batches come from this process's builder, without codec and producer, and may be joined (E11) */
+    bool forwarded, sequenced; /* set by forward_produce.c: another node sends it; that node chose the sequence */
     cnk_produce_part *parts;
     size_t part_count;
     void (*done)(cnk_produce *op);
@@ -78,7 +90,14 @@ struct cnk_produce {
  * being done with base offset -1. acks=0 is done once appended; acks=1 and -1 once committed, which is synced. A part
  * whose append cannot get room in the WAL waits in its partition's queue until the operation's timeout (ETIMEDOUT); so
  * does one that is appended and not committed. acks other than these: EINVALIDACKS in each part. A partition that comes
- * twice gets both batches, in order. */
+ * twice gets both batches, in order.
+ *
+ * With `anywhere` in a cluster, each batch reaches its leader, and is tried again until the timeout or the context's
+ * deadline. Batches that one shard starts for a partition, all by name or all by id, keep their order. The version must
+ * be CNK_PRODUCE_VERSION_INTERNAL and acks -1, or the call returns EINVAL. The data is needed until `done`, and `taken`
+ * is not called. ESTORAGE, ESHUTDOWN, ECANCELED and, unless the operation is `certain`, ETIMEDOUT leave a batch's outcome
+ * open. After any other error the batch is not in the log. A timeout or a cancel of a batch that was sent also leaves
+ * the outcomes of the partition's other batches under way open (E12). */
 int cnk_broker_produce(cnk_shard *shard, cnk_produce *op);
 /* With acks=0 nothing is taken back: such a client closes as soon as it has sent, and what waits for a conversion or for
  * room goes on, until the operation's timeout at the latest. */

@@ -5,6 +5,8 @@
  *        │                                                      └─ error ──┐                               │
  *        └──────────────────────────message────────────────────────────────┴───────────────────────────────┘
  *
+ * With `anywhere`, a part passes through its partition's queue on the caller's shard, both ways (produce_queue.c).
+ *
  * A batch that would begin a transaction waits until the coordinator has confirmed it (txn_verify.c).
  *
  * Batches that need a job first (produce_convert.c) go through the fifo, too, and keep their place there (T4).
@@ -24,9 +26,11 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "record/message_set.h"
+#include "request/forward.h"
 #include "request/op_produce.h"
 #include "request/produce.h"
 #include "request/produce_convert.h"
+#include "request/produce_queue.h"
 #include "request/txn_verify.h"
 #include "shard/isr.h"
 #include "shard/route.h"
@@ -71,9 +75,33 @@ static void run_cancel_home(chronik_post *post);
 static void on_deadline(cnk_deadline *deadline);
 static bool retriable(int error);
 
+static inline void part_reset(cnk_produce_part *part) {
+    part->fault_record = -1;
+    part->error_text = NULL;
+    part->faults = NULL;
+    part->fault_count = 0;
+    part->base_offset = part->log_append_time_ms = part->log_start_offset = -1;
+    part->step = STEP_NEW;
+    part->old_set = part->unopened = false;
+    part->conversion = NULL;
+    part->held = part->claimed = false;
+    part->doubt = 0;
+    cnk_list_init(&part->node);
+}
+
+static inline void send_to_owner(cnk_shard *shard, cnk_produce_part *part) {
+    cnk_counter_add(&shard->stats.produce_parts, 1);
+    cnk_counter_add(&shard->stats.produce_bytes, part->len);
+    cnk_counter_add(&shard->stats.produce_records, (uint64_t)part->batch.count);
+    part->post.run = run_at_owner;
+    cnk_shard_post(shard, part->route.owner, &part->post);
+}
+
 int cnk_broker_produce(cnk_shard *shard, cnk_produce *op) {
     if (shard->stopping) return CHRONIK_ESHUTDOWN;
     if (op->part_count > CNK_PRODUCE_PARTS_MAX) return CHRONIK_ETOOLARGE;
+    const bool anywhere = cnk_request_forwards(shard, op->context);
+    if (anywhere && (op->version != CNK_PRODUCE_VERSION_INTERNAL || op->acks != -1)) return CHRONIK_EINVAL;
     int32_t timeout_ms = op->timeout_ms > CNK_PRODUCE_TIMEOUT_MIN_MS ? op->timeout_ms : CNK_PRODUCE_TIMEOUT_MIN_MS;
     op->shard = shard;
     op->open_parts = op->part_count;
@@ -88,29 +116,24 @@ int cnk_broker_produce(cnk_shard *shard, cnk_produce *op) {
     cnk_list_init(&op->taken_node);
     bool known = op->context && op->context->begun_ns;
     op->begun_ns = known ? op->context->begun_ns : cnk_shard_now_ns(shard);
-    int rc = cnk_shard_deadline_set(shard, &op->deadline, op->begun_ns + (uint64_t)timeout_ms * 1000000u);
+    uint64_t end_ns = op->begun_ns + (uint64_t)timeout_ms * 1000000u;
+    if (anywhere && op->context->deadline_ns && op->context->deadline_ns < end_ns) end_ns = op->context->deadline_ns;
+    int rc = cnk_shard_deadline_set(shard, &op->deadline, end_ns);
     if (rc != 0) return rc;
     for (size_t i = 0; i < op->part_count; i++) {
         cnk_produce_part *part = &op->parts[i];
         part->op = op;
-        part->fault_record = -1;
-        part->error_text = NULL;
-        part->faults = NULL;
-        part->fault_count = 0;
-        part->base_offset = part->log_append_time_ms = part->log_start_offset = -1;
-        part->step = STEP_NEW;
-        part->old_set = part->unopened = false;
-        part->conversion = NULL;
-        part->held = part->claimed = false;
-        part->doubt = 0;
-        cnk_list_init(&part->node);
-        rc = check_part(shard, op, part);
-        if (rc != 0) {
-            answer(shard, part, rc == NOTHING_TO_DO ? 0 : rc);
+        part->queue = NULL;
+        if (anywhere) {
+            cnk_produce_queue_add(part);
             continue;
         }
-        part->post.run = run_at_owner;
-        cnk_shard_post(shard, part->route.owner, &part->post);
+        part_reset(part);
+        rc = check_part(shard, op, part);
+        if (rc != 0)
+            answer(shard, part, rc == NOTHING_TO_DO ? 0 : rc);
+        else
+            send_to_owner(shard, part);
     }
     op->starting = false;
     if (op->open_parts == 0) {
@@ -119,13 +142,13 @@ int cnk_broker_produce(cnk_shard *shard, cnk_produce *op) {
         cnk_latency_add(&shard->stats.produce_latency, op->ended_ns - op->begun_ns);
         return CNK_DONE;
     }
-    for (size_t i = 0; i < op->part_count; i++) {
+    for (size_t i = 0; !anywhere && i < op->part_count; i++) {
         cnk_produce_part *part = &op->parts[i];
         bool here = part->route.owner == NULL || part->route.owner == shard;
         part->held = !here || part->step == STEP_FIFO || part->step == STEP_CONVERTING || part->step == STEP_CLAIMING;
         op->held_parts += part->held;
     }
-    op->data_needed = op->held_parts > 0;
+    op->data_needed = anywhere || op->held_parts > 0;
     cnk_list_push_back(&shard->produce.open, &op->node);
     return CNK_PENDING;
 }
@@ -139,9 +162,11 @@ void cnk_produce_stop(cnk_shard *shard) {
     for (size_t it = 0; (p = cnk_map_next(&shard->partitions, &it)) != NULL;)
         for (cnk_list *node; (node = cnk_list_pop_front(&p->produce.fifo)) != NULL;)
             give_up_part(shard, CNK_CONTAINER(node, cnk_produce_part, node), CHRONIK_ESHUTDOWN);
+    cnk_produce_queues_stop(shard);
 }
 
 void cnk_produce_flush(cnk_shard *shard) {
+    if (shard->produce.queues) cnk_produce_queues_flush(shard);
     for (cnk_list *node; (node = cnk_list_pop_front(&shard->produce.taken)) != NULL;) {
         cnk_produce *op = CNK_CONTAINER(node, cnk_produce, taken_node);
         op->data_needed = false;
@@ -162,6 +187,15 @@ void cnk_produce_flush(cnk_shard *shard) {
 
 /* ---- the caller's shard ----------------------------------------------------------------------------------------- */
 
+static inline void take_settings(cnk_produce_part *part, const cnk_meta_topic *topic) {
+    part->append_time = topic->settings.append_time;
+    part->min_insync = topic->settings.min_insync_replicas;
+    part->codec = !part->old_set && topic->settings.codec == cnk_batch_codec(&part->batch) ? CNK_TOPIC_CODEC_PRODUCER
+                                                                                           : topic->settings.codec;
+    part->codec_level = topic->settings.codec_level;
+    part->bytes_max = topic->settings.max_message_bytes;
+}
+
 static int check_part(cnk_shard *shard, const cnk_produce *op, cnk_produce_part *part) {
     const cnk_meta_topic *topic = NULL;
     part->route.owner = NULL;
@@ -172,17 +206,25 @@ static int check_part(cnk_shard *shard, const cnk_produce *op, cnk_produce_part 
         part->route.owner = NULL; /* it goes nowhere */
         return rc;
     }
-    part->append_time = topic->settings.append_time;
-    part->min_insync = topic->settings.min_insync_replicas;
-    part->codec = !part->old_set && topic->settings.codec == cnk_batch_codec(&part->batch) ? CNK_TOPIC_CODEC_PRODUCER
-                                                                                           : topic->settings.codec;
-    part->codec_level = topic->settings.codec_level;
-    part->bytes_max = topic->settings.max_message_bytes;
-    cnk_counter_add(&shard->stats.produce_parts, 1);
-    cnk_counter_add(&shard->stats.produce_bytes, part->len);
-    cnk_counter_add(&shard->stats.produce_records, (uint64_t)part->batch.count);
+    take_settings(part, topic);
     return 0;
 }
+
+int cnk_produce_check(cnk_produce_part *part) {
+    const cnk_produce *op = part->op;
+    const cnk_meta_topic *topic = NULL;
+    part_reset(part);
+    int rc = cnk_shard_route_find(op->shard, op->context, CNK_RIGHT_WRITE, &part->route, &topic);
+    if (rc == 0 || rc == CHRONIK_ENOTLEADER) rc = validate(op->shard, op, topic, part);
+    if (rc != 0) return rc;
+    part->route.leader = cnk_leader_of(topic->partitions[part->route.partition].leader);
+    take_settings(part, topic);
+    return 0;
+}
+
+void cnk_produce_append(cnk_produce_part *part) { send_to_owner(part->op->shard, part); }
+
+void cnk_produce_close(cnk_produce_part *part, int error) { answer(part->op->shard, part, error); }
 
 cnk_batch_rules cnk_produce_rules(const cnk_shard *shard, const cnk_topic_settings *s, int16_t version) {
     /* Kafka asks from version 3 on whether the client knows zstd. */
@@ -247,6 +289,7 @@ static int validate(const cnk_shard *shard, const cnk_produce *op, const cnk_met
 
 static void run_at_home(chronik_post *post) {
     cnk_produce_part *part = CNK_CONTAINER(post, cnk_produce_part, post);
+    if (part->queue && cnk_produce_queue_keeps(part)) return;
     part_taken(part);
     part_closed(part->op);
 }
@@ -286,6 +329,7 @@ static void give_up(cnk_produce *op, int code) {
     op->cancels = 1; /* held until all messages are out */
     for (size_t i = 0; i < op->part_count; i++) {
         cnk_produce_part *part = &op->parts[i];
+        if (part->queue) cnk_produce_queue_give_up(part);
         if (part->route.owner == NULL) continue;
         op->cancels++;
         part->cancel_post.run = run_cancel;
@@ -404,6 +448,30 @@ void cnk_produce_unclaim(cnk_partition *p, int64_t producer_id) {
     }
 }
 
+/* The conditions that only the broker's own callers set. Returns 0 if the replica is to decide. */
+static int check_conditions(cnk_partition *p, cnk_produce_part *part) {
+    if (!part->pinned && !part->compares && !part->op->sequenced) return 0;
+    if (!cnk_replica_leads(p->replica)) return CHRONIK_ENOTLEADER;
+    const uint32_t term = cnk_replica_term(p->replica);
+    cnk_log *log = cnk_replica_log(p->replica);
+    if (part->pinned && (int32_t)term != part->leader_epoch) return CHRONIK_ENOTLEADER;
+    if (part->op->sequenced && part->batch.base_sequence != 0 && !BROKER_BUG(ANY_FIRST) &&
+        cnk_log_sequence_next(log, part->batch.producer_id) < 0)
+        return CHRONIK_EUNKNOWNPRODUCER; /* E10 */
+    if (!part->compares || cnk_log_end(log) == part->expected_end) return 0;
+
+    /* E13: the batch's own earlier try is no conflict, nor is an end that may still be cut off. */
+    cnk_log_append append;
+    uint64_t index;
+    int64_t offset;
+    const int rc = cnk_log_check(log, &part->batch, term, -1, true, &append, &index, &offset);
+    if (rc != 0 && !BROKER_BUG(CONFLICTS_ITSELF)) return rc == CHRONIK_EDUPLICATE ? 0 : rc;
+    part->end_offset = cnk_log_end(log);
+    if (BROKER_BUG(CONFLICTS_EARLY)) return CHRONIK_ECONFLICT;
+    const bool doubtful = cnk_shard_route_doubtful(p, &part->doubt);
+    return doubtful || cnk_log_high_watermark(log) < part->end_offset ? CHRONIK_EAGAIN : CHRONIK_ECONFLICT;
+}
+
 /* EAGAIN: it is still the caller's; else it waits for its commit or for a claim, or is answered. */
 static int propose(cnk_partition *p, cnk_produce_part *part) {
     cnk_replica_place place = {0, -1, -1};
@@ -419,7 +487,8 @@ static int propose(cnk_partition *p, cnk_produce_part *part) {
     }
     int64_t stamp = part->append_time ? cnk_shard_wall_ms(p->shard) : -1;
     if (part->batch.latest < 0) part->batch.latest = cnk_shard_wall_ms(p->shard); /* it expires like others */
-    int rc = cnk_replica_propose_batch(p->replica, &part->batch, stamp, part->claimed, &place);
+    int rc = check_conditions(p, part);
+    if (rc == 0) rc = cnk_replica_propose_batch(p->replica, &part->batch, stamp, part->claimed, &place);
     if (rc == CHRONIK_EAGAIN) return rc;
     if (rc != 0 && !whole(part)) rc = CHRONIK_ECORRUPTMESSAGE;
     if (rc == CHRONIK_EOUTOFORDER) rc = cnk_log_refusal(cnk_replica_log(p->replica), &part->batch);
@@ -472,11 +541,12 @@ static void refuse(cnk_partition *p, cnk_produce_part *part, int rc) {
     answer(p->shard, part, rc);
 }
 
-static bool is_local(const cnk_produce_part *part) { return part->op->version == CNK_PRODUCE_VERSION_INTERNAL; }
+static bool is_local(const cnk_produce_part *part) {
+    return part->op->version == CNK_PRODUCE_VERSION_INTERNAL && !part->op->forwarded;
+}
 
-/* The code for an appended batch whose fate this node cannot learn. */
-static int open_outcome(const cnk_produce_part *part) {
-    return part->op->certain ? CHRONIK_ESTORAGE : CHRONIK_ETIMEDOUT;
+int cnk_produce_open_outcome(const cnk_produce_part *part) {
+    return part->op->certain && !BROKER_BUG(CERTAIN_TIMES_OUT) ? CHRONIK_ESTORAGE : CHRONIK_ETIMEDOUT;
 }
 
 /* 0: the entry is not in the WAL. */
@@ -492,7 +562,9 @@ static void decide_cut(cnk_partition *p, uint64_t commit_index, int64_t log_star
         const bool reached = part->index <= commit_index;
         const uint32_t term = term_at(p, reached ? part->index : commit_index);
         if (!reached && term <= part->term) continue;
-        const int rc = term == part->term ? replicated(p, part) : term == 0 ? open_outcome(part) : CHRONIK_ENOTLEADER;
+        const int rc = term == part->term ? replicated(p, part)
+                       : term == 0        ? cnk_produce_open_outcome(part)
+                                          : CHRONIK_ENOTLEADER;
         if (rc == CHRONIK_EAGAIN) continue;
         cnk_list_remove(node);
         if (term == part->term) part->log_start_offset = log_start;
@@ -584,7 +656,7 @@ void cnk_produce_converted(cnk_shard *owner, cnk_produce_part *part, int error) 
 static void end_appended(cnk_partition *p, cnk_list *parts, int code) {
     for (cnk_list *node; (node = cnk_list_pop_front(parts)) != NULL;) {
         cnk_produce_part *part = CNK_CONTAINER(node, cnk_produce_part, node);
-        answer(p->shard, part, code == CHRONIK_ENOTLEADER && is_local(part) ? open_outcome(part) : code);
+        answer(p->shard, part, code == CHRONIK_ENOTLEADER && is_local(part) ? cnk_produce_open_outcome(part) : code);
     }
 }
 

@@ -16,6 +16,7 @@
 
 #include "base/error.h"
 #include "base/put.h"
+#include "client/call_keyed.h"
 #include "client/call_topics.h"
 #include "http/server.h"
 #include "http/text.h"
@@ -64,9 +65,7 @@ static int put_failure(int error, const char *why, cnk_writer *body) {
     if (error == CHRONIK_ETOPICEXISTS)
         cnk_query_error_put_as(body, status, "resource_already_exists_exception", why);
     else
-        cnk_query_error_put(
-            body, status,
-            error == CHRONIK_ENOTLEADER ? "another node leads the partition: send the request to that node" : why);
+        cnk_query_error_put(body, status, why);
     return status;
 }
 
@@ -279,8 +278,8 @@ static int document_write(cnk_http_request *r, change *c) {
     record.value = c->deletes ? NULL : r->content.p;
     record.value_len = c->deletes ? 0 : r->content.len;
     c->call.put = put_document;
-    return started(r,
-                   chronik_produce(cnk_runtime_node(cnk_rest_of(r)->rt), c->index, -1, &record, 1, c->call.queue, c));
+    return started(r, cnk_client_produce_keyed(cnk_runtime_node(cnk_rest_of(r)->rt), &c->call.caller.context, c->index,
+                                               &record, 1, c->call.queue, c));
 }
 
 /* ---- requests ----------------------------------------------------------------------------------------------------------- */

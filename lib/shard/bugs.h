@@ -39,6 +39,15 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_TRUSTS_CALLER,  /* a leader leaves the rights to the node that forwards */
     CNK_BROKER_BUG_STOP_IS_FINAL,  /* a forwarded call ends with its leader's ESHUTDOWN */
     CNK_BROKER_BUG_UNKNOWN_EARLY,  /* old metadata decides that a forwarded call's topic is unknown */
+    /* Produce on any node. */
+    CNK_BROKER_BUG_FORWARD_OVERTAKES, /* a batch is forwarded while an older local one is undecided */
+    CNK_BROKER_BUG_LOCAL_OVERTAKES,   /* a new leader appends a batch before those that it had forwarded */
+    CNK_BROKER_BUG_ANY_FIRST,         /* a log takes any forwarded sequence as a producer's first */
+    CNK_BROKER_BUG_WIDE_WINDOW,       /* more batches are under way than a log remembers */
+    CNK_BROKER_BUG_REFUSES_OPEN,      /* a refusal counts although an earlier try has no answer */
+    CNK_BROKER_BUG_CERTAIN_TIMES_OUT, /* a `certain` caller hears ETIMEDOUT for an open outcome */
+    CNK_BROKER_BUG_CONFLICTS_ITSELF,  /* compare and append does not look for a duplicate first */
+    CNK_BROKER_BUG_CONFLICTS_EARLY,   /* it reports an end that is not committed */
     CNK_BROKER_BUG_COUNT
 };
 extern enum cnk_broker_bug cnk_broker_bug;

@@ -177,8 +177,9 @@ struct cnk_shard {
     cnk_list starting, moved;
     bool image_incomplete; /* a partition is missing, for want of memory */
     struct {
-        cnk_list open, taken, done; /* those whose `taken` and `done` are due */
-        cnk_list blocked;           /* partitions */
+        cnk_list open, taken, done;        /* those whose `taken` and `done` are due */
+        cnk_list blocked;                  /* partitions */
+        struct cnk_produce_queues *queues; /* NULL: no operation has had `anywhere` */
     } produce;
     struct {
         cnk_list open;    /* those that have not been given back */

@@ -1,0 +1,20 @@
+/* Produce as a forwarded operation. The call's payload is the batch. */
+#ifndef CNK_REQUEST_FORWARD_PRODUCE_H
+#define CNK_REQUEST_FORWARD_PRODUCE_H
+
+#include "request/forward.h"
+
+typedef struct cnk_produce_args {
+    /* asked */
+    cnk_text transactional_id;
+    bool sequenced; /* the sending node has given the batch its producer and sequence (E10) */
+    bool compares;
+    int64_t expected_end;
+    /* answered */
+    bool appended; /* the batch has reached the leader's log, so an error leaves its outcome open */
+    int64_t base_offset, append_time_ms, start_offset, end_offset;
+} cnk_produce_args;
+
+extern const cnk_forward_row cnk_request_produce_row;
+
+#endif

@@ -1,0 +1,21 @@
+/* Produce on any node: each partition's queue on the caller's shard. For that shard's thread. */
+#ifndef CNK_REQUEST_PRODUCE_QUEUE_H
+#define CNK_REQUEST_PRODUCE_QUEUE_H
+
+#include "request/op_produce.h"
+#include "shard/shard.h"
+
+#define CNK_PRODUCE_QUEUE_IDLE_MS 60000u /* an unused queue keeps its epoch for so long */
+
+/* Takes a new part. cnk_produce_close follows, perhaps from inside. */
+void cnk_produce_queue_add(cnk_produce_part *part);
+/* This node's replica has answered the part. Returns true if the queue keeps it for another try. */
+bool cnk_produce_queue_keeps(cnk_produce_part *part);
+/* The part's operation has a stop code. Does nothing to a part that is with this node's replica. */
+void cnk_produce_queue_give_up(cnk_produce_part *part);
+
+void cnk_produce_queues_flush(cnk_shard *shard);
+void cnk_produce_queues_stop(cnk_shard *shard);
+void cnk_produce_queues_free(cnk_shard *shard);
+
+#endif
