@@ -1,7 +1,8 @@
 /* The clients of sim_cluster while nodes fail. They make and delete topics, write, delete old records, and ask for what comes last. */
 #include "sim/cluster_world.h"
 
-const char *const cluster_topics[] = {CUT_TOPIC, "two", [TOPICS] = TXN_TOPIC, CNK_COORD_TXN_TOPIC, [KEYS] = KEYS_TOPIC};
+const char *const cluster_topics[] = {
+    CUT_TOPIC, "two", [TOPICS] = TXN_TOPIC, CNK_COORD_TXN_TOPIC, [KEYS] = KEYS_TOPIC, [SENDERS] = SENDERS_TOPIC};
 
 static void on_made(cnk_create_topics *op) {
     maker *m = op->arg;
@@ -207,6 +208,7 @@ static void list_end(sim *t, lane *l, int at) {
 }
 
 void cluster_clients(sim *t) {
+    if (t->senders) cluster_senders_step(t);
     if (t->step < t->quiet_until) return;
     for (int i = 0; i < TOPICS; i++) {
         maker *m = &t->makers[i];

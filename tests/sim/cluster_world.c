@@ -305,6 +305,7 @@ void cluster_shut(sim *t, node *n, sim_crash how) {
         for (const lane *l = t->lanes; l < t->lanes + LANES; l++)
             if (l->lister.busy && l->lister.at == n->index)
                 violation(t, "node %d has stopped without answering ListOffsets", n->index + 1);
+        if (t->senders) cluster_senders_stopped(t, n);
         cnk_members_stats members;
         cnk_broker_members_get(n->broker, &members);
         cluster_totals.refilled += members.refilled;

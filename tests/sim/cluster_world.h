@@ -24,6 +24,7 @@ enum {
     REPLICAS = 3,
     TOPICS = 2,
     KEYS = TOPICS + 2, /* in cluster_topics, behind the two of transactions */
+    SENDERS = KEYS + 1,
     PARTITIONS = 2,
     LANES = TOPICS * PARTITIONS, /* a producer for each partition */
     BATCHES_MAX = 4000,
@@ -35,6 +36,7 @@ enum {
     CHUNK_MAX = 30000,
     PIPE_MAX = 200000,
     FORWARDING_SEEDS_FROM = 2000000,
+    SENDER_SEEDS_FROM = 2250000,      /* up to the next range, batches are forwarded */
     COORDINATOR_SEEDS_FROM = 2500000, /* calls to coordinators are forwarded, too */
     FORWARDING_SEEDS_END = 3000000
 };
@@ -42,6 +44,7 @@ enum {
 #define CUT_TOPIC "one"
 #define TXN_TOPIC "txn"
 #define KEYS_TOPIC "keys"
+#define SENDERS_TOPIC "senders"
 #define CHURN_TOPIC "comes-and-goes"
 
 typedef struct chunk {
@@ -164,6 +167,7 @@ typedef struct sim {
     uint64_t local_bytes, segment_bytes;
     lane lanes[LANES];
     maker makers[TOPICS];
+    struct cluster_senders *senders; /* NULL: no batches are forwarded */
     churn churn;
     struct cluster_txns *txns;     /* NULL: there are no transactions */
     struct cluster_groups *groups; /* NULL: no calls to coordinators are forwarded */
@@ -305,6 +309,14 @@ void cluster_keys_free(sim *t);
 void cluster_keys_step(sim *t);
 void cluster_keys_end(sim *t);
 void cluster_keys_read(sim *t, const cnk_batch *batch); /* meanwhile: each batch of one replica, in order */
+
+/* cluster_senders.c */
+void cluster_senders_new(sim *t);
+void cluster_senders_free(sim *t);
+void cluster_senders_step(sim *t);
+void cluster_senders_stopped(sim *t, const node *n); /* before its broker is freed */
+void cluster_senders_end(sim *t);
+void cluster_senders_read(sim *t, const cnk_batch *batch); /* meanwhile: each batch of SENDERS_TOPIC, in order */
 
 /* cluster_txn.c */
 void cluster_txns_new(sim *t);

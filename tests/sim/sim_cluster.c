@@ -23,6 +23,7 @@
  * (cluster_full.c), they rot (cluster_damage.c), or a partition has just two replicas (cluster_pair.c). Some end with the loss
  * of a majority (cluster_unclean.c). From seed 2,500,000 to 2,999,999, any node forwards calls to coordinators (cluster_groups.c);
  * those that end in 99 play the scenes of cluster_forward.c.
+ * From seed 2,250,000 to 2,499,999, producers on every node leave the retries to it (cluster_senders.c).
  * With --bug a known mistake is put back; the run then succeeds when it is found, and says after how many seeds.
  *
  * Exit code 0: all seeds clean (or the bug found). The last line is `N passed, M failed`. */
@@ -62,6 +63,7 @@ static void move(sim *t) {
     t->move.at = n->index;
     const char *name = cluster_topics[t->txns && chance(t, 1, 2) ? TOPICS + l->topic : l->topic];
     const bool keys = t->keys && chance(t, 1, 2);
+    if (t->senders && chance(t, 1, 2)) name = SENDERS_TOPIC;
     if (keys) name = KEYS_TOPIC;
     t->move.part = (cnk_reassign_part){.topic = {name, strlen(name)},
                                        .partition = keys ? 0 : l->partition,
@@ -395,6 +397,8 @@ void cluster_take_batches(sim *t, const reader *r, int64_t *offset, int32_t *nex
          done += b.len) {
         if (next)
             check_batch(t, r->lane, r->at, &b, next);
+        else if (r->lane->topic == SENDERS)
+            cluster_senders_read(t, &b);
         else if (r->lane->topic == KEYS)
             cluster_keys_read(t, &b);
         else
@@ -653,6 +657,7 @@ static void heal(sim *t) {
         if (t->nodes[i].world) sim_world_crash_in(t->nodes[i].world, 0);
     }
     cluster_until_well(t, -1, "at the end");
+    if (!t->failed && t->senders) cluster_senders_end(t);
     /* Damage that nobody has found yet is a failure already, and the cluster bears no second one. */
     const bool rots = t->nodes[0].rots;
     if (!t->failed && rots) cluster_false_tear(t);
@@ -708,6 +713,7 @@ static void choose_forwarding(sim *t, uint64_t seed) {
     const bool hunted = seed >= UINT64_C(1000000000000000);
     t->forwards = hunted ? seed % 17 < 8 : seed >= FORWARDING_SEEDS_FROM && seed < FORWARDING_SEEDS_END;
     if (t->forwards && (hunted ? seed % 17 < 4 : seed >= COORDINATOR_SEEDS_FROM)) cluster_groups_new(t);
+    if (t->forwards && !t->groups && seed >= SENDER_SEEDS_FROM) cluster_senders_new(t);
 }
 
 static bool run_seed(sim_run *run) {
@@ -771,6 +777,7 @@ static bool run_seed(sim_run *run) {
         sim_disk_free(t->nodes[i].disk);
     }
     for (int i = 0; i < LANES; i++) cnk_writer_free(&t->lanes[i].bytes);
+    cluster_senders_free(t);
     cluster_txns_free(t);
     cluster_keys_free(t);
     free(t->groups);
@@ -810,6 +817,14 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"refounds", .broker = CNK_BROKER_BUG_REFOUNDS},
                                {"tells-late", .replica = CNK_REPLICA_BUG_TELLS_LATE},
                                {"trim-at-append", .replica = CNK_REPLICA_BUG_TRIMS_EARLY},
+                               {"forward-overtakes", .broker = CNK_BROKER_BUG_FORWARD_OVERTAKES},
+                               {"local-overtakes", .broker = CNK_BROKER_BUG_LOCAL_OVERTAKES},
+                               {"any-first", .broker = CNK_BROKER_BUG_ANY_FIRST},
+                               {"wide-window", .broker = CNK_BROKER_BUG_WIDE_WINDOW},
+                               {"refuses-open", .broker = CNK_BROKER_BUG_REFUSES_OPEN},
+                               {"certain-times-out", .broker = CNK_BROKER_BUG_CERTAIN_TIMES_OUT},
+                               {"conflicts-itself", .broker = CNK_BROKER_BUG_CONFLICTS_ITSELF},
+                               {"conflicts-early", .broker = CNK_BROKER_BUG_CONFLICTS_EARLY},
                                {"takes-data", .broker = CNK_BROKER_BUG_TAKES_DATA},
                                {"sends-data", .replica = CNK_REPLICA_BUG_SENDS_DATA},
                                {"keeps-deleted", .broker = CNK_BROKER_BUG_KEEPS_DELETED},
