@@ -158,6 +158,7 @@ static void flush_now(cnk_shard *shard) {
 
 static void run_flush(chronik_post *post) {
     cnk_shard *shard = CNK_CONTAINER(post, cnk_shard, flush);
+    if (shard->broker->nodes) cnk_partitions_moved(shard); /* a follower's answer commits without a WAL completion */
     shard->flush_waiting = false;
     flush_now(shard);
 }

@@ -352,6 +352,8 @@ static void on_committed(void *arg, cnk_replica *replica, uint64_t commit_index)
         p->moved = true;
         cnk_list_push_back(&p->shard->moved, &p->moved_node);
     }
+    if (p->shard->broker->nodes && !(cnk_list_empty(&p->fetch.waiting) && cnk_list_empty(&p->watch.armed)))
+        cnk_shard_flush(p->shard);
     cnk_produce_retry(p);
 }
 
