@@ -81,6 +81,8 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
                                &shard->fetch.open,
                                &shard->fetch.woken,
                                &shard->fetch.waiting,
+                               &shard->fetch.forwarded.open,
+                               &shard->fetch.forwarded.queue,
                                &shard->lookups.waiting,
                                &shard->producer_ids.waiting,
                                &shard->admin.open,

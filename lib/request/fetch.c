@@ -11,6 +11,8 @@
  *
  * Owner: the caller's shard. */
 #include "request/fetch.h"
+#include "request/forward.h"
+#include "request/fetch_forward.h"
 #include "request/op_fetch.h"
 #include "request/read_cache.h"
 #include "shard/route.h"
@@ -38,15 +40,17 @@ static void release(cnk_fetch_state *state);
 static void cold_return(cnk_fetch_state *state);
 static void share_return(cnk_fetch_state *state);
 static void on_read(cnk_cold_want *want);
-static void admit(cnk_shard *shard);
 static void on_deadline(cnk_deadline *deadline);
 
 int cnk_broker_fetch(cnk_shard *shard, cnk_fetch *op) {
     cnk_fetch_state *state = NULL;
     op->state = NULL;
+    op->forwarded = NULL;
     op->bytes = 0;
     if (shard->stopping) return CHRONIK_ESHUTDOWN;
     if (op->part_count > CNK_FETCH_PARTS_MAX) return CHRONIK_ETOOLARGE;
+    if (cnk_request_forwards(shard, op->context) && op->part_count == 1 && !op->any_replica && !op->local)
+        return cnk_request_forward_fetch(shard, op);
     int rc = state_new(shard, op, &state);
     if (rc != 0) return rc;
     rc = assign(state);
@@ -72,6 +76,7 @@ int cnk_broker_fetch(cnk_shard *shard, cnk_fetch *op) {
 
 void cnk_broker_fetch_cancel(cnk_fetch *op) {
     cnk_fetch_state *state = op->state;
+    if (state == NULL && op->forwarded) cnk_request_forward_fetch_cancel(op->forwarded);
     if (state == NULL || state->done) return;
     state->canceled = true;
     advance(state);
@@ -79,6 +84,7 @@ void cnk_broker_fetch_cancel(cnk_fetch *op) {
 
 void cnk_broker_fetch_hurry(cnk_fetch *op) {
     cnk_fetch_state *state = op->state;
+    if (state == NULL && op->forwarded) cnk_request_forward_fetch_hurry(op->forwarded);
     if (state == NULL || state->done || state->finishing) return;
     state->expired = true;
     advance(state);
@@ -86,6 +92,7 @@ void cnk_broker_fetch_hurry(cnk_fetch *op) {
 
 void cnk_broker_fetch_end(cnk_fetch *op) {
     cnk_fetch_state *state = op->state;
+    if (state == NULL && op->forwarded) cnk_request_forward_fetch_end(op);
     if (state == NULL) return;
     CNK_ASSERT(state->done);
     op->state = NULL;
@@ -98,6 +105,7 @@ void cnk_broker_fetch_end(cnk_fetch *op) {
 
 /* The broker goes before the data that somebody still reads: that stays, with the fetch alone. */
 void cnk_fetch_keep(cnk_shard *shard) {
+    cnk_request_forward_fetches_keep(shard);
     CNK_LIST_EACH (node, &shard->fetch.open) {
         cnk_fetch_state *state = CNK_CONTAINER(node, cnk_fetch_state, node);
         if (!state->done || state->op == NULL) continue;
@@ -124,6 +132,7 @@ static void end_kept(cnk_fetch_state *state) {
 
 /* Every fetch that waits is answered with what there is. */
 void cnk_fetch_stop(cnk_shard *shard) {
+    cnk_request_forward_fetches_stop(shard);
     for (cnk_list *node = shard->fetch.open.next, *next; node != &shard->fetch.open; node = next) {
         cnk_fetch_state *state = CNK_CONTAINER(node, cnk_fetch_state, node);
         next = node->next;
@@ -348,7 +357,7 @@ static void finish(cnk_fetch_state *state) {
 
 /* ---- cold reads ------------------------------------------------------------------------------------------------- */
 
-static const cnk_cold_client cold_client = {.read = on_read, .room = admit};
+static const cnk_cold_client cold_client = {.read = on_read, .room = cnk_fetch_admit};
 
 /* What is to be read for the answer; its bytes that nobody has read yet. */
 static uint64_t cold_ask(cnk_fetch_state *state) {
@@ -556,7 +565,7 @@ static void release(cnk_fetch_state *state) {
     }
     bool empty = --state->releasing == 0;
     if (empty) state_free(state);
-    admit(shard);
+    cnk_fetch_admit(shard);
 }
 
 /* NULL: none waits, but for tenants that hold their share. */
@@ -568,7 +577,7 @@ static cnk_fetch_state *next_waiting(const cnk_shard *shard) {
     return NULL;
 }
 
-static void admit(cnk_shard *shard) {
+void cnk_fetch_admit(cnk_shard *shard) {
     for (cnk_fetch_state *next; (next = next_waiting(shard)) != NULL;) {
         cnk_list_remove(&next->cold_node);
         if (!cold_begin(next)) { /* at the end of the list again: it was the first */

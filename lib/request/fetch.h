@@ -120,6 +120,7 @@ void cnk_fetch_released(chronik_post *post);
 
 /* Events of partitions and shards. */
 void cnk_fetch_moved(cnk_partition *p);
+void cnk_fetch_admit(cnk_shard *shard); /* memory for cold reads may be free */
 void cnk_fetch_flush(cnk_shard *shard);
 void cnk_fetch_stop(cnk_shard *shard);
 void cnk_fetch_keep(cnk_shard *shard); /* before any shard is closed */

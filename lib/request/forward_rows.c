@@ -1,11 +1,13 @@
 /* See forward_rows.h. */
 #include "request/forward_rows.h"
 
+#include "request/fetch_row.h"
 #include "request/forward_groups.h"
 #include "request/forward_partitions.h"
 #include "request/forward_produce.h"
 #include "request/forward_serve.h"
 #include "request/forward_txns.h"
+#include "request/watch_forward.h"
 
 static const cnk_forward_row *const rows[CNK_FORWARD_KINDS] = {
     [CNK_FORWARD_OFFSETS] = &cnk_request_offsets_row,
@@ -14,6 +16,8 @@ static const cnk_forward_row *const rows[CNK_FORWARD_KINDS] = {
     [CNK_FORWARD_GROUP] = &cnk_request_group_row,
     [CNK_FORWARD_TXN] = &cnk_request_txn_row,
     [CNK_FORWARD_PRODUCE] = &cnk_request_produce_row,
+    [CNK_FORWARD_FETCH] = &cnk_request_fetch_row,
+    [CNK_FORWARD_WATCH] = &cnk_request_watch_row,
 };
 
 const cnk_forward_row *cnk_request_forward_row(unsigned kind) { return kind < CNK_FORWARD_KINDS ? rows[kind] : NULL; }

@@ -151,6 +151,10 @@ static void serve(cnk_shard *shard, cnk_partition *p, cnk_list_offsets_part *par
     case CNK_OFFSET_EARLIEST: serve_end(p, part, cnk_log_start(log)); return;
     case CNK_OFFSET_EARLIEST_LOCAL: serve_end(p, part, cnk_shard_tiered_local_start(p)); return;
     case CNK_OFFSET_BOUNDS:
+        if (part->op->current && shard->broker->nodes && cnk_replica_role_of(p->replica) == CNK_ROLE_ELECTED) { /* R7 */
+            answer(shard, part, CHRONIK_EOFFSETUNAVAILABLE);
+            return;
+        }
         part->start = cnk_log_start(log);
         part->record_timestamp = cnk_log_max_timestamp(log, &(int64_t){0});
         serve_end(p, part, cnk_log_high_watermark(log));

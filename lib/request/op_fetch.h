@@ -36,6 +36,8 @@ struct cnk_fetch {
     uint32_t min_bytes, bytes_max;
     bool read_committed;
     bool any_replica; /* also where another node leads: what has been committed, as far as this one knows */
+    bool local;       /* never forwarded */
+    bool one_try;     /* forwarded: ends with ELEADERUNAVAILABLE instead of waiting for a leader */
     bool
         exact_max; /* versions below 3: the batch that is served to make progress is cut to its partition's bytes_max */
     bool watching; /* waits although it asks for nothing: cnk_broker_fetch_hurry may come */
@@ -53,9 +55,13 @@ struct cnk_fetch {
     /* the broker's */
     cnk_shard *shard;
     struct cnk_fetch_state *state;
+    struct cnk_forwarded_fetch *forwarded; /* instead of the state */
 };
 
-/* Long poll (K7): done with min_bytes, with any part's error, at max_wait_ms, or on cancel. */
+/* Long poll (K7): done with min_bytes, with any part's error, at max_wait_ms, or on cancel.
+ *
+ * In a cluster, a fetch of one part is forwarded if its context has `anywhere`, unless it sets `any_replica` or `local`
+ * (op_forward.h). It waits for a leader until the context's deadline, also beyond max_wait_ms. */
 int cnk_broker_fetch(cnk_shard *shard, cnk_fetch *op);
 void cnk_broker_fetch_cancel(cnk_fetch *op);
 /* Done soon, with what there is, as if its time were over; one that is reading already goes on. Possibly from inside. */
@@ -63,6 +69,11 @@ void cnk_broker_fetch_hurry(cnk_fetch *op);
 /* Gives the data back. Once, after CNK_DONE or `done`; the same thread. */
 void cnk_broker_fetch_end(cnk_fetch *op);
 bool cnk_shard_reads_wait(const cnk_shard *shard); /* its thread: fetches wait for the buffers of cold reads */
+bool cnk_broker_fetches_lack_memory(const cnk_shard *shard); /* the same, or forwarded fetches wait for memory */
+/* Keeps the data of a forwarded fetch that is done, until `ret_holder` has been ended too. */
+void cnk_broker_fetch_share(const cnk_fetch *op, cnk_fetch *ret_holder);
+/* In a cluster: whether this node is the partition's announced leader. */
+bool cnk_broker_is_led_here(const cnk_shard *shard, const cnk_route *route);
 
 /* ---- watching ---------------------------------------------------------------------------------------------------
  * Who has read partitions to their ends is told when it is worth asking again (K8), so a fetch of few among many costs
@@ -97,5 +108,23 @@ bool cnk_watch_arm(cnk_watcher *watcher, cnk_watch *watch, int64_t high_watermar
 cnk_watch *cnk_watch_next(cnk_watcher *watcher); /* one that has fired, and is idle now; NULL: none is left */
 /* True: it is idle now. False: it will be, and `off` says when. */
 bool cnk_watch_disarm(cnk_watch *watch);
+
+/* ---- watching at the leader, in a cluster (E15) ------------------------------------------------------------------ */
+
+typedef struct cnk_leader_watch {                 /* zeroed at first */
+    const cnk_context *context;                   /* with `anywhere` */
+    void (*done)(struct cnk_leader_watch *watch); /* never from inside */
+    /* the broker's */
+    cnk_route route;
+    uint32_t pause_ms;
+    struct cnk_leader_watch_state *state;
+} cnk_leader_watch;
+
+/* Calls `done` once, when the fetch that answered `told` is worth repeating: the partition has changed, another node
+ * leads, or the link has ended. If that fetch failed or was put off, `done` follows a pause. Borrows the topic's name.
+ * Returns 0, ENOMEM or ESHUTDOWN. */
+int cnk_broker_watch(cnk_shard *shard, cnk_leader_watch *watch, const cnk_fetch_part *told);
+/* True: the watch is idle, and `done` is not called. False: `done` follows soon. */
+bool cnk_broker_watch_cancel(cnk_leader_watch *watch);
 
 #endif

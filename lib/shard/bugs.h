@@ -48,6 +48,10 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_CERTAIN_TIMES_OUT, /* a `certain` caller hears ETIMEDOUT for an open outcome */
     CNK_BROKER_BUG_CONFLICTS_ITSELF,  /* compare and append does not look for a duplicate first */
     CNK_BROKER_BUG_CONFLICTS_EARLY,   /* it reports an end that is not committed */
+    /* Fetch on any node. */
+    CNK_BROKER_BUG_WATCH_RESERVES, /* a forwarded long poll keeps its memory while it watches */
+    CNK_BROKER_BUG_WATCH_LOST,     /* a watch does not fire when its link ends */
+    CNK_BROKER_BUG_ABORTED_UNTOLD, /* a forwarded fetch lacks the aborted transactions */
     CNK_BROKER_BUG_COUNT
 };
 extern enum cnk_broker_bug cnk_broker_bug;

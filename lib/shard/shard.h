@@ -187,6 +187,11 @@ struct cnk_shard {
         cnk_list waiting; /* for room for what they read from files */
         size_t pinned_bytes;
         cnk_shares pinned_shares, cold_shares; /* of large answers; of what is read from files */
+        struct {
+            cnk_list open, queue; /* queue: they wait for memory */
+            cnk_deadline check;   /* of the queue */
+            uint64_t bytes;       /* reserved */
+        } forwarded;
     } fetch;
     struct {
         cnk_list due; /* watchers of this shard, with watches that have fired */
