@@ -366,6 +366,12 @@ static void put_hits(cnk_writer *w, query_search *s) {
 
 /* ---- what was looked at ----------------------------------------------------------------------------------------------- */
 
+static const char *failure_text(int error) {
+    if (error == CHRONIK_ENOTLEADER) return "this node has no replica, and the partition's leader does not answer";
+    if (error == CHRONIK_ELEADERUNAVAILABLE) return "the partition's leader does not answer, so records may be missing";
+    return chronik_strerror(error);
+}
+
 static void put_shards(cnk_writer *w, const query_search *s) {
     size_t failed = 0, told = 0;
     for (size_t i = 0; i < s->target_count; i++) failed += s->targets[i].error != 0;
@@ -378,8 +384,7 @@ static void put_shards(cnk_writer *w, const query_search *s) {
         cnk_json_write(w, t->topic.p, t->topic.len);
         cnk_putf(w, ",\"shard\":%" PRId32 ",\"reason\":{\"type\":\"%s\",\"reason\":\"%s\"}}", t->partition,
                  t->error == CHRONIK_ENOTLEADER ? "led_by_another_node" : "partition_exception",
-                 t->error == CHRONIK_ENOTLEADER ? "this node has no replica, and the partition's leader does not answer"
-                                                : chronik_strerror(t->error));
+                 failure_text(t->error));
     }
     cnk_put(w, told ? "]}" : "}");
 }
@@ -484,10 +489,12 @@ static void answer_count(query_search *s, cnk_writer *w) {
 
 static void answer_document(query_search *s, cnk_writer *w) {
     const bool deleted = s->page.count > 0 && s->by_key && !s->page.hits[0]->record.value;
-    if (s->page.count > 0 && !deleted) {
+    const bool outdated =
+        s->by_key && s->page.count > 0 && s->page.hits[0]->target->error == CHRONIK_ELEADERUNAVAILABLE;
+    if (s->page.count > 0 && !deleted && !outdated) {
         put_hits(w, s);
         cnk_put(w, "\n");
-    } else if (deleted || is_whole(s)) {
+    } else if ((deleted && !outdated) || is_whole(s)) {
         s->status = 404;
         cnk_put(w, "{\"found\":false}\n");
     } else {

@@ -20,13 +20,19 @@ void cnk_query_go_on(query_search *s) {
     s->going = false;
 }
 
+const cnk_context *cnk_query_context(query_search *s) {
+    const chronik_loop *loop = s->rt->shards[0].loop;
+    s->caller.context.deadline_ns = loop->ops->now_ns(loop->self) + SEARCH_TIMEOUT_MS * UINT64_C(1000000);
+    return &s->caller.context;
+}
+
 void cnk_query_fetch(query_search *s, const search_target *t, int64_t offset, uint32_t bytes,
                      void (*done)(cnk_fetch *op)) {
     s->fetched = (cnk_log_batch_reader){0};
     s->part = (cnk_fetch_part){.route = cnk_query_route(t), .leader_epoch = -1, .offset = offset, .bytes_max = bytes};
-    s->fetch = (cnk_fetch){.context = &s->caller.context,
+    s->fetch = (cnk_fetch){.context = cnk_query_context(s),
                            .read_committed = true,
-                           .any_replica = true,
+                           .any_replica = offset < t->local_end,
                            .max_wait_ms = FETCH_WAIT_MS,
                            .min_bytes = 1,
                            .bytes_max = SEARCH_FETCH_BYTES,

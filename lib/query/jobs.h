@@ -17,5 +17,7 @@ int64_t cnk_query_window_take(search_target *t); /* offsets in the next window; 
 bool cnk_query_has_enough(const query_search *s);
 /* A record of s->now, for the aggregations and the page. `known` NULL: it is whole; else it is bare. */
 int cnk_query_take_match(query_search *s, const cnk_record *record, const cnk_values *known);
+/* The caller's context, with the deadline of one read at another node. */
+const cnk_context *cnk_query_context(query_search *s);
 
 #endif

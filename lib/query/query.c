@@ -73,6 +73,7 @@ void cnk_query_search_free(query_search *s) {
     cnk_query_bare_free(&s->bare);
     cnk_writer_free(&s->answer);
     cnk_free(s->targets);
+    cnk_free(s->bounds.parts);
     cnk_free(s->parts);
     cnk_free(s->open);
     cnk_arena_free(&s->arena);

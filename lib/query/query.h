@@ -6,6 +6,7 @@
 #include "cluster/cluster.h"
 #include "indexer/indexer.h"
 #include "log/batch_reader.h"
+#include "query/bounds.h"
 #include "runtime/caller.h"
 #include "runtime/runtime.h"
 #include "search/search.h"
@@ -40,6 +41,8 @@ typedef struct search_target {
     cnk_text topic;
     int32_t partition;
     int error;          /* it cannot be read here */
+    int unconfirmed;    /* as in cnk_query_bound; the replica is searched, and the partition counts as failed */
+    int64_t local_end;  /* likewise */
     int64_t start, end; /* what is asked for */
     int64_t floor, low, at, high;
     int64_t newest_ms;  /* about the time of what is next */
@@ -212,6 +215,7 @@ typedef struct query_search {
     bool asked_index; /* for `now`, which therefore stays */
     uint64_t reads;
     cnk_runtime_caller caller;
+    cnk_query_bounds bounds;
     cnk_list_offsets list;
     cnk_list_offsets_part *parts;
     cnk_fetch fetch;

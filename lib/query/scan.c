@@ -28,7 +28,7 @@ enum {
     WINDOW_FIRST = 128 /* where the newest records may be enough */
 };
 
-enum { ASK_BOUNDS, ASK_ENDS, ASK_TIMES, ASKED };
+enum { ASK_BOUNDS, ASK_TIMES_HERE, ASK_TIMES_AT_LEADERS, ASKED };
 
 static const chronik_loop *loop_of(const query_search *s) { return s->rt->shards[0].loop; }
 static cnk_shard *shard_of(const query_search *s) { return s->rt->shards[0].broker; }
@@ -39,67 +39,81 @@ static void push(query_search *s, search_target *t);
 
 /* ---- offsets ---------------------------------------------------------------------------------------------------------- */
 
-static int64_t asked_of_all(const query_search *s) {
-    return s->lists == ASK_BOUNDS ? CNK_OFFSET_BOUNDS
-           : s->lists == ASK_ENDS ? CNK_OFFSET_LATEST
-                                  : cnk_query_times_of(s->query).from_ms;
-}
-
 static void part_for(cnk_list_offsets_part *part, const search_target *t, int64_t timestamp) {
     *part = (cnk_list_offsets_part){.route = cnk_query_route(t), .leader_epoch = -1, .timestamp = timestamp};
 }
 
-/* What a question has brought for a target. */
-static void answered(query_search *s, search_target *t, const cnk_list_offsets_part *p) {
-    if (t->error) return;
-    t->error = p->error;
-    if (p->error) return;
-    if (s->lists == ASK_BOUNDS) {
-        t->newest_ms = p->record_timestamp;
-        if (t->start < p->start) t->start = p->start;
-        if (t->end > p->offset) t->end = p->offset;
-    } else if (s->lists == ASK_ENDS) {
-        t->held = p->offset < t->end;
-        if (t->held) t->end = p->offset;
-        if (t->start > t->end) t->start = t->end;
-        t->floor = t->start;
-        t->low = t->at = t->high = t->end;
-        t->step = STEP_FIRST;
-        t->window = s->page.kind.by_time && !s->aggs && s->track <= 0 ? WINDOW_FIRST + s->page.wanted : STEP_FIRST;
-        t->settled_ms = INT64_MIN;
-    } else { /* nothing before the first record of that time, and nothing at all where there is none */
-        const int64_t first = p->offset < 0 ? t->low : p->offset;
-        if (first > t->floor) t->floor = first < t->low ? first : t->low;
-    }
+static bool is_all_here(const search_target *t) { return t->end <= t->local_end; }
+
+/* Whether the question at hand, which is asked of all targets, is for this one. */
+static bool is_asked(const query_search *s, const search_target *t) {
+    if (t->afar || t->error) return false;
+    return s->lists == ASK_BOUNDS || (t->start < t->end && is_all_here(t) == (s->lists == ASK_TIMES_HERE));
 }
 
-static void all_answered(cnk_list_offsets *op) {
-    query_search *s = op->arg;
-    for (size_t i = 0, part = 0; i < s->target_count; i++)
-        if (!s->targets[i].afar) answered(s, &s->targets[i], &s->parts[part++]);
-    s->lists++;
-    if (s->lists == ASK_TIMES && asked_of_all(s) <= 0) s->lists++;
+static void take_bound(const query_search *s, search_target *t, const cnk_query_bound *b) {
+    t->error = b->error;
+    if (b->error) return;
+    const int64_t end = s->kind == SEARCH_TOPICS && b->high_watermark > b->end ? b->high_watermark : b->end;
+    t->unconfirmed = b->unconfirmed;
+    t->local_end = b->local_end;
+    t->newest_ms = b->newest_ms;
+    t->held = end < t->end && end < b->high_watermark;
+    if (t->start < b->start) t->start = b->start;
+    if (t->end > end) t->end = end;
+    if (t->start > t->end) t->start = t->end;
+    t->floor = t->start;
+    t->low = t->at = t->high = t->end;
+    t->step = STEP_FIRST;
+    t->window = s->page.kind.by_time && !s->aggs && s->track <= 0 ? WINDOW_FIRST + s->page.wanted : STEP_FIRST;
+    t->settled_ms = INT64_MIN;
+}
+
+/* Nothing is read before the first record of that time, and nothing at all where there is none. */
+static void take_time(search_target *t, const cnk_list_offsets_part *p) {
+    if (!t->error) t->error = p->error;
+    if (t->error) return;
+    const int64_t first = p->offset < 0 ? t->low : p->offset;
+    if (first > t->floor) t->floor = first < t->low ? first : t->low;
+}
+
+static void all_answered(query_search *s) {
+    s->lists = s->kind != SEARCH_TOPICS && cnk_query_times_of(s->query).from_ms > 0 ? s->lists + 1 : ASKED;
     for (size_t i = 0; s->lists == ASKED && i < s->target_count; i++) {
         search_target *t = &s->targets[i];
         if (t->afar) continue;
         t->start = t->floor;
-        if (is_read(t)) continue;
+        if (is_read(t) || s->kind == SEARCH_TOPICS) continue;
         cnk_query_look_begin(s, t);
         push(s, t);
     }
     cnk_query_go_on(s);
 }
 
+static void bounds_answered(cnk_query_bounds *op) {
+    query_search *s = CNK_CONTAINER(op, query_search, bounds);
+    for (size_t i = 0, part = 0; i < s->target_count; i++)
+        if (is_asked(s, &s->targets[i])) take_bound(s, &s->targets[i], &op->parts[part++]);
+    all_answered(s);
+}
+
+static void times_answered(cnk_list_offsets *op) {
+    query_search *s = op->arg;
+    for (size_t i = 0, part = 0; i < s->target_count; i++)
+        if (is_asked(s, &s->targets[i])) take_time(&s->targets[i], &s->parts[part++]);
+    all_answered(s);
+}
+
 static void one_answered(cnk_list_offsets *op) {
     query_search *s = op->arg;
-    answered(s, s->now, &s->parts[0]);
+    take_time(s->now, &s->parts[0]);
     cnk_query_go_on(s);
 }
 
-static void ask(query_search *s, size_t count, void (*done)(cnk_list_offsets *op)) {
-    s->list = (cnk_list_offsets){.context = &s->caller.context,
+static void ask(query_search *s, size_t count, bool here, void (*done)(cnk_list_offsets *op)) {
+    s->list = (cnk_list_offsets){.context = cnk_query_context(s),
                                  .read_committed = true,
-                                 .any_replica = true,
+                                 .any_replica = here,
                                  .parts = s->parts,
                                  .part_count = count,
                                  .done = done,
@@ -110,11 +124,21 @@ static void ask(query_search *s, size_t count, void (*done)(cnk_list_offsets *op
     done(&s->list);
 }
 
-static void ask_all(query_search *s) {
+static void ask_bounds(query_search *s) {
+    cnk_query_bounds *op = &s->bounds;
+    op->context = &s->caller.context;
+    op->done = bounds_answered;
+    for (size_t i = 0; i < s->target_count; i++)
+        if (is_asked(s, &s->targets[i])) op->parts[op->part_count++].route = cnk_query_route(&s->targets[i]);
+    cnk_query_bounds_find(shard_of(s), op);
+}
+
+static void ask_times(query_search *s) {
+    const int64_t from_ms = cnk_query_times_of(s->query).from_ms;
     size_t count = 0;
     for (size_t i = 0; i < s->target_count; i++)
-        if (!s->targets[i].afar) part_for(&s->parts[count++], &s->targets[i], asked_of_all(s));
-    ask(s, count, all_answered);
+        if (is_asked(s, &s->targets[i])) part_for(&s->parts[count++], &s->targets[i], from_ms);
+    ask(s, count, s->lists == ASK_TIMES_HERE, times_answered);
 }
 
 /* ---- reading ---------------------------------------------------------------------------------------------------------- */
@@ -272,17 +296,23 @@ static bool is_over(query_search *s) {
 
 static void finish(query_search *s) {
     s->timed_out |= s->afar.timed_out;
-    if (is_given_up(s) || !cnk_query_fetch_hits(s)) s->walked(s);
+    if (!is_given_up(s) && cnk_query_fetch_hits(s)) return;
+    for (size_t i = 0; i < s->target_count; i++)
+        if (!s->targets[i].error && s->targets[i].unconfirmed) s->targets[i].error = CHRONIK_ELEADERUNAVAILABLE;
+    s->walked(s);
 }
 
 static void step(query_search *s) {
-    const bool asks = s->lists < ASKED && !(s->lists == ASK_ENDS && s->kind == SEARCH_TOPICS);
+    const bool asks = s->lists < ASKED;
     if (s->bare.begun) {
         finish(s);
         return;
     }
     if (asks && !is_over(s)) {
-        ask_all(s);
+        if (s->lists == ASK_BOUNDS)
+            ask_bounds(s);
+        else
+            ask_times(s);
         return;
     }
     const bool done =
@@ -301,7 +331,7 @@ static void step(query_search *s) {
         if (oldest_ms >= 0 && oldest_ms > s->now->settled_ms) {
             s->now->settled_ms = oldest_ms;
             part_for(&s->parts[0], s->now, oldest_ms);
-            ask(s, 1, one_answered);
+            ask(s, 1, is_all_here(s->now), one_answered);
             return;
         }
         if (!s->now->look) {
@@ -318,13 +348,14 @@ static void step(query_search *s) {
 
 void cnk_query_scan(query_search *s) {
     s->parts = cnk_calloc(s->target_count + 1, sizeof *s->parts);
+    s->bounds.parts = cnk_calloc(s->target_count + 1, sizeof *s->bounds.parts);
     s->open = cnk_calloc(s->target_count + 1, sizeof(search_target *));
     s->page.query = s->query;
     s->step = step;
     if (!s->error && s->page.wanted > 0 && (s->page.kind.scores || s->tracks_scores))
         s->error = cnk_scorer_new(s->query, &s->scorer);
     cnk_query_terms_make(s);
-    if (!s->parts || !s->open) s->error = CHRONIK_ENOMEM;
+    if (!s->parts || !s->bounds.parts || !s->open) s->error = CHRONIK_ENOMEM;
     if (s->error || s->target_count == 0)
         s->walked(s);
     else

@@ -1,8 +1,11 @@
-/* A search in a cluster. The leader of a partition searches it if this node has no replica, or if the topic is searchable: only leaders index.
+/* A search in a cluster. The leader of a partition searches it
+ *  - if this node has no replica, or the topic is compacted (E16);
+ *  - if the topic is searchable: only leaders index;
+ *  - if hits have scores. These depend on the partitions that are searched together, and must be the same on every node.
  *
  *     ask all these leaders at once ─► a job takes their hits and counts ─► walk through the other partitions here
  *
- * Partitions whose leader does not answer in time are walked through here, too. Without a replica they fail, and the answer names them.
+ * Partitions whose leader does not answer in time are walked through here, too. bounds.c decides how they are read.
  * The node that is asked first has checked the rights. Searches for other nodes do not wait for a turn, since two nodes could wait for each other.
  *
  * Owner: shard 0's thread, but for `take` and `answer`, which are jobs'. */
@@ -36,7 +39,8 @@ static int32_t node_for(const query_search *s, const search_target *t) {
         topic->settings.searchable && (s->kind == SEARCH_HITS || s->kind == SEARCH_COUNT || s->by_key);
     bool here = false;
     for (size_t i = 0; i < p->replica_count; i++) here |= p->replicas[i] == self;
-    return leader != self && (!here || index_helps) ? leader : -1;
+    const bool scored = s->page.wanted > 0 && (s->page.kind.scores || s->tracks_scores);
+    return leader != self && (!here || topic->settings.compact || index_helps || scored) ? leader : -1;
 }
 
 /* False: no memory. */

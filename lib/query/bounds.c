@@ -1,0 +1,109 @@
+/* Finds the offsets of a scan (E16): first the leaders', then those of this node's replicas.
+ *
+ * A replica serves the committed records that it has. It serves none if it has deleted more than its leader, or if the
+ * topic is compacted, since each replica compacts in its own time.
+ *
+ * Owner: the caller's shard. */
+#include "query/bounds.h"
+
+#include "base/mem.h"
+#include "broker/broker.h"
+
+enum { LEADER_START, LEADER_END, REPLICA_START, REPLICA_END, STEPS };
+
+static void ask(cnk_query_bounds *op);
+
+static bool is_compacted(const cnk_query_bounds *op, const cnk_route *route) {
+    const cnk_meta_image *image = cnk_shard_image(op->shard);
+    const cnk_meta_topic *topic = route->topic.p ? cnk_meta_topic_by_name(image, route->topic.p, route->topic.len)
+                                                 : cnk_meta_topic_by_id(image, &route->topic_id);
+    return topic && topic->settings.compact;
+}
+
+static bool is_unanswered(int error) {
+    return error == CHRONIK_ELEADERUNAVAILABLE || error == CHRONIK_ETIMEDOUT || error == CHRONIK_ENOTLEADER ||
+           error == CHRONIK_EAGAIN;
+}
+
+static bool in_cluster(const cnk_query_bounds *op) { return cnk_broker_cluster(cnk_shard_broker(op->shard)) != NULL; }
+
+static bool is_asked(const cnk_query_bounds *op, const cnk_query_bound *b) {
+    return b->error == 0 && (op->step <= LEADER_END ? b->unconfirmed == 0 : b->local_end > 0);
+}
+
+static void take_offsets(cnk_query_bound *b, const cnk_list_offsets_part *p) {
+    b->end = p->offset;
+    if (p->timestamp != CNK_OFFSET_BOUNDS) return;
+    b->start = p->start;
+    b->high_watermark = p->offset;
+    b->newest_ms = p->record_timestamp;
+}
+
+static void take(const cnk_query_bounds *op, cnk_query_bound *b, const cnk_list_offsets_part *p) {
+    if (op->step <= LEADER_END) {
+        if (in_cluster(op) && is_unanswered(p->error))
+            b->unconfirmed = p->error;
+        else
+            b->error = p->error;
+        take_offsets(b, p);
+    } else if (b->unconfirmed) {
+        b->error = p->error;
+        take_offsets(b, p);
+    } else if (p->error || (op->step == REPLICA_START && (p->start > b->start || is_compacted(op, &b->route)))) {
+        b->local_end = 0;
+    } else {
+        b->local_end = p->offset;
+    }
+}
+
+static void answered(cnk_list_offsets *list) {
+    cnk_query_bounds *op = CNK_CONTAINER(list, cnk_query_bounds, list);
+    for (size_t i = 0, n = 0; i < op->part_count; i++)
+        if (is_asked(op, &op->parts[i])) take(op, &op->parts[i], &list->parts[n++]);
+    if (++op->step < (in_cluster(op) ? STEPS : REPLICA_START)) {
+        ask(op);
+        return;
+    }
+    cnk_free(list->parts);
+    op->done(op);
+}
+
+static void ask(cnk_query_bounds *op) {
+    const chronik_loop *loop = cnk_shard_loop(op->shard);
+    const bool leaders = op->step <= LEADER_END && in_cluster(op);
+    const bool ends = op->step == LEADER_END || op->step == REPLICA_END;
+    cnk_list_offsets_part *parts = op->list.parts;
+    size_t count = 0;
+    for (size_t i = 0; i < op->part_count; i++)
+        if (is_asked(op, &op->parts[i]))
+            parts[count++] = (cnk_list_offsets_part){.route = op->parts[i].route,
+                                                     .leader_epoch = -1,
+                                                     .timestamp = ends ? CNK_OFFSET_LATEST : CNK_OFFSET_BOUNDS};
+    op->asking = *op->context;
+    op->asking.deadline_ns = loop->ops->now_ns(loop->self) + CNK_QUERY_LEADER_WAIT_MS * UINT64_C(1000000);
+    if (!leaders) op->asking.anywhere = CNK_ANYWHERE_NO;
+    op->list = (cnk_list_offsets){.context = &op->asking,
+                                  .read_committed = true,
+                                  .any_replica = !leaders,
+                                  .current = leaders && ends,
+                                  .parts = parts,
+                                  .part_count = count,
+                                  .done = answered};
+    const int rc = count > 0 ? cnk_broker_list_offsets(op->shard, &op->list) : CNK_DONE;
+    if (rc == CNK_PENDING) return;
+    for (size_t i = 0; rc < 0 && i < count; i++) parts[i].error = rc;
+    answered(&op->list);
+}
+
+void cnk_query_bounds_find(cnk_shard *shard, cnk_query_bounds *op) {
+    op->shard = shard;
+    op->step = LEADER_START;
+    op->list.parts = cnk_calloc(op->part_count + 1, sizeof *op->list.parts);
+    for (size_t i = 0; i < op->part_count; i++)
+        op->parts[i] = (cnk_query_bound){
+            .route = op->parts[i].route, .error = op->list.parts ? 0 : CHRONIK_ENOMEM, .local_end = INT64_MAX};
+    if (op->list.parts)
+        ask(op);
+    else
+        op->done(op);
+}
