@@ -113,6 +113,8 @@ BY_PATH = [
     Step('oracle', 70, SCRIPT.format('oracle/run'), 'lib/kafka lib/record lib/codec tests/oracle', wide=False),
     script('bench/ci_instructions', 40, f'{lib("base record wal log replica shard request admin controller housekeeping broker kafka")} tests/bench/*instructions*'),
     script('cluster/ci_catchup', 20, f'{CLUSTER} lib/tier/entries.c'),
+    script('cluster/ci_readers', 70, f'{CLUSTER} lib/client examples/python'),
+    script('cluster/ci_search_replicas', 15, f'{CLUSTER} lib/query'),
     script('cluster/ci_coordinator', 15, f'{CLUSTER} lib/coord'),
     script('cluster/ci_send_offsets', 20, f'{CLUSTER} lib/kafka/brokers.c'),
     script('cluster/ci_fifteen', 30, CLUSTER),

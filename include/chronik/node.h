@@ -391,7 +391,9 @@ typedef struct chronik_fetch_options {
 /* Reads from a partition, from `offset` on (a number, or CHRONIK_OFFSET_…). The event holds the data, without a
  * copy: what has not left the log's memory is read in place. What a Kafka client writes in a transaction comes once that
  * is committed, here and in consumers. options: NULL: defaults.
- * EOFFSETRANGE (the event has the partition's start and end), EUNKNOWNTOPIC, … */
+ * EOFFSETRANGE (the event has the partition's start and end), EUNKNOWNTOPIC, …
+ * In a cluster, any node reads any partition. Records of another leader are copied, up to 4 MiB at a time. The call waits up to 30 s
+ * for a leader, also beyond max_wait_ms, and then ends with ELEADERUNAVAILABLE or ETIMEDOUT. */
 CHRONIK_API int chronik_fetch(chronik_node *node, const char *topic, int32_t partition, int64_t offset,
                               const chronik_fetch_options *options, chronik_queue *queue, void *opaque);
 /* The event is freed by the caller. */
@@ -413,7 +415,11 @@ CHRONIK_API int64_t chronik_event_next_offset(const chronik_event *event);
 /* ---- consumers --------------------------------------------------------------------------------------------------
  * A consumer reads any number of partitions, and waits for new records. With a group it shares the partitions of whole topics with the
  * group's other members, in this process or on the network, and the group remembers how far it is. Functions may be called from any
- * thread; one poll at a time. */
+ * thread; one poll at a time.
+ *
+ * In a cluster, a consumer works on any node, and follows leaders and its group's coordinator. Records from other nodes arrive in the
+ * background, so a poll that does not wait may be empty; CHRONIK_UNTIL_END misses none. After 30 s without a leader or coordinator, a
+ * poll ends with ELEADERUNAVAILABLE, ECOORDINATORUNAVAILABLE or ETIMEDOUT. Poll again: the consumer keeps its positions. */
 
 typedef struct chronik_consumer chronik_consumer;
 

@@ -45,7 +45,8 @@ typedef struct client_call {
     chronik_consumer *consumer;
     struct client_slot *slot;
     uint32_t slot_epoch;
-    cnk_arena arena; /* copies of what is asked, and the answer */
+    cnk_list commit_link; /* in consumer->commits */
+    cnk_arena arena;      /* copies of what is asked, and the answer */
     /* the answer, for chronik_event_next_partition and _next_value */
     client_row one, *rows;
     client_value *values;
@@ -96,6 +97,7 @@ typedef struct client_call {
             cnk_list_offsets_part list_part;
             cnk_fetch op;
             cnk_fetch_part part;
+            struct iovec rest; /* the part's slice, where earlier polls have delivered the start of an answer */
             bool listing, begun;
             int64_t wanted, limit;    /* the first offset that was asked for; none from there on */
             cnk_log_batch_reader got; /* what the event has of it */

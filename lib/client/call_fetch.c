@@ -10,6 +10,19 @@
 
 static void list_start(client_call *call);
 
+const char *cnk_client_read_why(int error, const cnk_route *route, char ret_why[CNK_FORWARD_WHY_BYTES]) {
+    const bool unserved = error == CHRONIK_ENOTLEADER || error == CHRONIK_ELEADERUNAVAILABLE ||
+                          (error == CHRONIK_ETIMEDOUT && route->leader.id >= 0);
+    return unserved ? cnk_broker_forward_why(error, route->leader.id, ret_why) : NULL;
+}
+
+/* Only a stop cancels these calls. */
+static void answer(client_call *call, int error, const cnk_route *route) {
+    char why[CNK_FORWARD_WHY_BYTES];
+    cnk_call_answer(call, error == CHRONIK_ECANCELED ? CHRONIK_ESHUTDOWN : error,
+                    cnk_client_read_why(error, route, why));
+}
+
 /* ---- fetch --------------------------------------------------------------------------------------------------------- */
 
 static void fetch_end_here(chronik_post *post) {
@@ -76,8 +89,7 @@ static void fetch_done(cnk_fetch *op) {
     call->one.end = p->high_watermark;
     call->rows = &call->one;
     call->row_count = 1;
-    /* Cancelled by a stop: an empty answer, not an error of the partition. */
-    cnk_call_answer(call, p->error == CHRONIK_ECANCELED ? CHRONIK_ESHUTDOWN : p->error, NULL);
+    answer(call, p->error, &p->route);
 }
 
 static void fetch_start(client_call *call, int64_t offset) {
@@ -101,7 +113,7 @@ static void list_done(cnk_list_offsets *op) {
     client_call *call = op->arg;
     cnk_list_offsets_part *p = &call->u.fetch.list_part;
     if (p->error || call->canceled) {
-        cnk_call_answer(call, p->error ? p->error : CHRONIK_ESHUTDOWN, NULL);
+        answer(call, p->error ? p->error : CHRONIK_ESHUTDOWN, &p->route);
     } else if (p->offset < 0 && p->timestamp != CNK_OFFSET_LATEST) {
         p->timestamp = CNK_OFFSET_LATEST;
         list_start(call);
@@ -168,6 +180,7 @@ int chronik_fetch(chronik_node *node, const char *topic, int32_t partition, int6
             .route.topic = name, .route.partition = partition, .leader_epoch = -1, .timestamp = timestamp};
         call->u.fetch.list = (cnk_list_offsets){.context = &call->context,
                                                 .read_committed = true,
+                                                .current = true,
                                                 .parts = &call->u.fetch.list_part,
                                                 .part_count = 1,
                                                 .done = list_done,
@@ -186,7 +199,7 @@ static void find_done(cnk_list_offsets *op) {
     cnk_list_offsets_part *p = &call->u.find.part;
     const int64_t wanted = call->u.find.wanted;
     if (p->error || call->canceled) {
-        cnk_call_answer(call, p->error ? p->error : CHRONIK_ESHUTDOWN, NULL);
+        answer(call, p->error ? p->error : CHRONIK_ESHUTDOWN, &p->route);
         return;
     }
     if (p->timestamp == CNK_OFFSET_BOUNDS) {
@@ -219,6 +232,8 @@ static void find_run(chronik_post *post) {
     if (cnk_call_begin(call)) find_start(call);
 }
 
+static void find_cancel(client_call *call) { cnk_broker_list_offsets_cancel(&call->u.find.op); }
+
 int chronik_offset_find(chronik_node *node, const char *topic, int32_t partition, int64_t offset, chronik_queue *queue,
                         void *opaque) {
     int64_t timestamp;
@@ -226,12 +241,17 @@ int chronik_offset_find(chronik_node *node, const char *topic, int32_t partition
     client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_OFFSET, topic, partition, queue, opaque, &call);
     if (rc) return rc;
+    call->cancel = find_cancel;
     call->u.find.wanted = offset;
     call->u.find.part = (cnk_list_offsets_part){.route.topic = {call->topic, strlen(call->topic)},
                                                 .route.partition = partition,
                                                 .leader_epoch = -1,
                                                 .timestamp = CNK_OFFSET_BOUNDS};
-    call->u.find.op = (cnk_list_offsets){
-        .context = &call->context, .parts = &call->u.find.part, .part_count = 1, .done = find_done, .arg = call};
+    call->u.find.op = (cnk_list_offsets){.context = &call->context,
+                                         .current = true,
+                                         .parts = &call->u.find.part,
+                                         .part_count = 1,
+                                         .done = find_done,
+                                         .arg = call};
     return cnk_call_send(call, find_run);
 }

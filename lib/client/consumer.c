@@ -12,6 +12,7 @@
 #include "client/client.h"
 #include "client/consumer_member.h"
 #include "client/consumer_poll.h"
+#include "client/consumer_remote.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
 
@@ -26,6 +27,7 @@ static void destroy(chronik_consumer *c) {
     cnk_map_free(&c->slot_of);
     cnk_arena_free(&c->member.arena);
     cnk_free(c->member.id);
+    cnk_free(c->member.beat_id);
     cnk_free(c->group);
     cnk_free(c->instance);
     pthread_mutex_destroy(&c->mutex);
@@ -76,6 +78,7 @@ static void detach(chronik_consumer *c) {
         c->call->canceled = true;
         cnk_client_poll_cancel(c->call);
     }
+    cnk_client_remote_end(c);
     cnk_client_member_end(c);
     if (cnk_client_member_asks(c)) cnk_list_push_back(&cnk_client_shard_of(c->shard)->departing, &c->link);
     if (c->timer) c->shard->loop->ops->timer_free(c->shard->loop->self, c->timer);
@@ -160,6 +163,10 @@ int chronik_consumer_new(chronik_node *node, const char *group, const char *cons
     c->context.principal = (cnk_text){"User:ANONYMOUS", 14};
     c->context.listener = (cnk_text){"INTERNAL", 8};
     c->context.client_id = (cnk_text){"libchronik", 10};
+    c->context.anywhere = CNK_ANYWHERE_HOST;
+    cnk_list_init(&c->commits);
+    cnk_list_init(&c->remote.due);
+    cnk_list_init(&c->remote.ready);
     cnk_list_init(&c->subscriptions);
     cnk_list_init(&c->slots);
     cnk_list_init(&c->link);
@@ -245,6 +252,7 @@ static void run_wake(chronik_post *post) {
     c->waking = false;
     pthread_mutex_unlock(&c->mutex);
     cnk_client_poll_hurry(c);
+    cnk_client_consumer_schedule(c);
     sent(c);
 }
 
@@ -252,6 +260,12 @@ static void run_wake(chronik_post *post) {
 static void wake(chronik_consumer *c) {
     if (c->gone || c->waking || !c->polling) return;
     c->waking = send(c, &c->wake_post, run_wake);
+}
+
+void cnk_client_consumer_wake(chronik_consumer *c) {
+    pthread_mutex_lock(&c->mutex);
+    if (!c->gone && !c->waking) c->waking = send(c, &c->wake_post, run_wake);
+    pthread_mutex_unlock(&c->mutex);
 }
 
 static bool is_offset(int64_t offset) {

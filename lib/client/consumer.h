@@ -1,7 +1,7 @@
 /* A consumer in the process: the partitions that it reads, and its membership in a group.
  *
  * consumer.c has its life and the public functions, consumer_poll.c a poll, consumer_member.c the membership, consumer_commit.c
- * commits, consumer_protocol.c the bytes that members exchange.
+ * commits, consumer_protocol.c the bytes that members exchange, consumer_remote.c the partitions that other nodes lead.
  *
  * Threads. Functions may be called from any thread; they change what `mutex` guards. Polls, timers and calls to coordinators run on
  * the consumer's shard.
@@ -13,11 +13,14 @@
 
 #include "base/map.h"
 #include "client/call.h"
+#include "client/outage.h"
 #include "runtime/runtime.h"
 
 /* A partition that the consumer reads, or has read. It lives as long as the consumer. */
 typedef struct client_slot {
-    cnk_list node; /* in consumer->slots */
+    cnk_list node;                /* in consumer->slots */
+    struct client_remote *remote; /* the shard's; NULL: polls fetch it from this node */
+    bool lead_lost;               /* the shard's: the last such fetch was refused */
     bool owned, paused;
     bool ask_group;    /* the group may have committed an offset for it */
     bool outside;      /* its position is outside of the log */
@@ -54,6 +57,12 @@ typedef struct client_member { /* the shard's; `id` and `generation` are written
     bool leads;
     int64_t partitions; /* of all topics, when the leader gave them out */
     uint64_t retry_ns, beat_ns, polled_ns;
+    char *beat_id;                        /* the copy of `id` that `beat` borrows */
+    uint64_t asked_ns, beat_asked_ns;     /* when `op` and `beat` began */
+    bool leave_waits;                     /* for the commits before it */
+    char host[sizeof "/node-2147483647"]; /* as the group knows it: coord/classic.c */
+    cnk_context op_context, leave_context;
+    client_outage outage; /* of the coordinator */
 } client_member;
 
 typedef enum poll_stage { POLL_NONE, POLL_PARKED, POLL_CREATES, POLL_ASKS, POLL_LISTS, POLL_FETCHES } poll_stage;
@@ -91,11 +100,35 @@ struct chronik_consumer {
     struct poll_look *looks;
     client_slot **parts; /* of the fetch, or of `ask` */
     client_member member;
+    cnk_list commits; /* in a cluster; the first is under way (E7) */
+    struct {          /* of offsets, in a cluster */
+        client_outage outage;
+        uint64_t asked_ns;
+        uint64_t again_ns; /* until then, polls read the partitions whose positions are known */
+    } lookup;
+    struct { /* consumer_remote.c's */
+        cnk_list due, ready;
+        size_t answers;
+        client_slot *failed; /* it has long been without a leader */
+        bool starting;
+    } remote;
+    bool local_turn; /* the last records came from another node */
 };
+
+static inline bool cnk_client_consumer_in_cluster(const chronik_consumer *c) {
+    return cnk_broker_cluster(cnk_shard_broker(c->shard->broker)) != NULL;
+}
+
+/* Whether polls fetch the partition. The shard's thread, with the mutex. */
+static inline bool cnk_client_slot_is_read(const chronik_consumer *c, const client_slot *slot) {
+    return slot->owned && !slot->paused && slot->position >= 0 && !slot->outside &&
+           !(c->until_end && slot->position >= slot->end);
+}
 
 /* Mutex; NULL: no memory. */
 client_slot *cnk_client_slot_own(chronik_consumer *c, const char *topic, int32_t partition, int64_t offset);
 int64_t cnk_client_subscribed_offset(const chronik_consumer *c, const char *topic, int32_t partition); /* mutex */
+void cnk_client_consumer_wake(chronik_consumer *c); /* the poll looks again, but not from inside */
 void cnk_client_consumer_ref(chronik_consumer *c);
 void cnk_client_consumer_unref(chronik_consumer *c);
 uint64_t cnk_client_consumer_now(const chronik_consumer *c);

@@ -1,13 +1,16 @@
 /* Commits: the group remembers how far the program is. What it has taken is noted on the caller's thread, and goes to the coordinator from
- * the consumer's shard. */
+ * the consumer's shard.
+ *
+ * In a cluster a commit may be repeated. So they go one at a time, or an old one could land behind a new one (E7). */
 #include <string.h>
 
 #include "client/call.h"
 #include "client/consumer.h"
+#include "client/consumer_member.h"
 #include "runtime/runtime.h"
 
-static void committed(cnk_group_call *op) {
-    client_call *call = op->arg;
+static void answer(client_call *call) {
+    cnk_group_call *op = &call->u.commit;
     int error = op->call.head.error;
     for (size_t i = 0; i < op->call.topic_count; i++) {
         const int own = op->call.topics[i].offsets[0].error;
@@ -15,7 +18,42 @@ static void committed(cnk_group_call *op) {
     }
     for (size_t i = 0; i < op->call.topic_count && !error; i++) error = call->rows[i].error;
     cnk_broker_group_end(op);
+    cnk_list_remove(&call->commit_link);
+    if (cnk_list_empty(&call->consumer->commits)) cnk_client_member_commits_done(call->consumer);
     cnk_call_answer(call, error, NULL);
+}
+
+/* False: it is answered already. */
+static bool start(client_call *call) {
+    const int rc = cnk_broker_group(call->shard->broker, &call->u.commit);
+    if (rc < 0) call->u.commit.call.head.error = rc;
+    if (rc != CNK_PENDING) answer(call);
+    return rc == CNK_PENDING;
+}
+
+/* The commit that waits for this one; NULL: none. */
+static client_call *next_of(const client_call *call) {
+    const cnk_list *link = &call->commit_link;
+    const bool any = cnk_list_linked(link) && link->next != &call->consumer->commits;
+    return any ? CNK_CONTAINER(link->next, client_call, commit_link) : NULL;
+}
+
+static void cancel(client_call *call) { cnk_broker_group_cancel(&call->u.commit); }
+
+static void cancel_waiting(client_call *call) {
+    call->u.commit.call.head.error = CHRONIK_ECANCELED;
+    answer(call);
+}
+
+static void committed(cnk_group_call *op) {
+    client_call *call = op->arg;
+    client_call *next = call->canceled ? NULL : next_of(call); /* a stop cancels them all */
+    answer(call);
+    while ((call = next) != NULL) {
+        next = next_of(call);
+        call->cancel = cancel;
+        if (start(call)) return;
+    }
 }
 
 static void run(chronik_post *post) {
@@ -26,12 +64,18 @@ static void run(chronik_post *post) {
         cnk_call_answer(call, 0, NULL);
         return;
     }
-    const int rc = cnk_broker_group(call->shard->broker, op);
-    if (rc < 0) op->call.head.error = rc;
-    if (rc != CNK_PENDING) committed(op);
+    chronik_consumer *c = call->consumer;
+    const bool waits = !cnk_list_empty(&c->commits);
+    cnk_list_init(&call->commit_link);
+    if (cnk_client_consumer_in_cluster(c)) {
+        call->context.deadline_ns = cnk_client_consumer_now(c) + CALL_TIMEOUT_MS * UINT64_C(1000000);
+        cnk_list_push_back(&c->commits, &call->commit_link);
+    }
+    if (waits)
+        call->cancel = cancel_waiting;
+    else
+        (void)start(call);
 }
-
-static void cancel(client_call *call) { cnk_broker_group_cancel(&call->u.commit); }
 
 static void commit_free(client_call *call) { cnk_client_consumer_unref(call->consumer); }
 

@@ -7,9 +7,13 @@
  * The program keeps its partitions until it polls after REVOKED, so it can finish and commit. The timer sends heartbeats, whatever the
  * program does; if it does not poll for max.poll.interval.ms the member leaves, as Kafka's clients do.
  *
+ * In a cluster, joins and leaves wait for earlier commits, which they could overtake.
+ * Calls may be sent again, so each has its own copy of the member's id.
+ *
  * Owner: the consumer's shard. */
 #include "client/consumer_member.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -20,6 +24,7 @@
 #include "runtime/runtime.h"
 
 enum { SESSION_MS = 10000, HEARTBEAT_MS = 1000, RETRY_MS = 100 };
+enum { BRIEF_MS = 3000 }; /* in a cluster: the deadline of the calls that a stop waits for */
 #define NS_OF_MS UINT64_C(1000000)
 
 static void join(chronik_consumer *c);
@@ -37,7 +42,7 @@ static void start(chronik_consumer *c, cnk_group_call *op, bool *busy, void (*do
     *busy = true;
     cnk_client_consumer_ref(c);
     atomic_fetch_add(&c->rt->calls_open, 1);
-    op->context = &c->context;
+    if (!op->context) op->context = &c->context;
     op->partition = -1;
     op->done = done;
     op->arg = c;
@@ -66,10 +71,28 @@ static void over(chronik_consumer *c, cnk_group_call *op, bool *busy) {
     atomic_fetch_sub(&rt->calls_open, 1);
 }
 
-static void identify(const chronik_consumer *c, cnk_group_request *call) {
+static const cnk_context *brief(const chronik_consumer *c, cnk_context *context) {
+    *context = c->context;
+    if (cnk_client_consumer_in_cluster(c)) context->deadline_ns = cnk_client_consumer_now(c) + BRIEF_MS * NS_OF_MS;
+    return context;
+}
+
+static void note_answer(chronik_consumer *c, int error, uint64_t asked_ns) {
+    const bool missing = cnk_client_consumer_in_cluster(c) && cnk_client_group_passes(error);
+    cnk_client_outage_note(&c->member.outage, missing ? error : 0, asked_ns);
+}
+
+/* A copy of the member's id for `op`; NULL: no memory. */
+static const char *op_id(client_member *m) {
+    if (!m->id) return "";
+    char *id = cnk_arena_alloc(&m->arena, strlen(m->id) + 1);
+    return id ? memcpy(id, m->id, strlen(m->id) + 1) : NULL;
+}
+
+static void identify(const chronik_consumer *c, cnk_group_request *call, const char *id) {
     const client_member *m = &c->member;
     call->version = 5;
-    call->member_id = m->id ? (cnk_text){m->id, strlen(m->id)} : (cnk_text){"", 0};
+    call->member_id = (cnk_text){id, strlen(id)};
     call->instance_id = c->instance ? (cnk_text){c->instance, strlen(c->instance)} : (cnk_text){NULL, 0};
     call->generation = m->generation;
     call->retention_ms = -1;
@@ -78,8 +101,8 @@ static void identify(const chronik_consumer *c, cnk_group_request *call) {
 /* NULL: the coordinator gives a new one. */
 static void id_set(chronik_consumer *c, const cnk_text *id, int32_t generation) {
     client_member *m = &c->member;
-    char *text = id && id->p ? cnk_memdup(id->p, id->len + 1) : NULL;
-    if (text) text[id->len] = 0;
+    char *text = id && id->p ? cnk_calloc(1, id->len + 1) : NULL;
+    if (text) memcpy(text, id->p, id->len);
     pthread_mutex_lock(&c->mutex);
     cnk_free(m->id);
     m->id = text;
@@ -105,6 +128,15 @@ static void leave(chronik_consumer *c) {
     m->self = (cnk_coord_member){.id = {m->left_id, strlen(m->left_id)}};
     m->leave = (cnk_group_call){.call = {.head = {.kind = CNK_GROUP_LEAVE}, .members = &m->self, .member_count = 1}};
     m->leave.call.version = 3;
+    m->leaving = m->leave_waits = true;
+    if (cnk_list_empty(&c->commits)) cnk_client_member_commits_done(c);
+}
+
+void cnk_client_member_commits_done(chronik_consumer *c) {
+    client_member *m = &c->member;
+    if (!m->leave_waits) return;
+    m->leave_waits = false;
+    m->leave.context = brief(c, &m->leave_context);
     start(c, &m->leave, &m->leaving, left);
 }
 
@@ -121,6 +153,7 @@ static void refused(chronik_consumer *c, int error) {
     client_member *m = &c->member;
     m->state = MEMBER_OUT;
     if (c->gone) return;
+    note_answer(c, error, m->asked_ns);
     if (error == CHRONIK_EUNKNOWNMEMBER || error == CHRONIK_EGENERATION) id_set(c, NULL, -1);
     if (cnk_client_group_passes(error) || error == CHRONIK_EREBALANCE || error == CHRONIK_EUNKNOWNMEMBER ||
         error == CHRONIK_EGENERATION)
@@ -151,6 +184,7 @@ static void synced(cnk_group_call *op) {
     if (error) {
         refused(c, error);
     } else {
+        m->outage.error = 0;
         m->state = MEMBER_IN;
         m->assigned = true;
         m->rejoins = false;
@@ -182,8 +216,14 @@ static int64_t partitions_now(chronik_consumer *c) {
 
 static void sync(chronik_consumer *c, cnk_coord_member *members, size_t count) {
     client_member *m = &c->member;
+    const char *id = op_id(m);
+    m->asked_ns = cnk_client_consumer_now(c);
+    if (!id) {
+        refused(c, CHRONIK_ENOMEM);
+        return;
+    }
     m->op = (cnk_group_call){.call = {.head = {.kind = CNK_GROUP_SYNC}, .members = members, .member_count = count}};
-    identify(c, &m->op.call);
+    identify(c, &m->op.call, id);
     m->op.call.protocol_type = (cnk_text){"consumer", 8};
     m->op.call.protocol_name = (cnk_text){"range", 5};
     start(c, &m->op, &m->busy, synced);
@@ -304,7 +344,12 @@ static cnk_coord_protocol *protocol(chronik_consumer *c) {
 static void join(chronik_consumer *c) {
     client_member *m = &c->member;
     cnk_shard *shard = c->shard->broker;
+    if (!cnk_list_empty(&c->commits)) {
+        join_later(c, RETRY_MS);
+        return;
+    }
     m->state = MEMBER_JOINING;
+    m->asked_ns = cnk_client_consumer_now(c);
     m->retry_ns = UINT64_MAX;
     if (cnk_broker_group_partitions(shard) == 0) {
         make_topic(c);
@@ -312,16 +357,19 @@ static void join(chronik_consumer *c) {
     }
     cnk_arena_reset(&m->arena);
     const cnk_coord_protocol *p = protocol(c);
-    if (!p) {
+    const char *id = op_id(m);
+    if (!p || !id) {
         refused(c, CHRONIK_ENOMEM);
         return;
     }
     const cnk_coord_settings *limits = &cnk_broker_settings(cnk_shard_broker(shard))->groups;
     m->op = (cnk_group_call){.call = {.head = {.kind = CNK_GROUP_JOIN}, .protocols = p, .protocol_count = 1}};
-    identify(c, &m->op.call);
+    identify(c, &m->op.call, id);
+    if (!m->id && !c->instance) m->op.context = brief(c, &m->op_context); /* it only asks for an id */
     m->op.call.generation = -1;
     m->op.call.client_id = c->context.client_id;
-    m->op.call.client_host = (cnk_text){"/", 1};
+    snprintf(m->host, sizeof m->host, "/node-%u", (unsigned)c->rt->identity.node_id);
+    m->op.call.client_host = cnk_text_of(cnk_client_consumer_in_cluster(c) ? m->host : "/");
     m->op.call.protocol_type = (cnk_text){"consumer", 8};
     m->op.call.rebalance_timeout_ms = c->poll_interval_ms;
     m->op.call.session_timeout_ms = SESSION_MS < limits->session_min_ms   ? limits->session_min_ms
@@ -346,8 +394,19 @@ static bool has_any(chronik_consumer *c, bool give_up) {
     return any;
 }
 
+/* True: the poll has ended with the error of a long outage. */
+static bool tell_outage(chronik_consumer *c) {
+    client_member *m = &c->member;
+    const uint64_t now = cnk_client_consumer_now(c);
+    if (!cnk_client_outage_is_long(&m->outage, now)) return false;
+    m->outage.since_ns = now;
+    cnk_client_poll_fail(c->call, CHRONIK_ECOORDINATORUNAVAILABLE, NULL);
+    return true;
+}
+
 bool cnk_client_member_ready(chronik_consumer *c, client_call *call) {
     client_member *m = &c->member;
+    if (m->outage.error && tell_outage(c)) return false;
     pthread_mutex_lock(&c->mutex);
     const bool resubscribed = c->resubscribed;
     pthread_mutex_unlock(&c->mutex);
@@ -377,19 +436,36 @@ bool cnk_client_member_ready(chronik_consumer *c, client_call *call) {
 static void beaten(cnk_group_call *op) {
     chronik_consumer *c = op->arg;
     client_member *m = &c->member;
-    const int error = op->call.head.error;
+    const bool current =
+        m->state == MEMBER_IN && op->call.generation == m->generation && m->id && strcmp(m->id, m->beat_id) == 0;
+    const int error = current ? op->call.head.error : 0;
+    note_answer(c, op->call.head.error, m->beat_asked_ns);
     if (error == CHRONIK_EREBALANCE) m->rejoins = true;
     if (error == CHRONIK_EUNKNOWNMEMBER || error == CHRONIK_EGENERATION || error == CHRONIK_EFENCEDINSTANCE) {
         m->lost = error;
         id_set(c, NULL, -1);
     }
-    if (m->rejoins || m->lost) cnk_client_poll_hurry(c);
+    if (m->rejoins || m->lost || m->outage.error) cnk_client_poll_hurry(c);
     over(c, op, &m->beating);
+}
+
+static void beat(chronik_consumer *c, uint64_t now) {
+    client_member *m = &c->member;
+    const char *id = m->id ? m->id : "";
+    if (m->beating) return;
+    cnk_free(m->beat_id);
+    m->beat_id = cnk_memdup(id, strlen(id) + 1);
+    if (!m->beat_id) return;
+    m->beat_asked_ns = now;
+    m->beat = (cnk_group_call){.call = {.head = {.kind = CNK_GROUP_HEARTBEAT}}};
+    identify(c, &m->beat.call, m->beat_id);
+    start(c, &m->beat, &m->beating, beaten);
 }
 
 void cnk_client_member_tick(chronik_consumer *c, uint64_t now) {
     client_member *m = &c->member;
     if (c->gone || !c->group || !c->shares) return;
+    if (c->stage == POLL_PARKED && tell_outage(c)) return;
     if (m->state == MEMBER_OUT && c->call && c->stage == POLL_PARKED && now >= m->retry_ns && !m->busy &&
         !m->creating) {
         join(c);
@@ -407,10 +483,7 @@ void cnk_client_member_tick(chronik_consumer *c, uint64_t now) {
         m->rejoins = true;
         cnk_client_poll_hurry(c);
     }
-    if (m->beating) return;
-    m->beat = (cnk_group_call){.call = {.head = {.kind = CNK_GROUP_HEARTBEAT}}};
-    identify(c, &m->beat.call);
-    start(c, &m->beat, &m->beating, beaten);
+    beat(c, now);
 }
 
 uint64_t cnk_client_member_due(const chronik_consumer *c) {
@@ -422,15 +495,18 @@ uint64_t cnk_client_member_due(const chronik_consumer *c) {
 
 void cnk_client_member_cancel(chronik_consumer *c) {
     client_member *m = &c->member;
-    if (m->leaving) cnk_broker_group_cancel(&m->leave);
+    if (m->leaving && !m->leave_waits) cnk_broker_group_cancel(&m->leave);
     if (m->beating) cnk_broker_group_cancel(&m->beat);
     if (m->busy) cnk_broker_group_cancel(&m->op);
     if (m->creating) cnk_broker_create_topics_cancel(&m->create);
 }
 
 void cnk_client_member_end(chronik_consumer *c) {
-    const client_member *m = &c->member;
-    if (m->state == MEMBER_JOINING && !m->id && !c->instance) return; /* what is under way ends soon, and leaves */
+    client_member *m = &c->member;
+    if (m->state == MEMBER_JOINING && !m->id && !c->instance) { /* the join ends soon, and then leaves */
+        if (m->beating) cnk_broker_group_cancel(&m->beat);
+        return;
+    }
     const bool in = m->state != MEMBER_OUT && !m->lost;
     cnk_client_member_cancel(c);
     if (in) leave(c);

@@ -11,6 +11,7 @@ uint64_t cnk_client_member_due(const chronik_consumer *c); /* UINT64_MAX: nothin
 void cnk_client_member_end(chronik_consumer *c);           /* leaves the group; what is under way comes home later */
 bool cnk_client_member_asks(const chronik_consumer *c);    /* something is under way */
 void cnk_client_member_cancel(chronik_consumer *c);        /* all of that */
+void cnk_client_member_commits_done(chronik_consumer *c);  /* no commit is under way */
 bool cnk_client_group_passes(int error);                   /* asked again, it may work */
 
 #endif

@@ -5,7 +5,9 @@
  *
  * After each step the poll begins anew, so that each finds the consumer as it is then. A poll that has to wait for something else than
  * records is parked: whoever brings it, or the consumer's timer, goes on with it. A long fetch ends early where partitions or topics may
- * be new. */
+ * be new.
+ *
+ * In a cluster the fetch has the partitions that this node leads. They take turns with the others (consumer_remote.c). */
 #include "client/consumer_poll.h"
 
 #include <string.h>
@@ -16,10 +18,13 @@
 #include "client/client.h"
 #include "client/consumer.h"
 #include "client/consumer_member.h"
+#include "client/consumer_remote.h"
 #include "log/batch_reader.h"
 #include "runtime/runtime.h"
 
 enum { RECHECK_MS = 5000, AGAIN_MS = 100, UNTIL_END_WAIT_MS = 30000 };
+enum { LOOKUP_MS = 2000 }; /* in a cluster: the deadline of a lookup, so that a poll ends near its time */
+#define NS_OF_MS UINT64_C(1000000)
 
 enum { LOOK_POSITION, LOOK_INSIDE, LOOK_END };
 typedef struct poll_look {
@@ -62,12 +67,18 @@ void cnk_client_poll_tell(client_call *call, int type, int error) {
     finish(call, call->rows ? error : CHRONIK_ENOMEM, NULL);
 }
 
-static void tell_partition(client_call *call, const char *topic, int32_t partition, int error) {
+static void tell_partition(client_call *call, const char *topic, int32_t partition, int error, const char *text) {
     call->one = CLIENT_ROW(topic, partition);
     call->one.error = error;
     call->rows = &call->one;
     call->row_count = 1;
-    finish(call, error, NULL);
+    finish(call, error, text);
+}
+
+/* The route has a slot's topic. */
+static void tell_route(client_call *call, const cnk_route *route, int error) {
+    char why[CNK_FORWARD_WHY_BYTES];
+    tell_partition(call, route->topic.p, route->partition, error, cnk_client_read_why(error, route, why));
 }
 
 /* Once more, a little later. */
@@ -78,24 +89,54 @@ static void again(client_call *call) {
     cnk_client_consumer_schedule(c);
 }
 
+/* ---- lookups in a cluster ------------------------------------------------------------------------------------------ */
+
+/* After a timeout the next lookup gets longer: the leader may be reading from a slow store. */
+static void lookup_begin(client_call *call) {
+    chronik_consumer *c = call->consumer;
+    if (!cnk_client_consumer_in_cluster(c)) return;
+    const uint64_t now = cnk_client_consumer_now(c);
+    client_outage *outage = &c->lookup.outage;
+    if (now - c->lookup.asked_ns > CALL_TIMEOUT_MS * NS_OF_MS) outage->error = 0; /* nobody has watched it */
+    c->lookup.asked_ns = now;
+    call->context.deadline_ns =
+        now + LOOKUP_MS * NS_OF_MS + (outage->error == CHRONIK_ETIMEDOUT ? (now - outage->since_ns) / 2 : 0);
+}
+
+/* `error`: why nobody has served the lookup, or 0. True: that has lasted so long that the program is told. */
+static bool lookup_end(client_call *call, int error) {
+    chronik_consumer *c = call->consumer;
+    if (!cnk_client_consumer_in_cluster(c)) return false;
+    const uint64_t now = cnk_client_consumer_now(c);
+    call->context.deadline_ns = 0;
+    cnk_client_outage_note(&c->lookup.outage, error, c->lookup.asked_ns);
+    if (!cnk_client_outage_is_long(&c->lookup.outage, now)) return false;
+    c->lookup.outage.since_ns = now;
+    return true;
+}
+
 /* ---- topics -------------------------------------------------------------------------------------------------------- */
 
 static void created(cnk_create_topics *op) {
     client_call *call = op->arg;
     const cnk_create_topic *t = &call->consumer->topic;
-    if (t->error && !call->canceled)
-        tell_partition(call, cnk_call_text(call, t->name.p, t->name.len), -1, t->error);
+    const bool told = !op->coordinator || lookup_end(call, t->error ? CHRONIK_ECOORDINATORUNAVAILABLE : 0);
+    if (t->error && !call->canceled && !told)
+        again(call);
+    else if (t->error && !call->canceled)
+        tell_partition(call, cnk_call_text(call, t->name.p, t->name.len), -1, t->error, NULL);
     else
         cnk_client_poll_go_on(call);
 }
 
-static void create(client_call *call, const char *topic) {
+static void create(client_call *call, const char *topic, bool coordinator) {
     chronik_consumer *c = call->consumer;
     c->stage = POLL_CREATES;
     c->topic = (cnk_create_topic){.name = {topic, strlen(topic)}, .partitions = -1, .replication = -1};
     c->create = (cnk_create_topics){.context = &call->context,
                                     .timeout_ms = CALL_TIMEOUT_MS,
                                     .automatic = true,
+                                    .coordinator = coordinator,
                                     .topics = &c->topic,
                                     .topic_count = 1,
                                     .done = created,
@@ -142,7 +183,7 @@ static bool have_topics(client_call *call) {
     know_topics(c, &view);
     pthread_mutex_unlock(&c->mutex);
     if (missing)
-        create(call, missing);
+        create(call, missing, false);
     else if (!memory)
         finish(call, CHRONIK_ENOMEM, NULL);
     return !missing && memory;
@@ -165,9 +206,10 @@ static void asked(cnk_group_call *op) {
     }
     pthread_mutex_unlock(&c->mutex);
     cnk_broker_group_end(op);
+    const bool told = lookup_end(call, cnk_client_group_passes(error) ? error : 0);
     if (call->canceled || !error)
         cnk_client_poll_go_on(call);
-    else if (cnk_client_group_passes(error))
+    else if (cnk_client_group_passes(error) && !told)
         again(call);
     else
         finish(call, error, NULL);
@@ -177,6 +219,11 @@ static bool ask_group(client_call *call) {
     chronik_consumer *c = call->consumer;
     size_t count = 0, n = 0;
     const bool none = c->group && cnk_broker_group_partitions(c->shard->broker) == 0; /* there are no groups yet */
+    if (none && cnk_client_consumer_in_cluster(c)) { /* or this node has not heard of them */
+        c->lookup.asked_ns = cnk_client_consumer_now(c);
+        create(call, CNK_COORD_GROUPS_TOPIC, true);
+        return false;
+    }
     pthread_mutex_lock(&c->mutex);
     CNK_LIST_EACH (l, &c->slots) {
         client_slot *slot = CNK_CONTAINER(l, client_slot, node);
@@ -199,6 +246,7 @@ static bool ask_group(client_call *call) {
     if (!memory) finish(call, CHRONIK_ENOMEM, NULL);
     if (count == 0 || !memory) return memory;
     c->stage = POLL_ASKS;
+    lookup_begin(call);
     c->ask = (cnk_group_call){.context = &call->context, .partition = -1, .done = asked, .arg = call};
     c->ask.call.head.kind = CNK_GROUP_OFFSET_FETCH;
     c->ask.call.head.key = (cnk_text){c->group, strlen(c->group)};
@@ -238,16 +286,25 @@ static bool is_wrong(const chronik_consumer *c, client_slot *slot, int error) {
 static void listed(cnk_list_offsets *op) {
     client_call *call = op->arg;
     chronik_consumer *c = call->consumer;
-    const cnk_list_offsets_part *wrong = NULL;
+    const cnk_list_offsets_part *wrong = NULL, *unserved = NULL;
     pthread_mutex_lock(&c->mutex);
     for (size_t i = 0; i < op->part_count; i++) {
         const cnk_list_offsets_part *p = &op->parts[i];
-        if (is_wrong(c, c->looks[i].slot, p->error)) wrong = p;
+        if (cnk_client_consumer_in_cluster(c) && cnk_client_leader_passes(p->error))
+            unserved = p;
+        else if (is_wrong(c, c->looks[i].slot, p->error))
+            wrong = p;
         if (!p->error) found(c->looks[i].slot, p, c->looks[i].what);
     }
     pthread_mutex_unlock(&c->mutex);
+    const uint64_t now = cnk_client_consumer_now(c);
+    if (lookup_end(call, unserved ? unserved->error : 0)) wrong = unserved;
+    if (unserved && now - c->lookup.outage.since_ns >= RECHECK_MS * NS_OF_MS) /* no mere election */
+        c->lookup.again_ns = now + RECHECK_MS * NS_OF_MS;
     if (wrong && !call->canceled)
-        tell_partition(call, wrong->route.topic.p, wrong->route.partition, wrong->error);
+        tell_route(call, &wrong->route, wrong->error);
+    else if (unserved && !call->canceled)
+        again(call);
     else
         cnk_client_poll_go_on(call);
 }
@@ -278,6 +335,7 @@ static size_t looks_of(const chronik_consumer *c, client_slot *slot, poll_look *
 static bool look_up(client_call *call) {
     chronik_consumer *c = call->consumer;
     size_t count = 0, n = 0;
+    if (c->lookup.outage.error && !c->until_end && cnk_client_consumer_now(c) < c->lookup.again_ns) return true;
     pthread_mutex_lock(&c->mutex);
     CNK_LIST_EACH (l, &c->slots) count += looks_of(c, CNK_CONTAINER(l, client_slot, node), NULL, NULL);
     cnk_list_offsets_part *parts = count ? cnk_arena_alloc(&call->arena, count * sizeof *parts) : NULL;
@@ -289,8 +347,10 @@ static bool look_up(client_call *call) {
     if (!memory) finish(call, CHRONIK_ENOMEM, NULL);
     if (count == 0 || !memory) return memory;
     c->stage = POLL_LISTS;
+    lookup_begin(call);
     call->u.fetch.list = (cnk_list_offsets){.context = &call->context,
                                             .read_committed = true,
+                                            .current = true,
                                             .parts = parts,
                                             .part_count = count,
                                             .done = listed,
@@ -303,11 +363,9 @@ static bool look_up(client_call *call) {
 
 /* ---- records ------------------------------------------------------------------------------------------------------- */
 
-/* The records of the n-th partition go to the program. What the fetch has of others is asked for again. */
-static void deliver(client_call *call, size_t n) {
+/* The records of call->u.fetch.part go to the program. */
+static void deliver(client_call *call, client_slot *slot) {
     chronik_consumer *c = call->consumer;
-    client_slot *slot = c->parts[n];
-    call->u.fetch.part = call->u.fetch.op.parts[n];
     call->u.fetch.wanted = call->u.fetch.part.offset;
     pthread_mutex_lock(&c->mutex);
     call->u.fetch.limit = c->until_end && slot->end >= 0 ? slot->end : INT64_MAX;
@@ -320,7 +378,6 @@ static void deliver(client_call *call, size_t n) {
     slot->position = cnk_log_batch_reader_next_offset(&call->u.fetch.got);
     c->last = call;
     pthread_mutex_unlock(&c->mutex);
-    c->turn = n + 1;
     call->one = CLIENT_ROW(slot->topic, slot->partition);
     call->one.offset = call->u.fetch.wanted;
     call->one.start = call->u.fetch.part.log_start_offset;
@@ -340,23 +397,53 @@ static bool is_there(chronik_consumer *c, const client_slot *slot, int64_t offse
     return is;
 }
 
+static void take_remote(client_call *call) {
+    chronik_consumer *c = call->consumer;
+    client_slot *slot = cnk_client_remote_take(c, call);
+    const cnk_fetch_part *part = &call->u.fetch.part;
+    c->local_turn = true;
+    if (!part->error && is_there(c, slot, part->offset)) {
+        deliver(call, slot);
+        return;
+    }
+    cnk_broker_fetch_end(&call->u.fetch.op);
+    call->u.fetch.begun = false;
+    pthread_mutex_lock(&c->mutex);
+    const bool wrong = is_wrong(c, slot, part->error);
+    pthread_mutex_unlock(&c->mutex);
+    if (wrong)
+        tell_route(call, &part->route, part->error);
+    else
+        cnk_client_poll_go_on(call);
+}
+
+/* In a cluster, a forwarded fetch decides whether such an error of this node's replica is final. */
+static bool has_lost_lead(const chronik_consumer *c, int error) {
+    return (error == CHRONIK_ENOTLEADER || error == CHRONIK_EUNKNOWNTOPIC || error == CHRONIK_ESTORAGE) &&
+           cnk_client_consumer_in_cluster(c);
+}
+
 static void fetched(cnk_fetch *op) {
     client_call *call = op->arg;
     chronik_consumer *c = call->consumer;
     const size_t count = op->part_count;
     size_t data = count, wrong = count;
-    bool changed = false;
+    bool changed = cnk_client_remote_ready(c);
+    c->local_turn = false;
     for (size_t i = count; i-- > 0 && !call->canceled;) {
         const size_t n = (op->first + i) % count;
         if (op->parts[n].bytes > 0 && is_there(c, c->parts[n], op->parts[n].offset)) data = n;
         changed |= op->parts[n].bytes > 0;
         pthread_mutex_lock(&c->mutex);
-        if (is_wrong(c, c->parts[n], op->parts[n].error)) wrong = n;
+        c->parts[n]->lead_lost = has_lost_lead(c, op->parts[n].error);
+        if (!c->parts[n]->lead_lost && is_wrong(c, c->parts[n], op->parts[n].error)) wrong = n;
         pthread_mutex_unlock(&c->mutex);
         changed |= op->parts[n].error != 0;
     }
-    if (data < count) {
-        deliver(call, data);
+    if (data < count) { /* the records of the other partitions are fetched again */
+        call->u.fetch.part = op->parts[data];
+        c->turn = data + 1;
+        deliver(call, c->parts[data]);
         return;
     }
     const cnk_fetch_part part = wrong < count ? op->parts[wrong] : (cnk_fetch_part){.error = 0};
@@ -364,7 +451,7 @@ static void fetched(cnk_fetch *op) {
     call->u.fetch.begun = false;
     const bool late = cnk_client_consumer_now(c) >= c->deadline_ns;
     if (part.error)
-        tell_partition(call, c->parts[wrong]->topic, c->parts[wrong]->partition, part.error);
+        tell_route(call, &part.route, part.error);
     else if (late && !changed && !call->canceled)
         finish(call, c->until_end ? CHRONIK_ETIMEDOUT : 0, NULL);
     else
@@ -373,6 +460,7 @@ static void fetched(cnk_fetch *op) {
 
 static void fetch(client_call *call) {
     chronik_consumer *c = call->consumer;
+    bool unread = false;
     size_t count = 0, n = 0;
     pthread_mutex_lock(&c->mutex);
     CNK_LIST_EACH (l, &c->slots) count += CNK_CONTAINER(l, client_slot, node)->owned;
@@ -380,8 +468,8 @@ static void fetch(client_call *call) {
     c->parts = cnk_arena_alloc(&call->arena, (count + 1) * sizeof(client_slot *));
     CNK_LIST_EACH (l, &c->slots) {
         client_slot *slot = CNK_CONTAINER(l, client_slot, node);
-        if (!parts || !c->parts || !slot->owned || slot->paused || (c->until_end && slot->position >= slot->end))
-            continue;
+        unread |= slot->owned && !slot->paused && slot->position < slot->end;
+        if (!parts || !c->parts || slot->remote || !cnk_client_slot_is_read(c, slot)) continue;
         parts[n] = (cnk_fetch_part){.route.topic = {slot->topic, strlen(slot->topic)},
                                     .route.partition = slot->partition,
                                     .leader_epoch = -1,
@@ -394,19 +482,21 @@ static void fetch(client_call *call) {
         finish(call, CHRONIK_ENOMEM, NULL);
         return;
     }
-    if (c->until_end && n == 0) { /* the next one that asks so begins a new series */
+    if (c->until_end && !unread) { /* the next one that asks so begins a new series */
         c->until_end = false;
         finish(call, 0, NULL);
         return;
     }
     const uint64_t now = cnk_client_consumer_now(c);
-    const uint64_t left_ms = now < c->deadline_ns ? (c->deadline_ns - now + 999999) / 1000000 : 0;
+    const uint64_t left_ms =
+        now < c->deadline_ns && !cnk_client_remote_ready(c) ? (c->deadline_ns - now + 999999) / 1000000 : 0;
     call->u.fetch.op = (cnk_fetch){.context = &call->context,
                                    .read_committed = true,
                                    .max_wait_ms = left_ms < RECHECK_MS ? (int32_t)left_ms : RECHECK_MS,
                                    .min_bytes = 1,
                                    .bytes_max = c->bytes_max,
                                    .watching = true,
+                                   .local = true,
                                    .first = n ? c->turn % n : 0,
                                    .parts = parts,
                                    .part_count = n,
@@ -441,7 +531,12 @@ void cnk_client_poll_go_on(client_call *call) {
         cnk_client_poll_tell(call, CHRONIK_EVENT_ASSIGNED, 0);
         return;
     }
-    fetch(call);
+    if (cnk_client_remote_update(c) != 0)
+        finish(call, CHRONIK_ENOMEM, NULL);
+    else if (!c->local_turn && cnk_client_remote_ready(c))
+        take_remote(call);
+    else
+        fetch(call);
 }
 
 void cnk_client_poll_cancel(client_call *call) {
@@ -451,7 +546,7 @@ void cnk_client_poll_cancel(client_call *call) {
     case POLL_CREATES: cnk_broker_create_topics_cancel(&c->create); break;
     case POLL_ASKS: cnk_broker_group_cancel(&c->ask); break;
     case POLL_FETCHES: cnk_broker_fetch_cancel(&call->u.fetch.op); break;
-    case POLL_LISTS:
+    case POLL_LISTS: cnk_broker_list_offsets_cancel(&call->u.fetch.list); break;
     case POLL_NONE: break; /* ends soon, and sees it */
     }
 }
@@ -555,6 +650,8 @@ int chronik_consumer_poll(chronik_consumer *c, int timeout_ms, chronik_queue *qu
 void cnk_client_consumer_schedule(chronik_consumer *c) {
     uint64_t at = cnk_client_member_due(c);
     if (!c->timer) return;
+    const uint64_t remote_ns = cnk_client_remote_due(c);
+    if (remote_ns < at) at = remote_ns;
     if (c->stage == POLL_PARKED && c->deadline_ns < at) at = c->deadline_ns;
     if (c->stage == POLL_PARKED && c->again_ns < at) at = c->again_ns;
     c->shard->loop->ops->timer_set(c->shard->loop->self, c->timer, at);
@@ -569,6 +666,7 @@ void cnk_client_consumer_timer(void *consumer) {
     else if (c->stage == POLL_PARKED && now >= c->deadline_ns)
         finish(c->call, c->until_end ? CHRONIK_ETIMEDOUT : 0, NULL);
     cnk_client_member_tick(c, now);
+    cnk_client_remote_tick(c);
     cnk_client_consumer_schedule(c);
     cnk_client_consumer_unref(c);
 }

@@ -235,7 +235,7 @@ int cnk_classic_apply(cnk_groups *m, cnk_group *g, const cnk_record *record) {
     return m->serving ? apply_own(g, &v, record->timestamp) : load(g, &r, version, &v);
 }
 
-/* Members that live in the broker's process have no address. */
+/* Members that live in a single node's process have no address. */
 static bool is_local(const cnk_member *m) { return m->client_host.len == 1; }
 
 /* Every member has its whole session before it, but for those that lived in the process and ended with it. A static one comes back for its
@@ -290,11 +290,18 @@ static void reset_assignments(cnk_group *g, cnk_coord_out *out) {
     }
 }
 
+/* In a cluster, a member in a node's process names that node. It outlives its coordinator. */
+static bool is_embedded(const cnk_member *m) {
+    static const char prefix[] = "/node-";
+    return is_local(m) ||
+           (m->client_host.len >= sizeof prefix && memcmp(m->client_host.p, prefix, sizeof prefix - 1) == 0);
+}
+
 /* Clients on the network start one after the other, so the first one waits for more. Members in the process join when they are made. */
 static int32_t initial_delay(const cnk_group *g) {
     bool local = true;
-    CNK_LIST_EACH (node, &g->members) local &= is_local(CNK_CONTAINER(node, cnk_member, node));
-    CNK_LIST_EACH (node, &g->pending_members) local &= is_local(CNK_CONTAINER(node, cnk_member, node));
+    CNK_LIST_EACH (node, &g->members) local &= is_embedded(CNK_CONTAINER(node, cnk_member, node));
+    CNK_LIST_EACH (node, &g->pending_members) local &= is_embedded(CNK_CONTAINER(node, cnk_member, node));
     return local ? 0 : g->groups->shard->settings.initial_delay_ms;
 }
 
