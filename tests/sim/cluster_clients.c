@@ -209,6 +209,7 @@ static void list_end(sim *t, lane *l, int at) {
 
 void cluster_clients(sim *t) {
     if (t->senders) cluster_senders_step(t);
+    if (t->readers) cluster_readers_step(t);
     if (t->step < t->quiet_until) return;
     for (int i = 0; i < TOPICS; i++) {
         maker *m = &t->makers[i];

@@ -272,6 +272,10 @@ void cluster_txns_read(sim *t, int partition, const cnk_batch *b) {
     }
 }
 
+bool cluster_txns_aborted(const sim *t, const cnk_batch *b) {
+    return t->txns->txns[b->max_timestamp - FIRST_MS].outcome == ABORTED;
+}
+
 void cluster_txns_judge(sim *t) {
     static const char *const names[] = {"aborted", "unanswered", "committed"};
     for (int i = 0; i < t->txns->count; i++) {

@@ -197,7 +197,8 @@ typedef struct sim {
         int32_t batches;
         cnk_delete_records op;
         cnk_delete_records_part part;
-    } cutting; /* old records of the first topic are deleted */
+    } cutting;                       /* old records of the first topic are deleted */
+    struct cluster_readers *readers; /* NULL: no fetches are forwarded */
     reader reader;
     reader tail,
         woken
@@ -291,6 +292,11 @@ void cluster_fill(sim *t);
 /* cluster_pair.c */
 void cluster_pair(sim *t);
 
+/* cluster_readers.c */
+void cluster_readers_new(sim *t);
+void cluster_readers_step(sim *t);
+void cluster_readers_end(sim *t);
+
 /* cluster_unclean.c */
 void cluster_unclean(sim *t);
 
@@ -328,6 +334,7 @@ void cluster_txns_lose_decision(sim *t);
 node *cluster_txns_go_on(sim *t); /* they begin again. Gives the node that was a coordinator last */
 void cluster_txns_read(sim *t, int partition, const cnk_batch *batch); /* then: each batch of TXN_TOPIC, in order */
 void cluster_txns_restart(sim *t); /* the producers start anew, and begin no transaction */
+bool cluster_txns_aborted(const sim *t, const cnk_batch *batch); /* its producer has not asked to commit it */
 void cluster_txns_judge(sim *t);
 
 #endif

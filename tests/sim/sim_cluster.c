@@ -24,6 +24,7 @@
  * of a majority (cluster_unclean.c). From seed 2,500,000 to 2,999,999, any node forwards calls to coordinators (cluster_groups.c);
  * those that end in 99 play the scenes of cluster_forward.c.
  * From seed 2,250,000 to 2,499,999, producers on every node leave the retries to it (cluster_senders.c).
+ * From seed 2,000,000 to 2,249,999, readers ask any node (cluster_readers.c).
  * With --bug a known mistake is put back; the run then succeeds when it is found, and says after how many seeds.
  *
  * Exit code 0: all seeds clean (or the bug found). The last line is `N passed, M failed`. */
@@ -703,15 +704,17 @@ static void heal(sim *t) {
     if (t->groups) cluster_groups_until_served(t);
     if (t->txns) end_transactions(t);
     if (t->keys) cluster_keys_end(t);
+    if (!t->failed && t->readers) cluster_readers_end(t);
     if (!rots) until_compacted(t);
     if (!t->failed && !rots) doze(t);
     if (!t->failed && !rots && !t->grows.so && t->run->seed % 11 < 4) cluster_unclean(t);
 }
 
-/* `make hunt` takes its seeds from the clock, in microseconds. Half of those forward. */
+/* `make hunt` takes its seeds from the clock, in microseconds. Half of those forward, and some others have readers. */
 static void choose_forwarding(sim *t, uint64_t seed) {
     const bool hunted = seed >= UINT64_C(1000000000000000);
     t->forwards = hunted ? seed % 17 < 8 : seed >= FORWARDING_SEEDS_FROM && seed < FORWARDING_SEEDS_END;
+    if (hunted ? seed % 17 >= 14 : t->forwards && seed < SENDER_SEEDS_FROM) cluster_readers_new(t);
     if (t->forwards && (hunted ? seed % 17 < 4 : seed >= COORDINATOR_SEEDS_FROM)) cluster_groups_new(t);
     if (t->forwards && !t->groups && seed >= SENDER_SEEDS_FROM) cluster_senders_new(t);
 }
@@ -781,6 +784,7 @@ static bool run_seed(sim_run *run) {
     cluster_txns_free(t);
     cluster_keys_free(t);
     free(t->groups);
+    free(t->readers);
     sim_store_free(t->store);
     free(t);
     return ok;
@@ -839,6 +843,9 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"ends-unasked", .broker = CNK_BROKER_BUG_ENDS_UNASKED},
                                {"lost-return", .broker = CNK_BROKER_BUG_LOST_RETURN},
                                {"any-wins", .broker = CNK_BROKER_BUG_ANY_WINS},
+                               {"watch-reserves", .broker = CNK_BROKER_BUG_WATCH_RESERVES},
+                               {"watch-lost", .broker = CNK_BROKER_BUG_WATCH_LOST},
+                               {"aborted-untold", .broker = CNK_BROKER_BUG_ABORTED_UNTOLD},
                                {"no-gap", .broker = CNK_BROKER_BUG_NO_GAP},
                                {"leaves-open", .broker = CNK_BROKER_BUG_LEAVES_OPEN},
                                {.name = NULL}};
