@@ -347,7 +347,10 @@ static int take_property(cnk_conf *conf, const properties *f, const property *p,
     const cnk_conf_option *o = cnk_conf_option_find(key);
     place_of(f, p, where);
     if (is_of_listeners(p->key) || cnk_conf_is_among(implied, p->key)) return 0;
-    if (cnk_conf_scope_split(key, scope)) return set(conf, f, key, p->value, where, err);
+    const cnk_conf_option *own = cnk_conf_scope_split(key, scope);
+    if (own && own->id == CNK_CONF_SASL_MECHANISMS) /* an empty list counts too */
+        return cnk_conf_set(conf, key, p->value, f->source, where, err);
+    if (own) return set(conf, f, key, p->value, where, err);
     if (is_one_of(dirs, p->key, strlen(p->key)))
         return cnk_conf_set_foreign_dir(conf, where) ? cnk_error(err, CHRONIK_ENOMEM, 0, "%s: out of memory", where)
                                                      : 0;

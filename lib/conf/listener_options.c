@@ -24,9 +24,10 @@ static const cnk_conf *own_of(const cnk_conf *conf, const char *listener) {
     return NULL;
 }
 
-/* An empty value sets nothing: an empty list of versions or mechanisms would allow all. */
+/* An empty value sets nothing: an empty list of versions would allow all. But an empty list of mechanisms admits nobody. */
 static bool sets(const cnk_conf *own, cnk_conf_id id) {
-    return own && cnk_conf_source_of(own, id) != CNK_CONF_FROM_DEFAULT && cnk_conf_text(own, id)[0];
+    return own && cnk_conf_source_of(own, id) != CNK_CONF_FROM_DEFAULT &&
+           (cnk_conf_text(own, id)[0] || id == CNK_CONF_SASL_MECHANISMS);
 }
 
 int cnk_conf_of_listener(const cnk_conf *conf, const char *listener, cnk_conf **ret_conf) {

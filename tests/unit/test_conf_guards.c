@@ -70,6 +70,9 @@ START_TEST(a_guard_that_would_not_hold_stops_the_start) {
         {"SSL", "ssl.enabled.protocols=TLSv1.1", "add TLSv1.2 or TLSv1.3"},
         {"PLAINTEXT", "ssl.provider=BCJSSE\nsecurity.inter.broker.protocol=SSL", "tls.provider"},
         {"SASL_SSL", "sasl.enabled.mechanisms=OAUTHBEARER", "add PLAIN"},
+        {"SASL_SSL", "sasl.enabled.mechanisms=GSSAPI", "add PLAIN"},
+        {"SASL_SSL", "sasl.enabled.mechanisms=", "add PLAIN"},
+        {"SASL_SSL", OUT "sasl.enabled.mechanisms=", "add PLAIN"},
         {"SASL_SSL", OUT "plain.sasl.server.callback.handler.class=com.example.Ldap", "sasl.users"},
         {"SASL_SSL", OUT "scram-sha-512.sasl.jaas.config=com.example.Module required x=\"hunter2\";", "sasl.users"},
         {"SASL_SSL", OUT "sasl.enabled.mechanisms=GSSAPI", "add PLAIN"},
@@ -97,10 +100,8 @@ START_TEST(a_flag_that_replaces_the_listeners_does_not_drop_their_guards) {
         {"SASL_SSL", OUT "ssl.client.auth=requested", "for all listeners"},
         {"SSL", OUT "ssl.enabled.protocols=TLSv1.3", "set ssl.enabled.protocols for all listeners"},
         {"SSL", OUT "ssl.truststore.location=other.pem" CLIENTS, "for all listeners"},
-        {"SSL", "sasl.enabled.mechanisms=GSSAPI", "add PLAIN"},
-        {"SASL_SSL", "sasl.enabled.mechanisms=", "add PLAIN"},
         {"SASL_SSL", OUT "sasl.enabled.mechanisms=", "for all listeners"},
-        {"SASL_SSL", OUT "ssl.principal.mapping.rules=RULE:CN=(a)/$1/" CLIENTS, "for all listeners"},
+        {"SSL", OUT "ssl.principal.mapping.rules=RULE:CN=(a)/$1/" CLIENTS, "for all listeners"},
         {"SSL", OUT "ssl.truststore.certificates=hunter2" CLIENTS, "for all listeners"},
         {"SASL_SSL", OUT "sasl.enabled.mechanisms=SCRAM-SHA-512", "for all listeners"},
         {"SASL_SSL", OUT "sasl.enabled.mechanisms=GSSAPI", "for all listeners"},
@@ -110,7 +111,7 @@ START_TEST(a_flag_that_replaces_the_listeners_does_not_drop_their_guards) {
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         load(cases[i].protocol, true, cases[i].lines);
-        ck_assert_msg(check() == 0 || strstr(cases[i].lines, "GSSAPI"), "%s", err.text);
+        ck_assert_msg(check() == 0 || strstr(err.text, "add PLAIN"), "%s", err.text);
         flag("kafka.port", "5");
         flag("kafka.protocol", cases[i].protocol);
         ck_assert_msg(check() == CHRONIK_EUNSUPPORTED, "%s", cases[i].lines);
@@ -133,6 +134,8 @@ START_TEST(a_value_that_narrows_nothing_does_not) {
         {"PLAINTEXT", "sasl.enabled.mechanisms=GSSAPI\nquota.producer.default=9223372036854775807"},
         {"SSL", "listener.name.in.ssl.client.auth=required\nlistener.name.controller.ssl.client.auth=required\n"
                 "listener.name.more.ssl.client.auth=required\nlistener.name.outer.max.connections=1"},
+        {"SSL", OUT "sasl.enabled.mechanisms="},
+        {"SASL_SSL", "sasl.enabled.mechanisms=GSSAPI\n" OUT "sasl.enabled.mechanisms=PLAIN"},
         {"SSL", OUT "ssl.client.auth=none\n" OUT "ssl.truststore.location=other.pem"},
         {"SSL", OUT "ssl.client.auth=required\n" OUT "ssl.truststore.location=a\nssl.truststore.location=a" CLIENTS},
         {"SSL", "ssl.enabled.protocols=TLSv1.3\n" OUT "ssl.enabled.protocols=TLSv1.2, TLSv1.3"},
