@@ -90,14 +90,19 @@ static void settle_client_auth(transport_listener *l) {
     if (!l->door.login || !has_ssl || cnk_conf_client_auth(l->conf) == CNK_TLS_CLIENTS_NONE ||
         cnk_conf_listener_sets(l->conf, l->title, CNK_CONF_SSL_CLIENT_AUTH))
         return;
-    if (transport->rt->identity.earlier)
+    if (transport->rt->identity.earlier) {
         cnk_runtime_log(
             transport->rt, CHRONIK_LOG_WARN,
             "ssl.client.auth holds for the listener %s only because an earlier release made this data directory; "
             "set listener.name.%s.ssl.client.auth",
             l->title, l->title);
-    else
-        cnk_conf_client_auth_clear(l->conf);
+        return;
+    }
+    cnk_runtime_log(transport->rt, CHRONIK_LOG_WARN,
+                    "the listener %s asks for no client certificate: ssl.client.auth applies only to SSL listeners; "
+                    "set listener.name.%s.ssl.client.auth to required, or to none if a login is enough",
+                    l->title, l->title);
+    cnk_conf_client_auth_clear(l->conf);
 }
 
 static int open_tls(transport_listener *l, chronik_error *err) {
