@@ -208,10 +208,12 @@ int cnk_conf_check_guards(const cnk_conf *conf, const cnk_conf_listener *listene
         if (!r || is_stock(r, g->value) || !is_used(conf, g, r, listener) ||
             is_of_mechanism_not_offered(conf, g->key, r) || (r->allows_all && r->allows_all(conf, r->name, g->value)))
             continue;
-        if (r->why) return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "%s: %s: %s", g->where, g->key, r->why);
+        /* A place without a line number is a variable. It spells the key, and both would crowd out the remedy. */
+        const char *key = strchr(g->where, ':') ? g->key : r->name;
+        if (r->why) return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "%s: %s: %s", g->where, key, r->why);
         return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
                          "%s: %s: this guard would not hold for that listener alone; set %s for all listeners",
-                         g->where, g->key, r->name);
+                         g->where, key, r->name);
     }
     return 0;
 }
