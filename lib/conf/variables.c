@@ -183,6 +183,18 @@ static int place_secret(cnk_conf_variables *list, const char *key, const char *o
     return add_written(list, file->name, option, &w);
 }
 
+/* Bitnami's image has one password for both stores and the key. */
+static int share_password(cnk_conf_variables *list) {
+    static const char *const options[] = {"ssl.keystore.password", "ssl.truststore.password", "ssl.key.password"};
+    const cnk_conf_variable *given = cnk_conf_variables_take(list, "certificate.password");
+    if (!given) return 0;
+    const cnk_conf_variable v = *given;
+    int rc = 0;
+    for (size_t i = 0; !rc && i < sizeof options / sizeof *options; i++)
+        if (!cnk_conf_variables_find(list, options[i])) rc = add(list, v.name, options[i], v.value, strlen(v.value));
+    return rc;
+}
+
 /* Bitnami's image asks the clients of an SSL listener for certificates, unless it is told otherwise. */
 static int require_certificates(cnk_conf_variables *list) {
     const cnk_conf_variable *listeners = cnk_conf_variables_find(list, "listeners");
@@ -248,6 +260,7 @@ int cnk_conf_variables_translate(cnk_conf_variables *list, const cnk_conf *conf,
     }
     if (!rc) rc = place_secret(list, "ssl.keystore.filename", "ssl.keystore.location");
     if (!rc) rc = place_secret(list, "ssl.truststore.filename", "ssl.truststore.location");
+    if (!rc) rc = share_password(list);
     if (!rc) rc = require_certificates(list);
     if (!rc) rc = pair_users(list, err);
     return rc ? rc : merge_twins(list, err);
