@@ -479,6 +479,35 @@ static void drop_parked(cnk_nodes *n) {
     }
 }
 
+/* The listener of `self` whose clients are told the same address for `other`. NULL: none. */
+static const cnk_meta_listener *shared_listener(const cnk_meta_node *self, const cnk_meta_node *other) {
+    for (size_t i = 0; i < self->listener_count; i++) {
+        const cnk_meta_listener *l = &self->listeners[i];
+        const char *host = "";
+        uint16_t port = 0;
+        if (cnk_meta_node_address(self, (cnk_text){l->name, strlen(l->name)}, other, &host, &port) && port == l->port &&
+            strcmp(host, l->host) == 0)
+            return l;
+    }
+    return NULL;
+}
+
+/* Only a warning: two nodes that swap their addresses share one between their restarts. */
+static void warn_of_shared_address(const cnk_nodes *n) {
+    const cnk_meta_nodes *all = first(n)->image->nodes;
+    const cnk_broker_options *o = &n->broker->options;
+    const cnk_meta_listener *l = NULL;
+    for (size_t i = 0; all && !l && i < all->count; i++) {
+        if (all->at[i].who.node != o->node_id) l = shared_listener(&o->self, &all->at[i]);
+        if (l && !n->controller->shares_address)
+            cnk_shard_notice(first(n), CHRONIK_EINVAL,
+                             "node %d also advertises %s port %d, so clients cannot reach both nodes; give each node "
+                             "its own address in advertised.listeners or advertised.addr",
+                             (int)all->at[i].who.node, l->host, (int)l->port);
+    }
+    n->controller->shares_address = l != NULL;
+}
+
 void cnk_controller_confirm(cnk_nodes *n) {
     const cnk_meta_node *self = &n->broker->options.self;
     const cnk_replica *meta = cnk_publisher_replica(n->broker->publisher);
@@ -500,6 +529,7 @@ void cnk_controller_confirm(cnk_nodes *n) {
     if (cnk_meta_listeners_wait(first(n)->image) && self->listener_count > 1)
         cnk_shard_notice(first(n), CHRONIK_EUNSUPPORTED,
                          "only the listener %s is served until 'chronikd cluster upgrade'", self->listeners[0].name);
+    warn_of_shared_address(n);
     cnk_publisher_look(n->broker->publisher);
 }
 
@@ -605,6 +635,7 @@ void cnk_controller_metadata_changed(cnk_nodes *n) {
     take_early(n);
     cnk_cluster_version(n->cluster, first(n)->image->version);
     cnk_controller_confirm(n);
+    if (n->confirmed) warn_of_shared_address(n);
     if (n->controller->registered && !is_registered(n)) { /* what an earlier start has said is committed only now */
         n->controller->registered = false;
         cnk_shard_retry_later(first(n));

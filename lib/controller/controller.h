@@ -21,6 +21,7 @@ typedef struct cnk_controller {
     cnk_map early;                                                  /* leaders of streams that it does not know yet */
     bool registered;                                                /* the metadata says where this node is reached */
     bool registering;
+    bool shares_address; /* with another node, and the log says so */
     cnk_cluster_call register_call;
     cnk_list refills;
     size_t refill_count;
