@@ -8,7 +8,7 @@
  *  - when nothing is in the way, every node's batches are acknowledged. */
 #include "sim/cluster_world.h"
 
-enum { SENT_MAX = 40000, WINDOW = 12, COMPARED = 1 /* the partition */, CALM_ACKS = 3 };
+enum { SENT_MAX = 40000, WINDOW = 12, COMPARED = 1 /* the partition */, CALM_ACKS = 3, STORM_STEPS = 3000 };
 #define FIRST_MS INT64_C(1700000000000)
 
 typedef struct sent {
@@ -42,7 +42,7 @@ typedef struct sender {
 
 typedef struct cluster_senders {
     maker maker;
-    bool ended;
+    bool storm, ended;
     int32_t count;
     int64_t acked_end[PARTITIONS], committed_end; /* committed: of COMPARED, on any node */
     struct {
@@ -72,6 +72,8 @@ void cluster_senders_free(sim *t) {
         cnk_writer_free(&t->senders->senders[i / WINDOW].slots[i % WINDOW].bytes);
     free(t->senders);
 }
+
+static bool is_troubled(const sim *t) { return !t->calm || t->senders->storm; }
 
 static int busy_count(const sender *s) {
     int count = 0;
@@ -219,7 +221,7 @@ static void set_rights(sim *t, sender *s) {
         cnk_shard_asker_init(&s->asker, &strict, shard_of(&t->nodes[s->node]), principal, cnk_text_of("here"));
         s->context = (cnk_context){.principal = principal, .asker = &s->asker, .anywhere = CNK_ANYWHERE_HOST};
     }
-    if (!t->calm && chance(t, 1, 700)) s->denied_until = t->step + below(t, 100);
+    if (is_troubled(t) && chance(t, 1, 700)) s->denied_until = t->step + below(t, 100);
     s->asker.super = t->step >= s->denied_until;
 }
 
@@ -230,7 +232,7 @@ static void trouble_leader(sim *t) {
     cluster_senders *all = t->senders;
     for (int i = 0; i < t->count && t->step <= all->isolated.until; i++)
         t->cut[all->isolated.node][i] = t->step < all->isolated.until;
-    if (t->step <= all->isolated.until || !chance(t, 1, 400)) return;
+    if (t->step <= all->isolated.until || !chance(t, 1, all->storm ? 100 : 400)) return;
     l.partition = (int)below(t, PARTITIONS);
     const int at = cluster_leader_of(t, &l);
     if (at < 0 || !awake(t, &t->nodes[at])) return;
@@ -252,12 +254,13 @@ void cluster_senders_step(sim *t) {
         if (serves(t, &t->nodes[m->at])) sim_world_on(t->nodes[m->at].world, 0, run_make, m);
     }
     if (!m->there || all->ended) return;
-    if (!t->calm) trouble_leader(t);
+    if (is_troubled(t)) trouble_leader(t);
+    if (all->storm && chance(t, 1, 10)) cluster_calls_break(t, (int)any_node(t));
     for (int i = 0; i < t->count * PARTITIONS; i++) {
         sender *s = &all->senders[i];
         if (!serves(t, &t->nodes[s->node])) continue;
         set_rights(t, s);
-        if (t->step < t->quiet_until || (t->calm && s->acks >= CALM_ACKS)) continue;
+        if (is_troubled(t) ? t->step < t->quiet_until && !all->storm : s->acks >= CALM_ACKS) continue;
         if (s->partition == COMPARED ? busy_count(s) == 0 && chance(t, 1, 40) : chance(t, 1, 15))
             sim_world_on(t->nodes[s->node].world, 0, run_burst, s);
     }
@@ -343,4 +346,15 @@ void cluster_senders_end(sim *t) {
         if (b->seen != records_of(i) && (b->seen > 0 || b->outcome == OUTCOME_ACKED))
             violation(t, "batch %d has %d records, and the log has %d of them", i, records_of(i), b->seen);
     }
+}
+
+void cluster_senders_storm(sim *t) {
+    t->calm = true;
+    cluster_until_well(t, -1, "before the storm");
+    t->quiet_until = UINT64_MAX; /* of the other clients */
+    t->senders->storm = true;
+    cluster_steps(t, STORM_STEPS);
+    t->senders->storm = false;
+    memset(t->cut, 0, sizeof t->cut);
+    if (!t->failed) cluster_senders_end(t);
 }

@@ -38,6 +38,11 @@ static void disconnect(sim *t, connection *c) {
     c->next = t->step + below(t, t->calm ? 5 : 100);
 }
 
+void cluster_calls_break(sim *t, int from) {
+    for (connection *c = t->connections; c < t->connections + t->connection_count; c++)
+        if (c->class_ == CNK_LINK_CALLS && c->from == from && c->out) disconnect(t, c);
+}
+
 static void run_dial(void *arg) {
     connection *c = arg;
     cnk_cluster *cluster = cnk_broker_cluster(the_sim->nodes[c->from].broker);

@@ -304,6 +304,7 @@ void cluster_unclean(sim *t);
 void cluster_boot(sim *t, node *n);
 void cluster_begin(sim *t, node *n); /* a single node becomes the first */
 void cluster_shut(sim *t, node *n, sim_crash how);
+void cluster_calls_break(sim *t, int from); /* the node's links `calls` end, with the bytes under way */
 void cluster_check_votes(sim *t, node *n);
 void cluster_connections(sim *t); /* one step of all */
 void cluster_batch_finish(cnk_batch_builder *b, const cnk_record_spec *record,
@@ -321,6 +322,7 @@ void cluster_senders_new(sim *t);
 void cluster_senders_free(sim *t);
 void cluster_senders_step(sim *t);
 void cluster_senders_stopped(sim *t, const node *n); /* before its broker is freed */
+void cluster_senders_storm(sim *t);                  /* a whole run, in which only links, leaders and rights change */
 void cluster_senders_end(sim *t);
 void cluster_senders_read(sim *t, const cnk_batch *batch); /* meanwhile: each batch of SENDERS_TOPIC, in order */
 

@@ -769,6 +769,8 @@ static bool run_seed(sim_run *run) {
     }
     if (t->groups && run->seed % 100 == 99) { /* four nodes, with transactions */
         cluster_forward_scenes(t);
+    } else if (t->senders && run->seed / 1000 % 2) {
+        cluster_senders_storm(t);
     } else {
         cluster_steps(t, below(t, CHAOS_STEPS));
         heal(t);
