@@ -263,9 +263,9 @@ $(B)/libchronik.so: $(B)/$(SONAME)
 
 # ---- programs and tests ---------------------------------------------------------------------------------------------
 
-# This test program includes chronikd's main.c.
-$(B)/obj/tests/crash/prog_broken_chronikd.o: OWN_FLAGS = -Iserver
-$(B)/crash/prog_broken_chronikd: $(filter-out %/main.o,$(DAEMON_OBJECTS))
+# These test programs include chronikd's main.c.
+$(B)/obj/tests/crash/prog_broken_chronikd.o $(B)/obj/tests/cluster/prog_producing_chronikd.o: OWN_FLAGS = -Iserver
+$(B)/crash/prog_broken_chronikd $(B)/cluster/prog_producing_chronikd: $(filter-out %/main.o,$(DAEMON_OBJECTS))
 
 $(DAEMON): $(DAEMON_OBJECTS) $(B)/libchronik.a
 	@mkdir -p $(@D)
