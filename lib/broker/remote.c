@@ -21,6 +21,7 @@
 #include "controller/snapshot_receive.h"
 #include "controller/snapshot_send.h"
 #include "controller/unclean.h"
+#include "housekeeping/op_compaction.h"
 #include "request/group_rpc.h"
 #include "request/markers.h"
 #include "request/op_txns.h"
@@ -406,6 +407,14 @@ static int on_marker(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     return rc;
 }
 
+static int on_compact(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
+    const bool start = cnk_read_u8(&r) != 0;
+    if (r.error != 0) return CHRONIK_EPROTO;
+    uint8_t running = cnk_housekeeping_compaction_of_node(n->broker, start);
+    cnk_cluster_answer(n->cluster, asked, 0, &(cnk_writer){.data = &running, .len = 1});
+    return 0;
+}
+
 /* ---- the door --------------------------------------------------------------------------------------------------------------------- */
 
 static int carry_out(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
@@ -429,6 +438,7 @@ static int carry_out(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     case CNK_ASK_MOVED: return cnk_controller_reassign_moved(n, asked, r);
     case CNK_ASK_CHANGE: return cnk_controller_membership_change(n, asked, r);
     case CNK_ASK_GROUP: return cnk_request_group_serve(n, asked, r);
+    case CNK_ASK_COMPACT: return on_compact(n, asked, r);
     case CNK_ASK_SEARCH: return o->search ? o->search(o->hook_arg, asked, r) : CHRONIK_EUNSUPPORTED;
     default: return CHRONIK_EUNSUPPORTED;
     }

@@ -12,7 +12,8 @@
  *  - In a cluster each replica is compacted by its own node, once no member lacks what is in its packs.
  *  - Rounds begin only in the hours of log.cleaner.hours.
  *
- * cnk_housekeeping_compaction_now seals the open file of the WAL. Then every partition has its turn, at any hour.
+ * cnk_housekeeping_compaction_now seals the open file of the WAL. Then every partition has its turn, at any hour. A
+ * follower must first hear from its leader that no member lacks the packs; the request waits SPARED_LOOKS for that.
  *
  * Tombstones of coordinators: a start loads a coordinator from a snapshot in one of the last two checkpoints, and then
  * from the log after it. So tombstones after that snapshot stay in the topic, however old they are. Without them a
@@ -32,6 +33,7 @@
 #include "shard/publish.h"
 
 #define WAIT_MS 50u          /* between looks, while sealed files become packs */
+#define SPARED_LOOKS 100u    /* of WAIT_MS each */
 #define SEAL_AGE_MS 1000u    /* no younger file of the WAL is sealed for a topic */
 #define FAILED_MS 60000      /* until a partition that could not be compacted is looked at again */
 #define YOUNG_MS_MAX 3600000 /* likewise where all that is left was too young */
@@ -51,6 +53,8 @@ struct cnk_compactor {
     chronik_post post;
     double dirtiest;       /* of the last look */
     uint32_t due_file;     /* likewise: the WAL's newest file with records that are due; 0: none */
+    bool spared;           /* likewise: a due partition was left alone, since a member may lack its packs */
+    unsigned spared_looks; /* that the request has waited for such partitions */
     int64_t looked_ms;     /* the time of that look */
     uint64_t seal_from_ns; /* no file is sealed before */
     uint64_t pause_ms;     /* until the next look. It is short after a seal, and doubles up to the backoff */
@@ -166,7 +170,10 @@ static void look(cnk_compactor *c, const cnk_meta_topic *topic, cnk_partition *p
     const bool due = ratio > s->dirty_ratio || late ||
                      (tombstones && now_ms - p->compaction.round_ms >= (int64_t)backoff_ms(c->shard));
     if (all ? p->compaction.done_for == c->sealed : now_ms < p->compaction.from_ms || !due) return;
-    if (cnk_controller_catch_up_needs(p) && !BROKER_BUG(SPARES_NOTHING)) return;
+    if (cnk_controller_catch_up_needs(p) && !BROKER_BUG(SPARES_NOTHING)) {
+        c->spared = true;
+        return;
+    }
     if (late) ratio += 1;
     if (best->p == NULL || ratio > best->ratio) *best = (candidate){p, topic, ratio, end};
 }
@@ -176,6 +183,7 @@ static candidate choose(cnk_compactor *c, int64_t now_ms) {
     candidate best = {.p = NULL};
     c->dirtiest = 0;
     c->due_file = 0;
+    c->spared = false;
     for (size_t t = 0; t < image->topic_count; t++) {
         const cnk_meta_topic *topic = image->by_id[t];
         if (!topic->settings.compact) continue;
@@ -286,6 +294,10 @@ static void on_due(cnk_deadline *deadline) {
         begin(c, &chosen, now_ms);
         return;
     }
+    if (c->sealed != c->done && c->spared && c->spared_looks++ < SPARED_LOOKS) {
+        due_in(c, WAIT_MS);
+        return;
+    }
     c->done = c->sealed;
     look_later(c);
 }
@@ -334,6 +346,7 @@ static void begin_all(chronik_post *post) {
     cnk_shard_release(shard);
     if (shard->stopping) return;
     c->sealed = c->asked;
+    c->spared_looks = 0;
     cnk_wal_seal(cnk_replica_shard_port(shard->replicas));
     due_in(c, WAIT_MS);
 }
@@ -341,4 +354,13 @@ static void begin_all(chronik_post *post) {
 bool cnk_housekeeping_compaction_is_done(const cnk_shard *shard) {
     const cnk_compactor *c = shard->compactor;
     return atomic_load(&c->asked) == atomic_load(&c->done);
+}
+
+bool cnk_housekeeping_compaction_of_node(cnk_broker *broker, bool start) {
+    bool running = false;
+    for (size_t i = 0; i < broker->shard_count; i++) {
+        if (start) cnk_housekeeping_compaction_now(&broker->shards[i]);
+        running |= !cnk_housekeeping_compaction_is_done(&broker->shards[i]);
+    }
+    return running;
 }

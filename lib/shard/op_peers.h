@@ -14,6 +14,8 @@ int32_t cnk_broker_controller(const cnk_broker *broker); /* who leads the metada
 struct cnk_cluster *cnk_broker_cluster(const cnk_broker *broker); /* its connections; NULL: there is none */
 /* Shard 0's thread, in a cluster; as cnk_cluster_ask. `call` NULL: nobody waits for the answer. */
 int cnk_broker_ask_search(cnk_broker *broker, int32_t node, const cnk_writer *question, struct cnk_cluster_call *call);
+/* Likewise, with a call. Starts the node's compaction if `start`. The answer is one byte: 1 while that runs. */
+int cnk_broker_ask_compaction(cnk_broker *broker, int32_t node, bool start, struct cnk_cluster_call *call);
 
 /* Shard 0's thread. What is missing: replicas on other nodes, of partitions that this one leads, whose node is down, or that are out of sync. */
 typedef struct cnk_members_stats {

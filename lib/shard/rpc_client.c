@@ -33,6 +33,11 @@ int cnk_broker_ask_search(cnk_broker *broker, int32_t node, const cnk_writer *qu
     return 0;
 }
 
+int cnk_broker_ask_compaction(cnk_broker *broker, int32_t node, bool start, cnk_cluster_call *call) {
+    uint8_t byte = start;
+    return cnk_cluster_ask(broker->nodes->cluster, node, CNK_ASK_COMPACT, &(cnk_writer){.data = &byte, .len = 1}, call);
+}
+
 /* False: it is taken here. `call`, once: i64 the block's first id. */
 bool cnk_shard_rpc_producer_ids(cnk_broker *broker, cnk_cluster_call *call) {
     const cnk_nodes *n = broker->nodes;
