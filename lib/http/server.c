@@ -66,6 +66,7 @@ const char *cnk_http_reason(int status) {
     case 411: return "Length Required";
     case 413: return "Content Too Large";
     case 414: return "URI Too Long";
+    case 429: return "Too Many Requests";
     case 431: return "Request Header Fields Too Large";
     case 504: return "Gateway Timeout";
     default: return "Service Unavailable";

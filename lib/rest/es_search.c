@@ -27,6 +27,7 @@
 #include "query/scatter.h"
 #include "rest/access.h"
 #include "rest/es_msearch.h"
+#include "rest/quota.h"
 #include "rest/rest.h"
 #include "rest/routes.h"
 #include "runtime/caller.h"
@@ -66,6 +67,7 @@ static void answered(chronik_job *job) {
     cnk_query_service *all = s->service;
     if (s->answer.error) s->error = s->answer.error;
     count_end(s);
+    if (s->waiter && !s->error) (void)cnk_rest_quota_charge(s->rt, &s->caller, CNK_QUOTA_FETCH, s->answer.len);
     if (s->waiter && s->error) {
         cnk_writer_free(&s->answer);
         cnk_writer_growing(&s->answer, 0);
@@ -293,6 +295,7 @@ int cnk_rest_es_search(cnk_http_request *r) {
         return refuse_by_name(r);
     const int may = cnk_rest_admit(r, REST_AREA_MESSAGES, &why);
     if (may != 200) return refuse(r, may, why);
+    if (!cnk_rest_quota_admits(r, CNK_QUOTA_FETCH)) return 429;
     if (kind == SEARCH_MANY) return many_begin(r, index ? index : "");
     const int status = begin(r, kind, index, id, NULL, &err);
     return status == 200 ? CNK_HTTP_LATER : refuse(r, status, status == 503 ? "out of memory" : err.text);

@@ -25,6 +25,7 @@
 #include "rest/access.h"
 #include "rest/call.h"
 #include "rest/es_search.h"
+#include "rest/quota.h"
 #include "rest/rest.h"
 #include "rest/routes.h"
 #include "runtime/caller.h"
@@ -272,6 +273,8 @@ static int document_write(cnk_http_request *r, change *c) {
     if (!topic || topic->internal) return refuse_topic(r, c, topic);
     const char *why = c->deletes ? NULL : why_no_document(r->content);
     if (why) return refuse(r, 400, why);
+    if (!cnk_rest_quota_admits(r, CNK_QUOTA_PRODUCE)) return 429;
+    (void)cnk_rest_quota_charge(cnk_rest_of(r)->rt, &c->call.caller, CNK_QUOTA_PRODUCE, c->id_len + r->content.len);
     if (c->id_len == 0 && topic->settings.compact) make_id(cnk_rest_of(r)->rt->io, c); /* its records need keys */
     record.key = c->id_len > 0 ? c->id : NULL;
     record.key_len = c->id_len;
