@@ -348,10 +348,13 @@ void ctl_spots_find(ctl_spot *spots, int count, const ctl_position *position) {
     /* Who only looks wants to see at once that a partition has no leader. */
     const int rounds = position ? INT_MAX : LOOKS;
     const int64_t *starts = ask_offsets(spots, count, ASK_START, rounds);
+    int *start_errors = ctl_alloc((size_t)count, sizeof *start_errors);
+    for (int i = 0; i < count; i++) start_errors[i] = spots[i].error;
     const int64_t *ends = ask_offsets(spots, count, ASK_END, rounds), *times = NULL;
     if (position && position->kind == CTL_TIME) times = ask_offsets(spots, count, position->number, rounds);
     for (int i = 0; i < count; i++) {
         ctl_spot *s = &spots[i];
+        if (!s->error) s->error = start_errors[i];
         s->start = starts[i];
         s->end = ends[i];
         if (!position) continue;
@@ -364,6 +367,20 @@ void ctl_spots_find(ctl_spot *spots, int count, const ctl_position *position) {
         if (s->at < s->start) s->at = s->start;
         if (s->at > s->end) s->at = s->end;
     }
+}
+
+bool ctl_spot_is_missing(const ctl_spot *s) { return s->error && s->error != RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART; }
+
+bool ctl_spots_note_missing(const ctl_spot *spots, int count) {
+    enum { NAMED_MAX = 10 };
+    int missing = 0;
+    for (int i = 0; i < count; i++)
+        if (ctl_spot_is_missing(&spots[i]) && ++missing <= NAMED_MAX)
+            ctl_note("%s/%d is missing: %s", spots[i].topic, (int)spots[i].partition, ctl_error(spots[i].error, NULL));
+    if (missing)
+        ctl_note("the answer lacks %d partition%s; 'chronik-ctl cluster status' shows the nodes that are down", missing,
+                 missing == 1 ? "" : "s");
+    return missing > 0;
 }
 
 /* ---- options ------------------------------------------------------------------------------------------------------ */

@@ -67,6 +67,9 @@ typedef struct ctl_spot {
 int ctl_spot_compare(const void *a, const void *b); /* by topic and partition */
 /* Sorts the spots, each of which is there once, and fills in `start`, `end` and, for a position, `at`. */
 void ctl_spots_find(ctl_spot *spots, int count, const ctl_position *position);
+bool ctl_spot_is_missing(const ctl_spot *spot); /* it exists, but its leader has not answered */
+/* Names the missing spots on standard error. Returns true if there are any. */
+bool ctl_spots_note_missing(const ctl_spot *spots, int count);
 ctl_spot *ctl_spots_of(const ctl_topics *topics, int *ret_count);
 /* Ends the program if the position is an offset beyond all spots that looks like a time in milliseconds. */
 void ctl_position_check(const char *option, const ctl_position *position, const ctl_spot *spots, int count);

@@ -63,14 +63,34 @@ static int by_group(const void *a, const void *b) {
     return strcmp(((const listed *)a)->name, ((const listed *)b)->name);
 }
 
-static listed *list_groups(int *ret_count) {
-    const ctl_topics cluster = ctl_topics_of(NULL, 0);
+/* Removes the nodes that cannot be reached. */
+static ctl_topics reached(ctl_topics cluster) {
+    int kept = 0;
+    for (int n = 0; n < cluster.node_count; n++)
+        if (cluster.node_count == 1 || ctl_reaches(cluster.nodes[n])) cluster.nodes[kept++] = cluster.nodes[n];
+    cluster.node_count = kept;
+    return cluster;
+}
+
+/* Whether a coordinator is on none of the nodes. A user who may not describe their topic must go by `all_reached`. */
+static bool lacks_coordinators(const ctl_topics *cluster, bool all_reached) {
+    for (int t = 0; t < cluster->count; t++) {
+        const ctl_topic *topic = &cluster->topics[t];
+        int served = 0;
+        if (strcmp(topic->name, "__consumer_offsets") != 0) continue;
+        for (int p = 0; p < topic->count; p++)
+            for (int n = 0; n < cluster->node_count; n++) served += topic->partitions[p].leader == cluster->nodes[n];
+        return served < topic->count;
+    }
+    return !all_reached;
+}
+
+static listed *list_groups(ctl_topics cluster, int *ret_count) {
     listed *groups = NULL;
     int count = 0;
     for (int n = 0; n < cluster.node_count; n++) {
         int64_t began = 0;
         int error;
-        if (cluster.node_count > 1 && !ctl_reaches(cluster.nodes[n])) continue; /* the others take its groups over */
         do {
             wire_request q = ctl_request(WIRE_LIST_GROUPS);
             wire_count(&q, 0); /* in any state */
@@ -98,12 +118,12 @@ static listed *list_groups(int *ret_count) {
 
 void ctl_groups_each(void (*tell)(const char *name, const char *state)) {
     int count;
-    const listed *groups = list_groups(&count);
+    const listed *groups = list_groups(reached(ctl_topics_of(NULL, 0)), &count);
     for (int i = 0; i < count; i++) tell(groups[i].name, groups[i].state);
 }
 
-/* Fills in the ends for all groups at once; a partition that several read is asked for once. */
-static void find_ends(committed *groups, int count) {
+/* Fills in the ends for all groups at once; a partition that several read is asked for once. True: some are missing. */
+static bool find_ends(committed *groups, int count) {
     int total = 0, unique = 0;
     for (int i = 0; i < count; i++) total += groups[i].count;
     ctl_spot *all = ctl_alloc((size_t)total, sizeof *all), *to = all;
@@ -121,30 +141,39 @@ static void find_ends(committed *groups, int count) {
             own->end = found->end;
             own->error = found->error;
         }
+    return ctl_spots_note_missing(all, unique);
 }
 
 int ctl_group_list(const ctl *c) {
     int count;
-    const listed *groups = list_groups(&count);
+    const ctl_topics all = ctl_topics_all(), cluster = reached(all);
+    const listed *groups = list_groups(cluster, &count);
     committed *own = ctl_alloc((size_t)count, sizeof *own);
     (void)c;
     for (int i = 0; i < count; i++) {
         own[i] = ask_committed(groups[i].name, groups[i].node);
         ctl_progress("groups", i + 1, count);
     }
-    find_ends(own, count);
     ctl_progress_end();
+    const bool lacks_ends = find_ends(own, count);
+    const bool lacks_groups = lacks_coordinators(&cluster, cluster.node_count == all.node_count);
+    if (lacks_groups)
+        ctl_note("groups may be missing: a coordinator does not answer; see 'chronik-ctl cluster status'");
     ctl_table *t = ctl_table_new("group|state|#partitions|#lag");
     for (int i = 0; i < count; i++) {
         int64_t lag = 0;
-        for (int k = 0; k < own[i].count; k++) lag += lag_of(&own[i].spots[k]);
+        bool known = true;
+        for (int k = 0; k < own[i].count; k++) {
+            known &= !ctl_spot_is_missing(&own[i].spots[k]);
+            lag += lag_of(&own[i].spots[k]);
+        }
         ctl_cell(t, "%s", groups[i].name);
         ctl_cell(t, "%s", groups[i].state);
         ctl_cell_number(t, true, own[i].count);
-        ctl_cell_number(t, true, lag);
+        ctl_cell_number(t, known, lag);
     }
     ctl_table_print(t, NULL);
-    return CTL_OK;
+    return lacks_ends || lacks_groups ? CTL_FAILED : CTL_OK;
 }
 
 /* ---- describe ----------------------------------------------------------------------------------------------------- */
@@ -270,7 +299,7 @@ static group ask_group(const char *name) {
 
 static const char *nearest_group(const char *name) {
     int count;
-    const listed *groups = list_groups(&count);
+    const listed *groups = list_groups(reached(ctl_topics_of(NULL, 0)), &count);
     const char **names = ctl_alloc((size_t)count, sizeof *names);
     for (int i = 0; i < count; i++) names[i] = groups[i].name;
     return ctl_nearest(name, names, (size_t)count);
@@ -313,11 +342,13 @@ static void print_places(const group *g, const committed *own) {
 }
 
 int ctl_group_describe(const ctl *c) {
+    bool missing = false;
     if (ctl_json) ctl_json_open(NULL, '[');
     for (int i = 0; i < c->count; i++) {
         const group g = ask_group(c->words[i]);
         const committed own = places_of(&g);
         if (is_gone(g.state) && own.count == 0) tell_missing(g.name);
+        missing |= ctl_spots_note_missing(own.spots, own.count);
         if (ctl_json) {
             ctl_json_open(NULL, '{');
             ctl_json_text("group", g.name);
@@ -331,7 +362,7 @@ int ctl_group_describe(const ctl *c) {
         if (ctl_json) ctl_json_close();
     }
     if (ctl_json) ctl_json_close();
-    return CTL_OK;
+    return missing ? CTL_FAILED : CTL_OK;
 }
 
 /* ---- reset -------------------------------------------------------------------------------------------------------- */

@@ -172,6 +172,7 @@ int ctl_topic_describe(const ctl *c) {
     int count, settings;
     ctl_spot *spots = ctl_spots_of(&found, &count);
     ctl_spots_find(spots, count, NULL);
+    const bool missing = ctl_spots_note_missing(spots, count);
     if (ctl_json) ctl_json_open(NULL, '[');
     for (int i = 0; i < found.count; i++) {
         const ctl_topic *topic = &found.topics[i];
@@ -188,7 +189,7 @@ int ctl_topic_describe(const ctl *c) {
         spots += topic->count;
     }
     if (ctl_json) ctl_json_close();
-    return CTL_OK;
+    return missing ? CTL_FAILED : CTL_OK;
 }
 
 /* ---- alter, delete ------------------------------------------------------------------------------------------------ */
@@ -251,10 +252,14 @@ static void show_records(const ctl_topics *found) {
     ctl_table *t = ctl_table_new("topic|#partitions|#offsets");
     for (int i = 0; i < found->count; i++) {
         int64_t records = 0;
-        for (int p = 0; p < found->topics[i].count; p++, spots++) records += spots->end - spots->start;
+        bool known = true;
+        for (int p = 0; p < found->topics[i].count; p++, spots++) {
+            known &= !ctl_spot_is_missing(spots);
+            records += spots->end - spots->start;
+        }
         ctl_cell(t, "%s", found->topics[i].name);
         ctl_cell_number(t, true, found->topics[i].count);
-        ctl_cell_number(t, true, records);
+        ctl_cell_number(t, known, records);
     }
     ctl_table_print(t, NULL);
 }
