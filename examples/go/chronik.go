@@ -12,6 +12,7 @@ package chronik
 import "C"
 
 import (
+	"fmt"
 	"io"
 	"math"
 	"sync"
@@ -225,22 +226,28 @@ func (n *Node) DeleteTopic(topic string) error {
 	return check(C.chronik_topic_delete_sync(n.node, m.text(topic), &err), &err)
 }
 
-// take reads the event's partitions and values, and frees it.
-func take(e *C.chronik_event) (rows []Partition, values map[string]string) {
+// take reads the event's partitions and values, and frees it. The error names the first missing partition.
+func take(e *C.chronik_event) (rows []Partition, values map[string]string, missing error) {
 	defer C.chronik_event_free(e)
 	for C.chronik_event_next_partition(e) == 1 {
 		rows = append(rows, Partition{C.GoString(C.chronik_event_topic(e)), int(C.chronik_event_partition(e)),
 			int64(C.chronik_event_offset(e)), int64(C.chronik_event_start_offset(e)), int64(C.chronik_event_end_offset(e))})
+		if code := C.chronik_event_error(e); code != 0 && missing == nil && C.chronik_event_missing(e) > 0 {
+			row := rows[len(rows)-1]
+			missing = &Error{C.GoString(C.chronik_error_name(code)),
+				fmt.Sprintf("%s/%d is missing: %s", row.Topic, row.Partition, C.GoString(C.chronik_event_text(e)))}
+		}
 	}
 	values = map[string]string{}
 	var name, value *C.char
 	for C.chronik_event_next_value(e, &name, &value) == 1 {
 		values[C.GoString(name)] = C.GoString(value)
 	}
-	return rows, values
+	return rows, values, missing
 }
 
 // Topic tells a topic's partitions and settings; "": the partitions of all topics.
+// If a leader does not answer, it returns the known figures and an error. So does Group.
 func (n *Node) Topic(topic string) ([]Partition, map[string]string, error) {
 	var m memory
 	defer m.free()
@@ -253,8 +260,7 @@ func (n *Node) Topic(topic string) ([]Partition, map[string]string, error) {
 	if err := check(C.chronik_topic_describe_sync(n.node, name, &err, &e), &err); err != nil {
 		return nil, nil, err
 	}
-	rows, values := take(e)
-	return rows, values, nil
+	return take(e)
 }
 
 // Group tells how far a group is, and its name and state; "": the names and states of all groups.
@@ -270,8 +276,7 @@ func (n *Node) Group(group string) ([]Partition, map[string]string, error) {
 	if err := check(C.chronik_group_describe_sync(n.node, name, &err, &e), &err); err != nil {
 		return nil, nil, err
 	}
-	rows, values := take(e)
-	return rows, values, nil
+	return take(e)
 }
 
 // Stats are the node's figures, those of /metrics.
@@ -281,8 +286,8 @@ func (n *Node) Stats() (map[string]string, error) {
 	if err := check(C.chronik_stats_sync(n.node, &err, &e), &err); err != nil {
 		return nil, err
 	}
-	_, values := take(e)
-	return values, nil
+	_, values, missing := take(e)
+	return values, missing
 }
 
 // Consumer reads partitions, alone or with the other members of its group, in this process or on the network.

@@ -72,11 +72,13 @@ class Error(Exception):
 
 FUNCTIONS = '''
     strerror(i)s error_name(i)s version()s assert_handler_set(p)- config_new(p)i config_free(p)- config_set(pssp)i config_get(ps)s
-    config_load_file(psp)i config_load_env(ppp)i config_load_args(pippp)i config_check(pp)i config_format(pspn)i config_origin(ps)s
+    config_load_file(psp)i config_load_env(ppp)i config_load_kafka_env(ppp)i
+    config_load_args(pippp)i config_check(pp)i config_format(pspn)i config_origin(ps)s
     config_next_note(ppp)s config_next_idle(pp)s option_next(p)p option_name(p)s option_section(p)s option_type(p)s option_unit(p)s
     option_default(p)s option_others(p)s option_doc(p)s option_limits(p)s queue_new(pp)i queue_free(p)- queue_fd(p)i queue_poll(pip)i
     event_free(p)- event_type(p)i event_name(p)s event_error(p)i event_text(p)s event_level(p)i event_time_ms(p)q event_opaque(p)p
-    event_a(p)q event_b(p)q event_next_partition(p)i event_topic(p)s event_partition(p)i event_offset(p)q event_start_offset(p)q
+    event_a(p)q event_b(p)q event_next_partition(p)i event_missing(p)n
+    event_topic(p)s event_partition(p)i event_offset(p)q event_start_offset(p)q
     event_end_offset(p)q event_next_value(ppp)i node_open(spppp)i node_new(pppp)i node_start(pp)i node_wait_ready(pip)i node_stop(pi)-
     node_wait_stopped(pi)i node_free(p)- node_address(ps)s fsck(suppp)i topic_create(psppp)i topic_create_sync(pspp)i
     topic_alter(psppp)i topic_alter_sync(pspp)i topic_delete(pspp)i topic_delete_sync(psp)i topic_describe(pspp)i
@@ -219,6 +221,14 @@ class _Event:
             raise Error(code, text)
         return self
 
+    def whole(self) -> _Event:
+        """Raises the error of the first partition that a description lacks."""
+        while lib.chronik_event_missing(self.handle) and lib.chronik_event_next_partition(self.handle):
+            if code := lib.chronik_event_error(self.handle):
+                place = f'{lib.chronik_event_topic(self.handle).decode()}/{lib.chronik_event_partition(self.handle)}'
+                raise Error(code, f'{place} is missing: {lib.chronik_event_text(self.handle).decode()}')
+        return self
+
     def records(self) -> Iterator[Record]:
         found = _Found(size=ctypes.sizeof(_Found))
         while self.handle and _check(lib.chronik_event_record(self.handle, byref(found))):
@@ -351,24 +361,24 @@ class Node:
         failure = _Failure()
         _check(lib.chronik_topic_delete_sync(self._handle(), topic.encode(), byref(failure)), failure)
 
-    def partitions(self, topic: str | None = None) -> list[Partition]:
-        """Of all topics, where none is named."""
+    def partitions(self, topic: str | None = None, partial: bool = False) -> list[Partition]:
+        """Of all topics, where none is named. A leader that does not answer is an Error; with `partial`, its start and end are -1."""
         with self._ask(lib.chronik_topic_describe_sync, topic) as event:
-            return event.partitions()
+            return (event if partial else event.whole()).partitions()
 
     def settings(self, topic: str) -> dict[str, str]:
         with self._ask(lib.chronik_topic_describe_sync, topic) as event:
             return event.values()
 
-    def groups(self) -> dict[str, str]:
-        """Their names and states."""
+    def groups(self, partial: bool = False) -> dict[str, str]:
+        """Their names and states. A coordinator that does not answer is an Error; with `partial`, its groups are left out."""
         with self._ask(lib.chronik_group_describe_sync, None) as event:
-            return event.values()
+            return (event if partial else event.whole()).values()
 
-    def group(self, group: str) -> list[Partition]:
-        """How far it is."""
+    def group(self, group: str, partial: bool = False) -> list[Partition]:
+        """How far it is. `partial`: as for partitions()."""
         with self._ask(lib.chronik_group_describe_sync, group) as event:
-            return event.partitions()
+            return (event if partial else event.whole()).partitions()
 
     def stats(self) -> dict[str, str]:
         failure, event = _Failure(), c_void_p()

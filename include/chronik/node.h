@@ -190,6 +190,11 @@ CHRONIK_API int64_t chronik_event_b(const chronik_event *event);
  * whole event. Sorted by topic and number. One thread at a time. */
 CHRONIK_API int chronik_event_next_partition(chronik_event *event);
 
+/* The number of partitions that a description of topics or groups lacks; 0: it is whole, or the event is no description.
+ * chronik_event_next_partition visits each of them, with its error, a text that names the node, and -1 as start and end. A
+ * coordinator that did not list its groups appears as its partition of __consumer_offsets. */
+CHRONIK_API size_t chronik_event_missing(const chronik_event *event);
+
 CHRONIK_API const char *chronik_event_topic(const chronik_event *event); /* NULL: none; borrowed from the event */
 CHRONIK_API int32_t chronik_event_partition(const chronik_event *event); /* -1: none */
 /* PRODUCED: the first record's; FETCHED: the one that was asked for; OFFSET: the one that was found; ASSIGNED, REVOKED: where the
@@ -294,14 +299,16 @@ CHRONIK_API int chronik_topic_delete(chronik_node *node, const char *topic, chro
 CHRONIK_API int chronik_topic_delete_sync(chronik_node *node, const char *topic, chronik_error *err);
 
 /* A topic's partitions, with start, end and the newest record's time, and its settings as they are in force. topic NULL: the
- * partitions of all topics but internal ones, and no settings. EUNKNOWNTOPIC. The event of _sync is freed by the caller. */
+ * partitions of all topics but internal ones, and no settings. EUNKNOWNTOPIC. The event of _sync is freed by the caller.
+ * In a cluster it waits up to 30 s for the leaders: see chronik_event_missing. */
 CHRONIK_API int chronik_topic_describe(chronik_node *node, const char *topic, chronik_queue *queue, void *opaque);
 CHRONIK_API int chronik_topic_describe_sync(chronik_node *node, const char *topic, chronik_error *err,
                                             chronik_event **ret_event);
 
 /* How far a group is: the partitions for which it has committed, with that offset, start and end; what lies between offset and end has
  * still to be read. And a value: its name and state, such as "Stable". group NULL: the names and states of all groups, and no
- * partitions. EGROUPNOTFOUND. The event of _sync is freed by the caller. */
+ * partitions but missing ones (chronik_event_missing). EGROUPNOTFOUND; ECOORDINATORUNAVAILABLE or ETIMEDOUT if the group's
+ * coordinator does not answer in 30 s. The event of _sync is freed by the caller. */
 CHRONIK_API int chronik_group_describe(chronik_node *node, const char *group, chronik_queue *queue, void *opaque);
 CHRONIK_API int chronik_group_describe_sync(chronik_node *node, const char *group, chronik_error *err,
                                             chronik_event **ret_event);

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/sized.h"
 #include "client/client.h"
+#include "client/group_list.h"
 #include "log/batch_reader.h"
 #include "record/given.h"
 #include "runtime/queue.h"
@@ -18,6 +19,7 @@ typedef struct client_row {
     const char *topic;
     int32_t partition;
     int error;
+    int32_t node;                        /* in a description: the node that did not answer; -1: none */
     const char *text;                    /* of the error; NULL: none of its own */
     int64_t offset, start, end, time_ms; /* -1: not known */
 } client_row;
@@ -26,7 +28,9 @@ typedef struct client_value {
 } client_value;
 
 #define CLIENT_ROW(name, number)                                                                                       \
-    (client_row) { .topic = (name), .partition = (number), .offset = -1, .start = -1, .end = -1, .time_ms = -1 }
+    (client_row) {                                                                                                     \
+        .topic = (name), .partition = (number), .node = -1, .offset = -1, .start = -1, .end = -1, .time_ms = -1        \
+    }
 
 typedef struct client_call {
     chronik_event event;
@@ -51,6 +55,8 @@ typedef struct client_call {
     client_row one, *rows;
     client_value *values;
     size_t row_count, row_at, value_count, value_at; /* row_at: 0 before the first */
+    size_t missing;                                  /* for chronik_event_missing */
+    uint32_t patience_ms;                            /* of each step of a description; 0: the default */
     union {
         struct {
             cnk_create_topics op;
@@ -106,7 +112,7 @@ typedef struct client_call {
         struct {
             cnk_group_call op;
             cnk_list_offsets ends;
-            size_t room; /* of the values */
+            cnk_group_list list;
         } group;
         cnk_group_call commit;
     } u;

@@ -1,27 +1,39 @@
 /* How far a group is, and which groups there are: a GROUP event.
  *
  *   one group: its state ─► what it has committed ─► the ends of these partitions
- *   all: their names and states, from each partition of the coordinators' topic, one after the other */
+ *   all: their names and states, from each partition of the coordinators' topic */
+#include "client/call_groups.h"
+
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/call.h"
+#include "client/description.h"
 
-static void ask(client_call *call, int kind, int32_t partition);
+static void ask(client_call *call, int kind);
 
 static void finish(client_call *call, int error) {
-    cnk_call_answer(call, call->canceled && error ? CHRONIK_ESHUTDOWN : error, NULL);
+    cnk_call_answer(call, call->canceled && (error || call->missing) ? CHRONIK_ESHUTDOWN : error, NULL);
+}
+
+/* The call to the group's coordinator has failed. */
+static void fail(client_call *call, int error) {
+    char why[CNK_FORWARD_WHY_BYTES], text[CNK_FORWARD_WHY_BYTES + CNK_TOPIC_NAME_MAX + 40];
+    if (call->canceled || error == CHRONIK_EGROUPNOTFOUND || !cnk_broker_cluster(call->rt->broker)) {
+        finish(call, error);
+        return;
+    }
+    snprintf(text, sizeof text, "the coordinator of group %s: %s", call->topic,
+             cnk_broker_forward_why(error, call->u.group.op.node, why));
+    cnk_call_answer(call, error, text);
+}
+
+static int values_new(client_call *call, size_t count) {
+    call->values = cnk_arena_alloc(&call->arena, (count + 1) * sizeof *call->values);
+    return call->values ? 0 : CHRONIK_ENOMEM;
 }
 
 static int value_add(client_call *call, cnk_text name, const char *value) {
-    if (call->value_count == call->u.group.room) { /* the older ones stay in the arena */
-        const size_t room = call->u.group.room ? 2 * call->u.group.room : 16;
-        client_value *more = cnk_arena_alloc(&call->arena, room * sizeof *more);
-        if (!more) return CHRONIK_ENOMEM;
-        if (call->value_count) memcpy(more, call->values, call->value_count * sizeof *more);
-        call->values = more;
-        call->u.group.room = room;
-    }
     const char *text = cnk_call_text(call, name.p, name.len);
     if (!text) return CHRONIK_ENOMEM;
     call->values[call->value_count++] = (client_value){text, value};
@@ -33,7 +45,7 @@ static int value_add(client_call *call, cnk_text name, const char *value) {
 static void listed(cnk_list_offsets *op) {
     client_call *call = op->arg;
     for (size_t i = 0; i < op->part_count; i++) {
-        call->rows[i].error = op->parts[i].error;
+        cnk_client_description_lacks(call, &call->rows[i], op->parts[i].error, op->parts[i].route.leader.id);
         if (op->parts[i].error) continue;
         call->rows[i].start = op->parts[i].start;
         call->rows[i].end = op->parts[i].offset;
@@ -57,6 +69,7 @@ static int take_offsets(client_call *call, const cnk_group_request *from) {
     size_t n = 0;
     for (size_t t = 0; t < from->topic_count; t++) {
         const cnk_coord_topic *topic = &from->topics[t];
+        if (!cnk_shard_may_use(&call->context, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_TOPIC, topic->name)) continue;
         const char *name = cnk_call_text(call, topic->name.p, topic->name.len);
         if (!name) return CHRONIK_ENOMEM;
         for (size_t i = 0; i < topic->offset_count; i++) {
@@ -84,12 +97,13 @@ static void described(cnk_group_call *op) {
     client_call *call = op->arg;
     const cnk_group_request *from = &op->call;
     int rc = from->head.error;
+    if (!rc) rc = call->canceled ? CHRONIK_ESHUTDOWN : values_new(call, 1);
     if (!rc) rc = value_add(call, (cnk_text){call->topic, strlen(call->topic)}, cnk_coord_state_names[from->ret_state]);
     cnk_broker_group_end(op);
     if (rc)
-        finish(call, rc);
+        fail(call, rc);
     else
-        ask(call, CNK_GROUP_OFFSET_FETCH, -1);
+        ask(call, CNK_GROUP_OFFSET_FETCH);
 }
 
 static void fetched(cnk_group_call *op) {
@@ -99,37 +113,58 @@ static void fetched(cnk_group_call *op) {
     cnk_broker_group_end(op);
     if (!rc && call->canceled) rc = CHRONIK_ESHUTDOWN;
     if (rc) {
-        finish(call, rc);
+        fail(call, rc);
         return;
     }
+    cnk_client_description_step(call);
     CNK_CALL_STARTED(call, cnk_broker_list_offsets(call->shard->broker, &call->u.group.ends), listed,
                      &call->u.group.ends);
 }
 
-static void one_listed(cnk_group_call *op) {
-    client_call *call = op->arg;
-    const cnk_group_request *from = &op->call;
-    int rc = from->head.error == CHRONIK_ENOTCOORDINATOR ? 0 : from->head.error;
-    for (size_t i = 0; i < from->ret_group_count && !from->head.error && !rc; i++)
-        rc = value_add(call, from->ret_groups[i].id, cnk_coord_state_names[from->ret_groups[i].state]);
-    const int32_t next = op->partition + 1;
-    cnk_broker_group_end(op);
-    if (!rc && call->canceled) rc = CHRONIK_ESHUTDOWN;
-    if (rc || next >= cnk_broker_group_partitions(call->shard->broker))
-        finish(call, rc);
-    else
-        ask(call, CNK_GROUP_LIST, next);
+static int take_groups(client_call *call, const cnk_group_call *op) {
+    int rc = op->call.head.error;
+    if (rc == CHRONIK_ENOTCOORDINATOR || (rc && cnk_broker_cluster(call->rt->broker))) {
+        client_row *row = &call->rows[call->row_count++];
+        *row = CLIENT_ROW(CNK_COORD_GROUPS_TOPIC, op->partition);
+        cnk_client_description_lacks(call, row, rc, op->node);
+        return 0;
+    }
+    for (size_t i = 0; i < op->call.ret_group_count && !rc; i++) {
+        const cnk_coord_listed *group = &op->call.ret_groups[i];
+        if (cnk_shard_may_use(&call->context, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_GROUP, group->id))
+            rc = value_add(call, group->id, cnk_coord_state_names[group->state]);
+    }
+    return rc;
 }
 
-static void ask(client_call *call, int kind, int32_t partition) {
+static void all_listed(cnk_group_list *list) {
+    client_call *call = list->arg;
+    size_t groups = 0;
+    for (size_t i = 0; i < list->count; i++) groups += list->calls[i].call.ret_group_count;
+    call->rows = cnk_arena_alloc(&call->arena, (list->count + 1) * sizeof *call->rows);
+    int rc = call->rows ? values_new(call, groups) : CHRONIK_ENOMEM;
+    for (size_t i = 0; i < list->count && !rc; i++) rc = take_groups(call, &list->calls[i]);
+    cnk_client_group_list_end(list);
+    finish(call, rc);
+}
+
+static void list_all(client_call *call) {
+    call->u.group.list = (cnk_group_list){.done = all_listed, .arg = call};
+    cnk_client_description_step(call);
+    const int rc = cnk_client_group_list(call->shard->broker, &call->context, &call->arena, &call->u.group.list);
+    if (rc) finish(call, rc);
+}
+
+static void ask(client_call *call, int kind) {
     cnk_group_call *op = &call->u.group.op;
-    *op = (cnk_group_call){.context = &call->context, .partition = partition, .arg = call};
-    op->done = kind == CNK_GROUP_LIST ? one_listed : kind == CNK_GROUP_DESCRIBE ? described : fetched;
+    *op = (cnk_group_call){.context = &call->context, .partition = -1, .arg = call};
+    op->done = kind == CNK_GROUP_DESCRIBE ? described : fetched;
     op->call.head.kind = kind;
     op->call.head.key = (cnk_text){call->topic, strlen(call->topic)};
     op->call.version = 7;
     op->call.generation = -1;
     op->call.all_topics = kind == CNK_GROUP_OFFSET_FETCH;
+    cnk_client_description_step(call);
     const int rc = cnk_broker_group(call->shard->broker, op);
     if (rc < 0) op->call.head.error = rc;
     if (rc != CNK_PENDING) op->done(op);
@@ -142,18 +177,30 @@ static void run(chronik_post *post) {
     if (none)
         finish(call, call->topic[0] ? CHRONIK_EGROUPNOTFOUND : 0);
     else if (call->topic[0])
-        ask(call, CNK_GROUP_DESCRIBE, -1);
+        ask(call, CNK_GROUP_DESCRIBE);
     else
-        ask(call, CNK_GROUP_LIST, 0);
+        list_all(call);
 }
 
-static void cancel(client_call *call) { cnk_broker_group_cancel(&call->u.group.op); }
+static void cancel(client_call *call) {
+    if (!call->topic[0])
+        cnk_client_group_list_cancel(&call->u.group.list);
+    else if (call->u.group.ends.done)
+        cnk_broker_list_offsets_cancel(&call->u.group.ends);
+    else
+        cnk_broker_group_cancel(&call->u.group.op);
+}
 
 int chronik_group_describe(chronik_node *node, const char *group, chronik_queue *queue, void *opaque) {
+    return cnk_client_group_describe_for(node, NULL, 0, group, queue, opaque);
+}
+
+int cnk_client_group_describe_for(chronik_node *node, const cnk_context *user, uint32_t patience_ms, const char *group,
+                                  chronik_queue *queue, void *opaque) {
     if (group && !group[0]) return CHRONIK_EINVALIDGROUP;
     client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_GROUP, group, -1, queue, opaque, &call);
     if (rc) return rc;
     call->cancel = cancel;
-    return cnk_call_send(call, run);
+    return cnk_client_description_send(call, user, patience_ms, run);
 }

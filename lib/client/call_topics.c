@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/call.h"
+#include "client/description.h"
 
 /* ---- settings: name, value, name, value, …, NULL ------------------------------------------------------------------ */
 
@@ -272,8 +273,8 @@ static int note_setting(void *arg, const cnk_config_row *row) {
 static int describe_settings(client_call *call) {
     call->values = cnk_arena_alloc(&call->arena, cnk_topic_option_count() * sizeof *call->values);
     if (!call->values) return CHRONIK_ENOMEM;
-    return cnk_broker_topic_configs(call->shard->broker, &call->context, (cnk_text){call->topic, strlen(call->topic)},
-                                    note_setting, call);
+    return cnk_broker_topic_configs(call->shard->broker, &(cnk_context){0},
+                                    (cnk_text){call->topic, strlen(call->topic)}, note_setting, call);
 }
 
 static void describe_done(cnk_list_offsets *op) {
@@ -282,7 +283,7 @@ static void describe_done(cnk_list_offsets *op) {
     for (size_t i = 0; i < op->part_count; i++) {
         const cnk_list_offsets_part *from = &op->parts[i];
         call->rows[i] = CLIENT_ROW(from->route.topic.p, from->route.partition);
-        call->rows[i].error = from->error;
+        cnk_client_description_lacks(call, &call->rows[i], from->error, from->route.leader.id);
         if (from->error) continue;
         call->rows[i].start = from->start;
         call->rows[i].end = from->offset;
@@ -328,13 +329,22 @@ static int describe_begin(client_call *call) {
 static void describe_run(chronik_post *post) {
     client_call *call = CNK_CONTAINER(post, client_call, post);
     if (!cnk_call_begin(call)) return;
+    cnk_client_description_step(call);
     CNK_CALL_STARTED(call, describe_begin(call), describe_done, &call->u.describe.op);
 }
 
+static void describe_cancel(client_call *call) { cnk_broker_list_offsets_cancel(&call->u.describe.op); }
+
 int chronik_topic_describe(chronik_node *node, const char *topic, chronik_queue *queue, void *opaque) {
+    return cnk_client_topic_describe_for(node, NULL, 0, topic, queue, opaque);
+}
+
+int cnk_client_topic_describe_for(chronik_node *node, const cnk_context *user, uint32_t patience_ms, const char *topic,
+                                  chronik_queue *queue, void *opaque) {
     client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_TOPIC, topic, -1, queue, opaque, &call);
     if (rc) return rc;
     call->u.describe.all = !topic;
-    return cnk_call_send(call, describe_run);
+    call->cancel = describe_cancel;
+    return cnk_client_description_send(call, user, patience_ms, describe_run);
 }

@@ -1,4 +1,4 @@
-/* chronik_topic_create, _alter and _delete within the limits of a user. `user` NULL: without limits. */
+/* chronik_topic_create, _alter, _delete and _describe within the limits of a user. `user` NULL: without limits. */
 #ifndef CNK_CLIENT_CALL_TOPICS_H
 #define CNK_CLIENT_CALL_TOPICS_H
 
@@ -14,5 +14,8 @@ int cnk_client_topic_create_as_index(chronik_node *node, const cnk_context *user
 /* `id`: only the topic that has it; NULL: whichever has the name. */
 int cnk_client_topic_delete_for(chronik_node *node, const cnk_context *user, const char *topic, const cnk_uuid *id,
                                 chronik_queue *queue, void *opaque);
+/* Leaves out the topics that the user may not describe, but never the settings. See cnk_client_description_send. */
+int cnk_client_topic_describe_for(chronik_node *node, const cnk_context *user, uint32_t patience_ms, const char *topic,
+                                  chronik_queue *queue, void *opaque);
 
 #endif

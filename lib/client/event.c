@@ -21,6 +21,11 @@ int chronik_event_next_partition(chronik_event *event) {
     return 1;
 }
 
+size_t chronik_event_missing(const chronik_event *event) {
+    const client_call *call = event ? cnk_call_of(event) : NULL;
+    return call ? call->missing : 0;
+}
+
 int chronik_event_next_value(chronik_event *event, const char **ret_name, const char **ret_value) {
     client_call *call = event ? cnk_call_of(event) : NULL;
     if (!call || call->value_at >= call->value_count) return 0;

@@ -85,6 +85,9 @@ extern "C" {
     pub fn chronik_event_free(event: *mut Event);
     pub fn chronik_event_record(event: *mut Event, ret: *mut Record) -> c_int;
     pub fn chronik_event_next_partition(event: *mut Event) -> c_int;
+    pub fn chronik_event_missing(event: *const Event) -> usize;
+    pub fn chronik_event_error(event: *const Event) -> c_int;
+    pub fn chronik_event_text(event: *const Event) -> *const c_char;
     pub fn chronik_event_next_value(event: *mut Event, name: *mut *const c_char, value: *mut *const c_char) -> c_int;
     pub fn chronik_event_topic(event: *const Event) -> *const c_char;
     pub fn chronik_event_partition(event: *const Event) -> i32;

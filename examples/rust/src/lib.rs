@@ -210,7 +210,7 @@ impl Node {
         let (what, mut failure, mut event) = (what.map(name).transpose()?, c::Error::default(), ptr::null_mut());
         let code = unsafe { call(self.0, what.as_ref().map_or(ptr::null(), |w| w.as_ptr()), &mut failure, &mut event) };
         check(code, &failure)?;
-        Ok(Event(event).take())
+        Ok(Event(event).whole()?.take())
     }
 
     /// Reads partitions, alone or with the other members of a group, in this process or on the network.
@@ -232,6 +232,21 @@ impl Drop for Event {
 }
 
 impl Event {
+    /// The error names the first partition that a description lacks.
+    fn whole(self) -> Result<Self> {
+        unsafe {
+            while c::chronik_event_missing(self.0) > 0 && c::chronik_event_next_partition(self.0) == 1 {
+                let code = c::chronik_event_error(self.0);
+                if code != 0 {
+                    let (topic, why) = (text(c::chronik_event_topic(self.0)), text(c::chronik_event_text(self.0)));
+                    let said = format!("{topic}/{} is missing: {why}", c::chronik_event_partition(self.0));
+                    return Err(Error { name: text(c::chronik_error_name(code)), text: said });
+                }
+            }
+        }
+        Ok(self)
+    }
+
     fn take(&self) -> Description {
         let (mut rows, mut values, mut name, mut value) = (Vec::new(), BTreeMap::new(), ptr::null(), ptr::null());
         unsafe {
