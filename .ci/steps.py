@@ -130,6 +130,7 @@ BY_PATH = [
     script('cluster/ci_waiting', 10, CLUSTER + ' lib/transport/announce.* lib/rest/admin_status.c lib/node/node.c'),
     script('cluster/ci_turnover', 30, CLUSTER),
     script('node/ci_listeners', 10, 'lib/conf lib/net lib/tls lib/transport'),
+    script('cluster/ci_answers', 70, 'lib/rest lib/console lib/client lib/request/forward* server examples/python'),
     script('cluster/ci_listeners', 20, 'lib/transport lib/meta/addresses.c lib/meta/nodes.c lib/kafka/brokers.c'),
     script('cluster/ci_secrets', 20, 'lib/cluster lib/transport/peer.c lib/transport/bootstrap.c lib/transport/bootstrap_rpc.c tests/cluster/*.txt'),
     script('cluster/ci_tls', 20, f'lib/cluster lib/transport/peer.c {SECURITY}'),

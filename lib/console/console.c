@@ -99,6 +99,7 @@ static void answered(chronik_post *post) {
     if (ask->waiter) cnk_http_answer_with(ask->waiter, ask->status, "application/json", &ask->body);
     cnk_runtime *rt = ask->rt;
     cnk_list_remove(&ask->link);
+    cnk_rest_missing_free(&ask->missing);
     cnk_writer_free(&ask->body);
     cnk_arena_free(&ask->arena);
     cnk_free(ask);
@@ -166,6 +167,7 @@ static int begin(cnk_console *console, const cnk_http_request *r, void (*answer)
         cnk_free(ask);
         return cnk_http_refuse(r, 503, "out of memory");
     }
+    cnk_rest_missing_init(&ask->missing, cnk_rest_takes_partial(r));
     atomic_fetch_add(&ask->rt->calls_open, 1);
     cnk_list_push_back(&page->asks, &ask->link);
     cnk_http_wait(r->waiter, PATIENCE_MS);
@@ -175,19 +177,21 @@ static int begin(cnk_console *console, const cnk_http_request *r, void (*answer)
 
 /* ---- paths ------------------------------------------------------------------------------------------------------------ */
 
+int cnk_console_serve_file(cnk_console *console, cnk_http_request *r) {
+    if (strcmp(r->path, "/") == 0 && accepts(r, "Accept", "text/html"))
+        return send_file(console, r, "index.html", "text/html; charset=utf-8");
+    if (strcmp(r->path, "/_page/app.js") == 0) return send_file(console, r, "app.js", "text/javascript; charset=utf-8");
+    if (strcmp(r->path, "/_page/app.css") == 0) return send_file(console, r, "app.css", "text/css; charset=utf-8");
+    return CNK_HTTP_ELSEWHERE;
+}
+
 int cnk_console_serve(cnk_console *console, cnk_http_request *r) {
     static const struct {
         const char *path;
         void (*answer)(page_ask *ask);
     } answers[] = {{"/_page/topics", cnk_console_topics}, {"/_page/groups", cnk_console_groups}};
-    const bool reads = strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0,
-               home = strcmp(r->path, "/") == 0;
-    if (home ? !reads || !accepts(r, "Accept", "text/html") : strncmp(r->path, "/_page/", 7) != 0)
-        return CNK_HTTP_ELSEWHERE;
-    if (!reads) return 405;
-    if (home) return send_file(console, r, "index.html", "text/html; charset=utf-8");
-    if (strcmp(r->path, "/_page/app.js") == 0) return send_file(console, r, "app.js", "text/javascript; charset=utf-8");
-    if (strcmp(r->path, "/_page/app.css") == 0) return send_file(console, r, "app.css", "text/css; charset=utf-8");
+    if (strncmp(r->path, "/_page/", 7) != 0) return CNK_HTTP_ELSEWHERE;
+    if (strcmp(r->method, "GET") != 0 && strcmp(r->method, "HEAD") != 0) return 405;
     const char *why;
     const int may = cnk_rest_admit(r, REST_AREA_MESSAGES, &why);
     if (may != 200) return cnk_http_refuse(r, may, why);

@@ -5,6 +5,7 @@
 
 #include "base/json.h"
 #include "http/server.h"
+#include "rest/missing.h"
 #include "runtime/caller.h"
 #include "runtime/runtime.h"
 
@@ -38,6 +39,7 @@ struct page_ask {
     size_t size;
     cnk_writer body;
     int status;
+    rest_missing missing;
     void (*done)(page_ask *ask); /* answers, soon, and frees all of it */
     chronik_post post;
     cnk_list_offsets offsets;
@@ -54,6 +56,7 @@ typedef struct page_offset {
     int64_t offset, at_ms;      /* committed; -1: nothing is */
     int64_t start, end, stable; /* of the partition; end -1: not known */
     size_t member;              /* who reads it, from 1; 0: nobody */
+    bool missing;               /* its leader did not answer */
     bool waits;                 /* a message that has not just come */
     int64_t made;               /* messages since an earlier look */
 } page_offset;
@@ -68,6 +71,8 @@ static inline int64_t cnk_console_lag(const page_offset *o) {
     return o->end > cnk_console_next(o) ? o->end - cnk_console_next(o) : 0;
 }
 
+/* The page's three files, for a GET or HEAD. Returns the status, or CNK_HTTP_ELSEWHERE. The node need not be ready. */
+int cnk_console_serve_file(cnk_console *console, cnk_http_request *r);
 int cnk_console_serve(cnk_console *console, cnk_http_request *r); /* the status, CNK_HTTP_LATER or CNK_HTTP_ELSEWHERE */
 void cnk_console_gone(cnk_console *console, const cnk_http_conn *waiter);
 void cnk_console_free(cnk_console *console);

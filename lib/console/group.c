@@ -19,6 +19,7 @@
 #include "base/put.h"
 #include "client/consumer_protocol.h"
 #include "console/console.h"
+#include "console/gaps.h"
 #include "console/lag.h"
 #include "http/text.h"
 #include "io/system.h"
@@ -106,6 +107,7 @@ static void ends_answered(cnk_list_offsets *op) {
     for (size_t i = 0; i < s->offsets->count; i++) {
         const cnk_list_offsets_part *bounds = &op->parts[2 * i], *stable = bounds + 1;
         page_offset *o = &s->offsets->at[i];
+        o->missing = cnk_console_gap(ask, o->topic.p, o->partition, bounds->error, bounds->route.leader.id);
         if (bounds->error) continue;
         o->start = bounds->start;
         o->end = bounds->offset;
@@ -129,9 +131,8 @@ void cnk_console_offsets_ends(page_ask *ask, page_offsets *offsets, void (*then)
                                            .leader_epoch = -1,
                                            .timestamp = i % 2 ? CNK_OFFSET_LATEST : CNK_OFFSET_BOUNDS};
     *s = (ends_state){offsets, then};
-    ask->offsets = (cnk_list_offsets){.context = &ask->caller.context,
+    ask->offsets = (cnk_list_offsets){.context = cnk_console_step(ask),
                                       .read_committed = true,
-                                      .any_replica = true,
                                       .parts = parts,
                                       .part_count = count,
                                       .done = ends_answered,
@@ -142,9 +143,9 @@ void cnk_console_offsets_ends(page_ask *ask, page_offsets *offsets, void (*then)
     ends_answered(&ask->offsets);
 }
 
-void cnk_console_group_ask(page_ask *ask, cnk_group_call *op, int kind, cnk_text group, int32_t partition) {
+void cnk_console_group_ask(page_ask *ask, cnk_group_call *op, int kind, cnk_text group) {
     void (*done)(cnk_group_call * op) = op->done;
-    *op = (cnk_group_call){.context = &ask->caller.context, .partition = partition, .done = done, .arg = ask};
+    *op = (cnk_group_call){.context = cnk_console_step(ask), .partition = -1, .done = done, .arg = ask};
     op->call.head.kind = kind;
     op->call.head.key = group;
     op->call.version = 7;
@@ -168,8 +169,9 @@ static int by_lag(const void *a, const void *b) {
 static void put_row(page_ask *ask, const page_offset *o, bool first) {
     const group_state *s = ask->state;
     const group_member *m = o->member ? &s->members[o->member - 1] : NULL;
-    cnk_putf(&ask->body, "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32 ",\"next\":%" PRId64 ",\"lag\":%" PRId64,
-             first ? "" : ",", o->topic.p, o->partition, cnk_console_next(o), cnk_console_lag(o));
+    cnk_putf(&ask->body, "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32 ",\"next\":%" PRId64, first ? "" : ",",
+             o->topic.p, o->partition, cnk_console_next(o));
+    cnk_rest_put_figure(&ask->body, "lag", !o->missing, cnk_console_lag(o));
     cnk_putf(&ask->body, ",\"at\":%" PRId64 ",\"waits\":%s", o->at_ms, o->waits ? "true" : "false");
     if (m) {
         cnk_put(&ask->body, ",\"member\":");
@@ -193,8 +195,14 @@ static void put_why(page_ask *ask) {
     lag_says says;
     v.settles = s->state == CNK_COORD_PREPARING_REBALANCE || s->state == CNK_COORD_COMPLETING_REBALANCE;
     v.several = v.count > 1 && strcmp(v.rows[0].topic.p, v.rows[v.count - 1].topic.p) != 0;
-    cnk_console_lag_rates(ask->looks, ask->group.p, &v);
-    cnk_console_lag_say(&v, &says);
+    if (ask->missing.count == 0) {
+        cnk_console_lag_rates(ask->looks, ask->group.p, &v);
+        cnk_console_lag_say(&v, &says);
+    } else {
+        says = (lag_says){.title = "Its lag is not known."};
+        snprintf(says.because, sizeof says.because, "%zu of %zu partitions did not answer.", ask->missing.count,
+                 v.count);
+    }
     cnk_putf(&ask->body, ",\"says\":\"%s\",\"because\":", says.title);
     cnk_json_write(&ask->body, says.because, strlen(says.because));
     if (says.at)
@@ -209,15 +217,16 @@ static void put_answer(page_ask *ask) {
     for (size_t i = 0; i < s->offsets.count; i++) lag += cnk_console_lag(&s->offsets.at[i]);
     cnk_putf(&ask->body, "{\"now\":%" PRId64 ",\"group\":", cnk_wall_ms());
     cnk_json_write(&ask->body, ask->group.p, ask->group.len);
-    cnk_putf(&ask->body, ",\"state\":\"%s\",\"members\":%zu,\"partitions\":%zu,\"lag\":%" PRId64,
-             cnk_coord_state_names[s->state], s->member_count, s->offsets.count, lag);
+    cnk_putf(&ask->body, ",\"state\":\"%s\",\"members\":%zu,\"partitions\":%zu", cnk_coord_state_names[s->state],
+             s->member_count, s->offsets.count);
+    cnk_rest_put_figure(&ask->body, "lag", ask->missing.count == 0, lag);
     put_why(ask);
     if (s->offsets.count > 1) qsort(s->offsets.at, s->offsets.count, sizeof *s->offsets.at, by_lag);
     cnk_put(&ask->body, ",\"rows\":[");
     for (size_t i = 0; i < s->offsets.count && shown < ask->size; i++)
         if (is_found(ask, &s->offsets.at[i])) put_row(ask, &s->offsets.at[i], shown++ == 0);
-    cnk_put(&ask->body, "]}\n");
-    ask->done(ask);
+    cnk_put(&ask->body, "]");
+    cnk_console_finish(ask);
 }
 
 /* ---- does anything wait? ------------------------------------------------------------------------------------------------ */
@@ -248,12 +257,8 @@ static void look_for_waiting(page_ask *ask) {
                                                  .leader_epoch = -1,
                                                  .timestamp = cnk_wall_ms() - LAG_FRESH_MS};
     }
-    ask->offsets = (cnk_list_offsets){.context = &ask->caller.context,
-                                      .any_replica = true,
-                                      .parts = parts,
-                                      .part_count = count,
-                                      .done = fresh_answered,
-                                      .arg = ask};
+    ask->offsets = (cnk_list_offsets){
+        .context = cnk_console_step(ask), .parts = parts, .part_count = count, .done = fresh_answered, .arg = ask};
     const int rc = cnk_broker_list_offsets(cnk_console_shard(ask), &ask->offsets);
     if (rc == CNK_PENDING) return;
     for (size_t i = 0; rc < 0 && i < count; i++) parts[i].error = rc;
@@ -282,9 +287,13 @@ static int on_assigned(void *arg, cnk_text topic, int32_t partition) {
 }
 
 static void fail(page_ask *ask, int error) {
+    char text[CNK_FORWARD_WHY_BYTES];
+    const group_state *s = ask->state;
     ask->status = error == CHRONIK_EGROUPNOTFOUND ? 404 : error == CHRONIK_EGROUPAUTH ? 403 : 503;
+    const bool elsewhere = s && ask->status == 503 && cnk_broker_cluster(ask->rt->broker);
+    const char *why = elsewhere ? cnk_broker_forward_why(error, s->op.node, text) : chronik_strerror(error);
     cnk_put(&ask->body, "{\"error\":");
-    cnk_json_write(&ask->body, chronik_strerror(error), strlen(chronik_strerror(error)));
+    cnk_json_write(&ask->body, why, strlen(why));
     cnk_put(&ask->body, "}\n");
     ask->done(ask);
 }
@@ -310,7 +319,7 @@ static void fetched(cnk_group_call *op) {
 static void ask_for(page_ask *ask, int kind, void (*done)(cnk_group_call *op)) {
     group_state *s = ask->state;
     s->op.done = done;
-    cnk_console_group_ask(ask, &s->op, kind, ask->group, -1);
+    cnk_console_group_ask(ask, &s->op, kind, ask->group);
     const int rc = cnk_broker_group(cnk_console_shard(ask), &s->op);
     if (rc == CNK_PENDING) return;
     if (rc < 0) s->op.call.head.error = rc;

@@ -9,7 +9,7 @@ void cnk_console_group(page_ask *ask);
 int cnk_console_offsets_take(page_ask *ask, page_offsets *to, const cnk_group_request *from, size_t group);
 /* Fills in the partitions' starts and ends, then calls `then`, perhaps from inside. */
 void cnk_console_offsets_ends(page_ask *ask, page_offsets *offsets, void (*then)(page_ask *ask));
-/* Prepares a question that groups are asked anywhere: CNK_GROUP_LIST of a partition, or another for one group. */
-void cnk_console_group_ask(page_ask *ask, cnk_group_call *op, int kind, cnk_text group, int32_t partition);
+/* Prepares a question to the group's coordinator. */
+void cnk_console_group_ask(page_ask *ask, cnk_group_call *op, int kind, cnk_text group);
 
 #endif

@@ -15,7 +15,9 @@
 #include <stdlib.h>
 
 #include "base/put.h"
+#include "client/group_list.h"
 #include "console/console.h"
+#include "console/gaps.h"
 #include "console/group.h"
 #include "http/text.h"
 #include "io/system.h"
@@ -28,12 +30,14 @@ typedef struct group_row {
     cnk_coord_state state;
     size_t partitions;
     int64_t lag, since_ms, offset;
+    const cnk_group_call *list; /* that named it */
+    bool missing;               /* its offsets, or the end of one of its partitions */
 } group_row;
 
 typedef struct groups_state {
     cnk_group_call op;
-    int32_t partition; /* the next to be listed */
-    int32_t partition_count, missing;
+    cnk_group_list list;
+    int32_t missing;
     group_row *groups;
     size_t count, capacity, at; /* at: the next to be asked for */
     page_offsets offsets;
@@ -57,6 +61,7 @@ static void count(groups_state *s) {
         const int64_t lag = cnk_console_lag(o);
         g->partitions++;
         g->lag += lag;
+        g->missing |= o->missing;
         g->offset = o->offset;
         if (lag > 0 && (g->since_ms < 0 || o->at_ms < g->since_ms)) g->since_ms = o->at_ms;
     }
@@ -79,18 +84,19 @@ static void put_answer(page_ask *ask) {
         if ((g->partitions == 0 && ask->topic.p) || !cnk_http_text_has(g->name, ask->filter)) continue;
         cnk_put(&ask->body, shown++ ? ",\n{\"group\":" : "\n{\"group\":");
         cnk_json_write(&ask->body, g->name.p, g->name.len);
-        cnk_putf(&ask->body, ",\"state\":\"%s\",\"partitions\":%zu,\"lag\":%" PRId64 ",\"since\":%" PRId64,
-                 cnk_coord_state_names[g->state], g->partitions, g->lag, g->since_ms);
+        cnk_putf(&ask->body, ",\"state\":\"%s\",\"partitions\":%zu", cnk_coord_state_names[g->state], g->partitions);
+        cnk_rest_put_figure(&ask->body, "lag", !g->missing, g->lag);
+        cnk_rest_put_figure(&ask->body, "since", !g->missing, g->since_ms);
         if (ask->partition >= 0) cnk_putf(&ask->body, ",\"offset\":%" PRId64, g->offset);
         cnk_put(&ask->body, "}");
     }
-    cnk_put(&ask->body, "]}\n");
-    ask->done(ask);
+    cnk_put(&ask->body, "]");
+    cnk_console_finish(ask);
 }
 
 /* ---- the questions ---------------------------------------------------------------------------------------------------- */
 
-static int group_add(page_ask *ask, const cnk_coord_listed *listed) {
+static int group_add(page_ask *ask, const cnk_group_call *list, const cnk_coord_listed *listed) {
     groups_state *s = ask->state;
     if (s->count == GROUPS_MAX || !cnk_runtime_caller_sees(&ask->caller, CNK_RESOURCE_GROUP, listed->id)) return 0;
     if (s->count == s->capacity) {
@@ -105,19 +111,25 @@ static int group_add(page_ask *ask, const cnk_coord_listed *listed) {
     if (!name) return CHRONIK_ENOMEM;
     if (listed->id.len) memcpy(name, listed->id.p, listed->id.len);
     s->groups[s->count++] =
-        (group_row){.name = {name, listed->id.len}, .state = listed->state, .since_ms = -1, .offset = -1};
+        (group_row){.name = {name, listed->id.len}, .state = listed->state, .since_ms = -1, .offset = -1, .list = list};
     return 0;
 }
 
+static void note_missing(page_ask *ask, const cnk_group_call *list, const cnk_group_call *failed) {
+    groups_state *s = ask->state;
+    s->missing += cnk_console_gap(ask, CNK_COORD_GROUPS_TOPIC, list->partition, failed->call.head.error, failed->node);
+}
+
+/* A coordinator that has failed is not asked for its other groups: each would wait as long. */
 static void take(page_ask *ask) {
     groups_state *s = ask->state;
-    const cnk_group_request *from = &s->op.call;
-    const bool lists = from->head.kind == CNK_GROUP_LIST;
-    s->missing += lists && from->head.error;
-    for (size_t i = 0; lists && !from->head.error && i < from->ret_group_count && !s->error; i++)
-        s->error = group_add(ask, &from->ret_groups[i]);
-    if (!lists && !from->head.error && !s->error)
-        s->error = cnk_console_offsets_take(ask, &s->offsets, from, s->at - 1);
+    const cnk_group_call *list = s->groups[s->at].list;
+    if (s->op.call.head.error) {
+        note_missing(ask, list, &s->op);
+        while (s->at < s->count && s->groups[s->at].list == list) s->groups[s->at++].missing = true;
+    } else {
+        s->error = cnk_console_offsets_take(ask, &s->offsets, &s->op.call, s->at++);
+    }
     cnk_broker_group_end(&s->op);
 }
 
@@ -130,12 +142,9 @@ static void answered(cnk_group_call *op) {
 
 static void go_on(page_ask *ask) {
     groups_state *s = ask->state;
-    while (!s->error && ask->waiter && (s->partition < s->partition_count || s->at < s->count)) {
+    while (!s->error && ask->waiter && s->at < s->count) {
         s->op.done = answered;
-        if (s->partition < s->partition_count)
-            cnk_console_group_ask(ask, &s->op, CNK_GROUP_LIST, (cnk_text){"", 0}, s->partition++);
-        else
-            cnk_console_group_ask(ask, &s->op, CNK_GROUP_OFFSET_FETCH, s->groups[s->at++].name, -1);
+        cnk_console_group_ask(ask, &s->op, CNK_GROUP_OFFSET_FETCH, s->groups[s->at].name);
         const int rc = cnk_broker_group(cnk_console_shard(ask), &s->op);
         if (rc == CNK_PENDING) return;
         if (rc < 0) s->op.call.head.error = rc;
@@ -149,13 +158,23 @@ static void go_on(page_ask *ask) {
     }
 }
 
+static void all_listed(cnk_group_list *list) {
+    page_ask *ask = list->arg;
+    groups_state *s = ask->state;
+    for (const cnk_group_call *op = list->calls; op < list->calls + list->count; op++) {
+        note_missing(ask, op, op);
+        for (size_t i = 0; i < op->call.ret_group_count && !s->error; i++)
+            s->error = group_add(ask, op, &op->call.ret_groups[i]);
+    }
+    cnk_client_group_list_end(list);
+    go_on(ask);
+}
+
 void cnk_console_groups(page_ask *ask) {
     groups_state *s = ask->state = cnk_arena_alloc(&ask->arena, sizeof *s);
-    if (!s) {
+    if (s) *s = (groups_state){.list = {.done = all_listed, .arg = ask}};
+    if (!s || cnk_client_group_list(cnk_console_shard(ask), cnk_console_step(ask), &ask->arena, &s->list) != 0) {
         ask->status = 503;
         ask->done(ask);
-        return;
     }
-    *s = (groups_state){.partition_count = cnk_broker_group_partitions(cnk_console_shard(ask))};
-    go_on(ask);
 }

@@ -1,7 +1,8 @@
 /* The topics, for the page's left column: {"total":5012,"found":12,"topics":[{"topic":"orders","partitions":6,"start":0,"end":48121,"newest":ms}]}
  *
  * start and end: the sums of the partitions' first and next offsets, so that two answers give a rate. newest: the time of the newest message; -1: there
- * is none. "missing" partitions are not on this node. Topics with messages of the last hour come first, the fullest ones before the others.
+ * is none. "missing" counts the partitions whose leader did not answer; with any, the figures are null.
+ * Topics with messages of the last hour come first, the fullest ones before the others.
  *
  * Owner: shard 0's thread. */
 #include "console/topics.h"
@@ -11,6 +12,7 @@
 
 #include "base/put.h"
 #include "console/console.h"
+#include "console/gaps.h"
 #include "http/text.h"
 #include "io/system.h"
 
@@ -43,7 +45,7 @@ static void answered(cnk_list_offsets *op) {
         topic_row *row = &s->rows[t];
         for (int32_t i = 0; i < row->partitions; i++) {
             const cnk_list_offsets_part *p = &op->parts[row->first + (size_t)i];
-            row->missing += p->error != 0;
+            row->missing += cnk_console_gap(ask, row->name, i, p->error, p->route.leader.id);
             if (p->error) continue;
             row->start += p->start;
             row->end += p->offset;
@@ -55,13 +57,15 @@ static void answered(cnk_list_offsets *op) {
     cnk_putf(&ask->body, "{\"now\":%" PRId64 ",\"total\":%zu,\"found\":%zu,\"topics\":[", now_ms, s->total, s->count);
     for (size_t t = 0; t < s->count && t < ask->size; t++) {
         const topic_row *row = &s->rows[t];
-        cnk_putf(&ask->body,
-                 "%s\n{\"topic\":\"%s\",\"partitions\":%" PRId32 ",\"missing\":%" PRId32 ",\"start\":%" PRId64
-                 ",\"end\":%" PRId64 ",\"newest\":%" PRId64 "}",
-                 t ? "," : "", row->name, row->partitions, row->missing, row->start, row->end, row->newest);
+        cnk_putf(&ask->body, "%s\n{\"topic\":\"%s\",\"partitions\":%" PRId32 ",\"missing\":%" PRId32, t ? "," : "",
+                 row->name, row->partitions, row->missing);
+        cnk_rest_put_figure(&ask->body, "start", row->missing == 0, row->start);
+        cnk_rest_put_figure(&ask->body, "end", row->missing == 0, row->end);
+        cnk_rest_put_figure(&ask->body, "newest", row->missing == 0, row->newest);
+        cnk_put(&ask->body, "}");
     }
-    cnk_put(&ask->body, "]}\n");
-    ask->done(ask);
+    cnk_put(&ask->body, "]");
+    cnk_console_finish(ask);
 }
 
 /* Internal topics are found when their name is asked for. */
@@ -102,14 +106,13 @@ void cnk_console_topics(page_ask *ask) {
         return;
     }
     *s = (topics_state){.rows = rows};
-    ask->offsets = (cnk_list_offsets){
-        .context = &ask->caller.context, .any_replica = true, .parts = parts, .done = answered, .arg = ask};
+    ask->offsets = (cnk_list_offsets){.context = cnk_console_step(ask), .parts = parts, .done = answered, .arg = ask};
     for (size_t it = 0; (topic = cnk_shard_view_next(&view, &it));) {
         s->total += !topic->internal;
         const size_t wanted = ask->offsets.part_count + (size_t)topic->partition_count;
         if (is_wanted(ask, topic) && wanted <= partitions && !take(ask, s, topic, parts)) break;
     }
-    const int rc = cnk_broker_list_offsets(cnk_console_shard(ask), &ask->offsets);
+    const int rc = ask->size == 0 ? CNK_DONE : cnk_broker_list_offsets(cnk_console_shard(ask), &ask->offsets);
     if (rc == CNK_PENDING) return;
     for (size_t i = 0; rc < 0 && i < ask->offsets.part_count; i++) parts[i].error = rc;
     answered(&ask->offsets);

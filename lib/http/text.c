@@ -56,3 +56,12 @@ bool cnk_http_wants_text(const char *head) {
     const size_t len = cnk_http_header(head, "Accept", &accept);
     return len >= 10 && len != SIZE_MAX && strncmp(accept, "text/plain", 10) == 0;
 }
+
+bool cnk_http_query_has(const char *query, const char *pair) {
+    while (*query) {
+        const size_t len = strcspn(query, "&");
+        if (len == strlen(pair) && memcmp(query, pair, len) == 0) return true;
+        query += len + (query[len] == '&');
+    }
+    return false;
+}

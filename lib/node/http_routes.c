@@ -8,7 +8,7 @@
  *               because the disk is full ("full"), and once the node is fenced
  *     /metrics  what telemetry/metrics.c tells, in Prometheus' text format 0.0.4
  *
- * A node of a cluster answers these three while it waits to get ready, and no other path. Its ACLs may be old then, so /metrics names no topic.
+ * A node of a cluster that waits to get ready serves only these three and the page's files. Its ACLs may be old then, so /metrics names no topic.
  *
  * Owner: shard 0's thread. */
 #include <inttypes.h>
@@ -24,6 +24,7 @@
 #include "rest/es_search.h"
 #include "rest/es_write.h"
 #include "rest/login.h"
+#include "rest/missing.h"
 #include "rest/routes.h"
 #include "runtime/disk_status.h"
 #include "runtime/runtime.h"
@@ -78,6 +79,7 @@ static int put_metrics(chronik_node *node, cnk_http_request *r) {
         if (!cnk_rest_may(r, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_CLUSTER, CNK_CLUSTER_NAME)) return 403;
     }
     r->type = "text/plain; version=0.0.4; charset=utf-8";
+    cnk_rest_name_node(r);
     cnk_telemetry_metrics_put(&node->telemetry, r->body);
     return 200;
 }
@@ -92,6 +94,7 @@ static int probe(chronik_node *node, cnk_http_request *r) {
 static int status_for(chronik_node *node, cnk_http_request *r) {
     const bool reads = strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0;
     int status = reads ? probe(node, r) : CNK_HTTP_ELSEWHERE;
+    if (reads && status == CNK_HTTP_ELSEWHERE) status = cnk_console_serve_file(&node->console, r);
     if (status != CNK_HTTP_ELSEWHERE) return status;
     if (!cnk_runtime_was_ready(&node->rt) && strcmp(r->path, CNK_REST_RECOVER_PATH) != 0)
         return cnk_http_refuse(

@@ -1,7 +1,5 @@
-/* Compaction, copies of the data directory and the broker's options, over HTTP. routes.c has the paths.
+/* Copies of the data directory and the broker's options, over HTTP. routes.c has the paths.
  *
- *     GET  /admin/compaction   what is to be compacted, of which partition, and whether that is under way
- *     POST /admin/compaction   compacts all that there is, now: 202
  *     GET  /admin/backup       of which time there is a copy in the object store, and why the last try failed, if it did
  *     POST /admin/backup       makes one now: 202; what is stored by `since` is in the copy whose time is not before it
  *     GET  /admin/options      ?prefix=log.cleaner.: the broker's options, as they stand
@@ -22,54 +20,14 @@
 #include "http/server.h"
 #include "http/text.h"
 #include "io/system.h"
+#include "rest/missing.h"
 #include "rest/rest.h"
-#include "tier/tier.h"
 
 enum { CHANGES_MAX = 16, TEXT_BYTES = 2048 };
 
 static int refuse(const cnk_http_request *r, int status, const char *why) {
     cnk_putf(r->body, "{\"error\":\"%s\"}\n", why);
     return status;
-}
-
-/* ---- compaction --------------------------------------------------------------------------------------------------- */
-
-static void put_partition(const cnk_http_request *r, const cnk_meta_topic *topic, int32_t number, bool first) {
-    const cnk_tier_dirt dirt = cnk_tier_dirt_of(cnk_rest_of(r)->rt->tier, topic->partitions[number].stream, INT64_MAX);
-    const uint64_t bytes = dirt.clean_bytes + dirt.dirty_bytes;
-    if (r->text && bytes > 0)
-        cnk_putf(r->body, "%-40s %9" PRId32 " %15" PRIu64 " %12.0f %%\n", topic->name, number, bytes,
-                 100.0 * (double)dirt.dirty_bytes / (double)bytes);
-    else if (!r->text)
-        cnk_putf(r->body,
-                 "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32 ",\"bytes\":%" PRIu64 ",\"dirty_bytes\":%" PRIu64 "}",
-                 first ? "" : ",", topic->name, number, bytes, dirt.dirty_bytes);
-}
-
-int cnk_rest_compaction_get(cnk_http_request *r) {
-    const cnk_meta_image *image = cnk_shard_image(cnk_broker_shard(cnk_rest_of(r)->rt->broker, 0));
-    bool running = false, first = true;
-    for (size_t i = 0; i < cnk_rest_of(r)->rt->shard_count; i++)
-        running |= !cnk_housekeeping_compaction_is_done(cnk_rest_of(r)->rt->shards[i].broker);
-    if (r->text)
-        cnk_putf(r->body, "%s\n%-40s %9s %15s %14s\n", running ? "running" : "idle", "TOPIC", "PARTITION", "BYTES",
-                 "NOT COMPACTED");
-    else
-        cnk_putf(r->body, "{\"running\":%s,\"partitions\":[", running ? "true" : "false");
-    for (size_t t = 0; t < image->topic_count; t++) {
-        const cnk_meta_topic *topic = image->by_name[t];
-        for (int32_t i = 0; topic->settings.compact && i < topic->partition_count; i++, first = false)
-            put_partition(r, topic, i, first);
-    }
-    if (!r->text) cnk_put(r->body, "]}\n");
-    return 200;
-}
-
-int cnk_rest_compaction_post(cnk_http_request *r) {
-    for (size_t i = 0; i < cnk_rest_of(r)->rt->shard_count; i++)
-        cnk_housekeeping_compaction_now(cnk_rest_of(r)->rt->shards[i].broker);
-    cnk_put(r->body, "{\"status\":\"compacting\"}\n");
-    return 202;
 }
 
 /* ---- copies ------------------------------------------------------------------------------------------------------- */
@@ -79,7 +37,7 @@ int cnk_rest_backup_get(cnk_http_request *r) {
     r->text = false;
     cnk_putf(r->body, "{\"made_ms\":%" PRId64 ",\"failure\":", cnk_broker_copied_ms(cnk_rest_of(r)->rt->broker));
     cnk_json_write(r->body, why, strlen(why));
-    cnk_put(r->body, "}\n");
+    cnk_putf(r->body, ",\"node_id\":%" PRId32 "}\n", cnk_rest_of(r)->rt->identity.node_id);
     return 200;
 }
 
@@ -137,6 +95,7 @@ static int put_option(void *arg, const cnk_config_row *row) {
 
 int cnk_rest_options_get(cnk_http_request *r) {
     rows_arg a = {.r = r, .first = true};
+    cnk_rest_name_node(r);
     if (sscanf(r->query, "prefix=%63[a-z0-9.]", a.prefix) != 1) a.prefix[0] = '\0';
     if (!r->text) cnk_put(r->body, "{");
     (void)cnk_broker_node_configs(cnk_broker_shard(cnk_rest_of(r)->rt->broker, 0), put_option, &a);

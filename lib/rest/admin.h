@@ -1,12 +1,10 @@
-/* /admin/options, /admin/compaction and /admin/backup. Each handler returns the status, or CNK_HTTP_LATER. */
+/* /admin/options and /admin/backup. Each handler returns the status, or CNK_HTTP_LATER. */
 #ifndef CNK_REST_ADMIN_H
 #define CNK_REST_ADMIN_H
 
 #include "http/server.h"
 #include "rest/rest.h"
 
-int cnk_rest_compaction_get(cnk_http_request *request);
-int cnk_rest_compaction_post(cnk_http_request *request);
 int cnk_rest_backup_get(cnk_http_request *request);
 int cnk_rest_backup_post(cnk_http_request *request);
 int cnk_rest_options_get(cnk_http_request *request);

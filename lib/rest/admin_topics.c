@@ -8,7 +8,7 @@
  *     GET    /admin/groups            {"groups":[{"group":"billing","state":"Stable"}]}
  *     GET    /admin/groups/{group}    how far it is
  *
- * Answers leave out the topics, groups and options that a user may not describe.
+ * Answers leave out the topics, groups and options that a user may not describe. missing.h has the form of incomplete ones.
  *
  * Owner: shard 0's thread. */
 #include "rest/admin_topics.h"
@@ -22,11 +22,14 @@
 #include "base/json.h"
 #include "base/mem.h"
 #include "base/put.h"
+#include "client/call_groups.h"
 #include "client/call_topics.h"
+#include "client/description.h"
 #include "http/server.h"
 #include "http/text.h"
 #include "rest/access.h"
 #include "rest/call.h"
+#include "rest/missing.h"
 #include "rest/rest.h"
 #include "runtime/caller.h"
 #include "runtime/runtime.h"
@@ -34,12 +37,14 @@
 enum { SETTINGS_MAX = 64 };
 
 typedef struct topic_call topic_call;
+/* Leaves the object open, for put_end. */
 typedef void put_answer(cnk_writer *body, chronik_event *event, const topic_call *call);
 
 struct topic_call {
     rest_call http;
     int status; /* of success */
     put_answer *put;
+    bool partial;
     bool shows_config; /* of the topic that the path names */
 };
 
@@ -47,69 +52,73 @@ struct topic_call {
 
 static void put_text(cnk_writer *body, const char *text) { cnk_json_write(body, text, strlen(text)); }
 
-static bool sees(const topic_call *call, cnk_resource resource, const char *name) {
-    return cnk_runtime_caller_sees(&call->http.caller, resource, (cnk_text){name, strlen(name)});
-}
+static bool is_known(const chronik_event *e) { return !cnk_client_is_missing(chronik_event_error(e)); }
 
 static void put_topics(cnk_writer *body, chronik_event *e, const topic_call *call) {
-    char last[CNK_TOPIC_NAME_MAX + 1] = "";
-    int64_t partitions = 0, messages = 0;
     bool more = chronik_event_next_partition(e) == 1;
+    (void)call;
     cnk_put(body, "{\"topics\":[");
-    for (size_t shown = 0; more;) {
-        snprintf(last, sizeof last, "%s", chronik_event_topic(e));
-        for (partitions = messages = 0; more && strcmp(last, chronik_event_topic(e)) == 0; partitions++) {
+    for (bool first = true; more; first = false) {
+        const char *topic = chronik_event_topic(e);
+        int64_t partitions = 0, messages = 0;
+        bool known = true;
+        for (; more && strcmp(topic, chronik_event_topic(e)) == 0; partitions++) {
+            known &= is_known(e);
             messages += chronik_event_end_offset(e) - chronik_event_start_offset(e);
             more = chronik_event_next_partition(e) == 1;
         }
-        if (!sees(call, CNK_RESOURCE_TOPIC, last)) continue;
-        cnk_putf(body, "%s\n{\"topic\":\"%s\",\"partitions\":%" PRId64 ",\"messages\":%" PRId64 "}", shown++ ? "," : "",
-                 last, partitions, messages);
+        cnk_putf(body, "%s\n{\"topic\":\"%s\",\"partitions\":%" PRId64, first ? "" : ",", topic, partitions);
+        cnk_rest_put_figure(body, "messages", known, messages);
+        cnk_put(body, "}");
     }
-    cnk_put(body, "]}\n");
+    cnk_put(body, "]");
 }
 
 static void put_topic(cnk_writer *body, chronik_event *e, const topic_call *call) {
     const char *name, *value;
     cnk_putf(body, "{\"partitions\":[");
-    for (bool first = true; chronik_event_next_partition(e) == 1; first = false)
-        cnk_putf(body, "%s\n{\"partition\":%" PRId32 ",\"start\":%" PRId64 ",\"end\":%" PRId64 "}", first ? "" : ",",
-                 chronik_event_partition(e), chronik_event_start_offset(e), chronik_event_end_offset(e));
+    for (bool first = true; chronik_event_next_partition(e) == 1; first = false) {
+        cnk_putf(body, "%s\n{\"partition\":%" PRId32, first ? "" : ",", chronik_event_partition(e));
+        cnk_rest_put_figure(body, "start", is_known(e), chronik_event_start_offset(e));
+        cnk_rest_put_figure(body, "end", is_known(e), chronik_event_end_offset(e));
+        cnk_put(body, "}");
+    }
     cnk_put(body, "],\n\"config\":{");
     for (bool first = true; call->shows_config && chronik_event_next_value(e, &name, &value) == 1; first = false) {
         cnk_putf(body, "%s\n\"%s\":", first ? "" : ",", name);
         put_text(body, value);
     }
-    cnk_put(body, "}}\n");
+    cnk_put(body, "}");
 }
 
 static void put_done(cnk_writer *body, chronik_event *e, const topic_call *call) {
     (void)call;
-    cnk_putf(body, "{\"partitions\":%" PRId64 "}\n", chronik_event_a(e));
+    cnk_putf(body, "{\"partitions\":%" PRId64, chronik_event_a(e));
 }
 
 static void put_gone(cnk_writer *body, chronik_event *e, const topic_call *call) {
     (void)e, (void)call;
-    cnk_put(body, "{}\n");
+    cnk_put(body, "{");
 }
 
 static void put_groups(cnk_writer *body, chronik_event *e, const topic_call *call) {
     const char *name, *value;
+    (void)call;
     cnk_put(body, "{\"groups\":[");
     for (size_t shown = 0; chronik_event_next_value(e, &name, &value) == 1;) {
-        if (!sees(call, CNK_RESOURCE_GROUP, name)) continue;
         cnk_put(body, shown++ == 0 ? "\n{\"group\":" : ",\n{\"group\":");
         put_text(body, name);
         cnk_put(body, ",\"state\":");
         put_text(body, value);
         cnk_put(body, "}");
     }
-    cnk_put(body, "]}\n");
+    cnk_put(body, "]");
 }
 
 static void put_group(cnk_writer *body, chronik_event *e, const topic_call *call) {
     const char *name = "", *value = "";
     int64_t all = 0;
+    (void)call;
     (void)chronik_event_next_value(e, &name, &value);
     cnk_put(body, "{\"group\":");
     put_text(body, name);
@@ -117,18 +126,33 @@ static void put_group(cnk_writer *body, chronik_event *e, const topic_call *call
     put_text(body, value);
     cnk_put(body, ",\"partitions\":[");
     for (size_t shown = 0; chronik_event_next_partition(e) == 1;) {
-        if (!sees(call, CNK_RESOURCE_TOPIC, chronik_event_topic(e))) continue;
         const int64_t start = chronik_event_start_offset(e), end = chronik_event_end_offset(e);
         const int64_t next = chronik_event_offset(e) < start ? start : chronik_event_offset(e);
         const int64_t lag = end > next ? end - next : 0;
-        cnk_putf(body,
-                 "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32 ",\"offset\":%" PRId64 ",\"end\":%" PRId64
-                 ",\"lag\":%" PRId64 "}",
-                 shown++ ? "," : "", chronik_event_topic(e), chronik_event_partition(e), chronik_event_offset(e), end,
-                 lag);
+        cnk_putf(body, "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32 ",\"offset\":%" PRId64, shown++ ? "," : "",
+                 chronik_event_topic(e), chronik_event_partition(e), chronik_event_offset(e));
+        cnk_rest_put_figure(body, "end", is_known(e), end);
+        cnk_rest_put_figure(body, "lag", is_known(e), lag);
+        cnk_put(body, "}");
         all += lag;
     }
-    cnk_putf(body, "],\"lag\":%" PRId64 "}\n", all);
+    cnk_put(body, "]");
+    cnk_rest_put_figure(body, "lag", chronik_event_missing(e) == 0, all);
+}
+
+static int put_end(cnk_writer *body, const chronik_event *e, const topic_call *call) {
+    const client_call *from = cnk_call_of(e);
+    rest_missing missing;
+    cnk_rest_missing_init(&missing, call->partial);
+    for (size_t i = 0; from && i < from->row_count; i++) {
+        const client_row *row = &from->rows[i];
+        if (cnk_client_is_missing(row->error))
+            cnk_rest_missing_add(&missing, row->topic, row->partition, row->node,
+                                 row->text ? row->text : chronik_strerror(row->error));
+    }
+    const int status = cnk_rest_missing_close(&missing, "missing", call->status, body);
+    cnk_rest_missing_free(&missing);
+    return status;
 }
 
 /* ---- calls ------------------------------------------------------------------------------------------------------------ */
@@ -137,7 +161,7 @@ static int answer(const rest_call *http, chronik_event *event, int error, const 
     const topic_call *call = (const topic_call *)http;
     if (!error) {
         call->put(body, event, call);
-        return call->status;
+        return put_end(body, event, call);
     }
     cnk_put(body, "{\"error\":");
     put_text(body, why);
@@ -150,6 +174,7 @@ static topic_call *call_new(const cnk_http_request *r, int status, put_answer *p
     if (!call) return NULL;
     call->status = status;
     call->put = put;
+    call->partial = cnk_rest_takes_partial(r);
     call->shows_config = cnk_shard_may_use(&call->http.caller.context, CNK_RIGHT_DESCRIBE_CONFIGS, CNK_RESOURCE_TOPIC,
                                            (cnk_text){r->name, strlen(r->name)});
     return call;
@@ -287,8 +312,18 @@ static int delete_topic(chronik_node *node, const char *name, chronik_queue *que
     return cnk_client_topic_delete_for(node, &((rest_call *)call)->caller.context, name, NULL, queue, call);
 }
 
-int cnk_rest_topics_get(cnk_http_request *r) { return without_body(r, put_topics, chronik_topic_describe); }
-int cnk_rest_topic_get(cnk_http_request *r) { return without_body(r, put_topic, chronik_topic_describe); }
+static int describe_topic(chronik_node *node, const char *name, chronik_queue *queue, void *call) {
+    return cnk_client_topic_describe_for(node, &((rest_call *)call)->caller.context, CNK_REST_PATIENCE_MS, name, queue,
+                                         call);
+}
+
+static int describe_group(chronik_node *node, const char *name, chronik_queue *queue, void *call) {
+    return cnk_client_group_describe_for(node, &((rest_call *)call)->caller.context, CNK_REST_PATIENCE_MS, name, queue,
+                                         call);
+}
+
+int cnk_rest_topics_get(cnk_http_request *r) { return without_body(r, put_topics, describe_topic); }
+int cnk_rest_topic_get(cnk_http_request *r) { return without_body(r, put_topic, describe_topic); }
 int cnk_rest_topic_delete(cnk_http_request *r) { return without_body(r, put_gone, delete_topic); }
-int cnk_rest_groups_get(cnk_http_request *r) { return without_body(r, put_groups, chronik_group_describe); }
-int cnk_rest_group_get(cnk_http_request *r) { return without_body(r, put_group, chronik_group_describe); }
+int cnk_rest_groups_get(cnk_http_request *r) { return without_body(r, put_groups, describe_group); }
+int cnk_rest_group_get(cnk_http_request *r) { return without_body(r, put_group, describe_group); }

@@ -15,6 +15,7 @@
 #include "http/text.h"
 #include "rest/access.h"
 #include "rest/admin.h"
+#include "rest/admin_compaction.h"
 #include "rest/admin_compat.h"
 #include "rest/admin_nodes.h"
 #include "rest/admin_recover.h"
@@ -44,6 +45,10 @@ typedef struct route {
 #define NODE_ID "\"node_id\":{\"type\":\"integer\",\"minimum\":0,\"maximum\":2147483647}"
 #define QUERY(name, text)                                                                                              \
     "{\"name\":\"" name "\",\"in\":\"query\",\"schema\":{\"type\":\"string\"},\"description\":\"" text "\"}"
+#define PARTIAL                                                                                                        \
+    QUERY("partial",                                                                                                   \
+          "true: an incomplete answer counts as a success, with null for unknown figures and the list `missing`")
+#define ALL_NODES QUERY("nodes", "all: every node of the cluster compacts, and counts for `running`") "," PARTIAL
 #define RECOVER_LOST QUERY("lost", "the ids of the lost nodes: 2,3")
 #define RECOVER_YES QUERY("yes", "true carries the plan out")
 #define RECOVER_EMPTY QUERY("empty", "true lets partitions without a surviving replica begin empty")
@@ -83,7 +88,7 @@ static const route routes[] = {
      202, "{\"status\":\"…\"}"},
     {"POST", "/admin/rebalance", cnk_rest_admin_rebalance, ON(CLUSTER, ALTER), "The same as /admin/nodes?rebalance", "",
      NULL, 202, "{\"status\":\"…\"}"},
-    {"GET", "/admin/topics", cnk_rest_topics_get, ON(TOPIC, NONE), "All topics but internal ones", "", NULL, 200,
+    {"GET", "/admin/topics", cnk_rest_topics_get, ON(TOPIC, NONE), "All topics but internal ones", PARTIAL, NULL, 200,
      "{\"topics\":[{\"topic\":\"orders\",\"partitions\":6,\"messages\":48121}]}"},
     {"POST", "/admin/topics", cnk_rest_topic_post, ON(TOPIC, NONE), "Make a topic", "",
      "{\"type\":\"object\",\"required\":[\"topic\"],\"additionalProperties\":false,\"properties\":{\"topic\":{\"type\":"
@@ -92,7 +97,7 @@ static const route routes[] = {
      "},\"example\":{\"topic\":\"orders\",\"partitions\":6,\"config\":{\"retention.ms\":\"86400000\"}}}",
      201, "{\"partitions\":6}"},
     {"GET", "/admin/topics/{topic}", cnk_rest_topic_get, ON(TOPIC, DESCRIBE),
-     "A topic's partitions, and its options as they are in force", "", NULL, 200,
+     "A topic's partitions, and its options as they are in force", PARTIAL, NULL, 200,
      "{\"partitions\":[{\"partition\":0,\"start\":0,\"end\":48121}],\"config\":{\"retention.ms\":\"86400000\"}}"},
     {"PATCH", "/admin/topics/{topic}", cnk_rest_topic_patch, ON(TOPIC, NONE),
      "Give a topic more partitions, or other options; null takes an option back", "",
@@ -102,10 +107,10 @@ static const route routes[] = {
      200, "{\"partitions\":12}"},
     {"DELETE", "/admin/topics/{topic}", cnk_rest_topic_delete, ON(TOPIC, DELETE),
      "Delete a topic with all its messages", "", NULL, 200, "{}"},
-    {"GET", "/admin/groups", cnk_rest_groups_get, ON(GROUP, NONE), "All consumer groups", "", NULL, 200,
+    {"GET", "/admin/groups", cnk_rest_groups_get, ON(GROUP, NONE), "All consumer groups", PARTIAL, NULL, 200,
      "{\"groups\":[{\"group\":\"billing\",\"state\":\"Stable\"}]}"},
-    {"GET", "/admin/groups/{group}", cnk_rest_group_get, ON(GROUP, DESCRIBE), "How far a consumer group is", "", NULL,
-     200,
+    {"GET", "/admin/groups/{group}", cnk_rest_group_get, ON(GROUP, DESCRIBE), "How far a consumer group is", PARTIAL,
+     NULL, 200,
      "{\"group\":\"billing\",\"state\":\"Stable\",\"partitions\":[{\"topic\":\"orders\",\"partition\":0,\"offset\":"
      "48000,"
      "\"end\":48121,\"lag\":121}],\"lag\":121}"},
@@ -127,17 +132,25 @@ static const route routes[] = {
      NULL, 200, "{}"},
     {"GET", "/admin/backup", cnk_rest_backup_get, ON(CLUSTER, DESCRIBE),
      "Of which time the object store has a copy of the data directory", "", NULL, 200,
-     "{\"made_ms\":1798101779283,\"failure\":\"\"}"},
+     "{\"made_ms\":1798101779283,\"failure\":\"\",\"node_id\":1}"},
     {"POST", "/admin/backup", cnk_rest_backup_post, ON(CLUSTER, ALTER), "Copy the data directory now", "", NULL, 202,
      "{\"since\":1798101779283}"},
-    {"GET", "/admin/compaction", cnk_rest_compaction_get, ON(CLUSTER, DESCRIBE), "What is still to be compacted", "",
-     NULL, 200, "{\"running\":false,\"partitions\":[]}"},
-    {"POST", "/admin/compaction", cnk_rest_compaction_post, ON(CLUSTER, ALTER), "Compact all that there is, now", "",
-     NULL, 202, "{\"status\":\"compacting\"}"}};
+    {"GET", "/admin/compaction", cnk_rest_compaction_get, ON(CLUSTER, DESCRIBE),
+     "What is still to be compacted on this node", ALL_NODES, NULL, 200,
+     "{\"running\":false,\"partitions\":[],\"node_id\":1}"},
+    {"POST", "/admin/compaction", cnk_rest_compaction_post, ON(CLUSTER, ALTER), "Compact all that there is, now",
+     ALL_NODES, NULL, 202, "{\"status\":\"compacting\"}"}};
 
 enum { ROUTES = sizeof routes / sizeof routes[0] };
 
 /* ---- /openapi.json ---------------------------------------------------------------------------------------------------- */
+
+#define MISSING                                                                                                        \
+    "\"missing\":{\"description\":\"With 503: the partitions or nodes that did not answer. The known figures stand "   \
+    "beside "                                                                                                          \
+    "it\",\"type\":\"array\",\"items\":{\"type\":\"object\",\"required\":[\"node\",\"reason\"],\"properties\":{"       \
+    "\"topic\":{\"type\":\"string\"},\"partition\":{\"type\":\"integer\"},"                                            \
+    "\"node\":{\"type\":\"integer\",\"nullable\":true},\"reason\":{\"type\":\"string\"}}}}"
 
 static void put_parameters(cnk_writer *w, const route *t) {
     const char *name = strchr(t->path, '{');
@@ -186,7 +199,7 @@ int cnk_rest_openapi(cnk_http_request *r) {
             "\"login\":{\"type\":\"http\",\"scheme\":\"basic\"},\"key\":{\"type\":\"apiKey\",\"in\":"
             "\"header\",\"name\":\"X-API-Key\"}},\"responses\":{\"Error\":{\"description\":\"It was refused, or could "
             "not be done\",\"content\":{\"application/json\":{\"schema\":{\"type\":\"object\",\"required\":[\"error\"],"
-            "\"properties\":{\"error\":{\"type\":\"string\"}}}}}}}},\"paths\":{");
+            "\"properties\":{\"error\":{\"type\":\"string\"}," MISSING "}}}}}}},\"paths\":{");
     for (size_t i = 0; i < ROUTES; i++) {
         const bool same = i > 0 && strcmp(routes[i].path, routes[i - 1].path) == 0;
         if (same)

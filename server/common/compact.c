@@ -1,7 +1,7 @@
 /* chronikd compact: asks the node that runs with this configuration, over HTTP on this machine.
  *
  *     compact [status]            how much of which partition is not compacted yet
- *     compact now                 compacts all that there is, and returns when that is done
+ *     compact now                 compacts all that there is, on every node, and returns when that is done
  *     compact config [NAME=VALUE…]   the options of compaction, or changes them while the node runs; an empty value takes one back
  *     compact schedule [FROM-TO|always]   the hours of the day, UTC, in which compaction may begin
  *
@@ -21,10 +21,10 @@
 enum { TARGET_BYTES = 2048, POLL_MS = 200 };
 
 static int now(const chronik_config *config) {
-    if (http_show(config, "POST", "/admin/compaction", true)) return 1;
+    if (http_show(config, "POST", "/admin/compaction?nodes=all", true)) return 1;
     for (;;) {
         http_response a = {0};
-        if (http_request(config, "GET", "/admin/compaction", &a)) return 1;
+        if (http_request(config, "GET", "/admin/compaction?nodes=all", &a)) return 1;
         const bool over = a.status != 200 || strncmp(a.body, "running", 7) != 0;
         if (a.status != 200)
             http_print_error(&a);

@@ -73,13 +73,14 @@ $('login').addEventListener('submit', e => {
   $('bar').hidden = $('login').hidden = true;
   keyComes = null;
 });
-function gone(seconds) {
-  $('gone').textContent = seconds ? `The node has not answered since ${clock(lastAnswer, 1000)}: the page shows data from then. The next try is in ${seconds} s.` : '';
+function gone(seconds, why) {
+  $('gone').textContent = seconds ? (why ? `No data: ${why}` : `The node has not answered since ${clock(lastAnswer, 1000)}: the page shows data from then`) + `. The next try is in ${seconds} s.` : '';
   $('gone').hidden = !seconds;
   $('bar').hidden = !seconds && $('login').hidden;
 }
 
 class Refusal extends Error {}
+const reason = answer => answer.json().then(a => a.error.reason || a.error).catch(() => '');
 
 // A node that is busy or gone is asked again.
 async function request(path, body, signal) {
@@ -90,13 +91,13 @@ async function request(path, body, signal) {
       lastAnswer = Date.now();
       if (failures) gone(failures = 0);
       if (answer.ok) return answer;
-      const why = await answer.json().catch(() => ({})), text = why.error && (why.error.reason || why.error);
+      const text = await reason(answer);
       if (answer.status !== 401) throw new Refusal(text || `the node says ${answer.status}`);
       await login(shown);
       wait = 0.5;
       continue;
     }
-    if (!answer || ++failures > 1) gone(failures = wait); // one that is busy for a moment is not told of
+    if (!answer || ++failures > 1) gone(failures = wait, answer && await reason(answer)); // one that is busy for a moment is not told of
     await sleep(wait * 1000, signal);
   }
 }
@@ -557,10 +558,10 @@ async function neighbours(place, to, signal) {
     el('div.more', step('[', before[before.length - 1], '← Before it', 'It is the first here.'), step(']', after[0], 'After it →', 'It is the last here.')));
 }
 const readBy = (place, to, signal) => every(5000, async () => {
-  const { topic, partition, offset } = split(place), a = await ask(`_page/groups?topic=${encodeURIComponent(topic)}&partition=${partition}`, null, signal);
+  const { topic, partition, offset } = split(place), a = await ask(`_page/groups?partial=true&topic=${encodeURIComponent(topic)}&partition=${partition}`, null, signal);
   if ($('whose')) $('whose').textContent = `; the ${a.clock}’s clock`;
   swap(to, el('h3', 'Read by'), a.groups.length ? el('ul.read', a.groups.map(g => el('li', el(g.offset > offset ? 'span.dot' : 'span.dot.not'), el('a', { href: '#group/' + encodeURIComponent(g.group) }, shown(g.group)),
-    soft(g.offset > offset ? 'has read it' : g.offset === offset ? 'not yet: it is the next' : `not yet: ${many(offset - g.offset, 'message')} before it`)))) : soft('No group has committed anything in this partition.'));
+    soft(g.offset > offset ? 'has read it' : g.offset === offset ? 'not yet: it is the next' : `not yet: ${many(offset - g.offset, 'message')} before it`)))) : !a.missing && soft('No group has committed anything in this partition.'), a.missing > 0 && soft('The list is incomplete.'));
 }, signal);
 
 // ---- two messages ----------------------------------------------------------------------------------------------------------
@@ -589,37 +590,50 @@ async function every(ms, step, signal = view.signal) {
 }
 const table = (names, rows) => el('table.num', el('tr', names.map(n => el('th', n))), rows.map(r => el('tr', r.map(x => el('td', x)))));
 const groupLink = name => el('a', { href: '#group/' + encodeURIComponent(name) }, shown(name));
+const figure = n => n === null ? 'unknown' : count(n);
+function gaps(...answers) { // one line for each reason
+  const places = new Map();
+  for (const g of answers.flatMap(a => a.gaps || [])) places.set(g.reason, (places.get(g.reason) || new Set()).add(`${g.topic}/${g.partition}`));
+  return [...places].map(([why, at]) => card([el('b', `No answer from ${[...at].slice(0, 3).join(', ')}${at.size > 3 ? ' and others' : ''}:`), ` ${why}.`]));
+}
 const isBehind = (g, now) => g.lag > 0 && (g.state === 'Empty' || g.lag >= 10000 || now - g.since > 20000);
 
 const groups = () => every(5000, async signal => {
-  const a = await ask('_page/groups?size=1000', null, signal);
-  page(sum(many(a.total, 'consumer group'), a.missing > 0 && soft('the list is incomplete')),
-    el('div.card', table(['Group', 'Messages to read', 'Members', ''], a.groups.map(g => [groupLink(g.group), count(g.lag), g.state === 'Stable' ? 'reading' : g.state === 'Empty' ? 'none' : 'being given partitions', isBehind(g, a.now) && el('b', 'behind')]))));
+  const a = await ask('_page/groups?partial=true&size=1000', null, signal);
+  page(sum(many(a.total, 'consumer group'), a.missing > 0 && soft('the list is incomplete')), gaps(a),
+    el('div.card', table(['Group', 'Messages to read', 'Members', ''], a.groups.map(g => [groupLink(g.group), figure(g.lag), g.state === 'Stable' ? 'reading' : g.state === 'Empty' ? 'none' : 'being given partitions', isBehind(g, a.now) && el('b', 'behind')]))));
 });
 
 async function group(name) {
   const filter = el('input', { type: 'search', placeholder: 'Topic/partition', 'aria-label': 'Filter partitions' }), members = soft(), top = el('div'), rows = el('div.card');
   await every(2000, async signal => {
-    const g = await ask(`_page/groups/${encodeURIComponent(name)}?size=20&filter=${encodeURIComponent(filter.value)}`, null, signal), open = g.rows.filter(r => r.lag);
+    const g = await ask(`_page/groups/${encodeURIComponent(name)}?partial=true&size=20&filter=${encodeURIComponent(filter.value)}`, null, signal), open = g.rows.filter(r => r.lag);
     const only = open.map(r => ({ topic: r.topic, partition: r.partition, from: r.next, to: r.next + 1 })), waits = {}; // since when the next message waits
     if (open.length) for (const h of (await search('', { size: 20, _source: ['timestamp'], _chronik: { only } }, signal)).hits.hits) waits[h._index + h._id] = span(g.now - h._source.timestamp);
-    swap(top, card([el('b', g.says), ' ', g.because], g.look && el('a.button.main', { href: '#/' + g.look }, 'Open the message'), g.look && `${g.look} is the next to be read.`));
+    swap(top, card([el('b', g.says), ' ', g.because], g.look && el('a.button.main', { href: '#/' + g.look }, 'Open the message'), g.look && `${g.look} is the next to be read.`), gaps(g));
     swap(rows, table(['Partition', 'Behind', '', 'In time', 'Member'], g.rows.map(r => {
       const bar = r.lag ? el(r.waits ? 'div.lag.not' : 'div.lag') : '';
       if (bar) bar.style.width = 100 * r.lag / g.rows[0].lag + '%';
-      return [`${r.topic}/${r.partition}`, count(r.lag), bar, r.lag ? waits[`${r.topic}${r.partition}-${r.next}`] || '?' : '', r.member === undefined ? 'nobody' : [shown(r.member), ' at ', shown(r.host.replace('/', ''))]];
+      return [`${r.topic}/${r.partition}`, figure(r.lag), bar, r.lag ? waits[`${r.topic}${r.partition}-${r.next}`] || '?' : '', r.member === undefined ? 'nobody' : [shown(r.member), ' at ', shown(r.host.replace('/', ''))]];
     })), g.partitions > g.rows.length && soft(`The ${g.rows.length} that lag most, of ${count(g.partitions)}.`));
     swap(members, `a consumer group of ${many(g.members, 'member')}`);
     if (!top.isConnected) page(sum(shown(name), members, g.partitions > 20 && filter), top, rows);
   });
 }
 
-const WELL = { ok: 'All is well.', full: 'The disk is full: producers wait.', fenced: 'The disk has failed: nothing is written until a restart.' };
+const TROUBLE = { full: 'The disk is full: producers wait.', fenced: 'The disk has failed: nothing is written until a restart.' };
+function trouble(n, incomplete) {
+  const down = n.nodes.filter(x => !x.up).map(x => x.node);
+  if (n.status !== 'ok') return TROUBLE[n.status] || `It is ${n.status}.`;
+  if (down.length) return down.length > 1 ? `Nodes ${down.join(', ')} are down.` : `Node ${down} is down.`;
+  return incomplete ? 'Some partitions do not answer.' : n.damaged ? 'The disk is damaged.' : '';
+}
 const node = () => every(5000, async signal => {
-  const n = info = await ask('_page/node', null, signal);
+  const [n, ...lists] = await Promise.all(['node', 'topics', 'groups'].map(path => ask(`_page/${path}?partial=true&size=1`, null, signal))), missing = gaps(...lists);
+  info = n;
   page(sum(`Node ${n.node}`, soft(`Chronik ${n.version}`)),
-    card([el('b', WELL[n.status] || `It is ${n.status}.`), n.damaged ? ` ${many(n.damaged, 'place')} on the disk cannot be read: the log names them.` : ''],
-      (n.disk ? `Messages take ${size(n.disk.used)}; ${size(n.disk.usable)} of ${size(n.disk.total)} are free. ` : '') + `Kafka clients connect to ${broker()}.`),
+    card([el('b', trouble(n, missing.length) || 'All is well.'), n.damaged ? ` ${many(n.damaged, 'place')} on the disk cannot be read: the log names them.` : ''],
+      (n.disk ? `This node’s files take ${size(n.disk.used)}, with the room reserved for new messages; ${size(n.disk.usable)} of ${size(n.disk.total)} are free. ` : '') + `Kafka clients connect to ${broker()}.`), missing,
     n.nodes.length > 0 && el('div.card', table(['Node', 'Address', ''], n.nodes.map(x => [x.node, `${x.address}:${x.port}`, x.up ? 'up' : el('b', 'down')]))));
 });
 
@@ -657,23 +671,23 @@ document.addEventListener('keydown', e => {
 
 let column = { topics: [] };
 async function topics() {
-  const filter = $('filter').value.trim(), a = await ask(`_page/topics?size=100&filter=${encodeURIComponent(filter)}`), old = new Map(column.filter === filter ? column.topics.map((t, i) => [t.topic, { ...t, i }]) : []);
-  const rate = t => old.has(t.topic) ? (t.end - old.get(t.topic).end) * 1000 / (a.now - column.now) : NaN;
-  const told = n => isNaN(n) ? '' : n <= 0 ? 'idle' : `${n < 1 ? '< 1' : count(n)}/s`;
+  const filter = $('filter').value.trim(), a = await ask(`_page/topics?partial=true&size=100&filter=${encodeURIComponent(filter)}`), old = new Map(column.filter === filter ? column.topics.map((t, i) => [t.topic, { ...t, i }]) : []);
+  const rate = t => t.missing ? null : old.has(t.topic) && !old.get(t.topic).missing ? (t.end - old.get(t.topic).end) * 1000 / (a.now - column.now) : NaN;
+  const told = n => n === null ? 'unknown' : isNaN(n) ? '' : n <= 0 ? 'idle' : `${n < 1 ? '< 1' : count(n)}/s`;
   const item = (name, topic, n) => el('a', { href: link({ topic, from: 0, to: 0 }), title: name, 'aria-current': !now.view && now.topic === topic }, el('span', name), el('span.num', told(n)));
   const place = t => old.has(t.topic) ? old.get(t.topic).i : 1000; // nothing jumps under the pointer
   a.topics.sort((x, y) => place(x) - place(y));
   $('filter').placeholder = many(a.total, 'topic');
-  swap($('topics'), !filter && item('All topics', '', a.topics.reduce((n, t) => n + (rate(t) || 0), 0)), a.topics.map(t => item(t.topic, t.topic, rate(t))),
+  swap($('topics'), !filter && item('All topics', '', a.gaps ? null : a.topics.reduce((n, t) => n + (rate(t) || 0), 0)), a.topics.map(t => item(t.topic, t.topic, rate(t))),
     a.found > a.topics.length ? el('p', `${count(a.found - a.topics.length)} more: type a part of the name.`) : a.found ? '' : el('p', filter ? 'No topic has that in its name.' : 'No topics yet.'));
   column = { ...a, filter };
 }
 async function health() {
   const tell = (id, text, well) => { $(id).textContent = text; $(id).className = well ? '' : 'warn'; };
   info = await ask('_page/node');
-  const well = info.status === 'ok' && !info.damaged && info.nodes.every(n => n.up), a = await ask('_page/groups?size=1000'), behind = a.groups.filter(g => isBehind(g, a.now)).length;
+  const a = await ask('_page/groups?partial=true&size=1000'), behind = a.groups.filter(g => isBehind(g, a.now)).length, well = !trouble(info, a.gaps || column.gaps);
   tell('health', well ? 'all well' : info.status === 'ok' ? 'needs a look' : info.status, well);
-  tell('behind', behind ? `${behind} of ${a.total} behind` : a.total ? 'none behind' : 'none yet', !behind);
+  tell('behind', behind ? `${behind} of ${a.total} behind` : a.gaps ? 'unknown' : a.total ? 'none behind' : 'none yet', !behind && !a.gaps);
 }
 async function watch() {
   for (let turn = 0;; turn++) {

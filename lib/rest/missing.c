@@ -1,0 +1,59 @@
+/* See missing.h. */
+#include "rest/missing.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/json.h"
+#include "base/put.h"
+#include "http/text.h"
+#include "rest/rest.h"
+
+bool cnk_rest_takes_partial(const cnk_http_request *r) { return cnk_http_query_has(r->query, "partial=true"); }
+
+void cnk_rest_missing_init(rest_missing *m, bool partial) {
+    *m = (rest_missing){.partial = partial};
+    cnk_writer_growing(&m->entries, 0);
+}
+
+void cnk_rest_missing_add(rest_missing *m, const char *topic, int32_t partition, int32_t node, const char *reason) {
+    if (++m->count > CNK_REST_MISSING_MAX) return;
+    if (m->count == 1) snprintf(m->first, sizeof m->first, "%s", reason);
+    cnk_put(&m->entries, m->count == 1 ? "\n{" : ",\n{");
+    if (topic) cnk_putf(&m->entries, "\"topic\":\"%s\",\"partition\":%" PRId32 ",", topic, partition);
+    cnk_put(&m->entries, "\"reason\":");
+    cnk_json_write(&m->entries, reason, strlen(reason));
+    cnk_rest_put_figure(&m->entries, "node", node >= 0, node);
+    cnk_put(&m->entries, "}");
+}
+
+int cnk_rest_missing_close(const rest_missing *m, const char *name, int status, cnk_writer *body) {
+    if (m->count > 0) {
+        cnk_putf(body, ",\"%s\":[", name);
+        if (!m->entries.error) cnk_write_bytes(body, m->entries.data, m->entries.len);
+        cnk_put(body, "]");
+    }
+    if (m->count > 0 && (!m->partial || m->entries.error)) {
+        char text[sizeof m->first + 60];
+        snprintf(text, sizeof text, "the answer lacks %zu part%s: %s", m->count, m->count == 1 ? "" : "s", m->first);
+        cnk_put(body, ",\n\"error\":");
+        cnk_json_write(body, text, strlen(text));
+        status = 503;
+    }
+    cnk_put(body, "}\n");
+    return status;
+}
+
+void cnk_rest_missing_free(rest_missing *m) { cnk_writer_free(&m->entries); }
+
+void cnk_rest_put_figure(cnk_writer *body, const char *name, bool known, int64_t figure) {
+    if (known)
+        cnk_putf(body, ",\"%s\":%" PRId64, name, figure);
+    else
+        cnk_putf(body, ",\"%s\":null", name);
+}
+
+void cnk_rest_name_node(cnk_http_request *r) {
+    snprintf(r->allow, sizeof r->allow, "Chronik-Node-Id: %" PRId32 "\r\n", cnk_rest_of(r)->rt->identity.node_id);
+    r->headers = r->allow;
+}
