@@ -41,6 +41,8 @@
 #define TIMES_BEHIND_MAX_MS 60000 /* an older maxTimestamp of a compressed batch is not believed unseen */
 /* Such a batch is looked through on the shard's thread, a larger one by a job: gzip takes a millisecond for so much. */
 #define LOOKED_HERE_MAX (128u << 10)
+/* Gives Kafka's clients and `anywhere` a copy each, so that the former pay nothing for the latter. */
+#define INLINED inline __attribute__((always_inline))
 
 enum {
     STEP_NEW = 0,
@@ -53,7 +55,8 @@ enum {
 };
 
 static int check_part(cnk_shard *shard, const cnk_produce *op, cnk_produce_part *part);
-static int validate(const cnk_shard *shard, const cnk_produce *op, const cnk_meta_topic *topic, cnk_produce_part *part);
+static INLINED int validate(const cnk_shard *shard, const cnk_produce *op, const cnk_meta_topic *topic,
+                            cnk_produce_part *part);
 static bool needs_conversion(const cnk_produce_part *part);
 static void run_at_owner(chronik_post *post);
 static void enqueue(cnk_partition *p, cnk_produce_part *part);
@@ -97,10 +100,9 @@ static inline void send_to_owner(cnk_shard *shard, cnk_produce_part *part) {
     cnk_shard_post(shard, part->route.owner, &part->post);
 }
 
-int cnk_broker_produce(cnk_shard *shard, cnk_produce *op) {
+static INLINED int start(cnk_shard *shard, cnk_produce *op, bool anywhere) {
     if (shard->stopping) return CHRONIK_ESHUTDOWN;
     if (op->part_count > CNK_PRODUCE_PARTS_MAX) return CHRONIK_ETOOLARGE;
-    const bool anywhere = cnk_request_forwards(shard, op->context);
     if (anywhere && (op->version != CNK_PRODUCE_VERSION_INTERNAL || op->acks != -1)) return CHRONIK_EINVAL;
     int32_t timeout_ms = op->timeout_ms > CNK_PRODUCE_TIMEOUT_MIN_MS ? op->timeout_ms : CNK_PRODUCE_TIMEOUT_MIN_MS;
     op->shard = shard;
@@ -151,6 +153,10 @@ int cnk_broker_produce(cnk_shard *shard, cnk_produce *op) {
     op->data_needed = anywhere || op->held_parts > 0;
     cnk_list_push_back(&shard->produce.open, &op->node);
     return CNK_PENDING;
+}
+
+int cnk_broker_produce(cnk_shard *shard, cnk_produce *op) {
+    return cnk_request_forwards(shard, op->context) ? start(shard, op, true) : start(shard, op, false);
 }
 
 void cnk_broker_produce_cancel(cnk_produce *op) {
@@ -254,8 +260,8 @@ void cnk_produce_faulty(cnk_produce_part *part, const cnk_batch_fault *fault) {
     part->fault_count = fault->record_count;
 }
 
-static int validate(const cnk_shard *shard, const cnk_produce *op, const cnk_meta_topic *topic,
-                    cnk_produce_part *part) {
+static INLINED int validate(const cnk_shard *shard, const cnk_produce *op, const cnk_meta_topic *topic,
+                            cnk_produce_part *part) {
     cnk_batch_rules rules = cnk_produce_rules(shard, &topic->settings, op->version);
     cnk_batch_fault fault = {.record = -1};
     if (part->data == NULL) {
@@ -487,7 +493,7 @@ static int propose(cnk_partition *p, cnk_produce_part *part) {
     }
     int64_t stamp = part->append_time ? cnk_shard_wall_ms(p->shard) : -1;
     if (part->batch.latest < 0) part->batch.latest = cnk_shard_wall_ms(p->shard); /* it expires like others */
-    int rc = check_conditions(p, part);
+    int rc = part->op->version == CNK_PRODUCE_VERSION_INTERNAL ? check_conditions(p, part) : 0;
     if (rc == 0) rc = cnk_replica_propose_batch(p->replica, &part->batch, stamp, part->claimed, &place);
     if (rc == CHRONIK_EAGAIN) return rc;
     if (rc != 0 && !whole(part)) rc = CHRONIK_ECORRUPTMESSAGE;
