@@ -112,6 +112,7 @@ BY_PATH = [
     script('cluster/ci_unmade', 65, f'{CLUSTER} lib/meta lib/admin/topics.c', steady=True),
     Step('oracle', 70, SCRIPT.format('oracle/run'), 'lib/kafka lib/record lib/codec tests/oracle', wide=False),
     script('bench/ci_instructions', 40, f'{lib("base record wal log replica shard request admin controller housekeeping broker kafka")} tests/bench/*instructions*'),
+    script('cluster/ci_calls', 20, f'{CLUSTER} {SOCKETS} lib/node/stop.c', steady=True),
     script('cluster/ci_catchup', 20, f'{CLUSTER} lib/tier/entries.c'),
     script('cluster/ci_readers', 70, f'{CLUSTER} lib/client examples/python'),
     script('cluster/ci_search_replicas', 15, f'{CLUSTER} lib/query'),
