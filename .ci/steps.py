@@ -77,7 +77,7 @@ GATE = [
     Step('sim', 240, 'make sim', f'{BUILD_FILES} include lib tests/sim/*.[ch] tests/sim/seeds', gate=True),
     Step('clients', 380, SCRIPT.format('clients/run -- --install'), f'{PRODUCT} {HARNESS} tests/clients', gate=True),
     Step('exactly-once', 130, 'tests/clients/exactly_once/run --install', f'{PRODUCT} {HARNESS} tests/clients', gate=True),
-    setup('cluster', 100, f'{PRODUCT} {EMBEDDED}', gate=True),
+    setup('cluster', 120, f'{PRODUCT} {EMBEDDED}', gate=True),
     script('cluster/ci_cluster', 60, f'{PRODUCT} tests/cluster/run', gate=True, steady=True),
 ]
 

@@ -243,7 +243,8 @@ START_TEST(topics_may_be_missing_grow_or_go) {
     ck_assert_int_eq(sum, 100);
     chronik_consumer *none = consumer_of(NULL, "new", 5, 0);
     chronik_event *e;
-    ck_assert_int_eq(chronik_consumer_poll_sync(none, 0, &err, &e), CHRONIK_EUNKNOWNTOPIC);
+    const int wait_ms = setup_is_cluster() ? 20000 : 0; /* a node first asks whether its metadata is current */
+    ck_assert_int_eq(chronik_consumer_poll_sync(none, wait_ms, &err, &e), CHRONIK_EUNKNOWNTOPIC);
     chronik_consumer_free(none);
     chronik_consumer_free(c);
     chronik_node_free(node);
