@@ -280,7 +280,7 @@ static bool is_wrong(const chronik_consumer *c, client_slot *slot, int error) {
     if (error == 0 || error == CHRONIK_ECANCELED || error == CHRONIK_ESHUTDOWN) return false;
     if (error == CHRONIK_EOFFSETRANGE) slot->outside = true;
     if (error == CHRONIK_EUNKNOWNTOPIC && c->shares) slot->owned = false; /* a new one of its name begins anew */
-    return !slot->outside && slot->owned;
+    return error != CHRONIK_EOFFSETRANGE && slot->owned;
 }
 
 static void listed(cnk_list_offsets *op) {
