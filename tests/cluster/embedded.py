@@ -2,6 +2,7 @@
 import os
 import pathlib
 import subprocess
+import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -46,6 +47,7 @@ class ProducingCluster(Cluster):
 
     def outcomes(self, start: int) -> dict[int, list[str]]:
         """Each record's error, partition and offset; nothing while it has no answer."""
+        time.sleep(0.1)  # callers poll, and the relay's and the clients' threads need the interpreter
         return {int(number): rest for number, *rest in map(str.split, self.notes(start).read_text().split('\n')[:-1])}
 
     def begin_producing(self) -> None:
@@ -53,9 +55,9 @@ class ProducingCluster(Cluster):
 
     def end_producing(self) -> None:
         """First, every node gets a new record into every partition."""
+        old = {start: len(self.outcomes(start)) for start in self.last_start.values()}
         for node, start in self.last_start.items():
-            old = len(self.outcomes(start))
-            until(lambda: len({o[1] for n, o in self.outcomes(start).items() if n >= old and o[:1] == ['OK']}) == PARTITIONS,
+            until(lambda: len({o[1] for n, o in self.outcomes(start).items() if n >= old[start] and o[:1] == ['OK']}) == PARTITIONS,
                   f'node {node} cannot produce to all partitions, though all nodes are there')
         self.gate.unlink()
         for node, start in self.last_start.items():

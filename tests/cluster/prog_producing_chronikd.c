@@ -21,7 +21,7 @@ static void free_producing(chronik_node *node);
 #include "record/record.h"
 
 enum { PLAIN, BATCH, KEYED, WAYS };
-enum { PARTITIONS = 3, BURST = 18, OPEN_MAX = 300, REST_US = 30000 };
+enum { PARTITIONS = 3, BURST = 18, OPEN_MAX = 54, REST_US = 50000 };
 #define TOPIC "embedded"
 
 typedef struct sending {
