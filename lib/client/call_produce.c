@@ -5,6 +5,7 @@
 #include "client/call_keyed.h"
 #include "codec/codec.h"
 #include "io/system.h"
+#include "record/forwarded.h"
 
 static void produce_done(cnk_produce *op) {
     client_call *call = op->arg;
@@ -30,7 +31,7 @@ static void produce_cancel(client_call *call) { cnk_broker_produce_cancel(&call-
 
 static void produce_free(client_call *call) { cnk_writer_free(&call->u.produce.batch); }
 
-static int produce_send(client_call *call, int32_t partition, const void *data, size_t len) {
+static int produce_send(client_call *call, int32_t partition, const void *data, size_t len, bool joinable) {
     call->u.produce.part = (cnk_produce_part){.route.topic = {call->topic, strlen(call->topic)},
                                               .route.partition = partition,
                                               .data = data,
@@ -39,7 +40,7 @@ static int produce_send(client_call *call, int32_t partition, const void *data, 
                                        .acks = -1,
                                        .timeout_ms = CALL_TIMEOUT_MS,
                                        .version = CNK_PRODUCE_VERSION_INTERNAL,
-                                       .joinable = data == call->u.produce.batch.data,
+                                       .joinable = joinable,
                                        .parts = &call->u.produce.part,
                                        .part_count = 1,
                                        .done = produce_done,
@@ -48,12 +49,30 @@ static int produce_send(client_call *call, int32_t partition, const void *data, 
     return cnk_call_send(call, produce_run);
 }
 
+/* A program may pass a fetched batch on. With the producer id that forwarding gave it, a log would take it for a retry. */
+static int send_without_producer(client_call *call, int32_t partition, const cnk_batch *batch, size_t len) {
+    cnk_writer *copy = &call->u.produce.batch;
+    call->free = produce_free;
+    cnk_writer_growing(copy, 0);
+    cnk_write_bytes(copy, batch->data, len);
+    if (copy->error) {
+        cnk_call_free(call);
+        return CHRONIK_ENOMEM;
+    }
+    cnk_batch_stamp_producer(batch, -1, -1, -1, copy->data);
+    return produce_send(call, partition, copy->data, copy->len, false);
+}
+
 int chronik_produce_batch(chronik_node *node, const char *topic, int32_t partition, const void *batch, size_t batch_len,
                           chronik_queue *queue, void *opaque) {
     if (!topic || !batch || batch_len > UINT32_MAX) return CHRONIK_EINVAL;
     client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_PRODUCED, topic, partition, queue, opaque, &call);
-    return rc ? rc : produce_send(call, partition, batch, batch_len);
+    if (rc) return rc;
+    cnk_batch parsed;
+    if (cnk_batch_parse(batch, batch_len, &parsed) == 0 && cnk_batch_was_forwarded(&parsed))
+        return send_without_producer(call, partition, &parsed, batch_len);
+    return produce_send(call, partition, batch, batch_len, false);
 }
 
 int chronik_produce(chronik_node *node, const char *topic, int32_t partition, const chronik_record *records,
@@ -75,5 +94,5 @@ int chronik_produce(chronik_node *node, const char *topic, int32_t partition, co
         cnk_call_free(call);
         return rc == CHRONIK_ETOOLARGE ? CHRONIK_EMESSAGETOOLARGE : rc;
     }
-    return produce_send(call, partition, call->u.produce.batch.data, call->u.produce.batch.len);
+    return produce_send(call, partition, call->u.produce.batch.data, call->u.produce.batch.len, true);
 }

@@ -19,6 +19,7 @@
 #include "request/produce_queue.h"
 
 #include "base/assert.h"
+#include "record/forwarded.h"
 #include "request/op_producer_ids.h"
 #include "request/produce.h"
 #include "request/produce_flight.h"
@@ -113,7 +114,7 @@ static void on_producer_id(cnk_init_producer *op) {
     queues *all = CNK_CONTAINER(op, queues, init);
     all->asking = false;
     if (op->error != 0) return; /* each queue asks again after its pause */
-    all->producer_id = op->ret_producer_id;
+    all->producer_id = cnk_forwarded_producer_id(op->ret_producer_id);
     all->next_epoch = 0;
     wake_all(all);
 }

@@ -179,8 +179,7 @@ START_TEST(a_batch_is_taken_as_it_is) {
     ck_assert_int_eq(chronik_produce_batch(h.node, "t", 0, batch, len, h.queue, NULL), 0);
     done = next_of(h.queue, CHRONIK_EVENT_PRODUCED);
     ck_assert_int_eq(chronik_event_error(done), 0);
-    /* A forwarded batch is stored with a producer id and a sequence, so its copy is a duplicate (E10). */
-    ck_assert_int_eq(chronik_event_a(done), setup_is_cluster() ? 0 : 1);
+    ck_assert_int_eq(chronik_event_a(done), 1);
     chronik_event_free(done);
     batch[len - 1] ^= 1;
     ck_assert_int_eq(chronik_produce_batch(h.node, "t", 0, batch, len, h.queue, NULL), 0);
