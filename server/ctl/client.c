@@ -25,6 +25,7 @@ typedef struct node {
     const char *host;
     int port;
     bool open;
+    const char *hangs; /* why it could not be opened within the whole timeout; it gets no second try */
     ctl_stream stream;
     struct {
         int16_t min, max;
@@ -77,6 +78,7 @@ static _Noreturn void silent(const node *n, wire_api api, int64_t began) {
                 : "; it may want a login or TLS: --command-config FILE, or -X NAME=VALUE");
 }
 
+/* An ApiVersions that times out gives an answer without data. Every other failure ends the program. */
 static wire_answer exchange(node *n, wire_request *q) {
     const int64_t began = ctl_now_ms();
     const uint32_t len = (uint32_t)q->len - 4;
@@ -84,8 +86,11 @@ static wire_answer exchange(node *n, wire_request *q) {
                              (unsigned char)len};
     memcpy(q->data, head, 4);
     wire_answer a = {.api = q->api};
-    if (!ctl_stream_send(&n->stream, q->data, q->len) || !ctl_stream_receive(&n->stream, head, 4))
-        silent(n, q->api, began);
+    if (!ctl_stream_send(&n->stream, q->data, q->len) || !ctl_stream_receive(&n->stream, head, 4)) {
+        if (q->api != WIRE_API_VERSIONS || ctl_now_ms() - began < timeout_ms) silent(n, q->api, began);
+        free(q->data);
+        return a;
+    }
     const uint32_t size = (uint32_t)head[0] << 24 | (uint32_t)head[1] << 16 | (uint32_t)head[2] << 8 | head[3];
     if (head[0] == 0x15 && head[1] == 3) /* an alert of TLS */
         ctl_die(CTL_FAILED, "%s:%d speaks TLS: -X security.protocol=SSL, or SASL_SSL with a login", n->host, n->port);
@@ -105,9 +110,10 @@ static wire_answer exchange(node *n, wire_request *q) {
 
 /* ---- connections -------------------------------------------------------------------------------------------------- */
 
-static void learn_versions(node *n) {
+static bool learn_versions(node *n) {
     wire_request q = ctl_request(WIRE_API_VERSIONS);
     wire_answer a = exchange(n, &q);
+    if (!a.data) return false;
     const int error = wire_get_i16(&a);
     if (error) ctl_die(CTL_FAILED, "%s:%d: %s", n->host, n->port, ctl_error(error, NULL));
     for (int count = wire_get_count(&a); count > 0; count--) {
@@ -117,6 +123,7 @@ static void learn_versions(node *n) {
         n->versions[key].max = (int16_t)max;
     }
     free(a.data);
+    return true;
 }
 
 /* What the server says to `text`, with a NUL behind it; to be freed. */
@@ -177,8 +184,12 @@ static void log_in(node *n) {
 static bool open_node(node *n, char *why, size_t size) {
     if (!ctl_stream_open(&n->stream, n->host, n->port, timeout_ms, why, size)) return false;
     for (size_t i = 0; i < sizeof n->versions / sizeof *n->versions; i++) n->versions[i].max = -1;
+    if (!learn_versions(n)) {
+        ctl_stream_close(&n->stream);
+        snprintf(why, size, "it has not answered within %d s; --timeout gives it longer", timeout_ms / 1000);
+        return false;
+    }
     n->open = true;
-    learn_versions(n);
     if (ctl_secure.login) log_in(n);
     return true;
 }
@@ -232,7 +243,14 @@ static node *try_node(int32_t id, char *why, size_t size) {
     if (id == CTL_ANY_NODE) return first;
     if (!found) ctl_die(CTL_FAILED, "the cluster has no node %" PRId32 " any more; try again", id);
     if (strcmp(found->host, first->host) == 0 && found->port == first->port) return first;
-    return found->open || open_node(found, why, size) ? found : NULL;
+    if (found->hangs) {
+        snprintf(why, size, "%s", found->hangs);
+        return NULL;
+    }
+    const int64_t began = ctl_now_ms();
+    if (found->open || open_node(found, why, size)) return found;
+    if (ctl_now_ms() - began >= timeout_ms) found->hangs = ctl_text("%s", why);
+    return NULL;
 }
 
 static const char *unreachable(int32_t id, const char *why) {
