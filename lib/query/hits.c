@@ -526,7 +526,7 @@ static void answer_topics(query_search *s, cnk_writer *w) {
             whole &= t->error == 0;
             if (!t->error) records += t->end - t->start;
         }
-        const char *health = whole ? "green" : "yellow";
+        const char *health = whole ? "green" : "red"; /* Elasticsearch's yellow says that all records are there */
         if (s->text)
             cnk_putf(w, "%s open %s %zu %" PRId64 "\n", health, topic.p, next - i, records);
         else
