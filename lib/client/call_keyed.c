@@ -238,7 +238,11 @@ static void keyed_done(cnk_produce *op) {
 
 static void created(cnk_create_topics *op) {
     client_call *call = op->arg;
-    if (call->u.keyed.topic.error)
+    /* A retry here could fall behind a later call, so the program repeats it. */
+    if (call->u.keyed.topic.error == CHRONIK_ENOTCONTROLLER)
+        cnk_call_answer(call, CHRONIK_ELEADERUNAVAILABLE,
+                        "The topic cannot be made while the metadata has no leader. Repeat the call later");
+    else if (call->u.keyed.topic.error)
         cnk_call_answer(call, call->u.keyed.topic.error, call->u.keyed.topic.error_text);
     else
         go_on(call);
