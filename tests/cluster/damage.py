@@ -29,3 +29,5 @@ def mark_metadata(cluster):
         create(cluster, topic, 1, 3)
         for n in cluster.processes:
             until(lambda n=n, topic=topic: partitions(cluster, n, topic), f'node {n} does not know {topic}')
+            # A node knows a committed topic before its own disk has it.
+            until(lambda n=n, topic=topic: any(topic.encode() in bytes_ for _, bytes_ in files(cluster, n, '*')), f'node {n} has not written {topic}')
