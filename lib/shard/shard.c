@@ -89,6 +89,7 @@ uint64_t cnk_shard_now_ns(const cnk_shard *shard) { return shard->loop->ops->now
 int64_t cnk_shard_wall_ms(const cnk_shard *shard) { return shard->loop->ops->wall_ms(shard->loop->self); }
 
 cnk_shard *cnk_shard_owner(const cnk_broker *broker, uint64_t stream) {
+    if (broker->shard_count == 1) return broker->shards; /* saves a hash and a division */
     return &broker->shards[cnk_replica_shard_of(stream, broker->shard_count)];
 }
 
