@@ -192,15 +192,19 @@ static void marked(void *arg, int code) {
     cnk_coord_timer_set(t->txns->shard, &t->timer, now_ns(t->txns) + (code ? CNK_TXN_RETRY_MS * MS : 0));
 }
 
-static void send_markers(cnk_coord_order *order) {
-    cnk_txn *t = CNK_CONTAINER(order, cnk_txn, send);
+bool cnk_txn_bumps(const cnk_txn *t) {
     /* INT16_MAX cannot be raised, and no later transaction has it: a partition must not take its marker for a late one. */
     const bool last = t->v.epoch == INT16_MAX && !CNK_COORD_BUG(LAST_EPOCH);
+    return t->v.client_version >= CNK_TXN_VERSION_2 && !last;
+}
+
+static void send_markers(cnk_coord_order *order) {
+    cnk_txn *t = CNK_CONTAINER(order, cnk_txn, send);
     const cnk_marker marker = {.producer_id = t->v.producer_id,
                                .producer_epoch = t->v.epoch,
                                .coordinator_epoch = cnk_coord_epoch(t->txns->instance),
                                .commit = t->v.state == CNK_TXN_PREPARE_COMMIT,
-                               .bumped = t->v.client_version >= CNK_TXN_VERSION_2 && !last};
+                               .bumped = cnk_txn_bumps(t)};
     int rc = cnk_coord_mark(t->txns->instance, &marker, t->v.partitions, t->v.partition_count, marked, t, &t->marks);
     if (rc != 0) cnk_coord_timer_set(t->txns->shard, &t->timer, now_ns(t->txns) + CNK_TXN_RETRY_MS * MS);
 }

@@ -63,6 +63,7 @@ static inline bool cnk_txn_ending(const cnk_txn *t) {
 static inline bool cnk_txn_open(const cnk_txn *t) { return t->v.state == CNK_TXN_ONGOING || cnk_txn_ending(t); }
 
 /* txn.c */
+bool cnk_txn_bumps(const cnk_txn *t); /* its markers have a newer epoch than its records */
 cnk_txn *cnk_txns_find(const cnk_txns *m, cnk_text id);
 int cnk_txn_write(cnk_text id, const cnk_txn_value *v, cnk_coord_out *out); /* the record that makes it so */
 /* The epoch of the markers, and of what follows. */

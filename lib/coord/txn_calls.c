@@ -298,8 +298,10 @@ bool cnk_txns_visit_open(const cnk_coord *coord, cnk_txn_visit *visit, void *arg
     if (coord->state != ACTIVE) return false;
     CNK_LIST_EACH (node, &m->order) {
         const cnk_txn *t = CNK_CONTAINER(node, cnk_txn, node);
+        /* The epoch of its records. Records with the markers' epoch are a later transaction's. */
+        const int16_t epoch = (int16_t)(t->v.epoch - (cnk_txn_ending(t) && cnk_txn_bumps(t)));
         for (size_t i = 0; cnk_txn_open(t) && i < t->v.partition_count; i++)
-            visit(arg, t->v.producer_id, t->v.epoch, &t->v.partitions[i]);
+            visit(arg, t->v.producer_id, epoch, &t->v.partitions[i]);
     }
     return true;
 }
