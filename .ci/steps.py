@@ -70,9 +70,9 @@ GATE = [
     # Warnings are errors in every step, so later steps find what gcc has built here.
     Step('gcc', 150, BUILD.format('gcc', '', '', 'test-programs'), gate=True, prepares=True),
     Step('clang', 160, BUILD.format('clang', 'B=build/ci-clang', 'B=build/ci-clang-test', ''), f'{BUILD_FILES} *.c *.h lib', gate=True),
-    Step('check', 100, 'make check', '* *.md', gate=True),
-    Step('check-slow', 210, 'make check-slow', '*', gate=True),
-    script('lint/ci_tidy', 150, '.clang-tidy *.c *.h', gate=True, wide=True),
+    Step('check', 85, 'make check', '* *.md', gate=True),
+    Step('check-slow', 195, 'make check-slow', '*', gate=True),
+    script('lint/ci_tidy', 55, '.clang-tidy *.c *.h', gate=True, wide=True),
     Step('asan', 600, 'WERROR= make check-asan', f'{PROGRAMS_IN_C} lib', gate=True),
     Step('sim', 240, 'make sim', f'{BUILD_FILES} include lib tests/sim/*.[ch] tests/sim/seeds', gate=True),
     Step('clients', 380, SCRIPT.format('clients/run -- --install'), f'{PRODUCT} {HARNESS} tests/clients', gate=True),
