@@ -41,10 +41,14 @@ extern "C" {
 
 #define CHRONIK_VERSION_MAJOR 0
 #define CHRONIK_VERSION_MINOR 1
-#define CHRONIK_VERSION_PATCH 0
+#define CHRONIK_VERSION_PATCH 1
+/* One number that grows with each version: 1.2.3 is 10203. */
+#define CHRONIK_VERSION_NUMBER (CHRONIK_VERSION_MAJOR * 10000 + CHRONIK_VERSION_MINOR * 100 + CHRONIK_VERSION_PATCH)
 
-/* The version of the library at hand, "0.1.0"; compare it with the macros, which are those of compile time. */
+/* The version of the library at hand, such as "0.1.1"; compare it with the macros, which are those of compile time. */
 CHRONIK_API const char *chronik_version(void);
+/* The same as a number. A library has all that a program needs if this is at least the program's CHRONIK_VERSION_NUMBER. */
+CHRONIK_API int chronik_version_number(void);
 
 /* Is called when an invariant of the library's own does not hold, before abort(). Process-wide: the one exception to
  * "no state outside of handles". NULL: one line goes to standard error. */
@@ -136,13 +140,15 @@ enum {
     CHRONIK_EVENT_TOPIC = 16,  /* a chronik_topic_… call is done; error, text; a: number of partitions */
     CHRONIK_EVENT_PRODUCED =
         17, /* chronik_produce is done; error, text; a: the first record's offset; b: append time or -1 */
-    CHRONIK_EVENT_FETCHED = 18,  /* chronik_fetch is done; error; a: high watermark; b: log start; the data, below */
-    CHRONIK_EVENT_OFFSET = 19,   /* chronik_offset_find is done; error; a: the offset */
-    CHRONIK_EVENT_GROUP = 20,    /* chronik_group_describe is done; error */
-    CHRONIK_EVENT_STATS = 21,    /* chronik_stats is done; text: all figures, as /metrics has them */
-    CHRONIK_EVENT_ASSIGNED = 22, /* chronik_consumer_poll: the partitions that the consumer has got */
-    CHRONIK_EVENT_REVOKED = 23,  /* chronik_consumer_poll: the partitions that it loses at the next poll */
-    CHRONIK_EVENT_COMMITTED = 24 /* chronik_consumer_commit is done; error */
+    CHRONIK_EVENT_FETCHED = 18,   /* chronik_fetch is done; error; a: high watermark; b: log start; the data, below */
+    CHRONIK_EVENT_OFFSET = 19,    /* chronik_offset_find is done; error; a: the offset */
+    CHRONIK_EVENT_GROUP = 20,     /* chronik_group_describe is done; error */
+    CHRONIK_EVENT_STATS = 21,     /* chronik_stats is done; text: all figures, as /metrics has them */
+    CHRONIK_EVENT_ASSIGNED = 22,  /* chronik_consumer_poll: the partitions that the consumer has got */
+    CHRONIK_EVENT_REVOKED = 23,   /* chronik_consumer_poll: the partitions that it loses at the next poll */
+    CHRONIK_EVENT_COMMITTED = 24, /* chronik_consumer_commit is done; error */
+    CHRONIK_EVENT_DONE =
+        25 /* a call without an event of its own is done; error, text; the call says what a and b are */
 };
 
 enum {

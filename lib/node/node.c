@@ -37,6 +37,8 @@
 
 const char *chronik_version(void) { return CNK_VERSION; }
 
+int chronik_version_number(void) { return CHRONIK_VERSION_NUMBER; }
+
 /* ---- threads ----------------------------------------------------------------------------------------------------- */
 
 static int start_thread(node_thread *s, void *(*run)(void *), chronik_error *err) {
