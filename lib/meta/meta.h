@@ -153,11 +153,12 @@ typedef enum cnk_feature {
     CNK_FEATURE_MEMBERS,             /* partitions and the metadata may get other nodes */
     CNK_FEATURE_SECURITY,            /* 1: users that log in; 2: ACLs; 3: quotas */
     CNK_FEATURE_SEGMENTS,            /* records in an object store */
+    CNK_FEATURE_MACHINES,            /* topics of replicated state machines */
     CNK_FEATURE_COUNT
 } cnk_feature;
 
 /* The level of the feature `cluster` says which release all nodes of a cluster have at least. This is the newest. */
-#define CNK_META_CLUSTER_LEVEL 4
+#define CNK_META_CLUSTER_LEVEL 5
 #define CNK_META_LISTENERS_LEVEL 4 /* from this one on, NODE records have listeners */
 /* May the feature come into force beside `levels`, those of an image? In a cluster, only if every node knows it. */
 bool cnk_meta_feature_allowed(const uint16_t *levels, cnk_feature feature, uint16_t level);

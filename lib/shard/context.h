@@ -66,10 +66,11 @@ typedef struct cnk_op {
 
 /* Whether an operation goes on to the node that leads (E1), and on whose behalf (E8). See request/op_forward.h. */
 typedef enum cnk_anywhere {
-    CNK_ANYWHERE_NO,     /* Kafka's clients find the leader themselves */
-    CNK_ANYWHERE_USER,   /* the principal, at the asker's host or else the peer's; the leader checks its rights too */
-    CNK_ANYWHERE_HOST,   /* the host program, or the admin key: everything is allowed */
-    CNK_ANYWHERE_BROKER, /* the broker itself: likewise */
+    CNK_ANYWHERE_NO,      /* Kafka's clients find the leader themselves */
+    CNK_ANYWHERE_USER,    /* the principal, at the asker's host or else the peer's; the leader checks its rights too */
+    CNK_ANYWHERE_HOST,    /* the host program, or the admin key: everything is allowed */
+    CNK_ANYWHERE_BROKER,  /* the broker itself: likewise */
+    CNK_ANYWHERE_MACHINE, /* a replicated state machine: likewise, and it alone changes its topic */
     CNK_ANYWHERE_KINDS
 } cnk_anywhere;
 
