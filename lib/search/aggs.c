@@ -97,6 +97,7 @@ typedef struct agg_value {
 
 struct cnk_aggs {
     cnk_query names; /* its arena alone is used */
+    bool forked;     /* the request is borrowed */
     agg *first;
     uint32_t count;
     search_field fields[FIELDS_MAX];
@@ -540,6 +541,35 @@ static int take_results(cnk_aggs *a, const agg *first, agg_result *results, cnk_
 
 int cnk_aggs_take(cnk_aggs *a, cnk_reader *from) { return take_results(a, a->first, a->results, from); }
 
+int cnk_aggs_fork(const cnk_aggs *parent, cnk_aggs **ret_aggs) {
+    cnk_aggs *a = cnk_calloc(1, sizeof *a);
+    agg_result *results = a ? cnk_calloc(parent->count + 1, sizeof *results) : NULL;
+    if (!results) {
+        cnk_free(a);
+        return CHRONIK_ENOMEM;
+    }
+    *a = (cnk_aggs){.forked = true,
+                    .first = parent->first,
+                    .count = parent->count,
+                    .field_count = parent->field_count,
+                    .times = parent->times,
+                    .results = results};
+    memcpy(a->fields, parent->fields, sizeof a->fields);
+    cnk_writer_growing(&a->texts, 0);
+    *ret_aggs = a;
+    return 0;
+}
+
+int cnk_aggs_join(cnk_aggs *into, const cnk_aggs *part) {
+    cnk_writer w;
+    cnk_writer_growing(&w, 0);
+    cnk_aggs_write(part, &w);
+    cnk_reader r = cnk_reader_of(w.data, w.len);
+    const int rc = w.error ? w.error : cnk_aggs_take(into, &r);
+    cnk_writer_free(&w);
+    return rc;
+}
+
 /* ---- answers ------------------------------------------------------------------------------------------------------------- */
 
 static void put_text(cnk_writer *w, const char *text) { cnk_write_bytes(w, text, strlen(text)); }
@@ -785,7 +815,7 @@ static void filters_free(const agg *first) {
 void cnk_aggs_free(cnk_aggs *a) {
     if (!a) return;
     if (a->results) results_free(a->first, a->results);
-    filters_free(a->first);
+    if (!a->forked) filters_free(a->first);
     cnk_free(a->results);
     cnk_free(a->values);
     cnk_writer_free(&a->texts);

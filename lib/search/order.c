@@ -53,6 +53,15 @@ int cnk_order_add(cnk_order **order, cnk_text name, bool descending, chronik_err
     return b.error;
 }
 
+int cnk_order_fork(const cnk_order *parent, cnk_order **ret_order) {
+    cnk_order *o = cnk_calloc(1, sizeof *o);
+    if (!o) return CHRONIK_ENOMEM;
+    for (const order_key *key = parent->keys; key < parent->keys + parent->count; key++)
+        o->keys[o->count++] = (order_key){.score = key->score, .descending = key->descending, .field = key->field};
+    *ret_order = o;
+    return 0;
+}
+
 void cnk_order_free(cnk_order *o) {
     if (o) cnk_arena_free(&o->names.arena);
     cnk_free(o);

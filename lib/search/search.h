@@ -82,6 +82,9 @@ void cnk_aggs_put(const cnk_aggs *aggs, cnk_writer *to); /* the answer's member 
 /* What has been counted, as bytes for another node; there it is added to the same aggregations. EPROTO, ENOMEM, ETOOLARGE. */
 void cnk_aggs_write(const cnk_aggs *aggs, cnk_writer *to);
 int cnk_aggs_take(cnk_aggs *aggs, cnk_reader *from);
+/* Empty aggregations for another thread. They borrow the parent's request, and the parent may count meanwhile. ENOMEM. */
+int cnk_aggs_fork(const cnk_aggs *parent, cnk_aggs **ret_aggs);
+int cnk_aggs_join(cnk_aggs *into, const cnk_aggs *part); /* both have the same request. ENOMEM, ETOOLARGE */
 void cnk_aggs_free(cnk_aggs *aggs); /* NULL-safe */
 
 /* ---- scores: one thread at a time ------------------------------------------------------------------------------------ */
@@ -112,6 +115,7 @@ typedef struct cnk_order_kind {
 
 /* The next key: a field, or _score. Makes *order if that is NULL. EINVAL with a sentence, ENOMEM. */
 int cnk_order_add(cnk_order **order, cnk_text name, bool descending, chronik_error *err);
+int cnk_order_fork(const cnk_order *parent, cnk_order **ret_order); /* for another thread; borrows the keys. ENOMEM */
 cnk_order_kind cnk_order_kind_of(const cnk_order *order);
 /* A record's rank: its values for all keys. It lives until the next rank is made. `known` may be NULL. ENOMEM. */
 int cnk_order_rank(cnk_order *order, cnk_matcher *matcher, const cnk_search_place *place, const cnk_record *record,
