@@ -16,6 +16,8 @@ Without an argument `records` waits for new ones for ever. In asyncio: `await no
 A record has been synced to the disk when `produce` returns. The calls release the interpreter's lock; one handle's `close` is for one
 thread. `LIBCHRONIK` names the library where neither the system nor pkg-config finds it. `lib` has every function of chronik/node.h under
 its own name.
+
+This file needs no other. The files beside it build on it: chronik_NAME.py binds chronik/NAME.h. Copy and import those that you need.
 """
 from __future__ import annotations
 
@@ -26,7 +28,7 @@ import re
 import subprocess
 import weakref
 from collections.abc import AsyncIterator, Callable, Iterator, Mapping, Sequence
-from ctypes import byref, c_char_p, c_int, c_int16, c_int32, c_int64, c_size_t, c_uint, c_void_p
+from ctypes import byref, c_char_p, c_int, c_int16, c_int32, c_int64, c_size_t, c_uint, c_uint64, c_void_p
 from types import TracebackType
 from typing import Any, NamedTuple
 
@@ -68,7 +70,7 @@ class Error(Exception):
         super().__init__(text or (lib.chronik_strerror(code) or b'').decode())
 
 
-# ---- the C functions: parameters and result. s text, p pointer, i int and int32_t, u unsigned, q int64_t, n size_t, - nothing ------------
+# ---- the C functions: parameters and result. s text, p pointer, i int and int32_t, u unsigned, q int64_t, Q uint64_t, n size_t, - nothing -
 
 FUNCTIONS = '''
     strerror(i)s error_name(i)s version()s assert_handler_set(p)- config_new(p)i config_free(p)- config_set(pssp)i config_get(ps)s
@@ -88,7 +90,7 @@ FUNCTIONS = '''
     consumer_poll(pipp)i consumer_poll_sync(pipp)i consumer_commit(ppp)i consumer_commit_sync(pp)i consumer_seek(psiqp)i
     consumer_pause(psip)i consumer_resume(psip)i
 '''.split()
-_TYPES: dict[str, Any] = {'s': c_char_p, 'p': c_void_p, 'i': c_int, 'u': c_uint, 'q': c_int64, 'n': c_size_t, '-': None}
+_TYPES: dict[str, Any] = {'s': c_char_p, 'p': c_void_p, 'i': c_int, 'u': c_uint, 'q': c_int64, 'Q': c_uint64, 'n': c_size_t, '-': None}
 _SONAME = 'libchronik.so.0.1'
 
 
@@ -105,10 +107,15 @@ def _load() -> ctypes.CDLL:
     return ctypes.CDLL(os.path.join(found.stdout.strip(), _SONAME))
 
 
+def _declare(functions: Sequence[str]) -> None:
+    """Gives functions of `lib` their types."""
+    for name, parameters, result in (re.split('[()]', f) for f in functions):
+        function = getattr(lib, f'chronik_{name}')
+        function.restype, function.argtypes = _TYPES[result], [_TYPES[t] for t in parameters]
+
+
 lib = _load()
-for _name, _parameters, _result in (re.split('[()]', f) for f in FUNCTIONS):
-    _function = getattr(lib, f'chronik_{_name}')
-    _function.restype, _function.argtypes = _TYPES[_result], [_TYPES[t] for t in _parameters]
+_declare(FUNCTIONS)
 
 
 def _record_fields(pointer: type[Any]) -> list[tuple[str, type[Any]]]:
@@ -259,7 +266,7 @@ class Node:
 
     def __init__(self, data_dir: str | os.PathLike[str], **options: object) -> None:
         self._node, self._queue, self._events = c_void_p(), c_void_p(), weakref.WeakSet[_Event]()
-        self._consumers = weakref.WeakSet[Consumer]()
+        self._children = weakref.WeakSet[Any]()  # handles that are closed before the node
         self._waiting: dict[int, asyncio.Future[_Event]] = {}
         self._loop: asyncio.AbstractEventLoop | None = None
         self._calls = 0
@@ -296,8 +303,8 @@ class Node:
         """Everything is synced. Iterators over its records end; calls under way get ESHUTDOWN."""
         if not self._node:
             return
-        for consumer in list(self._consumers):
-            consumer.close()
+        for child in list(self._children):
+            child.close()
         lib.chronik_node_stop(self._node, -1)
         while True:
             for event in list(self._events):
@@ -437,7 +444,7 @@ class Consumer:
         self._poll: asyncio.Future[_Event] | None = None
         _check(lib.chronik_consumer_new(node._handle(), group.encode() if group is not None else None, _settings(settings),
                                         byref(failure), byref(self._consumer)), failure)
-        node._consumers.add(self)
+        node._children.add(self)
 
     def close(self) -> None:
         """Leaves the group, without a commit. Iterators over its records end."""
