@@ -73,7 +73,8 @@ class Error(Exception):
 # ---- the C functions: parameters and result. s text, p pointer, i int and int32_t, u unsigned, q int64_t, Q uint64_t, n size_t, - nothing -
 
 FUNCTIONS = '''
-    strerror(i)s error_name(i)s version()s assert_handler_set(p)- config_new(p)i config_free(p)- config_set(pssp)i config_get(ps)s
+    strerror(i)s error_name(i)s version()s version_number()i
+    assert_handler_set(p)- config_new(p)i config_free(p)- config_set(pssp)i config_get(ps)s
     config_load_file(psp)i config_load_env(ppp)i config_load_kafka_env(ppp)i
     config_load_args(pippp)i config_check(pp)i config_format(pspn)i config_origin(ps)s
     config_next_note(ppp)s config_next_idle(pp)s option_next(p)p option_name(p)s option_section(p)s option_type(p)s option_unit(p)s
