@@ -13,6 +13,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "meta/machine_topic.h"
 #include "shard/publish.h"
 #include "shard/route.h"
 
@@ -234,6 +235,7 @@ static int find_topic(const cnk_admin *admin, cnk_admin_item *item) {
     if (item->topic == NULL)
         return cnk_admin_refuse(item, CHRONIK_EUNKNOWNTOPIC, "The topic '%.*s' does not exist.", (int)item->name.len,
                                 item->name.p);
+    if (cnk_meta_is_machine(item->topic)) return cnk_admin_refuse(item, CHRONIK_EINVALIDTOPIC, CNK_MACHINE_REFUSAL);
     item->id = item->topic->id;
     for (const cnk_admin_item *other = admin->items; other < item; other++)
         if (other->topic == item->topic)

@@ -4,6 +4,7 @@
 #include "admin/admin.h"
 #include "admin/op_topics.h"
 #include "base/assert.h"
+#include "meta/machine_topic.h"
 #include "shard/features.h"
 #include "shard/publish.h"
 
@@ -17,6 +18,7 @@ int cnk_broker_reassign(cnk_shard *shard, cnk_reassign *op) {
     admin->kind = CNK_ADMIN_REASSIGN;
     admin->at_first = cnk_admin_reassign;
     admin->answer = answer;
+    admin->machine = op->context && op->context->machine;
     for (size_t i = 0; i < op->part_count && rc == 0; i++) {
         const cnk_reassign_part *part = &op->parts[i];
         const cnk_topic_assignment to = {part->partition, part->nodes, part->node_count};
@@ -63,6 +65,10 @@ static bool target_of(const cnk_admin *admin, cnk_admin_item *item, cnk_meta_lis
     const cnk_meta_topic *topic = cnk_meta_topic_by_name(head, item->name.p, item->name.len);
     if (topic == NULL) {
         cnk_admin_refuse(item, CHRONIK_EUNKNOWNTOPIC, "Unable to find a topic named %s.", item->name.p);
+        return false;
+    }
+    if (cnk_meta_is_machine(topic) && !admin->machine) {
+        cnk_admin_refuse(item, CHRONIK_EINVALIDTOPIC, CNK_MACHINE_REFUSAL);
         return false;
     }
     if (a->partition < 0 || a->partition >= topic->partition_count) {

@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "meta/machine_topic.h"
 #include "shard/peers.h"
 #include "shard/publish.h"
 #include "shard/refused_topics.h"
@@ -54,6 +55,7 @@ int cnk_broker_create_topics(cnk_shard *shard, cnk_create_topics *op) {
     admin->automatic = op->automatic;
     admin->coordinator = op->coordinator;
     admin->index = op->index;
+    admin->machine = op->context && op->context->machine;
     rc = copy_create(admin, op);
     if (rc == 0) rc = cnk_admin_asked_by(admin, op->context, op->lenient);
     return cnk_admin_start(admin, rc, &op->admin);
@@ -71,6 +73,7 @@ int cnk_broker_delete_topics(cnk_shard *shard, cnk_delete_topics *op) {
     admin->kind = CNK_ADMIN_DELETE;
     admin->at_first = cnk_admin_delete_topics;
     admin->answer = answer_delete;
+    admin->machine = op->context && op->context->machine;
     rc = cnk_admin_asked_by(admin, op->context, op->lenient);
     for (size_t i = 0; i < op->topic_count && rc == 0; i++) {
         admin->items[i].id = op->topics[i].topic_id;
@@ -231,6 +234,8 @@ static int check_name(const cnk_admin *admin, cnk_admin_item *item) {
         return cnk_admin_refuse(item, CHRONIK_EINVALIDTOPIC, "%s", err.text);
     const cnk_meta_topic *other = cnk_meta_topic_collision(head, item->name.p, item->name.len);
     if (other == NULL) {
+        if (cnk_meta_is_machine_name(item->name.p) && !admin->machine)
+            return cnk_admin_refuse(item, CHRONIK_EINVALIDTOPIC, CNK_MACHINE_REFUSAL);
         if (admin->automatic && !admin->coordinator && !admin->home->broker->options.auto_create_topics)
             return cnk_admin_refuse(item, CHRONIK_EUNKNOWNTOPIC,
                                     "There is no topic '%s', and auto.create.topics.enable is off.", item->name.p);
@@ -416,7 +421,7 @@ static void add_topic(cnk_admin *admin, cnk_admin_item *item, cnk_placer *placer
     cnk_meta_topic_spec spec = {.name = item->name.p,
                                 .name_len = item->name.len,
                                 .id = item->id,
-                                .internal = cnk_coord_topic_is_internal(item->name.p, item->name.len),
+                                .internal = admin->machine || cnk_coord_topic_is_internal(item->name.p, item->name.len),
                                 .partition_count = item->partitions_made,
                                 .replicas = replicas,
                                 .replica_counts = counts,
@@ -489,6 +494,11 @@ static void find_topic(cnk_admin_item *item) {
                                                : cnk_meta_topic_by_id(head, &item->id);
     if (topic == NULL) {
         item->error = item->name.p ? CHRONIK_EUNKNOWNTOPIC : CHRONIK_EUNKNOWNTOPICID;
+        return;
+    }
+    if (cnk_meta_is_machine(topic) && !item->admin->machine) {
+        item->error = CHRONIK_EINVALIDTOPIC;
+        item->constant_text = CNK_MACHINE_REFUSAL;
         return;
     }
     if (!broker->options.delete_topics) {

@@ -31,6 +31,7 @@
 #include "housekeeping/backup.h"
 #include "housekeeping/compaction.h"
 #include "housekeeping/retention.h"
+#include "meta/machine_topic.h"
 #include "request/fetch.h"
 #include "shard/damage.h"
 #include "shard/features.h"
@@ -264,11 +265,13 @@ static int index_partitions(const cnk_meta_image *image, place *places, cnk_map 
     return 0;
 }
 
-/* After a recovery from the object store. Nobody outside keeps offsets of internal topics. A partition with other members is younger
+/* After a recovery from the object store. A partition with other members is younger
  * than the recovery, or has leapt already. */
 static int leap(cnk_partition *p, const cnk_meta_topic *topic, cnk_wal_stream *stream, chronik_error *err) {
     const uint32_t recoveries = p->shard->broker->options.recoveries;
-    if (recoveries == 0 || topic->internal || cnk_replica_role_of(p->replica) == CNK_ROLE_OFFLINE) return 0;
+    if (recoveries == 0 || !cnk_meta_offsets_are_public(topic, p->number) ||
+        cnk_replica_role_of(p->replica) == CNK_ROLE_OFFLINE)
+        return 0;
     const cnk_replica_config *members = cnk_replica_config_of(p->replica);
     if (members->old.count + members->new_.count + members->learners.count != 1) return 0;
     const int rc = cnk_backup_leap(stream, cnk_replica_log(p->replica), recoveries);

@@ -130,6 +130,7 @@ int cnk_client_topic_delete_for(chronik_node *node, const cnk_context *user, con
         cnk_call_free(call);
         return rc;
     }
+    call->context.machine = user == NULL; /* the host may delete a state machine */
     call->u.delete_.topic =
         id ? (cnk_delete_topic){.topic_id = *id} : (cnk_delete_topic){.name = {call->topic, strlen(call->topic)}};
     call->u.delete_.op = (cnk_delete_topics){.context = &call->context,

@@ -7,6 +7,7 @@
 #include "admin/placement.h"
 #include "base/mem.h"
 #include "controller/balancer.h"
+#include "meta/machine_topic.h"
 #include "shard/peers.h"
 #include "shard/publish.h"
 
@@ -143,7 +144,8 @@ static bool grow(balance *b, const cnk_meta_topic *topic, int32_t partition) {
     const cnk_meta_partition *p = &topic->partitions[partition];
     cnk_meta_move move = cnk_meta_move_begin(topic, partition);
     cnk_meta_list to = {.count = p->replica_count};
-    if (!(topic->grows || topic->internal) || p->replica_count >= wanted || b->staying < wanted) return false;
+    const bool grows = topic->grows || (topic->internal && !cnk_meta_is_machine(topic));
+    if (!grows || p->replica_count >= wanted || b->staying < wanted) return false;
     if (p->state != CNK_PARTITION_ONLINE) {
         b->waits = true;
         return false;

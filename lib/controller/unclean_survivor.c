@@ -9,6 +9,7 @@
 #include "controller/controller.h"
 #include "controller/snapshot_receive.h"
 #include "controller/unclean.h"
+#include "meta/machine_topic.h"
 #include "shard/peers.h"
 #include "shard/publish.h"
 
@@ -156,13 +157,12 @@ static int begin_empty(cnk_partition *p, const cnk_meta_topic *topic, const cnk_
     return 0;
 }
 
-/* Nobody outside keeps offsets of internal topics, so these leave none out. */
 static int recover_partition(const cnk_nodes *n, const cnk_unclean_question *q, const cnk_unclean_order *o) {
     cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), o->stream);
     const cnk_meta_topic *topic = p && !p->gone ? cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id) : NULL;
     if (topic == NULL) return CHRONIK_EAGAIN;
     if (o->last_index == 0) return begin_empty(p, topic, o);
-    const int32_t offsets = topic->internal || BROKER_BUG(NO_GAP) ? 0 : CNK_BACKUP_LEAP;
+    const int32_t offsets = !cnk_meta_offsets_are_public(topic, p->number) || BROKER_BUG(NO_GAP) ? 0 : CNK_BACKUP_LEAP;
     const int rc = force(n, q, o, (cnk_replica_forced){.offsets = offsets});
     if (rc == 0)
         cnk_shard_notice(

@@ -41,6 +41,7 @@ static int set_context(cnk_forward_service *s, const cnk_forward_envelope *e) {
     const cnk_authorizer *authorizer = shard->broker->options.authorizer;
     cnk_context *c = &s->call.context;
     *c = (cnk_context){.principal = e->principal, .listener = e->listener, .client_id = e->client_id};
+    c->machine = e->asker == CNK_ANYWHERE_MACHINE;
     if (e->left_ms != 0) c->deadline_ns = cnk_shard_now_ns(shard) + e->left_ms * UINT64_C(1000000);
     if (e->asker != CNK_ANYWHERE_USER) return 0;
     if (authorizer && authorizer->enforced && !BROKER_BUG(TRUSTS_CALLER)) {

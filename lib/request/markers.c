@@ -17,6 +17,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "cluster/cluster.h"
+#include "meta/machine_topic.h"
 #include "request/coordinators.h"
 #include "request/markers.h"
 #include "request/op_txns.h"
@@ -64,6 +65,7 @@ static void send(cnk_shard *from, cnk_shard *to, chronik_post *post) {
 
 static const cnk_meta_partition *find(const cnk_shard *shard, cnk_text name, int32_t partition) {
     const cnk_meta_topic *topic = cnk_meta_topic_by_name(shard->image, name.p, name.len);
+    if (topic && cnk_meta_is_machine(topic)) return NULL; /* no transaction can write there, not even its marker */
     return topic && partition >= 0 && partition < topic->partition_count ? &topic->partitions[partition] : NULL;
 }
 

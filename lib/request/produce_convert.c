@@ -43,7 +43,7 @@ int cnk_convert_begin(cnk_shard *owner, cnk_produce_part *part) {
     const cnk_meta_topic *topic = NULL;
     cnk_route route = part->route;
     /* The caller's shard has asked for his rights. */
-    const int rc = cnk_shard_route_find(owner, NULL, CNK_RIGHT_WRITE, &route, &topic);
+    const int rc = cnk_shard_route_find(owner, NULL, CNK_RIGHT_NONE, &route, &topic);
     if (rc != 0) return rc;
     cnk_conversion *c = cnk_calloc(1, sizeof *c);
     if (c == NULL) return CHRONIK_ENOMEM;

@@ -52,6 +52,10 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_WATCH_RESERVES, /* a forwarded long poll keeps its memory while it watches */
     CNK_BROKER_BUG_WATCH_LOST,     /* a watch does not fire when its link ends */
     CNK_BROKER_BUG_ABORTED_UNTOLD, /* a forwarded fetch lacks the aborted transactions */
+    /* State machines. */
+    CNK_BROKER_BUG_STALE_READ,      /* a read asks this node's replica for the log's end */
+    CNK_BROKER_BUG_MIXED_SNAPSHOTS, /* a snapshot's pieces are appended without a comparison */
+    CNK_BROKER_BUG_TRIMS_EARLY,     /* commands are trimmed before their snapshot is committed */
     CNK_BROKER_BUG_COUNT
 };
 extern enum cnk_broker_bug cnk_broker_bug;

@@ -70,7 +70,7 @@ typedef enum cnk_anywhere {
     CNK_ANYWHERE_USER,    /* the principal, at the asker's host or else the peer's; the leader checks its rights too */
     CNK_ANYWHERE_HOST,    /* the host program, or the admin key: everything is allowed */
     CNK_ANYWHERE_BROKER,  /* the broker itself: likewise */
-    CNK_ANYWHERE_MACHINE, /* a replicated state machine: likewise, and it alone changes its topic */
+    CNK_ANYWHERE_MACHINE, /* a replicated state machine: likewise, and the leader's context gets `machine` */
     CNK_ANYWHERE_KINDS
 } cnk_anywhere;
 
@@ -86,6 +86,7 @@ typedef struct cnk_context {
     uint64_t tenant;                     /* rights.h; 0: none */
     struct cnk_asker *asker;             /* rights.h; NULL: everything is allowed */
     cnk_anywhere anywhere;
+    bool machine; /* it may change the topics of state machines */
 } cnk_context;
 
 #endif

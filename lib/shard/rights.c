@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "meta/machine_topic.h"
 #include "shard/op_shard.h"
 
 _Static_assert(CNK_RIGHT_COUNT <= 16, "a bit for each");
@@ -73,11 +74,12 @@ static bool may_topic(cnk_asker *asker, cnk_right right, const cnk_meta_topic *t
     return asker->known[at].allowed & bit;
 }
 
-/* Internal topics are the coordinators': clients read them. */
+/* Internal topics belong to coordinators and state machines: clients read them. */
 int cnk_shard_may(const cnk_context *context, cnk_right right, const cnk_meta_topic *topic) {
     cnk_asker *asker = context ? context->asker : NULL;
     if (asker && !asker->super && !may_topic(asker, right, topic)) return CHRONIK_ETOPICAUTH;
-    return topic->internal && (right == CNK_RIGHT_WRITE || right == CNK_RIGHT_DELETE) ? CHRONIK_EINVALIDTOPIC : 0;
+    if (!topic->internal || (right != CNK_RIGHT_WRITE && right != CNK_RIGHT_DELETE)) return 0;
+    return context && context->machine && cnk_meta_is_machine(topic) ? 0 : CHRONIK_EINVALIDTOPIC;
 }
 
 /* ---- the audit log ----------------------------------------------------------------------------------------------- */

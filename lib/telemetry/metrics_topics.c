@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/prometheus.h"
 #include "io/system.h"
+#include "meta/machine_topic.h"
 
 #define OTHER "(other)"
 
@@ -68,14 +69,14 @@ static void forget_gone(metrics_topics *m) {
     }
 }
 
-/* Internal topics are the coordinators' alone. */
+/* The coordinators' topics are left out. */
 static void look_at_topics(metrics_topics *m, cnk_tier *tier, const cnk_meta_image *image, size_t named_max) {
     const int64_t now_ms = cnk_wall_ms();
     m->looks++;
     m->other.partitions = m->other.packed_bytes = m->other.oldest_s = m->other.held_s = 0;
     for (size_t i = 0; i < image->topic_count; i++) {
         const cnk_meta_topic *topic = image->by_name[i];
-        if (!topic->online || topic->internal) continue;
+        if (!topic->online || (topic->internal && !cnk_meta_is_machine(topic))) continue;
         topic_seen *seen = see(m, topic, named_max);
         if (!seen) continue; /* no memory: at the next look */
         topic_counts now = count_topic(tier, now_ms, topic);
