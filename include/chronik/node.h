@@ -14,7 +14,8 @@
  * What the library promises to its host: it prints nothing, installs no signal handler, never ends the process (but for
  * a broken invariant, see chronik_assert_handler_set), keeps no state outside of its handles, calls no function of the
  * host on a thread of its own, and its threads block all signals. Several nodes may live in one process, each with a
- * data directory of its own.
+ * data directory of its own. A store that the host supplies (chronik/store.h) brings two exceptions: the node calls it on its own
+ * threads, and a stop waits for those calls.
  *
  * Errors: 0 or a negative CHRONIK_E* (chronik/error.h); outputs stay untouched on failure.
  * Pointers: borrowed for the call, unless the comment says otherwise. Texts are UTF-8, NUL-terminated.
@@ -246,7 +247,7 @@ CHRONIK_API void chronik_node_stop(chronik_node *node, int deadline_ms);
 /* Waits until the node has stopped: STOPPED's error, or ETIMEDOUT; as chronik_node_wait_ready. */
 CHRONIK_API int chronik_node_wait_stopped(chronik_node *node, int timeout_ms);
 
-/* Stops the node with deadline 0 where it runs, waits for it, and frees it. It waits for the disk, never for the host. Not on a
+/* Stops the node with deadline 0 where it runs, waits for it, and frees it. It waits for the disk, and for calls of its store. Not on a
  * thread of the node's loops. NULL-safe. */
 CHRONIK_API void chronik_node_free(chronik_node *node);
 

@@ -1,4 +1,7 @@
-/* chronik/store.h: a store of objects: a bucket of S3, Google Cloud Storage or Azure, or a directory.
+/* chronik/store.h: a store of objects: a bucket of S3, Google Cloud Storage or Azure, a directory, or the host's own.
+ *
+ * chronik_store_open opens a store by its URL, and chronik_store_new makes one of the host's functions. Either kind takes the old
+ * records of a node (chronik_node_store_set), or those of a log without a node (chronik_log_store_set in chronik/log.h).
  *
  * Objects are written whole, never changed, and read in parts. Their keys are valid UTF-8 of 1 to 900 bytes without control
  * characters, and a path: neither "", "." nor ".." stands between their slashes.
@@ -52,6 +55,38 @@ typedef struct chronik_store_ops {
                 int (*each)(void *arg, const chronik_store_object *object), void *arg, chronik_error *err);
     int (*remove)(void *self, const char *key, chronik_error *err); /* 0 also where there is none */
 } chronik_store_ops;
+
+typedef struct chronik_store chronik_store;
+
+/* Opens s3://, gs:// or az://bucket/prefix, file:///directory, or a path. url NULL: the store that the config names. The config has
+ * keys, region and endpoint, and is copied; NULL: the defaults. No request goes to a bucket yet.
+ * EINVAL: no such URL. ENOTFOUND: the directory is missing. EUNSUPPORTED: a library is missing. ENOMEM. */
+CHRONIK_API int chronik_store_open(const chronik_config *config, const char *url, chronik_error *err,
+                                   chronik_store **ret_store);
+
+/* Makes a store of the host's functions; the table is copied. They get valid keys, and an `err` that is never NULL, whose text they
+ * may fill. They must be thread-safe, give up in bounded time, and not call the node or log that uses the store.
+ * release (may be NULL) runs once, in the call that gives up the last reference; it does not run if this function fails.
+ * EINVAL: the table's size or one of its functions is missing. ENOMEM. */
+CHRONIK_API int chronik_store_new(const chronik_store_ops *ops, void *self, void (*release)(void *self),
+                                  chronik_error *err, chronik_store **ret_store);
+
+/* Gives up the caller's reference. Nodes and logs hold their own, so the order of frees does not matter. NULL-safe. In a forked
+ * child it does nothing. */
+CHRONIK_API void chronik_store_free(chronik_store *store);
+
+/* The store's functions and their `self`, to call them or to wrap them in another store. Both are valid until chronik_store_free.
+ * In a forked child the functions answer EFORKED. Returns NULL if an argument is NULL. */
+CHRONIK_API const chronik_store_ops *chronik_store_ops_get(chronik_store *store, void **ret_self);
+
+/* The CRC-32C of a body. Begin with crc 0, and pass each result on with the next piece. */
+CHRONIK_API uint32_t chronik_crc32c(uint32_t crc, const void *data, size_t len);
+
+/* Gives a node its object store, before chronik_node_start, in place of one that was set before. The node knows it by the URL
+ * `host:`, so recover.from=host: restores from it. The stores of a cluster's nodes must all reach the same objects.
+ * The node holds a reference until it is freed. It calls the store within chronik_node_start and on its own threads, and a stop
+ * waits for those calls. EINVAL: the node has been started, or its options name another store. EFORKED, ENOMEM. */
+CHRONIK_API int chronik_node_store_set(chronik_node *node, chronik_store *store, chronik_error *err);
 
 /* Finds out whether a store will do for Chronik, and tells what it finds, a line for each finding (borrowed for the call), on this
  * thread. It writes, lists, reads and removes a few small objects, and leaves nothing behind. url: s3://, gs:// or az://bucket/prefix, file:///directory or a

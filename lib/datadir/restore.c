@@ -125,6 +125,7 @@ static int recover(directory *d, const char *url, chronik_error *err) {
     cnk_backup_result result;
     bool cluster = false;
     cnk_store_options_of(r->conf, &options);
+    options.host = d->rt ? d->rt->host_store : NULL;
     int rc = cnk_store_open(url, &options, &why, &r->store);
     const bool opened = rc == 0;
     if (!rc) rc = cnk_backup_find(r->store.ops, r->store.self, &r->copies, &why);

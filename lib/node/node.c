@@ -301,6 +301,7 @@ static void close_all(chronik_node *node) {
         cnk_event_loop_free(node->threads[i].own_loop);
         node->threads[i].own_loop = NULL;
     }
+    chronik_store_free(node->rt.host_store);
     cnk_runtime_release(&node->rt, CNK_RUNTIME_HOLDER);
 }
 

@@ -12,9 +12,11 @@
 #include "backup/backup.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "base/sized.h"
 #include "runtime/config.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
+#include "store/handle.h"
 #include "store/store.h"
 
 enum { URL_BYTES = 4096, LINE_BYTES = 200, TIMEOUT_MS = 15000 }; /* who looks on wants to know soon */
@@ -27,6 +29,11 @@ const char *cnk_runtime_time_text(int64_t ms, char ret_text[CNK_TIME_TEXT]) {
     struct tm utc;
     strftime(ret_text, CNK_TIME_TEXT, "%Y-%m-%d %H:%M:%S UTC", gmtime_r(&seconds, &utc));
     return ret_text;
+}
+
+int chronik_store_open(const chronik_config *config, const char *url, chronik_error *err, chronik_store **ret_store) {
+    if (!ret_store) return cnk_error(err, CHRONIK_EINVAL, 0, "ret_store must not be NULL");
+    return cnk_store_handle_open(config ? cnk_config_conf(config) : NULL, url, err, ret_store);
 }
 
 static int open_to_look(const chronik_config *config, const char *url, void (*line)(void *arg, const char *text),
@@ -100,6 +107,25 @@ int chronik_store_backup(const chronik_config *config, const char *url, int veri
 
 /* ---- the node's ------------------------------------------------------------------------------------------------------ */
 
+int chronik_node_store_set(chronik_node *node, chronik_store *store, chronik_error *err) {
+    cnk_runtime *rt = cnk_runtime_of(node);
+    char url[URL_BYTES];
+    if (!rt) return cnk_error(err, CHRONIK_EINVAL, 0, "there is no node");
+    if (cnk_forked(rt->process)) return cnk_runtime_forked(err);
+    if (atomic_load(&rt->state) != CNK_RUNTIME_NEW)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "the node has been started; set its store before that");
+    if (cnk_store_wanted(rt->conf) &&
+        (cnk_store_url_of(rt->conf, url, sizeof url) || strcmp(url, CNK_STORE_HOST_URL) != 0))
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "the node's options name another store; remove them, or set object.store.url=host:");
+    int rc = cnk_store_handle_ref(store, err);
+    if (rc) return rc;
+    rc = cnk_conf_set(rt->conf, "object.store.url", CNK_STORE_HOST_URL, CNK_CONF_FROM_PROGRAM, NULL, err);
+    chronik_store_free(rc ? store : rt->host_store);
+    if (!rc) rt->host_store = store;
+    return rc;
+}
+
 static void on_told(void *arg, const char *text) {
     cnk_runtime_log(arg, CHRONIK_LOG_WARN, "the object store: %s", text);
 }
@@ -122,6 +148,7 @@ int cnk_runtime_store_claim(cnk_runtime *rt, chronik_error *err) {
     bool unprotected = false;
     if (!rt->store.ops || cnk_store_url_of(rt->conf, url, sizeof url)) return 0;
     cnk_store_options_of(rt->conf, &options);
+    options.host = rt->host_store;
     options.timeout_ms = START_TIMEOUT_MS;
     int rc = cnk_store_open(url, &options, &why, &store);
     if (!rc)
@@ -147,7 +174,7 @@ int cnk_runtime_store_open(cnk_runtime *rt, chronik_error *err) {
     cnk_store_options options;
     int rc = 0;
     if (cnk_store_wanted(rt->conf)) {
-        if (rt->io->net_ops->size < sizeof(chronik_net_ops))
+        if (rt->io->net_ops->size < CNK_SIZED_FIRST(chronik_net_ops, connect))
             return cnk_error(
                 err, CHRONIK_EUNSUPPORTED, 0,
                 "an object store needs the thread pool for network jobs, which the host's io does not have");
@@ -157,6 +184,7 @@ int cnk_runtime_store_open(cnk_runtime *rt, chronik_error *err) {
         atomic_store(&rt->remote.given_up, false);
         atomic_store(&rt->remote.reads_given_up, false);
         options.given_up = &rt->remote.given_up;
+        options.host = rt->host_store;
         options.tell = on_told;
         options.tell_arg = rt;
         if (is_same_disk(rt, url))

@@ -12,9 +12,6 @@
 
 enum { CNK_STORE_KEY_MAX = 900, CNK_STORE_PREFIX_MAX = 100 }; /* bytes; S3 takes 1,024 in all */
 
-/* 0, or EINVAL with a sentence: what chronik/store.h says of keys. */
-int cnk_store_key_check(const char *key, chronik_error *err);
-
 int cnk_store_local_open(const char *directory, chronik_error *err, cnk_store *ret_store); /* local.c */
 
 typedef struct cnk_dialect cnk_dialect; /* bucket.h */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "store/handle.h"
 #include "store/internal.h"
 
 enum { TIMEOUT_MS = 60000, PAUSE_MIN_MS = 100, PAUSE_MAX_MS = 10000 };
@@ -112,10 +113,26 @@ static int open_named(const char *url, const cnk_store_options *options, chronik
     return cnk_store_local_open(url, err, ret_store);
 }
 
+/* A store that the host has opened is opened again: with its own keys, and the caller's limits. So a stop can interrupt it. */
+static int open_host(cnk_store_options *options, chronik_error *err, cnk_store *ret_store) {
+    const cnk_store_options caller = *options;
+    if (!caller.host)
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "the store 'host:' exists only in a node that got it from chronik_node_store_set");
+    const char *url = cnk_store_handle_url(caller.host, options);
+    if (!url) return cnk_store_handle_view(caller.host, caller.given_up, err, ret_store);
+    if (caller.upload_bytes_per_s > 0) options->upload_bytes_per_s = caller.upload_bytes_per_s;
+    options->timeout_ms = caller.timeout_ms;
+    options->given_up = caller.given_up;
+    options->tell = caller.tell;
+    options->tell_arg = caller.tell_arg;
+    return open_named(url, options, err, ret_store);
+}
+
 int cnk_store_open(const char *url, const cnk_store_options *options, chronik_error *err, cnk_store *ret_store) {
-    int rc = open_named(url, options, err, ret_store);
-    if (!rc && options->upload_bytes_per_s > 0 && (rc = cnk_pace(ret_store, options, err)) != 0)
-        cnk_store_close(ret_store);
+    cnk_store_options o = *options;
+    int rc = strcmp(url, CNK_STORE_HOST_URL) == 0 ? open_host(&o, err, ret_store) : open_named(url, &o, err, ret_store);
+    if (!rc && o.upload_bytes_per_s > 0 && (rc = cnk_pace(ret_store, &o, err)) != 0) cnk_store_close(ret_store);
     return rc;
 }
 
@@ -126,6 +143,7 @@ void cnk_store_close(cnk_store *store) {
 
 const char *cnk_store_kind(const char *url) {
     const struct service *s = service_of(url);
+    if (strcmp(url, CNK_STORE_HOST_URL) == 0) return "host";
     return s ? s->backend : "directory";
 }
 

@@ -43,6 +43,7 @@ typedef struct cnk_store_options {
     /* Sentences that somebody should read, each once. May be NULL; any thread. */
     void (*tell)(void *arg, const char *text);
     void *tell_arg;
+    chronik_store *host; /* the store behind the URL host:, borrowed like the texts. May be NULL */
 } cnk_store_options;
 
 #define CNK_STORE_RATE_MIN 100000u /* a lower limit counts as this one: connections must not stall */
@@ -59,11 +60,12 @@ typedef struct cnk_store {
     void (*free)(void *self);
 } cnk_store; /* zeroed: none */
 
-/* s3://, gs:// or az://bucket/prefix, file:///directory, or a path. The directory has to be there. Nothing is asked of a bucket yet. EINVAL, ENOTFOUND,
+/* s3://, gs:// or az://bucket/prefix, file:///directory, host:, or a path. The directory has to be there. Nothing is asked of a bucket yet. EINVAL, ENOTFOUND,
  * EUNSUPPORTED (a library is missing), ENOMEM. */
 int cnk_store_open(const char *url, const cnk_store_options *options, chronik_error *err, cnk_store *ret_store);
-void cnk_store_close(cnk_store *store);      /* accepts none */
-const char *cnk_store_kind(const char *url); /* s3, gcs, azure or directory; static */
+void cnk_store_close(cnk_store *store);                       /* accepts none */
+const char *cnk_store_kind(const char *url);                  /* s3, gcs, azure, host or directory; static */
+int cnk_store_key_check(const char *key, chronik_error *err); /* EINVAL: no object can have this key */
 
 /* The body of an object that is in memory, with its CRC. It borrows the bytes. */
 chronik_store_body cnk_store_body(const void *bytes, size_t len);

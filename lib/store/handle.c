@@ -1,0 +1,195 @@
+/* chronik_store. All calls go through a view, which guards both sides: the host's functions get valid keys and a place for
+ * their error, and callers get a possible result and a sentence for each failure.
+ *
+ * Any thread. Only the reference count changes. */
+#include "store/handle.h"
+
+#include "base/crc32c.h"
+#include "base/error.h"
+#include "base/mem.h"
+#include "base/process.h"
+#include "base/sized.h"
+#include "store/internal.h"
+
+enum { URL_BYTES = 4096 };
+
+typedef struct view {
+    const chronik_store *store;
+    const atomic_bool *given_up; /* may be NULL */
+} view;
+
+struct chronik_store {
+    uint32_t process;
+    atomic_uint refs;
+    chronik_store_ops ops;
+    void *self;
+    void (*release)(void *self);
+    view own;
+    cnk_conf *conf; /* NULL: the host has supplied the store */
+    char *url;
+};
+
+/* ---- views ---------------------------------------------------------------------------------------------------------- */
+
+static int check_process(const chronik_store *store, chronik_error *err) {
+    if (!cnk_forked(store->process)) return 0;
+    return cnk_error(err, CHRONIK_EFORKED, 0, "the store belongs to the parent process; open one here");
+}
+
+static int check_call(const view *v, bool has_arguments, chronik_error *err) {
+    if (!v || !has_arguments) return cnk_error(err, CHRONIK_EINVAL, 0, "a call of the store lacks an argument");
+    if (v->given_up && atomic_load(v->given_up)) return cnk_error(err, CHRONIK_EAGAIN, 0, "the node is stopping");
+    return check_process(v->store, err);
+}
+
+/* `result` is not a success. */
+static int failure(int64_t result, const char *key, chronik_error *why, chronik_error *err) {
+    if (result > 0 || result < INT16_MIN)
+        return cnk_error(err, CHRONIK_EIO, 0, "%s: the host's store returned the impossible result %lld", key,
+                         (long long)result);
+    why->text[sizeof why->text - 1] = '\0';
+    if (why->text[0]) return cnk_error_because(err, (int)result, why);
+    return cnk_error(err, (int)result, why->sys_errno, "%s in the host's store: %s", key,
+                     chronik_strerror((int)result));
+}
+
+static int view_put(void *self, const char *key, const chronik_store_body *body, int only_new, chronik_error *err) {
+    const view *v = self;
+    chronik_error why = CHRONIK_ERROR_INIT;
+    int rc = check_call(v, key && body && body->read, err);
+    if (!rc) rc = cnk_store_key_check(key, err);
+    if (rc) return rc;
+    rc = v->store->ops.put(v->store->self, key, body, only_new, &why);
+    return rc ? failure(rc, key, &why, err) : 0;
+}
+
+static int64_t view_get(void *self, const char *key, uint64_t pos, void *buf, size_t len, chronik_error *err,
+                        uint64_t *ret_length) {
+    const view *v = self;
+    chronik_error why = CHRONIK_ERROR_INIT;
+    int rc = check_call(v, key && (buf || len == 0), err);
+    if (!rc) rc = cnk_store_key_check(key, err);
+    if (rc) return rc;
+    const int64_t got = v->store->ops.get(v->store->self, key, pos, buf, len, &why, ret_length);
+    return got < 0 || (uint64_t)got > len ? failure(got, key, &why, err) : got;
+}
+
+typedef struct listing {
+    int (*each)(void *arg, const chronik_store_object *object);
+    void *arg;
+    int result; /* of the last callback */
+} listing;
+
+static int list_one(void *arg, const chronik_store_object *object) {
+    listing *l = arg;
+    if (l->result == 0) l->result = l->each(l->arg, object);
+    return l->result;
+}
+
+static int view_list(void *self, const char *prefix, const char *after,
+                     int (*each)(void *arg, const chronik_store_object *object), void *arg, chronik_error *err) {
+    const view *v = self;
+    chronik_error why = CHRONIK_ERROR_INIT;
+    listing l = {.each = each, .arg = arg};
+    int rc = check_call(v, prefix && each, err);
+    if (rc) return rc;
+    rc = v->store->ops.list(v->store->self, prefix, after, list_one, &l, &why);
+    return rc && !l.result ? failure(rc, prefix, &why, err) : l.result;
+}
+
+static int view_remove(void *self, const char *key, chronik_error *err) {
+    const view *v = self;
+    chronik_error why = CHRONIK_ERROR_INIT;
+    int rc = check_call(v, key != NULL, err);
+    if (!rc) rc = cnk_store_key_check(key, err);
+    if (rc) return rc;
+    rc = v->store->ops.remove(v->store->self, key, &why);
+    return rc ? failure(rc, key, &why, err) : 0;
+}
+
+static const chronik_store_ops view_ops = {sizeof view_ops, view_put, view_get, view_list, view_remove};
+
+int cnk_store_handle_view(chronik_store *store, const atomic_bool *given_up, chronik_error *err, cnk_store *ret_view) {
+    view *v = cnk_memdup(&(view){store, given_up}, sizeof *v);
+    if (!v) return cnk_error(err, CHRONIK_ENOMEM, 0, "no memory for a store");
+    *ret_view = (cnk_store){&view_ops, v, cnk_free};
+    return 0;
+}
+
+const chronik_store_ops *chronik_store_ops_get(chronik_store *store, void **ret_self) {
+    if (!store || !ret_self) return NULL;
+    *ret_self = &store->own;
+    return &view_ops;
+}
+
+uint32_t chronik_crc32c(uint32_t crc, const void *data, size_t len) { return data ? cnk_crc32c(crc, data, len) : crc; }
+
+/* ---- handles -------------------------------------------------------------------------------------------------------- */
+
+static chronik_store *handle_new(void) {
+    chronik_store *store = cnk_calloc(1, sizeof *store);
+    if (!store) return NULL;
+    store->process = cnk_process();
+    store->own.store = store;
+    atomic_init(&store->refs, 1);
+    return store;
+}
+
+int chronik_store_new(const chronik_store_ops *ops, void *self, void (*release)(void *self), chronik_error *err,
+                      chronik_store **ret_store) {
+    chronik_store_ops copy = {0};
+    if (!ops || !ret_store) return cnk_error(err, CHRONIK_EINVAL, 0, "ops and ret_store must not be NULL");
+    if (!cnk_sized_read(&copy, sizeof copy, ops, CNK_SIZED_FIRST(chronik_store_ops, remove)))
+        return cnk_error(err, CHRONIK_EINVAL, 0, "set ops->size to sizeof(chronik_store_ops)");
+    if (!copy.put || !copy.get || !copy.list || !copy.remove)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "a store needs all of put, get, list and remove");
+    chronik_store *store = handle_new();
+    if (!store) return cnk_error(err, CHRONIK_ENOMEM, 0, "no memory for a store");
+    store->ops = copy;
+    store->self = self;
+    store->release = release;
+    *ret_store = store;
+    return 0;
+}
+
+int cnk_store_handle_open(const cnk_conf *conf, const char *url, chronik_error *err, chronik_store **ret_store) {
+    char configured[URL_BYTES];
+    cnk_store_options options;
+    cnk_store opened = {0};
+    if (!url && (!conf || !cnk_store_wanted(conf) || cnk_store_url_of(conf, configured, sizeof configured)))
+        return cnk_error(err, CHRONIK_EINVAL, 0, "no store is named: give a URL, or set object.store.url");
+    chronik_store *store = handle_new();
+    if (!store) return cnk_error(err, CHRONIK_ENOMEM, 0, "no memory for a store");
+    int rc = conf ? cnk_conf_copy(conf, &store->conf) : cnk_conf_new(&store->conf);
+    if (!rc && !(store->url = cnk_strdup(url ? url : configured))) rc = CHRONIK_ENOMEM;
+    if (!rc) rc = cnk_store_open(cnk_store_handle_url(store, &options), &options, err, &opened);
+    if (rc) {
+        chronik_store_free(store);
+        return rc == CHRONIK_ENOMEM ? cnk_error(err, rc, 0, "no memory for a store") : rc;
+    }
+    store->ops = *opened.ops;
+    store->self = opened.self;
+    store->release = opened.free;
+    *ret_store = store;
+    return 0;
+}
+
+const char *cnk_store_handle_url(const chronik_store *store, cnk_store_options *ret_options) {
+    if (store->url) cnk_store_options_of(store->conf, ret_options);
+    return store->url;
+}
+
+int cnk_store_handle_ref(chronik_store *store, chronik_error *err) {
+    if (!store) return cnk_error(err, CHRONIK_EINVAL, 0, "no store is given");
+    const int rc = check_process(store, err);
+    if (!rc) atomic_fetch_add(&store->refs, 1);
+    return rc;
+}
+
+void chronik_store_free(chronik_store *store) {
+    if (!store || cnk_forked(store->process) || atomic_fetch_sub(&store->refs, 1) != 1) return;
+    if (store->release) store->release(store->self);
+    cnk_conf_free(store->conf);
+    cnk_free(store->url);
+    cnk_free(store);
+}
