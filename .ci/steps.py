@@ -83,6 +83,7 @@ GATE = [
 
 # When time is short, the later ones are skipped.
 BY_PATH = [
+    script('abi/ci_abi', 40, f'{PRODUCT} tests/abi NEWS'),
     Step('tsan', 850, 'WERROR= make check-tsan', f'{PROGRAMS_IN_C} {THREADED}'),
     script('sim/ci_bugs', 240, 'tests/sim ' + lib('wal tier backup log raft replica coord cluster shard request admin controller housekeeping broker search'), wide=True),
     setup('bystander', 120, f'{CLUSTER} {SERVICES} {EMBEDDED}'),
