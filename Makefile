@@ -320,7 +320,13 @@ lint:
 # ---- manual ---------------------------------------------------------------------------------------------------------
 
 MANUAL := $(patsubst man/%.in,$(B)/man/%,$(filter-out $(if $(BENCH),,man/chronik-bench.%) $(if $(CTL),,man/chronik-ctl.%),$(wildcard man/*.in)))
+# Each public header is a page, and each of its functions a link to that page.
+HEADER_PAGES := $(HEADERS:include/chronik/%.h=$(B)/man/chronik_%.h.3)
+MANUAL       += $(HEADER_PAGES)
 manual: $(MANUAL)
+$(HEADER_PAGES): $(B)/man/chronik_%.h.3: include/chronik/%.h $(B)/host/base/gen/headerman
+	@mkdir -p $(@D)
+	$(call say,GEN)$(B)/host/base/gen/headerman $(VERSION) $< >$@
 # The options in the manual come from the table in lib/conf.
 $(B)/optman: $(B)/obj/lib/conf/gen/optman.o $(B)/libchronik.a
 	$(call say,LINK)$(CC) -o $@ $< $(B)/libchronik.a $(LDFLAGS) $(LIBS_NEEDED)
@@ -342,7 +348,7 @@ $(B)/man/chronik-ctl.1: man/chronik-ctl.1.in $(B)/man/ctl.roff $(B)/flags
 $(B)/man/%: man/%.in $(B)/man/options.roff $(B)/flags
 	$(call say,GEN)sed -e '/^@OPTIONS@$$/{r $(B)/man/options.roff' -e 'd;}' -e 's/@VERSION@/$(VERSION)/g' $< >$@
 
-# ---- completion in shells, pkg-config -------------------------------------------------------------------------------
+# ---- completion in shells, pkg-config, CMake ------------------------------------------------------------------------
 
 COMPLETION := $(if $(CTL),$(addprefix $(B)/completion/,chronik-ctl.bash _chronik-ctl chronik-ctl.fish))
 completion: $(COMPLETION)
@@ -353,23 +359,26 @@ $(COMPLETION): $(B)/bin/chronik-ctl
 
 # Programs find the library where the loader does not look; static ones need C++'s library for snappy.
 RPATH   = $(if $(filter /usr/lib% /lib%,$(libdir)),,-Wl,-rpath,$${libdir})
-MAKE_PC = sed -e 's|@prefix@|$(prefix)|; s|@libdir@|$(libdir)|; s|@includedir@|$(includedir)|; s|@VERSION@|$(VERSION)|' \
-              -e 's|@LIBS@|$(LIBS_NEEDED) -lstdc++ -lm|; s|@RPATH@|$(RPATH)|; s| *$$||' pkgconfig/chronik.pc.in
+FILL_IN = sed -e 's|@prefix@|$(prefix)|; s|@libdir@|$(libdir)|; s|@includedir@|$(includedir)|; s|@VERSION@|$(VERSION)|' \
+              -e 's|@LIBS@|$(LIBS_NEEDED) -lstdc++ -lm|; s|@RPATH@|$(RPATH)|; s|@SONAME@|$(SONAME)|; s| *$$||'
+CMAKE_FILES := ChronikConfig.cmake ChronikConfigVersion.cmake
 $(B)/chronik.pc: pkgconfig/chronik.pc.in $(B)/flags
-	$(call say,GEN)$(MAKE_PC) >$@
+	$(call say,GEN)$(FILL_IN) $< >$@
 
 # ---- install, dist --------------------------------------------------------------------------------------------------
 
 install: all
-	install -d $(DESTDIR)$(bindir) $(DESTDIR)$(libdir)/pkgconfig $(DESTDIR)$(includedir)/chronik
+	install -d $(DESTDIR)$(bindir) $(DESTDIR)$(libdir)/pkgconfig $(DESTDIR)$(libdir)/cmake/Chronik $(DESTDIR)$(includedir)/chronik
 	install -m 755 $(DAEMON) $(BENCH) $(CTL) $(DESTDIR)$(bindir)
 	ln -sf chronikd $(DESTDIR)$(bindir)/chronik-backup
 	install -m 644 $(B)/libchronik.a $(DESTDIR)$(libdir)
 	install -m 755 $(B)/$(SONAME) $(DESTDIR)$(libdir)/$(SONAME)
 	ln -sf $(SONAME) $(DESTDIR)$(libdir)/libchronik.so
 	install -m 644 $(HEADERS) $(DESTDIR)$(includedir)/chronik
-	$(MAKE_PC) >$(DESTDIR)$(libdir)/pkgconfig/chronik.pc
+	$(FILL_IN) pkgconfig/chronik.pc.in >$(DESTDIR)$(libdir)/pkgconfig/chronik.pc
+	for f in $(CMAKE_FILES); do $(FILL_IN) pkgconfig/$$f.in >$(DESTDIR)$(libdir)/cmake/Chronik/$$f || exit 1; done
 	for m in $(MANUAL); do s=$${m##*.}; install -d $(DESTDIR)$(mandir)/man$$s && install -m 644 $$m $(DESTDIR)$(mandir)/man$$s || exit 1; done
+	for m in $(HEADER_PAGES); do for f in $$(sed -n 's/^\... function //p' $$m); do ln -sf $${m##*/} $(DESTDIR)$(mandir)/man3/$$f.3 || exit 1; done; done
 ifneq ($(CTL),)
 	install -m 644 -D $(B)/completion/chronik-ctl.bash $(DESTDIR)$(bashdir)/chronik-ctl
 	install -m 644 -D -t $(DESTDIR)$(zshdir) $(B)/completion/_chronik-ctl
@@ -382,7 +391,9 @@ uninstall:
 	    $(DESTDIR)$(bindir)/chronik-backup $(DESTDIR)$(libdir)/libchronik.so $(DESTDIR)$(libdir)/pkgconfig/chronik.pc \
 	    $(HEADERS:include/%=$(DESTDIR)$(includedir)/%) $(foreach m,$(notdir $(MANUAL)),$(DESTDIR)$(mandir)/man$(lastword $(subst ., ,$m))/$m) \
 	    $(DESTDIR)$(bashdir)/chronik-ctl $(DESTDIR)$(zshdir)/_chronik-ctl $(DESTDIR)$(fishdir)/chronik-ctl.fish
-	-rmdir $(DESTDIR)$(includedir)/chronik
+	rm -f $(CMAKE_FILES:%=$(DESTDIR)$(libdir)/cmake/Chronik/%)
+	-find $(DESTDIR)$(mandir)/man3/ -lname 'chronik_*.h.3' -delete
+	-rmdir $(DESTDIR)$(includedir)/chronik $(DESTDIR)$(libdir)/cmake/Chronik
 
 # What git knows, and a ready-made configure.
 dist:

@@ -119,7 +119,7 @@ CHRONIK_API const char *chronik_option_type(const chronik_option *option);    /*
 CHRONIK_API const char *chronik_option_unit(const chronik_option *option); /* a choice's choices: "text|json"; or "" */
 CHRONIK_API const char *chronik_option_default(const chronik_option *option); /* "": unset */
 CHRONIK_API const char *chronik_option_others(const chronik_option *option);  /* other names, separated by blanks */
-CHRONIK_API const char *chronik_option_doc(const chronik_option *option);
+CHRONIK_API const char *chronik_option_doc(const chronik_option *option);     /* its text in the manual */
 /* "": it works; "none": accepted, without effect; "refused": any value but the default is refused. */
 CHRONIK_API const char *chronik_option_limits(const chronik_option *option);
 
@@ -189,6 +189,7 @@ CHRONIK_API int chronik_event_level(const chronik_event *event);        /* CHRON
 /* Unix time: of a LOG event; of a partition's record, below; -1: not known. */
 CHRONIK_API int64_t chronik_event_time_ms(const chronik_event *event);
 CHRONIK_API void *chronik_event_opaque(const chronik_event *event); /* the call's, as given; NULL for the node's */
+/* The event's two numbers. Each CHRONIK_EVENT_* says what they mean. */
 CHRONIK_API int64_t chronik_event_a(const chronik_event *event);
 CHRONIK_API int64_t chronik_event_b(const chronik_event *event);
 

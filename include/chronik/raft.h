@@ -299,6 +299,7 @@ typedef struct chronik_raft_status {
     bool joint, voter, lost, asleep, transferring;
 } chronik_raft_status;
 
+/* Copies of the group's status, and of its newest configuration. */
 CHRONIK_API void chronik_raft_status_get(const chronik_raft *group, chronik_raft_status *ret_status);
 CHRONIK_API void chronik_raft_config_get(const chronik_raft *group, chronik_raft_config *ret_config);
 
