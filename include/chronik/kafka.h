@@ -31,7 +31,10 @@ extern "C" {
  *                    socket, the node's own listener; EINVAL where there is none of them.
  *   principal        who the client is, where the host has checked that: "User:alice"; default "User:ANONYMOUS"
  *   client.host      where the client is, as the descriptions of groups show it, at most 63 bytes; default: the address of a TCP
- *                    socket's peer, or "local" */
+ *                    socket's peer, or "local"
+ *   listener         the name of one of the node's listeners. The client logs in as on that listener, and is told its addresses, also
+ *                    those of other nodes. TLS and certificates remain the host's job: an SSL listener needs a `principal`, and one with
+ *                    logins refuses it. Default: no login, and the main listener's addresses */
 
 /* Serves the client at a connected stream socket as if it had come through the node's listener. fd: taken, also on failure; it becomes
  * non-blocking. EINVAL: it is no such socket; EAGAIN: max.connections; EBUSY: the node is not ready yet; ESHUTDOWN: not any more;

@@ -14,7 +14,7 @@ static cnk_kafka_broker self_of(const cnk_kafka_request *r) {
     return b;
 }
 
-/* False: the node has no listener for this client. A connection that the host has accepted counts as one of the main listener. */
+/* False: the node has no listener for this client. A host's connection that names none counts as one of the main listener. */
 static bool broker_at(const cnk_kafka_request *r, const cnk_meta_node *n, cnk_kafka_broker *ret) {
     const cnk_meta_node *self = cnk_meta_node_find(image_of(r), cnk_kafka_node_id(r));
     const cnk_text listener = r->conn->door ? r->context.listener : (cnk_text){NULL, 0};

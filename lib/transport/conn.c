@@ -12,6 +12,7 @@
 
 #include "base/mem.h"
 #include "net/certificates.h"
+#include "meta/addresses.h"
 #include "net/socket.h"
 #include "net/tls_stream.h"
 #include "runtime/audit.h"
@@ -375,7 +376,7 @@ static void fresh_begin(transport_conn *c) {
 }
 
 static int socket_open(transport_conn *c, const transport_arrival *a) {
-    if (!a->listener || !(a->listener->protocol & CNK_CONF_SSL))
+    if (a->guest || !a->listener || !(a->listener->protocol & CNK_CONF_SSL))
         return cnk_net_socket_open(&c->socket, a->io, a->loop, a->fd, on_socket, c);
     c->name_rules = a->listener->name_rules;
     int rc =
@@ -422,11 +423,19 @@ static bool displace(cnk_transport_shard *s) {
     return true;
 }
 
+bool cnk_transport_listener_is_served(const transport_listener *l, const cnk_transport_shard *s) {
+    if (l == l->transport->listeners) return true;
+    const cnk_meta_node *self = cnk_meta_node_find(cnk_shard_image(s->base->broker), s->base->rt->identity.node_id);
+    return !self || cnk_meta_listener_find(self, cnk_text_of(l->title));
+}
+
 void cnk_transport_conn_arrive(const transport_arrival *a) {
     cnk_transport_shard *s = a->shard;
     const bool room = !s->base->draining && (!a->displaces || displace(s));
-    if (room && conn_open(a) == 0) return;
+    const bool early = room && a->guest && a->listener && !cnk_transport_listener_is_served(a->listener, s);
+    if (room && !early && conn_open(a) == 0) return;
     const transport_close why = s->base->draining ? TRANSPORT_CLOSE_SHUTDOWN
+                                : early           ? TRANSPORT_CLOSE_CUT_OFF
                                 : room            ? TRANSPORT_CLOSE_MEMORY
                                                   : TRANSPORT_CLOSE_LIMIT;
     cnk_counter_add(&s->closed_for[why], 1);

@@ -19,8 +19,8 @@ typedef struct transport_arrival {
     const chronik_loop *loop; /* … and its watch_… functions tell when they can */
     int fd;
     chronik_address local, peer;
-    cnk_kafka_guest *guest;             /* NULL: it came through a listener, … */
-    const transport_listener *listener; /* … this one */
+    cnk_kafka_guest *guest;             /* NULL: it came through the listener's port */
+    const transport_listener *listener; /* NULL: a guest that names none */
     bool displaces;                     /* max.connections is reached: it stays only in the place of a fresh one */
     transport_tally *of_address;        /* NULL: it has no limit */
 } transport_arrival;
@@ -41,6 +41,8 @@ static inline cnk_transport_shard *cnk_transport_shard_next(cnk_transport *trans
 void cnk_transport_conn_accept(const transport_listener *listener, int fd, const chronik_address *local,
                                const chronik_address *peer);
 /* The rest is for the shard's thread. */
+/* False until the metadata has a further listener: its clients would be told the addresses of the main one. */
+bool cnk_transport_listener_is_served(const transport_listener *listener, const cnk_transport_shard *shard);
 int cnk_transport_shard_conns_init(cnk_transport_shard *shard);
 void cnk_transport_shard_free(cnk_transport_shard *shard); /* its timer and its protocol; accepts a half-made one */
 /* No request is read any more; what is under way may end. */

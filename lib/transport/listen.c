@@ -9,7 +9,6 @@
 #include "base/error.h"
 #include "conf/listener_options.h"
 #include "http/server.h"
-#include "meta/addresses.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
 #include "transport/conn.h"
@@ -201,14 +200,6 @@ void cnk_transport_listeners_describe(const cnk_transport *transport, cnk_meta_n
     if (port) self->port = port;
 }
 
-/* Until the metadata has a further listener, its clients would be told the addresses of the main one. */
-static bool is_served(const transport_listener *l) {
-    const cnk_runtime *rt = l->transport->rt;
-    if (l == l->transport->listeners) return true;
-    const cnk_meta_node *self = cnk_meta_node_find(cnk_shard_image(rt->shards[0].broker), rt->identity.node_id);
-    return !self || cnk_meta_listener_find(self, (cnk_text){l->title, strlen(l->title)});
-}
-
 /* ---- accepting --------------------------------------------------------------------------------------------------- */
 
 static void rest_until(const transport_listener *l, uint64_t ns) {
@@ -259,7 +250,7 @@ static void on_arrival(void *arg, unsigned events) {
             cnk_transport_peer_accept(transport, fd);
         else if (l->kind == LISTENER_HTTP)
             cnk_http_accept(transport->http, fd, &peer);
-        else if (is_served(l))
+        else if (cnk_transport_listener_is_served(l, transport->shards))
             cnk_transport_conn_accept(l, fd, &local, &peer);
         else
             transport->rt->io->net_ops->close(transport->rt->io->net, fd);

@@ -2,6 +2,7 @@
 #include "transport/serve.h"
 
 #include <stdio.h>
+#include <strings.h>
 
 #include "base/error.h"
 #include "base/mem.h"
@@ -13,7 +14,7 @@
 #include "transport/transport.h"
 
 typedef struct guest_settings {
-    const char *address, *principal, *host; /* NULL: not given */
+    const char *address, *principal, *host, *listener; /* NULL: not given */
 } guest_settings;
 
 static int settings_read(const char *const *settings, chronik_error *err, guest_settings *ret) {
@@ -26,12 +27,33 @@ static int settings_read(const char *const *settings, chronik_error *err, guest_
             ret->principal = value;
         else if (strcmp(name, "client.host") == 0)
             ret->host = value;
+        else if (strcmp(name, "listener") == 0)
+            ret->listener = value;
         else
-            return cnk_error(err, CHRONIK_EINVAL, 0,
-                             "%s is not a setting of a connection; use advertised.addr, principal or client.host",
-                             name);
+            return cnk_error(
+                err, CHRONIK_EINVAL, 0,
+                "%s is not a setting of a connection; use advertised.addr, principal, client.host or listener", name);
     }
     return 0;
+}
+
+static int listener_find(const cnk_transport *transport, const guest_settings *given, chronik_error *err,
+                         const transport_listener **ret_listener) {
+    for (size_t i = 0; i < transport->listener_count && transport->listeners[i].kind == LISTENER_KAFKA; i++) {
+        const transport_listener *l = &transport->listeners[i];
+        if (strcasecmp(l->title, given->listener) != 0) continue;
+        if (l->door.login && given->principal)
+            return cnk_error(err, CHRONIK_EINVAL, 0, "clients of the listener %s log in, so give no principal",
+                             l->title);
+        if (!l->door.login && l->protocol & CNK_CONF_SSL && !given->principal)
+            return cnk_error(err, CHRONIK_EINVAL, 0,
+                             "the node sees no certificate on this connection, so the listener %s needs a principal",
+                             l->title);
+        *ret_listener = l;
+        return 0;
+    }
+    return cnk_error(err, CHRONIK_EINVAL, 0, "the node has no listener %.63s; check kafka.enable and listeners",
+                     given->listener);
 }
 
 typedef struct told_address {
@@ -45,15 +67,19 @@ static void complete(told_address *to, const char *host, uint16_t port) {
     if (!to->port) to->port = port;
 }
 
-static int address_find(const cnk_transport *transport, const char *given, const chronik_address *local,
+static int address_find(const cnk_transport *transport, const char *given, const transport_arrival *a,
                         chronik_error *err, told_address *to) {
-    const char *listener = chronik_node_address(cnk_runtime_node(transport->rt), "kafka");
+    const char *listener =
+        a->listener ? a->listener->text : chronik_node_address(cnk_runtime_node(transport->rt), "kafka");
     if (given) {
         const int rc = cnk_conf_advertised_parse(given, to->host, sizeof to->host, &to->port, err);
         if (rc) return rc;
     }
-    complete(to, transport->advertised_host, transport->advertised_port);
-    complete(to, local->host, local->port);
+    if (a->listener)
+        complete(to, a->listener->told_host, a->listener->door.port);
+    else
+        complete(to, transport->advertised_host, transport->advertised_port);
+    complete(to, a->local.host, a->local.port);
     if (listener) {
         told_address own = {.port = 0};
         const int rc = cnk_conf_advertised_parse(listener, own.host, sizeof own.host, &own.port, err);
@@ -80,17 +106,18 @@ static int guest_new(const char *principal, const told_address *to, chronik_erro
 
 static int guest_read(const cnk_transport *transport, const char *const *settings, chronik_error *err,
                       transport_arrival *a) {
-    guest_settings given = {NULL, "User:ANONYMOUS", NULL};
+    guest_settings given = {.address = NULL};
     told_address to = {.port = 0};
     int rc = settings_read(settings, err, &given);
-    if (!rc) rc = address_find(transport, given.address, &a->local, err, &to);
+    if (!rc && given.listener) rc = listener_find(transport, &given, err, &a->listener);
+    if (!rc) rc = address_find(transport, given.address, a, err, &to);
     if (rc) return rc;
     if (given.host && strlen(given.host) >= sizeof a->peer.host)
         return cnk_error(err, CHRONIK_EINVAL, 0, "client.host has more than %zu bytes", sizeof a->peer.host - 1);
     if (given.host) snprintf(a->peer.host, sizeof a->peer.host, "%s", given.host);
     /* Members of groups without a host are taken for those of the process, which end with it (coord/classic.c). */
     if (!a->peer.host[0]) snprintf(a->peer.host, sizeof a->peer.host, "local");
-    return guest_new(given.principal, &to, err, &a->guest);
+    return guest_new(given.principal ? given.principal : "User:ANONYMOUS", &to, err, &a->guest);
 }
 
 /* What notes the sockets of an io, for forked children; NULL: that is the host's business. */
