@@ -4,8 +4,8 @@
  *
  * A request's target may be absolute, and empty lines may come before it (RFC 9112, 3.2.2 and 2.2).
  *
- * Limits: HTTP_CONNS_MAX connections at a time, a target below HTTP_TARGET_MAX bytes, a request head of HTTP_HEAD_MAX bytes
- * with HTTP_CONTENT_MAX behind it, HTTP_TIMEOUT_MS for each, answers of HTTP_BODY_MAX. */
+ * Limits: HTTP_CONNS_MAX connections at a time, a target below CNK_HTTP_TARGET_MAX bytes, a request head of HTTP_HEAD_MAX bytes
+ * with CNK_HTTP_CONTENT_MAX behind it, HTTP_TIMEOUT_MS for each, answers of HTTP_BODY_MAX. */
 #include "http/server.h"
 
 #include <stddef.h>
@@ -25,11 +25,12 @@
 #include "net/tls_stream.h"
 
 enum { HTTP_CONNS_MAX = 64, HTTP_HEAD_MAX = 8192, HTTP_TIMEOUT_MS = 10000, HTTP_BODY_MAX = 16 << 20 };
-enum { HTTP_CONTENT_MAX = 1 << 20, HTTP_TARGET_MAX = 2048, TLS_FIRST_BYTE = 22 };
+enum { TLS_FIRST_BYTE = 22 };
 
 struct cnk_http_conn {
     cnk_list link;
     cnk_http_server *server;
+    cnk_http_local *local; /* in the place of the socket; NULL: there is one */
     cnk_net_socket socket;
     cnk_net_tls_stream *secure; /* NULL: without TLS */
     uint64_t begun_ns;
@@ -76,20 +77,21 @@ const char *cnk_http_reason(int status) {
 /* Whether the request line, which may lack its end, has a target that read_line would cut. */
 static bool has_long_target(const char *line) {
     const char *target = line + strcspn(line, " \r\n");
-    return strcspn(target + strspn(target, " \t\r\n\v\f"), " \r\n") >= HTTP_TARGET_MAX;
+    return strcspn(target + strspn(target, " \t\r\n\v\f"), " \r\n") >= CNK_HTTP_TARGET_MAX;
 }
 
 /* The request line's method, path and query, without scheme and host. */
-static bool read_line(const char *line, char method[8], char path[HTTP_TARGET_MAX], char query[HTTP_TARGET_MAX]) {
-    char target[HTTP_TARGET_MAX];
+static bool read_line(const char *line, char method[CNK_HTTP_METHOD_MAX], char path[CNK_HTTP_TARGET_MAX],
+                      char query[CNK_HTTP_TARGET_MAX]) {
+    char target[CNK_HTTP_TARGET_MAX];
     if (sscanf(line, "%7[A-Z] %2047[^ \r\n]", method, target) != 2) return false;
     const char *from = strncasecmp(target, "http://", 7) == 0    ? target + 7
                        : strncasecmp(target, "https://", 8) == 0 ? target + 8
                                                                  : NULL;
     from = from ? from + strcspn(from, "/?") : target;
     const size_t len = strcspn(from, "?");
-    snprintf(path, HTTP_TARGET_MAX, "%.*s", (int)len, from);
-    snprintf(query, HTTP_TARGET_MAX, "%s", from[len] ? from + len + 1 : "");
+    snprintf(path, CNK_HTTP_TARGET_MAX, "%.*s", (int)len, from);
+    snprintf(query, CNK_HTTP_TARGET_MAX, "%s", from[len] ? from + len + 1 : "");
     return true;
 }
 
@@ -128,14 +130,14 @@ static void put_answer(cnk_http_conn *c, int status, const char *type, const cha
 
 /* Fills c->answer from the request in c->head, unless it comes later. refused: with this status; else 0. */
 static void answer(cnk_http_conn *c, int refused) {
-    char method[8] = "", path[HTTP_TARGET_MAX] = "", query[HTTP_TARGET_MAX] = "";
+    char method[CNK_HTTP_METHOD_MAX] = "", path[CNK_HTTP_TARGET_MAX] = "", query[CNK_HTTP_TARGET_MAX] = "";
     cnk_writer body;
     cnk_writer_growing(&body, HTTP_BODY_MAX);
     cnk_http_request r = {.method = method,
                           .path = path,
                           .query = query,
                           .head = c->head,
-                          .content = {c->content, c->content_len},
+                          .content = c->local ? c->local->content : (cnk_text){c->content, c->content_len},
                           .peer = &c->peer,
                           .body = &body,
                           .waiter = c};
@@ -147,7 +149,9 @@ static void answer(cnk_http_conn *c, int refused) {
     if (!status) status = c->server->hooks->request(c->server->arg, &r);
     const char *type = r.type ? r.type : r.text ? "text/plain; charset=utf-8" : "application/json";
     c->without_body = strcmp(method, "HEAD") == 0;
-    if (status != CNK_HTTP_LATER) {
+    if (status != CNK_HTTP_LATER && c->local) {
+        cnk_http_answer_with(c, status, type, &body);
+    } else if (status != CNK_HTTP_LATER) {
         put_answer(c, status, type, r.headers, &body);
         c->waiting = false;
     }
@@ -156,7 +160,7 @@ static void answer(cnk_http_conn *c, int refused) {
 
 /* ---- connections --------------------------------------------------------------------------------------------------- */
 
-static void close_conn(cnk_http_conn *c) {
+static void detach(cnk_http_conn *c) {
     cnk_http_server *server = c->server;
     server->hooks->closed(server->arg, &(cnk_http_closed){.conn = c,
                                                           .head = c->head,
@@ -166,14 +170,18 @@ static void close_conn(cnk_http_conn *c) {
                                                           .waiting = c->waiting});
     const chronik_loop *loop = server->net->loop;
     if (c->timer) loop->ops->timer_free(loop->self, c->timer);
+    cnk_list_remove(&c->link);
+}
+
+static void close_conn(cnk_http_conn *c) {
+    detach(c);
     cnk_net_socket_close(&c->socket);
     cnk_writer_free(&c->answer);
     cnk_writer_free(&c->rest);
     cnk_wipe(c->head, c->len); /* both may have a password */
     if (c->content) cnk_wipe(c->content, c->content_len);
     cnk_free(c->content);
-    cnk_list_remove(&c->link);
-    server->conn_count--;
+    c->server->conn_count--;
     cnk_free(c);
 }
 
@@ -201,6 +209,14 @@ static void send_answer(cnk_http_conn *c) {
 
 void cnk_http_answer_with(cnk_http_conn *c, int status, const char *type, cnk_writer *body) {
     c->waiting = c->watches = false;
+    if (c->local) { /* the timer ends it, because the handler may still use it */
+        const chronik_loop *loop = c->server->net->loop;
+        c->status = status;
+        c->rest = *body;
+        cnk_writer_growing(body, 0);
+        loop->ops->timer_set(loop->self, c->timer, loop->ops->now_ns(loop->self));
+        return;
+    }
     put_head(c, status, type, NULL, body->len);
     if (!c->without_body) {
         c->rest = *body;
@@ -221,6 +237,7 @@ void cnk_http_answer(cnk_http_conn *c, int status, const char *text) {
 }
 
 void cnk_http_wait(cnk_http_conn *c, int64_t ms) {
+    if (c->local && c->status) return;
     const chronik_loop *loop = c->server->net->loop;
     const uint64_t until = loop->ops->now_ns(loop->self) + UINT64_C(1000000) * (uint64_t)(ms + HTTP_TIMEOUT_MS);
     loop->ops->timer_set(loop->self, c->timer, until);
@@ -240,7 +257,7 @@ static int begin_content(cnk_http_conn *c, size_t head_len) {
     if (len == 0 || strspn(text, "0123456789") != len ||
         cnk_http_header(strchr(text, '\n'), "Content-Length", &other) != SIZE_MAX)
         return 400;
-    if (len > 7 || (c->content_size = (size_t)atol(text)) > HTTP_CONTENT_MAX) return 413;
+    if (len > 7 || (c->content_size = (size_t)atol(text)) > CNK_HTTP_CONTENT_MAX) return 413;
     if (c->content_size == 0) return 0;
     c->content = cnk_malloc(c->content_size);
     if (!c->content) return 503;
@@ -371,6 +388,7 @@ static cnk_http_conn *least_missed(const cnk_http_server *server) {
 void cnk_http_init(cnk_http_server *server, cnk_net_tls_group *net, const cnk_http_hooks *hooks, void *arg) {
     *server = (cnk_http_server){.net = net, .hooks = hooks, .arg = arg};
     cnk_list_init(&server->conns);
+    cnk_list_init(&server->locals);
 }
 
 void cnk_http_accept(cnk_http_server *server, int fd, const chronik_address *peer) {
@@ -396,6 +414,41 @@ void cnk_http_accept(cnk_http_server *server, int fd, const chronik_address *pee
     cnk_net_socket_watch(&c->socket, CHRONIK_WATCH_READ);
 }
 
+/* ---- requests without a socket ---------------------------------------------------------------------------------------- */
+
+static void close_local(cnk_http_conn *c, int unanswered) {
+    detach(c);
+    if (c->without_body) c->rest.len = 0;
+    c->server->local_count--;
+    c->local->done(c->local, c->status ? c->status : unanswered, &c->rest);
+    cnk_writer_free(&c->rest);
+    cnk_free(c);
+}
+
+static void on_local_timer(void *arg) { close_local(arg, CHRONIK_ETIMEDOUT); }
+
+int cnk_http_run(cnk_http_server *server, cnk_http_local *local) {
+    const chronik_loop *loop = server->net->loop;
+    cnk_http_conn *c = cnk_calloc(1, sizeof *c + server->hooks->state_bytes);
+    if (!c || loop->ops->timer_new(loop->self, on_local_timer, c, &c->timer)) {
+        cnk_free(c);
+        return CHRONIK_ENOMEM;
+    }
+    c->server = server;
+    c->local = local;
+    c->peer = (chronik_address){.host = "local"};
+    c->begun_ns = loop->ops->now_ns(loop->self);
+    snprintf(c->head, sizeof c->head, "%s %s HTTP/1.1\r\n\r\n", local->method, local->target);
+    cnk_list_push_back(&server->locals, &c->link);
+    server->local_count++;
+    cnk_http_wait(c, 0);
+    answer(c, 0);
+    return 0;
+}
+
+cnk_http_local *cnk_http_local_of(const cnk_http_conn *c) { return c->local; }
+
 void cnk_http_close(cnk_http_server *server) {
+    CNK_LIST_EACH (l, &server->locals) close_local(CNK_CONTAINER(l, cnk_http_conn, link), CHRONIK_ESHUTDOWN);
     CNK_LIST_EACH (l, &server->conns) close_conn(CNK_CONTAINER(l, cnk_http_conn, link));
 }

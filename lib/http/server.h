@@ -5,6 +5,9 @@
 #include "base/list.h"
 #include "net/tls_stream.h"
 
+enum { CNK_HTTP_METHOD_MAX = 8, CNK_HTTP_TARGET_MAX = 2048 }; /* bytes, with the NUL */
+enum { CNK_HTTP_CONTENT_MAX = 1 << 20 };
+
 typedef struct cnk_http_conn cnk_http_conn;
 
 /* A request, and the place for its response. All of it is borrowed until the hook returns. */
@@ -23,6 +26,7 @@ typedef struct cnk_http_request {
     /* The hook fills these in for its handlers. The server does not read them. */
     void *service;
     const char *principal;     /* "User:alice"; NULL: nobody has logged in. Lives as long as `waiter` */
+    bool from_host;            /* the program itself asks, with the admin key's rights */
     const char *login_refused; /* why a login has failed; NULL: none has */
     const char *route;         /* the path's pattern, a constant; NULL: none */
     char name[256];            /* the value of {name} in the pattern; "": there is none */
@@ -57,12 +61,26 @@ typedef struct cnk_http_server {
     void *arg;
     cnk_list conns; /* the oldest first */
     size_t conn_count;
+    cnk_list locals; /* those of cnk_http_run; no other connection replaces them */
+    size_t local_count;
 } cnk_http_server;
 
 /* Borrows all. `net` is first read when a connection comes. */
 void cnk_http_init(cnk_http_server *server, cnk_net_tls_group *net, const cnk_http_hooks *hooks, void *arg);
 void cnk_http_accept(cnk_http_server *server, int fd, const chronik_address *peer); /* takes the socket */
 void cnk_http_close(cnk_http_server *server);                                       /* closes all connections */
+
+/* A request from inside the process. It has no headers, and skips the hook `head`. */
+typedef struct cnk_http_local {
+    const char *method, *target; /* within their limits, and without blanks or line breaks */
+    cnk_text content;
+    const char *principal; /* for the hooks */
+    /* Called once, after the hook `closed`; it may take `body`. Without a response, `status` is ETIMEDOUT or ESHUTDOWN. */
+    void (*done)(struct cnk_http_local *local, int status, cnk_writer *body);
+} cnk_http_local;
+
+int cnk_http_run(cnk_http_server *server, cnk_http_local *local); /* borrows it until `done`. 0 or ENOMEM */
+cnk_http_local *cnk_http_local_of(const cnk_http_conn *conn);     /* NULL: it has a socket */
 
 void *cnk_http_state(cnk_http_conn *conn); /* the hooks' memory for this connection, zeroed at first */
 void cnk_http_resume(cnk_http_conn *conn);
