@@ -97,7 +97,8 @@ int cnk_call_send(client_call *call, void (*run)(chronik_post *post)) {
     cnk_runtime *rt = call->rt;
     atomic_fetch_add(&rt->calls_open, 1);
     int state = atomic_load(&rt->state);
-    if (state != CNK_RUNTIME_READY) {
+    const bool early = call->early && state < CNK_RUNTIME_READY && atomic_load(&rt->client->running);
+    if (state != CNK_RUNTIME_READY && !early) {
         atomic_fetch_sub(&rt->calls_open, 1);
         cnk_call_free(call);
         return state < CNK_RUNTIME_READY ? CHRONIK_EBUSY : CHRONIK_ESHUTDOWN;
@@ -105,6 +106,17 @@ int cnk_call_send(client_call *call, void (*run)(chronik_post *post)) {
     call->post.run = run;
     call->shard->loop->ops->post(call->shard->loop->self, &call->post);
     return 0;
+}
+
+static void refusal_run(chronik_post *post) {
+    client_call *call = CNK_CONTAINER(post, client_call, post);
+    const chronik_error why = call->error;
+    if (cnk_call_begin(call)) cnk_call_answer(call, why.code, why.text);
+}
+
+int cnk_call_refuse(client_call *call, int error, const char *why) {
+    cnk_error(&call->error, error, 0, "%s", why ? why : "");
+    return cnk_call_send(call, refusal_run);
 }
 
 /* What went wrong, and where: the topic's name comes last, for a long one may be cut. A text about a topic names what it has to. */

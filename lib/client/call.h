@@ -13,6 +13,7 @@
 #include "runtime/runtime.h"
 
 enum { CALL_TIMEOUT_MS = 30000 };
+#define CNK_CALL_HOST_PRINCIPAL "Host:program" /* in the audit log */
 
 /* What an event says of a partition, and a name with its value. Texts are the call's, or constants. */
 typedef struct client_row {
@@ -26,6 +27,10 @@ typedef struct client_row {
 typedef struct client_value {
     const char *name, *value;
 } client_value;
+typedef struct client_hit { /* of a search */
+    client_row row;
+    cnk_record record;
+} client_hit;
 
 #define CLIENT_ROW(name, number)                                                                                       \
     (client_row) {                                                                                                     \
@@ -42,6 +47,7 @@ typedef struct client_call {
     cnk_context context;
     chronik_error error;                      /* what the event says of it */
     bool canceled, waits;                     /* waits: for others, so that a stop cancels it at once */
+    bool early;                               /* it may run on a node that is not ready yet */
     bool lends;                               /* its event has data of the shard's */
     void (*cancel)(struct client_call *call); /* the operation under way; NULL: it ends soon by itself */
     void (*free)(struct client_call *call);   /* what `u` holds; NULL: nothing */
@@ -53,6 +59,7 @@ typedef struct client_call {
     cnk_arena arena;      /* copies of what is asked, and the answer */
     /* the answer, for chronik_event_next_partition and _next_value */
     client_row one, *rows;
+    const client_row *hit_row; /* of the hit that was read last; NULL: none */
     client_value *values;
     size_t row_count, row_at, value_count, value_at; /* row_at: 0 before the first */
     size_t missing;                                  /* for chronik_event_missing */
@@ -108,6 +115,13 @@ typedef struct client_call {
             int64_t wanted, limit;    /* the first offset that was asked for; none from there on */
             cnk_log_batch_reader got; /* what the event has of it */
         } fetch;
+        struct {
+            void *owner;
+            const client_hit *hits; /* those that the host has not read yet */
+            size_t hit_count;
+            cnk_log_batch_reader reader;
+        } request;
+        cnk_alter_acls acls;
         cnk_writer stats;
         struct {
             cnk_group_call op;
@@ -136,6 +150,8 @@ int cnk_call_for_user(client_call *call, const cnk_context *user);
 void cnk_call_free(client_call *call); /* not sent */
 /* Sends it on its way to its shard; on failure it is freed. */
 int cnk_call_send(client_call *call, void (*run)(chronik_post *post));
+/* In the place of cnk_call_send: the event brings this error. `why` is copied, and may be NULL. */
+int cnk_call_refuse(client_call *call, int error, const char *why);
 /* The rest is for the shard's thread. `run` begins with this; false: the node is stopping, and the call is answered so. */
 bool cnk_call_begin(client_call *call);
 /* The answer; the call is the queue's from here on. text: NULL, or a sentence. */

@@ -1,4 +1,6 @@
 /* What an event says of partitions, its names with values, its data and records. On the thread that has the event. */
+#include <chronik/admin.h>
+
 #include "client/call.h"
 #include "client/consumer_poll.h"
 #include "log/batch_reader.h"
@@ -8,6 +10,7 @@ static const client_row *row_of(const chronik_event *event) {
     if (event && event->row) return event->row;
     const client_call *call = event ? cnk_call_of(event) : NULL;
     if (!call) return NULL;
+    if (call->hit_row) return call->hit_row;
     if (call->row_count > 0) return &call->rows[call->row_at ? call->row_at - 1 : 0];
     return call->topic[0] ? &call->one : NULL;
 }
@@ -16,6 +19,7 @@ int chronik_event_next_partition(chronik_event *event) {
     client_call *call = event ? cnk_call_of(event) : NULL;
     if (!call || call->row_at >= call->row_count) return 0;
     const client_row *row = &call->rows[call->row_at++];
+    call->hit_row = NULL;
     event->error = row->error;
     event->text = row->text ? row->text : row->error ? chronik_strerror(row->error) : "";
     return 1;
@@ -86,8 +90,21 @@ int64_t chronik_event_next_offset(const chronik_event *event) {
     return event && event->type == CHRONIK_EVENT_FETCHED ? cnk_log_batch_reader_next_offset(event->fetched) : -1;
 }
 
+static int next_hit(client_call *call, chronik_record *ret_record) {
+    const client_hit *hit = call->u.request.hits;
+    if (ret_record->size < CNK_RECORD_FIRST || ret_record->size > CNK_SIZED_MAX) return CHRONIK_EINVAL;
+    if (call->u.request.hit_count == 0) return 0;
+    const int rc = cnk_log_batch_reader_give(&call->u.request.reader, &hit->record, ret_record);
+    if (rc == CHRONIK_ENOMEM) return rc; /* the next call tries the same hit */
+    call->hit_row = &hit->row;
+    call->u.request.hits++;
+    call->u.request.hit_count--;
+    return rc;
+}
+
 int chronik_event_record(chronik_event *event, chronik_record *ret_record) {
     if (!event || !ret_record) return CHRONIK_EINVAL;
+    if (event->type == CHRONIK_EVENT_FOUND) return next_hit(CNK_CONTAINER(event, client_call, event), ret_record);
     if (event->type == CHRONIK_EVENT_ASSIGNED || event->type == CHRONIK_EVENT_REVOKED) return 0;
     if (event->type != CHRONIK_EVENT_FETCHED) return CHRONIK_EINVAL;
     if (ret_record->size < CNK_RECORD_FIRST || ret_record->size > CNK_SIZED_MAX) return CHRONIK_EINVAL;

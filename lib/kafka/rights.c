@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "kafka/internal.h"
+#include "meta/acl_text.h"
 
 bool cnk_kafka_may(const cnk_kafka_request *r, cnk_right right, cnk_resource resource, cnk_kafka_string name) {
     if (cnk_kafka_may_see(r, right, resource, name)) return true;
@@ -57,12 +58,6 @@ void cnk_kafka_changed(const cnk_kafka_request *r, cnk_resource resource, cnk_te
 }
 
 void cnk_kafka_acl_changed(const cnk_kafka_request *r, const cnk_acl *a) {
-    char detail[320];
-    if (!r->context.asker) return;
-    const int len = snprintf(
-        detail, sizeof detail, "%s %s to %.*s from %.*s%s", a->permission == CNK_PERMISSION_DENY ? "DENY" : "ALLOW",
-        cnk_right_name(a->right), a->principal.len > 200 ? 200 : (int)a->principal.len, a->principal.p,
-        a->host.len > 64 ? 64 : (int)a->host.len, a->host.p, a->pattern == CNK_PATTERN_PREFIXED ? ", prefixed" : "");
-    cnk_kafka_changed(r, a->resource, a->name,
-                      (cnk_text){detail, len < (int)sizeof detail ? (size_t)len : sizeof detail - 1});
+    char detail[CNK_ACL_TEXT_BYTES];
+    if (r->context.asker) cnk_kafka_changed(r, a->resource, a->name, cnk_meta_acl_text(a, detail));
 }

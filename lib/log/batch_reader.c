@@ -142,7 +142,7 @@ static int open_batch(cnk_log_batch_reader *f) {
     return 1;
 }
 
-static int give_record(cnk_log_batch_reader *f, const cnk_record *r, chronik_record *ret) {
+int cnk_log_batch_reader_give(cnk_log_batch_reader *f, const cnk_record *r, chronik_record *ret) {
     if (r->header_count > HEADERS_MAX) return CHRONIK_ETOOLARGE;
     void *items = f->headers;
     if (cnk_array_reserve(&items, &f->headers_capacity, (size_t)r->header_count + 1, sizeof *f->headers))
@@ -176,7 +176,7 @@ int cnk_log_batch_reader_record(cnk_log_batch_reader *f, chronik_record *ret_rec
         int rc = cnk_records_next(&f->records, &r);
         if (rc == 1 && r.offset < f->wanted) continue;
         if (rc == 1 && r.offset < f->limit) {
-            rc = give_record(f, &r, ret_record);
+            rc = cnk_log_batch_reader_give(f, &r, ret_record);
             if (rc == 1) *ret_taken = r.offset + 1;
             return rc;
         }

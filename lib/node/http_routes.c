@@ -137,6 +137,10 @@ static const char *challenge(const chronik_node *node, const char *head) {
 static int on_request(void *arg, cnk_http_request *r) {
     chronik_node *node = arg;
     conn_state *state = cnk_http_state(r->waiter);
+    const cnk_http_local *local = cnk_http_local_of(r->waiter);
+    if (local && local->principal)
+        snprintf(state->login.principal, sizeof state->login.principal, "%s", local->principal);
+    r->from_host = local && !local->principal;
     if (state->login.busy) return cnk_http_refuse(r, 503, "too many logins at once; try again");
     r->service = &node->rest;
     r->principal = state->login.principal[0] ? state->login.principal : NULL;

@@ -94,6 +94,7 @@ static void *first_shard_main(void *arg) {
         fail_opening(node, rc, &err);
     } else {
         cnk_io_gate_open(node->world);
+        atomic_store(&node->client.running, true);
         cnk_event_loop_run(s->own_loop);
     }
     for (size_t i = 1; i < node->rt.shard_count; i++) {
@@ -220,6 +221,7 @@ static int start_on_host(chronik_node *node, chronik_error *err) {
     rc = cnk_node_open(node, err);
     if (!rc) {
         cnk_io_gate_open(node->world);
+        atomic_store(&node->client.running, true);
         return 0;
     }
     cnk_node_close(node);

@@ -350,7 +350,7 @@ static void put_hit(cnk_writer *w, const query_search *s, const search_hit *hit,
 
 /* The answer has a limit: a page ends before it, and a hit that is too large for it alone lacks its value. */
 static void put_hits(cnk_writer *w, query_search *s) {
-    for (size_t i = s->from; i < s->page.count; i++) {
+    for (size_t i = s->from; i < s->page.count; i++, s->page.shown++) {
         const size_t before = w->len;
         if (i > s->from) cnk_put(w, ",\n");
         put_hit(w, s, s->page.hits[i], true);
@@ -360,13 +360,14 @@ static void put_hits(cnk_writer *w, query_search *s) {
         if (w->error == CHRONIK_ETOOLARGE) w->error = 0;
         if (i > s->from) return;
         put_hit(w, s, s->page.hits[i], false);
+        s->page.shown++;
         return;
     }
 }
 
 /* ---- what was looked at ----------------------------------------------------------------------------------------------- */
 
-static const char *failure_text(int error) {
+const char *cnk_query_failure_text(int error) {
     if (error == CHRONIK_ENOTLEADER) return "this node has no replica, and the partition's leader does not answer";
     if (error == CHRONIK_ELEADERUNAVAILABLE) return "the partition's leader does not answer, so records may be missing";
     return chronik_strerror(error);
@@ -384,7 +385,7 @@ static void put_shards(cnk_writer *w, const query_search *s) {
         cnk_json_write(w, t->topic.p, t->topic.len);
         cnk_putf(w, ",\"shard\":%" PRId32 ",\"reason\":{\"type\":\"%s\",\"reason\":\"%s\"}}", t->partition,
                  t->error == CHRONIK_ENOTLEADER ? "led_by_another_node" : "partition_exception",
-                 failure_text(t->error));
+                 cnk_query_failure_text(t->error));
     }
     cnk_put(w, told ? "]}" : "}");
 }
@@ -427,8 +428,13 @@ static void put_own(cnk_writer *w, const query_search *s) {
     cnk_put(w, "}");
 }
 
+int cnk_query_target_error(const query_search *s, const search_target *t) {
+    if (t->error) return t->error;
+    return s->timed_out && (t->floor < t->low || t->at < t->high) ? CHRONIK_ETIMEDOUT : 0;
+}
+
 /* All that could match has been looked at. */
-static bool is_whole(const query_search *s) {
+bool cnk_query_is_whole(const query_search *s) {
     bool whole = !s->timed_out && !s->skipped && s->unread == 0;
     for (size_t i = 0; i < s->target_count && whole; i++) {
         const search_target *t = &s->targets[i];
@@ -464,7 +470,8 @@ static void answer_hits(query_search *s, cnk_writer *w) {
     put_shards(w, s);
     cnk_put(w, ",\"hits\":{");
     if (s->track >= 0)
-        cnk_putf(w, "\"total\":{\"value\":%" PRIu64 ",\"relation\":\"%s\"},", s->found, is_whole(s) ? "eq" : "gte");
+        cnk_putf(w, "\"total\":{\"value\":%" PRIu64 ",\"relation\":\"%s\"},", s->found,
+                 cnk_query_is_whole(s) ? "eq" : "gte");
     cnk_put(w, "\"max_score\":");
     put_score(w, s, s->page.count > 0 && s->page.kind.by_score && s->page.kind.descending ? s->page.hits[0] : NULL);
     cnk_put(w, ",\"hits\":[");
@@ -494,7 +501,7 @@ static void answer_document(query_search *s, cnk_writer *w) {
     if (s->page.count > 0 && !deleted && !outdated) {
         put_hits(w, s);
         cnk_put(w, "\n");
-    } else if ((deleted && !outdated) || is_whole(s)) {
+    } else if ((deleted && !outdated) || cnk_query_is_whole(s)) {
         s->status = 404;
         cnk_put(w, "{\"found\":false}\n");
     } else {

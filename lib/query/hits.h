@@ -15,6 +15,9 @@ cnk_bar cnk_query_hits_bar(const search_page *page, const search_target *target,
 bool cnk_query_hits_is_full(const search_page *page);
 void cnk_query_hits_free(search_page *page);
 void cnk_query_answer(query_search *s); /* writes s->answer; in a job */
+bool cnk_query_is_whole(const query_search *s);
+int cnk_query_target_error(const query_search *s, const search_target *target); /* why hits of it may be missing */
+const char *cnk_query_failure_text(int error);                                  /* of a target; a constant */
 void cnk_query_error_put(cnk_writer *to, int status, const char *text);
 void cnk_query_error_put_as(cnk_writer *to, int status, const char *type, const char *text);
 

@@ -109,6 +109,7 @@ typedef struct search_page {
     int32_t value_bytes;    /* so much of each value; 0: all */
     search_hit **hits;      /* a heap: the one that comes last in the order is the first */
     size_t count, capacity, wanted, bytes;
+    size_t shown; /* hits in the answer */
     search_after after;
     cnk_order *order; /* NULL: by time alone */
     cnk_order_kind kind;

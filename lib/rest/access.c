@@ -11,6 +11,8 @@
  * The key is admin.api.key; where that is not set, the file admin.key in the data directory, which the first start makes. It is shown as
  * `X-API-Key: KEY` or `Authorization: Bearer KEY`.
  *
+ * The host program (chronik/admin.h) counts as showing the key, or as the user that it names.
+ *
  * A request is from this machine if its Host is, too, and no proxy has passed it on: behind a proxy everybody looks local, and a page from
  * elsewhere may have its name lead here. A page from elsewhere may not ask, whatever it shows: GET changes nothing, and a foreign Origin is
  * refused, so no page that an administrator looks at can use his rights.
@@ -23,6 +25,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/call.h"
 #include "http/server.h"
 #include "http/text.h"
 #include "rest/admin_recover.h"
@@ -85,7 +88,7 @@ static bool is_key(const cnk_rest *rest, const char *text, size_t len) {
 bool cnk_rest_shows_key(const cnk_http_request *r) {
     const char *text = NULL;
     size_t len = cnk_http_header(r->head, "X-API-Key", &text);
-    if (is_key(cnk_rest_of(r), text, len)) return true;
+    if (r->from_host || is_key(cnk_rest_of(r), text, len)) return true;
     len = cnk_http_header(r->head, "Authorization", &text);
     return len != SIZE_MAX && len > 7 && strncasecmp(text, "Bearer ", 7) == 0 &&
            is_key(cnk_rest_of(r), text + 7, len - 7);
@@ -193,7 +196,10 @@ bool cnk_rest_may(const cnk_http_request *r, cnk_right right, cnk_resource resou
 /* Never what is behind the '?': an option may be a secret. */
 void cnk_rest_audit_request(const cnk_http_request *r, const char *event) {
     const cnk_authorizer *a = &cnk_rest_of(r)->rt->authorizer;
-    const char *who = r->principal ? r->principal : cnk_rest_shows_key(r) ? "Key:admin" : "User:ANONYMOUS";
+    const char *who = r->principal            ? r->principal
+                      : r->from_host          ? CNK_CALL_HOST_PRINCIPAL
+                      : cnk_rest_shows_key(r) ? "Key:admin"
+                                              : "User:ANONYMOUS";
     const cnk_audit entry = {.event = event,
                              .action = r->method,
                              .resource = "path",

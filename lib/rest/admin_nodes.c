@@ -11,6 +11,7 @@
 
 #include "base/put.h"
 #include "http/server.h"
+#include "rest/host_request.h"
 #include "rest/rest.h"
 #include "runtime/runtime.h"
 
@@ -27,11 +28,13 @@ static void on_done(void *arg, int code, const char *text) {
     char body[BODY_BYTES];
     put(body, code, text);
     rest->nodes_change = false;
+    cnk_rest_host_cause(rest->nodes_waiter, code);
     if (rest->nodes_waiter) cnk_http_answer(rest->nodes_waiter, status_of(code), body);
     rest->nodes_waiter = NULL;
 }
 
-static int refuse(const cnk_http_request *r, int status, const char *text) {
+static int refuse(const cnk_http_request *r, int status, int cause, const char *text) {
+    cnk_rest_host_cause(r->waiter, cause);
     cnk_putf(r->body, "{\"error\":\"%s\"}\n", text);
     return status;
 }
@@ -60,7 +63,7 @@ static int begin(const cnk_http_request *r, const char *list) {
     }
     for (char *p = err.text; *p; p++)
         if (*p == '"' || *p == '\\' || (unsigned char)*p < ' ' || (unsigned char)*p > '~') *p = '?';
-    return refuse(r, 409, err.text);
+    return refuse(r, 409, CHRONIK_EINVAL, err.text);
 }
 
 int cnk_rest_admin_nodes(cnk_http_request *r) {
@@ -73,12 +76,16 @@ int cnk_rest_admin_nodes(cnk_http_request *r) {
     if (strncmp(r->query, "begin=", 6) == 0) return begin(r, r->query + 6);
     while (what < sizeof names / sizeof names[0] && strncmp(r->query, names[what], strlen(names[what])) != 0) what++;
     if (what == sizeof names / sizeof names[0])
-        return refuse(r, 400, "give one of add=ID, remove=ID, replace=ID, rebalance, upgrade or begin=ADDRESS");
+        return refuse(r, 400, CHRONIK_EINVAL,
+                      "give one of add=ID, remove=ID, replace=ID, rebalance, upgrade or begin=ADDRESS");
     if (cnk_rest_of(r)->rt->peer_count == 0)
-        return refuse(r, 409, "this is a single node; 'chronikd cluster add-node HOST' begins a cluster");
+        return refuse(r, 409, CHRONIK_EUNSUPPORTED,
+                      "this is a single node; 'chronikd cluster add-node HOST' begins a cluster");
     const long id = what >= CNK_NODE_REBALANCE ? 0 : id_of(cnk_rest_of(r)->rt->broker, r->query + strlen(names[what]));
-    if (id < 0) return refuse(r, 400, "give the id of a node, or the host of a node that is waiting to join");
-    if (cnk_rest_of(r)->nodes_change) return refuse(r, 409, "another change is being committed; try again");
+    if (id < 0)
+        return refuse(r, 400, CHRONIK_EINVAL, "give the id of a node, or the host of a node that is waiting to join");
+    if (cnk_rest_of(r)->nodes_change)
+        return refuse(r, 409, CHRONIK_EBUSY, "another change is being committed; try again");
     cnk_rest_of(r)->nodes_change = true;
     cnk_rest_of(r)->nodes_waiter = r->waiter;
     const int rc =
@@ -86,7 +93,7 @@ int cnk_rest_admin_nodes(cnk_http_request *r) {
     if (rc == 0) return CNK_HTTP_LATER;
     cnk_rest_of(r)->nodes_change = false;
     cnk_rest_of(r)->nodes_waiter = NULL;
-    return refuse(r, 503,
+    return refuse(r, 503, rc,
                   "the nodes have no leader at the moment; try again. If half of them or more are lost for good, run "
                   "'chronikd cluster recover --lost ID,ID'");
 }

@@ -17,16 +17,17 @@
 #include "base/mem.h"
 #include "base/put.h"
 #include "http/server.h"
+#include "rest/host_request.h"
 #include "rest/rest.h"
 
-enum { ITERATIONS = 8192, SALT_BYTES = 24, PASSWORD_MAX = 1000 };
+enum { ITERATIONS = 8192, SALT_BYTES = 24 };
 
 typedef struct user_change {
     struct user_change *next; /* node->user_changes */
     cnk_rest *rest;
     cnk_http_conn *waiter; /* NULL: gone */
     chronik_job job;
-    char name[CNK_USER_BYTES_MAX + 1], password[PASSWORD_MAX + 1];
+    char name[CNK_USER_BYTES_MAX + 1], password[CNK_REST_PASSWORD_MAX + 1];
     size_t password_len;
     cnk_credential credentials[2];
     cnk_alter_user user;
@@ -67,6 +68,7 @@ static void finish(user_change *c, int code) {
     cnk_put(&body, code ? "{\"error\":" : "{");
     if (code) cnk_json_write(&body, chronik_strerror(code), strlen(chronik_strerror(code)));
     cnk_put(&body, "}\n");
+    cnk_rest_host_cause(c->waiter, code);
     if (c->waiter)
         cnk_http_answer_with(c->waiter,
                              code == 0 ? c->status
@@ -137,16 +139,17 @@ static bool take(const cnk_json_value *body, const char *name, char *to, size_t 
 }
 
 int cnk_rest_user_post(cnk_http_request *r) {
-    char name[CNK_USER_BYTES_MAX + 1], password[PASSWORD_MAX + 1];
+    char name[CNK_USER_BYTES_MAX + 1], password[CNK_REST_PASSWORD_MAX + 1];
     const cnk_json_value *body = NULL;
     const chronik_io *io = cnk_rest_of(r)->rt->io;
     size_t name_len, password_len;
     cnk_arena arena;
     cnk_arena_init(&arena, 4096, 0);
-    const bool right = cnk_json_tree(r->content.p, r->content.len, &arena, NULL, &body) == 0 && body->count == 2 &&
-                       take(body, "user", name, sizeof name, &name_len) &&
+    const int rc = cnk_json_tree(r->content.p, r->content.len, &arena, NULL, &body);
+    const bool right = rc == 0 && body->count == 2 && take(body, "user", name, sizeof name, &name_len) &&
                        take(body, "password", password, sizeof password, &password_len);
     cnk_arena_free(&arena);
+    if (rc == CHRONIK_ENOMEM) return refuse(r, 503, "out of memory");
     if (!right) return refuse(r, 400, "send a JSON object with the strings user and password, and nothing else");
     user_change *c = change_new(r, 201);
     if (!c) return refuse(r, 503, "out of memory");

@@ -5,6 +5,8 @@
 #include "http/server.h"
 #include "rest/rest.h"
 
+enum { CNK_REST_PASSWORD_MAX = 1000 }; /* bytes */
+
 int cnk_rest_users_get(cnk_http_request *request);
 int cnk_rest_user_post(cnk_http_request *request);
 int cnk_rest_user_delete(cnk_http_request *request);

@@ -19,15 +19,19 @@
 #include <stdio.h>
 #include <string.h>
 
+#include <chronik/admin.h>
+
 #include "http/server.h"
 #include "http/text.h"
 #include "query/hits.h"
 #include "query/parse.h"
 #include "query/query.h"
+#include "query/records.h"
 #include "query/scatter.h"
 #include "rest/access.h"
 #include "rest/es_msearch.h"
 #include "rest/quota.h"
+#include "rest/host_request.h"
 #include "rest/rest.h"
 #include "rest/routes.h"
 #include "runtime/caller.h"
@@ -62,10 +66,19 @@ static void count_end(const query_search *s) {
     cnk_latency_add(&all->latency, loop->ops->now_ns(loop->self) - s->begun_ns);
 }
 
+/* chronik_search also gets the hits as records. */
+static void give_records(query_search *s) {
+    rest_host_request *host = cnk_rest_host_of(s->waiter);
+    if (!host || host->call->event.type != CHRONIK_EVENT_FOUND) return;
+    if (!s->error) s->error = cnk_query_records_copy(s, host->call);
+    host->cause = s->error;
+}
+
 static void answered(chronik_job *job) {
     query_search *s = CNK_CONTAINER(job, query_search, job);
     cnk_query_service *all = s->service;
     if (s->answer.error) s->error = s->answer.error;
+    give_records(s);
     count_end(s);
     if (s->waiter && !s->error) (void)cnk_rest_quota_charge(s->rt, &s->caller, CNK_QUOTA_FETCH, s->answer.len);
     if (s->waiter && s->error) {

@@ -221,9 +221,12 @@ static bool fits(cnk_http_request *r, const route *t) {
     if (strncmp(r->path, t->path, len) != 0) return false;
     if (!t->path[len]) return !r->path[len];
     const char *name = r->path + len;
-    if (!name[0] || strchr(name, '/') || strlen(name) >= sizeof r->name) return false;
-    memcpy(r->name, name, strlen(name) + 1);
-    r->name[cnk_http_decode(r->name)] = '\0';
+    char decoded[CNK_HTTP_TARGET_MAX];
+    snprintf(decoded, sizeof decoded, "%s", name);
+    const size_t name_len = cnk_http_decode(decoded);
+    if (strchr(name, '/') || name_len >= sizeof r->name) return false;
+    memcpy(r->name, decoded, name_len);
+    r->name[name_len] = '\0';
     return r->name[0] != '\0';
 }
 

@@ -13,6 +13,8 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include <chronik/admin.h>
+
 #include "base/error.h"
 #include "base/mem.h"
 #include "base/process.h"
@@ -230,10 +232,12 @@ const char *chronik_event_name(const chronik_event *event) {
     case CHRONIK_EVENT_FETCHED: return "fetched";
     case CHRONIK_EVENT_OFFSET: return "offset";
     case CHRONIK_EVENT_GROUP: return "group";
+    case CHRONIK_EVENT_FOUND: return "found";
     case CHRONIK_EVENT_STATS: return "stats";
     case CHRONIK_EVENT_ASSIGNED: return "assigned";
     case CHRONIK_EVENT_REVOKED: return "revoked";
     case CHRONIK_EVENT_COMMITTED: return "committed";
+    case CHRONIK_EVENT_DONE: return "done";
     default: return event ? "?" : "";
     }
 }

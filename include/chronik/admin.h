@@ -1,0 +1,126 @@
+/* chronik/admin.h: search and administration inside the process.
+ *
+ * These calls search topics, change users, ACLs and the cluster's nodes, and run any route of the HTTP API. They need no
+ * HTTP port and no Kafka port, and work on any node of a cluster.
+ *
+ *     chronik_search_sync(node, "orders", "refund", &err, &event);
+ *     while (chronik_event_record(event, &record) == 1) show(chronik_event_topic(event), &record);
+ *     chronik_event_free(event);
+ *
+ * Each is a call as in node.h: any thread; exactly one event follows, unless it returns an error. A `_sync` form waits
+ * for that event, so never use one on a thread of the node's loops. All arguments are copied. An invalid argument is
+ * reported by the event, with a sentence that says why. After ETIMEDOUT or ESHUTDOWN a change may still take effect.
+ * So it may after ENOTCONTROLLER, which means that the metadata has no leader: repeat the call.
+ *
+ * The host has all rights. The audit log names it "Host:program".
+ *
+ * Errors, order of frees and fork: as in node.h. */
+#ifndef CHRONIK_ADMIN_H
+#define CHRONIK_ADMIN_H
+
+#include <chronik/node.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Searches, requests, and changes of users and nodes that may be under way on one node. Further ones end with EAGAIN. */
+#define CHRONIK_REQUESTS_MAX 1024
+
+/* chronik_search is done. */
+enum { CHRONIK_EVENT_FOUND = 26 };
+
+/* Searches the committed records of `topics`: names and patterns with commas, "orders,logs-*"; NULL: all topics.
+ * A `query` that begins with '{' is the body of _search, of up to 1 MiB. Any other has words as for `chronikd search`,
+ * and gives the newest 10 hits. NULL matches all records.
+ *
+ * CHRONIK_EVENT_FOUND follows. chronik_event_record gives the hits in their order, byte for byte, unless the query cuts
+ * values. After each, chronik_event_topic and chronik_event_partition give its place. The text is the JSON of _search,
+ * with scores and aggregations. `a` counts the matches. `b` is 1 if that count is exact, and 0 if there may be more:
+ * words are counted to 10,000, and a body as far as its track_total_hits says.
+ *
+ * chronik_event_missing counts the partitions that could not be searched, or not in time. chronik_event_next_partition
+ * visits each with its error, and replaces the event's text. Batches that could not be opened count as the partition -1
+ * of the topic "".
+ *
+ * EINVAL: the query is malformed. EUNKNOWNTOPIC. ETOOLARGE: the query, the list of topics or an aggregation is too
+ * large. ETIMEDOUT: the search did not get its turn; four run at a time. */
+CHRONIK_API int chronik_search(chronik_node *node, const char *topics, const char *query, chronik_queue *queue,
+                               void *opaque);
+/* chronik_search, and waits. The caller frees *ret_event. */
+CHRONIK_API int chronik_search_sync(chronik_node *node, const char *topics, const char *query, chronik_error *err,
+                                    chronik_event **ret_event);
+
+/* Lists the nodes as this node sees them. CHRONIK_EVENT_DONE follows. chronik_event_next_value gives each node's id and
+ * state: "up", "down", or its disk's "hung", "full" or "fenced". A node that asks to join a cluster is "waiting". `a` is
+ * the leader of the metadata, or -1; `b` is this node. */
+CHRONIK_API int chronik_cluster_describe(chronik_node *node, chronik_queue *queue, void *opaque);
+/* chronik_cluster_describe, and waits. The caller frees *ret_event. */
+CHRONIK_API int chronik_cluster_describe_sync(chronik_node *node, chronik_error *err, chronik_event **ret_event);
+
+enum {
+    CHRONIK_CLUSTER_ADD = 1,    /* admit a waiting node */
+    CHRONIK_CLUSTER_REMOVE = 2, /* move a node's partitions to the others, then remove it */
+    CHRONIK_CLUSTER_REPLACE = 3 /* admit a waiting node with an empty disk in the place of a lost one */
+};
+
+/* Changes the cluster's nodes. CHRONIK_EVENT_DONE follows when the change has begun; chronik_cluster_describe shows when
+ * it has ended. EINVAL: the change is not possible, and the text says why. EBUSY: another change is being committed.
+ * ENOTCONTROLLER, ECLOSED: the metadata has no leader; try again. EUNSUPPORTED: this is a single node. The request
+ * POST /admin/nodes?begin=ADDRESS makes it the first of a cluster. */
+CHRONIK_API int chronik_cluster_change(chronik_node *node, int change, int32_t node_id, chronik_queue *queue,
+                                       void *opaque);
+/* chronik_cluster_change, and waits. */
+CHRONIK_API int chronik_cluster_change_sync(chronik_node *node, int change, int32_t node_id, chronik_error *err);
+
+/* Makes a user for PLAIN, SCRAM and HTTP, or changes its password. A NULL password deletes the user, and keeps its ACLs.
+ * CHRONIK_EVENT_DONE follows when the change is durable. EINVAL: the name must have 1 to 255 bytes of UTF-8, and the
+ * password 1 to 1,000. ENOTFOUND: there is no such user to delete. */
+CHRONIK_API int chronik_user_set(chronik_node *node, const char *user, const char *password, chronik_queue *queue,
+                                 void *opaque);
+/* chronik_user_set, and waits. */
+CHRONIK_API int chronik_user_set_sync(chronik_node *node, const char *user, const char *password, chronik_error *err);
+
+/* Adds ACLs, or removes them if `present` is 0. Doing either twice is no error. `acl` is name, value, …, NULL, with the
+ * fields of `chronik-ctl acl add`. Each may stand once, with up to 32,000 bytes:
+ *
+ *     user              "alice", "User:alice" or "*"; required
+ *     operation         "produce", "consume", "all", "read", "describe-configs", …; required
+ *     topic             a name, a prefix such as "orders-*", or "*"
+ *     group             likewise
+ *     transactional-id  likewise
+ *     cluster           "true": the cluster is a resource; at least one of these four is required
+ *     host              the client's address, or a range; default "*"
+ *     deny              "true": forbid the operation; default "false"
+ *
+ * The ACLs of all named resources change together. CHRONIK_EVENT_DONE follows when they are durable, and hold on this
+ * node. EINVAL: a field is unknown, missing or wrong. EUNSUPPORTED: authorizer.class.name is not set, so no ACL would
+ * hold. EINVALIDREQUEST: all ACLs together would exceed 4 MiB. */
+CHRONIK_API int chronik_acl_set(chronik_node *node, const char *const *acl, int present, chronik_queue *queue,
+                                void *opaque);
+/* chronik_acl_set, and waits. */
+CHRONIK_API int chronik_acl_set_sync(chronik_node *node, const char *const *acl, int present, chronik_error *err);
+
+/* Runs a route of the HTTP API without a socket. `path` is percent-encoded, and may have a query. `body` may be NULL.
+ *
+ * A NULL principal is the host. "User:alice" is a user whom the host has authenticated. The request then has that
+ * user's ACLs and quotas, and no address: an ACL for certain hosts does not apply, even if it denies. Without
+ * authorizer.class.name there are no ACLs, and a user may then do everything but change the nodes.
+ *
+ * CHRONIK_EVENT_DONE follows. `a` is the HTTP status; a refusal such as 403 is no error of the call. The text is the
+ * response's body, and `b` its length, because a record's value may contain NUL.
+ *
+ * A node of a cluster that waits for a majority already answers /ready and /admin/recover.
+ *
+ * EINVAL: the principal, method or path is malformed. ETOOLARGE: the path has more than 2,047 bytes, or the body more
+ * than 1 MiB. ETIMEDOUT. */
+CHRONIK_API int chronik_request(chronik_node *node, const char *principal, const char *method, const char *path,
+                                const char *body, chronik_queue *queue, void *opaque);
+/* chronik_request, and waits. The caller frees *ret_event. */
+CHRONIK_API int chronik_request_sync(chronik_node *node, const char *principal, const char *method, const char *path,
+                                     const char *body, chronik_error *err, chronik_event **ret_event);
+
+#ifdef __cplusplus
+}
+#endif
+#endif

@@ -1,0 +1,12 @@
+/* An ACL in words, for the audit log. Any thread. */
+#ifndef CNK_META_ACL_TEXT_H
+#define CNK_META_ACL_TEXT_H
+
+#include "meta/meta.h"
+
+enum { CNK_ACL_TEXT_BYTES = 320 };
+
+/* "ALLOW READ to User:alice from *", in `buffer`. Long names are cut. */
+cnk_text cnk_meta_acl_text(const cnk_acl *acl, char buffer[CNK_ACL_TEXT_BYTES]);
+
+#endif

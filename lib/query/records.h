@@ -1,0 +1,11 @@
+/* Copies a search's hits into an event of the C API. Shard 0's thread. */
+#ifndef CNK_QUERY_RECORDS_H
+#define CNK_QUERY_RECORDS_H
+
+#include "client/call.h"
+#include "query/query.h"
+
+/* After cnk_query_answer: gives the call the answer's hits, its total and the missing partitions. 0 or ENOMEM. */
+int cnk_query_records_copy(const query_search *s, client_call *call);
+
+#endif

@@ -1,0 +1,164 @@
+/* chronik_request, and the calls of chronik/admin.h that spell a request: so they share the routes' checks, limits,
+ * metrics and audit log. On the host's thread. */
+#include <inttypes.h>
+
+#include <chronik/admin.h>
+
+#include "base/json.h"
+#include "base/put.h"
+#include "base/utf8.h"
+#include "client/call_sync.h"
+#include "rest/admin_users.h"
+#include "rest/host_request.h"
+
+static int refuse(rest_host_request *q, const char *why) { return cnk_call_refuse(q->call, CHRONIK_EINVAL, why); }
+
+/* Appends one part of a path. Its first byte is always escaped, so that a topic "admin" names no other route. */
+static void put_part(cnk_writer *to, const char *name) {
+    for (const char *p = name; *p; p++)
+        if (p == name || (uint8_t)*p <= ' ' || strchr("%/?+", *p))
+            cnk_putf(to, "%%%02X", (unsigned)(uint8_t)*p);
+        else
+            cnk_write_u8(to, (uint8_t)*p);
+}
+
+/* ---- any route ------------------------------------------------------------------------------------------------------ */
+
+static bool is_principal(const char *text) {
+    return strncmp(text, "User:", 5) == 0 && text[5] && strlen(text + 5) <= CNK_USER_BYTES_MAX;
+}
+
+static bool is_method(const char *text) {
+    const size_t len = text ? strspn(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") : 0;
+    return len > 0 && len < CNK_HTTP_METHOD_MAX && !text[len];
+}
+
+static void answer_as_it_is(rest_host_request *q, int status) {
+    chronik_event *event = &q->call->event;
+    event->a = status;
+    event->b = (int64_t)q->response.len - 1;
+    event->text = (const char *)q->response.data;
+    cnk_call_answer(q->call, 0, NULL);
+}
+
+int chronik_request(chronik_node *node, const char *principal, const char *method, const char *path, const char *body,
+                    chronik_queue *queue, void *opaque) {
+    rest_host_request *q;
+    const int rc = cnk_rest_host_new(node, CHRONIK_EVENT_DONE, NULL, queue, opaque, &q);
+    if (rc) return rc;
+    if (principal && !is_principal(principal))
+        return refuse(q, "a principal is User: and a name of up to 255 bytes, such as User:alice");
+    if (!is_method(method)) return refuse(q, "the method must be a word in capitals, such as GET");
+    if (!path || path[0] != '/' || strpbrk(path, " \r\n"))
+        return refuse(q, "the path must begin with /, and have its blanks and line breaks percent-encoded");
+    q->http.method = cnk_call_text(q->call, method, strlen(method));
+    if (principal) q->http.principal = cnk_call_text(q->call, principal, strlen(principal));
+    if (!q->http.method || (principal && !q->http.principal)) return cnk_call_refuse(q->call, CHRONIK_ENOMEM, NULL);
+    q->answer = answer_as_it_is;
+    q->call->early = true;
+    cnk_put(&q->target, path);
+    if (body) cnk_put(&q->content, body);
+    return cnk_rest_host_send(q);
+}
+
+int chronik_request_sync(chronik_node *node, const char *principal, const char *method, const char *path,
+                         const char *body, chronik_error *err, chronik_event **ret_event) {
+    chronik_queue *queue;
+    const int rc = cnk_queue_new_waiter(err, &queue);
+    if (rc) return rc;
+    return cnk_client_await(queue, chronik_request(node, principal, method, path, body, queue, NULL), err, ret_event);
+}
+
+/* ---- search --------------------------------------------------------------------------------------------------------- */
+
+static void put_query(cnk_writer *to, const char *query) {
+    if (query[strspn(query, " \t\r\n")] == '{') {
+        cnk_put(to, query);
+        return;
+    }
+    cnk_put(to, "{\"track_total_hits\":10000,\"query\":{\"plain\":");
+    cnk_json_write(to, query, strlen(query));
+    cnk_put(to, "}}");
+}
+
+int chronik_search(chronik_node *node, const char *topics, const char *query, chronik_queue *queue, void *opaque) {
+    rest_host_request *q;
+    const int rc = cnk_rest_host_new(node, CHRONIK_EVENT_FOUND, "POST", queue, opaque, &q);
+    if (rc) return rc;
+    if (topics && !topics[0]) return refuse(q, "the list of topics is empty; * means all topics");
+    cnk_put(&q->target, "/");
+    put_part(&q->target, topics ? topics : "*");
+    cnk_put(&q->target, "/_search");
+    put_query(&q->content, query ? query : "");
+    return cnk_rest_host_send(q);
+}
+
+int chronik_search_sync(chronik_node *node, const char *topics, const char *query, chronik_error *err,
+                        chronik_event **ret_event) {
+    chronik_queue *queue;
+    const int rc = cnk_queue_new_waiter(err, &queue);
+    return rc ? rc : cnk_client_await(queue, chronik_search(node, topics, query, queue, NULL), err, ret_event);
+}
+
+/* ---- nodes ---------------------------------------------------------------------------------------------------------- */
+
+int chronik_cluster_change(chronik_node *node, int change, int32_t node_id, chronik_queue *queue, void *opaque) {
+    static const char *const names[] = {
+        [CHRONIK_CLUSTER_ADD] = "add", [CHRONIK_CLUSTER_REMOVE] = "remove", [CHRONIK_CLUSTER_REPLACE] = "replace"};
+    rest_host_request *q;
+    const int rc = cnk_rest_host_new(node, CHRONIK_EVENT_DONE, "POST", queue, opaque, &q);
+    if (rc) return rc;
+    if (change < CHRONIK_CLUSTER_ADD || change > CHRONIK_CLUSTER_REPLACE || node_id < 0)
+        return refuse(q, "give CHRONIK_CLUSTER_ADD, _REMOVE or _REPLACE, and the id of a node");
+    cnk_putf(&q->target, "/admin/nodes?%s=%" PRId32, names[change], node_id);
+    return cnk_rest_host_send(q);
+}
+
+int chronik_cluster_change_sync(chronik_node *node, int change, int32_t node_id, chronik_error *err) {
+    chronik_queue *queue;
+    const int rc = cnk_queue_new_waiter(err, &queue);
+    return rc ? rc : cnk_client_await(queue, chronik_cluster_change(node, change, node_id, queue, NULL), err, NULL);
+}
+
+/* ---- users ---------------------------------------------------------------------------------------------------------- */
+
+/* JSON would replace bytes that are not UTF-8, and so change a password. */
+static bool is_text(const char *text, size_t len_max) {
+    const size_t len = text ? strlen(text) : 0;
+    if (len == 0 || len > len_max) return false;
+    for (const uint8_t *p = (const uint8_t *)text, *end = p + len; p < end;)
+        if (cnk_utf8_next(&p, end) < 0) return false;
+    return true;
+}
+
+static void put_user(cnk_writer *to, const char *user, const char *password) {
+    enum { ESCAPED = 6, FRAME = 32 }; /* bytes of JSON for one byte; around both texts */
+    /* A buffer that grows would leave copies of the password behind. */
+    (void)cnk_writer_reserve(to, ESCAPED * (strlen(user) + strlen(password)) + FRAME);
+    cnk_put(to, "{\"user\":");
+    cnk_json_write(to, user, strlen(user));
+    cnk_put(to, ",\"password\":");
+    cnk_json_write(to, password, strlen(password));
+    cnk_put(to, "}");
+}
+
+int chronik_user_set(chronik_node *node, const char *user, const char *password, chronik_queue *queue, void *opaque) {
+    rest_host_request *q;
+    const int rc = cnk_rest_host_new(node, CHRONIK_EVENT_DONE, password ? "POST" : "DELETE", queue, opaque, &q);
+    if (rc) return rc;
+    if (!is_text(user, CNK_USER_BYTES_MAX)) return refuse(q, "a user's name must have 1 to 255 bytes of UTF-8");
+    if (password && !is_text(password, CNK_REST_PASSWORD_MAX))
+        return refuse(q, "a password must have 1 to 1000 bytes of UTF-8");
+    cnk_put(&q->target, password ? "/admin/users" : "/admin/users/");
+    if (password)
+        put_user(&q->content, user, password);
+    else
+        put_part(&q->target, user);
+    return cnk_rest_host_send(q);
+}
+
+int chronik_user_set_sync(chronik_node *node, const char *user, const char *password, chronik_error *err) {
+    chronik_queue *queue;
+    const int rc = cnk_queue_new_waiter(err, &queue);
+    return rc ? rc : cnk_client_await(queue, chronik_user_set(node, user, password, queue, NULL), err, NULL);
+}
