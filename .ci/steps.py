@@ -141,6 +141,8 @@ BY_PATH = [
     script('crash/ci_hostile', 50, f'{SOCKETS} {lib("kafka record codec")} tests/oracle'),
     script('crash/ci_small_disks', 20, f'{STORAGE} {CLUSTER} lib/controller/disk_full.c lib/controller/disk_health.c lib/coord/runtime.c lib/node/open.c'),
     script('diff/ci_kafka_answers', 205, f'{lib("kafka shard request admin controller housekeeping broker coord meta log")} tests/diff'),
+    script('node/ci_admin_calls', 25, f'{HTTP} {lib("rest client query transport")} examples/python examples/secured.c tests/node/embedded.py '
+           'tests/node/check_admin tests/node/check_http_rights'),
     script('node/ci_admin', 55, f'{HTTP} lib/rest/admin* lib/rest/routes.c lib/base/json.c'),
     script('node/ci_bindings', 40, f'{BUILD_FILES} include pkgconfig examples/go examples/rust lib/client lib/node/call_stats.c'),
     script('node/ci_kafka_env', 5, 'lib/conf lib/datadir server/chronikd'),

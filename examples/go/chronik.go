@@ -392,7 +392,7 @@ func (c *Consumer) step(wait time.Duration) (record Record, found bool, err erro
 			r := C.chronik_record{size: C.size_t(unsafe.Sizeof(C.chronik_record{}))}
 			code := C.chronik_event_record(c.event, &r)
 			if code == 1 {
-				return c.record(&r), true, nil
+				return recordOf(c.event, &r), true, nil
 			}
 			C.chronik_event_free(c.event)
 			c.event = nil
@@ -415,9 +415,9 @@ func slice(p unsafe.Pointer, n C.size_t) []byte {
 	return append([]byte{}, unsafe.Slice((*byte)(p), n)...)
 }
 
-func (c *Consumer) record(r *C.chronik_record) Record {
+func recordOf(e *C.chronik_event, r *C.chronik_record) Record {
 	record := Record{slice(r.key, r.key_len), slice(r.value, r.value_len), nil, time.UnixMilli(int64(r.timestamp_ms)),
-		C.GoString(C.chronik_event_topic(c.event)), int(C.chronik_event_partition(c.event)), int64(r.offset)}
+		C.GoString(C.chronik_event_topic(e)), int(C.chronik_event_partition(e)), int64(r.offset)}
 	for _, h := range unsafe.Slice(r.headers, r.header_count) {
 		record.Headers = append(record.Headers, Header{string(slice(unsafe.Pointer(h.name), h.name_len)), slice(h.value, h.value_len)})
 	}

@@ -20,6 +20,8 @@ def basic(user, password='secret'):
 
 def ask(broker, request, headers=None, body=None, tls=None, source=None):
     """request: 'GET /path'. JSON is encoded and decoded."""
+    if hasattr(broker, 'ask'):  # embedded.py
+        return Answer(*broker.ask(*request.split(), headers, body), {})
     how = {'timeout': PATIENCE_S, 'source_address': source and (source, 0)}
     c = http.client.HTTPSConnection(broker.addresses['http'], context=tls, **how) if tls else http.client.HTTPConnection(broker.addresses['http'], **how)
     try:

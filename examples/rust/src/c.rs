@@ -1,4 +1,4 @@
-//! The functions of chronik/node.h that the crate uses.
+//! The functions of libchronik that the crate uses.
 use std::ffi::{c_char, c_int};
 
 macro_rules! handles {
@@ -82,6 +82,9 @@ extern "C" {
         err: *mut Error,
         ret: *mut i64,
     ) -> c_int;
+    pub fn chronik_search_sync(node: *mut Node, topics: *const c_char, query: *const c_char, err: *mut Error, ret: *mut *mut Event) -> c_int;
+    pub fn chronik_event_a(event: *const Event) -> i64;
+    pub fn chronik_event_b(event: *const Event) -> i64;
     pub fn chronik_event_free(event: *mut Event);
     pub fn chronik_event_record(event: *mut Event, ret: *mut Record) -> c_int;
     pub fn chronik_event_next_partition(event: *mut Event) -> c_int;

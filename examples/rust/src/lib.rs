@@ -3,6 +3,9 @@
 //! A record has been synced to the disk when `produce` returns. Nodes, consumers and batches are closed when they are dropped, in the
 //! order that the borrow checker asks for. `examples/jobs.rs` is a whole program.
 mod c;
+mod search;
+
+pub use search::Found;
 
 use std::{collections::BTreeMap, ffi::CStr, ffi::CString, fmt, marker::PhantomData, mem::size_of, ptr, slice, time::Duration};
 
