@@ -7,12 +7,13 @@
  * A copied record is a `copied` and its key, value and headers. */
 #include "indexer/build.h"
 
-#include "base/assert.h"
 #include "base/mem.h"
 #include "indexer/coverage.h"
 #include "indexer/files.h"
+#include "indexer/gaps.h"
 #include "indexer/indexer.h"
 #include "indexer/jobs.h"
+#include "indexer/work.h"
 #include "log/batch_reader.h"
 
 enum { COPIED_RECORD, COPIED_UNKNOWN, COPIED_BATCH };
@@ -26,111 +27,128 @@ typedef struct copied {
     bool bare; /* too large to be copied: its lengths alone */
 } copied;
 
+typedef struct index_batch {
+    int64_t offset, end, newest_ms;
+    uint32_t crc;
+} index_batch;
+
+typedef struct index_build {
+    index_work work;
+    bool may_wait;     /* for more records, if these turn out to be few */
+    int64_t at;        /* the run has all records below it */
+    index_batch batch; /* whose records are taken */
+    index_batch last;  /* the last one with records in the run */
+    int64_t newest_ms;
+    bool full, any;
+    index_fetch fetch;
+    cnk_log_batch_reader fetched;
+    cnk_writer records; /* copied */
+    size_t taken;       /* of them */
+    int64_t next;       /* the offset behind them */
+    cnk_run *run;
+    cnk_text made;
+} index_build;
+
 /* ---- a split ---------------------------------------------------------------------------------------------------------------- */
 
-/* What is damaged in the log is scanned, and not tried again before the next start. */
-static void read_failed(cnk_indexer *x, int error) {
-    index_split *split = NULL;
-    if (error == CHRONIK_ECORRUPT || error == CHRONIK_ECORRUPTMESSAGE) split = cnk_calloc(1, sizeof *split);
-    if (split) {
-        split->scanned = true;
-        split->place.offsets = (cnk_offsets){x->at, x->wanted.to};
-        split->place.newest_ms = INT64_MAX;
-        if (cnk_indexer_cover(x, x->now, split)) {
-            cnk_indexer_part_end(x, true);
-            return;
-        }
-        cnk_free(split);
+/* A split from the store may have covered the offsets meanwhile. */
+static void apply(index_work *work) {
+    index_part *part = work->part;
+    const cnk_split_place place = work->split ? work->split->place : (cnk_split_place){0};
+    const size_t before = cnk_indexer_before(part->view, place.offsets.to);
+    const bool has_file = work->split && work->split->local;
+    const bool wanted = before == 0 || part->view->at[before - 1]->place.offsets.to <= place.offsets.from;
+    if (cnk_indexer_work_cover(work, wanted) && has_file) {
+        part->record_bytes = place.text / (uint64_t)(place.offsets.to - place.offsets.from) + 1;
+        part->fresh = false;
+        cnk_counter_add(&work->index->text, place.text);
     }
-    cnk_indexer_part_failed(x);
+    cnk_list_push_front(&work->index->spare_builds, &work->link);
 }
 
-static void split_drop(cnk_indexer *x) {
-    cnk_list_push_back(&x->dead, &x->split->link);
-    x->split = NULL;
+/* What is damaged in the log is scanned, and not tried again before the next start. */
+static void fail(index_build *b, int error) {
+    index_work *work = &b->work;
+    if (error == CHRONIK_ECORRUPT || error == CHRONIK_ECORRUPTMESSAGE) work->split = cnk_calloc(1, sizeof *work->split);
+    if (work->split)
+        *work->split =
+            (index_split){.scanned = true, .place = {.offsets = {b->at, work->offsets.to}, .newest_ms = INT64_MAX}};
+    work->error = work->split ? 0 : error;
+    cnk_indexer_work_end(work);
 }
 
-static void written(cnk_indexer *x) {
-    const uint64_t offsets = (uint64_t)(x->split->place.offsets.to - x->split->place.offsets.from);
-    if (!x->error) x->now->record_bytes = x->split->place.text / offsets + 1;
-    if (!x->error) cnk_counter_add(&x->text, x->split->place.text);
-    if (!x->error) x->now->fresh = false;
-    cnk_indexer_written(x);
+static int64_t write_step(chronik_job *job) {
+    index_build *b = CNK_CONTAINER(job, index_build, work.job);
+    b->work.error = cnk_indexer_write(b->work.index, b->work.split, b->made);
+    return CHRONIK_JOB_DONE;
 }
 
 static int64_t finish_step(chronik_job *job) {
-    cnk_indexer *x = CNK_CONTAINER(job, cnk_indexer, job);
-    if (atomic_load(&x->stopped)) return CHRONIK_JOB_DONE;
-    return cnk_run_finish(x->run, &x->split->place, &x->made) ? CHRONIK_JOB_DONE : x->pause_ns;
+    index_build *b = CNK_CONTAINER(job, index_build, work.job);
+    if (atomic_load(&b->work.index->stopped)) return CHRONIK_JOB_DONE;
+    return cnk_run_finish(b->run, &b->work.split->place, &b->made) ? CHRONIK_JOB_DONE : b->work.index->pause_ns;
 }
 
-static void finished(cnk_indexer *x) {
-    if (atomic_load(&x->stopped)) {
-        cnk_free(x->split);
-        x->split = NULL;
-        cnk_indexer_part_end(x, false);
-        return;
-    }
-    cnk_indexer_write(x, written);
+static void finished(index_work *work) {
+    if (work->error)
+        cnk_indexer_work_end(work);
+    else
+        cnk_indexer_work_job(work, CHRONIK_LANE_BACKGROUND, write_step, cnk_indexer_work_end);
 }
 
-/* x->at: up to there the run has everything. */
-static void run_end(cnk_indexer *x) {
-    index_part *part = x->now;
-    const int64_t to =
-        x->any && x->last.end < x->at ? x->last.end : x->at; /* the log is recognized by its last batch */
-    const uint64_t text = cnk_run_text(x->run), offsets = (uint64_t)(to - x->wanted.from);
-    if (offsets == 0) {
-        cnk_indexer_part_failed(x);
+/* True: the tail has fewer bytes than had been expected. */
+static bool waits_for_more(const index_build *b) {
+    index_part *part = b->work.part;
+    const uint64_t text = cnk_run_text(b->run), each = text / (uint64_t)(b->at - b->work.offsets.from) + 1;
+    const bool waits =
+        b->any && b->may_wait && text < part->tail_bytes / 4 && (part->record_bytes == 0 || each < part->record_bytes);
+    if (waits) part->record_bytes = each;
+    return waits;
+}
+
+static void run_end(index_build *b) {
+    index_work *work = &b->work;
+    const chronik_loop *loop = cnk_indexer_loop(work->index);
+    /* The log is recognized by its last batch. */
+    const int64_t from = work->offsets.from, to = b->any && b->last.end < b->at ? b->last.end : b->at;
+    if (to > from && waits_for_more(b)) {
+        cnk_indexer_work_end(work);
         return;
     }
-    /* There were fewer bytes than had been expected: it waits for more. */
-    const uint64_t each = text / (uint64_t)(x->at - x->wanted.from) + 1;
-    if (x->any && x->wanted.to == x->end && text < cnk_index_tail_bytes / 4 &&
-        (part->record_bytes == 0 || each < part->record_bytes)) {
-        part->record_bytes = each;
-        cnk_indexer_part_end(x, true);
+    work->split = to > from ? cnk_calloc(1, sizeof *work->split) : NULL;
+    if (!work->split) {
+        fail(b, CHRONIK_EAGAIN);
         return;
     }
-    x->split = cnk_calloc(1, sizeof *x->split);
-    if (!x->split) {
-        cnk_indexer_part_failed(x);
-        return;
-    }
-    x->split->place = (cnk_split_place){.topic = part->key.topic,
-                                        .partition = part->key.partition,
-                                        .last_crc = x->last.crc,
-                                        .last_offset = x->last.offset,
-                                        .offsets = {x->wanted.from, to},
-                                        .newest_ms = x->newest_ms,
-                                        .made_ms = cnk_indexer_loop(x)->ops->wall_ms(cnk_indexer_loop(x)->self),
-                                        .text = text};
-    part->empty_offsets = x->any ? 0 : offsets;
-    if (x->any) {
-        x->split->number = x->next_number++;
-        cnk_indexer_job(x, cnk_index_lane, finish_step, finished);
-    } else if (cnk_indexer_cover(x, part, x->split)) { /* markers, aborted records, or none at all */
-        x->split = NULL;
-        cnk_indexer_part_end(x, true);
-    } else {
-        split_drop(x);
-        cnk_indexer_part_failed(x);
-    }
+    work->split->number = work->number;
+    work->split->place = (cnk_split_place){.topic = work->part->key.topic,
+                                           .partition = work->part->key.partition,
+                                           .last_crc = b->last.crc,
+                                           .last_offset = b->last.offset,
+                                           .offsets = {from, to},
+                                           .newest_ms = b->newest_ms,
+                                           .made_ms = loop->ops->wall_ms(loop->self),
+                                           .text = cnk_run_text(b->run)};
+    work->part->empty_offsets = b->any ? 0 : (uint64_t)(to - from);
+    if (b->any)
+        cnk_indexer_work_job(work, cnk_index_lane, finish_step, finished);
+    else /* markers, aborted records, or none at all */
+        cnk_indexer_work_end(work);
 }
 
 /* ---- records into the run --------------------------------------------------------------------------------------------------- */
 
-static void read_more(cnk_indexer *x);
+static void read_more(index_build *b);
 
 /* False: the run is full. */
-static bool take(cnk_indexer *x, const copied *c, const uint8_t *bytes, index_batch *batch) {
+static bool take(index_build *b, const copied *c, const uint8_t *bytes, index_batch *batch) {
     bool took = true;
     if (c->kind == COPIED_BATCH) {
         *batch = (index_batch){c->offset, c->end, c->timestamp, c->crc};
         return true;
     }
     if (c->kind == COPIED_UNKNOWN) {
-        took = cnk_run_add_unknown(x->run, c->offset);
+        took = cnk_run_add_unknown(b->run, c->offset);
     } else {
         const uint8_t *value = bytes + (c->key_len > 0 ? c->key_len : 0);
         const cnk_record record = {.offset = c->offset,
@@ -142,51 +160,52 @@ static bool take(cnk_indexer *x, const copied *c, const uint8_t *bytes, index_ba
                                    .header_count = c->header_count,
                                    .headers_len = c->headers_len,
                                    .headers = value + (c->value_len > 0 ? c->value_len : 0)};
-        took = cnk_run_text(x->run) < cnk_index_run_bytes && cnk_run_add(x->run, &record);
+        took = cnk_run_text(b->run) < cnk_index_run_bytes && cnk_run_add(b->run, &record);
     }
     if (!took) return false;
-    x->last = *batch;
-    x->any = true;
-    if (batch->newest_ms > x->newest_ms) x->newest_ms = batch->newest_ms;
+    b->last = *batch;
+    b->any = true;
+    if (batch->newest_ms > b->newest_ms) b->newest_ms = batch->newest_ms;
     return true;
 }
 
 static int64_t take_step(chronik_job *job) {
-    cnk_indexer *x = CNK_CONTAINER(job, cnk_indexer, job);
-    const chronik_io *io = x->rt->io;
+    index_build *b = CNK_CONTAINER(job, index_build, work.job);
+    const chronik_io *io = b->work.index->rt->io;
     const uint64_t until = io->jobs_ops->now_ns(io->jobs) + INDEX_STEP_NS;
-    for (size_t i = 0; x->taken < x->records.len && !atomic_load(&x->stopped); i++) {
+    for (size_t i = 0; b->taken < b->records.len && !atomic_load(&b->work.index->stopped); i++) {
         copied c;
-        const uint8_t *p = x->records.data + x->taken;
+        const uint8_t *p = b->records.data + b->taken;
         memcpy(&c, p, sizeof c);
-        if (!take(x, &c, p + sizeof c, &x->batch)) {
-            x->full = true;
-            x->next = c.offset;
+        if (!take(b, &c, p + sizeof c, &b->batch)) {
+            b->full = true;
+            b->next = c.offset;
             return CHRONIK_JOB_DONE;
         }
-        x->taken += sizeof c;
+        b->taken += sizeof c;
         if (c.kind == COPIED_RECORD && !c.bare)
-            x->taken +=
+            b->taken +=
                 (size_t)(c.key_len > 0 ? c.key_len : 0) + (size_t)(c.value_len > 0 ? c.value_len : 0) + c.headers_len;
-        if (i % 16 == 0 && io->jobs_ops->now_ns(io->jobs) >= until) return x->pause_ns;
+        if (i % 16 == 0 && io->jobs_ops->now_ns(io->jobs) >= until) return b->work.index->pause_ns;
     }
     return CHRONIK_JOB_DONE;
 }
 
-static void taken(cnk_indexer *x) {
-    const bool moved = x->next > x->at;
-    if (moved) x->at = x->next;
-    if (atomic_load(&x->stopped))
-        cnk_indexer_part_end(x, false);
-    else if (x->full || x->at >= x->wanted.to || !moved)
-        run_end(x);
+static void taken(index_work *work) {
+    index_build *b = CNK_CONTAINER(work, index_build, work);
+    const bool moved = b->next > b->at;
+    if (moved) b->at = b->next < work->offsets.to ? b->next : work->offsets.to;
+    if (work->error)
+        cnk_indexer_work_end(work);
+    else if (b->full || b->at == work->offsets.to || !moved)
+        run_end(b);
     else
-        read_more(x);
+        read_more(b);
 }
 
 /* ---- copying ---------------------------------------------------------------------------------------------------------------- */
 
-static void copy_record(cnk_indexer *x, const cnk_record *r) {
+static void copy_record(index_build *b, const cnk_record *r) {
     const uint64_t bytes =
         (uint64_t)(r->key_len > 0 ? r->key_len : 0) + (uint64_t)(r->value_len > 0 ? r->value_len : 0) + r->headers_len;
     copied c = {
@@ -195,123 +214,123 @@ static void copy_record(cnk_indexer *x, const cnk_record *r) {
     c.value_len = r->value_len;
     c.header_count = r->header_count;
     c.headers_len = r->headers_len;
-    cnk_write_bytes(&x->records, &c, sizeof c);
+    cnk_write_bytes(&b->records, &c, sizeof c);
     if (c.bare) return;
-    if (r->key_len > 0) cnk_write_bytes(&x->records, r->key, (size_t)r->key_len);
-    if (r->value_len > 0) cnk_write_bytes(&x->records, r->value, (size_t)r->value_len);
-    cnk_write_bytes(&x->records, r->headers, r->headers_len);
+    if (r->key_len > 0) cnk_write_bytes(&b->records, r->key, (size_t)r->key_len);
+    if (r->value_len > 0) cnk_write_bytes(&b->records, r->value, (size_t)r->value_len);
+    cnk_write_bytes(&b->records, r->headers, r->headers_len);
 }
 
 /* Searches tell of what does not open, so they are to come by it. */
-static void copy_unknown(cnk_indexer *x, int64_t offset) {
-    const copied c = {.offset = offset > x->at ? offset : x->at, .kind = COPIED_UNKNOWN};
-    cnk_write_bytes(&x->records, &c, sizeof c);
+static void copy_unknown(index_build *b, int64_t offset) {
+    const copied c = {.offset = offset > b->at ? offset : b->at, .kind = COPIED_UNKNOWN};
+    cnk_write_bytes(&b->records, &c, sizeof c);
 }
 
-/* x->next: behind what has been copied of it. */
-static void copy_batch(cnk_indexer *x, const cnk_batch *b) {
-    const copied head = {.offset = b->base_offset,
-                         .timestamp = b->max_timestamp,
-                         .end = b->base_offset + b->last_offset_delta + 1,
+/* b->next: behind what has been copied of it. */
+static void copy_batch(index_build *b, const cnk_batch *batch) {
+    const copied head = {.offset = batch->base_offset,
+                         .timestamp = batch->max_timestamp,
+                         .end = batch->base_offset + batch->last_offset_delta + 1,
                          .kind = COPIED_BATCH,
-                         .crc = b->crc};
+                         .crc = batch->crc};
     cnk_records records;
     cnk_record r;
-    cnk_write_bytes(&x->records, &head, sizeof head);
-    int rc = cnk_records_open(b, INDEX_OPENED_BYTES, &records);
-    if (rc == CHRONIK_ENOMEM) x->error = rc;
-    if (rc) copy_unknown(x, b->base_offset);
+    cnk_write_bytes(&b->records, &head, sizeof head);
+    int rc = cnk_records_open(batch, INDEX_OPENED_BYTES, &records);
+    if (rc == CHRONIK_ENOMEM) b->work.error = rc;
+    if (rc) copy_unknown(b, batch->base_offset);
     if (rc) return;
-    while (x->records.len < INDEX_RECORDS_BYTES && (rc = cnk_records_next(&records, &r)) == 1 &&
-           r.offset < x->wanted.to) {
-        if (r.offset < x->at) continue;
-        copy_record(x, &r);
-        x->next = r.offset + 1;
+    while (b->records.len < INDEX_RECORDS_BYTES && (rc = cnk_records_next(&records, &r)) == 1 &&
+           r.offset < b->work.offsets.to) {
+        if (r.offset < b->at) continue;
+        copy_record(b, &r);
+        b->next = r.offset + 1;
     }
-    if (rc < 0) copy_unknown(x, (head.end < x->wanted.to ? head.end : x->wanted.to) - 1);
+    if (rc < 0) copy_unknown(b, (head.end < b->work.offsets.to ? head.end : b->work.offsets.to) - 1);
     cnk_records_close(&records);
 }
 
 static int64_t copy_step(chronik_job *job) {
-    cnk_indexer *x = CNK_CONTAINER(job, cnk_indexer, job);
-    const int rc = x->records.len < INDEX_RECORDS_BYTES ? cnk_log_batch_reader_batch(&x->fetched) : 0;
-    if (rc == 1 && x->fetched.batch.base_offset < x->wanted.to) {
-        copy_batch(x, &x->fetched.batch);
-        if (!x->error && !x->records.error && !atomic_load(&x->stopped)) return 0;
+    index_build *b = CNK_CONTAINER(job, index_build, work.job);
+    const int rc = b->records.len < INDEX_RECORDS_BYTES ? cnk_log_batch_reader_batch(&b->fetched) : 0;
+    if (rc == 1 && b->fetched.batch.base_offset < b->work.offsets.to) {
+        copy_batch(b, &b->fetched.batch);
+        if (!b->work.error && !b->records.error && !atomic_load(&b->work.index->stopped)) return 0;
     }
-    if (rc < 0) x->error = rc;
-    if (x->records.error) x->error = x->records.error;
-    if (x->records.len < INDEX_RECORDS_BYTES) x->next = cnk_log_batch_reader_next_offset(&x->fetched);
+    if (rc < 0) b->work.error = rc;
+    if (b->records.error) b->work.error = b->records.error;
+    if (b->records.len < INDEX_RECORDS_BYTES) b->next = cnk_log_batch_reader_next_offset(&b->fetched);
     return CHRONIK_JOB_DONE;
 }
 
-void cnk_indexer_fetch_end(cnk_indexer *x) {
-    cnk_log_batch_reader_free(&x->fetched);
-    if (x->fetch_open) cnk_broker_fetch_end(&x->fetch);
-}
-
-static void copied_all(cnk_indexer *x) {
-    cnk_indexer_fetch_end(x);
-    if (atomic_load(&x->stopped))
-        cnk_indexer_part_end(x, false);
-    else if (x->error)
-        read_failed(x, x->error);
+static void copied_all(index_work *work) {
+    index_build *b = CNK_CONTAINER(work, index_build, work);
+    cnk_log_batch_reader_free(&b->fetched);
+    cnk_indexer_fetch_end(&b->fetch);
+    if (work->error)
+        fail(b, work->error);
     else
-        cnk_indexer_job(x, cnk_index_lane, take_step, taken);
+        cnk_indexer_work_job(work, cnk_index_lane, take_step, taken);
 }
 
 /* ---- reading ---------------------------------------------------------------------------------------------------------------- */
 
-void cnk_indexer_fetch(cnk_indexer *x, int64_t offset, uint32_t bytes, void (*done)(cnk_fetch *op)) {
-    x->fetched = (cnk_log_batch_reader){0};
-    x->part = (cnk_fetch_part){.route.topic_id = x->now->key.topic,
-                               .route.partition = x->now->key.partition,
-                               .leader_epoch = -1,
-                               .offset = offset,
-                               .bytes_max = bytes};
-    x->fetch = (cnk_fetch){.context = &cnk_indexer_context,
-                           .read_committed = true,
-                           .any_replica = true,
-                           .bytes_max = bytes,
-                           .parts = &x->part,
-                           .part_count = 1,
-                           .done = done,
-                           .arg = x};
-    const int rc = cnk_broker_fetch(x->rt->shards[0].broker, &x->fetch);
-    x->fetch_open = rc >= 0;
-    if (rc == CNK_PENDING) return;
-    if (rc < 0) x->part.error = rc;
-    done(&x->fetch);
-}
-
 static void fetched(cnk_fetch *op) {
-    cnk_indexer *x = op->arg;
-    const cnk_fetch_part *p = &x->part;
+    index_build *b = CNK_CONTAINER(op, index_build, fetch.op);
+    const cnk_fetch_part *p = &b->fetch.part;
+    b->fetched = (cnk_log_batch_reader){0};
+    b->work.error = p->error;
     if (p->error) {
-        const int error = p->error;
-        cnk_indexer_fetch_end(x);
-        read_failed(x, error);
+        copied_all(&b->work);
         return;
     }
-    cnk_log_batch_reader_set(&x->fetched, p->slices, p->slice_count, x->at, x->wanted.to);
-    cnk_log_batch_reader_set_aborted(&x->fetched, p->aborted, p->aborted_count);
-    x->records.len = x->taken = 0;
-    x->next = x->at;
-    x->error = 0;
-    cnk_indexer_job(x, CHRONIK_LANE_COMPUTE, copy_step, copied_all);
+    cnk_log_batch_reader_set(&b->fetched, p->slices, p->slice_count, b->at, b->work.offsets.to);
+    cnk_log_batch_reader_set_aborted(&b->fetched, p->aborted, p->aborted_count);
+    b->records.len = b->taken = 0;
+    b->records.error = 0;
+    b->next = b->at;
+    cnk_indexer_work_job(&b->work, CHRONIK_LANE_COMPUTE, copy_step, copied_all);
 }
 
-static void read_more(cnk_indexer *x) { cnk_indexer_fetch(x, x->at, INDEX_READ_BYTES, fetched); }
+static void read_more(index_build *b) {
+    cnk_indexer_fetch(b->work.index, &b->fetch, &b->work.part->key, b->at, INDEX_READ_BYTES, fetched);
+}
 
-void cnk_indexer_build(cnk_indexer *x) {
-    if (!x->run) x->run = cnk_run_new();
-    if (!x->run) {
+/* NULL: no memory. */
+static index_build *build_take(cnk_indexer *x) {
+    cnk_list *spare = cnk_list_pop_front(&x->spare_builds);
+    if (spare) return CNK_CONTAINER(spare, index_build, work.link);
+    index_build *b = cnk_calloc(1, sizeof *b);
+    if (!b) return NULL;
+    cnk_writer_growing(&b->records, 0);
+    b->run = cnk_run_new();
+    if (b->run) return b;
+    cnk_free(b);
+    return NULL;
+}
+
+void cnk_indexer_build(cnk_indexer *x, cnk_offsets gap) {
+    index_build *b = build_take(x);
+    if (!b) {
         cnk_indexer_part_failed(x);
         return;
     }
-    cnk_run_begin(x->run, x->wanted.from);
-    x->at = x->wanted.from;
-    x->full = x->any = false;
-    x->newest_ms = INT64_MIN;
-    read_more(x);
+    cnk_run_begin(b->run, gap.from);
+    b->may_wait = gap.to == x->end && !cnk_indexer_tail_is_old(x->now);
+    b->at = gap.from;
+    b->full = b->any = false;
+    b->newest_ms = INT64_MIN;
+    if (gap.to == x->end) x->now->tail_due_ns = 0;
+    cnk_indexer_work_begin(x, &b->work, gap, apply);
+    read_more(b);
+}
+
+void cnk_indexer_builds_free(cnk_indexer *x) {
+    for (cnk_list *l; (l = cnk_list_pop_front(&x->spare_builds));) {
+        index_build *b = CNK_CONTAINER(l, index_build, work.link);
+        cnk_run_free(b->run);
+        cnk_writer_free(&b->records);
+        cnk_free(b);
+    }
 }

@@ -8,7 +8,7 @@
 
 #ifdef CNK_TEST_HOOKS
 uint64_t cnk_index_tail_bytes = UINT64_C(4) << 20, cnk_index_run_bytes = CNK_RUN_TEXT_MAX, cnk_index_look_ms = 1000;
-unsigned cnk_index_lane = CHRONIK_LANE_IDLE;
+unsigned cnk_index_lane = CHRONIK_LANE_IDLE, cnk_index_threads;
 #endif
 
 /* ---- splits ----------------------------------------------------------------------------------------------------------- */
@@ -183,37 +183,4 @@ void cnk_indexer_uncover(cnk_indexer *x, index_part *part, bool all) {
         else
             leave(x, part, old->at[i]);
     view_set(x, part, v);
-}
-
-/* ---- gaps --------------------------------------------------------------------------------------------------------------- */
-
-/* Old records are indexed only where there is room: what has been dropped for the budget would come back for ever. */
-static bool has_room(const cnk_indexer *x) {
-    const uint64_t most = x->brim_bytes < x->bytes_max ? x->brim_bytes : x->bytes_max;
-    return x->bytes_max == 0 || x->bytes - x->spare_bytes < most / 10 * 9;
-}
-
-bool cnk_indexer_gap(const cnk_indexer *x, const index_part *part, cnk_offsets *ret) {
-    const index_view *v = part->view;
-    const uint64_t each = part->record_bytes ? part->record_bytes : 256;
-    /* Compaction and recoveries leave many offsets without a record. */
-    const uint64_t full = cnk_index_run_bytes / each * 9 / 10 + 1, wider = part->empty_offsets * 4;
-    const uint64_t run = wider > full ? wider : full;
-    /* The store may have splits of what it has, until a listing has told. */
-    const int64_t start = part->list_due && x->stored_end > x->start ? x->stored_end : x->start;
-    int64_t high = x->end;
-    for (size_t i = v ? v->count : 0;; i--) {
-        int64_t low = i > 0 ? v->at[i - 1]->place.offsets.to : start;
-        if (low < start) low = start;
-        const bool newest = high == x->end;
-        const uint64_t offsets = high > low ? (uint64_t)(high - low) : 0;
-        const bool enough = !newest || part->record_bytes == 0 || offsets >= cnk_index_tail_bytes / each;
-        const bool wanted = enough && (has_room(x) || (newest && part->fresh));
-        if (offsets > 0 && wanted && high <= x->end) {
-            *ret = (cnk_offsets){offsets > run ? high - (int64_t)run : low, high};
-            return true;
-        }
-        if (i == 0) return false;
-        high = v->at[i - 1]->place.offsets.from;
-    }
 }

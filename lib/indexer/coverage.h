@@ -17,8 +17,6 @@ index_split *cnk_indexer_same(const index_part *part, const index_split *split);
 bool cnk_indexer_cover(cnk_indexer *x, index_part *part, index_split *split);
 /* Drops what is below x->start, damaged or stale. `all`: everything, but objects stay in the store. */
 void cnk_indexer_uncover(cnk_indexer *x, index_part *part, bool all);
-/* The newest range to index next. False: there is none that is worth it. */
-bool cnk_indexer_gap(const cnk_indexer *x, const index_part *part, cnk_offsets *ret_gap);
 void cnk_indexer_view_free(cnk_indexer *x, index_view *view); /* gives a reference back; NULL-safe */
 
 #endif

@@ -193,15 +193,11 @@ int cnk_indexer_publish(const cnk_indexer *x, uint64_t number, chronik_file *fil
     return error;
 }
 
-static int64_t write_step(chronik_job *job) {
-    cnk_indexer *x = CNK_CONTAINER(job, cnk_indexer, job);
+int cnk_indexer_write(cnk_indexer *x, index_split *split, cnk_text bytes) {
     chronik_file *file = NULL;
-    int rc = cnk_indexer_create(x, x->split->number, &file);
-    if (!rc) rc = cnk_indexer_append(x, file, x->split, x->made, true);
-    x->error = cnk_indexer_publish(x, x->split->number, file, rc);
-    return CHRONIK_JOB_DONE;
-}
-
-void cnk_indexer_write(cnk_indexer *x, void (*then)(cnk_indexer *x)) {
-    cnk_indexer_job(x, CHRONIK_LANE_BACKGROUND, write_step, then);
+    int rc = cnk_indexer_create(x, split->number, &file);
+    if (!rc) rc = cnk_indexer_append(x, file, split, bytes, true);
+    rc = cnk_indexer_publish(x, split->number, file, rc);
+    split->local = !rc;
+    return rc;
 }

@@ -7,7 +7,6 @@
 /* At the start of the node, on any thread: the names of the files that are there. */
 void cnk_indexer_list(cnk_indexer *x);
 void cnk_indexer_read_found(cnk_indexer *x, void (*then)(cnk_indexer *x));
-void cnk_indexer_write(cnk_indexer *x, void (*then)(cnk_indexer *x)); /* x->made, as x->split; x->error */
 void cnk_indexer_delete_dead(cnk_indexer *x, void (*then)(cnk_indexer *x));
 /* The rest is for jobs. */
 int cnk_indexer_directory(const index_split *split, const uint8_t *tail, cnk_split *ret_directory); /* borrows `tail` */
@@ -20,5 +19,6 @@ int cnk_indexer_create(cnk_indexer *x, uint64_t number, chronik_file **ret_file)
 int cnk_indexer_append(const cnk_indexer *x, chronik_file *file, index_split *split, cnk_text bytes, bool last);
 /* Closes the file, which may be NULL. Without an error it gets its name; else it is deleted. */
 int cnk_indexer_publish(const cnk_indexer *x, uint64_t number, chronik_file *file, int error);
+int cnk_indexer_write(cnk_indexer *x, index_split *split, cnk_text bytes); /* all three steps */
 
 #endif

@@ -1,7 +1,7 @@
 /* The index of searchable topics: which partitions there are, and which has its turn.
  *
- *     metadata changed, or time for a look ─► partitions with news are due ─► one after the other: a run of records becomes a split, then the next
- *     has its turn ─► none is due: memory is given back, until the next look
+ *     metadata changed, or time for a look ─► partitions with news are due ─► one after the other has a turn, which may begin a build
+ *     or a merge ─► none is due, and all work has ended: memory is given back, until the next look
  *
  * It reads as a consumer does that reads committed records, and works on the lane IDLE. Where no topic is searchable there is nothing but a timer
  * that is off. Owner: shard 0's thread. */
@@ -10,10 +10,13 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "indexer/build.h"
 #include "indexer/coverage.h"
 #include "indexer/files.h"
+#include "indexer/gaps.h"
 #include "indexer/jobs.h"
 #include "indexer/schedule.h"
+#include "indexer/work.h"
 #include "runtime/runtime.h"
 
 static void next_turn(cnk_indexer *x);
@@ -25,8 +28,6 @@ static void look_in(cnk_indexer *x, uint64_t ms) {
     loop->ops->timer_set(loop->self, x->timer, loop->ops->now_ns(loop->self) + ms * 1000000u);
 }
 
-static uint64_t visit_ms(void) { return cnk_index_look_ms * INDEX_VISIT_LOOKS; }
-
 static index_part *part_of(cnk_indexer *x, const cnk_meta_topic *topic, int32_t partition) {
     const index_key key = {topic->id, partition};
     index_part *part = cnk_map_get_bytes(&x->parts, &key, sizeof key);
@@ -36,6 +37,7 @@ static index_part *part_of(cnk_indexer *x, const cnk_meta_topic *topic, int32_t 
     part->key = key;
     part->list_due = true;
     memcpy(part->topic, topic->name, topic->name_len);
+    cnk_list_init(&part->works);
     cnk_list_init(&part->found);
     cnk_list_init(&part->unwanted);
     if (cnk_map_put_bytes(&x->parts, &part->key, sizeof part->key, part) == 0) return part;
@@ -87,9 +89,10 @@ static void look_at(cnk_indexer *x, index_part *part, const cnk_meta_topic *topi
     part->leads = now.id == x->rt->identity.node_id;
     part->retired = !topic->settings.searchable;
     part->compacted = topic->settings.compact;
+    const bool tail_is_due = part->visited_ns < part->tail_due_ns && now_ns >= part->tail_due_ns;
     if (has_news(part, leader))
         x->look_ms = cnk_index_look_ms + x->parts.count; /* looking at 10,000 takes a millisecond */
-    else if (now_ns - part->visited_ns < visit_ms() * 1000000u)
+    else if (now_ns - part->visited_ns < cnk_indexer_visit_ms() * 1000000u && !tail_is_due)
         return;
     else if (!part->leads && ++part->visits % INDEX_LIST_VISITS == 0)
         part->list_due = true;
@@ -109,6 +112,13 @@ static bool has_objects_left(const index_part *part) {
            (!part->retired || part->list_due || !cnk_list_empty(&part->unwanted) || !cnk_list_empty(&part->found));
 }
 
+static size_t count_led(const cnk_indexer *x, const cnk_meta_topic *topic) {
+    size_t led = 0;
+    for (int32_t p = 0; p < topic->partition_count; p++)
+        led += cnk_leader_of(topic->partitions[p].leader).id == x->rt->identity.node_id;
+    return led;
+}
+
 /* True: there is a searchable topic. */
 static bool look_at_all(cnk_indexer *x) {
     const cnk_view view = cnk_shard_view_of(x->rt->shards[0].broker, &cnk_indexer_context);
@@ -118,10 +128,13 @@ static bool look_at_all(cnk_indexer *x) {
     if (!x->working) x->cluster_id = view.image->cluster_id;
     for (const cnk_meta_topic *topic; (topic = cnk_shard_view_next(&view, &it));) {
         if (!topic->settings.searchable || topic->internal) continue;
+        const uint64_t tail_bytes = cnk_indexer_tail_share(count_led(x, topic));
         any = true;
         for (int32_t p = 0; p < topic->partition_count; p++) {
             index_part *part = is_here(x, &topic->partitions[p]) ? part_of(x, topic, p) : NULL;
-            if (part) look_at(x, part, topic);
+            if (!part) continue;
+            part->tail_bytes = tail_bytes;
+            look_at(x, part, topic);
         }
     }
     return any;
@@ -132,7 +145,7 @@ static void forget_others(cnk_indexer *x) {
     size_t it = 0;
     cnk_list_init(&others);
     for (index_part *part; (part = cnk_map_next(&x->parts, &it));) {
-        if (part->round == x->round || part == x->now) continue;
+        if (part->round == x->round || part == x->now || !cnk_list_empty(&part->works)) continue;
         const cnk_meta_topic *topic = cnk_meta_topic_by_id(cnk_shard_image(x->rt->shards[0].broker), &part->key.topic);
         if (topic && !topic->settings.searchable && has_objects_left(part)) {
             look_at(x, part, topic);
@@ -147,16 +160,13 @@ static void forget_others(cnk_indexer *x) {
 static void look(void *arg) {
     cnk_indexer *x = arg;
     if (atomic_load(&x->stopped)) return;
-    x->look_ms = x->look_ms * 2 < visit_ms() ? x->look_ms * 2 : visit_ms();
+    x->look_ms = x->look_ms * 2 < cnk_indexer_visit_ms() ? x->look_ms * 2 : cnk_indexer_visit_ms();
     x->crowded = x->store_down = false;
     const bool any = look_at_all(x);
     forget_others(x);
     if (any || x->parts.count > 0) look_in(x, x->look_ms);
-    if (!x->working && (!cnk_list_empty(&x->due) || !cnk_list_empty(&x->dead) || !x->found)) {
-        x->working = true;
-        atomic_fetch_add(&x->rt->calls_open, 1); /* a stop waits for it */
-        cnk_indexer_then(x, next_turn);
-    }
+    if (x->work_count > 0) cnk_indexer_pace(x); /* a merge is one long job */
+    if (!cnk_list_empty(&x->due) || !cnk_list_empty(&x->dead) || !x->found) cnk_indexer_wake(x);
 }
 
 void cnk_indexer_damaged(cnk_indexer *x, const index_key *key) {
@@ -170,9 +180,9 @@ void cnk_indexer_damaged(cnk_indexer *x, const index_key *key) {
 /* ---- turns -------------------------------------------------------------------------------------------------------------- */
 
 static void rest(cnk_indexer *x) {
-    cnk_run_free(x->run);
-    cnk_writer_free(&x->records);
-    x->run = NULL;
+    x->turning = false;
+    if (x->work_count > 0) return;
+    cnk_indexer_builds_free(x);
     x->working = false;
     atomic_fetch_sub(&x->rt->calls_open, 1);
 }
@@ -194,13 +204,14 @@ static void found_read(cnk_indexer *x) {
 
 static void next_turn(cnk_indexer *x) {
     x->now = NULL;
+    cnk_indexer_works_apply(x);
     if (atomic_load(&x->stopped)) {
         rest(x);
     } else if (!x->found) {
         cnk_indexer_read_found(x, found_read);
     } else if (!cnk_list_empty(&x->dead)) {
         cnk_indexer_delete_dead(x, next_turn);
-    } else if (!cnk_list_empty(&x->due)) {
+    } else if (!cnk_list_empty(&x->due) && cnk_indexer_has_thread(x)) {
         x->now = CNK_CONTAINER(cnk_list_pop_front(&x->due), index_part, link);
         cnk_indexer_turn_begin(x);
     } else {
@@ -225,7 +236,8 @@ int cnk_indexer_open(cnk_runtime *rt, cnk_indexer **ret_indexer) {
     cnk_list_init(&x->due);
     cnk_list_init(&x->dead);
     cnk_list_init(&x->handed);
-    cnk_writer_growing(&x->records, 0);
+    cnk_list_init(&x->ended);
+    cnk_list_init(&x->spare_builds);
     x->dir = cnk_malloc(strlen(data) + sizeof "/index");
     if (!x->dir || loop->ops->timer_new(loop->self, look, x, &x->timer)) return CHRONIK_ENOMEM;
     sprintf(x->dir, "%s/index", data);
@@ -255,8 +267,7 @@ void cnk_indexer_free(cnk_indexer *x) {
     cnk_indexer_splits_free(&x->dead); /* their files stay, for the next start */
     cnk_indexer_splits_free(&x->handed);
     if (x->timer) cnk_indexer_loop(x)->ops->timer_free(cnk_indexer_loop(x)->self, x->timer);
-    cnk_run_free(x->run);
-    cnk_writer_free(&x->records);
+    cnk_indexer_builds_free(x);
     cnk_free(x->numbers);
     cnk_free(x->dir);
     cnk_free(x);

@@ -21,17 +21,20 @@ enum {
     INDEX_NAME_BYTES = 32
 };
 
-/* The newest records are scanned until there are so many bytes of them; so many go into a run; so soon after news somebody looks. Tests make it
+/* A partition's tail has so many bytes at most; so many go into a run; so soon after news somebody looks. Tests make it
  * less, and do not wait for a processor that nobody wants. */
 #ifdef CNK_TEST_HOOKS
 extern uint64_t cnk_index_tail_bytes, cnk_index_run_bytes, cnk_index_look_ms;
-extern unsigned cnk_index_lane;
+extern unsigned cnk_index_lane, cnk_index_threads; /* 0 threads: by the processors */
 #else
 #define cnk_index_look_ms UINT64_C(1000)
 #define cnk_index_tail_bytes (UINT64_C(4) << 20)
 #define cnk_index_run_bytes ((uint64_t)CNK_RUN_TEXT_MAX)
 #define cnk_index_lane CHRONIK_LANE_IDLE
+#define cnk_index_threads 0u
 #endif
+
+static inline uint64_t cnk_indexer_visit_ms(void) { return cnk_index_look_ms * INDEX_VISIT_LOOKS; }
 
 /* Bytes of records in a split that is merged no further. */
 static inline uint64_t cnk_indexer_full_bytes(void) { return cnk_index_run_bytes * 64; }
@@ -67,6 +70,7 @@ typedef struct index_part { /* a partition of a searchable topic */
     cnk_list link;     /* cnk_indexer.due */
     cnk_list found;    /* index_split.link: files and objects, the widest first, until the log has been compared */
     cnk_list unwanted; /* likewise: objects to be deleted */
+    cnk_list works;    /* index_work.claim */
     index_view *view;  /* NULL: nothing is covered */
     unsigned round;    /* when it was last seen among the topics */
     bool looked;       /* since the start */
@@ -75,6 +79,8 @@ typedef struct index_part { /* a partition of a searchable topic */
     uint64_t empty_offsets;   /* of its last run, if that had no records */
     bool fresh;               /* records have come since its last split was made */
     uint64_t visited_ns;
+    uint64_t tail_bytes;  /* its share of the topic's tail: the newest records, which searches scan */
+    uint64_t tail_due_ns; /* from then on a shorter tail is indexed, too; 0: none waits */
     cnk_leader leader;
     bool leads, compacted;
     bool retired;  /* its topic is not searchable any more, and the objects have to go */
@@ -91,12 +97,27 @@ typedef struct index_reader { /* a split's file, open */
     cnk_split directory;
 } index_reader;
 
-typedef struct index_batch {
-    int64_t offset, end, newest_ms;
-    uint32_t crc;
-} index_batch;
+typedef struct index_fetch {
+    cnk_fetch op;
+    cnk_fetch_part part;
+    bool open;
+} index_fetch;
 
 typedef struct cnk_indexer cnk_indexer;
+
+typedef struct index_work { /* work.c */
+    cnk_list claim;         /* index_part.works */
+    cnk_list link;          /* cnk_indexer.ended or .spare_builds */
+    cnk_indexer *index;
+    index_part *part;
+    cnk_offsets offsets; /* no other work takes them */
+    uint64_t number;     /* for its file */
+    index_split *split;  /* its result; NULL: none */
+    int error;
+    chronik_job job;
+    void (*after)(struct index_work *work), (*apply)(struct index_work *work);
+} index_work;
+
 struct cnk_indexer {
     cnk_runtime *rt;
     chronik_timer *timer;
@@ -108,17 +129,20 @@ struct cnk_indexer {
     uint64_t next_number;
     uint64_t *numbers; /* of the files that were there at the start, until they have been read */
     size_t number_count;
-    bool found;                /* they have been read, and their splits stand with their partitions */
-    uint64_t bytes, bytes_max; /* of the files in the partitions' views */
-    uint64_t spare_bytes;      /* of those that the store has too */
-    uint64_t brim_bytes;       /* of the others, when the budget last dropped one of them */
+    bool found;                 /* they have been read, and their splits stand with their partitions */
+    _Atomic uint64_t bytes_max; /* 0 until a job has asked the file system */
+    uint64_t bytes;             /* of the files in the partitions' views */
+    uint64_t spare_bytes;       /* of those that the store has too */
+    uint64_t brim_bytes;        /* of the others, when the budget last dropped one of them */
     uint64_t stored_bytes, splits;
     bool store_down; /* until the next look */
     cnk_uuid cluster_id;
-    uint64_t ours_ns; /* until then the store is taken to be this cluster's */
-    bool crowded;     /* the disk is: nothing is written until the next look */
-    bool working;
-    int64_t pause_ns; /* between two steps of the lane IDLE; jobs.c sets it */
+    uint64_t ours_ns;      /* until then the store is taken to be this cluster's */
+    bool crowded;          /* the disk is: nothing is written until the next look */
+    bool working, turning; /* a turn or a work is under way; a turn is */
+    unsigned threads, work_count;
+    cnk_list ended, spare_builds; /* index_work.link */
+    _Atomic int64_t pause_ns;     /* between two steps of the lane IDLE; jobs.c sets it */
     struct {
         uint64_t at_ns, bytes; /* of all records that the node had taken by then */
         uint64_t rate_max;     /* bytes a second */
@@ -133,29 +157,14 @@ struct cnk_indexer {
     index_part *now;
     int64_t start, end; /* of its records */
     int64_t stored_end; /* of those in the store; -1: none is there */
-    index_split *split; /* that is compared, made or deleted */
+    index_split *split; /* that is compared or deleted */
     index_split *uploading;
     char *upload_key;
-    struct index_merge *merge;
-    cnk_offsets wanted;
-    int64_t at;        /* of them, what has been taken up to here */
-    index_batch batch; /* whose records are taken */
-    index_batch last;  /* the last one with records in the run */
-    int64_t newest_ms;
-    bool full, any;
     int error;
     cnk_list_offsets list;
     cnk_list_offsets_part asked[3];
-    cnk_fetch fetch;
-    cnk_fetch_part part;
-    bool fetch_open;
-    cnk_log_batch_reader fetched;
+    index_fetch fetch;
     chronik_job job;
-    cnk_writer records; /* copied; build.c says how */
-    size_t taken;       /* of them */
-    int64_t next;       /* the offset behind them */
-    cnk_run *run;
-    cnk_text made;
     cnk_counter text, merges, damaged, store_failures, store_reads, store_read_bytes;
 };
 

@@ -1,7 +1,6 @@
 /* How the work of the index goes on: step by step, after a job, and at the end of a partition's turn. Owner: shard 0's thread. */
 #include "indexer/jobs.h"
 
-#include "indexer/coverage.h"
 #include "indexer/indexer.h"
 #include "io/system.h"
 
@@ -23,17 +22,25 @@ void cnk_indexer_then(cnk_indexer *x, void (*step)(cnk_indexer *x)) {
     x->going = false;
 }
 
+void cnk_indexer_wake(cnk_indexer *x) {
+    if (x->turning) return;
+    if (!x->working) atomic_fetch_add(&x->rt->calls_open, 1); /* a stop waits for it */
+    x->working = x->turning = true;
+    cnk_indexer_then(x, x->turn_over);
+}
+
 /* A tenth of the time between two looks, which is fifty steps. */
 static int64_t long_pause_ns(void) { return (int64_t)cnk_index_look_ms * 1000 * 1000 / 10; }
 
 void cnk_indexer_pace_begin(cnk_indexer *x) {
+    x->threads = cnk_index_threads ? cnk_index_threads : cnk_idle_threads();
     x->pace.always = cnk_conf_int(x->rt->conf, CNK_CONF_JOBS) != 0;
     x->pause_ns = x->pace.always ? long_pause_ns() : 0;
 }
 
 /* A thread that runs only on idle processors still slows the busy ones: they share cores, caches and the disk. So it works for a fiftieth of the
  * time while producers are busy. It could not keep up with them anyway. */
-static void pace(cnk_indexer *x) {
+void cnk_indexer_pace(cnk_indexer *x) {
     const uint64_t now = cnk_indexer_loop(x)->ops->now_ns(cnk_indexer_loop(x)->self), ns = now - x->pace.at_ns;
     cnk_wal_stats wal;
     if (x->pace.always || ns < PACE_NS) return;
@@ -51,7 +58,6 @@ static void job_done(chronik_job *job) {
 }
 
 void cnk_indexer_job(cnk_indexer *x, unsigned lane, int64_t (*step)(chronik_job *job), void (*then)(cnk_indexer *x)) {
-    pace(x);
     x->after = then;
     x->job = (chronik_job){.loop = cnk_indexer_loop(x), .step = step, .done = job_done};
     x->rt->io->jobs_ops->submit(x->rt->io->jobs, lane, &x->job);
@@ -69,15 +75,27 @@ void cnk_indexer_part_failed(cnk_indexer *x) {
     cnk_indexer_part_end(x, false);
 }
 
-void cnk_indexer_written(cnk_indexer *x) {
-    index_split *split = x->split;
-    x->split = NULL;
-    x->crowded |= x->error == CHRONIK_ENOSPC;
-    split->local = !x->error;
-    if (!x->error && cnk_indexer_cover(x, x->now, split)) {
-        cnk_indexer_part_end(x, true);
-        return;
-    }
-    cnk_list_push_back(&x->dead, &split->link);
-    cnk_indexer_part_failed(x);
+void cnk_indexer_fetch(const cnk_indexer *x, index_fetch *f, const index_key *key, int64_t offset, uint32_t bytes,
+                       void (*done)(cnk_fetch *op)) {
+    f->part = (cnk_fetch_part){.route.topic_id = key->topic,
+                               .route.partition = key->partition,
+                               .leader_epoch = -1,
+                               .offset = offset,
+                               .bytes_max = bytes};
+    f->op = (cnk_fetch){.context = &cnk_indexer_context,
+                        .read_committed = true,
+                        .any_replica = true,
+                        .bytes_max = bytes,
+                        .parts = &f->part,
+                        .part_count = 1,
+                        .done = done};
+    const int rc = cnk_broker_fetch(x->rt->shards[0].broker, &f->op);
+    f->open = rc >= 0;
+    if (rc == CNK_PENDING) return;
+    if (rc < 0) f->part.error = rc;
+    done(&f->op);
+}
+
+void cnk_indexer_fetch_end(index_fetch *f) {
+    if (f->open) cnk_broker_fetch_end(&f->op);
 }

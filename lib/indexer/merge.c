@@ -1,18 +1,21 @@
 /* Merges neighbouring splits of like size, so that a search opens few. Only splits that have a file here are merged.
  *
  * The new file is written as every split is (files.c), and then covers what its parts did. A crash in between leaves both; the next start
- * takes the larger. The job runs on the lane BACKGROUND, for it reads and writes. It has work only after idle time has made splits. */
+ * takes the larger. The job runs on the lane COMPUTE: it writes, and a thread of the lane IDLE could stand still with a lock of the file system.
+ * It has work only after idle time has made splits. */
 #include "indexer/merge.h"
 
 #include "base/mem.h"
 #include "indexer/coverage.h"
 #include "indexer/files.h"
+#include "indexer/gaps.h"
 #include "indexer/indexer.h"
-#include "indexer/jobs.h"
+#include "indexer/work.h"
 
 enum { MERGE_LEAST = 8 };
 
 struct index_merge {
+    index_work work;
     index_view *view; /* keeps the parts' files */
     size_t count;
     index_split *parts[CNK_MERGE_MAX];
@@ -22,7 +25,8 @@ struct index_merge {
 };
 
 /* The parts from view->at[first] on. The largest is a third of them at most, so no byte is merged often. False: there are too few. */
-static bool choose_from(const index_view *view, size_t first, uint64_t bytes_max, struct index_merge *m) {
+static bool choose_from(const index_part *part, size_t first, uint64_t bytes_max, struct index_merge *m) {
+    const index_view *view = part->view;
     uint64_t sum = 0, bytes = 0, tails = 0, largest = 0;
     size_t count = 0;
     m->count = 0;
@@ -30,6 +34,7 @@ static bool choose_from(const index_view *view, size_t first, uint64_t bytes_max
         index_split *s = view->at[i];
         const bool follows = i == first || view->at[i - 1]->place.offsets.to == s->place.offsets.from;
         if ((!follows && !INDEX_BUG(OVER_GAP)) || s->scanned || atomic_load(&s->damaged)) break;
+        if (cnk_indexer_is_claimed(part, s->place.offsets)) break;
         if (s->bytes == 0) continue; /* no records: the document before it takes its offsets */
         bytes += s->bytes;
         tails += s->tail; /* each document has a byte there at least */
@@ -51,7 +56,7 @@ static int open_all(cnk_indexer *x, struct index_merge *m) {
         inputs[i] = (cnk_merge_input){&m->readers[i].directory, cnk_indexer_read, &m->readers[i]};
     }
     const int rc = cnk_merge_new(inputs, m->count, &m->merge);
-    return rc ? rc : cnk_indexer_create(x, x->split->number, &m->file);
+    return rc ? rc : cnk_indexer_create(x, m->work.split->number, &m->file);
 }
 
 /* 1: more follows. */
@@ -60,33 +65,37 @@ static int write_more(cnk_indexer *x, struct index_merge *m) {
     const int more = cnk_merge_next(m->merge, &bytes);
     const size_t failed = cnk_merge_failed(m->merge);
     if (more < 0) return failed < m->count ? cnk_indexer_blame(m->parts[failed], more) : more;
-    const int rc = cnk_indexer_append(x, m->file, x->split, bytes, !more);
-    x->split->place = *cnk_merge_place(m->merge);
+    const int rc = cnk_indexer_append(x, m->file, m->work.split, bytes, !more);
+    m->work.split->place = *cnk_merge_place(m->merge);
     return rc ? rc : more;
 }
 
 static int64_t merge_step(chronik_job *job) {
-    cnk_indexer *x = CNK_CONTAINER(job, cnk_indexer, job);
-    struct index_merge *m = x->merge;
+    struct index_merge *m = CNK_CONTAINER(job, struct index_merge, work.job);
+    cnk_indexer *x = m->work.index;
     int rc = atomic_load(&x->stopped) ? CHRONIK_ESHUTDOWN : m->merge ? 0 : open_all(x, m);
     if (!rc) rc = write_more(x, m);
     if (rc == 1) return x->pause_ns;
-    x->error = cnk_indexer_publish(x, x->split->number, m->file, rc);
+    m->work.error = cnk_indexer_publish(x, m->work.split->number, m->file, rc);
+    m->work.split->local = !m->work.error;
     cnk_merge_free(m->merge);
     for (size_t i = 0; i < m->count; i++) cnk_indexer_reader_close(&m->readers[i]);
     return CHRONIK_JOB_DONE;
 }
 
-static void merged(cnk_indexer *x) {
-    struct index_merge *m = x->merge;
-    bool damaged = false;
-    for (size_t i = 0; i < m->count; i++) damaged |= atomic_load(&m->parts[i]->damaged);
+/* A part may have left the view meanwhile, and its words must not come back. */
+static void apply(index_work *work) {
+    struct index_merge *m = CNK_CONTAINER(work, struct index_merge, work);
+    cnk_indexer *x = work->index;
+    bool damaged = false, wanted = true;
+    for (size_t i = 0; i < m->count; i++) {
+        damaged |= atomic_load(&m->parts[i]->damaged);
+        wanted &= cnk_indexer_same(work->part, m->parts[i]) != NULL;
+    }
     if (damaged) cnk_counter_add(&x->damaged, 1);
+    if (cnk_indexer_work_cover(work, wanted)) cnk_counter_add(&x->merges, 1);
     cnk_indexer_view_free(x, m->view);
     cnk_free(m);
-    x->merge = NULL;
-    if (!x->error) cnk_counter_add(&x->merges, 1);
-    cnk_indexer_written(x);
 }
 
 bool cnk_indexer_merge(cnk_indexer *x) {
@@ -94,17 +103,19 @@ bool cnk_indexer_merge(cnk_indexer *x) {
     struct index_merge m = {.view = view};
     const uint64_t bytes_max = x->bytes_max ? x->bytes_max / 4 : UINT64_MAX; /* the budget drops whole files */
     size_t first = 0;
-    while (view && first < view->count && !choose_from(view, first, bytes_max, &m)) first++;
+    while (view && first < view->count && !choose_from(x->now, first, bytes_max, &m)) first++;
     if (m.count == 0) return false;
-    x->merge = cnk_memdup(&m, sizeof m);
-    x->split = x->merge ? cnk_calloc(1, sizeof *x->split) : NULL;
-    if (!x->split) {
-        cnk_free(x->merge);
-        x->merge = NULL;
+    struct index_merge *merge = cnk_memdup(&m, sizeof m);
+    index_split *split = merge ? cnk_calloc(1, sizeof *split) : NULL;
+    if (!split) {
+        cnk_free(merge);
         return false;
     }
+    const cnk_offsets offsets = {m.parts[0]->place.offsets.from, m.parts[m.count - 1]->place.offsets.to};
     view->refs++;
-    x->split->number = x->next_number++;
-    cnk_indexer_job(x, CHRONIK_LANE_BACKGROUND, merge_step, merged);
+    cnk_indexer_work_begin(x, &merge->work, offsets, apply);
+    merge->work.split = split;
+    split->number = merge->work.number;
+    cnk_indexer_work_job(&merge->work, CHRONIK_LANE_COMPUTE, merge_step, cnk_indexer_work_end);
     return true;
 }

@@ -1,4 +1,4 @@
-/* Merges splits. True: a job has begun, and goes on with the turn. False: nothing is due. */
+/* Merges splits. True: a work has begun, and the turn has ended. False: nothing is due. */
 #ifndef CNK_INDEXER_MERGE_H
 #define CNK_INDEXER_MERGE_H
 

@@ -3,12 +3,13 @@
  *     its ends ─► drop what is below the start, or damaged ─► compare files and objects that were found with the log ─► delete unwanted objects ─►
  *     list objects ─► drop what has words of deleted records ─► merge ─► upload ─► index the newest gap (build.c)
  *
- * Only a leader merges, uploads and indexes. Other replicas use the objects, and the files of their own time as leader. */
+ * It only begins a merge or a build (work.c). Only a leader merges, uploads and indexes. Other replicas use the objects, and the files of their own time as leader. */
 #include "indexer/schedule.h"
 
 #include "base/mem.h"
 #include "indexer/build.h"
 #include "indexer/coverage.h"
+#include "indexer/gaps.h"
 #include "indexer/indexer.h"
 #include "indexer/jobs.h"
 #include "indexer/merge.h"
@@ -26,20 +27,20 @@ static void reject(cnk_indexer *x, index_split *split) {
 
 /* The log may have been repaired, restored or compacted since: then another batch stands there. */
 static void compared(cnk_fetch *op) {
-    cnk_indexer *x = op->arg;
+    cnk_indexer *x = CNK_CONTAINER(op, cnk_indexer, fetch.op);
     index_split *split = x->split;
     uint8_t head[BATCH_CRC_END];
-    const int error = x->part.put_off ? CHRONIK_EAGAIN : x->part.error;
+    const int error = x->fetch.part.put_off ? CHRONIK_EAGAIN : x->fetch.part.error;
     const bool object = !split->local;
-    bool same = !error && x->part.bytes >= sizeof head;
+    bool same = !error && x->fetch.part.bytes >= sizeof head;
     const bool told = same || error == CHRONIK_EOFFSETRANGE || error == CHRONIK_ECORRUPT || (!error && split->local);
     if (same) {
-        cnk_slices first = {x->part.slices, 0, x->part.bytes};
+        cnk_slices first = {x->fetch.part.slices, 0, x->fetch.part.bytes};
         cnk_slices_copy(&first, head, sizeof head);
         same = (int64_t)cnk_load_be64(head) == split->place.last_offset &&
                cnk_load_be32(head + BATCH_CRC_AT) == split->place.last_crc;
     }
-    cnk_indexer_fetch_end(x);
+    cnk_indexer_fetch_end(&x->fetch);
     x->split = NULL;
     if (!told || (same && !cnk_indexer_cover(x, x->now, split))) {
         cnk_list_push_front(&x->now->found, &split->link);
@@ -78,7 +79,7 @@ static bool recognize(cnk_indexer *x) {
         if (what == FORGET) cnk_indexer_split_free(split);
         if (what != COMPARE) continue;
         x->split = split;
-        cnk_indexer_fetch(x, split->place.last_offset, 1, compared);
+        cnk_indexer_fetch(x, &x->fetch, &x->now->key, split->place.last_offset, 1, compared);
         return true;
     }
     return false;
@@ -109,10 +110,11 @@ static void turn(cnk_indexer *x) {
     if (recognize(x) || cnk_indexer_remove_object(x) || cnk_indexer_list_objects(x)) return;
     if (!part->list_due || x->stored_end < 0) renew(x, part);
     if (cnk_indexer_remove_object(x)) return;
-    if (part->leads && !part->retired) {
+    if (part->leads && !part->retired && part->round == x->round) {
+        cnk_offsets gap;
         if ((!x->crowded && cnk_indexer_merge(x)) || cnk_indexer_upload(x)) return;
-        if (!x->crowded && cnk_indexer_gap(x, part, &x->wanted)) {
-            cnk_indexer_build(x);
+        if (!x->crowded && cnk_indexer_gap(x, part, &gap)) {
+            cnk_indexer_build(x, gap);
             return;
         }
     }

@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "indexer/coverage.h"
 #include "indexer/files.h"
+#include "indexer/gaps.h"
 #include "indexer/indexer.h"
 #include "indexer/jobs.h"
 #include "runtime/runtime.h"
@@ -261,9 +262,10 @@ bool cnk_indexer_upload(cnk_indexer *x) {
     if (x->store_down || x->now->listings == 0) return false;
     for (size_t i = v ? v->count : 0; i-- > 0;) {
         if (v->at[i]->place.offsets.from >= x->stored_end || !is_ripe(v, i)) continue;
+        if (cnk_indexer_is_claimed(x->now, v->at[i]->place.offsets)) continue; /* it is being merged */
         x->upload_key = key_of(x->now, v->at[i]);
         if (!x->upload_key) return false;
-        x->uploading = v->at[i]; /* only turns change a view, so it stays */
+        x->uploading = v->at[i]; /* no view changes until the turn goes on */
         cnk_indexer_job(x, CHRONIK_LANE_REMOTE, upload_step, uploaded);
         return true;
     }

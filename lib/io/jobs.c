@@ -56,7 +56,7 @@ int cnk_posix_jobs_init(cnk_posix_jobs *jobs, unsigned read_threads, chronik_err
         [CHRONIK_LANE_BACKGROUND] = {"chronik-back", 1, BACKGROUND_NICE},
         [CHRONIK_LANE_COMPUTE] = {"chronik-compute", compute_threads(read_threads), COMPUTE_NICE},
         [CHRONIK_LANE_REMOTE] = {"chronik-remote", REMOTE_THREADS, 0},
-        [CHRONIK_LANE_IDLE] = {"chronik-idle", 1, CNK_LANE_IDLE},
+        [CHRONIK_LANE_IDLE] = {"chronik-idle", cnk_idle_threads(), CNK_LANE_IDLE},
     };
     CNK_ASSERT(read_threads >= 1 && read_threads <= CNK_LANE_THREADS_MAX);
     for (unsigned i = 0; i < CHRONIK_LANE_COUNT; i++) {

@@ -8,6 +8,11 @@
 /* Processors that this process may keep busy: those that it may run on, or fewer where its control group has a quota. At
  * least 1. */
 unsigned cnk_processors(void);
+/* Threads of the lane IDLE: one for two processors, 8 at most. */
+static inline unsigned cnk_idle_threads(void) {
+    const unsigned half = cnk_processors() / 2;
+    return half < 1 ? 1 : half > 8 ? 8 : half;
+}
 
 /* The quota of a control group in whole processors, rounded up; 0: none. `groups` is /proc/self/cgroup, `root` is where the
  * hierarchies are mounted. */

@@ -537,6 +537,7 @@ static void configure(sim *t) {
     t->node.options.store_segment_bytes = 5000 + (uint64_t)below(t, 40000);
     cnk_index_look_ms = 10 + (uint64_t)below(t, 20);
     cnk_index_run_bytes = 2000 + (uint64_t)below(t, 10000);
+    cnk_index_threads = 1 + (unsigned)(t->node.run->seed % 3);
     cnk_index_tail_bytes = cnk_index_run_bytes / 2;
 }
 

@@ -67,6 +67,7 @@ static void setup(void) {
     turn++;
     cnk_rng_seed(&rng, (uint64_t)turn);
     cnk_index_lane = turn % 8 < 6 ? CHRONIK_LANE_COMPUTE : CHRONIK_LANE_IDLE;
+    cnk_index_threads = 4;
     cnk_index_look_ms = 5;
     cnk_index_tail_bytes = 20000;
     cnk_index_run_bytes = 60000;
