@@ -92,7 +92,7 @@ static search_node *leaf_new(search_builder *b, search_kind kind, const search_f
     node->boost = field && field->boost > 0 ? field->boost : 1;
     node->leaf = b->query->leaf_count;
     b->query->leaves[b->query->leaf_count++] = leaf;
-    b->query->parts |= 1u << leaf->field.part;
+    b->query->parts |= 1u << (leaf->field.reach == REACH_PATH ? leaf->field.part : PART_ANY);
     *ret = leaf;
     return node;
 }
@@ -113,32 +113,47 @@ static bool begins(cnk_text text, const char *with) {
 
 static cnk_text behind(cnk_text text, size_t len) { return (cnk_text){text.p + len, text.len - len}; }
 
+static const struct {
+    const char *name;
+    search_part part;
+    bool paths;
+} rows[] = {{"key", PART_KEY, true},
+            {"value", PART_VALUE, true},
+            {"headers", PART_HEADER, true},
+            {"topic", PART_TOPIC, false},
+            {"partition", PART_PARTITION, false},
+            {"offset", PART_OFFSET, false},
+            {"timestamp", PART_TIMESTAMP, false},
+            {"_index", PART_TOPIC, false},
+            {"_all", PART_ANY, false},
+            {"_value", PART_ANY, false},
+            {"*", PART_ANY, false}};
+enum { ROWS = sizeof rows / sizeof rows[0] };
+
+const char *cnk_query_shadowed(const cnk_query *query, size_t n) {
+    for (size_t i = 0; i <= ROWS; i++)
+        if (query->shadowed >> i & 1 && n-- == 0) return i < ROWS ? rows[i].name : "@timestamp";
+    return NULL;
+}
+
 bool cnk_search_field_read(search_builder *b, cnk_text name, search_field *ret) {
-    static const struct {
-        const char *name;
-        search_part part;
-        bool paths;
-    } rows[] = {{"key", PART_KEY, false},
-                {"value", PART_VALUE, true},
-                {"headers", PART_HEADER, true},
-                {"topic", PART_TOPIC, false},
-                {"partition", PART_PARTITION, false},
-                {"offset", PART_OFFSET, false},
-                {"timestamp", PART_TIMESTAMP, false},
-                {"_all", PART_ANY, false},
-                {"_value", PART_ANY, false},
-                {"*", PART_ANY, false}};
     search_field f = {.part = PART_VALUE};
     if (name.len > 8 && memcmp(name.p + name.len - 8, ".keyword", 8) == 0) {
         f.whole = true;
         name.len -= 8;
     }
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+    for (size_t i = 0; i < ROWS; i++) {
         const size_t len = strlen(rows[i].name);
         const size_t mark = name.len > 0 && (name.p[0] == '@' || name.p[0] == '_') && rows[i].name[0] != '_';
         if (!begins(behind(name, mark), rows[i].name)) continue;
         const cnk_text rest = behind(name, mark + len);
         if (rest.len > 0 && !(rows[i].paths && rest.p[0] == '.' && rest.len > 1)) continue;
+        if (rows[i].part == PART_KEY && rest.len > 0 && !mark) {
+            f.reach = REACH_ALSO_KEY;
+            break;
+        }
+        if (rest.len == 0 && name.p[0] >= 'a') b->query->shadowed |= 1u << i;
+        if (cnk_text_is(name, "@timestamp")) b->query->shadowed |= 1u << ROWS;
         f.part = rows[i].part;
         f.path = rest.len ? cnk_search_keep(b, behind(rest, 1), false) : (cnk_text){"", 0};
         *ret = f;
@@ -155,27 +170,48 @@ bool cnk_search_field_read(search_builder *b, cnk_text name, search_field *ret) 
 
 /* ---- words -------------------------------------------------------------------------------------------------------- */
 
+/* Adds the term of the text, if it is a number. */
+static void add_number(search_builder *b, search_leaf *leaf, cnk_text text) {
+    char term[CNK_NUMBER_TERM_MAX];
+    size_t len = cnk_number_term(text, term);
+    if (len == 0) return;
+    if (leaf->open) len = 1 + cnk_text_fold(text, (uint8_t *)term + 1); /* the zeros at its end count */
+    if (!leaf->numbers) leaf->numbers = cnk_search_take(b, leaf->count * sizeof *leaf->numbers);
+    if (leaf->numbers) leaf->numbers[leaf->number_count++] = cnk_search_keep(b, (cnk_text){term, len}, false);
+}
+
+/* The text without the punctuation around its words, but with a sign or a point before them. */
+static cnk_text trimmed(cnk_text text) {
+    const uint8_t *p = (const uint8_t *)text.p, *end = p + text.len;
+    const char *from = NULL, *to = NULL;
+    for (cnk_text word; cnk_word_next(&p, end, &word); to = word.p + word.len)
+        if (!from) from = word.p - (word.p > text.p && (word.p[-1] == '-' || word.p[-1] == '.'));
+    return from ? (cnk_text){from, (size_t)(to - from)} : text;
+}
+
 /* Words that stand together in the query have to stand together in the text. No words: NULL, which is no error. */
-static search_node *phrase(search_builder *b, const search_field *field, cnk_text text, bool open, size_t label) {
+static search_node *phrase(search_builder *b, search_kind kind, const search_field *field, cnk_text text, bool open,
+                           size_t label) {
     const uint8_t *p = (const uint8_t *)text.p, *end = p + text.len;
     cnk_text word;
     search_leaf *leaf;
     size_t count = 0, labels = 0;
     for (const uint8_t *at = p; cnk_word_next(&at, end, &word); count++) labels += at <= p + label;
     if (count == 0) return NULL;
-    search_node *node = leaf_new(b, LEAF_WORDS, field, &leaf);
+    search_node *node = leaf_new(b, kind, field, &leaf);
     if (!node) return NULL;
     leaf->texts = cnk_search_take(b, count * sizeof *leaf->texts);
     if (!leaf->texts) return NULL;
     while (cnk_word_next(&p, end, &word)) leaf->texts[leaf->count++] = cnk_search_keep(b, word, true);
     leaf->open = open;
     leaf->label = labels < count ? labels : 0;
-    const cnk_text kept = cnk_search_keep(b, text, false);
-    leaf->is_number = !open && cnk_decimal_read(kept, &leaf->number) && !leaf->number.scaled;
+    if (kind == LEAF_WORDS) add_number(b, leaf, trimmed(text));
     return b->error ? NULL : node;
 }
 
-static bool is_blank(char c) { return c == ' ' || c == '\t' || c == '\n' || c == '\r'; }
+search_node *cnk_search_name(search_builder *b, cnk_text text, bool open) {
+    return phrase(b, LEAF_NAME, NULL, text, open, 0);
+}
 
 search_node *cnk_search_text(search_builder *b, const search_field *field, cnk_text text, const search_words *how) {
     int64_t ms;
@@ -183,14 +219,14 @@ search_node *cnk_search_text(search_builder *b, const search_field *field, cnk_t
         return cnk_search_range(b, field, &(search_limits){.from = text, .to = text});
     search_node *some = cnk_search_some(b, 1);
     for (size_t at = 0; some && at < text.len;) {
-        if (!how->phrase && is_blank(text.p[at])) {
+        if (!how->phrase && cnk_is_blank(text.p[at])) {
             at++;
             continue;
         }
         size_t end = at;
-        while (end < text.len && (how->phrase || !is_blank(text.p[end]))) end++;
-        cnk_search_add(some,
-                       phrase(b, field, (cnk_text){text.p + at, end - at}, how->open && end == text.len, how->label));
+        while (end < text.len && (how->phrase || !cnk_is_blank(text.p[end]))) end++;
+        cnk_search_add(some, phrase(b, LEAF_WORDS, field, (cnk_text){text.p + at, end - at},
+                                    how->open && end == text.len, how->label));
         at = end;
     }
     if (!some || b->error) return NULL;
@@ -222,10 +258,21 @@ search_node *cnk_search_exact(search_builder *b, search_kind kind, const search_
     search_node *node = leaf_new(b, kind, field, &leaf);
     if (!node) return NULL;
     leaf->fold = fold;
+    b->query->contains |= kind == LEAF_CONTAINS;
     leaf->texts = cnk_search_take(b, (count + 1) * sizeof *leaf->texts);
     for (size_t i = 0; leaf->texts && i < count; i++) leaf->texts[i] = cnk_search_keep(b, texts[i], fold);
     leaf->count = count;
+    for (size_t i = 0; leaf->texts && i < count; i++) {
+        if (kind == LEAF_EXACT) add_number(b, leaf, texts[i]);
+        if (kind == LEAF_PREFIX || kind == LEAF_GLOB)
+            leaf->any_number |= strspn(leaf->texts[i].p, "0123456789+-.eE*?\\") == leaf->texts[i].len;
+    }
     return b->error ? NULL : node;
+}
+
+search_node *cnk_search_contains(search_builder *b, const search_field *field, cnk_text text) {
+    if (text.len == 0) return cnk_search_refuse(b, "contains needs a text");
+    return cnk_search_exact(b, LEAF_CONTAINS, field, &text, 1, true);
 }
 
 search_node *cnk_search_exists(search_builder *b, const search_field *field) {
@@ -250,36 +297,45 @@ search_node *cnk_search_ids(search_builder *b, const cnk_text *ids, size_t count
     return b->error ? NULL : node;
 }
 
-static bool bound_read(search_builder *b, search_scale scale, cnk_text text, bool inclusive, bool up, int64_t zone_ms,
-                       search_bound *ret) {
-    if (!text.p) return true;
-    const cnk_date_rules rules = {.now_ms = b->now_ms, .zone_ms = zone_ms, .up = up, .math = true};
+static bool bound_read(search_builder *b, const search_leaf *leaf, const search_limits *l, const cnk_text *text,
+                       int64_t zone_ms, search_bound *ret) {
+    if (!text->p) return true;
+    const cnk_date_rules rules = {
+        .now_ms = b->now_ms, .zone_ms = zone_ms, .up = text == &l->above || text == &l->to, .math = true};
     ret->set = true;
-    ret->inclusive = inclusive;
-    ret->text = cnk_search_keep(b, text, false);
+    ret->inclusive = text == &l->from || text == &l->to;
+    ret->text = cnk_search_keep(b, *text, false);
     if (b->error) return false;
-    return scale == SCALE_TEXT || (scale == SCALE_TIME ? cnk_date_read(ret->text, &rules, &ret->ms)
-                                                       : cnk_decimal_read(ret->text, &ret->number));
+    if (leaf->scale == SCALE_NUMBER) return cnk_decimal_read(ret->text, &ret->number);
+    if (leaf->scale == SCALE_TEXT) return leaf->field.whole || !cnk_date_is_meant(ret->text);
+    return (l->format >= FORMAT_MILLIS && cnk_date_of_epoch(ret->text, l->format == FORMAT_SECONDS, &ret->ms)) ||
+           cnk_date_read(ret->text, &rules, &ret->ms);
 }
 
 search_node *cnk_search_range(search_builder *b, const search_field *field, const search_limits *l) {
+    const bool times = field->part == PART_TIMESTAMP || l->format != FORMAT_NONE;
     search_leaf *leaf;
     int64_t zone_ms = 0;
     if (l->zone.p && !cnk_zone_read(l->zone, &zone_ms))
         return cnk_search_refuse(b, "time_zone is an offset: +01:00, or UTC");
     search_node *node = leaf_new(b, LEAF_RANGE, field, &leaf);
     if (!node) return NULL;
+    if (field->part == PART_VALUE && field->path.len == 0) { /* nobody means to compare all fields */
+        leaf->field.path = TEXT("value");
+        leaf->field.reach = REACH_ALSO_ROOT;
+    }
     /* What the bounds are says how values are compared: as numbers, as times, as text. */
-    for (int scale = field->part == PART_TIMESTAMP ? SCALE_TIME : SCALE_NUMBER; scale <= SCALE_TEXT; scale++) {
+    for (int scale = times ? SCALE_TIME : SCALE_NUMBER; scale <= (times ? SCALE_TIME : SCALE_TEXT); scale++) {
         leaf->scale = (search_scale)scale;
         leaf->low = leaf->high = (search_bound){0};
-        if (bound_read(b, leaf->scale, l->above, false, true, zone_ms, &leaf->low) &&
-            bound_read(b, leaf->scale, l->from, true, false, zone_ms, &leaf->low) &&
-            bound_read(b, leaf->scale, l->below, false, false, zone_ms, &leaf->high) &&
-            bound_read(b, leaf->scale, l->to, true, true, zone_ms, &leaf->high))
+        if (bound_read(b, leaf, l, &l->above, zone_ms, &leaf->low) &&
+            bound_read(b, leaf, l, &l->from, zone_ms, &leaf->low) &&
+            bound_read(b, leaf, l, &l->below, zone_ms, &leaf->high) &&
+            bound_read(b, leaf, l, &l->to, zone_ms, &leaf->high))
             return node;
         if (b->error) return NULL;
-        if (field->part == PART_TIMESTAMP) break;
     }
-    return cnk_search_refuse(b, "a range of timestamps takes times: 2026-12-24T18:30:00Z, now-2h, or milliseconds");
+    return cnk_search_refuse(b, "a range of %s takes times: 2026-12-24T18:30:00Z, now-2h, or milliseconds%s",
+                             field->part == PART_TIMESTAMP ? "timestamps" : "dates",
+                             times ? "" : "; to compare text, name FIELD.keyword");
 }

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "search/text.h"
+
 enum { SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE, DAY = 24 * HOUR };
 enum { AMOUNT_MAX = 100000, YEAR_MAX = 9999 };
 
@@ -194,4 +196,37 @@ bool cnk_date_read(cnk_text text, const cnk_date_rules *rules, int64_t *ret_ms) 
     if (!read_math(&c, rules, &ms)) return false;
     *ret_ms = ms;
     return true;
+}
+
+/* The number times ten to `shift`, without its fraction. False: it is too large. */
+static bool shifted(const cnk_decimal *d, int shift, int64_t *ret) {
+    const char *p = d->digits;
+    int64_t n = 0;
+    if (d->exponent + shift > 18) return false;
+    for (int64_t i = 0; i < d->exponent + shift; i++) {
+        if (p < d->end && *p == '.') p++;
+        n = n * 10 + (p < d->end ? *p++ - '0' : 0);
+    }
+    *ret = d->negative ? -n : n;
+    return true;
+}
+
+bool cnk_date_of_value(cnk_text text, int64_t *ret_ms) {
+    cnk_decimal d;
+    if (!cnk_decimal_read(text, &d) || d.negative || d.exponent < 9 || d.exponent > 19)
+        return cnk_date_read(text, &(cnk_date_rules){0}, ret_ms);
+    return shifted(&d, d.exponent <= 10 ? 3 : d.exponent <= 14 ? 0 : d.exponent <= 17 ? -3 : -6, ret_ms);
+}
+
+bool cnk_date_of_epoch(cnk_text text, bool seconds, int64_t *ret_ms) {
+    cnk_decimal d;
+    return cnk_decimal_read(text, &d) && shifted(&d, seconds ? 3 : 0, ret_ms);
+}
+
+bool cnk_date_is_meant(cnk_text text) {
+    cursor c = {text.p, text.p + text.len};
+    int64_t n;
+    if (text.len > 3 && memcmp(text.p, "now", 3) == 0) return memchr("+-/", text.p[3], 3) != NULL;
+    return number(&c, 4, 0, YEAR_MAX, &n) && take(&c, '-') && (number(&c, 2, 0, 99, &n) || number(&c, 1, 0, 9, &n)) &&
+           (c.p == c.end || take(&c, '-'));
 }

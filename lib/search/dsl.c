@@ -73,6 +73,15 @@ static bool read_how(search_builder *b, const cnk_json_value *options, const cha
     return true;
 }
 
+/* _id is a hit's id, and may be a field of the value as well, as MongoDB writes it. */
+static search_node *or_ids(search_builder *b, cnk_text name, const cnk_text *texts, size_t count, search_node *node) {
+    if (!cnk_text_is(name, "_id")) return node;
+    search_node *some = cnk_search_best(b);
+    cnk_search_add(some, node);
+    cnk_search_add(some, cnk_search_ids(b, texts, count));
+    return some;
+}
+
 /* ---- words -------------------------------------------------------------------------------------------------------- */
 
 static search_node *match(search_builder *b, const cnk_json_value *v) {
@@ -83,7 +92,7 @@ static search_node *match(search_builder *b, const cnk_json_value *v) {
     search_words how = {0};
     if (!one_field(b, v, "match", names, &field, &text, &options) || !read_how(b, options, "operator", &how))
         return NULL;
-    return cnk_search_text(b, &field, text, &how);
+    return or_ids(b, v->first->name, &text, 1, cnk_search_text(b, &field, text, &how));
 }
 
 static search_node *match_phrase(search_builder *b, const cnk_json_value *v) {
@@ -92,7 +101,7 @@ static search_node *match_phrase(search_builder *b, const cnk_json_value *v) {
     search_field field;
     cnk_text text;
     if (!one_field(b, v, "match_phrase", names, &field, &text, &options)) return NULL;
-    return cnk_search_text(b, &field, text, &(search_words){.phrase = true});
+    return or_ids(b, v->first->name, &text, 1, cnk_search_text(b, &field, text, &(search_words){.phrase = true}));
 }
 
 static search_node *match_phrase_prefix(search_builder *b, const cnk_json_value *v) {
@@ -179,6 +188,15 @@ static search_node *plain(search_builder *b, const cnk_json_value *v) {
     return text.p ? cnk_search_plain(b, text) : cnk_search_refuse(b, "plain needs a query");
 }
 
+static search_node *contains(search_builder *b, const cnk_json_value *v) {
+    static const char *const names[] = {"value", NULL};
+    const cnk_json_value *options;
+    search_field field = {.part = PART_ANY};
+    cnk_text text = v->text;
+    if (v->type != CNK_JSON_STRING && !one_field(b, v, "contains", names, &field, &text, &options)) return NULL;
+    return cnk_search_contains(b, &field, text);
+}
+
 /* ---- exact values ------------------------------------------------------------------------------------------------- */
 
 static search_node *exact(search_builder *b, const cnk_json_value *v, const char *clause, search_kind kind) {
@@ -189,7 +207,8 @@ static search_node *exact(search_builder *b, const cnk_json_value *v, const char
     bool fold;
     if (!one_field(b, v, clause, names, &field, &text, &options) || !flag(b, options, "case_insensitive", &fold))
         return NULL;
-    return cnk_search_exact(b, kind, &field, &text, 1, fold);
+    search_node *node = cnk_search_exact(b, kind, &field, &text, 1, fold);
+    return kind == LEAF_EXACT ? or_ids(b, v->first->name, &text, 1, node) : node;
 }
 
 static search_node *term(search_builder *b, const cnk_json_value *v) { return exact(b, v, "term", LEAF_EXACT); }
@@ -227,7 +246,8 @@ static search_node *terms(search_builder *b, const cnk_json_value *v) {
     }
     const cnk_text *texts = texts_of(b, list, "terms");
     if (!texts || !cnk_search_field_read(b, list->name, &field)) return NULL;
-    return constant(cnk_search_exact(b, LEAF_EXACT, &field, texts, list->count, false));
+    return constant(
+        or_ids(b, list->name, texts, list->count, cnk_search_exact(b, LEAF_EXACT, &field, texts, list->count, false)));
 }
 
 static search_node *ids(search_builder *b, const cnk_json_value *v) {
@@ -247,6 +267,27 @@ static search_node *exists(search_builder *b, const cnk_json_value *v) {
     return cnk_search_field_read(b, name, &field) ? cnk_search_exists(b, &field) : NULL;
 }
 
+/* One name, or several with || between them. Dates of ISO 8601 are read with any. */
+static bool read_format(search_builder *b, const cnk_json_value *format, search_limits *limits) {
+    for (const char *p = format->type == CNK_JSON_STRING ? format->text.p : "";; p += 2) {
+        const cnk_text name = {p, strcspn(p, "|")};
+        if (cnk_text_is(name, "epoch_millis"))
+            limits->format = FORMAT_MILLIS;
+        else if (cnk_text_is(name, "epoch_second"))
+            limits->format = FORMAT_SECONDS;
+        else if (!cnk_text_is(name, "strict_date_optional_time") &&
+                 !cnk_text_is(name, "strict_date_optional_time_nanos"))
+            break;
+        else if (limits->format == FORMAT_NONE)
+            limits->format = FORMAT_DATE;
+        p += name.len;
+        if (!*p) return true;
+        if (p[1] != '|') break;
+    }
+    cnk_search_refuse(b, "range: format is epoch_millis, epoch_second or strict_date_optional_time");
+    return false;
+}
+
 static search_node *range(search_builder *b, const cnk_json_value *v) {
     static const char *const names[] = {"gt", "gte", "lt", "lte", "time_zone", "format", NULL};
     search_field field;
@@ -254,15 +295,14 @@ static search_node *range(search_builder *b, const cnk_json_value *v) {
         return cnk_search_refuse(b, "range takes one field with its bounds");
     const cnk_json_value *o = v->first, *format = cnk_json_member(o, "format");
     if (!takes(b, o, "range", names) || !cnk_search_field_read(b, o->name, &field)) return NULL;
-    if (format && !cnk_json_is(format, "epoch_millis") && !cnk_json_is(format, "strict_date_optional_time"))
-        return cnk_search_refuse(b, "range: format is epoch_millis or strict_date_optional_time");
-    const search_limits limits = {
+    search_limits limits = {
         .above = scalar(cnk_json_member(o, "gt")),
         .from = scalar(cnk_json_member(o, "gte")),
         .below = scalar(cnk_json_member(o, "lt")),
         .to = scalar(cnk_json_member(o, "lte")),
         .zone = scalar(cnk_json_member(o, "time_zone")),
     };
+    if (format && !read_format(b, format, &limits)) return NULL;
     if ((limits.above.p && limits.from.p) || (limits.below.p && limits.to.p))
         return cnk_search_refuse(b, "range takes one of gt and gte, and one of lt and lte");
     return cnk_search_range(b, &field, &limits);
@@ -339,6 +379,7 @@ static const struct {
     {"query_string", query_string, false},
     {"simple_query_string", simple_query_string, false},
     {"plain", plain, false},
+    {"contains", contains, true},
 };
 
 search_node *cnk_search_dsl(search_builder *b, const cnk_json_value *v) {

@@ -34,10 +34,30 @@ static uint32_t words_in(const search_leaf *leaf, cnk_text value, uint32_t max) 
     return times;
 }
 
-static bool words_are(const search_leaf *leaf, cnk_text value) {
-    cnk_decimal number;
-    return words_in(leaf, value, 1) || (leaf->is_number && cnk_decimal_read(value, &number) && !number.scaled &&
-                                        cnk_decimal_compare(&number, &leaf->number) == 0);
+/* 1: the value is one of the condition's numbers; 0: it is another number; -1: it is none. */
+static int number_is(const search_leaf *leaf, cnk_text value) {
+    char term[CNK_NUMBER_TERM_MAX];
+    const size_t len = cnk_number_term(value, term);
+    if (len == 0) return -1;
+    for (size_t i = 0; i < leaf->number_count; i++) {
+        const cnk_text wanted = leaf->numbers[i];
+        if ((leaf->open ? len >= wanted.len : len == wanted.len) && memcmp(term, wanted.p, wanted.len) == 0) return 1;
+    }
+    return 0;
+}
+
+static uint32_t terms_in(const search_leaf *leaf, cnk_text value, uint32_t max) {
+    const int number = number_is(leaf, value);
+    return number < 0 ? words_in(leaf, value, max) : (uint32_t)number;
+}
+
+static int contains(const search_leaf *leaf, cnk_matcher *m, cnk_text value) {
+    if (value.len == 0) return false;
+    if (leaf->fold && !cnk_search_reserve(&m->folded, value.len)) return CHRONIK_ENOMEM;
+    if (leaf->fold) value = (cnk_text){(const char *)m->folded.p, cnk_text_fold(value, m->folded.p)};
+    for (size_t i = 0; i < leaf->count; i++)
+        if (memmem(value.p, value.len, leaf->texts[i].p, leaf->texts[i].len)) return true;
+    return false;
 }
 
 /* * is any text, ? one character, \ takes the next one as it is. */
@@ -78,7 +98,7 @@ static bool text_is(const search_leaf *leaf, cnk_text text) {
     return false;
 }
 
-/* The value as it is written, or a word of it in lower case. */
+/* The value as it is written, a word of it in lower case, or the same number. */
 static int exact_is(const search_leaf *leaf, cnk_matcher *m, cnk_text value) {
     struct cnk_matcher_text *folded = &m->folded;
     const uint8_t *p = (const uint8_t *)value.p, *end = p + value.len;
@@ -87,7 +107,10 @@ static int exact_is(const search_leaf *leaf, cnk_matcher *m, cnk_text value) {
     if (!leaf->fold && leaf->field.whole) return false;
     if (!cnk_search_reserve(folded, value.len)) return CHRONIK_ENOMEM;
     if (leaf->fold && text_is(leaf, (cnk_text){(char *)folded->p, cnk_text_fold(value, folded->p)})) return true;
-    while (!leaf->field.whole && cnk_word_next(&p, end, &word))
+    if (leaf->field.whole) return false;
+    const int number = number_is(leaf, value);
+    if (number >= 0) return number;
+    while (cnk_word_next(&p, end, &word))
         if (text_is(leaf, (cnk_text){(char *)folded->p, cnk_text_fold(word, folded->p)})) return true;
     return false;
 }
@@ -103,7 +126,7 @@ static bool range_has(const search_leaf *leaf, cnk_text value) {
     cnk_decimal number = {0};
     int64_t ms = 0;
     if (leaf->scale == SCALE_NUMBER && !cnk_decimal_read(value, &number)) return false;
-    if (leaf->scale == SCALE_TIME && !cnk_date_read(value, &(cnk_date_rules){0}, &ms)) return false;
+    if (leaf->scale == SCALE_TIME && !cnk_date_of_value(value, &ms)) return false;
     for (int i = 0; i < 2; i++) {
         const search_bound *b = bounds[i];
         if (!b->set) continue;
@@ -117,13 +140,16 @@ static bool range_has(const search_leaf *leaf, cnk_text value) {
 
 int cnk_search_meets(const search_leaf *leaf, cnk_matcher *m, cnk_text value) {
     switch (leaf->kind) {
-    case LEAF_WORDS: return words_are(leaf, value);
+    case LEAF_WORDS: return terms_in(leaf, value, 1) > 0;
+    case LEAF_CONTAINS: return contains(leaf, m, value);
     case LEAF_EXACT:
     case LEAF_PREFIX:
     case LEAF_GLOB: return exact_is(leaf, m, value);
+    case LEAF_NAME:
     case LEAF_EXISTS: return 1;
     case LEAF_RANGE: return range_has(leaf, value);
-    case LEAF_IDS: break; /* by the record's place */
+    case LEAF_EMPTY:
+    case LEAF_IDS: break; /* no value decides these */
     }
     return 0;
 }
@@ -132,17 +158,33 @@ int cnk_search_meets(const search_leaf *leaf, cnk_matcher *m, cnk_text value) {
 
 static void meet(cnk_matcher *m, uint32_t leaf) { m->met[leaf / 64] |= UINT64_C(1) << (leaf % 64); }
 
-static bool field_has(const search_leaf *leaf, search_part part, cnk_text path) {
+/* Is `name` the rest of the path from `at` on? A field also exists where fields within it do. */
+static bool path_has(const search_leaf *leaf, cnk_text path, size_t at, cnk_text name) {
+    const size_t end = at + name.len;
+    return (end == path.len || (end < path.len && leaf->kind == LEAF_EXISTS && path.p[end] == '.')) &&
+           (at == 0 || path.p[at - 1] == '.') && memcmp(path.p + at, name.p, name.len) == 0;
+}
+
+bool cnk_search_looks_at(const search_leaf *leaf, search_part part, cnk_text path) {
     const search_field *f = &leaf->field;
-    if (f->part == PART_ANY) return part == PART_KEY || part == PART_VALUE || part == PART_HEADER;
-    if (f->part != part || path.len < f->path.len) return false;
-    if (f->path.len == 0) return true;
-    if (memcmp(f->path.p, path.p, f->path.len) != 0) return false;
-    return path.len == f->path.len || (leaf->kind == LEAF_EXISTS && path.p[f->path.len] == '.');
+    const bool stored = part == PART_KEY || part == PART_VALUE || part == PART_HEADER;
+    if (leaf->kind == LEAF_NAME) return path.len > 0 && words_in(leaf, path, 1);
+    if (f->part == PART_ANY) return stored;
+    if (f->path.len == 0) return f->part == part && (part != PART_KEY || path.len == 0);
+    if (f->reach == REACH_SUFFIX) {
+        if (path.len < f->path.len) return false;
+        const size_t last = path.len - f->path.len;
+        for (size_t at = leaf->kind == LEAF_EXISTS ? 0 : last; at <= last; at++)
+            if (path_has(leaf, path, at, f->path)) return true;
+        return false;
+    }
+    if (f->reach == REACH_ALSO_KEY && part == PART_KEY)
+        return path_has(leaf, path, 0, (cnk_text){f->path.p + strlen("key."), f->path.len - strlen("key.")});
+    return f->part == part && (path.len == 0 ? f->reach == REACH_ALSO_ROOT : path_has(leaf, path, 0, f->path));
 }
 
 uint32_t cnk_search_times(const search_leaf *leaf, search_part part, cnk_text path, cnk_text value) {
-    return cnk_search_counts(leaf) && field_has(leaf, part, path) ? words_in(leaf, value, UINT32_MAX) : 0;
+    return cnk_search_counts(leaf) && cnk_search_looks_at(leaf, part, path) ? terms_in(leaf, value, UINT32_MAX) : 0;
 }
 
 static void look_for(judge *j, uint32_t leaf, cnk_text value) {
@@ -153,7 +195,7 @@ static void look_for(judge *j, uint32_t leaf, cnk_text value) {
 
 static void look(judge *j, search_part part, cnk_text path, cnk_text value) {
     for (uint32_t i = 0; i < j->query->leaf_count; i++)
-        if (!cnk_search_is_met(j->m, i) && field_has(j->query->leaves[i], part, path)) look_for(j, i, value);
+        if (!cnk_search_is_met(j->m, i) && cnk_search_looks_at(j->query->leaves[i], part, path)) look_for(j, i, value);
 }
 
 /* There is a condition that a value here could still meet. */
@@ -161,13 +203,34 @@ static bool is_open(search_walk *w, search_part part, cnk_text path, cnk_text va
     const judge *j = CNK_CONTAINER(w, judge, walk);
     (void)value;
     for (uint32_t i = 0; i < j->query->leaf_count; i++)
-        if (!cnk_search_is_met(j->m, i) && field_has(j->query->leaves[i], part, path)) return true;
+        if (!cnk_search_is_met(j->m, i) && cnk_search_looks_at(j->query->leaves[i], part, path)) return true;
     return false;
 }
 
+/* Without a field, "contains" also looks at names, and at JSON as it is written. */
+static void look_within(judge *j, cnk_text text) {
+    for (uint32_t i = 0; j->query->contains && i < j->query->leaf_count; i++) {
+        const search_leaf *leaf = j->query->leaves[i];
+        if (leaf->kind == LEAF_CONTAINS && leaf->field.part == PART_ANY && !cnk_search_is_met(j->m, i))
+            look_for(j, i, text);
+    }
+}
+
+static void on_empty(search_walk *w, search_part part, cnk_text path, cnk_text term) {
+    judge *j = CNK_CONTAINER(w, judge, walk);
+    for (uint32_t i = 0; i < j->query->leaf_count; i++) {
+        const search_leaf *leaf = j->query->leaves[i];
+        if ((leaf->kind == LEAF_NAME || (leaf->kind == LEAF_EMPTY && cnk_text_equal(leaf->texts[0], term))) &&
+            cnk_search_looks_at(leaf, part, path))
+            meet(j->m, i);
+    }
+    look_within(j, path);
+}
+
 static void on_value(search_walk *w, search_part part, cnk_text path, cnk_text value, bool piece) {
-    (void)piece;
-    look(CNK_CONTAINER(w, judge, walk), part, path, value);
+    judge *j = CNK_CONTAINER(w, judge, walk);
+    look(j, part, path, value);
+    if (!piece) look_within(j, path);
 }
 
 /* What has been met in a text that turns out not to be JSON is worth nothing. */
@@ -211,11 +274,14 @@ int cnk_query_match(const cnk_query *query, cnk_matcher *m, const cnk_search_pla
 int cnk_search_match(const cnk_query *query, cnk_matcher *m, const cnk_search_place *place, const cnk_record *r,
                      const cnk_values *known) {
     judge j;
-    j.walk = (search_walk){.value = on_value, .goes_into = is_open, .json = on_json, .m = m};
+    j.walk = (search_walk){.value = on_value, .goes_into = is_open, .json = on_json, .empty = on_empty, .m = m};
     j.query = query;
     j.m = m;
     const unsigned any = query->parts & 1u << PART_ANY;
     memset(m->met, 0, (query->leaf_count + 63) / 64 * sizeof m->met[0]);
+    if (query->key.p && !(r->key && cnk_text_equal(query->key, (cnk_text){(const char *)r->key, (size_t)r->key_len})))
+        return 0;
+    if (r->value) look_within(&j, (cnk_text){(const char *)r->value, (size_t)r->value_len});
     if (query->parts & ~(1u << PART_ANY | 1u << PART_KEY | 1u << PART_VALUE | 1u << PART_HEADER))
         look_at_place(&j, place, r);
     if (r->key && (any || query->parts & 1u << PART_KEY)) cnk_search_walk_key(&j.walk, r);

@@ -70,7 +70,7 @@ static bool needle_of(cnk_text text, search_needle *ret) {
         const uint8_t *from = p;
         const int32_t c = cnk_utf8_next(&p, end);
         const size_t len = (size_t)(p - from);
-        if (len + now.len > NEEDLE_BYTES_MAX) continue;
+        if (len + now.len > NEEDLE_BYTES_MAX) now.len = 0;
         if (!put_letter(&now, c, len)) {
             now.len = 0;
             continue;
@@ -94,19 +94,34 @@ static void add(needles *set, const search_needle *n) {
     set->count++;
 }
 
+/* Each spelling of a number has its significant digits. A point may stand among them, but only in one of their halves. */
+static void number_needles(cnk_text term, needles *set) {
+    char digits[CNK_NUMBER_TERM_MAX] = "0";
+    search_needle n;
+    size_t count = 0;
+    for (size_t i = 0; i < term.len && term.p[i] != 'e'; i++)
+        if (term.p[i] >= (count > 0 ? '0' : '1')) digits[count++] = term.p[i];
+    while (count > 1 && digits[count - 1] == '0') count--;
+    if (needle_of((cnk_text){digits, count > 1 ? count / 2 : 1}, &n)) add(set, &n);
+    if (needle_of((cnk_text){digits + count / 2, count - count / 2}, &n)) add(set, &n);
+}
+
 static bool leaf_needles(const search_leaf *leaf, needles *set) {
     search_needle n, best = {0};
     if (leaf->field.part != PART_ANY && leaf->field.part != PART_KEY && leaf->field.part != PART_VALUE &&
         leaf->field.part != PART_HEADER)
         return false;
-    if (leaf->kind == LEAF_WORDS) {
-        /* The same number may have other digits behind its point. */
-        for (size_t i = leaf->label; i < (leaf->is_number ? 1 : leaf->count); i++)
+    for (size_t i = 0; i < leaf->number_count; i++) {
+        if (leaf->open && !strpbrk(leaf->numbers[i].p, "123456789")) return false; /* 0* finds 5e-1 */
+        number_needles(leaf->numbers[i], set);
+    }
+    if (leaf->kind == LEAF_WORDS || leaf->kind == LEAF_NAME) {
+        for (size_t i = leaf->label; i < leaf->count; i++)
             if (needle_of(leaf->texts[i], &n) && worth_of(&n) > worth_of(&best)) best = n;
         if (best.len > 0) add(set, &best);
         return best.len > 0;
     }
-    if (leaf->kind != LEAF_EXACT && leaf->kind != LEAF_PREFIX && leaf->kind != LEAF_GLOB) return false;
+    if (leaf->kind == LEAF_IDS) return false;
     for (size_t i = 0; i < leaf->count; i++) {
         if (!needle_of(leaf->texts[i], &n)) return false;
         add(set, &n);
@@ -152,6 +167,7 @@ void cnk_search_needles_make(cnk_query *q) {
     memcpy(q->needles, set.at, sizeof q->needles);
     q->needle_count = set.count;
     q->never = set.never;
+    for (size_t i = 0; i < set.count; i++) q->numeric_keys |= set.at[i].want[0] >= '0' && set.at[i].want[0] <= '9';
 }
 
 /* ---- where they are ------------------------------------------------------------------------------------------------- */

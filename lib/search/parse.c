@@ -1,6 +1,8 @@
 /* A query from its begin to its end, whatever its language. */
 #include "search/query.h"
 
+#include "search/values.h"
+
 /* What all records that match have in common. */
 static void times_look(cnk_query *q, const search_node *node) {
     if (node->type == NODE_SOME && node->least == node->count) {
@@ -64,8 +66,13 @@ int cnk_query_of_key(cnk_text key, cnk_query **ret) {
     search_builder b;
     const int rc = begin(&b, 0, NULL);
     const search_field field = {.part = PART_KEY, .whole = true};
-    return finish(&b, rc ? NULL : cnk_search_exact(&b, LEAF_EXACT, &field, &key, 1, false), ret);
+    char room[CNK_DIGITS_MAX];
+    const cnk_text text = cnk_search_key_text(key, room);
+    if (!rc) b.query->key = cnk_search_keep(&b, key, false);
+    return finish(&b, rc ? NULL : cnk_search_exact(&b, LEAF_EXACT, &field, &text, 1, false), ret);
 }
+
+cnk_text cnk_query_reading(const cnk_query *query) { return query->reading; }
 
 cnk_query_times cnk_query_times_of(const cnk_query *query) { return query->times; }
 

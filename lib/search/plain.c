@@ -1,104 +1,134 @@
-/* What people type, and paste:
+/* The language that people type and paste; chronik-search(7) describes it. lexer.c cuts the text into parts, typed.c gives each its conditions.
  *
- *     declined card        both words, anywhere
- *     "declined card"      one behind the other
- *     status:declined      in a field; or these words, one behind the other: it may be text
- *     -refund              without
- *     decl*                words that begin so
- *     payments/3/1201      a topic, its partition, an offset; or as text
+ *     all     = either …                   each has to match
+ *     either  = one [OR one] …
+ *     one     = [NOT | -] … (part | "(" all ")" | name:"(" all ")")
  *
- * What cannot be read in another way is text, so there is no error. Whatever has a colon or a slash may be both, and then either counts. */
+ * Anything else is text, so no syntax is wrong. The reading is a sentence that tells how the text was understood. */
 #include "search/query.h"
 
 #include <string.h>
 
-static const search_field any = {.part = PART_ANY};
+#include "base/put.h"
+#include "search/typed.h"
 
-static search_node *phrase(search_builder *b, const search_field *field, cnk_text text, size_t label) {
-    const bool open = text.len > 1 && text.p[text.len - 1] == '*';
-    return cnk_search_text(b, field, text, &(search_words){.phrase = true, .open = open, .label = label});
+enum { READING_MAX = 600 }; /* bytes */
+
+typedef struct parser {
+    search_builder *b;
+    cnk_lexer lexer;
+    lexeme at;
+    cnk_text name; /* within name:(…) */
+    cnk_writer reading;
+    bool excludes, limits_time, cut;
+} parser;
+
+static void advance(parser *p) { p->at = cnk_lexer_next(&p->lexer); }
+
+static search_node *read_all(parser *p, bool outermost);
+
+static search_node *read_group(parser *p) {
+    const cnk_text outer = p->name;
+    if (p->at.name.p) p->name = p->at.name;
+    advance(p);
+    cnk_put(&p->reading, "(");
+    search_node *node = read_all(p, false);
+    cnk_put(&p->reading, ")");
+    p->name = outer;
+    advance(p);
+    return node;
 }
 
-/* FIELD:VALUE; NULL: it is none. */
-static search_node *in_field(search_builder *b, cnk_text text) {
-    search_field field;
-    const char *colon = text.len ? memchr(text.p, ':', text.len) : NULL;
-    const size_t len = colon ? (size_t)(colon - text.p) : 0;
-    if (len == 0 || len + 1 == text.len || colon[1] == '/') return NULL;
-    for (size_t i = 0; i < len; i++)
-        if ((unsigned char)text.p[i] <= ' ' || strchr("*\"'()[]{}<>,;=/\\", text.p[i])) return NULL;
-    cnk_text value = {colon + 1, text.len - len - 1};
-    if (value.len > 1 && value.p[0] == '"')
-        value = (cnk_text){value.p + 1, value.len - 1 - (value.p[value.len - 1] == '"')};
-    if (len >= sizeof((cnk_matcher *)0)->path || !cnk_search_field_read(b, (cnk_text){text.p, len}, &field))
-        return NULL;
-    return phrase(b, &field, value, 0);
-}
-
-/* TOPIC/PARTITION/OFFSET; NULL: it is none. */
-static search_node *at_place(search_builder *b, cnk_text text) {
-    static const search_field topics = {.part = PART_TOPIC, .whole = true};
-    const char *p = text.p + text.len, *marks[2];
-    for (int i = 1; i >= 0; i--) {
-        const char *end = p;
-        while (p > text.p && p[-1] >= '0' && p[-1] <= '9') p--;
-        if (p == end || end - p > 18 || p == text.p || p[-1] != '/') return NULL;
-        marks[i] = --p;
+static search_node *read_part(parser *p) {
+    if (p->name.p && !p->at.name.p) {
+        p->at.name = p->name;
+        p->at.apart = true;
     }
-    if (p == text.p || memchr(text.p, '/', (size_t)(p - text.p))) return NULL;
-    char id[64];
-    const size_t len = text.len - (size_t)(marks[0] + 1 - text.p);
-    memcpy(id, marks[0] + 1, len);
-    id[marks[1] - marks[0] - 1] = '-';
-    search_node *all = cnk_search_some(b, 0);
-    cnk_search_add(all, cnk_search_exact(b, LEAF_EXACT, &topics, &(cnk_text){text.p, (size_t)(p - text.p)}, 1, false));
-    cnk_search_add(all, cnk_search_ids(b, &(cnk_text){id, len}, 1));
-    return cnk_search_all(b, all);
+    search_node *node = cnk_typed_part(p->b, &p->at, &p->reading);
+    p->limits_time |= node && node->type == NODE_LEAF; /* all other parts have several meanings */
+    advance(p);
+    return node;
 }
 
-/* NULL: there is no word in it. */
-static search_node *part(search_builder *b, cnk_text text) {
-    const uint8_t *p = (const uint8_t *)text.p, *end = p + text.len;
-    const char *link = memchr(text.p, '#', text.len); /* the page's: …#/payments/3/1201 */
-    const size_t before = link && link + 1 < text.p + text.len && link[1] == '/' ? (size_t)(link + 2 - text.p) : 0;
-    cnk_text word;
-    if (!cnk_word_next(&p, end, &word)) return NULL;
+/* `joint` comes before it in the reading. NULL: it has nothing to look for, as a dash between words. */
+static search_node *read_one(parser *p, const char *joint) {
+    const size_t before = p->reading.len;
+    bool without = false;
+    for (; p->at.kind == LEXEME_NOT; advance(p)) without = !without;
+    if (cnk_text_is(p->at.sign, "!=")) {
+        without = !without;
+        p->at.sign.len = 0;
+    }
+    const bool pair = without && p->at.kind == LEXEME_VALUE && p->at.name.p;
+    cnk_put(&p->reading, joint);
+    cnk_put(&p->reading, pair ? "not (" : without ? "not " : "");
+    search_node *node = p->at.kind == LEXEME_OPEN ? read_group(p) : p->at.kind == LEXEME_VALUE ? read_part(p) : NULL;
+    cnk_put(&p->reading, pair ? ")" : "");
+    if (!node) p->reading.len = before;
+    p->excludes |= without;
+    return without ? cnk_search_not(p->b, node) : node;
+}
+
+static search_node *read_either(parser *p, const char *joint) {
+    search_node *first = read_one(p, joint);
+    if (p->at.kind != LEXEME_OR) return first;
+    search_node *some = cnk_search_some(p->b, 1);
+    cnk_search_add(some, first);
+    while (some && p->at.kind == LEXEME_OR && !p->b->error) {
+        advance(p);
+        cnk_search_add(some, read_one(p, some->count > 0 ? " or " : joint));
+    }
+    return some && some->count > 0 ? some : NULL;
+}
+
+/* A pasted record may need more conditions than a query can have. Its beginning finds it as well. */
+static search_node *read_all(parser *p, bool outermost) {
+    search_node *all = cnk_search_some(p->b, 0);
+    while (all && p->at.kind != LEXEME_END && p->at.kind != LEXEME_CLOSE && !p->b->error) {
+        p->cut =
+            outermost && all->count > 0 && p->b->query->leaf_count > CNK_QUERY_LEAVES_MAX - 4 * CNK_TYPED_LEAVES_MAX;
+        if (p->cut) break;
+        cnk_search_add(all, read_either(p, all->count > 0 ? ", " : ""));
+    }
+    return all && all->count > 0 ? cnk_search_all(p->b, all) : NULL;
+}
+
+/* "404 NOT FOUND" and "ls -la" may have been copied from a record, and must not exclude it. */
+static search_node *or_literal(search_builder *b, search_node *node, cnk_text text) {
+    while (cnk_is_blank(text.p[text.len - 1])) text.len--;
     search_node *some = cnk_search_best(b);
-    search_node *field = in_field(b, text);
-    cnk_search_add(some, field);
-    cnk_search_add(some, at_place(b, (cnk_text){text.p + before, text.len - before}));
-    cnk_search_add(some,
-                   phrase(b, &any, text, field ? (size_t)((const char *)memchr(text.p, ':', text.len) - text.p) : 0));
-    return b->error ? NULL : some;
+    cnk_search_add(some, node);
+    cnk_search_add(some, cnk_typed_literal(b, text));
+    return some;
 }
 
-static bool is_blank(char c) { return c == ' ' || c == '\t' || c == '\n' || c == '\r'; }
-
-/* Where the part ends that begins at `at`: at a blank outside of quotes. */
-static size_t end_of(cnk_text text, size_t at) {
-    for (bool quoted = false; at < text.len && (quoted || !is_blank(text.p[at])); at++)
-        if (text.p[at] == '"' && (quoted || memchr(text.p + at + 1, '"', text.len - at - 1))) quoted = !quoted;
-    return at;
+static void keep_reading(parser *p) {
+    cnk_writer *w = &p->reading;
+    if (w->len > READING_MAX) {
+        for (w->len = READING_MAX; w->len > 0 && (w->data[w->len] & 0xc0) == 0x80;) w->len--;
+        cnk_put(w, "…");
+    }
+    if (p->cut)
+        cnk_putf(w, "; the text is too long, and only its first %td bytes count",
+                 p->lexer.p - p->lexer.begin - (ptrdiff_t)p->at.all.len);
+    if (w->error && !p->b->error) p->b->error = CHRONIK_ENOMEM;
+    p->b->query->reading = cnk_search_keep(p->b, (cnk_text){(const char *)w->data, w->len}, false);
+    cnk_writer_free(w);
 }
 
 search_node *cnk_search_plain(search_builder *b, cnk_text text) {
-    search_node *all = cnk_search_some(b, 0);
-    bool blank = true;
-    for (size_t at = 0; all && at < text.len && !b->error;) {
-        if (is_blank(text.p[at])) {
-            at++;
-            continue;
-        }
-        size_t end = end_of(text, at);
-        const bool without = text.p[at] == '-' && end > at + 1;
-        const cnk_text one = {text.p + at + without, end - at - without};
-        search_node *node = part(b, one);
-        blank = false;
-        cnk_search_add(all, without ? cnk_search_not(b, node)
-                                    : node); /* dashes and the like between words are passed over */
-        at = end;
+    parser p = {.b = b, .lexer = cnk_lexer_of(text)};
+    text = (cnk_text){p.lexer.begin, (size_t)(p.lexer.end - p.lexer.begin)};
+    if (text.len == 0) return cnk_search_some(b, 0);
+    cnk_writer_growing(&p.reading, 0);
+    if (b->query->reading.len > 0) { /* of another clause */
+        cnk_write_bytes(&p.reading, b->query->reading.p, b->query->reading.len);
+        cnk_put(&p.reading, "; ");
     }
-    if (!all || b->error) return NULL;
-    if (all->count == 0 && !blank) return cnk_search_some(b, 1);
-    return cnk_search_all(b, all);
+    advance(&p);
+    search_node *node = read_all(&p, true);
+    if (!node) cnk_put(&p.reading, "no word");
+    if (p.excludes && !p.limits_time && cnk_words_count(text) > 1) node = or_literal(b, node, text);
+    keep_reading(&p);
+    return b->error ? NULL : node ? node : cnk_search_some(b, 1);
 }

@@ -17,21 +17,32 @@ typedef enum search_part {           /* of a record */
                            PART_TIMESTAMP
 } search_part;
 
+typedef enum search_reach { /* the fields that a condition looks at, beside the one that part and path name */
+                            REACH_PATH,
+                            REACH_SUFFIX,   /* all in key, headers and value whose path ends in this one */
+                            REACH_ALSO_KEY, /* the path is key.REST: also REST in the key */
+                            REACH_ALSO_ROOT /* also a value that has no path */
+} search_reach;
+
 typedef struct search_field {
     search_part part;
     cnk_text path; /* of a header its name, of a value in JSON its path; "": any */
     bool whole;    /* FIELD.keyword: no word alone will do */
     float boost;   /* FIELD^2; 0: none */
+    search_reach reach;
 } search_field;
 
 typedef enum search_kind {
-    LEAF_WORDS,  /* `words`, one behind the other; or the same number */
-    LEAF_EXACT,  /* one of `texts` is the value, or a word of it */
+    LEAF_WORDS,  /* the terms `texts`, one behind the other; or the term numbers[0] */
+    LEAF_EXACT,  /* one of `texts` is the value, or a word of it; or one of `numbers` is its term */
     LEAF_PREFIX, /* the value, or a word, begins with texts[0] */
     LEAF_GLOB,   /* likewise, by * and ? */
     LEAF_EXISTS,
     LEAF_RANGE,
-    LEAF_IDS
+    LEAF_IDS,
+    LEAF_NAME,    /* the words `texts` stand in the path of a field, which may be empty */
+    LEAF_EMPTY,   /* the term texts[0]: #null, #[] or #{} */
+    LEAF_CONTAINS /* one of `texts` stands anywhere, also within a word */
 } search_kind;
 
 typedef enum search_scale { SCALE_NUMBER, SCALE_TIME, SCALE_TEXT } search_scale;
@@ -51,13 +62,14 @@ typedef struct search_id {
 typedef struct search_leaf {
     search_kind kind;
     search_field field;
-    bool open;       /* WORDS: the last one may go on */
-    bool fold;       /* EXACT, PREFIX, GLOB: case does not matter, and the texts are in lower case */
-    bool is_number;  /* WORDS: `number` is what all of it says */
-    size_t label;    /* WORDS: so many of them, which may be none, are in every record that has the field */
-    cnk_text *texts; /* WORDS: in lower case */
-    size_t count;    /* of texts, or ids */
-    cnk_decimal number;
+    bool open;         /* WORDS, NAME: the last word may go on, and so may the number's term */
+    bool fold;         /* EXACT, PREFIX, GLOB, CONTAINS: case does not matter, and the texts are in lower case */
+    bool any_number;   /* PREFIX, GLOB: a number may meet it as it is written, whatever its term */
+    size_t label;      /* WORDS: so many of them, which may be none, are in every record that has the field */
+    cnk_text *texts;   /* WORDS, NAME: in lower case */
+    size_t count;      /* of texts, or ids */
+    cnk_text *numbers; /* WORDS, EXACT: the terms of the texts that are numbers */
+    size_t number_count;
     search_id *ids;
     search_scale scale;
     search_bound low, high;
@@ -91,7 +103,12 @@ struct cnk_query {
     /* A record without any of these does not match; 0: every one has to be judged. */
     search_needle needles[CNK_SCAN_NEEDLES_MAX];
     size_t needle_count;
-    bool never; /* no record can match */
+    bool never;        /* no record can match */
+    bool numeric_keys; /* a key that is a binary number may match without a needle */
+    bool contains;     /* a leaf is LEAF_CONTAINS */
+    cnk_text key;      /* .p not NULL: a match must also have exactly these bytes as its key */
+    cnk_text reading;  /* cnk_query_reading */
+    unsigned shadowed; /* a bit for each name of cnk_query_shadowed */
 };
 
 /* ---- build.c: all functions return NULL after an error, which stays in the builder, and take NULL for that -------- */
@@ -125,11 +142,14 @@ typedef struct search_words {
 search_node *cnk_search_text(search_builder *b, const search_field *field, cnk_text text, const search_words *how);
 search_node *cnk_search_exact(search_builder *b, search_kind kind, const search_field *field, const cnk_text *texts,
                               size_t count, bool fold);
+search_node *cnk_search_name(search_builder *b, cnk_text text, bool open); /* NULL, too, if it has no word */
+search_node *cnk_search_contains(search_builder *b, const search_field *field, cnk_text text);
 search_node *cnk_search_exists(search_builder *b, const search_field *field);
 search_node *cnk_search_ids(search_builder *b, const cnk_text *ids, size_t count);
 typedef struct search_limits { /* .p NULL: none */
     cnk_text above, from, below, to;
     cnk_text zone;
+    enum { FORMAT_NONE, FORMAT_DATE, FORMAT_MILLIS, FORMAT_SECONDS } format; /* with one, the bounds are times */
 } search_limits;
 search_node *cnk_search_range(search_builder *b, const search_field *field, const search_limits *limits);
 /* "2", "-1", "75%": of `count`. */
@@ -152,6 +172,8 @@ search_node *cnk_search_plain(search_builder *b, cnk_text text);                
 static inline bool cnk_search_is_met(const cnk_matcher *m, uint32_t leaf) {
     return (m->met[leaf / 64] >> (leaf % 64)) & 1;
 }
+/* Does the condition look at the values of this field? For LEAF_NAME: does the field meet it? */
+bool cnk_search_looks_at(const search_leaf *leaf, search_part part, cnk_text path);
 bool cnk_search_decide(const cnk_matcher *m, const search_node *node); /* by the leaves that are met */
 /* Does it matter to a score how often a record has this? */
 static inline bool cnk_search_counts(const search_leaf *leaf) { return leaf->kind == LEAF_WORDS && !leaf->open; }

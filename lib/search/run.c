@@ -133,12 +133,34 @@ static void put_word(cnk_run *r, cnk_text word) {
     put_term(r, cnk_term_of(folded, cnk_text_fold(word, folded)));
 }
 
+/* The words of a path have a mark of their own. */
+static void on_name(search_walk *w, search_part part, cnk_text path, cnk_text value) {
+    const uint8_t *p = (const uint8_t *)path.p, *end = p + path.len;
+    char marked[TERM_HEAD_BYTES] = ".";
+    cnk_run *r = CNK_CONTAINER(w, cnk_run, walk);
+    (void)part, (void)value;
+    for (cnk_text word; cnk_word_next(&p, end, &word);) {
+        const size_t len = cnk_text_fold(word, r->matcher.folded.p),
+                     kept = len < sizeof marked ? len : sizeof marked - 1;
+        memcpy(marked + 1, r->matcher.folded.p, kept);
+        put_word(r, (cnk_text){marked, 1 + kept});
+    }
+}
+
 /* A piece has but two words that what it is a piece of has not: those at its ends. */
 static void on_value(search_walk *w, search_part part, cnk_text path, cnk_text value, bool piece) {
     cnk_run *r = CNK_CONTAINER(w, cnk_run, walk);
     const uint8_t *p = (const uint8_t *)value.p, *end = p + value.len;
     cnk_text word, last = {NULL, 0};
+    char term[CNK_NUMBER_TERM_MAX];
+    const cnk_text number = {term, cnk_number_term(value, term)};
     r->unsure |= piece;
+    if (!piece) on_name(w, part, path, value);
+    if (number.len > 0) {
+        put_word(r, number);
+        r->length += !piece;
+        p = end;
+    }
     if (!piece) {
         const bool opaque = !r->in_json && value.len <= COLUMN_TEXT_MAX && !cnk_text_is_plain(value);
         r->unsure |= !cnk_columns_put(&r->columns, part, path, value, opaque);
@@ -146,7 +168,7 @@ static void on_value(search_walk *w, search_part part, cnk_text path, cnk_text v
         for (; !r->too_much && cnk_word_next(&p, end, &word); r->length++) put_word(r, word);
     } else if (!r->too_much && cnk_word_next(&p, end, &word)) {
         put_word(r, word);
-        for (p = cnk_words_tail(p, end); cnk_word_next(&p, end, &word);) last = word;
+        while (cnk_word_next(&p, end, &word)) last = word;
         if (last.p) put_word(r, last);
     }
 }
@@ -327,7 +349,8 @@ bool cnk_run_finish(cnk_run *r, const cnk_split_place *place, cnk_text *ret) {
 cnk_run *cnk_run_new(void) {
     cnk_run *r = cnk_pages_alloc(sizeof *r);
     if (!r) return NULL;
-    r->walk = (search_walk){.value = on_value, .goes_into = goes_into, .json = on_json, .m = &r->matcher};
+    r->walk =
+        (search_walk){.value = on_value, .goes_into = goes_into, .json = on_json, .empty = on_name, .m = &r->matcher};
     r->matcher.plain = (struct cnk_matcher_text){r->texts[0], CNK_RUN_RECORD_MAX};
     r->matcher.folded = (struct cnk_matcher_text){r->texts[1], CNK_RUN_RECORD_MAX};
     cnk_run_begin(r, 0);

@@ -2,7 +2,7 @@
  * are passed over. */
 #include "search/query.h"
 
-#include <string.h>
+#include "search/values.h"
 
 int cnk_scan_open(cnk_scan *s, const cnk_query *query, cnk_matcher *matcher, const cnk_search_place *place,
                   const cnk_batch *batch, int64_t from, int64_t to, uint64_t decompressed_bytes_max) {
@@ -10,18 +10,25 @@ int cnk_scan_open(cnk_scan *s, const cnk_query *query, cnk_matcher *matcher, con
     return cnk_records_open(batch, decompressed_bytes_max, &s->records);
 }
 
+/* Of the record that was read last, which begins at `begin`. */
+static bool may_match(cnk_scan *s, const uint8_t *begin, const cnk_record *r) {
+    if (!s->next || s->next < begin) s->next = cnk_search_needles_find(s->query, s->places, begin, s->records.end);
+    return s->next < s->records.p || (s->query->numeric_keys && (r->key_len == 4 || r->key_len == 8) &&
+                                      !cnk_text_is_plain((cnk_text){(const char *)r->key, (size_t)r->key_len}));
+}
+
 int cnk_scan_next(cnk_scan *s, cnk_record *ret) {
     cnk_records *records = &s->records;
+    const cnk_query_times times = s->query->times;
     const uint8_t *begun = records->p;
     while (records->p - begun < (ptrdiff_t)CNK_SCAN_STEP_BYTES) {
-        const uint8_t *next = cnk_search_needles_find(s->query, s->places, records->p, records->end);
-        if (next == records->end) return CNK_SCAN_END;
-        int rc;
-        do rc = cnk_records_next(records, ret);
-        while (rc == 1 && records->p <= next);
+        const uint8_t *begin = records->p;
+        int rc = cnk_records_next(records, ret);
         if (rc != 1) return rc;
         if (ret->offset >= s->to) return CNK_SCAN_END;
-        if (ret->offset < s->from) continue;
+        if (ret->offset < s->from || ret->timestamp < times.from_ms || ret->timestamp > times.to_ms) continue;
+        s->unreadable += cnk_search_is_unreadable(ret);
+        if (!may_match(s, begin, ret)) continue;
         rc = cnk_query_match(s->query, s->matcher, &s->place, ret);
         if (rc) return rc < 0 ? rc : CNK_SCAN_FOUND;
     }

@@ -39,9 +39,9 @@ static bool is_weighted(const search_leaf *leaf) {
 
 static void on_value(search_walk *w, search_part part, cnk_text path, cnk_text value, bool piece) {
     cnk_scorer *s = CNK_CONTAINER(w, cnk_scorer, walk);
-    const uint8_t *p = (const uint8_t *)value.p, *end = p + value.len;
+    char term[CNK_NUMBER_TERM_MAX];
     if (piece) return;
-    for (cnk_text word; cnk_word_next(&p, end, &word);) s->length++;
+    s->length += cnk_number_term(value, term) ? 1 : (uint32_t)cnk_words_count(value);
     for (uint32_t i = 0; i < s->query->scoring_count; i++) {
         const uint32_t n = s->query->scoring[i];
         if (cnk_search_is_met(w->m, n)) s->leaves[n].times += cnk_search_times(s->query->leaves[n], part, path, value);

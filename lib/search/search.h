@@ -14,7 +14,7 @@
 #define CNK_QUERY_LEAVES_MAX 1024        /* conditions in one query */
 #define CNK_QUERY_DEPTH_MAX 64           /* of clauses within clauses */
 #define CNK_QUERY_BYTES_MAX (8u << 20)   /* of a query's memory */
-#define CNK_SCAN_NEEDLES_MAX 8           /* byte sequences that are looked for at a time */
+#define CNK_SCAN_NEEDLES_MAX 24          /* byte sequences that are looked for at a time */
 #define CNK_SCAN_STEP_BYTES (256u << 10) /* looked at by one cnk_scan_next, beside the record that it is at */
 
 typedef struct cnk_query cnk_query;
@@ -32,6 +32,10 @@ int cnk_query_parse_text(cnk_text text, cnk_query_syntax syntax, int64_t now_ms,
 int cnk_query_of_key(cnk_text key, cnk_query **ret_query); /* records with exactly this key */
 /* Where a text that the query looks for stands first in these bytes; 0: nowhere. For showing what is around it. */
 size_t cnk_query_first(const cnk_query *query, const uint8_t *p, size_t len);
+/* How the typed parts of the query were read: "status is declined, amount above 100". Empty if it has none. */
+cnk_text cnk_query_reading(const cnk_query *query);
+/* The nth name, from 0, that the query took for a part of the record, though a value may have a field of that name. NULL: no more. */
+const char *cnk_query_shadowed(const cnk_query *query, size_t n);
 void cnk_query_free(cnk_query *query); /* NULL-safe */
 
 /* No record with an earlier or a later timestamp can match; INT64_MIN and INT64_MAX: nothing is known. */
@@ -85,7 +89,7 @@ int cnk_aggs_take(cnk_aggs *aggs, cnk_reader *from);
 /* Empty aggregations for another thread. They borrow the parent's request, and the parent may count meanwhile. ENOMEM. */
 int cnk_aggs_fork(const cnk_aggs *parent, cnk_aggs **ret_aggs);
 int cnk_aggs_join(cnk_aggs *into, const cnk_aggs *part); /* both have the same request. ENOMEM, ETOOLARGE */
-void cnk_aggs_free(cnk_aggs *aggs); /* NULL-safe */
+void cnk_aggs_free(cnk_aggs *aggs);                      /* NULL-safe */
 
 /* ---- scores: one thread at a time ------------------------------------------------------------------------------------ */
 
@@ -135,8 +139,10 @@ typedef struct cnk_scan {
     const cnk_query *query;
     cnk_matcher *matcher;
     cnk_search_place place;
-    int64_t from, to; /* offsets; `to` is not looked at any more */
+    int64_t from, to;    /* offsets; `to` is not looked at any more */
+    uint64_t unreadable; /* binary values among these offsets and within the query's times, so far */
     cnk_records records;
+    const uint8_t *next;                             /* the first of `places` */
     const uint8_t *places[CNK_SCAN_NEEDLES_MAX + 1]; /* where bytes stand next that a match must have */
 } cnk_scan;
 

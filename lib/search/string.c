@@ -15,10 +15,8 @@ typedef struct parser {
     search_syntax how; /* `fields` changes within field:(…) */
 } parser;
 
-static bool is_blank(char c) { return c == ' ' || c == '\t' || c == '\n' || c == '\r'; }
-
 static void skip_blanks(parser *q) {
-    while (q->p < q->end && is_blank(*q->p)) q->p++;
+    while (q->p < q->end && cnk_is_blank(*q->p)) q->p++;
 }
 
 static bool take(parser *q, const char *text) {
@@ -31,7 +29,7 @@ static bool take(parser *q, const char *text) {
 /* A word of the language's own: a blank, a parenthesis or the end follows. */
 static bool take_word(parser *q, const char *text) {
     const char *from = q->p;
-    if (take(q, text) && (q->p == q->end || is_blank(*q->p) || *q->p == '(')) return true;
+    if (take(q, text) && (q->p == q->end || cnk_is_blank(*q->p) || *q->p == '(')) return true;
     q->p = from;
     return false;
 }
@@ -69,7 +67,7 @@ static word read_word(parser *q) {
         cnk_search_refuse(q->b, "the query is too long");
         return w;
     }
-    for (; q->p < q->end && !is_blank(*q->p) && !strchr("()[]{}\":^~", *q->p); q->p++) {
+    for (; q->p < q->end && !cnk_is_blank(*q->p) && !strchr("()[]{}\":^~", *q->p); q->p++) {
         if (*q->p == '\\' && q->p + 1 < q->end) {
             to[len++] = *++q->p;
             w.open = false;
@@ -117,7 +115,7 @@ static cnk_text read_bound(parser *q) {
     skip_blanks(q);
     if (take(q, "\"")) return read_quoted(q);
     const char *from = q->p;
-    while (q->p < q->end && !is_blank(*q->p) && *q->p != ']' && *q->p != '}') q->p++;
+    while (q->p < q->end && !cnk_is_blank(*q->p) && *q->p != ']' && *q->p != '}') q->p++;
     const cnk_text text = {from, (size_t)(q->p - from)};
     return text.len == 1 && *from == '*' ? (cnk_text){NULL, 0} : text;
 }
@@ -154,6 +152,18 @@ static search_node *read_compared(parser *q) { /* >=5 */
 
 static search_node *read_query(parser *q, bool inner);
 
+static search_node *refuse_expression(const parser *q) {
+    return cnk_search_refuse(q->b, "query_string: regular expressions are not offered; put text with a / in quotes");
+}
+
+/* /jo.n/ is a regular expression; /api/carts is a path. */
+static bool is_expression(const parser *q) {
+    if (q->p == q->end || *q->p != '/') return false;
+    const char *p = q->p + 1;
+    while (p < q->end && *p != '/') p += *p == '\\' && p + 1 < q->end ? 2 : 1;
+    return p < q->end && (p + 1 == q->end || cnk_is_blank(p[1]) || p[1] == ')' || p[1] == '^');
+}
+
 static search_node *read_in_field(parser *q, cnk_text name) {
     search_field field;
     if (name.len == 8 && memcmp(name.p, "_exists_", 8) == 0) {
@@ -161,9 +171,10 @@ static search_node *read_in_field(parser *q, cnk_text name) {
         return cnk_search_field_read(q->b, w.text, &field) ? cnk_search_exists(q->b, &field) : NULL;
     }
     if (name.len == 3 && memcmp(name.p, "_id", 3) == 0) {
-        const word w = read_word(q);
-        return cnk_search_ids(q->b, &w.text, 1);
+        const cnk_text id = take(q, "\"") ? read_quoted(q) : read_word(q).text;
+        return id.len > 0 ? cnk_search_ids(q->b, &id, 1) : cnk_search_refuse(q->b, "query_string: _id takes one id");
     }
+    if (is_expression(q)) return refuse_expression(q);
     if (!cnk_search_field_read(q->b, name, &field)) return NULL;
     parser inside = *q;
     inside.how.fields = &field;
@@ -193,9 +204,9 @@ static search_node *read_in_field(parser *q, cnk_text name) {
 static search_node *read_clause(parser *q) {
     if (take(q, "(")) return read_query(q, true);
     if (take(q, "\"")) return text_in(q, read_quoted(q), &(search_words){.phrase = true});
-    if (*q->p == '/')
-        return cnk_search_refuse(q->b,
-                                 "query_string: regular expressions are not offered; put text with a / in quotes");
+    if (*q->p == '/') return refuse_expression(q);
+    if ((*q->p == '<' || *q->p == '>') && q->how.fields[0].part != PART_ANY)
+        return read_compared(q); /* amount:(>5 AND <9) */
     if (take(q, "[")) return read_range(q, true);
     if (take(q, "{")) return read_range(q, false);
     const word w = read_word(q);
@@ -270,7 +281,7 @@ static search_node *simple_clause(parser *q, unsigned depth) {
         q->p = quote + 1;
         return text_in(q, (cnk_text){from + 1, (size_t)(quote - from) - 1}, &(search_words){.phrase = true});
     }
-    while (q->p < q->end && !is_blank(*q->p) && !strchr("|()", *q->p) && (q->p == from || !strchr("+\"", *q->p)))
+    while (q->p < q->end && !cnk_is_blank(*q->p) && !strchr("|()", *q->p) && (q->p == from || !strchr("+\"", *q->p)))
         q->p++;
     if (q->p == from) q->p++;
     const cnk_text text = {from, (size_t)(q->p - from)};
@@ -292,7 +303,7 @@ static search_node *read_simple(parser *q, unsigned depth) {
             wanted = *q->p++ == '+';
             continue;
         }
-        const bool without = *q->p == '-' && q->p + 1 < q->end && !is_blank(q->p[1]);
+        const bool without = *q->p == '-' && q->p + 1 < q->end && !cnk_is_blank(q->p[1]);
         q->p += without;
         search_node *node = simple_clause(q, depth);
         if (without) node = cnk_search_not(b, node);

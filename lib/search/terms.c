@@ -96,11 +96,24 @@ static terms_node *pattern(cnk_terms *t, cnk_text text, bool wild, bool open) {
 
 static terms_node *words(cnk_terms *t, const search_leaf *leaf) {
     terms_node *all = node_new(t, TERMS_ALL_OF);
-    /* The same number may have other digits behind its point. */
-    const size_t count = leaf->is_number ? 1 : leaf->count;
-    for (size_t i = 0; i < count && !t->error; i++)
-        add(t, all, word(t, leaf->texts[i], leaf->open && i + 1 == leaf->count));
+    for (size_t i = 0; i < leaf->count && !t->error; i++) {
+        char marked[TERM_HEAD_BYTES] = ".";
+        const size_t kept = leaf->texts[i].len < sizeof marked ? leaf->texts[i].len : sizeof marked - 1;
+        memcpy(marked + 1, leaf->texts[i].p, kept);
+        add(t, all,
+            word(t, leaf->kind == LEAF_NAME ? (cnk_text){marked, 1 + kept} : leaf->texts[i],
+                 leaf->open && i + 1 == leaf->count));
+    }
     return done(t, all);
+}
+
+static terms_node *or_numbers(cnk_terms *t, const search_leaf *leaf, terms_node *texts) {
+    if (leaf->number_count == 0 && !leaf->any_number) return texts;
+    terms_node *one = node_new(t, TERMS_ONE_OF);
+    add(t, one, texts);
+    if (leaf->any_number) add(t, one, word(t, (cnk_text){"#", 1}, true));
+    for (size_t i = 0; i < leaf->number_count; i++) add(t, one, word(t, leaf->numbers[i], leaf->open));
+    return done(t, one);
 }
 
 static terms_node *leaf_terms(cnk_terms *t, const search_leaf *leaf) {
@@ -113,12 +126,12 @@ static terms_node *leaf_terms(cnk_terms *t, const search_leaf *leaf) {
     }
     if (part != PART_ANY && part != PART_KEY && part != PART_VALUE && part != PART_HEADER)
         return node_new(t, TERMS_ANY);
-    if (leaf->kind == LEAF_WORDS) return words(t, leaf);
+    if (leaf->kind == LEAF_WORDS || leaf->kind == LEAF_NAME) return or_numbers(t, leaf, words(t, leaf));
     if (leaf->kind != LEAF_EXACT && leaf->kind != LEAF_PREFIX && leaf->kind != LEAF_GLOB) return node_new(t, TERMS_ANY);
     terms_node *one = node_new(t, TERMS_ONE_OF);
     for (size_t i = 0; i < leaf->count && !t->error; i++)
         add(t, one, pattern(t, leaf->texts[i], leaf->kind == LEAF_GLOB, leaf->kind == LEAF_PREFIX));
-    return done(t, one);
+    return or_numbers(t, leaf, done(t, one));
 }
 
 static terms_node *node_terms(cnk_terms *t, const cnk_query *q, const search_node *node) {
@@ -134,7 +147,7 @@ static terms_node *node_terms(cnk_terms *t, const cnk_query *q, const search_nod
 
 /* Has a record the term exactly if it meets the condition? */
 static bool is_one_term(const search_leaf *leaf) {
-    return leaf->kind == LEAF_WORDS && leaf->field.part == PART_ANY && leaf->count == 1 &&
+    return leaf->kind == LEAF_WORDS && leaf->field.part == PART_ANY && leaf->count == 1 && leaf->number_count == 0 &&
            leaf->texts[0].len <= (leaf->open ? TERM_HEAD_BYTES : TERM_BYTES);
 }
 
@@ -142,7 +155,8 @@ static bool is_stored(search_part part) { return part == PART_KEY || part == PAR
 
 /* A condition without a path looks at all values of its part. */
 static bool has_column(const search_leaf *leaf) {
-    return is_stored(leaf->field.part) && (leaf->field.part == PART_KEY || leaf->field.path.len > 0);
+    return is_stored(leaf->field.part) && leaf->field.reach == REACH_PATH && leaf->kind != LEAF_EMPTY &&
+           (leaf->field.part == PART_KEY || leaf->field.path.len > 0);
 }
 
 /* Its place among the fields. CNK_COLUMNS_MAX: there are too many. */
@@ -171,7 +185,7 @@ static bool is_narrow(const search_node *node) {
 
 /* False: the index cannot judge, or nothing would be won. */
 static bool plan_judging(cnk_terms *t, const cnk_query *query, const cnk_terms_use *use) {
-    if (query->leaf_count > CNK_JUDGED_MAX || !is_narrow(query->root) ||
+    if (query->key.p || query->leaf_count > CNK_JUDGED_MAX || !is_narrow(query->root) ||
         (use->aggs && !cnk_aggs_fields(use->aggs, field_give, t)) ||
         (use->order && !cnk_order_fields(use->order, field_give, t)))
         return false;
@@ -199,6 +213,8 @@ int cnk_terms_of(const cnk_query *query, const cnk_terms_use *use, cnk_terms **r
     cnk_arena_init(&t->arena, 1024, 0);
     t->root = node_terms(t, query, query->root);
     t->bounds = use->by_score && query->scoring_count <= CNK_SCORING_MAX;
+    for (uint32_t i = 0; i < query->scoring_count; i++) /* the frequencies of a word and a number add up */
+        t->bounds &= query->leaves[query->scoring[i]]->number_count == 0;
     for (uint32_t i = 0; t->bounds && i < query->scoring_count; i++)
         t->scoring[t->scoring_count++] = leaf_terms(t, query->leaves[query->scoring[i]]);
     if (use->takes && plan_judging(t, query, use)) t->query = query;

@@ -3,86 +3,54 @@
 #include <math.h>
 #include <string.h>
 
+enum { ESC = 0x1b };
+
 /* ---- characters --------------------------------------------------------------------------------------------------- */
 
 bool cnk_text_is_plain(cnk_text text) {
     const uint8_t *p = (const uint8_t *)text.p, *end = p + text.len;
     while (p < end) {
-        const int32_t c = cnk_utf8_next(&p, end);
-        if (c < 0x20 && c != '\t' && c != '\n' && c != '\r') return false;
+        const int32_t c = *p < 0x80 ? *p++ : cnk_utf8_next(&p, end);
+        if (c < 0x20 && !cnk_is_blank(c) && c != ESC) return false;
     }
     return true;
 }
 
-typedef enum letter { LETTER_NONE, LETTER_JOINS, LETTER_ALONE } letter;
+typedef enum letter { NONE, JOINS, ALONE } letter;
 typedef struct letter_range {
-    int32_t from, to;
-    letter what;
+    int32_t from; /* up to the next range */
+    letter kind;
 } letter_range;
+typedef struct capital_range {
+    int32_t from, to, add, step; /* step 2: each second character is a capital */
+} capital_range;
 
-/* Beyond ASCII everything joins but these; sorted. */
-static const letter_range ranges[] = {
-    {0x80, 0xa9, LETTER_NONE},      {0xab, 0xb4, LETTER_NONE},        {0xb6, 0xb9, LETTER_NONE},
-    {0xbb, 0xbf, LETTER_NONE},      {0xd7, 0xd7, LETTER_NONE},        {0xf7, 0xf7, LETTER_NONE},
-    {0x37e, 0x37e, LETTER_NONE},    {0x387, 0x387, LETTER_NONE},      {0x55a, 0x55f, LETTER_NONE},
-    {0x589, 0x58a, LETTER_NONE},    {0x5be, 0x5be, LETTER_NONE},      {0x5f3, 0x5f4, LETTER_NONE},
-    {0x60c, 0x60d, LETTER_NONE},    {0x61b, 0x61f, LETTER_NONE},      {0x66a, 0x66d, LETTER_NONE},
-    {0x6d4, 0x6d4, LETTER_NONE},    {0x964, 0x965, LETTER_NONE},      {0xe00, 0xeff, LETTER_ALONE},
-    {0x1000, 0x109f, LETTER_ALONE}, {0x1780, 0x17ff, LETTER_ALONE},   {0x2000, 0x206f, LETTER_NONE},
-    {0x20a0, 0x20cf, LETTER_NONE},  {0x2190, 0x25ff, LETTER_NONE},    {0x2600, 0x27bf, LETTER_ALONE},
-    {0x27c0, 0x2bff, LETTER_NONE},  {0x2e00, 0x2e7f, LETTER_NONE},    {0x3000, 0x3004, LETTER_NONE},
-    {0x3008, 0x3020, LETTER_NONE},  {0x3030, 0x3030, LETTER_NONE},    {0x3040, 0x30ff, LETTER_ALONE},
-    {0x3400, 0x4dbf, LETTER_ALONE}, {0x4e00, 0x9fff, LETTER_ALONE},   {0xac00, 0xd7af, LETTER_ALONE},
-    {0xe000, 0xf8ff, LETTER_NONE},  {0xf900, 0xfaff, LETTER_ALONE},   {0xfe10, 0xfe1f, LETTER_NONE},
-    {0xfe30, 0xfe6f, LETTER_NONE},  {0xfeff, 0xfeff, LETTER_NONE},    {0xff00, 0xff0f, LETTER_NONE},
-    {0xff1a, 0xff20, LETTER_NONE},  {0xff3b, 0xff40, LETTER_NONE},    {0xff5b, 0xff65, LETTER_NONE},
-    {0xfff0, 0xffff, LETTER_NONE},  {0x1f000, 0x1faff, LETTER_ALONE}, {0x20000, 0x3ffff, LETTER_ALONE},
-};
+#include "search/unicode.inc"
 
 static bool is_ascii_letter(int32_t c) {
     return (c >= '0' && c <= '9') || ((c | 32) >= 'a' && (c | 32) <= 'z') || c == '_';
 }
 
 static letter letter_of(int32_t c) {
-    if (c < 0x80) return c >= 0 && is_ascii_letter(c) ? LETTER_JOINS : LETTER_NONE;
-    size_t low = 0, high = sizeof ranges / sizeof ranges[0];
-    while (low < high) {
-        const size_t middle = (low + high) / 2;
-        if (c > ranges[middle].to)
-            low = middle + 1;
-        else if (c < ranges[middle].from)
-            high = middle;
-        else
-            return ranges[middle].what;
-    }
-    return LETTER_JOINS;
+    if (c < 0x80) return c >= 0 && is_ascii_letter(c) ? JOINS : NONE;
+    const letter_range *range = letters;
+    for (size_t left = sizeof letters / sizeof letters[0]; left > 1; left -= left / 2)
+        if (range[left / 2].from <= c) range += left / 2;
+    return range->kind;
 }
-
-/* Ranges in which capitals are followed by their small letters; sorted. step 2: each second one, from the first on, is a capital. */
-static const struct {
-    int32_t from, to, add, step;
-} capitals[] = {
-    {0xc0, 0xd6, 32, 1},    {0xd8, 0xde, 32, 1},     {0x100, 0x12e, 1, 2},    {0x132, 0x136, 1, 2},
-    {0x139, 0x147, 1, 2},   {0x14a, 0x176, 1, 2},    {0x178, 0x178, -121, 1}, {0x179, 0x17d, 1, 2},
-    {0x1cd, 0x1db, 1, 2},   {0x1de, 0x1ee, 1, 2},    {0x1f8, 0x21e, 1, 2},    {0x222, 0x232, 1, 2},
-    {0x386, 0x386, 38, 1},  {0x388, 0x38a, 37, 1},   {0x38c, 0x38c, 64, 1},   {0x38e, 0x38f, 63, 1},
-    {0x391, 0x3a1, 32, 1},  {0x3a3, 0x3ab, 32, 1},   {0x3c2, 0x3c2, 1, 1},    {0x400, 0x40f, 80, 1},
-    {0x410, 0x42f, 32, 1},  {0x460, 0x480, 1, 2},    {0x48a, 0x4be, 1, 2},    {0x4c1, 0x4cd, 1, 2},
-    {0x4d0, 0x52e, 1, 2},   {0x531, 0x556, 48, 1},   {0x1e00, 0x1e94, 1, 2},  {0x1e9e, 0x1e9e, -7615, 1},
-    {0x1ea0, 0x1efe, 1, 2}, {0xff21, 0xff3a, 32, 1},
-};
 
 /* One character to one, and none from beyond ASCII into it: bytes of ASCII can be looked for as they are. */
 static int32_t lower(int32_t c) {
     if (c < 0x80) return c >= 'A' && c <= 'Z' ? c + 32 : c;
-    for (size_t i = 0; i < sizeof capitals / sizeof capitals[0] && c >= capitals[i].from; i++)
-        if (c <= capitals[i].to) return (c - capitals[i].from) % capitals[i].step ? c : c + capitals[i].add;
-    return c;
+    const capital_range *range = capitals;
+    for (size_t left = sizeof capitals / sizeof capitals[0]; left > 1; left -= left / 2)
+        if (range[left / 2].from <= c) range += left / 2;
+    return c < range->from || c > range->to || (c - range->from) & (range->step - 1) ? c : c + range->add;
 }
 
 size_t cnk_letter_forms(int32_t c, int32_t forms[CNK_FORMS_MAX]) {
     size_t count = 0;
-    if (letter_of(c) == LETTER_NONE) return 0;
+    if (letter_of(c) == NONE) return 0;
     c = lower(c);
     forms[count++] = c;
     if (c < 0x80) {
@@ -98,11 +66,11 @@ size_t cnk_letter_forms(int32_t c, int32_t forms[CNK_FORMS_MAX]) {
 
 /* ---- words -------------------------------------------------------------------------------------------------------- */
 
-/* Of each byte: 1: a letter of ASCII; 2: of a longer character. */
+/* Of each byte: 1: a letter of ASCII; 2: of a longer character, or ESC. */
 /* clang-format off */
 static const uint8_t kinds[256] = {
     0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, /* 00 */
-    0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, /* 10 */
+    0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0, /* 10 */
     0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, /* 20 */
     1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 0, 0, 0, 0, 0, 0, /* 30 */
     0, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, /* 40 */
@@ -120,13 +88,21 @@ static const uint8_t kinds[256] = {
 };
 /* clang-format on */
 
+/* Behind an ESC: the end of a terminal's sequence, such as [1;31m or (B (ECMA-48). p: there is none. */
+static const uint8_t *skip_sequence(const uint8_t *p, const uint8_t *end) {
+    if (p == end || (*p != '[' && *p != '(')) return p;
+    const uint8_t *last = p + 1;
+    while (last < end && *last >= '0' && *last <= '?') last++;
+    return last < end && *last >= '@' && *last <= '~' ? last + 1 : p;
+}
+
 /* The long way, from the word's first byte or, where there is none yet, from p on. */
 static bool next_word(const uint8_t *from, const uint8_t **at, const uint8_t *end, cnk_text *ret) {
     const uint8_t *p = *at;
     while (p < end) {
         const uint8_t *here = p;
         const letter what = letter_of(cnk_utf8_next(&p, end));
-        if (what == LETTER_JOINS) {
+        if (what == JOINS) {
             if (!from) from = here;
             continue;
         }
@@ -134,7 +110,8 @@ static bool next_word(const uint8_t *from, const uint8_t **at, const uint8_t *en
             p = here;
             break;
         }
-        if (what == LETTER_ALONE) {
+        if (*here == ESC) p = skip_sequence(p, end);
+        if (what == ALONE) {
             from = here;
             break;
         }
@@ -159,10 +136,11 @@ bool cnk_word_next(const uint8_t **at, const uint8_t *end, cnk_text *ret) {
     return p > from;
 }
 
-const uint8_t *cnk_words_tail(const uint8_t *p, const uint8_t *end) {
-    while (end > p && kinds[end[-1]] != 1) end--;
-    while (end > p && kinds[end[-1]] != 0) end--;
-    return end;
+size_t cnk_words_count(cnk_text text) {
+    const uint8_t *p = (const uint8_t *)text.p, *end = p + text.len;
+    size_t count = 0;
+    for (cnk_text word; cnk_word_next(&p, end, &word);) count++;
+    return count;
 }
 
 size_t cnk_text_fold(cnk_text text, uint8_t *to) {
@@ -286,6 +264,34 @@ bool cnk_number_read(cnk_text text, double *ret) {
     value = digits == 0 ? 0 : small ? value / scale : value * scale;
     *ret = d.negative ? -value : value;
     return isfinite(value);
+}
+
+size_t cnk_number_term(cnk_text text, char room[CNK_NUMBER_TERM_MAX]) {
+    enum { TEXT_MAX = 64, EXPONENT_MAX = 400, ZEROS_MAX = 20 };
+    cnk_decimal d;
+    char *to = room, digits[CNK_DIGITS_MAX];
+    if (text.len == 0 || text.len > TEXT_MAX || text.p[0] > '9' || !cnk_decimal_read(text, &d) ||
+        d.exponent > EXPONENT_MAX || d.exponent < -EXPONENT_MAX)
+        return 0;
+    if (d.digits == d.end) d.exponent = 1;
+    const bool scaled = d.exponent > TEXT_MAX || d.exponent < -ZEROS_MAX;
+    int64_t whole = scaled ? 1 : d.exponent; /* digits that are still to come before the point */
+    *to++ = CNK_TERM_MARK;
+    if (d.negative) *to++ = '-';
+    if (whole <= 0) *to++ = '0';
+    if (whole < 0) *to++ = '.';
+    for (int64_t i = whole; i < 0; i++) *to++ = '0';
+    for (const char *p = d.digits; p < d.end; p++) {
+        if (*p == '.') continue;
+        if (whole-- == 0) *to++ = '.';
+        *to++ = *p;
+    }
+    for (; whole > 0; whole--) *to++ = '0';
+    if (!scaled) return (size_t)(to - room);
+    const cnk_text exponent = cnk_digits(d.exponent - 1, digits);
+    *to++ = 'e';
+    memcpy(to, exponent.p, exponent.len);
+    return (size_t)(to - room) + exponent.len;
 }
 
 cnk_text cnk_digits_of(uint64_t digits, uint64_t places, bool minus, char room[CNK_DIGITS_MAX]) {

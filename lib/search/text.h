@@ -1,7 +1,8 @@
 /* How text becomes words, and how numbers are compared. The same code reads records and queries.
  *
  * A word is a run of letters, marks, digits and '_', in lower case. Characters of scripts that are written without blanks (Han, kana, Hangul,
- * Thai, Lao, Khmer, Burmese) are words of their own, and so are pictures (emoji). What is not UTF-8 separates. */
+ * Thai, Lao, Khmer, Burmese) are words of their own, and so are pictures (emoji). Bytes that are not UTF-8, invisible characters and a
+ * terminal's colours separate words. The tables come from Unicode's data (tools/unicode). */
 #ifndef CNK_SEARCH_TEXT_H
 #define CNK_SEARCH_TEXT_H
 
@@ -15,12 +16,12 @@
 /* The characters that are the same letter as c, whatever their case: how many; 0: it is no part of a word. */
 #define CNK_FORMS_MAX 4
 size_t cnk_letter_forms(int32_t c, int32_t ret_forms[CNK_FORMS_MAX]);
-bool cnk_text_is_plain(cnk_text text); /* UTF-8 without control characters but blanks */
+static inline bool cnk_is_blank(int c) { return c == ' ' || c == '\t' || c == '\n' || c == '\r'; }
+bool cnk_text_is_plain(cnk_text text); /* UTF-8 without control characters but blanks and ESC */
 
 /* The next word from *p on, as it is written, and *p behind it; false: there is none. */
 bool cnk_word_next(const uint8_t **p, const uint8_t *end, cnk_text *ret_word);
-/* A place from p on that is in no word, and not behind the last one. */
-const uint8_t *cnk_words_tail(const uint8_t *p, const uint8_t *end);
+size_t cnk_words_count(cnk_text text);
 /* The text in lower case, never longer than it was: the length. */
 size_t cnk_text_fold(cnk_text text, uint8_t *to);
 /* Is the word, as it is written, this one in lower case? prefix: or does it begin with it? */
@@ -35,6 +36,12 @@ typedef struct cnk_decimal {
 bool cnk_decimal_read(cnk_text text, cnk_decimal *ret); /* false: it is none, by JSON's rules */
 int cnk_decimal_compare(const cnk_decimal *a, const cnk_decimal *b);
 bool cnk_number_read(cnk_text text, double *ret); /* false: it is none, or too large */
+
+/* Writes the term that all spellings of a number share, and returns its length. 0: the text is no number, has more than 64 bytes, or its
+ * exponent is beyond 400, as that of a hexadecimal id may be. */
+#define CNK_TERM_MARK '#' /* begins each term that is no word */
+#define CNK_NUMBER_TERM_MAX 96
+size_t cnk_number_term(cnk_text text, char room[CNK_NUMBER_TERM_MAX]);
 
 /* Writes a number at the end of `room`. `places`: so many of its digits, up to 15, stand behind a point. */
 #define CNK_DIGITS_MAX 24

@@ -1,4 +1,4 @@
-/* Goes through the values of a record. A value that begins like an object or a list is JSON if all of it is; else it is text. */
+/* Goes through the values of a record. A value that begins like an object, a list or a string is JSON if all of it is; else it is text. */
 #include "search/values.h"
 
 #include <string.h>
@@ -53,16 +53,20 @@ static void path_put(cnk_matcher *m, size_t outer, const cnk_json *json) {
         memcpy(m->path + begin, json->text.p, json->text.len);
 }
 
+static void give_empty(search_walk *w, search_part part, cnk_text path, const char *term) {
+    if (w->empty) w->empty(w, part, path, cnk_text_of(term));
+}
+
 /* False: it is not JSON. */
-static bool walk_json(search_walk *w, const uint8_t *p, size_t len) {
+static bool walk_json(search_walk *w, search_part part, cnk_text bytes) {
     cnk_matcher *m = w->m;
     uint16_t outer[CNK_JSON_DEPTH_MAX + 1]; /* of each depth: how long the path around it is */
     cnk_json json;
-    cnk_json_open(&json, p, len);
+    cnk_json_open(&json, bytes.p, bytes.len);
     m->path_len = 0;
     outer[0] = 0;
-    for (;;) {
-        const cnk_json_type type = cnk_json_next(&json);
+    for (cnk_json_type type, before = CNK_JSON_END;; before = type) {
+        type = cnk_json_next(&json);
         const cnk_text path = {m->path, m->path_len < sizeof m->path ? m->path_len : 0};
         cnk_text text = json.text;
         switch (type) {
@@ -72,8 +76,12 @@ static bool walk_json(search_walk *w, const uint8_t *p, size_t len) {
         case CNK_JSON_OBJECT:
         case CNK_JSON_ARRAY: outer[json.depth] = (uint16_t)m->path_len; continue;
         case CNK_JSON_OBJECT_END:
-        case CNK_JSON_ARRAY_END: m->path_len = outer[json.depth + 1]; continue;
-        case CNK_JSON_NULL: continue;
+        case CNK_JSON_ARRAY_END:
+            if (before == CNK_JSON_OBJECT) give_empty(w, part, path, "#{}");
+            if (before == CNK_JSON_ARRAY) give_empty(w, part, path, "#[]");
+            m->path_len = outer[json.depth + 1];
+            continue;
+        case CNK_JSON_NULL: give_empty(w, part, path, "#null"); continue;
         case CNK_JSON_TRUE: text = (cnk_text){"true", 4}; break;
         case CNK_JSON_FALSE: text = (cnk_text){"false", 5}; break;
         case CNK_JSON_NUMBER: break;
@@ -86,12 +94,55 @@ static bool walk_json(search_walk *w, const uint8_t *p, size_t len) {
             text = (cnk_text){(char *)m->plain.p, cnk_json_unescape(text, m->plain.p)};
             break;
         }
-        w->value(w, PART_VALUE, path, text, false);
+        w->value(w, part, path, text, false);
+    }
+}
+
+/* The bytes behind a schema's number and blanks, if they begin like JSON; else none. */
+static cnk_text json_in(const uint8_t *p, size_t len) {
+    size_t at = len > SCHEMA_BYTES && p[0] == 0 ? SCHEMA_BYTES : 0;
+    while (at < len && cnk_is_blank(p[at])) at++;
+    const bool begins = at < len && (p[at] == '{' || p[at] == '[' || p[at] == '"');
+    return (cnk_text){(const char *)p + at, begins ? len - at : 0};
+}
+
+static bool is_json(cnk_text text) {
+    cnk_json json;
+    cnk_json_type type;
+    cnk_json_open(&json, text.p, text.len);
+    do type = cnk_json_next(&json);
+    while (type != CNK_JSON_END && type != CNK_JSON_ERROR);
+    return type == CNK_JSON_END;
+}
+
+cnk_text cnk_search_key_text(cnk_text key, char room[CNK_DIGITS_MAX]) {
+    const uint8_t *p = (const uint8_t *)key.p;
+    if ((key.len != 4 && key.len != 8) || cnk_text_is_plain(key)) return key;
+    return cnk_digits(key.len == 4 ? (int32_t)cnk_load_be32(p) : (int64_t)cnk_load_be64(p), room);
+}
+
+/* The bytes may also be a short text behind its length. */
+static void walk_numeric_key(search_walk *w, cnk_text key, cnk_text number) {
+    const cnk_text none = {"", 0};
+    w->value(w, PART_KEY, none, number, false);
+    for (size_t len = 2; w->goes_into && len < key.len; len++) {
+        const cnk_text tail = {key.p + key.len - len, len};
+        const size_t n = (uint8_t)tail.p[-1];
+        if ((n == len || n == 2 * len) && cnk_text_is_plain(tail)) w->value(w, PART_KEY, none, tail, true);
     }
 }
 
 void cnk_search_walk_key(search_walk *w, const cnk_record *r) {
-    if (r->key) walk_text(w, PART_KEY, (cnk_text){"", 0}, r->key, (size_t)r->key_len);
+    char room[CNK_DIGITS_MAX];
+    if (!r->key) return;
+    const cnk_text key = {(const char *)r->key, (size_t)r->key_len}, text = cnk_search_key_text(key, room);
+    if (text.p != key.p) {
+        walk_numeric_key(w, key, text);
+        return;
+    }
+    walk_text(w, PART_KEY, (cnk_text){"", 0}, r->key, key.len);
+    const cnk_text json = json_in(r->key, key.len);
+    if (json.len > 0 && json.p[0] == '{' && is_json(json)) (void)walk_json(w, PART_KEY, json);
 }
 
 void cnk_search_walk_headers(search_walk *w, const cnk_record *r) {
@@ -99,21 +150,39 @@ void cnk_search_walk_headers(search_walk *w, const cnk_record *r) {
     for (cnk_record_header h; cnk_record_header_next(&reader, &h) == 1;)
         if (h.value)
             walk_text(w, PART_HEADER, (cnk_text){(const char *)h.key, (size_t)h.key_len}, h.value, (size_t)h.value_len);
+        else
+            give_empty(w, PART_HEADER, (cnk_text){(const char *)h.key, (size_t)h.key_len}, "#null");
 }
 
 void cnk_search_walk_value(search_walk *w, const cnk_record *r) {
     const uint8_t *p = r->value;
     const size_t len = (size_t)r->value_len;
     if (!p) return;
-    const size_t schema = len > SCHEMA_BYTES && p[0] == 0 ? SCHEMA_BYTES : 0;
-    size_t at = schema;
-    while (at < len && (p[at] == ' ' || p[at] == '\n' || p[at] == '\r' || p[at] == '\t')) at++;
-    if (at < len && (p[at] == '{' || p[at] == '[')) {
+    const cnk_text json = json_in(p, len);
+    if (json.len > 0) {
         if (w->json) w->json(w, true);
-        if (walk_json(w, p + schema, len - schema)) return;
+        if (walk_json(w, PART_VALUE, json)) return;
         if (w->json) w->json(w, false);
     }
     walk_text(w, PART_VALUE, (cnk_text){"", 0}, p, len);
+}
+
+static bool has_control(const uint8_t *p, size_t len) {
+    const uint64_t ones = UINT64_C(0x0101010101010101);
+    size_t i = 0;
+    while (i + 8 <= len && !((cnk_load_le64(p + i) - ones * ' ') & ~cnk_load_le64(p + i) & ones * 0x80)) i += 8;
+    for (; i < len; i++)
+        if (p[i] < ' ' && !cnk_text_is_plain((cnk_text){(const char *)p + i, 1})) return true;
+    return false;
+}
+
+bool cnk_search_is_unreadable(const cnk_record *r) {
+    enum { HEAD_BYTES = 128 };
+    const uint8_t *p = r->value;
+    const size_t len = r->value_len < HEAD_BYTES ? (size_t)r->value_len : HEAD_BYTES;
+    if (!p || len == 0 || (len > 1 && p[0] == '{' && p[1] == '"')) return false;
+    const cnk_text json = json_in(p, len);
+    return json.len > 0 && json.p[0] != '"' ? has_control((const uint8_t *)json.p, json.len) : has_control(p, len);
 }
 
 void cnk_search_walk_known(search_walk *w, const cnk_values *known) {

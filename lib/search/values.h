@@ -1,4 +1,5 @@
-/* The values of a record: what queries judge (match.c), and what the index takes its words from (run.c). */
+/* The values of a record: what queries judge (match.c), and what the index takes its words from (tokens.c).
+ * Paths and texts live only as long as the call that gives them. */
 #ifndef CNK_SEARCH_VALUES_H
 #define CNK_SEARCH_VALUES_H
 
@@ -13,6 +14,8 @@ struct search_walk {
     bool (*goes_into)(search_walk *w, search_part part, cnk_text path, cnk_text value);
     /* Values of JSON follow; or they have been none, for the text is not JSON, and comes as a whole. NULL: does not matter. */
     void (*json)(search_walk *w, bool begins);
+    /* A field without a value; `term` is #null, #[] or #{}. NULL: does not matter. */
+    void (*empty)(search_walk *w, search_part part, cnk_text path, cnk_text term);
     cnk_matcher *m; /* its memory */
     int error;
 };
@@ -21,6 +24,11 @@ void cnk_search_walk_key(search_walk *w, const cnk_record *record);
 void cnk_search_walk_headers(search_walk *w, const cnk_record *record);
 void cnk_search_walk_value(search_walk *w, const cnk_record *record);
 void cnk_search_walk_known(search_walk *w, const cnk_values *known); /* NULL-safe */
+
+/* The key as searches see it: 4 or 8 bytes that are no text are a number, as Java's serializers write it. */
+cnk_text cnk_search_key_text(cnk_text key, char room[CNK_DIGITS_MAX]);
+/* Is the value binary, as Avro and Protobuf are? Then only the texts in it can be found. Its first 128 bytes decide. */
+bool cnk_search_is_unreadable(const cnk_record *record);
 
 bool cnk_search_reserve(struct cnk_matcher_text *text, size_t size); /* false: no memory */
 
