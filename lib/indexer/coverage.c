@@ -4,6 +4,7 @@
 #include "indexer/coverage.h"
 
 #include "base/mem.h"
+#include "indexer/cache.h"
 #include "indexer/indexer.h"
 
 #ifdef CNK_TEST_HOOKS
@@ -85,8 +86,11 @@ index_split *cnk_indexer_same(const index_part *part, const index_split *split) 
 
 void cnk_indexer_view_free(cnk_indexer *x, index_view *view) {
     if (!view || --view->refs > 0) return;
-    for (size_t i = 0; i < view->count; i++)
-        if (--view->at[i]->refs == 0) cnk_list_push_back(&x->dead, &view->at[i]->link);
+    for (size_t i = 0; i < view->count; i++) {
+        if (--view->at[i]->refs > 0) continue;
+        cnk_indexer_cache_forget(x, view->at[i]);
+        cnk_list_push_back(&x->dead, &view->at[i]->link);
+    }
     cnk_free(view);
 }
 
@@ -152,7 +156,7 @@ static bool drop_file(cnk_indexer *x) {
 
 bool cnk_indexer_cover(cnk_indexer *x, index_part *part, index_split *split) {
     if (!replace(x, part, split->place.offsets, split)) return false;
-    while (x->bytes_max > 0 && x->bytes > x->bytes_max && drop_file(x)) {
+    while (x->bytes_max > 0 && x->bytes + x->cache.disk_bytes > x->bytes_max && drop_file(x)) {
     }
     return true;
 }

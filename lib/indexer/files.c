@@ -1,4 +1,5 @@
 /* The files of the index, in `index/` of the data directory: NUMBER.split, in 16 hexadecimal digits.
+ * Of a split that only the store has, such a file may hold the directory alone. The next start deletes it, as it does any file that is cut.
  *
  * Write order: NUMBER.new → its bytes → renamed. Nothing is synced, and no checkpoint knows of it. Crash rule: a file may be missing, short or
  * damaged at any time; then it is deleted, and its records are scanned. */
@@ -110,15 +111,33 @@ int cnk_indexer_read(void *reader, uint64_t pos, void *to, size_t len) {
     return n == (int64_t)len ? 0 : n < 0 ? (int)n : CHRONIK_ECORRUPT;
 }
 
-int cnk_indexer_reader_open(const cnk_indexer *x, const index_split *split, index_reader *r) {
+static int file_open(const cnk_indexer *x, const index_split *split, index_reader *r) {
     char *name = name_of(x, split->number, ".split");
     r->io = x->rt->io;
-    r->tail = cnk_malloc(split->tail);
-    int rc = name && r->tail ? 0 : CHRONIK_ENOMEM;
-    if (!rc) rc = r->io->disk_ops->open(r->io->disk, name, CHRONIK_OPEN_READ, NULL, &r->file);
-    if (!rc) rc = cnk_indexer_read(r, split->bytes - split->tail, r->tail, split->tail);
+    const int rc = name ? r->io->disk_ops->open(r->io->disk, name, CHRONIK_OPEN_READ, NULL, &r->file) : CHRONIK_ENOMEM;
     cnk_free(name);
-    return rc ? rc : cnk_indexer_directory(split, r->tail, &r->directory);
+    return rc;
+}
+
+int cnk_indexer_reader_open(const cnk_indexer *x, const index_split *split, index_reader *r) {
+    int rc = r->file ? 0 : file_open(x, split, r);
+    if (rc || r->tail) return rc;
+    uint8_t *tail = cnk_malloc(split->tail);
+    rc = tail ? cnk_indexer_read(r, split->bytes - split->tail, tail, split->tail) : CHRONIK_ENOMEM;
+    if (!rc) rc = cnk_indexer_directory(split, tail, &r->directory);
+    if (rc)
+        cnk_free(tail);
+    else
+        r->tail = tail;
+    return rc;
+}
+
+int cnk_indexer_directory_load(const cnk_indexer *x, const index_split *split, uint8_t *tail, cnk_split *ret) {
+    index_reader r = {0};
+    int rc = file_open(x, split, &r);
+    if (!rc) rc = cnk_indexer_read(&r, 0, tail, split->tail);
+    cnk_indexer_reader_close(&r);
+    return rc ? rc : cnk_indexer_directory(split, tail, ret);
 }
 
 void cnk_indexer_reader_close(index_reader *r) {
@@ -140,7 +159,7 @@ static int64_t delete_step(chronik_job *job) {
     cnk_list *first = cnk_list_pop_front(&x->handed);
     if (!first) return CHRONIK_JOB_DONE;
     index_split *split = CNK_CONTAINER(first, index_split, link);
-    if (split->local) remove_file(x, split->number);
+    if (split->local || split->directory_here) remove_file(x, split->number);
     cnk_indexer_split_free(split);
     return 0;
 }
@@ -200,4 +219,10 @@ int cnk_indexer_write(cnk_indexer *x, index_split *split, cnk_text bytes) {
     rc = cnk_indexer_publish(x, split->number, file, rc);
     split->local = !rc;
     return rc;
+}
+
+/* Two searches may write the same bytes at once. At worst the file is missing then. */
+void cnk_indexer_directory_save(cnk_indexer *x, const index_split *split, const uint8_t *tail) {
+    index_split file = {.number = split->number};
+    (void)cnk_indexer_write(x, &file, (cnk_text){(const char *)tail, split->tail});
 }

@@ -10,7 +10,11 @@ void cnk_indexer_read_found(cnk_indexer *x, void (*then)(cnk_indexer *x));
 void cnk_indexer_delete_dead(cnk_indexer *x, void (*then)(cnk_indexer *x));
 /* The rest is for jobs. */
 int cnk_indexer_directory(const index_split *split, const uint8_t *tail, cnk_split *ret_directory); /* borrows `tail` */
-int cnk_indexer_reader_open(const cnk_indexer *x, const index_split *split, index_reader *reader);  /* zeroed before */
+/* The same from the directory's own file, which fills `tail`; and the writing of that file, which may fail silently. */
+int cnk_indexer_directory_load(const cnk_indexer *x, const index_split *split, uint8_t *tail, cnk_split *ret_directory);
+void cnk_indexer_directory_save(cnk_indexer *x, const index_split *split, const uint8_t *tail);
+/* Opens the file and reads the directory, as far as the reader lacks them. It is zeroed at first. */
+int cnk_indexer_reader_open(const cnk_indexer *x, const index_split *split, index_reader *reader);
 int cnk_indexer_read(void *reader, uint64_t pos, void *to, size_t len);
 void cnk_indexer_reader_close(index_reader *reader);  /* also after an error */
 int cnk_indexer_blame(index_split *split, int error); /* marks it as damaged if the error says so, and returns that */

@@ -11,6 +11,7 @@
 
 #include "base/mem.h"
 #include "indexer/build.h"
+#include "indexer/cache.h"
 #include "indexer/coverage.h"
 #include "indexer/files.h"
 #include "indexer/gaps.h"
@@ -164,6 +165,7 @@ static void look(void *arg) {
     x->crowded = x->store_down = false;
     const bool any = look_at_all(x);
     forget_others(x);
+    cnk_indexer_cache_sweep(x);
     if (any || x->parts.count > 0) look_in(x, x->look_ms);
     if (x->work_count > 0) cnk_indexer_pace(x); /* a merge is one long job */
     if (!cnk_list_empty(&x->due) || !cnk_list_empty(&x->dead) || !x->found) cnk_indexer_wake(x);
@@ -221,7 +223,17 @@ static void next_turn(cnk_indexer *x) {
 
 /* ---- its life ------------------------------------------------------------------------------------------------------------- */
 
-int cnk_indexer_open(cnk_runtime *rt, cnk_indexer **ret_indexer) {
+/* Half of the descriptors are for files. A read of the store takes up to three. */
+static void reading_begin(cnk_indexer *x, size_t descriptors) {
+    const size_t reads = INDEX_STORE_READS_MIN + descriptors / 2 / 3;
+    x->cache.bytes_max = INDEX_CACHE_BYTES;
+    x->cache.files_max = descriptors / 2;
+    x->reads.running_max = reads < INDEX_STORE_READS_MAX ? reads : INDEX_STORE_READS_MAX;
+    cnk_list_init(&x->cache.unused);
+    cnk_list_init(&x->reads.waiting);
+}
+
+int cnk_indexer_open(cnk_runtime *rt, size_t descriptors, cnk_indexer **ret_indexer) {
     const char *data = cnk_conf_text(rt->conf, CNK_CONF_DATA_DIR);
     const chronik_loop *loop = rt->shards[0].loop;
     cnk_indexer *x = cnk_calloc(1, sizeof *x);
@@ -231,6 +243,7 @@ int cnk_indexer_open(cnk_runtime *rt, cnk_indexer **ret_indexer) {
     x->turn_over = next_turn;
     x->look_ms = cnk_index_look_ms;
     cnk_indexer_pace_begin(x);
+    reading_begin(x, descriptors);
     x->bytes_max = (uint64_t)cnk_conf_int(rt->conf, CNK_CONF_INDEX_BYTES);
     x->brim_bytes = UINT64_MAX;
     cnk_list_init(&x->due);

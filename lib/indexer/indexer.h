@@ -18,6 +18,10 @@ enum {
     INDEX_VISIT_LOOKS = 60,          /* a partition without news has a turn after so many times cnk_index_look_ms */
     INDEX_LIST_VISITS = 10,          /* a follower lists objects after so many such turns */
     INDEX_SHARE = 10,                /* of the file system, where no option says it; and as much stays free */
+    INDEX_CACHE_BYTES = 64 << 20,    /* of directories in memory */
+    INDEX_DESCRIPTORS_MAX = 4096,    /* for files that stay open, and for reads of the store */
+    INDEX_STORE_READS_MIN = 32,      /* at a time, of all searches */
+    INDEX_STORE_READS_MAX = 128,
     INDEX_NAME_BYTES = 32
 };
 
@@ -46,12 +50,14 @@ typedef struct index_split {
     bool scanned;        /* the log's records cannot be read there: searches are to tell that */
     bool stale;          /* it has words of deleted records, and is to be made again */
     bool local;          /* it has a file */
+    bool directory_here; /* its directory alone may have one */
     uint64_t number;     /* its file's */
     char *key;           /* of its object; NULL: it has none. Without a file it never changes */
     unsigned listing;    /* the last that had the object */
     uint64_t bytes;      /* 0: there is neither, for no record is there to be found */
     uint32_t tail;       /* of them, its directory */
     cnk_split_place place;
+    struct index_cached *cached; /* NULL: it is not open */
 } index_split;
 
 typedef struct index_view { /* immutable: what is covered at a time */
@@ -96,6 +102,15 @@ typedef struct index_reader { /* a split's file, open */
     uint8_t *tail;
     cnk_split directory;
 } index_reader;
+
+typedef struct index_cache { /* cache.c */
+    cnk_list unused;         /* entries, the least recently used first */
+    uint64_t bytes, bytes_max;
+    size_t files, files_max;
+    uint64_t disk_bytes; /* of directories from the store */
+    uint64_t swept_ns;
+    cnk_counter misses;
+} index_cache;
 
 typedef struct index_fetch {
     cnk_fetch op;
@@ -148,6 +163,11 @@ struct cnk_indexer {
         uint64_t rate_max;     /* bytes a second */
         bool always;           /* jobs=inline has no processor but the loop's */
     } pace;
+    index_cache cache;
+    struct {
+        cnk_list waiting;
+        size_t running, running_max;
+    } reads; /* of the store, for searches */
     atomic_bool stopped;
     void (*then)(cnk_indexer *x);
     void (*after)(cnk_indexer *x);                              /* the job */
@@ -173,27 +193,8 @@ static inline const chronik_loop *cnk_indexer_loop(const cnk_indexer *x) { retur
 
 void cnk_indexer_damaged(cnk_indexer *x, const index_key *key); /* a search has found that */
 
-typedef struct index_far index_far;
-
-/* What an index says of a partition to one search. Ranges come newest first; what lies between them, down to `below`, need not be scanned. */
-typedef struct index_look {
-    cnk_indexer *index;
-    index_key key;
-    index_view *view;
-    bool damaged;       /* a split that it has */
-    bool counted;       /* the taker has got all that matches between the ranges */
-    int64_t exact_from; /* splits that begin before it may have records that the log has not */
-    int64_t below;
-    size_t count, next, room; /* of the ranges; next: not taken yet */
-    cnk_split_range *ranges;
-} index_look;
-
-static inline bool cnk_indexer_is_remote(const index_split *s) {
-    return !s->local && s->key && !atomic_load(&s->damaged);
-}
-
-/* Before the loops run. ENOMEM: free *ret_indexer all the same. */
-int cnk_indexer_open(cnk_runtime *rt, cnk_indexer **ret_indexer);
+/* Before the loops run. Searches may keep so many descriptors open. ENOMEM: free *ret_indexer all the same. */
+int cnk_indexer_open(cnk_runtime *rt, size_t descriptors, cnk_indexer **ret_indexer);
 void cnk_indexer_changed(cnk_indexer *x); /* the metadata: a topic may be searchable now, or gone */
 void cnk_indexer_stop(cnk_indexer *x);
 void cnk_indexer_free(cnk_indexer *x); /* the loops are at rest */

@@ -1,135 +1,157 @@
-/* Searches ask the index here which records of a partition are worth scanning. */
+/* Searches ask the index here which records of a partition match, and which are worth scanning.
+ *
+ * Owner: shard 0's thread. A lookup belongs to its job during a step, which reads only constants of the look and of its splits. */
 #include "indexer/lookup.h"
 
-#include <math.h>
-
 #include "base/mem.h"
+#include "indexer/cache.h"
 #include "indexer/coverage.h"
 #include "indexer/files.h"
-#include "indexer/indexer.h"
-#include "indexer/remote_read.h"
 
-enum { RANGES_FIRST = 16, RANGES_FIRST_MANY = 1024, RANGES_MAX = 4096 }; /* who asks again gets more */
+enum {
+    RANGES_FIRST = 16,
+    RANGES_FIRST_MANY = 1024,
+    RANGES_MAX = 4096
+}; /* a step that fills them gives the next more */
 
-index_look *cnk_indexer_lookup_new(cnk_indexer *x, const cnk_uuid *topic, int32_t partition, int64_t below) {
+/* ---- a partition ------------------------------------------------------------------------------------------------------------ */
+
+index_look *cnk_indexer_look_new(cnk_indexer *x, const cnk_uuid *topic, int32_t partition, int64_t exact_from) {
     const index_key key = {*topic, partition};
-    const index_part *part = x ? cnk_map_get_bytes(&x->parts, &key, sizeof key) : NULL;
-    index_look *look = part && part->view && part->view->count > 0 ? cnk_calloc(1, sizeof *look) : NULL;
-    if (look) look->ranges = cnk_malloc(RANGES_FIRST * sizeof *look->ranges);
-    if (!look || !look->ranges) {
-        cnk_free(look);
-        return NULL;
-    }
-    look->room = RANGES_FIRST;
+    const index_part *part = cnk_map_get_bytes(&x->parts, &key, sizeof key);
+    const size_t splits = part && part->view ? part->view->count : 0;
+    index_look *look = splits > 0 ? cnk_calloc(1, sizeof *look + splits * sizeof look->failed[0]) : NULL;
+    if (!look) return NULL;
     look->index = x;
     look->key = key;
+    look->exact_from = exact_from;
     look->view = part->view;
     look->view->refs++;
-    look->below = below;
     return look;
 }
 
-void cnk_indexer_lookup_free(index_look *look) {
+void cnk_indexer_look_free(index_look *look) {
     if (!look) return;
     if (look->damaged) cnk_indexer_damaged(look->index, &look->key);
     cnk_indexer_view_free(look->index, look->view);
-    cnk_free(look->ranges);
     cnk_free(look);
 }
 
-bool cnk_indexer_lookup_waits(const index_look *look, const index_far *far) {
-    const size_t before = cnk_indexer_before(look->view, look->below);
-    const index_split *split = before > 0 ? look->view->at[before - 1] : NULL;
-    return split && split->place.offsets.to >= look->below && cnk_indexer_is_remote(split) &&
-           !cnk_indexer_remote_has(far, look, split);
+static bool is_usable(const index_look *look, size_t i) {
+    const index_split *split = look->view->at[i];
+    return !split->scanned && !look->failed[i] && !atomic_load(&split->damaged);
 }
 
-bool cnk_indexer_lookup_has_counted(const index_look *look, int64_t offset) {
-    size_t newer = 0; /* ranges that begin behind it */
-    if (!look->counted || INDEX_BUG(COUNTS_TWICE)) return false;
-    for (size_t end = look->count; newer < end;) {
-        const size_t middle = newer + (end - newer) / 2;
-        if (look->ranges[middle].from > offset)
-            newer = middle + 1;
-        else
-            end = middle;
+static bool is_remote(const index_split *split) { return !split->local && split->bytes > 0; }
+
+/* Whether one lookup can go on from a split to the one before it. */
+static bool leads_on(const index_look *look, size_t i) {
+    index_split *const *at = look->view->at;
+    return i > 0 && at[i - 1]->place.offsets.to == at[i]->place.offsets.from && is_usable(look, i - 1) &&
+           !is_remote(at[i - 1]) && !is_remote(at[i]);
+}
+
+index_stretch cnk_indexer_stretch(const index_look *look, cnk_offsets within) {
+    const size_t end = look ? cnk_indexer_before(look->view, within.to) : 0;
+    index_stretch s = {.offsets = within, .first = end, .end = end};
+    if (end == 0) return s;
+    index_split *const *at = look->view->at;
+    int64_t from = at[end - 1]->place.offsets.to;
+    if (from < within.to) {
+        s.covered = INDEX_BUG(GAP_SKIPPED) && end < look->view->count;
+    } else {
+        s.covered = is_usable(look, --s.first);
+        while (s.covered && end - s.first < INDEX_LOOKUP_SPLITS_MAX && at[s.first]->place.offsets.from > within.from &&
+               leads_on(look, s.first))
+            s.first--;
+        from = at[s.first]->place.offsets.from;
     }
-    return newer == look->count || look->ranges[newer].to <= offset;
+    if (from > within.from) s.offsets.from = from;
+    return s;
+}
+
+/* ---- a lookup --------------------------------------------------------------------------------------------------------------- */
+
+index_lookup *cnk_indexer_lookup_new(index_look *look, index_stretch stretch, const atomic_bool *canceled) {
+    const size_t splits = stretch.end - stretch.first;
+    index_lookup *l = cnk_malloc(sizeof *l + splits * sizeof *l->uses);
+    if (!l) return NULL;
+    *l = (index_lookup){
+        .look = look, .stretch = stretch, .below = stretch.offsets.to, .uses = (void *)(l + 1), .left = splits};
+    for (size_t i = 0; i < splits; i++)
+        cnk_indexer_use_begin(look->index, look->view->at[stretch.first + i], &l->uses[i]);
+    if (splits == 0 || !is_remote(l->uses[0].split)) return l;
+    l->remote = cnk_indexer_remote_new(look->index, &l->uses[0], canceled);
+    if (l->remote) return l;
+    cnk_indexer_lookup_free(l);
+    return NULL;
+}
+
+void cnk_indexer_lookup_free(index_lookup *l) {
+    if (!l) return;
+    if (l->error) {
+        l->look->failed[l->stretch.first + l->left - 1] = true;
+        l->look->damaged |= atomic_load(&l->uses[l->left - 1].split->damaged);
+    }
+    cnk_indexer_remote_free(l->remote);
+    for (size_t i = 0; i < l->stretch.end - l->stretch.first; i++) cnk_indexer_use_end(l->look->index, &l->uses[i]);
+    cnk_free(l->ranges);
+    cnk_free(l);
 }
 
 /* ---- in a job --------------------------------------------------------------------------------------------------------------- */
 
-/* The newest ranges of the split, behind those that there are. */
-static int find_in(index_look *look, const index_split *split, const cnk_split_question *question,
-                   const index_far *far) {
-    cnk_split_answer answer = {.ranges = look->ranges + look->count, .max = look->room - look->count};
-    index_reader reader = {0};
-    int rc = split->local ? cnk_indexer_reader_open(look->index, split, &reader)
-                          : cnk_indexer_remote_find(far, look, split, question, &answer);
-    if (!rc && split->local) rc = cnk_split_find(&reader.directory, question, cnk_indexer_read, &reader, &answer);
-    cnk_indexer_reader_close(&reader);
-    if (rc && !answer.counted) return rc;
-    look->count += answer.count; /* after an error the next question meets it again */
-    look->below = answer.below;
-    look->counted = answer.counted;
-    return 0;
-}
-
-/* All from here up to look->below is scanned. What begins where such a range ended is one with it. */
-static void add(index_look *look, int64_t from) {
-    cnk_split_range *last = look->count > 0 ? &look->ranges[look->count - 1] : NULL;
-    if (last && last->from == look->below && isinf(last->best))
-        last->from = from;
-    else
-        look->ranges[look->count++] = (cnk_split_range){from, look->below, INFINITY};
-    look->below = from;
-}
-
-/* From look->below down to the next border of a split. */
-static void look_further(index_look *look, cnk_split_question question, const index_far *far) {
-    const int64_t floor = question.within.from;
-    const size_t before = cnk_indexer_before(look->view, look->below);
-    index_split *split = before > 0 ? look->view->at[before - 1] : NULL;
-    if (!split || split->place.offsets.to < look->below) { /* nothing covers it */
-        const int64_t from = split && split->place.offsets.to > floor ? split->place.offsets.to : floor;
-        if (INDEX_BUG(GAP_SKIPPED) && split && before < look->view->count)
-            look->below = from;
+bool cnk_indexer_lookup_skips(const void *lookup, int64_t offset) {
+    const index_lookup *l = lookup;
+    size_t newer = 0; /* ranges that begin behind it */
+    if (INDEX_BUG(COUNTS_TWICE)) return false;
+    for (size_t end = l->count; newer < end;) {
+        const size_t middle = newer + (end - newer) / 2;
+        if (l->ranges[middle].from > offset)
+            newer = middle + 1;
         else
-            add(look, from);
-        return;
+            end = middle;
     }
-    question.within = (cnk_offsets){split->place.offsets.from > floor ? split->place.offsets.from : floor, look->below};
-    question.after_ranges = look->count > 0;
-    if (split->place.offsets.from < look->exact_from) question.taker = NULL;
-    if (split->scanned || atomic_load(&split->damaged)) {
-        add(look, question.within.from);
-    } else if (split->bytes == 0) {
-        look->below = question.within.from;
-    } else if (cnk_indexer_blame(split, find_in(look, split, &question, far))) {
-        look->damaged |= atomic_load(&split->damaged);
-        add(look, question.within.from);
-    }
+    return newer == l->count || l->ranges[newer].to <= offset;
 }
 
-static void make_room(index_look *look, bool many) {
-    const size_t room = many && look->room < RANGES_FIRST_MANY ? RANGES_FIRST_MANY
-                        : look->count == look->room            ? look->room * 4
-                                                               : 0;
-    void *more = room > 0 && room <= RANGES_MAX ? cnk_realloc(look->ranges, room * sizeof *look->ranges) : NULL;
-    if (more) look->ranges = more;
-    if (more) look->room = room;
+static void make_room(index_lookup *l, bool many) {
+    const size_t room = l->room > 0 ? l->room * 4 : many ? RANGES_FIRST_MANY : RANGES_FIRST;
+    void *more = l->count == l->room && room <= RANGES_MAX ? cnk_realloc(l->ranges, room * sizeof *l->ranges) : NULL;
+    if (more) l->ranges = more;
+    if (more) l->room = room;
 }
 
-void cnk_indexer_lookup_on(index_look *look, cnk_split_question question, const index_far *far) {
-    const chronik_io *io = look->index->rt->io;
-    const uint64_t until = io->jobs_ops->now_ns(io->jobs) + INDEX_STEP_NS;
-    int64_t before;
-    make_room(look, question.scorer || cnk_terms_judge(question.terms));
-    look->count = look->next = 0;
-    look->counted = false;
-    do {
-        before = look->below;
-        look_further(look, question, far);
-    } while (look->below < before && look->below > question.within.from && !look->counted && look->count < look->room &&
-             !cnk_indexer_lookup_waits(look, far) && io->jobs_ops->now_ns(io->jobs) < until);
+static int find(index_lookup *l, index_use *use, const cnk_split_question *question, cnk_split_answer *answer) {
+    if (l->room == 0) return CHRONIK_ENOMEM;
+    if (l->remote) return cnk_indexer_remote_find(l->remote, question, answer);
+    const int rc = cnk_indexer_reader_open(l->look->index, use->split, &use->reader);
+    return rc ? rc : cnk_split_find(&use->reader.directory, question, cnk_indexer_read, &use->reader, answer);
+}
+
+/* True: the split is done, and has left no ranges. */
+static bool ask_split(index_lookup *l, index_use *use, cnk_split_question question) {
+    const int64_t first = use->split->place.offsets.from;
+    question.within = (cnk_offsets){first > question.within.from ? first : question.within.from, l->below};
+    if (first < l->look->exact_from) question.taker = NULL;
+    cnk_split_answer answer = {.ranges = l->ranges, .max = l->room, .below = question.within.from};
+    if (use->split->bytes > 0) l->error = cnk_indexer_blame(use->split, find(l, use, &question, &answer));
+    if (l->error) return false;
+    l->above = l->below;
+    l->below = answer.below;
+    l->count = answer.count;
+    l->counted = answer.counted;
+    if (l->below > first) return false;
+    cnk_indexer_use_over(use);
+    l->left--;
+    return l->count == 0;
+}
+
+void cnk_indexer_lookup_step(index_lookup *l, cnk_split_question question) {
+    const cnk_split_taker *taker = question.taker;
+    make_room(l, question.scorer || cnk_terms_judge(question.terms));
+    l->count = l->next = 0;
+    while (l->left > 0 && ask_split(l, &l->uses[l->left - 1], question))
+        if (l->below <= question.within.from || !taker->goes_on(taker->arg)) return;
+    if (l->left == 0 && l->count == 0) l->below = l->above = l->stretch.offsets.from;
 }

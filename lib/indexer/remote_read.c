@@ -1,238 +1,191 @@
-/* Fetches what a search needs of splits that only the object store has. Many splits go through each step together, so the search waits for the
- * store twice, however many words it has:
+/* Fetches the pieces of a split that one lookup needs from the object store. Each round reads all pieces at once that the earlier rounds
+ * have named, so the number of words does not add to the waiting:
  *
- *     up to FAR_SPLITS splits ─► their directories ─► the blocks of the query's terms and columns ─► lookup.c finds them in memory
+ *     the directory, unless the cache or the disk has it ─► blocks of the query's terms and columns ─► the search in memory
  *
- * Owner: shard 0's thread; a read belongs to its job. Jobs of the search look at the result only while no wave is under way. */
+ * Owner: shard 0's thread, or the lookup's job during a find. A read belongs to its own job; that of the directory has the reader, too. */
 #include "indexer/remote_read.h"
 
 #include "base/mem.h"
-#include "indexer/coverage.h"
+#include "indexer/cache.h"
 #include "indexer/files.h"
-#include "indexer/indexer.h"
 
-enum {
-    FAR_SPLITS = 32,      /* in one wave */
-    FAR_KEPT = 128,       /* with those of earlier waves that have not been looked at */
-    FAR_READS = 32,       /* at a time */
-    FAR_PIECES = 64,      /* of one split; with more it is scanned */
-    FAR_BYTES = 32 << 20, /* of one wave; as much again of earlier ones */
-};
+enum { ROUND_PIECES_MAX = 64 };
 
-typedef struct far_split far_split;
-
-typedef struct far_read {
+typedef struct remote_read {
     chronik_job job;
-    cnk_list link; /* index_far.waiting */
-    far_split *of;
+    struct remote_read *next; /* of the same split */
+    cnk_list link;            /* index_remote.lacking, then cnk_indexer.reads.waiting */
+    index_remote *of;
     cnk_split_piece at;
-    uint8_t *bytes;
+    uint8_t *bytes; /* NULL: not here */
+    bool asked;     /* the store */
     int error;
-} far_read;
+} remote_read;
 
-struct far_split {
-    index_far *far;
-    const index_look *look;
-    const index_split *split;
-    uint64_t bytes;
-    int error;
-    bool judges; /* its columns come, too */
-    far_read tail, *pieces;
-    size_t count;
-    cnk_split directory;
-};
-
-struct index_far {
+struct index_remote {
     cnk_indexer *index;
-    const cnk_terms *terms;
-    const atomic_bool *stopped;
-    far_split *at[FAR_KEPT];
-    size_t count, first; /* first: of the wave */
-    uint64_t bytes;      /* of the wave */
-    cnk_list waiting;
+    index_use *use;
+    const atomic_bool *canceled;
+    bool on_disk;       /* the directory may have a file */
+    bool ready;         /* all pieces are here */
+    bool without_taker; /* its columns are not worth fetching */
+    remote_read *reads;
+    cnk_list lacking;
     size_t running;
-    void (*then)(index_far *far); /* no read is left */
+    index_remote_bytes bytes;
+    int error;
     void (*done)(void *arg);
     void *arg;
 };
 
 /* ---- reads -------------------------------------------------------------------------------------------------------------- */
 
-static int64_t read_step(chronik_job *job) {
-    far_read *r = CNK_CONTAINER(job, far_read, job);
-    far_split *f = r->of;
-    const cnk_store *store = &f->far->index->rt->store_to_read;
+static int get(remote_read *r) {
+    const cnk_store *store = &r->of->index->rt->store_to_read;
     chronik_error err = CHRONIK_ERROR_INIT;
     const size_t len = (size_t)r->at.len;
-    r->bytes = cnk_malloc(len);
-    const int64_t got = atomic_load(f->far->stopped) ? CHRONIK_ESHUTDOWN
-                        : !r->bytes                  ? CHRONIK_ENOMEM
-                                    : store->ops->get(store->self, f->split->key, r->at.pos, r->bytes, len, &err, NULL);
-    r->error = got == (int64_t)len ? 0 : got == CHRONIK_EIO ? CHRONIK_EAGAIN : got < 0 ? (int)got : CHRONIK_ECORRUPT;
-    if (!r->error && r == &f->tail) r->error = cnk_indexer_directory(f->split, r->bytes, &f->directory);
+    r->asked = true;
+    const int64_t got = store->ops->get(store->self, r->of->use->split->key, r->at.pos, r->bytes, len, &err, NULL);
+    return got == (int64_t)len ? 0 : got == CHRONIK_EIO ? CHRONIK_EAGAIN : got < 0 ? (int)got : CHRONIK_ECORRUPT;
+}
+
+static int get_directory(remote_read *r) {
+    const index_remote *remote = r->of;
+    const index_split *split = remote->use->split;
+    index_reader *reader = &remote->use->reader;
+    if (!remote->on_disk || cnk_indexer_directory_load(remote->index, split, r->bytes, &reader->directory)) {
+        int rc = get(r);
+        if (!rc) rc = cnk_indexer_directory(split, r->bytes, &reader->directory);
+        if (rc) return rc;
+        if (remote->on_disk) cnk_indexer_directory_save(remote->index, split, r->bytes);
+    }
+    reader->tail = r->bytes;
+    r->bytes = NULL;
+    return 0;
+}
+
+static int64_t read_step(chronik_job *job) {
+    remote_read *r = CNK_CONTAINER(job, remote_read, job);
+    r->bytes = atomic_load(r->of->canceled) ? NULL : cnk_malloc((size_t)r->at.len);
+    r->error = !r->bytes ? CHRONIK_ECANCELED : r->of->use->reader.tail ? get(r) : get_directory(r);
     return CHRONIK_JOB_DONE;
 }
 
-static void pump(index_far *far);
+static void pump(cnk_indexer *x) {
+    const chronik_io *io = x->rt->io;
+    for (cnk_list *l; x->reads.running < x->reads.running_max && (l = cnk_list_pop_front(&x->reads.waiting));) {
+        x->reads.running++;
+        io->jobs_ops->submit(io->jobs, CHRONIK_LANE_REMOTE, &CNK_CONTAINER(l, remote_read, link)->job);
+    }
+}
 
 static void read_done(chronik_job *job) {
-    far_read *r = CNK_CONTAINER(job, far_read, job);
-    index_far *far = r->of->far;
-    if (!r->of->error) r->of->error = r->error;
-    cnk_counter_add(&far->index->store_reads, 1);
-    if (!r->error) cnk_counter_add(&far->index->store_read_bytes, r->at.len);
-    far->running--;
-    pump(far);
+    const remote_read *r = CNK_CONTAINER(job, remote_read, job);
+    index_remote *remote = r->of;
+    cnk_indexer *x = remote->index;
+    if (!remote->error) remote->error = r->error;
+    cnk_counter_add(&x->store_reads, r->asked);
+    if (r->asked && !r->error) cnk_counter_add(&x->store_read_bytes, r->at.len);
+    x->reads.running--;
+    pump(x);
+    if (--remote->running == 0) remote->done(remote->arg);
 }
 
-static void pump(index_far *far) {
-    const chronik_io *io = far->index->rt->io;
-    for (cnk_list *l; far->running < FAR_READS && (l = cnk_list_pop_front(&far->waiting)); far->running++) {
-        far_read *r = CNK_CONTAINER(l, far_read, link);
-        r->job = (chronik_job){.loop = cnk_indexer_loop(far->index), .step = read_step, .done = read_done};
-        io->jobs_ops->submit(io->jobs, CHRONIK_LANE_REMOTE, &r->job);
+void cnk_indexer_remote_fetch(index_remote *remote, void (*done)(void *arg), void *arg) {
+    cnk_indexer *x = remote->index;
+    remote->done = done;
+    remote->arg = arg;
+    remote->on_disk = remote->bytes.for_directory && cnk_indexer_cache_on_disk(x, remote->use->split);
+    remote->bytes = (index_remote_bytes){.held = remote->bytes.held + remote->bytes.lacking};
+    for (cnk_list *l; (l = cnk_list_pop_front(&remote->lacking)); remote->running++) {
+        CNK_CONTAINER(l, remote_read, link)->job =
+            (chronik_job){.loop = cnk_indexer_loop(x), .step = read_step, .done = read_done};
+        cnk_list_push_back(&x->reads.waiting, l);
     }
-    if (far->running == 0) far->then(far);
+    pump(x);
 }
 
-static void want(far_split *f, far_read *r, cnk_split_piece at) {
-    *r = (far_read){.of = f, .at = at};
-    f->bytes += at.len;
-    f->far->bytes += at.len;
-    cnk_list_push_back(&f->far->waiting, &r->link);
+/* ---- in the lookup's job ---------------------------------------------------------------------------------------------------- */
+
+static const remote_read *read_with(const index_remote *remote, cnk_split_piece piece) {
+    const remote_read *r = remote->reads;
+    while (r && !(r->bytes && cnk_split_piece_has(r->at, piece))) r = r->next;
+    return r;
 }
-
-static void split_free(far_split *f) {
-    for (size_t i = 0; i < f->count; i++) cnk_free(f->pieces[i].bytes);
-    cnk_free(f->pieces);
-    cnk_free(f->tail.bytes);
-    cnk_free(f);
-}
-
-/* ---- a wave --------------------------------------------------------------------------------------------------------------- */
-
-static int pieces_of(const far_split *f, cnk_split_piece *pieces, size_t *ret_count, uint64_t *ret_bytes) {
-    const int rc = cnk_split_wants(&f->directory, f->far->terms, f->judges, pieces, FAR_PIECES, ret_count);
-    *ret_bytes = 0;
-    for (size_t i = 0; !rc && i < *ret_count; i++) *ret_bytes += pieces[i].len;
-    return *ret_bytes > FAR_BYTES ? CHRONIK_ETOOLARGE : rc;
-}
-
-/* False: the wave has no room for them. */
-static bool want_blocks(far_split *f, bool first) {
-    cnk_split_piece pieces[FAR_PIECES];
-    size_t count = 0;
-    uint64_t bytes = 0;
-    if (f->error) return true;
-    f->judges = f->split->place.offsets.from >= f->look->exact_from && cnk_split_pays(&f->directory, f->far->terms);
-    f->error = pieces_of(f, pieces, &count, &bytes);
-    if (f->error == CHRONIK_ETOOLARGE && f->judges) {
-        f->judges = false;
-        f->error = pieces_of(f, pieces, &count, &bytes);
-    }
-    if (f->error || count == 0) return true;
-    if (!first && f->far->bytes + bytes > FAR_BYTES) return false;
-    f->pieces = cnk_calloc(count, sizeof *f->pieces);
-    if (!f->pieces) f->error = CHRONIK_ENOMEM;
-    for (; f->pieces && f->count < count; f->count++) want(f, &f->pieces[f->count], pieces[f->count]);
-    return true;
-}
-
-static void blocks_read(index_far *far) { far->done(far->arg); }
-
-static void directories_read(index_far *far) {
-    size_t kept = far->first;
-    while (kept < far->count && want_blocks(far->at[kept], kept == far->first)) kept++;
-    while (far->count > kept) split_free(far->at[--far->count]);
-    far->then = blocks_read;
-    pump(far);
-}
-
-static far_split *find(const index_far *far, const index_look *look, const index_split *split) {
-    for (size_t i = 0; far && i < far->count; i++)
-        if (far->at[i]->split == split && far->at[i]->look == look) return far->at[i];
-    return NULL;
-}
-
-index_far *cnk_indexer_remote_new(cnk_indexer *x, const cnk_terms *terms, const atomic_bool *stopped) {
-    index_far *far = cnk_calloc(1, sizeof *far);
-    if (!far) return NULL;
-    far->index = x;
-    far->terms = terms;
-    far->stopped = stopped;
-    cnk_list_init(&far->waiting);
-    return far;
-}
-
-void cnk_indexer_remote_begin(index_far *far) {
-    size_t kept = 0;
-    uint64_t bytes = 0;
-    for (size_t i = 0; i < far->count; i++) {
-        far_split *f = far->at[i];
-        if (f->look->below <= f->split->place.offsets.from || kept == FAR_KEPT - FAR_SPLITS ||
-            bytes + f->bytes > FAR_BYTES) {
-            split_free(f);
-            continue;
-        }
-        far->at[kept++] = f;
-        bytes += f->bytes;
-    }
-    far->first = far->count = kept;
-    far->bytes = 0;
-}
-
-bool cnk_indexer_remote_add(index_far *far, const index_look *look, int64_t floor) {
-    for (size_t i = cnk_indexer_before(look->view, look->below); i-- > 0;) {
-        const index_split *s = look->view->at[i];
-        if (s->place.offsets.to <= floor) break;
-        if (!cnk_indexer_is_remote(s) || find(far, look, s)) continue;
-        if (far->count - far->first == FAR_SPLITS || (far->bytes > 0 && far->bytes + s->tail > FAR_BYTES)) return false;
-        far_split *f = cnk_calloc(1, sizeof *f);
-        if (!f) return false;
-        *f = (far_split){.far = far, .look = look, .split = s};
-        far->at[far->count++] = f;
-        want(f, &f->tail, (cnk_split_piece){s->bytes - s->tail, s->tail});
-    }
-    return true;
-}
-
-bool cnk_indexer_remote_fetch(index_far *far, void (*done)(void *arg), void *arg) {
-    if (far->count == far->first) return false;
-    far->done = done;
-    far->arg = arg;
-    far->then = directories_read;
-    pump(far);
-    return true;
-}
-
-void cnk_indexer_remote_free(index_far *far) {
-    for (size_t i = 0; far && i < far->count; i++) split_free(far->at[i]);
-    cnk_free(far);
-}
-
-/* ---- what has come -------------------------------------------------------------------------------------------------------- */
 
 static int read_piece(void *arg, uint64_t pos, void *to, size_t len) {
-    const far_split *f = arg;
-    for (const far_read *r = f->pieces; f->count > 0 && r < f->pieces + f->count; r++)
-        if (cnk_split_piece_has(r->at, (cnk_split_piece){pos, len})) {
-            memcpy(to, r->bytes + (pos - r->at.pos), len);
-            return 0;
-        }
-    return CHRONIK_ECORRUPT;
+    const remote_read *r = read_with(arg, (cnk_split_piece){pos, len});
+    if (r) memcpy(to, r->bytes + (pos - r->at.pos), len);
+    return r ? 0 : CHRONIK_EAGAIN;
 }
 
-bool cnk_indexer_remote_has(const index_far *far, const index_look *look, const index_split *split) {
-    return find(far, look, split) != NULL;
+static int want(index_remote *remote, cnk_split_piece at) {
+    remote_read *r = cnk_malloc(sizeof *r);
+    if (!r) return CHRONIK_ENOMEM;
+    *r = (remote_read){.next = remote->reads, .of = remote, .at = at};
+    remote->reads = r;
+    remote->bytes.lacking += at.len;
+    cnk_list_push_back(&remote->lacking, &r->link);
+    return 0;
 }
 
-int cnk_indexer_remote_find(const index_far *far, const index_look *look, const index_split *split,
-                            const cnk_split_question *question, cnk_split_answer *answer) {
-    far_split *f = find(far, look, split);
-    if (f && f->error && INDEX_BUG(STORE_SILENT)) answer->below = question->within.from;
-    if (f && f->error && INDEX_BUG(STORE_SILENT)) return 0;
-    if (!f || f->error) return f ? f->error : CHRONIK_ENOMEM;
+/* ETOOLARGE: it has wanted nothing. */
+static int want_pieces(index_remote *remote, const cnk_split_question *question) {
+    cnk_split_piece pieces[ROUND_PIECES_MAX];
+    size_t count = 0;
+    uint64_t bytes = remote->bytes.held;
+    int rc = cnk_split_wants(&remote->use->reader.directory, question->terms, question->taker != NULL, pieces,
+                             ROUND_PIECES_MAX, &count);
+    for (size_t i = 0; !rc && i < count; i++) bytes += read_with(remote, pieces[i]) ? 0 : pieces[i].len;
+    if (bytes > (uint64_t)INDEX_REMOTE_BYTES + remote->use->split->tail) return CHRONIK_ETOOLARGE;
+    for (size_t i = 0; !rc && i < count; i++) rc = read_with(remote, pieces[i]) ? 0 : want(remote, pieces[i]);
+    remote->ready = !rc && cnk_list_empty(&remote->lacking);
+    return rc;
+}
+
+/* Notes the next round's pieces. Takes the taker out of the question if its columns are too large. */
+static int plan(index_remote *remote, cnk_split_question *question) {
+    const index_split *split = remote->use->split;
+    remote->bytes.for_directory = !remote->use->reader.tail;
+    if (remote->bytes.for_directory) return want(remote, (cnk_split_piece){split->bytes - split->tail, split->tail});
+    if (remote->without_taker || !cnk_split_pays(&remote->use->reader.directory, question->terms))
+        question->taker = NULL;
+    const int rc = remote->ready ? 0 : want_pieces(remote, question);
+    if (rc != CHRONIK_ETOOLARGE || !question->taker) return rc;
+    remote->without_taker = true;
+    question->taker = NULL;
+    return want_pieces(remote, question);
+}
+
+int cnk_indexer_remote_find(index_remote *remote, const cnk_split_question *question, cnk_split_answer *answer) {
     cnk_split_question possible = *question;
-    if (!f->judges) possible.taker = NULL;
-    return cnk_split_find(&f->directory, &possible, read_piece, f, answer);
+    if (remote->error) return INDEX_BUG(STORE_SILENT) ? 0 : remote->error;
+    const int rc = plan(remote, &possible);
+    answer->below = question->within.to;
+    return rc || !remote->ready ? rc
+                                : cnk_split_find(&remote->use->reader.directory, &possible, read_piece, remote, answer);
+}
+
+/* ---- its life ------------------------------------------------------------------------------------------------------------- */
+
+index_remote *cnk_indexer_remote_new(cnk_indexer *x, index_use *use, const atomic_bool *canceled) {
+    index_remote *remote = cnk_malloc(sizeof *remote);
+    if (!remote) return NULL;
+    *remote = (index_remote){.index = x, .use = use, .canceled = canceled};
+    cnk_list_init(&remote->lacking);
+    return remote;
+}
+
+index_remote_bytes cnk_indexer_remote_bytes(const index_remote *remote) {
+    return remote ? remote->bytes : (index_remote_bytes){0};
+}
+
+void cnk_indexer_remote_free(index_remote *remote) {
+    for (remote_read *r; remote && (r = remote->reads);) {
+        remote->reads = r->next;
+        cnk_free(r->bytes);
+        cnk_free(r);
+    }
+    cnk_free(remote);
 }

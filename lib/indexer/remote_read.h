@@ -1,18 +1,26 @@
-/* Reads splits from the object store, in waves: begin → add … → fetch → done. */
+/* Searches a split that only the object store has: find → fetch → find … Shard 0's thread, unless a function says otherwise. */
 #ifndef CNK_INDEXER_REMOTE_READ_H
 #define CNK_INDEXER_REMOTE_READ_H
 
 #include "indexer/indexer.h"
 
-/* For one search; borrows all. NULL: no memory. */
-index_far *cnk_indexer_remote_new(cnk_indexer *x, const cnk_terms *terms, const atomic_bool *stopped);
-void cnk_indexer_remote_begin(index_far *far);
-/* Its next splits. False: the wave is full. */
-bool cnk_indexer_remote_add(index_far *far, const index_look *look, int64_t floor);
-bool cnk_indexer_remote_fetch(index_far *far, void (*done)(void *arg), void *arg); /* false: it is empty */
-void cnk_indexer_remote_free(index_far *far); /* between waves; NULL-safe, as are these: */
-bool cnk_indexer_remote_has(const index_far *far, const index_look *look, const index_split *split);
-int cnk_indexer_remote_find(const index_far *far, const index_look *look, const index_split *split,
-                            const cnk_split_question *question, cnk_split_answer *answer);
+enum { INDEX_REMOTE_BYTES = 32 << 20 }; /* of one split at a time, beside its directory */
+
+typedef struct index_remote index_remote;
+struct index_use;
+
+typedef struct index_remote_bytes {
+    uint64_t held, lacking;
+    bool for_directory; /* the cache will keep those that are lacking */
+} index_remote_bytes;
+
+/* Borrows all. NULL: no memory. */
+index_remote *cnk_indexer_remote_new(cnk_indexer *x, struct index_use *use, const atomic_bool *canceled);
+void cnk_indexer_remote_free(index_remote *remote); /* not during a fetch; NULL-safe */
+/* In a job: as cnk_split_find. While bytes are lacking, the answer covers no offsets. */
+int cnk_indexer_remote_find(index_remote *remote, const cnk_split_question *question, cnk_split_answer *answer);
+index_remote_bytes cnk_indexer_remote_bytes(const index_remote *remote); /* between jobs and fetches; NULL-safe */
+/* Reads the lacking bytes, and then calls `done`, never from inside. The next find returns any error. */
+void cnk_indexer_remote_fetch(index_remote *remote, void (*done)(void *arg), void *arg);
 
 #endif

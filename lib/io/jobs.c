@@ -26,8 +26,7 @@ enum {
     THREAD_RETRY_NS = 1000000,
     BACKGROUND_NICE =
         5, /* what nobody waits for yields to what somebody does; with 15, packs fall behind their producers */
-    REMOTE_THREADS = 64, /* they only wait */
-    COMPUTE_NICE = 5     /* what keeps processors busy yields to what is done at once */
+    COMPUTE_NICE = 5 /* what keeps processors busy yields to what is done at once */
 };
 
 static unsigned compute_threads(unsigned read_threads);
@@ -55,7 +54,7 @@ int cnk_posix_jobs_init(cnk_posix_jobs *jobs, unsigned read_threads, chronik_err
         [CHRONIK_LANE_READ] = {"chronik-read", read_threads, 0},
         [CHRONIK_LANE_BACKGROUND] = {"chronik-back", 1, BACKGROUND_NICE},
         [CHRONIK_LANE_COMPUTE] = {"chronik-compute", compute_threads(read_threads), COMPUTE_NICE},
-        [CHRONIK_LANE_REMOTE] = {"chronik-remote", REMOTE_THREADS, 0},
+        [CHRONIK_LANE_REMOTE] = {"chronik-remote", CNK_LANE_REMOTE_THREADS, 0},
         [CHRONIK_LANE_IDLE] = {"chronik-idle", cnk_idle_threads(), CNK_LANE_IDLE},
     };
     CNK_ASSERT(read_threads >= 1 && read_threads <= CNK_LANE_THREADS_MAX);
@@ -118,9 +117,9 @@ static void submit(void *self, unsigned lane_number, chronik_job *job) {
     cnk_lane *lane = &jobs->lanes[lane_number];
     pthread_mutex_lock(&lane->mutex);
     ready_push(lane, job);
-    if (lane->idle_count > 0)
-        pthread_cond_signal(&lane->wake);
-    else if (!lane->stopping && lane->thread_count < lane->threads_max) {
+    if (lane->idle_count > 0) pthread_cond_signal(&lane->wake);
+    /* A thread counts as idle until it has woken, so a burst of jobs may need more. */
+    if (lane->ready_count > lane->idle_count && !lane->stopping && lane->thread_count < lane->threads_max) {
         /* A job must never be refused. With a thread there, a failure to make another one only costs time; without
          * any, wait for the system to have room for one. */
         while (!thread_add(lane) && lane->thread_count == 0) nanosleep(&(struct timespec){0, THREAD_RETRY_NS}, NULL);
@@ -205,6 +204,7 @@ static chronik_job *job_take(cnk_lane *lane) {
     if (!lane->ready) return NULL;
     chronik_job *job = CNK_CONTAINER(lane->ready, chronik_job, post);
     lane->ready = job->post.next;
+    lane->ready_count--;
     if (!lane->ready)
         lane->ready_end = &lane->ready;
     else if (lane->idle_count > 0)
@@ -216,6 +216,7 @@ static chronik_job *job_take(cnk_lane *lane) {
 
 static void ready_push(cnk_lane *lane, chronik_job *job) {
     job->post.next = NULL;
+    lane->ready_count++;
     *lane->ready_end = &job->post;
     lane->ready_end = &job->post.next;
 }

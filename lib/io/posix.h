@@ -43,7 +43,8 @@ int cnk_socket_adopt(int fd, chronik_error *err, chronik_address *ret_local, chr
 /* ---- jobs.c: lanes of threads ----------------------------------------------------------------------------------- */
 
 #define CNK_LANE_THREADS_MAX 64
-#define CNK_LANE_IDLE 20 /* as `nice` */
+#define CNK_LANE_REMOTE_THREADS 192 /* they only wait; searches take up to 128 */
+#define CNK_LANE_IDLE 20            /* as `nice` */
 
 /* All fields but the first two are under `mutex`. */
 typedef struct cnk_lane {
@@ -52,8 +53,8 @@ typedef struct cnk_lane {
     int nice; /* more than the process's; CNK_LANE_IDLE: only processors that would do nothing */
     pthread_mutex_t mutex;
     pthread_cond_t wake;
-    pthread_t threads[CNK_LANE_THREADS_MAX];
-    unsigned thread_count, idle_count;
+    pthread_t threads[CNK_LANE_REMOTE_THREADS];
+    unsigned thread_count, idle_count, ready_count;
     chronik_post *ready, **ready_end; /* FIFO of jobs to step now, linked through post.next */
     chronik_post *delayed;            /* by due_ns, ascending; equal ones in the order of their coming */
     bool stopping;

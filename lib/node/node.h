@@ -43,6 +43,7 @@ struct chronik_node {
     cnk_transport transport;
     cnk_http_server http;
     cnk_query_service searches; /* also holds the indexer */
+    size_t index_descriptors;
     cnk_telemetry telemetry;
     cnk_rest rest;
     cnk_console console;

@@ -87,12 +87,15 @@ static void on_tier_damaged(void *arg, uint64_t stream, const chronik_error *wha
 static void share_descriptors(chronik_node *node, const cnk_wal_options *wal, cnk_tier_options *tier) {
     struct rlimit files = {0, 0};
     node->transport.connections_room = UINT64_MAX;
+    node->index_descriptors = INDEX_DESCRIPTORS_MAX;
     if (getrlimit(RLIMIT_NOFILE, &files) || files.rlim_cur == RLIM_INFINITY) return;
     uint64_t limit = files.rlim_cur;
     if (tier->open_files_max > limit / 8 + 1) tier->open_files_max = (uint32_t)(limit / 8) + 1;
     uint64_t storage = DESCRIPTORS_KEPT + tier->open_files_max + wal->budget_bytes / wal->file_bytes;
     if (storage > limit / 2) storage = limit / 2;
-    node->transport.connections_room = limit - storage;
+    const uint64_t spare = (limit / 2 - storage) / 4;
+    if (node->index_descriptors > spare) node->index_descriptors = (size_t)spare;
+    node->transport.connections_room = limit - storage - node->index_descriptors;
 }
 
 /* The log keeps three files even when it is empty. On a small disk, default files would leave no room for records. */
@@ -463,7 +466,8 @@ int cnk_node_open(chronik_node *node, chronik_error *err) {
     if (!rc && (rc = cnk_runtime_disk_watch(&node->rt)) != 0) cnk_error(err, rc, 0, "out of memory");
     if (!rc && (rc = cnk_net_certificates_watch(node->transport.certificates, node->rt.io, node->loops[0])) != 0)
         cnk_error(err, rc, 0, "out of memory");
-    if (!rc && (rc = cnk_indexer_open(&node->rt, &node->searches.indexer)) != 0) cnk_error(err, rc, 0, "out of memory");
+    if (!rc && (rc = cnk_indexer_open(&node->rt, node->index_descriptors, &node->searches.indexer)) != 0)
+        cnk_error(err, rc, 0, "out of memory");
     if (!rc && (rc = cnk_transport_peers_open(&node->transport)) != 0) cnk_error(err, rc, 0, "out of memory");
     if (!rc) rc = cnk_transport_peers_accept_start(&node->transport, err);
     cnk_runtime_damages_log(&node->rt); /* with the topics' names, where these are known */

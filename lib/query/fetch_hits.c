@@ -1,17 +1,24 @@
 /* Reads the records of hits that the index has put on the page by their places alone. It comes last, so only those are read that stay.
  *
- *     take them off the page ─► by partition and offset ─► fetch those that lie close together ─► a job offers their records to the page
+ *     take them off the page ─► by partition and offset ─► groups that lie close together ─► fetch many groups at once ─► one job offers their
+ *     records to the page
  *
- * A record that has been deleted meanwhile is missing from the page. Owner: shard 0's thread, but for `fill`, which is a job's. */
+ * A record that has been deleted meanwhile is missing from the page. Owner: shard 0's thread. The job has the page, the counts and the groups. */
 #include "query/fetch_hits.h"
 
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "log/batch_reader.h"
 #include "query/hits.h"
 #include "query/jobs.h"
-#include "query/query.h"
+
+enum { GROUPS_MAX = 32 }; /* at a time */
+
+typedef struct search_group {
+    search_hit **next, **end; /* hits that are still bare */
+    bool fetched;
+    cnk_query_fetch fetch;
+} search_group;
 
 static int by_place(const void *a, const void *b) {
     const search_hit *x = *(search_hit *const *)a, *y = *(search_hit *const *)b;
@@ -19,98 +26,127 @@ static int by_place(const void *a, const void *b) {
     return (x->record.offset > y->record.offset) - (x->record.offset < y->record.offset);
 }
 
-static search_target *target_of(const query_search *s) {
-    return &s->targets[s->bare.hits[s->bare.next]->target - s->targets];
+static bool has_below(const search_group *g, int64_t offset) {
+    return g->next < g->end && (*g->next)->record.offset < offset;
 }
 
-/* The next hit, if it is of the partition that is read and lies below the offset. */
-static const search_hit *next_below(const query_search *s, int64_t offset) {
-    const search_hit *hit = s->bare.next < s->bare.count ? s->bare.hits[s->bare.next] : NULL;
-    return hit && hit->target == s->now && hit->record.offset < offset ? hit : NULL;
+static void pass_below(search_group *g, int64_t offset) {
+    while (has_below(g, offset)) g->next++;
 }
 
-static void pass_below(query_search *s, int64_t offset) {
-    while (next_below(s, offset)) s->bare.next++;
-}
+/* ---- in the job --------------------------------------------------------------------------------------------------------- */
 
-static void fill_from_batch(query_search *s) {
-    const cnk_batch *b = &s->fetched.batch;
+static int fill_from_batch(query_search *s, search_group *g) {
+    const cnk_batch *b = &g->fetch.batches.batch;
     const int64_t end = b->base_offset + b->last_offset_delta + 1;
     cnk_records records;
     cnk_record r;
-    if (!next_below(s, end)) return;
+    int rc = 0;
+    if (!has_below(g, end)) return 0;
     s->bytes += b->len;
     if (cnk_records_open(b, SEARCH_OPENED_BYTES, &records)) {
         s->unread++;
-        return;
+        return 0;
     }
-    while (!s->error && next_below(s, end) && cnk_records_next(&records, &r) == 1) {
-        pass_below(s, r.offset);
-        const search_hit *hit = next_below(s, r.offset + 1);
-        if (!hit) continue;
-        s->error = cnk_query_hits_offer(&s->page, s->now, &r, hit->rank, 0);
-        s->bare.next++;
+    while (!rc && has_below(g, end) && cnk_records_next(&records, &r) == 1) {
+        pass_below(g, r.offset);
+        if (!has_below(g, r.offset + 1)) continue;
+        const search_hit *hit = *g->next++;
+        rc = cnk_query_hits_offer(&s->page, hit->target, &r, hit->rank, hit->score);
     }
     cnk_records_close(&records);
+    return rc;
 }
 
 static int64_t fill(chronik_job *job) {
-    query_search *s = CNK_CONTAINER(job, query_search, job);
-    const chronik_io *io = s->rt->io;
-    const uint64_t until = io->jobs_ops->now_ns(io->jobs) + SEARCH_STEP_NS;
-    for (int rc; !s->error && !atomic_load(&s->stopped) && (rc = cnk_log_batch_reader_batch(&s->fetched)) != 0;) {
+    query_search *s = CNK_CONTAINER(job, query_search, bare.job.job);
+    search_bare *bare = &s->bare;
+    const uint64_t until = cnk_query_now_ns(s) + SEARCH_STEP_NS;
+    while (bare->filled < bare->group_count && !bare->job.error && !atomic_load(&s->stopped)) {
+        search_group *g = &bare->groups[bare->filled];
+        const int rc = g->fetched && g->next < g->end ? cnk_log_batch_reader_batch(&g->fetch.batches) : 0;
         s->unread += rc < 0;
-        if (rc == CHRONIK_ENOMEM) break;
-        if (rc == 1) fill_from_batch(s);
-        if (io->jobs_ops->now_ns(io->jobs) >= until) return 0;
+        bare->filled += rc == 0 || rc == CHRONIK_ENOMEM;
+        if (rc == 1) bare->job.error = fill_from_batch(s, g);
+        if (cnk_query_now_ns(s) >= until) return 0;
     }
-    s->next = cnk_log_batch_reader_next_offset(&s->fetched);
     return CHRONIK_JOB_DONE;
 }
 
-static void filled(chronik_job *job) {
-    query_search *s = CNK_CONTAINER(job, query_search, job);
-    s->now->idle = s->next > s->part.offset ? 0 : s->now->idle + 1;
-    if (s->now->idle > SEARCH_IDLE_READS_MAX) s->now->error = cnk_query_idle_error(s);
-    pass_below(s, s->now->error ? INT64_MAX : s->next);
-    cnk_log_batch_reader_free(&s->fetched);
-    cnk_query_fetch_end(s);
+/* ---- rounds ------------------------------------------------------------------------------------------------------------- */
+
+/* After a failed fetch, the partition's other hits are not tried either. */
+static void fail(query_search *s, const search_target *t, int error) {
+    s->targets[t - s->targets].error = error;
+    while (s->bare.next < s->bare.count && s->bare.hits[s->bare.next]->target == t) s->bare.next++;
+}
+
+static void filled(search_job *job) {
+    query_search *s = job->search;
+    bool moved = false;
+    for (search_group *g = s->bare.groups; g < s->bare.groups + s->bare.group_count; g++) {
+        if (!g->fetched) continue;
+        if (g->fetch.error) fail(s, g->end[-1]->target, g->fetch.error);
+        pass_below(g, g->fetch.error ? INT64_MAX : g->fetch.next);
+        if (moved) g->fetch.idle = 0; /* an earlier group may have taken its memory */
+        moved |= g->fetch.next > g->fetch.offset;
+        cnk_query_fetch_end(&g->fetch);
+        g->fetched = false;
+    }
     cnk_query_go_on(s);
 }
 
-static void fetched(cnk_fetch *op) {
-    query_search *s = op->arg;
-    if (!s->part.error) {
-        cnk_query_hand_over(s, s->part.offset, fill, filled);
-        return;
-    }
-    const bool deleted = s->part.error == CHRONIK_EOFFSETRANGE && s->part.log_start_offset > s->part.offset;
-    if (!deleted) s->now->error = s->part.error;
-    pass_below(s, deleted ? s->part.log_start_offset : INT64_MAX);
-    cnk_query_fetch_end(s);
-    cnk_query_go_on(s);
+static void one_less(query_search *s) {
+    if (--s->bare.missing == 0) cnk_query_job_submit(s, &s->bare.job, fill, filled);
+}
+
+static void fetched(cnk_query_fetch *f) { one_less(f->arg); }
+
+static bool is_near(const search_hit *a, const search_hit *b) {
+    return a->target == b->target &&
+           b->record.offset - a->record.offset <= (int64_t)a->target->step / SEARCH_NEAR_SHARE;
+}
+
+static void group_next(search_bare *bare, search_group *g) {
+    g->next = &bare->hits[bare->next++];
+    while (bare->next < bare->count && is_near(bare->hits[bare->next - 1], bare->hits[bare->next])) bare->next++;
+    g->end = &bare->hits[bare->next];
+}
+
+static int begin(query_search *s) {
+    search_bare *bare = &s->bare;
+    const int rc = cnk_query_hits_take_bare(&s->page, &bare->hits, &bare->count);
+    const size_t groups = bare->count < GROUPS_MAX ? bare->count : GROUPS_MAX;
+    if (rc || groups == 0) return rc;
+    qsort(bare->hits, bare->count, sizeof(search_hit *), by_place);
+    bare->groups = cnk_calloc(groups, sizeof *bare->groups);
+    if (bare->groups) bare->group_count = groups;
+    return bare->groups ? 0 : CHRONIK_ENOMEM;
 }
 
 bool cnk_query_fetch_hits(query_search *s) {
     search_bare *bare = &s->bare;
-    if (!bare->begun) {
-        bare->begun = true;
-        s->error = cnk_query_hits_take_bare(&s->page, &bare->hits, &bare->count);
-        if (bare->count > 1) qsort(bare->hits, bare->count, sizeof(search_hit *), by_place);
+    uint64_t bytes = 0;
+    if (!bare->hits) s->error = begin(s);
+    bare->missing = 1;
+    bare->filled = 0;
+    for (size_t i = 0; i < bare->group_count && bytes < SEARCH_FETCH_BYTES; i++) {
+        search_group *g = &bare->groups[i];
+        if (g->next == g->end && bare->next < bare->count) group_next(bare, g);
+        if (g->next == g->end) continue;
+        const cnk_offsets offsets = {(*g->next)->record.offset, g->end[-1]->record.offset + 1};
+        g->fetched = true;
+        bare->missing++;
+        cnk_query_fetch_range(s, &g->fetch, (*g->next)->target, offsets, fetched);
+        bytes += g->fetch.bytes;
     }
-    if (bare->next == bare->count) return false;
-    search_target *t = s->now = target_of(s);
-    const int64_t from = bare->hits[bare->next]->record.offset;
-    int64_t last = from;
-    for (size_t i = bare->next + 1; i < bare->count && bare->hits[i]->target == t; i++) {
-        if (bare->hits[i]->record.offset - last > (int64_t)t->step / SEARCH_NEAR_SHARE) break;
-        last = bare->hits[i]->record.offset;
-    }
-    cnk_query_fetch(s, t, from, cnk_query_bytes_for(t, last + 1 - from), fetched);
-    return true;
+    if (bytes > 0) one_less(s);
+    return bytes > 0;
 }
 
 void cnk_query_bare_free(search_bare *bare) {
     for (size_t i = 0; i < bare->count; i++) cnk_free(bare->hits[i]);
     cnk_free(bare->hits);
+    cnk_free(bare->groups);
+    *bare = (search_bare){0};
 }

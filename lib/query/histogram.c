@@ -55,6 +55,13 @@ void cnk_query_histogram_add(search_bars *b, int64_t time_ms, int64_t now_ms) {
         add(b, time_ms, 1);
 }
 
+void cnk_query_histogram_join(search_bars *b, const search_bars *part) {
+    b->others += part->others;
+    if (b->count == 0) b->step = part->step;
+    while (b->step < part->step) widen(b);
+    for (int64_t i = 0; i < part->count; i++) add(b, (part->first + i) * steps[part->step], part->hits[i]);
+}
+
 /* u64 others · u8 step · u64 first · u8 count · u64 hits of each. */
 void cnk_query_histogram_write(const search_bars *b, cnk_writer *w) {
     cnk_write_le64(w, b->others);

@@ -5,6 +5,7 @@
 #include "query/query.h"
 
 void cnk_query_histogram_add(search_bars *bars, int64_t time_ms, int64_t now_ms);
+void cnk_query_histogram_join(search_bars *bars, const search_bars *part);
 /* For another node, which adds them to its own. */
 void cnk_query_histogram_write(const search_bars *bars, cnk_writer *to);
 void cnk_query_histogram_take(search_bars *bars, cnk_reader *from); /* an error stays in the reader */

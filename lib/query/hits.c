@@ -48,8 +48,13 @@ static int compare_hits(const search_page *page, const search_hit *a, const sear
     return compare(page, &x, &y);
 }
 
+const search_hit *cnk_query_hits_last(const search_page *page) {
+    const search_hit *own = page->count > 0 && page->count >= page->wanted ? page->hits[0] : NULL;
+    return own && (!page->bar || compare_hits(page, own, page->bar) < 0) ? own : page->bar;
+}
+
 cnk_bar cnk_query_hits_bar(const search_page *page, const search_target *t, int64_t below) {
-    const search_hit *last = page->hits[0];
+    const search_hit *last = cnk_query_hits_last(page);
     const int order = compare_places(t->topic, t->partition, last->target->topic, last->target->partition);
     const bool loses_ties = order > 0 || (order == 0 && below <= last->record.offset);
     return (cnk_bar){last->score, page->kind.keys == 1 && loses_ties};
@@ -132,8 +137,9 @@ static search_hit *copy(const search_hit *of) {
 static bool has_place(const search_page *page, const search_target *target, const cnk_record *record, cnk_text rank) {
     const search_after here = place_of(target, record, rank.p);
     if (page->wanted == 0 || (page->after.set && compare(page, &here, &page->after) <= 0)) return false;
-    if (page->count < page->wanted) return true;
-    const search_after last = place_of(page->hits[0]->target, &page->hits[0]->record, page->hits[0]->rank.p);
+    const search_hit *hit = cnk_query_hits_last(page);
+    if (!hit) return true;
+    const search_after last = place_of(hit->target, &hit->record, hit->rank.p);
     return compare(page, &here, &last) <= 0;
 }
 
@@ -143,19 +149,24 @@ void cnk_query_hits_cut(search_page *page, size_t count) {
     page->cut = true;
 }
 
-int cnk_query_hits_offer_hit(search_page *page, const search_hit *offered) {
-    if (!has_place(page, offered->target, &offered->record, offered->rank)) return 0;
+/* Takes the hit, which is NULL if there was no memory. */
+static int insert(search_page *page, search_hit *hit) {
     void *items = page->hits;
-    if (cnk_array_reserve(&items, &page->capacity, page->count + 1, sizeof(search_hit *))) return CHRONIK_ENOMEM;
+    if (!hit || cnk_array_reserve(&items, &page->capacity, page->count + 1, sizeof(search_hit *))) {
+        cnk_free(hit);
+        return CHRONIK_ENOMEM;
+    }
     page->hits = items;
-    search_hit *hit = copy(offered);
-    if (!hit) return CHRONIK_ENOMEM;
     page->hits[page->count++] = hit;
     page->bytes += hit->bytes;
     rise(page);
     if (page->count > page->wanted) drop_last(page);
     while (page->bytes > SEARCH_HITS_BYTES && page->count > 1) cnk_query_hits_cut(page, page->count - 1);
     return 0;
+}
+
+int cnk_query_hits_offer_hit(search_page *page, const search_hit *offered) {
+    return has_place(page, offered->target, &offered->record, offered->rank) ? insert(page, copy(offered)) : 0;
 }
 
 int cnk_query_hits_offer(search_page *page, const search_target *target, const cnk_record *r, cnk_text rank,
@@ -186,15 +197,44 @@ int cnk_query_hits_take_bare(search_page *page, search_hit ***ret_hits, size_t *
     return 0;
 }
 
-bool cnk_query_hits_is_full(const search_page *page) { return page->count >= page->wanted; }
+int cnk_query_hits_follow(search_page *part, const search_page *page) {
+    const search_hit *last = cnk_query_hits_last(page);
+    part->query = page->query;
+    part->value_from = page->value_from;
+    part->value_bytes = page->value_bytes;
+    part->after = page->after;
+    part->kind = page->kind;
+    if (part->count == 0) part->wanted = page->wanted;
+    if (page->order && !part->order && cnk_order_fork(page->order, &part->order)) return CHRONIK_ENOMEM;
+    if (!last) return 0;
+    const cnk_record place = {.offset = last->record.offset, .timestamp = last->record.timestamp};
+    cnk_free(part->bar);
+    part->bar = copy(&(search_hit){.target = last->target, .score = last->score, .rank = last->rank, .record = place});
+    return part->bar ? 0 : CHRONIK_ENOMEM;
+}
+
+int cnk_query_hits_join(search_page *page, search_page *part) {
+    int rc = 0;
+    if (part->cut) cnk_query_hits_cut(page, part->count);
+    while (!rc && part->count > 0) rc = insert(page, part->hits[--part->count]);
+    cnk_query_hits_clear(part);
+    return rc;
+}
+
+void cnk_query_hits_clear(search_page *page) {
+    for (size_t i = 0; i < page->count; i++) cnk_free(page->hits[i]);
+    page->count = page->bytes = 0;
+    page->cut = false;
+}
 
 void cnk_query_hits_free(search_page *page) {
-    for (size_t i = 0; i < page->count; i++) cnk_free(page->hits[i]);
+    cnk_query_hits_clear(page);
+    cnk_free(page->bar);
     cnk_free(page->hits);
     cnk_order_free(page->order);
     page->order = NULL;
     page->hits = NULL;
-    page->count = 0;
+    page->bar = NULL;
 }
 
 /* The hits in their order: the heap gives away its last one again and again. */

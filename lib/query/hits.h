@@ -12,7 +12,11 @@ void cnk_query_hits_cut(search_page *page, size_t count);               /* hits 
 int cnk_query_hits_take_bare(search_page *page, search_hit ***ret_hits, size_t *ret_count); /* off the page. ENOMEM */
 /* What the target's records below the offset must score to get onto a full page whose first key is the score. */
 cnk_bar cnk_query_hits_bar(const search_page *page, const search_target *target, int64_t below);
-bool cnk_query_hits_is_full(const search_page *page);
+const search_hit *cnk_query_hits_last(const search_page *page); /* a new hit has to come before it; NULL: any will do */
+/* Gives a task's page the order, the size and the last hit of the search's. ENOMEM. */
+int cnk_query_hits_follow(search_page *part, const search_page *page);
+int cnk_query_hits_join(search_page *page, search_page *part); /* moves the hits. ENOMEM */
+void cnk_query_hits_clear(search_page *page);
 void cnk_query_hits_free(search_page *page);
 void cnk_query_answer(query_search *s); /* writes s->answer; in a job */
 bool cnk_query_is_whole(const query_search *s);

@@ -1,12 +1,10 @@
-/* What all phases of a search's walk do: go on, fetch, hand records to a job, and take a match. Owner: shard 0's thread, or the search's job. */
+/* All phases of a search go on, read and run jobs through these functions.
+ *
+ * The jobs of all searches together take half of the lane COMPUTE, since producers' conversions and TLS handshakes wait for it, too.
+ * Owner: shard 0's thread. */
 #include "query/jobs.h"
 
-#include "log/batch_reader.h"
-#include "query/histogram.h"
-#include "query/hits.h"
-#include "query/query.h"
-
-enum { FEW_BYTES = 48 << 10, FETCH_WAIT_MS = 100 };
+enum { FEW_BYTES = 48 << 10 };
 
 /* What is answered at once comes back here from inside, and there may be many of them. */
 void cnk_query_go_on(query_search *s) {
@@ -20,74 +18,84 @@ void cnk_query_go_on(query_search *s) {
     s->going = false;
 }
 
-const cnk_context *cnk_query_context(query_search *s) {
-    const chronik_loop *loop = s->rt->shards[0].loop;
-    s->caller.context.deadline_ns = loop->ops->now_ns(loop->self) + SEARCH_TIMEOUT_MS * UINT64_C(1000000);
-    return &s->caller.context;
+bool cnk_query_is_given_up(query_search *s) {
+    if ((!s->waiter && s->number == 0) || s->rt->shards[0].draining) atomic_store(&s->stopped, true);
+    return atomic_load(&s->stopped) || s->error;
 }
 
-void cnk_query_fetch(query_search *s, const search_target *t, int64_t offset, uint32_t bytes,
-                     void (*done)(cnk_fetch *op)) {
-    s->fetched = (cnk_log_batch_reader){0};
-    s->part = (cnk_fetch_part){.route = cnk_query_route(t), .leader_epoch = -1, .offset = offset, .bytes_max = bytes};
-    s->fetch = (cnk_fetch){.context = cnk_query_context(s),
-                           .read_committed = true,
-                           .any_replica = offset < t->local_end,
-                           .max_wait_ms = FETCH_WAIT_MS,
-                           .min_bytes = 1,
-                           .bytes_max = SEARCH_FETCH_BYTES,
-                           .parts = &s->part,
-                           .part_count = 1,
-                           .done = done,
-                           .arg = s};
-    const int rc = cnk_broker_fetch(s->rt->shards[0].broker, &s->fetch);
-    s->fetched_open = rc >= 0;
-    if (rc == CNK_PENDING) return;
-    if (rc < 0) s->part.error = rc;
-    done(&s->fetch);
+/* ---- jobs ------------------------------------------------------------------------------------------------------------- */
+
+uint64_t cnk_query_now_ns(const query_search *s) { return s->rt->io->jobs_ops->now_ns(s->rt->io->jobs); }
+
+static void jobs_begin(cnk_query_service *all) {
+    const chronik_io *io = all->rt->io;
+    for (cnk_list *l; all->jobs_running < all->threads && (l = cnk_list_pop_front(&all->jobs));) {
+        all->jobs_running++;
+        io->jobs_ops->submit(io->jobs, CHRONIK_LANE_COMPUTE, &CNK_CONTAINER(l, search_job, link)->job);
+    }
 }
 
-void cnk_query_hand_over(query_search *s, int64_t offset, int64_t (*step)(chronik_job *job),
-                         void (*done)(chronik_job *job)) {
-    cnk_log_batch_reader_set(&s->fetched, s->part.slices, s->part.slice_count, offset, INT64_MAX);
-    cnk_log_batch_reader_set_aborted(&s->fetched, s->part.aborted, s->part.aborted_count);
-    s->job = (chronik_job){.loop = s->rt->shards[0].loop, .step = step, .done = done};
-    s->rt->io->jobs_ops->submit(s->rt->io->jobs, CHRONIK_LANE_COMPUTE, &s->job);
+static void job_done(chronik_job *done) {
+    search_job *job = CNK_CONTAINER(done, search_job, job);
+    job->search->service->jobs_running--;
+    jobs_begin(job->search->service);
+    if (job->error && !job->search->error) job->search->error = job->error;
+    job->done(job);
 }
 
-void cnk_query_fetch_end(query_search *s) {
-    if (s->fetched_open) cnk_broker_fetch_end(&s->fetch);
-    s->fetched_open = false;
+void cnk_query_job_submit(query_search *s, search_job *job, int64_t (*step)(chronik_job *job),
+                          void (*done)(search_job *job)) {
+    *job =
+        (search_job){.job = {.loop = s->rt->shards[0].loop, .step = step, .done = job_done}, .search = s, .done = done};
+    cnk_list_push_back(&s->service->jobs, &job->link);
+    jobs_begin(s->service);
 }
+
+/* ---- reads ------------------------------------------------------------------------------------------------------------ */
 
 /* Of a few offsets, not much more than these is read. */
-uint32_t cnk_query_bytes_for(const search_target *t, int64_t offsets) {
-    if ((uint64_t)offsets >= t->step) return SEARCH_FETCH_BYTES;
-    const uint64_t bytes = (uint64_t)offsets * SEARCH_FETCH_BYTES / t->step * 9 / 8 + FEW_BYTES;
-    return bytes < SEARCH_FETCH_BYTES ? (uint32_t)bytes : SEARCH_FETCH_BYTES;
+static uint32_t bytes_for(const search_target *t, uint64_t offsets, uint32_t most) {
+    const uint64_t bytes = offsets < t->step ? offsets * most / t->step * 9 / 8 + FEW_BYTES : most;
+    return bytes < most ? (uint32_t)bytes : most;
+}
+
+void cnk_query_fetch_range(query_search *s, cnk_query_fetch *f, const search_target *t, cnk_offsets offsets,
+                           void (*done)(cnk_query_fetch *fetch)) {
+    const int idle = f->offset == offsets.from && !f->error ? f->idle : 0;
+    *f = (cnk_query_fetch){.context = s->caller.context,
+                           .route = cnk_query_route(t),
+                           .offset = offsets.from,
+                           .local_end = t->local_end,
+                           .bytes = bytes_for(t, (uint64_t)(offsets.to - offsets.from), s->service->fetch_bytes),
+                           .idle = idle,
+                           .done = done,
+                           .arg = s};
+    cnk_query_fetch_begin(s->rt->shards[0].broker, f);
+}
+
+void cnk_query_times_ask(query_search *s, search_times *times, cnk_list_offsets_part *parts, size_t count, bool here,
+                         void (*done)(cnk_list_offsets *op)) {
+    times->context = s->caller.context;
+    times->context.deadline_ns = cnk_query_now_ns(s) + CNK_QUERY_FETCH_TIMEOUT_MS * UINT64_C(1000000);
+    times->op = (cnk_list_offsets){.context = &times->context,
+                                   .read_committed = true,
+                                   .any_replica = here,
+                                   .parts = parts,
+                                   .part_count = count,
+                                   .done = done};
+    const int rc = count > 0 ? cnk_broker_list_offsets(s->rt->shards[0].broker, &times->op) : CNK_DONE;
+    if (rc == CNK_PENDING) return;
+    for (size_t i = 0; rc < 0 && i < count; i++) parts[i].error = rc;
+    done(&times->op);
+}
+
+void cnk_query_floor_raise(search_target *t, int64_t offset) {
+    if (offset < 0 || offset > t->low) offset = t->low;
+    if (offset > t->floor) t->floor = offset;
 }
 
 int64_t cnk_query_window_take(search_target *t) {
     const uint64_t offsets = t->window < t->step ? t->window : t->step;
     if (t->window < SEARCH_WINDOW_MAX) t->window *= 8;
     return (int64_t)offsets;
-}
-
-bool cnk_query_has_enough(const query_search *s) {
-    return !s->aggs && cnk_query_hits_is_full(&s->page) && (s->track < 0 || s->found >= (uint64_t)s->track);
-}
-
-int cnk_query_take_match(query_search *s, const cnk_record *record, const cnk_values *known) {
-    const cnk_search_place place = {s->now->topic, s->now->partition};
-    cnk_text rank = {NULL, 0};
-    float score = 0;
-    if (s->bars.wanted) cnk_query_histogram_add(&s->bars, record->timestamp, s->begun_ms);
-    int rc = s->aggs ? cnk_aggs_add(s->aggs, &place, record, known) : 0;
-    if (rc || s->page.wanted == 0) return rc;
-    if (s->scorer) rc = cnk_scorer_score(s->scorer, &s->matcher, record, &score);
-    if (!rc && s->page.order) rc = cnk_order_rank(s->page.order, &s->matcher, &place, record, known, score, &rank);
-    if (rc) return rc;
-    if (!known) return cnk_query_hits_offer(&s->page, s->now, record, rank, score);
-    return cnk_query_hits_offer_hit(&s->page,
-                                    &(search_hit){.target = s->now, .bare = true, .rank = rank, .record = *record});
 }

@@ -1,23 +1,29 @@
-/* A search's fetches and jobs. */
+/* A search's steps, jobs and reads. Shard 0's thread, unless a function says otherwise. */
 #ifndef CNK_QUERY_JOBS_H
 #define CNK_QUERY_JOBS_H
 
 #include "query/query.h"
 
-void cnk_query_go_on(query_search *s);
-/* `done` follows, possibly from inside, and finds the result in s->part. cnk_query_hand_over gives that to a job. Then comes cnk_query_fetch_end. */
-void cnk_query_fetch(query_search *s, const search_target *t, int64_t offset, uint32_t bytes,
-                     void (*done)(cnk_fetch *op));
-void cnk_query_hand_over(query_search *s, int64_t offset, int64_t (*step)(chronik_job *job),
-                         void (*done)(chronik_job *job));
-void cnk_query_fetch_end(query_search *s);
-uint32_t cnk_query_bytes_for(const search_target *t, int64_t offsets); /* that a fetch of so many asks for */
+void cnk_query_go_on(query_search *s);       /* calls s->step; from inside of that, once it has returned */
+bool cnk_query_is_given_up(query_search *s); /* it has failed, or nobody waits for it */
+/* Runs on the lane COMPUTE, once one of the searches' threads is free. */
+void cnk_query_job_submit(query_search *s, search_job *job, int64_t (*step)(chronik_job *job),
+                          void (*done)(search_job *job));
+uint64_t cnk_query_now_ns(const query_search *s); /* any thread */
+/* Begins a fetch of about these offsets, whose `arg` is the search. `fetch` is zeroed, or has ended. */
+void cnk_query_fetch_range(query_search *s, cnk_query_fetch *fetch, const search_target *t, cnk_offsets offsets,
+                           void (*done)(cnk_query_fetch *fetch));
+/* Asks for the first offset of each part's time. `done` follows, perhaps from inside. `here`: of this node's replicas. */
+void cnk_query_times_ask(query_search *s, search_times *times, cnk_list_offsets_part *parts, size_t count, bool here,
+                         void (*done)(cnk_list_offsets *op));
+void cnk_query_floor_raise(search_target *t,
+                           int64_t offset);      /* nothing below it is searched; negative: nothing at all */
 int64_t cnk_query_window_take(search_target *t); /* offsets in the next window; the one after it may be larger */
-/* These also in a job. The page is full, and as many have been counted as somebody wants to know of. */
-bool cnk_query_has_enough(const query_search *s);
-/* A record of s->now, for the aggregations and the page. `known` NULL: it is whole; else it is bare. */
-int cnk_query_take_match(query_search *s, const cnk_record *record, const cnk_values *known);
-/* The caller's context, with the deadline of one read at another node. */
-const cnk_context *cnk_query_context(query_search *s);
+
+static inline cnk_list_offsets_part cnk_query_time_part(const search_target *t, int64_t timestamp) {
+    return (cnk_list_offsets_part){.route = cnk_query_route(t), .leader_epoch = -1, .timestamp = timestamp};
+}
+
+static inline bool cnk_query_is_all_here(const search_target *t) { return t->end <= t->local_end; }
 
 #endif

@@ -20,7 +20,14 @@ void cnk_query_metrics_put(const cnk_query_service *all, cnk_writer *w) {
     cnk_prometheus_head(w, "chronik_search_latency_seconds", "histogram", "From a search's turn to its answer.");
     cnk_latency_read(&all->latency, &latency);
     cnk_prometheus_latency(w, "chronik_search_latency_seconds", "", &latency);
+    cnk_prometheus_one(w, "chronik_search_tasks_total", "counter", "Tasks into which searches were cut.",
+                       cnk_counter_get(&all->tasks));
     const cnk_indexer *index = all->indexer;
+    cnk_prometheus_one(w, "chronik_search_index_cache_bytes", "gauge", "Memory of the splits that are kept open.",
+                       index ? index->cache.bytes : 0);
+    cnk_prometheus_one(w, "chronik_search_index_cache_misses_total", "counter",
+                       "Times that a search had to read a split's directory.",
+                       index ? cnk_counter_get(&index->cache.misses) : 0);
     cnk_prometheus_one(w, "chronik_search_index_bytes", "gauge", "Disk space of the indexes of searchable topics.",
                        index ? index->bytes : 0);
     cnk_prometheus_one(w, "chronik_search_indexed_bytes_total", "counter", "Bytes of records that have been indexed.",

@@ -3,7 +3,7 @@
 
 #include "base/mem.h"
 #include "indexer/lookup.h"
-#include "indexer/remote_read.h"
+#include "io/system.h"
 #include "query/fetch_hits.h"
 #include "query/hits.h"
 #include "runtime/caller.h"
@@ -21,7 +21,14 @@ void cnk_query_kind_set(query_search *s, search_answer kind) {
 }
 
 void cnk_query_service_init(cnk_query_service *service, cnk_runtime *rt) {
-    *service = (cnk_query_service){.rt = rt};
+    const size_t half = cnk_processors() / 2; /* the lane has four threads even on fewer processors */
+    const size_t threads = half < 2 ? 2 : half < SEARCH_THREADS_MAX ? half : SEARCH_THREADS_MAX;
+    const uint32_t share = (uint32_t)(SEARCH_FETCHES_BYTES / threads);
+    *service = (cnk_query_service){.rt = rt,
+                                   .threads = threads,
+                                   .fetch_bytes = share < SEARCH_FETCH_BYTES ? share : SEARCH_FETCH_BYTES,
+                                   .step_ns = SEARCH_STEP_NS};
+    cnk_list_init(&service->jobs);
     cnk_list_init(&service->running);
     cnk_list_init(&service->waiting);
     cnk_list_init(&service->for_others);
@@ -61,9 +68,8 @@ void cnk_query_scatter_free(query_search *s) {
 }
 
 void cnk_query_search_free(query_search *s) {
-    for (size_t i = 0; i < s->target_count; i++) cnk_indexer_lookup_free(s->targets[i].look);
+    for (size_t i = 0; i < s->target_count; i++) cnk_indexer_look_free(s->targets[i].look);
     cnk_query_scatter_free(s);
-    cnk_indexer_remote_free(s->far);
     cnk_scorer_free(s->scorer);
     cnk_terms_free(s->terms);
     cnk_aggs_free(s->aggs);

@@ -5,8 +5,8 @@
 #include "base/mem.h"
 #include "cluster/cluster.h"
 #include "indexer/indexer.h"
-#include "log/batch_reader.h"
 #include "query/bounds.h"
+#include "query/fetch.h"
 #include "runtime/caller.h"
 #include "runtime/runtime.h"
 #include "search/search.h"
@@ -27,7 +27,10 @@ enum {
     SEARCH_ANSWER_BYTES = 15 << 20,   /* a page ends where it would be longer */
     SEARCH_STEP_NS = 2 * 1000 * 1000, /* of a job, before others have their turn */
     SEARCH_NEAR_SHARE = 64,           /* of a step: offsets that lie closer are read together */
-    SEARCH_IDLE_READS_MAX = 20,       /* in a row that bring nothing */
+    SEARCH_THREADS_MAX = 32,          /* of all searches together */
+    SEARCH_FETCHES_BYTES = 32 << 20,  /* read at a time by all these threads */
+    SEARCH_TASKS_MAX = 128,           /* of a search at a time; most wait for the store */
+    SEARCH_STORE_BYTES = 64 << 20,    /* of splits that these hold, beside the first one's */
     SEARCH_WINDOW_MAX = 1 << 30,      /* offsets */
     SEARCH_BARS = 120
 };
@@ -36,7 +39,7 @@ enum {
 
 /* A partition, or a range of it. What is read goes from the newest records back, window by window:
  *
- *     floor ──── not looked at ──── low ── looked at ── at ── being read ── high ──── looked at ──── end */
+ *     floor ──── not looked at ──── low ── looked at ── at ── not looked at ── high ──── looked at ──── end */
 typedef struct search_target {
     cnk_text topic;
     int32_t partition;
@@ -45,16 +48,20 @@ typedef struct search_target {
     int64_t local_end;  /* likewise */
     int64_t start, end; /* what is asked for */
     int64_t floor, low, at, high;
+    int64_t claimed;    /* tasks have the offsets from here up to `low` */
+    int64_t queued_ms;  /* its place in query_search.open */
     int64_t newest_ms;  /* about the time of what is next */
     int64_t settled_ms; /* nothing older than this is looked for any more */
     uint64_t step;      /* offsets in one read */
     uint64_t window;    /* in the next window, if that is less */
-    bool afar;          /* another node has searched it */
+    bool afar;          /* another node searches it */
+    bool begun;         /* this one does */
+    bool queued;        /* in query_search.open */
+    bool settling;      /* a task asks for the first offset of `settled_ms` */
     bool held;          /* an open transaction hides what follows */
-    int idle;           /* reads in a row that brought nothing */
     cnk_uuid topic_id;
-    const char *mappings; /* for _mapping: those that the topic was made with; NULL: none */
-    index_look *look;     /* what an index says of it; NULL: all is scanned */
+    const char *mappings;    /* for _mapping: those that the topic was made with; NULL: none */
+    struct index_look *look; /* what an index says of it; NULL: all is scanned */
 } search_target;
 
 /* An index is one topic's, and no later one's of the same name. */
@@ -82,17 +89,41 @@ typedef struct search_after { /* search_after: hits behind this one */
     const char *rank;
 } search_after;
 
+typedef struct search_job { /* jobs.c */
+    chronik_job job;
+    cnk_list link; /* cnk_query_service.jobs */
+    struct query_search *search;
+    void (*done)(struct search_job *job);
+    int error; /* a step's; it becomes the search's */
+} search_job;
+
+typedef struct search_times { /* jobs.c */
+    cnk_context context;
+    cnk_list_offsets op;
+} search_times;
+
+typedef struct search_tasks {      /* schedule.c */
+    cnk_list open, joining, spare; /* search_task.link */
+    size_t wave;                   /* so many may run at a time */
+    bool joined;                   /* any */
+    atomic_bool ending;
+} search_tasks;
+
 typedef struct search_sample { /* sample.c */
     size_t targets;            /* that have been begun */
     int64_t at, end;
     uint64_t bytes;
     bool settled;
+    cnk_query_fetch fetch;
+    search_job job;
 } search_sample;
 
 typedef struct search_bare { /* fetch_hits.c */
     search_hit **hits;
     size_t count, next;
-    bool begun;
+    struct search_group *groups;
+    size_t group_count, missing, filled; /* missing: fetches that are under way */
+    search_job job;
 } search_bare;
 
 typedef struct search_bars { /* hits over time */
@@ -111,6 +142,7 @@ typedef struct search_page {
     size_t count, capacity, wanted, bytes;
     size_t shown; /* hits in the answer */
     search_after after;
+    search_hit *bar;  /* of a task's page: no hit behind it is wanted; NULL: none */
     cnk_order *order; /* NULL: by time alone */
     cnk_order_kind kind;
     bool cut; /* there was no room for all that was wanted */
@@ -147,6 +179,8 @@ enum { SHARE_BEGIN = 1, SHARE_END };
 typedef struct search_afar {
     search_share *shares;
     size_t count, capacity, missing;
+    bool walking;                           /* this node searches its own partitions */
+    void (*walked)(struct query_search *s); /* the search's, meanwhile */
     chronik_timer *timer;
     uint64_t until_ns;
     uint64_t bytes; /* that other nodes have read */
@@ -182,7 +216,6 @@ typedef struct query_search {
     cnk_arena arena;
     cnk_query *query;
     cnk_terms *terms;   /* of the query; NULL: no index helps */
-    index_far *far;     /* NULL: no split has been in the store alone */
     cnk_scorer *scorer; /* NULL: no scores are asked for */
     search_sample sample;
     bool skipped;   /* records were passed over for their scores, and not counted */
@@ -207,31 +240,21 @@ typedef struct query_search {
     int64_t begun_ms; /* wall clock */
     bool timed_out;
     int error;
-    search_target *now;   /* which is read */
-    search_target **open; /* the others of which something is left */
+    search_tasks tasks;
+    search_target **open; /* those with offsets that no task has claimed */
     size_t open_count;
     int lists;                            /* questions about offsets that have been asked of all */
     void (*step)(struct query_search *s); /* of the walk */
     bool going, again;
-    bool asked_index; /* for `now`, which therefore stays */
-    uint64_t reads;
     cnk_runtime_caller caller;
     cnk_query_bounds bounds;
-    cnk_list_offsets list;
+    search_times times;
     cnk_list_offsets_part *parts;
-    cnk_fetch fetch;
-    cnk_fetch_part part;
-    bool fetched_open;
-    /* the job's, while there is one */
-    chronik_job job;
-    cnk_log_batch_reader fetched;
-    cnk_scan scan;
-    bool scanning;
+    chronik_job job; /* before and after the walk; it has the whole search */
     cnk_matcher matcher;
-    int64_t next;                  /* the offset to go on with */
     uint64_t found, bytes, unread; /* unread: batches that could not be opened */
+    uint64_t unreadable;           /* records that are neither JSON nor text */
     uint64_t judged;               /* of those found, by the index alone */
-    uint64_t asked_ns;
     cnk_writer answer;
     int status;
 } query_search;
@@ -244,7 +267,12 @@ typedef struct cnk_query_service { /* all searches of a node; shard 0's */
     cnk_list running, waiting, for_others; /* query_search.link */
     uint64_t shares;                       /* that other nodes have been asked for */
     size_t running_count;
-    cnk_counter outcomes[SEARCH_OUTCOMES], bytes;
+    size_t threads;                 /* of the lane COMPUTE, for all searches */
+    uint32_t fetch_bytes;           /* of one read */
+    uint64_t step_ns;               /* of a job that asks the index */
+    cnk_list jobs;                  /* search_job.link: those that wait for a thread */
+    size_t jobs_running, scheduled; /* scheduled: searches that have tasks */
+    cnk_counter outcomes[SEARCH_OUTCOMES], bytes, tasks;
     cnk_latency latency;
 } cnk_query_service;
 
@@ -257,10 +285,5 @@ void cnk_query_kind_set(query_search *s, search_answer kind); /* with the defaul
 void cnk_query_clock_start(query_search *s);
 void cnk_query_scatter_free(query_search *s);
 void cnk_query_search_free(query_search *s);
-
-/* Why reads bring nothing, again and again. */
-static inline int cnk_query_idle_error(const query_search *s) {
-    return s->part.put_off ? CHRONIK_ETIMEDOUT : CHRONIK_ECORRUPTMESSAGE;
-}
 
 #endif

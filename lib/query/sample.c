@@ -25,45 +25,38 @@ static void learn_batch(query_search *s) {
     const cnk_search_place place = {t->topic, t->partition};
     cnk_records records;
     cnk_record r;
-    if (cnk_records_open(&s->fetched.batch, SEARCH_OPENED_BYTES, &records)) return;
-    while (!s->error && !is_full(s) && cnk_records_next(&records, &r) == 1 && r.offset < s->sample.end) {
+    if (cnk_records_open(&s->sample.fetch.batches.batch, SEARCH_OPENED_BYTES, &records)) return;
+    while (!s->sample.job.error && !is_full(s) && cnk_records_next(&records, &r) == 1 && r.offset < s->sample.end) {
         if (r.offset < s->sample.at) continue;
-        s->error = cnk_scorer_learn(s->scorer, &s->matcher, &place, &r);
+        s->sample.job.error = cnk_scorer_learn(s->scorer, &s->matcher, &place, &r);
         s->sample.bytes += (uint64_t)(r.value_len > 0 ? r.value_len : 0);
     }
     cnk_records_close(&records);
 }
 
 static int64_t learn(chronik_job *job) {
-    query_search *s = CNK_CONTAINER(job, query_search, job);
-    const chronik_io *io = s->rt->io;
-    const uint64_t until = io->jobs_ops->now_ns(io->jobs) + SEARCH_STEP_NS;
-    while (!s->error && !is_full(s) && !atomic_load(&s->stopped) && cnk_log_batch_reader_batch(&s->fetched) == 1) {
+    query_search *s = CNK_CONTAINER(job, query_search, sample.job.job);
+    const uint64_t until = cnk_query_now_ns(s) + SEARCH_STEP_NS;
+    while (!s->sample.job.error && !is_full(s) && !atomic_load(&s->stopped) &&
+           cnk_log_batch_reader_batch(&s->sample.fetch.batches) == 1) {
         learn_batch(s);
-        if (io->jobs_ops->now_ns(io->jobs) >= until) return 0;
+        if (cnk_query_now_ns(s) >= until) return 0;
     }
-    s->next = cnk_log_batch_reader_next_offset(&s->fetched);
     return CHRONIK_JOB_DONE;
 }
 
-static void learnt(chronik_job *job) {
-    query_search *s = CNK_CONTAINER(job, query_search, job);
-    s->sample.at = s->next > s->sample.at && !is_full(s) ? s->next : s->sample.end;
-    cnk_log_batch_reader_free(&s->fetched);
-    cnk_query_fetch_end(s);
+static void learnt(search_job *job) {
+    query_search *s = job->search;
+    search_sample *p = &s->sample;
+    target_of(s)->error = p->fetch.error;
+    p->at = p->fetch.error || is_full(s) ? p->end : p->fetch.next;
+    cnk_query_fetch_end(&p->fetch);
     cnk_query_go_on(s);
 }
 
-static void fetched(cnk_fetch *op) {
-    query_search *s = op->arg;
-    if (!s->part.error) {
-        cnk_query_hand_over(s, s->sample.at, learn, learnt);
-        return;
-    }
-    if (s->part.error != CHRONIK_EOFFSETRANGE) target_of(s)->error = s->part.error; /* else retention was faster */
-    s->sample.at = s->sample.end;
-    cnk_query_fetch_end(s);
-    cnk_query_go_on(s);
+static void fetched(cnk_query_fetch *f) {
+    query_search *s = f->arg;
+    cnk_query_job_submit(s, &s->sample.job, learn, learnt);
 }
 
 bool cnk_query_sample(query_search *s) {
@@ -80,6 +73,6 @@ bool cnk_query_sample(query_search *s) {
         p->at = p->end - target_of(s)->start > share ? p->end - share : target_of(s)->start;
         p->bytes = 0;
     }
-    cnk_query_fetch(s, target_of(s), p->at, SEARCH_FETCH_BYTES, fetched);
+    cnk_query_fetch_range(s, &p->fetch, target_of(s), (cnk_offsets){p->at, p->end}, fetched);
     return true;
 }

@@ -4,6 +4,7 @@
 
 #include "query/query.h"
 
-void cnk_query_scan(query_search *s); /* until s->walked, possibly from inside */
+/* Searches the targets that are neither `afar` nor `begun`. Ends with s->walked, possibly from inside. */
+void cnk_query_scan(query_search *s);
 
 #endif

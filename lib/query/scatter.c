@@ -3,9 +3,9 @@
  *  - if the topic is searchable: only leaders index;
  *  - if hits have scores. These depend on the partitions that are searched together, and must be the same on every node.
  *
- *     ask all these leaders at once ─► a job takes their hits and counts ─► walk through the other partitions here
+ *     ask all these leaders at once, and search the other partitions here meanwhile ─► a job takes their hits and counts
  *
- * Partitions whose leader does not answer in time are walked through here, too. bounds.c decides how they are read.
+ * Partitions whose leader does not answer in time are then searched here, too. bounds.c decides how they are read.
  * The node that is asked first has checked the rights. Searches for other nodes do not wait for a turn, since two nodes could wait for each other.
  *
  * Owner: shard 0's thread, but for `take` and `answer`, which are jobs'. */
@@ -67,15 +67,30 @@ static int64_t take(chronik_job *job) {
 
 static void taken(chronik_job *job) {
     query_search *s = CNK_CONTAINER(job, query_search, job);
+    for (const search_share *share = s->afar.shares; share < s->afar.shares + s->afar.count; share++)
+        for (size_t i = 0; !share->answer && i < share->count; i++) share->targets[i]->afar = false;
     cnk_query_scatter_free(s);
+    s->timed_out |= s->afar.timed_out;
+    s->walked = s->afar.walked;
     cnk_query_scan(s);
+}
+
+/* The job has the whole search, so it waits for both the other nodes and the walk here. */
+static void gather(query_search *s) {
+    if (s->afar.timer || s->afar.walking) return;
+    s->job = (chronik_job){.loop = loop_of(s->rt), .step = take, .done = taken};
+    s->rt->io->jobs_ops->submit(s->rt->io->jobs, CHRONIK_LANE_COMPUTE, &s->job);
+}
+
+static void walked_here(query_search *s) {
+    s->afar.walking = false;
+    gather(s);
 }
 
 static void wait_end(query_search *s) {
     loop_of(s->rt)->ops->timer_free(loop_of(s->rt)->self, s->afar.timer);
     s->afar.timer = NULL;
-    s->job = (chronik_job){.loop = loop_of(s->rt), .step = take, .done = taken};
-    s->rt->io->jobs_ops->submit(s->rt->io->jobs, CHRONIK_LANE_COMPUTE, &s->job);
+    gather(s);
 }
 
 static void on_answer(cnk_cluster_call *call, int code, cnk_reader answer) {
@@ -120,6 +135,7 @@ static void ask(query_search *s, search_share *share, int64_t timeout_ms) {
     share->call.done = on_answer;
     cnk_query_subquery_ask(s, share, timeout_ms, &w);
     if (cnk_broker_ask_search(s->rt->broker, share->node, &w, &share->call) == 0) share->search = s;
+    for (size_t i = 0; share->search && i < share->count; i++) share->targets[i]->afar = true;
     s->afar.missing += share->search != NULL;
     cnk_writer_free(&w);
 }
@@ -136,12 +152,16 @@ void cnk_query_scatter(query_search *s) {
     if (shared > 0 && loop->ops->timer_new(loop->self, on_timer, s, &a->timer) == 0)
         for (size_t i = 0; i < a->count; i++) ask(s, &a->shares[i], timeout_ms);
     a->until_ns = now_ns(s->rt) + (uint64_t)(timeout_ms + GRACE_MS) * MS;
-    if (a->missing > 0)
-        look_later(s);
-    else if (a->timer)
-        wait_end(s);
-    else
-        cnk_query_scan(s);
+    if (a->timer) {
+        a->walking = true;
+        a->walked = s->walked;
+        s->walked = walked_here;
+        if (a->missing > 0)
+            look_later(s);
+        else
+            wait_end(s);
+    }
+    cnk_query_scan(s);
 }
 
 /* ---- being asked -------------------------------------------------------------------------------------------------------- */

@@ -32,6 +32,8 @@ extern enum cnk_index_bug {
     CNK_INDEX_BUG_STORE_SILENT,  /* a split that the store does not deliver names nothing */
     CNK_INDEX_BUG_COUNTS_TWICE,  /* the scan counts what the index has counted between two ranges */
     CNK_INDEX_BUG_COUNTS_GONE,   /* the index counts records that compaction has removed */
+    CNK_INDEX_BUG_JOINS_EARLY,   /* at the deadline a task counts although a newer one does not */
+    CNK_INDEX_BUG_KEEPS_FAILED,  /* a task keeps its matches when it begins again */
     CNK_INDEX_BUG_ENDS_COUNTING, /* a search ends at its deadline, and leaves what the index has counted */
     CNK_INDEX_BUG_OBJECTS_STAY   /* objects stay when their records have gone */
 } cnk_index_bug;

@@ -27,6 +27,7 @@ int cnk_scan_next(cnk_scan *s, cnk_record *ret) {
         if (rc != 1) return rc;
         if (ret->offset >= s->to) return CNK_SCAN_END;
         if (ret->offset < s->from || ret->timestamp < times.from_ms || ret->timestamp > times.to_ms) continue;
+        if (s->skips && s->skips(s->arg, ret->offset)) continue;
         s->unreadable += cnk_search_is_unreadable(ret);
         if (!may_match(s, begin, ret)) continue;
         rc = cnk_query_match(s->query, s->matcher, &s->place, ret);

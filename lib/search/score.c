@@ -117,6 +117,13 @@ int cnk_scorer_new(const cnk_query *query, cnk_scorer **ret) {
     return 0;
 }
 
+int cnk_scorer_fork(const cnk_scorer *settled, cnk_scorer **ret) {
+    cnk_scorer *s = cnk_memdup(settled, sizeof *s + settled->query->leaf_count * sizeof s->leaves[0]);
+    if (!s) return CHRONIK_ENOMEM;
+    *ret = s;
+    return 0;
+}
+
 void cnk_scorer_free(cnk_scorer *s) { cnk_free(s); }
 
 int cnk_scorer_learn(cnk_scorer *s, cnk_matcher *m, const cnk_search_place *place, const cnk_record *r) {

@@ -99,6 +99,7 @@ int cnk_scorer_new(const cnk_query *query, cnk_scorer **ret_scorer); /* borrows 
 /* Any record, whether it matches or not. ENOMEM. */
 int cnk_scorer_learn(cnk_scorer *scorer, cnk_matcher *matcher, const cnk_search_place *place, const cnk_record *record);
 void cnk_scorer_settle(cnk_scorer *scorer);
+int cnk_scorer_fork(const cnk_scorer *settled, cnk_scorer **ret_scorer); /* for another thread. ENOMEM */
 /* Of the record that `matcher` has just found to match. ENOMEM. */
 int cnk_scorer_score(cnk_scorer *scorer, cnk_matcher *matcher, const cnk_record *record, float *ret_score);
 void cnk_scorer_free(cnk_scorer *scorer); /* NULL-safe */
@@ -139,7 +140,9 @@ typedef struct cnk_scan {
     const cnk_query *query;
     cnk_matcher *matcher;
     cnk_search_place place;
-    int64_t from, to;    /* offsets; `to` is not looked at any more */
+    int64_t from, to;                               /* offsets; `to` is not looked at any more */
+    bool (*skips)(const void *arg, int64_t offset); /* may be set after the open: offsets that are not looked at */
+    const void *arg;
     uint64_t unreadable; /* binary values among these offsets and within the query's times, so far */
     cnk_records records;
     const uint8_t *next;                             /* the first of `places` */

@@ -18,7 +18,7 @@
 #include "store/curl.h"
 #include "store/internal.h"
 
-enum { IDLE_MAX = 64, CONNECT_MS_MAX = 10000, STALL_S = 10, ASK_BYTES = 1 << 20 };
+enum { IDLE_MAX = 128, CONNECT_MS_MAX = 10000, STALL_S = 10, ASK_BYTES = 1 << 20 };
 
 /* ---- libcurl ---------------------------------------------------------------------------------------------------- */
 

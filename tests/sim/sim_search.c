@@ -55,7 +55,7 @@ struct sim {
     } part;
     cnk_query_service *asked;
     char query[300], body[8192];
-    bool hurried;    /* searches end at their first chance */
+    bool hurried;    /* searches end at once, or soon */
     char left[4096]; /* what the last one has not looked at; "": nothing */
     uint64_t found;
     query_search *search;
@@ -246,7 +246,10 @@ static int start_search(sim *t, cnk_shard *shard) {
     if (!t->search || cnk_query_read(t->search, text(""), text(t->body), index, &err) != 200) abort();
     t->search->waiter = t;
     t->search->walked = on_walked;
-    t->search->deadline_ns = t->hurried ? 0 : UINT64_MAX;
+    t->search->deadline_ns = UINT64_MAX;
+    if (t->hurried)
+        t->search->deadline_ns =
+            t->shard.loop->ops->now_ns(t->shard.loop->self) + (uint64_t)below(t, 3) * SIM_MILLISECOND;
     cnk_query_scan(t->search);
     return CNK_PENDING;
 }
@@ -403,7 +406,8 @@ static void check_rest(sim *t) {
             if (before && !follows && x->bytes_max > 1 << 20) sim_node_wrong(&t->node, "a gap is left");
             neighbours = follows && s->local ? neighbours + 1 : 0;
             if (neighbours > 40 && x->bytes_max > 1 << 20) sim_node_wrong(&t->node, "splits are not merged");
-            files += s->local;
+            file_name(s->number, name);
+            files += s->local || (s->directory_here && sim_disk_exists(t->node.disk, name));
             objects += s->key != NULL;
         }
     }
@@ -460,6 +464,16 @@ static void work(sim *t) {
     sim_world_run(t->node.world, (uint64_t)below(t, 30) * SIM_MILLISECOND);
 }
 
+/* The scan that gives the truth has one task at a time. The others are cut into many, and few splits fit their cache. */
+static void draw_limits(sim *t) {
+    t->plain.threads = 1;
+    t->plain.fetch_bytes = SEARCH_FETCH_BYTES;
+    t->indexed.threads = 1 + (size_t)below(t, 5);
+    t->indexed.fetch_bytes = chance(t, 1, 2) ? SEARCH_FETCH_BYTES : 4096u << below(t, 3);
+    if (chance(t, 1, 2)) t->indexed.step_ns = 0;
+    if (chance(t, 1, 2)) t->indexed.indexer->cache.bytes_max = (uint64_t)below(t, 3000);
+}
+
 static void index_open(sim *t) {
     const sim_node *n = &t->node;
     t->door = (sim_store_door){n->store, n->world, &t->store_fails};
@@ -476,7 +490,8 @@ static void index_open(sim *t) {
     atomic_store(&t->rt.state, CNK_RUNTIME_READY);
     cnk_query_service_init(&t->indexed, &t->rt);
     cnk_query_service_init(&t->plain, &t->rt);
-    if (cnk_indexer_open(&t->rt, &t->indexed.indexer)) abort();
+    if (cnk_indexer_open(&t->rt, (size_t)below(t, 20), &t->indexed.indexer)) abort();
+    draw_limits(t);
     (void)call(t, tell_index);
 }
 
@@ -565,9 +580,9 @@ static bool run_seed(sim_run *run) {
     return good;
 }
 
-static const char *const bugs[] = {"none",         "wrong-first",   "over-gap",     "gap-skipped",
-                                   "trusts-block", "low-impact",    "store-silent", "counts-twice",
-                                   "counts-gone",  "ends-counting", "objects-stay", NULL};
+static const char *const bugs[] = {"none",         "wrong-first",   "over-gap",     "gap-skipped", "trusts-block",
+                                   "low-impact",   "store-silent",  "counts-twice", "counts-gone", "joins-early",
+                                   "keeps-failed", "ends-counting", "objects-stay", NULL};
 
 static void bug_set(size_t bug) { cnk_index_bug = (enum cnk_index_bug)bug; }
 

@@ -1,0 +1,116 @@
+/* A collector has a page, counts, aggregations and a scorer of its own, so tasks share nothing that changes.
+ *
+ * Before each job it gets a copy of the last hit on the search's page: the bar. A hit behind the bar can never reach that page.
+ * Owner: its task's job, or shard 0's thread between jobs. A job reads only the request from the search, and `stopped`. */
+#include "query/collect.h"
+
+#include "query/histogram.h"
+#include "query/hits.h"
+#include "query/jobs.h"
+
+/* ---- between jobs ------------------------------------------------------------------------------------------------------- */
+
+static void counts_clear(search_collector *c) { c->counts = (search_counts){.oldest_ms = INT64_MAX}; }
+
+void cnk_query_collector_clear(search_collector *c) {
+    counts_clear(c);
+    cnk_query_hits_clear(&c->page);
+    cnk_aggs_free(c->aggs);
+    c->aggs = NULL;
+}
+
+int cnk_query_collector_prepare(search_collector *c, const query_search *s, const search_target *t) {
+    c->search = s;
+    c->target = t;
+    c->found_before = s->found;
+    int rc = cnk_query_hits_follow(&c->page, &s->page);
+    if (!rc && s->scorer && !c->scorer) rc = cnk_scorer_fork(s->scorer, &c->scorer);
+    if (!rc && s->aggs && !c->aggs) rc = cnk_aggs_fork(s->aggs, &c->aggs);
+    return rc;
+}
+
+int cnk_query_collector_join(search_collector *c, query_search *s) {
+    s->found += c->counts.found;
+    s->judged += c->counts.judged;
+    s->unread += c->counts.unread;
+    s->unreadable += c->counts.unreadable;
+    cnk_query_histogram_join(&s->bars, &c->counts.bars);
+    counts_clear(c);
+    return cnk_query_hits_join(&s->page, &c->page);
+}
+
+void cnk_query_collector_free(search_collector *c) {
+    cnk_query_hits_free(&c->page);
+    cnk_aggs_free(c->aggs);
+    cnk_scorer_free(c->scorer);
+    cnk_matcher_free(&c->matcher);
+}
+
+/* ---- the bar ------------------------------------------------------------------------------------------------------------ */
+
+static bool is_enough(const query_search *s, const search_page *page, uint64_t found) {
+    return !s->aggs && (page->wanted == 0 || cnk_query_hits_last(page)) &&
+           (s->track < 0 || found >= (uint64_t)s->track);
+}
+
+bool cnk_query_has_enough(const query_search *s) { return is_enough(s, &s->page, s->found); }
+
+bool cnk_query_collector_has_enough(const search_collector *c) {
+    return is_enough(c->search, &c->page, c->found_before + c->counts.found);
+}
+
+cnk_bar cnk_query_collector_bar(const search_collector *c, int64_t below) {
+    const bool has_bar = cnk_query_is_by_score(c->search) && cnk_query_collector_has_enough(c);
+    return has_bar ? cnk_query_hits_bar(&c->page, c->target, below) : (cnk_bar){0, false};
+}
+
+/* ---- matches ------------------------------------------------------------------------------------------------------------ */
+
+/* `known` NULL: the record is whole; else it is bare. */
+static int take(search_collector *c, const cnk_record *record, const cnk_values *known) {
+    const cnk_search_place place = {c->target->topic, c->target->partition};
+    cnk_text rank = {NULL, 0};
+    float score = 0;
+    if (c->search->bars.wanted) cnk_query_histogram_add(&c->counts.bars, record->timestamp, c->search->begun_ms);
+    int rc = c->aggs ? cnk_aggs_add(c->aggs, &place, record, known) : 0;
+    if (rc || c->page.wanted == 0) return rc;
+    if (c->scorer) rc = cnk_scorer_score(c->scorer, &c->matcher, record, &score);
+    if (!rc && c->page.order) rc = cnk_order_rank(c->page.order, &c->matcher, &place, record, known, score, &rank);
+    if (rc) return rc;
+    if (!known) return cnk_query_hits_offer(&c->page, c->target, record, rank, score);
+    return cnk_query_hits_offer_hit(&c->page,
+                                    &(search_hit){.target = c->target, .bare = true, .rank = rank, .record = *record});
+}
+
+void cnk_query_collect(search_collector *c, const cnk_record *record) {
+    c->counts.found++;
+    c->error = take(c, record, NULL);
+}
+
+static void on_row(void *arg, const cnk_record *bare, const cnk_values *known) {
+    search_collector *c = arg;
+    if (bare->timestamp < c->counts.oldest_ms) c->counts.oldest_ms = bare->timestamp;
+    if (!c->error) c->error = take(c, bare, known);
+}
+
+static void on_count(void *arg, uint64_t records) {
+    search_collector *c = arg;
+    c->counts.found += records;
+    c->counts.judged += records;
+}
+
+static bool goes_on(void *arg) {
+    const search_collector *c = arg;
+    const bool may_end = c->page.wanted == 0 || (cnk_query_is_newest_first(c->search) && c->page.count > 0);
+    return !c->error && !atomic_load(&c->search->stopped) && !(may_end && cnk_query_collector_has_enough(c)) &&
+           cnk_query_now_ns(c->search) < c->until_ns;
+}
+
+cnk_split_taker cnk_query_collector_taker(search_collector *c) {
+    c->until_ns = cnk_query_now_ns(c->search) + c->search->service->step_ns;
+    return (cnk_split_taker){.place = {c->target->topic, c->target->partition},
+                             .row = on_row,
+                             .count = on_count,
+                             .goes_on = goes_on,
+                             .arg = c};
+}

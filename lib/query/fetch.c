@@ -1,0 +1,46 @@
+/* One read of a scan: from this node's replica as far as that reaches, else from the leader. Owner: the caller's shard. */
+#include "query/fetch.h"
+
+enum { WAIT_MS = 100 }; /* for memory */
+
+static void fetched(cnk_fetch *op) {
+    cnk_query_fetch *f = CNK_CONTAINER(op, cnk_query_fetch, op);
+    const cnk_fetch_part *p = &f->part;
+    f->deleted = p->error == CHRONIK_EOFFSETRANGE && p->log_start_offset > f->offset;
+    f->error = f->deleted ? 0 : p->error;
+    f->next = f->deleted ? p->log_start_offset : f->offset;
+    if (!p->error) {
+        cnk_log_batch_reader_set(&f->batches, p->slices, p->slice_count, f->offset, INT64_MAX);
+        cnk_log_batch_reader_set_aborted(&f->batches, p->aborted, p->aborted_count);
+        f->next = cnk_log_batch_reader_next_offset(&f->batches);
+        f->idle = f->next > f->offset ? 0 : f->idle + 1;
+        if (f->idle > CNK_QUERY_FETCH_IDLE_MAX) f->error = p->put_off ? CHRONIK_ETIMEDOUT : CHRONIK_ECORRUPTMESSAGE;
+    }
+    f->done(f);
+}
+
+void cnk_query_fetch_begin(cnk_shard *shard, cnk_query_fetch *f) {
+    const chronik_loop *loop = cnk_shard_loop(shard);
+    f->context.deadline_ns = loop->ops->now_ns(loop->self) + CNK_QUERY_FETCH_TIMEOUT_MS * UINT64_C(1000000);
+    f->part = (cnk_fetch_part){.route = f->route, .leader_epoch = -1, .offset = f->offset, .bytes_max = f->bytes};
+    f->op = (cnk_fetch){.context = &f->context,
+                        .read_committed = true,
+                        .any_replica = f->offset < f->local_end,
+                        .max_wait_ms = WAIT_MS,
+                        .min_bytes = 1,
+                        .bytes_max = f->bytes,
+                        .parts = &f->part,
+                        .part_count = 1,
+                        .done = fetched};
+    const int rc = cnk_broker_fetch(shard, &f->op);
+    f->open = rc >= 0;
+    if (rc == CNK_PENDING) return;
+    if (rc < 0) f->part.error = rc;
+    fetched(&f->op);
+}
+
+void cnk_query_fetch_end(cnk_query_fetch *f) {
+    cnk_log_batch_reader_free(&f->batches);
+    if (f->open) cnk_broker_fetch_end(&f->op);
+    f->open = false;
+}
