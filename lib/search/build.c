@@ -30,6 +30,15 @@ void *cnk_search_take(search_builder *b, size_t size) {
     return p;
 }
 
+bool cnk_search_zone(search_builder *b, cnk_text name, const time_zone **ret_zone) {
+    if (!b->error && !(b->zone && cnk_text_equal(name, b->zone_name))) {
+        b->error = cnk_zone_load(name, &b->query->arena, b->err, &b->zone);
+        b->zone_name = cnk_search_keep(b, name, false);
+    }
+    *ret_zone = b->zone;
+    return !b->error;
+}
+
 /* ---- the tree ----------------------------------------------------------------------------------------------------- */
 
 search_node *cnk_search_some(search_builder *b, uint32_t least) {
@@ -298,10 +307,10 @@ search_node *cnk_search_ids(search_builder *b, const cnk_text *ids, size_t count
 }
 
 static bool bound_read(search_builder *b, const search_leaf *leaf, const search_limits *l, const cnk_text *text,
-                       int64_t zone_ms, search_bound *ret) {
+                       const time_zone *zone, search_bound *ret) {
     if (!text->p) return true;
     const cnk_date_rules rules = {
-        .now_ms = b->now_ms, .zone_ms = zone_ms, .up = text == &l->above || text == &l->to, .math = true};
+        .now_ms = b->now_ms, .zone = zone, .up = text == &l->above || text == &l->to, .math = true};
     ret->set = true;
     ret->inclusive = text == &l->from || text == &l->to;
     ret->text = cnk_search_keep(b, *text, false);
@@ -315,9 +324,8 @@ static bool bound_read(search_builder *b, const search_leaf *leaf, const search_
 search_node *cnk_search_range(search_builder *b, const search_field *field, const search_limits *l) {
     const bool times = field->part == PART_TIMESTAMP || l->format != FORMAT_NONE;
     search_leaf *leaf;
-    int64_t zone_ms = 0;
-    if (l->zone.p && !cnk_zone_read(l->zone, &zone_ms))
-        return cnk_search_refuse(b, "time_zone is an offset: +01:00, or UTC");
+    const time_zone *zone = NULL;
+    if (l->zone.p && !cnk_search_zone(b, l->zone, &zone)) return NULL;
     search_node *node = leaf_new(b, LEAF_RANGE, field, &leaf);
     if (!node) return NULL;
     if (field->part == PART_VALUE && field->path.len == 0) { /* nobody means to compare all fields */
@@ -328,10 +336,8 @@ search_node *cnk_search_range(search_builder *b, const search_field *field, cons
     for (int scale = times ? SCALE_TIME : SCALE_NUMBER; scale <= (times ? SCALE_TIME : SCALE_TEXT); scale++) {
         leaf->scale = (search_scale)scale;
         leaf->low = leaf->high = (search_bound){0};
-        if (bound_read(b, leaf, l, &l->above, zone_ms, &leaf->low) &&
-            bound_read(b, leaf, l, &l->from, zone_ms, &leaf->low) &&
-            bound_read(b, leaf, l, &l->below, zone_ms, &leaf->high) &&
-            bound_read(b, leaf, l, &l->to, zone_ms, &leaf->high))
+        if (bound_read(b, leaf, l, &l->above, zone, &leaf->low) && bound_read(b, leaf, l, &l->from, zone, &leaf->low) &&
+            bound_read(b, leaf, l, &l->below, zone, &leaf->high) && bound_read(b, leaf, l, &l->to, zone, &leaf->high))
             return node;
         if (b->error) return NULL;
     }

@@ -11,8 +11,7 @@ typedef struct cursor {
     const char *p, *end;
 } cursor;
 
-/* Days since 1970 of a date in the Gregorian calendar; months may lie outside of 1 to 12. */
-static int64_t days_of(int64_t year, int64_t month, int64_t day) {
+int64_t cnk_date_days(int64_t year, int64_t month, int64_t day) {
     year += (month - 1 - (month < 1 ? 11 : 0)) / 12;
     month = ((month - 1) % 12 + 12) % 12 + 1;
     year -= month <= 2; /* years begin in March, so that the leap day comes last */
@@ -21,7 +20,7 @@ static int64_t days_of(int64_t year, int64_t month, int64_t day) {
     return era * 146097 + of_era * 365 + of_era / 4 - of_era / 100 + of_year - 719468;
 }
 
-static void date_of(int64_t days, int64_t *year, int64_t *month, int64_t *day) {
+void cnk_date_of_days(int64_t days, int64_t *year, int64_t *month, int64_t *day) {
     days += 719468;
     const int64_t era = (days >= 0 ? days : days - 146096) / 146097, of_era = days - era * 146097;
     const int64_t year_of_era = (of_era - of_era / 1460 + of_era / 36524 - of_era / 146096) / 365;
@@ -101,19 +100,20 @@ static bool read_clock(cursor *c, bool up, int64_t *ret) {
 }
 
 static bool read_iso(cursor *c, const cnk_date_rules *rules, int64_t *ret_ms) {
-    int64_t year, month = 1, day = 1, clock = rules->up ? DAY - 1 : 0, zone = rules->zone_ms;
+    int64_t year, month = 1, day = 1, clock = rules->up ? DAY - 1 : 0, zone = INT64_MIN;
     if (!number(c, 4, 0, YEAR_MAX, &year)) return false;
     if (take(c, '-')) {
         if (!number(c, 2, 1, 12, &month)) return false;
         if (take(c, '-')) {
-            if (!number(c, 2, 1, days_of(year, month + 1, 1) - days_of(year, month, 1), &day)) return false;
+            if (!number(c, 2, 1, cnk_date_days(year, month + 1, 1) - cnk_date_days(year, month, 1), &day)) return false;
             if (take(c, 'T') || (c->end - c->p > 1 && take(c, ' '))) {
                 if (!read_clock(c, rules->up, &clock)) return false;
                 if (c->p < c->end && *c->p != '|' && !read_zone(c, &zone)) return false;
             }
         }
     }
-    *ret_ms = days_of(year, month, day) * DAY + clock - zone;
+    const int64_t local = cnk_date_days(year, month, day) * DAY + clock;
+    *ret_ms = zone == INT64_MIN ? cnk_zone_utc(rules->zone, local) : local - zone;
     return true;
 }
 
@@ -133,9 +133,9 @@ int64_t cnk_date_move(int64_t ms, char unit, int64_t count) {
     case 'w': return ms + count * 7 * DAY;
     default: break;
     }
-    date_of(start / DAY, &year, &month, &day);
+    cnk_date_of_days(start / DAY, &year, &month, &day);
     month += unit == 'y' ? 12 * count : count;
-    const int64_t first = days_of(year, month, 1), days = days_of(year, month + 1, 1) - first;
+    const int64_t first = cnk_date_days(year, month, 1), days = cnk_date_days(year, month + 1, 1) - first;
     return (first + (day < days ? day : days) - 1) * DAY + (ms - start);
 }
 
@@ -149,8 +149,8 @@ int64_t cnk_date_start(int64_t ms, char unit) {
     case 'w': return floor_to(ms - 4 * DAY, 7 * DAY) + 4 * DAY; /* weeks begin on Monday, and 1970 did on a Thursday */
     default: break;
     }
-    date_of(floor_to(ms, DAY) / DAY, &year, &month, &day);
-    return days_of(year, unit == 'y' ? 1 : month, 1) * DAY;
+    cnk_date_of_days(floor_to(ms, DAY) / DAY, &year, &month, &day);
+    return cnk_date_days(year, unit == 'y' ? 1 : month, 1) * DAY;
 }
 
 /* +1d, -2h, /d, one behind the other. */
@@ -164,12 +164,12 @@ static bool read_math(cursor *c, const cnk_date_rules *rules, int64_t *ms) {
         if (c->p == c->end || !memchr("yMwdhHms", *c->p, 8)) return false;
         const char unit = (char)(*c->p == 'H' ? 'h' : *c->p);
         c->p++;
-        if (what != '/') {
-            *ms = cnk_date_move(*ms, unit, (digits ? count : 1) * (what == '-' ? -1 : 1));
-            continue;
-        }
-        const int64_t local = cnk_date_start(*ms + rules->zone_ms, unit);
-        *ms = (rules->up ? cnk_date_move(local, unit, 1) - 1 : local) - rules->zone_ms;
+        const int64_t local = cnk_zone_local(rules->zone, *ms);
+        const int64_t moved = what == '/' ? cnk_date_move(cnk_date_start(local, unit), unit, rules->up)
+                                          : cnk_date_move(local, unit, (digits ? count : 1) * (what == '-' ? -1 : 1));
+        /* Days and longer units follow the local calendar, also where the clocks change. */
+        *ms = memchr("hms", unit, 3) ? *ms + (moved - local) : cnk_zone_utc(rules->zone, moved);
+        *ms -= what == '/' && rules->up;
     }
     return true;
 }

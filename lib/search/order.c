@@ -208,6 +208,20 @@ int cnk_order_compare(const cnk_order *o, const char *a, const char *b) {
     return order;
 }
 
+cnk_text cnk_order_first_value(const char *rank) {
+    uint8_t kind;
+    const cnk_text value = rank_next(&rank, &kind);
+    return kind == RANK_MISSING ? (cnk_text){NULL, 0} : value;
+}
+
+int cnk_order_compare_first(const cnk_order *o, cnk_text value, const char *rank) {
+    order_value v;
+    uint8_t kind;
+    const cnk_text other = rank_next(&rank, &kind);
+    value_set(&v, value);
+    return compare_values(&o->keys[0], v.kind, (cnk_text){v.bytes, v.len}, kind, other);
+}
+
 /* Nine digits bring a float back exactly. No point is written, for the host's locale may want a comma. */
 void cnk_score_put(cnk_writer *to, float score) {
     double scaled = (double)score;

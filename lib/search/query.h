@@ -119,6 +119,8 @@ typedef struct search_builder {
     int error;
     chronik_error *err;
     unsigned depth;
+    cnk_text zone_name; /* the last zone that was loaded */
+    const struct time_zone *zone;
 } search_builder;
 
 search_node *cnk_search_refuse(search_builder *b, const char *format, ...) CHRONIK_PRINTF(2, 3); /* EINVAL */
@@ -130,6 +132,7 @@ search_node *cnk_search_best(search_builder *b);                   /* one has to
 search_node *cnk_search_boost(search_builder *b, search_node *node, cnk_text factor);
 search_node *cnk_search_not(search_builder *b, search_node *child);
 cnk_text cnk_search_keep(search_builder *b, cnk_text text, bool fold); /* a copy */
+bool cnk_search_zone(search_builder *b, cnk_text name, const struct time_zone **ret_zone);
 bool cnk_search_field_read(search_builder *b, cnk_text name, search_field *ret_field);
 
 typedef struct search_words {
@@ -193,6 +196,10 @@ static inline bool cnk_search_time_is_in(const search_leaf *range, int64_t ms) {
 typedef bool search_field_visit(void *arg, const search_field *field, const search_leaf *leaf);
 bool cnk_aggs_fields(const cnk_aggs *aggs, search_field_visit *visit, void *arg);
 bool cnk_order_fields(const cnk_order *order, search_field_visit *visit, void *arg);
+/* For the first key, which is no score. */
+cnk_text cnk_order_first_value(const char *rank); /* .p NULL: it is missing */
+int cnk_order_compare_first(const cnk_order *order, cnk_text value,
+                            const char *rank); /* negative: `value` comes first */
 
 /* ---- needle.c ------------------------------------------------------------------------------------------------------ */
 

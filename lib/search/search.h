@@ -78,7 +78,7 @@ typedef struct cnk_values {
 /* ---- counting what matches ------------------------------------------------------------------------------------------ */
 
 typedef struct cnk_aggs cnk_aggs;
-/* `aggs` is the member of that name in a request; aggs.c says what is offered. EINVAL with a sentence, ENOMEM. */
+/* `aggs` is the member of that name in a request; aggs_parse.c says what is offered. EINVAL with a sentence, ENOMEM. */
 int cnk_aggs_parse(const cnk_json_value *aggs, int64_t now_ms, chronik_error *err, cnk_aggs **ret_aggs);
 /* A record that matches; `known` may be NULL. ENOMEM; ETOOLARGE: more buckets than there may be. One thread at a time. */
 int cnk_aggs_add(cnk_aggs *aggs, const cnk_search_place *place, const cnk_record *record, const cnk_values *known);

@@ -325,7 +325,9 @@ START_TEST(what_is_not_offered_is_named) {
         {"{'range':{'a':{'gt':1,'gte':2}}}", "range takes one of gt and gte, and one of lt and lte"},
         {"{'range':{'timestamp':{'gt':'soon'}}}",
          "a range of timestamps takes times: 2026-12-24T18:30:00Z, now-2h, or milliseconds"},
-        {"{'range':{'a':{'gt':1,'time_zone':'Europe/Rome'}}}", "time_zone is an offset: +01:00, or UTC"},
+        {"{'range':{'a':{'gt':1,'time_zone':'Europe/Nowhere'}}}",
+         "unknown time_zone 'Europe/Nowhere': use UTC, an offset like +01:00, or a name like Europe/Berlin. Names need "
+         "the package tzdata on the broker"},
         {"{'match':{'a':{'query':'x y','minimum_should_match':'2<75%'}}}",
          "minimum_should_match is a number or a percentage"},
         {"[]", "a query is an object with one clause, such as {\"match\":{\"message\":\"declined\"}}"},

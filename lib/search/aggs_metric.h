@@ -1,0 +1,32 @@
+/* Metrics: the aggregations that yield numbers. */
+#ifndef CNK_SEARCH_AGGS_METRIC_H
+#define CNK_SEARCH_AGGS_METRIC_H
+
+#include "search/aggs.h"
+
+/* A value that occurs so many times. ENOMEM, ETOOLARGE. */
+int cnk_aggs_measure(cnk_aggs *a, const agg *x, agg_result *to, value_cell cell, const cnk_text *texts, uint32_t times);
+
+/* Both come before the value is counted. */
+static inline bool cnk_aggs_is_extreme(const agg_metric *m, bool greatest, exact_number value) {
+    return m->count == 0 || (greatest ? cnk_exact_less(m->max, value) : cnk_exact_less(value, m->min));
+}
+static inline void cnk_aggs_offer_extreme(agg_metric *m, bool greatest, exact_number value) {
+    if (cnk_aggs_is_extreme(m, greatest, value)) *(greatest ? &m->max : &m->min) = value;
+}
+
+/* The number by which terms and cardinality know a value. False: they know it by its text. */
+static inline bool cnk_aggs_term_number(const agg *x, value_cell cell, const cnk_text *texts, exact_number *ret) {
+    if (x->as_written || !cnk_cell_number(cell, texts, ret)) return false;
+    *ret = cnk_exact_shortest(*ret);
+    return ret->places != EXACT_REAL;
+}
+
+/* Completes a path whose target is set. `member` may be empty. False: the target has no such number. */
+bool cnk_aggs_path_member(agg_path *path, cnk_text member);
+/* NAN: there is none. `bucket` may be NULL. The target is no pipeline. ENOMEM. */
+int cnk_aggs_path_value(const cnk_aggs *a, const agg_path *path, const agg_bucket *bucket, double *ret_value);
+
+void cnk_aggs_put_metric(const cnk_aggs *a, const agg *x, const agg_metric *m, cnk_writer *to);
+
+#endif

@@ -1,0 +1,64 @@
+/* Numbers and sums for aggregations. A sum is never rounded while it grows, so it does not depend on the order or the grouping of its values. */
+#ifndef CNK_SEARCH_EXACT_H
+#define CNK_SEARCH_EXACT_H
+
+#include "search/text.h"
+
+__extension__ typedef __int128 exact_int;
+__extension__ typedef unsigned __int128 exact_uint;
+
+enum { EXACT_PLACES_MAX = 18, EXACT_REAL = EXACT_PLACES_MAX + 1 };
+extern const int64_t cnk_exact_powers[EXACT_PLACES_MAX + 1]; /* of ten */
+
+/* digits / 10^places. A number that does not fit is the nearest double, and has EXACT_REAL for its places. */
+typedef struct exact_number {
+    union {
+        int64_t digits;
+        double real;
+    };
+    unsigned places;
+} exact_number;
+
+static inline exact_number cnk_exact_of(int64_t digits, unsigned places) {
+    return (exact_number){.digits = digits, .places = places};
+}
+
+/* Without zeros at the end of its fraction. */
+static inline exact_number cnk_exact_shortest(exact_number n) {
+    for (; n.places > 0 && n.places != EXACT_REAL && n.digits % 10 == 0; n.places--) n.digits /= 10;
+    return n;
+}
+
+bool cnk_exact_of_decimal(const cnk_decimal *decimal, exact_number *ret); /* false: too large for a double */
+bool cnk_exact_parse(cnk_text text, exact_number *ret);                   /* false: also, no number by JSON's rules */
+double cnk_exact_real(exact_number n);
+cnk_text cnk_exact_text(exact_number n, char room[CNK_DIGITS_MAX]); /* with all its places; not for EXACT_REAL */
+
+bool cnk_exact_less_unlike(exact_number a, exact_number b);
+static inline bool cnk_exact_less(exact_number a, exact_number b) {
+    return a.places == b.places && a.places != EXACT_REAL ? a.digits < b.digits : cnk_exact_less_unlike(a, b);
+}
+
+typedef struct exact_sum {      /* zeroed: 0 */
+    exact_uint whole, fraction; /* in two's complement; the fraction counts in 10^-18 */
+    uint64_t *reals;            /* the sum of the doubles, with a bit for each power of two (Kulisch); NULL: none */
+} exact_sum;
+
+void cnk_exact_add_digits(exact_sum *sum, exact_int digits, unsigned places);
+int cnk_exact_add_real(exact_sum *sum, double real, uint32_t times); /* ENOMEM */
+double cnk_exact_sum_real(const exact_sum *sum);
+void cnk_exact_sum_free(exact_sum *sum);
+
+/* As JSON, with all digits. A double that is not finite is null. */
+void cnk_exact_put(cnk_writer *to, exact_number n);
+void cnk_exact_put_sum(cnk_writer *to, const exact_sum *sum);
+void cnk_exact_put_real(cnk_writer *to, double real);
+void cnk_exact_put_rounded(cnk_writer *to, double real); /* a fraction gets 15 digits: 3 * 0.1 is 0.3 */
+
+/* Between nodes. Wrong bytes fail the reader. */
+void cnk_exact_write(cnk_writer *to, exact_number n);
+exact_number cnk_exact_read(cnk_reader *from);
+void cnk_exact_write_sum(cnk_writer *to, const exact_sum *sum);
+int cnk_exact_take_sum(exact_sum *sum, cnk_reader *from); /* adds it. ENOMEM */
+
+#endif
