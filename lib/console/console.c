@@ -1,8 +1,8 @@
-/* The page for people, on the HTTP port: finds messages, shows what producers send and why consumers lag. lib/console/web has its three files; a browser
+/* The page for people, on the HTTP port: finds messages, shows what producers send and why consumers lag. lib/console/web has its files; a browser
  * asks for the rest here, and of searches (rest/es_search.c).
  *
  *     GET /                             the page, for who accepts HTML
- *     GET /_page/app.js, /_page/app.css
+ *     GET /_page/app.js, /_page/app.css, /_page/views.js, /_page/names.js
  *     GET /_page/topics?filter=&size=   topics, the active ones first
  *     GET /_page/groups?topic=&partition=, /_page/groups/{group}?filter=&size=
  *     GET /_page/node
@@ -29,7 +29,7 @@
 #include "rest/rest.h"
 #include "runtime/runtime.h"
 
-enum { PATIENCE_MS = 30000 };
+enum { PATIENCE_MS = 30000, FILES = 5 };
 
 /* Texts of messages never become markup; should that ever fail, no script runs but ours, and nothing is sent elsewhere. The hash is that of the one
  * line of script in index.html. */
@@ -42,7 +42,7 @@ enum { PATIENCE_MS = 30000 };
 
 struct console_page {
     cnk_list asks;
-    cnk_writer packed[3]; /* the files, as browsers take them */
+    cnk_writer packed[FILES]; /* the files, as browsers take them */
     lag_groups looks;
 };
 
@@ -51,12 +51,12 @@ static struct console_page *page_of(cnk_console *console) {
     console->page = cnk_calloc(1, sizeof *console->page);
     if (!console->page) return NULL;
     cnk_list_init(&console->page->asks);
-    for (size_t i = 0; i < 3; i++) cnk_writer_growing(&console->page->packed[i], 0);
+    for (size_t i = 0; i < FILES; i++) cnk_writer_growing(&console->page->packed[i], 0);
     return console->page;
 }
 
 void cnk_console_free(cnk_console *console) {
-    for (size_t i = 0; console->page && i < 3; i++) cnk_writer_free(&console->page->packed[i]);
+    for (size_t i = 0; console->page && i < FILES; i++) cnk_writer_free(&console->page->packed[i]);
     if (console->page) cnk_console_lag_free(&console->page->looks);
     cnk_free(console->page);
     console->page = NULL;
@@ -180,7 +180,9 @@ static int begin(cnk_console *console, const cnk_http_request *r, void (*answer)
 int cnk_console_serve_file(cnk_console *console, cnk_http_request *r) {
     if (strcmp(r->path, "/") == 0 && accepts(r, "Accept", "text/html"))
         return send_file(console, r, "index.html", "text/html; charset=utf-8");
-    if (strcmp(r->path, "/_page/app.js") == 0) return send_file(console, r, "app.js", "text/javascript; charset=utf-8");
+    if (strcmp(r->path, "/_page/app.js") == 0 || strcmp(r->path, "/_page/views.js") == 0 ||
+        strcmp(r->path, "/_page/names.js") == 0)
+        return send_file(console, r, r->path + strlen("/_page/"), "text/javascript; charset=utf-8");
     if (strcmp(r->path, "/_page/app.css") == 0) return send_file(console, r, "app.css", "text/css; charset=utf-8");
     return CNK_HTTP_ELSEWHERE;
 }

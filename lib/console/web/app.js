@@ -1,6 +1,6 @@
 'use strict';
 // The page for people. What it shows, it asks the node for; what messages say becomes text nodes alone (el, shown), never markup.
-// Its address: #/TOPIC/PARTITION/OFFSET?q=WORDS&in=TOPIC&from=MS&to=MS, #groups, #group/NAME, #node, #keys, #compare/PLACE/PLACE
+// Its address: #/TOPIC/PARTITION/OFFSET?q=WORDS&in=TOPIC&from=MS&to=MS&within=1, #groups, #group/NAME, #node, #keys, #compare/PLACE/PLACE
 
 const PAGE = 50, ROWS_MAX = 500, LIST_BYTES = 2048, SHOWN_BYTES = 262144, MINUTE = 60000, HOUR = 60 * MINUTE, DAY = 24 * HOUR;
 const $ = id => document.getElementById(id), list = $('list'), main = $('main'), message = $('message'), field = $('q');
@@ -103,10 +103,13 @@ async function request(path, body, signal) {
 }
 // JavaScript would round large numbers. Those that are sent back, in a hit's `sort`, stay text; within strings a quote has a \ before it.
 async function ask(path, body, signal) {
-  const text = await (await request(path, body && JSON.stringify(body).replace(/"#(-?\d+)"/g, '$1'), signal)).text();
+  const text = await (await request(path, body && JSON.stringify(body).replace(/("search_after":\[)"#(-?\d+)"/, '$1$2'), signal)).text();
   return JSON.parse(text.replace(/"sort":\[(-?\d+),/g, '"sort":["#$1",'));
 }
 const search = (topic, body, signal = view.signal) => ask(`${topic && encodeURIComponent(topic) + '/'}_search`, body, signal);
+// Scripts that the first view does not need.
+const load = name => load[name] ||= new Promise((done, stop) => document.head.append(el('script', { src: `_page/${name}.js`, load: done,
+  error: () => { load[name] = null; stop(new Refusal('The node does not answer')); } })));
 function failed(e) {
   if (e.name === 'AbortError') return;
   if (!(e instanceof Refusal)) console.error(e);
@@ -121,11 +124,11 @@ function read(hash) {
   const [path, query] = hash.replace(/^#/, '').split(/\?(.*)/s), p = new URLSearchParams(query);
   const [name, ...args] = path.split('/').map(s => { try { return decodeURIComponent(s); } catch { return s; } });
   return { view: name, args, place: !name && /^\d+\/\d+$/.test(args.slice(1).join('/')) ? args.join('/') : '',
-    q: p.get('q') || '', topic: p.get('in') || '', from: +p.get('from'), to: +p.get('to'), old: +p.get('old') };
+    q: p.get('q') || '', topic: p.get('in') || '', from: +p.get('from'), to: +p.get('to'), old: +p.get('old'), within: +p.get('within') };
 }
 function link(changes) {
-  const s = { ...now, place: '', ...changes };
-  const p = new URLSearchParams(Object.entries({ q: s.q, in: s.topic, from: s.from, to: s.to, old: s.old }).filter(x => x[1])).toString();
+  const s = { ...now, place: '', within: 'q' in changes ? 0 : now.within, ...changes };
+  const p = new URLSearchParams(Object.entries({ q: s.q, in: s.topic, from: s.from, to: s.to, old: s.old, within: s.within }).filter(x => x[1])).toString();
   return `#${s.place && '/' + s.place}${p && '?' + p}`;
 }
 const go = hash => { if ((location.hash || '#') === hash) route(true); else location.hash = hash; };
@@ -137,7 +140,7 @@ const split = place => { const [topic, partition, offset] = place.split('/'); re
 // One expression for all words that were asked for; what stood together in the question may have other signs between.
 function wanted(q) {
   const words = [];
-  for (const [, phrase, word] of q.matchAll(/"([^"]+)"?|(\S+)/g)) {
+  for (const [, phrase, word] of unescaped(q).replace(/"[^"]*"\s*:|\b(NOT \S+|OR|AND|(since|until|partition|offset):\S+)(?!\S)|\b\w+:?[<>]\S+/g, ' ').matchAll(/"([^"]+)"?|(\S+)/g)) {
     const parts = (phrase || word.replace(/^-.*|^[\w.-]+:(?=[^/])/, '')).match(/[\p{L}\p{M}\p{N}_]+/gu);
     if (parts && words.length < 20) words.push(parts.join('[^\\p{L}\\p{N}_]{1,8}'));
   }
@@ -156,7 +159,10 @@ function pieces(text, expression, make, rest = x => x) {
   return [...out, rest(text.slice(at))];
 }
 // Control characters, and those that turn or hide text, are shown as what they are; the words looked for are marked.
-const ODD = /[\0-\x08\v-\x1f\x7f-\x9f\xad\u061c\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff\ufff9-\ufffb]+/g;
+// Joiners are a part of emoji, and of words in Persian and Indic scripts: there they stay.
+const ODD = /(?:[\0-\x08\v-\x1f\x7f-\x9f\xad\u061c\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff\ufff9-\ufffb]|(?<![\u0620-\u0dff\ufe0f\p{ExtPict}\p{EMod}])[\u200c\u200d])+/gu;
+// JSON's \uXXXX as characters. A quote, a backslash or a control character keeps its escape.
+const unescaped = text => text.replace(/\\(?:u(?!00[01]|0022|005c)([\da-f]{4})|.)/gi, (m, hex) => hex ? String.fromCharCode(parseInt(hex, 16)) : m);
 const odd = text => pieces(text, ODD, m => el('span.odd', [...m[0]].map(c => '\\u' + c.charCodeAt(0).toString(16).padStart(4, '0')).join('')));
 const shown = (text, words = /$^/g) => pieces(text, words, m => el('mark', odd(m[0])), odd);
 
@@ -177,7 +183,7 @@ function tokens(text, cut) {
     const t = { text: m[0], at: m.index }, c = t.text, top = open[open.length - 1];
     if (c === '}' || c === ']') open.pop();
     else if (c === ',') top.name = top.list ? top.name + 1 : null;
-    else if (c !== ':' && top && top.name === null) t.name = top.name = c.slice(1, -1);
+    else if (c !== ':' && top && top.name === null) t.name = top.name = unescaped(c.slice(1, -1));
     else if (c !== ':') {
       const secret = top && (top.secret || isSecret(top.name));
       if (c === '{' || c === '[') open.push({ list: c === '[', name: c === '[' ? 0 : null, secret });
@@ -192,10 +198,10 @@ function tokens(text, cut) {
 // One line for the list, with secrets covered.
 function line(text, cut) {
   const all = tokens(text, cut), hide = t => t.replace(PAIR, '$1' + DOTS);
-  return all ? all.map(t => t.secret ? DOTS : t.path === undefined ? t.text : hide(t.text)).join('') : hide(text);
+  return all ? unescaped(all.map(t => t.secret ? DOTS : t.path === undefined ? t.text : hide(t.text)).join('')) : hide(cut || text[0] === '"' ? unescaped(text) : text);
 }
 function cover(text, words) {
-  const e = el('span', DOTS + ' ', button('Show', () => e.replaceWith(...shown(text, words).flat()), '.plain'));
+  const e = el('span', DOTS + ' ', button('Show', () => e.replaceWith(...shown(text, words).flat()), '.plain.added'));
   return e;
 }
 const covered = (text, words) => pieces(text, PAIR, m => [shown(m[1], words), cover(m[2], words)], x => shown(x, words));
@@ -205,7 +211,7 @@ function timeIn({ text, of }) {
   const digits = /^"?(\d{10}|\d{13}|\d{16}|\d{19})"?$/.exec(text);
   if (!digits || (digits[1].length === 10 && !/time|date|stamp|ts$|_at$|At$|since|until|exp|iat/.test(of))) return '';
   const ms = Number(digits[1].slice(0, 13).padEnd(13, '0'));
-  return ms > 9466848e5 && ms < 41024448e5 ? soft(' ' + clock(ms, ms % 1000 ? 1 : 1000)) : '';
+  return ms > 9466848e5 && ms < 41024448e5 ? el('span.soft.added', ' ' + clock(ms, ms % 1000 ? 1 : 1000)) : '';
 }
 // A line for each field, and for a short list.
 function laidOut(all, words) {
@@ -218,10 +224,10 @@ function laidOut(all, words) {
       if (end > 0 && ends(all[end]) && all[end].at - t.at < 80) flat = end + 1;
     }
     if (ends(t) && !begins(all[i - 1])) line();
-    if (t.name !== undefined) out.push(soft(shown(/^[\w.-]+$/.test(t.name) ? t.name : t.text, words)));
+    if (t.name !== undefined) out.push(soft(shown(/^[\w.-]+$/.test(t.name) ? t.name : unescaped(t.text), words)));
     else if (t.secret) out.push(cover(t.text, words));
     else if (t.path === undefined) out.push(t.text, t.text === ':' || (t.text === ',' && i < flat) ? ' ' : '');
-    else out.push(covered(t.text.replace(/\\(?:u([\da-f]{4})|.)/gi, (m, hex) => hex ? String.fromCharCode(parseInt(hex, 16)) : m === '\\n' ? '\\n\n' : m), words), timeIn(t)); // stack traces have lines
+    else out.push(covered(unescaped(t.text).replace(/\\./g, m => m === '\\n' ? '\\n\n' : m), words), timeIn(t)); // stack traces have lines
     if (t.text === ',' || (begins(t) && !ends(all[i + 1]))) line();
   });
   return out;
@@ -260,7 +266,7 @@ function swap(to, ...inside) {
   to.scrollTop = at;
   if (focus) for (const a of to.querySelectorAll('a')) if (a.href === focus) a.focus();
 }
-const page = (...inside) => swap(list, inside);
+const page = (...inside) => swap(list, found && found.reading && el('p.soft.reading', 'Read as: ', el('bdi', shown(found.reading))), inside);
 const card = (sentence, ...more) => el('div.card', el('p.say', { role: 'status' }, sentence), more.some(Boolean) && el('div.more', more));
 const sum = (title, ...more) => el('div.sum', el('h2', { role: 'status' }, title), more);
 
@@ -299,9 +305,11 @@ const narrow = (from, to) => go(link({ from: Math.floor(from), to: Math.ceil(to)
 
 let found = null; // what the list shows
 
-const query = words => ({ bool: { must: [{ plain: words }], filter: now.from || now.to ? [{ range: { timestamp: { gte: now.from, lt: now.to || 1e15 } } }] : [] } });
+const piece = () => now.q.replace(/^"([^"]+)"$/, '$1'); // the text that a scan looks for
+const mayScan = () => !!now.q && !now.within && !/\*.+\*/.test(now.q);
+const query = (words, within = words && now.within) => ({ bool: { must: [within ? { contains: piece() } : { plain: words }], filter: now.from || now.to ? [{ range: { timestamp: { gte: now.from, lt: now.to || 1e15 } } }] : [] } });
 const unseen = f => many(f.left.reduce((n, r) => n + r.to - r.from, 0), 'message');
-const start = () => { found = { hits: [], words: wanted(now.q), places: new Set(), bytes: 0, began: Date.now() }; return found; };
+const start = () => { found = { hits: [], words: wanted(now.q), places: new Set(), bytes: 0, binary: 0, began: Date.now() }; return found; };
 
 function add(f, hits) {
   const fresh = hits.filter(h => !f.places.has(placeOf(h._source)));
@@ -316,6 +324,8 @@ async function further(f, again) {
     const a = await search(now.topic, { query: query(now.q), size: PAGE, timeout: timeout + 's', sort: [{ timestamp: now.old ? 'asc' : 'desc' }], track_total_hits: false,
       search_after: f.after, _chronik: { value_bytes: LIST_BYTES, bars: true, only: f.left } }), own = a._chronik, hits = a.hits.hits;
     f.bytes += own.bytes;
+    f.binary += own.unreadable_records || 0;
+    f.reading = now.within ? `contains “${piece()}”, by a scan${f.instead ? '. No message has it as whole words' : ''}` : own.read_as;
     f.missing = a._shards.failed;
     f.held = own.partitions_behind_open_transactions;
     f.full = hits.length === PAGE || own.page_cut;
@@ -376,6 +386,7 @@ function draw(f) {
     sum(f.arrival ? now.topic : total + (trail && topics > 1 ? ` in ${topics} topics` : ''), f.arrival && soft(total),
       !!(now.from || now.to) && el('span', `${clock(now.from, 1000)} to ${clock(now.to, 1000)} `, button('all time', () => narrow(0, 0), '.plain')),
       b && b.step * b.hits.length > 5000 && soft('most at ', button(clock(most, b.step), () => narrow(most, most + b.step), '.plain')),
+      mayScan() && !/["<>]|\w:\S| OR |(^| )(-|NOT )/.test(piece()) && button('Scan within words too', () => go(link({ within: 1 })), '.plain'),
       f.arrival ? soft('latest arrival first') : button(now.old ? 'Oldest first' : 'Newest first', () => go(link({ old: now.old ? 0 : 1 })), '.plain')),
     b && bars(b), el('ul.rows', hits.map((h, i) => row(h, f.words, gap(i)))), end(f));
 }
@@ -391,14 +402,35 @@ function end(f) {
     f.missing ? el('span', `${many(f.missing, 'partition')} could not be looked at: other nodes have them.`) : '', f.held ? el('span', `An open transaction hides the newest messages of ${many(f.held, 'partition')}.`) : '');
 }
 
+// No message has the words, so the text may be a piece of one. The first hit turns the view into that of a scan.
+async function scan(f, to, only, bytes = 0) {
+  const tell = (...inside) => swap(to, card(...inside));
+  for (const until = Date.now() + 10000; Date.now() < until;) {
+    tell(`Scanning for the text within words: ${size(bytes)} so far …`);
+    const a = await search(now.topic, { query: query(now.q, true), size: 1, timeout: '1s', _source: false, _chronik: { only } });
+    if (f !== found || live.on) return;
+    if (a.hits.hits.length) {
+      now.within = 1;
+      route.shows = showing();
+      history.replaceState(null, '', link({ place: now.place }));
+      return further(Object.assign(start(), { left: only, instead: true }));
+    }
+    bytes += a._chronik.bytes;
+    only = a._chronik.left;
+    if (!only) return tell(`A scan of ${size(bytes)} did not find the text within words either.`);
+  }
+  tell(`A scan of ${size(bytes)} has not found the text within words. Up to ${unseen({ left: only })} are left.`, button('Scan further', () => scan(f, to, only, bytes).catch(failed)));
+}
 // No hit: how much was looked at, and what could be done.
 async function none(f) {
-  const words = now.q.split(/\s+/).filter(w => w && w[0] !== '-'), time = now.from || now.to, stopped = f !== found;
+  const words = now.within || /["(]|[:<>=] |\b(OR|AND|NOT) /.test(now.q) ? [] : now.q.split(/\s+/).filter(w => w && w[0] !== '-'), time = now.from || now.to, stopped = f !== found;
   page(card([el('b', now.q ? ['No message has ', el('bdi', '“', shown(now.q), '”')] : 'No messages'), `${now.topic && ' in ' + now.topic}${time ? ' at that time' : ''}. `,
-    f.left ? `${unseen(f)} were not looked at.` : f.missing ? `${many(f.missing, 'partition')} could not be looked at: other nodes have them.` : 'Everything was looked at.'],
+    f.left ? `${unseen(f)} were not looked at.` : f.missing ? `${many(f.missing, 'partition')} could not be looked at: other nodes have them.` : f.binary ? '' : 'Everything was looked at.',
+    f.binary ? ` ${many(f.binary, 'binary message')} could not be decoded: only the texts in them were searched.` : ''],
   f.left && button('Look further back', () => { found = f; further(f, true).catch(failed); }, '.main'), now.topic && now.q && el('a.button', { href: link({ topic: '' }) }, 'Look in all topics'),
   time ? button('At any time', () => narrow(0, 0)) : !stopped && 'It appears here as soon as somebody produces it.'));
-  if (stopped) return;
+  if (!stopped && !f.left && mayScan()) await scan(f, list.appendChild(el('div')));
+  if (f !== found) return;
   if (words.length > 1 && words.length < 8) {
     const counts = await Promise.all(words.map(w => ask(`${now.topic && encodeURIComponent(now.topic) + '/'}_count?timeout=2s`, { query: query(w) }, view.signal)));
     list.append(el('div.card', el('h3', 'Word by word'), el('ul.read', words.map((w, i) => el('li', el('a', { href: link({ q: w }) }, shown(w)), soft(many(counts[i].count, 'message') + (counts[i].timed_out ? ' or more' : '')))))));
@@ -543,7 +575,7 @@ async function open(place, bytes = SHOWN_BYTES) {
       compared = place;
     }, '.compare'), close),
     el('dl', el('dt', 'Time'), el('dd.num', clock(s.timestamp), !isNaN(date) && soft(`, ${day(date)}, ${date > Date.now() ? 'in the future' : span(Date.now() - date) + ' ago'}${date.getTimezoneOffset() ? '; UTC ' + date.toISOString().slice(11, 23) : ''}`, el('span', { id: 'whose' }))),
-      el('dt', 'Key'), el('dd', k.none ? soft('none') : shown(keyText(k), words), ' ', k.text && !k.bytes && el('a', { href: link({ q: `key:"${k.text.replace(/"/g, ' ')}"`, topic }) }, 'same key'))),
+      el('dt', 'Key'), el('dd', k.none ? soft('none') : shown(keyText(k), words), ' ', (k.bytes ? numberIn(k.bytes) : k.text) && el('a', { href: link({ q: `key:"${keyText(k).replace(/"/g, ' ')}"`, topic }) }, 'same key'))),
     readers, valueParts(s, words, () => open(place, bytes * 8).catch(failed)), s.headers.length && el('h3', 'Headers'),
     el('dl.mono', s.headers.map(([name, v]) => [el('dt', shown(name, words)), el('dd', v === null ? soft('none') : v.base64 !== undefined ? hex(bytesOf(v.base64)) : isSecret(name) ? cover(v, words) : shown(v, words))])), near].flat().filter(Boolean));
   message.scrollTop = 0;
@@ -564,21 +596,7 @@ const readBy = (place, to, signal) => every(5000, async () => {
     soft(g.offset > offset ? 'has read it' : g.offset === offset ? 'not yet: it is the next' : `not yet: ${many(offset - g.offset, 'message')} before it`)))) : !a.missing && soft('No group has committed anything in this partition.'), a.missing > 0 && soft('The list is incomplete.'));
 }, signal);
 
-// ---- two messages ----------------------------------------------------------------------------------------------------------
-
-async function compare(args) {
-  const places = [args.slice(0, 3).join('/'), args.slice(3).join('/')], both = await Promise.all(places.map(p => fetchMessage(p, SHOWN_BYTES, view.signal)));
-  if (!both[0] || !both[1]) throw new Refusal('One of the two messages is not there any more');
-  const values = both.map(s => valueOf(s, 'value')), json = values.every(v => v.all);
-  const sides = values.map(v => new Map(json ? v.all.filter(t => t.path !== undefined).map((t, i, all) => [t.path + '′'.repeat(all.slice(0, i).filter(x => x.path === t.path).length), t.secret ? DOTS : t.text])
-    : (v.bytes ? hex(v.bytes) : line(v.text)).split('\n').map((text, i) => [i, text])));
-  const names = [...new Set([...sides[0].keys(), ...sides[1].keys()])], differs = n => sides[0].get(n) !== sides[1].get(n);
-  page(sum('Two messages', soft(`${count(names.filter(differs).length)} of ${many(names.length, json ? 'field' : 'line')} differ`), button('Back', () => history.back())),
-    el('div.card.two', places.map((p, i) => el('h3', el('a', { href: '#/' + p }, p), clock(both[i].timestamp))),
-      names.map(n => [json && el('div.path.mono', shown(n)), sides.map(side => el(differs(n) ? 'pre.other' : 'pre', side.has(n) ? shown(side.get(n)) : soft('not there')))])));
-}
-
-// ---- groups, the node, the keys ------------------------------------------------------------------------------------------------
+// ---- health, and the keyboard --------------------------------------------------------------------------------------------------
 
 // Again and again while somebody looks.
 async function every(ms, step, signal = view.signal) {
@@ -588,38 +606,7 @@ async function every(ms, step, signal = view.signal) {
     await visible();
   }
 }
-const table = (names, rows) => el('table.num', el('tr', names.map(n => el('th', n))), rows.map(r => el('tr', r.map(x => el('td', x)))));
-const groupLink = name => el('a', { href: '#group/' + encodeURIComponent(name) }, shown(name));
-const figure = n => n === null ? 'unknown' : count(n);
-function gaps(...answers) { // one line for each reason
-  const places = new Map();
-  for (const g of answers.flatMap(a => a.gaps || [])) places.set(g.reason, (places.get(g.reason) || new Set()).add(`${g.topic}/${g.partition}`));
-  return [...places].map(([why, at]) => card([el('b', `No answer from ${[...at].slice(0, 3).join(', ')}${at.size > 3 ? ' and others' : ''}:`), ` ${why}.`]));
-}
 const isBehind = (g, now) => g.lag > 0 && (g.state === 'Empty' || g.lag >= 10000 || now - g.since > 20000);
-
-const groups = () => every(5000, async signal => {
-  const a = await ask('_page/groups?partial=true&size=1000', null, signal);
-  page(sum(many(a.total, 'consumer group'), a.missing > 0 && soft('the list is incomplete')), gaps(a),
-    el('div.card', table(['Group', 'Messages to read', 'Members', ''], a.groups.map(g => [groupLink(g.group), figure(g.lag), g.state === 'Stable' ? 'reading' : g.state === 'Empty' ? 'none' : 'being given partitions', isBehind(g, a.now) && el('b', 'behind')]))));
-});
-
-async function group(name) {
-  const filter = el('input', { type: 'search', placeholder: 'Topic/partition', 'aria-label': 'Filter partitions' }), members = soft(), top = el('div'), rows = el('div.card');
-  await every(2000, async signal => {
-    const g = await ask(`_page/groups/${encodeURIComponent(name)}?partial=true&size=20&filter=${encodeURIComponent(filter.value)}`, null, signal), open = g.rows.filter(r => r.lag);
-    const only = open.map(r => ({ topic: r.topic, partition: r.partition, from: r.next, to: r.next + 1 })), waits = {}; // since when the next message waits
-    if (open.length) for (const h of (await search('', { size: 20, _source: ['timestamp'], _chronik: { only } }, signal)).hits.hits) waits[h._index + h._id] = span(g.now - h._source.timestamp);
-    swap(top, card([el('b', g.says), ' ', g.because], g.look && el('a.button.main', { href: '#/' + g.look }, 'Open the message'), g.look && `${g.look} is the next to be read.`), gaps(g));
-    swap(rows, table(['Partition', 'Behind', '', 'In time', 'Member'], g.rows.map(r => {
-      const bar = r.lag ? el(r.waits ? 'div.lag.not' : 'div.lag') : '';
-      if (bar) bar.style.width = 100 * r.lag / g.rows[0].lag + '%';
-      return [`${r.topic}/${r.partition}`, figure(r.lag), bar, r.lag ? waits[`${r.topic}${r.partition}-${r.next}`] || '?' : '', r.member === undefined ? 'nobody' : [shown(r.member), ' at ', shown(r.host.replace('/', ''))]];
-    })), g.partitions > g.rows.length && soft(`The ${g.rows.length} that lag most, of ${count(g.partitions)}.`));
-    swap(members, `a consumer group of ${many(g.members, 'member')}`);
-    if (!top.isConnected) page(sum(shown(name), members, g.partitions > 20 && filter), top, rows);
-  });
-}
 
 const TROUBLE = { full: 'The disk is full: producers wait.', fenced: 'The disk has failed: nothing is written until a restart.' };
 function trouble(n, incomplete) {
@@ -627,21 +614,6 @@ function trouble(n, incomplete) {
   if (n.status !== 'ok') return TROUBLE[n.status] || `It is ${n.status}.`;
   if (down.length) return down.length > 1 ? `Nodes ${down.join(', ')} are down.` : `Node ${down} is down.`;
   return incomplete ? 'Some partitions do not answer.' : n.damaged ? 'The disk is damaged.' : '';
-}
-const node = () => every(5000, async signal => {
-  const [n, ...lists] = await Promise.all(['node', 'topics', 'groups'].map(path => ask(`_page/${path}?partial=true&size=1`, null, signal))), missing = gaps(...lists);
-  info = n;
-  page(sum(`Node ${n.node}`, soft(`Chronik ${n.version}`)),
-    card([el('b', trouble(n, missing.length) || 'All is well.'), n.damaged ? ` ${many(n.damaged, 'place')} on the disk cannot be read: the log names them.` : ''],
-      (n.disk ? `This node’s files take ${size(n.disk.used)}, with the room reserved for new messages; ${size(n.disk.usable)} of ${size(n.disk.total)} are free. ` : '') + `Kafka clients connect to ${broker()}.`), missing,
-    n.nodes.length > 0 && el('div.card', table(['Node', 'Address', ''], n.nodes.map(x => [x.node, `${x.address}:${x.port}`, x.up ? 'up' : el('b', 'down')]))));
-});
-
-const KEYS = { '/': 'the field', j: 'next message of the list', k: 'the one before', Enter: 'open it', Esc: 'back', '[': 'before it in its partition', ']': 'after it', l: 'live, or go on', y: 'copy the link', x: 'compare', '?': 'this list' };
-function keys() {
-  const letters = el('input', { type: 'checkbox', change: () => localStorage.setItem('letters', letters.checked ? '' : 'off') });
-  letters.checked = !localStorage.getItem('letters');
-  page(sum('Keys'), el('div.card', el('dl', Object.entries(KEYS).map(([k, text]) => [el('dt', el('kbd', k)), el('dd', text)]))), el('label', letters, ' Single-letter shortcuts'));
 }
 document.addEventListener('keydown', e => {
   if (e.ctrlKey || e.altKey || e.metaKey || e.isComposing) return;
@@ -711,8 +683,8 @@ async function first() { // nobody has sent anything yet
   await follow(start(), true);
 }
 async function begin(follows) {
-  const other = { groups, group: () => group(now.args.join('/')), node, keys, compare: () => compare(now.args) }[now.view];
-  if (other) return other();
+  const { signal } = view, name = now.view;
+  if (/^(groups?|node|keys|compare)$/.test(name)) return load('views').then(() => signal.aborted || views[name]());
   if (!now.q && !now.topic && !(await ask('_page/topics?size=0', null, view.signal)).total) return first();
   const f = start();
   setTimeout(() => { if (f === found && !f.hits.length && !list.firstChild) page(soft('Looking …')); }, 300);
@@ -720,9 +692,10 @@ async function begin(follows) {
   status();
   return follows ? follow(f) : now.topic && !now.q && !now.from && !now.old ? earlier(f) : further(f);
 }
+const showing = () => JSON.stringify({ ...now, args: now.view && now.args, place: 0 });
 function route(again, follows) {
   now = read(location.hash);
-  const topicsOnly = now.view === 'topics', shows = JSON.stringify({ ...now, args: now.view && now.args, place: 0 });
+  const topicsOnly = now.view === 'topics', shows = showing();
   document.body.classList.toggle('topics', topicsOnly);
   $('to-topics').href = topicsOnly ? link({}) : '#topics' + link({}).slice(1);
   if (topicsOnly) return;
@@ -743,6 +716,7 @@ function route(again, follows) {
   open(now.place).catch(failed);
 }
 $('live').addEventListener('click', toggleLive);
+field.addEventListener('input', () => load('names').then(() => complete()).catch(() => {})); // typing works without names
 $('ask').addEventListener('submit', e => {
   e.preventDefault();
   const text = field.value.trim(), pasted = /^https?:\/\/\S+?(#\/\S+)$/.exec(text), place = /^[\w.-]+\/\d+\/\d+$/.test(text) && text;
