@@ -116,6 +116,7 @@ BY_PATH = [
     script('cluster/ci_calls', 20, f'{CLUSTER} {SOCKETS} lib/node/stop.c', steady=True),
     script('cluster/ci_catchup', 20, f'{CLUSTER} lib/tier/entries.c'),
     script('cluster/ci_readers', 70, f'{CLUSTER} lib/client examples/python'),
+    script('node/ci_search_meaning', 10, 'lib/search lib/query lib/rest/es_* server/common/search.c'),
     script('cluster/ci_search_replicas', 15, f'{CLUSTER} lib/query'),
     script('cluster/ci_coordinator', 15, f'{CLUSTER} lib/coord'),
     script('cluster/ci_send_offsets', 20, f'{CLUSTER} lib/kafka/brokers.c'),

@@ -439,6 +439,21 @@ static void put_range(cnk_writer *w, const search_target *t, int64_t from, int64
     cnk_put(w, "}");
 }
 
+/* How the query was understood, and why it may have found nothing. */
+static void put_reading(cnk_writer *w, const query_search *s) {
+    const cnk_text reading = cnk_query_reading(s->query);
+    size_t count = 0;
+    if (reading.len > 0) {
+        cnk_put(w, ",\"read_as\":");
+        cnk_json_write(w, reading.p, reading.len);
+    }
+    for (const char *name; (name = cnk_query_shadowed(s->query, count)); count++)
+        cnk_putf(w, "%s\"'%s' is a part of the record; a JSON field of that name is 'value.%s'\"",
+                 count ? "," : ",\"notes\":[", name, name);
+    if (count > 0) cnk_put(w, "]");
+    if (s->found == 0 && s->unreadable > 0) cnk_putf(w, ",\"unreadable_records\":%" PRIu64, s->unreadable);
+}
+
 static void put_own(cnk_writer *w, const query_search *s) {
     size_t held = 0, count = 0;
     for (size_t i = 0; i < s->target_count; i++) held += s->targets[i].held;
@@ -447,6 +462,7 @@ static void put_own(cnk_writer *w, const query_search *s) {
     if (s->judged) cnk_putf(w, ",\"counted_by_index\":%" PRIu64, s->judged);
     if (s->unread) cnk_putf(w, ",\"batches_not_opened\":%" PRIu64, s->unread);
     if (s->page.cut) cnk_put(w, ",\"page_cut\":true");
+    put_reading(w, s);
     if (s->bars.wanted) cnk_query_histogram_put(w, &s->bars);
     if (s->timed_out) {
         cnk_put(w, ",\"left\":[");

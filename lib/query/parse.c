@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/error.h"
 #include "base/mem.h"
@@ -121,13 +122,24 @@ static int set_words(query_search *s, cnk_text text, int64_t now_ms, chronik_err
     return rc == 0 ? 200 : rc == CHRONIK_ENOMEM ? 503 : 400;
 }
 
+/* A parameter without a value is true. */
+static int set_flag(cnk_text text, bool if_true, bool *ret, chronik_error *err) {
+    const bool is_false = strcasecmp(text.p, "false") == 0;
+    if (!is_false && text.len > 0 && strcasecmp(text.p, "true") != 0)
+        return wrong(err, "ignore_unavailable and allow_no_indices must be true or false");
+    *ret = is_false != if_true;
+    return 200;
+}
+
 static int set_parameter(query_search *s, const char *name, char *value, int64_t now_ms, chronik_error *err) {
-    static const char *const harmless[] = {"pretty", "ignore_unavailable", "allow_no_indices", "expand_wildcards"};
+    static const char *const harmless[] = {"pretty", "expand_wildcards"};
     const cnk_text text = {value, cnk_http_decode(value)};
     if (strcmp(name, "q") == 0 && !s->query) return set_words(s, text, now_ms, err);
     if (s->kind == SEARCH_VALUE && strcmp(name, "from") == 0) return set_bytes(text, &s->page.value_from, err);
     if (s->kind == SEARCH_VALUE && strcmp(name, "size") == 0) return set_bytes(text, &s->page.value_bytes, err);
     if (strcmp(name, "size") == 0 || strcmp(name, "from") == 0) return set_size(s, text, name[0] == 'f', err);
+    if (strcmp(name, "ignore_unavailable") == 0) return set_flag(text, true, &s->skips_missing, err);
+    if (strcmp(name, "allow_no_indices") == 0) return set_flag(text, false, &s->needs_topics, err);
     if (strcmp(name, "timeout") == 0) return set_timeout(s, text, err);
     if (strcmp(name, "track_total_hits") == 0) return set_track(s, text, err);
     if (strcmp(name, "sort") == 0) return set_sort(s, value, err);
@@ -357,11 +369,19 @@ static bool matches(const char *pattern, const char *name) {
     return *pattern == '\0';
 }
 
+/* As in Elasticsearch, a minus excludes only behind a pattern with a *: a topic's name may begin with one. */
+static bool excludes(char **patterns, size_t n) {
+    for (size_t i = 0; i < n && patterns[n][0] == '-'; i++)
+        if (strchr(patterns[i], '*')) return true;
+    return false;
+}
+
+/* The last pattern that matches decides. */
 static bool is_wanted(char **patterns, size_t count, const cnk_meta_topic *topic) {
-    for (size_t i = 0; i < count; i++) {
-        const bool exact = !strchr(patterns[i], '*');
-        if (exact ? strcmp(patterns[i], topic->name) == 0 : !topic->internal && matches(patterns[i], topic->name))
-            return true;
+    for (size_t i = count; i-- > 0;) {
+        const bool minus = excludes(patterns, i);
+        if (matches(patterns[i] + minus, topic->name) && (minus || !topic->internal || !strchr(patterns[i], '*')))
+            return !minus;
     }
     return false;
 }
@@ -393,14 +413,14 @@ static int find_topics(query_search *s, char *index, chronik_error *err) {
         if (count == PATTERNS_MAX)
             return wrong(err, "up to 100 topics and patterns can be named; a pattern may have a *");
         patterns[count++] = name;
-        if (strchr(name, '*')) continue;
+        if (strchr(name, '*') || excludes(patterns, count - 1)) continue;
         if (!cnk_shard_may_use(view.context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, cnk_text_of(name))) {
             cnk_shard_audit_refusal(view.context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, cnk_text_of(name));
             cnk_error(err, CHRONIK_ETOPICAUTH, 0, "%s needs the permission READ on the topic '%.249s'",
                       s->caller.principal, name);
             return 403;
         }
-        if (cnk_shard_view_topic(&view, cnk_text_of(name), NULL)) continue;
+        if (s->skips_missing || cnk_shard_view_topic(&view, cnk_text_of(name), NULL)) continue;
         cnk_error(err, CHRONIK_ENOTFOUND, 0, "there is no topic '%.249s'", name);
         return 404;
     }
@@ -410,7 +430,9 @@ static int find_topics(query_search *s, char *index, chronik_error *err) {
             return wrong(err, "the search covers more than 100000 partitions: name fewer topics");
         if (!add_topic(s, t, &room)) return 503;
     }
-    return 200;
+    if (s->target_count > 0 || !s->needs_topics) return 200;
+    cnk_error(err, CHRONIK_ENOTFOUND, 0, "no topic matches, and allow_no_indices is false");
+    return 404;
 }
 
 /* Ranges name their topics themselves, which may have gone. */

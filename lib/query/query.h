@@ -174,7 +174,7 @@ typedef struct search_share { /* the partitions that one other node searches */
     uint8_t *answer; /* NULL: there is none */
     size_t answer_len;
 } search_share;
-enum { SHARE_BEGIN = 1, SHARE_END };
+enum { SHARE_BEGIN_BASIC = 1, SHARE_END, SHARE_BEGIN }; /* rpc.c */
 
 typedef struct search_afar {
     search_share *shares;
@@ -228,6 +228,8 @@ typedef struct query_search {
     bool by_key;          /* of a document: a tombstone means that there is none */
     bool tracks_scores;   /* although hits are not sorted by them */
     bool tells_ends;      /* where each partition ends */
+    bool skips_missing;   /* ignore_unavailable: a topic that does not exist is no error */
+    bool needs_topics;    /* allow_no_indices=false: a search of no topic is one */
     bool header_list;     /* headers as they are, not by their names */
     search_bars bars;
     search_page page;

@@ -1,13 +1,16 @@
 /* What one node asks another for a search, and what it gets back. Little-endian; texts as cnk_write_text has them.
  *
- *   question  u8 1 · u64 number · u8 kind · i64 now, ms · i64 timeout, ms · text address · text body · text key · u32 targets,
+ *   question  u8 1 or 3 · u64 number · u8 kind · i64 now, ms · i64 timeout, ms · text address · text body · text key · u32 targets,
  *             each: uuid topic · i32 partition · i64 start · i64 end
  *   or        u8 2 · u64 number: that search may end
- *   answer    u64 found, judged, bytes, batches not opened · u8 flags: 1 timed out, 2 skipped, 4 cut
+ *   answer    u64 found, judged, bytes, batches not opened · u8 flags: 1 timed out, 2 skipped, 4 cut, 8 unreadable
  *             each target: i32 error · u8 held · i64 start, end, floor, low, at, high
  *             u32 hits, each: u32 target · i64 offset · i64 timestamp · f32 score · i32 value_from · i32 value_size · u32 headers ·
  *             texts: key, value, headers, rank
- *             the bars and the aggregations, if the search has them */
+ *             the bars and the aggregations, if the search has them · with flag 8: u64 unreadable records
+ *
+ * Release 0.1.0 matches and aggregates by other rules, and knows only question 1. So a search with conditions, an order or aggregations is
+ * asked as 3, and refused as 1. After a refusal the asking node reads the records itself. */
 #include "query/rpc.h"
 
 #include "base/mem.h"
@@ -16,7 +19,7 @@
 #include "query/parse.h"
 #include "query/query.h"
 
-enum { FLAG_TIMED_OUT = 1, FLAG_SKIPPED = 2, FLAG_CUT = 4 };
+enum { FLAG_TIMED_OUT = 1, FLAG_SKIPPED = 2, FLAG_CUT = 4, FLAG_UNREADABLE = 8 };
 
 static int64_t take_offset(cnk_reader *r) {
     const uint64_t offset = cnk_read_le64(r);
@@ -26,8 +29,12 @@ static int64_t take_offset(cnk_reader *r) {
 
 /* ---- the question ------------------------------------------------------------------------------------------------------- */
 
+bool cnk_query_subquery_is_basic(const query_search *s) {
+    return !s->aggs && !s->page.order && (s->by_key || !cnk_query_has_conditions(s->query));
+}
+
 void cnk_query_subquery_ask(const query_search *s, const search_share *share, int64_t timeout_ms, cnk_writer *w) {
-    cnk_write_u8(w, SHARE_BEGIN);
+    cnk_write_u8(w, cnk_query_subquery_is_basic(s) ? SHARE_BEGIN_BASIC : SHARE_BEGIN);
     cnk_write_le64(w, share->number);
     cnk_write_u8(w, (uint8_t)s->kind);
     cnk_write_le64(w, (uint64_t)s->request.now_ms);
@@ -95,8 +102,8 @@ static void put_hit(const query_search *s, const search_hit *hit, cnk_writer *w)
 void cnk_query_subquery_answer(const query_search *s, cnk_writer *w) {
     const uint64_t sums[] = {s->found, s->judged, s->bytes, s->unread};
     for (size_t i = 0; i < sizeof sums / sizeof sums[0]; i++) cnk_write_le64(w, sums[i]);
-    cnk_write_u8(w,
-                 (s->timed_out ? FLAG_TIMED_OUT : 0) | (s->skipped ? FLAG_SKIPPED : 0) | (s->page.cut ? FLAG_CUT : 0));
+    cnk_write_u8(w, (s->timed_out ? FLAG_TIMED_OUT : 0) | (s->skipped ? FLAG_SKIPPED : 0) |
+                        (s->page.cut ? FLAG_CUT : 0) | (s->unreadable ? FLAG_UNREADABLE : 0));
     for (const search_target *t = s->targets; t < s->targets + s->target_count; t++) {
         const int64_t offsets[] = {t->start, t->end, t->floor, t->low, t->at, t->high};
         cnk_write_le32(w, (uint32_t)t->error);
@@ -107,6 +114,7 @@ void cnk_query_subquery_answer(const query_search *s, cnk_writer *w) {
     for (size_t i = 0; i < s->page.count; i++) put_hit(s, s->page.hits[i], w);
     if (s->bars.wanted) cnk_query_histogram_write(&s->bars, w);
     if (s->aggs) cnk_aggs_write(s->aggs, w);
+    if (s->unreadable) cnk_write_le64(w, s->unreadable);
 }
 
 static void take_target(search_target *t, cnk_reader *r) {
@@ -154,5 +162,6 @@ int cnk_query_subquery_take(query_search *s, const search_share *share, cnk_read
     if (flags & FLAG_CUT && hits > 0) cnk_query_hits_cut(&s->page, hits);
     if (!rc && s->bars.wanted) cnk_query_histogram_take(&s->bars, r);
     if (!rc && s->aggs) rc = cnk_aggs_take(s->aggs, r);
+    if (flags & FLAG_UNREADABLE) s->unreadable += cnk_read_le64(r);
     return rc ? rc : r->error ? CHRONIK_EPROTO : 0;
 }

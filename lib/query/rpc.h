@@ -10,5 +10,7 @@ int cnk_query_subquery_read(query_search *s, cnk_reader *question);
 void cnk_query_subquery_answer(const query_search *s, cnk_writer *to);
 /* EPROTO, ENOMEM, ETOOLARGE. */
 int cnk_query_subquery_take(query_search *s, const search_share *share, cnk_reader *answer);
+/* Do all releases give this search the same meaning? */
+bool cnk_query_subquery_is_basic(const query_search *s);
 
 #endif

@@ -54,8 +54,18 @@ static bool take_index(const cnk_json_value *v, char *to, size_t size) {
     return true;
 }
 
-/* {"index":…}, with what clients add and nothing here depends on. */
-static int read_head(cnk_text line, char *index, size_t size, chronik_error *err) {
+/* The members of a head that a single search has in its address. */
+static const char *address_of(const cnk_json_value *head) {
+    const cnk_json_value *ignore = cnk_json_member(head, "ignore_unavailable"),
+                         *allow = cnk_json_member(head, "allow_no_indices");
+    const bool skips = ignore && ignore->type == CNK_JSON_TRUE;
+    if (allow && allow->type == CNK_JSON_FALSE)
+        return skips ? "ignore_unavailable&allow_no_indices=false" : "allow_no_indices=false";
+    return skips ? "ignore_unavailable" : "";
+}
+
+/* {"index":…}, with the members that clients add. */
+static int read_head(search_many *m, cnk_text line, char *index, size_t size, chronik_error *err) {
     static const char *const harmless[] = {"ignore_unavailable",
                                            "allow_no_indices",
                                            "expand_wildcards",
@@ -80,6 +90,7 @@ static int read_head(cnk_text line, char *index, size_t size, chronik_error *err
         if (i == sizeof harmless / sizeof harmless[0])
             rc = cnk_error(err, CHRONIK_EINVAL, 0, "_msearch: '%.60s' is not offered", v->name.p);
     }
+    m->request.query = address_of(head);
     cnk_arena_free(&arena);
     return rc == 0 ? 200 : rc == CHRONIK_ENOMEM ? 503 : 400;
 }
@@ -107,7 +118,7 @@ bool cnk_rest_msearch_next(search_many *m, char *index, size_t size, int *ret_st
     m->request.content = next_line(m);
     m->count++;
     snprintf(index, size, "%s", m->index);
-    *ret_status = read_head(head, index, size, err);
+    *ret_status = read_head(m, head, index, size, err);
     if (*ret_status != 200 || (m->count <= SEARCHES_MAX && m->answer.len <= ANSWER_BYTES_MAX)) return true;
     cnk_error(err, CHRONIK_EINVAL, 0, "a request may have up to %d searches, and their responses up to %d MB in all",
               SEARCHES_MAX, ANSWER_BYTES_MAX >> 20);

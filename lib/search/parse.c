@@ -72,6 +72,8 @@ int cnk_query_of_key(cnk_text key, cnk_query **ret) {
     return finish(&b, rc ? NULL : cnk_search_exact(&b, LEAF_EXACT, &field, &text, 1, false), ret);
 }
 
+bool cnk_query_has_conditions(const cnk_query *query) { return query->leaf_count > 0; }
+
 cnk_text cnk_query_reading(const cnk_query *query) { return query->reading; }
 
 cnk_query_times cnk_query_times_of(const cnk_query *query) { return query->times; }

@@ -36,6 +36,7 @@ size_t cnk_query_first(const cnk_query *query, const uint8_t *p, size_t len);
 cnk_text cnk_query_reading(const cnk_query *query);
 /* The nth name, from 0, that the query took for a part of the record, though a value may have a field of that name. NULL: no more. */
 const char *cnk_query_shadowed(const cnk_query *query, size_t n);
+bool cnk_query_has_conditions(const cnk_query *query);
 void cnk_query_free(cnk_query *query); /* NULL-safe */
 
 /* No record with an earlier or a later timestamp can match; INT64_MIN and INT64_MAX: nothing is known. */

@@ -31,7 +31,7 @@ typedef struct searching {
     char *after; /* the last hit's sort; NULL: none yet */
     char *only;  /* what is still to be looked at; NULL: all */
     long page, timeout_s, left;
-    uint64_t found, bytes;
+    uint64_t found, bytes, unreadable;
     bool terminal, partial;
 } searching;
 
@@ -284,6 +284,7 @@ static long number_of(const char *value) { return value ? strtol(value, NULL, 10
 static void look_at(searching *s, const char *body) {
     const char *own = cnk_json_view_member(body, "_chronik");
     s->bytes += (uint64_t)number_of(cnk_json_view_member(own, "bytes"));
+    s->unreadable += (uint64_t)number_of(cnk_json_view_member(own, "unreadable_records"));
     s->partial |= number_of(cnk_json_view_member(cnk_json_view_member(body, "_shards"), "failed")) > 0 ||
                   cnk_json_view_member(own, "batches_not_opened") != NULL;
     if (!isatty(STDERR_FILENO) || s->options->follow) return;
@@ -339,6 +340,8 @@ static int backwards(searching *s) {
         free(a.all);
     }
     if (s->options->only_count) printf("%" PRIu64 "\n", s->found);
+    if (s->found == 0 && s->unreadable > 0)
+        fprintf(stderr, "Binary records: %" PRIu64 ". Only the texts in them were searched.\n", s->unreadable);
     if (s->partial)
         program_fail("some records were not searched: their node does not answer, or they are damaged", NULL);
     return s->partial ? FAILED : s->found ? FOUND : NOT_FOUND;
