@@ -10,7 +10,8 @@
  *     chronik_log_read(log, offset, 1048576, &err, &event);
  *     while (chronik_event_record(event, &record) == 1) …
  *
- * There are no topics, no retention and no waiting for records here: chronik/node.h has them.
+ * chronik_log_wait tells an event loop of new records. chronik_log_archive moves old ones to an object store (chronik/store.h).
+ * There are no topics and no retention here: chronik/node.h has them.
  *
  * Parameters `offset` take a number, CHRONIK_OFFSET_START, _END (of what is durable) or _SINCE(time_ms).
  *
@@ -23,6 +24,7 @@
 #define CHRONIK_LOG_H
 
 #include <chronik/node.h>
+#include <chronik/store.h>
 #include <chronik/wal.h>
 
 #ifdef __cplusplus
@@ -37,7 +39,7 @@ typedef struct chronik_log chronik_log;
  * ECORRUPT: synced data of it is damaged; see chronik_wal_fsck. */
 CHRONIK_API int chronik_log_open(chronik_wal *wal, uint64_t stream, chronik_error *err, chronik_log **ret_log);
 
-/* Does not sync. NULL-safe. */
+/* Does not sync. Ends the log's waits with ECANCELED, and gives up its store. NULL-safe. */
 CHRONIK_API void chronik_log_close(chronik_log *log);
 
 /* Where a source of records is, so that it may send them again after a crash. */
@@ -46,7 +48,8 @@ typedef struct chronik_log_source {
     int64_t sequence; /* of the first record of the call, from 0; each record has the next number */
 } chronik_log_source;
 
-/* Appends the records as one batch: all or none. They are copied. Waits while the WAL is over its budget.
+/* Appends the records as one batch: all or none. They are copied. Waits while the WAL is over its budget, or answers
+ * EAGAIN with CHRONIK_WAL_NO_WAIT.
  * source: NULL, or who sends them: records that the log has from this source already are left out. The log remembers the
  * 20,000 sources that were heard last; a new one may begin with any number. EOUTOFORDER: numbers are missing.
  * *ret_offset (may be NULL): the first appended record's; the log's end where all are left out.
@@ -57,17 +60,38 @@ CHRONIK_API int chronik_log_append(chronik_log *log, const chronik_record *recor
 /* Reads durable records from the offset on: whole batches up to bytes_max, but at least one. The event is a FETCHED, to be
  * freed by the caller (chronik_event_record, _data, _next_offset, _offset, _start_offset, _end_offset); without records at the
  * end. Records that a repair has given up are left out. EOFFSETRANGE: before the start, or after the end. ECORRUPT: the first
- * batch is damaged. */
+ * batch is damaged.
+ * Archived records are read from the store, and never skipped. EACCES: no store is set. ENOTFOUND: it lacks a segment. Else its errors. */
 CHRONIK_API int chronik_log_read(chronik_log *log, int64_t offset, uint32_t bytes_max, chronik_error *err,
                                  chronik_event **ret_event);
 
 /* Which number an offset is now: the start, the durable end, or that of the first record of a time or later (the end where
- * there is none). ECORRUPT. */
+ * there is none). A search by time may fail like chronik_log_read. */
 CHRONIK_API int chronik_log_find(chronik_log *log, int64_t offset, chronik_error *err, int64_t *ret_offset);
 
 /* The log starts at this offset from now on, and after a crash from the next chronik_wal_sync on. Space is given back in whole
  * batches. An offset before the start changes nothing. EOFFSETRANGE: after the durable end. */
 CHRONIK_API int chronik_log_trim(chronik_log *log, int64_t offset, chronik_error *err);
+
+/* The queue gets a CHRONIK_EVENT_DONE with `opaque` once the durable end is above the offset, so that a read there finds a record.
+ * chronik_event_a is the durable end. The call starts no sync, and blocks only to find a time. timeout_ms -1: for ever.
+ * The event's error is ETIMEDOUT, EFENCED, or ECANCELED after chronik_log_close. If the call fails, no event comes.
+ * EAGAIN: CHRONIK_WAL_WAITS_MAX. */
+CHRONIK_API int chronik_log_wait(chronik_log *log, int64_t offset, int timeout_ms, chronik_queue *queue, void *opaque);
+
+/* Gives the log its object store, after each chronik_log_open. The log holds a reference until it is closed, and calls the store
+ * only on the threads of its callers. Keys begin with PREFIX/STREAM/. The prefix is copied, has up to 512 bytes, and may be NULL.
+ * The call reads the index of the newest segment. ENOTFOUND: the store lacks it; check store and prefix. ECORRUPT: it is damaged.
+ * EEXIST: the log has a store. Else the store's errors. */
+CHRONIK_API int chronik_log_store_set(chronik_log *log, chronik_store *store, const char *prefix, chronik_error *err);
+
+/* Moves the whole batches before the offset to the store, as segments of up to 64 MiB, and gives their space back to the WAL.
+ * Offsets do not change. The call also syncs, and deletes the segments that lie wholly before the log's start. It blocks, and holds
+ * one segment in memory; other threads may use the log meanwhile. A failure or a crash loses nothing: the next call first completes
+ * the interrupted segment.
+ * An archive is no backup, for the list of segments is in the WAL. Version 0.1.0 refuses a log that has such a list.
+ * EINVAL: no store is set. EOFFSETRANGE: after the durable end. ETOOLARGE: the log has 262,144 segments. Else the store's errors. */
+CHRONIK_API int chronik_log_archive(chronik_log *log, int64_t offset, chronik_error *err);
 
 #ifdef __cplusplus
 }

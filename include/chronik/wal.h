@@ -12,6 +12,9 @@
  *     chronik_wal_read(wal, 7, index, buf, sizeof buf, &err, &len);
  *     chronik_wal_close(wal);
  *
+ * On an event loop, open it with CHRONIK_WAL_NO_WAIT, and call chronik_wal_flush in place of chronik_wal_sync. Then only opening,
+ * closing and reading wait for the disk.
+ *
  * Tier: extension; may change with a minor version. Threads: all functions may be called from any thread, at the same
  * time, but for close. The WAL has threads of its own, which block all signals. Functions return 0 or CHRONIK_E*. In a forked
  * child they answer EFORKED; chronik_wal_close then closes the child's copies of the descriptors, and nothing else. */
@@ -22,12 +25,22 @@
 #include <stdint.h>
 
 #include <chronik/error.h>
+#include <chronik/node.h>
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
 typedef struct chronik_wal chronik_wal;
+
+enum {
+    /* Appends answer EAGAIN instead of waiting for room, also those of chronik/log.h. No event says when there is room: try again
+     * after a few milliseconds. A spent budget needs a trim. */
+    CHRONIK_WAL_NO_WAIT = 1
+};
+
+/* Flushes of one WAL that are under way, and waits of one log; beyond it they get EAGAIN. */
+#define CHRONIK_WAL_WAITS_MAX 65536
 
 typedef struct chronik_wal_options {
     size_t size;         /* sizeof(chronik_wal_options) */
@@ -36,10 +49,11 @@ typedef struct chronik_wal_options {
         budget_bytes; /* all files together; at least four files. When it is spent, entries are moved out of files that
                               hold few any more; where that makes no room, appends wait for a trim. */
     uint32_t linger_us; /* least time between two syncs under many small writers: under a KiB each, 64 KiB in all */
+    uint64_t flags;     /* 0, or CHRONIK_WAL_NO_WAIT */
 } chronik_wal_options;
 
 #define CHRONIK_WAL_OPTIONS_INIT                                                                                       \
-    { sizeof(chronik_wal_options), UINT64_C(250000000), UINT64_C(1) << 30, 500 }
+    { sizeof(chronik_wal_options), UINT64_C(250000000), UINT64_C(1) << 30, 500, 0 }
 
 /* Opens the log in a directory (copied), which is made where it is missing, and recovers what is in it. options: copied;
  * NULL: defaults. ECORRUPT: synced data is damaged; err names file, position and remedy, and nothing has been changed.
@@ -57,15 +71,23 @@ CHRONIK_API int chronik_wal_stream_delete(chronik_wal *wal, uint64_t stream, chr
 /* The entries a stream holds: [first, last]; last = first - 1 where it is empty. ENOTFOUND. */
 CHRONIK_API int chronik_wal_stream_range(chronik_wal *wal, uint64_t stream, chronik_error *err, uint64_t *ret_first,
                                          uint64_t *ret_last);
+/* The smallest id of a stream above `after`; begin with 0. Streams that hold a log count, too. ENOTFOUND: there is none. ENOMEM. */
+CHRONIK_API int chronik_wal_stream_next(chronik_wal *wal, uint64_t after, chronik_error *err, uint64_t *ret_stream);
 
 /* Appends an entry of len bytes (copied; at most 256 MiB, and a quarter of the budget) and gives its index, dense from 1.
- * It is not durable yet. Waits while the log is over its budget. ENOTFOUND, ETOOLARGE, ENOSPC, EFENCED, ENOMEM. */
+ * It is not durable yet. Waits while the log is over its budget, or answers EAGAIN with CHRONIK_WAL_NO_WAIT.
+ * ENOTFOUND, ETOOLARGE, ENOSPC, EFENCED, ENOMEM. */
 CHRONIK_API int chronik_wal_append(chronik_wal *wal, uint64_t stream, const void *data, size_t len, chronik_error *err,
                                    uint64_t *ret_index);
 
 /* Returns when everything appended before the call is durable. EFENCED: a write or sync has failed; what was not confirmed
  * may be lost, and the log takes nothing more until it is opened again. */
 CHRONIK_API int chronik_wal_sync(chronik_wal *wal, chronik_error *err);
+
+/* Starts a sync, and returns. The queue gets a CHRONIK_EVENT_DONE with `opaque` when everything appended before the call is durable;
+ * queue NULL: no event. Flushes end in the order of their calls. The event's error is EFENCED as above, or ECANCELED if
+ * chronik_wal_close could not sync. If the call fails, no event comes: EINVAL, ENOMEM, EAGAIN (CHRONIK_WAL_WAITS_MAX). */
+CHRONIK_API int chronik_wal_flush(chronik_wal *wal, chronik_queue *queue, void *opaque);
 
 /* Reads an entry: up to `size` bytes into buf; *ret_len is its whole length, also where it is larger. ENOTFOUND;
  * ECORRUPT: it is damaged, or was lost to damage before a repair (chronik_wal_fsck); EIO. */

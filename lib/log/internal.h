@@ -2,10 +2,14 @@
 #ifndef CNK_LOG_INTERNAL_H
 #define CNK_LOG_INTERNAL_H
 
+#include <pthread.h>
+
 #include "base/list.h"
 #include "base/map.h"
 #include "log/log.h"
 #include "log/public.h"
+#include "log/segments.h"
+#include "log/store.h"
 #include "wal/public.h"
 
 #ifdef CNK_TEST_HOOKS
@@ -107,6 +111,8 @@ struct cnk_log {
     cnk_map refused_by_id;
     cnk_list refused;
     size_t refused_count;
+
+    cnk_log_segments *segments; /* of a chronik_log; NULL in a replica's log */
 };
 
 /* producers.c */
@@ -136,6 +142,7 @@ int cnk_log_aborted_reserve(cnk_log *log);
 /* log.c */
 #define LOG_COMMAND_EXPIRE 1u       /* an entry's aux: see cnk_log_expire_aux */
 #define LOG_COMMAND_TRIM 2u         /* see cnk_log_trim_aux */
+#define LOG_COMMAND_SEGMENT 3u      /* see segments.h */
 #define LOG_MARKER_ABORT (1u << 31) /* a marker's aux: see cnk_log_check_marker */
 void cnk_log_epoch_add(cnk_log *log, uint32_t epoch, int64_t start_offset, uint64_t index);
 
@@ -147,6 +154,12 @@ struct chronik_log {
     cnk_wal_stream *stream;
     cnk_log_shard shard; /* its own */
     cnk_log *log;
+    cnk_log_segments segments;
+    cnk_log_segment unsynced_row; /* enters the list when its command is durable */
+    uint64_t unsynced_row_index;  /* 0: none */
+    /* for the callers' threads */
+    pthread_mutex_t archiving;
+    cnk_log_store *_Atomic store; /* NULL: none. Set under `archiving`, and stays until the log is closed */
 };
 
 /* snapshot.c */

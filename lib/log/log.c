@@ -120,7 +120,8 @@ int cnk_log_reserve(cnk_log *log) {
 }
 
 /* A command's aux, le: 0 u16 what it is · 2 6 bytes · 8 i64 offset.
- *   0: a machine's   1: forget producers: u48 cutoff, ms · their bound   2: TRIM: zeros · the log's new start */
+ *   0: a machine's   1: forget producers: u48 cutoff, ms · their bound   2: TRIM: zeros · the log's new start
+ *   3: SEGMENT: zeros; segments.h has its payload */
 void cnk_log_expire_aux(int64_t cutoff_ms, int64_t before_offset, uint8_t ret_aux[16]) {
     CNK_ASSERT(cutoff_ms >= 0 && cutoff_ms >> 48 == 0);
     cnk_store_le64(ret_aux, (uint64_t)cutoff_ms << 16 | LOG_COMMAND_EXPIRE);

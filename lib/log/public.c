@@ -20,7 +20,13 @@ enum {
 /* ---- the owner of a stream ------------------------------------------------------------------------------------------ */
 
 static void on_durable(cnk_wal_owner *owner, uint64_t durable_index) {
-    cnk_log_committed(CNK_CONTAINER(owner, chronik_log, owner)->log, durable_index);
+    chronik_log *l = CNK_CONTAINER(owner, chronik_log, owner);
+    cnk_log_committed(l->log, durable_index);
+    if (l->unsynced_row_index > 0 && l->unsynced_row_index <= durable_index) {
+        cnk_log_segments_add(&l->segments, &l->unsynced_row);
+        l->unsynced_row_index = 0;
+    }
+    cnk_wal_waits_advance(&owner->waits, (uint64_t)cnk_log_high_watermark(l->log));
 }
 
 static int on_snapshot(cnk_wal_owner *owner, cnk_writer *out, uint64_t *ret_applied_index) {
@@ -32,6 +38,8 @@ static int on_snapshot(cnk_wal_owner *owner, cnk_writer *out, uint64_t *ret_appl
 static void on_free(cnk_wal_owner *owner) {
     chronik_log *l = CNK_CONTAINER(owner, chronik_log, owner);
     cnk_log_free(l->log);
+    cnk_free(l->segments.rows);
+    pthread_mutex_destroy(&l->archiving);
     cnk_free(l);
 }
 
@@ -57,6 +65,7 @@ static int restore(chronik_log *l, cnk_wal_stream *s, chronik_error *err) {
     uint64_t applied;
     cnk_wal_stream_blob(s, &blob, &len, &applied);
     cnk_log_bind(l->log, s);
+    l->log->segments = &l->segments;
     if (len == 0) {
         l->log->commit_index = st->released_index;
         l->log->high_watermark = st->released_offset;
@@ -90,10 +99,11 @@ static int run_open(void *arg) {
     if (rc) return rc;
     if (!l) return refuse(o, CHRONIK_ENOMEM, ": no memory for its log");
     *l = (chronik_log){
-        .owner = {on_durable, on_snapshot, on_free, true},
+        .owner = {.durable = on_durable, .snapshot = on_snapshot, .free = on_free, .in_use = true},
         .wal = o->wal,
         .stream = s,
         .shard = {.wal = cnk_wal_inside(o->wal), .producers_per_log_max = SOURCES_MAX, .producers_max = UINT32_MAX}};
+    pthread_mutex_init(&l->archiving, NULL);
     l->log = cnk_log_new_empty(&l->shard);
     rc = l->log ? restore(l, s, o->err) : CHRONIK_ENOMEM;
     if (rc == 0) rc = cnk_wal_owner_set(o->wal, o->stream, &l->owner);
@@ -101,6 +111,7 @@ static int run_open(void *arg) {
         on_free(&l->owner);
         return rc == CHRONIK_ENOMEM ? refuse(o, rc, ": no memory for its log") : rc;
     }
+    cnk_wal_waits_advance(&l->owner.waits, (uint64_t)cnk_log_high_watermark(l->log));
     cnk_wal_stream_blob_forget(s);
     cnk_wal_stream_release(s, cnk_wal_stream_state(s)->first_index - 1); /* was kept for the state, which has it now */
     o->log = l;
@@ -121,6 +132,7 @@ int chronik_log_open(chronik_wal *wal, uint64_t stream, chronik_error *err, chro
 
 static int run_close(void *arg) {
     chronik_log *l = arg;
+    cnk_wal_waits_cancel(&l->owner.waits);
     l->owner.in_use = false;
     return 0;
 }
@@ -128,7 +140,10 @@ static int run_close(void *arg) {
 void chronik_log_close(chronik_log *log) {
     if (!log) return;
     chronik_wal *wal = log->wal;
-    if (!cnk_wal_forked(wal, NULL)) (void)cnk_wal_run(wal, run_close, log);
+    if (!cnk_wal_forked(wal, NULL)) {
+        cnk_log_store_free(atomic_exchange(&log->store, NULL));
+        (void)cnk_wal_run(wal, run_close, log);
+    }
     cnk_wal_let_go(wal);
 }
 
@@ -219,7 +234,7 @@ int chronik_log_append(chronik_log *log, const chronik_record *records, size_t r
         a.from += a.known;
         a.known = 0;
         rc = build(&a, records, record_count, now_ms);
-        if (!rc) rc = cnk_wal_run(log->wal, run_append, &a);
+        if (!rc) rc = cnk_wal_run_append(log->wal, run_append, &a, err);
     } while (!rc && a.known && a.known < record_count - a.from);
     cnk_writer_free(&a.batch);
     if (!rc && ret_offset) *ret_offset = a.offset;
@@ -246,6 +261,7 @@ static int run_trim(void *arg) {
     if (t->offset <= cnk_log_start(t->log->log)) return 0;
     uint64_t first = cnk_log_commit_index(t->log->log) + 1;
     if (cnk_wal_find_offset(s, t->offset, &place) == 0 && place.entry.index < first) first = place.entry.index;
+    if (t->offset < cnk_log_cold_end(t->log->log)) first = cnk_wal_stream_state(s)->first_index; /* in the archive */
     int rc = cnk_wal_trim(s, first, t->offset);
     if (rc)
         return cnk_error(t->err, rc, 0, "stream %llu: %s", (unsigned long long)cnk_log_stream_id(t->log->log),
@@ -258,4 +274,24 @@ int chronik_log_trim(chronik_log *log, int64_t offset, chronik_error *err) {
     trimming t = {.log = log, .err = err};
     int rc = chronik_log_find(log, offset, err, &t.offset);
     return rc ? rc : cnk_wal_run(log->wal, run_trim, &t);
+}
+
+/* ---- waiting -------------------------------------------------------------------------------------------------------- */
+
+typedef struct waiting {
+    chronik_log *log;
+    int64_t offset;
+    int timeout_ms;
+    cnk_wal_wait *wait;
+} waiting;
+
+static int run_wait(void *arg) {
+    const waiting *w = arg;
+    return cnk_wal_waits_add(&w->log->owner.waits, w->wait, (uint64_t)w->offset + 1, w->timeout_ms);
+}
+
+int cnk_log_wait_start(chronik_log *log, int64_t offset, int timeout_ms, cnk_wal_wait *wait) {
+    waiting w = {.log = log, .timeout_ms = timeout_ms, .wait = wait};
+    const int rc = timeout_ms < -1 ? CHRONIK_EINVAL : chronik_log_find(log, offset, NULL, &w.offset);
+    return rc ? rc : cnk_wal_run_once(log->wal, run_wait, &w);
 }

@@ -4,6 +4,8 @@
 
 #include <chronik/log.h>
 
+#include "wal/waits.h"
+
 typedef struct cnk_log_batches {
     uint8_t *data; /* whole batches, side by side; the caller's, for cnk_free. NULL: none */
     size_t len;
@@ -14,5 +16,8 @@ typedef struct cnk_log_batches {
 /* What chronik_log_read reads. */
 int cnk_log_batches_read(chronik_log *log, int64_t offset, uint32_t bytes_max, chronik_error *err,
                          cnk_log_batches *ret_batches);
+
+/* chronik_log_wait without its event. */
+int cnk_log_wait_start(chronik_log *log, int64_t offset, int timeout_ms, cnk_wal_wait *wait);
 
 #endif

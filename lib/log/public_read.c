@@ -1,7 +1,7 @@
 /* chronik/log.h: reading, and finding offsets. See public.c.
  *
  * The WAL's thread finds the batches, and copies those that are in memory. The caller's thread reads the others from their
- * files, which stay where they are meanwhile. */
+ * files, which stay where they are meanwhile, or from one segment in the store. */
 #include "base/crc32c.h"
 #include "base/error.h"
 #include "base/mem.h"
@@ -32,6 +32,8 @@ typedef struct reading {
     uint8_t *data;
     size_t len;
     chronik_error why; /* a batch cannot be read */
+    bool archived;     /* the batches are in `segment` */
+    cnk_segment segment;
 } reading;
 
 /* ---- on the WAL's thread -------------------------------------------------------------------------------------------- */
@@ -59,16 +61,44 @@ static int find_pieces(reading *r) {
     return 0;
 }
 
-static int run_read(void *arg) {
+/* Offsets from the start to the WAL's first are in segments. Only a repair leaves a gap between those. */
+static int find_segment(reading *r) {
+    const cnk_log_segments *list = &r->log->segments;
+    const int64_t wal_start = cnk_log_cold_end(r->log->log);
+    r->archived = false;
+    if (list->count == 0 && !atomic_load(&r->log->store)) return 0;
+    for (size_t n = cnk_log_segments_before(list, r->offset); r->offset < wal_start; n++) {
+        const int64_t from = n < list->count ? list->rows[n].from : wal_start;
+        if (from > r->offset)
+            return cnk_error(r->err, CHRONIK_ECORRUPT, 0,
+                             "offsets %lld to %lld: a repair of the WAL has lost their place; go on at %lld",
+                             (long long)r->offset, (long long)from - 1, (long long)from);
+        r->segment = list->rows[n].object;
+        r->archived = r->since_ms < 0 || r->segment.section.max_timestamp >= r->since_ms;
+        if (r->archived) break;
+        r->offset = r->segment.section.end_offset;
+    }
+    return 0;
+}
+
+static int run_ends(void *arg) {
     reading *r = arg;
     r->start = cnk_log_start(r->log->log);
     r->end = cnk_log_high_watermark(r->log->log);
+    return 0;
+}
+
+static int run_read(void *arg) {
+    reading *r = arg;
+    (void)run_ends(r);
     if (r->offset == CHRONIK_OFFSET_START) r->offset = r->start;
     if (r->offset == CHRONIK_OFFSET_END) r->offset = r->end;
     if (r->offset < r->start || r->offset > r->end)
         return cnk_error(r->err, CHRONIK_EOFFSETRANGE, 0, "offset %lld: the log has durable records from %lld to %lld",
                          (long long)r->offset, (long long)r->start, (long long)r->end - 1);
-    int rc = find_pieces(r);
+    int rc = find_segment(r);
+    if (rc || r->archived) return rc;
+    rc = find_pieces(r);
     if (rc == 0 && r->len > 0 && !(r->data = cnk_malloc(r->len))) rc = CHRONIK_ENOMEM;
     for (size_t n = 0; n < r->count && rc == 0; n++) {
         piece *p = &r->pieces[n];
@@ -149,9 +179,30 @@ static void unpin(reading *r) {
     cnk_free(r->pieces);
 }
 
+/* Without data and without an error, the log must be asked again: the segment has no such batch, or has been trimmed. */
+static int read_segment(reading *r, int64_t asked) {
+    cnk_log_store *store = atomic_load(&r->log->store);
+    cnk_log_batches batches = {.offset = r->offset};
+    if (!store)
+        return cnk_error(r->err, CHRONIK_EACCES, 0, "offset %lld is archived; call chronik_log_store_set first",
+                         (long long)r->offset);
+    const int rc = cnk_log_store_read(store, &r->segment, r->since_ms, r->bytes_max, &r->why, &batches);
+    if (rc) (void)cnk_wal_run(r->log->wal, run_ends, r);
+    if (rc && r->offset >= r->start) return cnk_error_because(r->err, rc, &r->why);
+    if (batches.len == 0) r->offset = rc ? asked : r->segment.section.end_offset;
+    r->data = batches.data;
+    r->len = batches.len;
+    return 0;
+}
+
 /* On success r->data is the caller's. */
 static int read_batches(reading *r) {
-    int rc = cnk_wal_run(r->log->wal, run_read, r);
+    const int64_t asked = r->offset;
+    int rc;
+    do {
+        rc = cnk_wal_run(r->log->wal, run_read, r);
+        if (rc == 0 && r->archived) rc = read_segment(r, asked);
+    } while (rc == 0 && r->archived && r->len == 0);
     if (rc == 0) rc = read_files(r);
     unpin(r);
     if (rc) cnk_free(r->data);
@@ -180,13 +231,6 @@ static int find_since(chronik_log *log, int64_t since_ms, chronik_error *err, in
         *ret_offset = offset;
         return 0;
     }
-}
-
-static int run_ends(void *arg) {
-    reading *r = arg;
-    r->start = cnk_log_start(r->log->log);
-    r->end = cnk_log_high_watermark(r->log->log);
-    return 0;
 }
 
 int chronik_log_find(chronik_log *log, int64_t offset, chronik_error *err, int64_t *ret_offset) {

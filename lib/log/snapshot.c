@@ -1,7 +1,7 @@
 /* A log's committed state as bytes, for checkpoints and snapshots; and back, with the entries after it.
  *
  * Little-endian. The checkpoint that carries the bytes has a CRC over them; here lengths and counts are checked.
- *   0   u32 "CLOG"           4  u16 version            6  u16 must-understand flags (1: TRIMMED)
+ *   0   u32 "CLOG"           4  u16 version            6  u16 must-understand flags (1: TRIMMED, 2: ARCHIVED)
  *   8   u64 commit index     16 i64 high watermark     24 i64 greatest max timestamp   32 i64 its batch's base offset
  *   40  u32 count of epochs, then each: u32 epoch · i64 start offset · u64 index
  *       u32 count of producers, the longest idle first, then each:
@@ -11,6 +11,7 @@
  *       u32 count of aborted transactions, then each: i64 producer id · i64 first offset · i64 last offset
  *           · i64 last stable offset at its end
  *       if TRIMMED: i64 the start that committed entries ask for. Only with the feature `trim`, which earlier releases refuse anyway
+ *       if ARCHIVED: the list of segments (segments.h). Only a chronik_log has one
  *
  * Version 1 is written where no transaction has ever been, so that earlier releases read it.
  *
@@ -25,6 +26,7 @@
 #define VERSION_PLAIN 1            /* no transactions */
 #define VERSION 2
 #define TRIMMED 1u
+#define ARCHIVED 2u
 #define EPOCH_BYTES 20u
 #define PRODUCER_BYTES 20u
 #define BATCH_BYTES 24u
@@ -54,9 +56,10 @@ static bool has_transactions(const cnk_log *log) {
 
 int cnk_log_snapshot(const cnk_log *log, cnk_writer *out) {
     const uint16_t version = has_transactions(log) ? VERSION : VERSION_PLAIN;
+    const bool archived = log->segments && log->segments->count > 0;
     cnk_write_le32(out, MAGIC);
     cnk_write_le16(out, version);
-    cnk_write_le16(out, log->trim_to > 0 ? TRIMMED : 0);
+    cnk_write_le16(out, (uint16_t)((log->trim_to > 0 ? TRIMMED : 0) | (archived ? ARCHIVED : 0)));
     cnk_write_le64(out, log->commit_index);
     cnk_write_le64(out, (uint64_t)log->high_watermark);
     cnk_write_le64(out, (uint64_t)log->max_timestamp);
@@ -98,6 +101,7 @@ int cnk_log_snapshot(const cnk_log *log, cnk_writer *out) {
         cnk_write_le64(out, (uint64_t)log->aborted[i].stable);
     }
     if (log->trim_to > 0) cnk_write_le64(out, (uint64_t)log->trim_to);
+    if (archived) cnk_log_segments_write(log->segments, out);
     return out->error;
 }
 
@@ -117,7 +121,21 @@ int cnk_log_restore(cnk_log *log, const void *blob, size_t len, uint64_t applied
     return replay(log, commit_index, err);
 }
 
-/* The entries after the state, from their rows alone. */
+static int replay_segment(cnk_log *log, const cnk_wal_place *place, chronik_error *err) {
+    uint8_t bytes[CNK_LOG_SEGMENT_ROW_BYTES] = {0};
+    const cnk_log_piece piece = {
+        .bytes = sizeof bytes, .crc = place->crc, .file_seq = place->file_seq, .file_pos = place->file_pos};
+    cnk_reader in = cnk_reader_of(place->data ? place->data : bytes, sizeof bytes);
+    int rc = place->entry.len == sizeof bytes ? 0 : CHRONIK_ECORRUPT;
+    if (rc == 0 && !place->data) rc = cnk_log_piece_read(log->shard->wal, &piece, bytes, NULL);
+    if (rc == 0) rc = cnk_log_segments_read(log->segments, &in, 1);
+    if (rc == 0) return 0;
+    return cnk_error(err, rc, 0, "stream %llu: the segment in entry %llu cannot be read: %s; see chronik_wal_fsck",
+                     (unsigned long long)cnk_log_stream_id(log), (unsigned long long)place->entry.index,
+                     chronik_strerror(rc));
+}
+
+/* The entries after the state, from their rows. Only SEGMENT needs its payload. */
 static int replay(cnk_log *log, uint64_t commit_index, chronik_error *err) {
     uint64_t id = cnk_wal_stream_state(log->stream)->id, last = cnk_wal_stream_state(log->stream)->last_index;
     for (uint64_t index = log->commit_index + 1; index <= last; index++) {
@@ -127,12 +145,14 @@ static int replay(cnk_log *log, uint64_t commit_index, chronik_error *err) {
         if (rc == 0 && log->epoch_count > 0 && place.entry.term < log->epochs[log->epoch_count - 1].epoch)
             return cnk_error(err, CHRONIK_ECORRUPT, 0, "stream %llu: entry %llu is older than the checkpoint's state",
                              (unsigned long long)id, (unsigned long long)index);
-        if (rc == 0 && cnk_log_own_command(&place.entry) && cnk_load_le16(place.entry.aux) > LOG_COMMAND_TRIM)
+        const unsigned command = rc == 0 && cnk_log_own_command(&place.entry) ? cnk_load_le16(place.entry.aux) : 0;
+        if (command > (log->segments ? LOG_COMMAND_SEGMENT : LOG_COMMAND_TRIM))
             return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "stream %llu: entry %llu is a command of a later version",
                              (unsigned long long)id, (unsigned long long)index);
         if (rc != 0)
             return cnk_error(err, CHRONIK_ECORRUPT, 0, "stream %llu: entry %llu is missing from the WAL",
                              (unsigned long long)id, (unsigned long long)index);
+        if (command == LOG_COMMAND_SEGMENT && (rc = replay_segment(log, &place, err)) != 0) return rc;
         rc = cnk_log_reserve(log);
         int64_t producer_id = (int64_t)cnk_load_le64(place.entry.aux);
         if (rc == 0 && place.entry.kind == CNK_ENTRY_DATA && producer_id >= 0)
@@ -151,7 +171,8 @@ static int replay(cnk_log *log, uint64_t commit_index, chronik_error *err) {
 static int read_state(cnk_log *log, cnk_reader *r, uint64_t applied_index) {
     uint32_t magic = cnk_read_le32(r);
     uint16_t version = cnk_read_le16(r), flags = cnk_read_le16(r);
-    if (r->error != 0 || magic != MAGIC || version == 0 || version > VERSION || flags > TRIMMED)
+    const unsigned known = log->segments ? TRIMMED | ARCHIVED : TRIMMED;
+    if (r->error != 0 || magic != MAGIC || version == 0 || version > VERSION || (flags & ~known))
         return CHRONIK_ECORRUPT;
     log->commit_index = cnk_read_le64(r);
     log->high_watermark = (int64_t)cnk_read_le64(r);
@@ -162,6 +183,7 @@ static int read_state(cnk_log *log, cnk_reader *r, uint64_t applied_index) {
     if (rc == 0) rc = read_producers(log, r, version);
     if (rc == 0) rc = read_aborted(log, r);
     if (flags & TRIMMED) log->trim_to = (int64_t)cnk_read_le64(r);
+    if (rc == 0 && (flags & ARCHIVED)) rc = cnk_log_segments_read(log->segments, r, cnk_read_le32(r));
     if (rc == 0 && (log->trim_to < 0 || log->trim_to > log->high_watermark)) rc = CHRONIK_ECORRUPT;
     if (rc == 0 && (r->error != 0 || cnk_reader_left(r) != 0)) rc = CHRONIK_ECORRUPT;
     return rc;

@@ -53,13 +53,19 @@ static int failure(int64_t result, const char *key, chronik_error *why, chronik_
                      chronik_strerror((int)result));
 }
 
+static int read_within(void *arg, uint64_t pos, void *buf, size_t len) {
+    const chronik_store_body *body = *(const chronik_store_body **)arg;
+    return pos > body->length || len > body->length - pos ? CHRONIK_EINVAL : body->read(body->arg, pos, buf, len);
+}
+
 static int view_put(void *self, const char *key, const chronik_store_body *body, int only_new, chronik_error *err) {
     const view *v = self;
     chronik_error why = CHRONIK_ERROR_INIT;
     int rc = check_call(v, key && body && body->read, err);
     if (!rc) rc = cnk_store_key_check(key, err);
     if (rc) return rc;
-    rc = v->store->ops.put(v->store->self, key, body, only_new, &why);
+    const chronik_store_body guarded = {sizeof guarded, body->length, body->crc32c, read_within, &body};
+    rc = v->store->ops.put(v->store->self, key, &guarded, only_new, &why);
     return rc ? failure(rc, key, &why, err) : 0;
 }
 

@@ -7,6 +7,7 @@
 
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/assert.h"
 #include "base/crc32c.h"
@@ -14,6 +15,7 @@
 #include "base/mem.h"
 #include "base/process.h"
 #include "io/event.h"
+#include "io/lossy.h"
 #include "io/system.h"
 #include "wal/internal.h"
 #include "wal/public.h"
@@ -22,16 +24,20 @@ enum { WAIT_MS = 50, SMALL_FILES_MAX = 64, SMALL_FILES_KEPT = 16 };
 
 struct chronik_wal {
     uint32_t process;
-    chronik_io *io;
+    chronik_io *io, *lossy;
+    bool no_wait;
     cnk_event_loop *loop;
     chronik_file *lock;
     cnk_wal *wal;
     cnk_wal_port *port;
     pthread_t thread;
     bool thread_runs;
-    cnk_map streams; /* the loop's thread */
-    cnk_map owners;  /* the loop's thread: of streams, where they have one */
-    bool dense;      /* the loop's thread: no file was worth compacting, and no commit has changed that since */
+    cnk_map streams;       /* the loop's thread */
+    cnk_map owners;        /* the loop's thread: of streams, where they have one */
+    bool dense;            /* the loop's thread: no file was worth compacting, and no commit has changed that since */
+    cnk_wal_waits flushes; /* the loop's thread */
+    uint64_t *sorted_ids;  /* the loop's thread: of all streams, and of some deleted ones; NULL: not sorted */
+    size_t sorted_count;
     pthread_mutex_t mutex;
     pthread_cond_t changed;
     uint64_t appended, durable; /* [mutex] rows */
@@ -111,6 +117,8 @@ static int create(chronik_wal *w, uint64_t id, cnk_wal_stream **ret_stream) {
     const bool there = cnk_map_get(&w->streams, id) != NULL;
     int code = there ? 0 : cnk_map_put(&w->streams, id, w);
     if (code) return code;
+    cnk_free(w->sorted_ids);
+    w->sorted_ids = NULL;
     code = cnk_wal_stream_new(w->port, id, w, ret_stream);
     if (code == 0)
         (void)cnk_map_put(&w->streams, id, *ret_stream);
@@ -150,6 +158,40 @@ static int run_range(call *c) {
     /* Only a repair of a log whose checkpoints were lost leaves a stream that begins later than it should. */
     c->index = st->first_index > st->released_index ? st->first_index : st->released_index + 1;
     c->last = st->last_index;
+    return 0;
+}
+
+static int by_id(const void *a, const void *b) {
+    const uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+    return x < y ? -1 : x > y;
+}
+
+static int sort_ids(chronik_wal *w) {
+    size_t it = 0;
+    w->sorted_count = 0;
+    w->sorted_ids = cnk_calloc(w->streams.count + 1, sizeof *w->sorted_ids);
+    if (!w->sorted_ids) return CHRONIK_ENOMEM;
+    for (const cnk_wal_stream *s; (s = cnk_map_next(&w->streams, &it));)
+        w->sorted_ids[w->sorted_count++] = cnk_wal_stream_state(s)->id;
+    qsort(w->sorted_ids, w->sorted_count, sizeof *w->sorted_ids, by_id);
+    return 0;
+}
+
+static int run_next(call *c) {
+    chronik_wal *w = c->wal;
+    if (!w->sorted_ids && sort_ids(w)) return cnk_error(c->err, CHRONIK_ENOMEM, 0, "no memory to list the streams");
+    size_t at = 0;
+    for (size_t high = w->sorted_count; at < high;) {
+        const size_t mid = at + (high - at) / 2;
+        if (w->sorted_ids[mid] <= c->stream)
+            at = mid + 1;
+        else
+            high = mid;
+    }
+    while (at < w->sorted_count && !cnk_map_get(&w->streams, w->sorted_ids[at])) at++;
+    if (at == w->sorted_count)
+        return cnk_error(c->err, CHRONIK_ENOTFOUND, 0, "no stream has an id above %llu", (unsigned long long)c->stream);
+    c->stream = w->sorted_ids[at];
     return 0;
 }
 
@@ -233,6 +275,11 @@ static int run_kick(call *c) {
     return 0;
 }
 
+static int run_flush(call *c) {
+    cnk_wal_kick(c->wal->port);
+    return cnk_wal_waits_add(&c->wal->flushes, c->arg, cnk_wal_port_appended(c->wal->port), -1);
+}
+
 /* From memory at once; else the caller's thread reads the file. */
 static int run_find(call *c) {
     cnk_wal_stream *s = stream_of(c);
@@ -279,6 +326,7 @@ static void on_durable(void *arg, cnk_wal_stream *s, uint64_t index) {
 static void on_durable_end(void *arg) {
     chronik_wal *w = arg;
     w->dense = false;
+    cnk_wal_waits_advance(&w->flushes, cnk_wal_port_durable(w->port));
     pthread_mutex_lock(&w->mutex);
     w->durable = cnk_wal_port_durable(w->port);
     pthread_cond_broadcast(&w->changed);
@@ -287,6 +335,9 @@ static void on_durable_end(void *arg) {
 
 static void on_fenced(void *arg, const chronik_error *why) {
     chronik_wal *w = arg;
+    size_t it = 0;
+    cnk_wal_waits_fence(&w->flushes, why);
+    for (cnk_wal_owner *owner; (owner = cnk_map_next(&w->owners, &it));) cnk_wal_waits_fence(&owner->waits, why);
     pthread_mutex_lock(&w->mutex);
     w->fenced = true;
     w->why = *why;
@@ -326,6 +377,7 @@ static int on_snapshot(void *arg, cnk_wal_stream *s, cnk_writer *out, uint64_t *
 static void on_drained(void *arg, int code) {
     (void)code;
     chronik_wal *w = arg;
+    cnk_wal_waits_cancel(&w->flushes);
     pthread_mutex_lock(&w->mutex);
     w->drained = true;
     pthread_cond_broadcast(&w->changed);
@@ -378,9 +430,12 @@ static int start_thread(chronik_wal *w) {
     return failed ? CHRONIK_EAGAIN : 0;
 }
 
-int chronik_wal_open(const char *dir, const chronik_wal_options *options, chronik_error *err, chronik_wal **ret_wal) {
+static int open_wal(const char *dir, const chronik_wal_options *options, bool lossy, chronik_error *err,
+                    chronik_wal **ret_wal) {
     chronik_wal_options o = CHRONIK_WAL_OPTIONS_INIT;
     if (options) memcpy(&o, options, options->size < sizeof o ? options->size : sizeof o);
+    if (o.flags & ~(uint64_t)CHRONIK_WAL_NO_WAIT)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "the options have unknown flags; begin with CHRONIK_WAL_OPTIONS_INIT");
     cnk_wal_options inner = CNK_WAL_OPTIONS_INIT;
     inner.dir = dir;
     inner.file_bytes = o.file_bytes;
@@ -392,6 +447,7 @@ int chronik_wal_open(const char *dir, const chronik_wal_options *options, chroni
     chronik_wal *w = cnk_calloc(1, sizeof *w);
     if (!w) return cnk_error(err, CHRONIK_ENOMEM, 0, "no memory to open %s", dir);
     w->holders = 1;
+    w->no_wait = o.flags & CHRONIK_WAL_NO_WAIT;
     w->entry_bytes_max = o.budget_bytes / 4 < CNK_WAL_PAYLOAD_MAX ? o.budget_bytes / 4 : CNK_WAL_PAYLOAD_MAX;
     w->process = cnk_process();
     pthread_mutex_init(&w->mutex, NULL);
@@ -399,7 +455,9 @@ int chronik_wal_open(const char *dir, const chronik_wal_options *options, chroni
     int code = chronik_io_posix_new(NULL, err, &w->io);
     if (code == 0) code = cnk_event_loop_new(NULL, err, &w->loop);
     if (code == 0) code = take_lock(w->io, dir, err, &w->lock);
-    if (code == 0) code = cnk_wal_open(w->io, &inner, NULL, NULL, err, &w->wal);
+    if (code == 0) cnk_wal_waits_init(&w->flushes, cnk_event_loop_get(w->loop), 0);
+    if (code == 0 && lossy) code = cnk_lossy_new(w->io, 0, err, &w->lossy);
+    if (code == 0) code = cnk_wal_open(lossy ? w->lossy : w->io, &inner, NULL, NULL, err, &w->wal);
     if (code == 0) code = cnk_wal_port_open(w->wal, cnk_event_loop_get(w->loop), &events, w, &w->port);
     if (code == 0) code = attach_all(w);
     if (code == 0) code = start_thread(w);
@@ -411,6 +469,15 @@ int chronik_wal_open(const char *dir, const chronik_wal_options *options, chroni
     }
     *ret_wal = w;
     return 0;
+}
+
+int chronik_wal_open(const char *dir, const chronik_wal_options *options, chronik_error *err, chronik_wal **ret_wal) {
+    if (!dir || !ret_wal) return cnk_error(err, CHRONIK_EINVAL, 0, "no directory is given, or no place for the log");
+    return open_wal(dir, options, false, err, ret_wal);
+}
+
+int cnk_wal_open_lossy(const char *dir, const chronik_wal_options *options, chronik_error *err, chronik_wal **ret_wal) {
+    return open_wal(dir, options, true, err, ret_wal);
 }
 
 static int run_drain(call *c) {
@@ -433,6 +500,8 @@ static void close_now(chronik_wal *wal) {
     cnk_map_free(&wal->owners);
     cnk_wal_port_close(wal->port);
     cnk_wal_free(wal->wal);
+    cnk_lossy_free(wal->lossy);
+    cnk_free(wal->sorted_ids);
     if (wal->lock) wal->io->disk_ops->close(wal->io->disk, wal->lock);
     cnk_event_loop_free(wal->loop);
     chronik_io_posix_free(wal->io);
@@ -502,6 +571,15 @@ int chronik_wal_stream_range(chronik_wal *wal, uint64_t stream, chronik_error *e
     return 0;
 }
 
+int chronik_wal_stream_next(chronik_wal *wal, uint64_t after, chronik_error *err, uint64_t *ret_stream) {
+    if (!wal || cnk_forked(wal->process)) return refuse(wal, err);
+    if (!ret_stream) return cnk_error(err, CHRONIK_EINVAL, 0, "ret_stream must not be NULL");
+    call c = {.stream = after, .err = err};
+    const int code = call_wait(wal, &c, run_next);
+    if (code == 0) *ret_stream = c.stream;
+    return code;
+}
+
 /* Until appends may have become possible; or for a while, since compacting one file may not have been enough. */
 static void wait_writable(chronik_wal *wal, uint64_t seen) {
     struct timespec until;
@@ -526,6 +604,13 @@ static int call_with_room(chronik_wal *wal, call *c, int (*run)(call *)) {
     }
 }
 
+static int call_append(chronik_wal *wal, call *c, int (*run)(call *)) {
+    const int code = wal->no_wait ? call_wait(wal, c, run) : call_with_room(wal, c, run);
+    if (code != CHRONIK_EAGAIN) return code;
+    return cnk_error(c->err, code, 0,
+                     "the write-ahead log has no room; try again soon, and trim if its budget is spent");
+}
+
 int chronik_wal_append(chronik_wal *wal, uint64_t stream, const void *data, size_t len, chronik_error *err,
                        uint64_t *ret_index) {
     if (!wal || (len && !data)) return cnk_error(err, CHRONIK_EINVAL, 0, "no log is given, or no entry");
@@ -534,7 +619,7 @@ int chronik_wal_append(chronik_wal *wal, uint64_t stream, const void *data, size
         return cnk_error(err, CHRONIK_ETOOLARGE, 0, "entry of %zu bytes: at most %llu", len,
                          (unsigned long long)wal->entry_bytes_max);
     call c = {.stream = stream, .data = data, .len = len, .crc = cnk_crc32c(0, data, len), .err = err};
-    int code = call_with_room(wal, &c, run_append);
+    int code = call_append(wal, &c, run_append);
     if (code == 0) *ret_index = c.index;
     return code;
 }
@@ -594,12 +679,28 @@ int cnk_wal_run(chronik_wal *wal, int (*run)(void *arg), void *arg) {
     return call_with_room(wal, &c, run_above);
 }
 
+int cnk_wal_run_once(chronik_wal *wal, int (*run)(void *arg), void *arg) {
+    call c = {.run_above = run, .arg = arg};
+    return call_wait(wal, &c, run_above);
+}
+
+int cnk_wal_run_append(chronik_wal *wal, int (*run)(void *arg), void *arg, chronik_error *err) {
+    call c = {.run_above = run, .arg = arg, .err = err};
+    return call_append(wal, &c, run_above);
+}
+
+int cnk_wal_flush_start(chronik_wal *wal, cnk_wal_wait *wait) {
+    call c = {.arg = wait};
+    return cnk_forked(wal->process) ? CHRONIK_EFORKED : call_wait(wal, &c, run_flush);
+}
+
 int cnk_wal_forked(const chronik_wal *wal, chronik_error *err) {
     return cnk_forked(wal->process) ? refuse(wal, err) : 0;
 }
 
 uint64_t cnk_wal_entry_bytes_max(const chronik_wal *wal) { return wal->entry_bytes_max; }
 cnk_wal *cnk_wal_inside(const chronik_wal *wal) { return wal->wal; }
+const chronik_io *cnk_wal_io_inside(const chronik_wal *wal) { return wal->io; }
 cnk_wal_port *cnk_wal_port_inside(const chronik_wal *wal) { return wal->port; }
 
 int cnk_wal_stream_get(chronik_wal *wal, uint64_t id, cnk_wal_stream **ret_stream) {
@@ -612,5 +713,7 @@ int cnk_wal_stream_get(chronik_wal *wal, uint64_t id, cnk_wal_stream **ret_strea
 cnk_wal_owner *cnk_wal_owner_get(const chronik_wal *wal, uint64_t id) { return cnk_map_get(&wal->owners, id); }
 
 int cnk_wal_owner_set(chronik_wal *wal, uint64_t id, cnk_wal_owner *owner) {
+    cnk_wal_waits_init(&owner->waits, wal->flushes.loop, 0);
+    owner->waits.failure = wal->flushes.failure;
     return cnk_map_put(&wal->owners, id, owner);
 }

@@ -8,6 +8,7 @@
 
 #include <chronik/wal.h>
 
+#include "wal/waits.h"
 #include "wal/wal.h"
 
 #define CNK_WAL_TERM_OWNED UINT32_MAX /* of the entries of a stream with an owner; others have 1 */
@@ -18,10 +19,18 @@ typedef struct cnk_wal_owner {
     int (*snapshot)(struct cnk_wal_owner *owner, cnk_writer *out, uint64_t *ret_applied_index); /* see wal.h */
     void (*free)(struct cnk_wal_owner *owner); /* the stream is deleted, or the WAL closed */
     bool in_use;                               /* the stream cannot be deleted */
+    cnk_wal_waits waits;                       /* cnk_wal_owner_set makes them, and the WAL fences them */
 } cnk_wal_owner;
 
 /* Runs this on the thread of the WAL, and waits for the result. After EAGAIN it runs again, once there may be room. */
 int cnk_wal_run(chronik_wal *wal, int (*run)(void *arg), void *arg);
+int cnk_wal_run_once(chronik_wal *wal, int (*run)(void *arg), void *arg); /* returns EAGAIN like any other code */
+/* As cnk_wal_run; with CHRONIK_WAL_NO_WAIT it returns EAGAIN, and `err` says why. */
+int cnk_wal_run_append(chronik_wal *wal, int (*run)(void *arg), void *arg, chronik_error *err);
+/* chronik_wal_flush without its event. Any thread. */
+int cnk_wal_flush_start(chronik_wal *wal, cnk_wal_wait *wait);
+/* For tests: chronik_wal_open on a disk that forgets unsynced writes when the process ends (io/lossy.h). */
+int cnk_wal_open_lossy(const char *dir, const chronik_wal_options *options, chronik_error *err, chronik_wal **ret_wal);
 /* The WAL stays open until the last one lets go, also after chronik_wal_close. Any thread. In a forked child letting go closes the
  * child's copies of the descriptors, and nothing else; more than once is fine. */
 void cnk_wal_hold(chronik_wal *wal);
@@ -35,6 +44,7 @@ int cnk_wal_stream_get(chronik_wal *wal, uint64_t id, cnk_wal_stream **ret_strea
 cnk_wal_owner *cnk_wal_owner_get(const chronik_wal *wal, uint64_t id); /* NULL: none has come */
 int cnk_wal_owner_set(chronik_wal *wal, uint64_t id, cnk_wal_owner *owner);
 cnk_wal_port *cnk_wal_port_inside(const chronik_wal *wal);
-cnk_wal *cnk_wal_inside(const chronik_wal *wal); /* any thread */
+cnk_wal *cnk_wal_inside(const chronik_wal *wal);             /* any thread */
+const chronik_io *cnk_wal_io_inside(const chronik_wal *wal); /* any thread */
 
 #endif

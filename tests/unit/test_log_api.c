@@ -1048,6 +1048,183 @@ START_TEST(killed_at_any_moment) {
 }
 END_TEST
 
+/* ---- on an event loop ------------------------------------------------------------------------------------------------ */
+
+static chronik_queue *queue;
+
+static void queue_setup(void) { ck_assert_int_eq(chronik_queue_new(&err, &queue), 0); }
+static void queue_teardown(void) { chronik_queue_free(queue); }
+
+static void expect_done(const void *opaque, int code, int64_t end) {
+    chronik_event *event = NULL;
+    ck_assert_int_eq(chronik_queue_poll(queue, -1, &event), 1);
+    ck_assert(chronik_event_type(event) == CHRONIK_EVENT_DONE && chronik_event_opaque(event) == opaque);
+    ck_assert_int_eq(chronik_event_error(event), code);
+    ck_assert_int_eq(chronik_event_a(event), end);
+    ck_assert(!chronik_event_text(event)[0] == !code && !chronik_event_next_partition(event));
+    chronik_event_free(event);
+}
+
+START_TEST(events_follow_the_sync) {
+    chronik_log *log = log_open(1);
+    char call[5];
+    atomic_store(&hold_sync, true);
+    append(log, 0, 3);
+    ck_assert_int_eq(chronik_log_wait(log, 3, -1, queue, call), 0);
+    ck_assert_int_eq(chronik_log_wait(log, 2, 1000000, queue, call + 1), 0);
+    ck_assert_int_eq(chronik_wal_flush(wal, queue, call + 2), 0);
+    ck_assert_int_eq(chronik_wal_flush(wal, queue, call + 3), 0);
+    ck_assert_int_eq(chronik_log_wait(log, CHRONIK_OFFSET_END, 20, queue, call + 4), 0);
+    expect_done(call + 4, CHRONIK_ETIMEDOUT, 0);
+    atomic_store(&hold_sync, false);
+    expect_done(call + 1, 0, 3);
+    expect_done(call + 2, 0, -1);
+    expect_done(call + 3, 0, -1);
+    reopen(&log, 1);
+    expect_done(call, CHRONIK_ECANCELED, 3);
+    ck_assert_int_eq(chronik_log_wait(log, 2, 0, queue, call), 0);
+    expect_done(call, 0, 3);
+    ck_assert_int_eq(chronik_wal_flush(wal, queue, call), 0);
+    expect_done(call, 0, -1);
+    chronik_log_close(log);
+}
+END_TEST
+
+START_TEST(a_failed_sync_ends_waits) {
+    chronik_log *log = log_open(1);
+    sync_wal();
+    ck_assert_int_eq(chronik_log_wait(log, 0, -1, queue, log), 0);
+    atomic_store(&hold_sync, true);
+    append(log, 0, 1);
+    ck_assert_int_eq(chronik_wal_flush(wal, queue, wal), 0);
+    atomic_store(&fail_sync, true);
+    atomic_store(&hold_sync, false);
+    for (int i = 0; i < 2; i++) {
+        expect_done(wal, CHRONIK_EFENCED, -1);
+        expect_done(log, CHRONIK_EFENCED, 0);
+        ck_assert(!chronik_wal_flush(wal, queue, wal) && !chronik_log_wait(log, 0, -1, queue, log));
+    }
+    atomic_store(&fail_sync, false);
+    chronik_log_close(log);
+}
+END_TEST
+
+START_TEST(appends_need_not_wait) {
+    static char value[100000];
+    const chronik_record r = {.size = sizeof r, .value = value, .value_len = sizeof value};
+    chronik_log *log = NULL;
+    uint64_t index = 0;
+    int64_t count = 0;
+    int rc;
+    options.flags = CHRONIK_WAL_NO_WAIT;
+    reopen(&log, 1);
+    ck_assert_int_eq(chronik_wal_stream_create(wal, 2, &err), 0);
+    while ((rc = chronik_log_append(log, &r, 1, NULL, &err, NULL)) == 0) count++;
+    ck_assert(rc == CHRONIK_EAGAIN && strstr(err.text, "no room"));
+    while ((rc = chronik_wal_append(wal, 2, value, sizeof value, &err, &index)) == 0) continue;
+    ck_assert_int_eq(rc, CHRONIK_EAGAIN);
+    ck_assert_int_eq(chronik_wal_stream_delete(wal, 2, &err), 0);
+    for (const int64_t goal = count + 100; count < goal;) { /* more than the budget */
+        rc = chronik_log_append(log, &r, 1, NULL, &err, NULL);
+        count += rc == 0;
+        if (rc == 0) continue;
+        ck_assert(rc == CHRONIK_EAGAIN && chronik_log_trim(log, CHRONIK_OFFSET_END, &err) == 0);
+        usleep(1000);
+    }
+    sync_wal();
+    ck_assert_int_eq(find(log, CHRONIK_OFFSET_END), count);
+    options.flags = 2;
+    ck_assert_int_eq(chronik_wal_open(wal_dir, &options, &err, &wal), CHRONIK_EINVAL);
+    options.size = offsetof(chronik_wal_options, flags); /* as in 0.1.0 */
+    reopen(&log, 1);
+    chronik_log_close(log);
+}
+END_TEST
+
+static uint64_t stream_after(uint64_t after) {
+    uint64_t stream = 0;
+    const int rc = chronik_wal_stream_next(wal, after, &err, &stream);
+    ck_assert_int_eq(rc, stream ? 0 : CHRONIK_ENOTFOUND);
+    return stream;
+}
+
+START_TEST(streams_are_listed) {
+    ck_assert_uint_eq(stream_after(0), 0);
+    chronik_log *log = log_open(UINT64_MAX);
+    for (uint64_t id = 90; id > 0; id -= 3) ck_assert_int_eq(chronik_wal_stream_create(wal, id, &err), 0);
+    for (uint64_t id = 0; id < 90; id++) ck_assert_uint_eq(stream_after(id), id - id % 3 + 3);
+    ck_assert_int_eq(chronik_wal_stream_delete(wal, 6, &err), 0);
+    for (int life = 0; life < 2; life++, reopen(&log, UINT64_MAX))
+        ck_assert(stream_after(3) == 9 && stream_after(90) == UINT64_MAX && stream_after(UINT64_MAX) == 0);
+    chronik_log_close(log);
+}
+END_TEST
+
+START_TEST(waits_are_misused) {
+    chronik_log *log = log_open(1);
+    uint64_t stream = 0;
+    int status = -1;
+    sync_wal();
+    ck_assert_int_eq(chronik_wal_flush(NULL, queue, NULL), CHRONIK_EINVAL);
+    ck_assert_int_eq(chronik_wal_flush(wal, NULL, NULL), 0);
+    ck_assert_int_eq(chronik_wal_stream_next(NULL, 0, NULL, &stream), CHRONIK_EINVAL);
+    ck_assert_int_eq(chronik_wal_stream_next(wal, 0, NULL, NULL), CHRONIK_EINVAL);
+    ck_assert_int_eq(chronik_log_wait(NULL, 0, 0, queue, NULL), CHRONIK_EINVAL);
+    ck_assert_int_eq(chronik_log_wait(log, 0, 0, NULL, NULL), CHRONIK_EINVAL);
+    ck_assert_int_eq(chronik_log_wait(log, -3, 0, queue, NULL), CHRONIK_EINVAL);
+    ck_assert_int_eq(chronik_log_wait(log, 0, -2, queue, NULL), CHRONIK_EINVAL);
+    const pid_t child = fork();
+    if (child == 0)
+        _exit(chronik_wal_flush(wal, NULL, NULL) != CHRONIK_EFORKED ||
+              chronik_log_wait(log, 0, 0, queue, NULL) != CHRONIK_EFORKED ||
+              chronik_wal_stream_next(wal, 0, NULL, &stream) != CHRONIK_EFORKED);
+    ck_assert(waitpid(child, &status, 0) == child && status == 0);
+#if defined CNK_TEST_HOOKS && !defined __SANITIZE_THREAD__
+    for (long n = 0; n < 6; n++) {
+        cnk_mem_fail_at(n);
+        int rc = chronik_wal_stream_next(wal, 0, NULL, &stream);
+        if (!rc) rc = chronik_wal_flush(wal, queue, NULL);
+        if (!rc) rc = chronik_log_wait(log, 0, 1000000, queue, NULL);
+        cnk_mem_fail_at(-1);
+        ck_assert(rc == 0 || rc == CHRONIK_ENOMEM);
+    }
+#endif
+    chronik_log_close(log);
+}
+END_TEST
+
+START_TEST(frees_with_waits_under_way) {
+    static const char *const orders[] = {"qlw", "qwl", "lqw", "lwq", "wql", "wlq"};
+    chronik_log *log = log_open(1);
+    append(log, 0, 1);
+    ck_assert(!chronik_wal_flush(wal, queue, NULL) && !chronik_log_wait(log, 5, 1000000, queue, NULL));
+    for (const char *turn = orders[_i]; *turn; turn++) {
+        if (*turn == 'q') chronik_queue_free(queue);
+        if (*turn == 'l') chronik_log_close(log);
+        if (*turn == 'w') chronik_wal_close(wal);
+    }
+    queue = NULL;
+    wal_open();
+    log = log_open(1);
+    ck_assert_int_eq(find(log, CHRONIK_OFFSET_END), 1);
+    chronik_log_close(log);
+}
+END_TEST
+
+static TCase *loop_tests(void) {
+    TCase *c = tcase_create("loop");
+    tcase_set_timeout(c, 120);
+    tcase_add_checked_fixture(c, setup, teardown);
+    tcase_add_checked_fixture(c, queue_setup, queue_teardown);
+    tcase_add_test(c, events_follow_the_sync);
+    tcase_add_test(c, a_failed_sync_ends_waits);
+    tcase_add_test(c, appends_need_not_wait);
+    tcase_add_test(c, streams_are_listed);
+    tcase_add_test(c, waits_are_misused);
+    tcase_add_loop_test(c, frees_with_waits_under_way, 0, 6);
+    return c;
+}
+
 int main(void) {
     Suite *s = suite_create("log_api");
     TCase *c = tcase_create("all");
@@ -1079,6 +1256,7 @@ int main(void) {
     tcase_add_test(c, checkpoints_are_lost);
     tcase_add_test(c, killed_at_any_moment);
     suite_add_tcase(s, c);
+    suite_add_tcase(s, loop_tests());
     SRunner *r = srunner_create(s);
     srunner_run_all(r, CK_NORMAL);
     int failed = srunner_ntests_failed(r);

@@ -22,6 +22,7 @@ enum { LARGE = 600000 };
 static char dir[256];
 static chronik_error err;
 static cnk_store store;
+static chronik_store *handle;
 static const cnk_store_options options;
 
 static void setup(void) {
@@ -30,6 +31,19 @@ static void setup(void) {
     ck_assert_ptr_nonnull(mkdtemp(dir));
     err = (chronik_error)CHRONIK_ERROR_INIT;
     ck_assert_int_eq(cnk_store_open(dir, &options, &err, &store), 0);
+}
+
+static void free_handle(void *self) {
+    (void)self;
+    chronik_store_free(handle);
+}
+
+/* The same directory, as a store that a host supplies. */
+static void setup_supplied(void) {
+    setup();
+    ck_assert_int_eq(chronik_store_new(store.ops, store.self, store.free, &err, &handle), 0);
+    store.ops = chronik_store_ops_get(handle, &store.self);
+    store.free = free_handle;
 }
 
 static int remove_one(const char *path, const struct stat *st, int type, struct FTW *where) {
@@ -375,15 +389,15 @@ START_TEST(a_check_finds_each_fault) {
 }
 END_TEST
 
-int main(void) {
-    Suite *s = suite_create("store_local");
-    TCase *t = tcase_create("local");
+static TCase *all_tests(const char *name, void (*open_store)(void)) {
+    TCase *t = tcase_create(name);
     tcase_set_timeout(t, 0);
-    tcase_add_checked_fixture(t, setup, teardown);
+    tcase_add_checked_fixture(t, open_store, teardown);
     tcase_add_test(t, there_and_back);
     tcase_add_test(t, the_order_is_that_of_the_bytes);
     tcase_add_test(t, what_fails_leaves_nothing);
-    tcase_add_test(t, what_a_killed_process_leaves_is_cleaned_up);
+    if (open_store == setup) /* it writes in a forked child, which a handle refuses */
+        tcase_add_test(t, what_a_killed_process_leaves_is_cleaned_up);
     tcase_add_test(t, what_is_being_written_is_left_alone);
     tcase_add_test(t, of_many_writers_one_wins);
     tcase_add_test(t, without_the_directory_no_object_is_missing);
@@ -392,7 +406,13 @@ int main(void) {
     tcase_add_test(t, each_allocation_may_fail);
 #endif
     tcase_add_test(t, a_check_finds_each_fault);
-    suite_add_tcase(s, t);
+    return t;
+}
+
+int main(void) {
+    Suite *s = suite_create("store_local");
+    suite_add_tcase(s, all_tests("local", setup));
+    suite_add_tcase(s, all_tests("supplied", setup_supplied));
     SRunner *r = srunner_create(s);
     srunner_set_fork_status(r, CK_NOFORK);
     srunner_run_all(r, CK_NORMAL);
