@@ -22,6 +22,7 @@ This file needs no other. The files beside it build on it: chronik_NAME.py binds
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import ctypes
 import os
 import re
@@ -158,11 +159,31 @@ def _check(code: int, failure: _Failure | None = None) -> int:
     return code
 
 
+def _checked(function: Callable[..., int], *arguments: object, outputs: Sequence[Any] = ()) -> None:
+    """Calls a function that takes an error between its arguments and its outputs."""
+    failure = _Failure()
+    _check(function(*arguments, byref(failure), *map(byref, outputs)), failure)
+
+
 def _settings(values: Mapping[str, object]) -> ctypes.Array[c_char_p]:
     texts = []
     for name, value in values.items():
         texts += [name.replace('_', '.'), str(value).lower() if isinstance(value, bool) else str(value)]
     return (c_char_p * (len(texts) + 1))(*(os.fsencode(t) for t in texts))
+
+
+@contextlib.contextmanager
+def _config(*sources: Mapping[str, object]) -> Iterator[c_void_p]:
+    config = c_void_p()
+    _check(lib.chronik_config_new(byref(config)))
+    try:
+        for source in sources:
+            texts = _settings(source)[:-1]
+            for name, value in zip(texts[::2], texts[1::2]):
+                _checked(lib.chronik_config_set, config, name, value)
+        yield config
+    finally:
+        lib.chronik_config_free(config)
 
 
 def _bytes(address: int | None, length: int) -> bytes | None:
@@ -202,7 +223,7 @@ def _given(records: Sequence[Record | bytes]) -> tuple[ctypes.Array[_Given], lis
 class _Event:
     """Freed by `with`, or with the node, or when nothing refers to it any more."""
 
-    def __init__(self, node: Node, handle: int | None) -> None:
+    def __init__(self, node: _Caller, handle: int | None) -> None:
         self.handle = handle
         node._events.add(self)
 
@@ -243,7 +264,8 @@ class _Event:
             headers = (_FoundHeader * found.header_count).from_address(found.headers) if found.header_count else ()
             yield Record(_bytes(found.value, found.value_len), _bytes(found.key, found.key_len),
                          [((_bytes(h.name, h.name_len) or b'').decode(), _bytes(h.value, h.value_len)) for h in headers],
-                         found.time_ms, lib.chronik_event_topic(self.handle).decode(), lib.chronik_event_partition(self.handle), found.offset)
+                         found.time_ms, (lib.chronik_event_topic(self.handle) or b'').decode(), lib.chronik_event_partition(self.handle),
+                         found.offset)
 
     def partitions(self) -> list[Partition]:
         rows = []
@@ -260,39 +282,72 @@ class _Event:
         return found
 
 
-# ---- nodes ------------------------------------------------------------------------------------------------------------------------------
+class _Caller:
+    """Makes calls that no thread waits for: the queue's descriptor wakes the loop, and the answer has the call's number."""
 
-class Node:
-    """A broker with a data directory of its own, which is made where it is missing."""
-
-    def __init__(self, data_dir: str | os.PathLike[str], **options: object) -> None:
-        self._node, self._queue, self._events = c_void_p(), c_void_p(), weakref.WeakSet[_Event]()
-        self._children = weakref.WeakSet[Any]()  # handles that are closed before the node
+    def __init__(self) -> None:
+        self._queue, self._events = c_void_p(), weakref.WeakSet[_Event]()
+        self._children = weakref.WeakSet[Any]()  # handles that are closed first
         self._waiting: dict[int, asyncio.Future[_Event]] = {}
         self._loop: asyncio.AbstractEventLoop | None = None
         self._calls = 0
         failure = _Failure()
         _check(lib.chronik_queue_new(byref(failure), byref(self._queue)), failure)
+
+    def _call(self, function: Callable[..., int], *arguments: object) -> asyncio.Future[_Event]:
+        loop = asyncio.get_running_loop()
+        if loop is not self._loop:
+            if self._loop:
+                self._loop.remove_reader(lib.chronik_queue_fd(self._queue))
+            loop.add_reader(lib.chronik_queue_fd(self._queue), self._answer)
+            self._loop = loop
+        self._calls += 1
+        _check(function(*arguments, self._queue, self._calls))
+        future: asyncio.Future[_Event] = loop.create_future()
+        self._waiting[self._calls] = future
+        return future
+
+    def _answer(self) -> None:
+        handle = c_void_p()
+        while lib.chronik_queue_poll(self._queue, 0, byref(handle)) == 1:
+            event = _Event(self, handle.value)
+            future = self._waiting.pop(lib.chronik_event_opaque(handle))
+            if future.done() or future.get_loop().is_closed():  # nobody waits any more
+                event.free()
+            else:
+                future.set_result(event)
+
+    def _close_queue(self) -> None:
+        self._answer()
+        if self._loop:
+            self._loop.remove_reader(lib.chronik_queue_fd(self._queue))
+        lib.chronik_queue_free(self._queue)
+        self._queue, self._loop = c_void_p(), None
+
+
+# ---- nodes ------------------------------------------------------------------------------------------------------------------------------
+
+class Node(_Caller):
+    """A broker with a data directory of its own, which is made where it is missing. `store` is a Store of chronik_store.py."""
+
+    def __init__(self, data_dir: str | os.PathLike[str], store: Any = None, **options: object) -> None:
+        self._node = c_void_p()
+        super().__init__()
         try:
-            self._start({'data.dir': os.fsdecode(data_dir), 'kafka.enable': False, 'http.enable': False}, options)
+            self._start(store, {'data.dir': os.fsdecode(data_dir), 'kafka.enable': False, 'http.enable': False}, options)
         except BaseException:
             node, self._node = self._node, c_void_p()
             lib.chronik_node_free(node)
             lib.chronik_queue_free(self._queue)
             raise
 
-    def _start(self, *sources: Mapping[str, object]) -> None:
+    def _start(self, store: Any, *sources: Mapping[str, object]) -> None:
         """A node of a cluster waits for its peers without a limit. It waits in steps, so that Ctrl-C works."""
-        config, failure = c_void_p(), _Failure()
-        _check(lib.chronik_config_new(byref(config)))
-        try:
-            for source in sources:
-                texts = _settings(source)[:-1]
-                for name, value in zip(texts[::2], texts[1::2]):
-                    _check(lib.chronik_config_set(config, name, value, byref(failure)), failure)
+        failure = _Failure()
+        with _config(*sources) as config:
             _check(lib.chronik_node_new(config, None, byref(failure), byref(self._node)), failure)
-        finally:
-            lib.chronik_config_free(config)
+        if store:
+            store._give_to(self)
         _check(lib.chronik_node_start(self._node, byref(failure)), failure)
         code = _ETIMEDOUT
         while code == _ETIMEDOUT:
@@ -314,10 +369,7 @@ class Node:
             if lib.chronik_node_wait_stopped(self._node, 10) != _ETIMEDOUT:
                 break
         lib.chronik_node_free(self._node)
-        self._answer()
-        if self._loop:
-            self._loop.remove_reader(lib.chronik_queue_fd(self._queue))
-        lib.chronik_queue_free(self._queue)
+        self._close_queue()
         self._node = c_void_p()
 
     __del__ = close
@@ -408,31 +460,6 @@ class Node:
         failure, texts = _Failure(), _settings(settings)
         options = _TopicOptions(ctypes.sizeof(_TopicOptions), partitions, -1, 30000, ctypes.addressof(texts))
         _check(function(self._handle(), topic.encode(), byref(options), byref(failure)), failure)
-
-    # Calls that nobody waits for in a thread: the queue's descriptor wakes the loop, and the answer has the call's number.
-
-    def _call(self, function: Callable[..., int], *arguments: object) -> asyncio.Future[_Event]:
-        loop = asyncio.get_running_loop()
-        if loop is not self._loop:
-            if self._loop:
-                self._loop.remove_reader(lib.chronik_queue_fd(self._queue))
-            loop.add_reader(lib.chronik_queue_fd(self._queue), self._answer)
-            self._loop = loop
-        self._calls += 1
-        _check(function(*arguments, self._queue, self._calls))
-        future: asyncio.Future[_Event] = loop.create_future()
-        self._waiting[self._calls] = future
-        return future
-
-    def _answer(self) -> None:
-        handle = c_void_p()
-        while lib.chronik_queue_poll(self._queue, 0, byref(handle)) == 1:
-            event = _Event(self, handle.value)
-            future = self._waiting.pop(lib.chronik_event_opaque(handle))
-            if future.done() or future.get_loop().is_closed():  # nobody waits any more
-                event.free()
-            else:
-                future.set_result(event)
 
 
 # ---- consumers --------------------------------------------------------------------------------------------------------------------------
