@@ -223,6 +223,28 @@ START_TEST(the_list_outlives_the_files_of_the_wal) {
 }
 END_TEST
 
+/* The store is down until appends have been refused for a while. */
+START_TEST(archiving_frees_a_spent_budget) {
+    static char value[10000];
+    const chronik_record r = {sizeof r, 0, SINCE, &appended, sizeof appended, value, sizeof value, NULL, 0};
+    options.flags = CHRONIK_WAL_NO_WAIT;
+    add_segments(1, 1, 10);
+    append(1, 10);
+    reopen(true);
+    mood = DOWN;
+    for (int refused = 0; refused < 100; usleep(1000)) {
+        const int rc = chronik_log_append(journal, &r, 1, NULL, &err, NULL);
+        ck_assert(rc == 0 || (rc == CHRONIK_EAGAIN && archive(CHRONIK_OFFSET_END) == CHRONIK_EAGAIN));
+        appended += rc == 0;
+        refused = rc ? refused + 1 : 0;
+    }
+    mood = SOUND;
+    OK(archive(CHRONIK_OFFSET_END));
+    verify(0);
+    while (chronik_log_append(journal, &r, 1, NULL, &err, NULL) != 0) usleep(1000);
+}
+END_TEST
+
 START_TEST(nothing_is_skipped_without_the_store) {
     add_segments(1, 4, 10);
     append(1, 10);
@@ -489,6 +511,7 @@ int main(void) {
     tcase_add_checked_fixture(c, setup, teardown);
     tcase_add_test(c, offsets_and_times_stay);
     tcase_add_test(c, the_list_outlives_the_files_of_the_wal);
+    tcase_add_test(c, archiving_frees_a_spent_budget);
     tcase_add_test(c, nothing_is_skipped_without_the_store);
     tcase_add_test(c, trims_delete_whole_segments);
     tcase_add_loop_test(c, a_failed_upload_loses_and_leaves_nothing, 0, 3 * NONSENSE);
