@@ -154,7 +154,7 @@ BY_PATH = [
     script('node/ci_http_edges', 5, f'{HTTP} lib/rest/routes.c lib/rest/admin* lib/rest/es_write.c lib/base/json.c lib/search/aggs.c'),
     script('node/ci_guards', 15, f'{SECURITY} {SOCKETS}'),
     script('node/ci_host_store', 40, f'{STORE} lib/log lib/wal/public.c lib/indexer examples/python'),
-    script('crash/ci_logs', 15, f'{lib("wal log segment")} lib/store/handle.c lib/client/log_* examples/archive.c examples/log_loop.c tests/crash/prog_*'),
+    script('crash/ci_logs', 15, f'{lib("wal log segment")} lib/store/handle.c lib/client/log_* examples/archive.c examples/log_loop.c examples/python tests/crash/prog_*'),
     script('node/ci_kubernetes', 35, 'examples/kubernetes lib/conf'),
     script('node/ci_limits', 15, f'{SECURITY} {SOCKETS}'),
     script('node/ci_metrics', 25, 'lib/*/*metric* lib/base/prometheus.* tests/node/check_metrics'),

@@ -1,5 +1,6 @@
 /* Stores of the host, and a chronik_log over them: archiving, reading back, trimming, stores that fail, repairs, and misuse. */
 #include <check.h>
+#include <errno.h>
 #include <glob.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -7,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -291,6 +293,25 @@ START_TEST(trims_delete_whole_segments) {
 }
 END_TEST
 
+static atomic_bool disk_broken;
+
+int fdatasync(int fd) {
+    errno = EIO;
+    return disk_broken ? -1 : (int)syscall(SYS_fdatasync, fd);
+}
+
+START_TEST(only_a_durable_trim_deletes) {
+    add_segments(2, 1, 10);
+    disk_broken = true;
+    (void)chronik_log_trim(journal, BATCH, &err); /* refused, if another sync has failed first */
+    (void)archive(0);
+    disk_broken = false;
+    ck_assert(err.code == CHRONIK_EFENCED && object_count == 2);
+    reopen(true);
+    verify(find(CHRONIK_OFFSET_START));
+}
+END_TEST
+
 /* Afterwards a trim takes nothing, a part or all of the unfinished segment. */
 START_TEST(a_failed_upload_loses_and_leaves_nothing) {
     static const int codes[] = {[DOWN] = CHRONIK_EAGAIN, CHRONIK_EAGAIN, CHRONIK_ENOTFOUND,
@@ -514,6 +535,7 @@ int main(void) {
     tcase_add_test(c, archiving_frees_a_spent_budget);
     tcase_add_test(c, nothing_is_skipped_without_the_store);
     tcase_add_test(c, trims_delete_whole_segments);
+    tcase_add_test(c, only_a_durable_trim_deletes);
     tcase_add_loop_test(c, a_failed_upload_loses_and_leaves_nothing, 0, 3 * NONSENSE);
     tcase_add_test(c, a_segment_goes_while_it_is_read);
     tcase_add_test(c, from_several_threads);
