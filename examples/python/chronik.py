@@ -36,6 +36,7 @@ from typing import Any, NamedTuple
 END, START = -1, -2  # where an offset is asked for
 UNTIL_END = -2  # where a timeout is asked for: do not wait for new records
 _ETIMEDOUT, _ECANCELED, _ESHUTDOWN = -11, -12, -14
+_FETCHED = 18
 
 
 def since(time_ms: int) -> int:
@@ -221,11 +222,12 @@ def _given(records: Sequence[Record | bytes]) -> tuple[ctypes.Array[_Given], lis
 # ---- events -----------------------------------------------------------------------------------------------------------------------------
 
 class _Event:
-    """Freed by `with`, or with the node, or when nothing refers to it any more."""
+    """Freed by `with`, or when nothing refers to it any more. Records end with the node; the result of a call outlives it."""
 
     def __init__(self, node: _Caller, handle: int | None) -> None:
         self.handle = handle
-        node._events.add(self)
+        if lib.chronik_event_type(handle) == _FETCHED:
+            node._events.add(self)
 
     def free(self) -> None:
         handle, self.handle = self.handle, None
@@ -356,7 +358,7 @@ class Node(_Caller):
         _check(code, failure)
 
     def close(self) -> None:
-        """Everything is synced. Iterators over its records end; calls under way get ESHUTDOWN."""
+        """Everything is synced. Iterators over its records end; calls that cannot finish get ESHUTDOWN."""
         if not self._node:
             return
         for child in list(self._children):
