@@ -60,6 +60,7 @@ int cnk_groups_list(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out) 
     CNK_LIST_EACH (node, &m->order) {
         if (rc != 0) break;
         const cnk_group *g = CNK_CONTAINER(node, cnk_group, node);
+        if (!cnk_coord_group_is_listed(cnk_group_id(g))) continue;
         cnk_coord_listed *to = &call->ret_groups[call->ret_group_count++];
         to->state = g->state;
         rc = copy(call, cnk_group_id(g), &to->id);

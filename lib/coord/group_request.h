@@ -94,6 +94,14 @@ typedef struct cnk_group_request { /* one call for one group */
     size_t ret_group_count;
 } cnk_group_request;
 
+/* A reserved group holds the progress of a part of the broker. Clients may read it, and only that part changes it
+ * (cnk_group_call.by_owner). Its id is a prefix, and the id of its owner. */
+#define CNK_COORD_PRODUCER_GROUP "__producer."
+#define CNK_COORD_VIEW_GROUP "__view."
+bool cnk_coord_group_is_reserved(cnk_text id);
+/* Lists leave out the groups of producers: a position is no offset, so tools would show a false lag. */
+bool cnk_coord_group_is_listed(cnk_text id);
+
 /* What was stored for one topic is not another one's of the same name. An id that is not known is anybody's. */
 bool cnk_coord_other_topic(const cnk_uuid *asked, const cnk_uuid *stored);
 

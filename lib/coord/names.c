@@ -2,6 +2,7 @@
  * thread. */
 #include <string.h>
 
+#include "coord/group_request.h"
 #include "coord/machine.h"
 
 /* Java hashes UTF-16 units: characters beyond the basic plane are two. Bytes that are no UTF-8 count as U+FFFD each. */
@@ -33,6 +34,16 @@ int32_t cnk_coord_partition_of(cnk_text id, int32_t partitions) {
     uint32_t abs = hash == 0x80000000u ? 0 : hash > 0x80000000u ? 0 - hash : hash; /* Utils.abs */
     return (int32_t)(abs % (uint32_t)partitions);
 }
+
+static bool has_prefix(cnk_text id, const char *prefix) {
+    return id.len >= strlen(prefix) && memcmp(id.p, prefix, strlen(prefix)) == 0;
+}
+
+bool cnk_coord_group_is_reserved(cnk_text id) {
+    return has_prefix(id, CNK_COORD_PRODUCER_GROUP) || has_prefix(id, CNK_COORD_VIEW_GROUP);
+}
+
+bool cnk_coord_group_is_listed(cnk_text id) { return !has_prefix(id, CNK_COORD_PRODUCER_GROUP); }
 
 static bool is(const char *topic, const char *name, size_t len) {
     return strlen(topic) == len && memcmp(topic, name, len) == 0;

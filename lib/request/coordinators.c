@@ -150,7 +150,12 @@ static void call_done(cnk_coord_call *call) {
 static void run_cancel(chronik_post *post) {
     cnk_coordinator_trip *trip = CNK_CONTAINER(post, cnk_coordinator_trip, cancel_post);
     trip->canceled = true;
-    cnk_coord_call_cancel(trip->call);
+    if (trip->claimant && cnk_list_linked(&trip->claimant->node)) { /* on a full disk, the claim may never end */
+        cnk_list_remove(&trip->claimant->node);
+        cnk_request_coordinator_go_on(trip, CHRONIK_ECANCELED);
+    } else {
+        cnk_coord_call_cancel(trip->call);
+    }
     trip->cancel_post.run = run_cancel_home;
     send(cnk_shard_owner(trip->home->broker, trip->stream), trip->home, &trip->cancel_post);
 }

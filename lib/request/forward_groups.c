@@ -249,6 +249,7 @@ static const cnk_field asked[] = {
     {CNK_FIELD(24, INT, cnk_group_call, claim.producer_epoch)},
     {CNK_FIELD(25, BOOL, cnk_group_call, claim.add)},
     {CNK_FIELD(26, UINT, cnk_group_call, image_version)},
+    {CNK_FIELD(27, BOOL, cnk_group_call, by_owner)},
     {0},
 };
 

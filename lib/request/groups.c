@@ -19,6 +19,13 @@ static void claim(cnk_partition *p, cnk_coordinator_trip *trip);
 static void ids_fill(const cnk_shard *shard, cnk_group_request *call);
 static void offsets_sift(const cnk_shard *shard, cnk_group_request *call);
 
+static bool is_forbidden(const cnk_group_call *op) {
+    const cnk_coord_call *head = &op->call.head;
+    if (head->kind == CNK_GROUP_OFFSET_FETCH || head->kind == CNK_GROUP_DESCRIBE || head->kind == CNK_GROUP_LIST)
+        return false;
+    return !op->by_owner && cnk_coord_group_is_reserved(head->key);
+}
+
 int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
     cnk_coord_call *head = &op->call.head;
     if (shard->stopping) return CHRONIK_ESHUTDOWN;
@@ -32,7 +39,13 @@ int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
     op->trip.outdated = outdated;
     op->trip.over = over;
     op->trip.first = op->claim.transactional_id.p ? claim : NULL;
+    op->trip.claimant = &op->claimant;
+    cnk_list_init(&op->claimant.node);
     if (!cnk_request_coordinator_find(shard, CNK_COORD_GROUPS_TOPIC, op->partition, &op->trip)) return CNK_DONE;
+    if (is_forbidden(op)) {
+        head->error = CHRONIK_EGROUPAUTH;
+        return CNK_DONE;
+    }
     if (cnk_request_forwards(shard, op->context)) return cnk_request_forward_group(shard, op);
     if (head->kind == CNK_GROUP_OFFSET_FETCH && !op->call.all_topics) ids_fill(shard, &op->call);
     cnk_request_coordinator_ask(&op->trip);

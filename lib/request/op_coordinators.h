@@ -29,6 +29,7 @@ struct cnk_coordinator_trip {
     void (*over)(cnk_coordinator_trip *trip); /* on the caller's shard */
     /* On the coordinator's shard, before the call: cnk_request_coordinator_go_on follows, perhaps from inside. NULL: nothing is. */
     void (*first)(struct cnk_partition *p, cnk_coordinator_trip *trip);
+    cnk_claimant *claimant; /* in which `first` waits; a cancel ends that wait. NULL: none */
     /* coordinators.c's */
     chronik_post post, cancel_post;
     cnk_list node; /* in home->coordinators.calls */

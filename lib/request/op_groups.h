@@ -17,6 +17,7 @@ struct cnk_group_call {
                             the broker's */
     cnk_claim claim;   /* OFFSET_COMMIT with a transaction, which has to include the group's partition */
     int32_t partition; /* of the topic, for what asks a partition rather than a group; -1: the group's */
+    bool by_owner;     /* it may change a reserved group; other calls that try get EGROUPAUTH */
     void (*done)(cnk_group_call *op);
     void *arg;
     /* answered */
