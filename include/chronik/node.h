@@ -442,7 +442,14 @@ typedef struct chronik_consumer chronik_consumer;
  * 1048576; a batch is given whole, even if it is larger), `max.poll.records` (of one event; no limit; a compacted batch is given
  * whole), `group.instance.id`, `max.poll.interval.ms` (300000: the group takes a
  * member that does not poll for so long for stuck, and gives its partitions to others). The node must be ready: EBUSY.
- * EINVALIDGROUP, EINVAL, ENOMEM. */
+ * EINVALIDGROUP, EINVAL, ENOMEM. More settings:
+ *  - `client.id` (libchronik): the member's name in descriptions of its group, up to 255 bytes.
+ *  - `isolation.level` (read_committed): read_uncommitted also gives the records of open and aborted transactions.
+ *  - `auto.offset.reset`: earliest or latest replaces a position outside of the log, and a subscription's
+ *    CHRONIK_OFFSET_START or _END. With none, polls answer EOFFSETRANGE for such a position until a seek. Without the
+ *    setting, the position moves to the nearer end.
+ *
+ * While an open transaction has an offset of the group for a new partition, polls wait for its outcome. */
 CHRONIK_API int chronik_consumer_new(chronik_node *node, const char *group, const char *const *settings,
                                      chronik_error *err, chronik_consumer **ret_consumer);
 

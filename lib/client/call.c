@@ -132,6 +132,9 @@ static const char *explain(client_call *call, int error, const char *text) {
     else if (row->partition < 0)
         cnk_error(&call->error, error, 0, "%s: %s %s", what,
                   call->event.type == CHRONIK_EVENT_GROUP ? "group" : "topic", topic);
+    else if (error == CHRONIK_ECONFLICT && row->end >= 0)
+        cnk_error(&call->error, error, 0, "%s, but at %lld: partition %d of topic %s", what, (long long)row->end,
+                  row->partition, topic);
     else if (error == CHRONIK_EOFFSETRANGE && row->end >= 0)
         cnk_error(&call->error, error, 0, "%s: %lld is not within %lld to %lld, of partition %d of topic %s", what,
                   (long long)row->offset, (long long)row->start, (long long)row->end, row->partition, topic);

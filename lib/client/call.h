@@ -57,6 +57,11 @@ typedef struct client_call {
     uint32_t slot_epoch;
     cnk_list commit_link; /* in consumer->commits */
     cnk_arena arena;      /* copies of what is asked, and the answer */
+    struct {              /* a producer's call */
+        struct chronik_producer *of;
+        void (*begin)(struct chronik_producer *producer);
+        cnk_list link; /* in its queue */
+    } producer;
     /* the answer, for chronik_event_next_partition and _next_value */
     client_row one, *rows;
     const client_row *hit_row; /* of the hit that was read last; NULL: none */
@@ -129,6 +134,13 @@ typedef struct client_call {
             cnk_group_list list;
         } group;
         cnk_group_call commit;
+        struct {                       /* a producer's commit or abort */
+            cnk_group_request offsets; /* of its consumer */
+            bool revoked;              /* they lack records that the program has taken */
+            int send_error;            /* of a send that has not reached the shard */
+            int64_t position, next_id; /* next: of the producer, once the transaction has ended */
+            int16_t next_epoch;
+        } txn;
     } u;
     char topic[];
 } client_call;

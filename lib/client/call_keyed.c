@@ -114,17 +114,29 @@ static void keyed_cancel(client_call *call) {
         cnk_broker_produce_cancel(&call->u.keyed.op);
 }
 
-int cnk_client_produce_keyed(chronik_node *node, const cnk_context *user, const char *topic,
-                             const chronik_record *records, size_t record_count, chronik_queue *queue, void *opaque) {
+int cnk_client_keyed_new(chronik_node *node, const char *topic, int32_t partition, const chronik_record *records,
+                         size_t record_count, chronik_queue *queue, void *opaque, client_call **ret_call) {
     cnk_runtime *rt = cnk_runtime_of(node);
     client_call *call;
-    int rc = cnk_call_new(node, CHRONIK_EVENT_PRODUCED, topic, -1, queue, opaque, &call);
+    int rc = cnk_call_new(node, CHRONIK_EVENT_PRODUCED, topic, partition, queue, opaque, &call);
     if (rc) return rc;
     call->free = keyed_free;
     call->cancel = keyed_cancel;
     call->u.keyed.turn = atomic_fetch_add(&rt->client->keyless, 1);
+    rc = take_records(call, records, record_count, cnk_wall_ms());
+    if (rc)
+        cnk_call_free(call);
+    else
+        *ret_call = call;
+    return rc;
+}
+
+int cnk_client_produce_keyed(chronik_node *node, const cnk_context *user, const char *topic,
+                             const chronik_record *records, size_t record_count, chronik_queue *queue, void *opaque) {
+    client_call *call;
+    int rc = cnk_client_keyed_new(node, topic, -1, records, record_count, queue, opaque, &call);
+    if (rc) return rc;
     rc = cnk_call_for_user(call, user);
-    if (!rc) rc = take_records(call, records, record_count, cnk_wall_ms());
     if (rc) {
         cnk_call_free(call);
         return rc;
@@ -192,6 +204,13 @@ static int make_batches(client_call *call, uint32_t partitions) {
     return 0;
 }
 
+int cnk_client_keyed_split(client_call *call, uint32_t partitions) {
+    const int32_t named = call->one.partition;
+    const int rc = make_batches(call, named < 0 ? partitions : 1);
+    if (!rc && named >= 0) call->u.keyed.first_partition = call->u.keyed.op.parts[0].route.partition = named;
+    return rc;
+}
+
 static void produce(client_call *call, uint32_t partitions) {
     const int rc = make_batches(call, partitions);
     CNK_CALL_STARTED(call, rc ? rc : cnk_broker_produce(call->shard->broker, &call->u.keyed.op), keyed_done,
@@ -212,8 +231,8 @@ const char *cnk_client_produce_why(client_call *call, const cnk_produce_part *pa
 }
 
 /* The event speaks of the first record first; the error is the first one of a partition. */
-static void keyed_done(cnk_produce *op) {
-    client_call *call = op->arg;
+void cnk_client_keyed_answer(client_call *call) {
+    const cnk_produce *op = &call->u.keyed.op;
     const char *text = NULL;
     int error = 0;
     for (size_t i = 0; i < op->part_count; i++) {
@@ -235,6 +254,8 @@ static void keyed_done(cnk_produce *op) {
     call->row_count = op->part_count;
     cnk_call_answer(call, error, text);
 }
+
+static void keyed_done(cnk_produce *op) { cnk_client_keyed_answer(op->arg); }
 
 static void created(cnk_create_topics *op) {
     client_call *call = op->arg;

@@ -1,6 +1,8 @@
 /* Appending to a partition that the caller names. call_keyed.c chooses partitions itself. */
 #include <string.h>
 
+#include <chronik/producer.h>
+
 #include "client/call.h"
 #include "client/call_keyed.h"
 #include "codec/codec.h"
@@ -15,6 +17,8 @@ static void produce_done(cnk_produce *op) {
     call->event.b = p->log_append_time_ms;
     call->one.offset = p->base_offset;
     call->one.time_ms = p->log_append_time_ms;
+    if (p->error == CHRONIK_ECONFLICT) call->one.end = p->end_offset;
+    if (p->compares && !p->error) call->one.end = p->base_offset + p->batch.count;
     call->rows = &call->one;
     call->row_count = 1;
     cnk_call_answer(call, cnk_client_produce_error(p), text);
@@ -32,16 +36,17 @@ static void produce_cancel(client_call *call) { cnk_broker_produce_cancel(&call-
 static void produce_free(client_call *call) { cnk_writer_free(&call->u.produce.batch); }
 
 static int produce_send(client_call *call, int32_t partition, const void *data, size_t len, bool joinable) {
-    call->u.produce.part = (cnk_produce_part){.route.topic = {call->topic, strlen(call->topic)},
-                                              .route.partition = partition,
-                                              .data = data,
-                                              .len = (uint32_t)len};
+    cnk_produce_part *part = &call->u.produce.part;
+    part->route.topic = cnk_text_of(call->topic);
+    part->route.partition = partition;
+    part->data = data;
+    part->len = (uint32_t)len;
     call->u.produce.op = (cnk_produce){.context = &call->context,
                                        .acks = -1,
                                        .timeout_ms = CALL_TIMEOUT_MS,
                                        .version = CNK_PRODUCE_VERSION_INTERNAL,
                                        .joinable = joinable,
-                                       .parts = &call->u.produce.part,
+                                       .parts = part,
                                        .part_count = 1,
                                        .done = produce_done,
                                        .arg = call};
@@ -75,14 +80,15 @@ int chronik_produce_batch(chronik_node *node, const char *topic, int32_t partiti
     return produce_send(call, partition, batch, batch_len, false);
 }
 
-int chronik_produce(chronik_node *node, const char *topic, int32_t partition, const chronik_record *records,
-                    size_t record_count, chronik_queue *queue, void *opaque) {
-    if (!topic || !records || !record_count) return CHRONIK_EINVAL;
-    if (partition == -1) return cnk_client_produce_keyed(node, NULL, topic, records, record_count, queue, opaque);
+/* `expected` -1: at any offset. */
+static int produce_records(chronik_node *node, const char *topic, int32_t partition, int64_t expected,
+                           const chronik_record *records, size_t record_count, chronik_queue *queue, void *opaque) {
     client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_PRODUCED, topic, partition, queue, opaque, &call);
     if (rc) return rc;
     call->free = produce_free;
+    call->u.produce.part.compares = expected >= 0;
+    call->u.produce.part.expected_end = expected;
     cnk_batch_builder builder;
     cnk_batch_builder_init(&builder, CNK_CODEC_NONE, CNK_CODEC_LEVEL_DEFAULT, 0);
     cnk_batch_builder_producer(&builder, -1, -1, -1);
@@ -95,4 +101,17 @@ int chronik_produce(chronik_node *node, const char *topic, int32_t partition, co
         return rc == CHRONIK_ETOOLARGE ? CHRONIK_EMESSAGETOOLARGE : rc;
     }
     return produce_send(call, partition, call->u.produce.batch.data, call->u.produce.batch.len, true);
+}
+
+int chronik_produce(chronik_node *node, const char *topic, int32_t partition, const chronik_record *records,
+                    size_t record_count, chronik_queue *queue, void *opaque) {
+    if (!topic || !records || !record_count) return CHRONIK_EINVAL;
+    if (partition == -1) return cnk_client_produce_keyed(node, NULL, topic, records, record_count, queue, opaque);
+    return produce_records(node, topic, partition, -1, records, record_count, queue, opaque);
+}
+
+int chronik_produce_at(chronik_node *node, const char *topic, int32_t partition, int64_t expected,
+                       const chronik_record *records, size_t record_count, chronik_queue *queue, void *opaque) {
+    if (!topic || !records || !record_count || partition < 0 || expected < 0) return CHRONIK_EINVAL;
+    return produce_records(node, topic, partition, expected, records, record_count, queue, opaque);
 }

@@ -1,6 +1,8 @@
 /* The calls that wait: each has a queue of its own for its one event. */
 #include "client/call_sync.h"
 
+#include <chronik/producer.h>
+
 #include "base/error.h"
 #include "client/call.h"
 #include "runtime/queue.h"
@@ -77,6 +79,22 @@ int chronik_produce_sync(chronik_node *node, const char *topic, int32_t partitio
     if (ret_offset) *ret_offset = event->a;
     chronik_event_free(event);
     return 0;
+}
+
+int chronik_produce_at_sync(chronik_node *node, const char *topic, int32_t partition, int64_t expected,
+                            const chronik_record *records, size_t record_count, chronik_error *err, int64_t *ret_end) {
+    chronik_queue *queue;
+    int rc = cnk_queue_new_waiter(err, &queue);
+    if (rc) return rc;
+    rc = chronik_produce_at(node, topic, partition, expected, records, record_count, queue, NULL);
+    if (rc) return cnk_client_await(queue, rc, err, NULL);
+    chronik_event *event = cnk_queue_wait(queue);
+    rc = event->error;
+    if (rc) cnk_error(err, rc, 0, "%s", event->text);
+    if (ret_end && (!rc || rc == CHRONIK_ECONFLICT)) *ret_end = chronik_event_end_offset(event);
+    chronik_event_free(event);
+    chronik_queue_free(queue);
+    return rc;
 }
 
 int chronik_fetch_sync(chronik_node *node, const char *topic, int32_t partition, int64_t offset,

@@ -16,7 +16,7 @@
 #include "runtime/runtime.h"
 #include "runtime/state.h"
 
-enum { BYTES_DEFAULT = 1 << 20, POLL_INTERVAL_DEFAULT_MS = 300000 };
+enum { BYTES_DEFAULT = 1 << 20, POLL_INTERVAL_DEFAULT_MS = 300000, CLIENT_ID_MAX = 255 };
 
 /* ---- life ---------------------------------------------------------------------------------------------------------- */
 
@@ -30,6 +30,7 @@ static void destroy(chronik_consumer *c) {
     cnk_free(c->member.beat_id);
     cnk_free(c->group);
     cnk_free(c->instance);
+    cnk_free(c->client_id);
     pthread_mutex_destroy(&c->mutex);
     cnk_runtime *rt = c->rt;
     cnk_free(c);
@@ -116,6 +117,20 @@ static void run_free(chronik_post *post) {
 
 static char *copy(const char *text) { return text ? cnk_memdup(text, strlen(text) + 1) : NULL; }
 
+/* Returns false unless this is a setting with one of its choices. */
+static bool take_choice(chronik_consumer *c, const char *name, const char *value) {
+    static const char *const resets[] = {
+        [RESET_EARLIEST] = "earliest", [RESET_LATEST] = "latest", [RESET_NONE] = "none"};
+    if (strcmp(name, "isolation.level") == 0) {
+        c->uncommitted = strcmp(value, "read_uncommitted") == 0;
+        return c->uncommitted || strcmp(value, "read_committed") == 0;
+    }
+    if (strcmp(name, "auto.offset.reset") != 0) return false;
+    for (c->reset = RESET_NONE; c->reset > RESET_NEARER; c->reset--)
+        if (strcmp(value, resets[c->reset]) == 0) return true;
+    return false;
+}
+
 static int take_settings(chronik_consumer *c, const char *const *s, chronik_error *err) {
     for (; s && s[0]; s += 2) {
         char *end = NULL;
@@ -132,11 +147,17 @@ static int take_settings(chronik_consumer *c, const char *const *s, chronik_erro
             c->records_max = (int32_t)number;
         } else if (strcmp(s[0], "max.poll.interval.ms") == 0 && is_number) {
             c->poll_interval_ms = (int32_t)number;
-        } else {
+        } else if (strcmp(s[0], "client.id") == 0 && !c->client_id) {
+            if (strlen(s[1]) > CLIENT_ID_MAX)
+                return cnk_error(err, CHRONIK_EINVAL, 0, "client.id has more than %d bytes", CLIENT_ID_MAX);
+            if (!(c->client_id = copy(s[1]))) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+            c->context.client_id = cnk_text_of(c->client_id);
+        } else if (!take_choice(c, s[0], s[1])) {
             return cnk_error(
                 err, CHRONIK_EINVAL, 0,
-                "%s=%s: a consumer takes fetch.max.bytes, max.poll.records and max.poll.interval.ms, from 1 to "
-                "2147483647, and, with a group, group.instance.id",
+                "%s=%s: a consumer takes fetch.max.bytes, max.poll.records, max.poll.interval.ms (1 to 2147483647), "
+                "client.id, isolation.level, auto.offset.reset (earliest, latest, none) and, with a group, "
+                "group.instance.id",
                 s[0], s[1]);
         }
     }
@@ -151,6 +172,9 @@ int chronik_consumer_new(chronik_node *node, const char *group, const char *cons
     if (group && !group[0]) return cnk_error(err, CHRONIK_EINVALIDGROUP, 0, "the group's name is empty");
     if (group && strlen(group) > INT16_MAX)
         return cnk_error(err, CHRONIK_EINVALIDGROUP, 0, "the group's name has more than %d bytes", INT16_MAX);
+    if (group && cnk_coord_group_is_reserved(cnk_text_of(group)))
+        return cnk_error(err, CHRONIK_EINVALIDGROUP, 0, "the group's prefix is reserved. Choose another name than %s",
+                         group);
     chronik_consumer *c = cnk_calloc(1, sizeof *c);
     if (!c) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     pthread_mutex_init(&c->mutex, NULL);
@@ -232,7 +256,7 @@ client_slot *cnk_client_slot_own(chronik_consumer *c, const char *topic, int32_t
     slot->ask_group = c->group != NULL;
     slot->position = offset;
     slot->end = -1;
-    slot->taken = -1;
+    slot->taken = slot->first = -1;
     slot->epoch++;
     slot->topic_id = (cnk_uuid){{0}};
     return slot;
@@ -285,6 +309,8 @@ int chronik_consumer_subscribe(chronik_consumer *c, const char *topic, int32_t p
     if (!s) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     memcpy(s->topic, topic, len);
     s->partition = partition;
+    if (offset == CHRONIK_OFFSET_END && c->reset == RESET_EARLIEST) offset = CHRONIK_OFFSET_START;
+    if (offset == CHRONIK_OFFSET_START && c->reset == RESET_LATEST) offset = CHRONIK_OFFSET_END;
     s->offset = offset;
     int rc = 0;
     pthread_mutex_lock(&c->mutex);
@@ -328,6 +354,7 @@ static void move(client_slot *slot, int64_t offset) {
     slot->position = offset;
     slot->outside = slot->ask_group = false;
     slot->epoch++;
+    slot->first = -1;
     slot->taken = offset >= 0 ? offset : -1;
 }
 

@@ -27,6 +27,7 @@ typedef struct client_slot {
     int64_t position;  /* where the next fetch begins; CHRONIK_OFFSET_…: to be looked up */
     int64_t end;       /* of a reader that stops at the end; -1: not known */
     int64_t taken;     /* behind the last record that the program has taken; -1: none */
+    int64_t first;     /* where its reading began, or went on after a seek; -1: nothing is read yet */
     uint32_t epoch;    /* events of an earlier one change nothing here */
     cnk_uuid topic_id; /* zero: not known yet */
     int32_t partition; /* with the topic the key in consumer->slot_of */
@@ -65,6 +66,9 @@ typedef struct client_member { /* the shard's; `id` and `generation` are written
     client_outage outage; /* of the coordinator */
 } client_member;
 
+/* auto.offset.reset; without it, a position outside of the log moves to the nearer end. */
+typedef enum offset_reset { RESET_NEARER, RESET_EARLIEST, RESET_LATEST, RESET_NONE } offset_reset;
+
 typedef enum poll_stage { POLL_NONE, POLL_PARKED, POLL_CREATES, POLL_ASKS, POLL_LISTS, POLL_FETCHES } poll_stage;
 
 struct chronik_consumer {
@@ -74,7 +78,9 @@ struct chronik_consumer {
     uint32_t bytes_max;
     int32_t records_max; /* of one event; 0: no limit */
     int32_t poll_interval_ms;
-    char *group, *instance; /* NULL: none */
+    offset_reset reset;
+    bool uncommitted;                   /* isolation.level */
+    char *group, *instance, *client_id; /* NULL: none */
     cnk_context context;
     chronik_post attach_post, wake_post, free_post;
     pthread_mutex_t mutex;
@@ -86,6 +92,12 @@ struct chronik_consumer {
     bool gone, polling, waking;
     const client_call
         *last; /* the event of the poll before, while it may be freed with records that the program has not taken */
+    struct {
+        const struct chronik_producer *producer; /* NULL: none */
+        bool taken;                              /* the program has taken records since the producer's last commit */
+        bool revoked;                            /* and then the consumer has given its partitions up */
+        bool rewound;                            /* since `ask` began, so its answer may be too old */
+    } txn;
     /* the shard's */
     cnk_list link; /* in shard->consumers */
     chronik_timer *timer;
@@ -121,7 +133,7 @@ static inline bool cnk_client_consumer_in_cluster(const chronik_consumer *c) {
 
 /* Whether polls fetch the partition. The shard's thread, with the mutex. */
 static inline bool cnk_client_slot_is_read(const chronik_consumer *c, const client_slot *slot) {
-    return slot->owned && !slot->paused && slot->position >= 0 && !slot->outside &&
+    return slot->owned && !slot->paused && slot->position >= 0 && !slot->outside && !slot->ask_group &&
            !(c->until_end && slot->position >= slot->end);
 }
 

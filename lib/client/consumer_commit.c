@@ -2,6 +2,8 @@
  * the consumer's shard.
  *
  * In a cluster a commit may be repeated. So they go one at a time, or an old one could land behind a new one (E7). */
+#include "client/consumer_commit.h"
+
 #include <string.h>
 
 #include "client/call.h"
@@ -81,9 +83,7 @@ static void commit_free(client_call *call) { cnk_client_consumer_unref(call->con
 
 static bool is_taken(const client_slot *slot) { return slot->owned && slot->taken >= 0; }
 
-/* With the mutex. */
-static int take(chronik_consumer *c, client_call *call) {
-    cnk_group_request *to = &call->u.commit.call;
+int cnk_client_commit_fill(chronik_consumer *c, client_call *call, cnk_group_request *to) {
     size_t count = 0, n = 0;
     CNK_LIST_EACH (l, &c->slots) count += is_taken(CNK_CONTAINER(l, client_slot, node));
     cnk_coord_topic *topics = cnk_arena_alloc(&call->arena, (count + 1) * sizeof *topics);
@@ -105,6 +105,11 @@ static int take(chronik_consumer *c, client_call *call) {
         call->rows[n++].offset = slot->taken;
     }
     call->row_count = n;
+    to->head.kind = CNK_GROUP_OFFSET_COMMIT;
+    to->head.key = (cnk_text){c->group, strlen(c->group)};
+    to->instance_id = c->instance ? (cnk_text){c->instance, strlen(c->instance)} : (cnk_text){NULL, 0};
+    to->version = 7;
+    to->retention_ms = -1;
     to->topics = topics;
     to->topic_count = n;
     to->member_id = (cnk_text){id, strlen(id)};
@@ -128,13 +133,8 @@ int chronik_consumer_commit(chronik_consumer *c, chronik_queue *queue, void *opa
     call->cancel = cancel;
     call->free = commit_free;
     call->u.commit = (cnk_group_call){.context = &call->context, .partition = -1, .done = committed, .arg = call};
-    call->u.commit.call.head.kind = CNK_GROUP_OFFSET_COMMIT;
-    call->u.commit.call.head.key = (cnk_text){c->group, strlen(c->group)};
-    call->u.commit.call.instance_id = c->instance ? (cnk_text){c->instance, strlen(c->instance)} : (cnk_text){NULL, 0};
-    call->u.commit.call.version = 7;
-    call->u.commit.call.retention_ms = -1;
     pthread_mutex_lock(&c->mutex);
-    rc = take(c, call);
+    rc = cnk_client_commit_fill(c, call, &call->u.commit.call);
     pthread_mutex_unlock(&c->mutex);
     if (!rc) return cnk_call_send(call, run);
     cnk_call_free(call);

@@ -390,6 +390,7 @@ static bool has_any(chronik_consumer *c, bool give_up) {
         if (slot->owned && give_up) slot->epoch++;
         slot->owned &= !give_up;
     }
+    c->txn.revoked |= give_up && c->txn.taken;
     pthread_mutex_unlock(&c->mutex);
     return any;
 }

@@ -196,7 +196,7 @@ static void asked(cnk_group_call *op) {
     chronik_consumer *c = call->consumer;
     int error = op->call.head.error;
     pthread_mutex_lock(&c->mutex);
-    for (size_t i = 0; i < op->call.topic_count && !error; i++) {
+    for (size_t i = 0; i < op->call.topic_count && !error && !c->txn.rewound; i++) {
         const cnk_coord_offset *o = op->call.topics[i].offsets;
         client_slot *slot = c->parts[i];
         if (o->error) error = o->error;
@@ -209,7 +209,7 @@ static void asked(cnk_group_call *op) {
     const bool told = lookup_end(call, cnk_client_group_passes(error) ? error : 0);
     if (call->canceled || !error)
         cnk_client_poll_go_on(call);
-    else if (cnk_client_group_passes(error) && !told)
+    else if (error == CHRONIK_EUNSTABLEOFFSET || (cnk_client_group_passes(error) && !told))
         again(call);
     else
         finish(call, error, NULL);
@@ -230,6 +230,7 @@ static bool ask_group(client_call *call) {
         slot->ask_group &= !none;
         count += slot->owned && slot->ask_group;
     }
+    c->txn.rewound = false;
     cnk_coord_topic *topics = count ? cnk_arena_alloc(&call->arena, count * sizeof *topics) : NULL;
     cnk_coord_offset *offsets = count ? cnk_arena_alloc(&call->arena, count * sizeof *offsets) : NULL;
     c->parts = count ? cnk_arena_alloc(&call->arena, count * sizeof(client_slot *)) : NULL;
@@ -251,6 +252,7 @@ static bool ask_group(client_call *call) {
     c->ask.call.head.kind = CNK_GROUP_OFFSET_FETCH;
     c->ask.call.head.key = (cnk_text){c->group, strlen(c->group)};
     c->ask.call.version = 7;
+    c->ask.call.stable = true;
     c->ask.call.generation = -1;
     c->ask.call.topics = topics;
     c->ask.call.topic_count = count;
@@ -262,12 +264,12 @@ static bool ask_group(client_call *call) {
 
 /* ---- offsets that are no numbers ----------------------------------------------------------------------------------- */
 
-static void found(client_slot *slot, const cnk_list_offsets_part *p, int what) {
+static void found(const chronik_consumer *c, client_slot *slot, const cnk_list_offsets_part *p, int what) {
     if (what == LOOK_END) {
         slot->end = p->offset;
     } else if (what == LOOK_INSIDE) {
-        if (slot->position < p->start) slot->position = p->start;
-        if (slot->position > p->offset) slot->position = p->offset;
+        if (slot->position < p->start) slot->position = c->reset == RESET_LATEST ? p->offset : p->start;
+        if (slot->position > p->offset) slot->position = c->reset == RESET_EARLIEST ? p->start : p->offset;
         slot->outside = false;
     } else if (slot->position < 0) { /* no record of that time or later: the end */
         slot->position = p->offset >= 0 ? p->offset : CHRONIK_OFFSET_END;
@@ -278,6 +280,7 @@ static void found(client_slot *slot, const cnk_list_offsets_part *p, int what) {
  * mutex. */
 static bool is_wrong(const chronik_consumer *c, client_slot *slot, int error) {
     if (error == 0 || error == CHRONIK_ECANCELED || error == CHRONIK_ESHUTDOWN) return false;
+    if (error == CHRONIK_EOFFSETRANGE && c->reset == RESET_NONE) return slot->owned;
     if (error == CHRONIK_EOFFSETRANGE) slot->outside = true;
     if (error == CHRONIK_EUNKNOWNTOPIC && c->shares) slot->owned = false; /* a new one of its name begins anew */
     return error != CHRONIK_EOFFSETRANGE && slot->owned;
@@ -294,7 +297,7 @@ static void listed(cnk_list_offsets *op) {
             unserved = p;
         else if (is_wrong(c, c->looks[i].slot, p->error))
             wrong = p;
-        if (!p->error) found(c->looks[i].slot, p, c->looks[i].what);
+        if (!p->error) found(c, c->looks[i].slot, p, c->looks[i].what);
     }
     pthread_mutex_unlock(&c->mutex);
     const uint64_t now = cnk_client_consumer_now(c);
@@ -349,7 +352,7 @@ static bool look_up(client_call *call) {
     c->stage = POLL_LISTS;
     lookup_begin(call);
     call->u.fetch.list = (cnk_list_offsets){.context = &call->context,
-                                            .read_committed = true,
+                                            .read_committed = !c->uncommitted,
                                             .current = true,
                                             .parts = parts,
                                             .part_count = count,
@@ -371,6 +374,7 @@ static void deliver(client_call *call, client_slot *slot) {
     call->u.fetch.limit = c->until_end && slot->end >= 0 ? slot->end : INT64_MAX;
     call->slot = slot;
     call->slot_epoch = slot->epoch;
+    if (slot->first < 0) slot->first = call->u.fetch.wanted;
     cnk_log_batch_reader_set(&call->u.fetch.got, call->u.fetch.part.slices, call->u.fetch.part.slice_count,
                              call->u.fetch.wanted, call->u.fetch.limit);
     cnk_log_batch_reader_set_aborted(&call->u.fetch.got, call->u.fetch.part.aborted, call->u.fetch.part.aborted_count);
@@ -392,7 +396,7 @@ static void deliver(client_call *call, client_slot *slot) {
 /* The program may have moved or paused the partition meanwhile. */
 static bool is_there(chronik_consumer *c, const client_slot *slot, int64_t offset) {
     pthread_mutex_lock(&c->mutex);
-    const bool is = slot->owned && !slot->paused && slot->position == offset;
+    const bool is = slot->owned && !slot->paused && !slot->ask_group && slot->position == offset;
     pthread_mutex_unlock(&c->mutex);
     return is;
 }
@@ -491,7 +495,7 @@ static void fetch(client_call *call) {
     const uint64_t left_ms =
         now < c->deadline_ns && !cnk_client_remote_ready(c) ? (c->deadline_ns - now + 999999) / 1000000 : 0;
     call->u.fetch.op = (cnk_fetch){.context = &call->context,
-                                   .read_committed = true,
+                                   .read_committed = !c->uncommitted,
                                    .max_wait_ms = left_ms < RECHECK_MS ? (int32_t)left_ms : RECHECK_MS,
                                    .min_bytes = 1,
                                    .bytes_max = c->bytes_max,
@@ -604,12 +608,15 @@ static void release(chronik_event *event) {
     cnk_call_give_back(event);
 }
 
-void cnk_client_event_taken(const client_call *call, int64_t offset) {
+bool cnk_client_event_taken(const client_call *call, int64_t offset, bool records) {
     chronik_consumer *c = call->consumer;
-    if (!c || !call->slot || cnk_forked(c->rt->process)) return;
+    if (!c || !call->slot || cnk_forked(c->rt->process)) return true;
     pthread_mutex_lock(&c->mutex);
-    if (call->slot->epoch == call->slot_epoch) call->slot->taken = offset;
+    const bool current = call->slot->epoch == call->slot_epoch, allowed = current || !c->txn.producer;
+    if (current) call->slot->taken = offset;
+    c->txn.taken |= current && records;
     pthread_mutex_unlock(&c->mutex);
+    return allowed;
 }
 
 int chronik_consumer_poll(chronik_consumer *c, int timeout_ms, chronik_queue *queue, void *opaque) {

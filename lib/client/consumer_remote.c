@@ -119,7 +119,7 @@ static void fetch(client_remote *r) {
     r->asked_ns = cnk_client_consumer_now(c);
     c->remote.answers++;
     r->op = (cnk_fetch){.context = &c->context,
-                        .read_committed = true,
+                        .read_committed = !r->consumer->uncommitted,
                         .one_try = true,
                         .bytes_max = c->bytes_max,
                         .parts = &r->part,

@@ -72,16 +72,16 @@ int64_t chronik_event_time_ms(const chronik_event *event) {
 /* ---- data ---------------------------------------------------------------------------------------------------------- */
 
 /* A consumer remembers how far the program is. */
-static void taken(const chronik_event *event, int64_t offset) {
+static bool taken(const chronik_event *event, int64_t offset, bool records) {
     const client_call *call = cnk_call_of(event);
-    if (call) cnk_client_event_taken(call, offset);
+    return !call || cnk_client_event_taken(call, offset, records);
 }
 
 const void *chronik_event_data(const chronik_event *event, size_t n, size_t *ret_len) {
     if (!event || event->type != CHRONIK_EVENT_FETCHED || !ret_len) return NULL;
     const cnk_log_batch_reader *f = event->fetched;
     if (n >= f->slice_count) return NULL;
-    taken(event, cnk_log_batch_reader_next_offset(f));
+    if (!taken(event, cnk_log_batch_reader_next_offset(f), true)) return NULL;
     *ret_len = f->slices[n].iov_len;
     return f->slices[n].iov_base;
 }
@@ -110,6 +110,5 @@ int chronik_event_record(chronik_event *event, chronik_record *ret_record) {
     if (ret_record->size < CNK_RECORD_FIRST || ret_record->size > CNK_SIZED_MAX) return CHRONIK_EINVAL;
     int64_t to = -1;
     const int rc = cnk_log_batch_reader_record(event->fetched, ret_record, &to);
-    if (to >= 0) taken(event, to);
-    return rc;
+    return to < 0 || taken(event, to, rc == 1) ? rc : 0;
 }
