@@ -3,8 +3,10 @@
 //! A record has been synced to the disk when `produce` returns. Nodes, consumers and batches are closed when they are dropped, in the
 //! order that the borrow checker asks for. `examples/jobs.rs` is a whole program.
 mod c;
+mod producer;
 mod search;
 
+pub use producer::{Append, Producer, DELETE_POSITION, NO_POSITION};
 pub use search::Found;
 
 use std::{collections::BTreeMap, ffi::CStr, ffi::CString, fmt, marker::PhantomData, mem::size_of, ptr, slice, time::Duration};
@@ -88,6 +90,35 @@ impl<'a> From<&'a [u8]> for Record<'a> {
     }
 }
 
+/// The records for the library, and the headers that they point to.
+fn given(records: &[Record<'_>]) -> (Vec<c::Record>, Vec<Vec<c::Header>>) {
+    let pointer = |b: Option<&[u8]>| b.map_or(ptr::null(), |b| b.as_ptr());
+    let length = |b: Option<&[u8]>| b.map_or(0, |b| b.len());
+    let headers: Vec<Vec<c::Header>> = records
+        .iter()
+        .map(|r| {
+            let header = |&(n, v): &(&str, Option<&[u8]>)| c::Header { name: n.as_ptr(), name_len: n.len(), value: pointer(v), value_len: length(v) };
+            r.headers.iter().map(header).collect()
+        })
+        .collect();
+    let given: Vec<c::Record> = records
+        .iter()
+        .zip(&headers)
+        .map(|(r, h)| c::Record {
+            size: size_of::<c::Record>(),
+            offset: -1,
+            timestamp_ms: r.time_ms.unwrap_or(-1),
+            key: pointer(r.key),
+            key_len: length(r.key),
+            value: pointer(r.value),
+            value_len: length(r.value),
+            headers: h.as_ptr(),
+            header_count: h.len(),
+        })
+        .collect();
+    (given, headers)
+}
+
 /// A partition, and how far a group is in it; -1: not known.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Partition {
@@ -133,31 +164,7 @@ impl Node {
 
     /// The first record's offset. With `ANY_PARTITION` each record goes to that of its key, and a missing topic is made.
     pub fn produce(&self, topic: &str, partition: i32, records: &[Record<'_>]) -> Result<i64> {
-        let pointer = |b: Option<&[u8]>| b.map_or(ptr::null(), |b| b.as_ptr());
-        let length = |b: Option<&[u8]>| b.map_or(0, |b| b.len());
-        let headers: Vec<Vec<c::Header>> = records
-            .iter()
-            .map(|r| {
-                let header =
-                    |&(n, v): &(&str, Option<&[u8]>)| c::Header { name: n.as_ptr(), name_len: n.len(), value: pointer(v), value_len: length(v) };
-                r.headers.iter().map(header).collect()
-            })
-            .collect();
-        let given: Vec<c::Record> = records
-            .iter()
-            .zip(&headers)
-            .map(|(r, h)| c::Record {
-                size: size_of::<c::Record>(),
-                offset: -1,
-                timestamp_ms: r.time_ms.unwrap_or(-1),
-                key: pointer(r.key),
-                key_len: length(r.key),
-                value: pointer(r.value),
-                value_len: length(r.value),
-                headers: h.as_ptr(),
-                header_count: h.len(),
-            })
-            .collect();
+        let (given, _headers) = given(records);
         let (topic, mut failure, mut offset) = (name(topic)?, c::Error::default(), 0);
         let code = unsafe { c::chronik_produce_sync(self.0, topic.as_ptr(), partition, given.as_ptr(), given.len(), &mut failure, &mut offset) };
         check(code, &failure).map(|_| offset)
