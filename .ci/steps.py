@@ -115,6 +115,7 @@ BY_PATH = [
     script('bench/ci_instructions', 40, f'{lib("base record wal log replica shard request admin controller housekeeping broker kafka")} tests/bench/*instructions*'),
     script('cluster/ci_calls', 20, f'{CLUSTER} {SOCKETS} lib/node/stop.c', steady=True),
     script('cluster/ci_catchup', 20, f'{CLUSTER} lib/tier/entries.c'),
+    script('cluster/ci_transactions', 60, f'{CLUSTER} lib/client lib/coord examples/python', steady=True),
     script('cluster/ci_readers', 70, f'{CLUSTER} lib/client examples/python'),
     script('node/ci_search_meaning', 10, 'lib/search lib/query lib/rest/es_* server/common/search.c'),
     script('cluster/ci_search_replicas', 15, f'{CLUSTER} lib/query'),
@@ -145,6 +146,7 @@ BY_PATH = [
     script('node/ci_admin_calls', 25, f'{HTTP} {lib("rest client query transport")} examples/python examples/secured.c tests/node/embedded.py '
            'tests/node/check_admin tests/node/check_http_rights'),
     script('node/ci_admin', 55, f'{HTTP} lib/rest/admin* lib/rest/routes.c lib/base/json.c'),
+    script('node/ci_producer', 20, 'lib/client lib/coord lib/request examples/python examples/outbox.c'),
     script('node/ci_bindings', 40, f'{BUILD_FILES} include pkgconfig examples/go examples/rust lib/client lib/node/call_stats.c'),
     script('node/ci_kafka_env', 5, 'lib/conf lib/datadir server/chronikd'),
     script('cluster/ci_compose', 45, 'lib/conf lib/datadir lib/transport lib/kafka/brokers.c tools/package/Dockerfile'),

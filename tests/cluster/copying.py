@@ -1,6 +1,8 @@
-"""Exactly once: workers copy `src` to `dst` in transactions, and commit their offsets with these."""
+"""Exactly once: workers copy `src` to `dst` in transactions, and commit their offsets with these.
+Two use librdkafka. Each node has another one inside, in C: copying_worker.h."""
 import collections
 import os
+import pathlib
 import subprocess
 import sys
 import time
@@ -10,7 +12,8 @@ from confluent_kafka import Consumer, IsolationLevel, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, OffsetSpec
 from lib import until
 
-PARTITIONS = 3
+PARTITIONS = 5  # one for each worker
+GATE = 'copying'  # the nodes' workers run while this file exists; its size counts their commits
 WORKER = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'worker.py')
 
 
@@ -34,6 +37,8 @@ class Copying:
     def __init__(self, address, folder):
         self.address, self.folder, self.starts, self.ended = address, folder, collections.Counter(), 0
         self.workers = {name: self.start(name) for name in 'ab'}
+        self.gate = pathlib.Path(folder, GATE)
+        self.gate.touch()
         self.feeding = Feeding(address, None)
 
     def start(self, name):
@@ -55,6 +60,7 @@ class Copying:
 
     def stop(self):
         """Waits until all that was read is committed."""
+        self.c_commits = until(lambda: self.look() or self.gate.stat().st_size, 'no worker in C has committed')
         self.feeding.stop()
         c = Consumer({**common(self.address), 'group.id': 'workers'})
         ends = [len(range(p, self.feeding.count, PARTITIONS)) for p in range(PARTITIONS)]
@@ -91,6 +97,7 @@ class Copying:
                 [f'DOUBLED output {value.decode()} of input {key.decode()}' for key, value in found - wanted])
 
     def close(self):
+        self.gate.unlink(missing_ok=True)
         for worker in self.workers.values():
             worker.kill()
             worker.wait()

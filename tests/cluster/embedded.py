@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import clients
+import copying
 from history import History, judge, name
 from lib import Cluster, until
 from lib.programs import BUILD, ROOT
@@ -40,7 +41,8 @@ class ProducingCluster(Cluster):
         self.last_start[node] = self.starts = self.starts + 1
         self.notes(self.starts).touch()
         return [PROGRAM, *argv[1:]], {**env, 'CNK_TEST_PRODUCER': str(self.starts), 'CNK_TEST_PRODUCE_WHILE': str(self.gate),
-                                      'CNK_TEST_PRODUCE_LOG': str(self.notes(self.starts))}
+                                      'CNK_TEST_PRODUCE_LOG': str(self.notes(self.starts)), 'CNK_TEST_WORKER': f'node{node}',
+                                      'CNK_TEST_COPY_WHILE': f'{self.folder}/{copying.GATE}'}
 
     def notes(self, start: int) -> pathlib.Path:
         return pathlib.Path(self.folder, f'produced.{start}')

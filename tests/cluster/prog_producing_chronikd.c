@@ -2,7 +2,9 @@
  *
  * The thread works while the file $CNK_TEST_PRODUCE_WHILE exists. Record N has the value "$CNK_TEST_PRODUCER:N", and
  * goes through chronik_produce, chronik_produce_batch or keyed produce, by N modulo 3. The file $CNK_TEST_PRODUCE_LOG
- * gets the line "N" before the call, and "N ERROR PARTITION OFFSET" after its event. */
+ * gets the line "N" before the call, and "N ERROR PARTITION OFFSET" after its event.
+ *
+ * A second thread is the worker of copying_worker.h. */
 #include <pthread.h>
 #include <stdatomic.h>
 
@@ -18,6 +20,7 @@ static void free_producing(chronik_node *node);
 #undef chronik_node_free
 
 #include "codec/codec.h"
+#include "copying_worker.h"
 #include "record/record.h"
 
 enum { PLAIN, BATCH, KEYED, WAYS };
@@ -30,7 +33,7 @@ typedef struct sending {
 } sending;
 
 static struct {
-    pthread_t thread;
+    pthread_t thread, worker;
     _Atomic bool going;
     const char *name, *gate;
     chronik_queue *queue;
@@ -95,7 +98,8 @@ static int start_producing(chronik_node *node, chronik_error *err) {
     producer.log = fopen(path, "w");
     producer.going = true;
     if (!producer.log || setvbuf(producer.log, NULL, _IOLBF, 0) || chronik_queue_new(NULL, &producer.queue) ||
-        pthread_create(&producer.thread, NULL, run_producer, node))
+        pthread_create(&producer.thread, NULL, run_producer, node) ||
+        pthread_create(&producer.worker, NULL, worker_run, node))
         abort();
     return 0;
 }
@@ -103,6 +107,7 @@ static int start_producing(chronik_node *node, chronik_error *err) {
 static void free_producing(chronik_node *node) {
     if (atomic_exchange(&producer.going, false)) {
         pthread_join(producer.thread, NULL);
+        pthread_join(producer.worker, NULL);
         chronik_queue_free(producer.queue);
         fclose(producer.log);
     }

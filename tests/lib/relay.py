@@ -25,6 +25,7 @@ class Link:
         self.servers, self.writers = [], set()
         self.delay_s, self.open = 0.0, asyncio.Event()
         self.open.set()
+        self.unanswered = False  # the other node's bytes are dropped; only a cut mends such a connection
 
     async def listen(self, on):
         """A node without a process refuses connections, and so does the link."""
@@ -40,17 +41,19 @@ class Link:
             up_reader, up_writer = await asyncio.open_connection('127.0.0.1', target)
             both.add(up_writer)
             self.writers |= both
-            await asyncio.gather(self.pump(reader, up_writer), self.pump(up_reader, writer))
+            await asyncio.gather(self.pump(reader, up_writer), self.pump(up_reader, writer, answers=True))
         self.writers -= both
         for w in both:
             w.transport.abort()
 
-    async def pump(self, reader, writer):
+    async def pump(self, reader, writer, answers=False):
         with contextlib.suppress(OSError):
             while data := await reader.read(1 << 16):
                 if self.delay_s:
                     await asyncio.sleep(random.random() * self.delay_s)
                 await self.open.wait()
+                if answers and self.unanswered:
+                    continue
                 writer.write(data)
                 await writer.drain()
         writer.close()
@@ -88,11 +91,11 @@ class Relay:
                     await link.listen(on)
         self.run(change())
 
-    def set(self, pairs, delay_s=0.0, shut=False, cut=False):
+    def set(self, pairs, delay_s=0.0, shut=False, cut=False, unanswered=False):
         async def change():
             for pair in pairs:
                 link = self.links[pair]
-                link.delay_s = delay_s
+                link.delay_s, link.unanswered = delay_s, unanswered
                 (link.open.clear if shut else link.open.set)()
                 if cut:
                     link.cut()
