@@ -78,7 +78,9 @@ static bool take_open(cnk_lexer *l) {
 /* ---- pairs ---------------------------------------------------------------------------------------------------------- */
 
 static bool take_sign(cnk_lexer *l, lexeme *x) {
-    const char *from = skip_blanks(l, l->p), *sign = from + is_one_of(l, from, ":"), *p = sign;
+    const char *from = skip_blanks(l, l->p), *sign = from + is_one_of(l, from, ":");
+    if (is_one_of(l, skip_blanks(l, sign), "<>")) sign = skip_blanks(l, sign);
+    const char *p = sign;
     if (is_one_of(l, p, "<>") || (is_one_of(l, p, "!=") && is_one_of(l, p + 1, "="))) p++;
     p += is_one_of(l, p, "=");
     if (p == from || (is_one_of(l, p, "/") && is_one_of(l, p + 1, "/"))) return false;

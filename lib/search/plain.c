@@ -7,6 +7,7 @@
  * Anything else is text, so no syntax is wrong. The reading is a sentence that tells how the text was understood. */
 #include "search/query.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/put.h"
@@ -39,11 +40,18 @@ static search_node *read_group(parser *p) {
     return node;
 }
 
+/* Gives a part the name of its group, as in amount:(5 OR >9). */
+static void inherit(lexeme *x, cnk_text name) {
+    const cnk_text v = x->value;
+    x->name = name;
+    x->apart = true;
+    if (x->quoted || v.len < 2 || (v.p[0] != '<' && v.p[0] != '>')) return;
+    x->sign = (cnk_text){v.p, v.p[1] == '=' ? 2 : 1};
+    x->value = (cnk_text){v.p + x->sign.len, v.len - x->sign.len};
+}
+
 static search_node *read_part(parser *p) {
-    if (p->name.p && !p->at.name.p) {
-        p->at.name = p->name;
-        p->at.apart = true;
-    }
+    if (p->name.p && !p->at.name.p) inherit(&p->at, p->name);
     search_node *node = cnk_typed_part(p->b, &p->at, &p->reading);
     p->limits_time |= node && node->type == NODE_LEAF; /* all other parts have several meanings */
     advance(p);
@@ -93,12 +101,33 @@ static search_node *read_all(parser *p, bool outermost) {
     return all && all->count > 0 ? cnk_search_all(p->b, all) : NULL;
 }
 
-/* "404 NOT FOUND" and "ls -la" may have been copied from a record, and must not exclude it. */
-static search_node *or_literal(search_builder *b, search_node *node, cnk_text text) {
+/* The page shows a binary key in hexadecimal, as "0a ff 10", up to 20 bytes. NULL: the text is no such key. */
+static search_node *binary_key(parser *p, cnk_text text) {
+    uint8_t bytes[20];
+    const cnk_text key = {(const char *)bytes, (text.len + 1) / 3};
+    if (text.len % 3 != 2 || key.len < 2 || key.len > sizeof bytes) return NULL;
+    for (size_t i = 0; i < key.len; i++) {
+        const char digits[] = {text.p[3 * i], text.p[3 * i + 1], '\0'};
+        if (strspn(digits, "0123456789abcdef") != 2 || (i > 0 && text.p[3 * i - 1] != ' ')) return NULL;
+        bytes[i] = (uint8_t)strtoul(digits, NULL, 16);
+    }
+    if (key.len < sizeof bytes && cnk_text_is_plain(key)) return NULL;
+    cnk_put(&p->reading, "; or the bytes of a key");
+    return cnk_search_exact(p->b, key.len < sizeof bytes ? LEAF_EXACT : LEAF_PREFIX,
+                            &(search_field){.part = PART_KEY, .whole = true}, &key, 1, false);
+}
+
+/* Adds the meanings of the whole text. "404 NOT FOUND" and "ls -la" may have been copied from a record, and must not exclude it. */
+static search_node *or_whole(parser *p, search_node *node, cnk_text text) {
     while (cnk_is_blank(text.p[text.len - 1])) text.len--;
-    search_node *some = cnk_search_best(b);
+    const bool coloured = memchr(text.p, '\033', text.len); /* a part may end within a terminal's sequence */
+    const bool literal = !node || (!p->limits_time && (coloured || (p->excludes && cnk_words_count(text) > 1)));
+    search_node *other = literal ? cnk_typed_literal(p->b, text) : binary_key(p, text);
+    if (!node) cnk_put(&p->reading, other ? "the text as it is" : "no word");
+    if (!other) return node;
+    search_node *some = cnk_search_best(p->b);
     cnk_search_add(some, node);
-    cnk_search_add(some, cnk_typed_literal(b, text));
+    cnk_search_add(some, other);
     return some;
 }
 
@@ -126,9 +155,7 @@ search_node *cnk_search_plain(search_builder *b, cnk_text text) {
         cnk_put(&p.reading, "; ");
     }
     advance(&p);
-    search_node *node = read_all(&p, true);
-    if (!node) cnk_put(&p.reading, "no word");
-    if (p.excludes && !p.limits_time && cnk_words_count(text) > 1) node = or_literal(b, node, text);
+    search_node *node = or_whole(&p, read_all(&p, true), text);
     keep_reading(&p);
     return b->error ? NULL : node ? node : cnk_search_some(b, 1);
 }

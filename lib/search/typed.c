@@ -30,8 +30,9 @@ static bool is_enclosed(cnk_text text, char first, char last) {
     return text.len > 2 && text.p[0] == first && text.p[text.len - 1] == last;
 }
 
+/* A \u without its digits grows by a byte. */
 static cnk_text unescaped(search_builder *b, cnk_text text) {
-    uint8_t *copy = memchr(text.p, '\\', text.len) ? cnk_search_take(b, text.len) : NULL;
+    uint8_t *copy = memchr(text.p, '\\', text.len) ? cnk_search_take(b, 2 * text.len) : NULL;
     return copy ? (cnk_text){(const char *)copy, cnk_json_unescape(text, copy)} : text;
 }
 

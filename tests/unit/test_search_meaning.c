@@ -102,6 +102,9 @@ START_TEST(typed_queries) {
         {"47*", "+{`n`:4711}", "!{`n`:1.47}"},
         {"n:>100", "+{`n`:500}", "+{`a`:{`n`:1e3}}", "+if n:>100", "!{`n`:100}", "!n 100"},
         {"n <= 100", "+{`n`:100}", "!{`n`:101}"},
+        {"n: >100", "+{`n`:101}", "!{`n`:100}"},
+        {"n:(>5 AND <=9)", "+{`n`:9}", "!{`n`:5}"},
+        {"sad:(", "+so sad:(", "!sad"},
         {"n!=5", "+{`n`:6}", "!{`n`:5}"},
         {"n:5..7", "+{`n`:7}", "!{`n`:8}", "!{`n`:4}"},
         {"n:[5 TO *]", "+{`n`:7}", "!{`n`:4}"},
@@ -173,6 +176,8 @@ START_TEST(keys_and_binary_values) {
     const cnk_text seven = BYTES("\0\0\0\7"), json = BYTES("{\"id\":1001}");
     cnk_query *query;
     ck_assert(finds(typed(BYTES("key:7")), seven, none) && !finds(typed(BYTES("key:8")), seven, none));
+    ck_assert(finds(typed(BYTES("00 ff 41")), BYTES("\0\377A"), none));
+    ck_assert(!finds(typed(BYTES("00 ff 41")), BYTES("\0\377a"), none));
     ck_assert(finds(typed(BYTES("de")), BYTES("\0\0\0\0\1\4DE"), none));
     ck_assert(finds(typed(BYTES("key.id:1001")), json, none) && !finds(typed(BYTES("key.id:1001")), none, json));
     ck_assert(finds(clause(quoted("{`term`:{`key.id`:1001}}")), json, none));

@@ -236,7 +236,7 @@ function laidOut(all, words) {
 const bytesOf = base64 => Uint8Array.from(atob(base64), c => c.charCodeAt(0));
 // What a value or a key is: {none}, {text, all} or {bytes}, and the number of its schema. all: tokens of JSON.
 function valueOf(s, name) {
-  let text = s[name], bytes = text === undefined ? bytesOf(s[name + '_base64'] || '') : text && text[0] === '\0' ? new TextEncoder().encode(text) : null, schema;
+  let text = s[name], bytes = text === undefined ? bytesOf(s[name + '_base64'] || '') : text && (name === 'key' && [4, 8].includes(new Blob([text]).size) ? /[\0-\b\v\f\x0e-\x1a\x1c-\x1f]/ : /^\0/).test(text) ? new TextEncoder().encode(text) : null, schema;
   if (text === null) return { none: true, text: '' };
   if (bytes && bytes.length > 5 && !bytes[0] && !s[name + '_from']) { // the schema's number stands before it
     schema = new DataView(bytes.buffer).getUint32(1);
