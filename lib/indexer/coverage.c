@@ -21,7 +21,8 @@ index_split *cnk_indexer_object_of(const index_split *s, const char *key) {
         cnk_free(object);
         return NULL;
     }
-    *object = (index_split){.bytes = s->bytes, .tail = s->tail, .place = s->place, .key = copy};
+    *object =
+        (index_split){.outdated = s->outdated, .bytes = s->bytes, .tail = s->tail, .place = s->place, .key = copy};
     atomic_store(&object->damaged, atomic_load(&s->damaged) && !s->local);
     return object;
 }
@@ -163,7 +164,7 @@ bool cnk_indexer_cover(cnk_indexer *x, index_part *part, index_split *split) {
 
 /* The object of a split that goes is deleted, unless only its file was damaged: then the object takes its place. */
 static void leave(const cnk_indexer *x, index_part *part, const index_split *s) {
-    if (!s->key) return;
+    if (!s->key || (s->outdated && s->stale && !cnk_indexer_is_upgraded(x))) return;
     const bool sound = s->local && !s->stale && s->place.offsets.to > x->start;
     index_split *object = sound ? NULL : cnk_indexer_object_of(s, s->key);
     if (object) cnk_list_push_back(&part->unwanted, &object->link);

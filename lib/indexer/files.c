@@ -64,7 +64,12 @@ static index_split *read_found(const cnk_indexer *x, uint64_t number) {
     if (cnk_split_open(tail, len, size, &found)) goto out;
     split = cnk_calloc(1, sizeof *split);
     if (split)
-        *split = (index_split){.local = true, .number = number, .bytes = size, .tail = len, .place = found.place};
+        *split = (index_split){.local = true,
+                               .outdated = found.version < CNK_SPLIT_VERSION,
+                               .number = number,
+                               .bytes = size,
+                               .tail = len,
+                               .place = found.place};
 out:
     io->disk_ops->close(io->disk, file);
     cnk_free(tail);

@@ -49,6 +49,7 @@ typedef struct index_split {
     atomic_bool damaged; /* it could not be read */
     bool scanned;        /* the log's records cannot be read there: searches are to tell that */
     bool stale;          /* it has words of deleted records, and is to be made again */
+    bool outdated;       /* it has version 3: idle time replaces it */
     bool local;          /* it has a file */
     bool directory_here; /* its directory alone may have one */
     uint64_t number;     /* its file's */
@@ -190,6 +191,12 @@ struct cnk_indexer {
 
 extern const cnk_context cnk_indexer_context;
 static inline const chronik_loop *cnk_indexer_loop(const cnk_indexer *x) { return x->rt->shards[0].loop; }
+
+/* Do all nodes read splits of version 4? Until then none is uploaded, and the objects of version 3 stay. */
+static inline bool cnk_indexer_is_upgraded(const cnk_indexer *x) {
+    const uint16_t level = cnk_shard_image(x->rt->shards[0].broker)->features[CNK_FEATURE_CLUSTER];
+    return level == 0 || level >= 5;
+}
 
 void cnk_indexer_damaged(cnk_indexer *x, const index_key *key); /* a search has found that */
 

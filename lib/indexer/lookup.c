@@ -140,7 +140,8 @@ static bool ask_split(index_lookup *l, index_use *use, cnk_split_question questi
     l->above = l->below;
     l->below = answer.below;
     l->count = answer.count;
-    l->counted = answer.counted;
+    l->counted = answer.counted || answer.unreadable > 0;
+    l->unreadable += answer.unreadable;
     if (l->below > first) return false;
     cnk_indexer_use_over(use);
     l->left--;
@@ -150,7 +151,7 @@ static bool ask_split(index_lookup *l, index_use *use, cnk_split_question questi
 void cnk_indexer_lookup_step(index_lookup *l, cnk_split_question question) {
     const cnk_split_taker *taker = question.taker;
     make_room(l, question.scorer || cnk_terms_judge(question.terms));
-    l->count = l->next = 0;
+    l->unreadable = l->count = l->next = 0;
     while (l->left > 0 && ask_split(l, &l->uses[l->left - 1], question))
         if (l->below <= question.within.from || !taker->goes_on(taker->arg)) return;
     if (l->left == 0 && l->count == 0) l->below = l->above = l->stretch.offsets.from;

@@ -37,6 +37,7 @@ typedef struct index_lookup {
     index_remote *remote; /* NULL: the splits are on the disk */
     int64_t below, above;
     bool counted;             /* the taker has got matches between `below` and `above` */
+    uint64_t unreadable;      /* records that the last step has passed, and that are neither JSON nor text */
     int error;                /* the taker may have a part of the matches; the look scans the split from now on */
     size_t count, next, room; /* of the ranges; next: not taken yet */
     cnk_split_range *ranges;

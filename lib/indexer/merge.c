@@ -12,7 +12,11 @@
 #include "indexer/indexer.h"
 #include "indexer/work.h"
 
-enum { MERGE_LEAST = 8 };
+enum {
+    MERGE_LEAST = 8,
+    TAILS_BYTES_MAX = 2 << 20, /* of the parts' directories, which bounds the number of runs, too */
+    RECORD_BYTES_LEAST = 16
+};
 
 struct index_merge {
     index_work work;
@@ -24,21 +28,27 @@ struct index_merge {
     chronik_file *file;
 };
 
+static uint64_t records_max(const index_split *s) {
+    const uint64_t offsets = (uint64_t)(s->place.offsets.to - s->place.offsets.from);
+    return offsets < s->place.text / RECORD_BYTES_LEAST ? offsets : s->place.text / RECORD_BYTES_LEAST;
+}
+
 /* The parts from view->at[first] on. The largest is a third of them at most, so no byte is merged often. False: there are too few. */
 static bool choose_from(const index_part *part, size_t first, uint64_t bytes_max, struct index_merge *m) {
     const index_view *view = part->view;
-    uint64_t sum = 0, bytes = 0, tails = 0, largest = 0;
+    uint64_t sum = 0, bytes = 0, tails = 0, records = 0, largest = 0;
     size_t count = 0;
     m->count = 0;
     for (size_t i = first; i < view->count && count < CNK_MERGE_MAX; i++) {
         index_split *s = view->at[i];
         const bool follows = i == first || view->at[i - 1]->place.offsets.to == s->place.offsets.from;
-        if ((!follows && !INDEX_BUG(OVER_GAP)) || s->scanned || atomic_load(&s->damaged)) break;
+        if ((!follows && !INDEX_BUG(OVER_GAP)) || s->scanned || s->outdated || atomic_load(&s->damaged)) break;
         if (cnk_indexer_is_claimed(part, s->place.offsets)) break;
-        if (s->bytes == 0) continue; /* no records: the document before it takes its offsets */
+        if (s->bytes == 0) continue; /* no records */
         bytes += s->bytes;
-        tails += s->tail; /* each document has a byte there at least */
-        if (tails > CNK_SPLIT_DOCUMENTS_MAX) break;
+        tails += s->tail;
+        records += records_max(s);
+        if (tails > TAILS_BYTES_MAX || records > CNK_SPLIT_DOCUMENTS_MAX) break;
         if (!s->local || bytes > bytes_max || sum + s->place.text > cnk_indexer_full_bytes()) break;
         sum += s->place.text;
         if (s->place.text > largest) largest = s->place.text;

@@ -1,7 +1,7 @@
 /* Fetches the pieces of a split that one lookup needs from the object store. Each round reads all pieces at once that the earlier rounds
  * have named, so the number of words does not add to the waiting:
  *
- *     the directory, unless the cache or the disk has it ─► blocks of the query's terms and columns ─► the search in memory
+ *     the directory, unless the cache or the disk has it ─► blocks of the dictionary ─► lists and columns ─► the search in memory
  *
  * Owner: shard 0's thread, or the lookup's job during a find. A read belongs to its own job; that of the directory has the reader, too. */
 #include "indexer/remote_read.h"
@@ -29,7 +29,7 @@ struct index_remote {
     const atomic_bool *canceled;
     bool on_disk;       /* the directory may have a file */
     bool ready;         /* all pieces are here */
-    bool without_taker; /* its columns are not worth fetching */
+    bool without_taker; /* its columns are too large */
     remote_read *reads;
     cnk_list lacking;
     size_t running;
@@ -135,8 +135,8 @@ static int want_pieces(index_remote *remote, const cnk_split_question *question)
     cnk_split_piece pieces[ROUND_PIECES_MAX];
     size_t count = 0;
     uint64_t bytes = remote->bytes.held;
-    int rc = cnk_split_wants(&remote->use->reader.directory, question->terms, question->taker != NULL, pieces,
-                             ROUND_PIECES_MAX, &count);
+    int rc =
+        cnk_split_wants(&remote->use->reader.directory, question, read_piece, remote, pieces, ROUND_PIECES_MAX, &count);
     for (size_t i = 0; !rc && i < count; i++) bytes += read_with(remote, pieces[i]) ? 0 : pieces[i].len;
     if (bytes > (uint64_t)INDEX_REMOTE_BYTES + remote->use->split->tail) return CHRONIK_ETOOLARGE;
     for (size_t i = 0; !rc && i < count; i++) rc = read_with(remote, pieces[i]) ? 0 : want(remote, pieces[i]);
@@ -149,8 +149,7 @@ static int plan(index_remote *remote, cnk_split_question *question) {
     const index_split *split = remote->use->split;
     remote->bytes.for_directory = !remote->use->reader.tail;
     if (remote->bytes.for_directory) return want(remote, (cnk_split_piece){split->bytes - split->tail, split->tail});
-    if (remote->without_taker || !cnk_split_pays(&remote->use->reader.directory, question->terms))
-        question->taker = NULL;
+    if (remote->without_taker) question->taker = NULL;
     const int rc = remote->ready ? 0 : want_pieces(remote, question);
     if (rc != CHRONIK_ETOOLARGE || !question->taker) return rc;
     remote->without_taker = true;

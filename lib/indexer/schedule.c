@@ -1,7 +1,7 @@
 /* A partition's turn. It does the first of these that is due, and has another turn if that may have led to more:
  *
  *     its ends ─► drop what is below the start, or damaged ─► compare files and objects that were found with the log ─► delete unwanted objects ─►
- *     list objects ─► drop what has words of deleted records ─► merge ─► upload ─► index the newest gap (build.c)
+ *     list objects ─► drop what has words of deleted records ─► merge ─► upload ─► index the newest gap (build.c) ─► drop a split of version 3
  *
  * It only begins a merge or a build (work.c). Only a leader merges, uploads and indexes. Other replicas use the objects, and the files of their own time as leader. */
 #include "indexer/schedule.h"
@@ -60,8 +60,11 @@ static verdict judge(const cnk_indexer *x, const index_split *split) {
     const cnk_offsets o = split->place.offsets;
     if (o.to <= x->start || atomic_load(&split->damaged)) return REJECT;
     if (o.to > x->end) return !split->local ? FORGET : x->now->leads ? REJECT : LATER;
+    if (split->outdated && !split->local && !cnk_indexer_is_upgraded(x)) return FORGET; /* it serves earlier releases */
     for (size_t i = cnk_indexer_before(v, o.to); i-- > 0 && v->at[i]->place.offsets.to > o.from;) {
         const cnk_offsets other = v->at[i]->place.offsets;
+        if (v->at[i]->outdated && !split->outdated) continue;
+        if (split->outdated) return REJECT;
         if (split->local || (v->at[i]->key && other.to - other.from >= o.to - o.from)) return REJECT;
         if (v->at[i]->local && other.from <= o.from && other.to >= o.to) return FORGET;
     }
@@ -101,8 +104,20 @@ static void renew(cnk_indexer *x, index_part *part) {
     cnk_indexer_uncover(x, part, false);
 }
 
+/* The newest split of version 3 becomes a gap. False: there is none, or the last one is still being indexed again. */
+static bool drop_outdated(cnk_indexer *x, index_part *part) {
+    for (size_t i = part->view && cnk_list_empty(&part->works) ? part->view->count : 0; i-- > 0;) {
+        if (!part->view->at[i]->outdated) continue;
+        part->view->at[i]->stale = true;
+        cnk_indexer_uncover(x, part, false);
+        return true;
+    }
+    return false;
+}
+
 static void turn(cnk_indexer *x) {
     index_part *part = x->now;
+    bool again = false;
     if (atomic_load(&x->stopped)) {
         cnk_indexer_part_end(x, false);
         return;
@@ -117,8 +132,9 @@ static void turn(cnk_indexer *x) {
             cnk_indexer_build(x, gap);
             return;
         }
+        again = !x->crowded && drop_outdated(x, part);
     }
-    cnk_indexer_part_end(x, false);
+    cnk_indexer_part_end(x, again);
 }
 
 static void ends_known(cnk_indexer *x) {

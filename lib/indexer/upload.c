@@ -1,8 +1,9 @@
 /* Splits in the object store. No log records them: a listing finds them, and a key says all that coverage needs.
  *
- *     segments/TOPIC/PARTITION/index/FROM-TO.TOPIC_ID-LAST_OFFSET-LAST_CRC-TAIL-NEWEST_MS-MADE_MS-TEXT.index      all in hexadecimal
+ *     segments/TOPIC/PARTITION/index/FROM-TO.TOPIC_ID-LAST_OFFSET-LAST_CRC-TAIL-NEWEST_MS-MADE_MS-TEXT.4.index      all in hexadecimal
  *
  * - An object is a copy of a split's file. Like a file it may be missing or damaged at any time, and counts only once the log has its last batch.
+ * - The 4 is the version of the split. Keys of version 3 lack it, and releases that write version 3 ignore keys that have it.
  * - Only the leader uploads and deletes. Two nodes that both think they lead can waste work, and do no other harm.
  * - A merged split is uploaded before the objects of its parts are deleted.
  * - The objects of a deleted topic go with its segments, whose keys have the same beginning and the same id (housekeeping/archive.c). */
@@ -43,7 +44,7 @@ static char *key_of(const index_part *part, const index_split *s) {
     put_id(&part->key.topic, id);
     snprintf(key + len, sizeof key - len,
              "%016" PRIx64 "-%016" PRIx64 ".%s-%" PRIx64 "-%" PRIx32 "-%" PRIx32 "-%" PRIx64 "-%" PRIx64 "-%" PRIx64
-             ".index",
+             ".4.index",
              (uint64_t)p->offsets.from, (uint64_t)p->offsets.to, id, (uint64_t)p->last_offset, p->last_crc, s->tail,
              (uint64_t)p->newest_ms, (uint64_t)p->made_ms, p->text);
     return cnk_memdup(key, strlen(key) + 1);
@@ -58,10 +59,12 @@ static bool read_key(const index_part *part, const chronik_store_object *object,
     put_id(&part->key.topic, wanted);
     if (sscanf(name,
                "%16" SCNx64 "-%16" SCNx64 ".%32[0-9a-f]-%16" SCNx64 "-%8" SCNx32 "-%8" SCNx32 "-%16" SCNx64
-               "-%16" SCNx64 "-%16" SCNx64 ".index%n",
+               "-%16" SCNx64 "-%16" SCNx64 "%n",
                &from, &to, id, &last, &ret->place.last_crc, &ret->tail, &newest, &made, &ret->place.text, &end) != 9 ||
-        end == 0 || name[end] || strcmp(id, wanted) != 0 || from >= to || to > INT64_MAX || last >= to)
+        strcmp(id, wanted) != 0 || from >= to || to > INT64_MAX || last >= to)
         return false;
+    ret->outdated = strcmp(name + end, ".index") == 0;
+    if (!ret->outdated && strcmp(name + end, ".4.index") != 0) return false;
     ret->place.topic = part->key.topic;
     ret->place.partition = part->key.partition;
     ret->place.offsets = (cnk_offsets){(int64_t)from, (int64_t)to};
@@ -249,7 +252,7 @@ static void uploaded(cnk_indexer *x) {
 /* Large enough to be worth an object; or no merge will come to it soon, for it lies between splits that have one. */
 static bool is_ripe(const index_view *v, size_t i) {
     const index_split *s = v->at[i];
-    if (!s->local || s->key || atomic_load(&s->damaged)) return false;
+    if (!s->local || s->key || s->outdated || atomic_load(&s->damaged)) return false;
     if (s->place.text >= cnk_indexer_full_bytes() / RIPE_SHARE) return true;
     size_t newer = i + 1, older = i;
     while (newer < v->count && v->at[newer]->bytes == 0) newer++;
@@ -259,7 +262,7 @@ static bool is_ripe(const index_view *v, size_t i) {
 
 bool cnk_indexer_upload(cnk_indexer *x) {
     const index_view *v = x->now->view;
-    if (x->store_down || x->now->listings == 0) return false;
+    if (x->store_down || x->now->listings == 0 || !cnk_indexer_is_upgraded(x)) return false;
     for (size_t i = v ? v->count : 0; i-- > 0;) {
         if (v->at[i]->place.offsets.from >= x->stored_end || !is_ripe(v, i)) continue;
         if (cnk_indexer_is_claimed(x->now, v->at[i]->place.offsets)) continue; /* it is being merged */

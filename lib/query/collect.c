@@ -61,36 +61,76 @@ bool cnk_query_collector_has_enough(const search_collector *c) {
 
 cnk_bar cnk_query_collector_bar(const search_collector *c, int64_t below) {
     const bool has_bar = cnk_query_is_by_score(c->search) && cnk_query_collector_has_enough(c);
-    return has_bar ? cnk_query_hits_bar(&c->page, c->target, below) : (cnk_bar){0, false};
+    return has_bar ? cnk_query_hits_bar(&c->page, c->target, below) : (cnk_bar){0};
 }
 
 /* ---- matches ------------------------------------------------------------------------------------------------------------ */
 
+static cnk_search_place place_of(const search_collector *c) {
+    return (cnk_search_place){c->target->topic, c->target->partition};
+}
+
 /* `known` NULL: the record is whole; else it is bare. */
-static int take(search_collector *c, const cnk_record *record, const cnk_values *known) {
-    const cnk_search_place place = {c->target->topic, c->target->partition};
-    cnk_text rank = {NULL, 0};
-    float score = 0;
-    if (c->search->bars.wanted) cnk_query_histogram_add(&c->counts.bars, record->timestamp, c->search->begun_ms);
-    int rc = c->aggs ? cnk_aggs_add(c->aggs, &place, record, known) : 0;
-    if (rc || c->page.wanted == 0) return rc;
-    if (c->scorer) rc = cnk_scorer_score(c->scorer, &c->matcher, record, &score);
-    if (!rc && c->page.order) rc = cnk_order_rank(c->page.order, &c->matcher, &place, record, known, score, &rank);
+static int offer(search_collector *c, const cnk_record *record, const cnk_values *known, float score) {
+    const cnk_search_place place = place_of(c);
+    search_hit hit = {.target = c->target, .bare = true, .score = score, .record = *record};
+    const int rc =
+        c->page.order ? cnk_order_rank(c->page.order, &c->matcher, &place, record, known, score, &hit.rank) : 0;
     if (rc) return rc;
-    if (!known) return cnk_query_hits_offer(&c->page, c->target, record, rank, score);
-    return cnk_query_hits_offer_hit(&c->page,
-                                    &(search_hit){.target = c->target, .bare = true, .rank = rank, .record = *record});
+    return known ? cnk_query_hits_offer_hit(&c->page, &hit)
+                 : cnk_query_hits_offer(&c->page, c->target, record, hit.rank, score);
 }
 
 void cnk_query_collect(search_collector *c, const cnk_record *record) {
+    const cnk_search_place place = place_of(c);
+    float score = 0;
     c->counts.found++;
-    c->error = take(c, record, NULL);
+    if (c->search->bars.wanted)
+        cnk_query_histogram_add(&c->counts.bars, record->timestamp, record->timestamp, 1, c->search->begun_ms);
+    c->error = c->aggs ? cnk_aggs_add(c->aggs, &place, record, NULL) : 0;
+    if (c->error || c->page.wanted == 0) return;
+    if (c->scorer) c->error = cnk_scorer_score(c->scorer, &c->matcher, record, &score);
+    if (!c->error) c->error = offer(c, record, NULL, score);
 }
 
-static void on_row(void *arg, const cnk_record *bare, const cnk_values *known) {
+/* ---- the index's matches ------------------------------------------------------------------------------------------------ */
+
+static int on_hit(void *arg, const cnk_record *bare, const cnk_values *known) {
     search_collector *c = arg;
     if (bare->timestamp < c->counts.oldest_ms) c->counts.oldest_ms = bare->timestamp;
-    if (!c->error) c->error = take(c, bare, known);
+    return offer(c, bare, known, 0);
+}
+
+static int on_scored(void *arg, int64_t offset, float score) {
+    search_collector *c = arg;
+    const cnk_record bare = {.offset = offset, .key_len = -1, .value_len = -1};
+    return c->page.wanted > 0 ? offer(c, &bare, &(cnk_values){0}, score) : 0;
+}
+
+static bool on_times(void *arg, int64_t from_ms, int64_t to_ms, uint64_t records) {
+    search_collector *c = arg;
+    return cnk_query_histogram_add(&c->counts.bars, from_ms, to_ms, records, c->search->begun_ms);
+}
+
+static bool last_hit(void *arg, cnk_text *ret_rank, int64_t *ret_timestamp) {
+    const search_hit *last = cnk_query_hits_last(&((const search_collector *)arg)->page);
+    if (!last) return false;
+    *ret_rank = last->rank;
+    *ret_timestamp = last->record.timestamp;
+    return true;
+}
+
+static bool loses_ties(void *arg, int64_t offset) {
+    const search_collector *c = arg;
+    const bool oldest_first = c->page.kind.by_time && !c->page.kind.descending;
+    return !oldest_first && cnk_query_hits_last(&c->page) && cnk_query_hits_bar(&c->page, c->target, offset + 1).above;
+}
+
+static cnk_bar bar_below(void *arg, int64_t below) {
+    const search_collector *c = arg;
+    cnk_bar bar = cnk_query_hits_last(&c->page) ? cnk_query_hits_bar(&c->page, c->target, below) : (cnk_bar){0};
+    bar.counts = !cnk_query_collector_has_enough(c);
+    return bar;
 }
 
 static void on_count(void *arg, uint64_t records) {
@@ -107,10 +147,21 @@ static bool goes_on(void *arg) {
 }
 
 cnk_split_taker cnk_query_collector_taker(search_collector *c) {
+    const bool hits = c->page.wanted > 0 && !c->scorer;
     c->until_ns = cnk_query_now_ns(c->search) + c->search->service->step_ns;
-    return (cnk_split_taker){.place = {c->target->topic, c->target->partition},
-                             .row = on_row,
+    c->columns = (column_collector){.aggs = c->aggs,
+                                    .hit = hits ? on_hit : NULL,
+                                    .order = hits ? c->page.order : NULL,
+                                    .oldest_first = !c->page.kind.descending,
+                                    .last_hit = last_hit,
+                                    .loses_ties = loses_ties,
+                                    .times = c->search->bars.wanted ? on_times : NULL,
+                                    .arg = c};
+    return (cnk_split_taker){.place = place_of(c),
+                             .collector = hits || c->aggs || c->columns.times ? &c->columns : NULL,
                              .count = on_count,
                              .goes_on = goes_on,
+                             .bar = bar_below,
+                             .scored = on_scored,
                              .arg = c};
 }

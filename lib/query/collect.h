@@ -3,6 +3,7 @@
 #define CNK_QUERY_COLLECT_H
 
 #include "query/query.h"
+#include "search/columns.h"
 
 typedef struct search_counts { /* as in query_search */
     uint64_t found, judged, unread, unreadable;
@@ -20,7 +21,8 @@ typedef struct search_collector {
     cnk_aggs *aggs;
     cnk_scorer *scorer;
     cnk_matcher matcher;
-    int error; /* the search fails */
+    column_collector columns; /* of the index's step */
+    int error;                /* the search fails */
 } search_collector;
 
 /* Shard 0's thread. A collector is zeroed, and then cleared before its first use. */

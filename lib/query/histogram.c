@@ -48,11 +48,15 @@ static void add(search_bars *b, int64_t time_ms, uint64_t hits) {
     }
 }
 
-void cnk_query_histogram_add(search_bars *b, int64_t time_ms, int64_t now_ms) {
-    if (time_ms < YEAR_2000 || time_ms > now_ms + DAY || time_ms >= YEAR_2100)
-        b->others++;
-    else
-        add(b, time_ms, 1);
+bool cnk_query_histogram_add(search_bars *b, int64_t from_ms, int64_t to_ms, uint64_t hits, int64_t now_ms) {
+    const int64_t last_ms = now_ms + DAY < YEAR_2100 ? now_ms + DAY : YEAR_2100 - 1;
+    if (to_ms < YEAR_2000 || from_ms > last_ms) {
+        b->others += hits;
+        return true;
+    }
+    if (from_ms < YEAR_2000 || to_ms > last_ms || from_ms / steps[b->step] != to_ms / steps[b->step]) return false;
+    add(b, from_ms, hits);
+    return true;
 }
 
 void cnk_query_histogram_join(search_bars *b, const search_bars *part) {

@@ -57,7 +57,7 @@ cnk_bar cnk_query_hits_bar(const search_page *page, const search_target *t, int6
     const search_hit *last = cnk_query_hits_last(page);
     const int order = compare_places(t->topic, t->partition, last->target->topic, last->target->partition);
     const bool loses_ties = order > 0 || (order == 0 && below <= last->record.offset);
-    return (cnk_bar){last->score, page->kind.keys == 1 && loses_ties};
+    return (cnk_bar){.score = last->score, .above = page->kind.keys == 1 && loses_ties};
 }
 
 /* ---- the heap --------------------------------------------------------------------------------------------------------- */

@@ -52,7 +52,7 @@ static void take_sample(query_search *s) {
 static void terms_make(query_search *s) {
     const bool hits = s->page.wanted > 0;
     const cnk_terms_use use = {.by_score = cnk_query_is_by_score(s),
-                               .takes = !s->scorer,
+                               .takes = !s->scorer || cnk_query_is_by_score(s),
                                .all = s->aggs || s->track > 0 || (hits && !cnk_query_is_newest_first(s)),
                                .rows = s->aggs || s->bars.wanted || hits,
                                .aggs = s->aggs,

@@ -90,6 +90,7 @@ static int64_t ask_index(chronik_job *job) {
                                          .bar = cnk_query_collector_bar(c, task->low),
                                          .taker = &taker};
     cnk_indexer_lookup_step(task->lookup, question);
+    c->counts.unreadable += task->lookup->unreadable;
     task->job.error = c->error;
     return CHRONIK_JOB_DONE;
 }

@@ -15,6 +15,10 @@ int cnk_aggs_new(const agg_request *request, cnk_aggs **ret_aggs) {
 
 int cnk_aggs_fork(const cnk_aggs *parent, cnk_aggs **ret_aggs) { return cnk_aggs_new(parent->request, ret_aggs); }
 
+const cnk_query *cnk_aggs_filter(const cnk_aggs *a, uint32_t i) {
+    return i < a->request->filter_count ? a->request->filters[i] : NULL;
+}
+
 bool cnk_aggs_fields(const cnk_aggs *a, search_field_visit *visit, void *arg) {
     const agg_request *request = a->request;
     for (uint32_t i = 0; i < request->field_count; i++)

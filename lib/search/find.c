@@ -1,279 +1,250 @@
-/* Answers a query from a split: finds the records that may have its words, and turns them into ranges. With a taker, judge.c decides more. */
-#include "search/find.h"
-
+/* Answers a question from a split. Records that match for sure go to the taker, and those that may match become ranges for the scan.
+ *
+ *     dictionary ─► for each run, the newest first:  bounds of scores ─► judge ─► ranges ─► taker */
 #include <math.h>
 
 #include "base/mem.h"
-#include "search/column.h"
+#include "search/judge.h"
+#include "search/lookup.h"
+#include "search/rank.h"
+#include "search/shortcut.h"
 
 enum {
-    NEAR = 16 /* documents: what lies closer together is scanned in one go, for that is quicker than to fetch twice */
+    NEAR_ROWS = 16,        /* rows that lie closer together share a range */
+    ALONE_ROWS_MAX = 4096, /* without a taker an answer ends once it names so many rows, or has judged so many runs */
+    ALONE_RUNS_MAX = 32,
+    ENTRIES_FOR_A_RUN =
+        1024 /* of the dictionary: after a long lookup more runs are judged, since the next question repeats it */
 };
 
-void *cnk_finder_take(finder *f, size_t count, size_t size) {
-    void *p = f->cursor.error ? NULL : cnk_malloc(count * size);
-    if (!p && !f->cursor.error) f->cursor.error = CHRONIK_ENOMEM;
-    return p;
+typedef struct answering {
+    finder f;
+    cnk_split_answer *answer;
+    ranker *ranker;
+    uint64_t named, judged_runs;
+    /* the run at hand */
+    cnk_bar bar;
+    uint64_t *asked; /* in the end: the rows that are answered, and in no range */
+    uint64_t *unknown, *scanned;
+    row_verdict verdict;
+} answering;
+
+static bool take_sets(answering *a) {
+    finder *f = &a->f;
+    if (a->asked) return true;
+    f->judge_filter = cnk_judge_filter;
+    a->asked = cnk_finder_set(f);
+    a->scanned = cnk_finder_set(f);
+    if (f->split->marks >> MARK_UNKNOWN & 1) a->unknown = cnk_finder_set(f);
+    if (f->split->marks >> MARK_PIECES & 1) f->pieces = cnk_finder_set(f);
+    for (size_t i = 0; i < sizeof f->scratch / sizeof f->scratch[0]; i++) f->scratch[i] = cnk_finder_set(f);
+    if (cnk_finder_ranks(f)) a->ranker = cnk_rank_new(f);
+    return cnk_finder_verdict(f, &a->verdict);
 }
 
-/* The last document that begins at the offset or before it. */
-static uint32_t document_of(const finder *f, int64_t offset) {
-    uint32_t low = 0, high = f->split->documents;
-    while (low + 1 < high) {
-        const uint32_t middle = low + (high - low) / 2;
-        if (f->starts[middle] <= offset)
-            low = middle;
-        else
-            high = middle;
-    }
-    return low;
-}
-
-static bool read_documents(finder *f) {
-    const cnk_split *s = f->split;
-    f->list = cnk_finder_take(f, s->documents, sizeof *f->list);
-    f->listed = cnk_finder_take(f, s->documents, sizeof *f->listed);
-    f->marks = cnk_finder_take(f, s->documents, sizeof *f->marks);
-    f->starts = cnk_finder_take(f, (size_t)s->documents + 1, sizeof *f->starts);
-    if (!f->list || !f->listed || !f->marks || !f->starts) return false;
-    f->cursor.error = cnk_split_documents(s, f->starts, f->marks);
-    if (f->cursor.error) return false;
-    f->starts[s->documents] = s->place.offsets.to;
-    f->first = document_of(f, f->question->within.from);
-    f->end = document_of(f, f->question->within.to - 1) + 1;
+/* False: the run has no row with the mark, and the set is untouched. */
+static bool read_marked(finder *f, index_mark mark, uint64_t *to) {
+    postings *list = cnk_finder_has_mark(f, mark) ? cnk_lookup_mark(f, mark) : NULL;
+    if (!list) return false;
+    cnk_set_clear(to, f->words);
+    cnk_postings_mark(list, f->run.first, f->run.rows, NULL, to);
     return true;
 }
 
-split_records cnk_finder_asked(const finder *f, uint32_t d) {
+/* An unknown row reaches up to the next one, so it may be asked for although it begins earlier. */
+static void choose_rows(answering *a) {
+    finder *f = &a->f;
     const cnk_offsets within = f->question->within;
-    if (d > f->first && d + 1 < f->end) return (split_records)f->marks[d];
-    return (split_records)(f->marks[d] & cnk_records_first(within.to - f->starts[d]) &
-                           ~(uint32_t)cnk_records_first(within.from - f->starts[d]));
+    const bool has_unknown = read_marked(f, MARK_UNKNOWN, a->unknown);
+    uint32_t first = cnk_finder_rows_before(f, within.from);
+    if (has_unknown && first > 0 && cnk_set_has(a->unknown, first - 1) && cnk_finder_offset(f, first) > within.from)
+        first--;
+    memset(a->asked, 0xff, f->words * 8);
+    cnk_set_remove_range(a->asked, 0, first);
+    cnk_set_remove_range(a->asked, cnk_finder_rows_before(f, within.to), (uint32_t)f->words * 64);
+    if (has_unknown) cnk_set_and(a->unknown, a->unknown, a->asked, f->words);
+    if (has_unknown) cnk_set_minus(a->asked, a->asked, a->unknown, f->words);
+    (void)read_marked(f, MARK_PIECES, f->pieces);
 }
 
-/* ---- terms ---------------------------------------------------------------------------------------------------------- */
+static cnk_bar bar_below(const answering *a, int64_t offset) {
+    return a->f.taker ? a->f.taker->bar(a->f.taker->arg, offset) : a->f.question->bar;
+}
 
-/* One walk of the tree serves two questions. For each document it gives either the records that may have the terms, or their impact. */
-typedef enum finding { FIND_RECORDS, FIND_IMPACTS } finding;
+static bool collects(const finder *f) { return f->taker && f->taker->collector && f->question->terms->rows; }
 
-static void find_terms(finder *f, const terms_node *n, finding what, uint16_t *to) {
-    split_cursor *c = &f->cursor;
-    cnk_cursor_seek(c, n->low, n->high);
-    while (cnk_cursor_next(c) && cnk_term_compare(c->term, n->high) <= 0) {
-        const uint8_t *impacts;
-        const bool wanted = cnk_term_compare(c->term, n->low) >= 0;
-        const uint32_t count = cnk_cursor_list(c, wanted ? f->list : NULL, wanted ? f->listed : NULL, &impacts);
-        for (uint32_t i = 0; wanted && i < count; i++) {
-            uint16_t *one = &to[f->list[i]];
-            *one = what == FIND_RECORDS ? *one | f->listed[i] : cnk_impact_max((uint8_t)*one, impacts[i]);
-        }
+/* Leaves the taker's rows in verdict.yes, and fills `scanned`. */
+static void judge_run(answering *a) {
+    finder *f = &a->f;
+    const row_verdict v = a->verdict;
+    if (a->ranker) a->bar = bar_below(a, a->answer->below);
+    const bool promises = a->ranker && cnk_rank_bound(a->ranker, a->bar, a->asked);
+    if (!a->ranker || a->bar.counts) {
+        cnk_judge_node(f, f->root, a->asked, v);
+    } else if (promises) {
+        cnk_judge_node(f, f->root, a->ranker->promising, v);
+    } else {
+        cnk_set_clear(v.yes, f->words);
+        cnk_set_clear(v.may, f->words);
     }
+    if (promises && !f->source.error) cnk_rank_prepare(a->ranker, a->bar, v);
+    if (promises && !a->bar.counts) cnk_set_and(v.may, v.may, a->ranker->promising, f->words);
+    if (!f->taker) cnk_set_clear(v.yes, f->words);
+    cnk_set_minus(a->scanned, v.may, v.yes, f->words);
+    if (cnk_finder_has_mark(f, MARK_UNKNOWN)) cnk_set_or(a->scanned, a->unknown, f->words);
+    if (collects(f) && cnk_set_before(v.yes, &(uint32_t){f->run.rows}) && cnk_finder_columns(f))
+        f->source.error = cnk_columns_prepare(f->columns, f->taker->collector, v.yes, a->scanned);
 }
-
-static void find_ids(const finder *f, const search_leaf *leaf, finding what, uint16_t *to) {
-    const cnk_split_place *place = &f->split->place;
-    for (const search_id *id = leaf->ids; id < leaf->ids + leaf->count; id++) {
-        if (id->partition != place->partition || id->offset < place->offsets.from || id->offset >= place->offsets.to)
-            continue;
-        const uint32_t d = document_of(f, id->offset);
-        const int64_t record = id->offset - f->starts[d];
-        to[d] |= what == FIND_IMPACTS ? IMPACT_ANY : cnk_records_first(record + 1) ^ cnk_records_first(record);
-    }
-}
-
-static bool is_empty(const finder *f, const uint16_t *found) {
-    return found[0] == 0 && memcmp(found, found + 1, (f->split->documents - 1) * sizeof *found) == 0;
-}
-
-static void join(const finder *f, bool all, finding what, uint16_t *to, const uint16_t *other) {
-    for (uint32_t d = f->first; d < f->end; d++) {
-        if (what == FIND_RECORDS)
-            to[d] = all ? to[d] & other[d] : to[d] | other[d];
-        else
-            to[d] = (all ? cnk_impact_min : cnk_impact_max)((uint8_t)to[d], (uint8_t)other[d]);
-    }
-}
-
-static void find_node(finder *f, const terms_node *n, finding what, uint16_t *to) {
-    const uint32_t count = f->split->documents;
-    memset(to, n->type == TERMS_ANY ? 0xff : 0, count * sizeof *to);
-    if (n->type == TERMS_WORD) find_terms(f, n, what, to);
-    if (n->type == TERMS_IDS) find_ids(f, n->leaf, what, to);
-    if ((n->type != TERMS_ALL_OF && n->type != TERMS_ONE_OF) || !n->first) return;
-    find_node(f, n->first, what, to);
-    uint16_t *other = n->first->next ? cnk_finder_take(f, count, sizeof *other) : NULL;
-    for (const terms_node *c = n->first->next; other && c && !f->cursor.error; c = c->next) {
-        if (n->type == TERMS_ALL_OF && is_empty(f, to)) break;
-        find_node(f, c, what, other);
-        join(f, n->type == TERMS_ALL_OF, what, to, other);
-    }
-    cnk_free(other);
-}
-
-void cnk_finder_find(finder *f, const terms_node *words, split_records *ret) { find_node(f, words, FIND_RECORDS, ret); }
 
 /* ---- ranges --------------------------------------------------------------------------------------------------------- */
 
-static void find_impacts(finder *f) {
-    const cnk_terms *t = f->question->terms;
-    const size_t documents = f->split->documents;
-    if (!f->question->scorer || !t->bounds) return;
-    uint16_t *found = cnk_finder_take(f, documents, sizeof *found);
-    f->impacts = cnk_finder_take(f, t->scoring_count + 1, documents);
-    for (size_t i = 0; found && f->impacts && i < t->scoring_count; i++) {
-        find_node(f, t->scoring[i], FIND_IMPACTS, found);
-        for (uint32_t d = f->first; d < f->end; d++) f->impacts[i * documents + d] = (uint8_t)found[d];
-    }
-    cnk_free(found);
+static cnk_split_range range_of(answering *a, uint32_t row) {
+    finder *f = &a->f;
+    const cnk_offsets within = f->question->within;
+    const bool unknown = cnk_finder_has_mark(f, MARK_UNKNOWN) && cnk_set_has(a->unknown, row);
+    const int64_t from = cnk_finder_offset(f, row), to = unknown ? cnk_finder_offset(f, row + 1) : from + 1;
+    return (cnk_split_range){from > within.from ? from : within.from, to < within.to ? to : within.to,
+                             a->ranker && !unknown ? cnk_rank_row(a->ranker, row) : INFINITY};
 }
 
-static float best_of(const finder *f, uint32_t d) {
-    if (!f->impacts || f->marks[d] & DOCUMENT_UNKNOWN) return INFINITY;
-    return cnk_scorer_best(f->question->scorer, f->impacts + d, f->split->documents);
-}
-
-/* `apart`: it may not join the last range. With scores each document is a range of its own. */
-static bool range_add(finder *f, uint32_t d, cnk_offsets offsets, bool apart) {
-    cnk_split_answer *a = f->answer;
-    const float best = best_of(f, d);
-    if (f->impacts && !cnk_bar_passes(f->question->bar, best)) return true;
-    if (a->count > 0 && f->range_first - d <= NEAR && !f->impacts && !apart) {
-        a->ranges[a->count - 1].from = offsets.from;
-    } else if (a->count == a->max) {
-        a->below = a->ranges[a->count - 1].from;
-        return false;
-    } else {
-        a->ranges[a->count++] = (cnk_split_range){offsets.from, offsets.to, best};
+/* Takes the rows of all ranges out of `asked`. If the answer becomes full, it takes out the older rows too, and returns false. */
+static bool name_rows(answering *a) {
+    cnk_split_answer *answer = a->answer;
+    uint32_t first = 0, last = 0; /* the rows of the last range; 0: it is another run's */
+    for (uint32_t row = a->f.run.rows; cnk_set_before(a->scanned, &row);) {
+        const cnk_split_range range = range_of(a, row);
+        if (!a->bar.counts && !cnk_bar_passes(a->bar, range.best)) continue;
+        if (first > 0 && (a->ranker ? first - row == 1 && last - row < NEAR_ROWS : first - row <= NEAR_ROWS)) {
+            cnk_split_range *joined = &answer->ranges[answer->count - 1];
+            joined->from = range.from;
+            if (range.best > joined->best) joined->best = range.best;
+            cnk_set_remove_range(a->asked, row, first);
+        } else if (answer->count < answer->max) {
+            answer->ranges[answer->count++] = range;
+            cnk_set_remove(a->asked, row);
+            last = row;
+        } else {
+            cnk_set_remove_range(a->asked, 0, row + 1);
+            answer->below = range.to;
+            return false;
+        }
+        first = row;
+        a->named++;
     }
-    f->range_first = d;
     return true;
 }
 
-static int64_t last_of(unsigned records) { return 31 - __builtin_clz(records); }
+/* ---- the taker ------------------------------------------------------------------------------------------------------ */
 
-bool cnk_finder_name(finder *f, uint32_t first, uint32_t end, const split_records *scanned,
-                     const split_records *counted) {
-    const cnk_offsets within = f->question->within;
-    bool apart = false;
-    for (uint32_t d = end; d-- > first;) {
-        const int64_t start = f->starts[d];
-        unsigned others = counted ? counted[d] : 0;
-        if (f->marks[d] & DOCUMENT_UNKNOWN) {
-            const int64_t to = f->starts[d + 1] < within.to ? f->starts[d + 1] : within.to;
-            if (!range_add(f, d, (cnk_offsets){start > within.from ? start : within.from, to}, apart)) return false;
-            apart = false;
+static void hand_over_best(answering *a, const uint64_t *rows) {
+    finder *f = &a->f;
+    if (!cnk_set_and(a->ranker->promising, a->ranker->promising, rows, f->words)) return;
+    for (uint32_t row = f->run.rows; !f->source.error && cnk_set_before(a->ranker->promising, &row);) {
+        if (!cnk_bar_passes(a->bar, a->ranker->bounds[row / 64])) {
+            row -= row % 64;
             continue;
         }
-        for (unsigned left = scanned[d] ? scanned[d] & cnk_finder_asked(f, d) : 0; left;) {
-            const int64_t last = last_of(left);
-            apart |= others >> last != 0;
-            others &= cnk_records_first(last);
-            const unsigned below = others ? cnk_records_first(last_of(others)) : 0;
-            if (!range_add(f, d, (cnk_offsets){start + __builtin_ctz(left & ~below), start + last + 1}, apart))
-                return false;
-            apart = false;
-            left &= below;
-        }
-        apart |= others != 0;
+        const float score = cnk_rank_row(a->ranker, row);
+        if (!cnk_bar_passes(a->bar, score)) continue;
+        const int64_t offset = cnk_finder_offset(f, row);
+        if (!f->source.error) f->source.error = f->taker->scored(f->taker->arg, offset, score);
+        a->bar = bar_below(a, offset);
     }
-    return true;
 }
 
-static void name_all(finder *f) {
-    split_records *may = cnk_finder_take(f, f->split->documents, sizeof *may);
-    if (may) cnk_finder_find(f, f->question->terms->root, may);
-    if (may && !is_empty(f, may)) find_impacts(f);
-    if (may && !f->cursor.error && cnk_finder_name(f, f->first, f->end, may, NULL))
-        f->answer->below = f->question->within.from;
-    cnk_free(may);
+static void count(const cnk_split_taker *taker, uint64_t matches, cnk_split_answer *answer) {
+    if (matches == 0) return;
+    taker->count(taker->arg, matches);
+    answer->counted = true;
+}
+
+static void hand_over(answering *a) {
+    finder *f = &a->f;
+    uint64_t *rows = a->verdict.yes;
+    if (!f->taker || f->source.error || !cnk_set_and(rows, rows, a->asked, f->words)) return;
+    count(f->taker, cnk_set_count(rows, f->words), a->answer);
+    if (collects(f)) f->source.error = cnk_columns_collect(f->columns, f->taker->collector, rows);
+    if (a->ranker) hand_over_best(a, rows);
+}
+
+static void count_unreadable(answering *a) {
+    finder *f = &a->f;
+    const time_cover cover = cnk_shortcut_query_times(f, f->run.times);
+    uint64_t *rows = f->scratch[0];
+    if (cover == TIMES_NONE || !read_marked(f, MARK_UNREADABLE, rows)) return;
+    cnk_set_and(rows, rows, a->asked, f->words);
+    for (uint32_t row = f->run.rows; cover == TIMES_SOME && cnk_set_before(rows, &row) && cnk_finder_columns(f);) {
+        int64_t ms = 0;
+        f->source.error = cnk_columns_timestamp(f->columns, row, &ms);
+        if (cnk_shortcut_query_times(f, (cnk_query_times){ms, ms}) == TIMES_NONE) cnk_set_remove(rows, row);
+    }
+    a->answer->unreadable += cnk_set_count(rows, f->words);
+}
+
+/* ---- runs ----------------------------------------------------------------------------------------------------------- */
+
+/* False: the answer ends within the run. */
+static bool answer_run(answering *a) {
+    if (!take_sets(a)) return false;
+    choose_rows(a);
+    judge_run(a);
+    if (a->f.source.error) return false;
+    const bool whole = name_rows(a);
+    hand_over(a);
+    count_unreadable(a);
+    a->judged_runs++;
+    return whole && !a->f.source.error;
+}
+
+static bool goes_on(const answering *a) {
+    const cnk_split_taker *taker = a->f.question->taker;
+    if (a->judged_runs <= a->f.entries / ENTRIES_FOR_A_RUN) return true;
+    if (!a->f.taker && (a->named >= ALONE_ROWS_MAX || a->judged_runs >= ALONE_RUNS_MAX)) return false;
+    return !taker || taker->goes_on(taker->arg);
+}
+
+static void answer_runs(answering *a) {
+    finder *f = &a->f;
+    for (uint32_t run = f->end_run; run-- > f->first_run;) {
+        cnk_finder_seek(f, run);
+        if (f->run.offsets.to < a->answer->below) a->answer->below = f->run.offsets.to;
+        if (cnk_shortcut_skips_run(f))
+            a->answer->unreadable += cnk_shortcut_query_times(f, f->run.times) == TIMES_ALL ? f->run.unreadable : 0;
+        else if (!goes_on(a) || !answer_run(a))
+            return;
+    }
+    a->answer->below = f->question->within.from;
+}
+
+/* Its words have other borders, and its numbers are words. So it only counts all of its records, and leaves any other query to the scan. */
+static void answer_version3(const cnk_split *s, const cnk_split_question *q, cnk_split_answer *answer) {
+    const cnk_query *query = q->terms->query;
+    const bool whole = q->within.from == s->place.offsets.from && q->within.to == s->place.offsets.to && s->marks == 0;
+    if (whole && q->taker && q->terms->judges && !q->terms->rows && query->leaf_count == 0 &&
+        cnk_search_decide(&(cnk_matcher){0}, query->root))
+        count(q->taker, s->documents, answer);
+    else
+        answer->ranges[answer->count++] = (cnk_split_range){q->within.from, q->within.to, INFINITY};
 }
 
 int cnk_split_find(const cnk_split *s, const cnk_split_question *q, cnk_split_read *read, void *arg,
                    cnk_split_answer *answer) {
-    finder f = {.split = s, .question = q, .answer = answer, .cursor = {.split = s, .read = read, .arg = arg}};
-    answer->count = 0;
-    answer->below = q->within.to;
-    answer->counted = false;
-    if (read_documents(&f)) (q->taker && q->terms->query ? cnk_finder_judge : name_all)(&f);
-    if (f.cursor.error && !answer->counted) answer->below = q->within.to;
-    if (f.cursor.error) answer->count = 0;
-    cnk_free(f.list);
-    cnk_free(f.listed);
-    cnk_free(f.marks);
-    cnk_free(f.starts);
-    cnk_free(f.impacts);
-    cnk_free(f.cursor.block);
-    return f.cursor.error;
-}
-
-/* ---- what will be read ------------------------------------------------------------------------------------------------ */
-
-typedef struct wants {
-    const cnk_split *split;
-    cnk_split_piece *pieces;
-    size_t count, max;
-    int error;
-} wants;
-
-static void want_blocks(wants *w, uint32_t first, uint32_t end) {
-    if (first >= end) return;
-    const cnk_split_piece a = cnk_split_block(w->split, first), z = cnk_split_block(w->split, end - 1);
-    if (z.pos < a.pos || z.pos > w->split->size || z.len > w->split->size - z.pos || z.len == 0) {
-        w->error = CHRONIK_ECORRUPT;
-        return;
+    answering a = {.answer = answer};
+    uint64_t matches;
+    *answer = (cnk_split_answer){.ranges = answer->ranges, .max = answer->max, .below = q->within.from};
+    if (s->version == 3) {
+        answer_version3(s, q, answer);
+        return 0;
     }
-    const cnk_split_piece piece = {a.pos, z.pos + z.len - a.pos};
-    for (size_t i = 0; i < w->count; i++)
-        if (cnk_split_piece_has(w->pieces[i], piece)) return;
-    if (w->count == w->max)
-        w->error = CHRONIK_ETOOLARGE;
-    else
-        w->pieces[w->count++] = piece;
-}
-
-static void want_node(wants *w, const terms_node *n) {
-    uint32_t first = 0, end = 0;
-    if (n->type == TERMS_WORD) cnk_split_blocks(w->split, n->low, n->high, &first, &end);
-    want_blocks(w, first, end);
-    if (n->type != TERMS_ALL_OF && n->type != TERMS_ONE_OF) return;
-    for (const terms_node *c = n->first; c && !w->error; c = c->next) want_node(w, c);
-}
-
-static void want_column(wants *w, uint32_t name) {
-    uint32_t first, end;
-    cnk_column_blocks(w->split, name, &first, &end);
-    want_blocks(w, first, end);
-}
-
-static void want_judged(wants *w, const cnk_terms *t) {
-    for (uint32_t i = 0; i < t->query->leaf_count; i++) want_node(w, t->leaves[i].words);
-    if (t->columns) want_column(w, COLUMN_TIMES);
-    for (size_t i = 0; i < t->field_count; i++) want_column(w, cnk_column_name(t->fields[i].part, t->fields[i].path));
-}
-
-/* By the length of their blocks, which is a few bytes for each document that has a term. */
-static bool is_common(const cnk_split *s, const terms_node *n) {
-    uint32_t first = 0, end = 0;
-    uint64_t bytes = 0;
-    for (const terms_node *c = n->type == TERMS_ANY ? NULL : n->first; c; c = c->next)
-        if (is_common(s, c) != (n->type == TERMS_ALL_OF)) return n->type != TERMS_ALL_OF;
-    if (n->type == TERMS_WORD) cnk_split_blocks(s, n->low, n->high, &first, &end);
-    for (; first < end; first++) bytes += cnk_split_block(s, first).len;
-    return n->type == TERMS_ANY || n->type == TERMS_ALL_OF || bytes > s->documents / 2;
-}
-
-bool cnk_split_pays(const cnk_split *s, const cnk_terms *t) {
-    return t->query && (!t->columns || is_common(s, t->root));
-}
-
-int cnk_split_wants(const cnk_split *s, const cnk_terms *t, bool with_taker, cnk_split_piece *ret_pieces, size_t max,
-                    size_t *ret_count) {
-    wants w = {.split = s, .pieces = ret_pieces, .max = max};
-    if (with_taker && t->query)
-        want_judged(&w, t);
-    else
-        want_node(&w, t->root);
-    for (size_t i = 0; i < t->scoring_count; i++) want_node(&w, t->scoring[i]);
-    if (!w.error) *ret_count = w.count;
-    return w.error;
+    cnk_finder_begin(&a.f, s, q, read, arg);
+    if (a.f.end_run == 0 || !cnk_lookup_query(&a.f)) return cnk_finder_end(&a.f);
+    if (cnk_shortcut_count(&a.f, &matches)) {
+        count(a.f.taker, matches, answer);
+        answer->unreadable = s->unreadable;
+    } else {
+        answer->below = q->within.to;
+        answer_runs(&a);
+    }
+    if (a.ranker) cnk_free(a.ranker->lengths.bytes);
+    return cnk_finder_end(&a.f);
 }

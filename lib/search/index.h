@@ -12,30 +12,34 @@
 #include "base/uuid.h"
 #include "search/search.h"
 
-#define CNK_RUN_TEXT_MAX (8u << 20)     /* bytes of records in one run */
-#define CNK_RUN_RECORD_MAX (1u << 20)   /* a larger record has no words in the index: every query scans it */
-#define CNK_SPLIT_TAIL_MAX (64u << 20)  /* of a split's directory, with the trailer */
-#define CNK_SPLIT_BLOCK_MAX (64u << 20) /* of terms; most have 4 KiB */
+#define CNK_RUN_TEXT_MAX (8u << 20)    /* bytes of records in one run */
+#define CNK_RUN_RECORD_MAX (1u << 20)  /* a larger record has no words in the index: every query scans it */
+#define CNK_SPLIT_TAIL_MAX (64u << 20) /* of a split's directory, with the trailer */
+#define CNK_SPLIT_VERSION 4u           /* is written; 3 is read, too */
 #define CNK_SPLIT_TRAILER_BYTES 32u
-#define CNK_SPLIT_DOCUMENTS_MAX (1u << 20)
-#define CNK_MERGE_MAX 16 /* splits at a time */
+#define CNK_SPLIT_DOCUMENTS_MAX (1u << 24) /* records */
+#define CNK_MERGE_MAX 16                   /* splits at a time */
 
 /* Mistakes that sim_search puts back. */
 #ifdef CNK_TEST_HOOKS
 extern enum cnk_index_bug {
     CNK_INDEX_BUG_NONE,
-    CNK_INDEX_BUG_WRONG_FIRST,   /* a merge numbers documents from the wrong one on */
-    CNK_INDEX_BUG_OVER_GAP,      /* splits are merged over records that none covers */
-    CNK_INDEX_BUG_GAP_SKIPPED,   /* a search does not scan between two splits */
-    CNK_INDEX_BUG_TRUSTS_BLOCK,  /* a block's CRC is not checked */
-    CNK_INDEX_BUG_LOW_IMPACT,    /* a document has the impact of its last record */
-    CNK_INDEX_BUG_STORE_SILENT,  /* a split that the store does not deliver names nothing */
-    CNK_INDEX_BUG_COUNTS_TWICE,  /* the scan counts what the index has counted between two ranges */
-    CNK_INDEX_BUG_COUNTS_GONE,   /* the index counts records that compaction has removed */
-    CNK_INDEX_BUG_JOINS_EARLY,   /* at the deadline a task counts although a newer one does not */
-    CNK_INDEX_BUG_KEEPS_FAILED,  /* a task keeps its matches when it begins again */
-    CNK_INDEX_BUG_ENDS_COUNTING, /* a search ends at its deadline, and leaves what the index has counted */
-    CNK_INDEX_BUG_OBJECTS_STAY   /* objects stay when their records have gone */
+    CNK_INDEX_BUG_WRONG_FIRST,         /* a merge numbers documents from the wrong one on */
+    CNK_INDEX_BUG_OVER_GAP,            /* splits are merged over records that none covers */
+    CNK_INDEX_BUG_GAP_SKIPPED,         /* a search does not scan between two splits */
+    CNK_INDEX_BUG_TRUSTS_BLOCK,        /* a page's CRC is not checked */
+    CNK_INDEX_BUG_LOW_IMPACT,          /* a block has the impact of its last record */
+    CNK_INDEX_BUG_TRUSTS_HASH,         /* long words that share a term count for each other */
+    CNK_INDEX_BUG_TRUSTS_FIELD,        /* likewise, fields that share an id */
+    CNK_INDEX_BUG_PHRASE_SPANS_VALUES, /* a phrase goes on in the field's next value */
+    CNK_INDEX_BUG_COUNTS_WHOLE_SPLIT,  /* the dictionary counts for a split that is asked only in part */
+    CNK_INDEX_BUG_STORE_SILENT,        /* a split that the store does not deliver names nothing */
+    CNK_INDEX_BUG_COUNTS_TWICE,        /* the scan counts what the index has counted between two ranges */
+    CNK_INDEX_BUG_COUNTS_GONE,         /* the index counts records that compaction has removed */
+    CNK_INDEX_BUG_JOINS_EARLY,         /* at the deadline a task counts although a newer one does not */
+    CNK_INDEX_BUG_KEEPS_FAILED,        /* a task keeps its matches when it begins again */
+    CNK_INDEX_BUG_ENDS_COUNTING,       /* a search ends at its deadline, and leaves what the index has counted */
+    CNK_INDEX_BUG_OBJECTS_STAY         /* objects stay when their records have gone */
 } cnk_index_bug;
 #define INDEX_BUG(name) (cnk_index_bug == CNK_INDEX_BUG_##name)
 #else
@@ -61,7 +65,7 @@ typedef struct cnk_split_place { /* what a split is about */
 
 typedef struct cnk_run cnk_run; /* one thread at a time */
 
-/* Takes all of its memory here, 62 MiB, of which a run touches half: what follows allocates nothing. NULL: no memory. */
+/* Takes all of its memory here, and touches about a third; the other functions allocate nothing. NULL: no memory. */
 cnk_run *cnk_run_new(void);
 void cnk_run_free(cnk_run *run);                  /* NULL-safe */
 void cnk_run_begin(cnk_run *run, int64_t offset); /* empties it */
@@ -79,11 +83,11 @@ bool cnk_run_finish(cnk_run *run, const cnk_split_place *place, cnk_text *ret_by
 typedef struct cnk_terms
     cnk_terms; /* what an index is asked for a query; does not change, and any threads may use it */
 
-typedef struct cnk_terms_use { /* zeroed: the index names what is to be scanned, and no more */
-    bool by_score;             /* the best scores of documents will be asked for */
+typedef struct cnk_terms_use { /* zeroed: the index only names ranges */
+    bool by_score;             /* questions have a scorer, and want the best hits */
     bool takes;                /* questions may have a taker */
-    bool all;                  /* who wants to hear of all that match, not of the newest alone */
-    bool rows;                 /* and of each one, not of their number alone */
+    bool all;                  /* the search needs all matches, not only the newest */
+    bool rows;                 /* and more than their number */
     const cnk_aggs *aggs;      /* with the values that these look at; NULL: none */
     const cnk_order *order;
 } cnk_terms_use;
@@ -93,11 +97,30 @@ int cnk_terms_of(const cnk_query *query, const cnk_terms_use *use, cnk_terms **r
 bool cnk_terms_judge(const cnk_terms *terms); /* may a taker get anything? */
 void cnk_terms_free(cnk_terms *terms);        /* NULL-safe */
 
-typedef struct cnk_split { /* borrows its directory */
+typedef struct cnk_split_piece {
+    uint64_t pos, len;
+} cnk_split_piece;
+static inline bool cnk_split_piece_has(cnk_split_piece all, cnk_split_piece part) {
+    return part.pos >= all.pos && part.len <= all.len && part.pos - all.pos <= all.len - part.len;
+}
+
+typedef struct cnk_split_table {
+    const uint8_t *rows, *texts;
+    uint32_t count;
+} cnk_split_table;
+
+typedef struct cnk_split { /* borrows its directory; does not change, and any threads may use it */
     cnk_split_place place;
-    uint64_t size; /* of the split */
-    uint32_t documents, blocks;
-    const uint8_t *block_rows, *starts, *end;
+    uint64_t size;
+    uint32_t version, documents; /* a document is a record */
+    /* private */
+    uint32_t unreadable, marks, rows_max; /* of all runs */
+    cnk_query_times times;
+    bool has_unnamed; /* some field is missing in `fields` */
+    uint64_t stream_bytes;
+    cnk_split_piece columns;
+    uint32_t columns_crc;
+    cnk_split_table runs, fields, blocks, chunks;
 } cnk_split;
 
 /* How long the tail is that cnk_split_open wants, by the trailer: the split's last CNK_SPLIT_TRAILER_BYTES. 0: it is none. */
@@ -110,7 +133,8 @@ typedef int cnk_split_read(void *arg, uint64_t pos, void *to, size_t len); /* al
 /* What a score must reach to be of interest. Zeroed: any will do. */
 typedef struct cnk_bar {
     float score;
-    bool above; /* the same score is not enough */
+    bool above;  /* the same score is not enough */
+    bool counts; /* records below it have to be counted all the same */
 } cnk_bar;
 static inline bool cnk_bar_passes(cnk_bar bar, float score) {
     return bar.above ? score > bar.score : score >= bar.score;
@@ -119,19 +143,21 @@ static inline bool cnk_bar_passes(cnk_bar bar, float score) {
 /* Takes records that match for sure. The split must have exactly the records that the log has. */
 typedef struct cnk_split_taker {
     cnk_search_place place;
-    void (*row)(void *arg, const cnk_record *bare, const cnk_values *known); /* bare: its offset and timestamp */
-    void (*count)(void *arg, uint64_t records);                              /* also of those that have been rows */
-    bool (*goes_on)(void *arg);                                              /* asked now and then */
+    const struct column_collector *collector;   /* aggregations, and hits in an order without scores; or NULL */
+    void (*count)(void *arg, uint64_t records); /* all that it takes */
+    bool (*goes_on)(void *arg);                 /* asked between two runs */
+    /* With a scorer: the bar for offsets below this one, and each record that passes it. `scored` returns 0 or an error. */
+    cnk_bar (*bar)(void *arg, int64_t below);
+    int (*scored)(void *arg, int64_t offset, float score);
     void *arg;
 } cnk_split_taker;
 
 typedef struct cnk_split_question {
     const cnk_terms *terms;
-    cnk_offsets within; /* of the split's, and not empty */
-    cnk_scorer *scorer; /* settled; NULL: scores do not matter */
-    cnk_bar bar;
+    cnk_offsets within;           /* of the split's, and not empty */
+    const cnk_scorer *scorer;     /* settled; NULL: scores do not matter */
+    cnk_bar bar;                  /* used unless a taker gets the records */
     const cnk_split_taker *taker; /* NULL: all that may match is in the ranges */
-    bool after_ranges;            /* newer ranges wait for the scan: the answer ends before anything is taken */
 } cnk_split_question;
 
 typedef struct cnk_split_range {
@@ -142,28 +168,21 @@ typedef struct cnk_split_range {
 typedef struct cnk_split_answer {
     cnk_split_range *ranges; /* the caller's, with room for `max` */
     size_t max, count;
-    int64_t below; /* older offsets have not been looked at; `within.from`: all have */
-    bool counted;  /* the taker has got records from `below` on; none of them lies in a range */
+    int64_t below;       /* older offsets have not been looked at; `within.from`: all have */
+    bool counted;        /* the taker has got records from `below` on; none of them lies in a range */
+    uint64_t unreadable; /* records from `below` on that lie in no range, and are neither JSON nor text */
 } cnk_split_answer;
 
-/* The newest ranges in which records may match, the newest first. ECORRUPT, ENOMEM, or the reader's error; then the answer has no
- * ranges, and holds for what has been counted. */
+/* The newest ranges in which records may match, the newest first. ECORRUPT, ENOMEM, or the reader's error or the taker's.
+ * After an error the answer is void, and so is all that the taker has got. */
 int cnk_split_find(const cnk_split *split, const cnk_split_question *question, cnk_split_read *read, void *arg,
                    cnk_split_answer *answer);
 
-typedef struct cnk_split_piece {
-    uint64_t pos, len;
-} cnk_split_piece;
-static inline bool cnk_split_piece_has(cnk_split_piece all, cnk_split_piece part) {
-    return part.pos >= all.pos && part.len <= all.len && part.pos - all.pos <= all.len - part.len;
-}
-
-/* Where reads are dear: is a taker worth the columns that it needs? Not if few records have the words. */
-bool cnk_split_pays(const cnk_split *split, const cnk_terms *terms);
-/* All that cnk_split_find may read for these terms, so that it can be fetched at once. ETOOLARGE: more than `max` pieces; ECORRUPT. */
-int cnk_split_wants(const cnk_split *split, const cnk_terms *terms, bool with_taker, cnk_split_piece *ret_pieces,
-                    size_t max, size_t *ret_count);
-/* Reads all blocks in their order, and checks their CRCs. ECORRUPT, ENOMEM, or the reader's error. */
+/* Names the bytes that cnk_split_find may read, in up to `max` pieces, so that they can be fetched at once. `read` gives EAGAIN for bytes that are
+ * not fetched yet. Call it again until it names nothing new, which takes two fetches at most. ECORRUPT, ENOMEM, or the reader's other errors. */
+int cnk_split_wants(const cnk_split *split, const cnk_split_question *question, cnk_split_read *read, void *arg,
+                    cnk_split_piece *ret_pieces, size_t max, size_t *ret_count);
+/* Reads all bytes before the directory in their order, and checks them. ECORRUPT, EUNSUPPORTED for version 3, ENOMEM, or the reader's error. */
 int cnk_split_check(const cnk_split *split, cnk_split_read *read, void *arg);
 
 /* ---- merging ------------------------------------------------------------------------------------------------------ */
@@ -175,7 +194,7 @@ typedef struct cnk_merge_input {
     void *arg;
 } cnk_merge_input;
 
-/* Splits of one partition, the oldest first. No record may lie between them. EINVAL, ETOOLARGE, ENOMEM. */
+/* Splits of one partition, the oldest first. No record may lie between them. EINVAL, ETOOLARGE, ENOMEM; EUNSUPPORTED for version 3. */
 int cnk_merge_new(const cnk_merge_input *inputs, size_t count, cnk_merge **ret_merge);
 /* A step of a few milliseconds: the next bytes of the new split, which live until the next step. 1: more follow; 0: these are the last, and have
  * the whole directory. ECORRUPT, ENOMEM, or a reader's error. */

@@ -195,6 +195,7 @@ static inline bool cnk_search_time_is_in(const search_leaf *range, int64_t ms) {
 /* Gives each field, and the condition that names it, if one does. False ends it, and is returned. */
 typedef bool search_field_visit(void *arg, const search_field *field, const search_leaf *leaf);
 bool cnk_aggs_fields(const cnk_aggs *aggs, search_field_visit *visit, void *arg);
+const cnk_query *cnk_aggs_filter(const cnk_aggs *aggs, uint32_t i); /* NULL: there are no more */
 bool cnk_order_fields(const cnk_order *order, search_field_visit *visit, void *arg);
 /* For the first key, which is no score. */
 cnk_text cnk_order_first_value(const char *rank); /* .p NULL: it is missing */

@@ -1,258 +1,188 @@
 /* Turns records into a split. All memory is taken at first: the thread that does it may be stopped for seconds at any point, while others need
  * the allocator.
  *
- *     records ─► terms (a hash table) and postings, document by document ─► lists of documents ─► terms in order ─► blocks ─► columns ─► directory
+ *     record ─► tokens ─► terms with fields and positions (invert.c), and values for the columns
  *
- * A document has up to DOCUMENT_OFFSETS records, and ends after DOCUMENT_BYTES of them. A posting says which of them have the term. */
+ * The values of one field in a record share their positions, with a free one between two values. So no phrase spans two values. */
 #include "base/assert.h"
-#include "base/list.h"
-#include "search/column.h"
-#include "search/values.h"
+#include "search/columns.h"
+#include "search/invert.h"
+#include "search/score.h"
+#include "search/tokens.h"
 
 enum {
-    DOCUMENT_BYTES = 4096,
-    DOCUMENTS_MAX = RUN_DOCUMENTS_MAX,
-    SLOTS = 1 << 18,
-    TERMS_MAX = SLOTS / 4 * 3,
-    POSTINGS_MAX = 1 << 20,
-    RECORD_TERMS_MAX = 16384, /* of a record with more no words are kept */
-    PIECES_BYTES_MAX = 65536, /* likewise, of bytes that are no text */
-    BLOCK_BYTES = 4096,
-    PENDING_MAX = 64,         /* terms whose slots are on their way into the cache */
-    ENCODED_AT_A_TIME = 8192, /* terms */
-    /* Each term with its length and its count; each posting with its records and its impact. A block is full, or ends before one that is. */
-    LISTS_MAX = TERMS_MAX * (1 + TERM_BYTES + 2) + POSTINGS_MAX * 7,
-    BLOCKS_MAX = LISTS_MAX / BLOCK_BYTES * 2 + 2 + COLUMN_FIELDS_MAX + 1,
-    DIRECTORY_MAX = SPLIT_HEAD_BYTES + BLOCKS_MAX * SPLIT_ROW_BYTES + DOCUMENTS_MAX * 12 + CNK_SPLIT_TRAILER_BYTES,
-    SPLIT_MAX = LISTS_MAX + COLUMN_BYTES_MAX + BLOCKS_MAX * 4 + DIRECTORY_MAX
+    FIELD_SLOTS = 4 * SPLIT_FIELDS_MAX,
+    ROW_MARKS_MAX = 3, /* without a field */
+    DICTIONARY_BLOCK_BYTES = 4096,
+    BUFFER_BYTES = 512 << 10, /* holds all names, or the blocks of the longest list */
+    GAP_BYTES_MAX = 9,
+    SPLIT_BYTES_MAX = RUN_ROWS_MAX * (1 + GAP_BYTES_MAX) + INVERTER_TERMS_MAX * (WORD_BYTES + 16) +
+                      INVERTER_OCCURRENCES_MAX * 8 + CHUNKS_BYTES_MAX + 2 * BUFFER_BYTES
 };
+_Static_assert((int)INVERTER_TERMS_MAX <= (int)DOCUMENT_POSITIONS_MAX, "a record's positions fit into a block");
 
-typedef struct slot {
-    uint64_t head; /* the term */
-    uint32_t tail;
-    uint32_t last; /* its newest posting, from 1; 0: the slot is free */
-} slot;
-
-typedef struct posting {
-    uint32_t term : 24; /* by the order in which terms came */
-    uint32_t impact : 8;
-} posting;
-
-typedef struct sorted {
-    uint64_t head;
-    uint32_t tail, term;
-} sorted;
+typedef struct run_field {
+    split_field field;        /* path.p NULL: it has no name, since that is too long or shares the id */
+    uint32_t row;             /* the last that has it, from 1 */
+    uint32_t position, marks; /* in that row: the next position, and a bit for each mark so far */
+} run_field;
 
 struct cnk_run {
-    search_walk walk;
-    cnk_matcher matcher; /* its memory is never too small, for no record is larger */
-    uint64_t text, document_text;
-    uint32_t documents, terms, postings, document_postings; /* the last: before the document at hand */
-    bool closed;                                            /* the next record begins a document */
-    /* the record at hand */
-    int64_t next_offset;
-    bool too_much, unsure, in_json;
-    uint32_t values, values_before_json;
-    uint32_t length, length_before_json, record_terms;
-    uint32_t pending_count;
-    search_term pending[PENDING_MAX];
-    uint32_t touched[RECORD_TERMS_MAX]; /* its postings */
-    uint8_t times[POSTINGS_MAX];        /* by posting; 0 between two records */
-    /* finishing */
-    uint32_t pass, encoded;
+    int64_t begin, last_offset;
+    uint64_t text;
+    split_run run;
+    bool last_is_unknown, has_unnamed;
+    enum { STAGE_ADDING, STAGE_TERMS, STAGE_CHUNKS, STAGE_DONE } stage;
+    chunk_writer *chunks;
+    uint32_t field_count, name_bytes;
+    run_field other; /* stands for all fields that the table has no room for */
+    run_field fields[SPLIT_FIELDS_MAX];
+    uint16_t field_slots[FIELD_SLOTS]; /* from 1 */
+    char names[SPLIT_FIELDS_MAX * SPLIT_NAME_BYTES_MAX];
+    uint8_t lengths[RUN_ROWS_MAX], gaps[RUN_ROWS_MAX * GAP_BYTES_MAX];
     split_writer writer;
-    int64_t starts[DOCUMENTS_MAX];
-    uint32_t marks[DOCUMENTS_MAX];
-    uint32_t ends[DOCUMENTS_MAX]; /* of its postings */
-    slot slots[SLOTS];
-    uint32_t slot_of[TERMS_MAX];
-    posting posted[POSTINGS_MAX];
-    split_records posted_records[POSTINGS_MAX];
-    uint32_t list_ends[TERMS_MAX];
-    uint32_t lists[POSTINGS_MAX]; /* documents, term by term */
-    split_records records[POSTINGS_MAX];
-    uint8_t impacts[POSTINGS_MAX];
-    column_writer columns;
-    sorted order[2][TERMS_MAX];
-    uint8_t directory[DIRECTORY_MAX];
-    uint8_t out[SPLIT_MAX];
-    uint8_t texts[2][CNK_RUN_RECORD_MAX]; /* the matcher's */
+    uint32_t positions[BLOCK_POSITIONS_MAX];
+    uint8_t buffers[WRITER_BUFFERS][BUFFER_BYTES];
+    inverter inverter;
+    cnk_tokens tokens;
+    uint8_t out[SPLIT_BYTES_MAX];
 };
+
+/* ---- fields --------------------------------------------------------------------------------------------------------- */
+
+static run_field *field_add(cnk_run *r, uint32_t id, const token_value *v, uint16_t *slot) {
+    if (r->field_count == SPLIT_FIELDS_MAX) {
+        r->other.field.id = id;
+        r->other.marks = 0;
+        return &r->other;
+    }
+    run_field *f = &r->fields[r->field_count++];
+    *slot = (uint16_t)r->field_count;
+    *f = (run_field){.field = {id, v->part, {NULL, 0}}};
+    if (v->path.len >= SPLIT_NAME_BYTES_MAX) return f;
+    f->field.path = (cnk_text){memcpy(r->names + r->name_bytes, v->path.p, v->path.len), v->path.len};
+    r->name_bytes += (uint32_t)v->path.len;
+    return f;
+}
+
+static run_field *field_of(cnk_run *r, const token_value *v) {
+    const uint32_t id = cnk_field_id(v->part, v->path);
+    uint32_t at = id % FIELD_SLOTS;
+    while (r->field_slots[at] && r->fields[r->field_slots[at] - 1].field.id != id) at = (at + 1) % FIELD_SLOTS;
+    run_field *f = r->field_slots[at] ? &r->fields[r->field_slots[at] - 1] : field_add(r, id, v, &r->field_slots[at]);
+    if ((f->field.part != v->part || !cnk_text_equal(f->field.path, v->path)) && !INDEX_BUG(TRUSTS_FIELD)) {
+        f->field.path.p = NULL;
+        r->has_unnamed = true;
+    }
+    if (f->row != r->run.rows) f->position = f->marks = 0;
+    f->row = r->run.rows;
+    return f;
+}
+
+/* Sorts them by insertion, since qsort may allocate. */
+static void write_fields(cnk_run *r) {
+    for (uint32_t i = 1; i < r->field_count; i++) {
+        const run_field f = r->fields[i];
+        uint32_t at = i;
+        for (; at > 0 && r->fields[at - 1].field.id > f.field.id; at--) r->fields[at] = r->fields[at - 1];
+        r->fields[at] = f;
+    }
+    for (uint32_t i = 0; i < r->field_count; i++)
+        if (r->fields[i].field.path.p) cnk_split_write_field(&r->writer, &r->fields[i].field);
+}
 
 /* ---- records in ----------------------------------------------------------------------------------------------------- */
 
-static uint64_t home_of(search_term term) {
-    const uint64_t mixed = term.head ^ term.head >> 32 ^ (uint64_t)term.tail << 13;
-    return mixed * UINT64_C(0x9e3779b97f4a7c15) >> 46;
+static void set_short_term(index_term *term, uint64_t bytes, uint32_t field) {
+    cnk_store_le64(term->word.bytes, bytes);
+    memset(term->word.bytes + 8, 0, WORD_BYTES - 8);
+    term->field = field;
 }
 
-static void post(cnk_run *r, search_term term) {
-    uint64_t at = home_of(term);
-    while (r->slots[at].last && (r->slots[at].head != term.head || r->slots[at].tail != term.tail))
-        at = (at + 1) % SLOTS;
-    slot *s = &r->slots[at];
-    if (s->last <= r->document_postings) {
-        const uint32_t number = s->last ? r->posted[s->last - 1].term : r->terms++;
-        if (!s->last) r->slot_of[number] = (uint32_t)at;
-        r->posted_records[r->postings] = 0;
-        r->posted[r->postings++] = (posting){number & 0xffffff, 0};
-        *s = (slot){term.head, term.tail, r->postings};
+static void add_mark(cnk_run *r, index_mark mark, uint32_t field) {
+    set_short_term(cnk_inverter_add(&r->inverter, 0), mark, field);
+    if (field == FIELD_NONE) r->run.marks |= 1u << mark;
+}
+
+static void add_value(cnk_run *r, const token_value *v) {
+    const index_mark mark = v->kind == TOKEN_EMPTY ? MARK_EMPTY : MARK_VALUE;
+    run_field *f = field_of(r, v);
+    const uint32_t id = f->field.id, position = f->position;
+    const cnk_text *words = r->tokens.terms + v->first;
+    if (!(f->marks >> mark & 1)) add_mark(r, mark, id);
+    f->marks |= 1u << mark;
+    for (uint32_t i = 0, count = v->count; i < count; i++) {
+        index_term *term = cnk_inverter_add(&r->inverter, position + i);
+        if (words[i].len <= 8) /* tokens have padding */
+            set_short_term(term, cnk_load_le64(words[i].p) & UINT64_MAX >> (64 - 8 * words[i].len), id);
+        else
+            *term = (index_term){cnk_index_word(words[i]), id};
     }
-    uint8_t *times = &r->times[s->last - 1];
-    if (*times == 0) r->touched[r->record_terms++] = s->last - 1;
-    if (*times < UINT8_MAX) ++*times;
+    f->position += v->count + !INDEX_BUG(PHRASE_SPANS_VALUES);
+    if (v->kind == TOKEN_TEXT || v->kind == TOKEN_NUMBER)
+        cnk_chunks_put(r->chunks, v->part, v->path, v->text, r->tokens.has_pieces && !cnk_text_is_plain(v->text));
 }
 
-static void post_pending(cnk_run *r) {
-    for (uint32_t i = 0; i < r->pending_count; i++) post(r, r->pending[i]);
-    r->pending_count = 0;
+static void add_row(cnk_run *r, int64_t offset, int64_t timestamp) {
+    split_run *run = &r->run;
+    if (run->rows == 0)
+        run->offsets.from = offset;
+    else
+        run->gaps.len =
+            (uint64_t)(cnk_varint_put(r->gaps + run->gaps.len, (uint64_t)(offset - r->last_offset - 1)) - r->gaps);
+    if (timestamp < run->times.from_ms) run->times.from_ms = timestamp;
+    if (timestamp > run->times.to_ms) run->times.to_ms = timestamp;
+    r->lengths[run->rows++] = 0;
+    r->last_offset = offset;
+    r->last_is_unknown = false;
+    cnk_inverter_row(&r->inverter);
+    cnk_chunks_row(r->chunks, offset, timestamp);
 }
 
-static void put_term(cnk_run *r, search_term term) {
-    __builtin_prefetch(&r->slots[home_of(term)], 1);
-    r->pending[r->pending_count++] = term;
-    if (r->pending_count == PENDING_MAX) post_pending(r);
+static void mark_unknown(cnk_run *r) {
+    if (!r->last_is_unknown) add_mark(r, MARK_UNKNOWN, FIELD_NONE);
+    r->last_is_unknown = true;
+    cnk_chunks_doubt(r->chunks);
 }
 
-static void put_word(cnk_run *r, cnk_text word) {
-    uint8_t bytes[TERM_BYTES] = {0}, all = 0;
-    if (r->record_terms + r->pending_count >= RECORD_TERMS_MAX) {
-        r->too_much = true;
-        return;
-    }
-    for (size_t i = 0; i < word.len && i < TERM_BYTES; i++) {
-        const uint8_t c = (uint8_t)word.p[i];
-        bytes[i] = (uint8_t)(c + (c >= 'A' && c <= 'Z' ? 32 : 0));
-        all |= c;
-    }
-    if (word.len <= TERM_BYTES && all < 0x80) {
-        put_term(r, cnk_term_load(bytes));
-        return;
-    }
-    uint8_t *folded = r->matcher.folded.p; /* a record's length, at least */
-    put_term(r, cnk_term_of(folded, cnk_text_fold(word, folded)));
+static void add_tokens(cnk_run *r, const cnk_record *record) {
+    const cnk_tokens *t = &r->tokens;
+    for (uint32_t i = 0; i < t->value_count; i++) add_value(r, &t->values[i]);
+    r->lengths[r->run.rows - 1] = (uint8_t)cnk_length_class(t->length);
+    if (t->has_pieces) add_mark(r, MARK_PIECES, FIELD_NONE);
+    if (!cnk_search_is_unreadable(record)) return;
+    add_mark(r, MARK_UNREADABLE, FIELD_NONE);
+    r->run.unreadable++;
 }
 
-/* The words of a path have a mark of their own. */
-static void on_name(search_walk *w, search_part part, cnk_text path, cnk_text value) {
-    const uint8_t *p = (const uint8_t *)path.p, *end = p + path.len;
-    char marked[TERM_HEAD_BYTES] = ".";
-    cnk_run *r = CNK_CONTAINER(w, cnk_run, walk);
-    (void)part, (void)value;
-    for (cnk_text word; cnk_word_next(&p, end, &word);) {
-        const size_t len = cnk_text_fold(word, r->matcher.folded.p),
-                     kept = len < sizeof marked ? len : sizeof marked - 1;
-        memcpy(marked + 1, r->matcher.folded.p, kept);
-        put_word(r, (cnk_text){marked, 1 + kept});
-    }
-}
-
-/* A piece has but two words that what it is a piece of has not: those at its ends. */
-static void on_value(search_walk *w, search_part part, cnk_text path, cnk_text value, bool piece) {
-    cnk_run *r = CNK_CONTAINER(w, cnk_run, walk);
-    const uint8_t *p = (const uint8_t *)value.p, *end = p + value.len;
-    cnk_text word, last = {NULL, 0};
-    char term[CNK_NUMBER_TERM_MAX];
-    const cnk_text number = {term, cnk_number_term(value, term)};
-    r->unsure |= piece;
-    if (!piece) on_name(w, part, path, value);
-    if (number.len > 0) {
-        put_word(r, number);
-        r->length += !piece;
-        p = end;
-    }
-    if (!piece) {
-        const bool opaque = !r->in_json && value.len <= COLUMN_TEXT_MAX && !cnk_text_is_plain(value);
-        r->unsure |= !cnk_columns_put(&r->columns, part, path, value, opaque);
-        r->values++;
-        for (; !r->too_much && cnk_word_next(&p, end, &word); r->length++) put_word(r, word);
-    } else if (!r->too_much && cnk_word_next(&p, end, &word)) {
-        put_word(r, word);
-        while (cnk_word_next(&p, end, &word)) last = word;
-        if (last.p) put_word(r, last);
-    }
-}
-
-static bool goes_into(search_walk *w, search_part part, cnk_text path, cnk_text value) {
-    cnk_run *r = CNK_CONTAINER(w, cnk_run, walk);
-    (void)part, (void)path;
-    if (value.len <= PIECES_BYTES_MAX) return !r->too_much;
-    r->too_much |= !cnk_text_is_plain(value);
-    return false;
-}
-
-/* Words of a text that is not JSON after all come a second time. The length counts them once. */
-static void on_json(search_walk *w, bool begins) {
-    cnk_run *r = CNK_CONTAINER(w, cnk_run, walk);
-    if (begins) r->length_before_json = r->length;
-    if (begins) r->values_before_json = r->values;
-    r->length = r->length_before_json;
-    r->unsure |= r->values != r->values_before_json;
-    r->in_json = begins;
-}
-
-static void record_end(cnk_run *r, split_records record) {
-    const uint32_t length_class = cnk_length_class(r->length);
-    post_pending(r);
-    for (uint32_t i = 0; i < r->record_terms; i++) {
-        posting *p = &r->posted[r->touched[i]];
-        const uint8_t impact = cnk_impact_of(r->times[r->touched[i]], length_class);
-        p->impact = INDEX_BUG(LOW_IMPACT) ? impact : cnk_impact_max(p->impact, impact);
-        r->posted_records[r->touched[i]] |= record;
-        r->times[r->touched[i]] = 0;
-    }
-    r->marks[r->documents - 1] |= record | (r->too_much ? DOCUMENT_UNKNOWN : 0u) | (r->unsure ? DOCUMENT_UNSURE : 0u);
-    r->unsure = r->in_json = false;
-    r->record_terms = r->length = 0;
-}
-
-static void document_begin(cnk_run *r, int64_t offset) {
-    r->document_postings = r->postings;
-    r->marks[r->documents] = 0;
-    r->starts[r->documents++] = offset;
-    r->document_text = 0;
-    r->closed = false;
-}
-
-static bool has_room(const cnk_run *r) {
-    return r->documents + 2 < DOCUMENTS_MAX && r->terms + RECORD_TERMS_MAX + 1 < TERMS_MAX &&
-           r->postings + RECORD_TERMS_MAX + 1 < POSTINGS_MAX && cnk_columns_have_room(&r->columns);
+static bool has_room(const cnk_run *r, uint32_t occurrences) {
+    return cnk_inverter_has_room(&r->inverter, occurrences + ROW_MARKS_MAX) && cnk_chunks_have_room(r->chunks);
 }
 
 bool cnk_run_add(cnk_run *r, const cnk_record *record) {
     const uint64_t bytes = 16 + (uint64_t)(record->key_len > 0 ? record->key_len : 0) +
                            (uint64_t)(record->value_len > 0 ? record->value_len : 0) + record->headers_len;
-    if (!has_room(r) || (r->text > 0 && r->text + bytes > CNK_RUN_TEXT_MAX)) return false;
-    if (record->offset < r->next_offset) { /* its batch numbers records wrongly */
-        r->marks[r->documents - 1] |= DOCUMENT_UNKNOWN;
-        return true;
-    }
-    if (r->closed || record->offset - r->starts[r->documents - 1] >= DOCUMENT_OFFSETS)
-        document_begin(r, record->offset);
-    r->next_offset = record->offset + 1;
-    cnk_columns_row(&r->columns, record->timestamp);
-    r->too_much = bytes > CNK_RUN_RECORD_MAX;
-    if (!r->too_much) {
-        cnk_search_walk_key(&r->walk, record);
-        cnk_search_walk_headers(&r->walk, record);
-        cnk_search_walk_value(&r->walk, record);
-        CNK_ASSERT(r->walk.error == 0); /* no record needs more memory */
-    }
-    record_end(r, (split_records)(1u << (record->offset - r->starts[r->documents - 1])));
+    const cnk_tokens *t = &r->tokens;
+    if (r->text > 0 && r->text + bytes > CNK_RUN_TEXT_MAX) return false;
+    if (record->offset <= r->last_offset)
+        return cnk_run_add_unknown(r, r->begin); /* its batch numbers records wrongly */
+    const bool known = bytes <= CNK_RUN_RECORD_MAX && cnk_tokens_read(&r->tokens, record) &&
+                       t->term_count + t->value_count + ROW_MARKS_MAX <= INVERTER_TERMS_MAX;
+    if (!has_room(r, known ? t->term_count + t->value_count : 0)) return false;
+    add_row(r, record->offset, record->timestamp);
+    if (known)
+        add_tokens(r, record);
+    else
+        mark_unknown(r);
     r->text += bytes;
-    r->document_text += bytes;
-    r->ends[r->documents - 1] = r->postings;
-    r->closed = r->document_text >= DOCUMENT_BYTES;
     return true;
 }
 
 bool cnk_run_add_unknown(cnk_run *r, int64_t offset) {
-    if (!has_room(r)) return false;
-    if (r->starts[r->documents - 1] < offset && r->next_offset <= offset) document_begin(r, offset);
-    if (r->next_offset <= offset) r->next_offset = offset + 1;
-    r->marks[r->documents - 1] |= DOCUMENT_UNKNOWN;
-    r->ends[r->documents - 1] = r->postings;
-    r->closed = true;
+    if (offset < r->begin) offset = r->begin;
+    if (offset > r->last_offset && !has_room(r, 0)) return false;
+    if (offset > r->last_offset) add_row(r, offset, r->run.rows > 0 ? r->run.times.to_ms : 0);
+    mark_unknown(r);
     return true;
 }
 
@@ -260,113 +190,83 @@ uint64_t cnk_run_text(const cnk_run *r) { return r->text; }
 
 /* ---- a split out ---------------------------------------------------------------------------------------------------- */
 
-enum { PASS_LISTS = 1, PASS_SORT, PASS_ENCODE = PASS_SORT + TERM_BYTES, PASS_DONE };
-
-/* list_ends has where each list begins, and moves on to its end while the list is filled. */
-static void collect(cnk_run *r) {
-    memset(r->list_ends, 0, r->terms * sizeof r->list_ends[0]);
-    for (uint32_t i = 0; i < r->postings; i++) r->list_ends[r->posted[i].term]++;
-    for (uint32_t i = 0, end = 0; i < r->terms; i++) {
-        const slot *s = &r->slots[r->slot_of[i]];
-        const uint32_t count = r->list_ends[i];
-        r->order[0][i] = (sorted){s->head, s->tail, i};
-        r->list_ends[i] = end;
-        end += count;
-    }
-    cnk_writer_fixed(&r->writer.blocks, r->out, sizeof r->out);
-    cnk_writer_fixed(&r->writer.directory, r->directory, sizeof r->directory);
-    cnk_split_write_begin(&r->writer, r->documents, BLOCK_BYTES);
-}
-
-static void fill_lists(cnk_run *r) {
-    uint32_t at = 0;
-    for (uint32_t d = 0; d < r->documents; d++)
-        for (; at < r->ends[d]; at++) {
-            const uint32_t to = r->list_ends[r->posted[at].term]++;
-            r->lists[to] = d;
-            r->records[to] = r->posted_records[at];
-            r->impacts[to] = r->posted[at].impact;
-        }
-}
-
-/* By one byte of the terms, the last one first; equal ones stay in their order. */
-static void sort_by(cnk_run *r, uint32_t byte) {
-    const sorted *from = r->order[byte % 2];
-    sorted *to = r->order[1 - byte % 2];
-    const uint32_t shift = byte < 4 ? byte * 8 : (byte - 4) * 8;
-    uint32_t begins[256] = {0}, sum = 0;
-#define BYTE(s) ((byte < 4 ? (s).tail >> shift : (uint32_t)((s).head >> shift)) & 255)
-    for (uint32_t i = 0; i < r->terms; i++) begins[BYTE(from[i])]++;
-    for (size_t i = 0; i < 256; i++) {
-        const uint32_t count = begins[i];
-        begins[i] = sum;
-        sum += count;
-    }
-    for (uint32_t i = 0; i < r->terms; i++) to[begins[BYTE(from[i])]++] = from[i];
-#undef BYTE
-}
-
-static void encode(cnk_run *r, const sorted *s) {
-    const uint32_t from = s->term > 0 ? r->list_ends[s->term - 1] : 0;
-    const split_postings postings = {r->lists + from, r->records + from, r->impacts + from,
-                                     r->list_ends[s->term] - from};
-    cnk_split_write_term(&r->writer, (search_term){s->head, s->tail}, &postings);
-}
-
-static void put_directory(cnk_run *r, cnk_split_place place) {
+static void write_begin(cnk_run *r) {
     split_writer *w = &r->writer;
-    place.offsets.from = r->starts[0];
+    *w = (split_writer){.lengths = r->lengths,
+                        .positions = r->positions,
+                        .dictionary_block_bytes = DICTIONARY_BLOCK_BYTES,
+                        .has_unnamed = r->has_unnamed};
+    cnk_writer_fixed(&w->pages.out, r->out, sizeof r->out);
+    for (size_t i = 0; i < WRITER_BUFFERS; i++) cnk_writer_fixed(&w->buffers[i], r->buffers[i], BUFFER_BYTES);
+    if (r->run.rows == 0) return;
+    if (r->last_offset - r->run.offsets.from < r->run.rows) r->run.gaps.len = 0;
+    cnk_paged_write(&w->pages, r->lengths, r->run.rows);
+    cnk_paged_write(&w->pages, r->gaps, (size_t)r->run.gaps.len);
+    cnk_split_write_run(w, &r->run);
+    write_fields(r);
+}
+
+/* False: none was left. */
+static bool write_chunk(cnk_run *r) {
+    uint32_t name;
+    cnk_text bytes;
+    if (r->run.rows == 0 || !cnk_chunks_next(r->chunks, &name, &bytes)) return false;
+    cnk_split_write_chunk_bytes(&r->writer, bytes.p, bytes.len);
+    cnk_split_write_chunk_end(&r->writer, name, 0);
+    return true;
+}
+
+static void write_end(cnk_run *r, cnk_split_place place) {
+    place.offsets.from = r->begin;
     place.text = r->text;
-    cnk_split_write_end(w, &place, r->starts, r->marks);
-    cnk_write_bytes(&w->blocks, w->directory.data, w->directory.len);
-    CNK_ASSERT(w->blocks.error == 0 && w->directory.error == 0);
+    cnk_split_write_end(&r->writer, &place);
+    CNK_ASSERT(cnk_split_write_error(&r->writer) == 0);
 }
 
 bool cnk_run_finish(cnk_run *r, const cnk_split_place *place, cnk_text *ret) {
-    const uint32_t pass = r->pass;
-    if (pass < PASS_ENCODE) {
-        if (pass == 0)
-            collect(r);
-        else if (pass == PASS_LISTS)
-            fill_lists(r);
-        else
-            sort_by(r, pass - PASS_SORT);
-        r->pass++;
-        return false;
+    switch (r->stage) {
+    case STAGE_ADDING: write_begin(r); break;
+    case STAGE_TERMS:
+        if (!cnk_inverter_write(&r->inverter, &r->writer)) return false;
+        cnk_split_write_terms_end(&r->writer);
+        break;
+    case STAGE_CHUNKS:
+        if (write_chunk(r)) return false;
+        write_end(r, *place);
+        break;
+    case STAGE_DONE: *ret = (cnk_text){(const char *)r->out, r->writer.pages.out.len}; return true;
     }
-    for (uint32_t i = 0; i < ENCODED_AT_A_TIME && r->encoded < r->terms; i++) encode(r, &r->order[0][r->encoded++]);
-    if (r->encoded < r->terms || cnk_columns_write_next(&r->columns, &r->writer)) return false;
-    if (pass == PASS_ENCODE) {
-        put_directory(r, *place);
-        r->pass = PASS_DONE;
-    }
-    *ret = (cnk_text){(const char *)r->out, r->writer.blocks.len};
-    return true;
+    r->stage++;
+    return false;
 }
 
 /* ---- its life ------------------------------------------------------------------------------------------------------- */
 
 cnk_run *cnk_run_new(void) {
     cnk_run *r = cnk_pages_alloc(sizeof *r);
-    if (!r) return NULL;
-    r->walk =
-        (search_walk){.value = on_value, .goes_into = goes_into, .json = on_json, .empty = on_name, .m = &r->matcher};
-    r->matcher.plain = (struct cnk_matcher_text){r->texts[0], CNK_RUN_RECORD_MAX};
-    r->matcher.folded = (struct cnk_matcher_text){r->texts[1], CNK_RUN_RECORD_MAX};
+    if (r) r->chunks = cnk_chunks_new();
+    if (!r || !r->chunks) {
+        cnk_run_free(r);
+        return NULL;
+    }
     cnk_run_begin(r, 0);
     return r;
 }
 
 void cnk_run_free(cnk_run *r) {
-    if (r) cnk_pages_free(r, sizeof *r);
+    if (!r) return;
+    cnk_chunks_free(r->chunks);
+    cnk_pages_free(r, sizeof *r);
 }
 
 void cnk_run_begin(cnk_run *r, int64_t offset) {
-    for (uint32_t i = 0; i < r->terms; i++) r->slots[r->slot_of[i]] = (slot){0};
-    r->text = r->document_text = 0;
-    r->documents = r->terms = r->postings = r->pass = r->encoded = 0;
-    r->next_offset = offset;
-    cnk_columns_begin(&r->columns);
-    document_begin(r, offset);
-    r->ends[0] = 0;
+    r->begin = offset;
+    r->last_offset = offset - 1;
+    r->text = r->field_count = r->name_bytes = r->other.row = 0;
+    r->run = (split_run){.times = {INT64_MAX, INT64_MIN}};
+    r->has_unnamed = false;
+    r->stage = STAGE_ADDING;
+    memset(r->field_slots, 0, sizeof r->field_slots);
+    cnk_inverter_begin(&r->inverter);
+    cnk_chunks_begin(r->chunks);
 }

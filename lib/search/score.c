@@ -1,10 +1,11 @@
 /* Scores by BM25 (Robertson and Zaragoza, 2009), with the constants of Elasticsearch. README.md says what counts.
  *
- * A record's score and a document's best go through the same arithmetic, which never falls when an input rises. So no record scores above its
- * document's best, not even by a rounding. */
+ * The scan and the index go through the same arithmetic, which never falls when an input rises. So they give the same scores, and no record scores
+ * above its block's bound, not even by a rounding. */
+#include "search/score.h"
+
 #include "base/list.h"
 #include "base/mem.h"
-#include "search/term.h"
 #include "search/values.h"
 
 #define K1 1.2
@@ -16,16 +17,15 @@ typedef struct score_leaf {
     double weight;    /* 0: it scores 1 wherever it is met */
     uint32_t times;   /* in the record at hand */
     uint32_t times_before_json;
-    float value;
 } score_leaf;
 
 struct cnk_scorer {
     const cnk_query *query;
     search_walk walk;
-    uint64_t records, words; /* of the sample */
-    double mean_length;
+    uint64_t records, words;             /* of the sample */
+    double norms[256];                   /* by length class */
     uint32_t length, length_before_json; /* of the record at hand, in words */
-    float bests[CNK_SCORING_MAX][256];   /* by leaf that scores, and impact */
+    float values[CNK_QUERY_LEAVES_MAX];
     score_leaf leaves[];
 };
 
@@ -87,20 +87,23 @@ static double logarithm(double x) {
     return sum;
 }
 
-static float value_of(const cnk_scorer *s, const score_leaf *leaf, double times, uint32_t length_class) {
-    if (leaf->weight == 0) return 1;
-    const double norm = K1 * (1 - B + B * (double)cnk_length_of(length_class) / s->mean_length);
-    return (float)(leaf->weight * (K1 + 1) / (1 + norm / times));
+static uint64_t length_of(unsigned length_class) {
+    return length_class < 16 ? length_class : (uint64_t)(8 + length_class % 8) << (length_class / 8 - 1);
+}
+
+float cnk_scorer_value(const cnk_scorer *s, uint32_t leaf, uint32_t times, uint8_t length_class) {
+    const double weight = s->leaves[leaf].weight;
+    return weight == 0 ? 1 : (float)(weight * (K1 + 1) / (1 + s->norms[length_class] / times));
 }
 
 /* By the leaves' values. m: what the record has met; NULL: as if everything were. */
-static float score_of(const cnk_scorer *s, const cnk_matcher *m, const search_node *node) {
+static float score_of(const float *values, const cnk_matcher *m, const search_node *node) {
     float sum = 0;
     if (node->type == NODE_NOT || node->boost == 0 || (m && !cnk_search_decide(m, node))) return 0;
     if (node->scoring == SCORING_CONSTANT || (node->type == NODE_SOME && node->count == 0)) return node->boost;
-    if (node->type == NODE_LEAF) sum = s->leaves[node->leaf].value;
+    if (node->type == NODE_LEAF) sum = values[node->leaf];
     for (const search_node *n = node->first; n; n = n->next) {
-        const float score = score_of(s, m, n);
+        const float score = score_of(values, m, n);
         sum = node->scoring == SCORING_SUM ? sum + score : score > sum ? score : sum;
     }
     const double boosted = (double)sum * (double)node->boost;
@@ -137,16 +140,13 @@ int cnk_scorer_learn(cnk_scorer *s, cnk_matcher *m, const cnk_search_place *plac
 }
 
 void cnk_scorer_settle(cnk_scorer *s) {
-    s->mean_length = s->words > 0 ? (double)s->words / (double)s->records : 1;
+    const double mean_length = s->words > 0 ? (double)s->words / (double)s->records : 1;
+    for (unsigned i = 0; i < 256; i++) s->norms[i] = K1 * (1 - B + B * (double)length_of(i) / mean_length);
     for (uint32_t i = 0; i < s->query->scoring_count; i++) {
         const search_leaf *asked = s->query->leaves[s->query->scoring[i]];
         score_leaf *leaf = &s->leaves[s->query->scoring[i]];
         const double with = (double)leaf->records, without = (double)(s->records - leaf->records);
         if (is_weighted(asked)) leaf->weight = logarithm(1 + (without + 0.5) / (with + 0.5));
-        for (unsigned impact = 1; i < CNK_SCORING_MAX && impact < 256; impact++) {
-            const double times = cnk_search_counts(asked) ? cnk_impact_times((uint8_t)impact) : 1;
-            s->bests[i][impact] = value_of(s, leaf, times, cnk_impact_length_class((uint8_t)impact));
-        }
     }
 }
 
@@ -154,15 +154,13 @@ int cnk_scorer_score(cnk_scorer *s, cnk_matcher *m, const cnk_record *r, float *
     const int rc = measure(s, m, r);
     if (rc) return rc;
     for (uint32_t i = 0; i < s->query->scoring_count; i++) {
-        score_leaf *leaf = &s->leaves[s->query->scoring[i]];
-        leaf->value = value_of(s, leaf, leaf->times ? leaf->times : 1, cnk_length_class(s->length));
+        const uint32_t leaf = s->query->scoring[i], times = s->leaves[leaf].times;
+        s->values[leaf] = cnk_scorer_value(s, leaf, times ? times : 1, (uint8_t)cnk_length_class(s->length));
     }
-    *ret = score_of(s, m, s->query->root);
+    *ret = cnk_scorer_total(s, m, s->values);
     return 0;
 }
 
-float cnk_scorer_best(cnk_scorer *s, const uint8_t *impacts, size_t stride) {
-    for (uint32_t i = 0; i < s->query->scoring_count; i++)
-        s->leaves[s->query->scoring[i]].value = s->bests[i][impacts[i * stride]];
-    return score_of(s, NULL, s->query->root);
+float cnk_scorer_total(const cnk_scorer *s, const cnk_matcher *met, const float *values) {
+    return score_of(values, met, s->query->root);
 }

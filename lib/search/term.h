@@ -1,132 +1,70 @@
-/* What a word is in the index: twelve bytes. Up to twelve of the word in lower case; of a longer one eight, and a hash of all, so that some long words
- * share a term. The order is that of the words' beginnings. */
+/* A term of the index: a word and its field. Terms are sorted by word first, so all fields of a word lie side by side.
+ *
+ * A word of up to WORD_BYTES is kept whole. A longer one is cut to WORD_HEAD_BYTES, the byte 0xff and a hash, so long words may share a term. */
 #ifndef CNK_SEARCH_TERM_H
 #define CNK_SEARCH_TERM_H
 
-#include <string.h>
-
 #include "base/crc32c.h"
-#include "search/index.h"
 #include "search/query.h"
 
-enum { TERM_BYTES = 12, TERM_HEAD_BYTES = 8 };
+enum { WORD_BYTES = 24, WORD_HEAD_BYTES = 8 };
 
-typedef struct search_term {
-    uint64_t head; /* the first byte is the highest */
-    uint32_t tail;
-} search_term;
+typedef struct index_word {
+    uint8_t bytes[WORD_BYTES]; /* filled up with zeros */
+} index_word;
 
-static inline search_term cnk_term_load(const uint8_t p[TERM_BYTES]) {
-    return (search_term){cnk_load_be64(p), cnk_load_be32(p + TERM_HEAD_BYTES)};
+typedef struct index_term {
+    index_word word;
+    uint32_t field;
+} index_term;
+
+#define FIELD_NONE 0u
+#define FIELD_TOTAL UINT32_MAX /* counts the records that have a word in any of its fields */
+
+/* Words of one byte that no text has. The first two have a field. */
+typedef enum index_mark {
+    MARK_VALUE = 1, /* the record has a value in the field */
+    MARK_EMPTY,     /* it has null, [] or {} there */
+    MARK_UNKNOWN,   /* every query scans it, and the offsets up to the next record */
+    MARK_PIECES,    /* it has texts within binary data: terms can rule it out, but cannot confirm it */
+    MARK_UNREADABLE
+} index_mark;
+
+static inline index_word cnk_mark_word(index_mark mark) { return (index_word){{(uint8_t)mark}}; }
+
+static inline uint32_t cnk_field_id(search_part part, cnk_text path) {
+    return (cnk_crc32c((uint32_t)part, path.p, path.len) & INT32_MAX) + 1;
 }
 
-static inline void cnk_term_store(uint8_t p[TERM_BYTES], search_term t) {
-    cnk_store_be64(p, t.head);
-    cnk_store_be32(p + TERM_HEAD_BYTES, t.tail);
+static inline index_word cnk_index_word(cnk_text text) {
+    index_word word = {{0}};
+    memcpy(word.bytes, text.p, text.len <= WORD_BYTES ? text.len : WORD_HEAD_BYTES);
+    if (text.len <= WORD_BYTES) return word;
+    word.bytes[WORD_HEAD_BYTES] = 0xff;
+    cnk_store_le32(word.bytes + WORD_HEAD_BYTES + 1, cnk_crc32c(0, text.p, text.len));
+    return word;
 }
 
-static inline int cnk_term_compare(search_term a, search_term b) {
-    if (a.head != b.head) return a.head < b.head ? -1 : 1;
-    return (a.tail > b.tail) - (a.tail < b.tail);
-}
-
-/* `word` is in lower case. */
-static inline search_term cnk_term_of(const uint8_t *word, size_t len) {
-    uint8_t bytes[TERM_BYTES] = {0};
-    if (len <= TERM_BYTES) {
-        memcpy(bytes, word, len);
-    } else {
-        memcpy(bytes, word, TERM_HEAD_BYTES);
-        cnk_store_be32(bytes + TERM_HEAD_BYTES, cnk_crc32c(0, word, len) | 0xff); /* no word has that byte */
+static inline int cnk_words_compare(const index_word *a, const index_word *b) {
+    for (size_t i = 0; i < WORD_BYTES; i += 8) {
+        const uint64_t x = cnk_load_be64(a->bytes + i), y = cnk_load_be64(b->bytes + i);
+        if (x != y) return x < y ? -1 : 1;
     }
-    return cnk_term_load(bytes);
+    return 0;
 }
 
-/* ---- impacts ------------------------------------------------------------------------------------------------------- */
-
-/* An impact bounds what a term can score in a document. Its two high bits say how often one record has the term at most: 1, 2, 4, or more. The
- * six low bits are 63 less the length class of the shortest record with the term. In both, more is better; 0 is no impact. */
-enum { IMPACT_TIMES = 0xc0, IMPACT_LENGTH = 0x3f, IMPACT_ANY = 0xff };
-
-/* Scores take a record's length in words by its four highest bits. */
-static inline uint32_t cnk_length_class(uint32_t words) {
-    if (words < 16) return words;
-    const uint32_t shift = 28 - (uint32_t)__builtin_clz(words);
-    return shift * 8 + (words >> shift);
+/* The length of their common beginning. */
+static inline size_t cnk_words_shared(const index_word *a, const index_word *b) {
+    for (size_t i = 0; i < WORD_BYTES; i += 8) {
+        const uint64_t difference = cnk_load_le64(a->bytes + i) ^ cnk_load_le64(b->bytes + i);
+        if (difference) return i + (size_t)__builtin_ctzll(difference) / 8;
+    }
+    return WORD_BYTES;
 }
 
-static inline uint32_t cnk_length_of(uint32_t length_class) {
-    return length_class < 16 ? length_class : (8 + length_class % 8) << (length_class / 8 - 1);
+static inline int cnk_term_compare(const index_term *a, const index_term *b) {
+    const int order = cnk_words_compare(&a->word, &b->word);
+    return order ? order : (a->field > b->field) - (a->field < b->field);
 }
-
-static inline uint8_t cnk_impact_of(uint32_t times, uint32_t length_class) {
-    const uint32_t high = times <= 2 ? times - 1 : times <= 4 ? 2 : 3;
-    return (uint8_t)(high << 6 | (length_class < IMPACT_LENGTH ? IMPACT_LENGTH - length_class : 1));
-}
-
-static inline double cnk_impact_times(uint8_t impact) { return impact >= IMPACT_TIMES ? 1e10 : 1 << (impact >> 6); }
-static inline uint32_t cnk_impact_length_class(uint8_t impact) { return IMPACT_LENGTH - (impact & IMPACT_LENGTH); }
-
-static inline uint8_t cnk_impact_max(uint8_t a, uint8_t b) {
-    const uint8_t a_length = a & IMPACT_LENGTH, b_length = b & IMPACT_LENGTH;
-    return (uint8_t)(((a > b ? a : b) & IMPACT_TIMES) | (a_length > b_length ? a_length : b_length));
-}
-
-static inline uint8_t cnk_impact_min(uint8_t a, uint8_t b) {
-    const uint8_t a_length = a & IMPACT_LENGTH, b_length = b & IMPACT_LENGTH;
-    return (uint8_t)(((a < b ? a : b) & IMPACT_TIMES) | (a_length < b_length ? a_length : b_length));
-}
-
-enum { CNK_SCORING_MAX = 32 }; /* with more leaves that score, no document is passed over for its score */
-
-/* score.c: no record of a document scores more. impacts[i * stride] is that of the query's scoring leaf i. */
-float cnk_scorer_best(cnk_scorer *scorer, const uint8_t *impacts, size_t stride);
-
-/* ---- terms.c: what a query needs ----------------------------------------------------------------------------------- */
-
-typedef enum terms_type {
-    TERMS_ANY,    /* any document may do */
-    TERMS_WORD,   /* one with a term from `low` to `high` */
-    TERMS_IDS,    /* one that has an offset of `leaf` */
-    TERMS_ALL_OF, /* the rarest first, as far as is known */
-    TERMS_ONE_OF  /* without children: none will do */
-} terms_type;
-
-typedef struct terms_node {
-    terms_type type;
-    search_term low, high;
-    const search_leaf *leaf;
-    size_t worth; /* the more, the fewer documents */
-    struct terms_node *first, *next;
-} terms_node;
-
-enum {
-    CNK_JUDGED_MAX = 32,    /* with more leaves the index only names records */
-    CNK_COLUMNS_MAX = 16,   /* likewise, with more fields */
-    CNK_ROW_VALUES_MAX = 64 /* a record with more in one field is read */
-};
-
-typedef struct terms_leaf {
-    const terms_node *words;
-    enum { BY_SCAN, BY_WORDS, BY_COLUMN, BY_TIMES } by; /* what can tell that a record meets it */
-    size_t field;
-} terms_leaf;
-
-struct cnk_terms {
-    cnk_arena arena;
-    const terms_node *root;
-    bool bounds; /* `scoring` has each leaf that scores */
-    const terms_node *scoring[CNK_SCORING_MAX];
-    size_t scoring_count;
-    /* judge.c's */
-    const cnk_query *query; /* NULL: the index only names records */
-    terms_leaf leaves[CNK_JUDGED_MAX];
-    search_field fields[CNK_COLUMNS_MAX];
-    size_t field_count;
-    uint32_t given; /* a bit for each field whose values the taker gets */
-    bool rows;      /* the taker gets each record, and not their number alone */
-    bool columns;   /* any is read */
-    int error;
-};
 
 #endif

@@ -58,7 +58,7 @@ static void check_judged(const cnk_query *query, cnk_text bytes, bool matches) {
     cnk_terms *terms;
     cnk_split_range range;
     cnk_split_answer answer = {.ranges = &range, .max = 1};
-    const cnk_split_taker taker = {{{"topic", 5}, 3}, NULL, on_count, goes_on, &counted};
+    const cnk_split_taker taker = {.place = {{"topic", 5}, 3}, .count = on_count, .goes_on = goes_on, .arg = &counted};
     const cnk_split split = open_split(bytes);
     CNK_ASSERT(cnk_terms_of(query, &(cnk_terms_use){.takes = true, .all = true}, &terms) == 0);
     if (!terms) return;
@@ -82,7 +82,7 @@ static void check_index(const cnk_query *query, cnk_matcher *matcher, const cnk_
     cnk_scorer_settle(scorer);
     CNK_ASSERT(cnk_scorer_score(scorer, matcher, record, &score) == 0);
     const cnk_split split = open_split(bytes);
-    const cnk_split_question question = {.terms = terms, .within = {0, 1}, .scorer = scorer, .bar = {score, false}};
+    const cnk_split_question question = {.terms = terms, .within = {0, 1}, .scorer = scorer, .bar.score = score};
     CNK_ASSERT(cnk_split_find(&split, &question, read_split, &bytes, &answer) == 0);
     CNK_ASSERT(answer.count == 1 && range.from == 0 && range.to == 1 && answer.below == 0);
     cnk_scorer_free(scorer);

@@ -146,16 +146,26 @@ static void topic_remove(sim *t) {
     if (call(t, start_remove)) (void)call(t, tell_index);
 }
 
+/* These have the same CRC-32C. So they share an id as names, and a hash as the ends of long words. */
+#define TWIN "vrsvxkqp"
+#define OTHER_TWIN "edknxurb"
+
 static size_t put_word(sim *t, char *to) {
-    static const char *const common[] = {"card", "Declined", "order-4711", "москва"};
-    return (size_t)(chance(t, 1, 3) ? sprintf(to, "%s ", common[below(t, 4)])
+    static const char *const common[] = {
+        "card", "Declined", "order-4711", "москва", ("a_word_that_is_cut_" TWIN), ("a_word_that_is_cut_" OTHER_TWIN)};
+    return (size_t)(chance(t, 1, 3) ? sprintf(to, "%s ", common[below(t, 6)])
                                     : sprintf(to, "w%d ", below(t, RARE_WORDS)));
 }
 
-/* Blanks make records long, so that a document has few. */
+/* Blanks make records long, so that a run has few. */
 static size_t put_value(sim *t, char *to) {
     const bool json = chance(t, 3, 4);
-    size_t len = json ? (size_t)sprintf(to, "{\"n\":%d,\"text\":\"", below(t, 50)) : 0;
+    size_t len = json ? (size_t)sprintf(to, "{\"n\":%d,", below(t, 50)) : 0;
+    if (json && chance(t, 1, 4))
+        len += (size_t)sprintf(to + len, "\"%s\":[\"order\",\"4711 card\"],", chance(t, 1, 2) ? TWIN : OTHER_TWIN);
+    if (json) len += (size_t)sprintf(to + len, "\"text\":\"");
+    for (int n = chance(t, 1, 2) ? below(t, 6) : 0; n > 0; n--)
+        len += (size_t)sprintf(to + len, "card "); /* for long lists */
     for (int n = below(t, 4); n >= 0; n--) len += put_word(t, to + len);
     if (json && chance(t, 2, 3))
         return len + (size_t)sprintf(to + len, "\"%*s}", below(t, 1500), ""); /* the text fits a column */
@@ -289,7 +299,10 @@ static void draw_question(sim *t) {
         "{\"match\":{\"text\":\"%s\"}}",
         "{\"plain\":\"%sw1*\"}",
         "{\"bool\":{\"filter\":{\"range\":{\"n\":{\"gte\":9}}},\"must_not\":{\"match\":{\"text\":\"%s\"}}}}",
-        "{\"plain\":\"-%s\"}"};
+        "{\"plain\":\"-%s\"}",
+        "{\"match\":{\"text\":\"%scard\"}}",
+        "{\"match\":{\"_all\":\"%sorder-4711\"}}",
+        ("{\"match\":{\"" TWIN "\":\"%scard\"}}")};
     static const char aggs[] = "\"track_total_hits\":true,\"aggs\":{\"t\":{\"terms\":{\"field\":\"text\"},\"aggs\":{"
                                "\"n\":{\"stats\":{\"field\":\"n\"}}}}}";
     static const char *const orders[] = {
@@ -298,10 +311,10 @@ static void draw_question(sim *t) {
     char words[100];
     size_t len = put_word(t, words);
     if (chance(t, 1, 3)) put_word(t, words + len);
-    snprintf(t->query, sizeof t->query, queries[below(t, 6)], words);
-    const int size = 1 + below(t, 6);
+    snprintf(t->query, sizeof t->query, queries[below(t, 9)], words);
+    const int size = chance(t, 1, 5) ? 0 : 1 + below(t, 6);
     snprintf(t->body, sizeof t->body, "{\"query\":%s,\"_source\":false,\"size\":%d,%s}", t->query, size,
-             orders[below(t, 8)]);
+             orders[size > 0 ? below(t, 8) : 0]);
 }
 
 static void say_splits(const sim *t) {
@@ -580,9 +593,24 @@ static bool run_seed(sim_run *run) {
     return good;
 }
 
-static const char *const bugs[] = {"none",         "wrong-first",   "over-gap",     "gap-skipped", "trusts-block",
-                                   "low-impact",   "store-silent",  "counts-twice", "counts-gone", "joins-early",
-                                   "keeps-failed", "ends-counting", "objects-stay", NULL};
+static const char *const bugs[] = {"none",
+                                   "wrong-first",
+                                   "over-gap",
+                                   "gap-skipped",
+                                   "trusts-block",
+                                   "low-impact",
+                                   "trusts-hash",
+                                   "trusts-field",
+                                   "phrase-spans-values",
+                                   "counts-whole-split",
+                                   "store-silent",
+                                   "counts-twice",
+                                   "counts-gone",
+                                   "joins-early",
+                                   "keeps-failed",
+                                   "ends-counting",
+                                   "objects-stay",
+                                   NULL};
 
 static void bug_set(size_t bug) { cnk_index_bug = (enum cnk_index_bug)bug; }
 

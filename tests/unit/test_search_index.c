@@ -7,7 +7,8 @@
 #include "base/crc32c.h"
 #include "base/mem.h"
 #include "base/rng.h"
-#include "search/index.h"
+#include "search/columns.h"
+#include "search/values.h"
 
 #if defined __SANITIZE_THREAD__ || defined __SANITIZE_ADDRESS__
 enum { ROUNDS = 4 }; /* 30 would take minutes */
@@ -46,6 +47,8 @@ static const char *const vocabulary[] = {"card",
                                          "ß",
                                          "transaction_id_1",
                                          "transaction_id_2",
+                                         "a_word_that_is_cut_vrsvxkqp",
+                                         "a_word_that_is_cut_edknxurb",
                                          "ΑΣ",
                                          "x",
                                          "api/v1/carts",
@@ -130,7 +133,7 @@ static size_t put_value(char *to) {
     return len + (size_t)sprintf(to + len, "\"}}%s", chance(95) ? "]}" : "]"); /* some are no JSON */
 }
 
-/* Records share documents in some batches, and fill them alone in others. */
+/* Some records have a header that is too long for a column. */
 static void make_batch(cnk_writer *out) {
     static char value[TEXT], key[TEXT], header[TEXT], blank[TEXT];
     cnk_batch_builder b;
@@ -380,7 +383,7 @@ END_TEST
 /* Reads only what was announced. */
 typedef struct announced {
     cnk_text split;
-    cnk_split_piece pieces[256];
+    cnk_split_piece pieces[512];
     size_t count;
 } announced;
 
@@ -388,10 +391,17 @@ static int read_announced(void *arg, uint64_t pos, void *to, size_t len) {
     announced *a = arg;
     for (size_t i = 0; i < a->count; i++)
         if (cnk_split_piece_has(a->pieces[i], (cnk_split_piece){pos, len})) return read_split(&a->split, pos, to, len);
-    return CHRONIK_EIO;
+    return CHRONIK_EAGAIN;
 }
 
-/* How many records match; *exact counts those that score just what their document can. */
+/* In two rounds. */
+static void announce(announced *a, const cnk_split *split, const cnk_split_question *question) {
+    for (size_t round = 0, count = 0; round < 2; round++, a->count += count)
+        ck_assert_int_eq(
+            cnk_split_wants(split, question, read_announced, a, a->pieces + a->count, chance(80) ? 256 : 2, &count), 0);
+}
+
+/* How many records match; *exact counts those that have the best score of their range. */
 static int check_bests(const cnk_batch *batch, cnk_text bytes, const cnk_query *query, int *exact) {
     const cnk_search_place place = {{"t", 1}, 3};
     static cnk_split_range ranges[RECORDS];
@@ -403,22 +413,24 @@ static int check_bests(const cnk_batch *batch, cnk_text bytes, const cnk_query *
     cnk_split split;
     cnk_records records;
     cnk_record r;
+    cnk_scorer *scorer;
     int hits = 0;
     ck_assert_int_eq(cnk_terms_of(query, &(cnk_terms_use){.by_score = true}, &terms), 0);
     if (!terms) return 0;
     question.terms = terms;
-    ck_assert_int_eq(cnk_scorer_new(query, &question.scorer), 0);
+    ck_assert_int_eq(cnk_scorer_new(query, &scorer), 0);
     ck_assert_int_eq(cnk_records_open(batch, 1 << 24, &records), 0);
     while (cnk_records_next(&records, &r) == 1 && r.offset < 30)
-        ck_assert_int_eq(cnk_scorer_learn(question.scorer, &matcher, &place, &r), 0);
-    cnk_scorer_settle(question.scorer);
+        ck_assert_int_eq(cnk_scorer_learn(scorer, &matcher, &place, &r), 0);
+    cnk_scorer_settle(scorer);
     ck_assert_int_eq(open_split(bytes, &split), 0);
-    ck_assert_int_eq(cnk_split_wants(&split, terms, false, reader.pieces, 256, &reader.count), 0);
+    question.scorer = scorer;
+    announce(&reader, &split, &question);
     ck_assert_int_eq(cnk_split_find(&split, &question, read_announced, &reader, &answer), 0);
     for (size_t i = answer.count; cnk_records_next(&records, &r) == 1;) {
         float score;
         if (cnk_query_match(query, &matcher, &place, &r) != 1) continue;
-        ck_assert_int_eq(cnk_scorer_score(question.scorer, &matcher, &r, &score), 0);
+        ck_assert_int_eq(cnk_scorer_score(scorer, &matcher, &r, &score), 0);
         while (i > 0 && ranges[i - 1].to <= r.offset) i--;
         ck_assert(i > 0 && ranges[i - 1].from <= r.offset && score <= ranges[i - 1].best);
         *exact += score == ranges[i - 1].best;
@@ -426,12 +438,12 @@ static int check_bests(const cnk_batch *batch, cnk_text bytes, const cnk_query *
     }
     cnk_records_close(&records);
     cnk_matcher_free(&matcher);
-    cnk_scorer_free(question.scorer);
+    cnk_scorer_free(scorer);
     cnk_terms_free(terms);
     return hits;
 }
 
-START_TEST(no_record_scores_above_its_document) {
+START_TEST(no_record_scores_above_its_range) {
     static char json[1 << 16];
     int hits = 0, exact = 0;
     cnk_rng_seed(&rng, 7);
@@ -463,7 +475,7 @@ typedef struct tally { /* what a search would make of the records that match */
     cnk_aggs *aggs;
     cnk_order *order;
     cnk_matcher matcher;
-    uint64_t count, judged;
+    uint64_t count, judged, unreadable;
     uint32_t ranks[RECORDS]; /* CRCs; 0: it does not match */
 } tally;
 
@@ -488,13 +500,14 @@ static void tally_begin(tally *t, int kind) {
     cnk_arena_free(&arena);
 }
 
-static void tally_row(void *arg, const cnk_record *record, const cnk_values *known) {
+static int tally_row(void *arg, const cnk_record *record, const cnk_values *known) {
     tally *t = arg;
     cnk_text rank = {"", 0};
-    if (t->aggs && cnk_aggs_add(t->aggs, &here, record, known)) ck_abort();
+    if (t->aggs && !known && cnk_aggs_add(t->aggs, &here, record, known)) ck_abort();
     if (t->order && cnk_order_rank(t->order, &t->matcher, &here, record, known, 0, &rank)) ck_abort();
     if (t->ranks[record->offset]) ck_abort_msg("%lld is counted twice", (long long)record->offset);
     if (t->aggs || t->order) t->ranks[record->offset] = cnk_crc32c(0, rank.p, rank.len) | 1;
+    return 0;
 }
 
 static void tally_count(void *arg, uint64_t records) { ((tally *)arg)->judged += records; }
@@ -505,6 +518,9 @@ static void tally_scan(tally *t, const cnk_query *query, const cnk_batch *batch,
     cnk_record r;
     ck_assert_int_eq(cnk_records_open(batch, 1 << 24, &records), 0);
     while (cnk_records_next(&records, &r) == 1) {
+        const cnk_query_times times = cnk_query_times_of(query);
+        t->unreadable += named[r.offset] && is_there(r.offset) && cnk_search_is_unreadable(&r) &&
+                         r.timestamp >= times.from_ms && r.timestamp <= times.to_ms;
         if (!named[r.offset] || !is_there(r.offset) || cnk_query_match(query, &t->matcher, &here, &r) != 1) continue;
         tally_row(t, &r, NULL);
         t->count++;
@@ -517,6 +533,7 @@ static void tally_end(tally *t, cnk_writer *ret_all) {
     if (t->aggs) cnk_aggs_put(t->aggs, ret_all);
     cnk_write_u8(ret_all, 0);
     cnk_write_le64(ret_all, t->count + t->judged);
+    cnk_write_le64(ret_all, t->unreadable);
     cnk_write_bytes(ret_all, t->ranks, sizeof t->ranks);
     cnk_aggs_free(t->aggs);
     cnk_order_free(t->order);
@@ -527,22 +544,26 @@ static void tally_end(tally *t, cnk_writer *ret_all) {
 static void judge(tally *t, cnk_text bytes, const cnk_query *query, cnk_offsets within, int fail_at, bool *named) {
     const cnk_terms_use use = {
         .takes = true, .all = true, .rows = t->aggs || t->order, .aggs = t->aggs, .order = t->order};
-    const cnk_split_taker taker = {here, tally_row, tally_count, tally_goes_on, t};
+    const column_collector collector = {.aggs = t->aggs, .hit = tally_row, .order = t->order, .arg = t};
+    const cnk_split_taker taker = {here, &collector, tally_count, tally_goes_on, NULL, NULL, t};
     announced reader = {.split = bytes};
     cnk_split_range ranges[RECORDS];
     cnk_terms *terms;
     cnk_split split;
     ck_assert_int_eq(open_split(bytes, &split), 0);
     ck_assert_int_eq(cnk_terms_of(query, &use, &terms), 0);
-    ck_assert_int_eq(cnk_split_wants(&split, terms, true, reader.pieces, 256, &reader.count), 0);
+    announce(&reader, &split, &(cnk_split_question){.terms = terms, .within = within, .taker = &taker});
     for (bool fails = true; within.to > within.from; fails = !fails) {
-        const cnk_split_question question = {
-            .terms = terms, .within = within, .taker = &taker, .after_ranges = chance(10)};
+        const cnk_split_question question = {.terms = terms, .within = within, .taker = &taker};
+        const uint64_t judged = t->judged;
         cnk_split_answer answer = {.ranges = ranges, .max = chance(30) ? 1 + (size_t)below(RANGES) : RECORDS};
         cnk_mem_fail_at(fails ? fail_at : -1);
         const int rc = cnk_split_find(&split, &question, read_announced, &reader, &answer);
         cnk_mem_fail_at(-1);
         ck_assert(rc == 0 || (rc == CHRONIK_ENOMEM && fail_at >= 0));
+        if (rc) t->judged = judged;
+        if (rc) continue;
+        t->unreadable += answer.unreadable;
         for (size_t i = 0; i < answer.count; i++) {
             if (ranges[i].from < answer.below || ranges[i].to > (i ? ranges[i - 1].from : within.to)) ck_abort();
             for (int64_t o = ranges[i].from; o < ranges[i].to; o++) named[o] = true;
@@ -565,7 +586,8 @@ START_TEST(the_index_and_its_ranges_count_as_the_scan_does) {
         ck_assert_int_eq(cnk_batch_parse(bytes.data, bytes.len, &batch), 0);
         const cnk_text split = round % 2 ? make_merged(&batch, 0, RECORDS, &merged) : make_split(&batch, 0, RECORDS);
         for (int q = 0; q < QUERIES / 2; q++) {
-            const cnk_offsets within = {below(30), RECORDS - below(30)};
+            const cnk_offsets within =
+                chance(30) ? (cnk_offsets){0, RECORDS} : (cnk_offsets){below(30), RECORDS - below(30)};
             const int kind = below(11);
             bool asked[RECORDS] = {false}, named[RECORDS] = {false};
             tally t;
@@ -602,7 +624,7 @@ static uint64_t judged_of(const char *before, const char *behind, const char *js
     const cnk_split_place place = {.partition = 3, .offsets = {0, 6000}};
     static char value[TEXT];
     tally t = {0};
-    const cnk_split_taker taker = {here, tally_row, tally_count, tally_goes_on, &t};
+    const cnk_split_taker taker = {here, NULL, tally_count, tally_goes_on, NULL, NULL, &t};
     cnk_query *query = parse(json);
     cnk_split_range range;
     cnk_split_answer answer = {.ranges = &range, .max = 1};
@@ -718,7 +740,7 @@ static int count_of(cnk_text split, const char *text, bool *may) {
 
 /* Records that are too large, have too many words, or cannot be read, are named whatever is asked for. */
 START_TEST(what_is_not_indexed_is_scanned) {
-    static char large[CNK_RUN_RECORD_MAX + 100], many[200000], blank[5000], bytes[70000];
+    static char large[CNK_RUN_RECORD_MAX + 100], many[400001], blank[5000], bytes[70000];
     const cnk_split_place place = {.partition = 3, .offsets = {0, 100}};
     bool may[RECORDS];
     cnk_text split;
@@ -726,7 +748,7 @@ START_TEST(what_is_not_indexed_is_scanned) {
     memset(large, 'x', sizeof large);
     memset(blank, ' ', sizeof blank);
     memset(bytes, 1, sizeof bytes);
-    for (int i = 0; i < 20000; i++) len += (size_t)sprintf(many + len, "w%d ", i);
+    for (int i = 0; i < 200000; i++) len += (size_t)sprintf(many + len, "w ");
     const cnk_record records[] = {record_of(0, blank, sizeof blank),  record_of(20, large, sizeof large),
                                   record_of(21, blank, sizeof blank), record_of(40, many, len),
                                   record_of(41, blank, sizeof blank), record_of(60, bytes, sizeof bytes),
@@ -771,6 +793,26 @@ START_TEST(a_run_ends_when_it_is_full) {
 }
 END_TEST
 
+/* The last release that wrote version 3 has indexed 69 records {"n":5.OFFSET,"m":"⚠️Warning"}. For it, 5 was a word of each, and "warning" of none. */
+START_TEST(version_3_counts_its_records_and_decides_no_word) {
+    static const char *const queries[] = {"{\"match_all\":{}}", "{\"plain\":\"warning\"}", "{\"match\":{\"_all\":5}}"};
+    static char bytes[TEXT];
+    FILE *file = fopen("tests/unit/data/version3.split", "rb");
+    ck_assert_ptr_nonnull(file);
+    const cnk_text split = {bytes, fread(bytes, 1, sizeof bytes, file)};
+    fclose(file);
+    for (int i = 0; i < 6; i++) {
+        cnk_query *query = parse(queries[i / 2]);
+        bool named[RECORDS] = {false};
+        tally t = {0};
+        judge(&t, split, query, (cnk_offsets){i % 2, 100}, -1, named);
+        ck_assert_uint_eq(t.judged, i == 0 ? 69 : 0);
+        for (int offset = 1; offset < 100; offset++) ck_assert(named[offset] == (i > 0));
+        cnk_query_free(query);
+    }
+}
+END_TEST
+
 START_TEST(memory_that_is_short_is_an_error) {
     cnk_writer bytes;
     cnk_batch batch;
@@ -806,13 +848,14 @@ int main(void) {
     tcase_set_timeout(t, 120);
     run = cnk_run_new();
     tcase_add_test(t, what_the_scan_finds_the_index_names);
-    tcase_add_test(t, no_record_scores_above_its_document);
+    tcase_add_test(t, no_record_scores_above_its_range);
     tcase_add_test(t, the_index_and_its_ranges_count_as_the_scan_does);
     tcase_add_test(t, columns_have_limits);
     tcase_add_test(t, a_merge_fails_cleanly);
     tcase_add_test(t, damage_is_noticed);
     tcase_add_test(t, what_is_not_indexed_is_scanned);
     tcase_add_test(t, a_run_ends_when_it_is_full);
+    tcase_add_test(t, version_3_counts_its_records_and_decides_no_word);
     tcase_add_test(t, memory_that_is_short_is_an_error);
     suite_add_tcase(s, t);
     SRunner *r = srunner_create(s);

@@ -7,7 +7,6 @@
 #include "base/put.h"
 #include "base/rng.h"
 #include "search/tokens.h"
-#include "search/version3.h"
 
 #define NOW INT64_C(1798133400000) /* 2026-12-24T17:30:00Z */
 #define COUNT(array) (sizeof(array) / sizeof *(array))
@@ -253,25 +252,6 @@ START_TEST(lower_case_keeps_words_and_never_grows) {
 }
 END_TEST
 
-START_TEST(version_3_decides_no_word) {
-    static const char *const rows[] = {"+{`match_all`:{}}",
-                                       "+{`range`:{`n`:{`gt`:1}}}",
-                                       "+{`plain`:`since:2h`}",
-                                       "+{`term`:{`key.keyword`:`order-1`}}",
-                                       "!{`term`:{`key.keyword`:7}}",
-                                       "!{`match`:{`a`:`warning`}}",
-                                       "!{`term`:{`n`:1000}}",
-                                       "!{`exists`:{`field`:`key.id`}}",
-                                       "!{`plain`:`n>1`}"};
-    for (size_t i = 0; i < COUNT(rows); i++) {
-        cnk_query *query = clause(quoted(rows[i] + 1));
-        ck_assert_msg(cnk_version3_decides(query, NULL, NULL, false) == (rows[i][0] == '+'), "%s", rows[i]);
-        ck_assert(!cnk_version3_decides(query, NULL, NULL, true));
-        cnk_query_free(query);
-    }
-}
-END_TEST
-
 /* ---- copied pieces -------------------------------------------------------------------------------------------------- */
 
 #define PICK(array) (array)[below(COUNT(array))]
@@ -433,7 +413,6 @@ int main(void) {
     tcase_add_test(t, readings);
     tcase_add_test(t, terms_of_a_record);
     tcase_add_test(t, lower_case_keeps_words_and_never_grows);
-    tcase_add_test(t, version_3_decides_no_word);
     tcase_add_test(t, a_copied_piece_finds_its_record);
     tcase_add_test(t, a_long_record_finds_itself);
     suite_add_tcase(s, t);
