@@ -124,7 +124,7 @@ static void make_room(index_lookup *l, bool many) {
 
 static int find(index_lookup *l, index_use *use, const cnk_split_question *question, cnk_split_answer *answer) {
     if (l->room == 0) return CHRONIK_ENOMEM;
-    if (l->remote) return cnk_indexer_remote_find(l->remote, question, answer);
+    if (l->remote) return cnk_indexer_remote_find(l->remote, *question, l->round_bytes, answer);
     const int rc = cnk_indexer_reader_open(l->look->index, use->split, &use->reader);
     return rc ? rc : cnk_split_find(&use->reader.directory, question, cnk_indexer_read, &use->reader, answer);
 }

@@ -35,6 +35,7 @@ typedef struct index_lookup {
     index_look *look;
     index_stretch stretch;
     index_remote *remote; /* NULL: the splits are on the disk */
+    uint64_t round_bytes; /* for `remote`; the caller sets it before a step */
     int64_t below, above;
     bool counted;             /* the taker has got matches between `below` and `above` */
     uint64_t unreadable;      /* records that the last step has passed, and that are neither JSON nor text */

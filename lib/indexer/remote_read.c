@@ -3,6 +3,8 @@
  *
  *     the directory, unless the cache or the disk has it ─► blocks of the dictionary ─► lists and columns ─► the search in memory
  *
+ * The columns of a large split may exceed a round. Then the split is searched in windows of offsets, from the newest back.
+ *
  * Owner: shard 0's thread, or the lookup's job during a find. A read belongs to its own job; that of the directory has the reader, too. */
 #include "indexer/remote_read.h"
 
@@ -20,15 +22,23 @@ typedef struct remote_read {
     cnk_split_piece at;
     uint8_t *bytes; /* NULL: not here */
     bool asked;     /* the store */
+    bool needed;    /* for the window at hand */
     int error;
 } remote_read;
+
+typedef struct remote_round {
+    cnk_split_piece pieces[ROUND_PIECES_MAX]; /* that are lacking */
+    size_t count;
+    uint64_t bytes;
+} remote_round;
 
 struct index_remote {
     cnk_indexer *index;
     index_use *use;
     const atomic_bool *canceled;
     bool on_disk;       /* the directory may have a file */
-    bool ready;         /* all pieces are here */
+    int64_t from;       /* of the window at hand */
+    bool ready;         /* all its pieces are here */
     bool without_taker; /* its columns are too large */
     remote_read *reads;
     cnk_list lacking;
@@ -109,8 +119,9 @@ void cnk_indexer_remote_fetch(index_remote *remote, void (*done)(void *arg), voi
 /* ---- in the lookup's job ---------------------------------------------------------------------------------------------------- */
 
 static const remote_read *read_with(const index_remote *remote, cnk_split_piece piece) {
-    const remote_read *r = remote->reads;
+    remote_read *r = remote->reads;
     while (r && !(r->bytes && cnk_split_piece_has(r->at, piece))) r = r->next;
+    if (r) r->needed = true;
     return r;
 }
 
@@ -123,47 +134,90 @@ static int read_piece(void *arg, uint64_t pos, void *to, size_t len) {
 static int want(index_remote *remote, cnk_split_piece at) {
     remote_read *r = cnk_malloc(sizeof *r);
     if (!r) return CHRONIK_ENOMEM;
-    *r = (remote_read){.next = remote->reads, .of = remote, .at = at};
+    *r = (remote_read){.next = remote->reads, .of = remote, .at = at, .needed = !remote->bytes.for_directory};
     remote->reads = r;
     remote->bytes.lacking += at.len;
     cnk_list_push_back(&remote->lacking, &r->link);
     return 0;
 }
 
-/* ETOOLARGE: it has wanted nothing. */
-static int want_pieces(index_remote *remote, const cnk_split_question *question) {
-    cnk_split_piece pieces[ROUND_PIECES_MAX];
+static void drop_unneeded(index_remote *remote) {
+    for (remote_read **at = &remote->reads, *r; (r = *at);) {
+        if (r->needed) {
+            at = &r->next;
+            continue;
+        }
+        *at = r->next;
+        remote->bytes.held -= r->at.len;
+        cnk_free(r->bytes);
+        cnk_free(r);
+    }
+}
+
+static int round_of(index_remote *remote, const cnk_split_question *question, remote_round *ret) {
     size_t count = 0;
-    uint64_t bytes = remote->bytes.held;
-    int rc =
-        cnk_split_wants(&remote->use->reader.directory, question, read_piece, remote, pieces, ROUND_PIECES_MAX, &count);
-    for (size_t i = 0; !rc && i < count; i++) bytes += read_with(remote, pieces[i]) ? 0 : pieces[i].len;
-    if (bytes > (uint64_t)INDEX_REMOTE_BYTES + remote->use->split->tail) return CHRONIK_ETOOLARGE;
-    for (size_t i = 0; !rc && i < count; i++) rc = read_with(remote, pieces[i]) ? 0 : want(remote, pieces[i]);
-    remote->ready = !rc && cnk_list_empty(&remote->lacking);
+    const int rc = cnk_split_wants(&remote->use->reader.directory, question, read_piece, remote, ret->pieces,
+                                   ROUND_PIECES_MAX, &count);
+    ret->bytes = ret->count = 0;
+    for (size_t i = 0; !rc && i < count; i++) {
+        if (read_with(remote, ret->pieces[i])) continue;
+        ret->bytes += ret->pieces[i].len;
+        ret->pieces[ret->count++] = ret->pieces[i];
+    }
     return rc;
 }
 
-/* Notes the next round's pieces. Takes the taker out of the question if its columns are too large. */
-static int plan(index_remote *remote, cnk_split_question *question) {
-    const index_split *split = remote->use->split;
-    remote->bytes.for_directory = !remote->use->reader.tail;
-    if (remote->bytes.for_directory) return want(remote, (cnk_split_piece){split->bytes - split->tail, split->tail});
-    if (remote->without_taker) question->taker = NULL;
-    const int rc = remote->ready ? 0 : want_pieces(remote, question);
-    if (rc != CHRONIK_ETOOLARGE || !question->taker) return rc;
-    remote->without_taker = true;
-    question->taker = NULL;
-    return want_pieces(remote, question);
+/* Halves the question's offsets while that saves a quarter of the bytes. It saves none of a word's list. */
+static int round_fit(index_remote *remote, cnk_split_question *question, uint64_t bytes, remote_round *ret) {
+    int rc = round_of(remote, question, ret);
+    while (!rc && ret->bytes > bytes) {
+        cnk_split_question half = *question;
+        remote_round round;
+        half.within.from += (half.within.to - half.within.from) / 2;
+        rc = round_of(remote, &half, &round);
+        if (round.bytes > ret->bytes / 4 * 3) break;
+        *question = half;
+        *ret = round;
+    }
+    return rc;
 }
 
-int cnk_indexer_remote_find(index_remote *remote, const cnk_split_question *question, cnk_split_answer *answer) {
-    cnk_split_question possible = *question;
+/* Notes the next round's pieces, and narrows the question to them. */
+static int plan(index_remote *remote, cnk_split_question *question, uint64_t round_bytes) {
+    remote_round round;
+    int rc = round_fit(remote, question, round_bytes, &round);
+    if (!rc && round.bytes > INDEX_REMOTE_BYTES && question->taker) {
+        remote->without_taker = true;
+        question->taker = NULL;
+        rc = round_fit(remote, question, round_bytes, &round);
+    }
+    drop_unneeded(remote);
+    if (!rc && remote->bytes.held + round.bytes > INDEX_REMOTE_BYTES) rc = CHRONIK_ETOOLARGE;
+    for (size_t i = 0; !rc && i < round.count; i++) rc = want(remote, round.pieces[i]);
+    remote->from = question->within.from;
+    remote->ready = !rc && round.count == 0;
+    return rc;
+}
+
+static void window_end(index_remote *remote) {
+    for (remote_read *r = remote->reads; r; r = r->next) r->needed = false;
+    remote->from = 0;
+    remote->ready = false;
+}
+
+int cnk_indexer_remote_find(index_remote *remote, cnk_split_question question, uint64_t round_bytes,
+                            cnk_split_answer *answer) {
+    const index_split *split = remote->use->split;
     if (remote->error) return INDEX_BUG(STORE_SILENT) ? 0 : remote->error;
-    const int rc = plan(remote, &possible);
-    answer->below = question->within.to;
-    return rc || !remote->ready ? rc
-                                : cnk_split_find(&remote->use->reader.directory, &possible, read_piece, remote, answer);
+    answer->below = question.within.to;
+    remote->bytes.for_directory = !remote->use->reader.tail;
+    if (remote->bytes.for_directory) return want(remote, (cnk_split_piece){split->bytes - split->tail, split->tail});
+    if (question.within.to <= remote->from) window_end(remote);
+    if (question.within.from < remote->from) question.within.from = remote->from;
+    if (remote->without_taker) question.taker = NULL;
+    const int rc = remote->ready ? 0 : plan(remote, &question, round_bytes);
+    if (rc || !remote->ready) return rc;
+    return cnk_split_find(&remote->use->reader.directory, &question, read_piece, remote, answer);
 }
 
 /* ---- its life ------------------------------------------------------------------------------------------------------------- */
@@ -181,10 +235,8 @@ index_remote_bytes cnk_indexer_remote_bytes(const index_remote *remote) {
 }
 
 void cnk_indexer_remote_free(index_remote *remote) {
-    for (remote_read *r; remote && (r = remote->reads);) {
-        remote->reads = r->next;
-        cnk_free(r->bytes);
-        cnk_free(r);
-    }
+    if (!remote) return;
+    window_end(remote);
+    drop_unneeded(remote);
     cnk_free(remote);
 }

@@ -27,6 +27,7 @@ void cnk_query_service_init(cnk_query_service *service, cnk_runtime *rt) {
     *service = (cnk_query_service){.rt = rt,
                                    .threads = threads,
                                    .fetch_bytes = share < SEARCH_FETCH_BYTES ? share : SEARCH_FETCH_BYTES,
+                                   .round_bytes = SEARCH_ROUND_BYTES,
                                    .step_ns = SEARCH_STEP_NS};
     cnk_list_init(&service->jobs);
     cnk_list_init(&service->running);

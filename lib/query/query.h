@@ -31,7 +31,8 @@ enum {
     SEARCH_FETCHES_BYTES = 32 << 20,  /* read at a time by all these threads */
     SEARCH_TASKS_MAX = 128,           /* of a search at a time; most wait for the store */
     SEARCH_STORE_BYTES = 64 << 20,    /* of splits that these hold, beside the first one's */
-    SEARCH_WINDOW_MAX = 1 << 30,      /* offsets */
+    SEARCH_ROUND_BYTES = 1 << 20,
+    SEARCH_WINDOW_MAX = 1 << 30, /* offsets */
     SEARCH_BARS = 120
 };
 #define SEARCH_READ_BYTES_MAX (UINT64_C(4) << 30) /* by one request, on one node */
@@ -271,6 +272,7 @@ typedef struct cnk_query_service { /* all searches of a node; shard 0's */
     size_t running_count;
     size_t threads;                 /* of the lane COMPUTE, for all searches */
     uint32_t fetch_bytes;           /* of one read */
+    uint64_t round_bytes;           /* of one split from the store, in the first wave */
     uint64_t step_ns;               /* of a job that asks the index */
     cnk_list jobs;                  /* search_job.link: those that wait for a thread */
     size_t jobs_running, scheduled; /* scheduled: searches that have tasks */

@@ -12,6 +12,8 @@
 #include "query/hits.h"
 #include "query/jobs.h"
 
+enum { ROUND_WAVES = 8 }; /* over which rounds grow */
+
 static void move_to(search_task *task, int64_t offset) { task->low = task->at = task->high = offset; }
 
 static void lookup_end(search_task *task) {
@@ -109,6 +111,11 @@ static void index_answered(search_job *job) {
         move_to(task, l->above);
     }
     step_end(task);
+}
+
+/* The first waves read little of a split from the store, since its newest hits may be enough. */
+static uint64_t round_bytes_of(const query_search *s) {
+    return (s->tasks.wave < ROUND_WAVES ? s->tasks.wave : ROUND_WAVES) * s->service->round_bytes;
 }
 
 static void store_answered(void *task) { step_end(task); }
@@ -258,6 +265,7 @@ static bool step_back(search_task *task) {
     }
     if (!task->lookup) stretch_next(task);
     if (task->lookup && task->lookup->next == task->lookup->count) {
+        task->lookup->round_bytes = round_bytes_of(task->search);
         cnk_query_job_submit(task->search, &task->job, ask_index, index_answered);
         return false;
     }

@@ -484,6 +484,7 @@ static void draw_limits(sim *t) {
     t->indexed.threads = 1 + (size_t)below(t, 5);
     t->indexed.fetch_bytes = chance(t, 1, 2) ? SEARCH_FETCH_BYTES : 4096u << below(t, 3);
     if (chance(t, 1, 2)) t->indexed.step_ns = 0;
+    if (t->node.run->seed % 5 < 3) t->indexed.round_bytes = 1;
     if (chance(t, 1, 2)) t->indexed.indexer->cache.bytes_max = (uint64_t)below(t, 3000);
 }
 
