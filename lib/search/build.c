@@ -218,8 +218,8 @@ static search_node *phrase(search_builder *b, search_kind kind, const search_fie
     return b->error ? NULL : node;
 }
 
-search_node *cnk_search_name(search_builder *b, cnk_text text, bool open) {
-    return phrase(b, LEAF_NAME, NULL, text, open, 0);
+search_node *cnk_search_name(search_builder *b, cnk_text text, bool open, size_t label) {
+    return phrase(b, LEAF_NAME, NULL, text, open, label);
 }
 
 search_node *cnk_search_text(search_builder *b, const search_field *field, cnk_text text, const search_words *how) {

@@ -17,11 +17,23 @@ typedef struct judge {
 
 /* ---- one value, one condition --------------------------------------------------------------------------------------- */
 
+/* Most values lack even the first two letters of a word, and this is cheaper than cutting them into words. */
+static bool may_have(cnk_text value, cnk_text word) {
+    if (value.len < word.len) return false;
+    if (word.len < 2 || (word.p[0] | word.p[1]) & 0x80) return true;
+    const unsigned lower = 0x2020, wanted = cnk_load_le16((const uint8_t *)word.p) | lower;
+    for (size_t i = 0; i + word.len <= value.len; i++)
+        if ((cnk_load_le16((const uint8_t *)value.p + i) | lower) == wanted) return true;
+    return false;
+}
+
 /* How often the words stand in the value; counting ends at `max`. */
 static uint32_t words_in(const search_leaf *leaf, cnk_text value, uint32_t max) {
     const uint8_t *p = (const uint8_t *)value.p, *end = p + value.len;
     uint32_t times = 0;
     cnk_text word;
+    for (size_t i = 0; i < leaf->count; i++)
+        if (!may_have(value, leaf->texts[i])) return 0;
     while (times < max && cnk_word_next(&p, end, &word)) {
         if (!cnk_word_is(word, leaf->texts[0], leaf->open && leaf->count == 1)) continue;
         const uint8_t *at = p;
@@ -47,12 +59,13 @@ static int number_is(const search_leaf *leaf, cnk_text value) {
 }
 
 static uint32_t terms_in(const search_leaf *leaf, cnk_text value, uint32_t max) {
-    const int number = number_is(leaf, value);
+    /* All words within a number begin with a digit. */
+    const int number = leaf->texts[0].p[0] <= '9' ? number_is(leaf, value) : -1;
     return number < 0 ? words_in(leaf, value, max) : (uint32_t)number;
 }
 
 static int contains(const search_leaf *leaf, cnk_matcher *m, cnk_text value) {
-    if (value.len == 0) return false;
+    if (value.len == 0 || (leaf->count == 1 && value.len < leaf->texts[0].len)) return false;
     if (leaf->fold && !cnk_search_reserve(&m->folded, value.len)) return CHRONIK_ENOMEM;
     if (leaf->fold) value = (cnk_text){(const char *)m->folded.p, cnk_text_fold(value, m->folded.p)};
     for (size_t i = 0; i < leaf->count; i++)

@@ -86,24 +86,24 @@ static bool needle_of(cnk_text text, search_needle *ret) {
 static void add(needles *set, const search_needle *n) {
     const int worth = worth_of(n);
     for (size_t i = 0; i < set->count && i < CNK_SCAN_NEEDLES_MAX; i++)
-        if (set->at[i].len == n->len && memcmp(set->at[i].want, n->want, n->len) == 0 &&
-            memcmp(set->at[i].mask, n->mask, n->len) == 0)
+        if (set->at[i].len == n->len && (set->at[i].number || !n->number) &&
+            memcmp(set->at[i].want, n->want, n->len) == 0 && memcmp(set->at[i].mask, n->mask, n->len) == 0)
             return;
     if (set->count == 0 || worth < set->worth) set->worth = worth;
     if (set->count < CNK_SCAN_NEEDLES_MAX) set->at[set->count] = *n;
     set->count++;
 }
 
-/* Each spelling of a number has its significant digits. A point may stand among them, but only in one of their halves. */
-static void number_needles(cnk_text term, needles *set) {
-    char digits[CNK_NUMBER_TERM_MAX] = "0";
-    search_needle n;
-    size_t count = 0;
-    for (size_t i = 0; i < term.len && term.p[i] != 'e'; i++)
-        if (term.p[i] >= (count > 0 ? '0' : '1')) digits[count++] = term.p[i];
-    while (count > 1 && digits[count - 1] == '0') count--;
-    if (needle_of((cnk_text){digits, count > 1 ? count / 2 : 1}, &n)) add(set, &n);
-    if (needle_of((cnk_text){digits + count / 2, count - count / 2}, &n)) add(set, &n);
+/* Each spelling of a number has its digits from the first that is not 0. An exponent may replace the zeros at their end. */
+static void add_number(needles *set, cnk_text term) {
+    search_needle n = {.number = true, .want = "0"};
+    for (size_t i = 0; i < term.len && term.p[i] != 'e' && n.len < NEEDLE_BYTES_MAX - 1; i++) {
+        if (term.p[i] > '0') n.b = n.len;
+        if (term.p[i] >= (n.len > 0 ? '0' : '1')) n.want[n.len++] = (uint8_t)term.p[i];
+    }
+    if (n.len == 0) n.len = 1;
+    memset(n.mask, 0xff, n.len);
+    add(set, &n);
 }
 
 static bool leaf_needles(const search_leaf *leaf, needles *set) {
@@ -113,7 +113,7 @@ static bool leaf_needles(const search_leaf *leaf, needles *set) {
         return false;
     for (size_t i = 0; i < leaf->number_count; i++) {
         if (leaf->open && !strpbrk(leaf->numbers[i].p, "123456789")) return false; /* 0* finds 5e-1 */
-        number_needles(leaf->numbers[i], set);
+        add_number(set, leaf->numbers[i]);
     }
     if (leaf->kind == LEAF_WORDS || leaf->kind == LEAF_NAME) {
         for (size_t i = leaf->label; i < leaf->count; i++)
@@ -188,18 +188,27 @@ static bool any_in(block b) {
     return (halves[0] | halves[1]) != 0;
 }
 
-static bool is_at(const search_needle *n, const uint8_t *p) {
+static bool number_is_at(const search_needle *n, const uint8_t *p, const uint8_t *end) {
+    for (size_t i = 0; i < n->len; i++, p++) {
+        if (i > 0 && p < end && *p == '.') p++;
+        if (p == end || *p != n->want[i]) return p < end && i > n->b && (*p | 32) == 'e';
+    }
+    return true;
+}
+
+static bool is_at(const search_needle *n, const uint8_t *p, const uint8_t *end) {
+    if (n->number) return number_is_at(n, p, end);
     for (size_t i = 0; i < n->len; i++)
         if ((p[i] & n->mask[i]) != n->want[i]) return false;
     return true;
 }
 
 /* Of the ROUND places from p on whose byte in `may` is set. NULL: it is at none. */
-static const uint8_t *first_of(const search_needle *n, const uint8_t *p, const uint8_t *may) {
+static const uint8_t *first_of(const search_needle *n, const uint8_t *p, const uint8_t *end, const uint8_t *may) {
     for (int i = 0; i < ROUND; i += 8)
         for (uint64_t left = cnk_load_le64(may + i) & UINT64_C(0x0101010101010101); left; left &= left - 1) {
             const uint8_t *at = p + i + __builtin_ctzll(left) / 8;
-            if (is_at(n, at)) return at;
+            if (is_at(n, at, end)) return at;
         }
     return NULL;
 }
@@ -212,12 +221,14 @@ static const uint8_t *find(const search_needle *n, const uint8_t *p, const uint8
         for (int i = 0; i < ROUND; i += BLOCK)
             any |= found[i / BLOCK] =
                 (block)((load(p + i + n->a) & mask_a) == want_a) & (block)((load(p + i + n->b) & mask_b) == want_b);
-        const uint8_t *at = any_in(any) ? first_of(n, p, (const uint8_t *)found) : NULL;
+        for (int i = 0; n->number && i < ROUND; i += BLOCK) /* with a point between the two */
+            any |= found[i / BLOCK] |= (block)(load(p + i) == want_a) & (block)(load(p + i + n->b + 1) == want_b);
+        const uint8_t *at = any_in(any) ? first_of(n, p, end, (const uint8_t *)found) : NULL;
         if (at) return at;
         p += ROUND;
     }
-    for (; (size_t)(end - p) >= n->len; p++)
-        if (is_at(n, p)) return p;
+    for (; (size_t)(end - p) >= (n->number ? 1 : n->len); p++)
+        if (is_at(n, p, end)) return p;
     return end;
 }
 

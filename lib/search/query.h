@@ -88,6 +88,7 @@ enum { NEEDLE_BYTES_MAX = 32 };
 
 typedef struct search_needle {
     uint8_t len, a, b; /* a, b: where its two rarest bytes are */
+    bool number;       /* digits, perhaps with a point among them; b is the last that is not 0 */
     uint8_t want[NEEDLE_BYTES_MAX], mask[NEEDLE_BYTES_MAX];
 } search_needle;
 
@@ -145,7 +146,8 @@ typedef struct search_words {
 search_node *cnk_search_text(search_builder *b, const search_field *field, cnk_text text, const search_words *how);
 search_node *cnk_search_exact(search_builder *b, search_kind kind, const search_field *field, const cnk_text *texts,
                               size_t count, bool fold);
-search_node *cnk_search_name(search_builder *b, cnk_text text, bool open); /* NULL, too, if it has no word */
+search_node *cnk_search_name(search_builder *b, cnk_text text, bool open,
+                             size_t label); /* NULL, too, if it has no word */
 search_node *cnk_search_contains(search_builder *b, const search_field *field, cnk_text text);
 search_node *cnk_search_exists(search_builder *b, const search_field *field);
 search_node *cnk_search_ids(search_builder *b, const cnk_text *ids, size_t count);

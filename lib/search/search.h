@@ -14,7 +14,7 @@
 #define CNK_QUERY_LEAVES_MAX 1024        /* conditions in one query */
 #define CNK_QUERY_DEPTH_MAX 64           /* of clauses within clauses */
 #define CNK_QUERY_BYTES_MAX (8u << 20)   /* of a query's memory */
-#define CNK_SCAN_NEEDLES_MAX 24          /* byte sequences that are looked for at a time */
+#define CNK_SCAN_NEEDLES_MAX 16          /* byte sequences that are looked for at a time */
 #define CNK_SCAN_STEP_BYTES (256u << 10) /* looked at by one cnk_scan_next, beside the record that it is at */
 
 typedef struct cnk_query cnk_query;

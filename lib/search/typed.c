@@ -69,7 +69,7 @@ search_node *cnk_typed_literal(search_builder *b, cnk_text text) {
     if (cnk_words_count(text) == 0) return NULL;
     search_node *phrase = cnk_search_best(b);
     cnk_search_add(phrase, words(b, &any, text, false, 0));
-    if (cnk_words_count(text) > 1) cnk_search_add(phrase, cnk_search_name(b, text, false));
+    if (cnk_words_count(text) > 1) cnk_search_add(phrase, cnk_search_name(b, text, false, 0));
     return both(b, phrase, cnk_search_exact(b, LEAF_CONTAINS, &any, texts, texts[1].p == text.p ? 1 : 2, false));
 }
 
@@ -225,7 +225,7 @@ static void add_unnamed(const part *p) {
     const bool pattern = add_words(p), open = is_open(p->x) && !pattern;
     search_node *place = at_place(p->b, text);
     cnk_search_add(p->meanings, place);
-    cnk_search_add(p->meanings, cnk_search_name(p->b, plain, open));
+    cnk_search_add(p->meanings, cnk_search_name(p->b, plain, open, 0));
     say(p,
         place     ? "the message “"
         : pattern ? "a word like “"
@@ -251,7 +251,7 @@ static search_node *add_pair(const part *p, cnk_text value) {
     say(p, "", p->name, "");
     say(p, pattern ? " is like " : open ? " begins with " : " is ", inner(x->quoted ? value : x->value, 0, open), "");
     if (!x->apart && !x->quoted_name && !x->quoted) /* a name may have a colon, as aws:region */
-        cnk_search_add(p->meanings, cnk_search_name(p->b, x->all, open));
+        cnk_search_add(p->meanings, cnk_search_name(p->b, x->all, open, x->name.len));
     if (!x->apart) return words(p->b, &any, x->all, open, x->name.len + x->quoted_name);
     search_node *name = cnk_words_count(x->name) > 0 ? words(p->b, &any, x->name, false, 0) : NULL;
     return both(p->b, name, words(p->b, &any, x->value, open, 0));

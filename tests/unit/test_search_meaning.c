@@ -191,6 +191,19 @@ START_TEST(keys_and_binary_values) {
 }
 END_TEST
 
+/* Needles are looked for in blocks, and at a batch's end byte by byte. */
+START_TEST(a_number_is_found_in_each_spelling_and_place) {
+    static const char *const spellings[] = {"47100",    "47100.00", "4.71e4",   "471E2",
+                                            "47.10e+3", "0.0471e6", "471000e-1"};
+    for (size_t i = 0; i < COUNT(spellings); i++)
+        for (int before = 0; before < 200; before++) {
+            char value[256];
+            snprintf(value, sizeof value, "[%*s%s%*s]", before, "", spellings[i], 199 - before, "");
+            ck_assert_msg(finds(typed(BYTES("47100")), none, cnk_text_of(value)), "%s", value);
+        }
+}
+END_TEST
+
 START_TEST(readings) {
     static const char *const rows[][2] = {
         {"`status`: `declined`, amount>100", "status is declined, amount above 100"},
@@ -410,6 +423,7 @@ int main(void) {
     tcase_add_test(t, typed_queries);
     tcase_add_test(t, clauses);
     tcase_add_test(t, keys_and_binary_values);
+    tcase_add_test(t, a_number_is_found_in_each_spelling_and_place);
     tcase_add_test(t, readings);
     tcase_add_test(t, terms_of_a_record);
     tcase_add_test(t, lower_case_keeps_words_and_never_grows);
