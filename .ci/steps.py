@@ -152,6 +152,8 @@ BY_PATH = [
     script('cluster/ci_compose', 45, 'lib/conf lib/datadir lib/transport lib/kafka/brokers.c tools/package/Dockerfile'),
     script('node/ci_ctl_locate', 10, 'server lib/kafka/handle_describe_cluster.c lib/node/http_routes.c lib/transport/listen* lib/conf/advertised.c'),
     script('node/ci_ctl_input', 15, 'server lib/base/json* lib/base/base64.c'),
+    script('node/ci_grafana', 30, f'{HTTP} {lib("query search")} lib/rest/es*'),
+    script('node/ci_documents', 45, f'{HTTP} {lib("query search")} lib/rest/es* lib/rest/call.c'),
     script('node/ci_extremes', 7, 'lib/kafka/* lib/coord/* lib/log/* lib/housekeeping/compaction.c'),
     script('node/ci_http_edges', 5, f'{HTTP} lib/rest/routes.c lib/rest/admin* lib/rest/es_write.c lib/base/json.c lib/search/aggs.c'),
     script('node/ci_guards', 15, f'{SECURITY} {SOCKETS}'),

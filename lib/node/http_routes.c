@@ -21,8 +21,8 @@
 #include "node/node.h"
 #include "rest/access.h"
 #include "rest/admin_recover.h"
+#include "rest/es.h"
 #include "rest/es_search.h"
-#include "rest/es_write.h"
 #include "rest/login.h"
 #include "rest/missing.h"
 #include "rest/routes.h"
@@ -103,8 +103,7 @@ static int status_for(chronik_node *node, cnk_http_request *r) {
             "If these are lost for good, see 'chronikd cluster recover'");
     if (strncmp(r->path, "/admin/", 7) == 0) return cnk_rest_admin(r);
     status = cnk_console_serve(&node->console, r);
-    if (status == CNK_HTTP_ELSEWHERE) status = cnk_rest_es_write(r);
-    if (status == CNK_HTTP_ELSEWHERE) status = cnk_rest_es_search(r);
+    if (status == CNK_HTTP_ELSEWHERE) status = cnk_rest_es(r);
     if (status != CNK_HTTP_ELSEWHERE) return status;
     if (!reads) return 405;
     if (strcmp(r->path, "/openapi.json") == 0) return cnk_rest_openapi(r);

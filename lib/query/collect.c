@@ -7,6 +7,7 @@
 #include "query/histogram.h"
 #include "query/hits.h"
 #include "query/jobs.h"
+#include "query/live.h"
 
 /* ---- between jobs ------------------------------------------------------------------------------------------------------- */
 
@@ -84,6 +85,7 @@ static int offer(search_collector *c, const cnk_record *record, const cnk_values
 void cnk_query_collect(search_collector *c, const cnk_record *record) {
     const cnk_search_place place = place_of(c);
     float score = 0;
+    if (c->target->has_documents && !cnk_query_is_live(c->target, record)) return;
     c->counts.found++;
     if (c->search->bars.wanted)
         cnk_query_histogram_add(&c->counts.bars, record->timestamp, record->timestamp, 1, c->search->begun_ms);

@@ -9,15 +9,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/base64.h"
 #include "base/mem.h"
 #include "base/put.h"
 #include "query/histogram.h"
+#include "query/hit_json.h"
 #include "query/mapping.h"
 #include "query/query.h"
 #include "search/text.h"
-
-enum { HEADERS_SHOWN_MAX = 256 };
 
 /* ---- order ------------------------------------------------------------------------------------------------------------ */
 
@@ -29,12 +27,13 @@ static int compare_places(cnk_text a_topic, int32_t a, cnk_text b_topic, int32_t
     return (a > b) - (a < b);
 }
 
-/* Negative: a comes first. By the order's keys, topic, partition; then the newer offset, unless the oldest time comes first. */
+/* Negative: a comes first. By the order's keys, topic, partition; then the newer offset, unless the oldest time comes first.
+ * `mirrored` turns the ties of a descending order around. */
 static int compare(const search_page *page, const search_after *a, const search_after *b) {
-    const int way = page->kind.by_time && !page->kind.descending ? 1 : -1;
+    const int way = page->mirrored || (page->kind.by_time && !page->kind.descending) ? 1 : -1;
     int order = page->order ? cnk_order_compare(page->order, a->rank, b->rank)
                             : way * ((a->timestamp > b->timestamp) - (a->timestamp < b->timestamp));
-    if (!order) order = compare_places(a->topic, a->partition, b->topic, b->partition);
+    if (!order) order = (page->mirrored ? -1 : 1) * compare_places(a->topic, a->partition, b->topic, b->partition);
     return order ? order : way * ((a->offset > b->offset) - (a->offset < b->offset));
 }
 
@@ -57,7 +56,7 @@ cnk_bar cnk_query_hits_bar(const search_page *page, const search_target *t, int6
     const search_hit *last = cnk_query_hits_last(page);
     const int order = compare_places(t->topic, t->partition, last->target->topic, last->target->partition);
     const bool loses_ties = order > 0 || (order == 0 && below <= last->record.offset);
-    return (cnk_bar){.score = last->score, .above = page->kind.keys == 1 && loses_ties};
+    return (cnk_bar){.score = last->score, .above = page->kind.keys == 1 && !page->mirrored && loses_ties};
 }
 
 /* ---- the heap --------------------------------------------------------------------------------------------------------- */
@@ -204,6 +203,7 @@ int cnk_query_hits_follow(search_page *part, const search_page *page) {
     part->value_bytes = page->value_bytes;
     part->after = page->after;
     part->kind = page->kind;
+    part->mirrored = page->mirrored;
     if (part->count == 0) part->wanted = page->wanted;
     if (page->order && !part->order && cnk_order_fork(page->order, &part->order)) return CHRONIK_ENOMEM;
     if (!last) return 0;
@@ -249,167 +249,13 @@ static void sort(search_page *page) {
     page->count = count;
 }
 
-/* ---- JSON ------------------------------------------------------------------------------------------------------------- */
-
-static void put_base64(cnk_writer *w, const uint8_t *p, size_t len) {
-    cnk_put(w, "\"");
-    cnk_base64_write(w, CNK_BASE64_STANDARD, p, len);
-    cnk_put(w, "\"");
-}
-
-static bool is_text(const uint8_t *p, size_t len) {
-    for (const uint8_t *end = p + len; p < end;)
-        if (cnk_utf8_next(&p, end) < 0) return false;
-    return true;
-}
-
-/* "name":"text", or "name_base64":"…" where it is none. */
-static void put_bytes(cnk_writer *w, const char *name, const uint8_t *p, size_t len) {
-    const bool text = !p || is_text(p, len);
-    cnk_putf(w, ",\"%s%s\":", name, text ? "" : "_base64");
-    if (!p)
-        cnk_put(w, "null");
-    else if (text)
-        cnk_json_write(w, p, len);
-    else
-        put_base64(w, p, len);
-}
-
-static void put_header_value(cnk_writer *w, const cnk_record_header *h) {
-    if (!h->value) {
-        cnk_put(w, "null");
-    } else if (is_text(h->value, (size_t)h->value_len)) {
-        cnk_json_write(w, h->value, (size_t)h->value_len);
-    } else {
-        cnk_put(w, "{\"base64\":");
-        put_base64(w, h->value, (size_t)h->value_len);
-        cnk_put(w, "}");
-    }
-}
-
-static bool same_name(const cnk_record_header *a, const cnk_record_header *b) {
-    return a->key_len == b->key_len && memcmp(a->key, b->key, (size_t)a->key_len) == 0;
-}
-
-/* All of them, in their order: [["name","value"], …]. */
-static void put_header_list(cnk_writer *w, const cnk_record *r) {
-    cnk_record_header h;
-    cnk_reader reader = cnk_record_headers(r);
-    cnk_put(w, ",\"headers\":[");
-    for (size_t i = 0; cnk_record_header_next(&reader, &h) == 1; i++) {
-        cnk_put(w, i ? ",[" : "[");
-        cnk_json_write(w, h.key, (size_t)h.key_len);
-        cnk_put(w, ",");
-        put_header_value(w, &h);
-        cnk_put(w, "]");
-    }
-    cnk_put(w, "]");
-}
-
-/* Each name once: repeated ones have a list of values. */
-static void put_headers(cnk_writer *w, const cnk_record *r) {
-    cnk_record_header headers[HEADERS_SHOWN_MAX];
-    cnk_reader reader = cnk_record_headers(r);
-    size_t count = 0;
-    while (count < HEADERS_SHOWN_MAX && cnk_record_header_next(&reader, &headers[count]) == 1) count++;
-    cnk_put(w, ",\"headers\":{");
-    for (size_t i = 0, names = 0; i < count; i++) {
-        size_t before = 0, same = 0;
-        while (before < i && !same_name(&headers[before], &headers[i])) before++;
-        if (before < i) continue;
-        if (names++) cnk_put(w, ",");
-        cnk_json_write(w, headers[i].key, (size_t)headers[i].key_len);
-        cnk_put(w, ":");
-        for (size_t n = i + 1; n < count; n++) same += same_name(&headers[n], &headers[i]);
-        if (same) cnk_put(w, "[");
-        put_header_value(w, &headers[i]);
-        for (size_t n = i + 1; same && n < count; n++)
-            if (same_name(&headers[n], &headers[i])) {
-                cnk_put(w, ",");
-                put_header_value(w, &headers[n]);
-            }
-        if (same) cnk_put(w, "]");
-    }
-    cnk_put(w, "}");
-    if ((size_t)r->header_count > count) cnk_putf(w, ",\"headers_left_out\":%zu", (size_t)r->header_count - count);
-}
-
-static void put_source(cnk_writer *w, const query_search *s, const search_hit *hit, bool with_value) {
-    const cnk_record *r = &hit->record;
-    const unsigned wanted = s->source;
-    const size_t begin = w->len;
-    if (wanted & SOURCE_TOPIC) cnk_putf(w, ",\"topic\":\"%s\"", hit->target->topic.p);
-    if (wanted & SOURCE_PARTITION) cnk_putf(w, ",\"partition\":%" PRId32, hit->target->partition);
-    if (wanted & SOURCE_OFFSET) cnk_putf(w, ",\"offset\":%" PRId64, r->offset);
-    if (wanted & SOURCE_TIMESTAMP) cnk_putf(w, ",\"timestamp\":%" PRId64, r->timestamp);
-    if (wanted & SOURCE_KEY) put_bytes(w, "key", r->key, r->key ? (size_t)r->key_len : 0);
-    if (wanted & SOURCE_VALUE && with_value)
-        put_bytes(w, "value", r->value, r->value ? (size_t)r->value_len : 0);
-    else if (wanted & SOURCE_VALUE)
-        cnk_putf(w, ",\"value_left_out\":%" PRId32, r->value_len);
-    if (wanted & SOURCE_VALUE && r->value && r->value_len < hit->value_size)
-        cnk_putf(w, ",\"value_from\":%" PRId32 ",\"value_size\":%" PRId32, hit->value_from, hit->value_size);
-    if (wanted & SOURCE_HEADERS) (s->header_list ? put_header_list : put_headers)(w, r);
-    if (w->error) return;
-    if (w->len > begin)
-        w->data[begin] = '{'; /* instead of the first comma */
-    else
-        cnk_put(w, "{");
-    cnk_put(w, "}");
-}
-
-static void put_score(cnk_writer *w, const query_search *s, const search_hit *hit) {
-    if (s->scorer && hit)
-        cnk_score_put(w, hit->score);
-    else
-        cnk_put(w, "null");
-}
-
-static void put_sort(cnk_writer *w, const query_search *s, const search_hit *hit) {
-    cnk_put(w, ",\"_score\":");
-    put_score(w, s, hit);
-    cnk_put(w, ",\"sort\":[");
-    if (s->page.order)
-        cnk_order_put(s->page.order, hit->rank.p, w);
-    else
-        cnk_putf(w, "%" PRId64 ",", hit->record.timestamp);
-    cnk_putf(w, "\"%s/%" PRId32 "/%" PRId64 "\"]", hit->target->topic.p, hit->target->partition, hit->record.offset);
-}
-
-static void put_hit(cnk_writer *w, const query_search *s, const search_hit *hit, bool with_value) {
-    const cnk_record *r = &hit->record;
-    const char *topic = hit->target->topic.p; /* its letters need no escapes */
-    const int32_t partition = hit->target->partition;
-    cnk_putf(w, "{\"_index\":\"%s\",\"_id\":\"%" PRId32 "-%" PRId64 "\"", topic, partition, r->offset);
-    if (s->kind == SEARCH_DOCUMENT) cnk_put(w, ",\"found\":true");
-    if (s->kind != SEARCH_DOCUMENT) put_sort(w, s, hit);
-    if (s->source) cnk_put(w, ",\"_source\":");
-    if (s->source) put_source(w, s, hit, with_value);
-    cnk_put(w, "}");
-}
-
-/* The answer has a limit: a page ends before it, and a hit that is too large for it alone lacks its value. */
-static void put_hits(cnk_writer *w, query_search *s) {
-    for (size_t i = s->from; i < s->page.count; i++, s->page.shown++) {
-        const size_t before = w->len;
-        if (i > s->from) cnk_put(w, ",\n");
-        put_hit(w, s, s->page.hits[i], true);
-        if (w->len < SEARCH_ANSWER_BYTES && !w->error) continue;
-        s->page.cut = true;
-        w->len = before;
-        if (w->error == CHRONIK_ETOOLARGE) w->error = 0;
-        if (i > s->from) return;
-        put_hit(w, s, s->page.hits[i], false);
-        s->page.shown++;
-        return;
-    }
-}
-
 /* ---- what was looked at ----------------------------------------------------------------------------------------------- */
 
 const char *cnk_query_failure_text(int error) {
     if (error == CHRONIK_ENOTLEADER) return "this node has no replica, and the partition's leader does not answer";
     if (error == CHRONIK_ELEADERUNAVAILABLE) return "the partition's leader does not answer, so records may be missing";
+    if (error == CHRONIK_ETOOLARGE)
+        return "the documents' keys need more than 128 MiB: use more partitions, or search without /_documents";
     return chronik_strerror(error);
 }
 
@@ -462,6 +308,7 @@ static void put_own(cnk_writer *w, const query_search *s) {
     if (s->judged) cnk_putf(w, ",\"counted_by_index\":%" PRIu64, s->judged);
     if (s->unread) cnk_putf(w, ",\"batches_not_opened\":%" PRIu64, s->unread);
     if (s->page.cut) cnk_put(w, ",\"page_cut\":true");
+    if (s->form.fields_left_out) cnk_put(w, ",\"source_fields_left_out\":true");
     put_reading(w, s);
     if (s->bars.wanted) cnk_query_histogram_put(w, &s->bars);
     if (s->timed_out) {
@@ -529,9 +376,10 @@ static void answer_hits(query_search *s, cnk_writer *w) {
         cnk_putf(w, "\"total\":{\"value\":%" PRIu64 ",\"relation\":\"%s\"},", s->found,
                  cnk_query_is_whole(s) ? "eq" : "gte");
     cnk_put(w, "\"max_score\":");
-    put_score(w, s, s->page.count > 0 && s->page.kind.by_score && s->page.kind.descending ? s->page.hits[0] : NULL);
+    cnk_query_score_put(w, s,
+                        s->page.count > 0 && s->page.kind.by_score && s->page.kind.descending ? s->page.hits[0] : NULL);
     cnk_put(w, ",\"hits\":[");
-    put_hits(w, s);
+    cnk_query_hits_put(w, s);
     cnk_put(w, "]},");
     if (s->aggs) {
         cnk_put(w, "\"aggregations\":");
@@ -555,7 +403,7 @@ static void answer_document(query_search *s, cnk_writer *w) {
     const bool outdated =
         s->by_key && s->page.count > 0 && s->page.hits[0]->target->error == CHRONIK_ELEADERUNAVAILABLE;
     if (s->page.count > 0 && !deleted && !outdated) {
-        put_hits(w, s);
+        cnk_query_hits_put(w, s);
         cnk_put(w, "\n");
     } else if ((deleted && !outdated) || cnk_query_is_whole(s)) {
         s->status = 404;
@@ -573,6 +421,13 @@ static void answer_value(query_search *s, cnk_writer *w) {
         cnk_write_bytes(w, r->value, (size_t)r->value_len);
     else
         answer_document(s, w);
+}
+
+static void answer_field_caps(query_search *s, cnk_writer *w) {
+    cnk_putf(w, "{\"timed_out\":%s,", s->timed_out ? "true" : "false");
+    put_shards(w, s);
+    cnk_query_field_caps_put(s, w);
+    cnk_put(w, "}\n");
 }
 
 /* A row for each topic. */
@@ -602,9 +457,13 @@ static void answer_topics(query_search *s, cnk_writer *w) {
 }
 
 void cnk_query_answer(query_search *s) {
-    static void (*const answers[])(query_search * s, cnk_writer * w) = {
-        [SEARCH_HITS] = answer_hits,   [SEARCH_COUNT] = answer_count,   [SEARCH_DOCUMENT] = answer_document,
-        [SEARCH_VALUE] = answer_value, [SEARCH_TOPICS] = answer_topics, [SEARCH_FIELDS] = cnk_query_fields_put};
+    static void (*const answers[])(query_search * s, cnk_writer * w) = {[SEARCH_HITS] = answer_hits,
+                                                                        [SEARCH_COUNT] = answer_count,
+                                                                        [SEARCH_DOCUMENT] = answer_document,
+                                                                        [SEARCH_VALUE] = answer_value,
+                                                                        [SEARCH_TOPICS] = answer_topics,
+                                                                        [SEARCH_FIELDS] = cnk_query_fields_put,
+                                                                        [SEARCH_FIELD_CAPS] = answer_field_caps};
     sort(&s->page);
     s->status = 200;
     answers[s->kind](s, &s->answer);

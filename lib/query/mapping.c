@@ -1,4 +1,4 @@
-/* Which fields the records of a topic have (_mapping): those of the newest ones, with their kinds. There is no schema: other records may have others.
+/* Which fields the records of a topic have (_mapping, _field_caps): those of the newest ones, with their kinds. There is no schema: other records may have others.
  *
  * Owner: the job of the search. */
 #include "query/mapping.h"
@@ -6,11 +6,20 @@
 #include <string.h>
 
 #include "base/put.h"
+#include "query/document.h"
 #include "query/query.h"
+#include "search/date.h"
 
 enum { FIELDS_MAX = 1000, DEPTH_MAX = 20, TREE_MEMORY_MAX = 16 << 20 };
 
-typedef enum kind { KIND_NONE, KIND_LONG, KIND_DOUBLE, KIND_BOOLEAN, KIND_TEXT, KIND_OBJECT } kind;
+typedef enum kind { KIND_NONE, KIND_LONG, KIND_DOUBLE, KIND_BOOLEAN, KIND_DATE, KIND_TEXT, KIND_OBJECT } kind;
+static const char *const types[] = {
+    "keyword" /* null everywhere */, "long", "double", "boolean", "date", "text", "object"};
+
+static const struct {
+    const char *name, *type;
+} parts[] = {{"@timestamp", "date"},   {"timestamp", "date"}, {"topic", "keyword"},
+             {"partition", "integer"}, {"offset", "long"},    {"key", "keyword"}};
 
 typedef struct field {
     cnk_text name;
@@ -21,6 +30,7 @@ typedef struct field {
 typedef struct fields {
     query_search *search;
     size_t count;
+    field value, headers;
 } fields;
 
 /* ---- what there is ---------------------------------------------------------------------------------------------------- */
@@ -31,6 +41,7 @@ static field *find(fields *f, field *in, cnk_text name) {
     while (*last && !cnk_text_equal((*last)->name, name)) last = &(*last)->next;
     if (*last || f->count == FIELDS_MAX) return *last;
     field *made = cnk_arena_alloc(&f->search->arena, sizeof *made + name.len);
+    if (!made) f->search->answer.error = CHRONIK_ENOMEM;
     if (!made) return NULL;
     char *copy = (char *)(made + 1);
     if (name.len) memcpy(copy, name.p, name.len);
@@ -39,13 +50,20 @@ static field *find(fields *f, field *in, cnk_text name) {
     return *last = made;
 }
 
-static kind kind_of(const cnk_json_value *v) {
+/* The mapping of records calls every string a text. */
+static bool is_date(const query_search *s, cnk_text text) {
+    int64_t ms;
+    return (s->form.documents || s->kind == SEARCH_FIELD_CAPS) && cnk_date_is_meant(text) &&
+           cnk_date_of_value(text, &ms);
+}
+
+static kind kind_of(const fields *f, const cnk_json_value *v) {
     switch (v->type) {
     case CNK_JSON_OBJECT: return KIND_OBJECT;
     case CNK_JSON_NUMBER: return strpbrk(v->text.p, ".eE") ? KIND_DOUBLE : KIND_LONG;
     case CNK_JSON_TRUE:
     case CNK_JSON_FALSE: return KIND_BOOLEAN;
-    case CNK_JSON_STRING: return KIND_TEXT;
+    case CNK_JSON_STRING: return is_date(f->search, v->text) ? KIND_DATE : KIND_TEXT;
     default: return KIND_NONE;
     }
 }
@@ -63,7 +81,7 @@ static void learn(fields *f, field *at, const cnk_json_value *v, int depth) {
         for (const cnk_json_value *e = v->first; e && depth < DEPTH_MAX; e = e->next) learn(f, at, e, depth + 1);
         return;
     }
-    at->kind = both(at->kind, kind_of(v));
+    at->kind = both(at->kind, kind_of(f, v));
     for (const cnk_json_value *m = v->type == CNK_JSON_OBJECT ? v->first : NULL; m && depth < DEPTH_MAX; m = m->next) {
         field *member = find(f, at, m->name);
         if (member) learn(f, member, m, depth + 1);
@@ -75,7 +93,8 @@ static void learn_value(fields *f, field *value, const cnk_record *r) {
     cnk_arena arena;
     if (!r->value) return;
     cnk_arena_init(&arena, 4096, TREE_MEMORY_MAX);
-    if (cnk_json_tree(r->value, (size_t)r->value_len, &arena, NULL, &tree) == 0)
+    const cnk_text json = cnk_search_json_of(r);
+    if (cnk_json_tree(json.p, json.len, &arena, NULL, &tree) == 0)
         learn(f, value, tree, 0);
     else
         value->kind = both(value->kind, KIND_TEXT);
@@ -91,51 +110,65 @@ static void learn_headers(fields *f, field *headers, const cnk_record *r) {
     }
 }
 
-/* ---- the answer ------------------------------------------------------------------------------------------------------- */
+/* `only` NULL: of all topics together. */
+static fields fields_of(query_search *s, const cnk_text *only) {
+    fields f = {.search = s, .value = {.name = {"value", 5}}, .headers = {.name = {"headers", 7}, .kind = KIND_OBJECT}};
+    for (size_t i = 0; i < s->page.count; i++) {
+        if (only && !cnk_text_equal(s->page.hits[i]->target->topic, *only)) continue;
+        learn_value(&f, &f.value, &s->page.hits[i]->record);
+        learn_headers(&f, &f.headers, &s->page.hits[i]->record);
+    }
+    if (f.value.kind == KIND_NONE) f.value.kind = KIND_TEXT;
+    return f;
+}
+
+/* ---- _mapping --------------------------------------------------------------------------------------------------------- */
 
 static void put_fields(cnk_writer *w, const field *first) {
     for (const field *f = first; f; f = f->next) {
-        static const char *const texts[] = {[KIND_NONE] = "{\"type\":\"keyword\"}", /* null everywhere */
-                                            [KIND_LONG] = "{\"type\":\"long\"}",
-                                            [KIND_DOUBLE] = "{\"type\":\"double\"}",
-                                            [KIND_BOOLEAN] = "{\"type\":\"boolean\"}",
-                                            [KIND_TEXT] =
-                                                "{\"type\":\"text\",\"fields\":{\"keyword\":{\"type\":\"keyword\"}}}"};
         if (f != first) cnk_put(w, ",");
         cnk_json_write(w, f->name.p, f->name.len);
-        cnk_put(w, ":");
         if (f->kind != KIND_OBJECT) {
-            cnk_put(w, texts[f->kind]);
+            cnk_putf(w, ":{\"type\":\"%s\"%s}", types[f->kind],
+                     f->kind == KIND_TEXT ? ",\"fields\":{\"keyword\":{\"type\":\"keyword\"}}" : "");
             continue;
         }
-        cnk_put(w, "{\"properties\":{");
+        cnk_put(w, ":{\"properties\":{");
         put_fields(w, f->first);
         cnk_put(w, "}}");
     }
 }
 
-static void put_topic(query_search *s, cnk_writer *w, const search_target *first) {
-    const cnk_text topic = first->topic;
-    fields f = {.search = s};
-    field value = {.name = {"value", 5}}, headers = {.name = {"headers", 7}, .kind = KIND_OBJECT};
-    for (size_t i = 0; i < s->page.count; i++) {
-        if (!cnk_text_equal(s->page.hits[i]->target->topic, topic)) continue;
-        learn_value(&f, &value, &s->page.hits[i]->record);
-        learn_headers(&f, &headers, &s->page.hits[i]->record);
+/* A document's fields stand beside `value`, unless a query would take their names for parts of the record. */
+static void lift_fields(field *value) {
+    field **last = &value->next;
+    for (field **at = &value->first, *f; (f = *at);) {
+        if (cnk_query_is_reserved(f->name)) {
+            at = &f->next;
+            continue;
+        }
+        *at = f->next;
+        *last = f;
+        last = &f->next;
     }
-    if (value.kind == KIND_NONE) value.kind = KIND_TEXT;
-    headers.next = &value;
-    cnk_json_write(w, topic.p, topic.len);
+    *last = NULL;
+}
+
+static void put_topic(query_search *s, cnk_writer *w, const search_target *first) {
+    fields f = fields_of(s, &first->topic);
+    f.headers.next = &f.value;
+    if (s->form.documents) lift_fields(&f.value);
+    cnk_json_write(w, first->topic.p, first->topic.len);
     cnk_put(w, ":{\"mappings\":{");
     if (first->mappings) {
         cnk_put(w, "\"_meta\":{\"made_with\":");
         cnk_put(w, first->mappings);
         cnk_put(w, "},");
     }
-    cnk_put(w, "\"properties\":{\"@timestamp\":{\"type\":\"date\"},\"timestamp\":{\"type\":\"date\"},"
-               "\"topic\":{\"type\":\"keyword\"},\"partition\":{\"type\":\"integer\"},\"offset\":{\"type\":\"long\"},"
-               "\"key\":{\"type\":\"keyword\"},");
-    put_fields(w, &headers);
+    cnk_put(w, "\"properties\":{");
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
+        cnk_putf(w, "\"%s\":{\"type\":\"%s\"},", parts[i].name, parts[i].type);
+    put_fields(w, &f.headers);
     cnk_put(w, "}}}");
 }
 
@@ -147,4 +180,50 @@ void cnk_query_fields_put(query_search *s, cnk_writer *w) {
         put_topic(s, w, &s->targets[i]);
     }
     cnk_put(w, "}\n");
+}
+
+/* ---- _field_caps ------------------------------------------------------------------------------------------------------ */
+
+static void put_caps(const query_search *s, cnk_writer *w, search_origin origin, cnk_text path, const char *type) {
+    search_names names = {
+        .patterns = s->form.fields, .origin = origin, .path = path, .has_keyword = strcmp(type, "text") == 0};
+    const char *usable = strcmp(type, "object") == 0 ? "false" : "true";
+    while (cnk_query_names_next(&names) && (names.has_keyword || !names.keyword)) {
+        const char *shown = names.keyword ? "keyword" : type;
+        cnk_put(w, ",");
+        cnk_json_write(w, names.name.p, names.name.len);
+        cnk_putf(w, ":{\"%s\":{\"type\":\"%s\",\"metadata_field\":false,\"searchable\":%s,\"aggregatable\":%s}}", shown,
+                 shown, usable, usable);
+    }
+}
+
+static void put_caps_in(const query_search *s, cnk_writer *w, search_origin origin, const field *object,
+                        char path[SEARCH_PATH_MAX], size_t len) {
+    const size_t begin = len + (len > 0);
+    for (const field *f = object->first; f; f = f->next) {
+        if (begin + f->name.len >= SEARCH_PATH_MAX) continue;
+        path[len] = '.';
+        memcpy(path + begin, f->name.p, f->name.len);
+        put_caps(s, w, origin, (cnk_text){path, begin + f->name.len}, types[f->kind]);
+        put_caps_in(s, w, origin, f, path, begin + f->name.len);
+    }
+}
+
+void cnk_query_field_caps_put(query_search *s, cnk_writer *w) {
+    const fields f = fields_of(s, NULL);
+    char path[SEARCH_PATH_MAX];
+    cnk_put(w, ",\"indices\":[");
+    for (size_t i = 0; i < s->target_count; i++) {
+        if (i > 0 && cnk_text_equal(s->targets[i].topic, s->targets[i - 1].topic)) continue;
+        if (i > 0) cnk_put(w, ",");
+        cnk_json_write(w, s->targets[i].topic.p, s->targets[i].topic.len);
+    }
+    cnk_put(w, "],\"fields\":");
+    const size_t begin = w->len;
+    for (size_t i = 0; s->target_count > 0 && i < sizeof parts / sizeof parts[0]; i++)
+        put_caps(s, w, ORIGIN_PLACE, cnk_text_of(parts[i].name), parts[i].type);
+    if (s->target_count > 0) put_caps(s, w, ORIGIN_VALUE, cnk_text_of(""), types[f.value.kind]);
+    put_caps_in(s, w, ORIGIN_HEADER, &f.headers, path, 0);
+    put_caps_in(s, w, ORIGIN_VALUE, &f.value, path, 0);
+    cnk_query_object_end(w, begin);
 }

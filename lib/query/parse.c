@@ -9,6 +9,7 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "http/text.h"
+#include "query/form.h"
 #include "query/query.h"
 
 enum { PATTERNS_MAX = 100, BODY_MEMORY_MAX = 16 << 20 };
@@ -22,6 +23,8 @@ static int wrong(chronik_error *err, const char *text) {
     cnk_error(err, CHRONIK_EINVAL, 0, "%s", text);
     return 400;
 }
+
+static int status_of(int rc) { return rc == 0 ? 200 : rc == CHRONIK_ENOMEM ? 503 : 400; }
 
 static bool read_number(cnk_text text, int64_t high, int64_t *ret) {
     char copy[24] = "", *end;
@@ -81,10 +84,13 @@ static int set_track(query_search *s, cnk_text text, chronik_error *err) {
 static int add_sort(query_search *s, cnk_text field, cnk_text order, chronik_error *err) {
     if (order.p && !cnk_text_is(order, "asc") && !cnk_text_is(order, "desc"))
         return wrong(err, "the order must be asc or desc");
-    if (cnk_text_is(field, "_doc")) return 200; /* topic, partition and offset follow anyway */
+    if (cnk_text_is(field, "_doc")) { /* topic, partition and offset follow anyway */
+        s->page.mirrored = order.p && cnk_text_is(order, "asc");
+        return 200;
+    }
     const int rc =
         cnk_order_add(&s->page.order, field, order.p ? cnk_text_is(order, "desc") : cnk_text_is(field, "_score"), err);
-    return rc == 0 ? 200 : rc == CHRONIK_ENOMEM ? 503 : 400;
+    return status_of(rc);
 }
 
 /* field:desc,other */
@@ -98,28 +104,11 @@ static int set_sort(query_search *s, char *list, chronik_error *err) {
     return status;
 }
 
-static const struct {
-    const char *name;
-    unsigned bit;
-} sources[] = {{"topic", SOURCE_TOPIC},    {"partition", SOURCE_PARTITION},
-               {"offset", SOURCE_OFFSET},  {"timestamp", SOURCE_TIMESTAMP},
-               {"key", SOURCE_KEY},        {"value", SOURCE_VALUE},
-               {"headers", SOURCE_HEADERS}};
-
-static int add_source(unsigned *bits, cnk_text name, chronik_error *err) {
-    for (size_t i = 0; i < sizeof sources / sizeof sources[0]; i++)
-        if (cnk_text_is(name, sources[i].name)) {
-            *bits |= sources[i].bit;
-            return 200;
-        }
-    return refuse(err, "_source takes topic, partition, offset, timestamp, key, value and headers;", name);
-}
-
 /* ---- the address ---------------------------------------------------------------------------------------------------- */
 
 static int set_words(query_search *s, cnk_text text, int64_t now_ms, chronik_error *err) {
     const int rc = cnk_query_parse_text(text, CNK_QUERY_LUCENE, now_ms, err, &s->query);
-    return rc == 0 ? 200 : rc == CHRONIK_ENOMEM ? 503 : 400;
+    return status_of(rc);
 }
 
 /* A parameter without a value is true. */
@@ -143,15 +132,6 @@ static int set_parameter(query_search *s, const char *name, char *value, int64_t
     if (strcmp(name, "timeout") == 0) return set_timeout(s, text, err);
     if (strcmp(name, "track_total_hits") == 0) return set_track(s, text, err);
     if (strcmp(name, "sort") == 0) return set_sort(s, value, err);
-    if (strcmp(name, "_source") == 0) {
-        int status = 200;
-        s->source = cnk_text_is(text, "true") ? SOURCE_ALL : 0;
-        if (cnk_text_is(text, "true") || cnk_text_is(text, "false")) return 200;
-        for (char *save = NULL, *word = strtok_r(value, ",", &save); word && status == 200;
-             word = strtok_r(NULL, ",", &save))
-            status = add_source(&s->source, cnk_text_of(word), err);
-        return status;
-    }
     if (s->kind == SEARCH_TOPICS && strcmp(name, "format") == 0) {
         s->text = cnk_text_is(text, "text");
         return s->text || cnk_text_is(text, "json") ? 200 : wrong(err, "format must be text or json");
@@ -162,7 +142,8 @@ static int set_parameter(query_search *s, const char *name, char *value, int64_t
     }
     for (size_t i = 0; i < sizeof harmless / sizeof harmless[0]; i++)
         if (strcmp(name, harmless[i]) == 0) return 200;
-    return refuse(err, "the parameter", cnk_text_of(name));
+    const int rc = cnk_query_form_parameter(s, name, value, err);
+    return rc == CHRONIK_ENOTFOUND ? refuse(err, "the parameter", cnk_text_of(name)) : status_of(rc);
 }
 
 static int read_address(query_search *s, cnk_text query, int64_t now_ms, chronik_error *err) {
@@ -187,12 +168,9 @@ static cnk_text scalar(const cnk_json_value *v) {
                                        : cnk_text_of("");
 }
 
-/* "amount", {"amount":"desc"} or {"amount":{"order":"desc"}}. */
-static int body_key(query_search *s, const cnk_json_value *v, chronik_error *err) {
-    const cnk_text none = {NULL, 0};
-    if (v->type == CNK_JSON_STRING) return add_sort(s, v->text, none, err);
-    if (v->type != CNK_JSON_OBJECT || v->count != 1) return wrong(err, "each key of a sort must name one field");
-    const cnk_json_value *order = v->first;
+/* "amount":"desc" or "amount":{"order":"desc"}. */
+static int body_order(query_search *s, const cnk_json_value *member, chronik_error *err) {
+    const cnk_json_value *order = member;
     if (order->type == CNK_JSON_OBJECT) {
         for (const cnk_json_value *m = order->first; m; m = m->next)
             if (!cnk_text_is(m->name, "order") && !cnk_text_is(m->name, "unmapped_type") &&
@@ -200,7 +178,16 @@ static int body_key(query_search *s, const cnk_json_value *v, chronik_error *err
                 return refuse(err, "sort:", m->name);
         order = cnk_json_member(order, "order");
     }
-    return add_sort(s, v->first->name, order ? scalar(order) : none, err);
+    return add_sort(s, member->name, order ? scalar(order) : (cnk_text){NULL, 0}, err);
+}
+
+/* A name, or an object with a member for each key. */
+static int body_key(query_search *s, const cnk_json_value *v, chronik_error *err) {
+    int status = 200;
+    if (v->type == CNK_JSON_STRING) return add_sort(s, v->text, (cnk_text){NULL, 0}, err);
+    if (v->type != CNK_JSON_OBJECT || v->count == 0) return wrong(err, "each key of a sort must name a field");
+    for (const cnk_json_value *m = v->first; m && status == 200; m = m->next) status = body_order(s, m, err);
+    return status;
 }
 
 /* Instead of the address's. */
@@ -208,6 +195,7 @@ static int body_sort(query_search *s, const cnk_json_value *v, chronik_error *er
     int status = 200;
     cnk_order_free(s->page.order);
     s->page.order = NULL;
+    s->page.mirrored = false;
     if (v->type != CNK_JSON_ARRAY) return body_key(s, v, err);
     for (const cnk_json_value *key = v->first; key && status == 200; key = key->next) status = body_key(s, key, err);
     return status;
@@ -216,18 +204,10 @@ static int body_sort(query_search *s, const cnk_json_value *v, chronik_error *er
 /* All keys are known. The order by time alone needs no ranks. */
 static void sort_settle(search_page *page) {
     if (page->order) page->kind = cnk_order_kind_of(page->order);
+    if (page->kind.descending) page->mirrored = false;
     if (!page->kind.by_time || page->kind.keys > 1) return;
     cnk_order_free(page->order);
     page->order = NULL;
-}
-
-bool cnk_query_keep_text(query_search *s, cnk_text text, cnk_text *ret) {
-    char *p = cnk_arena_alloc(&s->arena, text.len + 1);
-    if (!p) return false;
-    if (text.len) memcpy(p, text.p, text.len);
-    p[text.len] = '\0';
-    *ret = (cnk_text){p, text.len};
-    return true;
 }
 
 /* A value for each key, and "topic/partition/offset", as a hit's sort has it. */
@@ -247,17 +227,6 @@ static int body_after(query_search *s, const cnk_json_value *v, chronik_error *e
     s->page.after =
         (search_after){.set = true, .timestamp = timestamp, .offset = offset, .partition = partition, .rank = rank.p};
     return cnk_query_keep_text(s, cnk_text_of(topic), &s->page.after.topic) ? 200 : 503;
-}
-
-static int body_source(query_search *s, const cnk_json_value *v, chronik_error *err) {
-    int status = 200;
-    s->source = v->type == CNK_JSON_TRUE ? SOURCE_ALL : 0;
-    if (v->type == CNK_JSON_TRUE || v->type == CNK_JSON_FALSE) return 200;
-    if (v->type == CNK_JSON_STRING) return add_source(&s->source, v->text, err);
-    if (v->type != CNK_JSON_ARRAY) return wrong(err, "_source must be true, false, a name or a list of names");
-    for (const cnk_json_value *m = v->first; m && status == 200; m = m->next)
-        status = add_source(&s->source, scalar(m), err);
-    return status;
 }
 
 static bool number_of(const cnk_json_value *object, const char *name, int64_t fallback, int64_t *ret) {
@@ -306,7 +275,7 @@ static int body_own(query_search *s, const cnk_json_value *v, chronik_error *err
 static int body_member(query_search *s, const cnk_json_value *m, int64_t now_ms, chronik_error *err) {
     if (cnk_text_is(m->name, "query") && !s->query) {
         const int rc = cnk_query_parse(m, now_ms, err, &s->query);
-        return rc == 0 ? 200 : rc == CHRONIK_ENOMEM ? 503 : 400;
+        return status_of(rc);
     }
     if (cnk_text_is(m->name, "_chronik")) return body_own(s, m, err);
     if (s->kind == SEARCH_COUNT) return refuse(err, "_count:", m->name);
@@ -320,12 +289,12 @@ static int body_member(query_search *s, const cnk_json_value *m, int64_t now_ms,
         s->tracks_scores = m->type == CNK_JSON_TRUE;
         return 200;
     }
-    if (cnk_text_is(m->name, "_source")) return body_source(s, m, err);
     if ((cnk_text_is(m->name, "aggs") || cnk_text_is(m->name, "aggregations")) && !s->aggs) {
         const int rc = cnk_aggs_parse(m, now_ms, err, &s->aggs);
-        return rc == 0 ? 200 : rc == CHRONIK_ENOMEM ? 503 : 400;
+        return status_of(rc);
     }
-    return refuse(err, "in a search", m->name);
+    const int rc = cnk_query_form_member(s, m, err);
+    return rc == CHRONIK_ENOTFOUND ? refuse(err, "in a search", m->name) : status_of(rc);
 }
 
 static int read_body(query_search *s, cnk_text content, int64_t now_ms, chronik_error *err) {
@@ -349,26 +318,6 @@ static int read_body(query_search *s, cnk_text content, int64_t now_ms, chronik_
 
 /* ---- topics --------------------------------------------------------------------------------------------------------- */
 
-static bool matches(const char *pattern, const char *name) {
-    const char *star = NULL, *again = NULL;
-    while (*name) {
-        if (*pattern == '*') {
-            star = ++pattern;
-            again = name;
-        } else if (*pattern == *name) {
-            pattern++;
-            name++;
-        } else if (star) {
-            pattern = star;
-            name = ++again;
-        } else {
-            return false;
-        }
-    }
-    while (*pattern == '*') pattern++;
-    return *pattern == '\0';
-}
-
 /* As in Elasticsearch, a minus excludes only behind a pattern with a *: a topic's name may begin with one. */
 static bool excludes(char **patterns, size_t n) {
     for (size_t i = 0; i < n && patterns[n][0] == '-'; i++)
@@ -380,7 +329,8 @@ static bool excludes(char **patterns, size_t n) {
 static bool is_wanted(char **patterns, size_t count, const cnk_meta_topic *topic) {
     for (size_t i = count; i-- > 0;) {
         const bool minus = excludes(patterns, i);
-        if (matches(patterns[i] + minus, topic->name) && (minus || !topic->internal || !strchr(patterns[i], '*')))
+        if (cnk_query_name_matches(cnk_text_of(patterns[i] + minus), cnk_text_of(topic->name)) &&
+            (minus || !topic->internal || !strchr(patterns[i], '*')))
             return !minus;
     }
     return false;
@@ -460,6 +410,7 @@ int cnk_query_read_request(query_search *s, const search_request *request, chron
     if (status == 200 && request->body.len > 0) status = read_body(s, request->body, now_ms, err);
     if (status == 200 && s->from + s->size > SEARCH_PAGE_MAX)
         status = wrong(err, "from and size must be whole numbers, up to 10000 in sum; use search_after to go further");
+    if (status == 200) status = status_of(cnk_query_form_settle(s, err));
     if (status == 200 && !s->query && cnk_query_parse(NULL, now_ms, err, &s->query)) status = 503;
     if (status != 200) return status;
     sort_settle(&s->page);

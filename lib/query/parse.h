@@ -9,6 +9,5 @@ int cnk_query_read(query_search *s, cnk_text address, cnk_text body, char *index
 int cnk_query_read_request(query_search *s, const search_request *request, chronik_error *err); /* all but the topics */
 int cnk_query_read_key(query_search *s, cnk_text key); /* instead of its query */
 /* With a NUL behind it. False: no memory. */
-bool cnk_query_keep_text(query_search *s, cnk_text text, cnk_text *ret_copy);
 
 #endif

@@ -11,10 +11,10 @@
 
 void cnk_query_kind_set(query_search *s, search_answer kind) {
     s->kind = kind;
-    s->size = kind == SEARCH_DOCUMENT || kind == SEARCH_VALUE ? 1
-              : kind == SEARCH_HITS                           ? SEARCH_PAGE_DEFAULT
-              : kind == SEARCH_FIELDS                         ? SEARCH_FIELDS_OF
-                                                              : 0;
+    s->size = kind == SEARCH_DOCUMENT || kind == SEARCH_VALUE      ? 1
+              : kind == SEARCH_HITS                                ? SEARCH_PAGE_DEFAULT
+              : kind == SEARCH_FIELDS || kind == SEARCH_FIELD_CAPS ? SEARCH_FIELDS_OF
+                                                                   : 0;
     s->track = kind == SEARCH_COUNT ? INT64_MAX : 0;
     s->text = kind == SEARCH_TOPICS;
     s->page.value_from = kind == SEARCH_VALUE ? 0 : -1;
@@ -44,11 +44,19 @@ query_search *cnk_query_search_new(cnk_query_service *service, const char *princ
     cnk_query_kind_set(s, kind);
     cnk_runtime_caller_init(&s->caller, s->rt, principal, peer);
     s->timeout_ms = SEARCH_TIMEOUT_MS;
-    s->source = SOURCE_ALL;
     s->page.kind = (cnk_order_kind){.keys = 1, .by_time = true, .descending = true};
     cnk_arena_init(&s->arena, 4096, 0);
     cnk_writer_growing(&s->answer, 0);
     return s;
+}
+
+bool cnk_query_keep_text(query_search *s, cnk_text text, cnk_text *ret) {
+    char *p = cnk_arena_alloc(&s->arena, text.len + 1);
+    if (!p) return false;
+    if (text.len) memcpy(p, text.p, text.len);
+    p[text.len] = '\0';
+    *ret = (cnk_text){p, text.len};
+    return true;
 }
 
 void cnk_query_clock_start(query_search *s) {
@@ -69,7 +77,10 @@ void cnk_query_scatter_free(query_search *s) {
 }
 
 void cnk_query_search_free(query_search *s) {
-    for (size_t i = 0; i < s->target_count; i++) cnk_indexer_look_free(s->targets[i].look);
+    for (size_t i = 0; i < s->target_count; i++) {
+        cnk_indexer_look_free(s->targets[i].look);
+        cnk_free(s->targets[i].replaced);
+    }
     cnk_query_scatter_free(s);
     cnk_scorer_free(s->scorer);
     cnk_terms_free(s->terms);

@@ -2,11 +2,13 @@
 #ifndef CNK_QUERY_QUERY_H
 #define CNK_QUERY_QUERY_H
 
+#include "base/map.h"
 #include "base/mem.h"
 #include "cluster/cluster.h"
 #include "indexer/indexer.h"
 #include "query/bounds.h"
 #include "query/fetch.h"
+#include "query/names.h"
 #include "runtime/caller.h"
 #include "runtime/runtime.h"
 #include "search/search.h"
@@ -32,10 +34,12 @@ enum {
     SEARCH_TASKS_MAX = 128,           /* of a search at a time; most wait for the store */
     SEARCH_STORE_BYTES = 64 << 20,    /* of splits that these hold, beside the first one's */
     SEARCH_ROUND_BYTES = 1 << 20,
-    SEARCH_WINDOW_MAX = 1 << 30, /* offsets */
+    SEARCH_WINDOW_MAX = 1 << 30,   /* offsets */
+    SEARCH_KEYS_BYTES = 128 << 20, /* to tell the live documents */
     SEARCH_BARS = 120
 };
 #define SEARCH_READ_BYTES_MAX (UINT64_C(4) << 30) /* by one request, on one node */
+#define SEARCH_DOCUMENTS_PARAMETER "documents"
 #define SEARCH_NOW_MS_MAX (INT64_C(1) << 50)
 
 /* A partition, or a range of it. What is read goes from the newest records back, window by window:
@@ -63,6 +67,11 @@ typedef struct search_target {
     cnk_uuid topic_id;
     const char *mappings;    /* for _mapping: those that the topic was made with; NULL: none */
     struct index_look *look; /* what an index says of it; NULL: all is scanned */
+    /* live.c's */
+    bool has_documents; /* documents are asked for, and the topic is compacted */
+    int64_t log_end;    /* `end` may lie before it */
+    int64_t *replaced;  /* offsets whose keys have newer records, sorted */
+    size_t replaced_count;
 } search_target;
 
 /* An index is one topic's, and no later one's of the same name. */
@@ -119,6 +128,19 @@ typedef struct search_sample { /* sample.c */
     search_job job;
 } search_sample;
 
+typedef struct search_live { /* live.c */
+    search_target *target;   /* whose keys are read; NULL: none */
+    size_t next;             /* in query_search.open */
+    int64_t at;
+    int error;
+    cnk_map newest; /* a key's offset, in `keys` */
+    cnk_arena keys;
+    size_t capacity;          /* of target->replaced */
+    uint64_t replaced, bytes; /* of all targets */
+    cnk_query_fetch fetch;
+    search_job job;
+} search_live;
+
 typedef struct search_bare { /* fetch_hits.c */
     search_hit **hits;
     size_t count, next;
@@ -146,7 +168,8 @@ typedef struct search_page {
     search_hit *bar;  /* of a task's page: no hit behind it is wanted; NULL: none */
     cnk_order *order; /* NULL: by time alone */
     cnk_order_kind kind;
-    bool cut; /* there was no room for all that was wanted */
+    bool mirrored; /* ascending, also by _doc: the exact reverse of the descending order */
+    bool cut;      /* there was no room for all that was wanted */
 } search_page;
 
 typedef enum search_answer {
@@ -156,6 +179,7 @@ typedef enum search_answer {
     SEARCH_VALUE,
     SEARCH_TOPICS,
     SEARCH_FIELDS,
+    SEARCH_FIELD_CAPS,
     SEARCH_MANY /* of a path alone: each of them is one for hits */
 } search_answer;
 
@@ -200,6 +224,17 @@ enum {
     SOURCE_HEADERS = 64,
     SOURCE_ALL = 127
 };
+#define SOURCE_NAMES "topic", "partition", "offset", "timestamp", "key", "value", "headers"
+
+typedef struct search_form { /* how hits are shown; form.c */
+    bool documents;          /* instead of records */
+    bool no_source;
+    unsigned members;     /* of a record in _source */
+    bool adds_fields;     /* the value's fields follow them */
+    bool fields_left_out; /* the page had no room for these */
+    search_pattern *includes, *excludes, *fields, *highlights;
+    size_t patterns; /* in all four lists */
+} search_form;
 
 typedef struct query_search {
     cnk_list link; /* in a list of cnk_query_service */
@@ -224,7 +259,7 @@ typedef struct query_search {
     size_t from, size;
     int64_t track; /* count up to so many; INT64_MAX: all; -1: the total is not told */
     int64_t timeout_ms;
-    unsigned source;
+    search_form form;
     bool text, head_line; /* of _cat: not JSON; with names above the columns */
     bool by_key;          /* of a document: a tombstone means that there is none */
     bool tracks_scores;   /* although hits are not sorted by them */
@@ -235,6 +270,7 @@ typedef struct query_search {
     search_bars bars;
     search_page page;
     search_bare bare;
+    search_live live;
     /* where it is */
     search_afar afar;
     search_target *targets;
@@ -286,6 +322,7 @@ query_search *cnk_query_search_new(cnk_query_service *service, const char *princ
                                    search_answer kind);
 
 void cnk_query_kind_set(query_search *s, search_answer kind); /* with the defaults of that kind */
+bool cnk_query_keep_text(query_search *s, cnk_text text, cnk_text *ret_copy);
 void cnk_query_clock_start(query_search *s);
 void cnk_query_scatter_free(query_search *s);
 void cnk_query_search_free(query_search *s);

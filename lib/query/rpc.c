@@ -30,7 +30,7 @@ static int64_t take_offset(cnk_reader *r) {
 /* ---- the question ------------------------------------------------------------------------------------------------------- */
 
 bool cnk_query_subquery_is_basic(const query_search *s) {
-    return !s->aggs && !s->page.order && (s->by_key || !cnk_query_has_conditions(s->query));
+    return !s->aggs && !s->page.order && !s->page.mirrored && (s->by_key || !cnk_query_has_conditions(s->query));
 }
 
 void cnk_query_subquery_ask(const query_search *s, const search_share *share, int64_t timeout_ms, cnk_writer *w) {

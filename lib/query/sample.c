@@ -48,7 +48,7 @@ static int64_t learn(chronik_job *job) {
 static void learnt(search_job *job) {
     query_search *s = job->search;
     search_sample *p = &s->sample;
-    target_of(s)->error = p->fetch.error;
+    if (p->fetch.error) target_of(s)->error = p->fetch.error;
     p->at = p->fetch.error || is_full(s) ? p->end : p->fetch.next;
     cnk_query_fetch_end(&p->fetch);
     cnk_query_go_on(s);

@@ -1,6 +1,6 @@
 /* The phases of a search on one node:
  *
- *     the partitions' bounds ─► their first offsets in the query's time ─► a sample for scores ─► tasks ─► the records of bare hits
+ *     the partitions' bounds ─► their first offsets in the query's time ─► live documents ─► a sample for scores ─► tasks ─► the records of bare hits
  *
  * Records are read as a consumer reads them, up to the last stable offset. Owner: shard 0's thread. */
 #include "query/scan.h"
@@ -10,6 +10,7 @@
 #include "query/collect.h"
 #include "query/fetch_hits.h"
 #include "query/jobs.h"
+#include "query/live.h"
 #include "query/sample.h"
 #include "query/schedule.h"
 #include "tier/tier.h"
@@ -47,6 +48,10 @@ static void take_sample(query_search *s) {
     phase_begin(s, run_tasks);
 }
 
+static void find_live(query_search *s) {
+    if (!cnk_query_live_find(s)) phase_begin(s, take_sample);
+}
+
 /* ---- the index ---------------------------------------------------------------------------------------------------------- */
 
 static void terms_make(query_search *s) {
@@ -65,7 +70,8 @@ static void terms_make(query_search *s) {
 static int64_t exact_from(const query_search *s, const search_target *t) {
     const cnk_meta_topic *topic = cnk_meta_topic_by_id(cnk_shard_image(s->rt->shards[0].broker), &t->topic_id);
     if (INDEX_BUG(COUNTS_GONE)) return 0;
-    if (!topic || topic->settings.compact || t->partition >= topic->partition_count) return INT64_MAX;
+    if (!topic || topic->settings.compact || t->has_documents || t->partition >= topic->partition_count)
+        return INT64_MAX;
     return s->rt->tier ? cnk_tier_dirt_of(s->rt->tier, topic->partitions[t->partition].stream, 0).clean_to : 0;
 }
 
@@ -91,6 +97,7 @@ static void take_bound(const query_search *s, search_target *t, const cnk_query_
     const int64_t end = s->kind == SEARCH_TOPICS && b->high_watermark > b->end ? b->high_watermark : b->end;
     t->unconfirmed = b->unconfirmed;
     t->local_end = b->local_end;
+    t->log_end = b->end;
     t->newest_ms = b->newest_ms;
     t->held = end < t->end && end < b->high_watermark;
     if (t->start < b->start) t->start = b->start;
@@ -155,10 +162,20 @@ static void ask_offsets(query_search *s) {
     else if (s->lists < ASKED)
         ask_times(s);
     else
-        phase_begin(s, take_sample);
+        phase_begin(s, find_live);
+}
+
+/* A request for one document finds the newest record of its key by itself. */
+static void mark_documents(query_search *s) {
+    const cnk_meta_image *image = cnk_shard_image(s->rt->shards[0].broker);
+    for (size_t i = 0; (s->kind == SEARCH_HITS || s->kind == SEARCH_COUNT) && i < s->target_count; i++) {
+        const cnk_meta_topic *topic = cnk_meta_topic_by_id(image, &s->targets[i].topic_id);
+        s->targets[i].has_documents = topic && topic->settings.compact;
+    }
 }
 
 static void prepare(query_search *s) {
+    if (s->form.documents) mark_documents(s);
     s->parts = cnk_calloc(s->target_count + 1, sizeof *s->parts);
     s->bounds.parts = cnk_calloc(s->target_count + 1, sizeof *s->bounds.parts);
     s->open = cnk_calloc(s->target_count + 1, sizeof(search_target *));

@@ -52,6 +52,7 @@ static void answer(rest_call *call, chronik_event *event) {
     cnk_writer body;
     cnk_writer_growing(&body, 0);
     const int status = call->put(call, event, error, error ? why : NULL, &body);
+    if (status == CNK_HTTP_LATER) return;
     if (call->waiter) cnk_http_answer_with(call->waiter, status, "application/json", &body);
     cnk_writer_free(&body);
     cnk_rest_call_free(call);

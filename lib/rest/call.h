@@ -11,7 +11,8 @@
 #include "runtime/caller.h"
 
 typedef struct rest_call rest_call;
-/* Writes the answer, and gives its status. event NULL: the call has failed at once. `why` is NULL if it has succeeded. */
+/* Writes the answer, and gives its status. event NULL: the call has failed at once. `why` is NULL if it has succeeded.
+ * CNK_HTTP_LATER, with nothing written: it has begun another call on the same rest_call. */
 typedef int rest_call_put(const rest_call *call, chronik_event *event, int error, const char *why, cnk_writer *body);
 
 struct rest_call {

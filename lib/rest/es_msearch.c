@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/put.h"
 #include "http/server.h"
+#include "http/text.h"
 #include "query/hits.h"
 #include "query/query.h"
 #include "rest/access.h"
@@ -90,7 +91,8 @@ static int read_head(search_many *m, cnk_text line, char *index, size_t size, ch
         if (i == sizeof harmless / sizeof harmless[0])
             rc = cnk_error(err, CHRONIK_EINVAL, 0, "_msearch: '%.60s' is not offered", v->name.p);
     }
-    m->request.query = address_of(head);
+    snprintf(m->address, sizeof m->address, "%s%s", m->documents ? SEARCH_DOCUMENTS_PARAMETER "&" : "",
+             address_of(head));
     cnk_arena_free(&arena);
     return rc == 0 ? 200 : rc == CHRONIK_ENOMEM ? 503 : 400;
 }
@@ -132,10 +134,11 @@ search_many *cnk_rest_msearch_new(const cnk_http_request *r, const char *index) 
     m->content = r->content;
     m->request = (cnk_http_request){.service = r->service,
                                     .waiter = r->waiter,
-                                    .query = "",
+                                    .query = m->address,
                                     .head = "",
                                     .peer = cnk_rest_user_address(r),
                                     .principal = r->principal};
+    m->documents = cnk_http_query_has(r->query, SEARCH_DOCUMENTS_PARAMETER);
     m->begun_ns = now_ns(m);
     snprintf(m->index, sizeof m->index, "%s", index);
     cnk_writer_growing(&m->answer, 0);

@@ -11,6 +11,8 @@ struct search_many {
     cnk_text content;         /* the connection's, as long as it waits */
     size_t at, count;
     char index[SEARCH_INDEX_TEXT]; /* of the path; "": all */
+    bool documents;
+    char address[64]; /* of the search at hand */
     cnk_writer answer;
     uint64_t begun_ns;
 };

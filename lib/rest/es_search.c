@@ -6,6 +6,7 @@
  *     GET /{index}/_doc/{id}/value           its value's bytes: ?from=0&size=15000000
  *     GET /_cat/indices                      the topics
  *     GET /{index}/_mapping, /{index}        which fields the newest records have
+ *     GET, POST /{index}/_field_caps         the same as a flat list: ?fields=*
  *     GET, POST /_msearch, /{index}/_msearch several searches
  *
  * An index is a topic, or several: a,b,c*. Fixed paths win over a topic's name. es_write.c has what writes.
@@ -144,11 +145,8 @@ void cnk_rest_es_gone(cnk_rest *rest, const cnk_http_conn *waiter) {
 static const struct {
     const char *path;
     search_answer kind;
-} endings[] = {{"/_search", SEARCH_HITS},
-               {"/_count", SEARCH_COUNT},
-               {"/_cat/indices", SEARCH_TOPICS},
-               {"/_mapping", SEARCH_FIELDS},
-               {"/_msearch", SEARCH_MANY}};
+} endings[] = {{"/_search", SEARCH_HITS},    {"/_count", SEARCH_COUNT},           {"/_cat/indices", SEARCH_TOPICS},
+               {"/_mapping", SEARCH_FIELDS}, {"/_field_caps", SEARCH_FIELD_CAPS}, {"/_msearch", SEARCH_MANY}};
 
 /* Splits the path: *ret_index is NULL for all topics, *ret_id a document's. False: it is no path of a search. */
 static bool read_path(char *path, search_answer *ret_kind, char **ret_index, char **ret_id) {
@@ -172,7 +170,7 @@ static bool read_path(char *path, search_answer *ret_kind, char **ret_index, cha
         path[len - ending] = '\0';
         if (len == ending) *ret_index = NULL;
         *ret_kind = endings[i].kind;
-        return len == ending || (path[0] == '/' && path[1] && !strchr(path + 1, '/') && ending < 10);
+        return len == ending || (path[0] == '/' && path[1] && !strchr(path + 1, '/') && *ret_kind != SEARCH_TOPICS);
     }
     return false;
 }
@@ -182,18 +180,12 @@ static int refuse(const cnk_http_request *r, int status, const char *why) {
     return status;
 }
 
-bool cnk_rest_es_id_is_place(const char *id, int32_t *ret_partition, int64_t *ret_offset) {
-    char more;
-    return sscanf(id, "%9" SCNd32 "-%18" SCNd64 "%c", ret_partition, ret_offset, &more) == 2 && *ret_partition >= 0 &&
-           *ret_offset >= 0;
-}
-
 /* {partition}-{offset}: that record alone. */
 static int read_id(query_search *s, char *id) {
     const cnk_text text = {id, cnk_http_decode(id)};
     int32_t partition;
     int64_t offset;
-    if (!cnk_rest_es_id_is_place(id, &partition, &offset)) return cnk_query_read_key(s, text);
+    if (!cnk_query_id_is_place(text, &partition, &offset)) return cnk_query_read_key(s, text);
     for (size_t i = 0; i < s->target_count; i++)
         if (s->targets[i].partition == partition) {
             s->targets[0] = s->targets[i];
@@ -303,8 +295,8 @@ int cnk_rest_es_search(cnk_http_request *r) {
     const bool is_topic = reads && names_a_topic(r);
     snprintf(path, sizeof path, "%s%s", r->path, is_topic ? "/_mapping" : "");
     if (!read_path(path, &kind, &index, &id)) return refuse_by_name(r);
-    if (!reads &&
-        (strcmp(r->method, "POST") != 0 || (kind != SEARCH_HITS && kind != SEARCH_COUNT && kind != SEARCH_MANY)))
+    if (!reads && (strcmp(r->method, "POST") != 0 ||
+                   (kind != SEARCH_HITS && kind != SEARCH_COUNT && kind != SEARCH_MANY && kind != SEARCH_FIELD_CAPS)))
         return refuse_by_name(r);
     const int may = cnk_rest_admit(r, REST_AREA_MESSAGES, &why);
     if (may != 200) return refuse(r, may, why);

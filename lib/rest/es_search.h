@@ -5,7 +5,6 @@
 #include "http/server.h"
 #include "rest/rest.h"
 
-bool cnk_rest_es_id_is_place(const char *id, int32_t *ret_partition, int64_t *ret_offset); /* {partition}-{offset} */
 int cnk_rest_es_search(cnk_http_request *request); /* the status, CNK_HTTP_LATER, or ELSEWHERE: it is no path for it */
 void cnk_rest_es_gone(cnk_rest *rest, const cnk_http_conn *waiter); /* nobody waits any more */
 

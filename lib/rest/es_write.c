@@ -6,6 +6,8 @@
  *     DELETE /{index}/_doc/{id}       appends a tombstone
  *     POST /{index}/_refresh          does nothing: what is acknowledged is found
  *
+ * Below /_documents the first document makes its index, if auto.create.topics.enable allows it.
+ *
  * Owner: shard 0's thread. */
 #include "rest/es_write.h"
 
@@ -24,7 +26,6 @@
 #include "query/query.h"
 #include "rest/access.h"
 #include "rest/call.h"
-#include "rest/es_search.h"
 #include "rest/quota.h"
 #include "rest/rest.h"
 #include "rest/routes.h"
@@ -40,6 +41,9 @@ typedef struct change {
     size_t id_len; /* 0: the record has no key */
     bool deletes;  /* a document */
     bool keeps;    /* the topic of a deleted index */
+    chronik_node *node;
+    size_t document_len;
+    char document[]; /* a copy, since the client may close while its index is made */
 } change;
 
 static int refuse(const cnk_http_request *r, int status, const char *why) {
@@ -195,7 +199,7 @@ static int read_index(cnk_text content, chronik_topic_options *o, cnk_writer *ma
     return rc ? rc : mappings->error;
 }
 
-static int index_put(cnk_http_request *r, change *c) {
+static int index_create(cnk_http_request *r, change *c, cnk_text body) {
     const cnk_text cluster = cnk_text_of(CNK_CLUSTER_NAME);
     chronik_topic_options o = CHRONIK_TOPIC_OPTIONS_INIT;
     chronik_error err = CHRONIK_ERROR_INIT;
@@ -204,7 +208,7 @@ static int index_put(cnk_http_request *r, change *c) {
         !may(r, c, CNK_RIGHT_CREATE))
         return 403;
     cnk_writer_growing(&mappings, CNK_META_CONFIG_VALUE_MAX + 1);
-    int rc = read_index(r->content, &o, &mappings, &err);
+    int rc = read_index(body, &o, &mappings, &err);
     const char *const settings[] = {
         "searchable", "true", "cleanup.policy", "compact", CNK_TOPIC_MAPPINGS, (const char *)mappings.data, NULL};
     o.settings = settings;
@@ -214,6 +218,8 @@ static int index_put(cnk_http_request *r, change *c) {
     cnk_writer_free(&mappings);
     return rc ? put_failure(rc, err.code ? err.text : chronik_strerror(rc), r->body) : CNK_HTTP_LATER;
 }
+
+static int index_put(cnk_http_request *r, change *c) { return index_create(r, c, r->content); }
 
 /* ---- what needs a topic ------------------------------------------------------------------------------------------------- */
 
@@ -266,23 +272,41 @@ static void make_id(const chronik_io *io, change *c) {
     for (size_t i = 0; i < sizeof random; i++) c->id_len += (size_t)snprintf(c->id + c->id_len, 3, "%02x", random[i]);
 }
 
+static int document_append(change *c, cnk_writer *body) {
+    chronik_record record = CHRONIK_RECORD_INIT;
+    record.key = c->id_len > 0 ? c->id : NULL;
+    record.key_len = c->id_len;
+    record.value = c->deletes ? NULL : c->document;
+    record.value_len = c->deletes ? 0 : c->document_len;
+    c->call.put = put_document;
+    const int rc = cnk_client_produce_keyed(c->node, &c->call.caller.context, c->index, &record, 1, c->call.queue, c);
+    return rc ? put_failure(rc, chronik_strerror(rc), body) : CNK_HTTP_LATER;
+}
+
+/* Another client may have made the index first. */
+static int index_created(const rest_call *call, chronik_event *event, int error, const char *why, cnk_writer *body) {
+    (void)call;
+    if (error && error != CHRONIK_ETOPICEXISTS) return put_failure(error, why, body);
+    return document_append(chronik_event_opaque(event), body);
+}
+
 static int document_write(cnk_http_request *r, change *c) {
     const cnk_meta_topic *topic = topic_of(r, c);
-    chronik_record record = CHRONIK_RECORD_INIT;
+    const bool creates = !c->deletes && cnk_http_query_has(r->query, SEARCH_DOCUMENTS_PARAMETER) &&
+                         cnk_conf_bool(cnk_rest_of(r)->rt->conf, CNK_CONF_AUTO_CREATE);
     if (!may(r, c, CNK_RIGHT_WRITE)) return 403;
-    if (!topic || topic->internal) return refuse_topic(r, c, topic);
+    if (topic ? topic->internal : !creates) return refuse_topic(r, c, topic);
     const char *why = c->deletes ? NULL : why_no_document(r->content);
     if (why) return refuse(r, 400, why);
     if (!cnk_rest_quota_admits(r, CNK_QUOTA_PRODUCE)) return 429;
     (void)cnk_rest_quota_charge(cnk_rest_of(r)->rt, &c->call.caller, CNK_QUOTA_PRODUCE, c->id_len + r->content.len);
-    if (c->id_len == 0 && topic->settings.compact) make_id(cnk_rest_of(r)->rt->io, c); /* its records need keys */
-    record.key = c->id_len > 0 ? c->id : NULL;
-    record.key_len = c->id_len;
-    record.value = c->deletes ? NULL : r->content.p;
-    record.value_len = c->deletes ? 0 : r->content.len;
-    c->call.put = put_document;
-    return started(r, cnk_client_produce_keyed(cnk_runtime_node(cnk_rest_of(r)->rt), &c->call.caller.context, c->index,
-                                               &record, 1, c->call.queue, c));
+    if (c->id_len == 0 && (!topic || topic->settings.compact)) make_id(cnk_rest_of(r)->rt->io, c); /* it needs keys */
+    c->node = cnk_runtime_node(cnk_rest_of(r)->rt);
+    c->document_len = r->content.len;
+    if (r->content.len) memcpy(c->document, r->content.p, r->content.len);
+    if (topic) return document_append(c, r->body);
+    c->call.put = index_created;
+    return index_create(r, c, cnk_text_of(""));
 }
 
 /* ---- requests ----------------------------------------------------------------------------------------------------------- */
@@ -312,12 +336,13 @@ static int read_address(const cnk_http_request *r, const char *rest, change *c, 
     if (c->id_len > sizeof c->id)
         return cnk_error(err, CHRONIK_EINVAL, 0, "an id may have at most %d bytes", ID_BYTES_MAX);
     memcpy(c->id, text, c->id_len);
-    if (cnk_rest_es_id_is_place(text, &partition, &offset))
+    if (cnk_query_id_is_place((cnk_text){text, c->id_len}, &partition, &offset))
         return cnk_error(err, CHRONIK_EINVAL, 0, "an id like 3-1201 names an offset, which cannot be changed");
     snprintf(text, sizeof text, "%s", r->query);
     for (char *word = strtok_r(text, "&", &save); word; word = strtok_r(NULL, "&", &save)) {
         word[strcspn(word, "=")] = '\0';
-        if (strcmp(word, "refresh") != 0 && strcmp(word, "pretty") != 0)
+        if (strcmp(word, "refresh") != 0 && strcmp(word, "pretty") != 0 &&
+            strcmp(word, SEARCH_DOCUMENTS_PARAMETER) != 0)
             return not_offered(err, "the parameter", cnk_text_of(word));
     }
     return 0;
@@ -340,7 +365,7 @@ int cnk_rest_es_write(cnk_http_request *r) {
     int status = cnk_rest_admit(r, REST_AREA_ADMIN_CHANGE, &why);
     if (status == 401 || status == 403) cnk_rest_audit_request(r, "refused");
     if (status != 200) return refuse(r, status, why);
-    change *c = cnk_rest_call_new(r, sizeof *c, put_index);
+    change *c = cnk_rest_call_new(r, sizeof *c + r->content.len, put_index);
     if (!c) return refuse(r, 503, "out of memory");
     c->deletes = strcmp(r->method, "DELETE") == 0;
     chronik_error err = CHRONIK_ERROR_INIT;
@@ -349,6 +374,6 @@ int cnk_rest_es_write(cnk_http_request *r) {
         cnk_rest_call_free(&c->call);
         return status;
     }
-    if (run != document_write) cnk_rest_audit_request(r, "changed");
+    if (c->call.put != put_document) cnk_rest_audit_request(r, "changed");
     return cnk_rest_call_begun(r, &c->call, 0);
 }

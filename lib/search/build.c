@@ -2,6 +2,7 @@
 #include "search/query.h"
 
 #include <stdarg.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -139,6 +140,21 @@ static const struct {
             {"*", PART_ANY, false}};
 enum { ROWS = sizeof rows / sizeof rows[0] };
 
+/* An @ or a _ may stand before the row's name. *ret_rest is empty, or a point and a path. */
+static bool names_row(cnk_text name, size_t i, cnk_text *ret_rest) {
+    const size_t mark = name.len > 0 && (name.p[0] == '@' || name.p[0] == '_') && rows[i].name[0] != '_';
+    if (!begins(behind(name, mark), rows[i].name)) return false;
+    *ret_rest = behind(name, mark + strlen(rows[i].name));
+    return ret_rest->len == 0 || (rows[i].paths && ret_rest->p[0] == '.' && ret_rest->len > 1);
+}
+
+bool cnk_query_is_reserved(cnk_text path) {
+    cnk_text rest;
+    for (size_t i = 0; i < ROWS; i++)
+        if (names_row(path, i, &rest)) return true;
+    return false;
+}
+
 const char *cnk_query_shadowed(const cnk_query *query, size_t n) {
     for (size_t i = 0; i <= ROWS; i++)
         if (query->shadowed >> i & 1 && n-- == 0) return i < ROWS ? rows[i].name : "@timestamp";
@@ -152,12 +168,9 @@ bool cnk_search_field_read(search_builder *b, cnk_text name, search_field *ret) 
         name.len -= 8;
     }
     for (size_t i = 0; i < ROWS; i++) {
-        const size_t len = strlen(rows[i].name);
-        const size_t mark = name.len > 0 && (name.p[0] == '@' || name.p[0] == '_') && rows[i].name[0] != '_';
-        if (!begins(behind(name, mark), rows[i].name)) continue;
-        const cnk_text rest = behind(name, mark + len);
-        if (rest.len > 0 && !(rows[i].paths && rest.p[0] == '.' && rest.len > 1)) continue;
-        if (rows[i].part == PART_KEY && rest.len > 0 && !mark) {
+        cnk_text rest;
+        if (!names_row(name, i, &rest)) continue;
+        if (rows[i].part == PART_KEY && rest.len > 0 && name.p[0] == 'k') {
             f.reach = REACH_ALSO_KEY;
             break;
         }
@@ -289,21 +302,38 @@ search_node *cnk_search_exists(search_builder *b, const search_field *field) {
     return leaf_new(b, LEAF_EXISTS, field, &leaf);
 }
 
+bool cnk_query_id_is_place(cnk_text id, int32_t *ret_partition, int64_t *ret_offset) {
+    char copy[40] = "", more;
+    if (id.len < sizeof copy) memcpy(copy, id.p, id.len);
+    return sscanf(copy, "%9" SCNd32 "-%18" SCNd64 "%c", ret_partition, ret_offset, &more) == 2 && *ret_partition >= 0 &&
+           *ret_offset >= 0;
+}
+
+/* An id is a place, {partition}-{offset}, or else a key. */
 search_node *cnk_search_ids(search_builder *b, const cnk_text *ids, size_t count) {
+    search_id *places = cnk_search_take(b, (count + 1) * sizeof *places);
+    cnk_text *keys = cnk_search_take(b, (count + 1) * sizeof *keys);
+    size_t place_count = 0, key_count = 0;
     search_leaf *leaf;
-    search_node *node = leaf_new(b, LEAF_IDS, &(search_field){.part = PART_OFFSET}, &leaf);
-    if (!node) return NULL;
-    leaf->ids = cnk_search_take(b, (count + 1) * sizeof *leaf->ids);
-    for (size_t i = 0; leaf->ids && i < count; i++) {
-        char copy[40] = "", more;
-        long long offset;
-        int partition;
-        if (ids[i].len < sizeof copy) memcpy(copy, ids[i].p, ids[i].len);
-        /* One that no record can have matches nothing, as an id that is not there. */
-        if (sscanf(copy, "%9d-%19lld%c", &partition, &offset, &more) == 2)
-            leaf->ids[leaf->count++] = (search_id){partition, offset};
-    }
-    return b->error ? NULL : node;
+    if (!places || !keys) return NULL;
+    for (size_t i = 0; i < count; i++)
+        if (cnk_query_id_is_place(ids[i], &places[place_count].partition, &places[place_count].offset))
+            place_count++;
+        else
+            keys[key_count++] = ids[i];
+    search_node *by_key = key_count ? cnk_search_exact(b, LEAF_EXACT, &(search_field){.part = PART_KEY, .whole = true},
+                                                       keys, key_count, false)
+                                    : NULL;
+    if (key_count > 0 && place_count == 0) return by_key;
+    search_node *by_place = leaf_new(b, LEAF_IDS, &(search_field){.part = PART_OFFSET}, &leaf);
+    if (!by_place) return NULL;
+    leaf->ids = places;
+    leaf->count = place_count;
+    if (key_count == 0) return by_place;
+    search_node *either = cnk_search_best(b);
+    cnk_search_add(either, by_key);
+    cnk_search_add(either, by_place);
+    return b->error ? NULL : either;
 }
 
 static bool bound_read(search_builder *b, const search_leaf *leaf, const search_limits *l, const cnk_text *text,

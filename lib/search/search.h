@@ -37,7 +37,10 @@ cnk_text cnk_query_reading(const cnk_query *query);
 /* The nth name, from 0, that the query took for a part of the record, though a value may have a field of that name. NULL: no more. */
 const char *cnk_query_shadowed(const cnk_query *query, size_t n);
 bool cnk_query_has_conditions(const cnk_query *query);
-void cnk_query_free(cnk_query *query); /* NULL-safe */
+bool cnk_query_is_reserved(cnk_text path); /* a query would take this path of a value for a part of the record */
+cnk_text cnk_search_json_of(const cnk_record *record); /* the value, without a schema's number before JSON */
+bool cnk_query_id_is_place(cnk_text id, int32_t *ret_partition, int64_t *ret_offset); /* {partition}-{offset} */
+void cnk_query_free(cnk_query *query);                                                /* NULL-safe */
 
 /* No record with an earlier or a later timestamp can match; INT64_MIN and INT64_MAX: nothing is known. */
 typedef struct cnk_query_times {

@@ -106,6 +106,12 @@ static cnk_text json_in(const uint8_t *p, size_t len) {
     return (cnk_text){(const char *)p + at, begins ? len - at : 0};
 }
 
+cnk_text cnk_search_json_of(const cnk_record *r) {
+    if (!r->value) return cnk_text_of("");
+    const cnk_text json = json_in(r->value, (size_t)r->value_len);
+    return json.len > 0 ? json : (cnk_text){(const char *)r->value, (size_t)r->value_len};
+}
+
 static bool is_json(cnk_text text) {
     cnk_json json;
     cnk_json_type type;

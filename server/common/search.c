@@ -248,6 +248,8 @@ static char *request_of(const searching *s, bool ends) {
     if (!s->options->only_count)
         fprintf(to, ",\"size\":%ld,\"timeout\":\"%lds\",\"track_total_hits\":false%s", s->page, s->timeout_s,
                 ends && s->page > 0 ? ",\"sort\":[{\"timestamp\":\"asc\"}]" : "");
+    if (!s->options->only_count) /* the value once, not also as fields */
+        fputs(",\"_source\":[\"topic\",\"partition\",\"offset\",\"timestamp\",\"key\",\"value\",\"headers\"]", to);
     if (s->after) fprintf(to, ",\"search_after\":%s", s->after);
     fprintf(to, ",\"_chronik\":{\"ends\":%s", ends ? "true" : "false");
     if (s->only) fprintf(to, ",\"only\":%s", s->only);

@@ -302,7 +302,7 @@ START_TEST(several_searches_in_one_request) {
         "{'index':['other','t']}\n{'size':0,'track_total_hits':true}\n"
         "{'index':'none'}\n{}\n"
         "{'routing':'x'}\n{}\n"
-        "\n{'highlight':{}}\n"
+        "\n{'collapse':{}}\n"
         "{'index':'other'}\n{'size':1}");
     static const char *const in_order[] = {"HTTP/1.1 200",
                                            "\"value\":5,\"relation\":\"eq\"",
@@ -312,7 +312,7 @@ START_TEST(several_searches_in_one_request) {
                                            "\"status\":404}",
                                            "'routing' is not offered",
                                            "\"status\":400}",
-                                           "'highlight' is not offered",
+                                           "'collapse' is not offered",
                                            "\"_index\":\"other\"",
                                            "\"status\":200}",
                                            "],\"took\":"};
@@ -347,8 +347,8 @@ START_TEST(requests_that_are_refused) {
     static const struct {
         const char *path, *headers, *body, *status, *why;
     } rows[] = {
-        {"/t/_search", "", "{'highlight':{}}", "400", "'highlight' is not offered"},
-        {"/t/_search", "", "{'aggs':{'a':{'percentiles':{'field':'b'}}}}", "400", "percentiles"},
+        {"/t/_search", "", "{'collapse':{}}", "400", "'collapse' is not offered"},
+        {"/t/_search", "", "{'aggs':{'a':{'geohash_grid':{'field':'b'}}}}", "400", "geohash_grid"},
         {"/t/_search", "", "{'query':", "400", "not JSON"},
         {"/t/_search", "", "[]", "400", "must be an object"},
         {"/t/_search", "", "{'size':10001}", "400", "up to 10000"},
@@ -363,7 +363,7 @@ START_TEST(requests_that_are_refused) {
         {"/t/_search?routing=x", "", NULL, "400", "'routing'"},
         {"/x/_search", "", NULL, "404", "no topic 'x'"},
         {"/t/_doc/1", "", "{}", "401", "X-API-Key"},
-        {"/t/_field_caps", "", NULL, "400", "'GET _field_caps' is not offered"},
+        {"/t/_aliases", "", NULL, "400", "'GET _aliases' is not offered"},
         {"/_bulk", "", "{}", "400", "'POST _bulk' is not offered"},
         {"/t/_mapping", "", "{}", "400", "'POST _mapping' is not offered"},
         {"/t/_search", "Transfer-Encoding: chunked\r\n", NULL, "411", ""},
@@ -424,6 +424,9 @@ START_TEST(each_allocation_may_fail) {
             ask("/_msearch", "", "{'index':'t'}\n{'query':{'match':{'a':'wörds'}},'track_total_hits':true}\n");
         else if (_i == 3)
             ask("/t/_search", "", "{'query':{'match':{'a':'wörds'}},'sort':['a','_score'],'track_total_hits':true}");
+        else if (_i == 4)
+            ask("/_documents/t/_search?q=some", "",
+                "{'fields':['*'],'highlight':{'fields':{'a':{}}},'size':1,'track_total_hits':true}");
         else
             ask("/t/_mapping", "", NULL);
         cnk_mem_fail_at(-1);
@@ -507,7 +510,7 @@ int main(void) {
     tcase_add_test(t, requests_that_are_refused);
     tcase_add_loop_test(t, clients_may_leave, 0, 2);
 #ifdef CNK_TEST_HOOKS
-    tcase_add_loop_test(t, each_allocation_may_fail, 0, 4);
+    tcase_add_loop_test(t, each_allocation_may_fail, 0, 5);
     tcase_add_test(t, each_allocation_of_the_page_may_fail);
 #endif
     suite_add_tcase(s, t);

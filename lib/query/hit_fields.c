@@ -1,0 +1,152 @@
+/* Both members map a field's name to a list: of its values, or of fragments in which tags mark the matches. */
+#include "query/hit_fields.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/put.h"
+#include "query/document.h"
+#include "search/date.h"
+#include "search/highlight.h"
+#include "search/text.h"
+
+enum { DAY_MS = 86400000, WORD_BYTES_MAX = 40 /* a fragment grows by so much to end at a blank */ };
+
+/* Appends elements for one value to a list that has *count of them. */
+typedef void elements_put(cnk_writer *w, query_search *s, const search_value *v, const search_pattern *asked,
+                          size_t *count);
+
+/* ---- fields ----------------------------------------------------------------------------------------------------------- */
+
+/* The digits of a time behind its milliseconds. */
+static cnk_text finer_digits(cnk_text time) {
+    const char *point = memchr(time.p, '.', time.len);
+    const size_t whole = strspn(time.p, "0123456789"), fraction = point ? strspn(point + 1, "0123456789") : 0;
+    if (whole <= 10 && fraction > 3 && !strpbrk(point, "eE"))
+        return (cnk_text){point + 4, fraction < 9 ? fraction - 3 : 6};
+    const size_t len = whole != time.len || whole < 15 ? 0 : whole < 18 ? 3 : 6;
+    return (cnk_text){time.p + time.len - len, len};
+}
+
+static void put_iso(cnk_writer *w, int64_t ms, cnk_text finer) {
+    const int of_day = (int)((ms % DAY_MS + DAY_MS) % DAY_MS);
+    int64_t year, month, day;
+    cnk_date_of_days(ms / DAY_MS - (ms % DAY_MS < 0), &year, &month, &day);
+    cnk_putf(w, "\"%04d-%02d-%02dT%02d:%02d:%02d.%03d%.*sZ\"", (int)year, (int)month, (int)day, of_day / 3600000,
+             of_day / 60000 % 60, of_day / 1000 % 60, of_day % 1000, (int)finer.len, finer.p);
+}
+
+static void put_value(cnk_writer *w, query_search *s, const search_value *v, const search_pattern *asked,
+                      size_t *count) {
+    const bool of_record = v->origin == ORIGIN_TIME;
+    int64_t ms = of_record ? strtoll(v->text.p, NULL, 10) : 0;
+    (void)s;
+    if ((*count)++) cnk_put(w, ",");
+    if (!of_record && (asked->format == TIME_AS_WRITTEN || !cnk_date_of_value(v->text, &ms)))
+        cnk_query_scalar_put(w, v->type, v->text);
+    else if (asked->format == TIME_MILLIS || asked->format == TIME_SECONDS)
+        cnk_putf(w, "\"%" PRId64 "\"", asked->format == TIME_MILLIS ? ms : ms / 1000);
+    else
+        put_iso(w, ms, asked->format == TIME_ISO_NANOS && !of_record ? finer_digits(v->text) : cnk_text_of(""));
+}
+
+/* ---- highlight -------------------------------------------------------------------------------------------------------- */
+
+static void put_fragment(cnk_writer *w, cnk_text text, const uint8_t *marks, const search_fragments *how) {
+    static const char special[] = "&<>\"'", *const entities[] = {"&amp;", "&lt;", "&gt;", "&quot;", "&#x27;"};
+    cnk_writer tagged;
+    cnk_writer_growing(&tagged, SEARCH_ANSWER_BYTES);
+    for (size_t i = 0; i < text.len && !tagged.error; i++) {
+        const char *escaped = how->html ? memchr(special, text.p[i], sizeof special - 1) : NULL;
+        if (marks[i] && (i == 0 || !marks[i - 1])) cnk_write_bytes(&tagged, how->pre_tag.p, how->pre_tag.len);
+        if (escaped)
+            cnk_put(&tagged, entities[escaped - special]);
+        else
+            cnk_write_u8(&tagged, (uint8_t)text.p[i]);
+        if (marks[i] && (i + 1 == text.len || !marks[i + 1]))
+            cnk_write_bytes(&tagged, how->post_tag.p, how->post_tag.len);
+    }
+    if (tagged.error)
+        w->error = tagged.error;
+    else
+        cnk_json_write(w, tagged.data, tagged.len);
+    if (w->len >= SEARCH_ANSWER_BYTES) w->error = CHRONIK_ETOOLARGE;
+    cnk_writer_free(&tagged);
+}
+
+/* The next place from `at` on where a fragment may begin or end: at a blank if one is near, and never within a character. */
+static size_t border(cnk_text text, size_t at, size_t limit) {
+    for (size_t i = at; i < at + WORD_BYTES_MAX && i <= limit; i++)
+        if (i == text.len || cnk_is_blank(text.p[i])) return i;
+    while (at < limit && (text.p[at] & 0xc0) == 0x80) at++;
+    return at;
+}
+
+static void put_fragments(cnk_writer *w, cnk_text text, const uint8_t *marks, const search_fragments *how,
+                          size_t *count) {
+    const size_t bytes = how->count == 0 || how->bytes == 0 ? text.len : how->bytes;
+    for (size_t from = 0, to; !w->error && (how->count == 0 || *count < how->count); from = to) {
+        const uint8_t *mark = memchr(marks + from, 1, text.len - from);
+        if (!mark) return;
+        const size_t match = (size_t)(mark - marks);
+        if (text.len - from > bytes && match - from > bytes / 3) from = border(text, match - bytes / 3, match);
+        while (from > 0 && from < match && cnk_is_blank(text.p[from])) from++;
+        to = text.len - from > bytes ? border(text, from + bytes, text.len) : text.len;
+        while (to < text.len && marks[to]) to++;
+        if ((*count)++) cnk_put(w, ",");
+        put_fragment(w, (cnk_text){text.p + from, to - from}, marks + from, how);
+    }
+}
+
+static void put_marked(cnk_writer *w, query_search *s, const search_value *v, const search_pattern *asked,
+                       size_t *count) {
+    static const cnk_highlight_part parts[] = {
+        [ORIGIN_KEY] = CNK_HIGHLIGHT_KEY, [ORIGIN_HEADER] = CNK_HIGHLIGHT_HEADER, [ORIGIN_VALUE] = CNK_HIGHLIGHT_VALUE};
+    if (v->type != CNK_JSON_STRING || v->origin == ORIGIN_PLACE || v->text.len == 0) return;
+    const cnk_highlight_part part = asked->fragments.any_field ? CNK_HIGHLIGHT_ANY : parts[v->origin];
+    const cnk_text path = v->origin == ORIGIN_KEY ? cnk_text_of("") : v->path;
+    uint8_t *marks = cnk_malloc(v->text.len);
+    if (!marks || cnk_highlight_mark(s->query, &s->matcher, part, path, v->text, marks))
+        w->error = CHRONIK_ENOMEM;
+    else
+        put_fragments(w, v->text, marks, &asked->fragments, count);
+    cnk_free(marks);
+}
+
+/* ---- both ------------------------------------------------------------------------------------------------------------- */
+
+static void put_member(cnk_writer *w, query_search *s, const search_values *values, const char *name,
+                       const search_pattern *patterns, elements_put *put) {
+    const size_t before = w->len;
+    cnk_putf(w, ",\"%s\":", name);
+    const size_t begin = w->len;
+    for (size_t first = 0, end; patterns && first < values->count && !w->error; first = end) {
+        search_names names = {.patterns = patterns, .origin = values->at[first].origin, .path = values->at[first].path};
+        end = first + cnk_query_values_of_field(values, first);
+        while (cnk_query_names_next(&names)) {
+            const size_t field = w->len;
+            size_t count = 0;
+            cnk_put(w, ",");
+            cnk_json_write(w, names.name.p, names.name.len);
+            cnk_put(w, ":[");
+            for (size_t i = first; i < end && !w->error; i++) put(w, s, &values->at[i], names.pattern, &count);
+            cnk_put(w, "]");
+            if (count == 0) w->len = field;
+        }
+    }
+    if (w->len > begin)
+        cnk_query_object_end(w, begin);
+    else
+        w->len = before;
+}
+
+void cnk_query_hit_fields_put(cnk_writer *w, query_search *s, const search_hit *hit) {
+    search_values values;
+    if (w->error || (!s->form.fields && !s->form.highlights)) return;
+    cnk_query_values_read(&values, hit);
+    w->error = values.error;
+    put_member(w, s, &values, "fields", s->form.fields, put_value);
+    put_member(w, s, &values, "highlight", s->form.highlights, put_marked);
+    cnk_query_values_free(&values);
+}

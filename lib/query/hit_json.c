@@ -1,0 +1,198 @@
+/* A hit has one of two forms:
+ *
+ *                  _id                                  _source
+ *     a record     partition-offset                     topic, partition, offset, timestamp, key, value, headers; then the value's other fields
+ *     a document   the key, if the topic is compacted   the value, if it is a JSON object; else {"value":…}
+ *
+ * Clients rely on a record's members. So the value's fields never take their names, and never push a hit off the page. */
+#include "query/hit_json.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/base64.h"
+#include "base/put.h"
+#include "query/document.h"
+#include "query/hit_fields.h"
+
+enum { HEADERS_SHOWN_MAX = 256 };
+
+static void put_base64(cnk_writer *w, const uint8_t *p, size_t len) {
+    cnk_put(w, "\"");
+    cnk_base64_write(w, CNK_BASE64_STANDARD, p, len);
+    cnk_put(w, "\"");
+}
+
+/* "name":"text", or "name_base64":"…" where it is none. */
+static void put_bytes(cnk_writer *w, const char *name, const uint8_t *p, size_t len) {
+    const bool text = !p || cnk_query_is_utf8(p, len);
+    cnk_putf(w, ",\"%s%s\":", name, text ? "" : "_base64");
+    if (!p)
+        cnk_put(w, "null");
+    else if (text)
+        cnk_json_write(w, p, len);
+    else
+        put_base64(w, p, len);
+}
+
+static void put_header_value(cnk_writer *w, const cnk_record_header *h) {
+    if (!h->value) {
+        cnk_put(w, "null");
+    } else if (cnk_query_is_utf8(h->value, (size_t)h->value_len)) {
+        cnk_json_write(w, h->value, (size_t)h->value_len);
+    } else {
+        cnk_put(w, "{\"base64\":");
+        put_base64(w, h->value, (size_t)h->value_len);
+        cnk_put(w, "}");
+    }
+}
+
+static bool same_name(const cnk_record_header *a, const cnk_record_header *b) {
+    return a->key_len == b->key_len && memcmp(a->key, b->key, (size_t)a->key_len) == 0;
+}
+
+/* All of them, in their order: [["name","value"], …]. */
+static void put_header_list(cnk_writer *w, const cnk_record *r) {
+    cnk_record_header h;
+    cnk_reader reader = cnk_record_headers(r);
+    cnk_put(w, ",\"headers\":[");
+    for (size_t i = 0; cnk_record_header_next(&reader, &h) == 1; i++) {
+        cnk_put(w, i ? ",[" : "[");
+        cnk_json_write(w, h.key, (size_t)h.key_len);
+        cnk_put(w, ",");
+        put_header_value(w, &h);
+        cnk_put(w, "]");
+    }
+    cnk_put(w, "]");
+}
+
+/* Each name once: repeated ones have a list of values. */
+static void put_headers(cnk_writer *w, const cnk_record *r) {
+    cnk_record_header headers[HEADERS_SHOWN_MAX];
+    cnk_reader reader = cnk_record_headers(r);
+    size_t count = 0;
+    while (count < HEADERS_SHOWN_MAX && cnk_record_header_next(&reader, &headers[count]) == 1) count++;
+    cnk_put(w, ",\"headers\":{");
+    for (size_t i = 0, names = 0; i < count; i++) {
+        size_t before = 0, same = 0;
+        while (before < i && !same_name(&headers[before], &headers[i])) before++;
+        if (before < i) continue;
+        if (names++) cnk_put(w, ",");
+        cnk_json_write(w, headers[i].key, (size_t)headers[i].key_len);
+        cnk_put(w, ":");
+        for (size_t n = i + 1; n < count; n++) same += same_name(&headers[n], &headers[i]);
+        if (same) cnk_put(w, "[");
+        put_header_value(w, &headers[i]);
+        for (size_t n = i + 1; same && n < count; n++)
+            if (same_name(&headers[n], &headers[i])) {
+                cnk_put(w, ",");
+                put_header_value(w, &headers[n]);
+            }
+        if (same) cnk_put(w, "]");
+    }
+    cnk_put(w, "}");
+    if ((size_t)r->header_count > count) cnk_putf(w, ",\"headers_left_out\":%zu", (size_t)r->header_count - count);
+}
+
+static void put_members(cnk_writer *w, const query_search *s, const search_hit *hit, unsigned wanted, bool with_value) {
+    const cnk_record *r = &hit->record;
+    if (wanted & SOURCE_TOPIC) cnk_putf(w, ",\"topic\":\"%s\"", hit->target->topic.p);
+    if (wanted & SOURCE_PARTITION) cnk_putf(w, ",\"partition\":%" PRId32, hit->target->partition);
+    if (wanted & SOURCE_OFFSET) cnk_putf(w, ",\"offset\":%" PRId64, r->offset);
+    if (wanted & SOURCE_TIMESTAMP) cnk_putf(w, ",\"timestamp\":%" PRId64, r->timestamp);
+    if (wanted & SOURCE_KEY) put_bytes(w, "key", r->key, r->key ? (size_t)r->key_len : 0);
+    if (wanted & SOURCE_VALUE && with_value)
+        put_bytes(w, "value", r->value, r->value ? (size_t)r->value_len : 0);
+    else if (wanted & SOURCE_VALUE)
+        cnk_putf(w, ",\"value_left_out\":%" PRId32, r->value_len);
+    if (wanted & SOURCE_VALUE && r->value && r->value_len < hit->value_size)
+        cnk_putf(w, ",\"value_from\":%" PRId32 ",\"value_size\":%" PRId32, hit->value_from, hit->value_size);
+    if (wanted & SOURCE_HEADERS) (s->header_list ? put_header_list : put_headers)(w, r);
+}
+
+static void put_source(cnk_writer *w, const query_search *s, const search_hit *hit, bool with_value) {
+    static const char *const taken[] = {SOURCE_NAMES, "key_base64", "value_base64",     "value_left_out",
+                                        "value_from", "value_size", "headers_left_out", NULL};
+    const search_form *form = &s->form;
+    cnk_put(w, ",\"_source\":");
+    const size_t begin = w->len;
+    if (!form->documents) {
+        put_members(w, s, hit, form->members, with_value);
+        if (with_value && form->adds_fields) (void)cnk_query_document_put(w, &hit->record, form, taken);
+    } else if (!with_value || !cnk_query_document_put(w, &hit->record, form, NULL)) {
+        put_members(w, s, hit, form->members & SOURCE_VALUE, with_value);
+    }
+    cnk_query_object_end(w, begin);
+}
+
+void cnk_query_score_put(cnk_writer *w, const query_search *s, const search_hit *hit) {
+    if (s->scorer && hit)
+        cnk_score_put(w, hit->score);
+    else
+        cnk_put(w, "null");
+}
+
+static void put_sort(cnk_writer *w, const query_search *s, const search_hit *hit) {
+    cnk_put(w, ",\"_score\":");
+    cnk_query_score_put(w, s, hit);
+    cnk_put(w, ",\"sort\":[");
+    if (s->page.order)
+        cnk_order_put(s->page.order, hit->rank.p, w);
+    else
+        cnk_putf(w, "%" PRId64 ",", hit->record.timestamp);
+    cnk_putf(w, "\"%s/%" PRId32 "/%" PRId64 "\"]", hit->target->topic.p, hit->target->partition, hit->record.offset);
+}
+
+/* GET /{index}/_doc/{id} finds the hit again by it. */
+static void put_id(cnk_writer *w, const query_search *s, const search_hit *hit) {
+    const cnk_record *r = &hit->record;
+    const cnk_text key = {(const char *)r->key, r->key ? (size_t)r->key_len : 0};
+    int32_t partition;
+    int64_t offset;
+    if (s->form.documents && (hit->target->has_documents || s->by_key) && key.len > 0 &&
+        cnk_query_is_utf8(key.p, key.len) && !cnk_query_id_is_place(key, &partition, &offset))
+        cnk_json_write(w, key.p, key.len);
+    else
+        cnk_putf(w, "\"%" PRId32 "-%" PRId64 "\"", hit->target->partition, r->offset);
+}
+
+static void put_hit(cnk_writer *w, query_search *s, const search_hit *hit, bool with_value) {
+    cnk_putf(w, "{\"_index\":\"%s\",\"_id\":", hit->target->topic.p); /* its letters need no escapes */
+    put_id(w, s, hit);
+    if (s->kind == SEARCH_DOCUMENT) cnk_put(w, ",\"found\":true");
+    if (s->kind != SEARCH_DOCUMENT) put_sort(w, s, hit);
+    if (!s->form.no_source) put_source(w, s, hit, with_value);
+    if (with_value) cnk_query_hit_fields_put(w, s, hit);
+    cnk_put(w, "}");
+}
+
+/* False: the page ends early, before the response's limit. */
+static bool put_page(cnk_writer *w, query_search *s) {
+    s->page.shown = 0;
+    for (size_t i = s->from; i < s->page.count; i++, s->page.shown++) {
+        const size_t before = w->len;
+        if (i > s->from) cnk_put(w, ",\n");
+        put_hit(w, s, s->page.hits[i], true);
+        if (w->len < SEARCH_ANSWER_BYTES && !w->error) continue;
+        w->len = before;
+        if (w->error == CHRONIK_ETOOLARGE) w->error = 0;
+        return false;
+    }
+    return true;
+}
+
+/* A hit that is too large by itself lacks its value. */
+void cnk_query_hits_put(cnk_writer *w, query_search *s) {
+    const size_t before = w->len;
+    if (put_page(w, s)) return;
+    if (s->form.adds_fields && !s->form.documents && !s->form.includes && !s->form.excludes && !s->form.no_source) {
+        s->form.adds_fields = false;
+        s->form.fields_left_out = true;
+        w->len = before;
+        if (put_page(w, s)) return;
+    }
+    s->page.cut = true;
+    if (s->page.shown > 0) return;
+    put_hit(w, s, s->page.hits[s->from], false);
+    s->page.shown = 1;
+}

@@ -1,0 +1,132 @@
+/* Hands a request to es_write.c or es_search.c, and answers the two by which clients test a connection:
+ *
+ *     GET /                  the node, and the version of Elasticsearch whose API is followed
+ *     GET /_cluster/health   green; yellow if a replica is out of sync; red if a partition has no leader. Only topics that the caller may read count
+ *
+ * Each path also exists below /_documents, where hits are documents instead of records. It is a prefix since every client can be given one.
+ * It becomes a parameter here, and reaches other nodes as that.
+ *
+ * Owner: shard 0's thread. */
+#include "rest/es.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <chronik/node.h>
+
+#include "base/put.h"
+#include "query/hits.h"
+#include "rest/access.h"
+#include "rest/es_search.h"
+#include "rest/es_write.h"
+#include "rest/rest.h"
+
+#define DOCUMENTS_PREFIX "/_documents"
+#define API_VERSION "7.17.0"
+
+enum { GREEN, YELLOW, RED, COLOURS };
+static const char *const colours[COLOURS] = {"green", "yellow", "red"};
+
+typedef struct health {
+    size_t partitions, led, replicas, in_sync;
+} health;
+
+static int put_info(const cnk_http_request *r) {
+    const cnk_runtime *rt = cnk_rest_of(r)->rt;
+    char cluster[CNK_UUID_TEXT_SIZE];
+    cnk_uuid_format(&rt->identity.cluster_id, cluster);
+    cnk_putf(r->body,
+             "{\"name\":\"node-%" PRId32 "\",\"cluster_name\":\"chronik\",\"cluster_uuid\":\"%s\","
+             "\"version\":{\"distribution\":\"chronik\",\"number\":\"" API_VERSION "\",\"chronik\":\"%s\"},"
+             "\"tagline\":\"Try /_search, /health, /metrics, /openapi.json, or / in a browser\"}\n",
+             rt->identity.node_id, cluster, chronik_version());
+    return 200;
+}
+
+static void count_partition(health *h, const cnk_broker *broker, const cnk_meta_partition *p) {
+    const int32_t leader = cnk_leader_of(p->leader).id;
+    const bool led = leader >= 0 && cnk_broker_node_up(broker, leader);
+    h->partitions++;
+    h->led += led;
+    h->replicas += p->replica_count;
+    for (size_t i = 0; led && i < p->replica_count; i++) h->in_sync += cnk_broker_in_sync(broker, p, p->replicas[i]);
+}
+
+static health health_of(const cnk_http_request *r) {
+    const cnk_runtime *rt = cnk_rest_of(r)->rt;
+    cnk_runtime_caller caller;
+    health h = {0};
+    size_t it = 0;
+    cnk_rest_caller_init(&caller, r);
+    const cnk_view view = cnk_shard_view_of(rt->shards[0].broker, &caller.context);
+    for (const cnk_meta_topic *t; (t = cnk_shard_view_next(&view, &it));) {
+        if (t->internal ||
+            !cnk_shard_may_use(&caller.context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, cnk_text_of(t->name)))
+            continue;
+        for (int32_t i = 0; i < t->partition_count; i++) count_partition(&h, rt->broker, &t->partitions[i]);
+    }
+    return h;
+}
+
+/* The worst colour that the client accepts. COLOURS: the request is refused. */
+static int colour_wanted(const cnk_http_request *r) {
+    static const char wait[] = "wait_for_status=";
+    char query[CNK_HTTP_TARGET_MAX], why[120], *save = NULL;
+    int wanted = RED;
+    snprintf(query, sizeof query, "%s", r->query);
+    for (char *word = strtok_r(query, "&", &save); word; word = strtok_r(NULL, "&", &save)) {
+        if (strncmp(word, "pretty", 6) == 0 || strcmp(word, SEARCH_DOCUMENTS_PARAMETER) == 0) continue;
+        wanted = strncmp(word, wait, strlen(wait)) == 0 ? GREEN : COLOURS;
+        while (wanted < COLOURS && strcmp(word + strlen(wait), colours[wanted]) != 0) wanted++;
+        if (wanted < COLOURS) continue;
+        snprintf(why, sizeof why, "the parameter '%.60s' is not offered", word);
+        cnk_query_error_put(r->body, 400, why);
+        break;
+    }
+    return wanted;
+}
+
+static int put_health(const cnk_http_request *r) {
+    const cnk_runtime *rt = cnk_rest_of(r)->rt;
+    const int wanted = colour_wanted(r);
+    if (wanted == COLOURS) return 400;
+    const health h = health_of(r);
+    const int colour = h.led < h.partitions || cnk_broker_controller(rt->broker) < 0 ? RED
+                       : h.in_sync < h.replicas                                      ? YELLOW
+                                                                                     : GREEN;
+    cnk_putf(r->body,
+             "{\"cluster_name\":\"chronik\",\"status\":\"%s\",\"timed_out\":%s,"
+             "\"active_primary_shards\":%zu,\"active_shards\":%zu,\"unassigned_shards\":%zu}\n",
+             colours[colour], colour > wanted ? "true" : "false", h.led, h.in_sync, h.replicas - h.in_sync);
+    return colour > wanted ? 408 : 200;
+}
+
+static int route(cnk_http_request *r) {
+    const bool reads = strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0,
+               root = strcmp(r->path, "/") == 0;
+    const char *why;
+    if (!reads || (!root && strcmp(r->path, "/_cluster/health") != 0)) {
+        const int status = cnk_rest_es_write(r);
+        return status == CNK_HTTP_ELSEWHERE ? cnk_rest_es_search(r) : status;
+    }
+    const int status = cnk_rest_admit(r, REST_AREA_MESSAGES, &why);
+    if (status == 200) return root ? put_info(r) : put_health(r);
+    cnk_query_error_put(r->body, status, why);
+    return status;
+}
+
+int cnk_rest_es(cnk_http_request *r) {
+    _Static_assert(sizeof SEARCH_DOCUMENTS_PARAMETER < sizeof DOCUMENTS_PREFIX, "the address does not grow");
+    const char *path = r->path, *sent = r->query;
+    const size_t len = strlen(DOCUMENTS_PREFIX);
+    char query[CNK_HTTP_TARGET_MAX];
+    if (strncmp(path, DOCUMENTS_PREFIX, len) != 0 || (path[len] && path[len] != '/')) return route(r);
+    snprintf(query, sizeof query, SEARCH_DOCUMENTS_PARAMETER "&%s", sent);
+    r->path = path[len] ? path + len : "/";
+    r->query = query;
+    const int status = route(r);
+    r->path = path;
+    r->query = sent;
+    return status;
+}
