@@ -12,6 +12,7 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "meta/machine_topic.h"
+#include "shard/features.h"
 #include "shard/peers.h"
 #include "shard/publish.h"
 #include "shard/refused_topics.h"
@@ -236,6 +237,8 @@ static int check_name(const cnk_admin *admin, cnk_admin_item *item) {
     if (other == NULL) {
         if (cnk_meta_is_machine_name(item->name.p) && !admin->machine)
             return cnk_admin_refuse(item, CHRONIK_EINVALIDTOPIC, CNK_MACHINE_REFUSAL);
+        if (admin->machine && !cnk_shard_feature_ready(&admin->home->broker->shards[0], CNK_FEATURE_MACHINES))
+            return cnk_admin_refuse(item, CHRONIK_EAGAIN, "The feature 'machines' is not in force yet.");
         if (admin->automatic && !admin->coordinator && !admin->home->broker->options.auto_create_topics)
             return cnk_admin_refuse(item, CHRONIK_EUNKNOWNTOPIC,
                                     "There is no topic '%s', and auto.create.topics.enable is off.", item->name.p);

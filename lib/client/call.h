@@ -128,6 +128,7 @@ typedef struct client_call {
         } request;
         cnk_alter_acls acls;
         cnk_writer stats;
+        struct chronik_machine *machine;
         struct {
             cnk_group_call op;
             cnk_list_offsets ends;

@@ -1,5 +1,6 @@
 /* What an event says of partitions, its names with values, its data and records. On the thread that has the event. */
 #include <chronik/admin.h>
+#include <chronik/machine.h>
 
 #include "client/call.h"
 #include "client/consumer_poll.h"
@@ -77,17 +78,22 @@ static bool taken(const chronik_event *event, int64_t offset, bool records) {
     return !call || cnk_client_event_taken(call, offset, records);
 }
 
+static bool has_batches(const chronik_event *event) {
+    return event->type == CHRONIK_EVENT_FETCHED || (event->type == CHRONIK_EVENT_APPLY && event->fetched);
+}
+
 const void *chronik_event_data(const chronik_event *event, size_t n, size_t *ret_len) {
-    if (!event || event->type != CHRONIK_EVENT_FETCHED || !ret_len) return NULL;
+    if (!event || !ret_len || (event->type != CHRONIK_EVENT_FETCHED && event->type != CHRONIK_EVENT_RESTORE))
+        return NULL;
     const cnk_log_batch_reader *f = event->fetched;
     if (n >= f->slice_count) return NULL;
-    if (!taken(event, cnk_log_batch_reader_next_offset(f), true)) return NULL;
+    if (has_batches(event) && !taken(event, cnk_log_batch_reader_next_offset(f), true)) return NULL;
     *ret_len = f->slices[n].iov_len;
     return f->slices[n].iov_base;
 }
 
 int64_t chronik_event_next_offset(const chronik_event *event) {
-    return event && event->type == CHRONIK_EVENT_FETCHED ? cnk_log_batch_reader_next_offset(event->fetched) : -1;
+    return event && has_batches(event) ? cnk_log_batch_reader_next_offset(event->fetched) : -1;
 }
 
 static int next_hit(client_call *call, chronik_record *ret_record) {
@@ -106,7 +112,7 @@ int chronik_event_record(chronik_event *event, chronik_record *ret_record) {
     if (!event || !ret_record) return CHRONIK_EINVAL;
     if (event->type == CHRONIK_EVENT_FOUND) return next_hit(CNK_CONTAINER(event, client_call, event), ret_record);
     if (event->type == CHRONIK_EVENT_ASSIGNED || event->type == CHRONIK_EVENT_REVOKED) return 0;
-    if (event->type != CHRONIK_EVENT_FETCHED) return CHRONIK_EINVAL;
+    if (!has_batches(event)) return event->type == CHRONIK_EVENT_APPLY ? 0 : CHRONIK_EINVAL;
     if (ret_record->size < CNK_RECORD_FIRST || ret_record->size > CNK_SIZED_MAX) return CHRONIK_EINVAL;
     int64_t to = -1;
     const int rc = cnk_log_batch_reader_record(event->fetched, ret_record, &to);

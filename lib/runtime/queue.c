@@ -12,6 +12,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include <chronik/machine.h>
+
 #include "base/assert.h"
 #include <chronik/admin.h>
 
@@ -227,6 +229,9 @@ const char *chronik_event_name(const chronik_event *event) {
     case CHRONIK_EVENT_FENCED: return "fenced";
     case CHRONIK_EVENT_STOPPED: return "stopped";
     case CHRONIK_EVENT_LOG: return "log";
+    case CHRONIK_EVENT_APPLY: return "apply";
+    case CHRONIK_EVENT_RESTORE: return "restore";
+    case CHRONIK_EVENT_LEADER: return "leader";
     case CHRONIK_EVENT_TOPIC: return "topic";
     case CHRONIK_EVENT_PRODUCED: return "produced";
     case CHRONIK_EVENT_FETCHED: return "fetched";
