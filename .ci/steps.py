@@ -41,7 +41,7 @@ SECURITY = lib('auth tls') + ' lib/*/*rights* lib/*/*acls* lib/*/*login* lib/bas
 HTTP = 'lib/http lib/node/http_routes.c lib/rest/call.* lib/rest/login.*'
 SOCKETS = 'lib/transport/conn.c lib/net/socket.c lib/transport/listen.c lib/transport/limits.c ' + HTTP
 PACKAGES = f'{BUILD_FILES} pkgconfig tools include tests/package lib/chronik.map'
-SERVICES = lib('net http runtime datadir client indexer transport query telemetry rest console node')
+SERVICES = lib('net http runtime datadir client machine indexer transport query telemetry rest console node')
 THREADED = lib('base io tls store wal segment search trace log tier backup replica meta cluster shard request admin controller housekeeping broker kafka') + ' ' + SERVICES
 
 BUILD = '''make CC={0} {1} all examples {3} && make CC={0} VARIANT=test {2} tests && make -n CC={0} {1} run >/dev/null &&
@@ -85,7 +85,7 @@ GATE = [
 BY_PATH = [
     script('abi/ci_abi', 40, f'{PRODUCT} tests/abi NEWS'),
     Step('tsan', 850, 'WERROR= make check-tsan', f'{PROGRAMS_IN_C} {THREADED}'),
-    script('sim/ci_bugs', 240, 'tests/sim ' + lib('wal tier backup log raft replica coord cluster shard request admin controller housekeeping broker search'), wide=True),
+    script('sim/ci_bugs', 240, 'tests/sim ' + lib('wal tier backup log raft replica coord cluster shard request admin controller housekeeping broker machine search'), wide=True),
     setup('bystander', 120, f'{CLUSTER} {SERVICES} {EMBEDDED}'),
     setup('secure', 80, f'{SECURITY} {SOCKETS} lib/kafka'),
     setup('store', 65, STORE),
@@ -133,6 +133,8 @@ BY_PATH = [
     script('cluster/ci_shares', 25, CLUSTER),
     script('cluster/ci_waiting', 10, CLUSTER + ' lib/transport/announce.* lib/rest/admin_status.c lib/node/node.c'),
     script('cluster/ci_turnover', 30, CLUSTER),
+    script('cluster/ci_machine', 55, f'{CLUSTER} lib/machine lib/request examples/kv.c tests/cluster/porcupine tests/cluster/prog_stale_kv.c'),
+    script('node/ci_machine', 25, 'lib/machine lib/admin lib/shard/rights.c lib/request tests/cluster/kv.py examples/kv.c examples/python'),
     script('node/ci_listeners', 10, 'lib/conf lib/net lib/tls lib/transport'),
     script('cluster/ci_answers', 70, 'lib/rest lib/console lib/client lib/request/forward* server examples/python'),
     script('cluster/ci_listeners', 20, 'lib/transport lib/meta/addresses.c lib/meta/nodes.c lib/kafka/brokers.c'),
