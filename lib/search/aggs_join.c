@@ -7,6 +7,8 @@
 #include "search/aggs_step.h"
 #include "search/aggs_terms.h"
 
+enum { STRIDE = 40503 }; /* buckets in the order of their hashes would form clusters in the taker's growing table */
+
 static void write_metric(const agg *x, const agg_metric *m, cnk_writer *to) {
     cnk_write_uvarint(to, m->count);
     cnk_exact_write(to, m->min);
@@ -18,7 +20,6 @@ static void write_metric(const agg *x, const agg_metric *m, cnk_writer *to) {
 
 static void write_all(const agg *first, const agg_result *results, cnk_writer *to) {
     for (const agg *x = first; x; x = x->next, results++) {
-        size_t it = 0;
         if (!cnk_aggs_has_buckets(x)) {
             write_metric(x, &results->metric, to);
             continue;
@@ -26,7 +27,9 @@ static void write_all(const agg *first, const agg_result *results, cnk_writer *t
         cnk_write_uvarint(to, results->dropped);
         cnk_write_uvarint(to, results->error);
         cnk_write_uvarint(to, results->buckets.count);
-        for (const agg_bucket *b; (b = cnk_map_next(&results->buckets, &it)) != NULL;) {
+        for (size_t i = 0; i < results->buckets.capacity; i++) {
+            const agg_bucket *b = results->buckets.slots[i * STRIDE % results->buckets.capacity].value;
+            if (!b) continue;
             if (x->type == AGG_TERMS)
                 cnk_write_text(to, b->text);
             else

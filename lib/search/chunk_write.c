@@ -33,7 +33,8 @@ typedef struct chunk_field {
     search_part part;
     bool dropped;
     uint16_t texts, first_text, last_text; /* from 1 */
-    struct chunk_field *follower;          /* the field that came after it last time */
+    uint32_t text_cells, text_bytes;
+    struct chunk_field *follower; /* the field that came after it last time */
     cell_minute minute;
     field_cells cells;
     size_t path_len;
@@ -157,6 +158,7 @@ static int place_of_text(chunk_writer *w, chunk_field *f, cnk_text value) {
     w->texts[w->text_count++] = (chunk_text){w->text_bytes, slot, 0, f->texts, (uint8_t)value.len, field};
     if (value.len > 0) memcpy(w->bytes + w->text_bytes, value.p, value.len);
     w->text_bytes += (uint32_t)value.len;
+    f->text_bytes += (uint32_t)value.len;
     *(f->last_text ? &w->texts[f->last_text - 1].next : &f->first_text) = (uint16_t)w->text_count;
     w->text_slots[slot] = f->last_text = (uint16_t)w->text_count;
     return f->texts++;
@@ -173,6 +175,7 @@ void cnk_chunks_put(chunk_writer *w, search_part part, cnk_text path, cnk_text v
     if (!opaque && value.len <= CHUNK_TEXT_MAX && !cnk_cell_parse(value, &f->minute, &cell)) {
         cell = (value_cell){place_of_text(w, f, value), FORM_TEXT, 0};
         f->dropped = cell.value < 0;
+        f->text_cells++;
     }
     w->record_cells++;
     w->cell_count++;
@@ -300,13 +303,21 @@ static void write_blocks(chunk_writer *w, const field_cells *cells) {
         write_block(w, cells->blocks[i], cnk_block_rows(w->rows, i));
 }
 
+/* A short run stays below the limit of texts, so it would keep a copy of all its ids and messages. */
+static bool is_mere_copy(const chunk_writer *w, const chunk_field *f) {
+    enum { TEXTS_MIN = 64, ROW_BYTES_MIN = 16, REPEATS_SHARE = 32 };
+    return f->texts >= TEXTS_MIN && f->text_bytes >= w->rows * ROW_BYTES_MIN &&
+           f->text_cells - f->texts < f->text_cells / REPEATS_SHARE;
+}
+
 static void write_run(chunk_writer *w) {
     cnk_write_le32(&w->head, w->rows);
     cnk_write_u8(&w->head, w->flags);
     if (w->flags & CHUNK_HAS_DOUBTS) cnk_write_bytes(&w->head, w->doubts, (size_t)cnk_mask_words(w->rows) * 8);
     write_blocks(w, &w->timestamps);
     write_blocks(w, &w->offsets);
-    for (const chunk_field *f = w->fields; f < w->fields + w->field_count; f++) {
+    for (chunk_field *f = w->fields; f < w->fields + w->field_count; f++) {
+        f->dropped |= is_mere_copy(w, f);
         cnk_write_u8(&w->head, (uint8_t)f->part);
         cnk_write_u8(&w->head, f->dropped);
         cnk_write_le16(&w->head, (uint16_t)f->path_len);

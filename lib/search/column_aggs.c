@@ -1,5 +1,5 @@
-/* A bucket's rows are a mask, which its own aggregations narrow further. Metrics come from a block's head, or from its planes. Lists, and rows that
- * spread over many buckets, are unpacked and go the scan's way through aggs_count.c. */
+/* A bucket's rows are a mask, which its own aggregations narrow further. Metrics come from a block's head, or from its planes. Rows that
+ * spread over many buckets go to column_tally.c. The others are unpacked, and go the scan's way through aggs_count.c. */
 #include "search/column_aggs.h"
 
 #include "search/aggs_count.h"
@@ -7,19 +7,16 @@
 #include "search/aggs_step.h"
 #include "search/aggs_terms.h"
 #include "search/column_select.h"
+#include "search/column_tally.h"
 
-typedef struct counter {
-    column_reader *reader;
-    cnk_aggs *aggs;
-    run_column *columns[AGG_FIELDS_MAX];
-} counter;
+enum { TALLY_ROWS_MIN = 256 };
 
 typedef struct selection { /* not empty */
     row_mask rows;
     uint32_t count;
 } selection;
 
-static void count_all(const counter *k, const agg *first, agg_result *results, const selection *s);
+static void count_all(run_counter *k, const agg *first, agg_result *results, const selection *s);
 
 static row_mask *matches_of(const column_reader *r, uint32_t filter) {
     return (row_mask *)r->matches.p + (size_t)filter * r->blocks;
@@ -43,27 +40,32 @@ void cnk_columns_judge_filters(column_reader *r, const cnk_aggs *aggs, uint64_t 
 
 /* ---- row by row ------------------------------------------------------------------------------------------------------- */
 
-static bool unpack(const counter *k, const agg *x, const row_mask *rows) {
+static bool unpack(run_counter *k, const agg *x, const row_mask *rows) {
     for (const agg *child = x->first; child; child = child->next)
         if (!unpack(k, child, rows)) return false;
     return x->field == AGG_NO_FIELD || cnk_chunk_unpack(k->columns[x->field], rows);
 }
 
-static void count_rows(const counter *k, const agg *x, agg_result *to, const row_mask *rows) {
+static void count_rows(run_counter *k, const agg *x, agg_result *to, const row_mask *rows) {
     uint16_t list[PLANE_ROWS];
     if (!k->reader->error && unpack(k, x, rows))
         cnk_chunk_ok(k->reader, cnk_aggs_count_rows(k->aggs, x, to, list, cnk_mask_list(rows, list)));
 }
 
+/* Rows with codes, in groups that are too small for masks. */
+static void count_rest(run_counter *k, const agg *x, agg_result *to, const row_mask *rows, uint32_t count) {
+    if (count > 0 && (count < TALLY_ROWS_MIN || !cnk_tally_add(k, x, to, rows))) count_rows(k, x, to, rows);
+}
+
 /* ---- buckets ---------------------------------------------------------------------------------------------------------- */
 
-static void fill(const counter *k, const agg *x, agg_bucket *bucket, const selection *s) {
+static void fill(run_counter *k, const agg *x, agg_bucket *bucket, const selection *s) {
     if (!bucket) return;
     bucket->count += s->count;
     count_all(k, x->first, bucket->results, s);
 }
 
-static void fill_numbered(const counter *k, const agg *x, agg_result *to, int64_t number, const selection *s) {
+static void fill_numbered(run_counter *k, const agg *x, agg_result *to, int64_t number, const selection *s) {
     agg_bucket *bucket;
     if (s->count > 0 && cnk_chunk_ok(k->reader, cnk_aggs_numbered(k->aggs, x, to, number, &bucket)))
         fill(k, x, bucket, s);
@@ -76,7 +78,7 @@ static bool reaches(const void *limit, value_cell cell) {
 static bool stays_below(const void *limit, value_cell cell) { return !reaches(limit, cell); }
 
 /* Ranges and filters. */
-static void count_cases(const counter *k, const agg *x, agg_result *to, const selection *s) {
+static void count_cases(run_counter *k, const agg *x, agg_result *to, const selection *s) {
     for (uint32_t i = 0; i < x->case_count; i++) {
         const agg_case *one = &x->cases[i];
         selection part = *s;
@@ -89,7 +91,7 @@ static void count_cases(const counter *k, const agg *x, agg_result *to, const se
 }
 
 /* Rows with the same value are counted together. */
-static void count_groups(const counter *k, const agg *x, agg_result *to, const selection *s) {
+static void count_groups(run_counter *k, const agg *x, agg_result *to, const selection *s) {
     run_column *c = k->columns[x->field];
     row_groups groups = {s->count, 0};
     row_mask rest = s->rows;
@@ -104,7 +106,7 @@ static void count_groups(const counter *k, const agg *x, agg_result *to, const s
                                     : cnk_aggs_measure(k->aggs, x, to, cell, c->values.texts, group.count));
         fill(k, x, bucket, &group);
     }
-    if (groups.rows_left > 0) count_rows(k, x, to, &rest);
+    count_rest(k, x, to, &rest, groups.rows_left);
 }
 
 typedef struct step_test {
@@ -119,15 +121,11 @@ static bool is_up_to_step(const void *arg, value_cell cell) {
 }
 
 /* A histogram, from its lowest bucket up. False: the steps do not rise with the codes. */
-static bool count_steps(const counter *k, const agg *x, agg_result *to, const selection *s) {
+static bool count_steps(run_counter *k, const agg *x, agg_result *to, const selection *s) {
     run_column *c = k->columns[x->field];
-    const value_cell least = cnk_block_least(cnk_chunk_block(c)), greatest = cnk_block_greatest(cnk_chunk_block(c));
-    const bool rise =
-        x->type == AGG_DATES && !x->timestamps ? cnk_cell_times_rise(least, greatest) : least.form == FORM_NUMBER;
     step_test test = {.x = x};
     int64_t last;
-    if (!rise || !cnk_aggs_step_of(x, least, NULL, &test.step) || !cnk_aggs_step_of(x, greatest, NULL, &last))
-        return false;
+    if (!cnk_tally_steps(k, x, &test.step, &last)) return false;
     if (test.step == last) {
         fill_numbered(k, x, to, last, s);
         return true;
@@ -142,7 +140,7 @@ static bool count_steps(const counter *k, const agg *x, agg_result *to, const se
         group.count = cnk_groups_take(&groups, &group.rows, &rest);
         fill_numbered(k, x, to, test.step, &group);
     }
-    if (groups.rows_left > 0) count_rows(k, x, to, &rest);
+    count_rest(k, x, to, &rest, groups.rows_left);
     return true;
 }
 
@@ -173,7 +171,7 @@ static void measure_numbers(run_column *c, const agg *x, agg_metric *to, const s
 /* ---- the tree --------------------------------------------------------------------------------------------------------- */
 
 /* The block has codes, and each row a value. */
-static void count_codes(const counter *k, const agg *x, agg_result *to, const selection *s) {
+static void count_codes(run_counter *k, const agg *x, agg_result *to, const selection *s) {
     run_column *c = k->columns[x->field];
     const bool numbers = cnk_chunk_block(c)->form == FORM_NUMBER;
     if (x->type == AGG_RANGE && numbers)
@@ -186,7 +184,7 @@ static void count_codes(const counter *k, const agg *x, agg_result *to, const se
         count_groups(k, x, to, s);
 }
 
-static void count_field(const counter *k, const agg *x, agg_result *to, const selection *s) {
+static void count_field(run_counter *k, const agg *x, agg_result *to, const selection *s) {
     run_column *c = k->columns[x->field];
     const column_block *b = cnk_chunk_block(c);
     const bool complete = b->count == cnk_chunk_rows(k->reader);
@@ -202,7 +200,7 @@ static void count_field(const counter *k, const agg *x, agg_result *to, const se
     }
 }
 
-static void count_all(const counter *k, const agg *first, agg_result *results, const selection *s) {
+static void count_all(run_counter *k, const agg *first, agg_result *results, const selection *s) {
     for (const agg *x = first; x && !k->reader->error; x = x->next, results++) {
         if (x->field == AGG_NO_FIELD)
             count_cases(k, x, results, s);
@@ -211,9 +209,14 @@ static void count_all(const counter *k, const agg *first, agg_result *results, c
     }
 }
 
+static void settle(run_counter *k) {
+    cnk_tally_finish(k);
+    cnk_chunk_ok(k->reader, cnk_aggs_prune(k->aggs));
+}
+
 void cnk_columns_aggregate(column_reader *r, cnk_aggs *aggs, const uint64_t *rows) {
     const agg_request *request = aggs->request;
-    counter k = {.reader = r, .aggs = aggs};
+    run_counter k = {.reader = r, .aggs = aggs};
     selection s;
     for (uint32_t i = 0; i < request->field_count; i++) {
         k.columns[i] = cnk_chunk_column(r, &request->fields[i]);
@@ -226,6 +229,7 @@ void cnk_columns_aggregate(column_reader *r, cnk_aggs *aggs, const uint64_t *row
         s.count = cnk_mask_count(&s.rows);
         for (uint32_t f = 0; f < request->filter_count; f++) aggs->matches[f] = matches_of(r, f)[block].words;
         count_all(&k, request->first, aggs->results, &s);
-        cnk_chunk_ok(r, cnk_aggs_prune(aggs));
+        if (aggs->buckets > aggs->prune_above) settle(&k);
     }
+    settle(&k);
 }

@@ -110,6 +110,6 @@ uint32_t cnk_groups_take(row_groups *g, const row_mask *group, row_mask *rows) {
     const uint32_t count = cnk_mask_count(group);
     cnk_mask_remove(rows, group);
     g->rows_left -= count;
-    g->small += count < GROUP_ROWS_MIN;
+    g->small += count < SMALL_GROUP_ROWS;
     return count;
 }

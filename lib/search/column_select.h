@@ -26,7 +26,7 @@ value_cell cnk_select_extreme(run_column *c, bool greatest, row_mask *rows);
 value_cell cnk_select_like_first(run_column *c, row_mask *rows); /* with the first row's value, in the same spelling */
 
 /* Taking rows group by group costs a pass over the planes for each. That pays until several groups have been small. */
-enum { GROUP_ROWS_MIN = 48, SMALL_GROUPS_MAX = 3 };
+enum { GROUP_ROWS_MIN = 32, SMALL_GROUP_ROWS = 128, SMALL_GROUPS_MAX = 3 };
 typedef struct row_groups {
     uint32_t rows_left, small;
 } row_groups;

@@ -17,8 +17,10 @@ static void answer(const cnk_aggs *aggs, size_t asked) {
     cnk_arena_init(&arena, 4096, 1 << 28);
     cnk_writer_growing(&w, 0);
     cnk_aggs_put(aggs, &w);
-    CNK_ASSERT(w.error == 0 && cnk_json_tree(w.data, w.len, &arena, NULL, &tree) == 0);
-    CNK_ASSERT(tree->type == CNK_JSON_OBJECT && tree->count == asked);
+    if (w.error != CHRONIK_ETOOLARGE) { /* a histogram with too many empty buckets */
+        CNK_ASSERT(w.error == 0 && cnk_json_tree(w.data, w.len, &arena, NULL, &tree) == 0);
+        CNK_ASSERT(tree->type == CNK_JSON_OBJECT && tree->count == asked);
+    }
     cnk_writer_free(&w);
     cnk_arena_free(&arena);
 }

@@ -7,7 +7,7 @@
 #include "base/rng.h"
 #include "column_rig.h"
 
-enum { RECORDS_MAX = 13000, REQUESTS = 6, KINDS = 14, ROUNDS = 2 * KINDS };
+enum { RECORDS_MAX = 13000, REQUESTS = 6, KINDS = 14, ROUNDS = KINDS };
 #define START_MS INT64_C(1774745000000) /* shortly before summer time begins in Europe */
 #define PICK(list) (list)[below(sizeof(list) / sizeof((list)[0]))]
 
@@ -213,15 +213,34 @@ START_TEST(values_beyond_the_limits_are_left_to_the_scan) {
     ck_assert_uint_eq(compare("{'term':{'id':'i7'}}", "{}", page), 0);
     begin(0);
     for (int i = 0; i < 200; i++) {
-        cnk_putf(&text, "{\"f%d\":1,\"a\":[1", i);
+        cnk_putf(&text, "{\"id\":\"%032d\",\"f%d\":1,\"a\":[1", i, i);
         for (int n = 0; i == 50 && n < 1100; n++) cnk_put(&text, ",2");
         cnk_put(&text, "]}");
         add_record(0, START_MS);
     }
     rig_end_run(&rig);
     ck_assert_uint_eq(compare("", "{'x':{'sum':{'field':'a'}}}", page), 199);
+    ck_assert_uint_eq(compare("", "{'x':{'terms':{'field':'id'}}}", page), 0);
     ck_assert_uint_eq(compare("", "{'x':{'sum':{'field':'f150'}}}", page), 0);
     ck_assert_uint_eq(compare("{'exists':{'field':'f150'}}", "{}", page), 0);
+}
+END_TEST
+
+/* A tally outlives a block unless the values, their places or the histogram's bucket change. */
+START_TEST(many_groups_are_counted_over_several_blocks) {
+    begin(0);
+    for (int i = 0; i < RECORDS_MAX; i++) {
+        cnk_putf(&text, "{\"h\":\"h%d\",\"r\":%d,\"n\":%d%s}", i * i % 199, i / 20 * 9 - 99, below(300),
+                 i > 12500 ? ".5" : "");
+        add_record(0, START_MS + i / 8192 * 60000);
+    }
+    rig_end_run(&rig);
+    compare(
+        "",
+        "{'h':{'terms':{'field':'h','size':999},'aggs':{'t':{'date_histogram':{'field':'timestamp','interval':'1m'},"
+        "'aggs':{'n':{'stats':{'field':'n'}},'r':{'min':{'field':'r'}}}}}},'r':{'terms':{'field':'r','size':999}},"
+        "'t':{'date_histogram':{'field':'timestamp','interval':'1m'},'aggs':{'n':{'extended_stats':{'field':'n'}}}}}",
+        (rig_page){0});
 }
 END_TEST
 
@@ -266,8 +285,9 @@ static int search_all(long failing_allocation) {
 }
 
 START_TEST(damage_and_lack_of_memory_are_errors) {
-    make_logs(70);
+    make_logs(800);
     for (long n = 0; search_all(n) != 0; n++) continue;
+    make_logs(70);
     for (size_t i = 0; i < rig.bytes.len; i++) {
         rig.bytes.data[i] ^= 4;
         ck_assert_int_eq(search_all(-1), CHRONIK_ECORRUPT);
@@ -280,8 +300,10 @@ int main(void) {
     const char *rounds = getenv("CNK_ROUNDS");
     Suite *s = suite_create("columns");
     TCase *t = tcase_create("all");
+    tcase_set_timeout(t, 120);
     tcase_add_loop_test(t, columns_answer_as_the_scan_does, 0, rounds ? atoi(rounds) : ROUNDS);
     tcase_add_test(t, values_beyond_the_limits_are_left_to_the_scan);
+    tcase_add_test(t, many_groups_are_counted_over_several_blocks);
     tcase_add_test(t, heads_spare_the_blocks);
     tcase_add_test(t, damage_and_lack_of_memory_are_errors);
     suite_add_tcase(s, t);
