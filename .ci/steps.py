@@ -159,6 +159,7 @@ BY_PATH = [
     script('node/ci_extremes', 7, 'lib/kafka/* lib/coord/* lib/log/* lib/housekeeping/compaction.c'),
     script('node/ci_http_edges', 5, f'{HTTP} lib/rest/routes.c lib/rest/admin* lib/rest/es_write.c lib/base/json.c lib/search/aggs*'),
     script('node/ci_time_zones', 5, 'lib/search/zone.* lib/search/date.c lib/search/aggs*'),
+    script('node/ci_columns', 8, 'lib/search/* lib/query/*'),
     script('node/ci_guards', 15, f'{SECURITY} {SOCKETS}'),
     script('node/ci_host_store', 40, f'{STORE} lib/log lib/wal/public.c lib/indexer examples/python'),
     script('crash/ci_logs', 15, f'{lib("wal log segment")} lib/store/handle.c lib/client/log_* examples/archive.c examples/log_loop.c examples/python tests/crash/prog_*'),
