@@ -46,7 +46,8 @@ static bool unpack(run_counter *k, const agg *x, const row_mask *rows) {
     return x->field == AGG_NO_FIELD || cnk_chunk_unpack(k->columns[x->field], rows);
 }
 
-static void count_rows(run_counter *k, const agg *x, agg_result *to, const row_mask *rows) {
+/* Not inlined: its list would be in each frame of the recursion. */
+__attribute__((noinline)) static void count_rows(run_counter *k, const agg *x, agg_result *to, const row_mask *rows) {
     uint16_t list[PLANE_ROWS];
     if (!k->reader->error && unpack(k, x, rows))
         cnk_chunk_ok(k->reader, cnk_aggs_count_rows(k->aggs, x, to, list, cnk_mask_list(rows, list)));

@@ -33,7 +33,8 @@ int cnk_columns_prepare(column_reader *r, const column_collector *to, uint64_t *
     return r->error;
 }
 
-static void count_each_time(run_column *c, const column_collector *to, const row_mask *rows) {
+/* Not inlined: its list would be in each frame of the recursion. */
+__attribute__((noinline)) static void count_each_time(run_column *c, const column_collector *to, const row_mask *rows) {
     uint16_t list[PLANE_ROWS];
     const uint32_t count = cnk_chunk_unpack(c, rows) ? cnk_mask_list(rows, list) : 0;
     for (uint32_t i = 0; i < count; i++) {
