@@ -163,7 +163,10 @@ enum {
     CHRONIK_LANE_REMOTE = 4,  /* what waits for other machines; only with a net that has `connect` */
     /* Jobs of the lowest priority. They run only on idle CPUs, on one thread, which may stand still for seconds. */
     CHRONIK_LANE_IDLE = 5,
-    CHRONIK_LANE_COUNT = 6
+    /* SQL. One step may block for minutes while it waits for loops and other lanes, so this lane needs threads of its own,
+     * with 16 MiB of stack. Only with a table whose `lane_count` includes it. */
+    CHRONIK_LANE_QUERY = 6,
+    CHRONIK_LANE_COUNT = 7
 };
 
 #define CHRONIK_JOB_DONE INT64_C(-1)
@@ -186,6 +189,9 @@ typedef struct chronik_jobs_ops {
     /* Any thread; never fails: the job waits its turn. */
     void (*submit)(void *jobs, unsigned lane, chronik_job *job);
     uint64_t (*now_ns)(void *jobs); /* the same clock as the loops' */
+    /* CHRONIK_LANE_COUNT. With 0, or a `size` that ends before it, no job is for CHRONIK_LANE_QUERY, and SQL is EUNSUPPORTED.
+     * A host that copies the library's table sets both. */
+    size_t lane_count;
 } chronik_jobs_ops;
 
 /* ---- all of it -------------------------------------------------------------------------------------------------- */

@@ -198,6 +198,12 @@
       "Whether topics are indexed for search where they do not say so themselves.")                                   \
     X(INDEX_BYTES, TOPICS, "search.index.bytes", BYTES, "0", 0, CNK_INT64_MAX, "", 0, "",                             \
       "Disk space for the indexes of searchable topics. Over it the oldest go. 0: a tenth of the file system.")       \
+    X(SQL_ENABLE, TOPICS, "sql.enable", BOOL, "true", 0, 0, "", 0, "",                                                \
+      "Whether this node runs SQL. See chronik-sql(7).")                                                              \
+    X(SQL_MEMORY, TOPICS, "sql.memory.bytes", BYTES, "128MiB", 16 << 20, CNK_INT64_MAX, "", 0, "",                    \
+      "Memory of one SQL statement. All statements together get an eighth of the memory, or this much if that is more.")\
+    X(SQL_SCRATCH, TOPICS, "sql.scratch.bytes", BYTES, "4GiB", 0, CNK_INT64_MAX, "", 0, "",                           \
+      "Disk space of all SQL statements, for sorts and groups that exceed their memory. 0: none.")                    \
     /* clients */                                                                                                     \
     X(FETCH_MAX, CLIENTS, "fetch.max.bytes", BYTES, "57671680", 1024, CNK_INT32_MAX, "", 0, "",                       \
       "The most that one fetch returns, unless its first batch is larger. A value above 55 MiB counts as 55 MiB.")    \

@@ -221,6 +221,12 @@ static uint64_t jobs_now_ns(void *self) {
 }
 
 static const chronik_jobs_ops jobs_ops = {.size = sizeof(chronik_jobs_ops), .submit = submit, .now_ns = jobs_now_ns};
+static const chronik_jobs_ops jobs_ops_with_queries = {
+    .size = sizeof(chronik_jobs_ops), .submit = submit, .now_ns = jobs_now_ns, .lane_count = CHRONIK_LANE_COUNT};
+
+static bool has_query_lane(const chronik_jobs_ops *ops) {
+    return ops == &cnk_posix_jobs_ops || (ops->size >= sizeof *ops && ops->lane_count > CHRONIK_LANE_QUERY);
+}
 
 /* ---- life --------------------------------------------------------------------------------------------------------- */
 
@@ -233,7 +239,7 @@ int cnk_io_gate_new(const chronik_io *io, const chronik_loop *const *loops, size
     }
     w->inner = io;
     w->io = *io;
-    w->io.jobs_ops = &jobs_ops;
+    w->io.jobs_ops = !inline_jobs && has_query_lane(io->jobs_ops) ? &jobs_ops_with_queries : &jobs_ops;
     w->io.jobs = w;
     w->inline_jobs = inline_jobs;
     w->loop_count = loop_count;

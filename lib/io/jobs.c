@@ -23,6 +23,8 @@
 
 enum {
     STACK_BYTES = 1 << 20,
+    QUERY_STACK_BYTES = 16 << 20, /* SQLite recurses over a statement */
+    QUERY_NICE = 15,
     THREAD_RETRY_NS = 1000000,
     BACKGROUND_NICE =
         5, /* what nobody waits for yields to what somebody does; with 15, packs fall behind their producers */
@@ -42,7 +44,9 @@ static void delayed_insert(cnk_lane *lane, chronik_job *job);
 static void ready_push(cnk_lane *lane, chronik_job *job);
 static void wait_for_work(cnk_lane *lane);
 
-const chronik_jobs_ops cnk_posix_jobs_ops = {.size = sizeof(chronik_jobs_ops), .submit = submit, .now_ns = now_ns};
+/* A host may copy this table into a struct without `lane_count`, so its size leaves that out. gate.c knows it by its address. */
+const chronik_jobs_ops cnk_posix_jobs_ops = {
+    .size = offsetof(chronik_jobs_ops, lane_count), .submit = submit, .now_ns = now_ns};
 
 int cnk_posix_jobs_init(cnk_posix_jobs *jobs, unsigned read_threads, chronik_error *err) {
     const struct {
@@ -56,11 +60,13 @@ int cnk_posix_jobs_init(cnk_posix_jobs *jobs, unsigned read_threads, chronik_err
         [CHRONIK_LANE_COMPUTE] = {"chronik-compute", compute_threads(read_threads), COMPUTE_NICE},
         [CHRONIK_LANE_REMOTE] = {"chronik-remote", CNK_LANE_REMOTE_THREADS, 0},
         [CHRONIK_LANE_IDLE] = {"chronik-idle", cnk_idle_threads(), CNK_LANE_IDLE},
+        [CHRONIK_LANE_QUERY] = {"chronik-query", cnk_query_threads() + 1, QUERY_NICE},
     };
     CNK_ASSERT(read_threads >= 1 && read_threads <= CNK_LANE_THREADS_MAX);
     for (unsigned i = 0; i < CHRONIK_LANE_COUNT; i++) {
         int rc = lane_init(&jobs->lanes[i], lanes[i].name, lanes[i].threads_max, lanes[i].niceness);
         if (rc != 0) return cnk_error(err, cnk_error_from_errno(rc), rc, "cannot make a job lane");
+        jobs->lanes[i].stack_bytes = i == CHRONIK_LANE_QUERY ? QUERY_STACK_BYTES : STACK_BYTES;
         jobs->lane_count = i + 1;
     }
     return 0;
@@ -132,7 +138,7 @@ static bool thread_add(cnk_lane *lane) {
     sigfillset(&all);
     pthread_attr_t attributes;
     if (pthread_attr_init(&attributes) != 0) return false;
-    pthread_attr_setstacksize(&attributes, STACK_BYTES);
+    pthread_attr_setstacksize(&attributes, lane->stack_bytes);
     pthread_sigmask(SIG_SETMASK, &all, &old); /* the new thread inherits it: signals are the host's */
     bool ok = pthread_create(&lane->threads[lane->thread_count], &attributes, worker, lane) == 0;
     pthread_sigmask(SIG_SETMASK, &old, NULL);

@@ -46,10 +46,11 @@ int cnk_socket_adopt(int fd, chronik_error *err, chronik_address *ret_local, chr
 #define CNK_LANE_REMOTE_THREADS 192 /* they only wait; searches take up to 128 */
 #define CNK_LANE_IDLE 20            /* as `nice` */
 
-/* All fields but the first two are under `mutex`. */
+/* The fields behind `mutex` are under it. */
 typedef struct cnk_lane {
     const char *name;
     unsigned threads_max;
+    size_t stack_bytes;
     int nice; /* more than the process's; CNK_LANE_IDLE: only processors that would do nothing */
     pthread_mutex_t mutex;
     pthread_cond_t wake;

@@ -13,6 +13,11 @@ static inline unsigned cnk_idle_threads(void) {
     const unsigned half = cnk_processors() / 2;
     return half < 1 ? 1 : half > 8 ? 8 : half;
 }
+/* For one-shot SQL. Two at least, so that one long query cannot hold up all others. Views have one more. */
+static inline unsigned cnk_query_threads(void) {
+    const unsigned half = cnk_processors() / 2;
+    return half < 2 ? 2 : half > 32 ? 32 : half;
+}
 
 /* The quota of a control group in whole processors, rounded up; 0: none. `groups` is /proc/self/cgroup, `root` is where the
  * hierarchies are mounted. */
