@@ -48,12 +48,23 @@ static int32_t hex4(const uint8_t *p, const uint8_t *end) {
     return c;
 }
 
+/* The next quote or backslash, or the end. It tests eight bytes at a time. */
+static const uint8_t *skip_plain(const uint8_t *p, const uint8_t *end) {
+    const uint64_t ones = UINT64_C(0x0101010101010101);
+    for (; end - p >= 8; p += 8) {
+        const uint64_t bytes = cnk_load_le64(p);
+        const uint64_t found = (((bytes ^ ones * '"') - ones) | ((bytes ^ ones * '\\') - ones)) & ~bytes & ones * 0x80;
+        if (found) return p + __builtin_ctzll(found) / 8;
+    }
+    while (p < end && *p != '"' && *p != '\\') p++;
+    return p;
+}
+
 /* Behind the first quote. */
 static bool read_string(cnk_json *j) {
     const uint8_t *from = j->p, *p = from;
     j->escaped = false;
-    for (; p < j->end && *p != '"'; p++) {
-        if (*p != '\\') continue;
+    for (; (p = skip_plain(p, j->end)) < j->end && *p != '"'; p++) {
         j->escaped = true;
         if (++p == j->end || !memchr("\"\\/bfnrtu", *p, 9)) return false;
         if (*p == 'u' && hex4(p + 1, j->end) < 0) return false;

@@ -22,12 +22,18 @@ static uint32_t hash_of(const index_term *term) {
 
 static uint32_t home_of(uint32_t hash) { return hash >> (32 - INVERTER_SLOT_BITS); }
 
+static bool are_equal(const index_term *a, const index_term *b) {
+    const uint8_t *x = a->word.bytes, *y = b->word.bytes;
+    return !((cnk_load_le64(x) ^ cnk_load_le64(y)) | (cnk_load_le64(x + 8) ^ cnk_load_le64(y + 8)) |
+             (cnk_load_le64(x + 16) ^ cnk_load_le64(y + 16)) | (a->field ^ b->field));
+}
+
 static uint32_t number_of(inverter *v, const index_term *term, uint32_t hash) {
     const uint32_t tag = hash << NUMBER_BITS;
     uint32_t at = home_of(hash);
     for (; v->slots[at]; at = (at + 1) % SLOTS) {
         const uint32_t number = (v->slots[at] ^ tag) - 1;
-        if (number < NUMBER_MASK && memcmp(&v->terms[number].term, term, sizeof *term) == 0) return number;
+        if (number < NUMBER_MASK && are_equal(&v->terms[number].term, term)) return number;
     }
     v->terms[v->term_count] = (struct inverted_term){*term, 0};
     v->slots[at] = tag | (v->term_count + 1);

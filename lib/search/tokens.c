@@ -20,16 +20,44 @@ static cnk_text keep(reader *r, cnk_text text) {
     return copy;
 }
 
-/* Lower case for eight bytes at a time; the bytes behind the text are read, too. False: it is not ASCII. */
-static bool fold_ascii(cnk_text text, uint8_t *to) {
-    const uint64_t ones = UINT64_C(0x0101010101010101), high = ones * 0x80;
-    for (size_t i = 0; i < text.len; i += 8) {
-        uint64_t bytes = cnk_load_le64((const uint8_t *)text.p + i);
-        if (text.len - i < 8) bytes &= (UINT64_C(1) << 8 * (text.len - i)) - 1;
-        if (bytes & high) return false;
-        const uint64_t capitals = (bytes + ones * (0x80 - 'A')) & ~(bytes + ones * (0x7f - 'Z')) & high;
-        cnk_store_le64(to + i, bytes | capitals >> 2);
+#define EACH_BYTE UINT64_C(0x0101010101010101)
+
+/* Of eight bytes of ASCII: the high bit of those from `low` to `high`. */
+static uint64_t bytes_between(uint64_t bytes, unsigned low, unsigned high) {
+    return (bytes + EACH_BYTE * (0x80 - low)) & ~(bytes + EACH_BYTE * (0x7f - high)) & EACH_BYTE * 0x80;
+}
+
+/* Folds up to 64 bytes, eight at a time; the bytes behind them are read, too. *ret_letters has a bit for each byte of a word.
+ * False: they are not ASCII, or have an ESC. */
+static bool fold_ascii(const char *from, size_t len, uint8_t *to, uint64_t *ret_letters) {
+    uint64_t letters = 0, others = 0;
+    for (size_t i = 0; i < len; i += 8) {
+        uint64_t bytes = cnk_load_le64(from + i) & UINT64_MAX >> (len - i < 8 ? 64 - 8 * (len - i) : 0);
+        const uint64_t alphabet = bytes_between(bytes | EACH_BYTE * 0x20, 'a', 'z');
+        const uint64_t marks = alphabet | bytes_between(bytes, '0', '9') | bytes_between(bytes, '_', '_');
+        others |= bytes | ((bytes ^ EACH_BYTE * '\033') - EACH_BYTE);
+        cnk_store_le64(to + i, bytes | alphabet >> 2);
+        letters |= marks * UINT64_C(0x0002040810204081) >> 56 << i;
     }
+    *ret_letters = letters;
+    return !(others & EACH_BYTE * 0x80);
+}
+
+/* As cnk_text_fold and cnk_word_next, but without a branch for each byte. False: as above. */
+static bool split_ascii(cnk_text text, uint8_t *to, cnk_text *words, uint32_t *ret_count) {
+    uint32_t begun = 0, ended = 0;
+    uint64_t letters = 0;
+    for (size_t at = 0; at <= text.len; at += 64) {
+        const char *first = (const char *)to + at;
+        const uint64_t carry = letters >> 63;
+        if (!fold_ascii(text.p + at, text.len - at < 64 ? text.len - at : 64, to + at, &letters)) return false;
+        const uint64_t before = letters << 1 | carry;
+        for (uint64_t left = letters & ~before; left; left &= left - 1)
+            words[begun++].p = first + __builtin_ctzll(left);
+        for (uint64_t left = before & ~letters; left; left &= left - 1, ended++)
+            words[ended].len = (size_t)(first + __builtin_ctzll(left) - words[ended].p);
+    }
+    *ret_count = ended;
     return true;
 }
 
@@ -39,8 +67,9 @@ static void add_words(reader *r, token_value *v) {
     const uint32_t room = CNK_TOKENS_TERMS_MAX - v->first;
     const uint8_t *p = r->free;
     uint32_t count = 0;
-    r->free += fold_ascii(v->text, r->free) ? v->text.len : cnk_text_fold(v->text, r->free);
-    while (count < room && cnk_word_next(&p, r->free, &terms[count])) count++;
+    const bool ascii = v->text.len < room && split_ascii(v->text, r->free, terms, &count);
+    r->free += ascii ? v->text.len : cnk_text_fold(v->text, r->free);
+    while (!ascii && count < room && cnk_word_next(&p, r->free, &terms[count])) count++;
     r->too_large |= count == room;
     if (v->kind == TOKEN_PIECE && count > 2) {
         terms[1] = terms[count - 1];
