@@ -196,7 +196,7 @@ typedef struct cnk_merge_input {
 
 /* Splits of one partition, the oldest first. No record may lie between them. EINVAL, ETOOLARGE, ENOMEM; EUNSUPPORTED for version 3. */
 int cnk_merge_new(const cnk_merge_input *inputs, size_t count, cnk_merge **ret_merge);
-/* A step of a few milliseconds: the next bytes of the new split, which live until the next step. 1: more follow; 0: these are the last, and have
+/* A step of a few milliseconds: the next bytes of the new split, perhaps none, which live until the next step. 1: more follow; 0: these are the last, and have
  * the whole directory. ECORRUPT, ENOMEM, or a reader's error. */
 int cnk_merge_next(cnk_merge *merge, cnk_text *ret_bytes);
 size_t cnk_merge_failed(const cnk_merge *merge); /* after an error: the input that has it; `count`: none */

@@ -6,7 +6,11 @@
 #include "base/mem.h"
 #include "search/write.h"
 
-enum { STEP_BYTES = 128 << 10, COPIED_LEAST = SEQUENCE_MAX * 3 / 4 /* documents of a block that is copied */ };
+enum {
+    STEP_BYTES = 128 << 10,
+    STEP_BLOCKS = 8192,
+    COPIED_LEAST = SEQUENCE_MAX * 3 / 4 /* documents of a block that is copied */
+};
 
 typedef struct input {
     split_source source;
@@ -17,18 +21,29 @@ typedef struct input {
     uint32_t field, chunk, columns_crc; /* the next ones; the CRC so far */
 } input;
 
+typedef struct merged_word { /* so far */
+    uint32_t fields, documents;
+    uint32_t inputs; /* a bit for each */
+} merged_word;
+
 struct cnk_merge {
     cnk_split_place place;
     enum { STAGE_LENGTHS, STAGE_GAPS, STAGE_TERMS, STAGE_CHUNKS, STAGE_DONE } stage;
     size_t count, failed;
     size_t copying;  /* the input whose lengths or gaps are copied */
-    uint64_t copied; /* bytes of them, or of the chunk at hand */
+    uint64_t copied; /* bytes of them or of the chunk at hand, or blocks of the list at hand */
     input inputs[CNK_MERGE_MAX];
     input *queue[CNK_MERGE_MAX]; /* inputs with terms left, by their terms; the least is the last */
     size_t queued;
+    merged_word word;
+    uint32_t blocks; /* of lists, in this step */
     uint8_t *lengths, *buffer;
     split_writer writer;
 };
+
+static bool is_step_over(const cnk_merge *m) {
+    return m->writer.pages.out.len >= STEP_BYTES || m->blocks >= STEP_BLOCKS;
+}
 
 /* ---- runs and fields ------------------------------------------------------------------------------------------------ */
 
@@ -120,50 +135,53 @@ static bool append_block(split_writer *w, postings *p, uint32_t shift) {
     return true;
 }
 
-/* Returns the number of its documents. */
-static uint32_t append_list(split_writer *w, input *in) {
+/* Appends the list of the input's entry, and counts its documents. False: the step is over, and a part of the list is left. */
+static bool append_list(cnk_merge *m, input *in, uint32_t *ret_documents) {
+    split_writer *w = &m->writer;
     const dictionary_entry *entry = &in->cursor.entry;
     const uint32_t shift = in->first_document - (INDEX_BUG(WRONG_FIRST) && in->first_document > 0 && !entry->apart);
-    if (entry->apart) {
-        bool read = cnk_postings_open(&in->list, entry, AHEAD_FORWARD);
-        for (uint32_t block = 0; read && block < in->list.blocks; block++)
-            read = cnk_postings_choose(&in->list, block) && append_block(w, &in->list, shift);
-        return in->list.documents;
+    if (entry->apart || entry->term.field == FIELD_TOTAL) {
+        bool read = entry->apart ? cnk_postings_open(&in->list, entry, AHEAD_FORWARD) : cnk_source_corrupt(&in->source);
+        for (; read && m->copied < in->list.blocks; m->copied++, m->blocks++) {
+            if (is_step_over(m)) return false;
+            read = cnk_postings_choose(&in->list, (uint32_t)m->copied) && append_block(w, &in->list, shift);
+        }
+        m->copied = 0;
+        *ret_documents = in->list.documents;
+        return true;
     }
-    if (entry->term.field == FIELD_TOTAL) return cnk_source_corrupt(&in->source);
     occurrence all[SHORT_LIST_MAX];
-    uint32_t documents = 0;
     const uint32_t count = cnk_postings_short(&in->source, entry, all);
-    for (uint32_t i = 0; i < count; i++) documents += i == 0 || all[i].document != all[i - 1].document;
+    *ret_documents = 0;
+    for (uint32_t i = 0; i < count; i++) *ret_documents += i == 0 || all[i].document != all[i - 1].document;
     cnk_split_write_occurrences(w, all, count, shift);
-    return documents;
+    return true;
 }
 
 static const index_term *least_term(const cnk_merge *m) { return &m->queue[m->queued - 1]->cursor.entry.term; }
 
-/* All terms of the least word. An input's last entry of a word counts all its documents with that word. */
-static void join_word(cnk_merge *m) {
-    const index_word word = least_term(m)->word;
-    uint32_t fields = 0, total = 0, seen = 0;
-    for (bool same_word = true; same_word;) {
-        input *in = m->queue[--m->queued];
-        const index_term term = in->cursor.entry.term;
-        const uint32_t bit = 1u << (in - m->inputs);
-        total -= seen & bit ? in->word_documents : 0;
-        total += in->word_documents = append_list(&m->writer, in);
-        seen |= bit;
-        advance(m, in);
-        same_word = m->queued > 0 && cnk_words_compare(&least_term(m)->word, &word) == 0;
-        if (term.field == FIELD_TOTAL || (same_word && least_term(m)->field == term.field)) continue;
+/* The least entry. An input's last entry of a word counts all its documents with that word. */
+static void join_entry(cnk_merge *m) {
+    input *in = m->queue[m->queued - 1];
+    const index_term term = in->cursor.entry.term;
+    const uint32_t bit = 1u << (in - m->inputs), before = m->word.inputs & bit ? in->word_documents : 0;
+    if (!append_list(m, in, &in->word_documents)) return;
+    m->word.documents += in->word_documents - before;
+    m->word.inputs |= bit;
+    m->queued--;
+    advance(m, in);
+    const bool same_word = m->queued > 0 && cnk_words_compare(&least_term(m)->word, &term.word) == 0;
+    if (term.field != FIELD_TOTAL && !(same_word && least_term(m)->field == term.field)) {
         cnk_split_write_term(&m->writer, &term);
-        fields++;
+        m->word.fields++;
     }
-    if (fields > 1) cnk_split_write_total(&m->writer, total);
+    if (same_word) return;
+    if (m->word.fields > 1) cnk_split_write_total(&m->writer, m->word.documents);
+    m->word = (merged_word){0};
 }
 
 static void join_terms(cnk_merge *m) {
-    const cnk_writer *out = &m->writer.pages.out;
-    while (m->queued > 0 && out->len < STEP_BYTES && !out->error) join_word(m);
+    while (m->queued > 0 && !is_step_over(m) && !m->writer.pages.out.error) join_entry(m);
     if (m->queued > 0) return;
     cnk_split_write_terms_end(&m->writer);
     m->stage++;
@@ -279,8 +297,8 @@ int cnk_merge_next(cnk_merge *m, cnk_text *ret) {
     static void (*const stages[])(cnk_merge * m) = {copy_lengths_or_gaps, copy_lengths_or_gaps, join_terms, copy_chunk};
     cnk_writer *out = &m->writer.pages.out;
     int rc;
-    out->len = 0;
-    while (!(rc = first_error(m)) && m->stage < STAGE_DONE && out->len < STEP_BYTES) stages[m->stage](m);
+    out->len = m->blocks = 0;
+    while (!(rc = first_error(m)) && m->stage < STAGE_DONE && !is_step_over(m)) stages[m->stage](m);
     if (rc) return rc;
     *ret = (cnk_text){(const char *)out->data, out->len};
     return m->stage < STAGE_DONE;
