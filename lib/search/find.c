@@ -104,7 +104,7 @@ static cnk_split_range range_of(answering *a, uint32_t row) {
     const bool unknown = cnk_finder_has_mark(f, MARK_UNKNOWN) && cnk_set_has(a->unknown, row);
     const int64_t from = cnk_finder_offset(f, row), to = unknown ? cnk_finder_offset(f, row + 1) : from + 1;
     return (cnk_split_range){from > within.from ? from : within.from, to < within.to ? to : within.to,
-                             a->ranker && !unknown ? cnk_rank_row(a->ranker, row) : INFINITY};
+                             a->ranker && !unknown ? cnk_rank_row(a->ranker, a->bar, row) : INFINITY};
 }
 
 /* Takes the rows of all ranges out of `asked`. If the answer becomes full, it takes out the older rows too, and returns false. */
@@ -144,7 +144,7 @@ static void hand_over_best(answering *a, const uint64_t *rows) {
             row -= row % 64;
             continue;
         }
-        const float score = cnk_rank_row(a->ranker, row);
+        const float score = cnk_rank_row(a->ranker, a->bar, row);
         if (!cnk_bar_passes(a->bar, score)) continue;
         const int64_t offset = cnk_finder_offset(f, row);
         if (!f->source.error) f->source.error = f->taker->scored(f->taker->arg, offset, score);

@@ -35,6 +35,8 @@ static void mark_words(finder *f, const found_option *option, const uint64_t *as
         cnk_set_clear(with_word, f->words);
         mark_word(f, &option->words[i], asked, with_word, with_word);
         if (!cnk_set_and(left, asked, with_word, f->words)) return;
+        if (option->phrase && i > 0 && cnk_set_count(left, f->words) <= f->words)
+            break; /* positions rule out so few rows faster */
     }
     if (option->phrase) cnk_phrase_filter(f, option, left);
     cnk_set_or(to, left, f->words);

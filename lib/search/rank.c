@@ -24,6 +24,7 @@ ranker *cnk_rank_new(finder *f) {
     ranker *r = cnk_finder_take(f, sizeof *r);
     if (!r) return NULL;
     r->f = f;
+    r->failed_bound = cnk_scorer_total(f->question->scorer, NULL, r->failed);
     r->count = query->leaf_count;
     r->bounds = cnk_finder_take(f, bounds_bytes);
     r->list_bounds = cnk_finder_take(f, bounds_bytes);
@@ -100,6 +101,17 @@ static float bound_leaf(const ranker *r, uint32_t number, float *to) {
     return best;
 }
 
+/* A bound for r->values. Most rows are no better in any leaf than the best that has failed, which saves the walk through the tree. */
+static float bound_of_values(ranker *r, cnk_bar bar) {
+    bool better = cnk_bar_passes(bar, r->failed_bound);
+    for (uint32_t i = 0; i < r->count; i++) better |= r->values[i] > r->failed[i];
+    if (!better) return r->failed_bound;
+    const float bound = cnk_scorer_total(r->f->question->scorer, NULL, r->values);
+    if (cnk_bar_passes(bar, bound) || (bound < r->failed_bound && !cnk_bar_passes(bar, r->failed_bound))) return bound;
+    memcpy(r->failed, r->values, r->count * sizeof r->values[0]);
+    return r->failed_bound = bound;
+}
+
 /* Drops the groups that cannot pass the bar. judged: a leaf counts only in the groups where its verdict has rows. */
 static bool drop_groups(ranker *r, cnk_bar bar, bool judged) {
     bool any = false, changed = true;
@@ -112,7 +124,7 @@ static bool drop_groups(ranker *r, cnk_bar bar, bool judged) {
             changed |= value != r->values[i];
             r->values[i] = value;
         }
-        if (changed) bound = cnk_scorer_total(r->f->question->scorer, NULL, r->values);
+        if (changed) bound = bound_of_values(r, bar);
         changed = false;
         r->bounds[group] = bound;
         if (!cnk_bar_passes(bar, bound)) r->promising[group] = 0;
@@ -182,7 +194,7 @@ static uint32_t times_of(finder *f, const found_leaf *leaf, uint32_t row) {
     return times > 0 ? times : 1;
 }
 
-float cnk_rank_row(ranker *r, uint32_t row) {
+float cnk_rank_row(ranker *r, cnk_bar bar, uint32_t row) {
     finder *f = r->f;
     const uint8_t *length =
         cnk_set_has(r->promising, row) ? cnk_window_view(&f->source, &r->lengths, f->run.first + row, 1) : NULL;
@@ -194,5 +206,7 @@ float cnk_rank_row(ranker *r, uint32_t row) {
         cnk_set_add(r->met.met, i);
         if (r->leaves[i].bounds) r->values[i] = value_of(r, i, times_of(f, &f->leaves[i], row), *length);
     }
-    return cnk_scorer_total(f->question->scorer, doubts_of(r, row / 64) >> row % 64 & 1 ? NULL : &r->met, r->values);
+    const float bound = bound_of_values(r, bar);
+    if (!cnk_bar_passes(bar, bound) || doubts_of(r, row / 64) >> row % 64 & 1) return bound;
+    return cnk_scorer_total(f->question->scorer, &r->met, r->values);
 }

@@ -18,9 +18,10 @@ typedef struct ranker {
         bool exact;    /* the lists tell how often a record meets it */
     } leaves[RANKED_LEAVES_MAX];
     float values[RANKED_LEAVES_MAX];
-    float *bounds, *list_bounds; /* by group */
-    uint64_t *promising;         /* the rows that may pass the bar */
-    split_window lengths;        /* the owner frees its bytes */
+    float failed[RANKED_LEAVES_MAX], failed_bound; /* the best values that have not passed the bar */
+    float *bounds, *list_bounds;                   /* by group */
+    uint64_t *promising;                           /* the rows that may pass the bar */
+    split_window lengths;                          /* the owner frees its bytes */
     cnk_matcher met;
 } ranker;
 
@@ -29,7 +30,7 @@ ranker *cnk_rank_new(finder *f); /* in the finder's memory. NULL: an error */
 bool cnk_rank_bound(ranker *r, cnk_bar bar, const uint64_t *asked);
 /* Narrows them to the verdict's rows. Those whose score only the record can tell leave `verdict.yes`. */
 void cnk_rank_prepare(ranker *r, cnk_bar bar, row_verdict verdict);
-/* The score of a promising row in `verdict.yes`; for any other row an upper bound. */
-float cnk_rank_row(ranker *r, uint32_t row);
+/* The score of a promising row in `verdict.yes`; for any other row, or if it cannot pass the bar, an upper bound. */
+float cnk_rank_row(ranker *r, cnk_bar bar, uint32_t row);
 
 #endif

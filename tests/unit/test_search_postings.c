@@ -218,6 +218,7 @@ START_TEST(words_fields_phrases_and_scores_need_no_record) {
                                           "\"h a\"",
                                           "t:\"a a a a a a a a\"",
                                           "x1*",
+                                          "\"f e a\"",
                                           "(t:e AND f1:on) OR \"g b\"",
                                           "_exists_:f2"};
     make_split(3);
