@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/crc32c.h"
 #include "base/rng.h"
 #include "indexer/indexer.h"
 #include "kafka_txn.h"
@@ -263,6 +264,46 @@ static int files(void (*each)(const char *path)) {
     return d ? count : -1;
 }
 
+/* Keeps the split's place, and gives it the directory of version 3: one document, which every query scans. */
+static void make_version_3(const char *path) {
+    enum { PLACE = 72, TRAILER = PLACE + 9, ALL = TRAILER + CNK_SPLIT_TRAILER_BYTES };
+    uint8_t bytes[ALL] = {[PLACE] = 1, [TRAILER - 1] = 1};
+    FILE *f = fopen(path, "rb");
+    ck_assert(f && fseek(f, TRAILER - ALL, SEEK_END) == 0 && fread(bytes + TRAILER, ALL - TRAILER, 1, f) == 1);
+    ck_assert(fseek(f, -(long)cnk_load_le32(bytes + ALL - 8), SEEK_END) == 0 && fread(bytes, PLACE, 1, f) == 1);
+    bytes[TRAILER + 8] = 3;
+    cnk_store_le64(bytes + TRAILER + 16, ALL);
+    cnk_store_le32(bytes + ALL - 8, ALL);
+    cnk_store_le32(bytes + ALL - 4, cnk_crc32c(0, bytes, ALL - 4));
+    ck_assert_int_eq(cnk_split_open(bytes, ALL, ALL, &(cnk_split){0}), 0);
+    f = freopen(path, "wb", f);
+    ck_assert(f && fwrite(bytes, ALL, 1, f) == 1 && fclose(f) == 0);
+}
+
+static void wait_until_nothing_is_scanned(void) {
+    for (int i = 0;; i++) {
+        const uint64_t before = metric("chronik_search_bytes_total");
+        ask(0, "/with/_count?q=needle", NULL);
+        if (metric("chronik_search_bytes_total") == before) return;
+        ck_assert_int_lt(i, WAIT_MS / 5);
+        usleep(5000);
+    }
+}
+
+START_TEST(splits_of_version_3_are_replaced) {
+    topic("with", "true");
+    topic("none", "false");
+    for (int i = 0; i < 6; i++) produce(200);
+    wait_until_nothing_is_scanned();
+    close_node();
+    ck_assert_int_gt(files(make_version_3), 0);
+    open_node();
+    compare_some(5);
+    wait_until_nothing_is_scanned();
+    compare_some(5);
+}
+END_TEST
+
 START_TEST(topics_that_are_not_searchable_cost_nothing) {
     topic("none", "false");
     topic("with", "false");
@@ -436,6 +477,7 @@ int main(int argc, char **argv) {
     add(s, "anew", a_topic_that_is_made_anew_has_a_new_index, 2);
     add(s, "random", answers_are_the_scan_s, 4);
     add(s, "compacted", compacted_topics_have_an_index, 2);
+    add(s, "version 3", splits_of_version_3_are_replaced, 1);
     SRunner *r = srunner_create(s);
     srunner_set_fork_status(r, CK_NOFORK);
     srunner_run_all(r, CK_NORMAL);
