@@ -5,9 +5,9 @@
 #define CNK_INDEXER_INDEXER_H
 
 #include "base/map.h"
+#include "index/index.h"
 #include "log/batch_reader.h"
 #include "runtime/runtime.h"
-#include "search/index.h"
 
 enum {
     INDEX_READ_BYTES =

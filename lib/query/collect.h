@@ -2,8 +2,8 @@
 #ifndef CNK_QUERY_COLLECT_H
 #define CNK_QUERY_COLLECT_H
 
+#include "index/columns.h"
 #include "query/query.h"
-#include "search/columns.h"
 
 typedef struct search_counts { /* as in query_search */
     uint64_t found, judged, unread, unreadable;

@@ -1,4 +1,4 @@
-/* Aggregations, as Elasticsearch has them: the request, and the results so far. aggs.c makes and frees results; COLUMNS.md lists the other files.
+/* Aggregations, as Elasticsearch has them: the request, and the results so far. aggs.c makes and frees results; index/COLUMNS.md lists the other files.
  *
  *     {"by_hour":{"date_histogram":{"field":"timestamp","fixed_interval":"1h"},"aggs":{"cents":{"stats":{"field":"amount"}}}}} */
 #ifndef CNK_SEARCH_AGGS_H

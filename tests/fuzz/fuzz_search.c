@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "search/index.h"
+#include "index/index.h"
 
 #define NOW INT64_C(1700000000000)
 

@@ -7,9 +7,9 @@
 #include "base/assert.h"
 #include "base/crc32c.h"
 #include "base/mem.h"
-#include "search/columns.h"
-#include "search/pages.h"
-#include "search/split.h"
+#include "index/columns.h"
+#include "index/pages.h"
+#include "index/split.h"
 
 enum { SPLIT_BYTES_MAX = 1 << 20, RANGES = 5, PIECES = 16 };
 

@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "base/list.h"
-#include "search/columns.h"
+#include "index/columns.h"
 #include "search/values.h"
 
 enum { RIG_RUNS = 160, RIG_WORDS = CHUNK_ROWS_MAX / 64, RIG_HITS = 10, RIG_RANK_BYTES = 600 };

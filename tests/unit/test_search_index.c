@@ -7,7 +7,7 @@
 #include "base/crc32c.h"
 #include "base/mem.h"
 #include "base/rng.h"
-#include "search/columns.h"
+#include "index/columns.h"
 #include "search/values.h"
 
 #if defined __SANITIZE_THREAD__ || defined __SANITIZE_ADDRESS__

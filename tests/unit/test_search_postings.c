@@ -5,7 +5,7 @@
 
 #include "base/mem.h"
 #include "base/rng.h"
-#include "search/index.h"
+#include "index/index.h"
 
 enum { RECORDS = 4000, RUNS = 6, HITS = 10, VALUE_BYTES = 20000 };
 
