@@ -37,7 +37,7 @@ const int64_t cnk_exact_powers[] = {1,
 /* ---- numbers ---------------------------------------------------------------------------------------------------------- */
 
 /* strtod gets no point, since the host's locale may want a comma. */
-static double nearest_double(const cnk_decimal *d) {
+double cnk_exact_nearest(const cnk_decimal *d) {
     char text[REAL_DIGITS_MAX + 24];
     int len = 0;
     for (const char *p = d->digits; p < d->end && len < REAL_DIGITS_MAX; p++)
@@ -60,7 +60,7 @@ bool cnk_exact_of_decimal(const cnk_decimal *d, exact_number *ret) {
         *ret = cnk_exact_of(digits, (unsigned)places);
         return true;
     }
-    *ret = (exact_number){.real = nearest_double(d) + 0.0, .places = EXACT_REAL}; /* -0 becomes 0 */
+    *ret = (exact_number){.real = cnk_exact_nearest(d) + 0.0, .places = EXACT_REAL}; /* -0 becomes 0 */
     return isfinite(ret->real);
 }
 

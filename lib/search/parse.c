@@ -1,6 +1,7 @@
 /* A query from its begin to its end, whatever its language. */
 #include "search/query.h"
 
+#include "search/conditions.h"
 #include "search/values.h"
 
 /* What all records that match have in common. */
@@ -70,6 +71,21 @@ int cnk_query_of_key(cnk_text key, cnk_query **ret) {
     const cnk_text text = cnk_search_key_text(key, room);
     if (!rc) b.query->key = cnk_search_keep(&b, key, false);
     return finish(&b, rc ? NULL : cnk_search_exact(&b, LEAF_EXACT, &field, &text, 1, false), ret);
+}
+
+static search_node *node_of(search_builder *b, const cnk_condition *c) {
+    search_field field = {.part = c->kind == CNK_KEY_IS ? PART_KEY : PART_VALUE, .path = {"", 0}};
+    if (c->kind == CNK_VALUE_MATCHES) return cnk_search_text(b, &field, c->text, &(search_words){0});
+    if (c->kind == CNK_FIELD_IS) field.path = cnk_search_keep(b, c->path, false);
+    field.whole = true;
+    return cnk_search_exact(b, LEAF_EXACT, &field, &c->text, 1, false);
+}
+
+int cnk_query_of_conditions(const cnk_condition *conditions, size_t count, chronik_error *err, cnk_query **ret) {
+    search_builder b;
+    search_node *all = begin(&b, 0, err) ? NULL : cnk_search_some(&b, 0);
+    for (size_t i = 0; all && i < count; i++) cnk_search_add(all, node_of(&b, &conditions[i]));
+    return finish(&b, cnk_search_all(&b, all), ret);
 }
 
 bool cnk_query_has_conditions(const cnk_query *query) { return query->leaf_count > 0; }
