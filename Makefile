@@ -110,7 +110,7 @@ $(shell mkdir -p build; sed -n 's/^CNK_[A-Z]*.\[\([^],]*\.h\)\].*/\1/p' configur
 
 # Without this run's CC: what it finds holds for later runs too.
 build/config.mk: configure config.mk.in build/headers
-	@env -u CC ./configure --quiet
+	@env -u CC ./configure --quiet $(if $(filter no,$(WITH_SQL)),--without-sql)
 
 configure: configure.ac
 	@if command -v autoconf >/dev/null 2>&1; then autoconf; \
@@ -173,7 +173,10 @@ endif
 # ---- sources --------------------------------------------------------------------------------------------------------
 
 LIB_SOURCES     := $(sort $(wildcard lib/*/*.c))
-LIB_OBJECTS     := $(LIB_SOURCES:%.c=$(B)/obj/%.o)
+# The files that call SQLite become one object with it. Without SQLite, absent.c stands in for them.
+SQLITE_CALLERS  := $(patsubst %,$(B)/obj/lib/sql/%.o,functions percentile sandbox statement system vtab)
+LIB_OBJECTS     := $(filter-out $(SQLITE_CALLERS) %/sql/absent.o,$(LIB_SOURCES:%.c=$(B)/obj/%.o)) \
+                   $(if $(SQLITE_ARCHIVE),$(B)/obj/sqlite.o,$(B)/obj/lib/sql/absent.o)
 # Each program is a folder of server/. chronikd and chronik-ctl share server/common/.
 server_objects   = $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard $(1:%=server/%/*.c))))
 DAEMON_OBJECTS  := $(call server_objects,chronikd common)
@@ -249,6 +252,12 @@ $(B)/obj/server/%.o: server/%.c $(B)/flags
 $(B)/obj/examples/%.o: examples/%.c $(B)/flags
 	@mkdir -p $(@D)
 	$(call say,CC)$(CCACHE) $(CC) -std=c11 -D_GNU_SOURCE -Iinclude $(WARNINGS) $(CFLAGS) -MMD -MP -c -o $@ $<
+
+# SQLite's symbols become local, so that a host may have a SQLite of its own.
+$(B)/obj/sqlite.o: $(SQLITE_CALLERS) $(SQLITE_ARCHIVE)
+	$(call say,LINK)$(CONFIG_CC) -r -nostdlib -o $@ $(SQLITE_CALLERS) $(SQLITE_ARCHIVE)
+	@$$($(CONFIG_CC) -print-prog-name=objcopy) --wildcard --localize-symbol='sqlite3*' $@
+$(B)/obj/sqlite.o $(B)/obj/lib/sql/absent.o: build/config.mk
 
 $(B)/libchronik.a: $(LIB_OBJECTS) $(GEN_OBJECTS)
 	@rm -f $@
@@ -408,4 +417,4 @@ compile_commands.json build/tidy/compile_commands.json: $(B)/flags $(ALL_SOURCES
 	    printf '%s\n{"directory":"%s","file":"%s","command":"%s"}' "$$sep" '$(CURDIR)' "$$f" '$(COMPILE) -Itests -Iserver -DCNK_VERSION=\\\"$(VERSION)\\\" -c '"$$f"; sep=,; \
 	done; printf '\n]\n'; } >$@
 
--include $(LIB_OBJECTS:.o=.d) $(GEN_OBJECTS:.o=.d) $(wildcard $(B)/obj/*/*.d $(B)/obj/*/*/*.d $(B)/host/*/*/*.d)
+-include $(LIB_SOURCES:%.c=$(B)/obj/%.d) $(GEN_OBJECTS:.o=.d) $(wildcard $(B)/obj/*/*.d $(B)/obj/*/*/*.d $(B)/host/*/*/*.d)

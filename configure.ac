@@ -41,6 +41,18 @@ CNK_NEED([snappy-c.h], [snappy_compress], [snappy], [snappy])
 CNK_NEED([mbedtls/ssl.h], [mbedtls_ssl_init], [mbedtls], [mbedtls])
 CNK_NEED([mbedtls/x509_crt.h], [mbedtls_x509_crt_init], [mbedx509], [mbedtls])
 CNK_NEED([mbedtls/md.h], [mbedtls_md_setup], [mbedcrypto], [mbedtls])
+
+dnl SQLite is linked privately, which takes its static library.
+AC_ARG_WITH([sql], [AS_HELP_STRING([--without-sql], [leave out SQL and views, which need SQLite])], [], [with_sql=yes])
+SQLITE_ARCHIVE=
+AS_IF([test "$with_sql" != no], [
+  SQLITE_ARCHIVE=`$CC $LDFLAGS -print-file-name=libsqlite3.a`
+  AC_CHECK_DECL([sqlite3_vtab_distinct], [], [SQLITE_ARCHIVE=], [#include <sqlite3.h>])
+  AS_IF([test -f "$SQLITE_ARCHIVE"], [LIBS_NEEDED="$LIBS_NEEDED -lm"],
+    [MISSING="$MISSING libsqlite3.a (3.38 or later; or configure --without-sql)"])])
+AC_SUBST([with_sql])
+AC_SUBST([SQLITE_ARCHIVE])
+
 AS_IF([test -n "$MISSING"], [AC_MSG_ERROR([missing:$MISSING. Install them with: make deps])])
 AC_SUBST([LIBS_NEEDED])
 

@@ -1,0 +1,208 @@
+/* Recursive descent. Each skip_ and read_ function returns the place behind its part, or NULL if the bytes are not JSON. */
+#include "sql/fields.h"
+
+#ifdef __SSE2__
+#include <emmintrin.h>
+#endif
+
+#include "search/text.h"
+
+#define INLINE static inline __attribute__((always_inline))
+
+static const sql_field root = {.path = {"", 0}, .has_members = true};
+
+INLINE size_t bucket_of(size_t path_len, char last) { return (path_len * 37 + (uint8_t)last) % SQL_FIELD_BUCKETS; }
+
+INLINE sql_field *member_of(const sql_fields *f, const sql_field *object, cnk_text name) {
+    const size_t begin = object == &root ? 0 : object->path.len + 1;
+    sql_field *field = f->buckets[bucket_of(begin + name.len, (char)(name.len ? name.p[name.len - 1] : '.'))];
+    for (; field; field = field->next_in_bucket)
+        if (field->path.len == begin + name.len && memcmp(field->path.p + begin, name.p, name.len) == 0 &&
+            (begin == 0 || (field->path.p[begin - 1] == '.' && memcmp(field->path.p, object->path.p, begin - 1) == 0)))
+            break;
+    return field;
+}
+
+const sql_field *cnk_sql_fields_want(sql_fields *f, cnk_text path, cnk_sql_value *value) {
+    sql_field *field = NULL;
+    for (size_t len = 1; len <= path.len; len++) {
+        if (len < path.len && path.p[len] != '.') continue;
+        field = member_of(f, &root, (cnk_text){path.p, len});
+        if (!field) {
+            sql_field **bucket = &f->buckets[bucket_of(len, path.p[len - 1])];
+            field = cnk_sql_pool_take(NULL, &f->pool, sizeof *field);
+            if (!field) return NULL;
+            *field = (sql_field){.path = {path.p, len}, .next = f->first, .next_in_bucket = *bucket};
+            f->first = *bucket = field;
+        }
+        if (len < path.len)
+            field->has_members = true;
+        else
+            field->value = value;
+    }
+    return field;
+}
+
+INLINE const uint8_t *skip_blanks(const uint8_t *p, const uint8_t *end) {
+    while (p < end && __builtin_expect(*p <= ' ', 0) && cnk_is_blank(*p)) p++;
+    return p;
+}
+
+INLINE const uint8_t *find_quote_or_escape(const uint8_t *p, const uint8_t *end) {
+#ifdef __SSE2__
+    for (; end - p >= 16; p += 16) {
+        const __m128i bytes = _mm_loadu_si128((const void *)p);
+        const int hits = _mm_movemask_epi8(
+            _mm_or_si128(_mm_cmpeq_epi8(bytes, _mm_set1_epi8('"')), _mm_cmpeq_epi8(bytes, _mm_set1_epi8('\\'))));
+        if (hits) return p + (unsigned)__builtin_ctz((unsigned)hits);
+    }
+#endif
+    for (const uint64_t ones = UINT64_C(0x0101010101010101); end - p >= 8; p += 8) {
+        const uint64_t quotes = cnk_load_le64(p) ^ ones * '"', escapes = cnk_load_le64(p) ^ ones * '\\';
+        const uint64_t hits = (((quotes - ones) & ~quotes) | ((escapes - ones) & ~escapes)) & ones * 0x80;
+        if (hits) return p + __builtin_ctzll(hits) / 8;
+    }
+    while (p < end && *p != '"' && *p != '\\') p++;
+    return p;
+}
+
+static const uint8_t *skip_escaped_rest(const uint8_t *p, const uint8_t *end) {
+    for (; p < end && *p == '\\'; p = find_quote_or_escape(p + 2, end)) {
+        if (end - p < 2 || !memchr("\"\\/bfnrtu", p[1], 9)) return NULL;
+        for (int i = 2; p[1] == 'u' && i < 6; i++)
+            if (end - p <= i || !memchr("0123456789abcdefABCDEF", p[i], 22)) return NULL;
+    }
+    return p < end ? p + 1 : NULL;
+}
+
+INLINE const uint8_t *skip_string(const uint8_t *p, const uint8_t *end, bool *escaped) {
+    p = find_quote_or_escape(p + 1, end);
+    if (__builtin_expect(p < end && *p == '"', 1)) return p + 1;
+    *escaped = true;
+    return skip_escaped_rest(p, end);
+}
+
+INLINE const uint8_t *skip_digits(const uint8_t *from, const uint8_t *end) {
+    const uint8_t *p = from;
+    while (p < end && *p >= '0' && *p <= '9') p++;
+    return p > from ? p : NULL;
+}
+
+INLINE const uint8_t *skip_number(const uint8_t *p, const uint8_t *end) {
+    if (*p == '-') p++;
+    p = p < end && *p == '0' ? p + 1 : skip_digits(p, end);
+    if (p && p < end && *p == '.') p = skip_digits(p + 1, end);
+    if (p && p < end && (*p | 32) == 'e') p = skip_digits(p + 1 + (end - p > 1 && (p[1] == '+' || p[1] == '-')), end);
+    return p;
+}
+
+INLINE const uint8_t *skip_word(const uint8_t *p, const uint8_t *end, const char *word) {
+    return (size_t)(end - p) >= strlen(word) && memcmp(p, word, strlen(word)) == 0 ? p + strlen(word) : NULL;
+}
+
+/* The first text makes room for all later ones, so none moves. */
+static cnk_text unescape(sql_fields *f, cnk_text text) {
+    sql_buffer *to = &f->unescaped;
+    if (to->len == 0 && !cnk_sql_buffer_reserve(NULL, to, (size_t)((const char *)f->end - text.p))) {
+        f->no_memory = true;
+        return text;
+    }
+    const cnk_text plain = {(const char *)to->p + to->len, cnk_json_unescape(text, to->p + to->len)};
+    to->len += plain.len;
+    return plain;
+}
+
+INLINE cnk_text string_of(sql_fields *f, const uint8_t *begin, const uint8_t *end, bool escaped) {
+    const cnk_text text = {(const char *)begin + 1, (size_t)(end - begin) - 2};
+    return escaped ? unescape(f, text) : text;
+}
+
+static void keep(sql_fields *f, sql_field *field, const uint8_t *begin, const uint8_t *end, bool escaped) {
+    if (!field->value || field->found) return;
+    field->found = true;
+    switch (*begin) {
+    case '"': *field->value = (cnk_sql_value){.type = CNK_SQL_TEXT, .text = string_of(f, begin, end, escaped)}; break;
+    case '{':
+    case '[': *field->value = cnk_sql_text(begin, (size_t)(end - begin)); break;
+    case 't':
+    case 'f': *field->value = cnk_sql_integer(*begin == 't'); break;
+    case 'n': break;
+    default: *field->value = cnk_sql_value_of_number((cnk_text){(const char *)begin, (size_t)(end - begin)});
+    }
+}
+
+static const uint8_t *read_object(sql_fields *f, const uint8_t *p, const sql_field *object, unsigned depth);
+static const uint8_t *skip_array(sql_fields *f, const uint8_t *p, unsigned depth);
+
+/* With the blanks around it. `field` may be NULL. */
+INLINE const uint8_t *read_value(sql_fields *f, const uint8_t *p, const uint8_t *end, sql_field *field,
+                                 unsigned depth) {
+    const uint8_t *begin = p = skip_blanks(p, end);
+    bool escaped = false;
+    if (p == end) return NULL;
+    if (*p == '"')
+        p = skip_string(p, end, &escaped);
+    else if (*p <= '9')
+        p = skip_number(p, end);
+    else if (*p == '{')
+        p = read_object(f, p, depth == 0 ? &root : field && field->has_members ? field : NULL, depth + 1);
+    else if (*p == '[')
+        p = skip_array(f, p, depth + 1);
+    else
+        p = *p == 't' ? skip_word(p, end, "true") : *p == 'f' ? skip_word(p, end, "false") : skip_word(p, end, "null");
+    if (!p) return NULL;
+    if (field) keep(f, field, begin, p, escaped);
+    return skip_blanks(p, end);
+}
+
+static const uint8_t *skip_array(sql_fields *f, const uint8_t *p, unsigned depth) {
+    const uint8_t *end = f->end, *first = skip_blanks(p + 1, end);
+    if (depth > CNK_JSON_DEPTH_MAX) return NULL;
+    if (first < end && *first == ']') return first + 1;
+    do {
+        p = read_value(f, p + 1, end, NULL, depth);
+        if (!p || p == end) return NULL;
+    } while (*p == ',');
+    return *p == ']' ? p + 1 : NULL;
+}
+
+static const uint8_t *read_object(sql_fields *f, const uint8_t *p, const sql_field *object, unsigned depth) {
+    const uint8_t *end = f->end, *first = skip_blanks(p + 1, end);
+    if (depth > CNK_JSON_DEPTH_MAX) return NULL;
+    if (first < end && *first == '}') return first + 1;
+    do {
+        const uint8_t *name = skip_blanks(p + 1, end);
+        bool escaped = false;
+        p = name < end && *name == '"' ? skip_string(name, end, &escaped) : NULL;
+        if (!p) return NULL;
+        sql_field *field = object ? member_of(f, object, string_of(f, name, p, escaped)) : NULL;
+        p = skip_blanks(p, end);
+        p = p < end && *p == ':' ? read_value(f, p + 1, end, field, depth) : NULL;
+        if (!p || p == end) return NULL;
+    } while (*p == ',');
+    return *p == '}' ? p + 1 : NULL;
+}
+
+static void clear(sql_fields *f) {
+    f->unescaped.len = 0;
+    for (sql_field *field = f->first; field; field = field->next) {
+        field->found = false;
+        if (field->value) field->value->type = CNK_SQL_NULL;
+    }
+}
+
+int cnk_sql_fields_read(sql_fields *f, cnk_text bytes) {
+    clear(f);
+    if (!bytes.p) return 0;
+    bytes = cnk_sql_behind_schema(bytes);
+    f->end = (const uint8_t *)bytes.p + bytes.len;
+    f->no_memory = false;
+    const bool is_json = read_value(f, (const uint8_t *)bytes.p, f->end, NULL, 0) == f->end;
+    if (!is_json) clear(f);
+    return f->no_memory ? CHRONIK_ENOMEM : is_json;
+}
+
+void cnk_sql_fields_free(sql_fields *f) {
+    cnk_sql_pool_free(NULL, &f->pool);
+    cnk_sql_buffer_free(NULL, &f->unescaped);
+}

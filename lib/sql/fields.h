@@ -1,0 +1,37 @@
+/* Finds given fields in a JSON value, in one pass. It accepts the language of base/json.h.
+ * The path a.b is the member b of the object a, or a member named "a.b". Of several, the first counts. */
+#ifndef CNK_SQL_FIELDS_H
+#define CNK_SQL_FIELDS_H
+
+#include "sql/value.h"
+
+enum { SQL_FIELD_BUCKETS = 256 };
+
+typedef struct sql_field {
+    cnk_text path;
+    cnk_sql_value *value; /* NULL: it only leads to other fields */
+    bool has_members;     /* that are wanted */
+    bool found;           /* in the last value, also as null */
+    struct sql_field *next, *next_in_bucket;
+} sql_field;
+
+typedef struct sql_fields { /* zeroed at first */
+    sql_field *first, *buckets[SQL_FIELD_BUCKETS];
+    sql_pool pool;
+    sql_buffer unescaped;
+    const uint8_t *end;
+    bool no_memory;
+} sql_fields;
+
+/* Borrows the path, which is new and not empty. Each read fills *value. NULL: no memory. */
+const sql_field *cnk_sql_fields_want(sql_fields *f, cnk_text path, cnk_sql_value *value);
+/* 1; 0: it is not JSON, and all values are NULL; ENOMEM. Texts live as long as the bytes, and until the next read. */
+int cnk_sql_fields_read(sql_fields *f, cnk_text bytes);
+void cnk_sql_fields_free(sql_fields *f);
+
+/* The bytes behind 0 and the number of a schema, if they begin so. */
+static inline cnk_text cnk_sql_behind_schema(cnk_text bytes) {
+    return bytes.len > 5 && bytes.p[0] == 0 ? (cnk_text){bytes.p + 5, bytes.len - 5} : bytes;
+}
+
+#endif

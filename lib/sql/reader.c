@@ -1,0 +1,192 @@
+/* Turns records into packed rows, on any thread. A probe is a reader with a table of its own. */
+#include "sql/fields.h"
+#include "sql/table.h"
+
+struct cnk_sql_reader {
+    const sql_scan *scan;
+    bool wants[SQL_FIRST_FIELD];
+    sql_fields fields;
+    cnk_writer headers;
+    cnk_sql_piece piece;
+    cnk_sql_value row[];
+};
+
+struct cnk_sql_probe {
+    sql_table table;
+    sql_scan scan;
+    sql_pool pool;
+    sql_buffer key;
+    cnk_sql_reader *reader;
+};
+
+static bool want(cnk_sql_reader *r, uint16_t column) {
+    if (column >= SQL_FIRST_FIELD)
+        return cnk_sql_fields_want(&r->fields, cnk_text_of(r->scan->table->columns[column].path), &r->row[column]);
+    r->wants[column] = true;
+    return true;
+}
+
+int cnk_sql_reader_new(const cnk_sql_scan *about, cnk_sql_reader **ret_reader) {
+    const sql_scan *scan = (const sql_scan *)about;
+    const sql_table *t = scan->table;
+    cnk_sql_reader *r = cnk_calloc(1, sizeof *r + t->column_count * sizeof *r->row);
+    if (!r) return CHRONIK_ENOMEM;
+    r->scan = scan;
+    r->row[SQL_TOPIC] = cnk_sql_text(t->about.topic, strlen(t->about.topic));
+    r->row[SQL_PARTITION] = r->row[SQL_OFFSET] = r->row[SQL_TIMESTAMP] = r->row[SQL_MARK] = cnk_sql_integer(0);
+    cnk_writer_growing(&r->headers, 0);
+    bool ok = want(r, t->time);
+    for (size_t i = 0; ok && i < scan->columns.count; i++) ok = want(r, scan->columns.at[i]);
+    if (!ok) {
+        cnk_sql_reader_free(r);
+        return CHRONIK_ENOMEM;
+    }
+    *ret_reader = r;
+    return 0;
+}
+
+static int read_headers(cnk_sql_reader *r, const cnk_record *record) {
+    cnk_writer *to = &r->headers;
+    cnk_reader from = cnk_record_headers(record);
+    to->len = 0;
+    cnk_write_u8(to, '{');
+    for (cnk_record_header h; cnk_record_header_next(&from, &h) == 1;) {
+        const cnk_sql_value value = cnk_sql_value_of_bytes(h.value, (size_t)h.value_len);
+        if (to->len > 1) cnk_write_u8(to, ',');
+        cnk_json_write(to, h.key, (size_t)h.key_len);
+        cnk_write_u8(to, ':');
+        cnk_sql_value_put(&value, to);
+    }
+    cnk_write_u8(to, '}');
+    r->row[SQL_HEADERS] = cnk_sql_text(to->data, to->len);
+    return to->error;
+}
+
+static int read_fields(cnk_sql_reader *r, const cnk_record *record) {
+    const int rc = cnk_sql_fields_read(&r->fields, (cnk_text){(const char *)record->value, (size_t)record->value_len});
+    r->piece.not_json += rc == 0 && record->value;
+    for (const sql_field *f = r->fields.first; f; f = f->next)
+        if (f->found) r->piece.seen[f->value - r->row] |= (uint8_t)(1 << f->value->type);
+    return rc;
+}
+
+/* 1; 0: the table has no row for the record; ENOMEM. */
+static int read_row(cnk_sql_reader *r, int32_t partition, const cnk_record *record) {
+    const sql_table *t = r->scan->table;
+    cnk_sql_value *row = r->row;
+    row[SQL_PARTITION].integer = partition;
+    row[SQL_OFFSET].integer = record->offset;
+    row[SQL_TIMESTAMP].integer = record->timestamp;
+    if (r->wants[SQL_KEY]) row[SQL_KEY] = cnk_sql_value_of_bytes(record->key, (size_t)record->key_len);
+    if (r->wants[SQL_VALUE]) row[SQL_VALUE] = cnk_sql_value_of_bytes(record->value, (size_t)record->value_len);
+    if (r->wants[SQL_HEADERS] && read_headers(r, record) < 0) return CHRONIK_ENOMEM;
+    if (r->fields.first && read_fields(r, record) < 0) return CHRONIK_ENOMEM;
+    if (t->about.kind == CNK_SQL_TOPIC) return 1;
+    if (t->about.kind == CNK_SQL_LATEST) {
+        row[SQL_MARK].integer = !record->value;
+        return record->key != NULL;
+    }
+    const bool has_time = (t->time != SQL_TIMESTAMP || record->timestamp != -1) &&
+                          cnk_sql_value_time(&row[t->time], &row[SQL_MARK].integer);
+    r->piece.timeless += !has_time;
+    return has_time;
+}
+
+/* SQLite may turn a text into a number before it compares, so such pairs are left to it. */
+static bool may_pass(const sql_condition *filter, const cnk_sql_value *v) {
+    if (v->type == CNK_SQL_NULL) return false;
+    if (cnk_sql_is_number(v) != cnk_sql_is_number(&filter->value)) return true;
+    const int order = cnk_sql_value_compare(v, &filter->value);
+    if (filter->accepts & (order < 0 ? SQL_LESS : order > 0 ? SQL_GREATER : SQL_EQUAL)) return true;
+    return filter->accepts != SQL_EQUAL && v->type == CNK_SQL_TEXT && cnk_sql_reads_as_number(v->text);
+}
+
+int cnk_sql_reader_add(cnk_sql_reader *r, int32_t partition, const cnk_record *record) {
+    const sql_scan *scan = r->scan;
+    if (record->timestamp < scan->about.timestamp_min || record->timestamp > scan->about.timestamp_max) return 0;
+    const int rc = read_row(r, partition, record);
+    if (rc <= 0) return rc;
+    for (size_t i = 0; i < scan->filter_count; i++)
+        if (!may_pass(&scan->filters[i], &r->row[scan->filters[i].column])) return 0;
+    const size_t len = r->piece.rows.len;
+    if (!cnk_sql_pack(NULL, &r->piece.rows, r->row, scan->columns)) {
+        r->piece.rows.len = len;
+        return CHRONIK_ENOMEM;
+    }
+    r->piece.row_count++;
+    return 0;
+}
+
+size_t cnk_sql_reader_bytes(const cnk_sql_reader *r) { return r->piece.rows.len; }
+
+int cnk_sql_reader_take(cnk_sql_reader *r, cnk_sql_piece **ret_piece) {
+    cnk_sql_piece *piece = cnk_memdup(&r->piece, sizeof *piece);
+    if (!piece) return CHRONIK_ENOMEM;
+    memset(&r->piece, 0, sizeof r->piece);
+    *ret_piece = piece;
+    return 0;
+}
+
+void cnk_sql_reader_free(cnk_sql_reader *r) {
+    if (!r) return;
+    cnk_sql_fields_free(&r->fields);
+    cnk_writer_free(&r->headers);
+    cnk_sql_buffer_free(NULL, &r->piece.rows);
+    cnk_free(r);
+}
+
+size_t cnk_sql_piece_bytes(const cnk_sql_piece *piece) { return sizeof *piece + piece->rows.size; }
+
+void cnk_sql_piece_free(cnk_sql_piece *piece) {
+    if (piece) cnk_sql_buffer_free(NULL, &piece->rows);
+    cnk_free(piece);
+}
+
+static bool copy_table(cnk_sql_probe *probe, const sql_table *from) {
+    sql_table *t = &probe->table;
+    *t = *from;
+    t->about = (cnk_sql_table){.kind = from->about.kind,
+                               .topic = cnk_sql_pool_text(NULL, &probe->pool, cnk_text_of(from->about.topic))};
+    t->name = t->about.topic;
+    t->columns = cnk_sql_pool_take(NULL, &probe->pool, t->column_count * sizeof *t->columns);
+    if (!t->name || !t->columns) return false;
+    for (size_t i = SQL_FIRST_FIELD; i < t->column_count; i++) {
+        t->columns[i].path = cnk_sql_pool_text(NULL, &probe->pool, cnk_text_of(from->columns[i].path));
+        if (!t->columns[i].path) return false;
+    }
+    probe->scan = cnk_sql_scan_of(t, (sql_columns){t->keys, t->key_count});
+    return true;
+}
+
+int cnk_sql_probe_new(const cnk_sql_table *table, cnk_sql_probe **ret_probe) {
+    cnk_sql_probe *probe = cnk_calloc(1, sizeof *probe);
+    if (!probe || !copy_table(probe, (const sql_table *)table) ||
+        cnk_sql_reader_new(&probe->scan.about, &probe->reader) < 0) {
+        cnk_sql_probe_free(probe);
+        return CHRONIK_ENOMEM;
+    }
+    *ret_probe = probe;
+    return 0;
+}
+
+int cnk_sql_probe_read(cnk_sql_probe *probe, int32_t partition, const cnk_record *record, int64_t *ret_ms,
+                       cnk_text *ret_key) {
+    const sql_columns keys = probe->scan.columns;
+    cnk_sql_value *row = probe->reader->row;
+    const int rc = read_row(probe->reader, partition, record);
+    if (rc <= 0) return rc;
+    for (size_t i = 0; i < keys.count; i++) row[keys.at[i]] = cnk_sql_value_canonical(row[keys.at[i]]);
+    probe->key.len = 0;
+    if (!cnk_sql_pack(NULL, &probe->key, row, keys)) return CHRONIK_ENOMEM;
+    *ret_ms = row[SQL_MARK].integer;
+    *ret_key = (cnk_text){keys.count ? (const char *)probe->key.p : "", probe->key.len};
+    return 1;
+}
+
+void cnk_sql_probe_free(cnk_sql_probe *probe) {
+    if (!probe) return;
+    cnk_sql_reader_free(probe->reader);
+    cnk_sql_buffer_free(NULL, &probe->key);
+    cnk_sql_pool_free(NULL, &probe->pool);
+    cnk_free(probe);
+}

@@ -1,0 +1,69 @@
+/* The authorizer, the limits, and the checks of a statement. */
+#include "sql/sandbox.h"
+
+#include <sqlite3.h>
+
+#include "sql/functions.h"
+#include "sql/lexer.h"
+
+enum { EXPRESSION_DEPTH_MAX = 200, PARAMETERS_MAX = 1000, ARGUMENTS_MAX = 100, PROGRESS_STEPS = 100, STEP_NS = 10 };
+
+static bool refuse(sql_budget *b) {
+    return cnk_sql_fail(b, CHRONIK_EINVAL, "a query is one SELECT. To change a topic, produce to it");
+}
+
+bool cnk_sql_sandbox_admits_text(sql_budget *b, cnk_text text) {
+    const sql_lexer l = cnk_sql_lex(text);
+    return cnk_sql_lex_sees(l, "SELECT") || cnk_sql_lex_sees(l, "WITH") || cnk_sql_lex_sees(l, "VALUES") || refuse(b);
+}
+
+bool cnk_sql_sandbox_admits(sql_budget *b, sqlite3_stmt *statement, const char *rest) {
+    return (sqlite3_stmt_readonly(statement) && cnk_sql_lex(cnk_text_of(rest)).kind == SQL_END) || refuse(b);
+}
+
+static bool may_read(const sql_catalog *c, const char *table, const char *column) {
+    if (cnk_sql_catalog_find(c, cnk_text_of(table)) || !sqlite3_stricmp(table, "json_each") ||
+        !sqlite3_stricmp(table, "json_tree"))
+        return true;
+    /* count(*) names no column, and its table may be one of WITH. */
+    return !column[0] && sqlite3_strnicmp(table, "pragma_", 7) != 0 && sqlite3_strnicmp(table, "sqlite_", 7) != 0;
+}
+
+static int authorize(void *catalog, int action, const char *first, const char *second, const char *database,
+                     const char *view) {
+    (void)database, (void)view;
+    if (((const sql_catalog *)catalog)->is_declaring) return SQLITE_OK;
+    /* Declaring json_each compiles an update of the empty schema, which never runs. */
+    if ((action == SQLITE_UPDATE || action == SQLITE_READ) && strcmp(first, "sqlite_master") == 0) return SQLITE_IGNORE;
+    const bool allowed = action == SQLITE_SELECT || action == SQLITE_RECURSIVE ||
+                         (action == SQLITE_READ && may_read(catalog, first, second)) ||
+                         (action == SQLITE_FUNCTION && cnk_sql_function_is_offered(second));
+    return allowed ? SQLITE_OK : SQLITE_DENY;
+}
+
+static int on_progress(void *arg) {
+    sql_budget *b = arg;
+    return !cnk_sql_work(b, b->has_large_values ? SQL_CHECK_NS : PROGRESS_STEPS * STEP_NS);
+}
+
+int cnk_sql_sandbox_open(sql_catalog *c, unsigned off, sqlite3 **ret_db) {
+    const char *modules[] = {"json_each", "json_tree", NULL};
+    const int rc =
+        sqlite3_open_v2(":memory:", ret_db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX, NULL);
+    if (rc != SQLITE_OK) return rc;
+    sqlite3 *db = *ret_db;
+    sqlite3_drop_modules(db, modules);
+    sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DML, 0, NULL);
+    sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_LOAD_EXTENSION, 0, NULL);
+    sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_FTS3_TOKENIZER, 0, NULL);
+    sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_QPSG, 1, NULL); /* parameters never make it prepare again */
+    sqlite3_limit(db, SQLITE_LIMIT_LENGTH, CNK_SQL_VALUE_MAX);
+    sqlite3_limit(db, SQLITE_LIMIT_EXPR_DEPTH, EXPRESSION_DEPTH_MAX);
+    sqlite3_limit(db, SQLITE_LIMIT_VARIABLE_NUMBER, PARAMETERS_MAX);
+    sqlite3_limit(db, SQLITE_LIMIT_FUNCTION_ARG, ARGUMENTS_MAX);
+    sqlite3_limit(db, SQLITE_LIMIT_WORKER_THREADS, 0);
+    sqlite3_progress_handler(db, PROGRESS_STEPS, on_progress, c->budget);
+    if (!(off & CNK_SQL_NO_READONLY)) sqlite3_limit(db, SQLITE_LIMIT_ATTACHED, 0);
+    if (!(off & CNK_SQL_NO_AUTHORIZER)) sqlite3_set_authorizer(db, authorize, c);
+    return cnk_sql_functions_add(db, c);
+}

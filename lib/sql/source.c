@@ -1,0 +1,158 @@
+/* latest() and session() sort the whole scan by their keys, and then look one row ahead. */
+#include "sql/source.h"
+
+#include "sql/feed.h"
+#include "sql/groups.h"
+#include "sql/pushdown.h"
+#include "sql/spool.h"
+
+struct sql_source {
+    sql_budget *budget;
+    const sql_table *table;
+    sql_feed feed;
+    uint16_t columns[SQL_COLUMNS_MAX]; /* the keys come first */
+    size_t column_count, key_count;
+    /* tumble() and hop(): starts of windows. Times from `from_ms` to before `to_ms` are in the windows `first` to `last` */
+    int64_t from_ms, to_ms, first, last, next;
+    /* latest() and session() */
+    sql_groups *groups;
+    sql_buffer held;
+    sql_spool session;
+    sql_entries entries;
+    bool has_ahead;
+    cnk_sql_value ahead[];
+};
+
+static void add_column(sql_source *s, uint16_t column) {
+    for (size_t i = 0; i < s->column_count; i++)
+        if (s->columns[i] == column) return;
+    if (column != SQL_WINDOW_START && column != SQL_WINDOW_END) s->columns[s->column_count++] = column;
+}
+
+static bool sort(sql_source *s) {
+    const bool latest = s->table->about.kind == CNK_SQL_LATEST;
+    const size_t keys = s->key_count + !latest; /* sessions also by their time */
+    const sql_grouping how = {{s->columns, keys}, {s->columns + keys, s->column_count - keys}, 0, latest};
+    s->groups = cnk_sql_groups_new(s->budget, &how);
+    if (!s->groups) return false;
+    while (cnk_sql_feed_next(&s->feed, s->ahead))
+        if (!cnk_sql_groups_add(s->groups, s->ahead)) return false;
+    s->has_ahead = cnk_sql_groups_sort(s->groups) && cnk_sql_groups_next(s->groups, s->ahead);
+    return cnk_sql_ok(s->budget);
+}
+
+sql_source *cnk_sql_source_open(sql_budget *b, sql_table *t, sql_columns columns, const sql_condition *conditions,
+                                size_t count) {
+    const cnk_sql_kind kind = t->about.kind;
+    sql_source *s = cnk_sql_zeroed(b, sizeof *s + t->column_count * sizeof *s->ahead);
+    if (!s) return NULL;
+    s->budget = s->feed.budget = s->session.budget = b;
+    s->table = t;
+    s->next = INT64_MAX;
+    for (size_t i = 0; i < t->key_count; i++) add_column(s, t->keys[i]);
+    s->key_count = s->column_count;
+    if (kind == CNK_SQL_LATEST) add_column(s, SQL_OFFSET);
+    if (kind != CNK_SQL_TOPIC) add_column(s, SQL_MARK);
+    for (size_t i = 0; i < columns.count; i++) add_column(s, columns.at[i]);
+    s->feed.scan = cnk_sql_scan_of(t, (sql_columns){s->columns, s->column_count});
+    const bool sorts = kind == CNK_SQL_LATEST || kind == CNK_SQL_SESSION;
+    if (cnk_sql_push(b, &s->feed.scan, conditions, count) && cnk_sql_feed_open(&s->feed) && (!sorts || sort(s)))
+        return s;
+    cnk_sql_source_close(s);
+    return NULL;
+}
+
+static int64_t round_down(int64_t ms, int64_t step) { return ms - (ms % step + step) % step; }
+static int64_t least(int64_t a, int64_t b) { return a < b ? a : b; }
+static int64_t greatest(int64_t a, int64_t b) { return a > b ? a : b; }
+
+static void find_windows(sql_source *s, int64_t ms) {
+    const sql_table *t = s->table;
+    const int64_t size = t->about.size_ms, step = t->about.step_ms;
+    const int64_t first = round_down(ms - size, step) + step, last = round_down(ms, step);
+    s->from_ms = greatest(last, first - step + size);
+    s->to_ms = least(last + step, first + size);
+    s->first = first + size >= t->window_end_min ? first : round_down(t->window_end_min - size - 1, step) + step;
+    s->last = least(last, t->window_end_max - size);
+}
+
+static bool next_in_window(sql_source *s, cnk_sql_value *row) {
+    while (s->next > s->last) {
+        if (!cnk_sql_feed_next(&s->feed, row)) return false;
+        const int64_t ms = row[SQL_MARK].integer;
+        if (ms < s->from_ms || ms >= s->to_ms) find_windows(s, ms);
+        s->next = s->first;
+    }
+    row[SQL_WINDOW_START] = cnk_sql_integer(s->next);
+    row[SQL_WINDOW_END] = cnk_sql_integer(s->next + s->table->about.size_ms);
+    s->next += s->table->about.step_ms;
+    return true;
+}
+
+/* Copies the row ahead. */
+static bool hold(sql_source *s, cnk_sql_value *row) {
+    s->held.len = 0;
+    if (!cnk_sql_work(s->budget, 50) || !cnk_sql_pack(s->budget, &s->held, s->ahead, s->feed.scan.columns))
+        return false;
+    cnk_sql_unpack(s->held.p, row, s->feed.scan.columns);
+    return true;
+}
+
+/* Reads another row ahead. True if it has the keys of `row`. */
+static bool key_goes_on(sql_source *s, const cnk_sql_value *row) {
+    s->has_ahead = cnk_sql_groups_next(s->groups, s->ahead);
+    for (size_t i = 0; s->has_ahead && i < s->key_count; i++)
+        if (cnk_sql_value_compare(&row[s->columns[i]], &s->ahead[s->columns[i]]) != 0) return false;
+    return s->has_ahead;
+}
+
+static bool next_latest(sql_source *s, cnk_sql_value *row) {
+    while (s->has_ahead && hold(s, row)) {
+        while (key_goes_on(s, row))
+            if (s->ahead[SQL_OFFSET].integer > row[SQL_OFFSET].integer && !hold(s, row)) return false;
+        if (!row[SQL_MARK].integer) return cnk_sql_ok(s->budget);
+    }
+    return false;
+}
+
+/* The end of a session is known only at its last row, so its rows wait in a spool. */
+static bool read_session(sql_source *s, cnk_sql_value *row) {
+    const sql_table *t = s->table;
+    int64_t end;
+    row[SQL_WINDOW_START] = s->ahead[SQL_MARK];
+    s->session.len = 0;
+    do {
+        end = s->ahead[SQL_MARK].integer + t->about.size_ms;
+        if (!hold(s, row) || !cnk_sql_spool_append(&s->session, &s->held)) return false;
+    } while (key_goes_on(s, row) && s->ahead[SQL_MARK].integer < end);
+    row[SQL_WINDOW_END] = cnk_sql_integer(end);
+    cnk_sql_entries_seek(&s->entries, 0, end >= t->window_end_min && end <= t->window_end_max ? s->session.len : 0);
+    return true;
+}
+
+static bool next_in_session(sql_source *s, cnk_sql_value *row) {
+    const uint8_t *entry;
+    while ((entry = cnk_sql_entries_next(&s->entries, &s->session)) == NULL)
+        if (!s->has_ahead || !read_session(s, row)) return false;
+    cnk_sql_unpack(entry, row, s->feed.scan.columns);
+    return true;
+}
+
+bool cnk_sql_source_next(sql_source *s, cnk_sql_value *row) {
+    switch (s->table->about.kind) {
+    case CNK_SQL_TOPIC: return cnk_sql_feed_next(&s->feed, row);
+    case CNK_SQL_LATEST: return next_latest(s, row);
+    case CNK_SQL_SESSION: return next_in_session(s, row);
+    default: return next_in_window(s, row);
+    }
+}
+
+void cnk_sql_source_close(sql_source *s) {
+    if (!s) return;
+    cnk_sql_feed_close(&s->feed);
+    cnk_sql_groups_free(s->groups);
+    cnk_sql_spool_free(&s->session);
+    cnk_sql_buffer_free(s->budget, &s->held);
+    cnk_sql_buffer_free(s->budget, &s->entries.buffer);
+    cnk_sql_release(s->budget, s);
+}

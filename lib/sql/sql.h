@@ -1,0 +1,182 @@
+/* sql: runs one SELECT over topics. It does no I/O: a host gives it records, scratch files and the time.
+ *
+ *     the statement's thread   cnk_sql_prepare → cnk_sql_step … → cnk_sql_free
+ *     any other thread         cnk_sql_reader_new → cnk_sql_reader_add … → cnk_sql_reader_take: a piece for host.next
+ *
+ * A statement belongs to one thread at a time, which blocks while the host does. README.md describes tables and columns.
+ *
+ * Errors come with a sentence. EINVAL: the statement is wrong. EUNKNOWNTOPIC: no such table. ETOOLARGE: the limit of memory.
+ * ENOMEM. EUNSUPPORTED: built without SQL. An error of the host is passed on unchanged. */
+#ifndef CNK_SQL_SQL_H
+#define CNK_SQL_SQL_H
+
+#include "search/search.h"
+
+enum {
+    CNK_SQL_TEXT_MAX = 32000,      /* bytes of a statement */
+    CNK_SQL_VALUE_MAX = 16 << 20,  /* bytes of a value */
+    CNK_SQL_TABLES_MAX = 64,       /* of a statement */
+    CNK_SQL_SAMPLE_RECORDS = 200,  /* the newest records give `*` its columns */
+    CNK_SQL_PIECE_BYTES = 1 << 20, /* a good size for a piece; any size works */
+    CNK_SQL_OPTIONS_MAX = 16       /* of a view */
+};
+
+bool cnk_sql_is_built(void);
+
+typedef enum cnk_sql_type { CNK_SQL_NULL, CNK_SQL_INTEGER, CNK_SQL_REAL, CNK_SQL_TEXT, CNK_SQL_BLOB } cnk_sql_type;
+
+typedef struct cnk_sql_value {
+    cnk_sql_type type;
+    union {
+        int64_t integer;
+        double real;
+        cnk_text text; /* also of a BLOB */
+    };
+} cnk_sql_value;
+
+/* As JSON. A BLOB becomes base64, an infinite number null. */
+void cnk_sql_value_put(const cnk_sql_value *value, cnk_writer *to);
+
+/* ---- tables and scans ----------------------------------------------------------------------------------------------- */
+
+typedef enum cnk_sql_kind { CNK_SQL_TOPIC, CNK_SQL_LATEST, CNK_SQL_TUMBLE, CNK_SQL_HOP, CNK_SQL_SESSION } cnk_sql_kind;
+
+typedef struct cnk_sql_table {
+    cnk_sql_kind kind;
+    const char *topic;
+    int64_t size_ms, step_ms;  /* TUMBLE: they are equal. SESSION: both are the gap */
+    const char *time;          /* of windows: the column */
+    const char *const *fields; /* of `*` */
+    size_t field_count;
+} cnk_sql_table;
+
+/* One pass over a topic. The bounds and the query only save work: the host may give more records. Bounds are inclusive. */
+typedef struct cnk_sql_scan {
+    const cnk_sql_table *table;
+    bool sample; /* only the newest CNK_SQL_SAMPLE_RECORDS of the topic are wanted */
+    int64_t partition_min, partition_max;
+    int64_t offset_min, offset_max;
+    int64_t timestamp_min, timestamp_max; /* INT64_MIN and INT64_MAX: none; likewise above */
+    const cnk_query *query;               /* NULL: none */
+} cnk_sql_scan;
+
+typedef struct cnk_sql_piece cnk_sql_piece;   /* rows, copied out of their records */
+typedef struct cnk_sql_reader cnk_sql_reader; /* makes pieces; one thread at a time. A scan may have many */
+
+/* `scan` is the pointer that host.open got; it is borrowed. ENOMEM. */
+int cnk_sql_reader_new(const cnk_sql_scan *scan, cnk_sql_reader **ret_reader);
+int cnk_sql_reader_add(cnk_sql_reader *reader, int32_t partition, const cnk_record *record); /* ENOMEM */
+size_t cnk_sql_reader_bytes(const cnk_sql_reader *reader);                                   /* since the last piece */
+int cnk_sql_reader_take(cnk_sql_reader *reader, cnk_sql_piece **ret_piece); /* it may have no rows. ENOMEM */
+void cnk_sql_reader_free(cnk_sql_reader *reader); /* NULL-safe; also after the scan has ended */
+size_t cnk_sql_piece_bytes(const cnk_sql_piece *piece);
+void cnk_sql_piece_free(cnk_sql_piece *piece); /* NULL-safe; any thread */
+
+/* ---- the host: called on the statement's thread, and may block ------------------------------------------------------- */
+
+typedef struct cnk_sql_host {
+    /* The nth topic that the user may describe; NULL: no more. The name lives until the next call. */
+    const char *(*topic)(void *arg, size_t n);
+    /* A statement may have several scans open, and may scan a topic again: all must see the same records.
+     * The scan lives until `close` returns. */
+    int (*open)(void *arg, const cnk_sql_scan *scan, chronik_error *err, void **ret_cursor);
+    /* 1: a piece, which is taken; 0: the end. Rows without ORDER BY come in the order of the pieces. */
+    int (*next)(void *arg, void *cursor, chronik_error *err, cnk_sql_piece **ret_piece);
+    void (*close)(void *arg, void *cursor); /* also before the end */
+    /* Called about every 100 µs of work. An error, such as ETIMEDOUT, ends the statement. It may rest. */
+    int (*check)(void *arg, chronik_error *err);
+    /* Optional: the statement's memory changes by so many bytes, in steps of 1 MiB. False refuses growth. */
+    bool (*reserve)(void *arg, int64_t bytes);
+    /* Optional: scratch files. Reads stay below the end of the writes, which may leave holes. Closing deletes the file. */
+    int (*scratch_open)(void *arg, chronik_error *err, void **ret_file);
+    int (*scratch_write)(void *arg, void *file, uint64_t at, const void *p, size_t len, chronik_error *err);
+    int (*scratch_read)(void *arg, void *file, uint64_t at, void *p, size_t len, chronik_error *err);
+    void (*scratch_close)(void *arg, void *file);
+    /* Optional, in place of samples: the nth field of `*`; NULL: no more. The name lives until the next call. */
+    const char *(*field)(void *arg, const char *topic, size_t n);
+} cnk_sql_host;
+
+/* ---- statements ------------------------------------------------------------------------------------------------------ */
+
+typedef struct cnk_sql_param {
+    const char *name; /* of :name, @name or $name, without the sign. NULL: the parameter at this position */
+    cnk_sql_value value;
+} cnk_sql_param;
+
+enum { /* for tests: parts that are turned off */
+       CNK_SQL_NO_PUSHDOWN = 1,
+       CNK_SQL_NO_GROUPING = 2,
+       CNK_SQL_NO_AUTHORIZER = 4,
+       CNK_SQL_NO_READONLY = 8,
+       CNK_SQL_NO_VFS = 16
+};
+
+typedef struct cnk_sql_request {
+    cnk_text text; /* copied, like the parameters */
+    const cnk_sql_param *params;
+    size_t param_count;
+    const cnk_sql_host *host; /* borrowed */
+    void *arg;
+    int64_t now_ms;      /* for ago() and 'now' */
+    size_t memory_bytes; /* 0: 128 MiB. Pieces count from host.next on */
+    /* With `cut`, windowed tables have only the windows whose window_end lies within these, inclusive. */
+    bool cut;
+    int64_t window_end_min, window_end_max;
+    unsigned off; /* CNK_SQL_NO_* */
+} cnk_sql_request;
+
+typedef struct cnk_sql cnk_sql;
+
+int cnk_sql_prepare(const cnk_sql_request *request, chronik_error *err, cnk_sql **ret_sql); /* reads only samples */
+int cnk_sql_step(cnk_sql *sql, chronik_error *err); /* 1: a row; 0: the end. An error is final */
+void cnk_sql_free(cnk_sql *sql);                    /* NULL-safe; closes its scans and files */
+
+size_t cnk_sql_column_count(const cnk_sql *sql);
+const char *cnk_sql_column_name(const cnk_sql *sql, size_t column); /* unique: the second `a` is `a:1` */
+/* Of a table's column, by the sample: "integer", "real", "text", "json" or "any". Of an expression: "any". */
+const char *cnk_sql_column_type(const cnk_sql *sql, size_t column);
+const cnk_sql_value *cnk_sql_row(const cnk_sql *sql); /* a value for each column, until the next step */
+/* The nth warning about the records that were read; NULL: no more. It lives until the next call. */
+const char *cnk_sql_warning(cnk_sql *sql, size_t n);
+int cnk_sql_explain(cnk_sql *sql, cnk_writer *to, chronik_error *err); /* the plan, as lines of text */
+
+/* ---- for views -------------------------------------------------------------------------------------------------------- */
+
+const cnk_sql_table *cnk_sql_table_at(const cnk_sql *sql, size_t n); /* NULL: no more. Equal calls are one table */
+/* The first part whose result depends on several rows, such as "GROUP BY", "LIMIT" or "an aggregate". NULL: none. */
+const char *cnk_sql_spans_rows(const cnk_sql *sql);
+
+/* Reads from a record the time and the session's key, as a windowed table does. It outlives the statement; one thread at a time. */
+typedef struct cnk_sql_probe cnk_sql_probe;
+int cnk_sql_probe_new(const cnk_sql_table *table, cnk_sql_probe **ret_probe); /* ENOMEM */
+/* 1; 0: it has no time; ENOMEM. Equal keys have equal bytes, which live until the next call.
+ * A session ends at its last time plus the gap; a record at that end or later begins another. */
+int cnk_sql_probe_read(cnk_sql_probe *probe, int32_t partition, const cnk_record *record, int64_t *ret_ms,
+                       cnk_text *ret_key);
+void cnk_sql_probe_free(cnk_sql_probe *probe); /* NULL-safe */
+
+typedef enum cnk_sql_verb {
+    CNK_SQL_SELECT, /* or any other text: cnk_sql_prepare judges it */
+    CNK_SQL_CREATE_VIEW,
+    CNK_SQL_DROP_VIEW,
+    CNK_SQL_SHOW_VIEWS,
+    CNK_SQL_PAUSE_VIEW,
+    CNK_SQL_RESUME_VIEW,
+    CNK_SQL_SKIP_WINDOW
+} cnk_sql_verb;
+
+typedef struct cnk_sql_command { /* its texts point into the statement, and lack their quotes */
+    cnk_sql_verb verb;
+    cnk_text name, select;
+    bool lenient; /* IF NOT EXISTS, IF EXISTS */
+    struct {
+        cnk_text name, value;
+    } options[CNK_SQL_OPTIONS_MAX];
+    size_t option_count;
+} cnk_sql_command;
+
+/* These two allocate nothing, and run on any thread. */
+int cnk_sql_command_read(cnk_text text, chronik_error *err, cnk_sql_command *ret_command); /* EINVAL */
+bool cnk_sql_duration_read(cnk_text text, int64_t *ret_ms); /* 0s, 500ms, 2s, 1m, 1h, 7d, 1w, "5 minutes" */
+
+#endif

@@ -1,0 +1,109 @@
+/* A byte that is not UTF-8 counts as a character of its own. */
+#include "sql/strings.h"
+
+#include "base/utf8.h"
+#include "sql/lexer.h"
+
+static bool continues(char c) { return ((uint8_t)c & 0xc0) == 0x80; }
+static cnk_text behind(cnk_text text, size_t len) { return (cnk_text){text.p + len, text.len - len}; }
+
+static inline int32_t take(cnk_text *text) {
+    const uint8_t *begin = (const uint8_t *)text->p, *p = begin;
+    const int32_t c = *p < 128 ? *p++ : cnk_utf8_next(&p, p + text->len);
+    *text = behind(*text, (size_t)(p - begin));
+    return c < 0 ? 0x110000 + *begin : c;
+}
+
+int32_t cnk_sql_first_character(cnk_text text) { return take(&text); }
+
+size_t cnk_sql_characters(cnk_text text) {
+    size_t count = 0;
+    for (size_t i = 0; i < text.len; i++) count += !continues(text.p[i]);
+    return count;
+}
+
+static bool is_in(sql_budget *b, cnk_text set, const char *character, size_t len) {
+    return cnk_sql_work(b, 10 + set.len) && memmem(set.p, set.len, character, len);
+}
+
+cnk_text cnk_sql_trim(sql_budget *b, cnk_text text, cnk_text set, int sides) {
+    for (cnk_text rest = text; sides & SQL_TRIM_LEFT && text.len > 0; text = rest) {
+        (void)take(&rest);
+        if (!is_in(b, set, text.p, text.len - rest.len)) break;
+    }
+    for (size_t len; sides & SQL_TRIM_RIGHT && text.len > 0; text.len -= len) {
+        for (len = 1; len < 4 && len < text.len && continues(text.p[text.len - len]);) len++;
+        if (!is_in(b, set, text.p + text.len - len, len)) break;
+    }
+    return text;
+}
+
+bool cnk_sql_replace(sql_budget *b, cnk_text text, cnk_text old, cnk_text with, sql_buffer *to) {
+    for (const char *at; to->len <= CNK_SQL_VALUE_MAX && (at = memmem(text.p, text.len, old.p, old.len)) != NULL;) {
+        const size_t len = (size_t)(at - text.p);
+        if (!cnk_sql_work(b, 30 + len) || !cnk_sql_buffer_add(b, to, text.p, len) ||
+            !cnk_sql_buffer_add(b, to, with.p, with.len))
+            return false;
+        text = behind(text, len + old.len);
+    }
+    return cnk_sql_buffer_add(b, to, text.p, text.len);
+}
+
+/* Behind the [ of a GLOB. A ] at the beginning stands for itself. */
+static bool take_class(sql_budget *b, cnk_text *pattern, int32_t c) {
+    const bool inverted = pattern->len > 0 && pattern->p[0] == '^';
+    bool found = false;
+    *pattern = behind(*pattern, inverted);
+    for (bool first = true; pattern->len > 0 && cnk_sql_work(b, 3); first = false) {
+        const int32_t low = take(pattern);
+        if (low == ']' && !first) return found != inverted;
+        found |= c == low;
+        if (low == ']' || pattern->len < 2 || pattern->p[0] != '-' || pattern->p[1] == ']') continue;
+        (void)take(pattern);
+        found |= c <= take(pattern) && c >= low;
+    }
+    return false;
+}
+
+static inline bool take_one(sql_budget *b, cnk_text *pattern, int32_t c, bool glob, int32_t escape) {
+    const int32_t wanted = take(pattern);
+    if (glob) return wanted == '[' ? take_class(b, pattern, c) : wanted == '?' || wanted == c;
+    if (wanted == escape) return pattern->len > 0 && cnk_sql_lower(take(pattern)) == cnk_sql_lower(c);
+    return wanted == '_' || cnk_sql_lower(wanted) == cnk_sql_lower(c);
+}
+
+/* Passes over the bytes at which the pattern cannot begin. */
+static cnk_text skip_to_start(cnk_text text, char first, int32_t escape) {
+    size_t len = 0;
+    if ((uint8_t)first >= 128 || first == escape || strchr("%_*?[", first)) return text;
+    while (len < text.len && (text.p[len] | 32) != (first | 32)) len++;
+    return behind(text, len);
+}
+
+/* After a mismatch, only the last wildcard has to take more. */
+static bool matches(sql_budget *b, cnk_text text, cnk_text pattern, bool glob, int32_t escape) {
+    const int any = glob ? '*' : '%';
+    cnk_text retry_text = {0}, retry_pattern = {0};
+    while (cnk_sql_work(b, 5)) {
+        if (pattern.len > 0 && pattern.p[0] == any && any != escape) {
+            retry_pattern = pattern = behind(pattern, 1);
+            retry_text = text;
+            if (pattern.len == 0) return true;
+        } else if (text.len == 0) {
+            return pattern.len == 0;
+        } else if (pattern.len == 0 || !take_one(b, &pattern, take(&text), glob, escape)) {
+            if (!retry_pattern.p) return false;
+            (void)take(&retry_text);
+            text = retry_text = skip_to_start(retry_text, retry_pattern.p[0], escape);
+            pattern = retry_pattern;
+        }
+    }
+    return false;
+}
+
+bool cnk_sql_like(sql_budget *b, cnk_text text, cnk_text pattern, int32_t escape) {
+    return matches(b, text, pattern, false, escape);
+}
+bool cnk_sql_glob(sql_budget *b, cnk_text text, cnk_text pattern) {
+    return matches(b, text, pattern, true, SQL_NO_ESCAPE);
+}

@@ -1,0 +1,75 @@
+/* Values: how they compare, and how they are packed. Packed values never leave the statement that wrote them.
+ *
+ *     first byte   then
+ *     0            nothing: NULL
+ *     1            an integer: zigzag, 7 bits a byte
+ *     2            a real: 8 bytes
+ *     3, 4         a text, a blob: its length, 7 bits a byte; its bytes
+ *     5 to 255     nothing: the integers 0 to 250 */
+#ifndef CNK_SQL_VALUE_H
+#define CNK_SQL_VALUE_H
+
+#include "sql/budget.h"
+
+enum { SQL_PACKED_ZERO = 5, SQL_PACKED_HEAD_MAX = 11, SQL_COLUMNS_MAX = 640 };
+#define SQL_TIME_MAX (INT64_C(1) << 53) /* ms, before and after 1970 */
+
+/* A row is an array with a value for each column of its table. This selects some of them. */
+typedef struct sql_columns {
+    const uint16_t *at;
+    size_t count;
+} sql_columns;
+
+static inline cnk_sql_value cnk_sql_integer(int64_t n) {
+    return (cnk_sql_value){.type = CNK_SQL_INTEGER, .integer = n};
+}
+static inline cnk_sql_value cnk_sql_text(const void *p, size_t len) {
+    return (cnk_sql_value){.type = CNK_SQL_TEXT, .text = {p, len}};
+}
+static inline bool cnk_sql_is_number(const cnk_sql_value *v) {
+    return v->type == CNK_SQL_INTEGER || v->type == CNK_SQL_REAL;
+}
+
+cnk_sql_value cnk_sql_value_of_bytes(const void *p, size_t len); /* NULL, a text if they are UTF-8, or a blob */
+cnk_sql_value cnk_sql_value_of_number(cnk_text number);          /* which is valid JSON */
+cnk_sql_value cnk_sql_value_canonical(cnk_sql_value v);          /* 1.0 becomes 1 */
+int cnk_sql_value_compare(const cnk_sql_value *a, const cnk_sql_value *b); /* as SQLite's BINARY, without affinity */
+bool cnk_sql_value_time(const cnk_sql_value *v, int64_t *ret_ms);
+bool cnk_sql_reads_as_number(cnk_text text);            /* true of every text that SQLite's affinity would convert */
+bool cnk_sql_integer_read(cnk_text text, int64_t *ret); /* digits, perhaps behind a minus */
+uint64_t cnk_sql_hash(uint64_t seed, const void *bytes, size_t len);
+
+bool cnk_sql_pack(sql_budget *b, sql_buffer *to, const cnk_sql_value *row, sql_columns columns); /* appends */
+
+static inline const uint8_t *cnk_sql_unpack_value(const uint8_t *p, cnk_sql_value *ret) {
+    const uint8_t tag = *p++;
+    uint64_t n = 0;
+    if (tag >= SQL_PACKED_ZERO) {
+        ret->type = CNK_SQL_INTEGER;
+        ret->integer = tag - SQL_PACKED_ZERO;
+        return p;
+    }
+    ret->type = (cnk_sql_type)tag;
+    if (tag == CNK_SQL_NULL) return p;
+    if (tag == CNK_SQL_REAL) {
+        memcpy(&ret->real, p, sizeof ret->real);
+        return p + sizeof ret->real;
+    }
+    for (unsigned shift = 0;; shift += 7) {
+        n |= (uint64_t)(*p & 127) << shift;
+        if (*p++ < 128) break;
+    }
+    if (tag == CNK_SQL_INTEGER) {
+        ret->integer = (int64_t)(n >> 1 ^ -(n & 1));
+        return p;
+    }
+    ret->text = (cnk_text){(const char *)p, n};
+    return p + n;
+}
+
+static inline const uint8_t *cnk_sql_unpack(const uint8_t *p, cnk_sql_value *row, sql_columns columns) {
+    for (size_t i = 0; i < columns.count; i++) p = cnk_sql_unpack_value(p, &row[columns.at[i]]);
+    return p;
+}
+
+#endif

@@ -1,0 +1,258 @@
+/* Each table is an eponymous module, so the database needs no schema. SQLite checks every condition again. */
+#include "sql/vtab.h"
+
+#include <sqlite3.h>
+#include <stdlib.h>
+
+#include "base/put.h"
+#include "sql/convert.h"
+#include "sql/loop.h"
+
+enum { ASSUMED_ROWS = 1000000, LAST_BIT = 63 };
+
+typedef struct vtab {
+    sqlite3_vtab base;
+    sql_vtabs *all;
+    sql_table *table;
+    int count;
+    uint16_t places[SQL_COLUMNS_MAX]; /* in a row, of SQLite's columns */
+} vtab;
+
+typedef struct cursor {
+    sqlite3_vtab_cursor base;
+    sql_loop *loop;
+    bool has_row;
+} cursor;
+
+/* A declared type gives a column its affinity. BLOB gives none, unless INT or TEXT stands beside it. */
+static const struct {
+    const char *ours, *declared;
+} types[] = {{"integer", "BLOB_WHOLE"}, {"real", "BLOB_FRACTION"}, {"text", "BLOB_STRING"},
+             {"json", "BLOB_JSON"},     {"any", "BLOB"},           {"integer", "INTEGER"}};
+
+const char *cnk_sql_vtabs_type(const char *declared) {
+    for (size_t i = 0; declared && i < sizeof types / sizeof *types; i++)
+        if (strcmp(declared, types[i].declared) == 0) return types[i].ours;
+    return "any";
+}
+
+static const char *declared_type(const sql_table *t, size_t column) {
+    const char *ours = cnk_sql_catalog_type(t, column);
+    size_t i = 0;
+    while (strcmp(types[i].ours, ours) != 0) i++;
+    return i == 0 && column < SQL_FIRST_FIELD ? "INTEGER" : types[i].declared;
+}
+
+static int on_connect(sqlite3 *db, void *arg, int argc, const char *const *argv, sqlite3_vtab **ret, char **message) {
+    (void)argc;
+    sql_vtabs *all = arg;
+    sql_table *t = cnk_sql_catalog_find(all->catalog, cnk_text_of(argv[0]));
+    vtab *v = sqlite3_malloc(sizeof *v);
+    if (!v) return SQLITE_NOMEM;
+    *v = (vtab){.all = all, .table = t};
+    sqlite3_str *text = sqlite3_str_new(db);
+    sqlite3_str_appendf(text, "CREATE TABLE \"%w\"(", t->name);
+    for (size_t i = 0; i < t->column_count; i++) {
+        if (!t->columns[i].name) continue;
+        v->places[v->count++] = (uint16_t)i;
+        sqlite3_str_appendf(text, "\"%w\" %s%s,", t->columns[i].name, declared_type(t, i),
+                            t->columns[i].hidden ? " HIDDEN" : "");
+    }
+    sqlite3_str_appendf(text, "PRIMARY KEY(_partition,_offset%s)) WITHOUT ROWID",
+                        t->about.kind == CNK_SQL_HOP ? ",window_start" : "");
+    char *declaration = sqlite3_str_finish(text);
+    all->catalog->is_declaring = true;
+    const int rc = declaration ? sqlite3_declare_vtab(db, declaration) : SQLITE_NOMEM;
+    all->catalog->is_declaring = false;
+    sqlite3_free(declaration);
+    if (rc != SQLITE_OK) {
+        *message = sqlite3_mprintf("%s: %s", t->about.topic, sqlite3_errmsg(db));
+        sqlite3_free(v);
+        return rc;
+    }
+    *ret = &v->base;
+    return SQLITE_OK;
+}
+
+static int on_disconnect(sqlite3_vtab *v) {
+    sqlite3_free(v);
+    return SQLITE_OK;
+}
+
+/* ---- planning ------------------------------------------------------------------------------------------------------- */
+
+static uint8_t accepted_by(int op, uint16_t column) {
+    switch (op) {
+    case SQLITE_INDEX_CONSTRAINT_EQ: return SQL_EQUAL;
+    case SQLITE_INDEX_CONSTRAINT_LT: return SQL_LESS;
+    case SQLITE_INDEX_CONSTRAINT_LE: return SQL_LESS | SQL_EQUAL;
+    case SQLITE_INDEX_CONSTRAINT_GT: return SQL_GREATER;
+    case SQLITE_INDEX_CONSTRAINT_GE: return SQL_GREATER | SQL_EQUAL;
+    case SQLITE_INDEX_CONSTRAINT_MATCH: return column == SQL_VALUE ? SQL_MATCH : 0;
+    default: return 0;
+    }
+}
+
+/* Only a join makes a loop cheap. Were a literal to, SQLite would scan the topic once for each side of an OR. */
+static void plan_conditions(const vtab *v, sqlite3_index_info *info, sql_loop *l) {
+    double rows = ASSUMED_ROWS;
+    bool joins = false;
+    for (int i = 0; v->all->pushes && i < info->nConstraint && l->condition_count < SQL_CONDITIONS_MAX; i++) {
+        const struct sqlite3_index_constraint *c = &info->aConstraint[i];
+        sqlite3_value *literal;
+        if (!c->usable || c->iColumn < 0) continue;
+        sql_condition it = {.column = v->places[c->iColumn], .accepts = accepted_by(c->op, v->places[c->iColumn])};
+        if (!it.accepts || sqlite3_stricmp(sqlite3_vtab_collation(info, i), "BINARY") != 0) continue;
+        rows /= it.accepts == SQL_EQUAL ? 10 : 2;
+        if (sqlite3_vtab_in(info, i, -1)) continue; /* it would begin a pass for each value */
+        it.is_literal = sqlite3_vtab_rhs_value(info, i, &literal) == SQLITE_OK;
+        joins |= it.accepts == SQL_EQUAL && !it.is_literal;
+        l->conditions[l->condition_count++] = it;
+        info->aConstraintUsage[i].argvIndex = (int)l->condition_count;
+    }
+    info->estimatedCost = (joins ? 100 : ASSUMED_ROWS) * (0.75 + 0.25 / (double)(1 + l->condition_count));
+    info->estimatedRows = joins ? 1 : 1 + (sqlite3_int64)rows;
+}
+
+/* Groups are made before SQLite filters. So they would hold long texts that a pattern is about to drop. */
+static bool should_group(const vtab *v, sqlite3_index_info *info) {
+    if (!v->all->groups || info->nOrderBy == 0 || info->nOrderBy > SQL_GROUP_KEYS_MAX ||
+        sqlite3_vtab_distinct(info) != 1)
+        return false;
+    for (int i = 0; i < info->nConstraint; i++)
+        if (info->aConstraint[i].op >= SQLITE_INDEX_CONSTRAINT_MATCH &&
+            info->aConstraint[i].op <= SQLITE_INDEX_CONSTRAINT_GLOB)
+            return false;
+    return !(info->colUsed & (1 << SQL_VALUE | 1 << SQL_HEADERS));
+}
+
+static void plan_columns(const vtab *v, sqlite3_index_info *info, sql_loop *l, uint16_t *columns) {
+    bool is_key[SQL_COLUMNS_MAX] = {0};
+    size_t count = 0;
+    /* The groups must come sorted, not only together: SQLite also drops an ORDER BY that equals the GROUP BY. */
+    info->orderByConsumed = should_group(v, info);
+    for (int i = 0; info->orderByConsumed && i < info->nOrderBy; i++) {
+        const int column = info->aOrderBy[i].iColumn;
+        if (is_key[column]) continue;
+        is_key[column] = true;
+        if (info->aOrderBy[i].desc) l->grouping.descending |= 1u << count;
+        columns[count++] = v->places[column];
+    }
+    const size_t keys = count;
+    uint64_t used = info->colUsed;
+    /* For OR and RIGHT JOIN, SQLite reads the primary key without saying so. */
+    if (keys == 0)
+        used |=
+            1u << SQL_PARTITION | 1u << SQL_OFFSET | (v->table->about.kind == CNK_SQL_HOP ? 1u << SQL_WINDOW_START : 0);
+    for (int i = 0; i < v->count; i++)
+        if (!is_key[i] && used >> (i < LAST_BIT ? i : LAST_BIT) & 1) columns[count++] = v->places[i];
+    l->columns = (sql_columns){columns, count};
+    l->grouping.keys = (sql_columns){columns, keys};
+    l->grouping.others = (sql_columns){columns + keys, count - keys};
+}
+
+static size_t loop_count(const sql_vtabs *v) { return v->loops.len / sizeof(sql_loop *); }
+static sql_loop *loop_at(const sql_vtabs *v, size_t i) { return ((sql_loop **)v->loops.p)[i]; }
+
+static int on_best_index(sqlite3_vtab *base, sqlite3_index_info *info) {
+    const vtab *v = (vtab *)base;
+    sql_catalog *c = v->all->catalog;
+    const size_t most = info->nConstraint < SQL_CONDITIONS_MAX ? (size_t)info->nConstraint : SQL_CONDITIONS_MAX;
+    sql_loop *l = cnk_sql_pool_take(c->budget, &c->pool, sizeof *l);
+    sql_condition *conditions = cnk_sql_pool_take(c->budget, &c->pool, most * sizeof *conditions);
+    uint16_t *columns = cnk_sql_pool_take(c->budget, &c->pool, (size_t)v->count * sizeof *columns);
+    info->idxNum = (int)loop_count(v->all);
+    info->idxStr = "topic"; /* tells our loops from those of json_each, in a plan */
+    if (!l || !conditions || !columns || !cnk_sql_buffer_add(c->budget, &v->all->loops, &l, sizeof(sql_loop *)))
+        return SQLITE_NOMEM;
+    *l = (sql_loop){.budget = c->budget, .table = v->table, .conditions = conditions};
+    plan_conditions(v, info, l);
+    plan_columns(v, info, l, columns);
+    return SQLITE_OK;
+}
+
+/* ---- cursors -------------------------------------------------------------------------------------------------------- */
+
+static int on_open(sqlite3_vtab *v, sqlite3_vtab_cursor **ret) {
+    cursor *c = sqlite3_malloc(sizeof *c);
+    if (!c) return SQLITE_NOMEM;
+    *c = (cursor){.base = {v}};
+    *ret = &c->base;
+    return SQLITE_OK;
+}
+
+static int on_close(sqlite3_vtab_cursor *base) {
+    cursor *c = (cursor *)base;
+    if (c->loop) cnk_sql_loop_end(c->loop);
+    sqlite3_free(c);
+    return SQLITE_OK;
+}
+
+static int on_next(sqlite3_vtab_cursor *base) {
+    cursor *c = (cursor *)base;
+    c->has_row = c->has_row && cnk_sql_loop_next(c->loop);
+    if (c->has_row) return SQLITE_OK;
+    cnk_sql_loop_end(c->loop);
+    return cnk_sql_ok(c->loop->budget) ? SQLITE_OK : SQLITE_ERROR;
+}
+
+static int on_filter(sqlite3_vtab_cursor *base, int number, const char *text, int argc, sqlite3_value **argv) {
+    (void)text;
+    cursor *c = (cursor *)base;
+    cnk_sql_value values[SQL_CONDITIONS_MAX];
+    for (int i = 0; i < argc; i++) values[i] = cnk_sql_value_from(argv[i]);
+    if (c->loop) cnk_sql_loop_end(c->loop);
+    c->loop = loop_at(((vtab *)base->pVtab)->all, (size_t)number);
+    c->has_row = cnk_sql_loop_begin(c->loop, argc ? values : NULL);
+    return on_next(base);
+}
+
+static int on_eof(sqlite3_vtab_cursor *base) { return !((cursor *)base)->has_row; }
+
+static int on_column(sqlite3_vtab_cursor *base, sqlite3_context *to, int column) {
+    const cursor *c = (cursor *)base;
+    if (c->has_row) cnk_sql_return(to, &c->loop->row[((vtab *)base->pVtab)->places[column]]);
+    return SQLITE_OK;
+}
+
+static int on_rowid(sqlite3_vtab_cursor *base, sqlite3_int64 *ret) {
+    (void)base;
+    *ret = 0;
+    return SQLITE_ERROR; /* the tables are WITHOUT ROWID */
+}
+
+int cnk_sql_vtabs_declare(sql_vtabs *v, sqlite3 *db) {
+    static const sqlite3_module module = {.xConnect = on_connect,
+                                          .xBestIndex = on_best_index,
+                                          .xDisconnect = on_disconnect,
+                                          .xOpen = on_open,
+                                          .xClose = on_close,
+                                          .xFilter = on_filter,
+                                          .xNext = on_next,
+                                          .xEof = on_eof,
+                                          .xColumn = on_column,
+                                          .xRowid = on_rowid};
+    int rc = SQLITE_OK;
+    for (size_t i = 0; rc == SQLITE_OK && i < v->catalog->count; i++) {
+        sql_table *t = v->catalog->tables[i];
+        if (!t->is_declared) rc = sqlite3_create_module(db, t->name, &module, v);
+        t->is_declared = true;
+    }
+    return rc;
+}
+
+void cnk_sql_vtabs_explain(const sql_vtabs *v, const char *line, cnk_writer *to) {
+    static const char mark[] = " VIRTUAL TABLE INDEX ";
+    const char *at = strstr(line, mark);
+    char *rest = NULL;
+    const size_t number = at ? strtoul(at + strlen(mark), &rest, 0) : SIZE_MAX;
+    if (number < loop_count(v) && strncmp(rest, ":topic", strlen(":topic")) == 0)
+        cnk_sql_loop_explain(loop_at(v, number), to);
+    else
+        cnk_write_bytes(to, line, at ? (size_t)(at - line) : strlen(line));
+}
+
+void cnk_sql_vtabs_free(sql_vtabs *v) {
+    for (size_t i = 0; i < loop_count(v); i++) cnk_sql_loop_free(loop_at(v, i));
+    cnk_sql_buffer_free(v->catalog->budget, &v->loops);
+}

@@ -1,0 +1,20 @@
+/* Shows the catalog's tables to SQLite, as virtual tables. */
+#ifndef CNK_SQL_VTAB_H
+#define CNK_SQL_VTAB_H
+
+#include <sqlite3.h>
+
+#include "sql/catalog.h"
+
+typedef struct sql_vtabs {
+    sql_catalog *catalog;
+    bool pushes, groups;
+    sql_buffer loops; /* pointers to all that the planner has considered; SQLite's idxNum is the place */
+} sql_vtabs;
+
+int cnk_sql_vtabs_declare(sql_vtabs *v, sqlite3 *db); /* the tables that are new or have grown. Returns SQLite's code */
+void cnk_sql_vtabs_explain(const sql_vtabs *v, const char *line, cnk_writer *to); /* a line of EXPLAIN QUERY PLAN */
+const char *cnk_sql_vtabs_type(const char *declared);                             /* as cnk_sql_column_type */
+void cnk_sql_vtabs_free(sql_vtabs *v);                                            /* after the database */
+
+#endif

@@ -1,0 +1,70 @@
+/* Goes through all warnings, and writes the wanted one. */
+#include "sql/warnings.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "base/edit_distance.h"
+
+typedef struct warnings {
+    size_t wanted, count;
+    char *text;
+} warnings;
+
+CHRONIK_PRINTF(2, 3) static void warn(warnings *w, const char *format, ...) {
+    va_list args;
+    if (w->count++ != w->wanted) return;
+    va_start(args, format);
+    vsnprintf(w->text, SQL_WARNING_BYTES, format, args);
+    va_end(args);
+}
+
+static const char *nearest_name(const sql_table *t, const char *name) {
+    const char *nearest = NULL;
+    for (size_t i = 0, best = strlen(name) > 3 ? 3 : 2; i < t->column_count; i++) {
+        const sql_column *c = &t->columns[i];
+        if (!c->name || (c->path && !c->sampled && !c->seen)) continue;
+        const size_t distance = cnk_edit_distance(name, c->name, best);
+        if (distance < best) nearest = c->name;
+        best = distance;
+    }
+    return nearest;
+}
+
+static void warn_of_field(warnings *w, const sql_table *t, const sql_column *c) {
+    const char *topic = t->about.topic;
+    if (c->name != c->path && c->path[0] != '_')
+        warn(w, "The field \"%s\" of %s is the column \"%s\", since its name is taken.", c->path, topic, c->name);
+    if (!c->was_read) return;
+    if (c->seen & 1 << CNK_SQL_TEXT && c->seen & (1 << CNK_SQL_INTEGER | 1 << CNK_SQL_REAL))
+        warn(w,
+             "The field \"%s\" of %s has both numbers and text, and text sorts above all numbers. Use CAST to compare "
+             "them.",
+             c->path, topic);
+    if (c->seen || !c->hidden) return;
+    const char *nearest = w->count == w->wanted ? nearest_name(t, c->path) : NULL;
+    if (nearest)
+        warn(w, "No record read from %s has the field \"%s\". Did you mean \"%s\"?", topic, c->path, nearest);
+    else
+        warn(w, "No record read from %s has the field \"%s\".", topic, c->path);
+}
+
+bool cnk_sql_warning_at(const sql_catalog *c, size_t n, char ret_text[SQL_WARNING_BYTES]) {
+    warnings w = {n, 0, ret_text};
+    ret_text[0] = '\0';
+    for (size_t i = 0; i < c->count && w.count <= n; i++) {
+        const sql_table *t = c->tables[i];
+        for (size_t k = SQL_FIRST_FIELD; k < t->column_count; k++) warn_of_field(&w, t, &t->columns[k]);
+        if (t->not_json)
+            warn(&w, "Values of %s that are not JSON: %" PRIu64 ". Their fields are NULL.", t->about.topic,
+                 t->not_json);
+        if (t->timeless)
+            warn(&w, "Records of %s without a time in \"%s\": %" PRIu64 ". They are in no window.", t->about.topic,
+                 t->about.time, t->timeless);
+        if (t->lacks_fields)
+            warn(&w, "* leaves out some fields of %s: it has at most %d, with names of 1 to %d bytes.", t->about.topic,
+                 SQL_STAR_FIELDS_MAX, SQL_NAME_BYTES_MAX);
+    }
+    return w.count > n;
+}

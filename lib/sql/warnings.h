@@ -1,0 +1,11 @@
+/* Tells where records did not look as the statement expects. */
+#ifndef CNK_SQL_WARNINGS_H
+#define CNK_SQL_WARNINGS_H
+
+#include "sql/catalog.h"
+
+enum { SQL_WARNING_BYTES = 1024 };
+
+bool cnk_sql_warning_at(const sql_catalog *c, size_t n, char ret_text[SQL_WARNING_BYTES]); /* false: no more */
+
+#endif

@@ -1,0 +1,70 @@
+/* lib/sql for scripts. Reads lines, whose words are separated by one blank:
+ *
+ *     topic NAME
+ *     record TOPIC PARTITION MS KEY VALUE     key and value in base64, or - for null
+ *     repeat COUNT                            scans give their records so many more times, and without a search
+ *     query OFF MEMORY_BYTES TEXT             prints a line of JSON
+ *     clear */
+#include <time.h>
+
+#include "base/base64.h"
+#include "sql/host.h"
+
+static host h;
+
+static long long number(char **line) { return strtoll(strsep(line, " "), NULL, 10); }
+
+static cnk_text bytes(char **line) {
+    char *word = strsep(line, " ");
+    size_t len;
+    return cnk_base64_decode(CNK_BASE64_STANDARD, cnk_text_of(word), word, &len) ? (cnk_text){word, len}
+                                                                                 : (cnk_text){0};
+}
+
+static void record(char *line) {
+    const char *topic = strsep(&line, " ");
+    const long long partition = number(&line), ms = number(&line);
+    const cnk_text key = bytes(&line), value = bytes(&line);
+    host_add(&h, topic, (int32_t)partition, ms, key, value);
+}
+
+static void query(char *line) {
+    const long long off = number(&line), memory_bytes = number(&line);
+    cnk_sql_request request = host_request(&h, line);
+    request.off = (unsigned)off;
+    request.memory_bytes = (size_t)memory_bytes;
+    const clock_t begin = clock();
+    if (host_run(&h, request) == 0) {
+        printf("{\"rows\":[%s],\"seconds\":%f,\"memory\":%lld,\"scratch\":%lld}\n", h.answer.data,
+               (double)(clock() - begin) / CLOCKS_PER_SEC, (long long)h.peak_bytes, (long long)h.scratch_bytes);
+    } else {
+        char room[2048];
+        cnk_writer text;
+        cnk_writer_fixed(&text, room, sizeof room);
+        cnk_json_write(&text, h.error.text, strlen(h.error.text));
+        printf("{\"error\":%.*s}\n", (int)text.len, room);
+    }
+    fflush(stdout);
+}
+
+int main(void) {
+    char *line = NULL;
+    size_t size = 0;
+    if (!cnk_sql_is_built()) return 77;
+    while (getline(&line, &size, stdin) > 0) {
+        char *rest = line;
+        line[strcspn(line, "\n")] = '\0';
+        const char *verb = strsep(&rest, " ");
+        if (strcmp(verb, "topic") == 0) host_topic_of(&h, rest);
+        if (strcmp(verb, "record") == 0) record(rest);
+        if (strcmp(verb, "query") == 0) query(rest);
+        if (strcmp(verb, "clear") == 0) host_clear(&h);
+        if (strcmp(verb, "repeat") == 0) {
+            h.repeats = (size_t)number(&rest);
+            h.never_searches = true;
+        }
+    }
+    host_clear(&h);
+    free(line);
+    return 0;
+}
