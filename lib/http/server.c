@@ -70,7 +70,9 @@ const char *cnk_http_reason(int status) {
     case 414: return "URI Too Long";
     case 429: return "Too Many Requests";
     case 431: return "Request Header Fields Too Large";
+    case 501: return "Not Implemented";
     case 504: return "Gateway Timeout";
+    case 507: return "Insufficient Storage";
     default: return "Service Unavailable";
     }
 }
@@ -209,6 +211,10 @@ static void send_answer(cnk_http_conn *c) {
 }
 
 void cnk_http_answer_with(cnk_http_conn *c, int status, const char *type, cnk_writer *body) {
+    cnk_http_answer_headed(c, status, type, NULL, body);
+}
+
+void cnk_http_answer_headed(cnk_http_conn *c, int status, const char *type, const char *headers, cnk_writer *body) {
     c->waiting = c->watches = false;
     if (c->local) { /* the timer ends it, because the handler may still use it */
         const chronik_loop *loop = c->server->net->loop;
@@ -218,7 +224,7 @@ void cnk_http_answer_with(cnk_http_conn *c, int status, const char *type, cnk_wr
         loop->ops->timer_set(loop->self, c->timer, loop->ops->now_ns(loop->self));
         return;
     }
-    put_head(c, status, type, NULL, body->len);
+    put_head(c, status, type, headers, body->len);
     if (!c->without_body) {
         c->rest = *body;
         cnk_writer_growing(body, 0);

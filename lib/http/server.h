@@ -89,6 +89,8 @@ const char *cnk_http_reason(int status); /* "Not Found" */
 /* The response to a request whose handler has returned CNK_HTTP_LATER. */
 void cnk_http_answer(cnk_http_conn *waiter, int status, const char *json);
 void cnk_http_answer_with(cnk_http_conn *waiter, int status, const char *type, cnk_writer *body); /* takes it */
+/* Likewise, with more lines for its head; NULL: none. */
+void cnk_http_answer_headed(cnk_http_conn *waiter, int status, const char *type, const char *headers, cnk_writer *body);
 /* The answer may take so long, and then to be sent; until it comes the client may close, which ends the waiting. */
 void cnk_http_wait(cnk_http_conn *waiter, int64_t ms);
 

@@ -26,6 +26,7 @@
 #include "rest/login.h"
 #include "rest/missing.h"
 #include "rest/routes.h"
+#include "rest/sql.h"
 #include "runtime/disk_status.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
@@ -103,6 +104,7 @@ static int status_for(chronik_node *node, cnk_http_request *r) {
             "If these are lost for good, see 'chronikd cluster recover'");
     if (strncmp(r->path, "/admin/", 7) == 0) return cnk_rest_admin(r);
     status = cnk_console_serve(&node->console, r);
+    if (status == CNK_HTTP_ELSEWHERE) status = cnk_rest_sql(r);
     if (status == CNK_HTTP_ELSEWHERE) status = cnk_rest_es(r);
     if (status != CNK_HTTP_ELSEWHERE) return status;
     if (!reads) return 405;
@@ -180,6 +182,7 @@ static void on_closed(void *arg, const cnk_http_closed *c) {
     if (!c->waiting) return;
     cnk_rest_gone(&node->rest, c->conn);
     cnk_rest_es_gone(&node->rest, c->conn);
+    cnk_rest_sql_gone(&node->rest, c->conn);
     cnk_console_gone(&node->console, c->conn);
 }
 

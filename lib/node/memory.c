@@ -74,8 +74,15 @@ static void wire(chronik_node *node) {
     cnk_client_init(&node->client);
     cnk_http_init(&node->http, &transport->shards[0].tls, &cnk_node_http_hooks, node);
     cnk_query_service_init(&node->searches, rt);
-    node->telemetry = (cnk_telemetry){.rt = rt, .transport = transport, .searches = &node->searches};
-    node->rest = (cnk_rest){.rt = rt, .transport = transport, .searches = &node->searches, .grow = cnk_node_grow};
+    cnk_executor_init(&node->executor, rt, &node->searches);
+    node->telemetry =
+        (cnk_telemetry){.rt = rt, .transport = transport, .searches = &node->searches, .executor = &node->executor};
+    node->rest = (cnk_rest){.rt = rt,
+                            .transport = transport,
+                            .searches = &node->searches,
+                            .executor = &node->executor,
+                            .grow = cnk_node_grow};
+    cnk_list_init(&node->rest.sql_calls);
 }
 
 static int make(chronik_node *node, const chronik_config *config, size_t loop_count, chronik_error *err) {

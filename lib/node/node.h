@@ -8,6 +8,7 @@
 
 #include "client/client.h"
 #include "console/console.h"
+#include "executor/executor.h"
 #include "http/server.h"
 #include "io/event.h"
 #include "io/gate.h"
@@ -43,6 +44,7 @@ struct chronik_node {
     cnk_transport transport;
     cnk_http_server http;
     cnk_query_service searches; /* also holds the indexer */
+    cnk_executor executor;
     size_t index_descriptors;
     cnk_telemetry telemetry;
     cnk_rest rest;

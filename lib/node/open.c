@@ -7,6 +7,7 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "datadir/identity.h"
+#include "executor/scratch.h"
 #include "indexer/indexer.h"
 #include "io/posix.h"
 #include "io/system.h"
@@ -457,6 +458,7 @@ static int open_shards(chronik_node *node, chronik_error *err) {
 /* ---- all of it --------------------------------------------------------------------------------------------------- */
 
 int cnk_node_open(chronik_node *node, chronik_error *err) {
+    cnk_executor_scratch_clear(&node->executor); /* first: the log may need their space */
     int rc = cnk_runtime_store_open(&node->rt, err);
     if (!rc) rc = open_storage(node, err);
     if (!rc) rc = open_broker(node, err);

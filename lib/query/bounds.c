@@ -107,3 +107,5 @@ void cnk_query_bounds_find(cnk_shard *shard, cnk_query_bounds *op) {
     else
         op->done(op);
 }
+
+void cnk_query_bounds_cancel(cnk_query_bounds *op) { cnk_broker_list_offsets_cancel(&op->list); }

@@ -32,5 +32,6 @@ typedef struct cnk_query_bounds {
 
 /* Calls `done` once, perhaps from inside. Errors are those of the parts. */
 void cnk_query_bounds_find(cnk_shard *shard, cnk_query_bounds *op);
+void cnk_query_bounds_cancel(cnk_query_bounds *op); /* before `done`: ends the wait for other nodes */
 
 #endif

@@ -39,6 +39,8 @@ void cnk_query_fetch_begin(cnk_shard *shard, cnk_query_fetch *f) {
     fetched(&f->op);
 }
 
+void cnk_query_fetch_cancel(cnk_query_fetch *f) { cnk_broker_fetch_cancel(&f->op); }
+
 void cnk_query_fetch_end(cnk_query_fetch *f) {
     cnk_log_batch_reader_free(&f->batches);
     if (f->open) cnk_broker_fetch_end(&f->op);

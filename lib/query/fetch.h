@@ -34,6 +34,7 @@ typedef struct cnk_query_fetch {
 } cnk_query_fetch;
 
 void cnk_query_fetch_begin(cnk_shard *shard, cnk_query_fetch *fetch); /* calls `done` once, perhaps from inside */
+void cnk_query_fetch_cancel(cnk_query_fetch *fetch);                  /* before `done`, which still follows */
 void cnk_query_fetch_end(cnk_query_fetch *fetch);                     /* also after an error */
 
 #endif

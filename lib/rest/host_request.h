@@ -12,7 +12,8 @@ typedef struct rest_host_request { /* in its call's arena */
     cnk_http_local http;
     client_call *call;
     cnk_writer target, content, response;
-    int cause; /* the error behind the route's refusal; 0: it has named none */
+    struct rest_host_sql *sql; /* host_sql.c's; NULL: another call */
+    int cause;                 /* the error behind the route's refusal; 0: it has named none */
     /* Answers the call. `response` ends with a NUL. By default, a status from 300 on becomes an error. */
     void (*answer)(struct rest_host_request *request, int status);
 } rest_host_request;

@@ -18,13 +18,19 @@ uint64_t cnk_rest_quota_charge(cnk_runtime *rt, const cnk_runtime_caller *caller
 
 bool cnk_rest_quota_admits(cnk_http_request *r, cnk_quota_kind kind) {
     char why[CNK_RUNTIME_WHY_BYTES];
+    if (cnk_rest_quota_is_paid(r, kind, why)) return true;
+    cnk_query_error_put_as(r->body, 429, "es_rejected_execution_exception", why);
+    return false;
+}
+
+bool cnk_rest_quota_is_paid(cnk_http_request *r, cnk_quota_kind kind, char ret_why[CNK_RUNTIME_WHY_BYTES]) {
     cnk_runtime_caller caller;
     cnk_rest_caller_init(&caller, r);
     const uint64_t seconds = (cnk_rest_quota_charge(cnk_rest_of(r)->rt, &caller, kind, 0) + SECOND_NS - 1) / SECOND_NS;
     if (seconds == 0) return true;
-    snprintf(why, sizeof why, "%s has exceeded its %s_byte_rate. Try again in %" PRIu64 " s, or raise the quota",
-             caller.principal, kind == CNK_QUOTA_PRODUCE ? "producer" : "consumer", seconds);
-    cnk_query_error_put_as(r->body, 429, "es_rejected_execution_exception", why);
+    snprintf(ret_why, CNK_RUNTIME_WHY_BYTES,
+             "%s has exceeded its %s_byte_rate. Try again in %" PRIu64 " s, or raise the quota", caller.principal,
+             kind == CNK_QUOTA_PRODUCE ? "producer" : "consumer", seconds);
     snprintf(r->allow, sizeof r->allow, "Retry-After: %" PRIu64 "\r\n", seconds);
     r->headers = r->allow;
     return false;

@@ -10,6 +10,7 @@ typedef struct cnk_rest {
     cnk_runtime *rt;
     cnk_transport *transport;
     struct cnk_query_service *searches;
+    struct cnk_executor *executor;
     /* Makes a single node the first of a cluster. `list`: its address, or all as in cluster.peers. */
     int (*grow)(chronik_node *node, const char *list, chronik_error *err);
 
@@ -18,6 +19,7 @@ typedef struct cnk_rest {
     struct rest_calls *http_calls;    /* call.c's; NULL: none has been made yet */
     struct user_change *user_changes; /* admin_users.c's, under way */
     struct options_change *changes;   /* admin.c's changes of options, under way */
+    cnk_list sql_calls;               /* sql.c's, under way */
     bool nodes_change;                /* a change of the cluster's nodes is under way, … */
     cnk_http_conn *nodes_waiter;      /* … for this client; NULL: it has gone */
 } cnk_rest;

@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "base/prometheus.h"
 #include "base/put.h"
+#include "executor/metrics.h"
 #include "query/metrics.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
@@ -416,6 +417,7 @@ void cnk_telemetry_metrics_put(cnk_telemetry *telemetry, cnk_writer *to) {
     put_backends(to, telemetry, &t);
     put_backup(to, telemetry);
     cnk_query_metrics_put(telemetry->searches, to);
+    cnk_executor_metrics_put(telemetry->executor, to);
     if (cnk_runtime_was_ready(telemetry->rt))
         cnk_telemetry_metrics_topics(to, &m->topics, telemetry->rt->tier,
                                      cnk_shard_image(telemetry->rt->shards[0].broker),

@@ -8,6 +8,7 @@ typedef struct cnk_telemetry {
     cnk_runtime *rt;
     const struct cnk_transport *transport;
     const struct cnk_query_service *searches;
+    const struct cnk_executor *executor;
     struct telemetry_tracing *tracing; /* span_export.c's; NULL: off */
     struct telemetry_metrics *metrics; /* metrics.c's, kept from one scrape to the next; NULL: none yet */
 } cnk_telemetry;

@@ -1,0 +1,82 @@
+/* chronik/sql.h: SQL over topics inside the process.
+ *
+ * Every topic is a table. chronik-sql(7) describes the language. The calls need no port, and work on any node of a cluster.
+ *
+ *     chronik_sql_sync(node, "SELECT level, count(*) FROM logs GROUP BY level", NULL, 0, 0, &err, &event);
+ *     while (chronik_event_next_row(event))
+ *         show(chronik_event_column_text(event, 0, NULL), chronik_event_column_integer(event, 1));
+ *     chronik_event_free(event);
+ *
+ * chronik_sql is a call as in admin.h: any thread; exactly one event follows, unless it returns an error. The host has
+ * all rights. One thread at a time reads an event. Its texts live until it is freed, also after the node is. The getters
+ * accept any event, NULL and any column: where there is no value, they return 0 or NULL.
+ *
+ * Errors, order of frees and fork: as in node.h. */
+#ifndef CHRONIK_SQL_H
+#define CHRONIK_SQL_H
+
+#include <chronik/node.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* chronik_sql is done. */
+enum { CHRONIK_EVENT_ROWS = 27 };
+
+/* The type of a value. Values of one column may differ in type, as the records' fields do. */
+enum {
+    CHRONIK_SQL_NULL = 0,
+    CHRONIK_SQL_INTEGER = 1,
+    CHRONIK_SQL_REAL = 2,
+    CHRONIK_SQL_TEXT = 3,
+    CHRONIK_SQL_BLOB = 4
+};
+
+/* The value of a ? in a statement. This struct never grows. */
+typedef struct chronik_sql_param {
+    int type; /* CHRONIK_SQL_*; it says which members count */
+    int64_t integer;
+    double real;
+    const void *data; /* TEXT, in UTF-8, or BLOB */
+    size_t len;
+} chronik_sql_param;
+
+/* Runs one statement over the committed records. The statement and its parameters are copied. `timeout_ms` is 600000 at
+ * most; 0 means 30 s.
+ *
+ * CHRONIK_EVENT_ROWS follows. `a` counts its rows. `b` is 1 if further rows were left out, because an answer ends at 15 MiB.
+ * If any record cannot be read, the event has an error and no rows. Its text names the cause.
+ *
+ * EINVAL: the statement or an argument is wrong. EUNKNOWNTOPIC. ETIMEDOUT. EAGAIN: too many statements wait for their turn.
+ * ETOOLARGE: it needs more than sql.memory.bytes. ENOSPC: there is no room for scratch files. ELEADERUNAVAILABLE: a partition
+ * has no leader. EOFFSETRANGE: retention has overtaken the scan. ESHUTDOWN. EUNSUPPORTED: SQL is not built in, sql.enable is
+ * false, jobs is inline, or the host's jobs lack CHRONIK_LANE_QUERY. */
+CHRONIK_API int chronik_sql(chronik_node *node, const char *statement, const chronik_sql_param *params,
+                            size_t param_count, int timeout_ms, chronik_queue *queue, void *opaque);
+/* chronik_sql, and waits; never on a thread of the node's loops. The caller frees *ret_event. */
+CHRONIK_API int chronik_sql_sync(chronik_node *node, const char *statement, const chronik_sql_param *params,
+                                 size_t param_count, int timeout_ms, chronik_error *err, chronik_event **ret_event);
+
+/* The number of columns. They count from 0. */
+CHRONIK_API size_t chronik_event_column_count(const chronik_event *event);
+/* A column's name, which is unique in the answer. */
+CHRONIK_API const char *chronik_event_column_name(const chronik_event *event, size_t column);
+/* The nth warning, such as about a field that no record has. NULL: there are no more. */
+CHRONIK_API const char *chronik_event_warning(const chronik_event *event, size_t n);
+
+/* Moves to the next row, or to the first. Returns 1, or 0 at the end. */
+CHRONIK_API int chronik_event_next_row(chronik_event *event);
+/* The type of the current row's value: CHRONIK_SQL_*. */
+CHRONIK_API int chronik_event_column_type(const chronik_event *event, size_t column);
+/* An INTEGER, or a REAL without its fraction. */
+CHRONIK_API int64_t chronik_event_column_integer(const chronik_event *event, size_t column);
+/* A REAL or an INTEGER. */
+CHRONIK_API double chronik_event_column_real(const chronik_event *event, size_t column);
+/* The bytes of a TEXT or a BLOB, with a NUL behind them. `ret_len` may be NULL. */
+CHRONIK_API const char *chronik_event_column_text(const chronik_event *event, size_t column, size_t *ret_len);
+
+#ifdef __cplusplus
+}
+#endif
+#endif

@@ -1,0 +1,135 @@
+/* See answer.h. */
+#include "executor/answer.h"
+
+#include <inttypes.h>
+#include <math.h>
+
+#include "base/base64.h"
+#include "base/json.h"
+#include "base/put.h"
+
+static cnk_sql_value text_value(const char *text) {
+    return (cnk_sql_value){.type = CNK_SQL_TEXT, .text = cnk_text_of(text)};
+}
+
+/* RFC 4180. A spreadsheet would run a cell that begins like a formula, so it gets a ' in front. */
+static void put_cell(cnk_writer *to, cnk_text text) {
+    bool quoted = text.len == 0; /* unlike NULL */
+    for (size_t i = 0; !quoted && i < text.len; i++) quoted = strchr(",;\"\r\n\t", text.p[i]) != NULL;
+    if (quoted) cnk_put(to, "\"");
+    if (text.len > 0 && strchr("=+-@\t\r\n", text.p[0])) cnk_put(to, "'");
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.p[i] == '"') cnk_put(to, "\"");
+        cnk_write_u8(to, (uint8_t)text.p[i]);
+    }
+    if (quoted) cnk_put(to, "\"");
+}
+
+static void put_csv(const cnk_sql_value *v, cnk_writer *to) {
+    enum { PLUS = 62 }; /* in base64 */
+    if (v->type == CNK_SQL_TEXT) {
+        put_cell(to, v->text);
+    } else if (v->type == CNK_SQL_BLOB) {
+        if (v->text.len > 0 && (uint8_t)v->text.p[0] >> 2 == PLUS) cnk_put(to, "'");
+        cnk_base64_write(to, CNK_BASE64_STANDARD, v->text.p, v->text.len);
+    } else if (v->type == CNK_SQL_INTEGER || (v->type == CNK_SQL_REAL && isfinite(v->real))) {
+        cnk_sql_value_put(v, to);
+    }
+}
+
+/* u8 type; then a number's 8 bytes, or a text with its length and a NUL. */
+static void put_binary(const cnk_sql_value *v, cnk_writer *to) {
+    cnk_write_u8(to, (uint8_t)v->type);
+    if (v->type == CNK_SQL_INTEGER || v->type == CNK_SQL_REAL) cnk_write_le64(to, (uint64_t)v->integer);
+    if (v->type != CNK_SQL_TEXT && v->type != CNK_SQL_BLOB) return;
+    cnk_write_text(to, v->text.p ? v->text : cnk_text_of(""));
+    cnk_write_u8(to, 0);
+}
+
+cnk_sql_value cnk_executor_value_read(cnk_reader *from) {
+    cnk_sql_value v = {.type = (cnk_sql_type)cnk_read_u8(from)};
+    if (v.type == CNK_SQL_INTEGER || v.type == CNK_SQL_REAL) v.integer = (int64_t)cnk_read_le64(from);
+    if (v.type != CNK_SQL_TEXT && v.type != CNK_SQL_BLOB) return v;
+    v.text = cnk_read_text(from);
+    (void)cnk_read_u8(from);
+    return v;
+}
+
+static const struct {
+    void (*put)(const cnk_sql_value *value, cnk_writer *to);
+    const char *begin, *comma, *names_end, *row_end;
+} formats[] = {[CNK_EXECUTOR_JSON] = {cnk_sql_value_put, "{\"columns\":[", ",", "],\"rows\":[", "}"},
+               [CNK_EXECUTOR_CSV] = {put_csv, "", ",", "\r\n", "\r\n"},
+               [CNK_EXECUTOR_VALUES] = {put_binary, "", "", "", ""}};
+
+void cnk_executor_answer_init(cnk_executor_answer *a, cnk_executor_format format, uint64_t limit) {
+    *a = (cnk_executor_answer){.format = format, .limit = limit};
+    cnk_writer_growing(&a->body, 0);
+    cnk_writer_growing(&a->names, 0);
+    cnk_writer_growing(&a->warnings, 0);
+    cnk_put(&a->body, formats[format].begin);
+}
+
+void cnk_executor_answer_column(cnk_executor_answer *a, const char *name) {
+    const cnk_sql_value value = text_value(name);
+    if (a->column_count++ > 0) cnk_put(&a->body, formats[a->format].comma);
+    formats[a->format].put(&value, &a->body);
+    cnk_json_write(&a->names, name, value.text.len);
+    cnk_write_bytes(&a->names, ":", sizeof ":");
+}
+
+static void put_row(cnk_executor_answer *a, const cnk_sql_value *row) {
+    const bool json = a->format == CNK_EXECUTOR_JSON;
+    const char *name = (const char *)a->names.data;
+    if (a->row_count == 0) cnk_put(&a->body, formats[a->format].names_end);
+    if (json) cnk_put(&a->body, a->row_count > 0 ? ",{" : "{");
+    for (size_t i = 0; i < a->column_count && !a->body.error; i++, name += strlen(name) + 1) {
+        if (i > 0) cnk_put(&a->body, formats[a->format].comma);
+        if (json) cnk_put(&a->body, name);
+        formats[a->format].put(&row[i], &a->body);
+    }
+    cnk_put(&a->body, formats[a->format].row_end);
+}
+
+bool cnk_executor_answer_row(cnk_executor_answer *a, const cnk_sql_value *row) {
+    const size_t before = a->body.len;
+    a->truncated |= a->row_count == a->limit;
+    if (a->truncated || a->names.error || a->body.error) return false;
+    a->body.limit = CNK_EXECUTOR_ANSWER_BYTES;
+    put_row(a, row);
+    a->body.limit = 0;
+    if (a->body.error == CHRONIK_ETOOLARGE) {
+        a->body.error = 0;
+        a->body.len = before;
+        a->truncated = true;
+        cnk_executor_answer_warning(a, "the answer ends at 15 MiB: select fewer columns or rows");
+        return false;
+    }
+    a->row_count++;
+    return true;
+}
+
+void cnk_executor_answer_warning(cnk_executor_answer *a, const char *text) {
+    const cnk_sql_value value = text_value(text);
+    if (a->warning_count++ > 0) cnk_put(&a->warnings, formats[a->format].comma);
+    formats[a->format].put(&value, &a->warnings);
+}
+
+int cnk_executor_answer_end(cnk_executor_answer *a, uint64_t took_ms) {
+    const bool json = a->format == CNK_EXECUTOR_JSON;
+    if (a->row_count == 0) cnk_put(&a->body, formats[a->format].names_end);
+    if (json)
+        cnk_putf(&a->body,
+                 "],\"row_count\":%" PRIu64 ",\"execution_time_ms\":%" PRIu64 ",\"truncated\":%s,\"warnings\":[",
+                 a->row_count, took_ms, a->truncated ? "true" : "false");
+    if (a->format != CNK_EXECUTOR_CSV && a->warnings.len > 0)
+        cnk_write_bytes(&a->body, a->warnings.data, a->warnings.len);
+    if (json) cnk_put(&a->body, "]}\n");
+    return a->body.error || a->names.error || a->warnings.error ? CHRONIK_ENOMEM : 0;
+}
+
+void cnk_executor_answer_free(cnk_executor_answer *a) {
+    cnk_writer_free(&a->body);
+    cnk_writer_free(&a->names);
+    cnk_writer_free(&a->warnings);
+}

@@ -1,0 +1,42 @@
+/* Writes a statement's rows for a client. One thread at a time. */
+#ifndef CNK_EXECUTOR_ANSWER_H
+#define CNK_EXECUTOR_ANSWER_H
+
+#include "runtime/caller.h"
+#include "sql/sql.h"
+
+enum { CNK_EXECUTOR_ANSWER_BYTES = 15 << 20, CNK_EXECUTOR_ROWS_DEFAULT = 1000 };
+
+/* VALUES is for the C API: the names, the rows and the warnings, for cnk_executor_value_read. */
+typedef enum cnk_executor_format { CNK_EXECUTOR_JSON, CNK_EXECUTOR_CSV, CNK_EXECUTOR_VALUES } cnk_executor_format;
+
+typedef struct cnk_executor_answer {
+    cnk_executor_format format;
+    uint64_t limit, row_count;
+    size_t column_count, warning_count;
+    bool truncated;
+    cnk_writer body;
+    cnk_writer names;    /* as JSON, each with a NUL */
+    cnk_writer warnings; /* in the format */
+} cnk_executor_answer;
+
+/* In this order. All is copied. */
+void cnk_executor_answer_init(cnk_executor_answer *answer, cnk_executor_format format, uint64_t limit);
+void cnk_executor_answer_column(cnk_executor_answer *answer, const char *name);
+bool cnk_executor_answer_row(cnk_executor_answer *answer, const cnk_sql_value *row); /* false: it takes no more */
+void cnk_executor_answer_warning(cnk_executor_answer *answer, const char *text);
+int cnk_executor_answer_end(cnk_executor_answer *answer, uint64_t took_ms); /* ENOMEM, of any step */
+void cnk_executor_answer_free(cnk_executor_answer *answer);
+
+cnk_sql_value cnk_executor_value_read(cnk_reader *from); /* a text is borrowed, and ends with a NUL */
+
+/* A statement about views, on shard 0's thread. All is borrowed until `done`, which may be called at once. */
+typedef struct cnk_executor_command {
+    cnk_sql_command command;
+    const cnk_runtime_caller *caller;
+    cnk_executor_answer *answer; /* takes columns, rows and warnings */
+    chronik_error *err;
+    void (*done)(struct cnk_executor_command *command, int error);
+} cnk_executor_command;
+
+#endif

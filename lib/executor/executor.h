@@ -1,0 +1,76 @@
+/* executor: runs SQL in a node. An execution is a function on a thread of the lane QUERY, where it may block.
+ *
+ *     shard 0's thread   cnk_executor_begin ─────── serves its calls ───────► `done`
+ *     the query thread          `work`: cnk_executor_prepare (host.h), cnk_sql_step, cnk_sql_free, as often as it likes
+ *
+ * All statements of one execution see the same topics and offsets. The functions here are for shard 0's thread. */
+#ifndef CNK_EXECUTOR_EXECUTOR_H
+#define CNK_EXECUTOR_EXECUTOR_H
+
+#include "runtime/caller.h"
+#include "sql/sql.h"
+
+enum { CNK_EXECUTOR_WAITING_MAX = 16, CNK_EXECUTOR_WAITING_PER_USER_MAX = 4 }; /* one-shot queries */
+
+typedef struct cnk_execution cnk_execution;
+struct cnk_execution {                /* borrowed until `done` */
+    const cnk_runtime_caller *caller; /* its rights are checked */
+    bool for_view;                    /* these take turns on a thread of their own */
+    int64_t timeout_ms;               /* a view's counts neither the wait for its turn nor rests */
+    int (*work)(cnk_execution *x, chronik_error *err);
+    void (*done)(
+        cnk_execution *x); /* once, never inside a function of this header; it may free `x` or begin it again */
+
+    /* Optional, on the query thread. `range` gets a partition's start and end, and may narrow them. Offsets that the log
+     * lacks are EOFFSETRANGE. `skips` hides single records. Samples use neither. `field` is as in cnk_sql_host. */
+    void (*range)(cnk_execution *x, const cnk_sql_table *table, int32_t partition, int64_t *from, int64_t *to);
+    bool (*skips)(cnk_execution *x, const cnk_sql_table *table, int32_t partition, int64_t offset);
+    const char *(*field)(cnk_execution *x, const char *topic, size_t n);
+
+    /* Answered, with a sentence: an error of `work` or of sql/sql.h; ETIMEDOUT; ECANCELED, also at a stop; ETOPICAUTH;
+     * ENOSPC: scratch files; ELEADERUNAVAILABLE: another node has not answered; EOFFSETRANGE; other errors of a fetch. */
+    int error;
+    chronik_error err;
+
+    struct executor_run *run; /* the executor's */
+};
+
+typedef enum cnk_executor_outcome {
+    CNK_EXECUTOR_WHOLE,
+    CNK_EXECUTOR_INVALID,
+    CNK_EXECUTOR_TIMEOUT,
+    CNK_EXECUTOR_LIMIT,
+    CNK_EXECUTOR_ABANDONED,
+    CNK_EXECUTOR_FAILED,
+    CNK_EXECUTOR_OUTCOMES
+} cnk_executor_outcome;
+
+typedef struct cnk_executor_queue {
+    cnk_list waiting, running;
+    size_t waiting_count, running_count;
+} cnk_executor_queue;
+
+typedef struct cnk_executor { /* shard 0's thread, except for atomic members */
+    cnk_runtime *rt;
+    const struct cnk_query_service *searches; /* has the indexer */
+    cnk_executor_queue queries, views;
+    bool stopping;
+    unsigned threads, processors;     /* 0 until the first use */
+    uint64_t memory_max, scratch_max; /* these three are constant while statements run */
+    const char *data_dir;
+    uint64_t paced_ns, paced_bytes; /* when producers were last measured, and their bytes until then */
+    bool producers_busy;
+    atomic_uint rest_ratio; /* a query thread rests so many times as long as it works */
+    _Atomic uint64_t memory_bytes, scratch_bytes, scratch_number, scratch_written, records;
+    cnk_counter outcomes[CNK_EXECUTOR_OUTCOMES];
+    cnk_latency latency;
+} cnk_executor;
+
+void cnk_executor_init(cnk_executor *executor, cnk_runtime *rt, const struct cnk_query_service *searches);
+int cnk_executor_check(const cnk_executor *executor, chronik_error *err); /* EUNSUPPORTED: this node runs no SQL */
+/* 0: `done` follows, and a stop waits for it. EUNSUPPORTED; EBUSY: too many queries wait; ECANCELED: the node stops; ENOMEM. */
+int cnk_executor_begin(cnk_executor *executor, cnk_execution *x);
+void cnk_executor_cancel(cnk_execution *x);     /* `done` follows soon. Harmless after it */
+void cnk_executor_stop(cnk_executor *executor); /* cancels all */
+
+#endif

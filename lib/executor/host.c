@@ -1,0 +1,39 @@
+/* See host.h. */
+#include "executor/host.h"
+
+#include "executor/cursor.h"
+#include "executor/run.h"
+#include "executor/scratch.h"
+
+static const char *topic(void *arg, size_t n) {
+    const executor_run *run = arg;
+    return n < run->topic_count ? run->topics[n].meta->name : NULL;
+}
+
+static int check(void *run, chronik_error *err) { return cnk_executor_run_check(run, err); }
+static bool reserve(void *run, int64_t bytes) { return cnk_executor_run_reserve(run, bytes); }
+
+static const char *field(void *arg, const char *name, size_t n) {
+    const executor_run *run = arg;
+    return run->x->field(run->x, name, n);
+}
+
+int cnk_executor_prepare(cnk_execution *x, cnk_sql_request request, chronik_error *err, cnk_sql **ret_sql) {
+    executor_run *run = x->run;
+    run->host = (cnk_sql_host){.topic = topic,
+                               .open = cnk_executor_cursor_open,
+                               .next = cnk_executor_cursor_next,
+                               .close = cnk_executor_cursor_close,
+                               .check = check,
+                               .reserve = reserve,
+                               .scratch_open = cnk_executor_scratch_open,
+                               .scratch_write = cnk_executor_scratch_write,
+                               .scratch_read = cnk_executor_scratch_read,
+                               .scratch_close = cnk_executor_scratch_close,
+                               .field = x->field ? field : NULL};
+    request.host = &run->host;
+    request.arg = run;
+    request.memory_bytes = (size_t)run->memory_max;
+    if (request.now_ms == 0) request.now_ms = run->now_ms;
+    return cnk_sql_prepare(&request, err, ret_sql);
+}

@@ -1,0 +1,10 @@
+/* Gives a statement its topics, records, memory and scratch files. The query thread, inside `work`. */
+#ifndef CNK_EXECUTOR_HOST_H
+#define CNK_EXECUTOR_HOST_H
+
+#include "executor/executor.h"
+
+/* cnk_sql_prepare, with `host`, `arg` and `memory_bytes` filled in, and `now_ms` if it is 0. Free the statement before `work` returns. */
+int cnk_executor_prepare(cnk_execution *x, cnk_sql_request request, chronik_error *err, cnk_sql **ret_sql);
+
+#endif

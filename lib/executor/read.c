@@ -1,0 +1,188 @@
+/* See read.h. The callbacks run on shard 0's thread. */
+#include "executor/read.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/error.h"
+#include "base/mem.h"
+
+typedef struct bounds_call {
+    executor_call call;
+    const cnk_meta_topic *topic;
+    cnk_query_bounds op;
+    char refusal[CNK_RUNTIME_WHY_BYTES];
+} bounds_call;
+
+typedef struct time_call {
+    executor_call call;
+    cnk_context context;
+    cnk_list_offsets op;
+    cnk_list_offsets_part part;
+} time_call;
+
+int cnk_executor_read_error(const executor_topic *topic, int32_t partition, int64_t offset, int error,
+                            chronik_error *err) {
+    const char *why = chronik_strerror(error);
+    char place[40] = "";
+    switch (error) {
+    case CHRONIK_ETIMEDOUT:
+    case CHRONIK_EAGAIN:
+    case CHRONIK_ENOTLEADER:
+    case CHRONIK_ELEADERUNAVAILABLE:
+        error = CHRONIK_ELEADERUNAVAILABLE;
+        why = "its leader or the object store does not answer; try again";
+        break;
+    case CHRONIK_EOFFSETRANGE: why = "its records were deleted meanwhile; try again, or narrow by _timestamp"; break;
+    case CHRONIK_EUNKNOWNTOPIC:
+    case CHRONIK_EUNKNOWNTOPICID:
+        error = CHRONIK_EUNKNOWNTOPIC;
+        why = "the topic was deleted";
+        break;
+    case CHRONIK_ECORRUPT:
+    case CHRONIK_ECORRUPTMESSAGE: why = "a batch is damaged; see 'chronikd fsck'"; break;
+    case CHRONIK_EBOMB:
+    case CHRONIK_ETOOLARGE:
+        error = CHRONIK_ETOOLARGE;
+        why = "its batches exceed the memory for SQL; raise sql.memory.bytes";
+        break;
+    default: break;
+    }
+    if (offset >= 0) snprintf(place, sizeof place, " at offset %" PRId64, offset);
+    return cnk_error(err, error, 0, "cannot read partition %" PRId32 " of '%s'%s: %s", partition, topic->meta->name,
+                     place, why);
+}
+
+/* By id, so that a new topic of the same name is never read. */
+static cnk_route route_of(const executor_topic *topic, int32_t partition) {
+    return (cnk_route){.topic_id = topic->meta->id, .partition = partition};
+}
+
+/* ---- bounds --------------------------------------------------------------------------------------------------------- */
+
+static void bounds_done(cnk_query_bounds *op) { cnk_executor_call_done(&CNK_CONTAINER(op, bounds_call, op)->call); }
+static void bounds_cancel(executor_call *call) { cnk_query_bounds_cancel(&CNK_CONTAINER(call, bounds_call, call)->op); }
+
+static void bounds_begin(executor_call *call) {
+    bounds_call *c = CNK_CONTAINER(call, bounds_call, call);
+    const cnk_runtime_caller *caller = call->run->x->caller;
+    c->op.context = &caller->context;
+    if (cnk_runtime_caller_may(caller, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, c->topic->name, c->refusal))
+        cnk_query_bounds_find(cnk_executor_shard(call->run), &c->op);
+    else
+        cnk_executor_call_done(call);
+}
+
+int cnk_executor_topic_open(executor_run *run, executor_topic *topic, chronik_error *err) {
+    if (topic->bounds) return 0;
+    const size_t count = (size_t)topic->meta->partition_count;
+    cnk_query_bound *parts = cnk_calloc(count + 1, sizeof *parts);
+    if (!parts) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+    for (size_t i = 0; i < count; i++) parts[i].route = route_of(topic, (int32_t)i);
+    bounds_call c = {.topic = topic->meta, .op = {.parts = parts, .part_count = count, .done = bounds_done}};
+    cnk_executor_call_send(run, &c.call, bounds_begin, bounds_cancel);
+    int rc = cnk_executor_call_wait(&c.call, err);
+    if (!rc && c.refusal[0]) rc = cnk_error(err, CHRONIK_ETOPICAUTH, 0, "%s", c.refusal);
+    if (rc) {
+        cnk_free(parts);
+        return rc;
+    }
+    for (size_t i = 0; i < count; i++)
+        if (parts[i].unconfirmed) parts[i].error = CHRONIK_ELEADERUNAVAILABLE; /* a replica may be behind */
+    topic->bounds = parts;
+    return 0;
+}
+
+/* ---- times ---------------------------------------------------------------------------------------------------------- */
+
+static void time_done(cnk_list_offsets *op) { cnk_executor_call_done(&CNK_CONTAINER(op, time_call, op)->call); }
+static void time_cancel(executor_call *call) {
+    cnk_broker_list_offsets_cancel(&CNK_CONTAINER(call, time_call, call)->op);
+}
+
+static void time_begin(executor_call *call) {
+    time_call *c = CNK_CONTAINER(call, time_call, call);
+    c->context = call->run->x->caller->context;
+    c->context.deadline_ns = cnk_executor_now_ns(call->run->executor) + CNK_QUERY_FETCH_TIMEOUT_MS * UINT64_C(1000000);
+    const int rc = cnk_broker_list_offsets(cnk_executor_shard(call->run), &c->op);
+    if (rc < 0) c->part.error = rc;
+    if (rc != CNK_PENDING) cnk_executor_call_done(call);
+}
+
+int cnk_executor_time_find(executor_run *run, const executor_topic *topic, int32_t partition, int64_t timestamp,
+                           cnk_offsets *offsets, chronik_error *err) {
+    time_call c = {.part = {.route = route_of(topic, partition), .leader_epoch = -1, .timestamp = timestamp}};
+    c.op = (cnk_list_offsets){.context = &c.context,
+                              .read_committed = true,
+                              .any_replica = offsets->to <= topic->bounds[partition].local_end,
+                              .parts = &c.part,
+                              .part_count = 1,
+                              .done = time_done};
+    cnk_executor_call_send(run, &c.call, time_begin, time_cancel);
+    const int rc = cnk_executor_call_wait(&c.call, err);
+    if (rc) return rc;
+    if (c.part.error) return cnk_executor_read_error(topic, partition, -1, c.part.error, err);
+    if (c.part.offset < 0) offsets->from = offsets->to;
+    if (c.part.offset > offsets->from) offsets->from = c.part.offset;
+    return 0;
+}
+
+/* ---- batches -------------------------------------------------------------------------------------------------------- */
+
+static void fetch_done(cnk_query_fetch *f) {
+    executor_read *r = CNK_CONTAINER(f, executor_read, fetch);
+    const cnk_log_batch_reader *got = &f->batches;
+    (void)cnk_writer_reserve(&r->bytes, got->at.left);
+    for (size_t i = 0; i < got->slice_count; i++)
+        cnk_write_bytes(&r->bytes, got->slices[i].iov_base, got->slices[i].iov_len);
+    if (got->aborted.count > 0)
+        cnk_write_bytes(&r->aborted, got->aborted.rows, got->aborted.count * sizeof *got->aborted.rows);
+    cnk_query_fetch_end(f);
+    cnk_executor_call_done(&r->call);
+}
+
+static void fetch_cancel(executor_call *call) {
+    cnk_query_fetch_cancel(&CNK_CONTAINER(call, executor_read, call)->fetch);
+}
+
+static void fetch_begin(executor_call *call) {
+    executor_read *r = CNK_CONTAINER(call, executor_read, call);
+    r->fetch.context = call->run->x->caller->context;
+    cnk_query_fetch_begin(cnk_executor_shard(call->run), &r->fetch);
+}
+
+void cnk_executor_read_send(executor_run *run, executor_read *r, uint32_t bytes, int idle) {
+    if (!r->bytes.growing) {
+        cnk_writer_growing(&r->bytes, 0);
+        cnk_writer_growing(&r->aborted, 0);
+    }
+    r->bytes.len = r->aborted.len = 0;
+    r->fetch = (cnk_query_fetch){.route = route_of(r->topic, r->partition),
+                                 .offset = r->offsets.from,
+                                 .local_end = r->topic->bounds[r->partition].local_end,
+                                 .bytes = bytes,
+                                 .idle = idle,
+                                 .done = fetch_done};
+    cnk_executor_call_send(run, &r->call, fetch_begin, fetch_cancel);
+}
+
+int cnk_executor_read_wait(executor_read *r, chronik_error *err) {
+    int rc = cnk_executor_call_wait(&r->call, err);
+    if (rc) return rc;
+    rc = r->fetch.deleted ? CHRONIK_EOFFSETRANGE : r->fetch.error;
+    if (r->bytes.error || r->aborted.error) rc = CHRONIK_ENOMEM;
+    if (rc) return cnk_executor_read_error(r->topic, r->partition, r->offsets.from, rc, err);
+    if (r->fetch.next < r->offsets.to) r->offsets.to = r->fetch.next;
+    r->slice = (struct iovec){r->bytes.data, r->bytes.len};
+    cnk_log_batch_reader_set(&r->batches, &r->slice, 1, r->offsets.from, INT64_MAX);
+    cnk_log_batch_reader_set_aborted(&r->batches, (const void *)r->aborted.data,
+                                     r->aborted.len / sizeof(cnk_log_aborted));
+    return 0;
+}
+
+void cnk_executor_read_free(executor_read *r) {
+    cnk_log_batch_reader_free(&r->batches);
+    cnk_writer_free(&r->bytes);
+    cnk_writer_free(&r->aborted);
+    memset(r, 0, sizeof *r);
+}

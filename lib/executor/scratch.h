@@ -1,0 +1,15 @@
+/* Scratch files: data.dir/sql/NUMBER.scratch. They are never synced, and mean nothing after a restart. */
+#ifndef CNK_EXECUTOR_SCRATCH_H
+#define CNK_EXECUTOR_SCRATCH_H
+
+#include "executor/executor.h"
+
+void cnk_executor_scratch_clear(cnk_executor *executor); /* at the start, before any statement; it blocks */
+
+/* Members of cnk_sql_host; `run` is an executor_run. The query thread. ENOSPC: a limit, or the disk is full. */
+int cnk_executor_scratch_open(void *run, chronik_error *err, void **ret_file);
+int cnk_executor_scratch_write(void *run, void *file, uint64_t at, const void *p, size_t len, chronik_error *err);
+int cnk_executor_scratch_read(void *run, void *file, uint64_t at, void *p, size_t len, chronik_error *err);
+void cnk_executor_scratch_close(void *run, void *file);
+
+#endif

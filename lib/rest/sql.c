@@ -1,0 +1,304 @@
+/* SQL over HTTP. chronik_sql comes through here, too.
+ *
+ *     POST /_sql                   rows, as JSON or CSV
+ *     POST /_sql/explain           the plan
+ *     GET  /_sql/tables            the topics
+ *     GET  /_sql/describe/{table}  a topic's columns
+ *
+ * Owner: shard 0's thread. During an execution the query thread reads `request` and `table`, and owns `answer` and `body`.
+ * A call outlives its client, so it borrows nothing from it. */
+#include "rest/sql.h"
+
+#include <stdio.h>
+
+#include "base/error.h"
+#include "base/json.h"
+#include "base/put.h"
+#include "executor/answer.h"
+#include "executor/host.h"
+#include "http/text.h"
+#include "rest/access.h"
+#include "rest/host_sql.h"
+#include "rest/quota.h"
+
+#define DESCRIBE_PATH "/_sql/describe/"
+
+typedef struct sql_call sql_call;
+typedef int sql_output(sql_call *c, cnk_sql *sql, chronik_error *err);
+
+struct sql_call {
+    cnk_list link; /* in rest->sql_calls */
+    cnk_rest *rest;
+    cnk_http_conn *waiter; /* NULL: the client has gone */
+    cnk_runtime_caller caller;
+    uint64_t begun_ns;
+    cnk_arena arena;
+    rest_sql_request request;
+    char table[256]; /* to describe */
+    sql_output *output;
+    cnk_execution x;
+    cnk_executor_command command;
+    chronik_post post;
+    cnk_executor_answer answer; /* of rows */
+    cnk_writer body;            /* of any other response */
+};
+
+/* ---- the query thread ----------------------------------------------------------------------------------------------- */
+
+static int put_rows(sql_call *c, cnk_sql *sql, chronik_error *err) {
+    const char *warning;
+    for (size_t i = 0; i < cnk_sql_column_count(sql); i++)
+        cnk_executor_answer_column(&c->answer, cnk_sql_column_name(sql, i));
+    int rc = cnk_sql_step(sql, err);
+    while (rc == 1 && cnk_executor_answer_row(&c->answer, cnk_sql_row(sql))) rc = cnk_sql_step(sql, err);
+    if (rc < 0) return rc;
+    for (size_t i = 0; (warning = cnk_sql_warning(sql, i)); i++) cnk_executor_answer_warning(&c->answer, warning);
+    return 0;
+}
+
+static int put_plan(sql_call *c, cnk_sql *sql, chronik_error *err) {
+    cnk_writer plan;
+    cnk_writer_growing(&plan, 0);
+    int rc = cnk_sql_explain(sql, &plan, err);
+    if (!rc) rc = plan.error;
+    cnk_put(&c->body, "{\"logical_plan\":");
+    cnk_json_write(&c->body, plan.data ? (const char *)plan.data : "", plan.len);
+    cnk_put(&c->body, "}\n");
+    cnk_writer_free(&plan);
+    return rc;
+}
+
+static bool is_nullable(const char *column) {
+    static const char *const never[] = {"_topic", "_partition", "_offset", "_timestamp"};
+    for (size_t i = 0; i < sizeof never / sizeof never[0]; i++)
+        if (strcmp(column, never[i]) == 0) return false;
+    return true;
+}
+
+static int put_columns(sql_call *c, cnk_sql *sql, chronik_error *err) {
+    (void)err;
+    cnk_putf(&c->body, "{\"table\":\"%s\",\"columns\":[", c->table);
+    for (size_t i = 0; i < cnk_sql_column_count(sql); i++) {
+        const char *name = cnk_sql_column_name(sql, i);
+        if (strcmp(name, "_value:1") == 0) continue; /* `*` has it already */
+        cnk_put(&c->body, i > 0 ? ",{\"name\":" : "{\"name\":");
+        cnk_json_write(&c->body, name, strlen(name));
+        cnk_putf(&c->body, ",\"data_type\":\"%s\",\"nullable\":%s}", cnk_sql_column_type(sql, i),
+                 is_nullable(name) ? "true" : "false");
+    }
+    cnk_put(&c->body, "]}\n");
+    return 0;
+}
+
+static int work(cnk_execution *x, chronik_error *err) {
+    sql_call *c = CNK_CONTAINER(x, sql_call, x);
+    const cnk_sql_request request = {
+        .text = c->request.text, .params = c->request.params, .param_count = c->request.param_count};
+    cnk_sql *sql = NULL;
+    int rc = cnk_executor_prepare(x, request, err, &sql);
+    if (!rc) rc = c->output(c, sql, err);
+    cnk_sql_free(sql);
+    return rc;
+}
+
+/* ---- responses ------------------------------------------------------------------------------------------------------ */
+
+static int refuse(cnk_writer *to, int status, const char *type, const char *why) {
+    cnk_put(to, "{\"error\":");
+    cnk_json_write(to, why, strlen(why));
+    cnk_putf(to, ",\"error_type\":\"%s\"}\n", type);
+    return status;
+}
+
+/* Returns the status. */
+static int put_error(const sql_call *c, int error, cnk_writer *to) {
+    const char *why = c->x.err.text[0] && error != CHRONIK_ENOMEM ? c->x.err.text : chronik_strerror(error);
+    cnk_rest_host_cause(c->waiter, error == CHRONIK_EBUSY ? CHRONIK_EAGAIN : error);
+    if (error == CHRONIK_EUNKNOWNTOPIC && c->output == put_columns) return refuse(to, 404, "TableNotFound", why);
+    switch (error) {
+    case CHRONIK_EINVAL:
+    case CHRONIK_EUNKNOWNTOPIC:
+    case CHRONIK_EINVALIDTOPIC:
+    case CHRONIK_EINVALIDCONFIG:
+    case CHRONIK_EPOLICY:
+    case CHRONIK_ETOPICEXISTS: return refuse(to, 400, "QueryError", why);
+    case CHRONIK_ECLUSTERAUTH:
+    case CHRONIK_ETOPICAUTH: return refuse(to, 403, "AccessDenied", why);
+    case CHRONIK_ETIMEDOUT: return refuse(to, 408, "Timeout", why);
+    case CHRONIK_EBUSY: return refuse(to, 429, "TooManyRequests", why);
+    case CHRONIK_EUNSUPPORTED: return refuse(to, 501, "NotSupported", why);
+    case CHRONIK_ETOOLARGE:
+    case CHRONIK_ENOSPC: return refuse(to, 507, "LimitExceeded", why);
+    default: return refuse(to, 503, "ServiceUnavailable", why);
+    }
+}
+
+static const chronik_loop *loop_of(const sql_call *c) { return c->rest->rt->shards[0].loop; }
+static uint64_t now_ns(const sql_call *c) { return loop_of(c)->ops->now_ns(loop_of(c)->self); }
+
+static void respond(sql_call *c, int error) {
+    const bool rows = c->output == put_rows, csv = rows && c->answer.format == CNK_EXECUTOR_CSV;
+    cnk_writer *body = rows ? &c->answer.body : &c->body;
+    if (!error) error = rows ? cnk_executor_answer_end(&c->answer, (now_ns(c) - c->begun_ns) / 1000000) : body->error;
+    if (error) {
+        cnk_writer_free(body);
+        cnk_writer_growing(body, 0);
+        cnk_http_answer_with(c->waiter, put_error(c, error, body), "application/json", body);
+        return;
+    }
+    cnk_rest_host_sql_count(c->waiter, &c->answer);
+    (void)cnk_rest_quota_charge(c->rest->rt, &c->caller, CNK_QUOTA_FETCH, body->len);
+    cnk_http_answer_headed(c->waiter, 200, csv ? "text/csv; charset=utf-8" : "application/json",
+                           c->answer.truncated ? "Chronik-Truncated: true\r\n" : NULL, body);
+}
+
+static void call_free(sql_call *c) {
+    cnk_executor_answer_free(&c->answer);
+    cnk_writer_free(&c->body);
+    cnk_arena_free(&c->arena);
+    cnk_free(c);
+}
+
+static void finish(sql_call *c, int error) {
+    cnk_runtime *rt = c->rest->rt;
+    cnk_list_remove(&c->link);
+    if (c->waiter) respond(c, error);
+    call_free(c);
+    atomic_fetch_sub(&rt->calls_open, 1);
+}
+
+static void executed(cnk_execution *x) { finish(CNK_CONTAINER(x, sql_call, x), x->error); }
+
+void cnk_rest_sql_gone(cnk_rest *rest, const cnk_http_conn *waiter) {
+    CNK_LIST_EACH (l, &rest->sql_calls) {
+        sql_call *c = CNK_CONTAINER(l, sql_call, link);
+        if (c->waiter != waiter) continue;
+        c->waiter = NULL;
+        cnk_executor_cancel(&c->x);
+    }
+}
+
+/* ---- statements about views ----------------------------------------------------------------------------------------- */
+
+static void command_done(cnk_executor_command *command, int error) {
+    finish(CNK_CONTAINER(command, sql_call, command), error);
+}
+
+/* Deferred, since a response may not come from inside its handler. */
+static void run_command(chronik_post *post) {
+    sql_call *c = CNK_CONTAINER(post, sql_call, post);
+    c->command.done(&c->command, cnk_error(c->command.err, CHRONIK_EUNSUPPORTED, 0, "this node runs no views"));
+}
+
+/* ---- requests ------------------------------------------------------------------------------------------------------- */
+
+static int read_table(sql_call *c, const char *name) {
+    char text[sizeof c->table + 64];
+    snprintf(c->table, sizeof c->table, "%s", name);
+    const size_t len = cnk_http_decode(c->table);
+    if (len == 0 || len != strspn(c->table, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"))
+        return cnk_error(&c->x.err, CHRONIK_EUNKNOWNTOPIC, 0, "there is no topic '%s'", c->table);
+    const cnk_view view = cnk_shard_view_of(c->rest->rt->shards[0].broker, &c->caller.context);
+    const bool exact = cnk_shard_view_topic(&view, cnk_text_of(c->table), NULL) != NULL;
+    snprintf(text, sizeof text, "SELECT _topic, *, _value, _headers FROM %s%s%s", exact ? "topic('" : "\"", c->table,
+             exact ? "')" : "\"");
+    return cnk_rest_sql_request_read(cnk_text_of(text), &c->arena, &c->x.err, &c->request);
+}
+
+static int read_request(sql_call *c, const cnk_http_request *r) {
+    const rest_sql_request *typed = cnk_rest_host_sql_of(r->waiter);
+    cnk_text accept = {NULL, 0};
+    if (c->output == put_columns) return read_table(c, r->path + strlen(DESCRIBE_PATH));
+    if (typed) c->request = *typed;
+    const int rc = typed ? cnk_rest_sql_request_keep(&c->request, &c->arena)
+                         : cnk_rest_sql_request_read(r->content, &c->arena, &c->x.err, &c->request);
+    if (rc || c->output != put_rows) return rc;
+    accept.len = cnk_http_header(r->head, "Accept", &accept.p);
+    const bool csv = accept.len != SIZE_MAX && cnk_http_text_has(accept, cnk_text_of("text/csv"));
+    cnk_executor_answer_init(&c->answer,
+                             typed ? CNK_EXECUTOR_VALUES
+                             : csv ? CNK_EXECUTOR_CSV
+                                   : CNK_EXECUTOR_JSON,
+                             c->request.limit);
+    return cnk_sql_command_read(c->request.text, &c->x.err, &c->command.command);
+}
+
+static int begin(const cnk_http_request *r, sql_output *output) {
+    sql_call *c = cnk_malloc(sizeof *c);
+    if (!c) return refuse(r->body, 503, "ServiceUnavailable", "out of memory");
+    *c = (sql_call){.rest = cnk_rest_of(r),
+                    .waiter = r->waiter,
+                    .output = output,
+                    .x = {.caller = &c->caller, .work = work, .done = executed, .err = CHRONIK_ERROR_INIT},
+                    .command = {.caller = &c->caller, .answer = &c->answer, .err = &c->x.err, .done = command_done},
+                    .post = {.run = run_command}};
+    c->begun_ns = now_ns(c);
+    cnk_rest_caller_init(&c->caller, r);
+    cnk_arena_init(&c->arena, 4096, 0);
+    cnk_writer_growing(&c->body, 0);
+    int rc = read_request(c, r);
+    const bool selects = c->command.command.verb == CNK_SQL_SELECT;
+    c->x.timeout_ms = c->request.timeout_ms;
+    if (!rc && selects) rc = cnk_executor_begin(c->rest->executor, &c->x);
+    if (rc) {
+        const int status = put_error(c, rc, r->body);
+        call_free(c);
+        return status;
+    }
+    if (!selects) loop_of(c)->ops->defer(loop_of(c)->self, &c->post);
+    atomic_fetch_add(&c->rest->rt->calls_open, 1);
+    cnk_list_push_back(&c->rest->sql_calls, &c->link);
+    cnk_http_wait(r->waiter, c->request.timeout_ms);
+    return CNK_HTTP_LATER;
+}
+
+static int put_tables(const cnk_http_request *r) {
+    cnk_runtime_caller caller;
+    size_t it = 0, count = 0;
+    cnk_rest_caller_init(&caller, r);
+    const cnk_view view = cnk_shard_view_of(cnk_rest_of(r)->rt->shards[0].broker, &caller.context);
+    cnk_put(r->body, "{\"tables\":[");
+    for (const cnk_meta_topic *t; (t = cnk_shard_view_next(&view, &it));)
+        if (!t->internal)
+            cnk_putf(r->body, "%s{\"name\":\"%s\",\"table_type\":\"%s\"}", count++ ? "," : "", t->name, "BASE TABLE");
+    cnk_put(r->body, "]}\n");
+    return 200;
+}
+
+static int admit(cnk_http_request *r) {
+    char debt[CNK_RUNTIME_WHY_BYTES];
+    chronik_error err = CHRONIK_ERROR_INIT;
+    const char *why;
+    const int status = cnk_rest_admit(r, REST_AREA_MESSAGES, &why);
+    if (status != 200) return refuse(r->body, status, status == 503 ? "ServiceUnavailable" : "AccessDenied", why);
+    if (cnk_executor_check(cnk_rest_of(r)->executor, &err)) {
+        cnk_rest_host_cause(r->waiter, CHRONIK_EUNSUPPORTED);
+        return refuse(r->body, 501, "NotSupported", err.text);
+    }
+    return cnk_rest_quota_is_paid(r, CNK_QUOTA_FETCH, debt) ? 200 : refuse(r->body, 429, "TooManyRequests", debt);
+}
+
+int cnk_rest_sql(cnk_http_request *r) {
+    static const struct {
+        const char *method, *path;
+        sql_output *output; /* NULL: it runs no statement */
+    } routes[] = {{"POST", "/_sql", put_rows},
+                  {"POST", "/_sql/explain", put_plan},
+                  {"GET", "/_sql/tables", NULL},
+                  {"GET", DESCRIBE_PATH "{table}", put_columns}};
+    for (size_t i = 0; i < sizeof routes / sizeof routes[0]; i++) {
+        const size_t len = strcspn(routes[i].path, "{");
+        if (strncmp(r->path, routes[i].path, len) != 0 || (!routes[i].path[len] && r->path[len])) continue;
+        r->route = routes[i].path;
+        if (strcmp(strcmp(r->method, "HEAD") == 0 ? "GET" : r->method, routes[i].method) != 0) {
+            snprintf(r->allow, sizeof r->allow, "Allow: %s\r\n", routes[i].method);
+            r->headers = r->allow;
+            return refuse(r->body, 405, "QueryError",
+                          "POST runs and explains statements; GET lists and describes tables");
+        }
+        const int status = admit(r);
+        if (status != 200) return status;
+        return routes[i].output ? begin(r, routes[i].output) : put_tables(r);
+    }
+    return CNK_HTTP_ELSEWHERE;
+}

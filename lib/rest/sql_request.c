@@ -1,0 +1,101 @@
+/* See sql_request.h. */
+#include "rest/sql_request.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "base/error.h"
+#include "base/json.h"
+#include "executor/answer.h"
+#include "search/text.h"
+
+static int wrong(chronik_error *err, const char *why) { return cnk_error(err, CHRONIK_EINVAL, 0, "%s", why); }
+
+static bool keep(cnk_text *text, cnk_arena *arena) {
+    char *copy = cnk_arena_alloc(arena, text->len + 1);
+    if (!copy) return false;
+    if (text->len > 0) memcpy(copy, text->p, text->len);
+    copy[text->len] = '\0';
+    text->p = copy;
+    return true;
+}
+
+int cnk_rest_sql_request_keep(rest_sql_request *q, cnk_arena *arena) {
+    cnk_sql_param *params = cnk_arena_alloc(arena, (q->param_count + 1) * sizeof *params);
+    if (!params || !keep(&q->text, arena)) return CHRONIK_ENOMEM;
+    for (size_t i = 0; i < q->param_count; i++) {
+        cnk_sql_value *v = &params[i].value;
+        params[i] = q->params[i];
+        if ((v->type == CNK_SQL_TEXT || v->type == CNK_SQL_BLOB) && !keep(&v->text, arena)) return CHRONIK_ENOMEM;
+    }
+    q->params = params;
+    return 0;
+}
+
+/* Like a record's field: true is 1, and an integer beyond 64 bits is text. */
+static cnk_sql_value value_of(const cnk_json_value *v) {
+    cnk_sql_value value = {.type = CNK_SQL_INTEGER, .integer = v->type == CNK_JSON_TRUE};
+    if (v->type == CNK_JSON_TRUE || v->type == CNK_JSON_FALSE) return value;
+    if (v->type == CNK_JSON_NUMBER && strpbrk(v->text.p, ".eE")) {
+        value.type = CNK_SQL_REAL;
+        if (cnk_number_read(v->text, &value.real)) return value;
+    } else if (v->type == CNK_JSON_NUMBER) {
+        errno = 0;
+        value.integer = strtoll(v->text.p, NULL, 10);
+        if (errno == 0) return value;
+    } else if (v->type != CNK_JSON_STRING) {
+        return (cnk_sql_value){.type = CNK_SQL_NULL};
+    }
+    return (cnk_sql_value){.type = CNK_SQL_TEXT, .text = v->text};
+}
+
+static int read_params(rest_sql_request *q, const cnk_json_value *all, cnk_arena *arena, chronik_error *err) {
+    if ((all->type != CNK_JSON_ARRAY && all->type != CNK_JSON_OBJECT) || all->count > REST_SQL_PARAMS_MAX)
+        return wrong(err, "'params' must be a list for ?, or an object for :name, with up to 10000 values");
+    q->params = cnk_arena_alloc(arena, (all->count + 1) * sizeof *q->params);
+    q->param_count = 0;
+    if (!q->params) return CHRONIK_ENOMEM;
+    for (const cnk_json_value *v = all->first; v; v = v->next) {
+        if (v->type == CNK_JSON_ARRAY || v->type == CNK_JSON_OBJECT)
+            return wrong(err, "a parameter must be a string, a number, true, false or null");
+        q->params[q->param_count++] = (cnk_sql_param){all->type == CNK_JSON_OBJECT ? v->name.p : NULL, value_of(v)};
+    }
+    return 0;
+}
+
+static int read_member(rest_sql_request *q, const cnk_json_value *m, cnk_arena *arena, chronik_error *err) {
+    const cnk_sql_value v = value_of(m);
+    if (m->type == CNK_JSON_NULL) return 0;
+    if (cnk_text_is(m->name, "params")) return read_params(q, m, arena, err);
+    if (cnk_text_is(m->name, "query")) {
+        if (m->type == CNK_JSON_STRING) q->text = m->text;
+    } else if (cnk_text_is(m->name, "limit")) {
+        if (v.type != CNK_SQL_INTEGER || v.integer < 0) return wrong(err, "'limit' must be a number of rows");
+        q->limit = (uint64_t)v.integer;
+    } else if (cnk_text_is(m->name, "timeout_secs")) {
+        const double ms = 1000 * (v.type == CNK_SQL_INTEGER ? (double)v.integer : v.type == CNK_SQL_REAL ? v.real : 0);
+        if (ms < 1 || ms > REST_SQL_TIMEOUT_MS_MAX) return wrong(err, "'timeout_secs' must be from 0.001 to 600");
+        q->timeout_ms = (int64_t)ms;
+    } else {
+        return cnk_error(err, CHRONIK_EINVAL, 0, "unknown member '%.64s': use query, params, limit and timeout_secs",
+                         m->name.p);
+    }
+    return 0;
+}
+
+int cnk_rest_sql_request_read(cnk_text body, cnk_arena *arena, chronik_error *err, rest_sql_request *ret) {
+    rest_sql_request q = {.limit = CNK_EXECUTOR_ROWS_DEFAULT, .timeout_ms = REST_SQL_TIMEOUT_MS};
+    if (!keep(&body, arena)) return CHRONIK_ENOMEM;
+    if (body.p[strspn(body.p, " \t\r\n")] == '{') {
+        const cnk_json_value *tree;
+        int rc = cnk_json_tree(body.p, body.len, arena, err, &tree);
+        for (const cnk_json_value *m = rc ? NULL : tree->first; m && !rc; m = m->next)
+            rc = read_member(&q, m, arena, err);
+        if (rc) return rc;
+    } else {
+        q.text = body;
+    }
+    if (q.text.len == 0) return wrong(err, "the request has no statement: send {\"query\":\"SELECT ...\"}");
+    *ret = q;
+    return 0;
+}
