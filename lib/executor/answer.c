@@ -97,7 +97,7 @@ bool cnk_executor_answer_row(cnk_executor_answer *a, const cnk_sql_value *row) {
     if (a->truncated || a->names.error || a->body.error) return false;
     a->body.limit = CNK_EXECUTOR_ANSWER_BYTES;
     put_row(a, row);
-    a->body.limit = 0;
+    a->body.limit = SIZE_MAX;
     if (a->body.error == CHRONIK_ETOOLARGE) {
         a->body.error = 0;
         a->body.len = before;
