@@ -197,7 +197,7 @@
     X(DEFAULT_SEARCHABLE, TOPICS, "default.searchable", BOOL, "false", 0, 0, "", DYNAMIC, "",                         \
       "Whether topics are indexed for search where they do not say so themselves.")                                   \
     X(INDEX_BYTES, TOPICS, "search.index.bytes", BYTES, "0", 0, CNK_INT64_MAX, "", 0, "",                             \
-      "Disk space for the indexes of searchable topics. Over it the oldest go. 0: a tenth of the file system.")       \
+      "Disk space for search indexes. Over it the oldest go. 0: a quarter of the disk, less if the log needs room.")  \
     X(SQL_ENABLE, TOPICS, "sql.enable", BOOL, "true", 0, 0, "", 0, "",                                                \
       "Whether this node runs SQL. See chronik-sql(7).")                                                              \
     X(SQL_MEMORY, TOPICS, "sql.memory.bytes", BYTES, "128MiB", 16 << 20, CNK_INT64_MAX, "", 0, "",                    \

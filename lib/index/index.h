@@ -39,6 +39,7 @@ extern enum cnk_index_bug {
     CNK_INDEX_BUG_JOINS_EARLY,         /* at the deadline a task counts although a newer one does not */
     CNK_INDEX_BUG_KEEPS_FAILED,        /* a task keeps its matches when it begins again */
     CNK_INDEX_BUG_ENDS_COUNTING,       /* a search ends at its deadline, and leaves what the index has counted */
+    CNK_INDEX_BUG_KEEPS_DISK,          /* the budget does not give way to the log */
     CNK_INDEX_BUG_OBJECTS_STAY         /* objects stay when their records have gone */
 } cnk_index_bug;
 #define INDEX_BUG(name) (cnk_index_bug == CNK_INDEX_BUG_##name)

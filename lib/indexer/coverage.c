@@ -49,20 +49,33 @@ void cnk_indexer_found(index_part *part, index_split *split) {
     cnk_list_push_back(at, &split->link); /* before it */
 }
 
+static bool is_spare(const index_part *part, const index_split *s) { return s->key || !part->leads; }
+
 /* sign: 1 or -1. */
-static void count(cnk_indexer *x, const index_split *s, int sign) {
+static void count(cnk_indexer *x, const index_part *part, const index_split *s, int sign) {
     const uint64_t bytes = (uint64_t)sign * s->bytes;
     if (s->local) x->bytes += bytes;
-    if (s->local && s->key) x->spare_bytes += bytes;
+    if (s->local && is_spare(part, s)) x->spare_bytes += bytes;
     if (s->key) x->stored_bytes += bytes;
     if (s->bytes > 0) x->splits += (uint64_t)sign;
 }
 
+static void count_view(cnk_indexer *x, const index_part *part, int sign) {
+    for (size_t i = 0; part->view && i < part->view->count; i++) count(x, part, part->view->at[i], sign);
+}
+
+void cnk_indexer_leads_set(cnk_indexer *x, index_part *part, bool leads) {
+    if (part->leads == leads) return;
+    count_view(x, part, -1);
+    part->leads = leads;
+    count_view(x, part, 1);
+}
+
 void cnk_indexer_key_set(cnk_indexer *x, index_split *s, char *key) {
-    count(x, s, -1);
+    count(x, x->now, s, -1);
     cnk_free(s->key);
     s->key = key;
-    count(x, s, 1);
+    count(x, x->now, s, 1);
 }
 
 /* ---- views ------------------------------------------------------------------------------------------------------------ */
@@ -108,9 +121,9 @@ static void view_add(index_view *v, index_split *s) {
 
 static void view_set(cnk_indexer *x, index_part *part, index_view *view) {
     index_view *old = part->view;
+    count_view(x, part, -1);
     part->view = view;
-    for (size_t i = 0; old && i < old->count; i++) count(x, old->at[i], -1);
-    for (size_t i = 0; view && i < view->count; i++) count(x, view->at[i], 1);
+    count_view(x, part, 1);
     cnk_indexer_view_free(x, old);
 }
 
@@ -129,11 +142,11 @@ static bool replace(cnk_indexer *x, index_part *part, cnk_offsets offsets, index
 
 /* ---- the budget ------------------------------------------------------------------------------------------------------- */
 
-static bool goes_before(const index_split *a, const index_split *b) {
-    return !a->key != !b->key ? a->key != NULL : a->place.newest_ms < b->place.newest_ms;
+static bool goes_before(const index_part *of_a, const index_split *a, const index_part *of_b, const index_split *b) {
+    return is_spare(of_a, a) != is_spare(of_b, b) ? is_spare(of_a, a) : a->place.newest_ms < b->place.newest_ms;
 }
 
-/* One file goes: first those that the store has too, the oldest first. False: none could. */
+/* One file goes: spare ones first, and then the oldest. False: none could. */
 static bool drop_file(cnk_indexer *x) {
     index_part *from = NULL;
     const index_split *first = NULL;
@@ -141,24 +154,31 @@ static bool drop_file(cnk_indexer *x) {
     for (index_part *p; (p = cnk_map_next(&x->parts, &it));)
         for (size_t i = 0; p->view && i < p->view->count; i++) {
             const index_split *s = p->view->at[i];
-            if (!s->local || (first && !goes_before(s, first))) continue;
+            if (!s->local || (first && !goes_before(p, s, from, first))) continue;
             first = s;
             from = p;
         }
     if (!first) return false;
-    if (!first->key) x->brim_bytes = x->bytes - x->spare_bytes - first->bytes;
+    if (!is_spare(from, first)) {
+        x->brim_bytes = x->bytes - x->spare_bytes - first->bytes;
+        x->disk.brim_budget = x->bytes_max;
+    }
     index_split *object = first->key ? cnk_indexer_object_of(first, first->key) : NULL;
     if ((object || !first->key) && replace(x, from, first->place.offsets, object)) return true;
     if (object) cnk_indexer_split_free(object);
     return false;
 }
 
+void cnk_indexer_shrink(cnk_indexer *x) {
+    while (x->bytes_max > 0 && x->bytes + x->cache.disk_bytes > x->bytes_max && drop_file(x)) {
+    }
+}
+
 /* ---- covering --------------------------------------------------------------------------------------------------------- */
 
 bool cnk_indexer_cover(cnk_indexer *x, index_part *part, index_split *split) {
     if (!replace(x, part, split->place.offsets, split)) return false;
-    while (x->bytes_max > 0 && x->bytes + x->cache.disk_bytes > x->bytes_max && drop_file(x)) {
-    }
+    cnk_indexer_shrink(x);
     return true;
 }
 
@@ -188,4 +208,33 @@ void cnk_indexer_uncover(cnk_indexer *x, index_part *part, bool all) {
         else
             leave(x, part, old->at[i]);
     view_set(x, part, v);
+}
+
+/* ---- offsets without a split ------------------------------------------------------------------------------------------ */
+
+uint64_t cnk_indexer_uncovered(const index_view *view, cnk_offsets within) {
+    if (within.to <= within.from) return 0;
+    int64_t left = within.to - within.from;
+    for (size_t i = cnk_indexer_before(view, within.to); i-- > 0 && view->at[i]->place.offsets.to > within.from;) {
+        const index_split *s = view->at[i];
+        const cnk_offsets o = s->place.offsets;
+        if (s->scanned || s->outdated || atomic_load(&s->damaged)) continue;
+        left -= (o.to < within.to ? o.to : within.to) - (o.from > within.from ? o.from : within.from);
+    }
+    return (uint64_t)left;
+}
+
+uint64_t cnk_indexer_unindexed(const cnk_indexer *x, const index_key *key, cnk_offsets within) {
+    const cnk_meta_topic *topic = cnk_indexer_topic(x, key);
+    if (!topic || !topic->settings.searchable || topic->internal) return 0;
+    const index_part *part = cnk_map_get_bytes(&x->parts, key, sizeof *key);
+    return cnk_indexer_uncovered(part ? part->view : NULL, within);
+}
+
+uint64_t cnk_indexer_unindexed_total(const cnk_indexer *x) {
+    uint64_t sum = 0;
+    size_t it = 0;
+    for (const index_part *part; (part = cnk_map_next(&x->parts, &it));)
+        if (part->leads) sum += cnk_indexer_uncovered(part->view, part->records);
+    return sum;
 }

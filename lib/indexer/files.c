@@ -92,6 +92,7 @@ static int64_t read_step(chronik_job *job) {
     if (x->number_count == 0 || atomic_load(&x->stopped)) return CHRONIK_JOB_DONE;
     const uint64_t number = x->numbers[--x->number_count];
     index_split *split = read_found(x, number);
+    x->disk.used += split ? split->bytes : 0;
     if (split)
         cnk_list_push_back(&x->handed, &split->link);
     else
@@ -116,7 +117,7 @@ int cnk_indexer_read(void *reader, uint64_t pos, void *to, size_t len) {
     return n == (int64_t)len ? 0 : n < 0 ? (int)n : CHRONIK_ECORRUPT;
 }
 
-static int file_open(const cnk_indexer *x, const index_split *split, index_reader *r) {
+int cnk_indexer_file_open(const cnk_indexer *x, const index_split *split, index_reader *r) {
     char *name = name_of(x, split->number, ".split");
     r->io = x->rt->io;
     const int rc = name ? r->io->disk_ops->open(r->io->disk, name, CHRONIK_OPEN_READ, NULL, &r->file) : CHRONIK_ENOMEM;
@@ -125,7 +126,7 @@ static int file_open(const cnk_indexer *x, const index_split *split, index_reade
 }
 
 int cnk_indexer_reader_open(const cnk_indexer *x, const index_split *split, index_reader *r) {
-    int rc = r->file ? 0 : file_open(x, split, r);
+    int rc = r->file ? 0 : cnk_indexer_file_open(x, split, r);
     if (rc || r->tail) return rc;
     uint8_t *tail = cnk_malloc(split->tail);
     rc = tail ? cnk_indexer_read(r, split->bytes - split->tail, tail, split->tail) : CHRONIK_ENOMEM;
@@ -139,7 +140,7 @@ int cnk_indexer_reader_open(const cnk_indexer *x, const index_split *split, inde
 
 int cnk_indexer_directory_load(const cnk_indexer *x, const index_split *split, uint8_t *tail, cnk_split *ret) {
     index_reader r = {0};
-    int rc = file_open(x, split, &r);
+    int rc = cnk_indexer_file_open(x, split, &r);
     if (!rc) rc = cnk_indexer_read(&r, 0, tail, split->tail);
     cnk_indexer_reader_close(&r);
     return rc ? rc : cnk_indexer_directory(split, tail, ret);
@@ -165,6 +166,7 @@ static int64_t delete_step(chronik_job *job) {
     if (!first) return CHRONIK_JOB_DONE;
     index_split *split = CNK_CONTAINER(first, index_split, link);
     if (split->local || split->directory_here) remove_file(x, split->number);
+    if (split->local) x->disk.used -= split->bytes;
     cnk_indexer_split_free(split);
     return 0;
 }
@@ -176,42 +178,39 @@ void cnk_indexer_delete_dead(cnk_indexer *x, void (*then)(cnk_indexer *x)) {
 
 /* ---- writing ------------------------------------------------------------------------------------------------------------ */
 
-static bool has_room(cnk_indexer *x) {
-    const chronik_io *io = x->rt->io;
-    chronik_disk_space space = {0};
-    if (io->disk_ops->space(io->disk, x->dir, NULL, &space)) return true; /* it is not known */
-    if (x->bytes_max == 0) x->bytes_max = space.total_bytes / INDEX_SHARE + 1;
-    return space.usable_bytes >= space.total_bytes / INDEX_SHARE;
-}
-
 int cnk_indexer_create(cnk_indexer *x, uint64_t number, chronik_file **ret_file) {
     const chronik_io *io = x->rt->io;
     char *name = name_of(x, number, ".new");
     int rc = name ? io->disk_ops->mkdir(io->disk, x->dir, NULL) : CHRONIK_ENOMEM;
-    if (!rc || rc == CHRONIK_EEXIST) rc = has_room(x) ? 0 : CHRONIK_ENOSPC;
-    if (!rc)
+    if (!rc || rc == CHRONIK_EEXIST)
         rc = io->disk_ops->open(io->disk, name, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE | CHRONIK_OPEN_PRIVATE, NULL,
                                 ret_file);
     cnk_free(name);
     return rc;
 }
 
-int cnk_indexer_append(const cnk_indexer *x, chronik_file *file, index_split *split, cnk_text bytes, bool last) {
+int cnk_indexer_append(cnk_indexer *x, chronik_file *file, index_split *split, cnk_text bytes, bool last) {
     const chronik_io *io = x->rt->io;
     const struct iovec all = {(void *)(uintptr_t)bytes.p, bytes.len};
     const uint64_t pos = split->bytes;
+    if (x->disk.full) return CHRONIK_ENOSPC;
     split->bytes += bytes.len;
+    x->disk.used += bytes.len;
     if (last)
         split->tail = cnk_split_tail((const uint8_t *)bytes.p + bytes.len - CNK_SPLIT_TRAILER_BYTES, split->bytes);
     return io->disk_ops->write(io->disk, file, &all, 1, pos, NULL);
 }
 
-int cnk_indexer_publish(const cnk_indexer *x, uint64_t number, chronik_file *file, int error) {
+int cnk_indexer_publish(cnk_indexer *x, index_split *split, chronik_file *file, int error) {
     const chronik_io *io = x->rt->io;
-    char *name = name_of(x, number, ".split"), *new = name_of(x, number, ".new");
+    char *name = name_of(x, split->number, ".split"), *new = name_of(x, split->number, ".new");
     if (file) io->disk_ops->close(io->disk, file);
     if (!error) error = name && new ? io->disk_ops->rename(io->disk, new, name, NULL) : CHRONIK_ENOMEM;
-    if (error) remove_file(x, number);
+    if (error) {
+        remove_file(x, split->number);
+        x->disk.used -= split->bytes;
+    }
+    split->local = !error;
     cnk_free(name);
     cnk_free(new);
     return error;
@@ -221,13 +220,12 @@ int cnk_indexer_write(cnk_indexer *x, index_split *split, cnk_text bytes) {
     chronik_file *file = NULL;
     int rc = cnk_indexer_create(x, split->number, &file);
     if (!rc) rc = cnk_indexer_append(x, file, split, bytes, true);
-    rc = cnk_indexer_publish(x, split->number, file, rc);
-    split->local = !rc;
-    return rc;
+    return cnk_indexer_publish(x, split, file, rc);
 }
 
 /* Two searches may write the same bytes at once. At worst the file is missing then. */
 void cnk_indexer_directory_save(cnk_indexer *x, const index_split *split, const uint8_t *tail) {
     index_split file = {.number = split->number};
-    (void)cnk_indexer_write(x, &file, (cnk_text){(const char *)tail, split->tail});
+    if (cnk_indexer_write(x, &file, (cnk_text){(const char *)tail, split->tail})) return;
+    x->disk.used -= file.bytes; /* the cache counts it */
 }

@@ -4,6 +4,7 @@
  * outgrown its share, or is a minute old. Owner: shard 0's thread. */
 #include "indexer/gaps.h"
 
+#include "indexer/budget.h"
 #include "indexer/coverage.h"
 
 enum {
@@ -43,15 +44,9 @@ static cnk_offsets taken_before(const index_part *part, int64_t offset) {
     return split->to > claim.to ? *split : claim;
 }
 
-/* Old records are indexed only where there is room: what has been dropped for the budget would come back for ever. */
-static bool has_room(const cnk_indexer *x) {
-    const uint64_t most = x->brim_bytes < x->bytes_max ? x->brim_bytes : x->bytes_max;
-    return x->bytes_max == 0 || x->bytes - x->spare_bytes < most / 10 * 9;
-}
-
 static bool tail_is_due(const cnk_indexer *x, index_part *part, uint64_t offsets) {
     if (!part->tail_due_ns) part->tail_due_ns = part->visited_ns + cnk_indexer_visit_ms() * 1000000u;
-    if (!has_room(x) && !part->fresh) return false;
+    if (!cnk_indexer_budget_has_room(x) && !part->fresh) return false;
     return part->record_bytes == 0 || offsets >= part->tail_bytes / part->record_bytes || cnk_indexer_tail_is_old(part);
 }
 
@@ -67,7 +62,7 @@ bool cnk_indexer_gap(const cnk_indexer *x, index_part *part, cnk_offsets *ret) {
         const cnk_offsets taken = taken_before(part, high);
         const int64_t low = taken.to > start ? taken.to : start;
         const uint64_t offsets = high > low ? (uint64_t)(high - low) : 0;
-        if (offsets > 0 && (high == x->end ? tail_is_due(x, part, offsets) : has_room(x))) {
+        if (offsets > 0 && (high == x->end ? tail_is_due(x, part, offsets) : cnk_indexer_budget_has_room(x))) {
             *ret = (cnk_offsets){offsets > run ? high - (int64_t)run : low, high};
             return true;
         }

@@ -10,8 +10,10 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "indexer/budget.h"
 #include "indexer/build.h"
 #include "indexer/cache.h"
+#include "indexer/copy_receive.h"
 #include "indexer/coverage.h"
 #include "indexer/files.h"
 #include "indexer/gaps.h"
@@ -19,6 +21,8 @@
 #include "indexer/schedule.h"
 #include "indexer/work.h"
 #include "runtime/runtime.h"
+
+enum { DISK_LOOKS = 5 }; /* the disk is measured after so many times cnk_index_look_ms at the latest */
 
 static void next_turn(cnk_indexer *x);
 
@@ -61,7 +65,7 @@ static void part_free(cnk_indexer *x, index_part *part) {
 }
 
 /* True: its leader has something to index, or to try again. */
-static bool has_news(index_part *part, const cnk_meta_leader *leader) {
+static bool has_news(index_part *part, const cnk_meta_leader *leader, uint64_t now_ns) {
     const uint64_t messages = cnk_counter_get(&leader->messages_in), bytes = cnk_counter_get(&leader->bytes_in);
     if (part->looked && (part->messages == messages || !part->leads)) return false;
     /* Records may have become larger; compressed ones say little. */
@@ -69,6 +73,7 @@ static bool has_news(index_part *part, const cnk_meta_leader *leader) {
         (bytes - part->bytes) / (messages - part->messages) > part->record_bytes)
         part->record_bytes = (bytes - part->bytes) / (messages - part->messages);
     part->fresh |= part->messages != messages;
+    if (part->messages != messages || part->news_ns == 0) part->news_ns = now_ns;
     part->messages = messages;
     part->bytes = bytes;
     part->looked = true;
@@ -85,13 +90,14 @@ static void look_at(cnk_indexer *x, index_part *part, const cnk_meta_topic *topi
     if (now.id != part->leader.id || now.epoch != part->leader.epoch || part->retired == topic->settings.searchable) {
         part->looked = false;
         part->list_due = true;
+        cnk_indexer_copy_reset(part);
     }
     part->leader = now;
-    part->leads = now.id == x->rt->identity.node_id;
+    cnk_indexer_leads_set(x, part, now.id == x->rt->identity.node_id);
     part->retired = !topic->settings.searchable;
     part->compacted = topic->settings.compact;
     const bool tail_is_due = part->visited_ns < part->tail_due_ns && now_ns >= part->tail_due_ns;
-    if (has_news(part, leader))
+    if (has_news(part, leader, now_ns))
         x->look_ms = cnk_index_look_ms + x->parts.count; /* looking at 10,000 takes a millisecond */
     else if (now_ns - part->visited_ns < cnk_indexer_visit_ms() * 1000000u && !tail_is_due)
         return;
@@ -158,17 +164,24 @@ static void forget_others(cnk_indexer *x) {
     for (cnk_list *l; (l = cnk_list_pop_front(&others));) part_free(x, CNK_CONTAINER(l, index_part, link));
 }
 
+/* Any topic may fill the disk, so an index that has to give way looks often. */
+static uint64_t look_ms_max(const cnk_indexer *x) {
+    const uint64_t soon_ms = DISK_LOOKS * cnk_index_look_ms + x->parts.count;
+    return x->disk.elastic && x->bytes > 0 ? soon_ms : cnk_indexer_visit_ms();
+}
+
 static void look(void *arg) {
     cnk_indexer *x = arg;
     if (atomic_load(&x->stopped)) return;
-    x->look_ms = x->look_ms * 2 < cnk_indexer_visit_ms() ? x->look_ms * 2 : cnk_indexer_visit_ms();
+    x->look_ms = x->look_ms * 2 < look_ms_max(x) ? x->look_ms * 2 : look_ms_max(x);
     x->crowded = x->store_down = false;
     const bool any = look_at_all(x);
     forget_others(x);
     cnk_indexer_cache_sweep(x);
     if (any || x->parts.count > 0) look_in(x, x->look_ms);
     if (x->work_count > 0) cnk_indexer_pace(x); /* a merge is one long job */
-    if (!cnk_list_empty(&x->due) || !cnk_list_empty(&x->dead) || !x->found) cnk_indexer_wake(x);
+    x->disk.due = x->parts.count > 0;
+    if (x->disk.due || !cnk_list_empty(&x->dead) || !x->found) cnk_indexer_wake(x);
 }
 
 void cnk_indexer_damaged(cnk_indexer *x, const index_key *key) {
@@ -204,6 +217,12 @@ static void found_read(cnk_indexer *x) {
     cnk_indexer_then(x, next_turn);
 }
 
+static void measured(cnk_indexer *x) {
+    cnk_indexer_budget_set(x);
+    cnk_indexer_shrink(x);
+    cnk_indexer_then(x, next_turn);
+}
+
 static void next_turn(cnk_indexer *x) {
     x->now = NULL;
     cnk_indexer_works_apply(x);
@@ -213,6 +232,8 @@ static void next_turn(cnk_indexer *x) {
         cnk_indexer_read_found(x, found_read);
     } else if (!cnk_list_empty(&x->dead)) {
         cnk_indexer_delete_dead(x, next_turn);
+    } else if (x->disk.due) {
+        cnk_indexer_budget_measure(x, measured);
     } else if (!cnk_list_empty(&x->due) && cnk_indexer_has_thread(x)) {
         x->now = CNK_CONTAINER(cnk_list_pop_front(&x->due), index_part, link);
         cnk_indexer_turn_begin(x);
@@ -244,8 +265,7 @@ int cnk_indexer_open(cnk_runtime *rt, size_t descriptors, cnk_indexer **ret_inde
     x->look_ms = cnk_index_look_ms;
     cnk_indexer_pace_begin(x);
     reading_begin(x, descriptors);
-    x->bytes_max = (uint64_t)cnk_conf_int(rt->conf, CNK_CONF_INDEX_BYTES);
-    x->brim_bytes = UINT64_MAX;
+    cnk_indexer_budget_begin(x);
     cnk_list_init(&x->due);
     cnk_list_init(&x->dead);
     cnk_list_init(&x->handed);

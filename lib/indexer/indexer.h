@@ -17,7 +17,8 @@ enum {
     INDEX_STEP_NS = 2 * 1000 * 1000, /* of a job */
     INDEX_VISIT_LOOKS = 60,          /* a partition without news has a turn after so many times cnk_index_look_ms */
     INDEX_LIST_VISITS = 10,          /* a follower lists objects after so many such turns */
-    INDEX_SHARE = 10,                /* of the file system, where no option says it; and as much stays free */
+    INDEX_AGE_VISITS = 60,           /* a split is old after so many such turns: an hour */
+    INDEX_FULL_RECORDS = 8 << 20,    /* of a split that is merged no further */
     INDEX_CACHE_BYTES = 64 << 20,    /* of directories in memory */
     INDEX_DESCRIPTORS_MAX = 4096,    /* for files that stay open, and for reads of the store */
     INDEX_STORE_READS_MIN = 32,      /* at a time, of all searches */
@@ -41,7 +42,10 @@ extern unsigned cnk_index_lane, cnk_index_threads; /* 0 threads: by the processo
 static inline uint64_t cnk_indexer_visit_ms(void) { return cnk_index_look_ms * INDEX_VISIT_LOOKS; }
 
 /* Bytes of records in a split that is merged no further. */
-static inline uint64_t cnk_indexer_full_bytes(void) { return cnk_index_run_bytes * 64; }
+static inline uint64_t cnk_indexer_full_bytes(void) { return cnk_index_run_bytes * 512; }
+
+/* The same of a split that is worth an upload or a copy. */
+static inline uint64_t cnk_indexer_ripe_bytes(void) { return cnk_index_run_bytes * 4; }
 
 typedef struct index_split {
     cnk_list link;       /* index_part.found or .unwanted, or cnk_indexer.dead */
@@ -51,6 +55,7 @@ typedef struct index_split {
     bool stale;          /* it has words of deleted records, and is to be made again */
     bool outdated;       /* it has version 3: idle time replaces it */
     bool local;          /* it has a file */
+    bool copied;         /* from another node */
     bool directory_here; /* its directory alone may have one */
     uint64_t number;     /* its file's */
     char *key;           /* of its object; NULL: it has none. Without a file it never changes */
@@ -85,7 +90,8 @@ typedef struct index_part { /* a partition of a searchable topic */
     uint64_t record_bytes;    /* about, of each offset; 0: not known yet */
     uint64_t empty_offsets;   /* of its last run, if that had no records */
     bool fresh;               /* records have come since its last split was made */
-    uint64_t visited_ns;
+    uint64_t visited_ns, news_ns;
+    cnk_offsets records;  /* at its last turn */
     uint64_t tail_bytes;  /* its share of the topic's tail: the newest records, which searches scan */
     uint64_t tail_due_ns; /* from then on a shorter tail is indexed, too; 0: none waits */
     cnk_leader leader;
@@ -94,6 +100,12 @@ typedef struct index_part { /* a partition of a searchable topic */
     bool list_due; /* the store may have other objects than those in the view */
     unsigned listings, visits;
     int64_t week; /* of the last look for words of deleted records */
+    struct {
+        uint64_t due_ns; /* of the next round */
+        size_t source;   /* the replica that is asked */
+        int64_t below;   /* its newer splits have been seen; 0: no round is under way */
+        bool running;
+    } copy;       /* copy_receive.c */
     char topic[]; /* its name */
 } index_part;
 
@@ -145,11 +157,22 @@ struct cnk_indexer {
     uint64_t next_number;
     uint64_t *numbers; /* of the files that were there at the start, until they have been read */
     size_t number_count;
-    bool found;                 /* they have been read, and their splits stand with their partitions */
-    _Atomic uint64_t bytes_max; /* 0 until a job has asked the file system */
-    uint64_t bytes;             /* of the files in the partitions' views */
-    uint64_t spare_bytes;       /* of those that the store has too */
-    uint64_t brim_bytes;        /* of the others, when the budget last dropped one of them */
+    bool found;         /* they have been read, and their splits stand with their partitions */
+    uint64_t bytes_max; /* the budget; 0: not known */
+    struct {
+        bool elastic;             /* no option fixes the budget */
+        bool due;                 /* it is measured before the next turn */
+        uint64_t room;            /* bytes that may be written */
+        uint64_t promised;        /* to merges and copies under way */
+        uint64_t brim_budget;     /* bytes_max when brim_bytes was set */
+        _Atomic uint64_t used;    /* by all files of splits, also unfinished and dropped ones */
+        atomic_bool full;         /* jobs stop writing */
+        chronik_disk_space space; /* as measured; zeroed: not known */
+        uint64_t measured_used;   /* `used` at that time */
+    } disk;                       /* budget.c */
+    uint64_t bytes;               /* of the files in the partitions' views */
+    uint64_t spare_bytes;         /* of those that the store has too, or whose partition another node leads */
+    uint64_t brim_bytes;          /* of the others, when the budget last dropped one of them */
     uint64_t stored_bytes, splits;
     bool store_down; /* until the next look */
     cnk_uuid cluster_id;
@@ -168,7 +191,8 @@ struct cnk_indexer {
     struct {
         cnk_list waiting;
         size_t running, running_max;
-    } reads; /* of the store, for searches */
+    } reads;           /* of the store, for searches */
+    size_t copy_reads; /* under way, for other nodes */
     atomic_bool stopped;
     void (*then)(cnk_indexer *x);
     void (*after)(cnk_indexer *x);                              /* the job */
@@ -186,11 +210,24 @@ struct cnk_indexer {
     cnk_list_offsets_part asked[3];
     index_fetch fetch;
     chronik_job job;
-    cnk_counter text, merges, damaged, store_failures, store_reads, store_read_bytes;
+    cnk_counter text, merges, damaged, store_failures, store_reads, store_read_bytes, copied_bytes;
 };
 
 extern const cnk_context cnk_indexer_context;
 static inline const chronik_loop *cnk_indexer_loop(const cnk_indexer *x) { return x->rt->shards[0].loop; }
+
+static inline uint64_t cnk_indexer_now_ns(const cnk_indexer *x) {
+    return cnk_indexer_loop(x)->ops->now_ns(cnk_indexer_loop(x)->self);
+}
+
+static inline int64_t cnk_indexer_wall_ms(const cnk_indexer *x) {
+    return cnk_indexer_loop(x)->ops->wall_ms(cnk_indexer_loop(x)->self);
+}
+
+/* NULL: it has been deleted. */
+static inline const cnk_meta_topic *cnk_indexer_topic(const cnk_indexer *x, const index_key *key) {
+    return cnk_meta_topic_by_id(cnk_shard_image(x->rt->shards[0].broker), &key->topic);
+}
 
 /* Do all nodes read splits of version 4? Until then none is uploaded, and the objects of version 3 stay. */
 static inline bool cnk_indexer_is_upgraded(const cnk_indexer *x) {
@@ -198,6 +235,9 @@ static inline bool cnk_indexer_is_upgraded(const cnk_indexer *x) {
     return level == 0 || level >= 5;
 }
 
+/* Offsets that no split of this version covers: in one partition, which counts only if it is searchable; in all that this node leads. */
+uint64_t cnk_indexer_unindexed(const cnk_indexer *x, const index_key *key, cnk_offsets within);
+uint64_t cnk_indexer_unindexed_total(const cnk_indexer *x);
 void cnk_indexer_damaged(cnk_indexer *x, const index_key *key); /* a search has found that */
 
 /* Before the loops run. Searches may keep so many descriptors open. ENOMEM: free *ret_indexer all the same. */

@@ -1,13 +1,14 @@
 /* A partition's turn. It does the first of these that is due, and has another turn if that may have led to more:
  *
  *     its ends ─► drop what is below the start, or damaged ─► compare files and objects that were found with the log ─► delete unwanted objects ─►
- *     list objects ─► drop what has words of deleted records ─► merge ─► upload ─► index the newest gap (build.c) ─► drop a split of version 3
+ *     list objects ─► drop what has words of deleted records ─► copy ─► merge ─► upload ─► index the newest gap (build.c) ─► drop a split of version 3
  *
- * It only begins a merge or a build (work.c). Only a leader merges, uploads and indexes. Other replicas use the objects, and the files of their own time as leader. */
+ * It only begins a copy, a merge or a build (work.c). Only a leader merges, uploads and indexes. Other replicas use the objects, their copies, and the files of their own time as leader. */
 #include "indexer/schedule.h"
 
 #include "base/mem.h"
 #include "indexer/build.h"
+#include "indexer/copy_receive.h"
 #include "indexer/coverage.h"
 #include "indexer/gaps.h"
 #include "indexer/indexer.h"
@@ -22,6 +23,7 @@ enum { BATCH_CRC_AT = 17, BATCH_CRC_END = 21 };
 /* ---- splits that were found --------------------------------------------------------------------------------------------------- */
 
 static void reject(cnk_indexer *x, index_split *split) {
+    if (split->copied) cnk_indexer_copy_put_off(x, x->now);
     cnk_list_push_back(split->local ? &x->dead : &x->now->unwanted, &split->link);
 }
 
@@ -61,6 +63,7 @@ static verdict judge(const cnk_indexer *x, const index_split *split) {
     if (o.to <= x->start || atomic_load(&split->damaged)) return REJECT;
     if (o.to > x->end) return !split->local ? FORGET : x->now->leads ? REJECT : LATER;
     if (split->outdated && !split->local && !cnk_indexer_is_upgraded(x)) return FORGET; /* it serves earlier releases */
+    if (split->copied) return COMPARE; /* it was chosen over the splits that it overlaps */
     for (size_t i = cnk_indexer_before(v, o.to); i-- > 0 && v->at[i]->place.offsets.to > o.from;) {
         const cnk_offsets other = v->at[i]->place.offsets;
         if (v->at[i]->outdated && !split->outdated) continue;
@@ -124,7 +127,7 @@ static void turn(cnk_indexer *x) {
     }
     if (recognize(x) || cnk_indexer_remove_object(x) || cnk_indexer_list_objects(x)) return;
     if (!part->list_due || x->stored_end < 0) renew(x, part);
-    if (cnk_indexer_remove_object(x)) return;
+    if (cnk_indexer_remove_object(x) || cnk_indexer_copy(x)) return;
     if (part->leads && !part->retired && part->round == x->round) {
         cnk_offsets gap;
         if ((!x->crowded && cnk_indexer_merge(x)) || cnk_indexer_upload(x)) return;
@@ -146,6 +149,7 @@ static void ends_known(cnk_indexer *x) {
     }
     x->start = x->now->retired ? INT64_MAX : bounds->start;
     x->end = stable->offset;
+    x->now->records = (cnk_offsets){x->start, x->end};
     x->stored_end = has_store && stored->offset >= 0 ? stored->offset : -1;
     if (x->end < bounds->offset && x->now->leads) x->now->looked = false; /* a transaction is open */
     cnk_indexer_uncover(x, x->now, false);

@@ -23,7 +23,7 @@
 #include "indexer/jobs.h"
 #include "runtime/runtime.h"
 
-enum { KEY_BYTES = CNK_TOPIC_NAME_MAX + 256, ID_TEXT = 2 * sizeof(cnk_uuid) + 1, RIPE_SHARE = 16 };
+enum { KEY_BYTES = CNK_TOPIC_NAME_MAX + 256, ID_TEXT = 2 * sizeof(cnk_uuid) + 1 };
 
 static const cnk_store *store_of(const cnk_indexer *x) { return &x->rt->store_to_read; }
 
@@ -253,7 +253,7 @@ static void uploaded(cnk_indexer *x) {
 static bool is_ripe(const index_view *v, size_t i) {
     const index_split *s = v->at[i];
     if (!s->local || s->key || s->outdated || atomic_load(&s->damaged)) return false;
-    if (s->place.text >= cnk_indexer_full_bytes() / RIPE_SHARE) return true;
+    if (s->place.text >= cnk_indexer_ripe_bytes()) return true;
     size_t newer = i + 1, older = i;
     while (newer < v->count && v->at[newer]->bytes == 0) newer++;
     while (older > 0 && !v->at[older - 1]->key) older--;

@@ -1,4 +1,4 @@
-/* A work makes one split: it is a build or a merge. Several run at a time, also in one partition.
+/* A work makes one split: it is a build, a merge or a copy. Several run at a time, also in one partition.
  *
  *     a turn begins it, and it claims its offsets ─► its jobs ─► ended ─► between two turns its split covers the offsets
  *
@@ -43,6 +43,7 @@ void cnk_indexer_works_apply(cnk_indexer *x) {
         index_work *work = CNK_CONTAINER(l, index_work, link);
         cnk_list_remove(&work->claim);
         x->work_count--;
+        x->disk.due = true;
         work->apply(work);
     }
 }

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "datadir/identity.h"
 #include "executor/scratch.h"
+#include "indexer/copy_send.h"
 #include "indexer/indexer.h"
 #include "io/posix.h"
 #include "io/system.h"
@@ -255,6 +256,7 @@ static void on_met(void *arg, const cnk_meta_node *other) {
 
 static int on_search(void *arg, const cnk_asked *asked, cnk_reader question) {
     chronik_node *node = arg;
+    if (cnk_indexer_is_copy_question(question)) return cnk_indexer_copy_serve(node->searches.indexer, asked, question);
     return cnk_query_serve_peer(&node->searches, asked, question);
 }
 

@@ -306,6 +306,7 @@ static void put_own(cnk_writer *w, const query_search *s) {
     cnk_putf(w, "\"_chronik\":{\"bytes\":%" PRIu64, s->bytes + s->afar.bytes);
     if (held) cnk_putf(w, ",\"partitions_behind_open_transactions\":%zu", held);
     if (s->judged) cnk_putf(w, ",\"counted_by_index\":%" PRIu64, s->judged);
+    if (s->unindexed) cnk_putf(w, ",\"unindexed_records\":%" PRIu64, s->unindexed);
     if (s->unread) cnk_putf(w, ",\"batches_not_opened\":%" PRIu64, s->unread);
     if (s->page.cut) cnk_put(w, ",\"page_cut\":true");
     if (s->form.fields_left_out) cnk_put(w, ",\"source_fields_left_out\":true");

@@ -32,6 +32,13 @@ void cnk_query_metrics_put(const cnk_query_service *all, cnk_writer *w) {
                        index ? index->bytes : 0);
     cnk_prometheus_one(w, "chronik_search_indexed_bytes_total", "counter", "Bytes of records that have been indexed.",
                        index ? cnk_counter_get(&index->text) : 0);
+    cnk_prometheus_one(w, "chronik_search_unindexed_records", "gauge",
+                       "Records of searchable partitions led here that the index does not cover.",
+                       index ? cnk_indexer_unindexed_total(index) : 0);
+    cnk_prometheus_one(w, "chronik_search_index_budget_bytes", "gauge", "Disk space that the indexes may take.",
+                       index ? index->bytes_max : 0);
+    cnk_prometheus_one(w, "chronik_search_index_copied_bytes_total", "counter",
+                       "Bytes of splits copied from other nodes.", index ? cnk_counter_get(&index->copied_bytes) : 0);
     cnk_prometheus_one(w, "chronik_search_index_splits", "gauge", "Parts of the indexes, here or in the object store.",
                        index ? index->splits : 0);
     cnk_prometheus_one(w, "chronik_search_index_merges_total", "counter", "Times that splits were merged into one.",

@@ -292,6 +292,7 @@ typedef struct query_search {
     chronik_job job; /* before and after the walk; it has the whole search */
     cnk_matcher matcher;
     uint64_t found, bytes, unread; /* unread: batches that could not be opened */
+    uint64_t unindexed;            /* offsets of searchable topics that no split covers */
     uint64_t unreadable;           /* records that are neither JSON nor text */
     uint64_t judged;               /* of those found, by the index alone */
     cnk_writer answer;

@@ -3,11 +3,11 @@
  *   question  u8 1 or 3 · u64 number · u8 kind · i64 now, ms · i64 timeout, ms · text address · text body · text key · u32 targets,
  *             each: uuid topic · i32 partition · i64 start · i64 end
  *   or        u8 2 · u64 number: that search may end
- *   answer    u64 found, judged, bytes, batches not opened · u8 flags: 1 timed out, 2 skipped, 4 cut, 8 unreadable
+ *   answer    u64 found, judged, bytes, batches not opened · u8 flags: 1 timed out, 2 skipped, 4 cut, 8 unreadable, 16 unindexed
  *             each target: i32 error · u8 held · i64 start, end, floor, low, at, high
  *             u32 hits, each: u32 target · i64 offset · i64 timestamp · f32 score · i32 value_from · i32 value_size · u32 headers ·
  *             texts: key, value, headers, rank
- *             the bars and the aggregations, if the search has them · with flag 8: u64 unreadable records
+ *             the bars and the aggregations, if the search has them · with flag 8: u64 unreadable records · with flag 16: u64 unindexed records
  *
  * Release 0.1.0 matches and aggregates by other rules, and knows only question 1. So a search with conditions, an order or aggregations is
  * asked as 3, and refused as 1. After a refusal the asking node reads the records itself. */
@@ -19,7 +19,7 @@
 #include "query/parse.h"
 #include "query/query.h"
 
-enum { FLAG_TIMED_OUT = 1, FLAG_SKIPPED = 2, FLAG_CUT = 4, FLAG_UNREADABLE = 8 };
+enum { FLAG_TIMED_OUT = 1, FLAG_SKIPPED = 2, FLAG_CUT = 4, FLAG_UNREADABLE = 8, FLAG_UNINDEXED = 16 };
 
 static int64_t take_offset(cnk_reader *r) {
     const uint64_t offset = cnk_read_le64(r);
@@ -103,7 +103,8 @@ void cnk_query_subquery_answer(const query_search *s, cnk_writer *w) {
     const uint64_t sums[] = {s->found, s->judged, s->bytes, s->unread};
     for (size_t i = 0; i < sizeof sums / sizeof sums[0]; i++) cnk_write_le64(w, sums[i]);
     cnk_write_u8(w, (s->timed_out ? FLAG_TIMED_OUT : 0) | (s->skipped ? FLAG_SKIPPED : 0) |
-                        (s->page.cut ? FLAG_CUT : 0) | (s->unreadable ? FLAG_UNREADABLE : 0));
+                        (s->page.cut ? FLAG_CUT : 0) | (s->unreadable ? FLAG_UNREADABLE : 0) |
+                        (s->unindexed ? FLAG_UNINDEXED : 0));
     for (const search_target *t = s->targets; t < s->targets + s->target_count; t++) {
         const int64_t offsets[] = {t->start, t->end, t->floor, t->low, t->at, t->high};
         cnk_write_le32(w, (uint32_t)t->error);
@@ -115,6 +116,7 @@ void cnk_query_subquery_answer(const query_search *s, cnk_writer *w) {
     if (s->bars.wanted) cnk_query_histogram_write(&s->bars, w);
     if (s->aggs) cnk_aggs_write(s->aggs, w);
     if (s->unreadable) cnk_write_le64(w, s->unreadable);
+    if (s->unindexed) cnk_write_le64(w, s->unindexed);
 }
 
 static void take_target(search_target *t, cnk_reader *r) {
@@ -163,5 +165,6 @@ int cnk_query_subquery_take(query_search *s, const search_share *share, cnk_read
     if (!rc && s->bars.wanted) cnk_query_histogram_take(&s->bars, r);
     if (!rc && s->aggs) rc = cnk_aggs_take(s->aggs, r);
     if (flags & FLAG_UNREADABLE) s->unreadable += cnk_read_le64(r);
+    if (flags & FLAG_UNINDEXED) s->unindexed += cnk_read_le64(r);
     return rc ? rc : r->error ? CHRONIK_EPROTO : 0;
 }

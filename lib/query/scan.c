@@ -79,6 +79,9 @@ static void target_begin(query_search *s, search_target *t) {
     t->begun = true;
     t->start = t->floor;
     if (t->error || t->low <= t->floor || s->kind == SEARCH_TOPICS) return;
+    const index_key key = {t->topic_id, t->partition};
+    if (s->service->indexer)
+        s->unindexed += cnk_indexer_unindexed(s->service->indexer, &key, (cnk_offsets){t->floor, t->low});
     if (s->terms) t->look = cnk_indexer_look_new(s->service->indexer, &t->topic_id, t->partition, exact_from(s, t));
     cnk_query_schedule_add(s, t);
 }

@@ -6,6 +6,7 @@
  *     these two agree.
  *   - Searches that run out of time, and go on with what was left, count each record once.
  *   - At rest the index covers what it should, few splits are left, and each file and each object belongs to a split that covers records.
+ *   - With the default budget, the index leaves a disk that fills, and comes back when there is room.
  *
  *     sim_search [--seeds N] [--from S] [--bug NAME] [--trace] [--coverage] [--keep-going]
  *
@@ -412,6 +413,8 @@ static void check_rest(sim *t) {
     char name[64];
     for (const index_part *part; (part = cnk_map_next(&x->parts, &it));) {
         size_t neighbours = 0;
+        sim_node_say(&t->node, "partition %d has the offsets %lld to %lld", (int)part->key.partition,
+                     (long long)part->records.from, (long long)part->records.to);
         for (size_t i = 0; part->view && i < part->view->count; i++) {
             const index_split *s = part->view->at[i], *before = i > 0 ? part->view->at[i - 1] : NULL;
             const bool follows = before && before->place.offsets.to == s->place.offsets.from;
@@ -429,6 +432,7 @@ static void check_rest(sim *t) {
         files -= sim_disk_exists(t->node.disk, name);
     }
     say_splits(t);
+    if (x->disk.used != x->bytes || x->disk.promised != 0) sim_node_wrong(&t->node, "the files' bytes are miscounted");
     if (files != 0) sim_node_wrong(&t->node, "there are other files than the splits have");
     if (objects != objects_of_splits(t))
         sim_node_wrong(&t->node, "the store has %zu splits, and %zu are known", objects_of_splits(t), objects);
@@ -436,20 +440,41 @@ static void check_rest(sim *t) {
 
 static bool is_idle(void *arg) { return !((sim *)arg)->indexed.indexer->working; }
 
+/* A merge may find damage at any time, and the next look mends it. */
+static bool is_at_rest(void *arg) {
+    const cnk_indexer *x = ((sim *)arg)->indexed.indexer;
+    return !x->working && ((x->bytes_max <= 1 << 20 && !x->disk.elastic) || cnk_indexer_unindexed_total(x) == 0);
+}
+
+/* Others fill the disk, until half of the index is in the log's way. */
+static void crowd_disk(sim *t) {
+    sim_disk *disk = t->node.disk;
+    const cnk_indexer *x = t->indexed.indexer;
+    const uint64_t size = sim_disk_space(disk), smaller = (size - sim_disk_space_free(disk) - x->bytes / 2) / 9 * 10;
+    sim_disk_space_set(disk, smaller);
+    sim_world_run(t->node.world, SIM_SECOND);
+    if (sim_world_run_until(t->node.world, is_idle, t, 10 * SIM_SECOND) && x->bytes > 0 &&
+        sim_disk_space_free(disk) + 1 < smaller / 10)
+        sim_node_wrong(&t->node, "the index does not give way");
+    compare(t);
+    sim_disk_space_set(disk, size);
+}
+
 static void come_to_rest(sim *t) {
     sim_world_run(t->node.world, SIM_SECOND);
     for (int n = 0; n < 10 && t->indexed.indexer->stored_bytes > t->indexed.indexer->spare_bytes; n++) compare(t);
     t->store_fails = false;
     for (int round = 0; round < 2 && lives(t); round++) {
         for (int n = 0; n < 2; n++) compare(t);
+        if (round == 1 && lives(t) && t->indexed.indexer->disk.elastic) crowd_disk(t);
         if (round == 1 && chance(t, 1, 4)) topic_remove(t);
         sim_world_run(t->node.world, 3 * SIM_SECOND);
     }
     if (!lives(t)) return;
-    if (sim_world_run_until(t->node.world, is_idle, t, 10 * SIM_SECOND))
+    if (sim_world_run_until(t->node.world, is_at_rest, t, 10 * SIM_SECOND))
         check_rest(t);
     else
-        sim_node_wrong(&t->node, "the index does not come to rest");
+        sim_node_wrong(&t->node, "the index does not come to rest, or leaves records out");
 }
 
 /* ---- lives ------------------------------------------------------------------------------------------------------------------ */
@@ -554,7 +579,8 @@ static void plan_faults(sim *t) {
 
 static void configure(sim *t) {
     cnk_conf **conf = &t->rt.conf;
-    const char *budget = chance(t, 1, 2) ? "1073741824" : chance(t, 1, 2) ? "12000" : "3000";
+    const char *ample = t->node.run->seed % 2 ? "0" : "1073741824";
+    const char *budget = chance(t, 1, 2) ? ample : chance(t, 1, 2) ? "12000" : "3000";
     if (cnk_conf_new(conf) || cnk_conf_set(*conf, "data.dir", ".", CNK_CONF_FROM_PROGRAM, "", NULL) ||
         cnk_conf_set(*conf, "search.index.bytes", budget, CNK_CONF_FROM_PROGRAM, "", NULL))
         abort();
@@ -610,6 +636,7 @@ static const char *const bugs[] = {"none",
                                    "joins-early",
                                    "keeps-failed",
                                    "ends-counting",
+                                   "keeps-disk",
                                    "objects-stay",
                                    NULL};
 

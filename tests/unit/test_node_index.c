@@ -25,6 +25,8 @@ static const char *const here[] = {"advertised.addr", "kafka.test:19092", NULL};
 
 /* ---- a node ----------------------------------------------------------------------------------------------------------- */
 
+static const char *budget = "0";
+
 static void open_node(void) {
     /* Small files of the log: most records are read from packs. */
     const char *const settings[] = {"shards",
@@ -39,6 +41,8 @@ static void open_node(void) {
                                     turn % 2 ? "inline" : "threads",
                                     "wal.rotation.size",
                                     "200000",
+                                    "search.index.bytes",
+                                    budget,
                                     NULL};
     char dir[128];
     snprintf(dir, sizeof dir, "%s/data", root);
@@ -314,6 +318,26 @@ START_TEST(topics_that_are_not_searchable_cost_nothing) {
 }
 END_TEST
 
+START_TEST(records_without_an_index_are_counted) {
+    close_node();
+    budget = "1";
+    open_node();
+    budget = "0";
+    topic("with", "true");
+    topic("none", "false");
+    produce(200);
+    wait_for("chronik_search_unindexed_records", 200);
+    ck_assert_ptr_nonnull(strstr(ask(0, "/with,none/_search?q=card", NULL), "\"unindexed_records\":200}"));
+    close_node();
+    open_node();
+    for (int i = 0; strstr(ask(0, "/with,none/_search?q=card", NULL), "unindexed_records"); i++) {
+        ck_assert_int_lt(i, WAIT_MS / 5);
+        usleep(5000);
+    }
+    ck_assert_uint_eq(metric("chronik_search_unindexed_records"), 0);
+}
+END_TEST
+
 /* The new topic has the old one's offsets, and other records. */
 START_TEST(a_topic_that_is_made_anew_has_a_new_index) {
     topic("with", "true");
@@ -478,6 +502,7 @@ int main(int argc, char **argv) {
     add(s, "random", answers_are_the_scan_s, 4);
     add(s, "compacted", compacted_topics_have_an_index, 2);
     add(s, "version 3", splits_of_version_3_are_replaced, 1);
+    add(s, "unindexed", records_without_an_index_are_counted, 1);
     SRunner *r = srunner_create(s);
     srunner_set_fork_status(r, CK_NOFORK);
     srunner_run_all(r, CK_NORMAL);
