@@ -20,7 +20,10 @@ static void put_cell(cnk_writer *to, cnk_text text) {
     if (text.len > 0 && strchr("=+-@\t\r\n", text.p[0])) cnk_put(to, "'");
     for (size_t i = 0; i < text.len; i++) {
         if (text.p[i] == '"') cnk_put(to, "\"");
-        cnk_write_u8(to, (uint8_t)text.p[i]);
+        if (text.p[i] == '\0')
+            cnk_put(to, "\xef\xbf\xbd"); /* U+FFFD, since many readers stop at a NUL */
+        else
+            cnk_write_u8(to, (uint8_t)text.p[i]);
     }
     if (quoted) cnk_put(to, "\"");
 }
@@ -92,12 +95,12 @@ static void put_row(cnk_executor_answer *a, const cnk_sql_value *row) {
 }
 
 bool cnk_executor_answer_row(cnk_executor_answer *a, const cnk_sql_value *row) {
-    const size_t before = a->body.len;
+    const size_t before = a->body.len, limit = a->body.limit;
     a->truncated |= a->row_count == a->limit;
     if (a->truncated || a->names.error || a->body.error) return false;
     a->body.limit = CNK_EXECUTOR_ANSWER_BYTES;
     put_row(a, row);
-    a->body.limit = SIZE_MAX;
+    a->body.limit = limit;
     if (a->body.error == CHRONIK_ETOOLARGE) {
         a->body.error = 0;
         a->body.len = before;

@@ -9,6 +9,7 @@
  *     chronikd store check [URL]     whether a bucket or a directory will do as an object store (common/store.c)
  *     chronikd backup now|list [URL] the copy of a data directory in an object store (common/store.c)
  *     chronikd search TEXT           finds messages (common/search.c, which also has its exit codes)
+ *     chronikd sql STATEMENT         runs SQL (common/sql.c)
  *     chronikd version               the version
  *     chronikd help                  commands and options
  *
@@ -34,6 +35,7 @@
 #include "common/cluster.h"
 #include "common/compact.h"
 #include "common/search.h"
+#include "common/sql.h"
 #include "common/store.h"
 #include "local_cluster.h"
 
@@ -200,12 +202,14 @@ static int help(void) {
          "  chronikd backup now|list|verify|restore  the data directory's backup in that store; also named "
          "chronik-backup\n"
          "  chronikd search TEXT         find messages, newest first: 'declined card', 'user.id:7', '-refund'\n"
+         "  chronikd sql STATEMENT       count, group and join topics: 'SELECT count(*) FROM orders'\n"
          "  chronikd version             print the version\n"
          "  chronikd help                print this\n\n"
          "Every option is also an environment variable (CHRONIK_NUM_PARTITIONS for --num-partitions) and a key\n"
          "of the TOML file that --config names (num_partitions), which may also be Kafka's server.properties.\n"
          "Flags override variables, and variables override the file. Defaults are in brackets.");
     search_help();
+    sql_help();
     const char *section = "";
     size_t it = 0;
     for (const chronik_option *o; (o = chronik_option_next(&it));) {
@@ -421,8 +425,7 @@ static int unknown(const char *command) {
     char text[256];
     snprintf(text, sizeof text,
              "there is no command '%.64s'; the commands are start, fsck, compact, cluster, store, backup, search, "
-             "config, version "
-             "and help",
+             "sql, config, version and help",
              command);
     return usage(text);
 }
@@ -430,6 +433,7 @@ static int unknown(const char *command) {
 int main(int argc, char **argv) {
     daemon_state d = {.signals = -1};
     search_options options;
+    sql_options for_sql;
     int words = argc, code;
     /* Help and version work whatever the environment says. */
     for (int i = 1; i < argc; i++) {
@@ -445,6 +449,7 @@ int main(int argc, char **argv) {
         }
     }
     if (!search_take(&argc, argv, &options)) return EXIT_USAGE;
+    sql_take(&argc, argv, &for_sql);
     d.count = local_cluster_take(&argc, argv);
     cluster_take(&argc, argv);
     if (d.count == 0) return usage("--nodes takes a number from 3 to 7");
@@ -465,6 +470,8 @@ int main(int argc, char **argv) {
         code = compact(d.config, words - 2, argv + 2);
     else if (strcmp(command, "search") == 0)
         code = search(d.config, &options, words - 2, argv + 2);
+    else if (strcmp(command, "sql") == 0)
+        code = sql(d.config, &for_sql, words - 2, argv + 2);
     else if (strcmp(command, "cluster") == 0)
         code = cluster(d.config, words - 2, argv + 2);
     else if (strcmp(command, "store") == 0)

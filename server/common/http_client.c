@@ -17,7 +17,8 @@
 enum { ANSWER_MAX = 16 << 20, TARGET_BYTES = 4000 };
 
 const char *http_authorization;
-bool http_wants_json;
+bool http_wants_json, http_wants_csv;
+int http_timeout_s = 120;
 http_carrier *http_transport;
 void (*http_locate)(http_address *at);
 
@@ -40,7 +41,7 @@ int http_connect(const char *host, const char *port) {
     if (getaddrinfo(host, port, &hints, &found)) return -1;
     for (const struct addrinfo *a = found; a && fd < 0; a = a->ai_next) {
         fd = socket(a->ai_family, a->ai_socktype | SOCK_CLOEXEC, 0);
-        const struct timeval patience = {.tv_sec = HTTP_TIMEOUT_S};
+        const struct timeval patience = {.tv_sec = http_timeout_s};
         if (fd >= 0) (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
         if (fd >= 0 && connect(fd, a->ai_addr, a->ai_addrlen) == 0) break;
         if (fd >= 0) close(fd);
@@ -115,10 +116,10 @@ static char *request_of(const chronik_config *config, const char *method, const 
     find_key(config, key);
     const char *name = key[0] ? "X-API-Key: " : http_authorization ? "Authorization: " : "";
     const char *value = key[0] || !http_authorization ? key : http_authorization;
+    const char *accept = http_wants_csv ? "text/csv" : http_wants_json ? "application/json" : "text/plain";
     if (json) snprintf(length, sizeof length, "Content-Length: %zu\r\n", strlen(json));
     const int len = asprintf(&request, "%s %s HTTP/1.1\r\nHost: localhost\r\nAccept: %s\r\n%s%s%s%s\r\n%s", method,
-                             target, http_wants_json ? "application/json" : "text/plain", length, name, value,
-                             name[0] ? "\r\n" : "", json ? json : "");
+                             target, accept, length, name, value, name[0] ? "\r\n" : "", json ? json : "");
     return len < 0 ? NULL : request;
 }
 

@@ -14,6 +14,8 @@ typedef struct http_response {
 } http_response;
 
 extern bool http_wants_json; /* answers come as JSON, and not as text for people */
+extern bool http_wants_csv;
+extern int http_timeout_s;
 const char *
 http_bind_address(const chronik_config *config); /* the one address at which the node listens; NULL: at all */
 /* 0; 1: the node could not be asked, which has been told. */
@@ -27,7 +29,7 @@ int http_show(const chronik_config *config, const char *method, const char *targ
 
 /* ---- other ways to the node --------------------------------------------------------------------------------------- */
 
-enum { HTTP_WHY_BYTES = 256, HTTP_TIMEOUT_S = 120 };
+enum { HTTP_WHY_BYTES = 256 };
 /* A program's own way, where it sets one: sends the request and returns all of the answer, to be freed. NULL: `why` says what went wrong. */
 typedef char *http_carrier(const char *host, const char *port, const char *request, char why[HTTP_WHY_BYTES]);
 extern http_carrier *http_transport;

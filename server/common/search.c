@@ -194,13 +194,6 @@ static void put_hit(const searching *s, const char *hit) {
 
 /* ---- asking --------------------------------------------------------------------------------------------------------- */
 
-static void put_json(FILE *to, const char *text) {
-    fputc('"', to);
-    for (const unsigned char *p = (const unsigned char *)text; *p; p++)
-        fprintf(to, *p == '"' || *p == '\\' ? "\\%c" : *p < 0x20 ? "\\u%04x" : "%c", *p);
-    fputc('"', to);
-}
-
 /* 2h is two hours ago; all else is as the node reads it. */
 static void put_limit(FILE *to, const char *name, const char *when) {
     char text[100];
@@ -208,7 +201,7 @@ static void put_limit(FILE *to, const char *name, const char *when) {
     const bool ago = digits > 0 && when[digits] && strchr("yMwdhms", when[digits]) && !when[digits + 1];
     snprintf(text, sizeof text, "%s%s", ago ? "now-" : "", when);
     fprintf(to, "\"%s\":", name);
-    put_json(to, text);
+    text_put_json(to, text);
 }
 
 static char *query_of(const search_options *o, int count, char **words) {
@@ -221,7 +214,7 @@ static char *query_of(const search_options *o, int count, char **words) {
     for (int i = 0; text_to && i < count; i++) fprintf(text_to, "%s%s", i ? " " : "", words[i]);
     if (text_to) fclose(text_to);
     fputs("{\"bool\":{\"must\":{\"plain\":", to);
-    put_json(to, text ? text : "");
+    text_put_json(to, text ? text : "");
     fputs("},\"filter\":[", to);
     if (o->since || o->until) fputs("{\"range\":{\"timestamp\":{", to);
     if (o->since) put_limit(to, "gte", o->since);

@@ -41,3 +41,10 @@ void text_put_shown(FILE *to, const char *text, size_t len, bool lines) {
         p += n ? n : 1;
     }
 }
+
+void text_put_json(FILE *to, const char *text) {
+    fputc('"', to);
+    for (const unsigned char *p = (const unsigned char *)text; *p; p++)
+        fprintf(to, *p == '"' || *p == '\\' ? "\\%c" : *p < 0x20 ? "\\u%04x" : "%c", *p);
+    fputc('"', to);
+}

@@ -1,4 +1,4 @@
-/* cluster, backup and search: chronikd's own code (common/cluster.c, common/store.c, common/search.c) asks the node over HTTP. locate.c finds it.
+/* cluster, backup, search and sql: chronikd's own code in common/ asks the node over HTTP. locate.c finds it.
  * TLS and a login follow from the client's properties, as for the other commands. */
 #include "daemon.h"
 
@@ -14,6 +14,7 @@
 #include "common/http_client.h"
 #include "common/program.h"
 #include "common/search.h"
+#include "common/sql.h"
 #include "common/store.h"
 #include "locate.h"
 #include "options.h"
@@ -25,7 +26,7 @@
 static char *carry(const char *host, const char *port, const char *request, char why[HTTP_WHY_BYTES]) {
     ctl_stream s;
     char *answer = NULL;
-    if (!ctl_stream_open(&s, host, (int)strtol(port, NULL, 10), HTTP_TIMEOUT_S * 1000, why, HTTP_WHY_BYTES))
+    if (!ctl_stream_open(&s, host, (int)strtol(port, NULL, 10), http_timeout_s * 1000, why, HTTP_WHY_BYTES))
         return NULL;
     if (!s.tls && http_authorization && strstr(request, http_authorization) && !http_is_local(s.fd))
         ctl_die(CTL_USAGE, "the password is not sent to %s without TLS: -X ssl.ca.location=FILE, or --admin-api-key",
@@ -130,6 +131,24 @@ int ctl_search(const ctl *c) {
     options.json |= ctl_json;
     chronik_config *config = load(c, argv, &argc);
     const int code = search(config, &options, argc - 2, argv + 2);
+    chronik_config_free(config);
+    return code;
+}
+
+/* c NULL: for --help */
+int ctl_sql(const ctl *c) {
+    sql_options options;
+    int argc;
+    if (!c) {
+        sql_help();
+        return CTL_OK;
+    }
+    char **argv = words_of(c, "sql", &argc);
+    sql_take(&argc, argv, &options);
+    options.json |= ctl_json;
+    if (!options.timeout) options.timeout = ctl_value(c, CTL_TIMEOUT);
+    chronik_config *config = load(c, argv, &argc);
+    const int code = sql(config, &options, argc - 2, argv + 2);
     chronik_config_free(config);
     return code;
 }

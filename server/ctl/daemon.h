@@ -7,5 +7,6 @@
 int ctl_cluster(const ctl *c);
 int ctl_backup(const ctl *c);
 int ctl_search(const ctl *c);
+int ctl_sql(const ctl *c);
 
 #endif

@@ -77,6 +77,8 @@ static void print_command(const ctl_command *k) {
            end ? (int)(end - k->doc) + 1 : (int)strlen(k->doc), k->doc);
 }
 
+static bool has_own_help(const ctl_command *command) { return command->run == ctl_search || command->run == ctl_sql; }
+
 static void help_command(const ctl_command *command) {
     printf("chronik-ctl %s%s%s%s%s [OPTIONS]\n\n", command->group, command->name ? " " : "",
            command->name ? command->name : "", *command->words ? " " : "", command->words);
@@ -85,8 +87,8 @@ static void help_command(const ctl_command *command) {
         print_filled(
             "It uses chronikd's HTTP port, and takes chronikd's options for that port: --http-port, --admin-api-key.",
             0);
-    if (command->run == ctl_search)
-        ctl_search(NULL);
+    if (has_own_help(command))
+        command->run(NULL);
     else
         putchar('\n');
     for (int i = CTL_HELP + 1; i < CTL_OPTIONS; i++)
@@ -106,7 +108,7 @@ static _Noreturn void help(const char *group, const ctl_command *command) {
     const bool of_daemon = command && command->of_daemon;
     puts(of_daemon ? "\nBesides" : "\nOptions of every command");
     for (int i = 0; i <= CTL_HELP; i++)
-        if (!of_daemon || (i != CTL_TIMEOUT && (i != CTL_JSON || command->run != ctl_search))) print_option(i);
+        if (!of_daemon || (i != CTL_TIMEOUT && (i != CTL_JSON || !has_own_help(command)))) print_option(i);
     exit(CTL_OK);
 }
 

@@ -1,0 +1,20 @@
+/* `chronikd sql` and `chronik-ctl sql`. */
+#ifndef SERVER_SQL_H
+#define SERVER_SQL_H
+
+#include <stdbool.h>
+
+#include <chronik/node.h>
+
+typedef struct sql_options {
+    bool json, csv, explain;
+    const char *limit, *timeout; /* as typed; NULL: not given */
+} sql_options;
+
+void sql_help(void); /* its options */
+/* Takes its own options out of the words, if their command is sql. */
+void sql_take(int *argc, char **argv, sql_options *ret_options);
+/* The exit code. 1: the statement has failed, or rows are missing without --limit. 2: wrong usage. */
+int sql(const chronik_config *config, const sql_options *options, int count, char **words);
+
+#endif
