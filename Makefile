@@ -215,7 +215,7 @@ bench-programs: $(BENCH_PROGRAMS)
 # lib/<module>/gen/<name>.c are programs that run on the machine that builds. Their results go to $(B)/gen/<module>/.
 
 SCHEMAS     := $(sort $(wildcard lib/kafka/schema/*.schema))
-PAGE        := $(addprefix lib/console/web/,index.html app.js app.css views.js names.js)
+PAGE        := $(addprefix lib/console/web/,index.html app.js app.css views.js names.js sql.js sql.css)
 GEN_SOURCES := $(if $(SCHEMAS),$(B)/gen/kafka/messages.c) $(B)/gen/console/page_files.c
 GEN_HEADERS := $(if $(SCHEMAS),$(B)/gen/kafka/messages.h)
 GEN_OBJECTS := $(GEN_SOURCES:$(B)/gen/%.c=$(B)/obj/gen/%.o)

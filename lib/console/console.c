@@ -2,7 +2,7 @@
  * asks for the rest here, and of searches (rest/es_search.c).
  *
  *     GET /                             the page, for who accepts HTML
- *     GET /_page/app.js, /_page/app.css, /_page/views.js, /_page/names.js
+ *     GET /_page/app.js, /_page/app.css, /_page/views.js, /_page/names.js, /_page/sql.js, /_page/sql.css
  *     GET /_page/topics?filter=&size=   topics, the active ones first
  *     GET /_page/groups?topic=&partition=, /_page/groups/{group}?filter=&size=
  *     GET /_page/node
@@ -29,7 +29,7 @@
 #include "rest/rest.h"
 #include "runtime/runtime.h"
 
-enum { PATIENCE_MS = 30000, FILES = 5 };
+enum { PATIENCE_MS = 30000, FILES = 7 };
 
 /* Texts of messages never become markup; should that ever fail, no script runs but ours, and nothing is sent elsewhere. The hash is that of the one
  * line of script in index.html. */
@@ -181,9 +181,10 @@ int cnk_console_serve_file(cnk_console *console, cnk_http_request *r) {
     if (strcmp(r->path, "/") == 0 && accepts(r, "Accept", "text/html"))
         return send_file(console, r, "index.html", "text/html; charset=utf-8");
     if (strcmp(r->path, "/_page/app.js") == 0 || strcmp(r->path, "/_page/views.js") == 0 ||
-        strcmp(r->path, "/_page/names.js") == 0)
+        strcmp(r->path, "/_page/names.js") == 0 || strcmp(r->path, "/_page/sql.js") == 0)
         return send_file(console, r, r->path + strlen("/_page/"), "text/javascript; charset=utf-8");
-    if (strcmp(r->path, "/_page/app.css") == 0) return send_file(console, r, "app.css", "text/css; charset=utf-8");
+    if (strcmp(r->path, "/_page/app.css") == 0 || strcmp(r->path, "/_page/sql.css") == 0)
+        return send_file(console, r, r->path + strlen("/_page/"), "text/css; charset=utf-8");
     return CNK_HTTP_ELSEWHERE;
 }
 

@@ -1,6 +1,6 @@
 'use strict';
 // The page for people. What it shows, it asks the node for; what messages say becomes text nodes alone (el, shown), never markup.
-// Its address: #/TOPIC/PARTITION/OFFSET?q=WORDS&in=TOPIC&from=MS&to=MS&within=1, #groups, #group/NAME, #node, #keys, #compare/PLACE/PLACE
+// Its address: #/TOPIC/PARTITION/OFFSET?q=WORDS&in=TOPIC&from=MS&to=MS&within=1, #groups, #group/NAME, #node, #keys, #compare/PLACE/PLACE, #sql/STATEMENT
 
 const PAGE = 50, ROWS_MAX = 500, LIST_BYTES = 2048, SHOWN_BYTES = 262144, MINUTE = 60000, HOUR = 60 * MINUTE, DAY = 24 * HOUR;
 const $ = id => document.getElementById(id), list = $('list'), main = $('main'), message = $('message'), field = $('q');
@@ -685,6 +685,7 @@ async function first() { // nobody has sent anything yet
 async function begin(follows) {
   const { signal } = view, name = now.view;
   if (/^(groups?|node|keys|compare)$/.test(name)) return load('views').then(() => signal.aborted || views[name]());
+  if (name === 'sql') return load(name).then(() => signal.aborted || sqlView());
   if (!now.q && !now.topic && !(await ask('_page/topics?size=0', null, view.signal)).total) return first();
   const f = start();
   setTimeout(() => { if (f === found && !f.hits.length && !list.firstChild) page(soft('Looking …')); }, 300);
