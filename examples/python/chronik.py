@@ -93,7 +93,7 @@ FUNCTIONS = '''
     consumer_poll(pipp)i consumer_poll_sync(pipp)i consumer_commit(ppp)i consumer_commit_sync(pp)i consumer_seek(psiqp)i
     consumer_pause(psip)i consumer_resume(psip)i
 '''.split()
-_TYPES: dict[str, Any] = {'s': c_char_p, 'p': c_void_p, 'i': c_int, 'u': c_uint, 'q': c_int64, 'Q': c_uint64, 'n': c_size_t, '-': None}
+_TYPES: dict[str, Any] = {'s': c_char_p, 'p': c_void_p, 'i': c_int, 'u': c_uint, 'q': c_int64, 'Q': c_uint64, 'n': c_size_t, 'd': ctypes.c_double, '-': None}
 _SONAME = 'libchronik.so.0.1'
 
 

@@ -16,6 +16,7 @@
 
 #include "base/assert.h"
 #include <chronik/admin.h>
+#include <chronik/sql.h>
 
 #include "base/error.h"
 #include "base/mem.h"
@@ -238,6 +239,7 @@ const char *chronik_event_name(const chronik_event *event) {
     case CHRONIK_EVENT_OFFSET: return "offset";
     case CHRONIK_EVENT_GROUP: return "group";
     case CHRONIK_EVENT_FOUND: return "found";
+    case CHRONIK_EVENT_ROWS: return "rows";
     case CHRONIK_EVENT_STATS: return "stats";
     case CHRONIK_EVENT_ASSIGNED: return "assigned";
     case CHRONIK_EVENT_REVOKED: return "revoked";

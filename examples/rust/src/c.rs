@@ -7,6 +7,15 @@ macro_rules! handles {
 handles!(Node Queue Event Consumer);
 
 #[repr(C)]
+pub struct SqlParam {
+    pub kind: c_int,
+    pub integer: i64,
+    pub real: f64,
+    pub data: *const u8,
+    pub len: usize,
+}
+
+#[repr(C)]
 pub struct Error {
     code: c_int,
     sys_errno: c_int,
@@ -83,6 +92,23 @@ extern "C" {
         ret: *mut i64,
     ) -> c_int;
     pub fn chronik_search_sync(node: *mut Node, topics: *const c_char, query: *const c_char, err: *mut Error, ret: *mut *mut Event) -> c_int;
+    pub fn chronik_sql_sync(
+        node: *mut Node,
+        statement: *const c_char,
+        params: *const SqlParam,
+        count: usize,
+        timeout_ms: c_int,
+        err: *mut Error,
+        ret: *mut *mut Event,
+    ) -> c_int;
+    pub fn chronik_event_column_count(event: *const Event) -> usize;
+    pub fn chronik_event_column_name(event: *const Event, column: usize) -> *const c_char;
+    pub fn chronik_event_warning(event: *const Event, n: usize) -> *const c_char;
+    pub fn chronik_event_next_row(event: *mut Event) -> c_int;
+    pub fn chronik_event_column_type(event: *const Event, column: usize) -> c_int;
+    pub fn chronik_event_column_integer(event: *const Event, column: usize) -> i64;
+    pub fn chronik_event_column_real(event: *const Event, column: usize) -> f64;
+    pub fn chronik_event_column_text(event: *const Event, column: usize, len: *mut usize) -> *const c_char;
     pub fn chronik_event_a(event: *const Event) -> i64;
     pub fn chronik_event_b(event: *const Event) -> i64;
     pub fn chronik_event_free(event: *mut Event);

@@ -5,9 +5,11 @@
 mod c;
 mod producer;
 mod search;
+mod sql;
 
 pub use producer::{Append, Producer, DELETE_POSITION, NO_POSITION};
 pub use search::Found;
+pub use sql::{Rows, Value};
 
 use std::{collections::BTreeMap, ffi::CStr, ffi::CString, fmt, marker::PhantomData, mem::size_of, ptr, slice, time::Duration};
 
