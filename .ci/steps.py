@@ -160,6 +160,8 @@ BY_PATH = [
     script('node/ci_http_edges', 5, f'{HTTP} lib/rest/routes.c lib/rest/admin* lib/rest/es_write.c lib/base/json.c lib/search/aggs*'),
     script('node/ci_time_zones', 5, 'lib/search/zone.* lib/search/date.c lib/search/aggs*'),
     script('node/ci_columns', 8, 'lib/search/* lib/query/*'),
+    script('sql/ci_service', 45, 'lib/sql lib/executor lib/query lib/indexer lib/rest server/common server/ctl examples/python tests/sql/asking.py'),
+    script('sql/ci_duckdb', 20, 'lib/sql lib/executor tests/sql/asking.py'),
     script('node/ci_guards', 15, f'{SECURITY} {SOCKETS}'),
     script('node/ci_host_store', 40, f'{STORE} lib/log lib/wal/public.c lib/indexer examples/python'),
     script('crash/ci_logs', 15, f'{lib("wal log segment")} lib/store/handle.c lib/client/log_* examples/archive.c examples/log_loop.c examples/python tests/crash/prog_*'),
