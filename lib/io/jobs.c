@@ -24,7 +24,7 @@
 enum {
     STACK_BYTES = 1 << 20,
     QUERY_STACK_BYTES = 16 << 20, /* SQLite recurses over a statement */
-    QUERY_NICE = 15,
+    QUERY_NICE = 10,
     THREAD_RETRY_NS = 1000000,
     BACKGROUND_NICE =
         5, /* what nobody waits for yields to what somebody does; with 15, packs fall behind their producers */
