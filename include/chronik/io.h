@@ -161,7 +161,7 @@ enum {
     CHRONIK_LANE_BACKGROUND = 2, /* checkpoints, packs, preparing files; one thread */
     CHRONIK_LANE_COMPUTE = 3, /* what a client waits for and the processor takes long over: records opened, converted */
     CHRONIK_LANE_REMOTE = 4,  /* what waits for other machines; only with a net that has `connect` */
-    /* Jobs of the lowest priority. They run only on idle CPUs, on one thread, which may stand still for seconds. */
+    /* Jobs of the lowest priority. They run only on idle CPUs, on threads that may stand still for seconds. */
     CHRONIK_LANE_IDLE = 5,
     /* SQL. One step may block for minutes while it waits for loops and other lanes, so this lane needs threads of its own,
      * with 16 MiB of stack. Only with a table whose `lane_count` includes it. */

@@ -54,6 +54,7 @@ typedef struct search_target {
     int64_t start, end; /* what is asked for */
     int64_t floor, low, at, high;
     int64_t claimed;    /* tasks have the offsets from here up to `low` */
+    int64_t pace;       /* offsets that a step of its tasks covers, about */
     int64_t queued_ms;  /* its place in query_search.open */
     int64_t newest_ms;  /* about the time of what is next */
     int64_t settled_ms; /* nothing older than this is looked for any more */

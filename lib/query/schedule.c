@@ -3,7 +3,10 @@
  *     the partition whose next records are the newest ─► a task claims a window, or a stretch of splits ─► its steps (task.c) ─► joined
  *
  * Waves: where the first hits may be enough, one task runs at first, and each join allows one more. So 1, 2, 4 … run at a time, up to the search's
- * share of the threads. A task that waits for the store needs no thread. If nothing is left to claim, a long task gives half of its offsets away.
+ * share of the threads. A task that waits for the store needs no thread.
+ *
+ * Cuts: a task that turns out to be long keeps a few steps, and a new task takes the rest. Newer offsets get a thread first. So all threads work
+ * side by side, and a deadline drops little.
  *
  * Joins: a task is joined only after all newer offsets of its partition. So the offsets that have been searched are always the newest. At the
  * deadline the other tasks are dropped with all their matches, and `_chronik.left` names their offsets. Each search joins something, so that a
@@ -101,13 +104,13 @@ static search_task *claim(query_search *s) {
     return task_add(s, s->tasks.open.prev, t, stretch.offsets);
 }
 
-/* True: a new task has its older half. */
-static bool halve(query_search *s, search_task *task) {
-    const int64_t middle = cnk_query_task_middle(task);
-    if (middle == task->from || !task_add(s, &task->link, task->target, (cnk_offsets){task->from, middle}))
-        return false;
-    task->from = middle;
-    cnk_query_go_on(s);
+/* True: a new task has its older offsets. */
+static bool cut(query_search *s, search_task *task, bool idle) {
+    const int64_t at = cnk_query_task_cut_at(task, idle);
+    search_task *rest = at > task->from ? task_add(s, &task->link, task->target, (cnk_offsets){task->from, at}) : NULL;
+    if (!rest) return false;
+    rest->slow = true;
+    task->from = at;
     return true;
 }
 
@@ -202,7 +205,7 @@ static void run(query_search *s, census c) {
     const size_t width = width_of(s);
     const bool crowded = c.parked >= PARKED_PER_THREAD * s->service->threads || c.page_bytes > SEARCH_HITS_BYTES;
     size_t busy = c.in[TASK_BUSY], active = busy + c.in[TASK_READY];
-    CNK_LIST_EACH (l, &s->tasks.open) {
+    for (cnk_list *l = s->tasks.open.next; l != &s->tasks.open; l = l->next) { /* also those that are cut off */
         search_task *task = task_of(l);
         const bool first = l == s->tasks.open.next;
         if (task->target->settling || (crowded && !first)) continue;
@@ -210,7 +213,9 @@ static void run(query_search *s, census c) {
             c.store_bytes += task->store.lacking;
             cnk_query_task_step(task);
         } else if (task->state == TASK_READY && busy < width) {
-            if (active < width && c.tasks < SEARCH_TASKS_MAX && !newest(s)) active += halve(s, task);
+            const bool more = width > 1 && c.tasks < SEARCH_TASKS_MAX && cut(s, task, active < width && !newest(s));
+            active += more;
+            c.tasks += more;
             busy++;
             cnk_query_task_step(task);
         }

@@ -12,7 +12,10 @@
 #include "query/hits.h"
 #include "query/jobs.h"
 
-enum { ROUND_WAVES = 8 }; /* over which rounds grow */
+enum {
+    ROUND_WAVES = 8, /* over which rounds grow */
+    KEPT_STEPS = 8   /* by a task that is cut */
+};
 
 static void move_to(search_task *task, int64_t offset) { task->low = task->at = task->high = offset; }
 
@@ -48,6 +51,14 @@ static void step_end(search_task *task) {
     const bool done = task->error || (task->at >= task->high && task->low <= task->from);
     task->state = done ? TASK_DONE : task->store.lacking > 0 ? TASK_LACKING : TASK_READY;
     cnk_query_go_on(s);
+}
+
+/* A step goes down to the offset. A task's last one may be short, and then tells nothing. */
+static void note_pace(search_task *task, int64_t offset) {
+    const bool last = offset <= task->from;
+    if (offset >= task->low) return;
+    task->slow |= !last;
+    if (!last || task->low - offset > task->target->pace) task->target->pace = task->low - offset;
 }
 
 /* Under a bar, records may be passed over without being counted. */
@@ -106,7 +117,7 @@ static void index_answered(search_job *job) {
         move_to(task, task->to);
     } else {
         note_skipping(task);
-        task->pace = task->low - l->below;
+        if (l->count == 0 || l->below > task->from) note_pace(task, l->below);
         task->counting = l->counted;
         move_to(task, l->above);
     }
@@ -201,7 +212,7 @@ static void fetched(cnk_query_fetch *f) {
 /* ---- windows -------------------------------------------------------------------------------------------------------------- */
 
 static void window_set(search_task *task, int64_t low, int64_t high) {
-    task->pace = task->low - low;
+    if ((uint64_t)(high - low) > task->target->step / 2) note_pace(task, low);
     task->low = task->at = low > task->from ? low : task->from;
     task->high = high;
 }
@@ -244,7 +255,7 @@ void cnk_query_task_begin(search_task *task, query_search *s, search_target *t, 
     task->state = TASK_READY;
     task->from = offsets.from;
     task->to = offsets.to;
-    task->pace = 0;
+    task->slow = false;
     task->matched = false;
     task->page_bytes = 0;
     task->store = (index_remote_bytes){0};
@@ -293,10 +304,11 @@ void cnk_query_task_step(search_task *task) {
 }
 
 /* Another task would fetch the same pieces from the store again. */
-int64_t cnk_query_task_middle(const search_task *task) {
-    const int64_t half = (task->low - task->from) / 2;
-    const bool may = !task->counting && !(task->lookup && task->lookup->remote);
-    return may && task->pace > 0 && half > task->pace / 2 ? task->from + half : task->from;
+int64_t cnk_query_task_cut_at(const search_task *task, bool idle) {
+    const int64_t half = (task->low - task->from) / 2, pace = task->target->pace;
+    if (!task->slow || task->counting || (task->lookup && task->lookup->remote)) return task->from;
+    if (half / KEPT_STEPS > pace) return task->low - pace * KEPT_STEPS;
+    return idle && half > pace / 2 ? task->low - half : task->from;
 }
 
 void cnk_query_task_end(search_task *task) {

@@ -21,7 +21,7 @@ typedef struct search_task {
     search_target *target;
     search_task_state state;
     int64_t from, low, at, high, to;
-    int64_t pace;      /* offsets in its last step; 0: it has made none */
+    bool slow;         /* one step was not enough for it, or for the task that it was cut from */
     bool counting;     /* the collector also has matches below `low`, between ranges that are still to be scanned */
     bool matched;      /* the collector has any */
     size_t page_bytes; /* of the collector */
@@ -43,8 +43,8 @@ typedef struct search_task {
 void cnk_query_task_begin(search_task *task, query_search *s, search_target *t, cnk_offsets offsets);
 /* One that is READY or LACKING. cnk_query_go_on follows, perhaps from inside. */
 void cnk_query_task_step(search_task *task);
-/* Where a READY task may give its older offsets to another one; `from`: it is not worth it. */
-int64_t cnk_query_task_middle(const search_task *task);
+/* Where a READY task gives its older offsets to another one; `from`: it keeps all. `idle`: a thread has no other work. */
+int64_t cnk_query_task_cut_at(const search_task *task, bool idle);
 void cnk_query_task_end(search_task *task); /* drops all that it has collected */
 
 #endif

@@ -111,7 +111,7 @@ static char answer[ANSWER_BYTES];
 static int64_t search(const char *query) {
     chronik_event *e;
     OK(chronik_search_sync(node, "t", query, &err, &e));
-    ck_assert(chronik_event_missing(e) == 0);
+    ck_assert_msg(chronik_event_missing(e) == 0, "%.500s", chronik_event_text(e));
     snprintf(answer, sizeof answer, "%s", chronik_event_text(e));
     const int64_t found = chronik_event_a(e);
     chronik_event_free(e);
@@ -206,12 +206,28 @@ START_TEST(old_tails_get_splits_that_stay_open) {
 }
 END_TEST
 
+/* The index cannot tell, so one task begins with all splits, and has to scan them. */
+START_TEST(long_tasks_are_cut) {
+    static const char query[] =
+        "{\"query\":{\"query_string\":{\"query\":\"card AND *d29*\"}},\"track_total_hits\":true}";
+    cnk_index_tail_bytes = cnk_index_run_bytes = 1 << 20;
+    open_node(NULL, NULL);
+    topic(1, "true");
+    for (int n = 0; n < 3000; n += 25) produce(0, n, 25, 100);
+    UNTIL(cost("search_bytes_total", "nowhere") == 0);
+    node->searches.threads = 4;
+    node->searches.fetch_bytes = 4096;
+    ck_assert_uint_gt(cost("search_tasks_total", query), 8);
+    ck_assert_int_eq(search(query), 111);
+}
+END_TEST
+
 /* Returns its reads of splits. Without a delay, the store answers only once it has a read of each split. */
-static unsigned search_in_store(const char *name, const char *id) {
+static unsigned search_in_store(const char *name) {
     held = 0;
     wave = delay_ms ? 0 : STORE_SPLITS;
     delaying_ms = delay_ms;
-    ck_assert_int_eq(search(id), 1);
+    ck_assert_int_eq(search("{\"query\":{\"plain\":\"id17\"},\"timeout\":\"300s\"}"), 1);
     delaying_ms = 0;
     ck_assert_msg(delay_ms || wave > 0, "%s: the splits were not read at once", name);
     if (delay_ms) printf("%s: %u reads of splits, %ld ms\n", name, held, strtol(strchr(answer, ':') + 1, NULL, 10));
@@ -254,12 +270,12 @@ START_TEST(splits_in_the_store_are_read_at_once) {
     open_node(store, settings);
     UNTIL(metric("search_index_splits") == STORE_SPLITS);
     node->searches.indexer->reads.running_max = INDEX_STORE_READS_MAX; /* whatever the limit of descriptors */
-    const unsigned first = search_in_store("after a start", "id17");
+    const unsigned first = search_in_store("after a start");
     ck_assert_uint_le(first, 2 * STORE_SPLITS + 4);
     node->searches.indexer->cache.bytes_max = 0;
-    ck_assert_uint_eq(search_in_store("directories in memory", "id17"), first - STORE_SPLITS);
+    ck_assert_uint_eq(search_in_store("directories in memory"), first - STORE_SPLITS);
     ck_assert_uint_eq(metric("search_index_cache_bytes"), 0);
-    ck_assert_uint_eq(search_in_store("directories on the disk", "id17"), first - STORE_SPLITS);
+    ck_assert_uint_eq(search_in_store("directories on the disk"), first - STORE_SPLITS);
     close_node();
     chronik_store_free(store);
     chronik_store_free(directory);
@@ -275,6 +291,7 @@ int main(int argc, char **argv) {
     tcase_add_test(t, searches_share_their_threads);
     tcase_add_test(t, partitions_share_the_tail);
     tcase_add_test(t, old_tails_get_splits_that_stay_open);
+    tcase_add_test(t, long_tasks_are_cut);
     tcase_add_test(t, splits_in_the_store_are_read_at_once);
     suite_add_tcase(s, t);
     SRunner *r = srunner_create(s);
