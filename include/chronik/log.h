@@ -81,7 +81,8 @@ CHRONIK_API int chronik_log_wait(chronik_log *log, int64_t offset, int timeout_m
 
 /* Gives the log its object store, after each chronik_log_open. The log holds a reference until it is closed, and calls the store
  * only on the threads of its callers. Keys begin with PREFIX/STREAM/. The prefix is copied, has up to 512 bytes, and may be NULL.
- * The call reads the index of the newest segment. ENOTFOUND: the store lacks it; check store and prefix. ECORRUPT: it is damaged.
+ * The call reads the index of the newest segment. If that is lost or damaged, it tries the oldest.
+ * ENOTFOUND: the store lacks that one; check store and prefix. ECORRUPT: it is damaged.
  * EEXIST: the log has a store. Else the store's errors. */
 CHRONIK_API int chronik_log_store_set(chronik_log *log, chronik_store *store, const char *prefix, chronik_error *err);
 
@@ -89,6 +90,7 @@ CHRONIK_API int chronik_log_store_set(chronik_log *log, chronik_store *store, co
  * Offsets do not change. The call also syncs, and deletes the segments that lie wholly before the log's start. It blocks, and holds
  * one segment in memory; other threads may use the log meanwhile. A failure or a crash loses nothing: the next call first completes
  * the interrupted segment.
+ * chronik_wal_stream_delete leaves the segments in the store. To delete them, first trim the log to its end, and call this function.
  * An archive is no backup, for the list of segments is in the WAL. Version 0.1.0 refuses a log that has such a list.
  * EINVAL: no store is set. EOFFSETRANGE: after the durable end. ETOOLARGE: the log has 262,144 segments. Else the store's errors. */
 CHRONIK_API int chronik_log_archive(chronik_log *log, int64_t offset, chronik_error *err);

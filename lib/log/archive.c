@@ -46,16 +46,23 @@ static look look_at(chronik_log *log, size_t row) {
 
 /* ---- the store ------------------------------------------------------------------------------------------------------ */
 
+/* One intact segment proves store and prefix. The loss of the newest must not lock the log out of all others. */
+static int check_store(const look *now, cnk_log_store *s, chronik_error *err) {
+    const look newest = look_at(now->log, now->uploaded - 1), oldest = look_at(now->log, now->trimmed);
+    chronik_error why = CHRONIK_ERROR_INIT;
+    int rc = cnk_log_store_check(s, &newest.row.object, &why);
+    if ((rc == CHRONIK_ENOTFOUND || rc == CHRONIK_ECORRUPT) && oldest.at != newest.at)
+        rc = cnk_log_store_check(s, &oldest.row.object, &why);
+    return rc ? cnk_error_because(err, rc, &why) : 0;
+}
+
 static int set_store(chronik_log *log, chronik_store *store, const char *prefix, chronik_error *err) {
     const look now = look_at(log, 0);
     cnk_log_store *s = NULL;
     if (atomic_load(&log->store))
         return cnk_error(err, CHRONIK_EEXIST, 0, "the log has a store; close the log to give it another");
     int rc = cnk_log_store_new(cnk_wal_io_inside(log->wal), store, prefix, now.stream, err, &s);
-    if (!rc && now.uploaded > now.trimmed) {
-        const look newest = look_at(log, now.uploaded - 1);
-        rc = cnk_log_store_check(s, &newest.row.object, err);
-    }
+    if (!rc && now.uploaded > now.trimmed) rc = check_store(&now, s, err);
     if (rc)
         cnk_log_store_free(s);
     else

@@ -4,6 +4,8 @@
  * Any thread. Only the reference count changes. */
 #include "store/handle.h"
 
+#include <string.h>
+
 #include "base/crc32c.h"
 #include "base/error.h"
 #include "base/mem.h"
@@ -44,8 +46,9 @@ static int check_call(const view *v, bool has_arguments, chronik_error *err) {
 
 /* `result` is not a success. */
 static int failure(int64_t result, const char *key, chronik_error *why, chronik_error *err) {
-    if (result > 0 || result < INT16_MIN)
-        return cnk_error(err, CHRONIK_EIO, 0, "%s: the host's store returned the impossible result %lld", key,
+    if (result > 0 || result < INT16_MIN || strcmp(chronik_error_name((int)result), "?") == 0)
+        return cnk_error(err, CHRONIK_EIO, 0,
+                         "%s: the host's store returned the impossible result %lld; errors must be CHRONIK_E*", key,
                          (long long)result);
     why->text[sizeof why->text - 1] = '\0';
     if (why->text[0]) return cnk_error_because(err, (int)result, why);
@@ -69,6 +72,7 @@ static int view_put(void *self, const char *key, const chronik_store_body *body,
     return rc ? failure(rc, key, &why, err) : 0;
 }
 
+/* Callers take a short read for a truncated object, so the rest is read here. */
 static int64_t view_get(void *self, const char *key, uint64_t pos, void *buf, size_t len, chronik_error *err,
                         uint64_t *ret_length) {
     const view *v = self;
@@ -76,19 +80,50 @@ static int64_t view_get(void *self, const char *key, uint64_t pos, void *buf, si
     int rc = check_call(v, key && (buf || len == 0), err);
     if (!rc) rc = cnk_store_key_check(key, err);
     if (rc) return rc;
-    const int64_t got = v->store->ops.get(v->store->self, key, pos, buf, len, &why, ret_length);
-    return got < 0 || (uint64_t)got > len ? failure(got, key, &why, err) : got;
+    size_t done = 0;
+    uint64_t length = 0;
+    for (uint8_t *at = buf;;) {
+        const int64_t got = v->store->ops.get(v->store->self, key, pos + done, at, len - done, &why, &length);
+        if (got < 0 || (uint64_t)got > len - done) return failure(got, key, &why, err);
+        done += (size_t)got;
+        if (done == len || pos + done >= length) break;
+        if (got == 0)
+            return cnk_error(err, CHRONIK_EIO, 0,
+                             "%s: the host's store read 0 bytes before the object's end; get must return its count",
+                             key);
+        rc = check_call(v, true, err);
+        if (rc) return rc;
+        at += got;
+    }
+    if (ret_length) *ret_length = length;
+    return (int64_t)done;
 }
 
 typedef struct listing {
     int (*each)(void *arg, const chronik_store_object *object);
     void *arg;
+    const char *prefix, *after;
+    chronik_error *err;
     int result; /* of the last callback */
+    char last[CNK_STORE_KEY_MAX + 1];
 } listing;
 
+/* A recovery takes the last key for the newest backup, and sweeps delete listed objects. So a wrong list must fail. */
 static int list_one(void *arg, const chronik_store_object *object) {
     listing *l = arg;
-    if (l->result == 0) l->result = l->each(l->arg, object);
+    if (l->result || cnk_store_key_check(object->key, NULL)) return l->result;
+    if (strncmp(object->key, l->prefix, strlen(l->prefix)) != 0) {
+        l->result =
+            cnk_error(l->err, CHRONIK_EIO, 0, "the host's store must list only keys with the prefix '%s', but gave %s",
+                      l->prefix, object->key);
+    } else if (l->after && strcmp(object->key, l->after) <= 0) {
+        l->result = cnk_error(l->err, CHRONIK_EIO, 0,
+                              "the host's store must list keys in ascending order, but gave %s after %s", object->key,
+                              l->after);
+    } else {
+        l->after = memcpy(l->last, object->key, strlen(object->key) + 1);
+        l->result = l->each(l->arg, object);
+    }
     return l->result;
 }
 
@@ -96,7 +131,7 @@ static int view_list(void *self, const char *prefix, const char *after,
                      int (*each)(void *arg, const chronik_store_object *object), void *arg, chronik_error *err) {
     const view *v = self;
     chronik_error why = CHRONIK_ERROR_INIT;
-    listing l = {.each = each, .arg = arg};
+    listing l = {.each = each, .arg = arg, .prefix = prefix, .after = after, .err = err};
     int rc = check_call(v, prefix && each, err);
     if (rc) return rc;
     rc = v->store->ops.list(v->store->self, prefix, after, list_one, &l, &why);

@@ -23,7 +23,19 @@ enum { SINCE = 1700000000, BATCH = 5, OBJECTS_MAX = 200 };
 
 /* ---- a store in memory ---- */
 
-typedef enum fault { SOUND, DOWN, ANSWER_LOST, FORGETS, SPOILS, OVERREADS, NONSENSE, NO_DELETES } fault;
+typedef enum fault {
+    SOUND,
+    DOWN,
+    ANSWER_LOST,
+    FORGETS,
+    SPOILS,
+    OVERREADS,
+    NONSENSE,
+    NO_DELETES,
+    SHORT_READS,
+    NO_COUNT,
+    ERRNO
+} fault;
 
 static struct object {
     char key[128];
@@ -63,6 +75,9 @@ static int64_t memory_get(void *self, const char *key, uint64_t pos, void *buf, 
                           uint64_t *ret_length) {
     (void)why;
     if (before_get) before_get();
+    if (mood == ERRNO) return -28;
+    if (mood == SHORT_READS && len > 100) len = 100;
+    if (mood == NO_COUNT) len = 0;
     if (mood == DOWN || mood == NONSENSE) return mood == DOWN ? CHRONIK_EAGAIN : (int64_t)len + 1;
     pthread_mutex_lock(self);
     const struct object *o = object_named(key);
@@ -268,6 +283,71 @@ START_TEST(nothing_is_skipped_without_the_store) {
     FAILS(read_once(5, 10000), ECORRUPT);
     objects[0].data[4096 + 300] ^= 1;
     verify(0);
+}
+END_TEST
+
+START_TEST(a_faulty_get_is_not_taken_for_damage) {
+    add_segments(2, 4, 10);
+    mood = NO_COUNT;
+    FAILS(read_once(0, 1), EIO);
+    mood = ERRNO;
+    FAILS(read_once(0, 1), EIO);
+    mood = SHORT_READS;
+    verify(0);
+}
+END_TEST
+
+START_TEST(the_loss_of_the_newest_segment_spares_the_others) {
+    add_segments(2, 4, 10);
+    if (_i)
+        objects[1].data[objects[1].len - 20] ^= 1;
+    else
+        free(objects[--object_count].data);
+    reopen(false);
+    FAILS(chronik_log_store_set(journal, store, "other", &err), ENOTFOUND);
+    OK(chronik_log_store_set(journal, store, "a/b", &err));
+    ck_assert_int_eq(read_once(0, 10000), 20);
+    ck_assert_int_eq(read_once(20, 1), _i ? CHRONIK_ECORRUPT : CHRONIK_ENOTFOUND);
+    add_segments(1, 4, 10);
+    ck_assert_int_eq(read_once(40, 10000), 60);
+}
+END_TEST
+
+/* Lists the keys in `self`, and ignores the callback's result. */
+static int careless_list(void *self, const char *prefix, const char *after,
+                         int (*each)(void *arg, const chronik_store_object *object), void *arg, chronik_error *why) {
+    (void)prefix, (void)after, (void)why;
+    for (const char **key = self; *key; key++)
+        (void)each(arg, &(chronik_store_object){.size = sizeof(chronik_store_object), .key = *key});
+    return 0;
+}
+
+static int count_object(void *count, const chronik_store_object *object) {
+    (void)object;
+    ++*(int *)count;
+    return 0;
+}
+
+START_TEST(a_wrong_list_fails) {
+    struct {
+        const char *keys[4];
+        int code, count;
+    } cases[] = {
+        {{"a/2", "a/2/", "a/3"}, 0, 2},   {{"a/3", "a/2", "a/4"}, CHRONIK_EIO, 1}, {{"a/2", "a/2"}, CHRONIK_EIO, 1},
+        {{"a/1", "a/2"}, CHRONIK_EIO, 0}, {{"a/2", "b/3"}, CHRONIK_EIO, 1},
+    };
+    chronik_store_ops careless = memory;
+    careless.list = careless_list;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        chronik_store *s = NULL;
+        void *self = NULL;
+        int count = 0;
+        OK(chronik_store_new(&careless, cases[i].keys, NULL, &err, &s));
+        const chronik_store_ops *ops = chronik_store_ops_get(s, &self);
+        ck_assert_int_eq(ops->list(self, "a/", "a/1", count_object, &count, &err), cases[i].code);
+        ck_assert_int_eq(count, cases[i].count);
+        chronik_store_free(s);
+    }
 }
 END_TEST
 
@@ -534,6 +614,9 @@ int main(void) {
     tcase_add_test(c, the_list_outlives_the_files_of_the_wal);
     tcase_add_test(c, archiving_frees_a_spent_budget);
     tcase_add_test(c, nothing_is_skipped_without_the_store);
+    tcase_add_test(c, a_faulty_get_is_not_taken_for_damage);
+    tcase_add_loop_test(c, the_loss_of_the_newest_segment_spares_the_others, 0, 2);
+    tcase_add_test(c, a_wrong_list_fails);
     tcase_add_test(c, trims_delete_whole_segments);
     tcase_add_test(c, only_a_durable_trim_deletes);
     tcase_add_loop_test(c, a_failed_upload_loses_and_leaves_nothing, 0, 3 * NONSENSE);
