@@ -67,7 +67,8 @@ enum {
 /* Changes the cluster's nodes. CHRONIK_EVENT_DONE follows when the change has begun; chronik_cluster_describe shows when
  * it has ended. EINVAL: the change is not possible, and the text says why. EBUSY: another change is being committed.
  * ENOTCONTROLLER, ECLOSED: the metadata has no leader; try again. EUNSUPPORTED: this is a single node. The request
- * POST /admin/nodes?begin=ADDRESS makes it the first of a cluster. */
+ * POST /admin/nodes?begin=HOST:9092:9291:5001 makes it the first of a cluster. The address is its entry in the other
+ * nodes' cluster.peers. It must run with shards=1. */
 CHRONIK_API int chronik_cluster_change(chronik_node *node, int change, int32_t node_id, chronik_queue *queue,
                                        void *opaque);
 /* chronik_cluster_change, and waits. */
@@ -102,6 +103,7 @@ CHRONIK_API int chronik_acl_set(chronik_node *node, const char *const *acl, int 
 CHRONIK_API int chronik_acl_set_sync(chronik_node *node, const char *const *acl, int present, chronik_error *err);
 
 /* Runs a route of the HTTP API without a socket. `path` is percent-encoded, and may have a query. `body` may be NULL.
+ * GET /openapi.json describes all routes.
  *
  * A NULL principal is the host. "User:alice" is a user whom the host has authenticated. The request then has that
  * user's ACLs and quotas, and no address: an ACL for certain hosts does not apply, even if it denies. Without

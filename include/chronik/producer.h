@@ -28,7 +28,8 @@ extern "C" {
  * chronik_event_end_offset is the partition's end after a success, and after ECONFLICT.
  *
  * The call may be repeated after any error. For the partition's only writer, ECONFLICT with the end
- * `expected + record_count` means that an earlier try was stored.
+ * `expected + record_count` means that an earlier try was stored. A recovery leaves offsets out (chronik-recovery(7)), so
+ * the end is then far higher: read the last records to find your place. The topic must exist.
  *  - ECONFLICT: the partition ends at another offset. This call has appended nothing.
  *  - EINVAL: `partition` or `expected` is negative. */
 CHRONIK_API int chronik_produce_at(chronik_node *node, const char *topic, int32_t partition, int64_t expected,

@@ -8,7 +8,8 @@
 
 #define CNK_MACHINE_PREFIX "__raft."
 #define CNK_MACHINE_REFUSAL                                                                                            \
-    "Topics named " CNK_MACHINE_PREFIX "* belong to state machines. Only their host program changes them."
+    "Topics named " CNK_MACHINE_PREFIX                                                                                 \
+    "* belong to state machines. Only the functions of chronik/machine.h change them."
 
 enum { CNK_MACHINE_COMMANDS, CNK_MACHINE_SNAPSHOTS, CNK_MACHINE_PARTITIONS };
 
