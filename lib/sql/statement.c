@@ -143,10 +143,7 @@ static bool prepare(cnk_sql *s, const cnk_sql_request *r) {
     if (!text) return false;
     s->catalog.text = cnk_text_of(text);
     if (s->catalog.text.len != r->text.len) return cnk_sql_fail(b, CHRONIK_EINVAL, "the query contains a NUL byte");
-    s->vtabs.pushes = !(s->off & CNK_SQL_NO_PUSHDOWN);
-    /* These joins need each row's primary key, which groups do not keep. */
-    s->vtabs.groups =
-        !(s->off & CNK_SQL_NO_GROUPING) && !cnk_sql_lex_finds(r->text, "RIGHT") && !cnk_sql_lex_finds(r->text, "FULL");
+    cnk_sql_vtabs_init(&s->vtabs, &s->catalog, s->off);
     return (s->off & CNK_SQL_NO_READONLY || cnk_sql_sandbox_admits_text(b, r->text)) &&
            cnk_sql_resolve_calls(&s->catalog, text) && succeeds(s, cnk_sql_sandbox_open(&s->catalog, s->off, &s->db)) &&
            compile(s, r->text) && bind_params(s, r) && name_columns(s);
@@ -167,7 +164,6 @@ int cnk_sql_prepare(const cnk_sql_request *r, chronik_error *err, cnk_sql **ret_
     s->catalog.budget = &s->budget;
     s->catalog.window_end_min = clamp_end(r->cut ? r->window_end_min : INT64_MIN);
     s->catalog.window_end_max = clamp_end(r->cut ? r->window_end_max : INT64_MAX);
-    s->vtabs.catalog = &s->catalog;
     s->off = r->off & (CNK_SQL_NO_PUSHDOWN | CNK_SQL_NO_GROUPING);
 #ifdef CNK_TEST_HOOKS
     s->off = r->off;

@@ -6,6 +6,7 @@
 
 #include "base/put.h"
 #include "sql/convert.h"
+#include "sql/lexer.h"
 #include "sql/loop.h"
 
 enum { ASSUMED_ROWS = 1000000, LAST_BIT = 63 };
@@ -81,6 +82,27 @@ static int on_disconnect(sqlite3_vtab *v) {
 
 /* ---- planning ------------------------------------------------------------------------------------------------------- */
 
+/* (a, b) IN …; also true of f(a, b) IN …. */
+static bool may_have_row_in(cnk_text text) {
+    int depth = 0, comma_depth = 0; /* the open parentheses up to this depth contain a comma */
+    for (sql_lexer l = cnk_sql_lex(text); l.kind != SQL_END; cnk_sql_lex_next(&l)) {
+        if (l.kind != SQL_SIGN) continue;
+        if (comma_depth == depth && cnk_sql_lex_sees(l, ") IN")) return true;
+        depth += (*l.begin == '(') - (*l.begin == ')');
+        if (*l.begin == ',' || comma_depth > depth) comma_depth = depth;
+    }
+    return false;
+}
+
+void cnk_sql_vtabs_init(sql_vtabs *v, sql_catalog *c, unsigned off) {
+    *v = (sql_vtabs){.catalog = c, .pushes = !(off & CNK_SQL_NO_PUSHDOWN)};
+    /* These joins need each row's primary key, which groups do not keep. */
+    v->groups =
+        !(off & CNK_SQL_NO_GROUPING) && !cnk_sql_lex_finds(c->text, "RIGHT") && !cnk_sql_lex_finds(c->text, "FULL");
+    /* SQLite offers the parts of a row's IN as if they were joins. If we take them, it checks them with the wrong affinity. */
+    v->joins = !may_have_row_in(c->text);
+}
+
 static uint8_t accepted_by(int op, uint16_t column) {
     switch (op) {
     case SQLITE_INDEX_CONSTRAINT_EQ: return SQL_EQUAL;
@@ -106,6 +128,7 @@ static void plan_conditions(const vtab *v, sqlite3_index_info *info, sql_loop *l
         rows /= it.accepts == SQL_EQUAL ? 10 : 2;
         if (sqlite3_vtab_in(info, i, -1)) continue; /* it would begin a pass for each value */
         it.is_literal = sqlite3_vtab_rhs_value(info, i, &literal) == SQLITE_OK;
+        if (it.accepts == SQL_EQUAL && !it.is_literal && !v->all->joins) continue;
         joins |= it.accepts == SQL_EQUAL && !it.is_literal;
         l->conditions[l->condition_count++] = it;
         info->aConstraintUsage[i].argvIndex = (int)l->condition_count;
@@ -254,5 +277,5 @@ void cnk_sql_vtabs_explain(const sql_vtabs *v, const char *line, cnk_writer *to)
 
 void cnk_sql_vtabs_free(sql_vtabs *v) {
     for (size_t i = 0; i < loop_count(v); i++) cnk_sql_loop_free(loop_at(v, i));
-    cnk_sql_buffer_free(v->catalog->budget, &v->loops);
+    if (v->catalog) cnk_sql_buffer_free(v->catalog->budget, &v->loops);
 }

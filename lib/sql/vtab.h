@@ -8,9 +8,11 @@
 
 typedef struct sql_vtabs {
     sql_catalog *catalog;
-    bool pushes, groups;
+    bool pushes, groups, joins;
     sql_buffer loops; /* pointers to all that the planner has considered; SQLite's idxNum is the place */
 } sql_vtabs;
+
+void cnk_sql_vtabs_init(sql_vtabs *v, sql_catalog *c, unsigned off); /* the catalog has its text */
 
 int cnk_sql_vtabs_declare(sql_vtabs *v, sqlite3 *db); /* the tables that are new or have grown. Returns SQLite's code */
 void cnk_sql_vtabs_explain(const sql_vtabs *v, const char *line, cnk_writer *to); /* a line of EXPLAIN QUERY PLAN */
