@@ -42,7 +42,7 @@ HTTP = 'lib/http lib/node/http_routes.c lib/rest/call.* lib/rest/login.*'
 SOCKETS = 'lib/transport/conn.c lib/net/socket.c lib/transport/listen.c lib/transport/limits.c ' + HTTP
 PACKAGES = f'{BUILD_FILES} pkgconfig tools include tests/package lib/chronik.map'
 SERVICES = lib('net http runtime datadir client machine indexer transport query telemetry rest console node')
-THREADED = lib('base io tls store wal segment search trace log tier backup replica meta cluster shard request admin controller housekeeping broker kafka') + ' ' + SERVICES
+THREADED = lib('base io tls store wal segment search sql trace log tier backup replica meta cluster shard request admin controller housekeeping broker kafka') + ' ' + SERVICES
 
 BUILD = '''make CC={0} {1} all examples {3} && make CC={0} VARIANT=test {2} tests && make -n CC={0} {1} run >/dev/null &&
 {{ make -q CC={0} {1} all examples || {{ echo 'a second build makes files that are up to date'; exit 1; }}; }}'''
@@ -172,6 +172,8 @@ BY_PATH = [
     script('node/ci_musl', 135, f'{BUILD_FILES} include lib tests/node/prog_crc32c.c'),
     script('node/ci_quiet_topics', 20, f'{STORAGE} lib/housekeeping/compaction.c lib/controller/catch_up.c lib/controller/controller.c'),
     script('node/ci_tenants_cluster', 5, 'lib/*/*quota* lib/shard/throttle.c lib/broker/remote.c'),
+    script('sql/ci_engine', 60, f'{BUILD_FILES} lib/sql lib/search tests/sql'),
+    script('sql/ci_logic', 25, 'lib/sql tests/sql'),
     script('package/ci_image', 120, PACKAGES),
     script('package/ci_outside', 120, PACKAGES),
     script('tools/ci_connect', 35, 'lib/coord lib/housekeeping/compaction.c tests/tools/connect.xml'),

@@ -139,7 +139,6 @@ static bool start(void) {
     sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
     sqlite3_config(SQLITE_CONFIG_MALLOC, &memory);
     sqlite3_config(SQLITE_CONFIG_PAGECACHE, NULL, 0, 0); /* pages are allocated as they are needed */
-    sqlite3_config(SQLITE_CONFIG_URI, 0);
     if (sqlite3_initialize() != SQLITE_OK) return false;
     real_files = sqlite3_vfs_find(NULL);
     for (sqlite3_vfs *vfs = real_files; vfs; vfs = sqlite3_vfs_find(NULL)) sqlite3_vfs_unregister(vfs);

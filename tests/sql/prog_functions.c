@@ -1,0 +1,72 @@
+/* Calls every offered function with the largest arguments, under a deadline. Prints for each function how many calls SQLite accepted,
+ * and the most seconds of CPU between two checks of the deadline. */
+#include <time.h>
+
+#include "sql/functions.h"
+#include "sql/host.h"
+
+static host h;
+static clock_t last, longest;
+
+static void on_check(host *unused) {
+    const clock_t now = clock();
+    (void)unused;
+    if (now - last > longest) longest = now - last;
+    last = now;
+}
+
+static cnk_sql_value repeated(const char *head, const char *part, const char *tail, size_t len) {
+    char *text = cnk_malloc(len), *p = stpcpy(text, head);
+    while (p + 16 < text + len) p = stpcpy(p, part);
+    return (cnk_sql_value){.type = CNK_SQL_TEXT, .text = {text, (size_t)(stpcpy(p, tail) - text)}};
+}
+
+static bool call(const char *name, const char *arguments, const char *suffix, const cnk_sql_param *params,
+                 size_t count) {
+    char text[200];
+    snprintf(text, sizeof text, "SELECT typeof(\"%s\"(%s)%s)", name, arguments, suffix);
+    cnk_sql_request request = host_request(&h, text);
+    request.params = params;
+    request.param_count = count;
+    last = clock();
+    (void)host_run(&h, request);
+    on_check(&h);
+    return !strstr(h.error.text, "wrong number") && !strstr(h.error.text, "window function") &&
+           !strstr(h.error.text, "no such");
+}
+
+int main(void) {
+    static const char *const lists[] = {"",
+                                        ":text",
+                                        ":json",
+                                        ":number",
+                                        ":text, :part",
+                                        ":pattern, :text",
+                                        ":text, :set",
+                                        ":json, '$[#-1]'",
+                                        ":text, 0.5",
+                                        ":text, :part, :number",
+                                        ":text, 'a', :part"};
+    const cnk_sql_param params[] = {
+        {"text", repeated("", "a", "", CNK_SQL_VALUE_MAX)},
+        {"part", repeated("", "a", "b", CNK_SQL_VALUE_MAX / 16)},
+        {"set", repeated("", "b", "a", CNK_SQL_VALUE_MAX / 16)},
+        {"pattern", repeated("%", "a", "b", CNK_SQL_VALUE_MAX / 16)},
+        {"json", repeated("[", "1234567,", "1]", CNK_SQL_VALUE_MAX)},
+        {"number", {.type = CNK_SQL_INTEGER, .integer = 500000000}},
+    };
+    const size_t count = sizeof params / sizeof *params;
+    const char *name;
+    h.on_check = on_check;
+    h.checks_max = 200;
+    for (size_t n = 0; (name = cnk_sql_function_at(n)) != NULL; n++) {
+        int accepted = 0;
+        longest = 0;
+        for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
+            accepted += call(name, lists[i], "", params, count) || call(name, lists[i], " OVER ()", params, count);
+        printf("%s %d %f\n", name, accepted, (double)longest / CLOCKS_PER_SEC);
+    }
+    for (size_t i = 0; i < count - 1; i++) cnk_free((void *)params[i].value.text.p);
+    host_clear(&h);
+    return 0;
+}
