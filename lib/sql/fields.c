@@ -84,6 +84,12 @@ INLINE const uint8_t *skip_string(const uint8_t *p, const uint8_t *end, bool *es
 
 INLINE const uint8_t *skip_digits(const uint8_t *from, const uint8_t *end) {
     const uint8_t *p = from;
+    if (end - p >= 8) { /* without a branch for each digit */
+        const uint64_t ones = UINT64_C(0x0101010101010101), values = cnk_load_le64(p) ^ ones * '0';
+        const uint64_t others = ((values + ones * (128 - 10)) | values) & ones * 128;
+        if (others) return others & 128 ? NULL : p + (unsigned)__builtin_ctzll(others) / 8;
+        p += 8;
+    }
     while (p < end && *p >= '0' && *p <= '9') p++;
     return p > from ? p : NULL;
 }
@@ -166,25 +172,48 @@ static const uint8_t *skip_array(sql_fields *f, const uint8_t *p, unsigned depth
     return *p == ']' ? p + 1 : NULL;
 }
 
+INLINE bool is_right(const sql_guess *g, const uint8_t *p, const uint8_t *end, const sql_field *object) {
+    return __builtin_expect(
+        end - p >= SQL_GUESS_BYTES && g->len && g->object == object &&
+            !(((cnk_load_le64(p) ^ g->bytes[0]) & g->mask[0]) | ((cnk_load_le64(p + 8) ^ g->bytes[1]) & g->mask[1])),
+        1);
+}
+
+/* With its colon. */
+__attribute__((noinline)) static const uint8_t *read_name(sql_fields *f, const uint8_t *begin, const sql_field *object,
+                                                          sql_guess *guess) {
+    static const uint64_t ones_then_zeros[4] = {UINT64_MAX, UINT64_MAX};
+    const uint8_t *end = f->end, *name = skip_blanks(begin, end);
+    bool escaped = false;
+    const uint8_t *p = name < end && *name == '"' ? skip_string(name, end, &escaped) : NULL;
+    if (!p) return NULL;
+    guess->len = 0;
+    guess->object = object;
+    guess->field = object ? member_of(f, object, string_of(f, name, p, escaped)) : NULL;
+    p = skip_blanks(p, end);
+    if (p == end || *p++ != ':') return NULL;
+    if (escaped || p - begin > SQL_GUESS_BYTES || end - begin < SQL_GUESS_BYTES) return p;
+    guess->len = (size_t)(p - begin);
+    memcpy(guess->bytes, begin, SQL_GUESS_BYTES);
+    memcpy(guess->mask, (const uint8_t *)ones_then_zeros + SQL_GUESS_BYTES - guess->len, SQL_GUESS_BYTES);
+    return p;
+}
+
 static const uint8_t *read_object(sql_fields *f, const uint8_t *p, const sql_field *object, unsigned depth) {
     const uint8_t *end = f->end, *first = skip_blanks(p + 1, end);
     if (depth > CNK_JSON_DEPTH_MAX) return NULL;
     if (first < end && *first == '}') return first + 1;
     do {
-        const uint8_t *name = skip_blanks(p + 1, end);
-        bool escaped = false;
-        p = name < end && *name == '"' ? skip_string(name, end, &escaped) : NULL;
-        if (!p) return NULL;
-        sql_field *field = object ? member_of(f, object, string_of(f, name, p, escaped)) : NULL;
-        p = skip_blanks(p, end);
-        p = p < end && *p == ':' ? read_value(f, p + 1, end, field, depth) : NULL;
+        sql_guess *guess = &f->guesses[f->names++ % SQL_GUESSES];
+        p = is_right(guess, p + 1, end, object) ? p + 1 + guess->len : read_name(f, p + 1, object, guess);
+        if (p) p = read_value(f, p, end, guess->field, depth);
         if (!p || p == end) return NULL;
     } while (*p == ',');
     return *p == '}' ? p + 1 : NULL;
 }
 
 static void clear(sql_fields *f) {
-    f->unescaped.len = 0;
+    f->unescaped.len = f->names = 0;
     for (sql_field *field = f->first; field; field = field->next) {
         field->found = false;
         if (field->value) field->value->type = CNK_SQL_NULL;

@@ -5,7 +5,7 @@
 
 #include "sql/value.h"
 
-enum { SQL_FIELD_BUCKETS = 256 };
+enum { SQL_FIELD_BUCKETS = 256, SQL_GUESSES = 32, SQL_GUESS_BYTES = 16 };
 
 typedef struct sql_field {
     cnk_text path;
@@ -15,15 +15,25 @@ typedef struct sql_field {
     struct sql_field *next, *next_in_bucket;
 } sql_field;
 
+/* Most records have the names of the record before, in the same order. */
+typedef struct sql_guess {
+    uint64_t bytes[2], mask[2]; /* from behind the comma to the colon */
+    size_t len;                 /* 0: none */
+    const sql_field *object;
+    sql_field *field;
+} sql_guess;
+
 typedef struct sql_fields { /* zeroed at first */
     sql_field *first, *buckets[SQL_FIELD_BUCKETS];
     sql_pool pool;
     sql_buffer unescaped;
     const uint8_t *end;
     bool no_memory;
+    size_t names; /* so far in this value */
+    sql_guess guesses[SQL_GUESSES];
 } sql_fields;
 
-/* Borrows the path, which is new and not empty. Each read fills *value. NULL: no memory. */
+/* Borrows the path, which is not empty. Comes before the first read. Each read fills *value. NULL: no memory. */
 const sql_field *cnk_sql_fields_want(sql_fields *f, cnk_text path, cnk_sql_value *value);
 /* 1; 0: it is not JSON, and all values are NULL; ENOMEM. Texts live as long as the bytes, and until the next read. */
 int cnk_sql_fields_read(sql_fields *f, cnk_text bytes);

@@ -135,34 +135,10 @@ static uint64_t mix(uint64_t n) {
 uint64_t cnk_sql_hash(uint64_t seed, const void *bytes, size_t len) {
     const uint8_t *p = bytes;
     uint64_t hash = mix(seed + len), rest = 0;
-    for (; len >= 8; len -= 8, p += 8) hash = mix(hash ^ cnk_load_le64(p));
-    while (len > 0) rest = rest << 8 | p[--len];
+    for (; len > 8; len -= 8, p += 8) hash = mix(hash ^ cnk_load_le64(p));
+    if (len >= 4)
+        rest = (uint64_t)cnk_load_le32(p) << 32 | cnk_load_le32(p + len - 4);
+    else if (len > 0)
+        rest = (uint64_t)p[0] << 16 | (uint64_t)p[len / 2] << 8 | p[len - 1];
     return mix(hash ^ rest);
-}
-
-static uint8_t *pack_number(uint8_t *p, uint64_t n) {
-    for (; n >= 128; n >>= 7) *p++ = (uint8_t)(n | 128);
-    *p = (uint8_t)n;
-    return p + 1;
-}
-
-bool cnk_sql_pack(sql_budget *b, sql_buffer *to, const cnk_sql_value *row, sql_columns columns) {
-    for (size_t i = 0; i < columns.count; i++) {
-        const cnk_sql_value *v = &row[columns.at[i]];
-        const cnk_sql_type type = v->type;
-        if (!cnk_sql_buffer_reserve(b, to, SQL_PACKED_HEAD_MAX + (type >= CNK_SQL_TEXT ? v->text.len : 0)))
-            return false;
-        uint8_t *p = to->p + to->len;
-        *p++ = (uint8_t)type;
-        if (type >= CNK_SQL_TEXT)
-            p = mempcpy(pack_number(p, v->text.len), v->text.p, v->text.len);
-        else if (type == CNK_SQL_REAL)
-            p = mempcpy(p, &v->real, sizeof v->real);
-        else if (type == CNK_SQL_INTEGER && (uint64_t)v->integer <= UINT8_MAX - SQL_PACKED_ZERO)
-            p[-1] = (uint8_t)(v->integer + SQL_PACKED_ZERO);
-        else if (type == CNK_SQL_INTEGER)
-            p = pack_number(p, (uint64_t)v->integer << 1 ^ (uint64_t)(v->integer >> 63));
-        to->len = (size_t)(p - to->p);
-    }
-    return true;
 }

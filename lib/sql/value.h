@@ -39,7 +39,34 @@ bool cnk_sql_reads_as_number(cnk_text text);            /* true of every text th
 bool cnk_sql_integer_read(cnk_text text, int64_t *ret); /* digits, perhaps behind a minus */
 uint64_t cnk_sql_hash(uint64_t seed, const void *bytes, size_t len);
 
-bool cnk_sql_pack(sql_budget *b, sql_buffer *to, const cnk_sql_value *row, sql_columns columns); /* appends */
+static inline uint8_t *cnk_sql_pack_number(uint8_t *p, uint64_t n) {
+    for (; n >= 128; n >>= 7) *p++ = (uint8_t)(n | 128);
+    *p = (uint8_t)n;
+    return p + 1;
+}
+
+/* Appends. */
+__attribute__((always_inline)) static inline bool cnk_sql_pack(sql_budget *b, sql_buffer *to, const cnk_sql_value *row,
+                                                               sql_columns columns) {
+    for (size_t i = 0; i < columns.count; i++) {
+        const cnk_sql_value *v = &row[columns.at[i]];
+        const cnk_sql_type type = v->type;
+        if (!cnk_sql_buffer_reserve(b, to, SQL_PACKED_HEAD_MAX + (type >= CNK_SQL_TEXT ? v->text.len : 0)))
+            return false;
+        uint8_t *p = to->p + to->len;
+        *p++ = (uint8_t)type;
+        if (type >= CNK_SQL_TEXT)
+            p = mempcpy(cnk_sql_pack_number(p, v->text.len), v->text.p, v->text.len);
+        else if (type == CNK_SQL_REAL)
+            p = mempcpy(p, &v->real, sizeof v->real);
+        else if (type == CNK_SQL_INTEGER && (uint64_t)v->integer <= UINT8_MAX - SQL_PACKED_ZERO)
+            p[-1] = (uint8_t)(v->integer + SQL_PACKED_ZERO);
+        else if (type == CNK_SQL_INTEGER)
+            p = cnk_sql_pack_number(p, (uint64_t)v->integer << 1 ^ (uint64_t)(v->integer >> 63));
+        to->len = (size_t)(p - to->p);
+    }
+    return true;
+}
 
 static inline const uint8_t *cnk_sql_unpack_value(const uint8_t *p, cnk_sql_value *ret) {
     const uint8_t tag = *p++;

@@ -96,9 +96,10 @@ static bool may_have_row_in(cnk_text text) {
 
 void cnk_sql_vtabs_init(sql_vtabs *v, sql_catalog *c, unsigned off) {
     *v = (sql_vtabs){.catalog = c, .pushes = !(off & CNK_SQL_NO_PUSHDOWN)};
-    /* These joins need each row's primary key, which groups do not keep. */
-    v->groups =
-        !(off & CNK_SQL_NO_GROUPING) && !cnk_sql_lex_finds(c->text, "RIGHT") && !cnk_sql_lex_finds(c->text, "FULL");
+    /* For OR and these joins, SQLite reads the primary key without saying so. Groups do not keep it; no side of an OR has groups. */
+    const bool right_join = cnk_sql_lex_finds(c->text, "RIGHT") || cnk_sql_lex_finds(c->text, "FULL");
+    v->needs_primary_key = right_join || cnk_sql_lex_finds(c->text, "OR");
+    v->groups = !(off & CNK_SQL_NO_GROUPING) && !right_join;
     /* SQLite offers the parts of a row's IN as if they were joins. If we take them, it checks them with the wrong affinity. */
     v->joins = !may_have_row_in(c->text);
 }
@@ -163,8 +164,7 @@ static void plan_columns(const vtab *v, sqlite3_index_info *info, sql_loop *l, u
     }
     const size_t keys = count;
     uint64_t used = info->colUsed;
-    /* For OR and RIGHT JOIN, SQLite reads the primary key without saying so. */
-    if (keys == 0)
+    if (keys == 0 && v->all->needs_primary_key)
         used |=
             1u << SQL_PARTITION | 1u << SQL_OFFSET | (v->table->about.kind == CNK_SQL_HOP ? 1u << SQL_WINDOW_START : 0);
     for (int i = 0; i < v->count; i++)

@@ -39,6 +39,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     cnk_arena arena;
     cnk_arena_init(&arena, 4096, 0);
     for (size_t i = 0; i < columns.count; i++) CNK_ASSERT(cnk_sql_fields_want(&fields, cnk_text_of(paths[i]), &row[i]));
+    /* Earlier values leave guesses at the names. */
+    CNK_ASSERT(
+        cnk_sql_fields_read(&fields, cnk_text_of("{\"a\":{\"b\":1},\"b\":2,\"a.b\":\"a text of some length\"}")) == 1);
+    CNK_ASSERT(cnk_sql_fields_read(&fields, (cnk_text){bytes.p, size % 2 * size}) >= 0);
     CNK_ASSERT(cnk_sql_fields_read(&fields, bytes) == (cnk_json_tree(json.p, json.len, &arena, NULL, &tree) == 0));
     CNK_ASSERT(cnk_sql_pack(NULL, &packed, row, columns) &&
                cnk_sql_unpack(packed.p, unpacked, columns) == packed.p + packed.len);
