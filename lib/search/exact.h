@@ -32,7 +32,7 @@ static inline exact_number cnk_exact_shortest(exact_number n) {
 bool cnk_exact_of_decimal(const cnk_decimal *decimal, exact_number *ret); /* false: too large for a double */
 bool cnk_exact_parse(cnk_text text, exact_number *ret);                   /* false: also, no number by JSON's rules */
 double cnk_exact_real(exact_number n);
-double cnk_exact_nearest(const cnk_decimal *decimal); /* infinite if it is too large */
+double cnk_exact_nearest(const cnk_decimal *decimal);               /* infinite if it is too large */
 cnk_text cnk_exact_text(exact_number n, char room[CNK_DIGITS_MAX]); /* with all its places; not for EXACT_REAL */
 
 bool cnk_exact_less_unlike(exact_number a, exact_number b);
