@@ -113,6 +113,7 @@ BY_PATH = [
     script('cluster/ci_unmade', 65, f'{CLUSTER} lib/meta lib/admin/topics.c', steady=True),
     Step('oracle', 70, SCRIPT.format('oracle/run'), 'lib/kafka lib/record lib/codec tests/oracle', wide=False),
     script('bench/ci_instructions', 40, f'{lib("base record wal log replica shard request admin controller housekeeping broker kafka")} tests/bench/*instructions*'),
+    script('bench/ci_search_instructions', 40, 'lib/search lib/index lib/base/json* tests/bench/*search_instructions* tests/bench/bench_index.c tests/bench/bench_columns.c'),
     script('cluster/ci_calls', 20, f'{CLUSTER} {SOCKETS} lib/node/stop.c', steady=True),
     script('cluster/ci_catchup', 20, f'{CLUSTER} lib/tier/entries.c'),
     script('cluster/ci_transactions', 60, f'{CLUSTER} lib/client lib/coord examples/python', steady=True),
