@@ -61,7 +61,8 @@ function lineChart(answer) {
 
 function rowTable({ columns, rows }) {
   const isTime = c => /^(_timestamp|window_start|window_end)$/.test(c), kinds = columns.map(c => isTime(c) || rows.some(r => typeof r[c] === 'string') ? '' : '.r');
-  const cell = (c, v) => v === null ? soft('NULL') : typeof v === 'string' ? shown(line(v.slice(0, CELL_CHARS)) + (v.length > CELL_CHARS ? ' …' : ''))
+  const cell = (c, v) => v === null ? soft('NULL') : isSecret(c) ? button(DOTS, e => e.target.replaceWith(el('span', shown(String(v)))), '.plain')
+    : typeof v === 'string' ? shown(line(v.slice(0, CELL_CHARS), v.length > CELL_CHARS) + (v.length > CELL_CHARS ? ' …' : ''))
     : isTime(c) ? el('span', { title: v }, clock(v, c === '_timestamp' || v % 1000 ? 1 : 1000)) : String(v);
   return el('div.card', { tabindex: 0, role: 'region', 'aria-label': 'Rows' }, el('table.num', el('tr', columns.map((c, i) => el('th' + kinds[i], shown(c)))),
     rows.map(r => el('tr', columns.map((c, i) => el('td' + kinds[i], cell(c, r[c])))))));
