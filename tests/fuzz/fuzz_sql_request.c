@@ -1,0 +1,43 @@
+/* The body of POST /_sql. Its parameters then become a row in each format. */
+#include "base/assert.h"
+#include "base/json.h"
+#include "executor/answer.h"
+#include "rest/sql_request.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void answer_with(const rest_sql_request *q, cnk_executor_format format, cnk_arena *arena) {
+    cnk_executor_answer a;
+    const cnk_json_value *tree;
+    cnk_executor_answer_init(&a, format, q->limit);
+    cnk_executor_answer_column(&a, q->text.p);
+    for (size_t i = 0; i < q->param_count; i++) (void)cnk_executor_answer_row(&a, &q->params[i].value);
+    CNK_ASSERT(cnk_executor_answer_end(&a, 0) == 0 && a.truncated == (a.row_count < q->param_count));
+    if (format == CNK_EXECUTOR_JSON) {
+        CNK_ASSERT(cnk_json_tree(a.body.data, a.body.len, arena, NULL, &tree) == 0);
+        CNK_ASSERT(cnk_json_member(tree, "rows")->count == a.row_count);
+    } else if (format == CNK_EXECUTOR_CSV) {
+        CNK_ASSERT(!memchr(a.body.data, 0, a.body.len) && a.body.data[0] != '=');
+    } else {
+        cnk_reader r = cnk_reader_of(a.body.data, a.body.len);
+        CNK_ASSERT(cnk_text_is(cnk_executor_value_read(&r).text, q->text.p));
+        for (size_t i = 0; i < a.row_count; i++)
+            CNK_ASSERT(cnk_executor_value_read(&r).type == q->params[i].value.type);
+        CNK_ASSERT(!r.error);
+    }
+    cnk_executor_answer_free(&a);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    cnk_arena arena;
+    rest_sql_request q;
+    cnk_arena_init(&arena, 4096, 0);
+    if (cnk_rest_sql_request_read((cnk_text){(const char *)data, size}, &arena, NULL, &q) == 0) {
+        CNK_ASSERT(q.timeout_ms > 0 && q.timeout_ms <= REST_SQL_TIMEOUT_MS_MAX);
+        answer_with(&q, CNK_EXECUTOR_JSON, &arena);
+        answer_with(&q, CNK_EXECUTOR_CSV, &arena);
+        answer_with(&q, CNK_EXECUTOR_VALUES, &arena);
+    }
+    cnk_arena_free(&arena);
+    return 0;
+}
