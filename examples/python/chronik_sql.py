@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from ctypes import Structure, byref, c_char_p, c_double, c_int, c_int64, c_size_t, c_void_p, string_at
+from ctypes import CFUNCTYPE, Structure, byref, c_char_p, c_double, c_int, c_int64, c_size_t, c_void_p, string_at
 from itertools import count, takewhile
 from math import ceil
 from typing import Any, NamedTuple
@@ -15,9 +15,10 @@ from chronik import Node, _check, _declare, _Event, _Failure, lib
 
 FUNCTIONS = '''
     sql(pspnipp)i sql_sync(pspnipp)i event_column_count(p)n event_column_name(pn)s event_warning(pn)s event_next_row(p)i
-    event_column_type(pn)i event_column_integer(pn)q event_column_real(pn)d event_column_text(pnp)p
+    event_column_type(pn)i event_column_integer(pn)q event_column_real(pn)d event_column_text(pnp)s
 '''.split()
 _declare(FUNCTIONS)
+_text_address = CFUNCTYPE(c_void_p, c_void_p, c_size_t, c_void_p)(('chronik_event_column_text', lib))  # a value may contain NUL
 _NULL, _INTEGER, _REAL, _TEXT, _BLOB = range(5)
 
 
@@ -70,7 +71,7 @@ def _value(event: _Event, column: int) -> object:
         return None
     if kind in (_INTEGER, _REAL):
         return (lib.chronik_event_column_integer if kind == _INTEGER else lib.chronik_event_column_real)(event.handle, column)
-    data = string_at(lib.chronik_event_column_text(event.handle, column, byref(size)), size.value)
+    data = string_at(_text_address(event.handle, column, byref(size)), size.value)
     return data.decode(errors='replace') if kind == _TEXT else data
 
 
