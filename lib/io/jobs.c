@@ -24,7 +24,6 @@
 enum {
     STACK_BYTES = 1 << 20,
     QUERY_STACK_BYTES = 16 << 20, /* SQLite recurses over a statement */
-    QUERY_NICE = 10,
     THREAD_RETRY_NS = 1000000,
     BACKGROUND_NICE =
         5, /* what nobody waits for yields to what somebody does; with 15, packs fall behind their producers */
@@ -60,7 +59,7 @@ int cnk_posix_jobs_init(cnk_posix_jobs *jobs, unsigned read_threads, chronik_err
         [CHRONIK_LANE_COMPUTE] = {"chronik-compute", compute_threads(read_threads), COMPUTE_NICE},
         [CHRONIK_LANE_REMOTE] = {"chronik-remote", CNK_LANE_REMOTE_THREADS, 0},
         [CHRONIK_LANE_IDLE] = {"chronik-idle", cnk_idle_threads(), CNK_LANE_IDLE},
-        [CHRONIK_LANE_QUERY] = {"chronik-query", cnk_query_threads() + 1, QUERY_NICE},
+        [CHRONIK_LANE_QUERY] = {"chronik-query", cnk_query_threads() + 1, COMPUTE_NICE},
     };
     CNK_ASSERT(read_threads >= 1 && read_threads <= CNK_LANE_THREADS_MAX);
     for (unsigned i = 0; i < CHRONIK_LANE_COUNT; i++) {
