@@ -50,7 +50,7 @@ typedef struct chronik_sql_param {
  *
  * EINVAL: the statement or an argument is wrong. EUNKNOWNTOPIC. ETIMEDOUT. EAGAIN: too many statements wait for their turn.
  * ETOOLARGE: it needs more than sql.memory.bytes. ENOSPC: there is no room for scratch files. ELEADERUNAVAILABLE: a partition
- * has no leader. EOFFSETRANGE: retention has overtaken the scan. ESHUTDOWN. EUNSUPPORTED: SQL is not built in, sql.enable is
+ * has no leader. EOFFSETRANGE: retention or compaction has overtaken the scan. ESHUTDOWN. EUNSUPPORTED: SQL is not built in, sql.enable is
  * false, jobs is inline, or the host's jobs lack CHRONIK_LANE_QUERY. */
 CHRONIK_API int chronik_sql(chronik_node *node, const char *statement, const chronik_sql_param *params,
                             size_t param_count, int timeout_ms, chronik_queue *queue, void *opaque);

@@ -6,6 +6,7 @@
 
 #include "base/error.h"
 #include "base/mem.h"
+#include "tier/tier.h"
 
 typedef struct bounds_call {
     executor_call call;
@@ -33,7 +34,9 @@ int cnk_executor_read_error(const executor_topic *topic, int32_t partition, int6
         error = CHRONIK_ELEADERUNAVAILABLE;
         why = "its leader or the object store does not answer; try again";
         break;
-    case CHRONIK_EOFFSETRANGE: why = "its records were deleted meanwhile; try again, or narrow by _timestamp"; break;
+    case CHRONIK_EOFFSETRANGE:
+        why = "its records were compacted or deleted meanwhile; try again, or narrow by _timestamp";
+        break;
     case CHRONIK_EUNKNOWNTOPIC:
     case CHRONIK_EUNKNOWNTOPICID:
         error = CHRONIK_EUNKNOWNTOPIC;
@@ -166,10 +169,20 @@ void cnk_executor_read_send(executor_run *run, executor_read *r, uint32_t bytes,
     cnk_executor_call_send(run, &r->call, fetch_begin, fetch_cancel);
 }
 
+/* A record beyond the scan's end may have replaced one that the scan needs. Only this node's compaction can be seen. */
+static bool is_overtaken(const executor_read *r) {
+    const executor_run *run = r->call.run;
+    const cnk_meta_topic *topic = r->topic->meta;
+    cnk_tier *tier = run->executor->rt->tier;
+    if (!topic->settings.compact || !tier || run->x->for_view) return false;
+    return cnk_tier_dirt_of(tier, topic->partitions[r->partition].stream, 0).clean_to >
+           r->topic->bounds[r->partition].end;
+}
+
 int cnk_executor_read_wait(executor_read *r, chronik_error *err) {
     int rc = cnk_executor_call_wait(&r->call, err);
     if (rc) return rc;
-    rc = r->fetch.deleted ? CHRONIK_EOFFSETRANGE : r->fetch.error;
+    rc = r->fetch.deleted || is_overtaken(r) ? CHRONIK_EOFFSETRANGE : r->fetch.error;
     if (r->bytes.error || r->aborted.error) rc = CHRONIK_ENOMEM;
     if (rc) return cnk_executor_read_error(r->topic, r->partition, r->offsets.from, rc, err);
     if (r->fetch.next < r->offsets.to) r->offsets.to = r->fetch.next;

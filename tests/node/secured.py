@@ -18,11 +18,11 @@ def basic(user, password='secret'):
     return {'Authorization': 'Basic ' + base64.b64encode(f'{user}:{password}'.encode()).decode()}
 
 
-def ask(broker, request, headers=None, body=None, tls=None, source=None):
+def ask(broker, request, headers=None, body=None, tls=None, source=None, patience_s=PATIENCE_S):
     """request: 'GET /path'. JSON is encoded and decoded."""
     if hasattr(broker, 'ask'):  # embedded.py
         return Answer(*broker.ask(*request.split(), headers, body), {})
-    how = {'timeout': PATIENCE_S, 'source_address': source and (source, 0)}
+    how = {'timeout': patience_s, 'source_address': source and (source, 0)}
     c = http.client.HTTPSConnection(broker.addresses['http'], context=tls, **how) if tls else http.client.HTTPConnection(broker.addresses['http'], **how)
     try:
         c.request(*request.split(), json.dumps(body) if isinstance(body, dict) else body, headers or {})

@@ -11,7 +11,7 @@ ENDLESS = 'WITH RECURSIVE c(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM c) '
 
 
 def sql(broker, query, headers=None, **more):
-    return ask(broker, 'POST /_sql', headers, {'query': query, 'timeout_secs': 600, **more})
+    return ask(broker, 'POST /_sql', headers, {'query': query, 'timeout_secs': 600, **more}, patience_s=660)
 
 
 def rows(broker, query, headers=None, **more):
