@@ -24,6 +24,7 @@ int cnk_query_collector_prepare(search_collector *c, const query_search *s, cons
     c->search = s;
     c->target = t;
     c->found_before = s->found;
+    c->page.last_one = s->by_key;
     int rc = cnk_query_hits_follow(&c->page, &s->page);
     if (!rc && s->scorer && !c->scorer) rc = cnk_scorer_fork(s->scorer, &c->scorer);
     if (!rc && s->aggs && !c->aggs) rc = cnk_aggs_fork(s->aggs, &c->aggs);

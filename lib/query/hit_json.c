@@ -14,6 +14,7 @@
 #include "base/put.h"
 #include "query/document.h"
 #include "query/hit_fields.h"
+#include "search/text.h"
 
 enum { HEADERS_SHOWN_MAX = 256 };
 
@@ -149,7 +150,8 @@ static void put_id(cnk_writer *w, const query_search *s, const search_hit *hit) 
     const cnk_text key = {(const char *)r->key, r->key ? (size_t)r->key_len : 0};
     int32_t partition;
     int64_t offset;
-    if (s->form.documents && (hit->target->has_documents || s->by_key) && key.len > 0 &&
+    const bool number = (key.len == 4 || key.len == 8) && !cnk_text_is_plain(key); /* `ids` would miss its bytes */
+    if (s->form.documents && (hit->target->has_documents || s->by_key) && key.len > 0 && !number &&
         cnk_query_is_utf8(key.p, key.len) && !cnk_query_id_is_place(key, &partition, &offset))
         cnk_json_write(w, key.p, key.len);
     else

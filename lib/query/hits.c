@@ -30,6 +30,7 @@ static int compare_places(cnk_text a_topic, int32_t a, cnk_text b_topic, int32_t
 /* Negative: a comes first. By the order's keys, topic, partition; then the newer offset, unless the oldest time comes first.
  * `mirrored` turns the ties of a descending order around. */
 static int compare(const search_page *page, const search_after *a, const search_after *b) {
+    if (page->last_one) return (a->offset < b->offset) - (a->offset > b->offset);
     const int way = page->mirrored || (page->kind.by_time && !page->kind.descending) ? 1 : -1;
     int order = page->order ? cnk_order_compare(page->order, a->rank, b->rank)
                             : way * ((a->timestamp > b->timestamp) - (a->timestamp < b->timestamp));
@@ -206,7 +207,7 @@ int cnk_query_hits_follow(search_page *part, const search_page *page) {
     part->mirrored = page->mirrored;
     if (part->count == 0) part->wanted = page->wanted;
     if (page->order && !part->order && cnk_order_fork(page->order, &part->order)) return CHRONIK_ENOMEM;
-    if (!last) return 0;
+    if (!last || part->last_one) return 0;
     const cnk_record place = {.offset = last->record.offset, .timestamp = last->record.timestamp};
     cnk_free(part->bar);
     part->bar = copy(&(search_hit){.target = last->target, .score = last->score, .rank = last->rank, .record = place});
@@ -401,8 +402,8 @@ static void answer_count(query_search *s, cnk_writer *w) {
 
 static void answer_document(query_search *s, cnk_writer *w) {
     const bool deleted = s->page.count > 0 && s->by_key && !s->page.hits[0]->record.value;
-    const bool outdated =
-        s->by_key && s->page.count > 0 && s->page.hits[0]->target->error == CHRONIK_ELEADERUNAVAILABLE;
+    const search_target *t = s->by_key && s->page.count > 0 ? s->page.hits[0]->target : NULL;
+    const bool outdated = t && (t->error == CHRONIK_ELEADERUNAVAILABLE || t->at < t->high);
     if (s->page.count > 0 && !deleted && !outdated) {
         cnk_query_hits_put(w, s);
         cnk_put(w, "\n");

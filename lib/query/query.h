@@ -170,6 +170,7 @@ typedef struct search_page {
     cnk_order *order; /* NULL: by time alone */
     cnk_order_kind kind;
     bool mirrored; /* ascending, also by _doc: the exact reverse of the descending order */
+    bool last_one; /* of a task that looks for a key: the highest offset comes first, and there is no bar */
     bool cut;      /* there was no room for all that was wanted */
 } search_page;
 

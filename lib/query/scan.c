@@ -66,11 +66,11 @@ static void terms_make(query_search *s) {
         (void)cnk_terms_of(s->query, &use, &s->terms); /* without memory for them all is scanned */
 }
 
-/* Splits keep the records that compaction removes. */
+/* Splits keep the records that compaction removes. They choose hits by time, so they cannot tell the last record of a key. */
 static int64_t exact_from(const query_search *s, const search_target *t) {
     const cnk_meta_topic *topic = cnk_meta_topic_by_id(cnk_shard_image(s->rt->shards[0].broker), &t->topic_id);
     if (INDEX_BUG(COUNTS_GONE)) return 0;
-    if (!topic || topic->settings.compact || t->has_documents || t->partition >= topic->partition_count)
+    if (!topic || topic->settings.compact || t->has_documents || s->by_key || t->partition >= topic->partition_count)
         return INT64_MAX;
     return s->rt->tier ? cnk_tier_dirt_of(s->rt->tier, topic->partitions[t->partition].stream, 0).clean_to : 0;
 }

@@ -143,12 +143,14 @@ static bool may_join(const query_search *s, const search_task *task, bool late) 
 static void join(query_search *s, search_task *task, bool last) {
     search_target *t = task->target;
     if (task->collector.counts.oldest_ms < t->newest_ms) t->newest_ms = task->collector.counts.oldest_ms;
+    const bool has_key = s->by_key && task->collector.page.count > 0;
     const int rc = cnk_query_collector_join(&task->collector, s);
     if (rc) s->error = rc;
     t->error = task->error;
     t->low = task->low > t->floor ? task->low : t->floor;
     t->at = task->at;
     t->high = task->high;
+    if (has_key) t->floor = t->low; /* earlier records of the key are replaced, whatever their timestamps */
     task->to = task->low;
     s->tasks.joined = true;
     if (s->tasks.wave < SEARCH_THREADS_MAX) s->tasks.wave++;
