@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "base/put.h"
+#include "search/date.h"
 
 typedef enum statistic {
     STAT_COUNT,
@@ -39,12 +40,23 @@ static int add(exact_sum *sum, exact_number value, uint32_t times) {
     return 0;
 }
 
+/* min and max also take a time in ISO 8601, as milliseconds. */
+static bool number_of(const agg *x, value_cell cell, const cnk_text *texts, exact_number *ret) {
+    int64_t ms;
+    if (cnk_cell_number(cell, texts, ret)) return true;
+    if (x->type != AGG_MIN && x->type != AGG_MAX) return false;
+    const bool date = cell.form == FORM_TEXT ? cnk_date_is_meant(texts[cell.value]) : cell.form >= FORM_TIME;
+    if (!date || !cnk_cell_time(cell, texts, &ms)) return false;
+    *ret = cnk_exact_of(ms, 0);
+    return true;
+}
+
 int cnk_aggs_measure(cnk_aggs *a, const agg *x, agg_result *to, value_cell cell, const cnk_text *texts,
                      uint32_t times) {
     agg_metric *m = &to->metric;
     exact_number value;
     if (x->type == AGG_CARDINALITY) return cnk_sketch_add_hash(&m->sketch, &a->budget, hash_of(x, cell, texts));
-    if (!cnk_cell_number(cell, texts, &value) && x->type != AGG_VALUE_COUNT) return 0;
+    if (!number_of(x, cell, texts, &value) && x->type != AGG_VALUE_COUNT) return 0;
     if (x->needs & NEEDS_MIN) cnk_aggs_offer_extreme(m, false, value);
     if (x->needs & NEEDS_MAX) cnk_aggs_offer_extreme(m, true, value);
     m->count += times;

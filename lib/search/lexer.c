@@ -160,9 +160,9 @@ static bool take_operator(cnk_lexer *l, const char *name) {
     return true;
 }
 
-/* In "error -404" the minus excludes. At the beginning, and in a list, it is a number's sign. */
+/* In "error -404" the minus excludes. At the beginning, and in a list, it is a number's sign. In [-] it is a dash. */
 static bool take_minus(cnk_lexer *l, bool follows) {
-    if (*l->p != '-' || is_border(l, l->p + 1) || l->p[1] == '-') return false;
+    if (*l->p != '-' || is_border(l, l->p + 1) || is_one_of(l, l->p + 1, "-]}),")) return false;
     if (!follows && is_one_of(l, l->p + 1, "0123456789")) return false;
     l->p++;
     return true;

@@ -206,12 +206,25 @@ static bool add_contains(const part *p) {
     return true;
 }
 
+/* 2026-12-24 also finds 2026-12-24T18:30:00Z, although "24T18" is one word. */
+static void add_times_of_day(const part *p) {
+    const cnk_text day = p->x->value;
+    if (p->x->quoted || day.len != strlen("2026-12-24") || !cnk_date_is_meant(day)) return;
+    char *start = cnk_search_take(p->b, day.len + 1);
+    if (!start) return;
+    memcpy(start, day.p, day.len);
+    start[day.len] = 'T';
+    for (size_t i = 0; i < p->field_count; i++)
+        cnk_search_add(p->meanings, words(p->b, &p->fields[i], (cnk_text){start, day.len + 1}, true, 0));
+}
+
 /* Returns whether the value is a pattern, such as dec*ed. */
 static bool add_words(const part *p) {
     const lexeme *x = p->x;
     const bool pattern = !x->quoted && memchr(x->value.p, '*', x->value.len - 1);
     for (size_t i = 0; i < p->field_count; i++)
         cnk_search_add(p->meanings, words(p->b, &p->fields[i], x->value, is_open(x), 0));
+    add_times_of_day(p);
     if (pattern) add_exact(p, LEAF_GLOB, x->value, true);
     if (!x->quoted && x->value.len >= 4 && memcmp(x->value.p, "null", 4) == 0 &&
         cnk_words_count(inner(x->value, 4, 0)) == 0)
@@ -221,7 +234,7 @@ static bool add_words(const part *p) {
 
 static void add_unnamed(const part *p) {
     const cnk_text text = p->x->value, plain = unescaped(p->b, text);
-    if (add_contains(p) || cnk_words_count(text) == 0) return;
+    if (add_contains(p) || cnk_words_count(plain) == 0) return;
     const bool pattern = add_words(p), open = is_open(p->x) && !pattern;
     search_node *place = at_place(p->b, text);
     cnk_search_add(p->meanings, place);
