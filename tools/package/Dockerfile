@@ -10,7 +10,7 @@
 FROM debian:bookworm-slim AS build
 WORKDIR /src
 COPY tools/deps tools/
-RUN apt-get update && apt-get install -y --no-install-recommends busybox-static g++ make && tools/deps install build
+RUN apt-get update && apt-get install -y --no-install-recommends busybox-static g++ make tzdata && tools/deps install build
 COPY Makefile config.mk.in configure.ac LICENSE ./
 COPY include include
 COPY lib lib
@@ -23,6 +23,9 @@ RUN tools/package/static /image/usr && cp tools/package/healthy /image/usr/bin/ 
     for name in $(busybox --list); do ln -s busybox "/image/bin/$name" 2>/dev/null || true; done && \
     cp /usr/share/doc/busybox-static/copyright /image/usr/share/licenses/busybox && \
     echo 'chronik:x:1000:1000::/data:/bin/sh' >/image/etc/passwd && echo 'chronik:x:1000:' >/image/etc/group
+# Searches may name time zones.
+RUN tar -c -C /usr/share --exclude=right --exclude=posix --exclude=localtime zoneinfo | tar -x -C /image/usr/share && \
+    cp /usr/share/doc/tzdata/copyright /image/usr/share/licenses/tzdata
 ARG STORE=no
 RUN if [ "$STORE" = yes ]; then apt-get update && apt-get install -y --no-install-recommends ca-certificates libcurl4 libxml2; fi
 RUN if [ "$STORE" = yes ]; then tools/package/with-store /image; fi
