@@ -1,7 +1,7 @@
 """For tests and benchmarks of SQL in a broker: statements over HTTP, records with keys and times, and DuckDB."""
-import gzip, importlib, json, os, struct, subprocess, sys, time
+import gzip, importlib, json, os, struct, subprocess, sys, tempfile, time
 
-from lib import BUILD, CACHE, ROOT, clean_env, raw
+from lib import BUILD, CACHE, ROOT, Daemon, clean_env, raw
 
 sys.path.append(f'{ROOT}/tests/node')
 from secured import ask
@@ -18,6 +18,13 @@ def rows(broker, query, headers=None, **more):
     status, body, _ = sql(broker, query, headers, limit=10**9, **more)
     assert status == 200 and not body['truncated'], (query, status, str(body)[:300])
     return [tuple(row.values()) for row in body['rows']]
+
+
+def need_sql():
+    with tempfile.TemporaryDirectory() as d, Daemon(f'{d}/data') as b:
+        if 'built without' not in sql(b, 'SELECT 1').body.get('error', ''): return
+    print('this build has no SQL')
+    sys.exit(77)
 
 
 def command(broker, *words, program='chronikd', stdin=''):
