@@ -69,6 +69,7 @@ struct cnk_admin {
     void (*answer)(cnk_admin *admin, int code); /* at home: fills the caller's operation, and calls its `done` */
     bool validate_only, automatic, coordinator, index, over;
     bool machine; /* as in the caller's context */
+    bool view;    /* likewise */
     bool no_time; /* timed out as soon as it is begun, whatever becomes of it (as with Kafka) */
     cnk_admin_asker asker;
     cnk_deadline deadline;

@@ -14,6 +14,7 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "meta/machine_topic.h"
+#include "meta/view_topic.h"
 #include "shard/publish.h"
 #include "shard/route.h"
 
@@ -107,6 +108,7 @@ static void grow_answer(cnk_admin *admin, int code) {
 
 static int check_growth(cnk_admin *admin, cnk_admin_item *item) {
     if (find_topic(admin, item) != 0) return item->error;
+    if (item->topic->settings.view) return cnk_admin_refuse(item, CHRONIK_EINVALIDREQUEST, "A view has one partition.");
     /* What they hold is found by a hash over the number of partitions. */
     if (item->topic->internal || cnk_coord_topic_is_internal(item->name.p, item->name.len))
         return cnk_admin_refuse(item, CHRONIK_EINVALIDREQUEST,
@@ -171,12 +173,14 @@ int cnk_broker_alter_configs(cnk_shard *shard, cnk_alter_configs *op) {
     admin->kind = CNK_ADMIN_ALTER;
     admin->at_first = cnk_admin_alter_configs;
     admin->answer = alter_answer;
+    admin->view = op->context && op->context->view;
     admin->validate_only = op->validate_only;
     for (size_t i = 0; i < op->topic_count && rc == 0; i++) {
         const cnk_alter_topic *t = &op->topics[i];
         cnk_admin_item *item = &admin->items[i];
         rc = cnk_admin_text(admin, t->name.p ? t->name : (cnk_text){"", 0}, &item->name);
         item->broker = t->broker;
+        item->id = t->view_id;
         if (rc == 0) rc = cnk_admin_settings(admin, item, t->settings, t->setting_count);
         if (rc != 0 || t->changes == NULL) continue;
         uint8_t *changes = cnk_arena_alloc(&admin->arena, t->setting_count + 1);
@@ -232,7 +236,7 @@ static void alter_answer(cnk_admin *admin, int code) {
 static int find_topic(const cnk_admin *admin, cnk_admin_item *item) {
     const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(admin->home->broker->publisher));
     item->topic = cnk_meta_topic_by_name(head, item->name.p, item->name.len);
-    if (item->topic == NULL)
+    if (item->topic == NULL || (admin->view && !cnk_uuid_equal(&item->id, &item->topic->id)))
         return cnk_admin_refuse(item, CHRONIK_EUNKNOWNTOPIC, "The topic '%.*s' does not exist.", (int)item->name.len,
                                 item->name.p);
     if (cnk_meta_is_machine(item->topic)) return cnk_admin_refuse(item, CHRONIK_EINVALIDTOPIC, CNK_MACHINE_REFUSAL);
@@ -274,13 +278,13 @@ static const cnk_meta_config *configs_now(const cnk_admin *admin, const cnk_admi
 
 /* What it has after the item's changes, sorted, in the operation's memory. */
 static int changed_configs(cnk_admin *admin, cnk_admin_item *item, cnk_meta_config **ret_configs, size_t *ret_count) {
-    size_t count;
-    const cnk_meta_config *now = configs_now(admin, item, &count);
-    if (item->changes == NULL) count = 0;
-    cnk_meta_config *configs = cnk_arena_alloc(&admin->arena, (count + item->setting_count + 1) * sizeof *configs);
+    size_t before, count = 0;
+    const cnk_meta_config *now = configs_now(admin, item, &before);
+    cnk_meta_config *configs = cnk_arena_alloc(&admin->arena, (before + item->setting_count + 1) * sizeof *configs);
     if (configs == NULL) return cnk_admin_refuse(item, CHRONIK_ENOMEM, "Out of memory.");
     /* The head's texts: borrowed until the command is written, before anything can change it. */
-    if (count > 0) memcpy(configs, now, count * sizeof *configs);
+    for (size_t i = 0; i < before; i++)
+        if (item->changes || (!item->broker && cnk_meta_is_view_option(now[i].name))) configs[count++] = now[i];
     for (size_t i = 0; i < item->setting_count; i++)
         if (change_one(admin, item, i, configs, &count) != 0) return item->error;
     if (check_together(admin, item, configs, count) != 0) return item->error;
@@ -317,6 +321,11 @@ static int change_one(cnk_admin *admin, cnk_admin_item *item, size_t which, cnk_
     cnk_text value = s->value;
     size_t at = 0;
     while (at < *count && strcmp(configs[at].name, name) != 0) at++;
+    if (!item->broker && item->topic->settings.view && cnk_meta_is_view_option(name) && !admin->view) {
+        /* Tools send back the options that they have read. */
+        if (change == CNK_CHANGE_SET && at < *count && cnk_text_is(value, configs[at].value)) return 0;
+        return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "%s is read-only. Change a view with SQL.", name);
+    }
     if (change == CNK_CHANGE_DELETE) { /* also what there is none of */
         if (at < *count) configs[at] = configs[--*count];
         return 0;
@@ -327,7 +336,7 @@ static int change_one(cnk_admin *admin, cnk_admin_item *item, size_t which, cnk_
     if (change != CNK_CHANGE_SET &&
         list_value(admin, item, name, at < *count ? configs[at].value : NULL, change, s->value, &value) != 0)
         return item->error;
-    if (check_value(item, name, value) != 0) return item->error;
+    if (!admin->view && check_value(item, name, value) != 0) return item->error;
     configs[at].name = (char *)(uintptr_t)name;
     configs[at].value = (char *)(uintptr_t)value.p;
     *count += at == *count;

@@ -12,6 +12,7 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "meta/machine_topic.h"
+#include "meta/view_topic.h"
 #include "shard/features.h"
 #include "shard/peers.h"
 #include "shard/publish.h"
@@ -57,6 +58,7 @@ int cnk_broker_create_topics(cnk_shard *shard, cnk_create_topics *op) {
     admin->coordinator = op->coordinator;
     admin->index = op->index;
     admin->machine = op->context && op->context->machine;
+    admin->view = op->context && op->context->view;
     rc = copy_create(admin, op);
     if (rc == 0) rc = cnk_admin_asked_by(admin, op->context, op->lenient);
     return cnk_admin_start(admin, rc, &op->admin);
@@ -217,9 +219,23 @@ void cnk_admin_create_topics(cnk_admin *admin) {
     if (--admin->open == 0) cnk_admin_home_committed(admin);
 }
 
+static int check_view(const cnk_admin *admin, cnk_admin_item *item) {
+    const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(admin->home->broker->publisher));
+    size_t views = 0;
+    if (cnk_coord_topic_is_internal(item->name.p, item->name.len))
+        return cnk_admin_refuse(item, CHRONIK_EINVALIDTOPIC, "A view cannot have the name of an internal topic.");
+    for (size_t i = 0; i < head->topic_count; i++) views += head->by_name[i]->settings.view;
+    if (views >= CNK_VIEWS_MAX)
+        return cnk_admin_refuse(item, CHRONIK_EPOLICY, "The limit is %d views. Drop one first.", CNK_VIEWS_MAX);
+    if (!cnk_shard_feature_ready(&admin->home->broker->shards[0], CNK_FEATURE_VIEWS))
+        return cnk_admin_refuse(item, CHRONIK_EAGAIN, "The feature 'views' is not in force yet.");
+    return 0;
+}
+
 /* With `automatic`, a topic that is there already is waited for: then item->id is its id, and nothing is added. */
 static void check_topic(cnk_admin *admin, cnk_admin_item *item) {
     int rc = check_name(admin, item);
+    if (rc == 0 && admin->view) rc = check_view(admin, item);
     if (rc == 0 && cnk_uuid_is_zero(&item->id)) rc = check_layout(admin, item);
     if (rc == 0 && cnk_uuid_is_zero(&item->id)) rc = check_settings(admin, item);
     if (rc == 0 && cnk_uuid_is_zero(&item->id)) rc = cnk_admin_check_stream_ids(admin, item);
@@ -339,6 +355,7 @@ static int own_settings(cnk_admin *admin, const own_topic *topic, cnk_admin_item
 
 static int check_settings(cnk_admin *admin, cnk_admin_item *item) {
     static const cnk_topic_option foreign = {.name = "an ignored option", .type = CNK_CONFIG_STRING};
+    static const cnk_topic_option of_view = {.name = "the view's definition", .type = CNK_CONFIG_STRING};
     cnk_publisher *pub = admin->home->broker->publisher;
     chronik_error err = CHRONIK_ERROR_INIT;
     cnk_meta_config *configs = cnk_arena_alloc(&admin->arena, (item->setting_count + 1) * sizeof *configs);
@@ -347,6 +364,7 @@ static int check_settings(cnk_admin *admin, cnk_admin_item *item) {
         const cnk_topic_setting *s = &item->settings[i];
         const cnk_topic_option *option = s->name.p ? cnk_topic_option_find(s->name.p, s->name.len) : NULL;
         if (admin->index && s->name.p && strcmp(s->name.p, CNK_TOPIC_MAPPINGS) == 0) option = &cnk_topic_mappings;
+        if (admin->view && s->name.p && cnk_meta_is_view_option(s->name.p)) option = &of_view;
         if (s->name.p && cnk_topic_option_is_foreign(s->name.p)) option = &foreign;
         if (option == NULL)
             return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "Unknown topic config name: %s",

@@ -43,7 +43,7 @@ static void (*const operations[])(cnk_admin *admin) = {
     [CNK_ADMIN_QUOTAS] = cnk_admin_alter_quotas};
 #define OPERATIONS (sizeof operations / sizeof operations[0])
 
-/* u8 which · u8 flags (1 validate only, 2 automatic, 4 a coordinator's, 8 an index, 16 a machine's) · u32 items, each: i32 error · text error text · text name · 16 id ·
+/* u8 which · u8 flags (1 validate only, 2 automatic, 4 a coordinator's, 8 an index, 16 a machine's, 32 a view's) · u32 items, each: i32 error · text error text · text name · 16 id ·
  * i32 partitions · i16 replication · u8 flags (1 assigned, 2 a broker's) · u32 assignments, each: i32 partition · u32 nodes, each i32 · u32
  * settings, each: text name · text value · u8 changes or 0xff · u8 feature · i32 level · i32 newest · u8 change of the level
  * Behind the items, if anything: who asks. u64 tenant · u8 lenient · text user · text client id */
@@ -201,7 +201,8 @@ bool cnk_remote_forward_admin(cnk_admin *admin) {
     cnk_writer_growing(&w, CNK_META_COMMAND_BYTES_MAX);
     cnk_write_u8(&w, (uint8_t)admin->kind);
     cnk_write_u8(&w, (uint8_t)((admin->validate_only ? 1 : 0) | (admin->automatic ? 2 : 0) |
-                               (admin->coordinator ? 4 : 0) | (admin->index ? 8 : 0) | (admin->machine ? 16 : 0)));
+                               (admin->coordinator ? 4 : 0) | (admin->index ? 8 : 0) | (admin->machine ? 16 : 0) |
+                               (admin->view ? 32 : 0)));
     cnk_write_le32(&w, (uint32_t)admin->item_count);
     for (size_t i = 0; i < admin->item_count; i++) write_item(&w, &admin->items[i]);
     if (admin->asker.user.p) write_asker(&w, &admin->asker);
@@ -250,6 +251,7 @@ static int on_admin(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     admin->coordinator = flags & 4;
     admin->index = flags & 8;
     admin->machine = flags & 16;
+    admin->view = flags & 32;
     for (uint32_t i = 0; i < count && rc == 0; i++) rc = read_item(&r, admin, &admin->items[i]);
     if (rc == 0 && cnk_reader_left(&r) > 0) rc = read_asker(&r, admin);
     rc = cnk_admin_start(admin, rc, &f->admin);

@@ -266,13 +266,17 @@ static int note_setting(void *arg, const cnk_config_row *row) {
     client_call *call = arg;
     const char *value = row->value && !row->sensitive ? row->value : "";
     value = cnk_call_text(call, value, strlen(value));
-    if (!value) return CHRONIK_ENOMEM;
-    call->values[call->value_count++] = (client_value){row->name, value};
+    const char *name = cnk_call_text(call, row->name, strlen(row->name));
+    if (!name || !value) return CHRONIK_ENOMEM;
+    call->values[call->value_count++] = (client_value){name, value};
     return 0;
 }
 
 static int describe_settings(client_call *call) {
-    call->values = cnk_arena_alloc(&call->arena, cnk_topic_option_count() * sizeof *call->values);
+    const cnk_meta_topic *topic =
+        cnk_meta_topic_by_name(cnk_shard_image(call->shard->broker), call->topic, strlen(call->topic));
+    const size_t rows_max = cnk_topic_option_count() + (topic ? topic->config_count : 0);
+    call->values = cnk_arena_alloc(&call->arena, rows_max * sizeof *call->values);
     if (!call->values) return CHRONIK_ENOMEM;
     return cnk_broker_topic_configs(call->shard->broker, &(cnk_context){0},
                                     (cnk_text){call->topic, strlen(call->topic)}, note_setting, call);

@@ -342,6 +342,7 @@ static bool look(cnk_retention *r, cnk_partition *p) {
                                .bytes = s->retention_bytes >= 0 ? (uint64_t)s->retention_bytes : UINT64_MAX};
     if (start >= end) return false;
     cnk_log_keeper k = cnk_log_keeper_of(&keep, start, cnk_log_wal_bytes(log, start));
+    if (s->view) k.kept_end = end; /* the last batch has the checkpoint */
     if (o->cold == NULL || start >= cold_end) {
         cnk_log_find_kept(log, end, &k);
         found(r, p, topic, &k);

@@ -14,7 +14,8 @@ cnk_log_keeper cnk_log_keeper_of(const cnk_log_keep *keep, int64_t start, uint64
 bool cnk_log_keeper_pass(cnk_log_keeper *k, int64_t max_timestamp, uint64_t bytes, int64_t end_offset) {
     const bool small = k->left < bytes || k->left - bytes < k->keep.bytes;
     const bool old = max_timestamp >= 0 && max_timestamp < k->keep.since_ms;
-    if (small && !old && (max_timestamp >= 0 || k->keep.since_ms == 0)) {
+    const bool kept = k->kept_end > 0 && end_offset >= k->kept_end;
+    if (kept || (small && !old && (max_timestamp >= 0 || k->keep.since_ms == 0))) {
         k->oldest_ms = max_timestamp;
         return false;
     }

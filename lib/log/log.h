@@ -50,6 +50,7 @@ typedef struct cnk_log_keeper {
     int64_t oldest_ms; /* of what stopped the walk; -1: nothing has */
     uint64_t freed;    /* bytes before `start` */
     uint64_t passed;   /* of batches without a timestamp, that go only with the next ones */
+    int64_t kept_end;  /* the batch that ends here stays in any case; 0: none */
 } cnk_log_keeper;
 
 /* `bytes`: from `start` to the log's end. */

@@ -25,6 +25,7 @@ static const struct {
     [CNK_FEATURE_SECURITY] = {"security", {1, 3, 3, 3, 3}},
     [CNK_FEATURE_SEGMENTS] = {"segments", {0, 1, 2, 2, 2}},
     [CNK_FEATURE_MACHINES] = {"machines", {0, 0, 0, 0, 1}},
+    [CNK_FEATURE_VIEWS] = {"views", {0, 0, 0, 0, 1}},
 };
 
 bool cnk_meta_feature_allowed(const uint16_t *levels, cnk_feature feature, uint16_t level) {

@@ -63,6 +63,7 @@ typedef struct cnk_topic_settings {
     bool retention_asked;                  /* somebody has set it, for the topic or the broker */
     bool retention_old; /* it was set while nothing expired, as far as is known: time to take it back is given */
     bool searchable;
+    bool view;                                         /* view_topic.h */
     bool stored;                                       /* old records go to the object store */
     int64_t local_retention_ms, local_retention_bytes; /* of what is here as well; negative: as long as there is room */
     double dirty_ratio;                                /* min.cleanable.dirty.ratio */
@@ -154,6 +155,7 @@ typedef enum cnk_feature {
     CNK_FEATURE_SECURITY,            /* 1: users that log in; 2: ACLs; 3: quotas */
     CNK_FEATURE_SEGMENTS,            /* records in an object store */
     CNK_FEATURE_MACHINES,            /* topics of replicated state machines */
+    CNK_FEATURE_VIEWS,               /* topics of materialized views */
     CNK_FEATURE_COUNT
 } cnk_feature;
 

@@ -12,6 +12,7 @@
 #include "base/error.h"
 #include "codec/codec.h"
 #include "meta/internal.h"
+#include "meta/view_topic.h"
 
 #define ANY_LOW (-HUGE_VAL)
 #define ANY_HIGH HUGE_VAL
@@ -224,6 +225,7 @@ void cnk_meta_topic_resolve(cnk_meta_topic *topic, const cnk_meta_image *image, 
     long long bytes = strtoll(value_of(&from, "max.message.bytes"), NULL, 10);
     const char *policy = value_of(&from, "cleanup.policy");
     const char *codec = value_of(&from, "compression.type");
+    s->view = cnk_meta_topic_config(topic, CNK_VIEW_QUERY) != NULL;
     s->max_message_bytes = bytes > 0 && bytes <= INT32_MAX ? (uint32_t)bytes : 0;
     s->max_decompressed_bytes = (uint32_t)strtoul(value_of(&from, "max.decompressed.message.bytes"), NULL, 10);
     s->timestamp_before_max_ms = strtoll(value_of(&from, "message.timestamp.before.max.ms"), NULL, 10);

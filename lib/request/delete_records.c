@@ -102,6 +102,9 @@ static int64_t spare(const cnk_partition *p, const cnk_voters *members, int64_t 
 static int cut(cnk_shard *shard, cnk_partition *p, cnk_delete_records_part *part) {
     const cnk_log *log = cnk_replica_log(p->replica);
     if (part->offset == CNK_DELETE_TO_HIGH_WATERMARK) part->offset = cnk_log_high_watermark(log);
+    const cnk_meta_topic *topic = cnk_meta_topic_by_id(shard->image, &p->topic_id);
+    if (topic && topic->settings.view && part->offset == cnk_log_high_watermark(log) && part->offset > 0)
+        part->offset--; /* the last record has the checkpoint */
     if (shard->broker->nodes && !cnk_shard_feature_ready(shard, CNK_FEATURE_TRIM))
         return CHRONIK_ENOTLEADER; /* clients try again */
     if (shard->broker->nodes && part->op->context && part->op->context->machine) {

@@ -65,7 +65,8 @@ static void send(cnk_shard *from, cnk_shard *to, chronik_post *post) {
 
 static const cnk_meta_partition *find(const cnk_shard *shard, cnk_text name, int32_t partition) {
     const cnk_meta_topic *topic = cnk_meta_topic_by_name(shard->image, name.p, name.len);
-    if (topic && cnk_meta_is_machine(topic)) return NULL; /* no transaction can write there, not even its marker */
+    /* No transaction can write to these, not even its marker. */
+    if (topic && (cnk_meta_is_machine(topic) || topic->settings.view)) return NULL;
     return topic && partition >= 0 && partition < topic->partition_count ? &topic->partitions[partition] : NULL;
 }
 

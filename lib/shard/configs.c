@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "meta/view_topic.h"
 #include "shard/configs.h"
 #include "shard/publish.h"
 #include "shard/view.h"
@@ -44,6 +45,16 @@ int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_t
         if (t->settings.stored && strcmp(o->name, "remote.storage.enable") == 0) row.value = "true";
         if (!own && strcmp(o->name, MIN_INSYNC) == 0) row.value = at_least_majority(t, row.value);
         int rc = each(arg, &row);
+        if (rc != 0) return rc;
+    }
+    for (size_t i = 0; i < t->config_count; i++) {
+        const cnk_config_row row = {.name = t->configs[i].name,
+                                    .value = t->configs[i].value,
+                                    .type = CNK_CONFIG_STRING,
+                                    .source = CNK_SOURCE_TOPIC,
+                                    .read_only = true,
+                                    .doc = "Part of a materialized view; see chronik-views(7)."};
+        const int rc = cnk_meta_is_view_option(row.name) ? each(arg, &row) : 0;
         if (rc != 0) return rc;
     }
     return 0;

@@ -87,6 +87,7 @@ typedef struct cnk_context {
     struct cnk_asker *asker;             /* rights.h; NULL: everything is allowed */
     cnk_anywhere anywhere;
     bool machine; /* it may change the topics of state machines */
+    bool view;    /* it may define views, and write their rows */
 } cnk_context;
 
 #endif

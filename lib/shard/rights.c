@@ -78,6 +78,7 @@ static bool may_topic(cnk_asker *asker, cnk_right right, const cnk_meta_topic *t
 int cnk_shard_may(const cnk_context *context, cnk_right right, const cnk_meta_topic *topic) {
     cnk_asker *asker = context ? context->asker : NULL;
     if (asker && !asker->super && !may_topic(asker, right, topic)) return CHRONIK_ETOPICAUTH;
+    if (topic->settings.view && right == CNK_RIGHT_WRITE) return context && context->view ? 0 : CHRONIK_EINVALIDTOPIC;
     if (!topic->internal || (right != CNK_RIGHT_WRITE && right != CNK_RIGHT_DELETE)) return 0;
     return context && context->machine && cnk_meta_is_machine(topic) ? 0 : CHRONIK_EINVALIDTOPIC;
 }

@@ -64,7 +64,7 @@ static inline uint64_t cnk_tenant_of(cnk_text principal, const cnk_asker *asker)
     return cnk_siphash_of(key, principal.p, principal.len).part[0] | 1u;
 }
 
-/* 0, or why not: ETOPICAUTH; EINVALIDTOPIC: the topic is a coordinator's or a state machine's. context NULL: in-process. */
+/* 0, or why not: ETOPICAUTH; EINVALIDTOPIC: the topic is a coordinator's, a state machine's or a view's. context NULL: in-process. */
 int cnk_shard_may(const cnk_context *context, cnk_right right, const cnk_meta_topic *topic);
 /* The same of anything, whether it is there or not. */
 bool cnk_shard_may_use(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name);

@@ -1,0 +1,19 @@
+/* The topic of a materialized view (lib/view). Its options `view.*` hold the definition. Only a context with `view` sets
+ * them, or writes to the topic. */
+#ifndef CNK_META_VIEW_TOPIC_H
+#define CNK_META_VIEW_TOPIC_H
+
+#include <string.h>
+
+#include "meta/meta.h"
+
+#define CNK_VIEW_PREFIX "view."
+#define CNK_VIEW_QUERY "view.query"
+
+enum { CNK_VIEWS_MAX = 100 };
+
+static inline bool cnk_meta_is_view_option(const char *name) {
+    return strncmp(name, CNK_VIEW_PREFIX, sizeof CNK_VIEW_PREFIX - 1) == 0;
+}
+
+#endif
