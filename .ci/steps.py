@@ -85,7 +85,7 @@ GATE = [
 BY_PATH = [
     script('abi/ci_abi', 40, f'{PRODUCT} tests/abi NEWS'),
     Step('tsan', 850, 'WERROR= make check-tsan', f'{PROGRAMS_IN_C} {THREADED}'),
-    script('sim/ci_bugs', 240, 'tests/sim ' + lib('wal tier backup log raft replica coord cluster shard request admin controller housekeeping broker machine search'), wide=True),
+    script('sim/ci_bugs', 240, 'tests/sim ' + lib('wal tier backup log raft replica coord cluster shard request admin controller housekeeping broker machine view search'), wide=True),
     setup('bystander', 120, f'{CLUSTER} {SERVICES} {EMBEDDED}'),
     setup('secure', 80, f'{SECURITY} {SOCKETS} lib/kafka'),
     setup('store', 65, STORE),
@@ -136,6 +136,8 @@ BY_PATH = [
     script('cluster/ci_turnover', 30, CLUSTER),
     script('cluster/ci_machine', 55, f'{CLUSTER} lib/machine lib/request examples/kv.c tests/cluster/porcupine tests/cluster/prog_stale_kv.c'),
     script('node/ci_machine', 25, 'lib/machine lib/admin lib/shard/rights.c lib/request tests/cluster/kv.py examples/kv.c examples/python'),
+    script('node/ci_views', 20, lib('view sql executor admin') + ' tests/node/views.py'),
+    script('cluster/ci_views', 45, f'{CLUSTER} lib/view lib/executor lib/request tests/node/views.py'),
     script('node/ci_listeners', 10, 'lib/conf lib/net lib/tls lib/transport'),
     script('cluster/ci_answers', 70, 'lib/rest lib/console lib/client lib/request/forward* server examples/python'),
     script('cluster/ci_listeners', 20, 'lib/transport lib/meta/addresses.c lib/meta/nodes.c lib/kafka/brokers.c'),

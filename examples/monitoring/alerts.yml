@@ -90,6 +90,20 @@ groups:
         annotations:
           summary: 'Readers of {{ $labels.topic }} have waited {{ $value | humanizeDuration }} for an open transaction'
           description: 'Its producer has neither committed nor aborted it, and transaction.timeout.ms is long.'
+      - alert: ChronikViewPaused
+        expr: max by (job, view) (chronik_view_paused) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The view {{ $labels.view }} is paused'
+          description: 'SHOW VIEWS gives the reason. Resume it before its sources delete the records that it needs.'
+      - alert: ChronikViewWaits
+        expr: max by (job, view) (chronik_view_waiting) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The view {{ $labels.view }} cannot read or write'
+          description: 'The log of its leader gives the reason.'
       - alert: ChronikConnectionsRefused
         expr: increase(chronik_closed_connections_total{reason=~"connections|memory"}[10m]) > 0
         for: 10m

@@ -200,9 +200,9 @@ bool cnk_remote_forward_admin(cnk_admin *admin) {
     cnk_writer w;
     cnk_writer_growing(&w, CNK_META_COMMAND_BYTES_MAX);
     cnk_write_u8(&w, (uint8_t)admin->kind);
-    cnk_write_u8(&w, (uint8_t)((admin->validate_only ? 1 : 0) | (admin->automatic ? 2 : 0) |
-                               (admin->coordinator ? 4 : 0) | (admin->index ? 8 : 0) | (admin->machine ? 16 : 0) |
-                               (admin->view ? 32 : 0)));
+    cnk_write_u8(&w,
+                 (uint8_t)((admin->validate_only ? 1 : 0) | (admin->automatic ? 2 : 0) | (admin->coordinator ? 4 : 0) |
+                           (admin->index ? 8 : 0) | (admin->machine ? 16 : 0) | (admin->view ? 32 : 0)));
     cnk_write_le32(&w, (uint32_t)admin->item_count);
     for (size_t i = 0; i < admin->item_count; i++) write_item(&w, &admin->items[i]);
     if (admin->asker.user.p) write_asker(&w, &admin->asker);

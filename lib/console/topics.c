@@ -2,6 +2,7 @@
  *
  * start and end: the sums of the partitions' first and next offsets, so that two answers give a rate. newest: the time of the newest message; -1: there
  * is none. "missing" counts the partitions whose leader did not answer; with any, the figures are null.
+ * A paused view has its reason as "paused".
  * Topics with messages of the last hour come first, the fullest ones before the others.
  *
  * Owner: shard 0's thread. */
@@ -10,11 +11,13 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/json.h"
 #include "base/put.h"
 #include "console/console.h"
 #include "console/gaps.h"
 #include "http/text.h"
 #include "io/system.h"
+#include "meta/view_topic.h"
 
 enum { ACTIVE_MS = 3600000 };
 
@@ -35,6 +38,16 @@ static int order(const void *a, const void *b) {
     const topic_row *x = a, *y = b;
     if (x->active != y->active) return x->active ? -1 : 1;
     return x->end != y->end ? (x->end > y->end ? -1 : 1) : strcmp(x->name, y->name);
+}
+
+static void put_pause(page_ask *ask, const topic_row *row) {
+    const cnk_meta_topic *topic = cnk_meta_topic_by_name(cnk_shard_image(cnk_console_shard(ask)), row->name, row->len);
+    const char *reason = topic ? cnk_meta_topic_config(topic, CNK_VIEW_PAUSED) : NULL;
+    if (!reason) return;
+    if (cnk_shard_may(&ask->caller.context, CNK_RIGHT_DESCRIBE_CONFIGS, topic) != 0)
+        reason = "you need the permission DESCRIBE_CONFIGS to see why";
+    cnk_put(&ask->body, ",\"paused\":");
+    cnk_json_write(&ask->body, reason, strlen(reason));
 }
 
 static void answered(cnk_list_offsets *op) {
@@ -62,6 +75,7 @@ static void answered(cnk_list_offsets *op) {
         cnk_rest_put_figure(&ask->body, "start", row->missing == 0, row->start);
         cnk_rest_put_figure(&ask->body, "end", row->missing == 0, row->end);
         cnk_rest_put_figure(&ask->body, "newest", row->missing == 0, row->newest);
+        put_pause(ask, row);
         cnk_put(&ask->body, "}");
     }
     cnk_put(&ask->body, "]");

@@ -9,6 +9,7 @@
 
 #define CNK_VIEW_PREFIX "view."
 #define CNK_VIEW_QUERY "view.query"
+#define CNK_VIEW_PAUSED "view.paused" /* the reason */
 
 enum { CNK_VIEWS_MAX = 100 };
 

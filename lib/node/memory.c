@@ -75,12 +75,17 @@ static void wire(chronik_node *node) {
     cnk_http_init(&node->http, &transport->shards[0].tls, &cnk_node_http_hooks, node);
     cnk_query_service_init(&node->searches, rt);
     cnk_executor_init(&node->executor, rt, &node->searches);
-    node->telemetry =
-        (cnk_telemetry){.rt = rt, .transport = transport, .searches = &node->searches, .executor = &node->executor};
+    cnk_views_init(&node->views, rt, &node->executor);
+    node->telemetry = (cnk_telemetry){.rt = rt,
+                                      .transport = transport,
+                                      .searches = &node->searches,
+                                      .executor = &node->executor,
+                                      .views = &node->views};
     node->rest = (cnk_rest){.rt = rt,
                             .transport = transport,
                             .searches = &node->searches,
                             .executor = &node->executor,
+                            .views = &node->views,
                             .grow = cnk_node_grow};
     cnk_list_init(&node->rest.sql_calls);
 }

@@ -17,6 +17,7 @@
 #include "runtime/runtime.h"
 #include "telemetry/telemetry.h"
 #include "transport/transport.h"
+#include "view/views.h"
 
 typedef struct node_thread { /* runs one shard, and stops it */
     chronik_node *node;
@@ -45,6 +46,7 @@ struct chronik_node {
     cnk_http_server http;
     cnk_query_service searches; /* also holds the indexer */
     cnk_executor executor;
+    cnk_views views;
     size_t index_descriptors;
     cnk_telemetry telemetry;
     cnk_rest rest;

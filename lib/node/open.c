@@ -231,6 +231,7 @@ static void on_ready(void *arg) {
     cnk_runtime_damages_log(&node->rt);
     (void)cnk_runtime_is_full(&node->rt);
     cnk_indexer_changed(node->searches.indexer);
+    cnk_views_changed(&node->views);
     cnk_runtime_ready_set(&node->rt, 0, NULL);
     cnk_runtime_notify(&node->rt, &node->ready_event, 0, text);
 }
@@ -245,8 +246,9 @@ static void on_writable(void *arg, cnk_shard *shard) {
 }
 
 static void on_metadata(void *arg) {
-    const chronik_node *node = arg;
+    chronik_node *node = arg;
     cnk_indexer_changed(node->searches.indexer);
+    cnk_views_changed(&node->views);
 }
 
 static void on_met(void *arg, const cnk_meta_node *other) {
@@ -480,6 +482,7 @@ int cnk_node_open(chronik_node *node, chronik_error *err) {
 }
 
 void cnk_node_close(chronik_node *node) {
+    cnk_views_close(&node->views);
     cnk_indexer_free(node->searches.indexer);
     node->searches.indexer = NULL;
     cnk_runtime_disk_unwatch(&node->rt);

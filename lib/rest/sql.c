@@ -20,6 +20,7 @@
 #include "rest/access.h"
 #include "rest/host_sql.h"
 #include "rest/quota.h"
+#include "view/views.h"
 
 #define DESCRIBE_PATH "/_sql/describe/"
 
@@ -187,7 +188,16 @@ static void command_done(cnk_executor_command *command, int error) {
 /* Deferred, since a response may not come from inside its handler. */
 static void run_command(chronik_post *post) {
     sql_call *c = CNK_CONTAINER(post, sql_call, post);
-    c->command.done(&c->command, cnk_error(c->command.err, CHRONIK_EUNSUPPORTED, 0, "this node runs no views"));
+    cnk_views_command(c->rest->views, &c->command);
+}
+
+/* Returns the status. A client that may only read must not change a view. */
+static int admit_command(const sql_call *c, const cnk_http_request *r) {
+    const char *why;
+    if (c->command.command.verb == CNK_SQL_SHOW_VIEWS) return 200;
+    const int status = cnk_rest_admit(r, REST_AREA_ADMIN_CHANGE, &why);
+    if (status != 200 || !r->principal) cnk_rest_audit_request(r, status == 200 ? "changed" : "refused");
+    return status == 200 ? 200 : refuse(r->body, status, "AccessDenied", why);
 }
 
 /* ---- requests ------------------------------------------------------------------------------------------------------- */
@@ -240,8 +250,8 @@ static int begin(const cnk_http_request *r, sql_output *output) {
     const bool selects = c->command.command.verb == CNK_SQL_SELECT;
     c->x.timeout_ms = c->request.timeout_ms;
     if (!rc && selects) rc = cnk_executor_begin(c->rest->executor, &c->x);
-    if (rc) {
-        const int status = put_error(c, rc, r->body);
+    const int status = rc ? put_error(c, rc, r->body) : selects ? 200 : admit_command(c, r);
+    if (status != 200) {
         call_free(c);
         return status;
     }
@@ -260,7 +270,8 @@ static int put_tables(const cnk_http_request *r) {
     cnk_put(r->body, "{\"tables\":[");
     for (const cnk_meta_topic *t; (t = cnk_shard_view_next(&view, &it));)
         if (!t->internal)
-            cnk_putf(r->body, "%s{\"name\":\"%s\",\"table_type\":\"%s\"}", count++ ? "," : "", t->name, "BASE TABLE");
+            cnk_putf(r->body, "%s{\"name\":\"%s\",\"table_type\":\"%s\"}", count++ ? "," : "", t->name,
+                     t->settings.view ? "VIEW" : "BASE TABLE");
     cnk_put(r->body, "]}\n");
     return 200;
 }

@@ -27,6 +27,7 @@
 #include "telemetry/span_export.h"
 #include "telemetry/telemetry.h"
 #include "transport/transport.h"
+#include "view/views.h"
 
 typedef struct telemetry_metrics {
     metrics_topics topics;
@@ -418,6 +419,7 @@ void cnk_telemetry_metrics_put(cnk_telemetry *telemetry, cnk_writer *to) {
     put_backup(to, telemetry);
     cnk_query_metrics_put(telemetry->searches, to);
     cnk_executor_metrics_put(telemetry->executor, to);
+    cnk_views_metrics_put(telemetry->views, to);
     if (cnk_runtime_was_ready(telemetry->rt))
         cnk_telemetry_metrics_topics(to, &m->topics, telemetry->rt->tier,
                                      cnk_shard_image(telemetry->rt->shards[0].broker),

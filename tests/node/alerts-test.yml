@@ -54,3 +54,15 @@ tests:
         exp_samples:
           - {labels: '{alertname="ChronikDiskFull"}', value: 1}
           - {labels: '{alertname="ChronikSlowDisk"}', value: 1}
+  - name: a view that is paused, one that was resumed, and one that waits
+    interval: 1m
+    input_series:
+      - {series: 'chronik_view_paused{job="chronik", instance="a", view="u"}', values: '1x60'}
+      - {series: 'chronik_view_paused{job="chronik", instance="a", view="v"}', values: '1x10 0x50'}
+      - {series: 'chronik_view_waiting{job="chronik", instance="a", view="w"}', values: '1x60'}
+    promql_expr_test:
+      - expr: 'count by (alertname, view) (ALERTS{alertstate="firing"})'
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="ChronikViewPaused", view="u"}', value: 1}
+          - {labels: '{alertname="ChronikViewWaits", view="w"}', value: 1}

@@ -651,6 +651,7 @@ async function topics() {
   a.topics.sort((x, y) => place(x) - place(y));
   $('filter').placeholder = many(a.total, 'topic');
   swap($('topics'), !filter && item('All topics', '', a.gaps ? null : a.topics.reduce((n, t) => n + (rate(t) || 0), 0)), a.topics.map(t => item(t.topic, t.topic, rate(t))),
+    a.topics.filter(t => t.paused).map(t => el('p', `View ${t.topic} is paused: ${t.paused}`)),
     a.found > a.topics.length ? el('p', `${count(a.found - a.topics.length)} more: type a part of the name.`) : a.found ? '' : el('p', filter ? 'No topic has that in its name.' : 'No topics yet.'));
   column = { ...a, filter };
 }

@@ -1,0 +1,116 @@
+/* A checkpoint is URL-safe base64, because a group's metadata must be text. Numbers without a type are zigzag varints:
+ *
+ *     u8 version (1) · output_end · closed_ms · spoiled_ms · inputs, each:
+ *         table · partition · first · cut - first · max_ms · hidden ranges, each: distance from the one before · length
+ *     le32 CRC-32C of all before it
+ *
+ * The crash rule: a checkpoint is good only as long as no batch follows `output_end`. A runner that lost its lead may
+ * still commit one to the group. That one either continues the last batch, or is ignored. */
+#include "view/checkpoint.h"
+
+#include "base/base64.h"
+#include "base/crc32c.h"
+#include "base/mem.h"
+#include "view/bugs.h"
+#include "view/round.h"
+
+enum { VERSION = 1, CRC_BYTES = 4 };
+
+static void write_input(const view_input *in, cnk_writer *w) {
+    const size_t hidden = VIEW_BUG(LATE_UNLISTED) ? 0 : in->hidden.count;
+    cnk_write_varint(w, in->table);
+    cnk_write_varint(w, in->partition);
+    cnk_write_varint(w, in->first);
+    cnk_write_varint(w, in->cut - in->first);
+    cnk_write_varint(w, in->max_ms);
+    cnk_write_varint(w, (int64_t)hidden);
+    for (size_t i = 0; i < hidden; i++) {
+        cnk_write_varint(w, in->hidden.at[i].from - (i > 0 ? in->hidden.at[i - 1].to : 0));
+        cnk_write_varint(w, in->hidden.at[i].to - in->hidden.at[i].from);
+    }
+}
+
+void cnk_view_checkpoint_write(view_state *s, cnk_writer *to) {
+    cnk_writer w;
+    cnk_writer_growing(&w, 0);
+    cnk_view_firsts_find(s);
+    cnk_write_u8(&w, VERSION);
+    cnk_write_varint(&w, s->output_end);
+    cnk_write_varint(&w, s->closed_ms);
+    cnk_write_varint(&w, s->spoiled_ms);
+    cnk_write_varint(&w, (int64_t)s->input_count);
+    for (size_t i = 0; i < s->input_count; i++) write_input(&s->inputs[i], &w);
+    if (w.error == 0) cnk_write_le32(&w, cnk_crc32c(0, w.data, w.len));
+    if (w.error == 0)
+        cnk_base64_write(to, CNK_BASE64_URL, w.data, w.len);
+    else
+        to->error = w.error;
+    cnk_writer_free(&w);
+}
+
+int64_t cnk_view_checkpoint_for_batch(view_state *s, int64_t rows, cnk_writer *to) {
+    s->output_end += rows;
+    cnk_view_checkpoint_write(s, to);
+    return VIEW_BUG(NO_COMPARE) ? -1 : s->output_end - rows;
+}
+
+static int64_t read_within(cnk_reader *r, int64_t low, int64_t high) {
+    const int64_t value = cnk_read_varint(r);
+    if (value >= low && value <= high) return value;
+    cnk_reader_fail(r);
+    return 0;
+}
+
+static int read_input(view_state *s, cnk_reader *r) {
+    const uint32_t table = (uint32_t)read_within(r, 0, VIEW_PARTITIONS_MAX - 1);
+    const int32_t partition = (int32_t)read_within(r, 0, VIEW_PARTITIONS_MAX - 1);
+    if (cnk_view_input_find(s, table, partition)) return CHRONIK_ECORRUPT;
+    view_input *in = cnk_view_input_add(s, table, partition);
+    if (!in) return CHRONIK_ENOMEM;
+    in->position = read_within(r, 0, INT64_MAX);
+    in->cut = in->position + read_within(r, 0, INT64_MAX - in->position);
+    in->max_ms = read_within(r, -VIEW_NEVER, VIEW_NEVER);
+    view_range range = {0, 0};
+    for (int64_t left = read_within(r, 0, VIEW_HIDDEN_MAX); left > 0 && r->error == 0; left--) {
+        range.from = range.to + read_within(r, 0, in->cut - range.to);
+        range.to = range.from + read_within(r, 1, in->cut - range.from);
+        if (cnk_view_ranges_add(&in->hidden, range) != 0) return CHRONIK_ENOMEM;
+    }
+    return 0;
+}
+
+static int read_body(view_state *s, cnk_reader r) {
+    int rc = 0;
+    if (cnk_read_u8(&r) != VERSION) return CHRONIK_EUNSUPPORTED;
+    s->output_end = read_within(&r, 0, INT64_MAX);
+    s->closed_ms = read_within(&r, -VIEW_NEVER, VIEW_NEVER);
+    s->spoiled_ms = read_within(&r, -VIEW_NEVER, VIEW_NEVER);
+    for (int64_t left = read_within(&r, 0, VIEW_PARTITIONS_MAX); left > 0 && rc == 0; left--) rc = read_input(s, &r);
+    return rc == 0 && (r.error != 0 || cnk_reader_left(&r) > 0) ? CHRONIK_ECORRUPT : rc;
+}
+
+int cnk_view_checkpoint_read(view_state *s, cnk_text text) {
+    size_t len = 0;
+    uint8_t *bytes = cnk_malloc(text.len + 1);
+    if (!bytes) return CHRONIK_ENOMEM;
+    const bool intact = text.len > 0 && cnk_base64_decode(CNK_BASE64_URL, text, bytes, &len) && len > CRC_BYTES &&
+                        cnk_load_le32(bytes + len - CRC_BYTES) == cnk_crc32c(0, bytes, len - CRC_BYTES);
+    const int rc = intact ? read_body(s, cnk_reader_of(bytes, len - CRC_BYTES)) : CHRONIK_ECORRUPT;
+    cnk_free(bytes);
+    return rc;
+}
+
+int cnk_view_checkpoint_load(view_state *s, cnk_text of_record, cnk_text of_group, int64_t output_end) {
+    if (VIEW_BUG(GROUP_ONLY)) of_record.len = 0;
+    int rc = of_record.len > 0 ? cnk_view_checkpoint_read(s, of_record) : 0;
+    if (rc != 0) return rc;
+    const int64_t last_batch_end = s->output_end; /* below `output_end` if a recovery has left offsets out */
+    cnk_view_state_free(s);
+    rc = cnk_view_checkpoint_read(s, of_group);
+    if (rc != CHRONIK_ENOMEM && (rc != 0 || s->output_end < last_batch_end || s->output_end > output_end)) {
+        cnk_view_state_free(s);
+        rc = of_record.len > 0 ? cnk_view_checkpoint_read(s, of_record) : CHRONIK_ENOTFOUND;
+    }
+    s->output_end = output_end;
+    return rc;
+}

@@ -1,0 +1,156 @@
+/* See definition.h. */
+#include "view/definition.h"
+
+#include "base/error.h"
+#include "base/put.h"
+
+#define LENGTH_MAX_MS (INT64_C(3660) * 86400000)
+#define REFUSE(...) cnk_error(err, CHRONIK_EINVAL, 0, __VA_ARGS__)
+
+void cnk_view_definition_init(view_definition *d) {
+    *d = (view_definition){0};
+    cnk_arena_init(&d->arena, 4096, 0);
+}
+
+const char *cnk_view_definition_copy(view_definition *d, cnk_text text) {
+    char *copy = cnk_arena_alloc(&d->arena, text.len + 1);
+    if (!copy) return NULL;
+    if (text.len > 0) memcpy(copy, text.p, text.len);
+    copy[text.len] = 0;
+    return copy;
+}
+
+static bool read_length(cnk_text text, int64_t *ret_ms) {
+    return text.p && cnk_sql_duration_read(text, ret_ms) && *ret_ms <= LENGTH_MAX_MS;
+}
+
+int cnk_view_rules_read_times(view_rules *rules, cnk_text grace, cnk_text idle, chronik_error *err) {
+    rules->idle_ms = VIEW_NEVER;
+    if (!read_length(grace, &rules->grace_ms)) return REFUSE("grace must be a length such as '2s'");
+    if (cnk_text_is(idle, "never") || read_length(idle, &rules->idle_ms)) return 0;
+    return REFUSE("idle must be a length such as '10s', or 'never'");
+}
+
+static bool has_windows(const cnk_sql_table *t) { return t->kind != CNK_SQL_TOPIC && t->kind != CNK_SQL_LATEST; }
+
+static int check_plain(const cnk_sql *sql, size_t topics, chronik_error *err) {
+    const char *part = cnk_sql_spans_rows(sql);
+    if (part)
+        return REFUSE("a view with %s needs a window, such as tumble(topic, _timestamp, '1m'). For running totals, "
+                      "use Kafka Streams or Flink",
+                      part);
+    return topics == 1 ? 0 : REFUSE("a view without a window follows exactly one topic. Join others as latest(topic)");
+}
+
+int cnk_view_rules_read_windows(view_rules *rules, const cnk_sql *sql, chronik_error *err) {
+    const cnk_sql_table *t, *first = NULL;
+    size_t topics = 0;
+    for (size_t i = 0; (t = cnk_sql_table_at(sql, i)); i++) {
+        topics += t->kind == CNK_SQL_TOPIC;
+        if (!has_windows(t)) continue;
+        if (first && (first->kind == CNK_SQL_SESSION || t->kind == CNK_SQL_SESSION))
+            return REFUSE("a view with session() can have no other windows");
+        if (first && (first->size_ms != t->size_ms || first->step_ms != t->step_ms))
+            return REFUSE("all windows of a view need the same size and step. For joins across windows, use Kafka "
+                          "Streams or Flink");
+        first = t;
+    }
+    rules->kind = !first ? VIEW_PLAIN : first->kind == CNK_SQL_SESSION ? VIEW_SESSIONS : VIEW_WINDOWS;
+    if (!first) return check_plain(sql, topics, err);
+    rules->size_ms = first->size_ms;
+    rules->step_ms = rules->kind == VIEW_SESSIONS ? VIEW_STEP_MIN_MS : first->step_ms;
+    if (rules->step_ms < VIEW_STEP_MIN_MS || rules->size_ms > LENGTH_MAX_MS)
+        return REFUSE("a view's windows need a step of at least 1 second, and a size of at most 10 years");
+    if (rules->kind == VIEW_WINDOWS &&
+        (rules->size_ms % rules->step_ms || rules->size_ms / rules->step_ms > VIEW_STEPS_MAX))
+        return REFUSE("the size of a view's windows must be 1 to %d whole steps", VIEW_STEPS_MAX);
+    return 0;
+}
+
+int cnk_view_definition_of_statement(view_definition *d, const cnk_sql *sql, chronik_error *err) {
+    const int rc = cnk_view_rules_read_windows(&d->rules, sql, err);
+    for (const cnk_sql_table *from; rc == 0 && (from = cnk_sql_table_at(sql, d->table_count));) {
+        view_table *t = &d->tables[d->table_count++];
+        t->followed = d->rules.kind == VIEW_PLAIN ? from->kind == CNK_SQL_TOPIC : has_windows(from);
+        t->topic = cnk_view_definition_copy(d, cnk_text_of(from->topic));
+        t->fields = cnk_arena_alloc(&d->arena, (from->field_count + 1) * sizeof *t->fields);
+        t->field_count = from->field_count;
+        if (!t->topic || !t->fields) return CHRONIK_ENOMEM;
+        for (size_t i = 0; i < t->field_count; i++)
+            if (!(t->fields[i] = cnk_view_definition_copy(d, cnk_text_of(from->fields[i])))) return CHRONIK_ENOMEM;
+    }
+    return rc;
+}
+
+void cnk_view_definition_put_tables(const view_definition *d, cnk_writer *to) {
+    cnk_put(to, "[");
+    for (const view_table *t = d->tables; t < d->tables + d->table_count; t++) {
+        char id[CNK_UUID_TEXT_SIZE];
+        cnk_uuid_format(&t->id, id);
+        cnk_putf(to, "%s{\"topic\":\"%s\",\"id\":\"%s\",\"followed\":%s,\"fields\":[", t > d->tables ? "," : "",
+                 t->topic, id, t->followed ? "true" : "false");
+        for (size_t i = 0; i < t->field_count; i++) {
+            if (i > 0) cnk_put(to, ",");
+            cnk_json_write(to, t->fields[i], strlen(t->fields[i]));
+        }
+        cnk_put(to, "]}");
+    }
+    cnk_put(to, "]");
+}
+
+static const cnk_json_value *member(const cnk_json_value *object, const char *name, cnk_json_type type) {
+    const cnk_json_value *value = cnk_json_member(object, name);
+    return value && value->type == type ? value : NULL;
+}
+
+static int read_table(view_definition *d, const cnk_json_value *from) {
+    const cnk_json_value *topic = member(from, "topic", CNK_JSON_STRING), *id = member(from, "id", CNK_JSON_STRING);
+    const cnk_json_value *fields = member(from, "fields", CNK_JSON_ARRAY);
+    if (!topic || !id || !fields || d->table_count == CNK_SQL_TABLES_MAX) return CHRONIK_EINVAL;
+    view_table *t = &d->tables[d->table_count++];
+    t->topic = topic->text.p;
+    t->followed = member(from, "followed", CNK_JSON_TRUE) != NULL;
+    t->fields = cnk_arena_alloc(&d->arena, (fields->count + 1) * sizeof *t->fields);
+    if (!t->fields) return CHRONIK_ENOMEM;
+    for (const cnk_json_value *field = fields->first; field; field = field->next)
+        t->fields[t->field_count++] = field->text.p;
+    return cnk_uuid_parse(id->text.p, &t->id);
+}
+
+static cnk_text option(const cnk_meta_topic *topic, const char *name) {
+    const char *value = cnk_meta_topic_config(topic, name);
+    return cnk_text_of(value ? value : "");
+}
+
+int cnk_view_definition_of_topic(view_definition *d, const cnk_meta_topic *topic, chronik_error *err) {
+    const cnk_text text = option(topic, VIEW_TABLES);
+    const cnk_json_value *tables = NULL;
+    d->query = cnk_view_definition_copy(d, option(topic, CNK_VIEW_QUERY));
+    d->start = cnk_view_definition_copy(d, option(topic, VIEW_START));
+    if (!d->query || !d->start) return CHRONIK_ENOMEM;
+    int rc = cnk_json_tree(text.p, text.len, &d->arena, NULL, &tables);
+    for (const cnk_json_value *t = rc ? NULL : tables->first; t && rc == 0; t = t->next) rc = read_table(d, t);
+    if (rc == CHRONIK_EINVAL) return REFUSE("this release cannot read the option " VIEW_TABLES);
+    return rc ? rc : cnk_view_rules_read_times(&d->rules, option(topic, VIEW_GRACE), option(topic, VIEW_IDLE), err);
+}
+
+int cnk_view_definition_check(const view_definition *d, const cnk_meta_image *image, const cnk_context *owner,
+                              chronik_error *err) {
+    const int64_t needed_ms = d->rules.size_ms + d->rules.grace_ms;
+    int partitions = 0;
+    for (const view_table *t = d->tables; t < d->tables + d->table_count; t++) {
+        const cnk_meta_topic *topic = cnk_meta_topic_by_id(image, &t->id);
+        if (!topic) return REFUSE("its source '%s' was deleted. Drop the view, and create it again", t->topic);
+        if (cnk_shard_may(owner, CNK_RIGHT_READ, topic) != 0)
+            return REFUSE("its owner %s needs the permission READ on the topic '%s'", owner->principal.p, t->topic);
+        if (topic->settings.view)
+            return REFUSE("'%s' is a view, and a view cannot read another. Read its source instead", t->topic);
+        if (!t->followed) continue;
+        if (d->rules.kind != VIEW_PLAIN && topic->settings.compact && topic->settings.lag_min_ms < needed_ms)
+            return REFUSE("'%s' may be compacted before a window closes. Set its min.compaction.lag.ms well above %lld",
+                          t->topic, (long long)needed_ms);
+        partitions += topic->partition_count;
+    }
+    return partitions <= VIEW_PARTITIONS_MAX ? partitions
+                                             : REFUSE("a view follows at most %d partitions", VIEW_PARTITIONS_MAX);
+}

@@ -1,0 +1,185 @@
+/* See round.h. */
+#include "view/round.h"
+
+#include "base/mem.h"
+#include "view/bugs.h"
+#include "view/windows.h"
+
+static const view_windows *windows_of(const view_state *s) {
+    return s->rules.kind == VIEW_SESSIONS ? cnk_view_sessions() : cnk_view_panes();
+}
+
+void cnk_view_state_init(view_state *s, const view_rules *rules) {
+    *s = (view_state){.rules = *rules, .closed_ms = -VIEW_NEVER, .spoiled_ms = -VIEW_NEVER};
+    cnk_list_init(&s->sessions);
+}
+
+void cnk_view_state_free(view_state *s) {
+    const view_rules rules = s->rules;
+    windows_of(s)->drop(s, VIEW_NEVER);
+    for (size_t i = 0; i < s->input_count; i++) {
+        cnk_free(s->inputs[i].panes);
+        cnk_free(s->inputs[i].hidden.at);
+        cnk_free(s->inputs[i].chosen.at);
+    }
+    cnk_free(s->inputs);
+    cnk_map_free(&s->places);
+    cnk_map_free(&s->keys);
+    cnk_view_state_init(s, &rules);
+}
+
+bool cnk_view_round_observe(view_state *s, view_input *in, const view_bounds *b) {
+    if (b->end < in->cut) return false;
+    if (b->high_watermark > b->end) /* a transaction is open */
+        in->quiet_since_ms = VIEW_NEVER;
+    else if (b->end != in->end || b->leader_epoch != in->leader_epoch || in->quiet_since_ms == VIEW_NEVER)
+        in->quiet_since_ms = b->answered_ms;
+    in->start = b->start;
+    in->end = b->end;
+    in->leader_epoch = b->leader_epoch;
+    if (in->position >= in->start) return true;
+    in->lost = s->rules.kind != VIEW_PLAIN;
+    s->counts.left_out++; /* at least one */
+    cnk_view_round_advance(s, in, in->start);
+    return true;
+}
+
+void cnk_view_round_interrupt(view_state *s) {
+    for (size_t i = 0; i < s->input_count; i++) s->inputs[i].quiet_since_ms = VIEW_NEVER;
+}
+
+/* ---- reading -------------------------------------------------------------------------------------------------------- */
+
+view_input *cnk_view_round_unread(const view_state *s) {
+    view_input *found = NULL;
+    for (size_t i = 0; i < s->input_count; i++) {
+        view_input *in = &s->inputs[i];
+        if (in->position >= in->end) continue;
+        if (in->position < in->cut || in->lost) return in;
+        if (!found || in->max_ms < found->max_ms) found = in;
+    }
+    return found;
+}
+
+/* The times of deleted records are unknown. If they came in time, none is later than its successor plus the grace. */
+static void spoil(view_state *s, view_input *in, int64_t successor_ms) {
+    s->spoiled_ms = cnk_view_max(s->spoiled_ms, cnk_view_max(in->max_ms, successor_ms + s->rules.grace_ms));
+    in->lost = false;
+}
+
+static int hide(view_state *s, view_input *in, int64_t offset) {
+    if (in->hidden.count >= VIEW_HIDDEN_MAX) cnk_view_firsts_find(s);
+    if (in->hidden.count >= VIEW_HIDDEN_MAX) return CHRONIK_ETOOLARGE;
+    return cnk_view_ranges_add(&in->hidden, (view_range){offset, offset + 1});
+}
+
+int cnk_view_round_record(view_state *s, view_input *in, int64_t offset, int64_t ms, cnk_text key) {
+    const bool is_new = offset >= in->cut, timed = ms > -VIEW_NEVER / 2 && ms < VIEW_NEVER / 2;
+    const bool ahead = ms > s->wall_ms + VIEW_AHEAD_MAX_MS, late = timed && ms < s->closed_ms;
+    in->position = offset;
+    s->counts.untimed += is_new && (!timed || ahead);
+    s->counts.late += is_new && late;
+    if (!timed) return 0;
+    if (s->rules.kind != VIEW_SESSIONS) {
+        if (ahead && ms > in->max_ms) return 0;
+    } else if (is_new ? ahead || late : cnk_view_ranges_have(&in->hidden, offset)) {
+        return is_new ? hide(s, in, offset) : 0;
+    }
+    if (in->lost && !late) spoil(s, in, ms);
+    in->max_ms = cnk_view_max(in->max_ms, ms);
+    s->knows_next = false;
+    return s->open_bytes < VIEW_OPEN_BYTES_MAX ? windows_of(s)->add(s, in, offset, ms, key) : CHRONIK_ETOOLARGE;
+}
+
+void cnk_view_round_advance(view_state *s, view_input *in, int64_t offset) {
+    in->position = cnk_view_max(in->position, cnk_view_min(offset, in->end));
+    in->cut = cnk_view_max(in->cut, in->position);
+    if (in->lost && in->position == in->end) spoil(s, in, s->wall_ms);
+}
+
+void cnk_view_round_abandon(view_state *s) {
+    s->knows_next = false;
+    windows_of(s)->drop(s, VIEW_NEVER);
+    s->counts.left_out++;
+    for (size_t i = 0; i < s->input_count; i++) {
+        view_input *in = &s->inputs[i];
+        cnk_view_round_advance(s, in, in->cut);
+        in->hidden.count = 0;
+        s->spoiled_ms = cnk_view_max(s->spoiled_ms, in->max_ms);
+    }
+}
+
+/* ---- closing -------------------------------------------------------------------------------------------------------- */
+
+static int64_t next_end(view_state *s) {
+    if (!s->knows_next) s->next_end_ms = windows_of(s)->next_end(s);
+    s->knows_next = true;
+    return s->next_end_ms;
+}
+
+static bool is_crowded(const view_state *s) {
+    for (size_t i = 0; i < s->input_count; i++)
+        if (s->inputs[i].pane_end - s->inputs[i].pane_first >= VIEW_PANES_MAX / 2) return true;
+    return s->open_bytes >= VIEW_OPEN_BYTES_MAX / 2;
+}
+
+int64_t cnk_view_round_wait_ms(view_state *s) {
+    const view_input *unread = cnk_view_round_unread(s);
+    if (s->rules.kind == VIEW_PLAIN) return unread ? 0 : VIEW_NEVER;
+    if (unread && (unread->position < unread->cut || unread->lost || !is_crowded(s))) return VIEW_NEVER;
+    const int64_t end_ms = next_end(s), due_ms = end_ms + s->rules.grace_ms;
+    if (end_ms == VIEW_NEVER) return VIEW_NEVER;
+    int64_t wait_ms = VIEW_BUG(NO_CLOCK) ? 0 : cnk_view_max(due_ms - s->wall_ms, 0);
+    for (size_t i = 0; i < s->input_count; i++) {
+        const view_input *in = &s->inputs[i];
+        if (in->max_ms >= due_ms || (unread && in->position == in->end)) continue;
+        if (in->position < in->end || in->quiet_since_ms == VIEW_NEVER || s->rules.idle_ms == VIEW_NEVER)
+            return VIEW_NEVER;
+        if (s->rules.idle_ms > 0) wait_ms = cnk_view_max(wait_ms, in->quiet_since_ms + s->rules.idle_ms - s->now_ms);
+    }
+    return wait_ms;
+}
+
+bool cnk_view_round_is_due(view_state *s) { return cnk_view_round_wait_ms(s) == 0; }
+
+static int choose_new(view_state *s, int64_t span) {
+    for (size_t i = 0; i < s->input_count; i++) {
+        view_input *in = &s->inputs[i];
+        const int64_t count = cnk_view_min(in->end - in->position, cnk_view_max(span, 1));
+        if (count <= 0) continue;
+        const int rc = cnk_view_ranges_add(&in->chosen, (view_range){in->position, in->position + count});
+        if (rc != 0 || span == 0) return rc;
+    }
+    return 0;
+}
+
+int cnk_view_round_choose(view_state *s, int64_t span, int64_t *ret_end_ms) {
+    for (size_t i = 0; i < s->input_count; i++) s->inputs[i].chosen.count = 0;
+    *ret_end_ms = next_end(s);
+    int rc = s->rules.kind == VIEW_PLAIN ? choose_new(s, span) : windows_of(s)->choose(s, *ret_end_ms);
+    for (size_t i = 0; i < s->input_count && rc == 0; i++) rc = s->inputs[i].chosen.count > 0;
+    return rc;
+}
+
+void cnk_view_round_close(view_state *s, int64_t end_ms) {
+    if (s->rules.kind != VIEW_PLAIN) {
+        s->closed_ms = end_ms;
+        s->knows_next = false;
+        windows_of(s)->drop(s, end_ms);
+        return;
+    }
+    for (size_t i = 0; i < s->input_count; i++)
+        if (s->inputs[i].chosen.count > 0) cnk_view_round_advance(s, &s->inputs[i], s->inputs[i].chosen.at[0].to);
+}
+
+void cnk_view_firsts_find(view_state *s) {
+    for (size_t i = 0; i < s->input_count; i++) s->inputs[i].first = s->inputs[i].position;
+    if (!VIEW_BUG(FIRST_IS_CUT)) windows_of(s)->lower_firsts(s);
+    for (size_t i = 0; i < s->input_count; i++) {
+        view_ranges *hidden = &s->inputs[i].hidden;
+        size_t kept = 0;
+        for (size_t n = 0; n < hidden->count; n++)
+            if (hidden->at[n].to > s->inputs[i].first) hidden->at[kept++] = hidden->at[n];
+        hidden->count = kept;
+    }
+}

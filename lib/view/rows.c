@@ -1,0 +1,74 @@
+/* See rows.h. In memory a row is: text value · text key · le64 timestamp. */
+#include "view/rows.h"
+
+#include "base/json.h"
+#include "base/put.h"
+#include "view/checkpoint.h"
+
+static size_t begin_text(cnk_writer *w) {
+    cnk_write_le32(w, 0);
+    return w->len;
+}
+
+static void end_text(cnk_writer *w, size_t start) {
+    if (w->error == 0) cnk_store_le32(w->data + start - sizeof(uint32_t), (uint32_t)(w->len - start));
+}
+
+static void put_key(cnk_writer *w, const cnk_sql_value *key) {
+    if (!key || key->type == CNK_SQL_NULL) {
+        cnk_write_text(w, (cnk_text){0});
+        return;
+    }
+    const size_t start = begin_text(w);
+    if (key->type == CNK_SQL_TEXT || key->type == CNK_SQL_BLOB)
+        cnk_write_bytes(w, key->text.p, key->text.len);
+    else
+        cnk_sql_value_put(key, w);
+    end_text(w, start);
+}
+
+int cnk_view_rows_add(view_rows *rows, const cnk_sql *sql, int64_t timestamp) {
+    const cnk_sql_value *row = cnk_sql_row(sql), *key = NULL, *stamp = NULL;
+    cnk_writer *w = &rows->bytes;
+    const size_t start = begin_text(w);
+    cnk_put(w, "{");
+    for (size_t i = 0; i < cnk_sql_column_count(sql); i++) {
+        const char *name = cnk_sql_column_name(sql, i);
+        const bool is_time = row[i].type == CNK_SQL_INTEGER && row[i].integer >= 0;
+        if (is_time && strcmp(name, "window_end") == 0) timestamp = row[i].integer - 1;
+        if (strcmp(name, "_key") == 0) {
+            key = &row[i];
+        } else if (is_time && strcmp(name, "_timestamp") == 0) {
+            stamp = &row[i];
+        } else {
+            if (w->len > start + 1) cnk_put(w, ",");
+            cnk_json_write(w, name, strlen(name));
+            cnk_put(w, ":");
+            cnk_sql_value_put(&row[i], w);
+        }
+    }
+    cnk_put(w, "}");
+    end_text(w, start);
+    put_key(w, key);
+    cnk_write_le64(w, (uint64_t)(stamp ? stamp->integer : cnk_view_max(timestamp, 0)));
+    rows->count++;
+    return w->error;
+}
+
+int cnk_view_rows_build(const view_rows *rows, const cnk_writer *checkpoint, cnk_writer *batch) {
+    const cnk_record_header header = {(const uint8_t *)VIEW_CHECKPOINT_HEADER, checkpoint->data,
+                                      sizeof VIEW_CHECKPOINT_HEADER - 1, (int32_t)checkpoint->len};
+    cnk_reader r = cnk_reader_of(rows->bytes.data, rows->bytes.len);
+    cnk_batch_builder builder;
+    int rc = checkpoint->error;
+    cnk_batch_builder_init(&builder, 0, 0, 0);
+    for (int64_t left = rows->count; left > 0 && rc == 0; left--) {
+        const cnk_text value = cnk_read_text(&r), key = cnk_read_text(&r);
+        const cnk_record_spec record = {
+            (int64_t)cnk_read_le64(&r), key.p, value.p, key.len, value.len, &header, left == 1};
+        rc = cnk_batch_builder_add(&builder, &record);
+    }
+    if (rc == 0) rc = cnk_batch_builder_finish(&builder, batch);
+    cnk_batch_builder_free(&builder);
+    return rc;
+}

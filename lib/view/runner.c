@@ -1,0 +1,335 @@
+/* See runner.h.
+ *
+ *     begin_round ─► inspect, load ─► ask_bounds ─► proceed ─► commit ─► rest ─► begin_round
+ *                    (only once)                     │  ▲
+ *                                          fetch, probe; or run, produce
+ *
+ * A failure leads back to begin_round. If it may have touched the state, the runner forgets it and loads again (V6). */
+#include "view/runner.h"
+
+#include <stdio.h>
+
+#include "base/error.h"
+#include "runtime/state.h"
+#include "view/progress.h"
+#include "view/round.h"
+#include "view/sources.h"
+#include "view/statement.h"
+
+enum {
+    ROUND_MIN_MS = 100,
+    COMMIT_MS = 10000,
+    CLOCK_CHECK_MS = 60000, /* the wall clock may be set while a window waits for it */
+    RETRY_MAX_MS = 2000,
+    LIMIT_TRIES = 5, /* other queries may have taken the memory or the scratch space */
+    QUIET_TRIES = 10,
+    FIRST_SPAN = 4096
+};
+
+static void begin_round(view_task *t);
+static void proceed(view_task *t);
+
+static const cnk_meta_topic *topic_of(const view_runner *r) {
+    return cnk_meta_topic_by_id(cnk_shard_image(r->task.shard), &r->id);
+}
+
+static void forget(view_runner *r) {
+    for (size_t i = 0; i < CNK_SQL_TABLES_MAX; i++) {
+        cnk_sql_probe_free(r->probes[i]);
+        r->probes[i] = NULL;
+    }
+    cnk_view_task_release(&r->task);
+    cnk_view_state_free(&r->state);
+    cnk_writer_free(&r->batch);
+    cnk_arena_free(&r->definition.arena);
+    cnk_view_definition_init(&r->definition);
+    r->loaded = false;
+}
+
+/* ---- failures (V9) -------------------------------------------------------------------------------------------------- */
+
+static bool is_lasting(const view_runner *r, int error) {
+    switch (error) {
+    case CHRONIK_EINVAL:
+    case CHRONIK_EPOLICY: /* crash_note.h */
+    case CHRONIK_EUNSUPPORTED: return true;
+    case CHRONIK_ETIMEDOUT: return r->run[0] && r->failures > 1;
+    case CHRONIK_ENOSPC: return r->run[0] && r->failures >= LIMIT_TRIES;
+    case CHRONIK_ETOOLARGE:
+    case CHRONIK_ETOPICAUTH:
+    case CHRONIK_EMESSAGETOOLARGE:
+    case CHRONIK_EINVALIDRECORD:
+    case CHRONIK_EINVALIDTIMESTAMP: return r->failures >= LIMIT_TRIES;
+    default: return false;
+    }
+}
+
+static void back_off(view_task *t) {
+    view_runner *r = cnk_view_runner_of(t);
+    r->changed = true; /* so news do not cut the sleep short */
+    cnk_view_task_sleep(t, cnk_view_min((int64_t)r->failures * ROUND_MIN_MS, RETRY_MAX_MS), begin_round);
+}
+
+static void fail(view_runner *r) {
+    view_task *t = &r->task;
+    const cnk_meta_topic *topic = topic_of(r);
+    char reason[sizeof r->run + sizeof t->err.text + 2];
+    snprintf(reason, sizeof reason, "%s%s%s", r->run, r->run[0] ? ": " : "", t->err.text);
+    r->failures++;
+    cnk_view_round_interrupt(&r->state);
+    if (topic && is_lasting(r, t->err.code)) {
+        if (!r->told) cnk_runtime_log(t->rt, CHRONIK_LOG_ERROR, "view %s pauses: %s", r->name, reason);
+        r->told = true;
+        cnk_view_task_mark(t, topic, reason, r->run[0] ? r->run : NULL, NULL, back_off);
+        return;
+    }
+    if (r->failures == QUIET_TRIES) cnk_runtime_log(t->rt, CHRONIK_LOG_WARN, "view %s waits: %s", r->name, reason);
+    r->waiting = r->failures >= QUIET_TRIES;
+    back_off(t);
+}
+
+/* These two end the step if there is an error. The first keeps the state. */
+static bool is_held_up(view_runner *r, int error) {
+    if (cnk_view_task_error(&r->task, error) != 0) fail(r);
+    return error != 0;
+}
+
+static bool has_failed(view_runner *r, int error) {
+    if (error != 0) forget(r);
+    return is_held_up(r, error);
+}
+
+static void succeed(view_runner *r) {
+    if (r->waiting) cnk_runtime_log(r->task.rt, CHRONIK_LOG_INFO, "view %s goes on", r->name);
+    r->waiting = r->told = false;
+    r->failures = 0;
+}
+
+/* ---- the end of a round --------------------------------------------------------------------------------------------- */
+
+static void rest(view_runner *r) {
+    view_task *t = &r->task;
+    const int64_t now_ms = cnk_view_task_now_ms(t), wait_ms = cnk_view_round_wait_ms(&r->state);
+    int64_t at_ms = wait_ms == VIEW_NEVER ? VIEW_NEVER : r->round_ms + cnk_view_min(wait_ms, CLOCK_CHECK_MS);
+    if (r->uncommitted) at_ms = cnk_view_min(at_ms, r->commit_ms + COMMIT_MS);
+    if (!cnk_view_watches_arm(&r->watches, &t->bounds) || r->changed) at_ms = 0;
+    at_ms = cnk_view_max(at_ms, r->round_ms + ROUND_MIN_MS);
+    succeed(r);
+    cnk_view_task_sleep(t, at_ms == VIEW_NEVER ? -1 : cnk_view_max(at_ms - now_ms, 0), begin_round);
+}
+
+/* The rows do not depend on the group, so a failure here only means another try. */
+static void on_committed(view_task *t) {
+    view_runner *r = cnk_view_runner_of(t);
+    r->uncommitted = t->err.code != 0;
+    r->commit_ms = cnk_view_task_now_ms(t);
+    rest(r);
+}
+
+/* ---- reading and running -------------------------------------------------------------------------------------------- */
+
+static void on_written(view_task *t) {
+    view_runner *r = cnk_view_runner_of(t);
+    if (t->err.code != 0) r->run[0] = 0;
+    if (has_failed(r, t->err.code)) return;
+    if (r->batch.len > 0) {
+        r->rows += (uint64_t)(r->state.output_end - r->batch_offset);
+        succeed(r);
+    }
+    cnk_writer_free(&r->batch);
+    t->err = r->run_error;
+    if (t->err.code == CHRONIK_ETIMEDOUT) r->span = 0;
+    if (!is_held_up(r, t->err.code)) proceed(t);
+}
+
+static void on_run(view_task *t) {
+    view_runner *r = cnk_view_runner_of(t);
+    /* A run finds its topics by name. They must still be those of the definition. */
+    const int rc =
+        t->err.code ? t->err.code
+                    : cnk_view_definition_check(&r->definition, cnk_shard_image(t->shard), &r->owner.context, &t->err);
+    if (has_failed(r, rc < 0 ? rc : 0)) return;
+    if (r->batch.len > 0)
+        cnk_view_task_produce(t, &r->id, &r->batch, r->batch_offset, on_written);
+    else
+        on_written(t);
+}
+
+static void on_probed(view_task *t) {
+    cnk_view_task_release(t);
+    if (!has_failed(cnk_view_runner_of(t), t->err.code)) proceed(t);
+}
+
+static void on_fetched(view_task *t) {
+    view_runner *r = cnk_view_runner_of(t);
+    if (t->err.code != 0) cnk_view_task_release(t);
+    if (!is_held_up(r, t->err.code)) cnk_view_statement_probe(r, on_probed);
+}
+
+static void take_counts(view_runner *r) {
+    view_counts *counts = &r->state.counts;
+    if (counts->left_out > 0 && r->counts.left_out == 0)
+        cnk_runtime_log(r->task.rt, CHRONIK_LOG_WARN,
+                        "view %s leaves out results, because records were skipped or were deleted too early", r->name);
+    r->counts.late += counts->late;
+    r->counts.untimed += counts->untimed;
+    r->counts.left_out += counts->left_out;
+    r->closed_ms = cnk_view_max(r->state.closed_ms, 0);
+    *counts = (view_counts){0};
+}
+
+static void proceed(view_task *t) {
+    view_runner *r = cnk_view_runner_of(t);
+    const cnk_meta_topic *topic = topic_of(r);
+    take_counts(r);
+    if (!topic || cnk_meta_topic_config(topic, CNK_VIEW_PAUSED)) {
+        cnk_view_task_continue(t, 0, begin_round);
+    } else if (cnk_view_round_is_due(&r->state)) {
+        r->uncommitted = true;
+        cnk_view_statement_run(r, on_run);
+    } else if ((r->reading = cnk_view_round_unread(&r->state))) {
+        r->uncommitted = true;
+        cnk_view_task_fetch(t, &t->bounds.parts[r->reading - r->state.inputs], r->reading->position, on_fetched);
+    } else if (r->uncommitted && cnk_view_task_now_ms(t) >= r->commit_ms + COMMIT_MS) {
+        cnk_view_progress_commit(r, on_committed);
+    } else {
+        rest(r);
+    }
+}
+
+/* ---- the start of a round ------------------------------------------------------------------------------------------- */
+
+static int observe(view_runner *r, view_input *in, const cnk_query_bound *b) {
+    const cnk_meta_topic *topic = cnk_meta_topic_by_id(cnk_shard_image(r->task.shard), &b->route.topic_id);
+    if (!topic) return CHRONIK_EUNKNOWNTOPIC;
+    const view_bounds bounds = {b->start, b->end, b->high_watermark,
+                                cnk_leader_of(topic->partitions[in->partition].leader).epoch,
+                                cnk_view_task_now_ms(&r->task)};
+    if (cnk_view_round_observe(&r->state, in, &bounds)) return 0;
+    return cnk_error(&r->task.err, CHRONIK_EINVAL, 0,
+                     "partition %d of '%s' has lost records that the view has read. Drop the view, and create it again",
+                     (int)in->partition, topic->name);
+}
+
+static void on_bounds(view_task *t) {
+    view_runner *r = cnk_view_runner_of(t);
+    int rc = cnk_view_sources_error(&r->definition, &r->state, &t->bounds, &t->err);
+    for (size_t i = 0; i < r->state.input_count && rc == 0; i++)
+        rc = observe(r, &r->state.inputs[i], &t->bounds.parts[i]);
+    if (!is_held_up(r, rc)) proceed(t);
+}
+
+static void ask_bounds(view_task *t) {
+    view_runner *r = cnk_view_runner_of(t);
+    if (has_failed(r, t->err.code)) return;
+    r->loaded = true;
+    r->state.now_ms = r->round_ms = cnk_view_task_now_ms(t);
+    r->state.wall_ms = t->loop->ops->wall_ms(t->loop->self);
+    t->bounds.context = &r->owner.context;
+    const int rc = cnk_view_sources_list(&r->definition, cnk_shard_image(t->shard), &r->state, &t->bounds, &t->err);
+    if (!has_failed(r, rc)) cnk_view_task_bounds(t, on_bounds);
+}
+
+static void on_inspected(view_task *t) {
+    view_runner *r = cnk_view_runner_of(t);
+    if (has_failed(r, t->err.code)) return;
+    cnk_view_state_init(&r->state, &r->definition.rules);
+    r->uncommitted = true;
+    r->span = FIRST_SPAN;
+    cnk_view_progress_load(r, ask_bounds);
+}
+
+static void begin_round(view_task *t) {
+    view_runner *r = cnk_view_runner_of(t);
+    const cnk_meta_topic *topic = topic_of(r);
+    r->changed = false;
+    r->run[0] = 0;
+    if (!topic || cnk_meta_topic_config(topic, CNK_VIEW_PAUSED)) {
+        r->waiting = r->told = false;
+        r->failures = 0;
+        cnk_view_round_interrupt(&r->state);
+        cnk_view_task_sleep(t, -1, begin_round);
+        return;
+    }
+    const char *skip = cnk_meta_topic_config(topic, VIEW_SKIP);
+    snprintf(r->skip, sizeof r->skip, "%s", skip ? skip : "");
+    if (r->loaded) {
+        ask_bounds(t);
+        return;
+    }
+    int rc = cnk_view_definition_of_topic(&r->definition, topic, &t->err);
+    if (rc == 0) rc = cnk_view_definition_check(&r->definition, cnk_shard_image(t->shard), &r->owner.context, &t->err);
+    if (!has_failed(r, rc < 0 ? rc : 0)) cnk_view_statement_inspect(r, on_inspected);
+}
+
+/* ---- its life ------------------------------------------------------------------------------------------------------- */
+
+void cnk_view_runner_wake(view_runner *r) {
+    if (r->changed && !r->retired) return;
+    r->changed = true;
+    cnk_view_task_wake(&r->task, cnk_view_max(r->round_ms + ROUND_MIN_MS - cnk_view_task_now_ms(&r->task), 0));
+}
+
+static void on_watch(view_watches *watches) { cnk_view_runner_wake(CNK_CONTAINER(watches, view_runner, watches)); }
+
+static void set_owner(view_runner *r, const cnk_meta_topic *topic) {
+    const char *owner = cnk_meta_topic_config(topic, VIEW_OWNER), *host = cnk_meta_topic_config(topic, VIEW_OWNER_HOST);
+    const bool is_user = !owner || *owner;
+    chronik_address peer = {0};
+    snprintf(peer.host, sizeof peer.host, "%s", host ? host : "");
+    cnk_runtime_caller_init(&r->owner, r->task.rt,
+                            !is_user ? NULL
+                            : owner  ? owner
+                                     : "User:ANONYMOUS",
+                            is_user ? &peer : NULL);
+}
+
+int cnk_view_runner_start(cnk_views *views, const cnk_meta_topic *topic) {
+    char id[CNK_UUID_TEXT_SIZE];
+    view_runner *r = cnk_calloc(1, sizeof *r);
+    if (!r || cnk_view_task_open(&r->task, views->rt) != 0) {
+        cnk_free(r);
+        return CHRONIK_ENOMEM;
+    }
+    r->views = views;
+    r->id = topic->id;
+    r->commit_ms = -COMMIT_MS;
+    cnk_uuid_format(&r->id, id);
+    snprintf(r->group, sizeof r->group, CNK_COORD_VIEW_GROUP "%s", id);
+    snprintf(r->name, sizeof r->name, "%s", topic->name);
+    set_owner(r, topic);
+    cnk_arena_init(&r->offsets, 4096, 0);
+    cnk_view_definition_init(&r->definition);
+    cnk_view_state_init(&r->state, &r->definition.rules);
+    cnk_view_watches_init(&r->watches, r->task.shard, on_watch);
+    cnk_list_push_back(&views->runners, &r->link);
+    cnk_view_task_continue(&r->task, 0, begin_round);
+    return 0;
+}
+
+static void destroy(view_task *t) {
+    view_runner *r = cnk_view_runner_of(t);
+    if (!cnk_view_watches_close(&r->watches)) {
+        cnk_view_task_sleep(t, -1, destroy);
+        return;
+    }
+    forget(r);
+    cnk_writer_free(&r->checkpoint);
+    cnk_arena_free(&r->offsets);
+    cnk_view_task_close(t);
+    cnk_free(r);
+}
+
+static void leave(view_task *t) {
+    view_runner *r = cnk_view_runner_of(t);
+    if (topic_of(r))
+        destroy(t);
+    else
+        cnk_view_progress_delete(r, destroy);
+}
+
+void cnk_view_runner_retire(view_runner *r) {
+    r->retired = true;
+    cnk_list_remove(&r->link);
+    cnk_view_task_divert(&r->task, leave);
+}

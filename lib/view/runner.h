@@ -1,0 +1,57 @@
+/* Runs one view. Shard 0's thread; a job or an execution borrows the runner's second half. */
+#ifndef CNK_VIEW_RUNNER_H
+#define CNK_VIEW_RUNNER_H
+
+#include "view/definition.h"
+#include "view/task.h"
+#include "view/views.h"
+#include "view/watches.h"
+
+enum { VIEW_RUN_NAME_BYTES = 96 };
+
+typedef struct view_runner {
+    view_task task;
+    cnk_list link;
+    cnk_views *views;
+    cnk_uuid id;
+    char name[CNK_TOPIC_NAME_MAX + 1];
+    cnk_runtime_caller owner;
+    view_watches watches;
+    bool loaded, retired, waiting; /* waiting: it has failed for a while, and the log has said so */
+    bool told;                     /* the log has the reason of its pause */
+    bool changed;                  /* a source or the metadata, since the round began */
+    bool uncommitted;              /* the group's checkpoint is behind */
+    unsigned failures;             /* in a row */
+    int64_t round_ms, commit_ms;   /* monotonic: the start of the last round; of the last commit */
+    view_counts counts;            /* these three are for the metrics */
+    uint64_t rows;
+    int64_t closed_ms;
+
+    /* progress.c's */
+    view_step *after;
+    char group[sizeof CNK_COORD_VIEW_GROUP + CNK_UUID_TEXT_SIZE];
+    cnk_arena offsets;
+    int64_t look_back;
+
+    /* borrowed by jobs and executions */
+    view_definition definition;
+    view_state state;
+    cnk_writer checkpoint;
+    cnk_sql_probe *probes[CNK_SQL_TABLES_MAX];
+    view_input *reading;
+    const cnk_sql *sql;
+    int64_t span; /* of cnk_view_round_choose */
+    cnk_writer batch;
+    int64_t batch_offset;
+    chronik_error run_error;        /* of the run after those of the batch */
+    char run[VIEW_RUN_NAME_BYTES];  /* names the run under way, or the one that failed; "": none */
+    char skip[VIEW_RUN_NAME_BYTES]; /* the option view.skip */
+} view_runner;
+
+static inline view_runner *cnk_view_runner_of(view_task *task) { return CNK_CONTAINER(task, view_runner, task); }
+
+int cnk_view_runner_start(cnk_views *views, const cnk_meta_topic *topic); /* ENOMEM */
+void cnk_view_runner_wake(view_runner *runner);
+void cnk_view_runner_retire(view_runner *runner); /* it leaves the list at once, and frees itself later */
+
+#endif

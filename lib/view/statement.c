@@ -1,0 +1,224 @@
+/* See statement.h. A run is one execution of the SELECT: for one window, or without windows for some new records. */
+#include "view/statement.h"
+
+#include <stdio.h>
+
+#include "base/crc32c.h"
+#include "base/error.h"
+#include "executor/host.h"
+#include "view/checkpoint.h"
+#include "view/round.h"
+#include "view/rows.h"
+
+enum { TURN_MS = 200, TURN_BYTES = 512 << 10 }; /* then the rows are written, and the next view has its turn */
+
+static view_runner *runner_of(cnk_execution *x) { return CNK_CONTAINER(x, view_runner, task.execution); }
+
+/* ---- the statement's tables ------------------------------------------------------------------------------------------ */
+
+/* NULL: the table is read whole. */
+static const view_ranges *chosen_of(const view_runner *r, const cnk_sql_table *table, int32_t partition) {
+    static const view_ranges none;
+    for (uint32_t t = 0; t < r->definition.table_count; t++) {
+        if (!r->definition.tables[t].followed || cnk_sql_table_at(r->sql, t) != table) continue;
+        const view_input *in = cnk_view_input_find(&r->state, t, partition);
+        return in ? &in->chosen : &none;
+    }
+    return NULL;
+}
+
+static void range(cnk_execution *x, const cnk_sql_table *table, int32_t partition, int64_t *from, int64_t *to) {
+    const view_ranges *chosen = chosen_of(runner_of(x), table, partition);
+    if (!chosen) return;
+    *from = chosen->count > 0 ? chosen->at[0].from : *to;
+    if (chosen->count > 0) *to = chosen->at[chosen->count - 1].to;
+}
+
+static bool skips(cnk_execution *x, const cnk_sql_table *table, int32_t partition, int64_t offset) {
+    const view_ranges *chosen = chosen_of(runner_of(x), table, partition);
+    return chosen && !cnk_view_ranges_have(chosen, offset);
+}
+
+static const char *field(cnk_execution *x, const char *topic, size_t n) {
+    const view_definition *d = &runner_of(x)->definition;
+    for (const view_table *t = d->tables; t < d->tables + d->table_count; t++)
+        if (strcmp(t->topic, topic) == 0) return n < t->field_count ? t->fields[n] : NULL;
+    return NULL;
+}
+
+/* A name in the statement may come to mean another topic. */
+static int prepare(view_runner *r, cnk_sql_request request, chronik_error *err, cnk_sql **ret_sql) {
+    const view_definition *d = &r->definition;
+    request.text = cnk_text_of(d->query);
+    const int rc = cnk_executor_prepare(&r->task.execution, request, err, ret_sql);
+    if (rc != 0) return rc;
+    r->sql = *ret_sql;
+    for (size_t i = 0; i <= d->table_count; i++) {
+        const cnk_sql_table *t = cnk_sql_table_at(r->sql, i);
+        if (i < d->table_count ? !t || strcmp(t->topic, d->tables[i].topic) != 0 : t != NULL)
+            return cnk_error(err, CHRONIK_EINVAL, 0,
+                             "its query names other topics than at its creation. Drop the view, and create it again");
+    }
+    return 0;
+}
+
+static void execute(view_runner *r, int (*work)(cnk_execution *x, chronik_error *err), view_step *next) {
+    r->task.execution = (cnk_execution){.caller = &r->owner,
+                                        .for_view = true,
+                                        .work = work,
+                                        .range = range,
+                                        .skips = r->state.rules.kind == VIEW_SESSIONS ? skips : NULL,
+                                        .field = field};
+    cnk_view_task_execute(&r->task, r->views->executor, next);
+}
+
+static uint32_t hash_of_run(const view_runner *r) {
+    return cnk_crc32c(cnk_crc32c(0, r->id.bytes, sizeof r->id.bytes), r->run, strlen(r->run));
+}
+
+static int note_begin(view_runner *r, chronik_error *err) {
+    const cnk_runtime *rt = r->task.rt;
+    if (cnk_view_crash_note_set(&r->views->note, rt->io, cnk_broker_settings(rt->broker)->data_dir, hash_of_run(r)))
+        return 0;
+    return cnk_error(err, CHRONIK_EPOLICY, 0, "the node has ended %d times while it ran this query", VIEW_CRASHES_MAX);
+}
+
+static void note_end(view_runner *r) { cnk_view_crash_note_clear(&r->views->note, r->task.rt->io, hash_of_run(r)); }
+
+/* ---- times ---------------------------------------------------------------------------------------------------------- */
+
+static int inspect(cnk_execution *x, chronik_error *err) {
+    view_runner *r = runner_of(x);
+    view_definition *d = &r->definition;
+    cnk_sql *sql = NULL;
+    int rc = note_begin(r, err);
+    if (rc == 0) rc = prepare(r, (cnk_sql_request){0}, err, &sql);
+    if (rc == 0) rc = cnk_view_rules_read_windows(&d->rules, sql, err);
+    for (size_t i = 0; i < d->table_count && rc == 0 && d->rules.kind != VIEW_PLAIN; i++)
+        if (d->tables[i].followed) rc = cnk_sql_probe_new(cnk_sql_table_at(sql, i), &r->probes[i]);
+    cnk_sql_free(sql);
+    note_end(r);
+    return rc;
+}
+
+void cnk_view_statement_inspect(view_runner *r, view_step *next) { execute(r, inspect, next); }
+
+static int probe_record(view_task *t, const cnk_record *record) {
+    view_runner *r = cnk_view_runner_of(t);
+    int64_t ms = 0;
+    cnk_text key = {0};
+    const int timed = cnk_sql_probe_read(r->probes[r->reading->table], r->reading->partition, record, &ms, &key);
+    return timed < 0 ? timed
+                     : cnk_view_round_record(&r->state, r->reading, record->offset, timed ? ms : VIEW_NEVER, key);
+}
+
+static int probe(view_task *t) {
+    view_runner *r = cnk_view_runner_of(t);
+    const int rc = cnk_view_task_records(t, r->reading->end, probe_record);
+    if (rc == 0) cnk_view_round_advance(&r->state, r->reading, t->fetch.next);
+    if (rc == 0) (void)cnk_view_round_is_due(&r->state); /* so the shard need not search for the next window */
+    if (rc != CHRONIK_ETOOLARGE) return rc;
+    snprintf(r->run, sizeof r->run, "the open windows after row %lld", (long long)r->state.output_end);
+    if (strcmp(r->run, r->skip) != 0)
+        return cnk_error(&t->err, CHRONIK_EINVAL, 0,
+                         "they are too many, or too many late records lie among them; see LIMITS in chronik-views(7)");
+    cnk_view_round_abandon(&r->state);
+    r->run[0] = 0;
+    return 0;
+}
+
+void cnk_view_statement_probe(view_runner *r, view_step *next) { cnk_view_task_compute(&r->task, probe, next); }
+
+/* ---- runs ----------------------------------------------------------------------------------------------------------- */
+
+static int select_rows(view_runner *r, int64_t end_ms, view_rows *rows, chronik_error *err) {
+    const view_state *s = &r->state;
+    const cnk_sql_request request = {
+        .cut = s->rules.kind == VIEW_WINDOWS, .window_end_min = end_ms, .window_end_max = end_ms};
+    const view_rows before = *rows;
+    cnk_sql *sql = NULL;
+    int rc = note_begin(r, err);
+    if (rc == 0) rc = prepare(r, request, err, &sql);
+    while (rc == 0 && (rc = cnk_sql_step(sql, err)) > 0) {
+        rc = cnk_view_rows_add(rows, sql, s->rules.kind == VIEW_PLAIN ? s->wall_ms : end_ms - 1);
+        if (rows->bytes.len - before.bytes.len > VIEW_ROWS_BYTES_MAX)
+            rc = cnk_error(err, CHRONIK_EINVAL, 0, "its rows have more than %d MiB", VIEW_ROWS_BYTES_MAX >> 20);
+    }
+    cnk_sql_free(sql);
+    note_end(r);
+    if (rc == 0) return 0;
+    rows->count = before.count;
+    rows->bytes.len = before.bytes.len;
+    return rc;
+}
+
+static void name_run(view_runner *r, int64_t end_ms) {
+    const view_input *in = r->state.inputs;
+    if (r->state.rules.kind != VIEW_PLAIN) {
+        snprintf(r->run, sizeof r->run, "the window that ends at %lld", (long long)end_ms);
+        return;
+    }
+    while (in->chosen.count == 0) in++;
+    snprintf(r->run, sizeof r->run, "offset %lld of partition %d", (long long)in->position, (int)in->partition);
+}
+
+static int64_t longest_chosen(const view_state *s) {
+    int64_t count = 0;
+    for (const view_input *in = s->inputs; in < s->inputs + s->input_count; in++)
+        if (in->chosen.count > 0) count = cnk_view_max(count, in->chosen.at->to - in->chosen.at->from);
+    return count;
+}
+
+/* Without windows, a run that fails is halved until one record is left. Small runs grow again. */
+static int run_next(view_runner *r, view_rows *rows, chronik_error *err) {
+    const bool plain = r->state.rules.kind == VIEW_PLAIN, divisible = plain && r->span > 0;
+    const int64_t begun_ms = cnk_view_task_now_ms(&r->task);
+    const size_t bytes_before = rows->bytes.len;
+    int64_t end_ms;
+    int rc = cnk_view_round_choose(&r->state, r->span, &end_ms);
+    if (rc > 0) name_run(r, end_ms);
+    const bool skipped = rc > 0 && strcmp(r->run, r->skip) == 0;
+    if (rc > 0) rc = skipped ? 0 : select_rows(r, end_ms, rows, err);
+    if (divisible && (skipped || rc == CHRONIK_EINVAL || rc == CHRONIK_ETOOLARGE)) {
+        r->span = longest_chosen(&r->state) / 2;
+        return 0;
+    }
+    if (rc != 0) return rc;
+    r->state.counts.left_out += skipped;
+    cnk_view_round_close(&r->state, end_ms);
+    if (rows->bytes.len - bytes_before > TURN_BYTES || cnk_view_task_now_ms(&r->task) - begun_ms > TURN_MS) return 0;
+    if (plain && r->span < VIEW_NEVER && cnk_view_round_unread(&r->state)) r->span = 2 * r->span + 1;
+    return 0;
+}
+
+static int build_batch(view_runner *r, const view_rows *rows) {
+    cnk_writer checkpoint;
+    cnk_writer_growing(&checkpoint, 0);
+    cnk_writer_growing(&r->batch, 0);
+    r->batch_offset = cnk_view_checkpoint_for_batch(&r->state, rows->count, &checkpoint);
+    const int rc = cnk_view_rows_build(rows, &checkpoint, &r->batch);
+    cnk_writer_free(&checkpoint);
+    return rc;
+}
+
+/* If a run fails, the rows of earlier runs are still written. The failure waits in `run_error`. */
+static int run_due(cnk_execution *x, chronik_error *err) {
+    view_runner *r = runner_of(x);
+    const int64_t until_ms = cnk_view_task_now_ms(&r->task) + TURN_MS;
+    view_rows rows = {0};
+    int rc;
+    (void)err;
+    cnk_writer_growing(&rows.bytes, 0);
+    do {
+        r->run_error = (chronik_error)CHRONIK_ERROR_INIT;
+        rc = run_next(r, &rows, &r->run_error);
+    } while (rc == 0 && cnk_view_round_is_due(&r->state) && rows.bytes.len < TURN_BYTES &&
+             cnk_view_task_now_ms(&r->task) < until_ms);
+    r->run_error.code = rc;
+    if (rc == 0) r->run[0] = 0;
+    rc = rc == CHRONIK_ENOMEM ? rc : rows.count > 0 ? build_batch(r, &rows) : 0;
+    cnk_writer_free(&rows.bytes);
+    return rc;
+}
+
+void cnk_view_statement_run(view_runner *r, view_step *next) { execute(r, run_due, next); }
