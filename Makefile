@@ -136,7 +136,7 @@ DESTDIR    ?=
 # V=1 shows the commands as they are.
 say = $(if $(V),,@printf '  %-5s %s\n' $(1) '$@';)
 
-# Before 1.0 the soname carries the minor version, since the interface may change with it.
+# Before 1.0 the soname carries the minor version. Additions raise only the patch number, so the soname stays.
 VERSION_MAJOR := $(word 1,$(subst ., ,$(VERSION)))
 VERSION_MINOR := $(word 2,$(subst ., ,$(VERSION)))
 SONAME := libchronik.so.$(if $(filter 0,$(VERSION_MAJOR)),0.$(VERSION_MINOR),$(VERSION_MAJOR))

@@ -4,7 +4,7 @@
  * caller may want more, the function takes an optional `chronik_error *` (NULL: not wanted), owned by the caller and
  * filled on failure only. Output parameters come last, are named `ret_…` and stay untouched on failure.
  *
- * Tier: stable. Threads: everything here may be called from any thread. */
+ * Threads: everything here may be called from any thread. */
 #ifndef CHRONIK_ERROR_H
 #define CHRONIK_ERROR_H
 

@@ -5,7 +5,7 @@
  * in its tests, a simulated one. A host with a loop of its own implements chronik_loop_ops and takes the rest from
  * chronik_io_posix_new().
  *
- * Tier: extension; may change with a minor version. Each table starts with its size, so tables can grow at the end.
+ * Each table starts with its size, so tables can grow at the end.
  *
  * Threads. A shard is one thread with one loop. Loop functions are called on that thread only, except `post`. Disk
  * functions block; they are called from jobs and from start-up, on any thread, never from a running shard. A file

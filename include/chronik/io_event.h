@@ -5,9 +5,7 @@
  * libevent's global setters.
  *
  * Threads. All functions are for the thread that runs the base, before it starts or while it runs; except that
- * `post` of the loop is for any thread. The base needs no locks (evthread_use_pthreads is not required).
- *
- * Tier: extension. */
+ * `post` of the loop is for any thread. The base needs no locks (evthread_use_pthreads is not required). */
 #ifndef CHRONIK_IO_EVENT_H
 #define CHRONIK_IO_EVENT_H
 

@@ -1,9 +1,7 @@
 /* chronik/io_posix.h: the real world: POSIX files, sockets and threads.
  *
  * Gives the disk, the sockets, the jobs and the entropy of a chronik_io. Loops come from elsewhere: chronik/io_event.h,
- * or a host's own chronik_loop_ops.
- *
- * Tier: extension. */
+ * or a host's own chronik_loop_ops. */
 #ifndef CHRONIK_IO_POSIX_H
 #define CHRONIK_IO_POSIX_H
 

@@ -12,7 +12,7 @@
  *                         … until the client takes no more; and chronik_conn_recv again with what it did not take before
  *     either is negative, or the client is gone: chronik_conn_free(conn);
  *
- * Tier: extension; may change with a minor version. Errors, pointers and fork: as in node.h. Threads: any, but one at a time for each
+ * Errors, pointers and fork: as in node.h. Threads: any, but one at a time for each
  * connection. Node, queue, events and connections may be freed in any order. */
 #ifndef CHRONIK_KAFKA_H
 #define CHRONIK_KAFKA_H

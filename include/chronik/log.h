@@ -15,7 +15,7 @@
  *
  * Parameters `offset` take a number, CHRONIK_OFFSET_START, _END (of what is durable) or _SINCE(time_ms).
  *
- * Tier: extension; may change with a minor version. Threads: any, at the same time, but for chronik_log_close. Pointers are
+ * Threads: any, at the same time, but for chronik_log_close. Pointers are
  * borrowed for the call. Functions return 0 or CHRONIK_E*; all of them may answer EINVAL, EIO, ENOMEM and, once a write has
  * failed, EFENCED. A log and its events may be freed after chronik_wal_close: the WAL stays open until its last log is
  * closed. In a forked child functions answer EFORKED; chronik_log_close then closes the child's copies of the WAL's descriptors, and

@@ -25,9 +25,7 @@
  * fork: in the child, functions that are given a parent's handle answer EFORKED. Events stay readable, and `_free` closes the child's
  * copies of the descriptors, and leaves the memory alone. It misses one that was being opened or closed in that instant, and those of an
  * object store; all are close-on-exec. A parent that ends in order gives up its directory and ports, whatever its
- * children do; after a kill they are taken until its children have ended.
- *
- * Tier: stable from 1.0. Until then the soname carries the minor version. */
+ * children do; after a kill they are taken until its children have ended. */
 #ifndef CHRONIK_NODE_H
 #define CHRONIK_NODE_H
 

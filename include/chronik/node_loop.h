@@ -3,9 +3,7 @@
  * Instead of threads of its own, the node uses loops that the host runs: wrapped event_bases (chronik/io_event.h), or the
  * host's implementation of chronik_loop_ops (chronik/io.h). Blocking work still runs on library threads, unless the option
  * `jobs` says `inline`: then nothing runs but on the host's loops, and a loop serves nobody while the log is being
- * written and synced, a pack is being made (in slices), or old data is being read.
- *
- * Tier: extension; may change with a minor version. */
+ * written and synced, a pack is being made (in slices), or old data is being read. */
 #ifndef CHRONIK_NODE_LOOP_H
 #define CHRONIK_NODE_LOOP_H
 

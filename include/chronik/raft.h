@@ -26,7 +26,7 @@
  *  H5 An id stands for one log for ever: a new data directory is a new id.
  *  H6 A write or sync that failed is told (DISK_FAILED), and nothing is reported durable after it.
  *
- * Tier: extension; may change with a minor version. Threads: one at a time for each group. Functions return 0 or
+ * Threads: one at a time for each group. Functions return 0 or
  * CHRONIK_E*. */
 #ifndef CHRONIK_RAFT_H
 #define CHRONIK_RAFT_H

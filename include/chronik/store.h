@@ -6,7 +6,7 @@
  * Objects are written whole, never changed, and read in parts. Their keys are valid UTF-8 of 1 to 900 bytes without control
  * characters, and a path: neither "", "." nor ".." stands between their slashes.
  *
- * Tier: extension; may change with a minor version. Threads: each function may be called from any thread, and by several at
+ * Threads: each function may be called from any thread, and by several at
  * once. All block, for seconds where a store is far away or has trouble: they belong into jobs. Pointers are borrowed for
  * the call. */
 #ifndef CHRONIK_STORE_H

@@ -15,7 +15,7 @@
  * On an event loop, open it with CHRONIK_WAL_NO_WAIT, and call chronik_wal_flush in place of chronik_wal_sync. Then only opening,
  * closing and reading wait for the disk.
  *
- * Tier: extension; may change with a minor version. Threads: all functions may be called from any thread, at the same
+ * Threads: all functions may be called from any thread, at the same
  * time, but for close. The WAL has threads of its own, which block all signals. Functions return 0 or CHRONIK_E*. In a forked
  * child they answer EFORKED; chronik_wal_close then closes the child's copies of the descriptors, and nothing else. */
 #ifndef CHRONIK_WAL_H
