@@ -8,6 +8,8 @@
 #include "base/json.h"
 #include "base/put.h"
 
+enum { WARNING_HEADERS_BYTES = 2048 }; /* proxies refuse a long head */
+
 static cnk_sql_value text_value(const char *text) {
     return (cnk_sql_value){.type = CNK_SQL_TEXT, .text = cnk_text_of(text)};
 }
@@ -112,7 +114,19 @@ bool cnk_executor_answer_row(cnk_executor_answer *a, const cnk_sql_value *row) {
     return true;
 }
 
+static void put_warning_header(cnk_writer *to, const char *text) {
+    if (to->len >= WARNING_HEADERS_BYTES) return;
+    cnk_put(to, "Chronik-Warning: ");
+    cnk_json_write(to, text, strlen(text));
+    cnk_put(to, "\r\n");
+    if (to->len >= WARNING_HEADERS_BYTES) cnk_put(to, "Chronik-Warning: \"Ask for JSON to see all warnings.\"\r\n");
+}
+
 void cnk_executor_answer_warning(cnk_executor_answer *a, const char *text) {
+    if (a->format == CNK_EXECUTOR_CSV) {
+        put_warning_header(&a->warnings, text);
+        return;
+    }
     const cnk_sql_value value = text_value(text);
     if (a->warning_count++ > 0) cnk_put(&a->warnings, formats[a->format].comma);
     formats[a->format].put(&value, &a->warnings);

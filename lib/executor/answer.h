@@ -17,7 +17,7 @@ typedef struct cnk_executor_answer {
     bool truncated;
     cnk_writer body;
     cnk_writer names;    /* as JSON, each with a NUL */
-    cnk_writer warnings; /* in the format */
+    cnk_writer warnings; /* in the format; for CSV, as HTTP headers */
 } cnk_executor_answer;
 
 /* In this order. All is copied. */

@@ -137,11 +137,22 @@ static int put_error(const sql_call *c, int error, cnk_writer *to) {
 static const chronik_loop *loop_of(const sql_call *c) { return c->rest->rt->shards[0].loop; }
 static uint64_t now_ns(const sql_call *c) { return loop_of(c)->ops->now_ns(loop_of(c)->self); }
 
+static int put_headers(const cnk_executor_answer *a, cnk_writer *to) {
+    if (a->truncated) cnk_put(to, "Chronik-Truncated: true\r\n");
+    if (a->format == CNK_EXECUTOR_CSV && a->warnings.len > 0) cnk_write_bytes(to, a->warnings.data, a->warnings.len);
+    cnk_write_u8(to, 0);
+    return to->error;
+}
+
 static void respond(sql_call *c, int error) {
     const bool rows = c->output == put_rows, csv = rows && c->answer.format == CNK_EXECUTOR_CSV;
     cnk_writer *body = rows ? &c->answer.body : &c->body;
+    cnk_writer headers;
+    cnk_writer_growing(&headers, 0);
     if (!error) error = rows ? cnk_executor_answer_end(&c->answer, (now_ns(c) - c->begun_ns) / 1000000) : body->error;
+    if (!error) error = put_headers(&c->answer, &headers);
     if (error) {
+        cnk_writer_free(&headers);
         cnk_writer_free(body);
         cnk_writer_growing(body, 0);
         cnk_http_answer_with(c->waiter, put_error(c, error, body), "application/json", body);
@@ -150,7 +161,8 @@ static void respond(sql_call *c, int error) {
     cnk_rest_host_sql_count(c->waiter, &c->answer);
     (void)cnk_rest_quota_charge(c->rest->rt, &c->caller, CNK_QUOTA_FETCH, body->len);
     cnk_http_answer_headed(c->waiter, 200, csv ? "text/csv; charset=utf-8" : "application/json",
-                           c->answer.truncated ? "Chronik-Truncated: true\r\n" : NULL, body);
+                           (const char *)headers.data, body);
+    cnk_writer_free(&headers);
 }
 
 static void call_free(sql_call *c) {

@@ -103,6 +103,12 @@ static void put_row(const char *row, sql_column *columns, bool prints) {
     }
 }
 
+static void put_warning(const char *json) {
+    char *text = shown(json, false);
+    program_fail("warning", text);
+    free(text);
+}
+
 static void put_table(const char *body) {
     sql_column columns[COLUMNS_MAX] = {{0}};
     const char *names = cnk_json_view_member(body, "columns"), *rows = cnk_json_view_member(body, "rows");
@@ -112,11 +118,7 @@ static void put_table(const char *body) {
         for (const char *row = NULL; (row = cnk_json_view_next(rows, row));) put_row(row, columns, prints);
     }
     fflush(stdout);
-    for (const char *w = NULL; (w = cnk_json_view_next(warnings, w));) {
-        char *text = shown(w, false);
-        program_fail("warning", text);
-        free(text);
-    }
+    for (const char *w = NULL; (w = cnk_json_view_next(warnings, w));) put_warning(w);
 }
 
 static void put_lines(const char *text) {
@@ -134,6 +136,12 @@ static void put_lines(const char *text) {
 static const char *header_of(const http_response *a, const char *name) {
     const char *at = strcasestr(a->all, name);
     return at && at < a->body ? at + strlen(name) : NULL;
+}
+
+static void put_header_warnings(const http_response *a) {
+    static const char name[] = "\nChronik-Warning: ";
+    for (const char *at = a->all; (at = strcasestr(at, name)) && at < a->body; at++)
+        if (at[strlen(name)] == '"') put_warning(at + strlen(name));
 }
 
 static int put_answer(const http_response *a, const sql_options *o) {
@@ -158,6 +166,7 @@ static int put_answer(const http_response *a, const sql_options *o) {
         fputs(a->body, stdout);
     }
     if (fflush(stdout) || ferror(stdout)) return program_fail("cannot write the rows", NULL);
+    put_header_warnings(a);
     if (!header_of(a, "\nChronik-Truncated:")) return DONE;
     program_fail("there are more rows", "an answer ends at --limit, or at 15 MiB");
     return o->limit ? DONE : FAILED;
