@@ -48,11 +48,22 @@ static int outcome(const cnk_sql *s, chronik_error *err) {
     return cnk_sql_ok(&s->budget) ? 0 : cnk_error_because(err, s->budget.error.code, &s->budget.error);
 }
 
+/* Only the keywords that are common as names. */
+static bool is_near_keyword(const char *message) {
+    static const char *const words[] = {"order", "group", "from", "to", "index", "table", "limit", "transaction"};
+    sql_lexer l = cnk_sql_lex(cnk_text_of(message));
+    if (!cnk_sql_lex_take(&l, "near")) return false;
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if (cnk_sql_same_name(l.text, cnk_text_of(words[i]))) return true;
+    return false;
+}
+
 static const char *hint_for(const char *message) {
     if (strstr(message, "no such column") && strchr(message, '.'))
         return ". Write a nested field in quotes: \"user.id\"";
     if (strstr(message, "ambiguous column")) return ". Write its table before it";
     if (strstr(message, "near \"-\"")) return ". Write a name with - in quotes, or with _";
+    if (is_near_keyword(message)) return ". If this word is a name, write it in double quotes";
     return strstr(message, "function: ") ? ". chronik-sql(7) lists the functions" : "";
 }
 

@@ -28,6 +28,7 @@ typedef struct sql_column {
     bool hidden;      /* from `*` */
     bool was_read;
     uint8_t sampled, seen; /* a bit for each cnk_sql_type; `sampled` also has SQL_SEEN_JSON */
+    uint8_t compared;      /* the types of the values in its conditions */
 } sql_column;
 
 typedef struct sql_table {

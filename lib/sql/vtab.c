@@ -219,6 +219,12 @@ static int on_next(sqlite3_vtab_cursor *base) {
     return cnk_sql_ok(c->loop->budget) ? SQLITE_OK : SQLITE_ERROR;
 }
 
+/* For a warning. A number that is no literal may come from a CAST, whose affinity converts the column's text. */
+static void note_comparison(sql_table *t, const sql_condition *c, const cnk_sql_value *v) {
+    if (v->type == CNK_SQL_TEXT && c->column < SQL_FIRST_FIELD && cnk_sql_reads_as_number(v->text)) return;
+    if (v->type == CNK_SQL_TEXT || c->is_literal) t->columns[c->column].compared |= (uint8_t)(1 << v->type);
+}
+
 static int on_filter(sqlite3_vtab_cursor *base, int number, const char *text, int argc, sqlite3_value **argv) {
     (void)text;
     cursor *c = (cursor *)base;
@@ -226,6 +232,7 @@ static int on_filter(sqlite3_vtab_cursor *base, int number, const char *text, in
     for (int i = 0; i < argc; i++) values[i] = cnk_sql_value_from(argv[i]);
     if (c->loop) cnk_sql_loop_end(c->loop);
     c->loop = loop_at(((vtab *)base->pVtab)->all, (size_t)number);
+    for (int i = 0; i < argc; i++) note_comparison(c->loop->table, &c->loop->conditions[i], &values[i]);
     c->has_row = cnk_sql_loop_begin(c->loop, argc ? values : NULL);
     return on_next(base);
 }

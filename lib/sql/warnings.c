@@ -7,6 +7,8 @@
 
 #include "base/edit_distance.h"
 
+enum { TEXT = 1 << CNK_SQL_TEXT, NUMBER = 1 << CNK_SQL_INTEGER | 1 << CNK_SQL_REAL };
+
 typedef struct warnings {
     size_t wanted, count;
     char *text;
@@ -37,7 +39,11 @@ static void warn_of_field(warnings *w, const sql_table *t, const sql_column *c) 
     if (c->name != c->path && c->path[0] != '_')
         warn(w, "The field \"%s\" of %s is the column \"%s\", since its name is taken.", c->path, topic, c->name);
     if (!c->was_read) return;
-    if (c->seen & 1 << CNK_SQL_TEXT && c->seen & (1 << CNK_SQL_INTEGER | 1 << CNK_SQL_REAL))
+    const bool has_text = c->seen & TEXT, has_numbers = c->seen & NUMBER;
+    if (has_text != has_numbers && c->compared & (has_text ? NUMBER : TEXT))
+        warn(w, "The field \"%s\" of %s has %s, but is compared with %s. Use CAST, or millis() for a time.", c->path,
+             topic, has_text ? "text" : "numbers", has_text ? "a number" : "text");
+    if (has_text && has_numbers)
         warn(w,
              "The field \"%s\" of %s has both numbers and text, and text sorts above all numbers. Use CAST to compare "
              "them.",
@@ -50,11 +56,20 @@ static void warn_of_field(warnings *w, const sql_table *t, const sql_column *c) 
         warn(w, "No record read from %s has the field \"%s\".", topic, c->path);
 }
 
+static void warn_of_times(warnings *w, const sql_table *t) {
+    static const size_t times[] = {SQL_TIMESTAMP, SQL_WINDOW_START, SQL_WINDOW_END};
+    for (size_t i = 0; i < sizeof times / sizeof *times; i++)
+        if (t->columns[times[i]].compared & TEXT)
+            warn(w, "%s of %s is in milliseconds, but is compared with text. Write millis('2026-12-24') or ago('1h').",
+                 t->columns[times[i]].name, t->about.topic);
+}
+
 bool cnk_sql_warning_at(const sql_catalog *c, size_t n, char ret_text[SQL_WARNING_BYTES]) {
     warnings w = {n, 0, ret_text};
     ret_text[0] = '\0';
     for (size_t i = 0; i < c->count && w.count <= n; i++) {
         const sql_table *t = c->tables[i];
+        warn_of_times(&w, t);
         for (size_t k = SQL_FIRST_FIELD; k < t->column_count; k++) warn_of_field(&w, t, &t->columns[k]);
         if (t->not_json)
             warn(&w, "Values of %s that are not JSON: %" PRIu64 ". Their fields are NULL.", t->about.topic,
