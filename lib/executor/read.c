@@ -6,7 +6,6 @@
 
 #include "base/error.h"
 #include "base/mem.h"
-#include "tier/tier.h"
 
 typedef struct bounds_call {
     executor_call call;
@@ -140,6 +139,7 @@ static void fetch_done(cnk_query_fetch *f) {
         cnk_write_bytes(&r->bytes, got->slices[i].iov_base, got->slices[i].iov_len);
     if (got->aborted.count > 0)
         cnk_write_bytes(&r->aborted, got->aborted.rows, got->aborted.count * sizeof *got->aborted.rows);
+    r->overtaken = cnk_broker_fetch_compaction_reach(&f->op) > r->topic->bounds[r->partition].end;
     cnk_query_fetch_end(f);
     cnk_executor_call_done(&r->call);
 }
@@ -169,20 +169,10 @@ void cnk_executor_read_send(executor_run *run, executor_read *r, uint32_t bytes,
     cnk_executor_call_send(run, &r->call, fetch_begin, fetch_cancel);
 }
 
-/* A record beyond the scan's end may have replaced one that the scan needs. Only this node's compaction can be seen. */
-static bool is_overtaken(const executor_read *r) {
-    const executor_run *run = r->call.run;
-    const cnk_meta_topic *topic = r->topic->meta;
-    cnk_tier *tier = run->executor->rt->tier;
-    if (!topic->settings.compact || !tier || run->x->for_view) return false;
-    return cnk_tier_dirt_of(tier, topic->partitions[r->partition].stream, 0).clean_to >
-           r->topic->bounds[r->partition].end;
-}
-
 int cnk_executor_read_wait(executor_read *r, chronik_error *err) {
     int rc = cnk_executor_call_wait(&r->call, err);
     if (rc) return rc;
-    rc = r->fetch.deleted || is_overtaken(r) ? CHRONIK_EOFFSETRANGE : r->fetch.error;
+    rc = r->fetch.deleted || r->overtaken ? CHRONIK_EOFFSETRANGE : r->fetch.error;
     if (r->bytes.error || r->aborted.error) rc = CHRONIK_ENOMEM;
     if (rc) return cnk_executor_read_error(r->topic, r->partition, r->offsets.from, rc, err);
     if (r->fetch.next < r->offsets.to) r->offsets.to = r->fetch.next;

@@ -13,6 +13,7 @@ typedef struct executor_read {
     const executor_topic *topic;
     int32_t partition;
     cnk_offsets offsets; /* asked; afterwards, those that have come */
+    bool overtaken;      /* a record beyond the scan's end may have replaced one that the scan needs */
     cnk_writer bytes, aborted;
     struct iovec slice;
     cnk_log_batch_reader batches;

@@ -138,6 +138,13 @@ static int take_answer(cnk_forwarded_fetch *f) {
     return 0;
 }
 
+int64_t cnk_broker_fetch_compaction_reach(const cnk_fetch *op) {
+    if (op->parts->error != 0 || op->parts->bytes == 0) return 0;
+    if (op->forwarded && op->forwarded->copy) return op->forwarded->args.compaction_reach;
+    cnk_tier *tier = op->shard->broker->options.tier;
+    return tier ? cnk_tier_compaction_reach(tier, op->parts->route.stream) : 0;
+}
+
 /* ---- watching --------------------------------------------------------------------------------------------------- */
 
 static void on_watch(cnk_leader_watch *watch) {

@@ -49,6 +49,7 @@ static void fetched(cnk_fetch *op) {
     s->args.high_watermark = p->high_watermark;
     s->args.last_stable_offset = p->last_stable_offset;
     s->args.log_start_offset = p->log_start_offset;
+    s->args.compaction_reach = cnk_broker_fetch_compaction_reach(op);
     s->args.put_off = p->put_off || beyond;
     s->args.withheld = p->bytes > 0 && p->bytes < s->args.min_bytes;
     s->args.aborted = p->aborted;
@@ -73,6 +74,7 @@ static const cnk_field answered[] = {{CNK_FIELD(1, INT, cnk_forward_fetch_args, 
                                      {CNK_FIELD(4, BOOL, cnk_forward_fetch_args, put_off)},
                                      {CNK_FIELD(5, BOOL, cnk_forward_fetch_args, withheld)},
                                      {CNK_FIELD_ITEMS(6, cnk_forward_fetch_args, aborted, aborted_count, transaction)},
+                                     {CNK_FIELD(7, INT, cnk_forward_fetch_args, compaction_reach)},
                                      {0}};
 
 /* The caller repeats it, and holds no memory between its tries. */

@@ -12,6 +12,7 @@ typedef struct cnk_forward_fetch_args {
     bool read_committed;
     /* answered; the batches are the payload */
     int64_t high_watermark, last_stable_offset, log_start_offset;
+    int64_t compaction_reach;
     bool put_off;  /* ask again, although the partition may not change */
     bool withheld; /* there are batches, but fewer bytes than min_bytes */
     const cnk_log_aborted *aborted;

@@ -114,6 +114,24 @@ cnk_tier_dirt cnk_tier_dirt_of(cnk_tier *t, uint64_t id, int64_t end) {
     return dirt;
 }
 
+int64_t cnk_tier_compaction_reach(cnk_tier *t, uint64_t id) {
+    cnk_tier_lock(t);
+    const tier_stream *s = cnk_tier_found_locked(t, id);
+    const tier_cleaned *cleaned = cnk_map_get(&t->cleaned, s ? s->id : id);
+    int64_t reach = cleaned ? cleaned->to : 0;
+    if (s && s->compaction_reach > reach) reach = s->compaction_reach;
+    cnk_tier_unlock(t);
+    return reach;
+}
+
+/* Before the round removes its first record. */
+static void reach_raise(cnk_tier *t) {
+    cnk_tier_lock(t);
+    tier_stream *s = cnk_tier_stream_locked(t, t->round.asked->stream, false);
+    if (s && s->compaction_reach < t->round.mapped) s->compaction_reach = t->round.mapped;
+    cnk_tier_unlock(t);
+}
+
 /* ---- groups ---- */
 
 /* Takes the packs into use that have the next sections, as many as make a pack together. 0; ENOTFOUND: there are none below the
@@ -242,6 +260,7 @@ static int go_on(cnk_tier *t) {
         if (rc == 0) return submit(t, JOB_MAP);
         if (rc != CHRONIK_ENOTFOUND) return rc;
         if (!r->full) r->mapped = r->end;
+        reach_raise(t);
         r->phase = ROUND_CLEAN;
         r->next_index = 0;
         if (r->mapped == r->from && r->dead_end == 0) return CHRONIK_ENOTFOUND; /* all that is left is too young */

@@ -93,7 +93,8 @@ typedef struct tier_stream {
     size_t count, capacity;
     tier_hole holes[CNK_TIER_HOLES_MAX];
     uint32_t hole_count;
-    uint64_t missing_to; /* the last index of the last hole that has offsets; 0: there is none */
+    uint64_t missing_to;      /* the last index of the last hole that has offsets; 0: there is none */
+    int64_t compaction_reach; /* see cnk_tier_compaction_reach */
 } tier_stream;
 
 typedef struct tier_stored { /* what the object store has of a group */

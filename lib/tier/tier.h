@@ -151,6 +151,8 @@ typedef struct cnk_tier_dirt {
     int64_t tombstones_end, tombstones_ms; /* the oldest tombstones end here, and may go then; end 0: none waits */
 } cnk_tier_dirt;
 cnk_tier_dirt cnk_tier_dirt_of(cnk_tier *tier, uint64_t id, int64_t end); /* any thread */
+/* Records before this offset may have replaced older ones, also in a round that has not ended. Any thread. */
+int64_t cnk_tier_compaction_reach(cnk_tier *tier, uint64_t id);
 
 /* One round over what packs have of a stream: of each key that has a record in the part that is not compacted yet the newest one
  * stays. The caller's, until `done`. */
