@@ -1,5 +1,5 @@
 /* A bucket's rows are a mask, which its own aggregations narrow further. Metrics come from a block's head, or from its planes. Rows that
- * spread over many buckets go to column_tally.c. The others are unpacked, and go the scan's way through aggs_count.c. */
+ * spread over many buckets go to column_tally.c. The others are unpacked, and go the scan's way through search/aggs_count.c. */
 #include "index/column_aggs.h"
 
 #include "index/column_select.h"

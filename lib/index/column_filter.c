@@ -1,4 +1,4 @@
-/* Judges one condition on a run's columns. A range compares bit planes; other conditions go to match.c, once for each distinct text. */
+/* Judges one condition on a run's columns. A range compares bit planes; other conditions go to search/match.c, once for each distinct text. */
 #include "index/column_select.h"
 
 typedef struct column_test {

@@ -2,7 +2,7 @@
  *
  *     headerman VERSION HEADER      prints the page
  *
- * It reads headers as clang-format leaves them. The first comment begins "chronik/NAME.h: summary." and is the description. A comment that
+ * It reads headers as clang-format leaves them. The first comment begins like "chronik/log.h: a summary." and is the description. A comment that
  * begins with dashes opens a section. Any other belongs to the declaration on its line, or else to those that follow it without a blank line.
  * Each function gets a line `.\" function NAME`, from which `make install` makes its link. `.\" undocumented` follows if it has no comment. */
 #include <ctype.h>
