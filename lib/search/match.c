@@ -12,6 +12,7 @@ typedef struct judge {
     search_walk walk;
     const cnk_query *query;
     cnk_matcher *m;
+    search_walk *guest;                      /* may be NULL */
     uint64_t met[CNK_QUERY_LEAVES_MAX / 64]; /* before the JSON at hand */
 } judge;
 
@@ -244,6 +245,7 @@ static void on_value(search_walk *w, search_part part, cnk_text path, cnk_text v
     judge *j = CNK_CONTAINER(w, judge, walk);
     look(j, part, path, value);
     if (!piece) look_within(j, path);
+    if (j->guest) j->guest->value(j->guest, part, path, value, piece);
 }
 
 /* What has been met in a text that turns out not to be JSON is worth nothing. */
@@ -251,6 +253,7 @@ static void on_json(search_walk *w, bool begins) {
     judge *j = CNK_CONTAINER(w, judge, walk);
     const size_t words = (j->query->leaf_count + 63) / 64;
     memcpy(begins ? j->met : j->m->met, begins ? j->m->met : j->met, words * sizeof j->met[0]);
+    if (j->guest) j->guest->json(j->guest, begins);
 }
 
 /* ---- the record ----------------------------------------------------------------------------------------------------- */
@@ -280,28 +283,49 @@ bool cnk_search_decide(const cnk_matcher *m, const search_node *node) {
     return yes >= node->least;
 }
 
-int cnk_query_match(const cnk_query *query, cnk_matcher *m, const cnk_search_place *place, const cnk_record *r) {
-    return cnk_search_match(query, m, place, r, NULL);
+static bool has_key(const cnk_query *query, const cnk_record *r) {
+    return !query->key.p ||
+           (r->key && cnk_text_equal(query->key, (cnk_text){(const char *)r->key, (size_t)r->key_len}));
 }
 
-int cnk_search_match(const cnk_query *query, cnk_matcher *m, const cnk_search_place *place, const cnk_record *r,
-                     const cnk_values *known) {
+static bool reads(const cnk_query *query, search_part part) { return query->parts & (1u << PART_ANY | 1u << part); }
+
+static int match(const cnk_query *query, cnk_matcher *m, const cnk_search_place *place, const cnk_record *r,
+                 const cnk_values *known, search_walk *guest) {
     judge j;
     j.walk = (search_walk){.value = on_value, .goes_into = is_open, .json = on_json, .empty = on_empty, .m = m};
     j.query = query;
     j.m = m;
-    const unsigned any = query->parts & 1u << PART_ANY;
+    j.guest = guest;
     memset(m->met, 0, (query->leaf_count + 63) / 64 * sizeof m->met[0]);
-    if (query->key.p && !(r->key && cnk_text_equal(query->key, (cnk_text){(const char *)r->key, (size_t)r->key_len})))
-        return 0;
+    if (!has_key(query, r)) return 0;
     if (r->value) look_within(&j, (cnk_text){(const char *)r->value, (size_t)r->value_len});
     if (query->parts & ~(1u << PART_ANY | 1u << PART_KEY | 1u << PART_VALUE | 1u << PART_HEADER))
         look_at_place(&j, place, r);
-    if (r->key && (any || query->parts & 1u << PART_KEY)) cnk_search_walk_key(&j.walk, r);
-    if (r->header_count > 0 && (any || query->parts & 1u << PART_HEADER)) cnk_search_walk_headers(&j.walk, r);
-    if (r->value && (any || query->parts & 1u << PART_VALUE)) cnk_search_walk_value(&j.walk, r);
+    if (r->key && reads(query, PART_KEY)) cnk_search_walk_key(&j.walk, r);
+    if (r->header_count > 0 && reads(query, PART_HEADER)) cnk_search_walk_headers(&j.walk, r);
+    if (r->value && reads(query, PART_VALUE)) cnk_search_walk_value(&j.walk, r);
     cnk_search_walk_known(&j.walk, known);
     return j.walk.error ? j.walk.error : cnk_search_decide(m, query->root);
+}
+
+int cnk_query_match(const cnk_query *query, cnk_matcher *m, const cnk_search_place *place, const cnk_record *r) {
+    return match(query, m, place, r, NULL, NULL);
+}
+
+int cnk_search_match(const cnk_query *query, cnk_matcher *m, const cnk_search_place *place, const cnk_record *r,
+                     const cnk_values *known) {
+    return match(query, m, place, r, known, NULL);
+}
+
+int cnk_search_match_and_walk(const cnk_query *query, const cnk_search_place *place, const cnk_record *r,
+                              search_walk *guest) {
+    const int rc = match(query, guest->m, place, r, NULL, guest);
+    const bool judged = has_key(query, r);
+    if (!judged || !reads(query, PART_KEY)) cnk_search_walk_key(guest, r);
+    if (!judged || !reads(query, PART_HEADER)) cnk_search_walk_headers(guest, r);
+    if (!judged || !reads(query, PART_VALUE)) cnk_search_walk_value(guest, r);
+    return guest->error ? guest->error : rc;
 }
 
 void cnk_matcher_free(cnk_matcher *m) {

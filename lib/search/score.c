@@ -37,11 +37,18 @@ static bool is_weighted(const search_leaf *leaf) {
 
 /* ---- one record ----------------------------------------------------------------------------------------------------- */
 
-static void on_value(search_walk *w, search_part part, cnk_text path, cnk_text value, bool piece) {
+static void add_length(search_walk *w, search_part part, cnk_text path, cnk_text value, bool piece) {
     cnk_scorer *s = CNK_CONTAINER(w, cnk_scorer, walk);
     char term[CNK_NUMBER_TERM_MAX];
+    (void)part;
+    (void)path;
+    if (!piece) s->length += cnk_number_term(value, term) ? 1 : (uint32_t)cnk_words_count(value);
+}
+
+static void on_value(search_walk *w, search_part part, cnk_text path, cnk_text value, bool piece) {
+    cnk_scorer *s = CNK_CONTAINER(w, cnk_scorer, walk);
     if (piece) return;
-    s->length += cnk_number_term(value, term) ? 1 : (uint32_t)cnk_words_count(value);
+    add_length(w, part, path, value, piece);
     for (uint32_t i = 0; i < s->query->scoring_count; i++) {
         const uint32_t n = s->query->scoring[i];
         if (cnk_search_is_met(w->m, n)) s->leaves[n].times += cnk_search_times(s->query->leaves[n], part, path, value);
@@ -130,9 +137,10 @@ int cnk_scorer_fork(const cnk_scorer *settled, cnk_scorer **ret) {
 void cnk_scorer_free(cnk_scorer *s) { cnk_free(s); }
 
 int cnk_scorer_learn(cnk_scorer *s, cnk_matcher *m, const cnk_search_place *place, const cnk_record *r) {
-    int rc = cnk_query_match(s->query, m, place, r);
-    if (rc >= 0) rc = measure(s, m, r);
-    if (rc) return rc;
+    s->walk = (search_walk){.value = add_length, .json = on_json, .m = m};
+    s->length = 0;
+    const int rc = cnk_search_match_and_walk(s->query, place, r, &s->walk);
+    if (rc < 0) return rc;
     s->records++;
     s->words += s->length;
     for (uint32_t i = 0; i < s->query->leaf_count; i++) s->leaves[i].records += cnk_search_is_met(m, i);

@@ -138,7 +138,15 @@ bool cnk_word_next(const uint8_t **at, const uint8_t *end, cnk_text *ret) {
 
 size_t cnk_words_count(cnk_text text) {
     const uint8_t *p = (const uint8_t *)text.p, *end = p + text.len;
-    size_t count = 0;
+    size_t starts = 0, count = 0;
+    unsigned before = 0, seen = 0;
+    for (size_t i = 0; i < text.len; i++) { /* ASCII needs no branch at a word's end */
+        const unsigned kind = kinds[p[i]];
+        starts += kind > before;
+        seen |= kind;
+        before = kind;
+    }
+    if (seen < 2) return starts;
     for (cnk_text word; cnk_word_next(&p, end, &word);) count++;
     return count;
 }

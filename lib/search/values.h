@@ -25,6 +25,10 @@ void cnk_search_walk_headers(search_walk *w, const cnk_record *record);
 void cnk_search_walk_value(search_walk *w, const cnk_record *record);
 void cnk_search_walk_known(search_walk *w, const cnk_values *known); /* NULL-safe */
 
+/* As cnk_query_match. `guest` also gets its calls of `value` and `json` for key, headers and value, so JSON is parsed once. It must ignore pieces. */
+int cnk_search_match_and_walk(const cnk_query *query, const cnk_search_place *place, const cnk_record *record,
+                              search_walk *guest);
+
 /* The key as searches see it: 4 or 8 bytes that are no text are a number, as Java's serializers write it. */
 cnk_text cnk_search_key_text(cnk_text key, char room[CNK_DIGITS_MAX]);
 /* Is the value binary, as Avro and Protobuf are? Then only the texts in it can be found. Its first 128 bytes decide. */

@@ -417,6 +417,33 @@ START_TEST(a_long_record_finds_itself) {
 }
 END_TEST
 
+/* A record that is the whole sample has the mean length, so it scores the word's weight: ln(4/3). */
+START_TEST(the_sample_counts_all_words_whichever_part_is_asked) {
+    static const char *const queries[] = {"{`match`:{`_all`:`card`}}", "{`match`:{`key`:`order`}}",
+                                          "{`match`:{`value`:`card`}}"};
+    static const char *const values[] = {"{`a`:`card declined`,`n`:1.5}", "{`a`:`card declined`,`cut", "\x04text card"};
+    for (size_t i = 0; i < COUNT(queries) * COUNT(values); i++) {
+        cnk_query *query = clause(quoted(queries[i / COUNT(values)]));
+        const cnk_text value = quoted(values[i % COUNT(values)]);
+        const cnk_record r = {.key = (const uint8_t *)"order 7",
+                              .key_len = 7,
+                              .value = (const uint8_t *)value.p,
+                              .value_len = (int32_t)value.len};
+        cnk_matcher matcher = {0};
+        cnk_scorer *scorer = NULL;
+        float score = 0;
+        ck_assert(query && cnk_scorer_new(query, &scorer) == 0);
+        ck_assert_int_eq(cnk_scorer_learn(scorer, &matcher, &(cnk_search_place){{"orders", 6}, 3}, &r), 0);
+        cnk_scorer_settle(scorer);
+        ck_assert_int_eq(cnk_scorer_score(scorer, &matcher, &r, &score), 0);
+        ck_assert_msg(score > 0.2876F && score < 0.2877F, "%zu: %f", i, (double)score);
+        cnk_scorer_free(scorer);
+        cnk_matcher_free(&matcher);
+        cnk_query_free(query);
+    }
+}
+END_TEST
+
 int main(void) {
     Suite *s = suite_create("the meaning of a match");
     TCase *t = tcase_create("all");
@@ -429,6 +456,7 @@ int main(void) {
     tcase_add_test(t, lower_case_keeps_words_and_never_grows);
     tcase_add_test(t, a_copied_piece_finds_its_record);
     tcase_add_test(t, a_long_record_finds_itself);
+    tcase_add_test(t, the_sample_counts_all_words_whichever_part_is_asked);
     suite_add_tcase(s, t);
     SRunner *r = srunner_create(s);
     srunner_set_fork_status(r, CK_NOFORK);
