@@ -646,7 +646,7 @@ START_TEST(busy_lanes_are_nice) {
         io->jobs_ops->submit(io->jobs, lane, &job);
         cnk_event_loop_run(loop);
         const int at_most = own + 5 < 19 ? own + 5 : 19;
-        const bool busy = lane == CHRONIK_LANE_BACKGROUND || lane == CHRONIK_LANE_COMPUTE;
+        const bool busy = lane == CHRONIK_LANE_BACKGROUND || lane == CHRONIK_LANE_COMPUTE || lane == CHRONIK_LANE_QUERY;
         ck_assert_int_eq(atomic_load(&niceness), busy ? at_most : own);
         ck_assert_int_eq(atomic_load(&policy) == SCHED_IDLE, lane == CHRONIK_LANE_IDLE);
     }
