@@ -50,7 +50,6 @@ static inline uint64_t cnk_indexer_ripe_bytes(void) { return cnk_index_run_bytes
 typedef struct index_split {
     cnk_list link;       /* index_part.found or .unwanted, or cnk_indexer.dead */
     unsigned refs;       /* views that have it; with none its file goes */
-    atomic_bool damaged; /* it could not be read */
     bool scanned;        /* the log's records cannot be read there: searches are to tell that */
     bool stale;          /* it has words of deleted records, and is to be made again */
     bool outdated;       /* it has version 3: idle time replaces it */
@@ -64,6 +63,8 @@ typedef struct index_split {
     uint32_t tail;       /* of them, its directory */
     cnk_split_place place;
     struct index_cached *cached; /* NULL: it is not open */
+    /* It could not be read. Jobs set this, so it stands apart from the other flags, which a compiler may load as one word. */
+    atomic_bool damaged;
 } index_split;
 
 typedef struct index_view { /* immutable: what is covered at a time */
