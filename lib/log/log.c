@@ -150,6 +150,7 @@ int cnk_log_ready(cnk_log *log, const cnk_wal_entry *entry) {
 static void epoch_of_theirs(cnk_log *log, const cnk_wal_entry *entry) {
     uint64_t first = entry->index;
     cnk_wal_place before;
+    if (entry->term > INT32_MAX) return; /* a chronik_log has no epochs */
     if (log->epoch_count > 0 && log->epochs[log->epoch_count - 1].epoch == entry->term) return;
     while (cnk_wal_find_index(log->stream, first - 1, &before) == 0 && before.entry.term == entry->term) first--;
     cnk_log_epoch_add(log, entry->term, entry->base_offset, first);

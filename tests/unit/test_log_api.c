@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include <chronik/log.h>
@@ -345,6 +346,21 @@ START_TEST(numbers_may_be_large) {
     ck_assert_int_eq(chronik_log_append(log, two, 2, &last, &err, &offset), 0);
     ck_assert_int_eq(offset, expected);
     ck_assert_int_eq(chronik_log_append(log, two, 2, &after, &err, &offset), CHRONIK_EOUTOFORDER);
+    chronik_log_close(log);
+}
+END_TEST
+
+START_TEST(opening_costs_less_than_appending) {
+    chronik_log *log = log_open(1);
+    const clock_t begun = clock();
+    for (int64_t n = 0; n < 20000; n++) append(log, n, 1);
+    const clock_t appending = clock() - begun;
+    chronik_log_close(log);
+    chronik_wal_close(wal);
+    wal_open();
+    const clock_t opened = clock();
+    log = log_open(1);
+    ck_assert_int_lt(clock() - opened, appending);
     chronik_log_close(log);
 }
 END_TEST
@@ -1238,6 +1254,7 @@ int main(void) {
     tcase_add_test(c, what_comes_again_is_left_out);
     tcase_add_test(c, sources_are_apart);
     tcase_add_test(c, numbers_may_be_large);
+    tcase_add_test(c, opening_costs_less_than_appending);
     tcase_add_test(c, sources_are_remembered_up_to_a_limit);
     tcase_add_test(c, a_log_starts_where_it_was_trimmed);
     tcase_add_test(c, trims_make_room);
