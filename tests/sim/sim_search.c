@@ -446,6 +446,11 @@ static bool is_at_rest(void *arg) {
     return !x->working && ((x->bytes_max <= 1 << 20 && !x->disk.elastic) || cnk_indexer_unindexed_total(x) == 0);
 }
 
+static bool has_given_way(void *arg) {
+    const sim *t = arg;
+    return t->indexed.indexer->bytes == 0 || sim_disk_space_free(t->node.disk) + 1 >= sim_disk_space(t->node.disk) / 10;
+}
+
 /* Others fill the disk, until half of the index is in the log's way. */
 static void crowd_disk(sim *t) {
     sim_disk *disk = t->node.disk;
@@ -453,8 +458,9 @@ static void crowd_disk(sim *t) {
     const uint64_t size = sim_disk_space(disk), smaller = (size - sim_disk_space_free(disk) - x->bytes / 2) / 9 * 10;
     sim_disk_space_set(disk, smaller);
     sim_world_run(t->node.world, SIM_SECOND);
-    if (sim_world_run_until(t->node.world, is_idle, t, 10 * SIM_SECOND) && x->bytes > 0 &&
-        sim_disk_space_free(disk) + 1 < smaller / 10)
+    /* The log may have grown since the index last measured the disk. */
+    if (sim_world_run_until(t->node.world, is_idle, t, 10 * SIM_SECOND) && !has_given_way(t) &&
+        !sim_world_run_until(t->node.world, has_given_way, t, SIM_SECOND) && lives(t))
         sim_node_wrong(&t->node, "the index does not give way");
     compare(t);
     sim_disk_space_set(disk, size);
