@@ -1,0 +1,16 @@
+{{- if not .Values.existingSecret }}
+{{- $old := lookup "v1" "Secret" .Release.Namespace .Release.Name | dig "data" dict }}
+{{- $keys := list "admin-key" "cluster-secret" }}
+{{- range .Values.users }}{{ $keys = append $keys (print "password-" .) }}{{ end -}}
+# Each key is drawn once. The Secret outlives the release, as the volumes do.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{ include "chronik.labels" . }}
+  annotations: {helm.sh/resource-policy: keep}
+data:
+  {{- range $keys }}
+  {{ . }}: {{ get $old . | default (randAlphaNum 32 | b64enc) | quote }}
+  {{- end }}
+{{- end }}

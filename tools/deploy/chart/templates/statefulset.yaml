@@ -1,0 +1,119 @@
+{{- $name := .Release.Name }}
+{{- $labels := include "chronik.labels" . }}
+{{- $cluster := gt (int .Values.replicas) 1 }}
+{{- $service := ternary (print $name "-nodes") $name $cluster }}
+{{- if ne $service (lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "serviceName" $service) }}
+  {{- fail "replicas cannot change between one node and a cluster. See chronik-cluster(7), \"Make three of a single node\"." }}
+{{- end }}
+{{- $options := include "chronik.options" . | fromYaml }}
+{{- if pick $options "admin.api.key" "cluster.secret" }}
+  {{- fail "admin.api.key and cluster.secret come from a Secret. Take them out of config, and set existingSecret." }}
+{{- end }}
+{{- $secrets := dict }}
+{{- with .Values.tls.secret }}{{ $_ := set $secrets "tls" . }}{{ end }}
+{{- with .Values.objectStore.credentialsSecret }}{{ $_ := set $secrets "store" . }}{{ end }}
+{{- range .Values.listeners }}{{ if .tlsSecret }}{{ $_ := set $secrets (print "tls-" .name) .tlsSecret }}{{ end }}{{ end -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels: {{ $labels }}
+spec:
+  serviceName: {{ $service }}
+  replicas: {{ .Values.replicas }}
+  {{- if $cluster }}
+  podManagementPolicy: Parallel # the cluster begins when three nodes are there
+  minReadySeconds: {{ .Values.minReadySeconds }} # for clients to find a restarted pod
+  {{- end }}
+  selector:
+    matchLabels: {{ $labels }}
+  template:
+    metadata:
+      labels: {{ $labels }}
+      {{- $scrape := dict "prometheus.io/scrape" "true" "prometheus.io/port" (toString .Values.ports.http) }}
+      annotations: {{- mergeOverwrite $scrape .Values.podAnnotations | toYaml | nindent 8 }}
+    spec:
+      {{- include "chronik.pod" . | nindent 6 }}
+      terminationGracePeriodSeconds: 300 # longer than shutdown.timeout.ms
+      {{- with .Values.affinity }}
+      affinity: {{ toJson . }}
+      {{- end }}
+      {{- if and $cluster .Values.topologySpread }}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          {{- toYaml .Values.topologySpread | nindent 10 }}
+          labelSelector:
+            matchLabels: {{ $labels }}
+      {{- end }}
+      containers:
+        - name: chronik
+          {{- include "chronik.container" . | nindent 10 }}
+          args: [start]
+          {{- with .Values.objectStore.credentialsSecret }}
+          envFrom:
+            - secretRef: {name: {{ quote . }}}
+          {{- end }}
+          env:
+            - name: NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            {{- if contains "$(HOST_IP)" (toJson $options) }}
+            - name: HOST_IP
+              valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+            {{- end }}
+            {{- range $i, $user := .Values.users }}
+            - name: PASSWORD_{{ $i }}
+              valueFrom: {secretKeyRef: {name: {{ include "chronik.secret" $ }}, key: password-{{ $user }}}}
+            {{- end }}
+            - name: CHRONIK_ADMIN_API_KEY
+              valueFrom: {secretKeyRef: {{ include "chronik.adminKey" . }}}
+            {{- if $cluster }}
+            - name: CHRONIK_CLUSTER_SECRET
+              valueFrom: {secretKeyRef: {name: {{ include "chronik.secret" . }}, key: cluster-secret}}
+            {{- end }}
+            {{- if and $cluster (not (hasKey $options "cluster.expect.id")) }}
+            - name: CHRONIK_CLUSTER_EXPECT_ID # with it, empty volumes never begin a new cluster
+              valueFrom: {configMapKeyRef: {name: {{ $name }}-id, key: id, optional: true}}
+            {{- end }}
+            {{- range .Values.env }}
+            - {{ toJson . }}
+            {{- end }}
+            {{- range $option, $value := $options }}
+            - name: CHRONIK_{{ $option | upper | replace "." "_" }}
+              value: {{ quote $value }}
+            {{- end }}
+          ports:
+            {{- range .Values.listeners }}
+            - {name: {{ quote .name }}, containerPort: {{ .port }}}
+            {{- end }}
+            - {name: http, containerPort: {{ .Values.ports.http }}}
+            {{- if $cluster }}
+            - {name: wal, containerPort: {{ .Values.ports.wal }}}
+            - {name: raft, containerPort: {{ .Values.ports.raft }}}
+            {{- end }}
+          # A large log, or a restore from the object store, may take an hour.
+          startupProbe: {httpGet: {path: /health, port: http}, periodSeconds: 1, failureThreshold: 3600}
+          livenessProbe: {httpGet: {path: /health, port: http}, periodSeconds: 10, timeoutSeconds: 5}
+          readinessProbe: {httpGet: {path: /ready/caught-up, port: http}, periodSeconds: 2, timeoutSeconds: 5}
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            {{- range $volume, $_ := $secrets }}
+            - {name: {{ $volume }}, mountPath: /etc/chronik/{{ $volume }}, readOnly: true}
+            {{- end }}
+      {{- with $secrets }}
+      volumes:
+        {{- range $volume, $secret := . }}
+        - {name: {{ $volume }}, secret: {secretName: {{ quote $secret }}, defaultMode: 0440}}
+        {{- end }}
+      {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+        labels: {{ $labels }}
+      spec:
+        accessModes: {{ toJson .Values.storage.accessModes }}
+        {{- with .Values.storage.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ .Values.storage.size }}}
