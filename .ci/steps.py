@@ -166,6 +166,7 @@ BY_PATH = [
     script('sql/ci_service', 45, 'lib/sql lib/executor lib/query lib/indexer lib/rest server/common server/ctl examples/python tests/sql/asking.py'),
     script('sql/ci_duckdb', 20, 'lib/sql lib/executor tests/sql/asking.py'),
     script('node/ci_guards', 15, f'{SECURITY} {SOCKETS}'),
+    script('node/ci_store_turns', 15, STORE),
     script('node/ci_host_store', 40, f'{STORE} lib/log lib/wal/public.c lib/indexer examples/python'),
     script('crash/ci_logs', 15, f'{lib("wal log segment")} lib/store/handle.c lib/client/log_* examples/archive.c examples/log_loop.c examples/python tests/crash/prog_*'),
     script('node/ci_kubernetes', 35, 'examples/kubernetes lib/conf'),

@@ -11,6 +11,7 @@
  *   uploads it again.
  * - Uploads are late: when a partition has a long segment's worth of records, or when the disk needs room. So objects are long
  *   and requests are few.
+ * - Partitions take turns for the tasks, so that a few busy ones cannot keep the others out of the store.
  * - A reader that found a segment before it was dropped has an hour to finish.
  * - The metadata keeps the name of a deleted topic until its leader has deleted the topic's objects, also after an hour.
  * - A store that belongs to another cluster is not touched (backup/owner.c).
@@ -52,6 +53,8 @@ typedef struct task {
     cnk_uuid cluster_id;
     bool single; /* the node was in no cluster when this task began */
     cnk_tier_upload upload;
+    uint64_t pending_bytes;  /* UPLOAD */
+    bool in_vain;            /* UPLOAD: the entries have no record, or only those of an open transaction */
     bool orphan;             /* DELETE: of an upload that came to nothing */
     bool replaced;           /* CHECK: the object was lost, and is there again */
     cnk_meta_remain remain;  /* SWEEP */
@@ -72,6 +75,7 @@ struct cnk_archive {
     size_t it; /* in shard->partitions */
     uint32_t running, checking;
     cnk_list unchecked; /* partitions that wait for their turn to check a segment */
+    cnk_list waiting;   /* and for another task */
     bool sweeps, seeks_orphans;
     uint64_t sweep_ns;     /* not before */
     uint64_t seen, stored; /* partitions with records for the store: in this round so far, and in the last one */
@@ -81,7 +85,7 @@ struct cnk_archive {
 
 static void on_due(cnk_deadline *deadline);
 static void on_again(cnk_deadline *deadline);
-static void check_next(cnk_archive *a);
+static void give_turns(cnk_archive *a, cnk_list *queue, const uint32_t *running, uint32_t most);
 
 int cnk_housekeeping_archive_new(cnk_shard *shard) {
     shard->archive = cnk_calloc(1, sizeof *shard->archive);
@@ -91,6 +95,7 @@ int cnk_housekeeping_archive_new(cnk_shard *shard) {
     shard->archive->again_due.fire = on_again;
     cnk_list_init(&shard->archive->again);
     cnk_list_init(&shard->archive->unchecked);
+    cnk_list_init(&shard->archive->waiting);
     return 0;
 }
 
@@ -217,7 +222,10 @@ static int64_t step(chronik_job *job) {
     cnk_tier *tier = k->shard->broker->options.tier;
     k->code = k->kind == CHECK || k->kind == UNFOLD ? 0 : claim(k, &k->error);
     if (k->code != 0 && k->kind == UPLOAD) cnk_tier_upload_failed(tier);
-    if (k->code == 0) k->code = carry_out(k);
+    if (k->code == 0) {
+        k->code = carry_out(k);
+        k->in_vain = k->kind == UPLOAD && k->code == CHRONIK_ENOTFOUND && k->upload.segment.bytes == 0;
+    }
     if (k->code != 0 && k->kind == FOLD) cnk_tier_upload_failed(tier);
     if (BROKER_BUG(UNSEEN) && k->kind == UPLOAD && k->upload.segment.bytes > 0) k->code = 0;
     return CHRONIK_JOB_DONE;
@@ -261,7 +269,11 @@ static void task_free(task *k) {
 
 static task *begin(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic, task_kind kind) {
     const cnk_broker_options *o = &a->shard->broker->options;
-    if (kind == CHECK ? a->checking >= CHECKS_MAX : a->running >= TASKS_MAX) return NULL;
+    if (kind == CHECK ? a->checking >= CHECKS_MAX : a->running >= TASKS_MAX) {
+        if (kind != CHECK && !cnk_list_linked(&p->archive.again_node))
+            cnk_list_push_back(&a->waiting, &p->archive.again_node);
+        return NULL;
+    }
     task *k = task_new(a->shard, kind);
     if (k == NULL) return NULL;
     k->stream = p->stream;
@@ -321,6 +333,7 @@ static void failed(const task *k, cnk_partition *p) {
 static void done(chronik_job *job) {
     task *k = CNK_CONTAINER(job, task, job);
     cnk_shard *shard = k->shard;
+    cnk_archive *a = shard->archive;
     cnk_partition *p = cnk_shard_partition(shard, k->stream);
     if (p && !cnk_uuid_equal(&p->topic_id, &k->name.topic_id)) p = NULL;
     const bool uploaded = k->code == 0 && (k->kind == UPLOAD || k->kind == FOLD);
@@ -332,16 +345,22 @@ static void done(chronik_job *job) {
     if (k->code == 0 && k->kind == DELETE && !k->orphan && p && p->manifest && p->replica)
         (void)cnk_replica_manifest_forget(p->manifest, p->replica, k->end_index); /* else they are deleted again */
     if (p) p->archive.busy = false;
+    if (p && k->in_vain) {
+        p->archive.in_vain.first_index = k->upload.first_index;
+        p->archive.in_vain.bytes = k->pending_bytes;
+        p->archive.in_vain.end = k->upload.end;
+    }
     if (p && (k->code == 0 || k->code == CHRONIK_ENOTFOUND || k->code == CHRONIK_ENOTLEADER))
         p->archive.failures = 0;
     else if (p && !shard->stopping)
         failed(k, p);
-    if (p && k->code == 0 && !p->gone) look_again(shard->archive, p);
+    if (p && k->code == 0 && !p->gone) look_again(a, p);
     if (k->replaced)
         cnk_shard_notice(shard, CHRONIK_EIO, "the object store had lost an object, which has been uploaded again: %s",
                          k->error.text);
-    --*(k->kind == CHECK ? &shard->archive->checking : &shard->archive->running);
-    check_next(shard->archive);
+    --*(k->kind == CHECK ? &a->checking : &a->running);
+    give_turns(a, &a->unchecked, &a->checking, CHECKS_MAX);
+    if (k->code == 0 || k->in_vain) give_turns(a, &a->waiting, &a->running, TASKS_MAX); /* else in the next round */
     task_free(k);
 }
 
@@ -444,11 +463,16 @@ static void upload(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic
     const cnk_tier_pending pending = cnk_tier_pending_of(o->tier, p->stream, next);
     a->seen += pending.bytes > 0;
     if (pending.bytes == 0 || (pending.bytes < enough && !pending.presses)) return;
+    const int64_t end = BACKUP_BUG(NOT_STABLE) ? INT64_MAX : cnk_log_last_stable(cnk_replica_log(p->replica));
+    if (p->archive.in_vain.first_index == next && p->archive.in_vain.bytes == pending.bytes &&
+        p->archive.in_vain.end == end)
+        return;
     if (!may_upload(a, p) || !cnk_shard_feature_ready(a->shard, CNK_FEATURE_SEGMENTS)) return;
     task *k = begin(a, p, topic, UPLOAD);
     if (k == NULL) return;
     k->upload.first_index = next;
-    k->upload.end = BACKUP_BUG(NOT_STABLE) ? INT64_MAX : cnk_log_last_stable(cnk_replica_log(p->replica));
+    k->upload.end = end;
+    k->pending_bytes = pending.bytes;
     k->upload.bytes_max = enough;
     submit(k);
 }
@@ -558,11 +582,11 @@ static void look(cnk_archive *a, cnk_partition *p) {
 }
 
 /* Without memory for a task, a partition would come back into the list at once. So each one has one turn. */
-static void check_next(cnk_archive *a) {
+static void give_turns(cnk_archive *a, cnk_list *queue, const uint32_t *running, uint32_t most) {
     const uint64_t seen = a->seen;
-    const cnk_list *last = a->unchecked.prev;
-    while (a->checking < CHECKS_MAX && !cnk_list_empty(&a->unchecked)) {
-        cnk_list *l = cnk_list_pop_front(&a->unchecked);
+    const cnk_list *last = queue->prev;
+    while (*running < most && !cnk_list_empty(queue)) {
+        cnk_list *l = cnk_list_pop_front(queue);
         if (!a->shard->stopping && !a->shard->fenced) look(a, CNK_CONTAINER(l, cnk_partition, archive.again_node));
         if (l == last) break;
     }
@@ -573,6 +597,7 @@ static void on_due(cnk_deadline *deadline) {
     cnk_archive *a = CNK_CONTAINER(deadline, cnk_archive, deadline);
     cnk_partition *p = NULL;
     if (a->shard->stopping || a->shard->fenced) return;
+    give_turns(a, &a->waiting, &a->running, TASKS_MAX);
     for (uint32_t looks = 0; looks < LOOKS_MAX && (p = cnk_map_next(&a->shard->partitions, &a->it)) != NULL; looks++)
         look(a, p);
     if (p == NULL) {

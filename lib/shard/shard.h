@@ -121,6 +121,10 @@ typedef struct cnk_partition {
         uint64_t page_ns;  /* no page is made or unfolded before */
         int64_t week;      /* of the last sweep for orphans; 0: not known yet */
         bool uploads_next; /* uploads take turns with the other tasks */
+        struct {
+            uint64_t first_index, bytes;
+            int64_t end;
+        } in_vain; /* the last upload that found no record to take */
         cnk_list again_node;
     } archive;
     cnk_manifest *manifest;       /* NULL: nothing of it is in the object store */
