@@ -26,7 +26,7 @@ typedef struct copy_read {
 static int64_t uncompacted_from(const cnk_indexer *x, const index_key *key) {
     const cnk_meta_topic *topic = cnk_indexer_topic(x, key);
     if (!topic || topic->settings.compact) return INT64_MAX;
-    return x->rt->tier ? cnk_tier_dirt_of(x->rt->tier, topic->partitions[key->partition].stream, 0).clean_to : 0;
+    return x->rt->tier ? cnk_tier_compaction_reach(x->rt->tier, topic->partitions[key->partition].stream) : 0;
 }
 
 static void list(const cnk_indexer *x, const cnk_asked *asked, const index_part *part, int64_t below) {

@@ -72,7 +72,7 @@ static int64_t exact_from(const query_search *s, const search_target *t) {
     if (INDEX_BUG(COUNTS_GONE)) return 0;
     if (!topic || topic->settings.compact || t->has_documents || s->by_key || t->partition >= topic->partition_count)
         return INT64_MAX;
-    return s->rt->tier ? cnk_tier_dirt_of(s->rt->tier, topic->partitions[t->partition].stream, 0).clean_to : 0;
+    return s->rt->tier ? cnk_tier_compaction_reach(s->rt->tier, topic->partitions[t->partition].stream) : 0;
 }
 
 static void target_begin(query_search *s, search_target *t) {
