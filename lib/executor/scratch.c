@@ -12,8 +12,9 @@
 
 enum {
     PATH_BYTES = 4400,
-    FILES_MAX = 32,       /* of one execution, since the log needs descriptors too */
-    GRAIN_BYTES = 1 << 20 /* space is taken in these steps */
+    DISK_NS_PER_BYTE = 10, /* counts as work, so that rests spare the disk too */
+    FILES_MAX = 32,        /* of one execution, since the log needs descriptors too */
+    GRAIN_BYTES = 1 << 20  /* space is taken in these steps */
 };
 
 typedef struct scratch_file {
@@ -97,6 +98,7 @@ int cnk_executor_scratch_write(void *run, void *file, uint64_t at, const void *p
     if (!rc && at + len > f->bytes) rc = grow(e, f, at + len, err);
     if (!rc) rc = io->disk_ops->write(io->disk, f->file, &(struct iovec){(void *)p, len}, 1, at, err);
     if (!rc) atomic_fetch_add(&e->scratch_written, len);
+    ((executor_run *)run)->working_since_ns -= len * DISK_NS_PER_BYTE;
     return rc;
 }
 
