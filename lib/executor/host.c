@@ -13,6 +13,12 @@ static const char *topic(void *arg, size_t n) {
 static int check(void *run, chronik_error *err) { return cnk_executor_run_check(run, err); }
 static bool reserve(void *run, int64_t bytes) { return cnk_executor_run_reserve(run, bytes); }
 
+static uint64_t left_ns(void *arg) {
+    const executor_run *run = arg;
+    const uint64_t now = cnk_executor_now_ns(run->executor);
+    return run->deadline_ns > now ? run->deadline_ns - now : 0;
+}
+
 static const char *field(void *arg, const char *name, size_t n) {
     const executor_run *run = arg;
     return run->x->field(run->x, name, n);
@@ -25,6 +31,7 @@ int cnk_executor_prepare(cnk_execution *x, cnk_sql_request request, chronik_erro
                                .next = cnk_executor_cursor_next,
                                .close = cnk_executor_cursor_close,
                                .check = check,
+                               .left_ns = left_ns,
                                .reserve = reserve,
                                .scratch_open = cnk_executor_scratch_open,
                                .scratch_write = cnk_executor_scratch_write,

@@ -6,7 +6,7 @@
 
 #include "base/error.h"
 
-enum { RESERVE_BYTES = 1 << 20, POOL_BLOCK_MIN = 512, POOL_BLOCK_MAX = 128 << 10 };
+enum { OVERRUN_NS_MAX = 1000 * 1000 * 1000, RESERVE_BYTES = 1 << 20, POOL_BLOCK_MIN = 512, POOL_BLOCK_MAX = 128 << 10 };
 
 bool cnk_sql_fail(sql_budget *b, int code, const char *format, ...) {
     char text[2 * sizeof b->error.text];
@@ -24,11 +24,22 @@ bool cnk_sql_accept(sql_budget *b, int rc, const chronik_error *why) {
     return rc >= 0 || cnk_sql_fail(b, rc, "%s", why && why->text[0] ? why->text : chronik_strerror(rc));
 }
 
+/* SQLite cannot be stopped in the middle of a row. So a row begins only if it is sure to end in time. */
+static bool row_fits(sql_budget *b) {
+    const uint64_t row_ns = b->row_ns_per_kib * (b->value_bytes >> 10);
+    if (row_ns <= OVERRUN_NS_MAX || !b->host->left_ns || row_ns - OVERRUN_NS_MAX <= b->host->left_ns(b->arg))
+        return true;
+    return cnk_sql_fail(b, CHRONIK_ETIMEDOUT,
+                        "with %zu KiB of values, one row of this statement may take %.0f s, and less time is left: "
+                        "use fewer expressions, or raise its timeout",
+                        b->value_bytes >> 10, (double)row_ns / 1e9);
+}
+
 bool cnk_sql_check(sql_budget *b) {
     chronik_error why = CHRONIK_ERROR_INIT;
     if (!cnk_sql_ok(b)) return false;
     b->work_ns = 0;
-    return cnk_sql_accept(b, b->host->check(b->arg, &why), &why);
+    return cnk_sql_accept(b, b->host->check(b->arg, &why), &why) && row_fits(b);
 }
 
 bool cnk_sql_charge(sql_budget *b, int64_t bytes) {

@@ -12,9 +12,10 @@ typedef struct sql_budget {
     void *arg;
     int64_t now_ms;
     int64_t bytes, bytes_max, reserved_bytes, spooled_bytes;
-    size_t work_ns;  /* estimated, since the last check */
-    uintptr_t stack; /* where the host called */
-    bool has_large_values;
+    size_t work_ns;          /* estimated, since the last check */
+    uintptr_t stack;         /* where the host called */
+    size_t value_bytes;      /* no value of SQLite has been larger */
+    uint64_t row_ns_per_kib; /* of value_bytes: the longest time for which SQLite may run without a check */
     chronik_error error;
 } sql_budget;
 

@@ -3,10 +3,12 @@
 
 #include <sqlite3.h>
 
+#include "sql/convert.h"
 #include "sql/functions.h"
 #include "sql/lexer.h"
 
-enum { EXPRESSION_DEPTH_MAX = 200, PARAMETERS_MAX = 1000, ARGUMENTS_MAX = 100, PROGRESS_STEPS = 100, STEP_NS = 10 };
+enum { EXPRESSION_DEPTH_MAX = 200, PARAMETERS_MAX = 1000, ARGUMENTS_MAX = 100, PROGRESS_STEPS = 16, STEP_NS = 10 };
+enum { COPY_NS_PER_KIB = 250, SCAN_NS_PER_KIB = 8000 }; /* the most that one step takes for a value */
 
 static bool refuse(sql_budget *b) {
     return cnk_sql_fail(b, CHRONIK_EINVAL, "a query is one SELECT. To change a topic, produce to it");
@@ -43,7 +45,37 @@ static int authorize(void *catalog, int action, const char *first, const char *s
 
 static int on_progress(void *arg) {
     sql_budget *b = arg;
-    return !cnk_sql_work(b, b->has_large_values ? SQL_CHECK_NS : PROGRESS_STEPS * STEP_NS);
+    return !cnk_sql_work(b, PROGRESS_STEPS * (STEP_NS + (b->value_bytes >> 10)));
+}
+
+/* `list` has a blank before and behind each name. */
+static bool is_among(const char *opcode, const char *list) {
+    for (const char *at = list; opcode[0] && (at = strstr(at + 1, opcode)) != NULL;)
+        if (at[-1] == ' ' && at[strlen(opcode)] == ' ') return true;
+    return false;
+}
+
+/* These steps may read a text as a number, or give it to a function. Others copy or compare bytes at most. */
+static bool scans(const char *opcode) {
+    return is_among(opcode,
+                    " Function PureFunc AggStep AggInverse Add AddImm Subtract Multiply Divide Remainder BitAnd BitOr "
+                    "BitNot ShiftLeft ShiftRight Cast Affinity MustBeInt Eq Ne Lt Le Gt Ge And Or Not If IfNot "
+                    "IsTrue Compare MakeRecord ");
+}
+
+int cnk_sql_sandbox_weigh(sql_budget *b, sqlite3_stmt *program, size_t text_bytes) {
+    uint64_t ns = 0;
+    int rc;
+    for (bool after_literal = false; (rc = sqlite3_step(program)) == SQLITE_ROW;) {
+        const char *opcode = cnk_sql_bytes_from(sqlite3_column_value(program, 1)).p;
+        const bool fills_in_list = after_literal && strcmp(opcode, "MakeRecord") == 0;
+        after_literal = is_among(opcode, " Integer Int64 Real String8 Variable ");
+        if (!after_literal && !fills_in_list) ns += scans(opcode) ? SCAN_NS_PER_KIB : COPY_NS_PER_KIB;
+    }
+    b->row_ns_per_kib = ns;
+    b->value_bytes = text_bytes;
+    b->work_ns = SQL_CHECK_NS;
+    return rc;
 }
 
 int cnk_sql_sandbox_open(sql_catalog *c, unsigned off, sqlite3 **ret_db) {

@@ -10,5 +10,7 @@
 int cnk_sql_sandbox_open(sql_catalog *c, unsigned off, sqlite3 **ret_db);
 bool cnk_sql_sandbox_admits_text(sql_budget *b, cnk_text text);
 bool cnk_sql_sandbox_admits(sql_budget *b, sqlite3_stmt *statement, const char *rest);
+/* Tells the budget how long a row may take. `program` is the statement's EXPLAIN. Returns SQLite's code. */
+int cnk_sql_sandbox_weigh(sql_budget *b, struct sqlite3_stmt *program, size_t text_bytes);
 
 #endif

@@ -94,6 +94,7 @@ typedef struct cnk_sql_host {
     void (*scratch_close)(void *arg, void *file);
     /* Optional, in place of samples: the nth field of `*`; NULL: no more. The name lives until the next call. */
     const char *(*field)(void *arg, const char *topic, size_t n);
+    uint64_t (*left_ns)(void *arg); /* optional: until the deadline */
 } cnk_sql_host;
 
 /* ---- statements ------------------------------------------------------------------------------------------------------ */

@@ -93,6 +93,21 @@ static bool compile(cnk_sql *s, cnk_text original) {
     return false;
 }
 
+static bool compile_behind(cnk_sql *s, const char *prefix, sqlite3_stmt **ret) {
+    char *text = sqlite3_mprintf("%s %s", prefix, s->catalog.text.p);
+    const int rc = text ? sqlite3_prepare_v2(s->db, text, -1, ret, NULL) : SQLITE_NOMEM;
+    sqlite3_free(text);
+    return succeeds(s, rc);
+}
+
+static bool weigh(cnk_sql *s) {
+    sqlite3_stmt *program = NULL;
+    const bool ok = compile_behind(s, "EXPLAIN", &program) &&
+                    succeeds(s, cnk_sql_sandbox_weigh(&s->budget, program, s->catalog.text.len));
+    sqlite3_finalize(program);
+    return ok;
+}
+
 static int bind_value(sqlite3_stmt *to, int place, const cnk_sql_value *v) {
     if (v->type == CNK_SQL_NULL) return SQLITE_OK;
     if (v->type == CNK_SQL_INTEGER) return sqlite3_bind_int64(to, place, v->integer);
@@ -157,7 +172,8 @@ static bool prepare(cnk_sql *s, const cnk_sql_request *r) {
     cnk_sql_vtabs_init(&s->vtabs, &s->catalog, s->off);
     return (s->off & CNK_SQL_NO_READONLY || cnk_sql_sandbox_admits_text(b, r->text)) &&
            cnk_sql_resolve_calls(&s->catalog, text) && succeeds(s, cnk_sql_sandbox_open(&s->catalog, s->off, &s->db)) &&
-           compile(s, r->text) && bind_params(s, r) && name_columns(s);
+           compile(s, r->text) && (sqlite3_stmt_isexplain(s->statement) || weigh(s)) && bind_params(s, r) &&
+           name_columns(s);
 }
 
 /* Beyond the end of any window, yet safe to compute with. */
@@ -232,12 +248,9 @@ static int put_plan(cnk_sql *s, sqlite3_stmt *plan, cnk_writer *to) {
 int cnk_sql_explain(cnk_sql *s, cnk_writer *to, chronik_error *err) {
     sql_budget *outer = cnk_sql_system_enter(&s->budget);
     sqlite3_stmt *plan = NULL;
-    char *text = sqlite3_mprintf("EXPLAIN QUERY PLAN %s", s->catalog.text.p);
-    if (succeeds(s, text ? sqlite3_prepare_v2(s->db, text, -1, &plan, NULL) : SQLITE_NOMEM) &&
-        succeeds(s, put_plan(s, plan, to)))
+    if (compile_behind(s, "EXPLAIN QUERY PLAN", &plan) && succeeds(s, put_plan(s, plan, to)))
         cnk_sql_accept(&s->budget, to->error, NULL);
     sqlite3_finalize(plan);
-    sqlite3_free(text);
     cnk_sql_system_leave(outer);
     return outcome(s, err);
 }

@@ -7,7 +7,7 @@
 #include "base/rng.h"
 #include "sql/spool.h"
 
-enum { STACK_BYTES_MAX = 128 << 10, LARGE_VALUE_BYTES = 128 << 10 };
+enum { STACK_BYTES_MAX = 128 << 10 };
 
 static _Thread_local sql_budget *current;
 
@@ -27,7 +27,10 @@ static void *on_realloc(void *old, int size) {
     sql_budget *b = current;
     if (b && (uintptr_t)__builtin_frame_address(0) + STACK_BYTES_MAX < b->stack)
         cnk_sql_fail(b, CHRONIK_EINVAL, "the query or its JSON is nested too deeply");
-    if (b && size > LARGE_VALUE_BYTES) b->has_large_values = true;
+    if (b && (size_t)size > b->value_bytes) {
+        b->value_bytes = (size_t)size;
+        if (b->row_ns_per_kib) b->work_ns = SQL_CHECK_NS;
+    }
     return cnk_sql_resize(b, old, (size_t)size);
 }
 

@@ -29,6 +29,7 @@ typedef struct host {
     bool never_searches;
     long failing_call; /* counts down; the call that reaches 0 fails with EIO */
     long checks_max;   /* then ETIMEDOUT; 0: no limit */
+    unsigned left_s;   /* until the deadline, at any time; 0: there is none */
     bool damages_files;
     void (*on_check)(struct host *h);
     long checks, scans, given, open;
@@ -152,6 +153,11 @@ static inline int host_check(void *arg, chronik_error *err) {
     return h->checks_max && h->checks >= h->checks_max ? CHRONIK_ETIMEDOUT : 0;
 }
 
+static inline uint64_t host_left_ns(void *arg) {
+    const host *h = arg;
+    return h->left_s ? h->left_s * UINT64_C(1000000000) : UINT64_MAX;
+}
+
 static inline bool host_reserve(void *arg, int64_t bytes) {
     host *h = arg;
     h->reserved_bytes += bytes;
@@ -187,7 +193,7 @@ static inline void host_scratch_close(void *arg, void *file) {
 static inline cnk_sql_request host_request(host *h, const char *text) {
     static const cnk_sql_host ops = {
         host_name,         host_open,          host_next,         host_close,         host_check, host_reserve,
-        host_scratch_open, host_scratch_write, host_scratch_read, host_scratch_close, NULL};
+        host_scratch_open, host_scratch_write, host_scratch_read, host_scratch_close, NULL,       host_left_ns};
     return (cnk_sql_request){.text = cnk_text_of(text), .host = &ops, .arg = h, .now_ms = 3600000};
 }
 

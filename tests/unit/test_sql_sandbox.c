@@ -92,6 +92,32 @@ START_TEST(the_deadline_ends_all_work) {
 }
 END_TEST
 
+/* One row, in which `a` is a text of so many digits. */
+static const char *repeating(const char *expression, int times, int digits) {
+    static char text[CNK_SQL_TEXT_MAX];
+    cnk_writer to;
+    cnk_writer_fixed(&to, text, sizeof text);
+    cnk_putf(&to, "WITH z(a) AS MATERIALIZED (SELECT hex(zeroblob(%d))) SELECT -1 IN (0", digits / 2);
+    for (int i = 0; i < times; i++) cnk_putf(&to, ",%s", expression);
+    cnk_put(&to, ") FROM z");
+    cnk_write_u8(&to, 0);
+    ck_assert_int_eq(to.error, 0);
+    return text;
+}
+
+START_TEST(a_row_that_could_outlast_the_deadline_does_not_begin) {
+    static const char *const expressions[] = {"a+a", "a=a", "NOT a", "length(a)", "CAST(a AS REAL)", "a"};
+    h.left_s = 30;
+    for (int i = 0; i < COUNT(expressions); i++) {
+        ck_assert_int_eq(run_with(NO_GUARDS, repeating(expressions[i], 1500, 4000000)), CHRONIK_ETIMEDOUT);
+        contains(h.error.text, "use fewer expressions");
+        ck_assert_str_eq(rows_of(repeating(expressions[i], 1500, 10)), "[0]");
+    }
+    ck_assert_str_eq(rows_of(repeating("a+a", 2, 16000000)), "[0]");
+    ck_assert_str_eq(rows_of(repeating("7", 3000, 4000000)), "[0]");
+}
+END_TEST
+
 START_TEST(memory_has_a_limit) {
     const char *const texts[] = {ENDLESS "SELECT group_concat(n || zeroblob(999)) FROM r",
                                  ENDLESS "SELECT percentile(n, 1) FROM r", chain(29, true)};
@@ -127,6 +153,7 @@ int main(void) {
     tcase_add_loop_test(t, each_guard_alone_keeps_files_away, 0, 4);
     tcase_add_test(t, only_a_select_of_topics_runs);
     tcase_add_test(t, the_deadline_ends_all_work);
+    tcase_add_test(t, a_row_that_could_outlast_the_deadline_does_not_begin);
     tcase_add_test(t, memory_has_a_limit);
     tcase_add_test(t, depth_and_length_have_limits);
     return run_with_sql("sql's sandbox", t);
