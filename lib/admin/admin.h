@@ -24,6 +24,7 @@ typedef struct cnk_admin_item { /* a topic of the request, and what became of it
     const uint8_t *changes; /* of settings: CNK_CHANGE_*; NULL: they are the whole */
     bool assigned;
     bool broker; /* configurations of a broker, or of all of them */
+    bool group;  /* configurations of a group */
     cnk_level level;
     /* answered */
     int error;

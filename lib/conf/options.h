@@ -10,6 +10,7 @@
 #ifndef CNK_CONF_OPTIONS_H
 #define CNK_CONF_OPTIONS_H
 
+#include "conf/options_groups.h"
 #include "conf/options_store.h"
 #include "conf/options_trace.h"
 
@@ -236,6 +237,7 @@
       "How long a new group waits for more members.")                                                                 \
     X(GROUP_MAX_SIZE, CLIENTS, "group.max.size", INT, "2147483647", 1, CNK_INT32_MAX, "", 0, "",                      \
       "The most members of a group.")                                                                                 \
+    CNK_CONF_GROUP_OPTIONS(X)                                                                                         \
     X(TXN_TIMEOUT, CLIENTS, "transaction.max.timeout.ms", MS, "900000", 1, CNK_INT32_MAX, "", 0, "",                  \
       "The longest transaction.")                                                                                     \
     X(TXN_EXPIRATION, CLIENTS, "transactional.id.expiration.ms", MS, "604800000", 1, CNK_INT32_MAX, "", 0, "",        \

@@ -20,6 +20,8 @@
 #define ANY_HIGH HUGE_VAL
 #define LONG_MAX_TEXT "9223372036854775807"
 #define THREADS "Accepted for compatibility: see shards."
+#define INTERVAL "The least time between two assignments of a group."
+#define OFFLOAD "Whether large assignments may be computed on another thread."
 #define CLEANER "Accepted for compatibility: compaction reads and writes as the disk likes it, in one thread."
 
 /* The last column: it promises what is not there yet, so it only has its default. */
@@ -27,13 +29,19 @@ static const cnk_broker_option table[] = {
     {{"background.threads", CNK_CONFIG_INT, "10", NULL, 1, INT32_MAX, NULL, THREADS}, false},
     {{"errors.deadletterqueue.auto.create.topics.enable", CNK_CONFIG_BOOLEAN, "false", NULL, 0, 0, NULL,
       "Whether topics for dead letters are made where they are missing."},
-     true},
+     false},
     {{"errors.deadletterqueue.topic.name.prefix", CNK_CONFIG_STRING, "dlq.", NULL, 0, 0, NULL,
       "What the names of topics for dead letters begin with."},
-     true},
+     false},
     {{"follower.replication.throttled.rate", CNK_CONFIG_LONG, LONG_MAX_TEXT, NULL, 0, ANY_HIGH, NULL,
       "Accepted for compatibility: see leader.replication.throttled.rate."},
      false},
+    {{"group.consumer.assignment.interval.ms", CNK_CONFIG_INT, "1000", NULL, 0, INT32_MAX, NULL, INTERVAL}, false},
+    {{"group.consumer.assignor.offload.enable", CNK_CONFIG_BOOLEAN, "true", NULL, 0, 0, NULL, OFFLOAD}, false},
+    {{"group.share.assignment.interval.ms", CNK_CONFIG_INT, "1000", NULL, 0, INT32_MAX, NULL, INTERVAL}, false},
+    {{"group.share.assignor.offload.enable", CNK_CONFIG_BOOLEAN, "true", NULL, 0, 0, NULL, OFFLOAD}, false},
+    {{"group.streams.assignment.interval.ms", CNK_CONFIG_INT, "1000", NULL, 0, INT32_MAX, NULL, INTERVAL}, false},
+    {{"group.streams.assignor.offload.enable", CNK_CONFIG_BOOLEAN, "true", NULL, 0, 0, NULL, OFFLOAD}, false},
     {{"leader.replication.throttled.rate", CNK_CONFIG_LONG, LONG_MAX_TEXT, NULL, 0, ANY_HIGH, NULL,
       "Bytes a second that a node gives to new replicas. Where unset: 64 MiB while clients produce, else no limit."},
      false},
@@ -77,7 +85,6 @@ static const cnk_broker_option table[] = {
 };
 
 #define IDLE "Accepted for compatibility."
-#define GROUPS "Accepted for compatibility: groups speak the classic protocol alone."
 #define JAVA "Accepted for compatibility: there is no Java here."
 #define LOGIN "Accepted for compatibility: there are no logins with Kerberos or OAuth."
 #define STORE "Accepted for compatibility: see chronik-store(7)."
@@ -87,13 +94,7 @@ static const cnk_broker_option table[] = {
 static const cnk_topic_option idle[] = {
     {"config.providers", CNK_CONFIG_LIST, "", NULL, 0, 0, NULL, JAVA},
     {"follower.fetch.last.tiered.offset.enable", CNK_CONFIG_BOOLEAN, "false", NULL, 0, 0, NULL, STORE},
-    {"group.consumer.assignment.interval.ms", CNK_CONFIG_INT, "1000", NULL, 0, INT32_MAX, NULL, GROUPS},
-    {"group.consumer.assignor.offload.enable", CNK_CONFIG_BOOLEAN, "true", NULL, 0, 0, NULL, GROUPS},
     {"group.coordinator.cached.buffer.max.bytes", CNK_CONFIG_INT, "1048588", NULL, 524288, INT32_MAX, NULL, IDLE},
-    {"group.share.assignment.interval.ms", CNK_CONFIG_INT, "1000", NULL, 0, INT32_MAX, NULL, GROUPS},
-    {"group.share.assignor.offload.enable", CNK_CONFIG_BOOLEAN, "true", NULL, 0, 0, NULL, GROUPS},
-    {"group.streams.assignment.interval.ms", CNK_CONFIG_INT, "1000", NULL, 0, INT32_MAX, NULL, GROUPS},
-    {"group.streams.assignor.offload.enable", CNK_CONFIG_BOOLEAN, "true", NULL, 0, 0, NULL, GROUPS},
     {"metric.reporters", CNK_CONFIG_LIST, "", NULL, 0, 0, NULL, JAVA},
     {"remote.fetch.max.wait.ms", CNK_CONFIG_INT, "500", NULL, 1, INT32_MAX, NULL, STORE},
     {"remote.list.offsets.request.timeout.ms", CNK_CONFIG_LONG, "30000", NULL, 1, ANY_HIGH, NULL, STORE},
@@ -117,7 +118,7 @@ static const cnk_topic_option idle[] = {
     {"sasl.login.refresh.window.jitter", CNK_CONFIG_DOUBLE, "0.05", NULL, ANY_LOW, ANY_HIGH, NULL, LOGIN},
     {"sasl.mechanism.inter.broker.protocol", CNK_CONFIG_STRING, "GSSAPI", NULL, 0, 0, NULL,
      "Accepted for compatibility: nodes log in with cluster.secret."},
-    {"share.coordinator.cached.buffer.max.bytes", CNK_CONFIG_INT, "1048588", NULL, 524288, INT32_MAX, NULL, GROUPS},
+    {"share.coordinator.cached.buffer.max.bytes", CNK_CONFIG_INT, "1048588", NULL, 524288, INT32_MAX, NULL, IDLE},
     {"ssl.endpoint.identification.algorithm", CNK_CONFIG_STRING, "https", NULL, 0, 0, NULL,
      "Accepted for compatibility: a node always checks the name in the certificate of a node that it dials."},
     {"ssl.keymanager.algorithm", CNK_CONFIG_STRING, "SunX509", NULL, 0, 0, NULL, JAVA},

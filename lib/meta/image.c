@@ -26,6 +26,7 @@ void cnk_meta_image_unref(cnk_meta_image *image) {
     cnk_meta_nodes_unref(image->nodes);
     cnk_meta_users_unref(image->users);
     cnk_meta_remains_unref(image->remains);
+    cnk_meta_groups_unref(image->groups);
     cnk_meta_acls_unref(image->acls);
     cnk_meta_quotas_unref(image->quotas);
     cnk_free(image->brokers);
@@ -94,12 +95,13 @@ const cnk_meta_topic *cnk_meta_topic_collision(const cnk_meta_image *image, cons
     return NULL;
 }
 
-int cnk_meta_image_empty(cnk_meta_image **ret_image) {
+int cnk_meta_image_empty(const cnk_meta_options *options, cnk_meta_image **ret_image) {
     cnk_meta_image *image = cnk_calloc(1, sizeof *image);
     if (image == NULL) return CHRONIK_ENOMEM;
     atomic_init(&image->refs, 1);
     image->next_stream = CNK_META_STREAM + 1;
     image->feature_level = 1;
+    cnk_meta_group_defaults_resolve(image, options);
     *ret_image = image;
     return 0;
 }
@@ -132,6 +134,7 @@ int cnk_meta_image_copy(const cnk_meta_image *from, size_t extra_topics, cnk_met
     if (image->nodes) atomic_fetch_add_explicit(&image->nodes->refs, 1, memory_order_relaxed);
     if (image->users) atomic_fetch_add_explicit(&image->users->refs, 1, memory_order_relaxed);
     if (image->remains) atomic_fetch_add_explicit(&image->remains->refs, 1, memory_order_relaxed);
+    if (image->groups) atomic_fetch_add_explicit(&image->groups->refs, 1, memory_order_relaxed);
     if (image->acls) atomic_fetch_add_explicit(&image->acls->refs, 1, memory_order_relaxed);
     if (image->quotas) atomic_fetch_add_explicit(&image->quotas->refs, 1, memory_order_relaxed);
     *ret_image = image;

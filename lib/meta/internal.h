@@ -2,6 +2,7 @@
 #ifndef CNK_META_INTERNAL_H
 #define CNK_META_INTERNAL_H
 
+#include "meta/group_config.h"
 #include "meta/meta.h"
 
 /* The format of records.c, both ways */
@@ -22,6 +23,7 @@ enum {
     RECORD_ACL = 15,       /* acls.c */
     RECORD_QUOTA = 16,     /* quotas.c */
     RECORD_DISMISSED = 19, /* dismissed.c */
+    RECORD_GROUP_CONFIGS = 20,
     /* A reader that does not know these may skip them. */
     RECORD_BROKER_CONFIGS = 0x800a,
     RECORD_RATE = 0x8011, /* quotas.c */
@@ -29,7 +31,7 @@ enum {
 };
 
 /* image.c */
-int cnk_meta_image_empty(cnk_meta_image **ret_image);
+int cnk_meta_image_empty(const cnk_meta_options *options, cnk_meta_image **ret_image);
 int cnk_meta_image_copy(const cnk_meta_image *from, size_t extra_topics, cnk_meta_image **ret_image);
 int cnk_meta_image_add(cnk_meta_image *image, cnk_meta_topic *topic); /* takes the reference; EEXIST; room was made */
 int cnk_meta_image_remove(cnk_meta_image *image, const cnk_uuid *id); /* ENOTFOUND */

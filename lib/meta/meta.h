@@ -19,6 +19,7 @@
 #include "auth/auth.h"
 #include "base/metric.h"
 #include "base/uuid.h"
+#include "meta/group_settings.h"
 #include "replica/replica.h"
 
 /* Named limits (T8). */
@@ -429,6 +430,8 @@ typedef struct cnk_meta_image {
     uint32_t feature_level;               /* 1; what is newer has a feature of its own */
     uint16_t features[CNK_FEATURE_COUNT]; /* levels in force; 0: it is not */
     cnk_meta_dismissed dismissed;
+    struct cnk_meta_groups *groups; /* group_config.h; NULL: no group has ever had options */
+    cnk_group_settings group_defaults;
 } cnk_meta_image;
 
 bool cnk_meta_is_dismissed(const cnk_meta_image *image, const cnk_voter *who);

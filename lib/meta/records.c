@@ -20,6 +20,7 @@
  *                   · u8 flags (8: the topic gets that flag), which may be missing
  *   FEATURES        features.c; in a snapshot behind COUNTERS, whose feature level stays 1
  *   BROKER_CONFIGS  may be skipped · i32 node (-1: all) · u32 configurations, each as in TOPIC: all that are set for it
+ *   GROUP_CONFIGS   u32 id length · the group's id · u32 configurations, each as in TOPIC: all that are set for it
  *   NODE            nodes.c
  *   TARGET          targets.c
  *   REMAINS         remains.c
@@ -65,6 +66,7 @@ static int read_partitions(cnk_reader *body, cnk_meta_topic *topic, int32_t from
 static void write_partitions(cnk_writer *w, const cnk_meta_partition *partitions, int32_t count);
 static void write_configs(cnk_writer *w, const cnk_meta_config *configs, size_t count);
 static int apply_broker_configs(cnk_meta_image *image, const cnk_meta_options *options, cnk_reader *body);
+static int apply_group_configs(cnk_meta_image *image, cnk_reader *body);
 static int resolve_topics(cnk_meta_image *image, const cnk_meta_options *options);
 static int read_configs(cnk_reader *body, cnk_meta_config *configs, size_t count);
 static bool next_record(cnk_reader *r, uint16_t *ret_kind, uint16_t *ret_version, cnk_reader *ret_body);
@@ -198,6 +200,19 @@ void cnk_meta_command_broker_configs(cnk_meta_command *command, int32_t node, co
     cnk_write_le32(&command->bytes, (uint32_t)node);
     write_configs(&command->bytes, configs, config_count);
     record_close(&command->bytes, at);
+}
+
+static void write_group_configs(cnk_writer *w, cnk_text id, const cnk_meta_config *configs, size_t count) {
+    size_t at = record_open(w, RECORD_GROUP_CONFIGS);
+    cnk_write_le32(w, (uint32_t)id.len);
+    cnk_write_bytes(w, id.p, id.len);
+    write_configs(w, configs, count);
+    record_close(w, at);
+}
+
+void cnk_meta_command_group_configs(cnk_meta_command *command, cnk_text id, const cnk_meta_config *configs,
+                                    size_t count) {
+    write_group_configs(&command->bytes, id, configs, count);
 }
 
 void cnk_meta_command_user(cnk_meta_command *command, cnk_text body) {
@@ -344,6 +359,10 @@ void cnk_meta_image_write(const cnk_meta_image *image, cnk_writer *out) {
         record_close(out, at);
     }
     for (size_t i = 0; image->quotas && i < image->quotas->count; i++) write_quota(out, &image->quotas->at[i], NULL);
+    for (size_t i = 0; image->groups && i < image->groups->count; i++) {
+        const cnk_meta_group *group = image->groups->at[i];
+        write_group_configs(out, group->id, group->configs, group->config_count);
+    }
     for (size_t i = 0; i < image->broker_count; i++) { /* before the topics, which go by them */
         at = record_open(out, RECORD_BROKER_CONFIGS);
         cnk_write_le32(out, (uint32_t)image->brokers[i]->node);
@@ -423,6 +442,7 @@ static int apply_record(cnk_meta_image *image, const cnk_meta_options *options, 
     case RECORD_RATE:
     case RECORD_QUOTA: rc = cnk_meta_quota_apply(image, body); break;
     case RECORD_BROKER_CONFIGS: rc = apply_broker_configs(image, options, body); break;
+    case RECORD_GROUP_CONFIGS: rc = apply_group_configs(image, body); break;
     case RECORD_NODE: rc = cnk_meta_node_apply(image, body); break;
     case RECORD_DISMISSED: rc = cnk_meta_dismissed_apply(image, body); break;
     case RECORD_TARGET: rc = apply_target(image, body); break;
@@ -625,7 +645,20 @@ static int apply_broker_configs(cnk_meta_image *image, const cnk_meta_options *o
         cnk_meta_broker_unref(broker);
         return rc;
     }
+    cnk_meta_group_defaults_resolve(image, options);
     return node == CNK_META_ALL_BROKERS || node == options->node_id ? resolve_topics(image, options) : 0;
+}
+
+static int apply_group_configs(cnk_meta_image *image, cnk_reader *body) {
+    const uint32_t len = cnk_read_le32(body);
+    const cnk_text id = {(const char *)cnk_read_bytes(body, len), len};
+    const uint32_t count = cnk_read_le32(body);
+    if (body->error != 0 || len == 0 || count > cnk_reader_left(body) / CONFIG_BYTES_MIN) return CHRONIK_ECORRUPT;
+    cnk_meta_group *group = cnk_meta_group_new(id, count);
+    int rc = group ? read_configs(body, group->configs, count) : CHRONIK_ENOMEM;
+    if (rc == 0) rc = cnk_meta_image_group_set(image, group);
+    cnk_meta_group_unref(group);
+    return rc;
 }
 
 /* Options of this node have changed: what topics take from them follows. */

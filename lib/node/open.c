@@ -379,6 +379,8 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     o.offsets_segment_bytes = cnk_conf_int(c, CNK_CONF_OFFSETS_SEGMENT);
     o.transactions_partitions = (int32_t)cnk_conf_int(c, CNK_CONF_TXN_PARTITIONS);
     o.transactions_segment_bytes = cnk_conf_int(c, CNK_CONF_TXN_SEGMENT);
+    o.share_partitions = (int32_t)cnk_conf_int(c, CNK_CONF_SHARE_PARTITIONS);
+    o.share_segment_bytes = cnk_conf_int(c, CNK_CONF_SHARE_SEGMENT);
     o.groups.transaction_max_ms = (int32_t)cnk_conf_int(c, CNK_CONF_TXN_TIMEOUT);
     o.groups.transaction_idle_ms = cnk_conf_int(c, CNK_CONF_TXN_EXPIRATION);
     o.groups.offset_metadata_max = (int32_t)cnk_conf_int(c, CNK_CONF_OFFSETS_METADATA);

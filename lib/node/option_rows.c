@@ -11,7 +11,7 @@
 #include "node/node.h"
 #include "transport/transport.h"
 
-enum { ROWS_MAX = 384 };
+enum { ROWS_MAX = CNK_CONF_COUNT + 256 };
 
 static int add_options(chronik_node *node);
 static int add_dynamic_options(chronik_node *node);
@@ -200,6 +200,7 @@ static cnk_config_type kafka_type(const cnk_conf_option *o) {
     cnk_broker_option dynamic;
     if (cnk_broker_option_find(o->name, strlen(o->name), &dynamic)) return dynamic.row.type;
     if (o->id == CNK_CONF_OFFSETS_REPLICATION || o->id == CNK_CONF_TXN_REPLICATION) return CNK_CONFIG_SHORT;
+    if (o->id == CNK_CONF_CONSUMER_ASSIGNORS || o->id == CNK_CONF_STREAMS_TAGS) return CNK_CONFIG_LIST;
     switch (o->type) {
     case CNK_CONF_BOOL: return CNK_CONFIG_BOOLEAN;
     case CNK_CONF_INT:

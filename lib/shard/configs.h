@@ -17,7 +17,8 @@ enum { /* Kafka's ConfigSource */
        CNK_SOURCE_BROKER = 2,      /* set for this broker while it runs */
        CNK_SOURCE_ALL_BROKERS = 3, /* likewise, for all of them */
        CNK_SOURCE_STATIC_BROKER = 4,
-       CNK_SOURCE_DEFAULT = 5
+       CNK_SOURCE_DEFAULT = 5,
+       CNK_SOURCE_GROUP = 8
 };
 
 typedef struct cnk_config_synonym {

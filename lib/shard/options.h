@@ -66,6 +66,8 @@ typedef struct cnk_broker_options {
     int64_t offsets_segment_bytes;
     int32_t transactions_partitions; /* of the topic that transactions live in, likewise */
     int64_t transactions_segment_bytes;
+    int32_t share_partitions; /* of the topic with the state of share groups, likewise */
+    int64_t share_segment_bytes;
     cnk_coord_settings groups;
     uint32_t waiting_parts_max; /* produce parts that wait for room in the WAL, for each shard */
     const cnk_log_cold *cold;   /* where older data comes from; NULL: nowhere */
@@ -123,7 +125,8 @@ typedef struct cnk_broker_options {
         .compaction_keys_bytes = INT64_C(128) << 20, .store_check_ms = 1000, .store_delete_ms = 3600000,               \
         .waiting_parts_max = 10000, .offsets_partitions = 50, .offsets_segment_bytes = 104857600,                      \
         .transactions_partitions = 50, .transactions_segment_bytes = 104857600, .groups = CNK_COORD_SETTINGS_INIT,     \
-        .store_orphan_ms = 86400000, .store_page_segments = 1024                                                       \
+        .store_orphan_ms = 86400000, .store_page_segments = 1024, .share_partitions = 50,                              \
+        .share_segment_bytes = 104857600                                                                               \
     }
 
 #endif

@@ -1,0 +1,54 @@
+/* The options that users set for single groups: their table, and those in an image. They outlive the group. Any thread. */
+#ifndef CNK_META_GROUP_CONFIG_H
+#define CNK_META_GROUP_CONFIG_H
+
+#include "meta/meta.h"
+
+#define CNK_META_GROUPS_MAX 100000           /* that have options of their own */
+#define CNK_META_GROUPS_BYTES_MAX (8u << 20) /* of their ids, names and values */
+#define CNK_GROUP_DEAD_LETTER_TOPIC "errors.deadletterqueue.topic.name"
+
+/* ---- the table (group_settings.c) ---- */
+
+/* *it is 0 at first. False: there are no more. */
+bool cnk_group_option_next(size_t *it, cnk_topic_option *ret_option);
+bool cnk_group_option_find(const char *name, cnk_topic_option *ret_option);
+/* Both return 0, or EINVALIDCONFIG with a sentence in err. The first checks one value, also against the broker's bounds.
+ * The second checks that all options of a group fit together. */
+int cnk_group_option_check(const cnk_meta_image *image, const cnk_meta_options *options, const char *name,
+                           const char *value, chronik_error *err);
+int cnk_group_options_agree(const cnk_meta_image *image, const cnk_meta_config *configs, size_t count,
+                            chronik_error *err);
+/* Sets image->group_defaults from the broker's options. */
+void cnk_meta_group_defaults_resolve(cnk_meta_image *image, const cnk_meta_options *options);
+
+/* ---- in an image (group_config.c) ---- */
+
+typedef struct cnk_meta_group { /* immutable */
+    atomic_uint refs;
+    cnk_text id;
+    size_t config_count;
+    cnk_meta_config configs[]; /* sorted by name */
+} cnk_meta_group;
+
+typedef struct cnk_meta_groups { /* immutable, once the image is published */
+    atomic_uint refs;
+    size_t count, capacity, bytes;
+    cnk_meta_group *at[]; /* sorted by id */
+} cnk_meta_groups;
+
+/* NULL: the group has no options of its own. Borrowed from the image. */
+const cnk_meta_group *cnk_meta_group_find(const cnk_meta_image *image, cnk_text id);
+/* The group's share of CNK_META_GROUPS_BYTES_MAX. */
+size_t cnk_meta_group_bytes(cnk_text id, const cnk_meta_config *configs, size_t count);
+/* All options of the group from now on; sorted by name, checked. It needs the feature `group-configs`. */
+void cnk_meta_command_group_configs(cnk_meta_command *command, cnk_text id, const cnk_meta_config *configs,
+                                    size_t count);
+
+cnk_meta_group *cnk_meta_group_new(cnk_text id, size_t configs); /* to be filled; NULL: no memory */
+void cnk_meta_group_unref(cnk_meta_group *group);                /* NULL-safe */
+void cnk_meta_groups_unref(cnk_meta_groups *groups);             /* NULL-safe */
+/* Replaces the group's options, and adds a reference. Returns 0 or ENOMEM. */
+int cnk_meta_image_group_set(cnk_meta_image *image, cnk_meta_group *group);
+
+#endif

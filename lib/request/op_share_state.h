@@ -1,0 +1,28 @@
+/* Calls to the coordinators of share-partitions. broker/broker.h has the rules of all operations. */
+#ifndef CNK_REQUEST_OP_SHARE_STATE_H
+#define CNK_REQUEST_OP_SHARE_STATE_H
+
+#include "coord/share_state_request.h"
+#include "request/op_coordinators.h"
+
+/* One call, which the broker asks in its own name. It reaches the coordinator on any shard or node. */
+typedef struct cnk_share_state_call cnk_share_state_call;
+struct cnk_share_state_call {
+    /* asked */
+    cnk_share_state_request call; /* has the answer too. Its done, arg and arena are the broker's */
+    void (*done)(cnk_share_state_call *op);
+    void *arg;
+    /* the broker's */
+    const cnk_context *context;
+    struct cnk_forward *forward; /* NULL: the call is not at another node */
+    cnk_coordinator_trip trip;
+};
+
+/* Returns CNK_DONE, CNK_PENDING or ESHUTDOWN. After an error that share_state_request.h does not name, the outcome is
+ * unknown: ask again after a pause. */
+int cnk_broker_share_state(cnk_shard *shard, cnk_share_state_call *op);
+void cnk_broker_share_state_cancel(cnk_share_state_call *op);
+/* Gives the answer's memory back. Once, after CNK_DONE or `done`. */
+void cnk_broker_share_state_end(cnk_share_state_call *op);
+
+#endif
