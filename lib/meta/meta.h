@@ -64,6 +64,7 @@ typedef struct cnk_topic_settings {
     bool retention_asked;                  /* somebody has set it, for the topic or the broker */
     bool retention_old; /* it was set while nothing expired, as far as is known: time to take it back is given */
     bool searchable;
+    bool dead_letters;                                 /* errors.deadletterqueue.group.enable */
     bool view;                                         /* view_topic.h */
     bool stored;                                       /* old records go to the object store */
     int64_t local_retention_ms, local_retention_bytes; /* of what is here as well; negative: as long as there is room */

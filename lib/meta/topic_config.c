@@ -37,7 +37,7 @@ static const cnk_topic_option table[] = {
     {"delete.retention.ms", CNK_CONFIG_LONG, "86400000", "log.cleaner.delete.retention.ms", 0, ANY_HIGH, NULL,
      "How long a tombstone stays in a compacted topic."},
     {"errors.deadletterqueue.group.enable", CNK_CONFIG_BOOLEAN, "false", NULL, 0, 0, NULL,
-     "Accepted for compatibility: there are no share groups."},
+     "Whether share groups may write their dead letters to this topic."},
     {"file.delete.delay.ms", CNK_CONFIG_LONG, "60000", "log.segment.delete.delay.ms", 0, ANY_HIGH, NULL,
      "Accepted for compatibility: partitions have no files of their own."},
     {"flush.messages", CNK_CONFIG_LONG, LONG_MAX_TEXT, "log.flush.interval.messages", 1, ANY_HIGH, NULL,
@@ -236,6 +236,7 @@ void cnk_meta_topic_resolve(cnk_meta_topic *topic, const cnk_meta_image *image, 
     s->min_insync_replicas = (int32_t)strtol(value_of(&from, "min.insync.replicas"), NULL, 10);
     resolve_retention(topic, &from);
     resolve_store(topic, &from);
+    s->dead_letters = strcasecmp(value_of(&from, "errors.deadletterqueue.group.enable"), "true") == 0;
     s->searchable = strcasecmp(value_of(&from, "searchable"), "true") == 0 ||
                     strcasecmp(value_of(&from, "searchable.enabled"), "true") == 0;
     s->dirty_ratio = strtod(value_of(&from, "min.cleanable.dirty.ratio"), NULL);

@@ -25,6 +25,23 @@ typedef struct cnk_shard_budget {
     uint64_t limit, used, refused;
 } cnk_shard_budget;
 
+/* The figures of share groups' queues. telemetry/metrics.c describes each. */
+typedef enum cnk_queue_stat {
+    CNK_QUEUE_DELIVERED,
+    CNK_QUEUE_ACCEPTED,
+    CNK_QUEUE_RELEASED,
+    CNK_QUEUE_REJECTED,
+    CNK_QUEUE_EXPIRED,
+    CNK_QUEUE_EXHAUSTED,
+    CNK_QUEUE_DELETED,
+    CNK_QUEUE_LETTERS,
+    CNK_QUEUE_LETTER_FAILURES,
+    CNK_QUEUE_WRITES,
+    CNK_QUEUE_SESSIONS,
+    CNK_QUEUE_BYTES,
+    CNK_QUEUE_STATS
+} cnk_queue_stat;
+
 typedef struct cnk_shard_stats {
     uint64_t produce_parts, produce_bytes, produce_records, fetch_parts, fetch_bytes, fetch_cold_bytes;
     uint64_t fetch_ahead_bytes; /* of the cold ones: were being read, or had been, when they were asked for */
@@ -37,6 +54,7 @@ typedef struct cnk_shard_stats {
     cnk_shard_budget pinned, cold; /* bytes: hot ones that answers hold, those read from files */
     cnk_shard_budget waiting;      /* parts: that wait for room or a conversion */
     uint64_t forward_calls, forward_retries, forward_failures, forward_served;
+    uint64_t queues[CNK_QUEUE_STATS];
     cnk_coord_stats groups;
     cnk_latency_counts produce_latency, fetch_latency; /* from an operation's start until it is done */
 } cnk_shard_stats;

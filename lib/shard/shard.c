@@ -141,6 +141,7 @@ void cnk_shard_stats_get(cnk_shard *shard, cnk_shard_stats *ret) {
         (cnk_shard_budget){o->fetch_cold_bytes_max, ret->cold_bytes, cnk_counter_get(&shard->stats.cold_refused)};
     ret->waiting =
         (cnk_shard_budget){o->waiting_parts_max, ret->waiting_parts, cnk_counter_get(&shard->stats.parts_refused)};
+    for (int i = 0; i < CNK_QUEUE_STATS; i++) ret->queues[i] = cnk_counter_get(&shard->delivery.stats[i]);
     cnk_coord_stats_get(shard->coord_shard, &ret->groups);
     cnk_latency_read(&shard->stats.produce_latency, &ret->produce_latency);
     cnk_latency_read(&shard->stats.fetch_latency, &ret->fetch_latency);

@@ -127,6 +127,7 @@ typedef struct cnk_partition {
         } in_vain; /* the last upload that found no record to take */
         cnk_list again_node;
     } archive;
+    cnk_map queues;               /* a share group's id → its queue; delivery/queues.c */
     cnk_manifest *manifest;       /* NULL: nothing of it is in the object store */
     cnk_coordinator *coordinator; /* NULL: the topic has none */
 } cnk_partition;
@@ -251,6 +252,13 @@ struct cnk_shard {
         chronik_post wake;
         bool waking;
     } forward;
+    struct {
+        cnk_list queues;
+        cnk_list blocks, cached; /* records that queues have read; those kept for the next fetch, oldest first */
+        uint64_t cached_bytes;
+        cnk_shares shares; /* of the queues' memory */
+        cnk_counter stats[CNK_QUEUE_STATS];
+    } delivery;
 
     struct {
         cnk_counter produce_parts, produce_bytes, produce_records, fetch_parts, fetch_bytes, fetch_cold_bytes;
@@ -279,6 +287,7 @@ typedef struct cnk_shard_hooks {
     void (*read_index_answered)(struct cnk_nodes *nodes);
     bool (*forward_admin)(struct cnk_admin *admin); /* to the metadata's leader; false: it is this node */
     void (*serve_rpc)(struct cnk_nodes *nodes, const struct cnk_asked *asked, cnk_reader question);
+    const struct cnk_forward_row *share_row;
 } cnk_shard_hooks;
 
 struct cnk_broker {
