@@ -21,6 +21,7 @@ typedef enum cnk_mechanism { /* SCRAM's numbers are those of Kafka's messages */
                              CNK_PLAIN,
                              CNK_SCRAM_SHA_256,
                              CNK_SCRAM_SHA_512,
+                             CNK_OAUTHBEARER, /* has no password, and its own exchange: bearer.h */
                              CNK_MECHANISM_COUNT
 } cnk_mechanism;
 
@@ -83,7 +84,8 @@ typedef struct cnk_sasl {
     char user[CNK_USER_BYTES_MAX + 1]; /* once the first message has been received */
     size_t user_len;
     cnk_credential credential;
-    bool known; /* the credential is a user's */
+    bool known;     /* the credential is a user's */
+    bool delegated; /* SCRAM with tokenauth=true: `user` is the id of a delegation token */
     char nonce[2 * CNK_SASL_NONCE_BYTES];
     char gs2[CNK_USER_BYTES_MAX + 8]; /* the header of the client's first message */
     size_t gs2_len;

@@ -10,7 +10,7 @@
 
 #include "auth/hash.h"
 
-static const char *const names[] = {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"};
+static const char *const names[] = {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"};
 
 const char *cnk_mechanism_name(cnk_mechanism mechanism) { return names[mechanism]; }
 

@@ -12,6 +12,7 @@
 
 #include "conf/options_groups.h"
 #include "conf/options_store.h"
+#include "conf/options_tokens.h"
 #include "conf/options_trace.h"
 
 #define CNK_INT64_MAX INT64_C(9223372036854775807)
@@ -119,6 +120,9 @@
       "Kafka's number of network threads. See shards.")                                                               \
     X(IO_THREADS, NET, "num.io.threads", INT, "8", 1, 10000, "", NO_EFFECT | DYNAMIC, "",                             \
       "Kafka's number of request threads. See shards.")                                                               \
+    X(TELEMETRY_MAX, NET, "telemetry.max.bytes",                                                                      \
+      BYTES, "1048576", 1, CNK_INT32_MAX, "", 0, "",                                                                  \
+      "The most that a client may push of its metrics at once, also when unpacked. No more than 4 MiB count.")        \
     CNK_CONF_TRACE_OPTIONS(X)                                                                                         \
     /* the write-ahead log */                                                                                         \
     X(WAL_PROFILE, STORAGE, "wal.profile", CHOICE, "adaptive", 0, 0, "adaptive|low|medium|high|ultra", 0, "",         \
@@ -310,6 +314,7 @@
       "How often the node looks whether certificates and key have been renewed. 0: at its start alone.")              \
     X(TLS_REQUIRE, SECURITY, "tls.require.client.cert", BOOL, "false", 0, 0, "", 0, "",                               \
       "The same as ssl.client.auth=required.")                                                                        \
+    CNK_CONF_TOKEN_OPTIONS(X)                                                                                         \
     /* clusters */                                                                                                    \
     X(CLUSTER_ENABLED, CLUSTER, "cluster.enabled", BOOL, "false", 0, 0, "", 0, "enabled",                             \
       "Whether this node is one of several. It is where cluster.peers names them, unless this says no.")                                                                         \

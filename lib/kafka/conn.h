@@ -68,6 +68,12 @@ typedef struct cnk_kafka_options {
     cnk_text login_secret;            /* what salts of unknown names are made from */
     uint32_t login_delay_ms;          /* until the answer to a login that has failed */
     const cnk_authorizer *authorizer; /* borrowed; NULL: everybody may do everything */
+    struct {                          /* the options delegation.token.* */
+        cnk_text secret;              /* borrowed; empty: there are no delegation tokens */
+        int64_t expiry_ms, lifetime_max_ms;
+    } delegation;
+    struct cnk_instances *instances; /* clients that push their metrics; borrowed; NULL: none may */
+    _Atomic int *log_level;          /* the node's; borrowed; NULL: there is no logger */
     /* Gets the client id of each ApiVersions request, on connections without a login or an authorizer. May be NULL. */
     void (*greeted)(void *arg, cnk_text client_id);
     void *greeted_arg;
@@ -122,6 +128,7 @@ typedef struct cnk_kafka_door {
     unsigned mechanisms_off; /* 1 << cnk_mechanism: these are not offered */
     int64_t login_valid_ms[CNK_MECHANISM_COUNT]; /* connections.max.reauth.ms; 0: as long as the connection */
     const struct cnk_users *plain_users;         /* the only users that PLAIN admits; NULL: it admits all */
+    struct cnk_oauth *oauth;                     /* checks tokens; NULL: OAUTHBEARER is not offered */
     struct {
         const char *url; /* advertised.http; "": the advertised host, with the next two */
         uint16_t port;   /* 0: the node has no HTTP port */

@@ -7,6 +7,7 @@ static bool takes_login(const cnk_kafka_request *r) {
 }
 
 static bool is_offered(const cnk_kafka_conn *c, int mechanism) {
+    if (mechanism == CNK_OAUTHBEARER && !c->door->oauth) return false;
     return mechanism >= 0 && !(c->door->mechanisms_off & 1u << mechanism);
 }
 

@@ -154,7 +154,7 @@ typedef enum cnk_feature {
     CNK_FEATURE_TRANSACTION_VERSION, /* Kafka's: its level plus 1, since 0 is a level too; not set: the newest */
     CNK_FEATURE_CLUSTER,             /* several nodes */
     CNK_FEATURE_MEMBERS,             /* partitions and the metadata may get other nodes */
-    CNK_FEATURE_SECURITY,            /* 1: users that log in; 2: ACLs; 3: quotas */
+    CNK_FEATURE_SECURITY,            /* 1: users that log in; 2: ACLs; 3: quotas; 4: delegation tokens */
     CNK_FEATURE_SEGMENTS,            /* records in an object store */
     CNK_FEATURE_MACHINES,            /* topics of replicated state machines */
     CNK_FEATURE_VIEWS,               /* topics of materialized views */
@@ -335,6 +335,8 @@ typedef enum cnk_right {
     CNK_RIGHT_DESCRIBE_CONFIGS = 10,
     CNK_RIGHT_ALTER_CONFIGS = 11,
     CNK_RIGHT_IDEMPOTENT_WRITE = 12,
+    CNK_RIGHT_CREATE_TOKENS = 13,
+    CNK_RIGHT_DESCRIBE_TOKENS = 14,
     CNK_RIGHT_COUNT = 16
 } cnk_right;
 
@@ -433,6 +435,8 @@ typedef struct cnk_meta_image {
     cnk_meta_dismissed dismissed;
     struct cnk_meta_groups *groups; /* group_config.h; NULL: no group has ever had options */
     cnk_group_settings group_defaults;
+    struct cnk_meta_tokens *tokens;               /* tokens.h; NULL: there has never been one */
+    struct cnk_meta_subscriptions *subscriptions; /* subscriptions.h; likewise */
 } cnk_meta_image;
 
 bool cnk_meta_is_dismissed(const cnk_meta_image *image, const cnk_voter *who);

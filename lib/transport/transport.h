@@ -103,6 +103,8 @@ struct cnk_transport {
     bool has_users;          /* there, or in a JAAS line */
     cnk_conf *tls_conf;      /* the node's options without references, for HTTP and other nodes; NULL: unused */
     cnk_net_certificates *certificates; /* NULL: without TLS */
+    struct cnk_oauth *providers[CNK_CONF_LISTENERS_MAX + 1]; /* of tokens; the first is HTTP's too */
+    size_t provider_count;
 
     /* clients' connections */
     _Atomic uint64_t connections, connections_max;

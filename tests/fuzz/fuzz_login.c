@@ -53,7 +53,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     cnk_kafka_conn_door(c.conn, &login_door);
     const bool bare = data[0] & 8;
     const cnk_sasl_handshake_request shakes = {
-        cnk_kafka_string_of(cnk_mechanism_name((cnk_mechanism)(data[0] % CNK_MECHANISM_COUNT)))};
+        cnk_kafka_string_of(cnk_mechanism_name((cnk_mechanism)(data[0] % CNK_OAUTHBEARER)))};
     if (!(data[0] & 32)) feed_request(&c, CNK_KAFKA_API_SASL_HANDSHAKE, bare ? 0 : 1, &shakes);
     if (data[0] & 16)
         feed(&c, data + 1, size - 1);

@@ -170,8 +170,8 @@ END_TEST
 
 START_TEST(lists_become_bits) {
     ck_assert_uint_eq(cnk_conf_tls_versions(conf), CNK_CONF_TLS_1_2 | CNK_CONF_TLS_1_3);
-    ck_assert_uint_eq(cnk_conf_mechanisms(conf), (1u << CNK_MECHANISM_COUNT) - 1);
-    for (int m = 0; m < CNK_MECHANISM_COUNT; m++) {
+    ck_assert_uint_eq(cnk_conf_mechanisms(conf), (1u << CNK_OAUTHBEARER) - 1);
+    for (int m = 0; m < CNK_OAUTHBEARER; m++) {
         char list[64];
         snprintf(list, sizeof list, "GSSAPI, %s", cnk_mechanism_name((cnk_mechanism)m));
         again();
