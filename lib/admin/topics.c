@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "coord/share_state_request.h"
 #include "meta/machine_topic.h"
 #include "meta/view_topic.h"
 #include "shard/features.h"
@@ -35,7 +36,8 @@ static int check_assignments(const cnk_admin *admin, cnk_admin_item *item);
 typedef struct own_topic {
     const char *name, *codec;
 } own_topic;
-static const own_topic own_topics[] = {{CNK_COORD_GROUPS_TOPIC, "producer"}, {CNK_COORD_TXN_TOPIC, "uncompressed"}};
+static const own_topic own_topics[] = {
+    {CNK_COORD_GROUPS_TOPIC, "producer"}, {CNK_COORD_TXN_TOPIC, "uncompressed"}, {CNK_COORD_SHARE_TOPIC, "producer"}};
 
 static const own_topic *own_topic_of(const cnk_admin *admin, const cnk_admin_item *item);
 static int own_settings(cnk_admin *admin, const own_topic *topic, cnk_admin_item *item);
@@ -282,7 +284,8 @@ static int check_layout(const cnk_admin *admin, cnk_admin_item *item) {
     if (item->replication == -1 && item->replication_made > nodes && o->replication_implied && o->nodes.count == 1)
         item->replication_made = 1; /* it gets more when the cluster has grown */
     if (own) {                      /* not more replicas than there are nodes, whatever the option says */
-        item->partitions_made = own == &own_topics[0] ? o->offsets_partitions : o->transactions_partitions;
+        const int32_t partitions[] = {o->offsets_partitions, o->transactions_partitions, o->share_partitions};
+        item->partitions_made = partitions[own - own_topics];
         item->replication_made = nodes < 3 ? (int16_t)nodes : 3;
     }
     if (item->partitions_made < 1)
@@ -341,11 +344,11 @@ static int own_settings(cnk_admin *admin, const own_topic *topic, cnk_admin_item
     static const char *const names[] = {"cleanup.policy", "compression.type", "segment.bytes"};
     const cnk_broker_options *o = &admin->home->broker->options;
     const char *values[] = {"compact", topic->codec, NULL};
+    const int64_t segment_bytes[] = {o->offsets_segment_bytes, o->transactions_segment_bytes, o->share_segment_bytes};
     char *bytes = cnk_arena_alloc(&admin->arena, 24);
     item->settings = cnk_arena_alloc(&admin->arena, 3 * sizeof *item->settings);
     if (bytes == NULL || item->settings == NULL) return CHRONIK_ENOMEM;
-    snprintf(bytes, 24, "%lld",
-             (long long)(topic == &own_topics[0] ? o->offsets_segment_bytes : o->transactions_segment_bytes));
+    snprintf(bytes, 24, "%lld", (long long)segment_bytes[topic - own_topics]);
     values[2] = bytes;
     for (size_t i = 0; i < 3; i++)
         item->settings[i] = (cnk_topic_setting){{names[i], strlen(names[i])}, {values[i], strlen(values[i])}};

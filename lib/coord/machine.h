@@ -16,6 +16,10 @@ enum cnk_coord_bug {
     CNK_COORD_BUG_LOAD_STOPS_EARLY,     /* the last batch is not loaded */
     CNK_COORD_BUG_SYNC_OLD_GENERATION,  /* who was in an older generation is told what it has in this one */
     CNK_COORD_BUG_SNAPSHOT_SKIPS,       /* a snapshot says that it holds one record more than it does */
+    CNK_COORD_BUG_LATE_INIT,            /* an old INIT replaces a share-partition's newer state */
+    CNK_COORD_BUG_LATE_DELETE,          /* an old DELETE removes it */
+    CNK_COORD_BUG_LATE_WRITE,           /* a delayed WRITE replaces a later one */
+    CNK_COORD_BUG_OPEN_UNFENCED,        /* an earlier opener may write */
     CNK_COORD_BUG_END_OLD_EPOCH,        /* who has lost a transactional id may end its transaction */
     CNK_COORD_BUG_MARKER_EARLY,         /* markers leave before the decision is committed */
     CNK_COORD_BUG_ANSWERS_DEPOSED,      /* a coordinator does not ask whether it still leads */
@@ -69,7 +73,8 @@ typedef struct cnk_coord_order {
 typedef struct cnk_coord_out {
     uint64_t now_ns;
     int64_t now_ms;
-    bool clean; /* nothing but records is needed to take the step back: a failed append has no effect */
+    int64_t log_end; /* the offset that the step's first record gets */
+    bool clean;      /* nothing but records is needed to take the step back: a failed append has no effect */
     cnk_batch_builder records;
     cnk_list answered; /* calls */
     cnk_list orders;
@@ -109,7 +114,7 @@ struct cnk_coord_machine {
     int (*topic_deleted)(void *machine, cnk_text name, const cnk_uuid *id, cnk_coord_out *out);
 };
 
-extern const cnk_coord_machine cnk_groups_machine, cnk_txns_machine; /* names.c lists them */
+extern const cnk_coord_machine cnk_groups_machine, cnk_txns_machine, cnk_share_state_machine; /* names.c lists them */
 
 /* For a machine's timer that has fired: runs a step, or sets the timer again where that is not possible now. */
 void cnk_coord_event(void *instance, cnk_coord_timer *timer, int (*step)(void *machine, void *arg, cnk_coord_out *out),

@@ -1,9 +1,10 @@
-/* Which partition coordinates whom, and which topics are the coordinators': of machines that there are, and of Kafka's others. Any
- * thread. */
+/* Which partition coordinates whom, and which topics are the coordinators'. Any thread. */
+#include <stdio.h>
 #include <string.h>
 
 #include "coord/group_request.h"
 #include "coord/machine.h"
+#include "coord/share_state_request.h"
 
 /* Java hashes UTF-16 units: characters beyond the basic plane are two. Bytes that are no UTF-8 count as U+FFFD each. */
 static size_t next_character(const uint8_t *p, size_t left, uint32_t *ret_c) {
@@ -20,8 +21,8 @@ static size_t next_character(const uint8_t *p, size_t left, uint32_t *ret_c) {
     return len;
 }
 
-int32_t cnk_coord_partition_of(cnk_text id, int32_t partitions) {
-    uint32_t hash = 0, c;
+static uint32_t hash_more(uint32_t hash, cnk_text id) {
+    uint32_t c;
     for (size_t at = 0; at < id.len;) {
         at += next_character((const uint8_t *)id.p + at, id.len - at, &c);
         if (c >= 0x10000) {
@@ -31,8 +32,23 @@ int32_t cnk_coord_partition_of(cnk_text id, int32_t partitions) {
         }
         hash = hash * 31 + c;
     }
+    return hash;
+}
+
+static int32_t partition_of_hash(uint32_t hash, int32_t partitions) {
     uint32_t abs = hash == 0x80000000u ? 0 : hash > 0x80000000u ? 0 - hash : hash; /* Utils.abs */
     return (int32_t)(abs % (uint32_t)partitions);
+}
+
+int32_t cnk_coord_partition_of(cnk_text id, int32_t partitions) {
+    return partition_of_hash(hash_more(0, id), partitions);
+}
+
+int32_t cnk_share_state_partition_of(const cnk_share_state_request *call, int32_t partitions) {
+    char id[CNK_UUID_TEXT_SIZE], rest[CNK_UUID_TEXT_SIZE + 16];
+    cnk_uuid_format(&call->topic_id, id);
+    snprintf(rest, sizeof rest, ":%s:%d", id, (int)call->partition);
+    return partition_of_hash(hash_more(hash_more(0, call->head.key), cnk_text_of(rest)), partitions);
 }
 
 static bool has_prefix(cnk_text id, const char *prefix) {
@@ -50,7 +66,8 @@ static bool is(const char *topic, const char *name, size_t len) {
 }
 
 const cnk_coord_machine *cnk_coord_machine_of(cnk_text topic) {
-    static const cnk_coord_machine *const machines[] = {&cnk_groups_machine, &cnk_txns_machine};
+    static const cnk_coord_machine *const machines[] = {&cnk_groups_machine, &cnk_txns_machine,
+                                                        &cnk_share_state_machine};
     for (size_t i = 0; i < sizeof machines / sizeof *machines; i++)
         if (is(machines[i]->topic, topic.p, topic.len)) return machines[i];
     return NULL;
@@ -59,5 +76,5 @@ const cnk_coord_machine *cnk_coord_machine_of(cnk_text topic) {
 const char *cnk_coord_machine_topic(const cnk_coord_machine *machine) { return machine->topic; }
 
 bool cnk_coord_topic_is_internal(const char *name, size_t len) {
-    return cnk_coord_machine_of((cnk_text){name, len}) || is("__share_group_state", name, len);
+    return cnk_coord_machine_of((cnk_text){name, len}) != NULL;
 }

@@ -296,7 +296,8 @@ void cnk_coord_out_answer(cnk_coord_out *out, cnk_coord_call *call, int error) {
 
 static void run(cnk_coord *c, step_function step, void *arg) {
     cnk_coord_out out = {.now_ns = c->shard->loop->ops->now_ns(c->shard->loop->self),
-                         .now_ms = c->shard->loop->ops->wall_ms(c->shard->loop->self)};
+                         .now_ms = c->shard->loop->ops->wall_ms(c->shard->loop->self),
+                         .log_end = cnk_log_end(cnk_replica_log(c->replica))};
     bool appended = false;
     cnk_writer bytes;
     cnk_writer_growing(&bytes, 0);

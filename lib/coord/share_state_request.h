@@ -39,6 +39,8 @@ typedef struct cnk_share_range {
     uint8_t cause; /* why it is ARCHIVING; the coordinator only stores it */
 } cnk_share_range;
 
+bool cnk_share_ranges_are_sound(const cnk_share_range *ranges, size_t count);
+
 typedef struct cnk_share_stored {
     int64_t start; /* -1: the leader applies share.auto.offset.reset */
     int32_t state_epoch, leader_epoch;

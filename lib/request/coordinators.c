@@ -179,7 +179,8 @@ int cnk_request_coordinator_new(cnk_partition *p, const cnk_meta_topic *topic) {
 
 int cnk_request_coordinator_begin(cnk_partition *p) {
     cnk_coordinator *c = p->coordinator;
-    if (c && strcmp(cnk_coord_machine_topic(c->machine), CNK_COORD_GROUPS_TOPIC) == 0)
+    if (c &&
+        strcmp(cnk_coord_machine_topic(c->machine), CNK_COORD_TXN_TOPIC) != 0) /* consumers go on with a full disk */
         cnk_wal_stream_prioritize(cnk_replica_stream(p->replica));
     if (c == NULL || c->coord) return 0;
     const cnk_coord_host host = {on_read, on_notice, on_mark, on_unmark, c};

@@ -7,6 +7,7 @@
 #include "request/forward_produce.h"
 #include "request/forward_serve.h"
 #include "request/forward_txns.h"
+#include "request/share_state.h"
 #include "request/watch_forward.h"
 
 static const cnk_forward_row *const rows[CNK_FORWARD_KINDS] = {
@@ -18,6 +19,7 @@ static const cnk_forward_row *const rows[CNK_FORWARD_KINDS] = {
     [CNK_FORWARD_PRODUCE] = &cnk_request_produce_row,
     [CNK_FORWARD_FETCH] = &cnk_request_fetch_row,
     [CNK_FORWARD_WATCH] = &cnk_request_watch_row,
+    [CNK_FORWARD_SHARE_STATE] = &cnk_request_share_state_row,
 };
 
 const cnk_forward_row *cnk_request_forward_row(unsigned kind) { return kind < CNK_FORWARD_KINDS ? rows[kind] : NULL; }

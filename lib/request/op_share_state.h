@@ -13,7 +13,6 @@ struct cnk_share_state_call {
     void (*done)(cnk_share_state_call *op);
     void *arg;
     /* the broker's */
-    const cnk_context *context;
     struct cnk_forward *forward; /* NULL: the call is not at another node */
     cnk_coordinator_trip trip;
 };
