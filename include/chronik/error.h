@@ -112,7 +112,16 @@ extern "C" {
     X(ETXNABORTABLE, 108, "the transaction can only be aborted")                                                      \
     X(ETXNNOTFOUND, 109, "unknown transactional id")                                                                  \
     X(EGROUPAUTH, 110, "not authorised for the group")                                                                \
-    X(ECONFLICT, 111, "the partition does not end at the expected offset")
+    X(ECONFLICT, 111, "the partition does not end at the expected offset")                                            \
+    X(EFENCEDMEMBER, 112, "the member's epoch is fenced: it must join again")                                         \
+    X(EUNRELEASEDINSTANCE, 113, "the member that has the instance id has not left")                                   \
+    X(EASSIGNOR, 114, "unknown assignor")                                                                             \
+    X(ESTALEMEMBER, 115, "the member's epoch is stale")                                                               \
+    X(ERECORDSTATE, 116, "the record is not locked by this consumer")                                                 \
+    X(EREGEX, 117, "invalid regular expression")                                                                      \
+    X(ETOPOLOGY, 118, "invalid topology of a streams group")                                                          \
+    X(ETOPOLOGYEPOCH, 119, "invalid epoch of the topology")                                                           \
+    X(ETOPOLOGYFENCED, 120, "the group has a newer topology")
 /* clang-format on */
 
 enum {

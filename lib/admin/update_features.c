@@ -35,7 +35,8 @@ void cnk_admin_set_levels(cnk_admin *admin) {
     for (size_t i = 0; i < admin->item_count; i++) {
         const cnk_level *l = &admin->items[i].level;
         const int now = level_now(admin, l);
-        if (l->level < 0 || l->level > l->newest || (l->level > now && l->change != CNK_LEVEL_UP) ||
+        const bool known = cnk_meta_feature_allowed(admin->home->broker->shards[0].image->features, l->feature, 1);
+        if (!known || l->level < 0 || l->level > l->newest || (l->level > now && l->change != CNK_LEVEL_UP) ||
             (l->level < now && l->change != CNK_LEVEL_DOWN && l->change != CNK_LEVEL_DOWN_ANYWAY)) {
             admin->items[i].error = CHRONIK_EINVALIDREQUEST;
             refused = true;

@@ -18,8 +18,8 @@
 
 #define MS UINT64_C(1000000)
 
-const char *const cnk_coord_state_names[CNK_COORD_STATES] = {"Empty", "PreparingRebalance", "CompletingRebalance",
-                                                             "Stable", "Dead"};
+const char *const cnk_coord_state_names[CNK_COORD_STATES] = {
+    "Empty", "PreparingRebalance", "CompletingRebalance", "Stable", "Dead", "Assigning", "Reconciling", "NotReady"};
 
 static void on_join_timer(cnk_coord_timer *timer);
 static void on_sync_timer(cnk_coord_timer *timer);

@@ -28,6 +28,7 @@
 /* Named limits (T8). */
 #define CNK_COORD_BATCH_BYTES_MAX (8u << 20) /* the records of one event */
 #define CNK_COORD_LOAD_BYTES (1u << 20)      /* asked for at a time while loading */
+#define CNK_COORD_STEPS_MAX 16               /* of one call */
 #define CNK_COORD_RETRY_MS 200               /* between attempts to load */
 #define CNK_COORD_STUCK_MS 100               /* a timer that fires while a batch waits for room fires again */
 
@@ -67,7 +68,8 @@ struct cnk_coord_call { /* the head of every machine's calls */
     cnk_coord *coord;
     uint64_t index;
     cnk_replica_confirm confirm;
-    bool answered, blocked;
+    bool answered, blocked, continues;
+    uint8_t steps; /* 1 in its first step; see cnk_coord_out_continue */
 };
 
 typedef struct cnk_coord_timer { /* a node of a pairing heap: nothing is allocated, so setting one never fails */
@@ -88,6 +90,7 @@ typedef struct cnk_coord_settings { /* broker options */
     int32_t members_max;
     int32_t transaction_max_ms;  /* the longest */
     int64_t transaction_idle_ms; /* an id that has not been used for so long is forgotten */
+    uint32_t inline_partitions;  /* with more, a group's assignor runs as a job */
     uint32_t snapshot_records;   /* applied since the last snapshot, before the next one is made */
 } cnk_coord_settings;
 
@@ -95,11 +98,22 @@ typedef struct cnk_coord_settings { /* broker options */
     {                                                                                                                  \
         .offset_metadata_max = 4096, .offsets_retention_ms = INT64_C(604800000), .offsets_check_ms = 600000,           \
         .session_min_ms = 6000, .session_max_ms = 1800000, .initial_delay_ms = 3000, .members_max = INT32_MAX,         \
-        .transaction_max_ms = 900000, .transaction_idle_ms = INT64_C(604800000), .snapshot_records = 10000             \
+        .transaction_max_ms = 900000, .transaction_idle_ms = INT64_C(604800000), .snapshot_records = 10000,            \
+        .inline_partitions = 10000                                                                                     \
     }
 
 typedef struct cnk_coord_marks cnk_coord_marks; /* markers on their way; the owner's */
 struct cnk_txn_partition;
+
+struct cnk_meta_image;
+
+typedef struct cnk_coord_job {
+    void (*run)(struct cnk_coord_job *job);  /* on the COMPUTE lane */
+    void (*done)(struct cnk_coord_job *job); /* on the shard, even if the instance is gone */
+    /* the owner's */
+    chronik_job job;
+    void *owner;
+} cnk_coord_job;
 
 /* What an instance needs of its owner. */
 typedef struct cnk_coord_host {
@@ -112,6 +126,10 @@ typedef struct cnk_coord_host {
     int (*mark)(void *arg, const cnk_marker *marker, const struct cnk_txn_partition *partitions, size_t count,
                 void (*done)(void *arg, int code), void *done_arg, cnk_coord_marks **ret_marks);
     void (*unmark)(void *arg, cnk_coord_marks *marks);
+    /* See cnk_coord_image, cnk_coord_image_current and cnk_coord_job_start. *since begins as 0. */
+    struct cnk_meta_image *(*image)(void *arg);
+    bool (*image_current)(void *arg, uint64_t *since);
+    void (*job_start)(void *arg, cnk_coord_job *job);
     void *arg;
 } cnk_coord_host;
 

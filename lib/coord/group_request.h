@@ -2,7 +2,21 @@
 #ifndef CNK_COORD_GROUP_REQUEST_H
 #define CNK_COORD_GROUP_REQUEST_H
 
+#include "coord/assignment.h"
 #include "coord/coord.h"
+
+#define CNK_GROUP_TOPICS_MAX 10000     /* names in one member's subscription */
+#define CNK_GROUP_REGEX_BYTES_MAX 1024 /* of its expression */
+
+typedef enum cnk_group_type {
+    CNK_GROUP_CLASSIC,
+    CNK_GROUP_CONSUMER, /* KIP-848 */
+    CNK_GROUP_SHARE,    /* KIP-932 */
+    CNK_GROUP_STREAMS,  /* KIP-1071 */
+    CNK_GROUP_TYPES
+} cnk_group_type;
+
+extern const char *const cnk_group_type_names[CNK_GROUP_TYPES]; /* "consumer" */
 
 typedef enum cnk_group_kind {
     CNK_GROUP_OFFSET_COMMIT,
@@ -15,6 +29,8 @@ typedef enum cnk_group_kind {
     CNK_GROUP_DESCRIBE,
     CNK_GROUP_LIST,
     CNK_GROUP_DELETE,
+    CNK_GROUP_MEMBER_HEARTBEAT, /* this and all later ones are for the call's `type`, which is not classic */
+    CNK_GROUP_MEMBER_DESCRIBE,
     CNK_GROUP_KINDS
 } cnk_group_kind;
 
@@ -35,12 +51,15 @@ typedef struct cnk_coord_topic {
     size_t offset_count;
 } cnk_coord_topic;
 
-typedef enum cnk_coord_state { /* Kafka's names for a classic group's state */
+typedef enum cnk_coord_state { /* Kafka's names for a group's state */
                                CNK_COORD_EMPTY = 0,
                                CNK_COORD_PREPARING_REBALANCE,
                                CNK_COORD_COMPLETING_REBALANCE,
                                CNK_COORD_STABLE,
                                CNK_COORD_DEAD,
+                               CNK_COORD_ASSIGNING,
+                               CNK_COORD_RECONCILING,
+                               CNK_COORD_NOT_READY,
                                CNK_COORD_STATES
 } cnk_coord_state;
 
@@ -60,7 +79,68 @@ typedef struct cnk_coord_member { /* a member: to be removed, told an assignment
 typedef struct cnk_coord_listed {
     cnk_text id, protocol_type;
     cnk_coord_state state;
+    cnk_group_type type;
 } cnk_coord_listed;
+
+/* ---- members of consumer, share and streams groups -------------------------------------------------------------- */
+
+enum { CNK_MEMBER_JOINS = 0, CNK_MEMBER_LEAVES = -1, CNK_MEMBER_PAUSES = -2 }; /* in the place of an epoch */
+
+typedef struct cnk_member_info {
+    cnk_text instance_id, rack, regex, assignor; /* may be null */
+    cnk_text client_id, client_host;
+    cnk_names topics;
+    int32_t rebalance_timeout_ms;
+    /* Only of a member that uses the classic protocol. It has at least one protocol. */
+    int32_t session_timeout_ms;
+    const cnk_coord_protocol *protocols;
+    size_t protocol_count;
+} cnk_member_info;
+
+typedef enum cnk_member_state {
+    CNK_MEMBER_STABLE,
+    CNK_MEMBER_UNREVOKED, /* it has to give up partitions */
+    CNK_MEMBER_UNRELEASED /* it waits for partitions that others have to give up */
+} cnk_member_state;
+
+typedef struct cnk_member_current {
+    int32_t epoch, previous_epoch;
+    cnk_member_state state;
+    cnk_assignment assigned, revoking;
+} cnk_member_current;
+
+typedef struct cnk_member_description {
+    cnk_text id;
+    bool classic;
+    cnk_member_info info; /* without protocols */
+    cnk_member_current current;
+    cnk_assignment target;
+} cnk_member_description;
+
+/* MEMBER_HEARTBEAT. It also uses the call's member_id, instance_id, generation (the epoch), client_id, client_host,
+ * rebalance_timeout_ms (-1: unchanged), ret_member_id and ret_generation. The coordinator sorts the lists. */
+typedef struct cnk_group_heartbeat {
+    cnk_text rack, regex, assignor; /* null: unchanged */
+    bool has_topics, has_owned;     /* false: unchanged */
+    cnk_names topics;
+    cnk_assignment owned;
+    /* The broker's: an expression matches only topics that this user may describe. A null principal may describe all. */
+    cnk_text principal, host;
+    bool open; /* allow.everyone.if.no.acl.found */
+    /* answered */
+    bool ret_has_assignment;
+    int32_t ret_interval_ms;
+    cnk_assignment ret_assignment;
+} cnk_group_heartbeat;
+
+typedef struct cnk_group_description {
+    int32_t epoch, target_epoch;
+    cnk_text assignor;
+    cnk_member_description *members;
+    size_t member_count;
+} cnk_group_description;
+
+/* ---- the call --------------------------------------------------------------------------------------------------- */
 
 typedef struct cnk_group_request { /* one call for one group */
     cnk_coord_call head;           /* key: the group's id */
@@ -84,13 +164,18 @@ typedef struct cnk_group_request { /* one call for one group */
     cnk_coord_member *members; /* SYNC: assignments. LEAVE: who leaves, errors are answered. Answered for JOIN (to the
                                   leader) and DESCRIBE */
     size_t member_count;
+    cnk_group_type type; /* MEMBER_*; answered for DESCRIBE */
+    cnk_group_heartbeat heartbeat;
+    void *more; /* further arguments of share and streams groups; not forwarded */
     /* answered */
-    int32_t ret_generation;             /* JOIN; -1: none */
-    cnk_text ret_member_id, ret_leader; /* JOIN */
-    bool ret_skip_assignment;           /* JOIN */
-    cnk_text ret_assignment;            /* SYNC */
-    cnk_coord_state ret_state;          /* DESCRIBE */
-    cnk_coord_listed *ret_groups;       /* LIST */
+    cnk_text ret_message;                  /* MEMBER_*: explains the error; may be null */
+    cnk_group_description ret_description; /* MEMBER_DESCRIBE, with ret_state; DESCRIBE, unless the group is classic */
+    int32_t ret_generation;                /* JOIN; -1: none */
+    cnk_text ret_member_id, ret_leader;    /* JOIN */
+    bool ret_skip_assignment;              /* JOIN */
+    cnk_text ret_assignment;               /* SYNC */
+    cnk_coord_state ret_state;             /* DESCRIBE */
+    cnk_coord_listed *ret_groups;          /* LIST */
     size_t ret_group_count;
 } cnk_group_request;
 

@@ -26,8 +26,17 @@ enum cnk_coord_bug {
     CNK_COORD_BUG_UNFENCES,   /* a fenced producer is told the epoch in which an older client has ended a transaction */
     CNK_COORD_BUG_BUMP_TWICE, /* an abort for InitProducerId takes two epochs */
     CNK_COORD_BUG_LAST_EPOCH, /* a producer whose transaction was aborted in its last epoch goes on with INT16_MAX */
-    CNK_COORD_BUG_EXPIRE_PENDING, /* an old offset expires, and takes that of an open transaction with it */
-    CNK_COORD_BUG_PENDING_LOST    /* a snapshot leaves out the offsets of open transactions */
+    CNK_COORD_BUG_TOMBSTONE_OFFSETS,     /* a group that changes its type loses its offsets */
+    CNK_COORD_BUG_FREES_EARLY,           /* a partition is free as soon as its owner is told to give it up */
+    CNK_COORD_BUG_NULL_IS_EMPTY,         /* a heartbeat without a list of partitions owns none */
+    CNK_COORD_BUG_UPGRADE_FORGETS_OWNED, /* a converted classic member owns only its last assignment */
+    CNK_COORD_BUG_COMMIT_OLD_OWNER,      /* an older epoch may commit any partition */
+    CNK_COORD_BUG_DEPOSED_FENCES,        /* a coordinator refuses a heartbeat without asking whether it still leads */
+    CNK_COORD_BUG_OLD_IMAGE,             /* a topic that this node has not heard of counts as deleted */
+    CNK_COORD_BUG_JOB_STARVES,           /* a target for an older epoch is dropped */
+    CNK_COORD_BUG_DOWNGRADE_STAYS,       /* no rebalance follows when a group becomes classic */
+    CNK_COORD_BUG_EXPIRE_PENDING,        /* an old offset expires, and takes that of an open transaction with it */
+    CNK_COORD_BUG_PENDING_LOST           /* a snapshot leaves out the offsets of open transactions */
 };
 extern enum cnk_coord_bug cnk_coord_bug;
 #define CNK_COORD_BUG(b) (cnk_coord_bug == CNK_COORD_BUG_##b)
@@ -75,6 +84,7 @@ typedef struct cnk_coord_out {
     int64_t now_ms;
     int64_t log_end; /* the offset that the step's first record gets */
     bool clean;      /* nothing but records is needed to take the step back: a failed append has no effect */
+    bool rebalance;  /* though clean, it may use all of the headroom of a full disk */
     cnk_batch_builder records;
     cnk_list answered; /* calls */
     cnk_list orders;
@@ -86,6 +96,8 @@ int cnk_coord_out_record(cnk_coord_out *out, const cnk_writer *key, const cnk_wr
 void cnk_coord_out_transaction(cnk_coord_out *out, int64_t producer_id, int16_t producer_epoch);
 /* The call is over once the records of this step, and all before them, are committed. */
 void cnk_coord_out_answer(cnk_coord_out *out, cnk_coord_call *call, int error);
+/* Instead of an answer: the call has another step as soon as these records are applied. One call in a step at most. */
+void cnk_coord_out_continue(cnk_coord_out *out, cnk_coord_call *call);
 void cnk_coord_out_order(cnk_coord_out *out, cnk_coord_order *order);
 
 /* One record of a snapshot; offset and producer as `apply` had them. */
@@ -119,6 +131,12 @@ extern const cnk_coord_machine cnk_groups_machine, cnk_txns_machine, cnk_share_s
 /* For a machine's timer that has fired: runs a step, or sets the timer again where that is not possible now. */
 void cnk_coord_event(void *instance, cnk_coord_timer *timer, int (*step)(void *machine, void *arg, cnk_coord_out *out),
                      void *arg);
+
+struct cnk_meta_image *cnk_coord_image(const void *instance); /* borrowed for the step */
+/* Whether the image is as new as any that an earlier coordinator has seen. After false, ask again later. */
+bool cnk_coord_image_current(void *instance);
+void cnk_coord_job_start(void *instance, cnk_coord_job *job);
+uint64_t cnk_coord_stalled_ns(const void *instance); /* the sum of its finished waits for room in the WAL */
 
 /* For a call that the machine has held: its step again. Not from inside a step. */
 void cnk_coord_again(void *instance, cnk_coord_call *call);

@@ -37,7 +37,7 @@ static int append(cnk_coord *c, const cnk_writer *bytes, bool *ret_appended);
 static void settle(cnk_coord *c, int rc, bool drop, cnk_list *answered, cnk_list *orders);
 static void run_orders(cnk_coord *c, uint64_t commit_index);
 static int apply_batch(cnk_coord *c, const cnk_batch *batch, int64_t from);
-static void give_answers(cnk_coord *c, cnk_list *answered, int error);
+static cnk_coord_call *give_answers(cnk_coord *c, cnk_list *answered, int error);
 static void fail(cnk_coord *c, int rc);
 static void call_over(cnk_coord_call *call, int error);
 static void forget(cnk_coord *c, int error);
@@ -103,6 +103,8 @@ void cnk_coord_free(cnk_coord *c) {
 
 void cnk_coord_lead(cnk_coord *c) {
     if (c->state != IDLE) return;
+    c->image_since = 0;
+    c->image_current = false;
     c->state = LOADING;
     load_begin(c);
 }
@@ -149,11 +151,9 @@ static int step_call(void *machine, void *arg, cnk_coord_out *out) {
     return call->coord->ops->step(machine, call, out);
 }
 
-void cnk_coord_call_start(cnk_coord *c, cnk_coord_call *call) {
-    call->coord = c;
+static void call_step(cnk_coord *c, cnk_coord_call *call) {
     call->error = 0;
-    call->answered = call->blocked = false;
-    call->index = c->last_index;
+    call->answered = call->blocked = call->continues = false;
     cnk_list_init(&call->confirm.node);
     cnk_list_push_back(&c->held, &call->node);
     if (c->state == ACTIVE && c->stuck_batch.len == 0 && !c->saving) {
@@ -165,6 +165,13 @@ void cnk_coord_call_start(cnk_coord *c, cnk_coord_call *call) {
     } else {
         call_over(call, c->state == LOADING ? call->while_loading : CHRONIK_ENOTCOORDINATOR);
     }
+}
+
+void cnk_coord_call_start(cnk_coord *c, cnk_coord_call *call) {
+    call->coord = c;
+    call->steps = 1;
+    call->index = c->last_index;
+    call_step(c, call);
 }
 
 void cnk_coord_again(void *instance, cnk_coord_call *call) {
@@ -205,6 +212,24 @@ void cnk_coord_topic_deleted(cnk_coord *c, cnk_text name, const cnk_uuid *id) {
 int32_t cnk_coord_epoch(const void *instance) {
     return (int32_t)cnk_replica_term(((const cnk_coord *)instance)->replica);
 }
+
+struct cnk_meta_image *cnk_coord_image(const void *instance) {
+    const cnk_coord *c = instance;
+    return c->host.image(c->host.arg);
+}
+
+bool cnk_coord_image_current(void *instance) {
+    cnk_coord *c = instance;
+    if (!c->image_current) c->image_current = c->host.image_current(c->host.arg, &c->image_since);
+    return c->image_current || CNK_COORD_BUG(OLD_IMAGE);
+}
+
+void cnk_coord_job_start(void *instance, cnk_coord_job *job) {
+    const cnk_coord *c = instance;
+    c->host.job_start(c->host.arg, job);
+}
+
+uint64_t cnk_coord_stalled_ns(const void *instance) { return ((const cnk_coord *)instance)->stalled_ns; }
 
 int cnk_coord_mark(void *instance, const cnk_marker *marker, const struct cnk_txn_partition *partitions, size_t count,
                    void (*done)(void *arg, int code), void *arg, cnk_coord_marks **ret_marks) {
@@ -251,6 +276,7 @@ void cnk_coord_writable(cnk_coord *c) {
     if (c->stuck_batch.len == 0) return;
     int rc = append(c, &c->stuck_batch, &appended);
     if (rc == CHRONIK_EAGAIN && !appended) return;
+    c->stalled_ns += c->shard->loop->ops->now_ns(c->shard->loop->self) - c->stuck_since_ns;
     cnk_list answered, orders;
     move(&c->stuck, &answered);
     move(&c->stuck_orders, &orders);
@@ -294,6 +320,11 @@ void cnk_coord_out_answer(cnk_coord_out *out, cnk_coord_call *call, int error) {
     cnk_list_push_back(&out->answered, &call->node);
 }
 
+void cnk_coord_out_continue(cnk_coord_out *out, cnk_coord_call *call) {
+    call->continues = call->steps++ < CNK_COORD_STEPS_MAX;
+    cnk_coord_out_answer(out, call, call->continues ? 0 : CHRONIK_ECOORDINATORUNAVAILABLE);
+}
+
 static void run(cnk_coord *c, step_function step, void *arg) {
     cnk_coord_out out = {.now_ns = c->shard->loop->ops->now_ns(c->shard->loop->self),
                          .now_ms = c->shard->loop->ops->wall_ms(c->shard->loop->self),
@@ -307,11 +338,12 @@ static void run(cnk_coord *c, step_function step, void *arg) {
     int rc = step(c->machine, arg, &out);
     if (rc == 0 && out.records.count > 0) {
         rc = cnk_batch_builder_finish(&out.records, &bytes);
-        if (rc == 0 && out.clean && cnk_replica_is_nearly_full(c->replica)) rc = CHRONIK_ENOSPC;
+        if (rc == 0 && out.clean && !out.rebalance && cnk_replica_is_nearly_full(c->replica)) rc = CHRONIK_ENOSPC;
         if (rc == 0) rc = append(c, &bytes, &appended);
         if (rc == CHRONIK_EAGAIN && !appended) { /* until cnk_coord_writable */
             c->stuck_batch = bytes;
             c->stuck_clean = out.clean;
+            c->stuck_since_ns = out.now_ns;
             cnk_writer_growing(&bytes, 0);
             move(&out.answered, &c->stuck);
             move(&out.orders, &c->stuck_orders);
@@ -330,7 +362,7 @@ static void settle(cnk_coord *c, int rc, bool drop, cnk_list *answered, cnk_list
                 : rc == CHRONIK_ETOOLARGE  ? CHRONIK_ECOMMITSIZE
                 : rc == CHRONIK_ENOTLEADER ? CHRONIK_ENOTCOORDINATOR
                                            : CHRONIK_ECOORDINATORUNAVAILABLE;
-    give_answers(c, answered, error);
+    cnk_coord_call *continues = give_answers(c, answered, error);
     for (cnk_list *node; (node = cnk_list_pop_front(orders)) != NULL;) {
         if (rc != 0) continue;
         CNK_CONTAINER(node, cnk_coord_order, node)->index = c->last_index;
@@ -340,7 +372,9 @@ static void settle(cnk_coord *c, int rc, bool drop, cnk_list *answered, cnk_list
         fail(c, rc);
     else
         run_orders(c, cnk_replica_commit_index(c->replica));
-    if (!drop && c->fresh >= c->shard->settings.snapshot_records && c->state == ACTIVE && c->stuck_batch.len == 0)
+    if (continues)
+        call_step(c, continues);
+    else if (!drop && c->fresh >= c->shard->settings.snapshot_records && c->state == ACTIVE && c->stuck_batch.len == 0)
         cnk_coord_snapshot_want(c);
 }
 
@@ -414,11 +448,15 @@ static void on_confirmed(cnk_replica_confirm *confirm, int code) {
         call_over(call, CHRONIK_ENOTCOORDINATOR);
 }
 
-static void give_answers(cnk_coord *c, cnk_list *answered, int error) {
+/* Returns the call that continues, or NULL. */
+static cnk_coord_call *give_answers(cnk_coord *c, cnk_list *answered, int error) {
+    cnk_coord_call *continues = NULL;
     for (cnk_list *node; (node = cnk_list_pop_front(answered)) != NULL;) {
         cnk_coord_call *call = CNK_CONTAINER(node, cnk_coord_call, node);
         if (error != 0) {
             call_over(call, error);
+        } else if (call->continues) {
+            continues = call;
         } else if (!call->current || call->index != c->last_index || CNK_COORD_BUG(ANSWERS_DEPOSED)) {
             answer_committed(c, call);
         } else {
@@ -427,6 +465,7 @@ static void give_answers(cnk_coord *c, cnk_list *answered, int error) {
             cnk_replica_confirm_leader(c->replica, &call->confirm);
         }
     }
+    return continues;
 }
 
 /* The state is not to be trusted any more: loaded anew. */

@@ -18,6 +18,9 @@ struct cnk_coord {
     cnk_list orders, stuck_orders; /* by index: they run when that is committed */
     cnk_writer stuck_batch;        /* len > 0: it waits for room */
     bool stuck_clean;
+    uint64_t stuck_since_ns, stalled_ns;
+    uint64_t image_since; /* for host.image_current */
+    bool image_current;
     int64_t load_at, load_end;
     bool reading, stale; /* stale: what is being read is not wanted any more */
     cnk_coord_timer retry;

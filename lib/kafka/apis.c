@@ -98,9 +98,9 @@ const char *cnk_kafka_api_name(size_t row, size_t *ret_len) {
 
 const cnk_kafka_feature cnk_kafka_features[] = {
     {"transaction.version", 0, 2, CNK_FEATURE_TRANSACTION_VERSION, true},
-    {"group.version", 0, 1, 0, false},   /* ConsumerGroupHeartbeat, … */
-    {"share.version", 0, 1, 0, false},   /* ShareFetch, … */
-    {"streams.version", 0, 1, 0, false}, /* StreamsGroupHeartbeat, … */
+    {"group.version", 0, 1, CNK_FEATURE_GROUP_VERSION, false},     /* ConsumerGroupHeartbeat, … */
+    {"share.version", 0, 2, CNK_FEATURE_SHARE_VERSION, false},     /* ShareFetch, … */
+    {"streams.version", 0, 1, CNK_FEATURE_STREAMS_VERSION, false}, /* StreamsGroupHeartbeat, … */
 };
 const size_t cnk_kafka_feature_count = sizeof cnk_kafka_features / sizeof *cnk_kafka_features;
 

@@ -37,7 +37,7 @@ typedef struct cnk_kafka_conn cnk_kafka_conn; /* one connection */
 /* Requests by API and version, counted when their header has been read; what is not offered is not counted. How long they
  * took, from then until their answer was there to be sent. Written by the shard's thread, read by any; it outlives the
  * shard's part. Indices: an API's row, a version. */
-enum { CNK_KAFKA_APIS_MAX = 64, CNK_KAFKA_VERSIONS_MAX = 24 };
+enum { CNK_KAFKA_APIS_MAX = 96, CNK_KAFKA_VERSIONS_MAX = 24 };
 typedef struct cnk_kafka_counts {
     cnk_counter requests[CNK_KAFKA_APIS_MAX][CNK_KAFKA_VERSIONS_MAX];
     cnk_latency latency[CNK_KAFKA_APIS_MAX];

@@ -158,11 +158,18 @@ typedef enum cnk_feature {
     CNK_FEATURE_SEGMENTS,            /* records in an object store */
     CNK_FEATURE_MACHINES,            /* topics of replicated state machines */
     CNK_FEATURE_VIEWS,               /* topics of materialized views */
+    CNK_FEATURE_GROUP_CONFIGS,       /* options of groups */
+    CNK_FEATURE_CONSUMER_GROUPS,     /* records of consumer groups (KIP-848) */
+    CNK_FEATURE_SHARE_GROUPS,        /* of share groups (KIP-932) */
+    CNK_FEATURE_STREAMS_GROUPS,      /* of streams groups (KIP-1071) */
+    CNK_FEATURE_GROUP_VERSION,       /* this and the next two are Kafka's, like TRANSACTION_VERSION */
+    CNK_FEATURE_SHARE_VERSION,
+    CNK_FEATURE_STREAMS_VERSION,
     CNK_FEATURE_COUNT
 } cnk_feature;
 
 /* The level of the feature `cluster` says which release all nodes of a cluster have at least. This is the newest. */
-#define CNK_META_CLUSTER_LEVEL 5
+#define CNK_META_CLUSTER_LEVEL 6
 #define CNK_META_LISTENERS_LEVEL 4 /* from this one on, NODE records have listeners */
 /* May the feature come into force beside `levels`, those of an image? In a cluster, only if every node knows it. */
 bool cnk_meta_feature_allowed(const uint16_t *levels, cnk_feature feature, uint16_t level);
@@ -443,8 +450,9 @@ bool cnk_meta_is_dismissed(const cnk_meta_image *image, const cnk_voter *who);
 /* True if a recovery has left the id out. Such a stream belongs to a topic whose metadata is lost. */
 bool cnk_meta_stream_left_out(const cnk_meta_image *image, uint64_t stream);
 
-/* The level of one of Kafka's features. */
+/* The level of one of Kafka's features. It is 0 until all nodes know the feature. */
 static inline int cnk_meta_kafka_level(const cnk_meta_image *image, cnk_feature feature, int newest) {
+    if (!cnk_meta_feature_allowed(image->features, feature, 1)) return 0;
     return image->features[feature] > 0 ? image->features[feature] - 1 : newest;
 }
 

@@ -15,6 +15,7 @@
 #include "request/coordinators.h"
 #include "request/markers.h"
 #include "request/op_fetch.h"
+#include "shard/read_index.h"
 
 #define CHECKPOINTS_NOTED 4u
 
@@ -177,13 +178,42 @@ int cnk_request_coordinator_new(cnk_partition *p, const cnk_meta_topic *topic) {
     return 0;
 }
 
+static cnk_meta_image *on_image(void *arg) { return ((const cnk_coordinator *)arg)->shard->image; }
+
+static bool on_image_current(void *arg, uint64_t *since) {
+    cnk_broker *broker = ((const cnk_coordinator *)arg)->shard->broker;
+    return broker->nodes == NULL || cnk_shard_metadata_current(broker, since);
+}
+
+static int64_t job_step(chronik_job *head) {
+    cnk_coord_job *job = CNK_CONTAINER(head, cnk_coord_job, job);
+    job->run(job);
+    return CHRONIK_JOB_DONE;
+}
+
+static void job_done(chronik_job *head) {
+    cnk_coord_job *job = CNK_CONTAINER(head, cnk_coord_job, job);
+    cnk_shard *shard = job->owner;
+    job->done(job);
+    cnk_shard_release(shard);
+}
+
+static void on_job_start(void *arg, cnk_coord_job *job) {
+    cnk_shard *shard = ((const cnk_coordinator *)arg)->shard;
+    const chronik_io *io = shard->broker->io;
+    job->owner = shard;
+    job->job = (chronik_job){.loop = shard->loop, .step = job_step, .done = job_done};
+    cnk_shard_hold(shard);
+    io->jobs_ops->submit(io->jobs, CHRONIK_LANE_COMPUTE, &job->job);
+}
+
 int cnk_request_coordinator_begin(cnk_partition *p) {
     cnk_coordinator *c = p->coordinator;
     if (c &&
         strcmp(cnk_coord_machine_topic(c->machine), CNK_COORD_TXN_TOPIC) != 0) /* consumers go on with a full disk */
         cnk_wal_stream_prioritize(cnk_replica_stream(p->replica));
     if (c == NULL || c->coord) return 0;
-    const cnk_coord_host host = {on_read, on_notice, on_mark, on_unmark, c};
+    const cnk_coord_host host = {on_read, on_notice, on_mark, on_unmark, on_image, on_image_current, on_job_start, c};
     int rc = cnk_coord_new(c->shard->coord_shard, c->machine, p->replica, &host, &c->coord);
     if (rc != 0) return rc;
     cnk_list_push_back(&c->shard->coordinators.begun, &c->node);

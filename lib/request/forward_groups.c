@@ -36,6 +36,8 @@ static const struct {
     [CNK_GROUP_DESCRIBE] = {CNK_RIGHT_DESCRIBE, CNK_RIGHT_NONE},
     [CNK_GROUP_LIST] = {CNK_RIGHT_NONE, CNK_RIGHT_NONE}, /* see hide */
     [CNK_GROUP_DELETE] = {CNK_RIGHT_DELETE, CNK_RIGHT_NONE},
+    [CNK_GROUP_MEMBER_HEARTBEAT] = {CNK_RIGHT_READ, CNK_RIGHT_DESCRIBE},
+    [CNK_GROUP_MEMBER_DESCRIBE] = {CNK_RIGHT_DESCRIBE, CNK_RIGHT_NONE},
 };
 
 static int may(const cnk_context *context, const cnk_meta_topic *topic, const void *args) {
