@@ -53,7 +53,7 @@ def install(folder, *command):
 
 def install_programs():
     install(PREFIX, 'micromamba', 'create', '-q', '-y', '-p', PREFIX, '--override-channels', '-c', 'conda-forge', *PACKAGES)
-    os.environ['PATH'] += f':{PREFIX}/bin'
+    os.environ['PATH'] = f'{PREFIX}/bin:' + os.environ['PATH']
 
 
 def isolate():

@@ -40,6 +40,8 @@ class Traffic:
         self.stopped.set()
         self.thread.join()
         if not failure:
+            for _ in range(self.partitions):
+                self.send()
             assert self.producer.flush(2 * PATIENCE_S) == 0, 'STUCK records are not acknowledged'
             self.read_back()
         self.producer.purge()

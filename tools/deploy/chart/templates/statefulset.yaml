@@ -70,7 +70,7 @@ spec:
             - name: CHRONIK_CLUSTER_SECRET
               valueFrom: {secretKeyRef: {name: {{ include "chronik.secret" . }}, key: cluster-secret}}
             {{- end }}
-            {{- if and $cluster (not (hasKey $options "cluster.expect.id")) }}
+            {{- if not (hasKey $options "cluster.expect.id") }}
             - name: CHRONIK_CLUSTER_EXPECT_ID # with it, empty volumes never begin a new cluster
               valueFrom: {configMapKeyRef: {name: {{ $name }}-id, key: id, optional: true}}
             {{- end }}

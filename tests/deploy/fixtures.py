@@ -1,0 +1,47 @@
+"""Secrets, certificates and a bucket for tests on Kubernetes."""
+import contextlib
+import json
+import os
+import pathlib
+import sys
+
+import kube
+import network
+from traffic import kafka
+
+sys.path.append(f'{kube.ROOT}/tests/node')
+import stores
+
+
+def refusal(function, *arguments, **more):
+    try:
+        function(*arguments, **more)
+    except (RuntimeError, kafka().KafkaException) as e:
+        return str(e)
+    raise AssertionError('it is not refused')
+
+
+def put_secret(ns, name, data):
+    ns.kubectl('apply', '--server-side', '-f-', input=json.dumps({'apiVersion': 'v1', 'kind': 'Secret', 'metadata': {'name': name}, 'stringData': data}))
+
+
+def issue(ns, d, secret, names):
+    """Writes a Secret as cert-manager does. Returns the certificate."""
+    new = 'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90'
+    network.sh(f'''cd {d}; exec 2>openssl.log; [ -e ca.crt ] || {new} -subj /CN=authority -keyout ca.key -out ca.crt
+        {new} -subj /CN=chronik -CA ca.crt -CAkey ca.key -addext basicConstraints=CA:FALSE -addext 'subjectAltName={names}' -keyout tls.key -out tls.crt''')
+    files = {name: pathlib.Path(d, name).read_text() for name in ('ca.crt', 'tls.crt', 'tls.key')}
+    put_secret(ns, secret, files)
+    return files['tls.crt']
+
+
+def s3_server():
+    """Installs the server of bucket(). Call it before kube.isolate()."""
+    return stores.go_program('github.com/versity/versitygw/cmd/versitygw', '1.8.0')
+
+
+@contextlib.contextmanager
+def bucket(d):
+    os.makedirs(f'{d}/s3/events')
+    with stores.serving(d, s3_server(), '--access', 'AKIATEST', '--secret', 'secret', '--port', f'{network.GATEWAY}:7070', '--quiet', 'posix', f'{d}/s3'):
+        yield f'http://{network.GATEWAY}:7070'
