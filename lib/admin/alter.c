@@ -1,4 +1,4 @@
-/* Adding partitions to topics, and changing configurations of topics and brokers.
+/* Adding partitions to topics, and changing configurations of topics, brokers and groups.
  *
  * Shard 0 checks the request against the head (the metadata with all proposed changes) and commits the change. The
  * answer comes when every shard knows it. admin.c shows the steps. */
@@ -13,8 +13,10 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "meta/group_config.h"
 #include "meta/machine_topic.h"
 #include "meta/view_topic.h"
+#include "shard/features.h"
 #include "shard/publish.h"
 #include "shard/route.h"
 
@@ -30,7 +32,7 @@ static bool retention_changed(const cnk_admin_item *item, const cnk_meta_config 
 static int changed_configs(cnk_admin *admin, cnk_admin_item *item, cnk_meta_config **ret_configs, size_t *ret_count);
 static int check_together(const cnk_admin *admin, cnk_admin_item *item, const cnk_meta_config *configs, size_t count);
 static int change_one(cnk_admin *admin, cnk_admin_item *item, size_t which, cnk_meta_config *configs, size_t *count);
-static int check_value(cnk_admin_item *item, const char *name, cnk_text value);
+static int check_value(const cnk_admin *admin, cnk_admin_item *item, const char *name, cnk_text value);
 static int list_value(cnk_admin *admin, cnk_admin_item *item, const char *name, const char *now, uint8_t change,
                       cnk_text words, cnk_text *ret_value);
 static bool list_has(const char *list, const char *word, size_t len);
@@ -180,7 +182,11 @@ int cnk_broker_alter_configs(cnk_shard *shard, cnk_alter_configs *op) {
         cnk_admin_item *item = &admin->items[i];
         rc = cnk_admin_text(admin, t->name.p ? t->name : (cnk_text){"", 0}, &item->name);
         item->broker = t->broker;
+        item->group = t->group;
         item->id = t->view_id;
+        /* An earlier release would take the group for a topic. */
+        if (t->group && !cnk_meta_feature_allowed(shard->image->features, CNK_FEATURE_GROUP_CONFIGS, 1))
+            rc = CHRONIK_EUNSUPPORTED;
         if (rc == 0) rc = cnk_admin_settings(admin, item, t->settings, t->setting_count);
         if (rc != 0 || t->changes == NULL) continue;
         uint8_t *changes = cnk_arena_alloc(&admin->arena, t->setting_count + 1);
@@ -197,29 +203,69 @@ void cnk_broker_alter_configs_cancel(cnk_alter_configs *op) {
     if (op->admin) cnk_admin_end(op->admin, CHRONIK_ECANCELED);
 }
 
-void cnk_admin_alter_configs(cnk_admin *admin) {
+static bool is_topic(const cnk_admin_item *item) { return !item->broker && !item->group; }
+
+/* The groups and bytes that a request has added so far. */
+typedef struct group_growth {
+    size_t groups, bytes;
+} group_growth;
+
+static int check_group_room(const cnk_meta_image *head, cnk_admin_item *item, size_t bytes, group_growth *growth) {
+    const cnk_meta_group *old = cnk_meta_group_find(head, item->name);
+    const size_t before = old ? cnk_meta_group_bytes(old->id, old->configs, old->config_count) : 0;
+    if (item->name.len == 0) return cnk_admin_refuse(item, CHRONIK_EINVALIDREQUEST, "The group's id is empty.");
+    if (bytes <= before) return 0;
+    growth->groups += old == NULL;
+    growth->bytes += bytes - before;
+    if (growth->groups + (head->groups ? head->groups->count : 0) <= CNK_META_GROUPS_MAX &&
+        growth->bytes + (head->groups ? head->groups->bytes : 0) <= CNK_META_GROUPS_BYTES_MAX)
+        return 0;
+    return cnk_admin_refuse(item, CHRONIK_EPOLICY,
+                            "At most %d groups have options, with %u MiB in all. Delete the options of old groups.",
+                            CNK_META_GROUPS_MAX, CNK_META_GROUPS_BYTES_MAX >> 20);
+}
+
+static void propose_configs(cnk_wait *wait, int rc) {
+    cnk_admin *admin = CNK_CONTAINER(wait, cnk_admin, wait);
     cnk_publisher *pub = admin->home->broker->publisher;
+    const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
     cnk_meta_command command;
+    group_growth growth = {0, 0};
     size_t proposed = 0;
-    int rc = 0;
     cnk_meta_command_init(&command);
     for (size_t i = 0; i < admin->item_count; i++) {
         cnk_admin_item *item = &admin->items[i];
         cnk_meta_config *configs = NULL;
         size_t count = 0;
-        if ((!item->broker && find_topic(admin, item) != 0) || changed_configs(admin, item, &configs, &count) != 0 ||
-            admin->validate_only)
+        if ((is_topic(item) && find_topic(admin, item) != 0) || changed_configs(admin, item, &configs, &count) != 0)
             continue;
-        if (item->broker)
+        if (item->group && check_group_room(head, item, cnk_meta_group_bytes(item->name, configs, count), &growth) != 0)
+            continue;
+        if (admin->validate_only) continue;
+        if (item->group && head->features[CNK_FEATURE_GROUP_CONFIGS] == 0)
+            cnk_meta_command_feature(&command, CNK_FEATURE_GROUP_CONFIGS, 1);
+        if (item->group)
+            cnk_meta_command_group_configs(&command, item->name, configs, count);
+        else if (item->broker)
             cnk_meta_command_broker_configs(&command, node_of(item), configs, count);
         else
             cnk_meta_command_configs(&command, &item->id, configs, count, retention_changed(item, configs, count));
         proposed++;
     }
-    if (proposed > 0)
+    if (rc == 0 && proposed > 0)
         rc = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &admin->version);
     cnk_meta_command_free(&command);
     cnk_admin_home_everywhere(admin, rc);
+}
+
+void cnk_admin_alter_configs(cnk_admin *admin) {
+    bool groups = false;
+    for (size_t i = 0; i < admin->item_count; i++) groups |= admin->items[i].group;
+    admin->wait.run = propose_configs;
+    if (groups && !admin->validate_only)
+        cnk_shard_features_when_marked(admin->home->broker, &admin->wait);
+    else
+        propose_configs(&admin->wait, 0);
 }
 
 static void alter_answer(cnk_admin *admin, int code) {
@@ -268,9 +314,14 @@ static int32_t node_of(const cnk_admin_item *item) {
     return item->name.len > 0 ? (int32_t)strtol(item->name.p, NULL, 10) : CNK_META_ALL_BROKERS;
 }
 
-/* What the topic or the broker has in the head. */
+/* The item's own options in the head. */
 static const cnk_meta_config *configs_now(const cnk_admin *admin, const cnk_admin_item *item, size_t *ret_count) {
     const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(admin->home->broker->publisher));
+    if (item->group) {
+        const cnk_meta_group *group = cnk_meta_group_find(head, item->name);
+        *ret_count = group ? group->config_count : 0;
+        return group ? group->configs : NULL;
+    }
     const cnk_meta_broker *broker = item->broker ? cnk_meta_broker_find(head, node_of(item)) : NULL;
     *ret_count = broker ? broker->config_count : item->broker ? 0 : item->topic->config_count;
     return broker ? broker->configs : item->broker ? NULL : item->topic->configs;
@@ -284,7 +335,7 @@ static int changed_configs(cnk_admin *admin, cnk_admin_item *item, cnk_meta_conf
     if (configs == NULL) return cnk_admin_refuse(item, CHRONIK_ENOMEM, "Out of memory.");
     /* The head's texts: borrowed until the command is written, before anything can change it. */
     for (size_t i = 0; i < before; i++)
-        if (item->changes || (!item->broker && cnk_meta_is_view_option(now[i].name))) configs[count++] = now[i];
+        if (item->changes || (is_topic(item) && cnk_meta_is_view_option(now[i].name))) configs[count++] = now[i];
     for (size_t i = 0; i < item->setting_count; i++)
         if (change_one(admin, item, i, configs, &count) != 0) return item->error;
     if (check_together(admin, item, configs, count) != 0) return item->error;
@@ -302,6 +353,11 @@ static int check_together(const cnk_admin *admin, cnk_admin_item *item, const cn
     chronik_error err = CHRONIK_ERROR_INIT;
     size_t before;
     const cnk_meta_config *now = configs_now(admin, item, &before);
+    if (item->group) {
+        const int rc = cnk_group_options_agree(head, configs, count, &err);
+        if (rc == 0 || cnk_group_options_agree(head, now, before, NULL) != 0) return 0;
+        return cnk_admin_refuse(item, rc, "%s", err.text);
+    }
     if (item->broker) {
         const int32_t node = node_of(item);
         const int rc = cnk_broker_options_agree(head, options, node, configs, count, &err);
@@ -321,7 +377,7 @@ static int change_one(cnk_admin *admin, cnk_admin_item *item, size_t which, cnk_
     cnk_text value = s->value;
     size_t at = 0;
     while (at < *count && strcmp(configs[at].name, name) != 0) at++;
-    if (!item->broker && item->topic->settings.view && cnk_meta_is_view_option(name) && !admin->view) {
+    if (is_topic(item) && item->topic->settings.view && cnk_meta_is_view_option(name) && !admin->view) {
         /* Tools send back the options that they have read. */
         if (change == CNK_CHANGE_SET && at < *count && cnk_text_is(value, configs[at].value)) return 0;
         return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "%s is read-only. Change a view with SQL.", name);
@@ -330,23 +386,29 @@ static int change_one(cnk_admin *admin, cnk_admin_item *item, size_t which, cnk_
         if (at < *count) configs[at] = configs[--*count];
         return 0;
     }
-    if (!item->broker && cnk_topic_option_is_foreign(name)) return 0;
+    if (is_topic(item) && cnk_topic_option_is_foreign(name)) return 0;
     if (value.p == NULL)
         return cnk_admin_refuse(item, CHRONIK_EINVALIDREQUEST, "Null value not supported for : %s", name);
     if (change != CNK_CHANGE_SET &&
         list_value(admin, item, name, at < *count ? configs[at].value : NULL, change, s->value, &value) != 0)
         return item->error;
-    if (!admin->view && check_value(item, name, value) != 0) return item->error;
+    if (!admin->view && check_value(admin, item, name, value) != 0) return item->error;
     configs[at].name = (char *)(uintptr_t)name;
     configs[at].value = (char *)(uintptr_t)value.p;
     *count += at == *count;
     return 0;
 }
 
-static int check_value(cnk_admin_item *item, const char *name, cnk_text value) {
+static int check_value(const cnk_admin *admin, cnk_admin_item *item, const char *name, cnk_text value) {
+    cnk_publisher *pub = admin->home->broker->publisher;
     chronik_error err = CHRONIK_ERROR_INIT;
     int rc;
-    if (item->broker) {
+    if (item->group) {
+        if (strlen(value.p) != value.len || strlen(name) == 0)
+            return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "An option needs a name, and a value without NUL.");
+        rc = cnk_group_option_check(cnk_meta_image_head(cnk_publisher_meta(pub)), cnk_publisher_meta_options(pub), name,
+                                    value.p, &err);
+    } else if (item->broker) {
         const int32_t node = node_of(item);
         if (node != CNK_META_ALL_BROKERS && strcmp(name, "min.insync.replicas") == 0) /* KIP-966 */
             return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG,
@@ -368,10 +430,15 @@ static int list_value(cnk_admin *admin, cnk_admin_item *item, const char *name, 
     cnk_publisher *pub = admin->home->broker->publisher;
     const cnk_topic_option *option = cnk_topic_option_find(name, strlen(name));
     cnk_broker_option of_broker;
+    cnk_topic_option of_group;
+    if (item->group) option = cnk_group_option_find(name, &of_group) ? &of_group : NULL;
     if (item->broker) option = cnk_broker_option_find(name, strlen(name), &of_broker) ? &of_broker.row : NULL;
     if (option == NULL)
         return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "Unknown %s config name: %s",
-                                item->broker ? "broker" : "topic", name);
+                                item->broker  ? "broker"
+                                : item->group ? "group"
+                                              : "topic",
+                                name);
     if (option->type != CNK_CONFIG_LIST)
         return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "Can't %s to key %s because its type is not LIST.",
                                 change == CNK_CHANGE_APPEND ? "append" : "subtract", name);

@@ -54,7 +54,7 @@ static void write_item(cnk_writer *w, const cnk_admin_item *item) {
     cnk_write_uuid(w, &item->id);
     cnk_write_le32(w, (uint32_t)item->partitions);
     cnk_write_le16(w, (uint16_t)item->replication);
-    cnk_write_u8(w, (uint8_t)((item->assigned ? 1 : 0) | (item->broker ? 2 : 0)));
+    cnk_write_u8(w, (uint8_t)((item->assigned ? 1 : 0) | (item->broker ? 2 : 0) | (item->group ? 4 : 0)));
     cnk_write_le32(w, (uint32_t)item->assignment_count);
     for (size_t i = 0; i < item->assignment_count; i++) {
         cnk_write_le32(w, (uint32_t)item->assignments[i].partition);
@@ -120,6 +120,7 @@ static int read_item(cnk_reader *r, cnk_admin *admin, cnk_admin_item *item) {
     const uint8_t flags = cnk_read_u8(r);
     item->assigned = flags & 1;
     item->broker = flags & 2;
+    item->group = !item->broker && (flags & 4);
     if (rc == 0) rc = read_assignments(r, admin, item);
     if (rc == 0) rc = read_settings(r, admin, item);
     item->level.feature = cnk_read_u8(r);

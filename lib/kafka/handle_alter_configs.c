@@ -1,12 +1,13 @@
 /* AlterConfigs, which sets all that a resource has, and IncrementalAlterConfigs (KIP-339), which changes single
- * options: of topics, of this broker, and of all brokers, whose name is empty. */
+ * options: of topics, of groups, of this broker, and of all brokers, whose name is empty. */
 #include <stdio.h>
 #include <string.h>
 
 #include "base/map.h"
 #include "kafka/internal.h"
+#include "meta/group_config.h"
 
-enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 };
+enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_GROUP = 32 };
 
 typedef cnk_incremental_alter_configs_response_alter_configs_resource_response resource_out;
 
@@ -37,8 +38,11 @@ static int answer(cnk_kafka_request *r, alter_state *s) {
         const cnk_alter_topic *t = &s->op.topics[i];
         if (t->error) out_error(s->answers[i], cnk_kafka_error(t->error), t->error_text[0] ? t->error_text : NULL);
         if (t->error || s->op.validate_only) continue;
-        cnk_kafka_changed(r, t->broker ? CNK_RESOURCE_CLUSTER : CNK_RESOURCE_TOPIC, t->name,
-                          t->setting_count > 0 ? t->settings[0].name : (cnk_text){NULL, 0});
+        cnk_kafka_changed(r,
+                          t->broker  ? CNK_RESOURCE_CLUSTER
+                          : t->group ? CNK_RESOURCE_GROUP
+                                     : CNK_RESOURCE_TOPIC,
+                          t->name, t->setting_count > 0 ? t->settings[0].name : (cnk_text){NULL, 0});
     }
     if (r->api->key == CNK_KAFKA_API_INCREMENTAL_ALTER_CONFIGS) {
         cnk_incremental_alter_configs_response out;
@@ -117,12 +121,36 @@ static void check_changes(const resource *in, resource_out *out) {
         if (in->changes[i] > CNK_CHANGE_SUBTRACT) out_error(out, CNK_KAFKA_INVALID_REQUEST, "Unknown config operation");
 }
 
+/* The broker writes dead letters in its own name, so naming their topic needs the right to write to it. The option's
+ * name is compared as it is stored: up to a NUL. */
+static bool may_write_letters(const cnk_kafka_request *r, const resource *in) {
+    for (size_t i = 0; i < in->setting_count; i++) {
+        const cnk_topic_setting *s = &in->settings[i];
+        if (s->name.len == 0 || s->value.len == 0 || (in->changes && in->changes[i] == CNK_CHANGE_DELETE)) continue;
+        if (cnk_text_is((cnk_text){s->name.p, strnlen(s->name.p, s->name.len)}, CNK_GROUP_DEAD_LETTER_TOPIC) &&
+            !cnk_kafka_may(r, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, cnk_kafka_string_from(s->value)))
+            return false;
+    }
+    return true;
+}
+
+static void check_group(const cnk_kafka_request *r, const resource *in, resource_out *out) {
+    if (!cnk_meta_feature_allowed(cnk_kafka_request_view(r).image->features, CNK_FEATURE_GROUP_CONFIGS, 1))
+        out_error(out, CNK_KAFKA_INVALID_REQUEST, "Groups have options after 'chronikd cluster upgrade'.");
+    else if (!may_write_letters(r, in))
+        out_error(out, CNK_KAFKA_TOPIC_AUTHORIZATION_FAILED, "Setting a dead-letter topic needs WRITE on that topic.");
+    else
+        check_changes(in, out);
+}
+
 static int check(cnk_kafka_request *r, const resource *in, resource_out *out) {
     bool failed;
     if (in->type == RESOURCE_BROKER && !cnk_kafka_may_all(r, CNK_RIGHT_ALTER_CONFIGS)) {
         out_error(out, CNK_KAFKA_CLUSTER_AUTHORIZATION_FAILED, "Cluster authorization failed.");
     } else if (in->type == RESOURCE_TOPIC && !cnk_kafka_may(r, CNK_RIGHT_ALTER_CONFIGS, CNK_RESOURCE_TOPIC, in->name)) {
         out_error(out, CNK_KAFKA_TOPIC_AUTHORIZATION_FAILED, "Topic authorization failed.");
+    } else if (in->type == RESOURCE_GROUP && !cnk_kafka_may(r, CNK_RIGHT_ALTER_CONFIGS, CNK_RESOURCE_GROUP, in->name)) {
+        out_error(out, CNK_KAFKA_GROUP_AUTHORIZATION_FAILED, "Group authorization failed.");
     } else if (option_twice(in, &failed)) {
         out_error(out, CNK_KAFKA_INVALID_REQUEST, "Error due to duplicate config keys");
     } else if (failed) {
@@ -130,6 +158,8 @@ static int check(cnk_kafka_request *r, const resource *in, resource_out *out) {
     } else if (in->type == RESOURCE_BROKER) {
         check_changes(in, out);
         return check_broker(r, in, out);
+    } else if (in->type == RESOURCE_GROUP) {
+        check_group(r, in, out);
     } else if (in->type != RESOURCE_TOPIC) {
         out_error(out, CNK_KAFKA_INVALID_REQUEST, "Unsupported resource type");
     } else if (in->name.len <= 0) {
@@ -144,12 +174,12 @@ static int check(cnk_kafka_request *r, const resource *in, resource_out *out) {
 
 /* A resource that is there twice is refused both times. The maps' keys live in the request. */
 static int refuse_twice(alter_state *s) {
-    cnk_map seen[2] = {{0}, {0}}; /* topics, brokers; others are refused anyway */
+    cnk_map seen[3] = {{0}}; /* topics, brokers, groups; others are refused anyway */
     int code = 0;
     for (size_t i = 0; i < s->resource_count && code == 0; i++) {
         const resource *in = &s->resources[i];
-        if (in->type != RESOURCE_TOPIC && in->type != RESOURCE_BROKER) continue;
-        cnk_map *map = &seen[in->type == RESOURCE_BROKER];
+        if (in->type != RESOURCE_TOPIC && in->type != RESOURCE_BROKER && in->type != RESOURCE_GROUP) continue;
+        cnk_map *map = &seen[in->type == RESOURCE_GROUP ? 2 : in->type == RESOURCE_BROKER];
         const char *name = in->name.len > 0 ? in->name.data : "";
         const size_t len = in->name.len > 0 ? (size_t)in->name.len : 0;
         resource_out *first = cnk_map_get_bytes(map, name, len);
@@ -160,8 +190,7 @@ static int refuse_twice(alter_state *s) {
         out_error(first, CNK_KAFKA_INVALID_REQUEST, "Each resource must appear at most once.");
         out_error(&s->out[i], CNK_KAFKA_INVALID_REQUEST, "Each resource must appear at most once.");
     }
-    cnk_map_free(&seen[0]);
-    cnk_map_free(&seen[1]);
+    for (size_t i = 0; i < sizeof seen / sizeof seen[0]; i++) cnk_map_free(&seen[i]);
     return code;
 }
 
@@ -184,6 +213,7 @@ static int run(cnk_kafka_request *r, alter_state *s, bool validate_only) {
         if (s->out[i].error_code || changes_nothing(in)) continue;
         s->answers[s->op.topic_count] = &s->out[i];
         s->op.topics[s->op.topic_count++] = (cnk_alter_topic){.broker = in->type == RESOURCE_BROKER,
+                                                              .group = in->type == RESOURCE_GROUP,
                                                               .name = cnk_kafka_text_of(in->name),
                                                               .settings = in->settings,
                                                               .changes = in->changes,

@@ -1,4 +1,4 @@
-/* DescribeConfigs: options of topics, of this broker, and those set for all brokers, whose name is empty. A list of names
+/* DescribeConfigs: options of topics, groups, this broker, and those set for all brokers, whose name is empty. A list of names
  * that is null or empty asks for all of them. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -6,7 +6,7 @@
 
 #include "kafka/internal.h"
 
-enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 };
+enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_GROUP = 32 };
 
 typedef cnk_describe_configs_request_describe_configs_resource resource_in;
 typedef cnk_describe_configs_response_describe_configs_result result_out;
@@ -108,6 +108,8 @@ static int walk(gather *g) {
     cnk_shard *shard = cnk_kafka_request_shard(g->r);
     if (g->resource->resource_type == RESOURCE_BROKER)
         return cnk_broker_node_configs(shard, g->resource->resource_name.len > 0 ? each_of_broker : each_of_all, g);
+    if (g->resource->resource_type == RESOURCE_GROUP)
+        return cnk_broker_group_configs(shard, cnk_kafka_text_of(g->resource->resource_name), each_row, g);
     return cnk_broker_topic_configs(shard, &g->r->context, cnk_kafka_text_of(g->resource->resource_name), each_row, g);
 }
 
@@ -140,6 +142,12 @@ static int check(gather *g, bool *ret_walk) {
         *ret_walk = cnk_shard_view_topic(&view, (cnk_text){name, len}, NULL) != NULL;
         if (!*ret_walk) g->out->error_code = CNK_KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
         return 0;
+    }
+    if (in->resource_type == RESOURCE_GROUP) {
+        if (!cnk_kafka_may(g->r, CNK_RIGHT_DESCRIBE_CONFIGS, CNK_RESOURCE_GROUP, in->resource_name))
+            return fail(g->r, g->out, CNK_KAFKA_GROUP_AUTHORIZATION_FAILED, "Group authorization failed.", "", 0);
+        *ret_walk = len > 0;
+        return len > 0 ? 0 : fail(g->r, g->out, CNK_KAFKA_INVALID_REQUEST, "The group's id is empty.", "", 0);
     }
     if (in->resource_type != RESOURCE_BROKER) {
         snprintf(number, sizeof number, "%d", in->resource_type);

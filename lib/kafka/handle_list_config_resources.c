@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "kafka/internal.h"
+#include "meta/group_config.h"
 
 enum {
     RESOURCE_TOPIC = 2,
@@ -31,12 +32,17 @@ static int fill(cnk_kafka_request *r, int set, cnk_list_config_resources_respons
     const cnk_meta_topic *t;
     cnk_kafka_broker brokers[CNK_META_NODES_MAX];
     const size_t nodes = set & RESOURCE_BROKER ? cnk_kafka_brokers(r, brokers) : 0,
-                 max = nodes + (set & RESOURCE_TOPIC ? cnk_shard_view_count(&view) : 0);
+                 groups = set & RESOURCE_GROUP && view.image->groups ? view.image->groups->count : 0,
+                 max = nodes + groups + (set & RESOURCE_TOPIC ? cnk_shard_view_count(&view) : 0);
     out->config_resources.items = cnk_kafka_request_alloc(r, max, sizeof *out->config_resources.items);
     if (!out->config_resources.items) return CHRONIK_ENOMEM;
     for (size_t it = 0; set & RESOURCE_TOPIC && (t = cnk_shard_view_next(&view, &it));)
         out->config_resources.items[out->config_resources.count++] =
             (cnk_list_config_resources_response_config_resource){{t->name, t->name_len}, RESOURCE_TOPIC};
+    for (size_t i = 0; i < groups; i++)
+        out->config_resources.items[out->config_resources.count++] =
+            (cnk_list_config_resources_response_config_resource){cnk_kafka_string_from(view.image->groups->at[i]->id),
+                                                                 RESOURCE_GROUP};
     for (size_t i = 0; i < nodes; i++) {
         char text[16];
         cnk_text id;

@@ -1,10 +1,11 @@
-/* DescribeConfigs: the options of topics and of the node, and the source of each value.
+/* DescribeConfigs: the options of topics, of groups and of the node, and the source of each value.
  *
  * Any shard. Reads only an image and the broker's options. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
+#include "meta/group_config.h"
 #include "meta/view_topic.h"
 #include "shard/configs.h"
 #include "shard/publish.h"
@@ -58,6 +59,24 @@ int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_t
         if (rc != 0) return rc;
     }
     return 0;
+}
+
+int cnk_broker_group_configs(cnk_shard *shard, cnk_text group, int (*each)(void *arg, const cnk_config_row *row),
+                             void *arg) {
+    const cnk_meta_group *own = cnk_meta_group_find(shard->image, group);
+    cnk_topic_option o;
+    int rc = 0;
+    for (size_t it = 0; rc == 0 && cnk_group_option_next(&it, &o);) {
+        cnk_config_row row = {.name = o.name, .type = o.type, .doc = o.doc};
+        for (size_t i = 0; own && i < own->config_count; i++)
+            if (strcmp(own->configs[i].name, o.name) == 0)
+                synonym_add(&row, o.name, own->configs[i].value, CNK_SOURCE_GROUP);
+        if (o.broker_name) broker_synonyms(shard, shard->image, o.broker_name, &row);
+        row.value = row.synonym_count > 0 ? row.synonyms[0].value : o.default_value;
+        row.source = row.synonym_count > 0 ? row.synonyms[0].source : CNK_SOURCE_DEFAULT;
+        rc = each(arg, &row);
+    }
+    return rc;
 }
 
 /* Options of single listeners are shown where they are set. */

@@ -42,6 +42,8 @@ typedef struct cnk_config_row {
  * returned. EUNKNOWNTOPIC; EINVALIDTOPIC. */
 int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_text topic,
                              int (*each)(void *arg, const cnk_config_row *row), void *arg);
+int cnk_broker_group_configs(cnk_shard *shard, cnk_text group, int (*each)(void *arg, const cnk_config_row *row),
+                             void *arg);
 int cnk_broker_node_configs(cnk_shard *shard, int (*each)(void *arg, const cnk_config_row *row), void *arg);
 
 #endif
