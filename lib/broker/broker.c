@@ -14,6 +14,7 @@
  *
  * Threads: the opening thread until the loops run; then each shard's own. */
 #include "backup/backup.h"
+#include "admin/internal_topic.h"
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/mem.h"
@@ -60,6 +61,7 @@ static const cnk_shard_hooks hooks = {.partition_events = &cnk_partition_events,
                                       .image_apply = cnk_shard_image_apply,
                                       .metadata_changed = cnk_controller_metadata_changed,
                                       .read_index_answered = cnk_controller_confirm,
+                                      .create_internal_topic = cnk_admin_internal_topic_create,
                                       .forward_admin = cnk_remote_forward_admin,
                                       .serve_rpc = cnk_remote_serve};
 

@@ -106,6 +106,7 @@ typedef struct cnk_coord_marks cnk_coord_marks; /* markers on their way; the own
 struct cnk_txn_partition;
 
 struct cnk_meta_image;
+struct cnk_share_state_request;
 
 typedef struct cnk_coord_job {
     void (*run)(struct cnk_coord_job *job);  /* on the COMPUTE lane */
@@ -130,6 +131,9 @@ typedef struct cnk_coord_host {
     struct cnk_meta_image *(*image)(void *arg);
     bool (*image_current)(void *arg, uint64_t *since);
     void (*job_start)(void *arg, cnk_coord_job *job);
+    /* See cnk_coord_share_order. */
+    int (*share_order)(void *arg, const struct cnk_share_state_request *order, void (*done)(void *arg, int code),
+                       void *done_arg);
     void *arg;
 } cnk_coord_host;
 

@@ -31,6 +31,9 @@ typedef enum cnk_group_kind {
     CNK_GROUP_DELETE,
     CNK_GROUP_MEMBER_HEARTBEAT, /* this and all later ones are for the call's `type`, which is not classic */
     CNK_GROUP_MEMBER_DESCRIBE,
+    CNK_GROUP_SHARE_TOPICS, /* with all_topics: answers the partitions that have a state, without offsets */
+    CNK_GROUP_SHARE_RESET,  /* sets the start offsets in `topics`; creates the group if there is none */
+    CNK_GROUP_SHARE_FORGET, /* deletes the state of `topics`. Each has one offset, for its error */
     CNK_GROUP_KINDS
 } cnk_group_kind;
 
@@ -177,6 +180,8 @@ typedef struct cnk_group_request { /* one call for one group */
     cnk_coord_state ret_state;             /* DESCRIBE */
     cnk_coord_listed *ret_groups;          /* LIST */
     size_t ret_group_count;
+    /* the coordinator's */
+    int64_t stamp; /* of the orders that the call has written; 0: none yet */
 } cnk_group_request;
 
 /* A reserved group holds the progress of a part of the broker. Clients may read it, and only that part changes it

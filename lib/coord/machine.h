@@ -138,6 +138,11 @@ bool cnk_coord_image_current(void *instance);
 void cnk_coord_job_start(void *instance, cnk_coord_job *job);
 uint64_t cnk_coord_stalled_ns(const void *instance); /* the sum of its finished waits for room in the WAL */
 
+/* Sends an INIT or DELETE, and creates the state topic if it is missing. Returns 0 or an error. After 0, `done` follows,
+ * never from inside, even if the instance is gone. The order's key is borrowed until then. */
+int cnk_coord_share_order(void *instance, const struct cnk_share_state_request *order,
+                          void (*done)(void *arg, int code), void *arg);
+
 /* For a call that the machine has held: its step again. Not from inside a step. */
 void cnk_coord_again(void *instance, cnk_coord_call *call);
 

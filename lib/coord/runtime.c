@@ -237,6 +237,12 @@ int cnk_coord_mark(void *instance, const cnk_marker *marker, const struct cnk_tx
     return host->mark(host->arg, marker, partitions, count, done, arg, ret_marks);
 }
 
+int cnk_coord_share_order(void *instance, const struct cnk_share_state_request *order,
+                          void (*done)(void *arg, int code), void *arg) {
+    const cnk_coord_host *host = &((const cnk_coord *)instance)->host;
+    return host->share_order(host->arg, order, done, arg);
+}
+
 void cnk_coord_unmark(void *instance, cnk_coord_marks *marks) {
     if (marks == NULL) return;
     const cnk_coord_host *host = &((const cnk_coord *)instance)->host;

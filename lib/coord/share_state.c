@@ -7,9 +7,15 @@
 #include "base/map.h"
 #include "coord/machine.h"
 #include "coord/share_state_records.h"
+#include "meta/meta.h"
 
 #define NUMBER_LEAP                                                                                                    \
     (UINT64_C(1) << 20) /* for each offset of the log; far more than a leader's failed WRITEs in a row */
+
+enum {
+    SWEEP_MS = 60000,           /* between looks for deletions that the instance has not heard of */
+    SWEEP_BYTES_MAX = 256 << 10 /* of the names that one step removes */
+};
 
 typedef struct state {
     cnk_share_value snapshot;
@@ -21,6 +27,7 @@ typedef struct states {
     cnk_coord_shard *shard;
     void *instance;
     cnk_map by_name;
+    cnk_coord_timer sweep;
 } states;
 
 /* ---- records to state and back ---------------------------------------------------------------------------------- */
@@ -112,6 +119,54 @@ static int write_tombstones(cnk_coord_out *out, cnk_text name) {
     return rc != 0 ? rc : emit(out, NULL, CNK_SHARE_SNAPSHOT, name, NULL);
 }
 
+/* ---- deleted topics --------------------------------------------------------------------------------------------- */
+
+static bool knows(const states *m, const cnk_uuid *topic) {
+    return cnk_meta_topic_any_by_id(cnk_coord_image(m->instance), topic) != NULL;
+}
+
+static void sweep_in(states *m, const cnk_coord_out *out, uint64_t ms) {
+    cnk_coord_timer_set(m->shard, &m->sweep, out->now_ns + ms * 1000000);
+}
+
+/* INIT needs its topic in the image. So a topic that a current image lacks has been deleted. */
+static int step_sweep(void *machine, void *arg, cnk_coord_out *out) {
+    states *m = machine;
+    const state *s;
+    size_t bytes = 0;
+    int rc = 0;
+    (void)arg;
+    out->clean = true;
+    for (size_t it = 0; rc == 0 && bytes < SWEEP_BYTES_MAX && (s = cnk_map_next(&m->by_name, &it));) {
+        const cnk_uuid topic = cnk_share_name_topic(s->name);
+        if (knows(m, &topic)) continue;
+        bytes += s->name.len;
+        if (!cnk_coord_image_current(m->instance) && !CNK_COORD_BUG(OLD_IMAGE)) break;
+        rc = write_tombstones(out, s->name);
+    }
+    if (m->by_name.count > 0) sweep_in(m, out, bytes > 0 ? CNK_COORD_RETRY_MS : SWEEP_MS);
+    return rc;
+}
+
+static void on_sweep(cnk_coord_timer *timer) {
+    const states *m = timer->arg;
+    cnk_coord_event(m->instance, timer, step_sweep, NULL);
+}
+
+/* The sweep has a timer of its own, since the shard may not have the new image yet. */
+static int sweep_soon(void *machine, cnk_coord_out *out) {
+    states *m = machine;
+    out->clean = true;
+    if (m->by_name.count > 0) sweep_in(m, out, 0);
+    return 0;
+}
+
+static int topic_deleted(void *machine, cnk_text name, const cnk_uuid *id, cnk_coord_out *out) {
+    (void)name;
+    (void)id;
+    return sweep_soon(machine, out);
+}
+
 /* ---- calls ------------------------------------------------------------------------------------------------------ */
 
 static int describe(const state *s, cnk_share_state_request *call, int64_t now_ms) {
@@ -172,9 +227,10 @@ static int step_write(const state *s, const cnk_share_state_request *call, cnk_c
     return call->snapshot ? write_snapshot(out, s->name, v) : emit(out, NULL, CNK_SHARE_UPDATE, s->name, &v);
 }
 
-static int refusal(const state *s, const cnk_share_state_request *call) {
+static int refusal(const states *m, const state *s, const cnk_share_state_request *call) {
     if (call->head.key.len > INT16_MAX || call->start < -1) return CHRONIK_EINVAL;
     switch (call->head.kind) {
+    case CNK_SHARE_STATE_INIT: return knows(m, &call->topic_id) ? 0 : CHRONIK_ENOTFOUND;
     case CNK_SHARE_STATE_OPEN:
         if (call->opener == 0) return CHRONIK_EINVAL;
         if (s == NULL) return CHRONIK_ENOTFOUND;
@@ -203,7 +259,7 @@ static int carry_out(const state *s, cnk_text name, cnk_share_state_request *cal
 }
 
 static int step(void *machine, cnk_coord_call *head, cnk_coord_out *out) {
-    const states *m = machine;
+    states *m = machine;
     cnk_share_state_request *call = CNK_CONTAINER(head, cnk_share_state_request, head);
     cnk_writer name;
     cnk_writer_growing(&name, 0);
@@ -211,24 +267,10 @@ static int step(void *machine, cnk_coord_call *head, cnk_coord_out *out) {
     int rc = name.error;
     const state *s = rc == 0 ? cnk_map_get_bytes(&m->by_name, name.data, name.len) : NULL;
     out->clean = true;
-    cnk_coord_out_answer(out, head, refusal(s, call));
+    cnk_coord_out_answer(out, head, refusal(m, s, call));
     if (rc == 0 && head->error == 0) rc = carry_out(s, (cnk_text){(const char *)name.data, name.len}, call, out);
+    if (out->records.count > 0 && !m->sweep.set) sweep_in(m, out, SWEEP_MS);
     cnk_writer_free(&name);
-    return rc;
-}
-
-/* ---- deleted topics --------------------------------------------------------------------------------------------- */
-
-static int topic_deleted(void *machine, cnk_text name, const cnk_uuid *id, cnk_coord_out *out) {
-    const states *m = machine;
-    const state *s;
-    int rc = 0;
-    (void)name;
-    out->clean = true;
-    for (size_t it = 0; rc == 0 && (s = cnk_map_next(&m->by_name, &it));) {
-        const cnk_uuid topic = cnk_share_name_topic(s->name);
-        if (cnk_uuid_equal(&topic, id)) rc = write_tombstones(out, s->name);
-    }
     return rc;
 }
 
@@ -239,6 +281,7 @@ static int new_(cnk_coord_shard *shard, void *instance, void **ret_machine) {
     if (m == NULL) return CHRONIK_ENOMEM;
     m->shard = shard;
     m->instance = instance;
+    m->sweep = (cnk_coord_timer){.fire = on_sweep, .arg = m};
     *ret_machine = m;
     return 0;
 }
@@ -247,14 +290,9 @@ static void free_(void *machine) {
     states *m = machine;
     state *s;
     for (size_t it = 0; (s = cnk_map_next(&m->by_name, &it));) state_free(s);
+    cnk_coord_timer_clear(m->shard, &m->sweep);
     cnk_map_free(&m->by_name);
     cnk_free(m);
-}
-
-static int loaded(void *machine, cnk_coord_out *out) {
-    (void)machine;
-    out->clean = true;
-    return 0;
 }
 
 /* It holds no calls, so it has none to cancel. */
@@ -262,7 +300,7 @@ const cnk_coord_machine cnk_share_state_machine = {.topic = CNK_COORD_SHARE_TOPI
                                                    .new_ = new_,
                                                    .free = free_,
                                                    .apply = apply,
-                                                   .loaded = loaded,
+                                                   .loaded = sweep_soon,
                                                    .save = save,
                                                    .step = step,
                                                    .topic_deleted = topic_deleted};

@@ -12,7 +12,8 @@
 #define CNK_SHARE_RANGES_MAX 100000     /* of one call */
 
 typedef enum cnk_share_state_kind {
-    /* Takes stamp and start. Makes a new state without an opener, unless the stored stamp is as high. */
+    /* Takes stamp and start. Makes a new state without an opener, unless the stored stamp is as high.
+     * ENOTFOUND: the coordinator does not know the topic. */
     CNK_SHARE_STATE_INIT,
     /* Takes leader_epoch and opener. Answers the state with its ranges, which is the snapshot for the next updates.
      * ENOTFOUND: there is no state. EFENCED: the stored leader epoch is higher. */

@@ -15,6 +15,7 @@
 #include "request/coordinators.h"
 #include "request/markers.h"
 #include "request/op_fetch.h"
+#include "request/share_state.h"
 #include "shard/read_index.h"
 
 #define CHECKPOINTS_NOTED 4u
@@ -207,13 +208,19 @@ static void on_job_start(void *arg, cnk_coord_job *job) {
     io->jobs_ops->submit(io->jobs, CHRONIK_LANE_COMPUTE, &job->job);
 }
 
+static int on_share_order(void *arg, const struct cnk_share_state_request *order, void (*done)(void *arg, int code),
+                          void *done_arg) {
+    return cnk_request_share_order(((const cnk_coordinator *)arg)->shard, order, done, done_arg);
+}
+
 int cnk_request_coordinator_begin(cnk_partition *p) {
     cnk_coordinator *c = p->coordinator;
     if (c &&
         strcmp(cnk_coord_machine_topic(c->machine), CNK_COORD_TXN_TOPIC) != 0) /* consumers go on with a full disk */
         cnk_wal_stream_prioritize(cnk_replica_stream(p->replica));
     if (c == NULL || c->coord) return 0;
-    const cnk_coord_host host = {on_read, on_notice, on_mark, on_unmark, on_image, on_image_current, on_job_start, c};
+    const cnk_coord_host host = {on_read,          on_notice,    on_mark,        on_unmark, on_image,
+                                 on_image_current, on_job_start, on_share_order, c};
     int rc = cnk_coord_new(c->shard->coord_shard, c->machine, p->replica, &host, &c->coord);
     if (rc != 0) return rc;
     cnk_list_push_back(&c->shard->coordinators.begun, &c->node);

@@ -34,6 +34,7 @@ int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
     head->current = shard->broker->nodes && head->kind == CNK_GROUP_OFFSET_FETCH;
     op->image_version = shard->image->version;
     op->node = -1;
+    op->call.stamp = 0;
     op->forward = NULL;
     op->trip.call = head;
     op->trip.outdated = outdated;

@@ -86,6 +86,54 @@ void cnk_broker_share_state_cancel(cnk_share_state_call *op) {
 
 void cnk_broker_share_state_end(cnk_share_state_call *op) { cnk_arena_free(&op->call.head.arena); }
 
+/* ---- orders of a group's coordinator ---------------------------------------------------------------------------- */
+
+typedef struct order {
+    cnk_share_state_call op;
+    cnk_shard *shard;
+    cnk_wait topic;
+    void (*done)(void *arg, int code);
+} order;
+
+static void order_end(order *o, int code) {
+    cnk_shard *shard = o->shard;
+    o->done(o->op.arg, code);
+    cnk_broker_share_state_end(&o->op);
+    cnk_free(o);
+    cnk_shard_release(shard);
+}
+
+static void order_answered(cnk_share_state_call *op) { order_end(CNK_CONTAINER(op, order, op), op->call.head.error); }
+
+static int order_send(order *o) {
+    const int rc = cnk_broker_share_state(o->shard, &o->op);
+    return rc == CNK_DONE ? o->op.call.head.error : rc;
+}
+
+static void topic_created(cnk_wait *wait, int code) {
+    order *o = CNK_CONTAINER(wait, order, topic);
+    if (code == 0) code = order_send(o);
+    if (code != 0) order_end(o, code);
+}
+
+int cnk_request_share_order(cnk_shard *shard, const cnk_share_state_request *request, void (*done)(void *arg, int code),
+                            void *arg) {
+    order *o = cnk_malloc(sizeof *o);
+    if (o == NULL) return CHRONIK_ENOMEM;
+    *o = (order){.op = {.call = *request, .done = order_answered, .arg = arg},
+                 .shard = shard,
+                 .topic.run = topic_created,
+                 .done = done};
+    int rc = order_send(o);
+    if (rc == CHRONIK_ENOTCOORDINATOR)
+        rc = shard->broker->hooks->create_internal_topic(shard, CNK_COORD_SHARE_TOPIC, &o->topic);
+    if (rc == 0)
+        cnk_shard_hold(shard);
+    else
+        cnk_free(o);
+    return rc;
+}
+
 /* ---- the leader's end ------------------------------------------------------------------------------------------- */
 
 static int may(const cnk_context *context, const cnk_meta_topic *topic, const void *args) {

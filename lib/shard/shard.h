@@ -282,6 +282,7 @@ typedef struct cnk_shard_hooks {
     void (*leadership_answered)(cnk_partition *p); /* the question of cnk_shard_route_doubtful has its answer */
     /* On each shard: the metadata has changed. Takes the reference. */
     void (*image_apply)(cnk_shard *shard, cnk_meta_image *image);
+    int (*create_internal_topic)(cnk_shard *shard, const char *name, cnk_wait *wait); /* admin/internal_topic.h */
     /* On shard 0, and only in a cluster. */
     void (*metadata_changed)(struct cnk_nodes *nodes);
     void (*read_index_answered)(struct cnk_nodes *nodes);
