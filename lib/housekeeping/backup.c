@@ -11,7 +11,7 @@
 
 enum { SOON_MS = 50 };
 
-struct cnk_copier {
+struct cnk_backups {
     cnk_shard *shard;
     cnk_deadline deadline;
     chronik_job job;
@@ -34,7 +34,7 @@ static void on_due(cnk_deadline *deadline);
 
 int cnk_housekeeping_backup_new(cnk_broker *broker) {
     const cnk_broker_options *o = &broker->options;
-    cnk_copier *c = NULL;
+    cnk_backups *c = NULL;
     if (o->store == NULL || o->backup_ms == 0 || o->tier == NULL) return 0;
     const cnk_backup_options options = {.io = broker->io,
                                         .wal = broker->wal,
@@ -63,7 +63,7 @@ void cnk_housekeeping_backup_free(cnk_broker *broker) {
     broker->copier = NULL;
 }
 
-static void due_in(cnk_copier *c, int64_t ms) {
+static void due_in(cnk_backups *c, int64_t ms) {
     cnk_shard *shard = c->shard;
     if (shard->stopping || shard->fenced || c->busy || c->deadline.slot != 0) return;
     if (cnk_shard_deadline_set(shard, &c->deadline, cnk_shard_now_ns(shard) + (uint64_t)ms * UINT64_C(1000000)) != 0)
@@ -119,7 +119,7 @@ int64_t cnk_broker_copied_ms(const cnk_broker *broker) {
 /* ---- copies ----------------------------------------------------------------------------------------------------------- */
 
 bool cnk_broker_copy_now(cnk_broker *broker) {
-    cnk_copier *c = broker->copier;
+    cnk_backups *c = broker->copier;
     if (c == NULL) return false;
     c->again = c->busy;
     c->why[0] = '\0';
@@ -134,7 +134,7 @@ const char *cnk_broker_copy_failure(const cnk_broker *broker) { return broker->c
 bool cnk_housekeeping_backup_busy(const cnk_broker *broker) { return broker->copier && broker->copier->busy; }
 
 static int64_t step(chronik_job *job) {
-    cnk_copier *c = CNK_CONTAINER(job, cnk_copier, job);
+    cnk_backups *c = CNK_CONTAINER(job, cnk_backups, job);
     if (atomic_load(&c->stopping)) {
         c->code = CHRONIK_ESHUTDOWN;
         cnk_backup_abandon(c->backup);
@@ -152,7 +152,7 @@ static int64_t step(chronik_job *job) {
 }
 
 static void done(chronik_job *job) {
-    cnk_copier *c = CNK_CONTAINER(job, cnk_copier, job);
+    cnk_backups *c = CNK_CONTAINER(job, cnk_backups, job);
     cnk_shard *shard = c->shard;
     const bool hurry = c->code == CHRONIK_EAGAIN && !c->error.text[0]; /* it was no moment for a copy */
     c->why[0] = '\0';
@@ -177,7 +177,7 @@ static void done(chronik_job *job) {
 }
 
 static void on_due(cnk_deadline *deadline) {
-    cnk_copier *c = CNK_CONTAINER(deadline, cnk_copier, deadline);
+    cnk_backups *c = CNK_CONTAINER(deadline, cnk_backups, deadline);
     const chronik_io *io = c->shard->broker->io;
     if (c->shard->stopping || c->shard->fenced) return;
     c->cluster_id = c->shard->image->cluster_id;

@@ -4,7 +4,7 @@
 
 #include "shard/shard.h"
 
-typedef struct cnk_copier cnk_copier;
+typedef struct cnk_backups cnk_backups;
 int cnk_housekeeping_backup_new(cnk_broker *broker); /* none, where nothing is copied */
 void cnk_housekeeping_backup_free(cnk_broker *broker);
 void cnk_housekeeping_backup_start(cnk_broker *broker);      /* again: nothing, but where there was no memory */

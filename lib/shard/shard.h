@@ -303,7 +303,7 @@ struct cnk_broker {
     _Atomic(struct cnk_throttle *) throttle; /* throttle.c's; NULL: nobody has had a quota yet */
     _Atomic uint64_t
         store_ours_ns; /* until then the object store is this node's, as far as is known; 0: it has to be asked */
-    struct cnk_copier *copier; /* NULL: the data directory is not copied */
+    struct cnk_backups *copier; /* NULL: the data directory is not copied */
     struct cnk_nodes *nodes;   /* NULL: there is no other */
     void (*stopped)(void *arg, int code);
     void *stopped_arg;
