@@ -232,6 +232,17 @@ static void on_time(void *arg) {
 
 /* ---- opening and closing ------------------------------------------------------------------------------------------ */
 
+static void tell_slow_provider(const cnk_net_certificates *certs) {
+    for (int use = 0; use < CNK_NET_TLS_USES; use++) {
+        const cnk_net_tls *t = atomic_load(&certs->tls[use]);
+        if (!t || t->provider != &cnk_tls_mbedtls) continue;
+        log_line(certs, CHRONIK_LOG_INFO,
+                 "TLS uses mbedtls, which takes several times the CPU of OpenSSL. For OpenSSL, install libssl.so.3 and "
+                 "leave tls.provider out");
+        return;
+    }
+}
+
 int cnk_net_certificates_open(const cnk_net_certificates_options *options, chronik_error *err,
                               cnk_net_certificates **ret_certificates) {
     uint64_t hash;
@@ -242,6 +253,7 @@ int cnk_net_certificates_open(const cnk_net_certificates_options *options, chron
     int rc = 0;
     for (int use = 0; !rc && use < CNK_NET_TLS_USES; use++)
         if (is_first_with_files(certs, use)) rc = load(certs, use, err, &hash);
+    if (!rc) tell_slow_provider(certs);
     if (rc)
         cnk_net_certificates_close(certs);
     else

@@ -1,5 +1,6 @@
 /* The provider on OpenSSL 3, which is many times faster than mbedtls. It is opened when TLS is first wanted, where the system has it, so
- * nothing depends on it, not even its headers: the functions and numbers below are of its stable interface. */
+ * nothing depends on it, not even its headers: the functions and numbers below are of its stable interface.
+ * A static program cannot open libraries. It compiles this file with CNK_OPENSSL_LINKED, and links OpenSSL's archives. */
 #include <dlfcn.h>
 #include <pthread.h>
 #include <stdbool.h>
@@ -13,6 +14,7 @@
 
 /* Its numbers, by its names. */
 enum {
+    INIT_NO_LOAD_CONFIG = 0x80,
     INIT_NO_ATEXIT = 0x80000,
     CTRL_MODE = 33,
     CTRL_SESS_CACHE_MODE = 44,
@@ -158,6 +160,19 @@ static long wire_ctrl(void *bio, int what, long number, void *arg) {
 
 /* ---- opening the library ----------------------------------------------------------------------------------------- */
 
+#ifdef CNK_OPENSSL_LINKED
+#define X(type, name, arguments) type name arguments;
+FUNCTIONS(X)
+#undef X
+
+/* The system's openssl.cnf is for another build of OpenSSL, and may name modules that this program cannot load. */
+static bool open_library(void) {
+#define X(type, name, arguments) ssl.name = name;
+    FUNCTIONS(X)
+#undef X
+    return ssl.OPENSSL_init_ssl(INIT_NO_ATEXIT | INIT_NO_LOAD_CONFIG, NULL);
+}
+#else
 static bool load_functions(void *library) {
     static const struct {
         const char *name;
@@ -176,9 +191,14 @@ static bool load_functions(void *library) {
 }
 
 /* A program that is linked whole has no loader, and libraries would bring it a second libc. */
-static bool load(void) {
+static bool open_library(void) {
     void *library = getauxval(AT_BASE) ? dlopen("libssl.so.3", RTLD_NOW | RTLD_LOCAL) : NULL;
-    if (!library || !load_functions(library) || !ssl.OPENSSL_init_ssl(INIT_NO_ATEXIT, NULL)) return false;
+    return library && load_functions(library) && ssl.OPENSSL_init_ssl(INIT_NO_ATEXIT, NULL);
+}
+#endif
+
+static bool load(void) {
+    if (!open_library()) return false;
     ssl.wire = ssl.BIO_meth_new(ssl.BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "chronik");
     if (!ssl.wire) return false;
     ssl.BIO_meth_set_read(ssl.wire, wire_read);
