@@ -213,6 +213,7 @@ bench-programs: $(BENCH_PROGRAMS)
 
 # ---- generated code -------------------------------------------------------------------------------------------------
 # lib/<module>/gen/<name>.c are programs that run on the machine that builds. Their results go to $(B)/gen/<module>/.
+# A cross build names that machine's compiler in BUILD_CC.
 
 SCHEMAS     := $(sort $(wildcard lib/kafka/schema/*.schema))
 PAGE        := $(addprefix lib/console/web/,index.html app.js app.css views.js names.js sql.js sql.css)
@@ -231,7 +232,7 @@ $(B)/gen/console/page_files.c: $(B)/host/console/gen/embed $(PAGE)
 
 $(B)/host/%: lib/%.c $(B)/flags
 	@mkdir -p $(@D)
-	$(call say,LINK)$(CONFIG_CC) -std=c11 -D_GNU_SOURCE -O1 -g -Wall -Wextra -Iinclude -Ilib -MMD -MP -MF $@.d -o $@ $<
+	$(call say,LINK)$(or $(BUILD_CC),$(CONFIG_CC)) -std=c11 -D_GNU_SOURCE -O1 -g -Wall -Wextra -Iinclude -Ilib -MMD -MP -MF $@.d -o $@ $<
 
 # ---- the library ----------------------------------------------------------------------------------------------------
 

@@ -7,6 +7,8 @@ x-node: &node
   build:
     context: ../..
     dockerfile: tools/package/Dockerfile
+    args:
+      STORE: "yes" # buckets work: OBJECT_STORE_BACKEND=s3, see chronik-store(7)
   command: start --cluster-peers node1:9092:9291:5001,node2:9092:9291:5001,node3:9092:9291:5001
   restart: unless-stopped
   stop_grace_period: 30s

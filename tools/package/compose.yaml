@@ -6,6 +6,8 @@ services:
     build:
       context: ../..
       dockerfile: tools/package/Dockerfile
+      args:
+        STORE: "yes" # buckets work: OBJECT_STORE_BACKEND=s3, see chronik-store(7)
     command: start
     environment:
       # Where clients find the broker. For clients in other containers of this file: chronik

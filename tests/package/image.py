@@ -1,0 +1,63 @@
+"""The image's root folder, made by the Dockerfile's steps in folders, without an engine."""
+import atexit, os, re, shutil, sys, tempfile
+
+sys.path.append(os.path.dirname(os.path.abspath(__file__)))
+from bare import ROOT, need, run
+from lib import BUILD
+
+
+def stages():
+    """The Dockerfile's stages by name, each a list of (instruction, arguments). A stage includes the one that it is built on."""
+    with open(f'{ROOT}/tools/package/Dockerfile') as f:
+        text = re.sub(r'\\\n *', '', f.read())
+    found = {}
+    for word, rest in re.findall(r'(?m)^([A-Z]+) +(.*)', text):
+        if word == 'FROM':
+            base, _, name = rest.split()[-3:]
+            steps = found[name] = list(found.get(base, []))
+        else:
+            steps.append((word, rest))
+    return found
+
+
+def copy(source, to):
+    os.makedirs(to, exist_ok=True)
+    run('cp', '-a', source + ('/.' if os.path.isdir(source) else ''), to)
+
+
+def copy_objects(to):
+    """Fills a build directory, so that make finds little to compile."""
+    os.makedirs(f'{to}/release')
+    run('cp', '-a', f'{ROOT}/build/config.mk', f'{ROOT}/build/headers', to)
+    run('cp', '-a', *(f'{BUILD}/{name}' for name in ('bin', 'flags', 'gen', 'host', 'libchronik.a', 'obj')), f'{to}/release')
+
+
+def first_stage(folder, store, make):
+    """This machine has the packages that the stage installs."""
+    src = f'{folder}/src'
+    copy_objects(f'{src}/build')
+    for word, rest in stages()['build']:
+        if word == 'COPY':
+            *names, to = rest.split()
+            for name in names: copy(f'{ROOT}/{name}', f'{src}/{to}')
+        elif word == 'RUN' and 'apt-get' not in rest and (make or 'package/compile' not in rest):
+            command = re.sub(r'(?<![\w/])/(image|empty|testcontainers)\b', rf'{folder}/\1', rest)
+            run('sh', '-ec', command, cwd=src, env={**os.environ, 'STORE': 'yes' if store else 'no'})
+    shutil.rmtree(src)
+
+
+def root(store=True, target='chronik', make=False):
+    """A new root folder with the chronikd under test; it is deleted at exit. store: with buckets. make: the step that compiles runs too."""
+    need(busybox='busybox-static', update_ca_certificates='ca-certificates')
+    if not os.path.exists('/usr/share/doc/busybox-static'):
+        print('busybox is not of the package busybox-static, which the image needs')
+        sys.exit(77)
+    folder = tempfile.mkdtemp(prefix='chronik-image-', dir='/var/tmp')
+    atexit.register(shutil.rmtree, folder)
+    first_stage(folder, store, make)
+    for word, rest in stages()[target]:
+        if word == 'COPY':
+            source, to = rest.split()[-2:]
+            for owner in re.findall(r'--chown=(\S+)', rest): run('chown', '-hR', owner, folder + source)
+            copy(folder + source, f'{folder}/root{to}')
+    return f'{folder}/root'
