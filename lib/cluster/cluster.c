@@ -122,6 +122,12 @@ bool cnk_cluster_stranger(const cnk_cluster *c, int32_t node, cnk_stranger *ret)
     return false;
 }
 
+uint64_t cnk_cluster_stranger_heard_ns(const cnk_cluster *c, int32_t node) {
+    for (size_t i = 0; i < CNK_CLUSTER_NODES_MAX; i++)
+        if (c->strangers[i].who.who.node == node) return c->strangers[i].heard_ns;
+    return 0;
+}
+
 /* ---- is a node there? --------------------------------------------------------------------------------------------- */
 
 bool cnk_cluster_up(const cnk_cluster *c, int32_t node) {
@@ -366,6 +372,10 @@ void cnk_peer_beat(cnk_peer *p) {
     cnk_write_le64(&w, h->synced(h->arg));
     cnk_write_le64(&w, p->synced_once);
     cnk_write_u8(&w, p->cluster->condition.headroom);
+    if (p->cluster->condition.release != 0) {
+        cnk_write_le32(&w, p->cluster->condition.release);
+        cnk_write_le64(&w, (uint64_t)p->cluster->condition.free_bytes);
+    }
     cnk_frame_end(&w, CNK_FRAME_BEAT, 1, 0);
     (void)note(p, CNK_LINK_FAST, &w);
 }
@@ -479,6 +489,10 @@ static int beat_heard(cnk_peer *p, cnk_reader r) {
         own_once = cnk_read_le64(&r);
     }
     if (cnk_reader_left(&r) > 0) condition.headroom = cnk_read_u8(&r);
+    if (cnk_reader_left(&r) > 0) {
+        condition.release = cnk_read_le32(&r);
+        condition.free_bytes = (int64_t)cnk_read_le64(&r);
+    }
     if (r.error != 0) return CHRONIK_EPROTO;
     lives_heard(p, incarnation, synced, own_once);
     p->condition = condition;

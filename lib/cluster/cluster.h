@@ -60,9 +60,11 @@ typedef struct cnk_asked {
 /* What a node says of itself in its beats. Nodes tell each other these numbers; earlier releases say nothing, which is 0. */
 typedef enum cnk_disk_state { CNK_DISK_WELL, CNK_DISK_HUNG, CNK_DISK_FULL, CNK_DISK_FAILED } cnk_disk_state;
 typedef struct cnk_condition {
-    uint8_t disk;     /* a cnk_disk_state */
-    uint16_t level;   /* the newest that it knows of the feature `cluster` */
-    uint8_t headroom; /* a cnk_headroom, while the disk is full */
+    uint8_t disk;       /* a cnk_disk_state */
+    uint16_t level;     /* the newest that it knows of the feature `cluster` */
+    uint8_t headroom;   /* a cnk_headroom, while the disk is full */
+    uint32_t release;   /* its CHRONIK_VERSION_NUMBER; 0: unknown, and so is the free space */
+    int64_t free_bytes; /* on its disk; -1: unknown */
 } cnk_condition;
 
 typedef struct cnk_cluster_hooks {
@@ -120,6 +122,7 @@ int cnk_cluster_node_set(cnk_cluster *cluster, const cnk_voter *who);
 bool cnk_cluster_has(const cnk_cluster *cluster, int32_t node); /* another node that was set, and is not gone */
 /* A fresh directory that has asked, within the last seconds, whether it is in the cluster, at the address of this node. */
 bool cnk_cluster_stranger(const cnk_cluster *cluster, int32_t node, cnk_stranger *ret_stranger);
+uint64_t cnk_cluster_stranger_heard_ns(const cnk_cluster *cluster, int32_t node); /* its last question; 0: none */
 bool cnk_cluster_stranger_at(const cnk_cluster *cluster, size_t place,
                              cnk_stranger *ret_stranger); /* 0 to CNK_CLUSTER_NODES_MAX - 1 */
 
@@ -179,6 +182,8 @@ int cnk_link_send(cnk_link *link, struct iovec *iov, int max); /* how many piece
 void cnk_link_sent(cnk_link *link, size_t len);
 bool cnk_link_space(cnk_link *link, void **ret_to, size_t *ret_len); /* false: nothing is to be read for now */
 void cnk_link_added(cnk_link *link, size_t len);
+/* The node that has opened this link `fast`, and has proved the secret on it. -1 for all other links. */
+int32_t cnk_link_proven_dialler(const cnk_link *link);
 bool cnk_link_known(const cnk_link *link); /* the other node has said who it is, and proved it */
 bool cnk_link_over(const cnk_link *link);  /* it must be closed: the peer is not who he should be, or talks nonsense */
 

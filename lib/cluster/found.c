@@ -123,6 +123,29 @@ bool cnk_found_step(const cnk_uuid *self, const cnk_founding *now, const cnk_fou
     return true;
 }
 
+cnk_found_why cnk_found_select(const cnk_found_place *places, size_t count, size_t founders, const cnk_uuid *expected,
+                               cnk_found_place *ret, size_t *ret_count, size_t *ret_place) {
+    const bool any_will_do = cnk_uuid_is_zero(expected);
+    bool exists = false;
+    *ret_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        const cnk_founding *f = &places[i].says.founding;
+        const bool has_begun = places[i].heard && f->stage == CNK_FOUND_BEGUN;
+        const bool fits = has_begun && (any_will_do || cnk_uuid_equal(&f->cluster_id, expected));
+        exists |= fits;
+        if (i >= founders && !fits) continue;
+        ret[*ret_count] = places[i];
+        if (has_begun && !fits) ret[*ret_count].heard = false;
+        ++*ret_count;
+    }
+    if (exists) return CNK_FOUND_GOES_ON;
+    if (!any_will_do) return CNK_FOUND_EXPECTS;
+    /* A later node that listens and does not answer may be recovering the cluster's data. */
+    for (*ret_place = 0; *ret_place < count; ++*ret_place)
+        if (!places[*ret_place].heard && (*ret_place < founders || !places[*ret_place].absent)) return CNK_FOUND_WAITS;
+    return CNK_FOUND_GOES_ON;
+}
+
 static void write_all_but_proofs(const cnk_found_say *say, cnk_writer *w) {
     const cnk_founding *f = &say->founding;
     cnk_write_u8(w, (uint8_t)f->stage);

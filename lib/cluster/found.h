@@ -31,6 +31,7 @@ typedef struct cnk_stranger { /* who has an empty directory, and wants to be a n
     cnk_voter who;
     char host[256]; /* where it is reached */
     uint16_t kafka, wal, raft;
+    bool proven; /* it has proved cluster.secret; the receiver sets this */
 } cnk_stranger;
 
 void cnk_stranger_write(const cnk_stranger *at, cnk_writer *w); /* all but `who` */
@@ -57,6 +58,7 @@ typedef struct cnk_found_place { /* one of the list, in its order */
     int32_t id;                  /* that the node there gets */
     bool heard;                  /* a moment ago */
     cnk_found_say says;
+    bool absent; /* the last try to connect has failed */
 } cnk_found_place;
 
 typedef enum cnk_found_why {
@@ -64,12 +66,17 @@ typedef enum cnk_found_why {
     CNK_FOUND_WAITS,     /* for *ret_place */
     CNK_FOUND_ELSEWHERE, /* the cluster has begun without this directory */
     CNK_FOUND_NOT_LISTED,
-    CNK_FOUND_TWICE /* two places lead to the same node: *ret_place */
+    CNK_FOUND_TWICE,  /* two places lead to the same node: *ret_place */
+    CNK_FOUND_EXPECTS /* no node of the expected cluster answers */
 } cnk_found_why;
 
 /* `self`: this node's directory. `spare`: a fresh id. True: *ret_next has to be written down, and then said. */
 bool cnk_found_step(const cnk_uuid *self, const cnk_founding *now, const cnk_found_place *places, size_t count,
                     const cnk_uuid *spare, cnk_founding *ret_next, cnk_found_why *ret_why, size_t *ret_place);
+/* Chooses the places for cnk_found_step: the first `founders`, and later ones that have begun. Unless `expected` is zero, only that
+ * cluster is joined, and none is founded. A step may follow only after GOES_ON; else the result is WAITS or EXPECTS. */
+cnk_found_why cnk_found_select(const cnk_found_place *places, size_t count, size_t founders, const cnk_uuid *expected,
+                               cnk_found_place *ret_places, size_t *ret_count, size_t *ret_place);
 bool cnk_founding_has(const cnk_founding *founding, const cnk_uuid *directory, int32_t *ret_id);
 
 /* Proofs of all that `say` has besides, for the question with this nonce; `asks`: it is that question. */

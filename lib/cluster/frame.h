@@ -14,8 +14,8 @@
  *   CALL     u32 id · u16 kind · u16 zero · question        ANSWER  u32 id · i32 code · answer
  *   LED      u64 stream · i32 epoch (-2: the sender does not lead) · u8 replicas that are out of sync, each: i32 node (earlier releases end after the epoch)
  *   BEAT     u64 version of the metadata · u8 state of the disk · u16 level · u64 incarnation, random · u64 how far the log is durable
- *            · u64 the same, as the receiver's last incarnation said it · u8 headroom of a full disk
- *            (earlier releases end after the version, after the level, or before the headroom)
+ *            · u64 the same, as the receiver's last incarnation said it · u8 headroom of a full disk · u32 release · i64 free bytes
+ *            (earlier releases end after the version, after the level, or before or after the headroom)
  *   FOUND    found.c                                        from a node that has no cluster yet; answered by the same
  *
  * After its greeting, the link `calls` has only these. Their payloads are record batches, which have their own CRCs.

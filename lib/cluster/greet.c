@@ -81,7 +81,7 @@ static int admit(cnk_link *l, bool proven) {
         c->options.hooks.says(c->options.hooks.arg, &l->from);
         p = cnk_cluster_peer(c, l->from.who.node);
     }
-    p->proven = proven;
+    p->proven = l->from.proven = proven;
     l->peer = p;
     put(&p->in[l->class_], l);
     if (l->class_ == CNK_LINK_CALLS) cnk_calls_server_open(&p->server, l);
@@ -247,6 +247,7 @@ static int on_founding(cnk_link *l, cnk_reader r) {
     const cnk_voter who = {(int32_t)(says.place - 1), says.directory};
     const bool known = who.node >= 0 && !refused && h->names(h->arg, &who);
     says.stranger.who = who;
+    says.stranger.proven = proven;
     if (refused)
         (void)refuse(l, -1, "a node that wants to be let in was refused: it has not the cluster.secret of this one");
     cnk_found_say answer = {.directory = c->options.self.directory,

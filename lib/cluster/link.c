@@ -70,5 +70,9 @@ void cnk_link_close(cnk_link *l) {
     cnk_free(l);
 }
 
+int32_t cnk_link_proven_dialler(const cnk_link *l) {
+    return !l->dialled && l->class_ == CNK_LINK_FAST && l->peer && l->from.proven ? l->from.who.node : -1;
+}
+
 bool cnk_link_known(const cnk_link *l) { return l->dialled ? l->welcomed : l->peer != NULL; }
 bool cnk_link_over(const cnk_link *l) { return l->over; }

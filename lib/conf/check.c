@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "base/uuid.h"
 #include "conf/advertised.h"
 #include "conf/internal.h"
 #include "conf/listener_check.h"
@@ -59,6 +60,19 @@ static int check_node(const cnk_conf *c, const cnk_conf_peer *peers, size_t coun
                      cnk_conf_origin(c, CNK_CONF_NODE_ID), id);
 }
 
+static int check_admission(const cnk_conf *c, chronik_error *err) {
+    const char *expected = cnk_conf_text(c, CNK_CONF_CLUSTER_EXPECT);
+    cnk_uuid id;
+    if (cnk_conf_int(c, CNK_CONF_CLUSTER_ADMIT) != 0 && !cnk_conf_text(c, CNK_CONF_CLUSTER_SECRET)[0])
+        return cnk_error(err, CHRONIK_EINVAL, 0, "%s: auto would let any machine in; set cluster.secret on all nodes",
+                         cnk_conf_origin(c, CNK_CONF_CLUSTER_ADMIT));
+    if (expected[0] && (cnk_uuid_parse(expected, &id) != 0 || cnk_uuid_is_zero(&id)))
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "%s: give the 22 characters that 'chronikd cluster status' prints as the cluster's id",
+                         cnk_conf_origin(c, CNK_CONF_CLUSTER_EXPECT));
+    return 0;
+}
+
 /* The authorizer is Kafka's own, by either of its names. Another one would be a class of Java, whose rights would silently not count. */
 static int check_rights(const cnk_conf *c, chronik_error *err) {
     static const char *const known[] = {"", "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -90,6 +104,7 @@ int cnk_conf_check(const cnk_conf *c, chronik_error *err) {
     int rc = check_ports(c, err);
     if (!rc) rc = check_addresses(c, err);
     if (!rc) rc = check_rights(c, err);
+    if (!rc) rc = check_admission(c, err);
     if (!rc) rc = cnk_conf_check_secrets(c, err);
     if (rc) return rc;
     cnk_conf_peer peers[CNK_CONF_PEERS_MAX];

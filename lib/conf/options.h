@@ -321,6 +321,14 @@
     X(CLUSTER_PEERS, CLUSTER, "cluster.peers", TEXT, "", 0, 65535, "host:kafka:wal:raft,…", 0, "peers",               \
       "The nodes of the cluster, this one among them: the same line on each node. Ports may be left out where they are " \
       "9092:9291:5001.")                                                                                              \
+    X(CLUSTER_PATTERN, CLUSTER, "cluster.peers.pattern", TEXT, "", 0, 300, "host-{n}:kafka:wal:raft", 0, "",          \
+      "In place of cluster.peers: the address of every node, with {n} for its number from 0 on. This node's number "  \
+      "is the end of its host name, or node.id minus 1. Numbers 0 to 2 found the cluster.")                           \
+    X(CLUSTER_ADMIT, CLUSTER, "cluster.admit", CHOICE, "manual", 0, 0, "manual|auto", 0, "",                          \
+      "With auto, the cluster adds new nodes and replaces lost disks without a command, unless that risks records. "  \
+      "It needs cluster.secret.")                                                                                     \
+    X(CLUSTER_EXPECT, CLUSTER, "cluster.expect.id", TEXT, "", 0, 63, "", 0, "",                                       \
+      "The id of the cluster that this node belongs to. With it, an empty data directory never founds a new one.")    \
     X(CLUSTER_SECRET, CLUSTER, "cluster.secret", TEXT, "", 0, 1023, "", SECRET, "",                                   \
       "By which nodes know each other: the same on each node, 16 characters at least. Where unset, a new cluster makes one. " \
       "While it changes, give two, with a comma between them.")                                                      \

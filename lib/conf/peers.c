@@ -7,6 +7,7 @@
 
 #include "base/error.h"
 #include "conf/conf.h"
+#include "conf/pattern.h"
 #include "conf/text.h"
 
 enum { SECRET_CHARACTERS_MIN = 16 };
@@ -112,10 +113,21 @@ int cnk_conf_peers_read(const char *text, const char *at, cnk_conf_peer *ret, si
     return 0;
 }
 
+static int read_pattern(const cnk_conf *conf, cnk_conf_peer *ret, size_t max, size_t *ret_count, chronik_error *err) {
+    const char *at = cnk_conf_origin(conf, CNK_CONF_CLUSTER_PATTERN);
+    cnk_writer list;
+    cnk_writer_growing(&list, 0);
+    int rc = cnk_conf_pattern_list(conf, &list, err);
+    if (!rc) rc = cnk_conf_peers_read((const char *)list.data, at, ret, max, ret_count, err);
+    cnk_writer_free(&list);
+    return rc;
+}
+
 int cnk_conf_peers(const cnk_conf *conf, cnk_conf_peer *ret, size_t max, size_t *ret_count, chronik_error *err) {
     const char *text = cnk_conf_text(conf, CNK_CONF_CLUSTER_PEERS), *at = cnk_conf_origin(conf, CNK_CONF_CLUSTER_PEERS);
     const bool off = cnk_conf_source_of(conf, CNK_CONF_CLUSTER_ENABLED) != CNK_CONF_FROM_DEFAULT &&
                      !cnk_conf_bool(conf, CNK_CONF_CLUSTER_ENABLED);
+    if (!off && cnk_conf_has_pattern(conf)) return read_pattern(conf, ret, max, ret_count, err);
     const int rc = cnk_conf_peers_read(off ? "" : text, at, ret, max, ret_count, err);
     if (rc) return rc;
     if (*ret_count == 0 && cnk_conf_bool(conf, CNK_CONF_CLUSTER_ENABLED))

@@ -125,7 +125,7 @@ int cnk_conf_voters_take(cnk_conf *conf, cnk_conf_variables *list, const cnk_con
                          "%s: a node cannot be only a controller; remove this container, and name the brokers as the "
                          "quorum's voters",
                          roles->name);
-    if (is_given(conf, CNK_CONF_CLUSTER_PEERS) ||
+    if (is_given(conf, CNK_CONF_CLUSTER_PEERS) || is_given(conf, CNK_CONF_CLUSTER_PATTERN) ||
         (is_given(conf, CNK_CONF_CLUSTER_ENABLED) && !cnk_conf_bool(conf, CNK_CONF_CLUSTER_ENABLED)))
         return voters ? cnk_conf_note(conf, false, "%s is not applied, since cluster.peers or cluster.enabled is set",
                                       voters->name)

@@ -257,6 +257,7 @@ void cnk_controller_begin(cnk_broker *broker) {
 
 void cnk_controller_grown(cnk_broker *broker) {
     broker->nodes->confirmed = true;
+    broker->nodes->controller->caught_up.reached = true;
     cnk_controller_preferred_leader_begin(broker->nodes);
     cnk_controller_begin(broker);
 }
@@ -356,6 +357,7 @@ static void free_early(cnk_nodes *n) {
 void cnk_controller_stop(cnk_broker *broker) {
     if (broker->nodes == NULL) return;
     cnk_list_remove(&broker->nodes->current.confirm.node);
+    cnk_list_remove(&broker->nodes->controller->admission.confirm.node);
     cnk_cluster_stop(broker->nodes->cluster);
 }
 

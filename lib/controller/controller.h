@@ -40,7 +40,22 @@ typedef struct cnk_controller {
         uint64_t refused;       /* data, for want of room, until then */
         bool starved;           /* packs cannot be written, and the log has used up its budget */
         uint32_t stalled, turn; /* looks */
+        chronik_job job;        /* measures the free space */
+        int64_t free_bytes;     /* its result; -1: it has failed */
+        uint32_t looks;
+        bool measuring;
     } disk;
+    struct { /* admission.c */
+        cnk_voter candidate;
+        uint32_t rounds;   /* in which it has asked, since anything spoke against it */
+        uint64_t heard_ns; /* its last question, as of the last round */
+        cnk_replica_confirm confirm;
+        bool busy;
+    } admission;
+    struct { /* readiness.c */
+        bool reached;
+        uint32_t leaderless_rounds;
+    } caught_up;
     struct {             /* forced_reconfig.c */
         uint64_t member; /* a partner that seems to be dismissed; 0: none does */
         uint64_t since;  /* see cnk_shard_metadata_current */

@@ -14,6 +14,7 @@
 #include "shard/publish.h"
 
 #define LOOK_TICKS 4u
+#define SPACE_LOOKS 25u     /* between measurements of the free space */
 #define HUNG_LOOKS 5u       /* without a sync, while something waits for one */
 #define ABANDONED_LOOKS 10u /* then waiting producers are sent to the new leaders */
 
@@ -74,11 +75,41 @@ static void step_back(cnk_nodes *n) {
     }
 }
 
+static int64_t measure_step(chronik_job *job) {
+    cnk_controller *c = CNK_CONTAINER(job, cnk_controller, disk.job);
+    const cnk_broker_options *o = &c->nodes.broker->options;
+    uint64_t total, usable;
+    c->disk.free_bytes = o->space(o->hook_arg, &total, &usable) == 0 ? (int64_t)usable : -1;
+    return CHRONIK_JOB_DONE;
+}
+
+static void measure_done(chronik_job *job) {
+    cnk_controller *c = CNK_CONTAINER(job, cnk_controller, disk.job);
+    const cnk_nodes *n = &c->nodes;
+    cnk_condition own = cnk_cluster_condition(n->cluster, n->broker->options.node_id);
+    own.release = n->broker->options.release;
+    own.free_bytes = c->disk.free_bytes;
+    c->disk.measuring = false;
+    if (!cnk_nodes_shard(n)->stopping) cnk_cluster_condition_set(n->cluster, own);
+    cnk_shard_release(cnk_nodes_shard(n));
+}
+
+/* In a job, since a disk that hangs may block this call, too. */
+static void measure(const cnk_nodes *n) {
+    cnk_controller *c = n->controller;
+    if (n->broker->options.release == 0 || c->disk.measuring || c->disk.looks++ % SPACE_LOOKS != 0) return;
+    c->disk.measuring = true;
+    c->disk.job = (chronik_job){.loop = cnk_nodes_shard(n)->loop, .step = measure_step, .done = measure_done};
+    cnk_shard_hold(cnk_nodes_shard(n));
+    n->broker->io->jobs_ops->submit(n->broker->io->jobs, CHRONIK_LANE_REMOTE, &c->disk.job);
+}
+
 static void on_due(cnk_deadline *deadline) {
     cnk_nodes *n = &CNK_CONTAINER(deadline, cnk_controller, disk.due)->nodes;
     if (cnk_nodes_shard(n)->stopping) return;
     const cnk_disk_state now = look(n);
     tell(n, now);
+    measure(n);
     if ((now == CNK_DISK_HUNG || now == CNK_DISK_FULL) && !BROKER_BUG(HANGS_ON)) step_back(n);
     cnk_controller_disk_full_look(n);
     cnk_shard_peers_after(n, deadline, LOOK_TICKS);

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "controller/membership.h"
 #include "controller/op_nodes.h"
+#include "controller/shrink.h"
 #include "shard/features.h"
 #include "shard/peers.h"
 #include "shard/publish.h"
@@ -22,7 +23,9 @@ typedef struct change {
     cnk_asked asked;
     cnk_node_change what;
     int32_t node;
-    char text[300];
+    cnk_replica_confirm confirm;
+    bool shrinks; /* the removal is a step of a shrink */
+    char text[CNK_NODE_REASON_BYTES];
 } change;
 
 static void answer(change *x, int code, const char *text) {
@@ -38,7 +41,10 @@ static void on_committed(cnk_wait *wait, int code) {
         [CNK_NODE_REBALANCE] = "partitions move until all nodes have their share",
         [CNK_NODE_UPGRADE] = "the cluster uses all features of this release; earlier releases cannot run in it"};
     change *x = CNK_CONTAINER(wait, change, wait);
-    answer(x, code, code ? chronik_strerror(code) : texts[x->what]);
+    if (x->shrinks && code == 0)
+        answer(x, CHRONIK_EBUSY, x->text);
+    else
+        answer(x, code, code ? chronik_strerror(code) : texts[x->what]);
 }
 
 /* Why it cannot be, for people; NULL: it can. */
@@ -161,6 +167,29 @@ static void carry_out(change *x) {
         answer(x, rc, chronik_strerror(rc));
 }
 
+static void on_shrink_confirmed(cnk_replica_confirm *confirm, int code) {
+    change *x = CNK_CONTAINER(confirm, change, confirm);
+    int32_t node = -1;
+    const int rc = code ? code : cnk_controller_shrink_step(x->nodes, x->node, &node, x->text);
+    if (node < 0) {
+        answer(x, rc, code ? chronik_strerror(code) : x->text);
+        return;
+    }
+    x->shrinks = true;
+    x->what = CNK_NODE_REMOVE;
+    x->node = node;
+    carry_out(x);
+}
+
+/* Disks are deleted when a shrink is said to be done, so a deposed leader must not say it. */
+static void begin(change *x) {
+    x->confirm.run = on_shrink_confirmed;
+    if (x->what == CNK_NODE_SHRINK)
+        cnk_replica_confirm_leader(cnk_publisher_replica(x->nodes->broker->publisher), &x->confirm);
+    else
+        carry_out(x);
+}
+
 bool cnk_broker_waits(const cnk_broker *broker, size_t *it, int32_t *ret_node, char ret_host[256], uint16_t *ret_port) {
     cnk_stranger s;
     for (; broker->nodes && *it < CNK_CLUSTER_NODES_MAX; ++*it) {
@@ -188,11 +217,11 @@ static void answer_afar(void *arg, int code, const char *text) {
 int cnk_controller_membership_change(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     const uint8_t what = cnk_read_u8(&question);
     const int32_t node = (int32_t)cnk_read_le32(&question);
-    if (question.error != 0 || what > CNK_NODE_UPGRADE) return CHRONIK_EPROTO;
+    if (question.error != 0 || what > CNK_NODE_SHRINK) return CHRONIK_EPROTO;
     change *x = cnk_calloc(1, sizeof *x);
     if (x == NULL) return CHRONIK_ENOMEM;
     *x = (change){.done = answer_afar, .arg = x, .nodes = n, .asked = *asked, .what = what, .node = node};
-    carry_out(x);
+    begin(x);
     return 0;
 }
 
@@ -201,7 +230,10 @@ static void on_answer(cnk_cluster_call *call, int code, cnk_reader r) {
     const size_t left = cnk_reader_left(&r), len = left < sizeof x->text ? left : sizeof x->text - 1;
     if (len > 0) memcpy(x->text, r.p, len);
     x->text[len] = 0;
-    answer(x, code, len > 0 ? x->text : chronik_strerror(code));
+    if (code == CHRONIK_EPROTO && x->what == CNK_NODE_SHRINK)
+        answer(x, CHRONIK_EINVAL, "the metadata's leader runs an earlier release; upgrade it, or use remove-node");
+    else
+        answer(x, code, len > 0 ? x->text : chronik_strerror(code));
 }
 
 int cnk_broker_change_node(cnk_broker *broker, cnk_node_change what, int32_t node,
@@ -220,7 +252,7 @@ int cnk_broker_change_node(cnk_broker *broker, cnk_node_change what, int32_t nod
         return 0;
     }
     if (leader == broker->options.node_id) {
-        carry_out(x);
+        begin(x);
         return 0;
     }
     cnk_writer_fixed(&w, bytes, sizeof bytes);

@@ -7,12 +7,18 @@
 /* Who waits to be let in, one after the other; start with *it = 0. Shard 0's thread. */
 bool cnk_broker_waits(const cnk_broker *broker, size_t *it, int32_t *ret_node, char ret_host[256], uint16_t *ret_port);
 
+enum { CNK_NODE_REASON_BYTES = 400 };
+
+/* True: cluster.admit=auto does not let this waiting node in, as far as is known here. Shard 0's thread. */
+bool cnk_broker_admission_refused(const cnk_broker *broker, int32_t node, char ret_reason[CNK_NODE_REASON_BYTES]);
+
 typedef enum cnk_node_change {
     CNK_NODE_ADD,       /* whoever waits to be let in under the id */
     CNK_NODE_REMOVE,    /* others get what it has first */
     CNK_NODE_REPLACE,   /* it has lost its disk, and whoever waits at its address with an empty one takes its place */
     CNK_NODE_REBALANCE, /* no node in particular: all get their share of the partitions */
-    CNK_NODE_UPGRADE    /* likewise: all run this release, so its features may be used */
+    CNK_NODE_UPGRADE,   /* likewise: all run this release, so its features may be used */
+    CNK_NODE_SHRINK     /* one step towards a cluster of `node` nodes. `done` gets EBUSY while more steps are needed */
 } cnk_node_change;      /* nodes tell each other these numbers */
 
 /* Shard 0's thread. 0: `done` comes, perhaps from inside, with a sentence for people. EUNSUPPORTED: there is no cluster; ENOTCONTROLLER, ECLOSED: again

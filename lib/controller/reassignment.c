@@ -12,10 +12,12 @@
  * Owner: shard 0's thread. */
 #include "admin/topics.h"
 #include "base/mem.h"
+#include "controller/admission.h"
 #include "controller/balancer.h"
 #include "controller/catch_up.h"
 #include "controller/controller.h"
 #include "controller/forced_reconfig.h"
+#include "controller/readiness.h"
 #include "controller/reassignment.h"
 #include "controller/snapshot_send.h"
 #include "request/produce.h"
@@ -386,7 +388,9 @@ static void on_due(cnk_deadline *deadline) {
         cnk_shard_isr_round(n);
         ask_stale(n);
         cnk_controller_forced_reconfig_look(n);
+        cnk_controller_readiness_round(n);
         cnk_controller_balance(n);
+        cnk_controller_admission_round(n);
         cnk_admin_topics_give_up(n->broker);
     }
     cnk_meta_image_unref((cnk_meta_image *)(uintptr_t)image);

@@ -48,8 +48,10 @@ static int sync_names(const cnk_recovery *r, chronik_error *err) {
 static int begin(const cnk_recovery *r, chronik_error *err) {
     char path[RECOVER_PATH_BYTES + 16];
     chronik_file *file = NULL;
+    snprintf(path, sizeof path, "%s/identity", r->path);
+    int rc = r->unused_identity ? r->io->disk_ops->unlink(r->io->disk, path, err) : 0;
     snprintf(path, sizeof path, "%s/" CNK_DIRECTORY_RECOVERING, r->path);
-    int rc = r->io->disk_ops->open(r->io->disk, path, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE, err, &file);
+    if (!rc) rc = r->io->disk_ops->open(r->io->disk, path, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE, err, &file);
     r->io->disk_ops->close(r->io->disk, file);
     if (!rc) rc = r->io->disk_ops->sync_dir(r->io->disk, r->path, err);
     if (!rc) rc = sync_names(r, err);
@@ -144,6 +146,13 @@ static int recover(directory *d, const char *url, chronik_error *err) {
 
 static bool has_data(const directory *d) { return d->identity || (d->data && !d->recovering); }
 
+/* A start that has waited for its cluster, or was refused for cluster.expect.id, leaves only an identity behind. */
+static bool has_unused_identity(const directory *d) {
+    cnk_identity id = {0};
+    if (!d->identity || d->data || (d->rt && d->rt->peer_count > 0)) return false;
+    return cnk_directory_peek(d->r.io, d->r.path, &id) == 0 && !id.log_made && id.founding.stage == CNK_FOUND_FRESH;
+}
+
 static int recover_if_empty(directory *d, const char *url, chronik_error *err) {
     const chronik_io *io = d->r.io;
     chronik_file *lock = NULL;
@@ -151,6 +160,8 @@ static int recover_if_empty(directory *d, const char *url, chronik_error *err) {
     int rc = cnk_directory_lock(io, d->r.path, err, &lock);
     if (rc) return rc;
     rc = io->disk_ops->list(io->disk, d->r.path, note_name, d, err);
+    d->r.unused_identity = !rc && has_unused_identity(d);
+    if (d->r.unused_identity) d->identity = false;
     if (!rc && !has_data(d)) rc = recover(d, url, err);
     io->disk_ops->close(io->disk, lock);
     return rc;

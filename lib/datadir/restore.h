@@ -16,7 +16,8 @@ typedef struct cnk_recovery {
     void *arg;
     cnk_store store;
     cnk_backup_copies copies;
-    uint32_t recoveries; /* with this one */
+    uint32_t recoveries;  /* with this one */
+    bool unused_identity; /* the directory has that file, and has never had data */
 } cnk_recovery;
 
 /* Where recover.from asks for it, and the data directory is empty: makes it from the newest copy there. */

@@ -165,12 +165,13 @@ static void answer(cnk_http_conn *c, int refused) {
 
 static void detach(cnk_http_conn *c) {
     cnk_http_server *server = c->server;
-    server->hooks->closed(server->arg, &(cnk_http_closed){.conn = c,
-                                                          .head = c->head,
-                                                          .peer = &c->peer,
-                                                          .begun_ns = c->begun_ns,
-                                                          .status = c->status,
-                                                          .waiting = c->waiting});
+    if (server->hooks->closed)
+        server->hooks->closed(server->arg, &(cnk_http_closed){.conn = c,
+                                                              .head = c->head,
+                                                              .peer = &c->peer,
+                                                              .begun_ns = c->begun_ns,
+                                                              .status = c->status,
+                                                              .waiting = c->waiting});
     const chronik_loop *loop = server->net->loop;
     if (c->timer) loop->ops->timer_free(loop->self, c->timer);
     cnk_list_remove(&c->link);
@@ -376,7 +377,7 @@ static void on_ready(void *arg, unsigned events) {
     }
     if (!receive_request(c, &refused)) return;
     cnk_http_request r = {.head = c->head, .peer = &c->peer, .waiter = c};
-    c->paused = !refused && !c->server->hooks->head(c->server->arg, &r, c->secure != NULL);
+    c->paused = !refused && c->server->hooks->head && !c->server->hooks->head(c->server->arg, &r, c->secure != NULL);
     if (c->paused)
         cnk_net_socket_watch(&c->socket, 0);
     else

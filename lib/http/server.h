@@ -47,6 +47,7 @@ typedef struct cnk_http_closed { /* a connection at its end */
     bool waiting; /* a handler still has `conn`, and must forget it */
 } cnk_http_closed;
 
+/* `head` and `closed` may be NULL. */
 typedef struct cnk_http_hooks {
     size_t state_bytes; /* of cnk_http_state */
     /* A whole request has come; only its head, peer and waiter are set. False: it waits for cnk_http_resume. */

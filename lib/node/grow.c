@@ -72,7 +72,7 @@ static int write_down(chronik_node *node, chronik_error *err) {
     if (!rc)
         rc = cnk_directory_found(node->rt.io, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), &node->rt.identity,
                                  &alone, err);
-    return rc ? rc : cnk_transport_bootstrap(&node->transport, err);
+    return rc ? rc : cnk_transport_bootstrap(&node->transport, NULL, err);
 }
 
 int cnk_node_grow(chronik_node *node, const char *list, chronik_error *err) {

@@ -6,9 +6,11 @@
  *               chronik-ctl see that the port belongs to the broker that it means.
  *     /ready    200 while the node serves producers and consumers; 503 before and after that, while producers are refused
  *               because the disk is full ("full"), and once the node is fenced
+ *     /ready/caught-up   200 once all replicas here have been in sync, until the node stops, is fenced or is removed. A full disk
+ *               or a lost majority does not end it: clients must still reach the node
  *     /metrics  what telemetry/metrics.c tells, in Prometheus' text format 0.0.4
  *
- * A node of a cluster that waits to get ready serves only these three and the page's files. Its ACLs may be old then, so /metrics names no topic.
+ * A node of a cluster that waits to get ready serves only these and the page's files. Its ACLs may be old then, so /metrics names no topic.
  *
  * Owner: shard 0's thread. */
 #include <inttypes.h>
@@ -16,6 +18,7 @@
 
 #include "base/put.h"
 #include "console/console.h"
+#include "controller/op_readiness.h"
 #include "http/server.h"
 #include "http/text.h"
 #include "node/node.h"
@@ -71,6 +74,18 @@ static int put_ready(chronik_node *node, cnk_writer *body) {
     return strcmp(status, "ready") == 0 ? 200 : 503;
 }
 
+static int put_caught_up(chronik_node *node, cnk_writer *body) {
+    cnk_wal_stats wal;
+    cnk_wal_stats_get(node->rt.wal, &wal);
+    const char *against = wal.fenced                                          ? "fenced"
+                          : atomic_load(&node->rt.state) != CNK_RUNTIME_READY ? "not ready"
+                          : cnk_broker_is_removed(node->rt.broker)            ? "removed"
+                          : !cnk_broker_caught_up(node->rt.broker)            ? "catching up"
+                                                                              : NULL;
+    cnk_putf(body, "{\"status\":\"%s\"}\n", against ? against : "ready");
+    return against ? 503 : 200;
+}
+
 /* Metrics name all topics, so a user needs a right on the cluster. */
 static int put_metrics(chronik_node *node, cnk_http_request *r) {
     if (!cnk_conf_bool(node->rt.conf, CNK_CONF_METRICS_OPEN)) {
@@ -89,6 +104,7 @@ static int probe(chronik_node *node, cnk_http_request *r) {
     if (strcmp(r->path, "/metrics") == 0) return put_metrics(node, r);
     if (strcmp(r->path, "/health") == 0) return put_health(node, r);
     if (strcmp(r->path, "/ready") == 0) return put_ready(node, r->body);
+    if (strcmp(r->path, "/ready/caught-up") == 0) return put_caught_up(node, r->body);
     return CNK_HTTP_ELSEWHERE;
 }
 

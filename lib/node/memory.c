@@ -91,9 +91,8 @@ static void wire(chronik_node *node) {
 }
 
 static int make(chronik_node *node, const chronik_config *config, size_t loop_count, chronik_error *err) {
-    int rc = cnk_conf_copy(cnk_config_conf(config), &node->rt.conf);
+    int rc = cnk_config_for_host(config, err, &node->rt.conf);
     if (rc) return rc;
-    if ((rc = cnk_conf_check(node->rt.conf, err))) return rc;
     const char *advertised = cnk_conf_text(node->rt.conf, CNK_CONF_ADVERTISED_ADDR);
     if (advertised[0] &&
         (rc = cnk_conf_advertised_parse(advertised, node->transport.advertised_host,

@@ -21,17 +21,18 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "client/call_fetch.h"
+#include "datadir/expected.h"
 #include "datadir/identity.h"
 #include "datadir/restore.h"
 #include "io/event.h"
 #include "io/gate.h"
 #include "io/lossy.h"
 #include "io/system.h"
+#include "node/waiting.h"
 #include "rest/access.h"
 #include "rest/login.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
-#include "transport/bootstrap.h"
 #include "transport/listen.h"
 #include "transport/listener_security.h"
 
@@ -86,7 +87,7 @@ static void *first_shard_main(void *arg) {
     chronik_node *node = s->node;
     chronik_error err = CHRONIK_ERROR_INIT;
     name_thread(s);
-    int rc = cnk_transport_bootstrap(&node->transport, &err);
+    int rc = cnk_node_bootstrap(node, &err);
     if (!rc) rc = cnk_node_open(node, &err);
     for (size_t i = 1; !rc && i < node->rt.shard_count; i++)
         rc = start_thread(&node->threads[i], other_shard_main, &err);
@@ -153,6 +154,7 @@ static int take_world(chronik_node *node, chronik_error *err) {
                             named ? (int32_t)cnk_conf_int(c, CNK_CONF_NODE_ID) : -1, err, &node->lock,
                             &node->rt.identity);
     if (!rc) rc = take_self(node, err);
+    if (!rc) rc = cnk_datadir_expected_check(&node->rt, err);
     if (rc) return rc;
     if (node->rt.peer_count > 0 && node->host_loops) return no_cluster(err);
     if (node->rt.peer_count > 0 && node->rt.shard_count > 1) {

@@ -20,8 +20,7 @@
 enum {
     STOP_TICK_MS = 5, /* how often a stopping node looks whether all is closed */
     HAND_OVER_MS = 500,
-    GREETING_MS = 100,    /* for a new connection's first requests */
-    NEEDED_MS_MAX = 20000 /* and half of the time that the stop has */
+    GREETING_MS = 100 /* for a new connection's first requests */
 };
 
 static void shard_closed(chronik_post *post);
@@ -215,7 +214,7 @@ static void stop_message(chronik_post *post) {
     cnk_runtime_ready_set(&node->rt, CHRONIK_ESHUTDOWN, NULL);
     cnk_runtime_log(&node->rt, CHRONIK_LOG_INFO, "stopping");
     const uint64_t now = loop->ops->now_ns(loop->self);
-    const int needed_ms = deadline_ms / 2 < NEEDED_MS_MAX ? deadline_ms / 2 : NEEDED_MS_MAX;
+    const int needed_ms = deadline_ms / 2;
     if (needed_ms > 0 && cnk_broker_is_needed(node->rt.broker)) {
         node->needed_until_ns = now + (uint64_t)needed_ms * 1000000u;
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,

@@ -2,6 +2,8 @@
  * /admin/status shows how far it is. One at a time. Instead of an id it takes the address of a node that waits.
  * begin=ADDRESS makes a single node the first of a cluster (node/grow.c).
  *
+ * POST /admin/shrink?nodes=3 takes one step: 202 {"done":false,"status":"…"}. The caller repeats it until 200 {"done":true,…}.
+ *
  * Owner: shard 0's thread. */
 #include "rest/admin_nodes.h"
 
@@ -15,7 +17,7 @@
 #include "rest/rest.h"
 #include "runtime/runtime.h"
 
-enum { BODY_BYTES = 400 };
+enum { BODY_BYTES = CNK_NODE_REASON_BYTES + 40 };
 
 static void put(char body[BODY_BYTES], int code, const char *text) {
     snprintf(body, BODY_BYTES, "{\"%s\":\"%s\"}\n", code ? "error" : "status", text);
@@ -30,6 +32,19 @@ static void on_done(void *arg, int code, const char *text) {
     rest->nodes_change = false;
     cnk_rest_host_cause(rest->nodes_waiter, code);
     if (rest->nodes_waiter) cnk_http_answer(rest->nodes_waiter, status_of(code), body);
+    rest->nodes_waiter = NULL;
+}
+
+static void on_shrink_step(void *arg, int code, const char *text) {
+    cnk_rest *rest = arg;
+    char body[BODY_BYTES];
+    if (code != 0 && code != CHRONIK_EBUSY) {
+        on_done(rest, code, text);
+        return;
+    }
+    snprintf(body, sizeof body, "{\"done\":%s,\"status\":\"%s\"}\n", code ? "false" : "true", text);
+    rest->nodes_change = false;
+    if (rest->nodes_waiter) cnk_http_answer(rest->nodes_waiter, code ? 202 : 200, body);
     rest->nodes_waiter = NULL;
 }
 
@@ -66,6 +81,22 @@ static int begin(const cnk_http_request *r, const char *list) {
     return refuse(r, 409, CHRONIK_EINVAL, err.text);
 }
 
+static int change(const cnk_http_request *r, cnk_node_change what, int32_t id) {
+    cnk_rest *rest = cnk_rest_of(r);
+    const bool shrinks = what == CNK_NODE_SHRINK;
+    if (rest->nodes_change)
+        return refuse(r, shrinks ? 503 : 409, CHRONIK_EBUSY, "another change is being committed; try again");
+    rest->nodes_change = true;
+    rest->nodes_waiter = r->waiter;
+    const int rc = cnk_broker_change_node(rest->rt->broker, what, id, shrinks ? on_shrink_step : on_done, rest);
+    if (rc == 0) return CNK_HTTP_LATER;
+    rest->nodes_change = false;
+    rest->nodes_waiter = NULL;
+    return refuse(r, 503, rc,
+                  "the nodes have no leader at the moment; try again. If half of them or more are lost for good, run "
+                  "'chronikd cluster recover --lost ID,ID'");
+}
+
 int cnk_rest_admin_nodes(cnk_http_request *r) {
     static const char *const names[] = {[CNK_NODE_ADD] = "add=",
                                         [CNK_NODE_REMOVE] = "remove=",
@@ -84,16 +115,15 @@ int cnk_rest_admin_nodes(cnk_http_request *r) {
     const long id = what >= CNK_NODE_REBALANCE ? 0 : id_of(cnk_rest_of(r)->rt->broker, r->query + strlen(names[what]));
     if (id < 0)
         return refuse(r, 400, CHRONIK_EINVAL, "give the id of a node, or the host of a node that is waiting to join");
-    if (cnk_rest_of(r)->nodes_change)
-        return refuse(r, 409, CHRONIK_EBUSY, "another change is being committed; try again");
-    cnk_rest_of(r)->nodes_change = true;
-    cnk_rest_of(r)->nodes_waiter = r->waiter;
-    const int rc =
-        cnk_broker_change_node(cnk_rest_of(r)->rt->broker, (cnk_node_change)what, (int32_t)id, on_done, cnk_rest_of(r));
-    if (rc == 0) return CNK_HTTP_LATER;
-    cnk_rest_of(r)->nodes_change = false;
-    cnk_rest_of(r)->nodes_waiter = NULL;
-    return refuse(r, 503, rc,
-                  "the nodes have no leader at the moment; try again. If half of them or more are lost for good, run "
-                  "'chronikd cluster recover --lost ID,ID'");
+    return change(r, (cnk_node_change)what, (int32_t)id);
+}
+
+int cnk_rest_admin_shrink(cnk_http_request *r) {
+    char *end = NULL;
+    const long size = strncmp(r->query, "nodes=", 6) == 0 ? strtol(r->query + 6, &end, 10) : 0;
+    if (size < 1 || size > INT32_MAX || *end)
+        return refuse(r, 400, CHRONIK_EINVAL, "give the number of nodes that stay, as in nodes=3");
+    if (cnk_rest_of(r)->rt->peer_count > 0) return change(r, CNK_NODE_SHRINK, (int32_t)size);
+    cnk_put(r->body, "{\"done\":true,\"status\":\"this is a single node\"}\n");
+    return 200;
 }

@@ -6,5 +6,6 @@
 #include "rest/rest.h"
 
 int cnk_rest_admin_nodes(cnk_http_request *request);
+int cnk_rest_admin_shrink(cnk_http_request *request);
 
 #endif

@@ -1,13 +1,16 @@
 /* GET /admin/status: the nodes, and who leads which partition. As JSON:
  *
  *     {"node_id":1,"leader_id":2,"is_leader":false,
- *      "nodes":[{"node_id":1,"address":"node1:9092","is_leader":false,"up":true,"state":"up"}, …],
+ *      "nodes":[{"node_id":1,"address":"node1:9092","is_leader":false,"up":true,"state":"up",
+ *                "leaving":false,"version":"0.1.2","free_bytes":1000000}, …],
  *      "waiting":[{"node_id":4,"address":"node4:9092"}, …],
  *      "partitions":[{"topic":"orders","partition":0,"leader":1,"replicas":[1,2,3],"isr":[1,2]}, …],
- *      "damaged_replicas":0,"upgrade_due":false}
+ *      "damaged_replicas":0,"upgrade_due":false,
+ *      "cluster_id":"…","partition_count":1,"unwell_count":1,"leaderless_count":0}
  *
  * waiting: nodes that have not been let into the cluster. leader_id: of the metadata; -1: unknown. isr: the replicas that are in sync.
- * For people only partitions that want attention are listed.
+ * A waiting node has a "reason" if cluster.admit=auto refuses it. version and free_bytes are null for a node that is down or does not tell them.
+ * For people, and with ?partitions=unwell, only partitions that want attention are listed.
  *
  * Owner: shard 0's thread. */
 #include "rest/admin_status.h"
@@ -16,7 +19,9 @@
 #include <stdio.h>
 
 #include "base/put.h"
+#include "cluster/cluster.h"
 #include "http/server.h"
+#include "http/text.h"
 #include "rest/rest.h"
 #include "transport/announce.h"
 #include "transport/transport.h"
@@ -70,6 +75,22 @@ static bool is_well(const status *s, const cnk_meta_topic *topic, int32_t number
     return leader_of(s, p) >= 0;
 }
 
+static void put_partitions(const status *s) {
+    const bool only_unwell = cnk_http_query_has(s->r->query, "partitions=unwell");
+    size_t all = 0, listed = 0, unwell = 0, leaderless = 0;
+    cnk_put(s->r->body, "],\"partitions\":[");
+    for (size_t t = 0; t < s->image->topic_count; t++)
+        for (int32_t i = 0; i < s->image->by_name[t]->partition_count; i++, all++) {
+            const cnk_meta_topic *topic = s->image->by_name[t];
+            const bool well = is_well(s, topic, i);
+            unwell += !well;
+            leaderless += leader_of(s, &topic->partitions[i]) < 0;
+            if (!well || !only_unwell) put_partition(s, topic, i, listed++ == 0);
+        }
+    cnk_putf(s->r->body, "],\"partition_count\":%zu,\"unwell_count\":%zu,\"leaderless_count\":%zu", all, unwell,
+             leaderless);
+}
+
 static void put_ailing(const status *s) {
     size_t all = 0, ailing = 0;
     cnk_writer *w = s->r->body;
@@ -100,6 +121,26 @@ static size_t led_by(const status *s, int32_t node) {
     return count;
 }
 
+static cnk_condition condition_of(const status *s, int32_t id) {
+    const cnk_broker_options *o = cnk_broker_settings(s->broker);
+    uint64_t total, usable;
+    if (!cnk_broker_node_up(s->broker, id)) return (cnk_condition){0};
+    if (cnk_broker_cluster(s->broker)) return cnk_cluster_condition(cnk_broker_cluster(s->broker), id);
+    return (cnk_condition){.release = o->release,
+                           .free_bytes = o->space(o->hook_arg, &total, &usable) == 0 ? (int64_t)usable : -1};
+}
+
+static void put_node_end(const status *s, int32_t id) {
+    const cnk_meta_node *node = cnk_meta_node_find(s->image, id);
+    const cnk_condition c = condition_of(s, id);
+    char version[32] = "null", free_bytes[24] = "null";
+    if (c.release)
+        snprintf(version, sizeof version, "\"%u.%u.%u\"", c.release / 10000, c.release / 100 % 100, c.release % 100);
+    if (c.release && c.free_bytes >= 0) snprintf(free_bytes, sizeof free_bytes, "%" PRId64, c.free_bytes);
+    cnk_putf(s->r->body, ",\"leaving\":%s,\"version\":%s,\"free_bytes\":%s}",
+             node && (node->flags & CNK_NODE_LEAVES) ? "true" : "false", version, free_bytes);
+}
+
 static void put_node(const status *s, int32_t id, const char *address, bool first) {
     const bool up = cnk_broker_node_up(s->broker, id), leads = id == s->leader;
     if (s->r->text)
@@ -110,9 +151,10 @@ static void put_node(const status *s, int32_t id, const char *address, bool firs
                                : "  answers here");
     else
         cnk_putf(s->r->body,
-                 "%s{\"node_id\":%" PRId32 ",\"address\":\"%s\",\"is_leader\":%s,\"up\":%s,\"state\":\"%s\"}",
+                 "%s{\"node_id\":%" PRId32 ",\"address\":\"%s\",\"is_leader\":%s,\"up\":%s,\"state\":\"%s\"",
                  first ? "" : ",", id, address, leads ? "true" : "false", up ? "true" : "false",
                  cnk_broker_node_state(s->broker, id));
+    if (!s->r->text) put_node_end(s, id);
 }
 
 /* A single node knows no ids of others, so its command names the address. */
@@ -141,12 +183,19 @@ static void put_waiting(const status *s) {
     if (cnk_rest_of(s->r)->rt->peer_count == 0) put_announced(s);
     for (size_t it = 0; cnk_broker_waits(s->broker, &it, &id, host, &port); first = false) {
         const bool known = cnk_meta_node_find(s->image, id) != NULL;
-        if (s->r->text)
-            cnk_putf(s->r->body, "%4" PRId32 " %s:%u waits to be let in: chronikd cluster %s-node %" PRId32 "\n", id,
-                     host, (unsigned)port, known ? "replace" : "add", id);
+        char reason[CNK_NODE_REASON_BYTES];
+        const bool refused = cnk_broker_admission_refused(s->broker, id, reason);
+        if (!s->r->text) {
+            cnk_putf(s->r->body, "%s{\"node_id\":%" PRId32 ",\"address\":\"%s:%u\"", first ? "" : ",", id, host, port);
+            if (refused) cnk_putf(s->r->body, ",\"reason\":\"%s\"", reason);
+            cnk_put(s->r->body, "}");
+            continue;
+        }
+        cnk_putf(s->r->body, "%4" PRId32 " %s:%u waits to be let in: ", id, host, port);
+        if (refused)
+            cnk_putf(s->r->body, "%s\n", reason);
         else
-            cnk_putf(s->r->body, "%s{\"node_id\":%" PRId32 ",\"address\":\"%s:%u\"}", first ? "" : ",", id, host,
-                     (unsigned)port);
+            cnk_putf(s->r->body, "chronikd cluster %s-node %" PRId32 "\n", known ? "replace" : "add", id);
     }
 }
 
@@ -197,9 +246,12 @@ int cnk_rest_admin_status(cnk_http_request *r) {
     if (nodes == NULL)
         put_node(&s, s.self, rest->transport->listener_count > 0 ? rest->transport->listeners[own].text : "", true);
     put_waiting(&s);
+    char cluster[CNK_UUID_TEXT_SIZE];
+    cnk_uuid_format(&rest->rt->identity.cluster_id, cluster);
     cnk_members_stats members;
     cnk_broker_members_get(s.broker, &members);
     if (r->text) {
+        cnk_putf(r->body, "\nCluster id: %s\n", cluster);
         if (members.damaged > 0)
             cnk_putf(r->body, "\nDamaged replicas on this node, which wait for a snapshot: %" PRIu64 "\n",
                      members.damaged);
@@ -208,12 +260,8 @@ int cnk_rest_admin_status(cnk_http_request *r) {
         put_ailing(&s);
         return 200;
     }
-    bool first = true;
-    cnk_put(r->body, "],\"partitions\":[");
-    for (size_t t = 0; t < s.image->topic_count; t++)
-        for (int32_t i = 0; i < s.image->by_name[t]->partition_count; i++, first = false)
-            put_partition(&s, s.image->by_name[t], i, first);
-    cnk_putf(r->body, "],\"damaged_replicas\":%" PRIu64 ",\"upgrade_due\":%s}\n", members.damaged,
-             cnk_broker_upgrade_due(s.broker) ? "true" : "false");
+    put_partitions(&s);
+    cnk_putf(r->body, ",\"cluster_id\":\"%s\",\"damaged_replicas\":%" PRIu64 ",\"upgrade_due\":%s}\n", cluster,
+             members.damaged, cnk_broker_upgrade_due(s.broker) ? "true" : "false");
     return 200;
 }

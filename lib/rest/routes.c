@@ -17,6 +17,7 @@
 #include "rest/admin.h"
 #include "rest/admin_compaction.h"
 #include "rest/admin_compat.h"
+#include "rest/admin_may_stop.h"
 #include "rest/admin_nodes.h"
 #include "rest/admin_recover.h"
 #include "rest/admin_status.h"
@@ -55,7 +56,8 @@ typedef struct route {
 
 static const route routes[] = {
     {"GET", "/admin/status", cnk_rest_admin_status, ON(CLUSTER, DESCRIBE), "The nodes, and who leads which partition",
-     "", NULL, 200, "{\"node_id\":1,\"leader_id\":1,\"is_leader\":true,\"nodes\":[],\"waiting\":[],\"partitions\":[]}"},
+     QUERY("partitions", "unwell: only those with a replica missing or without a leader"), NULL, 200,
+     "{\"node_id\":1,\"leader_id\":1,\"is_leader\":true,\"nodes\":[],\"waiting\":[],\"partitions\":[]}"},
     {"POST", "/admin/nodes", cnk_rest_admin_nodes, ON(CLUSTER, ALTER),
      "Let a node in, take it out, give it an empty disk, spread the partitions, or use a new release's features",
      QUERY("add", "the id of a node, or the host of one that waits") "," QUERY("remove", "an id") "," QUERY(
@@ -67,6 +69,13 @@ static const route routes[] = {
                                                                                       "at which the nodes of its new "
                                                                                       "cluster reach it"),
      NULL, 202, "{\"status\":\"node 4 is let in\"}"},
+    {"GET", "/admin/may-stop", cnk_rest_admin_may_stop, ON(CLUSTER, DESCRIBE),
+     "Whether the metadata and all partitions keep a majority in sync without this node", "", NULL, 200,
+     "{\"node_id\":1,\"blocking\":[],\"blocking_count\":0,\"metadata_blocks\":false,\"may_stop\":true,"
+     "\"reason\":\"node 1 may stop\"}"},
+    {"POST", "/admin/shrink", cnk_rest_admin_shrink, ON(CLUSTER, ALTER),
+     "Remove the nodes with the highest ids, one step at a time. Repeat it while the status is 202",
+     QUERY("nodes", "how many stay"), NULL, 200, "{\"done\":true,\"status\":\"the cluster has 3 nodes\"}"},
     {"POST", CNK_REST_RECOVER_PATH, cnk_rest_admin_recover, ON(CLUSTER, ALTER),
      "Go on from the surviving replicas after a majority is lost for good. Acknowledged records may be lost",
      RECOVER_LOST "," RECOVER_YES "," RECOVER_EMPTY, NULL, 200,
@@ -233,7 +242,7 @@ static bool fits(cnk_http_request *r, const route *t) {
 static bool changes_nodes(const route *t) {
     return t->run == cnk_rest_admin_nodes || t->run == cnk_rest_admin_add_node ||
            t->run == cnk_rest_admin_remove_node || t->run == cnk_rest_admin_rebalance ||
-           t->run == cnk_rest_admin_recover;
+           t->run == cnk_rest_admin_recover || t->run == cnk_rest_admin_shrink;
 }
 
 static int run(cnk_http_request *r, const route *t) {

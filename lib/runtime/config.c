@@ -4,10 +4,12 @@
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
+#include <unistd.h>
 
 #include "base/error.h"
 #include "base/mem.h"
 #include "conf/listener_options.h"
+#include "conf/pattern.h"
 #include "io/posix.h"
 
 struct chronik_config {
@@ -103,9 +105,19 @@ static int check_typed_dir(const cnk_conf *conf, chronik_error *err) {
                      cnk_conf_origin(conf, CNK_CONF_DATA_DIR), typed, cnk_conf_text(conf, CNK_CONF_DATA_DIR));
 }
 
+int cnk_config_for_host(const chronik_config *config, chronik_error *err, cnk_conf **ret_conf) {
+    char host[CNK_CONF_HOST_BYTES] = "";
+    if (cnk_conf_copy(config->conf, ret_conf)) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+    if (gethostname(host, sizeof host - 1) != 0) host[0] = 0;
+    const int rc = cnk_conf_pattern_apply(*ret_conf, host, err);
+    return rc ? rc : cnk_conf_check(*ret_conf, err);
+}
+
 int chronik_config_check(const chronik_config *config, chronik_error *err) {
     if (!config) return cnk_error(err, CHRONIK_EINVAL, 0, "a config is needed");
-    int rc = cnk_conf_check(config->conf, err);
+    cnk_conf *own = NULL;
+    const int rc = cnk_config_for_host(config, err, &own);
+    cnk_conf_free(own);
     return rc ? rc : check_typed_dir(config->conf, err);
 }
 

@@ -30,6 +30,8 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_TWO_VOTERS,     /* each new member votes as soon as it has caught up, so one voter becomes two */
     CNK_BROKER_BUG_ENDS_UNASKED,   /* a leader names a partition's end without asking whether it still leads */
     CNK_BROKER_BUG_GOES_ALONE,     /* one of two voters goes on alone whenever it hears no leader */
+    CNK_BROKER_BUG_REPLACES_ANY,   /* a node is replaced unasked, though a partition needs its old disk */
+    CNK_BROKER_BUG_REPLACES_GONE,  /* it is replaced by a directory that has stopped asking */
     CNK_BROKER_BUG_LOST_RETURN,    /* directories that a recovery has given up are let in again */
     CNK_BROKER_BUG_ANY_WINS,       /* a recovery takes the first surviving replica, not the newest */
     CNK_BROKER_BUG_NO_GAP,         /* a recovery gives out the lost offsets again */

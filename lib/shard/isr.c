@@ -86,10 +86,7 @@ static bool lacks(const cnk_nodes *n, const cnk_replica *r, int32_t node, uint64
 }
 
 static bool votes(const cnk_nodes *n, const cnk_replica *r, int32_t node) {
-    const cnk_voters *voters = &cnk_replica_config_of(r)->new_;
-    for (size_t i = 0; i < voters->count; i++)
-        if (cnk_replica_member(&voters->voter[i]) == cnk_shard_peers_member(n, node)) return true;
-    return false;
+    return cnk_shard_peers_among(n, &cnk_replica_config_of(r)->new_, node);
 }
 
 static void judge(cnk_nodes *n, const cnk_meta_partition *mp, const cnk_replica *r, behind *l) {
@@ -121,16 +118,24 @@ void cnk_shard_isr_look(cnk_nodes *n, const cnk_meta_partition *mp, const cnk_re
     if (!any) forget(n, l);
 }
 
-static bool needs_this_node(const cnk_nodes *n, const cnk_replica *r, const cnk_meta_list *out) {
-    const cnk_voters *voters = &cnk_replica_config_of(r)->new_;
+/* A voter whose directory has been replaced is out of sync until the new directory votes in its place. */
+static cnk_quorum quorum_of(const cnk_nodes *n, const cnk_voters *voters, const behind *l) {
     size_t in_sync = 0, well = 0;
+    if (voters->count < 2 || !cnk_shard_peers_among(n, voters, n->broker->options.node_id)) return CNK_QUORUM_KEPT;
     for (size_t i = 0; i < voters->count; i++) {
         const int32_t node = voters->voter[i].node;
         if (node == n->broker->options.node_id || !cnk_shard_peers_well(n, node)) continue;
         well++;
-        in_sync += !cnk_meta_list_has(out, node);
+        in_sync += cnk_shard_peers_among(n, voters, node) && !(l && cnk_meta_list_has(&l->out, node));
     }
-    return in_sync * 2 <= voters->count && well * 2 > voters->count;
+    return in_sync * 2 > voters->count ? CNK_QUORUM_KEPT : well * 2 > voters->count ? CNK_QUORUM_LAGS : CNK_QUORUM_LOST;
+}
+
+cnk_quorum cnk_shard_isr_without_self(const cnk_nodes *n, const cnk_replica *r) {
+    const behind *l = cnk_map_get(&n->behind.by_stream, cnk_replica_stream_id(r));
+    const cnk_quorum next = quorum_of(n, &cnk_replica_config_of(r)->new_, l);
+    const cnk_quorum old = quorum_of(n, &cnk_replica_config_of(r)->old, l);
+    return next > old ? next : old;
 }
 
 bool cnk_broker_is_needed(const cnk_broker *broker) {
@@ -140,9 +145,11 @@ bool cnk_broker_is_needed(const cnk_broker *broker) {
         const behind *l = CNK_CONTAINER(node, behind, node);
         const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), l->stream);
         const cnk_replica *r = p && !p->gone ? p->replica : NULL;
-        if (r && !cnk_meta_list_has(&l->out, broker->options.node_id) && needs_this_node(n, r, &l->out)) return true;
+        if (r && !cnk_meta_list_has(&l->out, broker->options.node_id) &&
+            cnk_shard_isr_without_self(n, r) == CNK_QUORUM_LAGS)
+            return true;
     }
-    return false;
+    return n->confirmed && cnk_shard_isr_without_self(n, cnk_publisher_replica(broker->publisher)) == CNK_QUORUM_LAGS;
 }
 
 bool cnk_broker_in_sync(const cnk_broker *broker, const cnk_meta_partition *mp, int32_t node) {

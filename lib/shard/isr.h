@@ -14,6 +14,15 @@ bool cnk_shard_isr_enough(const cnk_partition *partition, int32_t minimum);
  *  ENOTLEADER  this node no longer leads, so it cannot tell */
 int cnk_shard_isr_reached(const cnk_partition *partition, int32_t minimum, uint64_t index);
 
+typedef enum cnk_quorum {
+    CNK_QUORUM_KEPT, /* a majority is in sync. Also if this node has no vote, or the only one */
+    CNK_QUORUM_LAGS, /* a majority is well, but has to catch up */
+    CNK_QUORUM_LOST
+} cnk_quorum;
+
+/* The state of the replica's group if this node stopped. */
+cnk_quorum cnk_shard_isr_without_self(const cnk_nodes *nodes, const cnk_replica *replica);
+
 /* The list of replicas that are out of sync. */
 
 /* Each round; or NULL. */

@@ -69,6 +69,13 @@ uint64_t cnk_shard_peers_member(const cnk_nodes *n, int32_t node) {
     return 0;
 }
 
+bool cnk_shard_peers_among(const cnk_nodes *n, const cnk_voters *voters, int32_t node) {
+    const uint64_t member = cnk_shard_peers_member(n, node);
+    for (size_t i = 0; i < voters->count; i++)
+        if (cnk_replica_member(&voters->voter[i]) == member) return true;
+    return false;
+}
+
 /* Streams ascend within a topic. */
 const cnk_meta_topic *cnk_shard_peers_topic(const cnk_meta_image *image, uint64_t stream, int32_t *ret_partition) {
     for (size_t t = 0; t < image->topic_count; t++) {

@@ -77,6 +77,8 @@ cnk_voters cnk_shard_peers_of(const cnk_broker *broker, const cnk_meta_image *im
 const cnk_meta_topic *cnk_shard_peers_topic(const cnk_meta_image *image, uint64_t stream, int32_t *ret_partition);
 uint64_t cnk_shard_peers_member(const cnk_nodes *nodes, int32_t node); /* as Raft names it; 0: there is none */
 bool cnk_shard_peers_well(const cnk_nodes *nodes, int32_t node);       /* it is up, and its disk is well */
+/* Is the node one of the voters, with its present directory? */
+bool cnk_shard_peers_among(const cnk_nodes *nodes, const cnk_voters *voters, int32_t node);
 void cnk_shard_peers_after(const cnk_nodes *nodes, cnk_deadline *deadline, uint32_t ticks);
 
 /* Hands the lead to a node that is well and has all that is committed; `turn` chooses among several. False: none can have it. */

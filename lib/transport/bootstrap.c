@@ -1,13 +1,16 @@
 /* Founding a cluster (cluster/found.h), before anything else of a node is opened: on shard 0's thread, which has nothing else to do. Each node asks
  * all that cluster.peers names, itself among them, what they have written down, and answers whoever asks. Once the cluster has begun, the links answer
- * (cluster/link.c), for nodes that have not heard of it yet. */
+ * (cluster/link.c), for nodes that have not heard of it yet.
+ *
+ * With cluster.peers.pattern the list has every possible node, and only the first three are founders. Jobs look up the names and connect. */
 #include "transport/bootstrap.h"
 
 #include <stdio.h>
-#include <time.h>
 
 #include "base/error.h"
 #include "cluster/frame.h"
+#include "conf/pattern.h"
+#include "datadir/expected.h"
 #include "datadir/identity.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
@@ -19,8 +22,8 @@
 enum {
     TALKS_MAX = 64,
     TALK_MS = 2000,
-    PAUSE_MS = 10,
     ASK_MS = 100,
+    ABSENT_MS = 1000, /* between tries at a later place of a pattern, which may not exist */
     ANNOUNCE_MS = 1000,
     CONNECT_MS = 300,
     HEARD_MS = 3000, /* an answer counts for so long */
@@ -34,15 +37,30 @@ typedef struct talk {    /* a connection for one question and its answer */
     cnk_uuid nonce; /* of this node's question */
 } talk;
 
+typedef struct dial { /* connects to one place of the list */
+    chronik_job job;
+    struct founder *founder;
+    const cnk_conf_peer *to;
+    const cnk_conf_peer *announces; /* this node, if a refusal is to be followed by announce.h; else NULL */
+    uint64_t due_ms, announce_ms;
+    bool busy;
+    int code, fd;
+} dial;
+
 typedef struct founder {
+    cnk_bootstrap_wait *wait;
+    size_t founders;   /* the first places of the list */
+    cnk_uuid expected; /* cluster.expect.id, or zero */
+    dial dials[CNK_CONF_PEERS_MAX];
     cnk_transport *transport;
     int listener;
     talk talks[TALKS_MAX];
     cnk_found_place places[CNK_CONF_PEERS_MAX];
-    uint64_t heard_ms[CNK_CONF_PEERS_MAX], ask_ms, told_ms;
-    uint64_t announced_ms[CNK_CONF_PEERS_MAX];
-    uint64_t refused_ms[2];    /* told: of one that was asked, of one that came */
-    uint32_t own_place;        /* as cnk_found_say has it */
+    uint64_t heard_ms[CNK_CONF_PEERS_MAX], since_ms;
+    uint64_t told_ms[CNK_FOUND_EXPECTS + 1]; /* by cnk_found_why */
+    uint64_t doubted_ms;                     /* when an answer last failed for its secret or certificate */
+    uint64_t refused_ms[2];                  /* told: of one that was asked, of one that came */
+    uint32_t own_place;                      /* as cnk_found_say has it */
     const cnk_founding *alone; /* NULL: it is fresh, like the others. Else the cluster begins with what this node has */
 } founder;
 
@@ -84,19 +102,25 @@ static bool may_know(const cnk_founding *founding, const cnk_found_say *asks) {
            cnk_founding_has(founding, &directory, &id);
 }
 
-/* `asks`: the question that this answers; NULL: it is one itself. */
-static bool say(const founder *f, transport_rpc *with, const cnk_found_say *asks, bool refuses, const cnk_uuid *nonce) {
+/* NULL: no address of the list has led here yet. */
+static const cnk_conf_peer *own_entry(const founder *f) {
+    for (size_t i = 0; i < f->transport->rt->peer_count; i++)
+        if ((uint32_t)f->transport->peers[i].id + 1 == f->own_place) return &f->transport->peers[i];
+    return NULL;
+}
+
+/* `asks`: the question that this answers; NULL: it is one itself. `place`: as cnk_found_say has it. */
+static bool say(const founder *f, transport_rpc *with, const cnk_found_say *asks, bool refuses, const cnk_uuid *nonce,
+                uint32_t place) {
     const cnk_identity *id = &f->transport->rt->identity;
-    cnk_found_say s = {
-        .directory = id->directory_id, .founding = f->alone ? *f->alone : id->founding, .place = f->own_place};
+    cnk_found_say s = {.directory = id->directory_id, .founding = f->alone ? *f->alone : id->founding, .place = place};
     if (!asks || !may_know(&s.founding, asks)) s.founding.secret = (cnk_uuid){{0}};
     if (!asks) s.key = id->key;
     if (!asks) s.nonce = *nonce;
     if (!cnk_uuid_is_zero(&id->key) || f->alone)
         s.bits = (uint8_t)(CNK_FOUND_KNOWS_PROOFS | (refuses ? CNK_FOUND_REFUSES : 0u));
-    for (size_t i = 0; i < f->transport->rt->peer_count; i++) {
-        const cnk_conf_peer *p = &f->transport->peers[i];
-        if ((uint32_t)p->id + 1 != f->own_place) continue;
+    const cnk_conf_peer *p = own_entry(f);
+    if (p) {
         memcpy(s.stranger.host, p->host, sizeof s.stranger.host);
         s.stranger.kafka = p->kafka;
         s.stranger.wal = p->wal;
@@ -112,34 +136,51 @@ static bool say(const founder *f, transport_rpc *with, const cnk_found_say *asks
     return w.error == 0 && cnk_transport_rpc_send(f->transport, with, bytes, w.len);
 }
 
-/* The port for nodes is closed there, so it may be a single node. */
-static void announce(founder *f, size_t place) {
-    const cnk_transport *transport = f->transport;
-    if (f->announced_ms[place] == 0) f->announced_ms[place] = now_ms(f); /* most are just starting */
-    if (now_ms(f) - f->announced_ms[place] < ANNOUNCE_MS) return;
-    f->announced_ms[place] = now_ms(f);
-    for (size_t i = 0; i < transport->rt->peer_count; i++)
-        if ((uint32_t)transport->peers[i].id + 1 == f->own_place)
-            cnk_transport_waiting_announce(transport, &transport->peers[i], &transport->peers[place]);
+/* If the port for nodes is closed there, it may be a single node. */
+static int64_t dial_step(chronik_job *job) {
+    dial *d = CNK_CONTAINER(job, dial, job);
+    const chronik_io *io = d->founder->wait->io;
+    d->code = io->net_ops->connect(io->net, d->to->host, d->to->raft, CONNECT_MS, NULL, &d->fd);
+    if (d->code == CHRONIK_ECLOSED && d->announces)
+        cnk_transport_waiting_announce(d->founder->transport, d->announces, d->to);
+    return CHRONIK_JOB_DONE;
+}
+
+/* A question with this node's place asks to be let in. Another cluster than the expected one would get a member that never comes. */
+static uint32_t place_for(const founder *f, const cnk_found_place *to) {
+    const bool fits = cnk_uuid_is_zero(&f->expected) || cnk_uuid_equal(&f->expected, &to->says.founding.cluster_id);
+    return fits ? f->own_place : 0;
+}
+
+static void dial_done(chronik_job *job) {
+    dial *d = CNK_CONTAINER(job, dial, job);
+    founder *f = d->founder;
+    const size_t place = (size_t)(d - f->dials);
+    d->busy = false;
+    d->due_ms = now_ms(f) + (d->code != 0 && place >= f->founders ? ABSENT_MS : ASK_MS);
+    f->places[place].absent = d->code != 0;
+    if (d->code != 0) return;
+    const cnk_uuid nonce = any_id(f->transport);
+    transport_rpc *with = cnk_transport_rpc_new(f->transport, d->fd, d->to->host);
+    if (with && say(f, with, NULL, false, &nonce, place_for(f, &f->places[place])))
+        talk_begin(f, with, (int)place, nonce);
+    else
+        cnk_transport_rpc_free(f->transport, with);
 }
 
 static void ask_all(founder *f) {
-    cnk_transport *transport = f->transport;
-    for (size_t i = 0; i < transport->rt->peer_count; i++) {
-        int fd;
-        bool asked = false;
+    for (size_t i = 0; i < f->transport->rt->peer_count; i++) {
+        dial *d = &f->dials[i];
+        bool asked = d->busy;
         for (int t = 0; t < TALKS_MAX; t++) asked |= f->talks[t].with && f->talks[t].place == (int)i;
-        if (asked) continue;
-        const int rc = net_of(f)->connect(transport->rt->io->net, transport->peers[i].host, transport->peers[i].raft,
-                                          CONNECT_MS, NULL, &fd);
-        if (rc == CHRONIK_ECLOSED) announce(f, i);
-        if (rc != 0) continue;
-        const cnk_uuid nonce = any_id(f->transport);
-        transport_rpc *with = cnk_transport_rpc_new(transport, fd, transport->peers[i].host);
-        if (with && say(f, with, NULL, false, &nonce))
-            talk_begin(f, with, (int)i, nonce);
-        else
-            cnk_transport_rpc_free(transport, with);
+        if (asked || now_ms(f) < d->due_ms) continue;
+        d->founder = f;
+        d->to = &f->transport->peers[i];
+        d->announces = i < f->founders && d->announce_ms != 0 && now_ms(f) >= d->announce_ms ? own_entry(f) : NULL;
+        if (d->announces || d->announce_ms == 0) d->announce_ms = now_ms(f) + ANNOUNCE_MS; /* most are just starting */
+        d->busy = true;
+        d->job = (chronik_job){.loop = f->wait->loop, .step = dial_step, .done = dial_done};
+        f->wait->io->jobs_ops->submit(f->wait->io->jobs, CHRONIK_LANE_REMOTE, &d->job);
     }
 }
 
@@ -148,8 +189,18 @@ static bool has_secret(const cnk_transport *transport) {
     return transport->secrets.count > 0 && cnk_uuid_is_zero(&transport->secrets.drawn);
 }
 
+static void set_reason(const founder *f, const char *text) {
+    snprintf(f->wait->reason, sizeof f->wait->reason, "%.*s", (int)sizeof f->wait->reason - 1, text);
+    for (char *p = f->wait->reason; *p; p++)
+        if (*p == '"' || *p == '\\' || *p < ' ' || *p > '~') *p = '?';
+}
+
 static void tell_refused(founder *f, bool came, const char *text) {
     uint64_t *last = &f->refused_ms[came];
+    if (!came) {
+        set_reason(f, text);
+        f->doubted_ms = now_ms(f);
+    }
     if (*last != 0 && now_ms(f) - *last < TELL_MS) return;
     *last = now_ms(f);
     cnk_runtime_log(f->transport->rt, CHRONIK_LOG_WARN, "%s", text);
@@ -178,7 +229,7 @@ static void answer(founder *f, const talk *t, const cnk_found_say *asks) {
         has_secret(f->transport) && !cnk_found_proves(asks, &f->transport->secrets, true, &asks->nonce);
     if (refuses) tell_refused(f, true, "refused a node that has another cluster.secret than this one, or none");
     if (!refuses || asks->bits)
-        (void)say(f, t->with, asks, refuses, &asks->nonce); /* earlier releases would believe it */
+        (void)say(f, t->with, asks, refuses, &asks->nonce, f->own_place); /* earlier releases would believe it */
 }
 
 static void heard(founder *f, talk *t) {
@@ -229,31 +280,45 @@ static void accept_all(founder *f) {
         if ((with = cnk_transport_rpc_new(f->transport, fd, NULL)) != NULL) talk_begin(f, with, -1, (cnk_uuid){{0}});
 }
 
-static void tell_elsewhere(const founder *f) {
-    const unsigned own = f->own_place > 0 ? f->own_place - 1 : 0;
-    cnk_runtime_log(f->transport->rt, CHRONIK_LOG_WARN,
-                    "the cluster has begun without this data directory. On one of its nodes run 'chronikd cluster "
-                    "add-node %u' if this "
-                    "node is new, or 'chronikd cluster replace-node %u' if it has lost its disk",
-                    own, own);
+static void describe(const founder *f, cnk_found_why why, size_t place, char *text, size_t size) {
+    const cnk_conf *conf = f->transport->rt->conf;
+    const cnk_conf_peer *p = &f->transport->peers[place < f->transport->rt->peer_count ? place : 0];
+    if (why == CNK_FOUND_WAITS)
+        snprintf(text, size, "the cluster begins when all its nodes are up: waiting for %s:%u", p->host, p->raft);
+    else if (why == CNK_FOUND_TWICE)
+        snprintf(text, size, "%s:%u in cluster.peers leads to the same node as another address", p->host, p->raft);
+    else if (why == CNK_FOUND_NOT_LISTED)
+        snprintf(text, size, "none of the addresses in cluster.peers leads to this node; %s",
+                 cnk_conf_has_pattern(conf) ? "check cluster.peers.pattern, or wait for DNS"
+                                            : "add it to its own list");
+    else if (why == CNK_FOUND_EXPECTS)
+        snprintf(text, size,
+                 "this data directory is empty, and no node of cluster %.22s answers. If all its disks are lost, "
+                 "restore them with --recover-from, or remove cluster.expect.id to begin anew",
+                 cnk_conf_text(conf, CNK_CONF_CLUSTER_EXPECT));
+    else if (cnk_conf_int(conf, CNK_CONF_CLUSTER_ADMIT) != 0)
+        snprintf(text, size,
+                 "the cluster has begun without this data directory. If it does not let this node in, 'chronikd "
+                 "cluster status' on one of its nodes says why");
+    else
+        snprintf(text, size,
+                 "the cluster has begun without this data directory. On one of its nodes run 'chronikd cluster "
+                 "add-node %u' if this node is new, or 'chronikd cluster replace-node %u' if it has lost its disk",
+                 f->own_place - 1, f->own_place - 1);
 }
 
 static void tell(founder *f, cnk_found_why why, size_t place) {
-    static const char *const texts[] = {[CNK_FOUND_NOT_LISTED] =
-                                            "none of the addresses in cluster.peers leads to this node"};
-    const cnk_conf_peer *p = &f->transport->peers[place < f->transport->rt->peer_count ? place : 0];
-    if (why == CNK_FOUND_GOES_ON || (f->told_ms != 0 && now_ms(f) - f->told_ms < TELL_MS)) return;
-    f->told_ms = now_ms(f);
-    if (why == CNK_FOUND_WAITS)
-        cnk_runtime_log(f->transport->rt, CHRONIK_LOG_INFO,
-                        "the cluster begins when all its nodes are up: waiting for %s:%u", p->host, (unsigned)p->raft);
-    else if (why == CNK_FOUND_TWICE)
-        cnk_runtime_log(f->transport->rt, CHRONIK_LOG_WARN,
-                        "%s:%u in cluster.peers leads to the same node as another address", p->host, (unsigned)p->raft);
-    else if (why == CNK_FOUND_ELSEWHERE)
-        tell_elsewhere(f);
-    else
-        cnk_runtime_log(f->transport->rt, CHRONIK_LOG_WARN, "%s", texts[why]);
+    const uint64_t now = now_ms(f);
+    char text[sizeof f->wait->reason];
+    if (why == CNK_FOUND_ELSEWHERE && f->own_place == 0) why = CNK_FOUND_NOT_LISTED;
+    if (why == CNK_FOUND_GOES_ON || (why == CNK_FOUND_NOT_LISTED && f->own_place > 0)) return; /* no founder */
+    if ((why == CNK_FOUND_NOT_LISTED || why == CNK_FOUND_EXPECTS) && now - f->since_ms < HEARD_MS)
+        return; /* too early */
+    describe(f, why, place, text, sizeof text);
+    if (f->doubted_ms == 0 || now - f->doubted_ms > HEARD_MS) set_reason(f, text);
+    if (f->told_ms[why] != 0 && now - f->told_ms[why] < TELL_MS) return;
+    f->told_ms[why] = now;
+    cnk_runtime_log(f->transport->rt, why == CNK_FOUND_WAITS ? CHRONIK_LOG_INFO : CHRONIK_LOG_WARN, "%s", text);
 }
 
 /* The id that this node was given is the list's, or it could not start again. */
@@ -291,10 +356,21 @@ static bool settle_secret(founder *f, cnk_founding *next, bool new) {
     return !cnk_uuid_is_zero(&next->secret);
 }
 
+/* As cnk_found_step, with the rules for patterns and cluster.expect.id. */
+static bool decide(const founder *f, const cnk_uuid *spare, cnk_founding *ret_next, cnk_found_why *ret_why,
+                   size_t *ret_place) {
+    const cnk_runtime *rt = f->transport->rt;
+    cnk_found_place places[CNK_CONF_PEERS_MAX];
+    size_t count;
+    *ret_why = cnk_found_select(f->places, rt->peer_count, f->founders, &f->expected, places, &count, ret_place);
+    return *ret_why == CNK_FOUND_GOES_ON && cnk_found_step(&rt->identity.directory_id, &rt->identity.founding, places,
+                                                           count, spare, ret_next, ret_why, ret_place);
+}
+
 static int step(founder *f, chronik_error *err) {
     cnk_transport *transport = f->transport;
     cnk_founding next;
-    cnk_found_why why;
+    cnk_found_why why = CNK_FOUND_GOES_ON;
     size_t place = 0;
     const cnk_uuid spare = any_id(f->transport);
     for (size_t i = 0; i < transport->rt->peer_count; i++)
@@ -303,8 +379,7 @@ static int step(founder *f, chronik_error *err) {
     if (changes)
         next = *f->alone;
     else if (f->alone == NULL)
-        changes = cnk_found_step(&transport->rt->identity.directory_id, &transport->rt->identity.founding, f->places,
-                                 transport->rt->peer_count, &spare, &next, &why, &place);
+        changes = decide(f, &spare, &next, &why, &place);
     tell(f, f->alone == NULL ? why : changes ? CNK_FOUND_GOES_ON : CNK_FOUND_NOT_LISTED, place);
     if (changes) changes = settle_secret(f, &next, cnk_uuid_equal(&next.cluster_id, &spare));
     const int32_t own = f->own_place > 0 ? (int32_t)(f->own_place - 1) : transport->rt->identity.node_id;
@@ -358,8 +433,11 @@ int cnk_transport_bootstrap_alone(cnk_transport *transport, cnk_founding *ret, c
     return rc;
 }
 
-static int found(cnk_transport *transport, chronik_error *err) {
-    founder f = {.transport = transport, .listener = cnk_transport_listener_fd(transport, "raft")};
+static int found(cnk_transport *transport, cnk_bootstrap_wait *wait, chronik_error *err) {
+    founder f = {.transport = transport,
+                 .wait = wait,
+                 .expected = cnk_datadir_expected_id(transport->rt),
+                 .listener = cnk_transport_listener_fd(transport, "raft")};
     cnk_founding alone;
     if (transport->rt->identity.log_made && transport->rt->identity.founding.stage == CNK_FOUND_FRESH) f.alone = &alone;
     int rc = f.alone ? cnk_transport_bootstrap_alone(transport, &alone, err) : 0;
@@ -367,7 +445,8 @@ static int found(cnk_transport *transport, chronik_error *err) {
         cnk_uuid_is_zero(&transport->rt->identity.key))
         rc = cnk_directory_key(transport->rt->io, cnk_conf_text(transport->rt->conf, CNK_CONF_DATA_DIR),
                                &transport->rt->identity, err);
-    f.told_ms = f.alone ? now_ms(&f) : 0;
+    f.since_ms = now_ms(&f);
+    f.founders = cnk_conf_has_pattern(transport->rt->conf) ? CNK_CONF_PATTERN_FOUNDERS : transport->rt->peer_count;
     for (size_t i = 0; i < transport->rt->peer_count; i++) f.places[i].id = transport->peers[i].id;
     while (!rc && transport->rt->identity.founding.stage != CNK_FOUND_BEGUN) {
         if (stop_asked(transport)) {
@@ -376,13 +455,12 @@ static int found(cnk_transport *transport, chronik_error *err) {
         }
         accept_all(&f);
         talk_all(&f);
-        if (now_ms(&f) - f.ask_ms >= ASK_MS) {
-            f.ask_ms = now_ms(&f);
-            ask_all(&f);
-        }
         rc = step(&f, err);
-        nanosleep(&(struct timespec){0, PAUSE_MS * 1000000L}, NULL);
+        if (transport->rt->identity.founding.stage != CNK_FOUND_BEGUN) ask_all(&f);
+        wait->turn(wait);
     }
+    for (size_t i = 0; i < transport->rt->peer_count; i++)
+        while (f.dials[i].busy) wait->turn(wait);
     for (int i = 0; i < TALKS_MAX; i++) talk_end(&f, &f.talks[i]);
     if (!rc)
         cnk_runtime_log(transport->rt, CHRONIK_LOG_INFO, "the cluster has begun; this is node %d",
@@ -390,11 +468,11 @@ static int found(cnk_transport *transport, chronik_error *err) {
     return rc;
 }
 
-int cnk_transport_bootstrap(cnk_transport *transport, chronik_error *err) {
+int cnk_transport_bootstrap(cnk_transport *transport, cnk_bootstrap_wait *wait, chronik_error *err) {
     int rc = check(transport, err);
     if (rc || transport->rt->peer_count == 0) return rc;
     rc = take_secrets(transport, err);
-    if (!rc && transport->rt->identity.founding.stage != CNK_FOUND_BEGUN) rc = found(transport, err);
+    if (!rc && transport->rt->identity.founding.stage != CNK_FOUND_BEGUN) rc = found(transport, wait, err);
     if (!rc) rc = take_secrets(transport, err);
     if (!rc && transport->rt->identity.founding.proofs && transport->secrets.count == 0)
         rc = cnk_error(

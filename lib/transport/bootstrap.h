@@ -4,8 +4,16 @@
 
 #include "transport/transport.h"
 
-/* Blocks until the cluster has begun; ESHUTDOWN. */
-int cnk_transport_bootstrap(cnk_transport *transport, chronik_error *err);
+/* The caller's side of a bootstrap that has to wait. */
+typedef struct cnk_bootstrap_wait {
+    const chronik_io *io;                          /* runs the jobs */
+    const chronik_loop *loop;                      /* takes their results */
+    void (*turn)(struct cnk_bootstrap_wait *wait); /* runs that loop for a moment */
+    char reason[448];                              /* set by the bootstrap; it needs no escapes in JSON */
+} cnk_bootstrap_wait;
+
+/* Blocks until the cluster has begun; ESHUTDOWN. `wait` may be NULL if it has begun already, or on a single node. */
+int cnk_transport_bootstrap(cnk_transport *transport, cnk_bootstrap_wait *wait, chronik_error *err);
 /* Of a single node. */
 int cnk_transport_bootstrap_alone(cnk_transport *transport, cnk_founding *ret_founding, chronik_error *err);
 

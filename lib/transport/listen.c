@@ -247,7 +247,7 @@ static void on_arrival(void *arg, unsigned events) {
         }
         l->failing = false;
         if (l->kind == LISTENER_PEERS)
-            cnk_transport_peer_accept(transport, fd);
+            cnk_transport_peer_accept(transport, fd, &peer);
         else if (l->kind == LISTENER_HTTP)
             cnk_http_accept(transport->http, fd, &peer);
         else if (cnk_transport_listener_is_served(l, transport->shards))

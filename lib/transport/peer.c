@@ -11,6 +11,9 @@
  * A node may have two addresses: the one in cluster.peers, and the one at which it was let in or has moved to. Either may be out of date, so they are tried in
  * turn until the node has answered at one. A dial ends when its node has left the cluster, and is used again for a later node.
  *
+ * DNS may give a restarted node's old IP for a while. So the source of its own, authenticated connection is tried in turn with the name.
+ * The greeting and the certificate's name are checked there as anywhere.
+ *
  * With TLS (net/tls_stream.c) a connection is the same, with another io and another loop beneath its socket. Who dials chooses; who accepts sees it from the
  * first bytes. */
 #include "transport/peer.h"
@@ -44,6 +47,8 @@ typedef struct peer_conn {
     struct dial *dial; /* NULL: the other node has opened it */
     cnk_net_socket socket;
     cnk_link *to;
+    chronik_address source; /* of an accepted one */
+    bool identified;        /* accepted, and the other node has greeted */
     uint64_t since_ns;
     bool answered;              /* dialled, and the node that is meant has answered */
     bool fresh;                 /* accepted, and nothing received yet: it may speak TLS */
@@ -63,6 +68,7 @@ typedef struct dial {
     cnk_link_class class_;
     address listed, admitted; /* in cluster.peers; in the metadata */
     address at;               /* of this try; the job reads it */
+    chronik_address via;      /* the IP that this try takes in place of at.host; host "": none */
     bool settled;             /* the node has answered at this address */
     bool refused;             /* the try before this one */
     bool logged;              /* that the node does not answer */
@@ -121,6 +127,22 @@ static void choose_address(dial *d) {
     d->at = admitted ? d->admitted : d->listed;
 }
 
+/* The oldest link `fast` on which the node has proved the secret. NULL: none is open. */
+static const peer_conn *incoming(const transport_peers *p, int32_t node) {
+    CNK_LIST_EACH (l, &p->conns) {
+        const peer_conn *c = CNK_CONTAINER(l, peer_conn, link);
+        if (cnk_link_proven_dialler(c->to) == node) return c;
+    }
+    return NULL;
+}
+
+static void choose_route(dial *d) {
+    if (d->via.host[0] && d->failing_ns == 0) return; /* it has answered there */
+    const peer_conn *in = d->failing_ns != 0 && !d->via.host[0] ? incoming(d->peers, d->who.node) : NULL;
+    d->via = in && strcmp(in->source.host, d->at.host) != 0 ? in->source : (chronik_address){.port = 0};
+    if (!d->via.host[0]) choose_address(d);
+}
+
 /* Logs the address once for each outage. */
 static void try_failed(dial *d) {
     const chronik_loop *loop = d->peers->transport->rt->shards[0].loop;
@@ -141,7 +163,8 @@ static void try_failed(dial *d) {
 }
 
 static void try_succeeded(peer_conn *c) {
-    c->answered = c->dial->settled = true;
+    c->answered = true;
+    if (!c->dial->via.host[0]) c->dial->settled = true;
     c->dial->logged = false;
     c->dial->failing_ns = 0;
 }
@@ -162,6 +185,20 @@ static void conn_close(peer_conn *c) {
         d->conn = NULL;
         if (!soon) d->pause_ms = 0;
         redial(d);
+    }
+}
+
+/* The node comes from a new IP while its old connection is open: its machine has vanished without closing any. The connections
+ * to the old IP would stay until TCP gives up, since the node's beats arrive again. */
+static void leave_old_ip(const peer_conn *c) {
+    const int32_t node = cnk_link_proven_dialler(c->to);
+    const peer_conn *old = node < 0 ? NULL : incoming(c->peers, node);
+    if (old == NULL || strcmp(old->source.host, c->source.host) == 0) return;
+    CNK_LIST_EACH (l, &c->peers->dials) {
+        dial *d = CNK_CONTAINER(l, dial, link);
+        if (d->who.node != node || d->conn == NULL) continue;
+        conn_close(d->conn);
+        d->via = c->source;
     }
 }
 
@@ -236,6 +273,10 @@ static void pump(peer_conn *c) {
     }
     if (!send_all(c, &blocked) || cnk_link_over(c->to)) goto close;
     if (c->dial && !c->answered && cnk_link_known(c->to)) try_succeeded(c);
+    if (!c->dial && !c->identified && cnk_link_known(c->to)) {
+        c->identified = true;
+        leave_old_ip(c);
+    }
     const bool reads = cnk_link_space(c->to, &to, &room);
     cnk_net_socket_watch(&c->socket,
                          (reads ? (unsigned)CHRONIK_WATCH_READ : 0u) | (blocked ? (unsigned)CHRONIK_WATCH_WRITE : 0u));
@@ -313,19 +354,21 @@ static void limit_strangers(transport_peers *p) {
     if (count >= STRANGERS_MAX) conn_close(oldest);
 }
 
-void cnk_transport_peer_accept(cnk_transport *transport, int fd) {
+void cnk_transport_peer_accept(cnk_transport *transport, int fd, const chronik_address *source) {
     if (transport->links == NULL || transport->links->closing) {
         transport->rt->io->net_ops->close(transport->rt->io->net, fd);
         return;
     }
     limit_strangers(transport->links);
-    (void)conn_new(transport->links, NULL, fd);
+    peer_conn *c = conn_new(transport->links, NULL, fd);
+    if (c) c->source = *source;
 }
 
 static int64_t dial_step(chronik_job *job) {
     dial *d = CNK_CONTAINER(job, dial, job);
     const chronik_io *io = d->peers->transport->rt->io;
-    d->code = io->net_ops->connect(io->net, d->at.host, d->at.port, CONNECT_MS, NULL, &d->fd);
+    d->code =
+        io->net_ops->connect(io->net, d->via.host[0] ? d->via.host : d->at.host, d->at.port, CONNECT_MS, NULL, &d->fd);
     return CHRONIK_JOB_DONE;
 }
 
@@ -356,7 +399,7 @@ static void dial_now(void *arg) {
         return;
     }
     if (!is_wanted(d)) return;
-    choose_address(d);
+    choose_route(d);
     d->busy = true;
     d->peers->busy++;
     d->job = (chronik_job){.loop = d->peers->transport->rt->shards[0].loop, .step = dial_step, .done = dial_done};
@@ -438,7 +481,8 @@ static void on_calls_wanted(void *arg, int32_t node) {
     dial *d = dial_find(p, node, CNK_LINK_CALLS);
     if (d == NULL || d->busy) return;
     d->settled = bulk && bulk->settled;
-    if (d->settled) d->at = bulk->at;
+    d->via = bulk && bulk->failing_ns == 0 ? bulk->via : (chronik_address){.port = 0};
+    if (bulk && (d->settled || d->via.host[0])) d->at = bulk->at;
     loop->ops->timer_set(loop->self, d->timer, loop->ops->now_ns(loop->self));
 }
 

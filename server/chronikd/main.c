@@ -195,6 +195,8 @@ static int help(void) {
          "  chronikd cluster add-node ID       add a new node that waits with an empty data directory\n"
          "  chronikd cluster replace-node ID   replace a node that has lost its disk with an empty one\n"
          "  chronikd cluster remove-node ID    move a node's partitions to other nodes, then remove it\n"
+         "  chronikd cluster shrink N [--wait] remove the nodes with the highest ids, until N are left\n"
+         "  chronikd cluster may-stop [--wait] say whether the cluster keeps all its majorities without this node\n"
          "  chronikd cluster rebalance         spread the partitions evenly over the nodes\n"
          "  chronikd cluster upgrade           use the features of a new release, once all nodes run it\n"
          "  chronikd cluster recover --lost ID,ID [--empty] [--yes]   go on after a majority is lost for good\n"

@@ -5,6 +5,8 @@
  *                               on a single node: it becomes the first of a cluster, and goes on serving
  *     cluster replace-node ID   likewise, in the place of one that has lost its disk
  *     cluster remove-node ID    others get the node's partitions, then it is gone
+ *     cluster shrink N [--wait] removes the highest ids until N nodes are left
+ *     cluster may-stop [--wait] do the others keep all majorities without this node?
  *     cluster rebalance         all nodes get their share of the partitions
  *     cluster upgrade           all nodes run this release, so its features may be used
  *     cluster recover --lost ID,ID [--empty] [--yes]    goes on without a majority; only the plan without --yes
@@ -22,19 +24,21 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "cluster_wait.h"
 #include "http_client.h"
 #include "program.h"
 
 enum { TARGET_BYTES = 2400, HOST_BYTES = 256, LOST_BYTES = 256, TRIES = 100, PAUSE_NS = 100000000 };
 
 bool cluster_yes;
-static bool empty;
+static bool empty, waits;
 static char lost[LOST_BYTES];
 
 /* Returns the number of words that the option takes, or 0 if it is not one of `cluster`. `next` may be NULL. */
 static int take(const char *word, const char *next, bool recovers) {
     static const char *const valued[] = {"--lost", "--kafka", "--wal", "--raft"};
     bool *flag = strcmp(word, "--json") == 0                         ? &http_wants_json
+                 : strcmp(word, "--wait") == 0                       ? &waits
                  : !recovers                                         ? NULL
                  : strcmp(word, "--empty") == 0                      ? &empty
                  : strcmp(word, "--yes") == 0 || !strcmp(word, "-y") ? &cluster_yes
@@ -144,6 +148,12 @@ int cluster(const chronik_config *config, int count, char **words) {
         bool several;
     } changes[] = {{"add-node", "add=", true}, {"remove-node", "remove=", false}, {"replace-node", "replace=", false}};
     char target[TARGET_BYTES];
+    if (count == 1 && strcmp(words[0], "may-stop") == 0) return cluster_may_stop(config, waits);
+    if (count == 2 && strcmp(words[0], "shrink") == 0) return cluster_shrink(config, words[1], waits);
+    if (waits) {
+        program_fail("--wait goes with 'cluster may-stop' and 'cluster shrink N'", NULL);
+        return 2;
+    }
     if (count == 0 || (count == 1 && strcmp(words[0], "status") == 0))
         return http_show(config, "GET", "/admin/status", false);
     if (count == 1 && strcmp(words[0], "rebalance") == 0) return change(config, "/admin/nodes?rebalance", 1);
@@ -160,7 +170,8 @@ int cluster(const chronik_config *config, int count, char **words) {
         }
         return failed;
     }
-    program_fail("'cluster' knows status, add-node ID, remove-node ID, replace-node ID, rebalance, upgrade and recover",
+    program_fail("'cluster' knows status, add-node ID, remove-node ID, replace-node ID, shrink N, may-stop, rebalance, "
+                 "upgrade and recover",
                  NULL);
     return 2;
 }

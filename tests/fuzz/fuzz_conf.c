@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "conf/conf.h"
 #include "conf/image.h"
+#include "conf/pattern.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -65,6 +66,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_shown(conf);
         CNK_ASSERT(cnk_conf_check(conf, &err) == 0 || err.text[0]);
         CNK_ASSERT(cnk_conf_copy(conf, &copy) == 0);
+        CNK_ASSERT(cnk_conf_pattern_apply(copy, "pod-2", &err) == 0 || err.text[0]);
         cnk_conf_free(copy);
     }
     cnk_conf_free(conf);

@@ -1,0 +1,145 @@
+/* cluster.admit=auto: the metadata's leader gives the commands add-node and replace-node itself, for one node at a time.
+ *
+ *     the same directory asks, and nothing speaks against it, in STEADY_ROUNDS rounds ─► a majority confirms the leader
+ *     ─► all is checked again, on metadata without an open proposal ─► membership.c
+ *
+ * The rounds outlast old news: a node that has died silently, or a directory that has made way for the node's real disk. The confirmation
+ * keeps a leader without a majority from proposing a replacement, which would be committed when the real disk is back.
+ *
+ * Owner: shard 0's thread. */
+#include "controller/admission.h"
+
+#include <stdio.h>
+#include <strings.h>
+
+#include "controller/balancer.h"
+#include "controller/controller.h"
+#include "controller/node_loss.h"
+
+enum { STEADY_ROUNDS = 4 };
+
+static bool is_at(const cnk_meta_link *link, const cnk_stranger *s) {
+    return link->host[0] && strcasecmp(link->host, s->host) == 0 && link->raft == s->raft;
+}
+
+/* A founder that has never registered has only its entry in this node's list. */
+static bool has_same_address(const cnk_nodes *n, const cnk_meta_node *known, const cnk_stranger *s) {
+    const cnk_broker_options *o = &n->broker->options;
+    if (known->own.host[0] || known->link.host[0]) return is_at(&known->own, s) || is_at(&known->link, s);
+    for (size_t i = 0; i < o->nodes.count; i++)
+        if (o->nodes.voter[i].node == s->who.node)
+            return strcasecmp(o->addresses[i].host, s->host) == 0 && o->addresses[i].port == s->kafka;
+    return false;
+}
+
+/* Another node that has been let in, and does not vote on the metadata yet. -1: there is none. */
+static int32_t still_joining(const cnk_nodes *n, int32_t except) {
+    const cnk_voters all = cnk_controller_balance_voters(n, cnk_nodes_shard(n)->image);
+    const cnk_voters *voters = &cnk_replica_config_of(cnk_publisher_replica(n->broker->publisher))->new_;
+    for (size_t i = 0; i < all.count; i++)
+        if (all.voter[i].node != except && !cnk_shard_peers_among(n, voters, all.voter[i].node))
+            return all.voter[i].node;
+    return -1;
+}
+
+static const char *against_adding(const cnk_meta_nodes *all) {
+    for (size_t i = 0; i < all->count; i++)
+        if (all->at[i].flags & CNK_NODE_LEAVES) return "another node is being removed";
+    return all->count >= CNK_CLUSTER_NODES_MAX ? "the cluster has the largest possible number of nodes" : NULL;
+}
+
+static const char *against_replacing(const cnk_nodes *n, const cnk_meta_node *known, const cnk_stranger *s) {
+    if (cnk_uuid_equal(&known->who.directory, &s->who.directory)) return "it has been let in already";
+    if (cnk_cluster_up(n->cluster, s->who.node) || cnk_cluster_answers(n->cluster, s->who.node))
+        return "a node with this id is up, and has its data; give the new node another id";
+    if (known->flags & CNK_NODE_LEAVES) return "the node with this id is being removed";
+    return has_same_address(n, known, s)
+               ? NULL
+               : "the node with this id had another address; if its disk is lost, use replace-node";
+}
+
+static bool is_refused(const cnk_nodes *n, const cnk_stranger *s, char ret_reason[CNK_NODE_REASON_BYTES]) {
+    const cnk_meta_image *image = cnk_nodes_shard(n)->image;
+    const cnk_meta_node *known = cnk_meta_node_find(image, s->who.node);
+    const char *why;
+    if (!s->proven)
+        why = "it has not proved cluster.secret";
+    else if (image->nodes == NULL || cnk_broker_controller(n->broker) < 0)
+        why = "the metadata has no leader. If a majority is lost for good, see 'chronikd cluster recover'";
+    else
+        why = known ? against_replacing(n, known, s) : against_adding(image->nodes);
+    if (why) {
+        snprintf(ret_reason, CNK_NODE_REASON_BYTES, "%s", why);
+        return true;
+    }
+    if (known && !BROKER_BUG(REPLACES_ANY) && cnk_controller_loss_risks_data(n, known, ret_reason)) return true;
+    const int32_t other = still_joining(n, s->who.node);
+    if (other >= 0) snprintf(ret_reason, CNK_NODE_REASON_BYTES, "node %d has to finish joining first", (int)other);
+    return other >= 0;
+}
+
+bool cnk_broker_admission_refused(const cnk_broker *broker, int32_t node, char ret_reason[CNK_NODE_REASON_BYTES]) {
+    cnk_stranger s;
+    return broker->nodes && broker->options.admits && cnk_cluster_stranger(broker->nodes->cluster, node, &s) &&
+           is_refused(broker->nodes, &s, ret_reason);
+}
+
+/* Of the nodes that may come, the one with the lowest id. Node -1: there is none. */
+static cnk_voter choose(const cnk_nodes *n) {
+    cnk_voter best = {.node = -1};
+    cnk_stranger s;
+    char reason[CNK_NODE_REASON_BYTES];
+    if (cnk_replica_role_of(cnk_publisher_replica(n->broker->publisher)) != CNK_ROLE_LEADER) return best;
+    for (size_t i = 0; i < CNK_CLUSTER_NODES_MAX; i++)
+        if (cnk_cluster_stranger_at(n->cluster, i, &s) && (best.node < 0 || s.who.node < best.node) &&
+            !is_refused(n, &s, reason))
+            best = s.who;
+    return best;
+}
+
+static bool is_candidate(const cnk_controller *c, const cnk_voter *who) {
+    return who->node >= 0 && who->node == c->admission.candidate.node &&
+           cnk_uuid_equal(&who->directory, &c->admission.candidate.directory);
+}
+
+static void on_changed(void *arg, int code, const char *text) {
+    cnk_controller *c = arg;
+    c->admission.busy = false;
+    c->admission.rounds = 0;
+    cnk_shard_notice(cnk_nodes_shard(&c->nodes), code, "node %d is %s automatically: %s",
+                     (int)c->admission.candidate.node, code ? "not let in" : "let in", text);
+}
+
+static void on_confirmed(cnk_replica_confirm *confirm, int code) {
+    cnk_controller *c = CNK_CONTAINER(confirm, cnk_controller, admission.confirm);
+    const cnk_nodes *n = &c->nodes;
+    c->admission.busy = false;
+    if (code != 0 || c->admission.rounds < STEADY_ROUNDS ||
+        cnk_nodes_shard(n)->image->version < cnk_nodes_head(n)->version)
+        return;
+    const cnk_voter who = choose(n);
+    if (!is_candidate(c, &who)) return;
+    const cnk_node_change what = cnk_meta_node_find(cnk_nodes_head(n), who.node) ? CNK_NODE_REPLACE : CNK_NODE_ADD;
+    c->admission.busy = true;
+    if (cnk_broker_change_node(n->broker, what, who.node, on_changed, c) != 0) c->admission.busy = false;
+}
+
+void cnk_controller_admission_round(cnk_nodes *n) {
+    cnk_controller *c = n->controller;
+    if (!n->broker->options.admits) return;
+    const cnk_voter who = choose(n);
+    const uint64_t heard_ns = cnk_cluster_stranger_heard_ns(n->cluster, who.node);
+    const bool asks = heard_ns != c->admission.heard_ns || BROKER_BUG(REPLACES_GONE);
+    if (!is_candidate(c, &who)) c->admission.rounds = 0;
+    if (asks)
+        c->admission.rounds++;
+    else if (c->admission.rounds >= STEADY_ROUNDS) /* a slow node keeps its count, but has to ask once more */
+        c->admission.rounds = STEADY_ROUNDS - 1;
+    c->admission.heard_ns = heard_ns;
+    if (c->admission.busy) return;
+    c->admission.candidate = who;
+    if (c->admission.rounds < STEADY_ROUNDS) return;
+    c->admission.busy = true;
+    c->admission.confirm.run = on_confirmed;
+    cnk_replica_confirm_leader(cnk_publisher_replica(n->broker->publisher), &c->admission.confirm);
+}

@@ -1,0 +1,45 @@
+/* A disk that seems lost may only be unmounted. Once its node is replaced or removed, the disk is refused for ever. So no automatic
+ * step gives it up while a partition could still need it.
+ *
+ * A partition is safe if a majority of the nodes that have its records is well, and one of its members leads. Each test alone could
+ * mislead: the metadata does not know the voters during a move, and news of a leader may be old. */
+#include "controller/node_loss.h"
+
+#include <stdio.h>
+
+/* NULL: the partition is safe without the node. */
+static const char *risk(const cnk_nodes *n, const cnk_meta_topic *topic, int32_t number, int32_t lost) {
+    const cnk_meta_partition *p = &topic->partitions[number];
+    const cnk_meta_move move = cnk_meta_move_begin(topic, number);
+    cnk_meta_list wanted = {.count = p->replica_count};
+    memcpy(wanted.node, p->replicas, sizeof wanted.node);
+    const cnk_meta_list *holders = move.previous.count > 0 ? &move.previous : &wanted;
+    unsigned well = 0;
+    if (p->state != CNK_PARTITION_ONLINE || !(cnk_meta_list_has(holders, lost) || cnk_meta_list_has(&wanted, lost)))
+        return NULL;
+    if ((holders->count == 1 && holders->node[0] == lost) || (wanted.count == 1 && wanted.node[0] == lost))
+        return "has its only replica on";
+    for (unsigned i = 0; i < holders->count; i++) well += cnk_shard_peers_well(n, holders->node[i]);
+    /* Each of two voters has all that is committed. They get a leader only after the replacement: forced_reconfig.c. */
+    const bool pair = wanted.count == 2 && move.previous.count <= 1 && cnk_meta_list_has(&wanted, holders->node[0]);
+    const bool safe =
+        pair ? well == 1 : well * 2 > holders->count && cnk_broker_node_up(n->broker, cnk_leader_of(p->leader).id);
+    return safe ? NULL : "has no majority without";
+}
+
+bool cnk_controller_loss_risks_data(const cnk_nodes *n, const cnk_meta_node *lost,
+                                    char ret_reason[CNK_NODE_REASON_BYTES]) {
+    const cnk_meta_image *image = cnk_nodes_shard(n)->image;
+    if (cnk_meta_is_dismissed(image, &lost->who)) return false; /* an operator has given the disk up */
+    for (size_t t = 0; t < image->topic_count; t++)
+        for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) {
+            const char *why = risk(n, image->by_id[t], i, lost->who.node);
+            if (why == NULL) continue;
+            snprintf(ret_reason, CNK_NODE_REASON_BYTES,
+                     "partition %d of %.200s %s the disk of node %d. Bring the missing disks back, or give them up "
+                     "with 'chronikd cluster recover'",
+                     (int)i, image->by_id[t]->name, why, (int)lost->who.node);
+            return true;
+        }
+    return false;
+}

@@ -1,0 +1,82 @@
+/* The two questions of a rolling restart. The answers rest on this node's replicas, and on the leaders' lists in shard/isr.c.
+ *
+ * A node cannot catch up with a partition that has no leader. But it may only not have heard of the leader yet, so such a partition
+ * is passed over after LEADERLESS_ROUNDS.
+ *
+ * Owner: shard 0's thread. */
+#include "controller/readiness.h"
+
+#include "controller/catch_up.h"
+#include "controller/controller.h"
+#include "controller/op_readiness.h"
+#include "shard/isr.h"
+
+enum { LEADERLESS_ROUNDS = 5 };
+
+typedef enum progress { BEHIND, LEADERLESS, IN_SYNC } progress;
+
+static bool votes(const cnk_nodes *n, const cnk_replica *r) {
+    return r && cnk_shard_peers_among(n, &cnk_replica_config_of(r)->new_, n->broker->options.node_id);
+}
+
+static bool takes_part(const cnk_nodes *n, uint64_t stream) {
+    const cnk_replica *r = cnk_controller_replica(n, stream);
+    return votes(n, r) && cnk_replica_leader(r) >= 0 && cnk_replica_settled(r);
+}
+
+static bool has_leader(const cnk_broker *broker, const cnk_meta_partition *p) {
+    return cnk_broker_node_up(broker, cnk_leader_of(p->leader).id);
+}
+
+static progress progress_of(const cnk_nodes *n) {
+    const cnk_meta_image *image = cnk_nodes_shard(n)->image;
+    progress all = IN_SYNC;
+    if (!n->confirmed || !takes_part(n, CNK_META_STREAM)) return BEHIND;
+    for (size_t t = 0; t < image->topic_count; t++)
+        for (int32_t i = 0; i < image->by_id[t]->partition_count; i++) {
+            const cnk_meta_partition *p = &image->by_id[t]->partitions[i];
+            if (!cnk_shard_has(cnk_nodes_shard(n), p)) continue;
+            if (!has_leader(n->broker, p))
+                all = LEADERLESS;
+            else if (!takes_part(n, p->stream) || !cnk_broker_in_sync(n->broker, p, n->broker->options.node_id))
+                return BEHIND;
+        }
+    return all;
+}
+
+void cnk_controller_readiness_round(const cnk_nodes *n) {
+    cnk_controller *c = n->controller;
+    if (c->caught_up.reached) return;
+    const progress now = progress_of(n);
+    c->caught_up.leaderless_rounds = now == LEADERLESS ? c->caught_up.leaderless_rounds + 1 : 0;
+    c->caught_up.reached = now == IN_SYNC || c->caught_up.leaderless_rounds >= LEADERLESS_ROUNDS;
+}
+
+bool cnk_broker_caught_up(const cnk_broker *broker) {
+    return broker->nodes == NULL || broker->nodes->controller->caught_up.reached;
+}
+
+/* A node gets no metadata once it has lost its vote, so it rarely sees the record of its removal. */
+bool cnk_broker_is_removed(const cnk_broker *broker) {
+    const cnk_nodes *n = broker->nodes;
+    if (n == NULL || cnk_nodes_shard(n)->image->nodes == NULL) return false;
+    const cnk_meta_node *self = cnk_meta_node_find(cnk_nodes_shard(n)->image, broker->options.node_id);
+    if (self && !(self->flags & CNK_NODE_LEAVES)) return false;
+    return cnk_broker_controller(broker) < 0 || !votes(n, cnk_controller_replica(n, CNK_META_STREAM));
+}
+
+/* Without a leader, no node knows which replicas are in sync. */
+static bool blocks_stop(const cnk_nodes *n, uint64_t stream, bool led) {
+    const cnk_replica *r = n ? cnk_controller_replica(n, stream) : NULL;
+    if (r == NULL) return false;
+    if (!led && votes(n, r) && cnk_replica_config_of(r)->new_.count > 1) return true;
+    return cnk_shard_isr_without_self(n, r) != CNK_QUORUM_KEPT;
+}
+
+bool cnk_broker_metadata_blocks_stop(const cnk_broker *broker) {
+    return blocks_stop(broker->nodes, CNK_META_STREAM, cnk_broker_controller(broker) >= 0);
+}
+
+bool cnk_broker_partition_blocks_stop(const cnk_broker *broker, const cnk_meta_partition *p) {
+    return broker->nodes && blocks_stop(broker->nodes, p->stream, has_leader(broker, p));
+}

@@ -1,0 +1,9 @@
+/* Notes when this node has caught up. For shard 0's thread. */
+#ifndef CNK_CONTROLLER_READINESS_H
+#define CNK_CONTROLLER_READINESS_H
+
+#include "shard/peers.h"
+
+void cnk_controller_readiness_round(const cnk_nodes *nodes);
+
+#endif

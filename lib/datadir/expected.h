@@ -1,0 +1,11 @@
+/* cluster.expect.id: a node that has lost its data must not begin anew under the old name. */
+#ifndef CNK_DATADIR_EXPECTED_H
+#define CNK_DATADIR_EXPECTED_H
+
+#include "runtime/runtime.h"
+
+cnk_uuid cnk_datadir_expected_id(const cnk_runtime *rt); /* zero: any cluster will do */
+/* Once the identity is read. EINVAL: the directory is another cluster's, or it is empty and has no nodes to join. */
+int cnk_datadir_expected_check(const cnk_runtime *rt, chronik_error *err);
+
+#endif
