@@ -24,7 +24,7 @@ static bool has_moved(const sim *t, const lane *l, size_t count) {
     return true;
 }
 
-static void until_moved(sim *t, const lane *l, size_t count) {
+void cluster_until_moved(sim *t, const lane *l, size_t count) {
     const char *name = cluster_topics[l->topic];
     for (const uint64_t until = t->step + HEALING_STEPS; !t->failed && (t->move.busy || !has_moved(t, l, count));) {
         const node *n = &t->nodes[t->move.at = t->move.busy ? t->move.at : (int)any_node(t)];
@@ -56,7 +56,7 @@ void cluster_pair(sim *t) {
     for (int i = 0; i < REPLICAS; i++) t->move.nodes[i] = (first + i) % t->count + 1;
     node *stays = &t->nodes[t->move.nodes[0] - 1], *goes = &t->nodes[t->move.nodes[1] - 1];
     trace(t, "a partition is to have just the nodes %d and %d", stays->index + 1, goes->index + 1);
-    until_moved(t, l, 2);
+    cluster_until_moved(t, l, 2);
     part(t, l, stays->index, goes->index);
     if (t->failed) return;
     cluster_lose_disk(t, goes);
@@ -64,6 +64,6 @@ void cluster_pair(sim *t) {
     if (!t->failed && chance(t, 1, 2)) sim_world_crash_in(stays->world, 1 + below(t, 60));
     cluster_steps(t, 600);
     if (stays->world) sim_world_crash_in(stays->world, 0);
-    until_moved(t, l, REPLICAS);
+    cluster_until_moved(t, l, REPLICAS);
     cluster_until_well(t, -1, "after one of two replicas was lost");
 }

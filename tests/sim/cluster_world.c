@@ -388,6 +388,7 @@ void cluster_boot(sim *t, node *n) {
     o.directory_id = voter(n->index, n->disks).directory;
     memset(o.cluster_id.bytes, 77, sizeof o.cluster_id.bytes);
     if (!t->grows.so || t->grows.begun) set_cluster(t, n, &o);
+    o.admits = t->admits;
     o.scrub_ms = t->scrub_ms;
     o.tick_ms = TICK_MS;
     o.sleep_ticks = t->sleep_ticks;

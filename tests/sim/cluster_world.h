@@ -35,6 +35,7 @@ enum {
     ANSWER_MS = 300,
     CHUNK_MAX = 30000,
     PIPE_MAX = 200000,
+    ADMISSION_SEEDS_FROM = 1900000, /* up to the next range, nodes are let in without a command */
     FORWARDING_SEEDS_FROM = 2000000,
     SENDER_SEEDS_FROM = 2250000,      /* up to the next range, batches are forwarded */
     COORDINATOR_SEEDS_FROM = 2500000, /* calls to coordinators are forwarded, too */
@@ -185,7 +186,8 @@ typedef struct sim {
         int node, at;
         bool waits, busy, done;
     } replaced;
-    struct { /* node 1 is alone at first, and lets the others in as `replaced` ones */
+    bool admits; /* cluster.admit=auto */
+    struct {     /* node 1 is alone at first, and lets the others in as `replaced` ones */
         bool so, begun;
         uint64_t at; /* the step from which on it may begin */
         int nodes;   /* that have been let in, with itself */
@@ -291,6 +293,11 @@ void cluster_fill(sim *t);
 
 /* cluster_pair.c */
 void cluster_pair(sim *t);
+void cluster_until_moved(sim *t, const lane *l, size_t count); /* to the first `count` of t->move.nodes */
+
+/* cluster_admission.c */
+void cluster_admission_ask(sim *t); /* for t->replaced.node, in place of a command */
+void cluster_admission_scenes(sim *t);
 
 /* cluster_readers.c */
 void cluster_readers_new(sim *t);

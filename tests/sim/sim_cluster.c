@@ -25,6 +25,7 @@
  * those that end in 99 play the scenes of cluster_forward.c.
  * From seed 2,250,000 to 2,499,999, producers on every node leave the retries to it (cluster_senders.c).
  * From seed 2,000,000 to 2,249,999, readers ask any node (cluster_readers.c).
+ * From seed 1,900,000 to 1,999,999, the cluster lets nodes in by itself (cluster_admission.c).
  * With --bug a known mistake is put back; the run then succeeds when it is found, and says after how many seeds.
  *
  * Exit code 0: all seeds clean (or the bug found). The last line is `N passed, M failed`. */
@@ -139,7 +140,7 @@ static void grow(sim *t) {
 static void members(sim *t) {
     if (t->grows.so) grow(t);
     if (t->count == REPLICAS && !t->replaced.waits) return;
-    if (chance(t, 1, 20)) replace(t);
+    if (chance(t, 1, 20)) (t->admits ? cluster_admission_ask : replace)(t);
     if (!t->calm && t->count > REPLICAS && chance(t, 1, 150)) move(t);
 }
 
@@ -666,6 +667,7 @@ static void heal(sim *t) {
     if (!t->failed && !rots) hang(t);
     if (!t->failed && !rots && t->cutting.so) away_for_long(t);
     if (!t->failed && !rots && !t->replaced.done && t->run->seed % 7 < 3) cluster_pair(t);
+    if (!t->failed && !rots && t->admits) cluster_admission_scenes(t);
     if (!t->failed && t->fills) cluster_fill(t);
     for (int i = 0; i < t->count && !t->failed; i++) {
         trace(t, "without node %d", i + 1);
@@ -742,6 +744,7 @@ static bool run_seed(sim_run *run) {
             }
     }
     choose_forwarding(t, run->seed);
+    t->admits = run->seed >= ADMISSION_SEEDS_FROM && run->seed < FORWARDING_SEEDS_FROM;
     t->secrets = run->seed / 2 % 3;
     t->nodes[0].rots = run->seed % 5 == 0;
     if (run->seed / 2 % 2) cluster_txns_new(t);
@@ -817,6 +820,8 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"full-no-ticks", .replica = CNK_REPLICA_BUG_FULL_NO_TICKS},
                                {"full-never-stands", .replica = CNK_REPLICA_BUG_FULL_NEVER_STANDS},
                                {"goes-alone", .broker = CNK_BROKER_BUG_GOES_ALONE},
+                               {"replaces-any", .broker = CNK_BROKER_BUG_REPLACES_ANY},
+                               {"replaces-gone", .broker = CNK_BROKER_BUG_REPLACES_GONE},
                                {"wants-gap", .broker = CNK_BROKER_BUG_WANTS_GAP},
                                {"by-target", .broker = CNK_BROKER_BUG_BY_TARGET},
                                {"votes-at-once", .broker = CNK_BROKER_BUG_VOTES_AT_ONCE},
