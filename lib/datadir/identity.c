@@ -291,6 +291,9 @@ int cnk_directory_take(const chronik_io *io, const char *dir, int32_t node_id, c
         rc = make_identity(io, dir, path, node_id < 0 ? 1 : node_id, err, &id);
     else if (!rc)
         rc = parse_identity(path, text, err, &id);
+    const bool only_waited = !cnk_uuid_is_zero(&id.key) && id.founding.stage == CNK_FOUND_FRESH && !id.log_made;
+    if (!rc && node_id >= 0 && id.node_id != node_id && only_waited)
+        rc = make_identity(io, dir, path, node_id, err, &id);
     if (!rc && node_id >= 0 && id.node_id != node_id)
         rc = cnk_error(err, CHRONIK_EINVAL, 0,
                        "%s belongs to node %" PRId32 ", not to node %" PRId32 "; set node.id=%" PRId32

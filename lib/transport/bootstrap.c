@@ -314,6 +314,7 @@ static void tell(founder *f, cnk_found_why why, size_t place) {
     if (why == CNK_FOUND_GOES_ON || (why == CNK_FOUND_NOT_LISTED && f->own_place > 0)) return; /* no founder */
     if ((why == CNK_FOUND_NOT_LISTED || why == CNK_FOUND_EXPECTS) && now - f->since_ms < HEARD_MS)
         return; /* too early */
+    if (why == CNK_FOUND_WAITS && now - f->since_ms < CONNECT_MS) return;
     describe(f, why, place, text, sizeof text);
     if (f->doubted_ms == 0 || now - f->doubted_ms > HEARD_MS) set_reason(f, text);
     if (f->told_ms[why] != 0 && now - f->told_ms[why] < TELL_MS) return;

@@ -113,7 +113,7 @@ class Pods(Cluster):
                 c.create_topic(topic, partitions, replicas)
             return any(p['topic'] == topic for p in self.status()['partitions'])
         until(attempt, f'{topic} is not made')
-        self.acknowledged.update({(topic, p): {} for p in range(partitions)})
+        self.acknowledged.update({(topic, p): [] for p in range(partitions)})
         self.write()
 
     def write(self, size=0):
@@ -121,9 +121,9 @@ class Pods(Cluster):
         def produce(c, topic, partition):
             self.sent += 1
             value = str(self.sent).encode().ljust(size)
-            error, offset = c.produce(topic, raw.batch([value]), partition, timeout_ms=3000)
+            error, _ = c.produce(topic, raw.batch([value]), partition, timeout_ms=3000)
             assert error == 0, error
-            self.acknowledged[topic, partition][value] = offset
+            self.acknowledged[topic, partition].append(value)
         for place in self.acknowledged:
             self.at_leader(*place, lambda c, place=place: produce(c, *place))
 
@@ -144,7 +144,7 @@ class Pods(Cluster):
     def read_back(self):
         for place, records in self.acknowledged.items():
             values = self.at_leader(*place, lambda c, place=place: read_all(c, *place))
-            assert records and all(values[offset] == value for value, offset in records.items()), f'LOST records of {place}'
+            assert records and [value for value in values if value in records] == records, f'LOST records of {place}'
 
     def begin(self, count=3):
         nodes = range(1, count + 1)
