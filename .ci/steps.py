@@ -187,6 +187,10 @@ BY_PATH = [
     script('tools/ci_rights', 20, f'{SECURITY} tests/tools/pom.xml'),
     script('tools/ci_streams', 25, 'lib/coord lib/log tests/tools/Streams.java'),
     script('tools/ci_tools', 55, f'{lib("kafka meta conf")} tests/tools/Tools.java tests/tools/*.txt tests/tools/pom.xml'),
+    script('cluster/ci_founding', 40, 'lib/transport/bootstrap* lib/cluster/found.* lib/node/waiting.* lib/conf/pattern.* lib/datadir tests/cluster/pods.py'),
+    script('cluster/ci_restarts', 40, 'lib/controller lib/transport/peer.c lib/shard/isr.* lib/node lib/rest/admin_* tests/cluster/pods.py'),
+    script('cluster/ci_admission', 65, 'lib/controller lib/cluster tests/cluster/pods.py'),
+    script('cluster/ci_shrink', 45, 'lib/controller lib/rest/admin_nodes.c server/common/cluster* tests/cluster/pods.py'),
 ]
 # Compares what the suites of clients have left, so it comes last.
 TABLE = Step('table', 2, 'tests/clients/table', '* *.md', gate=True)
