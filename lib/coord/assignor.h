@@ -32,6 +32,7 @@ typedef int (*cnk_assignor)(cnk_assign *a);
 int cnk_assign_uniform(cnk_assign *a);
 int cnk_assign_range(cnk_assign *a);
 
+void cnk_assign_sort_members(cnk_assign *a);
 uint32_t cnk_assign_topic_index(const cnk_assign *a, const cnk_uuid *id); /* or CNK_ASSIGN_NOBODY */
 /* An array with a member's index for each partition, at its topic's `first` plus its number. It begins with nobody. NULL: no memory. */
 uint32_t *cnk_assign_owners(cnk_assign *a);

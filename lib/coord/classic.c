@@ -219,11 +219,24 @@ static int load(cnk_group *g, cnk_reader *r, int version, const cnk_coord_group_
     if (rc != 0) return rc;
     cnk_member *leader = cnk_group_member(g, v->leader);
     if (leader) g->leader = leader;
+    g->leaderless = v->leader.p == NULL && v->member_count > 0 && !CNK_COORD_BUG(DOWNGRADE_STAYS);
+    g->part = NULL;
     g->generation = v->generation;
     g->state_ms = v->state_ms;
     cnk_group_state_set(g, v->member_count > 0 ? CNK_COORD_STABLE : CNK_COORD_EMPTY);
     g->state_before = g->state;
     return 0;
+}
+
+/* A consumer group has become classic. No member has joined yet, so the rebalance writes and answers nothing here. */
+static int converted(cnk_group *g, int64_t now_ms) {
+    const chronik_loop *loop = g->groups->shard->loop;
+    cnk_coord_out out = {.now_ns = loop->ops->now_ns(loop->self), .now_ms = now_ms};
+    CNK_LIST_EACH (node, &g->members) {
+        cnk_member *m = CNK_CONTAINER(node, cnk_member, node);
+        cnk_classic_session(m, m->session_timeout_ms, out.now_ns);
+    }
+    return g->leaderless ? cnk_classic_prepare(g, &out) : 0;
 }
 
 int cnk_classic_apply(cnk_groups *m, cnk_group *g, const cnk_record *record) {
@@ -232,7 +245,9 @@ int cnk_classic_apply(cnk_groups *m, cnk_group *g, const cnk_record *record) {
     int version;
     int rc = cnk_coord_group_value_read(&r, &version, &v);
     if (rc != 0) return rc;
-    return m->serving ? apply_own(g, &v, record->timestamp) : load(g, &r, version, &v);
+    if (m->serving && g->part == NULL) return apply_own(g, &v, record->timestamp);
+    rc = load(g, &r, version, &v);
+    return rc == 0 && m->serving ? converted(g, record->timestamp) : rc;
 }
 
 /* Members that live in a single node's process have no address. */
@@ -246,7 +261,7 @@ int cnk_classic_loaded(cnk_group *g, cnk_coord_out *out) {
         const bool gone = is_local(m) && m->instance_id.len == 0;
         cnk_classic_session(m, gone ? 0 : m->session_timeout_ms, out->now_ns);
     }
-    if (g->by_id.count <= (size_t)g->groups->shard->settings.members_max) return 0;
+    if (g->by_id.count <= (size_t)g->groups->shard->settings.members_max && !(g->leaderless && g->leader)) return 0;
     return cnk_classic_prepare(g, out);
 }
 

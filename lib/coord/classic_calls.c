@@ -23,18 +23,34 @@ static int keep(cnk_group_request *call, cnk_text from, cnk_text *to) {
 
 /* ---- join ------------------------------------------------------------------------------------------------------- */
 
-int cnk_classic_join(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out) {
+int cnk_classic_join_begin(const cnk_groups *m, cnk_group_request *call) {
     const cnk_coord_settings *s = &m->shard->settings;
-    int rc = 0;
     call->ret_generation = -1;
-    call->ret_member_id = call->member_id;
     call->ret_leader = (cnk_text){"", 0};
     call->ret_skip_assignment = false;
+    call->member_count = 0;
+    if (call->head.key.len == 0) return CHRONIK_EINVALIDGROUP;
+    return call->session_timeout_ms < s->session_min_ms || call->session_timeout_ms > s->session_max_ms
+               ? CHRONIK_ESESSIONTIMEOUT
+               : 0;
+}
+
+/* An empty consumer or streams group becomes classic. */
+static int join_other_type(cnk_group *g, cnk_group_request *call, cnk_coord_out *out) {
+    if (g->state != CNK_COORD_EMPTY || g->parts[CNK_GROUP_SHARE] || !cnk_group_speaks(g, call))
+        return join_refused(call, call->member_id, CHRONIK_EGROUPPROTOCOL, out);
+    if (call->member_id.len > 0) return join_refused(call, call->member_id, CHRONIK_EUNKNOWNMEMBER, out);
+    out->rebalance = true;
+    cnk_coord_out_continue(out, &call->head);
+    return cnk_groups_tombstone(g, out);
+}
+
+int cnk_classic_join(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out) {
+    int rc = cnk_classic_join_begin(m, call);
     out->clean = true;
-    if (call->head.key.len == 0) return join_refused(call, call->member_id, CHRONIK_EINVALIDGROUP, out);
-    if (call->session_timeout_ms < s->session_min_ms || call->session_timeout_ms > s->session_max_ms)
-        return join_refused(call, call->member_id, CHRONIK_ESESSIONTIMEOUT, out);
+    if (rc != 0) return join_refused(call, call->member_id, rc, out);
     cnk_group *g = cnk_groups_find(m, call->head.key);
+    if (g && g->part) return join_other_type(g, call, out);
     bool is_new = g == NULL;
     if (is_new && call->member_id.len > 0) return join_refused(call, call->member_id, CHRONIK_EUNKNOWNMEMBER, out);
     out->clean = false;

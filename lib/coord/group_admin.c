@@ -1,7 +1,8 @@
 /* Groups as administrators see them: described, listed, deleted.
  *
  * Owner: the instance's shard. */
-#include "coord/groups.h"
+#include "coord/classic_protocol.h"
+#include "coord/members.h"
 
 static int copy(cnk_group_request *call, cnk_text from, cnk_text *to) {
     char *p = cnk_arena_alloc(&call->head.arena, from.len + 1);
@@ -39,13 +40,73 @@ static int describe(const cnk_group *g, cnk_group_request *call) {
     return rc;
 }
 
+static void describe_part_member(const cnk_part_member *member, cnk_copier *memory, cnk_member_description *to) {
+    const cnk_member_info *info = &member->info;
+    to->id = cnk_copier_text(memory, member->id);
+    to->classic = info->protocol_count > 0;
+    to->info.instance_id = cnk_copier_text(memory, info->instance_id);
+    to->info.rack = cnk_copier_text(memory, info->rack);
+    to->info.regex = cnk_copier_text(memory, info->regex);
+    to->info.client_id = cnk_copier_text(memory, info->client_id.p ? info->client_id : text_of(""));
+    to->info.client_host = cnk_copier_text(memory, info->client_host.p ? info->client_host : text_of(""));
+    to->info.topics = cnk_copier_names(memory, info->topics);
+    to->current = member->current;
+    to->current.assigned = cnk_copier_assignment(memory, member->current.assigned);
+    to->current.revoking = cnk_copier_assignment(memory, member->current.revoking);
+    to->target = cnk_copier_assignment(memory, member->target);
+}
+
+static int describe_part(const cnk_part *part, cnk_group_request *call) {
+    cnk_group_description *to = &call->ret_description;
+    cnk_copier memory = {&call->head.arena, 0};
+    const char *assignor = NULL;
+    if (part->kind->assignor) (void)part->kind->assignor(part, &assignor);
+    call->type = part->kind->type;
+    call->ret_state = part->group->state;
+    *to = (cnk_group_description){
+        .epoch = part->epoch, .target_epoch = part->target_epoch, .assignor = text_of(assignor)};
+    to->members = cnk_copier_array(&memory, part->by_id.count, sizeof *to->members);
+    if (to->members == NULL) return CHRONIK_ENOMEM;
+    CNK_LIST_EACH (node, &part->members)
+        describe_part_member(CNK_CONTAINER(node, cnk_part_member, node), &memory, &to->members[to->member_count++]);
+    return memory.error;
+}
+
+/* The members also come in the classic form, for callers that treat all groups alike. */
+static int describe_both_ways(const cnk_part *part, cnk_group_request *call) {
+    cnk_classic_codec codec = {.image = cnk_part_image(part), .memory = {&call->head.arena, describe_part(part, call)}};
+    call->protocol_type = text_of(cnk_group_type_names[part->kind->type]);
+    call->protocol_name = call->ret_description.assignor;
+    call->members = cnk_copier_array(&codec.memory, part->by_id.count, sizeof *call->members);
+    for (size_t i = 0; call->members && i < call->ret_description.member_count; i++) {
+        const cnk_member_description *from = &call->ret_description.members[i];
+        cnk_coord_member *to = &call->members[call->member_count++];
+        *to = (cnk_coord_member){.id = from->id,
+                                 .instance_id = from->info.instance_id,
+                                 .client_id = from->info.client_id,
+                                 .client_host = from->info.client_host};
+        to->metadata = cnk_classic_subscription_write(&codec, from->info.topics);
+        to->assignment = cnk_classic_assignment_write(&codec, from->current.assigned, to->metadata);
+    }
+    return codec.memory.error;
+}
+
+int cnk_groups_describe_members(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out) {
+    const cnk_part *part = cnk_part_find(m, call->head.key, call->type);
+    if (part == NULL) return cnk_members_no_group(m, call, out);
+    out->clean = true;
+    cnk_coord_out_answer(out, &call->head, 0);
+    return describe_part(part, call);
+}
+
 int cnk_groups_describe(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out) {
     const cnk_group *g = cnk_groups_find(m, call->head.key);
     out->clean = true;
     call->member_count = 0;
     call->ret_state = CNK_COORD_DEAD;
     call->protocol_type = call->protocol_name = (cnk_text){"", 0};
-    int rc = g ? describe(g, call) : CHRONIK_EGROUPNOTFOUND;
+    call->type = CNK_GROUP_CLASSIC;
+    int rc = g == NULL ? CHRONIK_EGROUPNOTFOUND : g->part ? describe_both_ways(g->part, call) : describe(g, call);
     cnk_coord_out_answer(out, &call->head, rc);
     return rc == CHRONIK_ENOMEM ? rc : 0;
 }
@@ -63,8 +124,10 @@ int cnk_groups_list(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out) 
         if (!cnk_coord_group_is_listed(cnk_group_id(g))) continue;
         cnk_coord_listed *to = &call->ret_groups[call->ret_group_count++];
         to->state = g->state;
+        to->type = g->part ? g->part->kind->type : CNK_GROUP_CLASSIC;
         rc = copy(call, cnk_group_id(g), &to->id);
-        if (rc == 0) rc = copy(call, text_of(g->protocol_type), &to->protocol_type);
+        if (rc == 0)
+            rc = copy(call, text_of(g->part ? cnk_group_type_names[to->type] : g->protocol_type), &to->protocol_type);
     }
     cnk_coord_out_answer(out, &call->head, rc);
     return rc;

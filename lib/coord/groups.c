@@ -1,7 +1,8 @@
-/* Groups: found, made, removed, counted. One is there while it has a record, offsets, or members. Its record's tombstone takes it away.
+/* Groups: found, made, removed, counted. One is there while it has a record, offsets, or members.
+ * A tombstone removes only its own record, so a group that changes its type keeps its offsets.
  *
  * Owner: the instance's shard. */
-#include "coord/groups.h"
+#include "coord/parts.h"
 
 #include "base/assert.h"
 
@@ -47,6 +48,21 @@ void cnk_groups_remove(cnk_groups *m, cnk_group *g) {
     cnk_counter_sub(&m->shard->groups[g->state], 1);
     cnk_map_remove_bytes(&m->groups, g->id, g->id_len);
     cnk_list_remove(&g->node);
+    cnk_classic_clear(g);
+    cnk_offsets_free(g);
+    cnk_free(g);
+}
+
+void cnk_groups_tidy(cnk_group *g) {
+    if (CNK_COORD_BUG(TOMBSTONE_OFFSETS)) cnk_offsets_free(g);
+    if (g->record || g->topics.count > 0) return;
+    for (size_t type = 0; type < CNK_GROUP_TYPES; type++)
+        if (g->parts[type]) return;
+    cnk_groups_remove(g->groups, g);
+}
+
+void cnk_classic_clear(cnk_group *g) {
+    const cnk_groups *m = g->groups;
     cnk_coord_timer_clear(m->shard, &g->join_timer);
     cnk_coord_timer_clear(m->shard, &g->sync_timer);
     while (!cnk_list_empty(&g->members)) cnk_member_free(CNK_CONTAINER(g->members.next, cnk_member, node));
@@ -55,14 +71,21 @@ void cnk_groups_remove(cnk_groups *m, cnk_group *g) {
     cnk_map_free(&g->by_id);
     cnk_map_free(&g->by_instance);
     cnk_map_free(&g->pending);
-    cnk_offsets_free(g);
     cnk_free(g->protocol_type);
     cnk_free(g->protocol);
     cnk_free(g->record);
-    cnk_free(g);
+    g->protocol_type = g->protocol = NULL;
+    g->record = NULL;
+    g->generation = CNK_COORD_FIRST_GENERATION;
+    g->state_ms = -1;
+    g->leaderless = g->delaying = g->member_added = false;
 }
 
 int cnk_groups_tombstone(cnk_group *g, cnk_coord_out *out) {
+    return g->part ? cnk_part_tombstones(g->part, out) : cnk_classic_tombstone(g, out);
+}
+
+int cnk_classic_tombstone(const cnk_group *g, cnk_coord_out *out) {
     cnk_writer key;
     cnk_writer_growing(&key, 0);
     cnk_coord_group_key_write(&key, cnk_group_id(g));

@@ -52,12 +52,15 @@ typedef struct cnk_member {
     cnk_coord_timer session;
 } cnk_member;
 
-/* A group under one id; today classic, or simple: offsets without members (protocol_type NULL). */
+/* A group under one id; classic, unless it has a part (parts.h). A simple one has only offsets (protocol_type NULL). */
 struct cnk_group {
     cnk_groups *groups;
-    cnk_list node;  /* in groups->order */
-    cnk_map topics; /* name → cnk_group_topic */
+    cnk_list node;                                  /* in groups->order */
+    cnk_map topics;                                 /* name → cnk_group_topic */
+    struct cnk_part *part, *parts[CNK_GROUP_TYPES]; /* the one that counts; all, by type */
     cnk_coord_state state, state_before;
+    /* The rest, up to the id, is for a classic group. */
+    bool leaderless; /* its record has members and no leader: see migrate.c */
     int32_t generation;
     int64_t state_ms;               /* since when it is in its state; -1: unknown */
     char *protocol_type, *protocol; /* NULL: none */
@@ -80,6 +83,7 @@ struct cnk_group {
 struct cnk_groups {
     cnk_coord_shard *shard;
     void *instance;
+    const struct cnk_part_kind *(*kind_of)(cnk_group_type type);
     bool serving;   /* what is applied was decided here; else it is loaded */
     cnk_map groups; /* id → cnk_group */
     cnk_list order; /* all; the expiry takes them from the front to the back */
@@ -93,7 +97,10 @@ static inline cnk_text cnk_group_id(const cnk_group *g) { return (cnk_text){g->i
 /* groups.c */
 cnk_group *cnk_groups_find(const cnk_groups *m, cnk_text id);
 int cnk_groups_make(cnk_groups *m, cnk_text id, cnk_group **ret_group); /* ENOMEM, EAGAIN */
-void cnk_groups_remove(cnk_groups *m, cnk_group *g);
+void cnk_groups_remove(cnk_groups *m, cnk_group *g);                    /* after its parts */
+void cnk_groups_tidy(cnk_group *g); /* after a tombstone: removes it unless it has a record or an offset */
+void cnk_classic_clear(cnk_group *g);
+int cnk_classic_tombstone(const cnk_group *g, cnk_coord_out *out);
 void cnk_group_state_set(cnk_group *g, cnk_coord_state to); /* and nothing else: the rest is cnk_classic_move's */
 int cnk_groups_tombstone(cnk_group *g, cnk_coord_out *out); /* the group itself, without its offsets */
 
@@ -133,6 +140,7 @@ void cnk_member_join_over(cnk_member *m, cnk_coord_out *out, int error); /* the 
 void cnk_member_sync_over(cnk_member *m, cnk_coord_out *out, int error);
 
 /* classic_calls.c */
+int cnk_classic_join_begin(const cnk_groups *m, cnk_group_request *call); /* 0, or the error to answer */
 int cnk_classic_join(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out);
 int cnk_classic_sync(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out);
 int cnk_classic_heartbeat(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out);
@@ -140,6 +148,7 @@ int cnk_classic_leave(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out
 
 /* group_admin.c */
 int cnk_groups_describe(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out);
+int cnk_groups_describe_members(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out); /* MEMBER_DESCRIBE */
 int cnk_groups_list(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out);
 int cnk_groups_delete(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out);
 

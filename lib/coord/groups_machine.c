@@ -1,13 +1,14 @@
 /* The machine of groups: records to state and back, and which file answers which call.
  *
  * Owner: the instance's shard. */
-#include "coord/groups.h"
+#include "coord/members.h"
 
 static int new_(cnk_coord_shard *shard, void *instance, void **ret_machine) {
     cnk_groups *m = cnk_calloc(1, sizeof *m);
     if (m == NULL) return CHRONIK_ENOMEM;
     m->shard = shard;
     m->instance = instance;
+    m->kind_of = cnk_part_kind_of;
     cnk_list_init(&m->order);
     *ret_machine = m;
     return 0;
@@ -16,6 +17,7 @@ static int new_(cnk_coord_shard *shard, void *instance, void **ret_machine) {
 static void free_(void *machine) {
     cnk_groups *m = machine;
     cnk_coord_timer_clear(m->shard, &m->expiry);
+    CNK_LIST_EACH (node, &m->order) cnk_parts_free(CNK_CONTAINER(node, cnk_group, node));
     while (!cnk_list_empty(&m->order)) cnk_groups_remove(m, CNK_CONTAINER(m->order.next, cnk_group, node));
     cnk_map_free(&m->groups);
     cnk_pending_free(m);
@@ -26,7 +28,10 @@ static int apply_group(cnk_groups *m, const cnk_coord_key *key, const cnk_record
     cnk_group *g = cnk_groups_find(m, key->group);
     int rc = 0;
     if (record->value == NULL) {
-        if (g) cnk_groups_remove(m, g);
+        if (g == NULL) return 0;
+        cnk_classic_clear(g);
+        if (g->part == NULL) cnk_group_state_set(g, CNK_COORD_EMPTY);
+        cnk_groups_tidy(g);
         return 0;
     }
     if (g == NULL) rc = cnk_groups_make(m, key->group, &g);
@@ -52,6 +57,7 @@ static int save(void *machine, cnk_coord_saver *saver) {
         key.len = 0;
         cnk_coord_group_key_write(&key, cnk_group_id(g));
         if (g->record) cnk_coord_save(saver, &key, g->record, g->record_len, -1, -1);
+        cnk_parts_save(g, saver);
         rc = cnk_offsets_save(g, saver);
         if (rc != 0 || saver->out.error) break;
     }
@@ -73,7 +79,7 @@ static int apply(void *machine, const cnk_record *record, int64_t producer_id) {
     if (rc != 0) return rc;
     if (key.kind == CNK_COORD_KEY_OFFSET) return cnk_offsets_apply(machine, &key, record, producer_id);
     if (key.kind == CNK_COORD_KEY_GROUP) return apply_group(machine, &key, record);
-    return CHRONIK_ECORRUPT;
+    return cnk_parts_apply(machine, record);
 }
 
 static int loaded(void *machine, cnk_coord_out *out) {
@@ -81,14 +87,22 @@ static int loaded(void *machine, cnk_coord_out *out) {
     m->serving = true;
     cnk_offsets_expiry_start(m);
     CNK_LIST_EACH (node, &m->order) {
-        int rc = cnk_classic_loaded(CNK_CONTAINER(node, cnk_group, node), out);
+        cnk_group *g = CNK_CONTAINER(node, cnk_group, node);
+        int rc = cnk_parts_loaded(g, out);
+        if (rc == 0 && g->part == NULL) rc = cnk_classic_loaded(g, out);
         if (rc != 0) return rc;
     }
     return 0;
 }
 
-static int step(void *machine, cnk_coord_call *call, cnk_coord_out *out) {
-    static int (*const steps[CNK_GROUP_KINDS])(cnk_groups * m, cnk_group_request * call, cnk_coord_out * out) = {
+static int step_of_type(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out) {
+    const cnk_part_kind *kind = cnk_part_kind_of(call->type);
+    if (kind == NULL) return cnk_members_no_group(m, call, out);
+    return (call->head.kind == CNK_GROUP_MEMBER_HEARTBEAT ? kind->heartbeat : kind->describe)(m, call, out);
+}
+
+static int step(void *machine, cnk_coord_call *head, cnk_coord_out *out) {
+    static const cnk_group_step steps[CNK_GROUP_KINDS] = {
         [CNK_GROUP_OFFSET_COMMIT] = cnk_offsets_commit,
         [CNK_GROUP_OFFSET_FETCH] = cnk_offsets_fetch,
         [CNK_GROUP_OFFSET_DELETE] = cnk_offsets_delete,
@@ -99,8 +113,14 @@ static int step(void *machine, cnk_coord_call *call, cnk_coord_out *out) {
         [CNK_GROUP_DESCRIBE] = cnk_groups_describe,
         [CNK_GROUP_LIST] = cnk_groups_list,
         [CNK_GROUP_DELETE] = cnk_groups_delete,
+        [CNK_GROUP_MEMBER_HEARTBEAT] = step_of_type,
+        [CNK_GROUP_MEMBER_DESCRIBE] = step_of_type,
     };
-    return steps[call->kind](machine, CNK_CONTAINER(call, cnk_group_request, head), out);
+    cnk_group_request *call = CNK_CONTAINER(head, cnk_group_request, head);
+    const cnk_group *g = head->key.len > 0 ? cnk_groups_find(machine, head->key) : NULL;
+    const cnk_group_step own = g && g->part ? g->part->kind->steps[head->kind] : NULL;
+    if (head->steps == 1) call->ret_member_id = call->member_id;
+    return (own ? own : steps[head->kind])(machine, call, out);
 }
 
 /* The member stays what it is: it has joined, though nobody is there to be told. */

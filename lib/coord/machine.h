@@ -92,6 +92,7 @@ typedef struct cnk_coord_out {
 
 /* A value of NULL is a tombstone. 0, ENOMEM, ETOOLARGE. */
 int cnk_coord_out_record(cnk_coord_out *out, const cnk_writer *key, const cnk_writer *value);
+void cnk_coord_out_discard(cnk_coord_out *out); /* takes back the records of this step */
 /* The records of this step belong to a producer's transaction: they count once its marker says so. */
 void cnk_coord_out_transaction(cnk_coord_out *out, int64_t producer_id, int16_t producer_epoch);
 /* The call is over once the records of this step, and all before them, are committed. */

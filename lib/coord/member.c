@@ -1,7 +1,7 @@
 /* Members of groups: their memory, their names, what protocols they speak.
  *
  * Owner: the instance's shard. */
-#include "coord/groups.h"
+#include "coord/parts.h"
 
 #include "base/assert.h"
 
@@ -207,6 +207,7 @@ static int names_topic(cnk_text subscription, cnk_text topic) {
 
 /* ClassicGroup.isSubscribedToTopic: where the subscriptions cannot be read, consumers count as subscribed to all. */
 bool cnk_group_subscribed(const cnk_group *g, cnk_text topic) {
+    if (g->part) return g->part->by_id.count > 0 && cnk_map_get_bytes(&g->part->topics, topic.p, topic.len);
     if (g->protocol_type == NULL || cnk_list_empty(&g->members)) return false;
     if (strcmp(g->protocol_type, "consumer") != 0) return false;
     if (g->protocol == NULL) return true;

@@ -40,7 +40,8 @@ void cnk_members_answer(cnk_part_member *member, cnk_group_request *call, int32_
 /* At the end of either timeout the member is removed. */
 void cnk_members_session_start(cnk_part_member *member);
 void cnk_members_rebalance_start(cnk_part_member *member);
-void cnk_members_timeouts_update(cnk_part_member *member); /* after its record, or a load */
+void cnk_members_timeouts_update(cnk_part_member *member); /* after its record */
+void cnk_members_loaded(cnk_part_member *member);
 
 /* 0, or the error for the whole call. */
 int cnk_members_check_commit(const cnk_part *part, const cnk_group_request *call);

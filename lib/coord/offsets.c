@@ -8,7 +8,7 @@
  * Owner: the instance's shard. */
 #include <stdlib.h>
 
-#include "coord/groups.h"
+#include "coord/members.h"
 
 static uint64_t slot_of(int32_t partition) { return (uint64_t)(uint32_t)partition; }
 
@@ -144,6 +144,7 @@ int cnk_offsets_save(const cnk_group *g, cnk_coord_saver *saver) {
 static int check_commit(const cnk_group *g, const cnk_group_request *call) {
     const bool knows_missing = call->version >= (call->transactional ? 6 : 9);
     if (g == NULL) return call->generation < 0 ? 0 : knows_missing ? CHRONIK_EGROUPNOTFOUND : CHRONIK_EGENERATION;
+    if (g->part) return cnk_members_check_commit(g->part, call);
     if (call->generation < 0 && g->state == CNK_COORD_EMPTY) return 0;
     if (call->generation >= 0 || call->member_id.len > 0 || call->instance_id.p) {
         int rc = cnk_group_check_member(g, call->member_id, call->instance_id);
@@ -180,6 +181,7 @@ int cnk_offsets_commit(cnk_groups *m, cnk_group_request *call, cnk_coord_out *ou
     cnk_group *g = cnk_groups_find(m, call->head.key);
     out->clean = true;
     int rc = check_commit(g, call);
+    if (rc == 0 || (g && g->part == NULL)) call->head.current = false;
     cnk_coord_out_answer(out, &call->head, rc);
     if (rc != 0) return 0;
     if (g == NULL && m->groups.count >= CNK_GROUPS_MAX) return CHRONIK_EAGAIN;
@@ -279,9 +281,10 @@ static int fetch_all(const cnk_groups *m, const cnk_group *g, cnk_group_request 
 int cnk_offsets_fetch(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out) {
     const cnk_group *g = cnk_groups_find(m, call->head.key);
     out->clean = true;
-    int rc = call->all_topics ? fetch_all(m, g, call) : fetch_asked(m, g, call);
+    int rc = g && g->part ? cnk_members_check_fetch(g->part, call) : 0;
+    if (rc == 0) rc = call->all_topics ? fetch_all(m, g, call) : fetch_asked(m, g, call);
     cnk_coord_out_answer(out, &call->head, rc);
-    return rc;
+    return rc == CHRONIK_ENOMEM ? rc : 0;
 }
 
 /* ---- deletion and expiry ---------------------------------------------------------------------------------------- */
@@ -311,7 +314,9 @@ int cnk_offsets_delete(cnk_groups *m, cnk_group_request *call, cnk_coord_out *ou
     const cnk_group *g = cnk_groups_find(m, call->head.key);
     out->clean = true;
     int rc = call->head.key.len == 0 ? CHRONIK_EINVALIDGROUP : g == NULL ? CHRONIK_EGROUPNOTFOUND : 0;
-    if (rc == 0 && g->state != CNK_COORD_EMPTY && (!g->protocol_type || strcmp(g->protocol_type, "consumer") != 0))
+    if (rc == 0 && g->parts[CNK_GROUP_SHARE]) rc = CHRONIK_EGROUPNOTFOUND;
+    if (rc == 0 && !g->part && g->state != CNK_COORD_EMPTY &&
+        (!g->protocol_type || strcmp(g->protocol_type, "consumer") != 0))
         rc = CHRONIK_ENONEMPTYGROUP;
     cnk_coord_out_answer(out, &call->head, rc);
     if (rc != 0) return 0;
@@ -349,6 +354,7 @@ static bool expired(const cnk_groups *m, const cnk_group *g, const cnk_group_off
     if (!simple && !empty && (g->state != CNK_COORD_STABLE || strcmp(g->protocol_type, "consumer") != 0)) return false;
     if (o->expire_ms >= 0) return now_ms >= o->expire_ms;
     int64_t from = !simple && empty && g->state_ms >= 0 ? g->state_ms : o->commit_ms;
+    if (g->part && empty && g->part->epoch_ms > from) from = g->part->epoch_ms;
     return now_ms - from >= m->shard->settings.offsets_retention_ms;
 }
 
@@ -356,6 +362,7 @@ static int expire_group(cnk_groups *m, cnk_group *g, cnk_coord_out *out, size_t 
     const cnk_group_topic *t;
     const cnk_group_offset *o;
     size_t left = 0;
+    if (g->parts[CNK_GROUP_SHARE]) return 0;
     for (size_t it = 0; (t = cnk_map_next(&g->topics, &it)) != NULL;) {
         bool subscribed = cnk_group_subscribed(g, (cnk_text){t->name, t->name_len});
         for (size_t at = 0; (o = cnk_map_next(&t->offsets, &at)) != NULL; ++*looks) {

@@ -93,7 +93,7 @@ struct cnk_part {
     cnk_part_job *assigning, *matching;
 };
 
-const cnk_part_kind *cnk_part_kind_of(cnk_group_type type); /* NULL: classic */
+const cnk_part_kind *cnk_part_kind_of(cnk_group_type type); /* NULL: classic. Steps use cnk_groups.kind_of */
 cnk_part *cnk_part_find(const cnk_groups *m, cnk_text group, cnk_group_type type);
 cnk_part_record *cnk_part_record_of(const cnk_part *part, cnk_part_role role, cnk_text name); /* NULL: none */
 cnk_part_member *cnk_part_member_of(const cnk_part *part, cnk_text id);
@@ -105,6 +105,11 @@ cnk_member_settings cnk_part_settings(const cnk_part *part);
 void cnk_part_state_update(cnk_part *part);
 /* For `applied`: adds (+1) or removes (-1) a reference to each name in part->topics. 0 or ENOMEM. */
 int cnk_part_subscribe(cnk_part *part, cnk_names names, int change);
+int cnk_part_own(cnk_part *part, cnk_assignment set, int change);    /* likewise, in part->owners */
+int cnk_part_names_count(cnk_map *names, cnk_text name, int change); /* likewise, in any map of cnk_part_topic */
+void cnk_part_names_free(cnk_map *names);
+int32_t cnk_part_next_epoch(const cnk_part *part);
+bool cnk_part_key_has_name(cnk_group_type type, cnk_part_role role);
 
 /* Writes one group's records, with a sticky error:
  *     cnk_part_target_write(cnk_part_value(&w), target);
@@ -130,7 +135,7 @@ void cnk_part_job_start(cnk_part *part, cnk_part_job **slot, cnk_part_job *job);
 void cnk_part_job_free(cnk_part_job *job);    /* one that has not started */
 void cnk_part_job_abandon(cnk_part_job *job); /* one that has; NULL-safe */
 
-/* For the machine. */
+/* For the machine. A type of group has a row in `kinds`, in parts_apply.c. */
 int cnk_parts_apply(cnk_groups *m, const cnk_record *record); /* 0, ENOMEM, ECORRUPT */
 int cnk_parts_loaded(cnk_group *g, cnk_coord_out *out);
 void cnk_parts_save(const cnk_group *g, cnk_coord_saver *saver);

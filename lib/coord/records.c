@@ -35,6 +35,9 @@ static void write_text(cnk_writer *w, cnk_text t) {
     if (t.p) cnk_write_bytes(w, t.p, t.len);
 }
 
+cnk_text cnk_coord_text_read(cnk_reader *r) { return read_text(r, false); }
+void cnk_coord_text_write(cnk_writer *w, cnk_text text) { write_text(w, text); }
+
 static void write_blob(cnk_writer *w, cnk_text t) {
     cnk_write_be32(w, (uint32_t)t.len);
     cnk_write_bytes(w, t.p, t.len);

@@ -19,6 +19,9 @@ typedef struct cnk_coord_key {
     int32_t partition;
 } cnk_coord_key;
 
+cnk_text cnk_coord_text_read(cnk_reader *r); /* with an i16 length; null after an error */
+void cnk_coord_text_write(cnk_writer *w, cnk_text text);
+
 /* Slices of the bytes. 0, ECORRUPT. */
 int cnk_coord_key_read(const void *p, size_t len, cnk_coord_key *ret_key);
 void cnk_coord_offset_key_write(cnk_writer *w, cnk_text group, cnk_text topic, int32_t partition);

@@ -311,6 +311,11 @@ int cnk_coord_out_record(cnk_coord_out *out, const cnk_writer *key, const cnk_wr
     return cnk_batch_builder_add(&out->records, &spec);
 }
 
+void cnk_coord_out_discard(cnk_coord_out *out) {
+    cnk_batch_builder_free(&out->records);
+    cnk_batch_builder_init(&out->records, CNK_CODEC_NONE, CNK_CODEC_LEVEL_DEFAULT, CNK_COORD_BATCH_BYTES_MAX);
+}
+
 void cnk_coord_out_transaction(cnk_coord_out *out, int64_t producer_id, int16_t producer_epoch) {
     cnk_batch_builder_producer(&out->records, producer_id, producer_epoch, -1);
     out->records.attributes |= CNK_BATCH_TRANSACTIONAL;

@@ -55,6 +55,8 @@ const cnk_kafka_api cnk_kafka_apis[] = {
     API(DELETE_GROUPS, delete_groups, 0, 3, false, GROUP(DELETE, NONE)),
     API(OFFSET_DELETE, offset_delete, 0, 0, false, GROUP(DELETE, READ)),
     API(DESCRIBE_CLUSTER, describe_cluster, 0, 2, false, FREE),
+    API(CONSUMER_GROUP_HEARTBEAT, consumer_group_heartbeat, 0, 1, false, GROUP(READ, DESCRIBE)),
+    API(CONSUMER_GROUP_DESCRIBE, consumer_group_describe, 0, 1, false, GROUP(DESCRIBE, DESCRIBE)),
     API(DELETE_RECORDS, delete_records, 0, 2, false, TOPIC(DELETE)),
     API(OFFSET_FOR_LEADER_EPOCH, offset_for_leader_epoch, 0, 4, false, TOPIC(DESCRIBE)),
     API(ALTER_CONFIGS, alter_configs, 0, 2, false, TOPIC(ALTER_CONFIGS)),
@@ -98,7 +100,7 @@ const char *cnk_kafka_api_name(size_t row, size_t *ret_len) {
 
 const cnk_kafka_feature cnk_kafka_features[] = {
     {"transaction.version", 0, 2, CNK_FEATURE_TRANSACTION_VERSION, true},
-    {"group.version", 0, 1, CNK_FEATURE_GROUP_VERSION, false},     /* ConsumerGroupHeartbeat, … */
+    {"group.version", 0, 1, CNK_FEATURE_GROUP_VERSION, true},
     {"share.version", 0, 2, CNK_FEATURE_SHARE_VERSION, false},     /* ShareFetch, … */
     {"streams.version", 0, 1, CNK_FEATURE_STREAMS_VERSION, false}, /* StreamsGroupHeartbeat, … */
 };

@@ -12,11 +12,6 @@ typedef struct add_state {
     cnk_add_partitions_to_txn_request_add_partitions_to_txn_transaction *asked;
 } add_state;
 
-/* The two structures have the same members under two names. */
-_Static_assert(sizeof(topic_in) == sizeof(cnk_add_partitions_to_txn_request_v3_and_below_topics), "as in version 4");
-_Static_assert(sizeof(topic_out) == sizeof(cnk_add_partitions_to_txn_response_results_by_topic_v3_and_below),
-               "as in version 4");
-
 static int fill_topics(cnk_kafka_request *r, const add_state *s, size_t n, topic_out **ret_topics, int32_t *ret_count) {
     const cnk_txn_request *call = &s->txns.calls[n].call;
     const int32_t count = s->asked[n].topics.count > 0 ? s->asked[n].topics.count : 0;
@@ -51,7 +46,7 @@ static int answer(cnk_kafka_request *r) {
     cnk_kafka_defaults(cnk_add_partitions_to_txn_response_message.root, &out);
     if (r->version < 4) {
         const int code = fill_topics(r, s, 0, &topics, &out.results_by_topic_v3_and_below.count);
-        out.results_by_topic_v3_and_below.items = (void *)topics;
+        out.results_by_topic_v3_and_below.items = topics;
         return code ? code : cnk_kafka_answer(r, &out);
     }
     out.results_by_transaction.items =
@@ -110,7 +105,7 @@ static int take_asked(cnk_kafka_request *r, add_state *s, size_t *ret_count) {
     s->asked->transactional_id = in->v3_and_below_transactional_id;
     s->asked->producer_id = in->v3_and_below_producer_id;
     s->asked->producer_epoch = in->v3_and_below_producer_epoch;
-    s->asked->topics.items = (void *)in->v3_and_below_topics.items;
+    s->asked->topics.items = in->v3_and_below_topics.items;
     s->asked->topics.count = in->v3_and_below_topics.count;
     return 0;
 }

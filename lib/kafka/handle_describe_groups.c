@@ -1,4 +1,4 @@
-/* DescribeGroups: groups and their members. A group that is not there is "Dead"; from version 6 on that is an error, too. */
+/* DescribeGroups: classic groups and their members. Any other group is "Dead"; from version 6 on that is an error, too. */
 #include <stdio.h>
 
 #include "kafka/internal.h"
@@ -24,11 +24,11 @@ static int fill_members(cnk_kafka_request *r, const cnk_group_request *call, gro
     return 0;
 }
 
-static int not_found(cnk_kafka_request *r, cnk_text group, cnk_kafka_string *ret_text) {
-    const size_t room = group.len + sizeof "Group  not found.";
+static int not_found(cnk_kafka_request *r, cnk_text group, const char *why, cnk_kafka_string *ret_text) {
+    const size_t room = group.len + strlen(why) + sizeof "Group  .";
     char *text = cnk_kafka_request_alloc(r, room, 1);
     if (!text) return CHRONIK_ENOMEM;
-    snprintf(text, room, "Group %.*s not found.", (int)group.len, group.p);
+    snprintf(text, room, "Group %.*s %s.", (int)group.len, group.p, why);
     *ret_text = cnk_kafka_string_of(text);
     return 0;
 }
@@ -40,18 +40,20 @@ static int fill(cnk_kafka_request *r, const describe_state *s, const cnk_group_r
                        .protocol_type = CNK_KAFKA_STRING(""),
                        .protocol_data = CNK_KAFKA_STRING(""),
                        .authorized_operations = CNK_KAFKA_OPERATIONS_UNASKED};
-    out->error_code = cnk_kafka_group_error(call->head.error);
-    if (call->head.error == CHRONIK_EGROUPNOTFOUND) {
+    const bool other_type = call->head.error == 0 && call->type != CNK_GROUP_CLASSIC;
+    const int error = other_type ? CHRONIK_EGROUPNOTFOUND : call->head.error;
+    out->error_code = cnk_kafka_group_error(error);
+    if (error == CHRONIK_EGROUPNOTFOUND) {
         out->group_state = CNK_KAFKA_STRING("Dead");
         if (r->version < 6)
             out->error_code = 0;
-        else if (not_found(r, call->head.key, &out->error_message))
+        else if (not_found(r, call->head.key, other_type ? "is not a classic group" : "not found", &out->error_message))
             return CHRONIK_ENOMEM;
     }
     if (out->error_code == 0 && s->in.include_authorized_operations)
         out->authorized_operations =
             cnk_kafka_operations(r, CNK_RESOURCE_GROUP, out->group_id, CNK_KAFKA_GROUP_OPERATIONS);
-    if (call->head.error) return 0;
+    if (error) return 0;
     out->group_state = cnk_kafka_string_of(cnk_coord_state_names[call->ret_state]);
     out->protocol_type = cnk_kafka_string_from(call->protocol_type);
     out->protocol_data = cnk_kafka_string_from(call->protocol_name);

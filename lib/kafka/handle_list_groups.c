@@ -1,5 +1,5 @@
 /* ListGroups: which groups there are, of all partitions of their topic; filtered by state (version 4) and type (version 5).
- * Today all are classic. A partition that cannot answer makes the whole say so. */
+ * A partition that cannot answer makes the whole say so. */
 #include <strings.h>
 
 #include "kafka/internal.h"
@@ -17,7 +17,8 @@ static bool wanted(const list_state *s, const cnk_coord_listed *g) {
     bool state = s->in.states_filter.count <= 0, type = s->in.types_filter.count <= 0;
     for (int32_t i = 0; i < s->in.states_filter.count; i++)
         state |= matches(s->in.states_filter.items[i], cnk_coord_state_names[g->state]);
-    for (int32_t i = 0; i < s->in.types_filter.count; i++) type |= matches(s->in.types_filter.items[i], "classic");
+    for (int32_t i = 0; i < s->in.types_filter.count; i++)
+        type |= matches(s->in.types_filter.items[i], cnk_group_type_names[g->type]);
     return state && type;
 }
 
@@ -45,7 +46,8 @@ static int answer(cnk_kafka_request *r) {
                 continue;
             out.groups.items[out.groups.count++] = (cnk_list_groups_response_listed_group){
                 cnk_kafka_string_from(g->id), cnk_kafka_string_from(g->protocol_type),
-                cnk_kafka_string_of(cnk_coord_state_names[g->state]), CNK_KAFKA_STRING("classic")};
+                cnk_kafka_string_of(cnk_coord_state_names[g->state]),
+                cnk_kafka_string_of(cnk_group_type_names[g->type])};
         }
     }
     return cnk_kafka_answer(r, &out);

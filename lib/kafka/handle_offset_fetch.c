@@ -186,6 +186,10 @@ static int collect(cnk_kafka_request *r, fetch_state *s) {
         const int32_t count = s->asked[n].topics.count;
         call->head.kind = CNK_GROUP_OFFSET_FETCH;
         call->head.key = cnk_kafka_text_of(s->asked[n].group_id);
+        if (r->version >= 9) {
+            call->member_id = cnk_kafka_text_of(s->asked[n].member_id);
+            call->generation = s->asked[n].member_epoch;
+        }
         call->all_topics = count < 0;
         call->stable = s->in.require_stable;
         call->topics = cnk_kafka_request_alloc(r, count > 0 ? (size_t)count : 0, sizeof *call->topics);

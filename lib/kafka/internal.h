@@ -99,6 +99,8 @@ int cnk_kafka_handle_alter_configs(cnk_kafka_request *r);
 int cnk_kafka_handle_alter_partition_reassignments(cnk_kafka_request *r);
 int cnk_kafka_handle_alter_user_scram_credentials(cnk_kafka_request *r);
 int cnk_kafka_handle_api_versions(cnk_kafka_request *r);
+int cnk_kafka_handle_consumer_group_describe(cnk_kafka_request *r);
+int cnk_kafka_handle_consumer_group_heartbeat(cnk_kafka_request *r);
 int cnk_kafka_handle_create_acls(cnk_kafka_request *r);
 int cnk_kafka_handle_create_partitions(cnk_kafka_request *r);
 int cnk_kafka_handle_create_topics(cnk_kafka_request *r);

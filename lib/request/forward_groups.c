@@ -49,6 +49,8 @@ static int may(const cnk_context *context, const cnk_meta_topic *topic, const vo
         rc = cnk_request_forward_needs(context, CNK_RIGHT_WRITE, CNK_RESOURCE_TXN_ID, op->claim.transactional_id);
     for (size_t i = 0; rc == 0 && i < r->topic_count; i++)
         rc = cnk_request_forward_needs(context, rights[r->head.kind].topics, CNK_RESOURCE_TOPIC, r->topics[i].name);
+    for (size_t i = 0; rc == 0 && i < r->heartbeat.topics.count; i++)
+        rc = cnk_request_forward_needs(context, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_TOPIC, r->heartbeat.topics.at[i]);
     return rc;
 }
 
@@ -117,6 +119,12 @@ static int take(far_group *f) {
     to->ret_skip_assignment = from->ret_skip_assignment;
     to->ret_assignment = from->ret_assignment;
     to->ret_state = from->ret_state;
+    to->type = from->type;
+    to->ret_message = from->ret_message;
+    to->ret_description = from->ret_description;
+    to->heartbeat.ret_has_assignment = from->heartbeat.ret_has_assignment;
+    to->heartbeat.ret_interval_ms = from->heartbeat.ret_interval_ms;
+    to->heartbeat.ret_assignment = from->heartbeat.ret_assignment;
     to->ret_groups = from->ret_groups;
     to->ret_group_count = from->ret_group_count;
     int rc = f->call.error;
@@ -221,6 +229,32 @@ static const cnk_field listed_fields[] = {
     {CNK_FIELD(1, TEXT, cnk_coord_listed, id)},
     {CNK_FIELD(2, TEXT, cnk_coord_listed, protocol_type)},
     {CNK_FIELD(3, UINT, cnk_coord_listed, state), .limit = CNK_COORD_STATES},
+    {CNK_FIELD(4, UINT, cnk_coord_listed, type), .limit = CNK_GROUP_TYPES},
+    {0},
+};
+
+static const cnk_field name_fields[] = {{.tag = 1, .type = CNK_FIELD_TEXT, .size = sizeof(cnk_text)}, {0}};
+
+static const cnk_field assigned_fields[] = {
+    {CNK_FIELD(1, UUID, cnk_assigned, topic)},
+    {CNK_FIELD(2, INT, cnk_assigned, partition)},
+    {0},
+};
+
+static const cnk_field description_fields[] = {
+    {CNK_FIELD(1, TEXT, cnk_member_description, id)},
+    {CNK_FIELD(2, BOOL, cnk_member_description, classic)},
+    {CNK_FIELD(3, TEXT, cnk_member_description, info.instance_id)},
+    {CNK_FIELD(4, TEXT, cnk_member_description, info.rack)},
+    {CNK_FIELD(5, TEXT, cnk_member_description, info.regex)},
+    {CNK_FIELD(6, TEXT, cnk_member_description, info.client_id)},
+    {CNK_FIELD(7, TEXT, cnk_member_description, info.client_host)},
+    {CNK_FIELD_ITEMS(8, cnk_member_description, info.topics.at, info.topics.count, name_fields)},
+    {CNK_FIELD(9, INT, cnk_member_description, current.epoch)},
+    {CNK_FIELD(10, UINT, cnk_member_description, current.state), .limit = CNK_MEMBER_UNRELEASED + 1},
+    {CNK_FIELD_ITEMS(11, cnk_member_description, current.assigned.at, current.assigned.count, assigned_fields)},
+    {CNK_FIELD_ITEMS(12, cnk_member_description, current.revoking.at, current.revoking.count, assigned_fields)},
+    {CNK_FIELD_ITEMS(13, cnk_member_description, target.at, target.count, assigned_fields)},
     {0},
 };
 
@@ -252,6 +286,14 @@ static const cnk_field asked[] = {
     {CNK_FIELD(25, BOOL, cnk_group_call, claim.add)},
     {CNK_FIELD(26, UINT, cnk_group_call, image_version)},
     {CNK_FIELD(27, BOOL, cnk_group_call, by_owner)},
+    {CNK_FIELD(28, UINT, cnk_group_call, call.type), .limit = CNK_GROUP_TYPES},
+    {CNK_FIELD(29, TEXT, cnk_group_call, call.heartbeat.rack)},
+    {CNK_FIELD(30, TEXT, cnk_group_call, call.heartbeat.regex)},
+    {CNK_FIELD(31, TEXT, cnk_group_call, call.heartbeat.assignor)},
+    {CNK_FIELD(32, BOOL, cnk_group_call, call.heartbeat.has_topics)},
+    {CNK_FIELD(33, BOOL, cnk_group_call, call.heartbeat.has_owned)},
+    {CNK_FIELD_ITEMS(34, cnk_group_call, call.heartbeat.topics.at, call.heartbeat.topics.count, name_fields)},
+    {CNK_FIELD_ITEMS(35, cnk_group_call, call.heartbeat.owned.at, call.heartbeat.owned.count, assigned_fields)},
     {0},
 };
 
@@ -268,6 +310,17 @@ static const cnk_field answered[] = {
     {CNK_FIELD(10, UINT, group_args, op.call.ret_state), .limit = CNK_COORD_STATES},
     {CNK_FIELD_ITEMS(11, group_args, op.call.ret_groups, op.call.ret_group_count, listed_fields)},
     {CNK_FIELD(12, BOOL, group_args, outdated)},
+    {CNK_FIELD(13, UINT, group_args, op.call.type), .limit = CNK_GROUP_TYPES},
+    {CNK_FIELD(14, TEXT, group_args, op.call.ret_message)},
+    {CNK_FIELD(15, BOOL, group_args, op.call.heartbeat.ret_has_assignment)},
+    {CNK_FIELD(16, INT, group_args, op.call.heartbeat.ret_interval_ms)},
+    {CNK_FIELD_ITEMS(17, group_args, op.call.heartbeat.ret_assignment.at, op.call.heartbeat.ret_assignment.count,
+                     assigned_fields)},
+    {CNK_FIELD(18, INT, group_args, op.call.ret_description.epoch)},
+    {CNK_FIELD(19, INT, group_args, op.call.ret_description.target_epoch)},
+    {CNK_FIELD(20, TEXT, group_args, op.call.ret_description.assignor)},
+    {CNK_FIELD_ITEMS(21, group_args, op.call.ret_description.members, op.call.ret_description.member_count,
+                     description_fields)},
     {0},
 };
 

@@ -12,6 +12,7 @@
 #include "request/forward_groups.h"
 #include "request/groups.h"
 #include "request/txn_verify.h"
+#include "shard/features.h"
 
 static bool outdated(const cnk_shard *owner, const cnk_coordinator_trip *trip);
 static void over(cnk_coordinator_trip *trip);
@@ -21,9 +22,39 @@ static void offsets_sift(const cnk_shard *shard, cnk_group_request *call);
 
 static bool is_forbidden(const cnk_group_call *op) {
     const cnk_coord_call *head = &op->call.head;
-    if (head->kind == CNK_GROUP_OFFSET_FETCH || head->kind == CNK_GROUP_DESCRIBE || head->kind == CNK_GROUP_LIST)
+    if (head->kind == CNK_GROUP_OFFSET_FETCH || head->kind == CNK_GROUP_DESCRIBE || head->kind == CNK_GROUP_LIST ||
+        head->kind == CNK_GROUP_MEMBER_DESCRIBE)
         return false;
     return !op->by_owner && cnk_coord_group_is_reserved(head->key);
+}
+
+/* Earlier releases would drop a group's offsets when it changes its type. So no record is written before its feature. */
+static int check_feature(cnk_shard *shard, cnk_group_request *call) {
+    static const struct {
+        cnk_feature records, version;
+    } features[CNK_GROUP_TYPES] = {
+        [CNK_GROUP_CONSUMER] = {CNK_FEATURE_CONSUMER_GROUPS, CNK_FEATURE_GROUP_VERSION},
+        [CNK_GROUP_SHARE] = {CNK_FEATURE_SHARE_GROUPS, CNK_FEATURE_SHARE_VERSION},
+        [CNK_GROUP_STREAMS] = {CNK_FEATURE_STREAMS_GROUPS, CNK_FEATURE_STREAMS_VERSION},
+    };
+    const cnk_feature records = features[call->type].records;
+    if (call->head.kind < CNK_GROUP_MEMBER_HEARTBEAT || call->type == CNK_GROUP_CLASSIC) return 0;
+    if (cnk_meta_kafka_level(shard->image, features[call->type].version, 1) == 0) {
+        call->ret_message =
+            cnk_text_of(cnk_meta_feature_allowed(shard->image->features, records, 1)
+                            ? "This type of group is switched off. Raise its feature with kafka-features.sh."
+                            : "This type of group needs an upgraded cluster. Run 'chronikd cluster upgrade'.");
+        return CHRONIK_EUNSUPPORTEDVERSION;
+    }
+    if (call->head.kind == CNK_GROUP_MEMBER_DESCRIBE) return 0;
+    return cnk_shard_feature_ready(shard, records) ? 0 : CHRONIK_ECOORDINATORLOADING;
+}
+
+static void asker_fill(const cnk_asker *asker, cnk_group_heartbeat *h) {
+    if (asker == NULL || asker->super) return;
+    h->principal = asker->principal;
+    h->host = asker->host;
+    h->open = asker->authorizer->open;
 }
 
 int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
@@ -31,7 +62,9 @@ int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
     if (shard->stopping) return CHRONIK_ESHUTDOWN;
     /* A heartbeat is answered as by Kafka: no session ends while the coordinator loads. */
     head->while_loading = head->kind == CNK_GROUP_HEARTBEAT ? 0 : CHRONIK_ECOORDINATORLOADING;
-    head->current = shard->broker->nodes && head->kind == CNK_GROUP_OFFSET_FETCH;
+    head->current =
+        shard->broker->nodes && (head->kind == CNK_GROUP_OFFSET_FETCH || head->kind == CNK_GROUP_OFFSET_COMMIT ||
+                                 head->kind >= CNK_GROUP_MEMBER_HEARTBEAT);
     op->image_version = shard->image->version;
     op->node = -1;
     op->call.stamp = 0;
@@ -43,12 +76,14 @@ int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
     op->trip.claimant = &op->claimant;
     cnk_list_init(&op->claimant.node);
     if (!cnk_request_coordinator_find(shard, CNK_COORD_GROUPS_TOPIC, op->partition, &op->trip)) return CNK_DONE;
-    if (is_forbidden(op)) {
-        head->error = CHRONIK_EGROUPAUTH;
+    const int refusal = is_forbidden(op) ? CHRONIK_EGROUPAUTH : check_feature(shard, &op->call);
+    if (refusal != 0) {
+        head->error = refusal;
         return CNK_DONE;
     }
     if (cnk_request_forwards(shard, op->context)) return cnk_request_forward_group(shard, op);
     if (head->kind == CNK_GROUP_OFFSET_FETCH && !op->call.all_topics) ids_fill(shard, &op->call);
+    if (head->kind == CNK_GROUP_MEMBER_HEARTBEAT && op->context) asker_fill(op->context->asker, &op->call.heartbeat);
     cnk_request_coordinator_ask(&op->trip);
     return CNK_PENDING;
 }

@@ -24,7 +24,7 @@ static inline txn_producer txn_begin(wire *w, const char *id, const char *topic_
     cnk_add_partitions_to_txn_request add;
     cnk_add_partitions_to_txn_response added;
     int32_t zero = 0;
-    cnk_add_partitions_to_txn_request_v3_and_below_topics topic = {cnk_kafka_string_of(topic_name), {&zero, 1}};
+    cnk_add_partitions_to_txn_request_add_partitions_to_txn_topic topic = {cnk_kafka_string_of(topic_name), {&zero, 1}};
     cnk_kafka_defaults(cnk_find_coordinator_request_message.root, &find);
     find.key = (cnk_kafka_string){id, (int32_t)strlen(id)};
     find.key_type = 1;

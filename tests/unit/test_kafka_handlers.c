@@ -610,7 +610,7 @@ END_TEST
 
 START_TEST(add_partitions_to_txn) {
     int32_t numbers[] = {0, 99};
-    cnk_add_partitions_to_txn_request_v3_and_below_topics old = {CNK_KAFKA_STRING("a"), {numbers, 1}};
+    cnk_add_partitions_to_txn_request_add_partitions_to_txn_topic old = {CNK_KAFKA_STRING("a"), {numbers, 1}};
     cnk_add_partitions_to_txn_request_add_partitions_to_txn_topic topic = {CNK_KAFKA_STRING("a"), {numbers, 1}};
     cnk_add_partitions_to_txn_request_add_partitions_to_txn_transaction txn = {
         CNK_KAFKA_STRING("tx"), 7, 3, true, {&topic, 1}};

@@ -247,10 +247,34 @@ static const char *c_type(const char *type) {
     return buf;
 }
 
-/* parent: index of the structure's field, or -1 for the message itself. A second structure of the same name is called
+static int subtree_end(const message *m, int at) {
+    int end = at + 1;
+    while (end < m->first + m->count && fields[end].depth > fields[at].depth) end++;
+    return end;
+}
+
+static bool same_field(const field *a, const field *b) {
+    return strcmp(a->name, b->name) == 0 && strcmp(a->type, b->type) == 0 && strcmp(a->text, b->text) == 0 &&
+           a->array == b->array && a->tag == b->tag && a->ignorable == b->ignorable &&
+           memcmp(&a->present, &b->present, sizeof a->present) == 0 && memcmp(&a->null, &b->null, sizeof a->null) == 0;
+}
+
+/* The first structure of the message with the same name and fields. They share one C type. */
+static int first_alike(const message *m, int at) {
+    for (int i = m->first; i < at; i++) {
+        int left = subtree_end(m, at) - at;
+        if (strcmp(fields[i].type, fields[at].type) != 0 || subtree_end(m, i) - i != left) continue;
+        while (--left > 0 && same_field(&fields[i + left], &fields[at + left])) continue;
+        if (left == 0) return i;
+    }
+    return at;
+}
+
+/* parent: index of the structure's field, or -1 for the message itself. A different structure of the same name is called
  * after its field. */
 static void struct_name(const message *m, int parent, char *out, size_t size) {
     bool taken = false;
+    parent = first_alike(m, parent);
     for (int i = m->first; i < parent; i++)
         taken |= fields[i].structure && strcmp(fields[i].type, fields[parent].type) == 0;
     if (parent < 0)
@@ -282,7 +306,7 @@ static int struct_fields(const message *m, int parent) {
 static void write_struct(FILE *out, const message *m, int parent) {
     char name[3 * NAME_MAX_], sub[3 * NAME_MAX_];
     for (int i = m->first; i < m->first + m->count; i++)
-        if (fields[i].parent == parent && fields[i].structure) write_struct(out, m, i);
+        if (fields[i].parent == parent && fields[i].structure && first_alike(m, i) == i) write_struct(out, m, i);
     struct_name(m, parent, name, sizeof name);
     fprintf(out, "typedef struct %s {\n", name);
     for (int i = m->first; i < m->first + m->count; i++) {
@@ -354,7 +378,7 @@ static void write_field(FILE *out, const message *m, int i) {
 static void write_tables(FILE *out, const message *m, int parent) {
     char name[3 * NAME_MAX_];
     for (int i = m->first; i < m->first + m->count; i++)
-        if (fields[i].parent == parent && fields[i].structure) write_tables(out, m, i);
+        if (fields[i].parent == parent && fields[i].structure && first_alike(m, i) == i) write_tables(out, m, i);
     struct_name(m, parent, name, sizeof name);
     int count = struct_fields(m, parent);
     if (count > 0) {
