@@ -42,7 +42,7 @@ HTTP = 'lib/http lib/node/http_routes.c lib/rest/call.* lib/rest/login.*'
 SOCKETS = 'lib/transport/conn.c lib/net/socket.c lib/transport/listen.c lib/transport/limits.c ' + HTTP
 PACKAGES = f'{BUILD_FILES} pkgconfig tools include tests/package lib/chronik.map'
 SERVICES = lib('net http runtime datadir client machine indexer transport query executor view telemetry rest console node')
-THREADED = lib('base io tls store wal segment search index sql trace log tier backup replica meta cluster shard request admin controller housekeeping broker kafka') + ' ' + SERVICES
+THREADED = lib('base io tls store wal segment search index sql trace log tier backup replica meta cluster shard request admin controller delivery housekeeping broker kafka') + ' ' + SERVICES
 
 BUILD = '''make CC={0} {1} all examples {3} && make CC={0} VARIANT=test {2} tests && make -n CC={0} {1} run >/dev/null &&
 {{ make -q CC={0} {1} all examples || {{ echo 'a second build makes files that are up to date'; exit 1; }}; }}'''
@@ -85,7 +85,7 @@ GATE = [
 BY_PATH = [
     script('abi/ci_abi', 40, f'{PRODUCT} tests/abi NEWS'),
     Step('tsan', 850, 'WERROR= make check-tsan', f'{PROGRAMS_IN_C} {THREADED}'),
-    script('sim/ci_bugs', 240, 'tests/sim ' + lib('wal tier backup log raft replica coord cluster shard request admin controller housekeeping broker machine view search index indexer query'), wide=True),
+    script('sim/ci_bugs', 240, 'tests/sim ' + lib('wal tier backup log raft replica coord cluster shard request admin controller delivery housekeeping broker machine view search index indexer query'), wide=True),
     setup('bystander', 120, f'{CLUSTER} {SERVICES} {EMBEDDED}'),
     setup('secure', 80, f'{SECURITY} {SOCKETS} lib/kafka'),
     setup('store', 65, STORE),

@@ -28,6 +28,7 @@
 #include "controller/reassignment.h"
 #include "controller/repair.h"
 #include "controller/scrub.h"
+#include "delivery/forward.h"
 #include "housekeeping/archive.h"
 #include "housekeeping/backup.h"
 #include "housekeeping/compaction.h"
@@ -63,6 +64,7 @@ static const cnk_shard_hooks hooks = {.partition_events = &cnk_partition_events,
                                       .read_index_answered = cnk_controller_confirm,
                                       .create_internal_topic = cnk_admin_internal_topic_create,
                                       .forward_admin = cnk_remote_forward_admin,
+                                      .share_row = &cnk_delivery_row,
                                       .serve_rpc = cnk_remote_serve};
 
 int cnk_broker_open(const chronik_io *io, cnk_wal *wal, const cnk_broker_options *options, chronik_error *err,

@@ -17,6 +17,7 @@
 #include "controller/catch_up.h"
 #include "controller/controller.h"
 #include "controller/unclean.h"
+#include "delivery/queues.h"
 #include "housekeeping/archive.h"
 #include "housekeeping/backup.h"
 #include "housekeeping/compaction.h"
@@ -92,6 +93,9 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
                                &shard->expiry.partitions,
                                &shard->coordinators.begun,
                                &shard->coordinators.calls,
+                               &shard->delivery.queues,
+                               &shard->delivery.blocks,
+                               &shard->delivery.cached,
                                &shard->forward.calls,
                                &shard->forward.pauses,
                                &shard->cold.extents,
@@ -138,6 +142,7 @@ void cnk_shard_close(cnk_shard *shard) {
     cnk_partition *p;
     shard->closing = true;
     cnk_admin_close(shard);
+    cnk_delivery_close(shard);
     cnk_fetch_close(shard);
     cnk_cold_close(shard);
     cnk_produce_queues_free(shard);
@@ -266,6 +271,7 @@ static void give_up(cnk_shard *shard) {
 static void on_fenced(void *arg, const chronik_error *why) {
     cnk_shard *shard = arg;
     shard->fenced = true;
+    cnk_delivery_stop(shard);
     cnk_request_coordinators_stop(shard);
     give_up(shard);
     if (shard->index == 0) cnk_publisher_fail(shard->broker->publisher, CHRONIK_ESTORAGE);
@@ -280,6 +286,7 @@ void cnk_shard_stop(cnk_shard *shard) {
 static void run_stop(chronik_post *post) {
     cnk_shard *shard = CNK_CONTAINER(post, cnk_shard, stop.post);
     shard->stopping = true;
+    cnk_delivery_stop(shard);
     cnk_request_forward_stop(shard);
     cnk_request_coordinators_stop(shard);
     cnk_fetch_stop(shard);

@@ -15,6 +15,7 @@
 #include "broker/partition.h"
 #include "controller/controller.h"
 #include "controller/snapshot_receive.h"
+#include "delivery/queues.h"
 #include "housekeeping/archive.h"
 #include "housekeeping/compaction.h"
 #include "housekeeping/producer_expiry.h"
@@ -65,6 +66,7 @@ const cnk_replica_events cnk_partition_events = {.committed = on_committed,
                                                  .restore = on_restore};
 
 void cnk_partition_leadership_answered(cnk_partition *p) {
+    cnk_delivery_moved(p);
     cnk_fetch_moved(p);
     cnk_list_offsets_retry(p);
     cnk_produce_retry(p);
@@ -230,6 +232,7 @@ void cnk_partitions_moved(cnk_shard *shard) {
         p->moved = false;
         cnk_housekeeping_watchdog_moved(p);
         cnk_fetch_moved(p);
+        if (p->queues.count > 0) cnk_delivery_moved(p);
     }
 }
 
@@ -304,6 +307,7 @@ static void topic_removed(cnk_shard *shard, const cnk_meta_topic *topic) {
 static void partition_gone(cnk_partition *p, int code) {
     cnk_shard *shard = p->shard;
     p->gone = true;
+    cnk_delivery_resign(p);
     cnk_request_coordinator_free(p);
     cnk_request_verify_gone(p, code);
     cnk_request_markers_gone(p, code == CHRONIK_EUNKNOWNTOPIC ? 0 : code);
@@ -352,7 +356,8 @@ static void on_committed(void *arg, cnk_replica *replica, uint64_t commit_index)
         p->moved = true;
         cnk_list_push_back(&p->shard->moved, &p->moved_node);
     }
-    if (p->shard->broker->nodes && !(cnk_list_empty(&p->fetch.waiting) && cnk_list_empty(&p->watch.armed)))
+    if (p->shard->broker->nodes &&
+        !(cnk_list_empty(&p->fetch.waiting) && cnk_list_empty(&p->watch.armed) && p->queues.count == 0))
         cnk_shard_flush(p->shard);
     cnk_produce_retry(p);
 }
@@ -381,6 +386,7 @@ static void deposed(cnk_partition *p) {
 /* R13: who leads is told to all by two atomics, and the first time to shard 0, which waits for it. */
 static void on_role(void *arg, cnk_replica *replica, cnk_replica_role role, uint32_t term) {
     cnk_partition *p = arg;
+    cnk_delivery_resign(p); /* a queue lasts one term */
     if (role != CNK_ROLE_LEADER) cnk_fetch_moved(p);
     if (role == CNK_ROLE_FOLLOWER) deposed(p);
     if (role != CNK_ROLE_LEADER || p->gone) return;

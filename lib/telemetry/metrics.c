@@ -98,6 +98,25 @@ static const plain_metric plain[] = {
             "Forwarded calls that no leader or coordinator answered in the end."),
     COUNTER("chronik_forward_served_total", broker.forward_served,
             "Forwarded calls that this node has received from other nodes."),
+    COUNTER("chronik_queue_delivered_total", broker.queues[CNK_QUEUE_DELIVERED],
+            "Records that share groups have acquired, each attempt counted."),
+    COUNTER("chronik_queue_accepted_total", broker.queues[CNK_QUEUE_ACCEPTED],
+            "Records that share groups have accepted."),
+    COUNTER("chronik_queue_released_total", broker.queues[CNK_QUEUE_RELEASED],
+            "Records that a member or the end of its session has released."),
+    COUNTER("chronik_queue_rejected_total", broker.queues[CNK_QUEUE_REJECTED],
+            "Records that share groups have rejected."),
+    COUNTER("chronik_queue_expired_total", broker.queues[CNK_QUEUE_EXPIRED], "Records whose lock has expired."),
+    COUNTER("chronik_queue_exhausted_total", broker.queues[CNK_QUEUE_EXHAUSTED],
+            "Records whose last attempt has failed."),
+    COUNTER("chronik_queue_deleted_total", broker.queues[CNK_QUEUE_DELETED],
+            "Offsets that were deleted before their share group finished them."),
+    COUNTER("chronik_queue_dead_letters_total", broker.queues[CNK_QUEUE_LETTERS], "Dead letters written."),
+    COUNTER("chronik_queue_dead_letter_failures_total", broker.queues[CNK_QUEUE_LETTER_FAILURES],
+            "Failed tries to write dead letters."),
+    COUNTER("chronik_queue_state_writes_total", broker.queues[CNK_QUEUE_WRITES], "Commits of a queue's state."),
+    GAUGE("chronik_queue_sessions", broker.queues[CNK_QUEUE_SESSIONS], "Open share sessions."),
+    GAUGE("chronik_queue_memory_bytes", broker.queues[CNK_QUEUE_BYTES], "Memory for the state of queues."),
     COUNTER("chronik_expired_bytes_total", broker.expired_bytes,
             "Bytes of records that retention has deleted, by age or by size."),
     COUNTER("chronik_compactions_total", tier.compactions, "Rounds of compaction, each of one partition."),
@@ -206,6 +225,7 @@ static void add_shard(cnk_shard_stats *to, const cnk_shard_stats *from) {
     to->forward_retries += from->forward_retries;
     to->forward_failures += from->forward_failures;
     to->forward_served += from->forward_served;
+    for (int i = 0; i < CNK_QUEUE_STATS; i++) to->queues[i] += from->queues[i];
     to->expired_bytes += from->expired_bytes;
     if (from->dirty_permille > to->dirty_permille) to->dirty_permille = from->dirty_permille;
     to->damaged_places += from->damaged_places;

@@ -1,6 +1,7 @@
 /* The questions and answers of forwarded calls. The input is read by the envelope's table, and by both tables of every
  * row. A struct that could be read is written again; those bytes must be read completely, and give the same bytes. */
 #include "base/assert.h"
+#include "delivery/forward.h"
 #include "request/forward_envelope.h"
 #include "request/forward_rows.h"
 
@@ -35,7 +36,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     check(r, cnk_request_envelope_fields, sizeof(cnk_forward_envelope));
     check(r, cnk_request_outcome_fields, sizeof(cnk_forward_outcome));
     for (unsigned kind = 0; kind < CNK_FORWARD_KINDS; kind++) {
-        const cnk_forward_row *row = cnk_request_forward_row(kind);
+        const cnk_forward_row *row = kind == CNK_FORWARD_SHARE ? &cnk_delivery_row : cnk_request_forward_row(kind);
         if (row == NULL) continue;
         check(r, row->asked, row->args_size);
         check(r, row->answered, row->args_size);

@@ -2,6 +2,7 @@
  * the calls themselves. */
 #include <check.h>
 
+#include "delivery/forward.h"
 #include "request/forward_envelope.h"
 #include "request/forward_rows.h"
 #include "request/op_forward.h"
@@ -132,7 +133,7 @@ static void check_table(const cnk_field *table, size_t size) {
 START_TEST(every_row_has_sound_tables_and_rights) {
     check_table(cnk_request_envelope_fields, sizeof(cnk_forward_envelope));
     for (unsigned kind = 0; kind <= CNK_FORWARD_KINDS; kind++) {
-        const cnk_forward_row *row = cnk_request_forward_row(kind);
+        const cnk_forward_row *row = kind == CNK_FORWARD_SHARE ? &cnk_delivery_row : cnk_request_forward_row(kind);
         if (row == NULL) continue;
         ck_assert(row->kind == kind && (row->right != CNK_RIGHT_NONE || row->may));
         check_table(row->asked, row->args_size);

@@ -1,0 +1,247 @@
+/* See dead_letters.h, and the rule Q6 in README.md. A queue has one batch of letters under way.
+ *
+ *   choose the records ─► their ARCHIVING is committed ─► check the topic ─► read ─► build ─► produce ─► archive
+ *
+ * After any failure the records stay ARCHIVING, and all steps begin again after a pause. */
+#include "delivery/dead_letters.h"
+
+#include <stdio.h>
+
+#include "admin/op_topics.h"
+#include "base/mem.h"
+#include "delivery/bugs.h"
+#include "delivery/letter_batch.h"
+#include "meta/group_settings.h"
+#include "request/op_produce.h"
+
+#define ENABLE "errors.deadletterqueue.group.enable"
+enum { TIMEOUT_MS = 10000, READ_BYTES = 1 << 20 };
+
+static const cnk_context as_broker = {.anywhere = CNK_ANYWHERE_BROKER};
+
+typedef struct cnk_letters {
+    cnk_share_queue *queue; /* a reference */
+    uint64_t version;       /* of the window, when the records were chosen */
+    bool started;
+    char target[CNK_TOPIC_NAME_MAX + 1];
+    cnk_letter_batch batch;
+    cnk_turn turn;
+    int error; /* the job's */
+    cnk_writer data;
+    cnk_produce produce;
+    cnk_produce_part part;
+    cnk_create_topics create;
+    cnk_create_topic created;
+} letters;
+
+/* ---- the end of a batch ----------------------------------------------------------------------------------------- */
+
+static void letters_free(letters *l) {
+    cnk_share_queue *q = l->queue;
+    q->letters.open = NULL;
+    cnk_block_unref(q->shard, l->batch.block);
+    cnk_writer_free(&l->data);
+    cnk_free(l);
+    if (cnk_delivery_unref(q)) cnk_delivery_work_soon(q);
+}
+
+static void archive(letters *l) {
+    cnk_share_queue *q = l->queue;
+    for (size_t i = 0; i < l->batch.count; i++) cnk_window_archive(&q->window, l->batch.letters[i].offset);
+    cnk_free(q->letters.why);
+    q->letters.why = NULL;
+    q->letters.retry = (cnk_queue_retry){0};
+    if (q->p) cnk_delivery_changed(q);
+    letters_free(l);
+}
+
+static void try_later(letters *l) {
+    cnk_share_queue *q = l->queue;
+    if (q->p) {
+        cnk_delivery_refresh(q);
+        cnk_delivery_retry_later(q, &q->letters.retry);
+    }
+    letters_free(l);
+}
+
+/* Each new reason is logged once. */
+static void fail(letters *l, int code, const char *reason) {
+    cnk_share_queue *q = l->queue;
+    char why[CNK_DELIVERY_WHY_BYTES];
+    snprintf(why, sizeof why, "dead letters wait, because topic %s cannot take them: %.200s", l->target,
+             reason ? reason : chronik_strerror(code));
+    cnk_counter_add(&q->window.stats[CNK_QUEUE_LETTER_FAILURES], 1);
+    if (q->p && (q->letters.why == NULL || strcmp(q->letters.why, why) != 0)) {
+        cnk_delivery_notice(q, code, why);
+        cnk_free(q->letters.why);
+        q->letters.why = cnk_strdup(why);
+    }
+    if (DELIVERY_BUG(LETTER_DROPPED))
+        archive(l);
+    else
+        try_later(l);
+}
+
+/* ---- read, build, produce --------------------------------------------------------------------------------------- */
+
+static void produced(cnk_produce *op) {
+    letters *l = CNK_CONTAINER(op, letters, produce);
+    if (l->part.error != 0) {
+        fail(l, l->part.error, l->part.error_text);
+        return;
+    }
+    cnk_counter_add(&l->queue->window.stats[CNK_QUEUE_LETTERS], l->batch.count);
+    archive(l);
+}
+
+static void produce(letters *l) {
+    l->part.data = l->data.data;
+    l->part.len = (uint32_t)l->data.len;
+    l->produce = (cnk_produce){.context = &as_broker,
+                               .acks = -1,
+                               .timeout_ms = TIMEOUT_MS,
+                               .version = CNK_PRODUCE_VERSION_INTERNAL,
+                               .parts = &l->part,
+                               .part_count = 1,
+                               .done = produced};
+    const int rc = cnk_broker_produce(l->queue->shard, &l->produce);
+    if (rc < 0) l->part.error = rc;
+    if (rc != CNK_PENDING) produced(&l->produce);
+}
+
+static int64_t build_step(chronik_job *job) {
+    letters *l = CNK_CONTAINER(job, letters, turn.job);
+    l->error = cnk_letter_batch_build(&l->batch, &l->data);
+    return CHRONIK_JOB_DONE;
+}
+
+static void built(chronik_job *job) {
+    letters *l = CNK_CONTAINER(job, letters, turn.job);
+    cnk_turn_end(l->queue->shard);
+    cnk_block_unref(l->queue->shard, l->batch.block);
+    l->batch.block = NULL;
+    if (l->queue->p == NULL)
+        letters_free(l);
+    else if (l->error != 0)
+        fail(l, l->error, l->error == CHRONIK_ETOOLARGE ? "raise its max.message.bytes" : NULL);
+    else
+        produce(l);
+}
+
+static void build(letters *l) {
+    cnk_shard *shard = l->queue->shard;
+    l->batch.now_ms = cnk_shard_wall_ms(shard);
+    l->turn.job = (chronik_job){.loop = shard->loop, .step = build_step, .done = built};
+    cnk_turn_take(shard, &l->turn);
+}
+
+static void read_records(letters *l, uint32_t bytes);
+
+static void on_read(cnk_block *b) {
+    letters *l = b->arg;
+    cnk_block_unref(b->shard, l->batch.block);
+    l->batch.block = b;
+    if (l->queue->p == NULL || b->error == CHRONIK_EAGAIN)
+        try_later(l);
+    else if (b->error == CHRONIK_ECORRUPTMESSAGE && b->bytes_max > 1)
+        read_records(l, 1); /* the damage may be in a later batch */
+    else if (b->error == 0 || b->error == CHRONIK_ECORRUPTMESSAGE || b->error == CHRONIK_EOFFSETRANGE)
+        build(l);
+    else
+        fail(l, b->error, "the records to copy cannot be read; check the disk and the object store");
+}
+
+static void read_records(letters *l, uint32_t bytes) {
+    const cnk_block asked = {
+        .from = l->batch.letters[0].offset, .bytes_max = bytes, .tenant = l->queue->tenant, .done = on_read, .arg = l};
+    if (cnk_block_read(l->queue->p, &asked) != 0) try_later(l);
+}
+
+/* ---- the topic -------------------------------------------------------------------------------------------------- */
+
+static void created(cnk_create_topics *op) {
+    letters *l = CNK_CONTAINER(op, letters, create);
+    if (l->created.error == 0 || l->created.error == CHRONIK_ETOPICEXISTS)
+        try_later(l);
+    else
+        fail(l, l->created.error, l->created.error_text[0] ? l->created.error_text : NULL);
+}
+
+static void create_topic(letters *l) {
+    static const cnk_topic_setting enabled = {{ENABLE, sizeof ENABLE - 1}, {"true", sizeof "true" - 1}};
+    l->created = (cnk_create_topic){
+        .name = cnk_text_of(l->target), .partitions = -1, .replication = -1, .settings = &enabled, .setting_count = 1};
+    l->create = (cnk_create_topics){.timeout_ms = TIMEOUT_MS, .topics = &l->created, .topic_count = 1, .done = created};
+    const int rc = cnk_broker_create_topics(l->queue->shard, &l->create);
+    if (rc < 0) l->created.error = rc;
+    if (rc != CNK_PENDING) created(&l->create);
+}
+
+static void send_to(letters *l, const cnk_meta_topic *topic, bool copy) {
+    const uint32_t most = topic->settings.max_message_bytes;
+    l->part.route = (cnk_route){.topic_id = topic->id, .partition = l->batch.partition % topic->partition_count};
+    /* A codec makes random data a little larger. */
+    l->batch.bytes_max = topic->settings.codec == CNK_TOPIC_CODEC_PRODUCER ? most : most - most / 16;
+    if (copy)
+        read_records(l, l->batch.count > 1 ? READ_BYTES : 1);
+    else
+        build(l);
+}
+
+static void start(letters *l) {
+    const cnk_share_queue *q = l->queue;
+    const cnk_group_settings s = cnk_meta_group_settings(q->shard->image, q->group);
+    const cnk_meta_topic *topic =
+        cnk_meta_topic_by_name(q->shard->image, s.dead_letter_topic, strlen(s.dead_letter_topic));
+    snprintf(l->target, sizeof l->target, "%s", s.dead_letter_topic);
+    l->started = true;
+    if (!q->window.rules.dead_letters)
+        archive(l);
+    else if (strncmp(l->target, s.dead_letter_prefix, strlen(s.dead_letter_prefix)) != 0)
+        fail(l, CHRONIK_EINVALIDTOPIC, "its name must begin with errors.deadletterqueue.topic.name.prefix");
+    else if (topic == NULL && s.dead_letter_create)
+        create_topic(l);
+    else if (topic == NULL)
+        fail(l, CHRONIK_EUNKNOWNTOPIC, "it does not exist; create it with " ENABLE "=true");
+    else if (!topic->settings.dead_letters)
+        fail(l, CHRONIK_EINVALIDCONFIG, "set its option " ENABLE "=true");
+    else
+        send_to(l, topic, s.dead_letter_copy);
+}
+
+/* ---- the start of a batch --------------------------------------------------------------------------------------- */
+
+static void choose(cnk_share_queue *q) {
+    const cnk_window *w = &q->window;
+    letters *l = cnk_calloc(1, sizeof *l);
+    if (l == NULL) {
+        cnk_delivery_retry_later(q, &q->letters.retry);
+        return;
+    }
+    cnk_letter_batch *b = &l->batch;
+    for (size_t i = 0; i < w->count; i++) {
+        const cnk_window_span *s = &w->spans[i];
+        if (s->state != CNK_SHARE_ARCHIVING) continue;
+        for (int64_t offset = s->first; offset <= s->last && b->count < CNK_LETTERS_MAX; offset++)
+            b->letters[b->count++] = (cnk_letter){offset, s->count, s->cause};
+    }
+    b->group = q->group;
+    b->partition = q->p->number;
+    snprintf(b->topic, sizeof b->topic, "%s", cnk_delivery_topic_name(q));
+    cnk_writer_growing(&l->data, 0);
+    l->version = w->version;
+    l->queue = q;
+    q->letters.open = l;
+    q->refs++;
+}
+
+void cnk_delivery_letters_send(cnk_share_queue *q) {
+    if (q->window.totals.archiving == 0 || q->window.now_ms < q->letters.retry.at_ms) return;
+    if (q->letters.open == NULL) choose(q);
+    letters *l = q->letters.open;
+    if (l && !l->started && q->state.committed >= l->version) start(l);
+}
+
+void cnk_delivery_letters_cancel(cnk_share_queue *q) {
+    if (q->letters.open && !q->letters.open->started) letters_free(q->letters.open);
+}

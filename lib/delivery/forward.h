@@ -1,0 +1,13 @@
+/* cnk_broker_share at another node, for one partition (E2). For the shard's thread. */
+#ifndef CNK_DELIVERY_FORWARD_H
+#define CNK_DELIVERY_FORWARD_H
+
+#include "delivery/op_share.h"
+#include "request/forward.h"
+
+extern const cnk_forward_row cnk_delivery_row;
+
+int cnk_delivery_forward(cnk_shard *shard, cnk_share_op *op); /* CNK_PENDING, ENOMEM or ESHUTDOWN */
+void cnk_delivery_forward_end(cnk_share_op *op);
+
+#endif

@@ -1,0 +1,10 @@
+/* Loads and stores a queue's window at its coordinator. For the partition's shard. */
+#ifndef CNK_DELIVERY_PERSIST_H
+#define CNK_DELIVERY_PERSIST_H
+
+#include "delivery/queue.h"
+
+/* Starts the next call, if one is due and none is under way. It may drop the queue. */
+void cnk_delivery_persist(cnk_share_queue *q);
+
+#endif

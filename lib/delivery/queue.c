@@ -1,0 +1,167 @@
+/* See queue.h. */
+#include "delivery/queue.h"
+
+#include "base/mem.h"
+#include "delivery/bugs.h"
+#include "meta/group_settings.h"
+
+enum { PAUSE_MIN_MS = 5, PAUSE_MAX_MS = 500, GROUP_SHOWN_MAX = 100 };
+
+#ifdef CNK_TEST_HOOKS
+enum cnk_delivery_bug cnk_delivery_bug;
+#endif
+
+int64_t cnk_delivery_end(const cnk_share_queue *q) {
+    return q->read_committed ? cnk_log_last_stable(cnk_delivery_log(q)) : cnk_log_high_watermark(cnk_delivery_log(q));
+}
+
+const char *cnk_delivery_topic_name(const cnk_share_queue *q) {
+    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(q->shard->image, &q->p->topic_id);
+    return topic ? topic->name : "";
+}
+
+void cnk_delivery_notice(const cnk_share_queue *q, int code, const char *text) {
+    const int shown = q->group.len < GROUP_SHOWN_MAX ? (int)q->group.len : GROUP_SHOWN_MAX;
+    cnk_shard_notice(q->shard, code, "share group %.*s, partition %d of topic %s: %s", shown, q->group.p,
+                     (int)q->p->number, cnk_delivery_topic_name(q), text);
+}
+
+/* ---- life ------------------------------------------------------------------------------------------------------- */
+
+static void account(cnk_share_queue *q, uint64_t bytes) {
+    cnk_shard *shard = q->shard;
+    const uint64_t before = q->tenant_bytes;
+    if (bytes == q->bytes) return;
+    cnk_counter_add(&shard->delivery.stats[CNK_QUEUE_BYTES], bytes);
+    cnk_counter_sub(&shard->delivery.stats[CNK_QUEUE_BYTES], q->bytes);
+    q->tenant_bytes = cnk_share_add(&shard->delivery.shares, q->tenant, bytes);
+    cnk_share_sub(&shard->delivery.shares, q->tenant, before);
+    q->bytes = bytes;
+}
+
+bool cnk_delivery_unref(cnk_share_queue *q) {
+    if (--q->refs > 0) return q->p != NULL;
+    account(q, 0);
+    cnk_window_free(&q->window);
+    cnk_free(q->letters.why);
+    cnk_shard_release(q->shard);
+    cnk_free(q);
+    return false;
+}
+
+void cnk_delivery_drop(cnk_share_queue *q) {
+    cnk_map *queues = &q->p->queues;
+    cnk_delivery_work_soon(q); /* cancels its calls, and holds a reference until then */
+    q->refs--;
+    q->p = NULL;
+    cnk_map_remove_bytes(queues, q->group.p, q->group.len);
+    if (queues->count == 0) cnk_map_free(queues);
+    cnk_list_remove(&q->node);
+    cnk_shard_deadline_clear(q->shard, &q->timer);
+    cnk_delivery_keep(q, NULL);
+    cnk_delivery_wake_all(&q->waiting);
+    cnk_delivery_wake_all(&q->blocked);
+    cnk_delivery_wake_all(&q->committing);
+}
+
+void cnk_delivery_refresh(cnk_share_queue *q) {
+    q->window.now_ms = (int64_t)(cnk_shard_now_ns(q->shard) / 1000000);
+    if (q->image_version == q->shard->image->version) return;
+    const cnk_group_settings s = cnk_meta_group_settings(q->shard->image, q->group);
+    q->image_version = q->shard->image->version;
+    q->locks_max = s.locks_max;
+    q->read_committed = s.read_committed;
+    q->window.rules = (cnk_window_rules){.lock_ms = s.lock_ms,
+                                         .deliveries_max = s.deliveries_max,
+                                         .delay_ms = s.delay_ms,
+                                         .delay_max_ms = s.delay_max_ms > s.delay_ms ? s.delay_max_ms : s.delay_ms,
+                                         .renew = s.renew,
+                                         .dead_letters = s.dead_letter_topic[0] != 0 &&
+                                                         strcmp(s.dead_letter_topic, cnk_delivery_topic_name(q)) != 0};
+}
+
+void cnk_delivery_changed(cnk_share_queue *q) {
+    cnk_window_settle(&q->window);
+    account(q, sizeof *q + q->group.len + q->window.capacity * sizeof *q->window.spans);
+    cnk_delivery_work_soon(q);
+}
+
+void cnk_delivery_work_soon(cnk_share_queue *q) {
+    if (q->work_due) return;
+    q->work_due = true;
+    q->refs++;
+    q->shard->loop->ops->defer(q->shard->loop->self, &q->work);
+}
+
+void cnk_delivery_retry_later(cnk_share_queue *q, cnk_queue_retry *retry) {
+    retry->pause_ms = retry->pause_ms == 0 ? PAUSE_MIN_MS : retry->pause_ms * 2;
+    if (retry->pause_ms > PAUSE_MAX_MS) retry->pause_ms = PAUSE_MAX_MS;
+    retry->at_ms = q->window.now_ms + retry->pause_ms;
+    cnk_delivery_work_soon(q);
+}
+
+/* ---- limits ----------------------------------------------------------------------------------------------------- */
+
+bool cnk_delivery_memory_full(const cnk_shard *shard, uint64_t tenant, uint64_t limit) {
+    return cnk_counter_get(&shard->delivery.stats[CNK_QUEUE_BYTES]) >= limit ||
+           cnk_share_is_full(&shard->delivery.shares, tenant, 0, limit);
+}
+
+int64_t cnk_delivery_lock_room(const cnk_share_queue *q) {
+    return q->locks_max - q->window.totals.locked - (q->window.finished - q->state.finished_committed);
+}
+
+int64_t cnk_delivery_new_room(const cnk_share_queue *q) {
+    if (cnk_delivery_memory_full(q->shard, q->tenant, CNK_DELIVERY_BYTES_MAX)) return 0;
+    return CNK_DELIVERY_UNFINISHED_MAX - q->window.totals.unfinished;
+}
+
+bool cnk_delivery_has_records(const cnk_share_queue *q) {
+    const cnk_window *w = &q->window;
+    if (!q->ready || w->totals.next >= cnk_delivery_end(q) || w->now_ms < q->read.retry.at_ms) return false;
+    return cnk_delivery_lock_room(q) > 0 && (w->totals.next < w->end || cnk_delivery_new_room(q) > 0);
+}
+
+/* ---- waiters ---------------------------------------------------------------------------------------------------- */
+
+static cnk_queue_waiter *wake(cnk_list *node) {
+    cnk_queue_waiter *waiter = CNK_CONTAINER(node, cnk_queue_waiter, node);
+    cnk_list_remove(node);
+    waiter->wake(waiter);
+    return waiter;
+}
+
+void cnk_delivery_wake_next(cnk_share_queue *q) {
+    if (q->woken || cnk_list_empty(&q->waiting) || q->read.busy || !cnk_delivery_has_records(q)) return;
+    q->woken = wake(q->waiting.next);
+}
+
+void cnk_delivery_wake_all(cnk_list *waiters) {
+    CNK_LIST_EACH (node, waiters) (void)wake(node);
+}
+
+void cnk_delivery_wake_committed(cnk_share_queue *q) {
+    CNK_LIST_EACH (node, &q->committing)
+        if (CNK_CONTAINER(node, cnk_queue_waiter, node)->version <= q->state.committed) (void)wake(node);
+}
+
+/* ---- the kept block --------------------------------------------------------------------------------------------- */
+
+static void forget_block(cnk_share_queue *q) {
+    q->shard->delivery.cached_bytes -= q->read.block->part.bytes;
+    cnk_list_remove(&q->read.node);
+    cnk_block_unref(q->shard, q->read.block);
+    q->read.block = NULL;
+}
+
+void cnk_delivery_keep(cnk_share_queue *q, cnk_block *block) {
+    cnk_shard *shard = q->shard;
+    if (q->read.block) forget_block(q);
+    if (block == NULL) return;
+    while (shard->delivery.cached_bytes > shard->broker->options.fetch_cold_bytes_max / CNK_DELIVERY_CACHED_PART)
+        forget_block(CNK_CONTAINER(shard->delivery.cached.next, cnk_share_queue, read.node));
+    shard->delivery.cached_bytes += block->part.bytes;
+    cnk_list_push_back(&shard->delivery.cached, &q->read.node);
+    q->read.block = block;
+    q->read.used_ms = q->window.now_ms;
+}

@@ -1,0 +1,17 @@
+/* A shard's queues, and the events that reach them. For the shard's thread. */
+#ifndef CNK_DELIVERY_QUEUES_H
+#define CNK_DELIVERY_QUEUES_H
+
+#include "shard/shard.h"
+
+struct cnk_share_queue;
+
+/* Makes the group's queue in a partition that this node leads. Returns 0, ENOMEM, or EAGAIN at the limit on memory. */
+int cnk_delivery_queue_new(cnk_partition *p, cnk_text group, uint64_t tenant, struct cnk_share_queue **ret_queue);
+
+void cnk_delivery_moved(const cnk_partition *p); /* it has new records, or a majority has confirmed its leader */
+void cnk_delivery_resign(cnk_partition *p);      /* this node does not lead it, or it is gone */
+void cnk_delivery_stop(cnk_shard *shard);
+void cnk_delivery_close(cnk_shard *shard);
+
+#endif

@@ -1,0 +1,65 @@
+/* The broker's side of share sessions: their number, the names of their locks, and their end. See op_share.h. */
+#include "base/mem.h"
+#include "delivery/bugs.h"
+#include "delivery/queue.h"
+#include "meta/group_settings.h"
+
+/* Takes the end of a session to another shard, and comes back. */
+typedef struct release {
+    chronik_post post;
+    cnk_shard *home, *owner;
+    uint64_t holder;
+} release;
+
+uint64_t cnk_broker_share_holder(cnk_text group, cnk_text member, cnk_text principal, uint64_t connection) {
+    const cnk_text names[] = {group, member, principal};
+    cnk_siphash hash = {{DELIVERY_BUG(CLOSE_FREES_SUCCESSOR) ? 0 : connection, 0}};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        hash = cnk_siphash_of(hash.part, names[i].p ? names[i].p : "", names[i].len);
+    return hash.part[0];
+}
+
+bool cnk_broker_share_session_begin(cnk_shard *shard) {
+    const cnk_broker *broker = shard->broker;
+    uint64_t count = 0;
+    for (size_t i = 0; i < broker->shard_count; i++)
+        count += cnk_counter_get(&broker->shards[i].delivery.stats[CNK_QUEUE_SESSIONS]);
+    if (count >= (uint64_t)cnk_meta_group_settings(shard->image, cnk_text_of("")).share_sessions_max) return false;
+    cnk_counter_add(&shard->delivery.stats[CNK_QUEUE_SESSIONS], 1);
+    return true;
+}
+
+static void release_locks(const cnk_shard *shard, uint64_t holder) {
+    CNK_LIST_EACH (node, &shard->delivery.queues) {
+        cnk_share_queue *q = CNK_CONTAINER(node, cnk_share_queue, node);
+        const uint64_t version = q->window.version;
+        if (q->window.totals.locked == 0) continue;
+        cnk_delivery_refresh(q);
+        cnk_window_release(&q->window, holder);
+        if (q->window.version != version) cnk_delivery_changed(q);
+    }
+}
+
+static void run_at_home(chronik_post *post) {
+    release *r = CNK_CONTAINER(post, release, post);
+    cnk_shard_release(r->home);
+    cnk_free(r);
+}
+
+static void run_at_owner(chronik_post *post) {
+    const release *r = CNK_CONTAINER(post, release, post);
+    release_locks(r->owner, r->holder);
+    post->run = run_at_home;
+    cnk_shard_post(r->owner, r->home, post);
+}
+
+void cnk_broker_share_session_end(cnk_shard *shard, uint64_t holder) {
+    cnk_counter_sub(&shard->delivery.stats[CNK_QUEUE_SESSIONS], 1);
+    for (size_t i = 0; i < shard->broker->shard_count && !shard->stopping; i++) {
+        release *r = cnk_malloc(sizeof *r);
+        if (r == NULL) continue; /* the locks expire */
+        *r = (release){.post.run = run_at_owner, .home = shard, .owner = &shard->broker->shards[i], .holder = holder};
+        cnk_shard_hold(shard);
+        cnk_shard_post(shard, r->owner, &r->post);
+    }
+}

@@ -1,0 +1,83 @@
+/* A queue's window: the state of each offset from the oldest unfinished one to the newest delivered one. No I/O.
+ *
+ *   AVAILABLE ──lock──► ACQUIRED ──ACCEPT, GAP──────────────────────────────► finished
+ *       ▲                  │  └────REJECT, or the last attempt──► ARCHIVING ──────┘
+ *       └──RELEASE, or the lock ends                              (only with dead letters)
+ *
+ * Invariants
+ *  - The spans cover [start, end) without holes. Offsets from `end` on are AVAILABLE, and were never delivered.
+ *  - The array has room to split every ACQUIRED and ARCHIVING span into single offsets. So only functions that change
+ *    AVAILABLE offsets need memory.
+ *  - Every finished offset is ACKNOWLEDGED, so that neighbours merge. The limit on unfinished records bounds the spans.
+ *
+ * Call cnk_window_settle after a series of changes. It moves the start and renews the totals. */
+#ifndef CNK_DELIVERY_WINDOW_H
+#define CNK_DELIVERY_WINDOW_H
+
+#include "coord/share_state_request.h"
+#include "delivery/op_share.h"
+#include "shard/op_shard.h"
+
+#define CNK_WINDOW_NEVER INT64_MAX
+
+enum { CNK_CAUSE_REJECTED = 1, CNK_CAUSE_EXHAUSTED = 2 }; /* of a dead letter; stored */
+
+typedef struct cnk_window_span {
+    int64_t first, last;
+    int64_t due_ms; /* ACQUIRED: the lock's end. AVAILABLE: the delay's end, or 0 */
+    uint64_t holder;
+    int16_t count; /* of deliveries */
+    uint8_t state, cause;
+    bool counted; /* ACQUIRED: the stored count includes this delivery */
+    bool changed; /* since the last snapshot */
+} cnk_window_span;
+
+/* The group's options. */
+typedef struct cnk_window_rules {
+    int32_t lock_ms, deliveries_max, delay_ms, delay_max_ms;
+    bool renew, dead_letters;
+} cnk_window_rules;
+
+typedef struct cnk_window_totals {
+    int64_t unfinished, locked, delayed, archiving;
+    int64_t next;   /* the lowest offset that may be delivered */
+    int64_t due_ms; /* the earliest end of a lock or delay, or CNK_WINDOW_NEVER */
+    size_t changed; /* spans */
+} cnk_window_totals;
+
+typedef struct cnk_window {
+    /* set by the caller */
+    cnk_window_rules rules;
+    int64_t now_ms;     /* of a monotonic clock */
+    cnk_counter *stats; /* by cnk_queue_stat */
+    /* the window's */
+    int64_t start, end;
+    cnk_window_span *spans;
+    size_t count, capacity;
+    uint64_t version; /* rises with every change that must be stored */
+    int64_t finished; /* locked offsets that have been finished or given up, since the load */
+    cnk_window_totals totals;
+} cnk_window;
+
+/* Replaces the content by a stored state. Returns 0, ENOMEM, or ECORRUPT for invalid ranges. */
+int cnk_window_load(cnk_window *w, int64_t start, const cnk_share_range *ranges, size_t count, int64_t wall_ms);
+/* Writes the whole state, or the changes since the last snapshot. Needs room for w->count ranges; returns their number. */
+size_t cnk_window_store(cnk_window *w, bool snapshot, int64_t wall_ms, cnk_share_range *ret_ranges);
+void cnk_window_free(cnk_window *w);
+void cnk_window_settle(cnk_window *w);
+
+/* The first offsets from `from` on that may be delivered. Those from `end` on are one endless span. */
+cnk_window_span cnk_window_available(const cnk_window *w, int64_t from);
+
+/* These take offsets of one such span, and return 0 or ENOMEM. */
+int cnk_window_lock(cnk_window *w, int64_t first, int64_t last, uint64_t holder, bool counted);
+int cnk_window_skip(cnk_window *w, int64_t first, int64_t last); /* they have no record to deliver */
+int cnk_window_postpone(cnk_window *w, int64_t first, int64_t last, int32_t delay_ms);
+
+/* Applies all or none. Returns 0, EINVALIDREQUEST or ERECORDSTATE. Offsets below the start are ignored. */
+int cnk_window_acknowledge(cnk_window *w, uint64_t holder, const cnk_share_ack *acks, size_t count);
+void cnk_window_release(cnk_window *w, uint64_t holder); /* ends all its locks, without a delay */
+void cnk_window_expire(cnk_window *w);                   /* ends the locks and delays that are due */
+void cnk_window_archive(cnk_window *w, int64_t offset);  /* finishes an ARCHIVING offset */
+
+#endif
