@@ -54,6 +54,8 @@ const cnk_kafka_api cnk_kafka_apis[] = {
     API(DESCRIBE_CONFIGS, describe_configs, 0, 4, false, TOPIC(DESCRIBE_CONFIGS)),
     API(DELETE_GROUPS, delete_groups, 0, 3, false, GROUP(DELETE, NONE)),
     API(OFFSET_DELETE, offset_delete, 0, 0, false, GROUP(DELETE, READ)),
+    API(SHARE_FETCH, share_fetch, 1, 2, false, GROUP(READ, READ)),
+    API(SHARE_ACKNOWLEDGE, share_acknowledge, 1, 2, false, GROUP(READ, READ)),
     API(DESCRIBE_CLUSTER, describe_cluster, 0, 2, false, FREE),
     API(CONSUMER_GROUP_HEARTBEAT, consumer_group_heartbeat, 0, 1, false, GROUP(READ, DESCRIBE)),
     API(CONSUMER_GROUP_DESCRIBE, consumer_group_describe, 0, 1, false, GROUP(DESCRIBE, DESCRIBE)),

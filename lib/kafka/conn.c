@@ -5,6 +5,7 @@
 
 #include "kafka/login.h"
 #include "kafka/session.h"
+#include "kafka/share_session.h"
 
 /* ---- the shard's part ------------------------------------------------------------------------------------------- */
 
@@ -179,7 +180,7 @@ void cnk_kafka_conn_close(cnk_kafka_conn *conn) {
 bool cnk_kafka_conn_settled(const cnk_kafka_conn *conn) {
     CNK_LIST_EACH (it, &conn->requests) {
         const cnk_kafka_request *r = CNK_CONTAINER(it, cnk_kafka_request, node);
-        if (r->answered || r->api->key != CNK_KAFKA_API_FETCH) return false;
+        if (r->answered || !cnk_kafka_is_fetch(r->api->key)) return false;
     }
     return true;
 }
@@ -187,6 +188,7 @@ bool cnk_kafka_conn_settled(const cnk_kafka_conn *conn) {
 void cnk_kafka_conn_free_if_done(cnk_kafka_conn *c) {
     if (!c->closed || c->calls > 0 || c->pumping || !cnk_list_empty(&c->requests)) return;
     if (--c->kafka->conn_count == 0) cnk_kafka_spares_free(c->kafka);
+    while (c->share_sessions) cnk_kafka_share_session_end(c, c->share_sessions);
     cnk_kafka_login_free(c);
     cnk_free((void *)(uintptr_t)c->principal.p);
     cnk_free(c->listener);

@@ -168,7 +168,7 @@ static int refuse_request(cnk_kafka_request *r, fetch_state *s, int error) {
 static uint32_t limit(int32_t v, uint32_t max) { return v < 0 ? 0 : (uint32_t)v > max ? max : (uint32_t)v; }
 
 /* A quota is charged after the answer, so it also bounds the answer (KAFKA-9677). The first batch is served whatever its size. */
-static uint32_t answer_bytes_max(cnk_kafka_request *r) {
+uint32_t cnk_kafka_fetch_bytes_max(cnk_kafka_request *r) {
     if (!r->quotas) return CNK_KAFKA_FETCH_BYTES_MAX;
     const cnk_text user = cnk_user_of(cnk_kafka_conn_principal(r->conn));
     const cnk_text client = r->context.client_id.p ? r->context.client_id : (cnk_text){"", 0};
@@ -226,7 +226,7 @@ int cnk_kafka_handle_fetch(cnk_kafka_request *r) {
     s->op.context = &r->context;
     s->op.max_wait_ms = in.max_wait_ms < 0 ? 0 : in.max_wait_ms;
     s->until_ns = r->context.begun_ns + (uint64_t)s->op.max_wait_ms * 1000000u;
-    s->op.bytes_max = limit(in.max_bytes, answer_bytes_max(r));
+    s->op.bytes_max = limit(in.max_bytes, cnk_kafka_fetch_bytes_max(r));
     s->op.min_bytes = limit(in.min_bytes, s->op.bytes_max);
     s->op.first = s->session ? 0 : r->conn->fetch_rotation % s->op.part_count;
     s->op.watching = s->session != NULL;

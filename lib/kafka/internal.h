@@ -141,6 +141,8 @@ int cnk_kafka_handle_offset_for_leader_epoch(cnk_kafka_request *r);
 int cnk_kafka_handle_produce(cnk_kafka_request *r);
 int cnk_kafka_handle_sasl_authenticate(cnk_kafka_request *r);
 int cnk_kafka_handle_sasl_handshake(cnk_kafka_request *r);
+int cnk_kafka_handle_share_acknowledge(cnk_kafka_request *r);
+int cnk_kafka_handle_share_fetch(cnk_kafka_request *r);
 int cnk_kafka_handle_sync_group(cnk_kafka_request *r);
 int cnk_kafka_handle_txn_offset_commit(cnk_kafka_request *r);
 int cnk_kafka_handle_update_features(cnk_kafka_request *r);
@@ -492,7 +494,12 @@ struct cnk_kafka_conn {
     uint64_t look_ns, look_answers, look_sent; /* the last look at the answer in front: when, which, bytes_sent then */
     size_t sent_piece, sent_iov, sent_offset;  /* within the first request */
     size_t fetch_rotation;
+    struct cnk_kafka_share_session *share_sessions; /* share_session.h */
 };
+
+static inline bool cnk_kafka_is_fetch(int key) {
+    return key == CNK_KAFKA_API_FETCH || key == CNK_KAFKA_API_SHARE_FETCH;
+}
 
 static inline cnk_text cnk_kafka_conn_principal(const cnk_kafka_conn *c) {
     return c->principal.p ? c->principal

@@ -12,6 +12,7 @@
 
 #include "kafka/login.h"
 #include "kafka/session.h"
+#include "kafka/share_request.h"
 
 #define FRAME_HEAD 8u /* size, key, version */
 #define FRAME_MIN 8u  /* key, version, correlation id */
@@ -395,13 +396,13 @@ static void backlog_free(cnk_kafka_conn *c) {
 
 /* One that is no fetch, among what has been received and cannot begin yet. A frame of its own comes before the backlog. */
 static bool other_than_fetch_waits(const cnk_kafka_conn *c) {
-    if (c->frame && (int16_t)cnk_load_be16(c->frame->data) != CNK_KAFKA_API_FETCH) return true;
-    if (c->frame_waiting) return (int16_t)cnk_load_be16(c->prefix + 4) != CNK_KAFKA_API_FETCH;
+    if (c->frame && !cnk_kafka_is_fetch(cnk_load_be16(c->frame->data))) return true;
+    if (c->frame_waiting) return !cnk_kafka_is_fetch(cnk_load_be16(c->prefix + 4));
     if (c->backlog_len == 0 || (c->frame && !frame_is_whole(c))) return false;
     const uint8_t *p = c->backlog->data + c->backlog_start;
     size_t left = c->backlog_len;
     while (left >= FRAME_HEAD) {
-        if ((int16_t)cnk_load_be16(p + 4) != CNK_KAFKA_API_FETCH) return true;
+        if (!cnk_kafka_is_fetch(cnk_load_be16(p + 4))) return true;
         const size_t len = 4 + (size_t)cnk_load_be32(p);
         if (len > left) return false;
         p += len;
@@ -415,8 +416,11 @@ static bool other_than_fetch_waits(const cnk_kafka_conn *c) {
 static void hurry_fetch(cnk_kafka_conn *c) {
     if (c->running != 1 || c->must_close || (c->backlog_len == 0 && !c->frame && !c->frame_waiting)) return;
     cnk_kafka_request *last = CNK_CONTAINER(c->requests.prev, cnk_kafka_request, node);
-    if (last->api->key == CNK_KAFKA_API_FETCH && !last->answered && other_than_fetch_waits(c))
+    if (!cnk_kafka_is_fetch(last->api->key) || last->answered || !other_than_fetch_waits(c)) return;
+    if (last->api->key == CNK_KAFKA_API_FETCH)
         cnk_kafka_fetch_hurry(last);
+    else
+        cnk_broker_share_hurry(&((cnk_kafka_share *)last->op)->op);
 }
 
 /* The frame comes before the backlog. */

@@ -96,5 +96,6 @@ void cnk_kafka_session_release(cnk_kafka_session *s, const cnk_fetch *op);
 
 /* handle_fetch.c: a fetch that waits is answered with what there is, since another request waits behind it. Maybe from inside. */
 void cnk_kafka_fetch_hurry(cnk_kafka_request *r);
+uint32_t cnk_kafka_fetch_bytes_max(cnk_kafka_request *r); /* of one answer, within the client's quota */
 
 #endif

@@ -16,7 +16,7 @@ int32_t cnk_kafka_throttle(cnk_kafka_request *r) {
     r->throttled = true;
     if (r->api->key == CNK_KAFKA_API_PRODUCE)
         ns = cnk_shard_throttle_ns(shard, CNK_QUOTA_PRODUCE, user, client, r->frame_len);
-    if (r->api->key == CNK_KAFKA_API_FETCH)
+    if (cnk_kafka_is_fetch(r->api->key))
         ns = cnk_shard_throttle_ns(shard, CNK_QUOTA_FETCH, user, client, r->answer_bytes);
     uint64_t time_ns = cnk_shard_throttle_ns(shard, CNK_QUOTA_TIME, user, client, r->thread_ns);
     if (time_ns > REQUEST_NS_MAX) time_ns = REQUEST_NS_MAX;

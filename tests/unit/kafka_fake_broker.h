@@ -12,6 +12,7 @@
 
 #include "base/crc32c.h"
 #include "base/mem.h"
+#include "delivery/op_share.h"
 #include "kafka/internal.h"
 
 #define FAKE_WAITING_MAX 4096
@@ -24,6 +25,7 @@ typedef enum fake_kind {
     FAKE_CREATE,
     FAKE_DELETE,
     FAKE_PRODUCER,
+    FAKE_SHARE,
     FAKE_GROW,
     FAKE_REASSIGN,
     FAKE_ALTER,
@@ -330,6 +332,24 @@ static inline void fake_do_delete(cnk_delete_topics *op) {
     }
 }
 
+/* Each fetched partition gets one record. Acknowledgements of an unknown type are refused. */
+static inline void fake_do_share(cnk_share_op *op) {
+    static char record[] = "record";
+    static struct iovec slice = {record, sizeof record};
+    static cnk_share_acquired acquired = {7, 7, 1};
+    for (size_t i = 0; i < op->part_count; i++) {
+        cnk_share_part *p = &op->parts[i];
+        p->error = fake.part_error;
+        for (size_t n = 0; n < p->ack_count; n++)
+            if (p->acks[n].type >= CNK_ACK_TYPES) p->ack_error = CHRONIK_EINVALIDREQUEST;
+        if (!p->fetch || p->error) continue;
+        p->slices = &slice;
+        p->acquired = &acquired;
+        p->slice_count = p->acquired_count = 1;
+        p->bytes = sizeof record;
+    }
+}
+
 static inline void fake_do_producer(cnk_init_producer *op) {
     op->error = op->transactional_id.p ? CHRONIK_ETXNIDAUTH : 0;
     op->ret_producer_id = fake.producer_id++;
@@ -531,6 +551,10 @@ static inline void fake_complete(size_t i) {
         fake_do_describe(w.op);
         ((cnk_describe *)w.op)->done(w.op);
         break;
+    case FAKE_SHARE:
+        fake_do_share(w.op);
+        ((cnk_share_op *)w.op)->done(w.op);
+        break;
     case FAKE_PRODUCER:
         fake_do_producer(w.op);
         ((cnk_init_producer *)w.op)->done(w.op);
@@ -590,6 +614,21 @@ void cnk_broker_fetch_hurry(cnk_fetch *op) {
     fake_do_fetch(op, 0);
     op->done(op);
 }
+int cnk_broker_share(cnk_shard *shard, cnk_share_op *op) {
+    (void)shard;
+    FAKE_START(FAKE_SHARE, op, fake_do_share(op));
+}
+void cnk_broker_share_cancel(cnk_share_op *op) {
+    if (fake_forget(op)) op->done(op);
+}
+void cnk_broker_share_hurry(cnk_share_op *op) { cnk_broker_share_cancel(op); }
+void cnk_broker_share_end(cnk_share_op *op) { (void)op; }
+uint64_t cnk_broker_share_holder(cnk_text group, cnk_text member, cnk_text principal, uint64_t connection) {
+    return group.len + member.len + principal.len + connection;
+}
+bool cnk_broker_share_session_begin(cnk_shard *shard) { return shard != NULL; }
+void cnk_broker_share_session_end(cnk_shard *shard, uint64_t holder) { (void)shard, (void)holder; }
+
 void cnk_broker_fetch_end(cnk_fetch *op) {
     for (size_t i = 0; i < op->part_count; i++) {
         free((void *)(uintptr_t)op->parts[i].slices);
@@ -852,6 +891,11 @@ int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_t
     (void)context;
     if (topic.len == 7 && memcmp(topic.p, "missing", 7) == 0) return CHRONIK_EUNKNOWNTOPIC;
     return fake_rows(each, arg, CNK_SOURCE_TOPIC);
+}
+int cnk_broker_group_configs(cnk_shard *shard, cnk_text group, int (*each)(void *arg, const cnk_config_row *row),
+                             void *arg) {
+    (void)group;
+    return cnk_broker_node_configs(shard, each, arg);
 }
 int cnk_broker_node_configs(cnk_shard *shard, int (*each)(void *arg, const cnk_config_row *row), void *arg) {
     (void)shard;
