@@ -77,14 +77,19 @@ static int describe(const cnk_share_queue *q, cnk_share_counts *ret) {
     return why ? 0 : CHRONIK_ENOMEM;
 }
 
+/* In a cluster, a newer leader may have delivered it. */
+static bool cannot_exist(const cnk_share_queue *q, int64_t offset) {
+    return q->shard->broker->nodes == NULL && offset >= cnk_log_end(cnk_delivery_log(q));
+}
+
 static void acknowledge(cnk_delivery_part *part) {
     cnk_share_part *asked = part->asked;
     cnk_window *w = &part->queue->window;
     const uint64_t holder = part->call->op->holder, before = w->version;
     cnk_delivery_refresh(part->queue);
     asked->ack_error = cnk_window_acknowledge(w, holder, asked->acks, asked->ack_count);
-    if (asked->ack_error != 0 && asked->acks[asked->ack_count - 1].last >= cnk_log_end(cnk_delivery_log(part->queue)))
-        asked->ack_error = CHRONIK_EINVALIDREQUEST; /* no leader can have delivered it */
+    if (asked->ack_error != 0 && cannot_exist(part->queue, asked->acks[asked->ack_count - 1].last))
+        asked->ack_error = CHRONIK_EINVALIDREQUEST;
     if (asked->release) cnk_window_release(w, holder);
     cnk_delivery_changed(part->queue);
     if (asked->ack_error != 0 || (DELIVERY_BUG(REPEAT_ACK_EARLY) && w->version == before)) return;

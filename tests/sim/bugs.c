@@ -15,6 +15,7 @@ static void bug_set(size_t number) {
     cnk_replica_bug = bug->replica;
     cnk_coord_bug = bug->coord;
     cnk_broker_bug = bug->broker;
+    cnk_delivery_bug = bug->delivery;
 }
 
 int sim_main_of_broker(sim_program *program, const sim_bug *bugs, int argc, char **argv) {

@@ -4,6 +4,7 @@
 
 #include "broker/broker.h"
 #include "coord/machine.h"
+#include "delivery/bugs.h"
 #include "replica/replica.h"
 #include "sim/program.h"
 #include "tier/tier.h"
@@ -19,6 +20,7 @@ typedef struct sim_bug {
     enum cnk_replica_bug replica;
     enum cnk_coord_bug coord;
     enum cnk_broker_bug broker;
+    enum cnk_delivery_bug delivery;
 } sim_bug;
 
 /* As sim_main, with the table in the place of the program's `bugs` and `bug_set`. */

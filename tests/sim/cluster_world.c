@@ -317,6 +317,7 @@ void cluster_shut(sim *t, node *n, sim_crash how) {
         cluster_totals.repaired += members.repaired;
     }
     cnk_broker_free(n->broker);
+    if (t->queues) queue_model_lost(t->queues, n->index);
     cnk_tier_free(n->tier);
     cnk_wal_free(n->wal);
     cnk_objects_free(n->objects);
@@ -398,6 +399,7 @@ void cluster_boot(sim *t, node *n) {
     o.shard_count = 1;
     o.retention_check_ms = 0;
     o.compaction_backoff_ms = 20;
+    if (t->queues) queue_model_options(&o);
     o.ready = on_ready;
     o.notice = on_notice;
     o.fenced = on_fenced;

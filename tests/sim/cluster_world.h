@@ -16,6 +16,7 @@
 #include "replica/internal.h"
 #include "sim/io_sim.h"
 #include "sim/program.h"
+#include "sim/queue_model.h"
 #include "sim/store_sim.h"
 #include "tier/tier.h"
 
@@ -36,6 +37,8 @@ enum {
     CHUNK_MAX = 30000,
     PIPE_MAX = 200000,
     ADMISSION_SEEDS_FROM = 1900000, /* up to the next range, nodes are let in without a command */
+    QUEUE_SEEDS_FROM = 7000000,
+    QUEUE_SEEDS_END = 8000000,
     FORWARDING_SEEDS_FROM = 2000000,
     SENDER_SEEDS_FROM = 2250000,      /* up to the next range, batches are forwarded */
     COORDINATOR_SEEDS_FROM = 2500000, /* calls to coordinators are forwarded, too */
@@ -201,6 +204,7 @@ typedef struct sim {
         cnk_delete_records_part part;
     } cutting;                       /* old records of the first topic are deleted */
     struct cluster_readers *readers; /* NULL: no fetches are forwarded */
+    queue_model *queues;             /* NULL: there is no share group */
     reader reader;
     reader tail,
         woken
@@ -298,6 +302,10 @@ void cluster_until_moved(sim *t, const lane *l, size_t count); /* to the first `
 /* cluster_admission.c */
 void cluster_admission_ask(sim *t); /* for t->replaced.node, in place of a command */
 void cluster_admission_scenes(sim *t);
+
+/* cluster_queues.c */
+void cluster_queues_new(sim *t);
+void cluster_queues_end(sim *t);
 
 /* cluster_readers.c */
 void cluster_readers_new(sim *t);

@@ -26,6 +26,7 @@
  * From seed 2,250,000 to 2,499,999, producers on every node leave the retries to it (cluster_senders.c).
  * From seed 2,000,000 to 2,249,999, readers ask any node (cluster_readers.c).
  * From seed 1,900,000 to 1,999,999, the cluster lets nodes in by itself (cluster_admission.c).
+ * From seed 7,000,000 to 7,999,999, a share group works off its queues (cluster_queues.c).
  * With --bug a known mistake is put back; the run then succeeds when it is found, and says after how many seeds.
  *
  * Exit code 0: all seeds clean (or the bug found). The last line is `N passed, M failed`. */
@@ -198,6 +199,7 @@ void cluster_step(sim *t) {
         if (n->world == NULL && t->step >= n->back_at) cluster_boot(t, n);
         if (t->failed) return;
         if (n->still_until == t->step) cluster_clients_woken(t, n);
+        if (n->still_until == t->step && t->queues) queue_model_fetch_at(t->queues, i);
         if (n->world) sim_world_hang(n->world, n->hung_until > t->step);
         if (awake(t, n)) sim_world_run(n->world, STEP_US * SIM_MICROSECOND);
         if (awake(t, n)) cluster_check_votes(t, n);
@@ -206,6 +208,7 @@ void cluster_step(sim *t) {
     if (t->step % 2) cluster_clients(t); /* messages may come in the same turn of a loop as proposals */
     cluster_connections(t);
     if (t->step % 2 == 0) cluster_clients(t);
+    if (t->queues) queue_model_step(t->queues);
     members(t);
     if (!t->calm) trouble(t);
 }
@@ -659,6 +662,10 @@ static void heal(sim *t) {
         if (t->nodes[i].world) sim_world_crash_in(t->nodes[i].world, 0);
     }
     cluster_until_well(t, -1, "at the end");
+    if (t->queues) {
+        cluster_queues_end(t);
+        return;
+    }
     if (!t->failed && t->senders) cluster_senders_end(t);
     /* Damage that nobody has found yet is a failure already, and the cluster bears no second one. */
     const bool rots = t->nodes[0].rots;
@@ -746,6 +753,7 @@ static bool run_seed(sim_run *run) {
     choose_forwarding(t, run->seed);
     t->admits = run->seed >= ADMISSION_SEEDS_FROM && run->seed < FORWARDING_SEEDS_FROM;
     t->secrets = run->seed / 2 % 3;
+    if (run->seed >= QUEUE_SEEDS_FROM && run->seed < QUEUE_SEEDS_END) cluster_queues_new(t);
     t->nodes[0].rots = run->seed % 5 == 0;
     if (run->seed / 2 % 2) cluster_txns_new(t);
     if (run->seed % 4 == 1 || run->seed % 16 == 12) cluster_keys_new(t);
@@ -785,6 +793,7 @@ static bool run_seed(sim_run *run) {
         sim_disk_free(t->nodes[i].disk);
     }
     for (int i = 0; i < LANES; i++) cnk_writer_free(&t->lanes[i].bytes);
+    queue_model_free(t->queues);
     cluster_senders_free(t);
     cluster_txns_free(t);
     cluster_keys_free(t);
@@ -850,6 +859,8 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"ends-unasked", .broker = CNK_BROKER_BUG_ENDS_UNASKED},
                                {"lost-return", .broker = CNK_BROKER_BUG_LOST_RETURN},
                                {"any-wins", .broker = CNK_BROKER_BUG_ANY_WINS},
+                               {"deposed-delivers", .delivery = CNK_DELIVERY_BUG_DEPOSED_DELIVERS},
+                               {"open-unfenced", .coord = CNK_COORD_BUG_OPEN_UNFENCED},
                                {"watch-reserves", .broker = CNK_BROKER_BUG_WATCH_RESERVES},
                                {"watch-lost", .broker = CNK_BROKER_BUG_WATCH_LOST},
                                {"aborted-untold", .broker = CNK_BROKER_BUG_ABORTED_UNTOLD},
