@@ -137,6 +137,7 @@ BY_PATH = [
     script('cluster/ci_machine', 55, f'{CLUSTER} lib/machine lib/request examples/kv.c tests/cluster/porcupine tests/cluster/prog_stale_kv.c'),
     script('node/ci_machine', 25, 'lib/machine lib/admin lib/shard/rights.c lib/request tests/cluster/kv.py examples/kv.c examples/python'),
     script('node/ci_views', 20, lib('view sql executor admin') + ' tests/node/views.py'),
+    script('cluster/ci_share_groups', 20, f'{CLUSTER} lib/coord lib/request lib/admin lib/meta lib/kafka'),
     script('cluster/ci_views', 45, f'{CLUSTER} lib/view lib/executor lib/request tests/node/views.py'),
     script('node/ci_listeners', 10, 'lib/conf lib/net lib/tls lib/transport'),
     script('cluster/ci_answers', 70, 'lib/rest lib/console lib/client lib/request/forward* server examples/python'),

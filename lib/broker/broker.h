@@ -43,6 +43,7 @@
 #include "request/op_partitions.h"
 #include "request/op_produce.h"
 #include "request/op_producer_ids.h"
+#include "request/op_share_offsets.h"
 #include "request/op_txns.h"
 #include "shard/bugs.h"
 #include "shard/configs.h"

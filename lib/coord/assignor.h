@@ -31,6 +31,7 @@ typedef struct cnk_assign {
 typedef int (*cnk_assignor)(cnk_assign *a);
 int cnk_assign_uniform(cnk_assign *a);
 int cnk_assign_range(cnk_assign *a);
+int cnk_assign_simple(cnk_assign *a); /* of share groups: a partition may get several members */
 
 void cnk_assign_sort_members(cnk_assign *a);
 uint32_t cnk_assign_topic_index(const cnk_assign *a, const cnk_uuid *id); /* or CNK_ASSIGN_NOBODY */

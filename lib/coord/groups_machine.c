@@ -2,6 +2,7 @@
  *
  * Owner: the instance's shard. */
 #include "coord/members.h"
+#include "coord/share.h"
 
 static int new_(cnk_coord_shard *shard, void *instance, void **ret_machine) {
     cnk_groups *m = cnk_calloc(1, sizeof *m);
@@ -115,6 +116,9 @@ static int step(void *machine, cnk_coord_call *head, cnk_coord_out *out) {
         [CNK_GROUP_DELETE] = cnk_groups_delete,
         [CNK_GROUP_MEMBER_HEARTBEAT] = step_of_type,
         [CNK_GROUP_MEMBER_DESCRIBE] = step_of_type,
+        [CNK_GROUP_SHARE_TOPICS] = cnk_share_list_topics,
+        [CNK_GROUP_SHARE_RESET] = cnk_share_reset,
+        [CNK_GROUP_SHARE_FORGET] = cnk_share_forget,
     };
     cnk_group_request *call = CNK_CONTAINER(head, cnk_group_request, head);
     const cnk_group *g = head->key.len > 0 ? cnk_groups_find(machine, head->key) : NULL;
@@ -128,6 +132,7 @@ static void cancel(void *machine, cnk_coord_call *head) {
     const cnk_group_request *call = CNK_CONTAINER(head, cnk_group_request, head);
     cnk_group *g = cnk_groups_find(machine, head->key);
     if (g == NULL) return;
+    cnk_share_cancel(machine, call);
     CNK_LIST_EACH (node, &g->members) {
         cnk_member *m = CNK_CONTAINER(node, cnk_member, node);
         if (m->join == call) m->join = NULL;

@@ -102,11 +102,10 @@ static int pause_member(const cnk_part_member *member, cnk_coord_out *out) {
 
 /* ---- the beginning of a heartbeat ------------------------------------------------------------------------------- */
 
-/* An empty group changes its type and keeps its offsets, but never to or from a share group. */
-static int make_group(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out) {
+int cnk_members_make_group(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out) {
     cnk_group *g = cnk_groups_find(m, call->head.key);
     const bool stays = g && (g->state != CNK_COORD_EMPTY || g->parts[CNK_GROUP_SHARE] || call->type == CNK_GROUP_SHARE);
-    if (stays || call->generation != CNK_MEMBER_JOINS) return cnk_members_no_group(m, call, out);
+    if (stays) return cnk_members_no_group(m, call, out);
     if (g == NULL && m->groups.count >= CNK_GROUPS_MAX)
         return cnk_members_refuse(call, out, CHRONIK_ECOORDINATORUNAVAILABLE,
                                   "This coordinator has %u groups. Delete unused ones.", CNK_GROUPS_MAX);
@@ -159,7 +158,8 @@ int cnk_members_enter(cnk_groups *m, cnk_group_request *call,
     if (call->head.key.len == 0 || call->head.key.len > INT16_MAX || call->member_id.len > INT16_MAX)
         return cnk_members_refuse(call, out, CHRONIK_EINVALIDREQUEST, "An id has 1 to 32,767 bytes.");
     cnk_part *part = cnk_part_find(m, call->head.key, call->type);
-    if (part == NULL) return make_group(m, call, out);
+    if (part == NULL)
+        return epoch == CNK_MEMBER_JOINS ? cnk_members_make_group(m, call, out) : cnk_members_no_group(m, call, out);
     int rc = cnk_members_name(m, call);
     if (rc != 0) return cnk_members_continue(call, out, rc);
     cnk_part_member *member = cnk_part_member_of(part, call->ret_member_id);

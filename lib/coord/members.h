@@ -18,6 +18,10 @@ int cnk_members_continue(cnk_group_request *call, cnk_coord_out *out, int code);
 /* Sets ret_member_id, once: to the caller's id, or else to a random one. 0 or ENOMEM. */
 int cnk_members_name(const cnk_groups *m, cnk_group_request *call);
 
+/* Makes a group of call->type, and continues the call. An empty group changes its type and keeps its offsets, but never
+ * to or from a share group. */
+int cnk_members_make_group(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out);
+
 /* The beginning of every heartbeat. It makes the group or converts an empty one, lets a member leave, fences, checks the
  * group's size, and gives a static member's records to its successor. In all these cases the step is over, and
  * call->head.answered is set. Otherwise *ret_part is the group, and *ret_member the member, or NULL for a new one.

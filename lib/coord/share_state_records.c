@@ -74,8 +74,8 @@ void cnk_share_value_write(cnk_writer *w, cnk_share_record_type type, const cnk_
     }
     cnk_write_uvarint(w, v->range_count + 1);
     for (size_t i = 0; i < v->range_count; i++) write_range(w, &v->ranges[i]);
-    cnk_write_uvarint(w, snapshot ? 4 : 1);
-    if (snapshot) {
+    cnk_write_uvarint(w, snapshot ? 3u + (v->start >= 0) : 1);
+    if (snapshot && v->start >= 0) {
         const int64_t finished = cnk_share_ranges_finished(v->ranges, v->range_count);
         write_tag(w, TAG_FINISHED, 4, (uint64_t)(finished < INT32_MAX ? finished : INT32_MAX));
     }

@@ -79,6 +79,11 @@ const cnk_kafka_api cnk_kafka_apis[] = {
     API(DESCRIBE_ACLS, describe_acls, 0, 3, false, CLUSTER(DESCRIBE)),
     API(CREATE_ACLS, create_acls, 0, 3, false, CLUSTER(ALTER)),
     API(DELETE_ACLS, delete_acls, 0, 3, false, CLUSTER(ALTER)),
+    API(SHARE_GROUP_HEARTBEAT, share_group_heartbeat, 1, 1, false, GROUP(READ, DESCRIBE)),
+    API(SHARE_GROUP_DESCRIBE, share_group_describe, 1, 1, false, GROUP(DESCRIBE, DESCRIBE)),
+    API(DESCRIBE_SHARE_GROUP_OFFSETS, describe_share_group_offsets, 0, 1, false, GROUP(DESCRIBE, DESCRIBE)),
+    API(ALTER_SHARE_GROUP_OFFSETS, alter_share_group_offsets, 0, 0, false, GROUP(READ, READ)),
+    API(DELETE_SHARE_GROUP_OFFSETS, delete_share_group_offsets, 0, 0, false, GROUP(DELETE, READ)),
     API(DESCRIBE_USER_SCRAM_CREDENTIALS, describe_user_scram_credentials, 0, 0, false, CLUSTER(DESCRIBE)),
     API(DESCRIBE_CLIENT_QUOTAS, describe_client_quotas, 0, 1, false, CLUSTER(DESCRIBE_CONFIGS)),
     API(ALTER_CLIENT_QUOTAS, alter_client_quotas, 0, 1, false, CLUSTER(ALTER_CONFIGS)),
@@ -103,7 +108,7 @@ const char *cnk_kafka_api_name(size_t row, size_t *ret_len) {
 const cnk_kafka_feature cnk_kafka_features[] = {
     {"transaction.version", 0, 2, CNK_FEATURE_TRANSACTION_VERSION, true},
     {"group.version", 0, 1, CNK_FEATURE_GROUP_VERSION, true},
-    {"share.version", 0, 2, CNK_FEATURE_SHARE_VERSION, false},     /* ShareFetch, … */
+    {"share.version", 0, 2, CNK_FEATURE_SHARE_VERSION, true},
     {"streams.version", 0, 1, CNK_FEATURE_STREAMS_VERSION, false}, /* StreamsGroupHeartbeat, … */
 };
 const size_t cnk_kafka_feature_count = sizeof cnk_kafka_features / sizeof *cnk_kafka_features;

@@ -58,3 +58,17 @@ void cnk_kafka_description_check(cnk_kafka_request *r, cnk_group_request *call) 
         call->ret_message = cnk_text_of("The group reads a topic that this user may not describe.");
     }
 }
+
+int cnk_kafka_groups_describe(cnk_kafka_request *r, cnk_kafka_groups *groups, cnk_group_type type,
+                              const cnk_kafka_string *ids, size_t count, int (*answer)(cnk_kafka_request *r)) {
+    const int code = count > CNK_KAFKA_GROUPS_MAX ? cnk_kafka_too_many(r, CNK_KAFKA_GROUPS_MAX)
+                                                  : cnk_kafka_groups_alloc(r, groups, count, answer);
+    for (size_t i = 0; i < count && code == 0; i++) {
+        cnk_group_request *call = &groups->calls[i].call;
+        call->head.kind = CNK_GROUP_MEMBER_DESCRIBE;
+        call->head.key = cnk_kafka_text_of(ids[i]);
+        call->type = type;
+        if (call->head.key.len == 0) call->head.error = CHRONIK_EINVALIDGROUP;
+    }
+    return code ? code : cnk_kafka_groups_start(r, groups);
+}

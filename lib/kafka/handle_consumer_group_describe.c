@@ -84,15 +84,6 @@ int cnk_kafka_handle_consumer_group_describe(cnk_kafka_request *r) {
     describe_state *s = cnk_kafka_request_alloc(r, 1, sizeof *s);
     int code = s ? cnk_kafka_request_decode(r, &s->in) : CHRONIK_ENOMEM;
     if (code) return code;
-    const size_t count = (size_t)s->in.group_ids.count;
-    code = count > CNK_KAFKA_GROUPS_MAX ? cnk_kafka_too_many(r, CNK_KAFKA_GROUPS_MAX)
-                                        : cnk_kafka_groups_alloc(r, &s->groups, count, answer);
-    for (size_t i = 0; i < count && code == 0; i++) {
-        cnk_group_request *call = &s->groups.calls[i].call;
-        call->head.kind = CNK_GROUP_MEMBER_DESCRIBE;
-        call->head.key = cnk_kafka_text_of(s->in.group_ids.items[i]);
-        call->type = CNK_GROUP_CONSUMER;
-        if (call->head.key.len == 0) call->head.error = CHRONIK_EINVALIDGROUP;
-    }
-    return code ? code : cnk_kafka_groups_start(r, &s->groups);
+    return cnk_kafka_groups_describe(r, &s->groups, CNK_GROUP_CONSUMER, s->in.group_ids.items,
+                                     (size_t)s->in.group_ids.count, answer);
 }

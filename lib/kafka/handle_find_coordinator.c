@@ -1,5 +1,5 @@
 /* FindCoordinator: which broker coordinates a group or a transaction (KIP-699: several at once): the leader of the partition to which its id
- * hashes. The topics that they live in are made with the first question. There are no share groups yet. librdkafka takes the presence of this API for the
+ * hashes. The topics that they live in are made with the first question. Only brokers ask for a share-partition's, and ours need not. librdkafka takes the presence of this API for the
  * sign that a broker knows lz4. */
 #include <string.h>
 
@@ -17,7 +17,9 @@ static int16_t refusal(const find_state *s, cnk_kafka_string *ret_text) {
     switch (s->in.key_type) {
     case KEY_GROUP:
     case KEY_TRANSACTION: return s->topic.topic.error ? CNK_KAFKA_COORDINATOR_NOT_AVAILABLE : CNK_KAFKA_NONE;
-    case KEY_SHARE: *ret_text = CNK_KAFKA_STRING("There are no share groups yet"); return CNK_KAFKA_INVALID_REQUEST;
+    case KEY_SHARE:
+        *ret_text = CNK_KAFKA_STRING("Only brokers use share coordinators");
+        return CNK_KAFKA_INVALID_REQUEST;
     default: return CNK_KAFKA_INVALID_REQUEST;
     }
 }

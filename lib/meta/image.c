@@ -95,13 +95,12 @@ const cnk_meta_topic *cnk_meta_topic_collision(const cnk_meta_image *image, cons
     return NULL;
 }
 
-int cnk_meta_image_empty(const cnk_meta_options *options, cnk_meta_image **ret_image) {
+int cnk_meta_image_empty(cnk_meta_image **ret_image) {
     cnk_meta_image *image = cnk_calloc(1, sizeof *image);
     if (image == NULL) return CHRONIK_ENOMEM;
     atomic_init(&image->refs, 1);
     image->next_stream = CNK_META_STREAM + 1;
     image->feature_level = 1;
-    cnk_meta_group_defaults_resolve(image, options);
     *ret_image = image;
     return 0;
 }

@@ -31,7 +31,7 @@ enum {
 };
 
 /* image.c */
-int cnk_meta_image_empty(const cnk_meta_options *options, cnk_meta_image **ret_image);
+int cnk_meta_image_empty(cnk_meta_image **ret_image);
 int cnk_meta_image_copy(const cnk_meta_image *from, size_t extra_topics, cnk_meta_image **ret_image);
 int cnk_meta_image_add(cnk_meta_image *image, cnk_meta_topic *topic); /* takes the reference; EEXIST; room was made */
 int cnk_meta_image_remove(cnk_meta_image *image, const cnk_uuid *id); /* ENOTFOUND */

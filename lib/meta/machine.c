@@ -35,10 +35,11 @@ int cnk_meta_new(const cnk_meta_options *options, cnk_meta **ret_meta) {
     if (meta == NULL) return CHRONIK_ENOMEM;
     meta->options = *options;
     cnk_list_init(&meta->ahead);
-    if (cnk_meta_image_empty(options, &meta->now) != 0) {
+    if (cnk_meta_image_empty(&meta->now) != 0) {
         cnk_free(meta);
         return CHRONIK_ENOMEM;
     }
+    cnk_meta_group_defaults_resolve(meta->now, options);
     *ret_meta = meta;
     return 0;
 }
@@ -133,7 +134,8 @@ int cnk_meta_snapshot(void *arg, cnk_writer *out) {
 int cnk_meta_restore(void *arg, const uint8_t *state, size_t len, uint64_t applied_index) {
     cnk_meta *meta = arg;
     cnk_meta_image *empty = NULL, *image = NULL;
-    int rc = cnk_meta_image_empty(&meta->options, &empty);
+    int rc = cnk_meta_image_empty(&empty);
+    if (rc == 0) cnk_meta_group_defaults_resolve(empty, &meta->options);
     if (rc == 0) rc = apply_to_copy(meta, empty, state, len, &image);
     cnk_meta_image_unref(empty);
     if (rc != 0) return rc;

@@ -37,6 +37,9 @@ static const struct {
     [CNK_GROUP_LIST] = {CNK_RIGHT_NONE, CNK_RIGHT_NONE}, /* see hide */
     [CNK_GROUP_DELETE] = {CNK_RIGHT_DELETE, CNK_RIGHT_NONE},
     [CNK_GROUP_MEMBER_HEARTBEAT] = {CNK_RIGHT_READ, CNK_RIGHT_DESCRIBE},
+    [CNK_GROUP_SHARE_TOPICS] = {CNK_RIGHT_DESCRIBE, CNK_RIGHT_NONE},
+    [CNK_GROUP_SHARE_RESET] = {CNK_RIGHT_READ, CNK_RIGHT_READ},
+    [CNK_GROUP_SHARE_FORGET] = {CNK_RIGHT_DELETE, CNK_RIGHT_READ},
     [CNK_GROUP_MEMBER_DESCRIBE] = {CNK_RIGHT_DESCRIBE, CNK_RIGHT_NONE},
 };
 
@@ -54,7 +57,9 @@ static int may(const cnk_context *context, const cnk_meta_topic *topic, const vo
     return rc;
 }
 
-static bool lists_topics(const cnk_group_request *r) { return r->head.kind == CNK_GROUP_OFFSET_FETCH && r->all_topics; }
+static bool lists_topics(const cnk_group_request *r) {
+    return r->head.kind == CNK_GROUP_SHARE_TOPICS || (r->head.kind == CNK_GROUP_OFFSET_FETCH && r->all_topics);
+}
 
 /* Removes from an answer the groups and topics that the asker may not describe. */
 static void hide(const cnk_context *context, cnk_group_request *r) {

@@ -23,7 +23,7 @@ static void offsets_sift(const cnk_shard *shard, cnk_group_request *call);
 static bool is_forbidden(const cnk_group_call *op) {
     const cnk_coord_call *head = &op->call.head;
     if (head->kind == CNK_GROUP_OFFSET_FETCH || head->kind == CNK_GROUP_DESCRIBE || head->kind == CNK_GROUP_LIST ||
-        head->kind == CNK_GROUP_MEMBER_DESCRIBE)
+        head->kind == CNK_GROUP_MEMBER_DESCRIBE || head->kind == CNK_GROUP_SHARE_TOPICS)
         return false;
     return !op->by_owner && cnk_coord_group_is_reserved(head->key);
 }
@@ -46,7 +46,7 @@ static int check_feature(cnk_shard *shard, cnk_group_request *call) {
                             : "This type of group needs an upgraded cluster. Run 'chronikd cluster upgrade'.");
         return CHRONIK_EUNSUPPORTEDVERSION;
     }
-    if (call->head.kind == CNK_GROUP_MEMBER_DESCRIBE) return 0;
+    if (call->head.kind != CNK_GROUP_MEMBER_HEARTBEAT && call->head.kind != CNK_GROUP_SHARE_RESET) return 0;
     return cnk_shard_feature_ready(shard, records) ? 0 : CHRONIK_ECOORDINATORLOADING;
 }
 
@@ -68,6 +68,7 @@ int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
     op->image_version = shard->image->version;
     op->node = -1;
     op->call.stamp = 0;
+    if (head->kind >= CNK_GROUP_SHARE_TOPICS && head->kind <= CNK_GROUP_SHARE_FORGET) op->call.type = CNK_GROUP_SHARE;
     op->forward = NULL;
     op->trip.call = head;
     op->trip.outdated = outdated;

@@ -1,5 +1,6 @@
 /* Scenes for the rules of forwarding (lib/request/README.md), on four nodes and without other trouble. Each scene sets up
  * one order of events that chance would hardly find. */
+#include "request/op_share_state.h"
 #include "sim/cluster_world.h"
 
 #define GROUP "scene"
@@ -27,6 +28,7 @@ static struct {
     cnk_coord_topic topic;
     cnk_coord_offset offset;
     cnk_txn_call txn;
+    cnk_share_state_call state;
     cnk_alter_acls acls;
     cnk_acl acl;
     maker maker;
@@ -51,6 +53,7 @@ OPERATION(describe, cnk_describe, c.describe, cnk_broker_describe)
 OPERATION(delete_records, cnk_delete_records, c.delete_, cnk_broker_delete_records)
 OPERATION(group, cnk_group_call, c.group, cnk_broker_group)
 OPERATION(txn, cnk_txn_call, c.txn, cnk_broker_txn)
+OPERATION(state, cnk_share_state_call, c.state, cnk_broker_share_state)
 OPERATION(acls, cnk_alter_acls, c.acls, cnk_broker_alter_acls)
 OPERATION(make, cnk_create_topics, c.maker.op, cnk_broker_create_topics)
 
@@ -316,6 +319,47 @@ static void a_new_topic_is_not_unknown(sim *t) {
     EXPECT(c.maker.topic.error == 0 && c.end.error == 0);
 }
 
+static void make_topic(const char *name) {
+    if (c.busy) return;
+    c.maker.topic = (cnk_create_topic){.name = cnk_text_of(name), .partitions = 1, .replication = REPLICAS};
+    c.maker.op = (cnk_create_topics){.timeout_ms = PATIENCE_STEPS, .topics = &c.maker.topic, .topic_count = 1};
+    start(run_make);
+    await();
+    EXPECT(c.maker.topic.error == 0);
+}
+
+/* Of the topic that was made last. */
+static int share_state(int kind) {
+    if (c.busy) return CHRONIK_EBUSY;
+    c.state = (cnk_share_state_call){.call = {.head = {.kind = kind, .key = cnk_text_of(GROUP)},
+                                              .topic_id = c.maker.topic.topic_id,
+                                              .stamp = 1,
+                                              .start = 7}};
+    start(run_state);
+    await();
+    if (!c.busy) cnk_broker_share_state_end(&c.state);
+    return c.state.call.head.error;
+}
+
+/* The next coordinator of a share-partition has not heard of its topic yet. */
+static void a_young_topic_keeps_its_share_state(sim *t) {
+    ask_at(controller(t), CNK_ANYWHERE_HOST);
+    make_topic(CNK_COORD_SHARE_TOPIC);
+    cluster_steps(t, 10 * WHILE_STEPS);
+    if (t->failed) return;
+    pass_lead(t, CNK_COORD_SHARE_TOPIC, 0, c.at, false);
+    const node *behind = leader(t, CNK_COORD_SHARE_TOPIC, 0);
+    pass_lead(t, CNK_COORD_SHARE_TOPIC, 0, behind, false);
+    t->cut[c.at->index][behind->index] = true;
+    make_topic("young");
+    pass_lead(t, CNK_COORD_SHARE_TOPIC, 0, behind, false);
+    EXPECT(share_state(CNK_SHARE_STATE_INIT) == 0);
+    pass_lead(t, CNK_COORD_SHARE_TOPIC, 0, behind, true);
+    cluster_steps(t, 5 * WHILE_STEPS);
+    memset(t->cut, 0, sizeof t->cut);
+    EXPECT(share_state(CNK_SHARE_STATE_READ) == 0 && c.state.call.ret.start == 7);
+}
+
 /* E2, E8: the caller's node checks nothing, and the leader has not heard of the new ACL. */
 static void old_acls_admit_nobody(sim *t) {
     node *source = controller(t);
@@ -382,10 +426,10 @@ static void a_stopping_leader_ends_no_call(sim *t) {
 }
 
 void cluster_forward_scenes(sim *t) {
-    static void (*const scenes[])(sim *) = {every_node_answers_for_a_partition, a_member_lives_on_another_node,
-                                            a_late_commit_is_refused,           a_silent_leader_holds_nobody_up,
-                                            a_new_topic_is_not_unknown,         old_acls_admit_nobody,
-                                            either_end_guards_coordinators,     a_stopping_leader_ends_no_call};
+    static void (*const scenes[])(sim *) = {
+        every_node_answers_for_a_partition, a_member_lives_on_another_node,      a_late_commit_is_refused,
+        a_silent_leader_holds_nobody_up,    a_new_topic_is_not_unknown,          old_acls_admit_nobody,
+        either_end_guards_coordinators,     a_young_topic_keeps_its_share_state, a_stopping_leader_ends_no_call};
     memset(&c, 0, sizeof c);
     c.at = t->nodes;
     t->calm = true;

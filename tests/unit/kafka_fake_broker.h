@@ -34,6 +34,7 @@ typedef enum fake_kind {
     FAKE_GROUP,
     FAKE_TXN,
     FAKE_LEVELS,
+    FAKE_SHARE_OFFSETS,
     FAKE_USERS,
     FAKE_ACLS,
     FAKE_QUOTAS,
@@ -507,6 +508,7 @@ static inline void fake_complete(size_t i) {
         fake_do_group(w.op);
         ((cnk_group_call *)w.op)->done(w.op);
         break;
+    case FAKE_SHARE_OFFSETS: ((cnk_share_offsets *)w.op)->done(w.op); break;
     case FAKE_LEVELS:
         fake_do_levels(w.op);
         ((cnk_set_levels *)w.op)->done(w.op);
@@ -759,6 +761,14 @@ int32_t cnk_broker_txn_partitions(cnk_shard *shard) {
     (void)shard;
     return fake.group_partitions;
 }
+int cnk_broker_share_offsets(cnk_shard *shard, cnk_share_offsets *op) {
+    (void)shard;
+    FAKE_START(FAKE_SHARE_OFFSETS, op, op->error = 0);
+}
+void cnk_broker_share_offsets_cancel(cnk_share_offsets *op) {
+    if (fake_forget(op)) op->done(op);
+}
+void cnk_broker_share_offsets_end(cnk_share_offsets *op) { (void)op; }
 int cnk_broker_set_levels(cnk_shard *shard, cnk_set_levels *op) {
     (void)shard;
     FAKE_START(FAKE_LEVELS, op, fake_do_levels(op));
