@@ -30,7 +30,7 @@ static void step_ended(cnk_share_queue *q, int error) {
 /* ---- the first start -------------------------------------------------------------------------------------------- */
 
 static void set_start(cnk_share_queue *q, int64_t start) {
-    (void)cnk_window_load(&q->window, start, NULL, 0, 0); /* needs no memory */
+    (void)cnk_window_fill(&q->window, start, NULL, 0, 0); /* needs no memory */
     q->loaded = true;
     if (DELIVERY_BUG(LATEST_UNWRITTEN))
         q->ready = true;
@@ -84,7 +84,7 @@ static void find_start(cnk_share_queue *q) {
 
 static int opened(cnk_share_queue *q, const cnk_share_stored *s) {
     if (s->start >= 0) {
-        const int rc = cnk_window_load(&q->window, s->start, s->ranges, s->range_count, cnk_shard_wall_ms(q->shard));
+        const int rc = cnk_window_fill(&q->window, s->start, s->ranges, s->range_count, cnk_shard_wall_ms(q->shard));
         if (rc != 0) return rc;
         q->loaded = q->ready = true;
         cnk_delivery_changed(q);

@@ -278,7 +278,7 @@ static void load_range(cnk_window *w, const cnk_share_range *r, int64_t wall_ms)
     append(w, s);
 }
 
-int cnk_window_load(cnk_window *w, int64_t start, const cnk_share_range *ranges, size_t count, int64_t wall_ms) {
+int cnk_window_fill(cnk_window *w, int64_t start, const cnk_share_range *ranges, size_t count, int64_t wall_ms) {
     w->start = w->end = start;
     w->count = 0;
     add_up(w);

@@ -60,7 +60,7 @@ typedef struct cnk_window {
 } cnk_window;
 
 /* Replaces the content by a stored state. Returns 0, ENOMEM, or ECORRUPT for invalid ranges. */
-int cnk_window_load(cnk_window *w, int64_t start, const cnk_share_range *ranges, size_t count, int64_t wall_ms);
+int cnk_window_fill(cnk_window *w, int64_t start, const cnk_share_range *ranges, size_t count, int64_t wall_ms);
 /* Writes the whole state, or the changes since the last snapshot. Needs room for w->count ranges; returns their number. */
 size_t cnk_window_store(cnk_window *w, bool snapshot, int64_t wall_ms, cnk_share_range *ret_ranges);
 void cnk_window_free(cnk_window *w);

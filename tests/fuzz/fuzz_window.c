@@ -30,7 +30,7 @@ static int load(cnk_window *w, cnk_reader *r) {
         ranges[i].count = (int16_t)number(r);
         ranges[i].state = cnk_read_u8(r);
     }
-    return cnk_window_load(w, 0, ranges, count, WALL_MS);
+    return cnk_window_fill(w, 0, ranges, count, WALL_MS);
 }
 
 static void acknowledge(cnk_window *w, uint64_t holder, cnk_reader *r) {
@@ -79,7 +79,7 @@ static void store_and_load(cnk_window *w) {
     cnk_window copy = {.rules = w->rules, .now_ms = w->now_ms, .stats = w->stats};
     cnk_share_range *ranges = cnk_calloc(w->count + 1, sizeof *ranges);
     copy.rules.deliveries_max = INT32_MAX;
-    const int rc = cnk_window_load(&copy, w->start, ranges, cnk_window_store(w, true, WALL_MS, ranges), WALL_MS);
+    const int rc = cnk_window_fill(&copy, w->start, ranges, cnk_window_store(w, true, WALL_MS, ranges), WALL_MS);
     check(rc == 0 || w->totals.archiving > CNK_SHARE_RANGES_MAX);
     check(copy.start == w->start && copy.totals.archiving == w->totals.archiving && copy.totals.locked == 0);
     check(copy.end - copy.totals.unfinished == w->end - w->totals.unfinished);
