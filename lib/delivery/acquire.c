@@ -39,18 +39,18 @@ static int pass_damage(cnk_share_queue *q, const cnk_block *b) {
         q->read.careful_until = b->from + CAREFUL_OFFSETS;
         return 0;
     }
-    const cnk_window_span s = cnk_window_available(&q->window, b->from);
+    const cnk_window_span s = cnk_delivery_window_available(&q->window, b->from);
     if (s.first != b->from) return 0;
     cnk_log_find(cnk_delivery_log(q), s.first, cnk_delivery_end(q), 1, &piece);
     const int64_t last = piece.where == CNK_LOG_FILE ? least(s.last, piece.end_offset - 1) : s.first;
-    return cnk_window_postpone(&q->window, s.first, last, DAMAGED_MS);
+    return cnk_delivery_window_postpone(&q->window, s.first, last, DAMAGED_MS);
 }
 
 static void on_read(cnk_block *b) {
     cnk_share_queue *q = b->arg;
     q->read.busy = false;
     if (!cnk_delivery_unref(q)) {
-        cnk_block_unref(b->shard, b);
+        cnk_delivery_block_unref(b->shard, b);
         return;
     }
     cnk_delivery_refresh(q);
@@ -63,7 +63,7 @@ static void on_read(cnk_block *b) {
     if (b->error == 0)
         cnk_delivery_keep(q, b);
     else
-        cnk_block_unref(b->shard, b);
+        cnk_delivery_block_unref(b->shard, b);
     cnk_delivery_wake_all(&q->blocked);
     cnk_delivery_changed(q);
 }
@@ -76,7 +76,7 @@ static uint32_t read_bytes(const cnk_share_queue *q, int64_t records) {
     cnk_log_piece first;
     if (from < q->read.careful_until) return 1;
     while (records > 0 && until < end) {
-        const cnk_window_span s = cnk_window_available(&q->window, until);
+        const cnk_window_span s = cnk_delivery_window_available(&q->window, until);
         const int64_t count = least(records, s.last - s.first + 1);
         until = s.first + count;
         records -= count;
@@ -97,7 +97,7 @@ static int read_next(cnk_share_queue *q, const cnk_delivery_call *c) {
                              .arg = q};
     q->read.busy = true;
     q->refs++;
-    if (cnk_block_read(q->p, &asked) == 0) return 0;
+    if (cnk_delivery_block_read(q->p, &asked) == 0) return 0;
     q->read.busy = false;
     q->refs--;
     return CHRONIK_ENOMEM;
@@ -111,15 +111,16 @@ static bool block_has_next(const cnk_share_queue *q) {
 
 /* Locked records stay, since their holders have them. */
 static int skip_deleted(cnk_share_queue *q) {
-    cnk_window *w = &q->window;
+    cnk_delivery_window *w = &q->window;
     const int64_t start = cnk_log_start(cnk_delivery_log(q));
     int64_t count = 0;
     int rc = 0;
     char text[200];
     if (w->totals.next >= start) return 0;
-    for (cnk_window_span s = {.last = -1}; rc == 0 && (s = cnk_window_available(w, s.last + 1)).first < start;) {
+    for (cnk_window_span s = {.last = -1};
+         rc == 0 && (s = cnk_delivery_window_available(w, s.last + 1)).first < start;) {
         s.last = least(s.last, start - 1);
-        rc = cnk_window_skip(w, s.first, s.last);
+        rc = cnk_delivery_window_skip(w, s.first, s.last);
         if (rc == 0) count += s.last - s.first + 1;
     }
     cnk_counter_add(&w->stats[CNK_QUEUE_DELETED], (uint64_t)count);
@@ -149,7 +150,7 @@ static void add_batch(cnk_delivery_part *part, cnk_block *b, const cnk_block_bat
     cnk_share_part *a = part->asked;
     cnk_slices at = batch->at;
     if (part->block_count == 0 || part->blocks[part->block_count - 1] != b) {
-        cnk_block_ref(b);
+        cnk_delivery_block_ref(b);
         part->blocks[part->block_count++] = b;
     }
     a->slice_count += cnk_slices_cut(&at, batch->bytes, a->slices + a->slice_count);
@@ -174,11 +175,11 @@ static void add_range(cnk_delivery_part *part, const cnk_window_span *s) {
 /* ---- locking ---------------------------------------------------------------------------------------------------- */
 
 /* From half the limit on, failing records come without others, and in halves. The last attempt is a single record. */
-static bool is_suspect(const cnk_window *w, const cnk_window_span *s) {
+static bool is_suspect(const cnk_delivery_window *w, const cnk_window_span *s) {
     return 2 * s->count >= w->rules.deliveries_max;
 }
 
-static int64_t suspects_end(const cnk_window *w, const cnk_window_span *s) {
+static int64_t suspects_end(const cnk_delivery_window *w, const cnk_window_span *s) {
     return s->first + 1 + (s->count + 1 >= w->rules.deliveries_max ? 0 : (s->last - s->first) / 2);
 }
 
@@ -202,7 +203,7 @@ static int take_span(cnk_delivery_part *part, cnk_window_span *s, const cnk_bloc
     s->last = s->first + count - 1;
     const bool counted = c->op->count_first && !DELIVERY_BUG(COUNT_UNWRITTEN);
     if (make_room(part, q->read.block) != 0 ||
-        cnk_window_lock(&q->window, s->first, s->last, c->op->holder, counted) != 0)
+        cnk_delivery_window_lock(&q->window, s->first, s->last, c->op->holder, counted) != 0)
         return CHRONIK_ENOMEM;
     if (!is_lent) add_batch(part, q->read.block, batch);
     add_range(part, s);
@@ -212,16 +213,16 @@ static int take_span(cnk_delivery_part *part, cnk_window_span *s, const cnk_bloc
 /* Returns 1 if the answer has room for another block's records; 0; or ENOMEM. */
 static int take_block(cnk_delivery_part *part) {
     cnk_delivery_call *c = part->call;
-    cnk_window *w = &part->queue->window;
+    cnk_delivery_window *w = &part->queue->window;
     const cnk_block *b = part->queue->read.block;
     int64_t end = b->end;
     int rc = 1;
     for (cnk_window_span s = {.last = w->totals.next - 1};
-         rc == 1 && (s = cnk_window_available(w, s.last + 1)).first < end;) {
-        const cnk_block_batch *batch = cnk_block_find(b, s.first);
+         rc == 1 && (s = cnk_delivery_window_available(w, s.last + 1)).first < end;) {
+        const cnk_block_batch *batch = cnk_delivery_block_find(b, s.first);
         if (batch == NULL || s.first < batch->first) {
             s.last = least(s.last, (batch ? batch->first : b->end) - 1);
-            if (cnk_window_skip(w, s.first, s.last) != 0) return CHRONIK_ENOMEM;
+            if (cnk_delivery_window_skip(w, s.first, s.last) != 0) return CHRONIK_ENOMEM;
             continue;
         }
         if (is_suspect(w, &s) && !c->full) {

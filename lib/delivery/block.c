@@ -48,7 +48,7 @@ static void fetched(cnk_fetch *op) {
     b->done(b);
 }
 
-int cnk_block_read(const cnk_partition *p, const cnk_block *asked) {
+int cnk_delivery_block_read(const cnk_partition *p, const cnk_block *asked) {
     cnk_block *b = cnk_memdup(asked, sizeof *b);
     if (b == NULL) return CHRONIK_ENOMEM;
     b->shard = p->shard;
@@ -80,9 +80,9 @@ static void block_free(chronik_post *post) {
     cnk_free(b);
 }
 
-void cnk_block_ref(cnk_block *block) { atomic_fetch_add(&block->refs, 1); }
+void cnk_delivery_block_ref(cnk_block *block) { atomic_fetch_add(&block->refs, 1); }
 
-void cnk_block_unref(const cnk_shard *here, cnk_block *block) {
+void cnk_delivery_block_unref(const cnk_shard *here, cnk_block *block) {
     if (block == NULL || atomic_fetch_sub(&block->refs, 1) > 1) return;
     block->post.run = block_free;
     if (block->shard == NULL) {
@@ -94,7 +94,7 @@ void cnk_block_unref(const cnk_shard *here, cnk_block *block) {
     (here == block->shard ? loop->ops->defer : loop->ops->post)(loop->self, &block->post);
 }
 
-void cnk_blocks_close(cnk_shard *shard) {
+void cnk_delivery_blocks_close(cnk_shard *shard) {
     CNK_LIST_EACH (node, &shard->delivery.blocks) {
         cnk_block *b = CNK_CONTAINER(node, cnk_block, node);
         cnk_list_remove(node);
@@ -103,7 +103,7 @@ void cnk_blocks_close(cnk_shard *shard) {
     }
 }
 
-const cnk_block_batch *cnk_block_find(const cnk_block *block, int64_t offset) {
+const cnk_block_batch *cnk_delivery_block_find(const cnk_block *block, int64_t offset) {
     size_t low = 0, high = block->count;
     while (low < high) {
         const size_t middle = low + (high - low) / 2;

@@ -36,12 +36,12 @@ typedef struct cnk_block {
 } cnk_block;
 
 /* Reads into a new block with one reference. `done` is called once, perhaps from inside. Returns 0 or ENOMEM. */
-int cnk_block_read(const cnk_partition *p, const cnk_block *asked);
-void cnk_block_ref(cnk_block *block);
-void cnk_block_unref(const cnk_shard *here, cnk_block *block); /* on any shard; NULL-safe */
-void cnk_blocks_close(cnk_shard *shard);                       /* after cnk_fetch_keep */
+int cnk_delivery_block_read(const cnk_partition *p, const cnk_block *asked);
+void cnk_delivery_block_ref(cnk_block *block);
+void cnk_delivery_block_unref(const cnk_shard *here, cnk_block *block); /* on any shard; NULL-safe */
+void cnk_delivery_blocks_close(cnk_shard *shard);                       /* after cnk_fetch_keep */
 
 /* The first batch that ends at or after the offset. NULL: there is none. Any thread. */
-const cnk_block_batch *cnk_block_find(const cnk_block *block, int64_t offset);
+const cnk_block_batch *cnk_delivery_block_find(const cnk_block *block, int64_t offset);
 
 #endif

@@ -204,7 +204,7 @@ void cnk_broker_share_end(cnk_share_op *op) {
     if (op->forward) cnk_delivery_forward_end(op);
     for (size_t i = 0; c && i < op->part_count; i++) {
         const cnk_delivery_part *part = &c->parts[i];
-        for (size_t n = 0; n < part->block_count; n++) cnk_block_unref(c->shard, part->blocks[n]);
+        for (size_t n = 0; n < part->block_count; n++) cnk_delivery_block_unref(c->shard, part->blocks[n]);
         cnk_free(part->asked->acquired);
         cnk_free(part->asked->slices);
         cnk_free((void *)(uintptr_t)part->asked->counts.letter_why.p);

@@ -39,7 +39,7 @@ typedef struct cnk_letters {
 static void letters_free(letters *l) {
     cnk_share_queue *q = l->queue;
     q->letters.open = NULL;
-    cnk_block_unref(q->shard, l->batch.block);
+    cnk_delivery_block_unref(q->shard, l->batch.block);
     cnk_writer_free(&l->data);
     cnk_free(l);
     if (cnk_delivery_unref(q)) cnk_delivery_work_soon(q);
@@ -47,7 +47,7 @@ static void letters_free(letters *l) {
 
 static void archive(letters *l) {
     cnk_share_queue *q = l->queue;
-    for (size_t i = 0; i < l->batch.count; i++) cnk_window_archive(&q->window, l->batch.letters[i].offset);
+    for (size_t i = 0; i < l->batch.count; i++) cnk_delivery_window_archive(&q->window, l->batch.letters[i].offset);
     cnk_free(q->letters.why);
     q->letters.why = NULL;
     q->letters.retry = (cnk_queue_retry){0};
@@ -111,14 +111,14 @@ static void produce(letters *l) {
 
 static int64_t build_step(chronik_job *job) {
     letters *l = CNK_CONTAINER(job, letters, turn.job);
-    l->error = cnk_letter_batch_build(&l->batch, &l->data);
+    l->error = cnk_delivery_letter_batch_build(&l->batch, &l->data);
     return CHRONIK_JOB_DONE;
 }
 
 static void built(chronik_job *job) {
     letters *l = CNK_CONTAINER(job, letters, turn.job);
     cnk_turn_end(l->queue->shard);
-    cnk_block_unref(l->queue->shard, l->batch.block);
+    cnk_delivery_block_unref(l->queue->shard, l->batch.block);
     l->batch.block = NULL;
     if (l->queue->p == NULL)
         letters_free(l);
@@ -139,7 +139,7 @@ static void read_records(letters *l, uint32_t bytes);
 
 static void on_read(cnk_block *b) {
     letters *l = b->arg;
-    cnk_block_unref(b->shard, l->batch.block);
+    cnk_delivery_block_unref(b->shard, l->batch.block);
     l->batch.block = b;
     if (l->queue->p == NULL || b->error == CHRONIK_EAGAIN)
         try_later(l);
@@ -154,7 +154,7 @@ static void on_read(cnk_block *b) {
 static void read_records(letters *l, uint32_t bytes) {
     const cnk_block asked = {
         .from = l->batch.letters[0].offset, .bytes_max = bytes, .tenant = l->queue->tenant, .done = on_read, .arg = l};
-    if (cnk_block_read(l->queue->p, &asked) != 0) try_later(l);
+    if (cnk_delivery_block_read(l->queue->p, &asked) != 0) try_later(l);
 }
 
 /* ---- the topic -------------------------------------------------------------------------------------------------- */
@@ -212,7 +212,7 @@ static void start(letters *l) {
 /* ---- the start of a batch --------------------------------------------------------------------------------------- */
 
 static void choose(cnk_share_queue *q) {
-    const cnk_window *w = &q->window;
+    const cnk_delivery_window *w = &q->window;
     letters *l = cnk_calloc(1, sizeof *l);
     if (l == NULL) {
         cnk_delivery_retry_later(q, &q->letters.retry);

@@ -88,6 +88,7 @@ static int may(const cnk_context *context, const cnk_meta_topic *topic, const vo
 static void served(cnk_share_op *op) {
     cnk_share_part *part = op->parts;
     if (part->error == CHRONIK_ESHUTDOWN) part->error = CHRONIK_ENOTLEADER; /* the caller's node goes on */
+    if (part->ack_error == CHRONIK_ESHUTDOWN) part->ack_error = CHRONIK_ENOTLEADER;
     cnk_request_forward_answer(op->arg, 0, part->slices, part->slice_count);
 }
 

@@ -46,7 +46,7 @@ static int source_open(source *s, const cnk_block_batch *batch) {
 /* NULL: s->record is the offset's. Otherwise the reason why it is not. */
 static const char *source_seek(source *s, int64_t offset) {
     if (s->block->error != 0) return s->block->error == CHRONIK_EOFFSETRANGE ? deleted : unreadable;
-    const cnk_block_batch *batch = cnk_block_find(s->block, offset);
+    const cnk_block_batch *batch = cnk_delivery_block_find(s->block, offset);
     if (batch == NULL || batch->first > offset) return deleted;
     if (batch != s->open) s->status = source_open(s, batch);
     while (s->status == 1 && s->record.offset < offset) s->status = cnk_records_next(&s->records, &s->record);
@@ -114,7 +114,7 @@ static int add_copy(cnk_batch_builder *builder, const cnk_letter_batch *b, const
     return rc == CHRONIK_ETOOLARGE && builder->count == 0 ? add(builder, b, letter, NULL, too_large) : rc;
 }
 
-int cnk_letter_batch_build(cnk_letter_batch *batch, cnk_writer *out) {
+int cnk_delivery_letter_batch_build(cnk_letter_batch *batch, cnk_writer *out) {
     const int64_t reach = batch->block ? block_reach(batch->block) : INT64_MAX;
     source s = {.block = batch->block};
     cnk_batch_builder builder;

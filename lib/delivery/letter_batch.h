@@ -25,6 +25,6 @@ typedef struct cnk_letter_batch {
 
 /* Appends a batch of the first letters, one at least, and cuts `count` to these. Returns 0, ENOMEM, or ETOOLARGE if not
  * even a letter's own headers fit. */
-int cnk_letter_batch_build(cnk_letter_batch *batch, cnk_writer *out);
+int cnk_delivery_letter_batch_build(cnk_letter_batch *batch, cnk_writer *out);
 
 #endif

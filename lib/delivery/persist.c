@@ -30,7 +30,7 @@ static void step_ended(cnk_share_queue *q, int error) {
 /* ---- the first start -------------------------------------------------------------------------------------------- */
 
 static void set_start(cnk_share_queue *q, int64_t start) {
-    (void)cnk_window_fill(&q->window, start, NULL, 0, 0); /* needs no memory */
+    (void)cnk_delivery_window_load(&q->window, start, NULL, 0, 0); /* needs no memory */
     q->loaded = true;
     if (DELIVERY_BUG(LATEST_UNWRITTEN))
         q->ready = true;
@@ -84,7 +84,8 @@ static void find_start(cnk_share_queue *q) {
 
 static int opened(cnk_share_queue *q, const cnk_share_stored *s) {
     if (s->start >= 0) {
-        const int rc = cnk_window_fill(&q->window, s->start, s->ranges, s->range_count, cnk_shard_wall_ms(q->shard));
+        const int rc =
+            cnk_delivery_window_load(&q->window, s->start, s->ranges, s->range_count, cnk_shard_wall_ms(q->shard));
         if (rc != 0) return rc;
         q->loaded = q->ready = true;
         cnk_delivery_changed(q);
@@ -160,7 +161,7 @@ static void open_state(cnk_share_queue *q) {
 }
 
 static void write_state(cnk_share_queue *q) {
-    cnk_window *w = &q->window;
+    cnk_delivery_window *w = &q->window;
     cnk_share_range *ranges = cnk_malloc((w->count + 1) * sizeof *ranges);
     if (ranges == NULL) {
         step_ended(q, CHRONIK_ENOMEM);
@@ -168,7 +169,7 @@ static void write_state(cnk_share_queue *q) {
     }
     const bool snapshot =
         (q->state.unknown && !DELIVERY_BUG(UPDATE_AFTER_UNKNOWN)) || w->totals.changed > CNK_SHARE_UPDATE_RANGES_MAX;
-    const size_t count = cnk_window_store(w, snapshot, cnk_shard_wall_ms(q->shard), ranges);
+    const size_t count = cnk_delivery_window_store(w, snapshot, cnk_shard_wall_ms(q->shard), ranges);
     q->state.unknown = true;
     q->state.sent = w->version;
     q->state.finished_sent = w->finished;

@@ -42,7 +42,7 @@ static void account(cnk_share_queue *q, uint64_t bytes) {
 bool cnk_delivery_unref(cnk_share_queue *q) {
     if (--q->refs > 0) return q->p != NULL;
     account(q, 0);
-    cnk_window_free(&q->window);
+    cnk_delivery_window_free(&q->window);
     cnk_free(q->letters.why);
     cnk_shard_release(q->shard);
     cnk_free(q);
@@ -81,7 +81,7 @@ void cnk_delivery_refresh(cnk_share_queue *q) {
 }
 
 void cnk_delivery_changed(cnk_share_queue *q) {
-    cnk_window_settle(&q->window);
+    cnk_delivery_window_settle(&q->window);
     account(q, sizeof *q + q->group.len + q->window.capacity * sizeof *q->window.spans);
     cnk_delivery_work_soon(q);
 }
@@ -117,7 +117,7 @@ int64_t cnk_delivery_new_room(const cnk_share_queue *q) {
 }
 
 bool cnk_delivery_has_records(const cnk_share_queue *q) {
-    const cnk_window *w = &q->window;
+    const cnk_delivery_window *w = &q->window;
     if (!q->ready || w->totals.next >= cnk_delivery_end(q) || w->now_ms < q->read.retry.at_ms) return false;
     return cnk_delivery_lock_room(q) > 0 && (w->totals.next < w->end || cnk_delivery_new_room(q) > 0);
 }
@@ -150,7 +150,7 @@ void cnk_delivery_wake_committed(cnk_share_queue *q) {
 static void forget_block(cnk_share_queue *q) {
     q->shard->delivery.cached_bytes -= q->read.block->part.bytes;
     cnk_list_remove(&q->read.node);
-    cnk_block_unref(q->shard, q->read.block);
+    cnk_delivery_block_unref(q->shard, q->read.block);
     q->read.block = NULL;
 }
 

@@ -49,7 +49,7 @@ typedef struct cnk_share_queue {
 
     bool loaded; /* the window has the state */
     bool ready;  /* and its start is committed */
-    cnk_window window;
+    cnk_delivery_window window;
 
     cnk_list waiting;        /* for records; woken one by one */
     cnk_queue_waiter *woken; /* has not looked yet; it passes the wake on */

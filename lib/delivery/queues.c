@@ -14,7 +14,7 @@ static int set_timer(cnk_share_queue *q, int64_t at_ms) {
 }
 
 static bool is_idle(const cnk_share_queue *q) {
-    const cnk_window *w = &q->window;
+    const cnk_delivery_window *w = &q->window;
     if (q->refs > 1 || w->now_ms < q->used_ms + CNK_DELIVERY_IDLE_MS) return false;
     return !q->loaded || (w->totals.locked == 0 && w->totals.archiving == 0 && q->state.committed == w->version);
 }
@@ -31,11 +31,11 @@ static void on_timer(cnk_deadline *timer) {
 }
 
 static void work(cnk_share_queue *q) {
-    cnk_window *w = &q->window;
+    cnk_delivery_window *w = &q->window;
     cnk_delivery_refresh(q);
     const int64_t now_ms = w->now_ms;
     if (q->loaded && w->totals.due_ms <= now_ms) {
-        cnk_window_expire(w);
+        cnk_delivery_window_expire(w);
         cnk_delivery_changed(q);
     }
     const int64_t keep_ms = q->read.block ? q->read.used_ms + CNK_DELIVERY_KEEP_MS : 0;
@@ -108,4 +108,4 @@ void cnk_delivery_stop(cnk_shard *shard) {
     CNK_LIST_EACH (node, &shard->delivery.queues) cnk_delivery_drop(CNK_CONTAINER(node, cnk_share_queue, node));
 }
 
-void cnk_delivery_close(cnk_shard *shard) { cnk_blocks_close(shard); }
+void cnk_delivery_close(cnk_shard *shard) { cnk_delivery_blocks_close(shard); }

@@ -35,7 +35,7 @@ static void release_locks(const cnk_shard *shard, uint64_t holder) {
         const uint64_t version = q->window.version;
         if (q->window.totals.locked == 0) continue;
         cnk_delivery_refresh(q);
-        cnk_window_release(&q->window, holder);
+        cnk_delivery_window_release(&q->window, holder);
         if (q->window.version != version) cnk_delivery_changed(q);
     }
 }

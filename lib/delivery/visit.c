@@ -55,7 +55,7 @@ static void detach(cnk_delivery_part *part, int error) {
 /* ---- BEGIN ------------------------------------------------------------------------------------------------------ */
 
 static int describe(const cnk_share_queue *q, cnk_share_counts *ret) {
-    const cnk_window *w = &q->window;
+    const cnk_delivery_window *w = &q->window;
     const int64_t end = cnk_log_high_watermark(cnk_delivery_log(q));
     *ret = (cnk_share_counts){.loaded = true,
                               .start = w->start,
@@ -84,13 +84,13 @@ static bool cannot_exist(const cnk_share_queue *q, int64_t offset) {
 
 static void acknowledge(cnk_delivery_part *part) {
     cnk_share_part *asked = part->asked;
-    cnk_window *w = &part->queue->window;
+    cnk_delivery_window *w = &part->queue->window;
     const uint64_t holder = part->call->op->holder, before = w->version;
     cnk_delivery_refresh(part->queue);
-    asked->ack_error = cnk_window_acknowledge(w, holder, asked->acks, asked->ack_count);
+    asked->ack_error = cnk_delivery_window_acknowledge(w, holder, asked->acks, asked->ack_count);
     if (asked->ack_error != 0 && cannot_exist(part->queue, asked->acks[asked->ack_count - 1].last))
         asked->ack_error = CHRONIK_EINVALIDREQUEST;
-    if (asked->release) cnk_window_release(w, holder);
+    if (asked->release) cnk_delivery_window_release(w, holder);
     cnk_delivery_changed(part->queue);
     if (asked->ack_error != 0 || (DELIVERY_BUG(REPEAT_ACK_EARLY) && w->version == before)) return;
     part->ack_version = part->waiter.version = w->version;
@@ -159,13 +159,23 @@ static cnk_list *take_turn(cnk_delivery_part *part) {
     return NULL;
 }
 
+/* The next fetch begins behind the first part that was served, or at an earlier one whose shard comes later in the tour. */
+static size_t next_turn(const cnk_delivery_part *served) {
+    const cnk_delivery_call *c = served->call;
+    const size_t shards = c->shard->broker->shard_count;
+    for (const cnk_delivery_part *part = c->parts; part < served; part++)
+        if (part->owner && (part->owner->index + shards - c->first_owner) % shards > c->tour.visited)
+            return (size_t)(part->asked - c->op->parts);
+    return (size_t)(served->asked - c->op->parts) + 1;
+}
+
 static void take(cnk_delivery_part *part) {
     cnk_delivery_call *c = part->call;
     if (!part->asked->fetch || part->queue == NULL) return;
     const bool is_first = c->records == 0;
     cnk_list *list = c->full || c->tour.blocked ? NULL : take_turn(part);
     if (list) cnk_list_push_back(list, &part->waiter.node);
-    if (is_first && c->records > 0) c->op->next = (size_t)(part->asked - c->op->parts) + 1;
+    if (is_first && c->records > 0) c->op->next = next_turn(part);
     cnk_delivery_wake_next(part->queue);
 }
 
@@ -178,7 +188,8 @@ static void withhold(cnk_delivery_part *part, int error) {
     for (size_t i = 0; q->p && i < asked->acquired_count; i++) {
         const cnk_share_ack ack = {
             .first = asked->acquired[i].first, .last = asked->acquired[i].last, .type = CNK_ACK_UNTAKEN};
-        (void)cnk_window_acknowledge(&q->window, part->call->op->holder, &ack, 1); /* the lock may have expired */
+        (void)cnk_delivery_window_acknowledge(&q->window, part->call->op->holder, &ack,
+                                              1); /* the lock may have expired */
     }
     if (q->p) cnk_delivery_changed(q);
     asked->acquired_count = asked->slice_count = asked->bytes = 0;

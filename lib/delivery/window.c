@@ -17,7 +17,7 @@ typedef cnk_window_span span;
 static int64_t length(const span *s) { return s->last - s->first + 1; }
 
 /* The first span that ends at or after the offset. */
-static size_t find(const cnk_window *w, int64_t offset) {
+static size_t find(const cnk_delivery_window *w, int64_t offset) {
     size_t low = 0, high = w->count;
     while (low < high) {
         const size_t middle = low + (high - low) / 2;
@@ -29,20 +29,22 @@ static size_t find(const cnk_window *w, int64_t offset) {
     return low;
 }
 
-static size_t room_needed(const cnk_window *w) { return w->count + (size_t)(w->totals.locked + w->totals.archiving); }
+static size_t room_needed(const cnk_delivery_window *w) {
+    return w->count + (size_t)(w->totals.locked + w->totals.archiving);
+}
 
-static int reserve(cnk_window *w, size_t more) {
+static int reserve(cnk_delivery_window *w, size_t more) {
     return cnk_array_reserve((void **)&w->spans, &w->capacity, room_needed(w) + more, sizeof *w->spans);
 }
 
-static void append(cnk_window *w, span s) {
+static void append(cnk_delivery_window *w, span s) {
     CNK_ASSERT(w->count < w->capacity);
     w->spans[w->count++] = s;
     w->end = s.last + 1;
 }
 
 /* Makes a span begin at the offset, and returns its index. */
-static size_t split(cnk_window *w, int64_t offset) {
+static size_t split(cnk_delivery_window *w, int64_t offset) {
     const size_t i = find(w, offset);
     if (i == w->count || w->spans[i].first >= offset) return i;
     CNK_ASSERT(w->count < w->capacity);
@@ -53,7 +55,7 @@ static size_t split(cnk_window *w, int64_t offset) {
 }
 
 /* Gives available offsets a span of their own, with room for so many more locks. NULL: no memory. */
-static span *isolate(cnk_window *w, int64_t first, int64_t last, int64_t locks) {
+static span *isolate(cnk_delivery_window *w, int64_t first, int64_t last, int64_t locks) {
     if (reserve(w, (size_t)locks + 2) != 0) return NULL;
     if (last >= w->end) append(w, (span){.first = w->end, .last = last});
     span *s = &w->spans[split(w, first)];
@@ -67,7 +69,7 @@ static bool alike(const span *a, const span *b) {
            a->cause == b->cause && a->counted == b->counted;
 }
 
-static void add_up(cnk_window *w) {
+static void add_up(cnk_delivery_window *w) {
     cnk_window_totals t = {.next = w->end, .due_ms = CNK_WINDOW_NEVER};
     for (size_t i = w->count; i-- > 0;) {
         const span *s = &w->spans[i];
@@ -87,7 +89,7 @@ static void add_up(cnk_window *w) {
     w->totals = t;
 }
 
-static void shrink(cnk_window *w) {
+static void shrink(cnk_delivery_window *w) {
     const size_t needed = room_needed(w) + 2;
     span *smaller = w->capacity > SPARE_FACTOR * needed ? cnk_realloc(w->spans, needed * sizeof *w->spans) : NULL;
     if (smaller == NULL) return;
@@ -95,7 +97,7 @@ static void shrink(cnk_window *w) {
     w->capacity = needed;
 }
 
-void cnk_window_settle(cnk_window *w) {
+void cnk_delivery_window_settle(cnk_delivery_window *w) {
     size_t kept = 0;
     for (size_t i = 0; i < w->count; i++) {
         const span *s = &w->spans[i];
@@ -113,36 +115,36 @@ void cnk_window_settle(cnk_window *w) {
     shrink(w);
 }
 
-void cnk_window_free(cnk_window *w) { cnk_free(w->spans); }
+void cnk_delivery_window_free(cnk_delivery_window *w) { cnk_free(w->spans); }
 
 /* ---- changes of state ------------------------------------------------------------------------------------------- */
 
-static void tally(const cnk_window *w, cnk_queue_stat stat, const span *s) {
+static void tally(const cnk_delivery_window *w, cnk_queue_stat stat, const span *s) {
     cnk_counter_add(&w->stats[stat], (uint64_t)length(s));
 }
 
-static void move(cnk_window *w, span *s, uint8_t state) {
+static void move(cnk_delivery_window *w, span *s, uint8_t state) {
     if (s->state == CNK_SHARE_ACQUIRED && state != CNK_SHARE_AVAILABLE) w->finished += length(s);
     *s = (span){.first = s->first, .last = s->last, .count = s->count, .state = state, .changed = true};
     if (state == CNK_SHARE_ACKNOWLEDGED) s->count = 0;
     w->version++;
 }
 
-static void give_up(cnk_window *w, span *s, uint8_t cause) {
+static void give_up(cnk_delivery_window *w, span *s, uint8_t cause) {
     tally(w, cause == CNK_CAUSE_REJECTED ? CNK_QUEUE_REJECTED : CNK_QUEUE_EXHAUSTED, s);
     move(w, s, w->rules.dead_letters ? CNK_SHARE_ARCHIVING : CNK_SHARE_ACKNOWLEDGED);
     if (w->rules.dead_letters) s->cause = cause;
 }
 
 /* Doubles with each attempt, and gets up to a fifth more at random. */
-static int64_t backoff_ms(const cnk_window *w, const span *s) {
+static int64_t backoff_ms(const cnk_delivery_window *w, const span *s) {
     int64_t ms = w->rules.delay_ms;
     for (int i = 1; i < s->count && ms < w->rules.delay_max_ms; i++) ms *= 2;
     if (ms > w->rules.delay_max_ms) ms = w->rules.delay_max_ms;
     return ms + (int64_t)(cnk_hash_u64((uint64_t)s->first + (uint64_t)w->now_ms) % (uint64_t)(ms / JITTER_PART + 1));
 }
 
-static void fail_attempt(cnk_window *w, span *s, cnk_queue_stat how, int64_t delay_ms) {
+static void fail_attempt(cnk_delivery_window *w, span *s, cnk_queue_stat how, int64_t delay_ms) {
     tally(w, how, s);
     if (s->count >= w->rules.deliveries_max) {
         give_up(w, s, CNK_CAUSE_EXHAUSTED);
@@ -152,7 +154,7 @@ static void fail_attempt(cnk_window *w, span *s, cnk_queue_stat how, int64_t del
     if (delay_ms > 0) s->due_ms = w->now_ms + delay_ms + 1; /* now_ms is rounded down */
 }
 
-cnk_window_span cnk_window_available(const cnk_window *w, int64_t from) {
+cnk_window_span cnk_delivery_window_available(const cnk_delivery_window *w, int64_t from) {
     size_t i = find(w, from);
     while (i < w->count && (w->spans[i].state != CNK_SHARE_AVAILABLE || w->spans[i].due_ms != 0)) i++;
     span s = i < w->count ? w->spans[i] : (span){.first = w->end, .last = OFFSET_MAX};
@@ -160,7 +162,7 @@ cnk_window_span cnk_window_available(const cnk_window *w, int64_t from) {
     return s;
 }
 
-int cnk_window_lock(cnk_window *w, int64_t first, int64_t last, uint64_t holder, bool counted) {
+int cnk_delivery_window_lock(cnk_delivery_window *w, int64_t first, int64_t last, uint64_t holder, bool counted) {
     const bool is_new = first >= w->end;
     span *s = isolate(w, first, last, last - first + 1);
     if (s == NULL) return CHRONIK_ENOMEM;
@@ -177,13 +179,13 @@ int cnk_window_lock(cnk_window *w, int64_t first, int64_t last, uint64_t holder,
     return 0;
 }
 
-int cnk_window_skip(cnk_window *w, int64_t first, int64_t last) {
+int cnk_delivery_window_skip(cnk_delivery_window *w, int64_t first, int64_t last) {
     span *s = isolate(w, first, last, 0);
     if (s) move(w, s, CNK_SHARE_ACKNOWLEDGED);
     return s ? 0 : CHRONIK_ENOMEM;
 }
 
-int cnk_window_postpone(cnk_window *w, int64_t first, int64_t last, int32_t delay_ms) {
+int cnk_delivery_window_postpone(cnk_delivery_window *w, int64_t first, int64_t last, int32_t delay_ms) {
     span *s = isolate(w, first, last, 0);
     if (s) s->due_ms = w->now_ms + delay_ms;
     return s ? 0 : CHRONIK_ENOMEM;
@@ -198,13 +200,13 @@ static bool well_formed(const cnk_share_ack *acks, size_t count) {
     return true;
 }
 
-static bool holds(const cnk_window *w, uint64_t holder, const cnk_share_ack *ack) {
+static bool holds(const cnk_delivery_window *w, uint64_t holder, const cnk_share_ack *ack) {
     for (size_t i = find(w, ack->first); i < w->count && w->spans[i].first <= ack->last; i++)
         if (w->spans[i].state != CNK_SHARE_ACQUIRED || w->spans[i].holder != holder) return false;
     return ack->last < w->end && (ack->type != CNK_ACK_RENEW || w->rules.renew);
 }
 
-static void apply(cnk_window *w, span *s, const cnk_share_ack *ack) {
+static void apply(cnk_delivery_window *w, span *s, const cnk_share_ack *ack) {
     switch (ack->type) {
     case CNK_ACK_RELEASE:
         fail_attempt(w, s, CNK_QUEUE_RELEASED, ack->own_delay ? ack->delay_ms : backoff_ms(w, s));
@@ -221,7 +223,7 @@ static void apply(cnk_window *w, span *s, const cnk_share_ack *ack) {
     }
 }
 
-int cnk_window_acknowledge(cnk_window *w, uint64_t holder, const cnk_share_ack *acks, size_t count) {
+int cnk_delivery_window_acknowledge(cnk_delivery_window *w, uint64_t holder, const cnk_share_ack *acks, size_t count) {
     if (!well_formed(acks, count)) return CHRONIK_EINVALIDREQUEST;
     for (size_t n = 0; n < count; n++)
         if (!holds(w, holder, &acks[n])) return CHRONIK_ERECORDSTATE;
@@ -232,14 +234,14 @@ int cnk_window_acknowledge(cnk_window *w, uint64_t holder, const cnk_share_ack *
     return 0;
 }
 
-void cnk_window_release(cnk_window *w, uint64_t holder) {
+void cnk_delivery_window_release(cnk_delivery_window *w, uint64_t holder) {
     for (size_t i = 0; i < w->count; i++) {
         span *s = &w->spans[i];
         if (s->state == CNK_SHARE_ACQUIRED && s->holder == holder) fail_attempt(w, s, CNK_QUEUE_RELEASED, 0);
     }
 }
 
-void cnk_window_expire(cnk_window *w) {
+void cnk_delivery_window_expire(cnk_delivery_window *w) {
     for (size_t i = 0; i < w->count; i++) {
         span *s = &w->spans[i];
         if (s->due_ms > w->now_ms) continue;
@@ -248,7 +250,7 @@ void cnk_window_expire(cnk_window *w) {
     }
 }
 
-void cnk_window_archive(cnk_window *w, int64_t offset) {
+void cnk_delivery_window_archive(cnk_delivery_window *w, int64_t offset) {
     span *s = &w->spans[split(w, offset)];
     (void)split(w, offset + 1);
     CNK_ASSERT(s->state == CNK_SHARE_ARCHIVING && s->first == offset);
@@ -258,13 +260,13 @@ void cnk_window_archive(cnk_window *w, int64_t offset) {
 /* ---- the stored state ------------------------------------------------------------------------------------------- */
 
 /* The writer's clock may have been wrong, so a delay is cut to the longest possible one. */
-static int64_t loaded_due_ms(const cnk_window *w, int64_t due_ms, int64_t wall_ms) {
+static int64_t loaded_due_ms(const cnk_delivery_window *w, int64_t due_ms, int64_t wall_ms) {
     int64_t longest = (int64_t)w->rules.delay_max_ms + w->rules.delay_max_ms / JITTER_PART;
     if (longest < CNK_SHARE_DELAY_MAX_MS) longest = CNK_SHARE_DELAY_MAX_MS;
     return due_ms <= wall_ms ? 0 : w->now_ms + (due_ms - wall_ms < longest ? due_ms - wall_ms : longest);
 }
 
-static void load_range(cnk_window *w, const cnk_share_range *r, int64_t wall_ms) {
+static void load_range(cnk_delivery_window *w, const cnk_share_range *r, int64_t wall_ms) {
     span s = {.first = r->first, .last = r->last, .state = CNK_SHARE_ACKNOWLEDGED};
     if (r->state == CNK_SHARE_AVAILABLE || r->state == CNK_SHARE_ARCHIVING) {
         s.state = r->state;
@@ -278,7 +280,8 @@ static void load_range(cnk_window *w, const cnk_share_range *r, int64_t wall_ms)
     append(w, s);
 }
 
-int cnk_window_fill(cnk_window *w, int64_t start, const cnk_share_range *ranges, size_t count, int64_t wall_ms) {
+int cnk_delivery_window_load(cnk_delivery_window *w, int64_t start, const cnk_share_range *ranges, size_t count,
+                             int64_t wall_ms) {
     w->start = w->end = start;
     w->count = 0;
     add_up(w);
@@ -289,12 +292,12 @@ int cnk_window_fill(cnk_window *w, int64_t start, const cnk_share_range *ranges,
         if (r->state == CNK_SHARE_ACQUIRED || r->state > CNK_SHARE_ARCHIVED) return CHRONIK_ECORRUPT;
         load_range(w, r, wall_ms);
     }
-    cnk_window_settle(w);
+    cnk_delivery_window_settle(w);
     return w->totals.archiving > CNK_SHARE_RANGES_MAX ? CHRONIK_ECORRUPT : reserve(w, 0);
 }
 
 /* A lock is stored as the state before it. */
-static cnk_share_range stored(const cnk_window *w, const span *s, int64_t wall_ms) {
+static cnk_share_range stored(const cnk_delivery_window *w, const span *s, int64_t wall_ms) {
     cnk_share_range r = {.first = s->first, .last = s->last, .count = s->count, .state = s->state, .cause = s->cause};
     if (s->state == CNK_SHARE_ACQUIRED) {
         r.state = CNK_SHARE_AVAILABLE;
@@ -305,7 +308,7 @@ static cnk_share_range stored(const cnk_window *w, const span *s, int64_t wall_m
     return r;
 }
 
-size_t cnk_window_store(cnk_window *w, bool snapshot, int64_t wall_ms, cnk_share_range *ret_ranges) {
+size_t cnk_delivery_window_store(cnk_delivery_window *w, bool snapshot, int64_t wall_ms, cnk_share_range *ret_ranges) {
     size_t count = 0;
     for (size_t i = 0; i < w->count; i++) {
         span *s = &w->spans[i];

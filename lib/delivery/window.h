@@ -10,7 +10,7 @@
  *    AVAILABLE offsets need memory.
  *  - Every finished offset is ACKNOWLEDGED, so that neighbours merge. The limit on unfinished records bounds the spans.
  *
- * Call cnk_window_settle after a series of changes. It moves the start and renews the totals. */
+ * Call cnk_delivery_window_settle after a series of changes. It moves the start and renews the totals. */
 #ifndef CNK_DELIVERY_WINDOW_H
 #define CNK_DELIVERY_WINDOW_H
 
@@ -45,7 +45,7 @@ typedef struct cnk_window_totals {
     size_t changed; /* spans */
 } cnk_window_totals;
 
-typedef struct cnk_window {
+typedef struct cnk_delivery_window {
     /* set by the caller */
     cnk_window_rules rules;
     int64_t now_ms;     /* of a monotonic clock */
@@ -57,27 +57,28 @@ typedef struct cnk_window {
     uint64_t version; /* rises with every change that must be stored */
     int64_t finished; /* locked offsets that have been finished or given up, since the load */
     cnk_window_totals totals;
-} cnk_window;
+} cnk_delivery_window;
 
 /* Replaces the content by a stored state. Returns 0, ENOMEM, or ECORRUPT for invalid ranges. */
-int cnk_window_fill(cnk_window *w, int64_t start, const cnk_share_range *ranges, size_t count, int64_t wall_ms);
+int cnk_delivery_window_load(cnk_delivery_window *w, int64_t start, const cnk_share_range *ranges, size_t count,
+                             int64_t wall_ms);
 /* Writes the whole state, or the changes since the last snapshot. Needs room for w->count ranges; returns their number. */
-size_t cnk_window_store(cnk_window *w, bool snapshot, int64_t wall_ms, cnk_share_range *ret_ranges);
-void cnk_window_free(cnk_window *w);
-void cnk_window_settle(cnk_window *w);
+size_t cnk_delivery_window_store(cnk_delivery_window *w, bool snapshot, int64_t wall_ms, cnk_share_range *ret_ranges);
+void cnk_delivery_window_free(cnk_delivery_window *w);
+void cnk_delivery_window_settle(cnk_delivery_window *w);
 
 /* The first offsets from `from` on that may be delivered. Those from `end` on are one endless span. */
-cnk_window_span cnk_window_available(const cnk_window *w, int64_t from);
+cnk_window_span cnk_delivery_window_available(const cnk_delivery_window *w, int64_t from);
 
 /* These take offsets of one such span, and return 0 or ENOMEM. */
-int cnk_window_lock(cnk_window *w, int64_t first, int64_t last, uint64_t holder, bool counted);
-int cnk_window_skip(cnk_window *w, int64_t first, int64_t last); /* they have no record to deliver */
-int cnk_window_postpone(cnk_window *w, int64_t first, int64_t last, int32_t delay_ms);
+int cnk_delivery_window_lock(cnk_delivery_window *w, int64_t first, int64_t last, uint64_t holder, bool counted);
+int cnk_delivery_window_skip(cnk_delivery_window *w, int64_t first, int64_t last); /* they have no record to deliver */
+int cnk_delivery_window_postpone(cnk_delivery_window *w, int64_t first, int64_t last, int32_t delay_ms);
 
 /* Applies all or none. Returns 0, EINVALIDREQUEST or ERECORDSTATE. Offsets below the start are ignored. */
-int cnk_window_acknowledge(cnk_window *w, uint64_t holder, const cnk_share_ack *acks, size_t count);
-void cnk_window_release(cnk_window *w, uint64_t holder); /* ends all its locks, without a delay */
-void cnk_window_expire(cnk_window *w);                   /* ends the locks and delays that are due */
-void cnk_window_archive(cnk_window *w, int64_t offset);  /* finishes an ARCHIVING offset */
+int cnk_delivery_window_acknowledge(cnk_delivery_window *w, uint64_t holder, const cnk_share_ack *acks, size_t count);
+void cnk_delivery_window_release(cnk_delivery_window *w, uint64_t holder); /* ends all its locks, without a delay */
+void cnk_delivery_window_expire(cnk_delivery_window *w);                   /* ends the locks and delays that are due */
+void cnk_delivery_window_archive(cnk_delivery_window *w, int64_t offset);  /* finishes an ARCHIVING offset */
 
 #endif
