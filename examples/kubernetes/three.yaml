@@ -1,33 +1,7 @@
 # Three nodes. A record is acknowledged once two of them have synced it, so any one may fail, or be drained.
-#
-# `chronik` is where clients begin. Then they go to the nodes themselves, chronik-0.chronik-nodes and so on.
-apiVersion: v1
-kind: Service
-metadata:
-  name: chronik
-  labels: {app: chronik}
-spec:
-  selector: {app: chronik}
-  ports:
-    - {name: kafka, port: 9092}
-    - {name: http, port: 6092}
+# Make the Secret first: see README.md. `tools/deploy/render-example three` prints this file.
 ---
-# The nodes' own names, which they need before they are ready.
-apiVersion: v1
-kind: Service
-metadata:
-  name: chronik-nodes
-  labels: {app: chronik}
-spec:
-  clusterIP: None
-  publishNotReadyAddresses: true
-  selector: {app: chronik}
-  ports:
-    - {name: kafka, port: 9092}
-    - {name: wal, port: 9291}
-    - {name: raft, port: 5001}
----
-# Nodes do not authenticate each other: only they may reach these ports. It takes a network plugin that enforces policies.
+# Only nodes may reach the ports between nodes. This takes a network plugin that enforces policies.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -59,6 +33,33 @@ spec:
   selector:
     matchLabels: {app: chronik}
 ---
+# Clients begin here.
+apiVersion: v1
+kind: Service
+metadata:
+  name: chronik
+  labels: {app: chronik}
+spec:
+  selector: {app: chronik}
+  ports:
+    - {name: kafka, port: 9092}
+    - {name: http, port: 6092}
+---
+# The nodes' own names, which they need before they are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: chronik-nodes
+  labels: {app: chronik}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {app: chronik}
+  ports:
+    - {name: kafka, port: 9092}
+    - {name: wal, port: 9291}
+    - {name: raft, port: 5001}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -67,51 +68,81 @@ metadata:
 spec:
   serviceName: chronik-nodes
   replicas: 3
-  podManagementPolicy: Parallel # the cluster begins when all nodes are there
-  minReadySeconds: 30 # in which an updated node catches up
+  podManagementPolicy: Parallel # the cluster begins when three nodes are there
+  minReadySeconds: 30 # for clients to find a restarted pod
   selector:
     matchLabels: {app: chronik}
   template:
     metadata:
       labels: {app: chronik}
-      annotations: {prometheus.io/scrape: 'true', prometheus.io/port: '6092'}
+      annotations:
+        prometheus.io/port: "6092"
+        prometheus.io/scrape: "true"
     spec:
       enableServiceLinks: false
       automountServiceAccountToken: false
-      terminationGracePeriodSeconds: 60
-      securityContext: {runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000, fsGroupChangePolicy: OnRootMismatch}
+      securityContext:
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
+      terminationGracePeriodSeconds: 300 # longer than shutdown.timeout.ms
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: ScheduleAnyway # DoNotSchedule where there are three machines
+          whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {app: chronik}
       containers:
         - name: chronik
           image: chronik
           imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
           args: [start]
           env:
             - name: NAMESPACE
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
-            # The same for all; each finds out which one it is. Clients are told these names.
-            - name: CHRONIK_CLUSTER_PEERS
-              value: chronik-0.chronik-nodes.$(NAMESPACE).svc,chronik-1.chronik-nodes.$(NAMESPACE).svc,chronik-2.chronik-nodes.$(NAMESPACE).svc
+            - name: CHRONIK_ADMIN_API_KEY
+              valueFrom: {secretKeyRef: {name: chronik, key: admin-key}}
+            - name: CHRONIK_CLUSTER_SECRET
+              valueFrom: {secretKeyRef: {name: chronik, key: cluster-secret}}
+            - name: CHRONIK_CLUSTER_EXPECT_ID # with it, empty volumes never begin a new cluster
+              valueFrom: {configMapKeyRef: {name: chronik-id, key: id, optional: true}}
+            - name: CHRONIK_ADVERTISED_LISTENERS
+              value: "KAFKA://chronik-{n}.chronik-nodes.$(NAMESPACE).svc:9092"
+            - name: CHRONIK_CLUSTER_ADMIT
+              value: "auto"
+            - name: CHRONIK_CLUSTER_PEERS_PATTERN
+              value: "chronik-{n}.chronik-nodes.$(NAMESPACE).svc:9092:9291:5001"
+            - name: CHRONIK_HTTP_PORT
+              value: "6092"
+            - name: CHRONIK_LISTENER_SECURITY_PROTOCOL_MAP
+              value: "KAFKA:PLAINTEXT"
+            - name: CHRONIK_LISTENERS
+              value: "KAFKA://:9092"
+            - name: CHRONIK_SHUTDOWN_TIMEOUT_MS
+              value: "280000"
           ports:
             - {name: kafka, containerPort: 9092}
             - {name: http, containerPort: 6092}
             - {name: wal, containerPort: 9291}
             - {name: raft, containerPort: 5001}
-          # Nothing answers until the cluster has begun, or has let the node in: an hour is for whoever has to do that.
-          startupProbe: {httpGet: {path: /health, port: http}, periodSeconds: 2, failureThreshold: 1800}
+          # A large log, or a restore from the object store, may take an hour.
+          startupProbe: {httpGet: {path: /health, port: http}, periodSeconds: 1, failureThreshold: 3600}
           livenessProbe: {httpGet: {path: /health, port: http}, periodSeconds: 10, timeoutSeconds: 5}
-          readinessProbe: {httpGet: {path: /ready, port: http}, periodSeconds: 5, timeoutSeconds: 5}
+          readinessProbe: {httpGet: {path: /ready/caught-up, port: http}, periodSeconds: 2, timeoutSeconds: 5}
           resources:
-            requests: {cpu: 500m, memory: 1Gi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: 500m
+              memory: 1Gi
           volumeMounts:
             - {name: data, mountPath: /data}
   volumeClaimTemplates:
@@ -119,6 +150,6 @@ spec:
         name: data
         labels: {app: chronik}
       spec:
-        accessModes: [ReadWriteOnce]
+        accessModes: ["ReadWriteOnce"]
         resources:
           requests: {storage: 50Gi}
