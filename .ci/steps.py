@@ -192,6 +192,9 @@ BY_PATH = [
     script('cluster/ci_restarts', 40, 'lib/controller lib/transport/peer.c lib/shard/isr.* lib/node lib/rest/admin_* tests/cluster/pods.py'),
     script('cluster/ci_admission', 65, 'lib/controller lib/cluster tests/cluster/pods.py'),
     script('cluster/ci_shrink', 45, 'lib/controller lib/rest/admin_nodes.c server/common/cluster* tests/cluster/pods.py'),
+    script('deploy/ci_chart', 30, 'tools/deploy/chart tools/deploy/chart/README.md tools/deploy/render-example examples/kubernetes'),
+    script('deploy/ci_manifests', 240, 'examples/kubernetes tests/deploy/released lib/controller lib/transport/bootstrap* lib/transport/peer.* lib/node/waiting.*'),
+    script('deploy/ci_helm', 240, 'tools/deploy/chart tools/package/Dockerfile lib/conf/pattern.* server/common/cluster*'),
 ]
 # Compares what the suites of clients have left, so it comes last.
 TABLE = Step('table', 2, 'tests/clients/table', '* *.md', gate=True)

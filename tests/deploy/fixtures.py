@@ -1,5 +1,4 @@
 """Secrets, certificates and a bucket for tests on Kubernetes."""
-import contextlib
 import json
 import os
 import pathlib
@@ -40,8 +39,9 @@ def s3_server():
     return stores.go_program('github.com/versity/versitygw/cmd/versitygw', '1.8.0')
 
 
-@contextlib.contextmanager
-def bucket(d):
+def bucket(ns, d):
+    """Returns the endpoint of the bucket `events`. Tests reach stores on loopback alone, so each pod gets its own server for the same folder."""
     os.makedirs(f'{d}/s3/events')
-    with stores.serving(d, s3_server(), '--access', 'AKIATEST', '--secret', 'secret', '--port', f'{network.GATEWAY}:7070', '--quiet', 'posix', f'{d}/s3'):
-        yield f'http://{network.GATEWAY}:7070'
+    server = s3_server(), '--access', 'AKIATEST', '--secret', 'secret', '--port', '127.0.0.1:7070', '--quiet', 'posix', f'{d}/s3'
+    ns.kubernetes.kubelet.sidecars[ns.name] = lambda sandbox: stores.serving(ns.kubernetes.directory, *sandbox.enter, *server)
+    return 'http://127.0.0.1:7070'

@@ -3,6 +3,7 @@ import base64
 import contextlib
 import fcntl
 import http.client
+import importlib
 import json
 import os
 import pathlib
@@ -80,6 +81,14 @@ def wait(condition, what, patience_s=2 * PATIENCE_S):
     return until(paced, what, patience_s)
 
 
+def image_root():
+    """The root folder of the image with buckets. Call it after isolate(). If CHRONIKD is set, it is that program's quick_root()."""
+    if 'CHRONIKD' in os.environ:
+        return quick_root()
+    sys.path.append(f'{ROOT}/tests/package')
+    return importlib.import_module('image').root()
+
+
 def quick_root(chronikd=CHRONIKD):
     """For a quick turn without the image: a root folder with this chronikd, its libraries and busybox."""
     root = f'{ROOT}/build/roots/{chronikd.replace("/", "_")}'
@@ -107,7 +116,7 @@ class Kubernetes(contextlib.ExitStack):
             self.start_api_server()
             common = ('--kubeconfig', self.kubeconfig, '--leader-elect=false', '--secure-port=0')
             self.start('kube-controller-manager', *common, f'--controllers={CONTROLLERS}', '--pvclaimbinder-sync-period=2s')
-            self.start('kube-scheduler', *common)
+            self.start('kube-scheduler', *common, '--pod-max-in-unschedulable-pods-duration=1s')  # it may miss a claim's event
             self.api.watch()
             self.kubelet = self.enter_context(contextlib.closing(Kubelet(self.api, self.directory, self.images)))
             self.start_dns(self.dns_ttl_s)
@@ -187,7 +196,7 @@ class Kubernetes(contextlib.ExitStack):
         """It enforces the Pod Security level `restricted`. A failure prints the logs of its pods."""
         self.api.call('POST', '/api/v1/namespaces', {'metadata': {'name': name, 'labels': {'pod-security.kubernetes.io/enforce': 'restricted'}}})
         wait(lambda: self.api.call('GET', f'/api/v1/namespaces/{name}/serviceaccounts/default'), 'the controllers do not start')
-        namespace = Namespace(self, name)
+        namespace, began = Namespace(self, name), time.monotonic()
         try:
             yield namespace
             if self.kubelet.faults:
@@ -195,9 +204,10 @@ class Kubernetes(contextlib.ExitStack):
         except BaseException:
             for pod in namespace.history()[-8:]:
                 print(f'--- {pod.name} {pod.reported}', *(pod.folder / 'log').read_text().splitlines()[-15:], sep='\n')
-            print(namespace.kubectl('get', 'events', '--field-selector=type=Warning,reason!=FailedScheduling'), *self.kubelet.faults)
+            print(namespace.kubectl('get', 'events', '--field-selector=type=Warning'), *self.kubelet.faults)
             raise
         finally:
+            print(f'namespace {name}: {time.monotonic() - began:.0f} s')
             self.kubelet.faults.clear()
             self.api.write('DELETE', f'/api/v1/namespaces/{name}')
             self.api.write('DELETE', f'/api/v1/namespaces/{name}/pods', {'gracePeriodSeconds': 0})

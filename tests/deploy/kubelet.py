@@ -75,7 +75,8 @@ class Pod:
 
     def run(self):
         hostname = self.spec.get('hostname', self.name)
-        with contextlib.closing(network.Sandbox(hostname)) as self.sandbox:
+        sidecar = self.kubelet.sidecars.get(self.namespace, contextlib.nullcontext)
+        with contextlib.closing(network.Sandbox(hostname)) as self.sandbox, sidecar(self.sandbox):
             self.addresses = {'podIP': self.sandbox.ip, 'hostIP': network.MACHINES[self.spec['nodeName']]}
             full = f'{hostname}.{self.spec["subdomain"]}.{self.namespace}.svc.cluster.local' if 'subdomain' in self.spec else ''
             (self.folder / 'etc/hosts').write_text(f'127.0.0.1 localhost\n{self.sandbox.ip} {full} {hostname}\n')
@@ -222,6 +223,7 @@ class Kubelet:
     def __init__(self, api, directory, images):
         self.api, self.directory, self.images = api, directory, images
         self.pods, self.threads, self.faults = {}, [], []
+        self.sidecars = {}  # namespace → a context that gets each pod's sandbox, and lasts as long as the pod
         self.volumes, self.proxy = Volumes(api, f'{directory}/volumes'), network.Proxy(api)
         for name, ip in network.MACHINES.items():
             api.call('POST', '/api/v1/nodes', {'metadata': {'name': name, 'labels': {'kubernetes.io/hostname': name}}, 'status': {

@@ -11,7 +11,7 @@ class Volumes:
         self.api, self.directory, self.sizes = api, directory, {}
         api.call('POST', '/apis/storage.k8s.io/v1/storageclasses', {
             'metadata': {'name': 'folders', 'annotations': {'storageclass.kubernetes.io/is-default-class': 'true'}},
-            'provisioner': 'test/folders', 'allowVolumeExpansion': True})
+            'provisioner': 'test/folders', 'allowVolumeExpansion': True, 'volumeBindingMode': 'WaitForFirstConsumer'})
 
     def folder(self, claim):
         return f'{self.directory}/{claim["metadata"]["uid"]}'

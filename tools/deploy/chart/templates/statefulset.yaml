@@ -3,7 +3,7 @@
 {{- $cluster := gt (int .Values.replicas) 1 }}
 {{- $service := ternary (print $name "-nodes") $name $cluster }}
 {{- if ne $service (lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "serviceName" $service) }}
-  {{- fail "replicas cannot change between one node and a cluster. See chronik-cluster(7), \"Make three of a single node\"." }}
+  {{- fail "replicas cannot change between one node and a cluster. To make a cluster of one node, uninstall and install again: the data stays." }}
 {{- end }}
 {{- $options := include "chronik.options" . | fromYaml }}
 {{- if pick $options "admin.api.key" "cluster.secret" }}
