@@ -3,7 +3,6 @@ import base64
 import contextlib
 import fcntl
 import http.client
-import importlib
 import json
 import os
 import pathlib
@@ -23,6 +22,10 @@ from api import Api, path_of
 from container import Image
 from kubelet import Kubelet
 from lib import CACHE, CHRONIKD, PATIENCE_S, ROOT, Failed, until
+
+sys.path.append(f'{ROOT}/tests/package')
+from bare import need
+from image import root as dockerfile_root
 
 CHART = f'{ROOT}/tools/deploy/chart'
 PACKAGES = 'kubernetes-server=1.34 kubernetes-client=1.34 etcd coredns kubernetes-helm=4'.split()
@@ -66,6 +69,7 @@ def isolate():
     trial = 'ip link add one type bridge; ip link add two type veth; nft add table ip trial; grep overlay /proc/filesystems'
     if subprocess.run([*UNSHARE, 'sh', '-ec', trial], capture_output=True).returncode:
         skip('this takes root, and a kernel with namespaces, bridges, nftables and overlayfs')
+    need(busybox='busybox-static', update_ca_certificates='ca-certificates')  # for image_root()
     install_programs()
     install(CLIENT_FOLDER, sys.executable, '-m', 'pip', '-q', '--disable-pip-version-check', 'install', '--target', CLIENT_FOLDER, CLIENT)
     env = {name: value for name, value in os.environ.items() if not re.match('(?i)KUBE|HELM_|.*_PROXY$', name)}
@@ -83,10 +87,7 @@ def wait(condition, what, patience_s=2 * PATIENCE_S):
 
 def image_root():
     """The root folder of the image with buckets. Call it after isolate(). If CHRONIKD is set, it is that program's quick_root()."""
-    if 'CHRONIKD' in os.environ:
-        return quick_root()
-    sys.path.append(f'{ROOT}/tests/package')
-    return importlib.import_module('image').root()
+    return quick_root() if 'CHRONIKD' in os.environ else dockerfile_root()
 
 
 def quick_root(chronikd=CHRONIKD):
