@@ -65,7 +65,7 @@ static const row table[] = {
     {NULL, INT, AT(share_sessions_max), .broker = CNK_CONF_SHARE_SESSIONS},
     MEMBER_ROWS(streams, STREAMS),
     {"streams.acceptable.recovery.lag", LONG, AT(recovery_lag), .broker = CNK_CONF_STREAMS_LAG},
-    {"streams.assignor.name", TEXT, AT(streams_assignor), NONE, .doc = "The assignor of tasks.",
+    {"streams.assignor.name", TEXT, AT(streams_assignor), NONE, .fallback = "sticky", .doc = "The assignor of tasks.",
      .choices = task_assignors},
     {"streams.initial.rebalance.delay.ms", INT, AT(initial_delay_ms), .broker = CNK_CONF_STREAMS_DELAY},
     {"streams.num.standby.replicas", INT, AT(standby_replicas), .broker = CNK_CONF_STREAMS_STANDBY},
@@ -167,8 +167,7 @@ void cnk_meta_group_defaults_resolve(cnk_meta_image *image, const cnk_meta_optio
     for (size_t i = 0; i < COUNT; i++) {
         const cnk_topic_option o = option_of(&table[i]);
         const char *set = o.broker_name ? cnk_meta_broker_value(image, options, o.broker_name) : NULL;
-        const char *value = set ? set : o.default_value;
-        store(&image->group_defaults, &table[i], value ? value : "", set != NULL);
+        store(&image->group_defaults, &table[i], set ? set : o.default_value, set != NULL);
     }
 }
 

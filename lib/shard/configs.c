@@ -72,8 +72,10 @@ int cnk_broker_group_configs(cnk_shard *shard, cnk_text group, int (*each)(void 
             if (strcmp(own->configs[i].name, o.name) == 0)
                 synonym_add(&row, o.name, own->configs[i].value, CNK_SOURCE_GROUP);
         if (o.broker_name) broker_synonyms(shard, shard->image, o.broker_name, &row);
-        row.value = row.synonym_count > 0 ? row.synonyms[0].value : o.default_value;
-        row.source = row.synonym_count > 0 ? row.synonyms[0].source : CNK_SOURCE_DEFAULT;
+        if (row.synonym_count == 0 || row.synonyms[row.synonym_count - 1].source != CNK_SOURCE_DEFAULT)
+            synonym_add(&row, o.broker_name ? o.broker_name : o.name, o.default_value, CNK_SOURCE_DEFAULT);
+        row.value = row.synonyms[0].value;
+        row.source = row.synonyms[0].source;
         rc = each(arg, &row);
     }
     return rc;

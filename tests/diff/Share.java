@@ -3,7 +3,8 @@
  *
  *   java -cp KAFKA-JARS:CLASSES Share HOST:PORT          on a broker like the one for Security.java
  *
- * Epochs depend on when a partition's state is ready, so a positive one is shown as "some". */
+ * Epochs depend on when a partition's state is ready, so a positive one is shown as "some". Kafka's first leader epoch is 0,
+ * which is also the field's default, so both are shown as E. */
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.*;
 import java.io.IOException;
@@ -35,6 +36,10 @@ class Share extends Security {
             for (String name : List.of("memberEpoch", "previousMemberEpoch", "groupEpoch", "assignmentEpoch", "epoch"))
                 if (o.path(name).asInt() > 0) o.put(name, "some");
         n.forEach(Share::blur);
+    }
+
+    static void defaultEpoch(JsonNode n) {
+        if (n.path("leaderEpoch").asInt(-1) == 0) ((ObjectNode) n).put("leaderEpoch", epoch);
     }
 
     static JsonNode print(String name, ApiKeys api, int v, Object answer) {
@@ -372,6 +377,7 @@ class Share extends Security {
 
     static JsonNode decoded(ApiMessage m) throws Exception {
         var shown = (ObjectNode) Class.forName(m.getClass().getName() + "JsonConverter").getMethod("write", m.getClass(), short.class).invoke(null, m, (short) 0);
+        defaultEpoch(shown);
         return shown.remove(List.of("metadataHash", "assignmentTimestamp", "createTimestamp", "writeTimestamp", "stateEpoch"));
     }
 
@@ -401,6 +407,7 @@ class Share extends Security {
     public static void main(String[] args) throws Exception {
         begin(args);
         UNORDERED.addAll(Set.of("groups", "members", "partitions", "topicPartitions", "subscribedTopicNames", "initializedTopics", "assignedPartitions"));
+        more = (m, shown) -> shown.findParents("leaderEpoch").forEach(Share::defaultEpoch);
         user = "admin";
         prepare(topic("t", 2, 1, KEEP), topic("u", 1, 1, KEEP), topic("my-data", 1, 1, KEEP));
         for (int i = 0; i < 2; i++) untilGood(ApiKeys.PRODUCE, 9, produce(9, "u", 0, -1, batch(A, B, B)));
