@@ -29,7 +29,7 @@ static bool is_forbidden(const cnk_group_call *op) {
 }
 
 /* Earlier releases would drop a group's offsets when it changes its type. So no record is written before its feature. */
-static int check_feature(cnk_shard *shard, cnk_group_request *call) {
+static int check_feature(cnk_shard *shard, const cnk_context *context, cnk_group_request *call) {
     static const struct {
         cnk_feature records, version;
     } features[CNK_GROUP_TYPES] = {
@@ -47,6 +47,7 @@ static int check_feature(cnk_shard *shard, cnk_group_request *call) {
         return CHRONIK_EUNSUPPORTEDVERSION;
     }
     if (call->head.kind != CNK_GROUP_MEMBER_HEARTBEAT && call->head.kind != CNK_GROUP_SHARE_RESET) return 0;
+    if (cnk_request_forwards(shard, context)) return 0; /* the coordinator's node asks, once the rights hold */
     return cnk_shard_feature_ready(shard, records) ? 0 : CHRONIK_ECOORDINATORLOADING;
 }
 
@@ -77,7 +78,7 @@ int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
     op->trip.claimant = &op->claimant;
     cnk_list_init(&op->claimant.node);
     if (!cnk_request_coordinator_find(shard, CNK_COORD_GROUPS_TOPIC, op->partition, &op->trip)) return CNK_DONE;
-    const int refusal = is_forbidden(op) ? CHRONIK_EGROUPAUTH : check_feature(shard, &op->call);
+    const int refusal = is_forbidden(op) ? CHRONIK_EGROUPAUTH : check_feature(shard, op->context, &op->call);
     if (refusal != 0) {
         head->error = refusal;
         return CNK_DONE;
