@@ -95,6 +95,15 @@ static int check_rights(const cnk_conf *c, chronik_error *err) {
     return 0;
 }
 
+static int check_heartbeat(const cnk_conf *c, cnk_conf_id heartbeat, cnk_conf_id session, chronik_error *err) {
+    if (cnk_conf_source_of(c, heartbeat) == CNK_CONF_FROM_DEFAULT ||
+        cnk_conf_int(c, heartbeat) < cnk_conf_int(c, session))
+        return 0;
+    return cnk_error(err, CHRONIK_EINVAL, 0,
+                     "%s must be shorter than %s, or members are removed between their heartbeats",
+                     cnk_conf_option_at(heartbeat)->name, cnk_conf_option_at(session)->name);
+}
+
 int cnk_conf_check(const cnk_conf *c, chronik_error *err) {
     if (cnk_conf_foreign_dir(c) && cnk_conf_source_of(c, CNK_CONF_DATA_DIR) == CNK_CONF_FROM_DEFAULT)
         return cnk_error(err, CHRONIK_EINVAL, 0,
@@ -103,6 +112,9 @@ int cnk_conf_check(const cnk_conf *c, chronik_error *err) {
                          cnk_conf_foreign_dir(c));
     int rc = check_ports(c, err);
     if (!rc) rc = check_addresses(c, err);
+    if (!rc) rc = check_heartbeat(c, CNK_CONF_CONSUMER_HEARTBEAT, CNK_CONF_CONSUMER_SESSION, err);
+    if (!rc) rc = check_heartbeat(c, CNK_CONF_SHARE_HEARTBEAT, CNK_CONF_SHARE_SESSION, err);
+    if (!rc) rc = check_heartbeat(c, CNK_CONF_STREAMS_HEARTBEAT, CNK_CONF_STREAMS_SESSION, err);
     if (!rc) rc = check_rights(c, err);
     if (!rc) rc = check_admission(c, err);
     if (!rc) rc = cnk_conf_check_secrets(c, err);

@@ -1,4 +1,5 @@
 /* Options of groups in the metadata. tests/diff/Share.java has the values that are refused. */
+#include "conf/conf.h"
 #include "meta_world.h"
 
 /* group NULL: for all brokers. value NULL: no options. */
@@ -61,6 +62,13 @@ START_TEST(a_session_outlasts_a_heartbeat) {
                                        {"streams.heartbeat.interval.ms", "999"}};
     ck_assert_int_eq(cnk_group_options_agree(now(), configs, 1, NULL), CHRONIK_EINVALIDCONFIG);
     ck_assert_int_eq(cnk_group_options_agree(now(), configs, 2, NULL), 0);
+    cnk_conf *conf = NULL;
+    ck_assert_int_eq(cnk_conf_new(&conf), 0);
+    ck_assert_int_eq(cnk_conf_set(conf, "group.share.session.timeout.ms", "900", CNK_CONF_FROM_FLAG, NULL, NULL), 0);
+    ck_assert_int_eq(cnk_conf_check(conf, NULL), 0);
+    ck_assert_int_eq(cnk_conf_set(conf, "group.share.heartbeat.interval.ms", "900", CNK_CONF_FROM_FLAG, NULL, NULL), 0);
+    ck_assert_int_eq(cnk_conf_check(conf, NULL), CHRONIK_EINVAL);
+    cnk_conf_free(conf);
 }
 END_TEST
 
