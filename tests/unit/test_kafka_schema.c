@@ -223,7 +223,8 @@ START_TEST(schemas_are_kafkas) {
     int messages = 0;
     for (const cnk_kafka_message *const *m = cnk_kafka_messages; *m; m++, messages++) {
         compare(dir, "4.4", *m, true);
-        compare(dir, "3.9", *m, false);
+        /* In 3.9, the later APIs were missing or unstable. */
+        if ((*m)->api_key < CNK_KAFKA_API_SHARE_GROUP_HEARTBEAT) compare(dir, "3.9", *m, false);
     }
     ck_assert_int_ge(messages, 22);
     ck_assert_int_eq(differences, 0);
