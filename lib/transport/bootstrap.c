@@ -21,7 +21,7 @@
 
 enum {
     TALKS_MAX = 64,
-    TALK_MS = 2000,
+    TALK_TURNS = 500, /* of 10 ms. Counted, not timed: TLS handshakes on this thread are slow with little CPU */
     ASK_MS = 100,
     ABSENT_MS = 1000, /* between tries at a later place of a pattern, which may not exist */
     ANNOUNCE_MS = 1000,
@@ -33,7 +33,7 @@ enum {
 typedef struct talk {    /* a connection for one question and its answer */
     transport_rpc *with; /* NULL: none */
     int place;           /* of the list; -1: the other node asks */
-    uint64_t since_ms;
+    uint32_t turns;
     cnk_uuid nonce; /* of this node's question */
 } talk;
 
@@ -89,7 +89,7 @@ static void talk_begin(founder *f, transport_rpc *with, int place, cnk_uuid nonc
     int i = 0;
     while (i < TALKS_MAX && f->talks[i].with) i++;
     if (i < TALKS_MAX)
-        f->talks[i] = (talk){.with = with, .place = place, .since_ms = now_ms(f), .nonce = nonce};
+        f->talks[i] = (talk){.with = with, .place = place, .nonce = nonce};
     else
         cnk_transport_rpc_free(f->transport, with);
 }
@@ -267,7 +267,7 @@ static void talk_all(founder *f) {
         if (why.code) tell_handshake(f, t, &why);
         if (n > 0)
             heard(f, t);
-        else if (n != CHRONIK_EAGAIN || now_ms(f) - t->since_ms > TALK_MS)
+        else if (n != CHRONIK_EAGAIN || ++t->turns > TALK_TURNS)
             talk_end(f, t);
     }
 }
