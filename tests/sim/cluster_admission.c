@@ -84,6 +84,11 @@ static void stops_asking(sim *t, node *n) {
     unmount(t, n);
     ask_in_vain(t, 1 + below(t, 150));
     cluster_steps(t, AWAY_STEPS);
+    const node *other = &t->nodes[(n->index + 1) % t->count];
+    const cnk_voter own = voter(n->index, n->disks);
+    if (alive(other) &&
+        !cnk_uuid_equal(&cnk_meta_node_find(shard_of(other)->image, own.node)->who.directory, &own.directory))
+        violation(t, "node %d is replaced by a directory that has stopped asking", own.node);
     mount_all(t);
 }
 
