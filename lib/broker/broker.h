@@ -33,6 +33,7 @@
 #include "admin/op_topics.h"
 #include "admin/op_users.h"
 #include "controller/op_nodes.h"
+#include "controller/op_readiness.h"
 #include "controller/op_unclean.h"
 #include "housekeeping/op_backup.h"
 #include "housekeeping/op_compaction.h"

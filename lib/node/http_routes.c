@@ -18,7 +18,6 @@
 
 #include "base/put.h"
 #include "console/console.h"
-#include "controller/op_readiness.h"
 #include "http/server.h"
 #include "http/text.h"
 #include "node/node.h"

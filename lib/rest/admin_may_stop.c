@@ -8,7 +8,6 @@
 #include "rest/admin_may_stop.h"
 
 #include "base/put.h"
-#include "controller/op_readiness.h"
 #include "rest/rest.h"
 
 enum { LISTED_MAX = 1000, NAMED_MAX = 10 /* in the reason */ };
