@@ -38,6 +38,7 @@ CLUSTER = lib('raft replica cluster') + ' ' + ' '.join(
      'lib/transport/peer.* lib/transport/bootstrap* lib/node/grow.c lib/rest/admin_nodes.*'])
 STORE = lib('store backup tier') + ' lib/housekeeping/archive.c lib/housekeeping/backup.c lib/replica/manifest.c lib/shard/tiered.c lib/housekeeping/orphans.c lib/runtime/store.c lib/datadir/restore* server/common/store.c'
 SECURITY = lib('auth tls') + ' lib/*/*rights* lib/*/*acls* lib/*/*login* lib/base/regex.* lib/runtime/caller.* lib/rest/access.c lib/net/certificates.c lib/transport/listener_security.c lib/net/tls_stream.c'
+QUEUES = 'lib/delivery lib/coord/share* lib/kafka/*share* lib/request/share* tests/lib/queues.py'
 HTTP = 'lib/http lib/node/http_routes.c lib/rest/call.* lib/rest/login.*'
 SOCKETS = 'lib/transport/conn.c lib/net/socket.c lib/transport/listen.c lib/transport/limits.c ' + HTTP
 PACKAGES = f'{BUILD_FILES} pkgconfig tools include tests/package lib/chronik.map'
@@ -139,6 +140,10 @@ BY_PATH = [
     script('node/ci_views', 20, lib('view sql executor admin') + ' tests/node/views.py'),
     script('cluster/ci_share_groups', 20, f'{CLUSTER} lib/coord lib/request lib/admin lib/meta lib/kafka'),
     script('cluster/ci_views', 45, f'{CLUSTER} lib/view lib/executor lib/request tests/node/views.py'),
+    script('node/ci_queues', 20, QUEUES),
+    *(Step(f'queues-{name}', 35, f'CNK_TEST_SETUP={name} ' + SCRIPT.format('node/ci_queues'), f'{QUEUES} tests/node/ci_queues', wide=False)
+      for name in ('cluster', 'bystander', 'secure', 'store', 'shards')),
+    script('cluster/ci_queues', 15, QUEUES),
     script('node/ci_listeners', 10, 'lib/conf lib/net lib/tls lib/transport'),
     script('cluster/ci_answers', 70, 'lib/rest lib/console lib/client lib/request/forward* server examples/python'),
     script('cluster/ci_listeners', 20, 'lib/transport lib/meta/addresses.c lib/meta/nodes.c lib/kafka/brokers.c'),
