@@ -40,11 +40,11 @@ extern "C" {
 
 #define CHRONIK_VERSION_MAJOR 0
 #define CHRONIK_VERSION_MINOR 1
-#define CHRONIK_VERSION_PATCH 1
+#define CHRONIK_VERSION_PATCH 2
 /* One number that grows with each version: 1.2.3 is 10203. */
 #define CHRONIK_VERSION_NUMBER (CHRONIK_VERSION_MAJOR * 10000 + CHRONIK_VERSION_MINOR * 100 + CHRONIK_VERSION_PATCH)
 
-/* The version of the library at hand, such as "0.1.1"; compare it with the macros, which are those of compile time. */
+/* The version of the library at hand, such as "0.1.2"; compare it with the macros, which are those of compile time. */
 CHRONIK_API const char *chronik_version(void);
 /* The same as a number. A library has all that a program needs if this is at least the program's CHRONIK_VERSION_NUMBER. */
 CHRONIK_API int chronik_version_number(void);
@@ -446,6 +446,8 @@ typedef struct chronik_consumer chronik_consumer;
  *  - `auto.offset.reset`: earliest or latest replaces a position outside of the log, and a subscription's
  *    CHRONIK_OFFSET_START or _END. With none, polls answer EOFFSETRANGE for such a position until a seek. Without the
  *    setting, the position moves to the nearer end.
+ *
+ * With `group.protocol` = `share`, the consumer works off a job queue: see chronik/jobs.h.
  *
  * While an open transaction has an offset of the group for a new partition, polls wait for its outcome. */
 CHRONIK_API int chronik_consumer_new(chronik_node *node, const char *group, const char *const *settings,
