@@ -8,7 +8,7 @@
 #   make hunt             simulations with new seeds, at the lowest priority, until Ctrl-C or for MINUTES=
 #   make check-slow, check-asan, check-tsan, sim, fuzz, bench, check-long, lint
 #   make install, uninstall, dist, clean      with prefix= and DESTDIR=
-#   make package          Debian packages and a tarball, in build/package/
+#   make package          Debian packages, a tarball and a wheel, in build/package/
 #
 # VARIANT=release|debug|test|asan|tsan|fuzz chooses the flags; each variant has a directory of its own under build/.
 # WERROR=1 turns warnings into errors. `make` alone touches neither the network nor anything outside this directory.
@@ -87,11 +87,13 @@ bench:
 	@if [ -x tests/bench/run ]; then tests/bench/run build/release $(ARGS); \
 	 else echo 'tests/bench/run is missing: there is no benchmark to run'; exit 1; fi
 
+PACKAGE_DIR ?= build/package
 package:
-	@tools/deps install build
+	@tools/deps install build package wheel
 	@$(MAKE) --no-print-directory VARIANT=release all
-	@tools/package/tarball build/package
-	@tools/package/deb build/package
+	@tools/package/tarball '$(PACKAGE_DIR)'
+	@tools/package/python_wheel.py '$(PACKAGE_DIR)'
+	@tools/package/deb '$(PACKAGE_DIR)'
 
 clean:
 	rm -rf build compile_commands.json autom4te.cache config.log config.status configure configure~

@@ -100,8 +100,9 @@ _SONAME = 'libchronik.so.0.1'
 def _load() -> ctypes.CDLL:
     if os.environ.get('LIBCHRONIK'):
         return ctypes.CDLL(os.environ['LIBCHRONIK'])
+    of_wheel = os.path.join(os.path.dirname(__file__), 'chronik_broker', 'lib', _SONAME)
     try:
-        return ctypes.CDLL(_SONAME)
+        return ctypes.CDLL(of_wheel if os.path.exists(of_wheel) else _SONAME)
     except OSError as missing:
         try:
             found = subprocess.run(['pkg-config', '--variable=libdir', 'chronik'], capture_output=True, text=True, check=True)

@@ -75,6 +75,38 @@ def child(process):
         return f.read().strip() or None
 
 
+def installed(name, command):
+    """The folder of that name in the cache. command(folder) is the command that fills it, once. If that fails, the test is skipped."""
+    folder = f'{CACHE}/{name}'
+    os.makedirs(CACHE, exist_ok=True)
+    with open(f'{folder}.lock', 'w') as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not os.path.exists(folder):
+            shutil.rmtree(f'{folder}.new', ignore_errors=True)
+            try:
+                run(*command(f'{folder}.new'))
+            except (OSError, RuntimeError) as e:
+                print(f'{e}\n{name} could not be installed')
+                sys.exit(77)
+            os.rename(f'{folder}.new', folder)
+    return folder
+
+
+def pypi(*packages):
+    """A folder for PYTHONPATH."""
+    return installed('-'.join((*packages, sys.implementation.cache_tag)), lambda to: ('pip3', 'install', '--target', to, *packages))
+
+
+def conda(program):
+    return installed(program, lambda to: ('micromamba', 'create', '-y', '-p', to, '--override-channels', '-c', 'conda-forge', program)) + f'/bin/{program}'
+
+
+def jars(pom):
+    """The class path of a pom's dependencies."""
+    name = 'jars-' + hashlib.sha256(run('cat', pom).encode()).hexdigest()[:12]
+    return installed(name, lambda to: ('mvn', '-B', '-q', '-f', pom, 'dependency:copy-dependencies', f'-DoutputDirectory={to}')) + '/*'
+
+
 def system(*packages):
     """The tar file of a system with these packages, of the release that runs here. Made once, and kept for later runs.
     Where it cannot be made, the test is skipped."""
