@@ -15,7 +15,7 @@ def stages():
         if word == 'FROM':
             base, _, name = rest.split()[-3:]
             steps = found[name] = list(found.get(base, []))
-        else:
+        elif found:
             steps.append((word, rest))
     return found
 

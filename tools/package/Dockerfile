@@ -9,7 +9,9 @@
 # For the other processor, add `--platform linux/arm64` or `linux/amd64`. The build needs no emulator.
 # For the Kafka modules of Testcontainers, add `--target testcontainers`: see chronik-testing(7).
 
-FROM --platform=${BUILDPLATFORM:-linux} debian:bookworm-slim AS build
+# Docker without BuildKit has no BUILDPLATFORM. For a cross build, buildah 1.28 needs this argument: BUILDER=linux/amd64.
+ARG BUILDER=${BUILDPLATFORM:-linux}
+FROM --platform=$BUILDER debian:bookworm-slim AS build
 WORKDIR /src
 COPY tools/deps tools/
 RUN apt-get update && apt-get install -y --no-install-recommends busybox-static tzdata && tools/deps install build package
