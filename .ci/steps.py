@@ -200,6 +200,9 @@ BY_PATH = [
     script('deploy/ci_chart', 30, 'tools/deploy/chart tools/deploy/chart/README.md tools/deploy/render-example examples/kubernetes'),
     script('deploy/ci_manifests', 240, 'examples/kubernetes tests/deploy/released lib/controller lib/transport/bootstrap* lib/transport/peer.* lib/node/waiting.*'),
     script('deploy/ci_helm', 240, 'tools/deploy/chart tools/package/Dockerfile lib/conf/pattern.* server/common/cluster*'),
+    script('package/ci_wheel', 35, f'{BUILD_FILES} tools/package tools/testing examples/python tests/package/users'),
+    script('package/ci_junit', 45, 'tools/package tools/testing tests/package/users'),
+    script('package/ci_snap', 20, 'tools/package'),
 ]
 # Compares what the suites of clients have left, so it comes last.
 TABLE = Step('table', 2, 'tests/clients/table', '* *.md', gate=True)
