@@ -65,6 +65,8 @@ static int describe_part(const cnk_part *part, cnk_group_request *call) {
     call->ret_state = part->group->state;
     *to = (cnk_group_description){
         .epoch = part->epoch, .target_epoch = part->target_epoch, .assignor = text_of(assignor)};
+    if (call->type == CNK_GROUP_CONSUMER && part->by_id.count == 0)
+        to->target_epoch = part->epoch; /* nothing to assign */
     to->members = cnk_copier_array(&memory, part->by_id.count, sizeof *to->members);
     if (to->members == NULL) return CHRONIK_ENOMEM;
     CNK_LIST_EACH (node, &part->members)

@@ -100,7 +100,7 @@ int cnk_heartbeat_reconcile(const cnk_part_member *member, cnk_group_request *ca
     if (now->state == CNK_MEMBER_STABLE && now->epoch == member->part->target_epoch) return 0;
     if (may_own(owned, now->revoking)) return 0;
     /* The caller's epoch stays valid until an answer reaches it. */
-    cnk_member_current next = {.previous_epoch = call->generation > 0 ? call->generation : 0};
+    cnk_member_current next = {.previous_epoch = call->head.kind == CNK_GROUP_JOIN ? now->epoch : call->generation};
     next.assigned.at = cnk_copier_array(&memory, member->target.count, sizeof(cnk_assigned));
     next.revoking.at = cnk_copier_array(&memory, now->assigned.count, sizeof(cnk_assigned));
     if (memory.error) return memory.error;

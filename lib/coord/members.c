@@ -283,7 +283,6 @@ static bool owns_all_since(const cnk_part_member *member, const cnk_group_reques
 
 static int check_epoch(const cnk_part_member *member, int32_t epoch) {
     if (member == NULL) return CHRONIK_EUNKNOWNMEMBER;
-    if (member->info.protocol_count > 0) return epoch == member->current.epoch ? 0 : CHRONIK_EGENERATION;
     return epoch < 0 || epoch > member->current.epoch ? CHRONIK_ESTALEMEMBER : 0;
 }
 
@@ -297,7 +296,8 @@ int cnk_members_check_commit(const cnk_part *part, const cnk_group_request *call
     int rc = check_epoch(member, call->generation);
     if (rc == 0 && call->generation != member->current.epoch && !owns_all_since(member, call))
         rc = CHRONIK_ESTALEMEMBER;
-    return rc == CHRONIK_ESTALEMEMBER && call->transactional && call->version < 6 ? CHRONIK_EGENERATION : rc;
+    if (rc != CHRONIK_ESTALEMEMBER) return rc;
+    return member->info.protocol_count > 0 || (call->transactional && call->version < 6) ? CHRONIK_EGENERATION : rc;
 }
 
 /* Unlike Kafka, an older epoch may read. Some clients take the error for "no offset", and skip records. */

@@ -53,7 +53,9 @@ static bool may_see_all(cnk_kafka_request *r, cnk_assignment set) {
 void cnk_kafka_description_check(cnk_kafka_request *r, cnk_group_request *call) {
     for (size_t i = 0; r->context.asker && call->head.error == 0 && i < call->ret_description.member_count; i++) {
         const cnk_member_description *member = &call->ret_description.members[i];
-        if (may_see_all(r, member->current.assigned) && may_see_all(r, member->target)) continue;
+        if (may_see_all(r, member->current.assigned) && may_see_all(r, member->current.revoking) &&
+            may_see_all(r, member->target))
+            continue;
         call->head.error = CHRONIK_ETOPICAUTH;
         call->ret_message = cnk_text_of("The group reads a topic that this user may not describe.");
     }

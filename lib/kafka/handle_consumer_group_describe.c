@@ -28,6 +28,18 @@ static int fill_assignment(cnk_kafka_request *r, cnk_assignment set,
     return 0;
 }
 
+/* A member owns a partition until it has given it up. */
+static int fill_owned(cnk_kafka_request *r, const cnk_member_current *current,
+                      cnk_consumer_group_describe_response_assignment *out) {
+    cnk_assignment owned = {
+        cnk_kafka_request_alloc(r, current->assigned.count + current->revoking.count, sizeof *owned.at), 0};
+    if (!owned.at) return CHRONIK_ENOMEM;
+    for (size_t i = 0; i < current->assigned.count; i++) owned.at[owned.count++] = current->assigned.at[i];
+    for (size_t i = 0; i < current->revoking.count; i++) owned.at[owned.count++] = current->revoking.at[i];
+    cnk_assignment_sort(&owned);
+    return fill_assignment(r, owned, out);
+}
+
 static int fill_member(cnk_kafka_request *r, const cnk_member_description *m,
                        cnk_consumer_group_describe_response_member *out) {
     out->member_id = cnk_kafka_string_from(m->id);
@@ -40,8 +52,7 @@ static int fill_member(cnk_kafka_request *r, const cnk_member_description *m,
     out->subscribed_topic_regex = cnk_kafka_string_from(m->info.regex);
     out->subscribed_topic_names.items = cnk_kafka_names(r, m->info.topics);
     out->subscribed_topic_names.count = (int32_t)m->info.topics.count;
-    if (!out->subscribed_topic_names.items || fill_assignment(r, m->current.assigned, &out->assignment))
-        return CHRONIK_ENOMEM;
+    if (!out->subscribed_topic_names.items || fill_owned(r, &m->current, &out->assignment)) return CHRONIK_ENOMEM;
     return fill_assignment(r, m->target, &out->target_assignment);
 }
 

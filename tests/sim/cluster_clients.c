@@ -208,6 +208,7 @@ static void list_end(sim *t, lane *l, int at) {
 }
 
 void cluster_clients(sim *t) {
+    if (t->consumers && t->step % 3 == 0) sim_consumers_step(t->consumers);
     if (t->senders) cluster_senders_step(t);
     if (t->readers) cluster_readers_step(t);
     if (t->step < t->quiet_until) return;
@@ -241,6 +242,7 @@ void cluster_clients(sim *t) {
 }
 
 void cluster_clients_woken(sim *t, node *n) {
+    if (t->consumers) sim_consumers_ask_at(t->consumers, (unsigned)n->index);
     for (int l = 0; l < LANES; l++) tail(t, &t->woken[l], &t->lanes[l], n->index);
     for (int l = 0; l < LANES; l++) list_end(t, &t->lanes[l], n->index);
     if (t->txns) cluster_txns_woken(t, n);

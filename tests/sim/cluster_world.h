@@ -14,6 +14,7 @@
 #include "codec/codec.h"
 #include "record/record.h"
 #include "replica/internal.h"
+#include "sim/consumers.h"
 #include "sim/io_sim.h"
 #include "sim/program.h"
 #include "sim/queue_model.h"
@@ -153,6 +154,8 @@ typedef struct sim {
     bool cut[NODES][NODES], calm, failed;
     uint64_t calls_cut_until[NODES][NODES]; /* the step until which the link `calls` alone passes nothing */
     const node *withholds;                  /* its entries stay in its queues, while its other messages pass */
+    const node *withheld_from;              /* only those for this node; NULL: all */
+    struct sim_consumers *consumers;        /* NULL: no group has members */
     enum {
         OPEN,
         SECRET,
@@ -275,6 +278,10 @@ void cluster_clients(sim *t);                /* one step of all */
 void cluster_clients_woken(sim *t, node *n); /* it has stood still */
 void cluster_cut(sim *t);                    /* asks for the deletion of some records of CUT_TOPIC */
 void cluster_ask(sim *t, reader *r, const lane *l, int at, int64_t offset);
+
+/* cluster_consumers.c */
+void cluster_consumers_begin(sim *t); /* the time of faults */
+void cluster_consumers_end(sim *t);
 
 /* cluster_damage.c */
 void cluster_flip_a_bit(sim *t, node *n, bool of_metadata);

@@ -23,6 +23,7 @@
  * (cluster_full.c), they rot (cluster_damage.c), or a partition has just two replicas (cluster_pair.c). Some end with the loss
  * of a majority (cluster_unclean.c). From seed 2,500,000 to 2,999,999, any node forwards calls to coordinators (cluster_groups.c);
  * those that end in 99 play the scenes of cluster_forward.c.
+ * From seed 4,000,000 to 4,999,999, a group has members of both protocols (cluster_consumers.c).
  * From seed 2,250,000 to 2,499,999, producers on every node leave the retries to it (cluster_senders.c).
  * From seed 2,000,000 to 2,249,999, readers ask any node (cluster_readers.c).
  * From seed 1,900,000 to 1,999,999, the cluster lets nodes in by itself (cluster_admission.c).
@@ -666,6 +667,10 @@ static void heal(sim *t) {
         cluster_queues_end(t);
         return;
     }
+    if (t->consumers) {
+        if (!t->failed) cluster_consumers_end(t);
+        return;
+    }
     if (!t->failed && t->senders) cluster_senders_end(t);
     /* Damage that nobody has found yet is a failure already, and the cluster bears no second one. */
     const bool rots = t->nodes[0].rots;
@@ -780,6 +785,9 @@ static bool run_seed(sim_run *run) {
     }
     if (t->groups && run->seed % 100 == 99) { /* four nodes, with transactions */
         cluster_forward_scenes(t);
+    } else if (sim_consumers_wanted(run->seed)) {
+        cluster_consumers_begin(t);
+        heal(t);
     } else if (t->senders && run->seed / 1000 % 2) {
         cluster_senders_storm(t);
     } else {
@@ -797,6 +805,7 @@ static bool run_seed(sim_run *run) {
     cluster_senders_free(t);
     cluster_txns_free(t);
     cluster_keys_free(t);
+    free(t->consumers);
     free(t->groups);
     free(t->readers);
     sim_store_free(t->store);
@@ -813,6 +822,8 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"old-image", .coord = CNK_COORD_BUG_OLD_IMAGE},
                                {"marker-early", .coord = CNK_COORD_BUG_MARKER_EARLY},
                                {"answers-deposed", .coord = CNK_COORD_BUG_ANSWERS_DEPOSED},
+                               {"deposed-fences", .coord = CNK_COORD_BUG_DEPOSED_FENCES},
+                               {"old-image", .coord = CNK_COORD_BUG_OLD_IMAGE},
                                {"says-unsynced", .replica = CNK_REPLICA_BUG_SAYS_UNSYNCED},
                                {"commits-unsynced", .replica = CNK_REPLICA_BUG_COMMITS_UNSYNCED},
                                {"sleeps-on", .replica = CNK_REPLICA_BUG_SLEEPS_ON},

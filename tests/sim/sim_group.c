@@ -12,6 +12,7 @@
  *  - a topic that is made anew has no offsets of the one before: an offset tells which one it is of;
  *  - when nothing is in the way, every group comes to rest: all its members in one generation, each partition with an owner.
  * In every third seed the generations begin just below 2^31, and wrap. The model counts them from 0.
+ * From seed 4,000,000 to 4,999,999 the clients are those of consumers.c. There, the last state has to equal a fresh load.
  * With --bug a known mistake is put back; the run then succeeds when it is found, and says after how many seeds.
  *
  * Exit code 0: all seeds clean (or the bug found). The last line is `N passed, M failed`. */
@@ -22,6 +23,7 @@
 #include "base/rng.h"
 #include "broker/broker.h"
 #include "coord/machine.h"
+#include "sim/consumers.h"
 #include "sim/node_sim.h"
 #include "wal/internal.h"
 
@@ -36,6 +38,7 @@ enum {
     WORLDS_MIN = 5,
     WORLDS_MAX = 30,
     CALLS_MIN = 400,
+    CONSUMER_SESSION_MS = 1000,
     ID_MAX = 100
 };
 
@@ -92,6 +95,8 @@ typedef struct sim {
     model groups[GROUPS];
     actor actors[ACTORS];
     operation *operations;
+    sim_consumers *consumers;  /* NULL: the actors play */
+    uint64_t past_ns, boot_ns; /* the time of earlier worlds, and the beginning of this one */
     cnk_uuid topics[TOPICS_MAX];
     bool doomed[TOPICS_MAX]; /* it may be gone, and what is stored for it */
     int topic_count;
@@ -552,7 +557,20 @@ static void sweep(sim *t) {
     }
 }
 
+static bool consumers_step(void) {
+    sim *t = the_sim;
+    if (t->node.failed || dead(t) || t->node.fenced) return false;
+    sim_node_refuse(&t->node);
+    sim_consumers_step(t->consumers);
+    sim_world_run(t->node.world, below(t, 4000) * SIM_MICROSECOND);
+    return true;
+}
+
 static void work(sim *t, uint64_t steps) {
+    if (t->consumers) {
+        for (steps *= 3; steps > 0 && consumers_step();) steps--;
+        return;
+    }
     for (uint64_t n = 0; n < steps && !t->node.failed && !dead(t) && !t->node.fenced; n++) {
         sim_node_refuse(&t->node);
         act(t);
@@ -604,6 +622,7 @@ static void come_to_rest(sim *t) {
 
 static void boot(sim *t) {
     sim_node_boot(&t->node);
+    t->boot_ns = sim_world_now_ns(t->node.world);
     for (int n = 0; n < ACTORS; n++) t->actors[n].sleeps_until = 0; /* another clock */
 }
 
@@ -627,6 +646,7 @@ static bool open_all(sim *t) {
 static void shut(sim *t) {
     for (int n = 0; n < ACTORS; n++) t->actors[n].op = NULL;
     for (operation *o = t->operations; o; o = o->next) o->who = NULL;
+    t->past_ns += sim_world_now_ns(t->node.world) - t->boot_ns;
     sim_node_kill(&t->node);
     sim_node_end(&t->node);
     for (operation *o = t->operations; o; o = o->next)
@@ -649,11 +669,45 @@ static void life(sim *t, bool last) {
         if (!last && chance(t, 5, 6)) sim_world_crash_in(t->node.world, 1 + below(t, chance(t, 1, 4) ? 40 : 600));
         if (chance(t, 1, 5)) sim_world_wall_jump(t->node.world, (int64_t)below(t, 100000000) - 50000000);
         work(t, 200 + below(t, 600));
-        if (last || chance(t, 1, 6)) {
+        if (!t->consumers && (last || chance(t, 1, 6))) {
             if (last) sim_world_crash_in(t->node.world, 0);
             if (!t->node.failed && !dead(t) && !t->node.fenced && !t->node.faulty) come_to_rest(t);
         }
         if (!t->node.failed && !dead(t) && !t->node.fenced && chance(t, 1, 3)) sim_node_stop(&t->node);
+    }
+    shut(t);
+}
+
+static sim_place consumers_place(unsigned number) {
+    const sim_node *node = &the_sim->node;
+    const unsigned shard = number % node->shards;
+    return dead(the_sim) ? (sim_place){0} : (sim_place){node->world, shard, cnk_broker_shard(node->broker, shard)};
+}
+
+static uint64_t consumers_now_ms(void) {
+    return (the_sim->past_ns + sim_world_now_ns(the_sim->node.world) - the_sim->boot_ns) / SIM_MILLISECOND;
+}
+
+static void consumers_wrong(const char *what) { violation(the_sim, "%s", what); }
+
+static bool open_calmly(sim *t) {
+    boot(t);
+    t->node.refuses = false;
+    return open_all(t);
+}
+
+static void consumers_end(sim *t) {
+    uint64_t digest = 0;
+    if (open_calmly(t)) {
+        sim_consumers_upgrade(t->consumers);
+        sim_consumers_hold_still(t->consumers);
+        digest = sim_consumers_digest(t->consumers);
+    }
+    shut(t);
+    if (t->node.failed) return;
+    if (open_calmly(t)) {
+        if (sim_consumers_digest(t->consumers) != digest) violation(t, "a fresh load gives another state");
+        sim_consumers_end(t->consumers);
     }
     shut(t);
 }
@@ -670,6 +724,11 @@ static void settings(sim *t, sim_run *run) {
     t->node.options.groups.snapshot_records = 1 + (uint32_t)below(t, 40);
     /* An empty group that has stored nothing is deleted at the next look, and its generations begin anew; as in Kafka. */
     t->node.options.groups.offsets_check_ms = INT64_C(1) << 40;
+    if (!sim_consumers_wanted(run->seed)) return;
+    t->consumers =
+        sim_consumers_new(&(sim_consumers_host){&t->rng, run->trace, SIM_NODE_SHARDS_MAX, CONSUMER_SESSION_MS,
+                                                consumers_place, consumers_now_ms, consumers_step, consumers_wrong});
+    sim_consumers_options(t->consumers, &t->node.options);
 }
 
 static bool run_seed(sim_run *run) {
@@ -692,6 +751,8 @@ static bool run_seed(sim_run *run) {
     settings(t, run);
     while (sim_node_goes_on(&t->node, WORLDS_MIN, WORLDS_MAX, CALLS_MIN)) life(t, false);
     if (!t->node.failed) life(t, true);
+    if (!t->node.failed && t->consumers) consumers_end(t);
+    free(t->consumers);
     const bool ok = sim_node_over(&t->node);
     for (int g = 0; g < GROUPS; g++) free(t->groups[g].generations);
     free(t);
@@ -709,6 +770,13 @@ static const char *const bugs[] = {"none",
                                    "sync-old-generation",
                                    "snapshot-skips",
                                    "resume",
+                                   "tombstone-offsets",
+                                   "frees-early",
+                                   "null-is-empty",
+                                   "upgrade-forgets-owned",
+                                   "commit-old-owner",
+                                   "job-starves",
+                                   "downgrade-stays",
                                    NULL};
 
 static void bug_set(size_t bug) {
@@ -724,7 +792,14 @@ static void bug_set(size_t bug) {
               {.coord = CNK_COORD_BUG_LOAD_STOPS_EARLY},
               {.coord = CNK_COORD_BUG_SYNC_OLD_GENERATION},
               {.coord = CNK_COORD_BUG_SNAPSHOT_SKIPS},
-              {.broker = CNK_BROKER_BUG_RESUME}};
+              {.broker = CNK_BROKER_BUG_RESUME},
+              {.coord = CNK_COORD_BUG_TOMBSTONE_OFFSETS},
+              {.coord = CNK_COORD_BUG_FREES_EARLY},
+              {.coord = CNK_COORD_BUG_NULL_IS_EMPTY},
+              {.coord = CNK_COORD_BUG_UPGRADE_FORGETS_OWNED},
+              {.coord = CNK_COORD_BUG_COMMIT_OLD_OWNER},
+              {.coord = CNK_COORD_BUG_JOB_STARVES},
+              {.coord = CNK_COORD_BUG_DOWNGRADE_STAYS}};
     cnk_wal_bug = of[bug].wal;
     cnk_coord_bug = of[bug].coord;
     cnk_broker_bug = of[bug].broker;
