@@ -203,6 +203,7 @@ BY_PATH = [
     script('package/ci_wheel', 35, f'{BUILD_FILES} tools/package tools/testing examples/python tests/package/users'),
     script('package/ci_junit', 45, 'tools/package tools/testing tests/package/users'),
     script('package/ci_snap', 20, 'tools/package'),
+    script('diff/ci_consumer_groups', 55, 'lib/coord lib/kafka/*consumer_group* tests/diff/*.java'),
 ]
 # Compares what the suites of clients have left, so it comes last.
 TABLE = Step('table', 2, 'tests/clients/table', '* *.md', gate=True)

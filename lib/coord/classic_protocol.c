@@ -10,6 +10,7 @@
 #include "coord/records.h"
 
 #define VERSION_MAX 3
+#define ITEMS_MAX CNK_META_PARTITIONS_MAX /* of topics, or of partitions */
 
 /* A null array has no items. */
 static size_t read_count(cnk_reader *r, size_t item_bytes_min) {
@@ -19,14 +20,18 @@ static size_t read_count(cnk_reader *r, size_t item_bytes_min) {
 }
 
 static cnk_assignment read_partitions(cnk_classic_codec *codec, cnk_reader *r) {
-    cnk_assignment set = {cnk_copier_array(&codec->memory, cnk_reader_left(r) / 4, sizeof *set.at), 0};
+    const size_t room = cnk_reader_left(r) / 4 < ITEMS_MAX ? cnk_reader_left(r) / 4 : ITEMS_MAX;
+    cnk_assignment set = {cnk_copier_array(&codec->memory, room, sizeof *set.at), 0};
     for (size_t topics = read_count(r, 6); set.at && topics > 0; topics--) {
         const cnk_text name = cnk_coord_text_read(r);
         const cnk_meta_topic *topic = name.p ? cnk_meta_topic_by_name(codec->image, name.p, name.len) : NULL;
         codec->left_out |= topic == NULL;
         for (size_t left = read_count(r, 4); left > 0; left--) {
             const int32_t partition = (int32_t)cnk_read_be32(r);
-            if (topic) set.at[set.count++] = (cnk_assigned){topic->id, partition, 0};
+            if (set.count == room)
+                cnk_reader_fail(r);
+            else if (topic)
+                set.at[set.count++] = (cnk_assigned){topic->id, partition, 0};
         }
     }
     cnk_assignment_sort(&set);
@@ -36,7 +41,9 @@ static cnk_assignment read_partitions(cnk_classic_codec *codec, cnk_reader *r) {
 cnk_classic_subscription cnk_classic_subscription_read(cnk_classic_codec *codec, cnk_text bytes) {
     cnk_reader r = cnk_reader_of(bytes.p, bytes.len);
     const int16_t version = (int16_t)cnk_read_be16(&r);
-    const size_t count = read_count(&r, 2);
+    size_t count = read_count(&r, 2);
+    if (count > ITEMS_MAX) cnk_reader_fail(&r);
+    if (r.error) count = 0;
     cnk_classic_subscription s = {.topics.at = cnk_copier_array(&codec->memory, count, sizeof(cnk_text))};
     while (s.topics.at && s.topics.count < count) s.topics.at[s.topics.count++] = cnk_coord_text_read(&r);
     cnk_names_sort(&s.topics);

@@ -2,7 +2,7 @@
  *
  *   the member                           next
  *   has partitions outside its target    UNREVOKED: it keeps its epoch, and is told the rest
- *   is UNREVOKED, and reports none of    they are free; see the next row
+ *   has given them up                    they are free; see the next row
  *   has nothing to give up               it takes the target's epoch, and the free partitions of its target.
  *                                        UNRELEASED while others own some, else STABLE
  *
@@ -156,5 +156,7 @@ int cnk_heartbeat_step(cnk_groups *m, cnk_group_request *call, cnk_coord_out *ou
     if (goes_on(rc, call, out)) rc = store(part, member, call, out);
     if (goes_on(rc, call, out) && part->kind->prepare) rc = part->kind->prepare(member, call, out);
     if (goes_on(rc, call, out)) rc = cnk_target_advance(part, out);
-    return member && goes_on(rc, call, out) ? answer(member, call, out) : cnk_members_continue(call, out, rc);
+    if (member && goes_on(rc, call, out)) return answer(member, call, out);
+    if (member && !call->head.answered) cnk_members_session_start(member); /* it is alive, even if the append fails */
+    return cnk_members_continue(call, out, rc);
 }

@@ -90,12 +90,12 @@ int cnk_mixed_join(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out) {
     if (part->by_id.count == 0) return cnk_classic_join(m, call, out);
     int rc = cnk_classic_join_begin(m, call);
     if (rc == 0) rc = check_join(part, call);
-    if (rc == 0 && call->protocols[0].metadata.len > CNK_COORD_BATCH_BYTES_MAX) rc = CHRONIK_EGROUPPROTOCOL;
     if (rc != 0) return answer(call, out, rc);
     cnk_classic_subscription subscription = cnk_classic_subscription_read(&codec, call->protocols[0].metadata);
     rc = error_of(m, &codec);
     if (rc != 0) return answer(call, out, rc);
     rc = store(part, call, &subscription, out);
+    if (rc == CHRONIK_ETOOLARGE && out->records.count == 0) return answer(call, out, CHRONIK_EGROUPPROTOCOL);
     if (rc == 0 && out->records.count == 0) rc = cnk_target_advance(part, out);
     if (rc != 0 || out->records.count > 0) return cnk_members_continue(call, out, rc);
     cnk_part_member *member = cnk_part_member_of(part, call->ret_member_id);

@@ -363,6 +363,7 @@ static int expire_group(cnk_groups *m, cnk_group *g, cnk_coord_out *out, size_t 
     const cnk_group_offset *o;
     size_t left = 0;
     if (g->parts[CNK_GROUP_SHARE]) return 0;
+    if (g->part && g->part->matching) return 0; /* its topics are not known yet */
     for (size_t it = 0; (t = cnk_map_next(&g->topics, &it)) != NULL;) {
         bool subscribed = cnk_group_subscribed(g, (cnk_text){t->name, t->name_len});
         for (size_t at = 0; (o = cnk_map_next(&t->offsets, &at)) != NULL; ++*looks) {

@@ -39,21 +39,21 @@ static void pass_lead(sim *t, const node *to) {
     }
 }
 
-/* The metadata's leader sends no entries to one node, which still follows the group's log. */
+/* The metadata's leader is cut off from one node, which still follows the group's log. */
 static void take_over_with_an_old_image(sim *t) {
     const int32_t controller = alive(t->nodes) ? cnk_broker_controller(t->nodes[0].broker) : -1;
     if (controller < 0) return;
     const node *late = &t->nodes[controller % t->count];
-    if (led_by(late) || led_by(&t->nodes[controller - 1])) return;
-    t->withholds = &t->nodes[controller - 1];
-    t->withheld_from = late;
+    if (led_by(late)) late = &t->nodes[(controller + 1) % t->count];
+    if (led_by(&t->nodes[controller - 1])) return;
+    t->cut[controller - 1][late->index] = t->cut[late->index][controller - 1] = true;
     if (sim_consumers_add_topic(t->consumers)) {
         sim_consumers_hold_still(t->consumers);
         trace(t, "node %d is to coordinate, with an old image", late->index + 1);
         pass_lead(t, late);
         cluster_steps(t, WHILE_STEPS);
     }
-    t->withholds = t->withheld_from = NULL;
+    memset(t->cut, 0, sizeof t->cut);
 }
 
 void cluster_consumers_begin(sim *t) {

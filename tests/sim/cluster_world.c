@@ -171,8 +171,7 @@ void cluster_connections(sim *t) {
             continue;
         }
         if (c->out == NULL || t->cut[c->from][c->to]) continue;
-        if (from == t->withholds && (!t->withheld_from || to == t->withheld_from) && c->class_ == CNK_LINK_BULK)
-            continue;
+        if (from == t->withholds && c->class_ == CNK_LINK_BULK) continue;
         sim_world_on(from->world, 0, run_out, c);
         if (awake(t, to)) sim_world_on(to->world, 0, run_in, c);
         const bool reset = !t->calm && chance(t, 1, 3000);

@@ -154,7 +154,6 @@ typedef struct sim {
     bool cut[NODES][NODES], calm, failed;
     uint64_t calls_cut_until[NODES][NODES]; /* the step until which the link `calls` alone passes nothing */
     const node *withholds;                  /* its entries stay in its queues, while its other messages pass */
-    const node *withheld_from;              /* only those for this node; NULL: all */
     struct sim_consumers *consumers;        /* NULL: no group has members */
     enum {
         OPEN,

@@ -25,6 +25,7 @@ enum {
     ID_BYTES = 64,
     MEMBERS_MAX = 64,
     REST_SESSIONS = 20,
+    JOB_STEPS = 200, /* a result may wait CNK_COORD_STUCK_MS for a snapshot */
     CONFIGS_MAX = 8
 };
 
@@ -85,6 +86,8 @@ struct sim_consumers {
     cnk_broker_config_row configs[CONFIGS_MAX];
 };
 
+uint64_t sim_consumers_moves;
+
 static unsigned below(sim_consumers *s, uint64_t n) { return (unsigned)cnk_rng_below(s->host.rng, n); }
 static bool one_in(sim_consumers *s, unsigned n) { return below(s, n) == 0; }
 static bool has_lease(const client *c) { return c->all->host.now_ms() < c->lease_ms; }
@@ -128,6 +131,7 @@ static void take(client *c, bits told) {
         wrong(c->all, "%s gets partitions %x, which have another owner", c->id, told & held_by_others(c));
     if (c->all->still && (c->holds & ~told))
         wrong(c->all, "%s loses partitions %x, though nothing has changed", c->id, c->holds & ~told);
+    sim_consumers_moves += (uint64_t)__builtin_popcount(told & ~c->holds);
     c->told = told;
     c->holds |= told;
 }
@@ -640,7 +644,7 @@ static void join_at_once(sim_consumers *s) {
         begin_heartbeat(tool)->head.key = cnk_text_of("busy");
         send_call(tool);
     }
-    for (int i = 0; (i < 50 || s->tools[0].busy || s->tools[1].busy) && s->host.step(); i++) continue;
+    for (int i = 0; (i < JOB_STEPS || s->tools[0].busy || s->tools[1].busy) && s->host.step(); i++) continue;
     const unsigned at = s->tools[0].at;
     if (describe(s, "busy") && at == s->tools[0].at && s->seen.members == 2 && s->seen.target_epoch < 2)
         wrong(s, "a busy group gets no target");

@@ -27,6 +27,8 @@ typedef struct sim_consumers_host {
 
 typedef struct sim_consumers sim_consumers;
 
+extern uint64_t sim_consumers_moves; /* partitions that clients have got, in all runs */
+
 bool sim_consumers_wanted(uint64_t seed); /* from 4,000,000 to 4,999,999, and in some seeds of `make hunt` */
 sim_consumers *sim_consumers_new(const sim_consumers_host *host); /* for free(), after the brokers */
 void sim_consumers_options(sim_consumers *s, cnk_broker_options *options);

@@ -806,6 +806,8 @@ static void bug_set(size_t bug) {
 }
 
 static void print_totals(void) {
+    if (sim_consumers_moves > 0)
+        printf("%llu partitions changed hands under both protocols; ", (unsigned long long)sim_consumers_moves);
     printf("%llu joins, %llu assignments, %llu commits acknowledged, %llu fetched; %llu left, %llu static ones came "
            "back, %llu "
            "fenced, %llu refused; the topic deleted %llu times",

@@ -506,6 +506,36 @@ static void quick(void) {
     while (fetch_offset(0, "g", "t", 0, NULL) != -1) usleep(1000);
 }
 
+/* A heartbeat of the consumer protocol, subscribed to "t". Returns an error, or the number of the member's partitions. */
+static int consumer_beat(const char *group, int32_t epoch) {
+    cnk_text topic = text("t");
+    cnk_group_call op = join_call(group, "a", NULL);
+    op.call.head.kind = CNK_GROUP_MEMBER_HEARTBEAT;
+    op.call.type = CNK_GROUP_CONSUMER;
+    op.call.generation = epoch;
+    op.call.heartbeat =
+        (cnk_group_heartbeat){.has_topics = true, .has_owned = true, .topics = {&topic, 1}, .regex = text("x.*")};
+    const int rc = ask(0, &op);
+    cnk_broker_group_end(&op);
+    return rc ? rc : (int)op.call.heartbeat.ret_assignment.count;
+}
+
+START_TEST(test_a_consumer_group_keeps_subscribed_offsets) {
+    quick();
+    ck_assert_int_eq(commit(0, "g", "t", 0, 7, ""), 0);
+    ck_assert_int_eq(commit(0, "g", "u", 0, 8, ""), 0);
+    ck_assert_int_eq(consumer_beat("g", CNK_MEMBER_JOINS), 0);
+    w.options.groups.offsets_retention_ms = 1;
+    w.options.groups.offsets_check_ms = 5;
+    world_reopen(&w);
+    while (fetch_offset(0, "g", "u", 0, NULL) != -1) usleep(1000);
+    ck_assert_int_eq((int)fetch_offset(0, "g", "t", 0, NULL), 7);
+    ck_assert_int_eq(consumer_beat("g", CNK_MEMBER_LEAVES), 0);
+    wait_for_offset("g", -1);
+    ck_assert_int_eq(consumer_beat("g", 2), CHRONIK_EGROUPNOTFOUND);
+}
+END_TEST
+
 START_TEST(test_two_members) {
     char a[80], b[80];
     cnk_group_call ja, jb, sa, sb;
@@ -721,6 +751,32 @@ START_TEST(test_no_memory_for_members) {
     ck_assert_int_eq(state_of("g89"), CNK_COORD_STABLE);
 }
 END_TEST
+
+/* A failure in `apply` makes the coordinator load anew, so each group has a partition of its own for a while. */
+START_TEST(test_no_memory_for_consumer_groups) {
+    enum { PARTITIONS = 50, ALLOCATIONS = 100 };
+    char groups[ALLOCATIONS][16];
+    int failed = 0;
+    w.options.offsets_partitions = PARTITIONS;
+    quick();
+    ck_assert_int_eq(create(&w, "t", 3), 0);
+    ck_assert_int_eq(consumer_beat("g", CNK_MEMBER_JOINS), 3);
+    for (int n = 0; n < ALLOCATIONS; n++) {
+        snprintf(groups[n], sizeof groups[n], "%c%c", 'a' + n / PARTITIONS, 'A' + n % PARTITIONS);
+        ck_assert_int_eq(commit(0, groups[n], "t", 0, n, ""), 0);
+        cnk_mem_fail_at(n);
+        const int rc = consumer_beat(groups[n], CNK_MEMBER_JOINS);
+        cnk_mem_fail_at(-1);
+        ck_assert(rc == 3 || rc == CHRONIK_ECOORDINATORUNAVAILABLE || rc == CHRONIK_ENOTCOORDINATOR);
+        failed += rc < 0;
+    }
+    ck_assert_int_gt(failed, 10);
+    for (int n = 0; n < ALLOCATIONS; n++) {
+        ck_assert_int_eq(consumer_beat(groups[n], CNK_MEMBER_JOINS), 3);
+        ck_assert_int_eq((int)fetch_offset(0, groups[n], "t", 0, NULL), n);
+    }
+}
+END_TEST
 #endif
 
 static TCase *with(const char *name, void (*open)(void)) {
@@ -748,6 +804,7 @@ int main(void) {
         tcase_add_loop_test(c, test_two_members, 0, 2);
         tcase_add_test(c, test_gone_while_waiting);
         tcase_add_test(c, test_sessions_end);
+        tcase_add_test(c, test_a_consumer_group_keeps_subscribed_offsets);
         tcase_add_test(c, test_members_of_the_last_process);
         suite_add_tcase(s, c);
     }
@@ -755,6 +812,7 @@ int main(void) {
     TCase *c = with("memory", open_one);
     tcase_add_test(c, test_no_memory);
     tcase_add_test(c, test_no_memory_for_members);
+    tcase_add_test(c, test_no_memory_for_consumer_groups);
     suite_add_tcase(s, c);
 #endif
     SRunner *r = srunner_create(s);

@@ -1,0 +1,41 @@
+"""A member of a consumer group (KIP-848), by hand."""
+import contextlib
+
+from . import messages, raw
+from .routing import GROUP, NOT_YET, Routed
+from .waiting import until
+
+
+def ask(address, group, api, version, **request):
+    """The answer of the group's coordinator, once it serves."""
+    def answered():
+        with contextlib.closing(raw.Connection(str(address))) as c:
+            answer = messages.call(c.aside(Routed(address).coordinator(c, GROUP, group)), api, version, **request)
+        answer = answer['Groups'][0] if 'Groups' in answer else answer
+        return answer.get('ErrorCode') not in NOT_YET and answer
+    return until(answered, f'no coordinator answers {api}', transient=OSError)
+
+
+def describe(address, group):
+    return ask(address, group, 'ConsumerGroupDescribe', 1, GroupIds=[group])
+
+
+class Member:
+    """It gives partitions up at once, and reports that with its next heartbeat."""
+
+    def __init__(self, address, group, name, *topics, **fields):
+        self.address, self.group = address, group
+        self.fields = {'GroupId': group, 'MemberId': name, 'MemberEpoch': 0, 'RebalanceTimeoutMs': 300000, 'SubscribedTopicNames': topics,
+                       'TopicPartitions': [], **fields}
+
+    def heartbeat(self, **fields):
+        answer = ask(self.address, self.group, 'ConsumerGroupHeartbeat', 1, **{**self.fields, **fields})
+        if answer['Assignment']:
+            self.fields.update(answer['Assignment'], MemberEpoch=answer['MemberEpoch'])
+        return answer
+
+    def partitions(self):
+        """Their numbers, after a heartbeat."""
+        answer = self.heartbeat()
+        assert answer['ErrorCode'] == 0, answer
+        return sorted(p for topic in self.fields['TopicPartitions'] for p in topic['Partitions'])
