@@ -44,17 +44,30 @@ void cnk_group_state_set(cnk_group *g, cnk_coord_state to) {
     g->state = to;
 }
 
+void cnk_group_topic_free(cnk_group_topic *t) {
+    cnk_group_offset *o;
+    for (size_t it = 0; (o = cnk_map_next(&t->offsets, &it)) != NULL;) cnk_free(o);
+    cnk_map_free(&t->offsets);
+    cnk_free(t);
+}
+
+static void offsets_free(cnk_group *g) {
+    cnk_group_topic *t;
+    for (size_t it = 0; (t = cnk_map_next(&g->topics, &it)) != NULL;) cnk_group_topic_free(t);
+    cnk_map_free(&g->topics);
+}
+
 void cnk_groups_remove(cnk_groups *m, cnk_group *g) {
     cnk_counter_sub(&m->shard->groups[g->state], 1);
     cnk_map_remove_bytes(&m->groups, g->id, g->id_len);
     cnk_list_remove(&g->node);
     cnk_classic_clear(g);
-    cnk_offsets_free(g);
+    offsets_free(g);
     cnk_free(g);
 }
 
 void cnk_groups_tidy(cnk_group *g) {
-    if (CNK_COORD_BUG(TOMBSTONE_OFFSETS)) cnk_offsets_free(g);
+    if (CNK_COORD_BUG(TOMBSTONE_OFFSETS)) offsets_free(g);
     if (g->record || g->topics.count > 0) return;
     for (size_t type = 0; type < CNK_GROUP_TYPES; type++)
         if (g->parts[type]) return;

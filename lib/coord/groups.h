@@ -99,6 +99,7 @@ cnk_group *cnk_groups_find(const cnk_groups *m, cnk_text id);
 int cnk_groups_make(cnk_groups *m, cnk_text id, cnk_group **ret_group); /* ENOMEM, EAGAIN */
 void cnk_groups_remove(cnk_groups *m, cnk_group *g);                    /* after its parts */
 void cnk_groups_tidy(cnk_group *g); /* after a tombstone: removes it unless it has a record or an offset */
+void cnk_group_topic_free(cnk_group_topic *t);
 void cnk_classic_clear(cnk_group *g);
 int cnk_classic_tombstone(const cnk_group *g, cnk_coord_out *out);
 void cnk_group_state_set(cnk_group *g, cnk_coord_state to); /* and nothing else: the rest is cnk_classic_move's */
@@ -169,7 +170,6 @@ int cnk_offsets_settle(cnk_groups *m, const cnk_record *record); /* of a transac
 int cnk_offsets_delete(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out);
 int cnk_offsets_tombstones(const cnk_group *g, cnk_coord_out *out); /* of all that the group has stored */
 int cnk_offsets_apply(cnk_groups *m, const cnk_coord_key *key, const cnk_record *record, int64_t producer_id);
-void cnk_offsets_free(cnk_group *g);
 int cnk_offsets_save(const cnk_group *g, cnk_coord_saver *saver); /* 0 or ENOMEM */
 int cnk_offsets_commit(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out);
 int cnk_offsets_fetch(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out);

@@ -23,19 +23,6 @@ static cnk_group_offset *offset_of(const cnk_group *g, cnk_text topic, int32_t p
 
 /* ---- records to state ------------------------------------------------------------------------------------------- */
 
-static void topic_free(cnk_group_topic *t) {
-    cnk_group_offset *o;
-    for (size_t it = 0; (o = cnk_map_next(&t->offsets, &it)) != NULL;) cnk_free(o);
-    cnk_map_free(&t->offsets);
-    cnk_free(t);
-}
-
-void cnk_offsets_free(cnk_group *g) {
-    cnk_group_topic *t;
-    for (size_t it = 0; (t = cnk_map_next(&g->topics, &it)) != NULL;) topic_free(t);
-    cnk_map_free(&g->topics);
-}
-
 static int topic_make(cnk_group *g, cnk_text name, cnk_group_topic **ret_topic) {
     cnk_group_topic *t = topic_of(g, name);
     if (t == NULL) {
@@ -58,7 +45,7 @@ static void offset_remove(cnk_group *g, cnk_text topic, int32_t partition) {
     cnk_free(cnk_map_remove(&t->offsets, slot_of(partition)));
     if (t->offsets.count > 0) return;
     cnk_map_remove_bytes(&g->topics, t->name, t->name_len);
-    topic_free(t);
+    cnk_group_topic_free(t);
 }
 
 static int offset_put(cnk_group *g, const cnk_coord_key *key, const cnk_coord_offset_value *v, int64_t log_offset) {

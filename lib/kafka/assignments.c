@@ -42,9 +42,11 @@ cnk_kafka_string *cnk_kafka_names(cnk_kafka_request *r, cnk_names names) {
 }
 
 static bool may_see_all(cnk_kafka_request *r, cnk_assignment set) {
+    const cnk_view view = cnk_kafka_request_view(r);
+    const cnk_text by_id = {NULL, 0};
     for (size_t i = 0; i < set.count; i = cnk_assignment_topic_end(set, i)) {
-        const cnk_meta_topic *topic = cnk_meta_topic_by_id(cnk_kafka_request_view(r).image, &set.at[i].topic);
-        if (topic && !cnk_kafka_may(r, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_TOPIC, cnk_kafka_string_of(topic->name)))
+        const cnk_uuid *id = &set.at[i].topic;
+        if (!cnk_shard_view_topic(&view, by_id, id) && cnk_shard_view_missing(&view, by_id, id) == CHRONIK_ETOPICAUTH)
             return false;
     }
     return true;

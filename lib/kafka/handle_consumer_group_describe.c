@@ -11,13 +11,14 @@ typedef struct describe_state {
 /* Deleted topics are left out. */
 static int fill_assignment(cnk_kafka_request *r, cnk_assignment set,
                            cnk_consumer_group_describe_response_assignment *out) {
+    const cnk_view view = cnk_kafka_request_view(r);
     out->topic_partitions.items =
         cnk_kafka_request_alloc(r, cnk_assignment_topic_count(set), sizeof *out->topic_partitions.items);
     if (!out->topic_partitions.items) return CHRONIK_ENOMEM;
     for (size_t at = 0; at < set.count;) {
         cnk_consumer_group_describe_response_topic_partitions *to =
             &out->topic_partitions.items[out->topic_partitions.count];
-        const cnk_meta_topic *topic = cnk_meta_topic_by_id(cnk_kafka_request_view(r).image, &set.at[at].topic);
+        const cnk_meta_topic *topic = cnk_shard_view_topic(&view, (cnk_text){NULL, 0}, &set.at[at].topic);
         to->partitions.items = cnk_kafka_assignment_next(r, set, &at, &to->partitions.count);
         if (!to->partitions.items) return CHRONIK_ENOMEM;
         if (!topic) continue;

@@ -41,7 +41,12 @@ static cnk_meta_image image = {.version = 1,
                                                   .migration = CNK_MIGRATE_UP | CNK_MIGRATE_DOWN}};
 
 static cnk_meta_image *image_of(void *arg) { return arg; }
-static cnk_coord instance = {.host = {.image = image_of, .arg = &image}, .image_current = true};
+static bool never(void *arg, uint64_t *since) {
+    (void)arg;
+    *since = 1;
+    return false;
+}
+static cnk_coord instance = {.host = {.image = image_of, .image_current = never, .arg = &image}, .image_current = true};
 
 static cnk_coord_shard shard_new(void) {
     return (cnk_coord_shard){.loop = &loop, .settings = CNK_COORD_SETTINGS_INIT, .timer_at = UINT64_MAX};
@@ -73,6 +78,23 @@ static void apply(const cnk_coord_machine *ops, void *machine, const uint8_t *ke
     free(v);
 }
 
+/* A coordinator whose image lacks the assigned topics changes nothing, until that image is known to be current. */
+static void advance_with_an_old_image(cnk_part *part) {
+    size_t assigned = 0;
+    CNK_LIST_EACH (it, &part->members) assigned += CNK_CONTAINER(it, cnk_part_member, node)->target.count;
+    image.topic_count = 0;
+    part->checked_version = 0;
+    part->topics_hash |= 1;
+    for (int current = 0; current < 2; current++) {
+        cnk_coord_out out;
+        out_begin(&out);
+        instance.image_current = current;
+        CNK_ASSERT(cnk_target_advance(part, &out) == 0 && (out.records.count > 0) == (current || assigned == 0));
+        cnk_batch_builder_free(&out.records);
+    }
+    image.topic_count = 1;
+}
+
 static void step(cnk_group *g, cnk_group_kind kind) {
     cnk_coord_out out;
     cnk_group_request call = {.head = {.kind = (int)kind, .key = cnk_group_id(g), .steps = 1},
@@ -85,6 +107,7 @@ static void step(cnk_group *g, cnk_group_kind kind) {
     if (g->parts[CNK_GROUP_CONSUMER]) {
         cnk_part *part = g->parts[CNK_GROUP_CONSUMER];
         cnk_member_current next;
+        advance_with_an_old_image(part);
         part->checked_version = image.version; /* so that the assignor runs */
         CNK_ASSERT(cnk_target_advance(part, &out) == 0 && cnk_migrate_down(part, &out) == 0);
         CNK_LIST_EACH (it, &part->members)

@@ -620,11 +620,6 @@ void sim_consumers_upgrade(sim_consumers *s) {
     rest(s, 0, CNK_GROUP_CONSUMER);
 }
 
-bool sim_consumers_add_topic(sim_consumers *s) {
-    s->topics_wanted++;
-    return rests_within(s, 2, 0, CNK_GROUP_CONSUMER);
-}
-
 void sim_consumers_hold_still(sim_consumers *s) {
     rest(s, 1500, CNK_GROUP_CONSUMER);
     s->still = true;
@@ -653,6 +648,7 @@ static void join_at_once(sim_consumers *s) {
 void sim_consumers_end(sim_consumers *s) {
     client *last = s->clients;
     s->still = false;
+    s->topics_wanted = TOPICS;
     s->fashion = COOPERATIVE;
     rest(s, 0, CNK_GROUP_CLASSIC);
     while (last->busy && s->host.step()) continue;

@@ -37,7 +37,6 @@ void sim_consumers_ask_at(sim_consumers *s, unsigned place); /* all idle members
 
 /* The rest is for a time without faults, in this order. */
 void sim_consumers_upgrade(sim_consumers *s);    /* all come to rest with the consumer protocol */
-bool sim_consumers_add_topic(sim_consumers *s);  /* false: it has no owners yet */
 void sim_consumers_hold_still(sim_consumers *s); /* at rest; from then on, no partition may move */
 uint64_t sim_consumers_digest(sim_consumers *s); /* of the coordinator's state */
 void sim_consumers_end(sim_consumers *s);        /* the group becomes classic */
