@@ -1,0 +1,144 @@
+package objects
+
+import (
+	"bytes"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/yaml"
+
+	"chronik.example/operator/api"
+	"chronik.example/operator/internal/chart"
+)
+
+const chartDirectory = "../../../deploy/chart"
+
+const everything = `
+replicas: 5
+imagePullPolicy: Always
+imagePullSecrets: [{name: registry}]
+resources: {requests: {memory: 4Gi}}
+storage: {size: 1Ti, storageClass: fast, accessModes: [ReadWriteOncePod]}
+replicationFactor: 4
+minInsyncReplicas: 3
+walPort: 7001
+raftPort: 7002
+unifiedApiPort: 7003
+metricsPort: 7004
+tls: {secret: nodes}
+listeners:
+  - {name: in, port: 9092, type: internal, sasl: true}
+  - {name: out, port: 9094, type: nodeport, nodePortBase: 30092, sasl: true, tls: true, tlsSecret: outer}
+  - {name: web, port: 443, type: ingress}
+objectStore: {backend: s3, bucket: events, prefix: prod, region: north, endpoint: "http://store", credentialsSecret: bucket}
+adminApiKeySecret: {name: mine, key: api-key}
+antiAffinity: required
+antiAffinityTopologyKey: zone
+nodeSelector: {disk: ssd}
+tolerations: [{key: dedicated, operator: Exists}]
+podDisruptionBudget: {maxUnavailable: 0}
+updateStrategy: {restartDelaySecs: 0}
+podSecurityContext: {fsGroup: 1000680000}
+podTemplate: {spec: {priorityClassName: high, containers: [{name: chronik, workingDir: /data}]}}
+env: [{name: A, value: b}, {name: C, valueFromSecret: {name: d, key: e}}]
+config: {super_users: "User:root", log.retention.bytes: "10000000000"}
+logLevel: debug
+walProfile: auto
+produceProfile: extreme
+autoRecover: false
+`
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func cluster(spec string) *Cluster {
+	r := &api.ChronikCluster{}
+	for _, text := range []string{"{replicas: 3, image: chronik, walPort: 9291, raftPort: 5001, storage: {size: 50Gi}}", spec} {
+		must(0, yaml.UnmarshalStrict([]byte(text), &r.Spec))
+	}
+	r.Namespace, r.Name = "shop", "events"
+	return ClusterOf(r)
+}
+
+func nothing(_, _, _, _ string) (map[string]any, error) { return map[string]any{}, nil }
+
+func TestHelmMakesTheSameObjects(t *testing.T) {
+	if _, err := exec.LookPath("helm"); err != nil {
+		t.Skip(err)
+	}
+	texts := func(all []*unstructured.Unstructured) (texts []string) {
+		for _, object := range all {
+			delete(object.Object, "data") // random keys
+			texts = append(texts, string(asJSON(object)))
+		}
+		return slices.Sorted(slices.Values(texts))
+	}
+	for _, c := range []*Cluster{cluster("replicas: 1"), cluster("{}"), cluster(everything)} {
+		values := c.values(int(c.Spec.Replicas))
+		helm := exec.Command("helm", "template", c.Name, chartDirectory, "-n", c.Namespace, "-f-")
+		helm.Stdin, helm.Stderr = bytes.NewReader(asJSON(values)), t.Output()
+		want := texts(must(chart.Decode(bytes.NewReader(must(helm.Output())))))
+		got := texts(must(must(chart.Load(chartDirectory)).Render(c.Namespace, c.Name, values, nothing)))
+		if len(got) == 0 || !slices.Equal(got, want) {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	}
+}
+
+func TestEachFieldReachesTheObjects(t *testing.T) {
+	set, others, err := cluster(everything).Render(must(chart.Load(chartDirectory)), 5, nothing)
+	text := strings.NewReplacer(`","value":`, "=", `"`, "", `\`, "").Replace(string(asJSON(append(must(others, err), set))))
+	for want := range strings.FieldsSeq(`
+		type:OnDelete replicas:5 imagePullPolicy:Always [{name:registry}] resources:{requests:{memory:4Gi}} storage:1Ti
+		storageClassName:fast [ReadWriteOncePod] REPLICATION_FACTOR=4 INSYNC_REPLICAS=3 :9092:7001:7002 HTTP_PORT=7003
+		METRICS_PORT=7004 =IN:SASL_PLAINTEXT,OUT:SASL_SSL} BROKER_PROTOCOL=SSL nodePort:30096 secretName:outer
+		URL=s3://events/prod S3_REGION=north S3_ENDPOINT=http://store secretRef:{name:bucket} {key:api-key,name:mine}
+		podAntiAffinity topologyKey:zone} {disk:ssd} key:dedicated maxUnavailable:0 minReadySeconds:0 fsGroup:1000680000
+		runAsNonRoot:true priorityClassName:high workingDir:/data A=b {key:e,name:d} =User:chronik-operator;User:root
+		RETENTION_BYTES=10000000000 LOG_LEVEL=debug WAL_PROFILE=adaptive PRODUCE_PROFILE=extreme ADMIT=manual
+		{port:7003,key:{name:mine,key:api-key},tlsSecret:nodes}`) {
+		if !strings.Contains(text, want) {
+			t.Errorf("%s is missing", want)
+		}
+	}
+}
+
+func TestRefusals(t *testing.T) {
+	for spec, want := range map[string]string{
+		"listeners: [{name: out, port: 1, type: nodeport, nodePortBase: 30000}]": "listener out is external",
+		"listeners: [{name: in, port: 1, type: internal, tls: true}]":            "Listener in has TLS and no certificate",
+		"env: [{name: CHRONIK_SASL_USERS, value: 'a:b'}]":                        "CHRONIK_SASL_USERS cannot be",
+		"config: {http_port: '1'}":                                               "http_port cannot be",
+		"podTemplate: {spec: {containers: [{image: nameless}]}}":                 "podTemplate",
+	} {
+		if _, _, err := cluster(spec).Render(must(chart.Load(chartDirectory)), 3, nothing); err == nil || !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("%s: got %v", spec, err)
+		}
+	}
+}
+
+// If one of the two hashes changes, the next release of the operator restarts its users' pods.
+func TestRevision(t *testing.T) {
+	plain := cluster("{}").Revision()
+	if got := plain + " " + cluster(everything).Revision(); got != "a61284ecf822d1b8 33e1d5cd651c2d09" {
+		t.Errorf("the revisions have changed: %s", got)
+	}
+	for spec, restarts := range map[string]bool{
+		"{replicas: 5, storage: {size: 1Ti}, paused: true, finalizeUpgrade: a, updateStrategy: {restartDelaySecs: 1}}": false,
+
+		"image: other":   true,
+		"config: {a: b}": true,
+		"podTemplate: {metadata: {annotations: {restart: '1'}}}": true,
+	} {
+		if (cluster(spec).Revision() != plain) != restarts {
+			t.Errorf("%s: restarts should be %t", spec, restarts)
+		}
+	}
+}
