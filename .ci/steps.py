@@ -204,6 +204,9 @@ BY_PATH = [
     script('package/ci_junit', 45, 'tools/package tools/testing tests/package/users'),
     script('package/ci_snap', 20, 'tools/package'),
     script('diff/ci_consumer_groups', 55, 'lib/coord lib/kafka/*consumer_group* tests/diff/*.java'),
+    script('deploy/ci_operator_source', 240, 'tools/operator tools/deploy/k8s tools/deploy/chart', wide=True),
+    script('deploy/ci_operator', 290, 'tools/operator tools/deploy/k8s lib/controller/shrink.* lib/rest/admin_may_stop.* lib/rest/admin_status.*'),
+    script('deploy/ci_operator_kinds', 120, 'tools/operator tools/deploy/k8s tools/deploy/chart'),
 ]
 # Compares what the suites of clients have left, so it comes last.
 TABLE = Step('table', 2, 'tests/clients/table', '* *.md', gate=True)
