@@ -32,6 +32,7 @@ void cnk_client_init(cnk_client *client) {
         cnk_list_init(&client->shards[i].calls);
         cnk_list_init(&client->shards[i].consumers);
         cnk_list_init(&client->shards[i].departing);
+        cnk_list_init(&client->shards[i].workers);
     }
 }
 
@@ -146,6 +147,7 @@ static const char *explain(client_call *call, int error, const char *text) {
 void cnk_call_answer(client_call *call, int error, const char *text) {
     cnk_runtime *rt = call->rt;
     chronik_queue *queue = call->queue;
+    if (call->outcome) call->outcome(call, error);
     call->lends = call->event.type == CHRONIK_EVENT_FETCHED && call->u.fetch.begun;
     call->queue = NULL;
     cnk_list_remove(&call->link);

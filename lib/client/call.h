@@ -45,12 +45,20 @@ typedef struct client_call {
     cnk_runtime_shard *shard;
     chronik_queue *queue;
     cnk_context context;
-    chronik_error error;                      /* what the event says of it */
-    bool canceled, waits;                     /* waits: for others, so that a stop cancels it at once */
-    bool early;                               /* it may run on a node that is not ready yet */
-    bool lends;                               /* its event has data of the shard's */
-    void (*cancel)(struct client_call *call); /* the operation under way; NULL: it ends soon by itself */
-    void (*free)(struct client_call *call);   /* what `u` holds; NULL: nothing */
+    chronik_error error;                                  /* what the event says of it */
+    bool canceled, waits;                                 /* waits: for others, so that a stop cancels it at once */
+    bool early;                                           /* it may run on a node that is not ready yet */
+    bool lends;                                           /* its event has data of the shard's */
+    void (*cancel)(struct client_call *call);             /* the operation under way; NULL: it ends soon by itself */
+    void (*free)(struct client_call *call);               /* what `u` holds; NULL: nothing */
+    void (*outcome)(struct client_call *call, int error); /* runs before the answer; NULL: nothing */
+    struct client_call_jobs {                             /* a worker's call */
+        struct client_worker *worker;
+        struct worker_lease *lease; /* of a poll's event, or of `job` */
+        struct worker_job *job;     /* that is passed on */
+        uint64_t ticket;
+        int timeout_ms;
+    } jobs;
     /* A consumer's poll: whose, and of its event the partition. */
     chronik_consumer *consumer;
     struct client_slot *slot;
@@ -104,6 +112,7 @@ typedef struct client_call {
             uint32_t turn;           /* for records without a key */
             int32_t first_partition; /* of the first record */
             bool created;
+            void (*appended)(struct client_call *call); /* may run when all batches are in the log, before their sync */
         } keyed;
         struct {
             cnk_list_offsets op;

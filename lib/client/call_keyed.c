@@ -131,6 +131,8 @@ int cnk_client_keyed_new(chronik_node *node, const char *topic, int32_t partitio
     return rc;
 }
 
+int cnk_client_keyed_send(client_call *call) { return cnk_call_send(call, run); }
+
 int cnk_client_produce_keyed(chronik_node *node, const cnk_context *user, const char *topic,
                              const chronik_record *records, size_t record_count, chronik_queue *queue, void *opaque) {
     client_call *call;
@@ -211,10 +213,21 @@ int cnk_client_keyed_split(client_call *call, uint32_t partitions) {
     return rc;
 }
 
+/* Each part is appended or refused. Only with one shard may their errors be read so early. */
+static void taken(cnk_produce *op) {
+    client_call *call = op->arg;
+    for (size_t i = 0; i < op->part_count; i++)
+        if (op->parts[i].error) return;
+    call->u.keyed.appended(call);
+}
+
 static void produce(client_call *call, uint32_t partitions) {
-    const int rc = make_batches(call, partitions);
-    CNK_CALL_STARTED(call, rc ? rc : cnk_broker_produce(call->shard->broker, &call->u.keyed.op), keyed_done,
-                     &call->u.keyed.op);
+    cnk_produce *op = &call->u.keyed.op;
+    int rc = make_batches(call, partitions);
+    if (call->u.keyed.appended) op->taken = taken;
+    if (!rc) rc = cnk_broker_produce(call->shard->broker, op);
+    if (rc == CNK_PENDING && call->u.keyed.appended && !op->data_needed) taken(op);
+    CNK_CALL_STARTED(call, rc, keyed_done, op);
 }
 
 /* Only a stop cancels a call. */

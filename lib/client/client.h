@@ -8,6 +8,7 @@ typedef struct cnk_client_shard { /* its thread's */
     cnk_list calls;               /* client_call.link: begun, and not answered yet */
     cnk_list consumers;           /* chronik_consumer.link */
     cnk_list departing;           /* likewise: detached, with calls to their groups under way */
+    cnk_list workers;             /* client_worker.link */
 } cnk_client_shard;
 
 /* Where the data goes that events have lent: to its shard; to a list, while the shards stop; nowhere, once the broker is gone. */

@@ -13,6 +13,7 @@
 #include "client/consumer_member.h"
 #include "client/consumer_poll.h"
 #include "client/consumer_remote.h"
+#include "client/worker_turn.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
 
@@ -25,6 +26,7 @@ static void destroy(chronik_consumer *c) {
     for (cnk_list *l; (l = cnk_list_pop_front(&c->subscriptions));)
         cnk_free(CNK_CONTAINER(l, client_subscription, node));
     cnk_map_free(&c->slot_of);
+    cnk_client_worker_unref(c->worker);
     cnk_arena_free(&c->member.arena);
     cnk_free(c->member.id);
     cnk_free(c->member.beat_id);
@@ -79,6 +81,7 @@ static void detach(chronik_consumer *c) {
         c->call->canceled = true;
         cnk_client_poll_cancel(c->call);
     }
+    if (c->worker) cnk_client_worker_close(c->worker, c->closed ? CHRONIK_ECANCELED : CHRONIK_ESHUTDOWN);
     cnk_client_remote_end(c);
     cnk_client_member_end(c);
     if (cnk_client_member_asks(c)) cnk_list_push_back(&cnk_client_shard_of(c->shard)->departing, &c->link);
@@ -94,6 +97,7 @@ void cnk_client_consumers_stop(cnk_runtime_shard *s) {
 
 /* A coordinator may be unable to answer, for the disk is full. */
 void cnk_client_consumers_cancel(cnk_runtime_shard *s) {
+    cnk_client_workers_cancel(s);
     CNK_LIST_EACH (l, &cnk_client_shard_of(s)->departing) {
         chronik_consumer *c = CNK_CONTAINER(l, chronik_consumer, link);
         cnk_client_consumer_ref(c); /* what is cancelled may be over at once */
@@ -105,6 +109,7 @@ void cnk_client_consumers_cancel(cnk_runtime_shard *s) {
 static void run_attach(chronik_post *post) {
     chronik_consumer *c = CNK_CONTAINER(post, chronik_consumer, attach_post);
     cnk_list_push_back(&cnk_client_shard_of(c->shard)->consumers, &c->link);
+    if (c->worker) cnk_client_worker_start(c->worker);
     if (c->shard->draining) detach(c);
     sent(c);
 }
@@ -157,7 +162,7 @@ static int take_settings(chronik_consumer *c, const char *const *s, chronik_erro
                 err, CHRONIK_EINVAL, 0,
                 "%s=%s: a consumer takes fetch.max.bytes, max.poll.records, max.poll.interval.ms (1 to 2147483647), "
                 "client.id, isolation.level, auto.offset.reset (earliest, latest, none) and, with a group, "
-                "group.instance.id",
+                "group.instance.id or group.protocol=share",
                 s[0], s[1]);
         }
     }
@@ -197,7 +202,10 @@ int chronik_consumer_new(chronik_node *node, const char *group, const char *cons
     cnk_arena_init(&c->member.arena, 1024, 0);
     int rc = 0;
     if (group && !(c->group = copy(group))) rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
-    if (!rc) rc = take_settings(c, settings, err);
+    if (!rc)
+        rc = cnk_client_worker_is_wanted(settings)
+                 ? cnk_client_worker_new(rt, &c->context, group, settings, err, &c->worker)
+                 : take_settings(c, settings, err);
     const int state = atomic_load(&rt->state);
     if (!rc && state != CNK_RUNTIME_READY) {
         rc = state < CNK_RUNTIME_READY ? CHRONIK_EBUSY : CHRONIK_ESHUTDOWN;
@@ -205,6 +213,7 @@ int chronik_consumer_new(chronik_node *node, const char *group, const char *cons
     }
     if (!rc) {
         c->shard = &rt->shards[atomic_fetch_add(&rt->client->keyless, 1) % rt->shard_count];
+        if (c->worker) c->worker->shard = c->shard;
         if (!send(c, &c->attach_post, run_attach)) rc = cnk_error(err, CHRONIK_ESHUTDOWN, 0, "the node is stopping");
     }
     if (rc)
@@ -305,6 +314,7 @@ int chronik_consumer_subscribe(chronik_consumer *c, const char *topic, int32_t p
     if (cnk_forked(c->rt->process)) return cnk_runtime_forked(err);
     const size_t len = strlen(topic);
     if (cnk_topic_name_check(topic, len, &why)) return cnk_error(err, CHRONIK_EINVALIDTOPIC, 0, "%s", why.text);
+    if (c->worker) return cnk_client_worker_subscribe(c->worker, topic, partition, offset, err);
     client_subscription *s = cnk_calloc(1, sizeof *s + len + 1);
     if (!s) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     memcpy(s->topic, topic, len);
@@ -330,11 +340,15 @@ int chronik_consumer_subscribe(chronik_consumer *c, const char *topic, int32_t p
     return rc;
 }
 
+static void rest(client_slot *slot, int64_t on) { slot->paused = on; }
+
 /* For the partitions that are meant, with the mutex: topic NULL or partition -1: all. */
 static int for_each(chronik_consumer *c, const char *topic, int32_t partition, chronik_error *err,
                     void (*change)(client_slot *slot, int64_t offset), int64_t offset) {
     if (!c) return cnk_error(err, CHRONIK_EINVAL, 0, "a consumer is needed");
     if (cnk_forked(c->rt->process)) return cnk_runtime_forked(err);
+    if (c->worker && change == rest) return cnk_client_worker_pause(c->worker, topic, partition, offset, err);
+    if (c->worker) return cnk_error(err, CHRONIK_EINVAL, 0, "a share consumer cannot seek. Reset its group instead");
     bool found = false;
     pthread_mutex_lock(&c->mutex);
     CNK_LIST_EACH (l, &c->slots) {
@@ -357,8 +371,6 @@ static void move(client_slot *slot, int64_t offset) {
     slot->first = -1;
     slot->taken = offset >= 0 ? offset : -1;
 }
-
-static void rest(client_slot *slot, int64_t on) { slot->paused = on; }
 
 int chronik_consumer_seek(chronik_consumer *c, const char *topic, int32_t partition, int64_t offset,
                           chronik_error *err) {

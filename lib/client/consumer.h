@@ -75,6 +75,7 @@ struct chronik_consumer {
     cnk_runtime *rt;
     cnk_runtime_shard *shard;
     _Atomic uint32_t refs;
+    struct client_worker *worker; /* in a share group, it serves all calls; else NULL */
     uint32_t bytes_max;
     int32_t records_max; /* of one event; 0: no limit */
     int32_t poll_interval_ms;

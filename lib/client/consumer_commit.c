@@ -9,6 +9,7 @@
 #include "client/call.h"
 #include "client/consumer.h"
 #include "client/consumer_member.h"
+#include "client/worker_turn.h"
 #include "runtime/runtime.h"
 
 static void answer(client_call *call) {
@@ -120,6 +121,7 @@ int cnk_client_commit_fill(chronik_consumer *c, client_call *call, cnk_group_req
 int chronik_consumer_commit(chronik_consumer *c, chronik_queue *queue, void *opaque) {
     if (!c || !queue || !c->group) return CHRONIK_EINVAL;
     if (cnk_forked(c->rt->process)) return CHRONIK_EFORKED;
+    if (c->worker) return cnk_client_worker_commit(c->worker, queue, opaque);
     pthread_mutex_lock(&c->mutex);
     const bool gone = c->gone;
     pthread_mutex_unlock(&c->mutex);

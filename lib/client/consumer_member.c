@@ -29,12 +29,6 @@ enum { BRIEF_MS = 3000 }; /* in a cluster: the deadline of the calls that a stop
 
 static void join(chronik_consumer *c);
 
-bool cnk_client_group_passes(int error) {
-    return error == CHRONIK_ENOTCOORDINATOR || error == CHRONIK_ECOORDINATORLOADING ||
-           error == CHRONIK_ECOORDINATORUNAVAILABLE || error == CHRONIK_EAGAIN || error == CHRONIK_ENOMEM ||
-           error == CHRONIK_ETIMEDOUT || error == CHRONIK_ESTORAGE;
-}
-
 /* ---- calls to the coordinator --------------------------------------------------------------------------------------
  * Each holds the consumer, and the node's stop, until it is over. */
 

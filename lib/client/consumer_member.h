@@ -12,6 +12,5 @@ void cnk_client_member_end(chronik_consumer *c);           /* leaves the group; 
 bool cnk_client_member_asks(const chronik_consumer *c);    /* something is under way */
 void cnk_client_member_cancel(chronik_consumer *c);        /* all of that */
 void cnk_client_member_commits_done(chronik_consumer *c);  /* no commit is under way */
-bool cnk_client_group_passes(int error);                   /* asked again, it may work */
 
 #endif

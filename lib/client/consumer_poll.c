@@ -20,6 +20,7 @@
 #include "client/consumer_member.h"
 #include "client/consumer_remote.h"
 #include "log/batch_reader.h"
+#include "client/worker_turn.h"
 #include "runtime/runtime.h"
 
 enum { RECHECK_MS = 5000, AGAIN_MS = 100, UNTIL_END_WAIT_MS = 30000 };
@@ -622,6 +623,7 @@ bool cnk_client_event_taken(const client_call *call, int64_t offset, bool record
 int chronik_consumer_poll(chronik_consumer *c, int timeout_ms, chronik_queue *queue, void *opaque) {
     if (!c || !queue || timeout_ms < CHRONIK_UNTIL_END) return CHRONIK_EINVAL;
     if (cnk_forked(c->rt->process)) return CHRONIK_EFORKED;
+    if (c->worker) return cnk_client_worker_poll(c->worker, timeout_ms, queue, opaque);
     pthread_mutex_lock(&c->mutex);
     int rc = c->gone || c->closed                ? CHRONIK_ESHUTDOWN
              : cnk_list_empty(&c->subscriptions) ? CHRONIK_EINVAL

@@ -4,6 +4,7 @@
 
 #include "client/call.h"
 #include "client/consumer_poll.h"
+#include "client/worker_lease.h"
 #include "log/batch_reader.h"
 
 /* The partition at hand; NULL: the event is of none. */
@@ -86,7 +87,7 @@ const void *chronik_event_data(const chronik_event *event, size_t n, size_t *ret
     if (!event || !ret_len || (event->type != CHRONIK_EVENT_FETCHED && event->type != CHRONIK_EVENT_RESTORE))
         return NULL;
     const cnk_log_batch_reader *f = event->fetched;
-    if (n >= f->slice_count) return NULL;
+    if (n >= f->slice_count || cnk_client_lease_of(event)) return NULL;
     if (has_batches(event) && !taken(event, cnk_log_batch_reader_next_offset(f), true)) return NULL;
     *ret_len = f->slices[n].iov_len;
     return f->slices[n].iov_base;
@@ -114,6 +115,8 @@ int chronik_event_record(chronik_event *event, chronik_record *ret_record) {
     if (event->type == CHRONIK_EVENT_ASSIGNED || event->type == CHRONIK_EVENT_REVOKED) return 0;
     if (!has_batches(event)) return event->type == CHRONIK_EVENT_APPLY ? 0 : CHRONIK_EINVAL;
     if (ret_record->size < CNK_RECORD_FIRST || ret_record->size > CNK_SIZED_MAX) return CHRONIK_EINVAL;
+    worker_lease *lease = cnk_client_lease_of(event);
+    if (lease) return cnk_client_lease_record(lease, event->fetched, ret_record);
     int64_t to = -1;
     const int rc = cnk_log_batch_reader_record(event->fetched, ret_record, &to);
     return to < 0 || taken(event, to, rc == 1) ? rc : 0;

@@ -24,4 +24,11 @@ static inline bool cnk_client_leader_passes(int error) {
     return error == CHRONIK_ELEADERUNAVAILABLE || error == CHRONIK_ETIMEDOUT || error == CHRONIK_EAGAIN;
 }
 
+/* Whether a call to a coordinator may succeed later. */
+static inline bool cnk_client_group_passes(int error) {
+    return error == CHRONIK_ENOTCOORDINATOR || error == CHRONIK_ECOORDINATORLOADING ||
+           error == CHRONIK_ECOORDINATORUNAVAILABLE || error == CHRONIK_EAGAIN || error == CHRONIK_ENOMEM ||
+           error == CHRONIK_ETIMEDOUT || error == CHRONIK_ESTORAGE;
+}
+
 #endif

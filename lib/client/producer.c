@@ -37,6 +37,9 @@ static int check_new(cnk_runtime *rt, const char *id, const chronik_consumer *co
         return cnk_error(err, CHRONIK_EINVAL, 0, "a transactional id has 1 to %d bytes", CHRONIK_PRODUCER_ID_MAX);
     if (consumer && (consumer->rt != rt || !consumer->group))
         return cnk_error(err, CHRONIK_EINVAL, 0, "a producer's consumer needs a group, and the same node");
+    if (consumer && consumer->worker)
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "a share consumer takes no part in transactions. Use chronik_consumer_pass_on");
     const int state = atomic_load(&rt->state);
     if (state == CNK_RUNTIME_READY) return 0;
     return cnk_error(err, state < CNK_RUNTIME_READY ? CHRONIK_EBUSY : CHRONIK_ESHUTDOWN, 0, "the node is not ready");

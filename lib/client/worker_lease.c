@@ -1,0 +1,211 @@
+/* See worker_lease.h. */
+#include "client/worker_lease.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/error.h"
+
+static worker_lease *lease_of(cnk_list *node) { return CNK_CONTAINER(node, worker_lease, node); }
+
+static bool is_unsettled(const worker_job *job) { return job->due || job->sent || job->state == JOB_PASSING; }
+
+/* Jobs and acknowledgements both begin with their offset. */
+static int by_offset(const void *a, const void *b) {
+    const int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
+    return (x > y) - (x < y);
+}
+
+worker_job *cnk_client_lease_find(worker_lease *lease, int64_t offset) {
+    return bsearch(&offset, lease->jobs, lease->count, sizeof *lease->jobs, by_offset);
+}
+
+void cnk_client_lease_ack(const worker_lease *lease, worker_job *job, cnk_share_ack_type ack, int32_t delay_ms) {
+    if (!is_unsettled(job)) job->ticket = lease->source->worker->ticket;
+    job->state = ack == CNK_ACK_RENEW ? JOB_OPEN : JOB_CLOSED;
+    job->ack = (uint8_t)ack;
+    job->delay_ms = delay_ms;
+    job->due = true;
+}
+
+void cnk_client_lease_pass(const worker_lease *lease, worker_job *job) {
+    if (!is_unsettled(job)) job->ticket = lease->source->worker->ticket;
+    job->state = JOB_PASSING;
+    job->asked = true;
+}
+
+bool cnk_client_lease_abandon(worker_lease *lease) {
+    bool any = false;
+    lease->abandoned = true;
+    for (worker_job *job = lease->jobs; job < lease->jobs + lease->count; job++) {
+        if (job->state != JOB_UNTAKEN && job->state != JOB_OPEN) continue;
+        cnk_client_lease_ack(lease, job, job->state == JOB_OPEN ? CNK_ACK_RELEASE : CNK_ACK_UNTAKEN, -1);
+        any = true;
+    }
+    return any;
+}
+
+/* ---- the holder ------------------------------------------------------------------------------------------------- */
+
+/* Passes the jobs before the offset, which have no record. An unreadable job uses up its attempts. */
+static void skip_to(worker_lease *lease, int64_t offset) {
+    for (; lease->next < lease->count && lease->jobs[lease->next].offset < offset; lease->next++) {
+        worker_job *job = &lease->jobs[lease->next];
+        if (job->state == JOB_UNTAKEN)
+            cnk_client_lease_ack(lease, job, lease->unreadable ? CNK_ACK_RELEASE : CNK_ACK_GAP, -1);
+    }
+}
+
+/* Notes the result of a read. True: the record is a job for the program. */
+static bool take(worker_lease *lease, int rc, int64_t offset) {
+    lease->unreadable |= rc < 0;
+    if (rc == CHRONIK_ENOMEM) return false;
+    skip_to(lease, rc == 1 ? offset : rc == 0 ? INT64_MAX : lease->jobs[lease->next].offset + 1);
+    if (rc != 1 || lease->next == lease->count || lease->jobs[lease->next].offset != offset) return false;
+    worker_job *job = &lease->jobs[lease->next++];
+    lease->unreadable = false;
+    if (job->state != JOB_UNTAKEN) return false;
+    job->state = JOB_OPEN;
+    lease->deliveries = job->deliveries;
+    return true;
+}
+
+int cnk_client_lease_record(worker_lease *lease, cnk_log_batch_reader *reader, chronik_record *ret_record) {
+    client_worker *w = lease->source->worker;
+    const bool locks = !cnk_forked(w->rt->process);
+    while (lease->next < lease->count) {
+        int64_t end = 0;
+        reader->wanted = lease->jobs[lease->next].offset;
+        const int rc = cnk_log_batch_reader_record(reader, ret_record, &end);
+        if (locks) pthread_mutex_lock(&w->mutex);
+        const bool taken = take(lease, rc, end - 1);
+        if (locks) pthread_mutex_unlock(&w->mutex);
+        if (taken || rc != 1) return rc;
+    }
+    return 0;
+}
+
+static void lease_free(worker_lease *lease) {
+    cnk_list_remove(&lease->node);
+    cnk_free(lease);
+}
+
+void cnk_client_lease_drop(worker_lease *lease) {
+    client_worker *w = lease->source->worker;
+    cnk_free(lease->data.iov_base);
+    pthread_mutex_lock(&w->mutex);
+    const bool any = cnk_client_lease_abandon(lease);
+    lease->held = false;
+    if (w->ended) lease_free(lease);
+    pthread_mutex_unlock(&w->mutex);
+    if (any) cnk_client_worker_wake(w);
+}
+
+/* ---- the shard -------------------------------------------------------------------------------------------------- */
+
+static void note_failure(const worker_source *s, const worker_job *job, int error) {
+    client_worker *w = s->worker;
+    if (!job->asked) return;
+    cnk_error(&w->failed.error, error, 0, "%s. The job may come again: offset %lld in partition %d of topic %s",
+              error == CHRONIK_ERECORDSTATE ? "The lock is lost; renew locks, or lower max.poll.records"
+                                            : chronik_strerror(error),
+              (long long)job->offset, s->route.partition, s->topic->name);
+    if (job->ticket > w->failed.ticket) w->failed.ticket = job->ticket;
+    w->failed.told = false;
+}
+
+/* A job has come again. An acknowledgement from its old lease would hit the new lock. */
+static void supersede(worker_lease *old, worker_lease *lease) {
+    for (worker_job *job = old->jobs; job < old->jobs + old->count; job++) {
+        if ((job->state == JOB_CLOSED && !job->due) || !cnk_client_lease_find(lease, job->offset)) continue;
+        if (is_unsettled(job)) note_failure(old->source, job, CHRONIK_ERECORDSTATE);
+        job->due = false;
+        job->superseded = true;
+        if (job->state != JOB_PASSING) job->state = JOB_CLOSED;
+    }
+}
+
+int cnk_client_lease_fill(worker_lease *lease, worker_source *s) {
+    client_worker *w = s->worker;
+    const cnk_share_part *part = &s->call.part;
+    *lease = (worker_lease){.source = s, .held = true, .data = {cnk_malloc((size_t)part->bytes + 1), part->bytes}};
+    for (const cnk_share_acquired *a = part->acquired; a < part->acquired + part->acquired_count; a++)
+        for (int64_t offset = a->first; offset <= a->last && lease->count < (size_t)w->records_max; offset++)
+            lease->jobs[lease->count++] = (worker_job){.offset = offset, .deliveries = a->deliveries};
+    pthread_mutex_lock(&w->mutex);
+    CNK_LIST_EACH (l, &s->leases) supersede(lease_of(l), lease);
+    cnk_list_push_back(&s->leases, &lease->node);
+    pthread_mutex_unlock(&w->mutex);
+    if (!lease->data.iov_base) return CHRONIK_ENOMEM;
+    cnk_slices_copy(&(cnk_slices){part->slices, 0, part->bytes}, lease->data.iov_base, part->bytes);
+    return 0;
+}
+
+static void each_job(worker_source *s, void (*step)(worker_source *s, worker_job *job)) {
+    pthread_mutex_lock(&s->worker->mutex);
+    CNK_LIST_EACH (l, &s->leases)
+        for (size_t i = 0; i < lease_of(l)->count; i++) step(s, &lease_of(l)->jobs[i]);
+    pthread_mutex_unlock(&s->worker->mutex);
+}
+
+static void send_job(worker_source *s, worker_job *job) {
+    cnk_share_part *part = &s->call.part;
+    if (!job->due || s->sent == s->sent_max) return;
+    job->due = false;
+    job->sent = true;
+    s->sent++;
+    cnk_share_ack *last = part->ack_count > 0 ? &s->acks[part->ack_count - 1] : NULL;
+    if (last && last->last + 1 == job->offset && last->type == job->ack && last->delay_ms == job->delay_ms)
+        last->last++;
+    else if (cnk_array_reserve((void **)&s->acks, &s->ack_capacity, part->ack_count + 1, sizeof *s->acks) == 0)
+        s->acks[part->ack_count++] =
+            (cnk_share_ack){job->offset, job->offset, job->ack, job->delay_ms >= 0, job->delay_ms};
+    else
+        part->ack_error = CHRONIK_ENOMEM;
+}
+
+int cnk_client_leases_send(worker_source *s) {
+    cnk_share_part *part = &s->call.part;
+    s->sent = 0;
+    each_job(s, send_job);
+    if (part->ack_count > 1) qsort(s->acks, part->ack_count, sizeof *s->acks, by_offset);
+    part->acks = s->acks;
+    return part->ack_error;
+}
+
+static void resend_job(worker_source *s, worker_job *job) {
+    (void)s;
+    job->due |= job->sent;
+    job->sent = false;
+}
+
+void cnk_client_leases_resend(worker_source *s) { each_job(s, resend_job); }
+
+static void settle_job(worker_source *s, worker_job *job) {
+    const int error = s->call.part.ack_error;
+    if (job->sent && error) note_failure(s, job, error == CHRONIK_ECANCELED ? CHRONIK_ESHUTDOWN : error);
+    if (job->sent && job->due && job->ack == CNK_ACK_RENEW) job->due = false; /* it has just been renewed */
+    job->sent = false;
+}
+
+void cnk_client_leases_settle(worker_source *s) { each_job(s, settle_job); }
+
+static uint64_t sweep(worker_lease *lease, uint64_t lowest) {
+    bool needed = lease->held;
+    for (const worker_job *job = lease->jobs; job < lease->jobs + lease->count; job++) {
+        if (!is_unsettled(job)) continue;
+        needed = true;
+        if (job->ticket < lowest) lowest = job->ticket;
+    }
+    if (!needed) lease_free(lease);
+    return lowest;
+}
+
+uint64_t cnk_client_leases_sweep(client_worker *w) {
+    uint64_t lowest = UINT64_MAX;
+    CNK_LIST_EACH (node, &w->sources) {
+        worker_source *s = CNK_CONTAINER(node, worker_source, node);
+        CNK_LIST_EACH (l, &s->leases) lowest = sweep(lease_of(l), lowest);
+    }
+    return lowest;
+}

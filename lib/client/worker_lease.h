@@ -1,0 +1,66 @@
+/* A lease: the jobs of one fetch, and their acknowledgements. It has room for all of them, so that acknowledging and
+ * freeing an event cannot fail.
+ *
+ *   UNTAKEN ──the program reads it──► OPEN ◄──► PASSING
+ *      └───────────────────────────────┴───────────┴──► CLOSED: acknowledged, or its lock is lost */
+#ifndef CNK_CLIENT_WORKER_LEASE_H
+#define CNK_CLIENT_WORKER_LEASE_H
+
+#include "client/worker.h"
+
+enum { JOB_UNTAKEN, JOB_OPEN, JOB_PASSING, JOB_CLOSED };
+
+typedef struct worker_job {
+    int64_t offset;
+    uint64_t ticket;
+    int32_t delay_ms; /* -1: the group's */
+    int16_t deliveries;
+    uint8_t state, ack;
+    bool due, sent;  /* an acknowledgement waits; one is under way */
+    bool asked;      /* by the program, which hears of a failure */
+    bool superseded; /* a later lease has the job */
+} worker_job;
+
+typedef struct worker_lease {
+    cnk_list node; /* in source->leases */
+    worker_source *source;
+    bool held;      /* by a poll or its event */
+    bool abandoned; /* the program can acknowledge no more */
+    /* the holder's */
+    struct iovec data; /* a copy: jobs may take long, and must not pin the log's memory */
+    size_t next;       /* the job to read */
+    bool unreadable;   /* the last read has failed, so a missing record proves no gap */
+    int deliveries;    /* of the job that was read last */
+    size_t count;
+    worker_job jobs[]; /* by offset */
+} worker_lease;
+
+/* NULL: the event has no jobs. */
+static inline worker_lease *cnk_client_lease_of(const chronik_event *event) {
+    const client_call *call = event && event->type == CHRONIK_EVENT_FETCHED ? cnk_call_of(event) : NULL;
+    return call ? call->jobs.lease : NULL;
+}
+
+/* ---- with the worker's mutex ---- */
+
+worker_job *cnk_client_lease_find(worker_lease *lease, int64_t offset); /* NULL: it has no such job */
+void cnk_client_lease_ack(const worker_lease *lease, worker_job *job, cnk_share_ack_type ack, int32_t delay_ms);
+void cnk_client_lease_pass(const worker_lease *lease, worker_job *job);
+bool cnk_client_lease_abandon(worker_lease *lease); /* gives back the jobs that are left; false: there were none */
+/* Frees the finished leases. Returns the lowest ticket of an unsettled acknowledgement; UINT64_MAX: there is none. */
+uint64_t cnk_client_leases_sweep(client_worker *w);
+
+/* ---- these take the mutex ---- */
+
+/* For the holder: chronik_event_record, and the end of its hold. */
+int cnk_client_lease_record(worker_lease *lease, cnk_log_batch_reader *reader, chronik_record *ret_record);
+void cnk_client_lease_drop(worker_lease *lease);
+
+/* The rest is for the shard. Fills a lease from the source's answer; the caller holds it even after ENOMEM. */
+int cnk_client_lease_fill(worker_lease *lease, worker_source *source);
+/* Puts due acknowledgements into the source's call. Returns 0 or ENOMEM. */
+int cnk_client_leases_send(worker_source *source);
+void cnk_client_leases_resend(worker_source *source); /* none of them was applied */
+void cnk_client_leases_settle(worker_source *source); /* with the call's ack_error */
+
+#endif

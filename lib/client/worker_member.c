@@ -1,0 +1,213 @@
+/* See worker_member.h. A poll stores the group's options, makes the missing topics, and joins. Heartbeats then go on
+ * until the worker is closed, or has not polled for max.poll.interval.ms.
+ *
+ * An assignment only tells the worker that the group has a state. It reads all partitions, so that no job waits for a
+ * member that is busy or dead. */
+#include "client/worker_member.h"
+
+#include <string.h>
+
+#include "base/error.h"
+#include "meta/group_config.h"
+
+#define START_OPTION "share.auto.offset.reset"
+enum { BEAT_DEADLINE_MS = 3000 }; /* in a cluster; a stop waits for the heartbeat */
+
+static bool passes(int error) {
+    return cnk_client_group_passes(error) || cnk_client_leader_passes(error) || error == CHRONIK_ENOTCONTROLLER ||
+           error == CHRONIK_ETOPICEXISTS;
+}
+
+static void step_ended(client_worker *w, int error, cnk_text why, cnk_text subject) {
+    worker_member *m = &w->member;
+    const uint64_t now = cnk_client_worker_now(w);
+    if (error) m->retry_ns = now + WORKER_RETRY_MS * WORKER_NS_OF_MS;
+    m->step = STEP_NONE;
+    cnk_client_worker_wake(w);
+    cnk_client_outage_note(&m->outage, error, m->asked_ns);
+    if (!error || (passes(error) && !cnk_client_outage_is_long(&m->outage, now))) return;
+    if (why.len == 0) why = cnk_text_of(chronik_strerror(error));
+    cnk_error(&w->poll.error, error, 0, "%.*s (%s)", (int)why.len, why.p, subject.p);
+    m->outage.error = 0;
+}
+
+/* ---- options ---------------------------------------------------------------------------------------------------- */
+
+/* Both return NULL if the option is not set. */
+static const char *wanted_option(const client_worker *w, const char *name) {
+    for (size_t i = 0; i < w->option_count; i++)
+        if (strcmp(w->options[i].name.p, name) == 0) return w->options[i].value.p;
+    return NULL;
+}
+
+static const char *stored_option(const client_worker *w, const char *name) {
+    const cnk_meta_group *group = cnk_meta_group_find(cnk_shard_image(w->shard->broker), w->group);
+    for (size_t i = 0; group && i < group->config_count; i++)
+        if (strcmp(group->configs[i].name, name) == 0) return group->configs[i].value;
+    return NULL;
+}
+
+static bool options_are_stored(const client_worker *w) {
+    for (size_t i = 0; i < w->option_count; i++) {
+        const char *value = stored_option(w, w->options[i].name.p);
+        if (!value || strcmp(value, w->options[i].value.p) != 0) return false;
+    }
+    return true;
+}
+
+static void configured(cnk_alter_configs *op) {
+    client_worker *w = op->arg;
+    w->member.configured = op->topics->error == 0;
+    step_ended(w, op->topics->error, cnk_text_of(op->topics->error_text), w->group);
+}
+
+static void configure(client_worker *w) {
+    static const uint8_t all_set[WORKER_OPTIONS_MAX + 1] = {CNK_CHANGE_SET};
+    worker_member *m = &w->member;
+    if (w->from_start && !wanted_option(w, START_OPTION) && !stored_option(w, START_OPTION))
+        w->options[w->option_count++] = (cnk_topic_setting){cnk_text_of(START_OPTION), cnk_text_of("earliest")};
+    m->step = STEP_CONFIGURES;
+    m->altered = (cnk_alter_topic){
+        .group = true, .name = w->group, .settings = w->options, .changes = all_set, .setting_count = w->option_count};
+    m->alter = (cnk_alter_configs){.context = &w->context,
+                                   .timeout_ms = CALL_TIMEOUT_MS,
+                                   .topics = &m->altered,
+                                   .topic_count = 1,
+                                   .done = configured,
+                                   .arg = w};
+    const int rc = options_are_stored(w) ? CNK_DONE : cnk_broker_alter_configs(w->shard->broker, &m->alter);
+    if (rc < 0) m->altered.error = rc;
+    if (rc != CNK_PENDING) configured(&m->alter);
+}
+
+/* ---- topics ----------------------------------------------------------------------------------------------------- */
+
+typedef enum topic_use { FOR_JOBS, FOR_GROUPS, FOR_LETTERS } topic_use;
+
+static void created(cnk_create_topics *op) {
+    step_ended(op->arg, op->topics->error, cnk_text_of(op->topics->error_text), op->topics->name);
+}
+
+static void create(client_worker *w, const char *name, topic_use use) {
+    static const char option[] = "errors.deadletterqueue.group.enable";
+    static const cnk_topic_setting takes_letters = {{option, sizeof option - 1}, {"true", 4}};
+    worker_member *m = &w->member;
+    m->step = STEP_CREATES;
+    m->created = (cnk_create_topic){.name = cnk_text_of(name),
+                                    .partitions = -1,
+                                    .replication = -1,
+                                    .settings = &takes_letters,
+                                    .setting_count = use == FOR_LETTERS};
+    m->create = (cnk_create_topics){.context = &w->context,
+                                    .timeout_ms = CALL_TIMEOUT_MS,
+                                    .automatic = use != FOR_LETTERS,
+                                    .coordinator = use == FOR_GROUPS,
+                                    .topics = &m->created,
+                                    .topic_count = 1,
+                                    .done = created,
+                                    .arg = w};
+    const int rc = cnk_broker_create_topics(w->shard->broker, &m->create);
+    if (rc < 0) m->created.error = rc;
+    if (rc != CNK_PENDING) created(&m->create);
+}
+
+/* False: all is ready for the join. */
+static bool set_up(client_worker *w, const char *missing) {
+    const char *letters = wanted_option(w, CNK_GROUP_DEAD_LETTER_TOPIC);
+    if (!w->member.configured)
+        configure(w);
+    else if (letters && letters[0] && !cnk_meta_topic_any(cnk_shard_image(w->shard->broker), letters, strlen(letters)))
+        create(w, letters, FOR_LETTERS);
+    else if (missing)
+        create(w, missing, FOR_JOBS);
+    else if (cnk_broker_group_partitions(w->shard->broker) == 0)
+        create(w, CNK_COORD_GROUPS_TOPIC, FOR_GROUPS);
+    else
+        return false;
+    return true;
+}
+
+/* ---- heartbeats ------------------------------------------------------------------------------------------------- */
+
+static void beaten(cnk_group_call *op) {
+    client_worker *w = op->arg;
+    worker_member *m = &w->member;
+    const cnk_group_request *call = &op->call;
+    int error = call->head.error;
+    m->epoch = error ? CNK_MEMBER_JOINS : call->ret_generation; /* a join is always valid, and costs no lock */
+    if (call->generation == CNK_MEMBER_LEAVES) {
+        m->known = false;
+        m->epoch = error = 0;
+    } else if (!error) {
+        m->assigned |= call->heartbeat.ret_assignment.count > 0;
+        const int32_t interval_ms = m->assigned ? call->heartbeat.ret_interval_ms : WORKER_RETRY_MS;
+        m->beat_ns = cnk_client_worker_now(w) + (uint64_t)interval_ms * WORKER_NS_OF_MS;
+    } else if (!passes(error)) {
+        m->assigned = false;
+        if (call->generation != CNK_MEMBER_JOINS) error = 0; /* the group has dropped the member */
+    }
+    step_ended(w, error, call->ret_message, w->group);
+    cnk_broker_group_end(op);
+    cnk_free(m->names);
+    m->names = NULL;
+}
+
+static int tell_topics(client_worker *w, cnk_group_heartbeat *h) {
+    worker_member *m = &w->member;
+    pthread_mutex_lock(&w->mutex);
+    h->has_topics = true;
+    h->topics.at = m->names = cnk_calloc(w->topic_count, sizeof *m->names);
+    CNK_LIST_EACH (l, &w->topics)
+        if (m->names) m->names[h->topics.count++] = cnk_text_of(CNK_CONTAINER(l, worker_topic, node)->name);
+    pthread_mutex_unlock(&w->mutex);
+    m->topics_told = h->topics.count;
+    return m->names ? 0 : CHRONIK_ENOMEM;
+}
+
+static void beat(client_worker *w, int32_t epoch) {
+    worker_member *m = &w->member;
+    const bool in_cluster = cnk_client_worker_in_cluster(w);
+    m->step = STEP_BEATS;
+    m->known = true;
+    m->context = w->context;
+    if (in_cluster) m->context.deadline_ns = m->asked_ns + BEAT_DEADLINE_MS * WORKER_NS_OF_MS;
+    m->beat = (cnk_group_call){.context = &m->context, .partition = -1, .done = beaten, .arg = w};
+    m->beat.call = (cnk_group_request){.head = {.kind = CNK_GROUP_MEMBER_HEARTBEAT, .key = w->group},
+                                       .type = CNK_GROUP_SHARE,
+                                       .version = 1,
+                                       .member_id = cnk_text_of(m->id),
+                                       .generation = epoch,
+                                       .client_id = w->context.client_id,
+                                       .client_host = cnk_text_of(in_cluster ? m->host : "/"),
+                                       .rebalance_timeout_ms = -1};
+    int rc = epoch == CNK_MEMBER_JOINS ? tell_topics(w, &m->beat.call.heartbeat) : 0;
+    if (rc == 0) rc = cnk_broker_group(w->shard->broker, &m->beat);
+    if (rc < 0) m->beat.call.head.error = rc;
+    if (rc != CNK_PENDING) beaten(&m->beat);
+}
+
+uint64_t cnk_client_worker_member_advance(client_worker *w, const char *missing) {
+    worker_member *m = &w->member;
+    if (m->step != STEP_NONE || w->canceled) return UINT64_MAX;
+    const uint64_t now = m->asked_ns = cnk_client_worker_now(w);
+    if (w->closed || (!w->poll.call && now - w->poll.ended_ns >= (uint64_t)w->poll_interval_ms * WORKER_NS_OF_MS)) {
+        m->assigned = false;
+        if (m->known) beat(w, CNK_MEMBER_LEAVES);
+        return UINT64_MAX;
+    }
+    if (now < m->retry_ns) return m->retry_ns;
+    if (m->topics_told != w->topic_count) m->epoch = CNK_MEMBER_JOINS;
+    const bool joins = m->epoch == CNK_MEMBER_JOINS;
+    if (!joins && now >= m->beat_ns)
+        beat(w, m->epoch);
+    else if ((w->poll.call ? !set_up(w, missing) : m->assigned) && joins)
+        beat(w, CNK_MEMBER_JOINS);
+    return m->step == STEP_NONE && !joins ? m->beat_ns : UINT64_MAX;
+}
+
+void cnk_client_worker_member_cancel(client_worker *w) {
+    worker_member *m = &w->member;
+    if (w->canceled && m->step == STEP_BEATS) cnk_broker_group_cancel(&m->beat);
+    if (!w->canceled && m->step == STEP_CONFIGURES) cnk_broker_alter_configs_cancel(&m->alter);
+    if (!w->canceled && m->step == STEP_CREATES) cnk_broker_create_topics_cancel(&m->create);
+}
