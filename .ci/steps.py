@@ -208,6 +208,7 @@ BY_PATH = [
     script('deploy/ci_operator_source', 240, 'tools/operator tools/deploy/k8s tools/deploy/chart', wide=True),
     script('deploy/ci_operator', 290, 'tools/operator tools/deploy/k8s lib/controller/shrink.* lib/rest/admin_may_stop.* lib/rest/admin_status.*'),
     script('deploy/ci_operator_kinds', 120, 'tools/operator tools/deploy/k8s tools/deploy/chart'),
+    script('deploy/ci_clouds', 280, 'tools/deploy/deploy-* tools/deploy/cloud tools/package/debian tests/deploy/clouds tests/package/bare.py'),
 ]
 # Compares what the suites of clients have left, so it comes last.
 TABLE = Step('table', 2, 'tests/clients/table', '* *.md', gate=True)

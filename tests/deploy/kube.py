@@ -60,15 +60,19 @@ def install_programs():
     os.environ['PATH'] = f'{PREFIX}/bin:' + os.environ['PATH']
 
 
-def isolate():
-    """Installs the programs, and runs the script again in namespaces without a network. All its processes end with it."""
-    if ISOLATED:
-        return
+def need_namespaces():
     if missing := [name for name in ('ip', 'nft', 'nsenter', 'unshare', 'openssl', 'hostname') if not shutil.which(name)]:
         skip(f'{missing[0]} is missing')
     trial = 'ip link add one type bridge; ip link add two type veth; nft add table ip trial; grep overlay /proc/filesystems'
     if subprocess.run([*UNSHARE, 'sh', '-ec', trial], capture_output=True).returncode:
         skip('this takes root, and a kernel with namespaces, bridges, nftables and overlayfs')
+
+
+def isolate():
+    """Installs the programs, and runs the script again in namespaces without a network. All its processes end with it."""
+    if ISOLATED:
+        return
+    need_namespaces()
     need(busybox='busybox-static', update_ca_certificates='ca-certificates')  # for image_root()
     install_programs()
     install(CLIENT_FOLDER, sys.executable, '-m', 'pip', '-q', '--disable-pip-version-check', 'install', '--target', CLIENT_FOLDER, CLIENT)

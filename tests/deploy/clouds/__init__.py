@@ -1,0 +1,1 @@
+"""Emulated clouds for tools/deploy/deploy-*.sh. ../README.md says which parts are real."""
