@@ -141,6 +141,15 @@ static char *authenticate(node *n, const void *text, size_t len) {
     return copy;
 }
 
+/* RFC 7628: after a refusal the client sends 0x01, and then hears the reason. */
+static void show_token(node *n) {
+    const char *message = ctl_text("n,,\1auth=Bearer %s\1\1", ctl_token());
+    char *status = authenticate(n, message, strlen(message));
+    const bool refused = status && status[0];
+    free(status);
+    if (refused) free(authenticate(n, "\1", 1));
+}
+
 static void log_in(node *n) {
     wire_request q = ctl_request(WIRE_SASL_HANDSHAKE);
     wire_text(&q, ctl_secure.mechanism);
@@ -156,6 +165,10 @@ static void log_in(node *n) {
     }
     if (error) ctl_die(CTL_FAILED, "%s:%d wants no login here: %s", n->host, n->port, ctl_error(error, NULL));
     free(a.data);
+    if (ctl_secure.token_file) {
+        show_token(n);
+        return;
+    }
     if (strcmp(ctl_secure.mechanism, "PLAIN") == 0) {
         const size_t user = strlen(ctl_secure.user), password = strlen(ctl_secure.password);
         char *text = ctl_alloc(user + password + 3, 1);

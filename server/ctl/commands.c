@@ -10,6 +10,7 @@
 #include "daemon.h"
 #include "group.h"
 #include "produce.h"
+#include "token.h"
 #include "topic.h"
 #include "user.h"
 
@@ -22,6 +23,7 @@ const ctl_option_row ctl_option_rows[CTL_OPTIONS] = {
     [CTL_COMMAND_CONFIG] = {0, "command-config", "FILE",
                             "Properties of a Kafka client, for logins and TLS. Unset: $CHRONIK_COMMAND_CONFIG."},
     [CTL_PROPERTY] = {'X', "property", "NAME=VALUE", "A property of a Kafka client. May be given more than once."},
+    [CTL_TOKEN_FILE] = {0, "token-file", "FILE", "Log in with the token (JWT) in this file."},
     [CTL_JSON] = {0, "json", NULL, "Print JSON; produce: read a line of JSON for each record, as consume prints it."},
     [CTL_YES] = {'y', "yes", NULL, "Do not ask for confirmation."},
     [CTL_TIMEOUT] = {0, "timeout", "SECONDS", "How long to wait for an answer. Default: 30."},
@@ -60,6 +62,11 @@ const ctl_option_row ctl_option_rows[CTL_OPTIONS] = {
     [CTL_CLUSTER] = {0, "cluster", NULL, "The ACL applies to the cluster."},
     [CTL_HOST] = {0, "host", "ADDRESS", "The ACL applies only to clients at this address."},
     [CTL_DENY] = {0, "deny", NULL, "Deny the operation, even if another ACL allows it."},
+    [CTL_KEY_FILE] = {0, "key-file", "FILE", "The private key. Default: token-key.pem."},
+    [CTL_JWKS_FILE] = {0, "jwks-file", "FILE", "The public keys, to which the new one is added. Default: jwks.json."},
+    [CTL_FOR] = {0, "for", "TIME", "How long the token is valid, for example 15m or 30d. Default: 1h."},
+    [CTL_ISSUER] = {0, "issuer", "NAME", "The token's claim iss. Default: chronik."},
+    [CTL_AUDIENCE] = {0, "audience", "NAME", "The token's claim aud. Default: chronik."},
     [CTL_MECHANISM] = {0, "mechanism", "NAME", "SCRAM-SHA-256 or SCRAM-SHA-512. Unset: both."},
 };
 
@@ -99,6 +106,10 @@ const ctl_command ctl_commands[] = {
      "Create a user, or change a password. The password comes from a prompt, or from the first line of standard input.",
      false},
     {"user", "delete", "USER…", 1, -1, 0, ctl_user_delete, "Delete users, so that they cannot log in.", false},
+    {"token", "key", "", 0, 0, O(KEY_FILE) | O(JWKS_FILE), ctl_token_key,
+     "Make a key that signs tokens. It prints the options with which a broker accepts them.", false},
+    {"token", "sign", "USER", 1, 1, O(KEY_FILE) | O(FOR) | O(ISSUER) | O(AUDIENCE), ctl_token_sign,
+     "Print a token that logs in as this user.", false},
     {"cluster", "status", "", 0, 0, 0, ctl_cluster, "The nodes, and partitions that need attention.", true},
     {"cluster", "add-node", "ID", 1, 1, 0, ctl_cluster, "Add a new node that waits with an empty data directory.",
      true},

@@ -11,6 +11,7 @@ typedef enum ctl_option { /* places in the table of options */
                           CTL_BROKERS,
                           CTL_COMMAND_CONFIG,
                           CTL_PROPERTY,
+                          CTL_TOKEN_FILE,
                           CTL_JSON,
                           CTL_YES,
                           CTL_TIMEOUT,
@@ -40,6 +41,11 @@ typedef enum ctl_option { /* places in the table of options */
                           CTL_CLUSTER,
                           CTL_HOST,
                           CTL_DENY,
+                          CTL_KEY_FILE,
+                          CTL_JWKS_FILE,
+                          CTL_FOR,
+                          CTL_ISSUER,
+                          CTL_AUDIENCE,
                           CTL_MECHANISM,
                           CTL_OPTIONS
 } ctl_option;

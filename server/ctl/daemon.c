@@ -29,8 +29,8 @@ static char *carry(const char *host, const char *port, const char *request, char
     if (!ctl_stream_open(&s, host, (int)strtol(port, NULL, 10), http_timeout_s * 1000, why, HTTP_WHY_BYTES))
         return NULL;
     if (!s.tls && http_authorization && strstr(request, http_authorization) && !http_is_local(s.fd))
-        ctl_die(CTL_USAGE, "the password is not sent to %s without TLS: -X ssl.ca.location=FILE, or --admin-api-key",
-                host);
+        ctl_die(CTL_USAGE, "the %s is not sent to %s without TLS: -X ssl.ca.location=FILE, or --admin-api-key",
+                ctl_secure.token_file ? "token" : "password", host);
     if (ctl_stream_send(&s, request, strlen(request))) answer = http_receive_all(ctl_stream_some, &s);
     if (!answer || !answer[0]) snprintf(why, HTTP_WHY_BYTES, "it has closed the connection");
     ctl_stream_close(&s);
@@ -41,7 +41,8 @@ static char *carry(const char *host, const char *port, const char *request, char
 
 static void follow_properties(void) {
     if (ctl_secure.tls || ctl_secure.login) http_transport = carry;
-    if (!ctl_secure.login) return;
+    if (ctl_secure.token_file) http_authorization = ctl_text("Bearer %s", ctl_token());
+    if (!ctl_secure.login || ctl_secure.token_file) return;
     const char *pair = ctl_text("%s:%s", ctl_secure.user, ctl_secure.password);
     unsigned char *text = ctl_alloc(strlen(pair) / 3 + 2, 4);
     EVP_EncodeBlock(text, (const unsigned char *)pair, (int)strlen(pair));

@@ -5,12 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/stat.h>
 
 #include "options.h"
 #include "print.h"
 #include "stream.h"
 
-enum { PROPERTIES_MAX = 256 };
+enum { PROPERTIES_MAX = 256, TOKEN_BYTES_MAX = 16384 };
 
 #define NO_BREAK_SPACE "\xc2\xa0"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
@@ -100,8 +101,7 @@ static void read_line(char *line, const char *place) {
     set(name, value ? value : "", place);
 }
 
-/* The whole text, without a byte order mark. */
-static char *text_of_file(const char *path) {
+char *ctl_file_text(const char *path) {
     FILE *f = fopen(path, "re");
     char *read = NULL;
     size_t room = 0;
@@ -115,12 +115,31 @@ static char *text_of_file(const char *path) {
     return text;
 }
 
+const char *ctl_token(void) {
+    static _Thread_local char token[TOKEN_BYTES_MAX + 1];
+    static const char *first; /* a pipe can be read only once */
+    char line[TOKEN_BYTES_MAX + 3] = "";
+    struct stat st;
+    const bool reads = !first || (stat(ctl_secure.token_file, &st) == 0 && S_ISREG(st.st_mode));
+    FILE *f = reads ? fopen(ctl_secure.token_file, "re") : NULL;
+    if (!f && !first) ctl_die(CTL_USAGE, "%s: %s", ctl_secure.token_file, strerror(errno));
+    if (f && !fgets(line, sizeof line, f)) line[0] = '\0';
+    if (f) fclose(f);
+    const size_t len = strspn(line, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_.=");
+    if (len <= TOKEN_BYTES_MAX && memchr(line, '.', len) && strchr("\r\n", line[len]))
+        snprintf(token, sizeof token, "%.*s", (int)len, line);
+    if (!first && !token[0])
+        ctl_die(CTL_USAGE, "%s: its first line is no token (JWT) of up to 16 KiB", ctl_secure.token_file);
+    if (!first) first = ctl_text("%s", token);
+    return token[0] ? token : first;
+}
+
 /* Lines end with LF, CR LF or CR. */
 static void read_file(const char *path) {
     char *whole = ctl_text("%s", "");
     const char *place = path;
     int number = 1;
-    for (char *line = text_of_file(path), *next; *line; line = next, number++) {
+    for (char *line = ctl_file_text(path), *next; *line; line = next, number++) {
         const size_t n = strcspn(line, "\r\n");
         size_t slashes = 0;
         next = line + n + (line[n] == '\r' && line[n + 1] == '\n' ? 2 : line[n] != '\0');
@@ -189,6 +208,8 @@ static const char *login_mistake(void) {
 static void follow_login(void) {
     static const char *const known[] = {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"};
     const char *mistake = login_mistake();
+    if (strcasecmp(ctl_secure.mechanism, "OAUTHBEARER") == 0 && ctl_secure.login)
+        ctl_die(CTL_USAGE, "sasl.mechanism is OAUTHBEARER; name the token with --token-file FILE");
     if (mistake && ctl_secure.login) ctl_die(CTL_USAGE, "%s", mistake);
     if (mistake && !said.protocol) ctl_note("%s", mistake); /* the broker may need no login */
     if (!ctl_secure.login) return;
@@ -206,6 +227,13 @@ static void follow_login(void) {
             ctl_secure.mechanism);
 }
 
+static void follow_token(void) {
+    ctl_secure.login = true;
+    ctl_secure.mechanism = "OAUTHBEARER";
+    ctl_secure.user = ctl_text("the token in %s", ctl_secure.token_file);
+    ctl_token();
+}
+
 void ctl_properties_read(ctl *c) {
     const char *file = ctl_value(c, CTL_COMMAND_CONFIG), *typed;
     if (!file) file = getenv("CHRONIK_COMMAND_CONFIG");
@@ -221,7 +249,11 @@ void ctl_properties_read(ctl *c) {
     if (said.jaas && !ctl_secure.user) ctl_secure.user = jaas_value(said.jaas, "username");
     if (said.jaas && !ctl_secure.password) ctl_secure.password = jaas_value(said.jaas, "password");
     follow_protocol();
-    follow_login();
+    ctl_secure.token_file = ctl_value(c, CTL_TOKEN_FILE);
+    if (ctl_secure.token_file)
+        follow_token();
+    else
+        follow_login();
     if (!ctl_secure.tls) return;
     if (ctl_secure.ca) ctl_secure.ca = ctl_pem_read(ctl_secure.ca, said.store_password);
     if (said.key_store) ctl_secure.certificate = ctl_secure.key = said.key_store;

@@ -10,6 +10,7 @@ typedef struct ctl_security {
     bool tls, login;
     bool any_certificate, any_name; /* checks that are turned off */
     const char *mechanism, *user, *password;
+    const char *token_file;             /* instead of a password; NULL: none */
     const char *ca, *certificate, *key; /* PEM; NULL: the system's authorities; no certificate of the client's */
     const char *key_password;
 } ctl_security;
@@ -24,5 +25,9 @@ typedef struct ctl_property {
 } ctl_property;
 extern ctl_property *ctl_properties; /* those that are not about security */
 extern int ctl_property_count;
+
+char *ctl_file_text(const char *path); /* without a byte order mark */
+/* The token in ctl_secure.token_file, until the next call. The file is read each time; if it has no token now, the last one stays. */
+const char *ctl_token(void);
 
 #endif

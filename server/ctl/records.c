@@ -52,14 +52,27 @@ void ctl_records_set(rd_kafka_conf_t *conf, const char *name, const char *value)
     if (rd_kafka_conf_set(conf, name, value, why, sizeof why) != RD_KAFKA_CONF_OK) ctl_die(CTL_USAGE, "%s", why);
 }
 
+/* On librdkafka's thread, which asks again before the time that it is told. So a renewed file counts within seconds. */
+static void on_token_due(rd_kafka_t *rk, const char *config, void *opaque) {
+    char why[512];
+    (void)config;
+    (void)opaque;
+    if (rd_kafka_oauthbearer_set_token(rk, ctl_token(), ((int64_t)time(NULL) + 5) * 1000, "token", NULL, 0, why,
+                                       sizeof why))
+        rd_kafka_oauthbearer_set_token_failure(rk, why);
+}
+
 static void set_security(rd_kafka_conf_t *conf) {
     const ctl_security *s = &ctl_secure;
     ctl_records_set(conf, "security.protocol",
                     s->login ? s->tls ? "sasl_ssl" : "sasl_plaintext"
                     : s->tls ? "ssl"
                              : "plaintext");
-    if (s->login) {
-        ctl_records_set(conf, "sasl.mechanism", s->mechanism);
+    if (s->login) ctl_records_set(conf, "sasl.mechanism", s->mechanism);
+    if (s->token_file) {
+        rd_kafka_conf_set_oauthbearer_token_refresh_cb(conf, on_token_due);
+        rd_kafka_conf_enable_sasl_queue(conf, 1);
+    } else if (s->login) {
         ctl_records_set(conf, "sasl.username", s->user);
         ctl_records_set(conf, "sasl.password", s->password);
     }
@@ -100,6 +113,8 @@ rd_kafka_t *ctl_records_open(rd_kafka_type_t type, rd_kafka_conf_t *conf) {
     set_properties(conf, true);
     rd_kafka_t *rk = rd_kafka_new(type, conf, why, sizeof why);
     if (!rk) ctl_die(CTL_USAGE, "%s", why);
+    if (ctl_secure.token_file && rd_kafka_sasl_background_callbacks_enable(rk))
+        ctl_die(CTL_FAILED, "librdkafka cannot start its thread for tokens");
     sigaction(SIGINT, &action, NULL);
     sigaction(SIGTERM, &action, NULL);
     return rk;
