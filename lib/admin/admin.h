@@ -23,8 +23,9 @@ typedef struct cnk_admin_item { /* a topic of the request, and what became of it
     size_t setting_count;
     const uint8_t *changes; /* of settings: CNK_CHANGE_*; NULL: they are the whole */
     bool assigned;
-    bool broker; /* configurations of a broker, or of all of them */
-    bool group;  /* configurations of a group */
+    bool broker;       /* configurations of a broker, or of all of them */
+    bool group;        /* configurations of a group */
+    bool subscription; /* configurations of a subscription to clients' metrics */
     cnk_level level;
     /* answered */
     int error;
@@ -46,7 +47,8 @@ typedef enum cnk_admin_kind {
     CNK_ADMIN_REASSIGN,
     CNK_ADMIN_USERS,
     CNK_ADMIN_ACLS,
-    CNK_ADMIN_QUOTAS
+    CNK_ADMIN_QUOTAS,
+    CNK_ADMIN_TOKENS
 } cnk_admin_kind; /* nodes tell each other these numbers */
 
 typedef struct cnk_admin_asker { /* mutation_quota.c */
@@ -110,6 +112,7 @@ void cnk_admin_alter_configs(cnk_admin *admin);
 void cnk_admin_set_levels(cnk_admin *admin);
 void cnk_admin_reassign(cnk_admin *admin);
 void cnk_admin_alter_users(cnk_admin *admin);
+void cnk_admin_alter_token(cnk_admin *admin);
 void cnk_admin_alter_acls(cnk_admin *admin);
 void cnk_admin_alter_quotas(cnk_admin *admin);
 

@@ -1,4 +1,4 @@
-/* Adding partitions to topics, and changing configurations of topics, brokers and groups.
+/* Adding partitions to topics, and changing configurations of topics, brokers, groups and subscriptions.
  *
  * Shard 0 checks the request against the head (the metadata with all proposed changes) and commits the change. The
  * answer comes when every shard knows it. admin.c shows the steps. */
@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "meta/group_config.h"
 #include "meta/machine_topic.h"
+#include "meta/subscriptions.h"
 #include "meta/view_topic.h"
 #include "shard/features.h"
 #include "shard/publish.h"
@@ -183,7 +184,9 @@ int cnk_broker_alter_configs(cnk_shard *shard, cnk_alter_configs *op) {
         rc = cnk_admin_text(admin, t->name.p ? t->name : (cnk_text){"", 0}, &item->name);
         item->broker = t->broker;
         item->group = t->group;
+        item->subscription = t->subscription;
         item->id = t->view_id;
+        if (t->subscription && !cnk_meta_subscriptions_allowed(shard->image)) rc = CHRONIK_EUNSUPPORTED;
         /* An earlier release would take the group for a topic. */
         if (t->group && !cnk_meta_feature_allowed(shard->image->features, CNK_FEATURE_GROUP_CONFIGS, 1))
             rc = CHRONIK_EUNSUPPORTED;
@@ -203,7 +206,7 @@ void cnk_broker_alter_configs_cancel(cnk_alter_configs *op) {
     if (op->admin) cnk_admin_end(op->admin, CHRONIK_ECANCELED);
 }
 
-static bool is_topic(const cnk_admin_item *item) { return !item->broker && !item->group; }
+static bool is_topic(const cnk_admin_item *item) { return !item->broker && !item->group && !item->subscription; }
 
 /* The groups and bytes that a request has added so far. */
 typedef struct group_growth {
@@ -225,12 +228,24 @@ static int check_group_room(const cnk_meta_image *head, cnk_admin_item *item, si
                             CNK_META_GROUPS_MAX, CNK_META_GROUPS_BYTES_MAX >> 20);
 }
 
+/* *added: by the request so far. */
+static int check_subscription_room(const cnk_meta_image *head, cnk_admin_item *item, size_t configs, size_t *added) {
+    if (item->name.len == 0 || item->name.len > CNK_SUBSCRIPTION_NAME_MAX)
+        return cnk_admin_refuse(item, CHRONIK_EINVALIDREQUEST, "A subscription's name has 1 to %d bytes.",
+                                CNK_SUBSCRIPTION_NAME_MAX);
+    if (configs == 0 || cnk_meta_subscription_find(head, item->name)) return 0;
+    if (cnk_meta_subscription_count(head) + ++*added <= CNK_SUBSCRIPTIONS_MAX) return 0;
+    return cnk_admin_refuse(item, CHRONIK_EPOLICY, "There are at most %d subscriptions. Delete one.",
+                            CNK_SUBSCRIPTIONS_MAX);
+}
+
 static void propose_configs(cnk_wait *wait, int rc) {
     cnk_admin *admin = CNK_CONTAINER(wait, cnk_admin, wait);
     cnk_publisher *pub = admin->home->broker->publisher;
     const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
     cnk_meta_command command;
     group_growth growth = {0, 0};
+    size_t subscriptions = 0;
     size_t proposed = 0;
     cnk_meta_command_init(&command);
     for (size_t i = 0; i < admin->item_count; i++) {
@@ -241,11 +256,14 @@ static void propose_configs(cnk_wait *wait, int rc) {
             continue;
         if (item->group && check_group_room(head, item, cnk_meta_group_bytes(item->name, configs, count), &growth) != 0)
             continue;
+        if (item->subscription && check_subscription_room(head, item, count, &subscriptions) != 0) continue;
         if (admin->validate_only) continue;
         if (item->group && head->features[CNK_FEATURE_GROUP_CONFIGS] == 0)
             cnk_meta_command_feature(&command, CNK_FEATURE_GROUP_CONFIGS, 1);
         if (item->group)
             cnk_meta_command_group_configs(&command, item->name, configs, count);
+        else if (item->subscription)
+            cnk_meta_command_subscription(&command, item->name, configs, count);
         else if (item->broker)
             cnk_meta_command_broker_configs(&command, node_of(item), configs, count);
         else
@@ -322,6 +340,11 @@ static const cnk_meta_config *configs_now(const cnk_admin *admin, const cnk_admi
         *ret_count = group ? group->config_count : 0;
         return group ? group->configs : NULL;
     }
+    if (item->subscription) {
+        const cnk_meta_subscription *s = cnk_meta_subscription_find(head, item->name);
+        *ret_count = s ? s->config_count : 0;
+        return s ? s->configs : NULL;
+    }
     const cnk_meta_broker *broker = item->broker ? cnk_meta_broker_find(head, node_of(item)) : NULL;
     *ret_count = broker ? broker->config_count : item->broker ? 0 : item->topic->config_count;
     return broker ? broker->configs : item->broker ? NULL : item->topic->configs;
@@ -353,6 +376,7 @@ static int check_together(const cnk_admin *admin, cnk_admin_item *item, const cn
     chronik_error err = CHRONIK_ERROR_INIT;
     size_t before;
     const cnk_meta_config *now = configs_now(admin, item, &before);
+    if (item->subscription) return 0;
     if (item->group) {
         const int rc = cnk_group_options_agree(head, configs, count, &err);
         if (rc == 0 || cnk_group_options_agree(head, now, before, NULL) != 0) return 0;
@@ -408,6 +432,8 @@ static int check_value(const cnk_admin *admin, cnk_admin_item *item, const char 
             return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "An option needs a name, and a value without NUL.");
         rc = cnk_group_option_check(cnk_meta_image_head(cnk_publisher_meta(pub)), cnk_publisher_meta_options(pub), name,
                                     value.p, &err);
+    } else if (item->subscription) {
+        rc = cnk_subscription_option_check(name, value, &err);
     } else if (item->broker) {
         const int32_t node = node_of(item);
         if (node != CNK_META_ALL_BROKERS && strcmp(name, "min.insync.replicas") == 0) /* KIP-966 */
@@ -431,21 +457,23 @@ static int list_value(cnk_admin *admin, cnk_admin_item *item, const char *name, 
     const cnk_topic_option *option = cnk_topic_option_find(name, strlen(name));
     cnk_broker_option of_broker;
     cnk_topic_option of_group;
+    if (item->subscription) option = cnk_subscription_option_find(name);
     if (item->group) option = cnk_group_option_find(name, &of_group) ? &of_group : NULL;
     if (item->broker) option = cnk_broker_option_find(name, strlen(name), &of_broker) ? &of_broker.row : NULL;
     if (option == NULL)
         return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "Unknown %s config name: %s",
-                                item->broker  ? "broker"
-                                : item->group ? "group"
-                                              : "topic",
+                                item->broker         ? "broker"
+                                : item->group        ? "group"
+                                : item->subscription ? "client metrics"
+                                                     : "topic",
                                 name);
     if (option->type != CNK_CONFIG_LIST)
         return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "Can't %s to key %s because its type is not LIST.",
                                 change == CNK_CHANGE_APPEND ? "append" : "subtract", name);
     if (now == NULL)
-        now = item->broker ? option->default_value
-                           : cnk_meta_option_value(cnk_meta_image_head(cnk_publisher_meta(pub)),
-                                                   cnk_publisher_meta_options(pub), NULL, 0, option);
+        now = !is_topic(item) ? option->default_value
+                              : cnk_meta_option_value(cnk_meta_image_head(cnk_publisher_meta(pub)),
+                                                      cnk_publisher_meta_options(pub), NULL, 0, option);
     char *out = cnk_arena_alloc(&admin->arena, strlen(now) + words.len + 2);
     size_t len = 0;
     if (out == NULL) return cnk_admin_refuse(item, CHRONIK_ENOMEM, "Out of memory.");

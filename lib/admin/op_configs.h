@@ -17,6 +17,8 @@ typedef struct cnk_alter_topic {
     /* asked */
     bool broker; /* options of this node, by its id, or of all brokers, by an empty name; else of a topic */
     bool group;  /* options of the group with this id. EUNSUPPORTED until the cluster is upgraded */
+    /* Options of the subscription to clients' metrics with this name; likewise. */
+    bool subscription;
     cnk_text name;
     const cnk_topic_setting *settings; /* each name once */
     const uint8_t *changes;            /* of them; NULL: they are all that the topic has from now on */

@@ -8,7 +8,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "auth/bugs.h"
 #include "auth/hash.h"
+
+#ifdef CNK_TEST_HOOKS
+enum cnk_auth_bug cnk_auth_bug;
+#endif
 
 static const char *const names[] = {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"};
 
@@ -75,8 +80,8 @@ static bool read_scram_first(cnk_sasl *s) {
     if (as.len > 0 && (as.len != name.len + 2 || memcmp(as.p, "a=", 2) != 0 || memcmp(as.p + 2, name.p, name.len) != 0))
         return false;
     const cnk_text nonce = take_attribute(&left, 'r');
-    if (!nonce.p || nonce.len == 0 || left.len > 0)
-        return false; /* further attributes: tokens, which there are none of */
+    s->delegated = cnk_text_is(left, "tokenauth=true"); /* the only extension that Kafka has */
+    if (!nonce.p || nonce.len == 0 || (left.len > 0 && !s->delegated)) return false;
     memcpy(s->said, bare.p, bare.len);
     s->said[bare.len] = ',';
     s->said_len = bare.len + 1;

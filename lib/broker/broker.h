@@ -30,6 +30,7 @@
 #include "admin/op_acls.h"
 #include "admin/op_configs.h"
 #include "admin/op_quotas.h"
+#include "admin/op_tokens.h"
 #include "admin/op_topics.h"
 #include "admin/op_users.h"
 #include "controller/op_nodes.h"

@@ -40,11 +40,11 @@ static void (*const operations[])(cnk_admin *admin) = {
     [CNK_ADMIN_GROW] = cnk_admin_create_partitions, [CNK_ADMIN_ALTER] = cnk_admin_alter_configs,
     [CNK_ADMIN_LEVELS] = cnk_admin_set_levels,      [CNK_ADMIN_REASSIGN] = cnk_admin_reassign,
     [CNK_ADMIN_USERS] = cnk_admin_alter_users,      [CNK_ADMIN_ACLS] = cnk_admin_alter_acls,
-    [CNK_ADMIN_QUOTAS] = cnk_admin_alter_quotas};
+    [CNK_ADMIN_QUOTAS] = cnk_admin_alter_quotas,    [CNK_ADMIN_TOKENS] = cnk_admin_alter_token};
 #define OPERATIONS (sizeof operations / sizeof operations[0])
 
 /* u8 which · u8 flags (1 validate only, 2 automatic, 4 a coordinator's, 8 an index, 16 a machine's, 32 a view's) · u32 items, each: i32 error · text error text · text name · 16 id ·
- * i32 partitions · i16 replication · u8 flags (1 assigned, 2 a broker's) · u32 assignments, each: i32 partition · u32 nodes, each i32 · u32
+ * i32 partitions · i16 replication · u8 flags (1 assigned, 2 a broker's, 4 a group's, 8 a subscription's) · u32 assignments, each: i32 partition · u32 nodes, each i32 · u32
  * settings, each: text name · text value · u8 changes or 0xff · u8 feature · i32 level · i32 newest · u8 change of the level
  * Behind the items, if anything: who asks. u64 tenant · u8 lenient · text user · text client id */
 static void write_item(cnk_writer *w, const cnk_admin_item *item) {
@@ -54,7 +54,8 @@ static void write_item(cnk_writer *w, const cnk_admin_item *item) {
     cnk_write_uuid(w, &item->id);
     cnk_write_le32(w, (uint32_t)item->partitions);
     cnk_write_le16(w, (uint16_t)item->replication);
-    cnk_write_u8(w, (uint8_t)((item->assigned ? 1 : 0) | (item->broker ? 2 : 0) | (item->group ? 4 : 0)));
+    cnk_write_u8(w, (uint8_t)((item->assigned ? 1 : 0) | (item->broker ? 2 : 0) | (item->group ? 4 : 0) |
+                              (item->subscription ? 8 : 0)));
     cnk_write_le32(w, (uint32_t)item->assignment_count);
     for (size_t i = 0; i < item->assignment_count; i++) {
         cnk_write_le32(w, (uint32_t)item->assignments[i].partition);
@@ -121,6 +122,7 @@ static int read_item(cnk_reader *r, cnk_admin *admin, cnk_admin_item *item) {
     item->assigned = flags & 1;
     item->broker = flags & 2;
     item->group = !item->broker && (flags & 4);
+    item->subscription = !item->broker && !item->group && (flags & 8);
     if (rc == 0) rc = read_assignments(r, admin, item);
     if (rc == 0) rc = read_settings(r, admin, item);
     item->level.feature = cnk_read_u8(r);

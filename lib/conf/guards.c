@@ -79,6 +79,16 @@ static bool takes_as_much(const cnk_conf *conf, const char *name, const char *va
     return strtoll(value, NULL, 10) >= 524288;
 }
 
+static bool takes_no_tokens(const cnk_conf *conf, const char *name, const char *value) {
+    (void)name;
+    (void)value;
+    return !(cnk_conf_mechanisms(conf) & cnk_conf_mechanisms_in("OAUTHBEARER"));
+}
+
+static bool takes_same_tokens(const cnk_conf *conf, const char *name, const char *value) {
+    return takes_no_tokens(conf, name, value) || is_same(conf, name, value);
+}
+
 /* Whether a JAAS line has `user_NAME=`. */
 static bool names_user(const char *line, const char *name, size_t len) {
     for (const char *p = line; (p = strstr(p, "user_")) != NULL;) {
@@ -88,11 +98,13 @@ static bool names_user(const char *line, const char *name, size_t len) {
     return false;
 }
 
-/* Kafka's module for SCRAM admits every user. That for PLAIN admits the users in its line, so sasl.users must have no others. */
+/* Kafka's modules for SCRAM and OAuth admit every user. That for PLAIN admits the users in its line, so sasl.users must have no others. */
 static bool admits_users(const cnk_conf *conf, const char *name, const char *value) {
     static const char scram[] = SECURITY "scram.ScramLoginModule", plain[] = SECURITY "plain.PlainLoginModule";
+    static const char bearer[] = SECURITY "oauthbearer.OAuthBearerLoginModule";
     (void)name;
     if (strncmp(value, scram, strlen(scram)) == 0) return true;
+    if (strncmp(value, bearer, strlen(bearer)) == 0) return !strstr(value, "RequiredScope");
     if (strncmp(value, plain, strlen(plain)) != 0) return false;
     for (const char *p = cnk_conf_text(conf, CNK_CONF_SASL_USERS); *(p += strspn(p, ", "));) {
         if (strstr(value, "user_") && !names_user(value, p, strcspn(p, ":"))) return false;
@@ -124,9 +136,18 @@ static const rule rules[] = {
     {"sasl.jaas.config", LOGIN, "", admits_users,
      "this line is not applied, and users that it refuses could log in; name the users in sasl.users, and leave it "
      "out"},
+    {"sasl.oauthbearer.expected.audience", LOGIN, "", takes_same_tokens, NULL},
+    {"sasl.oauthbearer.expected.issuer", LOGIN, "", takes_same_tokens, NULL},
+    {"sasl.oauthbearer.jwks.endpoint.url", LOGIN, "", takes_same_tokens, NULL},
+    {"sasl.oauthbearer.jwt.validator.class", LOGIN,
+     SECURITY "oauthbearer.DefaultJwtValidator " SECURITY "oauthbearer.BrokerJwtValidator", takes_no_tokens,
+     JAVA "see chronik-tokens(7), and leave it out"},
     {"sasl.server.callback.handler.class", LOGIN,
-     SECURITY "plain.internals.PlainServerCallbackHandler " SECURITY "scram.internals.ScramServerCallbackHandler", NULL,
-     JAVA "name the users in sasl.users, and leave it out"},
+     SECURITY "plain.internals.PlainServerCallbackHandler " SECURITY
+              "scram.internals.ScramServerCallbackHandler " SECURITY
+              "oauthbearer.OAuthBearerValidatorCallbackHandler " SECURITY
+              "oauthbearer.secured.OAuthBearerValidatorCallbackHandler",
+     NULL, JAVA "name the users in sasl.users, and leave it out"},
     {"sasl.server.max.receive.size", LOGIN, "", takes_as_much,
      "the limit before a login is 524288 bytes, and cannot be lowered; leave it out"},
     {"security.providers", TLS, "", NULL, JAVA "see tls.provider, and leave it out"},
@@ -162,7 +183,7 @@ static const rule *rule_of(const char *key) {
 }
 
 static bool is_of_mechanism_not_offered(const cnk_conf *conf, const char *key, const rule *r) {
-    static const char *const names[] = {"plain", "scram-sha-256", "scram-sha-512", "gssapi", "oauthbearer"};
+    static const char *const names[] = {"plain", "scram-sha-256", "scram-sha-512", "oauthbearer", "gssapi"};
     if (!has_prefix(key) || !(r->needs & LOGIN)) return false;
     const char *scope = key + strlen(PREFIX);
     if (strlen(scope) <= strlen(r->name)) return false;

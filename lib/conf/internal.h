@@ -39,6 +39,7 @@ int cnk_conf_protocol_of(const char *map, const char *name, size_t name_len);
 
 /* enabled.c: the bits of cnk_conf_tls_versions and cnk_conf_mechanisms for any list. */
 unsigned cnk_conf_versions_in(const char *list);
+bool cnk_conf_has_token_keys(const cnk_conf *conf); /* by a URL, or by an issuer */
 unsigned cnk_conf_mechanisms_in(const char *list);
 /* EUNSUPPORTED: one of the `protocols` (bits of cnk_conf_protocol) is left without a version or a mechanism. */
 int cnk_conf_check_enabled(const cnk_conf *conf, unsigned protocols, chronik_error *err);

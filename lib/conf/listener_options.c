@@ -30,6 +30,16 @@ static bool sets(const cnk_conf *own, cnk_conf_id id) {
            (cnk_conf_text(own, id)[0] || id == CNK_CONF_SASL_MECHANISMS);
 }
 
+static int assign_of_tokens(cnk_conf *copy, const cnk_conf *conf, const char *listener) {
+    const cnk_conf_scope *scope;
+    int rc = 0;
+    for (size_t i = 0; (scope = cnk_conf_scope_at(conf, i)); i++)
+        for (cnk_conf_id id = CNK_CONF_OAUTH_KEYS; !rc && id <= CNK_CONF_OAUTH_AUTHORITIES; id++)
+            if (cnk_conf_scope_is_of_tokens(scope->name, id, listener) && sets(scope->own, id))
+                rc = cnk_conf_assign(copy, id, scope->own);
+    return rc;
+}
+
 int cnk_conf_of_listener(const cnk_conf *conf, const char *listener, cnk_conf **ret_conf) {
     const cnk_conf *own = own_of(conf, listener);
     cnk_conf *copy = NULL;
@@ -38,6 +48,7 @@ int cnk_conf_of_listener(const cnk_conf *conf, const char *listener, cnk_conf **
         if (sets(own, rivals[i][0])) rc = cnk_conf_assign(copy, rivals[i][1], NULL);
     for (int id = 0; !rc && id < CNK_CONF_COUNT; id++)
         if (sets(own, (cnk_conf_id)id)) rc = cnk_conf_assign(copy, (cnk_conf_id)id, own);
+    if (!rc) rc = assign_of_tokens(copy, conf, listener);
     if (rc)
         cnk_conf_free(copy);
     else

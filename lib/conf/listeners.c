@@ -89,7 +89,8 @@ static cnk_conf_protocol own_protocol(const cnk_conf *conf) {
     const int64_t said = cnk_conf_int(conf, CNK_CONF_KAFKA_PROTOCOL);
     if (said > 0) return (cnk_conf_protocol)(said - 1);
     const bool tls = cnk_conf_has_keystore(conf);
-    const bool login = cnk_conf_text(conf, CNK_CONF_SASL_USERS)[0] || cnk_conf_text(conf, CNK_CONF_JAAS)[0];
+    const bool login = cnk_conf_text(conf, CNK_CONF_SASL_USERS)[0] || cnk_conf_text(conf, CNK_CONF_JAAS)[0] ||
+                       cnk_conf_has_token_keys(conf);
     return (cnk_conf_protocol)((tls ? CNK_CONF_SSL : 0) | (login ? CNK_CONF_SASL_PLAINTEXT : 0));
 }
 

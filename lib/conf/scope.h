@@ -18,6 +18,8 @@ const cnk_conf_option *cnk_conf_scope_split(const char *name, char ret_scope[CNK
 bool cnk_conf_scope_equal(const char *a, const char *b, size_t len);
 /* Whether the option counts for the listener when it is set in this scope. */
 bool cnk_conf_scope_applies(const char *scope, cnk_conf_id id, const char *listener);
+/* Whether it is an option of OAuth, in the scope LISTENER.oauthbearer. */
+bool cnk_conf_scope_is_of_tokens(const char *scope, cnk_conf_id id, const char *listener);
 /* The index of the mechanism in LISTENER.MECHANISM: a cnk_mechanism, or a larger one for Kafka's others. -1: it has not that form. */
 int cnk_conf_scope_mechanism(const char *scope, const char *listener);
 

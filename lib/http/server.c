@@ -24,7 +24,7 @@
 #include "net/socket.h"
 #include "net/tls_stream.h"
 
-enum { HTTP_CONNS_MAX = 64, HTTP_HEAD_MAX = 8192, HTTP_TIMEOUT_MS = 10000, HTTP_BODY_MAX = 16 << 20 };
+enum { HTTP_CONNS_MAX = 64, HTTP_HEAD_MAX = 24 << 10, HTTP_TIMEOUT_MS = 10000, HTTP_BODY_MAX = 16 << 20 };
 enum { TLS_FIRST_BYTE = 22 };
 
 struct cnk_http_conn {

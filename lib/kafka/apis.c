@@ -87,6 +87,18 @@ const cnk_kafka_api cnk_kafka_apis[] = {
     API(DESCRIBE_USER_SCRAM_CREDENTIALS, describe_user_scram_credentials, 0, 0, false, CLUSTER(DESCRIBE)),
     API(DESCRIBE_CLIENT_QUOTAS, describe_client_quotas, 0, 1, false, CLUSTER(DESCRIBE_CONFIGS)),
     API(ALTER_CLIENT_QUOTAS, alter_client_quotas, 0, 1, false, CLUSTER(ALTER_CONFIGS)),
+    /* Users need no right for their own tokens; the handlers ask for those of others. */
+    API(CREATE_DELEGATION_TOKEN, create_delegation_token, 0, 3, false, FREE),
+    API(RENEW_DELEGATION_TOKEN, renew_delegation_token, 0, 2, false, FREE),
+    API(EXPIRE_DELEGATION_TOKEN, expire_delegation_token, 0, 2, false, FREE),
+    API(DESCRIBE_DELEGATION_TOKEN, describe_delegation_token, 0, 3, false, FREE),
+    API(GET_TELEMETRY_SUBSCRIPTIONS, get_telemetry_subscriptions, 0, 0, false, FREE),
+    API(PUSH_TELEMETRY, push_telemetry, 0, 0, false, FREE),
+    API(ALTER_REPLICA_LOG_DIRS, alter_replica_log_dirs, 0, 2, false, CLUSTER(ALTER)),
+    API(UNREGISTER_BROKER, unregister_broker, 0, 0, false, CLUSTER(ALTER)),
+    API(UNREGISTER_CONTROLLER, unregister_controller, 0, 0, false, CLUSTER(ALTER)),
+    API(ADD_RAFT_VOTER, add_raft_voter, 0, 1, false, CLUSTER(ALTER)),
+    API(REMOVE_RAFT_VOTER, remove_raft_voter, 0, 0, false, CLUSTER(ALTER)),
     API(ALTER_USER_SCRAM_CREDENTIALS, alter_user_scram_credentials, 0, 0, false, CLUSTER(ALTER)),
 };
 const size_t cnk_kafka_api_count = sizeof cnk_kafka_apis / sizeof *cnk_kafka_apis;

@@ -1,13 +1,15 @@
 /* AlterConfigs, which sets all that a resource has, and IncrementalAlterConfigs (KIP-339), which changes single
- * options: of topics, of groups, of this broker, and of all brokers, whose name is empty. */
+ * options: of topics, of groups, of subscriptions, of the logger, of this broker, and of all brokers, whose name is empty. */
 #include <stdio.h>
 #include <string.h>
 
 #include "base/map.h"
 #include "kafka/internal.h"
+#include "kafka/logger.h"
 #include "meta/group_config.h"
+#include "meta/subscriptions.h"
 
-enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_GROUP = 32 };
+enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_LOGGER = 8, RESOURCE_SUBSCRIPTION = 16, RESOURCE_GROUP = 32 };
 
 typedef cnk_incremental_alter_configs_response_alter_configs_resource_response resource_out;
 
@@ -39,9 +41,9 @@ static int answer(cnk_kafka_request *r, alter_state *s) {
         if (t->error) out_error(s->answers[i], cnk_kafka_error(t->error), t->error_text[0] ? t->error_text : NULL);
         if (t->error || s->op.validate_only) continue;
         cnk_kafka_changed(r,
-                          t->broker  ? CNK_RESOURCE_CLUSTER
-                          : t->group ? CNK_RESOURCE_GROUP
-                                     : CNK_RESOURCE_TOPIC,
+                          t->broker || t->subscription ? CNK_RESOURCE_CLUSTER
+                          : t->group                   ? CNK_RESOURCE_GROUP
+                                                       : CNK_RESOURCE_TOPIC,
                           t->name, t->setting_count > 0 ? t->settings[0].name : (cnk_text){NULL, 0});
     }
     if (r->api->key == CNK_KAFKA_API_INCREMENTAL_ALTER_CONFIGS) {
@@ -143,9 +145,30 @@ static void check_group(const cnk_kafka_request *r, const resource *in, resource
         check_changes(in, out);
 }
 
+static void check_subscription(const cnk_kafka_request *r, const resource *in, resource_out *out) {
+    check_changes(in, out);
+    if (!cnk_meta_subscriptions_allowed(cnk_kafka_request_view(r).image))
+        out_error(out, CNK_KAFKA_INVALID_REQUEST,
+                  "Clients' metrics can be collected after 'chronikd cluster upgrade'.");
+}
+
+static void check_logger(const cnk_kafka_request *r, const resource *in, resource_out *out) {
+    if (!cnk_kafka_logger_is_own(r, in->name))
+        out_error(out, CNK_KAFKA_INVALID_REQUEST, "Unexpected broker id, expected this broker's");
+    for (size_t i = 0; i < in->setting_count && out->error_code == 0; i++) {
+        const char *why;
+        const int16_t error = cnk_kafka_logger_check(&in->settings[i], in->changes[i], &why);
+        if (error) out_error(out, error, why);
+    }
+}
+
+static bool is_of_cluster(const resource *in) {
+    return in->type == RESOURCE_BROKER || in->type == RESOURCE_LOGGER || in->type == RESOURCE_SUBSCRIPTION;
+}
+
 static int check(cnk_kafka_request *r, const resource *in, resource_out *out) {
     bool failed;
-    if (in->type == RESOURCE_BROKER && !cnk_kafka_may_all(r, CNK_RIGHT_ALTER_CONFIGS)) {
+    if (is_of_cluster(in) && !cnk_kafka_may_all(r, CNK_RIGHT_ALTER_CONFIGS)) {
         out_error(out, CNK_KAFKA_CLUSTER_AUTHORIZATION_FAILED, "Cluster authorization failed.");
     } else if (in->type == RESOURCE_TOPIC && !cnk_kafka_may(r, CNK_RIGHT_ALTER_CONFIGS, CNK_RESOURCE_TOPIC, in->name)) {
         out_error(out, CNK_KAFKA_TOPIC_AUTHORIZATION_FAILED, "Topic authorization failed.");
@@ -160,6 +183,10 @@ static int check(cnk_kafka_request *r, const resource *in, resource_out *out) {
         return check_broker(r, in, out);
     } else if (in->type == RESOURCE_GROUP) {
         check_group(r, in, out);
+    } else if (in->type == RESOURCE_SUBSCRIPTION) {
+        check_subscription(r, in, out);
+    } else if (in->type == RESOURCE_LOGGER && in->changes) {
+        check_logger(r, in, out);
     } else if (in->type != RESOURCE_TOPIC) {
         out_error(out, CNK_KAFKA_INVALID_REQUEST, "Unsupported resource type");
     } else if (in->name.len <= 0) {
@@ -174,12 +201,12 @@ static int check(cnk_kafka_request *r, const resource *in, resource_out *out) {
 
 /* A resource that is there twice is refused both times. The maps' keys live in the request. */
 static int refuse_twice(alter_state *s) {
-    cnk_map seen[3] = {{0}}; /* topics, brokers, groups; others are refused anyway */
+    cnk_map seen[RESOURCE_GROUP + 1] = {{0}}; /* by type; unknown ones are refused anyway */
     int code = 0;
     for (size_t i = 0; i < s->resource_count && code == 0; i++) {
         const resource *in = &s->resources[i];
-        if (in->type != RESOURCE_TOPIC && in->type != RESOURCE_BROKER && in->type != RESOURCE_GROUP) continue;
-        cnk_map *map = &seen[in->type == RESOURCE_GROUP ? 2 : in->type == RESOURCE_BROKER];
+        if (in->type != RESOURCE_TOPIC && in->type != RESOURCE_GROUP && !is_of_cluster(in)) continue;
+        cnk_map *map = &seen[in->type];
         const char *name = in->name.len > 0 ? in->name.data : "";
         const size_t len = in->name.len > 0 ? (size_t)in->name.len : 0;
         resource_out *first = cnk_map_get_bytes(map, name, len);
@@ -211,9 +238,14 @@ static int run(cnk_kafka_request *r, alter_state *s, bool validate_only) {
     for (size_t i = 0; i < s->resource_count; i++) {
         const resource *in = &s->resources[i];
         if (s->out[i].error_code || changes_nothing(in)) continue;
+        if (in->type == RESOURCE_LOGGER) {
+            if (in->setting_count > 0 && !validate_only) cnk_kafka_logger_set(r, in->settings);
+            continue;
+        }
         s->answers[s->op.topic_count] = &s->out[i];
         s->op.topics[s->op.topic_count++] = (cnk_alter_topic){.broker = in->type == RESOURCE_BROKER,
                                                               .group = in->type == RESOURCE_GROUP,
+                                                              .subscription = in->type == RESOURCE_SUBSCRIPTION,
                                                               .name = cnk_kafka_text_of(in->name),
                                                               .settings = in->settings,
                                                               .changes = in->changes,

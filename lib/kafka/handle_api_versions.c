@@ -2,9 +2,11 @@
  * and its own range, so that the client can come down (KIP-511). A client that says which broker it means, and has reached
  * another one, is told to begin anew with the addresses that it was given (KIP-1242). */
 #include <ctype.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "kafka/internal.h"
+#include "meta/subscriptions.h"
 
 /* Letters, digits, and inside also '-' and '.' (KIP-511). */
 static bool name_is_legal(cnk_kafka_string s) {
@@ -38,12 +40,24 @@ static int answer_unsupported(cnk_kafka_request *r) {
     return code ? code : CNK_DONE;
 }
 
+/* Without a subscription, clients need not ask for one. */
+static bool is_listed(const cnk_kafka_request *r, int16_t key) {
+    return (key != CNK_KAFKA_API_GET_TELEMETRY_SUBSCRIPTIONS && key != CNK_KAFKA_API_PUSH_TELEMETRY) ||
+           cnk_meta_subscription_count(cnk_kafka_request_view(r).image) > 0;
+}
+
+static void keep_software(cnk_kafka_conn *c, cnk_kafka_string name, cnk_kafka_string version) {
+    snprintf(c->software, sizeof c->software, "%.*s", (int)name.len, name.data);
+    snprintf(c->software_version, sizeof c->software_version, "%.*s", (int)version.len, version.data);
+}
+
 static int fill_apis(cnk_kafka_request *r, cnk_api_versions_response *out) {
     out->api_keys.items = cnk_kafka_request_alloc(r, cnk_kafka_api_count, sizeof *out->api_keys.items);
     if (!out->api_keys.items) return CHRONIK_ENOMEM;
     for (size_t i = 0; i < cnk_kafka_api_count; i++)
-        out->api_keys.items[out->api_keys.count++] = (cnk_api_versions_response_api_version){
-            cnk_kafka_apis[i].key, cnk_kafka_apis[i].version_min, cnk_kafka_apis[i].version_max};
+        if (is_listed(r, cnk_kafka_apis[i].key))
+            out->api_keys.items[out->api_keys.count++] = (cnk_api_versions_response_api_version){
+                cnk_kafka_apis[i].key, cnk_kafka_apis[i].version_min, cnk_kafka_apis[i].version_max};
     return 0;
 }
 
@@ -81,6 +95,7 @@ int cnk_kafka_handle_api_versions(cnk_kafka_request *r) {
     if (r->version >= 3 && (!name_is_legal(in.client_software_name) || !name_is_legal(in.client_software_version))) {
         out.error_code = CNK_KAFKA_INVALID_REQUEST;
     } else if ((out.error_code = check_meant(r, &in)) == CNK_KAFKA_NONE) {
+        if (r->version >= 3) keep_software(r->conn, in.client_software_name, in.client_software_version);
         code = fill_apis(r, &out);
         if (code == 0) code = fill_features(r, &out);
     }

@@ -149,6 +149,7 @@ int cnk_kafka_handle_denied(cnk_kafka_request *r) {
     int code = 0;
     say_why(r->api->response->root, r->version, out);
     switch (r->api->key) {
+    case CNK_KAFKA_API_ALTER_REPLICA_LOG_DIRS: return r->api->handle(r);
     case CNK_KAFKA_API_DESCRIBE_CLIENT_QUOTAS: ((cnk_describe_client_quotas_response *)out)->entries.count = -1; break;
     case CNK_KAFKA_API_ELECT_LEADERS:
         code = cnk_kafka_request_decode(r, &in.elect);

@@ -1,12 +1,14 @@
-/* DescribeConfigs: options of topics, groups, this broker, and those set for all brokers, whose name is empty. A list of names
+/* DescribeConfigs: options of topics, groups, subscriptions, the logger, this broker, and those set for all brokers, whose name is empty. A list of names
  * that is null or empty asks for all of them. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "kafka/internal.h"
+#include "kafka/logger.h"
+#include "meta/subscriptions.h"
 
-enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_GROUP = 32 };
+enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_LOGGER = 8, RESOURCE_SUBSCRIPTION = 16, RESOURCE_GROUP = 32 };
 
 typedef cnk_describe_configs_request_describe_configs_resource resource_in;
 typedef cnk_describe_configs_response_describe_configs_result result_out;
@@ -104,10 +106,36 @@ static int each_of_all(void *arg, const cnk_config_row *row) {
     return 0;
 }
 
+/* A subscription that does not exist has the defaults, as in Kafka. */
+static int walk_subscription(gather *g) {
+    enum { SOURCE_SUBSCRIPTION = 7 };
+    const cnk_meta_subscription *s =
+        cnk_meta_subscription_find(cnk_kafka_request_view(g->r).image, cnk_kafka_text_of(g->resource->resource_name));
+    int code = 0;
+    for (int i = 0; code == 0 && i < CNK_SUBSCRIPTION_OPTIONS; i++) {
+        const cnk_topic_option *o = &cnk_subscription_options[i];
+        const char *own = s ? cnk_meta_subscription_value(s, i) : NULL;
+        const cnk_config_row row = {.name = o->name,
+                                    .value = own ? own : o->default_value,
+                                    .type = o->type,
+                                    .source = own ? (uint8_t)SOURCE_SUBSCRIPTION : (uint8_t)CNK_SOURCE_DEFAULT,
+                                    .doc = o->doc,
+                                    .synonyms = {{o->name, own, SOURCE_SUBSCRIPTION}},
+                                    .synonym_count = own != NULL};
+        code = each_row(g, &row);
+    }
+    return code;
+}
+
 static int walk(gather *g) {
     cnk_shard *shard = cnk_kafka_request_shard(g->r);
     if (g->resource->resource_type == RESOURCE_BROKER)
         return cnk_broker_node_configs(shard, g->resource->resource_name.len > 0 ? each_of_broker : each_of_all, g);
+    if (g->resource->resource_type == RESOURCE_SUBSCRIPTION) return walk_subscription(g);
+    if (g->resource->resource_type == RESOURCE_LOGGER) {
+        const cnk_config_row row = cnk_kafka_logger_row(g->r);
+        return each_row(g, &row);
+    }
     if (g->resource->resource_type == RESOURCE_GROUP)
         return cnk_broker_group_configs(shard, cnk_kafka_text_of(g->resource->resource_name), each_row, g);
     return cnk_broker_topic_configs(shard, &g->r->context, cnk_kafka_text_of(g->resource->resource_name), each_row, g);
@@ -130,7 +158,10 @@ static int check(gather *g, bool *ret_walk) {
     chronik_error err = CHRONIK_ERROR_INIT;
     char number[16], *end;
     *ret_walk = false;
-    if (in->resource_type == RESOURCE_BROKER && !cnk_kafka_may_all(g->r, CNK_RIGHT_DESCRIBE_CONFIGS))
+    const bool is_logger = in->resource_type == RESOURCE_LOGGER,
+               is_subscription = in->resource_type == RESOURCE_SUBSCRIPTION;
+    if ((in->resource_type == RESOURCE_BROKER || is_logger || is_subscription) &&
+        !cnk_kafka_may_all(g->r, CNK_RIGHT_DESCRIBE_CONFIGS))
         return fail(g->r, g->out, CNK_KAFKA_CLUSTER_AUTHORIZATION_FAILED, "Cluster authorization failed.", "", 0);
     if (in->resource_type == RESOURCE_TOPIC &&
         !cnk_kafka_may(g->r, CNK_RIGHT_DESCRIBE_CONFIGS, CNK_RESOURCE_TOPIC, in->resource_name))
@@ -148,6 +179,11 @@ static int check(gather *g, bool *ret_walk) {
             return fail(g->r, g->out, CNK_KAFKA_GROUP_AUTHORIZATION_FAILED, "Group authorization failed.", "", 0);
         *ret_walk = len > 0;
         return len > 0 ? 0 : fail(g->r, g->out, CNK_KAFKA_INVALID_REQUEST, "The group's id is empty.", "", 0);
+    }
+    if (is_logger || is_subscription) {
+        const char *why = is_logger ? "Unexpected broker id: " : "The subscription's name is empty.";
+        *ret_walk = is_logger ? cnk_kafka_logger_is_own(g->r, in->resource_name) : len > 0;
+        return *ret_walk ? 0 : fail(g->r, g->out, CNK_KAFKA_INVALID_REQUEST, why, name, len);
     }
     if (in->resource_type != RESOURCE_BROKER) {
         snprintf(number, sizeof number, "%d", in->resource_type);

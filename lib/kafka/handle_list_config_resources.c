@@ -1,9 +1,9 @@
-/* ListConfigResources (KIP-1142): what has a configuration. Version 0 asks for client metrics alone, of which there are
- * none. */
+/* ListConfigResources (KIP-1142): what has a configuration. Version 0 asks for client metrics alone. */
 #include <stdio.h>
 
 #include "kafka/internal.h"
 #include "meta/group_config.h"
+#include "meta/subscriptions.h"
 
 enum {
     RESOURCE_TOPIC = 2,
@@ -27,13 +27,19 @@ static int kinds(const cnk_list_config_resources_request *in) {
     return set;
 }
 
+static void add(cnk_list_config_resources_response *out, cnk_text name, int8_t kind) {
+    out->config_resources.items[out->config_resources.count++] =
+        (cnk_list_config_resources_response_config_resource){cnk_kafka_string_from(name), kind};
+}
+
 static int fill(cnk_kafka_request *r, int set, cnk_list_config_resources_response *out) {
     const cnk_view view = cnk_kafka_request_view(r);
     const cnk_meta_topic *t;
     cnk_kafka_broker brokers[CNK_META_NODES_MAX];
-    const size_t nodes = set & RESOURCE_BROKER ? cnk_kafka_brokers(r, brokers) : 0,
+    const size_t nodes = set & (RESOURCE_BROKER | RESOURCE_LOGGER) ? cnk_kafka_brokers(r, brokers) : 0,
                  groups = set & RESOURCE_GROUP && view.image->groups ? view.image->groups->count : 0,
-                 max = nodes + groups + (set & RESOURCE_TOPIC ? cnk_shard_view_count(&view) : 0);
+                 subscriptions = set & RESOURCE_CLIENT_METRICS ? cnk_meta_subscription_count(view.image) : 0,
+                 max = 2 * nodes + subscriptions + groups + (set & RESOURCE_TOPIC ? cnk_shard_view_count(&view) : 0);
     out->config_resources.items = cnk_kafka_request_alloc(r, max, sizeof *out->config_resources.items);
     if (!out->config_resources.items) return CHRONIK_ENOMEM;
     for (size_t it = 0; set & RESOURCE_TOPIC && (t = cnk_shard_view_next(&view, &it));)
@@ -43,13 +49,15 @@ static int fill(cnk_kafka_request *r, int set, cnk_list_config_resources_respons
         out->config_resources.items[out->config_resources.count++] =
             (cnk_list_config_resources_response_config_resource){cnk_kafka_string_from(view.image->groups->at[i]->id),
                                                                  RESOURCE_GROUP};
+    for (size_t i = 0; i < subscriptions; i++)
+        add(out, view.image->subscriptions->at[i]->name, RESOURCE_CLIENT_METRICS);
     for (size_t i = 0; i < nodes; i++) {
         char text[16];
         cnk_text id;
         snprintf(text, sizeof text, "%d", (int)brokers[i].id);
         if (!cnk_kafka_request_text(r, cnk_kafka_string_of(text), &id)) return CHRONIK_ENOMEM;
-        out->config_resources.items[out->config_resources.count++] =
-            (cnk_list_config_resources_response_config_resource){cnk_kafka_string_from(id), RESOURCE_BROKER};
+        if (set & RESOURCE_BROKER) add(out, id, RESOURCE_BROKER);
+        if (set & RESOURCE_LOGGER) add(out, id, RESOURCE_LOGGER);
     }
     return 0;
 }

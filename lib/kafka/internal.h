@@ -94,14 +94,17 @@ bool cnk_kafka_feature_shown(const cnk_kafka_feature *f, int version);
 
 int cnk_kafka_handle_add_offsets_to_txn(cnk_kafka_request *r);
 int cnk_kafka_handle_add_partitions_to_txn(cnk_kafka_request *r);
+int cnk_kafka_handle_add_raft_voter(cnk_kafka_request *r);
 int cnk_kafka_handle_alter_client_quotas(cnk_kafka_request *r);
 int cnk_kafka_handle_alter_configs(cnk_kafka_request *r);
 int cnk_kafka_handle_alter_partition_reassignments(cnk_kafka_request *r);
+int cnk_kafka_handle_alter_replica_log_dirs(cnk_kafka_request *r);
 int cnk_kafka_handle_alter_user_scram_credentials(cnk_kafka_request *r);
 int cnk_kafka_handle_api_versions(cnk_kafka_request *r);
 int cnk_kafka_handle_consumer_group_describe(cnk_kafka_request *r);
 int cnk_kafka_handle_consumer_group_heartbeat(cnk_kafka_request *r);
 int cnk_kafka_handle_create_acls(cnk_kafka_request *r);
+int cnk_kafka_handle_create_delegation_token(cnk_kafka_request *r);
 int cnk_kafka_handle_create_partitions(cnk_kafka_request *r);
 int cnk_kafka_handle_create_topics(cnk_kafka_request *r);
 int cnk_kafka_handle_delete_acls(cnk_kafka_request *r);
@@ -112,6 +115,7 @@ int cnk_kafka_handle_describe_acls(cnk_kafka_request *r);
 int cnk_kafka_handle_describe_client_quotas(cnk_kafka_request *r);
 int cnk_kafka_handle_describe_cluster(cnk_kafka_request *r);
 int cnk_kafka_handle_describe_configs(cnk_kafka_request *r);
+int cnk_kafka_handle_describe_delegation_token(cnk_kafka_request *r);
 int cnk_kafka_handle_describe_groups(cnk_kafka_request *r);
 int cnk_kafka_handle_describe_log_dirs(cnk_kafka_request *r);
 int cnk_kafka_handle_describe_producers(cnk_kafka_request *r);
@@ -121,8 +125,10 @@ int cnk_kafka_handle_describe_transactions(cnk_kafka_request *r);
 int cnk_kafka_handle_describe_user_scram_credentials(cnk_kafka_request *r);
 int cnk_kafka_handle_elect_leaders(cnk_kafka_request *r);
 int cnk_kafka_handle_end_txn(cnk_kafka_request *r);
+int cnk_kafka_handle_expire_delegation_token(cnk_kafka_request *r);
 int cnk_kafka_handle_fetch(cnk_kafka_request *r);
 int cnk_kafka_handle_find_coordinator(cnk_kafka_request *r);
+int cnk_kafka_handle_get_telemetry_subscriptions(cnk_kafka_request *r);
 int cnk_kafka_handle_heartbeat(cnk_kafka_request *r);
 int cnk_kafka_handle_incremental_alter_configs(cnk_kafka_request *r);
 int cnk_kafka_handle_init_producer_id(cnk_kafka_request *r);
@@ -144,12 +150,17 @@ int cnk_kafka_handle_offset_delete(cnk_kafka_request *r);
 int cnk_kafka_handle_offset_fetch(cnk_kafka_request *r);
 int cnk_kafka_handle_offset_for_leader_epoch(cnk_kafka_request *r);
 int cnk_kafka_handle_produce(cnk_kafka_request *r);
+int cnk_kafka_handle_push_telemetry(cnk_kafka_request *r);
+int cnk_kafka_handle_remove_raft_voter(cnk_kafka_request *r);
+int cnk_kafka_handle_renew_delegation_token(cnk_kafka_request *r);
 int cnk_kafka_handle_sasl_authenticate(cnk_kafka_request *r);
 int cnk_kafka_handle_sasl_handshake(cnk_kafka_request *r);
 int cnk_kafka_handle_share_acknowledge(cnk_kafka_request *r);
 int cnk_kafka_handle_share_fetch(cnk_kafka_request *r);
 int cnk_kafka_handle_sync_group(cnk_kafka_request *r);
 int cnk_kafka_handle_txn_offset_commit(cnk_kafka_request *r);
+int cnk_kafka_handle_unregister_broker(cnk_kafka_request *r);
+int cnk_kafka_handle_unregister_controller(cnk_kafka_request *r);
 int cnk_kafka_handle_update_features(cnk_kafka_request *r);
 int cnk_kafka_handle_write_txn_markers(cnk_kafka_request *r);
 
@@ -464,6 +475,8 @@ struct cnk_kafka_conn {
     bool bare;                     /* what comes are tokens without a header */
     bool expired;                  /* a request came after login_end_ns */
     uint8_t mechanism;             /* of the login */
+    bool delegated;                /* the login was with a delegation token, … */
+    cnk_uuid token_id;             /* … this one */
     uint32_t frame_bytes_max;
     void (*wake)(void *arg);
     void *wake_arg;
@@ -500,6 +513,7 @@ struct cnk_kafka_conn {
     size_t sent_piece, sent_iov, sent_offset;  /* within the first request */
     size_t fetch_rotation;
     struct cnk_kafka_share_session *share_sessions; /* share_session.h */
+    char software[48], software_version[48];        /* as ApiVersions has named them; "": it has not */
 };
 
 static inline bool cnk_kafka_is_fetch(int key) {

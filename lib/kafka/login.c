@@ -1,7 +1,10 @@
 /* See login.h. */
 #include "kafka/login.h"
 
+#include <stdio.h>
 #include <string.h>
+
+#include "auth/bugs.h"
 
 /* Kafka's words, the same whatever was wrong. */
 #define FAILED "Authentication failed: Invalid username or password"
@@ -30,8 +33,14 @@ static bool fits_connection(const cnk_kafka_conn *c, const cnk_sasl *s) {
     return s->mechanism == c->mechanism && cnk_text_equal(user, (cnk_text){s->user, s->user_len});
 }
 
+/* 0 means that the session has no end. So a token that is valid only by the clocks' skew gets 1 ms. */
 static int64_t valid_ms(const cnk_kafka_conn *c, const cnk_sasl *s) {
-    const int64_t ms = c->door->login_valid_ms[s->mechanism];
+    int64_t ms = c->door->login_valid_ms[s->mechanism];
+    if (s->mechanism == CNK_OAUTHBEARER || s->delegated) {
+        const int64_t left_ms = c->login->expiry_ms - cnk_kafka_wall_ms(c->kafka);
+        if (ms == 0 || left_ms < ms) ms = left_ms;
+        if (ms <= 0) ms = AUTH_BUG(ZERO_IS_FOREVER) ? 0 : 1;
+    }
     return ms < VALID_MS_MAX ? ms : VALID_MS_MAX;
 }
 
@@ -54,12 +63,27 @@ static int credential_find(const cnk_kafka_request *r, cnk_sasl *s) {
     return found ? 0 : cnk_credential_unknown(&s->credential, s->mechanism, o->login_secret, name);
 }
 
+static int check_password(cnk_kafka_login *login) { return cnk_sasl_answer(&login->sasl); }
+
+/* A client may wait as long as it likes between its messages: the password may have changed since the first. */
+static cnk_login_step judge_password(cnk_kafka_login *login) {
+    cnk_sasl *s = &login->sasl;
+    if (s->state != CNK_SASL_DONE) return CNK_LOGIN_ANSWER;
+    const cnk_credential *now = credential_of(login->request, s);
+    if (!now || !cnk_same_secret(now->stored_key, s->credential.stored_key, cnk_mechanism_bytes(now->mechanism)))
+        s->state = CNK_SASL_FAILED;
+    return CNK_LOGIN_ANSWER;
+}
+
 /* From now on the connection is this user's. */
 static int open_up(cnk_kafka_conn *c, const cnk_sasl *s) {
     const cnk_kafka *k = c->kafka;
     const int rc = c->principal.p ? 0 : cnk_kafka_conn_known(c, (cnk_text){s->user, s->user_len});
     if (rc) return rc;
-    if (valid_ms(c, s) > 0) c->login_end_ns = k->loop->ops->now_ns(k->loop->self) + (uint64_t)valid_ms(c, s) * 1000000u;
+    const int64_t ms = valid_ms(c, s);
+    c->login_end_ns = ms > 0 ? k->loop->ops->now_ns(k->loop->self) + (uint64_t)ms * 1000000u : 0;
+    c->delegated = s->delegated;
+    c->token_id = c->login->delegated.id;
     c->mechanism = (uint8_t)s->mechanism;
     c->locked = c->bare = false;
     c->frame_bytes_max = c->kafka->options.frame_bytes_max;
@@ -86,17 +110,28 @@ static int answer(cnk_kafka_request *r, const cnk_sasl *s) {
     if (s->state == CNK_SASL_DONE) out.session_lifetime_ms = valid_ms(r->conn, s);
     if (s->state == CNK_SASL_FAILED) {
         out.error_code = CNK_KAFKA_SASL_AUTHENTICATION_FAILED;
-        out.error_message = CNK_KAFKA_STRING(FAILED);
+        out.error_message = s->mechanism == CNK_OAUTHBEARER
+                                ? cnk_kafka_request_print(r, "Authentication failed: %s", r->conn->login->refused)
+                                : CNK_KAFKA_STRING(FAILED);
     }
     return cnk_kafka_answer(r, &out);
 }
 
-/* The audit log. */
+/* The audit log, once. A refused token is told at once, since its client need not send another message. */
 static void tell(cnk_kafka_request *r, const cnk_sasl *s) {
-    const char *mechanism = cnk_mechanism_name(s->mechanism);
+    cnk_kafka_login *login = r->conn->login;
+    char detail[200], id[CNK_UUID_TEXT_SIZE] = "";
+    if (login->told || (s->state == CNK_SASL_SENT && !login->refused)) return;
+    login->told = true;
+    if (s->delegated && s->state == CNK_SASL_DONE) cnk_uuid_format(&login->delegated.id, id);
+    snprintf(detail, sizeof detail, "%s%s%s", cnk_mechanism_name(s->mechanism),
+             login->refused ? ": "
+             : id[0]        ? " with the token "
+                            : "",
+             login->refused ? login->refused : id);
     r->context.asker = r->conn->asker;
     cnk_shard_audit_login(&r->context, s->state == CNK_SASL_DONE, (cnk_text){s->user, s->user_len},
-                          (cnk_text){mechanism, strlen(mechanism)});
+                          cnk_text_of(detail));
 }
 
 static void on_over(chronik_job *job) {
@@ -107,7 +142,7 @@ static void on_over(chronik_job *job) {
     const bool bare = c->bare;
     int code = login->code;
     if (!code && s->state == CNK_SASL_DONE) code = open_up(c, s);
-    if (!code && s->state != CNK_SASL_SENT) tell(r, s);
+    if (!code) tell(r, s);
     if (!code) code = bare ? answer_bare(r, s) : answer(r, s);
     if (s->state == CNK_SASL_DONE) cnk_kafka_login_free(c);
     /* The login that has failed stays, for conn.c's owner to tell whose it was. */
@@ -123,39 +158,59 @@ static void submit(cnk_kafka_login *login, int64_t (*step)(chronik_job *), void 
     k->options.io->jobs_ops->submit(k->options.io->jobs, CHRONIK_LANE_COMPUTE, &login->job);
 }
 
-static int64_t hash(chronik_job *job) {
+static int64_t check(chronik_job *job) {
     cnk_kafka_login *login = CNK_CONTAINER(job, cnk_kafka_login, job);
-    login->code = cnk_sasl_answer(&login->sasl);
+    login->code = login->kind->check(login);
     return CHRONIK_JOB_DONE;
 }
 
-/* Who fails waits for his answer, so that guessing takes time. */
-static int64_t delay(chronik_job *job) {
+static int64_t pause_once(chronik_job *job) {
     cnk_kafka_login *login = CNK_CONTAINER(job, cnk_kafka_login, job);
-    if (login->delayed) return CHRONIK_JOB_DONE;
-    login->delayed = true;
-    return (int64_t)login->request->conn->kafka->options.login_delay_ms * 1000000;
+    const int64_t ms = login->pause_ms;
+    login->pause_ms = 0;
+    return ms > 0 ? ms * 1000000 : CHRONIK_JOB_DONE;
+}
+
+/* A failure is answered late, so that guessing takes time. */
+static void conclude(cnk_kafka_login *login, bool undecided) {
+    const cnk_kafka_conn *c = login->request->conn;
+    cnk_sasl *s = &login->sasl;
+    if (s->state == CNK_SASL_DONE && !undecided && !fits_connection(c, s)) {
+        login->refused = "a connection keeps the user and the mechanism of its first login";
+        s->state = CNK_SASL_FAILED;
+    }
+    if (undecided) {
+        login->code = CHRONIK_EAGAIN;
+        s->state = CNK_SASL_FAILED;
+    }
+    if (s->state != CNK_SASL_FAILED) {
+        on_over(&login->job);
+        return;
+    }
+    s->answer_len = 0;
+    login->pause_ms = c->kafka->options.login_delay_ms;
+    submit(login, pause_once, on_over);
 }
 
 static void take_turns(cnk_kafka *k);
+static void queue_up(cnk_kafka *k, cnk_kafka_login *login);
 
-/* A client may wait as long as it likes between its messages: the password may have changed since the first. */
-static void on_hashed(chronik_job *job) {
+/* A login that waits has given up its turn. */
+static void on_checked(chronik_job *job) {
     cnk_kafka_login *login = CNK_CONTAINER(job, cnk_kafka_login, job);
     cnk_kafka *k = login->request->conn->kafka;
-    cnk_sasl *s = &login->sasl;
-    const cnk_credential *now = s->state == CNK_SASL_DONE ? credential_of(login->request, s) : NULL;
-    if (s->state == CNK_SASL_DONE &&
-        (!now || !cnk_same_secret(now->stored_key, s->credential.stored_key, cnk_mechanism_bytes(now->mechanism)))) {
-        s->state = CNK_SASL_FAILED;
-        s->answer_len = 0;
-    }
-    k->hashing -= s->mechanism == CNK_PLAIN;
+    cnk_login_step step = login->code ? CNK_LOGIN_ANSWER : login->kind->judge(login);
+    if (login->canceled && step != CNK_LOGIN_ANSWER) step = CNK_LOGIN_CLOSE;
+    k->hashing -= login->has_turn;
+    login->has_turn = false;
+    if (step == CNK_LOGIN_CHECK) queue_up(k, login);
     take_turns(k);
-    if (s->state == CNK_SASL_FAILED)
-        submit(login, delay, on_over);
-    else
-        on_over(job);
+    if (step == CNK_LOGIN_WAIT) {
+        login->pause_ms = CNK_OAUTH_PAUSE_MS;
+        submit(login, pause_once, on_checked);
+    } else if (step != CNK_LOGIN_CHECK) {
+        conclude(login, step == CNK_LOGIN_CLOSE);
+    }
 }
 
 static void take_turns(cnk_kafka *k) {
@@ -163,7 +218,8 @@ static void take_turns(cnk_kafka *k) {
         cnk_kafka_login *login = CNK_CONTAINER(cnk_list_pop_front(&k->logins), cnk_kafka_login, node);
         k->login_round = login->round;
         k->hashing++;
-        submit(login, hash, on_hashed);
+        login->has_turn = true;
+        submit(login, check, on_checked);
     }
 }
 
@@ -182,27 +238,35 @@ static void queue_up(cnk_kafka *k, cnk_kafka_login *login) {
 }
 
 static void cancel(cnk_kafka_request *r) {
+    r->conn->login->canceled = true;
     if (!cnk_list_linked(&r->conn->login->node)) return; /* its job ends soon */
     cnk_list_remove(&r->conn->login->node);
     cnk_kafka_request_finish(r, CHRONIK_ECANCELED);
 }
 
+static int receive(cnk_kafka_login *login, cnk_text message) {
+    static const cnk_login_kind by_password = {check_password, judge_password};
+    cnk_sasl *s = &login->sasl;
+    if (s->mechanism == CNK_OAUTHBEARER) return cnk_kafka_bearer_receive(login, message);
+    if (!login->kind) login->kind = &by_password;
+    if (!cnk_sasl_receive(s, (const uint8_t *)message.p, message.len)) return 0;
+    return s->delegated ? cnk_kafka_delegated_begin(login) : credential_find(login->request, s);
+}
+
 int cnk_kafka_login_token(cnk_kafka_request *r, cnk_kafka_bytes token) {
     cnk_kafka *k = r->conn->kafka;
     cnk_kafka_login *login = r->conn->login;
+    const cnk_sasl *s = &login->sasl;
     const cnk_text text = cnk_kafka_text_of_bytes(token);
-    const bool first = cnk_sasl_receive(&login->sasl, (const uint8_t *)text.p, text.len);
-    cnk_wipe((void *)(uintptr_t)text.p, text.len); /* it may be a password, and the buffer stays */
-    if (first) {
-        const int code = credential_find(r, &login->sasl);
-        if (code) return code;
-    }
     login->request = r;
+    const int code = receive(login, text);
+    cnk_wipe((void *)(uintptr_t)text.p, text.len); /* it may be a password, and the buffer stays */
+    if (code) return code;
     r->cancel = cancel;
-    if (login->sasl.mechanism == CNK_PLAIN)
+    if (s->mechanism == CNK_PLAIN || s->mechanism == CNK_OAUTHBEARER || s->delegated)
         queue_up(k, login);
     else
-        submit(login, hash, on_hashed);
+        submit(login, check, on_checked);
     take_turns(k);
     return CNK_PENDING;
 }

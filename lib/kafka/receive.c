@@ -323,7 +323,8 @@ static size_t token_begin(cnk_kafka_conn *c, const uint8_t *data, size_t len) {
     c->prefix_len += (uint32_t)n;
     if (c->prefix_len < 4) return n;
     const uint32_t token_len = cnk_load_be32(c->prefix);
-    if (token_len > CNK_SASL_TOKEN_BYTES_MAX) {
+    if (token_len > (c->login->sasl.mechanism == CNK_OAUTHBEARER ? (uint32_t)CNK_BEARER_BYTES_MAX
+                                                                 : (uint32_t)CNK_SASL_TOKEN_BYTES_MAX)) {
         cnk_kafka_conn_fail(c, CNK_KAFKA_PROTOCOL);
         return n;
     }

@@ -36,8 +36,9 @@ static void tell_login(const cnk_kafka_conn *c, const char *port, char *text, si
     const size_t len = s->user_len < sizeof name ? s->user_len : sizeof name - 1;
     for (size_t i = 0; i < len; i++) name[i] = (char)(s->user[i] >= ' ' && s->user[i] <= '~' ? s->user[i] : '.');
     name[len] = '\0';
-    snprintf(text, size, "%s%s could not log in as '%s' with %s", c->peer.host, port, name,
-             cnk_mechanism_name(s->mechanism));
+    snprintf(text, size, "%s%s could not log in as '%s' with %s%s%s", c->peer.host, port, name,
+             cnk_mechanism_name(s->mechanism), c->login->refused ? ": " : "",
+             c->login->refused ? c->login->refused : "");
 }
 
 bool cnk_kafka_conn_refused(const cnk_kafka_conn *conn, char *text, size_t size) {
@@ -62,8 +63,9 @@ bool cnk_kafka_conn_refused(const cnk_kafka_conn *conn, char *text, size_t size)
         snprintf(text, size, "%s with more than %zu elements; the client has to split the request",
                  known ? names[key] : "an API", conn->refused_limit);
     else if (conn->expired)
-        snprintf(text, size, "%s after its login had expired (connections.max.reauth.ms)",
-                 known ? names[key] : "an API");
+        snprintf(text, size, "%s after its login had expired (%sconnections.max.reauth.ms)",
+                 known ? names[key] : "an API",
+                 conn->delegated || conn->mechanism == CNK_OAUTHBEARER ? "its token's end, or " : "");
     else if (api && conn->locked && !cnk_kafka_login_takes(api->key))
         snprintf(text, size,
                  "%s without a login, which the listener %s wants; set security.protocol and the user in the client",

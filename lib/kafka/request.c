@@ -172,7 +172,8 @@ static int handle(cnk_kafka_request *r) {
 
 static bool lacks_login(cnk_kafka_conn *c, int16_t key) {
     if (c->locked) return !cnk_kafka_login_takes(key);
-    c->expired = key != CNK_KAFKA_API_SASL_HANDSHAKE && now_ns(c) >= c->login_end_ns;
+    c->expired = key != CNK_KAFKA_API_SASL_HANDSHAKE &&
+                 (now_ns(c) >= c->login_end_ns || (c->delegated && cnk_kafka_delegated_ended(c)));
     return c->expired;
 }
 

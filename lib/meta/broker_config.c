@@ -86,7 +86,7 @@ static const cnk_broker_option table[] = {
 
 #define IDLE "Accepted for compatibility."
 #define JAVA "Accepted for compatibility: there is no Java here."
-#define LOGIN "Accepted for compatibility: there are no logins with Kerberos or OAuth."
+#define LOGIN "Accepted for compatibility: the broker itself never logs in with Kerberos or OAuth."
 #define STORE "Accepted for compatibility: see chronik-store(7)."
 
 /* Kafka's other options that change at run time: stored and shown, and without effect. Those that narrow access or hold keys are not here,

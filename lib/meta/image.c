@@ -8,6 +8,8 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "meta/internal.h"
+#include "meta/subscriptions.h"
+#include "meta/tokens.h"
 
 static int name_compare(const char *a, size_t a_len, const cnk_meta_topic *b);
 static size_t name_position(const cnk_meta_image *image, const char *name, size_t len, bool *ret_found);
@@ -25,6 +27,8 @@ void cnk_meta_image_unref(cnk_meta_image *image) {
     for (size_t i = 0; i < image->broker_count; i++) cnk_meta_broker_unref(image->brokers[i]);
     cnk_meta_nodes_unref(image->nodes);
     cnk_meta_users_unref(image->users);
+    cnk_meta_tokens_unref(image->tokens);
+    cnk_meta_subscriptions_unref(image->subscriptions);
     cnk_meta_remains_unref(image->remains);
     cnk_meta_groups_unref(image->groups);
     cnk_meta_acls_unref(image->acls);
@@ -131,6 +135,8 @@ int cnk_meta_image_copy(const cnk_meta_image *from, size_t extra_topics, cnk_met
         atomic_fetch_add_explicit(&image->brokers[i]->refs, 1, memory_order_relaxed);
     }
     if (image->nodes) atomic_fetch_add_explicit(&image->nodes->refs, 1, memory_order_relaxed);
+    if (image->subscriptions) atomic_fetch_add_explicit(&image->subscriptions->refs, 1, memory_order_relaxed);
+    if (image->tokens) atomic_fetch_add_explicit(&image->tokens->refs, 1, memory_order_relaxed);
     if (image->users) atomic_fetch_add_explicit(&image->users->refs, 1, memory_order_relaxed);
     if (image->remains) atomic_fetch_add_explicit(&image->remains->refs, 1, memory_order_relaxed);
     if (image->groups) atomic_fetch_add_explicit(&image->groups->refs, 1, memory_order_relaxed);

@@ -24,10 +24,12 @@ enum {
     RECORD_QUOTA = 16,     /* quotas.c */
     RECORD_DISMISSED = 19, /* dismissed.c */
     RECORD_GROUP_CONFIGS = 20,
+    RECORD_TOKEN = 22, /* tokens.c */
     /* A reader that does not know these may skip them. */
     RECORD_BROKER_CONFIGS = 0x800a,
     RECORD_RATE = 0x8011, /* quotas.c */
-    RECORD_MAKER = 0x8012
+    RECORD_MAKER = 0x8012,
+    RECORD_SUBSCRIPTION = 0x8017
 };
 
 /* image.c */

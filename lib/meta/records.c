@@ -21,11 +21,13 @@
  *   FEATURES        features.c; in a snapshot behind COUNTERS, whose feature level stays 1
  *   BROKER_CONFIGS  may be skipped · i32 node (-1: all) · u32 configurations, each as in TOPIC: all that are set for it
  *   GROUP_CONFIGS   u32 id length · the group's id · u32 configurations, each as in TOPIC: all that are set for it
+ *   SUBSCRIPTION    may be skipped · as GROUP_CONFIGS, with the name of a subscription to clients' metrics
  *   NODE            nodes.c
  *   TARGET          targets.c
  *   REMAINS         remains.c
  *   DISMISSED       dismissed.c
  *   SCRAM           users.c
+ *   TOKEN           tokens.c
  *   ACL             acls.c
  *   QUOTA, RATE     quotas.c
  *   MAKER           may be skipped · 16 topic id · u32 first partition · u32 partitions · u64 the tenant that has made them
@@ -38,6 +40,8 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "meta/internal.h"
+#include "meta/subscriptions.h"
+#include "meta/tokens.h"
 
 #define FRAME_VERSION 1
 #define RECORD_VERSION 1
@@ -67,6 +71,7 @@ static void write_partitions(cnk_writer *w, const cnk_meta_partition *partitions
 static void write_configs(cnk_writer *w, const cnk_meta_config *configs, size_t count);
 static int apply_broker_configs(cnk_meta_image *image, const cnk_meta_options *options, cnk_reader *body);
 static int apply_group_configs(cnk_meta_image *image, cnk_reader *body);
+static int apply_subscription(cnk_meta_image *image, cnk_reader *body);
 static int resolve_topics(cnk_meta_image *image, const cnk_meta_options *options);
 static int read_configs(cnk_reader *body, cnk_meta_config *configs, size_t count);
 static bool next_record(cnk_reader *r, uint16_t *ret_kind, uint16_t *ret_version, cnk_reader *ret_body);
@@ -202,8 +207,9 @@ void cnk_meta_command_broker_configs(cnk_meta_command *command, int32_t node, co
     record_close(&command->bytes, at);
 }
 
-static void write_group_configs(cnk_writer *w, cnk_text id, const cnk_meta_config *configs, size_t count) {
-    size_t at = record_open(w, RECORD_GROUP_CONFIGS);
+static void write_named_configs(cnk_writer *w, uint16_t kind, cnk_text id, const cnk_meta_config *configs,
+                                size_t count) {
+    size_t at = record_open(w, kind);
     cnk_write_le32(w, (uint32_t)id.len);
     cnk_write_bytes(w, id.p, id.len);
     write_configs(w, configs, count);
@@ -212,7 +218,22 @@ static void write_group_configs(cnk_writer *w, cnk_text id, const cnk_meta_confi
 
 void cnk_meta_command_group_configs(cnk_meta_command *command, cnk_text id, const cnk_meta_config *configs,
                                     size_t count) {
-    write_group_configs(&command->bytes, id, configs, count);
+    write_named_configs(&command->bytes, RECORD_GROUP_CONFIGS, id, configs, count);
+}
+
+void cnk_meta_command_subscription(cnk_meta_command *command, cnk_text name, const cnk_meta_config *configs,
+                                   size_t count) {
+    write_named_configs(&command->bytes, RECORD_SUBSCRIPTION, name, configs, count);
+}
+
+static void write_token(cnk_writer *w, const cnk_meta_token *token) {
+    size_t at = record_open(w, RECORD_TOKEN);
+    cnk_meta_token_write(token, w);
+    record_close(w, at);
+}
+
+void cnk_meta_command_token(cnk_meta_command *command, const cnk_meta_token *token) {
+    write_token(&command->bytes, token);
 }
 
 void cnk_meta_command_user(cnk_meta_command *command, cnk_text body) {
@@ -358,10 +379,15 @@ void cnk_meta_image_write(const cnk_meta_image *image, cnk_writer *out) {
         cnk_meta_acl_write(&image->acls->at[i]->acl, false, out);
         record_close(out, at);
     }
+    for (size_t i = 0; i < cnk_meta_subscription_count(image); i++) {
+        const cnk_meta_subscription *s = image->subscriptions->at[i];
+        write_named_configs(out, RECORD_SUBSCRIPTION, s->name, s->configs, s->config_count);
+    }
+    for (size_t i = 0; image->tokens && i < image->tokens->count; i++) write_token(out, image->tokens->at[i]);
     for (size_t i = 0; image->quotas && i < image->quotas->count; i++) write_quota(out, &image->quotas->at[i], NULL);
     for (size_t i = 0; image->groups && i < image->groups->count; i++) {
         const cnk_meta_group *group = image->groups->at[i];
-        write_group_configs(out, group->id, group->configs, group->config_count);
+        write_named_configs(out, RECORD_GROUP_CONFIGS, group->id, group->configs, group->config_count);
     }
     for (size_t i = 0; i < image->broker_count; i++) { /* before the topics, which go by them */
         at = record_open(out, RECORD_BROKER_CONFIGS);
@@ -435,6 +461,8 @@ static int apply_record(cnk_meta_image *image, const cnk_meta_options *options, 
     case RECORD_DELETE: rc = apply_delete(image, body); break;
     case RECORD_PARTITIONS: rc = apply_partitions(image, body); break;
     case RECORD_CONFIGS: rc = apply_configs(image, options, body); break;
+    case RECORD_SUBSCRIPTION: rc = apply_subscription(image, body); break;
+    case RECORD_TOKEN: rc = cnk_meta_token_apply(image, body); break;
     case RECORD_SCRAM: rc = cnk_meta_user_apply(image, body); break;
     case RECORD_REMAINS: rc = cnk_meta_remains_apply(image, body); break;
     case RECORD_ACL: rc = cnk_meta_acl_apply(image, body); break;
@@ -658,6 +686,17 @@ static int apply_group_configs(cnk_meta_image *image, cnk_reader *body) {
     int rc = group ? read_configs(body, group->configs, count) : CHRONIK_ENOMEM;
     if (rc == 0) rc = cnk_meta_image_group_set(image, group);
     cnk_meta_group_unref(group);
+    return rc;
+}
+
+static int apply_subscription(cnk_meta_image *image, cnk_reader *body) {
+    const cnk_text name = cnk_read_text(body);
+    const uint32_t count = cnk_read_le32(body);
+    if (body->error != 0 || name.len == 0 || count > CNK_SUBSCRIPTION_OPTIONS) return CHRONIK_ECORRUPT;
+    cnk_meta_subscription *s = cnk_meta_subscription_new(name, count);
+    int rc = s ? read_configs(body, s->configs, count) : CHRONIK_ENOMEM;
+    if (rc == 0) rc = cnk_meta_image_subscription_set(image, s);
+    cnk_meta_subscription_unref(s);
     return rc;
 }
 

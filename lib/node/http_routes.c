@@ -143,11 +143,15 @@ static bool on_head(void *arg, cnk_http_request *r, bool over_tls) {
     return !state->login.check;
 }
 
+#define BASIC "WWW-Authenticate: Basic realm=\"Chronik\", charset=\"UTF-8\"\r\n"
+#define BEARER "WWW-Authenticate: Bearer realm=\"Chronik\"\r\n"
+
 /* Some clients log in only when asked to. The page always sends X-API-Key, so that the browser opens no dialog over its form. */
 static const char *challenge(const chronik_node *node, const char *head) {
     const char *key;
-    if (!cnk_rest_has_users(&node->rest) || cnk_http_header(head, "X-API-Key", &key) != SIZE_MAX) return NULL;
-    return "WWW-Authenticate: Basic realm=\"Chronik\", charset=\"UTF-8\"\r\n";
+    const bool basic = cnk_rest_has_passwords(&node->rest) && cnk_http_header(head, "X-API-Key", &key) == SIZE_MAX;
+    if (node->transport.provider_count == 0) return basic ? BASIC : NULL;
+    return basic ? BASIC BEARER : BEARER;
 }
 
 static int on_request(void *arg, cnk_http_request *r) {
@@ -157,7 +161,7 @@ static int on_request(void *arg, cnk_http_request *r) {
     if (local && local->principal)
         snprintf(state->login.principal, sizeof state->login.principal, "%s", local->principal);
     r->from_host = local && !local->principal;
-    if (state->login.busy) return cnk_http_refuse(r, 503, "too many logins at once; try again");
+    if (state->login.busy) return cnk_http_refuse(r, 503, state->login.refused);
     r->service = &node->rest;
     r->principal = state->login.principal[0] ? state->login.principal : NULL;
     r->login_refused = state->login.refused;

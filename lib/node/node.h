@@ -51,6 +51,7 @@ struct chronik_node {
     cnk_telemetry telemetry;
     cnk_rest rest;
     cnk_console console;
+    struct node_sweep *sweep; /* tokens.c's; NULL: there are no delegation tokens */
 
     /* threads and I/O */
     node_thread *threads;

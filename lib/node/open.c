@@ -13,9 +13,11 @@
 #include "indexer/indexer.h"
 #include "io/posix.h"
 #include "io/system.h"
+#include "kafka/instances.h"
 #include "net/certificates.h"
 #include "node/node.h"
 #include "node/option_rows.h"
+#include "node/tokens.h"
 #include "query/scatter.h"
 #include "rest/call.h"
 #include "runtime/disk_status.h"
@@ -448,6 +450,11 @@ static int open_shards(chronik_node *node, chronik_error *err) {
     o.greeted = cnk_transport_waiting_greeted;
     o.greeted_arg = &node->transport;
     o.users = node->transport.users;
+    o.delegation.secret = cnk_text_of(cnk_conf_text(c, CNK_CONF_DELEGATION_SECRET));
+    o.delegation.expiry_ms = cnk_conf_int(c, CNK_CONF_DELEGATION_EXPIRY);
+    o.delegation.lifetime_max_ms = cnk_conf_int(c, CNK_CONF_DELEGATION_LIFETIME);
+    o.instances = node->transport.instances;
+    o.log_level = &node->rt.log_level;
     o.login_secret = (cnk_text){(const char *)&node->rt.identity.cluster_id, sizeof node->rt.identity.cluster_id};
     o.authorizer = node->rt.authorizer.enforced || node->rt.authorizer.audit ? &node->rt.authorizer : NULL;
     o.login_delay_ms = (uint32_t)cnk_conf_int(c, CNK_CONF_SASL_FAILED_DELAY);
@@ -473,8 +480,11 @@ int cnk_node_open(chronik_node *node, chronik_error *err) {
     if (!rc) rc = open_storage(node, err);
     if (!rc) rc = open_broker(node, err);
     if (!rc) rc = cnk_runtime_store_claim(&node->rt, err);
+    if (!rc && cnk_instances_new(cnk_conf_int(node->rt.conf, CNK_CONF_TELEMETRY_MAX), &node->transport.instances))
+        rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     if (!rc) cnk_telemetry_tracing_open(&node->telemetry);
     if (!rc) rc = open_shards(node, err);
+    if (!rc) rc = cnk_node_tokens_open(node, err);
     if (!rc && (rc = cnk_runtime_disk_watch(&node->rt)) != 0) cnk_error(err, rc, 0, "out of memory");
     if (!rc && (rc = cnk_net_certificates_watch(node->transport.certificates, node->rt.io, node->loops[0])) != 0)
         cnk_error(err, rc, 0, "out of memory");
@@ -493,6 +503,7 @@ void cnk_node_close(chronik_node *node) {
     node->searches.indexer = NULL;
     cnk_runtime_disk_unwatch(&node->rt);
     cnk_net_certificates_unwatch(node->transport.certificates);
+    cnk_node_tokens_close(node);
     cnk_rest_calls_free(&node->rest);
     cnk_transport_peers_free(&node->transport);
     for (size_t i = 0; i < node->rt.shard_count; i++) {
@@ -503,6 +514,8 @@ void cnk_node_close(chronik_node *node) {
         cnk_transport_shard_free(&node->transport.shards[i]);
     }
     cnk_telemetry_tracing_close(&node->telemetry);
+    cnk_instances_free(node->transport.instances);
+    node->transport.instances = NULL;
     cnk_broker_free(node->rt.broker);
     cnk_tier_free(node->rt.tier);
     cnk_wal_free(node->rt.wal);

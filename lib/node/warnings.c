@@ -60,14 +60,14 @@ static void warn_of_key(chronik_node *node, const transport_listener *l) {
 
 static void warn_of_mechanisms(chronik_node *node, const transport_listener *l) {
     const char *list = l->door.login ? cnk_conf_text(l->conf, CNK_CONF_SASL_MECHANISMS) : "";
-    if (!cnk_conf_list_has(list, "GSSAPI") && !cnk_conf_list_has(list, "OAUTHBEARER")) return;
+    const bool lacks_keys = cnk_conf_list_has(list, "OAUTHBEARER") && !l->door.oauth;
+    if (!cnk_conf_list_has(list, "GSSAPI") && !lacks_keys) return;
     const unsigned offered = ~l->door.mechanisms_off;
     cnk_runtime_log(
-        &node->rt, CHRONIK_LOG_WARN,
-        "GSSAPI and OAUTHBEARER are not supported: leave them out of sasl.enabled.mechanisms. Clients may log "
-        "in with%s%s%s",
+        &node->rt, CHRONIK_LOG_WARN, "%s leave it out of sasl.enabled.mechanisms. Clients may log in with%s%s%s%s",
+        lacks_keys ? "OAUTHBEARER has no keys: set sasl.oauthbearer.jwks.endpoint.url, or" : "GSSAPI is not supported:",
         offered & 1u << CNK_PLAIN ? " PLAIN" : "", offered & 1u << CNK_SCRAM_SHA_256 ? " SCRAM-SHA-256" : "",
-        offered & 1u << CNK_SCRAM_SHA_512 ? " SCRAM-SHA-512" : "");
+        offered & 1u << CNK_SCRAM_SHA_512 ? " SCRAM-SHA-512" : "", l->door.oauth ? " OAUTHBEARER" : "");
 }
 
 static void warn_of_nodes(chronik_node *node) {

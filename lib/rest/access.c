@@ -25,6 +25,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "auth/bugs.h"
 #include "client/call.h"
 #include "http/server.h"
 #include "http/text.h"
@@ -143,6 +144,10 @@ static bool is_foreign(const cnk_http_request *r) {
     "send the key as X-API-Key: it is admin.api.key, or the content of the file admin.key in the data directory"
 
 bool cnk_rest_has_users(const cnk_rest *rest) {
+    return cnk_rest_has_passwords(rest) || (rest->transport->provider_count > 0 && !AUTH_BUG(JWT_NOT_A_USER));
+}
+
+bool cnk_rest_has_passwords(const cnk_rest *rest) {
     const cnk_meta_users *users = cnk_shard_image(rest->rt->shards[0].broker)->users;
     return rest->transport->has_users || (users && users->count > 0);
 }
@@ -150,7 +155,11 @@ bool cnk_rest_has_users(const cnk_rest *rest) {
 static int admit_stranger(const cnk_http_request *r, rest_area area, const char **ret_why) {
     const cnk_conf *conf = cnk_rest_of(r)->rt->conf;
     const bool users = cnk_rest_has_users(cnk_rest_of(r));
-    *ret_why = r->login_refused ? r->login_refused : users ? "log in (curl -u NAME), or " SHOW_KEY : SHOW_KEY;
+    *ret_why = r->login_refused ? r->login_refused
+               : cnk_rest_of(r)->transport->provider_count > 0
+                   ? "send a token as Authorization: Bearer, log in, or " SHOW_KEY
+               : users ? "log in (curl -u NAME), or " SHOW_KEY
+                       : SHOW_KEY;
     if (users || cnk_rest_of(r)->rt->authorizer.enforced || area == REST_AREA_ADMIN_CHANGE) return 401;
     if (area == REST_AREA_ADMIN_READ) return is_local(r) ? 200 : 401;
     if (cnk_conf_text(conf, CNK_CONF_ADMIN_API_KEY)[0]) return 401;

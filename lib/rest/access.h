@@ -22,7 +22,8 @@ void cnk_rest_caller_init(cnk_runtime_caller *caller, const cnk_http_request *re
 int cnk_rest_admin_key(cnk_rest *rest, chronik_error *err);
 bool cnk_rest_shows_key(const cnk_http_request *request);
 bool cnk_rest_is_loopback(const chronik_address *peer);
-bool cnk_rest_has_users(const cnk_rest *rest);
+bool cnk_rest_has_passwords(const cnk_rest *rest);
+bool cnk_rest_has_users(const cnk_rest *rest); /* with passwords or with tokens */
 /* 200: the request may go on, a user's as far as ACLs allow it. Otherwise the status of the refusal, and why. */
 int cnk_rest_admit(const cnk_http_request *request, rest_area area, const char **ret_why);
 /* Whether ACLs allow it. If not, the audit log is told, and the request's body has the answer for a 403. */

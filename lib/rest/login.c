@@ -4,6 +4,9 @@
  * A job hashes the password, and waits after a failure. Every request logs in anew, so a success is remembered for REMEMBER_S seconds, as an HMAC of
  * name and password. The HMAC's key includes the user's stored key: a changed password or a deleted user counts at once.
  *
+ * A token (RFC 6750) comes as `Authorization: Bearer …`, or from the page's form as X-API-Key. It is remembered in the same way, but not beyond
+ * its expiry or a change of the keys.
+ *
  * Owner: shard 0's thread; a check's `sasl` is its job's meanwhile. */
 #include "rest/login.h"
 
@@ -15,11 +18,14 @@
 #include "http/server.h"
 #include "http/text.h"
 #include "net/certificates.h"
+#include "oauth/oauth.h"
 #include "rest/access.h"
 #include "rest/rest.h"
 #include "runtime/caller.h"
 
 enum { CHECKS_MAX = 32, CHECKS_OF_ADDRESS_MAX = 16, REMEMBERED_MAX = 256, REMEMBER_S = 300, SECRET_BYTES = 32 };
+
+#define BUSY "too many logins at once; try again"
 
 struct rest_logins {
     cnk_list checks; /* under way, also those whose client has gone */
@@ -27,6 +33,7 @@ struct rest_logins {
     struct remembered {
         uint8_t mark[CNK_HMAC_BYTES];
         uint64_t until_ns;
+        char user[CNK_USER_BYTES_MAX + 1];
     } remembered[REMEMBERED_MAX];
 };
 
@@ -40,13 +47,27 @@ typedef struct login_check {
     uint8_t mark[CNK_HMAC_BYTES];
     int64_t delay_ns;
     int code;
-    bool hashed;
+    bool hashed, paused;
+    cnk_oauth_check bearer; /* token.p NULL: a password is checked */
+    char token[];
 } login_check;
 
 static uint64_t now_ns(const login_check *c) { return c->job.loop->ops->now_ns(c->job.loop->self); }
 
 static struct remembered *place_of(const login_check *c) {
     return &c->rest->logins->remembered[cnk_load_be32(c->mark) % REMEMBERED_MAX];
+}
+
+static int64_t wall_ms(const login_check *c) { return c->job.loop->ops->wall_ms(c->job.loop->self); }
+
+static void set_user(login_check *c, const char name[CNK_USER_BYTES_MAX + 1]) {
+    memcpy(c->sasl.user, name, sizeof c->sasl.user);
+    c->sasl.user_len = strlen(name);
+}
+
+static void submit(login_check *c, int64_t (*step)(chronik_job *), void (*done)(chronik_job *)) {
+    c->job = (chronik_job){.loop = c->job.loop, .step = step, .done = done};
+    c->rest->rt->io->jobs_ops->submit(c->rest->rt->io->jobs, CHRONIK_LANE_COMPUTE, &c->job);
 }
 
 /* ---- the end of a check -------------------------------------------------------------------------------------------- */
@@ -59,19 +80,35 @@ static void check_end(login_check *c, bool right) {
     if (c->login) {
         c->login->check = NULL;
         c->login->busy = c->code != 0;
-        c->login->refused = right ? NULL : "the name or the password is wrong";
+        c->login->refused = right                      ? NULL
+                            : c->bearer.result.refused ? c->bearer.result.refused
+                            : c->code                  ? BUSY
+                                                       : "the name or the password is wrong";
         if (right) put_principal(c, c->login->principal);
     }
-    cnk_wipe(c, sizeof *c);
+    cnk_wipe(c, sizeof *c + c->bearer.token.len);
     cnk_free(c);
 }
 
 static void audit(const login_check *c, bool right) {
     char principal[CNK_RUNTIME_PRINCIPAL_BYTES] = "User:ANONYMOUS";
+    char detail[128] = "Basic";
     cnk_runtime_caller caller;
+    if (c->bearer.token.p)
+        snprintf(detail, sizeof detail, "Bearer%s%s", right ? "" : ": ", right ? "" : c->bearer.result.refused);
     if (right) put_principal(c, principal);
     cnk_runtime_caller_init(&caller, c->rest->rt, principal, &c->peer);
-    cnk_shard_audit_login(&caller.context, right, (cnk_text){c->sasl.user, c->sasl.user_len}, (cnk_text){"Basic", 5});
+    cnk_shard_audit_login(&caller.context, right, (cnk_text){c->sasl.user, c->sasl.user_len}, cnk_text_of(detail));
+}
+
+static void remember(const login_check *c) {
+    const int64_t most_ms = REMEMBER_S * INT64_C(1000);
+    const int64_t ms = c->bearer.token.p ? c->bearer.result.expiry_ms - wall_ms(c) : most_ms;
+    struct remembered *place = place_of(c);
+    if (ms <= 0) return;
+    memcpy(place->mark, c->mark, sizeof c->mark);
+    memcpy(place->user, c->sasl.user, sizeof place->user);
+    place->until_ns = now_ns(c) + (uint64_t)(ms < most_ms ? ms : most_ms) * 1000000u;
 }
 
 static void on_hashed(chronik_job *job) {
@@ -79,10 +116,7 @@ static void on_hashed(chronik_job *job) {
     cnk_rest *rest = c->rest;
     rest_login *login = c->login;
     const bool right = c->sasl.state == CNK_SASL_DONE;
-    if (right) {
-        memcpy(place_of(c)->mark, c->mark, sizeof c->mark);
-        place_of(c)->until_ns = now_ns(c) + REMEMBER_S * UINT64_C(1000000000);
-    }
+    if (right) remember(c);
     if (!c->code) audit(c, right);
     cnk_list_remove(&c->link);
     check_end(c, right);
@@ -96,6 +130,53 @@ static int64_t hash(chronik_job *job) {
     c->hashed = true;
     c->code = cnk_sasl_answer(&c->sasl);
     return c->sasl.state == CNK_SASL_DONE ? CHRONIK_JOB_DONE : c->delay_ns;
+}
+
+/* ---- tokens -------------------------------------------------------------------------------------------------------- */
+
+static cnk_oauth *provider_of(const login_check *c) { return c->rest->transport->providers[0]; }
+
+/* The mark depends on the keys, so new keys forget every token. ENOMEM. */
+static int take_token(login_check *c, cnk_text token) {
+    char key[SECRET_BYTES + 8];
+    memcpy(c->token, token.p, token.len);
+    c->bearer = (cnk_oauth_check){.token = {c->token, token.len}, .now_ms = wall_ms(c)};
+    const cnk_oauth_stats stats = cnk_oauth_stats_get(provider_of(c), c->bearer.now_ms);
+    c->sasl.known = stats.keys > 0;
+    memcpy(key, c->rest->logins->secret, SECRET_BYTES);
+    cnk_store_le64(key + SECRET_BYTES, stats.generation);
+    const int rc = cnk_hmac((cnk_text){key, sizeof key}, token, c->mark);
+    cnk_wipe(key, sizeof key);
+    return rc;
+}
+
+static int64_t verify(chronik_job *job) {
+    login_check *c = CNK_CONTAINER(job, login_check, job);
+    cnk_oauth_verify(provider_of(c), &c->bearer);
+    return CHRONIK_JOB_DONE;
+}
+
+static int64_t pause_once(chronik_job *job) {
+    login_check *c = CNK_CONTAINER(job, login_check, job);
+    c->paused = !c->paused;
+    if (!c->paused) return CHRONIK_JOB_DONE;
+    return c->sasl.state == CNK_SASL_FAILED ? c->delay_ns : CNK_OAUTH_PAUSE_MS * INT64_C(1000000);
+}
+
+static void on_verified(chronik_job *job) {
+    login_check *c = CNK_CONTAINER(job, login_check, job);
+    const cnk_oauth_verdict verdict = cnk_oauth_judge(provider_of(c), &c->bearer, job->loop);
+    if (verdict == CNK_OAUTH_WAIT || verdict == CNK_OAUTH_VERIFY) {
+        submit(c, verdict == CNK_OAUTH_WAIT ? pause_once : verify, on_verified);
+        return;
+    }
+    set_user(c, c->bearer.result.user);
+    c->sasl.state = verdict == CNK_OAUTH_ACCEPTED ? CNK_SASL_DONE : CNK_SASL_FAILED;
+    if (verdict == CNK_OAUTH_UNDECIDED) c->code = CHRONIK_EAGAIN;
+    if (verdict == CNK_OAUTH_REFUSED)
+        submit(c, pause_once, on_hashed);
+    else
+        on_hashed(job);
 }
 
 /* ---- its beginning ------------------------------------------------------------------------------------------------- */
@@ -129,7 +210,7 @@ static bool has_room(const struct rest_logins *logins, const chronik_address *pe
 }
 
 /* NULL: no memory, or too many checks. Remembered logins are refused then too: otherwise guessing them would take no time. */
-static login_check *check_new(rest_login *login, const cnk_http_request *r) {
+static login_check *check_new(rest_login *login, const cnk_http_request *r, size_t token_len) {
     static const uint8_t no_nonce[CNK_SASL_NONCE_BYTES];
     cnk_rest *rest = cnk_rest_of(r);
     if (!rest->logins) {
@@ -138,9 +219,9 @@ static login_check *check_new(rest_login *login, const cnk_http_request *r) {
         cnk_list_init(&rest->logins->checks);
         rest->rt->io->entropy(rest->rt->io->entropy_self, rest->logins->secret, SECRET_BYTES);
     }
-    login_check *c = has_room(rest->logins, r->peer) ? cnk_calloc(1, sizeof *c) : NULL;
+    login_check *c = has_room(rest->logins, r->peer) ? cnk_calloc(1, sizeof *c + token_len) : NULL;
     if (!c) return NULL;
-    c->job = (chronik_job){.loop = rest->rt->shards[0].loop, .step = hash, .done = on_hashed};
+    c->job.loop = rest->rt->shards[0].loop;
     c->rest = rest;
     c->login = login;
     c->peer = *r->peer;
@@ -160,34 +241,61 @@ static cnk_text find_pair(const char *head, bool *ret_base64) {
     return (cnk_text){text + 6, len - 6};
 }
 
+/* p NULL: the request has none. The page sends an empty X-API-Key until somebody types into its form. */
+static cnk_text find_token(const char *head) {
+    const char *text = NULL;
+    size_t len = cnk_http_header(head, "X-API-Key", &text);
+    if (len != SIZE_MAX && len > 0)
+        return memchr(text, '.', len) && !memchr(text, ':', len) ? (cnk_text){text, len} : (cnk_text){NULL, 0};
+    len = cnk_http_header(head, "Authorization", &text);
+    if (len == SIZE_MAX || len <= 7 || strncasecmp(text, "Bearer ", 7) != 0) return (cnk_text){NULL, 0};
+    return (cnk_text){text + 7, len - 7};
+}
+
+/* NULL: the login may be tried. */
+static const char *obstacle(const cnk_http_request *r, bool over_tls, bool by_password) {
+    const cnk_rest *rest = cnk_rest_of(r);
+    if (by_password && !(cnk_conf_mechanisms(rest->rt->conf) & 1u << CNK_PLAIN))
+        return "passwords are not accepted, since sasl.enabled.mechanisms has no PLAIN: send the key as X-API-Key";
+    if (!over_tls && cnk_net_tls_has(rest->transport->certificates, CNK_NET_TLS_CLIENTS) &&
+        !cnk_rest_is_loopback(r->peer))
+        return "a login from another machine needs TLS: use https:// with the same port";
+    return NULL;
+}
+
+static bool recall(login_check *c) {
+    const struct remembered *last = place_of(c);
+    if (!c->sasl.known || now_ns(c) >= last->until_ns || !cnk_same_secret(last->mark, c->mark, sizeof c->mark))
+        return false;
+    set_user(c, last->user);
+    return true;
+}
+
 void cnk_rest_login_begin(rest_login *login, const cnk_http_request *r, bool over_tls) {
     cnk_rest *rest = cnk_rest_of(r);
     bool base64;
     const cnk_text pair = find_pair(r->head, &base64);
-    if (!pair.p || !cnk_rest_has_users(rest) || cnk_rest_shows_key(r)) return;
-    if (!(cnk_conf_mechanisms(rest->rt->conf) & 1u << CNK_PLAIN)) {
-        login->refused =
-            "passwords are not accepted, since sasl.enabled.mechanisms has no PLAIN: send the key as X-API-Key";
-        return;
-    }
-    if (!over_tls && cnk_net_tls_has(rest->transport->certificates, CNK_NET_TLS_CLIENTS) &&
-        !cnk_rest_is_loopback(r->peer)) {
-        login->refused = "a login from another machine needs TLS: use https:// with the same port";
-        return;
-    }
-    login_check *c = login->check = check_new(login, r);
+    const cnk_text token = rest->transport->provider_count > 0 ? find_token(r->head) : (cnk_text){NULL, 0};
+    if ((!pair.p && !token.p) || !cnk_rest_has_users(rest) || cnk_rest_shows_key(r)) return;
+    login->refused = obstacle(r, over_tls, !token.p);
+    if (login->refused) return;
+    login_check *c = login->check = check_new(login, r, token.len);
     login->busy = !c;
-    if (!c) return;
-    if (cnk_sasl_receive_pair(&c->sasl, pair, base64)) c->code = look_up(c);
-    const struct remembered *last = place_of(c);
-    if (c->code ||
-        (c->sasl.known && now_ns(c) < last->until_ns && cnk_same_secret(last->mark, c->mark, sizeof c->mark))) {
+    if (!c) {
+        login->refused = BUSY;
+        return;
+    }
+    if (token.p)
+        c->code = take_token(c, token);
+    else if (cnk_sasl_receive_pair(&c->sasl, pair, base64))
+        c->code = look_up(c);
+    if (c->code || recall(c)) {
         check_end(c, c->code == 0);
         return;
     }
     cnk_list_push_back(&rest->logins->checks, &c->link);
     atomic_fetch_add(&rest->rt->calls_open, 1);
-    rest->rt->io->jobs_ops->submit(rest->rt->io->jobs, CHRONIK_LANE_COMPUTE, &c->job);
+    submit(c, token.p ? verify : hash, token.p ? on_verified : on_hashed);
 }
 
 void cnk_rest_login_cancel(rest_login *login) {

@@ -1,4 +1,4 @@
-/* Checks the names and passwords of HTTP requests. Shard 0's thread. */
+/* Checks the passwords and tokens of HTTP requests. Shard 0's thread. */
 #ifndef CNK_REST_LOGIN_H
 #define CNK_REST_LOGIN_H
 
@@ -9,12 +9,12 @@
 typedef struct rest_login {                      /* of one request; zeroed at first */
     char principal[CNK_RUNTIME_PRINCIPAL_BYTES]; /* "": nobody has logged in */
     const char *refused;                         /* why; NULL: nobody has tried */
-    bool busy;                                   /* the password could not be checked now */
+    bool busy;                                   /* it could not be checked now */
     struct login_check *check;                   /* under way; NULL: none */
     void (*done)(struct rest_login *login);
 } rest_login;
 
-/* Checks the name and password of the request, if it has them. Where `check` is set afterwards, `done` is called later. */
+/* Checks the request's password or token, if it has one. Where `check` is set afterwards, `done` is called later. */
 void cnk_rest_login_begin(rest_login *login, const cnk_http_request *request, bool over_tls);
 void cnk_rest_login_cancel(rest_login *login); /* `done` is not called */
 void cnk_rest_logins_free(cnk_rest *rest);

@@ -15,6 +15,7 @@
 #include "http/text.h"
 #include "rest/access.h"
 #include "rest/admin.h"
+#include "rest/admin_clients.h"
 #include "rest/admin_compaction.h"
 #include "rest/admin_compat.h"
 #include "rest/admin_may_stop.h"
@@ -123,6 +124,11 @@ static const route routes[] = {
      "{\"group\":\"billing\",\"state\":\"Stable\",\"partitions\":[{\"topic\":\"orders\",\"partition\":0,\"offset\":"
      "48000,"
      "\"end\":48121,\"lag\":121}],\"lag\":121}"},
+    {"GET", "/admin/clients", cnk_rest_clients_get, ON(CLUSTER, DESCRIBE),
+     "The clients that push their metrics to this node, each with its last push", "", NULL, 200,
+     "{\"node_id\":1,\"clients\":[{\"client_instance_id\":\"b0yfQ0mVQ3mzYtDbXh0d5g\",\"interval_ms\":10000,"
+     "\"terminated\":false,\"client_id\":\"billing\",\"principal\":\"User:alice\",\"pushed_ms\":1760000000000,"
+     "\"metrics\":[{\"name\":\"org.apache.kafka.producer.record.queue.time.avg\",\"labels\":{},\"value\":4.5}]}]}"},
     {"GET", "/admin/users", cnk_rest_users_get, ON(CLUSTER, DESCRIBE),
      "The users that may log in, but for those that an option names", "", NULL, 200, "{\"users\":[\"alice\"]}"},
     {"POST", "/admin/users", cnk_rest_user_post, ON(CLUSTER, ALTER), "Make a user, or give one another password", "",

@@ -31,3 +31,22 @@ int cnk_poster_send(const cnk_poster *p, cnk_text data, chronik_error *err, cnk_
     cnk_answer_free(&answer);
     return rc ? cnk_error(err, rc, 0, "%s", answer.why[0] ? answer.why : chronik_strerror(rc)) : answer.status;
 }
+
+int cnk_poster_get(const cnk_poster *p, const char *url, size_t bytes_max, chronik_error *err, cnk_writer *body) {
+    if (cnk_writer_reserve(body, bytes_max + 1)) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+    const cnk_request request = {.method = "GET",
+                                 .url = url,
+                                 .headers = p->headers,
+                                 .into = body->data + body->len,
+                                 .into_len = bytes_max + 1,
+                                 .timeout_ms = p->timeout_ms,
+                                 .direct = strncmp(url, "http:", 5) == 0,
+                                 .given_up = p->given_up};
+    cnk_answer answer;
+    const int rc = cnk_transfer_run(p->transfer, &request, &answer);
+    cnk_answer_free(&answer);
+    if (rc) return cnk_error(err, rc, 0, "%s", answer.why[0] ? answer.why : chronik_strerror(rc));
+    if (answer.got > bytes_max) return cnk_error(err, CHRONIK_ETOOLARGE, 0, "it has more than %zu bytes", bytes_max);
+    body->len += answer.got;
+    return answer.status;
+}

@@ -1,4 +1,4 @@
-/* POST requests over HTTP or HTTPS, for other modules. They block, so they belong into jobs. Any thread. */
+/* POST and GET requests over HTTP or HTTPS, for other modules. They block, so they belong into jobs. Any thread. */
 #ifndef CNK_STORE_POST_H
 #define CNK_STORE_POST_H
 
@@ -27,5 +27,8 @@ typedef struct cnk_post_answer {
 
 /* The status of the answer, or an error where none has come. */
 int cnk_poster_send(const cnk_poster *poster, cnk_text data, chronik_error *err, cnk_post_answer *ret_answer);
+/* The same for a GET of `url`, which follows no redirect. Appends the body of a 200 to `body`; ETOOLARGE: it has more than `bytes_max`.
+ * Without TLS it goes through no proxy. */
+int cnk_poster_get(const cnk_poster *poster, const char *url, size_t bytes_max, chronik_error *err, cnk_writer *body);
 
 #endif

@@ -18,6 +18,9 @@
 #include "base/prometheus.h"
 #include "base/put.h"
 #include "executor/metrics.h"
+#include "kafka/instances.h"
+#include "meta/tokens.h"
+#include "oauth/oauth.h"
 #include "query/metrics.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
@@ -45,6 +48,9 @@ typedef struct totals {
     cnk_members_stats members;
     uint64_t connections, accepted, received_bytes, sent_bytes, storage_bytes, ready, wal_full, fenced, paused, damaged,
         rights_refused, acls, spans_sent, spans_dropped;
+    cnk_oauth_stats oauth;
+    cnk_instances_stats clients;
+    uint64_t pushes_sent, pushes_dropped, delegation_tokens;
 } totals;
 
 typedef struct plain_metric { /* a uint64_t of totals */
@@ -79,6 +85,17 @@ static const plain_metric plain[] = {
     COUNTER("chronik_accepted_connections_total", accepted, "Connections accepted."),
     COUNTER("chronik_rights_refused_total", rights_refused, "Operations of clients that authorization refused."),
     GAUGE("chronik_acls", acls, "Access control lists."),
+    GAUGE("chronik_oauth_keys", oauth.keys, "Keys that verify tokens."),
+    COUNTER("chronik_oauth_key_fetches_failed_total", oauth.fetches_failed, "Fetches of these keys that failed."),
+    COUNTER("chronik_oauth_tokens_accepted_total", oauth.accepted, "Tokens that were checked and accepted."),
+    COUNTER("chronik_oauth_tokens_refused_total", oauth.refused, "Tokens that were refused."),
+    COUNTER("chronik_oauth_tokens_undecided_total", oauth.undecided, "Tokens whose keys could not be fetched."),
+    GAUGE("chronik_delegation_tokens", delegation_tokens, "Delegation tokens in the metadata."),
+    GAUGE("chronik_client_instances", clients.instances, "Clients that push their metrics to this node."),
+    COUNTER("chronik_client_pushes_total", clients.pushes, "Pushes of clients' metrics that were accepted."),
+    COUNTER("chronik_client_pushes_sent_total", pushes_sent, "Pushes that the collector has taken."),
+    COUNTER("chronik_client_pushes_dropped_total", pushes_dropped,
+            "Pushes that found no room, or that the collector did not take."),
     COUNTER("chronik_spans_sent_total", spans_sent, "Spans of traces that the collector has taken."),
     COUNTER("chronik_spans_dropped_total", spans_dropped,
             "Spans that found no room, or that the collector did not take."),
@@ -261,6 +278,29 @@ static void add_budgets(cnk_kafka_use *b, const cnk_shard_stats *one, const cnk_
     add_use(&b[BUDGET_COLD], one->cold.limit, one->cold.used, one->cold.refused);
 }
 
+static void add_tokens(const cnk_telemetry *telemetry, totals *t) {
+    const cnk_runtime_shard *shard = telemetry->rt->shards;
+    const cnk_meta_tokens *tokens = cnk_shard_image(shard->broker)->tokens;
+    t->delegation_tokens = tokens ? tokens->count : 0;
+    t->oauth = (cnk_oauth_stats){0};
+    for (size_t i = 0; i < telemetry->transport->provider_count; i++) {
+        const cnk_oauth_stats s =
+            cnk_oauth_stats_get(telemetry->transport->providers[i], shard->loop->ops->wall_ms(shard->loop->self));
+        t->oauth.keys += s.keys;
+        t->oauth.fetches_failed += s.fetches_failed;
+        t->oauth.accepted += s.accepted;
+        t->oauth.refused += s.refused;
+        t->oauth.undecided += s.undecided;
+    }
+}
+
+static void add_pushes(const cnk_telemetry *telemetry, totals *t) {
+    const chronik_loop *loop = telemetry->rt->shards[0].loop;
+    t->clients = cnk_instances_stats_get(telemetry->transport->instances, loop->ops->now_ns(loop->self));
+    cnk_telemetry_pushes_count(telemetry, &t->pushes_sent, &t->pushes_dropped);
+    t->pushes_dropped += t->clients.dropped;
+}
+
 static void gather(const cnk_telemetry *telemetry, totals *t) {
     *t = (totals){.connections = atomic_load(&telemetry->transport->connections),
                   .ready = atomic_load(&telemetry->rt->state) == CNK_RUNTIME_READY};
@@ -283,6 +323,8 @@ static void gather(const cnk_telemetry *telemetry, totals *t) {
     const cnk_meta_acls *acls = cnk_shard_image(telemetry->rt->shards[0].broker)->acls;
     t->acls = acls ? acls->count : 0;
     t->rights_refused = atomic_load(&telemetry->rt->rights_refused);
+    add_tokens(telemetry, t);
+    add_pushes(telemetry, t);
     cnk_telemetry_tracing_count(telemetry, &t->spans_sent, &t->spans_dropped);
     t->fenced = t->wal.fenced;
     t->paused = t->tier.paused;

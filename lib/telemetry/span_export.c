@@ -1,4 +1,5 @@
-/* Sends spans to an OpenTelemetry collector (OTLP over HTTP), one request at a time.
+/* Sends spans to an OpenTelemetry collector (OTLP over HTTP), one request at a time. A second exporter does the same with the metrics that
+ * clients push.
  *
  *     timer ─► a job takes the tracer's queue, and posts it ─► timer
  *
@@ -13,15 +14,27 @@
 
 #include "base/error.h"
 #include "base/mem.h"
+#include "kafka/instances.h"
 #include "runtime/state.h"
 #include "store/post.h"
 #include "telemetry/telemetry.h"
 #include "trace/trace.h"
+#include "transport/transport.h"
 
 enum { HEADERS_MAX = 32, URL_BYTES = 4096, TRIES_MAX = 5, STOP_MS = 2000, PAUSE_MS_MIN = 10, TIMEOUT_MS_MAX = 600000 };
 enum { RETRY_S_MAX = 300 };
 
+typedef struct signal_kind {
+    const char *name;                        /* in the URL and in the log */
+    cnk_conf_id endpoint, headers, protocol; /* its own options, or the general ones */
+} signal_kind;
+
+static const signal_kind traces = {"traces", CNK_CONF_OTEL_TRACES_ENDPOINT, CNK_CONF_OTEL_TRACES_HEADERS,
+                                   CNK_CONF_OTEL_TRACES_PROTOCOL};
+static const signal_kind metrics = {"metrics", CNK_CONF_OTEL_ENDPOINT, CNK_CONF_OTEL_HEADERS, CNK_CONF_OTEL_PROTOCOL};
+
 typedef struct telemetry_tracing {
+    const signal_kind *kind;
     cnk_telemetry *telemetry;
     const chronik_loop *loop;
     cnk_poster poster;
@@ -31,7 +44,7 @@ typedef struct telemetry_tracing {
     chronik_timer *timer;
     chronik_job job;
     cnk_writer batch;
-    size_t count; /* of its spans */
+    size_t count; /* of its spans or pushes */
     int status;
     cnk_post_answer answer;
     chronik_error why;
@@ -61,7 +74,8 @@ static int64_t post(chronik_job *job) {
     if (t->count == 0) {
         cnk_writer_free(&t->batch);
         cnk_writer_growing(&t->batch, 0);
-        t->count = cnk_tracer_take(t->telemetry->rt->tracer, &t->batch);
+        t->count = t->kind == &traces ? cnk_tracer_take(t->telemetry->rt->tracer, &t->batch)
+                                      : cnk_instances_take(t->telemetry->transport->instances, &t->batch);
     }
     if (t->count > 0)
         t->status =
@@ -73,12 +87,13 @@ static void tell(telemetry_tracing *t, bool failing) {
     if (failing == t->failing) return;
     t->failing = failing;
     if (!failing)
-        cnk_runtime_log(t->telemetry->rt, CHRONIK_LOG_INFO, "the collector takes traces again");
+        cnk_runtime_log(t->telemetry->rt, CHRONIK_LOG_INFO, "the collector takes %s again", t->kind->name);
     else if (t->status < 0)
-        cnk_runtime_log(t->telemetry->rt, CHRONIK_LOG_WARN, "traces do not reach the collector: %s", t->why.text);
+        cnk_runtime_log(t->telemetry->rt, CHRONIK_LOG_WARN, "%s do not reach the collector: %s", t->kind->name,
+                        t->why.text);
     else
-        cnk_runtime_log(t->telemetry->rt, CHRONIK_LOG_WARN, "the collector refuses traces with HTTP status %d",
-                        t->status);
+        cnk_runtime_log(t->telemetry->rt, CHRONIK_LOG_WARN, "the collector refuses %s with HTTP status %d",
+                        t->kind->name, t->status);
 }
 
 /* ExportTraceServiceResponse.partial_success.rejected_spans: field 1 of field 1. */
@@ -95,7 +110,7 @@ static void take_result(telemetry_tracing *t) {
     const bool passing = t->status < 0 || t->status == 429 || (t->status >= 502 && t->status <= 504);
     tell(t, !taken);
     if (passing && !t->stop_ns && ++t->tries < TRIES_MAX) return;
-    const size_t dropped = taken ? rejected_spans(t) : t->count;
+    const size_t dropped = !taken ? t->count : t->kind == &traces ? rejected_spans(t) : 0;
     t->dropped += dropped;
     t->sent += t->count - dropped;
     t->count = t->tries = 0;
@@ -120,8 +135,7 @@ static void timer_end(telemetry_tracing *t) {
     t->timer = NULL;
 }
 
-bool cnk_telemetry_tracing_settled(cnk_telemetry *telemetry) {
-    telemetry_tracing *t = telemetry->tracing;
+static bool is_settled(telemetry_tracing *t) {
     if (!t) return true;
     timer_end(t);
     if (!t->stop_ns) t->stop_ns = in_ms(t, STOP_MS);
@@ -130,6 +144,16 @@ bool cnk_telemetry_tracing_settled(cnk_telemetry *telemetry) {
     t->flushed = t->count == 0; /* else an older batch goes first */
     send_batch(t);
     return false;
+}
+
+bool cnk_telemetry_tracing_settled(cnk_telemetry *telemetry) {
+    const bool settled = is_settled(telemetry->tracing);
+    return is_settled(telemetry->pushes) && settled;
+}
+
+void cnk_telemetry_pushes_count(const cnk_telemetry *telemetry, uint64_t *ret_sent, uint64_t *ret_dropped) {
+    *ret_sent = telemetry->pushes ? telemetry->pushes->sent : 0;
+    *ret_dropped = telemetry->pushes ? telemetry->pushes->dropped : 0;
 }
 
 void cnk_telemetry_tracing_count(const cnk_telemetry *telemetry, uint64_t *ret_sent, uint64_t *ret_dropped) {
@@ -145,22 +169,22 @@ static const char *either(const cnk_conf *c, cnk_conf_id stronger, cnk_conf_id w
 }
 
 static int read_url(telemetry_tracing *t, const cnk_conf *c, chronik_error *err) {
-    const char *url = either(c, CNK_CONF_OTEL_TRACES_ENDPOINT, CNK_CONF_OTEL_ENDPOINT);
-    if (strncasecmp(either(c, CNK_CONF_OTEL_TRACES_PROTOCOL, CNK_CONF_OTEL_PROTOCOL), "http/", 5) != 0)
+    const char *url = either(c, t->kind->endpoint, CNK_CONF_OTEL_ENDPOINT);
+    if (strncasecmp(either(c, t->kind->protocol, CNK_CONF_OTEL_PROTOCOL), "http/", 5) != 0)
         return cnk_error(
             err, CHRONIK_EUNSUPPORTED, 0,
             "set otel.exporter.otlp.protocol to http/protobuf, and use the collector's HTTP port, usually 4318");
     if (strncasecmp(url, "http://", 7) != 0 && strncasecmp(url, "https://", 8) != 0)
         return cnk_error(err, CHRONIK_EINVAL, 0, "otel.exporter.otlp.endpoint must begin with http:// or https://");
-    const char *path = cnk_conf_text(c, CNK_CONF_OTEL_TRACES_ENDPOINT)[0] ? ""
-                       : url[strlen(url) - 1] == '/'                      ? "v1/traces"
-                                                                          : "/v1/traces";
-    snprintf(t->url, sizeof t->url, "%s%s", url, path);
+    if (t->kind == &traces && cnk_conf_text(c, traces.endpoint)[0])
+        snprintf(t->url, sizeof t->url, "%s", url);
+    else
+        snprintf(t->url, sizeof t->url, "%s%sv1/%s", url, url[strlen(url) - 1] == '/' ? "" : "/", t->kind->name);
     return 0;
 }
 
 static int read_headers(telemetry_tracing *t, const cnk_conf *c, chronik_error *err) {
-    const char *list = either(c, CNK_CONF_OTEL_TRACES_HEADERS, CNK_CONF_OTEL_HEADERS);
+    const char *list = either(c, t->kind->headers, CNK_CONF_OTEL_HEADERS);
     cnk_trace_pair pair;
     int rc;
     t->headers[0] = "Content-Type: application/x-protobuf";
@@ -209,9 +233,10 @@ static int open_tracer(cnk_telemetry *telemetry, chronik_error *err) {
     return cnk_error(err, rc, 0, "otel.resource.attributes must be pairs name=value, with commas between them");
 }
 
-static int start(cnk_telemetry *telemetry, chronik_error *err) {
-    telemetry_tracing *t = telemetry->tracing = cnk_calloc(1, sizeof *t);
+static int start(cnk_telemetry *telemetry, const signal_kind *kind, chronik_error *err, telemetry_tracing **exporter) {
+    telemetry_tracing *t = *exporter = cnk_calloc(1, sizeof *t);
     if (!t) return CHRONIK_ENOMEM;
+    t->kind = kind;
     t->telemetry = telemetry;
     t->loop = telemetry->rt->shards[0].loop;
     t->why = (chronik_error)CHRONIK_ERROR_INIT;
@@ -219,40 +244,65 @@ static int start(cnk_telemetry *telemetry, chronik_error *err) {
     cnk_writer_growing(&t->batch, 0);
     int rc = read_url(t, telemetry->rt->conf, err);
     if (!rc) rc = read_headers(t, telemetry->rt->conf, err);
-    if (!rc) rc = open_tracer(telemetry, err);
+    if (!rc && kind == &traces) rc = open_tracer(telemetry, err);
     if (!rc) rc = open_poster(t, err);
     if (!rc) rc = t->loop->ops->timer_new(t->loop->self, send_batch, t, &t->timer);
     if (!rc) pause_sending(t);
     return rc;
 }
 
-void cnk_telemetry_tracing_open(cnk_telemetry *telemetry) {
-    const cnk_conf *c = telemetry->rt->conf;
+static void end(telemetry_tracing **exporter) {
+    telemetry_tracing *t = *exporter;
+    if (!t) return;
+    timer_end(t);
+    cnk_poster_close(&t->poster);
+    cnk_writer_free(&t->batch);
+    cnk_arena_free(&t->arena);
+    cnk_free(t);
+    *exporter = NULL;
+}
+
+static void close_traces(cnk_telemetry *telemetry) {
+    end(&telemetry->tracing);
+    cnk_tracer_free(telemetry->rt->tracer);
+    telemetry->rt->tracer = NULL;
+}
+
+static void open_traces(cnk_telemetry *telemetry) {
     chronik_error why = CHRONIK_ERROR_INIT;
-    if (!either(c, CNK_CONF_OTEL_TRACES_ENDPOINT, CNK_CONF_OTEL_ENDPOINT)[0] ||
-        !strstr(cnk_conf_text(c, CNK_CONF_OTEL_EXPORTER), "otlp") ||
-        strcasecmp(cnk_conf_text(c, CNK_CONF_OTEL_DISABLED), "true") == 0)
-        return;
-    const int rc = start(telemetry, &why);
+    const int rc = start(telemetry, &traces, &why, &telemetry->tracing);
     if (rc == 0) {
         cnk_runtime_log(telemetry->rt, CHRONIK_LOG_INFO, "tracing is on, with the sampler %s",
-                        cnk_conf_text(c, CNK_CONF_OTEL_SAMPLER));
+                        cnk_conf_text(telemetry->rt->conf, CNK_CONF_OTEL_SAMPLER));
         return;
     }
     cnk_runtime_log(telemetry->rt, CHRONIK_LOG_WARN, "tracing is off: %s",
                     why.text[0] ? why.text : chronik_strerror(rc));
-    cnk_telemetry_tracing_close(telemetry);
+    close_traces(telemetry);
+}
+
+static void open_pushes(cnk_telemetry *telemetry) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    const int rc = start(telemetry, &metrics, &why, &telemetry->pushes);
+    if (rc == 0) {
+        cnk_instances_export(telemetry->transport->instances);
+        return;
+    }
+    cnk_runtime_log(telemetry->rt, CHRONIK_LOG_INFO, "clients' metrics go to no collector: %s",
+                    why.text[0] ? why.text : chronik_strerror(rc));
+    end(&telemetry->pushes);
+}
+
+void cnk_telemetry_tracing_open(cnk_telemetry *telemetry) {
+    const cnk_conf *c = telemetry->rt->conf;
+    if (strcasecmp(cnk_conf_text(c, CNK_CONF_OTEL_DISABLED), "true") == 0) return;
+    if (either(c, traces.endpoint, CNK_CONF_OTEL_ENDPOINT)[0] &&
+        strstr(cnk_conf_text(c, CNK_CONF_OTEL_EXPORTER), "otlp"))
+        open_traces(telemetry);
+    if (cnk_conf_text(c, metrics.endpoint)[0]) open_pushes(telemetry);
 }
 
 void cnk_telemetry_tracing_close(cnk_telemetry *telemetry) {
-    telemetry_tracing *t = telemetry->tracing;
-    if (!t) return;
-    timer_end(t);
-    cnk_poster_close(&t->poster);
-    cnk_tracer_free(telemetry->rt->tracer);
-    cnk_writer_free(&t->batch);
-    cnk_arena_free(&t->arena);
-    cnk_free(t);
-    telemetry->tracing = NULL;
-    telemetry->rt->tracer = NULL;
+    close_traces(telemetry);
+    end(&telemetry->pushes);
 }

@@ -13,10 +13,9 @@
 
 #include "base/mem.h"
 #include "base/siphash.h"
-#include "base/utf8.h"
+#include "trace/protobuf.h"
 #include "trace/trace.h"
 
-enum { VARINT = 0, FIXED64 = 1, SIZED = 2 }; /* protobuf's wire types */
 enum {
     SPAN_TRACE = 1,
     SPAN_ID = 2,
@@ -28,7 +27,7 @@ enum {
     SPAN_ATTRIBUTE = 9,
     SPAN_STATUS = 15
 };
-enum { KIND_SERVER = 2, STATUS_ERROR = 2, FIELD_HEAD_BYTES = 11 };
+enum { KIND_SERVER = 2, STATUS_ERROR = 2 };
 
 struct cnk_tracer {
     cnk_sampler sampler;
@@ -39,57 +38,6 @@ struct cnk_tracer {
     cnk_writer queue;
     size_t count;
 };
-
-/* ---- protobuf ------------------------------------------------------------------------------------------------------ */
-
-static void put_head(cnk_writer *w, unsigned field, unsigned type, uint64_t value) {
-    cnk_write_u8(w, (uint8_t)(field << 3 | type));
-    if (type == FIXED64)
-        cnk_write_le64(w, value);
-    else
-        cnk_write_uvarint(w, value);
-}
-
-static void put_bytes(cnk_writer *w, unsigned field, const void *p, size_t len) {
-    put_head(w, field, SIZED, len);
-    cnk_write_bytes(w, p, len);
-}
-
-/* Makes a field of all that was written since `from`. */
-static void wrap(cnk_writer *w, unsigned field, size_t from) {
-    uint8_t head[FIELD_HEAD_BYTES];
-    const size_t end = w->len;
-    put_head(w, field, SIZED, end - from);
-    if (w->error) return;
-    const size_t n = w->len - end;
-    memcpy(head, w->data + end, n);
-    memmove(w->data + from + n, w->data + from, end - from);
-    memcpy(w->data + from, head, n);
-}
-
-/* A collector may refuse all spans for one text that is not UTF-8, and clients choose some texts. */
-static void put_string(cnk_writer *w, unsigned field, cnk_text text) {
-    const size_t len = text.len < CNK_TRACE_TEXT_BYTES ? text.len : CNK_TRACE_TEXT_BYTES;
-    put_bytes(w, field, text.p, len);
-    if (w->error) return;
-    for (const uint8_t *end = w->data + w->len, *p = end - len; p < end;) {
-        const size_t at = (size_t)(p - w->data);
-        if (cnk_utf8_next(&p, end) < 0) w->data[at] = '?';
-    }
-}
-
-/* A KeyValue: the text, or the number where text.p is NULL. */
-static void put_attribute(cnk_writer *w, unsigned field, const char *key, cnk_text text, int64_t number) {
-    const size_t pair = w->len;
-    put_string(w, 1, cnk_text_of(key));
-    const size_t value = w->len;
-    if (text.p)
-        put_string(w, 1, text);
-    else
-        put_head(w, 3, VARINT, (uint64_t)number);
-    wrap(w, 2, value);
-    wrap(w, field, pair);
-}
 
 /* ---- the tracer ---------------------------------------------------------------------------------------------------- */
 
@@ -102,10 +50,10 @@ static int put_resource(cnk_writer *w, const cnk_tracer_options *o) {
         if (is_service && o->service[0]) continue;
         if (is_service) service = NULL;
         if (strcmp(pair.name, "service.instance.id") == 0) instance = NULL;
-        put_attribute(w, 1, pair.name, cnk_text_of(pair.value), 0);
+        cnk_proto_attribute(w, 1, pair.name, cnk_text_of(pair.value), 0);
     }
-    if (service) put_attribute(w, 1, "service.name", cnk_text_of(service), 0);
-    if (instance) put_attribute(w, 1, "service.instance.id", cnk_text_of(instance), 0);
+    if (service) cnk_proto_attribute(w, 1, "service.name", cnk_text_of(service), 0);
+    if (instance) cnk_proto_attribute(w, 1, "service.instance.id", cnk_text_of(instance), 0);
     return rc ? rc : w->error;
 }
 
@@ -149,14 +97,14 @@ size_t cnk_tracer_take(cnk_tracer *t, cnk_writer *to) {
     cnk_writer_growing(&t->queue, 0);
     t->count = 0;
     pthread_mutex_unlock(&t->mutex);
-    put_bytes(to, 1, t->resource.data, t->resource.len);
+    cnk_proto_bytes(to, 1, t->resource.data, t->resource.len);
     const size_t scope = to->len;
-    put_string(to, 1, cnk_text_of("chronik"));
-    put_string(to, 2, cnk_text_of(CNK_VERSION));
-    wrap(to, 1, scope);
+    cnk_proto_string(to, 1, cnk_text_of("chronik"));
+    cnk_proto_string(to, 2, cnk_text_of(CNK_VERSION));
+    cnk_proto_wrap(to, 1, scope);
     cnk_write_bytes(to, spans.data, spans.len);
-    wrap(to, 2, scope);
-    wrap(to, 1, request);
+    cnk_proto_wrap(to, 2, scope);
+    cnk_proto_wrap(to, 1, request);
     cnk_writer_free(&spans);
     if (to->error) atomic_fetch_add(&t->dropped, count);
     return to->error ? 0 : count;
@@ -177,20 +125,20 @@ bool cnk_span_begin(cnk_span *s, cnk_tracer *t, const cnk_trace_parent *parent) 
     if (parent ? !cnk_tracer_samples(t, parent) : !is_in_ratio(t, id)) return false;
     s->tracer = t;
     cnk_writer_fixed(&s->out, s->bytes, sizeof s->bytes);
-    put_bytes(&s->out, SPAN_TRACE, parent ? parent->trace : id, sizeof id);
+    cnk_proto_bytes(&s->out, SPAN_TRACE, parent ? parent->trace : id, sizeof id);
     draw_id(t, id);
-    put_bytes(&s->out, SPAN_ID, id, sizeof parent->span);
-    if (parent) put_bytes(&s->out, SPAN_PARENT, parent->span, sizeof parent->span);
-    put_head(&s->out, SPAN_KIND, VARINT, KIND_SERVER);
+    cnk_proto_bytes(&s->out, SPAN_ID, id, sizeof parent->span);
+    if (parent) cnk_proto_bytes(&s->out, SPAN_PARENT, parent->span, sizeof parent->span);
+    cnk_proto_head(&s->out, SPAN_KIND, VARINT, KIND_SERVER);
     return true;
 }
 
 void cnk_span_text(cnk_span *s, const char *key, cnk_text value) {
-    if (value.len > 0) put_attribute(&s->out, SPAN_ATTRIBUTE, key, value, 0);
+    if (value.len > 0) cnk_proto_attribute(&s->out, SPAN_ATTRIBUTE, key, value, 0);
 }
 
 void cnk_span_number(cnk_span *s, const char *key, int64_t value) {
-    put_attribute(&s->out, SPAN_ATTRIBUTE, key, (cnk_text){NULL, 0}, value);
+    cnk_proto_attribute(&s->out, SPAN_ATTRIBUTE, key, (cnk_text){NULL, 0}, value);
 }
 
 static bool enqueue(cnk_tracer *t, const cnk_writer *span) {
@@ -206,15 +154,15 @@ static bool enqueue(cnk_tracer *t, const cnk_writer *span) {
 void cnk_span_end(cnk_span *s, const char *name, int64_t end_ms, uint64_t duration_ns, const char *error) {
     cnk_writer *w = &s->out;
     const uint64_t end_ns = (uint64_t)end_ms * 1000000u + 500000u; /* the middle of that millisecond */
-    put_string(w, SPAN_NAME, cnk_text_of(name));
-    put_head(w, SPAN_START, FIXED64, end_ns - duration_ns);
-    put_head(w, SPAN_END, FIXED64, end_ns);
+    cnk_proto_string(w, SPAN_NAME, cnk_text_of(name));
+    cnk_proto_head(w, SPAN_START, FIXED64, end_ns - duration_ns);
+    cnk_proto_head(w, SPAN_END, FIXED64, end_ns);
     if (error) {
         const size_t status = w->len;
-        put_string(w, 2, cnk_text_of(error));
-        put_head(w, 3, VARINT, STATUS_ERROR);
-        wrap(w, SPAN_STATUS, status);
+        cnk_proto_string(w, 2, cnk_text_of(error));
+        cnk_proto_head(w, 3, VARINT, STATUS_ERROR);
+        cnk_proto_wrap(w, SPAN_STATUS, status);
     }
-    wrap(w, 2, 0);
+    cnk_proto_wrap(w, 2, 0);
     if (w->error || !enqueue(s->tracer, w)) atomic_fetch_add(&s->tracer->dropped, 1);
 }

@@ -13,6 +13,7 @@
 #include "conf/references.h"
 #include "net/certificates.h"
 #include "net/keystore.h"
+#include "oauth/oauth.h"
 #include "runtime/audit.h"
 #include "runtime/state.h"
 #include "transport/transport.h"
@@ -34,6 +35,8 @@ void cnk_transport_listener_set(const cnk_transport *transport, transport_listen
 static int read_file(void *rt, const char *path, chronik_error *err, char **ret_bytes, size_t *ret_len) {
     return cnk_net_file_read(((const cnk_runtime *)rt)->io, path, err, ret_bytes, ret_len);
 }
+
+static void log_line(void *rt, int level, const char *text) { cnk_runtime_log(rt, level, "%s", text); }
 
 /* ---- logins ------------------------------------------------------------------------------------------------------ */
 
@@ -61,10 +64,27 @@ static int read_jaas(transport_listener *l, chronik_error *err) {
     return rc;
 }
 
+/* Listeners with equal options share a provider. Does nothing unless OAUTHBEARER is offered. */
+static int open_provider(cnk_transport *transport, const cnk_conf *conf, chronik_error *err, cnk_oauth **ret_oauth) {
+    size_t i = 0;
+    if (!(cnk_conf_mechanisms(conf) & 1u << CNK_OAUTHBEARER)) return 0;
+    while (i < transport->provider_count && !cnk_oauth_serves(transport->providers[i], conf)) i++;
+    if (i == transport->provider_count) {
+        const cnk_oauth_options o = {
+            .conf = conf, .io = transport->rt->io, .number = i, .log = log_line, .arg = transport->rt};
+        const int rc = cnk_oauth_open(&o, err, &transport->providers[i]);
+        if (rc) return rc;
+        transport->provider_count++;
+    }
+    *ret_oauth = transport->providers[i];
+    return 0;
+}
+
 static int open_logins(transport_listener *l, chronik_error *err) {
     l->door.mechanisms_off = ~cnk_conf_mechanisms(l->conf);
     for (int m = 0; m < CNK_MECHANISM_COUNT; m++) l->door.login_valid_ms[m] = cnk_conf_reauth_ms(l->conf, l->title, m);
-    return l->door.mechanisms_off & 1u << CNK_PLAIN ? 0 : read_jaas(l, err);
+    const int rc = open_provider(l->transport, l->conf, err, &l->door.oauth);
+    return rc || (l->door.mechanisms_off & 1u << CNK_PLAIN) ? rc : read_jaas(l, err);
 }
 
 /* ---- TLS --------------------------------------------------------------------------------------------------------- */
@@ -138,8 +158,6 @@ static int want_nodes_tls(cnk_transport *transport, cnk_net_certificates_options
     return rc || !dials ? rc : want(transport, o, CNK_NET_TLS_DIALS, err);
 }
 
-static void log_line(void *rt, int level, const char *text) { cnk_runtime_log(rt, level, "%s", text); }
-
 /* HTTP takes the node's options if they are complete, else those of the first listener with TLS. */
 static int open_certificates(cnk_transport *transport, chronik_error *err) {
     const cnk_conf *c = transport->rt->conf;
@@ -173,6 +191,9 @@ int cnk_transport_security_open(cnk_transport *transport, chronik_error *err) {
     }
     if (!rc && logins)
         rc = users_new(transport, cnk_conf_text(transport->rt->conf, CNK_CONF_SASL_USERS), err, &transport->users);
+    if (!rc && transport->provider_count == 0) /* for HTTP alone */
+        rc = open_provider(transport, transport->rt->conf, err, &transport->providers[0]);
+    if (!rc) rc = cnk_conf_resolve(transport->rt->conf, CNK_CONF_DELEGATION_SECRET, read_file, transport->rt, err);
     if (!rc) rc = open_certificates(transport, err);
     return rc ? rc : cnk_runtime_audit_open(transport->rt, err);
 }
@@ -180,6 +201,7 @@ int cnk_transport_security_open(cnk_transport *transport, chronik_error *err) {
 void cnk_transport_security_close(cnk_transport *transport) {
     cnk_runtime_audit_close(transport->rt);
     cnk_net_certificates_close(transport->certificates);
+    while (transport->provider_count > 0) cnk_oauth_close(transport->providers[--transport->provider_count]);
     cnk_conf_free(transport->tls_conf);
     cnk_users_free(transport->users);
     transport->certificates = NULL;
@@ -190,6 +212,7 @@ void cnk_transport_security_close(cnk_transport *transport) {
         cnk_name_rules_free(l->name_rules);
         cnk_conf_free(l->conf);
         l->door.plain_users = l->plain_users = NULL;
+        l->door.oauth = NULL;
         l->name_rules = NULL;
         l->conf = NULL;
     }

@@ -102,11 +102,12 @@ struct cnk_transport {
     struct cnk_users *users; /* those of sasl.users; NULL: none */
     bool has_users;          /* there, or in a JAAS line */
     cnk_conf *tls_conf;      /* the node's options without references, for HTTP and other nodes; NULL: unused */
-    cnk_net_certificates *certificates; /* NULL: without TLS */
+    cnk_net_certificates *certificates;                      /* NULL: without TLS */
     struct cnk_oauth *providers[CNK_CONF_LISTENERS_MAX + 1]; /* of tokens; the first is HTTP's too */
     size_t provider_count;
 
     /* clients' connections */
+    struct cnk_instances *instances; /* that push their metrics; NULL until the node is open */
     _Atomic uint64_t connections, connections_max;
     uint64_t connections_room; /* for which there are descriptors */
     bool connections_told;     /* the log has said that there are so many */

@@ -362,6 +362,7 @@ static inline void fake_do_group(cnk_group_call *op) {
     cnk_group_request *call = &op->call;
     call->head.error = fake.part_error;
     call->ret_generation = 1;
+    call->ret_description.assignor = cnk_text_of("uniform");
     call->ret_leader = call->ret_member_id = (cnk_text){"m", 1};
     if (!call->protocol_type.p) call->protocol_type = (cnk_text){"consumer", 8};
     if (!call->protocol_name.p) call->protocol_name = (cnk_text){"range", 5};
@@ -782,6 +783,16 @@ int cnk_broker_alter_users(cnk_shard *shard, cnk_alter_users *op) {
 }
 void cnk_broker_alter_users_cancel(cnk_alter_users *op) {
     if (fake_forget(op)) op->done(op);
+}
+int cnk_broker_alter_token(cnk_shard *shard, cnk_alter_token *op) {
+    (void)shard, (void)op;
+    return CHRONIK_EUNSUPPORTED; /* as in a cluster that is not upgraded */
+}
+void cnk_broker_alter_token_cancel(cnk_alter_token *op) { (void)op; }
+bool cnk_broker_tokens_current(cnk_shard *shard, uint64_t *since) {
+    (void)shard;
+    *since = 1;
+    return true;
 }
 int cnk_broker_alter_acls(cnk_shard *shard, cnk_alter_acls *op) {
     (void)shard;

@@ -87,7 +87,7 @@ START_TEST(a_first_message_that_is_wrong) {
                                       "n,,n=us=er,r=a",
                                       "n,,n=user=2,r=a",
                                       "n,a=other,n=user,r=a",
-                                      "n,,n=user,r=a,tokenauth=true"};
+                                      "n,,n=user,r=a,tokenauth=true,x=y"};
     credential_make(CNK_SCRAM_SHA_256);
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
         begin(CNK_SCRAM_SHA_256);

@@ -226,7 +226,7 @@ START_TEST(list_config_resources) {
     CALL(LIST_CONFIG_RESOURCES, 0, &in, &out);
     ck_assert_int_eq(out.config_resources.count, 0);
     CALL(LIST_CONFIG_RESOURCES, 1, &in, &out);
-    ck_assert_int_eq(out.config_resources.count, 3);
+    ck_assert_int_eq(out.config_resources.count, 4); /* two topics, the broker, its logger */
     ck_assert(is_text(out.config_resources.items[2].resource_name, "7"));
     in.resource_types.items = kinds;
     in.resource_types.count = 2;

@@ -38,7 +38,7 @@ START_TEST(api_versions) {
         cnk_api_versions_response out;
         CALL(API_VERSIONS, version, &in, &out);
         ck_assert_int_eq(out.error_code, 0);
-        ck_assert_int_eq(out.api_keys.count, (int)cnk_kafka_api_count);
+        ck_assert_int_eq(out.api_keys.count, (int)cnk_kafka_api_count - 2); /* telemetry's need a subscription */
         ck_assert_int_eq(out.finalized_features_epoch, version >= 3 ? 42 : -1);
         for (int32_t i = 0; i < out.api_keys.count; i++)
             if (out.api_keys.items[i].api_key == 0) ck_assert_int_eq(out.api_keys.items[i].min_version, 0);

@@ -39,8 +39,16 @@ static void close_all(void) {
 
 /* Whoever adds an API says what it needs (apis.c); that it needs nothing is the exception. */
 START_TEST(each_api_has_a_right) {
-    static const int16_t free_ones[] = {CNK_KAFKA_API_API_VERSIONS, CNK_KAFKA_API_SASL_HANDSHAKE,
-                                        CNK_KAFKA_API_SASL_AUTHENTICATE, CNK_KAFKA_API_DESCRIBE_CLUSTER};
+    static const int16_t free_ones[] = {CNK_KAFKA_API_API_VERSIONS,
+                                        CNK_KAFKA_API_SASL_HANDSHAKE,
+                                        CNK_KAFKA_API_SASL_AUTHENTICATE,
+                                        CNK_KAFKA_API_DESCRIBE_CLUSTER,
+                                        CNK_KAFKA_API_CREATE_DELEGATION_TOKEN,
+                                        CNK_KAFKA_API_RENEW_DELEGATION_TOKEN,
+                                        CNK_KAFKA_API_EXPIRE_DELEGATION_TOKEN,
+                                        CNK_KAFKA_API_DESCRIBE_DELEGATION_TOKEN,
+                                        CNK_KAFKA_API_GET_TELEMETRY_SUBSCRIPTIONS,
+                                        CNK_KAFKA_API_PUSH_TELEMETRY};
     for (size_t i = 0; i < cnk_kafka_api_count; i++) {
         const cnk_kafka_api *api = &cnk_kafka_apis[i];
         bool is_free = false;

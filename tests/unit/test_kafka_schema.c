@@ -197,6 +197,7 @@ static void compare(const char *dir, const char *release, const cnk_kafka_messag
     snprintf(name, sizeof name, "%s (%s)", m->root->name, release);
     if (!read_table(dir, release, m->root->name, &t)) {
         if (!newest && strncmp(m->root->name, "ListConfigResources", 19) == 0) return; /* 3.9 has another name for it */
+        if (!newest && m->api_key == CNK_KAFKA_API_UNREGISTER_CONTROLLER) return;
         differ("%s: no table", name);
         return;
     }

@@ -57,7 +57,7 @@ START_TEST(the_broker_that_is_meant) {
             cnk_api_versions_response out;
             CALL(API_VERSIONS, version, &in, &out);
             ck_assert_int_eq(out.error_code, error);
-            ck_assert_int_eq(out.api_keys.count, error ? 0 : (int)cnk_kafka_api_count);
+            ck_assert_int_eq(out.api_keys.count, error ? 0 : (int)cnk_kafka_api_count - 2); /* telemetry's */
         }
 }
 END_TEST

@@ -450,8 +450,8 @@ START_TEST(http_tells_health_and_counts) {
     ck_assert_int_eq(strncmp(text, "HTTP/1.1 404", 12), 0);
     http(at, "\x16\x03\x01\r\n\r\n", text, sizeof text);
     ck_assert_int_eq(strncmp(text, "HTTP/1.1 400", 12), 0);
-    memset(text, 'a', 8191);
-    text[8191] = '\0';
+    memset(text, 'a', 24575);
+    text[24575] = '\0';
     static char answer[1024];
     http(at, text, answer, sizeof answer);
     ck_assert_int_eq(strncmp(answer, "HTTP/1.1 431", 12), 0);

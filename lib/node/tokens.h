@@ -1,0 +1,13 @@
+/* The regular work for tokens: providers fetch their keys, and the metadata's leader deletes expired delegation tokens. Shard 0's thread. */
+#ifndef CNK_NODE_TOKENS_H
+#define CNK_NODE_TOKENS_H
+
+#include <stdbool.h>
+
+#include <chronik/node.h>
+
+int cnk_node_tokens_open(chronik_node *node, chronik_error *err); /* ENOMEM */
+bool cnk_node_tokens_settled(chronik_node *node);                 /* the node stops; ask until it is true */
+void cnk_node_tokens_close(chronik_node *node);
+
+#endif

@@ -1,0 +1,30 @@
+/* A set of public keys (RFC 7517), and the signatures that they verify (RFC 7518). Immutable; any thread. */
+#ifndef CNK_OAUTH_JWKS_H
+#define CNK_OAUTH_JWKS_H
+
+#include <chronik/error.h>
+
+#include "base/bytes.h"
+
+enum { CNK_JWKS_KEYS_MAX = 100, CNK_JWKS_BYTES_MAX = 1 << 20 };
+
+typedef struct cnk_jwks cnk_jwks;
+
+/* Keeps the signing keys: RSA of 2,048 to 8,192 bits, P-256, P-384 and P-521. There may be none. EINVAL with a sentence, ENOMEM. */
+int cnk_jwks_new(cnk_text json, chronik_error *err, cnk_jwks **ret_keys);
+cnk_jwks *cnk_jwks_ref(cnk_jwks *keys); /* these three take NULL */
+void cnk_jwks_unref(cnk_jwks *keys);
+size_t cnk_jwks_count(const cnk_jwks *keys);
+
+bool cnk_jwks_knows_algorithm(cnk_text name); /* RS, PS and ES with 256, 384 or 512 */
+
+typedef struct cnk_signature {
+    cnk_text algorithm; /* a known one */
+    cnk_text key_id;    /* p NULL: any key */
+    cnk_text data, bytes;
+} cnk_signature;
+
+/* ENOTFOUND: no key has that id and fits the algorithm. EACCES: the signature is wrong. ENOMEM. `keys` may be NULL. */
+int cnk_jwks_verify(cnk_jwks *keys, const cnk_signature *signature);
+
+#endif

@@ -1,0 +1,68 @@
+/* One issuer of tokens: the rules for them, and its keys, which are kept fresh.
+ *
+ *     job: cnk_oauth_verify ─► loop: cnk_oauth_judge ─► ACCEPTED, REFUSED or UNDECIDED
+ *             ▲                        │  ▲      │
+ *             └──────── VERIFY ────────┘  └ WAIT ┘ */
+#ifndef CNK_OAUTH_OAUTH_H
+#define CNK_OAUTH_OAUTH_H
+
+#include <chronik/io.h>
+
+#include "conf/conf.h"
+#include "oauth/jwt.h"
+
+typedef struct cnk_oauth cnk_oauth;
+
+typedef struct cnk_oauth_options { /* all is borrowed */
+    const cnk_conf *conf;
+    const chronik_io *io;
+    size_t number;                                       /* among the node's providers */
+    void (*log)(void *arg, int level, const char *text); /* any thread */
+    void *arg;
+} cnk_oauth_options;
+
+/* Reads files, but asks no other machine. EINVAL or EUNSUPPORTED with the remedy, ENOMEM, errors of the keys' file. */
+int cnk_oauth_open(const cnk_oauth_options *options, chronik_error *err, cnk_oauth **ret_oauth);
+void cnk_oauth_close(cnk_oauth *oauth);                              /* after cnk_oauth_unwatch; NULL-safe */
+bool cnk_oauth_serves(const cnk_oauth *oauth, const cnk_conf *conf); /* these options ask for the same */
+
+/* These three belong to the loop's thread. */
+int cnk_oauth_watch(cnk_oauth *oauth,
+                    const chronik_loop *loop); /* fetches the keys at once, and then regularly. ENOMEM */
+bool cnk_oauth_settled(cnk_oauth *oauth);      /* the node stops; ask until no fetch is under way */
+void cnk_oauth_unwatch(cnk_oauth *oauth);
+
+/* ---- any thread ----------------------------------------------------------------------------------------------------- */
+
+enum { CNK_OAUTH_PAUSE_MS = 10 };
+
+typedef enum cnk_oauth_verdict {
+    CNK_OAUTH_ACCEPTED,
+    CNK_OAUTH_REFUSED,
+    CNK_OAUTH_UNDECIDED, /* keys or memory are lacking; the client should try again */
+    CNK_OAUTH_WAIT,      /* keys are being fetched; judge again after CNK_OAUTH_PAUSE_MS */
+    CNK_OAUTH_VERIFY     /* new keys have come */
+} cnk_oauth_verdict;
+
+typedef struct cnk_oauth_check { /* the caller zeroes it, and sets the first two */
+    cnk_text token;
+    int64_t now_ms;
+    cnk_jwt_result result;
+    const char *subject; /* of an accepted token: the user without its prefix */
+    uint64_t generation; /* of the keys that were used */
+    int code;
+    uint64_t fetch;    /* the number of the fetch that this token has caused; 0: none */
+    uint64_t until_ns; /* it waits no longer */
+} cnk_oauth_check;
+
+void cnk_oauth_verify(cnk_oauth *oauth, cnk_oauth_check *check);
+cnk_oauth_verdict cnk_oauth_judge(cnk_oauth *oauth, cnk_oauth_check *check, const chronik_loop *own_loop);
+
+typedef struct cnk_oauth_stats {
+    uint64_t generation; /* grows when the keys change */
+    uint64_t keys;       /* that serve at `now_ms` */
+    uint64_t fetches_failed, accepted, refused, undecided;
+} cnk_oauth_stats;
+cnk_oauth_stats cnk_oauth_stats_get(cnk_oauth *oauth, int64_t now_ms);
+
+#endif
