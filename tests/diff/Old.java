@@ -458,6 +458,10 @@ class Old extends Wire {
             .setResourceType((byte) 2).setResourceName("data").setPrincipal("User:x").setHost("*").setOperation((byte) 3).setPermissionType((byte) 3))));
         show("all", ApiKeys.DELETE_ACLS, 0, 0, v -> new DeleteAclsRequestData().setFilters(List.of(
             new DeleteAclsRequestData.DeleteAclsFilter().setResourceTypeFilter((byte) 1).setOperation((byte) 1).setPermissionType((byte) 1))));
+        show("none", ApiKeys.ALTER_REPLICA_LOG_DIRS, 0, 0, v -> new AlterReplicaLogDirsRequestData());
+        for (ApiKeys api : ApiKeys.values()) /* the other members of a refusal mean nothing */
+            if (api.name.endsWith("DelegationToken"))
+                System.out.println(api.name + " 0-0 without a login: {\"errorCode\":" + ((com.fasterxml.jackson.databind.JsonNode) call(api, 0, api.messageType.newRequest())).get("errorCode") + "}");
         for (short v = 0; v <= 2; v++) /* what is offered differs, of course */
             System.out.println("ApiVersions " + v + "-" + v + " plain: {\"errorCode\":" + json(ApiKeys.API_VERSIONS, v, exchange(ApiKeys.API_VERSIONS, v, new byte[0])).get("errorCode") + "}");
     }
