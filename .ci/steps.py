@@ -209,6 +209,11 @@ BY_PATH = [
     script('deploy/ci_operator', 290, 'tools/operator tools/deploy/k8s lib/controller/shrink.* lib/rest/admin_may_stop.* lib/rest/admin_status.*'),
     script('deploy/ci_operator_kinds', 120, 'tools/operator tools/deploy/k8s tools/deploy/chart'),
     script('deploy/ci_clouds', 280, 'tools/deploy/deploy-* tools/deploy/cloud tools/package/debian tests/deploy/clouds tests/package/bare.py'),
+    script('node/ci_oauth', 30, 'lib/oauth lib/kafka/login* lib/rest/login.c lib/rest/access.c lib/store/post.c server/ctl/token.c server/ctl/properties.c'),
+    script('node/ci_delegation', 35, 'lib/auth lib/*/*tokens.* lib/kafka/login* tests/node/delegation-directory.txt'),
+    script('node/ci_client_metrics', 15, 'lib/trace lib/meta/subscriptions.c lib/kafka/instances.c lib/kafka/handle_telemetry.c lib/kafka/logger.c'),
+    script('node/ci_token_bugs', 25, 'lib/auth lib/oauth lib/kafka/login* tests/node/ci_oauth tests/node/ci_delegation'),
+    script('tools/ci_tokens', 150, 'lib/oauth lib/kafka/login* lib/kafka/handle_telemetry.c lib/*/*tokens.* tests/tools/Bearer.java tests/tools/secure-go'),
 ]
 # Compares what the suites of clients have left, so it comes last.
 TABLE = Step('table', 2, 'tests/clients/table', '* *.md', gate=True)
