@@ -62,7 +62,7 @@ sql_source *cnk_sql_source_open(sql_budget *b, sql_table *t, sql_columns columns
     return NULL;
 }
 
-static int64_t round_down(int64_t ms, int64_t step) { return ms - (ms % step + step) % step; }
+static int64_t round_down(int64_t ms, int64_t step) { return ms - ms % step - (ms % step < 0 ? step : 0); }
 static int64_t least(int64_t a, int64_t b) { return a < b ? a : b; }
 static int64_t greatest(int64_t a, int64_t b) { return a > b ? a : b; }
 

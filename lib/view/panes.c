@@ -18,9 +18,15 @@ static size_t find(const view_input *in, int64_t start_ms) {
     return low;
 }
 
+/* Most records belong to the newest pane, which spares a division. */
+static int64_t start_of(const view_state *s, const view_input *in, int64_t ms) {
+    const int64_t newest_ms = in->pane_first < in->pane_end ? in->panes[in->pane_end - 1].start_ms : VIEW_NEVER;
+    return ms >= newest_ms && ms - newest_ms < s->rules.step_ms ? newest_ms : cnk_view_floor(ms, s->rules.step_ms);
+}
+
 static int add(view_state *s, view_input *in, int64_t offset, int64_t ms, cnk_text key) {
     (void)key;
-    const int64_t start_ms = cnk_view_floor(ms, s->rules.step_ms);
+    const int64_t start_ms = start_of(s, in, ms);
     if (VIEW_BUG(LATE_REOPENS) && offset >= in->cut) s->closed_ms = cnk_view_min(s->closed_ms, start_ms);
     if (start_ms + s->rules.size_ms <= s->closed_ms) return 0;
     const size_t at = find(in, start_ms);
