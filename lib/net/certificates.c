@@ -81,11 +81,21 @@ const cnk_tls_provider *cnk_net_tls_provider(const cnk_net_tls *t) { return t->p
 cnk_tls_context *cnk_net_tls_context(const cnk_net_tls *t) { return t->context; }
 
 /* OpenSSL where it is there, since it is faster. */
+enum { AUTO, OPENSSL, MBEDTLS }; /* tls.provider */
+
 static const cnk_tls_provider *choose_provider(const cnk_conf *c) {
-    enum { AUTO, OPENSSL, MBEDTLS };
     const int64_t wanted = cnk_conf_int(c, CNK_CONF_TLS_PROVIDER);
     const cnk_tls_provider *openssl = wanted == MBEDTLS ? NULL : cnk_tls_openssl();
     return openssl || wanted == OPENSSL ? openssl : &cnk_tls_mbedtls;
+}
+
+/* Released static programs serve certificates that OpenSSL refuses, such as RSA below 2048 bits. These must keep working. */
+static int open_context(const cnk_conf *c, const cnk_tls_options *o, cnk_net_tls *t, chronik_error *err,
+                        int64_t *ret_left_s) {
+    const int rc = t->provider->open(o, err, &t->context, ret_left_s);
+    if (rc != CHRONIK_EINVAL || !cnk_tls_openssl_is_linked || cnk_conf_int(c, CNK_CONF_TLS_PROVIDER) != AUTO) return rc;
+    t->provider = &cnk_tls_mbedtls;
+    return t->provider->open(o, NULL, &t->context, ret_left_s) == 0 ? 0 : rc;
 }
 
 static int make(cnk_net_certificates *certs, cnk_net_tls_use use, const cnk_net_keystore *k, chronik_error *err,
@@ -121,7 +131,7 @@ static int make(cnk_net_certificates *certs, cnk_net_tls_use use, const cnk_net_
         rc = cnk_error(err, CHRONIK_EINVAL, 0,
                        "client certificates cannot be verified without a CA; set ssl.truststore.location to the PEM "
                        "file of their authorities");
-    else if ((rc = made->provider->open(&o, &why, &made->context, ret_left_s)) != 0)
+    else if ((rc = open_context(c, &o, made, &why, ret_left_s)) != 0)
         cnk_error(err, rc, 0, "%s: %s", rc == CHRONIK_EUNSUPPORTED ? "TLS" : cnk_net_keystore_name(c, key), why.text);
     if (rc)
         cnk_free(made);
@@ -237,8 +247,8 @@ static void tell_slow_provider(const cnk_net_certificates *certs) {
         const cnk_net_tls *t = atomic_load(&certs->tls[use]);
         if (!t || t->provider != &cnk_tls_mbedtls) continue;
         log_line(certs, CHRONIK_LOG_INFO,
-                 "TLS uses mbedtls, which takes several times the CPU of OpenSSL. For OpenSSL, install libssl.so.3 and "
-                 "leave tls.provider out");
+                 "TLS uses mbedtls, which takes several times the CPU of OpenSSL. For OpenSSL, install libssl.so.3, "
+                 "leave tls.provider out, and use no weak certificate, such as RSA below 2048 bits");
         return;
     }
 }

@@ -161,6 +161,8 @@ static long wire_ctrl(void *bio, int what, long number, void *arg) {
 /* ---- opening the library ----------------------------------------------------------------------------------------- */
 
 #ifdef CNK_OPENSSL_LINKED
+const bool cnk_tls_openssl_is_linked = true;
+
 #define X(type, name, arguments) type name arguments;
 FUNCTIONS(X)
 #undef X
@@ -173,6 +175,8 @@ static bool open_library(void) {
     return ssl.OPENSSL_init_ssl(INIT_NO_ATEXIT | INIT_NO_LOAD_CONFIG, NULL);
 }
 #else
+const bool cnk_tls_openssl_is_linked = false;
+
 static bool load_functions(void *library) {
     static const struct {
         const char *name;

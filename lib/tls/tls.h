@@ -79,5 +79,6 @@ enum { CNK_TLS_RECORD_BYTES = 16384, CNK_TLS_HOST_BYTES = 256 };
 
 extern const cnk_tls_provider cnk_tls_mbedtls;
 const cnk_tls_provider *cnk_tls_openssl(void); /* NULL: the system has no OpenSSL 3. Any thread */
+extern const bool cnk_tls_openssl_is_linked;   /* into a static program */
 
 #endif
