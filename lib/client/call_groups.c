@@ -1,6 +1,7 @@
 /* How far a group is, and which groups there are: a GROUP event.
  *
  *   one group: its state ─► what it has committed ─► the ends of these partitions
+ *   a share group: its state ─► queue_survey.h
  *   all: their names and states, from each partition of the coordinators' topic */
 #include "client/call_groups.h"
 
@@ -9,6 +10,8 @@
 #include <string.h>
 
 #include "client/description.h"
+
+enum { VALUES_MAX = 5 + CNK_QUEUE_FIGURES }; /* of one group */
 
 static void ask(client_call *call, int kind);
 
@@ -29,8 +32,13 @@ static void fail(client_call *call, int error) {
 }
 
 static int values_new(client_call *call, size_t count) {
-    call->values = cnk_arena_alloc(&call->arena, (count + 1) * sizeof *call->values);
-    return call->values ? 0 : CHRONIK_ENOMEM;
+    cnk_group_details *details = cnk_arena_alloc(&call->arena, sizeof *details + (count + 1) * sizeof *call->values);
+    cnk_group_type *types = cnk_arena_alloc(&call->arena, (count + 1) * sizeof *types);
+    if (!details || !types) return CHRONIK_ENOMEM;
+    details->types = types;
+    details->queue = NULL;
+    call->values = details->values;
+    return 0;
 }
 
 static int value_add(client_call *call, cnk_text name, const char *value) {
@@ -38,6 +46,61 @@ static int value_add(client_call *call, cnk_text name, const char *value) {
     if (!text) return CHRONIK_ENOMEM;
     call->values[call->value_count++] = (client_value){text, value};
     return 0;
+}
+
+static int group_add(client_call *call, cnk_text name, cnk_coord_state state, cnk_group_type type) {
+    cnk_client_group_details(call)->types[call->value_count] = type;
+    return value_add(call, name, cnk_coord_state_names[state]);
+}
+
+static int number_add(client_call *call, const char *name, int64_t number) {
+    char digits[24];
+    const char *text = cnk_call_text(call, digits, (size_t)snprintf(digits, sizeof digits, "%lld", (long long)number));
+    return text ? value_add(call, cnk_text_of(name), text) : CHRONIK_ENOMEM;
+}
+
+/* ---- a share group ------------------------------------------------------------------------------------------------- */
+
+static int take_queue(client_call *call, const cnk_queue_survey *queue) {
+    int rc = 0;
+    call->rows = cnk_arena_alloc(&call->arena, (queue->count + 1) * sizeof *call->rows);
+    if (!call->rows) return CHRONIK_ENOMEM;
+    for (const cnk_queue_row *from = queue->rows; from < queue->rows + queue->count; from++) {
+        client_row *row = &call->rows[call->row_count++];
+        *row = CLIENT_ROW(from->topic.p, from->partition);
+        row->offset = from->counts.start;
+        row->end = from->end;
+        cnk_client_description_lacks(call, row, from->error, from->node);
+    }
+    for (size_t which = 0; which < CNK_QUEUE_FIGURES && !rc && !call->missing; which++) {
+        int64_t sum = 0;
+        for (size_t i = 0; i < queue->count; i++) sum += cnk_client_queue_figure(&queue->rows[i].counts, which);
+        rc = number_add(call, cnk_client_queue_figure_names[which], sum);
+    }
+    return rc;
+}
+
+static void surveyed(cnk_queue_survey *queue) {
+    if (queue->error)
+        fail(queue->arg, queue->error);
+    else
+        finish(queue->arg, take_queue(queue->arg, queue));
+}
+
+static void survey(client_call *call) {
+    cnk_queue_survey *queue = cnk_client_group_details(call)->queue = cnk_arena_alloc(&call->arena, sizeof *queue);
+    if (!queue) {
+        finish(call, CHRONIK_ENOMEM);
+        return;
+    }
+    *queue = (cnk_queue_survey){.shard = call->shard->broker,
+                                .context = &call->context,
+                                .patience_ms = call->patience_ms,
+                                .arena = &call->arena,
+                                .group = cnk_text_of(call->topic),
+                                .done = surveyed,
+                                .arg = call};
+    cnk_client_queue_survey(queue);
 }
 
 /* ---- the ends ------------------------------------------------------------------------------------------------------ */
@@ -93,15 +156,26 @@ static int take_offsets(client_call *call, const cnk_group_request *from) {
 
 /* ---- the coordinators' answers ------------------------------------------------------------------------------------- */
 
+static int take_description(client_call *call, const cnk_group_request *from) {
+    int rc = values_new(call, VALUES_MAX);
+    if (!rc) rc = group_add(call, cnk_text_of(call->topic), from->ret_state, from->type);
+    if (rc || from->type == CNK_GROUP_CLASSIC) return rc;
+    rc = value_add(call, cnk_text_of("type"), cnk_group_type_names[from->type]);
+    if (!rc) rc = number_add(call, "members", (int64_t)from->member_count);
+    if (!rc) rc = number_add(call, "epoch", from->ret_description.epoch);
+    return rc ? rc : number_add(call, "target_epoch", from->ret_description.target_epoch);
+}
+
 static void described(cnk_group_call *op) {
     client_call *call = op->arg;
     const cnk_group_request *from = &op->call;
     int rc = from->head.error;
-    if (!rc) rc = call->canceled ? CHRONIK_ESHUTDOWN : values_new(call, 1);
-    if (!rc) rc = value_add(call, (cnk_text){call->topic, strlen(call->topic)}, cnk_coord_state_names[from->ret_state]);
+    if (!rc) rc = call->canceled ? CHRONIK_ESHUTDOWN : take_description(call, from);
     cnk_broker_group_end(op);
     if (rc)
         fail(call, rc);
+    else if (from->type == CNK_GROUP_SHARE)
+        survey(call);
     else
         ask(call, CNK_GROUP_OFFSET_FETCH);
 }
@@ -132,7 +206,7 @@ static int take_groups(client_call *call, const cnk_group_call *op) {
     for (size_t i = 0; i < op->call.ret_group_count && !rc; i++) {
         const cnk_coord_listed *group = &op->call.ret_groups[i];
         if (cnk_shard_may_use(&call->context, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_GROUP, group->id))
-            rc = value_add(call, group->id, cnk_coord_state_names[group->state]);
+            rc = group_add(call, group->id, group->state, group->type);
     }
     return rc;
 }
@@ -185,6 +259,8 @@ static void run(chronik_post *post) {
 static void cancel(client_call *call) {
     if (!call->topic[0])
         cnk_client_group_list_cancel(&call->u.group.list);
+    else if (call->values && cnk_client_group_details(call)->queue)
+        cnk_client_queue_survey_cancel(cnk_client_group_details(call)->queue);
     else if (call->u.group.ends.done)
         cnk_broker_list_offsets_cancel(&call->u.group.ends);
     else

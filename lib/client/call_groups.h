@@ -3,6 +3,19 @@
 #define CNK_CLIENT_CALL_GROUPS_H
 
 #include "client/call.h"
+#include "client/queue_survey.h"
+
+/* The rest of a GROUP event's answer. */
+typedef struct cnk_group_details {
+    cnk_group_type *types;   /* of each group */
+    cnk_queue_survey *queue; /* of a single share group, with a row for each of the event's; else NULL */
+    client_value values[];   /* the event's */
+} cnk_group_details;
+
+/* For an event that has a value. */
+static inline cnk_group_details *cnk_client_group_details(const client_call *call) {
+    return CNK_CONTAINER(call->values, cnk_group_details, values);
+}
 
 /* Leaves out the groups and topics that the user may not describe. The caller checks the right to a named group.
  * See cnk_client_description_send. */

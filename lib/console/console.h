@@ -4,6 +4,7 @@
 #define CNK_CONSOLE_CONSOLE_H
 
 #include "base/json.h"
+#include "delivery/op_share.h"
 #include "http/server.h"
 #include "rest/missing.h"
 #include "runtime/caller.h"
@@ -53,12 +54,14 @@ typedef struct page_offset {
     size_t group; /* which, of several */
     cnk_text topic;
     int32_t partition;
-    int64_t offset, at_ms;      /* committed; -1: nothing is */
-    int64_t start, end, stable; /* of the partition; end -1: not known */
-    size_t member;              /* who reads it, from 1; 0: nobody */
-    bool missing;               /* its leader did not answer */
-    bool waits;                 /* a message that has not just come */
-    int64_t made;               /* messages since an earlier look */
+    int64_t offset, at_ms;         /* committed; -1: nothing is */
+    int64_t start, end, stable;    /* of the partition; end -1: not known */
+    size_t member;                 /* who reads it, from 1; 0: nobody */
+    bool missing;                  /* its leader did not answer */
+    bool waits;                    /* a message that has not just come */
+    int64_t made;                  /* messages since an earlier look */
+    bool revoking;                 /* its member has to give it up */
+    const cnk_share_counts *queue; /* of a share group; else NULL */
 } page_offset;
 
 typedef struct page_offsets {
@@ -68,6 +71,7 @@ typedef struct page_offsets {
 
 static inline int64_t cnk_console_next(const page_offset *o) { return o->offset < o->start ? o->start : o->offset; }
 static inline int64_t cnk_console_lag(const page_offset *o) {
+    if (o->queue) return o->queue->lag;
     return o->end > cnk_console_next(o) ? o->end - cnk_console_next(o) : 0;
 }
 

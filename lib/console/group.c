@@ -1,11 +1,12 @@
-/* One consumer group, and why it lags (lag.c):
+/* One group, and why it lags (lag.c):
  *
- *     {"now":ms,"group":"billing","state":"Stable","members":4,"partitions":6,"lag":1204,
+ *     {"now":ms,"group":"billing","state":"Stable","type":"classic","members":4,"partitions":6,"lag":1204,
  *      "says":"Stuck at one message.","because":"Partition 3 has …","look":"payments/3/46917",
  *      "rows":[{"topic":"payments","partition":3,"next":46917,"lag":1204,"at":ms,"waits":true,"member":"billing-2","host":"/10.0.3.17"}]}
  *
  * look: the message that is to be read next, where that may explain it. at: of the last commit; -1: there is none. waits: for longer than a moment. The
  * rows that lag most come first; `filter` finds topics and partitions.
+ * A share group's rows also have the figures of client/queue_survey.h, and `next` is the oldest unfinished offset.
  *
  *     DESCRIBE ─► OFFSET_FETCH ─► the partitions' ends ─► where their newest messages begin
  *
@@ -29,6 +30,7 @@ enum { LOOKS_MAX = 1000 }; /* partitions that lag, of which is asked whether any
 
 typedef struct group_member {
     cnk_text client_id, host, assignment;
+    cnk_assignment revoking;
 } group_member;
 
 typedef struct group_state {
@@ -38,6 +40,8 @@ typedef struct group_state {
     size_t member_count, member; /* member: whose partitions are being taken */
     size_t committed;            /* of the offsets: the first ones, sorted by their place */
     cnk_coord_state state;
+    cnk_group_type type;
+    cnk_queue_survey queue;
 } group_state;
 
 static bool copy_text(page_ask *ask, cnk_text text, cnk_text *ret) {
@@ -95,6 +99,33 @@ int cnk_console_offsets_take(page_ask *ask, page_offsets *to, const cnk_group_re
     return 0;
 }
 
+int cnk_console_queue_take(page_ask *ask, page_offsets *to, const cnk_queue_survey *from, size_t group) {
+    for (size_t i = 0; i < from->count && to->count < PAGE_PARTITIONS_MAX; i++) {
+        const cnk_queue_row *q = &from->rows[i];
+        if (!is_wanted(ask, q->topic, q->partition)) continue;
+        page_offset *row = offset_add(ask, to);
+        if (!row) return CHRONIK_ENOMEM;
+        *row = (page_offset){.group = group,
+                             .topic = q->topic,
+                             .partition = q->partition,
+                             .offset = q->counts.start,
+                             .at_ms = -1,
+                             .end = -1,
+                             .queue = &q->counts};
+        row->missing = cnk_console_gap(ask, q->topic.p, q->partition, q->error, q->node);
+    }
+    return 0;
+}
+
+void cnk_console_queue_ask(page_ask *ask, cnk_queue_survey *queue, cnk_text group) {
+    *queue = (cnk_queue_survey){.shard = cnk_console_shard(ask),
+                                .context = &ask->caller.context,
+                                .patience_ms = CNK_REST_PATIENCE_MS,
+                                .arena = &ask->arena,
+                                .group = group,
+                                .arg = ask};
+}
+
 typedef struct ends_state {
     page_offsets *offsets;
     void (*then)(page_ask *ask);
@@ -107,6 +138,7 @@ static void ends_answered(cnk_list_offsets *op) {
     for (size_t i = 0; i < s->offsets->count; i++) {
         const cnk_list_offsets_part *bounds = &op->parts[2 * i], *stable = bounds + 1;
         page_offset *o = &s->offsets->at[i];
+        if (o->missing) continue;
         o->missing = cnk_console_gap(ask, o->topic.p, o->partition, bounds->error, bounds->route.leader.id);
         if (bounds->error) continue;
         o->start = bounds->start;
@@ -173,6 +205,10 @@ static void put_row(page_ask *ask, const page_offset *o, bool first) {
              o->topic.p, o->partition, cnk_console_next(o));
     cnk_rest_put_figure(&ask->body, "lag", !o->missing, cnk_console_lag(o));
     cnk_putf(&ask->body, ",\"at\":%" PRId64 ",\"waits\":%s", o->at_ms, o->waits ? "true" : "false");
+    for (size_t i = 0; i < CNK_QUEUE_FIGURES && o->queue; i++)
+        cnk_rest_put_figure(&ask->body, cnk_client_queue_figure_names[i], !o->missing,
+                            cnk_client_queue_figure(o->queue, i));
+    if (o->revoking) cnk_put(&ask->body, ",\"revoking\":true");
     if (m) {
         cnk_put(&ask->body, ",\"member\":");
         cnk_json_write(&ask->body, m->client_id.p, m->client_id.len);
@@ -193,7 +229,9 @@ static void put_why(page_ask *ask) {
     lag_view v = {
         .rows = s->offsets.at, .count = s->offsets.count, .members = s->member_count, .now_ms = cnk_wall_ms()};
     lag_says says;
-    v.settles = s->state == CNK_COORD_PREPARING_REBALANCE || s->state == CNK_COORD_COMPLETING_REBALANCE;
+    v.settles = s->state == CNK_COORD_PREPARING_REBALANCE || s->state == CNK_COORD_COMPLETING_REBALANCE ||
+                s->state == CNK_COORD_ASSIGNING || s->state == CNK_COORD_RECONCILING;
+    v.lacks_topic = s->state == CNK_COORD_NOT_READY;
     v.several = v.count > 1 && strcmp(v.rows[0].topic.p, v.rows[v.count - 1].topic.p) != 0;
     if (ask->missing.count == 0) {
         cnk_console_lag_rates(ask->looks, ask->group.p, &v);
@@ -207,7 +245,7 @@ static void put_why(page_ask *ask) {
     cnk_json_write(&ask->body, says.because, strlen(says.because));
     if (says.at)
         cnk_putf(&ask->body, ",\"look\":\"%s/%" PRId32 "/%" PRId64 "\"", says.at->topic.p, says.at->partition,
-                 cnk_console_next(says.at));
+                 says.failing ? says.at->queue->failing_offset : cnk_console_next(says.at));
 }
 
 static void put_answer(page_ask *ask) {
@@ -219,6 +257,7 @@ static void put_answer(page_ask *ask) {
     cnk_json_write(&ask->body, ask->group.p, ask->group.len);
     cnk_putf(&ask->body, ",\"state\":\"%s\",\"members\":%zu,\"partitions\":%zu", cnk_coord_state_names[s->state],
              s->member_count, s->offsets.count);
+    cnk_putf(&ask->body, ",\"type\":\"%s\"", cnk_group_type_names[s->type]);
     cnk_rest_put_figure(&ask->body, "lag", ask->missing.count == 0, lag);
     put_why(ask);
     if (s->offsets.count > 1) qsort(s->offsets.at, s->offsets.count, sizeof *s->offsets.at, by_lag);
@@ -268,22 +307,38 @@ static void look_for_waiting(page_ask *ask) {
 /* ---- the group -------------------------------------------------------------------------------------------------------- */
 
 /* Notes who reads a partition; one of which nothing has been committed gets a row. */
-static int on_assigned(void *arg, cnk_text topic, int32_t partition) {
-    page_ask *ask = arg;
+static int note_reader(page_ask *ask, cnk_text topic, int32_t partition, bool revoking) {
     group_state *s = ask->state;
-    page_offset row = {.partition = partition, .offset = -1, .at_ms = -1, .end = -1, .member = s->member};
+    page_offset row = {
+        .partition = partition, .offset = -1, .at_ms = -1, .end = -1, .member = s->member, .revoking = revoking};
     if (!is_topic(ask, topic) || s->offsets.count == PAGE_PARTITIONS_MAX) return 0;
     if (!copy_text(ask, topic, &row.topic)) return CHRONIK_ENOMEM;
     page_offset *known =
         s->committed ? bsearch(&row, s->offsets.at, s->committed, sizeof *s->offsets.at, by_place) : NULL;
     if (known) {
         known->member = s->member;
+        known->revoking = revoking;
         return 0;
     }
+    if (s->type == CNK_GROUP_SHARE) return 0;
     page_offset *more = offset_add(ask, &s->offsets);
     if (!more) return CHRONIK_ENOMEM;
     *more = row;
     return 0;
+}
+
+static int on_assigned(void *arg, cnk_text topic, int32_t partition) {
+    return note_reader(arg, topic, partition, false);
+}
+
+static int note_revoking(page_ask *ask, cnk_assignment set) {
+    const cnk_view view = cnk_shard_view_of(cnk_console_shard(ask), &ask->caller.context);
+    int rc = 0;
+    for (size_t i = 0; i < set.count && !rc; i++) {
+        const cnk_meta_topic *topic = cnk_shard_view_topic(&view, (cnk_text){NULL, 0}, &set.at[i].topic);
+        if (topic) rc = note_reader(ask, (cnk_text){topic->name, topic->name_len}, set.at[i].partition, true);
+    }
+    return rc;
 }
 
 static void fail(page_ask *ask, int error) {
@@ -298,22 +353,41 @@ static void fail(page_ask *ask, int error) {
     ask->done(ask);
 }
 
+static void add_readers(page_ask *ask, int rc) {
+    group_state *s = ask->state;
+    s->committed = s->offsets.count;
+    if (s->committed > 1) qsort(s->offsets.at, s->committed, sizeof *s->offsets.at, by_place);
+    for (s->member = 1; s->member <= s->member_count && !rc; s->member++) {
+        rc = cnk_client_assignment_read(s->members[s->member - 1].assignment, on_assigned, ask);
+        if (rc == CHRONIK_EGROUPPROTOCOL) rc = 0; /* members of another kind, Kafka Connect's for one */
+        if (!rc) rc = note_revoking(ask, s->members[s->member - 1].revoking);
+    }
+    if (rc)
+        fail(ask, rc);
+    else
+        cnk_console_offsets_ends(ask, &s->offsets, look_for_waiting);
+}
+
 static void fetched(cnk_group_call *op) {
     page_ask *ask = op->arg;
     group_state *s = ask->state;
     int rc = op->call.head.error;
     if (!rc) rc = cnk_console_offsets_take(ask, &s->offsets, &op->call, 0);
     cnk_broker_group_end(op);
-    s->committed = s->offsets.count;
-    if (s->committed > 1) qsort(s->offsets.at, s->committed, sizeof *s->offsets.at, by_place);
-    for (s->member = 1; s->member <= s->member_count && !rc; s->member++) {
-        rc = cnk_client_assignment_read(s->members[s->member - 1].assignment, on_assigned, ask);
-        if (rc == CHRONIK_EGROUPPROTOCOL) rc = 0; /* members of another kind, Kafka Connect's for one */
-    }
-    if (rc)
-        fail(ask, rc);
-    else
-        cnk_console_offsets_ends(ask, &s->offsets, look_for_waiting);
+    add_readers(ask, rc);
+}
+
+static void surveyed(cnk_queue_survey *queue) {
+    page_ask *ask = queue->arg;
+    group_state *s = ask->state;
+    add_readers(ask, queue->error ? queue->error : cnk_console_queue_take(ask, &s->offsets, queue, 0));
+}
+
+static void survey(page_ask *ask) {
+    group_state *s = ask->state;
+    cnk_console_queue_ask(ask, &s->queue, ask->group);
+    s->queue.done = surveyed;
+    cnk_client_queue_survey(&s->queue);
 }
 
 static void ask_for(page_ask *ask, int kind, void (*done)(cnk_group_call *op)) {
@@ -333,16 +407,24 @@ static void described(cnk_group_call *op) {
     int rc = from->head.error;
     s->state = rc ? CNK_COORD_DEAD : from->ret_state;
     s->member_count = rc ? 0 : from->member_count;
-    s->members = cnk_arena_alloc(&ask->arena, (s->member_count + 1) * sizeof *s->members);
+    s->type = from->type;
+    cnk_copier memory = {&ask->arena, 0};
+    s->members = cnk_copier_array(&memory, s->member_count, sizeof *s->members);
     if (!s->members) rc = CHRONIK_ENOMEM;
     for (size_t i = 0; i < s->member_count && !rc; i++)
         if (!copy_text(ask, from->members[i].client_id, &s->members[i].client_id) ||
             !copy_text(ask, from->members[i].client_host, &s->members[i].host) ||
             !copy_text(ask, from->members[i].assignment, &s->members[i].assignment))
             rc = CHRONIK_ENOMEM;
+    for (size_t i = 0; i < s->member_count && i < from->ret_description.member_count && !rc; i++) {
+        s->members[i].revoking = cnk_copier_assignment(&memory, from->ret_description.members[i].current.revoking);
+        rc = memory.error;
+    }
     cnk_broker_group_end(op);
     if (rc)
         fail(ask, rc);
+    else if (s->type == CNK_GROUP_SHARE)
+        survey(ask);
     else
         ask_for(ask, CNK_GROUP_OFFSET_FETCH, fetched);
 }

@@ -2,11 +2,16 @@
 #ifndef CNK_CONSOLE_GROUP_H
 #define CNK_CONSOLE_GROUP_H
 
+#include "client/queue_survey.h"
 #include "console/console.h"
 
 void cnk_console_group(page_ask *ask);
 /* Those of the topic and the partition that are asked for; ENOMEM. Texts are copied. */
 int cnk_console_offsets_take(page_ask *ask, page_offsets *to, const cnk_group_request *from, size_t group);
+/* The same for a share group. */
+int cnk_console_queue_take(page_ask *ask, page_offsets *to, const cnk_queue_survey *from, size_t group);
+/* Prepares the survey of a share group, but for its `done`. */
+void cnk_console_queue_ask(page_ask *ask, cnk_queue_survey *queue, cnk_text group);
 /* Fills in the partitions' starts and ends, then calls `then`, perhaps from inside. */
 void cnk_console_offsets_ends(page_ask *ask, page_offsets *offsets, void (*then)(page_ask *ask));
 /* Prepares a question to the group's coordinator. */

@@ -1,9 +1,9 @@
-/* All consumer groups, for the page to say who has read a message and who lags:
+/* All groups, for the page to say who has read a message and who lags:
  *
- *     {"now":ms,"total":14,"missing":0,"groups":[{"group":"billing","state":"Stable","partitions":6,"lag":1204,"since":ms,"offset":46917}]}
+ *     {"now":ms,"total":14,"missing":0,"groups":[{"group":"billing","state":"Stable","type":"classic","partitions":6,"lag":1204,"since":ms,"offset":46917}]}
  *
  * With `topic`, "clock" says whose time its messages have, "producer" or "broker", and groups are those that have committed offsets of it, and only these offsets count; likewise with `partition`, whose offset is then told. since: the
- * earliest commit among the partitions that lag; -1: none does. missing: partitions of the coordinators' topic that nobody could be asked for. The groups
+ * earliest commit among the partitions that lag; -1: none does, or it is a share group. missing: partitions of the coordinators' topic that nobody could be asked for. The groups
  * that lag most come first.
  *
  *     LIST of each partition ─► OFFSET_FETCH of each group ─► the partitions' ends
@@ -28,6 +28,7 @@ enum { GROUPS_MAX = 10000 };
 typedef struct group_row {
     cnk_text name;
     cnk_coord_state state;
+    cnk_group_type type;
     size_t partitions;
     int64_t lag, since_ms, offset;
     const cnk_group_call *list; /* that named it */
@@ -37,6 +38,8 @@ typedef struct group_row {
 typedef struct groups_state {
     cnk_group_call op;
     cnk_group_list list;
+    cnk_queue_survey queue;
+    bool starting; /* a survey is being started, and has not answered */
     int32_t missing;
     group_row *groups;
     size_t count, capacity, at; /* at: the next to be asked for */
@@ -85,6 +88,7 @@ static void put_answer(page_ask *ask) {
         cnk_put(&ask->body, shown++ ? ",\n{\"group\":" : "\n{\"group\":");
         cnk_json_write(&ask->body, g->name.p, g->name.len);
         cnk_putf(&ask->body, ",\"state\":\"%s\",\"partitions\":%zu", cnk_coord_state_names[g->state], g->partitions);
+        cnk_putf(&ask->body, ",\"type\":\"%s\"", cnk_group_type_names[g->type]);
         cnk_rest_put_figure(&ask->body, "lag", !g->missing, g->lag);
         cnk_rest_put_figure(&ask->body, "since", !g->missing, g->since_ms);
         if (ask->partition >= 0) cnk_putf(&ask->body, ",\"offset\":%" PRId64, g->offset);
@@ -110,26 +114,34 @@ static int group_add(page_ask *ask, const cnk_group_call *list, const cnk_coord_
     char *name = cnk_arena_alloc(&ask->arena, listed->id.len + 1);
     if (!name) return CHRONIK_ENOMEM;
     if (listed->id.len) memcpy(name, listed->id.p, listed->id.len);
-    s->groups[s->count++] =
-        (group_row){.name = {name, listed->id.len}, .state = listed->state, .since_ms = -1, .offset = -1, .list = list};
+    s->groups[s->count++] = (group_row){.name = {name, listed->id.len},
+                                        .state = listed->state,
+                                        .type = listed->type,
+                                        .since_ms = -1,
+                                        .offset = -1,
+                                        .list = list};
     return 0;
 }
 
-static void note_missing(page_ask *ask, const cnk_group_call *list, const cnk_group_call *failed) {
+static void note_missing(page_ask *ask, const cnk_group_call *list, int error, int32_t node) {
     groups_state *s = ask->state;
-    s->missing += cnk_console_gap(ask, CNK_COORD_GROUPS_TOPIC, list->partition, failed->call.head.error, failed->node);
+    s->missing += cnk_console_gap(ask, CNK_COORD_GROUPS_TOPIC, list->partition, error, node);
 }
 
 /* A coordinator that has failed is not asked for its other groups: each would wait as long. */
-static void take(page_ask *ask) {
+static void skip_coordinator(page_ask *ask, int error, int32_t node) {
     groups_state *s = ask->state;
     const cnk_group_call *list = s->groups[s->at].list;
-    if (s->op.call.head.error) {
-        note_missing(ask, list, &s->op);
-        while (s->at < s->count && s->groups[s->at].list == list) s->groups[s->at++].missing = true;
-    } else {
+    note_missing(ask, list, error, node);
+    while (s->at < s->count && s->groups[s->at].list == list) s->groups[s->at++].missing = true;
+}
+
+static void take(page_ask *ask) {
+    groups_state *s = ask->state;
+    if (s->op.call.head.error)
+        skip_coordinator(ask, s->op.call.head.error, s->op.node);
+    else
         s->error = cnk_console_offsets_take(ask, &s->offsets, &s->op.call, s->at++);
-    }
     cnk_broker_group_end(&s->op);
 }
 
@@ -140,9 +152,38 @@ static void answered(cnk_group_call *op) {
     go_on(op->arg);
 }
 
+static void surveyed(cnk_queue_survey *queue) {
+    page_ask *ask = queue->arg;
+    groups_state *s = ask->state;
+    if (queue->error && queue->error != CHRONIK_EGROUPNOTFOUND)
+        skip_coordinator(ask, queue->error, s->groups[s->at].list->node);
+    else
+        s->error = cnk_console_queue_take(ask, &s->offsets, queue, s->at++);
+    if (s->starting)
+        s->starting = false;
+    else
+        go_on(ask);
+}
+
+/* True: the answer comes later. */
+static bool survey(page_ask *ask) {
+    groups_state *s = ask->state;
+    cnk_console_queue_ask(ask, &s->queue, s->groups[s->at].name);
+    s->queue.done = surveyed;
+    s->queue.stored_only = s->starting = true;
+    cnk_client_queue_survey(&s->queue);
+    const bool later = s->starting;
+    s->starting = false;
+    return later;
+}
+
 static void go_on(page_ask *ask) {
     groups_state *s = ask->state;
     while (!s->error && ask->waiter && s->at < s->count) {
+        if (s->groups[s->at].type == CNK_GROUP_SHARE) {
+            if (survey(ask)) return;
+            continue;
+        }
         s->op.done = answered;
         cnk_console_group_ask(ask, &s->op, CNK_GROUP_OFFSET_FETCH, s->groups[s->at].name);
         const int rc = cnk_broker_group(cnk_console_shard(ask), &s->op);
@@ -162,7 +203,7 @@ static void all_listed(cnk_group_list *list) {
     page_ask *ask = list->arg;
     groups_state *s = ask->state;
     for (const cnk_group_call *op = list->calls; op < list->calls + list->count; op++) {
-        note_missing(ask, op, op);
+        note_missing(ask, op, op->call.head.error, op->node);
         for (size_t i = 0; i < op->call.ret_group_count && !s->error; i++)
             s->error = group_add(ask, op, &op->call.ret_groups[i]);
     }

@@ -1,5 +1,6 @@
 /* Why a consumer group lags, in one sentence: the first that holds.
  *
+ *     dead letters cannot be written · a streams topic is missing · a member keeps a partition · a message fails again and again · all locks are taken ·
  *     nobody is in the group · its members get their partitions · nobody has a partition · one partition, or all of them, stand still · an open transaction holds readers back ·
  *     it keeps up · one partition gets most of the messages · it reads less than is produced · it catches up
  *
@@ -19,6 +20,7 @@
 enum {
     STILL_MS = 20000, /* committed nothing for so long: consumers mostly commit each 5 s */
     SAMPLE_MS = 5000, /* between samples */
+    FAILING_DELIVERIES = 3,
     SAMPLES = 12
 };
 
@@ -67,7 +69,7 @@ static void put_partition(lag_says *to, const lag_view *v, const page_offset *o)
 static bool is_held(const page_offset *o) { return cnk_console_lag(o) > 0 && o->offset >= o->stable; }
 
 static bool is_still(const lag_view *v, const page_offset *o) {
-    return o->waits && !is_held(o) && v->now_ms - o->at_ms > STILL_MS;
+    return !o->queue && o->waits && !is_held(o) && v->now_ms - o->at_ms > STILL_MS;
 }
 
 static const page_offset *first_that(const lag_view *v, bool (*is)(const lag_view *v, const page_offset *o),
@@ -96,13 +98,31 @@ static bool held(const lag_view *v, const page_offset *o) {
     return is_held(o);
 }
 
+static bool is_revoking(const lag_view *v, const page_offset *o) {
+    (void)v;
+    return o->revoking;
+}
+static bool lacks_letters(const lag_view *v, const page_offset *o) {
+    (void)v;
+    return o->queue && o->queue->letter_why.p;
+}
+static bool is_failing(const lag_view *v, const page_offset *o) {
+    return v->members > 0 && o->queue && o->queue->failing_deliveries >= FAILING_DELIVERIES;
+}
+static bool is_full(const lag_view *v, const page_offset *o) {
+    return v->members > 0 && o->queue && o->queue->full && o->queue->waiting > 0;
+}
+
+/* A queue finishes messages out of order, so its start says little about its speed. */
+static int64_t progress(const page_offset *o) { return o->queue ? o->end - o->queue->lag : o->offset; }
+
 /* ---- the sentences ---------------------------------------------------------------------------------------------------- */
 
 /* *ret_most: whose partition has got more than half of the new messages, with the lag to show for it. */
 static const page_offset *crowded(const lag_view *v, int64_t lag) {
     for (size_t i = 0; i < v->count && v->rates.known && v->count > 2; i++) {
         const page_offset *o = &v->rows[i];
-        if (o->made * 5 > v->rates.made * 3 && cnk_console_lag(o) * 2 > lag) return o;
+        if (!o->queue && o->made * 5 > v->rates.made * 3 && cnk_console_lag(o) * 2 > lag) return o;
     }
     return NULL;
 }
@@ -131,7 +151,9 @@ static void say_speed(lag_says *to, const lag_view *v, int64_t lag) {
     } else if (v->rates.read * 50 <= v->rates.made * 51) {
         to->title = "It reads less than is produced.";
         put_rates(to, v);
-        if (v->members < v->count)
+        if (v->rows[0].queue)
+            put(to, "More members would help: they share the partitions.");
+        else if (v->members < v->count)
             put(to, "More members would help: there are %zu for %zu partitions.", v->members, v->count);
         else
             put(to, "More members would not help: each partition has one already.");
@@ -161,12 +183,54 @@ static void say_still(lag_says *to, const lag_view *v, const page_offset *o, siz
                        : " The members are there, but commit nothing.");
 }
 
+/* The troubles of consumer, share and streams groups. False: it has none. */
+static bool say_by_type(lag_says *to, const lag_view *v) {
+    size_t count;
+    const page_offset *o = first_that(v, lacks_letters, &count);
+    if (o) {
+        to->title = "Dead letters cannot be written.";
+        put_count(to, o->queue->archiving, "message");
+        put(to, " in ");
+        put_partition(to, v, o);
+        put(to, " cannot be given up: %s.", o->queue->letter_why.p);
+    } else if (v->lacks_topic) {
+        to->title = "A topic of the application is missing.";
+        put(to, "Or it has the wrong number of partitions. No task runs until then. The application's log names the "
+                "topic.");
+    } else if ((o = first_that(v, is_revoking, &count))) {
+        to->title = "A member has not given up a partition.";
+        put(to, "No other member gets ");
+        put_partition(to, v, o);
+        put(to, " until this one polls again, or its max.poll.interval.ms ends.");
+    } else if ((o = first_that(v, is_failing, &count))) {
+        to->title = "A message fails again and again.";
+        to->failing = true;
+        put(to, "Offset %" PRId64 " of ", o->queue->failing_offset);
+        put_partition(to, v, o);
+        put(to, " has been delivered %d times. It is given up at share.delivery.count.limit.",
+            o->queue->failing_deliveries);
+    } else if ((o = first_that(v, is_full, &count))) {
+        const bool locks = o->queue->locked > o->queue->delayed + o->queue->archiving;
+        to->title = locks ? "All locks are taken." : "Too many messages are unfinished.";
+        put_count(to, o->queue->waiting, "message");
+        put(to, " in ");
+        put_partition(to, v, o);
+        put(to, " must wait until earlier ones are finished.%s",
+            locks ? " Acknowledge sooner, or raise share.partition.max.record.locks." : "");
+    } else {
+        return false;
+    }
+    to->at = o;
+    return true;
+}
+
 void cnk_console_lag_say(const lag_view *v, lag_says *ret) {
     size_t count;
     int64_t lag = 0;
     for (size_t i = 0; i < v->count; i++) lag += cnk_console_lag(&v->rows[i]);
     *ret = (lag_says){.title = "It keeps up.", .at = first_that(v, lags, &count)};
     const page_offset *o;
+    if (say_by_type(ret, v)) return;
     if (v->members == 0) {
         ret->title = "Nobody is in the group.";
         if (lag > 0) put_count(ret, lag, "message");
@@ -263,7 +327,7 @@ void cnk_console_lag_rates(lag_groups *all, const char *group, lag_view *v) {
         for (size_t i = 0; i < v->count; i++) {
             v->rows[i].made = v->rows[i].end - old->rows[i].end;
             v->rates.made += v->rows[i].made;
-            v->rates.read += v->rows[i].offset - old->rows[i].offset;
+            v->rates.read += progress(&v->rows[i]) - old->rows[i].offset;
         }
     }
     if (v->count > LAG_ROWS_MAX || (g->count > 0 && v->now_ms - g->samples[g->count - 1].now_ms < SAMPLE_MS)) return;
@@ -273,7 +337,7 @@ void cnk_console_lag_rates(lag_groups *all, const char *group, lag_view *v) {
     s->rows = cnk_malloc((v->count + 1) * sizeof *s->rows);
     if (!s->rows) return;
     for (size_t i = 0; i < v->count; i++) {
-        s->rows[i].offset = v->rows[i].offset;
+        s->rows[i].offset = progress(&v->rows[i]);
         s->rows[i].end = v->rows[i].end;
     }
     g->count++;

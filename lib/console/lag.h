@@ -20,8 +20,9 @@ typedef struct lag_view {
     page_offset *rows; /* by place */
     size_t count, members;
     int64_t now_ms;
-    bool several; /* topics */
-    bool settles; /* the members are being given their partitions */
+    bool several;     /* topics */
+    bool settles;     /* the members are being given their partitions */
+    bool lacks_topic; /* a streams group is not ready */
     lag_rates rates;
 } lag_view;
 
@@ -29,6 +30,7 @@ typedef struct lag_says {
     const char *title; /* a short sentence, and what stands behind it */
     char because[700];
     const page_offset *at; /* the partition to look at; NULL: none */
+    bool failing;          /* look at its queue's failing message instead of the next one */
 } lag_says;
 
 void cnk_console_lag_say(const lag_view *view, lag_says *ret_says);

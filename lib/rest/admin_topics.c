@@ -5,7 +5,7 @@
  *     GET    /admin/topics/{topic}    its partitions, and its options as they are in force
  *     PATCH  /admin/topics/{topic}    {"partitions":12,"config":{"retention.ms":null}}: null goes back to the default
  *     DELETE /admin/topics/{topic}
- *     GET    /admin/groups            {"groups":[{"group":"billing","state":"Stable"}]}
+ *     GET    /admin/groups            {"groups":[{"group":"billing","state":"Stable","type":"classic"}]}
  *     GET    /admin/groups/{group}    how far it is
  *
  * Answers leave out the topics, groups and options that a user may not describe. missing.h has the form of incomplete ones.
@@ -101,6 +101,18 @@ static void put_gone(cnk_writer *body, chronik_event *e, const topic_call *call)
     cnk_put(body, "{");
 }
 
+static void put_type(cnk_writer *body, const chronik_event *e, size_t group) {
+    cnk_putf(body, ",\"type\":\"%s\"", cnk_group_type_names[cnk_client_group_details(cnk_call_of(e))->types[group]]);
+}
+
+static void put_counts(cnk_writer *body, bool known, const cnk_share_counts *counts) {
+    for (size_t i = 0; i < CNK_QUEUE_FIGURES; i++)
+        cnk_rest_put_figure(body, cnk_client_queue_figure_names[i], known, cnk_client_queue_figure(counts, i));
+    if (!counts->letter_why.p) return;
+    cnk_put(body, ",\"dead_letter_error\":");
+    put_text(body, counts->letter_why.p);
+}
+
 static void put_groups(cnk_writer *body, chronik_event *e, const topic_call *call) {
     const char *name, *value;
     (void)call;
@@ -110,6 +122,7 @@ static void put_groups(cnk_writer *body, chronik_event *e, const topic_call *cal
         put_text(body, name);
         cnk_put(body, ",\"state\":");
         put_text(body, value);
+        put_type(body, e, shown - 1);
         cnk_put(body, "}");
     }
     cnk_put(body, "]");
@@ -117,6 +130,7 @@ static void put_groups(cnk_writer *body, chronik_event *e, const topic_call *cal
 
 static void put_group(cnk_writer *body, chronik_event *e, const topic_call *call) {
     const char *name = "", *value = "";
+    const cnk_queue_survey *queue = cnk_client_group_details(cnk_call_of(e))->queue;
     int64_t all = 0;
     (void)call;
     (void)chronik_event_next_value(e, &name, &value);
@@ -124,15 +138,22 @@ static void put_group(cnk_writer *body, chronik_event *e, const topic_call *call
     put_text(body, name);
     cnk_put(body, ",\"state\":");
     put_text(body, value);
+    put_type(body, e, 0);
+    while (chronik_event_next_value(e, &name, &value) == 1)
+        if (strcmp(name, "type") != 0) cnk_putf(body, ",\"%s\":%s", name, value); /* the others are numbers */
+    for (size_t i = 0; i < CNK_QUEUE_FIGURES && queue && chronik_event_missing(e) > 0; i++)
+        cnk_rest_put_figure(body, cnk_client_queue_figure_names[i], false, 0);
     cnk_put(body, ",\"partitions\":[");
     for (size_t shown = 0; chronik_event_next_partition(e) == 1;) {
         const int64_t start = chronik_event_start_offset(e), end = chronik_event_end_offset(e);
         const int64_t next = chronik_event_offset(e) < start ? start : chronik_event_offset(e);
-        const int64_t lag = end > next ? end - next : 0;
+        const cnk_share_counts *counts = queue ? &queue->rows[shown].counts : NULL;
+        const int64_t lag = counts ? counts->lag : end > next ? end - next : 0;
         cnk_putf(body, "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32 ",\"offset\":%" PRId64, shown++ ? "," : "",
                  chronik_event_topic(e), chronik_event_partition(e), chronik_event_offset(e));
         cnk_rest_put_figure(body, "end", is_known(e), end);
         cnk_rest_put_figure(body, "lag", is_known(e), lag);
+        if (counts) put_counts(body, is_known(e), counts);
         cnk_put(body, "}");
         all += lag;
     }

@@ -117,10 +117,9 @@ static const route routes[] = {
      200, "{\"partitions\":12}"},
     {"DELETE", "/admin/topics/{topic}", cnk_rest_topic_delete, ON(TOPIC, DELETE),
      "Delete a topic with all its messages", "", NULL, 200, "{}"},
-    {"GET", "/admin/groups", cnk_rest_groups_get, ON(GROUP, NONE), "All consumer groups", PARTIAL, NULL, 200,
-     "{\"groups\":[{\"group\":\"billing\",\"state\":\"Stable\"}]}"},
-    {"GET", "/admin/groups/{group}", cnk_rest_group_get, ON(GROUP, DESCRIBE), "How far a consumer group is", PARTIAL,
-     NULL, 200,
+    {"GET", "/admin/groups", cnk_rest_groups_get, ON(GROUP, NONE), "All groups", PARTIAL, NULL, 200,
+     "{\"groups\":[{\"group\":\"billing\",\"state\":\"Stable\",\"type\":\"classic\"}]}"},
+    {"GET", "/admin/groups/{group}", cnk_rest_group_get, ON(GROUP, DESCRIBE), "How far a group is", PARTIAL, NULL, 200,
      "{\"group\":\"billing\",\"state\":\"Stable\",\"partitions\":[{\"topic\":\"orders\",\"partition\":0,\"offset\":"
      "48000,"
      "\"end\":48121,\"lag\":121}],\"lag\":121}"},

@@ -593,7 +593,7 @@ const readBy = (place, to, signal) => every(5000, async () => {
   const { topic, partition, offset } = split(place), a = await ask(`_page/groups?partial=true&topic=${encodeURIComponent(topic)}&partition=${partition}`, null, signal);
   if ($('whose')) $('whose').textContent = `; the ${a.clock}’s clock`;
   swap(to, el('h3', 'Read by'), a.groups.length ? el('ul.read', a.groups.map(g => el('li', el(g.offset > offset ? 'span.dot' : 'span.dot.not'), el('a', { href: '#group/' + encodeURIComponent(g.group) }, shown(g.group)),
-    soft(g.offset > offset ? 'has read it' : g.offset === offset ? 'not yet: it is the next' : `not yet: ${many(offset - g.offset, 'message')} before it`)))) : !a.missing && soft('No group has committed anything in this partition.'), a.missing > 0 && soft('The list is incomplete.'));
+    soft(g.offset > offset ? 'has read it' : g.type === 'share' ? 'may not have finished it' : g.offset === offset ? 'not yet: it is the next' : `not yet: ${many(offset - g.offset, 'message')} before it`)))) : !a.missing && soft('No group has committed anything in this partition.'), a.missing > 0 && soft('The list is incomplete.'));
 }, signal);
 
 // ---- health, and the keyboard --------------------------------------------------------------------------------------------------
@@ -606,7 +606,7 @@ async function every(ms, step, signal = view.signal) {
     await visible();
   }
 }
-const isBehind = (g, now) => g.lag > 0 && (g.state === 'Empty' || g.lag >= 10000 || now - g.since > 20000);
+const isBehind = (g, now) => g.lag > 0 && (g.state === 'Empty' || g.lag >= 10000 || g.since >= 0 && now - g.since > 20000);
 
 const TROUBLE = { full: 'The disk is full: producers wait.', fenced: 'The disk has failed: nothing is written until a restart.' };
 function trouble(n, incomplete) {

@@ -28,9 +28,11 @@ function gaps(...answers) { // one line for each reason
 
 const groups = () => every(5000, async signal => {
   const a = await ask('_page/groups?partial=true&size=1000', null, signal);
-  page(sum(many(a.total, 'consumer group'), a.missing > 0 && soft('the list is incomplete')), gaps(a),
-    el('div.card', table(['Group', 'Messages to read', 'Members', ''], a.groups.map(g => [groupLink(g.group), figure(g.lag), g.state === 'Stable' ? 'reading' : g.state === 'Empty' ? 'none' : 'being given partitions', isBehind(g, a.now) && el('b', 'behind')]))));
+  page(sum(many(a.total, 'group'), a.missing > 0 && soft('the list is incomplete')), gaps(a),
+    el('div.card', table(['Group', 'Messages to read', 'Members', 'Type', ''], a.groups.map(g => [groupLink(g.group), figure(g.lag), g.state === 'Stable' ? 'reading' : g.state === 'Empty' ? 'none' : g.state === 'NotReady' ? 'waiting for a topic' : 'being given partitions', g.type, isBehind(g, a.now) && el('b', 'behind')]))));
 });
+
+const QUEUE_COLUMNS = [['Waiting', 'waiting'], ['Locked', 'locked'], ['Delayed', 'delayed'], ['Dead letters due', 'archiving'], ['Oldest offset', 'next']];
 
 async function group(name) {
   const filter = el('input', { type: 'search', placeholder: 'Topic/partition', 'aria-label': 'Filter partitions' }), members = soft(), top = el('div'), rows = el('div.card');
@@ -38,13 +40,15 @@ async function group(name) {
     const g = await ask(`_page/groups/${encodeURIComponent(name)}?partial=true&size=20&filter=${encodeURIComponent(filter.value)}`, null, signal), open = g.rows.filter(r => r.lag);
     const only = open.map(r => ({ topic: r.topic, partition: r.partition, from: r.next, to: r.next + 1 })), waits = {}; // since when the next message waits
     if (open.length) for (const h of (await search('', { size: 20, _source: ['timestamp'], _chronik: { only } }, signal)).hits.hits) waits[h._index + h._id] = span(g.now - h._source.timestamp);
-    swap(top, card([el('b', g.says), ' ', g.because], g.look && el('a.button.main', { href: '#/' + g.look }, 'Open the message'), g.look && `${g.look} is the next to be read.`), gaps(g));
-    swap(rows, table(['Partition', 'Behind', '', 'In time', 'Member'], g.rows.map(r => {
+    const parts = g.type === 'share' ? QUEUE_COLUMNS : [];
+    swap(top, card([el('b', g.says), ' ', g.because], g.look && el('a.button.main', { href: '#/' + g.look }, 'Open the message'), g.look && !parts.length && `${g.look} is the next to be read.`), gaps(g));
+    swap(rows, table(['Partition', 'Behind', '', 'In time', ...parts.length ? parts.map(p => p[0]) : ['Member']], g.rows.map(r => {
       const bar = r.lag ? el(r.waits ? 'div.lag.not' : 'div.lag') : '';
+      const member = r.member === undefined ? 'nobody' : [shown(r.member), ' at ', shown(r.host.replace('/', '')), r.revoking && el('b', ' has to give it up')];
       if (bar) bar.style.width = 100 * r.lag / g.rows[0].lag + '%';
-      return [`${r.topic}/${r.partition}`, figure(r.lag), bar, r.lag ? waits[`${r.topic}${r.partition}-${r.next}`] || '?' : '', r.member === undefined ? 'nobody' : [shown(r.member), ' at ', shown(r.host.replace('/', ''))]];
+      return [`${r.topic}/${r.partition}`, figure(r.lag), bar, r.lag ? waits[`${r.topic}${r.partition}-${r.next}`] || '?' : '', ...parts.length ? parts.map(p => figure(r[p[1]])) : [member]];
     })), g.partitions > g.rows.length && soft(`The ${g.rows.length} that lag most, of ${count(g.partitions)}.`));
-    swap(members, `a consumer group of ${many(g.members, 'member')}`);
+    swap(members, `a ${g.type === 'classic' ? 'consumer' : g.type} group of ${many(g.members, 'member')}`);
     if (!top.isConnected) page(sum(shown(name), members, g.partitions > 20 && filter), top, rows);
   });
 }

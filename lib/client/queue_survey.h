@@ -1,0 +1,53 @@
+/* Counts the records of a share group in each of its partitions, from any node. The shard's thread. */
+#ifndef CNK_CLIENT_QUEUE_SURVEY_H
+#define CNK_CLIENT_QUEUE_SURVEY_H
+
+#include "base/mem.h"
+#include "delivery/op_share.h"
+#include "request/op_share_offsets.h"
+
+enum { CNK_SURVEY_LANES = 16, CNK_QUEUE_FIGURES = 4 };
+
+typedef struct cnk_queue_row {
+    cnk_text topic; /* with a NUL */
+    int32_t partition;
+    int32_t node; /* its leader; -1: unknown */
+    int error;
+    int64_t end;             /* -1: unknown */
+    cnk_share_counts counts; /* start -1: the group has not begun here */
+    bool opened;             /* by a leader, since the last reset. Until then a leader's counts are stale */
+} cnk_queue_row;
+
+typedef struct cnk_queue_survey {
+    /* asked */
+    cnk_shard *shard;
+    cnk_context *context; /* with patience_ms, each step sets its deadline */
+    uint32_t patience_ms;
+    cnk_arena *arena;
+    cnk_text group;
+    bool stored_only; /* the leaders are not asked for their locks */
+    void (*done)(struct cnk_queue_survey *survey);
+    void *arg;
+    /* answered */
+    int error;
+    cnk_queue_row *rows; /* sorted, in the arena; only topics that the user may describe */
+    size_t count;
+    /* private */
+    cnk_share_offsets offsets;
+    struct cnk_survey_lane {
+        cnk_share_op op;
+        cnk_share_part part;
+        cnk_queue_row *row; /* NULL: idle */
+    } lanes[CNK_SURVEY_LANES];
+    size_t next, open;
+} cnk_queue_survey;
+
+/* Calls `done` once, perhaps from inside. The caller checks the right to describe the group. */
+void cnk_client_queue_survey(cnk_queue_survey *survey);
+void cnk_client_queue_survey_cancel(cnk_queue_survey *survey);
+
+/* The parts of a queue's lag, by the names that all answers use. */
+extern const char *const cnk_client_queue_figure_names[CNK_QUEUE_FIGURES];
+int64_t cnk_client_queue_figure(const cnk_share_counts *counts, size_t which);
+
+#endif
