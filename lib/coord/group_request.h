@@ -197,6 +197,7 @@ bool cnk_coord_other_topic(const cnk_uuid *asked, const cnk_uuid *stored);
 
 typedef struct cnk_coord_stats {
     uint64_t groups[CNK_COORD_STATES], members; /* there are now, of coordinators that lead or load */
+    uint64_t types[CNK_GROUP_TYPES];            /* the same groups, by type */
     uint64_t rebalances, offset_commits;        /* begun; offsets that members and others have stored */
     uint64_t txns_open;                         /* with those that are being ended */
     uint64_t txns_committed, txns_aborted;

@@ -109,6 +109,13 @@ int cnk_classic_tombstone(const cnk_group *g, cnk_coord_out *out) {
 
 void cnk_coord_stats_get(const cnk_coord_shard *shard, cnk_coord_stats *ret_stats) {
     for (size_t i = 0; i < CNK_COORD_STATES; i++) ret_stats->groups[i] = cnk_counter_get(&shard->groups[i]);
+    uint64_t all = 0, parts = 0;
+    for (size_t i = 0; i < CNK_COORD_STATES; i++) all += ret_stats->groups[i];
+    for (size_t i = 0; i < CNK_GROUP_TYPES; i++) {
+        ret_stats->types[i] = cnk_counter_get(&shard->parts[i]);
+        parts += ret_stats->types[i];
+    }
+    ret_stats->types[CNK_GROUP_CLASSIC] = all > parts ? all - parts : 0; /* a loading group may have several parts */
     ret_stats->members = cnk_counter_get(&shard->members);
     ret_stats->rebalances = cnk_counter_get(&shard->rebalances);
     ret_stats->offset_commits = cnk_counter_get(&shard->offset_commits);

@@ -83,6 +83,7 @@ static cnk_part *part_make(cnk_groups *m, cnk_text group, cnk_group_type type) {
         part->group = g;
         cnk_list_init(&part->members);
         g->parts[type] = part;
+        cnk_counter_add(&m->shard->parts[type], 1);
     }
     g->part = g->parts[type];
     return g->part;
@@ -104,6 +105,7 @@ static void part_free(cnk_part *part) {
     cnk_map_free(&part->by_id);
     cnk_map_free(&part->by_instance);
     g->parts[part->kind->type] = NULL;
+    cnk_counter_sub(&g->groups->shard->parts[part->kind->type], 1);
     if (g->part == part) {
         g->part = NULL;
         cnk_group_state_set(g, g->by_id.count > 0 ? CNK_COORD_STABLE : CNK_COORD_EMPTY);

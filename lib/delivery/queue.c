@@ -15,6 +15,11 @@ int64_t cnk_delivery_end(const cnk_share_queue *q) {
     return q->read_committed ? cnk_log_last_stable(cnk_delivery_log(q)) : cnk_log_high_watermark(cnk_delivery_log(q));
 }
 
+int64_t cnk_delivery_lag(const cnk_share_queue *q) {
+    const int64_t end = cnk_log_high_watermark(cnk_delivery_log(q));
+    return q->window.totals.unfinished + (end > q->window.end ? end - q->window.end : 0);
+}
+
 const char *cnk_delivery_topic_name(const cnk_share_queue *q) {
     const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(q->shard->image, &q->p->topic_id);
     return topic ? topic->name : "";
@@ -39,6 +44,22 @@ static void account(cnk_share_queue *q, uint64_t bytes) {
     q->bytes = bytes;
 }
 
+static void set_gauge(cnk_share_queue *q, int stat, int64_t records) {
+    int64_t *own = &q->gauges[stat - CNK_QUEUE_WAITING];
+    if (records > *own) cnk_counter_add(&q->shard->delivery.stats[stat], (uint64_t)(records - *own));
+    if (records < *own) cnk_counter_sub(&q->shard->delivery.stats[stat], (uint64_t)(*own - records));
+    *own = records;
+}
+
+void cnk_delivery_gauge(cnk_share_queue *q) {
+    const cnk_delivery_window *w = &q->window;
+    if (!q->ready) return;
+    set_gauge(q, CNK_QUEUE_WAITING, cnk_delivery_lag(q) - w->totals.locked - w->totals.delayed - w->totals.archiving);
+    set_gauge(q, CNK_QUEUE_LOCKED, w->totals.locked);
+    set_gauge(q, CNK_QUEUE_DELAYED, w->totals.delayed);
+    set_gauge(q, CNK_QUEUE_ARCHIVING, w->totals.archiving);
+}
+
 bool cnk_delivery_unref(cnk_share_queue *q) {
     if (--q->refs > 0) return q->p != NULL;
     account(q, 0);
@@ -54,6 +75,7 @@ void cnk_delivery_drop(cnk_share_queue *q) {
     cnk_delivery_work_soon(q); /* cancels its calls, and holds a reference until then */
     q->refs--;
     q->p = NULL;
+    for (int stat = CNK_QUEUE_WAITING; stat <= CNK_QUEUE_ARCHIVING; stat++) set_gauge(q, stat, 0);
     cnk_map_remove_bytes(queues, q->group.p, q->group.len);
     if (queues->count == 0) cnk_map_free(queues);
     cnk_list_remove(&q->node);

@@ -38,7 +38,8 @@ typedef struct cnk_share_queue {
     cnk_list node; /* in shard->delivery.queues */
     size_t refs;
     uint64_t tenant, bytes, tenant_bytes;
-    chronik_post work; /* queues.c does the work that is due */
+    int64_t gauges[CNK_QUEUE_ARCHIVING - CNK_QUEUE_WAITING + 1]; /* its part of the shard's */
+    chronik_post work;                                           /* queues.c does the work that is due */
     bool work_due;
     cnk_deadline timer;
     int64_t used_ms;
@@ -85,6 +86,7 @@ typedef struct cnk_share_queue {
 
 static inline const cnk_log *cnk_delivery_log(const cnk_share_queue *q) { return cnk_replica_log(q->p->replica); }
 int64_t cnk_delivery_end(const cnk_share_queue *q); /* records from here on may not be delivered yet */
+int64_t cnk_delivery_lag(const cnk_share_queue *q); /* unfinished offsets below the high watermark */
 const char *cnk_delivery_topic_name(const cnk_share_queue *q);
 
 /* Gives a reference back. True: the queue is still in service. */
@@ -96,6 +98,7 @@ void cnk_delivery_drop(cnk_share_queue *q);
 void cnk_delivery_refresh(cnk_share_queue *q);
 /* After a change: settles the window, and asks for the work that may follow. */
 void cnk_delivery_changed(cnk_share_queue *q);
+void cnk_delivery_gauge(cnk_share_queue *q); /* brings the shard's counts of records up to date */
 void cnk_delivery_work_soon(cnk_share_queue *q);
 void cnk_delivery_retry_later(cnk_share_queue *q, cnk_queue_retry *retry);
 

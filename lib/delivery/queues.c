@@ -44,6 +44,7 @@ static void work(cnk_share_queue *q) {
                              q->letters.retry.at_ms};
     for (size_t i = 0; i < sizeof times / sizeof *times; i++)
         if (times[i] > now_ms && times[i] != CNK_WINDOW_NEVER) (void)set_timer(q, times[i]);
+    cnk_delivery_gauge(q);
     cnk_delivery_wake_next(q);
     if (q->ready) cnk_delivery_letters_send(q);
     cnk_delivery_persist(q);
@@ -95,6 +96,7 @@ int cnk_delivery_queue_new(cnk_partition *p, cnk_text group, uint64_t tenant, cn
 void cnk_delivery_moved(const cnk_partition *p) {
     cnk_share_queue *q;
     for (size_t it = 0; (q = cnk_map_next(&p->queues, &it)) != NULL;) {
+        cnk_delivery_gauge(q);
         cnk_delivery_wake_all(&q->blocked);
         cnk_delivery_wake_next(q);
     }

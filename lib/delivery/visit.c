@@ -56,10 +56,9 @@ static void detach(cnk_delivery_part *part, int error) {
 
 static int describe(const cnk_share_queue *q, cnk_share_counts *ret) {
     const cnk_delivery_window *w = &q->window;
-    const int64_t end = cnk_log_high_watermark(cnk_delivery_log(q));
     *ret = (cnk_share_counts){.loaded = true,
                               .start = w->start,
-                              .lag = w->totals.unfinished + (end > w->end ? end - w->end : 0),
+                              .lag = cnk_delivery_lag(q),
                               .locked = w->totals.locked,
                               .delayed = w->totals.delayed,
                               .archiving = w->totals.archiving,

@@ -132,6 +132,13 @@ static const plain_metric plain[] = {
     COUNTER("chronik_queue_dead_letter_failures_total", broker.queues[CNK_QUEUE_LETTER_FAILURES],
             "Failed tries to write dead letters."),
     COUNTER("chronik_queue_state_writes_total", broker.queues[CNK_QUEUE_WRITES], "Commits of a queue's state."),
+    GAUGE("chronik_queue_waiting_records", broker.queues[CNK_QUEUE_WAITING],
+          "Records that wait for a member, in queues that are in memory."),
+    GAUGE("chronik_queue_locked_records", broker.queues[CNK_QUEUE_LOCKED], "Records that members have locked."),
+    GAUGE("chronik_queue_delayed_records", broker.queues[CNK_QUEUE_DELAYED],
+          "Records that wait for their next attempt."),
+    GAUGE("chronik_queue_archiving_records", broker.queues[CNK_QUEUE_ARCHIVING],
+          "Records that wait for their dead letters."),
     GAUGE("chronik_queue_sessions", broker.queues[CNK_QUEUE_SESSIONS], "Open share sessions."),
     GAUGE("chronik_queue_memory_bytes", broker.queues[CNK_QUEUE_BYTES], "Memory for the state of queues."),
     COUNTER("chronik_expired_bytes_total", broker.expired_bytes,
@@ -242,6 +249,7 @@ static void add_shard(cnk_shard_stats *to, const cnk_shard_stats *from) {
     to->forward_retries += from->forward_retries;
     to->forward_failures += from->forward_failures;
     to->forward_served += from->forward_served;
+    for (int i = 0; i < CNK_GROUP_TYPES; i++) to->groups.types[i] += from->groups.types[i];
     for (int i = 0; i < CNK_QUEUE_STATS; i++) to->queues[i] += from->queues[i];
     to->expired_bytes += from->expired_bytes;
     if (from->dirty_permille > to->dirty_permille) to->dirty_permille = from->dirty_permille;
@@ -358,6 +366,12 @@ static void put_groups(cnk_writer *w, const cnk_coord_stats *groups) {
     for (size_t i = 0; i < CNK_COORD_STATES; i++) {
         cnk_prometheus_series(w, "chronik_groups", "state", cnk_coord_state_names[i], strlen(cnk_coord_state_names[i]));
         cnk_prometheus_value(w, groups->groups[i]);
+    }
+    cnk_prometheus_head(w, "chronik_groups_by_type", "gauge", "Groups, by type.");
+    for (size_t i = 0; i < CNK_GROUP_TYPES; i++) {
+        cnk_prometheus_series(w, "chronik_groups_by_type", "type", cnk_group_type_names[i],
+                              strlen(cnk_group_type_names[i]));
+        cnk_prometheus_value(w, groups->types[i]);
     }
 }
 
