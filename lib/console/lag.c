@@ -189,10 +189,9 @@ static bool say_by_type(lag_says *to, const lag_view *v) {
     const page_offset *o = first_that(v, lacks_letters, &count);
     if (o) {
         to->title = "Dead letters cannot be written.";
-        put_count(to, o->queue->archiving, "message");
-        put(to, " in ");
+        put(to, "In ");
         put_partition(to, v, o);
-        put(to, " cannot be given up: %s.", o->queue->letter_why.p);
+        put(to, ", %s.", o->queue->letter_why.p);
     } else if (v->lacks_topic) {
         to->title = "A topic of the application is missing.";
         put(to, "Or it has the wrong number of partitions. No task runs until then. The application's log names the "
@@ -220,7 +219,7 @@ static bool say_by_type(lag_says *to, const lag_view *v) {
     } else {
         return false;
     }
-    to->at = o;
+    to->at = to->failing ? o : NULL;
     return true;
 }
 

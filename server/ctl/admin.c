@@ -247,6 +247,29 @@ void ctl_position_check(const char *option, const ctl_position *position, const 
 enum { ASK_START = -2, ASK_END = -1 }; /* times that mean so in ListOffsets */
 enum { LOOKS = 3 };
 
+void ctl_spots_add(ctl_spots *to, ctl_spot spot) {
+    to->spots = realloc(to->spots, (size_t)(to->count + 1) * sizeof *to->spots);
+    if (!to->spots) ctl_die(CTL_FAILED, "out of memory");
+    to->spots[to->count++] = spot;
+}
+
+void ctl_spots_write(wire_request *q, const ctl_spots *all, void (*rest)(wire_request *q)) {
+    int topics = 0;
+    for (int i = 0; i < all->count; i++) topics += i == 0 || strcmp(all->spots[i].topic, all->spots[i - 1].topic) != 0;
+    wire_count(q, topics);
+    for (int i = 0, end; i < all->count; i = end) {
+        for (end = i; end < all->count && strcmp(all->spots[i].topic, all->spots[end].topic) == 0;) end++;
+        wire_text(q, all->spots[i].topic);
+        wire_count(q, end - i);
+        for (int k = i; k < end; k++) {
+            wire_i32(q, all->spots[k].partition);
+            wire_i64(q, all->spots[k].at);
+            rest(q);
+        }
+        wire_end(q);
+    }
+}
+
 int ctl_spot_compare(const void *a, const void *b) {
     const ctl_spot *x = a, *y = b;
     const int names = strcmp(x->topic, y->topic);
@@ -414,7 +437,8 @@ static int32_t node_of(int resource, const char *name) { /* a broker knows its o
 }
 
 ctl_setting *ctl_settings_of(int resource, const char *name, int *ret_count) {
-    static const char *const origins[] = {"", "topic", "broker", "cluster", "file", "default", "logger", "group"};
+    static const char *const origins[] = {"",        "topic",  "broker", "cluster", "file",
+                                          "default", "logger", "client", "group"};
     wire_request q = ctl_request(WIRE_DESCRIBE_CONFIGS);
     wire_count(&q, 1);
     wire_i8(&q, resource);
@@ -436,7 +460,7 @@ ctl_setting *ctl_settings_of(int resource, const char *name, int *ret_count) {
         settings[i].value = wire_get_nullable(&a);
         wire_get_i8(&a); /* whether it can be changed */
         const int origin = wire_get_i8(&a);
-        settings[i].origin = origin > 0 && origin < 8 ? origins[origin] : "";
+        settings[i].origin = origin > 0 && origin < 9 ? origins[origin] : "";
         settings[i].secret = wire_get_i8(&a) != 0;
         for (int n = wire_get_count(&a); n > 0; n--) {
             wire_get_text(&a);

@@ -5,6 +5,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "wire.h"
+
 typedef struct ctl_partition {
     int32_t id, leader; /* -1: none */
     int32_t *replicas, *in_sync;
@@ -62,8 +64,20 @@ typedef struct ctl_spot {
     int32_t partition;
     int64_t start, end, at; /* offsets; at: of the position */
     int error;              /* the partition has none to ask */
+    /* only of a share group */
+    int queue_error; /* its state cannot be read */
+    const unsigned char *topic_id;
+    int64_t lag; /* -1: unknown */
 } ctl_spot;
 
+typedef struct ctl_spots {
+    ctl_spot *spots;
+    int count;
+} ctl_spots;
+
+void ctl_spots_add(ctl_spots *to, ctl_spot spot);
+/* Writes sorted spots as topics with their partitions and `at`. `rest` ends each partition. */
+void ctl_spots_write(wire_request *q, const ctl_spots *all, void (*rest)(wire_request *q));
 int ctl_spot_compare(const void *a, const void *b); /* by topic and partition */
 /* Sorts the spots, each of which is there once, and fills in `start`, `end` and, for a position, `at`. */
 void ctl_spots_find(ctl_spot *spots, int count, const ctl_position *position);
@@ -80,9 +94,9 @@ void ctl_config_split(const char *word, const char **ret_name, const char **ret_
 typedef struct ctl_setting {
     const char *name, *value; /* NULL: it has none, or is secret */
     bool secret;
-    const char *origin; /* topic, broker, cluster, file or default */
+    const char *origin; /* topic, group, broker, cluster, file or default */
 } ctl_setting;
-enum { CTL_RESOURCE_TOPIC = 2, CTL_RESOURCE_BROKER = 4 };
+enum { CTL_RESOURCE_TOPIC = 2, CTL_RESOURCE_BROKER = 4, CTL_RESOURCE_GROUP = 32 };
 ctl_setting *ctl_settings_of(int resource, const char *name, int *ret_count);
 void ctl_settings_change(int resource, const char *name, char *const *words, int count, bool set);
 

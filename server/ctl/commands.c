@@ -10,6 +10,7 @@
 #include "daemon.h"
 #include "group.h"
 #include "produce.h"
+#include "retry.h"
 #include "token.h"
 #include "topic.h"
 #include "user.h"
@@ -38,7 +39,8 @@ const ctl_option_row ctl_option_rows[CTL_OPTIONS] = {
     [CTL_ALL] = {'a', "all", NULL, "Include internal topics, or options at their defaults."},
     [CTL_BROKER] = {0, "broker", "ID", "Options of this broker instead of a topic's; all: those of every broker."},
     [CTL_TOPIC] = {'t', "topic", "NAME", "Only this topic. orders-* means all topics with that prefix."},
-    [CTL_GROUP] = {'g', "group", "NAME", "The consumer group. It resumes at its committed offsets."},
+    [CTL_GROUP] = {'g', "group", "NAME", "The group. consume resumes at its offsets; config takes its options."},
+    [CTL_SHARE] = {0, "share", NULL, "The group is a share group: a queue."},
     [CTL_TO] = {0, "to", "POSITION",
                 "The group's new position: start, end, an offset, -10 (ten before the end), +1 (skip a record), 2h "
                 "(two hours ago), or a time."},
@@ -79,21 +81,25 @@ const ctl_command ctl_commands[] = {
     {"topic", "alter", "TOPIC", 1, 1, O(PARTITIONS) | O(CONFIG), ctl_topic_alter, "Add partitions, or set options.",
      false},
     {"topic", "delete", "TOPIC…", 1, -1, O(IF_EXISTS), ctl_topic_delete, "Delete topics and all their records.", false},
-    {"group", "list", "", 0, 0, 0, ctl_group_list, "All consumer groups, with their lag.", false},
+    {"group", "list", "", 0, 0, 0, ctl_group_list, "All groups, with their lag and type.", false},
     {"group", "describe", "GROUP…", 1, -1, 0, ctl_group_describe,
      "A group's offset, lag and consumer for each partition.", false},
-    {"group", "reset", "GROUP", 1, 1, O(TO) | O(TOPIC) | O(PARTITION) | O(DRY_RUN), ctl_group_reset,
+    {"group", "reset", "GROUP", 1, 1, O(TO) | O(SHARE) | O(TOPIC) | O(PARTITION) | O(DRY_RUN), ctl_group_reset,
      "Move a group's committed offsets.", false},
+    {"group", "retry", "GROUP", 1, 1, O(DRY_RUN), ctl_group_retry, "Produce a share group's dead letters again.",
+     false},
     {"group", "delete", "GROUP…", 1, -1, 0, ctl_group_delete, "Delete groups and their committed offsets.", false},
     {"produce", NULL, "TOPIC [VALUE…]", 1, -1, O(KEY) | O(KEY_SEPARATOR) | O(HEADER) | O(PARTITION) | O(COMPRESSION),
      ctl_produce, "Write records: the values, or each line of standard input.", false},
-    {"consume", NULL, "TOPIC…", 1, -1, O(FROM) | O(FOLLOW) | O(COUNT) | O(GROUP) | O(PARTITION) | O(LONG) | O(FORMAT),
-     ctl_consume, "Print the records up to the current end.", false},
-    {"config", "get", "[TOPIC] [OPTION…]", 0, -1, O(BROKER) | O(ALL), ctl_config_get, "The options that are set.",
-     false},
-    {"config", "set", "[TOPIC] NAME=VALUE…", 1, -1, O(BROKER), ctl_config_set, "Set options: retention.ms=7d.", false},
-    {"config", "unset", "[TOPIC] OPTION…", 1, -1, O(BROKER), ctl_config_unset, "Reset options to their defaults.",
-     false},
+    {"consume", NULL, "TOPIC…", 1, -1,
+     O(FROM) | O(FOLLOW) | O(COUNT) | O(GROUP) | O(SHARE) | O(PARTITION) | O(LONG) | O(FORMAT), ctl_consume,
+     "Print the records up to the current end.", false},
+    {"config", "get", "[TOPIC] [OPTION…]", 0, -1, O(BROKER) | O(GROUP) | O(ALL), ctl_config_get,
+     "The options that are set.", false},
+    {"config", "set", "[TOPIC] NAME=VALUE…", 1, -1, O(BROKER) | O(GROUP), ctl_config_set,
+     "Set options: retention.ms=7d.", false},
+    {"config", "unset", "[TOPIC] OPTION…", 1, -1, O(BROKER) | O(GROUP), ctl_config_unset,
+     "Reset options to their defaults.", false},
     {"acl", "list", "[USER]", 0, 1, O(TOPIC) | O(GROUP) | O(TRANSACTIONAL_ID) | O(CLUSTER), ctl_acl_list,
      "The ACLs: each user's allowed and denied operations.", false},
     {"acl", "add", "USER OPERATION…", 2, -1, O(TOPIC) | O(GROUP) | O(TRANSACTIONAL_ID) | O(CLUSTER) | O(HOST) | O(DENY),
@@ -116,6 +122,10 @@ const ctl_command ctl_commands[] = {
     {"cluster", "replace-node", "ID", 1, 1, 0, ctl_cluster, "Replace a node that has lost its disk with an empty one.",
      true},
     {"cluster", "remove-node", "ID", 1, 1, 0, ctl_cluster, "Move a node's partitions to other nodes, then remove it.",
+     true},
+    {"cluster", "shrink", "COUNT [--wait]", 1, 2, 0, ctl_cluster, "Remove the highest ids until COUNT nodes are left.",
+     true},
+    {"cluster", "may-stop", "[--wait]", 0, 1, 0, ctl_cluster, "Check that all majorities hold without this node.",
      true},
     {"cluster", "rebalance", "", 0, 0, 0, ctl_cluster, "Spread the partitions evenly over the nodes.", true},
     {"cluster", "upgrade", "", 0, 0, 0, ctl_cluster, "Use a new release's features, once all nodes run it.", true},

@@ -25,6 +25,7 @@ typedef enum ctl_option { /* places in the table of options */
                           CTL_BROKER,
                           CTL_TOPIC,
                           CTL_GROUP,
+                          CTL_SHARE,
                           CTL_TO,
                           CTL_DRY_RUN,
                           CTL_PARTITION,

@@ -17,14 +17,16 @@ typedef struct subject { /* whose options */
 } subject;
 
 static subject subject_of(const ctl *c) {
-    const char *broker = ctl_value(c, CTL_BROKER);
+    const char *broker = ctl_value(c, CTL_BROKER), *group = ctl_value(c, CTL_GROUP);
+    if (broker && group) ctl_die(CTL_USAGE, "give --broker or --group, not both");
+    if (group) return (subject){CTL_RESOURCE_GROUP, group, c->words, c->count};
     if (broker) {
         const bool all = strcmp(broker, "all") == 0;
         if (!all) ctl_number(c, CTL_BROKER, 0, 0, INT32_MAX);
         return (subject){CTL_RESOURCE_BROKER, all ? "" : broker, c->words, c->count};
     }
     if (c->count == 0 || strchr(c->words[0], '='))
-        ctl_die(CTL_USAGE, "name a topic first, or a broker: --broker 1, --broker all");
+        ctl_die(CTL_USAGE, "name a topic first, or a broker: --broker 1, --broker all; or --group NAME");
     const ctl_topics topic = ctl_topics_need(c->words, 1);
     if (topic.count != 1) ctl_die(CTL_USAGE, "name one topic; this command takes no pattern");
     return (subject){CTL_RESOURCE_TOPIC, topic.topics[0].name, c->words + 1, c->count - 1};
@@ -56,12 +58,13 @@ int ctl_config_get(const ctl *c) {
         puts(found->value ? found->value : "");
         return CTL_OK;
     }
+    const char *own = s.resource == CTL_RESOURCE_GROUP ? "group" : "topic";
     ctl_table *t = ctl_table_new("option|value|set by");
     for (int i = 0; i < count; i++) {
         const char *origin = settings[i].origin;
         bool wanted = s.count == 0 &&
                       (ctl_value(c, CTL_ALL) || (strcmp(origin, "default") != 0 &&
-                                                 (s.resource == CTL_RESOURCE_BROKER || strcmp(origin, "topic") == 0)));
+                                                 (s.resource == CTL_RESOURCE_BROKER || strcmp(origin, own) == 0)));
         for (int k = 0; k < s.count; k++) wanted |= strcmp(s.words[k], settings[i].name) == 0;
         if (!wanted) continue;
         ctl_cell(t, "%s", settings[i].name);
@@ -75,7 +78,7 @@ int ctl_config_get(const ctl *c) {
 static int change(const ctl *c, bool set) {
     const subject s = subject_of(c);
     if (s.count == 0) ctl_die(CTL_USAGE, set ? "say which option: retention.ms=7d" : "say which option: retention.ms");
-    if (set) ctl_retention_confirm(c, s.resource, s.name, s.words, s.count);
+    if (set && s.resource != CTL_RESOURCE_GROUP) ctl_retention_confirm(c, s.resource, s.name, s.words, s.count);
     ctl_settings_change(s.resource, s.name, s.words, s.count, set);
     return CTL_OK;
 }

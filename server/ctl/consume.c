@@ -15,6 +15,7 @@
 #include "common/text.h"
 #include "admin.h"
 #include "client.h"
+#include "consume_share.h"
 #include "options.h"
 #include "print.h"
 #include "records.h"
@@ -127,7 +128,8 @@ static void put_json(const rd_kafka_message_t *m) {
     ctl_json_close();
 }
 
-static void print_record(const consuming *s, const rd_kafka_message_t *m) {
+static void print_record(void *arg, const rd_kafka_message_t *m) {
+    const consuming *s = arg;
     if (ctl_json) {
         put_json(m);
     } else if (s->format) {
@@ -317,6 +319,8 @@ int ctl_consume(const ctl *c) {
     if (s.group && ctl_value(c, CTL_PARTITION))
         ctl_die(CTL_USAGE, "a group assigns the partitions itself; leave --partition out");
     if (s.format) check_format(s.format);
+    if (ctl_value(c, CTL_SHARE))
+        return ctl_consume_share(c, &(ctl_range_reader){.c = c, .take = print_record, .arg = &s});
     s.rk = open_consumer(&s);
     if (s.group)
         subscribe(&s);

@@ -79,10 +79,14 @@ int ctl_cluster(const ctl *c) {
     int argc;
     char **argv = words_of(c, "cluster", &argc);
     cluster_yes = ctl_value(c, CTL_YES) != NULL;
+    if (strcmp(c->command->name, "may-stop") == 0 && strchr(ctl_value(c, CTL_BROKERS), ','))
+        ctl_die(CTL_USAGE, "may-stop asks about one node; name only that one with -b");
     cluster_take(&argc, argv);
     chronik_config *config = load(c, argv, &argc);
     if (strcmp(c->command->name, "remove-node") == 0 && argc == 4)
         ctl_confirm(c, "Move the partitions of node %s to other nodes, and remove it", argv[3]);
+    if (strcmp(c->command->name, "shrink") == 0 && argc == 4)
+        ctl_confirm(c, "Remove the nodes with the highest ids, until %s are left", argv[3]);
     const int code = cluster(config, argc - 2, argv + 2);
     chronik_config_free(config);
     return code;

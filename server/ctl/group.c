@@ -11,17 +11,13 @@
 #include "client.h"
 #include "options.h"
 #include "print.h"
+#include "queue.h"
 #include "wire.h"
 
 /* ---- what groups have committed ----------------------------------------------------------------------------------- */
 
-typedef struct committed {
-    ctl_spot *spots; /* `at` is the committed offset; sorted, and with their ends */
-    int count;
-} committed;
-
-static committed ask_committed(const char *group, int32_t node) {
-    committed found = {0};
+ctl_spots ctl_group_committed(const char *group, int32_t node) {
+    ctl_spots found = {0};
     for (int64_t began = 0;;) {
         wire_request q = ctl_request(WIRE_OFFSET_FETCH);
         wire_text(&q, group);
@@ -49,13 +45,34 @@ static committed ask_committed(const char *group, int32_t node) {
     }
 }
 
+static ctl_spots offsets_of(const char *group, int32_t node, bool share) {
+    return share && ctl_knows(node, WIRE_DESCRIBE_SHARE_OFFSETS) ? ctl_queue_offsets(group, node)
+                                                                 : ctl_group_committed(group, node);
+}
+
 /* A partition that is gone has no end, and no lag. */
-static int64_t lag_of(const ctl_spot *s) { return s->error || s->at < 0 ? 0 : s->end > s->at ? s->end - s->at : 0; }
+static int64_t lag_of(const ctl_spot *s) {
+    if (s->error || s->at < 0) return 0;
+    if (s->topic_id && s->lag >= 0) return s->lag;
+    return s->end > s->at ? s->end - s->at : 0;
+}
+
+/* Call it once the ends are known. True: a share group's state is missing in some partition. */
+static bool note_lost_states(const ctl_spots *own) {
+    bool lost = false;
+    for (int i = 0; i < own->count; i++) {
+        ctl_spot *s = &own->spots[i];
+        if (s->error || !s->queue_error) continue;
+        s->error = s->queue_error;
+        lost |= ctl_spots_note_missing(s, 1);
+    }
+    return lost;
+}
 
 /* ---- list --------------------------------------------------------------------------------------------------------- */
 
 typedef struct listed {
-    const char *name, *state;
+    const char *name, *state, *type;
     int32_t node;
 } listed;
 
@@ -92,8 +109,10 @@ static listed *list_groups(ctl_topics cluster, int *ret_count) {
         int64_t began = 0;
         int error;
         do {
-            wire_request q = ctl_request(WIRE_LIST_GROUPS);
-            wire_count(&q, 0); /* in any state */
+            const bool typed = ctl_knows(cluster.nodes[n], WIRE_LIST_TYPED_GROUPS);
+            wire_request q = ctl_request(typed ? WIRE_LIST_TYPED_GROUPS : WIRE_LIST_GROUPS);
+            wire_count(&q, 0);            /* in any state */
+            if (typed) wire_count(&q, 0); /* of any type */
             wire_end(&q);
             wire_answer a = ctl_ask(cluster.nodes[n], &q);
             wire_get_i32(&a); /* throttled for so long */
@@ -105,6 +124,7 @@ static listed *list_groups(ctl_topics cluster, int *ret_count) {
                 groups[count].name = wire_get_text(&a);
                 wire_get_text(&a); /* the protocol of its members */
                 groups[count].state = wire_get_text(&a);
+                groups[count].type = typed ? wire_get_text(&a) : "classic";
                 groups[count++].node = cluster.nodes[n];
                 wire_get_end(&a);
             }
@@ -123,7 +143,7 @@ void ctl_groups_each(void (*tell)(const char *name, const char *state)) {
 }
 
 /* Fills in the ends for all groups at once; a partition that several read is asked for once. True: some are missing. */
-static bool find_ends(committed *groups, int count) {
+static bool find_ends(ctl_spots *groups, int count) {
     int total = 0, unique = 0;
     for (int i = 0; i < count; i++) total += groups[i].count;
     ctl_spot *all = ctl_alloc((size_t)total, sizeof *all), *to = all;
@@ -148,18 +168,19 @@ int ctl_group_list(const ctl *c) {
     int count;
     const ctl_topics all = ctl_topics_all(), cluster = reached(all);
     const listed *groups = list_groups(cluster, &count);
-    committed *own = ctl_alloc((size_t)count, sizeof *own);
+    ctl_spots *own = ctl_alloc((size_t)count, sizeof *own);
     (void)c;
     for (int i = 0; i < count; i++) {
-        own[i] = ask_committed(groups[i].name, groups[i].node);
+        own[i] = offsets_of(groups[i].name, groups[i].node, strcmp(groups[i].type, "share") == 0);
         ctl_progress("groups", i + 1, count);
     }
     ctl_progress_end();
-    const bool lacks_ends = find_ends(own, count);
+    bool lacks_ends = find_ends(own, count);
+    for (int i = 0; i < count; i++) lacks_ends |= note_lost_states(&own[i]);
     const bool lacks_groups = lacks_coordinators(&cluster, cluster.node_count == all.node_count);
     if (lacks_groups)
         ctl_note("groups may be missing: a coordinator does not answer; see 'chronik-ctl cluster status'");
-    ctl_table *t = ctl_table_new("group|state|#partitions|#lag");
+    ctl_table *t = ctl_table_new("group|state|#partitions|#lag|type");
     for (int i = 0; i < count; i++) {
         int64_t lag = 0;
         bool known = true;
@@ -171,131 +192,13 @@ int ctl_group_list(const ctl *c) {
         ctl_cell(t, "%s", groups[i].state);
         ctl_cell_number(t, true, own[i].count);
         ctl_cell_number(t, known, lag);
+        ctl_cell(t, "%s", groups[i].type);
     }
     ctl_table_print(t, NULL);
     return lacks_ends || lacks_groups ? CTL_FAILED : CTL_OK;
 }
 
 /* ---- describe ----------------------------------------------------------------------------------------------------- */
-
-typedef struct reader { /* who reads a partition */
-    ctl_spot spot;
-    const char *client, *host;
-} reader;
-
-typedef struct group {
-    const char *name, *state;
-    int32_t node;
-    int members, reader_count;
-    reader *readers; /* as committed offsets, sorted by topic and partition */
-} group;
-
-static void add_reader(group *g, const char *topic, int32_t partition, const char *client, const char *host) {
-    g->readers = realloc(g->readers, (size_t)(g->reader_count + 1) * sizeof *g->readers);
-    if (!g->readers) ctl_die(CTL_FAILED, "out of memory");
-    g->readers[g->reader_count++] = (reader){{.topic = topic, .partition = partition, .at = -1}, client, host};
-}
-
-/* What a member has been given, in the consumers' own protocol: a version, topics with their partitions. */
-static void read_assignment(group *g, wire_answer a, const char *client, const char *host) {
-    if (a.end - a.p < 6) return;
-    wire_get_i16(&a);
-    for (int topics = wire_get_count(&a); topics > 0; topics--) {
-        const char *topic = ctl_text("%s", wire_get_text(&a));
-        for (int n = wire_get_count(&a); n > 0; n--) add_reader(g, topic, wire_get_i32(&a), client, host);
-    }
-}
-
-static int describe_classic(group *g) {
-    wire_request q = ctl_request(WIRE_DESCRIBE_GROUPS);
-    wire_count(&q, 1);
-    wire_text(&q, g->name);
-    wire_answer a = ctl_ask(g->node, &q);
-    if (wire_get_count(&a) != 1) ctl_die(CTL_FAILED, "the broker's response has no result for group %s", g->name);
-    const int error = wire_get_i16(&a);
-    wire_get_text(&a);
-    g->state = wire_get_text(&a);
-    const char *type = wire_get_text(&a);
-    wire_get_text(&a); /* how partitions are shared out */
-    g->members = wire_get_count(&a);
-    for (int i = 0; i < g->members; i++) {
-        size_t len;
-        wire_get_text(&a); /* the member's id */
-        const char *client = wire_get_text(&a), *host = wire_get_text(&a);
-        wire_get_bytes(&a, &len); /* what it wants */
-        unsigned char *given = (unsigned char *)a.p + 4;
-        wire_get_bytes(&a, &len);
-        if (type && strcmp(type, "consumer") == 0)
-            read_assignment(g, (wire_answer){.api = a.api, .p = given, .end = given + len}, client, host);
-    }
-    return error;
-}
-
-/* A list of topics with their partitions. */
-static void read_given(group *g, wire_answer *a, bool counts, const char *client, const char *host) {
-    for (int topics = wire_get_count(a); topics > 0; topics--) {
-        wire_skip(a, 16); /* the topic's id */
-        const char *topic = wire_get_text(a);
-        for (int n = wire_get_count(a); n > 0; n--) {
-            const int32_t partition = wire_get_i32(a);
-            if (counts) add_reader(g, topic, partition, client, host);
-        }
-        wire_get_end(a);
-    }
-    wire_get_end(a);
-}
-
-/* Groups of Kafka's newer protocol (KIP-848). */
-static int describe_new(group *g) {
-    wire_request q = ctl_request(WIRE_DESCRIBE_CONSUMER_GROUPS);
-    wire_count(&q, 1);
-    wire_text(&q, g->name);
-    wire_i8(&q, 0); /* without rights */
-    wire_end(&q);
-    wire_answer a = ctl_ask(g->node, &q);
-    wire_get_i32(&a); /* throttled for so long */
-    if (wire_get_count(&a) != 1) ctl_die(CTL_FAILED, "the broker's response has no result for group %s", g->name);
-    const int error = wire_get_i16(&a);
-    wire_get_text(&a);
-    wire_get_text(&a);
-    const char *state = wire_get_text(&a);
-    if (error) return error;
-    g->state = state;
-    wire_get_i32(&a); /* epochs */
-    wire_get_i32(&a);
-    wire_get_text(&a); /* how partitions are shared out */
-    g->members = wire_get_count(&a);
-    for (int i = 0; i < g->members; i++) {
-        wire_get_text(&a); /* ids of the member, and its rack */
-        wire_get_text(&a);
-        wire_get_text(&a);
-        wire_get_i32(&a); /* its epoch */
-        const char *client = wire_get_text(&a), *host = wire_get_text(&a);
-        for (int n = wire_get_count(&a); n > 0; n--) wire_get_text(&a); /* what it wants */
-        wire_get_text(&a);
-        read_given(g, &a, true, client, host);
-        read_given(g, &a, false, client, host); /* what it shall have */
-        wire_get_end(&a);
-    }
-    return 0;
-}
-
-static bool is_gone(const char *state) { return !state || !*state || strcmp(state, "Dead") == 0; }
-
-static group ask_group(const char *name) {
-    group g = {.name = name, .node = ctl_coordinator(name)};
-    int error;
-    for (int64_t began = 0; (error = describe_classic(&g)) && ctl_again(error, &began);) {
-    }
-    if ((error || is_gone(g.state)) && ctl_knows(g.node, WIRE_DESCRIBE_CONSUMER_GROUPS)) {
-        const int other = describe_new(&g);
-        if (!other) error = 0;
-    }
-    if (error && error != RD_KAFKA_RESP_ERR_GROUP_ID_NOT_FOUND)
-        ctl_die(CTL_FAILED, "group %s: %s", name, ctl_error(error, NULL));
-    ctl_sort(g.readers, g.reader_count, sizeof *g.readers, ctl_spot_compare);
-    return g;
-}
 
 static const char *nearest_group(const char *name) {
     int count;
@@ -312,53 +215,68 @@ static _Noreturn void tell_missing(const char *name) {
 }
 
 /* What it has committed, and what its members read without having committed anything. */
-static committed places_of(const group *g) {
-    committed own = ask_committed(g->name, g->node);
+static ctl_spots places_of(const ctl_group *g) {
+    ctl_spots own = offsets_of(g->name, g->node, g->share);
     const int count = own.count;
     ctl_sort(own.spots, count, sizeof *own.spots, ctl_spot_compare);
     own.spots = realloc(own.spots, (size_t)(count + g->reader_count + 1) * sizeof *own.spots);
     if (!own.spots) ctl_die(CTL_FAILED, "out of memory");
-    for (int i = 0; i < g->reader_count; i++)
+    for (int i = 0; i < g->reader_count && !g->share; i++)
         if (!ctl_find(&g->readers[i].spot, own.spots, count, sizeof *own.spots, ctl_spot_compare))
             own.spots[own.count++] = g->readers[i].spot;
     ctl_spots_find(own.spots, own.count, NULL);
     return own;
 }
 
-static void print_places(const group *g, const committed *own) {
-    ctl_table *t = ctl_table_new("topic|#partition|#committed|#end|#lag|client|host");
+static void print_places(const ctl_group *g, const ctl_spots *own) {
+    ctl_table *t = ctl_table_new(g->share ? "topic|#partition|#start|#end|#lag"
+                                          : "topic|#partition|#committed|#end|#lag|client|host");
     for (int i = 0; i < own->count; i++) {
         const ctl_spot *s = &own->spots[i];
-        const reader *r = ctl_find(s, g->readers, g->reader_count, sizeof *g->readers, ctl_spot_compare);
+        const ctl_reader *r = ctl_find(s, g->readers, g->reader_count, sizeof *g->readers, ctl_spot_compare);
         ctl_cell(t, "%s", s->topic);
         ctl_cell_number(t, true, s->partition);
         ctl_cell_number(t, s->at >= 0, s->at);
         ctl_cell_number(t, !s->error, s->end);
         ctl_cell_number(t, !s->error && s->at >= 0, lag_of(s));
+        if (g->share) continue;
         ctl_cell(t, "%s", r ? r->client : "");
         ctl_cell(t, "%s", r ? r->host + (*r->host == '/') : "");
     }
     ctl_table_print(t, "partitions");
 }
 
+static void print_type(const ctl_group *g) {
+    if (ctl_json) ctl_json_text("type", g->type);
+    if (g->member_list && ctl_json) {
+        ctl_json_number("epoch", g->epoch);
+        ctl_json_number("target_epoch", g->target_epoch);
+    } else if (g->member_list) {
+        printf("; a %s group, epoch %" PRId32 ", target epoch %" PRId32, g->type, g->epoch, g->target_epoch);
+    }
+    if (!ctl_json) putchar('\n');
+}
+
 int ctl_group_describe(const ctl *c) {
     bool missing = false;
     if (ctl_json) ctl_json_open(NULL, '[');
     for (int i = 0; i < c->count; i++) {
-        const group g = ask_group(c->words[i]);
-        const committed own = places_of(&g);
-        if (is_gone(g.state) && own.count == 0) tell_missing(g.name);
+        const ctl_group g = ctl_members_ask(c->words[i]);
+        const ctl_spots own = places_of(&g);
+        if (ctl_members_gone(&g) && own.count == 0) tell_missing(g.name);
         missing |= ctl_spots_note_missing(own.spots, own.count);
+        missing |= note_lost_states(&own);
         if (ctl_json) {
             ctl_json_open(NULL, '{');
             ctl_json_text("group", g.name);
             ctl_json_text("state", g.state);
             ctl_json_number("members", g.members);
         } else {
-            printf("%sgroup %s: %s, %d member%s\n", i ? "\n" : "", g.name, g.state, g.members,
-                   g.members == 1 ? "" : "s");
+            printf("%sgroup %s: %s, %d member%s", i ? "\n" : "", g.name, g.state, g.members, g.members == 1 ? "" : "s");
         }
+        print_type(&g);
         print_places(&g, &own);
+        ctl_members_print(&g);
         if (ctl_json) ctl_json_close();
     }
     if (ctl_json) ctl_json_close();
@@ -368,7 +286,7 @@ int ctl_group_describe(const ctl *c) {
 /* ---- reset -------------------------------------------------------------------------------------------------------- */
 
 /* Topics in which the group has committed something, and which still exist. */
-static ctl_topics topics_of(const committed *own) {
+static ctl_topics topics_of(const ctl_spots *own) {
     char **names = ctl_alloc((size_t)own->count, sizeof *names);
     int count = 0, kept = 0;
     for (int i = 0; i < own->count; i++)
@@ -383,11 +301,11 @@ static ctl_topics topics_of(const committed *own) {
 
 /* The partitions that are to move: those of --topic and --partition, or of all topics that the group reads. Partitions in which it has
  * committed nothing are among them, or it would begin there wherever its members please. */
-static committed chosen(const ctl *c, const committed *own) {
+static ctl_spots chosen(const ctl *c, const ctl_spots *own) {
     const char *topic;
     char **names = ctl_alloc((size_t)c->given_count, sizeof *names);
     const int64_t partition = ctl_number(c, CTL_PARTITION, -1, 0, INT32_MAX);
-    committed all, left = {0};
+    ctl_spots all, left = {0};
     int name_count = 0;
     for (int it = 0; (topic = ctl_next(c, CTL_TOPIC, &it));) names[name_count++] = ctl_text("%s", topic);
     const ctl_topics found = name_count ? ctl_topics_need(names, name_count) : topics_of(own);
@@ -398,41 +316,31 @@ static committed chosen(const ctl *c, const committed *own) {
     return left;
 }
 
-static void preview(const committed *to, const committed *from) {
+static void preview(const ctl_spots *to, const ctl_spots *from) {
     ctl_table *t = ctl_table_new("topic|#partition|#from|#to|#end");
     for (int i = 0; i < to->count; i++) {
         const ctl_spot *s = &to->spots[i],
                        *old = ctl_find(s, from->spots, from->count, sizeof *from->spots, ctl_spot_compare);
         ctl_cell(t, "%s", s->topic);
         ctl_cell_number(t, true, s->partition);
-        ctl_cell_number(t, old != NULL, old ? old->at : 0);
+        ctl_cell_number(t, old && old->at >= 0, old ? old->at : 0);
         ctl_cell_number(t, true, s->at);
         ctl_cell_number(t, true, s->end);
     }
     ctl_table_print(t, NULL);
 }
 
-static void commit(const group *g, const committed *to) {
+static void put_no_metadata(wire_request *q) { wire_text(q, ""); }
+
+void ctl_group_commit(const ctl_group *g, const ctl_spots *to) {
     wire_request q = ctl_request(WIRE_OFFSET_COMMIT);
-    int topics = 0;
     wire_text(&q, g->name);
     wire_i32(&q, -1); /* not as a member */
     wire_text(&q, "");
     wire_i64(&q, -1); /* kept as long as the broker keeps them */
-    for (int i = 0; i < to->count; i++) topics += i == 0 || strcmp(to->spots[i].topic, to->spots[i - 1].topic) != 0;
-    wire_count(&q, topics);
-    for (int i = 0, end; i < to->count; i = end) {
-        for (end = i; end < to->count && strcmp(to->spots[i].topic, to->spots[end].topic) == 0;) end++;
-        wire_text(&q, to->spots[i].topic);
-        wire_count(&q, end - i);
-        for (int k = i; k < end; k++) {
-            wire_i32(&q, to->spots[k].partition);
-            wire_i64(&q, to->spots[k].at);
-            wire_text(&q, "");
-        }
-    }
+    ctl_spots_write(&q, to, put_no_metadata);
     wire_answer a = ctl_ask(g->node, &q);
-    for (topics = wire_get_count(&a); topics > 0; topics--) {
+    for (int topics = wire_get_count(&a); topics > 0; topics--) {
         const char *topic = wire_get_text(&a);
         for (int n = wire_get_count(&a); n > 0; n--) {
             const int32_t partition = wire_get_i32(&a);
@@ -445,20 +353,20 @@ static void commit(const group *g, const committed *to) {
 }
 
 /* Skips records of one partition. In several, it would also skip records that nobody has looked at. */
-static void move_ahead(committed *to, const committed *from, int64_t records) {
+static void move_ahead(ctl_spots *to, const ctl_spots *from, int64_t records) {
     ctl_spot *s = to->spots;
     if (to->count > 1)
         ctl_die(CTL_USAGE, "--to +%" PRId64 " skips records of one partition; choose it with --topic and --partition",
                 records);
     const ctl_spot *old = ctl_find(s, from->spots, from->count, sizeof *from->spots, ctl_spot_compare);
-    if (!old)
+    if (!old || old->at < 0)
         ctl_die(CTL_FAILED, "the group has committed nothing in %s/%" PRId32 "; give --to an offset", s->topic,
                 s->partition);
     const int64_t at = old->at > s->start ? old->at : s->start;
     s->at = records < s->end - at ? at + records : s->end;
 }
 
-static void note_missing_offset(const committed *to, int64_t offset) {
+static void note_missing_offset(const ctl_spots *to, int64_t offset) {
     int count = 0;
     for (int i = 0; i < to->count; i++) count += to->spots[i].at != offset;
     if (count)
@@ -478,16 +386,18 @@ int ctl_group_reset(const ctl *c) {
     const bool ahead = where[strspn(where, " ")] == '+';
     if (ahead && position.kind != CTL_OFFSET)
         ctl_die(CTL_USAGE, "--to +10 skips ten records, and 2h means two hours ago; '%s' is neither", where);
-    const group g = ask_group(c->words[0]);
-    committed own = ask_committed(g.name, g.node);
+    const ctl_group g = ctl_members_ask(c->words[0]);
+    ctl_spots own = offsets_of(g.name, g.node, g.share);
     ctl_sort(own.spots, own.count, sizeof *own.spots, ctl_spot_compare);
-    const bool is_new = is_gone(g.state) && own.count == 0;
+    const bool is_new = ctl_members_gone(&g) && own.count == 0;
     if (is_new && (ahead || !ctl_value(c, CTL_TOPIC))) tell_missing(g.name);
+    const bool share = g.share || ctl_value(c, CTL_SHARE);
+    if (share && !g.share && !is_new) ctl_die(CTL_FAILED, "%s is a %s group; leave --share out", g.name, g.type);
     if (g.members)
         ctl_die(CTL_FAILED, "group %s has %d member%s, which would overwrite this; stop %s first%s%s", g.name,
                 g.members, g.members == 1 ? "" : "s", g.members == 1 ? "it" : "them", g.reader_count ? ": " : "",
                 g.reader_count ? ctl_text("%s at %s", g.readers[0].client, g.readers[0].host) : "");
-    committed to = chosen(c, &own);
+    ctl_spots to = chosen(c, &own);
     if (to.count == 0)
         ctl_die(CTL_FAILED, "group %s has no committed offsets there; choose a topic with --topic NAME", g.name);
     ctl_spots_find(to.spots, to.count, &position);
@@ -505,7 +415,10 @@ int ctl_group_reset(const ctl *c) {
     preview(&to, &own);
     if (ctl_value(c, CTL_DRY_RUN)) return CTL_OK;
     ctl_confirm(c, "Move group %s to these offsets", g.name);
-    commit(&g, &to);
+    if (share)
+        ctl_queue_reset(g.name, g.node, &to);
+    else
+        ctl_group_commit(&g, &to);
     return CTL_OK;
 }
 

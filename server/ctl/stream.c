@@ -197,7 +197,7 @@ ssize_t ctl_stream_some(void *stream, char *to, size_t len) {
     do {
         errno = 0;
         n = s->tls ? SSL_read(s->tls, to, part) : recv(s->fd, to, (size_t)part, 0);
-    } while (n < 0 && !s->tls && errno == EINTR);
+    } while (n < 0 && errno == EINTR);
     return n;
 }
 

@@ -30,6 +30,14 @@ const wire_api_row wire_api_rows[WIRE_APIS] = {
     [WIRE_ALTER_USERS] = {"AlterUserScramCredentials", 51, 0, true},
     [WIRE_DESCRIBE_CLUSTER] = {"DescribeCluster", 60, 0, true},
     [WIRE_DESCRIBE_CONSUMER_GROUPS] = {"ConsumerGroupDescribe", 69, 0, true},
+    [WIRE_LIST_TYPED_GROUPS] = {"ListGroups", 16, 5, true},
+    [WIRE_SHARE_HEARTBEAT] = {"ShareGroupHeartbeat", 76, 1, true},
+    [WIRE_DESCRIBE_SHARE_GROUPS] = {"ShareGroupDescribe", 77, 1, true},
+    [WIRE_SHARE_FETCH] = {"ShareFetch", 78, 2, true},
+    [WIRE_SHARE_ACKNOWLEDGE] = {"ShareAcknowledge", 79, 2, true},
+    [WIRE_DESCRIBE_STREAMS_GROUPS] = {"StreamsGroupDescribe", 89, 0, true},
+    [WIRE_DESCRIBE_SHARE_OFFSETS] = {"DescribeShareGroupOffsets", 90, 1, true},
+    [WIRE_ALTER_SHARE_OFFSETS] = {"AlterShareGroupOffsets", 91, 0, true},
 };
 
 /* ---- requests ----------------------------------------------------------------------------------------------------- */
@@ -59,6 +67,7 @@ void wire_i8(wire_request *q, int value) { put_number(q, (uint64_t)value, 1); }
 void wire_i16(wire_request *q, int value) { put_number(q, (uint64_t)value, 2); }
 void wire_i32(wire_request *q, int32_t value) { put_number(q, (uint64_t)value, 4); }
 void wire_i64(wire_request *q, int64_t value) { put_number(q, (uint64_t)value, 8); }
+void wire_uuid(wire_request *q, const unsigned char *id) { put(q, id, WIRE_UUID_BYTES); }
 
 void wire_text(wire_request *q, const char *text) {
     const size_t len = text ? strlen(text) : 0;
@@ -138,6 +147,7 @@ int8_t wire_get_i8(wire_answer *a) { return (int8_t)get_number(a, 1); }
 int16_t wire_get_i16(wire_answer *a) { return (int16_t)get_number(a, 2); }
 int32_t wire_get_i32(wire_answer *a) { return (int32_t)get_number(a, 4); }
 int64_t wire_get_i64(wire_answer *a) { return (int64_t)get_number(a, 8); }
+const unsigned char *wire_get_uuid(wire_answer *a) { return take(a, WIRE_UUID_BYTES); }
 void wire_skip(wire_answer *a, size_t len) { take(a, len); }
 
 /* The text moves to the left, onto the last byte of its length, and so has room for its NUL. */

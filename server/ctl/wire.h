@@ -31,8 +31,18 @@ typedef enum wire_api { /* with the one version of each that is spoken: wire.c *
                         WIRE_ALTER_USERS,
                         WIRE_DESCRIBE_CLUSTER,
                         WIRE_DESCRIBE_CONSUMER_GROUPS,
+                        WIRE_LIST_TYPED_GROUPS,
+                        WIRE_SHARE_HEARTBEAT,
+                        WIRE_DESCRIBE_SHARE_GROUPS,
+                        WIRE_SHARE_FETCH,
+                        WIRE_SHARE_ACKNOWLEDGE,
+                        WIRE_DESCRIBE_STREAMS_GROUPS,
+                        WIRE_DESCRIBE_SHARE_OFFSETS,
+                        WIRE_ALTER_SHARE_OFFSETS,
                         WIRE_APIS
 } wire_api;
+
+enum { WIRE_UUID_BYTES = 16 };
 
 typedef struct wire_api_row {
     const char *name;
@@ -54,6 +64,7 @@ void wire_i32(wire_request *q, int32_t value);
 void wire_i64(wire_request *q, int64_t value);
 void wire_text(wire_request *q, const char *text); /* NULL: null */
 void wire_bytes(wire_request *q, const void *bytes, size_t len);
+void wire_uuid(wire_request *q, const unsigned char *id);
 void wire_count(wire_request *q, int count); /* -1: null */
 void wire_end(wire_request *q);
 void wire_end_tagged(wire_request *q, uint32_t tag); /* with one tagged field, which is empty */
@@ -70,6 +81,7 @@ int64_t wire_get_i64(wire_answer *a);
 char *wire_get_text(wire_answer *a);     /* null: ""; stays as long as the answer */
 char *wire_get_nullable(wire_answer *a); /* null: NULL */
 const unsigned char *wire_get_bytes(wire_answer *a, size_t *ret_len);
+const unsigned char *wire_get_uuid(wire_answer *a);
 int wire_get_count(wire_answer *a); /* null counts as 0 */
 void wire_get_end(wire_answer *a);
 /* The same, and gives the bytes of one tagged field. False: it is not there. */

@@ -1,0 +1,9 @@
+/* `group retry`: produces a share group's dead letters to their source again. */
+#ifndef CTL_RETRY_H
+#define CTL_RETRY_H
+
+#include "commands.h"
+
+int ctl_group_retry(const ctl *c);
+
+#endif
