@@ -30,7 +30,7 @@ existingSecret: ""
 # {name, key} of another Secret with the admin key.
 adminKeySecret: {}
 
-# The names of users. In a password of your own, put a backslash before each comma, colon and backslash.
+# The names of users. In a password of your own, put a backslash before each comma, colon and backslash. It must not end with a newline.
 users: []
 # Users who may do everything. Naming one turns on ACLs.
 superUsers: []

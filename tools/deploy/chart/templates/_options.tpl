@@ -58,6 +58,9 @@
   {{- end }}
 
   {{- range $name, $value := $v.config }}
+    {{- if and (kindIs "float64" $value) (ge (float64 $value) 9007199254740992.0) }}
+      {{- fail (printf "config: Helm rounds a number as large as that of %s. Put it in quotes." $name) }}
+    {{- end }}
     {{- $_ = set $o ($name | lower | replace "_" "." | replace "-" ".") $value }}
   {{- end }}
   {{- /* As text: a template would print a large number as 1e+09. */}}

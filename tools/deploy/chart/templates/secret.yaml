@@ -13,4 +13,11 @@ data:
   {{- range $keys }}
   {{ . }}: {{ get $old . | default (randAlphaNum 32 | b64enc) | quote }}
   {{- end }}
+{{- else }}
+  {{- $data := lookup "v1" "Secret" .Release.Namespace .Values.existingSecret | dig "data" dict }}
+  {{- range .Values.users }}
+    {{- if get $data (print "password-" .) | b64dec | hasSuffix "\n" }}
+      {{- fail (printf "password-%s in the Secret %s ends with a newline. Write it without one, as `echo -n` does." . $.Values.existingSecret) }}
+    {{- end }}
+  {{- end }}
 {{- end }}

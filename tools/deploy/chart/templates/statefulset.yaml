@@ -1,4 +1,8 @@
 {{- $name := .Release.Name }}
+{{- /* A pod's label has the name and a hash of 10 characters, and holds 63. */}}
+{{- if not (regexMatch "^[a-z][-a-z0-9]{0,51}$" $name) }}
+  {{- fail "The release's name is part of host names and labels. Use a letter, then up to 51 letters, digits and dashes." }}
+{{- end }}
 {{- $labels := include "chronik.labels" . }}
 {{- $cluster := gt (int .Values.replicas) 1 }}
 {{- $service := ternary (print $name "-nodes") $name $cluster }}
