@@ -17,7 +17,7 @@ import (
 	"chronik.example/operator/internal/objects"
 )
 
-// applyAll applies the chart's objects, and updates p.set. Only a failure of the StatefulSet is returned, and blocks the next step.
+// applyAll applies the chart's objects, and updates p.set. A failure of the StatefulSet is returned, and blocks the next step. Other objects block only a new cluster.
 func (p *pass) applyAll(ctx context.Context, replicas int) error {
 	set, others, err := p.Render(p.chart, replicas, func(apiVersion, kind, _, name string) (map[string]any, error) {
 		old, err := p.lookup(ctx, apiVersion, kind, name)
@@ -29,6 +29,11 @@ func (p *pass) applyAll(ctx context.Context, replicas int) error {
 	if err != nil {
 		return err
 	}
+	if p.set == nil && p.Status.ClusterID == "" {
+		if err := p.checkNames(ctx, others); err != nil {
+			return err
+		}
+	}
 	for _, object := range others {
 		p.note(p.apply(ctx, object))
 	}
@@ -38,6 +43,26 @@ func (p *pass) applyAll(ctx context.Context, replicas int) error {
 	}
 	p.set = &appsv1.StatefulSet{}
 	return runtime.DefaultUnstructuredConverter.FromUnstructured(set.Object, p.set)
+}
+
+// checkNames keeps a new cluster from another program's name. Its NetworkPolicy would select that program's pods.
+func (p *pass) checkNames(ctx context.Context, wanted []*unstructured.Unstructured) error {
+	for _, object := range wanted {
+		old, err := p.lookup(ctx, object.GetAPIVersion(), object.GetKind(), object.GetName())
+		if old != nil && !p.owns(old) && !hasClusterKey(old) {
+			err = errForeign
+		}
+		if err != nil {
+			return fmt.Errorf("%s %s: %w", object.GetKind(), object.GetName(), err)
+		}
+	}
+	return nil
+}
+
+// hasClusterKey recognizes a cluster's Secret that Helm or a person has made.
+func hasClusterKey(object *unstructured.Unstructured) bool {
+	data, _, _ := unstructured.NestedStringMap(object.Object, "data")
+	return data["cluster-secret"] != "" || data["admin-key"] != ""
 }
 
 // lookup returns nil for a missing object.

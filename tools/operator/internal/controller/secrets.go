@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -23,6 +24,7 @@ func (o *operator) secrets(namespace string) secrets {
 	return secrets{o, namespace, map[string]*corev1.Secret{}}
 }
 
+// value drops a final newline, as chronikd does for its admin key.
 func (s secrets) value(ctx context.Context, key api.SecretKey) (string, error) {
 	if s.known[key.Name] == nil {
 		secret := &corev1.Secret{}
@@ -31,7 +33,7 @@ func (s secrets) value(ctx context.Context, key api.SecretKey) (string, error) {
 		}
 		s.known[key.Name] = secret
 	}
-	if value := s.known[key.Name].Data[key.Key]; len(value) > 0 {
+	if value := bytes.TrimRight(s.known[key.Name].Data[key.Key], "\r\n"); len(value) > 0 {
 		return string(value), nil
 	}
 	return "", fmt.Errorf("the Secret %s has no value for %s", key.Name, key.Key)
