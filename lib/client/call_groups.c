@@ -94,6 +94,7 @@ static void survey(client_call *call) {
         return;
     }
     *queue = (cnk_queue_survey){.shard = call->shard->broker,
+                                .loop = call->shard->loop,
                                 .context = &call->context,
                                 .patience_ms = call->patience_ms,
                                 .arena = &call->arena,

@@ -4,8 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shard/shard.h"
-
 typedef struct cnk_survey_lane lane;
 
 const char *const cnk_client_queue_figure_names[CNK_QUEUE_FIGURES] = {"waiting", "locked", "delayed", "archiving"};
@@ -16,7 +14,8 @@ int64_t cnk_client_queue_figure(const cnk_share_counts *counts, size_t which) {
 }
 
 static void renew_deadline(cnk_queue_survey *s) {
-    if (s->patience_ms) s->context->deadline_ns = cnk_shard_now_ns(s->shard) + s->patience_ms * UINT64_C(1000000);
+    if (s->patience_ms)
+        s->context->deadline_ns = s->loop->ops->now_ns(s->loop->self) + s->patience_ms * UINT64_C(1000000);
 }
 
 static cnk_text keep(cnk_queue_survey *s, cnk_text text) {

@@ -3,8 +3,8 @@
 #define CNK_CLIENT_QUEUE_SURVEY_H
 
 #include "base/mem.h"
+#include "broker/broker.h"
 #include "delivery/op_share.h"
-#include "request/op_share_offsets.h"
 
 enum { CNK_SURVEY_LANES = 16, CNK_QUEUE_FIGURES = 4 };
 
@@ -21,6 +21,7 @@ typedef struct cnk_queue_row {
 typedef struct cnk_queue_survey {
     /* asked */
     cnk_shard *shard;
+    const chronik_loop *loop;
     cnk_context *context; /* with patience_ms, each step sets its deadline */
     uint32_t patience_ms;
     cnk_arena *arena;

@@ -119,6 +119,7 @@ int cnk_console_queue_take(page_ask *ask, page_offsets *to, const cnk_queue_surv
 
 void cnk_console_queue_ask(page_ask *ask, cnk_queue_survey *queue, cnk_text group) {
     *queue = (cnk_queue_survey){.shard = cnk_console_shard(ask),
+                                .loop = ask->rt->shards[0].loop,
                                 .context = &ask->caller.context,
                                 .patience_ms = CNK_REST_PATIENCE_MS,
                                 .arena = &ask->arena,
