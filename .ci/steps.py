@@ -139,6 +139,7 @@ BY_PATH = [
     script('node/ci_machine', 25, 'lib/machine lib/admin lib/shard/rights.c lib/request tests/cluster/kv.py examples/kv.c examples/python'),
     script('node/ci_views', 20, lib('view sql executor admin') + ' tests/node/views.py'),
     script('cluster/ci_share_groups', 20, f'{CLUSTER} lib/coord lib/request lib/admin lib/meta lib/kafka'),
+    script('cluster/ci_streams_state', 8, 'lib/coord lib/kafka lib/admin'),
     script('cluster/ci_views', 45, f'{CLUSTER} lib/view lib/executor lib/request tests/node/views.py'),
     script('node/ci_queues', 20, QUEUES),
     *(Step(f'queues-{name}', 35, f'CNK_TEST_SETUP={name} ' + SCRIPT.format('node/ci_queues'), f'{QUEUES} tests/node/ci_queues', wide=False)
@@ -216,6 +217,7 @@ BY_PATH = [
     script('node/ci_client_metrics', 15, 'lib/trace lib/meta/subscriptions.c lib/kafka/instances.c lib/kafka/handle_telemetry.c lib/kafka/logger.c'),
     script('node/ci_token_bugs', 25, 'lib/auth lib/oauth lib/kafka/login* tests/node/ci_oauth tests/node/ci_delegation'),
     script('tools/ci_tokens', 150, 'lib/oauth lib/kafka/login* lib/kafka/handle_telemetry.c lib/*/*tokens.* tests/tools/Bearer.java tests/tools/secure-go'),
+    script('tools/ci_streams_groups', 60, 'lib/coord lib/kafka/*streams_group* tests/tools/StreamsGroups.java'),
 ]
 # Compares what the suites of clients have left, so it comes last.
 TABLE = Step('table', 2, 'tests/clients/table', '* *.md', gate=True)

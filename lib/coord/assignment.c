@@ -69,6 +69,10 @@ void cnk_names_sort(cnk_names *names) {
     names->count = sort_distinct(names->at, names->count, sizeof *names->at, by_name);
 }
 
+const cnk_text *cnk_names_find(cnk_names names, cnk_text name) {
+    return names.count ? bsearch(&name, names.at, names.count, sizeof name, by_name) : NULL;
+}
+
 bool cnk_names_equal(cnk_names a, cnk_names b) {
     if (a.count != b.count) return false;
     for (size_t i = 0; i < a.count; i++)

@@ -32,6 +32,7 @@ size_t cnk_assignment_topic_count(cnk_assignment set);
 int cnk_names_compare(cnk_text a, cnk_text b);
 void cnk_names_sort(cnk_names *names); /* and removes duplicates */
 bool cnk_names_equal(cnk_names a, cnk_names b);
+const cnk_text *cnk_names_find(cnk_names names, cnk_text name); /* NULL: it is not there */
 
 /* Allocates in an arena, with a sticky error: after ENOMEM the results are empty. */
 typedef struct cnk_copier {

@@ -38,25 +38,12 @@ static cnk_assignor choose_assignor(const cnk_part *part, const char **ret_name)
     return assignors[best].run;
 }
 
-static bool is_blank(cnk_text text) {
-    for (size_t i = 0; i < text.len; i++)
-        if ((unsigned char)text.p[i] > ' ') return false;
-    return true;
-}
-
 /* NULL: the request is well-formed. */
 static const char *flaw_of(const cnk_group_request *call) {
     const cnk_group_heartbeat *h = &call->heartbeat;
     const int32_t epoch = call->generation;
-    if (is_blank(call->member_id) && (call->version >= 1 || epoch > 0 || epoch == CNK_MEMBER_LEAVES))
-        return "MemberId is empty.";
-    if (is_blank(call->head.key)) return "GroupId is empty.";
-    if (call->instance_id.p && is_blank(call->instance_id)) return "InstanceId is empty. Send null for none.";
-    if (h->rack.p && is_blank(h->rack)) return "RackId is empty. Send null for none.";
-    if (epoch < CNK_MEMBER_PAUSES) return "MemberEpoch is below -2.";
-    if (epoch == CNK_MEMBER_PAUSES && call->instance_id.p == NULL) return "MemberEpoch -2 needs an InstanceId.";
-    if (epoch != CNK_MEMBER_JOINS) return NULL;
-    if (call->rebalance_timeout_ms == -1) return "A join needs RebalanceTimeoutMs.";
+    const char *flaw = cnk_members_flaw(call, call->version >= 1 || epoch > 0 || epoch == CNK_MEMBER_LEAVES);
+    if (flaw || epoch != CNK_MEMBER_JOINS) return flaw;
     if (!h->has_owned || h->owned.count > 0) return "A join needs an empty list of TopicPartitions.";
     return h->has_topics || h->regex.p ? NULL : "A join needs SubscribedTopicNames or SubscribedTopicRegex.";
 }

@@ -40,6 +40,10 @@ static int describe(const cnk_group *g, cnk_group_request *call) {
     return rc;
 }
 
+static cnk_assignment partitions_of(const cnk_part *part, cnk_assignment set, cnk_copier *memory) {
+    return part->kind->partitions ? part->kind->partitions(part, set, memory) : cnk_copier_assignment(memory, set);
+}
+
 static void describe_part_member(const cnk_part_member *member, cnk_copier *memory, cnk_member_description *to) {
     const cnk_member_info *info = &member->info;
     to->id = cnk_copier_text(memory, member->id);
@@ -51,9 +55,9 @@ static void describe_part_member(const cnk_part_member *member, cnk_copier *memo
     to->info.client_host = cnk_copier_text(memory, info->client_host.p ? info->client_host : text_of(""));
     to->info.topics = cnk_copier_names(memory, info->topics);
     to->current = member->current;
-    to->current.assigned = cnk_copier_assignment(memory, member->current.assigned);
-    to->current.revoking = cnk_copier_assignment(memory, member->current.revoking);
-    to->target = cnk_copier_assignment(memory, member->target);
+    to->current.assigned = partitions_of(member->part, member->current.assigned, memory);
+    to->current.revoking = partitions_of(member->part, member->current.revoking, memory);
+    to->target = partitions_of(member->part, member->target, memory);
 }
 
 static int describe_part(const cnk_part *part, cnk_group_request *call) {
@@ -65,8 +69,7 @@ static int describe_part(const cnk_part *part, cnk_group_request *call) {
     call->ret_state = part->group->state;
     *to = (cnk_group_description){
         .epoch = part->epoch, .target_epoch = part->target_epoch, .assignor = text_of(assignor)};
-    if (call->type == CNK_GROUP_CONSUMER && part->by_id.count == 0)
-        to->target_epoch = part->epoch; /* nothing to assign */
+    if (call->type != CNK_GROUP_SHARE && part->by_id.count == 0) to->target_epoch = part->epoch; /* nothing to assign */
     to->members = cnk_copier_array(&memory, part->by_id.count, sizeof *to->members);
     if (to->members == NULL) return CHRONIK_ENOMEM;
     CNK_LIST_EACH (node, &part->members)

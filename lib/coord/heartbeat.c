@@ -27,14 +27,8 @@ int cnk_heartbeat_store(const cnk_part *part, cnk_text id, const cnk_member_info
     static const cnk_member_info none;
     const cnk_part_record *old = cnk_part_record_of(part, CNK_PART_MEMBER, id);
     cnk_part_writer w = cnk_part_writer_of(part, out);
-    cnk_writer *value = cnk_part_value(&w);
-    cnk_part_info_write(value, part->kind->type, info);
-    const int rc = value->len > MEMBER_BYTES_MAX ? CHRONIK_ETOOLARGE : value->error;
-    if (rc != 0 || (old && cnk_text_equal(old->value, (cnk_text){(const char *)value->data, value->len}))) {
-        cnk_writer_free(value);
-        return rc;
-    }
-    cnk_part_put(&w, CNK_PART_MEMBER, id);
+    cnk_part_info_write(cnk_part_value(&w), part->kind->type, info);
+    if (!cnk_members_put_info(&w, part, id, MEMBER_BYTES_MAX)) return w.error;
     if (changes_target(part, old ? &old->as.info : &none, info)) cnk_part_put_next_epoch(&w, part);
     return w.error;
 }
@@ -43,15 +37,10 @@ static int store(const cnk_part *part, const cnk_part_member *member, cnk_group_
     const cnk_group_heartbeat *h = &call->heartbeat;
     const bool tells = call->generation == CNK_MEMBER_JOINS || h->has_topics || h->rack.p || h->regex.p ||
                        h->assignor.p || call->rebalance_timeout_ms != -1;
-    cnk_member_info info = member ? member->info : (cnk_member_info){.rebalance_timeout_ms = -1};
+    cnk_member_info info = cnk_members_info(member, call);
     if (!tells && info.protocol_count == 0) return 0;
-    info.client_id = call->client_id;
-    info.client_host = call->client_host;
     info.protocol_count = 0;
-    if (call->instance_id.p) info.instance_id = call->instance_id;
-    if (call->rebalance_timeout_ms != -1) info.rebalance_timeout_ms = call->rebalance_timeout_ms;
     if (h->has_topics) info.topics = h->topics;
-    if (h->rack.p) info.rack = h->rack;
     if (h->regex.p) info.regex = h->regex;
     if (h->assignor.p) info.assignor = h->assignor;
     const int rc = info.topics.count > CNK_GROUP_TOPICS_MAX
@@ -143,20 +132,16 @@ static int answer(cnk_part_member *member, cnk_group_request *call, cnk_coord_ou
     return memory.error;
 }
 
-static bool goes_on(int rc, const cnk_group_request *call, const cnk_coord_out *out) {
-    return rc == 0 && !call->head.answered && out->records.count == 0;
-}
-
 int cnk_heartbeat_step(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out) {
     cnk_part *part = NULL;
     cnk_part_member *member = NULL;
     cnk_names_sort(&call->heartbeat.topics);
     cnk_assignment_sort(&call->heartbeat.owned);
     int rc = cnk_members_enter(m, call, cnk_members_owns_more, out, &part, &member);
-    if (goes_on(rc, call, out)) rc = store(part, member, call, out);
-    if (goes_on(rc, call, out) && part->kind->prepare) rc = part->kind->prepare(member, call, out);
-    if (goes_on(rc, call, out)) rc = cnk_target_advance(part, out);
-    if (member && goes_on(rc, call, out)) return answer(member, call, out);
+    if (cnk_members_go_on(rc, call, out)) rc = store(part, member, call, out);
+    if (cnk_members_go_on(rc, call, out) && part->kind->prepare) rc = part->kind->prepare(member, call, out);
+    if (cnk_members_go_on(rc, call, out)) rc = cnk_target_advance(part, out);
+    if (member && cnk_members_go_on(rc, call, out)) return answer(member, call, out);
     if (member && !call->head.answered) cnk_members_session_start(member); /* it is alive, even if the append fails */
     return cnk_members_continue(call, out, rc);
 }

@@ -40,6 +40,10 @@ int cnk_members_continue(cnk_group_request *call, cnk_coord_out *out, int code) 
     return code;
 }
 
+bool cnk_members_go_on(int rc, const cnk_group_request *call, const cnk_coord_out *out) {
+    return rc == 0 && !call->head.answered && out->records.count == 0;
+}
+
 int cnk_members_name(const cnk_groups *m, cnk_group_request *call) {
     const chronik_io *io = m->shard->io;
     cnk_copier memory = {&call->head.arena, 0};
@@ -56,6 +60,27 @@ int cnk_members_name(const cnk_groups *m, cnk_group_request *call) {
 }
 
 /* ---- records ---------------------------------------------------------------------------------------------------- */
+
+cnk_member_info cnk_members_info(const cnk_part_member *member, const cnk_group_request *call) {
+    cnk_member_info info = member ? member->info : (cnk_member_info){.rebalance_timeout_ms = -1};
+    info.client_id = call->client_id;
+    info.client_host = call->client_host;
+    if (call->instance_id.p) info.instance_id = call->instance_id;
+    if (call->rebalance_timeout_ms != -1) info.rebalance_timeout_ms = call->rebalance_timeout_ms;
+    if (call->heartbeat.rack.p) info.rack = call->heartbeat.rack;
+    return info;
+}
+
+bool cnk_members_put_info(cnk_part_writer *w, const cnk_part *part, cnk_text id, size_t bytes_max) {
+    const cnk_part_record *old = cnk_part_record_of(part, CNK_PART_MEMBER, id);
+    if (w->error == 0) w->error = w->value.len > bytes_max ? CHRONIK_ETOOLARGE : w->value.error;
+    if (w->error || (old && cnk_text_equal(old->value, (cnk_text){(const char *)w->value.data, w->value.len}))) {
+        cnk_writer_free(&w->value);
+        return false;
+    }
+    cnk_part_put(w, CNK_PART_MEMBER, id);
+    return true;
+}
 
 void cnk_members_put_removal(cnk_part_writer *w, const cnk_part_member *member) {
     cnk_part_put(w, CNK_PART_CURRENT, member->id);
@@ -101,6 +126,23 @@ static int pause_member(const cnk_part_member *member, cnk_coord_out *out) {
 }
 
 /* ---- the beginning of a heartbeat ------------------------------------------------------------------------------- */
+
+static bool is_blank(cnk_text text) {
+    for (size_t i = 0; i < text.len; i++)
+        if ((unsigned char)text.p[i] > ' ') return false;
+    return true;
+}
+
+const char *cnk_members_flaw(const cnk_group_request *call, bool needs_id) {
+    const int32_t epoch = call->generation;
+    if (needs_id && is_blank(call->member_id)) return "MemberId is empty.";
+    if (is_blank(call->head.key)) return "GroupId is empty.";
+    if (call->instance_id.p && is_blank(call->instance_id)) return "InstanceId is empty. Send null for none.";
+    if (call->heartbeat.rack.p && is_blank(call->heartbeat.rack)) return "RackId is empty. Send null for none.";
+    if (epoch < CNK_MEMBER_PAUSES) return "MemberEpoch is below -2.";
+    if (epoch == CNK_MEMBER_PAUSES && call->instance_id.p == NULL) return "MemberEpoch -2 needs an InstanceId.";
+    return epoch == CNK_MEMBER_JOINS && call->rebalance_timeout_ms == -1 ? "A join needs RebalanceTimeoutMs." : NULL;
+}
 
 int cnk_members_make_group(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out) {
     cnk_group *g = cnk_groups_find(m, call->head.key);

@@ -15,6 +15,10 @@ int cnk_members_refuse(cnk_group_request *call, cnk_coord_out *out, int error, c
 int cnk_members_no_group(const cnk_groups *m, cnk_group_request *call, cnk_coord_out *out); /* none of call->type */
 /* Ends a step that has written records, or has failed to: the call continues. Returns `code`. */
 int cnk_members_continue(cnk_group_request *call, cnk_coord_out *out, int code);
+/* Whether the step has neither failed, answered nor written. */
+bool cnk_members_go_on(int rc, const cnk_group_request *call, const cnk_coord_out *out);
+/* Checks the fields that the heartbeats of consumer and streams groups have in common. NULL: they are well-formed. */
+const char *cnk_members_flaw(const cnk_group_request *call, bool needs_id);
 /* Sets ret_member_id, once: to the caller's id, or else to a random one. 0 or ENOMEM. */
 int cnk_members_name(const cnk_groups *m, cnk_group_request *call);
 
@@ -35,6 +39,10 @@ bool cnk_members_full(const cnk_part *part, cnk_text new_id);
 int cnk_members_check(const cnk_part *part, cnk_text id, cnk_text instance_id); /* 0, EUNKNOWNMEMBER, EFENCEDINSTANCE */
 void cnk_members_put_removal(cnk_part_writer *w, const cnk_part_member *member); /* without the next epoch */
 void cnk_members_put_successor(cnk_part_writer *w, const cnk_part_member *member, cnk_text id);
+/* The member's info, updated with the heartbeat's common fields. `member` may be NULL. */
+cnk_member_info cnk_members_info(const cnk_part_member *member, const cnk_group_request *call);
+/* Writes the begun value as the member's record. Returns false if it is unchanged, or after an error such as ETOOLARGE. */
+bool cnk_members_put_info(cnk_part_writer *w, const cnk_part *part, cnk_text id, size_t bytes_max);
 
 /* The end of every heartbeat: renews the session, and answers with the epoch and the interval. `waits`: the member
  * expects partitions soon. An answer without news needs no proof that this node still leads. */

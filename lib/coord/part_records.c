@@ -28,7 +28,7 @@ cnk_text cnk_compact_text(cnk_reader *r) {
     return (cnk_text){(const char *)p, p ? stored - 1 : 0};
 }
 
-static cnk_text read_required(cnk_reader *r) {
+cnk_text cnk_compact_required(cnk_reader *r) {
     const cnk_text text = cnk_compact_text(r);
     if (text.p == NULL) cnk_reader_fail(r);
     return text;
@@ -37,7 +37,7 @@ static cnk_text read_required(cnk_reader *r) {
 cnk_names cnk_compact_names(cnk_reader *r, cnk_copier *memory) {
     const size_t count = cnk_compact_count(r, 1);
     cnk_names names = {cnk_copier_array(memory, count, sizeof *names.at), 0};
-    while (names.at && names.count < count) names.at[names.count++] = read_required(r);
+    while (names.at && names.count < count) names.at[names.count++] = cnk_compact_required(r);
     cnk_names_sort(&names);
     return names;
 }
@@ -57,11 +57,13 @@ void cnk_compact_text_write(cnk_writer *w, cnk_text text) {
     if (text.p) cnk_write_bytes(w, text.p, text.len);
 }
 
-static void write_required(cnk_writer *w, cnk_text text) { cnk_compact_text_write(w, text.p ? text : cnk_text_of("")); }
+void cnk_compact_required_write(cnk_writer *w, cnk_text text) {
+    cnk_compact_text_write(w, text.p ? text : cnk_text_of(""));
+}
 
 void cnk_compact_names_write(cnk_writer *w, cnk_names names) {
     cnk_write_uvarint(w, names.count + 1);
-    for (size_t i = 0; i < names.count; i++) write_required(w, names.at[i]);
+    for (size_t i = 0; i < names.count; i++) cnk_compact_required_write(w, names.at[i]);
 }
 
 void cnk_compact_tag64_write(cnk_writer *w, uint32_t tag, uint64_t value) {
@@ -73,10 +75,10 @@ void cnk_compact_tag64_write(cnk_writer *w, uint32_t tag, uint64_t value) {
 /* ---- reading ---------------------------------------------------------------------------------------------------- */
 
 /* With `to` NULL it only counts. `epoch` is for partitions that have none. */
-static size_t walk_partitions(cnk_reader *r, int32_t epoch, cnk_assigned *to) {
+static size_t walk_partitions(cnk_reader *r, cnk_uuid (*read_key)(cnk_reader *r), int32_t epoch, cnk_assigned *to) {
     size_t total = 0;
-    for (size_t topics = cnk_compact_count(r, sizeof(cnk_uuid)); topics > 0; topics--) {
-        const cnk_uuid topic = cnk_read_uuid(r);
+    for (size_t topics = cnk_compact_count(r, 3); topics > 0; topics--) {
+        const cnk_uuid topic = read_key(r);
         const size_t count = cnk_compact_count(r, 4);
         const uint8_t *numbers = cnk_read_bytes(r, count * 4);
         cnk_reader epochs = cnk_compact_tag(r, 0);
@@ -89,10 +91,11 @@ static size_t walk_partitions(cnk_reader *r, int32_t epoch, cnk_assigned *to) {
     return total;
 }
 
-static cnk_assignment read_partitions(cnk_reader *r, int32_t epoch, cnk_copier *memory) {
+cnk_assignment cnk_compact_assignment(cnk_reader *r, cnk_uuid (*read_key)(cnk_reader *r), int32_t epoch,
+                                      cnk_copier *memory) {
     cnk_reader again = *r;
-    cnk_assignment set = {cnk_copier_array(memory, walk_partitions(r, epoch, NULL), sizeof *set.at), 0};
-    if (set.at) set.count = walk_partitions(&again, epoch, set.at);
+    cnk_assignment set = {cnk_copier_array(memory, walk_partitions(r, read_key, epoch, NULL), sizeof *set.at), 0};
+    if (set.at) set.count = walk_partitions(&again, read_key, epoch, set.at);
     cnk_assignment_sort(&set);
     return set;
 }
@@ -116,8 +119,8 @@ static void read_classic(cnk_reader *r, cnk_copier *memory, cnk_member_info *inf
     cnk_coord_protocol *protocols = cnk_copier_array(memory, count, sizeof *protocols);
     info->protocols = protocols;
     for (; protocols && info->protocol_count < count; info->protocol_count++) {
-        protocols[info->protocol_count].name = read_required(r);
-        protocols[info->protocol_count].metadata = read_required(r);
+        protocols[info->protocol_count].name = cnk_compact_required(r);
+        protocols[info->protocol_count].metadata = cnk_compact_required(r);
         (void)cnk_compact_tag(r, 0);
     }
 }
@@ -126,8 +129,8 @@ static void read_info(cnk_part_record *record, cnk_reader *r) {
     cnk_member_info *info = &record->as.info;
     if (record->type == CNK_GROUP_CONSUMER) info->instance_id = cnk_compact_text(r);
     info->rack = cnk_compact_text(r);
-    info->client_id = read_required(r);
-    info->client_host = read_required(r);
+    info->client_id = cnk_compact_required(r);
+    info->client_host = cnk_compact_required(r);
     info->topics = cnk_compact_names(r, &record->memory);
     if (record->type != CNK_GROUP_CONSUMER) return;
     info->regex = cnk_compact_text(r);
@@ -148,14 +151,15 @@ static void read_current(cnk_part_record *record, cnk_reader *r) {
         cnk_reader_fail(r);
     else
         current->state = (cnk_member_state)state;
-    current->assigned = read_partitions(r, current->epoch, &record->memory);
-    if (record->type == CNK_GROUP_CONSUMER) current->revoking = read_partitions(r, current->epoch, &record->memory);
+    current->assigned = cnk_compact_assignment(r, cnk_read_uuid, current->epoch, &record->memory);
+    if (record->type == CNK_GROUP_CONSUMER)
+        current->revoking = cnk_compact_assignment(r, cnk_read_uuid, current->epoch, &record->memory);
 }
 
 void cnk_part_record_read(cnk_part_record *record, cnk_reader *r) {
     switch (record->role) {
     case CNK_PART_MEMBER: read_info(record, r); break;
-    case CNK_PART_TARGET: record->as.target = read_partitions(r, 0, &record->memory); break;
+    case CNK_PART_TARGET: record->as.target = cnk_compact_assignment(r, cnk_read_uuid, 0, &record->memory); break;
     case CNK_PART_CURRENT: read_current(record, r); break;
     case CNK_PART_EXTRA:
         record->as.expression.topics = cnk_compact_names(r, &record->memory);
@@ -168,20 +172,23 @@ void cnk_part_record_read(cnk_part_record *record, cnk_reader *r) {
 
 /* ---- writing ---------------------------------------------------------------------------------------------------- */
 
+void cnk_compact_numbers_write(cnk_writer *w, const cnk_assigned *at, size_t count, bool with_epochs) {
+    cnk_write_uvarint(w, count + 1);
+    for (size_t i = 0; i < count; i++) cnk_write_be32(w, (uint32_t)at[i].partition);
+    cnk_write_uvarint(w, with_epochs); /* tags */
+    if (!with_epochs) return;
+    cnk_write_uvarint(w, 0);
+    cnk_write_uvarint(w, cnk_uvarint_size(count + 1) + count * 4);
+    cnk_write_uvarint(w, count + 1);
+    for (size_t i = 0; i < count; i++) cnk_write_be32(w, (uint32_t)at[i].epoch);
+}
+
 static void write_partitions(cnk_writer *w, cnk_assignment set, bool with_epochs) {
     cnk_write_uvarint(w, cnk_assignment_topic_count(set) + 1);
     for (size_t from = 0, end; from < set.count; from = end) {
         end = cnk_assignment_topic_end(set, from);
-        const size_t count = end - from;
         cnk_write_uuid(w, &set.at[from].topic);
-        cnk_write_uvarint(w, count + 1);
-        for (size_t i = from; i < end; i++) cnk_write_be32(w, (uint32_t)set.at[i].partition);
-        cnk_write_uvarint(w, with_epochs); /* tags */
-        if (!with_epochs) continue;
-        cnk_write_uvarint(w, 0);
-        cnk_write_uvarint(w, cnk_uvarint_size(count + 1) + count * 4);
-        cnk_write_uvarint(w, count + 1);
-        for (size_t i = from; i < end; i++) cnk_write_be32(w, (uint32_t)set.at[i].epoch);
+        cnk_compact_numbers_write(w, set.at + from, end - from, with_epochs);
     }
 }
 
@@ -192,8 +199,8 @@ static void write_classic(cnk_writer *w, const cnk_member_info *info) {
     cnk_write_be32(&tag, (uint32_t)info->session_timeout_ms);
     cnk_write_uvarint(&tag, info->protocol_count + 1);
     for (size_t i = 0; i < info->protocol_count; i++) {
-        write_required(&tag, info->protocols[i].name);
-        write_required(&tag, info->protocols[i].metadata);
+        cnk_compact_required_write(&tag, info->protocols[i].name);
+        cnk_compact_required_write(&tag, info->protocols[i].metadata);
         cnk_write_uvarint(&tag, 0);
     }
     cnk_write_uvarint(&tag, 0);
@@ -207,11 +214,11 @@ static void write_classic(cnk_writer *w, const cnk_member_info *info) {
 void cnk_part_info_write(cnk_writer *w, cnk_group_type type, const cnk_member_info *info) {
     if (type == CNK_GROUP_CONSUMER) cnk_compact_text_write(w, info->instance_id);
     cnk_compact_text_write(w, info->rack);
-    write_required(w, info->client_id);
-    write_required(w, info->client_host);
+    cnk_compact_required_write(w, info->client_id);
+    cnk_compact_required_write(w, info->client_host);
     cnk_compact_names_write(w, info->topics);
     if (type == CNK_GROUP_CONSUMER) {
-        write_required(w, info->regex);
+        cnk_compact_required_write(w, info->regex);
         cnk_write_be32(w, (uint32_t)info->rebalance_timeout_ms);
         cnk_compact_text_write(w, info->assignor);
     }

@@ -51,9 +51,14 @@ void cnk_part_current_write(cnk_writer *w, cnk_group_type type, const cnk_member
 /* Pieces of Kafka's flexible versions. */
 size_t cnk_compact_count(cnk_reader *r, size_t item_bytes_min); /* a null array has none */
 cnk_text cnk_compact_text(cnk_reader *r);
+cnk_text cnk_compact_required(cnk_reader *r); /* a text that must not be null */
+cnk_assignment cnk_compact_assignment(cnk_reader *r, cnk_uuid (*read_key)(cnk_reader *r), int32_t epoch,
+                                      cnk_copier *memory);
 cnk_names cnk_compact_names(cnk_reader *r, cnk_copier *memory); /* sorted */
 cnk_reader cnk_compact_tag(cnk_reader *r, uint32_t tag);        /* reads all tags; returns that one's bytes, or none */
 void cnk_compact_text_write(cnk_writer *w, cnk_text text);
+void cnk_compact_required_write(cnk_writer *w, cnk_text text); /* null becomes "" */
+void cnk_compact_numbers_write(cnk_writer *w, const cnk_assigned *at, size_t count, bool with_epochs); /* of one key */
 void cnk_compact_names_write(cnk_writer *w, cnk_names names);
 void cnk_compact_tag64_write(cnk_writer *w, uint32_t tag, uint64_t value);
 

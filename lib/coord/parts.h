@@ -57,6 +57,8 @@ typedef struct cnk_part_kind {
     uint32_t (*epoch_tags)(const cnk_part *part, cnk_writer *w); /* writes tags for an EPOCH record, and counts them */
     /* The member's entry that lets it commit the partition, or NULL. Without this hook, the partition's own. */
     const cnk_assigned *(*owned)(const cnk_part_member *member, const cnk_coord_topic *topic, int32_t partition);
+    /* For descriptions: the partitions that a member's set stands for. Without this hook, the set itself. */
+    cnk_assignment (*partitions)(const cnk_part *part, cnk_assignment set, cnk_copier *memory);
     /* For cnk_target_advance. */
     cnk_assignor (*assignor)(const cnk_part *part, const char **ret_name);
     int32_t (*assignable)(const cnk_part *part, const cnk_meta_topic *topic); /* its first so many; without: all */

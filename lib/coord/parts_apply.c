@@ -6,12 +6,14 @@
  * Owner: the instance's shard. */
 #include "coord/consumer.h"
 #include "coord/share.h"
+#include "coord/streams.h"
 
 #define RECORD_CHUNK_BYTES 128
 
 static const cnk_part_kind *const kinds[CNK_GROUP_TYPES] = {
     [CNK_GROUP_CONSUMER] = &cnk_consumer_kind,
     [CNK_GROUP_SHARE] = &cnk_share_kind,
+    [CNK_GROUP_STREAMS] = &cnk_streams_kind,
 };
 
 const cnk_part_kind *cnk_part_kind_of(cnk_group_type type) { return kinds[type]; }

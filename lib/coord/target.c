@@ -49,6 +49,25 @@ bool cnk_target_is_due(const cnk_part *part, int64_t now_ms) {
     return now_ms < part->target_ms || now_ms - part->target_ms >= settings.assignment_interval_ms;
 }
 
+int cnk_target_put_epoch(const cnk_part *part, uint64_t hash, cnk_coord_out *out) {
+    const bool epoch_is_used = part->epoch == part->target_epoch || part->assigning;
+    cnk_part_writer w = cnk_part_writer_of(part, out);
+    cnk_part_put_epoch(&w, part, epoch_is_used ? cnk_part_next_epoch(part) : part->epoch, hash);
+    return w.error;
+}
+
+int cnk_target_run(cnk_part_job *job, uint64_t work, cnk_coord_out *out) {
+    cnk_part *part = job->part;
+    if (work > part->group->groups->shard->settings.inline_partitions && cnk_part_settings(part).offload) {
+        cnk_part_job_start(part, &part->assigning, job);
+        return 0;
+    }
+    job->run(job);
+    const int rc = job->finish(job, out);
+    cnk_part_job_free(job);
+    return rc;
+}
+
 /* ---- the assignor's input --------------------------------------------------------------------------------------- */
 
 static int by_id(const void *a, const void *b) { return memcmp(a, b, sizeof(cnk_uuid)); }
@@ -133,7 +152,6 @@ static int finish(cnk_part_job *head, cnk_coord_out *out) {
 }
 
 static int assign(cnk_part *part, cnk_coord_out *out) {
-    const size_t inline_max = part->group->groups->shard->settings.inline_partitions;
     const char *name;
     assign_job *job = cnk_calloc(1, sizeof *job);
     if (job == NULL) return CHRONIK_ENOMEM;
@@ -144,15 +162,8 @@ static int assign(cnk_part *part, cnk_coord_out *out) {
     job->epoch = part->epoch;
     topics_collect(part, &job->assign);
     members_collect(part, job);
-    if ((job->assign.partition_count > inline_max || job->subscriptions > inline_max) &&
-        cnk_part_settings(part).offload) {
-        cnk_part_job_start(part, &part->assigning, &job->head);
-        return 0;
-    }
-    run(&job->head);
-    const int rc = finish(&job->head, out);
-    cnk_part_job_free(&job->head);
-    return rc;
+    const size_t partitions = job->assign.partition_count;
+    return cnk_target_run(&job->head, partitions > job->subscriptions ? partitions : job->subscriptions, out);
 }
 
 /* A new coordinator may not have heard of a young topic yet. Only a current image proves that it is deleted. */
@@ -175,9 +186,5 @@ int cnk_target_advance(cnk_part *part, cnk_coord_out *out) {
         part->checked_version = version;
         return cnk_target_is_due(part, out->now_ms) ? assign(part, out) : 0;
     }
-    if (outruns_image(part)) return 0;
-    const bool epoch_is_used = part->epoch == part->target_epoch || part->assigning;
-    cnk_part_writer w = cnk_part_writer_of(part, out);
-    cnk_part_put_epoch(&w, part, epoch_is_used ? cnk_part_next_epoch(part) : part->epoch, hash);
-    return w.error;
+    return outruns_image(part) ? 0 : cnk_target_put_epoch(part, hash, out);
 }

@@ -84,6 +84,10 @@ const cnk_kafka_api cnk_kafka_apis[] = {
     API(DESCRIBE_SHARE_GROUP_OFFSETS, describe_share_group_offsets, 0, 1, false, GROUP(DESCRIBE, DESCRIBE)),
     API(ALTER_SHARE_GROUP_OFFSETS, alter_share_group_offsets, 0, 0, false, GROUP(READ, READ)),
     API(DELETE_SHARE_GROUP_OFFSETS, delete_share_group_offsets, 0, 0, false, GROUP(DELETE, READ)),
+    API(STREAMS_GROUP_HEARTBEAT, streams_group_heartbeat, 0, 1, false, GROUP(READ, DESCRIBE)),
+    API(STREAMS_GROUP_DESCRIBE, streams_group_describe, 0, 1, false, GROUP(DESCRIBE, DESCRIBE)),
+    API(STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE, streams_group_topology_description_update, 0, 0, false,
+        GROUP(READ, NONE)),
     API(DESCRIBE_USER_SCRAM_CREDENTIALS, describe_user_scram_credentials, 0, 0, false, CLUSTER(DESCRIBE)),
     API(DESCRIBE_CLIENT_QUOTAS, describe_client_quotas, 0, 1, false, CLUSTER(DESCRIBE_CONFIGS)),
     API(ALTER_CLIENT_QUOTAS, alter_client_quotas, 0, 1, false, CLUSTER(ALTER_CONFIGS)),
@@ -121,7 +125,7 @@ const cnk_kafka_feature cnk_kafka_features[] = {
     {"transaction.version", 0, 2, CNK_FEATURE_TRANSACTION_VERSION, true},
     {"group.version", 0, 1, CNK_FEATURE_GROUP_VERSION, true},
     {"share.version", 0, 2, CNK_FEATURE_SHARE_VERSION, true},
-    {"streams.version", 0, 1, CNK_FEATURE_STREAMS_VERSION, false}, /* StreamsGroupHeartbeat, … */
+    {"streams.version", 0, 1, CNK_FEATURE_STREAMS_VERSION, true},
 };
 const size_t cnk_kafka_feature_count = sizeof cnk_kafka_features / sizeof *cnk_kafka_features;
 

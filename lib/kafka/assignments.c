@@ -1,7 +1,9 @@
-/* For the handlers of consumer and share groups: subscriptions and assignments between requests and calls. */
+/* For the handlers of consumer, share and streams groups: subscriptions and assignments between requests and calls. */
 #include "kafka/assignments.h"
 
 #include <stdio.h>
+
+#include "coord/streams_request.h"
 
 int cnk_kafka_heartbeat_begin(cnk_kafka_request *r, cnk_group_type type, cnk_kafka_string group,
                               const cnk_kafka_string *topics, int32_t count, cnk_group_request *call) {
@@ -41,6 +43,19 @@ cnk_kafka_string *cnk_kafka_names(cnk_kafka_request *r, cnk_names names) {
     return strings;
 }
 
+void *cnk_kafka_items(cnk_copier *memory, size_t count, size_t size, int32_t *ret_count) {
+    void *items = cnk_copier_array(memory, count, size);
+    *ret_count = items ? (int32_t)count : 0;
+    return items;
+}
+
+bool cnk_kafka_may_describe_all(cnk_kafka_request *r, cnk_names topics) {
+    for (size_t i = 0; i < topics.count; i++)
+        if (!cnk_kafka_may(r, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_TOPIC, cnk_kafka_string_from(topics.at[i])))
+            return false;
+    return true;
+}
+
 static bool may_see_all(cnk_kafka_request *r, cnk_assignment set) {
     const cnk_view view = cnk_kafka_request_view(r);
     const cnk_text by_id = {NULL, 0};
@@ -73,6 +88,9 @@ int cnk_kafka_groups_describe(cnk_kafka_request *r, cnk_kafka_groups *groups, cn
         call->head.key = cnk_kafka_text_of(ids[i]);
         call->type = type;
         if (call->head.key.len == 0) call->head.error = CHRONIK_EINVALIDGROUP;
+        if (type != CNK_GROUP_STREAMS) continue;
+        call->more = cnk_kafka_request_alloc(r, 1, sizeof(cnk_streams_description));
+        if (call->more == NULL) return CHRONIK_ENOMEM;
     }
     return code ? code : cnk_kafka_groups_start(r, groups);
 }

@@ -8,7 +8,7 @@ bool cnk_kafka_may_group(const cnk_kafka_request *r, cnk_text group) {
 }
 
 static void over(cnk_kafka_groups *g) {
-    if (--g->open > 0) return;
+    if (--g->open > 0 || (g->goes_on && g->goes_on(g->request))) return;
     cnk_kafka_request_finish(g->request, g->answer(g->request));
 }
 
@@ -16,6 +16,7 @@ static void finish(cnk_group_call *op) { over(op->arg); }
 
 static void cancel(cnk_kafka_request *r) {
     cnk_kafka_groups *g = r->op;
+    g->goes_on = NULL;
     g->open++; /* held while they are cancelled: the last one that ends takes the request with it */
     for (size_t i = 0; i < g->count; i++) cnk_broker_group_cancel(&g->calls[i]);
     over(g);
@@ -63,7 +64,7 @@ int cnk_kafka_groups_start(cnk_kafka_request *r, cnk_kafka_groups *g) {
         if (code == CNK_PENDING) g->open++;
     }
     g->started = g->count;
-    if (--g->open > 0) return CNK_PENDING;
+    if (--g->open > 0 || (g->goes_on && g->goes_on(g->request))) return CNK_PENDING;
     const int code = g->answer(r);
     return code ? code : CNK_DONE;
 }

@@ -146,6 +146,9 @@ int cnk_kafka_handle_share_group_describe(cnk_kafka_request *r);
 int cnk_kafka_handle_describe_share_group_offsets(cnk_kafka_request *r);
 int cnk_kafka_handle_alter_share_group_offsets(cnk_kafka_request *r);
 int cnk_kafka_handle_delete_share_group_offsets(cnk_kafka_request *r);
+int cnk_kafka_handle_streams_group_heartbeat(cnk_kafka_request *r);
+int cnk_kafka_handle_streams_group_describe(cnk_kafka_request *r);
+int cnk_kafka_handle_streams_group_topology_description_update(cnk_kafka_request *r);
 int cnk_kafka_handle_offset_delete(cnk_kafka_request *r);
 int cnk_kafka_handle_offset_fetch(cnk_kafka_request *r);
 int cnk_kafka_handle_offset_for_leader_epoch(cnk_kafka_request *r);
@@ -329,6 +332,8 @@ typedef struct cnk_kafka_groups {
     cnk_group_call *calls;
     size_t count, open, started;
     int (*answer)(cnk_kafka_request *r);
+    bool (*goes_on)(
+        cnk_kafka_request *r); /* optional, before the answer. After true, the handler finishes the request */
 } cnk_kafka_groups;
 
 /* Zeroed calls with context and version. 0 or ENOMEM. */

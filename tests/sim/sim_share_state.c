@@ -12,7 +12,7 @@
 #include "sim/bugs.h"
 #include "sim/node_sim.h"
 
-enum { PARTITIONS = 4, OFFSETS = 24, EVENTS = 120, TRIES_MAX = 400 };
+enum { PARTITIONS = 4, OFFSETS = 24, EVENTS = 120 };
 #define GROUP "queue"
 #define TOPIC "jobs"
 
@@ -49,66 +49,15 @@ static struct sim {
 static struct { unsigned long long writes, compared, late; } totals;
 static const cnk_context context;
 
-#define EXPECT(condition) ((condition) ? (void)0 : sim_node_wrong(&t.node, "%s: not %s", __func__, #condition))
-
-static int32_t below(int64_t n) { return (int32_t)cnk_rng_below(&t.rng, (uint64_t)n); }
-
 /* ---- calls ------------------------------------------------------------------------------------------------------ */
 
-#define OPERATION(name, start)                                                                                         \
-    static void on_##name(__typeof__(t.name) *op) { (void)op, t.busy = false; }                                        \
-    static void run_##name(void *shard) {                                                                              \
-        t.name.done = on_##name;                                                                                       \
-        t.started = start(shard, &t.name);                                                                             \
-        t.busy = t.started == CNK_PENDING;                                                                             \
-    }
+#include "sim/caller.h"
+
 OPERATION(state, cnk_broker_share_state)
 OPERATION(group, cnk_broker_group)
 OPERATION(make, cnk_broker_create_topics)
 OPERATION(grow, cnk_broker_create_partitions)
 OPERATION(drop, cnk_broker_delete_topics)
-
-static void shut(void) {
-    sim_node_kill(&t.node);
-    sim_node_end(&t.node);
-    EXPECT(!t.busy);
-    sim_node_free(&t.node);
-    t.up = false;
-}
-
-static bool is_idle(void *arg) { return (void)arg, !t.busy; }
-
-static bool is_final(int error) {
-    return error != CHRONIK_ENOTCOORDINATOR && error != CHRONIK_ECOORDINATORLOADING &&
-           error != CHRONIK_ECOORDINATORUNAVAILABLE && error != CHRONIK_ETIMEDOUT;
-}
-
-/* Repeats the call until a living broker gives a final answer. */
-static int call(void (*run)(void *shard), const int *error, cnk_arena *answer) {
-    for (int tries = 0; !t.node.failed; tries++) {
-        EXPECT(tries < TRIES_MAX);
-        if (!t.up) {
-            sim_node_boot(&t.node);
-            t.up = true;
-            EXPECT(sim_node_open(&t.node));
-            sim_world_crash_in(t.node.world, 1 + (uint64_t)below(below(3) ? 200 : 20));
-            continue;
-        }
-        const unsigned shard = (unsigned)below(t.node.shards);
-        if (answer) cnk_arena_free(answer);
-        if (!sim_node_dead(&t.node)) sim_world_on(t.node.world, shard, run, cnk_broker_shard(t.node.broker, shard));
-        (void)sim_world_run_until(t.node.world, is_idle, NULL, 60 * SIM_SECOND);
-        if (sim_node_dead(&t.node)) {
-            shut();
-            continue;
-        }
-        EXPECT(!t.busy && t.started >= 0);
-        if (is_final(*error) && !t.node.failed) return *error;
-        sim_world_run(t.node.world, 10 * SIM_MILLISECOND);
-    }
-    if (t.up) shut();
-    return CHRONIK_ECANCELED;
-}
 
 static int state_call(cnk_share_state_request request) {
     cnk_broker_share_state_end(&t.state);
