@@ -12,6 +12,11 @@
 #
 # VARIANT=release|debug|test|asan|tsan|fuzz chooses the flags; each variant has a directory of its own under build/.
 # WERROR=1 turns warnings into errors. `make` alone touches neither the network nor anything outside this directory.
+# PORTABLE=1 takes the code for other systems on Linux, too: see "Ports" in lib/io/README.md.
+
+ifeq ($(filter grouped-target,$(.FEATURES)),)
+$(error GNU make $(MAKE_VERSION) is too old; 4.3 is needed. On macOS: brew install make, and run gmake)
+endif
 
 .DELETE_ON_ERROR:
 .SUFFIXES:
@@ -22,7 +27,7 @@ B       ?= build/$(VARIANT)
 
 # One job for each processor, unless -j says otherwise. `make clean all` keeps its order.
 ifeq ($(MAKELEVEL)$(filter clean distclean,$(MAKECMDGOALS)),0)
-MAKEFLAGS += $(shell tr '\0' '\n' </proc/$$PPID/cmdline 2>/dev/null | grep -qE '^(-[a-zA-Z]*j|--jobs)' || echo -j$$(getconf _NPROCESSORS_ONLN))
+MAKEFLAGS += $(shell tr '\0' '\n' 2>/dev/null </proc/$$PPID/cmdline | grep -qE '^(-[a-zA-Z]*j|--jobs)' || echo -j$$(getconf _NPROCESSORS_ONLN))
 endif
 
 all:
@@ -141,7 +146,33 @@ say = $(if $(V),,@printf '  %-5s %s\n' $(1) '$@';)
 # Before 1.0 the soname carries the minor version. Additions raise only the patch number, so the soname stays.
 VERSION_MAJOR := $(word 1,$(subst ., ,$(VERSION)))
 VERSION_MINOR := $(word 2,$(subst ., ,$(VERSION)))
-SONAME := libchronik.so.$(if $(filter 0,$(VERSION_MAJOR)),0.$(VERSION_MINOR),$(VERSION_MAJOR))
+SOVERSION     := $(if $(filter 0,$(VERSION_MAJOR)),0.$(VERSION_MINOR),$(VERSION_MAJOR))
+
+# ---- systems --------------------------------------------------------------------------------------------------------
+
+# A cross build names its target's: make SYSTEM=Darwin.
+SYSTEM := $(shell uname -s)
+ifeq ($(SYSTEM),Darwin)
+SHARED         := libchronik.dylib
+SONAME         := libchronik.$(SOVERSION).dylib
+SHARED_FLAGS    = -Wl,-install_name,@rpath/$(SONAME) -Wl,-exported_symbols_list,lib/chronik.exports
+AS_NEEDED      := -Wl,-dead_strip_dylibs
+ORIGIN         := @loader_path
+CXX_LIBRARY    := -lc++
+LEFT_OUT       := $(B)/bin/chronik-bench $(B)/without-bench examples/host_loop.c examples/log_loop.c
+# There is no objcopy, so SQLite is linked like the other libraries.
+SQLITE_OBJECTS  = $(SQLITE_CALLERS)
+override LIBS_NEEDED += $(SQLITE_ARCHIVE)
+else
+SHARED         := libchronik.so
+SONAME         := libchronik.so.$(SOVERSION)
+SHARED_FLAGS    = -Wl,-soname,$(SONAME) -Wl,--version-script=lib/chronik.map $(if $(findstring -fsanitize,$(LDFLAGS)),,-Wl,-z,defs)
+AS_NEEDED      := -Wl,--as-needed
+ORIGIN         := $$ORIGIN
+CXX_LIBRARY    := -lstdc++
+WRAP_MARK      := -Wl,--wrap=_mark_point
+SQLITE_OBJECTS := $(B)/obj/sqlite.o
+endif
 
 # ---- flags ----------------------------------------------------------------------------------------------------------
 
@@ -161,7 +192,7 @@ $(error VARIANT=$(VARIANT) is unknown; it is one of release, debug, test, asan, 
 endif
 
 CFLAGS  := $(FLAGS_$(VARIANT)) $(CONFIG_CFLAGS)
-LDFLAGS := $(filter -fsanitize=%,$(FLAGS_$(VARIANT))) $(CONFIG_LDFLAGS) -Wl,--as-needed
+LDFLAGS := $(filter -fsanitize=%,$(FLAGS_$(VARIANT))) $(CONFIG_LDFLAGS) $(AS_NEEDED)
 CCACHE  := $(shell command -v ccache)
 export CCACHE_DEPEND ?= 1
 COMPILE  = $(CC) -std=c11 -D_GNU_SOURCE -Iinclude -Ilib -I$(B)/gen $(WARNINGS) $(CFLAGS)
@@ -172,22 +203,29 @@ $(shell mkdir -p $(B); printf '%s\n' '$(COMPILE) $(LDFLAGS) $(VERSION)' >$(B)/fl
         cmp -s $(B)/flags.$$$$ $(B)/flags && rm $(B)/flags.$$$$ || mv $(B)/flags.$$$$ $(B)/flags)
 endif
 
+# PORTABLE=1 changes these objects alone. The name of an empty file records the last choice.
+PORTED := $(patsubst %,$(B)/obj/%.o,lib/base/process lib/io/disk lib/io/event lib/io/net lib/io/system server/chronikd/signals tests/unit/test_io_event)
+$(PORTED): private CFLAGS += $(if $(filter 1,$(PORTABLE)),-DCNK_PORTABLE)
+$(PORTED): $(B)/calls.$(if $(filter 1,$(PORTABLE)),portable,native)
+$(B)/calls.portable $(B)/calls.native:
+	@rm -f $(B)/calls.*; touch $@
+
 # ---- sources --------------------------------------------------------------------------------------------------------
 
 LIB_SOURCES     := $(sort $(wildcard lib/*/*.c))
 # The files that call SQLite become one object with it. Without SQLite, absent.c stands in for them.
 SQLITE_CALLERS  := $(patsubst %,$(B)/obj/lib/sql/%.o,functions percentile sandbox statement system vtab)
 LIB_OBJECTS     := $(filter-out $(SQLITE_CALLERS) %/sql/absent.o,$(LIB_SOURCES:%.c=$(B)/obj/%.o)) \
-                   $(if $(SQLITE_ARCHIVE),$(B)/obj/sqlite.o,$(B)/obj/lib/sql/absent.o)
+                   $(if $(SQLITE_ARCHIVE),$(SQLITE_OBJECTS),$(B)/obj/lib/sql/absent.o)
 # Each program is a folder of server/. chronikd and chronik-ctl share server/common/.
 server_objects   = $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard $(1:%=server/%/*.c))))
 DAEMON_OBJECTS  := $(call server_objects,chronikd common)
 CTL_OBJECTS     := $(call server_objects,ctl common)
 BENCH_OBJECTS   := $(call server_objects,bench) $(B)/obj/lib/base/edit_distance.o
 DAEMON          := $(B)/bin/chronikd
-BENCH           := $(if $(filter yes,$(HAVE_RDKAFKA)),$(B)/bin/chronik-bench)
+BENCH           := $(if $(filter yes,$(HAVE_RDKAFKA)),$(filter-out $(LEFT_OUT),$(B)/bin/chronik-bench))
 CTL             := $(if $(CTL_LIBS),$(B)/bin/chronik-ctl)
-EXAMPLE_SOURCES := $(sort $(wildcard examples/*.c))
+EXAMPLE_SOURCES := $(filter-out $(LEFT_OUT),$(sort $(wildcard examples/*.c)))
 EXAMPLES        := $(EXAMPLE_SOURCES:examples/%.c=$(B)/examples/%)
 # tests/sim/sim_*.c are programs; the other files there are the simulated world, which every test may link.
 SIM_SOURCES     := $(sort $(filter-out tests/sim/sim_%.c,$(wildcard tests/sim/*.c)))
@@ -204,11 +242,11 @@ HEADERS := $(sort $(wildcard include/chronik/*.h))
 
 .PHONY: all lib programs completion tests test-programs simulations fuzzers examples manual bench-programs lint install uninstall
 all: lib programs manual completion $(B)/chronik.pc
-lib: $(B)/libchronik.a $(B)/libchronik.so
-programs: $(DAEMON) $(B)/bin/chronik-backup $(or $(BENCH),$(B)/without-bench) $(or $(CTL),$(B)/without-ctl)
+lib: $(B)/libchronik.a $(B)/$(SHARED)
+programs: $(DAEMON) $(B)/bin/chronik-backup $(or $(BENCH),$(filter-out $(LEFT_OUT),$(B)/without-bench)) $(or $(CTL),$(B)/without-ctl)
 examples: $(EXAMPLES)
-tests: $(UNIT_TESTS) $(SIM_TESTS) $(FUZZ_NAMES:%=$(B)/fuzz/replay_%) $(TEST_PROGRAMS) $(EXAMPLES) $(B)/libchronik.so
-test-programs: $(TEST_PROGRAMS) $(EXAMPLES) $(B)/libchronik.so
+tests: $(UNIT_TESTS) $(SIM_TESTS) $(FUZZ_NAMES:%=$(B)/fuzz/replay_%) $(TEST_PROGRAMS) $(EXAMPLES) $(B)/$(SHARED)
+test-programs: $(TEST_PROGRAMS) $(EXAMPLES) $(B)/$(SHARED)
 simulations: $(SIM_TESTS)
 fuzzers: $(FUZZ_NAMES:%=$(B)/fuzz/%)
 bench-programs: $(BENCH_PROGRAMS)
@@ -268,9 +306,8 @@ $(B)/libchronik.a: $(LIB_OBJECTS) $(GEN_OBJECTS)
 
 # The map lists what is exported: chronik_*, and nothing else.
 $(B)/$(SONAME): $(LIB_OBJECTS) $(GEN_OBJECTS) lib/chronik.map
-	$(call say,LINK)$(CC) -shared -Wl,-soname,$(SONAME) -Wl,--version-script=lib/chronik.map $(if $(findstring -fsanitize,$(LDFLAGS)),,-Wl,-z,defs) \
-	    -o $@ $(LIB_OBJECTS) $(GEN_OBJECTS) $(LDFLAGS) $(LIBS_NEEDED)
-$(B)/libchronik.so: $(B)/$(SONAME)
+	$(call say,LINK)$(CC) -shared $(SHARED_FLAGS) -o $@ $(LIB_OBJECTS) $(GEN_OBJECTS) $(LDFLAGS) $(LIBS_NEEDED)
+$(B)/$(SHARED): $(B)/$(SONAME)
 	$(call say,LN)ln -sf $(SONAME) $@
 
 # ---- programs and tests ---------------------------------------------------------------------------------------------
@@ -299,18 +336,18 @@ $(B)/without-ctl: $(B)/flags
 	@echo 'chronik-ctl is left out: librdkafka or OpenSSL is missing (Debian: librdkafka-dev, libssl-dev; or: make deps)'; touch $@
 
 # The examples use the shared library, as a host would.
-$(EXAMPLES): $(B)/examples/%: $(B)/obj/examples/%.o $(B)/libchronik.so
+$(EXAMPLES): $(B)/examples/%: $(B)/obj/examples/%.o $(B)/$(SHARED)
 	@mkdir -p $(@D)
-	$(call say,LINK)$(CC) -o $@ $< -L$(B) -lchronik -Wl,-rpath,'$$ORIGIN/..' $(LDFLAGS) -lpthread
+	$(call say,LINK)$(CC) -o $@ $< -L$(B) -lchronik -Wl,-rpath,'$(ORIGIN)/..' $(LDFLAGS) -lpthread
 
 $(B)/libsim.a: $(SIM_OBJECTS)
 	@rm -f $@
 	$(call say,AR)$(AR) rcs $@ $^
 
 TEST_LIBS = $(B)/libsim.a $(B)/libchronik.a $(TEST_LDFLAGS) $(LDFLAGS) $(LIBS_NEEDED)
-$(UNIT_TESTS): $(B)/unit/%: $(B)/obj/tests/unit/%.o $(B)/obj/tests/unit/mark_point.o $(B)/libsim.a $(B)/libchronik.a
+$(UNIT_TESTS): $(B)/unit/%: $(B)/obj/tests/unit/%.o $(if $(WRAP_MARK),$(B)/obj/tests/unit/mark_point.o) $(B)/libsim.a $(B)/libchronik.a
 	@mkdir -p $(@D)
-	$(call say,LINK)$(CC) -o $@ $(filter %.o,$^) -Wl,--wrap=_mark_point $(TEST_LIBS) $(CHECK_LIBS)
+	$(call say,LINK)$(CC) -o $@ $(filter %.o,$^) $(WRAP_MARK) $(TEST_LIBS) $(CHECK_LIBS)
 $(SIM_TESTS): $(B)/sim/%: $(B)/obj/tests/sim/%.o $(B)/libsim.a $(B)/libchronik.a
 	@mkdir -p $(@D)
 	$(call say,LINK)$(CC) -o $@ $< $(TEST_LIBS) $(CHECK_LIBS)
@@ -372,7 +409,7 @@ $(COMPLETION): $(B)/bin/chronik-ctl
 # Programs find the library where the loader does not look; static ones need C++'s library for snappy.
 RPATH   = $(if $(filter /usr/lib% /lib%,$(libdir)),,-Wl,-rpath,$${libdir})
 FILL_IN = sed -e 's|@prefix@|$(prefix)|; s|@libdir@|$(libdir)|; s|@includedir@|$(includedir)|; s|@VERSION@|$(VERSION)|' \
-              -e 's|@LIBS@|$(LIBS_NEEDED) -lstdc++ -lm|; s|@RPATH@|$(RPATH)|; s|@SONAME@|$(SONAME)|; s| *$$||'
+              -e 's|@LIBS@|$(LIBS_NEEDED) $(CXX_LIBRARY) -lm|; s|@RPATH@|$(RPATH)|; s|@SONAME@|$(SONAME)|; s| *$$||'
 CMAKE_FILES := ChronikConfig.cmake ChronikConfigVersion.cmake
 $(B)/chronik.pc: pkgconfig/chronik.pc.in $(B)/flags
 	$(call say,GEN)$(FILL_IN) $< >$@
@@ -385,22 +422,23 @@ install: all
 	ln -sf chronikd $(DESTDIR)$(bindir)/chronik-backup
 	install -m 644 $(B)/libchronik.a $(DESTDIR)$(libdir)
 	install -m 755 $(B)/$(SONAME) $(DESTDIR)$(libdir)/$(SONAME)
-	ln -sf $(SONAME) $(DESTDIR)$(libdir)/libchronik.so
+	ln -sf $(SONAME) $(DESTDIR)$(libdir)/$(SHARED)
 	install -m 644 $(HEADERS) $(DESTDIR)$(includedir)/chronik
 	$(FILL_IN) pkgconfig/chronik.pc.in >$(DESTDIR)$(libdir)/pkgconfig/chronik.pc
 	for f in $(CMAKE_FILES); do $(FILL_IN) pkgconfig/$$f.in >$(DESTDIR)$(libdir)/cmake/Chronik/$$f || exit 1; done
 	for m in $(MANUAL); do s=$${m##*.}; install -d $(DESTDIR)$(mandir)/man$$s && install -m 644 $$m $(DESTDIR)$(mandir)/man$$s || exit 1; done
 	for m in $(HEADER_PAGES); do for f in $$(sed -n 's/^\... function //p' $$m); do ln -sf $${m##*/} $(DESTDIR)$(mandir)/man3/$$f.3 || exit 1; done; done
 ifneq ($(CTL),)
-	install -m 644 -D $(B)/completion/chronik-ctl.bash $(DESTDIR)$(bashdir)/chronik-ctl
-	install -m 644 -D -t $(DESTDIR)$(zshdir) $(B)/completion/_chronik-ctl
-	install -m 644 -D -t $(DESTDIR)$(fishdir) $(B)/completion/chronik-ctl.fish
+	install -d $(DESTDIR)$(bashdir) $(DESTDIR)$(zshdir) $(DESTDIR)$(fishdir)
+	install -m 644 $(B)/completion/chronik-ctl.bash $(DESTDIR)$(bashdir)/chronik-ctl
+	install -m 644 $(B)/completion/_chronik-ctl $(DESTDIR)$(zshdir)
+	install -m 644 $(B)/completion/chronik-ctl.fish $(DESTDIR)$(fishdir)
 endif
 	@[ -n '$(DESTDIR)' ] || [ "$$(id -u)" != 0 ] || ldconfig || true
 
 uninstall:
 	rm -f $(patsubst $(B)/bin/%,$(DESTDIR)$(bindir)/%,$(DAEMON) $(BENCH) $(CTL)) $(DESTDIR)$(libdir)/libchronik.a $(DESTDIR)$(libdir)/$(SONAME) \
-	    $(DESTDIR)$(bindir)/chronik-backup $(DESTDIR)$(libdir)/libchronik.so $(DESTDIR)$(libdir)/pkgconfig/chronik.pc \
+	    $(DESTDIR)$(bindir)/chronik-backup $(DESTDIR)$(libdir)/$(SHARED) $(DESTDIR)$(libdir)/pkgconfig/chronik.pc \
 	    $(HEADERS:include/%=$(DESTDIR)$(includedir)/%) $(foreach m,$(notdir $(MANUAL)),$(DESTDIR)$(mandir)/man$(lastword $(subst ., ,$m))/$m) \
 	    $(DESTDIR)$(bashdir)/chronik-ctl $(DESTDIR)$(zshdir)/_chronik-ctl $(DESTDIR)$(fishdir)/chronik-ctl.fish
 	rm -f $(CMAKE_FILES:%=$(DESTDIR)$(libdir)/cmake/Chronik/%)

@@ -47,6 +47,9 @@ AC_ARG_WITH([sql], [AS_HELP_STRING([--without-sql], [leave out SQL and views, wh
 SQLITE_ARCHIVE=
 AS_IF([test "$with_sql" != no], [
   SQLITE_ARCHIVE=`$CC $LDFLAGS -print-file-name=libsqlite3.a`
+  for folder in `echo "$LIBRARY_PATH" | tr : ' '`; do   # clang's answer ignores this variable
+    test -f "$SQLITE_ARCHIVE" || SQLITE_ARCHIVE=$folder/libsqlite3.a
+  done
   AC_CHECK_DECL([sqlite3_vtab_distinct], [], [SQLITE_ARCHIVE=], [#include <sqlite3.h>])
   AS_IF([test -f "$SQLITE_ARCHIVE"], [LIBS_NEEDED="$LIBS_NEEDED -lm"],
     [MISSING="$MISSING libsqlite3.a (3.38 or later; or configure --without-sql)"])])
@@ -60,7 +63,10 @@ dnl Libraries that only tests, benchmarks or later modules use.
 AC_DEFUN([CNK_OPTIONAL], [
   AC_CHECK_HEADER([$1], [AC_CHECK_LIB([$3], [$2], [$4=yes], [$4=no], [$5])], [$4=no])
   AC_SUBST([$4])])
-CNK_OPTIONAL([check.h], [srunner_create], [check], [HAVE_CHECK], [-lsubunit -lrt -lm -lpthread])
+check_needs="-lm -lpthread"
+AC_CHECK_LIB([rt], [timer_create], [check_needs="-lrt $check_needs"])
+AC_CHECK_LIB([subunit], [subunit_test_start], [check_needs="-lsubunit $check_needs"])
+CNK_OPTIONAL([check.h], [srunner_create], [check], [HAVE_CHECK], [$check_needs])
 CNK_OPTIONAL([librdkafka/rdkafka.h], [rd_kafka_new], [rdkafka], [HAVE_RDKAFKA], [])
 CNK_OPTIONAL([openssl/ssl.h], [TLS_client_method], [ssl], [HAVE_OPENSSL], [-lcrypto])
 
@@ -73,9 +79,7 @@ AS_IF([test "$HAVE_RDKAFKA$HAVE_OPENSSL" = yesyes],
 AC_SUBST([CTL_LIBS])
 
 CHECK_LIBS=
-AS_IF([test "$HAVE_CHECK" = yes], [
-  CHECK_LIBS="-lcheck -lm -lrt -lpthread"
-  AC_CHECK_LIB([subunit], [subunit_test_start], [CHECK_LIBS="-lcheck -lsubunit -lm -lrt -lpthread"])])
+AS_IF([test "$HAVE_CHECK" = yes], [CHECK_LIBS="-lcheck $check_needs"])
 AC_SUBST([CHECK_LIBS])
 
 dnl Over a hundred test programs link the whole library, so they take a faster linker where there is one.

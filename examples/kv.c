@@ -30,7 +30,7 @@ static size_t count;
 static int64_t snapshot_next;
 static int snapshotting, unanswered;
 
-static void die(const char *why) {
+static _Noreturn void die(const char *why) {
     fprintf(stderr, "kv: %s\n", why);
     exit(1);
 }

@@ -34,7 +34,7 @@ static int listen_at(const char *path) {
     }
     strcpy(address.sun_path, path);
     (void)unlink(path); /* of the run before */
-    const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    const int fd = socket(AF_UNIX, SOCK_STREAM, 0);
     if (fd < 0 || bind(fd, (const struct sockaddr *)&address, sizeof address) || listen(fd, 64)) return -1;
     return fd;
 }

@@ -10,6 +10,7 @@
 
 #include "auth/bugs.h"
 #include "auth/hash.h"
+#include "base/port.h"
 
 #ifdef CNK_TEST_HOOKS
 enum cnk_auth_bug cnk_auth_bug;
@@ -131,7 +132,7 @@ bool cnk_sasl_receive_pair(cnk_sasl *s, cnk_text pair, bool base64) {
 /* ---- answering --------------------------------------------------------------------------------------------------- */
 
 static int answer_plain(cnk_sasl *s) {
-    const char *password = memrchr(s->token, '\0', s->token_len);
+    const char *password = cnk_memrchr(s->token, '\0', s->token_len);
     const cnk_text given = {password + 1, (size_t)((const char *)s->token + s->token_len - password - 1)};
     cnk_credential c = s->credential;
     const int rc = cnk_credential_hash(&c, given);

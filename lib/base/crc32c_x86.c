@@ -19,10 +19,16 @@
 
 #include "base/bytes.h"
 #include "base/crc32c_impl.h"
+#include "base/port.h"
 
-#define SSE42 __attribute__((target("sse4.2,pclmul")))
-#define AVX2 __attribute__((target("avx2,vpclmulqdq,sse4.2,pclmul")))
-#define AVX512 __attribute__((target("avx512f,avx512vl,vpclmulqdq,sse4.2,pclmul")))
+#if defined(__clang__) && __clang_major__ >= 14
+#define CRC32 ",crc32" /* a feature of its own there, which zig switches off */
+#else
+#define CRC32 ""
+#endif
+#define SSE42 __attribute__((target("sse4.2,pclmul" CRC32)))
+#define AVX2 __attribute__((target("avx2,vpclmulqdq,sse4.2,pclmul" CRC32)))
+#define AVX512 __attribute__((target("avx512f,avx512vl,vpclmulqdq,sse4.2,pclmul" CRC32)))
 #define INLINE static inline __attribute__((always_inline))
 
 #define LANES_FROM 96u       /* bytes; below, the merge costs more than the lanes gain */
@@ -37,7 +43,7 @@ typedef enum copy_how { SUM_ONLY = 0, COPY, STREAM } copy_how;
 
 /* ---- sse42 ------------------------------------------------------------------------------------------------------ */
 
-static bool sse42_usable(void) { return __builtin_cpu_supports("sse4.2") && __builtin_cpu_supports("pclmul"); }
+static bool sse42_usable(void) { return CNK_X86_HAS("sse4.2") && CNK_X86_HAS("pclmul"); }
 
 /* One word at `at`. Where nothing is copied, dst is NULL and never looked at. */
 INLINE SSE42 uint64_t step8(uint64_t crc, uint8_t *dst, const uint8_t *src, size_t at, copy_how copy) {
@@ -161,8 +167,7 @@ static const uint64_t fold_lanes[8] = {AT_TOP(0xA46EF4AA),
                                        0};
 
 static bool avx512_usable(void) {
-    return sse42_usable() && __builtin_cpu_supports("avx512f") && __builtin_cpu_supports("avx512vl") &&
-           __builtin_cpu_supports("vpclmulqdq");
+    return sse42_usable() && CNK_X86_HAS("avx512f") && CNK_X86_HAS("avx512vl") && CNK_X86_HAS("vpclmulqdq");
 }
 
 INLINE AVX512 __m512i each_lane(const uint64_t k[2]) {
@@ -228,9 +233,7 @@ const cnk_crc32c_impl cnk_crc32c_avx512 = {"avx512-vpclmul", avx512_usable, avx5
 
 /* ---- avx2 ------------------------------------------------------------------------------------------------------- */
 
-static bool avx2_usable(void) {
-    return sse42_usable() && __builtin_cpu_supports("avx2") && __builtin_cpu_supports("vpclmulqdq");
-}
+static bool avx2_usable(void) { return sse42_usable() && CNK_X86_HAS("avx2") && CNK_X86_HAS("vpclmulqdq"); }
 
 /* Where it copies past the caches dst + at is a multiple of 32. */
 INLINE AVX2 __m256i load32(uint8_t *dst, const uint8_t *src, size_t at, copy_how copy) {

@@ -7,7 +7,9 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#if defined(__linux__) && !defined(MADV_WIPEONFORK)
+#include "base/port.h"
+
+#if defined(CNK_LINUX) && !defined(MADV_WIPEONFORK)
 #define MADV_WIPEONFORK 18 /* older C libraries do not name it */
 #endif
 
@@ -21,7 +23,7 @@ static _Atomic(number *) page;
 
 static number *page_make(void) {
     number *made = &no_page, *there = NULL;
-#ifdef MADV_WIPEONFORK
+#ifdef CNK_LINUX
     void *p = mmap(NULL, PAGE_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (p != MAP_FAILED && madvise(p, PAGE_BYTES, MADV_WIPEONFORK) == 0)
         made = p;

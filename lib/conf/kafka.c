@@ -10,6 +10,7 @@
 
 #include "base/error.h"
 #include "base/mem.h"
+#include "base/port.h"
 #include "conf/internal.h"
 #include "conf/scope.h"
 #include "conf/text.h"
@@ -279,7 +280,7 @@ static int take_one(cnk_conf *conf, const properties *f, const char *list, bool 
     (void)cnk_conf_entry_next(&list, &e);
     const char *map = value_of(f, "listener.security.protocol.map");
     const int protocol = cnk_conf_protocol_of(map, e.name, e.name_len);
-    const char *colon = binds ? memrchr(e.value, ':', e.value_len) : NULL;
+    const char *colon = binds ? cnk_memrchr(e.value, ':', e.value_len) : NULL;
     if (binds && !colon)
         return cnk_error(err, CHRONIK_EINVAL, 0, "%s: a listener has no port; give NAME://host:port", where);
     if (binds) snprintf(host, sizeof host, "%.*s", (int)(colon - e.value), e.value);

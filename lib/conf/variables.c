@@ -8,6 +8,7 @@
 
 #include "base/error.h"
 #include "base/mem.h"
+#include "base/port.h"
 #include "base/put.h"
 #include "conf/internal.h"
 #include "conf/text.h"
@@ -116,7 +117,7 @@ static int complete_listeners(cnk_conf_variables *list, const cnk_conf *conf) {
     if (!from) return 0;
     cnk_writer_growing(&w, VALUE_BYTES_MAX);
     for (const char *p = from->value; cnk_conf_entry_next(&p, &e);) {
-        const char *port = memrchr(e.value, ':', e.value_len), *rest = e.value;
+        const char *port = cnk_memrchr(e.value, ':', e.value_len), *rest = e.value;
         if (w.len) cnk_put(&w, ",");
         cnk_write_bytes(&w, e.name, (size_t)(e.value - e.name));
         if (port &&

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "base/error.h"
+#include "base/port.h"
 #include "base/put.h"
 #include "conf/internal.h"
 
@@ -75,7 +76,7 @@ static long kafka_port(const cnk_conf *conf, const cnk_conf_variables *list) {
     const char *listeners = cnk_conf_variables_value(list, "listeners");
     cnk_conf_entry e, unused;
     while (!is_given(conf, CNK_CONF_KAFKA_PORT) && cnk_conf_entry_next(&listeners, &e)) {
-        const char *colon = memrchr(e.value, ':', e.value_len);
+        const char *colon = cnk_memrchr(e.value, ':', e.value_len);
         if (colon && !cnk_conf_entry_find(cnk_conf_variables_value(list, "controller.listener.names"), e.name,
                                           e.name_len, &unused))
             return strtol(colon + 1, NULL, 10);

@@ -1,10 +1,9 @@
 /* chronik_config_load_kafka_env: the data directory's past decides which of Kafka's variables apply (conf/image.h). */
-#include <unistd.h>
-
 #include "base/error.h"
 #include "conf/image.h"
 #include "datadir/identity.h"
 #include "io/posix.h"
+#include "io/system.h"
 #include "runtime/config.h"
 
 /* The start reports an identity that cannot be read. A backup's age is unknown until it is restored. */
@@ -26,5 +25,5 @@ int chronik_config_load_kafka_env(chronik_config *config, char *const *environme
     cnk_conf *conf = cnk_config_edit(config);
     const cnk_conf_directory directory =
         cnk_conf_bool(conf, CNK_CONF_KAFKA_ENVIRONMENT) ? inspect(conf) : (cnk_conf_directory){0};
-    return cnk_conf_load_image(conf, environment ? environment : environ, &directory, err);
+    return cnk_conf_load_image(conf, environment ? environment : cnk_environment(), &directory, err);
 }

@@ -3,6 +3,7 @@
 
 #include "base/error.h"
 #include "io/posix.h"
+#include "io/system.h"
 
 enum {
     WORK_NS = 1000 * 1000,         /* between two rests */
@@ -84,7 +85,7 @@ static void rest(executor_run *run, uint64_t ns) {
     const uint64_t until_ns = cnk_posix_now_ns() + ns;
     const struct timespec until = {(time_t)(until_ns / SECOND_NS), (long)(until_ns % SECOND_NS)};
     pthread_mutex_lock(&run->mutex);
-    while (!atomic_load(&run->ended) && pthread_cond_timedwait(&run->changed, &run->mutex, &until) == 0) continue;
+    while (!atomic_load(&run->ended) && cnk_condition_wait(&run->changed, &run->mutex, &until) == 0) continue;
     pthread_mutex_unlock(&run->mutex);
     if (run->x->for_view) run->deadline_ns += ns;
 }

@@ -1,6 +1,8 @@
 /* The loops over words have a fixed length and no branches, so that compilers vectorize them. */
 #include "index/planes.h"
 
+#include "base/port.h"
+
 #define ALWAYS_INLINE static inline __attribute__((always_inline))
 
 /* ---- masks ------------------------------------------------------------------------------------------------------------ */
@@ -20,7 +22,7 @@ __attribute__((target("popcnt"))) static uint32_t count_by_popcnt(const row_mask
 
 static uint32_t count_common(const row_mask *a, const row_mask *b) {
 #ifdef __x86_64__
-    if (__builtin_cpu_supports("popcnt")) return count_by_popcnt(a, b);
+    if (CNK_X86_HAS("popcnt")) return count_by_popcnt(a, b);
 #endif
     return count_words(a, b);
 }

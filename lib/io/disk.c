@@ -25,7 +25,9 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "base/port.h"
 #include "io/posix.h"
+#include "io/system.h"
 
 struct chronik_file {
     int fd;
@@ -75,6 +77,7 @@ static int file_new(const cnk_posix_disk *disk, const char *path, int fd, bool l
     return 0;
 }
 
+#ifdef CNK_LINUX
 static bool refuses_direct(int e) { return e == EINVAL || e == EOPNOTSUPP; }
 
 /* Whether the flag, which is on, can be used. Callers align to DIRECT_ALIGN: a file system that says it needs more is used
@@ -90,11 +93,12 @@ static bool direct_works(int fd) {
     _Alignas(DIRECT_ALIGN) char page[DIRECT_ALIGN];
     return pread(fd, page, sizeof page, 0) >= 0 || !refuses_direct(errno);
 }
+#endif
 
 /* Direct I/O is switched on after opening: with O_DIRECT in open(), a file system without it may create the file before
  * it says EINVAL, and a second try with O_EXCL would then fail on our own file. */
 static bool direct_on(int fd) {
-#ifdef O_DIRECT
+#ifdef CNK_LINUX
     int flags = fcntl(fd, F_GETFL);
     if (flags < 0 || fcntl(fd, F_SETFL, flags | O_DIRECT) != 0) return false;
     if (direct_works(fd)) return true;
@@ -112,7 +116,7 @@ static bool direct_on(int fd) {
 /* A refusal that no read of an empty file shows: the call is tried again, and the file used from now on, through the page
  * cache. `direct`: what the file was before the call that failed. */
 static bool direct_refused(chronik_file *file, bool direct) {
-#ifdef O_DIRECT
+#ifdef CNK_LINUX
     if (!direct || !refuses_direct(errno)) return false;
     int flags = fcntl(file->fd, F_GETFL);
     if (flags < 0 || fcntl(file->fd, F_SETFL, flags & ~O_DIRECT) != 0) return false;
@@ -143,7 +147,7 @@ static int disk_open(void *self, const char *path, unsigned flags, chronik_error
 /* A lock of the open file, not of the process: it also holds against a second node in this process, and other
  * descriptors of the file can be closed without losing it. */
 static int lock_fd(int fd) {
-#ifdef F_OFD_SETLK
+#ifdef CNK_LINUX
     struct flock whole = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
     if (fcntl(fd, F_OFD_SETLK, &whole) == 0) return 0;
     if (errno != EINVAL) return -1;
@@ -153,7 +157,7 @@ static int lock_fd(int fd) {
 
 /* Forked children have the same open file: closing it would leave the lock to them. */
 static void unlock_fd(int fd) {
-#ifdef F_OFD_SETLK
+#ifdef CNK_LINUX
     struct flock whole = {.l_type = F_UNLCK, .l_whence = SEEK_SET};
     if (fcntl(fd, F_OFD_SETLK, &whole) == 0) return;
 #endif
@@ -222,7 +226,7 @@ static int64_t disk_read(void *self, chronik_file *file, void *buf, size_t len, 
 
 static int64_t disk_read_cached(void *self, chronik_file *file, void *buf, size_t len, uint64_t pos) {
     (void)self;
-#ifdef RWF_NOWAIT
+#if defined(CNK_LINUX) && defined(RWF_NOWAIT)
     if (atomic_load(&file->direct)) return CHRONIK_EAGAIN;
     struct iovec iov = {buf, len};
     ssize_t n;
@@ -243,8 +247,7 @@ static int64_t disk_read_cached(void *self, chronik_file *file, void *buf, size_
 static int disk_sync(void *self, chronik_file *file, chronik_error *err) {
     (void)self;
 #ifdef F_FULLFSYNC
-    /* fsync on macOS leaves the data in the device's volatile cache. */
-    int rc = fcntl(file->fd, F_FULLFSYNC);
+    int rc = cnk_fsync(file->fd);
 #else
     int rc = fdatasync(file->fd);
 #endif
@@ -273,7 +276,7 @@ static int fill(chronik_file *file, uint64_t len, chronik_error *err) {
 static int disk_allocate(void *self, chronik_file *file, uint64_t len, chronik_error *err) {
     (void)self;
     if (len == 0) return 0;
-#ifdef __linux__
+#ifdef CNK_LINUX
     int rc;
     do rc = fallocate(file->fd, 0, 0, (off_t)len);
     while (rc != 0 && errno == EINTR);
@@ -311,8 +314,8 @@ static int disk_link(void *self, const char *from, const char *to, chronik_error
     (void)self;
     if (link(from, to) == 0) return 0;
     int e = errno;
-    int code = e == EPERM || e == EMLINK || e == EXDEV || e == EOPNOTSUPP || e == ENOSYS ? CHRONIK_EUNSUPPORTED
-                                                                                         : cnk_error_from_errno(e);
+    int code = e == EPERM || e == EMLINK || e == EXDEV || e == ENOTSUP || e == ENOSYS ? CHRONIK_EUNSUPPORTED
+                                                                                      : cnk_error_from_errno(e);
     return cnk_error(err, code, e, "%s: cannot give it the second name %s", from, to);
 }
 
@@ -334,7 +337,7 @@ static int disk_sync_dir(void *self, const char *path, chronik_error *err) {
            waited_ms++ < DESCRIPTOR_WAIT_MS)
         nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
     if (fd < 0) return fail(err, path, "open the directory");
-    int rc = fsync(fd) == 0 ? 0 : fail(err, path, "sync the directory");
+    int rc = cnk_fsync(fd) == 0 ? 0 : fail(err, path, "sync the directory");
     cnk_descriptors_close(disk->opened, fd);
     return rc;
 }
@@ -400,7 +403,7 @@ static int disk_absolute(void *self, const char *path, char *ret_text, size_t te
 
 static void disk_forget(void *self, chronik_file *file, uint64_t pos, uint64_t len) {
     (void)self;
-#ifdef POSIX_FADV_DONTNEED
+#ifdef CNK_LINUX
     (void)posix_fadvise(file->fd, (off_t)pos, (off_t)len, POSIX_FADV_DONTNEED);
 #else
     (void)file;
@@ -411,7 +414,7 @@ static void disk_forget(void *self, chronik_file *file, uint64_t pos, uint64_t l
 
 /* btrfs copies on write, also into space that a file has: on a full disk each commit would fail. */
 static void disk_in_place(void *self, const char *path) {
-#ifdef FS_NOCOW_FL
+#if defined(CNK_LINUX) && defined(FS_NOCOW_FL)
     const cnk_posix_disk *disk = self;
     const int fd = open_noted(disk, path, O_RDONLY, 0);
     int flags = 0; /* the kernel takes an int, whatever the request's name says */
@@ -431,7 +434,8 @@ static int disk_names(void *self, chronik_file *file) {
     (void)self;
     struct stat st;
     if (fstat(file->fd, &st) != 0) return CHRONIK_EIO;
-    return st.st_nlink < INT_MAX ? (int)st.st_nlink : INT_MAX;
+    const uint64_t names = st.st_nlink;
+    return names < INT_MAX ? (int)names : INT_MAX;
 }
 
 const chronik_disk_ops cnk_posix_disk_ops = {

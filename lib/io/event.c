@@ -36,6 +36,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "base/port.h"
 #include "base/process.h"
 #include "io/posix.h"
 #include "io/system.h"
@@ -102,6 +103,9 @@ static struct event_base *base_new(void) {
     struct event_config *config = event_config_new();
     if (!config) return NULL;
     struct event_base *base = NULL;
+#ifndef CNK_LINUX
+    (void)event_config_avoid_method(config, "epoll"); /* leaves kqueue, or else poll */
+#endif
     if (event_config_set_flag(config, EVENT_BASE_FLAG_NOLOCK) == 0) base = event_base_new_with_config(config);
     event_config_free(config);
     return base;

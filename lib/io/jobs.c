@@ -238,7 +238,7 @@ static void wait_for_work(cnk_lane *lane) {
     if (lane->delayed) {
         uint64_t due_ns = CNK_CONTAINER(lane->delayed, chronik_job, post)->due_ns;
         struct timespec until = {(time_t)(due_ns / UINT64_C(1000000000)), (long)(due_ns % UINT64_C(1000000000))};
-        pthread_cond_timedwait(&lane->wake, &lane->mutex, &until);
+        cnk_condition_wait(&lane->wake, &lane->mutex, &until);
     } else {
         pthread_cond_wait(&lane->wake, &lane->mutex);
     }

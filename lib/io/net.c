@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "base/error.h"
+#include "base/port.h"
 #include "io/posix.h"
 
 enum { BACKLOG = 1024, IOV_LIMIT = 1024, ACCEPT_TRIES = 16 };
@@ -27,6 +28,32 @@ typedef union any_address {
     struct sockaddr_in6 v6;
     struct sockaddr_storage room;
 } any_address;
+
+static bool flags_set(int fd) {
+    const int flags = fcntl(fd, F_GETFL);
+    return flags >= 0 && fcntl(fd, F_SETFL, flags | O_NONBLOCK) == 0 && fcntl(fd, F_SETFD, FD_CLOEXEC) == 0;
+}
+
+#ifdef CNK_LINUX
+static int socket_new(int family) { return socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0); }
+
+static int socket_accept(int fd, struct sockaddr *peer, socklen_t *len) {
+    return accept4(fd, peer, len, SOCK_NONBLOCK | SOCK_CLOEXEC);
+}
+#else
+/* Takes a new socket, or -1. Returns it, or -1 with errno. */
+static int with_flags(int fd) {
+    if (fd < 0 || flags_set(fd)) return fd;
+    const int e = errno;
+    close(fd);
+    errno = e;
+    return -1;
+}
+
+static int socket_new(int family) { return with_flags(socket(family, SOCK_STREAM, 0)); }
+
+static int socket_accept(int fd, struct sockaddr *peer, socklen_t *len) { return with_flags(accept(fd, peer, len)); }
+#endif
 
 /* A link-local address means nothing without its link. */
 static void scope_add(chronik_address *to, uint32_t scope) {
@@ -56,7 +83,7 @@ static void address_set(chronik_address *to, const any_address *from) {
 
 /* A listening socket at one address, or -1 with errno. */
 static int listen_at(const struct sockaddr *address, socklen_t len, bool dual, any_address *ret_local) {
-    int fd = socket(address->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    int fd = socket_new(address->sa_family);
     if (fd < 0) return -1;
     int on = 1, v6only = dual ? 0 : 1;
     socklen_t local_len = sizeof *ret_local;
@@ -143,6 +170,9 @@ static void tune(int fd) {
     int on = 1;
     (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on); /* finds peers that went without a word */
+#ifdef SO_NOSIGPIPE
+    (void)setsockopt(fd, SOL_SOCKET, SO_NOSIGPIPE, &on, sizeof on);
+#endif
 }
 
 static int net_accept(void *self, int fd, int *ret_fd, chronik_address *ret_local, chronik_address *ret_peer) {
@@ -151,7 +181,7 @@ static int net_accept(void *self, int fd, int *ret_fd, chronik_address *ret_loca
         memset(&peer, 0, sizeof peer);
         memset(&local, 0, sizeof local);
         socklen_t peer_len = sizeof peer, local_len = sizeof local;
-        int made = accept4(fd, &peer.sa, &peer_len, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        int made = socket_accept(fd, &peer.sa, &peer_len);
         if (made < 0 && accept_error_passes(errno)) continue;
         if (made < 0) /* EMFILE and the like are EIO: the caller rests for a while */
             return errno == EAGAIN || errno == EWOULDBLOCK ? CHRONIK_EAGAIN : cnk_error_from_errno(errno);
@@ -184,7 +214,7 @@ static int net_connect(void *self, const char *host, uint16_t port, int timeout_
     int e = EHOSTUNREACH, rc = getaddrinfo(host, service, &hints, &found);
     if (rc != 0) return cnk_error(err, CHRONIK_EINVAL, 0, "%s: %s", host, gai_strerror(rc));
     for (const struct addrinfo *a = found; a && e != 0; a = a->ai_next) {
-        int fd = cnk_descriptors_note(self, socket(a->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+        int fd = cnk_descriptors_note(self, socket_new(a->ai_family));
         if (fd < 0) {
             e = errno;
             continue;
@@ -213,9 +243,7 @@ int cnk_socket_adopt(int fd, chronik_error *err, chronik_address *ret_local, chr
     if (getsockopt(fd, SOL_SOCKET, SO_TYPE, &type, &type_len) || type != SOCK_STREAM)
         return cnk_error(err, CHRONIK_EINVAL, 0, "descriptor %d is no stream socket", fd);
     if (getpeername(fd, &peer.sa, &peer_len)) return cnk_error(err, CHRONIK_EINVAL, errno, "socket %d", fd);
-    const int flags = fcntl(fd, F_GETFL);
-    if (flags < 0 || fcntl(fd, F_SETFL, flags | O_NONBLOCK) || fcntl(fd, F_SETFD, FD_CLOEXEC))
-        return cnk_error(err, CHRONIK_EIO, errno, "socket %d", fd);
+    if (!flags_set(fd)) return cnk_error(err, CHRONIK_EIO, errno, "socket %d", fd);
     (void)getsockname(fd, &local.sa, &local_len);
     tune(fd);
     address_set(ret_local, &local);
@@ -241,8 +269,8 @@ static ssize_t net_send(void *self, int fd, const struct iovec *iov, int iov_cou
     (void)self;
     struct msghdr message;
     memset(&message, 0, sizeof message);
-    message.msg_iov = (struct iovec *)(uintptr_t)iov; /* sendmsg does not write to it */
-    message.msg_iovlen = (size_t)(iov_count < IOV_LIMIT ? iov_count : IOV_LIMIT);
+    message.msg_iov = (struct iovec *)(uintptr_t)iov;                               /* sendmsg does not write to it */
+    message.msg_iovlen = (uint16_t)(iov_count < IOV_LIMIT ? iov_count : IOV_LIMIT); /* fits int and size_t */
     ssize_t n;
     do n = sendmsg(fd, &message, MSG_NOSIGNAL);
     while (n < 0 && errno == EINTR);

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <sys/random.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/assert.h"
 #include "base/error.h"
@@ -19,7 +20,7 @@ typedef struct posix_io {
     cnk_posix_jobs jobs;
 } posix_io;
 
-enum { READ_THREADS_DEFAULT = 4 };
+enum { READ_THREADS_DEFAULT = 4, ENTROPY_BYTES_MAX = 256 };
 
 static void entropy(void *self, void *buf, size_t len);
 
@@ -32,8 +33,8 @@ int chronik_io_posix_new(const chronik_io_posix_options *options, chronik_error 
         return cnk_error(err, CHRONIK_EINVAL, 0, "read_threads is %u, at most %d", o.read_threads,
                          CNK_LANE_THREADS_MAX);
     char probe;
-    if (getrandom(&probe, sizeof probe, 0) != sizeof probe)
-        return cnk_error(err, CHRONIK_EIO, errno, "the kernel gives no random bytes (getrandom)");
+    if (getentropy(&probe, sizeof probe))
+        return cnk_error(err, CHRONIK_EIO, errno, "the kernel gives no random bytes (getentropy)");
 
     posix_io *p = cnk_calloc(1, sizeof *p);
     if (!p) return cnk_error(err, CHRONIK_ENOMEM, 0, "no memory for the io");
@@ -85,13 +86,8 @@ uint64_t cnk_posix_now_ns(void) {
 /* Has no way to fail: _new has seen the kernel give bytes, and it gives them ever after. */
 static void entropy(void *self, void *buf, size_t len) {
     (void)self;
-    char *p = buf;
-    while (len > 0) {
-        ssize_t n = getrandom(p, len, 0);
-        CNK_ASSERT(n > 0 || errno == EINTR);
-        if (n > 0) {
-            p += n;
-            len -= (size_t)n;
-        }
+    for (size_t at = 0; at < len; at += ENTROPY_BYTES_MAX) {
+        const int rc = getentropy((char *)buf + at, len - at < ENTROPY_BYTES_MAX ? len - at : ENTROPY_BYTES_MAX);
+        CNK_ASSERT(rc == 0);
     }
 }

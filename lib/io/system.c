@@ -1,4 +1,4 @@
-/* What systems do differently: threads' names, clocks of condition variables, wake-up descriptors. */
+/* What systems do differently: threads' names, clocks of condition variables, wake-up descriptors, syncs. */
 #include "io/system.h"
 
 #include <errno.h>
@@ -13,9 +13,12 @@
 #ifdef __linux__
 #include <sys/eventfd.h>
 #include <sys/prctl.h>
+#elif defined(__APPLE__)
+#include <crt_externs.h>
 #endif
 
 #include "base/assert.h"
+#include "base/port.h"
 
 /* ---- threads ---------------------------------------------------------------------------------------------------- */
 
@@ -29,6 +32,7 @@ void cnk_thread_name_set(const char *name) {
 #endif
 }
 
+#ifdef CNK_LINUX
 int cnk_condition_init(pthread_cond_t *condition) {
     pthread_condattr_t attributes;
     int rc = pthread_condattr_init(&attributes);
@@ -39,10 +43,38 @@ int cnk_condition_init(pthread_cond_t *condition) {
     return rc;
 }
 
+int cnk_condition_wait(pthread_cond_t *condition, pthread_mutex_t *mutex, const struct timespec *until) {
+    return pthread_cond_timedwait(condition, mutex, until);
+}
+#else
+enum { SECOND_NS = 1000000000 };
+
+static int64_t ns_until(const struct timespec *until) {
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (int64_t)(until->tv_sec - now.tv_sec) * SECOND_NS + (until->tv_nsec - now.tv_nsec);
+}
+
+int cnk_condition_init(pthread_cond_t *condition) { return pthread_cond_init(condition, NULL); }
+
+/* The condition goes by the wall clock. If that leaps forward, the early return counts as a spurious wake-up. */
+int cnk_condition_wait(pthread_cond_t *condition, pthread_mutex_t *mutex, const struct timespec *until) {
+    const int64_t left_ns = ns_until(until);
+    if (left_ns <= 0) return ETIMEDOUT;
+    struct timespec wall;
+    clock_gettime(CLOCK_REALTIME, &wall);
+    const int64_t ns = wall.tv_nsec + left_ns;
+    wall.tv_sec += ns / SECOND_NS;
+    wall.tv_nsec = ns % SECOND_NS;
+    const int rc = pthread_cond_timedwait(condition, mutex, &wall);
+    return rc == ETIMEDOUT && ns_until(until) > 0 ? 0 : rc;
+}
+#endif
+
 /* ---- wake-ups --------------------------------------------------------------------------------------------------- */
 
 int cnk_wakeup_open(cnk_wakeup *wakeup) {
-#ifdef __linux__
+#ifdef CNK_LINUX
     wakeup->read = wakeup->write = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     return wakeup->read < 0 ? -1 : 0;
 #else
@@ -65,14 +97,33 @@ void cnk_wakeup_send(const cnk_wakeup *wakeup) {
 
 void cnk_wakeup_take(const cnk_wakeup *wakeup) {
     uint64_t room[8];
-    while (read(wakeup->read, room, sizeof room) < 0 && errno == EINTR)
-        ;
+    ssize_t n;
+    do n = read(wakeup->read, room, sizeof room);
+    while (n == (ssize_t)sizeof room || (n < 0 && errno == EINTR)); /* a pipe keeps the bytes of every send */
 }
 
 void cnk_wakeup_close(cnk_wakeup *wakeup) {
     if (wakeup->read >= 0) close(wakeup->read);
     if (wakeup->write >= 0 && wakeup->write != wakeup->read) close(wakeup->write);
     *wakeup = (cnk_wakeup)CNK_WAKEUP_INIT;
+}
+
+/* ---- files, variables, time ------------------------------------------------------------------------------------- */
+
+int cnk_fsync(int fd) {
+#ifdef F_FULLFSYNC
+    return fcntl(fd, F_FULLFSYNC); /* fsync on macOS leaves the data in the device's volatile cache */
+#else
+    return fsync(fd);
+#endif
+}
+
+char **cnk_environment(void) {
+#ifdef __APPLE__
+    return *_NSGetEnviron(); /* only programs have `environ` there, not shared libraries */
+#else
+    return environ;
+#endif
 }
 
 int64_t cnk_wall_ms(void) {

@@ -4,6 +4,7 @@
 
 #include <pthread.h>
 #include <stdint.h>
+#include <time.h>
 
 /* Processors that this process may keep busy: those that it may run on, or fewer where its control group has a quota. At
  * least 1. */
@@ -31,8 +32,15 @@ int64_t cnk_wall_ms(void); /* Unix time */
 
 void cnk_thread_name_set(const char *name); /* the calling thread's; at most 15 bytes */
 
-/* A condition variable whose timed waits use the clock of cnk_posix_now_ns. 0 or an errno. */
+/* A condition variable for cnk_condition_wait. 0 or an errno. */
 int cnk_condition_init(pthread_cond_t *condition);
+/* As pthread_cond_timedwait, with `until` on the clock of cnk_posix_now_ns. */
+int cnk_condition_wait(pthread_cond_t *condition, pthread_mutex_t *mutex, const struct timespec *until);
+
+/* As fsync, and on every system through the device's cache. */
+int cnk_fsync(int fd);
+
+char **cnk_environment(void); /* the process's variables; borrowed */
 
 /* A descriptor that is readable from cnk_wakeup_send until cnk_wakeup_take. Both ends may be the same one. 0, or -1 with
  * errno. */

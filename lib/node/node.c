@@ -255,7 +255,7 @@ int chronik_node_start(chronik_node *node, chronik_error *err) {
 /* Waits for `changed`, with the mutex held, until the time: false. */
 static bool wait_changed(chronik_node *node, const struct timespec *until) {
     if (!until) return pthread_cond_wait(&node->rt.changed, &node->rt.mutex) == 0;
-    return pthread_cond_timedwait(&node->rt.changed, &node->rt.mutex, until) != ETIMEDOUT;
+    return cnk_condition_wait(&node->rt.changed, &node->rt.mutex, until) != ETIMEDOUT;
 }
 
 static struct timespec time_in(int timeout_ms) {

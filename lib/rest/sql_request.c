@@ -74,7 +74,7 @@ static int read_member(rest_sql_request *q, const cnk_json_value *m, cnk_arena *
         q->limit = (uint64_t)v.integer;
     } else if (cnk_text_is(m->name, "timeout_secs")) {
         const double ms = 1000 * (v.type == CNK_SQL_INTEGER ? (double)v.integer : v.type == CNK_SQL_REAL ? v.real : 0);
-        if (ms < 1 || ms > REST_SQL_TIMEOUT_MS_MAX) return wrong(err, "'timeout_secs' must be from 0.001 to 600");
+        if (ms < 1 || ms > (int)REST_SQL_TIMEOUT_MS_MAX) return wrong(err, "'timeout_secs' must be from 0.001 to 600");
         q->timeout_ms = (int64_t)ms;
     } else {
         return cnk_error(err, CHRONIK_EINVAL, 0, "unknown member '%.64s': use query, params, limit and timeout_secs",

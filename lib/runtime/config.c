@@ -11,6 +11,7 @@
 #include "conf/listener_options.h"
 #include "conf/pattern.h"
 #include "io/posix.h"
+#include "io/system.h"
 
 struct chronik_config {
     cnk_conf *conf;
@@ -79,7 +80,7 @@ out:
 
 int chronik_config_load_env(chronik_config *config, char *const *environment, chronik_error *err) {
     if (!config) return cnk_error(err, CHRONIK_EINVAL, 0, "a config is needed");
-    return cnk_conf_load_env(config->conf, environment ? environment : environ, err);
+    return cnk_conf_load_env(config->conf, environment ? environment : cnk_environment(), err);
 }
 
 int chronik_config_load_args(chronik_config *config, int argc, char **argv, chronik_error *err, int *ret_argc) {

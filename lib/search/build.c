@@ -60,10 +60,10 @@ search_node *cnk_search_best(search_builder *b) {
 search_node *cnk_search_boost(search_builder *b, search_node *node, cnk_text factor) {
     double number;
     if (!node) return NULL;
-    if (!factor.p || !cnk_number_read(factor, &number) || number < 0 || number > BOOST_MAX)
-        return cnk_search_refuse(b, "a boost is a number from 0 to %d", BOOST_MAX);
+    if (!factor.p || !cnk_number_read(factor, &number) || number < 0 || number > (int)BOOST_MAX)
+        return cnk_search_refuse(b, "a boost is a number from 0 to %d", (int)BOOST_MAX);
     number *= (double)node->boost;
-    node->boost = (float)(number < BOOST_MAX ? number : BOOST_MAX);
+    node->boost = (float)(number < (int)BOOST_MAX ? number : (int)BOOST_MAX);
     return node;
 }
 

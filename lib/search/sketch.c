@@ -116,13 +116,13 @@ int cnk_sketch_add_hash(sketch *s, sketch_budget *budget, uint64_t hash) {
 static uint64_t estimate(const uint8_t *registers) {
     uint32_t ranks[RANK_MAX + 1] = {0};
     for (size_t i = 0; i < REGISTERS; i++) ranks[registers[i]]++;
-    double sum = 0, empty = (double)ranks[0] / REGISTERS, sigma = empty;
+    double sum = 0, empty = (double)ranks[0] / (int)REGISTERS, sigma = empty;
     for (size_t rank = RANK_MAX; rank > 0; rank--) sum = (sum + ranks[rank]) / 2;
     for (unsigned k = 0; k < 32; k++) {
         empty *= empty;
         sigma += empty * (1u << k);
     }
-    const double distinct = 0.5 + REGISTERS / (2 * M_LN2) * REGISTERS / (sum + REGISTERS * sigma);
+    const double distinct = 0.5 + (int)REGISTERS / (2 * M_LN2) * (int)REGISTERS / (sum + (int)REGISTERS * sigma);
     return distinct < 9e18 ? (uint64_t)distinct : INT64_MAX;
 }
 

@@ -9,6 +9,7 @@
 #ifndef CNK_SQL_VALUE_H
 #define CNK_SQL_VALUE_H
 
+#include "base/port.h"
 #include "sql/budget.h"
 
 enum { SQL_PACKED_ZERO = 5, SQL_PACKED_HEAD_MAX = 11, SQL_COLUMNS_MAX = 640 };
@@ -56,9 +57,9 @@ __attribute__((always_inline)) static inline bool cnk_sql_pack(sql_budget *b, sq
         uint8_t *p = to->p + to->len;
         *p++ = (uint8_t)type;
         if (type >= CNK_SQL_TEXT)
-            p = mempcpy(cnk_sql_pack_number(p, v->text.len), v->text.p, v->text.len);
+            p = cnk_mempcpy(cnk_sql_pack_number(p, v->text.len), v->text.p, v->text.len);
         else if (type == CNK_SQL_REAL)
-            p = mempcpy(p, &v->real, sizeof v->real);
+            p = cnk_mempcpy(p, &v->real, sizeof v->real);
         else if (type == CNK_SQL_INTEGER && (uint64_t)v->integer <= UINT8_MAX - SQL_PACKED_ZERO)
             p[-1] = (uint8_t)(v->integer + SQL_PACKED_ZERO);
         else if (type == CNK_SQL_INTEGER)

@@ -36,7 +36,7 @@ static int begin(void) {
     return 0;
 }
 
-static const char *const files[] = {"libxml2.so.2", "libxml2.so.16", "libxml2.2.dylib", NULL};
+static const char *const files[] = {"libxml2.so.2", "libxml2.so.16", "/usr/lib/libxml2.2.dylib", NULL};
 static const cnk_library_function functions[] = {{"xmlInitParser", offsetof(__typeof__(xml), init)},
                                                  {"xmlReaderForMemory", offsetof(__typeof__(xml), open)},
                                                  {"xmlTextReaderRead", offsetof(__typeof__(xml), read)},

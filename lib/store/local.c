@@ -23,7 +23,12 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "io/posix.h"
+#include "io/system.h"
 #include "store/internal.h"
+
+#ifdef __APPLE__
+#define st_mtim st_mtimespec
+#endif
 
 #define NEW_NAME ".chronik-new-"
 enum { ROOT_MAX = 3000, PATH_BYTES = ROOT_MAX + CNK_STORE_KEY_MAX + 2, PIECE = 1 << 18, TURNS_MAX = 100 };
@@ -60,7 +65,7 @@ static int sync_folder(const local *l, const char *path, chronik_error *err) {
     const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0 && errno == ENOENT && is_there(l)) return 1;
     if (fd < 0) return failed(err, path, "open the folder");
-    const int rc = fsync(fd) ? failed(err, path, "sync the folder") : 0;
+    const int rc = cnk_fsync(fd) ? failed(err, path, "sync the folder") : 0;
     close(fd);
     return rc;
 }
@@ -111,7 +116,7 @@ static int fill(int fd, const char *path, const char *key, const chronik_store_b
     cnk_free(piece);
     if (!rc && crc != body->crc32c)
         rc = cnk_error(err, CHRONIK_ECORRUPT, 0, "%s: the bytes do not fit their checksum", key);
-    if (!rc && fsync(fd)) rc = failed(err, path, "sync");
+    if (!rc && cnk_fsync(fd)) rc = failed(err, path, "sync");
     return rc;
 }
 

@@ -35,7 +35,7 @@ static struct {
 
 static int begin(void) { return curl.global_init(CNK_CURL_GLOBAL_DEFAULT); }
 
-static const char *const files[] = {"libcurl.so.4", "libcurl-gnutls.so.4", "libcurl.4.dylib", NULL};
+static const char *const files[] = {"libcurl.so.4", "libcurl-gnutls.so.4", "/usr/lib/libcurl.4.dylib", NULL};
 static const cnk_library_function functions[] = {{"curl_global_init", offsetof(__typeof__(curl), global_init)},
                                                  {"curl_easy_init", offsetof(__typeof__(curl), easy_init)},
                                                  {"curl_easy_reset", offsetof(__typeof__(curl), easy_reset)},

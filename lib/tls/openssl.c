@@ -5,7 +5,9 @@
 #include <pthread.h>
 #include <stdbool.h>
 #include <string.h>
+#ifndef __APPLE__
 #include <sys/auxv.h>
+#endif
 
 #include "base/error.h"
 #include "base/mem.h"
@@ -194,9 +196,15 @@ static bool load_functions(void *library) {
     return true;
 }
 
-/* A program that is linked whole has no loader, and libraries would bring it a second libc. */
 static bool open_library(void) {
+#ifdef __APPLE__
+    /* Homebrew's two places. A bare name would be looked for in the working directory, too. */
+    void *library = dlopen("/opt/homebrew/opt/openssl@3/lib/libssl.3.dylib", RTLD_NOW | RTLD_LOCAL);
+    if (!library) library = dlopen("/usr/local/opt/openssl@3/lib/libssl.3.dylib", RTLD_NOW | RTLD_LOCAL);
+#else
+    /* A program that is linked whole has no loader, and libraries would bring it a second libc. */
     void *library = getauxval(AT_BASE) ? dlopen("libssl.so.3", RTLD_NOW | RTLD_LOCAL) : NULL;
+#endif
     return library && load_functions(library) && ssl.OPENSSL_init_ssl(INIT_NO_ATEXIT, NULL);
 }
 #endif

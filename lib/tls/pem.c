@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "base/mem.h"
+#include "base/port.h"
 
 #define DASHES "-----"
 #define JKS_MAGIC 0xfeedfeedu
@@ -44,7 +45,7 @@ char *cnk_tls_pem_of_property(const char *text) {
             column = 0;
         }
         if (boundary) {
-            to = mempcpy(to, text, boundary);
+            to = cnk_mempcpy(to, text, boundary);
             *to++ = '\n';
             text += boundary;
         } else if (strchr(" \t\r\n\\", *text)) {

@@ -589,7 +589,7 @@ static void wait_writable(chronik_wal *wal, uint64_t seen) {
     until.tv_nsec %= 1000000000L;
     pthread_mutex_lock(&wal->mutex);
     for (int rc = 0; wal->writable == seen && !wal->fenced && rc == 0;)
-        rc = pthread_cond_timedwait(&wal->changed, &wal->mutex, &until);
+        rc = cnk_condition_wait(&wal->changed, &wal->mutex, &until);
     pthread_mutex_unlock(&wal->mutex);
 }
 

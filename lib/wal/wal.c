@@ -130,7 +130,9 @@ void cnk_wal_stats_get(cnk_wal *wal, cnk_wal_stats *ret_stats) {
     s.bytes_on_disk = wal->locked.disk_bytes;
     s.files_spare = cnk_wal_files_spare_count(wal);
     s.files_live = wal->locked.files_count - s.files_spare;
-    cnk_wal_pending(wal, &s.queued_rows, &s.queued_bytes);
+    size_t queued_rows;
+    cnk_wal_pending(wal, &queued_rows, &s.queued_bytes);
+    s.queued_rows = queued_rows;
     s.unsynced_bytes_max = wal->options.unsynced_bytes_max * wal->locked.ports_count;
     for (size_t n = 0; n < wal->locked.ports_count; n++) {
         pthread_mutex_lock(&wal->locked.ports[n]->mutex);

@@ -18,6 +18,7 @@
  *
  * One thread, the program's first, waits for signals and for the node's events. */
 #include <errno.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -26,7 +27,6 @@
 #include <string.h>
 #include <strings.h>
 #include <sys/resource.h>
-#include <sys/signalfd.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -38,6 +38,7 @@
 #include "common/sql.h"
 #include "common/store.h"
 #include "local_cluster.h"
+#include "signals.h"
 
 enum { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2, EXIT_STORAGE = 3 };
 enum { VALUE_BYTES = 1 << 16 }; /* the longest value of an option, with its NUL */
@@ -51,7 +52,7 @@ typedef struct daemon {
         bool stopped;
     } nodes[LOCAL_CLUSTER_NODES_MAX];
     int count;   /* of nodes */
-    int signals; /* a signalfd */
+    int signals; /* from signals_open */
     bool stopping;
     int exit_code;
 } daemon_state;
@@ -302,8 +303,7 @@ static void serve(daemon_state *d) {
         struct pollfd fds[LOCAL_CLUSTER_NODES_MAX + 1] = {{d->signals, POLLIN, 0}};
         for (int i = 0; i < d->count; i++) fds[i + 1] = (struct pollfd){chronik_queue_fd(d->nodes[i].queue), POLLIN, 0};
         if (poll(fds, (nfds_t)d->count + 1, -1) < 0 && errno != EINTR) abort();
-        struct signalfd_siginfo info;
-        if ((fds[0].revents & POLLIN) && read(d->signals, &info, sizeof info) == (ssize_t)sizeof info) stop(d);
+        if ((fds[0].revents & POLLIN) && signals_take(d->signals)) stop(d);
         for (int i = 0; i < d->count; i++) {
             chronik_event *event;
             while (!d->nodes[i].stopped && chronik_queue_poll(d->nodes[i].queue, 0, &event) == 1) {
@@ -314,27 +314,17 @@ static void serve(daemon_state *d) {
     }
 }
 
-/* From here on SIGTERM, SIGINT and SIGHUP are read, not delivered; the library's threads block all signals anyway.
- * A signal that is ignored stays so: nohup and the shell's `&` ask for that. Blocked, it would be read all the same. */
-static int take_signals(void) {
-    static const int stops[] = {SIGTERM, SIGINT, SIGHUP};
-    sigset_t set;
-    sigemptyset(&set);
-    for (size_t i = 0; i < sizeof stops / sizeof *stops; i++) {
-        struct sigaction now;
-        if (sigaction(stops[i], NULL, &now) || now.sa_handler != SIG_IGN) sigaddset(&set, stops[i]);
-    }
-    sigprocmask(SIG_BLOCK, &set, NULL);
-    signal(SIGPIPE, SIG_IGN); /* standard output may be closed by its reader */
-    return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-}
-
 /* Connections, files of the write-ahead log and packs take descriptors, and nothing here uses select(2), for whose sake the
  * soft limit is low. */
 static void raise_descriptors(void) {
     struct rlimit files;
     if (getrlimit(RLIMIT_NOFILE, &files) || files.rlim_cur == files.rlim_max) return;
+#ifdef __APPLE__ /* its hard limit is often "none", which it does not grant */
+    if (files.rlim_cur >= OPEN_MAX) return;
+    files.rlim_cur = files.rlim_max < OPEN_MAX ? files.rlim_max : OPEN_MAX;
+#else
     files.rlim_cur = files.rlim_max;
+#endif
     setrlimit(RLIMIT_NOFILE, &files);
 }
 
@@ -371,7 +361,7 @@ static int start(daemon_state *d) {
     event_set_log_callback(log_of_libevent);
     tell_idle(d);
     raise_descriptors();
-    d->signals = take_signals();
+    d->signals = signals_open();
     if (d->signals < 0) return EXIT_START;
     for (int i = 0; i < d->count; i++) {
         rc = chronik_node_start(d->nodes[i].node, &err);

@@ -1,6 +1,7 @@
 #include "http_client.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,7 +41,8 @@ int http_connect(const char *host, const char *port) {
     int fd = -1;
     if (getaddrinfo(host, port, &hints, &found)) return -1;
     for (const struct addrinfo *a = found; a && fd < 0; a = a->ai_next) {
-        fd = socket(a->ai_family, a->ai_socktype | SOCK_CLOEXEC, 0);
+        fd = socket(a->ai_family, a->ai_socktype, 0);
+        if (fd >= 0) (void)fcntl(fd, F_SETFD, FD_CLOEXEC);
         const struct timeval patience = {.tv_sec = http_timeout_s};
         if (fd >= 0) (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
         if (fd >= 0 && connect(fd, a->ai_addr, a->ai_addrlen) == 0) break;

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/random.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <mbedtls/error.h>
 #include <mbedtls/ssl.h>
@@ -47,7 +48,10 @@ bool http_tls_wanted(const chronik_config *config, int fd) {
 
 static int randomize(void *arg, unsigned char *to, size_t len) {
     (void)arg;
-    return getrandom(to, len, 0) == (ssize_t)len ? 0 : MBEDTLS_ERR_SSL_NO_RNG;
+    enum { PIECE_BYTES = 256 }; /* getentropy's limit */
+    for (size_t at = 0; at < len; at += PIECE_BYTES)
+        if (getentropy(to + at, len - at < PIECE_BYTES ? len - at : PIECE_BYTES)) return MBEDTLS_ERR_SSL_NO_RNG;
+    return 0;
 }
 
 static int to_socket(void *arg, const unsigned char *from, size_t len) {

@@ -357,7 +357,7 @@ void ctl_progress(const char *what, int64_t done, int64_t total) {
     }
     const double share = done >= total ? 1 : (double)done / (double)total;
     char bar[BAR + 1];
-    for (int i = 0; i < BAR; i++) bar[i] = i < (int)(share * BAR) ? '#' : '.';
+    for (int i = 0; i < BAR; i++) bar[i] = i < (int)(share * (int)BAR) ? '#' : '.';
     bar[BAR] = '\0';
     fprintf(stderr, "\r[%s] %3d %%  %" PRId64 " %s", bar, (int)(share * 100), done, what);
 }

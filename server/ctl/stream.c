@@ -1,6 +1,7 @@
 #include "stream.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -160,8 +161,9 @@ bool ctl_stream_open(ctl_stream *s, const char *host, int port, int timeout_ms, 
         return false;
     }
     for (const struct addrinfo *a = found; a && s->fd < 0; a = a->ai_next) {
-        s->fd = socket(a->ai_family, a->ai_socktype | SOCK_CLOEXEC, 0);
+        s->fd = socket(a->ai_family, a->ai_socktype, 0);
         if (s->fd < 0) continue;
+        (void)fcntl(s->fd, F_SETFD, FD_CLOEXEC);
         (void)setsockopt(s->fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
         (void)setsockopt(s->fd, SOL_SOCKET, SO_SNDTIMEO, &to_connect,
                          sizeof to_connect); /* connect(2) goes by it, too */

@@ -14,6 +14,7 @@
 
 #include "base/list.h"
 #include "base/mem.h"
+#include "base/port.h"
 #include "io/event.h"
 
 static cnk_event_loop *loop;
@@ -463,8 +464,10 @@ int main(void) {
     tcase_add_test(t, deferring_starves_nobody);
     tcase_add_test(t, deferred_runs_after_the_batch);
     tcase_add_test(t, a_watch_may_be_freed_in_its_callback);
-#ifdef __linux__
+#ifdef CNK_LINUX
     tcase_add_test(t, a_refused_watch_is_told);
+#else
+    (void)a_refused_watch_is_told; /* only epoll refuses a regular file */
 #endif
     tcase_add_test(t, timers_fire_in_order);
     tcase_add_test(t, timers_starve_nobody);

@@ -353,6 +353,8 @@ START_TEST(a_child_that_is_forked_amid_a_call_closes_its_descriptor) {
 END_TEST
 
 START_TEST(descriptors_are_close_on_exec) {
+    bool inherited[256];
+    for (int i = 0; i < 256; i++) inherited[i] = fcntl(i, F_GETFD) >= 0;
     chronik_file *files[2] = {NULL};
     files[0] = open_ok(path[0], CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE | CHRONIK_OPEN_DIRECT);
     ck_assert_int_eq(disk->lock(io->disk, path[1], &error, &files[1]), 0);
@@ -366,7 +368,7 @@ START_TEST(descriptors_are_close_on_exec) {
         char link[64], target[256] = {0};
         snprintf(link, sizeof link, "/proc/self/fd/%d", i);
         if (readlink(link, target, sizeof target - 1) < 0) continue;
-        if (strstr(target, dir) || strstr(target, "eventfd") || i == fd) {
+        if (!inherited[i]) {
             seen++;
             ck_assert_msg(fcntl(i, F_GETFD) & FD_CLOEXEC, "%s leaks into children", target);
         }

@@ -1,6 +1,7 @@
 /* What systems do differently (io/system.h), and sockets where the kernel is unkind. */
 #include <check.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <sched.h>
@@ -121,13 +122,28 @@ START_TEST(only_processors_that_may_be_used_count) {
 END_TEST
 #endif
 
+START_TEST(a_timed_wait_goes_by_the_monotonic_clock) {
+    pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+    pthread_cond_t condition;
+    ck_assert_int_eq(cnk_condition_init(&condition), 0);
+    const uint64_t until_ns = cnk_posix_now_ns() + 20000000;
+    const struct timespec until = {(time_t)(until_ns / 1000000000), (long)(until_ns % 1000000000)};
+    pthread_mutex_lock(&mutex);
+    for (int early = 0; cnk_condition_wait(&condition, &mutex, &until) == 0; early++) ck_assert_int_lt(early, 10);
+    ck_assert_uint_ge(cnk_posix_now_ns(), until_ns);
+    ck_assert_int_eq(cnk_condition_wait(&condition, &mutex, &until), ETIMEDOUT);
+    pthread_mutex_unlock(&mutex);
+    pthread_cond_destroy(&condition);
+}
+END_TEST
+
 START_TEST(a_wakeup_is_readable_until_it_is_taken) {
     cnk_wakeup w = CNK_WAKEUP_INIT;
     cnk_wakeup_close(&w);
     ck_assert_int_eq(cnk_wakeup_open(&w), 0);
     struct pollfd p = {.fd = w.read, .events = POLLIN};
     ck_assert_int_eq(poll(&p, 1, 0), 0);
-    for (int n = 0; n < 3; n++) cnk_wakeup_send(&w);
+    for (int n = 0; n < 10000; n++) cnk_wakeup_send(&w); /* more than a pipe holds */
     ck_assert_int_eq(poll(&p, 1, 0), 1);
     cnk_wakeup_take(&w);
     ck_assert_int_eq(poll(&p, 1, 0), 0);
@@ -158,6 +174,7 @@ START_TEST(sockets_have_keep_alive) {
     ck_assert_int_ge(fd, 0);
     ck_assert_int_eq(getsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, &len), 0);
     ck_assert_int_ne(on, 0);
+    ck_assert((fcntl(fd, F_GETFL) & O_NONBLOCK) && (fcntl(fd, F_GETFD) & FD_CLOEXEC));
     close(client);
     close(fd);
     close(listener);
@@ -167,10 +184,10 @@ END_TEST
 
 #ifdef __linux__
 static bool accept_says(int error) {
-    struct sock_filter code[] = {BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
-                                 BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_accept4, 0, 1),
-                                 BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | (unsigned)error),
-                                 BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)};
+    struct sock_filter code[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_accept, 1, 0), BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_accept4, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | (unsigned)error), BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)};
     struct sock_fprog filter = {sizeof code / sizeof *code, code};
     return prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 && prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter) == 0;
 }
@@ -208,6 +225,7 @@ int main(void) {
     tcase_add_test(t, a_container_sees_its_group_as_the_root);
     tcase_add_test(t, version_1_has_a_hierarchy_for_processors);
     tcase_add_test(t, memory_is_limited_by_the_smallest_group);
+    tcase_add_test(t, a_timed_wait_goes_by_the_monotonic_clock);
     tcase_add_test(t, a_wakeup_is_readable_until_it_is_taken);
     tcase_add_test(t, sockets_have_keep_alive);
 #ifdef __linux__
