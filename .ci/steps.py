@@ -218,6 +218,8 @@ BY_PATH = [
     script('node/ci_token_bugs', 25, 'lib/auth lib/oauth lib/kafka/login* tests/node/ci_oauth tests/node/ci_delegation'),
     script('tools/ci_tokens', 150, 'lib/oauth lib/kafka/login* lib/kafka/handle_telemetry.c lib/*/*tokens.* tests/tools/Bearer.java tests/tools/secure-go'),
     script('tools/ci_streams_groups', 60, 'lib/coord lib/kafka/*streams_group* tests/tools/StreamsGroups.java'),
+    script('node/ci_portable', 90, f'{BUILD_FILES} lib/base lib/io lib/wal server/chronikd tests/node/portable'),
+    script('package/ci_macos', 240, f'{PRODUCT} examples/*.c tools/package/macos tools/package/darwin tools/package/chronik.rb'),
 ]
 # Compares what the suites of clients have left, so it comes last.
 TABLE = Step('table', 2, 'tests/clients/table', '* *.md', gate=True)
