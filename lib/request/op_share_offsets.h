@@ -13,7 +13,7 @@ typedef struct cnk_share_offset {
     int error;
     /* answered */
     cnk_share_stored stored; /* start -1: the group has not begun here */
-    int64_t end, lag;        /* -1: unknown. The lag is end - start - finished offsets */
+    int64_t end, lag;        /* -1: unknown. The lag is end - start - finished offsets, capped by the log's length */
 } cnk_share_offset;
 
 typedef struct cnk_share_offsets cnk_share_offsets;

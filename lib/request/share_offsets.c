@@ -51,6 +51,9 @@ static void on_ends(cnk_list_offsets *ends) {
         const int64_t behind = end->offset - part->stored.start;
         part->end = end->offset;
         part->lag = behind > part->stored.finished ? behind - part->stored.finished : 0;
+        /* The stored start follows the log's start only at the group's next fetch. */
+        const int64_t most = end->offset - end->start + part->stored.archiving + part->stored.delayed;
+        if (part->lag > most) part->lag = most;
     }
     finish(s, 0);
 }
@@ -60,7 +63,7 @@ static void ask_ends(state *s) {
     s->phase = ENDS;
     s->as_broker = (cnk_context){.anywhere = CNK_ANYWHERE_BROKER, .deadline_ns = s->deadline.at_ns};
     cnk_shard_deadline_clear(s->shard, &s->deadline);
-    *ends = (cnk_list_offsets){.context = &s->as_broker, .done = on_ends, .arg = s};
+    *ends = (cnk_list_offsets){.context = &s->as_broker, .current = true, .done = on_ends, .arg = s};
     ends->parts = alloc(s, s->op->part_count, sizeof *ends->parts);
     for (size_t i = 0; ends->parts && i < s->op->part_count; i++) {
         const cnk_share_offset *part = &s->op->parts[i];
@@ -68,7 +71,7 @@ static void ask_ends(state *s) {
         ends->parts[ends->part_count++] =
             (cnk_list_offsets_part){.route = {.topic_id = part->topic_id, .partition = part->partition},
                                     .leader_epoch = -1,
-                                    .timestamp = CNK_OFFSET_LATEST};
+                                    .timestamp = CNK_OFFSET_BOUNDS};
     }
     const int rc = ends->parts ? cnk_broker_list_offsets(s->shard, ends) : CHRONIK_ENOMEM;
     if (rc == CNK_DONE) on_ends(ends);
