@@ -102,6 +102,8 @@ static int count_names(cnk_part *part, const cnk_part_record *record, int change
 static int applied(cnk_part *part, cnk_part_member *member, const cnk_part_record *old, const cnk_part_record *record) {
     const int rc = count_names(part, record, 1);
     if (member) upkeep_soon(part);
+    if (member && old && old->role == CNK_PART_MEMBER && cnk_consumer_member_of(member)->user.principal.p)
+        cnk_consumer_group_of(part)->user_changes++;
     return rc ? rc : count_names(part, old, -1);
 }
 
@@ -116,6 +118,8 @@ static void free_(cnk_part *part) {
     cnk_part_names_free(&cnk_consumer_group_of(part)->expressions);
 }
 
+static void member_free(cnk_part_member *member) { cnk_free(cnk_consumer_member_of(member)->user_texts); }
+
 const cnk_part_kind cnk_consumer_kind = {
     .type = CNK_GROUP_CONSUMER,
     .keys = {[CNK_PART_EPOCH] = 3,
@@ -125,7 +129,7 @@ const cnk_part_kind cnk_consumer_kind = {
              [CNK_PART_CURRENT] = 8,
              [CNK_PART_EXTRA] = 16},
     .part_size = sizeof(cnk_consumer_group),
-    .member_size = sizeof(cnk_part_member),
+    .member_size = sizeof(cnk_consumer_member),
     .read = cnk_part_record_read,
     .heartbeat = heartbeat,
     .describe = cnk_groups_describe_members,
@@ -136,6 +140,7 @@ const cnk_part_kind cnk_consumer_kind = {
     .applied = applied,
     .loaded = loaded,
     .free = free_,
+    .member_free = member_free,
     .assignor = choose_assignor,
     .prepare = cnk_expressions_refresh,
 };

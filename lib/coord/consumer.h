@@ -8,10 +8,22 @@
 
 typedef struct cnk_consumer_group {
     cnk_part part;
-    cnk_map expressions; /* that members have: text → cnk_part_topic */
-    uint64_t too_costly; /* the hash of the last expression whose job ran out of work or room */
+    cnk_map expressions;   /* that members have: text → cnk_part_topic */
+    uint64_t too_costly;   /* the hash of the last expression whose job ran out of work or room */
+    uint64_t user_changes; /* rises when the users of an expression may have changed */
     cnk_coord_timer upkeep;
 } cnk_consumer_group;
+
+typedef struct cnk_consumer_member {
+    cnk_part_member member;
+    /* In memory only: the user of its last heartbeat with an expression. */
+    cnk_heartbeat_user user;
+    char *user_texts;
+} cnk_consumer_member;
+
+static inline cnk_consumer_member *cnk_consumer_member_of(cnk_part_member *member) {
+    return CNK_CONTAINER(member, cnk_consumer_member, member);
+}
 
 static inline cnk_consumer_group *cnk_consumer_group_of(cnk_part *part) {
     return CNK_CONTAINER(part, cnk_consumer_group, part);

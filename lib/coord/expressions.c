@@ -1,8 +1,8 @@
 /* Subscriptions by regular expression. A job matches one expression with the topics of an image, and keeps those that the
- * heartbeat's user may describe. A record stores the names, and a change of them raises the group's epoch.
+ * users of all its members may describe. A record stores the names, and a change of them raises the group's epoch.
  *
- * A heartbeat starts the job for its own member's expression: if that is new, if the metadata has changed, or after
- * group.consumer.regex.refresh.interval.ms. A group has one such job at a time.
+ * A heartbeat starts the job for its own member's expression: if that is new, if the metadata or the users have changed,
+ * or after group.consumer.regex.refresh.interval.ms. A group has one such job at a time.
  *
  * Owner: the instance's shard. */
 #include "base/regex.h"
@@ -16,8 +16,9 @@
 typedef struct match_job {
     cnk_part_job head;
     cnk_text expression;
-    cnk_acl asker;
-    bool open;
+    cnk_heartbeat_user *users;
+    size_t user_count;
+    uint64_t version;
     cnk_names topics; /* borrowed from the image */
     int error;
 } match_job;
@@ -49,11 +50,10 @@ int cnk_expressions_drop_unused(cnk_part *part, cnk_coord_out *out) {
     return w.error;
 }
 
-static bool may_describe(match_job *job, cnk_text topic) {
-    if (job->asker.principal.p == NULL) return true;
-    job->asker.name = topic;
-    const cnk_verdict verdict = cnk_meta_acls_ask(job->head.image->acls, &job->asker);
-    return verdict == CNK_VERDICT_ALLOWED || (verdict == CNK_VERDICT_NONE && job->open);
+static bool may_describe(const match_job *job, cnk_text topic) {
+    for (size_t i = 0; i < job->user_count; i++)
+        if (!cnk_heartbeat_may_describe(job->head.image, job->users[i], topic)) return false;
+    return true;
 }
 
 static void run(cnk_part_job *head) {
@@ -85,7 +85,7 @@ static int finish(cnk_part_job *head, cnk_coord_out *out) {
         cnk_consumer_group_of(part)->too_costly = cnk_hash_bytes(job->expression.p, job->expression.len);
     if (job->error) return job->error;
     if (old && cnk_names_equal(old->as.expression.topics, job->topics)) {
-        old->as.expression.checked_version = head->image->version;
+        old->as.expression.checked_version = job->version;
         return 0;
     }
     cnk_part_writer w = cnk_part_writer_of(part, out);
@@ -99,7 +99,43 @@ static int finish(cnk_part_job *head, cnk_coord_out *out) {
     return w.error;
 }
 
-static int start(cnk_part *part, cnk_text expression, const cnk_group_heartbeat *h) {
+/* Rises with each change of a job's input. */
+static uint64_t version_of(cnk_part *part) {
+    return cnk_part_image(part)->version + cnk_consumer_group_of(part)->user_changes;
+}
+
+static bool is_same_user(cnk_heartbeat_user a, cnk_heartbeat_user b) {
+    if (a.principal.p == NULL || b.principal.p == NULL) return a.principal.p == b.principal.p;
+    return cnk_text_equal(a.principal, b.principal) && cnk_names_compare(a.host, b.host) == 0 && a.open == b.open;
+}
+
+static int remember_user(cnk_consumer_member *m, const cnk_group_heartbeat *h) {
+    cnk_heartbeat_user user = {h->principal, h->host, h->open};
+    if (is_same_user(m->user, user)) return 0;
+    char *texts = cnk_calloc(1, user.principal.len + user.host.len + 1);
+    if (texts == NULL) return CHRONIK_ENOMEM;
+    if (user.principal.p) user.principal.p = memcpy(texts, user.principal.p, user.principal.len);
+    if (user.host.p) user.host.p = memcpy(texts + user.principal.len, user.host.p, user.host.len);
+    cnk_free(m->user_texts);
+    m->user_texts = texts;
+    m->user = user;
+    cnk_consumer_group_of(m->member.part)->user_changes++;
+    return 0;
+}
+
+static void copy_users(cnk_part *part, match_job *job, cnk_copier *memory) {
+    job->users = cnk_copier_array(memory, part->by_id.count, sizeof *job->users);
+    CNK_LIST_EACH (node, &part->members) {
+        cnk_part_member *member = CNK_CONTAINER(node, cnk_part_member, node);
+        const cnk_heartbeat_user user = cnk_consumer_member_of(member)->user;
+        if (memory->error || user.principal.p == NULL || !cnk_text_equal(member->info.regex, job->expression)) continue;
+        if (job->user_count > 0 && is_same_user(job->users[job->user_count - 1], user)) continue;
+        job->users[job->user_count++] = (cnk_heartbeat_user){cnk_copier_text(memory, user.principal),
+                                                             cnk_copier_text(memory, user.host), user.open};
+    }
+}
+
+static int start(cnk_part *part, cnk_text expression) {
     match_job *job = cnk_calloc(1, sizeof *job);
     if (job == NULL) return CHRONIK_ENOMEM;
     cnk_copier memory = {&job->head.arena, 0};
@@ -107,10 +143,8 @@ static int start(cnk_part *part, cnk_text expression, const cnk_group_heartbeat 
     job->head.image = cnk_meta_image_ref(cnk_coord_image(part->group->groups->instance));
     cnk_arena_init(&job->head.arena, CNK_GROUP_REGEX_BYTES_MAX, 0);
     job->expression = cnk_copier_text(&memory, expression);
-    job->asker = (cnk_acl){.resource = CNK_RESOURCE_TOPIC, .right = CNK_RIGHT_DESCRIBE};
-    job->asker.principal = cnk_copier_text(&memory, h->principal);
-    job->asker.host = cnk_copier_text(&memory, h->host);
-    job->open = h->open;
+    job->version = version_of(part);
+    copy_users(part, job, &memory);
     if (memory.error)
         cnk_part_job_free(&job->head);
     else
@@ -118,9 +152,9 @@ static int start(cnk_part *part, cnk_text expression, const cnk_group_heartbeat 
     return memory.error;
 }
 
-static bool is_due(const cnk_part *part, const cnk_part_record *stored, uint64_t now_ns) {
+static bool is_due(cnk_part *part, const cnk_part_record *stored, uint64_t now_ns) {
     const cnk_meta_image *image = cnk_part_image(part);
-    const int32_t after_ms = stored->as.expression.checked_version != image->version
+    const int32_t after_ms = stored->as.expression.checked_version != version_of(part)
                                  ? PAUSE_MS
                                  : cnk_meta_group_settings(image, cnk_group_id(part->group)).regex_refresh_ms;
     return now_ns - stored->as.expression.checked_ns >= (uint64_t)after_ms * MS &&
@@ -131,7 +165,8 @@ int cnk_expressions_refresh(cnk_part_member *member, cnk_group_request *call, cn
     cnk_part *part = member->part;
     uint64_t *too_costly = &cnk_consumer_group_of(part)->too_costly;
     const cnk_text expression = member->info.regex;
-    const int rc = call->heartbeat.regex.p ? cnk_expressions_drop_unused(part, out) : 0;
+    int rc = call->heartbeat.regex.p ? cnk_expressions_drop_unused(part, out) : 0;
+    if (rc == 0 && expression.len > 0) rc = remember_user(cnk_consumer_member_of(member), &call->heartbeat);
     if (rc != 0 || expression.len == 0 || part->matching) return rc;
     if (*too_costly && *too_costly == cnk_hash_bytes(expression.p, expression.len)) {
         *too_costly = 0;
@@ -142,5 +177,5 @@ int cnk_expressions_refresh(cnk_part_member *member, cnk_group_request *call, cn
     if (stored && stored->as.expression.checked_ns == 0) stored->as.expression.checked_ns = out->now_ns;
     if (stored && !is_due(part, stored, out->now_ns)) return 0;
     if (stored) stored->as.expression.checked_ns = out->now_ns;
-    return start(part, expression, &call->heartbeat);
+    return start(part, expression);
 }

@@ -66,14 +66,35 @@ static void give_up(const cnk_part_member *member, cnk_member_current *next) {
     }
 }
 
-static void take_free(const cnk_part_member *member, cnk_member_current *next) {
+bool cnk_heartbeat_may_describe(const cnk_meta_image *image, cnk_heartbeat_user user, cnk_text topic) {
+    if (user.principal.p == NULL) return true;
+    const cnk_acl question = {.resource = CNK_RESOURCE_TOPIC,
+                              .right = CNK_RIGHT_DESCRIBE,
+                              .name = topic,
+                              .principal = user.principal,
+                              .host = user.host};
+    const cnk_verdict verdict = cnk_meta_acls_ask(image->acls, &question);
+    return verdict == CNK_VERDICT_ALLOWED || (verdict == CNK_VERDICT_NONE && user.open);
+}
+
+/* The member's expression may have been matched before its user was known. A client cannot look such a topic up,
+ * so it would never report that it has given the partition up again. */
+static bool is_hidden(const cnk_part_member *member, const cnk_group_heartbeat *h, const cnk_assigned *p) {
+    if (member->info.regex.len == 0 || h->principal.p == NULL) return false;
+    const cnk_meta_image *image = cnk_part_image(member->part);
+    const cnk_meta_topic *topic = cnk_meta_topic_by_id(image, &p->topic);
+    const cnk_heartbeat_user user = {h->principal, h->host, h->open};
+    return topic == NULL || !cnk_heartbeat_may_describe(image, user, (cnk_text){topic->name, topic->name_len});
+}
+
+static void take_free(const cnk_part_member *member, const cnk_group_heartbeat *h, cnk_member_current *next) {
     next->epoch = member->part->target_epoch;
     next->state = CNK_MEMBER_STABLE;
     next->assigned.count = next->revoking.count = 0;
     for (size_t i = 0; i < member->target.count; i++) {
         const cnk_assigned *p = &member->target.at[i], *had = cnk_assignment_find(member->current.assigned, p);
         const size_t just_freed = cnk_assignment_find(member->current.revoking, p) != NULL;
-        if (had || cnk_part_owners(member->part, p) <= just_freed)
+        if (had || (cnk_part_owners(member->part, p) <= just_freed && !is_hidden(member, h, p)))
             next->assigned.at[next->assigned.count++] =
                 had ? *had : (cnk_assigned){p->topic, p->partition, next->epoch};
         else
@@ -94,7 +115,7 @@ int cnk_heartbeat_reconcile(const cnk_part_member *member, cnk_group_request *ca
     next.revoking.at = cnk_copier_array(&memory, now->assigned.count, sizeof(cnk_assigned));
     if (memory.error) return memory.error;
     give_up(member, &next);
-    if (!may_own(owned, next.revoking)) take_free(member, &next);
+    if (!may_own(owned, next.revoking)) take_free(member, &call->heartbeat, &next);
     if (next.epoch == now->epoch && next.state == now->state && cnk_assignment_equal(next.assigned, now->assigned))
         return 0;
     cnk_part_writer w = cnk_part_writer_of(member->part, out);

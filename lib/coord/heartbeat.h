@@ -14,4 +14,12 @@ int cnk_heartbeat_store(const cnk_part *part, cnk_text id, const cnk_member_info
 int cnk_heartbeat_reconcile(const cnk_part_member *member, cnk_group_request *call, const cnk_assignment *owned,
                             cnk_coord_out *out, cnk_member_current *ret_next);
 
+/* A null principal may describe all topics. */
+typedef struct cnk_heartbeat_user {
+    cnk_text principal, host;
+    bool open; /* allow.everyone.if.no.acl.found */
+} cnk_heartbeat_user;
+
+bool cnk_heartbeat_may_describe(const cnk_meta_image *image, cnk_heartbeat_user user, cnk_text topic); /* any thread */
+
 #endif

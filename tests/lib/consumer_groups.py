@@ -1,15 +1,15 @@
 """A member of a consumer group (KIP-848), by hand."""
 import contextlib
 
-from . import messages, raw
+from . import messages, security
 from .routing import GROUP, NOT_YET, Routed
 from .waiting import until
 
 
-def ask(address, group, api, version, **request):
+def ask(address, group, api, version, user=None, **request):
     """The answer of the group's coordinator, once it serves."""
     def answered():
-        with contextlib.closing(raw.Connection(str(address))) as c:
+        with contextlib.closing(security.connect(str(address), user)) as c:
             answer = messages.call(c.aside(Routed(address).coordinator(c, GROUP, group)), api, version, **request)
         answer = answer['Groups'][0] if 'Groups' in answer else answer
         return answer.get('ErrorCode') not in NOT_YET and answer
