@@ -220,6 +220,7 @@ BY_PATH = [
     script('tools/ci_streams_groups', 60, 'lib/coord lib/kafka/*streams_group* tests/tools/StreamsGroups.java'),
     script('node/ci_portable', 90, f'{BUILD_FILES} lib/base lib/io lib/wal server/chronikd tests/node/portable'),
     script('package/ci_macos', 240, f'{PRODUCT} examples/*.c tools/package/macos tools/package/darwin tools/package/chronik.rb'),
+    script('tools/ci_groups', 120, 'lib/coord lib/delivery lib/*/*share* tests/tools/Members.java tests/tools/members.py tests/tools/secure-go tests/tools/spring.xml'),
 ]
 # Compares what the suites of clients have left, so it comes last.
 TABLE = Step('table', 2, 'tests/clients/table', '* *.md', gate=True)

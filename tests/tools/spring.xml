@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Spring for Apache Kafka, for ci_tokens. The client comes from pom.xml. -->
+<!-- Spring for Apache Kafka, for ci_tokens and ci_groups. The client comes from pom.xml. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>org.chronik.tests</groupId>
@@ -14,7 +14,7 @@
     <dependency>
       <groupId>org.springframework.kafka</groupId>
       <artifactId>spring-kafka</artifactId>
-      <version>4.0.0</version>
+      <version>4.2.0</version>
       <exclusions>
         <exclusion>
           <groupId>org.apache.kafka</groupId>
