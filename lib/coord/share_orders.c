@@ -185,7 +185,7 @@ static bool answer_waiters(cnk_share_group *g, int64_t open_stamp, cnk_coord_out
     bool removes = false;
     for (struct cnk_share_waiter *w = g->waiters; w < g->waiters + CNK_SHARE_WAITERS_MAX; w++) {
         if (w->call == NULL) continue;
-        int code = open_stamp < w->call->stamp ? 0 : CHRONIK_ECOORDINATORUNAVAILABLE;
+        int code = open_stamp == 0 ? 0 : CHRONIK_ECOORDINATORUNAVAILABLE;
         if (code != 0 && out->now_ns < w->until_ns) continue;
         if (code == 0 && w->call->head.kind == CNK_GROUP_DELETE) {
             removes = g->topics.count == 0 && cnk_list_empty(&g->part.members);

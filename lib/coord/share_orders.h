@@ -39,7 +39,8 @@ bool cnk_share_draft_begin(const cnk_share_group *g, size_t more, const cnk_coor
 int cnk_share_draft_end(const cnk_share_group *g, cnk_share_draft *draft, cnk_coord_out *out);
 
 void cnk_share_orders_wake(cnk_share_group *g); /* its record has changed, or is loaded */
-/* Answers the call once no order from call->stamp on is open. A CNK_GROUP_DELETE removes the group then. */
+/* Answers the call once no order is open: an older one may be from its own first try.
+ * A CNK_GROUP_DELETE removes the group then. */
 void cnk_share_orders_await(cnk_share_group *g, cnk_group_request *call, cnk_coord_out *out);
 void cnk_share_orders_cancel(cnk_share_group *g, const cnk_group_request *call);
 void cnk_share_orders_free(cnk_share_group *g);
