@@ -304,7 +304,7 @@ struct cnk_broker {
     _Atomic uint64_t
         store_ours_ns; /* until then the object store is this node's, as far as is known; 0: it has to be asked */
     struct cnk_backups *copier; /* NULL: the data directory is not copied */
-    struct cnk_nodes *nodes;   /* NULL: there is no other */
+    struct cnk_nodes *nodes;    /* NULL: there is no other */
     void (*stopped)(void *arg, int code);
     void *stopped_arg;
     size_t shards_draining;

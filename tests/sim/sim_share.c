@@ -87,6 +87,6 @@ static void print_totals(void) {
 }
 
 int main(int argc, char **argv) {
-    return sim_main_of_broker(&(sim_program){"sim_share", 5, .run = run_seed, .print_totals = print_totals}, bugs,
-                              argc, argv);
+    return sim_main_of_broker(&(sim_program){"sim_share", 5, .run = run_seed, .print_totals = print_totals}, bugs, argc,
+                              argv);
 }
