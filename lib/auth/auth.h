@@ -21,7 +21,7 @@ typedef enum cnk_mechanism { /* SCRAM's numbers are those of Kafka's messages */
                              CNK_PLAIN,
                              CNK_SCRAM_SHA_256,
                              CNK_SCRAM_SHA_512,
-                             CNK_OAUTHBEARER, /* has no password, and its own exchange: bearer.h */
+                             CNK_OAUTHBEARER, /* has no password; see oauth/bearer.h */
                              CNK_MECHANISM_COUNT
 } cnk_mechanism;
 

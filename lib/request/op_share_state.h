@@ -17,7 +17,7 @@ struct cnk_share_state_call {
     cnk_coordinator_trip trip;
 };
 
-/* Returns CNK_DONE, CNK_PENDING or ESHUTDOWN. After an error that share_state_request.h does not name, the outcome is
+/* Returns CNK_DONE, CNK_PENDING or ESHUTDOWN. After an error that the request does not name, the outcome is
  * unknown: ask again after a pause. */
 int cnk_broker_share_state(cnk_shard *shard, cnk_share_state_call *op);
 void cnk_broker_share_state_cancel(cnk_share_state_call *op);
