@@ -164,8 +164,9 @@ BY_PATH = [
     script('node/ci_kafka_env', 5, 'lib/conf lib/datadir server/chronikd'),
     script('cluster/ci_compose', 45, 'lib/conf lib/datadir lib/transport lib/kafka/brokers.c tools/package/Dockerfile'),
     script('node/ci_ctl_locate', 10, 'server lib/kafka/handle_describe_cluster.c lib/node/http_routes.c lib/transport/listen* lib/conf/advertised.c'),
-    *(Step(f'group-tools-{name}', 30, f'CNK_TEST_SETUP={name} ' + SCRIPT.format('node/ci_group_tools'),
-           lib('client console coord delivery rest') + ' server/ctl tests/node/*group*', wide=False) for name in ('shards', 'bystander')),
+    *(Step(name, 30, f'CNK_TEST_SETUP={kind} ' + SCRIPT.format('node/ci_group_tools'),
+           lib('client console coord delivery rest') + ' server/ctl tests/node/*group*', wide=False)
+      for name, kind in (('node/ci_group_tools', 'shards'), ('group-tools-bystander', 'bystander'))),
     script('node/ci_ctl_input', 15, 'server lib/base/json* lib/base/base64.c'),
     script('node/ci_grafana', 30, f'{HTTP} {lib("query search")} lib/rest/es*'),
     script('node/ci_documents', 45, f'{HTTP} {lib("query search")} lib/rest/es* lib/rest/call.c'),
