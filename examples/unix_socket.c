@@ -61,8 +61,8 @@ int main(int argc, char **argv) {
         fprintf(stderr, "usage: unix_socket DIRECTORY SOCKET HOST:PORT\n");
         return 2;
     }
-    signal(SIGINT, on_signal);
-    signal(SIGTERM, on_signal);
+    sigaction(SIGINT, &(struct sigaction){.sa_handler = on_signal, .sa_flags = SA_RESTART}, NULL);
+    sigaction(SIGTERM, &(struct sigaction){.sa_handler = on_signal, .sa_flags = SA_RESTART}, NULL);
     if (chronik_node_open(argv[1], NULL, NULL, &err, &node)) {
         fprintf(stderr, "%s\n", err.text);
         return 1;
