@@ -180,7 +180,9 @@ int ctl_group_list(const ctl *c) {
     const bool lacks_groups = lacks_coordinators(&cluster, cluster.node_count == all.node_count);
     if (lacks_groups)
         ctl_note("groups may be missing: a coordinator does not answer; see 'chronik-ctl cluster status'");
-    ctl_table *t = ctl_table_new("group|state|#partitions|#lag|type");
+    bool typed = ctl_json; /* scripts take the last column of classic groups for the lag */
+    for (int i = 0; i < count; i++) typed |= strcmp(groups[i].type, "classic") != 0;
+    ctl_table *t = ctl_table_new(typed ? "group|state|#partitions|#lag|type" : "group|state|#partitions|#lag");
     for (int i = 0; i < count; i++) {
         int64_t lag = 0;
         bool known = true;
@@ -192,7 +194,7 @@ int ctl_group_list(const ctl *c) {
         ctl_cell(t, "%s", groups[i].state);
         ctl_cell_number(t, true, own[i].count);
         ctl_cell_number(t, known, lag);
-        ctl_cell(t, "%s", groups[i].type);
+        if (typed) ctl_cell(t, "%s", groups[i].type);
     }
     ctl_table_print(t, NULL);
     return lacks_ends || lacks_groups ? CTL_FAILED : CTL_OK;

@@ -80,7 +80,7 @@ def do_tasks(address):
             address, 'consume', 'events', '--json').splitlines())] == [('order-7', 'paid')]),
         'consume events --from': ('', lambda seen: re.fullmatch(r'20\S+Z events/\d/0 order-7  paid\n', seen)),
         'consume events --group': ('', lambda seen: seen == 'paid\n' and lag() == {'readers': 0}),
-        'group list': ('', lambda seen: re.search(r'^readers +\w+ +\d +0 +classic$', seen, re.M)),
+        'group list': ('', lambda seen: re.search(r'^readers +\w+ +\d +0$', seen, re.M)),
         'group reset': ('y\n', lambda seen: 'PARTITION  FROM  TO  END' in seen and lag() == {'readers': 1}),
         'config set': ('', lambda seen: ctl(address, 'config', 'get', 'events', 'retention.ms') == '604800000\n'),
         'produce copy --json': ('', lambda seen: re.search(' order-7  paid$', ctl(address, 'consume', 'copy', '--long'), re.M)),
