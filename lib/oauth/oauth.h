@@ -52,7 +52,7 @@ typedef struct cnk_oauth_check { /* the caller zeroes it, and sets the first two
     uint64_t generation; /* of the keys that were used */
     int code;
     uint64_t fetch;    /* the number of the fetch that this token has caused; 0: none */
-    uint64_t until_ns; /* it waits no longer */
+    uint64_t until_ns; /* the end of its wait */
 } cnk_oauth_check;
 
 void cnk_oauth_verify(cnk_oauth *oauth, cnk_oauth_check *check);
