@@ -82,7 +82,7 @@ static void on_abort(int signal) {
 }
 
 int sim_main(const sim_program *program, int argc, char **argv) {
-    options o = {.seeds = program->seeds / SHARE, .from = sim_first_seed()};
+    options o = {.seeds = (program->seeds + SHARE - 1) / SHARE, .from = sim_first_seed()};
     if (!parse(program, argc, argv, &o)) return 2;
     /* Each world takes large buffers, of which it touches little: clearing 2 MiB for that was a third of all the time. */
     (void)prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
