@@ -11,6 +11,7 @@
 #define CNK_CONF_OPTIONS_H
 
 #include "conf/options_groups.h"
+#include "conf/options_schemas.h"
 #include "conf/options_store.h"
 #include "conf/options_tokens.h"
 #include "conf/options_trace.h"
@@ -127,6 +128,7 @@
     X(TELEMETRY_MAX, NET, "telemetry.max.bytes",                                                                      \
       BYTES, "1048576", 1, CNK_INT32_MAX, "", 0, "",                                                                  \
       "The most that a client may push of its metrics at once, also when unpacked. No more than 4 MiB count.")        \
+    CNK_CONF_SCHEMA_OPTIONS(X)                                                                                        \
     CNK_CONF_TRACE_OPTIONS(X)                                                                                         \
     /* the write-ahead log */                                                                                         \
     X(WAL_PROFILE, STORAGE, "wal.profile", CHOICE, "adaptive", 0, 0, "adaptive|low|medium|high|ultra", 0, "",         \

@@ -21,6 +21,7 @@ typedef struct cnk_rest {
     struct user_change *user_changes; /* admin_users.c's, under way */
     struct options_change *changes;   /* admin.c's changes of options, under way */
     cnk_list sql_calls;               /* sql.c's, under way */
+    cnk_list registry_calls;          /* likewise, of registry.c */
     bool nodes_change;                /* a change of the cluster's nodes is under way, … */
     cnk_http_conn *nodes_waiter;      /* … for this client; NULL: it has gone */
 } cnk_rest;

@@ -101,6 +101,8 @@ struct cnk_runtime {
     struct cnk_client *client;
     struct cnk_transport *transport;
 
+    struct cnk_registry *registry; /* the schemas; NULL before the broker opens and after it closes */
+
     /* lifetime */
     _Atomic uint64_t calls_open; /* work that a stop waits for */
     _Atomic uint64_t

@@ -18,7 +18,7 @@ enum {
     TRANSPORT_SEND_SMALL_BYTES = 64 << 10, /* responses up to this size always go */
     TRANSPORT_IOV_MAX = 64,                /* pieces in one send */
     TRANSPORT_ADDRESS_TEXT = 96,
-    TRANSPORT_LISTENERS_MAX = CNK_CONF_LISTENERS_MAX + 4,
+    TRANSPORT_LISTENERS_MAX = CNK_CONF_LISTENERS_MAX + 5,
     TRANSPORT_FRESH_MAX = 512,  /* a shard's connections before their handshake or login; one more ends the oldest */
     TRANSPORT_FRESH_MS = 30000, /* for both */
     TRANSPORT_HELD_MAX = 16,    /* sockets over their address's quota that wait to be closed */
@@ -89,7 +89,7 @@ typedef struct transport_listener {
 
 struct cnk_transport {
     cnk_runtime *rt;
-    struct cnk_http_server *http;                         /* gets the connections of HTTP's listeners */
+    struct cnk_http_server *http, *registry_http;                         /* gets the connections of HTTP's listeners */
     void (*shard_closed)(const cnk_runtime_shard *shard); /* a draining shard has nothing open; on its thread */
     cnk_transport_shard *shards;
     _Atomic size_t next_shard; /* for the next connection */

@@ -1,0 +1,17 @@
+/* The rows of options.h for schemas and their registry. */
+#ifndef CNK_CONF_OPTIONS_SCHEMAS_H
+#define CNK_CONF_OPTIONS_SCHEMAS_H
+
+/* clang-format off */
+#define CNK_CONF_SCHEMA_OPTIONS(X)                                                                                    \
+    X(REGISTRY, NET, "schema.registry", CHOICE, "auto", 0, 0, "auto|on|off", 0, "",                                   \
+      "Whether this node serves the schema registry. auto: yes, but without changes if another registry is in use. "  \
+      "on: with changes in any case. See chronik-schemas(7).")                                                        \
+    X(REGISTRY_PORT, NET, "schema.registry.port", PORT, "", 0, 65535, "", 0, "",                                      \
+      "A port for the schema registry alone, such as 8081. Unset: it is served only below /registry at http.port.")   \
+    X(REGISTRY_URL, NET, "schema.registry.url", TEXT, "", 0, 4000, "URL", SECRET, "",                                 \
+      "A registry elsewhere that has the records' schemas, like https://user:password@host:8081. Unset: they come "   \
+      "from the topic _schemas.")
+/* clang-format on */
+
+#endif
