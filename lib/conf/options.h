@@ -86,7 +86,7 @@
       "user or authorizer. Else requests from this machine alone may.")                                               \
     X(CONSOLE_READ_ONLY, NET, "console.read.only", BOOL, "false", 0, 0, "", 0, "",                                    \
       "Whether the web page changes nothing: it offers no actions, and changes from browsers are refused.")           \
-    X(CONSOLE_HISTORY, NET, "console.history.interval.ms", INT, "30000", 0, 3600000, "", 0, "",                       \
+    X(CONSOLE_HISTORY, NET, "console.history.interval.ms", MS, "30000", 0, 3600000, "", 0, "",                        \
       "The time between two points in the web page's charts of rate and lag. They have 120 points. 0: no charts.")    \
     X(METRICS_PORT, NET, "metrics.port", PORT, "", 0, 65535, "", 0, "",                                               \
       "One more port for /metrics. Unset: none.")                                                                     \
