@@ -340,6 +340,9 @@
       "While it changes, give two, with a comma between them.")                                                      \
     X(RACK, CLUSTER, "broker.rack", TEXT, "", 0, 63, "", 0, "",                                                       \
       "This node's rack or zone. A partition's replicas go to different ones where they can. Give all nodes one, or none.") \
+    X(REPLICA_SELECTOR, CLUSTER, "replica.selector.class", CHOICE, "none", 0, 0,                                      \
+      "none|rack|org.apache.kafka.common.replica.RackAwareReplicaSelector", 0, "",                                    \
+      "With rack, or Kafka's class, a consumer with client.rack reads from the replica in its own rack.")             \
     X(SCRUB_MS, CLUSTER, "log.scrub.interval.ms", MS, "7d", 0, CNK_INT64_MAX / 4000000, "", 0, "",                    \
       "The pause between two readings of all packs of a node, which find damage while others can repair it. 0: never.") \
     X(INTER_BROKER, CLUSTER, "security.inter.broker.protocol", CHOICE, "PLAINTEXT", 0, 0, "PLAINTEXT|SSL|SASL_PLAINTEXT|SASL_SSL", 0, "",\

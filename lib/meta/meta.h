@@ -425,8 +425,9 @@ typedef struct cnk_meta_image {
     uint64_t version; /* the index of the last entry applied */
     cnk_uuid cluster_id;
     size_t topic_count;
-    cnk_meta_topic **by_name; /* sorted bytewise; also topics that are still being created */
-    cnk_meta_topic **by_id;   /* sorted */
+    cnk_meta_topic **by_name;   /* sorted bytewise; also topics that are still being created */
+    cnk_meta_topic **by_id;     /* sorted */
+    cnk_meta_topic **by_stream; /* sorted by the stream of partition 0 */
     size_t broker_count;
     cnk_meta_broker **brokers; /* sorted by node; only those for whom something is set */
     cnk_meta_nodes *nodes;     /* NULL: it is a single node */
@@ -503,6 +504,8 @@ static inline bool cnk_meta_topic_whole(const cnk_meta_topic *topic) {
 /* Also topics that are being created. */
 const cnk_meta_topic *cnk_meta_topic_any(const cnk_meta_image *image, const char *name, size_t len);
 const cnk_meta_topic *cnk_meta_topic_any_by_id(const cnk_meta_image *image, const cnk_uuid *id);
+const cnk_meta_topic *cnk_meta_topic_any_by_stream(const cnk_meta_image *image, uint64_t stream,
+                                                   int32_t *ret_partition);
 
 /* 0, or EINVALIDTOPIC with Kafka's sentence in err. */
 int cnk_topic_name_check(const char *name, size_t len, chronik_error *err);

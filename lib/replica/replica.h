@@ -89,6 +89,7 @@ typedef struct cnk_replica_shard_options {
     void (*gave_up)(void *arg, cnk_replica *replica, uint64_t entries);
     /* The message's sender has a log that contradicts this replica's. The call must not free the replica. May be NULL. */
     void (*differs)(void *arg, cnk_replica *replica, cnk_replica_difference what, const chronik_raft_message *message);
+    void (*woken)(void *arg, cnk_replica *replica); /* its group sleeps no more. May be NULL */
     /* May states have the tags of terms? Earlier releases refuse such states. NULL: no. */
     bool (*saves_tags)(void *arg);
     uint32_t tick_ms;     /* 0: CNK_REPLICA_TICK_MS */
@@ -128,6 +129,8 @@ typedef struct cnk_replica_events {
      * error keeps it out. The other: commands above the index are gone, and what comes in their place follows. */
     int (*received)(void *arg, cnk_replica *replica, uint64_t index, const uint8_t *command, size_t len);
     void (*taken_back)(void *arg, cnk_replica *replica, uint64_t last_index_kept);
+    /* Does anything on this follower wait for commits? If not, the leader may tell of them later. NULL: yes. */
+    bool (*has_readers)(void *arg);
 } cnk_replica_events;
 
 /* Takes a recovered stream. Blocks (it may read a configuration or commands). No event but restore and apply is
@@ -182,6 +185,7 @@ void cnk_replica_shard_back(cnk_replica_shard *shard, uint64_t member); /* it is
 /* This node has lost entries that it had synced: until its replicas have caught up, they make no majority in elections. */
 void cnk_replica_shard_unsure(cnk_replica_shard *shard);
 size_t cnk_replica_shard_unsure_count(const cnk_replica_shard *shard); /* those that have not caught up yet */
+bool cnk_replica_shard_is_crowded(const cnk_replica_shard *shard);     /* hundreds of its groups are awake */
 /* Stands for election now, where nobody leads, and votes are not under way already. */
 void cnk_replica_stand(cnk_replica *replica);
 /* As the leader sees a member: up to which index it has the log. ENOTLEADER, ENOTFOUND. */
@@ -319,6 +323,9 @@ int32_t cnk_replica_leader(const cnk_replica *replica); /* node id; -1: unknown 
 const cnk_replica_config *cnk_replica_config_of(const cnk_replica *replica);
 bool cnk_replica_is_new(const cnk_replica *replica); /* has no configuration yet: INIT is all that there is */
 uint64_t cnk_replica_commit_index(const cnk_replica *replica);
+/* A majority has synced the entries up to here. The commit index follows once this disk has them. */
+uint64_t cnk_replica_decided_index(const cnk_replica *replica);
+bool cnk_replica_is_asleep(const cnk_replica *replica);
 uint64_t cnk_replica_released_index(const cnk_replica *replica); /* entries up to it have left the WAL */
 uint64_t cnk_replica_first_index(const cnk_replica *replica); /* that is wanted: what lies before it has been deleted */
 
@@ -384,6 +391,7 @@ enum cnk_replica_bug {
     CNK_REPLICA_BUG_UNTAGGED,          /* the tags of terms are not compared */
     CNK_REPLICA_BUG_ANY_VOTE,          /* a candidate counts a voter whose committed entries it lacks */
     CNK_REPLICA_BUG_CUTS_UNTOLD,       /* a truncation is not told if the append after it fails */
+    CNK_REPLICA_BUG_TICKS_ON,          /* groups time out while their messages wait in a backlog */
     CNK_REPLICA_BUG_SLEEPS_ON          /* a silent node wakes nobody */
 };
 extern enum cnk_replica_bug cnk_replica_bug;

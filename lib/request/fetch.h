@@ -41,6 +41,8 @@ typedef struct cnk_fetch_want {
     int error;
     int64_t high_watermark, last_stable, log_start;
     cnk_leader leader;
+    int32_t read_replica;                /* to which the reader is sent; -1: none */
+    bool from_follower;                  /* this node serves it as a follower in the reader's rack */
     size_t slice_first, slice_count;     /* in the subfetch */
     uint32_t hot_bytes, first_bytes;     /* first_bytes: of the first batch */
     uint32_t cold_bytes;                 /* of the pieces, or a hint */
@@ -71,7 +73,10 @@ struct cnk_subfetch {
     uint64_t pinned;          /* bytes that count against the owner's cap */
     uint64_t tenant, counted; /* of the fetch; the bytes in its share of that cap */
     uint64_t bytes;           /* hot and cold, of all wants */
-    bool any_error;
+    bool any_error, any_redirect;
+    const char *rack; /* of the fetch */
+    cnk_text listener;
+    cnk_barrier barrier;
     bool read_committed, any_replica;
     bool woken;          /* the owner's: WAKE is out, nothing more to say */
     uint64_t wakes_sent; /* the owner's */

@@ -21,6 +21,8 @@ typedef struct cnk_fetch_part {
     size_t slice_count;
     uint32_t bytes; /* of all slices */
     bool put_off; /* there seem to be batches, but the answer has none: it had no room, or they have moved. Ask again */
+    bool redirected; /* the answer has no records: the reader is to ask the node `read_replica` */
+    int32_t read_replica;
     size_t aborted_count; /* read_committed: aborted transactions, by first offset */
     const struct cnk_log_aborted *aborted;
     /* the broker's */
@@ -36,6 +38,7 @@ struct cnk_fetch {
     uint32_t min_bytes, bytes_max;
     bool read_committed;
     bool any_replica; /* also where another node leads: what has been committed, as far as this one knows */
+    const char *rack; /* the reader's: a follower there may serve it (request/rack_reads.h). NULL: none */
     bool local;       /* never forwarded */
     bool one_try;     /* forwarded: ends with ELEADERUNAVAILABLE instead of waiting for a leader */
     bool

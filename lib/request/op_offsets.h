@@ -33,6 +33,7 @@ typedef struct cnk_list_offsets_part {
     /* the broker's */
     chronik_post post;
     cnk_list node;
+    cnk_barrier barrier;
     cnk_list_offsets *op;
     int64_t from;   /* a timestamp is looked up from here on */
     uint32_t doubt; /* cnk_shard_route_doubtful's */

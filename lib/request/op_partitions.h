@@ -20,6 +20,7 @@ typedef struct cnk_delete_records_part {
     /* the broker's */
     chronik_post post;
     cnk_list node;
+    cnk_barrier barrier;
     cnk_delete_records *op;
     uint64_t rows;
 } cnk_delete_records_part;
@@ -53,6 +54,7 @@ typedef struct cnk_describe_part {
     size_t producer_count;
     /* the broker's */
     chronik_post post;
+    cnk_barrier barrier;
     cnk_describe *op;
 } cnk_describe_part;
 

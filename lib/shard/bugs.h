@@ -54,6 +54,13 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_WATCH_RESERVES, /* a forwarded long poll keeps its memory while it watches */
     CNK_BROKER_BUG_WATCH_LOST,     /* a watch does not fire when its link ends */
     CNK_BROKER_BUG_ABORTED_UNTOLD, /* a forwarded fetch lacks the aborted transactions */
+    /* Early acknowledgements, and reading from followers. */
+    CNK_BROKER_BUG_READS_EARLY,     /* a read does not wait for batches that were acknowledged early */
+    CNK_BROKER_BUG_ACKS_FOR_EVER,   /* a leader acknowledges early however long its disk hangs */
+    CNK_BROKER_BUG_COUNTS_UNSYNCED, /* the leader's unsynced copy counts for min.insync.replicas */
+    CNK_BROKER_BUG_FOLLOWER_RESETS, /* a follower says that an offset is out of range */
+    CNK_BROKER_BUG_STALE_SERVES,    /* a follower that is cut off keeps its readers */
+    CNK_BROKER_BUG_NAMES_EARLIER,   /* readers are sent to a node of an earlier release */
     /* State machines. */
     CNK_BROKER_BUG_STALE_READ,      /* a read asks this node's replica for the log's end */
     CNK_BROKER_BUG_MIXED_SNAPSHOTS, /* a snapshot's pieces are appended without a comparison */

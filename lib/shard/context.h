@@ -41,6 +41,14 @@ typedef struct cnk_deadline {
     void (*fire)(struct cnk_deadline *deadline);
 } cnk_deadline;
 
+/* The broker's: a part waits until this node has synced the batches that it has acknowledged (shard/early_ack.h). */
+typedef struct cnk_barrier { /* zeroed at first */
+    cnk_list node;
+    chronik_post *post;
+    uint64_t rows;
+    bool passed;
+} cnk_barrier;
+
 /* How a part of an operation finds its partition. */
 typedef struct cnk_route {
     /* asked */

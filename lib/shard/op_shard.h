@@ -48,6 +48,7 @@ typedef enum cnk_queue_stat {
 
 typedef struct cnk_shard_stats {
     uint64_t produce_parts, produce_bytes, produce_records, fetch_parts, fetch_bytes, fetch_cold_bytes;
+    uint64_t fetch_follower_bytes, early_acks;
     uint64_t fetch_ahead_bytes; /* of the cold ones: were being read, or had been, when they were asked for */
     uint64_t stored_records;    /* committed */
     uint64_t partitions, connections, producers, waiting_parts, waiting_fetches, pinned_bytes, cold_bytes;

@@ -85,6 +85,19 @@ typedef struct cnk_partition {
         cnk_list waiting; /* wants that wait for data */
     } fetch;
     struct {
+        uint64_t index; /* the last entry that was acknowledged before this disk had it */
+    } early_ack;
+    struct {
+        uint64_t read_ns;    /* the last fetch of this replica as a follower */
+        uint64_t shunned_ns; /* until then no reader is sent to the node `shunned` */
+        int32_t shunned;
+        bool serving; /* readers of this rack may be waiting */
+    } rack_reads;
+    struct {
+        cnk_list node; /* in a list of the shard's rounds */
+        uint32_t round;
+    } rounds;
+    struct {
         cnk_list armed; /* of those who have read all */
     } watch;
     struct {
@@ -199,6 +212,12 @@ struct cnk_shard {
         } forwarded;
     } fetch;
     struct {
+        uint64_t oldest_rows, oldest_ns; /* the port's rows at the oldest such answer that is not synced */
+        uint64_t rows, ns;               /* likewise, at the newest */
+        cnk_list held;                   /* cnk_barrier, by rows */
+        cnk_deadline lapse;
+    } early_ack;
+    struct {
         cnk_list due; /* watchers of this shard, with watches that have fired */
     } watch;
     struct {
@@ -263,7 +282,7 @@ struct cnk_shard {
     struct {
         cnk_counter produce_parts, produce_bytes, produce_records, fetch_parts, fetch_bytes, fetch_cold_bytes;
         cnk_counter partitions, connections, producers, waiting_parts, waiting_fetches, pinned_bytes, cold_bytes;
-        cnk_counter stored_records, fetch_ahead_bytes;
+        cnk_counter stored_records, fetch_ahead_bytes, fetch_follower_bytes, early_acks;
         cnk_counter pinned_refused, cold_refused, parts_refused, producers_evicted;
         cnk_counter damaged_places, expired_bytes, dirty_permille;
         cnk_counter forward_calls, forward_retries, forward_failures, forward_served;
