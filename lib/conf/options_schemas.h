@@ -11,7 +11,9 @@
       "A port for the schema registry alone, such as 8081. Unset: it is served only below /registry at http.port.")   \
     X(REGISTRY_URL, NET, "schema.registry.url", TEXT, "", 0, 4000, "URL", SECRET, "",                                 \
       "A registry elsewhere that has the records' schemas, like https://user:password@host:8081. Unset: they come "   \
-      "from the topic _schemas.")
+      "from the topic _schemas.")                                                                                     \
+    X(REGISTRY_AUTHORITIES, NET, "schema.registry.ssl.ca.location", TEXT, "", 0, 4000, "path", 0, "",                 \
+      "The PEM file with the authority of the certificate at schema.registry.url. Unset: the system's authorities.")
 /* clang-format on */
 
 #endif

@@ -102,6 +102,7 @@ struct cnk_runtime {
     struct cnk_transport *transport;
 
     struct cnk_registry *registry; /* the schemas; NULL before the broker opens and after it closes */
+    struct cnk_decode *decode;     /* finds the schemas of records; likewise */
 
     /* lifetime */
     _Atomic uint64_t calls_open; /* work that a stop waits for */
