@@ -25,6 +25,7 @@ typedef struct cnk_founding { /* what a node has written down */
     cnk_voters nodes;
     bool proofs;     /* nodes prove who they are (proof.h); who does not is refused */
     cnk_uuid secret; /* that was drawn for it; zero: none, or this node is not told */
+    bool shards;     /* all nodes know links between shards, so each may run several */
 } cnk_founding;
 
 typedef struct cnk_stranger { /* who has an empty directory, and wants to be a node of the cluster */
@@ -40,6 +41,8 @@ void cnk_stranger_read(cnk_reader *r, cnk_stranger *ret_at);
 #define CNK_FOUND_KNOWS_PROOFS 1u /* earlier releases have no bits, and nothing that follows them */
 #define CNK_FOUND_PROOFS 2u       /* `proofs` of the founding */
 #define CNK_FOUND_REFUSES 4u      /* the question came without a right proof */
+#define CNK_FOUND_KNOWS_SHARDS 64u
+#define CNK_FOUND_SHARDS 128u /* `shards` of the founding */
 
 typedef struct cnk_found_say {
     cnk_uuid directory; /* the speaker's */

@@ -125,6 +125,8 @@ typedef struct cnk_meta_leader {
     atomic_int_least64_t
         held_since_ms; /* readers of committed records wait for a transaction; wall clock; -1: they do not */
     cnk_counter messages_in, bytes_in, bytes_out; /* appended by producers, answered to consumers, since the start */
+    _Atomic uint16_t out_of_sync;                 /* a bit for each of the partition's replicas: shard/isr.c */
+    atomic_bool damage_stays;                     /* readers need not wait for a repair: shard/damage.c */
 } cnk_meta_leader;
 
 static inline cnk_leader cnk_leader_of(const cnk_meta_leader *l) {

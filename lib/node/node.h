@@ -55,6 +55,7 @@ struct chronik_node {
 
     /* threads and I/O */
     node_thread *threads;
+    size_t thread_count; /* the start may lower rt.shard_count below it */
     const chronik_loop **loops;
     bool host_loops;
     chronik_io *own_io; /* NULL: the host's */

@@ -379,6 +379,10 @@ enum cnk_replica_bug {
     CNK_REPLICA_BUG_UNREADY,           /* the log takes no memory for entries that come from a leader */
     CNK_REPLICA_BUG_ALL_WAIT,          /* entries without data wait for room, too */
     CNK_REPLICA_BUG_WAITS_ON,          /* a message waits for room for ever, and all that is behind it */
+    CNK_REPLICA_BUG_SURE_BY_SHARD,     /* the first shard whose replicas are sure deletes the mark of a torn end */
+    CNK_REPLICA_BUG_PAIR_UNTOLD,       /* only shard 0 hears that its node runs on an older copy of its data */
+    CNK_REPLICA_BUG_PAIR_TRUSTED,      /* a shard counts as alive while its node beats */
+    CNK_REPLICA_BUG_KEEPS_COUNT,       /* a restarted node is taken to have as many shards as before */
     CNK_REPLICA_BUG_SAME_NAME,         /* a replica that comes back to a node has the name that it had */
     CNK_REPLICA_BUG_COPY_EARLY,        /* a copy takes part before a checkpoint has its state */
     CNK_REPLICA_BUG_SUCCEEDS_EARLY,    /* a replica is dropped before a checkpoint has the copy that replaces it */

@@ -61,6 +61,9 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_FOLLOWER_RESETS, /* a follower says that an offset is out of range */
     CNK_BROKER_BUG_STALE_SERVES,    /* a follower that is cut off keeps its readers */
     CNK_BROKER_BUG_NAMES_EARLIER,   /* readers are sent to a node of an earlier release */
+    /* Shards in a cluster. */
+    CNK_BROKER_BUG_CONFIRMS_OLD, /* a shard counts as confirmed before it has the confirmed image */
+    CNK_BROKER_BUG_FIRST_PORT,   /* only shard 0's writes show that the disk hangs */
     /* State machines. */
     CNK_BROKER_BUG_STALE_READ,      /* a read asks this node's replica for the log's end */
     CNK_BROKER_BUG_MIXED_SNAPSHOTS, /* a snapshot's pieces are appended without a comparison */

@@ -6,6 +6,7 @@
 
 struct cnk_cluster_call;
 
+/* Functions that take the broker are for shard 0's thread. Those that take a shard are for that shard's. */
 bool cnk_broker_node_up(const cnk_broker *broker, int32_t node);
 /* Clients are told of it. They drop their connections to a node that is not listed, so a short break between nodes does not count. */
 bool cnk_broker_node_listed(const cnk_broker *broker, int32_t node);
@@ -35,5 +36,12 @@ int32_t cnk_broker_upgrade_lacks(const cnk_broker *broker, const cnk_meta_image 
 
 /* Shard 0's thread, before a stop: some partition has no majority in sync without this node, but will when others have caught up. */
 bool cnk_broker_is_needed(const cnk_broker *broker);
+
+bool cnk_shard_node_up(const cnk_shard *shard, int32_t node);
+bool cnk_shard_node_listed(const cnk_shard *shard, int32_t node);
+bool cnk_shard_node_ended(const cnk_shard *shard, int32_t node);
+int32_t cnk_shard_controller(const cnk_shard *shard);
+bool cnk_shard_in_sync(const cnk_shard *shard, const cnk_meta_partition *partition, int32_t node);
+struct cnk_cluster *cnk_shard_cluster(const cnk_shard *shard);
 
 #endif

@@ -37,7 +37,10 @@ typedef struct cnk_broker_options {
         *addresses; /* where they reach all of them at first, as many as nodes; borrowed for the broker's life */
     const chronik_loop *const *loops; /* one for each shard; borrowed for the broker's life */
     size_t shard_count;
-    int32_t num_partitions; /* defaults for new topics */
+    bool by_range;       /* shards own streams as replica/ranges.h says. A cluster needs this for several shards */
+    bool shards_allowed; /* the cluster is known to allow several */
+    void (*allows_shards)(void *arg); /* shard 0's thread: it does from here on. That should be written down */
+    int32_t num_partitions;           /* defaults for new topics */
     int16_t default_replication_factor;
     bool
         replication_implied; /* nobody has asked for so many: a single node's cluster makes do with one until it has grown */

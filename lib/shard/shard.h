@@ -159,6 +159,11 @@ struct cnk_shard {
     const chronik_loop *loop;
     cnk_replica_shard *replicas;
     cnk_coord_shard *coord_shard;
+    struct cnk_nodes *nodes; /* NULL: a single node */
+    struct {
+        _Atomic unsigned raised; /* cnk_signal; any thread */
+        chronik_post post;
+    } signals;
     cnk_meta_image *image;
     bool stopping, fenced, closing; /* closing: the loops are at rest */
     bool impatient;                 /* it has said that not all voters came in time */
@@ -302,11 +307,13 @@ typedef struct cnk_shard_hooks {
     /* On each shard: the metadata has changed. Takes the reference. */
     void (*image_apply)(cnk_shard *shard, cnk_meta_image *image);
     int (*create_internal_topic)(cnk_shard *shard, const char *name, cnk_wait *wait); /* admin/internal_topic.h */
-    /* On shard 0, and only in a cluster. */
+    /* On each shard, and only in a cluster. */
+    void (*signalled)(struct cnk_nodes *nodes, unsigned signals); /* shard/messages.h */
     void (*metadata_changed)(struct cnk_nodes *nodes);
+    void (*serve_rpc)(struct cnk_nodes *nodes, const struct cnk_asked *asked, cnk_reader question);
+    /* On shard 0, and only in a cluster. */
     void (*read_index_answered)(struct cnk_nodes *nodes);
     bool (*forward_admin)(struct cnk_admin *admin); /* to the metadata's leader; false: it is this node */
-    void (*serve_rpc)(struct cnk_nodes *nodes, const struct cnk_asked *asked, cnk_reader question);
     const struct cnk_forward_row *share_row;
 } cnk_shard_hooks;
 
@@ -323,7 +330,7 @@ struct cnk_broker {
     _Atomic uint64_t
         store_ours_ns; /* until then the object store is this node's, as far as is known; 0: it has to be asked */
     struct cnk_backups *copier; /* NULL: the data directory is not copied */
-    struct cnk_nodes *nodes;    /* NULL: there is no other */
+    struct cnk_nodes *nodes;    /* shard 0's; NULL: a single node */
     void (*stopped)(void *arg, int code);
     void *stopped_arg;
     size_t shards_draining;

@@ -63,6 +63,7 @@ typedef struct cnk_transport_shard { /* its thread's */
     bool closed;
     cnk_counter conn_count, accepted, received_bytes, sent_bytes, closed_for[TRANSPORT_CLOSE_REASONS];
     cnk_kafka_counts counts;
+    struct transport_peers *links; /* to other nodes; NULL: a single node */
 } cnk_transport_shard;
 
 typedef struct transport_listener {
@@ -89,7 +90,7 @@ typedef struct transport_listener {
 
 struct cnk_transport {
     cnk_runtime *rt;
-    struct cnk_http_server *http, *registry_http;                         /* gets the connections of HTTP's listeners */
+    struct cnk_http_server *http, *registry_http;         /* gets the connections of HTTP's listeners */
     void (*shard_closed)(const cnk_runtime_shard *shard); /* a draining shard has nothing open; on its thread */
     cnk_transport_shard *shards;
     _Atomic size_t next_shard; /* for the next connection */

@@ -93,7 +93,10 @@ int cnk_wal_open(const chronik_io *io, const cnk_wal_options *options,
  * and damaged since. Or the log lacks blocks that were synced. Every later start says the same, until the owner has dealt with it. Any thread. */
 bool cnk_wal_was_torn(const cnk_wal *wal);
 void cnk_wal_torn_set(cnk_wal *wal, bool torn); /* for later starts; soon */
-/* Only with `marks_torn`, for streams of the first port: up to this index the stream was committed before the log was opened. 0: not known. */
+/* The same for several owners: the mark stays until each hold is released. Any thread. */
+void cnk_wal_torn_hold(cnk_wal *wal);
+void cnk_wal_torn_release(cnk_wal *wal);
+/* Only with `marks_torn`: up to this index the stream was committed before the log was opened. 0: not known. */
 uint64_t cnk_wal_stream_committed_once(const cnk_wal_stream *stream);
 
 /* The last block that is durable. It never goes back, also not after a crash, unless synced data is lost. Any thread. */
