@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/date.h"
 #include "search/zone.h"
 
 typedef struct cnk_date_rules {
@@ -27,10 +28,6 @@ bool cnk_date_of_value(cnk_text text, int64_t *ret_ms);
 /* Seconds or milliseconds since 1970, in any spelling of a number. */
 bool cnk_date_of_epoch(cnk_text text, bool seconds, int64_t *ret_ms);
 bool cnk_date_is_meant(cnk_text text); /* it begins like a date, or like date math */
-
-/* Days since 1970 of a date in the Gregorian calendar, and back. Months may lie outside of 1 to 12. */
-int64_t cnk_date_days(int64_t year, int64_t month, int64_t day);
-void cnk_date_of_days(int64_t days, int64_t *year, int64_t *month, int64_t *day);
 
 /* When the unit (y M w d h m s) began that the time is in, and the same so many units later; of UTC, or of a local time given as if it were. */
 int64_t cnk_date_start(int64_t ms, char unit);
