@@ -250,7 +250,7 @@ int cnk_admin_refuse(cnk_admin_item *item, int code, const char *format, ...) {
 
 int cnk_admin_check_nodes(const cnk_admin *admin, cnk_admin_item *item, const cnk_topic_assignment *a) {
     const cnk_broker *broker = admin->home->broker;
-    const cnk_voters all = cnk_shard_peers_of(broker, broker->shards[0].image);
+    const cnk_node_set all = cnk_shard_peers_of(broker, broker->shards[0].image);
     if (a->node_count == 0)
         return cnk_admin_refuse(item, CHRONIK_EINVALIDASSIGNMENT,
                                 "The manual partition assignment includes an empty replica list.");

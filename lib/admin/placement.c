@@ -12,7 +12,7 @@ uint8_t cnk_admin_place_rack(const cnk_meta_image *image, int32_t id) {
 }
 
 cnk_placer cnk_admin_placer_of(const cnk_broker *broker, const cnk_meta_image *image) {
-    const cnk_voters nodes = cnk_shard_peers_of(broker, image);
+    const cnk_node_set nodes = cnk_shard_peers_of(broker, image);
     cnk_placer p = {.count = nodes.count ? nodes.count : 1};
     p.node[0].id = broker->options.node_id;
     p.node[0].up = true;

@@ -278,8 +278,8 @@ static int check_layout(const cnk_admin *admin, cnk_admin_item *item) {
     item->replication_made = item->replication == -1 ? o->default_replication_factor : item->replication;
     const own_topic *own = own_topic_of(admin, item);
     /* By the image that the topic is written by: a node that has just been proposed decides whether it may still grow. */
-    const cnk_voters all = cnk_shard_peers_of(admin->home->broker,
-                                              cnk_meta_image_head(cnk_publisher_meta(admin->home->broker->publisher)));
+    const cnk_node_set all = cnk_shard_peers_of(
+        admin->home->broker, cnk_meta_image_head(cnk_publisher_meta(admin->home->broker->publisher)));
     const int nodes = all.count > 0 ? all.count : 1;
     if (item->replication == -1 && item->replication_made > nodes && o->replication_implied && o->nodes.count == 1)
         item->replication_made = 1; /* it gets more when the cluster has grown */

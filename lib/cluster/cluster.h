@@ -29,7 +29,7 @@
 #include "wal/wal.h"
 
 /* Named limits (T8). */
-#define CNK_CLUSTER_NODES_MAX CNK_REPLICA_VOTERS_MAX      /* all vote on the metadata */
+#define CNK_CLUSTER_NODES_MAX CNK_META_NODES_MAX
 #define CNK_CLUSTER_NODES_EARLIER 7                       /* that releases bear whose beats have no incarnation */
 #define CNK_CLUSTER_FRAME_BYTES_MAX (UINT32_C(300) << 20) /* one batch, and what stands around it */
 #define CNK_CLUSTER_FRAME_BYTES (1u << 20)                /* of data that are put into one frame */
@@ -122,6 +122,7 @@ int cnk_cluster_node_set(cnk_cluster *cluster, const cnk_voter *who);
 bool cnk_cluster_has(const cnk_cluster *cluster, int32_t node); /* another node that was set, and is not gone */
 /* A fresh directory that has asked, within the last seconds, whether it is in the cluster, at the address of this node. */
 bool cnk_cluster_stranger(const cnk_cluster *cluster, int32_t node, cnk_stranger *ret_stranger);
+void cnk_cluster_stranger_heard(cnk_cluster *cluster, const cnk_stranger *who);
 uint64_t cnk_cluster_stranger_heard_ns(const cnk_cluster *cluster, int32_t node); /* its last question; 0: none */
 bool cnk_cluster_stranger_at(const cnk_cluster *cluster, size_t place,
                              cnk_stranger *ret_stranger); /* 0 to CNK_CLUSTER_NODES_MAX - 1 */

@@ -32,7 +32,11 @@ typedef struct cnk_stranger { /* who has an empty directory, and wants to be a n
     cnk_voter who;
     char host[256]; /* where it is reached */
     uint16_t kafka, wal, raft;
-    bool proven; /* it has proved cluster.secret; the receiver sets this */
+    /* The receiver sets the rest. */
+    bool proven;       /* it has proved cluster.secret */
+    bool relayed;      /* it has asked another node, not this one */
+    uint8_t role;      /* a cnk_node_role */
+    uint64_t since_ns; /* this directory's first question */
 } cnk_stranger;
 
 void cnk_stranger_write(const cnk_stranger *at, cnk_writer *w); /* all but `who` */
@@ -42,7 +46,8 @@ void cnk_stranger_read(cnk_reader *r, cnk_stranger *ret_at);
 #define CNK_FOUND_PROOFS 2u       /* `proofs` of the founding */
 #define CNK_FOUND_REFUSES 4u      /* the question came without a right proof */
 #define CNK_FOUND_KNOWS_SHARDS 64u
-#define CNK_FOUND_SHARDS 128u /* `shards` of the founding */
+#define CNK_FOUND_SHARDS 128u  /* `shards` of the founding */
+#define CNK_FOUND_ROLE_SHIFT 4 /* two bits: the asker's role */
 
 typedef struct cnk_found_say {
     cnk_uuid directory; /* the speaker's */

@@ -248,6 +248,7 @@ static int on_founding(cnk_link *l, cnk_reader r) {
     const bool known = who.node >= 0 && !refused && h->names(h->arg, &who);
     says.stranger.who = who;
     says.stranger.proven = proven;
+    says.stranger.role = says.bits >> CNK_FOUND_ROLE_SHIFT & 3;
     if (refused)
         (void)refuse(l, -1, "a node that wants to be let in was refused: it has not the cluster.secret of this one");
     cnk_found_say answer = {.directory = c->options.self.directory,

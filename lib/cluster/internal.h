@@ -88,7 +88,6 @@ static inline bool cnk_cluster_is_dismissed(const cnk_cluster *c, const cnk_vote
     const cnk_cluster_hooks *h = &c->options.hooks;
     return h->is_dismissed && h->is_dismissed(h->arg, who);
 }
-void cnk_cluster_stranger_heard(cnk_cluster *cluster, const cnk_stranger *who);
 void cnk_peer_lost(cnk_peer *peer);  /* told later */
 void cnk_peer_check(cnk_peer *peer); /* is it up? */
 void cnk_peer_beat(cnk_peer *peer);

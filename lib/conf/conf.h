@@ -167,7 +167,8 @@ bool cnk_conf_lists_listeners(const cnk_conf *conf);
 
 /* ---- the nodes of a cluster (peers.c) ---- */
 
-#define CNK_CONF_PEERS_MAX 15
+#define CNK_CONF_PEERS_MAX 128
+#define CNK_CONF_SEEDS_MAX 15 /* a node without a cluster asks so many, the first of its list */
 
 /* default.replication.factor, which is three in a cluster where nobody says otherwise. */
 int64_t cnk_conf_replicas(const cnk_conf *conf, size_t nodes);

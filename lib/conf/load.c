@@ -235,14 +235,17 @@ static int add_peer(const file_walk *w, const file_peer *p, char *text, size_t s
 
 static int set_peers(file_walk *w) {
     enum { PEER_BYTES = 1300 }; /* each address may be nothing but its port */
-    char text[CNK_CONF_PEERS_MAX * PEER_BYTES] = "";
-    for (int i = 0; i < w->peer_count; i++) {
+    char *text = cnk_calloc((size_t)w->peer_count + 1, PEER_BYTES);
+    int rc = 0;
+    if (!text) return cnk_error(w->err, CHRONIK_ENOMEM, 0, "%s: out of memory", w->path);
+    for (int i = 0; i < w->peer_count && !rc; i++) {
         const size_t n = strlen(text);
         if (i > 0) memcpy(text + n, ",", 2);
-        const int rc = add_peer(w, &w->peers[i], text + n + (i > 0), PEER_BYTES - 1);
-        if (rc) return rc;
+        rc = add_peer(w, &w->peers[i], text + n + (i > 0), PEER_BYTES - 1);
     }
-    return cnk_conf_set(w->conf, "cluster.peers", text, CNK_CONF_FROM_FILE, w->peers_at, w->err);
+    if (!rc) rc = cnk_conf_set(w->conf, "cluster.peers", text, CNK_CONF_FROM_FILE, w->peers_at, w->err);
+    cnk_free(text);
+    return rc;
 }
 
 static int take_item(void *arg, const cnk_toml_item *item) {

@@ -338,6 +338,11 @@
     X(CLUSTER_SECRET, CLUSTER, "cluster.secret", TEXT, "", 0, 1023, "", SECRET, "",                                   \
       "By which nodes know each other: the same on each node, 16 characters at least. Where unset, a new cluster makes one. " \
       "While it changes, give two, with a comma between them.")                                                      \
+    X(NODE_ROLE, CLUSTER, "node.role", CHOICE, "all", 0, 0, "all|controller|ingest|query", 0, "",                     \
+      "This node's job in a cluster: a controller votes on the metadata, an ingest node has partitions, and a query " \
+      "node does neither. CHRONIK_ROLE and Kafka's process.roles set it too. See ROLES in chronik-cluster(7).")       \
+    X(VOTER_TIMEOUT, CLUSTER, "cluster.voter.timeout.ms", MS, "10m", 0, CNK_INT64_MAX / 4000000, "", 0, "",           \
+      "An observer replaces a voter of the metadata that has been down for so long. 0: never.")                       \
     X(RACK, CLUSTER, "broker.rack", TEXT, "", 0, 63, "", 0, "",                                                       \
       "This node's rack or zone. A partition's replicas go to different ones where they can. Give all nodes one, or none.") \
     X(REPLICA_SELECTOR, CLUSTER, "replica.selector.class", CHOICE, "none", 0, 0,                                      \

@@ -38,9 +38,11 @@ int cnk_conf_pattern_list(const cnk_conf *conf, cnk_writer *list, chronik_error 
         return cnk_error(err, CHRONIK_EINVAL, 0, "%s: cluster.peers is set, too; give only one of them", at);
     if (!strchr(text, '{') || strpbrk(text, ",@"))
         return cnk_error(err, CHRONIK_EINVAL, 0, "%s: give one address with {n} in it and no id, such as node-{n}", at);
-    for (long n = 0; n < CNK_CONF_PEERS_MAX && !rc; n++)
-        rc = expand(conf, CNK_CONF_CLUSTER_PATTERN, n, n + 1 < CNK_CONF_PEERS_MAX ? ',' : 0, list, err);
-    return rc;
+    const long own = (long)cnk_conf_int(conf, CNK_CONF_NODE_ID) - 1;
+    const long last = own < CNK_CONF_SEEDS_MAX || own >= CNK_CONF_PEERS_MAX ? CNK_CONF_SEEDS_MAX - 1 : own;
+    for (long n = 0; n < CNK_CONF_SEEDS_MAX && n < last && !rc; n++)
+        rc = expand(conf, CNK_CONF_CLUSTER_PATTERN, n, ',', list, err);
+    return rc ? rc : expand(conf, CNK_CONF_CLUSTER_PATTERN, last, 0, list, err);
 }
 
 static int set_id(cnk_conf *conf, const char *host, chronik_error *err) {

@@ -10,7 +10,8 @@ static inline bool cnk_conf_has_pattern(const cnk_conf *conf) {
     return cnk_conf_text(conf, CNK_CONF_CLUSTER_PATTERN)[0] != 0;
 }
 
-/* Appends the list that cluster.peers.pattern stands for, with a NUL: CNK_CONF_PEERS_MAX nodes. EINVAL, ENOMEM. */
+/* Appends the list that cluster.peers.pattern stands for, with a NUL: CNK_CONF_SEEDS_MAX nodes, and this one if it is a later one.
+ * The metadata has the addresses of all others. EINVAL, ENOMEM. */
 int cnk_conf_pattern_list(const cnk_conf *conf, cnk_writer *list, chronik_error *err);
 /* Sets node.id from the host name, unless it is given, and puts the number into the advertised addresses.
  * Without a pattern it does nothing. EINVAL, ENOMEM. */

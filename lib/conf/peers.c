@@ -119,6 +119,8 @@ static int read_pattern(const cnk_conf *conf, cnk_conf_peer *ret, size_t max, si
     cnk_writer_growing(&list, 0);
     int rc = cnk_conf_pattern_list(conf, &list, err);
     if (!rc) rc = cnk_conf_peers_read((const char *)list.data, at, ret, max, ret_count, err);
+    if (!rc && *ret_count > CNK_CONF_SEEDS_MAX)
+        ret[CNK_CONF_SEEDS_MAX].id = (int32_t)cnk_conf_int(conf, CNK_CONF_NODE_ID);
     cnk_writer_free(&list);
     return rc;
 }

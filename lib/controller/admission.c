@@ -45,7 +45,7 @@ static int32_t still_joining(const cnk_nodes *n, int32_t except) {
 static const char *against_adding(const cnk_meta_nodes *all) {
     for (size_t i = 0; i < all->count; i++)
         if (all->at[i].flags & CNK_NODE_LEAVES) return "another node is being removed";
-    return all->count >= CNK_CLUSTER_NODES_MAX ? "the cluster has the largest possible number of nodes" : NULL;
+    return all->count >= CNK_REPLICA_VOTERS_MAX ? "the cluster has the largest possible number of nodes" : NULL;
 }
 
 static const char *against_replacing(const cnk_nodes *n, const cnk_meta_node *known, const cnk_stranger *s) {

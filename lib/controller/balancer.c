@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "controller/balancer.h"
 #include "meta/machine_topic.h"
+#include "meta/roles.h"
 #include "shard/peers.h"
 #include "shard/publish.h"
 
@@ -218,29 +219,16 @@ static void each_partition(balance *b, void (*visit)(balance *b, const cnk_meta_
     }
 }
 
-/* Does anything still come from the node, or is to be there? */
-static bool is_used(const cnk_meta_image *image, int32_t node) {
-    for (size_t t = 0; t < image->topic_count; t++) {
-        const cnk_meta_topic *topic = image->by_id[t];
-        for (size_t m = 0; m < topic->move_count; m++)
-            if (cnk_meta_list_has(&topic->moves[m].previous, node)) return true;
-        for (int32_t i = 0; i < topic->partition_total; i++)
-            for (unsigned r = 0; r < topic->partitions[i].replica_count; r++)
-                if (topic->partitions[i].replicas[r] == node) return true;
-    }
-    return false;
-}
-
 cnk_voters cnk_controller_balance_voters(const cnk_nodes *n, const cnk_meta_image *image) {
-    const cnk_voters all = cnk_shard_peers_of(n->broker, image);
+    const cnk_node_set all = cnk_shard_peers_of(n->broker, image);
     cnk_voters voters = {.count = 0};
     for (size_t i = 0; i < all.count; i++) {
         const cnk_meta_node *node = cnk_meta_node_find(image, all.voter[i].node);
         if (cnk_meta_is_dismissed(image, &all.voter[i])) continue;
-        if (node == NULL || !(node->flags & CNK_NODE_LEAVES) || is_used(image, node->who.node))
+        if (node == NULL || !(node->flags & CNK_NODE_LEAVES) || cnk_meta_node_is_used(image, node->who.node))
             voters.voter[voters.count++] = all.voter[i];
     }
-    return voters.count > 0 ? voters : all;
+    return voters.count > 0 ? voters : cnk_replica_config_of(cnk_publisher_replica(n->broker->publisher))->new_;
 }
 
 /* The others close their connections to a node that is gone. If it still voted on the metadata, the change of voters could lack its majority for good. */
@@ -249,7 +237,7 @@ static bool may_go(const balance *b, int32_t node) {
     const cnk_voters *voters = &cnk_replica_config_of(meta)->new_;
     for (size_t i = 0; i < voters->count; i++)
         if (voters->voter[i].node == node) return false;
-    return cnk_replica_settled(meta) && !is_used(b->head, node);
+    return cnk_replica_settled(meta) && !cnk_meta_node_is_used(b->head, node);
 }
 
 /* Nothing is left to move: whoever has its share is like all others, and whoever was to leave is gone. */

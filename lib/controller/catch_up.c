@@ -88,7 +88,7 @@ static void ask_to_renew(const refill *f, int32_t node) {
 /* Comes again and again while the member is behind. It is logged at most once a minute, whichever it is. */
 static void give_up(refill *f) {
     cnk_nodes *n = f->nodes;
-    const cnk_voters all = cnk_shard_peers_of(n->broker, cnk_nodes_shard(n)->image);
+    const cnk_node_set all = cnk_shard_peers_of(n->broker, cnk_nodes_shard(n)->image);
     const uint64_t now = cnk_shard_now_ns(cnk_nodes_shard(n));
     int32_t partition = 0, node = -1;
     for (size_t i = 0; i < all.count; i++)

@@ -63,8 +63,8 @@ static const char *may_leave(change *x, const cnk_meta_image *head) {
 }
 
 static const char *may_come(change *x, const cnk_meta_image *head) {
-    if (head->nodes->count >= CNK_CLUSTER_NODES_MAX) {
-        snprintf(x->text, sizeof x->text, "a cluster has at most %d nodes", CNK_CLUSTER_NODES_MAX);
+    if (head->nodes->count >= CNK_REPLICA_VOTERS_MAX) {
+        snprintf(x->text, sizeof x->text, "a cluster has at most %d nodes", CNK_REPLICA_VOTERS_MAX);
         return x->text;
     }
     for (size_t i = 0; i < head->nodes->count && head->nodes->count == CNK_CLUSTER_NODES_EARLIER; i++) {

@@ -34,10 +34,15 @@ typedef struct cnk_unclean_report {
     char why[600];               /* after an error: cause and remedy */
 } cnk_unclean_report;
 
+typedef struct cnk_unclean_lost {
+    uint8_t count;
+    int32_t node[CNK_META_NODES_MAX];
+} cnk_unclean_lost;
+
 typedef struct cnk_unclean_options {
-    cnk_meta_list lost; /* all nodes that are down */
-    bool carry_out;     /* false: only the plan */
-    bool empty;         /* partitions without a surviving replica begin empty */
+    cnk_unclean_lost lost; /* all nodes that are down */
+    bool carry_out;        /* false: only the plan */
+    bool empty;            /* partitions without a surviving replica begin empty */
     /* EINVAL: it is refused. After any other error it may be half done, and can be repeated. The report is borrowed. */
     void (*done)(void *arg, int code, const cnk_unclean_report *report);
     void *arg;

@@ -81,7 +81,7 @@ static int take_answer(recovery *x, size_t survivor, cnk_reader r) {
     switch (x->question.step) {
     case CNK_UNCLEAN_CLAIM: x->question.survivors.voter[survivor].directory = cnk_read_uuid(&r); return r.error;
     case CNK_UNCLEAN_SURVEY: {
-        const int rc = cnk_controller_survey_add(&x->survey, survivor, &r);
+        const int rc = cnk_controller_survey_add(&x->survey, survivor, x->question.survivors.count, &r);
         return rc ? rc : cnk_controller_hanging_add(&x->hanging, r);
     }
     case CNK_UNCLEAN_KNOWN: return cnk_controller_hanging_remove(&x->hanging, r);
@@ -105,7 +105,7 @@ static void on_answer(cnk_cluster_call *answered, int code, cnk_reader r) {
 
 /* This node is the first survivor. `body` may be NULL. */
 static void ask(recovery *x, cnk_unclean_step step, const cnk_writer *body) {
-    const cnk_voters *all = &x->question.survivors;
+    const cnk_node_set *all = &x->question.survivors;
     cnk_writer question, own;
     cnk_writer_growing(&question, 0);
     cnk_writer_growing(&own, 0);
@@ -168,7 +168,7 @@ static void note(recovery *x, uint64_t stream, cnk_unclean_fate fate, const cnk_
 
 /* One of its own nodes if there is one. Nobody knows its last term, but clients may. */
 static cnk_unclean_order order_empty(const recovery *x, const cnk_meta_partition *mp) {
-    const cnk_voters *all = &x->question.survivors;
+    const cnk_node_set *all = &x->question.survivors;
     const int32_t heard = cnk_leader_of(mp->leader).epoch;
     const uint32_t floor = cnk_nodes_head(x->nodes)->epoch_floor;
     cnk_unclean_order o = {.stream = mp->stream,
@@ -352,7 +352,7 @@ int cnk_broker_unclean(cnk_broker *broker, const cnk_unclean_options *options) {
     x->question.lost = options->lost;
     while (options->carry_out && x->question.id == 0)
         broker->io->entropy(broker->io->entropy_self, &x->question.id, sizeof x->question.id);
-    cnk_voters *all = &x->question.survivors;
+    cnk_node_set *all = &x->question.survivors;
     all->voter[all->count++].node = broker->options.node_id;
     for (size_t i = 0, count = cnk_cluster_others(n->cluster, others); i < count; i++)
         if (cnk_cluster_up(n->cluster, others[i])) all->voter[all->count++].node = others[i];

@@ -12,6 +12,7 @@
 #ifndef CNK_CONTROLLER_UNCLEAN_H
 #define CNK_CONTROLLER_UNCLEAN_H
 
+#include "controller/op_unclean.h"
 #include "shard/peers.h"
 
 typedef enum cnk_unclean_step {                     /* nodes tell each other these numbers */
@@ -26,8 +27,8 @@ typedef enum cnk_unclean_step {                     /* nodes tell each other the
 typedef struct cnk_unclean_question {
     uint8_t step;
     uint64_t id;
-    cnk_meta_list lost;
-    cnk_voters survivors; /* CLAIM has no directories yet */
+    cnk_unclean_lost lost;
+    cnk_node_set survivors; /* CLAIM has no directories yet */
 } cnk_unclean_question;
 
 typedef struct cnk_unclean_order { /* u64 stream · i32 node · u32 term · u64 last index */
@@ -60,18 +61,20 @@ typedef struct cnk_survey {
     size_t count, capacity;
     cnk_surveyed_group *groups; /* after cnk_controller_survey_judge, by stream */
     size_t group_count;
-    cnk_voters lost;          /* the directories to dismiss */
+    cnk_node_set lost;        /* the directories to dismiss */
     size_t current, informed; /* survivors that have current metadata; that have this recovery's dismissal */
 } cnk_survey;
 
-void cnk_controller_unclean_set_write(cnk_writer *w, const cnk_voters *set);
-cnk_voters cnk_controller_unclean_set_read(cnk_reader *r);
-int cnk_controller_unclean_set_find(const cnk_voters *set, const cnk_voter *who); /* its place, or -1 */
-void cnk_controller_unclean_set_add(cnk_voters *set, const cnk_voter *who);
+void cnk_controller_unclean_set_write(cnk_writer *w, const cnk_node_set *set);
+cnk_node_set cnk_controller_unclean_set_read(cnk_reader *r);
+int cnk_controller_unclean_set_find(const cnk_node_set *set, const cnk_voter *who); /* its place, or -1 */
+void cnk_controller_unclean_set_add(cnk_node_set *set, const cnk_voter *who);
 
 void cnk_controller_survey_write(const cnk_nodes *nodes, const cnk_unclean_question *question, cnk_writer *answer);
-int cnk_controller_survey_add(cnk_survey *survey, size_t survivor, cnk_reader *answer); /* EPROTO, ENOMEM */
-int cnk_controller_survey_judge(cnk_survey *survey, const cnk_voters *survivors); /* the driver is the first. ENOMEM */
+int cnk_controller_survey_add(cnk_survey *survey, size_t survivor, size_t survivor_count,
+                              cnk_reader *answer); /* EPROTO, ENOMEM */
+int cnk_controller_survey_judge(cnk_survey *survey,
+                                const cnk_node_set *survivors); /* the driver is the first. ENOMEM */
 const cnk_surveyed_group *cnk_controller_survey_find(const cnk_survey *survey,
                                                      uint64_t stream); /* NULL: no survivor has it */
 void cnk_controller_survey_clear(cnk_survey *survey);

@@ -2,7 +2,8 @@
  *
  * A survivor's answer: u8 it has current metadata · u8 it has the dismissal · its replicas · u64 zero · the set of lost directories
  * · its open transactions (unclean_txns.c). A replica: u64 stream · u8 flags · u32 term · u32 last term · u64 last index · i64 end
- * offset · i64 time of its last record · its new and its old voters, each: u8 count · u16 the survivors among them, as bits.
+ * offset · i64 time of its last record · its new and its old voters, each: u8 count · the survivors among them, as bits: a u16 for
+ * every 16 survivors.
  *
  * Owner: shard 0's thread. */
 #include <stdlib.h>
@@ -14,9 +15,15 @@
 
 enum { LEADS = 1, CHANGES = 2, DAMAGED = 4, BROKEN = 8, HAS_LOST = 16 };
 
+enum { WORD_BITS = 16, WORDS = CNK_META_NODES_MAX / WORD_BITS };
+
+typedef struct places { /* a bit for each survivor */
+    uint16_t word[WORDS];
+} places;
+
 typedef struct electorate {
     uint8_t count;
-    uint16_t survivors;
+    places survivors;
 } electorate;
 
 typedef struct cnk_surveyed_replica {
@@ -29,7 +36,10 @@ typedef struct cnk_surveyed_replica {
 
 /* ---- sets of members ------------------------------------------------------------------------------------------------ */
 
-void cnk_controller_unclean_set_write(cnk_writer *w, const cnk_voters *set) {
+static void places_add(places *p, size_t at) { p->word[at / WORD_BITS] |= (uint16_t)(1u << at % WORD_BITS); }
+static bool places_have(const places *p, size_t at) { return p->word[at / WORD_BITS] >> at % WORD_BITS & 1; }
+
+void cnk_controller_unclean_set_write(cnk_writer *w, const cnk_node_set *set) {
     cnk_write_u8(w, set->count);
     for (size_t i = 0; i < set->count; i++) {
         cnk_write_le32(w, (uint32_t)set->voter[i].node);
@@ -37,10 +47,10 @@ void cnk_controller_unclean_set_write(cnk_writer *w, const cnk_voters *set) {
     }
 }
 
-cnk_voters cnk_controller_unclean_set_read(cnk_reader *r) {
-    cnk_voters set = {.count = 0};
+cnk_node_set cnk_controller_unclean_set_read(cnk_reader *r) {
+    cnk_node_set set = {.count = 0};
     const uint8_t count = cnk_read_u8(r);
-    if (count > CNK_REPLICA_VOTERS_MAX) cnk_reader_fail(r);
+    if (count > CNK_META_NODES_MAX) cnk_reader_fail(r);
     for (; set.count < count && r->error == 0; set.count++) {
         set.voter[set.count].node = (int32_t)cnk_read_le32(r);
         set.voter[set.count].directory = cnk_read_uuid(r);
@@ -48,20 +58,20 @@ cnk_voters cnk_controller_unclean_set_read(cnk_reader *r) {
     return set;
 }
 
-int cnk_controller_unclean_set_find(const cnk_voters *set, const cnk_voter *who) {
+int cnk_controller_unclean_set_find(const cnk_node_set *set, const cnk_voter *who) {
     for (int i = 0; i < set->count; i++)
         if (set->voter[i].node == who->node && cnk_uuid_equal(&set->voter[i].directory, &who->directory)) return i;
     return -1;
 }
 
-void cnk_controller_unclean_set_add(cnk_voters *set, const cnk_voter *who) {
-    if (set->count < CNK_REPLICA_VOTERS_MAX && cnk_controller_unclean_set_find(set, who) < 0)
+void cnk_controller_unclean_set_add(cnk_node_set *set, const cnk_voter *who) {
+    if (set->count < CNK_META_NODES_MAX && cnk_controller_unclean_set_find(set, who) < 0)
         set->voter[set->count++] = *who;
 }
 
 /* ---- a survivor's answer -------------------------------------------------------------------------------------------- */
 
-static void write_replica(cnk_writer *w, const surveyed *s) {
+static void write_replica(cnk_writer *w, size_t survivor_count, const surveyed *s) {
     cnk_write_le64(w, s->stream);
     cnk_write_u8(w, s->flags);
     cnk_write_le32(w, s->term);
@@ -71,7 +81,7 @@ static void write_replica(cnk_writer *w, const surveyed *s) {
     cnk_write_le64(w, (uint64_t)s->newest_ms);
     for (int i = 0; i < 2; i++) {
         cnk_write_u8(w, s->voters[i].count);
-        cnk_write_le16(w, s->voters[i].survivors);
+        for (size_t at = 0; at * WORD_BITS < survivor_count; at++) cnk_write_le16(w, s->voters[i].survivors.word[at]);
     }
 }
 
@@ -87,14 +97,15 @@ static int64_t newest_ms(const cnk_replica *r) {
     return ms < 0 ? -1 : ms;
 }
 
-static void count_voters(surveyed *s, const cnk_replica_config *config, const cnk_voters *survivors, cnk_voters *lost) {
+static void count_voters(surveyed *s, const cnk_replica_config *config, const cnk_node_set *survivors,
+                         cnk_node_set *lost) {
     for (int i = 0; i < 2; i++) {
         const cnk_voters *set = i == 0 ? &config->new_ : &config->old;
         s->voters[i].count = set->count;
         for (const cnk_voter *v = set->voter; v < set->voter + set->count; v++) {
             const int place = cnk_controller_unclean_set_find(survivors, v);
             if (place >= 0) {
-                s->voters[i].survivors |= (uint16_t)(1u << place);
+                places_add(&s->voters[i].survivors, (size_t)place);
             } else {
                 s->flags |= HAS_LOST;
                 cnk_controller_unclean_set_add(lost, v);
@@ -121,7 +132,7 @@ static surveyed describe(const cnk_nodes *n, const cnk_replica *r) {
 void cnk_controller_survey_write(const cnk_nodes *n, const cnk_unclean_question *q, cnk_writer *w) {
     const cnk_shard *shard = cnk_nodes_shard(n);
     const cnk_partition *p;
-    cnk_voters lost = {.count = 0};
+    cnk_node_set lost = {.count = 0};
     for (size_t i = 0; i < q->lost.count; i++) {
         const cnk_meta_node *node = cnk_meta_node_find(cnk_nodes_head(n), q->lost.node[i]);
         if (node && cnk_controller_unclean_set_find(&q->survivors, &node->who) < 0)
@@ -133,14 +144,15 @@ void cnk_controller_survey_write(const cnk_nodes *n, const cnk_unclean_question 
         if (cnk_replica_is_new(r)) continue;
         surveyed s = describe(n, r);
         count_voters(&s, cnk_replica_config_of(r), &q->survivors, &lost);
-        write_replica(w, &s);
+        write_replica(w, q->survivors.count, &s);
     }
     for (size_t it = 0; (p = cnk_map_next(&shard->partitions, &it)) != NULL;) {
         const bool renews = cnk_map_get(&n->controller->retired, p->stream) != NULL;
         if (p->replica || p->gone || (p->fresh && !renews)) continue;
         write_replica(
-            w, &(surveyed){
-                   .stream = p->stream, .flags = BROKEN | (renews ? CHANGES : 0), .end_offset = -1, .newest_ms = -1});
+            w, q->survivors.count,
+            &(surveyed){
+                .stream = p->stream, .flags = BROKEN | (renews ? CHANGES : 0), .end_offset = -1, .newest_ms = -1});
     }
     cnk_write_le64(w, 0);
     cnk_controller_unclean_set_write(w, &lost);
@@ -148,7 +160,7 @@ void cnk_controller_survey_write(const cnk_nodes *n, const cnk_unclean_question 
 
 /* ---- the driver's verdicts ------------------------------------------------------------------------------------------ */
 
-int cnk_controller_survey_add(cnk_survey *survey, size_t survivor, cnk_reader *r) {
+int cnk_controller_survey_add(cnk_survey *survey, size_t survivor, size_t survivor_count, cnk_reader *r) {
     survey->current += cnk_read_u8(r) != 0;
     survey->informed += cnk_read_u8(r) != 0;
     for (uint64_t stream; (stream = cnk_read_le64(r)) != 0 && r->error == 0;) {
@@ -160,13 +172,14 @@ int cnk_controller_survey_add(cnk_survey *survey, size_t survivor, cnk_reader *r
         s.newest_ms = (int64_t)cnk_read_le64(r);
         for (int i = 0; i < 2; i++) {
             s.voters[i].count = cnk_read_u8(r);
-            s.voters[i].survivors = cnk_read_le16(r);
+            for (size_t at = 0; at * WORD_BITS < survivor_count; at++)
+                s.voters[i].survivors.word[at] = cnk_read_le16(r);
         }
         if (cnk_array_reserve((void **)&survey->replicas, &survey->capacity, survey->count + 1, sizeof s) != 0)
             return CHRONIK_ENOMEM;
         survey->replicas[survey->count++] = s;
     }
-    const cnk_voters lost = cnk_controller_unclean_set_read(r);
+    const cnk_node_set lost = cnk_controller_unclean_set_read(r);
     for (size_t i = 0; i < lost.count; i++) cnk_controller_unclean_set_add(&survey->lost, &lost.voter[i]);
     return r->error ? CHRONIK_EPROTO : 0;
 }
@@ -181,21 +194,26 @@ static bool is_better(const surveyed *a, const surveyed *b) {
     return harm_a != harm_b ? harm_a < harm_b : is_newer(a, b) && !BROKER_BUG(ANY_WINS);
 }
 
-static bool has_majority(const surveyed *s, unsigned votes) {
-    for (const electorate *e = s->voters; e < s->voters + 2; e++)
-        if (e->count > 0 && __builtin_popcount(e->survivors & votes) * 2 <= e->count) return false;
+static bool has_majority(const surveyed *s, const places *votes) {
+    for (const electorate *e = s->voters; e < s->voters + 2; e++) {
+        int count = 0;
+        for (size_t at = 0; at < WORDS; at++) count += __builtin_popcount(e->survivors.word[at] & votes->word[at]);
+        if (e->count > 0 && count * 2 <= e->count) return false;
+    }
     return true;
 }
 
 /* By its own configuration, which may be older than another survivor's. The survey is not of one moment, so a leader's followers may seem ahead. */
 static bool can_lead(const surveyed *s, const surveyed *first, const surveyed *end) {
-    unsigned votes = 0;
+    places votes = {{0}};
     for (const surveyed *other = first; other < end; other++)
-        if (!(other->flags & BROKEN) && ((s->flags & LEADS) || !is_newer(other, s))) votes |= 1u << other->survivor;
-    return ((s->voters[0].survivors | s->voters[1].survivors) >> s->survivor & 1) && has_majority(s, votes);
+        if (!(other->flags & BROKEN) && ((s->flags & LEADS) || !is_newer(other, s)))
+            places_add(&votes, other->survivor);
+    return (places_have(&s->voters[0].survivors, s->survivor) || places_have(&s->voters[1].survivors, s->survivor)) &&
+           has_majority(s, &votes);
 }
 
-static cnk_surveyed_group judge(const surveyed *first, const surveyed *end, const cnk_voters *survivors) {
+static cnk_surveyed_group judge(const surveyed *first, const surveyed *end, const cnk_node_set *survivors) {
     const surveyed *best = first;
     bool led = false, elects = false;
     unsigned flags = 0;
@@ -227,7 +245,7 @@ static int by_stream(const void *one, const void *other) {
     return a->stream != b->stream ? (a->stream < b->stream ? -1 : 1) : a->survivor - b->survivor;
 }
 
-int cnk_controller_survey_judge(cnk_survey *survey, const cnk_voters *survivors) {
+int cnk_controller_survey_judge(cnk_survey *survey, const cnk_node_set *survivors) {
     survey->groups = cnk_calloc(survey->count + 1, sizeof *survey->groups);
     if (survey->groups == NULL) return CHRONIK_ENOMEM;
     if (survey->count > 0) qsort(survey->replicas, survey->count, sizeof *survey->replicas, by_stream);

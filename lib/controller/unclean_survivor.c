@@ -27,7 +27,7 @@ static cnk_unclean_question read_question(cnk_reader *r) {
     cnk_unclean_question q = {.step = cnk_read_u8(r)};
     q.id = cnk_read_le64(r);
     q.lost.count = cnk_read_u8(r);
-    if (q.lost.count > CNK_META_REPLICAS_MAX) cnk_reader_fail(r);
+    if (q.lost.count > CNK_META_NODES_MAX) cnk_reader_fail(r);
     for (size_t i = 0; i < q.lost.count && r->error == 0; i++) q.lost.node[i] = (int32_t)cnk_read_le32(r);
     q.survivors = cnk_controller_unclean_set_read(r);
     return q;
@@ -64,9 +64,15 @@ static bool survives(const cnk_unclean_question *q, int32_t node) {
     return false;
 }
 
+static bool is_named_lost(const cnk_unclean_question *q, int32_t node) {
+    for (size_t i = 0; i < q->lost.count; i++)
+        if (q->lost.node[i] == node) return true;
+    return false;
+}
+
 /* Each node that this one knows must take part, or be named as lost and be down. */
 static int check_nodes(const cnk_nodes *n, const cnk_unclean_question *q, cnk_writer *answer) {
-    const cnk_voters all = cnk_shard_peers_of(n->broker, cnk_nodes_head(n));
+    const cnk_node_set all = cnk_shard_peers_of(n->broker, cnk_nodes_head(n));
     int32_t others[CNK_CLUSTER_NODES_MAX];
     for (size_t i = cnk_cluster_others(n->cluster, others); i-- > 0;)
         if (cnk_cluster_up(n->cluster, others[i]) && !survives(q, others[i]))
@@ -78,8 +84,7 @@ static int check_nodes(const cnk_nodes *n, const cnk_unclean_question *q, cnk_wr
                           "runs with its data, and refuses this node. If this node was removed or replaced, stop it. "
                           "Else compare cluster.secret");
     for (const cnk_voter *v = all.voter; v < all.voter + all.count; v++)
-        if (!survives(q, v->node) && !cnk_meta_list_has(&q->lost, v->node) &&
-            !cnk_meta_is_dismissed(cnk_nodes_head(n), v))
+        if (!survives(q, v->node) && !is_named_lost(q, v->node) && !cnk_meta_is_dismissed(cnk_nodes_head(n), v))
             return refuse(answer, CHRONIK_EINVAL, v->node,
                           "is down. Start it, or name it in --lost if its data is gone for good");
     return 0;
@@ -92,12 +97,10 @@ static int force(const cnk_nodes *n, const cnk_unclean_question *q, const cnk_un
     cnk_replica *r = cnk_controller_replica(n, o->stream);
     if (!r || cnk_replica_is_vacant(r) || cnk_wal_stream_state(cnk_replica_stream(r))->last_index != o->last_index)
         return CHRONIK_EAGAIN;
-    const cnk_replica_config *now = cnk_replica_config_of(r);
     for (const cnk_voter *v = q->survivors.voter; v < q->survivors.voter + q->survivors.count; v++)
-        if (v->node != o->node && (cnk_controller_unclean_set_find(&now->new_, v) >= 0 ||
-                                   cnk_controller_unclean_set_find(&now->old, v) >= 0 ||
-                                   cnk_controller_unclean_set_find(&now->learners, v) >= 0))
-            cnk_controller_unclean_set_add(&f.learners, v);
+        if (v->node != o->node && cnk_replica_has_member(r, cnk_replica_member(v)) &&
+            f.learners.count < CNK_REPLICA_VOTERS_MAX)
+            f.learners.voter[f.learners.count++] = *v;
     f.term = o->term;
     return cnk_replica_force(r, &f);
 }
@@ -111,7 +114,7 @@ static int propose(const cnk_nodes *n, const cnk_meta_command *command) {
 }
 
 static int dismiss(const cnk_nodes *n, const cnk_unclean_question *q, cnk_reader r) {
-    const cnk_voters lost = cnk_controller_unclean_set_read(&r);
+    const cnk_node_set lost = cnk_controller_unclean_set_read(&r);
     cnk_unclean_order o = {0};
     cnk_meta_command command;
     const bool forced = read_order(&r, &o);

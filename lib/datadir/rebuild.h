@@ -8,7 +8,7 @@
 
 #include "replica/replica.h"
 
-#define CNK_REBUILD_SOURCES_MAX 64u
+#define CNK_REBUILD_SOURCES_MAX 512u
 
 typedef struct cnk_rebuild_options {
     const chronik_io *io;

@@ -4,6 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "meta/roles.h"
+
 bool cnk_meta_listeners_wait(const cnk_meta_image *image) {
     return image->nodes && image->features[CNK_FEATURE_CLUSTER] < CNK_META_LISTENERS_LEVEL;
 }
@@ -23,6 +25,7 @@ bool cnk_meta_node_is_current(const cnk_meta_image *image, const cnk_meta_node *
     if (known->port != says->port || strcmp(known->host, says->host) != 0 || strcmp(known->rack, says->rack) != 0)
         return false;
     if (cnk_meta_listeners_wait(image)) return true;
+    if (known->role != says->role && !cnk_meta_roles_wait(image)) return false;
     bool same = same_link(&known->own, &says->own) && known->listener_count == says->listener_count;
     for (size_t i = 0; same && i < says->listener_count; i++)
         same = same_listener(&known->listeners[i], &says->listeners[i]);
@@ -43,6 +46,12 @@ void cnk_meta_node_update(const cnk_meta_image *image, cnk_meta_node *known, con
     known->own = says->own;
     known->listener_count = says->listener_count;
     memcpy(known->listeners, says->listeners, sizeof known->listeners);
+    if (cnk_meta_roles_wait(image)) return;
+    if (cnk_meta_role_stores(says->role) && !cnk_meta_role_stores(known->role)) {
+        known->flags |= CNK_NODE_FILLS;
+        known->drained = false;
+    }
+    known->role = says->role;
 }
 
 /* ---- telling clients --------------------------------------------------------------------------------------------- */

@@ -19,7 +19,7 @@ bool cnk_meta_stream_left_out(const cnk_meta_image *image, uint64_t stream) {
 }
 
 /* The oldest directory makes room. Its node has been replaced long ago, so current metadata refuses it anyway. */
-cnk_meta_dismissed cnk_meta_dismissed_with(const cnk_meta_image *head, uint64_t id, const cnk_voters *lost) {
+cnk_meta_dismissed cnk_meta_dismissed_with(const cnk_meta_image *head, uint64_t id, const cnk_node_set *lost) {
     cnk_meta_dismissed all = head->dismissed;
     all.recoveries++;
     all.id = id;

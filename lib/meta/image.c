@@ -273,7 +273,7 @@ int cnk_meta_topic_clone(const cnk_meta_topic *from, int32_t added, size_t confi
         cnk_meta_topic_unref(t);
         return CHRONIK_ENOMEM;
     }
-    if (from->founders && (t->founders = cnk_memdup(from->founders, sizeof *t->founders)) == NULL) {
+    if (from->founders && (t->founders = cnk_meta_founders_new(from->founders->voter, from->founders->count)) == NULL) {
         cnk_meta_topic_unref(t);
         return CHRONIK_ENOMEM;
     }

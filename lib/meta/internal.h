@@ -58,7 +58,8 @@ void cnk_meta_nodes_unref(cnk_meta_nodes *nodes); /* NULL-safe */
 void cnk_meta_node_write(const cnk_meta_node *node, cnk_writer *out);
 int cnk_meta_node_read(cnk_reader *body, cnk_meta_node *ret_node, bool *ret_gone);
 int cnk_meta_node_apply(cnk_meta_image *image, cnk_reader *body);
-void cnk_meta_founders_write(const cnk_voters *founders, cnk_writer *out);
+void cnk_meta_founders_write(const cnk_voter *founders, uint8_t count, cnk_writer *out);
+cnk_meta_founder_list *cnk_meta_founders_new(const cnk_voter *founders, uint8_t count); /* NULL: no memory */
 int cnk_meta_founders_read(cnk_meta_topic *topic, cnk_reader *body); /* adds them to those that it has */
 
 /* targets.c */
@@ -78,7 +79,7 @@ int cnk_meta_remains_apply(cnk_meta_image *image, cnk_reader *body);
 void cnk_meta_remain_write(const cnk_meta_remain *remain, bool gone, cnk_writer *out);
 
 /* dismissed.c */
-cnk_meta_dismissed cnk_meta_dismissed_with(const cnk_meta_image *head, uint64_t id, const cnk_voters *lost);
+cnk_meta_dismissed cnk_meta_dismissed_with(const cnk_meta_image *head, uint64_t id, const cnk_node_set *lost);
 void cnk_meta_dismissed_write(const cnk_meta_dismissed *dismissed, cnk_writer *out);
 int cnk_meta_dismissed_apply(cnk_meta_image *image, cnk_reader *body);
 

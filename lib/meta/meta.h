@@ -31,7 +31,7 @@
 #define CNK_META_CONFIG_VALUE_MAX 32767 /* bytes */
 #define CNK_META_PRODUCER_BLOCK 1000    /* producer ids in a durable block */
 #define CNK_META_BROKERS_MAX 1024       /* that have options of their own */
-#define CNK_META_NODES_MAX 20           /* of a cluster */
+#define CNK_META_NODES_MAX 128          /* of a cluster */
 #define CNK_META_STREAM UINT64_C(1)     /* the metadata's own stream; partitions' start at 2 */
 
 /* ---- topic configuration ---------------------------------------------------------------------------------------- */
@@ -194,6 +194,16 @@ typedef struct cnk_meta_list { /* of nodes */
 } cnk_meta_list;
 bool cnk_meta_list_has(const cnk_meta_list *list, int32_t node);
 
+typedef struct cnk_node_set { /* may hold all nodes of a cluster; cnk_voters holds the members of one group */
+    uint8_t count;
+    cnk_voter voter[CNK_META_NODES_MAX];
+} cnk_node_set;
+
+typedef struct cnk_meta_founder_list { /* as long as it has to be, since each topic has one */
+    uint8_t count;
+    cnk_voter voter[];
+} cnk_meta_founder_list;
+
 typedef struct cnk_meta_move { /* of a partition whose replicas have been changed */
     int32_t partition;
     cnk_meta_list previous; /* where it comes from; none: it has moved */
@@ -220,7 +230,7 @@ typedef struct cnk_meta_topic {
     int32_t partition_total; /* with those that are being added, which come last */
     cnk_meta_partition *partitions;
     cnk_meta_leaders *leaders;
-    const cnk_voters *founders; /* of its partitions, each once; NULL: a single node's */
+    const cnk_meta_founder_list *founders; /* of its partitions, each once; NULL: a single node's */
     bool grows;     /* it was made without founders: it gets more replicas once there are the nodes for them */
     bool refounded; /* a founder had another directory when partitions were added: it founded these alone */
     size_t move_count;
@@ -256,6 +266,8 @@ typedef struct cnk_meta_node { /* of a cluster */
     char host[256]; /* where Kafka's clients reach it */
     char rack[64];  /* "": none */
     uint8_t flags;
+    uint8_t role; /* a cnk_node_role: roles.h */
+    bool drained; /* it has no partitions because of its role, and gets none */
     cnk_meta_link
         link; /* where the other nodes reach it since it was let in, or has moved; host "": as cluster.peers says */
     /* The node registers the rest itself, from CNK_META_LISTENERS_LEVEL on. */
@@ -410,7 +422,7 @@ int cnk_meta_acl_read(cnk_reader *body, cnk_acl *ret_acl, bool *ret_gone); /* bo
 #define CNK_META_STREAM_LEAP (UINT64_C(1) << 24)
 #define CNK_META_PRODUCER_LEAP (INT64_C(1) << 32)
 #define CNK_META_TERM_LEAP (UINT32_C(1) << 14)
-#define CNK_META_DISMISSED_MAX 32
+#define CNK_META_DISMISSED_MAX CNK_META_NODES_MAX
 
 typedef struct cnk_meta_dismissed { /* dismissed.c */
     uint32_t recoveries;
@@ -579,7 +591,7 @@ void cnk_meta_command_partitions(cnk_meta_command *command, const cnk_meta_image
 bool cnk_meta_command_is_node(const cnk_meta_command *command, int32_t node, cnk_meta_node *ret_node);
 /* An unclean recovery: dismisses the directories, lets the counters leap, and upgrades the cluster. */
 void cnk_meta_command_dismiss(cnk_meta_command *command, const cnk_meta_image *head, uint64_t id,
-                              const cnk_voters *lost);
+                              const cnk_node_set *lost);
 void cnk_meta_command_node_gone(cnk_meta_command *command, int32_t node);
 /* The partition is to be on these nodes. The move goes on from cnk_meta_move_begin. */
 void cnk_meta_command_target(cnk_meta_command *command, const cnk_uuid *topic_id, const cnk_meta_list *replicas,

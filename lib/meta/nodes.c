@@ -4,7 +4,7 @@
  * was known of the node. Then, where one of them is not zero: u8 flags (1, 2: meta.h; 128: it is none any more) · u16 host length · host · u16 WAL port ·
  * u16 Raft port, for the other nodes. Then, once the node has registered them: its own host and ports for other nodes, in the same form ·
  * u8 count · each listener: u16 length · name · u8 protocol · u16 length · host · u16 port. That part waits for CNK_META_LISTENERS_LEVEL, because
- * an earlier release drops it when it rewrites the record.
+ * an earlier release drops it when it rewrites the record. From CNK_META_ROLES_LEVEL on, the flags also have 16 × the role, and 64 if it is drained.
  *
  * Founders stand behind a TOPIC and behind PARTITIONS: u8 count · each: i32 node · 16 directory. They are the same in all replicas, whatever
  * has become of the nodes by then, so all write the same first entry. */
@@ -12,15 +12,22 @@
 #include "base/mem.h"
 #include "meta/internal.h"
 
-#define GONE 128u
+enum { ROLE_SHIFT = 4, ROLE_BITS = 3 << ROLE_SHIFT, DRAINED = 64, GONE = 128 };
 
 void cnk_meta_nodes_unref(cnk_meta_nodes *nodes) {
     if (nodes && atomic_fetch_sub_explicit(&nodes->refs, 1, memory_order_acq_rel) == 1) cnk_free(nodes);
 }
 
 const cnk_meta_node *cnk_meta_node_find(const cnk_meta_image *image, int32_t id) {
-    for (size_t i = 0; image->nodes && i < image->nodes->count; i++)
-        if (image->nodes->at[i].who.node == id) return &image->nodes->at[i];
+    for (size_t low = 0, high = image->nodes ? image->nodes->count : 0; low < high;) {
+        const size_t middle = (low + high) / 2;
+        const cnk_meta_node *node = &image->nodes->at[middle];
+        if (node->who.node == id) return node;
+        if (node->who.node < id)
+            low = middle + 1;
+        else
+            high = middle;
+    }
     return NULL;
 }
 
@@ -42,12 +49,13 @@ static void write_link(const cnk_meta_link *link, cnk_writer *w) {
 }
 
 void cnk_meta_node_write(const cnk_meta_node *node, cnk_writer *w) {
+    const uint8_t flags = (uint8_t)(node->flags | node->role << ROLE_SHIFT | (node->drained ? DRAINED : 0));
     write_voter(&node->who, w);
     write_text(w, node->host);
     cnk_write_le16(w, node->port);
     write_text(w, node->rack);
-    if (node->flags == 0 && !node->link.host[0] && !node->own.host[0]) return; /* earlier releases know no more */
-    cnk_write_u8(w, node->flags);
+    if (flags == 0 && !node->link.host[0] && !node->own.host[0]) return; /* earlier releases know no more */
+    cnk_write_u8(w, flags);
     write_link(&node->link, w);
     if (!node->own.host[0]) return;
     write_link(&node->own, w);
@@ -103,7 +111,10 @@ int cnk_meta_node_read(cnk_reader *body, cnk_meta_node *ret, bool *ret_gone) {
     ret->port = cnk_read_le16(body);
     read_text(body, ret->rack, sizeof ret->rack);
     if (cnk_reader_left(body) > 0) {
-        ret->flags = cnk_read_u8(body);
+        const uint8_t flags = cnk_read_u8(body);
+        ret->flags = (uint8_t)(flags & ~(ROLE_BITS | DRAINED));
+        ret->role = (uint8_t)((flags & ROLE_BITS) >> ROLE_SHIFT);
+        ret->drained = flags & DRAINED;
         read_link(body, &ret->link);
     }
     if (cnk_reader_left(body) > 0) read_registered(body, ret);
@@ -134,27 +145,35 @@ int cnk_meta_node_apply(cnk_meta_image *image, cnk_reader *body) {
     return 0;
 }
 
-void cnk_meta_founders_write(const cnk_voters *founders, cnk_writer *w) {
-    cnk_write_u8(w, founders->count);
-    for (size_t i = 0; i < founders->count; i++) write_voter(&founders->voter[i], w);
+void cnk_meta_founders_write(const cnk_voter *founders, uint8_t count, cnk_writer *w) {
+    cnk_write_u8(w, count);
+    for (size_t i = 0; i < count; i++) write_voter(&founders[i], w);
+}
+
+cnk_meta_founder_list *cnk_meta_founders_new(const cnk_voter *founders, uint8_t count) {
+    cnk_meta_founder_list *list = cnk_malloc(sizeof *list + count * sizeof *founders);
+    if (list == NULL) return NULL;
+    list->count = count;
+    memcpy(list->voter, founders, count * sizeof *founders);
+    return list;
 }
 
 int cnk_meta_founders_read(cnk_meta_topic *topic, cnk_reader *body) {
-    cnk_voters all = {0};
-    if (topic->founders) all = *topic->founders;
+    cnk_node_set all = {.count = topic->founders ? topic->founders->count : 0};
+    if (topic->founders) memcpy(all.voter, topic->founders->voter, all.count * sizeof all.voter[0]);
     const uint8_t count = cnk_read_u8(body);
     for (uint8_t i = 0; i < count && body->error == 0; i++) {
         cnk_voter v = {0};
         uint8_t at = 0;
         read_voter(body, &v);
         while (at < all.count && all.voter[at].node != v.node) at++;
-        if (at == CNK_REPLICA_VOTERS_MAX) return CHRONIK_ECORRUPT;
+        if (at == CNK_META_NODES_MAX) return CHRONIK_ECORRUPT;
         topic->refounded |= at < all.count && !cnk_uuid_equal(&all.voter[at].directory, &v.directory);
         all.voter[at] = v;
         if (at == all.count) all.count++;
     }
     if (body->error != 0) return CHRONIK_ECORRUPT;
-    cnk_voters *copy = cnk_memdup(&all, sizeof all);
+    const cnk_meta_founder_list *copy = cnk_meta_founders_new(all.voter, all.count);
     if (copy == NULL) return CHRONIK_ENOMEM;
     cnk_free((void *)(uintptr_t)topic->founders);
     topic->founders = copy;

@@ -78,7 +78,8 @@ static bool next_record(cnk_reader *r, uint16_t *ret_kind, uint16_t *ret_version
 static size_t record_open(cnk_writer *w, uint16_t kind);
 static void record_close(cnk_writer *w, size_t at);
 static void write_topic(cnk_writer *w, const cnk_meta_topic_spec *spec, unsigned flags, uint32_t epoch_floor,
-                        const cnk_meta_partition *partitions, uint64_t first_stream, const cnk_voters *founders);
+                        const cnk_meta_partition *partitions, uint64_t first_stream, const cnk_voter *founders,
+                        uint8_t founder_count);
 
 void cnk_meta_command_init(cnk_meta_command *command) {
     cnk_writer_growing(&command->bytes, CNK_META_COMMAND_BYTES_MAX);
@@ -94,9 +95,9 @@ void cnk_meta_command_cluster(cnk_meta_command *command, const cnk_uuid *cluster
 }
 
 /* Of these nodes, each once. None where there is no cluster, or one that still grows: such partitions get more replicas later. */
-static cnk_voters founders_of(const cnk_meta_image *head, const int32_t *replicas, const uint8_t *counts,
-                              int32_t partitions) {
-    cnk_voters founders = {0};
+static cnk_node_set founders_of(const cnk_meta_image *head, const int32_t *replicas, const uint8_t *counts,
+                                int32_t partitions) {
+    cnk_node_set founders = {0};
     bool single = head->nodes && head->nodes->count < 3;
     for (int32_t i = 0; i < partitions; i++) single = single && counts[i] == 1;
     if (single) return founders;
@@ -105,13 +106,13 @@ static cnk_voters founders_of(const cnk_meta_image *head, const int32_t *replica
             unsigned at = 0;
             while (at < founders.count && founders.voter[at].node != *replicas) at++;
             const cnk_meta_node *node = at == founders.count ? cnk_meta_node_find(head, *replicas) : NULL;
-            if (node && at < CNK_REPLICA_VOTERS_MAX) founders.voter[founders.count++] = node->who;
+            if (node) founders.voter[founders.count++] = node->who;
         }
     return founders;
 }
 
 /* A dismissed directory would never vote. Its node joins the new partitions once it is replaced. */
-static void leave_out_dismissed(cnk_writer *w, const cnk_meta_image *head, const cnk_voters *founders,
+static void leave_out_dismissed(cnk_writer *w, const cnk_meta_image *head, const cnk_node_set *founders,
                                 const cnk_meta_topic_spec *spec, int32_t first) {
     bool any = false;
     for (size_t i = 0; i < founders->count; i++) any |= cnk_meta_is_dismissed(head, &founders->voter[i]);
@@ -123,10 +124,10 @@ static void leave_out_dismissed(cnk_writer *w, const cnk_meta_image *head, const
 
 void cnk_meta_command_topic(cnk_meta_command *command, const cnk_meta_image *head, uint64_t *next_stream,
                             const cnk_meta_topic_spec *spec) {
-    const cnk_voters founders = founders_of(head, spec->replicas, spec->replica_counts, spec->partition_count);
+    const cnk_node_set founders = founders_of(head, spec->replicas, spec->replica_counts, spec->partition_count);
     if (*next_stream == 0) *next_stream = head->next_stream;
     write_topic(&command->bytes, spec, TOPIC_EXPIRES | (spec->internal ? TOPIC_INTERNAL : 0), head->epoch_floor, NULL,
-                *next_stream, founders.count > 0 ? &founders : NULL);
+                *next_stream, founders.count > 0 ? founders.voter : NULL, founders.count);
     leave_out_dismissed(&command->bytes, head, &founders, spec, 0);
     *next_stream += (uint64_t)spec->partition_count;
 }
@@ -134,7 +135,7 @@ void cnk_meta_command_topic(cnk_meta_command *command, const cnk_meta_image *hea
 void cnk_meta_command_partitions(cnk_meta_command *command, const cnk_meta_image *head, uint64_t *next_stream,
                                  const cnk_uuid *topic_id, int32_t count, const int32_t *replicas,
                                  const uint8_t *replica_counts) {
-    const cnk_voters founders = founders_of(head, replicas, replica_counts, count);
+    const cnk_node_set founders = founders_of(head, replicas, replica_counts, count);
     const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(head, topic_id);
     const cnk_meta_topic_spec added = {
         .id = *topic_id, .partition_count = count, .replicas = replicas, .replica_counts = replica_counts};
@@ -148,7 +149,7 @@ void cnk_meta_command_partitions(cnk_meta_command *command, const cnk_meta_image
         write_partitions(&command->bytes, &p, 1);
         replicas += p.replica_count;
     }
-    if (founders.count > 0) cnk_meta_founders_write(&founders, &command->bytes);
+    if (founders.count > 0) cnk_meta_founders_write(founders.voter, founders.count, &command->bytes);
     record_close(&command->bytes, at);
     if (topic) leave_out_dismissed(&command->bytes, head, &founders, &added, topic->partition_total);
 }
@@ -337,7 +338,7 @@ static void write_dismissed(cnk_writer *out, const cnk_meta_dismissed *dismissed
 }
 
 void cnk_meta_command_dismiss(cnk_meta_command *command, const cnk_meta_image *head, uint64_t id,
-                              const cnk_voters *lost) {
+                              const cnk_node_set *lost) {
     const cnk_meta_dismissed dismissed = cnk_meta_dismissed_with(head, id, lost);
     cnk_meta_command_feature(command, CNK_FEATURE_CLUSTER, CNK_META_CLUSTER_LEVEL);
     cnk_meta_command_feature(command, CNK_FEATURE_MEMBERS, 1);
@@ -406,7 +407,8 @@ void cnk_meta_image_write(const cnk_meta_image *image, cnk_writer *out) {
         unsigned flags = (t->internal ? TOPIC_INTERNAL : 0) | (t->online ? TOPIC_ONLINE : 0) |
                          (t->grows && t->founders ? TOPIC_GROWS : 0) | (t->expires ? TOPIC_EXPIRES : 0) |
                          (t->refounded ? TOPIC_REFOUNDED : 0);
-        write_topic(out, &spec, flags, t->epoch_floor, t->partitions, 0, t->founders);
+        write_topic(out, &spec, flags, t->epoch_floor, t->partitions, 0, t->founders ? t->founders->voter : NULL,
+                    t->founders ? t->founders->count : 0);
         if (t->partition_total > t->partition_count) {
             at = record_open(out, RECORD_PARTITIONS);
             cnk_write_uuid(out, &t->id);
@@ -752,7 +754,8 @@ static void record_close(cnk_writer *w, size_t at) {
 
 /* partitions NULL: those of the spec, with streams from first_stream on. */
 static void write_topic(cnk_writer *w, const cnk_meta_topic_spec *spec, unsigned flags, uint32_t epoch_floor,
-                        const cnk_meta_partition *partitions, uint64_t first_stream, const cnk_voters *founders) {
+                        const cnk_meta_partition *partitions, uint64_t first_stream, const cnk_voter *founders,
+                        uint8_t founder_count) {
     size_t at = record_open(w, RECORD_TOPIC);
     const int32_t *nodes = spec->replicas;
     cnk_write_uuid(w, &spec->id);
@@ -769,7 +772,7 @@ static void write_topic(cnk_writer *w, const cnk_meta_topic_spec *spec, unsigned
         nodes += p.replica_count;
     }
     write_configs(w, spec->configs, spec->config_count);
-    if (founders) cnk_meta_founders_write(founders, w);
+    if (founders) cnk_meta_founders_write(founders, founder_count, w);
     record_close(w, at);
 }
 

@@ -64,8 +64,8 @@ struct chronik_node {
     chronik_file *lock;
 
     /* the broker's options point here */
-    bool expiring_new;                           /* the first start in which records expire, of an older directory */
-    cnk_meta_node addresses[CNK_CONF_PEERS_MAX]; /* where clients reach the nodes at first */
+    bool expiring_new; /* the first start in which records expire, of an older directory */
+    cnk_meta_node addresses[CNK_REPLICA_VOTERS_MAX]; /* where clients reach the nodes at first */
     cnk_broker_config_row *rows;
     char **row_texts;
     size_t row_count;

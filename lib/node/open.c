@@ -319,6 +319,7 @@ static void set_cluster(const chronik_node *node, cnk_broker_options *o, cnk_met
     o->admits = cnk_conf_int(node->rt.conf, CNK_CONF_CLUSTER_ADMIT) != 0;
     o->ids_by_pattern = cnk_conf_has_pattern(node->rt.conf);
     o->release = CHRONIK_VERSION_NUMBER;
+    o->voter_timeout_ms = cnk_conf_int(node->rt.conf, CNK_CONF_VOTER_TIMEOUT);
     o->met = on_met;
     o->nodes = f->nodes;
     o->founding_number = f->number;
@@ -338,6 +339,7 @@ static void set_cluster(const chronik_node *node, cnk_broker_options *o, cnk_met
         o->self.link.wal = node->transport.peers[p].wal;
         o->self.link.raft = node->transport.peers[p].raft;
         o->self.own = o->self.link;
+        o->self.role = (uint8_t)cnk_conf_int(node->rt.conf, CNK_CONF_NODE_ROLE);
         cnk_transport_listeners_describe(&node->transport, &o->self);
     }
 }

@@ -145,6 +145,10 @@ const cnk_replica_config *cnk_replica_config_of(const cnk_replica *r) {
     return r->config ? &r->config->config : &none;
 }
 
+bool cnk_replica_has_member(const cnk_replica *r, uint64_t member) {
+    return cnk_members_find(cnk_replica_config_of(r), member) != NULL;
+}
+
 const cnk_voter *cnk_replica_partner(const cnk_replica *r) {
     const cnk_replica_config *config = cnk_replica_config_of(r);
     const uint64_t self = cnk_replica_member(&r->shard->options.self);

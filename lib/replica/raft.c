@@ -216,6 +216,9 @@ static bool admit(cnk_replica *r, chronik_raft_message *message) {
 int cnk_replica_receive(cnk_replica *r, const chronik_raft_message *message) {
     uint64_t bytes = 0;
     chronik_raft_message opened = *message;
+    const cnk_replica_shard_options *o = &r->shard->options;
+    if (o->observed && cnk_replica_leads(r) && !cnk_replica_has_member(r, message->from))
+        o->observed(o->arg, r, message);
     if (r->raft == NULL || r->shard->fenced || !admit(r, &opened)) return CHRONIK_ENOTLEADER;
     for (uint32_t i = 0; message->type == CHRONIK_RAFT_APPEND && i < message->count; i++) {
         const cnk_replica_entry *e =
@@ -243,7 +246,6 @@ int cnk_replica_receive(cnk_replica *r, const chronik_raft_message *message) {
         cnk_unsure_heard(r, message);
         look_if_sure(r); /* it may have fallen asleep, and get no tick */
     }
-    const cnk_replica_shard_options *o = &r->shard->options;
     if (message->type == CHRONIK_RAFT_APPEND_REPLY && r->peers && cnk_peers_was_behind(r->peers) && o->answered)
         o->answered(o->arg, r, message);
     return refusal && cnk_replica_match(r, message->from, &has) == 0 && has < had ? CHRONIK_ENOTFOUND : told;
@@ -292,6 +294,11 @@ void cnk_replica_shard_back(cnk_replica_shard *shard, uint64_t member) {
     shard->hope = cnk_replica_tick_of(shard, loop->ops->now_ns(loop->self));
     tell_all(&shard->groups, CHRONIK_RAFT_WAKE, member, leader);
     tell_all(&shard->sleepers, CHRONIK_RAFT_WAKE, member, leader);
+}
+
+void cnk_replica_leader_expire(cnk_replica *r, uint32_t ticks) {
+    if (r->leader != 0 && !cnk_replica_leads(r) && r->now - r->heard > ticks)
+        (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_WAKE, .peer = r->leader});
 }
 
 void cnk_replica_stand(cnk_replica *r) {

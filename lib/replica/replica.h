@@ -83,6 +83,8 @@ typedef struct cnk_replica_shard_options {
     void (*behind)(void *arg, cnk_replica *replica, uint64_t member);
     /* A member for whom that was so has answered an APPEND, after the replica has looked at it. */
     void (*answered)(void *arg, cnk_replica *replica, const chronik_raft_message *reply);
+    /* The replica leads, and has a message from a node that is no member, such as an observer's reply. May be NULL. */
+    void (*observed)(void *arg, cnk_replica *replica, const chronik_raft_message *message);
     /* A replica was unsure (unsure.c), and does not wait for all voters any longer. NULL: nobody wants to know. */
     void (*impatient)(void *arg);
     /* The leader lacks entries that were committed here before this start, and they have been truncated. NULL: nobody wants to know. */
@@ -243,6 +245,9 @@ const cnk_replica *cnk_replica_shard_next(const cnk_replica_shard *shard, const 
 
 /* No leader has been heard for a while, or this node is no member as far as its log goes: the group may go on without it. */
 bool cnk_replica_is_deserted(const cnk_replica *replica);
+bool cnk_replica_has_member(const cnk_replica *replica, uint64_t member); /* a voter or a learner */
+/* For observers, which have no election timeout: forgets a leader that has been silent for so long. */
+void cnk_replica_leader_expire(cnk_replica *replica, uint32_t ticks);
 /* No change is under way, and the last one is committed. */
 bool cnk_replica_settled(const cnk_replica *replica);
 

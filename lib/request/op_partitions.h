@@ -79,7 +79,9 @@ typedef struct cnk_quorum {
     int32_t leader, epoch; /* -1: unknown */
     uint64_t commit_index;
     cnk_voters voters;
-    uint64_t index[CNK_REPLICA_VOTERS_MAX]; /* that each has; the leader knows, others take what is committed */
+    uint64_t index[CNK_REPLICA_VOTERS_MAX];      /* that each has; the leader knows, others take what is committed */
+    cnk_node_set observers;                      /* all other nodes */
+    uint64_t observer_index[CNK_META_NODES_MAX]; /* as their beats say */
 } cnk_quorum;
 void cnk_broker_quorum(cnk_shard *shard, cnk_quorum *ret_quorum);
 

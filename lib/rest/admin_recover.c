@@ -163,11 +163,11 @@ static void on_done(void *arg, int code, const cnk_unclean_report *report) {
 
 /* ---- the request ---------------------------------------------------------------------------------------------------- */
 
-static bool read_lost(char *text, cnk_meta_list *lost) {
+static bool read_lost(char *text, cnk_unclean_lost *lost) {
     char *rest = NULL, *end;
     for (const char *id = strtok_r(text, ", ", &rest); id; id = strtok_r(NULL, ", ", &rest)) {
         const long long node = strtoll(id, &end, 10);
-        if (*end || node < 0 || node > INT32_MAX || lost->count == CNK_META_REPLICAS_MAX) return false;
+        if (*end || node < 0 || node > INT32_MAX || lost->count == CNK_META_NODES_MAX) return false;
         lost->node[lost->count++] = (int32_t)node;
     }
     return true;
@@ -180,7 +180,7 @@ static bool read_flag(const char *value, bool *ret) {
 }
 
 static bool read_query(const char *query, cnk_unclean_options *o) {
-    char text[400], *rest = NULL;
+    char text[2000], *rest = NULL;
     bool good = strlen(query) < sizeof text;
     if (!good) return false;
     memcpy(text, query, strlen(query) + 1);
@@ -200,7 +200,7 @@ int cnk_rest_admin_recover(cnk_http_request *r) {
     cnk_unclean_options options = {.done = on_done};
     if (!read_query(r->query, &options))
         return cnk_http_refuse(
-            r, 400, "give lost=ID,ID with the ids of up to 15 nodes; the parameters yes and empty are optional");
+            r, 400, "give lost=ID,ID with the ids of up to 128 nodes; the parameters yes and empty are optional");
     if (rest->rt->peer_count == 0)
         return cnk_http_refuse(r, 409, "this is a single node; chronik-recovery(7) says how to recover one");
     if (rest->nodes_change) return cnk_http_refuse(r, 409, "another change of the nodes is under way; try again");

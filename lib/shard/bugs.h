@@ -32,6 +32,11 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_GOES_ALONE,     /* one of two voters goes on alone whenever it hears no leader */
     CNK_BROKER_BUG_REPLACES_ANY,   /* a node is replaced unasked, though a partition needs its old disk */
     CNK_BROKER_BUG_REPLACES_GONE,  /* it is replaced by a directory that has stopped asking */
+    CNK_BROKER_BUG_ALL_MUST_VOTE,  /* a move ends only when all nodes vote on the metadata */
+    CNK_BROKER_BUG_OBSERVER_SURE,  /* an observer takes its metadata for current without asking the leader */
+    CNK_BROKER_BUG_FEEDS_EARLY,    /* observers get entries that are not committed yet */
+    CNK_BROKER_BUG_VOTER_STAYS,    /* a voter keeps its place, however long it is away */
+    CNK_BROKER_BUG_REFUSES_NEW,    /* a node that was cut off refuses a leader that has joined meanwhile */
     CNK_BROKER_BUG_LOST_RETURN,    /* directories that a recovery has given up are let in again */
     CNK_BROKER_BUG_ANY_WINS,       /* a recovery takes the first surviving replica, not the newest */
     CNK_BROKER_BUG_NO_GAP,         /* a recovery gives out the lost offsets again */

@@ -145,10 +145,12 @@ static void stop_node(cnk_broker *broker) {
 }
 
 static int32_t node_of(const cnk_shard *shard, const cnk_replica *r, uint64_t member) {
-    const cnk_voters sets[] = {cnk_replica_config_of(r)->new_, cnk_shard_peers_of(shard->broker, shard->image)};
-    for (size_t s = 0; s < sizeof sets / sizeof sets[0]; s++)
-        for (size_t i = 0; i < sets[s].count; i++)
-            if (cnk_replica_member(&sets[s].voter[i]) == member) return sets[s].voter[i].node;
+    const cnk_voters *voters = &cnk_replica_config_of(r)->new_;
+    const cnk_node_set all = cnk_shard_peers_of(shard->broker, shard->image);
+    for (size_t i = 0; i < voters->count; i++)
+        if (cnk_replica_member(&voters->voter[i]) == member) return voters->voter[i].node;
+    for (size_t i = 0; i < all.count; i++)
+        if (cnk_replica_member(&all.voter[i]) == member) return all.voter[i].node;
     return -1;
 }
 

@@ -21,11 +21,13 @@ int cnk_broker_ask_compaction(cnk_broker *broker, int32_t node, bool start, stru
 /* Shard 0's thread. What is missing: replicas on other nodes, of partitions that this one leads, whose node is down, or that are out of sync. */
 typedef struct cnk_members_stats {
     uint64_t nodes, up, led, missing;
+    uint64_t voters, voters_up;         /* of the metadata */
     uint64_t damaged, repaired, unsure; /* replicas here */
     uint64_t refilled;                  /* bytes that others got from packs */
     uint64_t scrubbed;                  /* bytes that were read only to find damage */
 } cnk_members_stats;
 void cnk_broker_members_get(const cnk_broker *broker, cnk_members_stats *ret_stats);
+bool cnk_broker_node_votes(const cnk_broker *broker, int32_t node); /* on the metadata. Shard 0's thread */
 /* Its node is up, and the partition's leader has not said that it lags. */
 bool cnk_broker_in_sync(const cnk_broker *broker, const cnk_meta_partition *partition, int32_t node);
 const char *cnk_broker_node_state(const cnk_broker *broker,

@@ -45,10 +45,11 @@ typedef struct cnk_broker_options {
     bool
         replication_implied; /* nobody has asked for so many: a single node's cluster makes do with one until it has grown */
     bool admits;             /* cluster.admit=auto */
-    bool ids_by_pattern; /* cluster.peers.pattern: a cluster of N nodes has the ids 1 to N */
-    uint32_t release;    /* told to the other nodes, with the result of `space`; 0: neither is */
-    int64_t scrub_ms;    /* in a cluster: the pause between two readings of all packs; 0: there are none */
-    bool rack_reads;     /* replica.selector.class: leaders send readers to the replica in their rack */
+    int64_t voter_timeout_ms; /* an observer replaces a voter that is down for so long; 0: never */
+    bool ids_by_pattern;      /* cluster.peers.pattern: a cluster of N nodes has the ids 1 to N */
+    uint32_t release;         /* told to the other nodes, with the result of `space`; 0: neither is */
+    int64_t scrub_ms;         /* in a cluster: the pause between two readings of all packs; 0: there are none */
+    bool rack_reads;          /* replica.selector.class: leaders send readers to the replica in their rack */
     bool auto_create_topics;
     bool delete_topics;                   /* delete.topic.enable */
     int32_t partitions_per_tenant;        /* max.partitions.per.principal; 0: no limit */

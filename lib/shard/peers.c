@@ -1,6 +1,7 @@
 /* What the broker's parts tell other nodes, and want to know of them. Nothing here calls those parts, so all may call it.
  *
  * Owner: shard 0's thread. */
+#include "meta/roles.h"
 #include "shard/isr.h"
 #include "shard/peers.h"
 
@@ -52,18 +53,25 @@ void cnk_shard_peers_image(cnk_broker *broker) {
     if (broker->nodes) broker->hooks->metadata_changed(broker->nodes);
 }
 
-cnk_voters cnk_shard_peers_of(const cnk_broker *broker, const cnk_meta_image *image) {
-    if (image->nodes == NULL) return broker->options.nodes;
-    cnk_voters all = {.count = (uint8_t)(image->nodes->count < CNK_REPLICA_VOTERS_MAX ? image->nodes->count
-                                                                                      : CNK_REPLICA_VOTERS_MAX)};
-    for (size_t i = 0; i < all.count; i++) all.voter[i] = image->nodes->at[i].who;
+cnk_node_set cnk_shard_peers_of(const cnk_broker *broker, const cnk_meta_image *image) {
+    const cnk_voters *founders = &broker->options.nodes;
+    cnk_node_set all = {.count = (uint8_t)(image->nodes ? image->nodes->count : founders->count)};
+    for (size_t i = 0; i < all.count; i++) all.voter[i] = image->nodes ? image->nodes->at[i].who : founders->voter[i];
     return all;
+}
+
+cnk_node_set cnk_shard_peers_storing(const cnk_broker *broker, const cnk_meta_image *image) {
+    if (image->nodes == NULL) return cnk_shard_peers_of(broker, image);
+    cnk_node_set set = {.count = 0};
+    for (size_t i = 0; i < image->nodes->count; i++)
+        if (cnk_meta_node_stores(image, &image->nodes->at[i])) set.voter[set.count++] = image->nodes->at[i].who;
+    return set;
 }
 
 uint64_t cnk_shard_peers_member(const cnk_nodes *n, int32_t node) {
     const cnk_meta_node *known = cnk_meta_node_find(cnk_nodes_shard(n)->image, node);
     if (known) return cnk_replica_member(&known->who);
-    const cnk_voters all = cnk_shard_peers_of(n->broker, cnk_nodes_shard(n)->image);
+    const cnk_node_set all = cnk_shard_peers_of(n->broker, cnk_nodes_shard(n)->image);
     for (size_t i = 0; i < all.count; i++)
         if (all.voter[i].node == node) return cnk_replica_member(&all.voter[i]);
     return 0;
@@ -161,6 +169,11 @@ int32_t cnk_broker_upgrade_lacks(const cnk_broker *broker, const cnk_meta_image 
     return -1;
 }
 
+bool cnk_broker_node_votes(const cnk_broker *broker, int32_t node) {
+    const cnk_voters *voters = &cnk_replica_config_of(cnk_publisher_replica(broker->publisher))->new_;
+    return broker->nodes == NULL || cnk_shard_peers_among(broker->nodes, voters, node);
+}
+
 static void look_at(const cnk_broker *broker, const cnk_meta_partition *mp, cnk_members_stats *ret) {
     if (cnk_leader_of(mp->leader).id != broker->options.node_id) return;
     ret->led++;
@@ -169,7 +182,7 @@ static void look_at(const cnk_broker *broker, const cnk_meta_partition *mp, cnk_
 
 void cnk_broker_members_get(const cnk_broker *broker, cnk_members_stats *ret) {
     const cnk_meta_image *image = broker->shards[0].image;
-    const cnk_voters all = cnk_shard_peers_of(broker, image);
+    const cnk_node_set all = cnk_shard_peers_of(broker, image);
     *ret = (cnk_members_stats){.nodes = all.count ? all.count : 1, .up = all.count ? 0 : 1};
     if (broker->nodes) {
         ret->refilled = broker->nodes->refilled;
@@ -178,7 +191,13 @@ void cnk_broker_members_get(const cnk_broker *broker, cnk_members_stats *ret) {
         ret->scrubbed = broker->nodes->scrubbed;
         ret->repaired = broker->nodes->damage.repaired;
     }
-    for (size_t i = 0; i < all.count; i++) ret->up += cnk_broker_node_up(broker, all.voter[i].node);
+    ret->voters = cnk_replica_config_of(cnk_publisher_replica(broker->publisher))->new_.count;
+    ret->voters_up = ret->up;
+    for (size_t i = 0; i < all.count; i++) {
+        if (!cnk_broker_node_up(broker, all.voter[i].node)) continue;
+        ret->up++;
+        ret->voters_up += cnk_broker_node_votes(broker, all.voter[i].node);
+    }
     for (size_t t = 0; t < image->topic_count; t++)
         for (int32_t i = 0; i < image->by_id[t]->partition_total; i++)
             look_at(broker, &image->by_id[t]->partitions[i], ret);

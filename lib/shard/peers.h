@@ -73,7 +73,9 @@ uint64_t cnk_shard_peers_version(const cnk_broker *broker,
                                  uint64_t version); /* that all nodes have, as far as they are up */
 
 /* The nodes that the image has; before it has any, those that the cluster began with. None: it is a single node. */
-cnk_voters cnk_shard_peers_of(const cnk_broker *broker, const cnk_meta_image *image);
+cnk_node_set cnk_shard_peers_of(const cnk_broker *broker, const cnk_meta_image *image);
+/* Those of them that may be given partitions. */
+cnk_node_set cnk_shard_peers_storing(const cnk_broker *broker, const cnk_meta_image *image);
 const cnk_meta_topic *cnk_shard_peers_topic(const cnk_meta_image *image, uint64_t stream, int32_t *ret_partition);
 uint64_t cnk_shard_peers_member(const cnk_nodes *nodes, int32_t node); /* as Raft names it; 0: there is none */
 bool cnk_shard_peers_well(const cnk_nodes *nodes, int32_t node);       /* it is up, and its disk is well */

@@ -2,7 +2,8 @@
  * all that cluster.peers names, itself among them, what they have written down, and answers whoever asks. Once the cluster has begun, the links answer
  * (cluster/link.c), for nodes that have not heard of it yet.
  *
- * With cluster.peers.pattern the list has every possible node, and only the first three are founders. Jobs look up the names and connect. */
+ * With cluster.peers.pattern, or a list of more than CNK_CONF_SEEDS_MAX nodes, only the first three are founders. Only the seeds, the first of the
+ * list, are asked about the cluster; later places are asked until this node has found its own. Jobs look up the names and connect. */
 #include "transport/bootstrap.h"
 
 #include <stdio.h>
@@ -20,9 +21,10 @@
 #include "transport/transport.h"
 
 enum {
-    TALKS_MAX = 64,
+    TALKS_MAX = 2 * CNK_CONF_PEERS_MAX,
     TALK_TURNS = 500, /* of 10 ms. Counted, not timed: TLS handshakes on this thread are slow with little CPU */
     ASK_MS = 100,
+    LATER_MS = 400,   /* between questions to a place that is no founder */
     ABSENT_MS = 1000, /* between tries at a later place of a pattern, which may not exist */
     ANNOUNCE_MS = 1000,
     CONNECT_MS = 300,
@@ -55,8 +57,9 @@ typedef struct founder {
     cnk_transport *transport;
     int listener;
     talk talks[TALKS_MAX];
-    cnk_found_place places[CNK_CONF_PEERS_MAX];
-    uint64_t heard_ms[CNK_CONF_PEERS_MAX], since_ms;
+    size_t seeds; /* the first places, too */
+    cnk_found_place places[CNK_CONF_SEEDS_MAX];
+    uint64_t heard_ms[CNK_CONF_SEEDS_MAX], since_ms;
     uint64_t told_ms[CNK_FOUND_EXPECTS + 1]; /* by cnk_found_why */
     uint64_t doubted_ms;                     /* when an answer last failed for its secret or certificate */
     uint64_t refused_ms[2];                  /* told: of one that was asked, of one that came */
@@ -119,6 +122,8 @@ static bool say(const founder *f, transport_rpc *with, const cnk_found_say *asks
     if (!asks) s.nonce = *nonce;
     if (!cnk_uuid_is_zero(&id->key) || f->alone)
         s.bits = (uint8_t)(CNK_FOUND_KNOWS_PROOFS | (refuses ? CNK_FOUND_REFUSES : 0u));
+    if (s.bits && !asks)
+        s.bits |= (uint8_t)(cnk_conf_int(f->transport->rt->conf, CNK_CONF_NODE_ROLE) << CNK_FOUND_ROLE_SHIFT);
     const cnk_conf_peer *p = own_entry(f);
     if (p) {
         memcpy(s.stranger.host, p->host, sizeof s.stranger.host);
@@ -157,19 +162,19 @@ static void dial_done(chronik_job *job) {
     founder *f = d->founder;
     const size_t place = (size_t)(d - f->dials);
     d->busy = false;
-    d->due_ms = now_ms(f) + (d->code != 0 && place >= f->founders ? ABSENT_MS : ASK_MS);
-    f->places[place].absent = d->code != 0;
+    d->due_ms = now_ms(f) + (place < f->founders ? ASK_MS : d->code == 0 ? LATER_MS : ABSENT_MS);
+    if (place < f->seeds) f->places[place].absent = d->code != 0;
     if (d->code != 0) return;
     const cnk_uuid nonce = any_id(f->transport);
     transport_rpc *with = cnk_transport_rpc_new(f->transport, d->fd, d->to->host);
-    if (with && say(f, with, NULL, false, &nonce, place_for(f, &f->places[place])))
+    if (with && say(f, with, NULL, false, &nonce, place < f->seeds ? place_for(f, &f->places[place]) : 0))
         talk_begin(f, with, (int)place, nonce);
     else
         cnk_transport_rpc_free(f->transport, with);
 }
 
 static void ask_all(founder *f) {
-    for (size_t i = 0; i < f->transport->rt->peer_count; i++) {
+    for (size_t i = 0; i < (f->own_place > 0 ? f->seeds : f->transport->rt->peer_count); i++) {
         dial *d = &f->dials[i];
         bool asked = d->busy;
         for (int t = 0; t < TALKS_MAX; t++) asked |= f->talks[t].with && f->talks[t].place == (int)i;
@@ -241,9 +246,11 @@ static void heard(founder *f, talk *t) {
     if (rc == 0 && frame.type == CNK_FRAME_FOUND && cnk_found_read(&frame.head, &s) == 0) {
         if (t->place >= 0 && believes(f, t, &s)) {
             if (cnk_uuid_equal(&s.directory, &f->transport->rt->identity.directory_id))
-                f->own_place = (uint32_t)f->places[t->place].id + 1;
-            f->places[t->place].says = s;
-            f->heard_ms[t->place] = now_ms(f);
+                f->own_place = (uint32_t)f->transport->peers[t->place].id + 1;
+            if ((size_t)t->place < f->seeds) {
+                f->places[t->place].says = s;
+                f->heard_ms[t->place] = now_ms(f);
+            }
         } else if (t->place < 0) {
             answer(f, t, &s);
         }
@@ -361,9 +368,9 @@ static bool settle_secret(founder *f, cnk_founding *next, bool new) {
 static bool decide(const founder *f, const cnk_uuid *spare, cnk_founding *ret_next, cnk_found_why *ret_why,
                    size_t *ret_place) {
     const cnk_runtime *rt = f->transport->rt;
-    cnk_found_place places[CNK_CONF_PEERS_MAX];
+    cnk_found_place places[CNK_CONF_SEEDS_MAX];
     size_t count;
-    *ret_why = cnk_found_select(f->places, rt->peer_count, f->founders, &f->expected, places, &count, ret_place);
+    *ret_why = cnk_found_select(f->places, f->seeds, f->founders, &f->expected, places, &count, ret_place);
     return *ret_why == CNK_FOUND_GOES_ON && cnk_found_step(&rt->identity.directory_id, &rt->identity.founding, places,
                                                            count, spare, ret_next, ret_why, ret_place);
 }
@@ -374,7 +381,7 @@ static int step(founder *f, chronik_error *err) {
     cnk_found_why why = CNK_FOUND_GOES_ON;
     size_t place = 0;
     const cnk_uuid spare = any_id(f->transport);
-    for (size_t i = 0; i < transport->rt->peer_count; i++)
+    for (size_t i = 0; i < f->seeds; i++)
         f->places[i].heard = f->heard_ms[i] != 0 && now_ms(f) - f->heard_ms[i] < HEARD_MS;
     bool changes = f->alone && f->own_place > 0;
     if (changes)
@@ -447,8 +454,10 @@ static int found(cnk_transport *transport, cnk_bootstrap_wait *wait, chronik_err
         rc = cnk_directory_key(transport->rt->io, cnk_conf_text(transport->rt->conf, CNK_CONF_DATA_DIR),
                                &transport->rt->identity, err);
     f.since_ms = now_ms(&f);
-    f.founders = cnk_conf_has_pattern(transport->rt->conf) ? CNK_CONF_PATTERN_FOUNDERS : transport->rt->peer_count;
-    for (size_t i = 0; i < transport->rt->peer_count; i++) f.places[i].id = transport->peers[i].id;
+    const bool is_long = transport->rt->peer_count > CNK_CONF_SEEDS_MAX;
+    f.seeds = is_long ? CNK_CONF_SEEDS_MAX : transport->rt->peer_count;
+    f.founders = is_long || cnk_conf_has_pattern(transport->rt->conf) ? CNK_CONF_PATTERN_FOUNDERS : f.seeds;
+    for (size_t i = 0; i < f.seeds; i++) f.places[i].id = transport->peers[i].id;
     while (!rc && transport->rt->identity.founding.stage != CNK_FOUND_BEGUN) {
         if (stop_asked(transport)) {
             rc = cnk_error(err, CHRONIK_ESHUTDOWN, 0, "stopped before the cluster had begun");

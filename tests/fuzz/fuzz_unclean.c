@@ -7,14 +7,15 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    const cnk_voters survivors = {2, {{.node = 4}, {.node = 7}}};
+    const cnk_node_set survivors = {2, {{.node = 4}, {.node = 7}}};
     const size_t part = size / 3;
     cnk_survey survey = {0};
     cnk_hanging hanging = {0};
     if (part == 0) return 0;
     for (size_t i = 0; i < survivors.count; i++) {
         cnk_reader r = cnk_reader_of(data + i * part, part);
-        if (cnk_controller_survey_add(&survey, i, &r) == 0) (void)cnk_controller_hanging_add(&hanging, r);
+        if (cnk_controller_survey_add(&survey, i, survivors.count, &r) == 0)
+            (void)cnk_controller_hanging_add(&hanging, r);
     }
     CNK_ASSERT(cnk_controller_survey_judge(&survey, &survivors) == 0);
     for (const cnk_surveyed_group *g = survey.groups; g < survey.groups + survey.group_count; g++)

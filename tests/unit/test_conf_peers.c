@@ -95,14 +95,17 @@ START_TEST(mistakes_in_a_line_are_told) {
                {"localhost:1:9291:5001,localhost:2:9292:5001,localhost:3:9293:5003", "the address localhost:5001",
                 CHRONIK_EINVAL},
                {"a", "three nodes at least", CHRONIK_EUNSUPPORTED},
-               {"a,b", "three nodes at least", CHRONIK_EUNSUPPORTED},
-               {"a,b,c,d,e,f,g,h,i,j,k,l,m,n,o,p", "at most 15 nodes", CHRONIK_EUNSUPPORTED}};
+               {"a,b", "three nodes at least", CHRONIK_EUNSUPPORTED}};
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
         ck_assert_msg(line(bad[i].text) == bad[i].rc, "%s: %s", bad[i].text, shown);
         ck_assert_msg(strstr(err.text, bad[i].says) != NULL, "%s: %s", bad[i].text, err.text);
         ck_assert_msg(strncmp(err.text, "--cluster-peers: ", 17) == 0, "%s", err.text);
         ck_assert_int_eq(cnk_conf_check(conf, &err), bad[i].rc);
     }
+    char many[1024] = "";
+    for (int i = 0; i <= CNK_CONF_PEERS_MAX; i++) sprintf(many + strlen(many), "n%d,", i);
+    ck_assert_int_eq(line(many), CHRONIK_EUNSUPPORTED);
+    ck_assert_ptr_nonnull(strstr(err.text, "at most 128 nodes"));
     char host[300], text[400];
     memset(host, 'a', sizeof host - 1);
     for (int len = 255; len <= 256; len++) {
@@ -169,10 +172,11 @@ START_TEST(mistakes_in_a_file_are_told_with_their_line) {
         ck_assert_msg(strstr(err.text, bad[i].says) != NULL, "%s%s", bad[i].text, err.text);
         ck_assert_msg(strncmp(err.text, "c.toml:", 7) == 0, "%s", err.text);
     }
-    char many[1024] = "";
-    for (int i = 0; i < 16; i++) sprintf(many + strlen(many), "[[peers]]\nid = %d\nkafka = \"n%d:1\"\n", i + 1, i);
+    char many[8192] = "";
+    for (int i = 0; i <= CNK_CONF_PEERS_MAX; i++)
+        sprintf(many + strlen(many), "[[peers]]\nid = %d\nkafka = \"n%d:1\"\n", i + 1, i);
     ck_assert_int_eq(file(many), CHRONIK_EUNSUPPORTED);
-    ck_assert_ptr_nonnull(strstr(err.text, "c.toml:47: peers.id: a cluster has at most 15 nodes"));
+    ck_assert_ptr_nonnull(strstr(err.text, "c.toml:386: peers.id: a cluster has at most 128 nodes"));
 }
 END_TEST
 

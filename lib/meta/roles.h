@@ -1,0 +1,37 @@
+/* The roles of nodes. Each node registers its own in its NODE record, so every image has them all. Pure; any thread.
+ *
+ * A role never leaves a cluster with fewer than three nodes for a job: until there are three, the other nodes help. */
+#ifndef CNK_META_ROLES_H
+#define CNK_META_ROLES_H
+
+#include "meta/meta.h"
+
+/* These numbers are stored, and are those of the option node.role. */
+typedef enum cnk_node_role { CNK_NODE_ALL, CNK_NODE_CONTROLLER, CNK_NODE_INGEST, CNK_NODE_QUERY } cnk_node_role;
+
+enum {
+    CNK_META_ROLES_LEVEL = 7, /* of the feature `cluster`: roles, observers, and more than 15 nodes */
+    CNK_META_JOB_NODES_MIN = 3,
+    CNK_META_VOTERS_MAX = 5 /* of the metadata, from that level on */
+};
+
+const char *cnk_meta_role_name(uint8_t role);
+static inline bool cnk_meta_role_stores(uint8_t role) { return role == CNK_NODE_ALL || role == CNK_NODE_INGEST; }
+
+bool cnk_meta_roles_wait(const cnk_meta_image *image); /* for `chronikd cluster upgrade`; all nodes count as `all` */
+size_t cnk_meta_nodes_max(const cnk_meta_image *image);
+/* False: all nodes are to vote on the metadata. */
+bool cnk_meta_has_observers(const cnk_meta_image *image);
+
+/* Too few nodes have a role that stores, so the others take partitions too. */
+bool cnk_meta_lacks_storing_nodes(const cnk_meta_image *image);
+bool cnk_meta_node_stores(const cnk_meta_image *image, const cnk_meta_node *node); /* it may be given partitions */
+/* Some partition is to be on the node, or still moves away from it. May walk all partitions. */
+bool cnk_meta_node_is_used(const cnk_meta_image *image, int32_t node);
+
+/* Kafka's clients are not told of it. */
+static inline bool cnk_meta_node_is_hidden(const cnk_meta_node *node) {
+    return node->role == CNK_NODE_CONTROLLER && node->drained;
+}
+
+#endif
