@@ -42,6 +42,11 @@ int cnk_socket_adopt(int fd, chronik_error *err, chronik_address *ret_local, chr
 
 /* ---- jobs.c: lanes of threads ----------------------------------------------------------------------------------- */
 
+/* The library's own lane for writing packs. A host's table of jobs never gets it. */
+#define CNK_LANE_PACKS CHRONIK_LANE_COUNT
+#define CNK_LANE_COUNT (CNK_LANE_PACKS + 1)
+#define CNK_LANE_PACKS_THREADS 3 /* a conversion, its reads, and a job on old packs */
+
 #define CNK_LANE_THREADS_MAX 64
 #define CNK_LANE_REMOTE_THREADS 192 /* they only wait; searches take up to 128 */
 #define CNK_LANE_IDLE 20            /* as `nice` */
@@ -62,7 +67,7 @@ typedef struct cnk_lane {
 } cnk_lane;
 
 typedef struct cnk_posix_jobs {
-    cnk_lane lanes[CHRONIK_LANE_COUNT];
+    cnk_lane lanes[CNK_LANE_COUNT];
     unsigned lane_count; /* initialised ones */
 } cnk_posix_jobs;
 

@@ -228,6 +228,7 @@ typedef struct cnk_pack {
     uint32_t block_count;
     void *owner;    /* whoever keeps it, under a lock of its own: what it is to them, */
     uint32_t users; /* and how many read from it */
+    bool scattered; /* set by the owner: short payloads of several streams are mixed in the source */
 } cnk_pack;
 
 /* Opens a pack: one read of its end, one more where the directory is long. Blocks. ECORRUPT, EUNSUPPORTED, EIO, … */

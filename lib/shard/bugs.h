@@ -46,6 +46,9 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_TRUSTS_CALLER,  /* a leader leaves the rights to the node that forwards */
     CNK_BROKER_BUG_STOP_IS_FINAL,  /* a forwarded call ends with its leader's ESHUTDOWN */
     CNK_BROKER_BUG_UNKNOWN_EARLY,  /* old metadata decides that a forwarded call's topic is unknown */
+    /* Copies that go on with another leader. */
+    CNK_BROKER_BUG_RESUMES_COMPACTED, /* although one of the two leaders has compacted the partition */
+    CNK_BROKER_BUG_RESUMES_OLD_STATE, /* with the state of the earlier leader */
     /* Produce on any node. */
     CNK_BROKER_BUG_FORWARD_OVERTAKES, /* a batch is forwarded while an older local one is undecided */
     CNK_BROKER_BUG_LOCAL_OVERTAKES,   /* a new leader appends a batch before those that it had forwarded */

@@ -54,7 +54,7 @@ typedef struct cnk_tier_events {
 typedef struct cnk_tier_options {
     const char *dir;           /* made where missing, with its parent there */
     uint64_t budget_bytes;     /* all packs; over it conversion pauses; 0: no limit but the disk */
-    uint64_t calm_bytes_per_s; /* of conversion while not more than one sealed file waits; 0: no limit */
+    uint64_t calm_bytes_per_s; /* a limit for conversion besides the pace, while at most one file waits; 0: none */
     uint32_t retry_ms;         /* after a failure, doubling up to 64 times that */
     uint64_t row_cache_bytes;  /* row blocks kept in memory */
     uint32_t open_files_max;   /* of packs, that stay open, besides those that are being read; one pack's in any case */
@@ -65,13 +65,16 @@ typedef struct cnk_tier_options {
     uint32_t spread_bytes;     /* full packs whose sections are smaller, on average, are sorted by stream; 0: never */
     uint32_t stay_bytes;       /* DATA of that length stay in their WAL file, where it has little else; 0: never */
     const chronik_io *objects; /* whose disk has the store's objects; NULL: there are no segments */
-    uint64_t local_bytes; /* of packs; over it those go whose entries the store has, the oldest first; 0: none does */
+    uint64_t local_bytes;   /* of packs; over it those go whose entries the store has, the oldest first; 0: none does */
+    uint32_t pressed_bytes; /* takes the place of stay_bytes while files come faster than they are copied; 0: never */
+    bool has_lane;          /* the jobs have CNK_LANE_PACKS, so old packs are rewritten beside conversions */
+    void (*sleep)(const chronik_io *io, uint64_t ns); /* blocks an upload for the pace; NULL: uploads have none */
 } cnk_tier_options;
 
 #define CNK_TIER_OPTIONS_INIT                                                                                          \
     {                                                                                                                  \
         NULL, 0, UINT64_C(64) << 20, 250, UINT64_C(8) << 20, 1024, UINT64_C(32) << 20, 0, 8, UINT64_C(256) << 20,      \
-            256u << 10, 64u << 10, NULL, 0                                                                             \
+            256u << 10, 64u << 10, NULL, 0, 0, false, NULL                                                             \
     }
 
 /* Limits. */
@@ -274,7 +277,10 @@ typedef struct cnk_tier_taking {
     /* The pack stands for all from first_index to last_index. first_offset: where the first of them begins. */
     uint64_t first_index, last_index;
     int64_t first_offset;
-    bool throttled; /* the sender keeps to a rate that the user has chosen, so calm_bytes_per_s does not count */
+    bool throttled; /* the sender keeps to a rate that the user has chosen, so no other rate counts */
+    /* The stream's next taking goes on in the same pack. These entries are durable only with the first taking without `more`. A failure, or
+     * cnk_tier_stream_dropped, discards the unfinished pack. */
+    bool more;
     void (*done)(struct cnk_tier_taking *taking); /* on the port's thread */
     int code;                                     /* 0: durable; ENOSPC, ENOMEM, ECORRUPT, EIO, ESHUTDOWN */
     chronik_error error;
@@ -317,7 +323,8 @@ typedef struct cnk_tier_stats {
     uint64_t files_converted, packs_written, bytes_converted;
     uint64_t packs_in_place; /* of those written: the WAL file stays with them */
     uint64_t packs_deleted, packs_rewritten, packs_merged, packs_spread;
-    uint64_t catalog_failures;                                /* the catalog file could not be written */
+    uint64_t packs_scattered;  /* their files stayed under pressure, and are not sorted yet */
+    uint64_t catalog_failures; /* the catalog file could not be written */
     uint64_t compactions, compacted_bytes, compacted_records; /* rounds; read; removed */
     uint64_t cold_reads, cold_bytes;
     uint64_t segments, segment_bytes; /* in the object store */
@@ -355,6 +362,11 @@ enum cnk_tier_bug {
     CNK_TIER_BUG_NOTED_FIRST,       /* a stream counts as compacted before it is */
     CNK_TIER_BUG_OLD_SECTION_STAYS, /* a compacted section has only the indexes that are left */
     CNK_TIER_BUG_END_GOES,          /* the last batch goes with its last record, and readers wait before it */
+    CNK_TIER_BUG_PACK_SHARED,       /* packs are merged while another job compacts them */
+    /* sim_pace's */
+    CNK_TIER_BUG_THINS_LATE,     /* thinning out keeps to the pace although the disk is nearly full */
+    CNK_TIER_BUG_PACE_STARVES,   /* conversion keeps to the pace although sealed files pile up */
+    CNK_TIER_BUG_UPLOADS_STARVE, /* uploads keep to the pace although their space is wanted */
     /* sim_broker's */
     CNK_TIER_BUG_EVICTS_EARLY, /* records leave the disk before their segment is committed */
     CNK_TIER_BUG_UNSEEN,       /* what is recorded as a segment leaves the disk, whether the store has it or not */
