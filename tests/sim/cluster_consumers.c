@@ -28,7 +28,8 @@ static cnk_replica *led_by(const node *n) {
 
 void cluster_consumers_begin(sim *t) {
     t->consumers = sim_consumers_new(
-        &(sim_consumers_host){&t->rng, t->run->trace, (unsigned)t->count, SESSION_MS, place, now_ms, step, wrong});
+        &(sim_consumers_host){&t->rng, t->run->trace, (unsigned)t->count, SESSION_MS, place, now_ms, step, wrong},
+        t->run->seed);
     for (int round = 0; round < ROUNDS; round++) {
         for (node *n = t->nodes; n < t->nodes + t->count; n++)
             if (led_by(n) && awake(t, n) && chance(t, 1, 2)) n->still_until = t->step + below(t, STILL_STEPS);

@@ -1,6 +1,7 @@
 /* The clients of one group. They use the consumer protocol, or the classic one with an eager or a cooperative assignor.
  * They restart with another protocol, so the group is converted both ways. Some are static, some subscribe by expression.
  * They hang, vanish, give partitions up late, and lose answers. Topics appear meanwhile.
+ * In a streams group all use the streams protocol, and each partition is a task.
  *
  * A client holds its partitions for half a session from its last good heartbeat. Checked:
  *  - two clients never hold a partition at the same time;
@@ -15,6 +16,7 @@
 #include <stdlib.h>
 
 #include "base/map.h"
+#include "coord/streams_request.h"
 
 enum {
     CLIENTS = 5,
@@ -26,13 +28,17 @@ enum {
     MEMBERS_MAX = 64,
     REST_SESSIONS = 20,
     JOB_STEPS = 200, /* a result may wait CNK_COORD_STUCK_MS for a snapshot */
-    CONFIGS_MAX = 8
+    CONFIGS_MAX = 12
 };
 
 typedef enum protocol { CONSUMER, EAGER, COOPERATIVE, PROTOCOLS } protocol;
 typedef uint32_t bits; /* of partitions, or of topics */
 
 static const char *const topic_names[TOPICS] = {"m0", "m1", "m2"};
+
+/* Each topic has a subtopology of its name. */
+#define SUBTOPOLOGY(topic) "\3" topic "\2\3" topic "\1\1\1\1\1\0"
+static const char topology[] = "\0\0\0\0\4" SUBTOPOLOGY("m0") SUBTOPOLOGY("m1") SUBTOPOLOGY("m2") "\0";
 
 typedef struct client {
     sim_consumers *all;
@@ -55,6 +61,7 @@ typedef struct client {
     uint64_t sent_ms;
     int64_t acked;
     cnk_group_call op;
+    cnk_streams_heartbeat beat;
     cnk_text names[TOPICS];
     cnk_assigned owned[ALL];
     cnk_coord_protocol spoken;
@@ -68,7 +75,7 @@ struct sim_consumers {
     sim_consumers_host host;
     client clients[CLIENTS], tools[2];
     protocol fashion; /* of restarts; PROTOCOLS: any */
-    bool calm, still, offload, making;
+    bool calm, still, offload, making, streams;
     unsigned topics_wanted, topics_made, restarts;
     cnk_uuid ids[TOPICS];
     int64_t sent[ALL], acked[ALL];
@@ -153,7 +160,7 @@ static void lose_all(client *c) {
 
 /* A static member keeps its topics: a classic group would not notice the change. */
 static void subscribe(client *c) {
-    c->topics = c->instance[0] || one_in(c->all, 2) ? ALL_TOPICS : 1 + below(c->all, ALL_TOPICS);
+    c->topics = c->all->streams || c->instance[0] || one_in(c->all, 2) ? ALL_TOPICS : 1 + below(c->all, ALL_TOPICS);
     c->by_expression = c->topics == ALL_TOPICS && one_in(c->all, 3);
     c->resend = c->rejoin = true;
 }
@@ -257,6 +264,10 @@ static void on_heartbeat(client *c, const cnk_group_request *r) {
         for (unsigned t = 0; t < TOPICS; t++)
             if (cnk_uuid_equal(&set->at[i].topic, &c->all->ids[t]))
                 told |= 1u << (t * PARTITIONS + (unsigned)set->at[i].partition);
+    const cnk_numbered_list tasks = c->beat.ret.tasks[CNK_TASK_ACTIVE];
+    for (size_t i = 0; r->heartbeat.ret_has_assignment && i < tasks.count; i++)
+        for (int32_t n = 0; n < tasks.at[i].count; n++)
+            told |= 1u << ((tasks.at[i].name.p[1] - '0') * PARTITIONS + tasks.at[i].numbers[n]);
     if ((c->holds & ~told) == 0) renew(c); /* else its rebalance timeout runs */
     c->epoch = r->ret_generation;
     c->joined = c->synced = true;
@@ -407,10 +418,27 @@ static void send_call(client *c) {
     sim_world_on(c->place.world, c->place.loop, run_call, c);
 }
 
-/* It sends only the fields that have changed, unless an answer was lost. */
+static void report_tasks(client *c, cnk_group_request *r) {
+    cnk_assignment *active = &c->beat.owned[CNK_TASK_ACTIVE];
+    r->type = CNK_GROUP_STREAMS;
+    r->more = &c->beat;
+    c->beat = (cnk_streams_heartbeat){.process.id = cnk_text_of(c->id)};
+    if (c->epoch == CNK_MEMBER_JOINS) c->beat.topology = (cnk_text){topology, sizeof topology - 1};
+    for (size_t role = 0; role < CNK_TASK_ROLES; role++) c->beat.owned[role].at = c->owned;
+    for (int32_t p = 0; p < ALL; p++)
+        if (c->holds >> p & 1)
+            active->at[active->count++] =
+                (cnk_assigned){cnk_topology_key(cnk_text_of(topic_names[p / PARTITIONS])), p % PARTITIONS, 0};
+}
+
+/* A consumer sends only the fields that have changed, unless an answer was lost. */
 static cnk_group_request *begin_heartbeat(client *c) {
     cnk_group_request *r = begin(c, CNK_GROUP_MEMBER_HEARTBEAT);
     cnk_group_heartbeat *h = &r->heartbeat;
+    if (c->all->streams) {
+        report_tasks(c, r);
+        return r;
+    }
     r->type = CNK_GROUP_CONSUMER;
     *h = (cnk_group_heartbeat){.has_topics = c->resend,
                                .has_owned = c->resend || c->holds != c->reported,
@@ -452,6 +480,7 @@ static void begin_leave(client *c) {
     lose_all(c);
     if (c->protocol == CONSUMER) {
         begin_heartbeat(c)->generation = c->instance[0] ? CNK_MEMBER_PAUSES : CNK_MEMBER_LEAVES;
+        c->beat.topology = (cnk_text){0};
         return;
     }
     cnk_group_request *r = begin(c, CNK_GROUP_LEAVE);
@@ -517,8 +546,8 @@ static void run_make(void *arg) {
 
 void sim_consumers_step(sim_consumers *s) {
     client *tool = &s->tools[1];
-    if (!s->calm && one_in(s, 400)) s->fashion = (protocol)below(s, PROTOCOLS + 1);
-    if (!s->calm && one_in(s, 1000)) s->topics_wanted = TOPICS - 1;
+    if (!s->calm && !s->streams && one_in(s, 400)) s->fashion = (protocol)below(s, PROTOCOLS + 1);
+    if (!s->calm && !s->streams && one_in(s, 1000)) s->topics_wanted = TOPICS - 1;
     tool->at++;
     if (s->topics_made < s->topics_wanted && !s->making && one_in(s, 10) && connect_to(tool))
         sim_world_on(tool->place.world, tool->place.loop, run_make, tool);
@@ -538,12 +567,13 @@ bool sim_consumers_wanted(uint64_t seed) {
     return seed >= UINT64_C(1000000000000000) ? seed % 17 == 9 : seed / 1000000 == 4;
 }
 
-sim_consumers *sim_consumers_new(const sim_consumers_host *host) {
+sim_consumers *sim_consumers_new(const sim_consumers_host *host, uint64_t seed) {
     sim_consumers *s = calloc(1, sizeof *s);
     s->host = *host;
-    s->topics_wanted = 1;
+    s->streams = seed / 500000 % 2;
+    s->topics_wanted = s->streams ? TOPICS : 1;
     s->offload = one_in(s, 2);
-    s->fashion = (protocol)below(s, PROTOCOLS + 1);
+    s->fashion = s->streams ? CONSUMER : (protocol)below(s, PROTOCOLS + 1);
     s->tools[0].all = s->tools[1].all = s;
     for (unsigned p = 0; p < ALL; p++) s->acked[p] = -1;
     for (unsigned i = 0; i < CLIENTS; i++) {
@@ -559,8 +589,13 @@ sim_consumers *sim_consumers_new(const sim_consumers_host *host) {
 void sim_consumers_options(sim_consumers *s, cnk_broker_options *o) {
     snprintf(s->session, sizeof s->session, "%d", (int)s->host.session_ms);
     for (size_t i = 0; i < o->config_count; i++) s->configs[i] = o->configs[i];
+    s->configs[o->config_count++] = (cnk_broker_config_row){.name = s->streams ? "group.streams.session.timeout.ms"
+                                                                               : "group.consumer.session.timeout.ms",
+                                                            .value = s->session,
+                                                            .type = CNK_CONFIG_INT,
+                                                            .set = true};
     s->configs[o->config_count++] = (cnk_broker_config_row){
-        .name = "group.consumer.session.timeout.ms", .value = s->session, .type = CNK_CONFIG_INT, .set = true};
+        .name = "group.streams.initial.rebalance.delay.ms", .value = "20", .type = CNK_CONFIG_INT, .set = true};
     o->configs = s->configs;
     o->offsets_partitions = 1;
     o->groups.session_min_ms = s->host.session_ms;
@@ -617,11 +652,11 @@ static void rest(sim_consumers *s, uint64_t quiet_ms, cnk_group_type type) {
 void sim_consumers_upgrade(sim_consumers *s) {
     s->calm = true;
     s->fashion = CONSUMER;
-    rest(s, 0, CNK_GROUP_CONSUMER);
+    rest(s, 0, s->streams ? CNK_GROUP_STREAMS : CNK_GROUP_CONSUMER);
 }
 
 void sim_consumers_hold_still(sim_consumers *s) {
-    rest(s, 1500, CNK_GROUP_CONSUMER);
+    rest(s, 1500, s->streams ? CNK_GROUP_STREAMS : CNK_GROUP_CONSUMER);
     s->still = true;
 }
 
@@ -647,6 +682,10 @@ static void join_at_once(sim_consumers *s) {
 
 void sim_consumers_end(sim_consumers *s) {
     client *last = s->clients;
+    if (s->streams) {
+        rest(s, 0, CNK_GROUP_STREAMS);
+        return;
+    }
     s->still = false;
     s->topics_wanted = TOPICS;
     s->fashion = COOPERATIVE;

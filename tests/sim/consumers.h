@@ -30,15 +30,16 @@ typedef struct sim_consumers sim_consumers;
 extern uint64_t sim_consumers_moves; /* partitions that clients have got, in all runs */
 
 bool sim_consumers_wanted(uint64_t seed); /* from 4,000,000 to 4,999,999, and in some seeds of `make hunt` */
-sim_consumers *sim_consumers_new(const sim_consumers_host *host); /* for free(), after the brokers */
+/* For free(), after the brokers. The second half of each million seeds has a streams group. */
+sim_consumers *sim_consumers_new(const sim_consumers_host *host, uint64_t seed);
 void sim_consumers_options(sim_consumers *s, cnk_broker_options *options);
 void sim_consumers_step(sim_consumers *s);
 void sim_consumers_ask_at(sim_consumers *s, unsigned place); /* all idle members send a heartbeat there */
 
 /* The rest is for a time without faults, in this order. */
-void sim_consumers_upgrade(sim_consumers *s);    /* all come to rest with the consumer protocol */
+void sim_consumers_upgrade(sim_consumers *s);    /* all come to rest and none is classic */
 void sim_consumers_hold_still(sim_consumers *s); /* at rest; from then on, no partition may move */
 uint64_t sim_consumers_digest(sim_consumers *s); /* of the coordinator's state */
-void sim_consumers_end(sim_consumers *s);        /* the group becomes classic */
+void sim_consumers_end(sim_consumers *s);        /* a consumer group becomes classic */
 
 #endif

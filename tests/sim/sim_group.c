@@ -727,7 +727,8 @@ static void settings(sim *t, sim_run *run) {
     if (!sim_consumers_wanted(run->seed)) return;
     t->consumers =
         sim_consumers_new(&(sim_consumers_host){&t->rng, run->trace, SIM_NODE_SHARDS_MAX, CONSUMER_SESSION_MS,
-                                                consumers_place, consumers_now_ms, consumers_step, consumers_wrong});
+                                                consumers_place, consumers_now_ms, consumers_step, consumers_wrong},
+                          run->seed);
     sim_consumers_options(t->consumers, &t->node.options);
 }
 
