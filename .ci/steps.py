@@ -152,6 +152,7 @@ BY_PATH = [
     script('cluster/ci_tls', 20, f'lib/cluster lib/transport/peer.c {SECURITY}'),
     script('crash/ci_abuse', 25, f'{SOCKETS} lib/kafka'),
     script('crash/ci_full_disk', 75, f'{STORAGE} lib/io lib/controller/disk_full.c lib/runtime/disk_status.c'),
+    script('crash/ci_full_groups', 15, 'lib/coord lib/*/*tokens.* lib/controller/disk_full.c'),
     script('crash/ci_hostile', 50, f'{SOCKETS} {lib("kafka record codec")} tests/oracle'),
     script('crash/ci_small_disks', 20, f'{STORAGE} {CLUSTER} lib/controller/disk_full.c lib/controller/disk_health.c lib/coord/runtime.c lib/node/open.c'),
     script('diff/ci_kafka_answers', 205, f'{lib("kafka shard request admin controller housekeeping broker coord meta log")} tests/diff'),

@@ -18,3 +18,9 @@ def run(*argv, env=None, timeout=20, cwd=None):
     """A command of chronikd that ends by itself."""
     return subprocess.run([CHRONIKD, *argv], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout,
                           env=env or clean_env(), cwd=cwd)
+
+
+def faulty_disk(folder):
+    """An environment in which the files FOLDER/disk.* cause the faults of disk_faults.c."""
+    subprocess.run(['cc', '-D_GNU_SOURCE', '-shared', '-fPIC', '-o', f'{folder}/faults.so', f'{ROOT}/tests/lib/disk_faults.c'], check=True)
+    return clean_env(LD_PRELOAD=f'{folder}/faults.so', DISK_FAULTS=f'{folder}/disk')
