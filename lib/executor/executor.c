@@ -10,6 +10,7 @@
 #define MS_NS UINT64_C(1000000)
 #define TICK_NS (100 * MS_NS)
 #define BUSY_BYTES (UINT64_C(16) << 20) /* that producers write in a second, for each processor */
+#define BUSY_NS (2000 * MS_NS)          /* outlasts a stall: producers that wait for the disk write nothing */
 
 enum { BUSY_SHARE = 4 }; /* beside busy producers, all SQL gets a quarter of a processor */
 
@@ -44,11 +45,11 @@ static void pace(cnk_executor *e) {
         cnk_wal_stats wal;
         cnk_wal_stats_get(e->rt->wal, &wal);
         const double rate = (double)(wal.payload_bytes - e->paced_bytes) * 1e9 / (double)ns;
-        e->producers_busy = rate > (double)(BUSY_BYTES * e->processors);
+        if (rate > (double)(BUSY_BYTES * e->processors) && ns < BUSY_NS) e->busy_until_ns = now + BUSY_NS;
         e->paced_ns = now;
         e->paced_bytes = wal.payload_bytes;
     }
-    atomic_store(&e->rest_ratio, e->producers_busy && running > 0 ? (unsigned)running * BUSY_SHARE - 1 : 0);
+    atomic_store(&e->rest_ratio, now < e->busy_until_ns && running > 0 ? (unsigned)running * BUSY_SHARE - 1 : 0);
 }
 
 /* ---- the end -------------------------------------------------------------------------------------------------------- */
