@@ -63,6 +63,20 @@ enum {
     CRC_LINE_BYTES = 16
 };
 
+static int stop_listing(void *arg, const char *name) { return (void)arg, (void)name, 1; }
+
+/* Kafka takes a list in log.dirs. A comma counts as part of a name only in a directory that exists. */
+static int refuse_list(const chronik_io *io, const char *path, chronik_error *err) {
+    char part[PATH_BYTES];
+    const char *comma = strrchr(path, ',');
+    if (!comma) return 0;
+    snprintf(part, sizeof part, "%.*s", (int)(comma + strcspn(comma, "/") - path), path);
+    if (io->disk_ops->list(io->disk, part, stop_listing, NULL, NULL) != CHRONIK_ENOTFOUND) return 0;
+    return cnk_error(err, CHRONIK_EINVAL, 0,
+                     "data.dir has a comma, but a node has one directory. Join the disks by RAID, or run a node for "
+                     "each disk. If the comma is part of the name, make the directory first");
+}
+
 /* mkdir -p. A parent that exists may be unreadable, so only the last one's failure counts. */
 static int make_directory(const chronik_io *io, const char *path, chronik_error *err) {
     char part[PATH_BYTES];
@@ -264,7 +278,8 @@ static int refuse_kafkas(const chronik_io *io, const char *dir, chronik_error *e
 
 int cnk_directory_lock(const chronik_io *io, const char *dir, chronik_error *err, chronik_file **ret_lock) {
     char path[PATH_BYTES];
-    int rc = make_directory(io, dir, err);
+    int rc = refuse_list(io, dir, err);
+    if (!rc) rc = make_directory(io, dir, err);
     if (!rc) rc = refuse_kafkas(io, dir, err);
     if (rc) return rc;
     snprintf(path, sizeof path, "%s/lock", dir);
