@@ -1,0 +1,121 @@
+/* Turns Avro's binary encoding into JSON, in one pass and without allocating. Bad data fails the reader. */
+#include "base/put.h"
+#include "schema/avro.h"
+#include "schema/iso_time.h"
+
+static bool put_value(cnk_schema_output *o, const cnk_avro_type *type, cnk_reader *r);
+
+static cnk_text read_fixed(cnk_reader *r, size_t len) {
+    const char *p = (const char *)cnk_read_bytes(r, len);
+    return (cnk_text){p, p ? len : 0};
+}
+
+/* A negative length becomes too large. */
+static cnk_text read_sized(cnk_reader *r) { return read_fixed(r, (size_t)cnk_read_varint(r)); }
+
+static const cnk_avro_member *read_member(const cnk_avro_type *type, cnk_reader *r) {
+    const uint64_t index = (uint64_t)cnk_read_varint(r);
+    if (index < type->names.count) return &type->members[index];
+    cnk_reader_fail(r);
+    return NULL;
+}
+
+static bool put_time(cnk_writer *to, const cnk_avro_time *unit, int64_t value) {
+    cnk_schema_time time = {0};
+    if (unit->per_second) {
+        const int64_t rest = value % unit->per_second;
+        time.seconds = value / unit->per_second - (rest < 0);
+        time.nanos = (rest < 0 ? rest + unit->per_second : rest) * (CNK_SCHEMA_SECOND_NANOS / unit->per_second);
+    } else {
+        time.seconds = value * CNK_SCHEMA_DAY_SECONDS;
+    }
+    return cnk_schema_put_time(to, time, unit->parts, unit->digits);
+}
+
+static void put_integer(cnk_writer *to, const cnk_avro_type *type, cnk_reader *r) {
+    const int64_t value = cnk_read_varint(r);
+    if (type->kind == CNK_AVRO_INT && value != (int32_t)value)
+        cnk_reader_fail(r);
+    else if (!type->time || !put_time(to, type->time, value))
+        cnk_schema_put_signed(to, value);
+}
+
+static void put_boolean(cnk_writer *to, cnk_reader *r) {
+    const uint8_t value = cnk_read_u8(r);
+    if (value > 1) cnk_reader_fail(r);
+    cnk_put(to, value ? "true" : "false");
+}
+
+static void put_bytes(cnk_schema_output *o, const cnk_avro_type *type, cnk_text bytes) {
+    if (type->decimal.precision)
+        cnk_schema_put_decimal(o->to, bytes, type->decimal.scale);
+    else
+        cnk_schema_output_bytes(o, bytes);
+}
+
+static void put_record(cnk_schema_output *o, const cnk_avro_type *type, cnk_reader *r) {
+    cnk_schema_output_open(o, '{');
+    for (size_t i = 0; i < type->names.count; i++) {
+        cnk_schema_output_name(o, type->members[i].name, true);
+        if (!put_value(o, type->members[i].type, r)) return;
+        cnk_write_u8(o->to, ',');
+    }
+    cnk_schema_output_close(o, '}');
+}
+
+/* Returns whether another block follows. A negative count has the block's size behind it. */
+static bool put_block(cnk_schema_output *o, const cnk_avro_type *type, cnk_reader *r) {
+    const int64_t count = cnk_read_varint(r), size = count < 0 ? cnk_read_varint(r) : 0;
+    const uint64_t items = count < 0 ? 0 - (uint64_t)count : (uint64_t)count;
+    const uint8_t *start = r->p;
+    if (items > CNK_SCHEMA_JSON_VALUES_MAX) return cnk_schema_output_fail(o, CHRONIK_ETOOLARGE);
+    for (uint64_t i = 0; i < items; i++) {
+        if (type->kind == CNK_AVRO_MAP) {
+            cnk_schema_output_string(o, read_sized(r));
+            cnk_write_u8(o->to, ':');
+        }
+        if (!put_value(o, type->items, r)) return false;
+        cnk_write_u8(o->to, ',');
+    }
+    if (count < 0 && r->p - start != size) cnk_reader_fail(r);
+    return items > 0;
+}
+
+static void put_blocks(cnk_schema_output *o, const cnk_avro_type *type, cnk_reader *r, const char *brackets) {
+    cnk_schema_output_open(o, brackets[0]);
+    while (put_block(o, type, r)) continue;
+    cnk_schema_output_close(o, brackets[1]);
+}
+
+static bool put_value(cnk_schema_output *o, const cnk_avro_type *type, cnk_reader *r) {
+    const cnk_avro_member *member;
+    if (r->error || (type->kind != CNK_AVRO_UNION && !cnk_schema_output_value(o))) return false;
+    switch (type->kind) {
+    case CNK_AVRO_NULL: cnk_put(o->to, "null"); break;
+    case CNK_AVRO_BOOLEAN: put_boolean(o->to, r); break;
+    case CNK_AVRO_INT:
+    case CNK_AVRO_LONG: put_integer(o->to, type, r); break;
+    case CNK_AVRO_FLOAT: cnk_schema_put_real(o->to, cnk_read_le32(r), true); break;
+    case CNK_AVRO_DOUBLE: cnk_schema_put_real(o->to, cnk_read_le64(r), false); break;
+    case CNK_AVRO_BYTES: put_bytes(o, type, read_sized(r)); break;
+    case CNK_AVRO_FIXED: put_bytes(o, type, read_fixed(r, type->size)); break;
+    case CNK_AVRO_STRING: cnk_schema_output_string(o, read_sized(r)); break;
+    case CNK_AVRO_RECORD: put_record(o, type, r); break;
+    case CNK_AVRO_ARRAY: put_blocks(o, type, r, "[]"); break;
+    case CNK_AVRO_MAP: put_blocks(o, type, r, "{}"); break;
+    case CNK_AVRO_ENUM:
+        member = read_member(type, r);
+        if (member) cnk_schema_output_name(o, member->name, false);
+        break;
+    case CNK_AVRO_UNION: member = read_member(type, r); return member && put_value(o, member->type, r);
+    }
+    return true;
+}
+
+void cnk_avro_decode(cnk_schema_output *o, const cnk_avro_type *type, bool framed, cnk_reader *data) {
+    if (cnk_avro_is_raw(type, framed))
+        put_bytes(o, type, read_fixed(data, cnk_reader_left(data)));
+    else
+        put_value(o, type, data);
+    if (data->error || cnk_reader_left(data)) cnk_schema_output_fail(o, CHRONIK_EPROTO);
+}

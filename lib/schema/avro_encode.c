@@ -1,0 +1,178 @@
+/* Turns JSON into Avro's binary encoding.
+ *
+ * The JSON does not name a union's branch. The encoder takes the first branch that holds the value exactly as the decoder
+ * would write it. If there is none, it takes the first that holds the value after rounding, or with defaults. */
+#include "base/utf8.h"
+#include "schema/avro.h"
+#include "schema/iso_time.h"
+
+enum { TRIAL_STEPS = 4, SCALAR_TEXT_BYTES_MAX = 64 };
+
+typedef struct encoder {
+    cnk_schema_walk *w;
+    cnk_writer *to;
+    size_t start;
+    bool exact;
+    bool in_default; /* defaults know no logical types, and have a character for each byte */
+} encoder;
+
+static void write_value(encoder *e, const cnk_avro_type *type, const cnk_json_value *value);
+
+static int64_t take_time(encoder *e, const cnk_avro_time *unit, const cnk_json_value *value) {
+    const cnk_schema_time time = cnk_schema_take_time(e->w, value, unit->parts);
+    if (!unit->per_second) return time.seconds / CNK_SCHEMA_DAY_SECONDS;
+    const int64_t unit_nanos = CNK_SCHEMA_SECOND_NANOS / unit->per_second;
+    __extension__ const __int128 count = (__int128)time.seconds * unit->per_second + time.nanos / unit_nanos;
+    if (time.nanos % unit_nanos || count != (int64_t)count)
+        cnk_schema_fail(e->w, "%s cannot hold this time", unit->name);
+    return (int64_t)count;
+}
+
+static int64_t take_integer(encoder *e, const cnk_avro_type *type, const cnk_json_value *value) {
+    if (type->time && value->type != CNK_JSON_NUMBER) return take_time(e, type->time, value);
+    return (int64_t)cnk_schema_take_integer(e->w, value, type->kind == CNK_AVRO_INT ? 32 : 64, true);
+}
+
+static void write_latin1(encoder *e, const cnk_json_value *value) {
+    cnk_reader r = cnk_reader_of(value->text.p, value->text.len);
+    bool valid = value->type == CNK_JSON_STRING;
+    while (valid && r.p < r.end) {
+        const int32_t c = cnk_utf8_next(&r.p, r.end);
+        valid = c <= UINT8_MAX;
+        cnk_write_u8(e->to, (uint8_t)c);
+    }
+    if (!valid) cnk_schema_fail(e->w, "the field is missing, and its default is invalid");
+}
+
+static void write_bytes(encoder *e, const cnk_avro_type *type, const cnk_json_value *value, bool sized) {
+    const size_t start = e->to->len;
+    if (type->kind == CNK_AVRO_STRING)
+        cnk_schema_take_string(e->w, value, e->to);
+    else if (e->in_default)
+        write_latin1(e, value);
+    else if (type->decimal.precision)
+        cnk_schema_take_decimal(e->w, value, &type->decimal, type->size, e->to);
+    else
+        cnk_schema_take_bytes(e->w, value, e->to);
+    const size_t len = e->to->len - start;
+    if (sized) cnk_schema_insert_varint(e->to, start, 2 * len);
+    if (type->kind == CNK_AVRO_FIXED && len != type->size && !e->to->error)
+        cnk_schema_fail(e->w, "expected %zu bytes", type->size);
+}
+
+static void write_enum(encoder *e, const cnk_avro_type *type, const cnk_json_value *value) {
+    const cnk_schema_name *symbol = cnk_schema_names_find(&type->names, value->text);
+    if (symbol)
+        cnk_write_varint(e->to, (int64_t)symbol->position);
+    else
+        cnk_schema_fail(e->w, "expected a symbol of %s", type->full_name);
+}
+
+static void write_record(encoder *e, const cnk_avro_type *type, const cnk_json_value *value) {
+    const cnk_json_value **given = cnk_schema_names_match(e->w, &type->names, value);
+    encoder defaults = {e->w, e->to, e->start, .in_default = true};
+    for (size_t i = 0; given && i < type->names.count && cnk_schema_enter(e->w, type->members[i].name.p); i++) {
+        const cnk_avro_member *field = &type->members[i];
+        if (given[i])
+            write_value(e, field->type, given[i]);
+        else if (field->default_value && !e->exact)
+            write_value(&defaults, field->type, field->default_value);
+        else
+            cnk_schema_fail(e->w, "the field is missing, and has no default");
+        cnk_schema_leave(e->w);
+    }
+    cnk_free(given);
+}
+
+static void write_block(encoder *e, const cnk_avro_type *type, const cnk_json_value *value) {
+    const bool map = type->kind == CNK_AVRO_MAP;
+    if (value->type != (map ? CNK_JSON_OBJECT : CNK_JSON_ARRAY))
+        cnk_schema_fail(e->w, "expected an %s", map ? "object" : "array");
+    if (value->count) cnk_write_varint(e->to, (int64_t)value->count);
+    for (const cnk_json_value *v = value->first; v && cnk_schema_enter(e->w, v->name.p); v = v->next) {
+        if (map) cnk_write_varint(e->to, (int64_t)v->name.len);
+        cnk_write_bytes(e->to, v->name.p, v->name.len);
+        write_value(e, type->items, v);
+        cnk_schema_leave(e->w);
+    }
+    cnk_write_u8(e->to, 0);
+}
+
+static void write_branch(encoder *e, const cnk_avro_type *type, size_t index, const cnk_json_value *value) {
+    cnk_write_varint(e->to, (int64_t)index);
+    write_value(e, type->members[index].type, value);
+}
+
+/* Returns false if no branch holds the value. */
+static bool try_branches(encoder e, const cnk_avro_type *type, const cnk_json_value *value, bool exact) {
+    const size_t start = e.to->len;
+    size_t i = 0;
+    e.exact = exact;
+    for (e.w->quiet++; i < type->names.count; i++) {
+        cnk_schema_step(e.w, TRIAL_STEPS);
+        write_branch(&e, type, i, value);
+        if (e.w->rc != CHRONIK_EINVAL) break;
+        e.w->rc = 0;
+        e.to->len = start;
+    }
+    e.w->quiet--;
+    return i < type->names.count;
+}
+
+static void write_union(encoder *e, const cnk_avro_type *type, const cnk_json_value *value) {
+    const cnk_schema_name *null = cnk_schema_names_find(&type->names, cnk_text_of("null"));
+    if (null && value->type == CNK_JSON_NULL)
+        write_branch(e, type, null->position, value);
+    else if (null && type->names.count == 2)
+        write_branch(e, type, 1 - null->position, value);
+    else if (!try_branches(*e, type, value, true) && (e->exact || !try_branches(*e, type, value, false)))
+        cnk_schema_fail(e->w, "the value fits no branch of the union");
+}
+
+/* Fails unless the bytes from `start` on decode to the number as it is written. */
+static void check_exact(encoder *e, const cnk_avro_type *type, cnk_text number, size_t start) {
+    char text[SCALAR_TEXT_BYTES_MAX];
+    cnk_reader data = cnk_reader_of(e->to->data + start, e->to->len - start);
+    cnk_writer decoded;
+    cnk_writer_fixed(&decoded, text, sizeof text);
+    cnk_avro_decode(&(cnk_schema_output){.to = &decoded}, type, false, &data);
+    cnk_schema_step(e->w, TRIAL_STEPS);
+    if (!decoded.error && !cnk_text_equal(number, (cnk_text){text, decoded.len}))
+        cnk_schema_fail(e->w, "the number would change");
+}
+
+static void write_value(encoder *e, const cnk_avro_type *type, const cnk_json_value *value) {
+    const size_t start = e->to->len;
+    if (start - e->start > CNK_SCHEMA_JSON_BYTES_MAX)
+        cnk_schema_exceed(e->w, CNK_SCHEMA_JSON_BYTES_MAX, "bytes in a record");
+    if (!cnk_schema_step(e->w, (value->name.len + value->text.len) / 16)) return;
+    switch (type->kind) {
+    case CNK_AVRO_NULL:
+        if (value->type != CNK_JSON_NULL) cnk_schema_fail(e->w, "expected null");
+        break;
+    case CNK_AVRO_BOOLEAN: cnk_write_u8(e->to, cnk_schema_take_bool(e->w, value)); break;
+    case CNK_AVRO_INT:
+    case CNK_AVRO_LONG: cnk_write_varint(e->to, take_integer(e, type, value)); break;
+    case CNK_AVRO_FLOAT: cnk_write_le32(e->to, (uint32_t)cnk_schema_take_real(e->w, value, true)); break;
+    case CNK_AVRO_DOUBLE: cnk_write_le64(e->to, cnk_schema_take_real(e->w, value, false)); break;
+    case CNK_AVRO_BYTES:
+    case CNK_AVRO_STRING: write_bytes(e, type, value, true); break;
+    case CNK_AVRO_FIXED: write_bytes(e, type, value, false); break;
+    case CNK_AVRO_RECORD: write_record(e, type, value); break;
+    case CNK_AVRO_ENUM: write_enum(e, type, value); break;
+    case CNK_AVRO_ARRAY:
+    case CNK_AVRO_MAP: write_block(e, type, value); break;
+    case CNK_AVRO_UNION: write_union(e, type, value); break;
+    }
+    if (cnk_schema_ok(e->w, e->to->error) && e->exact && !e->in_default && value->type == CNK_JSON_NUMBER)
+        check_exact(e, type, value->text, start);
+}
+
+void cnk_avro_encode(cnk_schema_walk *w, const cnk_avro_type *type, bool framed, const cnk_json_value *value,
+                     cnk_writer *to) {
+    encoder e = {.w = w, .to = to, .start = to->len};
+    if (cnk_avro_is_raw(type, framed))
+        write_bytes(&e, type, value, false);
+    else
+        write_value(&e, type, value);
+}

@@ -1,0 +1,124 @@
+/* Prints an Avro schema, with its attributes in the order of Avro's Java library. Unlike the specification's Parsing
+ * Canonical Form, the text keeps defaults, aliases, documentation and properties. */
+#include "base/put.h"
+#include "schema/avro.h"
+#include "schema/tree.h"
+
+#define NAMED "type name namespace doc aliases "
+
+typedef struct printer {
+    cnk_schema_walk *w;
+    const cnk_schema *schema;
+    cnk_writer *to;
+    bool normalized;
+    size_t defined;
+} printer;
+
+static void print_type(printer *p, const cnk_avro_type *type, const char *space);
+
+void cnk_avro_print(cnk_schema_walk *w, const cnk_schema *schema, bool normalized, cnk_writer *to) {
+    print_type(&(printer){w, schema, to, normalized, 0}, schema->avro, "");
+}
+
+static void print_string(printer *p, const char *before, const char *text) {
+    cnk_put(p->to, before);
+    cnk_json_write(p->to, text, strlen(text));
+}
+
+static void print_attribute(printer *p, const cnk_json_value *source, const char *key) {
+    const cnk_json_value *value = cnk_json_member(source, key);
+    if (!value) return;
+    cnk_putf(p->to, ",\"%s\":", key);
+    cnk_schema_tree_print(p->w, value, p->normalized, p->to);
+}
+
+static void print_properties(printer *p, const cnk_json_value *source, const char *attributes) {
+    cnk_schema_tree_print_members(p->w, source, attributes, p->normalized, p->to);
+}
+
+static const char *relative(const char *full_name, const char *space) {
+    const char *dot = strrchr(full_name, '.');
+    return dot && *space && cnk_text_is((cnk_text){full_name, (size_t)(dot - full_name)}, space) ? dot + 1 : full_name;
+}
+
+static void print_aliases(printer *p, const cnk_schema_names *aliases, const char *space) {
+    for (size_t i = 0; i < aliases->count; i++) {
+        const cnk_text alias = aliases->entries[i].name;
+        /* An alias outside of all namespaces begins with a dot. */
+        const bool outside = *space && !strchr(alias.p, '.');
+        print_string(p, i ? "," : ",\"aliases\":[",
+                     outside ? cnk_schema_prefix(p->w, '.', alias.p) : relative(alias.p, space));
+    }
+    if (aliases->count) cnk_put(p->to, "]");
+}
+
+static void print_field(printer *p, const cnk_avro_member *field, const char *space) {
+    print_string(p, "{\"name\":", field->name.p);
+    cnk_put(p->to, ",\"type\":");
+    print_type(p, field->type, space);
+    print_attribute(p, field->source, "doc");
+    print_attribute(p, field->source, "default");
+    if (!cnk_json_is(cnk_json_member(field->source, "order"), "ascending")) print_attribute(p, field->source, "order");
+    print_aliases(p, &field->aliases, "");
+    print_properties(p, field->source, "name type doc default order aliases");
+    cnk_put(p->to, "}");
+}
+
+static void print_members(printer *p, const cnk_avro_type *type, const char *space) {
+    cnk_put(p->to, "[");
+    for (size_t i = 0; i < type->names.count; i++) {
+        if (i) cnk_put(p->to, ",");
+        if (type->kind == CNK_AVRO_RECORD)
+            print_field(p, &type->members[i], space);
+        else
+            print_type(p, type->members[i].type, space);
+    }
+    cnk_put(p->to, "]");
+}
+
+static void print_definition(printer *p, const cnk_avro_type *type, const char *space) {
+    p->defined++;
+    print_string(p, "{\"type\":", cnk_json_member(type->source, "type")->text.p);
+    print_string(p, ",\"name\":", type->name);
+    if (strcmp(type->space, space) != 0) print_string(p, ",\"namespace\":", type->space);
+    print_attribute(p, type->source, "doc");
+    if (type->kind == CNK_AVRO_RECORD) {
+        cnk_put(p->to, ",\"fields\":");
+        print_members(p, type, type->space);
+        print_properties(p, type->source, NAMED "fields");
+    } else if (type->kind == CNK_AVRO_ENUM) {
+        print_attribute(p, type->source, "symbols");
+        print_attribute(p, type->source, "default");
+        print_properties(p, type->source, NAMED "symbols default");
+    } else {
+        print_attribute(p, type->source, "size");
+        print_properties(p, type->source, NAMED "size");
+    }
+    print_aliases(p, &type->aliases, type->space);
+    cnk_put(p->to, "}");
+}
+
+static bool has_properties(const cnk_avro_type *type) {
+    for (const cnk_json_value *v = type->source ? type->source->first : NULL; v; v = v->next)
+        if (!cnk_text_is(v->name, "type")) return true;
+    return false;
+}
+
+static void print_type(printer *p, const cnk_avro_type *type, const char *space) {
+    const bool map = type->kind == CNK_AVRO_MAP;
+    if (type->kind == CNK_AVRO_UNION) {
+        print_members(p, type, space);
+    } else if (type->owner == p->schema && type->serial == p->defined) {
+        print_definition(p, type, space);
+    } else if (type->name || !has_properties(type)) {
+        print_string(p, "", relative(type->full_name, space));
+    } else {
+        print_string(p, "{\"type\":", type->full_name);
+        if (type->items) {
+            cnk_put(p->to, map ? ",\"values\":" : ",\"items\":");
+            print_type(p, type->items, space);
+        }
+        print_properties(p, type->source, map ? "type values" : type->items ? "type items" : "type");
+        cnk_put(p->to, "}");
+    }
+}

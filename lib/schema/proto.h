@@ -1,0 +1,41 @@
+/* Protobuf: the functions of the files proto_*.c.
+ *
+ *     text ──────── parse ──►┐                        ┌─► print ─► text
+ *                            ├─► tree ─► link ─► tree ┤
+ *     descriptor ─── read ──►┘                        └─► write ─► descriptor */
+#ifndef CNK_SCHEMA_PROTO_H
+#define CNK_SCHEMA_PROTO_H
+
+#include "schema/check.h"
+#include "schema/output.h"
+#include "schema/parsed.h"
+#include "schema/proto_node.h"
+
+#define CNK_PROTO_DESCRIPTOR_PATH "google/protobuf/descriptor.proto"
+
+/* Builds schema->proto from text, and loads its built-in imports. */
+void cnk_proto_load(cnk_schema_walk *w, cnk_schema *schema, cnk_text text);
+/* If the text is a descriptor in base64, builds schema->proto from it and returns true. That tree may only be printed. */
+bool cnk_proto_load_descriptor(cnk_schema_walk *w, cnk_schema *schema, cnk_text text);
+/* Returns the text of a built-in file, in the arena, or NULL. */
+const char *cnk_proto_built_in(cnk_schema_walk *w, const char *path);
+
+void cnk_proto_parse(cnk_schema_walk *w, cnk_proto_node *file, cnk_text text);
+void cnk_proto_print(cnk_schema_walk *w, const cnk_proto_node *file, bool normalized, cnk_writer *to);
+void cnk_proto_read_descriptor(cnk_schema_walk *w, cnk_proto_node *file, cnk_text bytes);
+void cnk_proto_write_descriptor(const cnk_proto_node *node, cnk_writer *to);
+/* Resolves names and options, and checks the rules of the language. `standard` is descriptor.proto, if there are options. */
+void cnk_proto_link(cnk_schema_walk *w, cnk_schema *schema, const cnk_schema *standard);
+void cnk_proto_check(cnk_schema_checker *c, const cnk_schema *reader, const cnk_schema *writer);
+
+/* These two return NULL if there is no such message. */
+const cnk_proto_node *cnk_proto_message_named(const cnk_schema *schema, const char *name);
+const cnk_proto_node *cnk_proto_read_indexes(const cnk_proto_node *file,
+                                             cnk_reader *payload); /* file NULL: skips them */
+void cnk_proto_write_indexes(const cnk_proto_node *message, cnk_writer *to);
+
+void cnk_proto_decode(cnk_schema_output *o, const cnk_proto_node *message, cnk_text data);
+void cnk_proto_guess(cnk_schema_output *o, cnk_text data);
+void cnk_proto_encode(cnk_schema_walk *w, const cnk_proto_node *message, const cnk_json_value *value, cnk_writer *to);
+
+#endif
