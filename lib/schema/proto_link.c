@@ -96,7 +96,7 @@ static void resolve_extendee(linker *k, cnk_proto_node *field) {
         allowed |= n->kind == PROTO_EXTENSION_RANGE && field->number >= n->number && field->number < n->end;
     const char *key = cnk_proto_extension_key(k->w, field->source.node, field->number);
     if (!allowed || cnk_proto_by_number(field->source.node, field->number) ||
-        cnk_proto_find(&k->scope, cnk_text_of(key)))
+        cnk_proto_seek(&k->scope, cnk_text_of(key)))
         cnk_schema_fail(k->w, "the number %d is not free for extensions of %s", field->number, field->source.name);
     cnk_schema_define(k->w, k->schema, key, field);
 }
@@ -202,7 +202,7 @@ static void add_synthetic_oneofs(linker *k, cnk_proto_node *message) {
         oneof->name = field->name[0] == '_' ? field->name : cnk_schema_prefix(k->w, '_', field->name);
         for (;; oneof->name = cnk_schema_prefix(k->w, 'X', oneof->name)) {
             oneof->full_name = cnk_schema_join(k->w, message->full_name, oneof->name);
-            if (!cnk_proto_find(&k->scope, cnk_text_of(oneof->full_name))) break;
+            if (!cnk_proto_seek(&k->scope, cnk_text_of(oneof->full_name))) break;
         }
         cnk_schema_define(k->w, k->schema, oneof->full_name, oneof);
     }

@@ -34,7 +34,7 @@ static const cnk_proto_node *find_field(cnk_proto_scope *s, const char *from, co
             if (strcmp(name_of(s, "", message->by_number[i]), option->name) == 0) field = message->by_number[i];
         return field;
     }
-    const cnk_proto_node *field = nested ? cnk_proto_find(s, cnk_text_of(option->name)) : NULL;
+    const cnk_proto_node *field = nested ? cnk_proto_seek(s, cnk_text_of(option->name)) : NULL;
     if (!field) field = cnk_proto_resolve(s, from, option->name, false);
     if (!field || (field->kind == PROTO_EXTENSION && strcmp(field->source.node->full_name, message->full_name) == 0))
         return field;
@@ -133,7 +133,7 @@ static void decode_all(cnk_proto_scope *s, const char *from, const cnk_proto_nod
     cnk_reader r = cnk_reader_of(bytes.p, bytes.len);
     for (cnk_proto_item item; !s->w->rc && cnk_proto_read_item(&r, &item);) {
         const cnk_proto_node *field = cnk_proto_by_number(message, item.number);
-        if (!field) field = cnk_proto_find(s, cnk_text_of(cnk_proto_extension_key(s->w, message, item.number)));
+        if (!field) field = cnk_proto_seek(s, cnk_text_of(cnk_proto_extension_key(s->w, message, item.number)));
         if (!field || field->kind == PROTO_FILE ||
             strcmp(field->full_name, "google.protobuf.MessageOptions.map_entry") == 0)
             continue;

@@ -23,7 +23,7 @@ void cnk_proto_scope_open(cnk_proto_scope *s, cnk_schema_walk *w, const cnk_sche
 
 void cnk_proto_scope_close(cnk_proto_scope *s) { cnk_free(s->files); }
 
-cnk_proto_node *cnk_proto_find(cnk_proto_scope *s, cnk_text full_name) {
+cnk_proto_node *cnk_proto_seek(cnk_proto_scope *s, cnk_text full_name) {
     cnk_proto_node *node = NULL;
     for (size_t i = 0; !node && i < s->count && cnk_schema_step(s->w, 1 + full_name.len / 64); i++)
         node = cnk_map_get_bytes(&s->files[i]->names, full_name.p, full_name.len);
@@ -37,16 +37,16 @@ cnk_proto_node *cnk_proto_resolve(cnk_proto_scope *s, const char *from, const ch
     char full[2 * CNK_SCHEMA_NAME_BYTES_MAX + 2];
     const size_t len = strlen(name), first_len = strcspn(name, ".");
     size_t at = *from ? strlen(from) + 1 : 0;
-    if (*name == '.') return cnk_proto_find(s, cnk_text_of(name + 1));
+    if (*name == '.') return cnk_proto_seek(s, cnk_text_of(name + 1));
     if (at + len > sizeof full) return NULL;
     memcpy(full, from, at);
     if (at) full[at - 1] = '.';
     for (;;) {
         memcpy(full + at, name, len);
-        cnk_proto_node *first = cnk_proto_find(s, (cnk_text){full, at + first_len});
+        cnk_proto_node *first = cnk_proto_seek(s, (cnk_text){full, at + first_len});
         if (first && first_len == len && (!type || is_type(first))) return first;
         if (first && first_len < len && (is_type(first) || first->kind == PROTO_FILE || first->kind == PROTO_SERVICE))
-            return cnk_proto_find(s, (cnk_text){full, at + len});
+            return cnk_proto_seek(s, (cnk_text){full, at + len});
         if (at == 0 || s->w->rc) return NULL;
         for (at--; at > 0 && full[at - 1] != '.';) at--;
     }

@@ -17,7 +17,7 @@ typedef struct cnk_proto_scope {
 void cnk_proto_scope_open(cnk_proto_scope *s, cnk_schema_walk *w, const cnk_schema *schema);
 void cnk_proto_scope_close(cnk_proto_scope *s);
 
-cnk_proto_node *cnk_proto_find(cnk_proto_scope *s, cnk_text full_name);
+cnk_proto_node *cnk_proto_seek(cnk_proto_scope *s, cnk_text full_name);
 /* Looks a name up by protoc's rules, from the full name `from` outwards. `type`: only a message or an enum will do. */
 cnk_proto_node *cnk_proto_resolve(cnk_proto_scope *s, const char *from, const char *name, bool type);
 /* Returns the canonical name for a node: the shortest within the file's package, and otherwise the full one. */
