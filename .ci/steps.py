@@ -38,6 +38,7 @@ CLUSTER = lib('raft replica cluster') + ' ' + ' '.join(
      'lib/transport/peer.* lib/transport/bootstrap* lib/node/grow.c lib/rest/admin_nodes.*'])
 STORE = lib('store backup tier') + ' lib/housekeeping/archive.c lib/housekeeping/backup.c lib/replica/manifest.c lib/shard/tiered.c lib/housekeeping/orphans.c lib/runtime/store.c lib/datadir/restore* server/common/store.c'
 SECURITY = lib('auth tls') + ' lib/*/*rights* lib/*/*acls* lib/*/*login* lib/base/regex.* lib/runtime/caller.* lib/rest/access.c lib/net/certificates.c lib/transport/listener_security.c lib/net/tls_stream.c'
+REGISTRY = 'lib/registry lib/schema lib/rest/registry.* tests/node/registry.py'
 QUEUES = 'lib/delivery lib/coord/share* lib/kafka/*share* lib/request/share* tests/lib/queues.py'
 HTTP = 'lib/http lib/node/http_routes.c lib/rest/call.* lib/rest/login.*'
 SOCKETS = 'lib/transport/conn.c lib/net/socket.c lib/transport/listen.c lib/transport/limits.c ' + HTTP
@@ -223,6 +224,11 @@ BY_PATH = [
     script('node/ci_portable', 90, f'{BUILD_FILES} lib/base lib/io lib/wal server/chronikd tests/node/portable'),
     script('package/ci_macos', 240, f'{PRODUCT} examples/*.c tools/package/macos tools/package/darwin tools/package/chronik.rb'),
     script('tools/ci_groups', 120, 'lib/coord lib/delivery lib/*/*share* tests/tools/Members.java tests/tools/members.py tests/tools/secure-go tests/tools/spring.xml'),
+    script('node/ci_registry', 8, f'{REGISTRY} server/ctl'),
+    *(Step(f'registry-{name}', 25, f'CNK_TEST_SETUP={name} ' + SCRIPT.format('node/ci_registry'), f'{REGISTRY} tests/node/ci_registry', wide=False)
+      for name in ('cluster', 'bystander', 'secure', 'store', 'shards')),
+    script('node/ci_registry_rights', 8, f'{REGISTRY} lib/rest/access.c'),
+    script('cluster/ci_registry', 60, f'{REGISTRY} lib/request'),
 ]
 # Compares what the suites of clients have left, so it comes last.
 TABLE = Step('table', 2, 'tests/clients/table', '* *.md', gate=True)

@@ -10,9 +10,11 @@
 #include "conf/text.h"
 
 static int check_ports(const cnk_conf *c, chronik_error *err) {
-    static const cnk_conf_id ports[] = {CNK_CONF_KAFKA_PORT, CNK_CONF_HTTP_PORT, CNK_CONF_METRICS_PORT};
-    for (size_t i = 0; i < 3; i++)
-        for (size_t j = i + 1; j < 3; j++) {
+    static const cnk_conf_id ports[] = {CNK_CONF_KAFKA_PORT, CNK_CONF_HTTP_PORT, CNK_CONF_METRICS_PORT,
+                                        CNK_CONF_REGISTRY_PORT};
+    const size_t count = sizeof ports / sizeof ports[0];
+    for (size_t i = 0; i < count; i++)
+        for (size_t j = i + 1; j < count; j++) {
             const bool http = ports[i] == CNK_CONF_HTTP_PORT || ports[j] == CNK_CONF_HTTP_PORT;
             if (http && !cnk_conf_bool(c, CNK_CONF_HTTP_ENABLE)) continue;
             if (ports[i] == CNK_CONF_KAFKA_PORT &&

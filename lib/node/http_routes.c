@@ -27,6 +27,7 @@
 #include "rest/es_search.h"
 #include "rest/login.h"
 #include "rest/missing.h"
+#include "rest/registry.h"
 #include "rest/routes.h"
 #include "rest/sql.h"
 #include "runtime/disk_status.h"
@@ -120,6 +121,7 @@ static int status_for(chronik_node *node, cnk_http_request *r) {
     if (strncmp(r->path, "/admin/", 7) == 0) return cnk_rest_admin(r);
     status = cnk_console_serve(&node->console, r);
     if (status == CNK_HTTP_ELSEWHERE) status = cnk_rest_sql(r);
+    if (status == CNK_HTTP_ELSEWHERE) status = cnk_rest_registry(r);
     if (status == CNK_HTTP_ELSEWHERE) status = cnk_rest_es(r);
     if (status != CNK_HTTP_ELSEWHERE) return status;
     if (!reads) return 405;
@@ -154,8 +156,7 @@ static const char *challenge(const chronik_node *node, const char *head) {
     return basic ? BASIC BEARER : BEARER;
 }
 
-static int on_request(void *arg, cnk_http_request *r) {
-    chronik_node *node = arg;
+static int serve(chronik_node *node, cnk_http_request *r, bool registry_port) {
     conn_state *state = cnk_http_state(r->waiter);
     const cnk_http_local *local = cnk_http_local_of(r->waiter);
     if (local && local->principal)
@@ -165,11 +166,14 @@ static int on_request(void *arg, cnk_http_request *r) {
     r->service = &node->rest;
     r->principal = state->login.principal[0] ? state->login.principal : NULL;
     r->login_refused = state->login.refused;
-    const int status = status_for(node, r);
+    const int status = registry_port ? cnk_rest_registry_port(r) : status_for(node, r);
     if (status == 401) r->headers = challenge(node, r->head);
     state->route = r->route;
     return status;
 }
+
+static int on_request(void *arg, cnk_http_request *r) { return serve(arg, r, false); }
+static int on_registry_request(void *arg, cnk_http_request *r) { return serve(arg, r, true); }
 
 static void make_span(const chronik_node *node, const cnk_http_closed *c, const conn_state *state) {
     const chronik_loop *loop = node->rt.shards[0].loop;
@@ -202,8 +206,11 @@ static void on_closed(void *arg, const cnk_http_closed *c) {
     cnk_rest_gone(&node->rest, c->conn);
     cnk_rest_es_gone(&node->rest, c->conn);
     cnk_rest_sql_gone(&node->rest, c->conn);
+    cnk_rest_registry_gone(&node->rest, c->conn);
     cnk_console_gone(&node->console, c->conn);
 }
 
 const cnk_http_hooks cnk_node_http_hooks = {
     .state_bytes = sizeof(conn_state), .head = on_head, .request = on_request, .closed = on_closed};
+const cnk_http_hooks cnk_node_registry_hooks = {
+    .state_bytes = sizeof(conn_state), .head = on_head, .request = on_registry_request, .closed = on_closed};

@@ -65,6 +65,7 @@ static void wire(chronik_node *node) {
     rt->transport = transport;
     transport->rt = rt;
     transport->http = &node->http;
+    transport->registry_http = &node->registry_http;
     for (size_t i = 0; i < rt->shard_count; i++) {
         rt->shards[i] = (cnk_runtime_shard){.rt = rt, .index = i};
         node->threads[i] = (node_thread){.node = node, .index = i};
@@ -73,6 +74,7 @@ static void wire(chronik_node *node) {
     }
     cnk_client_init(&node->client);
     cnk_http_init(&node->http, &transport->shards[0].tls, &cnk_node_http_hooks, node);
+    cnk_http_init(&node->registry_http, &transport->shards[0].tls, &cnk_node_registry_hooks, node);
     cnk_query_service_init(&node->searches, rt);
     cnk_executor_init(&node->executor, rt, &node->searches);
     cnk_views_init(&node->views, rt, &node->executor);
@@ -88,6 +90,7 @@ static void wire(chronik_node *node) {
                             .views = &node->views,
                             .grow = cnk_node_grow};
     cnk_list_init(&node->rest.sql_calls);
+    cnk_list_init(&node->rest.registry_calls);
 }
 
 static int make(chronik_node *node, const chronik_config *config, size_t loop_count, chronik_error *err) {

@@ -19,6 +19,7 @@
 #include "node/option_rows.h"
 #include "node/tokens.h"
 #include "query/scatter.h"
+#include "registry/registry.h"
 #include "rest/call.h"
 #include "runtime/disk_status.h"
 #include "runtime/queue.h"
@@ -490,6 +491,8 @@ int cnk_node_open(chronik_node *node, chronik_error *err) {
     if (!rc && (rc = cnk_runtime_disk_watch(&node->rt)) != 0) cnk_error(err, rc, 0, "out of memory");
     if (!rc && (rc = cnk_net_certificates_watch(node->transport.certificates, node->rt.io, node->loops[0])) != 0)
         cnk_error(err, rc, 0, "out of memory");
+    if (!rc && cnk_registry_open(node->rt.shards[0].broker, node->rt.io, &node->rt.calls_open, &node->rt.registry))
+        rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     if (!rc && (rc = cnk_indexer_open(&node->rt, node->index_descriptors, &node->searches.indexer)) != 0)
         cnk_error(err, rc, 0, "out of memory");
     if (!rc && (rc = cnk_transport_peers_open(&node->transport)) != 0) cnk_error(err, rc, 0, "out of memory");
@@ -503,6 +506,8 @@ void cnk_node_close(chronik_node *node) {
     cnk_views_close(&node->views);
     cnk_indexer_free(node->searches.indexer);
     node->searches.indexer = NULL;
+    cnk_registry_free(node->rt.registry);
+    node->rt.registry = NULL;
     cnk_runtime_disk_unwatch(&node->rt);
     cnk_net_certificates_unwatch(node->transport.certificates);
     cnk_node_tokens_close(node);

@@ -8,6 +8,7 @@
 #include "indexer/indexer.h"
 #include "node/node.h"
 #include "node/tokens.h"
+#include "registry/registry.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
 #include "runtime/store.h"
@@ -81,6 +82,7 @@ static void drain(chronik_node *node) {
     cnk_views_stop(&node->views);
     cnk_executor_stop(&node->executor);
     cnk_indexer_stop(node->searches.indexer);
+    cnk_registry_stop(node->rt.registry);
     cnk_transport_listeners_close(&node->transport);
     cnk_transport_peers_quiet(&node->transport);
     for (size_t i = 0; i < node->rt.shard_count; i++) {

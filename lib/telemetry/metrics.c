@@ -22,6 +22,7 @@
 #include "meta/tokens.h"
 #include "oauth/oauth.h"
 #include "query/metrics.h"
+#include "registry/registry.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
 #include "runtime/store.h"
@@ -496,6 +497,7 @@ void cnk_telemetry_metrics_put(cnk_telemetry *telemetry, cnk_writer *to) {
     cnk_query_metrics_put(telemetry->searches, to);
     cnk_executor_metrics_put(telemetry->executor, to);
     cnk_views_metrics_put(telemetry->views, to);
+    cnk_registry_metrics_put(telemetry->rt->registry, to);
     if (cnk_runtime_was_ready(telemetry->rt))
         cnk_telemetry_metrics_topics(to, &m->topics, telemetry->rt->tier,
                                      cnk_shard_image(telemetry->rt->shards[0].broker),

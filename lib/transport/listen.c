@@ -99,7 +99,7 @@ static bool is_for_other_use(const cnk_transport *transport, uint16_t port) {
         port == port_of(transport, CNK_CONF_WAL_PORT) || port == port_of(transport, CNK_CONF_RAFT_PORT);
     return port != 0 &&
            ((of_nodes && transport->rt->peer_count > 0) || port == port_of(transport, CNK_CONF_HTTP_PORT) ||
-            port == port_of(transport, CNK_CONF_METRICS_PORT));
+            port == port_of(transport, CNK_CONF_METRICS_PORT) || port == port_of(transport, CNK_CONF_REGISTRY_PORT));
 }
 
 /* Earlier releases left the inner listener closed. On their directories it must neither let strangers into a closed node, nor stop the
@@ -156,6 +156,8 @@ int cnk_transport_listen(cnk_transport *transport, chronik_error *err) {
     if (!rc && cnk_conf_bool(c, CNK_CONF_HTTP_ENABLE)) rc = listen_http(transport, err);
     if (!rc && cnk_conf_is_set(c, CNK_CONF_METRICS_PORT))
         rc = listen_at(transport, "metrics", CNK_CONF_METRICS_PORT, err);
+    if (!rc && cnk_conf_is_set(c, CNK_CONF_REGISTRY_PORT))
+        rc = listen_at(transport, "registry", CNK_CONF_REGISTRY_PORT, err);
     return !rc && transport->rt->peer_count > 0 ? cnk_transport_peers_listen(transport, err) : rc;
 }
 
@@ -249,7 +251,7 @@ static void on_arrival(void *arg, unsigned events) {
         if (l->kind == LISTENER_PEERS)
             cnk_transport_peer_accept(transport, fd, &peer);
         else if (l->kind == LISTENER_HTTP)
-            cnk_http_accept(transport->http, fd, &peer);
+            cnk_http_accept(strcmp(l->name, "registry") == 0 ? transport->registry_http : transport->http, fd, &peer);
         else if (cnk_transport_listener_is_served(l, transport->shards))
             cnk_transport_conn_accept(l, fd, &local, &peer);
         else
@@ -303,4 +305,5 @@ void cnk_transport_listeners_close(cnk_transport *transport) {
     for (size_t i = 0; i < transport->listener_count; i++) close_listener(transport, &transport->listeners[i]);
     cnk_transport_limits_close(transport);
     cnk_http_close(transport->http);
+    cnk_http_close(transport->registry_http);
 }

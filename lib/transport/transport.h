@@ -90,7 +90,7 @@ typedef struct transport_listener {
 
 struct cnk_transport {
     cnk_runtime *rt;
-    struct cnk_http_server *http, *registry_http;         /* gets the connections of HTTP's listeners */
+    struct cnk_http_server *http, *registry_http;         /* get the connections of HTTP's listeners */
     void (*shard_closed)(const cnk_runtime_shard *shard); /* a draining shard has nothing open; on its thread */
     cnk_transport_shard *shards;
     _Atomic size_t next_shard; /* for the next connection */

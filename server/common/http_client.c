@@ -142,8 +142,8 @@ static http_address address_of(const chronik_config *config) {
     return located;
 }
 
-static int ask(const chronik_config *config, const char *method, const char *target, const char *json,
-               http_response *ret_answer) {
+int http_send_json(const chronik_config *config, const char *method, const char *target, const char *json,
+                   http_response *ret_answer) {
     char where[300], why[HTTP_WHY_BYTES] = "out of memory";
     const http_address at = address_of(config);
     if (strlen(target) >= TARGET_BYTES) return program_fail("the request is too long", NULL);
@@ -164,11 +164,11 @@ static int ask(const chronik_config *config, const char *method, const char *tar
 }
 
 int http_request(const chronik_config *config, const char *method, const char *target, http_response *ret_answer) {
-    return ask(config, method, target, NULL, ret_answer);
+    return http_send_json(config, method, target, NULL, ret_answer);
 }
 
 int http_post_json(const chronik_config *config, const char *target, const char *json, http_response *ret_answer) {
-    return ask(config, "POST", target, json, ret_answer);
+    return http_send_json(config, "POST", target, json, ret_answer);
 }
 
 void http_print_error(const http_response *response) {

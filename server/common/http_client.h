@@ -22,6 +22,8 @@ http_bind_address(const chronik_config *config); /* the one address at which the
 int http_request(const chronik_config *config, const char *method, const char *target, http_response *ret_answer);
 int http_post_json(const chronik_config *config, const char *target, const char *json,
                    http_response *ret_answer); /* a POST */
+int http_send_json(const chronik_config *config, const char *method, const char *target, const char *json,
+                   http_response *ret_answer); /* json NULL: no body */
 /* Prints the message of a refusal on standard error; with http_wants_json, its whole body. */
 void http_print_error(const http_response *response);
 /* Prints the answer, or why there is none: 0 or 1. quiet: errors only. */

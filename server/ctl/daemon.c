@@ -1,4 +1,4 @@
-/* cluster, backup, search and sql: chronikd's own code in common/ asks the node over HTTP. locate.c finds it.
+/* cluster, backup, schema, search and sql ask the node over HTTP, with the code in common/. locate.c finds it.
  * TLS and a login follow from the client's properties, as for the other commands. */
 #include "daemon.h"
 
@@ -20,6 +20,7 @@
 #include "options.h"
 #include "print.h"
 #include "properties.h"
+#include "schema.h"
 #include "stream.h"
 
 /* HTTP's login shows the password, which SCRAM never does. So without TLS it does not leave this machine. */
@@ -118,6 +119,19 @@ int ctl_backup(const ctl *c) {
     const int code = ctl_json && (verify || list) && argc <= 4
                          ? backup_as_json(config, argc == 4 ? argv[3] : NULL, verify)
                          : backup(config, argc - 2, argv + 2);
+    chronik_config_free(config);
+    return code;
+}
+
+int ctl_schema(const ctl *c) {
+    int argc;
+    char **argv = words_of(c, "schema", &argc);
+    chronik_config *config = load(c, argv, &argc);
+    ctl own = *c;
+    own.words = argv + 3;
+    own.count = argc - 3;
+    ctl_check_count(&own, "schema");
+    const int code = ctl_schema_run(&own, config);
     chronik_config_free(config);
     return code;
 }

@@ -1,4 +1,4 @@
-/* The commands that chronik-ctl shares with chronikd. */
+/* The commands that use chronikd's HTTP port and options. */
 #ifndef CTL_DAEMON_H
 #define CTL_DAEMON_H
 
@@ -6,6 +6,7 @@
 
 int ctl_cluster(const ctl *c);
 int ctl_backup(const ctl *c);
+int ctl_schema(const ctl *c);
 int ctl_search(const ctl *c);
 int ctl_sql(const ctl *c);
 

@@ -195,7 +195,7 @@ static void take_command(ctl *c, const char *word, const char **group) {
             *group ? *group : "help", *group ? " --help" : "");
 }
 
-static void check_count(const ctl *c, const char *group) {
+void ctl_check_count(const ctl *c, const char *group) {
     const ctl_command *k = c->command;
     if (!k) ctl_die(CTL_USAGE, "%s what? See: chronik-ctl %s --help", group, group);
     if (c->count >= k->least && (k->most < 0 || c->count <= k->most)) return;
@@ -313,5 +313,5 @@ void ctl_parse(ctl *c, int argc, char **argv) {
          k++) /* `cluster` alone asks for its status, as with chronikd */
         if (k->of_daemon && strcmp(k->group, group) == 0) c->command = k;
     ctl_json = ctl_value(c, CTL_JSON) != NULL;
-    if (!c->command || !c->command->of_daemon) check_count(c, group);
+    if (!c->command || !c->command->of_daemon) ctl_check_count(c, group);
 }

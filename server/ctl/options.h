@@ -12,6 +12,7 @@ void ctl_parse(ctl *c, int argc, char **argv); /* ends the program where the wor
 const char *ctl_value(const ctl *c, ctl_option option);         /* the last one; a flag's is ""; NULL: not given */
 const char *ctl_next(const ctl *c, ctl_option option, int *it); /* each; start with 0 */
 int64_t ctl_number(const ctl *c, ctl_option option, int64_t fallback, int64_t least, int64_t most);
+void ctl_check_count(const ctl *c, const char *group); /* ends the program if there are too few or too many words */
 bool ctl_goes_with(const ctl_command *command, int option);
 /* The option that a word names; *ret_value: a value in the same word, or NULL. -1: it is none of this command. */
 int ctl_option_of(const ctl_command *command, const char *word, const char **ret_value);

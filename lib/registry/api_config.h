@@ -1,0 +1,20 @@
+/* Compatibility levels and modes. */
+#ifndef CNK_REGISTRY_API_CONFIG_H
+#define CNK_REGISTRY_API_CONFIG_H
+
+#include "registry/request.h"
+
+cnk_registry_handler cnk_registry_get_config;
+cnk_registry_handler cnk_registry_set_config;
+cnk_registry_handler cnk_registry_delete_config;
+cnk_registry_handler cnk_registry_get_mode;
+cnk_registry_handler cnk_registry_set_mode;
+cnk_registry_handler cnk_registry_delete_mode;
+
+/* The settings in force for the request's subject. */
+const char *cnk_registry_level(const cnk_registry_request *q);
+const char *cnk_registry_mode(const cnk_registry_request *q);
+bool cnk_registry_normalizes(const cnk_registry_request *q);
+int cnk_registry_check_writable(cnk_registry_request *q); /* refuses in a read-only mode */
+
+#endif

@@ -1,0 +1,211 @@
+/* See api_read.h. */
+#include "registry/api_read.h"
+
+#include "base/put.h"
+#include "schema/schema.h"
+
+/* ---- one schema --------------------------------------------------------------------------------------------------- */
+
+typedef void put_members(cnk_writer *to, const cnk_registry_version *version);
+
+/* Protobuf goes out as .proto text, or as a descriptor. Other registries store either. A schema that does not parse goes
+ * out as it is stored. */
+static int convert(const cnk_registry_request *q, const cnk_registry_version *v, cnk_writer *to) {
+    char room[CNK_HTTP_TARGET_MAX];
+    cnk_schema *schema = NULL;
+    if (strcmp(v->type, "PROTOBUF") != 0) return 0;
+    const bool wanted = strcmp(cnk_registry_parameter(q, "format", room), "serialized") == 0;
+    const bool stored = !strpbrk(v->text.p, ";{");
+    if (wanted == stored) return 0;
+    int rc = cnk_registry_parse(q->image, v, NULL, &schema);
+    if (rc == 0) rc = cnk_schema_print(schema, wanted ? CNK_SCHEMA_SERIALIZED : CNK_SCHEMA_CANONICAL, to);
+    cnk_schema_unref(schema);
+    return rc == CHRONIK_ENOMEM ? rc : 0;
+}
+
+/* `v` NULL: the request is refused already. `put` NULL: the answer is the bare text. */
+static int answer(cnk_registry_request *q, const cnk_registry_version *v, put_members *put) {
+    cnk_writer text;
+    if (!v) return q->code;
+    cnk_writer_growing(&text, 0);
+    cnk_registry_version *shown = NULL;
+    int rc = convert(q, v, &text);
+    if (text.len > 0 && !(shown = cnk_registry_version_copy(v))) rc = CHRONIK_ENOMEM;
+    if (shown) {
+        shown->text = (cnk_text){(const char *)text.data, text.len};
+        v = shown;
+    }
+    if (put) {
+        cnk_put(&q->body, "{");
+        put(&q->body, v);
+        if (put == cnk_registry_version_put && v->deleted) cnk_put(&q->body, ",\"deleted\":true");
+        if (cnk_registry_flag(q, "fetchMaxId") && q->image)
+            cnk_putf(&q->body, ",\"maxId\":%d", (int)q->image->highest_id);
+        cnk_put(&q->body, "}");
+    } else {
+        cnk_write_bytes(&q->body, v->text.p, v->text.len);
+    }
+    cnk_registry_version_unref(shown);
+    cnk_writer_free(&text);
+    return rc ? cnk_registry_fail(q, rc) : 0;
+}
+
+static const cnk_registry_version *named_schema(cnk_registry_request *q) {
+    cnk_uuid guid;
+    const cnk_registry_version *v = cnk_registry_guid_read(q->key, &guid)
+                                        ? cnk_registry_by_guid(q->image, &guid)
+                                        : cnk_registry_by_id(q->image, cnk_registry_number(q->key));
+    if (!v) cnk_registry_refuse(q, REGISTRY_NO_SCHEMA, "Schema %s not found", q->key);
+    return v;
+}
+
+static const cnk_registry_version *named_version(cnk_registry_request *q) {
+    return cnk_registry_named_version(q, cnk_registry_flag(q, "deleted"));
+}
+
+int cnk_registry_answer_version(cnk_registry_request *q, const cnk_registry_version *v) {
+    return answer(q, v, cnk_registry_version_put);
+}
+
+int cnk_registry_get_version(cnk_registry_request *q) { return cnk_registry_answer_version(q, named_version(q)); }
+int cnk_registry_get_version_text(cnk_registry_request *q) { return answer(q, named_version(q), NULL); }
+int cnk_registry_get_schema(cnk_registry_request *q) { return answer(q, named_schema(q), cnk_registry_content_put); }
+int cnk_registry_get_schema_text(cnk_registry_request *q) { return answer(q, named_schema(q), NULL); }
+
+int cnk_registry_get_root(cnk_registry_request *q) {
+    cnk_put(&q->body, "{}");
+    return 0;
+}
+
+/* ---- lists -------------------------------------------------------------------------------------------------------- */
+
+typedef struct listing {
+    cnk_registry_request *q;
+    cnk_registry_range all;
+    size_t at;
+    bool live, deleted; /* the kinds of versions that it shows */
+    int32_t skip, left; /* negative: none, all */
+    bool begun;
+    const char *prefix;
+    char room[CNK_HTTP_TARGET_MAX];
+} listing;
+
+static void list_open(listing *l, cnk_registry_request *q, const char *subject) {
+    *l = (listing){
+        .q = q, .all = cnk_registry_versions(q->image, subject), .live = !cnk_registry_flag(q, "deletedOnly")};
+    l->deleted = !l->live || cnk_registry_flag(q, "deleted");
+    l->skip = cnk_registry_number(cnk_registry_parameter(q, "offset", l->room));
+    l->left = cnk_registry_number(cnk_registry_parameter(q, "limit", l->room));
+    l->prefix = cnk_registry_parameter(q, "subjectPrefix", l->room);
+    if (strncmp(l->prefix, ":*:", 3) == 0) l->prefix += 3; /* in any context */
+    cnk_put(&q->body, "[");
+}
+
+static const cnk_registry_version *list_next(listing *l) {
+    while (l->at < l->all.count && l->left != 0 && !l->q->body.error) {
+        const bool hidden = l->q->hidden && l->q->hidden[l->all.at + l->at - l->q->image->versions];
+        const cnk_registry_version *v = l->all.at[l->at++];
+        if (!hidden && (v->deleted ? l->deleted : l->live) && strncmp(v->subject, l->prefix, strlen(l->prefix)) == 0)
+            return v;
+    }
+    return NULL;
+}
+
+/* Begins an element. False: it lies before the offset. */
+static bool list_add(listing *l) {
+    if (l->skip-- > 0) return false;
+    if (l->begun) cnk_put(&l->q->body, ",");
+    l->begun = true;
+    l->left--;
+    return true;
+}
+
+static int list_close(listing *l) {
+    cnk_put(&l->q->body, "]");
+    return 0;
+}
+
+int cnk_registry_list_types(cnk_registry_request *q) {
+    cnk_put(&q->body, "[\"JSON\",\"PROTOBUF\",\"AVRO\"]");
+    return 0;
+}
+
+/* All subjects, or those of the path's id. */
+int cnk_registry_list_subjects(cnk_registry_request *q) {
+    const cnk_registry_version *schema = q->key[0] ? named_schema(q) : NULL;
+    const char *last = "";
+    listing l;
+    if (q->code) return q->code;
+    list_open(&l, q, NULL);
+    for (const cnk_registry_version *v; (v = list_next(&l));) {
+        if ((schema && v->id != schema->id) || strcmp(v->subject, last) == 0) continue;
+        last = v->subject;
+        if (!l.live && cnk_registry_by_subject(q->image, v->subject, CNK_REGISTRY_LATEST)) continue;
+        if (list_add(&l)) cnk_registry_text_put(&q->body, "", v->subject);
+    }
+    return list_close(&l);
+}
+
+int cnk_registry_list_versions(cnk_registry_request *q) {
+    listing l;
+    list_open(&l, q, q->subject);
+    if (!cnk_registry_has_subject(q, l.deleted)) return cnk_registry_no_subject(q);
+    for (const cnk_registry_version *v; (v = list_next(&l));)
+        if (list_add(&l)) cnk_putf(&q->body, "%d", (int)v->version);
+    return list_close(&l);
+}
+
+int cnk_registry_list_schemas(cnk_registry_request *q) {
+    const bool latest_only = cnk_registry_flag(q, "latestOnly");
+    listing l;
+    list_open(&l, q, NULL);
+    for (const cnk_registry_version *v = list_next(&l), *next; v && l.left != 0; v = next) {
+        next = list_next(&l);
+        if (latest_only && next && strcmp(next->subject, v->subject) == 0) continue;
+        if (list_add(&l) && cnk_registry_answer_version(q, v)) return q->code;
+    }
+    return list_close(&l);
+}
+
+int cnk_registry_list_uses(cnk_registry_request *q) {
+    const cnk_registry_version *schema = named_schema(q);
+    listing l;
+    if (!schema) return q->code;
+    list_open(&l, q, NULL);
+    for (const cnk_registry_version *v; (v = list_next(&l));) {
+        if (v->id != schema->id || !list_add(&l)) continue;
+        cnk_registry_text_put(&q->body, "{\"subject\":", v->subject);
+        cnk_putf(&q->body, ",\"version\":%d}", (int)v->version);
+    }
+    return list_close(&l);
+}
+
+int cnk_registry_list_ids(cnk_registry_request *q) {
+    const cnk_registry_version *schema = named_schema(q);
+    if (schema) cnk_putf(&q->body, "[{\"context\":\".\",\"id\":%d}]", (int)schema->id);
+    return q->code;
+}
+
+bool cnk_registry_refers(const cnk_registry_version *from, const char *subject, int32_t first, int32_t last) {
+    for (size_t i = 0; i < from->reference_count; i++) {
+        const cnk_registry_reference *r = &from->references[i];
+        if (r->version >= first && r->version <= last && strcmp(r->subject, subject) == 0) return true;
+    }
+    return false;
+}
+
+int cnk_registry_list_referrers(cnk_registry_request *q) {
+    const cnk_registry_version *target = cnk_registry_named_version(q, !cnk_registry_wants_latest(q));
+    cnk_map seen = {0};
+    listing l;
+    int rc = 0;
+    if (!target) return q->code;
+    list_open(&l, q, NULL);
+    for (const cnk_registry_version *v; rc == 0 && (v = list_next(&l));) {
+        if (!cnk_registry_refers(v, q->subject, target->version, target->version)) continue;
+        if (!cnk_map_get(&seen, (uint32_t)v->id) && list_add(&l)) cnk_putf(&q->body, "%d", (int)v->id);
+        rc = cnk_map_put(&seen, (uint32_t)v->id, q);
+    }
+    cnk_map_free(&seen);
+    return rc ? cnk_registry_fail(q, rc) : list_close(&l);
+}

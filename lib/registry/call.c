@@ -1,0 +1,292 @@
+/* See call.h. An attempt goes through these steps (G3):
+ *
+ *     WAITING ─► SYNCING ─► RUNNING, in a job ─► APPENDING ─► done
+ *        ▲                    │  └─► CREATING       │
+ *        └────────────────────┴─────────┴───────────┘  no leader; the topic is new; another node wrote first
+ *
+ * A request that may change something first runs like any other, because most registrations find their schema. If it has
+ * records, it queues, so that one node's changes do not conflict with each other.
+ *
+ * The timer begins the next attempt while the call waits. Otherwise it marks the deadline. */
+#include "registry/call.h"
+
+#include "registry/bugs.h"
+#include "registry/state.h"
+#include "shard/rights.h"
+
+enum { RETRY_MS = 100, REPLICAS = 3 };
+enum { YIELD_EVERY = 8, YIELD_ATTEMPTS = 3, YIELD_MS_MAX = 250 }; /* G6 */
+
+#define TEXT(literal)                                                                                                  \
+    { literal, sizeof(literal) - 1 }
+#define QUOTED(number) #number
+#define DIGITS(macro) QUOTED(macro)
+
+static void create(cnk_registry_call *c, int16_t replicas);
+
+cnk_text cnk_registry_topic_of(const char *subject) {
+    const char *dash = strrchr(subject, '-');
+    const bool suffix = dash && dash > subject && (strcmp(dash, "-key") == 0 || strcmp(dash, "-value") == 0);
+    return (cnk_text){subject, suffix ? (size_t)(dash - subject) : strlen(subject)};
+}
+
+static void set_timer(const cnk_registry_call *c, uint64_t at_ns) {
+    const chronik_loop *loop = c->registry->loop;
+    loop->ops->timer_set(loop->self, c->timer, at_ns < c->context.deadline_ns ? at_ns : c->context.deadline_ns);
+}
+
+static void drop_image(cnk_registry_call *c) {
+    cnk_registry_image_unref(c->image);
+    cnk_free(c->hidden);
+    c->request.image = c->image = NULL;
+    c->request.hidden = c->hidden = NULL;
+}
+
+static void wait_until(cnk_registry_call *c, uint64_t at_ns) {
+    drop_image(c);
+    c->step = CALL_WAITING;
+    set_timer(c, c->request.abandoned ? 0 : at_ns);
+}
+
+static void retry_in(cnk_registry_call *c, uint64_t ms) { wait_until(c, cnk_registry_time_ns(c->registry, ms)); }
+
+static void finish(cnk_registry_call *c) {
+    cnk_registry *r = c->registry;
+    const bool first = r->changes.next == &c->link;
+    cnk_list_remove(&c->link);
+    if (first && !cnk_list_empty(&r->changes))
+        wait_until(CNK_CONTAINER(r->changes.next, cnk_registry_call, link), r->next_change_ns);
+    cnk_registry_sync_cancel(&c->sync);
+    r->loop->ops->timer_free(r->loop->self, c->timer);
+    drop_image(c);
+    if (cnk_registry_status(c->request.code) >= 500) r->failures++;
+    r->call_count--;
+    c->done(c);
+    atomic_fetch_sub(r->calls_open, 1);
+}
+
+static void fail(cnk_registry_call *c, const char *verb, int error, const char *text) {
+    const int code = error == CHRONIK_ETIMEDOUT            ? REGISTRY_TIMEOUT
+                     : error == CHRONIK_ELEADERUNAVAILABLE ? REGISTRY_NO_LEADER
+                                                           : REGISTRY_STORE_ERROR;
+    cnk_registry_refuse(
+        &c->request, code,
+        "Cannot %s the topic " CNK_REGISTRY_TOPIC " (%s). It needs a majority of its replicas%s. Try again.%s", verb,
+        text && text[0] ? text : chronik_strerror(error), c->step >= CALL_CREATING ? ", with room on their disks" : "",
+        c->step == CALL_APPENDING ? " The change may have happened." : "");
+    finish(c);
+}
+
+static int32_t left_ms(const cnk_registry_call *c) {
+    const uint64_t now_ns = cnk_registry_time_ns(c->registry, 0), end_ns = c->context.deadline_ns;
+    return end_ns > now_ns ? (int32_t)((end_ns - now_ns) / 1000000) + 1 : 1;
+}
+
+/* ---- writing ------------------------------------------------------------------------------------------------------ */
+
+static void note_append(const cnk_registry_call *c) {
+    cnk_registry *r = c->registry;
+    if (++r->appends % YIELD_EVERY != 0 || !cnk_registry_in_cluster(r)) return;
+    const uint64_t ms = (cnk_registry_time_ns(r, 0) - c->attempt_ns) * YIELD_ATTEMPTS / 1000000 + 1;
+    r->next_change_ns = cnk_registry_time_ns(r, ms < YIELD_MS_MAX ? ms : YIELD_MS_MAX);
+}
+
+static void on_appended(cnk_produce *op) {
+    cnk_registry_call *c = op->arg;
+    const cnk_produce_part *part = &c->part;
+    if (part->error == CHRONIK_ECONFLICT) {
+        const bool stuck = part->expected_end == c->conflict_end; /* behind an open transaction */
+        c->conflict_end = part->expected_end;
+        c->registry->conflicts++;
+        retry_in(c, stuck ? RETRY_MS : 0);
+    } else if (part->error == CHRONIK_EMESSAGETOOLARGE) {
+        cnk_registry_refuse(&c->request, REGISTRY_TOO_LARGE,
+                            "The change exceeds max.message.bytes of " CNK_REGISTRY_TOPIC ".");
+        finish(c);
+    } else if (part->error) {
+        fail(c, "write", part->error, part->error_text);
+    } else {
+        note_append(c);
+        finish(c);
+    }
+}
+
+static void append(cnk_registry_call *c) {
+    c->part = (cnk_produce_part){.route = {.topic_id = c->image->topic_id},
+                                 .data = c->request.batch.data,
+                                 .len = (uint32_t)c->request.batch.len,
+                                 .compares = !REGISTRY_BUG(NO_COMPARE),
+                                 .expected_end = c->image->end};
+    c->produce = (cnk_produce){.context = &c->context,
+                               .acks = -1,
+                               .timeout_ms = left_ms(c),
+                               .version = CNK_PRODUCE_VERSION_INTERNAL,
+                               .joinable = true,
+                               .parts = &c->part,
+                               .part_count = 1,
+                               .done = on_appended,
+                               .arg = c};
+    c->step = CALL_APPENDING;
+    const int rc = cnk_broker_produce(c->registry->shard, &c->produce);
+    if (rc < 0) c->part.error = rc;
+    if (rc != CNK_PENDING) on_appended(&c->produce);
+}
+
+static void on_created(cnk_create_topics *op) {
+    cnk_registry_call *c = op->arg;
+    const int error = c->topic.error;
+    if (error == CHRONIK_EINVALIDREPLICATION && c->topic.replication == REPLICAS && !c->request.abandoned)
+        create(c, -1);
+    else if (error == 0 || error == CHRONIK_ETOPICEXISTS || error == CHRONIK_ENOTCONTROLLER)
+        retry_in(c, cnk_registry_topic(c->registry) ? 0 : RETRY_MS);
+    else
+        fail(c, "create", error, c->topic.error_text);
+}
+
+/* With three replicas if there are three nodes, whatever the broker's default is. */
+static void create(cnk_registry_call *c, int16_t replicas) {
+    static const cnk_topic_setting settings[] = {
+        {TEXT("cleanup.policy"), TEXT("compact")},
+        {TEXT("max.message.bytes"), TEXT(DIGITS(CNK_REGISTRY_BATCH_BYTES_MAX))}};
+    c->topic = (cnk_create_topic){.name = TEXT(CNK_REGISTRY_TOPIC),
+                                  .partitions = 1,
+                                  .replication = replicas,
+                                  .settings = settings,
+                                  .setting_count = sizeof settings / sizeof settings[0]};
+    c->create = (cnk_create_topics){.context = &c->context,
+                                    .timeout_ms = left_ms(c),
+                                    .topics = &c->topic,
+                                    .topic_count = 1,
+                                    .done = on_created,
+                                    .arg = c};
+    c->step = CALL_CREATING;
+    const int rc = cnk_broker_create_topics(c->registry->shard, &c->create);
+    if (rc < 0) c->topic.error = rc;
+    if (rc != CNK_PENDING) on_created(&c->create);
+}
+
+/* NULL: this node may write the topic. */
+static const char *objection(const cnk_registry_call *c) {
+    const cnk_meta_topic *topic = cnk_registry_topic(c->registry);
+    if (!c->takes_over && c->has_outside)
+        return "schema.registry.url names another registry. Change schemas there, or set schema.registry=on.";
+    if (!c->takes_over && c->image && c->image->foreign)
+        return "Another registry writes the topic " CNK_REGISTRY_TOPIC
+               ". To move in, stop it and set schema.registry=on.";
+    if (topic && topic->settings.delete_)
+        return "Retention would delete schemas. Run: chronik-ctl config set " CNK_REGISTRY_TOPIC
+               " cleanup.policy=compact";
+    return NULL;
+}
+
+static void commit(cnk_registry_call *c) {
+    cnk_registry *r = c->registry;
+    if (!cnk_list_linked(&c->link)) cnk_list_push_back(&r->changes, &c->link);
+    if (r->changes.next != &c->link || c->request.abandoned)
+        wait_until(c, UINT64_MAX);
+    else if (cnk_registry_time_ns(r, 0) < r->next_change_ns)
+        wait_until(c, r->next_change_ns);
+    else if (c->image)
+        append(c);
+    else
+        create(c, REPLICAS);
+}
+
+/* ---- an attempt --------------------------------------------------------------------------------------------------- */
+
+static int64_t on_step(chronik_job *job) {
+    cnk_registry_call *c = CNK_CONTAINER(job, cnk_registry_call, job);
+    cnk_registry_route_run(&c->request, c->now_ms);
+    return CHRONIK_JOB_DONE;
+}
+
+static void on_ran(chronik_job *job) {
+    cnk_registry_call *c = CNK_CONTAINER(job, cnk_registry_call, job);
+    const char *why = c->request.batch.len > 0 ? objection(c) : NULL;
+    if (why) cnk_registry_refuse(&c->request, REGISTRY_NOT_PERMITTED, "%s", why);
+    if (c->read_error && c->request.code) /* an old image cannot tell that a schema is missing */
+        retry_in(c, RETRY_MS);
+    else if (c->request.batch.len > 0)
+        commit(c);
+    else
+        finish(c);
+}
+
+/* ACLs belong to the shard, so they are looked up before the job. */
+static bool mark_hidden(cnk_registry_call *c) {
+    const cnk_registry_range all = cnk_registry_versions(c->image, NULL);
+    if (c->request.route->kind != REGISTRY_LISTS || !c->user->asker || all.count == 0) return true;
+    c->request.hidden = c->hidden = cnk_calloc(all.count, sizeof *c->hidden);
+    for (size_t i = 0; c->hidden && i < all.count; i++) {
+        const char *subject = all.at[i]->subject;
+        if (i > 0 && strcmp(subject, all.at[i - 1]->subject) == 0)
+            c->hidden[i] = c->hidden[i - 1];
+        else
+            c->hidden[i] =
+                !cnk_shard_may_use(c->user, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_TOPIC, cnk_registry_topic_of(subject));
+    }
+    return c->hidden != NULL;
+}
+
+static void on_synced(cnk_registry_sync *sync) {
+    cnk_registry_call *c = CNK_CONTAINER(sync, cnk_registry_call, sync);
+    cnk_registry *r = c->registry;
+    const bool takes_old = c->request.route->kind == REGISTRY_FETCHES && !cnk_registry_wants_latest(&c->request);
+    c->read_error = sync->error;
+    c->request.image = c->image = cnk_registry_image_ref(r->image);
+    if ((c->read_error && !takes_old) || !mark_hidden(c)) {
+        retry_in(c, RETRY_MS);
+        return;
+    }
+    c->step = CALL_RUNNING;
+    c->now_ms = r->loop->ops->wall_ms(r->loop->self);
+    c->job = (chronik_job){.loop = r->loop, .step = on_step, .done = on_ran};
+    r->io->jobs_ops->submit(r->io->jobs, CHRONIK_LANE_COMPUTE, &c->job);
+}
+
+static void on_timer(void *arg) {
+    cnk_registry_call *c = arg;
+    const uint64_t now_ns = cnk_registry_time_ns(c->registry, 0);
+    const bool has_turn = !cnk_list_linked(&c->link) || c->registry->changes.next == &c->link;
+    if (c->step != CALL_WAITING || !has_turn || now_ns >= c->context.deadline_ns) c->request.abandoned = true;
+    if (c->step >= CALL_RUNNING) return; /* these steps end by themselves */
+    if (c->request.abandoned && c->read_error) {
+        fail(c, "read", c->read_error, NULL);
+    } else if (c->request.abandoned) {
+        cnk_registry_fail(&c->request, CHRONIK_ETIMEDOUT);
+        finish(c);
+    } else {
+        c->step = CALL_SYNCING;
+        c->attempt_ns = now_ns;
+        set_timer(c, UINT64_MAX);
+        if (cnk_registry_sync_begin(c->registry, &c->sync) == CNK_DONE) on_synced(&c->sync);
+    }
+}
+
+int cnk_registry_call_begin(cnk_registry *r, cnk_registry_call *c) {
+    r->requests++;
+    if (r->call_count == CNK_REGISTRY_CALLS_MAX || r->loop->ops->timer_new(r->loop->self, on_timer, c, &c->timer)) {
+        r->failures++;
+        return cnk_registry_refuse(&c->request, REGISTRY_BUSY, "Too many requests are under way. Try again.");
+    }
+    r->call_count++;
+    atomic_fetch_add(r->calls_open, 1);
+    c->registry = r;
+    c->context = cnk_registry_context(cnk_registry_time_ns(r, CNK_REGISTRY_CALL_TIMEOUT_MS));
+    c->sync = (cnk_registry_sync){.confirm = true, .done = on_synced};
+    c->conflict_end = -1;
+    c->request.may_import =
+        cnk_shard_may_use(c->user, CNK_RIGHT_ALTER, CNK_RESOURCE_CLUSTER, cnk_text_of(CNK_CLUSTER_NAME));
+    retry_in(c, 0);
+    return 0;
+}
+
+void cnk_registry_call_cancel(cnk_registry_call *c) {
+    c->request.abandoned = true;
+    if (c->step == CALL_CREATING)
+        cnk_broker_create_topics_cancel(&c->create);
+    else if (c->step == CALL_APPENDING)
+        cnk_broker_produce_cancel(&c->produce);
+    else
+        set_timer(c, 0);
+}

@@ -1,0 +1,36 @@
+/* A node's copy of the topic _schemas. It is read only when a caller asks (G2). For the thread of the shard that it was
+ * opened on, unless a function says otherwise. */
+#ifndef CNK_REGISTRY_REGISTRY_H
+#define CNK_REGISTRY_REGISTRY_H
+
+#include "registry/image.h"
+#include "shard/context.h"
+
+enum { CNK_REGISTRY_LEADER_WAIT_MS = 3000 };
+
+typedef struct cnk_registry cnk_registry;
+
+/* Borrows all. Work under way counts itself in `calls_open`. 0 or ENOMEM. */
+int cnk_registry_open(cnk_shard *shard, const chronik_io *io, _Atomic uint64_t *calls_open,
+                      cnk_registry **ret_registry);
+void cnk_registry_stop(cnk_registry *registry); /* syncs end with ESHUTDOWN. NULL-safe */
+void cnk_registry_free(cnk_registry *registry); /* when no work is under way. NULL-safe */
+
+/* A reference to the newest image that this node has loaded; NULL: none. Any thread. */
+cnk_registry_image *cnk_registry_image_take(cnk_registry *registry);
+
+typedef struct cnk_registry_sync { /* zeroed at first */
+    bool confirm;                  /* if this node knows no _schemas, it asks the leader of the metadata */
+    void (*done)(struct cnk_registry_sync *sync);
+    int error; /* answered; the image may be behind then */
+    cnk_list link;
+} cnk_registry_sync;
+
+/* Brings the image up to all that was committed before this call. Returns CNK_DONE if there is no _schemas or the node
+ * stops. Otherwise it returns CNK_PENDING, and `done` follows, never from inside. Callers share rounds. */
+int cnk_registry_sync_begin(cnk_registry *registry, cnk_registry_sync *sync);
+void cnk_registry_sync_cancel(cnk_registry_sync *sync); /* `done` is not called. Accepts an idle one */
+
+void cnk_registry_metrics_put(cnk_registry *registry, cnk_writer *to); /* any thread. NULL-safe */
+
+#endif

@@ -1,0 +1,154 @@
+/* See routes.h. */
+#include "registry/routes.h"
+
+#include <stdio.h>
+
+#include "base/put.h"
+#include "http/text.h"
+#include "registry/api_config.h"
+#include "registry/api_delete.h"
+#include "registry/api_read.h"
+#include "registry/api_register.h"
+
+#define SUBJECT "/subjects/{subject}"
+#define VERSION SUBJECT "/versions/{version}"
+#define ROUTE(method, path, handler, right, kind)                                                                      \
+    { method, path, cnk_registry_##handler, CNK_RIGHT_##right, REGISTRY_##kind }
+
+static const cnk_registry_route routes[] = {
+    ROUTE("GET", "", get_root, NONE, READS),
+    ROUTE("GET", "/subjects", list_subjects, NONE, LISTS),
+    ROUTE("POST", SUBJECT, look_up, DESCRIBE, READS),
+    ROUTE("DELETE", SUBJECT, delete_subject, ALTER, CHANGES),
+    ROUTE("GET", SUBJECT "/versions", list_versions, DESCRIBE, READS),
+    ROUTE("POST", SUBJECT "/versions", register, WRITE, CHANGES),
+    ROUTE("GET", VERSION, get_version, DESCRIBE, FETCHES),
+    ROUTE("DELETE", VERSION, delete_version, ALTER, CHANGES),
+    ROUTE("GET", VERSION "/schema", get_version_text, DESCRIBE, FETCHES),
+    ROUTE("GET", VERSION "/referencedby", list_referrers, DESCRIBE, READS),
+    ROUTE("GET", "/schemas", list_schemas, NONE, LISTS),
+    ROUTE("GET", "/schemas/types", list_types, NONE, FETCHES),
+    ROUTE("GET", "/schemas/ids/{id}", get_schema, NONE, FETCHES),
+    ROUTE("GET", "/schemas/ids/{id}/schema", get_schema_text, NONE, FETCHES),
+    ROUTE("GET", "/schemas/ids/{id}/subjects", list_subjects, NONE, LISTS),
+    ROUTE("GET", "/schemas/ids/{id}/versions", list_uses, NONE, LISTS),
+    ROUTE("GET", "/schemas/guids/{guid}", get_schema, NONE, FETCHES),
+    ROUTE("GET", "/schemas/guids/{guid}/ids", list_ids, NONE, READS),
+    ROUTE("POST", "/compatibility" SUBJECT "/versions", check, DESCRIBE, READS),
+    ROUTE("POST", "/compatibility" VERSION, check, DESCRIBE, READS),
+    ROUTE("GET", "/config", get_config, NONE, READS),
+    ROUTE("PUT", "/config", set_config, ALTER, CHANGES),
+    ROUTE("DELETE", "/config", delete_config, ALTER, CHANGES),
+    ROUTE("GET", "/config/{subject}", get_config, DESCRIBE, READS),
+    ROUTE("PUT", "/config/{subject}", set_config, ALTER, CHANGES),
+    ROUTE("DELETE", "/config/{subject}", delete_config, ALTER, CHANGES),
+    ROUTE("GET", "/mode", get_mode, NONE, READS),
+    ROUTE("PUT", "/mode", set_mode, ALTER, CHANGES),
+    ROUTE("DELETE", "/mode", delete_mode, ALTER, CHANGES),
+    ROUTE("GET", "/mode/{subject}", get_mode, DESCRIBE, READS),
+    ROUTE("PUT", "/mode/{subject}", set_mode, ALTER, CHANGES),
+    ROUTE("DELETE", "/mode/{subject}", delete_mode, ALTER, CHANGES),
+    {0},
+};
+
+bool cnk_registry_has_path(const char *path) {
+    /* Clients probe the last three, and expect the registry's kind of 404. */
+    static const char *const first[] = {"subjects", "schemas",      "compatibility", "config",
+                                        "mode",     "associations", "contexts",      "v1"};
+    const char *name = path + strspn(path, "/");
+    for (size_t i = 0; name > path && i < sizeof first / sizeof first[0]; i++)
+        if (cnk_text_is((cnk_text){name, strcspn(name, "/")}, first[i])) return true;
+    return false;
+}
+
+typedef struct captures {
+    cnk_text subject, key;
+} captures;
+
+static cnk_text next_segment(const char **at) {
+    *at += strspn(*at, "/");
+    const cnk_text segment = {*at, strcspn(*at, "/")};
+    *at += segment.len;
+    return segment;
+}
+
+static bool fits(const char *pattern, const char *path, captures *found) {
+    *found = (captures){{"", 0}, {"", 0}};
+    if (strstr(path + strspn(path, "/"), "//")) return false; /* an empty subject must not shift the other segments */
+    for (;;) {
+        const cnk_text wanted = next_segment(&pattern), given = next_segment(&path);
+        if (wanted.len == 0 || given.len == 0) return wanted.len == given.len;
+        if (cnk_text_is(wanted, "{subject}"))
+            found->subject = given;
+        else if (wanted.p[0] == '{')
+            found->key = given;
+        else if (!cnk_text_equal(wanted, given))
+            return false;
+    }
+}
+
+/* In a path, a plus sign is no blank. */
+static size_t decode(cnk_text text, char *to) {
+    size_t len = 0;
+    for (size_t i = 0, run = 0; i <= text.len; i++) {
+        if (i < text.len && text.p[i] != '+') {
+            to[len + run++] = text.p[i];
+            continue;
+        }
+        to[len + run] = '\0';
+        len += cnk_http_decode(to + len);
+        run = 0;
+        if (i < text.len) to[len++] = '+';
+    }
+    return len;
+}
+
+static bool is_subject(cnk_text name) {
+    for (size_t i = 0; i < name.len; i++)
+        if ((uint8_t)name.p[i] < ' ' || name.p[i] == '\x7f') return false;
+    return name.len <= CNK_REGISTRY_SUBJECT_BYTES_MAX && cnk_registry_is_utf8(name);
+}
+
+int cnk_registry_route_find(cnk_registry_request *q, const char *method, const char *path, const char *query) {
+    bool known = false;
+    for (const cnk_registry_route *route = routes; route->run; route++) {
+        captures found;
+        if (!fits(route->path, path, &found)) continue;
+        known = true;
+        if (strcmp(route->method, strcmp(method, "HEAD") == 0 ? "GET" : method) != 0) continue;
+        q->route = route;
+        snprintf(q->query, sizeof q->query, "%s", query);
+        snprintf(q->key, sizeof q->key, "%.*s", (int)found.key.len, found.key.p);
+        if (is_subject((cnk_text){q->subject, decode(found.subject, q->subject)})) return 0;
+        return cnk_registry_refuse(q, REGISTRY_BAD_SUBJECT,
+                                   "A subject has at most %d bytes of UTF-8, and no control characters.",
+                                   CNK_REGISTRY_SUBJECT_BYTES_MAX);
+    }
+    return cnk_registry_refuse(q, known ? 405 : 404, "The registry has no such %s. See chronik-schemas(7).",
+                               known ? "method for this path" : "path");
+}
+
+void cnk_registry_allow_put(cnk_writer *to, const char *path) {
+    const char *before = "Allow:";
+    for (const cnk_registry_route *route = routes; route->run; route++) {
+        captures found;
+        if (!fits(route->path, path, &found)) continue;
+        cnk_putf(to, "%s %s", before, route->method);
+        before = ",";
+    }
+    cnk_put(to, "\r\n");
+}
+
+void cnk_registry_route_run(cnk_registry_request *q, int64_t now_ms) {
+    cnk_registry_answer_clear(q);
+    cnk_arena_init(&q->arena, CNK_REGISTRY_ARENA_CHUNK_BYTES, 0);
+    q->change = (cnk_registry_change){.now_ms = now_ms};
+    cnk_batch_builder_init(&q->change.batch, 0, 0, CNK_REGISTRY_BATCH_BYTES_MAX);
+    if (q->route->run(q) == 0) {
+        int rc = q->body.error ? q->body.error : q->change.error;
+        if (rc == 0 && q->change.batch.count > 0) rc = cnk_batch_builder_finish(&q->change.batch, &q->batch);
+        if (rc) cnk_registry_fail(q, rc);
+    }
+    cnk_batch_builder_free(&q->change.batch);
+    cnk_arena_free(&q->arena);
+}

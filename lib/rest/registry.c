@@ -1,0 +1,153 @@
+/* Admits requests to the schema registry, and hands them to registry/call.h.
+ *
+ * Below /registry, reading is admitted like a search, and a change like one below /admin. Serializers register from
+ * other machines, so the registry's own port admits everybody, unless the node identifies its clients. */
+#include "rest/registry.h"
+
+#include <stdio.h>
+
+#include "conf/listener_options.h"
+#include "http/text.h"
+#include "registry/call.h"
+#include "rest/access.h"
+
+#define PREFIX "/registry"
+#define MEDIA_TYPE "application/vnd.schemaregistry.v1+json"
+
+typedef struct registry_call {
+    cnk_list link;
+    cnk_http_conn *waiter; /* NULL: gone */
+    const char *type;
+    cnk_runtime_caller caller;
+    cnk_registry_call call;
+    char content[];
+} registry_call;
+
+static bool option_is(const cnk_rest *rest, const char *value) {
+    return strcmp(cnk_conf_text(rest->rt->conf, CNK_CONF_REGISTRY), value) == 0;
+}
+
+static bool identifies_clients(const cnk_rest *rest) {
+    for (size_t i = 0; i < rest->transport->listener_count; i++) {
+        const transport_listener *l = &rest->transport->listeners[i];
+        if (l->door.login || (l->name_rules && cnk_conf_client_auth(l->conf) > 0)) return true;
+    }
+    return cnk_rest_has_users(rest) || rest->rt->authorizer.enforced;
+}
+
+static int admit(const cnk_http_request *r, bool changes, bool own_port, const char **ret_why) {
+    const cnk_rest *rest = cnk_rest_of(r);
+    const char *origin;
+    if (!own_port || r->principal || cnk_rest_shows_key(r) || atomic_load(&rest->rt->state) != CNK_RUNTIME_READY) {
+        const int status = cnk_rest_admit(r, changes ? REST_AREA_ADMIN_CHANGE : REST_AREA_MESSAGES, ret_why);
+        if (status == 401 && !identifies_clients(rest))
+            *ret_why = "send the admin key as X-API-Key. For serializers, set schema.registry.port, which needs no key";
+        return status;
+    }
+    *ret_why =
+        r->login_refused ? r->login_refused : "log in, or send a token or the admin key as Authorization: Bearer";
+    if (identifies_clients(rest)) return 401;
+    *ret_why = "a change from a web page needs a login or the key";
+    return changes && cnk_http_header(r->head, "Origin", &origin) != SIZE_MAX ? 403 : 200;
+}
+
+static int check_rights(const cnk_http_request *r, registry_call *c, bool own_port) {
+    cnk_registry_request *q = &c->call.request;
+    const cnk_text topic = cnk_registry_topic_of(q->subject);
+    char name[CNK_REGISTRY_SUBJECT_BYTES_MAX + 1] = CNK_CLUSTER_NAME, denial[CNK_RUNTIME_WHY_BYTES];
+    const char *why;
+    const int status = admit(r, q->route->kind == REGISTRY_CHANGES, own_port, &why);
+    if (status == 401 || status == 403) cnk_rest_audit_request(r, "refused");
+    if (status != 200) return cnk_registry_refuse(q, status, "%s", why);
+    cnk_rest_caller_init(&c->caller, r);
+    if (topic.len > 0) snprintf(name, sizeof name, "%.*s", (int)topic.len, topic.p);
+    const cnk_resource resource = topic.len > 0 ? CNK_RESOURCE_TOPIC : CNK_RESOURCE_CLUSTER;
+    if (q->route->right == CNK_RIGHT_NONE ||
+        cnk_runtime_caller_may(&c->caller, q->route->right, resource, name, denial))
+        return 0;
+    return cnk_registry_refuse(q, REGISTRY_DENIED, "%s", denial);
+}
+
+static void call_free(registry_call *c) {
+    cnk_list_remove(&c->link);
+    cnk_registry_answer_clear(&c->call.request);
+    cnk_free(c);
+}
+
+static void on_done(cnk_registry_call *call) {
+    registry_call *c = CNK_CONTAINER(call, registry_call, call);
+    if (c->waiter)
+        cnk_http_answer_with(c->waiter, cnk_registry_status(call->request.code), c->type, &call->request.body);
+    call_free(c);
+}
+
+static int begin(const cnk_http_request *r, registry_call *c) {
+    cnk_rest *rest = cnk_rest_of(r);
+    if (r->content.len > 0) memcpy(c->content, r->content.p, r->content.len);
+    c->waiter = r->waiter;
+    c->type = r->type;
+    c->call.request.content = (cnk_text){c->content, r->content.len};
+    c->call.user = &c->caller.context;
+    c->call.takes_over = option_is(rest, "on");
+    c->call.has_outside = cnk_conf_text(rest->rt->conf, CNK_CONF_REGISTRY_URL)[0] != '\0';
+    c->call.done = on_done;
+    const int code = cnk_registry_call_begin(rest->rt->registry, &c->call);
+    if (code) return code;
+    cnk_list_push_back(&rest->registry_calls, &c->link);
+    cnk_http_wait(r->waiter, CNK_REGISTRY_CALL_TIMEOUT_MS);
+    if (c->call.request.route->kind == REGISTRY_CHANGES) cnk_rest_audit_request(r, "changed");
+    return 0;
+}
+
+static const char *media_type(const cnk_http_request *r) {
+    cnk_text accept = {NULL, 0};
+    accept.len = cnk_http_header(r->head, "Accept", &accept.p);
+    return cnk_text_is(accept, "application/json") ? "application/json" : MEDIA_TYPE;
+}
+
+static int refuse(const cnk_http_request *r, int status, const char *why) {
+    cnk_registry_error_put(r->body, status, why);
+    return status;
+}
+
+static void name_methods(cnk_http_request *r, const char *path) {
+    cnk_writer allow;
+    cnk_writer_fixed(&allow, r->allow, sizeof r->allow);
+    cnk_registry_allow_put(&allow, path);
+    cnk_write_u8(&allow, 0);
+    r->headers = r->allow;
+}
+
+static int serve(cnk_http_request *r, const char *path, bool own_port) {
+    r->type = media_type(r);
+    if (option_is(cnk_rest_of(r), "off")) return refuse(r, 404, "This node has schema.registry=off.");
+    registry_call *c = cnk_calloc(1, sizeof *c + r->content.len);
+    if (!c) return refuse(r, 503, "out of memory");
+    cnk_registry_request *q = &c->call.request;
+    int code = cnk_registry_route_find(q, r->method, path, r->query);
+    if (code == 0) r->route = q->route->path;
+    if (code == 0) code = check_rights(r, c, own_port);
+    if (code == 0) code = begin(r, c);
+    if (code == 0) return CNK_HTTP_LATER;
+    if (code == 405) name_methods(r, path);
+    cnk_write_bytes(r->body, q->body.data, q->body.len);
+    call_free(c);
+    return cnk_registry_status(code);
+}
+
+int cnk_rest_registry(cnk_http_request *r) {
+    const bool ours = strncmp(r->path, PREFIX, strlen(PREFIX)) == 0 && cnk_registry_has_path(r->path + strlen(PREFIX));
+    return ours ? serve(r, r->path + strlen(PREFIX), false) : CNK_HTTP_ELSEWHERE;
+}
+
+int cnk_rest_registry_port(cnk_http_request *r) { return serve(r, r->path, true); }
+
+void cnk_rest_registry_gone(cnk_rest *rest, const cnk_http_conn *waiter) {
+    CNK_LIST_EACH (link, &rest->registry_calls) {
+        registry_call *c = CNK_CONTAINER(link, registry_call, link);
+        if (c->waiter != waiter) continue;
+        c->waiter = NULL;
+        cnk_registry_call_cancel(&c->call);
+        return;
+    }
+}

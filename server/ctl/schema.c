@@ -1,0 +1,222 @@
+/* See schema.h. With --json, every command but `list` prints the registry's answer. */
+#include "schema.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <stdlib.h>
+
+#include "base/json.h"
+#include "base/json_view.h"
+#include "common/http_client.h"
+#include "common/text.h"
+#include "options.h"
+#include "print.h"
+
+enum { REQUEST_BYTES_MAX = 1 << 20, PAGE_SUBJECTS = 1000 };
+/* The registry's error codes. */
+enum {
+    NO_SUBJECT = 40401,
+    SUBJECT_DELETED = 40404,
+    VERSION_DELETED = 40406,
+    NO_LEVEL = 40408,
+    NO_MODE = 40409,
+    TOO_LARGE = 42209
+};
+
+static const chronik_config *node;
+
+/* ---- requests ----------------------------------------------------------------------------------------------------- */
+
+static const char *text_of(const char *value, const char *fallback) {
+    size_t len;
+    char *text = text_from_json(value, &len);
+    const char *kept = text ? ctl_text("%s", text) : fallback;
+    free(text);
+    return kept;
+}
+
+static long number_of(const char *object, const char *name) {
+    const char *value = cnk_json_view_member(object, name);
+    return value ? strtol(value, NULL, 10) : 0;
+}
+
+static void put_line(FILE *to, const char *text) {
+    const size_t len = strlen(text);
+    text_put_shown(to, text, len, true);
+    if (len == 0 || text[len - 1] != '\n') fputc('\n', to);
+}
+
+/* The answer's body. NULL: the registry has refused with the code `expected`. Any other refusal ends the program. */
+static const char *try_ask(const char *method, const char *path, const char *json, long expected) {
+    http_response a = {0};
+    if (http_send_json(node, method, ctl_text("/registry%s", path), json, &a)) exit(CTL_FAILED);
+    const char *body = ctl_text("%s", a.body);
+    const long code = number_of(body, "error_code");
+    free(a.all);
+    if (a.status == 200) return body;
+    if (code != 0 && code == expected) return NULL;
+    if (code == 0 && a.status < 500) ctl_die(CTL_FAILED, "the broker has no schema registry; upgrade it");
+    fputs("chronik-ctl: ", stderr);
+    put_line(stderr, text_of(cnk_json_view_member(body, code ? "message" : "error"), body));
+    exit(CTL_FAILED);
+}
+
+static const char *ask(const char *method, const char *path, const char *json) {
+    const char *body = try_ask(method, path, json, 0);
+    if (ctl_json && body) puts(body);
+    return body;
+}
+
+static const char *path_of(const char *collection, const char *subject) {
+    char *encoded = ctl_alloc(strlen(subject) + 1, 3), *to = encoded;
+    if (!subject[0]) ctl_die(CTL_USAGE, "the subject is empty");
+    for (const unsigned char *p = (const unsigned char *)subject; *p; p++)
+        to += snprintf(to, 4, isalnum(*p) || strchr("._-", *p) ? "%c" : "%%%02X", *p);
+    return ctl_text("/%s/%s", collection, encoded);
+}
+
+static const char *quoted(const char *text, size_t len) {
+    cnk_writer json;
+    cnk_writer_growing(&json, 0);
+    cnk_json_write(&json, text, len);
+    if (json.error) ctl_die(CTL_FAILED, "out of memory");
+    const char *kept = ctl_text("%.*s", (int)json.len, (const char *)json.data);
+    cnk_writer_free(&json);
+    return kept;
+}
+
+static const char *quoted_capitals(const char *text) {
+    char *copy = ctl_text("%s", text);
+    for (char *p = copy; *p; p++) *p = (char)toupper((unsigned char)*p);
+    return quoted(copy, strlen(copy));
+}
+
+/* ---- a schema in a file ------------------------------------------------------------------------------------------- */
+
+static const char *type_of(const ctl *c) {
+    const char *given = ctl_value(c, CTL_SCHEMA_TYPE), *ending = strrchr(c->words[1], '.');
+    if (given) return given;
+    if (ending && strcmp(ending, ".avsc") == 0) return "avro";
+    if (ending && strcmp(ending, ".proto") == 0) return "protobuf";
+    ctl_die(CTL_USAGE, "name the schema's format: --type avro, --type protobuf or --type json");
+}
+
+static const char *references_of(const ctl *c) {
+    const char *list = "";
+    int it = 0;
+    for (const char *name; (name = ctl_next(c, CTL_REFERENCE, &it));) {
+        const char *sign = strchr(name, '=');
+        if (!sign) ctl_die(CTL_USAGE, "--reference takes NAME=SUBJECT or NAME=SUBJECT:VERSION, and not '%s'", name);
+        const char *subject = sign + 1, *colon = strrchr(subject, ':');
+        const bool numbered = colon && colon[1] && !colon[1 + strspn(colon + 1, "0123456789")];
+        list = ctl_text("%s%s{\"name\":%s,\"subject\":%s,\"version\":%ld}", list, list[0] ? "," : "",
+                        quoted(name, (size_t)(sign - name)),
+                        quoted(subject, numbered ? (size_t)(colon - subject) : strlen(subject)),
+                        numbered ? strtol(colon + 1, NULL, 10) : -1L);
+    }
+    return list;
+}
+
+static const char *request_of(const ctl *c) {
+    const char *path = c->words[1], *type = quoted_capitals(type_of(c));
+    char *text = ctl_alloc(REQUEST_BYTES_MAX, 1);
+    FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "rb");
+    const size_t len = file ? fread(text, 1, REQUEST_BYTES_MAX, file) : 0;
+    if (!file || ferror(file)) ctl_die(CTL_FAILED, "cannot read %s: %s", path, strerror(errno));
+    if (file != stdin) fclose(file);
+    const char *json =
+        ctl_text("{\"schemaType\":%s,\"references\":[%s],\"schema\":%s}", type, references_of(c), quoted(text, len));
+    if (strlen(json) > REQUEST_BYTES_MAX) ctl_die(CTL_FAILED, "%s exceeds 1 MiB; split it, and use --reference", path);
+    return json;
+}
+
+/* ---- the commands ------------------------------------------------------------------------------------------------- */
+
+static int list(void) {
+    ctl_table *table = ctl_table_new("subject|#version|#id|type");
+    for (int offset = 0, limit = PAGE_SUBJECTS, end = 0; offset >= end;) {
+        const char *path = ctl_text("/schemas?latestOnly=true&offset=%d&limit=%d", offset, limit);
+        const char *page = try_ask("GET", path, NULL, limit > 1 ? TOO_LARGE : 0);
+        if (page)
+            end = offset + limit;
+        else
+            limit /= 10;
+        for (const char *v = NULL; (v = cnk_json_view_next(page, v)); offset++) {
+            ctl_cell(table, "%s", text_of(cnk_json_view_member(v, "subject"), ""));
+            ctl_cell_number(table, true, number_of(v, "version"));
+            ctl_cell_number(table, true, number_of(v, "id"));
+            ctl_cell(table, "%s", text_of(cnk_json_view_member(v, "schemaType"), "AVRO"));
+        }
+    }
+    ctl_table_print(table, NULL);
+    return CTL_OK;
+}
+
+static int get(const ctl *c) {
+    const int id = (int)ctl_number(c, CTL_SCHEMA_ID, -1, 0, INT32_MAX);
+    const int version = (int)ctl_number(c, CTL_VERSION, -1, 1, INT32_MAX);
+    if ((id >= 0) == (c->count == 1)) ctl_die(CTL_USAGE, "name either a subject or an --id");
+    const char *path = id >= 0 ? ctl_text("/schemas/ids/%d", id)
+                               : ctl_text("%s/versions/%d", path_of("subjects", c->words[0]), version);
+    const char *answer = ask("GET", path, NULL);
+    if (!ctl_json) put_line(stdout, text_of(cnk_json_view_member(answer, "schema"), ""));
+    return CTL_OK;
+}
+
+static int add(const ctl *c) {
+    const char *answer = ask("POST", ctl_text("%s/versions", path_of("subjects", c->words[0])), request_of(c));
+    if (!ctl_json)
+        printf("%s: version %ld, id %ld\n", c->words[0], number_of(answer, "version"), number_of(answer, "id"));
+    return CTL_OK;
+}
+
+static int check(const ctl *c) {
+    const char *path = ctl_text("%s/versions?verbose=true", path_of("compatibility/subjects", c->words[0]));
+    const char *reasons = cnk_json_view_member(ask("POST", path, request_of(c)), "messages");
+    const bool compatible = !cnk_json_view_next(reasons, NULL);
+    if (!ctl_json) puts(compatible ? "compatible" : "not compatible");
+    for (const char *m = NULL; !ctl_json && (m = cnk_json_view_next(reasons, m));) put_line(stdout, text_of(m, ""));
+    return compatible ? CTL_OK : CTL_FAILED;
+}
+
+static int delete_schemas(const ctl *c) {
+    const int version = (int)ctl_number(c, CTL_VERSION, 0, 1, INT32_MAX);
+    const bool permanent = ctl_value(c, CTL_PERMANENT) != NULL;
+    const char *path = path_of("subjects", c->words[0]);
+    const char *name = version ? ctl_text("version %d of %s", version, c->words[0]) : c->words[0];
+    if (version) path = ctl_text("%s/versions/%d", path, version);
+    ctl_confirm(c, "Delete %s%s", name, permanent ? " permanently, so that its records cannot be decoded" : "");
+    if (permanent) (void)try_ask("DELETE", path, NULL, version ? VERSION_DELETED : SUBJECT_DELETED);
+    ask("DELETE", ctl_text("%s%s", path, permanent ? "?permanent=true" : ""), NULL);
+    if (!ctl_json) printf("deleted %s\n", name);
+    return CTL_OK;
+}
+
+/* `compatibility` and `mode`. A request's member has the command's name. */
+static int setting(const ctl *c, const char *collection, const char *member) {
+    const int subjects = ctl_value(c, CTL_GLOBAL) || c->count == 0 ? 0 : 1;
+    const char *path = subjects ? path_of(collection, c->words[0]) : ctl_text("/%s", collection);
+    const char *value = c->count > subjects ? c->words[subjects] : NULL;
+    if (c->count > subjects + 1) ctl_die(CTL_USAGE, "--global takes no subject");
+    if (value && strcmp(value, "default") == 0)
+        (void)try_ask("DELETE", path, NULL, NO_SUBJECT);
+    else if (value)
+        (void)try_ask("PUT", path, ctl_text("{\"%s\":%s}", c->command->name, quoted_capitals(value)), 0);
+    /* A value in the place of the subject must not pass for a change. */
+    else if (subjects && !try_ask("GET", path, NULL, strcmp(collection, "mode") == 0 ? NO_MODE : NO_LEVEL))
+        (void)try_ask("GET", ctl_text("%s/versions", path_of("subjects", c->words[0])), NULL, 0);
+    const char *answer = ask("GET", ctl_text("%s?defaultToGlobal=true", path), NULL);
+    if (!ctl_json) put_line(stdout, text_of(cnk_json_view_member(answer, member), ""));
+    return CTL_OK;
+}
+
+int ctl_schema_run(const ctl *c, const chronik_config *config) {
+    const char *name = c->command->name;
+    node = config;
+    if (strcmp(name, "list") == 0) return list();
+    if (strcmp(name, "get") == 0) return get(c);
+    if (strcmp(name, "add") == 0) return add(c);
+    if (strcmp(name, "check") == 0) return check(c);
+    if (strcmp(name, "delete") == 0) return delete_schemas(c);
+    return strcmp(name, "mode") == 0 ? setting(c, "mode", "mode") : setting(c, "config", "compatibilityLevel");
+}
