@@ -12,13 +12,13 @@
 
 void cnk_unsure_begin(cnk_replica *r) {
     r->unsure = cnk_wal_was_torn(r->shard->options.wal) && !CNK_REPLICA_BUG(TORN_VOTES);
-    r->shard->unsure += r->unsure;
+    if (r->unsure && r->shard->unsure++ == 0) cnk_wal_torn_hold(r->shard->options.wal);
 }
 
 /* One that sleeps has agreed with its leader since this start, with the whole log. */
 bool cnk_unsure_begin_late(cnk_replica *r) {
     if (r->unsure || r->asleep || (r->raft && r->peers == NULL)) return false;
-    if (r->shard->unsure++ == 0) cnk_wal_torn_set(r->shard->options.wal, true);
+    if (r->shard->unsure++ == 0) cnk_wal_torn_hold(r->shard->options.wal);
     if (r->peers) *cnk_peers_unsure(r->peers) = (cnk_unsure){0};
     return r->unsure = true;
 }
@@ -26,7 +26,9 @@ bool cnk_unsure_begin_late(cnk_replica *r) {
 void cnk_unsure_end(cnk_replica *r) {
     if (!r->unsure) return;
     r->unsure = false;
-    if (--r->shard->unsure == 0) cnk_wal_torn_set(r->shard->options.wal, false);
+    if (--r->shard->unsure > 0) return;
+    cnk_wal_torn_release(r->shard->options.wal);
+    if (CNK_REPLICA_BUG(SURE_BY_SHARD)) cnk_wal_torn_set(r->shard->options.wal, false);
 }
 
 size_t cnk_replica_shard_unsure_count(const cnk_replica_shard *shard) { return shard->unsure; }

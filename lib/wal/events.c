@@ -272,9 +272,11 @@ static void port_wake(chronik_post *post) {
         wal->locked.scanned = false;
         cnk_wal_background_wake(wal);
     }
+    const bool asked = port->synced.asked;
     chronik_error why = wal->locked.why;
     pthread_mutex_unlock(&wal->mutex);
     if (row) cnk_wal_checkpoint_append(wal);
+    if (asked) cnk_wal_synced_add(port);
     if (atomic_load(&wal->fenced) && !port->fenced_told) {
         port->fenced_told = true;
         port->events.fenced(port->arg, &why);

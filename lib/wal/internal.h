@@ -209,9 +209,10 @@ struct cnk_wal_port {
     cnk_wal_port_events events;
     void *arg;
 
-    struct {                         /* the first port's thread: synced.c */
+    struct {                         /* the port's thread: synced.c */
         uint64_t lsn, not_before_ns; /* of the last note; of the next one */
         bool commits_moved;          /* since the last note */
+        bool asked;                  /* [wal->mutex] the draft of the next note waits for this port's streams */
     } synced;
 
     pthread_mutex_t mutex;
@@ -349,7 +350,11 @@ struct cnk_wal {
         bool background_scheduled;
         bool scanned;        /* recovery has scanned files, which are to get their footers */
         bool mark, mark_due; /* the mark of a torn end is to be there; that has changed */
-        bool spare_retry;    /* a spare is wanted, and memory was short for it, or it is not time yet to try again */
+        size_t mark_holds;
+        cnk_writer draft;   /* of the next note: synced.c */
+        size_t draft_ports; /* that it waits for */
+        bool commits_moved; /* on some port, since the last draft began */
+        bool spare_retry;   /* a spare is wanted, and memory was short for it, or it is not time yet to try again */
 
         cnk_writer note; /* for the background job to write into `synced`; empty: none */
 
@@ -544,6 +549,7 @@ int64_t cnk_wal_background_step(chronik_job *job);
 uint64_t cnk_wal_synced_due_ns(const cnk_wal_port *port); /* [mutex] UINT64_MAX: there is nothing new to note */
 void cnk_wal_synced_commit_moved(cnk_wal_port *port);
 void cnk_wal_synced_note(cnk_wal_port *port, uint64_t now_ns); /* the first port: makes a note if one is due */
+void cnk_wal_synced_add(cnk_wal_port *port);                   /* adds the port's streams, once it is asked */
 void cnk_wal_synced_step(cnk_wal *wal);                        /* [background] writes it */
 /* Recovery, after the last block. *ret_short: later blocks had been synced. Else the streams learn their commit indexes. 0, ENOMEM */
 int cnk_wal_synced_read(cnk_wal *wal, uint64_t last_lsn, bool *ret_short);

@@ -458,6 +458,7 @@ int cnk_wal_recover(cnk_wal *wal, void (*progress)(void *, uint64_t, uint64_t), 
     if (code == 0 && wal->options.marks_torn) code = cnk_wal_synced_read(wal, rc.lsn, &is_short);
     rc.torn |= is_short && !CNK_WAL_BUG(END_UNNOTED);
     wal->torn = wal->options.marks_torn && !wal->inspect && (rc.torn || rc.names.torn);
+    wal->locked.mark = wal->torn;
     if (code == 0 && wal->torn) code = cnk_wal_torn_mark(wal, err);
     if (code == 0) code = finish_files(&rc);
     if (code == 0 && !wal->inspect) remove_stale(&rc);

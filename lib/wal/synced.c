@@ -9,7 +9,7 @@
  * Crash rule: the file is overwritten in place, at most once in CNK_WAL_NOTE_MS, and only with facts that are durable in the log. So an
  * older note is true as well. The LSN counts with the first CRC, the streams with both. A missing or damaged note shows nothing.
  *
- * Owner: the first port's thread makes a note, and the background job writes it. */
+ * Owner: the first port's thread begins a note, each port adds its streams, and the background job writes it. */
 #include <stdio.h>
 
 #include "base/crc32c.h"
@@ -32,60 +32,83 @@ static int open_note(const cnk_wal *wal, unsigned flags, chronik_file **ret_file
 
 uint64_t cnk_wal_synced_due_ns(const cnk_wal_port *port) {
     const cnk_wal *wal = port->wal;
-    const bool news = wal->writer.rows_lsn > port->synced.lsn || port->synced.commits_moved;
-    return wal->options.marks_torn && news ? port->synced.not_before_ns : UINT64_MAX;
+    const bool news = wal->writer.rows_lsn > port->synced.lsn || wal->locked.commits_moved;
+    return wal->options.marks_torn && news && wal->locked.draft_ports == 0 ? port->synced.not_before_ns : UINT64_MAX;
 }
 
 void cnk_wal_synced_commit_moved(cnk_wal_port *port) {
-    if (!port->wal->options.marks_torn || !port->timer || port->synced.commits_moved) return;
+    if (!port->wal->options.marks_torn || port->synced.commits_moved) return;
     port->synced.commits_moved = true;
     pthread_mutex_lock(&port->wal->mutex);
-    cnk_wal_port_post_wake(port); /* it sets the timer */
+    port->wal->locked.commits_moved = true;
+    cnk_wal_port_post_wake(port->wal->locked.ports[0]); /* it sets the timer */
     pthread_mutex_unlock(&port->wal->mutex);
 }
 
 /* Streams are left out where the newest checkpoint has their commit index. */
-static uint32_t write_streams(const cnk_wal_port *port, cnk_writer *w) {
-    uint32_t count = 0;
+static void write_streams(const cnk_wal_port *port, cnk_writer *w) {
     for (const cnk_list *it = port->streams.next; it != &port->streams; it = it->next) {
         const cnk_wal_stream *s = CNK_CONTAINER(it, cnk_wal_stream, link);
         const bool ahead = s->committed_once > s->commit_index;
         if (s->dropped || (s->noted == STREAM_CLEAN && !ahead)) continue;
         cnk_write_le64(w, s->now.id);
         cnk_write_le64(w, ahead ? s->committed_once : s->commit_index);
-        count++;
     }
-    return count;
+}
+
+/* [mutex] All ports have added their streams. */
+static void finish(cnk_wal *wal) {
+    cnk_writer w = wal->locked.draft;
+    wal->locked.draft = (cnk_writer){0};
+    cnk_write_le32(&w, 0);
+    if (w.error != 0) {
+        wal->locked.commits_moved = true; /* so it is still due */
+        cnk_writer_free(&w);
+        return;
+    }
+    cnk_store_le32(w.data + 4, (uint32_t)((w.len - HEAD_BYTES) / STREAM_BYTES));
+    cnk_store_le64(w.data + 8, wal->writer.rows_lsn);
+    cnk_writer_free(&wal->locked.note);
+    wal->locked.note = w;
+    cnk_wal_background_wake(wal);
+}
+
+void cnk_wal_synced_add(cnk_wal_port *port) {
+    cnk_wal *wal = port->wal;
+    cnk_writer own;
+    cnk_writer_growing(&own, NOTE_BYTES_MAX);
+    write_streams(port, &own);
+    port->synced.commits_moved = false;
+    pthread_mutex_lock(&wal->mutex);
+    port->synced.asked = false;
+    cnk_write_bytes(&wal->locked.draft, own.data, own.len);
+    if (own.error != 0) wal->locked.draft.error = own.error;
+    if (--wal->locked.draft_ports == 0 && !atomic_load(&wal->shutdown)) {
+        finish(wal);
+        if (!port->timer) cnk_wal_port_post_wake(wal->locked.ports[0]); /* the next note may be due */
+    }
+    pthread_mutex_unlock(&wal->mutex);
+    cnk_writer_free(&own);
 }
 
 void cnk_wal_synced_note(cnk_wal_port *port, uint64_t now_ns) {
     cnk_wal *wal = port->wal;
     pthread_mutex_lock(&wal->mutex);
     const bool due = cnk_wal_synced_due_ns(port) <= now_ns && !atomic_load(&wal->shutdown);
-    const uint64_t lsn = wal->writer.rows_lsn;
-    pthread_mutex_unlock(&wal->mutex);
-    if (!due) return;
-    port->synced.not_before_ns = now_ns + CNK_WAL_NOTE_MS * UINT64_C(1000000);
-    cnk_writer w;
-    cnk_writer_growing(&w, NOTE_BYTES_MAX);
-    cnk_write_le64(&w, 0);
-    cnk_write_le64(&w, lsn);
-    const uint32_t count = write_streams(port, &w);
-    cnk_write_le32(&w, 0);
-    if (w.error == 0) { /* else it is still due */
-        cnk_store_le32(w.data + 4, count);
-        cnk_store_le32(w.data, cnk_crc32c(0, w.data + 4, HEAD_BYTES - 4));
-        cnk_store_le32(w.data + w.len - CRC_BYTES, cnk_crc32c(0, w.data, w.len - CRC_BYTES));
-        port->synced.lsn = lsn;
-        port->synced.commits_moved = false;
-        pthread_mutex_lock(&wal->mutex);
-        const cnk_writer unwritten = wal->locked.note;
-        wal->locked.note = w;
-        w = unwritten;
-        cnk_wal_background_wake(wal);
-        pthread_mutex_unlock(&wal->mutex);
+    if (due) {
+        port->synced.not_before_ns = now_ns + CNK_WAL_NOTE_MS * UINT64_C(1000000);
+        port->synced.lsn = wal->writer.rows_lsn;
+        wal->locked.commits_moved = false;
+        wal->locked.draft_ports = wal->locked.ports_count;
+        cnk_writer_growing(&wal->locked.draft, NOTE_BYTES_MAX);
+        (void)cnk_write_space(&wal->locked.draft, HEAD_BYTES);
+        for (size_t i = 1; i < wal->locked.ports_count; i++) {
+            wal->locked.ports[i]->synced.asked = true;
+            cnk_wal_port_post_wake(wal->locked.ports[i]);
+        }
     }
-    cnk_writer_free(&w);
+    pthread_mutex_unlock(&wal->mutex);
+    if (due) cnk_wal_synced_add(port);
 }
 
 /* A failure leaves an older note, or none. */
@@ -96,6 +119,8 @@ void cnk_wal_synced_step(cnk_wal *wal) {
     cnk_writer note = wal->locked.note;
     wal->locked.note = (cnk_writer){0};
     pthread_mutex_unlock(&wal->mutex);
+    cnk_store_le32(note.data, cnk_crc32c(0, note.data + 4, HEAD_BYTES - 4));
+    cnk_store_le32(note.data + note.len - CRC_BYTES, cnk_crc32c(0, note.data, note.len - CRC_BYTES));
     const struct iovec iov = {note.data, note.len};
     int code = open_note(wal, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE, &file);
     if (code == 0) code = io->disk_ops->write(io->disk, file, &iov, 1, 0, NULL);

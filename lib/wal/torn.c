@@ -46,10 +46,26 @@ void cnk_wal_torn_step(cnk_wal *wal, bool mark) {
 
 bool cnk_wal_was_torn(const cnk_wal *wal) { return wal->torn; }
 
-void cnk_wal_torn_set(cnk_wal *wal, bool torn) {
-    pthread_mutex_lock(&wal->mutex);
+static void set_locked(cnk_wal *wal, bool torn) {
     wal->locked.mark = torn;
     wal->locked.mark_due = true;
     cnk_wal_background_wake(wal);
+}
+
+void cnk_wal_torn_set(cnk_wal *wal, bool torn) {
+    pthread_mutex_lock(&wal->mutex);
+    set_locked(wal, torn);
+    pthread_mutex_unlock(&wal->mutex);
+}
+
+void cnk_wal_torn_hold(cnk_wal *wal) {
+    pthread_mutex_lock(&wal->mutex);
+    if (wal->locked.mark_holds++ == 0 && !wal->locked.mark) set_locked(wal, true);
+    pthread_mutex_unlock(&wal->mutex);
+}
+
+void cnk_wal_torn_release(cnk_wal *wal) {
+    pthread_mutex_lock(&wal->mutex);
+    if (--wal->locked.mark_holds == 0) set_locked(wal, false);
     pthread_mutex_unlock(&wal->mutex);
 }

@@ -90,6 +90,7 @@ void cnk_wal_free(cnk_wal *wal) {
     cnk_free(wal->background.spare.tmp_path);
     cnk_free(wal->locked.files);
     cnk_writer_free(&wal->locked.note);
+    cnk_writer_free(&wal->locked.draft);
     cnk_free(wal->locked.checkpoint_candidates);
     cnk_map_free(&wal->locked.used_ids);
     cnk_pages_free(wal->writer.witness_block, CNK_WAL_ALIGN);
