@@ -200,7 +200,7 @@ static int watch_new(void *self, int fd, void (*ready)(void *arg, unsigned event
     s->ready = ready;
     s->ready_arg = arg;
     *ret_watch = self; /* the loop knows it anyway */
-    if (s->begins || s->wire.in_len > 0) shake_on(s);
+    if (s->state == HANDSHAKE && (s->begins || s->wire.in_len > 0)) shake_on(s);
     watch(s);
     return 0;
 }
@@ -333,6 +333,19 @@ int cnk_net_tls_stream_new(cnk_net_tls_group *group, int fd, cnk_net_tls_use use
 
 bool cnk_net_tls_stream_begins(const uint8_t *bytes, size_t len) {
     return len > 2 && bytes[0] == RECORD_HANDSHAKE && bytes[1] == RECORD_VERSION && bytes[2] > 0;
+}
+
+bool cnk_net_tls_stream_idle(const cnk_net_tls_stream *s) { return !s->working && !s->posted && !s->held; }
+
+void cnk_net_tls_stream_leave(cnk_net_tls_stream *s) {
+    s->group->count--;
+    s->watched = s->wanted = 0;
+}
+
+void cnk_net_tls_stream_enter(cnk_net_tls_stream *s, cnk_net_tls_group *group) {
+    s->group = group;
+    s->under_loop = group->loop;
+    group->count++;
 }
 
 void cnk_net_tls_stream_drop(cnk_net_tls_stream *s) {

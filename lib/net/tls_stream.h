@@ -24,6 +24,11 @@ int cnk_net_tls_stream_new(cnk_net_tls_group *group, int fd, cnk_net_tls_use use
                            cnk_net_tls_stream **ret_stream);
 /* Are these the first bytes of a TLS connection? No greeting of a node's is so long that it begins like this. */
 bool cnk_net_tls_stream_begins(const uint8_t *bytes, size_t len);
+/* An open stream can move to another thread while it is idle. Its user frees the watch and calls `leave`. On the new thread it
+ * calls `enter`, and opens the socket again. */
+bool cnk_net_tls_stream_idle(const cnk_net_tls_stream *secure);
+void cnk_net_tls_stream_leave(cnk_net_tls_stream *secure);
+void cnk_net_tls_stream_enter(cnk_net_tls_stream *secure, cnk_net_tls_group *group);
 void cnk_net_tls_stream_drop(cnk_net_tls_stream *secure); /* instead of a close: the socket stays the caller's */
 const chronik_io *cnk_net_tls_stream_io(const cnk_net_tls_stream *secure);
 const chronik_loop *cnk_net_tls_stream_loop(const cnk_net_tls_stream *secure);
