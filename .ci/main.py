@@ -39,6 +39,7 @@ def main() -> int:
         return 0
     os.environ['CNK_TEST_SEED'] = '1'
     os.environ.pop('CNK_TEST_SETUP', None)
+    os.environ.pop('CNK_TEST_SHARDS', None)
     shell = Shell()
     run = Run(shell, time.monotonic, measured(), os.cpu_count() or 1, lambda step, passed: checkout.note(step, files if passed else None),
               timed=not everything)

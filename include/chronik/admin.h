@@ -68,7 +68,7 @@ enum {
  * it has ended. EINVAL: the change is not possible, and the text says why. EBUSY: another change is being committed.
  * ENOTCONTROLLER, ECLOSED: the metadata has no leader; try again. EUNSUPPORTED: this is a single node. The request
  * POST /admin/nodes?begin=HOST:9092:9291:5001 makes it the first of a cluster. The address is its entry in the other
- * nodes' cluster.peers. It must run with shards=1. */
+ * nodes' cluster.peers. */
 CHRONIK_API int chronik_cluster_change(chronik_node *node, int change, int32_t node_id, chronik_queue *queue,
                                        void *opaque);
 /* chronik_cluster_change, and waits. */

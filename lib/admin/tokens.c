@@ -39,9 +39,8 @@ void cnk_broker_alter_token_cancel(cnk_alter_token *op) {
     if (op->admin) cnk_admin_end(op->admin, CHRONIK_ECANCELED);
 }
 
-/* A node of a cluster has one shard. */
 bool cnk_broker_tokens_current(cnk_shard *shard, uint64_t *since) {
-    return shard->index > 0 || !shard->broker->nodes || cnk_shard_metadata_current(shard->broker, since);
+    return !shard->nodes || cnk_shard_metadata_current(shard, since);
 }
 
 /* ---- on the metadata's leader --------------------------------------------------------------------------------------- */

@@ -22,6 +22,7 @@
 #include "broker/events.h"
 #include "broker/partition.h"
 #include "broker/remote.h"
+#include "controller/bulletin.h"
 #include "controller/controller.h"
 #include "controller/disk_health.h"
 #include "controller/metadata_repair.h"
@@ -60,6 +61,7 @@ static const cnk_shard_hooks hooks = {.partition_events = &cnk_partition_events,
                                       .partition_leave = cnk_partition_leave,
                                       .leadership_answered = cnk_partition_leadership_answered,
                                       .image_apply = cnk_shard_image_apply,
+                                      .signalled = cnk_controller_signalled,
                                       .metadata_changed = cnk_controller_metadata_changed,
                                       .read_index_answered = cnk_controller_confirm,
                                       .create_internal_topic = cnk_admin_internal_topic_create,
@@ -102,6 +104,7 @@ int cnk_broker_open(const chronik_io *io, cnk_wal *wal, const cnk_broker_options
         cnk_housekeeping_compaction_start(&broker->shards[i]);
         cnk_housekeeping_archive_start(&broker->shards[i]);
     }
+    if (rc == 0) cnk_housekeeping_backup_tell(broker);
     if (rc == 0) cnk_housekeeping_backup_start(broker);
     if (rc == CHRONIK_EFENCED) {
         chronik_error why;
@@ -119,11 +122,14 @@ out:
 static int open_nodes(cnk_broker *broker, chronik_error *err) {
     const int rc = cnk_controller_new(broker, err);
     if (rc != 0 || broker->nodes == NULL) return rc;
-    cnk_controller_reassign_open(broker);
-    cnk_controller_disk_watch(broker);
-    cnk_controller_repair_open(broker);
+    for (size_t i = 0; i < broker->shard_count; i++) {
+        cnk_nodes *nodes = broker->shards[i].nodes;
+        cnk_controller_reassign_open(nodes);
+        cnk_controller_disk_watch(nodes);
+        cnk_controller_repair_open(nodes);
+        cnk_controller_scrub_open(nodes);
+    }
     cnk_controller_meta_repair_open(broker);
-    cnk_controller_scrub_open(broker);
     return 0;
 }
 
@@ -134,6 +140,7 @@ static void take_cluster(cnk_broker_options *o, const cnk_broker_options *from) 
     o->secrets = from->secrets;
     o->proofs = from->proofs;
     o->proved = from->proved;
+    o->shards_allowed = from->shards_allowed;
     o->self = from->self;
     o->addresses = from->addresses;
     o->default_replication_factor = from->default_replication_factor;

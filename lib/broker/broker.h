@@ -63,7 +63,7 @@
 int cnk_broker_open(const chronik_io *io, cnk_wal *wal, const cnk_broker_options *options, chronik_error *err,
                     cnk_broker **ret_broker);
 /* Shard 0's thread, of a single node that is ready: it becomes the only node of a cluster. The options differ from its own in what they say
- * of nodes and replicas. EUNSUPPORTED: it has several shards; ENOMEM. */
+ * of nodes and replicas. The other shards must stand still meanwhile. EUNSUPPORTED: it has several, without `by_range`; ENOMEM. */
 int cnk_broker_grow(cnk_broker *broker, const cnk_broker_options *options, chronik_error *err);
 
 /* Shard 0's thread: new operations get ESHUTDOWN, waiting fetches are answered, waiting produces finish; then all ports

@@ -199,7 +199,7 @@ static void on_writable(void *arg) {
     retry(shard);
     cnk_produce_writable(shard);
     cnk_request_coordinators_writable(shard);
-    cnk_shard_peers_writable(shard->broker);
+    cnk_shard_peers_writable(shard);
     if (shard->broker->options.writable) shard->broker->options.writable(shard->broker->options.hook_arg, shard);
 }
 
@@ -209,7 +209,7 @@ static void on_sealed(void *arg, uint32_t file_seq) {
 }
 
 static void on_send(void *arg, cnk_replica *replica, const chronik_raft_message *message) {
-    cnk_shard_peers_send(((cnk_shard *)arg)->broker, replica, message);
+    cnk_shard_peers_send(arg, replica, message);
 }
 
 static void on_answered(void *arg, cnk_replica *replica, const chronik_raft_message *reply) {
@@ -293,8 +293,8 @@ static void run_stop(chronik_post *post) {
     cnk_cold_stop(shard);
     cnk_produce_stop(shard);
     cnk_request_markers_stop(shard);
-    cnk_controller_unclean_stop(shard->broker);
-    cnk_controller_stop(shard->broker);
+    if (shard->index == 0) cnk_controller_unclean_stop(shard->broker);
+    cnk_controller_stop(shard);
     cnk_producers_stop(shard);
     cnk_admin_stop(shard);
     cnk_shard_flush(shard);

@@ -169,7 +169,7 @@ void cnk_partition_begin(cnk_partition *p) {
     } else if (p->fresh) {
         const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
         rc = cnk_controller_unpark(p);
-        if (rc == CHRONIK_ENOTFOUND && !cnk_shard_peers_confirmed(p->shard->broker))
+        if (rc == CHRONIK_ENOTFOUND && !cnk_shard_peers_confirmed(p->shard))
             rc = CHRONIK_EAGAIN; /* it may have been deleted: the metadata is an old one */
         else if (rc == CHRONIK_ENOTFOUND && topic && !belongs_here(p->shard, topic, p->number)) {
             partition_gone(p, CHRONIK_ENOTLEADER); /* it is to be elsewhere by now */
@@ -295,7 +295,8 @@ static void topic_removed(cnk_shard *shard, const cnk_meta_topic *topic) {
         cnk_partition *p = cnk_map_get(&shard->partitions, topic->partitions[i].stream);
         if (p == NULL) {
             cnk_meta_leader *leader = topic->partitions[i].leader; /* of another node */
-            if (shard->broker->nodes) cnk_leader_set(leader, (cnk_leader){-1, cnk_leader_of(leader).epoch});
+            if (shard->nodes && cnk_nodes_owns(shard->nodes, topic->partitions[i].stream))
+                cnk_leader_set(leader, (cnk_leader){-1, cnk_leader_of(leader).epoch});
             continue;
         }
         cnk_leader_set(p->leader, (cnk_leader){-1, cnk_leader_of(p->leader).epoch});
@@ -396,7 +397,7 @@ static void on_role(void *arg, cnk_replica *replica, cnk_replica_role role, uint
     cnk_request_coordinator_lead(p);
     cnk_leader_set(p->leader, (cnk_leader){cnk_replica_leader(replica), (int32_t)term});
     cnk_request_forward_wake(p->shard);
-    cnk_shard_peers_lead(p->shard->broker, p->stream, (int32_t)term);
+    cnk_shard_peers_lead(p->shard, p->stream, (int32_t)term);
     cnk_up_message *up = p->up;
     p->up = NULL;
     if (up) { /* always by message: shard 0's own partitions must not propose inside a commit */

@@ -6,7 +6,7 @@
  *
  * Little-endian; a text is u32 length (0xffffffff: null) · bytes. The formats stand beside the functions that write them.
  *
- * Owner: shard 0's thread. */
+ * Owner: the thread of the shard that is asked. Only shard 0 answers questions about the node or the metadata. */
 #include <stdio.h>
 
 #include "admin/admin.h"
@@ -423,7 +423,7 @@ static int on_compact(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
 
 /* ---- the door --------------------------------------------------------------------------------------------------------------------- */
 
-static int carry_out(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
+static int carry_out_for_node(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     const cnk_broker_options *o = &n->broker->options;
     switch (asked->kind) {
     case CNK_ASK_ADMIN: return on_admin(n, asked, r);
@@ -431,22 +431,28 @@ static int carry_out(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     case CNK_ASK_FEATURES: return on_features(n, asked, r);
     case CNK_ASK_CONFIRM: return on_confirm(n, asked);
     case CNK_ASK_NODE: return on_node(n, asked, r);
+    case CNK_ASK_UNCLEAN: return cnk_controller_unclean_asked(n, asked, r);
+    case CNK_ASK_MOVED: return cnk_controller_reassign_moved(n, asked, r);
+    case CNK_ASK_CHANGE: return cnk_controller_membership_change(n, asked, r);
+    case CNK_ASK_COMPACT: return on_compact(n, asked, r);
+    case CNK_ASK_SEARCH: return o->search ? o->search(o->hook_arg, asked, r) : CHRONIK_EUNSUPPORTED;
+    default: return CHRONIK_EUNSUPPORTED;
+    }
+}
+
+static int carry_out(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
+    switch (asked->kind) {
     case CNK_ASK_CLAIM: return on_claim(n, asked, r);
     case CNK_ASK_MARKER: return on_marker(n, asked, r);
     case CNK_ASK_JOIN: return cnk_controller_reassign_join(n, asked, r);
     case CNK_ASK_DISMISS: return cnk_controller_reassign_dismiss(n, asked, r);
     case CNK_ASK_RENEW: return cnk_controller_snapshot_renew_asked(n, asked, r);
     case CNK_ASK_CUT: return cnk_controller_disk_full_cut_asked(n, asked, r);
-    case CNK_ASK_UNCLEAN: return cnk_controller_unclean_asked(n, asked, r);
     case CNK_ASK_SHARED: return cnk_controller_catch_up_shared(n, asked, r);
     case CNK_ASK_STATE: return cnk_controller_snapshot_send_state(n, asked, r);
     case CNK_ASK_ENTRIES: return cnk_controller_snapshot_send_entries(n, asked, r);
-    case CNK_ASK_MOVED: return cnk_controller_reassign_moved(n, asked, r);
-    case CNK_ASK_CHANGE: return cnk_controller_membership_change(n, asked, r);
     case CNK_ASK_GROUP: return cnk_request_group_serve(n, asked, r);
-    case CNK_ASK_COMPACT: return on_compact(n, asked, r);
-    case CNK_ASK_SEARCH: return o->search ? o->search(o->hook_arg, asked, r) : CHRONIK_EUNSUPPORTED;
-    default: return CHRONIK_EUNSUPPORTED;
+    default: return cnk_nodes_is_first(n) ? carry_out_for_node(n, asked, r) : CHRONIK_EUNSUPPORTED;
     }
 }
 

@@ -76,7 +76,7 @@ int cnk_call_new(chronik_node *node, int type, const char *topic, int32_t partit
     call->context.anywhere = CNK_ANYWHERE_HOST;
     cnk_arena_init(&call->arena, ARENA_CHUNK, 0);
     const uint64_t hash = cnk_hash_bytes(call->topic, len) + (uint64_t)(uint32_t)partition;
-    const bool started = atomic_load(&rt->state) != CNK_RUNTIME_NEW; /* the start may lower shard_count */
+    const bool started = atomic_load(&rt->state) == CNK_RUNTIME_READY; /* the start may lower shard_count */
     call->shard = &rt->shards[started ? hash % rt->shard_count : 0];
     *ret_call = call;
     return 0;

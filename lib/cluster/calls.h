@@ -7,7 +7,7 @@
  * A message is a head, which is copied, and a payload, which is borrowed. The link checks only the head's CRC.
  *
  * Calls without a payload arrive in the order of sending, and may pass calls with one. Those arrive in order if they
- * have the same stream and tenant.
+ * have the same stream and tenant. With several shards, only calls with the same stream are sure to share a link.
  *
  * Everything is for the thread of the cluster's loop. No callback runs inside cnk_calls_send, _cancel or _answer, and
  * every callback may use these three. cnk_cluster_stop ends all calls, at both ends, before it returns. */
@@ -16,7 +16,7 @@
 
 #include "cluster/cluster.h"
 
-/* The limits hold for each other node. */
+/* The limits hold for each link. */
 #define CNK_CALLS_OPEN_MAX 65536u
 #define CNK_CALLS_OPEN_ORDINARY_MAX (CNK_CALLS_OPEN_MAX / 4 * 3) /* the rest is reserved for coordinators */
 #define CNK_CALLS_WINDOW_BYTES (8u << 20)                        /* of unanswered payloads; a larger one goes alone */

@@ -68,7 +68,8 @@ static int request_new(cnk_calls_caller *k, const cnk_writer *head, cnk_calls_ca
 }
 
 int cnk_calls_send(cnk_cluster *c, int32_t node, const cnk_writer *head, cnk_calls_call *call) {
-    cnk_peer *p = cnk_cluster_peer(c, node);
+    cnk_peer *p = cnk_peer_for(cnk_cluster_peer(c, node), call->stream);
+    if (p == NULL) p = cnk_peer_any(cnk_cluster_peer(c, node));
     call->sent = false;
     call->request = NULL;
     if (p == NULL || c->stopping || (!p->up && p->caller.wire.link == NULL)) return CHRONIK_ECLOSED;
@@ -80,7 +81,10 @@ int cnk_calls_send(cnk_cluster *c, int32_t node, const cnk_writer *head, cnk_cal
     if (rc != 0 || open > 0) return rc;
     k->member = p->member;
     k->waited_ms = k->idle_ms = 0;
-    if (c->dial && p->dialled[CNK_LINK_CALLS] == NULL) c->dial(c->dial_arg, node);
+    if (p->of)
+        cnk_pair_dial(p);
+    else if (c->dial && p->dialled[CNK_LINK_CALLS] == NULL)
+        c->dial(c->dial_arg, node);
     return 0;
 }
 

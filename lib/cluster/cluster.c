@@ -13,7 +13,8 @@ int cnk_cluster_new(const cnk_cluster_options *options, cnk_cluster **ret) {
     c->options = *options;
     c->condition.level = CNK_META_CLUSTER_LEVEL;
     options->io->entropy(options->io->entropy_self, &c->incarnation, sizeof c->incarnation);
-    c->incarnation |= 1;
+    c->incarnation = options->first ? options->first->incarnation : c->incarnation | 1;
+    if (options->range.shards == 0) c->options.range.shards = 1;
     c->next_call = (uint32_t)(c->incarnation >> 32); /* answers to the process before may still come */
     c->synced_at_start = options->hooks.synced(options->hooks.arg);
     c->lost_post.run = run_lost;
@@ -33,18 +34,25 @@ void cnk_cluster_stop(cnk_cluster *c) {
     c->stopping = true;
     if (c->timer) loop->ops->timer_free(loop->self, c->timer);
     c->timer = NULL;
-    for (size_t i = 0; i < c->peer_count; i++) {
-        cnk_peer_calls_end(&c->peers[i]);
-        cnk_calls_caller_end(&c->peers[i].caller);
-        cnk_calls_server_end(&c->peers[i].server);
+    for (cnk_peer *p = NULL; (p = cnk_peer_next(c, p)) != NULL;) {
+        cnk_peer_calls_end(p);
+        cnk_calls_caller_end(&p->caller);
+        cnk_calls_server_end(&p->server);
+        for (int l = 0; l < CNK_LINK_CLASSES && p->of; l++) /* the stop waits for handshakes */
+            if (p->dialled[l] && p->dialled[l] != p->out[l]) cnk_link_end(p->dialled[l]);
     }
 }
 
 void cnk_cluster_free(cnk_cluster *c) {
     if (c == NULL) return;
     cnk_cluster_stop(c);
+    for (cnk_peer *p = NULL; (p = cnk_peer_next(c, p)) != NULL;)
+        for (int l = 0; l < CNK_LINK_CLASSES; l++) cnk_peer_drop(p, (cnk_link_class)l);
     for (size_t i = 0; i < c->peer_count; i++)
-        for (int l = 0; l < CNK_LINK_CLASSES; l++) cnk_peer_drop(&c->peers[i], (cnk_link_class)l);
+        for (cnk_peer *pair; (pair = c->peers[i].pairs) != NULL;) {
+            c->peers[i].pairs = pair->next;
+            cnk_free(pair);
+        }
     cnk_free(c->entries);
     cnk_free(c->rows);
     cnk_free(c);
@@ -54,7 +62,16 @@ static uint64_t now_ns(const cnk_cluster *c) { return c->options.loop->ops->now_
 
 /* ---- which nodes there are ------------------------------------------------------------------------------------------ */
 
-static void links_end(cnk_peer *p) {
+void cnk_peer_init(cnk_peer *p, cnk_cluster *c) {
+    p->cluster = c;
+    for (int l = 0; l < CNK_LINK_CLASSES; l++) cnk_list_init(&p->messages[l]);
+    for (int l = 0; l < CNK_LINK_CLASSES; l++) cnk_list_init(&p->notes[l]);
+    cnk_list_init(&p->calls);
+    cnk_calls_caller_init(&p->caller);
+    cnk_calls_server_init(&p->server, &c->calls_hooks);
+}
+
+void cnk_peer_links_end(cnk_peer *p) {
     for (int l = 0; l < CNK_LINK_CLASSES; l++) {
         if (p->out[l]) cnk_link_end(p->out[l]);
         if (p->in[l]) cnk_link_end(p->in[l]);
@@ -78,7 +95,7 @@ int cnk_cluster_node_set(cnk_cluster *c, const cnk_voter *who) {
     if (p == NULL && c->peer_count == CNK_CLUSTER_NODES_MAX - 1) return CHRONIK_ETOOLARGE;
     const uint64_t before = p && !cnk_uuid_is_zero(&p->who.directory) ? p->member : 0;
     if (p) {
-        links_end(p);                                        /* of a disk that is not its any more */
+        cnk_peer_links_end(p);                               /* of a disk that is not its any more */
         for (int l = 0; l < CNK_LINK_CLASSES && leaves; l++) /* ungreeted ones too: the place may go to another node */
             if (p->dialled[l]) cnk_link_end(p->dialled[l]);
         p->condition = (cnk_condition){0};
@@ -87,15 +104,12 @@ int cnk_cluster_node_set(cnk_cluster *c, const cnk_voter *who) {
         p->incarnation = p->synced = p->synced_once = 0;
     } else {
         p = &c->peers[c->peer_count++];
-        p->cluster = c;
-        for (int l = 0; l < CNK_LINK_CLASSES; l++) cnk_list_init(&p->messages[l]);
-        for (int l = 0; l < CNK_LINK_CLASSES; l++) cnk_list_init(&p->notes[l]);
-        cnk_list_init(&p->calls);
-        cnk_calls_caller_init(&p->caller);
-        cnk_calls_server_init(&p->server, &c->calls_hooks);
+        cnk_peer_init(p, c);
     }
     p->who = *who;
     p->member = cnk_replica_member(who);
+    cnk_pairs_update(p);
+    cnk_cluster_changed(c);
     if (before) c->options.hooks.gone(c->options.hooks.arg, before); /* nobody will hear its silence */
     return 0;
 }
@@ -167,15 +181,20 @@ bool cnk_cluster_listed(const cnk_cluster *c, int32_t node) {
     return cnk_cluster_up(c, node) || (p && p->missed < CNK_CLUSTER_LISTED_BEATS);
 }
 
+static bool is_heard(const cnk_peer *p) {
+    if (p->of) return p->of->up && p->heard_ns != 0 && p->missed < CNK_PAIR_SILENT_TICKS;
+    return now_ns(p->cluster) - p->heard_ns < CNK_CLUSTER_SILENCE_MS * UINT64_C(1000000);
+}
+
 /* A node that beats has a connection to this one: so it can answer. */
 void cnk_peer_check(cnk_peer *p) {
     cnk_cluster *c = p->cluster;
-    const bool up = p->out[CNK_LINK_FAST] && p->in[CNK_LINK_FAST] &&
-                    now_ns(c) - p->heard_ns < CNK_CLUSTER_SILENCE_MS * UINT64_C(1000000);
+    const bool up = p->out[CNK_LINK_FAST] && p->in[CNK_LINK_FAST] && is_heard(p);
     if (up == p->up) return;
     p->up = up;
     if (!up) cnk_peer_calls_end(p);
-    c->options.hooks.up(c->options.hooks.arg, p->who.node, up);
+    cnk_cluster_changed(c);
+    if (p->of == NULL) c->options.hooks.up(c->options.hooks.arg, p->who.node, up);
 }
 
 void cnk_cluster_refused(cnk_cluster *c, int32_t node) {
@@ -183,17 +202,20 @@ void cnk_cluster_refused(cnk_cluster *c, int32_t node) {
     if (p == NULL || p->in[CNK_LINK_FAST] || p->gone) return;
     p->gone = true; /* once: groups may sleep without it */
     if (p->missed < CNK_CLUSTER_SILENT_BEATS) p->missed = CNK_CLUSTER_SILENT_BEATS;
+    cnk_cluster_changed(c);
     c->options.hooks.gone(c->options.hooks.arg, p->member);
 }
 
 static void run_lost(chronik_post *post) {
     cnk_cluster *c = CNK_CONTAINER(post, cnk_cluster, lost_post);
     c->lost_posted = false;
-    for (size_t i = 0; i < c->peer_count && !c->stopping; i++) {
-        cnk_peer *p = &c->peers[i];
+    for (cnk_peer *p = NULL; (p = cnk_peer_next(c, p)) != NULL && !c->stopping;) {
         if (!p->lost) continue;
         p->lost = false;
-        c->options.hooks.unreachable(c->options.hooks.arg, p->member);
+        if (p->of && p->range.shards > 0)
+            c->options.hooks.pair_unreachable(c->options.hooks.arg, p->member, p->range);
+        else
+            c->options.hooks.unreachable(c->options.hooks.arg, p->member);
     }
 }
 
@@ -245,8 +267,10 @@ void cnk_cluster_send(cnk_cluster *c, cnk_replica *replica, const chronik_raft_m
     if (p == NULL || c->stopping) return;
     chronik_raft_message sent = *m;
     if (is_full_for(p, stream) && class_ == CNK_LINK_BULK && !cnk_replica_without_data(replica, &sent)) return;
+    cnk_peer *to = cnk_peer_for(p, stream);
     cnk_outgoing *o = NULL;
-    if (p->out[class_] && p->message_count[class_] < CNK_CLUSTER_MESSAGES_MAX) o = cnk_malloc(sizeof *o);
+    if (to) p = to;
+    if (to && p->out[class_] && p->message_count[class_] < CNK_CLUSTER_MESSAGES_MAX) o = cnk_malloc(sizeof *o);
     if (o == NULL) {
         if (m->type == CHRONIK_RAFT_APPEND) cnk_peer_lost(p);
         return;
@@ -291,6 +315,7 @@ int cnk_cluster_fill(cnk_cluster *c, uint64_t stream, const chronik_raft_message
         if (c->peers[i].member == m->to) p = &c->peers[i];
     if (p == NULL || c->stopping) return CHRONIK_ECLOSED;
     if (is_full_for(p, stream) && class_of(stream, m) == CNK_LINK_BULK) return CHRONIK_ENOSPC;
+    if ((p = cnk_peer_for(p, stream)) == NULL) return CHRONIK_ECLOSED;
     const cnk_replica *replica = c->options.hooks.replica(c->options.hooks.arg, stream);
     chronik_raft_message stamped = *m;
     if (replica) cnk_replica_stamp(replica, &stamped);
@@ -302,8 +327,7 @@ int cnk_cluster_fill(cnk_cluster *c, uint64_t stream, const chronik_raft_message
     return note(p, class_of(stream, m), &w);
 }
 
-int cnk_cluster_ask(cnk_cluster *c, int32_t node, uint16_t kind, const cnk_writer *question, cnk_cluster_call *call) {
-    cnk_peer *p = cnk_cluster_peer(c, node);
+static int ask(cnk_cluster *c, cnk_peer *p, uint16_t kind, const cnk_writer *question, cnk_cluster_call *call) {
     cnk_writer w;
     if (question->error != 0) return question->error;
     if (p == NULL || !p->up || c->stopping) return CHRONIK_ECLOSED;
@@ -319,8 +343,17 @@ int cnk_cluster_ask(cnk_cluster *c, int32_t node, uint16_t kind, const cnk_write
     return rc;
 }
 
+int cnk_cluster_ask(cnk_cluster *c, int32_t node, uint16_t kind, const cnk_writer *question, cnk_cluster_call *call) {
+    return ask(c, cnk_peer_any(cnk_cluster_peer(c, node)), kind, question, call);
+}
+
+int cnk_cluster_ask_about(cnk_cluster *c, int32_t node, uint64_t stream, uint16_t kind, const cnk_writer *question,
+                          cnk_cluster_call *call) {
+    return ask(c, cnk_peer_for(cnk_cluster_peer(c, node), stream), kind, question, call);
+}
+
 void cnk_cluster_answer(cnk_cluster *c, const cnk_asked *asked, int code, const cnk_writer *answer) {
-    cnk_peer *p = cnk_cluster_peer(c, asked->from);
+    cnk_peer *p = cnk_peer_at(cnk_cluster_peer(c, asked->from), asked->shard);
     cnk_writer w;
     if (p == NULL || p->link != asked->link) return; /* the caller has been told ECLOSED, or its process is gone */
     const bool data = asked->data && p->out[CNK_LINK_BULK];
@@ -349,14 +382,15 @@ void cnk_peer_calls_end(cnk_peer *p) {
 void cnk_cluster_lead(cnk_cluster *c, int32_t node, uint64_t stream, int32_t epoch, const cnk_meta_list *out) {
     for (size_t i = 0; i < c->peer_count; i++) {
         cnk_writer w;
-        if (c->peers[i].out[CNK_LINK_FAST] == NULL || (node >= 0 && c->peers[i].who.node != node)) continue;
+        cnk_peer *p = node < 0 || c->peers[i].who.node == node ? cnk_peer_for(&c->peers[i], stream) : NULL;
+        if (p == NULL || p->out[CNK_LINK_FAST] == NULL) continue;
         begin(&w);
         cnk_write_le64(&w, stream);
         cnk_write_le32(&w, (uint32_t)epoch);
         cnk_write_u8(&w, out->count);
         for (unsigned r = 0; r < out->count; r++) cnk_write_le32(&w, (uint32_t)out->node[r]);
         cnk_frame_end(&w, CNK_FRAME_LED, 1, 0);
-        (void)note(&c->peers[i], CNK_LINK_FAST, &w);
+        (void)note(p, CNK_LINK_FAST, &w);
     }
 }
 
@@ -393,6 +427,7 @@ void cnk_cluster_version(cnk_cluster *c, uint64_t version) {
 
 void cnk_cluster_condition_set(cnk_cluster *c, cnk_condition own) {
     c->condition = own;
+    cnk_cluster_changed(c);
     beat(c);
 }
 
@@ -410,7 +445,8 @@ static void miss(cnk_peer *p) {
     const cnk_cluster_hooks *h = &p->cluster->options.hooks;
     if (++p->missed % CNK_CLUSTER_SILENT_BEATS == 0 && !cnk_uuid_is_zero(&p->who.directory))
         h->silent(h->arg, p->member, p->missed == CNK_CLUSTER_SILENT_BEATS);
-    if (p->missed % CNK_CLUSTER_REDIAL_BEATS == 0) links_end(p);
+    if (p->missed % CNK_CLUSTER_SILENT_BEATS == 0) cnk_cluster_changed(p->cluster);
+    if (p->missed % CNK_CLUSTER_REDIAL_BEATS == 0) cnk_peer_links_end(p);
 }
 
 /* Who waits for a greeting sends nothing, so he would never learn that the other end is gone. */
@@ -432,15 +468,18 @@ static void look_for_proofs(cnk_cluster *c) {
 static void on_timer(void *arg) {
     cnk_cluster *c = arg;
     const chronik_loop *loop = c->options.loop;
-    for (size_t i = 0; i < c->peer_count; i++) cnk_peer_check(&c->peers[i]);
-    for (size_t i = 0; i < c->peer_count; i++) miss(&c->peers[i]);
-    for (size_t i = 0; i < c->peer_count; i++) end_ungreeted(&c->peers[i]);
-    for (size_t i = 0; i < c->peer_count; i++) /* it may have come back during the recovery */
-        if (cnk_cluster_is_dismissed(c, &c->peers[i].who)) links_end(&c->peers[i]);
-    for (size_t i = 0; i < c->peer_count; i++) cnk_calls_caller_tick(&c->peers[i]);
-    for (size_t i = 0; i < c->peer_count; i++) cnk_calls_wire_tick(&c->peers[i].server.wire);
+    const bool first = c->options.range.shard == 0; /* the other shards go by its roster */
+    for (size_t i = 0; first && i < c->peer_count; i++) cnk_peer_check(&c->peers[i]);
+    for (size_t i = 0; first && i < c->peer_count; i++) miss(&c->peers[i]);
+    cnk_pairs_tick(c);
+    for (cnk_peer *p = NULL; (p = cnk_peer_next(c, p)) != NULL;) {
+        end_ungreeted(p);
+        if (cnk_cluster_is_dismissed(c, &p->who)) cnk_peer_links_end(p); /* it may have come back during the recovery */
+        cnk_calls_caller_tick(p);
+        cnk_calls_wire_tick(&p->server.wire);
+    }
     beat(c);
-    look_for_proofs(c);
+    if (first) look_for_proofs(c);
     cnk_cluster_writable(c);
     if (!c->stopping) loop->ops->timer_set(loop->self, c->timer, now_ns(c) + CNK_CLUSTER_BEAT_MS * UINT64_C(1000000));
 }
@@ -474,6 +513,17 @@ static void lives_heard(cnk_peer *p, uint64_t incarnation, uint64_t synced, uint
     c->options.hooks.older(c->options.hooks.arg, p->who.node);
 }
 
+static int pair_heard(cnk_peer *p, uint64_t incarnation, uint64_t own_once) {
+    const cnk_cluster_hooks *h = &p->cluster->options.hooks;
+    if (incarnation != p->incarnation) return CHRONIK_EPROTO;
+    lives_heard(p, incarnation, 0, own_once);
+    p->heard_ns = now_ns(p->cluster);
+    if (p->missed >= CNK_PAIR_SILENT_TICKS) h->back(h->arg, p->member);
+    p->missed = 0;
+    cnk_peer_check(p);
+    return 0;
+}
+
 static int beat_heard(cnk_peer *p, cnk_reader r) {
     const cnk_cluster_hooks *h = &p->cluster->options.hooks;
     const uint64_t version = cnk_read_le64(&r);
@@ -494,6 +544,10 @@ static int beat_heard(cnk_peer *p, cnk_reader r) {
         condition.free_bytes = (int64_t)cnk_read_le64(&r);
     }
     if (r.error != 0) return CHRONIK_EPROTO;
+    if (p->of) return pair_heard(p, incarnation, own_once);
+    if (incarnation != p->incarnation || p->missed >= CNK_CLUSTER_SILENT_BEATS || condition.disk != p->condition.disk ||
+        condition.headroom != p->condition.headroom)
+        cnk_cluster_changed(p->cluster);
     lives_heard(p, incarnation, synced, own_once);
     p->condition = condition;
     p->heard_ns = now_ns(p->cluster);
@@ -501,6 +555,7 @@ static int beat_heard(cnk_peer *p, cnk_reader r) {
     p->missed = 0;
     p->gone = false;
     cnk_peer_check(p);
+    cnk_pairs_update(p);
     h->beat(h->arg, p->who.node, version);
     return 0;
 }
@@ -512,7 +567,7 @@ static int led_heard(const cnk_peer *p, cnk_reader r) {
     cnk_meta_list out = {.count = cnk_reader_left(&r) > 0 ? cnk_read_u8(&r) : 0};
     if (out.count > CNK_META_REPLICAS_MAX) return CHRONIK_EPROTO;
     for (unsigned i = 0; i < out.count; i++) out.node[i] = (int32_t)cnk_read_le32(&r);
-    if (r.error != 0) return CHRONIK_EPROTO;
+    if (r.error != 0 || !cnk_range_has(p->cluster->options.range, stream)) return CHRONIK_EPROTO;
     h->led(h->arg, stream, (cnk_leader){p->who.node, epoch}, &out);
     return 0;
 }
@@ -524,7 +579,7 @@ int cnk_peer_frame(cnk_peer *p, const cnk_frame *f) {
     if (f->type == CNK_FRAME_BEAT) return beat_heard(p, r);
     if (f->type == CNK_FRAME_LED) return led_heard(p, r);
     if (f->type != CNK_FRAME_CALL) return CHRONIK_EPROTO;
-    cnk_asked asked = {.from = p->who.node, .id = cnk_read_le32(&r), .link = p->link};
+    cnk_asked asked = {.from = p->who.node, .id = cnk_read_le32(&r), .link = p->link, .shard = p->range.shard};
     asked.kind = cnk_read_le16(&r);
     (void)cnk_read_le16(&r);
     if (r.error == 0) h->asked(h->arg, &asked, r);

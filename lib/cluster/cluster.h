@@ -10,7 +10,7 @@
  * What is lost with a connection is told: replicas hear that the member is unreachable, and callers that nobody knows what has become
  * of their call.
  *
- * Threads: everything is for the thread of the loop. */
+ * Threads: each shard has a cnk_cluster, for the thread of its loop. pairs.h and roster.h say how they work together. */
 #ifndef CNK_CLUSTER_CLUSTER_H
 #define CNK_CLUSTER_CLUSTER_H
 
@@ -25,6 +25,7 @@
 #include "base/list.h"
 #include "cluster/found.h"
 #include "meta/meta.h"
+#include "replica/ranges.h"
 #include "replica/replica.h"
 #include "wal/wal.h"
 
@@ -54,7 +55,8 @@ typedef struct cnk_asked {
     uint32_t id;
     uint32_t link; /* the number of the connection on which it came */
     uint16_t kind;
-    bool data; /* the answer is large: it goes where data go */
+    bool data;     /* the answer is large: it goes where data go */
+    uint8_t shard; /* that has asked */
 } cnk_asked;
 
 /* What a node says of itself in its beats. Nodes tell each other these numbers; earlier releases say nothing, which is 0. */
@@ -98,6 +100,10 @@ typedef struct cnk_cluster_hooks {
     /* Both may be NULL. Has a recovery given that directory up? And: the node says that one has given up this node's. */
     bool (*is_dismissed)(void *arg, const cnk_voter *who);
     void (*dismissed)(void *arg, int32_t node);
+    /* Only if a node has several shards. The first two are `unreachable` and `silent` for one of the member's shards. */
+    void (*pair_unreachable)(void *arg, uint64_t member, cnk_range range);
+    void (*pair_silent)(void *arg, uint64_t member, cnk_range range, bool first);
+    void (*changed)(void *arg); /* the roster has, or a pair is up. It may only note that */
 } cnk_cluster_hooks;
 
 typedef struct cnk_cluster_options {
@@ -111,6 +117,8 @@ typedef struct cnk_cluster_options {
     cnk_secrets secrets;
     bool proofs; /* nodes without one are refused */
     cnk_cluster_hooks hooks;
+    cnk_range range;          /* this shard's */
+    const cnk_cluster *first; /* shard 0's, while the others are made */
 } cnk_cluster_options;
 
 int cnk_cluster_new(const cnk_cluster_options *options, cnk_cluster **ret_cluster);
@@ -143,9 +151,12 @@ typedef struct cnk_cluster_call { /* the caller's, until `done` */
     void (*done)(struct cnk_cluster_call *call, int code, cnk_reader answer);
 } cnk_cluster_call;
 
-/* 0: `done` comes, later. ECLOSED: the node is not there; ENOMEM, ETOOLARGE. */
+/* 0: `done` comes, later. ECLOSED: the node is not there; ENOMEM, ETOOLARGE. Shard 0 asks shard 0; another one asks any. */
 int cnk_cluster_ask(cnk_cluster *cluster, int32_t node, uint16_t kind, const cnk_writer *question,
                     cnk_cluster_call *call);
+/* The same, about a stream of this shard. It asks the stream's shard. */
+int cnk_cluster_ask_about(cnk_cluster *cluster, int32_t node, uint64_t stream, uint16_t kind,
+                          const cnk_writer *question, cnk_cluster_call *call);
 void cnk_cluster_answer(cnk_cluster *cluster, const cnk_asked *asked, int code, const cnk_writer *answer); /* or NULL */
 
 /* This node leads the stream since the epoch: all others are told, or only the one (`node` -1: all). The epoch CNK_CLUSTER_RESIGNED says that

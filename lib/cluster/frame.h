@@ -3,9 +3,10 @@
  *   0 u32 length of what follows · 4 u8 type · 5 u8 flags (0) · 6 u16 items · 8 u32 bytes of the head · 12 u32 CRC-32C of bytes 0 to 11 and
  *   of the head · 16 head · payloads, each under the CRC that its row has
  *
- *   HELLO    u16 version · u8 class · u8 zero · 16 cluster · i32 node · 16 directory · i32 the node that is meant
+ *   HELLO    u16 version · u8 class · u8 1 for a pair of shards, else 0 · 16 cluster · i32 node · 16 directory · i32 the node that is meant
  *            · where the sender is reached, as in found.h · 16 random (earlier releases leave both out, or the last)
- *   WELCOME  u16 version · u16 bits (1: its groups may sleep; 2: PROOFs are wanted; 4: it offers the link `calls`) · i32 node · 16 directory
+ *            · for a pair, first of the sender and then of the receiver: u8 shard · u8 shards · u64 incarnation
+ *   WELCOME  u16 version · u16 bits (1: its groups may sleep; 2: PROOFs are wanted; 4: it offers the link `calls`; upper byte: its shards − 1) · i32 node · 16 directory
  *            · with the second bit: 16 random. The answer, also where it is none; who sends it takes what comes, or closes
  *   PROOF    u8 refuses (1: what the other node has proved is wrong, or missing; 2: its directory is dismissed) · proofs (proof.h)
  *   RAFT     messages, each: u64 stream · u8 type · u8 flags · u16 zero · u32 term · u64 index · u64 commit · u64 hint · u32 log term ·
@@ -49,6 +50,7 @@ enum {
 #define CNK_FRAME_SLEEPS 1u /* in WELCOME */
 #define CNK_FRAME_PROVES 2u
 #define CNK_FRAME_OFFERS_CALLS 4u
+#define CNK_FRAME_SHARDS_SHIFT 8
 #define CNK_FRAME_DISMISSED 2u /* in PROOF */
 #define CNK_FRAME_HEADER_BYTES 16u
 #define CNK_FRAME_MESSAGE_BYTES 52u

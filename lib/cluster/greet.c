@@ -71,9 +71,48 @@ static void put(cnk_link **place, cnk_link *l) {
     if (old && l->class_ == CNK_LINK_FAST) cnk_peer_calls_end(l->peer);
 }
 
+static void attach(cnk_link *l, cnk_peer *p) {
+    cnk_cluster *c = l->cluster;
+    l->peer = p;
+    put(&p->in[l->class_], l);
+    if (l->class_ == CNK_LINK_CALLS) cnk_calls_server_open(&p->server, l);
+    if (l->class_ != CNK_LINK_FAST) return;
+    const uint64_t now = c->options.loop->ops->now_ns(c->options.loop->self);
+    p->link = ++c->next_link;
+    p->heard_ns = p->of ? 0 : now - CNK_CLUSTER_SILENCE_MS * UINT64_C(1000000); /* it counts when it beats */
+    cnk_peer_check(p);
+}
+
+/* Either roster may be a moment behind. The other shard dials again. */
+void cnk_pair_adopt(cnk_cluster *c, cnk_link *l) {
+    cnk_peer *p = cnk_peer_at(cnk_cluster_peer(c, l->from.who.node), l->pair.from.shard);
+    l->cluster = c;
+    l->pair.moves = false;
+    if (p == NULL || p->of == NULL || c->stopping || p->incarnation != l->pair.from_incarnation ||
+        p->range.shards != l->pair.from.shards || !cnk_uuid_equal(&p->who.directory, &l->from.who.directory)) {
+        cnk_link_end(l);
+        return;
+    }
+    attach(l, p);
+    cnk_pair_dial(p);
+    l->wake(l->arg);
+}
+
+/* The shard that is meant sends this node's PROOF, so no message comes before the link is there. */
+static int admit_pair(cnk_link *l) {
+    const cnk_cluster *c = l->cluster;
+    if (l->pair.to_incarnation != c->incarnation || l->pair.to.shards != c->options.range.shards ||
+        !cnk_range_overlaps(l->pair.from, l->pair.to))
+        return CHRONIK_EPROTO;
+    l->pair.moves = true;
+    if (l->pair.to.shard == 0) cnk_pair_adopt(l->cluster, l);
+    return 0;
+}
+
 /* It is believed who has dialled. */
 static int admit(cnk_link *l, bool proven) {
     cnk_cluster *c = l->cluster;
+    if (l->pair.so) return admit_pair(l);
     cnk_peer *p = known_as(c, &l->from.who);
     if (p == NULL)
         return refuse(l, -1, "a node came here that is not in the cluster, or has another data directory than it had");
@@ -82,14 +121,7 @@ static int admit(cnk_link *l, bool proven) {
         p = cnk_cluster_peer(c, l->from.who.node);
     }
     p->proven = l->from.proven = proven;
-    l->peer = p;
-    put(&p->in[l->class_], l);
-    if (l->class_ == CNK_LINK_CALLS) cnk_calls_server_open(&p->server, l);
-    if (l->class_ == CNK_LINK_FAST) { /* it counts when it beats */
-        p->link = ++c->next_link;
-        p->heard_ns = c->options.loop->ops->now_ns(c->options.loop->self) - CNK_CLUSTER_SILENCE_MS * UINT64_C(1000000);
-        cnk_peer_check(p);
-    }
+    attach(l, p);
     return 0;
 }
 
@@ -109,7 +141,10 @@ static int begin(cnk_link *l, bool proven) {
     const cnk_cluster_hooks *h = &l->cluster->options.hooks;
     cnk_peer *p = l->peer;
     if (cnk_cluster_is_dismissed(l->cluster, &l->from.who)) return refuse_dismissed(l);
-    if (known_as(l->cluster, &l->from.who) != p) return refuse_other(l);
+    if (p->of && !cnk_uuid_equal(&p->who.directory, &l->from.who.directory)) return CHRONIK_EPROTO;
+    if (!p->of && known_as(l->cluster, &l->from.who) != p) return refuse_other(l);
+    if (!p->of && !(CNK_REPLICA_BUG(KEEPS_COUNT) && p->range.shards > 0))
+        p->range.shards = (uint8_t)((l->bits >> CNK_FRAME_SHARDS_SHIFT) + 1);
     l->welcomed = true;
     p->welcomed_ns = 0;
     p->proven = proven;
@@ -118,6 +153,8 @@ static int begin(cnk_link *l, bool proven) {
     put(&p->out[l->class_], l);
     if (l->class_ == CNK_LINK_CALLS) cnk_calls_caller_open(p, l);
     cnk_peer_check(p);
+    if (!p->of) cnk_pairs_update(p);
+    cnk_cluster_changed(l->cluster);
     if (l->class_ == CNK_LINK_FAST) {
         cnk_peer_beat(p);
         h->back(h->arg, p->member);
@@ -128,13 +165,19 @@ static int begin(cnk_link *l, bool proven) {
     return 0;
 }
 
+static uint64_t read_shard(cnk_reader *r, cnk_range *ret) {
+    ret->shard = cnk_read_u8(r);
+    ret->shards = cnk_read_u8(r);
+    return cnk_read_le64(r);
+}
+
 static int on_hello(cnk_link *l, cnk_reader r) {
     const cnk_cluster *c = l->cluster;
     const uint8_t *from = r.p;
     const size_t len = cnk_reader_left(&r);
     const uint16_t version = cnk_read_le16(&r);
     const uint8_t class_ = cnk_read_u8(&r);
-    (void)cnk_read_u8(&r);
+    l->pair.so = cnk_read_u8(&r) != 0;
     const cnk_uuid cluster = cnk_read_uuid(&r);
     l->from.who.node = (int32_t)cnk_read_le32(&r);
     l->from.who.directory = cnk_read_uuid(&r);
@@ -142,6 +185,10 @@ static int on_hello(cnk_link *l, cnk_reader r) {
     if (cnk_reader_left(&r) > 0) cnk_stranger_read(&r, &l->from);
     l->proves = cnk_reader_left(&r) > 0;
     if (l->proves) (void)cnk_read_uuid(&r);
+    if (l->pair.so) {
+        l->pair.from_incarnation = read_shard(&r, &l->pair.from);
+        l->pair.to_incarnation = read_shard(&r, &l->pair.to);
+    }
     if (r.error != 0 || class_ >= CNK_LINK_CLASSES) return CHRONIK_EPROTO;
     if (class_ == CNK_LINK_CALLS && c->calls_hooks.serve == NULL) return CHRONIK_EPROTO;
     if (version != CNK_FRAME_VERSION) return refuse(l, -1, "a node of another version wants to talk to this one");
@@ -167,6 +214,7 @@ static int on_welcome(cnk_link *l, cnk_reader r) {
     l->proves = bits & CNK_FRAME_PROVES;
     if (l->proves) (void)cnk_read_uuid(&r);
     if (r.error != 0 || version != CNK_FRAME_VERSION) return CHRONIK_EPROTO;
+    if ((unsigned)bits >> CNK_FRAME_SHARDS_SHIFT >= CNK_RANGE_SHARDS_MAX) return CHRONIK_EPROTO;
     l->bits = bits;
     if (l->from.who.node != l->peer->who.node) return refuse_other(l);
     const chronik_loop *loop = l->cluster->options.loop;

@@ -18,25 +18,36 @@ static void remember_own(cnk_link *l, const cnk_writer *frame) {
         cnk_greet_remember(l, frame->data + CNK_FRAME_HEADER_BYTES, frame->len - CNK_FRAME_HEADER_BYTES);
 }
 
+static void write_shard(cnk_writer *w, cnk_range range, uint64_t incarnation) {
+    cnk_write_u8(w, range.shard);
+    cnk_write_u8(w, range.shards);
+    cnk_write_le64(w, incarnation);
+}
+
 void cnk_greet_hello(cnk_link *l, cnk_writer *w) {
     const cnk_cluster_options *o = &l->cluster->options;
     cnk_write_le16(w, CNK_FRAME_VERSION);
     cnk_write_u8(w, (uint8_t)l->class_);
-    cnk_write_u8(w, 0);
+    cnk_write_u8(w, l->peer->of != NULL);
     cnk_write_uuid(w, &o->cluster_id);
     cnk_write_le32(w, (uint32_t)o->self.node);
     cnk_write_uuid(w, &o->self.directory);
     cnk_write_le32(w, (uint32_t)l->peer->who.node);
     cnk_stranger_write(&o->at, w);
     write_random(l, w);
+    if (l->peer->of) {
+        write_shard(w, o->range, l->cluster->incarnation);
+        write_shard(w, l->peer->range, l->peer->incarnation);
+    }
     remember_own(l, w);
 }
 
 void cnk_greet_welcome(cnk_link *l, cnk_writer *w) {
     const cnk_cluster_options *o = &l->cluster->options;
     const unsigned offers = l->cluster->calls_hooks.serve ? CNK_FRAME_OFFERS_CALLS : 0u;
+    const unsigned shards = (o->range.shards - 1u) << CNK_FRAME_SHARDS_SHIFT;
     cnk_write_le16(w, CNK_FRAME_VERSION);
-    cnk_write_le16(w, (uint16_t)(CNK_FRAME_SLEEPS | offers | (l->proves ? CNK_FRAME_PROVES : 0u)));
+    cnk_write_le16(w, (uint16_t)(CNK_FRAME_SLEEPS | offers | shards | (l->proves ? CNK_FRAME_PROVES : 0u)));
     cnk_write_le32(w, (uint32_t)o->self.node);
     cnk_write_uuid(w, &o->self.directory);
     if (!l->proves) return;

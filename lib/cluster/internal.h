@@ -6,6 +6,7 @@
 #include "cluster/calls_server.h"
 #include "cluster/cluster.h"
 #include "cluster/frame.h"
+#include "cluster/pairs.h"
 
 typedef struct cnk_outgoing { /* a message of Raft's; entries are taken when the connection can take them */
     cnk_list node;
@@ -19,6 +20,7 @@ typedef struct cnk_note { /* a whole frame */
     uint8_t *bytes;
 } cnk_note;
 
+/* Another node, or one of its shards: a pair (pairs.h). Only shard 0 has links to the node itself. */
 typedef struct cnk_peer {
     cnk_cluster *cluster;
     cnk_voter who;
@@ -44,6 +46,9 @@ typedef struct cnk_peer {
     bool offers_calls;    /* as its last WELCOME said */
     cnk_calls_caller caller;
     cnk_calls_server server;
+    cnk_range range;     /* of a node: shard 0. No shards: their number is unknown, or the pair is not in use */
+    struct cnk_peer *of; /* a pair's node; NULL: this is a node */
+    struct cnk_peer *pairs, *next; /* a node's first pair; a pair's next one. They live as long as the cluster */
 } cnk_peer;
 
 struct cnk_cluster {
@@ -51,6 +56,9 @@ struct cnk_cluster {
     cnk_calls_hooks calls_hooks; /* zeroed: this node does not offer the link */
     void (*dial)(void *arg, int32_t node);
     void *dial_arg;
+    cnk_pair_dialler *dial_pair;
+    void *dial_pair_arg;
+    uint32_t ticks;
     chronik_timer *timer;
     chronik_post lost_post;
     bool lost_posted, stopping, older;
@@ -83,11 +91,61 @@ static inline cnk_peer *cnk_cluster_peer(cnk_cluster *c, int32_t node) {
     return NULL;
 }
 
+/* The peer for a shard of the node. NULL: this shard has no links to it. */
+static inline cnk_peer *cnk_peer_at(cnk_peer *node, unsigned shard) {
+    if (node == NULL || (shard == 0 && node->cluster->options.range.shard == 0)) return node;
+    cnk_peer *pair = node->pairs;
+    while (pair && pair->range.shard != shard) pair = pair->next;
+    return pair && pair->range.shards > 0 ? pair : NULL;
+}
+
+/* The same for the shard that has the stream there. */
+static inline cnk_peer *cnk_peer_for(cnk_peer *node, uint64_t stream) {
+    return node ? cnk_peer_at(node, cnk_range_owner(stream, node->range.shards)) : NULL;
+}
+
+/* For calls that any shard can serve. It is always the same peer, so they keep their order. */
+static inline cnk_peer *cnk_peer_any(cnk_peer *node) {
+    if (node == NULL || node->cluster->options.range.shard == 0) return node;
+    cnk_peer *pair = node->pairs;
+    while (pair && pair->range.shards == 0) pair = pair->next;
+    return pair;
+}
+
+/* Walks over all nodes, each followed by its pairs. Begin with NULL. */
+static inline cnk_peer *cnk_peer_next(cnk_cluster *c, cnk_peer *p) {
+    if (p && (p->of ? p->next : p->pairs)) return p->of ? p->next : p->pairs;
+    cnk_peer *node = p ? (p->of ? p->of : p) + 1 : c->peers;
+    return node < c->peers + c->peer_count ? node : NULL;
+}
+
+static inline void cnk_cluster_changed(const cnk_cluster *c) {
+    if (c->options.range.shards > 1) c->options.hooks.changed(c->options.hooks.arg);
+}
+
+/* pairs.c */
+void cnk_pairs_update(cnk_peer *node); /* after any change of the node */
+void cnk_pairs_tick(cnk_cluster *cluster);
+
+static inline bool cnk_pair_lacks(const cnk_peer *pair, cnk_link_class class_) {
+    return pair->range.shards > 0 && pair->of->up && !pair->cluster->stopping && pair->dialled[class_] == NULL &&
+           (class_ != CNK_LINK_CALLS || !cnk_list_empty(&pair->caller.requests));
+}
+
+static inline void cnk_pair_dial(const cnk_peer *pair) {
+    const cnk_cluster *c = pair->cluster;
+    for (int l = 0; l < CNK_LINK_CLASSES && c->dial_pair; l++)
+        if (cnk_pair_lacks(pair, (cnk_link_class)l))
+            c->dial_pair(c->dial_pair_arg, (cnk_pair_target){pair->who.node, pair->range.shard, (cnk_link_class)l});
+}
+
 /* cluster.c */
 static inline bool cnk_cluster_is_dismissed(const cnk_cluster *c, const cnk_voter *who) {
     const cnk_cluster_hooks *h = &c->options.hooks;
     return h->is_dismissed && h->is_dismissed(h->arg, who);
 }
+void cnk_peer_init(cnk_peer *peer, cnk_cluster *cluster);
+void cnk_peer_links_end(cnk_peer *peer);
 void cnk_peer_lost(cnk_peer *peer);  /* told later */
 void cnk_peer_check(cnk_peer *peer); /* is it up? */
 void cnk_peer_beat(cnk_peer *peer);
@@ -122,6 +180,12 @@ struct cnk_link {
     int32_t to;        /* that HELLO means */
     cnk_stranger from; /* who the other node says it is, and where */
     cnk_writer said;   /* both greetings */
+    struct {           /* what the HELLO of a pair says */
+        bool so;
+        bool moves; /* it is proved, and waits for cnk_pair_adopt */
+        cnk_range from, to;
+        uint64_t from_incarnation, to_incarnation;
+    } pair;
     void (*wake)(void *arg);
     void *arg;
     /* received */
@@ -131,6 +195,7 @@ struct cnk_link {
     bool waits;                              /* for room in the WAL */
     uint64_t waits_until_ns, skims_until_ns; /* receive.c */
     bool loss_told;
+    bool received;      /* since cnk_link_rest */
     uint32_t ungreeted; /* beats */
     /* being sent */
     cnk_writer head;
@@ -166,6 +231,7 @@ cnk_text cnk_greet_said(const cnk_link *link);
 int cnk_greet_take(cnk_link *link, const cnk_frame *frame); /* 0 or EPROTO */
 
 /* receive.c */
+void cnk_link_rest(cnk_link *link);  /* a large buffer shrinks if nothing has come since the last call. NULL-safe */
 void cnk_link_go_on(cnk_link *link); /* there may be room */
 
 #endif

@@ -25,15 +25,24 @@ static int link_new(cnk_cluster *c, void (*wake)(void *arg), void *arg, cnk_link
     return 0;
 }
 
-int cnk_link_dialled(cnk_cluster *c, int32_t node, cnk_link_class class_, void (*wake)(void *arg), void *arg,
-                     cnk_link **ret) {
-    const int rc = cnk_cluster_has(c, node) ? link_new(c, wake, arg, ret) : CHRONIK_ENOTFOUND;
+static int dialled(cnk_peer *p, cnk_link_class class_, void (*wake)(void *arg), void *arg, cnk_link **ret) {
+    const int rc = p ? link_new(p->cluster, wake, arg, ret) : CHRONIK_ENOTFOUND;
     if (rc != 0) return rc;
     (*ret)->dialled = true;
     (*ret)->class_ = class_;
-    (*ret)->peer = cnk_cluster_peer(c, node);
-    (*ret)->peer->dialled[class_] = *ret;
+    (*ret)->peer = p;
+    p->dialled[class_] = *ret;
     return 0;
+}
+
+int cnk_link_dialled(cnk_cluster *c, int32_t node, cnk_link_class class_, void (*wake)(void *arg), void *arg,
+                     cnk_link **ret) {
+    return dialled(cnk_cluster_has(c, node) ? cnk_cluster_peer(c, node) : NULL, class_, wake, arg, ret);
+}
+
+int cnk_pair_dialled(cnk_cluster *c, cnk_pair_target to, void (*wake)(void *arg), void *arg, cnk_link **ret) {
+    cnk_peer *p = cnk_peer_at(cnk_cluster_peer(c, to.node), to.shard);
+    return dialled(p && p->of && cnk_pair_lacks(p, to.class_) ? p : NULL, to.class_, wake, arg, ret);
 }
 
 int cnk_link_accepted(cnk_cluster *c, void (*wake)(void *arg), void *arg, cnk_link **ret) {
@@ -71,8 +80,10 @@ void cnk_link_close(cnk_link *l) {
 }
 
 int32_t cnk_link_proven_dialler(const cnk_link *l) {
-    return !l->dialled && l->class_ == CNK_LINK_FAST && l->peer && l->from.proven ? l->from.who.node : -1;
+    return !l->dialled && l->class_ == CNK_LINK_FAST && l->peer && !l->pair.so && l->from.proven ? l->from.who.node
+                                                                                                 : -1;
 }
 
-bool cnk_link_known(const cnk_link *l) { return l->dialled ? l->welcomed : l->peer != NULL; }
+bool cnk_link_known(const cnk_link *l) { return l->dialled ? l->welcomed : l->peer != NULL || l->pair.moves; }
+int cnk_pair_destination(const cnk_link *l) { return l->pair.moves && !l->over ? l->pair.to.shard : -1; }
 bool cnk_link_over(const cnk_link *l) { return l->over; }

@@ -16,17 +16,26 @@
 
 static void take_frames(cnk_link *l);
 
+/* The buffer is empty. */
+static void shrink(cnk_link *l) {
+    uint8_t *smaller = cnk_malloc(CNK_LINK_BUFFER_BYTES);
+    if (smaller == NULL) return;
+    cnk_free(l->buffer);
+    l->buffer = smaller;
+    l->capacity = CNK_LINK_BUFFER_BYTES;
+    l->begin = l->end = 0;
+}
+
+void cnk_link_rest(cnk_link *l) {
+    if (l == NULL) return;
+    if (!l->received && l->begin == l->end && l->capacity > CNK_LINK_BUFFER_BYTES) shrink(l);
+    l->received = false;
+}
+
 bool cnk_link_space(cnk_link *l, void **ret_to, size_t *ret_len) {
-    if (l->waits || l->over) return false;
+    if (l->waits || l->over || l->pair.moves) return false;
     if (l->begin == l->end) l->begin = l->end = 0;
-    if (l->end == 0 && l->capacity > BUFFER_KEPT_BYTES && l->needed <= CNK_LINK_BUFFER_BYTES) {
-        uint8_t *smaller = cnk_malloc(CNK_LINK_BUFFER_BYTES);
-        if (smaller) {
-            cnk_free(l->buffer);
-            l->buffer = smaller;
-            l->capacity = CNK_LINK_BUFFER_BYTES;
-        }
-    }
+    if (l->end == 0 && l->capacity > BUFFER_KEPT_BYTES && l->needed <= CNK_LINK_BUFFER_BYTES) shrink(l);
     const size_t room = l->needed * 2 < BUFFER_KEPT_BYTES && !l->calls ? l->needed * 2 : l->needed;
     if (l->needed > l->capacity) {
         uint8_t *larger = cnk_malloc(room);
@@ -52,6 +61,7 @@ bool cnk_link_space(cnk_link *l, void **ret_to, size_t *ret_len) {
 
 void cnk_link_added(cnk_link *l, size_t len) {
     l->end += len;
+    l->received = true;
     if (l->calls) l->calls->silent_ms = 0; /* a beat may wait behind a large frame */
     take_frames(l);
 }
@@ -105,6 +115,7 @@ static int take_message(cnk_link *l, cnk_reader *head, cnk_reader *payload, bool
             (chronik_raft_entry){.term = c->rows[i].entry.term, .bytes = c->rows[i].entry.len, .data = &c->rows[i]};
     }
     cnk_replica *r = skip ? NULL : h->replica(h->arg, stream);
+    if (r == NULL && !cnk_range_has(c->options.range, stream)) return CHRONIK_EPROTO;
     if (r == NULL) return 0; /* not here any more, or not yet */
     m.from = l->peer->member;
     m.to = cnk_replica_member(&c->options.self);
@@ -184,7 +195,7 @@ static int take_frame(cnk_link *l, const cnk_frame *f) {
 }
 
 static void take_frames(cnk_link *l) {
-    while (!l->over) {
+    while (!l->over && !l->pair.moves) {
         cnk_frame f;
         int rc = cnk_frame_read(l->buffer + l->begin, l->end - l->begin, &f, &l->needed);
         if (rc == CHRONIK_EAGAIN) { /* for whoever has not said who he is, no more is set aside than a greeting needs */

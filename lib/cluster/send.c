@@ -29,7 +29,7 @@ void cnk_link_send_nothing(cnk_link *l) {
 
 int cnk_link_send(cnk_link *l, struct iovec *iov, int max) {
     int count = 0;
-    if (l->total == 0 && !l->over) frame_make(l);
+    if (l->total == 0 && !l->over && !l->pair.moves) frame_make(l);
     if (l->total == 0 && l->calls) return cnk_calls_wire_send(l->calls, iov, max);
     size_t skip = l->sent;
     for (size_t i = 0; i < l->piece_count && count < max; i++) {

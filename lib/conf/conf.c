@@ -367,6 +367,8 @@ int cnk_conf_format(const cnk_conf *c, cnk_conf_id id, char *buf, size_t size) {
         n = cnk_conf_hide(o, cnk_conf_text(c, id), buf, size);
     else if (o->type == CNK_CONF_CHOICE)
         n = format_choice(o->unit, cnk_conf_int(c, id), buf, size);
+    else if (strcmp(o->unit, "N|auto") == 0 && cnk_conf_int(c, id) == 0)
+        n = snprintf(buf, size, "auto");
     else
         n = snprintf(buf, size, "%" PRId64, cnk_conf_int(c, id));
     return n >= 0 && (size_t)n < size ? 0 : CHRONIK_ETOOLARGE;

@@ -4,6 +4,7 @@
  *
  * TYPE: BOOL, INT, BYTES (suffixes KB MB GB TB, decimal, and KiB MiB GiB TiB), MS (suffixes ms s m h d, 1h30m), PORT, TEXT
  * (with the unit "path": a leading ~ is the home directory), CHOICE. min and max are inclusive; for TEXT they are lengths.
+ * An INT with the unit "N|auto" also takes the word auto, as 0.
  * FLAGS: 0, or NO_EFFECT, 0, REFUSED, HIDDEN, SECRET, DYNAMIC, LISTENER.
  * Other names: `-x` is a short flag; a name in capitals is an environment variable, taken as it stands; all else is one
  * more dotted name, with its four spellings. conf.h explains the flags. */
@@ -34,7 +35,7 @@
     X(LOG_LEVEL, NODE, "log.level", CHOICE, "info", 0, 0, "error|warn|info|debug|trace", 0, "-l log RUST_LOG",        \
       "Log lines of this weight and above are written to standard error.")                                            \
     X(LOG_FORMAT, NODE, "log.format", CHOICE, "text", 0, 0, "text|json", 0, "", "How log lines look.")                \
-    X(SHARDS, NODE, "shards", INT, "1", 1, 64, "auto", 0, "",                                                         \
+    X(SHARDS, NODE, "shards", INT, "1", 1, 64, "N|auto", 0, "",                                                       \
       "Threads that serve clients, each with its own partitions and connections. chronikd's default is auto: one "    \
       "for four processors, 8 at most. From 4 on, one more thread has the metadata and HTTP. May change from "        \
       "start to start, and differ between nodes.")                                                                    \

@@ -140,6 +140,7 @@ int cnk_value_parse(const cnk_conf_option *o, const char *text, int64_t *ret_num
     }
     while (len && *text == ' ') text++, len--;
     while (len && text[len - 1] == ' ') len--;
+    if (strcmp(o->unit, "N|auto") == 0 && parse_choice("auto", text, len, ret_number) == 0) return 0;
     switch (o->type) {
     case CNK_CONF_TEXT: break;
     case CNK_CONF_BOOL: return parse_bool(text, len, ret_number);
@@ -167,6 +168,9 @@ void cnk_value_describe(const cnk_conf_option *o, char *buf, size_t size) {
         snprintf(buf, size, "a time between %" PRId64 " and %" PRId64 " ms, such as 30s", o->min, o->max);
         break;
     case CNK_CONF_INT:
-    case CNK_CONF_PORT: snprintf(buf, size, "a whole number between %" PRId64 " and %" PRId64, o->min, o->max); break;
+    case CNK_CONF_PORT:
+        snprintf(buf, size, "a whole number between %" PRId64 " and %" PRId64 "%s", o->min, o->max,
+                 strcmp(o->unit, "N|auto") == 0 ? ", or auto" : "");
+        break;
     }
 }

@@ -8,7 +8,7 @@
  * Not so what compaction has been at: of what it has removed nobody knows any more whether the member still has it. So it leaves alone what
  * a member lacks, for a day. And not what retention has deleted. Whoever misses any of that is told to replace its replica by a copy (snapshot_receive.c).
  *
- * Owner: shard 0's thread; the job reads. */
+ * Owner: the shard's thread; the job reads. */
 #include "base/mem.h"
 #include "controller/catch_up.h"
 #include "controller/controller.h"
@@ -51,8 +51,10 @@ typedef struct refill {
 } refill;
 
 cnk_replica *cnk_controller_replica(const cnk_nodes *n, uint64_t stream) {
-    cnk_replica *metadata = cnk_publisher_replica(n->broker->publisher);
-    if (stream == CNK_META_STREAM) return cnk_replica_is_vacant(metadata) ? NULL : metadata;
+    if (stream == CNK_META_STREAM && cnk_nodes_is_first(n)) {
+        cnk_replica *metadata = cnk_publisher_replica(n->broker->publisher);
+        return cnk_replica_is_vacant(metadata) ? NULL : metadata;
+    }
     const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), stream);
     return p && !p->gone ? p->replica : NULL;
 }
@@ -82,7 +84,8 @@ static void ask_to_renew(const refill *f, int32_t node) {
     uint8_t bytes[16];
     cnk_store_le64(bytes, f->stream);
     cnk_store_le64(bytes + 8, f->index);
-    cnk_shard_rpc_notify(f->nodes, node, CNK_ASK_RENEW, &(cnk_writer){.data = bytes, .len = sizeof bytes});
+    cnk_shard_rpc_notify_about(f->nodes, node, f->stream, CNK_ASK_RENEW,
+                               &(cnk_writer){.data = bytes, .len = sizeof bytes});
 }
 
 /* Comes again and again while the member is behind. It is logged at most once a minute, whichever it is. */
@@ -221,7 +224,7 @@ static bool take_acknowledgement(refill *f, uint64_t index) {
 }
 
 void cnk_controller_catch_up_answered(cnk_broker *broker, const cnk_replica *r, const chronik_raft_message *reply) {
-    refill *f = find(broker->nodes, cnk_replica_stream_id(r), reply->from);
+    refill *f = find(cnk_nodes_of(broker, cnk_replica_stream_id(r)), cnk_replica_stream_id(r), reply->from);
     const bool refused = reply->flags & CHRONIK_RAFT_REFUSED;
     if (f == NULL || f->over || cnk_nodes_shard(f->nodes)->stopping) return;
     if (!(refused ? take_refusal(f, reply) : take_acknowledgement(f, reply->index))) return;
@@ -242,7 +245,7 @@ static void forget_silent(cnk_nodes *n, uint64_t now) {
 }
 
 void cnk_controller_catch_up_begin(cnk_broker *broker, const cnk_replica *r, uint64_t member) {
-    cnk_nodes *n = broker->nodes;
+    cnk_nodes *n = cnk_nodes_of(broker, cnk_replica_stream_id(r));
     const uint64_t now = cnk_shard_now_ns(cnk_nodes_shard(n));
     chronik_raft_message m;
     if (broker->options.tier == NULL || cnk_nodes_shard(n)->stopping || cnk_replica_append_of(r, member, &m) != 0)
@@ -302,14 +305,14 @@ static void ask_shared(const cnk_nodes *n, const cnk_partition *p) {
     if (s == NULL) return;
     *s = (shared_call){.call.done = on_shared, .shard = p->shard, .stream = p->stream};
     cnk_store_le64(bytes, p->stream);
-    if (cnk_cluster_ask(n->cluster, cnk_replica_leader(p->replica), CNK_ASK_SHARED,
-                        &(cnk_writer){.data = bytes, .len = sizeof bytes}, &s->call) != 0)
+    if (cnk_cluster_ask_about(n->cluster, cnk_replica_leader(p->replica), p->stream, CNK_ASK_SHARED,
+                              &(cnk_writer){.data = bytes, .len = sizeof bytes}, &s->call) != 0)
         cnk_free(s);
 }
 
 /* A follower may lead tomorrow, so it spares the same entries. It goes by the leader's last answer, and asks for the next look. */
 bool cnk_controller_catch_up_needs(cnk_partition *p) {
-    const cnk_nodes *n = p->shard->broker->nodes;
+    const cnk_nodes *n = p->shard->nodes;
     if (n == NULL) return false;
     const uint64_t released = cnk_replica_released_index(p->replica);
     if (cnk_replica_leads(p->replica)) return shared_index(n, p->replica) < released;

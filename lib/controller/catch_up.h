@@ -1,4 +1,4 @@
-/* Sends a member that is far behind its missing entries from packs. For shard 0's thread. */
+/* Sends a member that is far behind its missing entries from packs. For the shard's thread. */
 #ifndef CNK_CONTROLLER_CATCH_UP_H
 #define CNK_CONTROLLER_CATCH_UP_H
 

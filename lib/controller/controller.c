@@ -6,7 +6,8 @@
  * dropped; the metadata's leader is asked up to which index all is committed; once that is applied here, what is still parked is garbage, and
  * the node is ready.
  *
- * Owner: shard 0's thread. */
+ * Owner: the shard's thread. */
+#include "controller/bulletin.h"
 #include "controller/catch_up.h"
 #include "controller/controller.h"
 #include "controller/preferred_leader.h"
@@ -15,6 +16,7 @@
 #include "request/forward_rows.h"
 #include "shard/damage.h"
 #include "shard/isr.h"
+#include "shard/messages.h"
 #include "shard/peers.h"
 #include "shard/publish.h"
 #include "shard/read_index.h"
@@ -45,7 +47,7 @@ typedef struct early {
 
 static void on_registered(cnk_cluster_call *call, int code, cnk_reader answer);
 
-static cnk_shard *first(const void *nodes) { return &((const cnk_nodes *)nodes)->broker->shards[0]; }
+static cnk_shard *first(const void *nodes) { return cnk_nodes_shard(nodes); }
 static uint64_t now_ns(const cnk_nodes *n) { return cnk_shard_now_ns(first(n)); }
 
 /* ---- hooks ---------------------------------------------------------------------------------------------------------- */
@@ -57,6 +59,13 @@ static void on_gone(void *arg, uint64_t member) { cnk_replica_shard_gone(first(a
 static void on_silent(void *arg, uint64_t member, bool since_now) {
     cnk_replica_shard_silent(first(arg)->replicas, member, since_now);
 }
+static void on_pair_unreachable(void *arg, uint64_t member, cnk_range range) {
+    cnk_replica_range_unreachable(first(arg)->replicas, member, range);
+}
+static void on_pair_silent(void *arg, uint64_t member, cnk_range range, bool since_now) {
+    cnk_replica_range_silent(first(arg)->replicas, member, range, since_now);
+}
+static void on_changed(void *arg) { cnk_shard_peers_changed(arg); }
 static void on_back(void *arg, uint64_t member) { cnk_replica_shard_back(first(arg)->replicas, member); }
 
 /* Most partitions of a small cluster are here: there are thousands to be told of at once when a node has died. */
@@ -75,8 +84,12 @@ static bool set_leader(cnk_nodes *n, uint64_t stream, cnk_leader leader, const c
     if (leader.epoch > cnk_leader_of(now).epoch) {
         cnk_leader_set(now, leader);
         cnk_request_forward_wake(first(n));
+        cnk_shard_signal_others(n->shard, CNK_SIGNAL_LEADERS);
     }
-    cnk_publisher_led(n->broker->publisher, topic);
+    if (cnk_nodes_is_first(n))
+        cnk_publisher_led(n->broker->publisher, topic);
+    else if (!cnk_meta_topic_whole(topic))
+        cnk_shard_signal(n->broker->shards, CNK_SIGNAL_LED);
     return true;
 }
 
@@ -114,7 +127,7 @@ static void on_up(void *arg, int32_t node, bool up) {
     cnk_nodes *n = arg;
     for (size_t i = 0; i < n->known_count; i++)
         if (n->known[i].id == node) n->known[i].down_ns = up ? 0 : now_ns(n);
-    if (!has_left(n, node))
+    if (cnk_nodes_is_first(n) && !has_left(n, node))
         cnk_shard_notice(first(n), up ? 0 : CHRONIK_ECLOSED, "node %d is %s", (int)node, up ? "up" : "down");
     cnk_shard_retry_later(first(n));
 }
@@ -128,8 +141,11 @@ static void on_beat(void *arg, int32_t node, uint64_t version) {
 
 static cnk_founding on_founding(void *arg) {
     const cnk_broker_options *o = &((const cnk_nodes *)arg)->broker->options;
-    return (cnk_founding){
-        .stage = CNK_FOUND_BEGUN, .number = o->founding_number, .cluster_id = o->cluster_id, .nodes = o->nodes};
+    return (cnk_founding){.stage = CNK_FOUND_BEGUN,
+                          .number = o->founding_number,
+                          .cluster_id = o->cluster_id,
+                          .nodes = o->nodes,
+                          .shards = o->shards_allowed};
 }
 
 static bool on_names(void *arg, const cnk_voter *who) {
@@ -178,29 +194,38 @@ static void forget_lost(const cnk_nodes *n, int32_t node) {
         for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) {
             const cnk_meta_partition *p = &image->by_id[t]->partitions[i];
             const cnk_leader leader = cnk_leader_of(p->leader);
-            if (p->replica_count == 1 && p->replicas[0] == node && leader.id == node)
+            if (p->replica_count == 1 && p->replicas[0] == node && leader.id == node && cnk_nodes_owns(n, p->stream))
                 cnk_leader_set(p->leader, (cnk_leader){-1, leader.epoch});
         }
+}
+
+static size_t place_of(const cnk_nodes *n, int32_t node) {
+    size_t at = 0;
+    while (at < n->known_count && n->known[at].id != node) at++;
+    return at;
+}
+
+static void know(cnk_nodes *n, size_t at, const cnk_voter *who) {
+    if (at == n->known_count) {
+        memset(&n->known[at], 0, sizeof n->known[at]);
+        n->known[n->known_count].down_ns = now_ns(n);
+        n->known[n->known_count++].id = who->node;
+    }
+    if (!cnk_uuid_is_zero(&n->known[at].directory) && !cnk_uuid_equal(&n->known[at].directory, &who->directory)) {
+        forget_lost(n, who->node);
+        n->known[at].moved.host[0] = 0;
+    }
+    n->known[at].directory = who->directory;
 }
 
 /* Nodes come, and get other directories. What an old image says of one that is known already is not taken. */
 static void meet(cnk_nodes *n, const cnk_meta_node *node) {
     const cnk_broker_options *o = &n->broker->options;
-    size_t at = 0;
-    while (at < n->known_count && n->known[at].id != node->who.node) at++;
+    const size_t at = place_of(n, node->who.node);
     if (node->who.node == o->node_id || (at < n->known_count && !n->confirmed) || at == CNK_CLUSTER_NODES_MAX ||
         cnk_cluster_node_set(n->cluster, &node->who) != 0)
         return;
-    if (at == n->known_count) {
-        memset(&n->known[at], 0, sizeof n->known[at]);
-        n->known[n->known_count].down_ns = now_ns(n);
-        n->known[n->known_count++].id = node->who.node;
-    }
-    if (!cnk_uuid_is_zero(&n->known[at].directory) && !cnk_uuid_equal(&n->known[at].directory, &node->who.directory)) {
-        forget_lost(n, node->who.node);
-        n->known[at].moved.host[0] = 0;
-    }
-    n->known[at].directory = node->who.directory;
+    know(n, at, &node->who);
     const cnk_meta_link *link = n->known[at].moved.host[0] ? &n->known[at].moved : &node->link;
     if (o->met) o->met(o->hook_arg, &(cnk_meta_node){.who = node->who, .link = *link});
 }
@@ -252,20 +277,36 @@ static void meet_all(cnk_nodes *n) {
 void cnk_controller_begin(cnk_broker *broker) {
     if (broker->nodes == NULL) return;
     meet_all(broker->nodes);
+    cnk_controller_bulletins_begin(broker);
     cnk_shard_retry_later(first(broker->nodes));
 }
 
 void cnk_controller_grown(cnk_broker *broker) {
     broker->nodes->confirmed = true;
-    broker->nodes->controller->caught_up.reached = true;
+    for (size_t i = 0; i < broker->shard_count; i++) broker->shards[i].nodes->controller->caught_up.reached = true;
     cnk_controller_preferred_leader_begin(broker->nodes);
     cnk_controller_begin(broker);
 }
 
 static uint64_t on_synced(void *arg) { return cnk_wal_durable_lsn(((const cnk_nodes *)arg)->broker->wal); }
 
+void cnk_controller_doubt(cnk_nodes *n) {
+    if (n->controller->older || !atomic_load(&cnk_controller_shared(n)->older)) return;
+    n->controller->older = true;
+    cnk_replica_shard_unsure(n->shard->replicas);
+    cnk_wal_torn_release(n->broker->wal);
+}
+
+/* Any shard may hear it first. That one holds the log's mark for each shard, until all have made their replicas unsure. */
 static void on_older(void *arg, int32_t node) {
-    cnk_replica_shard_unsure(first(arg)->replicas);
+    cnk_nodes *n = arg;
+    if (n->controller->older) return;
+    for (size_t i = 0; i < n->broker->shard_count; i++) cnk_wal_torn_hold(n->broker->wal);
+    const bool known = atomic_exchange(&cnk_controller_shared(n)->older, true);
+    for (size_t i = 0; known && i < n->broker->shard_count; i++) cnk_wal_torn_release(n->broker->wal);
+    cnk_controller_doubt(n);
+    if (known) return;
+    cnk_shard_peers_changed(n);
     cnk_shard_notice(
         first(arg), CHRONIK_ECORRUPT,
         "node %d reports that this node has lost synced data: was this node started on an older copy of its data?",
@@ -274,7 +315,8 @@ static void on_older(void *arg, int32_t node) {
 
 /* By the head, since a node that has just started knows of no commit. */
 static bool on_is_dismissed(void *arg, const cnk_voter *who) {
-    return cnk_meta_is_dismissed(cnk_nodes_head(arg), who) && !BROKER_BUG(LOST_RETURN);
+    const cnk_meta_image *image = cnk_nodes_is_first(arg) ? cnk_nodes_head(arg) : first(arg)->image;
+    return image && cnk_meta_is_dismissed(image, who) && !BROKER_BUG(LOST_RETURN);
 }
 
 static void on_dismissed(void *arg, int32_t node) {
@@ -302,16 +344,15 @@ static void on_asked(void *arg, const cnk_asked *asked, cnk_reader question) {
 
 /* ---- life ------------------------------------------------------------------------------------------------------------ */
 
-int cnk_controller_new(cnk_broker *broker, chronik_error *err) {
+static int controller_new(cnk_shard *shard) {
+    cnk_broker *broker = shard->broker;
     const cnk_broker_options *o = &broker->options;
-    if (o->nodes.count == 0) return 0;
-    if (broker->shard_count > 1)
-        return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "a node of a cluster supports only one shard; set shards to 1");
     cnk_controller *controller = cnk_calloc(1, sizeof *controller);
-    if (controller == NULL) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory for the cluster");
+    if (controller == NULL) return CHRONIK_ENOMEM;
     cnk_nodes *n = &controller->nodes;
     n->controller = controller;
     n->broker = broker;
+    n->shard = shard;
     for (size_t i = 0; i < o->nodes.count; i++)
         if (o->nodes.voter[i].node != o->node_id) {
             n->known[n->known_count].down_ns = now_ns(n);
@@ -323,29 +364,47 @@ int cnk_controller_new(cnk_broker *broker, chronik_error *err) {
     cnk_list_init(&n->damage.all);
     n->controller->register_call.done = on_registered;
     cnk_cluster_options c = {.io = broker->io,
-                             .loop = broker->shards[0].loop,
+                             .loop = shard->loop,
+                             .range = {(uint8_t)shard->index, (uint8_t)broker->shard_count},
+                             .first = cnk_broker_cluster(broker),
                              .wal = broker->wal,
                              .cluster_id = o->cluster_id,
                              .self = {o->node_id, o->directory_id},
                              .nodes = o->nodes,
                              .at = {.wal = o->self.link.wal, .raft = o->self.link.raft},
-                             .hooks = {on_replica,  on_unreachable, on_gone,          on_silent, on_back,
-                                       on_asked,    on_led,         on_met,           on_up,     on_beat,
-                                       on_founding, on_knows,       on_names,         on_proved, on_says,
-                                       on_notice,   on_damaged,     on_synced,        on_older,  on_acknowledged,
-                                       on_hold,     on_release,     on_message_bytes, n,         on_is_dismissed,
-                                       on_dismissed},
+                             .hooks = {on_replica,      on_unreachable,   on_gone,
+                                       on_silent,       on_back,          on_asked,
+                                       on_led,          on_met,           on_up,
+                                       on_beat,         on_founding,      on_knows,
+                                       on_names,        on_proved,        on_says,
+                                       on_notice,       on_damaged,       on_synced,
+                                       on_older,        on_acknowledged,  on_hold,
+                                       on_release,      on_message_bytes, n,
+                                       on_is_dismissed, on_dismissed,     on_pair_unreachable,
+                                       on_pair_silent,  on_changed},
                              .secrets = o->secrets,
                              .proofs = o->proofs};
     memcpy(c.at.host, o->self.link.host, sizeof c.at.host);
     const int rc = cnk_cluster_new(&c, &n->cluster);
     if (rc != 0) {
         cnk_free(n->controller);
-        return cnk_error(err, rc, 0, "out of memory for the cluster");
+        return rc;
     }
     cnk_request_forward_offer(first(n), n->cluster);
-    broker->nodes = n;
-    return 0;
+    shard->nodes = n;
+    return shard->index > 0 ? cnk_controller_bulletin_new(n) : 0;
+}
+
+int cnk_controller_new(cnk_broker *broker, chronik_error *err) {
+    int rc = 0;
+    if (broker->options.nodes.count == 0) return 0;
+    if (broker->shard_count > 1 && !broker->options.by_range)
+        return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "a host's event loops cannot be the shards of a cluster's node");
+    for (size_t i = 0; rc == 0 && i < broker->shard_count; i++) rc = controller_new(&broker->shards[i]);
+    broker->nodes = broker->shards[0].nodes;
+    if (rc == 0) return 0;
+    cnk_controller_free(broker);
+    return cnk_error(err, rc, 0, "out of memory for the cluster");
 }
 
 static void free_early(cnk_nodes *n) {
@@ -354,11 +413,11 @@ static void free_early(cnk_nodes *n) {
     cnk_map_free(&n->controller->early);
 }
 
-void cnk_controller_stop(cnk_broker *broker) {
-    if (broker->nodes == NULL) return;
-    cnk_list_remove(&broker->nodes->current.confirm.node);
-    cnk_list_remove(&broker->nodes->controller->admission.confirm.node);
-    cnk_cluster_stop(broker->nodes->cluster);
+void cnk_controller_stop(cnk_shard *shard) {
+    if (shard->nodes == NULL) return;
+    cnk_list_remove(&shard->nodes->current.confirm.node);
+    cnk_list_remove(&shard->nodes->controller->admission.confirm.node);
+    cnk_cluster_stop(shard->nodes->cluster);
 }
 
 static void parked_free(parked *p) {
@@ -367,8 +426,7 @@ static void parked_free(parked *p) {
     cnk_free(p);
 }
 
-void cnk_controller_free(cnk_broker *broker) {
-    cnk_nodes *n = broker->nodes;
+static void controller_free(cnk_nodes *n) {
     if (n == NULL) return;
     cnk_controller_catch_up_free(n);
     cnk_controller_snapshots_free(n);
@@ -379,7 +437,13 @@ void cnk_controller_free(cnk_broker *broker) {
     parked *p;
     for (size_t it = 0; (p = cnk_map_next(&n->controller->parked, &it)) != NULL;) parked_free(p);
     cnk_map_free(&n->controller->parked);
+    cnk_free(n->controller->bulletin);
+    n->shard->nodes = NULL;
     cnk_free(n->controller);
+}
+
+void cnk_controller_free(cnk_broker *broker) {
+    for (size_t i = broker->shards_open; i-- > 0;) controller_free(broker->shards[i].nodes);
     broker->nodes = NULL;
 }
 
@@ -427,8 +491,8 @@ static const cnk_replica_events parked_events = {.snapshot = parked_snapshot,
                                                  .taken_back = parked_taken_back};
 
 int cnk_controller_park(cnk_broker *broker, cnk_wal_stream *stream) {
-    cnk_nodes *n = broker->nodes;
     const uint64_t id = CNK_STREAM_GROUP(cnk_wal_stream_state(stream)->id);
+    cnk_nodes *n = cnk_nodes_of(broker, id);
     chronik_error why = CHRONIK_ERROR_INIT;
     parked *p = cnk_calloc(1, sizeof *p);
     int rc = p ? cnk_map_put(&n->controller->parked, id, p) : CHRONIK_ENOMEM;
@@ -450,11 +514,11 @@ int cnk_controller_park(cnk_broker *broker, cnk_wal_stream *stream) {
 }
 
 bool cnk_controller_parked(const cnk_broker *broker, uint64_t stream) {
-    return broker->nodes && cnk_map_get(&broker->nodes->controller->parked, stream) != NULL;
+    return broker->nodes && cnk_map_get(&cnk_nodes_of(broker, stream)->controller->parked, stream) != NULL;
 }
 
 int cnk_controller_unpark(cnk_partition *partition) {
-    cnk_nodes *n = partition->shard->broker->nodes;
+    cnk_nodes *n = partition->shard->nodes;
     parked *p = n ? cnk_map_get(&n->controller->parked, partition->stream) : NULL;
     if (p == NULL) return CHRONIK_ENOTFOUND;
     const cnk_replica_events *events = partition->shard->broker->hooks->partition_events;
@@ -510,6 +574,13 @@ static void warn_of_shared_address(const cnk_nodes *n) {
     n->controller->shares_address = l != NULL;
 }
 
+static void allow_shards(const cnk_nodes *n) {
+    cnk_broker_options *o = &n->broker->options;
+    if (o->shards_allowed || n->shard->image->features[CNK_FEATURE_CLUSTER] < CNK_META_SHARDS_LEVEL) return;
+    o->shards_allowed = true;
+    if (o->allows_shards) o->allows_shards(o->hook_arg);
+}
+
 void cnk_controller_confirm(cnk_nodes *n) {
     const cnk_meta_node *self = &n->broker->options.self;
     const cnk_replica *meta = cnk_publisher_replica(n->broker->publisher);
@@ -520,8 +591,10 @@ void cnk_controller_confirm(cnk_nodes *n) {
     if (!caught_up && !BROKER_BUG(DROPS_EARLY)) return;
     n->confirmed = true;
     meet_all(n);
+    allow_shards(n);
     drop_parked(n);
     cnk_controller_preferred_leader_begin(n);
+    cnk_shard_peers_changed(n);
     if (cnk_broker_upgrade_due(n->broker))
         cnk_shard_notice(first(n), CHRONIK_EUNSUPPORTED,
                          "the cluster uses only the features of an earlier release%s. Once all nodes run this release: "
@@ -533,6 +606,27 @@ void cnk_controller_confirm(cnk_nodes *n) {
                          "only the listener %s is served until 'chronikd cluster upgrade'", self->listeners[0].name);
     warn_of_shared_address(n);
     cnk_publisher_look(n->broker->publisher);
+}
+
+/* ---- further shards: they go by shard 0 ------------------------------------------------------------------------------ */
+
+/* An older image may lack the topic of a parked stream. */
+static void confirm_further(cnk_nodes *n) {
+    const uint64_t version = n->progress.confirmed_version;
+    if (n->confirmed || version == 0 || n->shard->stopping) return;
+    if (n->shard->image->version < version && !BROKER_BUG(CONFIRMS_OLD)) return;
+    n->confirmed = true;
+    drop_parked(n);
+    cnk_controller_preferred_leader_begin(n);
+    cnk_shard_peers_changed(n);
+}
+
+void cnk_controller_roster(cnk_nodes *n, const cnk_roster *roster) {
+    for (size_t i = n->known_count; i-- > 0;)
+        if (!cnk_roster_has(roster, n->known[i].id)) n->known[i] = n->known[--n->known_count];
+    for (size_t i = 0; i < roster->count; i++) know(n, place_of(n, roster->rows[i].who.node), &roster->rows[i].who);
+    cnk_roster_apply(n->cluster, roster);
+    confirm_further(n);
 }
 
 /* ---- where this node is reached ---------------------------------------------------------------------------------------- */
@@ -632,16 +726,28 @@ static void stand_soon(cnk_nodes *n) {
                                  now_ns(n) + n->controller->stand_ms * UINT64_C(1000000));
 }
 
-void cnk_controller_metadata_changed(cnk_nodes *n) {
+static void metadata_changed_first(cnk_nodes *n) {
+    allow_shards(n);
     meet_all(n);
     take_early(n);
-    cnk_cluster_version(n->cluster, first(n)->image->version);
+    cnk_cluster_version(n->cluster, cnk_publisher_version(n->broker->publisher));
     cnk_controller_confirm(n);
     if (n->confirmed) warn_of_shared_address(n);
     if (n->controller->registered && !is_registered(n)) { /* what an earlier start has said is committed only now */
         n->controller->registered = false;
         cnk_shard_retry_later(first(n));
     }
+    cnk_shard_peers_changed(n);
+}
+
+void cnk_controller_metadata_changed(cnk_nodes *n) {
+    if (cnk_nodes_is_first(n)) {
+        metadata_changed_first(n);
+    } else {
+        take_early(n);
+        confirm_further(n);
+    }
+    cnk_shard_isr_image(n);
     if (!first(n)->stopping) stand_soon(n);
 }
 

@@ -1,8 +1,9 @@
 /* The controller's state, and a node's life in its cluster. A single node has no controller, and the calls that take
- * the broker change nothing there. For shard 0's thread. */
+ * the broker change nothing there. Each shard has one, for its own thread. README.md says what only shard 0's does. */
 #ifndef CNK_CONTROLLER_CONTROLLER_H
 #define CNK_CONTROLLER_CONTROLLER_H
 
+#include "cluster/roster.h"
 #include "shard/peers.h"
 
 #define CNK_NODES_BALANCE_TICKS 100u /* between rounds in which partitions go back to whoever is to lead them */
@@ -13,6 +14,12 @@
 #define CNK_NODES_CHECKS_MAX 16u    /* replicas that a leader checks at a time, for the repair of others */
 #define CNK_NODES_EARLY_MAX 100000u
 #define CNK_NODES_STAND_MS 5u /* until an election in a new partition; then twice that, and so on */
+
+typedef struct cnk_controllers_shared { /* by all shards; any thread */
+    atomic_size_t copies;               /* that this node receives */
+    _Atomic uint64_t copies_free_ns;    /* the copies that it has sent are paid for by then */
+    atomic_bool older;                  /* another node knows that this one has lost synced data */
+} cnk_controllers_shared;
 
 typedef struct cnk_controller {
     cnk_nodes nodes;                                                /* the part that lower modules see */
@@ -28,7 +35,6 @@ typedef struct cnk_controller {
     uint64_t told_behind_ns;
     cnk_deadline stand, balance, members;
     cnk_list copies;
-    size_t copy_count;
     cnk_map retired; /* snapshot_receive.c: by stream, the cnk_wal_stream of a replica that a copy is replacing */
     uint64_t stale;  /* the stream whose replica was asked about last */
     cnk_cluster_call stale_call;
@@ -76,7 +82,6 @@ typedef struct cnk_controller {
     } scrub;
     struct {                            /* snapshot_send.c: the rate of copies */
         uint64_t produced, produced_ns; /* bytes of clients, and when they were seen to grow */
-        uint64_t free_ns;               /* what has been given is paid for by then */
     } given;
     struct cnk_check {   /* snapshot_send.c: a replica that is led here is read from end to end */
         uint64_t stream; /* 0: the place is free */
@@ -84,12 +89,21 @@ typedef struct cnk_controller {
         uint32_t term, round; /* round: when it was asked for last */
         bool reading;
     } checks[CNK_NODES_CHECKS_MAX];
+    bool older;                    /* this shard has heard of shared.older */
+    bool hands_over;               /* before a stop */
+    atomic_bool handed_over;       /* shard 0 reads it */
+    struct cnk_bulletin *bulletin; /* NULL on shard 0 */
+    cnk_controllers_shared shared; /* only shard 0's counts */
 } cnk_controller;
+
+static inline cnk_controllers_shared *cnk_controller_shared(const cnk_nodes *n) {
+    return &n->broker->nodes->controller->shared;
+}
 
 int cnk_controller_new(cnk_broker *broker, chronik_error *err);
 void cnk_controller_begin(cnk_broker *broker); /* the metadata has been recovered */
 void cnk_controller_grown(cnk_broker *broker); /* of a single node that runs: it knows all that is committed */
-void cnk_controller_stop(cnk_broker *broker);
+void cnk_controller_stop(cnk_shard *shard);
 void cnk_controller_free(cnk_broker *broker);
 int cnk_controller_park(cnk_broker *broker,
                         cnk_wal_stream *stream); /* the metadata does not know it, or not yet. ENOMEM */
@@ -100,6 +114,9 @@ int cnk_controller_unpark(cnk_partition *partition);
 bool cnk_controller_retry(cnk_broker *broker); /* true: there is something to try again */
 void cnk_controller_metadata_changed(struct cnk_nodes *nodes);
 void cnk_controller_confirm(struct cnk_nodes *nodes); /* confirms the metadata once the read index is committed */
+
+void cnk_controller_doubt(cnk_nodes *nodes); /* makes the shard's replicas unsure, once, if shared.older is set */
+void cnk_controller_roster(cnk_nodes *nodes, const cnk_roster *roster); /* on a further shard: a bulletin has come */
 
 /* On the metadata's leader: the node is reached there. All else that is known of it stays. */
 int cnk_controller_enroll(cnk_nodes *nodes, const cnk_meta_node *says, uint64_t *ret_index);

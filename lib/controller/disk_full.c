@@ -8,7 +8,8 @@
  *
  * For the partitions of consumer groups, a node counts as full only once its WAL's headroom is used up, too.
  *
- * Owner: shard 0's thread. */
+ * Owner: the shard's thread. */
+#include "cluster/pairs.h"
 #include "controller/controller.h"
 #include "controller/disk_full.h"
 #include "shard/peers.h"
@@ -37,24 +38,30 @@ static bool is_majority_full(const cnk_nodes *n, const cnk_replica *r, cnk_headr
 
 /* ---- where logs begin ---- */
 
-/* For each partition: u64 stream · i64 its start */
+static void send_starts(const cnk_nodes *n, int32_t node, cnk_writer *w) {
+    if (w->error == 0 && w->len > 0) cnk_shard_rpc_notify_about(n, node, cnk_load_le64(w->data), CNK_ASK_CUT, w);
+    w->len = 0;
+}
+
+/* For each partition: u64 stream · i64 its start. One message is for one shard of the node. */
 static void tell_starts(const cnk_nodes *n, int32_t node) {
     const uint64_t member = cnk_shard_peers_member(n, node);
     const cnk_partition *p;
     cnk_writer w;
     uint64_t has;
+    unsigned to = 0;
     cnk_writer_growing(&w, 0);
     for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;) {
         if (p->replica == NULL || p->gone || cnk_replica_match(p->replica, member, &has) != 0) continue;
         const int64_t start = cnk_log_start(cnk_replica_log(p->replica));
         if (start == 0 || has >= cnk_replica_commit_index(p->replica)) continue;
+        const unsigned shard = cnk_pair_shard_of(n->cluster, node, p->stream);
+        if (shard != to || w.len >= STARTS_MAX * START_BYTES) send_starts(n, node, &w);
+        to = shard;
         cnk_write_le64(&w, p->stream);
         cnk_write_le64(&w, (uint64_t)start);
-        if (w.error != 0 || w.len < STARTS_MAX * START_BYTES) continue;
-        cnk_shard_rpc_notify(n, node, CNK_ASK_CUT, &w);
-        w.len = 0;
     }
-    if (w.error == 0 && w.len > 0) cnk_shard_rpc_notify(n, node, CNK_ASK_CUT, &w);
+    send_starts(n, node, &w);
     cnk_writer_free(&w);
 }
 

@@ -1,4 +1,4 @@
-/* Keeps deletion at work while disks are full. For shard 0's thread. */
+/* Keeps deletion at work while disks are full. For the shard's thread. */
 #ifndef CNK_CONTROLLER_DISK_FULL_H
 #define CNK_CONTROLLER_DISK_FULL_H
 

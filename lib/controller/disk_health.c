@@ -3,7 +3,7 @@
  * Raft does not notice either: heartbeats need no disk. So the node looks for itself, and tells the others in its beats.
  * Looks are counted, not timed, since a process that has stood still knows nothing about its disk.
  *
- * Owner: shard 0's thread. */
+ * Owner: the shard's thread. Each shard watches its own writes, and shard 0 judges for the node. */
 #include "controller/controller.h"
 #include "controller/disk_full.h"
 #include "controller/disk_health.h"
@@ -27,17 +27,22 @@ static bool is_starved(cnk_nodes *n, const cnk_wal_stats *wal) {
     return n->controller->disk.starved = tier.paused;
 }
 
-static cnk_disk_state look(cnk_nodes *n) {
+static void look_at_port(cnk_nodes *n) {
     const cnk_wal_port *port = cnk_replica_shard_port(cnk_nodes_shard(n)->replicas);
     const uint64_t durable = cnk_wal_port_durable(port);
-    cnk_wal_stats wal;
-    cnk_wal_stats_get(n->broker->wal, &wal);
     n->controller->disk.stalled = durable == n->controller->disk.durable && durable < cnk_wal_port_appended(port)
                                       ? n->controller->disk.stalled + 1
                                       : 0;
     n->controller->disk.durable = durable;
+}
+
+static cnk_disk_state look(cnk_nodes *n) {
+    cnk_wal_stats wal;
+    cnk_wal_stats_get(n->broker->wal, &wal);
     if (wal.fenced) return CNK_DISK_FAILED;
     if (is_starved(n, &wal) || wal.full) return CNK_DISK_FULL;
+    for (size_t i = 1; i < n->broker->shard_count && !BROKER_BUG(FIRST_PORT); i++)
+        if (n->broker->shards[i].nodes->report.stalled >= HUNG_LOOKS) return CNK_DISK_HUNG;
     return n->controller->disk.stalled >= HUNG_LOOKS ? CNK_DISK_HUNG : CNK_DISK_WELL;
 }
 
@@ -67,7 +72,8 @@ static void abandon(cnk_partition *p) {
 static void step_back(cnk_nodes *n) {
     cnk_partition *p;
     n->controller->disk.turn++;
-    (void)cnk_shard_peers_step_back(n, cnk_publisher_replica(n->broker->publisher), n->controller->disk.turn);
+    if (cnk_nodes_is_first(n))
+        (void)cnk_shard_peers_step_back(n, cnk_publisher_replica(n->broker->publisher), n->controller->disk.turn);
     for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;) {
         if (p->replica == NULL || p->gone) continue;
         (void)cnk_shard_peers_step_back(n, p->replica, n->controller->disk.turn);
@@ -107,15 +113,19 @@ static void measure(const cnk_nodes *n) {
 static void on_due(cnk_deadline *deadline) {
     cnk_nodes *n = &CNK_CONTAINER(deadline, cnk_controller, disk.due)->nodes;
     if (cnk_nodes_shard(n)->stopping) return;
-    const cnk_disk_state now = look(n);
-    tell(n, now);
-    measure(n);
+    look_at_port(n);
+    if (cnk_nodes_is_first(n)) {
+        tell(n, look(n));
+        measure(n);
+        cnk_shard_peers_changed(n); /* fetches the reports for the next look */
+    }
+    const uint8_t now = cnk_cluster_condition(n->cluster, n->broker->options.node_id).disk;
     if ((now == CNK_DISK_HUNG || now == CNK_DISK_FULL) && !BROKER_BUG(HANGS_ON)) step_back(n);
     cnk_controller_disk_full_look(n);
     cnk_shard_peers_after(n, deadline, LOOK_TICKS);
 }
 
-void cnk_controller_disk_watch(cnk_broker *broker) {
-    broker->nodes->controller->disk.due.fire = on_due;
-    cnk_shard_peers_after(broker->nodes, &broker->nodes->controller->disk.due, LOOK_TICKS);
+void cnk_controller_disk_watch(cnk_nodes *n) {
+    n->controller->disk.due.fire = on_due;
+    cnk_shard_peers_after(n, &n->controller->disk.due, LOOK_TICKS);
 }

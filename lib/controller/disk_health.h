@@ -1,9 +1,9 @@
-/* Hands leadership to other nodes while this node's disk hangs or is full. For shard 0's thread. */
+/* Hands leadership to other nodes while this node's disk hangs or is full. For the shard's thread. */
 #ifndef CNK_CONTROLLER_DISK_HEALTH_H
 #define CNK_CONTROLLER_DISK_HEALTH_H
 
 #include "shard/shard.h"
 
-void cnk_controller_disk_watch(cnk_broker *broker);
+void cnk_controller_disk_watch(cnk_nodes *nodes);
 
 #endif

@@ -8,7 +8,7 @@
  *
  * Old metadata may not know a new partner yet, which looks the same. So it counts only once it is current.
  *
- * Owner: shard 0's thread. */
+ * Owner: the shard's thread. */
 #include "controller/controller.h"
 #include "controller/forced_reconfig.h"
 #include "shard/peers.h"
@@ -50,7 +50,7 @@ static void tell_stranded(cnk_nodes *n, size_t count) {
 void cnk_controller_forced_reconfig_look(cnk_nodes *n) {
     const cnk_broker_options *o = &n->broker->options;
     const bool current =
-        n->controller->pairs.member != 0 && cnk_shard_metadata_current(n->broker, &n->controller->pairs.since);
+        n->controller->pairs.member != 0 && cnk_shard_metadata_current(n->shard, &n->controller->pairs.since);
     const cnk_partition *p;
     uint64_t next = 0;
     size_t alone = 0, stranded = 0;
@@ -67,7 +67,7 @@ void cnk_controller_forced_reconfig_look(cnk_nodes *n) {
     tell_stranded(n, stranded);
     n->controller->pairs.member = next;
     n->controller->pairs.since = 0;
-    if (next != 0) (void)cnk_shard_metadata_current(n->broker, &n->controller->pairs.since);
+    if (next != 0) (void)cnk_shard_metadata_current(n->shard, &n->controller->pairs.since);
     if (alone > 0)
         cnk_shard_notice(cnk_nodes_shard(n), 0, "partitions that go on with one of their two replicas: %zu", alone);
 }

@@ -1,4 +1,4 @@
-/* Lets one of two voters go on when the other is gone for good. For shard 0's thread. */
+/* Lets one of two voters go on when the other is gone for good. For the shard's thread. */
 #ifndef CNK_CONTROLLER_FORCED_RECONFIG_H
 #define CNK_CONTROLLER_FORCED_RECONFIG_H
 

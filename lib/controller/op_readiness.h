@@ -2,6 +2,7 @@
 #ifndef CNK_CONTROLLER_OP_READINESS_H
 #define CNK_CONTROLLER_OP_READINESS_H
 
+#include "base/map.h"
 #include "shard/context.h"
 
 /* True from the first moment at which all replicas here were in sync. Always true on a single node. */
@@ -10,6 +11,8 @@ bool cnk_broker_is_removed(const cnk_broker *broker); /* this node leaves, and h
 
 /* Would the metadata, or the partition, lack a majority in sync without this node? Never if it has one replica. */
 bool cnk_broker_metadata_blocks_stop(const cnk_broker *broker);
-bool cnk_broker_partition_blocks_stop(const cnk_broker *broker, const cnk_meta_partition *partition);
+/* Asks all shards. `done` gets the streams of the blocking partitions as keys, or NULL without memory. It comes
+ * later, unless this fails with ENOMEM or ESHUTDOWN. */
+int cnk_broker_partitions_block_stop(cnk_broker *broker, void (*done)(void *arg, const cnk_map *blocking), void *arg);
 
 #endif

@@ -1,10 +1,11 @@
 /* Leaders go home: the first of a partition's replicas is to lead it, so that all nodes have the same to do. After a failure others lead;
  * once the first one has been well for a whole round, and has all that is committed, it gets its partition back.
  *
- * Owner: shard 0's thread. */
+ * Owner: the shard's thread. */
 #include "controller/controller.h"
 #include "controller/op_nodes.h"
 #include "controller/preferred_leader.h"
+#include "shard/messages.h"
 #include "shard/peers.h"
 #include "shard/publish.h"
 
@@ -33,24 +34,41 @@ static void on_balance(cnk_deadline *deadline) {
     cnk_shard_peers_after(n, deadline, CNK_NODES_BALANCE_TICKS);
 }
 
-/* Before a stop, others take over at once, while clients are still told where to go. */
-bool cnk_broker_hand_over(cnk_broker *broker) {
-    cnk_nodes *n = broker->nodes;
+static bool hand_partitions_over(cnk_nodes *n) {
     const cnk_partition *p;
-    if (n == NULL) return false;
-    bool any = cnk_replica_hand_over(cnk_publisher_replica(broker->publisher), 0) == 0;
+    bool any = false;
     for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;)
         if (p->replica && !p->gone) any |= cnk_replica_hand_over(p->replica, 0) == 0;
     if (n->controller->balance.slot != 0) cnk_shard_deadline_clear(cnk_nodes_shard(n), &n->controller->balance);
     return any;
 }
 
-bool cnk_broker_leads(const cnk_broker *broker) {
+static bool leads_partitions(const cnk_shard *shard) {
     const cnk_partition *p;
-    if (broker->nodes == NULL) return false;
-    for (size_t it = 0; (p = cnk_map_next(&broker->shards[0].partitions, &it)) != NULL;)
+    for (size_t it = 0; (p = cnk_map_next(&shard->partitions, &it)) != NULL;)
         if (p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER) return true;
-    return cnk_replica_role_of(cnk_publisher_replica(broker->publisher)) == CNK_ROLE_LEADER;
+    return false;
+}
+
+void cnk_controller_hand_over(cnk_nodes *n) {
+    n->controller->hands_over |= hand_partitions_over(n);
+    atomic_store(&n->controller->handed_over, !n->controller->hands_over || !leads_partitions(n->shard));
+}
+
+/* Before a stop, others take over at once, while clients are still told where to go. */
+bool cnk_broker_hand_over(cnk_broker *broker) {
+    if (broker->nodes == NULL) return false;
+    const bool metadata = cnk_replica_hand_over(cnk_publisher_replica(broker->publisher), 0) == 0;
+    cnk_shard_signal_others(broker->shards, CNK_SIGNAL_HAND_OVER);
+    return hand_partitions_over(broker->nodes) || metadata || broker->shard_count > 1;
+}
+
+bool cnk_broker_leads(const cnk_broker *broker) {
+    if (broker->nodes == NULL) return false;
+    for (size_t i = 1; i < broker->shard_count; i++)
+        if (!atomic_load(&broker->shards[i].nodes->controller->handed_over)) return true;
+    return leads_partitions(broker->shards) ||
+           cnk_replica_role_of(cnk_publisher_replica(broker->publisher)) == CNK_ROLE_LEADER;
 }
 
 void cnk_controller_preferred_leader_begin(cnk_nodes *n) {

@@ -3,13 +3,15 @@
  * A node cannot catch up with a partition that has no leader. But it may only not have heard of the leader yet, so such a partition
  * is passed over after LEADERLESS_ROUNDS.
  *
- * Owner: shard 0's thread. */
+ * Owner: the shard's thread. */
 #include "controller/readiness.h"
 
+#include "base/mem.h"
 #include "controller/catch_up.h"
 #include "controller/controller.h"
 #include "controller/op_readiness.h"
 #include "shard/isr.h"
+#include "shard/messages.h"
 
 enum { LEADERLESS_ROUNDS = 5 };
 
@@ -24,21 +26,21 @@ static bool takes_part(const cnk_nodes *n, uint64_t stream) {
     return votes(n, r) && cnk_replica_leader(r) >= 0 && cnk_replica_settled(r);
 }
 
-static bool has_leader(const cnk_broker *broker, const cnk_meta_partition *p) {
-    return cnk_broker_node_up(broker, cnk_leader_of(p->leader).id);
+static bool has_leader(const cnk_nodes *n, const cnk_meta_leader *leader) {
+    return cnk_cluster_up(n->cluster, cnk_leader_of(leader).id);
 }
 
 static progress progress_of(const cnk_nodes *n) {
     const cnk_meta_image *image = cnk_nodes_shard(n)->image;
     progress all = IN_SYNC;
-    if (!n->confirmed || !takes_part(n, CNK_META_STREAM)) return BEHIND;
+    if (!n->confirmed || (cnk_nodes_is_first(n) && !takes_part(n, CNK_META_STREAM))) return BEHIND;
     for (size_t t = 0; t < image->topic_count; t++)
         for (int32_t i = 0; i < image->by_id[t]->partition_count; i++) {
             const cnk_meta_partition *p = &image->by_id[t]->partitions[i];
-            if (!cnk_shard_has(cnk_nodes_shard(n), p)) continue;
-            if (!has_leader(n->broker, p))
+            if (!cnk_nodes_owns(n, p->stream) || !cnk_shard_has(cnk_nodes_shard(n), p)) continue;
+            if (!has_leader(n, p->leader))
                 all = LEADERLESS;
-            else if (!takes_part(n, p->stream) || !cnk_broker_in_sync(n->broker, p, n->broker->options.node_id))
+            else if (!takes_part(n, p->stream) || !cnk_shard_in_sync(n->shard, p, n->broker->options.node_id))
                 return BEHIND;
         }
     return all;
@@ -53,6 +55,8 @@ void cnk_controller_readiness_round(const cnk_nodes *n) {
 }
 
 bool cnk_broker_caught_up(const cnk_broker *broker) {
+    for (size_t i = 1; broker->nodes && i < broker->shard_count; i++)
+        if (!broker->shards[i].nodes->report.caught_up) return false;
     return broker->nodes == NULL || broker->nodes->controller->caught_up.reached;
 }
 
@@ -77,6 +81,34 @@ bool cnk_broker_metadata_blocks_stop(const cnk_broker *broker) {
     return blocks_stop(broker->nodes, CNK_META_STREAM, cnk_broker_controller(broker) >= 0);
 }
 
-bool cnk_broker_partition_blocks_stop(const cnk_broker *broker, const cnk_meta_partition *p) {
-    return broker->nodes && blocks_stop(broker->nodes, p->stream, has_leader(broker, p));
+typedef struct stop_check {
+    cnk_tour tour;
+    cnk_map blocking;
+    bool failed;
+    void (*done)(void *arg, const cnk_map *blocking);
+    void *arg;
+} stop_check;
+
+static void check_shard(cnk_tour *tour, cnk_shard *shard) {
+    stop_check *c = CNK_CONTAINER(tour, stop_check, tour);
+    const cnk_partition *p;
+    for (size_t it = 0; shard->nodes && (p = cnk_map_next(&shard->partitions, &it)) != NULL;)
+        if (blocks_stop(shard->nodes, p->stream, has_leader(shard->nodes, p->leader)))
+            c->failed |= cnk_map_put(&c->blocking, p->stream, c) != 0;
+}
+
+static void checked(cnk_tour *tour) {
+    stop_check *c = CNK_CONTAINER(tour, stop_check, tour);
+    c->done(c->arg, c->failed ? NULL : &c->blocking);
+    cnk_map_free(&c->blocking);
+    cnk_free(c);
+}
+
+int cnk_broker_partitions_block_stop(cnk_broker *broker, void (*done)(void *arg, const cnk_map *blocking), void *arg) {
+    if (broker->shards[0].stopping) return CHRONIK_ESHUTDOWN;
+    stop_check *c = cnk_malloc(sizeof *c);
+    if (c == NULL) return CHRONIK_ENOMEM;
+    *c = (stop_check){.tour = {.visit = check_shard, .done = checked}, .done = done, .arg = arg};
+    cnk_shard_tour(broker->shards, &c->tour, 0, broker->shard_count);
+    return 0;
 }

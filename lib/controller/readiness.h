@@ -1,4 +1,4 @@
-/* Notes when this node has caught up. For shard 0's thread. */
+/* Notes when this node has caught up. For the shard's thread. */
 #ifndef CNK_CONTROLLER_READINESS_H
 #define CNK_CONTROLLER_READINESS_H
 

@@ -9,7 +9,7 @@
  * Only the leader says who is a member. A node that has a replica and hears of no leader asks; so it learns that it is none any more, though it was
  * away when that was decided.
  *
- * Owner: shard 0's thread. */
+ * Owner: the shard's thread. */
 #include "admin/topics.h"
 #include "base/mem.h"
 #include "controller/admission.h"
@@ -23,6 +23,7 @@
 #include "request/produce.h"
 #include "shard/features.h"
 #include "shard/isr.h"
+#include "shard/messages.h"
 #include "shard/peers.h"
 #include "shard/publish.h"
 #include "shard/rpc_client.h"
@@ -150,25 +151,42 @@ int cnk_controller_reassign_moved(cnk_nodes *n, const cnk_asked *asked, cnk_read
     return 0;
 }
 
-/* 16 topic id · i32 partition · i32 who begins anew (-1: nobody) · u8 replicas · i32 node for each */
-static void tell(cnk_nodes *n, const cnk_meta_topic *topic, int32_t partition, int32_t left) {
-    const cnk_meta_partition *p = &topic->partitions[partition];
-    const int32_t leader = cnk_broker_controller(n->broker);
+typedef struct move_news {
+    cnk_tour tour;
+    cnk_uuid topic_id;
+    int32_t partition, left;
+    cnk_meta_list replicas;
+} move_news;
+
+/* On shard 0. 16 topic id · i32 partition · i32 who begins anew (-1: nobody) · u8 replicas · i32 node for each */
+static void pass_on(cnk_tour *tour, cnk_shard *first) {
+    const move_news *m = CNK_CONTAINER(tour, move_news, tour);
+    const int32_t leader = cnk_broker_controller(first->broker);
     uint8_t bytes[128];
     cnk_writer w;
-    if (leader == n->broker->options.node_id) {
-        cnk_meta_list replicas = {.count = p->replica_count};
-        memcpy(replicas.node, p->replicas, sizeof replicas.node);
-        (void)note(n, &topic->id, partition, &replicas, left);
+    if (first->stopping) return;
+    if (leader == first->broker->options.node_id) {
+        (void)note(first->nodes, &m->topic_id, m->partition, &m->replicas, m->left);
         return;
     }
     cnk_writer_fixed(&w, bytes, sizeof bytes);
-    cnk_write_uuid(&w, &topic->id);
-    cnk_write_le32(&w, (uint32_t)partition);
-    cnk_write_le32(&w, (uint32_t)left);
-    cnk_write_u8(&w, p->replica_count);
-    for (unsigned i = 0; i < p->replica_count; i++) cnk_write_le32(&w, (uint32_t)p->replicas[i]);
-    cnk_shard_rpc_notify(n, leader, CNK_ASK_MOVED, &w); /* unless it is heard, it is told again */
+    cnk_write_uuid(&w, &m->topic_id);
+    cnk_write_le32(&w, (uint32_t)m->partition);
+    cnk_write_le32(&w, (uint32_t)m->left);
+    cnk_write_u8(&w, m->replicas.count);
+    for (unsigned i = 0; i < m->replicas.count; i++) cnk_write_le32(&w, (uint32_t)m->replicas.node[i]);
+    cnk_shard_rpc_notify(first->nodes, leader, CNK_ASK_MOVED, &w);
+}
+
+/* Unless it is heard, it is told again. */
+static void tell(cnk_nodes *n, const cnk_meta_topic *topic, int32_t partition, int32_t left) {
+    const cnk_meta_partition *p = &topic->partitions[partition];
+    move_news news = {{.visit = pass_on}, topic->id, partition, left, {.count = p->replica_count}}, *copy;
+    memcpy(news.replicas.node, p->replicas, sizeof news.replicas.node);
+    if (cnk_nodes_is_first(n))
+        pass_on(&news.tour, n->shard);
+    else if (!n->shard->stopping && (copy = cnk_memdup(&news, sizeof news)) != NULL)
+        cnk_shard_tour(n->shard, &copy->tour, 0, 1);
 }
 
 /* Producers whose batches are committed may still wait for min.insync.replicas. */
@@ -194,6 +212,7 @@ static cnk_voters without_dismissed(const cnk_nodes *n, const cnk_voters *wanted
 
 static void tend_partition(cnk_nodes *n, const cnk_meta_topic *topic, int32_t number) {
     const cnk_meta_partition *mp = &topic->partitions[number];
+    if (!cnk_nodes_owns(n, mp->stream)) return;
     cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), mp->stream);
     cnk_voters wanted;
     if (p) p->unwanted = !cnk_shard_has(cnk_nodes_shard(n), mp);
@@ -380,8 +399,10 @@ static void on_due(cnk_deadline *deadline) {
     cnk_nodes *n = &CNK_CONTAINER(deadline, cnk_controller, members)->nodes;
     const cnk_meta_image *image = cnk_meta_image_ref(cnk_nodes_shard(n)->image);
     if (!cnk_nodes_shard(n)->stopping && n->confirmed) {
-        const cnk_voters all = cnk_controller_balance_voters(n, image);
-        tend(n, cnk_publisher_replica(n->broker->publisher), &all, true);
+        if (cnk_nodes_is_first(n)) {
+            const cnk_voters all = cnk_controller_balance_voters(n, image);
+            tend(n, cnk_publisher_replica(n->broker->publisher), &all, true);
+        }
         for (size_t t = 0; t < image->topic_count; t++)
             for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) tend_partition(n, image->by_id[t], i);
         n->round++;
@@ -389,16 +410,18 @@ static void on_due(cnk_deadline *deadline) {
         ask_stale(n);
         cnk_controller_forced_reconfig_look(n);
         cnk_controller_readiness_round(n);
-        cnk_controller_balance(n);
-        cnk_controller_admission_round(n);
-        cnk_admin_topics_give_up(n->broker);
+        if (cnk_nodes_is_first(n)) {
+            cnk_controller_balance(n);
+            cnk_controller_admission_round(n);
+            cnk_admin_topics_give_up(n->broker);
+        }
     }
     cnk_meta_image_unref((cnk_meta_image *)(uintptr_t)image);
     if (!cnk_nodes_shard(n)->stopping) again(n);
 }
 
-void cnk_controller_reassign_open(cnk_broker *broker) {
-    broker->nodes->controller->members.fire = on_due;
-    broker->nodes->controller->acknowledged = answer_producers;
-    again(broker->nodes);
+void cnk_controller_reassign_open(cnk_nodes *n) {
+    n->controller->members.fire = on_due;
+    n->controller->acknowledged = answer_producers;
+    again(n);
 }

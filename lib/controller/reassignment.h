@@ -1,10 +1,10 @@
-/* Gives partitions the members that the metadata assigns to them. For shard 0's thread. */
+/* Gives partitions the members that the metadata assigns to them. For the shard's thread. */
 #ifndef CNK_CONTROLLER_REASSIGNMENT_H
 #define CNK_CONTROLLER_REASSIGNMENT_H
 
 #include "shard/peers.h"
 
-void cnk_controller_reassign_open(cnk_broker *broker); /* partitions get the members that they are to have */
+void cnk_controller_reassign_open(cnk_nodes *nodes); /* partitions get the members that they are to have */
 
 /* Requests of joining nodes, which broker/remote.c passes on. */
 int cnk_controller_reassign_join(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);

@@ -13,7 +13,7 @@
  *
  * Nothing of this is written down. After a restart the damage is found again.
  *
- * Owner: shard 0's thread. */
+ * Owner: the shard's thread. */
 #include "controller/controller.h"
 #include "controller/repair.h"
 #include "shard/damage.h"
@@ -71,6 +71,7 @@ static bool is_over(cnk_nodes *n, cnk_damage *d, const cnk_partition *p) {
         cnk_shard_notice(p->shard, 0, "partition %d of topic %s is repaired: it was copied from another node",
                          (int)p->number, topic->name);
     n->damage.repaired++;
+    atomic_store(&p->leader->damage_stays, false);
     return true;
 }
 
@@ -81,7 +82,8 @@ static void ask_tier(cnk_nodes *n) {
     const uint64_t found = tier ? cnk_tier_damage_count(tier) : 0;
     if (found == n->damage.tier_found) return;
     n->damage.tier_found = found;
-    if (cnk_tier_stream_damaged(tier, CNK_META_STREAM)) cnk_shard_damage_found(n->broker, CNK_META_STREAM);
+    if (cnk_nodes_is_first(n) && cnk_tier_stream_damaged(tier, CNK_META_STREAM))
+        cnk_shard_damage_found(n->broker, CNK_META_STREAM);
     for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;)
         if (p->replica && cnk_tier_stream_damaged(tier, p->stream)) cnk_shard_damage_found(n->broker, p->stream);
 }
@@ -108,7 +110,7 @@ static void on_due(cnk_deadline *deadline) {
     }
 }
 
-void cnk_controller_repair_open(cnk_broker *broker) {
-    broker->nodes->damage.due.fire = on_due;
-    cnk_shard_peers_after(broker->nodes, &broker->nodes->damage.due, CNK_NODES_MEMBERS_TICKS);
+void cnk_controller_repair_open(cnk_nodes *n) {
+    n->damage.due.fire = on_due;
+    cnk_shard_peers_after(n, &n->damage.due, CNK_NODES_MEMBERS_TICKS);
 }

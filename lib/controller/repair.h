@@ -1,9 +1,9 @@
-/* Replaces damaged replicas. For shard 0's thread. */
+/* Replaces damaged replicas. For the shard's thread. */
 #ifndef CNK_CONTROLLER_REPAIR_H
 #define CNK_CONTROLLER_REPAIR_H
 
 #include "shard/shard.h"
 
-void cnk_controller_repair_open(cnk_broker *broker);
+void cnk_controller_repair_open(cnk_nodes *nodes);
 
 #endif

@@ -5,7 +5,7 @@
  * Nobody else reads a follower's old records. What is found is noted for repair.c. Records in the object store are left out: all replicas
  * share those. Nothing is written down, so the first pass after a start comes at a random time within the interval.
  *
- * Owner: shard 0's thread; the job reads. */
+ * Owner: the shard's thread; the job reads. */
 #include "controller/catch_up.h"
 #include "controller/controller.h"
 #include "controller/scrub.h"
@@ -14,7 +14,7 @@
 
 #define MS UINT64_C(1000000)
 #define PIECE_BYTES (1u << 20)
-#define PAUSE_TICKS 1u /* after each piece: 20 MiB/s at most */
+#define PAUSE_TICKS 1u /* after each piece, for each shard: 20 MiB/s at most */
 
 static void on_due(cnk_deadline *deadline);
 
@@ -23,13 +23,13 @@ static void wait_ms(cnk_nodes *n, uint64_t ms) {
     (void)cnk_shard_deadline_set(shard, &n->controller->scrub.due, cnk_shard_now_ns(shard) + ms * MS);
 }
 
-void cnk_controller_scrub_open(cnk_broker *broker) {
-    const chronik_io *io = broker->io;
+void cnk_controller_scrub_open(cnk_nodes *n) {
+    const chronik_io *io = n->broker->io;
     uint64_t any;
-    if (broker->options.scrub_ms <= 0 || broker->options.tier == NULL) return;
+    if (n->broker->options.scrub_ms <= 0 || n->broker->options.tier == NULL) return;
     io->entropy(io->entropy_self, &any, sizeof any);
-    broker->nodes->controller->scrub.due.fire = on_due;
-    wait_ms(broker->nodes, any % (uint64_t)broker->options.scrub_ms);
+    n->controller->scrub.due.fire = on_due;
+    wait_ms(n, any % (uint64_t)n->broker->options.scrub_ms);
 }
 
 /* From `index` on: the first entry that is in a pack of this node. 0: there is none, or no other replica could help. */
@@ -70,7 +70,8 @@ static void read_done(chronik_job *job) {
     n->scrubbed += n->controller->scrub.read_bytes;
     if (twice && r) (void)cnk_shard_damage_of_entries(n, r, n->controller->scrub.next, n->controller->scrub.code);
     if (twice) n->controller->scrub.next = UINT64_MAX;
-    if (!shard->stopping) cnk_shard_peers_after(n, &n->controller->scrub.due, PAUSE_TICKS);
+    if (!shard->stopping)
+        cnk_shard_peers_after(n, &n->controller->scrub.due, PAUSE_TICKS * (uint32_t)n->broker->shard_count);
     cnk_shard_release(shard);
 }
 

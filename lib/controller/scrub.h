@@ -1,9 +1,9 @@
-/* Reads all replicas periodically, to find damage. For shard 0's thread. */
+/* Reads all replicas periodically, to find damage. For the shard's thread. */
 #ifndef CNK_CONTROLLER_SCRUB_H
 #define CNK_CONTROLLER_SCRUB_H
 
 #include "shard/shard.h"
 
-void cnk_controller_scrub_open(cnk_broker *broker);
+void cnk_controller_scrub_open(cnk_nodes *nodes);
 
 #endif

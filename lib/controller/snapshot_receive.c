@@ -12,7 +12,7 @@
  * whole, so that a leader and this node alone are enough. Then it retires: a new partition takes the copy, and drops the old stream once the copy
  * would outlive a crash.
  *
- * Owner: shard 0's thread. */
+ * Owner: the shard's thread. */
 #include "base/mem.h"
 #include "cluster/frame.h"
 #include "controller/controller.h"
@@ -62,7 +62,7 @@ static copy *find(const cnk_nodes *n, uint64_t stream) {
 static void end(copy *c, bool whole) {
     if (c->name != 0 && !whole) cnk_replica_copy_dropped(cnk_nodes_shard(c->nodes)->replicas, c->name);
     cnk_list_remove(&c->node);
-    c->nodes->controller->copy_count--;
+    atomic_fetch_sub(&cnk_controller_shared(c->nodes)->copies, 1);
     cnk_free(c->state);
     cnk_free(c->rows);
     cnk_writer_free(&c->bytes);
@@ -79,11 +79,11 @@ void cnk_controller_snapshots_free(cnk_nodes *n) {
 }
 
 bool cnk_controller_snapshot_renews(const cnk_broker *broker, uint64_t stream) {
-    return broker->nodes && cnk_map_get(&broker->nodes->controller->retired, stream) != NULL;
+    return broker->nodes && cnk_map_get(&cnk_nodes_of(broker, stream)->controller->retired, stream) != NULL;
 }
 
 int cnk_controller_snapshot_forget(const cnk_partition *p) {
-    cnk_nodes *n = p->shard->broker->nodes;
+    cnk_nodes *n = p->shard->nodes;
     if (n == NULL) return 0;
     cnk_wal_stream *retired = cnk_map_get(&n->controller->retired, p->stream);
     const int rc = retired ? cnk_replica_drop_left(p->shard->replicas, retired) : 0;
@@ -137,7 +137,7 @@ static void create(copy *c) {
 }
 
 int cnk_controller_snapshot_succeed(const cnk_partition *p) {
-    cnk_nodes *n = p->shard->broker->nodes;
+    cnk_nodes *n = p->shard->nodes;
     cnk_wal_stream *retired = n ? cnk_map_get(&n->controller->retired, p->stream) : NULL;
     const int rc = retired ? cnk_replica_succeed(p->replica, retired) : 0;
     if (retired && rc == 0) cnk_map_remove(&n->controller->retired, p->stream);
@@ -226,7 +226,7 @@ static void ask_entries(copy *c) {
     cnk_write_le64(&w, c->next);
     cnk_write_le64(&w, c->origin.last_index);
     asks(c, on_entries);
-    if (cnk_cluster_ask(c->nodes->cluster, c->from, CNK_ASK_ENTRIES, &w, &c->call) != 0)
+    if (cnk_cluster_ask_about(c->nodes->cluster, c->from, c->stream, CNK_ASK_ENTRIES, &w, &c->call) != 0)
         on_entries(&c->call, CHRONIK_ECLOSED, cnk_reader_of(NULL, 0));
 }
 
@@ -292,21 +292,24 @@ static void look_at(copy *c) {
 
 /* NULL: not now. */
 static copy *copy_new(cnk_partition *p, int32_t from) {
-    cnk_nodes *n = p->shard->broker->nodes;
-    copy *c = n->controller->copy_count < COPIES_MAX ? cnk_calloc(1, sizeof *c) : NULL;
-    if (c == NULL) return NULL;
+    cnk_nodes *n = p->shard->nodes;
+    atomic_size_t *copies = &cnk_controller_shared(n)->copies;
+    copy *c = atomic_fetch_add(copies, 1) < COPIES_MAX ? cnk_calloc(1, sizeof *c) : NULL;
+    if (c == NULL) {
+        atomic_fetch_sub(copies, 1);
+        return NULL;
+    }
     c->nodes = n;
     c->p = p;
     c->stream = p->stream;
     c->from = from;
     cnk_writer_growing(&c->bytes, 0);
     cnk_list_push_back(&n->controller->copies, &c->node);
-    n->controller->copy_count++;
     return c;
 }
 
 int cnk_controller_snapshot_install(cnk_partition *p) {
-    cnk_nodes *n = p->shard->broker->nodes;
+    cnk_nodes *n = p->shard->nodes;
     copy *c = find(n, p->stream);
     if (c && c->whole) {
         c->p = p;
@@ -315,7 +318,7 @@ int cnk_controller_snapshot_install(cnk_partition *p) {
     }
     if (c) look_at(c);
     const int32_t leader = cnk_leader_of(p->leader).id;
-    if (find(n, p->stream) || leader < 0 || !cnk_broker_node_up(n->broker, leader)) return CHRONIK_EAGAIN;
+    if (find(n, p->stream) || leader < 0 || !cnk_cluster_up(n->cluster, leader)) return CHRONIK_EAGAIN;
     c = copy_new(p, leader);
     if (c == NULL) return CHRONIK_EAGAIN;
     asks(c, on_joined);
@@ -331,7 +334,7 @@ int cnk_controller_snapshot_renew_asked(cnk_nodes *n, const cnk_asked *asked, cn
     const uint64_t stream = cnk_read_le64(&question), has = cnk_read_le64(&question);
     cnk_partition *p = cnk_shard_partition(shard, stream);
     if (question.error != 0) return CHRONIK_EPROTO;
-    if (stream == CNK_META_STREAM) cnk_controller_meta_repair_asked(n, asked->from, has);
+    if (stream == CNK_META_STREAM && cnk_nodes_is_first(n)) cnk_controller_meta_repair_asked(n, asked->from, has);
     const bool full = cnk_cluster_full(n->cluster, n->broker->options.node_id);
     if (p && !p->gone && p->replica && !full && !cnk_list_linked(&p->starting_node) &&
         cnk_replica_commit_index(p->replica) <= has) {
@@ -359,7 +362,7 @@ static int retire(copy *c) {
 }
 
 int cnk_controller_snapshot_renew(cnk_partition *p) {
-    copy *c = find(p->shard->broker->nodes, p->stream);
+    copy *c = find(p->shard->nodes, p->stream);
     if (c && c->whole) return retire(c);
     if (c == NULL && p->renew.from < 0) return CHRONIK_ECANCELED;
     if (c) {

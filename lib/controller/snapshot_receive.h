@@ -1,4 +1,4 @@
-/* Installs a snapshot of the leader's replica. For shard 0's thread. */
+/* Installs a snapshot of the leader's replica. For the shard's thread. */
 #ifndef CNK_CONTROLLER_SNAPSHOT_RECEIVE_H
 #define CNK_CONTROLLER_SNAPSHOT_RECEIVE_H
 

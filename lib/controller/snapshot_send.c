@@ -1,7 +1,7 @@
 /* What a joining node gets of a partition that this one leads: the state, and the entries that it stands on, out of packs and out of the log.
  * snapshot_receive.c has the other side. Before a damaged replica is deleted, the same entries are read once without being sent: a check.
  *
- * Owner: shard 0's thread; the job reads. */
+ * Owner: the shard's thread; the job reads. */
 #include "base/mem.h"
 #include "cluster/frame.h"
 #include "controller/catch_up.h"
@@ -103,15 +103,20 @@ int64_t cnk_controller_snapshot_throttle(const cnk_nodes *n) {
 /* Kafka's throttle counts at all times. Without one, copies have all of the disk while nobody produces. */
 static void pay(cnk_nodes *n, uint64_t bytes) {
     cnk_shard *shard = cnk_nodes_shard(n);
-    const uint64_t now = cnk_shard_now_ns(shard), produced = cnk_counter_get(&shard->stats.produce_bytes);
+    const uint64_t now = cnk_shard_now_ns(shard);
+    uint64_t produced = 0;
+    for (size_t i = 0; i < n->broker->shard_count; i++)
+        produced += cnk_counter_get(&n->broker->shards[i].stats.produce_bytes);
     if (produced != n->controller->given.produced) n->controller->given.produced_ns = now;
     n->controller->given.produced = produced;
     const bool busy = produced > 0 && now - n->controller->given.produced_ns < SECOND_NS;
     int64_t rate = cnk_controller_snapshot_throttle(n);
     if (rate == INT64_MAX && busy) rate = RATE_BYTES;
     if (rate < RATE_BYTES_MIN) rate = RATE_BYTES_MIN;
-    n->controller->given.free_ns =
-        (n->controller->given.free_ns > now ? n->controller->given.free_ns : now) + bytes * SECOND_NS / (uint64_t)rate;
+    _Atomic uint64_t *free_ns = &cnk_controller_shared(n)->copies_free_ns;
+    uint64_t was = atomic_load(free_ns);
+    if (was < now) atomic_compare_exchange_strong(free_ns, &was, now); /* else another shard has just done so */
+    atomic_fetch_add(free_ns, bytes * SECOND_NS / (uint64_t)rate);
 }
 
 static void send_entries(giving *g) {
@@ -211,7 +216,8 @@ int cnk_controller_snapshot_send_entries(cnk_nodes *n, const cnk_asked *asked, c
     g.term = cnk_read_le32(&question);
     g.index = cnk_read_le64(&question);
     g.last = cnk_read_le64(&question);
-    if (n->controller->given.free_ns > cnk_shard_now_ns(cnk_nodes_shard(n)) + BURST_NS) return CHRONIK_EAGAIN;
+    if (cnk_controller_shared(n)->copies_free_ns > cnk_shard_now_ns(cnk_nodes_shard(n)) + BURST_NS)
+        return CHRONIK_EAGAIN;
     return read_begin(question.error ? NULL : cnk_controller_replica(n, g.stream), &g);
 }
 

@@ -1,5 +1,5 @@
 /* Sends a snapshot of a replica that this node leads. broker/remote.c passes the requests on.
- * For shard 0's thread. */
+ * For the shard's thread. */
 #ifndef CNK_CONTROLLER_SNAPSHOT_SEND_H
 #define CNK_CONTROLLER_SNAPSHOT_SEND_H
 

@@ -106,23 +106,22 @@ static void on_answer(cnk_cluster_call *answered, int code, cnk_reader r) {
 /* This node is the first survivor. `body` may be NULL. */
 static void ask(recovery *x, cnk_unclean_step step, const cnk_writer *body) {
     const cnk_node_set *all = &x->question.survivors;
-    cnk_writer question, own;
+    cnk_writer question;
     cnk_writer_growing(&question, 0);
-    cnk_writer_growing(&own, 0);
     x->question.step = (uint8_t)step;
     cnk_controller_unclean_question_write(&question, &x->question);
     if (body) cnk_write_bytes(&question, body->data, body->len);
     if (body && body->error) question.error = body->error;
     x->open = all->count;
     int rc = question.error ? question.error
-                            : cnk_controller_unclean_answer(x->nodes, cnk_reader_of(question.data, question.len), &own);
-    on_answer(&x->calls[0].call, rc, cnk_reader_of(own.data, own.error ? 0 : own.len));
+                            : cnk_controller_unclean_ask_self(x->nodes, cnk_reader_of(question.data, question.len),
+                                                              &x->calls[0].call);
+    if (rc != 0) on_answer(&x->calls[0].call, rc, cnk_reader_of(NULL, 0));
     for (size_t i = 1; i < all->count && x->code == 0; i++) {
         rc = cnk_cluster_ask(x->nodes->cluster, all->voter[i].node, CNK_ASK_UNCLEAN, &question, &x->calls[i].call);
         if (rc != 0) on_answer(&x->calls[i].call, rc, cnk_reader_of(NULL, 0));
     }
     cnk_writer_free(&question);
-    cnk_writer_free(&own);
 }
 
 static void survey(recovery *x) {

@@ -8,7 +8,7 @@
  * A question, little-endian: u8 step · u64 id of the recovery (0: only a plan) · u8 lost nodes, each i32 · the survivors as a set
  * · the step's body. A set: u8 count, each: i32 node · 16 directory. An answer with an error may have a sentence.
  *
- * Owner: shard 0's thread. */
+ * Owner: shard 0's thread. A survivor's answer tours its other shards. */
 #ifndef CNK_CONTROLLER_UNCLEAN_H
 #define CNK_CONTROLLER_UNCLEAN_H
 
@@ -70,7 +70,9 @@ cnk_node_set cnk_controller_unclean_set_read(cnk_reader *r);
 int cnk_controller_unclean_set_find(const cnk_node_set *set, const cnk_voter *who); /* its place, or -1 */
 void cnk_controller_unclean_set_add(cnk_node_set *set, const cnk_voter *who);
 
-void cnk_controller_survey_write(const cnk_nodes *nodes, const cnk_unclean_question *question, cnk_writer *answer);
+/* Adds the shard's replicas to the answer, and their lost members to the set. Shard 0 comes first. */
+void cnk_controller_survey_write(const cnk_nodes *nodes, const cnk_unclean_question *question, cnk_node_set *lost,
+                                 cnk_writer *answer);
 int cnk_controller_survey_add(cnk_survey *survey, size_t survivor, size_t survivor_count,
                               cnk_reader *answer); /* EPROTO, ENOMEM */
 int cnk_controller_survey_judge(cnk_survey *survey,
@@ -83,7 +85,8 @@ void cnk_controller_survey_clear(cnk_survey *survey);
 
 void cnk_controller_unclean_question_write(cnk_writer *w, const cnk_unclean_question *question);
 void cnk_controller_unclean_order_write(cnk_writer *w, const cnk_unclean_order *order);
-int cnk_controller_unclean_answer(cnk_nodes *nodes, cnk_reader question, cnk_writer *answer);
+/* Asks this node. `call` is as for cnk_cluster_ask, but may be done from inside. 0 or ENOMEM. */
+int cnk_controller_unclean_ask_self(cnk_nodes *nodes, cnk_reader question, cnk_cluster_call *call);
 int cnk_controller_unclean_asked(cnk_nodes *nodes, const cnk_asked *asked,
                                  cnk_reader question); /* for broker/remote.c */
 
@@ -100,7 +103,7 @@ int cnk_controller_hanging_add(cnk_hanging *hanging, cnk_reader answer);
 void cnk_controller_hanging_write_known(const cnk_nodes *nodes, cnk_writer *answer); /* the answer to KNOWN */
 int cnk_controller_hanging_remove(cnk_hanging *hanging, cnk_reader answer);
 void cnk_controller_hanging_write(const cnk_hanging *hanging, cnk_writer *question);
-int cnk_controller_hanging_abort(cnk_nodes *nodes, cnk_reader question, cnk_writer *answer); /* answer: u32 aborted */
+int cnk_controller_hanging_abort(cnk_nodes *nodes, cnk_reader question, uint32_t *aborted); /* answer: that count */
 void cnk_controller_hanging_clear(cnk_hanging *hanging);
 
 void cnk_controller_unclean_stop(cnk_broker *broker); /* ends the recovery that this node drives */

@@ -5,7 +5,7 @@
  * offset · i64 time of its last record · its new and its old voters, each: u8 count · the survivors among them, as bits: a u16 for
  * every 16 survivors.
  *
- * Owner: shard 0's thread. */
+ * Owner: each shard's thread for its replicas; shard 0's for the verdicts. */
 #include <stdlib.h>
 
 #include "base/mem.h"
@@ -129,21 +129,21 @@ static surveyed describe(const cnk_nodes *n, const cnk_replica *r) {
     return s;
 }
 
-void cnk_controller_survey_write(const cnk_nodes *n, const cnk_unclean_question *q, cnk_writer *w) {
+void cnk_controller_survey_write(const cnk_nodes *n, const cnk_unclean_question *q, cnk_node_set *lost, cnk_writer *w) {
     const cnk_shard *shard = cnk_nodes_shard(n);
     const cnk_partition *p;
-    cnk_node_set lost = {.count = 0};
-    for (size_t i = 0; i < q->lost.count; i++) {
+    for (size_t i = 0; shard->index == 0 && i < q->lost.count; i++) {
         const cnk_meta_node *node = cnk_meta_node_find(cnk_nodes_head(n), q->lost.node[i]);
         if (node && cnk_controller_unclean_set_find(&q->survivors, &node->who) < 0)
-            cnk_controller_unclean_set_add(&lost, &node->who);
+            cnk_controller_unclean_set_add(lost, &node->who);
     }
-    cnk_write_u8(w, n->confirmed);
-    cnk_write_u8(w, shard->image->dismissed.id == q->id);
+    if (shard->index == 0) cnk_write_bytes(w, (const uint8_t[]){1, 1}, 2); /* unless a shard says otherwise */
+    if (w->error == 0 && !n->confirmed) w->data[0] = 0;
+    if (w->error == 0 && shard->image->dismissed.id != q->id) w->data[1] = 0;
     for (const cnk_replica *r = NULL; (r = cnk_replica_shard_next(shard->replicas, r)) != NULL;) {
         if (cnk_replica_is_new(r)) continue;
         surveyed s = describe(n, r);
-        count_voters(&s, cnk_replica_config_of(r), &q->survivors, &lost);
+        count_voters(&s, cnk_replica_config_of(r), &q->survivors, lost);
         write_replica(w, q->survivors.count, &s);
     }
     for (size_t it = 0; (p = cnk_map_next(&shard->partitions, &it)) != NULL;) {
@@ -154,8 +154,6 @@ void cnk_controller_survey_write(const cnk_nodes *n, const cnk_unclean_question 
             &(surveyed){
                 .stream = p->stream, .flags = BROKEN | (renews ? CHANGES : 0), .end_offset = -1, .newest_ms = -1});
     }
-    cnk_write_le64(w, 0);
-    cnk_controller_unclean_set_write(w, &lost);
 }
 
 /* ---- the driver's verdicts ------------------------------------------------------------------------------------------ */

@@ -1,15 +1,18 @@
 /* A survivor's part in an unclean recovery. It checks each question against its own view of the nodes, and carries out the orders that
  * name it. An order that does not fit the replica any more is passed over: the next survey shows that.
  *
- * Owner: shard 0's thread. */
+ * Shard 0 checks, and does its part. Then the step tours the other shards. Tours keep their order, so a survey sees all that
+ * an earlier claim has done. */
 #include <stdio.h>
 
 #include "backup/backup.h"
+#include "base/mem.h"
 #include "controller/catch_up.h"
 #include "controller/controller.h"
 #include "controller/snapshot_receive.h"
 #include "controller/unclean.h"
 #include "meta/machine_topic.h"
+#include "shard/messages.h"
 #include "shard/peers.h"
 #include "shard/publish.h"
 
@@ -182,7 +185,8 @@ static int recover_partitions(const cnk_nodes *n, const cnk_unclean_question *q,
     int rc = 0;
     cnk_meta_command_init(&command);
     for (cnk_unclean_order o; rc == 0 && read_order(&r, &o);) {
-        if (o.last_index == 0 && cnk_broker_controller(n->broker) == self) placed |= place(n, &o, &command);
+        if (o.last_index == 0 && cnk_nodes_is_first(n) && cnk_broker_controller(n->broker) == self)
+            placed |= place(n, &o, &command);
         if (o.node == self) rc = recover_partition(n, q, &o);
         if (rc == CHRONIK_EAGAIN) rc = 0;
     }
@@ -193,44 +197,106 @@ static int recover_partitions(const cnk_nodes *n, const cnk_unclean_question *q,
 
 /* ---- questions ------------------------------------------------------------------------------------------------------ */
 
-static int carry_out(cnk_nodes *n, const cnk_unclean_question *q, cnk_reader body, cnk_writer *answer) {
+typedef struct task {
+    cnk_tour tour;
+    cnk_nodes *nodes;
+    cnk_asked asked; /* from -1: this node */
+    cnk_list calls;  /* this node's call, unless the driver has ended */
+    cnk_unclean_question question;
+    cnk_reader body;
+    int code;
+    cnk_writer answer, open_txns;
+    cnk_node_set lost;
+    uint32_t aborted;
+    uint8_t bytes[]; /* of the question */
+} task;
+
+static int carry_out(cnk_nodes *n, task *t) {
+    const cnk_unclean_question *q = &t->question;
     switch (q->step) {
-    case CNK_UNCLEAN_CLAIM: cnk_write_uuid(answer, &n->broker->options.directory_id); return 0;
+    case CNK_UNCLEAN_CLAIM:
+        if (cnk_nodes_is_first(n)) cnk_write_uuid(&t->answer, &n->broker->options.directory_id);
+        return 0;
     case CNK_UNCLEAN_SURVEY:
-        cnk_controller_survey_write(n, q, answer);
-        return cnk_controller_hanging_write_open(n, answer);
-    case CNK_UNCLEAN_DISMISS: return dismiss(n, q, body);
-    case CNK_UNCLEAN_FORCE: return recover_partitions(n, q, body);
-    case CNK_UNCLEAN_KNOWN: cnk_controller_hanging_write_known(n, answer); return 0;
-    case CNK_UNCLEAN_ABORT: return cnk_controller_hanging_abort(n, body, answer);
+        cnk_controller_survey_write(n, q, &t->lost, &t->answer);
+        return cnk_controller_hanging_write_open(n, &t->open_txns);
+    case CNK_UNCLEAN_DISMISS: return cnk_nodes_is_first(n) ? dismiss(n, q, t->body) : 0;
+    case CNK_UNCLEAN_FORCE: return recover_partitions(n, q, t->body);
+    case CNK_UNCLEAN_KNOWN: cnk_controller_hanging_write_known(n, &t->answer); return 0;
+    case CNK_UNCLEAN_ABORT: return cnk_controller_hanging_abort(n, t->body, &t->aborted);
     default: return CHRONIK_EUNSUPPORTED;
     }
 }
 
-int cnk_controller_unclean_answer(cnk_nodes *n, cnk_reader r, cnk_writer *answer) {
+static void visit(cnk_tour *tour, cnk_shard *shard) {
+    task *t = CNK_CONTAINER(tour, task, tour);
+    if (t->code != 0) return;
+    const int rc = shard->stopping ? CHRONIK_ESHUTDOWN : carry_out(shard->nodes, t);
+    if (rc == 0 || rc == CHRONIK_EAGAIN) return;
+    t->code = rc;
+    t->answer.len = 0;
+    if (rc == CHRONIK_ENOSPC)
+        (void)refuse(&t->answer, rc, shard->broker->options.node_id,
+                     "has a full disk. Free some space there, and run the command again");
+}
+
+static void finish(cnk_tour *tour) {
+    task *t = CNK_CONTAINER(tour, task, tour);
+    cnk_writer *w = &t->answer;
+    if (t->code == 0 && t->question.step == CNK_UNCLEAN_SURVEY) {
+        cnk_write_le64(w, 0);
+        cnk_controller_unclean_set_write(w, &t->lost);
+        cnk_write_bytes(w, t->open_txns.data, t->open_txns.len);
+        if (t->open_txns.error != 0) w->error = t->open_txns.error;
+    }
+    if (t->code == 0 && t->question.step == CNK_UNCLEAN_ABORT) cnk_write_le32(w, t->aborted);
+    if (t->asked.from >= 0) cnk_cluster_answer(t->nodes->cluster, &t->asked, t->code, w);
+    if (!cnk_list_empty(&t->calls)) {
+        cnk_cluster_call *call = CNK_CONTAINER(cnk_list_pop_front(&t->calls), cnk_cluster_call, node);
+        call->done(call, t->code ? t->code : w->error, cnk_reader_of(w->data, w->error ? 0 : w->len));
+    }
+    cnk_writer_free(w);
+    cnk_writer_free(&t->open_txns);
+    cnk_free(t);
+}
+
+static int check(cnk_nodes *n, const cnk_unclean_question *q, cnk_writer *answer) {
     const int32_t self = n->broker->options.node_id;
-    const cnk_unclean_question q = read_question(&r);
-    if (r.error != 0 || (q.id == 0 && q.step > CNK_UNCLEAN_SURVEY)) return CHRONIK_EPROTO;
+    if (q->id == 0 && q->step > CNK_UNCLEAN_SURVEY) return CHRONIK_EPROTO;
     if (cnk_nodes_shard(n)->fenced) return refuse(answer, CHRONIK_EINVAL, self, "is fenced. Its log says why");
-    int rc = check_nodes(n, &q, answer);
+    const int rc = check_nodes(n, q, answer);
     if (rc != 0) return rc;
-    if (q.id != 0 && q.step == CNK_UNCLEAN_CLAIM) n->controller->unclean.claim = q.id;
-    if (q.id != 0 && q.id != n->controller->unclean.claim)
-        return refuse(answer, CHRONIK_EBUSY, self,
-                      "has restarted, or takes part in another recovery. Run the command again");
-    rc = carry_out(n, &q, r, answer);
-    if (rc == 0 || rc == CHRONIK_EAGAIN) return answer->error;
-    answer->len = 0;
-    return rc != CHRONIK_ENOSPC
-               ? rc
-               : refuse(answer, rc, self, "has a full disk. Free some space there, and run the command again");
+    if (q->id != 0 && q->step == CNK_UNCLEAN_CLAIM) n->controller->unclean.claim = q->id;
+    if (q->id == 0 || q->id == n->controller->unclean.claim) return 0;
+    return refuse(answer, CHRONIK_EBUSY, self,
+                  "has restarted, or takes part in another recovery. Run the command again");
+}
+
+static int begin(cnk_nodes *n, const cnk_asked *asked, cnk_reader question, cnk_cluster_call *call) {
+    const size_t len = cnk_reader_left(&question);
+    task *t = cnk_malloc(sizeof *t + len);
+    if (t == NULL) return CHRONIK_ENOMEM;
+    *t = (task){.tour = {.visit = visit, .done = finish}, .nodes = n, .asked = *asked};
+    if (len > 0) memcpy(t->bytes, question.p, len);
+    cnk_list_init(&t->calls);
+    if (call) cnk_list_push_back(&t->calls, &call->node);
+    cnk_writer_growing(&t->answer, 0);
+    cnk_writer_growing(&t->open_txns, 0);
+    t->body = cnk_reader_of(t->bytes, len);
+    t->question = read_question(&t->body);
+    t->code = t->body.error ? CHRONIK_EPROTO : check(n, &t->question, &t->answer);
+    visit(&t->tour, n->shard);
+    if (t->code == 0 && n->broker->shard_count > 1)
+        cnk_shard_tour(n->shard, &t->tour, 1, n->broker->shard_count);
+    else
+        finish(&t->tour);
+    return 0;
+}
+
+int cnk_controller_unclean_ask_self(cnk_nodes *n, cnk_reader question, cnk_cluster_call *call) {
+    return begin(n, &(cnk_asked){.from = -1}, question, call);
 }
 
 int cnk_controller_unclean_asked(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
-    cnk_writer answer;
-    cnk_writer_growing(&answer, 0);
-    const int rc = cnk_controller_unclean_answer(n, question, &answer);
-    cnk_cluster_answer(n->cluster, asked, rc, &answer);
-    cnk_writer_free(&answer);
-    return 0;
+    return begin(n, asked, question, NULL);
 }

@@ -8,7 +8,7 @@
  * A row: u64 stream · i64 producer id · i16 epoch · i64 first offset · i32 next sequence. In the answer to KNOWN, producer id -1 says
  * that the stream's coordinator has answered.
  *
- * Owner: shard 0's thread. */
+ * Owner: each shard's thread for its partitions; shard 0's for the driver. */
 #include <stdlib.h>
 
 #include "base/mem.h"
@@ -115,14 +115,12 @@ static int abort_one(cnk_partition *p, const row *t) {
     return rc;
 }
 
-int cnk_controller_hanging_abort(cnk_nodes *n, cnk_reader r, cnk_writer *answer) {
-    uint32_t aborted = 0;
+int cnk_controller_hanging_abort(cnk_nodes *n, cnk_reader r, uint32_t *aborted) {
     for (row t; read_row(&r, &t);) {
         const int rc = abort_one(cnk_shard_partition(cnk_nodes_shard(n), t.stream), &t);
         if (rc == CHRONIK_ENOSPC) return rc;
-        aborted += rc == 0; /* else the next survey has it again */
+        *aborted += rc == 0; /* else the next survey has it again */
     }
-    cnk_write_le32(answer, aborted);
     return r.error ? CHRONIK_EPROTO : 0;
 }
 

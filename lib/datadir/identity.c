@@ -16,6 +16,7 @@
  *         cluster.number=<number of the proposal>
  *         cluster.nodes=1:<directory.id>,2:…        all of them, this one too
  *         cluster.proofs=wanted                     nodes that do not prove who they are are refused (cluster/greet.c)
+ *         cluster.shards=allowed                    all nodes know links between shards (cluster/pairs.h)
  *         cluster.secret=<22 characters of base64>  that the founding has drawn; the file is its owner's alone then
  *         cluster.self=<host:kafka:wal:raft>        of a node that began its cluster while it ran, and may have no cluster.peers
  *         directory.key=<22 characters of base64>   directory.id is made of it (cluster/proof.h); of a node that has looked for its cluster
@@ -140,6 +141,7 @@ static int parse_founding(const char *text, cnk_identity *id) {
     f->stage = strcmp(buf, "begun") == 0 ? CNK_FOUND_BEGUN : CNK_FOUND_AGREED;
     f->cluster_id = id->cluster_id;
     f->proofs = field(text, "cluster.proofs", buf, sizeof buf) != NULL;
+    f->shards = field(text, "cluster.shards", buf, sizeof buf) != NULL;
     if (field(text, "cluster.secret", buf, sizeof buf) && cnk_uuid_parse(buf, &f->secret)) return CHRONIK_ECORRUPT;
     if (!field(text, "cluster.number", buf, sizeof buf)) return CHRONIK_ECORRUPT;
     f->number = strtoull(buf, NULL, 10);
@@ -393,7 +395,7 @@ int cnk_directory_features_note(const chronik_io *io, const char *dir, chronik_e
 static bool is_founding_line(const char *line) {
     static const char *const names[] = {
         "chronik-directory=", "node.id=",        "cluster.id=",     "cluster.stage=", "cluster.number=",
-        "cluster.nodes=",     "cluster.proofs=", "cluster.secret=", "cluster.self="};
+        "cluster.nodes=",     "cluster.proofs=", "cluster.secret=", "cluster.self=",  "cluster.shards="};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (strncmp(line, names[i], strlen(names[i])) == 0) return true;
     return false;
@@ -424,6 +426,8 @@ int cnk_directory_found(const chronik_io *io, const char *dir, cnk_identity *ide
     }
     if (f->proofs && n < IDENTITY_BYTES_MAX)
         n += (size_t)snprintf(text + n, sizeof text - n, "cluster.proofs=wanted\n");
+    if (f->shards && n < IDENTITY_BYTES_MAX)
+        n += (size_t)snprintf(text + n, sizeof text - n, "cluster.shards=allowed\n");
     if (!cnk_uuid_is_zero(&f->secret) && n < IDENTITY_BYTES_MAX) {
         cnk_uuid_format(&f->secret, id);
         n += (size_t)snprintf(text + n, sizeof text - n, "cluster.secret=%s\n", id);

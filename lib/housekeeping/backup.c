@@ -101,10 +101,13 @@ static int64_t first_copy_ms(const cnk_broker *broker) {
     return ms < SOON_MS || cnk_tier_segment_key(broker->options.tier, 0, key) ? ms : SOON_MS;
 }
 
-void cnk_housekeeping_backup_start(cnk_broker *broker) {
+void cnk_housekeeping_backup_tell(cnk_broker *broker) {
     const cnk_meta_image *image = broker->shards[0].image;
     for (size_t t = 0; t < image->topic_count && broker->options.recoveries > 0; t++)
         tell_topic(broker, image->by_name[t]);
+}
+
+void cnk_housekeeping_backup_start(cnk_broker *broker) {
     if (broker->copier) due_in(broker->copier, first_copy_ms(broker));
 }
 

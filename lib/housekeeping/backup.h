@@ -11,4 +11,6 @@ void cnk_housekeeping_backup_start(cnk_broker *broker);      /* again: nothing, 
 void cnk_housekeeping_backup_stop(cnk_broker *broker);       /* any thread */
 bool cnk_housekeeping_backup_busy(const cnk_broker *broker); /* shard 0's thread: a copy is under way */
 
+void cnk_housekeeping_backup_tell(cnk_broker *broker); /* logs what a recovery has brought; before the loops run */
+
 #endif

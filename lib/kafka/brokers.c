@@ -6,7 +6,6 @@
 #include "meta/addresses.h"
 
 static const cnk_meta_image *image_of(const cnk_kafka_request *r) { return cnk_kafka_request_view(r).image; }
-static const cnk_broker *broker_of(const cnk_kafka_request *r) { return cnk_shard_broker(cnk_kafka_request_shard(r)); }
 
 static cnk_kafka_broker self_of(const cnk_kafka_request *r) {
     cnk_kafka_broker b = {.id = cnk_kafka_node_id(r), .rack = cnk_kafka_string_of(cnk_kafka_rack(r))};
@@ -38,7 +37,8 @@ bool cnk_kafka_lacks_listener(const cnk_kafka_request *r, int32_t id) {
 static bool lacks_majority(const cnk_kafka_request *r) {
     const cnk_meta_nodes *nodes = image_of(r)->nodes;
     size_t up = 0;
-    for (size_t i = 0; nodes && i < nodes->count; i++) up += cnk_broker_node_up(broker_of(r), nodes->at[i].who.node);
+    for (size_t i = 0; nodes && i < nodes->count; i++)
+        up += cnk_shard_node_up(cnk_kafka_request_shard(r), nodes->at[i].who.node);
     return nodes && up <= nodes->count / 2;
 }
 
@@ -49,7 +49,7 @@ void cnk_kafka_send_on(cnk_kafka_request *r) {
     size_t may_run = 0;
     for (size_t i = 0; i < nodes->count; i++) {
         const int32_t node = nodes->at[i].who.node;
-        may_run += node != cnk_kafka_node_id(r) && !cnk_broker_node_ended(broker_of(r), node);
+        may_run += node != cnk_kafka_node_id(r) && !cnk_shard_node_ended(cnk_kafka_request_shard(r), node);
     }
     if (may_run * 2 >= nodes->count) cnk_kafka_conn_fail(r->conn, CNK_KAFKA_CUT_OFF);
 }
@@ -59,7 +59,7 @@ size_t cnk_kafka_brokers(const cnk_kafka_request *r, cnk_kafka_broker *ret) {
     const bool all = lacks_majority(r);
     size_t count = 0;
     for (size_t i = 0; nodes && i < nodes->count; i++)
-        if (all || cnk_broker_node_listed(broker_of(r), nodes->at[i].who.node))
+        if (all || cnk_shard_node_listed(cnk_kafka_request_shard(r), nodes->at[i].who.node))
             count += broker_at(r, &nodes->at[i], &ret[count]);
     if (nodes == NULL) ret[count++] = self_of(r);
     return count;
@@ -69,18 +69,19 @@ bool cnk_kafka_broker_find(const cnk_kafka_request *r, int32_t id, cnk_kafka_bro
     const cnk_meta_node *node = cnk_meta_node_find(image_of(r), id);
     if (node ? !broker_at(r, node, ret) : image_of(r)->nodes || id != cnk_kafka_node_id(r)) return false;
     if (!node) *ret = self_of(r);
-    return cnk_broker_node_up(broker_of(r), id);
+    return cnk_shard_node_up(cnk_kafka_request_shard(r), id);
 }
 
 int32_t cnk_kafka_controller(const cnk_kafka_request *r) {
-    const int32_t controller = cnk_broker_controller(broker_of(r));
+    const int32_t controller = cnk_shard_controller(cnk_kafka_request_shard(r));
     const bool reached = controller >= 0 && !cnk_kafka_lacks_listener(r, controller);
     return reached ? controller : cnk_kafka_node_id(r); /* any node takes administrative requests */
 }
 
 cnk_leader cnk_kafka_leader(const cnk_kafka_request *r, const cnk_meta_partition *p) {
     cnk_leader leader = cnk_leader_of(p->leader);
-    if (leader.id >= 0 && image_of(r)->nodes && !cnk_broker_node_up(broker_of(r), leader.id)) leader.id = -1;
+    if (leader.id >= 0 && image_of(r)->nodes && !cnk_shard_node_up(cnk_kafka_request_shard(r), leader.id))
+        leader.id = -1;
     return leader;
 }
 
@@ -88,7 +89,7 @@ cnk_leader cnk_kafka_leader(const cnk_kafka_request *r, const cnk_meta_partition
 static bool is_in_sync(const cnk_kafka_request *r, const cnk_meta_partition *p, const cnk_meta_move *move,
                        int32_t node) {
     if (image_of(r)->nodes == NULL) return true;
-    return cnk_broker_in_sync(broker_of(r), p, node) &&
+    return cnk_shard_in_sync(cnk_kafka_request_shard(r), p, node) &&
            (move == NULL || move->previous.count == 0 || cnk_meta_list_has(&move->previous, node) ||
             cnk_meta_list_has(&move->stayed, node) || cnk_leader_of(p->leader).id == node);
 }

@@ -7,7 +7,7 @@
  *
  * From the second step on, a new start does the rest, also without cluster.peers: the metadata has the addresses of all later nodes.
  *
- * Owner: shard 0's thread. */
+ * Owner: shard 0's thread. The other shards pause meanwhile, so each of their events sees a single node or a cluster. */
 #include <stdio.h>
 
 #include "base/error.h"
@@ -15,6 +15,7 @@
 #include "net/certificates.h"
 #include "node/node.h"
 #include "node/option_rows.h"
+#include "node/shards.h"
 #include "runtime/disk_status.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
@@ -26,8 +27,6 @@ static int check(const chronik_node *node, chronik_error *err) {
     const char *why = NULL;
     if (node->rt.peer_count > 0)
         why = "this node belongs to a cluster already";
-    else if (node->rt.shard_count > 1)
-        why = "a node of a cluster supports only one shard; start this one with shards=1";
     else if (node->host_loops)
         why = "a node that runs on the host's event loops cannot be part of a cluster";
     else if (atomic_load(&node->rt.state) != CNK_RUNTIME_READY || !node->rt.identity.log_made)
@@ -75,13 +74,10 @@ static int write_down(chronik_node *node, chronik_error *err) {
     return rc ? rc : cnk_transport_bootstrap(&node->transport, NULL, err);
 }
 
-int cnk_node_grow(chronik_node *node, const char *list, chronik_error *err) {
+static int grow(chronik_node *node, chronik_error *err) {
     const size_t listeners = node->transport.listener_count;
-    int rc = check(node, err);
-    if (!rc) rc = own_entry(node, list, &node->transport.peers[0], err);
-    if (rc) return rc;
     node->rt.peer_count = 1;
-    rc = cnk_transport_peers_listen(&node->transport, err);
+    int rc = cnk_transport_peers_listen(&node->transport, err);
     if (!rc) rc = write_down(node, err);
     if (!rc) rc = cnk_node_broker_grow(node, err);
     if (rc) { /* it can be tried again */
@@ -98,4 +94,10 @@ int cnk_node_grow(chronik_node *node, const char *list, chronik_error *err) {
     if (cnk_transport_peers_open(&node->transport) != 0)
         return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory; restart the node");
     return cnk_transport_peers_accept_start(&node->transport, err);
+}
+
+int cnk_node_grow(chronik_node *node, const char *list, chronik_error *err) {
+    int rc = check(node, err);
+    if (!rc) rc = own_entry(node, list, &node->transport.peers[0], err);
+    return rc ? rc : cnk_node_shards_paused(node, grow, err);
 }

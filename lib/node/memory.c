@@ -12,6 +12,7 @@
 #include "io/system.h"
 #include "node/node.h"
 #include "node/option_rows.h"
+#include "node/shards.h"
 #include "query/query.h"
 #include "rest/rest.h"
 #include "runtime/config.h"
@@ -101,7 +102,9 @@ static int make(chronik_node *node, const chronik_config *config, size_t loop_co
         (rc = cnk_conf_advertised_parse(advertised, node->transport.advertised_host,
                                         sizeof node->transport.advertised_host, &node->transport.advertised_port, err)))
         return rc;
-    node->rt.shard_count = loop_count ? loop_count : (size_t)cnk_conf_int(node->rt.conf, CNK_CONF_SHARDS);
+    node->rt.shard_count = loop_count ? loop_count : cnk_node_shards_wanted(node->rt.conf, cnk_processors());
+    node->thread_count = node->rt.shard_count;
+    node->rt.by_range = loop_count == 0;
     if (node->rt.shard_count > CNK_BROKER_SHARDS_MAX)
         return cnk_error(err, CHRONIK_EINVAL, 0, "at most %d loops can serve", CNK_BROKER_SHARDS_MAX);
     atomic_store(&node->rt.log_level, (int)cnk_conf_int(node->rt.conf, CNK_CONF_LOG_LEVEL));

@@ -28,6 +28,7 @@
 #include "io/gate.h"
 #include "io/lossy.h"
 #include "io/system.h"
+#include "node/shards.h"
 #include "node/waiting.h"
 #include "rest/access.h"
 #include "rest/login.h"
@@ -88,6 +89,7 @@ static void *first_shard_main(void *arg) {
     chronik_error err = CHRONIK_ERROR_INIT;
     name_thread(s);
     int rc = cnk_node_bootstrap(node, &err);
+    if (!rc) cnk_node_shards_settle(node);
     if (!rc) rc = cnk_node_open(node, &err);
     for (size_t i = 1; !rc && i < node->rt.shard_count; i++)
         rc = start_thread(&node->threads[i], other_shard_main, &err);
@@ -157,11 +159,6 @@ static int take_world(chronik_node *node, chronik_error *err) {
     if (!rc) rc = cnk_datadir_expected_check(&node->rt, err);
     if (rc) return rc;
     if (node->rt.peer_count > 0 && node->host_loops) return no_cluster(err);
-    if (node->rt.peer_count > 0 && node->rt.shard_count > 1) {
-        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, "shards=%zu has no effect: a node of a cluster runs one shard",
-                        node->rt.shard_count);
-        node->rt.shard_count = 1;
-    }
     rc = cnk_transport_listen(&node->transport, err);
     if (!rc && cnk_conf_bool(c, CNK_CONF_HTTP_ENABLE) && cnk_rest_admin_key(&node->rest, &why))
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, "%s: without a key nothing can be changed over HTTP", why.text);
@@ -301,7 +298,7 @@ static void close_all(chronik_node *node) {
     if (atomic_load(&node->rt.state) == CNK_RUNTIME_STOPPED) cnk_node_close(node);
     cnk_client_lent_stay(&node->rt);
     if (node->rt.io) close_world(node);
-    for (size_t i = 0; i < node->rt.shard_count; i++) {
+    for (size_t i = 0; i < node->thread_count; i++) {
         cnk_event_loop_free(node->threads[i].own_loop);
         node->threads[i].own_loop = NULL;
     }
@@ -323,7 +320,7 @@ void cnk_node_orphan_end(chronik_node *node) {
 
 /* In a forked child: its copies of the descriptors close, and the memory stays as it is. */
 static void leave(chronik_node *node) {
-    for (size_t i = 0; i < node->rt.shard_count; i++) cnk_event_loop_free(node->threads[i].own_loop);
+    for (size_t i = 0; i < node->thread_count; i++) cnk_event_loop_free(node->threads[i].own_loop);
     chronik_io_posix_free(node->own_io);
 }
 

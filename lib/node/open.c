@@ -17,6 +17,7 @@
 #include "net/certificates.h"
 #include "node/node.h"
 #include "node/option_rows.h"
+#include "node/shards.h"
 #include "node/tokens.h"
 #include "query/scatter.h"
 #include "registry/registry.h"
@@ -98,6 +99,7 @@ static void share_descriptors(chronik_node *node, const cnk_wal_options *wal, cn
     uint64_t limit = files.rlim_cur;
     if (tier->open_files_max > limit / 8 + 1) tier->open_files_max = (uint32_t)(limit / 8) + 1;
     uint64_t storage = DESCRIPTORS_KEPT + tier->open_files_max + wal->budget_bytes / wal->file_bytes;
+    storage += (node->rt.shard_count - 1) * node->rt.peer_count * 2 * CNK_LINK_CLASSES; /* links between shards */
     if (storage > limit / 2) storage = limit / 2;
     const uint64_t spare = (limit / 2 - storage) / 4;
     if (node->index_descriptors > spare) node->index_descriptors = (size_t)spare;
@@ -327,6 +329,8 @@ static void set_cluster(const chronik_node *node, cnk_broker_options *o, cnk_met
     o->secrets = node->transport.secrets;
     o->proofs = f->proofs;
     o->proved = on_proved;
+    o->shards_allowed = f->shards;
+    o->allows_shards = cnk_node_shards_allowed;
     o->addresses = addresses;
     for (size_t p = 0; p < node->rt.peer_count; p++) {
         cnk_meta_node at = {.port = node->transport.peers[p].kafka};
@@ -363,6 +367,7 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     o.cluster_id = node->rt.identity.cluster_id;
     o.loops = node->loops;
     o.shard_count = node->rt.shard_count;
+    o.by_range = node->rt.by_range;
     o.num_partitions = (int32_t)cnk_conf_int(c, CNK_CONF_NUM_PARTITIONS);
     set_cluster(node, &o, node->addresses);
     o.auto_create_topics = cnk_conf_bool(c, CNK_CONF_AUTO_CREATE);

@@ -201,6 +201,7 @@ static cnk_config_type kafka_type(const cnk_conf_option *o) {
     if (cnk_broker_option_find(o->name, strlen(o->name), &dynamic)) return dynamic.row.type;
     if (o->id == CNK_CONF_OFFSETS_REPLICATION || o->id == CNK_CONF_TXN_REPLICATION) return CNK_CONFIG_SHORT;
     if (o->id == CNK_CONF_CONSUMER_ASSIGNORS || o->id == CNK_CONF_STREAMS_TAGS) return CNK_CONFIG_LIST;
+    if (o->id == CNK_CONF_SHARDS) return CNK_CONFIG_STRING; /* it may be auto */
     switch (o->type) {
     case CNK_CONF_BOOL: return CNK_CONFIG_BOOLEAN;
     case CNK_CONF_INT:

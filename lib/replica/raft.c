@@ -16,6 +16,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "replica/internal.h"
+#include "replica/ranges.h"
 
 #define NOT_YET UINT64_MAX
 #define BEHIND_TICKS 20u
@@ -255,14 +256,20 @@ void cnk_replica_unreachable(cnk_replica *r, uint64_t member) {
     (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_UNREACHABLE, .peer = member});
 }
 
-static void tell_all(cnk_list *groups, chronik_raft_event_type type, uint64_t member,
-                     bool (*wants)(const cnk_replica *replica, uint64_t member)) {
+static void tell_range(cnk_list *groups, cnk_range range, chronik_raft_event_type type, uint64_t member,
+                       bool (*wants)(const cnk_replica *replica, uint64_t member)) {
     cnk_list rest, *node;
     cnk_list_move(groups, &rest);
     while ((node = cnk_list_turn(&rest, groups)) != NULL) {
         cnk_replica *r = CNK_CONTAINER(node, cnk_replica, group_node);
-        if (wants(r, member)) (void)tell(r, &(chronik_raft_event){.type = type, .peer = member});
+        if (wants(r, member) && cnk_range_has(range, r->id))
+            (void)tell(r, &(chronik_raft_event){.type = type, .peer = member});
     }
+}
+
+static void tell_all(cnk_list *groups, chronik_raft_event_type type, uint64_t member,
+                     bool (*wants)(const cnk_replica *replica, uint64_t member)) {
+    tell_range(groups, (cnk_range){0}, type, member, wants);
 }
 
 static bool anybody(const cnk_replica *r, uint64_t member) { return r->raft && member != 0; }
@@ -270,8 +277,12 @@ static bool leader(const cnk_replica *r, uint64_t member) { return member != 0 &
 static bool follower(const cnk_replica *r, uint64_t member) { return r->leader == member && !leader(r, member); }
 
 /* Nothing is on its way in groups that sleep. */
+void cnk_replica_range_unreachable(cnk_replica_shard *shard, uint64_t member, cnk_range range) {
+    tell_range(&shard->groups, range, CHRONIK_RAFT_UNREACHABLE, member, anybody);
+}
+
 void cnk_replica_shard_unreachable(cnk_replica_shard *shard, uint64_t member) {
-    tell_all(&shard->groups, CHRONIK_RAFT_UNREACHABLE, member, anybody);
+    cnk_replica_range_unreachable(shard, member, (cnk_range){0});
 }
 
 void cnk_replica_shard_gone(cnk_replica_shard *shard, uint64_t member) {
@@ -281,12 +292,16 @@ void cnk_replica_shard_gone(cnk_replica_shard *shard, uint64_t member) {
 
 /* Followers that sleep are woken each time: an old heartbeat may have put them to sleep since the last one. Leaders look once whether they
  * still have a majority. */
-void cnk_replica_shard_silent(cnk_replica_shard *shard, uint64_t member, bool first) {
+void cnk_replica_range_silent(cnk_replica_shard *shard, uint64_t member, cnk_range range, bool first) {
     if (CNK_REPLICA_BUG(SLEEPS_ON)) return;
-    if (first) tell_all(&shard->sleepers, CHRONIK_RAFT_WAKE, member, leader);
-    tell_all(&shard->sleepers, CHRONIK_RAFT_WAKE, member, follower);
-    tell_all(&shard->sleepers, CHRONIK_RAFT_SILENT, member, leader);
-    tell_all(&shard->groups, CHRONIK_RAFT_SILENT, member, leader);
+    if (first) tell_range(&shard->sleepers, range, CHRONIK_RAFT_WAKE, member, leader);
+    tell_range(&shard->sleepers, range, CHRONIK_RAFT_WAKE, member, follower);
+    tell_range(&shard->sleepers, range, CHRONIK_RAFT_SILENT, member, leader);
+    tell_range(&shard->groups, range, CHRONIK_RAFT_SILENT, member, leader);
+}
+
+void cnk_replica_shard_silent(cnk_replica_shard *shard, uint64_t member, bool first) {
+    cnk_replica_range_silent(shard, member, (cnk_range){0}, first);
 }
 
 void cnk_replica_shard_back(cnk_replica_shard *shard, uint64_t member) {

@@ -182,8 +182,8 @@ int cnk_request_coordinator_new(cnk_partition *p, const cnk_meta_topic *topic) {
 static cnk_meta_image *on_image(void *arg) { return ((const cnk_coordinator *)arg)->shard->image; }
 
 static bool on_image_current(void *arg, uint64_t *since) {
-    cnk_broker *broker = ((const cnk_coordinator *)arg)->shard->broker;
-    return broker->nodes == NULL || cnk_shard_metadata_current(broker, since);
+    cnk_shard *shard = ((const cnk_coordinator *)arg)->shard;
+    return shard->nodes == NULL || cnk_shard_metadata_current(shard, since);
 }
 
 static int64_t job_step(chronik_job *head) {

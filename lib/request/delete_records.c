@@ -87,7 +87,7 @@ static int64_t spare(const cnk_partition *p, const cnk_voters *members, int64_t 
     for (const cnk_voter *v = members->voter; v < members->voter + members->count; v++) {
         uint64_t has;
         cnk_wal_place next;
-        if (v->node == broker->options.node_id || !cnk_shard_peers_well(broker->nodes, v->node) ||
+        if (v->node == broker->options.node_id || !cnk_shard_peers_well(p->shard->nodes, v->node) ||
             cnk_replica_match(p->replica, cnk_replica_member(v), &has) != 0 ||
             has >= cnk_replica_commit_index(p->replica))
             continue;

@@ -5,6 +5,7 @@
 #include "request/forward_partitions.h"
 #include "request/op_partitions.h"
 #include "shard/op_peers.h"
+#include "shard/peers.h"
 #include "shard/publish.h"
 #include "shard/route.h"
 
@@ -50,6 +51,10 @@ void cnk_broker_quorum(cnk_shard *shard, cnk_quorum *ret_quorum) {
     ret_quorum->voters = (cnk_voters){1, {{o->node_id, o->directory_id}}};
     ret_quorum->index[0] = ret_quorum->commit_index;
     if (broker->nodes == NULL) return;
+    if (shard->index > 0) {
+        *ret_quorum = *shard->nodes->quorum;
+        return;
+    }
     const cnk_replica *meta = cnk_publisher_replica(broker->publisher);
     ret_quorum->leader = cnk_broker_controller(broker);
     ret_quorum->epoch = (int32_t)cnk_replica_term(meta);

@@ -167,7 +167,7 @@ static int send_there(state *s, const cnk_writer *head) {
                                 .done = on_answer_there};
     if (!s->counted) cnk_counter_add(&s->shard->stats.forward_calls, 1);
     s->counted = true;
-    return cnk_calls_send(s->shard->broker->nodes->cluster, call->route->leader.id, head, &s->there);
+    return cnk_calls_send(s->shard->nodes->cluster, call->route->leader.id, head, &s->there);
 }
 
 /* ---- a try at this node ----------------------------------------------------------------------------------------- */
@@ -251,7 +251,7 @@ static void attempt(state *s) {
     const cnk_meta_topic *topic = NULL;
     const int rc = cnk_request_forward_admit(s->shard, call->context, call->row, call->question, call->route, &topic);
     const bool unknown = rc == CHRONIK_EUNKNOWNTOPIC || rc == CHRONIK_EUNKNOWNTOPICID;
-    if (unknown && !BROKER_BUG(UNKNOWN_EARLY) && !cnk_shard_metadata_current(s->shard->broker, &s->missing))
+    if (unknown && !BROKER_BUG(UNKNOWN_EARLY) && !cnk_shard_metadata_current(s->shard, &s->missing))
         try_later(s);
     else if (rc != 0)
         finish(s, rc);

@@ -57,7 +57,7 @@ static int admit(cnk_forward_service *s, const cnk_forward_envelope *e) {
     cnk_forwarded *call = &s->call;
     const cnk_broker *broker = call->shard->broker;
     const cnk_meta_topic *topic;
-    if (!cnk_shard_peers_confirmed(broker)) return CHRONIK_ENOTLEADER;
+    if (!cnk_shard_peers_confirmed(call->shard)) return CHRONIK_ENOTLEADER;
     if (!cnk_shard_metadata_has(call->shard, e->image_version) && !BROKER_BUG(ANY_IMAGE)) return CHRONIK_ENOTLEADER;
     call->route = (cnk_route){.topic_id = e->topic_id, .partition = e->partition};
     const int rc = cnk_request_forward_admit(call->shard, &call->context, s->row, s->args, &call->route, &topic);

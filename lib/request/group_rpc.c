@@ -146,7 +146,7 @@ bool cnk_request_group_ask(cnk_shard *shard, cnk_group_call *op, void (*over)(cn
     cnk_write_u8(&w, (uint8_t)kind);
     cnk_write_le32(&w, (uint32_t)op->partition);
     cnk_write_text(&w, op->call.head.key.p ? op->call.head.key : cnk_text_of(""));
-    const int rc = cnk_cluster_ask(shard->broker->nodes->cluster, op->node, CNK_ASK_GROUP, &w, &f->call);
+    const int rc = cnk_cluster_ask(shard->nodes->cluster, op->node, CNK_ASK_GROUP, &w, &f->call);
     cnk_writer_free(&w);
     if (rc != 0) cnk_free(f);
     return rc == 0;
@@ -193,7 +193,7 @@ int cnk_request_group_serve(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) 
                                       .generation = -1,
                                       .all_topics = kind == CNK_GROUP_OFFSET_FETCH},
                              .done = done};
-    const int rc = cnk_broker_group(&n->broker->shards[0], &f->op);
+    const int rc = cnk_broker_group(cnk_nodes_shard(n), &f->op);
     if (rc == CNK_PENDING) return 0;
     if (rc == CNK_DONE) {
         done(&f->op);

@@ -44,6 +44,7 @@ struct cnk_coord_marks {
     cnk_shard *home;
     cnk_marker marker;
     void (*done)(void *arg, int code); /* NULL: nobody waits for it any more */
+    atomic_bool forgotten;             /* the same, for the partitions' shards */
     void *arg;
     int code;
     int *codes; /* NULL; or of each partition */
@@ -134,6 +135,7 @@ int cnk_request_marker_write_here(cnk_shard *shard, const cnk_marker *marker, ui
 
 void cnk_request_markers_forget(cnk_coord_marks *all) {
     all->done = NULL;
+    atomic_store(&all->forgotten, true);
     all->codes = NULL;
 }
 
@@ -220,13 +222,19 @@ static void afar_written(cnk_cluster_call *call, int code, cnk_reader answer) {
 static bool send_afar(mark *m) {
     const cnk_meta_partition *found = find(m->owner, m->topic, m->partition);
     if (found == NULL) {
-        if (cnk_shard_metadata_current(m->owner->broker, &m->missing))
+        if (cnk_shard_metadata_current(m->owner, &m->missing))
             go_home(m, CHRONIK_EUNKNOWNTOPIC);
         else
             later(m);
         return true;
     }
     m->stream = found->stream;
+    cnk_shard *here = m->owner;
+    m->owner = cnk_shard_owner(here->broker, m->stream);
+    if (m->owner != here) { /* the coordinator's image lacked the topic, or had an older one */
+        send(here, m->owner, &m->post);
+        return true;
+    }
     const cnk_partition *p = cnk_shard_partition(m->owner, m->stream);
     const cnk_replica_role role = p && p->replica ? cnk_replica_role_of(p->replica) : CNK_ROLE_FOLLOWER;
     if (role == CNK_ROLE_LEADER || role == CNK_ROLE_ELECTED) return false;
@@ -253,7 +261,7 @@ static void tell_refusal(cnk_partition *p, const cnk_marker *marker) {
 static void write_marker(mark *m) {
     cnk_shard *shard = m->owner;
     cnk_replica_place place = {0, -1, -1};
-    if (shard->stopping || (m->topic.p && m->all->done == NULL)) { /* the next coordinator sends its own */
+    if (shard->stopping || (m->topic.p && atomic_load(&m->all->forgotten))) { /* the next coordinator sends its own */
         go_home(m, CHRONIK_ESHUTDOWN);
         return;
     }

@@ -8,18 +8,20 @@
 #include "rest/admin_may_stop.h"
 
 #include "base/put.h"
+#include "http/text.h"
+#include "rest/call.h"
 #include "rest/rest.h"
 
 enum { LISTED_MAX = 1000, NAMED_MAX = 10 /* in the reason */ };
 
 /* Writes the first partitions that block, as JSON or for people. Returns the number of all. */
-static size_t put_blocking(cnk_writer *w, cnk_broker *broker, bool json) {
+static size_t put_blocking(cnk_writer *w, cnk_broker *broker, const cnk_map *blocking, bool json) {
     const cnk_meta_image *image = cnk_shard_image(cnk_broker_shard(broker, 0));
     size_t count = 0;
     for (size_t t = 0; t < image->topic_count; t++)
         for (int i = 0; i < image->by_name[t]->partition_count; i++) {
             const cnk_meta_topic *topic = image->by_name[t];
-            if (!cnk_broker_partition_blocks_stop(broker, &topic->partitions[i])) continue;
+            if (!cnk_map_get(blocking, topic->partitions[i].stream)) continue;
             if (json && count < LISTED_MAX)
                 cnk_putf(w, "%s{\"topic\":\"%s\",\"partition\":%d}", count ? "," : "", topic->name, i);
             if (!json && count < NAMED_MAX)
@@ -30,23 +32,48 @@ static size_t put_blocking(cnk_writer *w, cnk_broker *broker, bool json) {
     return count;
 }
 
-int cnk_rest_admin_may_stop(cnk_http_request *r) {
-    const cnk_runtime *rt = cnk_rest_of(r)->rt;
+static void put_answer(const cnk_runtime *rt, const cnk_map *blocking, cnk_writer *body) {
     const int id = rt->identity.node_id;
-    r->text = false;
-    cnk_putf(r->body, "{\"node_id\":%d,\"blocking\":[", id);
-    const size_t count = put_blocking(r->body, rt->broker, true);
+    cnk_putf(body, "{\"node_id\":%d,\"blocking\":[", id);
+    const size_t count = put_blocking(body, rt->broker, blocking, true);
     const bool metadata = cnk_broker_metadata_blocks_stop(rt->broker), may = count == 0 && !metadata;
-    cnk_putf(r->body, "],\"blocking_count\":%zu,\"metadata_blocks\":%s,\"may_stop\":%s,\"reason\":\"", count,
+    cnk_putf(body, "],\"blocking_count\":%zu,\"metadata_blocks\":%s,\"may_stop\":%s,\"reason\":\"", count,
              metadata ? "true" : "false", may ? "true" : "false");
     if (may) {
-        cnk_putf(r->body, "node %d may stop", id);
+        cnk_putf(body, "node %d may stop", id);
     } else {
-        cnk_putf(r->body, "without node %d, no majority is in sync for ", id);
-        if (metadata) cnk_put(r->body, count ? "the metadata, " : "the metadata");
-        (void)put_blocking(r->body, rt->broker, false);
-        if (count > NAMED_MAX) cnk_putf(r->body, " and %zu more", count - NAMED_MAX);
+        cnk_putf(body, "without node %d, no majority is in sync for ", id);
+        if (metadata) cnk_put(body, count ? "the metadata, " : "the metadata");
+        (void)put_blocking(body, rt->broker, blocking, false);
+        if (count > NAMED_MAX) cnk_putf(body, " and %zu more", count - NAMED_MAX);
     }
-    cnk_put(r->body, "\"}\n");
-    return 200;
+    cnk_put(body, "\"}\n");
+}
+
+typedef struct stop_call {
+    rest_call http;
+    cnk_runtime *rt;
+} stop_call;
+
+static void on_checked(void *arg, const cnk_map *blocking) {
+    stop_call *c = arg;
+    cnk_writer body;
+    cnk_writer_growing(&body, 0);
+    if (blocking)
+        put_answer(c->rt, blocking, &body);
+    else
+        cnk_put(&body, "{\"error\":\"out of memory\"}\n");
+    if (c->http.waiter) cnk_http_answer_with(c->http.waiter, blocking ? 200 : 503, "application/json", &body);
+    cnk_writer_free(&body);
+    cnk_rest_call_free(&c->http);
+}
+
+int cnk_rest_admin_may_stop(cnk_http_request *r) {
+    stop_call *c = cnk_rest_call_new(r, sizeof *c, NULL);
+    if (!c) return cnk_http_refuse(r, 503, "out of memory");
+    c->rt = cnk_rest_of(r)->rt;
+    const int rc = cnk_broker_partitions_block_stop(c->rt->broker, on_checked, c);
+    if (rc == 0) return cnk_rest_call_begun(r, &c->http, 0);
+    cnk_rest_call_free(&c->http);
+    return cnk_http_refuse(r, 503, chronik_strerror(rc));
 }

@@ -77,7 +77,8 @@ struct cnk_runtime {
     cnk_identity identity;
     size_t peer_count; /* in cluster.peers; 0: this is a single node */
     cnk_runtime_shard *shards;
-    size_t shard_count;
+    size_t shard_count; /* final once the node is ready */
+    bool by_range;      /* see cnk_broker_options; a host's loops all get the same work */
 
     /* storage */
     cnk_broker *broker;

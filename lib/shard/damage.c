@@ -14,15 +14,17 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "shard/damage.h"
+#include "shard/messages.h"
 #include "shard/peers.h"
 #include "shard/tiered.h"
 
 #define PATIENCE_ROUNDS 30u /* for so long readers are told to try again: another node is about to lead */
 
 enum { NEW_PLACE, KNOWN_PLACE, NO_ROOM };
+typedef enum outlook { NO_REPAIR, REPAIR_LATE, REPAIR_SOON } outlook;
 
 static int note_place(cnk_broker *broker, uint64_t stream, const char *text);
-static const cnk_damage *note_read(cnk_shard *shard, uint64_t stream, int64_t offset, int code);
+static outlook note_read(cnk_shard *shard, uint64_t stream, int64_t offset, int code);
 static const char *remedy(const cnk_log_cold *cold, uint64_t stream, int64_t offset, int code);
 
 int cnk_shard_damaged(cnk_shard *shard, uint64_t stream, int64_t offset, const chronik_error *why) {
@@ -30,9 +32,8 @@ int cnk_shard_damaged(cnk_shard *shard, uint64_t stream, int64_t offset, const c
     if (why->code == CHRONIK_ENOMEM) return CHRONIK_ENOMEM;
     /* Clients raise the first, and retry the second. */
     const bool corrupt = why->code == CHRONIK_ECORRUPT || why->code == CHRONIK_EUNSUPPORTEDFORMAT;
-    const cnk_damage *repair = note_read(shard, stream, offset, why->code);
-    const bool soon = repair && repair->nodes->round - repair->round < PATIENCE_ROUNDS;
-    const int answer = corrupt && !soon ? CHRONIK_ECORRUPTMESSAGE : CHRONIK_ESTORAGE;
+    const outlook repair = note_read(shard, stream, offset, why->code);
+    const int answer = corrupt && repair != REPAIR_SOON ? CHRONIK_ECORRUPTMESSAGE : CHRONIK_ESTORAGE;
     const cnk_meta_topic *topic = cnk_shard_peers_topic(shard->image, stream, &number);
     if (topic == NULL) return answer; /* deleted while it was read, and its files with it */
     const int place = note_place(shard->broker, stream, why->text);
@@ -103,24 +104,58 @@ void cnk_shard_damage_found(cnk_broker *broker, uint64_t stream) {
         cnk_shard_meta_repair_after(broker->nodes, 0);
         return;
     }
-    cnk_partition *p = broker->nodes ? cnk_shard_partition(&broker->shards[0], stream) : NULL;
+    cnk_partition *p = broker->nodes ? cnk_shard_partition(cnk_shard_owner(broker, stream), stream) : NULL;
     if (p && !p->gone && p->replica && cnk_replica_config_of(p->replica)->new_.count > 1)
-        p->damaged = note_replica(broker->nodes, stream) != NULL;
+        p->damaged = note_replica(p->shard->nodes, stream) != NULL;
 }
 
 void cnk_shard_damage_offline(cnk_broker *broker, cnk_wal_stream *stream) {
-    cnk_damage *d =
-        broker->nodes ? note_replica(broker->nodes, CNK_STREAM_GROUP(cnk_wal_stream_state(stream)->id)) : NULL;
+    const uint64_t id = CNK_STREAM_GROUP(cnk_wal_stream_state(stream)->id);
+    cnk_damage *d = broker->nodes ? note_replica(cnk_nodes_of(broker, id), id) : NULL;
     if (d) d->offline = stream;
 }
 
-/* Other replicas have the same objects in the store, so they cannot help with those. NULL: there is no repair. */
-static const cnk_damage *note_read(cnk_shard *shard, uint64_t stream, int64_t offset, int code) {
-    cnk_broker *broker = shard->broker;
-    const cnk_partition *p = broker->nodes && is_damage(code) ? cnk_shard_partition(shard, stream) : NULL;
-    if (p == NULL || p->replica == NULL || offset < cnk_shard_tiered_local_start(p)) return NULL;
-    cnk_shard_damage_found(broker, stream);
-    return cnk_map_get(&broker->nodes->damage.by_stream, stream);
+/* Other replicas have the same objects in the store, so they cannot help with those. */
+static outlook note_own(cnk_shard *shard, uint64_t stream, int64_t offset) {
+    const cnk_partition *p = cnk_shard_partition(shard, stream);
+    if (p == NULL || p->replica == NULL) return NO_REPAIR;
+    const bool local = offset >= cnk_shard_tiered_local_start(p);
+    if (local) cnk_shard_damage_found(shard->broker, stream);
+    const cnk_damage *d = local ? cnk_map_get(&shard->nodes->damage.by_stream, stream) : NULL;
+    const outlook o = d == NULL                                          ? NO_REPAIR
+                      : shard->nodes->round - d->round < PATIENCE_ROUNDS ? REPAIR_SOON
+                                                                         : REPAIR_LATE;
+    atomic_store(&p->leader->damage_stays, o != REPAIR_SOON);
+    return o;
+}
+
+typedef struct finding {
+    cnk_tour tour;
+    uint64_t stream;
+    int64_t offset;
+} finding;
+
+static void on_finding(cnk_tour *tour, cnk_shard *owner) {
+    const finding *f = CNK_CONTAINER(tour, finding, tour);
+    if (!owner->stopping) (void)note_own(owner, f->stream, f->offset);
+}
+
+/* A reader on another shard than the partition's tells that one, and goes by its last verdict. */
+static outlook note_read(cnk_shard *shard, uint64_t stream, int64_t offset, int code) {
+    const cnk_log_cold *cold = shard->broker->options.cold;
+    const size_t owner = cnk_shard_owner(shard->broker, stream)->index;
+    int32_t number = 0;
+    if (shard->nodes == NULL || !is_damage(code)) return NO_REPAIR;
+    if (owner == shard->index) return note_own(shard, stream, offset);
+    const cnk_meta_topic *topic = cnk_shard_peers_topic(shard->image, stream, &number);
+    if (topic == NULL || (cold && cold->is_far && cold->is_far(cold->self, stream, offset))) return NO_REPAIR;
+    finding *f = shard->stopping ? NULL : cnk_malloc(sizeof *f);
+    if (f) {
+        *f = (finding){{.visit = on_finding}, stream, offset};
+        cnk_shard_tour(shard, &f->tour, owner, owner + 1);
+    }
+    const cnk_meta_partition *mp = &topic->partitions[number];
+    return mp->replica_count < 2 ? NO_REPAIR : atomic_load(&mp->leader->damage_stays) ? REPAIR_LATE : REPAIR_SOON;
 }
 
 bool cnk_shard_damage_of_entries(cnk_nodes *n, const cnk_replica *r, uint64_t index, int code) {

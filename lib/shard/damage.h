@@ -19,7 +19,7 @@ typedef struct cnk_damage { /* of a replica here, until it is replaced */
  * where he stands. `why`: code, and a text that names the file and the offsets that are hit, the same for all who come there. */
 int cnk_shard_damaged(cnk_shard *shard, uint64_t stream, int64_t offset, const chronik_error *why);
 
-/* The replica is to be replaced by a copy of another node's, if there is one */
+/* The replica is to be replaced by a copy of another node's, if there is one. From here on: the thread of the stream's shard */
 void cnk_shard_damage_found(cnk_broker *broker, uint64_t stream);
 void cnk_shard_damage_diverged(cnk_shard *shard, const cnk_replica *replica, cnk_replica_difference what,
                                const chronik_raft_message *message);

@@ -8,7 +8,7 @@
  * It is in sync again in the first round in which it has them. The list is for people, tools, stops and min.insync.replicas: commits do not use it.
  * A partition whose replicas lack nothing takes no memory here.
  *
- * Owner: shard 0's thread. */
+ * Owner: the thread of the partition's shard. The other shards read the list as bits in cnk_meta_leader. */
 #include "shard/isr.h"
 
 #include "base/mem.h"
@@ -65,6 +65,34 @@ void cnk_shard_isr_round(cnk_nodes *n) {
     }
 }
 
+_Static_assert(CNK_META_REPLICAS_MAX <= 16, "cnk_meta_leader.out_of_sync has 16 bits");
+
+static void show(const cnk_nodes *n, uint64_t stream, const cnk_meta_list *out) {
+    int32_t number = 0;
+    unsigned bits = 0;
+    const cnk_meta_topic *topic =
+        n->broker->shard_count > 1 ? cnk_shard_peers_topic(n->shard->image, stream, &number) : NULL;
+    if (topic == NULL) return;
+    const cnk_meta_partition *mp = &topic->partitions[number];
+    for (unsigned i = 0; i < mp->replica_count; i++) bits |= (unsigned)cnk_meta_list_has(out, mp->replicas[i]) << i;
+    atomic_store_explicit(&mp->leader->out_of_sync, (uint16_t)bits, memory_order_relaxed);
+}
+
+static bool is_shown_out(const cnk_meta_partition *mp, int32_t node) {
+    const unsigned bits = atomic_load_explicit(&mp->leader->out_of_sync, memory_order_relaxed);
+    for (unsigned i = 0; i < mp->replica_count; i++)
+        if (mp->replicas[i] == node) return bits >> i & 1;
+    return false;
+}
+
+void cnk_shard_isr_image(cnk_nodes *n) {
+    if (n->broker->shard_count == 1) return;
+    CNK_LIST_EACH (node, &n->behind.all) {
+        const behind *l = CNK_CONTAINER(node, behind, node);
+        if (l->out.count > 0) show(n, l->stream, &l->out);
+    }
+}
+
 void cnk_shard_isr_tell(const cnk_nodes *n, int32_t node, uint64_t stream, int32_t epoch) {
     const behind *l = cnk_map_get(&n->behind.by_stream, stream);
     cnk_meta_list out = {.count = 0};
@@ -77,6 +105,7 @@ void cnk_shard_isr_heard(cnk_nodes *n, uint64_t stream, const cnk_meta_list *out
     forget(n, cnk_map_get(&n->behind.by_stream, stream));
     behind *l = out->count > 0 ? keep(n, stream) : NULL;
     if (l) l->out = *out;
+    show(n, stream, l ? out : &(cnk_meta_list){.count = 0});
 }
 
 static bool lacks(const cnk_nodes *n, const cnk_replica *r, int32_t node, uint64_t index) {
@@ -103,6 +132,7 @@ static void judge(cnk_nodes *n, const cnk_meta_partition *mp, const cnk_replica 
     l->committed = committed;
     if (out.count == l->out.count && memcmp(out.node, l->out.node, out.count * sizeof out.node[0]) == 0) return;
     l->out = out;
+    show(n, l->stream, &out);
     cnk_shard_isr_tell(n, -1, l->stream, (int32_t)cnk_replica_term(r));
 }
 
@@ -119,7 +149,7 @@ void cnk_shard_isr_look(cnk_nodes *n, const cnk_meta_partition *mp, const cnk_re
 }
 
 /* A voter whose directory has been replaced is out of sync until the new directory votes in its place. */
-static cnk_quorum quorum_of(const cnk_nodes *n, const cnk_voters *voters, const behind *l) {
+static cnk_quorum_state quorum_of(const cnk_nodes *n, const cnk_voters *voters, const behind *l) {
     size_t in_sync = 0, well = 0;
     if (voters->count < 2 || !cnk_shard_peers_among(n, voters, n->broker->options.node_id)) return CNK_QUORUM_KEPT;
     for (size_t i = 0; i < voters->count; i++) {
@@ -131,44 +161,58 @@ static cnk_quorum quorum_of(const cnk_nodes *n, const cnk_voters *voters, const 
     return in_sync * 2 > voters->count ? CNK_QUORUM_KEPT : well * 2 > voters->count ? CNK_QUORUM_LAGS : CNK_QUORUM_LOST;
 }
 
-cnk_quorum cnk_shard_isr_without_self(const cnk_nodes *n, const cnk_replica *r) {
+cnk_quorum_state cnk_shard_isr_without_self(const cnk_nodes *n, const cnk_replica *r) {
     const behind *l = cnk_map_get(&n->behind.by_stream, cnk_replica_stream_id(r));
-    const cnk_quorum next = quorum_of(n, &cnk_replica_config_of(r)->new_, l);
-    const cnk_quorum old = quorum_of(n, &cnk_replica_config_of(r)->old, l);
+    const cnk_quorum_state next = quorum_of(n, &cnk_replica_config_of(r)->new_, l);
+    const cnk_quorum_state old = quorum_of(n, &cnk_replica_config_of(r)->old, l);
     return next > old ? next : old;
+}
+
+bool cnk_shard_isr_needs_self(cnk_nodes *n) {
+    CNK_LIST_EACH (node, &n->behind.all) {
+        const behind *l = CNK_CONTAINER(node, behind, node);
+        const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), l->stream);
+        const cnk_replica *r = p && !p->gone ? p->replica : NULL;
+        if (r && !cnk_meta_list_has(&l->out, n->broker->options.node_id) &&
+            cnk_shard_isr_without_self(n, r) == CNK_QUORUM_LAGS)
+            return true;
+    }
+    return false;
 }
 
 bool cnk_broker_is_needed(const cnk_broker *broker) {
     cnk_nodes *n = broker->nodes;
     if (n == NULL) return false;
-    CNK_LIST_EACH (node, &n->behind.all) {
-        const behind *l = CNK_CONTAINER(node, behind, node);
-        const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), l->stream);
-        const cnk_replica *r = p && !p->gone ? p->replica : NULL;
-        if (r && !cnk_meta_list_has(&l->out, broker->options.node_id) &&
-            cnk_shard_isr_without_self(n, r) == CNK_QUORUM_LAGS)
-            return true;
-    }
+    for (size_t i = 1; i < broker->shard_count; i++)
+        if (broker->shards[i].nodes->report.needed) return true;
+    if (cnk_shard_isr_needs_self(n)) return true;
     return n->confirmed && cnk_shard_isr_without_self(n, cnk_publisher_replica(broker->publisher)) == CNK_QUORUM_LAGS;
 }
 
+bool cnk_shard_in_sync(const cnk_shard *shard, const cnk_meta_partition *mp, int32_t node) {
+    const cnk_nodes *n = shard->nodes;
+    if (n == NULL) return true;
+    if (!cnk_cluster_up(n->cluster, node)) return false;
+    if (cnk_leader_of(mp->leader).id == node) return true;
+    if (!cnk_nodes_owns(n, mp->stream)) return !is_shown_out(mp, node);
+    const behind *l = cnk_map_get(&n->behind.by_stream, mp->stream);
+    return l == NULL || !cnk_meta_list_has(&l->out, node);
+}
+
 bool cnk_broker_in_sync(const cnk_broker *broker, const cnk_meta_partition *mp, int32_t node) {
-    if (broker->nodes == NULL) return true;
-    if (!cnk_cluster_up(broker->nodes->cluster, node)) return false;
-    const behind *l = cnk_map_get(&broker->nodes->behind.by_stream, mp->stream);
-    return l == NULL || cnk_leader_of(mp->leader).id == node || !cnk_meta_list_has(&l->out, node);
+    return cnk_shard_in_sync(broker->shards, mp, node);
 }
 
 /* ---- min.insync.replicas ---- */
 
 /* A commit alone shows that so many replicas have the entry. */
 static bool is_within_majority(const cnk_partition *p, int32_t minimum) {
-    return p->shard->broker->nodes == NULL || minimum <= cnk_replica_config_of(p->replica)->new_.count / 2 + 1;
+    return p->shard->nodes == NULL || minimum <= cnk_replica_config_of(p->replica)->new_.count / 2 + 1;
 }
 
 bool cnk_shard_isr_enough(const cnk_partition *p, int32_t minimum) {
     const cnk_voters *voters = &cnk_replica_config_of(p->replica)->new_;
-    const cnk_nodes *n = p->shard->broker->nodes;
+    const cnk_nodes *n = p->shard->nodes;
     int32_t count = 0;
     if (minimum > voters->count) return false;
     if (is_within_majority(p, minimum) || !cnk_replica_leads(p->replica)) return true; /* a follower names the leader */
@@ -187,7 +231,7 @@ int cnk_shard_isr_reached(const cnk_partition *p, int32_t minimum, uint64_t inde
     if (is_within_majority(p, minimum)) return 0;
     if (!cnk_replica_leads(p->replica)) return CHRONIK_ENOTLEADER;
     for (size_t i = 0; i < voters->count; i++) /* an entry counts as committed here once this disk has it */
-        count += !lacks(p->shard->broker->nodes, p->replica, voters->voter[i].node, index);
+        count += !lacks(p->shard->nodes, p->replica, voters->voter[i].node, index);
     if (count >= minimum) return 0;
     return cnk_shard_isr_enough(p, minimum) ? CHRONIK_EAGAIN : CHRONIK_ETIMEDOUT;
 }

@@ -14,14 +14,16 @@ bool cnk_shard_isr_enough(const cnk_partition *partition, int32_t minimum);
  *  ENOTLEADER  this node no longer leads, so it cannot tell */
 int cnk_shard_isr_reached(const cnk_partition *partition, int32_t minimum, uint64_t index);
 
-typedef enum cnk_quorum {
+typedef enum cnk_quorum_state {
     CNK_QUORUM_KEPT, /* a majority is in sync. Also if this node has no vote, or the only one */
     CNK_QUORUM_LAGS, /* a majority is well, but has to catch up */
     CNK_QUORUM_LOST
-} cnk_quorum;
+} cnk_quorum_state;
 
 /* The state of the replica's group if this node stopped. */
-cnk_quorum cnk_shard_isr_without_self(const cnk_nodes *nodes, const cnk_replica *replica);
+cnk_quorum_state cnk_shard_isr_without_self(const cnk_nodes *nodes, const cnk_replica *replica);
+
+bool cnk_shard_isr_needs_self(cnk_nodes *nodes); /* as cnk_broker_is_needed, for this shard's partitions */
 
 /* The list of replicas that are out of sync. */
 
@@ -30,6 +32,7 @@ void cnk_shard_isr_look(cnk_nodes *nodes, const cnk_meta_partition *partition, c
 void cnk_shard_isr_round(cnk_nodes *nodes);
 void cnk_shard_isr_tell(const cnk_nodes *nodes, int32_t node, uint64_t stream, int32_t epoch); /* as cnk_cluster_lead */
 void cnk_shard_isr_heard(cnk_nodes *nodes, uint64_t stream, const cnk_meta_list *out_of_sync);
+void cnk_shard_isr_image(cnk_nodes *nodes); /* the replicas of partitions may have changed */
 void cnk_shard_isr_free(cnk_nodes *nodes);
 
 #endif

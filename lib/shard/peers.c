@@ -1,37 +1,57 @@
 /* What the broker's parts tell other nodes, and want to know of them. Nothing here calls those parts, so all may call it.
  *
- * Owner: shard 0's thread. */
+ * Owner: the shard's thread; shard 0's for functions that take the broker. */
+#include "cluster/pairs.h"
 #include "meta/roles.h"
 #include "shard/isr.h"
 #include "shard/peers.h"
+#include "shard/messages.h"
 
-cnk_cluster *cnk_broker_cluster(const cnk_broker *broker) { return broker->nodes ? broker->nodes->cluster : NULL; }
+cnk_cluster *cnk_shard_cluster(const cnk_shard *shard) { return shard->nodes ? shard->nodes->cluster : NULL; }
 
-bool cnk_broker_node_up(const cnk_broker *broker, int32_t node) {
-    return broker->nodes ? cnk_cluster_up(broker->nodes->cluster, node) : node == broker->options.node_id;
+bool cnk_shard_node_up(const cnk_shard *shard, int32_t node) {
+    return shard->nodes ? cnk_cluster_up(shard->nodes->cluster, node) : node == shard->broker->options.node_id;
 }
 
-bool cnk_broker_node_listed(const cnk_broker *broker, int32_t node) {
-    return broker->nodes ? cnk_cluster_listed(broker->nodes->cluster, node) : node == broker->options.node_id;
+bool cnk_shard_node_listed(const cnk_shard *shard, int32_t node) {
+    return shard->nodes ? cnk_cluster_listed(shard->nodes->cluster, node) : node == shard->broker->options.node_id;
 }
 
-bool cnk_broker_node_ended(const cnk_broker *broker, int32_t node) {
-    return broker->nodes && cnk_cluster_ended(broker->nodes->cluster, node);
+bool cnk_shard_node_ended(const cnk_shard *shard, int32_t node) {
+    return shard->nodes && cnk_cluster_ended(shard->nodes->cluster, node);
 }
 
-void cnk_shard_peers_send(cnk_broker *broker, cnk_replica *replica, const chronik_raft_message *message) {
-    if (broker->nodes) cnk_cluster_send(broker->nodes->cluster, replica, message);
+cnk_cluster *cnk_broker_cluster(const cnk_broker *broker) { return cnk_shard_cluster(broker->shards); }
+bool cnk_broker_node_up(const cnk_broker *broker, int32_t node) { return cnk_shard_node_up(broker->shards, node); }
+bool cnk_broker_node_listed(const cnk_broker *b, int32_t node) { return cnk_shard_node_listed(b->shards, node); }
+bool cnk_broker_node_ended(const cnk_broker *b, int32_t node) { return cnk_shard_node_ended(b->shards, node); }
+
+void cnk_shard_peers_send(cnk_shard *shard, cnk_replica *replica, const chronik_raft_message *message) {
+    if (shard->nodes) cnk_cluster_send(shard->nodes->cluster, replica, message);
 }
 
-void cnk_shard_peers_lead(cnk_broker *broker, uint64_t stream, int32_t epoch) {
-    if (broker->nodes) cnk_shard_isr_tell(broker->nodes, -1, stream, epoch);
+void cnk_shard_peers_lead(cnk_shard *shard, uint64_t stream, int32_t epoch) {
+    if (shard->nodes == NULL) return;
+    cnk_shard_isr_tell(shard->nodes, -1, stream, epoch);
+    cnk_shard_signal_others(shard, CNK_SIGNAL_LEADERS);
 }
 
-void cnk_shard_peers_writable(cnk_broker *broker) {
-    if (broker->nodes) cnk_cluster_writable(broker->nodes->cluster);
+void cnk_shard_peers_writable(cnk_shard *shard) {
+    if (shard->nodes) cnk_cluster_writable(shard->nodes->cluster);
 }
 
-bool cnk_shard_peers_confirmed(const cnk_broker *broker) { return broker->nodes == NULL || broker->nodes->confirmed; }
+bool cnk_shard_peers_confirmed(const cnk_shard *shard) { return shard->nodes == NULL || shard->nodes->confirmed; }
+
+void cnk_shard_peers_changed(const cnk_nodes *n) {
+    if (n->broker->shard_count > 1) cnk_shard_signal(n->broker->shards, CNK_SIGNAL_BULLETIN);
+}
+
+bool cnk_shard_peers_ready(const cnk_broker *broker) {
+    if (broker->nodes == NULL) return true;
+    for (size_t i = 1; i < broker->shard_count; i++)
+        if (!broker->shards[i].nodes->report.ready) return false;
+    return broker->nodes->confirmed && cnk_pairs_settled(broker->nodes->cluster);
+}
 
 /* The least that all nodes go by that are up, and do not lag behind for long. */
 uint64_t cnk_shard_peers_version(const cnk_broker *broker, uint64_t version) {
@@ -49,8 +69,8 @@ uint64_t cnk_shard_peers_version(const cnk_broker *broker, uint64_t version) {
     return version;
 }
 
-void cnk_shard_peers_image(cnk_broker *broker) {
-    if (broker->nodes) broker->hooks->metadata_changed(broker->nodes);
+void cnk_shard_peers_image(cnk_shard *shard) {
+    if (shard->nodes) shard->broker->hooks->metadata_changed(shard->nodes);
 }
 
 cnk_node_set cnk_shard_peers_of(const cnk_broker *broker, const cnk_meta_image *image) {
@@ -180,16 +200,29 @@ static void look_at(const cnk_broker *broker, const cnk_meta_partition *mp, cnk_
     for (unsigned i = 0; i < mp->replica_count; i++) ret->missing += !cnk_broker_in_sync(broker, mp, mp->replicas[i]);
 }
 
+void cnk_shard_peers_count(const cnk_nodes *n, cnk_members_stats *ret) {
+    ret->refilled = n->refilled;
+    ret->damaged = n->damage.by_stream.count + n->renewal.damaged;
+    ret->unsure = cnk_replica_shard_unsure_count(n->shard->replicas);
+    ret->scrubbed = n->scrubbed;
+    ret->repaired = n->damage.repaired;
+}
+
+static void add_counts(cnk_members_stats *to, const cnk_members_stats *from) {
+    to->refilled += from->refilled;
+    to->damaged += from->damaged;
+    to->unsure += from->unsure;
+    to->scrubbed += from->scrubbed;
+    to->repaired += from->repaired;
+}
+
 void cnk_broker_members_get(const cnk_broker *broker, cnk_members_stats *ret) {
     const cnk_meta_image *image = broker->shards[0].image;
     const cnk_node_set all = cnk_shard_peers_of(broker, image);
     *ret = (cnk_members_stats){.nodes = all.count ? all.count : 1, .up = all.count ? 0 : 1};
     if (broker->nodes) {
-        ret->refilled = broker->nodes->refilled;
-        ret->damaged = broker->nodes->damage.by_stream.count + broker->nodes->renewal.damaged;
-        ret->unsure = cnk_replica_shard_unsure_count(broker->shards[0].replicas);
-        ret->scrubbed = broker->nodes->scrubbed;
-        ret->repaired = broker->nodes->damage.repaired;
+        cnk_shard_peers_count(broker->nodes, ret);
+        for (size_t i = 1; i < broker->shard_count; i++) add_counts(ret, &broker->shards[i].nodes->report.stats);
     }
     ret->voters = cnk_replica_config_of(cnk_publisher_replica(broker->publisher))->new_.count;
     ret->voters_up = ret->up;

@@ -1,5 +1,5 @@
-/* The other nodes of a cluster, as the broker's parts see them. For shard 0's thread, which is the only one in a
- * cluster. On a single node, broker->nodes is NULL. */
+/* The other nodes of a cluster, as the broker's parts see them. Each shard has a cnk_nodes, for its own thread and its
+ * own streams. Only shard 0's deals with the metadata's replica. A single node has none. */
 #ifndef CNK_SHARD_PEERS_H
 #define CNK_SHARD_PEERS_H
 
@@ -10,8 +10,29 @@
 /* A change of the metadata is answered so long after it at the latest, whoever lags behind. */
 #define CNK_NODES_LAG_MS 500u
 
+/* How far the metadata has come on shard 0. Each fact holds on another shard once its image has the version beside it. */
+typedef struct cnk_meta_progress {
+    uint64_t confirmed_version;          /* 0: not confirmed */
+    uint64_t answered, answered_version; /* the last question of read_index.c whose index is applied */
+    uint64_t committed, committed_version;
+} cnk_meta_progress;
+
+/* What a shard tells shard 0 of itself. */
+typedef struct cnk_shard_report {
+    cnk_members_stats stats; /* only those of cnk_shard_peers_count */
+    uint32_t stalled;        /* looks without a sync: controller/disk_health.c */
+    bool ready;              /* it is confirmed, and has its links */
+    bool caught_up;          /* see cnk_broker_caught_up */
+    bool needed;             /* see cnk_broker_is_needed */
+} cnk_shard_report;
+
 typedef struct cnk_nodes {
     cnk_broker *broker;
+    cnk_shard *shard;
+    cnk_meta_progress progress;
+    struct cnk_quorum *quorum;         /* the metadata's, from the last bulletin; NULL on shard 0 */
+    int32_t metadata_leader;           /* likewise */
+    cnk_shard_report report;           /* the last one. Shard 0's thread owns this member on every shard */
     struct cnk_controller *controller; /* controller/controller.h; the struct that contains this one */
     cnk_cluster *cluster;
     struct {
@@ -26,12 +47,13 @@ typedef struct cnk_nodes {
     size_t known_count;
     /* What was recovered may be old: nothing is dropped, and nobody served, before this node knows all that is committed. */
     bool confirmed;
-    uint64_t tell_wait_ns;        /* until then: when it next says what it waits for */
-    struct {                      /* read_index.c */
-        uint64_t asked, answered; /* questions, numbered from 1 */
-        uint64_t index;           /* of the last answer */
-        uint32_t asked_term;      /* the leader's term at the last question, */
-        uint32_t term;            /* and at the answered one */
+    uint64_t tell_wait_ns;      /* until then: when it next says what it waits for */
+    struct {                    /* read_index.c */
+        _Atomic uint64_t asked; /* questions, numbered from 1. Other shards read it */
+        uint64_t answered;
+        uint64_t index;      /* of the last answer */
+        uint32_t asked_term; /* the leader's term at the last question, */
+        uint32_t term;       /* and at the answered one */
         bool busy;
         cnk_cluster_call call;
         cnk_replica_confirm confirm;
@@ -59,16 +81,23 @@ typedef struct cnk_nodes {
     } renewal;
 } cnk_nodes;
 
-static inline cnk_shard *cnk_nodes_shard(const cnk_nodes *n) { return &n->broker->shards[0]; }
+static inline cnk_shard *cnk_nodes_shard(const cnk_nodes *n) { return n->shard; }
+static inline bool cnk_nodes_is_first(const cnk_nodes *n) { return n->shard->index == 0; }
+static inline cnk_nodes *cnk_nodes_of(const cnk_broker *broker, uint64_t stream) {
+    return cnk_shard_owner(broker, stream)->nodes;
+}
+static inline bool cnk_nodes_owns(const cnk_nodes *n, uint64_t stream) { return cnk_nodes_of(n->broker, stream) == n; }
 static inline const cnk_meta_image *cnk_nodes_head(const cnk_nodes *n) {
     return cnk_meta_image_head(cnk_publisher_meta(n->broker->publisher));
 }
 
-void cnk_shard_peers_send(cnk_broker *broker, cnk_replica *replica, const chronik_raft_message *message);
-void cnk_shard_peers_lead(cnk_broker *broker, uint64_t stream, int32_t epoch); /* this node does */
-void cnk_shard_peers_writable(cnk_broker *broker);
-void cnk_shard_peers_image(cnk_broker *broker);           /* the metadata has changed */
-bool cnk_shard_peers_confirmed(const cnk_broker *broker); /* it is as new as that of the others was */
+void cnk_shard_peers_send(cnk_shard *shard, cnk_replica *replica, const chronik_raft_message *message);
+void cnk_shard_peers_lead(cnk_shard *shard, uint64_t stream, int32_t epoch); /* this node does */
+void cnk_shard_peers_writable(cnk_shard *shard);
+void cnk_shard_peers_image(cnk_shard *shard);           /* the metadata has changed */
+bool cnk_shard_peers_confirmed(const cnk_shard *shard); /* it is as new as that of the others was */
+void cnk_shard_peers_changed(const cnk_nodes *nodes);   /* shard 0 and the others have news for each other */
+bool cnk_shard_peers_ready(const cnk_broker *broker); /* all shards are confirmed. Shard 0's thread, as the next one */
 uint64_t cnk_shard_peers_version(const cnk_broker *broker,
                                  uint64_t version); /* that all nodes have, as far as they are up */
 
@@ -81,6 +110,7 @@ uint64_t cnk_shard_peers_member(const cnk_nodes *nodes, int32_t node); /* as Raf
 bool cnk_shard_peers_well(const cnk_nodes *nodes, int32_t node);       /* it is up, and its disk is well */
 /* Is the node one of the voters, with its present directory? */
 bool cnk_shard_peers_among(const cnk_nodes *nodes, const cnk_voters *voters, int32_t node);
+void cnk_shard_peers_count(const cnk_nodes *nodes, cnk_members_stats *ret_stats); /* this shard's replicas and bytes */
 void cnk_shard_peers_after(const cnk_nodes *nodes, cnk_deadline *deadline, uint32_t ticks);
 
 /* Hands the lead to a node that is well and has all that is committed; `turn` chooses among several. False: none can have it. */

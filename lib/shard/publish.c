@@ -326,7 +326,7 @@ static void on_committed(void *arg, cnk_replica *replica, uint64_t commit_index)
         if (pub->broker->options.metadata) pub->broker->options.metadata(pub->broker->options.hook_arg);
         for (size_t i = 1; i < pub->broker->shard_count; i++) send_image(&pub->targets[i]);
     }
-    cnk_shard_peers_image(pub->broker);
+    cnk_shard_peers_image(shard);
     while (!cnk_list_empty(&pub->committed_waits)) {
         cnk_wait *wait = CNK_CONTAINER(pub->committed_waits.next, cnk_wait, node);
         if (wait->at > commit_index) break; /* in order of index */
@@ -465,6 +465,7 @@ static void image_arrived(chronik_post *post) {
     target *t = CNK_CONTAINER(post, target, post);
     const chronik_loop *home = t->publisher->broker->shards[0].loop;
     t->shard->broker->hooks->image_apply(t->shard, t->sending);
+    cnk_shard_peers_image(t->shard);
     t->sending = NULL;
     t->post.run = image_acked;
     home->ops->post(home->self, &t->post);
@@ -474,16 +475,21 @@ static void image_acked(chronik_post *post) {
     target *t = CNK_CONTAINER(post, target, post);
     t->busy = false;
     t->acked = t->sent;
+    if (t->shard->nodes) cnk_cluster_version(cnk_broker_cluster(t->shard->broker), cnk_publisher_version(t->publisher));
     send_image(t);
     waits_check(t->publisher);
     ready_check(t->publisher);
 }
 
-static uint64_t version_everywhere(const cnk_publisher *pub) {
+uint64_t cnk_publisher_version(const cnk_publisher *pub) {
     uint64_t least = pub->broker->shards[0].image->version;
     for (size_t i = 1; i < pub->broker->shard_count; i++)
         if (pub->targets[i].acked < least) least = pub->targets[i].acked;
-    return cnk_shard_peers_version(pub->broker, least);
+    return least;
+}
+
+static uint64_t version_everywhere(const cnk_publisher *pub) {
+    return cnk_shard_peers_version(pub->broker, cnk_publisher_version(pub));
 }
 
 static void waits_check(cnk_publisher *pub) {
@@ -523,10 +529,9 @@ static bool is_registered(const cnk_broker *broker) {
 static void ready_check(cnk_publisher *pub) {
     /* Topics that were being created when the last run ended are not waited for: nobody was told that they exist. */
     const bool alone = pub->broker->nodes == NULL;
-    if (pub->ready || (alone && !pub->leads) || !cnk_shard_peers_confirmed(pub->broker) ||
-        pub->partitions_starting > 0 || !is_registered(pub->broker) ||
-        cnk_uuid_is_zero(&pub->broker->shards[0].image->cluster_id) ||
-        (alone && version_everywhere(pub) < pub->broker->shards[0].image->version))
+    if (pub->ready || (alone && !pub->leads) || !cnk_shard_peers_ready(pub->broker) || pub->partitions_starting > 0 ||
+        !is_registered(pub->broker) || cnk_uuid_is_zero(&pub->broker->shards[0].image->cluster_id) ||
+        cnk_publisher_version(pub) < pub->broker->shards[0].image->version)
         return;
     pub->ready = true;
     if (pub->broker->options.ready) pub->broker->options.ready(pub->broker->options.hook_arg);

@@ -32,7 +32,8 @@ void cnk_publisher_partition_up(chronik_post *post); /* on shard 0: a partition 
 
 /* Another node leads one of its partitions. */
 void cnk_publisher_led(cnk_publisher *publisher, const cnk_meta_topic *topic);
-void cnk_publisher_look(cnk_publisher *publisher); /* other nodes may have come further */
+uint64_t cnk_publisher_version(const cnk_publisher *publisher); /* that all shards have */
+void cnk_publisher_look(cnk_publisher *publisher);              /* other nodes may have come further */
 void cnk_publisher_when_committed(cnk_publisher *publisher, cnk_wait *wait, uint64_t index);
 void cnk_publisher_when_everywhere(cnk_publisher *publisher, cnk_wait *wait, uint64_t version);
 

@@ -4,9 +4,10 @@
  *
  * One question is under way at a time, and serves all who came before it began.
  *
- * Owner: shard 0's thread. */
+ * Owner: shard 0's thread. The other shards signal their questions, and get the answers in its bulletins. */
 #include <stdio.h>
 
+#include "shard/messages.h"
 #include "shard/peers.h"
 #include "shard/publish.h"
 #include "shard/read_index.h"
@@ -21,6 +22,10 @@ int32_t cnk_broker_controller(const cnk_broker *broker) {
     return leader >= 0 && cnk_broker_node_up(broker, leader) ? leader : -1;
 }
 
+int32_t cnk_shard_controller(const cnk_shard *shard) {
+    return shard->nodes && shard->index > 0 ? shard->nodes->metadata_leader : cnk_broker_controller(shard->broker);
+}
+
 static void answered(cnk_nodes *n, int code, uint64_t index) {
     n->current.busy = false;
     if (code != 0) return;
@@ -28,6 +33,7 @@ static void answered(cnk_nodes *n, int code, uint64_t index) {
     n->current.index = index;
     n->current.term = n->current.asked_term;
     n->broker->hooks->read_index_answered(n);
+    cnk_shard_peers_changed(n);
 }
 
 static void on_confirmed(cnk_replica_confirm *c, int code) {
@@ -54,9 +60,27 @@ void cnk_shard_read_index_ask(cnk_nodes *n) {
         n->current.busy = false;
 }
 
-bool cnk_shard_metadata_current(cnk_broker *broker, uint64_t *since) {
+void cnk_shard_read_index_progress(cnk_nodes *n) {
+    cnk_meta_progress *p = &n->progress;
+    p->committed = cnk_replica_commit_index(cnk_publisher_replica(n->broker->publisher));
+    p->committed_version = cnk_meta_image_now(cnk_publisher_meta(n->broker->publisher))->version;
+    if (n->confirmed && p->confirmed_version == 0) p->confirmed_version = p->committed_version;
+    if (p->answered == n->current.answered || p->committed < n->current.index) return;
+    p->answered = n->current.answered;
+    p->answered_version = p->committed_version;
+}
+
+static bool is_told_current(const cnk_shard *shard, uint64_t since) {
+    const cnk_meta_progress *p = &shard->nodes->progress;
+    if (p->answered < since) cnk_shard_signal(shard->broker->shards, CNK_SIGNAL_READ_INDEX);
+    return p->answered >= since && shard->image->version >= p->answered_version;
+}
+
+bool cnk_shard_metadata_current(cnk_shard *shard, uint64_t *since) {
+    cnk_broker *broker = shard->broker;
     cnk_nodes *n = broker->nodes;
     if (*since == 0) *since = n->current.asked + 1;
+    if (shard->index > 0) return is_told_current(shard, *since);
     if (n->current.answered < *since) {
         cnk_shard_read_index_ask(n);
         return false;
@@ -68,9 +92,12 @@ bool cnk_shard_metadata_current(cnk_broker *broker, uint64_t *since) {
 /* Equal images may differ in their versions: one from a checkpoint also counts the entries that changed nothing. */
 bool cnk_shard_metadata_has(const cnk_shard *shard, uint64_t version) {
     cnk_publisher *publisher = shard->broker->publisher;
-    return shard->image->version >= version ||
-           (cnk_replica_commit_index(cnk_publisher_replica(publisher)) >= version &&
-            shard->image->version >= cnk_meta_image_now(cnk_publisher_meta(publisher))->version);
+    if (shard->image->version >= version) return true;
+    if (shard->index > 0)
+        return shard->nodes && shard->nodes->progress.committed >= version &&
+               shard->image->version >= shard->nodes->progress.committed_version;
+    return cnk_replica_commit_index(cnk_publisher_replica(publisher)) >= version &&
+           shard->image->version >= cnk_meta_image_now(cnk_publisher_meta(publisher))->version;
 }
 
 void cnk_shard_read_index_tell_wait(cnk_nodes *n) {

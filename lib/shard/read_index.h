@@ -1,13 +1,14 @@
-/* Checks that this node's metadata is current (Raft's ReadIndex). For shard 0's thread. */
+/* Checks that this node's metadata is current (Raft's ReadIndex). The first two are for any shard, the rest for shard 0. */
 #ifndef CNK_SHARD_READ_INDEX_H
 #define CNK_SHARD_READ_INDEX_H
 
 #include "shard/peers.h"
 
 /* In a cluster: the image has all that was committed before the first of these calls. *since is 0 then; after false, call again. */
-bool cnk_shard_metadata_current(cnk_broker *broker, uint64_t *since);
+bool cnk_shard_metadata_current(cnk_shard *shard, uint64_t *since);
 /* Whether the shard's image is as new as another node's image of that version. */
 bool cnk_shard_metadata_has(const cnk_shard *shard, uint64_t version);
+void cnk_shard_read_index_progress(cnk_nodes *nodes);  /* updates nodes->progress, for the other shards */
 void cnk_shard_read_index_ask(cnk_nodes *nodes);       /* unless a question is under way, or nobody leads */
 void cnk_shard_read_index_tell_wait(cnk_nodes *nodes); /* again and again, while a node that starts is not confirmed */
 

@@ -1,7 +1,7 @@
 /* What this node asks another, but administrative operations (broker/remote.c, which also has the answers). Little-endian; a text is u32 length
  * (0xffffffff: null) · bytes. The formats stand beside the functions that write them.
  *
- * Owner: shard 0's thread. */
+ * rpc_client.h names the threads. */
 #include "base/mem.h"
 #include "shard/peers.h"
 #include "shard/rpc_client.h"
@@ -20,11 +20,16 @@ static void on_told(cnk_cluster_call *call, int code, cnk_reader answer) {
     cnk_free(call);
 }
 
-void cnk_shard_rpc_notify(const cnk_nodes *n, int32_t node, uint16_t kind, const cnk_writer *what) {
+void cnk_shard_rpc_notify_about(const cnk_nodes *n, int32_t node, uint64_t stream, uint16_t kind,
+                                const cnk_writer *what) {
     cnk_cluster_call *call = cnk_calloc(1, sizeof *call);
     if (call == NULL) return;
     call->done = on_told;
-    (void)ask(n, node, kind, what, 0, call);
+    if (cnk_cluster_ask_about(n->cluster, node, stream, kind, what, call) != 0) cnk_free(call);
+}
+
+void cnk_shard_rpc_notify(const cnk_nodes *n, int32_t node, uint16_t kind, const cnk_writer *what) {
+    cnk_shard_rpc_notify_about(n, node, CNK_META_STREAM, kind, what);
 }
 
 int cnk_broker_ask_search(cnk_broker *broker, int32_t node, const cnk_writer *question, cnk_cluster_call *call) {
@@ -60,7 +65,7 @@ bool cnk_shard_rpc_features(cnk_broker *broker, uint32_t wanted, cnk_cluster_cal
 
 /* text id · u8 adds · i64 producer · i16 epoch · text topic · i32 partition */
 bool cnk_shard_rpc_verify(cnk_shard *shard, const cnk_txn_request *what, cnk_cluster_call *call) {
-    const cnk_nodes *n = shard->broker->nodes;
+    const cnk_nodes *n = shard->nodes;
     const cnk_meta_topic *topic =
         n ? cnk_meta_topic_by_name(shard->image, CNK_COORD_TXN_TOPIC, sizeof CNK_COORD_TXN_TOPIC - 1) : NULL;
     if (topic == NULL) return false;
@@ -83,7 +88,7 @@ bool cnk_shard_rpc_verify(cnk_shard *shard, const cnk_txn_request *what, cnk_clu
 /* i64 producer · i16 epoch · i32 coordinator's epoch · u8 flags (1 commit, 2 bumped) · u64 stream */
 bool cnk_shard_rpc_marker(cnk_shard *shard, uint64_t stream, const cnk_marker *marker, int32_t leader,
                           cnk_cluster_call *call) {
-    const cnk_nodes *n = shard->broker->nodes;
+    const cnk_nodes *n = shard->nodes;
     uint8_t bytes[32];
     cnk_writer w;
     if (n == NULL || leader == shard->broker->options.node_id) return false;
@@ -93,7 +98,9 @@ bool cnk_shard_rpc_marker(cnk_shard *shard, uint64_t stream, const cnk_marker *m
     cnk_write_le32(&w, (uint32_t)marker->coordinator_epoch);
     cnk_write_u8(&w, (uint8_t)((marker->commit ? 1 : 0) | (marker->bumped ? 2 : 0)));
     cnk_write_le64(&w, stream);
-    return ask(n, leader, CNK_ASK_MARKER, &w, CHRONIK_ENOTLEADER, call);
+    if (cnk_cluster_ask_about(n->cluster, leader, stream, CNK_ASK_MARKER, &w, call) != 0)
+        call->done(call, CHRONIK_ENOTLEADER, cnk_reader_of(NULL, 0));
+    return true;
 }
 
 /* u64 stream · u8 0: it has a replica, and only asks */
@@ -101,13 +108,14 @@ int cnk_shard_rpc_member(cnk_nodes *n, const cnk_partition *p, uint16_t kind, bo
     uint8_t bytes[9];
     cnk_store_le64(bytes, p->stream);
     bytes[8] = joins;
-    return cnk_cluster_ask(n->cluster, cnk_leader_of(p->leader).id, kind,
-                           &(cnk_writer){.data = bytes, .len = sizeof bytes}, call);
+    return cnk_cluster_ask_about(n->cluster, cnk_leader_of(p->leader).id, p->stream, kind,
+                                 &(cnk_writer){.data = bytes, .len = sizeof bytes}, call);
 }
 
 /* u64 stream */
 int cnk_shard_rpc_state(cnk_nodes *n, int32_t node, uint64_t stream, cnk_cluster_call *call) {
     uint8_t bytes[8];
     cnk_store_le64(bytes, stream);
-    return cnk_cluster_ask(n->cluster, node, CNK_ASK_STATE, &(cnk_writer){.data = bytes, .len = sizeof bytes}, call);
+    return cnk_cluster_ask_about(n->cluster, node, stream, CNK_ASK_STATE,
+                                 &(cnk_writer){.data = bytes, .len = sizeof bytes}, call);
 }

@@ -1,4 +1,5 @@
-/* Requests to other nodes. broker/remote.c answers them. For shard 0's thread. */
+/* Requests to other nodes. broker/remote.c answers them. Those about a stream are for its shard's thread, claims for any
+ * shard's, and the rest for shard 0's. */
 #ifndef CNK_SHARD_RPC_CLIENT_H
 #define CNK_SHARD_RPC_CLIENT_H
 
@@ -42,5 +43,7 @@ int cnk_shard_rpc_member(cnk_nodes *nodes, const cnk_partition *partition, uint1
 int cnk_shard_rpc_state(cnk_nodes *nodes, int32_t node, uint64_t stream, cnk_cluster_call *call);
 void cnk_shard_rpc_notify(const cnk_nodes *nodes, int32_t node, uint16_t kind,
                           const cnk_writer *what); /* it may be lost */
+void cnk_shard_rpc_notify_about(const cnk_nodes *nodes, int32_t node, uint64_t stream, uint16_t kind,
+                                const cnk_writer *what);
 
 #endif

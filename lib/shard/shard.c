@@ -16,6 +16,7 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "shard/shard.h"
+#include "replica/ranges.h"
 
 #ifdef CNK_TEST_HOOKS
 enum cnk_broker_bug cnk_broker_bug;
@@ -90,6 +91,7 @@ int64_t cnk_shard_wall_ms(const cnk_shard *shard) { return shard->loop->ops->wal
 
 cnk_shard *cnk_shard_owner(const cnk_broker *broker, uint64_t stream) {
     if (broker->shard_count == 1) return broker->shards; /* saves a hash and a division */
+    if (broker->options.by_range) return &broker->shards[cnk_range_owner(stream, broker->shard_count)];
     return &broker->shards[cnk_replica_shard_of(stream, broker->shard_count)];
 }
 

@@ -121,7 +121,7 @@ static bool say(const founder *f, transport_rpc *with, const cnk_found_say *asks
     if (!asks) s.key = id->key;
     if (!asks) s.nonce = *nonce;
     if (!cnk_uuid_is_zero(&id->key) || f->alone)
-        s.bits = (uint8_t)(CNK_FOUND_KNOWS_PROOFS | (refuses ? CNK_FOUND_REFUSES : 0u));
+        s.bits = (uint8_t)(CNK_FOUND_KNOWS_PROOFS | CNK_FOUND_KNOWS_SHARDS | (refuses ? CNK_FOUND_REFUSES : 0u));
     if (s.bits && !asks)
         s.bits |= (uint8_t)(cnk_conf_int(f->transport->rt->conf, CNK_CONF_NODE_ROLE) << CNK_FOUND_ROLE_SHIFT);
     const cnk_conf_peer *p = own_entry(f);
@@ -436,7 +436,8 @@ int cnk_transport_bootstrap_alone(cnk_transport *transport, cnk_founding *ret, c
         .number = 1,
         .cluster_id = transport->rt->identity.cluster_id,
         .nodes = {.count = 1, .voter = {{transport->rt->identity.node_id, transport->rt->identity.directory_id}}},
-        .proofs = true};
+        .proofs = true,
+        .shards = true};
     if (!has_secret(transport)) ret->secret = any_id(transport);
     return rc;
 }

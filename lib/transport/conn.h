@@ -4,6 +4,7 @@
 
 #include <chronik/kafka.h>
 
+#include "replica/ranges.h"
 #include "transport/limits.h"
 #include "transport/transport.h"
 
@@ -34,8 +35,9 @@ void cnk_transport_conn_arrive(const transport_arrival *arrival);
 int cnk_transport_conn_send(const transport_arrival *arrival);
 /* The shard of the next connection. Any thread. */
 static inline cnk_transport_shard *cnk_transport_shard_next(cnk_transport *transport) {
-    return &transport->shards[atomic_fetch_add_explicit(&transport->next_shard, 1, memory_order_relaxed) %
-                              transport->rt->shard_count];
+    const size_t first = transport->rt->by_range ? cnk_range_first(transport->rt->shard_count) : 0;
+    const size_t turn = atomic_fetch_add_explicit(&transport->next_shard, 1, memory_order_relaxed);
+    return &transport->shards[first + turn % (transport->rt->shard_count - first)];
 }
 /* Gives the socket to the next shard. Shard 0's thread. */
 void cnk_transport_conn_accept(const transport_listener *listener, int fd, const chronik_address *local,

@@ -1,5 +1,5 @@
 /* Connections between the nodes of a cluster: sockets for cluster/link.c. This node opens two to each other one and sends on them alone; what others
- * have opened it reads. All of them are shard 0's.
+ * have opened it reads. Shard 0 accepts all of them, and dials those between the nodes. peer_pairs.c dials those between shards.
  *
  *     dial ─ a job connects ─► open ─ broken ─► dial again: at once, then after pauses that double up to REDIAL_MS
  *
@@ -23,42 +23,23 @@
 
 #include "base/mem.h"
 #include "cluster/calls.h"
+#include "cluster/pairs.h"
 #include "net/certificates.h"
 #include "net/socket.h"
 #include "net/tls_stream.h"
 #include "runtime/state.h"
+#include "transport/peer_conn.h"
+#include "transport/peer_pairs.h"
 #include "transport/transport.h"
 
 enum {
     REDIAL_FIRST_MS = 5,
     REDIAL_MS = 200,
-    CONNECT_MS = 1000,
     TELL_MS = 5000, /* without an answer, until the log names the address */
     NO_NODE = -1,
     TURN_BYTES = 4 << 20,
-    STRANGERS_MAX = 64 /* connections whose other end has not proved yet that it is a node */
+    STRANGERS_MAX = 64 /* connections whose other end has not proved yet that it is a node, for each shard */
 };
-
-typedef struct transport_peers transport_peers;
-
-typedef struct peer_conn {
-    cnk_list link, woken;
-    transport_peers *peers;
-    struct dial *dial; /* NULL: the other node has opened it */
-    cnk_net_socket socket;
-    cnk_link *to;
-    chronik_address source; /* of an accepted one */
-    bool identified;        /* accepted, and the other node has greeted */
-    uint64_t since_ns;
-    bool answered;              /* dialled, and the node that is meant has answered */
-    bool fresh;                 /* accepted, and nothing received yet: it may speak TLS */
-    cnk_net_tls_stream *secure; /* NULL: without TLS */
-} peer_conn;
-
-typedef struct address {
-    char host[256]; /* "": there is none */
-    uint16_t port;
-} address;
 
 typedef struct dial {
     chronik_job job;
@@ -80,17 +61,6 @@ typedef struct dial {
     int code, fd;
 } dial;
 
-struct transport_peers {
-    cnk_transport *transport;
-    cnk_cluster *cluster;
-    cnk_list conns, woken;
-    chronik_post post;
-    bool posted, closing;
-    bool quiet, calls_quiet; /* `fast` and `bulk` are not opened any more; nor is `calls` */
-    size_t busy;
-    cnk_list dials;
-};
-
 static bool is_quiet(const dial *d) { return d->class_ == CNK_LINK_CALLS ? d->peers->calls_quiet : d->peers->quiet; }
 
 static bool is_wanted(const dial *d) {
@@ -98,7 +68,7 @@ static bool is_wanted(const dial *d) {
 }
 
 static void redial(dial *d) {
-    const chronik_loop *loop = d->peers->transport->rt->shards[0].loop;
+    const chronik_loop *loop = d->peers->loop;
     const uint32_t ms = d->pause_ms;
     d->pause_ms = ms == 0 ? REDIAL_FIRST_MS : ms * 2 < REDIAL_MS ? ms * 2 : REDIAL_MS;
     if (!is_quiet(d))
@@ -145,7 +115,7 @@ static void choose_route(dial *d) {
 
 /* Logs the address once for each outage. */
 static void try_failed(dial *d) {
-    const chronik_loop *loop = d->peers->transport->rt->shards[0].loop;
+    const chronik_loop *loop = d->peers->loop;
     const uint64_t now = loop->ops->now_ns(loop->self);
     char second[sizeof d->at.host + 16] = "";
     if (d->class_ == CNK_LINK_CALLS) return; /* `bulk` has the same address */
@@ -167,13 +137,14 @@ static void try_succeeded(peer_conn *c) {
     if (!c->dial->via.host[0]) c->dial->settled = true;
     c->dial->logged = false;
     c->dial->failing_ns = 0;
+    cnk_transport_pairs_route(c->peers, c->dial->who.node, c->dial->class_, &c->dial->at, &c->dial->via);
 }
 
 /* ---- bytes ------------------------------------------------------------------------------------------------------------ */
 
 static void conn_close(peer_conn *c) {
     dial *d = c->dial;
-    const chronik_loop *loop = c->peers->transport->rt->shards[0].loop;
+    const chronik_loop *loop = c->peers->loop;
     const bool soon = loop->ops->now_ns(loop->self) - c->since_ns < REDIAL_MS * UINT64_C(1000000);
     cnk_list_remove(&c->link);
     cnk_list_remove(&c->woken);
@@ -222,7 +193,7 @@ static void on_socket(void *arg, unsigned events);
 /* The descriptor stays the caller's where this fails. */
 static int socket_open_secure(peer_conn *c, int fd, cnk_net_tls_use use, const char *peer, cnk_text first) {
     cnk_net_tls_stream *secure;
-    int rc = cnk_net_tls_stream_new(&c->peers->transport->peer_tls, fd, use, peer, first, &secure);
+    int rc = cnk_net_tls_stream_new(&c->peers->tls, fd, use, peer, first, &secure);
     if (rc) return rc;
     rc = cnk_net_socket_open(&c->socket, cnk_net_tls_stream_io(secure), cnk_net_tls_stream_loop(secure), fd, on_socket,
                              c);
@@ -243,6 +214,39 @@ static bool go_secure(peer_conn *c, const void *first, size_t len) {
     c->socket = plain;
     c->socket.watch = NULL;
     return false;
+}
+
+static void run_moved(chronik_post *post) {
+    peer_conn *c = CNK_CONTAINER(post, peer_conn, move);
+    transport_peers *p = c->peers;
+    if (c->secure)
+        cnk_net_tls_stream_enter(c->secure, &p->tls);
+    else
+        c->socket.loop = p->loop;
+    const cnk_net_socket unwatched = c->socket;
+    cnk_list_push_back(&p->conns, &c->link);
+    cnk_pair_adopt(p->cluster, c->to);
+    if (cnk_net_socket_open(&c->socket, unwatched.io, unwatched.loop, unwatched.fd, on_socket, c) == 0) return;
+    c->socket = unwatched;
+    conn_close(c);
+}
+
+/* Gives socket, TLS session and link to the shard that is meant. */
+static void move(peer_conn *c) {
+    transport_peers *to = c->peers->transport->shards[cnk_pair_destination(c->to)].links;
+    cnk_net_socket_watch(&c->socket, 0);
+    if (c->secure && !cnk_net_tls_stream_idle(c->secure)) {
+        on_wake(c);
+        return;
+    }
+    c->socket.loop->ops->watch_free(c->socket.loop->self, c->socket.watch);
+    c->socket.watch = NULL;
+    if (c->secure) cnk_net_tls_stream_leave(c->secure);
+    cnk_list_remove(&c->link);
+    cnk_list_remove(&c->woken);
+    c->peers = to;
+    c->move.run = run_moved;
+    to->loop->ops->post(to->loop->self, &c->move);
 }
 
 /* The connection may be gone afterwards. */
@@ -272,10 +276,15 @@ static void pump(peer_conn *c) {
         if ((size_t)got < room) break;
     }
     if (!send_all(c, &blocked) || cnk_link_over(c->to)) goto close;
+    if (cnk_pair_destination(c->to) >= 0) {
+        move(c);
+        return;
+    }
     if (c->dial && !c->answered && cnk_link_known(c->to)) try_succeeded(c);
     if (!c->dial && !c->identified && cnk_link_known(c->to)) {
         c->identified = true;
         leave_old_ip(c);
+        cnk_transport_peer_hold(c->peers);
     }
     const bool reads = cnk_link_space(c->to, &to, &room);
     cnk_net_socket_watch(&c->socket,
@@ -297,7 +306,7 @@ static void run_woken(chronik_post *post) {
 static void on_wake(void *arg) {
     peer_conn *c = arg;
     transport_peers *p = c->peers;
-    const chronik_loop *loop = p->transport->rt->shards[0].loop;
+    const chronik_loop *loop = p->loop;
     if (!cnk_list_linked(&c->woken)) cnk_list_push_back(&p->woken, &c->woken);
     if (p->posted) return;
     p->posted = true;
@@ -313,23 +322,25 @@ static void on_socket(void *arg, unsigned events) {
 
 /* ---- connections ------------------------------------------------------------------------------------------------------- */
 
-static peer_conn *conn_new(transport_peers *p, dial *d, int fd) {
+/* `host`: that was dialled, by `d` or for `pair`; NULL: the connection was accepted. */
+static peer_conn *conn_new(transport_peers *p, dial *d, const cnk_pair_target *pair, const char *host, int fd) {
     peer_conn *c = cnk_calloc(1, sizeof *c);
     int rc = c ? 0 : CHRONIK_ENOMEM;
     if (!rc) {
-        const chronik_loop *loop = p->transport->rt->shards[0].loop;
+        const chronik_loop *loop = p->loop;
         c->peers = p;
         c->dial = d;
-        c->fresh = d == NULL;
+        c->of_pair = pair != NULL;
+        c->fresh = host == NULL;
         c->since_ns = loop->ops->now_ns(loop->self);
-        rc = d ? cnk_link_dialled(p->cluster, d->who.node, d->class_, on_wake, c, &c->to)
-               : cnk_link_accepted(p->cluster, on_wake, c, &c->to);
+        rc = d      ? cnk_link_dialled(p->cluster, d->who.node, d->class_, on_wake, c, &c->to)
+             : pair ? cnk_pair_dialled(p->cluster, *pair, on_wake, c, &c->to)
+                    : cnk_link_accepted(p->cluster, on_wake, c, &c->to);
     }
     if (!rc) {
-        const bool secure = d && cnk_net_tls_has(p->transport->certificates, CNK_NET_TLS_DIALS);
-        rc = secure ? socket_open_secure(c, fd, CNK_NET_TLS_DIALS, d->at.host, (cnk_text){NULL, 0})
-                    : cnk_net_socket_open(&c->socket, p->transport->rt->io, p->transport->rt->shards[0].loop, fd,
-                                          on_socket, c);
+        const bool secure = host && cnk_net_tls_has(p->transport->certificates, CNK_NET_TLS_DIALS);
+        rc = secure ? socket_open_secure(c, fd, CNK_NET_TLS_DIALS, host, (cnk_text){NULL, 0})
+                    : cnk_net_socket_open(&c->socket, p->transport->rt->io, p->loop, fd, on_socket, c);
         if (rc) cnk_link_close(c->to);
     }
     if (rc) {
@@ -342,16 +353,20 @@ static peer_conn *conn_new(transport_peers *p, dial *d, int fd) {
     return c;
 }
 
+void cnk_transport_peer_connected(transport_peers *p, cnk_pair_target target, const char *host, int fd) {
+    (void)conn_new(p, NULL, &target, host, fd); /* else the cluster asks again */
+}
+
 /* One more takes the place of the oldest. */
 static void limit_strangers(transport_peers *p) {
     peer_conn *oldest = NULL;
     size_t count = 0;
     CNK_LIST_EACH (l, &p->conns) {
         peer_conn *c = CNK_CONTAINER(l, peer_conn, link);
-        if (c->dial || cnk_link_known(c->to)) continue;
+        if (c->dial || c->of_pair || cnk_link_known(c->to)) continue;
         if (count++ == 0) oldest = c;
     }
-    if (count >= STRANGERS_MAX) conn_close(oldest);
+    if (oldest && count >= STRANGERS_MAX * p->transport->rt->shard_count) conn_close(oldest);
 }
 
 void cnk_transport_peer_accept(cnk_transport *transport, int fd, const chronik_address *source) {
@@ -360,15 +375,15 @@ void cnk_transport_peer_accept(cnk_transport *transport, int fd, const chronik_a
         return;
     }
     limit_strangers(transport->links);
-    peer_conn *c = conn_new(transport->links, NULL, fd);
+    peer_conn *c = conn_new(transport->links, NULL, NULL, NULL, fd);
     if (c) c->source = *source;
 }
 
 static int64_t dial_step(chronik_job *job) {
     dial *d = CNK_CONTAINER(job, dial, job);
     const chronik_io *io = d->peers->transport->rt->io;
-    d->code =
-        io->net_ops->connect(io->net, d->via.host[0] ? d->via.host : d->at.host, d->at.port, CONNECT_MS, NULL, &d->fd);
+    d->code = io->net_ops->connect(io->net, d->via.host[0] ? d->via.host : d->at.host, d->at.port, PEER_CONNECT_MS,
+                                   NULL, &d->fd);
     return CHRONIK_JOB_DONE;
 }
 
@@ -381,7 +396,7 @@ static void dial_done(chronik_job *job) {
     if (d->code == 0 && (p->closing || (is_quiet(d) && cnk_net_tls_has(p->transport->certificates, CNK_NET_TLS_DIALS))))
         p->transport->rt->io->net_ops->close(p->transport->rt->io->net, d->fd);
     else if (d->code == 0)
-        d->conn = conn_new(p, d, d->fd);
+        d->conn = conn_new(p, d, NULL, d->at.host, d->fd);
     else if (refused && !p->closing && (d->settled || d->refused || !has_two_addresses(d)))
         cnk_cluster_refused(p->cluster, d->who.node);
     d->refused = refused;
@@ -402,7 +417,7 @@ static void dial_now(void *arg) {
     choose_route(d);
     d->busy = true;
     d->peers->busy++;
-    d->job = (chronik_job){.loop = d->peers->transport->rt->shards[0].loop, .step = dial_step, .done = dial_done};
+    d->job = (chronik_job){.loop = d->peers->loop, .step = dial_step, .done = dial_done};
     io->jobs_ops->submit(io->jobs, CHRONIK_LANE_REMOTE, &d->job);
 }
 
@@ -418,7 +433,7 @@ static dial *dial_find(const transport_peers *p, int32_t id, cnk_link_class clas
 
 /* A dial without a node. NULL: no memory. */
 static dial *dial_take(transport_peers *p, cnk_link_class class_) {
-    const chronik_loop *loop = p->transport->rt->shards[0].loop;
+    const chronik_loop *loop = p->loop;
     CNK_LIST_EACH (l, &p->dials) { /* an idle dial of `calls` has no timer that would notice its node's leaving */
         dial *idle = CNK_CONTAINER(l, dial, link);
         if (!idle->busy && !idle->conn && !cnk_cluster_has(p->cluster, idle->who.node) && !is_wanted(idle))
@@ -476,7 +491,7 @@ static int dial_all(transport_peers *p, const cnk_meta_node *other) {
 /* The callers pause between their tries, so the dial begins at once. It goes where `bulk` has found the node. */
 static void on_calls_wanted(void *arg, int32_t node) {
     const transport_peers *p = arg;
-    const chronik_loop *loop = p->transport->rt->shards[0].loop;
+    const chronik_loop *loop = p->loop;
     const dial *bulk = dial_find(p, node, CNK_LINK_BULK);
     dial *d = dial_find(p, node, CNK_LINK_CALLS);
     if (d == NULL || d->busy) return;
@@ -493,20 +508,35 @@ void cnk_transport_peer_met(cnk_transport *transport, const cnk_meta_node *other
                         "out of memory for the connections to node %d; restart this node", (int)other->who.node);
 }
 
-int cnk_transport_peers_open(cnk_transport *transport) {
-    int rc = 0;
-    if (transport->rt->peer_count == 0) return 0;
-    transport_peers *p = cnk_calloc(1, sizeof *p);
+static void on_tls_refused(void *arg, const char *why) {
+    const cnk_net_tls_group *clients = &((const cnk_transport_shard *)arg)->tls;
+    clients->refused(clients->arg, why);
+}
+
+static void on_tls_freed(void *arg) { cnk_transport_peer_hold(((const cnk_transport_shard *)arg)->links); }
+
+static int shard_open(cnk_transport_shard *s) {
+    transport_peers *p = s->links = cnk_calloc(1, sizeof *p);
     if (!p) return CHRONIK_ENOMEM;
-    transport->links = p;
-    transport->peer_tls = transport->shards[0].tls; /* counted apart: they outlive the shard's clients */
-    transport->peer_tls.count = 0;
-    p->transport = transport;
-    p->cluster = cnk_broker_cluster(transport->rt->broker);
+    p->transport = s->transport;
+    p->loop = s->loop;
+    p->cluster = cnk_shard_cluster(s->base->broker);
+    /* Counted apart: they outlive the shard's clients. */
+    p->tls = (cnk_net_tls_group){s->tls.io, s->loop, s->tls.certificates, on_tls_refused, on_tls_freed, s, 0};
     p->post.run = run_woken;
     cnk_list_init(&p->conns);
     cnk_list_init(&p->dials);
     cnk_list_init(&p->woken);
+    cnk_transport_pairs_open(p);
+    return 0;
+}
+
+int cnk_transport_peers_open(cnk_transport *transport) {
+    int rc = 0;
+    if (transport->rt->peer_count == 0) return 0;
+    for (size_t i = 0; i < transport->rt->shard_count; i++)
+        if (shard_open(&transport->shards[i]) != 0) return CHRONIK_ENOMEM;
+    transport_peers *p = transport->links = transport->shards[0].links;
     cnk_calls_dialler_set(p->cluster, on_calls_wanted, p);
     const cnk_meta_image *image = cnk_shard_image(cnk_broker_shard(transport->rt->broker, 0));
     int32_t others[CNK_CLUSTER_NODES_MAX];
@@ -537,32 +567,59 @@ void cnk_transport_peers_calls_quiet(cnk_transport *transport) {
     cnk_calls_dialler_set(p->cluster, NULL, NULL);
 }
 
-void cnk_transport_peers_close(cnk_transport *transport) {
-    transport_peers *p = transport->links;
-    const chronik_loop *loop = transport->rt->shards[0].loop;
-    if (!p || p->closing) return;
-    p->closing = p->quiet = true;
-    cnk_transport_peers_calls_quiet(transport);
+static void shard_close(transport_peers *p) {
+    if (p->closing) return;
+    p->closing = true;
     CNK_LIST_EACH (l, &p->conns) conn_close(CNK_CONTAINER(l, peer_conn, link));
-    CNK_LIST_EACH (l, &p->dials) loop->ops->timer_free(loop->self, CNK_CONTAINER(l, dial, link)->timer);
+    CNK_LIST_EACH (l, &p->dials) p->loop->ops->timer_free(p->loop->self, CNK_CONTAINER(l, dial, link)->timer);
+}
+
+static void run_close(chronik_post *post) { shard_close(CNK_CONTAINER(post, transport_peers, close_post)); }
+
+/* The message to a shard comes after all connections that are on their way there. */
+void cnk_transport_peers_close(cnk_transport *transport) {
+    if (!transport->links || transport->links->closing) return;
+    transport->links->quiet = true;
+    cnk_transport_peers_calls_quiet(transport);
+    shard_close(transport->links);
+    for (size_t i = 1; i < transport->rt->shard_count; i++) {
+        transport_peers *p = transport->shards[i].links;
+        p->close_post.run = run_close;
+        p->loop->ops->post(p->loop->self, &p->close_post);
+    }
 }
 
 /* What is closed lives on while a job has it. */
-bool cnk_transport_peers_busy(const cnk_transport *transport) {
+static bool is_busy(transport_peers *p) {
     size_t secure = 0;
-    if (!transport->links) return false;
-    CNK_LIST_EACH (l, &transport->links->conns) {
+    CNK_LIST_EACH (l, &p->conns) {
         const peer_conn *c = CNK_CONTAINER(l, peer_conn, link);
-        if (c->dial && is_in_handshake(c)) return true; /* of `calls`; its next step is a job */
+        if ((c->dial || c->of_pair) && is_in_handshake(c)) return true; /* its next step is a job */
         secure += c->secure != NULL;
     }
-    return transport->links->busy > 0 || transport->peer_tls.count > secure;
+    return p->busy > 0 || p->tls.count > secure;
+}
+
+bool cnk_transport_peers_busy(const cnk_transport *transport) { return transport->links && is_busy(transport->links); }
+
+/* The node's stop asks only shard 0. The other shards hold the broker's stop. */
+void cnk_transport_peer_hold(transport_peers *p) {
+    if (p == p->transport->links || p->closing || p->holds == is_busy(p)) return;
+    p->holds = !p->holds;
+    cnk_pairs_hold(p->cluster, p->holds);
 }
 
 void cnk_transport_peers_free(cnk_transport *transport) {
-    cnk_transport_peers_close(transport);
-    for (cnk_list *l; transport->links && (l = cnk_list_pop_front(&transport->links->dials));)
-        cnk_free(CNK_CONTAINER(l, dial, link));
-    cnk_free(transport->links);
+    if (transport->links) transport->links->quiet = true;
+    cnk_transport_peers_calls_quiet(transport);
+    for (size_t i = transport->rt->shard_count; i-- > 0;) {
+        transport_peers *p = transport->shards[i].links;
+        if (!p) continue;
+        shard_close(p);
+        cnk_transport_pairs_free(p);
+        for (cnk_list *l; (l = cnk_list_pop_front(&p->dials));) cnk_free(CNK_CONTAINER(l, dial, link));
+        cnk_free(p);
+        transport->shards[i].links = NULL;
+    }
     transport->links = NULL;
 }

@@ -4,7 +4,7 @@
 
 #include "transport/transport.h"
 
-int cnk_transport_peers_open(cnk_transport *transport); /* with the broker open; ENOMEM */
+int cnk_transport_peers_open(cnk_transport *transport); /* with the broker open, while no further shard runs; ENOMEM */
 /* Of the cluster, and perhaps not in cluster.peers. */
 void cnk_transport_peer_met(cnk_transport *transport, const cnk_meta_node *other);
 void cnk_transport_peer_accept(cnk_transport *transport, int fd, const chronik_address *source); /* takes the socket */

@@ -128,8 +128,7 @@ struct cnk_transport {
     cnk_conf_peer peers[CNK_CONF_PEERS_MAX]; /* rt->peer_count of them */
     cnk_secrets secrets;                     /* cluster.secret, or the one that the bootstrap has drawn */
     char drawn_secret[CNK_UUID_TEXT_SIZE];
-    struct transport_peers *links; /* peer.c's */
-    cnk_net_tls_group peer_tls;    /* likewise */
+    struct transport_peers *links; /* shard 0's */
     struct {
         cnk_conf_peer peer;
         uint64_t until_ns;

@@ -1,6 +1,8 @@
 """Some chronikd as a cluster, three mostly, on ports that the kernel picks and that stay theirs while they are down."""
 import contextlib
 import os
+import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -11,15 +13,22 @@ from .waiting import PATIENCE_S, Failed, until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 NODES = (1, 2, 3)
+SHARDS = os.environ.get('CNK_TEST_SHARDS', '').replace(',', ' ').split()
 # kill -9 takes what was not synced; files of the write-ahead log are many, and a node that was away gets its entries from them.
 OPTIONS = ['--debug-lossy-disk', '--wal-rotation-size', '2MB', '--wal-cache-bytes', '1MiB', '--wal-unsynced-bytes', '4MiB',
            '--group-initial-rebalance-delay-ms', '100', '--group-min-session-timeout-ms', '1000']
+
+
+def shard_options(node, given, counts=SHARDS):
+    """The nodes take the counts in turn, unless the test has given one."""
+    return ['--shards', str(counts[(node - 1) % len(counts)])] if counts and not any(str(o).startswith('--shards') for o in given) else []
 
 
 class Cluster:
     def __init__(self, folder, relayed, options=OPTIONS, more=(), host='127.0.0.1', disk_faults=False, founders=NODES):
         """`more`: nodes that come later, and know all others."""
         self.folder, self.options, self.host, self.founders, self.env = folder, options, host, founders, None
+        self.shards = SHARDS
         self.held = {n: [reserve() for _ in range(3)] for n in (*founders, *more)}
         self.ports = {n: [s.getsockname()[1] for s in held] for n, held in self.held.items()}  # Kafka, WAL, Raft
         self.relay = Relay({n: ports[1:] for n, ports in self.ports.items()}) if relayed else None
@@ -48,11 +57,16 @@ class Cluster:
     def said(self, node, text):
         until(lambda: text in self.log(node), f'node {node} does not say: {text}')
 
+    def loops(self, node):
+        """The number of the node's threads that run a shard."""
+        names = pathlib.Path(f'/proc/{self.processes[node].pid}/task').glob('*/comm')
+        return len({name for path in names if re.fullmatch(r'chronik-\d+\n', name := path.read_text())})
+
     def command(self, node, alone, without, http_port):
         """The node's command line and environment."""
         place = [f'--{name}-port={port}' for name, port in zip(('kafka', 'wal', 'raft'), self.ports[node])] if alone else ['--cluster-peers', self.peers(node)]
         return ([CHRONIKD, '--data-dir', self.path(node, 'data'), '--node-id', str(node), '--bind-addr', self.binds.get(node, '127.0.0.1'), *place,
-                 '--http-port', str(http_port), *(o for o in self.options if o not in without)],
+                 '--http-port', str(http_port), *(o for o in self.options if o not in without), *shard_options(node, self.options, self.shards)],
                 {**(self.env or clean_env()), **self.preload, 'DISK_FAULTS': self.path(node, 'disk')})
 
     def kafka_command(self, node):

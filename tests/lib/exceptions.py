@@ -19,8 +19,10 @@ def entries():
 
 
 def of(script, setup):
-    """The lines for `cluster` hold for `bystander`, too."""
-    return [e for e in entries() if e.script == script and (setup in e.setups or (setup == 'bystander' and 'cluster' in e.setups))]
+    """The lines for `cluster` hold for `bystander`, too. Those for `shards` hold wherever a broker has several, also by shards=auto."""
+    several = os.environ.get('CNK_TEST_SHARDS') or os.cpu_count() >= 8
+    names = {setup, 'cluster' if setup == 'bystander' else setup, 'shards' if several else setup}
+    return [e for e in entries() if e.script == script and names & set(e.setups)]
 
 
 def reason(script, test, setup):

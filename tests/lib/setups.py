@@ -13,7 +13,7 @@ import sys
 import tempfile
 
 from . import security
-from .cluster import Cluster
+from .cluster import Cluster, shard_options
 from .gateway import Gateway
 from .routing import Routed
 from .waiting import Failed, until
@@ -111,7 +111,7 @@ class Three(WithFolder):
 
     def prepare(self, daemon):
         self.start_others(daemon.options, daemon.env)
-        return ['--node-id', '1', '--cluster-peers', self.cluster.peers(1), *self.cluster.options]
+        return ['--node-id', '1', '--cluster-peers', self.cluster.peers(1), *self.cluster.options, *shard_options(1, daemon.options)]
 
     def started(self, addresses):
         for node in self.OTHERS:

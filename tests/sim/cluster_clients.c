@@ -131,7 +131,7 @@ void cluster_cut(sim *t) {
     if (t->cutting.busy || l->sequence <= l->cut || !awake(t, n) || !n->ready) return;
     t->cutting.lane = l;
     t->cutting.at = l->at;
-    sim_world_on(n->world, 0, run_cut, t);
+    sim_world_on(n->world, n->home, run_cut, t);
 }
 
 static void on_fetched(cnk_fetch *op) { ((reader *)op->arg)->busy = false; }
@@ -157,7 +157,7 @@ void cluster_ask(sim *t, reader *r, const lane *l, int at, int64_t offset) {
         .leader_epoch = -1,
         .offset = offset,
         .bytes_max = 1 << 20};
-    sim_world_on(t->nodes[at].world, 0, run_fetch, r);
+    sim_world_on(t->nodes[at].world, t->nodes[at].home, run_fetch, r);
 }
 
 /* Nobody says that an acknowledged batch is not there, a node least of all that has stood still while others were elected. */
@@ -168,7 +168,7 @@ static void judge(sim *t, reader *r) {
                   "node %d, topic %s, partition %d: offset %lld is out of range, though what is before it was "
                   "acknowledged",
                   r->at + 1, cluster_topics[r->lane->topic], r->lane->partition, (long long)r->part.offset);
-    sim_world_on(t->nodes[r->at].world, 0, run_fetch_end, r);
+    sim_world_on(t->nodes[r->at].world, t->nodes[r->at].home, run_fetch_end, r);
     r->lane = NULL;
 }
 
@@ -204,7 +204,7 @@ static void list_end(sim *t, lane *l, int at) {
         .route = {.topic = {cluster_topics[l->topic], strlen(cluster_topics[l->topic])}, .partition = l->partition},
         .leader_epoch = -1,
         .timestamp = CNK_OFFSET_LATEST};
-    sim_world_on(t->nodes[at].world, 0, run_list, x);
+    sim_world_on(t->nodes[at].world, t->nodes[at].home, run_list, x);
 }
 
 void cluster_clients(sim *t) {
@@ -216,19 +216,20 @@ void cluster_clients(sim *t) {
         maker *m = &t->makers[i];
         if (m->busy || m->there || !chance(t, 1, 20)) continue;
         m->at = (int)any_node(t);
-        if (awake(t, &t->nodes[m->at]) && t->nodes[m->at].ready) sim_world_on(t->nodes[m->at].world, 0, run_make, m);
+        if (awake(t, &t->nodes[m->at]) && t->nodes[m->at].ready)
+            sim_world_on(t->nodes[m->at].world, t->nodes[m->at].home, run_make, m);
     }
     if (!t->churn.busy && !t->filling && chance(t, 1, 20)) {
         t->churn.at = (int)any_node(t);
         if (awake(t, &t->nodes[t->churn.at]) && t->nodes[t->churn.at].ready)
-            sim_world_on(t->nodes[t->churn.at].world, 0, run_churn, &t->churn);
+            sim_world_on(t->nodes[t->churn.at].world, t->nodes[t->churn.at].home, run_churn, &t->churn);
     }
     for (int i = 0; i < LANES; i++) {
         lane *l = &t->lanes[i];
         if (l->busy || l->sequence + 1 >= BATCHES_MAX || !t->makers[l->topic].there) continue;
         node *n = &t->nodes[l->at];
         if (awake(t, n) && n->ready)
-            sim_world_on(n->world, 0, run_produce, l);
+            sim_world_on(n->world, n->home, run_produce, l);
         else if (chance(t, 1, 10))
             l->at = (int)any_node(t);
     }

@@ -7,7 +7,7 @@ enum { SESSION_MS = 3000, ROUNDS = 8, ROUND_STEPS = 1000, STILL_STEPS = 600 };
 
 static sim_place place(unsigned number) {
     const node *n = &the_sim->nodes[number];
-    return awake(the_sim, n) && n->ready ? (sim_place){n->world, 0, shard_of(n)} : (sim_place){0};
+    return awake(the_sim, n) && n->ready ? (sim_place){n->world, n->home, shard_of(n)} : (sim_place){0};
 }
 
 static uint64_t now_ms(void) { return the_sim->step; }
@@ -22,7 +22,7 @@ static cnk_replica *led_by(const node *n) {
     if (!alive(n) || !n->ready) return NULL;
     const cnk_meta_topic *topic =
         cnk_meta_topic_by_name(shard_of(n)->image, CNK_COORD_GROUPS_TOPIC, strlen(CNK_COORD_GROUPS_TOPIC));
-    const cnk_partition *p = topic ? cnk_shard_partition(shard_of(n), topic->partitions[0].stream) : NULL;
+    const cnk_partition *p = topic ? partition_on(n, topic->partitions[0].stream) : NULL;
     return p && p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER ? p->replica : NULL;
 }
 

@@ -58,7 +58,7 @@ OPERATION(acls, cnk_alter_acls, c.acls, cnk_broker_alter_acls)
 OPERATION(make, cnk_create_topics, c.maker.op, cnk_broker_create_topics)
 
 static void start(void (*run)(void *shard)) {
-    if (!the_sim->failed) sim_world_on(c.at->world, 0, run, shard_of(c.at));
+    if (!the_sim->failed) sim_world_on(c.at->world, c.at->home, run, shard_of(c.at));
 }
 
 static void await(void) {
@@ -152,7 +152,7 @@ static void deny(cnk_resource resource, const char *name) {
 
 static cnk_partition *led_by(const node *n, const char *name, int32_t partition) {
     const cnk_meta_topic *topic = cnk_meta_topic_by_name(shard_of(n)->image, name, strlen(name));
-    cnk_partition *p = cnk_shard_partition(shard_of(n), topic->partitions[partition].stream);
+    cnk_partition *p = partition_on(n, topic->partitions[partition].stream);
     return p && p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER ? p : NULL;
 }
 

@@ -61,7 +61,7 @@ static void until_cut(sim *t, const char *what) {
 static bool has_cut(const sim *t, const node *n) {
     const cnk_meta_topic *topic = cnk_meta_topic_by_name(shard_of(n)->image, CUT_TOPIC, strlen(CUT_TOPIC));
     for (const lane *l = t->lanes; l < t->lanes + PARTITIONS; l++) {
-        const cnk_partition *p = cnk_shard_partition(shard_of(n), topic->partitions[l->partition].stream);
+        const cnk_partition *p = partition_on(n, topic->partitions[l->partition].stream);
         const cnk_log *log = p && p->replica ? cnk_replica_log(p->replica) : NULL;
         if (log && cnk_log_start(log) < l->acked[l->cut_acked] && cnk_log_start(log) < cnk_log_high_watermark(log))
             return false;
@@ -72,13 +72,13 @@ static bool has_cut(const sim *t, const node *n) {
 static uint64_t all_terms(const node *n) {
     const cnk_partition *p;
     uint64_t sum = 0;
-    for (size_t it = 0; (p = cnk_map_next(&shard_of(n)->partitions, &it)) != NULL;)
+    for (partition_walk it = {0}; (p = partition_next(n, &it)) != NULL;)
         if (p->replica) sum += cnk_wal_stream_state(p->replica->stream)->term;
     return sum;
 }
 
 static uint64_t bulk_bytes(const sim *t) {
-    uint64_t sum = 0;
+    uint64_t sum = t->shards ? cluster_shards_bulk_bytes(t) : 0;
     for (const connection *c = t->connections; c < t->connections + t->connection_count; c++)
         if (c->class_ == CNK_LINK_BULK) sum += c->there.sent;
     return sum;

@@ -97,10 +97,10 @@ void cluster_groups_step(sim *t) {
         node *n = &t->nodes[c->at];
         if (c->busy || !awake(t, n) || !n->ready || n->broker->nodes == NULL || !chance(t, 1, EVERY_STEPS)) continue;
         if (cnk_broker_group_partitions(shard_of(n)) > 0) {
-            sim_world_on(n->world, 0, run_call, c);
+            sim_world_on(n->world, n->home, run_call, c);
         } else if (!x->maker.busy) {
             x->maker.at = c->at;
-            sim_world_on(n->world, 0, run_make, &x->maker);
+            sim_world_on(n->world, n->home, run_make, &x->maker);
         }
     }
 }

@@ -97,9 +97,9 @@ void cluster_keys_step(sim *t) {
     node *n = &t->nodes[k->at];
     if (!awake(t, n) || !n->ready) return;
     if (k->maker.there)
-        sim_world_on(n->world, 0, run_produce, k);
+        sim_world_on(n->world, n->home, run_produce, k);
     else if (chance(t, 1, 20))
-        sim_world_on(n->world, 0, run_make, &k->maker);
+        sim_world_on(n->world, n->home, run_make, &k->maker);
 }
 
 /* ---- reading ---- */
@@ -133,7 +133,7 @@ static int64_t read_keys(sim *t, int at, int64_t least) {
         if (r->part.error == 0) cluster_take_batches(t, r, &offset, NULL);
         if (r->part.error == 0 && (offset == r->part.high_watermark || r->part.slice_count == 0))
             end = r->part.high_watermark;
-        sim_world_on(t->nodes[at].world, 0, run_fetch_end, r);
+        sim_world_on(t->nodes[at].world, t->nodes[at].home, run_fetch_end, r);
     }
     r->any_replica = false;
     return end;
@@ -158,7 +158,8 @@ static bool is_moving(const node *n) {
 }
 
 static bool has_keys(const node *n) {
-    return cnk_controller_replica(n->broker->nodes, keys_partition(n)->stream) != NULL;
+    const uint64_t stream = keys_partition(n)->stream;
+    return cnk_controller_replica(cnk_nodes_of(n->broker, stream), stream) != NULL;
 }
 
 /* The partition leaves its first node. The leader pauses after each part of the copy, as under a throttle, and the writer goes on. */
@@ -176,10 +177,10 @@ static void move_slowly(sim *t) {
             for (int32_t i = 0; i < REPLICAS; i++) t->move.nodes[i] = (leaves + i) % NODES + 1;
             t->move.at = 0;
             t->move.part = (cnk_reassign_part){.topic = topic, .nodes = t->move.nodes, .node_count = REPLICAS};
-            sim_world_on(first->world, 0, cluster_run_reassign, t);
+            sim_world_on(first->world, first->home, cluster_run_reassign, t);
         }
         for (int i = 0; i < NODES; i++) {
-            uint64_t *free_ns = &t->nodes[i].broker->nodes->controller->given.free_ns;
+            _Atomic uint64_t *free_ns = &cnk_controller_shared(t->nodes[i].broker->nodes)->copies_free_ns;
             if (*free_ns != paid[i]) paid[i] = *free_ns += PAUSE_MS * SIM_MILLISECOND;
         }
         cluster_step(t);

@@ -6,7 +6,7 @@
 static const cnk_replica *replica_at(const node *n, const lane *l) {
     const char *name = cluster_topics[l->topic];
     const cnk_meta_topic *topic = alive(n) ? cnk_meta_topic_by_name(shard_of(n)->image, name, strlen(name)) : NULL;
-    const cnk_partition *p = topic ? cnk_shard_partition(shard_of(n), topic->partitions[l->partition].stream) : NULL;
+    const cnk_partition *p = topic ? partition_on(n, topic->partitions[l->partition].stream) : NULL;
     return p ? p->replica : NULL;
 }
 
@@ -31,7 +31,7 @@ void cluster_until_moved(sim *t, const lane *l, size_t count) {
         if (!t->move.busy && awake(t, n) && n->ready) {
             t->move.part = (cnk_reassign_part){
                 .topic = {name, strlen(name)}, .partition = l->partition, .nodes = t->move.nodes, .node_count = count};
-            sim_world_on(n->world, 0, cluster_run_reassign, t);
+            sim_world_on(n->world, n->home, cluster_run_reassign, t);
         }
         cluster_steps(t, 200);
         if (t->step > until) cluster_tell_state(t, (int32_t[LANES]){0});

@@ -9,7 +9,8 @@ static cnk_shard *shard_at(void *self, int place) {
 }
 
 static void on(void *self, int place, void (*run)(void *arg), void *arg) {
-    sim_world_on(((sim *)self)->nodes[place].world, 0, run, arg);
+    const node *n = &((sim *)self)->nodes[place];
+    sim_world_on(n->world, n->home, run, arg);
 }
 
 static bool pass(void *self) {

@@ -111,14 +111,14 @@ static void run_cancel(void *arg) {
 static void go_on(sim *t, tailer *r) {
     if (r->at) {
         if (awake(t, r->at) && (t->readers->ended || (!t->calm && chance(t, 1, 500))))
-            sim_world_on(r->at->world, 0, run_cancel, r);
+            sim_world_on(r->at->world, r->at->home, run_cancel, r);
         return;
     }
     const node *n = &t->nodes[any_node(t)];
     const bool exists = r->lane ? r->lane->sequence > 0 : t->txns != NULL;
     if (t->readers->ended || !exists || !awake(t, n) || !n->ready || !cnk_broker_cluster(n->broker)) return;
     r->at = n;
-    sim_world_on(n->world, 0, run_fetch, r);
+    sim_world_on(n->world, n->home, run_fetch, r);
 }
 
 void cluster_readers_step(sim *t) {

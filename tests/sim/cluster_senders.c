@@ -86,7 +86,7 @@ static int busy_count(const sender *s) {
 static void note_commits(sim *t) {
     for (const node *n = t->nodes; n < t->nodes + t->count; n++) {
         const cnk_meta_topic *known = n->broker ? cnk_meta_topic_by_name(shard_of(n)->image, topic.p, topic.len) : NULL;
-        const cnk_partition *p = known ? cnk_shard_partition(shard_of(n), known->partitions[COMPARED].stream) : NULL;
+        const cnk_partition *p = known ? partition_on(n, known->partitions[COMPARED].stream) : NULL;
         if (p == NULL || p->replica == NULL || cnk_replica_is_vacant(p->replica)) continue;
         const int64_t end = cnk_log_high_watermark(cnk_replica_log(p->replica));
         if (end > t->senders->committed_end) t->senders->committed_end = end;
@@ -251,7 +251,7 @@ void cluster_senders_step(sim *t) {
     note_commits(t);
     if (!m->there && !m->busy && chance(t, 1, 20)) {
         m->at = (int)any_node(t);
-        if (serves(t, &t->nodes[m->at])) sim_world_on(t->nodes[m->at].world, 0, run_make, m);
+        if (serves(t, &t->nodes[m->at])) sim_world_on(t->nodes[m->at].world, t->nodes[m->at].home, run_make, m);
     }
     if (!m->there || all->ended) return;
     if (is_troubled(t)) trouble_leader(t);
@@ -262,7 +262,7 @@ void cluster_senders_step(sim *t) {
         set_rights(t, s);
         if (is_troubled(t) ? t->step < t->quiet_until && !all->storm : s->acks >= CALM_ACKS) continue;
         if (s->partition == COMPARED ? busy_count(s) == 0 && chance(t, 1, 40) : chance(t, 1, 15))
-            sim_world_on(t->nodes[s->node].world, 0, run_burst, s);
+            sim_world_on(t->nodes[s->node].world, t->nodes[s->node].home, run_burst, s);
     }
 }
 
@@ -324,7 +324,7 @@ static void read_partition(sim *t, int partition) {
         while (r->busy && !t->failed) cluster_step(t);
         if (r->busy) break; /* it ends with its node */
         if (r->part.error == 0) cluster_take_batches(t, r, &offset, NULL);
-        sim_world_on(t->nodes[at].world, 0, run_fetch_end, r);
+        sim_world_on(t->nodes[at].world, t->nodes[at].home, run_fetch_end, r);
     }
 }
 

@@ -186,7 +186,7 @@ static void go_on(sim *t, writer *w) {
     const node *n = &t->nodes[w->at];
     w->busy = awake(t, n) && n->ready;
     if (w->busy)
-        sim_world_on(n->world, 0, w->next == PRODUCE ? run_produce : run_call, w);
+        sim_world_on(n->world, n->home, w->next == PRODUCE ? run_produce : run_call, w);
     else
         *asked = (int)any_node(t);
 }
@@ -196,7 +196,8 @@ void cluster_txns_step(sim *t) {
     for (maker *m = x->makers; m < x->makers + 2; m++) {
         if (m->busy || m->there || !chance(t, 1, 10)) continue;
         m->at = (int)any_node(t);
-        if (awake(t, &t->nodes[m->at]) && t->nodes[m->at].ready) sim_world_on(t->nodes[m->at].world, 0, run_make, m);
+        if (awake(t, &t->nodes[m->at]) && t->nodes[m->at].ready)
+            sim_world_on(t->nodes[m->at].world, t->nodes[m->at].home, run_make, m);
     }
     for (int i = 0; i < WRITERS && x->makers[0].there && x->makers[1].there; i++) go_on(t, &x->writers[i]);
 }
@@ -221,7 +222,7 @@ static void run_describe(void *arg) {
 }
 
 void cluster_txns_woken(sim *t, node *n) {
-    if (t->txns->question.at == NULL && alive(n) && n->ready) sim_world_on(n->world, 0, run_describe, n);
+    if (t->txns->question.at == NULL && alive(n) && n->ready) sim_world_on(n->world, n->home, run_describe, n);
 }
 
 /* ---- the end ---- */

@@ -13,7 +13,9 @@ typedef struct attempt {
 
 static const cnk_replica *replica_of(const node *n, uint64_t stream) {
     const cnk_replica *r = NULL;
-    while (alive(n) && (r = cnk_replica_shard_next(shard_of(n)->replicas, r)) != NULL && r->id != stream) continue;
+    while (alive(n) && (r = cnk_replica_shard_next(cnk_shard_owner(n->broker, stream)->replicas, r)) != NULL &&
+           r->id != stream)
+        continue;
     return r;
 }
 

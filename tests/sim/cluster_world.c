@@ -15,7 +15,7 @@ void cluster_batch_finish(cnk_batch_builder *b, const cnk_record_spec *record, c
 
 /* ---- connections ---------------------------------------------------------------------------------------------------- */
 
-static void pipe_clear(pipe_end *p) {
+void cluster_pipe_clear(pipe_end *p) {
     for (chunk *c; (c = p->first) != NULL;) {
         p->first = c->next;
         free(c);
@@ -33,12 +33,13 @@ static void disconnect(sim *t, connection *c) {
     if (c->out) sim_world_on(t->nodes[c->from].world, 0, run_close_out, c);
     if (c->in) sim_world_on(t->nodes[c->to].world, 0, run_close_in, c);
     c->out = c->in = NULL;
-    pipe_clear(&c->there);
-    pipe_clear(&c->back);
+    cluster_pipe_clear(&c->there);
+    cluster_pipe_clear(&c->back);
     c->next = t->step + below(t, t->calm ? 5 : 100);
 }
 
 void cluster_calls_break(sim *t, int from) {
+    if (t->shards) cluster_shards_disconnect(t, from, true);
     for (connection *c = t->connections; c < t->connections + t->connection_count; c++)
         if (c->class_ == CNK_LINK_CALLS && c->from == from && c->out) disconnect(t, c);
 }
@@ -81,13 +82,13 @@ static void check_frame(sim *t, const cnk_link *l) {
     }
 }
 
-static void send_some(sim *t, cnk_link *l, pipe_end *p) {
+bool cluster_pipe_send(sim *t, cnk_link *l, pipe_end *p) {
     struct iovec iov[8];
     while (p->bytes < PIPE_MAX) {
         const int n = cnk_link_send(l, iov, 8);
         size_t len = 0, room = t->calm ? CHUNK_MAX : 1 + below(t, CHUNK_MAX);
         for (int i = 0; i < n; i++) len += iov[i].iov_len;
-        if (len == 0) return;
+        if (len == 0) return false;
         if (l->sent == 0 && l->class_ != CNK_LINK_CALLS) check_frame(t, l);
         if (len > room) len = room;
         chunk *c = malloc(sizeof *c + len);
@@ -103,11 +104,12 @@ static void send_some(sim *t, cnk_link *l, pipe_end *p) {
         p->end = &c->next;
         p->bytes += len;
         p->sent += len;
-        if (!t->calm && chance(t, 1, 4)) return;
+        if (!t->calm && chance(t, 1, 4)) break;
     }
+    return true;
 }
 
-static void take_some(const sim *t, cnk_link *l, pipe_end *p) {
+void cluster_pipe_take(const sim *t, cnk_link *l, pipe_end *p) {
     void *to;
     size_t room;
     for (chunk *c; (c = p->first) != NULL && c->at <= t->step && cnk_link_space(l, &to, &room);) {
@@ -125,13 +127,13 @@ static void take_some(const sim *t, cnk_link *l, pipe_end *p) {
 
 static void run_out(void *arg) {
     connection *c = arg;
-    send_some(the_sim, c->out, &c->there);
-    take_some(the_sim, c->out, &c->back);
+    cluster_pipe_send(the_sim, c->out, &c->there);
+    cluster_pipe_take(the_sim, c->out, &c->back);
 }
 static void run_in(void *arg) {
     connection *c = arg;
-    take_some(the_sim, c->in, &c->there);
-    send_some(the_sim, c->in, &c->back);
+    cluster_pipe_take(the_sim, c->in, &c->there);
+    cluster_pipe_send(the_sim, c->in, &c->back);
 }
 
 static bool knows(const node *n, const node *other) {
@@ -154,10 +156,11 @@ static bool calls_pass(sim *t, connection *c) {
 }
 
 void cluster_connections(sim *t) {
+    if (t->shards) cluster_shards_step(t);
     for (size_t i = 0; i < t->connection_count; i++) {
         connection *c = &t->connections[i];
         node *from = &t->nodes[c->from], *to = &t->nodes[c->to];
-        if (!awake(t, from) || !knows(from, to)) continue;
+        if (!awake(t, from) || !knows(from, to) || (t->shards && cluster_shards_hold(t, c))) continue;
         if (c->class_ == CNK_LINK_CALLS && !calls_pass(t, c)) continue;
         if (c->out == NULL && t->step >= c->next && !t->cut[c->from][c->to]) {
             if (to->world == NULL || (to->broker && cnk_broker_cluster(to->broker) == NULL)) {
@@ -229,7 +232,7 @@ static void settle(node *n, const bool *condition) {
 /* What it claims after its death was never heard. */
 static void end_tail(reader *r, const node *n) {
     if (r->at != n->index) return;
-    if (r->lane) sim_world_on(n->world, 0, run_fetch_end, r);
+    if (r->lane) sim_world_on(n->world, n->home, run_fetch_end, r);
     r->lane = NULL;
     r->busy = false;
 }
@@ -244,7 +247,7 @@ static void note_copies(node *n) {
     const cnk_partition *p;
     size_t count = 0;
     memset(n->copies, 0, sizeof n->copies);
-    for (size_t it = 0; count < LANES && (p = cnk_map_next(&shard_of(n)->partitions, &it)) != NULL;)
+    for (partition_walk it = {0}; count < LANES && (p = partition_next(n, &it)) != NULL;)
         if (p->replica && !p->gone && (p->replica->raft || is_successor(p)) &&
             cnk_wal_stream_state(p->replica->stream)->id != p->stream)
             n->copies[count++] = p->stream;
@@ -252,7 +255,8 @@ static void note_copies(node *n) {
 
 static void check_vote(sim *t, const node *n, const cnk_wal_stream *retired) {
     const cnk_wal_state *old = cnk_wal_stream_state(retired);
-    const cnk_replica *r = cnk_controller_replica(n->broker->nodes, CNK_STREAM_GROUP(old->id));
+    const uint64_t group = CNK_STREAM_GROUP(old->id);
+    const cnk_replica *r = cnk_controller_replica(cnk_nodes_of(n->broker, group), group);
     const cnk_wal_state *copy = r && r->stream ? cnk_wal_stream_state(r->stream) : old;
     if (copy->term < old->term || (copy->term == old->term && copy->voted_for != old->voted_for))
         violation(t, "node %d has forgotten its vote in stream %llu", n->index + 1, (unsigned long long)r->id);
@@ -261,7 +265,7 @@ static void check_vote(sim *t, const node *n, const cnk_wal_stream *retired) {
 /* Two survive less than one. */
 static void check_voters(sim *t, const node *n) {
     const cnk_partition *p;
-    for (size_t it = 0; (p = cnk_map_next(&shard_of(n)->partitions, &it)) != NULL;)
+    for (partition_walk it = {0}; (p = partition_next(n, &it)) != NULL;)
         if (p->replica && !p->coordinator && cnk_replica_config_of(p->replica)->new_.count == 2)
             violation(t, "stream %llu has two voters on its way to three", (unsigned long long)p->stream);
 }
@@ -269,15 +273,16 @@ static void check_voters(sim *t, const node *n) {
 void cluster_check_votes(sim *t, node *n) {
     const cnk_wal_stream *retired;
     if (n->broker == NULL || n->broker->nodes == NULL) return;
-    for (size_t it = 0; (retired = cnk_map_next(&n->broker->nodes->controller->retired, &it)) != NULL;)
-        check_vote(t, n, retired);
+    for (size_t i = 0; i < n->shards; i++)
+        for (size_t it = 0; (retired = cnk_map_next(&n->broker->shards[i].nodes->controller->retired, &it)) != NULL;)
+            check_vote(t, n, retired);
     if (n->broker->nodes->renewal.retired) check_vote(t, n, n->broker->nodes->renewal.retired);
     if (t->grows.so) check_voters(t, n);
 }
 
 static void check_copies(sim *t, const node *n) {
     for (int i = 0; i < LANES && n->copies[i] && !n->rots; i++) {
-        const cnk_partition *p = cnk_shard_partition(shard_of(n), n->copies[i]);
+        const cnk_partition *p = partition_on(n, n->copies[i]);
         if (!(p && p->replica) && !cnk_controller_parked(n->broker, n->copies[i]))
             violation(t, "node %d has forgotten its replica of stream %llu", n->index + 1,
                       (unsigned long long)n->copies[i]);
@@ -292,6 +297,7 @@ void cluster_shut(sim *t, node *n, sim_crash how) {
     if (t->replaced.at == n->index) t->replaced.busy = false;
     sim_world_kill(n->world);
     if (n->broker) sim_world_limp(n->world);
+    if (t->shards) cluster_shards_disconnect(t, n->index, false);
     for (size_t i = 0; i < t->connection_count; i++)
         if (t->connections[i].out && (t->connections[i].from == n->index || t->connections[i].to == n->index))
             disconnect(t, &t->connections[i]);
@@ -360,7 +366,11 @@ static void run_begin(void *arg) {
 void cluster_begin(sim *t, node *n) {
     trace(t, "node %d begins a cluster", n->index + 1);
     t->grows.begun = true;
-    sim_world_on(n->world, 0, run_begin, n);
+    if (n->shards > 1)
+        run_begin(n); /* between all events, as while a node's other shards pause */
+    else
+        sim_world_on(n->world, 0, run_begin, n);
+    if (t->shards) cluster_shards_opened(n);
 }
 
 void cluster_boot(sim *t, node *n) {
@@ -369,9 +379,12 @@ void cluster_boot(sim *t, node *n) {
     sim_world_options so = SIM_WORLD_OPTIONS_INIT;
     so.seed = below(t, UINT64_MAX);
     so.coverage = t->run->coverage;
+    n->shards = 1;
+    if (t->shards) cluster_shards_draw(t, n);
+    so.loops = n->shards;
     n->world = sim_world_new(n->disk, &so);
     n->ready = n->doomed = false;
-    n->loop = sim_world_loop(n->world, 0);
+    for (unsigned i = 0; i < n->shards; i++) n->loops[i] = sim_world_loop(n->world, i);
     cnk_wal_options wo = CNK_WAL_OPTIONS_INIT;
     wo.keeps_headroom = true;
     wo.dir = "wal";
@@ -395,8 +408,10 @@ void cluster_boot(sim *t, node *n) {
     o.sleep_ticks = t->sleep_ticks;
     if (t->groups) o.offsets_partitions = PARTITIONS;
     o.transactions_partitions = PARTITIONS;
-    o.loops = &n->loop;
-    o.shard_count = 1;
+    o.loops = n->loops;
+    o.shard_count = n->shards;
+    o.by_range = true;
+    if (t->shards) o.dropped = cluster_shards_dropped;
     o.retention_check_ms = 0;
     o.compaction_backoff_ms = 20;
     if (t->queues) queue_model_options(&o);
@@ -437,6 +452,7 @@ void cluster_boot(sim *t, node *n) {
         if (alive(n)) violation(t, "node %d does not start: %s", n->index + 1, err.text);
         return;
     }
+    if (t->shards) cluster_shards_opened(n);
     check_copies(t, n);
     sim_world_on(n->world, 0, run_tier_start, n);
     trace(t, "node %d is up%s", n->index + 1, cnk_wal_was_torn(n->wal) ? ", and its log was torn" : "");

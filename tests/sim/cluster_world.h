@@ -24,6 +24,7 @@
 enum {
     NODES = 4, /* or one fewer */
     REPLICAS = 3,
+    SHARDS_MAX = 6, /* loops of a node */
     TOPICS = 2,
     KEYS = TOPICS + 2, /* in cluster_topics, behind the two of transactions */
     SENDERS = KEYS + 1,
@@ -85,7 +86,8 @@ typedef struct node {
     cnk_wal *wal;
     cnk_tier *tier;
     cnk_broker *broker;
-    const chronik_loop *loop;
+    const chronik_loop *loops[SHARDS_MAX];
+    unsigned shards, home; /* home: the shard that its clients ask */
     sim_store_door door;
     cnk_objects *objects;
     bool ready, drained, stopped;
@@ -174,6 +176,7 @@ typedef struct sim {
     lane lanes[LANES];
     maker makers[TOPICS];
     struct cluster_senders *senders; /* NULL: no batches are forwarded */
+    struct cluster_shards *shards;   /* NULL: each node has one */
     churn churn;
     struct cluster_txns *txns;     /* NULL: there are no transactions */
     struct cluster_groups *groups; /* NULL: no calls to coordinators are forwarded */
@@ -247,7 +250,24 @@ static inline void trace(const sim *t, const char *format, ...) {
 
 static inline bool alive(const node *n) { return n->world && !sim_world_dead(n->world); }
 static inline bool awake(const sim *t, const node *n) { return alive(n) && n->still_until <= t->step; }
-static inline cnk_shard *shard_of(const node *n) { return cnk_broker_shard(n->broker, 0); }
+static inline cnk_shard *shard_of(const node *n) { return cnk_broker_shard(n->broker, n->home); }
+
+static inline cnk_partition *partition_in(const cnk_broker *broker, uint64_t stream) {
+    return cnk_shard_partition(cnk_shard_owner(broker, stream), stream);
+}
+static inline cnk_partition *partition_on(const node *n, uint64_t stream) { return partition_in(n->broker, stream); }
+
+typedef struct partition_walk { /* over all shards of a node */
+    size_t shard, it;
+} partition_walk;
+
+static inline cnk_partition *partition_next(const node *n, partition_walk *w) {
+    for (; w->shard < n->shards; w->shard++, w->it = 0) {
+        cnk_partition *p = cnk_map_next(&n->broker->shards[w->shard].partitions, &w->it);
+        if (p) return p;
+    }
+    return NULL;
+}
 
 static inline int64_t lane_producer(const lane *l) { return 1000 + l->topic * PARTITIONS + l->partition; }
 
@@ -268,6 +288,7 @@ void cluster_take_batches(sim *t, const reader *r, int64_t *offset, int32_t *nex
 void cluster_until_well(sim *t, int without, const char *what);                     /* without: a node, or -1 */
 void cluster_lose_disk(sim *t, node *n);
 void cluster_replace_disk(sim *t, node *n); /* likewise, even if others have lost theirs */
+void cluster_until_asleep(sim *t, const char *what);
 void cluster_read_all(sim *t, lane *l);
 void cluster_tell_state(const sim *t, const int32_t *before);
 
@@ -318,6 +339,17 @@ void cluster_readers_new(sim *t);
 void cluster_readers_step(sim *t);
 void cluster_readers_end(sim *t);
 
+/* cluster_shards.c */
+uint64_t cluster_shards_choose(sim *t, uint64_t seed); /* sets t->shards for its seeds; returns the seed that plays */
+void cluster_shards_draw(sim *t, node *n);             /* at each start */
+void cluster_shards_opened(node *n);                   /* it is part of a cluster */
+void cluster_shards_dropped(void *n, uint64_t stream);
+void cluster_shards_disconnect(sim *t, int index, bool only_own_calls);
+bool cluster_shards_hold(const sim *t, const connection *c); /* a scene stops this link between two nodes */
+void cluster_shards_step(sim *t);
+uint64_t cluster_shards_bulk_bytes(const sim *t);
+bool cluster_shards_scene(sim *t); /* false: the seed has none */
+
 /* cluster_unclean.c */
 void cluster_unclean(sim *t);
 
@@ -326,6 +358,9 @@ void cluster_boot(sim *t, node *n);
 void cluster_begin(sim *t, node *n); /* a single node becomes the first */
 void cluster_shut(sim *t, node *n, sim_crash how);
 void cluster_calls_break(sim *t, int from); /* the node's links `calls` end, with the bytes under way */
+void cluster_pipe_clear(pipe_end *p);
+bool cluster_pipe_send(sim *t, cnk_link *l, pipe_end *p); /* false: the link has nothing more */
+void cluster_pipe_take(const sim *t, cnk_link *l, pipe_end *p);
 void cluster_check_votes(sim *t, node *n);
 void cluster_connections(sim *t); /* one step of all */
 void cluster_batch_finish(cnk_batch_builder *b, const cnk_record_spec *record,

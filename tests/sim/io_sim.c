@@ -219,6 +219,10 @@ static fault *fault_add(sim_world *world, int code) {
     return f;
 }
 
+void sim_world_stall(sim_world *world, unsigned loop_index, uint64_t ns) {
+    world->loops[loop_index].stalled_until_ns = world->now_ns + ns;
+}
+
 void sim_world_lie(sim_world *world, uint32_t one_in) { world->lies_one_in = one_in; }
 
 void sim_world_refuse_writes(sim_world *world, uint32_t one_in) {

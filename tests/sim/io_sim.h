@@ -119,8 +119,9 @@ void sim_world_lie(sim_world *world, uint32_t one_in);
 /* A file system that copies on write, and is full: from now on one write in so many finds no space, also where the file has
  * some, and so do most of those after it for up to two seconds. 0: none. */
 void sim_world_refuse_writes(sim_world *world, uint32_t one_in);
-void sim_world_hang(sim_world *world, bool hung); /* no sync of a file returns meanwhile */
-void sim_world_kill(sim_world *world);            /* dies between calls; from outside of all callbacks */
+void sim_world_hang(sim_world *world, bool hung);                         /* no sync of a file returns meanwhile */
+void sim_world_stall(sim_world *world, unsigned loop_index, uint64_t ns); /* that loop gets no turn for so long */
+void sim_world_kill(sim_world *world); /* dies between calls; from outside of all callbacks */
 
 bool sim_world_dead(const sim_world *world);
 void sim_world_limp(sim_world *world);

@@ -28,6 +28,7 @@
  * From seed 2,000,000 to 2,249,999, readers ask any node (cluster_readers.c).
  * From seed 1,900,000 to 1,999,999, the cluster lets nodes in by itself (cluster_admission.c).
  * From seed 7,000,000 to 7,999,999, a share group works off its queues (cluster_queues.c).
+ * From seed 10,000,000 to 20,999,999, nodes have several shards (cluster_shards.c).
  * With --bug a known mistake is put back; the run then succeeds when it is found, and says after how many seeds.
  *
  * Exit code 0: all seeds clean (or the bug found). The last line is `N passed, M failed`. */
@@ -74,7 +75,7 @@ static void move(sim *t) {
                                        .nodes = t->move.nodes,
                                        .node_count = REPLICAS,
                                        .cancel = chance(t, 1, 4)};
-    sim_world_on(n->world, 0, cluster_run_reassign, t);
+    sim_world_on(n->world, n->home, cluster_run_reassign, t);
 }
 
 /* A node loses its disk, once: nobody can lose two. It comes back when the others have been told of the new one. */
@@ -226,7 +227,7 @@ int cluster_leader_of(const sim *t, const lane *l) {
         const cnk_meta_topic *topic = cnk_meta_topic_by_name(
             cnk_shard_image(shard_of(&t->nodes[i])), cluster_topics[l->topic], strlen(cluster_topics[l->topic]));
         if (topic == NULL) return -1;
-        const cnk_partition *p = cnk_shard_partition(shard_of(&t->nodes[i]), topic->partitions[l->partition].stream);
+        const cnk_partition *p = partition_on(&t->nodes[i], topic->partitions[l->partition].stream);
         if (p && p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER) return i;
     }
     return -1;
@@ -248,7 +249,7 @@ static bool has_members(const cnk_replica *r, const cnk_meta_image *image, const
 static bool all_have(const sim *t, const cnk_meta_partition *mp, const cnk_replica *leader) {
     for (unsigned i = 0; i < mp->replica_count; i++) {
         const node *n = &t->nodes[mp->replicas[i] - 1];
-        const cnk_partition *p = alive(n) ? cnk_shard_partition(shard_of(n), mp->stream) : NULL;
+        const cnk_partition *p = alive(n) ? partition_on(n, mp->stream) : NULL;
         if (p == NULL || p->replica == NULL || p->replica->raft == NULL || p->damaged) return false;
         if (p->replica->commit_index < cnk_replica_first_index(leader)) return false; /* what it lacks is deleted */
     }
@@ -277,7 +278,7 @@ static bool all_moved(const sim *t) {
             cnk_meta_topic_by_name(image, cluster_topics[l->topic], strlen(cluster_topics[l->topic]));
         const cnk_meta_partition *mp = &topic->partitions[l->partition];
         const cnk_meta_move *m = cnk_meta_move_of(topic, l->partition);
-        const cnk_partition *p = cnk_shard_partition(shard_of(&t->nodes[leader]), mp->stream);
+        const cnk_partition *p = partition_on(&t->nodes[leader], mp->stream);
         if ((m && m->previous.count > 0) || mp->replica_count != REPLICAS ||
             !has_members(p->replica, image, mp->replicas, mp->replica_count) || !all_have(t, mp, p->replica))
             return false;
@@ -335,8 +336,7 @@ static void tell_replicas(const sim *t, const lane *l) {
         const cnk_meta_image *image = cnk_shard_image(shard_of(&t->nodes[i]));
         const cnk_meta_topic *topic =
             cnk_meta_topic_by_name(image, cluster_topics[l->topic], strlen(cluster_topics[l->topic]));
-        const cnk_partition *p =
-            topic ? cnk_shard_partition(shard_of(&t->nodes[i]), topic->partitions[l->partition].stream) : NULL;
+        const cnk_partition *p = topic ? partition_on(&t->nodes[i], topic->partitions[l->partition].stream) : NULL;
         char what[80];
         snprintf(what, sizeof what, "topic %s, partition %d, node %d", cluster_topics[l->topic], l->partition, i + 1);
         tell_replica(t, what, p ? p->replica : NULL);
@@ -429,7 +429,7 @@ static void read_transactions(sim *t, int partition) {
         while (r->busy && !t->failed) cluster_step(t);
         if (r->part.error == 0) cluster_take_batches(t, r, &offset, NULL);
         all = r->part.error == 0 && offset == r->part.high_watermark && offset == r->part.last_stable_offset;
-        sim_world_on(t->nodes[at].world, 0, run_fetch_end, r);
+        sim_world_on(t->nodes[at].world, t->nodes[at].home, run_fetch_end, r);
     }
 }
 
@@ -469,7 +469,7 @@ void cluster_read_all(sim *t, lane *l) {
         cluster_ask(t, r, l, at, offset);
         while (r->busy && !t->failed) cluster_step(t);
         if (r->part.error == 0) cluster_take_batches(t, r, &offset, &next);
-        sim_world_on(t->nodes[at].world, 0, run_fetch_end, r);
+        sim_world_on(t->nodes[at].world, t->nodes[at].home, run_fetch_end, r);
         if (r->part.error != 0) cluster_step(t);
         if (r->part.error == CHRONIK_ENOTLEADER && cluster_leader_of(t, l) >= 0) at = cluster_leader_of(t, l);
         if (rounds > 5000)
@@ -502,13 +502,13 @@ static bool all_asleep(const sim *t) {
         const cnk_partition *p;
         if (!alive(&t->nodes[i])) continue;
         if (!cnk_publisher_replica(t->nodes[i].broker->publisher)->asleep) return false;
-        for (size_t it = 0; (p = cnk_map_next(&shard_of(&t->nodes[i])->partitions, &it)) != NULL;)
+        for (partition_walk it = {0}; (p = partition_next(&t->nodes[i], &it)) != NULL;)
             if (p->replica && !p->replica->asleep) return false;
     }
     return true;
 }
 
-static void until_asleep(sim *t, const char *what) {
+void cluster_until_asleep(sim *t, const char *what) {
     const uint64_t until = t->step + HEALING_STEPS;
     for (bool done = false; !done && !t->failed;) {
         cluster_step(t);
@@ -522,13 +522,13 @@ static void until_asleep(sim *t, const char *what) {
 static void doze(sim *t) {
     node *n = &t->nodes[any_node(t)];
     t->quiet_until = UINT64_MAX;
-    until_asleep(t, "in the quiet");
+    cluster_until_asleep(t, "in the quiet");
     if (t->failed) return;
     for (int i = 0; i < LANES; i++) cluster_totals.woken += cluster_leader_of(t, &t->lanes[i]) == n->index;
     trace(t, "all sleep, and node %d dies", n->index + 1);
     cluster_shut(t, n, SIM_CRASH_POWER);
     n->back_at = UINT64_MAX;
-    until_asleep(t, "without a node");
+    cluster_until_asleep(t, "without a node");
     n->back_at = 0;
     t->quiet_until = 0;
     if (!t->failed) cluster_until_well(t, -1, "after the quiet");
@@ -556,7 +556,7 @@ static void hold_appends(sim *t) {
 
 static bool has_unstarted_copy(const node *n) {
     const cnk_partition *p;
-    for (size_t it = 0; (p = cnk_map_next(&shard_of(n)->partitions, &it)) != NULL;)
+    for (partition_walk it = {0}; (p = partition_next(n, &it)) != NULL;)
         if (p->replica && p->replica->safe_at != 0) return true;
     return false;
 }
@@ -620,7 +620,7 @@ static bool all_cut_alike(const sim *t) {
             const cnk_shard *shard = shard_of(&t->nodes[i]);
             const cnk_meta_topic *topic =
                 cnk_meta_topic_by_name(shard->image, cluster_topics[0], strlen(cluster_topics[0]));
-            const cnk_partition *p = cnk_shard_partition(shard, topic->partitions[l->partition].stream);
+            const cnk_partition *p = partition_in(shard->broker, topic->partitions[l->partition].stream);
             if (p == NULL || p->replica == NULL) continue;
             const int64_t here = cnk_log_start(cnk_replica_log(p->replica));
             if (here < l->acked[l->cut_acked] || (start >= 0 && here != start) || wants_gap(p)) return false;
@@ -636,7 +636,7 @@ static bool all_compacted(const sim *t) {
         const cnk_shard *shard = shard_of(&t->nodes[i / PARTITIONS]);
         const cnk_meta_topic *topic =
             cnk_meta_topic_by_name(shard->image, cluster_topics[1], strlen(cluster_topics[1]));
-        const cnk_partition *p = cnk_shard_partition(shard, topic->partitions[i % PARTITIONS].stream);
+        const cnk_partition *p = partition_in(shard->broker, topic->partitions[i % PARTITIONS].stream);
         if (p && p->replica &&
             cnk_replica_dirt(p->replica, cnk_log_cold_end(cnk_replica_log(p->replica))).dirty_bytes > 0)
             return false;
@@ -737,6 +737,8 @@ static bool run_seed(sim_run *run) {
     sim *t = calloc(1, sizeof *t);
     the_sim = t;
     t->run = run;
+    const uint64_t seed = run->seed;
+    run->seed = cluster_shards_choose(t, seed);
     cnk_rng_seed(&t->rng, run->seed * UINT64_C(0x9e3779b97f4a7c15) + 31);
     t->count = run->seed % 2 ? NODES : REPLICAS;
     if (run->seed % 3 == 1) { /* all nodes have an object store */
@@ -783,7 +785,9 @@ static bool run_seed(sim_run *run) {
         t->lanes[i].partition = i % PARTITIONS;
         cnk_writer_growing(&t->lanes[i].bytes, 0);
     }
-    if (t->groups && run->seed % 100 == 99) { /* four nodes, with transactions */
+    if (t->shards && cluster_shards_scene(t)) {
+        for (int l = 0; l < LANES && !t->failed; l++) cluster_read_all(t, &t->lanes[l]);
+    } else if (t->groups && !t->shards && run->seed % 100 == 99) { /* four nodes, with transactions */
         cluster_forward_scenes(t);
     } else if (sim_consumers_wanted(run->seed)) {
         cluster_consumers_begin(t);
@@ -808,6 +812,8 @@ static bool run_seed(sim_run *run) {
     free(t->consumers);
     free(t->groups);
     free(t->readers);
+    free(t->shards);
+    run->seed = seed;
     sim_store_free(t->store);
     free(t);
     return ok;
@@ -835,6 +841,12 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"succeeds-early", .replica = CNK_REPLICA_BUG_SUCCEEDS_EARLY},
                                {"forgets-vote", .replica = CNK_REPLICA_BUG_FORGETS_VOTE},
                                {"torn-votes", .replica = CNK_REPLICA_BUG_TORN_VOTES},
+                               {"sure-by-shard", .replica = CNK_REPLICA_BUG_SURE_BY_SHARD},
+                               {"pair-untold", .replica = CNK_REPLICA_BUG_PAIR_UNTOLD},
+                               {"pair-trusted", .replica = CNK_REPLICA_BUG_PAIR_TRUSTED},
+                               {"keeps-count", .replica = CNK_REPLICA_BUG_KEEPS_COUNT},
+                               {"confirms-old", .broker = CNK_BROKER_BUG_CONFIRMS_OLD},
+                               {"first-port", .broker = CNK_BROKER_BUG_FIRST_PORT},
                                {"end-unnoted", .wal = CNK_WAL_BUG_END_UNNOTED},
                                {"gives-undecided", .replica = CNK_REPLICA_BUG_GIVES_UNDECIDED},
                                {"full-no-ticks", .replica = CNK_REPLICA_BUG_FULL_NO_TICKS},

@@ -1,0 +1,39 @@
+/* Links from shard to shard. README.md has the rules.
+ *
+ * Two shards of different nodes are a pair if their ranges overlap (replica/ranges.h). A pair has the same three links as two
+ * nodes, and carries all messages about its streams. Two shards 0 use the links of their nodes.
+ *
+ *     a shard dials ─► shard 0 of the other node accepts, and checks the proof ─► cnk_pair_adopt, on the shard that is meant
+ *
+ * Everything is for the thread of the cluster's loop. */
+#ifndef CNK_CLUSTER_PAIRS_H
+#define CNK_CLUSTER_PAIRS_H
+
+#include "cluster/cluster.h"
+
+#define CNK_PAIR_BEAT_TICKS 10u /* of CNK_CLUSTER_BEAT_MS */
+#define CNK_PAIR_SILENT_TICKS 30u
+
+typedef struct cnk_pair_target {
+    int32_t node;
+    uint8_t shard;
+    cnk_link_class class_;
+} cnk_pair_target;
+
+/* Asks for a connection, at once and then at each tick, until cnk_pair_dialled. It may not call the cluster. */
+typedef void cnk_pair_dialler(void *arg, cnk_pair_target target);
+void cnk_pair_dialler_set(cnk_cluster *cluster, cnk_pair_dialler *dial, void *arg);
+/* As cnk_link_dialled. ENOTFOUND: the link is not wanted any more. */
+int cnk_pair_dialled(cnk_cluster *cluster, cnk_pair_target target, void (*wake)(void *arg), void *arg,
+                     cnk_link **ret_link);
+
+/* The shard to which an accepted link has to move; -1: it stays. Until then it sends and reads nothing. */
+int cnk_pair_destination(const cnk_link *link);
+/* On that shard's thread. The link is over if it does not fit this shard's roster. */
+void cnk_pair_adopt(cnk_cluster *cluster, cnk_link *link);
+
+unsigned cnk_pair_shard_of(cnk_cluster *cluster, int32_t node, uint64_t stream); /* on that node */
+bool cnk_pairs_settled(cnk_cluster *cluster); /* each pair to a node that is up is linked, or has had its time */
+void cnk_pairs_hold(const cnk_cluster *cluster, bool hold); /* the shard's stop waits for a job of the dialler */
+
+#endif
