@@ -2,6 +2,8 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include <chronik/raft.h>
+
 #include "base/error.h"
 #include "base/uuid.h"
 #include "conf/advertised.h"
@@ -135,6 +137,9 @@ int cnk_conf_check(const cnk_conf *c, chronik_error *err) {
             err, CHRONIK_EUNSUPPORTED, 0,
             "default.replication.factor is %s, but there %s %" PRId64 " node%s; leave it out, or set it to %" PRId64,
             cnk_conf_text(c, CNK_CONF_REPLICATION_FACTOR), most == 1 ? "is" : "are", most, most == 1 ? "" : "s", most);
+    if (replicas > CHRONIK_RAFT_VOTERS_MAX)
+        return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "default.replication.factor is %" PRId64 "; give %d at most",
+                         replicas, CHRONIK_RAFT_VOTERS_MAX);
     if (cnk_conf_int(c, CNK_CONF_MIN_INSYNC) > replicas)
         return cnk_error(err, CHRONIK_EINVAL, 0,
                          "min.insync.replicas (%s) is larger than default.replication.factor (%" PRId64

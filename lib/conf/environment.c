@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "conf/internal.h"
+#include "conf/role.h"
 #include "conf/text.h"
 #include "conf/value.h"
 
@@ -47,8 +48,7 @@ static const struct foreign {
                {"OBJECT_STORE_TYPE", "object.store.backend"},
                {"MAX_MESSAGE_SIZE", "message.max.bytes"},
                {"COMPRESSION_TYPE", "compression.type"},
-               {"CHRONIK_PORT", "kafka.port"},
-               {"CHRONIK_ROLE", "cluster.enabled"}};
+               {"CHRONIK_PORT", "kafka.port"}};
 
 static const cnk_conf_option *option_of_foreign(const char *name) {
     for (size_t i = 0; i < sizeof foreign / sizeof *foreign; i++)
@@ -90,7 +90,8 @@ static int set_rust_log(cnk_conf *conf, const char *value, chronik_error *err) {
 static int set_ours(cnk_conf *conf, const char *name, const char *value, chronik_error *err) {
     if (strncmp(name, "CHRONIK_TEST_", 13) == 0) return 0; /* our tests start programs in their own environment */
     if (strcmp(name, "CHRONIK_BOOTSTRAP_SERVERS") == 0 || strcmp(name, "CHRONIK_COMMAND_CONFIG") == 0)
-        return 0; /* chronik-ctl's */
+        return 0;                                    /* chronik-ctl's */
+    if (strcmp(name, "CHRONIK_ROLE") == 0) return 0; /* it is read last */
     if (cnk_conf_is_of_service(name, value)) return cnk_conf_note(conf, true, "%s is Kubernetes' and not read", name);
     const cnk_conf_option *o = option_of_foreign(name);
     if (o) return note_foreign(conf, o, name, value);
@@ -160,7 +161,8 @@ int cnk_conf_load_env(cnk_conf *conf, char *const *environment, chronik_error *e
         if (rc == CHRONIK_ENOMEM) return cnk_error(err, rc, 0, "%s: out of memory", name);
         if (rc) return rc;
     }
-    return 0;
+    static const char role[] = "CHRONIK_ROLE";
+    return all ? cnk_conf_role_set(conf, value_in(all, role, sizeof role - 1), CNK_CONF_FROM_ENV, role, err) : 0;
 }
 
 int cnk_conf_load_foreign(cnk_conf *conf, char *const *environment, chronik_error *err) {

@@ -9,6 +9,7 @@
 #include "base/port.h"
 #include "base/put.h"
 #include "conf/internal.h"
+#include "conf/role.h"
 
 enum { PEERS_BYTES_MAX = 1 << 20 };
 
@@ -65,10 +66,10 @@ static int check_member(const cnk_conf *conf, const cnk_conf_variables *list, co
     bool member = !id[0];
     for (size_t i = 0; i < q->count; i++) member |= q->voters[i].id == strtol(id, NULL, 10);
     if (member) return 0;
-    return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
-                     "%s: node %.12s is no voter, and separate controllers are not supported; remove their containers, "
-                     "and name all brokers as voters",
-                     q->at, id);
+    return cnk_error(
+        err, CHRONIK_EUNSUPPORTED, 0,
+        "%s: node %.12s is no voter; name all controllers and brokers in CHRONIK_CLUSTER_PEERS, as 1@host1,2@host2,…",
+        q->at, id);
 }
 
 /* Each node registers its true address later, so any port of a listener will do. */
@@ -121,13 +122,17 @@ int cnk_conf_voters_take(cnk_conf *conf, cnk_conf_variables *list, const cnk_con
                          chronik_error *err) {
     const cnk_conf_variable *roles = cnk_conf_variables_take(list, "process.roles");
     const cnk_conf_variable *voters = cnk_conf_variables_take(list, "controller.quorum.voters");
-    if (roles && !cnk_conf_list_has(roles->value, "broker"))
+    const bool has_peers = is_given(conf, CNK_CONF_CLUSTER_PEERS) || is_given(conf, CNK_CONF_CLUSTER_PATTERN);
+    if (roles && !has_peers && !cnk_conf_list_has(roles->value, "broker"))
         return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
-                         "%s: a node cannot be only a controller; remove this container, and name the brokers as the "
-                         "quorum's voters",
+                         "%s: a node that is only a controller must know the brokers; name all nodes in "
+                         "CHRONIK_CLUSTER_PEERS, or remove this container",
                          roles->name);
-    if (is_given(conf, CNK_CONF_CLUSTER_PEERS) || is_given(conf, CNK_CONF_CLUSTER_PATTERN) ||
-        (is_given(conf, CNK_CONF_CLUSTER_ENABLED) && !cnk_conf_bool(conf, CNK_CONF_CLUSTER_ENABLED)))
+    int rc = roles && cnk_conf_variables_value(list, "node.role")[0] == 0
+                 ? cnk_conf_role_set(conf, roles->value, CNK_CONF_FROM_AMBIENT, roles->name, err)
+                 : 0;
+    if (rc) return rc;
+    if (has_peers || (is_given(conf, CNK_CONF_CLUSTER_ENABLED) && !cnk_conf_bool(conf, CNK_CONF_CLUSTER_ENABLED)))
         return voters ? cnk_conf_note(conf, false, "%s is not applied, since cluster.peers or cluster.enabled is set",
                                       voters->name)
                       : 0;
@@ -139,7 +144,7 @@ int cnk_conf_voters_take(cnk_conf *conf, cnk_conf_variables *list, const cnk_con
     if (directory->began_alone) return 0;
     if (!voters) return check_alone(conf, list, roles && !cnk_conf_list_has(roles->value, "controller"), err);
     quorum q = {.at = voters->name};
-    int rc = read_quorum(voters->value, &q, err);
+    rc = read_quorum(voters->value, &q, err);
     if (!rc) rc = check_member(conf, list, &q, err);
     return rc || q.count < 2 ? rc : set_peers(conf, &q, kafka_port(conf, list), err);
 }

@@ -159,6 +159,9 @@ static int take_world(chronik_node *node, chronik_error *err) {
     if (!rc) rc = cnk_datadir_expected_check(&node->rt, err);
     if (rc) return rc;
     if (node->rt.peer_count > 0 && node->host_loops) return no_cluster(err);
+    if (node->rt.peer_count == 0 && cnk_conf_int(c, CNK_CONF_NODE_ROLE) != 0)
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, "the role %s has no effect: a single node does all jobs",
+                        cnk_conf_text(c, CNK_CONF_NODE_ROLE));
     rc = cnk_transport_listen(&node->transport, err);
     if (!rc && cnk_conf_bool(c, CNK_CONF_HTTP_ENABLE) && cnk_rest_admin_key(&node->rest, &why))
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, "%s: without a key nothing can be changed over HTTP", why.text);

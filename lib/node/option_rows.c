@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "meta/roles.h"
 #include "node/node.h"
 #include "transport/transport.h"
 
@@ -42,6 +43,11 @@ void cnk_node_rows_cluster(chronik_node *node) {
     if (row->set) return;
     CNK_ASSERT(cnk_conf_replicas(node->rt.conf, node->rt.peer_count) == 3);
     row->value = row->fallback;
+}
+
+static const char *process_roles(const chronik_node *node) {
+    const int64_t role = node->rt.peer_count > 0 ? cnk_conf_int(node->rt.conf, CNK_CONF_NODE_ROLE) : CNK_NODE_ALL;
+    return role == CNK_NODE_ALL ? "broker,controller" : role == CNK_NODE_CONTROLLER ? "controller" : "broker";
 }
 
 void cnk_node_rows_free(chronik_node *node) {
@@ -167,7 +173,7 @@ static int add_names(chronik_node *node, const listener_rows *listeners) {
         {"listeners", bound, NULL, CNK_CONFIG_LIST, "The addresses for Kafka clients. See also kafka.port."},
         {"log.dir", dir, NULL, CNK_CONFIG_LIST, "See data.dir."},
         {"log.dirs", dir, NULL, CNK_CONFIG_LIST, "See data.dir."},
-        {"process.roles", "broker,controller", NULL, CNK_CONFIG_LIST, "The roles of this node."},
+        {"process.roles", process_roles(node), NULL, CNK_CONFIG_LIST, "The roles of this node."},
         {"security.inter.broker.protocol", "PLAINTEXT", "PLAINTEXT", CNK_CONFIG_STRING, "There is one broker."},
     };
     int rc = 0;

@@ -209,7 +209,7 @@ START_TEST(variables_of_other_images_are_told) {
                                           {"METRICS_PORT=9093", "metrics.port"},
                                           {"MAX_MESSAGE_SIZE=10MB", "message.max.bytes"},
                                           {"COMPRESSION_TYPE=zstd", "compression.type"},
-                                          {"CHRONIK_ROLE=ingest", "cluster.enabled"},
+                                          {"CHRONIK_ROLE=janitor", "node.role"},
                                           {"CHRONIK_PORT=19092", "kafka.port"}};
     bool quiet = true;
     for (size_t i = 0; i < sizeof told / sizeof *told; i++) {
@@ -382,7 +382,7 @@ START_TEST(kafkas_own_file_is_understood) {
         ck_assert(!cnk_conf_bool(conf, CNK_CONF_AUTO_CREATE));
         const char *left = note_with("without a counterpart");
         ck_assert_ptr_nonnull(left);
-        ck_assert_ptr_nonnull(strstr(left, "process.roles, controller.quorum.bootstrap.servers, num.recovery.threads"));
+        ck_assert_ptr_nonnull(strstr(left, ": controller.quorum.bootstrap.servers, num.recovery.threads"));
         ck_assert_ptr_null(strstr(left, "listeners"));
         ck_assert_str_eq(dir(), "./data");
         ck_assert_int_eq(cnk_conf_check(conf, &err), CHRONIK_EINVAL);
