@@ -229,6 +229,8 @@ BY_PATH = [
       for name in ('cluster', 'bystander', 'secure', 'store', 'shards')),
     script('node/ci_registry_rights', 8, f'{REGISTRY} lib/rest/access.c'),
     script('cluster/ci_registry', 60, f'{REGISTRY} lib/request'),
+    script('cluster/ci_roles', 50, f'{CLUSTER} lib/conf'),
+    script('cluster/ci_thirty', 50, CLUSTER),
 ]
 # Compares what the suites of clients have left, so it comes last.
 TABLE = Step('table', 2, 'tests/clients/table', '* *.md', gate=True)

@@ -19,6 +19,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "meta/roles.h"
 #include "shard/peers.h"
 #include "shard/publish.h"
 #include "shard/route.h"
@@ -248,9 +249,27 @@ int cnk_admin_refuse(cnk_admin_item *item, int code, const char *format, ...) {
     return code;
 }
 
+int cnk_admin_check_replication(const cnk_admin *admin, cnk_admin_item *item, int replicas) {
+    const cnk_broker *broker = admin->home->broker;
+    const int storing =
+        cnk_shard_peers_storing(broker, cnk_meta_image_head(cnk_publisher_meta(broker->publisher))).count;
+    const int nodes = broker->nodes ? storing : 1;
+    if (replicas > nodes)
+        return cnk_admin_refuse(
+            item, CHRONIK_EINVALIDREPLICATION,
+            "Unable to replicate the partition %d time(s): The target replication factor of %d cannot be "
+            "reached because only %d broker(s) are registered.",
+            replicas, replicas, nodes);
+    if (replicas > CNK_META_REPLICAS_MAX)
+        return cnk_admin_refuse(item, CHRONIK_EINVALIDREPLICATION, "A partition has at most %d replicas.",
+                                CNK_META_REPLICAS_MAX);
+    return 0;
+}
+
 int cnk_admin_check_nodes(const cnk_admin *admin, cnk_admin_item *item, const cnk_topic_assignment *a) {
     const cnk_broker *broker = admin->home->broker;
     const cnk_node_set all = cnk_shard_peers_of(broker, broker->shards[0].image);
+    const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(broker->publisher));
     if (a->node_count == 0)
         return cnk_admin_refuse(item, CHRONIK_EINVALIDASSIGNMENT,
                                 "The manual partition assignment includes an empty replica list.");
@@ -267,6 +286,15 @@ int cnk_admin_check_nodes(const cnk_admin *admin, cnk_admin_item *item, const cn
             return cnk_admin_refuse(item, CHRONIK_EINVALIDASSIGNMENT,
                                     "The manual partition assignment includes the broker %d more than once.",
                                     (int)a->nodes[n]);
+        const cnk_meta_node *node = cnk_meta_node_find(head, a->nodes[n]);
+        if (node && !cnk_meta_node_stores(head, node))
+            return cnk_admin_refuse(
+                item, CHRONIK_EINVALIDASSIGNMENT,
+                "The manual partition assignment includes node %d, whose role %s has no partitions.", (int)a->nodes[n],
+                cnk_meta_role_name(node->role));
     }
+    if (a->node_count > CNK_META_REPLICAS_MAX)
+        return cnk_admin_refuse(item, CHRONIK_EINVALIDASSIGNMENT, "A partition has at most %d replicas.",
+                                CNK_META_REPLICAS_MAX);
     return 0;
 }

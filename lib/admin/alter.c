@@ -127,6 +127,8 @@ static int check_growth(cnk_admin *admin, cnk_admin_item *item) {
     if (item->partitions > CNK_TOPIC_PARTITIONS_MAX)
         return cnk_admin_refuse(item, CHRONIK_EINVALIDPARTITIONS, "A topic has at most %d partitions.",
                                 CNK_TOPIC_PARTITIONS_MAX);
+    if (!item->assigned && cnk_admin_check_replication(admin, item, item->topic->partitions[0].replica_count) != 0)
+        return item->error;
     if (item->assigned && check_new_nodes(admin, item) != 0) return item->error;
     if (cnk_admin_check_stream_ids(admin, item) != 0) return item->error;
     return cnk_admin_make(admin, item, item->partitions - now);

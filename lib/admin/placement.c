@@ -11,8 +11,21 @@ uint8_t cnk_admin_place_rack(const cnk_meta_image *image, int32_t id) {
     return first + 1;
 }
 
+/* The node's place, or p->count. The ids ascend. */
+static size_t place_of(const cnk_placer *p, int32_t id) {
+    size_t low = 0;
+    for (size_t high = p->count; high - low > 1;) {
+        const size_t middle = (low + high) / 2;
+        if (p->node[middle].id <= id)
+            low = middle;
+        else
+            high = middle;
+    }
+    return p->node[low].id == id ? low : p->count;
+}
+
 cnk_placer cnk_admin_placer_of(const cnk_broker *broker, const cnk_meta_image *image) {
-    const cnk_node_set nodes = cnk_shard_peers_of(broker, image);
+    const cnk_node_set nodes = cnk_shard_peers_storing(broker, image);
     cnk_placer p = {.count = nodes.count ? nodes.count : 1};
     p.node[0].id = broker->options.node_id;
     p.node[0].up = true;
@@ -25,11 +38,12 @@ cnk_placer cnk_admin_placer_of(const cnk_broker *broker, const cnk_meta_image *i
     for (size_t t = 0; t < image->topic_count && p.count > 1; t++)
         for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) {
             const cnk_meta_partition *mp = &image->by_id[t]->partitions[i];
-            for (size_t n = 0; n < p.count; n++)
-                for (unsigned r = 0; r < mp->replica_count; r++) {
-                    p.node[n].replicas += mp->replicas[r] == p.node[n].id;
-                    p.node[n].leaders += r == 0 && mp->replicas[r] == p.node[n].id;
-                }
+            for (unsigned r = 0; r < mp->replica_count; r++) {
+                const size_t n = place_of(&p, mp->replicas[r]);
+                if (n == p.count) continue;
+                p.node[n].replicas++;
+                p.node[n].leaders += r == 0;
+            }
         }
     return p;
 }

@@ -278,7 +278,7 @@ static int check_layout(const cnk_admin *admin, cnk_admin_item *item) {
     item->replication_made = item->replication == -1 ? o->default_replication_factor : item->replication;
     const own_topic *own = own_topic_of(admin, item);
     /* By the image that the topic is written by: a node that has just been proposed decides whether it may still grow. */
-    const cnk_node_set all = cnk_shard_peers_of(
+    const cnk_node_set all = cnk_shard_peers_storing(
         admin->home->broker, cnk_meta_image_head(cnk_publisher_meta(admin->home->broker->publisher)));
     const int nodes = all.count > 0 ? all.count : 1;
     if (item->replication == -1 && item->replication_made > nodes && o->replication_implied && o->nodes.count == 1)
@@ -297,13 +297,7 @@ static int check_layout(const cnk_admin *admin, cnk_admin_item *item) {
     if (item->replication_made < 1)
         return cnk_admin_refuse(item, CHRONIK_EINVALIDREPLICATION,
                                 "Replication factor was set to an invalid non-positive value.");
-    if (item->replication_made > nodes)
-        return cnk_admin_refuse(
-            item, CHRONIK_EINVALIDREPLICATION,
-            "Unable to replicate the partition %d time(s): The target replication factor of %d cannot be "
-            "reached because only %d broker(s) are registered.",
-            (int)item->replication_made, (int)item->replication_made, nodes);
-    return 0;
+    return cnk_admin_check_replication(admin, item, item->replication_made);
 }
 
 static int check_assignments(const cnk_admin *admin, cnk_admin_item *item) {

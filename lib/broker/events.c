@@ -16,6 +16,7 @@
 #include "broker/partition.h"
 #include "controller/catch_up.h"
 #include "controller/controller.h"
+#include "controller/observers.h"
 #include "controller/unclean.h"
 #include "delivery/queues.h"
 #include "housekeeping/archive.h"
@@ -42,6 +43,7 @@
 static void on_send(void *arg, cnk_replica *replica, const chronik_raft_message *message);
 static void on_behind(void *arg, cnk_replica *replica, uint64_t member);
 static void on_answered(void *arg, cnk_replica *replica, const chronik_raft_message *reply);
+static void on_observed(void *arg, cnk_replica *replica, const chronik_raft_message *reply);
 static void on_impatient(void *arg);
 static void on_gave_up(void *arg, cnk_replica *replica, uint64_t entries);
 static void on_differs(void *arg, cnk_replica *replica, cnk_replica_difference what, const chronik_raft_message *m);
@@ -122,6 +124,7 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
                                    .joins = broker->options.nodes.count > 0,
                                    .behind = on_behind,
                                    .answered = on_answered,
+                                   .observed = on_observed,
                                    .impatient = on_impatient,
                                    .gave_up = on_gave_up,
                                    .differs = on_differs,
@@ -214,6 +217,11 @@ static void on_send(void *arg, cnk_replica *replica, const chronik_raft_message 
 
 static void on_answered(void *arg, cnk_replica *replica, const chronik_raft_message *reply) {
     cnk_controller_catch_up_answered(((cnk_shard *)arg)->broker, replica, reply);
+}
+
+static void on_observed(void *arg, cnk_replica *replica, const chronik_raft_message *reply) {
+    if (cnk_replica_stream_id(replica) == CNK_META_STREAM)
+        cnk_controller_observers_reply(((cnk_shard *)arg)->broker->nodes, reply);
 }
 
 static void on_impatient(void *arg) {

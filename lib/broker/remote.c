@@ -21,6 +21,7 @@
 #include "controller/snapshot_receive.h"
 #include "controller/snapshot_send.h"
 #include "controller/unclean.h"
+#include "controller/waiting.h"
 #include "housekeeping/op_compaction.h"
 #include "request/group_rpc.h"
 #include "request/markers.h"
@@ -434,6 +435,7 @@ static int carry_out_for_node(cnk_nodes *n, const cnk_asked *asked, cnk_reader r
     case CNK_ASK_UNCLEAN: return cnk_controller_unclean_asked(n, asked, r);
     case CNK_ASK_MOVED: return cnk_controller_reassign_moved(n, asked, r);
     case CNK_ASK_CHANGE: return cnk_controller_membership_change(n, asked, r);
+    case CNK_ASK_WAITING: return cnk_controller_waiting_asked(n, asked, r);
     case CNK_ASK_COMPACT: return on_compact(n, asked, r);
     case CNK_ASK_SEARCH: return o->search ? o->search(o->hook_arg, asked, r) : CHRONIK_EUNSUPPORTED;
     default: return CHRONIK_EUNSUPPORTED;

@@ -120,14 +120,18 @@ void cnk_cluster_stranger_heard(cnk_cluster *c, const cnk_stranger *who) {
     for (size_t i = 0; i < CNK_CLUSTER_NODES_MAX; i++)
         if (c->strangers[i].heard_ns < c->strangers[oldest].heard_ns) oldest = i;
     if (at == CNK_CLUSTER_NODES_MAX) at = oldest;
+    cnk_stranger last;
+    const bool again =
+        cnk_cluster_stranger_at(c, at, &last) && cnk_uuid_equal(&last.who.directory, &who->who.directory);
     c->strangers[at].who = *who;
+    c->strangers[at].who.since_ns = again ? last.since_ns : now_ns(c);
     c->strangers[at].heard_ns = now_ns(c);
 }
 
 bool cnk_cluster_stranger_at(const cnk_cluster *c, size_t i, cnk_stranger *ret) {
+    if (c->strangers[i].heard_ns == 0) return false;
     *ret = c->strangers[i].who;
-    return c->strangers[i].heard_ns != 0 &&
-           now_ns(c) - c->strangers[i].heard_ns < CNK_CLUSTER_STRANGER_MS * UINT64_C(1000000);
+    return now_ns(c) - c->strangers[i].heard_ns < CNK_CLUSTER_STRANGER_MS * UINT64_C(1000000);
 }
 
 bool cnk_cluster_stranger(const cnk_cluster *c, int32_t node, cnk_stranger *ret) {

@@ -1,6 +1,8 @@
 /* Founding a cluster: see found.h. */
 #include "cluster/found.h"
 
+#include "meta/roles.h"
+
 bool cnk_founding_has(const cnk_founding *f, const cnk_uuid *directory, int32_t *ret_id) {
     for (size_t i = 0; i < f->nodes.count; i++)
         if (cnk_uuid_equal(&f->nodes.voter[i].directory, directory)) {
@@ -217,6 +219,23 @@ void cnk_stranger_read(cnk_reader *r, cnk_stranger *s) {
     s->kafka = cnk_read_le16(r);
     s->wal = cnk_read_le16(r);
     s->raft = cnk_read_le16(r);
+}
+
+void cnk_stranger_relay_write(const cnk_stranger *s, cnk_writer *w) {
+    cnk_write_le32(w, (uint32_t)s->who.node);
+    cnk_write_uuid(w, &s->who.directory);
+    cnk_write_u8(w, s->proven);
+    cnk_write_u8(w, s->role);
+    cnk_stranger_write(s, w);
+}
+
+int cnk_stranger_relay_read(cnk_reader *r, cnk_stranger *ret) {
+    *ret = (cnk_stranger){.who.node = (int32_t)cnk_read_le32(r), .relayed = true};
+    ret->who.directory = cnk_read_uuid(r);
+    ret->proven = cnk_read_u8(r) != 0;
+    ret->role = cnk_read_u8(r);
+    cnk_stranger_read(r, ret);
+    return r->error != 0 || ret->who.node < 0 || ret->role > CNK_NODE_QUERY ? CHRONIK_EPROTO : 0;
 }
 
 int cnk_found_read(cnk_reader *r, cnk_found_say *ret) {

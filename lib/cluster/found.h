@@ -41,6 +41,9 @@ typedef struct cnk_stranger { /* who has an empty directory, and wants to be a n
 
 void cnk_stranger_write(const cnk_stranger *at, cnk_writer *w); /* all but `who` */
 void cnk_stranger_read(cnk_reader *r, cnk_stranger *ret_at);
+/* From the node that was asked to another: i32 node · 16 directory · u8 proven · u8 role · the above. Reading gives 0 or EPROTO. */
+void cnk_stranger_relay_write(const cnk_stranger *stranger, cnk_writer *w);
+int cnk_stranger_relay_read(cnk_reader *r, cnk_stranger *ret_stranger);
 
 #define CNK_FOUND_KNOWS_PROOFS 1u /* earlier releases have no bits, and nothing that follows them */
 #define CNK_FOUND_PROOFS 2u       /* `proofs` of the founding */

@@ -1,4 +1,5 @@
 /* cluster.admit=auto: the metadata's leader gives the commands add-node and replace-node itself, for one node at a time.
+ * New observers change no majority, so in a large cluster those that have waited as long come in together.
  *
  *     the same directory asks, and nothing speaks against it, in STEADY_ROUNDS rounds ─► a majority confirms the leader
  *     ─► all is checked again, on metadata without an open proposal ─► membership.c
@@ -12,9 +13,10 @@
 #include <stdio.h>
 #include <strings.h>
 
-#include "controller/balancer.h"
 #include "controller/controller.h"
 #include "controller/node_loss.h"
+#include "controller/voters.h"
+#include "meta/roles.h"
 
 enum { STEADY_ROUNDS = 4 };
 
@@ -32,9 +34,9 @@ static bool has_same_address(const cnk_nodes *n, const cnk_meta_node *known, con
     return false;
 }
 
-/* Another node that has been let in, and does not vote on the metadata yet. -1: there is none. */
+/* Another node that is to vote on the metadata, and does not yet. -1: there is none. */
 static int32_t still_joining(const cnk_nodes *n, int32_t except) {
-    const cnk_voters all = cnk_controller_balance_voters(n, cnk_nodes_shard(n)->image);
+    const cnk_voters all = cnk_controller_voters_wanted(n);
     const cnk_voters *voters = &cnk_replica_config_of(cnk_publisher_replica(n->broker->publisher))->new_;
     for (size_t i = 0; i < all.count; i++)
         if (all.voter[i].node != except && !cnk_shard_peers_among(n, voters, all.voter[i].node))
@@ -42,10 +44,13 @@ static int32_t still_joining(const cnk_nodes *n, int32_t except) {
     return -1;
 }
 
-static const char *against_adding(const cnk_meta_nodes *all) {
+static const char *against_adding(const cnk_meta_image *image) {
+    const cnk_meta_nodes *all = image->nodes;
     for (size_t i = 0; i < all->count; i++)
         if (all->at[i].flags & CNK_NODE_LEAVES) return "another node is being removed";
-    return all->count >= CNK_REPLICA_VOTERS_MAX ? "the cluster has the largest possible number of nodes" : NULL;
+    if (all->count < cnk_meta_nodes_max(image)) return NULL;
+    return cnk_meta_roles_wait(image) ? "more than 15 nodes need 'chronikd cluster upgrade'"
+                                      : "the cluster has the largest possible number of nodes";
 }
 
 static const char *against_replacing(const cnk_nodes *n, const cnk_meta_node *known, const cnk_stranger *s) {
@@ -67,7 +72,7 @@ static bool is_refused(const cnk_nodes *n, const cnk_stranger *s, char ret_reaso
     else if (image->nodes == NULL || cnk_broker_controller(n->broker) < 0)
         why = "the metadata has no leader. If a majority is lost for good, see 'chronikd cluster recover'";
     else
-        why = known ? against_replacing(n, known, s) : against_adding(image->nodes);
+        why = known ? against_replacing(n, known, s) : against_adding(image);
     if (why) {
         snprintf(ret_reason, CNK_NODE_REASON_BYTES, "%s", why);
         return true;
@@ -110,6 +115,25 @@ static void on_changed(void *arg, int code, const char *text) {
                      (int)c->admission.candidate.node, code ? "not let in" : "let in", text);
 }
 
+static void on_other_added(void *arg, int code, const char *text) {
+    if (code != 0) cnk_shard_notice(cnk_nodes_shard(arg), code, "a node is not let in automatically: %s", text);
+}
+
+/* The new nodes that were there when the candidate's rounds began, and still ask. */
+static void add_others(cnk_nodes *n) {
+    const cnk_controller *c = n->controller;
+    cnk_stranger s;
+    if (cnk_meta_roles_wait(cnk_nodes_head(n)) || cnk_nodes_head(n)->nodes->count < CNK_META_VOTERS_MAX) return;
+    for (size_t i = 0; i < CNK_CLUSTER_NODES_MAX && !against_adding(cnk_nodes_head(n)); i++) {
+        if (!cnk_cluster_stranger_at(n->cluster, i, &s) || !s.proven || s.since_ns > c->admission.since_ns ||
+            cnk_cluster_stranger_heard_ns(n->cluster, s.who.node) < c->admission.round_ns[1] ||
+            cnk_meta_node_find(cnk_nodes_head(n), s.who.node))
+            continue;
+        cnk_shard_notice(cnk_nodes_shard(n), 0, "node %d is being let in automatically", (int)s.who.node);
+        (void)cnk_broker_change_node(n->broker, CNK_NODE_ADD, s.who.node, on_other_added, n);
+    }
+}
+
 static void on_confirmed(cnk_replica_confirm *confirm, int code) {
     cnk_controller *c = CNK_CONTAINER(confirm, cnk_controller, admission.confirm);
     const cnk_nodes *n = &c->nodes;
@@ -122,6 +146,7 @@ static void on_confirmed(cnk_replica_confirm *confirm, int code) {
     const cnk_node_change what = cnk_meta_node_find(cnk_nodes_head(n), who.node) ? CNK_NODE_REPLACE : CNK_NODE_ADD;
     c->admission.busy = true;
     if (cnk_broker_change_node(n->broker, what, who.node, on_changed, c) != 0) c->admission.busy = false;
+    if (what == CNK_NODE_ADD) add_others(&c->nodes);
 }
 
 void cnk_controller_admission_round(cnk_nodes *n) {
@@ -131,6 +156,9 @@ void cnk_controller_admission_round(cnk_nodes *n) {
     const uint64_t heard_ns = cnk_cluster_stranger_heard_ns(n->cluster, who.node);
     const bool asks = heard_ns != c->admission.heard_ns || BROKER_BUG(REPLACES_GONE);
     if (!is_candidate(c, &who)) c->admission.rounds = 0;
+    c->admission.round_ns[1] = c->admission.round_ns[0];
+    c->admission.round_ns[0] = cnk_shard_now_ns(cnk_nodes_shard(n));
+    if (c->admission.rounds == 0) c->admission.since_ns = c->admission.round_ns[0];
     if (asks)
         c->admission.rounds++;
     else if (c->admission.rounds >= STEADY_ROUNDS) /* a slow node keeps its count, but has to ask once more */

@@ -1,4 +1,4 @@
-/* Partitions go to nodes that are to fill, and away from nodes that leave. The metadata's leader chooses, a few at a time; reassignment.c brings it about. All
+/* Partitions go to nodes that are to fill, and away from nodes that leave or whose role has none. The metadata's leader chooses, a few at a time; reassignment.c brings it about. All
  * else stays where it is: somebody may have wanted it there.
  *
  * The first of a partition's replicas is its preferred leader (preferred_leader.c). Leaders are shared out within each topic, since topics differ in their load.
@@ -22,6 +22,7 @@ typedef struct load {
     size_t replicas, firsts; /* it leads those where it comes first, as long as it can */
     size_t topic_firsts;     /* the same, of the topic at hand */
     uint8_t rack;
+    bool drains; /* it leaves, or its role has no partitions */
 } load;
 
 typedef struct balance {
@@ -36,12 +37,10 @@ typedef struct balance {
 } balance;
 
 static load *load_of(balance *b, int32_t node) {
-    for (size_t i = 0; i < b->count; i++)
-        if (b->load[i].node->who.node == node) return &b->load[i];
-    return NULL;
+    const cnk_meta_node *known = cnk_meta_node_find(b->head, node);
+    return known ? &b->load[known - b->head->nodes->at] : NULL;
 }
 
-static bool leaves(const load *l) { return l->node->flags & CNK_NODE_LEAVES; }
 static size_t share(const balance *b) { return b->staying ? b->replicas / b->staying : 0; }
 
 static void count(balance *b) {
@@ -49,7 +48,9 @@ static void count(balance *b) {
         b->load[i].node = &b->head->nodes->at[i];
         b->load[i].rack = cnk_admin_place_rack(b->head, b->load[i].node->who.node);
         b->racks |= b->load[i].rack != 0;
-        b->staying += !leaves(&b->load[i]);
+        b->load[i].drains =
+            (b->load[i].node->flags & CNK_NODE_LEAVES) || !cnk_meta_node_stores(b->head, b->load[i].node);
+        b->staying += !b->load[i].drains;
     }
     for (size_t t = 0; t < b->head->topic_count; t++) {
         const cnk_meta_topic *topic = b->head->by_id[t];
@@ -101,10 +102,10 @@ static load *taker(balance *b, const cnk_meta_list *replicas, const load *from) 
     load *best = NULL;
     unsigned fewest = 0;
     for (load *l = b->load; l < b->load + b->count; l++) {
-        if (leaves(l) || !cnk_broker_node_up(b->nodes->broker, l->node->who.node) ||
+        if (l->drains || !cnk_broker_node_up(b->nodes->broker, l->node->who.node) ||
             cnk_meta_list_has(replicas, l->node->who.node))
             continue;
-        if (from && !leaves(from) && !(may_fill(b, l) && is_gain(b, replicas, from, l))) continue;
+        if (from && !from->drains && !(may_fill(b, l) && is_gain(b, replicas, from, l))) continue;
         const unsigned near = neighbours(b, replicas, from, l);
         if (best && (near > fewest || (near == fewest && l->replicas >= best->replicas))) continue;
         best = l;
@@ -127,7 +128,7 @@ static void choose_first(balance *b, int32_t before, cnk_meta_list *to, bool fil
     }
     for (unsigned r = 1; r < to->count; r++) {
         const load *l = load_of(b, to->node[r]), *best = load_of(b, to->node[least]);
-        if (l && best && !leaves(l) && (!fills || may_fill(b, l)) && leads_less(l, best)) least = r;
+        if (l && best && !l->drains && (!fills || may_fill(b, l)) && leads_less(l, best)) least = r;
     }
     const int32_t first = to->node[least];
     to->node[least] = to->node[0];
@@ -179,7 +180,7 @@ static void look_at(balance *b, const cnk_meta_topic *topic, int32_t partition) 
     memcpy(to.node, p->replicas, sizeof to.node);
     for (unsigned r = 0; r < to.count; r++) {
         load *l = load_of(b, to.node[r]);
-        if (l == NULL || (from && (leaves(from) || (!leaves(l) && l->replicas <= from->replicas)))) continue;
+        if (l == NULL || (from && (from->drains || (!l->drains && l->replicas <= from->replicas)))) continue;
         load *other = taker(b, &to, l);
         if (other == NULL) continue;
         from = l;
@@ -219,18 +220,6 @@ static void each_partition(balance *b, void (*visit)(balance *b, const cnk_meta_
     }
 }
 
-cnk_voters cnk_controller_balance_voters(const cnk_nodes *n, const cnk_meta_image *image) {
-    const cnk_node_set all = cnk_shard_peers_of(n->broker, image);
-    cnk_voters voters = {.count = 0};
-    for (size_t i = 0; i < all.count; i++) {
-        const cnk_meta_node *node = cnk_meta_node_find(image, all.voter[i].node);
-        if (cnk_meta_is_dismissed(image, &all.voter[i])) continue;
-        if (node == NULL || !(node->flags & CNK_NODE_LEAVES) || cnk_meta_node_is_used(image, node->who.node))
-            voters.voter[voters.count++] = all.voter[i];
-    }
-    return voters.count > 0 ? voters : cnk_replica_config_of(cnk_publisher_replica(n->broker->publisher))->new_;
-}
-
 /* The others close their connections to a node that is gone. If it still voted on the metadata, the change of voters could lack its majority for good. */
 static bool may_go(const balance *b, int32_t node) {
     const cnk_replica *meta = cnk_publisher_replica(b->nodes->broker->publisher);
@@ -244,7 +233,7 @@ static bool may_go(const balance *b, int32_t node) {
 static void finish(balance *b) {
     for (size_t i = 0; i < b->count; i++) {
         cnk_meta_node node = *b->load[i].node;
-        if (leaves(&b->load[i]) && may_go(b, node.who.node)) {
+        if ((node.flags & CNK_NODE_LEAVES) && may_go(b, node.who.node)) {
             cnk_meta_command_node_gone(&b->command, node.who.node);
             b->changes++;
         } else if (node.flags == CNK_NODE_FILLS && !b->waits && may_fill(b, &b->load[i])) {
@@ -255,16 +244,34 @@ static void finish(balance *b) {
     }
 }
 
+/* Its role has no partitions, and its record has to follow the number of nodes that store. */
+static bool is_drain_due(const cnk_meta_image *head, const cnk_meta_node *node) {
+    return !cnk_meta_role_stores(node->role) && node->drained == cnk_meta_lacks_storing_nodes(head);
+}
+
+static void note_drained(balance *b) {
+    for (const load *l = b->load; l < b->load + b->count; l++) {
+        if (!is_drain_due(b->head, l->node) || (!l->node->drained && cnk_meta_node_is_used(b->head, l->node->who.node)))
+            continue;
+        cnk_meta_node node = *l->node;
+        node.drained = !node.drained;
+        cnk_meta_command_node(&b->command, &node);
+        b->changes++;
+    }
+}
+
 void cnk_controller_balance(cnk_nodes *n) {
     cnk_publisher *pub = n->broker->publisher;
     const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
     balance b = {.nodes = n, .head = head};
     bool wanted = false;
     uint64_t index;
-    for (size_t i = 0; head->nodes && i < head->nodes->count; i++) wanted |= head->nodes->at[i].flags != 0;
+    for (size_t i = 0; head->nodes && i < head->nodes->count; i++)
+        wanted |= head->nodes->at[i].flags != 0 || is_drain_due(head, &head->nodes->at[i]);
     if (!wanted || cnk_replica_role_of(cnk_publisher_replica(pub)) != CNK_ROLE_LEADER) return;
     count(&b);
     cnk_meta_command_init(&b.command);
+    note_drained(&b);
     each_partition(&b, look_at);
     if (b.moving == 0) each_partition(&b, share_lead);
     if (b.moving == 0 && b.changes == 0) finish(&b);

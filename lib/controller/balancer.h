@@ -7,7 +7,4 @@
 /* The next moves, where nodes are to fill or to leave */
 void cnk_controller_balance(cnk_nodes *nodes);
 
-/* The nodes that are to vote on the metadata: all, except dismissed ones, and those that leave and have no partition left. */
-cnk_voters cnk_controller_balance_voters(const cnk_nodes *nodes, const cnk_meta_image *image);
-
 #endif

@@ -79,15 +79,6 @@ static refill *find(const cnk_nodes *n, uint64_t stream, uint64_t member) {
     return NULL;
 }
 
-/* u64 stream · u64 the last entry that the member has */
-static void ask_to_renew(const refill *f, int32_t node) {
-    uint8_t bytes[16];
-    cnk_store_le64(bytes, f->stream);
-    cnk_store_le64(bytes + 8, f->index);
-    cnk_shard_rpc_notify_about(f->nodes, node, f->stream, CNK_ASK_RENEW,
-                               &(cnk_writer){.data = bytes, .len = sizeof bytes});
-}
-
 /* Comes again and again while the member is behind. It is logged at most once a minute, whichever it is. */
 static void give_up(refill *f) {
     cnk_nodes *n = f->nodes;
@@ -97,7 +88,7 @@ static void give_up(refill *f) {
     for (size_t i = 0; i < all.count; i++)
         if (cnk_replica_member(&all.voter[i]) == f->member) node = all.voter[i].node;
     const cnk_meta_topic *topic = cnk_shard_peers_topic(cnk_nodes_shard(n)->image, f->stream, &partition);
-    if (node >= 0) ask_to_renew(f, node);
+    if (node >= 0) cnk_shard_rpc_renew(n, node, f->stream, f->index);
     if (topic && (n->controller->told_behind_ns == 0 || now - n->controller->told_behind_ns > UINT64_C(60000000000))) {
         n->controller->told_behind_ns = now;
         cnk_shard_notice(cnk_nodes_shard(n),

@@ -10,6 +10,7 @@
 #include "controller/bulletin.h"
 #include "controller/catch_up.h"
 #include "controller/controller.h"
+#include "controller/observers.h"
 #include "controller/preferred_leader.h"
 #include "controller/snapshot_receive.h"
 #include "request/forward_events.h"
@@ -28,6 +29,7 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "meta/addresses.h"
+#include "meta/roles.h"
 
 typedef struct parked {   /* a stream that was recovered, and that the metadata does not know, or not yet */
     cnk_replica *replica; /* NULL: it is damaged */
@@ -171,11 +173,14 @@ static void make_place(cnk_nodes *n, int32_t node) {
     }
 }
 
+static bool may_be_outdated(const cnk_nodes *n) { return !n->confirmed || cnk_controller_observers_outdated(n); }
+
 /* Until it knows all that is committed, a node believes whoever shows the cluster's id: what it has may be old, or nothing at all. */
 static bool on_knows(void *arg, const cnk_voter *who) {
     cnk_nodes *n = arg;
-    if (!n->confirmed) make_place(n, who->node);
-    return !n->confirmed || on_names(arg, who);
+    if (!may_be_outdated(n)) return on_names(arg, who);
+    make_place(n, who->node);
+    return true;
 }
 
 /* There may be nodes that this one does not know yet. */
@@ -227,7 +232,7 @@ static void meet(cnk_nodes *n, const cnk_meta_node *node) {
         return;
     know(n, at, &node->who);
     const cnk_meta_link *link = n->known[at].moved.host[0] ? &n->known[at].moved : &node->link;
-    if (o->met) o->met(o->hook_arg, &(cnk_meta_node){.who = node->who, .link = *link});
+    if (o->met) o->met(o->hook_arg, &(cnk_meta_node){.who = node->who, .link = *link, .own = node->own});
 }
 
 static bool is_founder(const cnk_broker_options *o, const cnk_voter *who) {
@@ -257,8 +262,12 @@ static void on_says(void *arg, const cnk_stranger *at) {
     node.link.wal = at->wal;
     node.link.raft = at->raft;
     const bool moved = note_move(n, &node);
-    if (!n->confirmed) meet(n, &node);
-    if (o->met && (moved || (!n->confirmed && !is_founder(o, &at->who)))) o->met(o->hook_arg, &node);
+    const bool believes = !n->confirmed || !on_names(n, &at->who); /* on_knows has let it in */
+    if (believes) meet(n, &node);
+    if (o->met && (moved || (believes && !is_founder(o, &at->who))))
+        o->met(o->hook_arg, &node);
+    else if (o->met && first(n)->image->nodes == NULL) /* a new node's list may lack this founder */
+        o->met(o->hook_arg, &(cnk_meta_node){.who = node.who, .own = node.link});
 }
 
 /* Nodes that have left go first, since new ones may need their places. */
@@ -433,6 +442,7 @@ static void controller_free(cnk_nodes *n) {
     cnk_shard_isr_free(n);
     cnk_shard_damages_free(n);
     cnk_cluster_free(n->cluster);
+    cnk_free(n->controller->observers.feed);
     free_early(n);
     parked *p;
     for (size_t it = 0; (p = cnk_map_next(&n->controller->parked, &it)) != NULL;) parked_free(p);
@@ -584,7 +594,9 @@ static void allow_shards(const cnk_nodes *n) {
 void cnk_controller_confirm(cnk_nodes *n) {
     const cnk_meta_node *self = &n->broker->options.self;
     const cnk_replica *meta = cnk_publisher_replica(n->broker->publisher);
-    if (n->confirmed || n->current.answered == 0) return;
+    const bool unasked = BROKER_BUG(OBSERVER_SURE) && first(n)->image->nodes &&
+                         !cnk_broker_node_votes(n->broker, n->broker->options.node_id);
+    if (n->confirmed || (n->current.answered == 0 && !unasked)) return;
     /* A log that has diverged may be long enough, but it has no entry of the leader's term. */
     const bool caught_up = cnk_replica_commit_index(meta) >= n->current.index &&
                            cnk_wal_stream_state(cnk_replica_stream(meta))->last_term >= n->current.term;
@@ -604,6 +616,9 @@ void cnk_controller_confirm(cnk_nodes *n) {
     if (cnk_meta_listeners_wait(first(n)->image) && self->listener_count > 1)
         cnk_shard_notice(first(n), CHRONIK_EUNSUPPORTED,
                          "only the listener %s is served until 'chronikd cluster upgrade'", self->listeners[0].name);
+    if (cnk_meta_roles_wait(first(n)->image) && self->role != CNK_NODE_ALL)
+        cnk_shard_notice(first(n), CHRONIK_EUNSUPPORTED, "the role %s has no effect until 'chronikd cluster upgrade'",
+                         cnk_meta_role_name(self->role));
     warn_of_shared_address(n);
     cnk_publisher_look(n->broker->publisher);
 }
@@ -732,6 +747,7 @@ static void metadata_changed_first(cnk_nodes *n) {
     take_early(n);
     cnk_cluster_version(n->cluster, cnk_publisher_version(n->broker->publisher));
     cnk_controller_confirm(n);
+    cnk_controller_observers_feed(n);
     if (n->confirmed) warn_of_shared_address(n);
     if (n->controller->registered && !is_registered(n)) { /* what an earlier start has said is committed only now */
         n->controller->registered = false;

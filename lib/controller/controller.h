@@ -53,11 +53,19 @@ typedef struct cnk_controller {
     } disk;
     struct { /* admission.c */
         cnk_voter candidate;
-        uint32_t rounds;   /* in which it has asked, since anything spoke against it */
-        uint64_t heard_ns; /* its last question, as of the last round */
+        uint32_t rounds;      /* in which it has asked, since anything spoke against it */
+        uint64_t heard_ns;    /* its last question, as of the last round */
+        uint64_t since_ns;    /* its first round */
+        uint64_t round_ns[2]; /* the last round, and the one before */
+        uint64_t relayed_ns;  /* waiting.c's last round */
         cnk_replica_confirm confirm;
         bool busy;
     } admission;
+    struct { /* observers.c */
+        cnk_deadline due;
+        struct cnk_feed *feed; /* NULL: this node feeds none */
+        uint32_t leaderless_rounds;
+    } observers;
     struct { /* readiness.c */
         bool reached;
         uint32_t leaderless_rounds;

@@ -9,6 +9,7 @@
 #include "controller/membership.h"
 #include "controller/op_nodes.h"
 #include "controller/shrink.h"
+#include "meta/roles.h"
 #include "shard/features.h"
 #include "shard/peers.h"
 #include "shard/publish.h"
@@ -51,7 +52,8 @@ static void on_committed(cnk_wait *wait, int code) {
 static const char *may_leave(change *x, const cnk_meta_image *head) {
     size_t left = 0;
     for (size_t i = 0; i < head->nodes->count; i++)
-        left += head->nodes->at[i].who.node != x->node && !(head->nodes->at[i].flags & CNK_NODE_LEAVES);
+        left += head->nodes->at[i].who.node != x->node && !(head->nodes->at[i].flags & CNK_NODE_LEAVES) &&
+                cnk_meta_node_stores(head, &head->nodes->at[i]);
     for (size_t t = 0; t < head->topic_count; t++)
         for (int32_t i = 0; i < head->by_id[t]->partition_total; i++) {
             if (head->by_id[t]->partitions[i].replica_count <= left) continue;
@@ -63,11 +65,13 @@ static const char *may_leave(change *x, const cnk_meta_image *head) {
 }
 
 static const char *may_come(change *x, const cnk_meta_image *head) {
-    if (head->nodes->count >= CNK_REPLICA_VOTERS_MAX) {
-        snprintf(x->text, sizeof x->text, "a cluster has at most %d nodes", CNK_REPLICA_VOTERS_MAX);
+    if (head->nodes->count >= cnk_meta_nodes_max(head)) {
+        snprintf(x->text, sizeof x->text, "a cluster has at most %zu nodes%s", cnk_meta_nodes_max(head),
+                 cnk_meta_roles_wait(head) ? " until 'chronikd cluster upgrade'" : "");
         return x->text;
     }
-    for (size_t i = 0; i < head->nodes->count && head->nodes->count == CNK_CLUSTER_NODES_EARLIER; i++) {
+    if (!cnk_meta_roles_wait(head) || head->nodes->count != CNK_CLUSTER_NODES_EARLIER) return NULL;
+    for (size_t i = 0; i < head->nodes->count; i++) {
         const int32_t node = head->nodes->at[i].who.node;
         if (!cnk_cluster_earlier(x->nodes->cluster, node)) continue;
         snprintf(x->text, sizeof x->text, "node %d is down, or runs an earlier release, which supports only %d nodes",
@@ -80,7 +84,7 @@ static const char *may_come(change *x, const cnk_meta_image *head) {
 /* What becomes of the node; NULL, or the reason against it. */
 static const char *changed(change *x, const cnk_meta_image *head, cnk_meta_node *node) {
     const cnk_meta_node *known = cnk_meta_node_find(head, x->node);
-    cnk_stranger who;
+    cnk_stranger who = {.kafka = 0};
     const bool waits = cnk_cluster_stranger(x->nodes->cluster, x->node, &who);
     if (x->what == CNK_NODE_ADD && known)
         return "the cluster has a node with this id already; if that node has an empty disk, use replace-node";
@@ -101,6 +105,11 @@ static const char *changed(change *x, const cnk_meta_image *head, cnk_meta_node 
     node->link.wal = who.wal;
     node->link.raft = who.raft;
     if (known == NULL) memcpy(node->host, who.host, sizeof node->host);
+    if (known == NULL &&
+        !cnk_meta_roles_wait(head)) { /* before it registers, so that no partition goes there in vain */
+        node->role = who.role;
+        node->drained = !cnk_meta_node_stores(head, node);
+    }
     return NULL;
 }
 

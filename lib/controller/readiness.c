@@ -10,6 +10,8 @@
 #include "controller/catch_up.h"
 #include "controller/controller.h"
 #include "controller/op_readiness.h"
+#include "controller/voters.h"
+#include "meta/roles.h"
 #include "shard/isr.h"
 #include "shard/messages.h"
 
@@ -26,6 +28,17 @@ static bool takes_part(const cnk_nodes *n, uint64_t stream) {
     return votes(n, r) && cnk_replica_leader(r) >= 0 && cnk_replica_settled(r);
 }
 
+/* A node that is about to vote has not caught up before it does. */
+static bool has_metadata(const cnk_nodes *n) {
+    const cnk_replica *r = cnk_controller_replica(n, CNK_META_STREAM);
+    if (takes_part(n, CNK_META_STREAM)) return true;
+    if (r == NULL || cnk_meta_roles_wait(cnk_nodes_shard(n)->image) || cnk_replica_leader(r) < 0 ||
+        !cnk_replica_settled(r))
+        return false;
+    const cnk_voters wanted = cnk_controller_voters_wanted(n);
+    return !cnk_shard_peers_among(n, &wanted, n->broker->options.node_id);
+}
+
 static bool has_leader(const cnk_nodes *n, const cnk_meta_leader *leader) {
     return cnk_cluster_up(n->cluster, cnk_leader_of(leader).id);
 }
@@ -33,7 +46,7 @@ static bool has_leader(const cnk_nodes *n, const cnk_meta_leader *leader) {
 static progress progress_of(const cnk_nodes *n) {
     const cnk_meta_image *image = cnk_nodes_shard(n)->image;
     progress all = IN_SYNC;
-    if (!n->confirmed || (cnk_nodes_is_first(n) && !takes_part(n, CNK_META_STREAM))) return BEHIND;
+    if (!n->confirmed || (cnk_nodes_is_first(n) && !has_metadata(n))) return BEHIND;
     for (size_t t = 0; t < image->topic_count; t++)
         for (int32_t i = 0; i < image->by_id[t]->partition_count; i++) {
             const cnk_meta_partition *p = &image->by_id[t]->partitions[i];
@@ -60,13 +73,15 @@ bool cnk_broker_caught_up(const cnk_broker *broker) {
     return broker->nodes == NULL || broker->nodes->controller->caught_up.reached;
 }
 
-/* A node gets no metadata once it has lost its vote, so it rarely sees the record of its removal. */
+/* The others close their connections when they commit the record of its removal, so a node rarely sees it. */
 bool cnk_broker_is_removed(const cnk_broker *broker) {
     const cnk_nodes *n = broker->nodes;
     if (n == NULL || cnk_nodes_shard(n)->image->nodes == NULL) return false;
     const cnk_meta_node *self = cnk_meta_node_find(cnk_nodes_shard(n)->image, broker->options.node_id);
     if (self && !(self->flags & CNK_NODE_LEAVES)) return false;
-    return cnk_broker_controller(broker) < 0 || !votes(n, cnk_controller_replica(n, CNK_META_STREAM));
+    if (cnk_broker_controller(broker) < 0) return true;
+    return !votes(n, cnk_controller_replica(n, CNK_META_STREAM)) &&
+           !cnk_meta_node_is_used(cnk_nodes_shard(n)->image, broker->options.node_id);
 }
 
 /* Without a leader, no node knows which replicas are in sync. */

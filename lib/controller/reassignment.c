@@ -4,7 +4,7 @@
  *     committed: they vote, and whoever is not wanted goes ──► the metadata: it has moved
  *
  * What is wanted may change at any time: the next step goes from what there is to what is wanted then. A node whose directory is another one
- * than it was is another member. The metadata's own members are all nodes, until one that leaves has no partition left.
+ * than it was is another member. voters.c chooses the metadata's own members.
  *
  * Only the leader says who is a member. A node that has a replica and hears of no leader asks; so it learns that it is none any more, though it was
  * away when that was decided.
@@ -17,9 +17,12 @@
 #include "controller/catch_up.h"
 #include "controller/controller.h"
 #include "controller/forced_reconfig.h"
+#include "controller/observers.h"
 #include "controller/readiness.h"
 #include "controller/reassignment.h"
 #include "controller/snapshot_send.h"
+#include "controller/voters.h"
+#include "controller/waiting.h"
 #include "request/produce.h"
 #include "shard/features.h"
 #include "shard/isr.h"
@@ -104,10 +107,11 @@ static void tend(cnk_nodes *n, cnk_replica *r, const cnk_voters *wanted, bool ne
     if (!ready || !hands_over(r, wanted, &self)) configure(n, r, &next);
 }
 
-/* All nodes have the metadata, and vote on it. */
-static bool is_everywhere(const cnk_nodes *n) {
+/* The metadata has the voters that it is to have. */
+static bool has_its_voters(const cnk_nodes *n) {
     const cnk_replica *r = cnk_publisher_replica(n->broker->publisher);
-    const cnk_voters all = cnk_controller_balance_voters(n, cnk_nodes_shard(n)->image);
+    const cnk_voters all = cnk_controller_voters_wanted(n);
+    if (BROKER_BUG(ALL_MUST_VOTE) && all.count < cnk_nodes_head(n)->nodes->count) return false;
     return cnk_replica_settled(r) && same(&cnk_replica_config_of(r)->new_, &all);
 }
 
@@ -121,7 +125,7 @@ static bool note(cnk_nodes *n, const cnk_uuid *id, int32_t partition, const cnk_
     cnk_meta_move move = cnk_meta_move_begin(topic, partition);
     if (p->replica_count != replicas->count ||
         memcmp(p->replicas, replicas->node, replicas->count * sizeof replicas->node[0]) != 0 ||
-        (left < 0 ? move.previous.count == 0 || !is_everywhere(n) : !cnk_meta_list_has(&move.stayed, left)))
+        (left < 0 ? move.previous.count == 0 || !has_its_voters(n) : !cnk_meta_list_has(&move.stayed, left)))
         return false; /* it has been told already, or is to go elsewhere now */
     if (left < 0) move.previous.count = 0;
     cnk_meta_list others = {.count = 0};
@@ -393,16 +397,23 @@ static void ask_stale(cnk_nodes *n) {
 
 /* ---- rounds ----------------------------------------------------------------------------------------------------------------- */
 
+static void tend_metadata(cnk_nodes *n) {
+    cnk_replica *r = cnk_publisher_replica(n->broker->publisher);
+    if (cnk_replica_leads(r)) {
+        const cnk_voters wanted = cnk_controller_voters_wanted(n);
+        tend(n, r, &wanted, true);
+    }
+    cnk_controller_observers_round(n);
+    cnk_controller_waiting_round(n);
+}
+
 static void again(cnk_nodes *n) { cnk_shard_peers_after(n, &n->controller->members, CNK_NODES_MEMBERS_TICKS); }
 
 static void on_due(cnk_deadline *deadline) {
     cnk_nodes *n = &CNK_CONTAINER(deadline, cnk_controller, members)->nodes;
     const cnk_meta_image *image = cnk_meta_image_ref(cnk_nodes_shard(n)->image);
     if (!cnk_nodes_shard(n)->stopping && n->confirmed) {
-        if (cnk_nodes_is_first(n)) {
-            const cnk_voters all = cnk_controller_balance_voters(n, image);
-            tend(n, cnk_publisher_replica(n->broker->publisher), &all, true);
-        }
+        if (cnk_nodes_is_first(n)) tend_metadata(n);
         for (size_t t = 0; t < image->topic_count; t++)
             for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) tend_partition(n, image->by_id[t], i);
         n->round++;

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "controller/node_loss.h"
+#include "meta/roles.h"
 
 enum { NODES_MIN = 3 };
 
@@ -59,7 +60,7 @@ int cnk_controller_shrink_step(const cnk_nodes *n, int32_t size, int32_t *ret_re
         if (node->flags & CNK_NODE_LEAVES)
             return say(text, CHRONIK_EBUSY, "node %d is being removed", (int)node->who.node);
         if (stays(n, all, size, node->who.node)) {
-            left++;
+            left += cnk_meta_node_stores(image, node);
             if (!cnk_shard_peers_well(n, node->who.node)) unwell = node;
         } else if (last == NULL || node->who.node > last->who.node) {
             last = node;

@@ -13,6 +13,7 @@
 #include "controller/controller.h"
 #include "controller/op_unclean.h"
 #include "controller/unclean.h"
+#include "meta/roles.h"
 #include "shard/peers.h"
 #include "shard/rpc_client.h"
 
@@ -23,6 +24,7 @@
 #include "base/mem.h"
 
 #define PAUSE_TICKS 4u
+#define EARLIER "node %d runs an earlier release. Restart it with this one"
 #define AGAIN "Run the command again: it goes on where it stopped"
 
 typedef struct call {
@@ -97,8 +99,7 @@ static void on_answer(cnk_cluster_call *answered, int code, cnk_reader r) {
     const int node = x->question.survivors.voter[survivor].node;
     x->open--;
     if (code != 0 && cnk_reader_left(&r) > 0) fail(x, code, "%.*s", (int)cnk_reader_left(&r), (const char *)r.p);
-    if (code == CHRONIK_EUNSUPPORTED)
-        fail(x, CHRONIK_EINVAL, "node %d runs an earlier release. Restart it with this one", node);
+    if (code == CHRONIK_EUNSUPPORTED) fail(x, CHRONIK_EINVAL, EARLIER, node);
     if (code == 0) code = take_answer(x, survivor, r);
     if (code != 0) fail(x, code, "node %d has failed in the recovery: %s. " AGAIN, node, chronik_strerror(code));
 }
@@ -165,13 +166,23 @@ static void note(recovery *x, uint64_t stream, cnk_unclean_fate fate, const cnk_
     fail(x, CHRONIK_ENOMEM, "there is no memory for the plan");
 }
 
+/* Takes turns among the survivors that store partitions, if there are any. */
+static int32_t any_survivor(const recovery *x, uint64_t turn) {
+    const cnk_node_set *all = &x->question.survivors;
+    for (size_t i = 0; i < all->count; i++) {
+        const cnk_meta_node *node =
+            cnk_meta_node_find(cnk_nodes_head(x->nodes), all->voter[(turn + i) % all->count].node);
+        if (node && cnk_meta_node_stores(cnk_nodes_head(x->nodes), node)) return node->who.node;
+    }
+    return all->voter[0].node;
+}
+
 /* One of its own nodes if there is one. Nobody knows its last term, but clients may. */
 static cnk_unclean_order order_empty(const recovery *x, const cnk_meta_partition *mp) {
-    const cnk_node_set *all = &x->question.survivors;
     const int32_t heard = cnk_leader_of(mp->leader).epoch;
     const uint32_t floor = cnk_nodes_head(x->nodes)->epoch_floor;
     cnk_unclean_order o = {.stream = mp->stream,
-                           .node = all->voter[mp->stream % all->count].node,
+                           .node = any_survivor(x, mp->stream),
                            .term = (heard > (int32_t)floor ? (uint32_t)heard : floor) + CNK_META_TERM_LEAP};
     for (unsigned i = mp->replica_count; i-- > 0;)
         if (cnk_broker_node_up(x->nodes->broker, mp->replicas[i])) o.node = mp->replicas[i];
@@ -358,6 +369,9 @@ int cnk_broker_unclean(cnk_broker *broker, const cnk_unclean_options *options) {
     for (size_t i = 0; i < all->count; i++) x->calls[i] = (call){.call.done = on_answer, .of = x};
     x->due.fire = on_due;
     x->end_ns = cnk_shard_now_ns(cnk_nodes_shard(n)) + CNK_UNCLEAN_TIMEOUT_MS * UINT64_C(1000000);
+    for (size_t i = 0; i < all->count; i++) /* the dismissal upgrades the cluster */
+        if (cnk_cluster_condition(n->cluster, all->voter[i].node).level < CNK_META_CLUSTER_LEVEL)
+            fail(x, CHRONIK_EINVAL, EARLIER, (int)all->voter[i].node);
     ask(x, CNK_UNCLEAN_CLAIM, NULL);
     cnk_shard_peers_after(n, &x->due, 1);
     return 0;

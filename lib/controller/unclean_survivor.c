@@ -145,6 +145,12 @@ static bool place(const cnk_nodes *n, const cnk_unclean_order *o, cnk_meta_comma
     to.node[0] = o->node;
     move.previous.count = move.stayed.count = 0;
     cnk_meta_command_target(command, &topic->id, &to, &move);
+    const cnk_meta_node *known = cnk_meta_node_find(cnk_nodes_head(n), o->node);
+    if (known && known->drained) { /* only such nodes have survived */
+        cnk_meta_node node = *known;
+        node.drained = false;
+        cnk_meta_command_node(command, &node);
+    }
     return true;
 }
 

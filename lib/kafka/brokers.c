@@ -1,9 +1,10 @@
 /* The brokers as clients are told of them: this node alone, by the address at which the client came, or those of the cluster that are up, by the
- * addresses that the metadata has for the client's listener; where too few are up, all of them. */
+ * addresses that the metadata has for the client's listener; where too few are up, all of them. Controllers are left out. */
 #include <string.h>
 
 #include "kafka/internal.h"
 #include "meta/addresses.h"
+#include "meta/roles.h"
 
 static const cnk_meta_image *image_of(const cnk_kafka_request *r) { return cnk_kafka_request_view(r).image; }
 
@@ -39,7 +40,8 @@ static bool lacks_majority(const cnk_kafka_request *r) {
     size_t up = 0;
     for (size_t i = 0; nodes && i < nodes->count; i++)
         up += cnk_shard_node_up(cnk_kafka_request_shard(r), nodes->at[i].who.node);
-    return nodes && up <= nodes->count / 2;
+    return nodes && up <= nodes->count / 2 &&
+           (nodes->count <= CNK_META_VOTERS_MAX || cnk_shard_controller(cnk_kafka_request_shard(r)) < 0);
 }
 
 /* Clients keep asking a node to which they are connected, however often it names no leader. */
@@ -59,7 +61,8 @@ size_t cnk_kafka_brokers(const cnk_kafka_request *r, cnk_kafka_broker *ret) {
     const bool all = lacks_majority(r);
     size_t count = 0;
     for (size_t i = 0; nodes && i < nodes->count; i++)
-        if (all || cnk_shard_node_listed(cnk_kafka_request_shard(r), nodes->at[i].who.node))
+        if (!cnk_meta_node_is_hidden(&nodes->at[i]) &&
+            (all || cnk_shard_node_listed(cnk_kafka_request_shard(r), nodes->at[i].who.node)))
             count += broker_at(r, &nodes->at[i], &ret[count]);
     if (nodes == NULL) ret[count++] = self_of(r);
     return count;
@@ -72,10 +75,21 @@ bool cnk_kafka_broker_find(const cnk_kafka_request *r, int32_t id, cnk_kafka_bro
     return cnk_shard_node_up(cnk_kafka_request_shard(r), id);
 }
 
+static bool is_offered(const cnk_kafka_request *r, int32_t id) {
+    const cnk_meta_node *node = cnk_meta_node_find(image_of(r), id);
+    return id >= 0 && !(node && cnk_meta_node_is_hidden(node)) && !cnk_kafka_lacks_listener(r, id);
+}
+
+/* Any node takes administrative requests, but clients must know its address. */
 int32_t cnk_kafka_controller(const cnk_kafka_request *r) {
-    const int32_t controller = cnk_shard_controller(cnk_kafka_request_shard(r));
-    const bool reached = controller >= 0 && !cnk_kafka_lacks_listener(r, controller);
-    return reached ? controller : cnk_kafka_node_id(r); /* any node takes administrative requests */
+    const cnk_meta_nodes *nodes = image_of(r)->nodes;
+    const int32_t controller = cnk_shard_controller(cnk_kafka_request_shard(r)), self = cnk_kafka_node_id(r);
+    if (is_offered(r, controller)) return controller;
+    if (nodes == NULL || is_offered(r, self)) return self;
+    for (const cnk_meta_node *node = nodes->at; node < nodes->at + nodes->count; node++)
+        if (is_offered(r, node->who.node) && cnk_shard_node_up(cnk_kafka_request_shard(r), node->who.node))
+            return node->who.node;
+    return -1;
 }
 
 cnk_leader cnk_kafka_leader(const cnk_kafka_request *r, const cnk_meta_partition *p) {

@@ -3,11 +3,13 @@
 #include <string.h>
 
 #include "kafka/internal.h"
+#include "meta/roles.h"
 
 #define METADATA_TOPIC "__cluster_metadata"
 
 typedef cnk_describe_quorum_response_partition_data part_out;
 typedef cnk_describe_quorum_response_topic_data topic_out;
+typedef cnk_describe_quorum_response_replica_state replica_state;
 
 /* Kafka answers for its one partition, asked for alone. */
 static bool is_metadata(const cnk_describe_quorum_request *in) {
@@ -36,6 +38,23 @@ static int answer_unknown(cnk_kafka_request *r, const cnk_describe_quorum_reques
     return cnk_kafka_answer(r, out);
 }
 
+static replica_state state_of(const cnk_kafka_request *r, const cnk_voter *who, uint64_t index, int64_t now_ms) {
+    return (replica_state){.replica_id = who->node,
+                           .replica_directory_id = r->version >= 2 ? who->directory : (cnk_uuid){{0}},
+                           .log_end_offset = (int64_t)index + 1,
+                           .last_fetch_timestamp = now_ms,
+                           .last_caught_up_timestamp = now_ms};
+}
+
+/* The brokers, and the controllers that are up. */
+static size_t list_nodes(const cnk_kafka_request *r, cnk_kafka_broker *ret) {
+    const cnk_meta_nodes *all = cnk_kafka_request_view(r).image->nodes;
+    size_t count = cnk_kafka_brokers(r, ret);
+    for (size_t i = 0; all && i < all->count; i++)
+        if (cnk_meta_node_is_hidden(&all->at[i])) count += cnk_kafka_broker_find(r, all->at[i].who.node, &ret[count]);
+    return count;
+}
+
 int cnk_kafka_handle_describe_quorum(cnk_kafka_request *r) {
     cnk_describe_quorum_request in;
     cnk_describe_quorum_response out;
@@ -52,26 +71,23 @@ int cnk_kafka_handle_describe_quorum(cnk_kafka_request *r) {
     const chronik_loop *loop = cnk_shard_loop(shard);
     const int64_t now = loop->ops->wall_ms(loop->self);
     cnk_broker_quorum(shard, &q);
-    cnk_describe_quorum_response_replica_state states[CNK_REPLICA_VOTERS_MAX];
-    for (size_t i = 0; i < q.voters.count; i++)
-        states[i] = (cnk_describe_quorum_response_replica_state){
-            .replica_id = q.voters.voter[i].node,
-            .replica_directory_id = r->version >= 2 ? q.voters.voter[i].directory : (cnk_uuid){{0}},
-            .log_end_offset = (int64_t)q.index[i] + 1,
-            .last_fetch_timestamp = now,
-            .last_caught_up_timestamp = now};
+    replica_state states[CNK_REPLICA_VOTERS_MAX], observers[CNK_META_NODES_MAX];
+    for (size_t i = 0; i < q.voters.count; i++) states[i] = state_of(r, &q.voters.voter[i], q.index[i], now);
+    for (size_t i = 0; i < q.observers.count; i++)
+        observers[i] = state_of(r, &q.observers.voter[i], q.observer_index[i], now);
     part_out part = {.error_message = CNK_KAFKA_STRING_NULL,
                      .leader_id = q.leader,
                      .leader_epoch = q.epoch,
                      .high_watermark = (int64_t)q.commit_index + 1,
-                     .current_voters = {states, q.voters.count}};
+                     .current_voters = {states, q.voters.count},
+                     .observers = {observers, q.observers.count}};
     topic_out topic = {.topic_name = CNK_KAFKA_STRING(METADATA_TOPIC), .partitions = {&part, 1}};
     out.topics.items = &topic;
     out.topics.count = 1;
     cnk_kafka_broker brokers[CNK_META_NODES_MAX];
     cnk_describe_quorum_response_listener listeners[CNK_META_NODES_MAX];
     cnk_describe_quorum_response_node nodes[CNK_META_NODES_MAX];
-    const size_t count = r->version >= 2 ? cnk_kafka_brokers(r, brokers) : 0;
+    const size_t count = r->version >= 2 ? list_nodes(r, brokers) : 0;
     for (size_t i = 0; i < count; i++) {
         listeners[i] = (cnk_describe_quorum_response_listener){cnk_kafka_string_from(r->context.listener),
                                                                brokers[i].host, (uint16_t)brokers[i].port};

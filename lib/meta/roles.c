@@ -14,14 +14,6 @@ size_t cnk_meta_nodes_max(const cnk_meta_image *image) {
     return cnk_meta_roles_wait(image) ? CNK_REPLICA_VOTERS_MAX : CNK_META_NODES_MAX;
 }
 
-bool cnk_meta_has_observers(const cnk_meta_image *image) {
-    const cnk_meta_nodes *all = image->nodes;
-    if (all == NULL || all->count <= CNK_META_JOB_NODES_MIN || cnk_meta_roles_wait(image)) return false;
-    bool has = all->count > CNK_META_VOTERS_MAX;
-    for (size_t i = 0; !has && i < all->count; i++) has = all->at[i].role != CNK_NODE_ALL;
-    return has;
-}
-
 bool cnk_meta_lacks_storing_nodes(const cnk_meta_image *image) {
     size_t count = 0;
     for (size_t i = 0; image->nodes && i < image->nodes->count; i++)

@@ -20,8 +20,6 @@ static inline bool cnk_meta_role_stores(uint8_t role) { return role == CNK_NODE_
 
 bool cnk_meta_roles_wait(const cnk_meta_image *image); /* for `chronikd cluster upgrade`; all nodes count as `all` */
 size_t cnk_meta_nodes_max(const cnk_meta_image *image);
-/* False: all nodes are to vote on the metadata. */
-bool cnk_meta_has_observers(const cnk_meta_image *image);
 
 /* Too few nodes have a role that stores, so the others take partitions too. */
 bool cnk_meta_lacks_storing_nodes(const cnk_meta_image *image);

@@ -65,6 +65,7 @@ void cnk_broker_quorum(cnk_shard *shard, cnk_quorum *ret_quorum) {
         if (voters->voter[i].node != o->node_id)
             (void)cnk_replica_match(meta, cnk_replica_member(&voters->voter[i]), &ret_quorum->index[i]);
     }
+    cnk_shard_peers_observers(broker->nodes, &ret_quorum->observers, ret_quorum->observer_index);
 }
 
 static void run_at_owner(chronik_post *post) {

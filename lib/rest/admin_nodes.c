@@ -92,9 +92,10 @@ static int change(const cnk_http_request *r, cnk_node_change what, int32_t id) {
     if (rc == 0) return CNK_HTTP_LATER;
     rest->nodes_change = false;
     rest->nodes_waiter = NULL;
-    return refuse(r, 503, rc,
-                  "the nodes have no leader at the moment; try again. If half of them or more are lost for good, run "
-                  "'chronikd cluster recover --lost ID,ID'");
+    return refuse(
+        r, 503, rc,
+        "the nodes have no leader at the moment; try again. If half of the voters or more are lost for good, run "
+        "'chronikd cluster recover --lost ID,ID'");
 }
 
 int cnk_rest_admin_nodes(cnk_http_request *r) {

@@ -2,13 +2,13 @@
  *
  *     {"node_id":1,"leader_id":2,"is_leader":false,
  *      "nodes":[{"node_id":1,"address":"node1:9092","is_leader":false,"up":true,"state":"up",
- *                "leaving":false,"version":"0.1.2","free_bytes":1000000}, …],
+ *                "role":"all","voter":true,"leaving":false,"version":"0.1.2","free_bytes":1000000}, …],
  *      "waiting":[{"node_id":4,"address":"node4:9092"}, …],
  *      "partitions":[{"topic":"orders","partition":0,"leader":1,"replicas":[1,2,3],"isr":[1,2]}, …],
  *      "damaged_replicas":0,"upgrade_due":false,
  *      "cluster_id":"…","partition_count":1,"unwell_count":1,"leaderless_count":0}
  *
- * waiting: nodes that have not been let into the cluster. leader_id: of the metadata; -1: unknown. isr: the replicas that are in sync.
+ * waiting: nodes that have not been let into the cluster. voter and leader_id: of the metadata; -1: unknown. isr: the replicas that are in sync.
  * A waiting node has a "reason" if cluster.admit=auto refuses it. version and free_bytes are null for a node that is down or does not tell them.
  * For people, and with ?partitions=unwell, only partitions that want attention are listed.
  *
@@ -22,6 +22,7 @@
 #include "cluster/cluster.h"
 #include "http/server.h"
 #include "http/text.h"
+#include "meta/roles.h"
 #include "rest/rest.h"
 #include "transport/announce.h"
 #include "transport/transport.h"
@@ -137,6 +138,8 @@ static void put_node_end(const status *s, int32_t id) {
     if (c.release)
         snprintf(version, sizeof version, "\"%u.%u.%u\"", c.release / 10000, c.release / 100 % 100, c.release % 100);
     if (c.release && c.free_bytes >= 0) snprintf(free_bytes, sizeof free_bytes, "%" PRId64, c.free_bytes);
+    cnk_putf(s->r->body, ",\"role\":\"%s\",\"voter\":%s", cnk_meta_role_name(node ? node->role : CNK_NODE_ALL),
+             cnk_broker_node_votes(s->broker, id) ? "true" : "false");
     cnk_putf(s->r->body, ",\"leaving\":%s,\"version\":%s,\"free_bytes\":%s}",
              node && (node->flags & CNK_NODE_LEAVES) ? "true" : "false", version, free_bytes);
 }
@@ -209,8 +212,37 @@ static void put_upgrade(const status *s) {
                  node);
 }
 
+/* A line for each role that some node has, and one for the voters unless all nodes vote. */
+static void put_roles(const status *s, const cnk_members_stats *members) {
+    const cnk_meta_nodes *all = s->image->nodes;
+    cnk_writer *w = s->r->body;
+    size_t undrained = 0;
+    if (all == NULL) return;
+    if (members->voters < all->count) {
+        cnk_put(w, "Voters of the metadata:");
+        for (const cnk_meta_node *node = all->at; node < all->at + all->count; node++)
+            if (cnk_broker_node_votes(s->broker, node->who.node)) cnk_putf(w, " %" PRId32, node->who.node);
+        cnk_put(w, "; the other nodes observe it\n");
+    }
+    for (unsigned role = CNK_NODE_CONTROLLER; role <= CNK_NODE_QUERY; role++) {
+        size_t count = 0;
+        for (const cnk_meta_node *node = all->at; node < all->at + all->count; node++) {
+            if (node->role != role) continue;
+            const bool has_partitions = !cnk_meta_role_stores(node->role) && !node->drained;
+            if (count++ == 0) cnk_putf(w, "Role %s:", cnk_meta_role_name(node->role));
+            cnk_putf(w, " %" PRId32 "%s", node->who.node, has_partitions ? "*" : "");
+            undrained += has_partitions;
+        }
+        if (count > 0) cnk_put(w, "\n");
+    }
+    if (undrained > 0)
+        cnk_put(w, cnk_meta_lacks_storing_nodes(s->image)
+                       ? "* takes partitions until three nodes have the role all or ingest\n"
+                       : "* has partitions until other nodes can take them\n");
+}
+
 static void put_advice(const status *s, const cnk_members_stats *members) {
-    if (s->leader < 0 && members->up * 2 <= members->nodes)
+    if (s->leader < 0 && members->voters_up * 2 <= members->voters)
         cnk_put(s->r->body,
                 "\nThis node reaches no majority. If the others are lost for good: chronikd cluster recover\n");
     for (size_t i = 0; s->image->nodes && i < s->image->nodes->count; i++) {
@@ -255,6 +287,7 @@ int cnk_rest_admin_status(cnk_http_request *r) {
         if (members.damaged > 0)
             cnk_putf(r->body, "\nDamaged replicas on this node, which wait for a snapshot: %" PRIu64 "\n",
                      members.damaged);
+        put_roles(&s, &members);
         put_advice(&s, &members);
         put_upgrade(&s);
         put_ailing(&s);

@@ -194,6 +194,20 @@ bool cnk_broker_node_votes(const cnk_broker *broker, int32_t node) {
     return broker->nodes == NULL || cnk_shard_peers_among(broker->nodes, voters, node);
 }
 
+void cnk_shard_peers_observers(const cnk_nodes *n, cnk_node_set *ret, uint64_t ret_index[CNK_META_NODES_MAX]) {
+    const cnk_meta_image *image = cnk_nodes_shard(n)->image;
+    ret->count = 0;
+    for (size_t i = 0; image->nodes && i < image->nodes->count; i++) {
+        const cnk_voter *who = &image->nodes->at[i].who;
+        uint64_t index = image->version;
+        if (cnk_broker_node_votes(n->broker, who->node)) continue;
+        for (size_t k = 0; k < n->known_count; k++)
+            if (n->known[k].id == who->node && n->known[k].version < index) index = n->known[k].version;
+        ret_index[ret->count] = index;
+        ret->voter[ret->count++] = *who;
+    }
+}
+
 static void look_at(const cnk_broker *broker, const cnk_meta_partition *mp, cnk_members_stats *ret) {
     if (cnk_leader_of(mp->leader).id != broker->options.node_id) return;
     ret->led++;

@@ -105,6 +105,8 @@ uint64_t cnk_shard_peers_version(const cnk_broker *broker,
 cnk_node_set cnk_shard_peers_of(const cnk_broker *broker, const cnk_meta_image *image);
 /* Those of them that may be given partitions. */
 cnk_node_set cnk_shard_peers_storing(const cnk_broker *broker, const cnk_meta_image *image);
+/* Those that do not vote on the metadata, and how far each has it, as its last beat said. */
+void cnk_shard_peers_observers(const cnk_nodes *nodes, cnk_node_set *ret_set, uint64_t ret_index[CNK_META_NODES_MAX]);
 const cnk_meta_topic *cnk_shard_peers_topic(const cnk_meta_image *image, uint64_t stream, int32_t *ret_partition);
 uint64_t cnk_shard_peers_member(const cnk_nodes *nodes, int32_t node); /* as Raft names it; 0: there is none */
 bool cnk_shard_peers_well(const cnk_nodes *nodes, int32_t node);       /* it is up, and its disk is well */

@@ -119,3 +119,11 @@ int cnk_shard_rpc_state(cnk_nodes *n, int32_t node, uint64_t stream, cnk_cluster
     return cnk_cluster_ask_about(n->cluster, node, stream, CNK_ASK_STATE,
                                  &(cnk_writer){.data = bytes, .len = sizeof bytes}, call);
 }
+
+/* u64 stream · u64 the last entry that the node has */
+void cnk_shard_rpc_renew(const cnk_nodes *n, int32_t node, uint64_t stream, uint64_t has) {
+    uint8_t bytes[16];
+    cnk_store_le64(bytes, stream);
+    cnk_store_le64(bytes + 8, has);
+    cnk_shard_rpc_notify_about(n, node, stream, CNK_ASK_RENEW, &(cnk_writer){.data = bytes, .len = sizeof bytes});
+}

@@ -41,6 +41,8 @@ bool cnk_shard_rpc_marker(cnk_shard *shard, uint64_t stream, const cnk_marker *m
 int cnk_shard_rpc_member(cnk_nodes *nodes, const cnk_partition *partition, uint16_t kind, bool joins,
                          cnk_cluster_call *call);
 int cnk_shard_rpc_state(cnk_nodes *nodes, int32_t node, uint64_t stream, cnk_cluster_call *call);
+/* Advises the node to replace its replica, whose last entry is `has`, by a copy. It may be lost. */
+void cnk_shard_rpc_renew(const cnk_nodes *nodes, int32_t node, uint64_t stream, uint64_t has);
 void cnk_shard_rpc_notify(const cnk_nodes *nodes, int32_t node, uint16_t kind,
                           const cnk_writer *what); /* it may be lost */
 void cnk_shard_rpc_notify_about(const cnk_nodes *nodes, int32_t node, uint64_t stream, uint16_t kind,

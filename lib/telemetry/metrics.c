@@ -173,6 +173,9 @@ static const plain_metric plain[] = {
     /* the cluster */
     GAUGE("chronik_nodes", members.nodes, "Nodes of the cluster, this one among them."),
     GAUGE("chronik_nodes_up", members.up, "Of these, nodes that are up, as this one sees it."),
+    GAUGE("chronik_metadata_voters", members.voters, "Nodes that vote on the metadata. The others observe it."),
+    GAUGE("chronik_metadata_voters_up", members.voters_up,
+          "Of these, nodes that are up. Changes of the metadata need a majority."),
     GAUGE("chronik_partitions_led", members.led, "Partitions that this node leads."),
     GAUGE("chronik_replicas_missing", members.missing,
           "Replicas of these partitions whose node is down, or that are out of sync."),

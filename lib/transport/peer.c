@@ -464,8 +464,10 @@ static address listed_address(const cnk_transport *transport, int32_t id, cnk_li
 
 /* Begins to dial the node, or notes its new address. */
 static int dial_node(transport_peers *p, const cnk_meta_node *other, cnk_link_class class_) {
-    const address listed = listed_address(p->transport, other->who.node, class_);
+    address listed = listed_address(p->transport, other->who.node, class_);
     const address admitted = address_of(class_, other->link.host, other->link.wal, other->link.raft);
+    if (!listed.host[0] && !admitted.host[0]) /* a founder that this node's list leaves out */
+        listed = address_of(class_, other->own.host, other->own.wal, other->own.raft);
     if (!listed.host[0] && !admitted.host[0]) return 0;
     dial *d = dial_find(p, other->who.node, class_);
     if (d == NULL) {

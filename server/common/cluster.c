@@ -28,7 +28,7 @@
 #include "http_client.h"
 #include "program.h"
 
-enum { TARGET_BYTES = 2400, HOST_BYTES = 256, LOST_BYTES = 256, TRIES = 100, PAUSE_NS = 100000000 };
+enum { TARGET_BYTES = 2400, HOST_BYTES = 256, LOST_BYTES = 1500, TRIES = 100, PAUSE_NS = 100000000 };
 
 bool cluster_yes;
 static bool empty, waits;

@@ -45,3 +45,8 @@ def whole(cluster, node, nodes):
     """Just these nodes are there, and none of them misses anything."""
     s = status(cluster, node)
     return sorted(n['node_id'] for n in s['nodes']) == nodes and all(sorted(p['isr']) == sorted(p['replicas']) for p in s['partitions'])
+
+
+def voters(cluster, node):
+    """Of the metadata."""
+    return [n['node_id'] for n in status(cluster, node)['nodes'] if n['voter']]

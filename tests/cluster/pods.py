@@ -34,7 +34,7 @@ def isolate():
         os.execvp('unshare', [*UNSHARE, sys.executable, *sys.argv])
     subprocess.run(['ip', 'link', 'set', 'lo', 'up'], check=True)
     with tempfile.NamedTemporaryFile('w') as hosts:
-        hosts.write('127.0.0.1 localhost\n' + ''.join(f'127.0.0.{11 + n} pod-{n}\n' for n in range(15)))
+        hosts.write('127.0.0.1 localhost\n' + ''.join(f'127.0.0.{11 + n} pod-{n}\n' for n in range(128)))
         hosts.flush()
         subprocess.run(['mount', '--bind', hosts.name, '/etc/hosts'], check=True)
 

@@ -214,11 +214,24 @@ static void put_right(uint8_t *p, size_t len) {
     }
 }
 
+/* A waiting node, as one member tells another of it. */
+static void check_relayed(cnk_reader r) {
+    const uint8_t *from = r.p;
+    uint8_t bytes[1024];
+    cnk_stranger stranger;
+    cnk_writer w;
+    if (cnk_stranger_relay_read(&r, &stranger) != 0) return;
+    cnk_writer_fixed(&w, bytes, sizeof bytes);
+    cnk_stranger_relay_write(&stranger, &w);
+    CNK_ASSERT(w.error == 0 && w.len == (size_t)(r.p - from));
+}
+
 static void check_founding(const cnk_frame *f) {
     cnk_found_say say;
     cnk_reader r = f->head;
     uint8_t bytes[1024];
     cnk_writer w;
+    check_relayed(r);
     const int rc = cnk_found_read(&r, &say);
     CNK_ASSERT(rc == 0 || rc == CHRONIK_EPROTO);
     if (rc != 0) return;
