@@ -225,7 +225,7 @@ void sim_node_boot(sim_node *node) {
                  node->ended ? node->ended : "nothing");
 }
 
-bool sim_node_open(sim_node *node) {
+bool sim_node_start(sim_node *node) {
     chronik_error err = CHRONIK_ERROR_INIT;
     const chronik_io *io = sim_world_io(node->world);
     store_open(node);
@@ -248,6 +248,11 @@ bool sim_node_open(sim_node *node) {
         return false;
     }
     sim_world_on(node->world, 0, run_tier_start, node);
+    return true;
+}
+
+bool sim_node_open(sim_node *node) {
+    if (!sim_node_start(node)) return false;
     for (int n = 0; n < 30 && node->refuses; n++) { /* it becomes ready later */
         sim_node_refuse(node);
         sim_world_run(node->world, cnk_rng_below(&node->refusing, 10) * SIM_MILLISECOND);

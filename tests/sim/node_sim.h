@@ -65,7 +65,8 @@ void sim_node_wrong(sim_node *node, const char *format, ...) CHRONIK_PRINTF(2, 3
 void sim_node_say(const sim_node *node, const char *format, ...) CHRONIK_PRINTF(2, 3); /* in a trace */
 /* On one to SIM_NODE_SHARDS_MAX shards. */
 void sim_node_boot(sim_node *node);
-bool sim_node_open(sim_node *node); /* and waits until it is ready. False: it is not serving */
+bool sim_node_start(sim_node *node); /* false: it cannot be opened */
+bool sim_node_open(sim_node *node);  /* starts it, and waits until it is ready. False: it is not serving */
 bool sim_node_dead(const sim_node *node);
 /* The caller's work goes on by a step: a few streams may begin to refuse, or stop. */
 void sim_node_refuse(sim_node *node);
