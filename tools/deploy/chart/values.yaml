@@ -1,6 +1,6 @@
 # NAME is the release's name. All objects carry the label app=NAME.
 
-# 1, or 3 to 15. A release cannot change between one node and a cluster.
+# 1, or 3 to 128. A release cannot change between one node and a cluster.
 replicas: 3
 
 image: chronik

@@ -161,7 +161,7 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: ChronikCluster is a cluster of 3 to 15 nodes.
+        description: ChronikCluster is a cluster of 3 to 128 nodes.
         properties:
           apiVersion:
             description: |-
@@ -426,7 +426,7 @@ spec:
                 default: 3
                 description: The number of nodes.
                 format: int32
-                maximum: 15
+                maximum: 128
                 minimum: 3
                 type: integer
               replicationFactor:

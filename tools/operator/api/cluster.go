@@ -2,7 +2,7 @@ package api
 
 import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-// ChronikCluster is a cluster of 3 to 15 nodes.
+// ChronikCluster is a cluster of 3 to 128 nodes.
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:shortName=ccl
 // +kubebuilder:validation:XValidation:rule="self.metadata.name.matches('^[a-z][a-z0-9-]{0,39}$')",message="the name is part of host names: use a letter, then up to 39 letters, digits and dashes"
@@ -26,7 +26,7 @@ type ClusterSpec struct {
 	NodeSpec `json:",inline"`
 	// The number of nodes.
 	// +kubebuilder:validation:Minimum=3
-	// +kubebuilder:validation:Maximum=15
+	// +kubebuilder:validation:Maximum=128
 	// +kubebuilder:default=3
 	Replicas int32 `json:"replicas,omitempty"`
 	// The default for new topics.

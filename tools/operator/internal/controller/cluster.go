@@ -24,7 +24,7 @@ const (
 // The sizes of a cluster.
 const (
 	nodesMin = 3
-	nodesMax = 15
+	nodesMax = 128
 )
 
 // The results of a pass that does not reach the plan.
