@@ -75,7 +75,7 @@ static bool all_pairs(cnk_schema_checker *c, const value *a, const value *b, com
 
 static bool equal(cnk_schema_checker *c, const value *a, const value *b) {
     if (!cnk_schema_enter(&c->walk, NULL)) return false;
-    cnk_schema_step(&c->walk, a->text.len / 256);
+    cnk_schema_step(&c->walk, MEMBER_STEPS + a->text.len / 256);
     const bool same =
         cnk_text_equal(a->text, b->text) ? all_pairs(c, a, b, equal) : at_most(c, a, b) && at_most(c, b, a);
     cnk_schema_leave(&c->walk);

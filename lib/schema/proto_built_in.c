@@ -1,5 +1,5 @@
-/* The files that clients import without uploading them: only their names, types and numbers. They have no options, since
- * options need descriptor.proto. tests/schema/ci_protobuf compares them with those of the clients. */
+/* The files that clients import without uploading them: only their names, types and numbers. Only descriptor.proto
+ * has options, which it declares itself. tests/schema/ci_protobuf compares Google's files with the originals. */
 #include "schema/proto.h"
 
 #define PACKAGE(name) "syntax='proto3'; package " name ";"
@@ -237,10 +237,10 @@ static const struct piece {
      "message FeatureSetDefaults{repeated FeatureSetEditionDefault defaults=1; optional Edition minimum_edition=4;"
      "  optional Edition maximum_edition=5; message FeatureSetEditionDefault{optional Edition edition=3;"
      "  optional FeatureSet overridable_features=4; optional FeatureSet fixed_features=5;}}"
-     "message SourceCodeInfo{repeated Location location=1; message Location{repeated int32 path=1;"
-     "  repeated int32 span=2; optional string leading_comments=3; optional string trailing_comments=4;"
+     "message SourceCodeInfo{repeated Location location=1; message Location{repeated int32 path=1[packed=true];"
+     "  repeated int32 span=2[packed=true]; optional string leading_comments=3; optional string trailing_comments=4;"
      "  repeated string leading_detached_comments=6;} extensions 536000000 to 536000000;}"
-     "message GeneratedCodeInfo{repeated Annotation annotation=1; message Annotation{repeated int32 path=1;"
+     "message GeneratedCodeInfo{repeated Annotation annotation=1; message Annotation{repeated int32 path=1[packed=true];"
      "  optional string source_file=2; optional int32 begin=3; optional int32 end=4; optional Semantic semantic=5;"
      "  enum Semantic{NONE=0; SET=1; ALIAS=2;}}}"
      "enum Edition{EDITION_UNKNOWN=0; EDITION_LEGACY=900; EDITION_PROTO2=998; EDITION_PROTO3=999;"

@@ -167,7 +167,7 @@ static void check_field(linker *k, const cnk_proto_node *field) {
 }
 
 static void check_members(linker *k, const cnk_proto_node *parent) {
-    const cnk_proto_node *first = cnk_proto_next(parent->first, PROTO_VALUE);
+    const cnk_proto_node *first = cnk_proto_of_kind(parent->first, PROTO_VALUE);
     if (parent->kind == PROTO_ENUM && !first) cnk_schema_fail(k->w, "an enum needs a value");
     if (first && first->number && k->edition == PROTO_3)
         cnk_schema_fail(k->w, "in proto3, an enum's first value must be 0");

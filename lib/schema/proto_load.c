@@ -40,9 +40,10 @@ static bool has_options(const cnk_proto_node *node) {
 static void link_file(cnk_schema_walk *w, cnk_schema *schema) {
     if (w->rc) return;
     CNK_PROTO_EACH (import, schema->proto, PROTO_IMPORT) load_import(w, schema, import);
-    cnk_schema *standard = !w->rc && has_options(schema->proto) ? load_built_in(w, CNK_PROTO_DESCRIPTOR_PATH) : NULL;
+    cnk_schema *standard =
+        !w->rc && !schema->built_in && has_options(schema->proto) ? load_built_in(w, CNK_PROTO_DESCRIPTOR_PATH) : NULL;
     w->depth_max = TREE_DEPTH_MAX;
-    if (!w->rc) cnk_proto_link(w, schema, standard);
+    if (!w->rc) cnk_proto_link(w, schema, schema->built_in ? schema : standard);
     cnk_schema_unref(standard);
 }
 

@@ -99,13 +99,13 @@ cnk_proto_option *cnk_proto_add_option(cnk_schema_walk *w, cnk_proto_options *op
 void cnk_proto_append_option(cnk_proto_options *options, cnk_proto_option *option);
 
 /* Returns the first node of the kind from `node` on. */
-static inline cnk_proto_node *cnk_proto_next(cnk_proto_node *node, cnk_proto_kind kind) {
+static inline cnk_proto_node *cnk_proto_of_kind(cnk_proto_node *node, cnk_proto_kind kind) {
     while (node && node->kind != kind) node = node->next;
     return node;
 }
 #define CNK_PROTO_EACH(child, parent, kind)                                                                            \
-    for (cnk_proto_node *child = cnk_proto_next((parent)->first, kind); child;                                         \
-         child = cnk_proto_next(child->next, kind))
+    for (cnk_proto_node *child = cnk_proto_of_kind((parent)->first, kind); child;                                      \
+         child = cnk_proto_of_kind(child->next, kind))
 
 /* Returns an array of the children of one kind, in the arena. On failure the count is 0. */
 cnk_proto_node **cnk_proto_children(cnk_schema_walk *w, const cnk_proto_node *parent, cnk_proto_kind kind,

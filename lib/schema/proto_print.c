@@ -260,7 +260,7 @@ static void print_field(printer *p, const cnk_proto_node *field, pending *messag
 
 /* Prints the messages before the next free index of a map or a group. */
 static void print_pending(printer *p, pending *messages) {
-    for (; messages->next; messages->next = cnk_proto_next(messages->next->next, PROTO_MESSAGE)) {
+    for (; messages->next; messages->next = cnk_proto_of_kind(messages->next->next, PROTO_MESSAGE)) {
         if (!messages->next->inlined) {
             begin_block(p, "message", messages->next->name);
             print_message_body(p, messages->next);
@@ -292,7 +292,7 @@ static void print_fields(printer *p, const cnk_proto_node *message, pending *mes
 }
 
 static void print_definitions(printer *p, const cnk_proto_node *parent) {
-    pending messages = {cnk_proto_next(parent->first, PROTO_MESSAGE), 0};
+    pending messages = {cnk_proto_of_kind(parent->first, PROTO_MESSAGE), 0};
     print_fields(p, parent, &messages);
     print_all(p, parent, PROTO_EXTENSION_RANGE, cnk_proto_compare_numbers, print_range);
     print_pending(p, &messages);
