@@ -231,6 +231,9 @@ BY_PATH = [
     script('cluster/ci_registry', 60, f'{REGISTRY} lib/request'),
     script('cluster/ci_roles', 50, f'{CLUSTER} lib/conf'),
     script('cluster/ci_thirty', 50, CLUSTER),
+    script('schema/ci_avro', 10, 'lib/schema tests/schema'),
+    script('schema/ci_protobuf', 10, 'lib/schema tests/schema'),
+    script('schema/ci_json', 10, 'lib/schema tests/schema'),
 ]
 # Compares what the suites of clients have left, so it comes last.
 TABLE = Step('table', 2, 'tests/clients/table', '* *.md', gate=True)
