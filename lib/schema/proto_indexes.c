@@ -27,7 +27,7 @@ const cnk_proto_node *cnk_proto_message_named(const cnk_schema *schema, const ch
     return message_called(schema, full, at + len);
 }
 
-const cnk_proto_node *cnk_proto_read_indexes(const cnk_proto_node *file, cnk_reader *payload) {
+static const cnk_proto_node *read_path(const cnk_proto_node *file, cnk_reader *payload) {
     const cnk_proto_node *at = file;
     const uint64_t count = (uint64_t)cnk_read_varint(payload);
     if (count > CNK_SCHEMA_DEPTH_MAX) cnk_reader_fail(payload);
@@ -40,6 +40,16 @@ const cnk_proto_node *cnk_proto_read_indexes(const cnk_proto_node *file, cnk_rea
         at = message && message->map_entry ? message_at(at, index, false) : message;
     }
     return payload->error ? NULL : at;
+}
+
+/* The serializer of KafkaJS writes no indexes. Its payload is empty or begins with a tag, which no short path does. */
+const cnk_proto_node *cnk_proto_read_indexes(const cnk_proto_node *file, cnk_reader *payload) {
+    enum { LEAST_TAG = 1 << 3 };
+    const cnk_reader whole = *payload;
+    const cnk_proto_node *message = read_path(file, payload);
+    if (message || !file || (whole.p < whole.end && *whole.p < LEAST_TAG)) return message;
+    *payload = whole;
+    return message_at(file, 0, true);
 }
 
 static void write_path(const cnk_proto_node *node, int64_t depth, cnk_writer *to) {
