@@ -1,6 +1,6 @@
 /* The immutable image: making, sharing, finding.
  *
- * Topics are shared between versions by reference; a new version copies the two arrays of pointers alone. While an
+ * Topics are shared between versions by reference; a new version copies the three arrays of pointers alone. While an
  * image is being made it has one owner and may be changed; once published it never is.
  *
  * Any thread may read, reference and release. */
@@ -14,6 +14,8 @@
 static int name_compare(const char *a, size_t a_len, const cnk_meta_topic *b);
 static size_t name_position(const cnk_meta_image *image, const char *name, size_t len, bool *ret_found);
 static size_t id_position(const cnk_meta_image *image, const cnk_uuid *id, bool *ret_found);
+static size_t stream_position(const cnk_meta_image *image, uint64_t stream);
+static size_t stream_place(const cnk_meta_image *image, const cnk_meta_topic *topic);
 static bool legal_character(char c);
 
 cnk_meta_image *cnk_meta_image_ref(cnk_meta_image *image) {
@@ -35,6 +37,7 @@ void cnk_meta_image_unref(cnk_meta_image *image) {
     cnk_meta_quotas_unref(image->quotas);
     cnk_free(image->brokers);
     cnk_free(image->by_name);
+    cnk_free(image->by_stream);
     cnk_free(image->by_id);
     cnk_free(image);
 }
@@ -49,6 +52,29 @@ const cnk_meta_topic *cnk_meta_topic_any_by_id(const cnk_meta_image *image, cons
     bool found;
     size_t i = id_position(image, id, &found);
     return found ? image->by_id[i] : NULL;
+}
+
+/* Streams ascend within a topic. */
+static bool has_stream(const cnk_meta_topic *topic, uint64_t stream, int32_t *ret_partition) {
+    int32_t low = 0, high = topic->partition_total - 1;
+    if (stream > topic->partitions[high].stream) return false;
+    while (low < high) {
+        const int32_t middle = low + (high - low) / 2;
+        if (topic->partitions[middle].stream < stream)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    *ret_partition = low;
+    return topic->partitions[low].stream == stream;
+}
+
+/* It is the last topic that begins at or before the stream, unless an older topic has got more partitions. */
+const cnk_meta_topic *cnk_meta_topic_any_by_stream(const cnk_meta_image *image, uint64_t stream,
+                                                   int32_t *ret_partition) {
+    for (size_t i = stream < image->next_stream ? stream_position(image, stream) : 0; i-- > 0;)
+        if (has_stream(image->by_stream[i], stream, ret_partition)) return image->by_stream[i];
+    return NULL;
 }
 
 const cnk_meta_topic *cnk_meta_topic_by_name(const cnk_meta_image *image, const char *name, size_t len) {
@@ -117,10 +143,12 @@ int cnk_meta_image_copy(const cnk_meta_image *from, size_t extra_topics, cnk_met
     atomic_init(&image->refs, 1);
     image->by_name = cnk_calloc(room ? room : 1, sizeof(cnk_meta_topic *));
     image->by_id = cnk_calloc(room ? room : 1, sizeof(cnk_meta_topic *));
+    image->by_stream = cnk_calloc(room ? room : 1, sizeof(cnk_meta_topic *));
     image->brokers = cnk_calloc(from->broker_count ? from->broker_count : 1, sizeof(cnk_meta_broker *));
-    if (image->by_name == NULL || image->by_id == NULL || image->brokers == NULL) {
+    if (image->by_name == NULL || image->by_id == NULL || image->by_stream == NULL || image->brokers == NULL) {
         cnk_free(image->by_name);
         cnk_free(image->by_id);
+        cnk_free(image->by_stream);
         cnk_free(image->brokers);
         cnk_free(image);
         return CHRONIK_ENOMEM;
@@ -128,6 +156,7 @@ int cnk_meta_image_copy(const cnk_meta_image *from, size_t extra_topics, cnk_met
     for (size_t i = 0; i < from->topic_count; i++) {
         image->by_name[i] = from->by_name[i];
         image->by_id[i] = from->by_id[i];
+        image->by_stream[i] = from->by_stream[i];
         atomic_fetch_add_explicit(&image->by_name[i]->refs, 1, memory_order_relaxed);
     }
     for (size_t i = 0; i < from->broker_count; i++) {
@@ -155,6 +184,9 @@ int cnk_meta_image_add(cnk_meta_image *image, cnk_meta_topic *topic) {
     memmove(image->by_id + d + 1, image->by_id + d, (image->topic_count - d) * sizeof(cnk_meta_topic *));
     image->by_name[n] = topic;
     image->by_id[d] = topic;
+    const size_t s = stream_position(image, topic->partitions[0].stream);
+    memmove(image->by_stream + s + 1, image->by_stream + s, (image->topic_count - s) * sizeof(cnk_meta_topic *));
+    image->by_stream[s] = topic;
     image->topic_count++;
     image->partition_count += (size_t)topic->partition_total;
     return 0;
@@ -167,7 +199,9 @@ int cnk_meta_image_remove(cnk_meta_image *image, const cnk_uuid *id) {
     cnk_meta_topic *topic = image->by_id[d];
     size_t n = name_position(image, topic->name, topic->name_len, &by_name);
     CNK_ASSERT(by_name && image->by_name[n] == topic);
+    const size_t s = stream_place(image, topic);
     image->topic_count--;
+    memmove(image->by_stream + s, image->by_stream + s + 1, (image->topic_count - s) * sizeof(cnk_meta_topic *));
     image->partition_count -= (size_t)topic->partition_total;
     memmove(image->by_name + n, image->by_name + n + 1, (image->topic_count - n) * sizeof(cnk_meta_topic *));
     memmove(image->by_id + d, image->by_id + d + 1, (image->topic_count - d) * sizeof(cnk_meta_topic *));
@@ -181,6 +215,7 @@ int cnk_meta_image_replace(cnk_meta_image *image, cnk_meta_topic *topic) {
     size_t d = id_position(image, &topic->id, &by_id);
     if (!by_name || !by_id || image->by_name[n] != image->by_id[d]) return CHRONIK_ENOTFOUND;
     image->partition_count += (size_t)topic->partition_total - (size_t)image->by_name[n]->partition_total;
+    image->by_stream[stream_place(image, image->by_name[n])] = topic;
     cnk_meta_topic_unref(image->by_name[n]);
     image->by_name[n] = topic;
     image->by_id[d] = topic;
@@ -370,6 +405,27 @@ static size_t id_position(const cnk_meta_image *image, const cnk_uuid *id, bool 
             low = mid + 1;
     }
     return low;
+}
+
+/* The number of topics that begin at or before the stream. */
+static size_t stream_position(const cnk_meta_image *image, uint64_t stream) {
+    size_t low = 0, high = image->topic_count;
+    while (low < high) {
+        const size_t mid = low + (high - low) / 2;
+        if (image->by_stream[mid]->partitions[0].stream <= stream)
+            low = mid + 1;
+        else
+            high = mid;
+    }
+    return low;
+}
+
+/* In damaged metadata, two topics may begin with the same stream. */
+static size_t stream_place(const cnk_meta_image *image, const cnk_meta_topic *topic) {
+    size_t i = stream_position(image, topic->partitions[0].stream);
+    while (i > 0 && image->by_stream[i - 1] != topic) i--;
+    CNK_ASSERT(i > 0);
+    return i - 1;
 }
 
 static bool legal_character(char c) {

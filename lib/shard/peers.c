@@ -104,24 +104,8 @@ bool cnk_shard_peers_among(const cnk_nodes *n, const cnk_voters *voters, int32_t
     return false;
 }
 
-/* Streams ascend within a topic. */
 const cnk_meta_topic *cnk_shard_peers_topic(const cnk_meta_image *image, uint64_t stream, int32_t *ret_partition) {
-    for (size_t t = 0; t < image->topic_count; t++) {
-        const cnk_meta_topic *topic = image->by_id[t];
-        const int32_t count = topic->partition_total;
-        if (stream < topic->partitions[0].stream || stream > topic->partitions[count - 1].stream) continue;
-        int32_t low = 0, high = count - 1;
-        while (low < high) {
-            const int32_t middle = low + (high - low) / 2;
-            if (topic->partitions[middle].stream < stream)
-                low = middle + 1;
-            else
-                high = middle;
-        }
-        *ret_partition = low;
-        if (topic->partitions[low].stream == stream) return topic;
-    }
-    return NULL;
+    return cnk_meta_topic_any_by_stream(image, stream, ret_partition);
 }
 
 bool cnk_shard_peers_well(const cnk_nodes *n, int32_t node) {
