@@ -249,14 +249,17 @@ static void move(peer_conn *c) {
     to->loop->ops->post(to->loop->self, &c->move);
 }
 
+/* After its greeting such a connection receives nothing but its end, and the socket tells of that. */
+static bool only_sends(const peer_conn *c) { return c->answered && c->dial->class_ != CNK_LINK_CALLS; }
+
 /* The connection may be gone afterwards. */
-static void pump(peer_conn *c) {
+static void pump(peer_conn *c, bool woken) {
     bool blocked = false;
     size_t taken = 0;
     void *to;
     size_t room;
     if (!send_all(c, &blocked)) goto close;
-    while (cnk_link_space(c->to, &to, &room)) {
+    while (!(woken && only_sends(c)) && cnk_link_space(c->to, &to, &room)) {
         if (taken >= TURN_BYTES) {
             on_wake(c); /* after the others */
             break;
@@ -300,7 +303,7 @@ static void run_woken(chronik_post *post) {
     p->posted = false;
     cnk_list_init(&batch);
     for (cnk_list *l; (l = cnk_list_pop_front(&p->woken));) cnk_list_push_back(&batch, l);
-    for (cnk_list *l; (l = cnk_list_pop_front(&batch));) pump(CNK_CONTAINER(l, peer_conn, woken));
+    for (cnk_list *l; (l = cnk_list_pop_front(&batch));) pump(CNK_CONTAINER(l, peer_conn, woken), true);
 }
 
 static void on_wake(void *arg) {
@@ -317,7 +320,7 @@ static void on_socket(void *arg, unsigned events) {
     if (events & CHRONIK_WATCH_FAILED)
         conn_close(arg);
     else
-        pump(arg);
+        pump(arg, false);
 }
 
 /* ---- connections ------------------------------------------------------------------------------------------------------- */
