@@ -4,7 +4,9 @@
 
 #include <chronik/raft.h>
 
+#include "replica/congestion.h"
 #include "replica/diverge.h"
+#include "replica/notices.h"
 #include "replica/replica.h"
 #include "replica/tags.h"
 
@@ -68,6 +70,8 @@ struct cnk_replica {
     bool flush_wanted;
     bool tier_due;       /* the tier does not know the stream yet, for want of memory */
     cnk_list flush_node; /* in shard->flushes while Raft is to hear of entries, or wants a flush */
+    uint32_t skipped;    /* ticks that Raft's core has not been told of: congestion.c */
+    cnk_notices notices;
     cnk_tags tags;
     cnk_divergence divergence;
 };
@@ -92,6 +96,9 @@ struct cnk_replica_shard {
     size_t unsure;                /* replicas that are */
     bool fenced;
     const cnk_replica_config *wanted; /* of the cnk_replica_configure at hand */
+    cnk_list notices;                 /* replicas whose notices wait */
+    chronik_timer *notice_timer;      /* NULL: none has yet */
+    cnk_congestion congestion;
     cnk_replica vacant;
 };
 

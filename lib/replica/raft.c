@@ -27,7 +27,7 @@ struct outcome;
 static uint32_t term_at(void *arg, uint64_t index);
 static uint64_t fit(void *arg, uint64_t first, uint64_t last, uint32_t bytes_max, uint32_t *ret_bytes);
 static int step(cnk_replica *r, const chronik_raft_event *event);
-static int carry_out(cnk_replica *r, const chronik_raft_effects *effects);
+static int carry_out(cnk_replica *r, const chronik_raft_effects *effects, bool synced);
 static void tell_outcome(cnk_replica *r, const struct outcome *o);
 static int append_own(cnk_replica *r, const chronik_raft_effect *e);
 static int append_received(cnk_replica *r, const chronik_raft_effect *e);
@@ -93,6 +93,7 @@ int cnk_replica_raft_make(cnk_replica *r, uint32_t term_floor, chronik_error *er
 void cnk_replica_raft_forget(cnk_replica *r) {
     cnk_list_remove(&r->flush_node);
     r->proposed = 0; /* the next core finds them in the log */
+    cnk_replica_notices_drop(r);
     r->flush_wanted = false;
     cnk_free(r->raft);
     r->raft = NULL;
@@ -179,6 +180,7 @@ static bool pauses(const cnk_replica *r, uint32_t now) {
 }
 
 void cnk_replica_raft_tick(cnk_replica *r, uint32_t now) {
+    r->skipped += cnk_replica_congestion_skips(r);
     if (r->now == 0) r->heard = now;
     r->now = now;
     if (r->raft == NULL && cnk_wal_port_durable(r->shard->port) >= r->lost_row && !r->shard->fenced &&
@@ -190,7 +192,7 @@ void cnk_replica_raft_tick(cnk_replica *r, uint32_t now) {
     look_if_sure(r);
     if (!pauses(r, now)) {
         r->ticked = now;
-        (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_TICK, .now = now});
+        (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_TICK, .now = now - r->skipped});
     }
     const cnk_replica_shard_options *o = &r->shard->options;
     if (r->hands_over && hand_over_failed(r) && o->writable) o->writable(o->arg);
@@ -220,6 +222,8 @@ int cnk_replica_receive(cnk_replica *r, const chronik_raft_message *message) {
     const cnk_replica_shard_options *o = &r->shard->options;
     if (o->observed && cnk_replica_leads(r) && !cnk_replica_has_member(r, message->from))
         o->observed(o->arg, r, message);
+    cnk_replica_congestion_heard(&r->shard->congestion, message);
+    cnk_replica_notices_heard(r, message);
     if (r->raft == NULL || r->shard->fenced || !admit(r, &opened)) return CHRONIK_ENOTLEADER;
     for (uint32_t i = 0; message->type == CHRONIK_RAFT_APPEND && i < message->count; i++) {
         const cnk_replica_entry *e =
@@ -286,6 +290,7 @@ void cnk_replica_shard_unreachable(cnk_replica_shard *shard, uint64_t member) {
 }
 
 void cnk_replica_shard_gone(cnk_replica_shard *shard, uint64_t member) {
+    cnk_replica_congestion_silent(&shard->congestion, member);
     tell_all(&shard->groups, CHRONIK_RAFT_WAKE, member, anybody);
     tell_all(&shard->sleepers, CHRONIK_RAFT_WAKE, member, anybody);
 }
@@ -294,6 +299,7 @@ void cnk_replica_shard_gone(cnk_replica_shard *shard, uint64_t member) {
  * still have a majority. */
 void cnk_replica_range_silent(cnk_replica_shard *shard, uint64_t member, cnk_range range, bool first) {
     if (CNK_REPLICA_BUG(SLEEPS_ON)) return;
+    cnk_replica_congestion_silent(&shard->congestion, member);
     if (first) tell_range(&shard->sleepers, range, CHRONIK_RAFT_WAKE, member, leader);
     tell_range(&shard->sleepers, range, CHRONIK_RAFT_WAKE, member, follower);
     tell_range(&shard->sleepers, range, CHRONIK_RAFT_SILENT, member, leader);
@@ -319,6 +325,7 @@ void cnk_replica_leader_expire(cnk_replica *r, uint32_t ticks) {
 void cnk_replica_stand(cnk_replica *r) {
     chronik_raft_status now = {0};
     if (r->raft) chronik_raft_status_get(r->raft, &now);
+    if (now.role == CHRONIK_RAFT_ROLE_PRECANDIDATE && cnk_replica_is_congested(r)) return;
     if (r->raft && r->peers && r->leader == 0 && r->refuse != 0 && now.role != CHRONIK_RAFT_ROLE_CANDIDATE)
         (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_CAMPAIGN});
 }
@@ -513,16 +520,21 @@ static int step(cnk_replica *r, const chronik_raft_event *event) {
     }
     int rc = chronik_raft_step(r->raft, event, effects);
     while (rc == CHRONIK_ENOMEM && grow(r)) rc = chronik_raft_step(r->raft, event, effects);
-    if (rc == 0) rc = carry_out(r, effects);
+    const bool synced = event->type == CHRONIK_RAFT_DURABLE ||
+                        (event->type == CHRONIK_RAFT_MESSAGE && event->message->type == CHRONIK_RAFT_APPEND_REPLY);
+    if (rc == 0) rc = carry_out(r, effects, synced);
     return rc;
 }
 
 /* What others have to hear, once it is durable. */
-static void send_all(cnk_replica *r, const chronik_raft_effects *effects) {
+static void send_all(cnk_replica *r, const chronik_raft_effects *effects, bool notices) {
     for (unsigned i = 0; i < effects->count; i++) {
         const chronik_raft_effect *e = &effects->effect[i];
         if (CNK_REPLICA_BUG(FULL_NEVER_STANDS) && e->type == CHRONIK_RAFT_DO_SEND &&
             e->message.type == CHRONIK_RAFT_PREVOTE && is_full(r))
+            continue;
+        if (notices && e->type == CHRONIK_RAFT_DO_SEND && e->message.type == CHRONIK_RAFT_HEARTBEAT &&
+            cnk_replica_notice_delay(r, &e->message))
             continue;
         if (e->type == CHRONIK_RAFT_DO_SEND) cnk_peers_send(r, &e->message, e->lsn);
         if (e->type == CHRONIK_RAFT_DO_SNAPSHOT) cnk_peers_behind(r, e->message.to);
@@ -538,7 +550,7 @@ struct outcome {
     uint64_t leader;
 };
 
-static int carry_out(cnk_replica *r, const chronik_raft_effects *effects) {
+static int carry_out(cnk_replica *r, const chronik_raft_effects *effects, bool synced) {
     struct outcome o = {.kept = UINT64_MAX};
     const size_t configs = r->past_count;
     uint64_t lsn = 0;
@@ -589,7 +601,8 @@ static int carry_out(cnk_replica *r, const chronik_raft_effects *effects) {
         cnk_peers_wrote(r->peers, lsn, cnk_wal_port_appended(r->shard->port));
         cnk_replica_kick(r->shard);
     }
-    if (r->peers) send_all(r, effects);
+    /* After a sync here or on a member, heartbeats are notices, unless they begin a round of reads. */
+    if (r->peers) send_all(r, effects, synced && !o.ready && r->role == CNK_ROLE_LEADER && cnk_replica_settled(r));
     tell_outcome(r, &o);
     return 0;
 }

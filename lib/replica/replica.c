@@ -192,6 +192,8 @@ void *cnk_replica_arg(const cnk_replica *r) { return r->arg; }
 cnk_replica_role cnk_replica_role_of(const cnk_replica *r) { return r->role; }
 uint32_t cnk_replica_term(const cnk_replica *r) { return r->term; }
 uint64_t cnk_replica_commit_index(const cnk_replica *r) { return r->commit_index; }
+uint64_t cnk_replica_decided_index(const cnk_replica *r) { return r->decided; }
+bool cnk_replica_is_asleep(const cnk_replica *r) { return r->asleep; }
 uint64_t cnk_replica_released_index(const cnk_replica *r) { return cnk_wal_stream_state(r->stream)->released_index; }
 uint64_t cnk_replica_first_index(const cnk_replica *r) { return cnk_wal_stream_state(r->stream)->first_index; }
 bool cnk_replica_is_new(const cnk_replica *r) { return cnk_replica_config_of(r)->new_.count == 0; }

@@ -51,6 +51,7 @@ int cnk_replica_shard_open(const cnk_replica_shard_options *options, cnk_replica
     cnk_list_init(&shard->groups);
     cnk_list_init(&shard->sleepers);
     cnk_list_init(&shard->unsynced);
+    cnk_list_init(&shard->notices);
     int rc = cnk_wal_port_open(options->wal, options->loop, &port_events, shard, &shard->port);
     if (rc == 0 && options->tier != NULL) {
         rc = cnk_tier_port_open(options->tier, options->loop, shard->port, &shard->tier);
@@ -74,6 +75,8 @@ void cnk_replica_shard_close(cnk_replica_shard *shard) {
     cnk_wal_port_close(shard->port);
     CNK_LIST_EACH (node, &shard->replicas) cnk_replica_forget(CNK_CONTAINER(node, cnk_replica, node));
     if (shard->ticks) shard->options.loop->ops->timer_free(shard->options.loop->self, shard->ticks);
+    if (shard->notice_timer) shard->options.loop->ops->timer_free(shard->options.loop->self, shard->notice_timer);
+    cnk_free(shard->congestion.members);
     cnk_free(shard);
 }
 
@@ -121,6 +124,7 @@ static void tick(void *arg) {
     const chronik_loop *loop = shard->options.loop;
     const uint32_t now = cnk_replica_tick_of(shard, loop->ops->now_ns(loop->self));
     cnk_list rest, *node;
+    cnk_replica_congestion_tick(shard, now);
     cnk_list_move(&shard->groups, &rest);
     while ((node = cnk_list_turn(&rest, &shard->groups)) != NULL)
         cnk_replica_raft_tick(CNK_CONTAINER(node, cnk_replica, group_node), now);
@@ -142,6 +146,7 @@ void cnk_replica_sleeps(cnk_replica *r, bool asleep) {
     cnk_list_remove(&r->group_node);
     cnk_list_push_back(asleep ? &shard->sleepers : &shard->groups, &r->group_node);
     if (!asleep) (void)cnk_replica_ticks_begin(shard); /* the timer is there */
+    if (!asleep && shard->options.woken) shard->options.woken(shard->options.arg, r);
 }
 
 static void on_durable_end(void *arg) {
