@@ -483,12 +483,15 @@ static bool has_majority(const cnk_broker *broker, const cnk_meta_partition *p) 
 }
 
 /* Nobody can see such a topic, so nobody could delete it. */
-void cnk_admin_topics_give_up(cnk_broker *broker) {
+void cnk_admin_topics_give_up(cnk_broker *broker, uint64_t *whole_version) {
     cnk_publisher *pub = broker->publisher;
     const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
+    if (cnk_publisher_epoch(pub) < 0 || *whole_version == broker->shards[0].image->version) return;
+    *whole_version = broker->shards[0].image->version;
     for (size_t t = 0; t < head->topic_count && cnk_publisher_epoch(pub) >= 0; t++) {
         const cnk_meta_topic *topic = head->by_id[t];
         cnk_meta_leaders *l = topic->leaders;
+        if (!topic->online) *whole_version = 0;
         if (topic->online || l->led == topic->partition_total) continue;
         l->hopeless = has_majority(broker, &topic->partitions[l->led]) ? 0 : (uint8_t)(l->hopeless + 1);
         if (l->hopeless < HOPELESS_ROUNDS) continue;

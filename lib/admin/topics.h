@@ -4,6 +4,7 @@
 
 #include "shard/shard.h"
 
-void cnk_admin_topics_give_up(cnk_broker *broker); /* each round: deletes topics that do not come online */
+/* Each round: deletes topics that do not come online. *whole_version is the last metadata without such topics, or 0. */
+void cnk_admin_topics_give_up(cnk_broker *broker, uint64_t *whole_version);
 
 #endif

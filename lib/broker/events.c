@@ -37,6 +37,7 @@
 #include "request/txn_verify.h"
 #include "request/watch.h"
 #include "shard/damage.h"
+#include "shard/early_ack.h"
 #include "shard/peers.h"
 #include "shard/publish.h"
 
@@ -44,6 +45,7 @@ static void on_send(void *arg, cnk_replica *replica, const chronik_raft_message 
 static void on_behind(void *arg, cnk_replica *replica, uint64_t member);
 static void on_answered(void *arg, cnk_replica *replica, const chronik_raft_message *reply);
 static void on_observed(void *arg, cnk_replica *replica, const chronik_raft_message *reply);
+static void on_woken(void *arg, cnk_replica *replica);
 static void on_impatient(void *arg);
 static void on_gave_up(void *arg, cnk_replica *replica, uint64_t entries);
 static void on_differs(void *arg, cnk_replica *replica, cnk_replica_difference what, const chronik_raft_message *m);
@@ -92,6 +94,7 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
                                &shard->conversions.waiting,
                                &shard->delete_records.cutting,
                                &shard->watch.due,
+                               &shard->early_ack.held,
                                &shard->expiry.partitions,
                                &shard->coordinators.begun,
                                &shard->coordinators.calls,
@@ -126,6 +129,7 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
                                    .answered = on_answered,
                                    .observed = on_observed,
                                    .impatient = on_impatient,
+                                   .woken = on_woken,
                                    .gave_up = on_gave_up,
                                    .differs = on_differs,
                                    .saves_tags = saves_tags,
@@ -177,6 +181,7 @@ static void run_flush(chronik_post *post) {
 static void on_committed_end(void *arg) {
     cnk_shard *shard = arg;
     cnk_delete_records_durable(shard);
+    cnk_shard_early_ack_release(shard);
     cnk_partitions_moved(shard);
     flush_now(shard);
 }
@@ -222,6 +227,10 @@ static void on_answered(void *arg, cnk_replica *replica, const chronik_raft_mess
 static void on_observed(void *arg, cnk_replica *replica, const chronik_raft_message *reply) {
     if (cnk_replica_stream_id(replica) == CNK_META_STREAM)
         cnk_controller_observers_reply(((cnk_shard *)arg)->broker->nodes, reply);
+}
+
+static void on_woken(void *arg, cnk_replica *replica) {
+    cnk_controller_rounds_watch(cnk_shard_partition(arg, cnk_replica_stream_id(replica)));
 }
 
 static void on_impatient(void *arg) {
@@ -297,6 +306,7 @@ static void run_stop(chronik_post *post) {
     cnk_delivery_stop(shard);
     cnk_request_forward_stop(shard);
     cnk_request_coordinators_stop(shard);
+    cnk_shard_early_ack_release(shard);
     cnk_fetch_stop(shard);
     cnk_cold_stop(shard);
     cnk_produce_stop(shard);

@@ -28,6 +28,7 @@
 #include "request/list_offsets.h"
 #include "request/markers.h"
 #include "request/produce.h"
+#include "request/rack_reads.h"
 #include "request/txn_verify.h"
 #include "shard/configs.h"
 #include "shard/damage.h"
@@ -63,7 +64,8 @@ const cnk_replica_events cnk_partition_events = {.committed = on_committed,
                                                  .received = cnk_housekeeping_archive_received,
                                                  .taken_back = cnk_housekeeping_archive_taken_back,
                                                  .snapshot = on_snapshot,
-                                                 .restore = on_restore};
+                                                 .restore = on_restore,
+                                                 .has_readers = cnk_request_follower_has_readers};
 
 void cnk_partition_leadership_answered(cnk_partition *p) {
     cnk_delivery_moved(p);
@@ -121,6 +123,7 @@ void cnk_partition_free(cnk_partition *p) {
     cnk_replica_manifest_free(p->manifest);
     cnk_list_remove(&p->produce.blocked_node);
     cnk_list_remove(&p->starting_node);
+    cnk_list_remove(&p->rounds.node);
     cnk_list_remove(&p->moved_node);
     cnk_list_remove(&p->expiry.node);
     cnk_list_remove(&p->confirm.question.node);
@@ -164,6 +167,7 @@ static void renew(cnk_partition *p) {
 void cnk_partition_begin(cnk_partition *p) {
     chronik_error err = CHRONIK_ERROR_INIT;
     int rc = 0;
+    cnk_controller_rounds_watch(p);
     if (p->fresh && cnk_controller_snapshot_renews(p->shard->broker, p->stream)) {
         rc = cnk_controller_snapshot_install(p);
     } else if (p->fresh) {
@@ -276,6 +280,7 @@ static void topic_added(cnk_shard *shard, const cnk_meta_topic *topic) {
     for (int32_t i = 0; i < topic->partition_total; i++) {
         cnk_partition *p = NULL;
         uint64_t stream = topic->partitions[i].stream;
+        if (topic->move_count > 0) cnk_controller_rounds_watch(cnk_shard_partition(shard, stream));
         if (cnk_shard_owner(shard->broker, stream) != shard || cnk_map_get(&shard->partitions, stream) ||
             !belongs_here(shard, topic, i))
             continue; /* what it has counts until its leader says that it does not */

@@ -369,6 +369,7 @@ static int controller_new(cnk_shard *shard) {
         }
     cnk_list_init(&n->controller->refills);
     cnk_list_init(&n->controller->copies);
+    cnk_controller_rounds_init(&n->controller->rounds);
     cnk_list_init(&n->behind.all);
     cnk_list_init(&n->damage.all);
     n->controller->register_call.done = on_registered;

@@ -4,6 +4,7 @@
 #define CNK_CONTROLLER_CONTROLLER_H
 
 #include "cluster/roster.h"
+#include "controller/rounds.h"
 #include "shard/peers.h"
 
 #define CNK_NODES_BALANCE_TICKS 100u /* between rounds in which partitions go back to whoever is to lead them */
@@ -37,6 +38,10 @@ typedef struct cnk_controller {
     cnk_list copies;
     cnk_map retired; /* snapshot_receive.c: by stream, the cnk_wal_stream of a replica that a copy is replacing */
     uint64_t stale;  /* the stream whose replica was asked about last */
+    size_t stale_at; /* the place in the shard's partitions, while none is suspect */
+    cnk_rounds rounds;
+    uint64_t whole_version; /* see cnk_admin_topics_give_up */
+    uint32_t away_round;    /* the last that found a partition led here, and not by its preferred leader */
     cnk_cluster_call stale_call;
     bool asks_stale;
     uint64_t stand_ms;

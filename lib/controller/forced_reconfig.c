@@ -56,7 +56,7 @@ void cnk_controller_forced_reconfig_look(cnk_nodes *n) {
     size_t alone = 0, stranded = 0;
     if ((n->controller->pairs.member != 0 && !current) || is_dismissed(n, &(cnk_voter){o->node_id, o->directory_id}))
         return;
-    for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;) {
+    for (p = NULL; (p = cnk_controller_rounds_suspect(n, p)) != NULL;) {
         const cnk_voter *partner = lost_partner(n, p);
         stranded += has_lost_majority(n, p);
         if (partner && cnk_replica_member(partner) != n->controller->pairs.member)

@@ -23,7 +23,9 @@
 #include "controller/snapshot_send.h"
 #include "controller/voters.h"
 #include "controller/waiting.h"
+#include "request/fetch.h"
 #include "request/produce.h"
+#include "request/rack_reads.h"
 #include "shard/features.h"
 #include "shard/isr.h"
 #include "shard/messages.h"
@@ -31,7 +33,9 @@
 #include "shard/publish.h"
 #include "shard/rpc_client.h"
 
-#define CAUGHT_UP 100u /* entries: whoever lacks no more may vote */
+#define FOLLOWER_LOOKS 32u    /* in a round, for a replica to ask about */
+#define TURN_PAUSE_NS 200000u /* between the pieces of a round */
+#define CAUGHT_UP 100u        /* entries: whoever lacks no more may vote */
 
 static bool has(const cnk_voters *set, const cnk_voter *who) {
     for (size_t i = 0; i < set->count; i++)
@@ -200,8 +204,9 @@ static void answer_producers(cnk_nodes *n, uint64_t stream) {
 }
 
 /* Other nodes name the last leader until they hear of the next. That may be this node, even from before its start. So while it knows no
- * leader, it says in each round that it is none. */
+ * leader, it says in each round that it is none. Thousands of partitions take turns, or that would delay their elections. */
 static void disclaim(const cnk_nodes *n, const cnk_partition *p) {
+    if (cnk_replica_shard_is_crowded(p->shard->replicas) && (p->stream + n->round) % CNK_ROUNDS_IN_A_SWEEP != 0) return;
     if (cnk_leader_of(p->leader).id < 0 && !(p->replica && cnk_replica_leads(p->replica)))
         cnk_cluster_lead(n->cluster, -1, p->stream, CNK_CLUSTER_RESIGNED, &(cnk_meta_list){.count = 0});
 }
@@ -214,27 +219,55 @@ static cnk_voters without_dismissed(const cnk_nodes *n, const cnk_voters *wanted
     return others.count >= now->count ? others : *wanted;
 }
 
-static void tend_partition(cnk_nodes *n, const cnk_meta_topic *topic, int32_t number) {
-    const cnk_meta_partition *mp = &topic->partitions[number];
-    if (!cnk_nodes_owns(n, mp->stream)) return;
-    cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), mp->stream);
+static bool is_led_elsewhere(const cnk_partition *p) {
+    return !p->gone && p->replica && cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER;
+}
+
+static bool is_stale(const cnk_partition *p) {
+    return is_led_elsewhere(p) && (p->unwanted || cnk_replica_is_deserted(p->replica));
+}
+
+static void tend_members(cnk_nodes *n, const cnk_meta_topic *topic, const cnk_partition *p) {
+    const cnk_meta_partition *mp = &topic->partitions[p->number];
     cnk_voters wanted;
-    if (p) p->unwanted = !cnk_shard_has(cnk_nodes_shard(n), mp);
-    if (p && p->unwanted && !p->gone && BROKER_BUG(BY_TARGET)) {
-        p->shard->broker->hooks->partition_leave(p);
-        return;
-    }
-    const bool leads = p && !p->gone && p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
-    cnk_shard_isr_look(n, mp, leads ? p->replica : NULL);
-    answer_producers(n, mp->stream);
-    if (p && !p->gone) disclaim(n, p);
-    if (!leads || mp->state != CNK_PARTITION_ONLINE || !wanted_of(n, mp, &wanted)) return;
+    if (mp->replicas[0] != n->broker->options.node_id) n->controller->away_round = n->round;
+    if (mp->state != CNK_PARTITION_ONLINE || !wanted_of(n, mp, &wanted)) return;
     const cnk_replica_config *now = cnk_replica_config_of(p->replica);
-    const cnk_meta_move move = cnk_meta_move_begin(topic, number);
+    const cnk_meta_move move = cnk_meta_move_begin(topic, p->number);
     if (cnk_nodes_shard(n)->image->dismissed.count > 0) wanted = without_dismissed(n, &wanted, &now->new_);
     const bool there = same(&now->new_, &wanted) && now->learners.count == 0;
     if (!there) tend(n, p->replica, &wanted, false);
-    if (there && move.previous.count > 0 && cnk_replica_settled(p->replica)) tell(n, topic, number, -1);
+    if (there && move.previous.count > 0 && cnk_replica_settled(p->replica)) tell(n, topic, p->number, -1);
+}
+
+/* The only replica of a partition has no group that could sleep. */
+static bool is_at_rest(const cnk_meta_topic *topic, const cnk_partition *p) {
+    const cnk_meta_move *move = cnk_meta_move_of(topic, p->number);
+    if (p->replica == NULL || (move && move->previous.count > 0) ||
+        cnk_replica_config_of(p->replica)->learners.count > 0)
+        return false;
+    return cnk_replica_is_asleep(p->replica) || topic->partitions[p->number].replica_count == 1;
+}
+
+static cnk_attention tend_partition(cnk_nodes *n, const cnk_meta_topic *topic, int32_t number) {
+    const cnk_meta_partition *mp = &topic->partitions[number];
+    if (!cnk_nodes_owns(n, mp->stream)) return CNK_PARTITION_QUIET;
+    cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), mp->stream);
+    if (p) p->unwanted = !cnk_shard_has(cnk_nodes_shard(n), mp);
+    if (p && p->unwanted && !p->gone && BROKER_BUG(BY_TARGET)) {
+        p->shard->broker->hooks->partition_leave(p);
+        return CNK_PARTITION_ACTIVE;
+    }
+    const bool leads = p && !p->gone && p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
+    const bool lags = cnk_shard_isr_look(n, mp, leads ? p->replica : NULL);
+    if (p == NULL || p->gone) return CNK_PARTITION_QUIET;
+    answer_producers(n, mp->stream);
+    disclaim(n, p);
+    if (cnk_request_rack_expires(p)) cnk_fetch_moved(p);
+    if (leads) tend_members(n, topic, p);
+    if (leads && cnk_request_rack_strands(p, mp)) (void)cnk_shard_peers_step_back(n, p->replica, n->round);
+    if (is_stale(p)) return CNK_PARTITION_SUSPECT;
+    return lags || !is_at_rest(topic, p) ? CNK_PARTITION_ACTIVE : CNK_PARTITION_QUIET;
 }
 
 /* ---- who asks to be let in, or whether it still is ------------------------------------------------------------------------ */
@@ -334,13 +367,14 @@ static cnk_voters without(const cnk_voters *set, int32_t node) {
 /* repair.c has the whole order. ECORRUPT: this replica is damaged, too. */
 int cnk_controller_reassign_dismiss(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     cnk_reader head = question;
-    const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), cnk_read_le64(&head));
+    cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), cnk_read_le64(&head));
     const cnk_meta_topic *topic =
         p && !p->gone ? cnk_meta_topic_any_by_id(cnk_nodes_shard(n)->image, &p->topic_id) : NULL;
     const cnk_meta_node *node = cnk_meta_node_find(cnk_nodes_shard(n)->image, asked->from);
     cnk_replica *r = topic && node ? p->replica : NULL;
     if (r == NULL || cnk_replica_role_of(r) != CNK_ROLE_LEADER) return CHRONIK_ENOTLEADER;
     if (!is_member(r, &node->who)) return cnk_controller_reassign_join(n, asked, question);
+    cnk_request_rack_shun(p, asked->from);
     if (p->damaged) return CHRONIK_ECORRUPT;
     if (cnk_controller_snapshot_checked(n, r) && cnk_replica_settled(r) &&
         may_do_without(n, r, &node->who, topic->partitions[p->number].replica_count) &&
@@ -365,30 +399,31 @@ static void on_stale(cnk_cluster_call *call, int code, cnk_reader answer) {
         p->shard->broker->hooks->partition_leave(p);
 }
 
-static bool is_led_elsewhere(const cnk_partition *p) {
-    return !p->gone && p->replica && cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER;
-}
-
-static bool is_stale(const cnk_partition *p) {
-    return is_led_elsewhere(p) && (p->unwanted || cnk_replica_is_deserted(p->replica));
-}
-
-static const cnk_partition *next_of(const cnk_nodes *n, bool (*wanted)(const cnk_partition *p)) {
+static const cnk_partition *next_suspect(const cnk_nodes *n) {
     const cnk_partition *p, *next = NULL, *lowest = NULL;
-    for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;) {
-        if (!wanted(p)) continue;
+    for (p = NULL; (p = cnk_controller_rounds_suspect(n, p)) != NULL;) {
+        if (!is_stale(p)) continue;
         if (lowest == NULL || p->stream < lowest->stream) lowest = p;
         if (p->stream > n->controller->stale && (next == NULL || p->stream < next->stream)) next = p;
     }
     return next ? next : lowest;
 }
 
+static const cnk_partition *next_follower(const cnk_nodes *n) {
+    for (unsigned i = 0; i < FOLLOWER_LOOKS; i++) {
+        const cnk_partition *p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &n->controller->stale_at);
+        if (p && is_led_elsewhere(p)) return p;
+        if (p == NULL) n->controller->stale_at = 0;
+    }
+    return NULL;
+}
+
 /* One is asked about in each round, each in its turn. Where nothing is suspect, the others: a replica that sleeps hears nothing, not even that
  * its group has gone on without it. */
 static void ask_stale(cnk_nodes *n) {
     if (n->controller->asks_stale) return;
-    const cnk_partition *next = next_of(n, is_stale);
-    if (next == NULL) next = next_of(n, is_led_elsewhere);
+    const cnk_partition *next = next_suspect(n);
+    if (next == NULL) next = next_follower(n);
     if (next == NULL) return;
     n->controller->stale = next->stream;
     n->controller->stale_call.done = on_stale;
@@ -411,11 +446,13 @@ static void again(cnk_nodes *n) { cnk_shard_peers_after(n, &n->controller->membe
 
 static void on_due(cnk_deadline *deadline) {
     cnk_nodes *n = &CNK_CONTAINER(deadline, cnk_controller, members)->nodes;
-    const cnk_meta_image *image = cnk_meta_image_ref(cnk_nodes_shard(n)->image);
+    cnk_shard *shard = cnk_nodes_shard(n);
+    if (!shard->stopping && n->confirmed && !cnk_controller_rounds_walk(n, tend_partition)) {
+        (void)cnk_shard_deadline_set(shard, deadline, cnk_shard_now_ns(shard) + TURN_PAUSE_NS);
+        return;
+    }
     if (!cnk_nodes_shard(n)->stopping && n->confirmed) {
         if (cnk_nodes_is_first(n)) tend_metadata(n);
-        for (size_t t = 0; t < image->topic_count; t++)
-            for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) tend_partition(n, image->by_id[t], i);
         n->round++;
         cnk_shard_isr_round(n);
         ask_stale(n);
@@ -424,10 +461,9 @@ static void on_due(cnk_deadline *deadline) {
         if (cnk_nodes_is_first(n)) {
             cnk_controller_balance(n);
             cnk_controller_admission_round(n);
-            cnk_admin_topics_give_up(n->broker);
+            cnk_admin_topics_give_up(n->broker, &n->controller->whole_version);
         }
     }
-    cnk_meta_image_unref((cnk_meta_image *)(uintptr_t)image);
     if (!cnk_nodes_shard(n)->stopping) again(n);
 }
 

@@ -10,6 +10,7 @@
 #include "segment/pack.h"
 #include "shard/configs.h"
 #include "shard/damage.h"
+#include "shard/early_ack.h"
 #include "shard/peers.h"
 #include "shard/tiered.h"
 
@@ -31,6 +32,8 @@ int cnk_controller_snapshot_send_state(cnk_nodes *n, const cnk_asked *asked, cnk
     if (cnk_nodes_shard(n)->compacting == stream) return CHRONIK_EAGAIN;
     const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), stream);
     if (p && p->replica && cnk_shard_tiered_pass_gap(p) != 0) return CHRONIK_EAGAIN;
+    /* A copy ends a replica's doubts about its lost entries, so it must have those that were acknowledged. */
+    if (p && p->replica && cnk_shard_early_ack_overdue(p)) return CHRONIK_EAGAIN;
     cnk_writer_growing(&state, CNK_WAL_BLOB_MAX);
     int rc = cnk_replica_origin_get(r, &origin, &state);
     if (rc == 0) {

@@ -52,7 +52,7 @@ static void write_partition(const cnk_kafka_fetch_answer *a, const cnk_fetch_par
     if (version >= 4) cnk_write_be64(w, (uint64_t)(ok ? p->last_stable_offset : -1));
     if (version >= 5) cnk_write_be64(w, (uint64_t)(ok ? p->log_start_offset : -1));
     if (version >= 4) write_aborted(a, p, flexible, w);
-    if (version >= 11) cnk_write_be32(w, UINT32_MAX); /* PreferredReadReplica: none */
+    if (version >= 11) cnk_write_be32(w, p->redirected ? (uint32_t)p->read_replica : UINT32_MAX);
     const int32_t none = p->error == CHRONIK_EUNSUPPORTEDCODEC ? -1 : 0;
     cnk_kafka_write_length(w, ok ? (int32_t)p->bytes : none, flexible, false);
 }

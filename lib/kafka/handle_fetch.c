@@ -12,6 +12,7 @@ typedef struct fetch_state {
     int32_t session_epoch;      /* when it began: another one means that somebody else goes on with the session */
     size_t parts_capacity;      /* of op.parts, where they are the session's */
     uint64_t until_ns;
+    char rack[sizeof((cnk_meta_node *)0)->rack];
 } fetch_state;
 
 static int begin(cnk_kafka_request *r, fetch_state *s);
@@ -53,7 +54,7 @@ static bool goes_on(const cnk_kafka_request *r, const fetch_state *s) {
     if (!s->session || r->conn->closed || s->session->epoch != s->session_epoch) return false;
     if (s->session->ready_count == s->op.part_count || s->op.bytes >= s->op.min_bytes) return false;
     for (size_t i = 0; i < s->op.part_count; i++)
-        if (s->op.parts[i].error) return false;
+        if (s->op.parts[i].error || s->op.parts[i].redirected) return false;
     return r->conn->kafka->loop->ops->now_ns(r->conn->kafka->loop->self) < s->until_ns;
 }
 
@@ -233,6 +234,9 @@ int cnk_kafka_handle_fetch(cnk_kafka_request *r) {
     s->op.exact_max = r->version < 3;
     s->op.no_zstd = r->version < 4; /* Kafka 4 serves zstd to all that it still serves */
     s->op.format = r->version < 2 ? CNK_FETCH_FORMAT_0 : r->version < 4 ? CNK_FETCH_FORMAT_1 : CNK_FETCH_AS_STORED;
+    if (in.rack_id.len > 0 && (size_t)in.rack_id.len < sizeof s->rack) /* no node has a longer one */
+        memcpy(s->rack, cnk_kafka_text_of(in.rack_id).p, (size_t)in.rack_id.len);
+    s->op.rack = s->rack[0] ? s->rack : NULL;
     s->op.done = fetched;
     s->op.arg = r;
     r->cancel = cancel;

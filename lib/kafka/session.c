@@ -311,7 +311,9 @@ static void part_ready(cnk_kafka_session *s, cnk_kafka_session_part *p) {
 
 /* It has been told `now`: quiet, where its reader has read all. */
 static void part_settle(cnk_kafka_session *s, cnk_kafka_session_part *p, const cnk_fetch_part *now) {
-    if (now->error || now->offset < (s->read_committed ? now->last_stable_offset : now->high_watermark)) return;
+    if (now->error || now->redirected ||
+        now->offset < (s->read_committed ? now->last_stable_offset : now->high_watermark))
+        return;
     if (p->watch.state == CNK_WATCH_IDLE) {
         p->watch.route = (cnk_route){.topic = {s->by_id ? NULL : p->key.topic->name, p->key.topic->name_len},
                                      .topic_id = p->key.topic->id,
@@ -413,7 +415,7 @@ void cnk_kafka_session_release(cnk_kafka_session *s, const cnk_fetch *op) {
 }
 
 static bool must_tell(const cnk_kafka_session_part *p, const cnk_fetch_part *now) {
-    return now->error || now->bytes > 0 || now->high_watermark != p->high_watermark ||
+    return now->error || now->redirected || now->bytes > 0 || now->high_watermark != p->high_watermark ||
            now->log_start_offset != p->log_start;
 }
 

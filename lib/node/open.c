@@ -319,6 +319,7 @@ static void set_cluster(const chronik_node *node, cnk_broker_options *o, cnk_met
     o->default_replication_factor = (int16_t)cnk_conf_replicas(node->rt.conf, node->rt.peer_count);
     o->replication_implied = cnk_conf_source_of(node->rt.conf, CNK_CONF_REPLICATION_FACTOR) == CNK_CONF_FROM_DEFAULT;
     o->scrub_ms = cnk_conf_int(node->rt.conf, CNK_CONF_SCRUB_MS);
+    o->rack_reads = cnk_conf_int(node->rt.conf, CNK_CONF_REPLICA_SELECTOR) != 0;
     o->admits = cnk_conf_int(node->rt.conf, CNK_CONF_CLUSTER_ADMIT) != 0;
     o->ids_by_pattern = cnk_conf_has_pattern(node->rt.conf);
     o->release = CHRONIK_VERSION_NUMBER;

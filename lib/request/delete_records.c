@@ -15,6 +15,7 @@
 #include "request/fetch.h"
 #include "request/forward_partitions.h"
 #include "request/op_partitions.h"
+#include "shard/early_ack.h"
 #include "shard/features.h"
 #include "shard/peers.h"
 #include "shard/route.h"
@@ -33,6 +34,7 @@ int cnk_broker_delete_records(cnk_shard *shard, cnk_delete_records *op) {
         cnk_delete_records_part *part = &op->parts[i];
         const cnk_meta_topic *topic = NULL;
         part->op = op;
+        part->barrier.passed = false;
         part->low_watermark = -1;
         cnk_list_init(&part->node);
         part->error = cnk_shard_route_find(shard, op->context, CNK_RIGHT_DELETE, &part->route, &topic);
@@ -76,6 +78,9 @@ static void run_at_owner(chronik_post *post) {
     int error = cnk_shard_route_partition(shard, part->route.stream, &p);
     if (error == 0 && shard->fenced) error = CHRONIK_ESTORAGE;
     if (error == 0 && cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) error = CHRONIK_ENOTLEADER;
+    if (error == 0 && cnk_shard_early_ack_holds(p, &part->barrier, post)) return;
+    if (error == 0 && (cnk_shard_early_ack_overdue(p) || (shard->stopping && cnk_shard_early_ack_any(shard))))
+        error = CHRONIK_ENOTLEADER; /* the high watermark may lack acknowledged batches */
     if (error == 0) error = cut(shard, p, part);
     if (error != 0) answer(shard, part, error);
 }

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "request/forward_partitions.h"
 #include "request/op_partitions.h"
+#include "shard/early_ack.h"
 #include "shard/op_peers.h"
 #include "shard/peers.h"
 #include "shard/publish.h"
@@ -20,6 +21,7 @@ int cnk_broker_describe(cnk_shard *shard, cnk_describe *op) {
         cnk_describe_part *part = &op->parts[i];
         const cnk_meta_topic *topic = NULL;
         part->op = op;
+        part->barrier.passed = false;
         part->bytes = 0;
         part->producers = NULL;
         part->producer_count = 0;
@@ -74,6 +76,7 @@ static void run_at_owner(chronik_post *post) {
     part->error = cnk_shard_route_partition(part->route.owner, part->route.stream, &p);
     if (part->error == 0 && cnk_request_forwards(p->shard, part->op->context))
         part->error = cnk_shard_route_leads(p, -1, &part->route.leader);
+    if (part->error == 0 && cnk_shard_early_ack_holds(p, &part->barrier, post)) return;
     if (part->error == 0) {
         const cnk_log *log = cnk_replica_log(p->replica);
         part->bytes = cnk_log_bytes(log);

@@ -14,6 +14,7 @@
 #include "request/forward.h"
 #include "request/fetch_forward.h"
 #include "request/op_fetch.h"
+#include "request/rack_reads.h"
 #include "request/read_cache.h"
 #include "shard/route.h"
 
@@ -192,6 +193,8 @@ static int state_new(cnk_shard *shard, cnk_fetch *op, cnk_fetch_state **ret_stat
         g->bytes_max = op->bytes_max;
         g->read_committed = op->read_committed;
         g->any_replica = op->any_replica;
+        g->rack = op->rack;
+        if (op->context) g->listener = op->context->listener;
         cnk_list_init(&g->woken_node);
     }
     cnk_list_init(&state->cold_node);
@@ -232,7 +235,7 @@ static int assign(cnk_fetch_state *state) {
         part->slice_count = part->aborted_count = 0;
         part->aborted = NULL;
         part->bytes = 0;
-        part->put_off = false;
+        part->put_off = part->redirected = false;
         part->sub = NO_SUBFETCH;
         part->error = cnk_shard_route_find(state->home, op->context, CNK_RIGHT_READ, &part->route, &topic);
         if (part->error == 0 && op->no_zstd && topic->settings.codec == CNK_CODEC_ZSTD)
@@ -338,7 +341,7 @@ static bool enough(const cnk_fetch_state *state) {
     uint64_t bytes = 0;
     if (state->part_error || (state->op->part_count == 0 && !state->op->watching)) return true;
     for (size_t i = 0; i < state->sub_count; i++) {
-        if (state->subs[i].any_error) return true;
+        if (state->subs[i].any_error || state->subs[i].any_redirect) return true;
         bytes += state->subs[i].bytes;
     }
     return bytes >= state->op->min_bytes;
@@ -526,11 +529,14 @@ static void give_answers(cnk_fetch_state *state) {
         w->given = 0;
         part->error = state->canceled ? CHRONIK_ECANCELED : w->error;
         part->route.leader = w->leader;
-        if (part->error == 0 && w->read.allotted > 0 && w->read.code != CHRONIK_ENOTFOUND) part->error = w->read.code;
+        if (part->error == 0 && w->read.allotted > 0 && w->read.code != 0 && w->read.code != CHRONIK_ENOTFOUND)
+            part->error = w->from_follower ? CHRONIK_ENOTLEADER : w->read.code; /* K14 */
         part->high_watermark = w->high_watermark;
         part->last_stable_offset = w->last_stable;
         part->log_start_offset = w->log_start;
         if (part->error != 0) continue;
+        part->redirected = w->read_replica >= 0;
+        part->read_replica = w->read_replica;
         if (w->hot_bytes > 0) {
             part->slices = &g->slices[w->slice_first];
             part->slice_count = w->slice_count;
@@ -546,8 +552,10 @@ static void give_answers(cnk_fetch_state *state) {
             part->aborted_count = w->aborted_count;
         }
         w->given = part->bytes;
+        if (w->from_follower) cnk_counter_add(&state->home->stats.fetch_follower_bytes, part->bytes);
         op->bytes += part->bytes;
     }
+    for (size_t i = 0; op->rack && i < op->part_count; i++) cnk_request_rack_send_back(state->home, &op->parts[i]);
     cnk_counter_add(&state->home->stats.fetch_bytes, op->bytes);
 }
 

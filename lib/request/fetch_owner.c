@@ -7,8 +7,10 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "request/fetch.h"
+#include "request/rack_reads.h"
 #include "request/read_cache.h"
 #include "request/watch.h"
+#include "shard/early_ack.h"
 #include "shard/route.h"
 
 static void clear(cnk_subfetch *g);
@@ -21,13 +23,26 @@ static int add_file(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log_piece *pie
 static void look_behind(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log *log, int64_t offset, uint32_t limit);
 static void disarm(cnk_subfetch *g);
 
+/* A fetch sees the batches that were acknowledged before it began. */
+static bool is_held(cnk_subfetch *g) {
+    cnk_partition *p;
+    for (size_t i = 0; !g->barrier.passed && i < g->want_count && cnk_shard_early_ack_any(g->owner); i++)
+        if (cnk_shard_route_partition(g->owner, g->wants[i].read.stream, &p) == 0 &&
+            cnk_shard_early_ack_holds(p, &g->barrier, &g->collect_post))
+            return true;
+    g->barrier.passed = true;
+    return false;
+}
+
 void cnk_fetch_collect(chronik_post *post) {
     cnk_subfetch *g = CNK_CONTAINER(post, cnk_subfetch, collect_post);
+    if (is_held(g)) return;
     clear(g);
     for (size_t i = 0; i < g->want_count; i++) {
         cnk_fetch_want *w = &g->wants[i];
         collect_want(g, w);
         g->any_error |= w->error != 0;
+        g->any_redirect |= w->read_replica >= 0;
         g->bytes += (uint64_t)w->hot_bytes + w->cold_bytes;
     }
     if (g->pinned > CNK_FETCH_SMALL_BYTES)
@@ -84,7 +99,7 @@ static void clear(cnk_subfetch *g) {
     cnk_counter_sub(&g->owner->stats.pinned_bytes, g->pinned);
     g->slab_count = g->slice_count = g->piece_count = g->aborted_count = 0;
     g->pinned = g->bytes = 0;
-    g->any_error = false;
+    g->any_error = g->any_redirect = false;
     g->woken = g->wakes_sent != atomic_load_explicit(&g->wakes_seen, memory_order_relaxed);
 }
 
@@ -101,7 +116,8 @@ static void collect_want(cnk_subfetch *g, cnk_fetch_want *w) {
     w->slice_count = w->read.piece_count = w->read.behind_count = 0;
     w->aborted_count = 0;
     w->hot_bytes = w->cold_bytes = w->first_bytes = 0;
-    w->from_tier = false;
+    w->from_tier = w->from_follower = false;
+    w->read_replica = -1;
     w->error = check_want(g, w, &p);
     if (w->error != 0 && w->error != CHRONIK_EOFFSETRANGE) return;
     const cnk_log *log = cnk_replica_log(p->replica);
@@ -109,6 +125,8 @@ static void collect_want(cnk_subfetch *g, cnk_fetch_want *w) {
     w->last_stable = cnk_log_last_stable(log);
     w->log_start = cnk_log_start(log);
     if (w->error != 0) return;
+    if (g->rack) w->read_replica = cnk_request_rack_choose(p, g->rack, g->listener, w->read.offset);
+    if (w->read_replica >= 0) return;
     w->read.end = g->read_committed ? w->last_stable : w->high_watermark;
     if (g->read_committed) w->error = list_aborted(g, w, log);
     if (w->error == 0) w->error = gather(g, w, log);
@@ -139,7 +157,12 @@ static int check_want(const cnk_subfetch *g, cnk_fetch_want *w, cnk_partition **
     int rc = cnk_shard_route_partition(shard, w->read.stream, ret_partition);
     if (rc == 0 && shard->stopping) rc = CHRONIK_ESHUTDOWN;
     if (rc == 0 && !g->any_replica) rc = cnk_shard_route_leads(*ret_partition, w->leader_epoch, &w->leader);
+    if (rc == CHRONIK_ENOTLEADER && g->rack) {
+        w->from_follower = true;
+        return cnk_request_rack_admit(*ret_partition, g->rack, w->leader_epoch, w->read.offset);
+    }
     if (rc != 0) return rc;
+    if (g->any_replica) cnk_request_follower_read(*ret_partition);
     const cnk_log *log = cnk_replica_log((*ret_partition)->replica);
     if (w->read.offset < cnk_log_start(log)) return CHRONIK_EOFFSETRANGE;
     if (w->read.offset <= cnk_log_end(log)) return 0; /* R7: between the watermark and the end is fine */

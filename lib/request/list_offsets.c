@@ -18,6 +18,7 @@
 #include "request/list_offsets.h"
 #include "request/op_offsets.h"
 #include "shard/damage.h"
+#include "shard/early_ack.h"
 #include "shard/route.h"
 #include "shard/tiered.h"
 
@@ -67,6 +68,7 @@ int cnk_broker_list_offsets(cnk_shard *shard, cnk_list_offsets *op) {
         const cnk_meta_topic *topic = NULL;
         part->op = op;
         part->from = 0;
+        part->barrier.passed = part->timestamp == CNK_OFFSET_EARLIEST;
         part->looks = part->doubt = 0;
         part->offset = part->record_timestamp = -1;
         part->offset_epoch = -1;
@@ -121,6 +123,8 @@ static void run_at_owner(chronik_post *post) {
     cnk_partition *p;
     int error = cnk_shard_route_partition(shard, part->route.stream, &p);
     if (error == 0 && !part->op->any_replica) error = cnk_shard_route_leads(p, part->leader_epoch, &part->route.leader);
+    if (error == 0 && cnk_shard_early_ack_holds(p, &part->barrier, post)) return;
+    part->barrier.passed = true;
     if (error != 0)
         answer(shard, part, error);
     else if (!is_doubtful(p, part))

@@ -32,6 +32,7 @@
 #include "request/produce_convert.h"
 #include "request/produce_queue.h"
 #include "request/txn_verify.h"
+#include "shard/early_ack.h"
 #include "shard/isr.h"
 #include "shard/route.h"
 
@@ -604,9 +605,11 @@ void cnk_produce_committed(cnk_partition *p, uint64_t commit_index) {
     decide_cut(p, commit_index, log_start);
     CNK_LIST_EACH (node, &p->produce.waiting) {
         cnk_produce_part *part = CNK_CONTAINER(node, cnk_produce_part, node);
-        if (part->index > commit_index) break;
+        const bool early = part->index > commit_index;
+        if (early && !cnk_shard_early_ack_allowed(p, part->index)) break;
         const int rc = replicated(p, part);
         if (rc == CHRONIK_EAGAIN) continue;
+        if (early) cnk_shard_early_ack_given(p, part->index);
         cnk_list_remove(&part->node);
         part->log_start_offset = log_start;
         answer(p->shard, part, rc);

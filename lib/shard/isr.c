@@ -136,16 +136,17 @@ static void judge(cnk_nodes *n, const cnk_meta_partition *mp, const cnk_replica 
     cnk_shard_isr_tell(n, -1, l->stream, (int32_t)cnk_replica_term(r));
 }
 
-void cnk_shard_isr_look(cnk_nodes *n, const cnk_meta_partition *mp, const cnk_replica *led) {
+bool cnk_shard_isr_look(cnk_nodes *n, const cnk_meta_partition *mp, const cnk_replica *led) {
     behind *l = cnk_map_get(&n->behind.by_stream, mp->stream);
     bool any = false;
     if (l) touch(n, l);
-    if (led == NULL) return;
+    if (led == NULL) return false;
     for (unsigned i = 0; i < mp->replica_count; i++)
         any |= lacks(n, led, mp->replicas[i], cnk_replica_commit_index(led));
     if (any) l = keep(n, mp->stream);
     if (l) judge(n, mp, led, l);
     if (!any) forget(n, l);
+    return any;
 }
 
 /* A voter whose directory has been replaced is out of sync until the new directory votes in its place. */
@@ -230,8 +231,11 @@ int cnk_shard_isr_reached(const cnk_partition *p, int32_t minimum, uint64_t inde
     int32_t count = 0;
     if (is_within_majority(p, minimum)) return 0;
     if (!cnk_replica_leads(p->replica)) return CHRONIK_ENOTLEADER;
-    for (size_t i = 0; i < voters->count; i++) /* an entry counts as committed here once this disk has it */
-        count += !lacks(p->shard->nodes, p->replica, voters->voter[i].node, index);
+    const bool synced_here = index <= cnk_replica_commit_index(p->replica) || BROKER_BUG(COUNTS_UNSYNCED);
+    for (size_t i = 0; i < voters->count; i++)
+        count += voters->voter[i].node == p->shard->broker->options.node_id
+                     ? synced_here
+                     : !lacks(p->shard->nodes, p->replica, voters->voter[i].node, index);
     if (count >= minimum) return 0;
     return cnk_shard_isr_enough(p, minimum) ? CHRONIK_EAGAIN : CHRONIK_ETIMEDOUT;
 }

@@ -27,8 +27,8 @@ bool cnk_shard_isr_needs_self(cnk_nodes *nodes); /* as cnk_broker_is_needed, for
 
 /* The list of replicas that are out of sync. */
 
-/* Each round; or NULL. */
-void cnk_shard_isr_look(cnk_nodes *nodes, const cnk_meta_partition *partition, const cnk_replica *led);
+/* Once a round at most. `led` is NULL if another node leads. True: a replica lags, so the next round must look again. */
+bool cnk_shard_isr_look(cnk_nodes *nodes, const cnk_meta_partition *partition, const cnk_replica *led);
 void cnk_shard_isr_round(cnk_nodes *nodes);
 void cnk_shard_isr_tell(const cnk_nodes *nodes, int32_t node, uint64_t stream, int32_t epoch); /* as cnk_cluster_lead */
 void cnk_shard_isr_heard(cnk_nodes *nodes, uint64_t stream, const cnk_meta_list *out_of_sync);

@@ -12,6 +12,11 @@ int cnk_shard_route_find(cnk_shard *home, const cnk_context *context, cnk_right 
 int cnk_shard_route_partition(const cnk_shard *owner, uint64_t stream, cnk_partition **ret_partition);
 cnk_leader cnk_shard_route_leader(const cnk_partition *p);
 
+/* Fetches or watches wait for its next records. */
+static inline bool cnk_partition_is_awaited(const cnk_partition *p) {
+    return !cnk_list_empty(&p->fetch.waiting) || !cnk_list_empty(&p->watch.armed);
+}
+
 /* Does this node lead it, in the caller's epoch (-1: in any)? 0, or ENOTLEADER, EFENCEDEPOCH, EUNKNOWNEPOCH and the leader. A
  * leader that has committed nothing in its term counts. */
 int cnk_shard_route_leads(const cnk_partition *p, int32_t epoch, cnk_leader *ret_leader);

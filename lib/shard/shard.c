@@ -120,6 +120,8 @@ void cnk_shard_stats_get(cnk_shard *shard, cnk_shard_stats *ret) {
                              .fetch_bytes = cnk_counter_get(&shard->stats.fetch_bytes),
                              .fetch_cold_bytes = cnk_counter_get(&shard->stats.fetch_cold_bytes),
                              .fetch_ahead_bytes = cnk_counter_get(&shard->stats.fetch_ahead_bytes),
+                             .fetch_follower_bytes = cnk_counter_get(&shard->stats.fetch_follower_bytes),
+                             .early_acks = cnk_counter_get(&shard->stats.early_acks),
                              .partitions = cnk_counter_get(&shard->stats.partitions),
                              .connections = cnk_counter_get(&shard->stats.connections),
                              .producers = cnk_counter_get(&shard->stats.producers),

@@ -79,6 +79,10 @@ static const plain_metric plain[] = {
     COUNTER("chronik_fetched_cold_bytes_total", broker.fetch_cold_bytes, "Of these, bytes that were read from files."),
     COUNTER("chronik_fetched_ahead_bytes_total", broker.fetch_ahead_bytes,
             "Of these, bytes that had been read already: ahead, or for another consumer."),
+    COUNTER("chronik_fetched_follower_bytes_total", broker.fetch_follower_bytes,
+            "Bytes that this node served as a follower, to consumers in its rack."),
+    COUNTER("chronik_early_acknowledgements_total", broker.early_acks,
+            "Batches that a majority had synced, and that were acknowledged before this node's own sync."),
     COUNTER("chronik_received_bytes_total", received_bytes, "Bytes received from Kafka clients."),
     COUNTER("chronik_sent_bytes_total", sent_bytes, "Bytes sent to Kafka clients."),
     /* connections */
@@ -246,6 +250,8 @@ static void add_shard(cnk_shard_stats *to, const cnk_shard_stats *from) {
     to->fetch_bytes += from->fetch_bytes;
     to->fetch_cold_bytes += from->fetch_cold_bytes;
     to->fetch_ahead_bytes += from->fetch_ahead_bytes;
+    to->fetch_follower_bytes += from->fetch_follower_bytes;
+    to->early_acks += from->early_acks;
     to->partitions += from->partitions;
     to->producers += from->producers;
     to->producers_evicted += from->producers_evicted;

@@ -1,0 +1,33 @@
+/* Chooses the partitions that a round of the controller looks at, a few in each turn of the loop. For the shard's thread. */
+#ifndef CNK_CONTROLLER_ROUNDS_H
+#define CNK_CONTROLLER_ROUNDS_H
+
+#include "shard/peers.h"
+
+#define CNK_ROUNDS_IN_A_SWEEP 10u /* every partition has a look within so many */
+
+typedef enum cnk_attention {
+    CNK_PARTITION_QUIET,  /* its next look is that of the sweep */
+    CNK_PARTITION_ACTIVE, /* it has one in every round */
+    CNK_PARTITION_SUSPECT /* likewise, and its group may have gone on without this replica */
+} cnk_attention;
+
+typedef struct cnk_rounds {
+    cnk_list active, suspects, due; /* partitions; `due` have not had their look in this round */
+    size_t topic;                   /* the sweep's place in the image */
+    int32_t partition;
+    size_t sweep_left; /* in this round */
+    bool begun;
+} cnk_rounds;
+
+typedef cnk_attention cnk_rounds_look(cnk_nodes *nodes, const cnk_meta_topic *topic, int32_t partition);
+
+void cnk_controller_rounds_init(cnk_rounds *rounds);
+/* Looks at the next partitions. True: the round is over, and the next call begins another. */
+bool cnk_controller_rounds_walk(cnk_nodes *nodes, cnk_rounds_look *look);
+/* The next round looks at the partition. NULL-safe. */
+void cnk_controller_rounds_watch(cnk_partition *partition);
+/* The suspects of the round that is over. `after` is NULL at first; NULL ends the walk. */
+const cnk_partition *cnk_controller_rounds_suspect(const cnk_nodes *nodes, const cnk_partition *after);
+
+#endif
