@@ -234,6 +234,7 @@ BY_PATH = [
     script('schema/ci_avro', 10, 'lib/schema tests/schema'),
     script('schema/ci_protobuf', 10, 'lib/schema tests/schema'),
     script('schema/ci_json', 10, 'lib/schema tests/schema'),
+    script('cluster/ci_rack_reads', 40, f'{CLUSTER} lib/kafka/*fetch* lib/kafka/session.c tests/clients/in_rack tests/clients/franz-go'),
 ]
 # Compares what the suites of clients have left, so it comes last.
 TABLE = Step('table', 2, 'tests/clients/table', '* *.md', gate=True)

@@ -211,6 +211,7 @@ void cluster_clients(sim *t) {
     if (t->consumers && t->step % 3 == 0) sim_consumers_step(t->consumers);
     if (t->senders) cluster_senders_step(t);
     if (t->readers) cluster_readers_step(t);
+    if (t->racks) cluster_racks_step(t);
     if (t->step < t->quiet_until) return;
     for (int i = 0; i < TOPICS; i++) {
         maker *m = &t->makers[i];

@@ -111,11 +111,13 @@ bool cluster_pipe_send(sim *t, cnk_link *l, pipe_end *p) {
 
 void cluster_pipe_take(const sim *t, cnk_link *l, pipe_end *p) {
     void *to;
-    size_t room;
-    for (chunk *c; (c = p->first) != NULL && c->at <= t->step && cnk_link_space(l, &to, &room);) {
+    size_t room, left = t->starved_bytes ? t->starved_bytes : SIZE_MAX;
+    for (chunk *c; left > 0 && (c = p->first) != NULL && c->at <= t->step && cnk_link_space(l, &to, &room);) {
+        if (room > left) room = left;
         const size_t len = c->len - c->taken < room ? c->len - c->taken : room;
         memcpy(to, c->bytes + c->taken, len);
         c->taken += len;
+        left -= len;
         cnk_link_added(l, len);
         if (c->taken < c->len) continue;
         p->first = c->next;
@@ -351,6 +353,7 @@ static void set_cluster(sim *t, node *n, cnk_broker_options *o) {
     if (n->knows) o->secrets = (cnk_secrets){.at = {{"what all nodes know", 19}}, .count = 1};
     o->proofs = t->secrets == SECRET || n->proofs;
     o->proved = on_proved;
+    if (t->racks) cluster_racks_options(n, o);
     o->default_replication_factor = REPLICAS;
     o->replication_implied = true;
 }
@@ -392,6 +395,7 @@ void cluster_boot(sim *t, node *n) {
     wo.budget_bytes = t->small && !t->fills ? 400000 : 4 << 20;
     wo.cache_bytes = 1 << 20;
     wo.marks_torn = true;
+    if (t->real_ticks) wo.file_bytes = 4 << 20, wo.budget_bytes = 32 << 20;
     if (t->store) wo.seal_after_ms = 300;
     cnk_tier_options to = CNK_TIER_OPTIONS_INIT;
     to.dir = "packs";
@@ -404,7 +408,7 @@ void cluster_boot(sim *t, node *n) {
     if (!t->grows.so || t->grows.begun) set_cluster(t, n, &o);
     o.admits = t->admits;
     o.scrub_ms = t->scrub_ms;
-    o.tick_ms = TICK_MS;
+    o.tick_ms = t->real_ticks ? 0 : TICK_MS;
     o.sleep_ticks = t->sleep_ticks;
     if (t->groups) o.offsets_partitions = PARTITIONS;
     o.transactions_partitions = PARTITIONS;

@@ -39,6 +39,9 @@ enum {
     CHUNK_MAX = 30000,
     PIPE_MAX = 200000,
     ADMISSION_SEEDS_FROM = 1900000, /* up to the next range, nodes are let in without a command */
+    RACK_SEEDS_FROM = 6000000,
+    PAUSE_SEEDS_FROM = 6500000,
+    CROWD_SEEDS_FROM = 6900000,
     QUEUE_SEEDS_FROM = 7000000,
     QUEUE_SEEDS_END = 8000000,
     FORWARDING_SEEDS_FROM = 2000000,
@@ -169,6 +172,9 @@ typedef struct sim {
     bool small;   /* the log: whoever was away needs what is in packs */
     uint64_t step, quiet_until; /* quiet: clients do nothing, and partitions fall asleep */
     uint16_t sleep_ticks;
+    bool real_ticks;             /* as long as chronikd's */
+    size_t starved_bytes;        /* that a node takes from one connection in a step; 0: all */
+    struct cluster_racks *racks; /* NULL: nodes have none */
     int64_t scrub_ms;
     bool naps;        /* there are such times while nodes fail */
     sim_store *store; /* of all nodes; NULL: there is none */
@@ -333,6 +339,18 @@ void cluster_admission_scenes(sim *t);
 /* cluster_queues.c */
 void cluster_queues_new(sim *t);
 void cluster_queues_end(sim *t);
+
+/* cluster_racks.c */
+void cluster_racks_new(sim *t);
+void cluster_racks_options(const node *n, cnk_broker_options *o);
+void cluster_racks_step(sim *t);
+void cluster_racks_end(sim *t);
+
+/* cluster_pauses.c, cluster_crowd.c: each is a whole run */
+void cluster_pauses(sim *t);
+void cluster_crowd(sim *t);
+void cluster_begin_calm(sim *t); /* with real ticks, no faults and no other clients */
+void cluster_create(sim *t, cnk_create_topic *topics, size_t count);
 
 /* cluster_readers.c */
 void cluster_readers_new(sim *t);

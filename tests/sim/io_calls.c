@@ -37,7 +37,7 @@ typedef struct call {
 } call;
 
 static uint64_t latency_ns(sim_world *world, sim_op op) {
-    if (sim_chance(world, 100)) /* the device is busy with something else */
+    if (!world->even && sim_chance(world, 100)) /* the device is busy with something else */
         return sim_below(world, 50 * SIM_MILLISECOND);
     switch (op) {
     case SIM_SYNC:
@@ -49,6 +49,7 @@ static uint64_t latency_ns(sim_world *world, sim_op op) {
     }
 }
 
+void sim_world_even(sim_world *world) { world->even = true; }
 void sim_world_hang(sim_world *world, bool hung) { world->hung = hung; }
 
 static call dead_call(call c) {

@@ -102,6 +102,7 @@ struct chronik_file {
 };
 
 struct sim_world {
+    bool even; /* sim_world_even */
     sim_disk *disk;
     sim_world_options options;
     cnk_rng rng, entropy_rng;

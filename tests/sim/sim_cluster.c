@@ -27,6 +27,8 @@
  * From seed 2,250,000 to 2,499,999, producers on every node leave the retries to it (cluster_senders.c).
  * From seed 2,000,000 to 2,249,999, readers ask any node (cluster_readers.c).
  * From seed 1,900,000 to 1,999,999, the cluster lets nodes in by itself (cluster_admission.c).
+ * From seed 6,000,000, readers have racks (cluster_racks.c); from 6,500,000, a leader's disk pauses (cluster_pauses.c); from
+ * 6,900,000, slow nodes get thousands of topics (cluster_crowd.c).
  * From seed 7,000,000 to 7,999,999, a share group works off its queues (cluster_queues.c).
  * From seed 10,000,000 to 20,999,999, nodes have several shards (cluster_shards.c).
  * With --bug a known mistake is put back; the run then succeeds when it is found, and says after how many seeds.
@@ -663,6 +665,10 @@ static void heal(sim *t) {
         if (t->nodes[i].world) sim_world_crash_in(t->nodes[i].world, 0);
     }
     cluster_until_well(t, -1, "at the end");
+    if (t->racks) {
+        if (!t->failed) cluster_racks_end(t);
+        return;
+    }
     if (t->queues) {
         cluster_queues_end(t);
         return;
@@ -761,6 +767,7 @@ static bool run_seed(sim_run *run) {
     t->admits = run->seed >= ADMISSION_SEEDS_FROM && run->seed < FORWARDING_SEEDS_FROM;
     t->secrets = run->seed / 2 % 3;
     if (run->seed >= QUEUE_SEEDS_FROM && run->seed < QUEUE_SEEDS_END) cluster_queues_new(t);
+    if (run->seed >= RACK_SEEDS_FROM && run->seed < PAUSE_SEEDS_FROM) cluster_racks_new(t);
     t->nodes[0].rots = run->seed % 5 == 0;
     if (run->seed / 2 % 2) cluster_txns_new(t);
     if (run->seed % 4 == 1 || run->seed % 16 == 12) cluster_keys_new(t);
@@ -789,6 +796,8 @@ static bool run_seed(sim_run *run) {
         for (int l = 0; l < LANES && !t->failed; l++) cluster_read_all(t, &t->lanes[l]);
     } else if (t->groups && !t->shards && run->seed % 100 == 99) { /* four nodes, with transactions */
         cluster_forward_scenes(t);
+    } else if (run->seed >= PAUSE_SEEDS_FROM && run->seed < QUEUE_SEEDS_FROM) {
+        (run->seed < CROWD_SEEDS_FROM ? cluster_pauses : cluster_crowd)(t);
     } else if (sim_consumers_wanted(run->seed)) {
         cluster_consumers_begin(t);
         heal(t);
@@ -810,6 +819,7 @@ static bool run_seed(sim_run *run) {
     cluster_txns_free(t);
     cluster_keys_free(t);
     free(t->consumers);
+    free(t->racks);
     free(t->groups);
     free(t->readers);
     free(t->shards);
@@ -874,6 +884,13 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"spares-nothing", .broker = CNK_BROKER_BUG_SPARES_NOTHING},
                                {"sends-term-0", .broker = CNK_BROKER_BUG_SENDS_TERM_0},
                                {"two-voters", .broker = CNK_BROKER_BUG_TWO_VOTERS},
+                               {"reads-early", .broker = CNK_BROKER_BUG_READS_EARLY},
+                               {"acks-for-ever", .broker = CNK_BROKER_BUG_ACKS_FOR_EVER},
+                               {"counts-unsynced", .broker = CNK_BROKER_BUG_COUNTS_UNSYNCED},
+                               {"follower-resets", .broker = CNK_BROKER_BUG_FOLLOWER_RESETS},
+                               {"stale-serves", .broker = CNK_BROKER_BUG_STALE_SERVES},
+                               {"names-earlier", .broker = CNK_BROKER_BUG_NAMES_EARLIER},
+                               {"ticks-on", .replica = CNK_REPLICA_BUG_TICKS_ON},
                                {"any-epoch", .broker = CNK_BROKER_BUG_ANY_EPOCH},
                                {"any-image", .broker = CNK_BROKER_BUG_ANY_IMAGE},
                                {"trusts-caller", .broker = CNK_BROKER_BUG_TRUSTS_CALLER},
