@@ -7,6 +7,7 @@
  *   - under a new leader, whose log may differ after an unclean recovery;
  *   - if offsets are missing, because compaction may have dropped a tombstone that this node never saw.
  * It ends at the end that its last fetch names, since compaction may replace an unread record by a later one.
+ * If no leader answers, the round fails. It still reads this node's replica if that is ahead of the image.
  *
  * Owner: the registry's shard. While the job runs, it alone uses the round, except for `step`. */
 #include "registry/bugs.h"
@@ -95,7 +96,7 @@ static void on_listed(cnk_list_offsets *op) {
     if (error == CHRONIK_EUNKNOWNTOPIC || error == CHRONIK_EUNKNOWNTOPICID) {
         publish(r, NULL);
         finish(r, 0);
-    } else if (error && (r->image || round->leader_error)) {
+    } else if (round->leader_error && (error || (r->image && r->image->end >= round->end.offset))) {
         finish(r, error);
     } else if (error) {
         round->leader_error = error;
