@@ -235,6 +235,9 @@ BY_PATH = [
     script('schema/ci_protobuf', 10, 'lib/schema tests/schema'),
     script('schema/ci_json', 10, 'lib/schema tests/schema'),
     script('cluster/ci_rack_reads', 40, f'{CLUSTER} lib/kafka/*fetch* lib/kafka/session.c tests/clients/in_rack tests/clients/franz-go'),
+    script('clients/ci_serializers', 30, f'{REGISTRY} tests/clients/serializers'),
+    *(Step(f'serializers-{name}', 10, f'CNK_TEST_SETUP={name} ' + SCRIPT.format('clients/ci_serializers'), f'{REGISTRY} tests/clients/*serializers', wide=False)
+      for name in ('bystander', 'secure')),
 ]
 # Compares what the suites of clients have left, so it comes last.
 TABLE = Step('table', 2, 'tests/clients/table', '* *.md', gate=True)
