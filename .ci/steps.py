@@ -238,6 +238,8 @@ BY_PATH = [
     script('clients/ci_serializers', 30, f'{REGISTRY} tests/clients/serializers'),
     *(Step(f'serializers-{name}', 10, f'CNK_TEST_SETUP={name} ' + SCRIPT.format('clients/ci_serializers'), f'{REGISTRY} tests/clients/*serializers', wide=False)
       for name in ('bystander', 'secure')),
+    script('node/ci_decoding', 20, lib('decode schema registry search index indexer query executor view') + ' server/ctl/decode.c tests/node/orders.py'),
+    Step('decoding-bystander', 35, 'CNK_TEST_SETUP=bystander ' + SCRIPT.format('node/ci_decoding'), lib('decode registry query'), wide=False),
 ]
 # Compares what the suites of clients have left, so it comes last.
 TABLE = Step('table', 2, 'tests/clients/table', '* *.md', gate=True)

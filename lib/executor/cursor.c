@@ -3,6 +3,8 @@
 
 #include "base/error.h"
 #include "base/mem.h"
+#include "decode/scan.h"
+#include "executor/decoding.h"
 #include "executor/plan.h"
 #include "executor/read.h"
 
@@ -93,6 +95,20 @@ static int read_next(executor_cursor *c, chronik_error *err) {
 
 /* ---- records -------------------------------------------------------------------------------------------------------- */
 
+static bool wants_field(const void *cursor, cnk_text name, bool nested) {
+    const executor_cursor *c = cursor;
+    const cnk_query *query = c->plan.scan->query;
+    return cnk_sql_reader_wants(c->reader, name) || (query && cnk_decode_query_wants(query, name, nested));
+}
+
+static void decoding_begin(executor_cursor *c) {
+    executor_topic *topic = c->plan.topic;
+    cnk_decoder_begin(&c->plan.decoder, &topic->session, topic->meta->name,
+                      cnk_meta_topic_config(topic->meta, CNK_DECODE_OPTION), cnk_sql_reader_decodes(c->reader));
+    c->plan.decoder.wants = wants_field;
+    c->plan.decoder.wants_arg = c;
+}
+
 /* 1; 0: the read has no more. */
 static int batch_open(executor_cursor *c) {
     executor_read *r = c->read;
@@ -105,6 +121,7 @@ static int batch_open(executor_cursor *c) {
     rc = cnk_scan_open(&c->batch, filters ? c->plan.scan->query : NULL, &c->matcher, &place, b, r->offsets.from,
                        r->offsets.to, c->plan.run->memory_max);
     if (rc) return rc;
+    cnk_decode_scan_attach(&c->batch, &c->plan.decoder);
     c->batch_open = true;
     c->seen += (uint64_t)b->count;
     const uint64_t bytes = 2 * r->bytes.len + (uint64_t)(c->batch.records.end - c->batch.records.p);
@@ -125,21 +142,34 @@ static bool is_wanted(const executor_cursor *c, const cnk_record *record) {
     return !x->skips || !x->skips(x, scan->table, c->read->partition, record->offset);
 }
 
-/* Gives the reader some records of the open batch. 1, or an error. */
+/* `begin` is the record's place, unless a query has found it and its schemas. */
+static int add_row(executor_cursor *c, const cnk_record *record, const uint8_t *begin) {
+    cnk_decoder *decoder = &c->plan.decoder;
+    if (!decoder->wanted) return cnk_sql_reader_add(c->reader, c->read->partition, record, record);
+    const int rc = c->batch.query ? 0 : cnk_decoder_find(decoder, record);
+    if (rc == CHRONIK_EAGAIN) cnk_scan_take_back(&c->batch, begin);
+    if (rc) return rc;
+    const cnk_record *decoded = cnk_decoder_read(decoder, record);
+    return decoded ? cnk_sql_reader_add(c->reader, c->read->partition, record, decoded) : CHRONIK_ENOMEM;
+}
+
+/* Gives the reader some records of the open batch. 1; EAGAIN: a schema is missing; or an error. */
 static int batch_step(executor_cursor *c) {
     cnk_records *records = &c->batch.records;
     const uint8_t *begin = records->p;
     cnk_record record;
     int rc = 1;
-    while (rc > 0 && records->p - begin < CHECK_BYTES) {
+    c->plan.decoder.work = 0;
+    while (rc > 0 && records->p - begin < CHECK_BYTES && c->plan.decoder.work < CHECK_BYTES) {
+        const uint8_t *at = records->p;
         rc = c->batch.query ? cnk_scan_next(&c->batch, &record) : cnk_records_next(records, &record);
         if (rc != (c->batch.query ? CNK_SCAN_FOUND : 1) || !is_wanted(c, &record)) continue;
-        const int error = cnk_sql_reader_add(c->reader, c->read->partition, &record);
+        const int error = add_row(c, &record, at);
         if (error) return error;
         c->passed++;
         c->has_rows = true;
     }
-    c->unchecked_bytes += (uint64_t)(records->p - begin);
+    c->unchecked_bytes += (uint64_t)(records->p - begin) + c->plan.decoder.work;
     if (rc == 0) batch_close(c);
     return rc < 0 ? rc : 1;
 }
@@ -150,6 +180,8 @@ static int fill(executor_cursor *c, chronik_error *err) {
     while (!c->has_rows || cnk_sql_reader_bytes(c->reader) < CNK_SQL_PIECE_BYTES) {
         int rc = c->batch_open ? batch_step(c) : batch_open(c);
         if (rc == 0) break;
+        if (rc == CHRONIK_EAGAIN && (rc = cnk_executor_schemas_wait(c->plan.run, &c->plan.decoder.schemas, err)))
+            return rc;
         if (rc < 0) return cnk_executor_read_error(r->topic, r->partition, r->batches.batch.base_offset, rc, err);
         if (c->unchecked_bytes < CHECK_BYTES) continue;
         c->unchecked_bytes = 0;
@@ -172,6 +204,7 @@ int cnk_executor_cursor_open(void *run, const cnk_sql_scan *scan, chronik_error 
     }
     c->plan_err = (chronik_error)CHRONIK_ERROR_INIT;
     c->record_bytes = RECORD_BYTES_FIRST;
+    decoding_begin(c);
     read_ahead(c);
     *ret_cursor = c;
     return 0;
@@ -182,6 +215,7 @@ int cnk_executor_cursor_next(void *run, void *cursor, chronik_error *err, cnk_sq
     (void)run;
     for (c->has_rows = false;;) {
         int rc = c->read ? fill(c, err) : 0;
+        if (!rc) rc = cnk_executor_schemas_note(c->plan.topic, &c->plan.decoder.schemas, err);
         if (rc) return rc;
         if (c->has_rows) break;
         rc = read_next(c, err);

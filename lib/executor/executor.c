@@ -71,7 +71,11 @@ static cnk_executor_outcome outcome_of(int error) {
 static void run_free(executor_run *run) {
     const chronik_loop *loop = cnk_executor_loop(run->executor);
     if (run->timer) loop->ops->timer_free(loop->self, run->timer);
-    for (size_t i = 0; i < run->topic_count; i++) cnk_free(run->topics[i].bounds);
+    for (size_t i = 0; i < run->topic_count; i++) {
+        cnk_free(run->topics[i].bounds);
+        cnk_free(run->topics[i].note);
+        cnk_decode_session_end(&run->topics[i].session);
+    }
     cnk_free(run->topics);
     cnk_meta_image_unref(run->image);
     pthread_cond_destroy(&run->changed);

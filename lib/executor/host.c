@@ -44,3 +44,9 @@ int cnk_executor_prepare(cnk_execution *x, cnk_sql_request request, chronik_erro
     if (request.now_ms == 0) request.now_ms = run->now_ms;
     return cnk_sql_prepare(&request, err, ret_sql);
 }
+
+const char *cnk_executor_warning(const cnk_execution *x, size_t n) {
+    for (size_t i = 0; i < x->run->topic_count; i++)
+        if (x->run->topics[i].note && n-- == 0) return x->run->topics[i].note;
+    return NULL;
+}

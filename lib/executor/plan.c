@@ -17,6 +17,7 @@ int cnk_executor_plan_begin(executor_plan *p, executor_run *run, const cnk_sql_s
 }
 
 void cnk_executor_plan_free(executor_plan *p) {
+    cnk_decoder_free(&p->decoder);
     cnk_terms_free(p->terms);
     cnk_free(p->ranges.at);
 }
@@ -82,7 +83,7 @@ static int range_next(executor_plan *p, chronik_error *err) {
         p->ranges_to =
             p->left.to - p->left.from > EXECUTOR_RANGES_SPAN ? p->left.from + EXECUTOR_RANGES_SPAN : p->left.to;
         const int rc = cnk_executor_ranges_find(p->run, (index_key){p->topic->meta->id, p->partition}, p->terms,
-                                                (cnk_offsets){p->left.from, p->ranges_to}, r, err);
+                                                &p->decoder.schemas, (cnk_offsets){p->left.from, p->ranges_to}, r, err);
         if (rc) return rc;
     }
 }

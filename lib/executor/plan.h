@@ -7,9 +7,10 @@
 typedef struct executor_plan {
     executor_run *run;
     const cnk_sql_scan *scan;
-    const executor_topic *topic;
+    executor_topic *topic;
     int32_t partition;
-    cnk_offsets left; /* of this partition; the caller raises `from` as it reads */
+    cnk_offsets left;    /* of this partition; the caller raises `from` as it reads */
+    cnk_decoder decoder; /* the caller begins it */
     /* plan.c's */
     cnk_terms *terms; /* NULL: no index can help */
     executor_ranges ranges;

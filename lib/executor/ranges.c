@@ -2,6 +2,7 @@
 #include "executor/ranges.h"
 
 #include "base/error.h"
+#include "executor/decoding.h"
 #include "query/query.h"
 
 enum { NEAR_OFFSETS = 256, ROUND_BYTES = 8 << 20 }; /* closer ranges are read as one; of a split in the store */
@@ -10,6 +11,7 @@ typedef struct finder {
     executor_call call;
     index_key key;
     cnk_offsets left; /* not asked about yet */
+    cnk_decode_schemas *schemas;
     index_look *look;
     index_stretch stretch;
     index_lookup *lookup; /* NULL: the stretch is scanned */
@@ -73,6 +75,7 @@ static int look_up(executor_run *run, finder *f, const cnk_terms *terms, executo
     index_lookup *l = f->lookup;
     int rc = 0;
     l->round_bytes = ROUND_BYTES;
+    l->schemas = f->schemas;
     while (!rc && f->left.to > f->stretch.offsets.from) {
         cnk_indexer_lookup_step(l, (cnk_split_question){.terms = terms, .within = f->left, .taker = &taker});
         if (l->error) break;
@@ -80,14 +83,15 @@ static int look_up(executor_run *run, finder *f, const cnk_terms *terms, executo
             rc = add(ranges, (cnk_offsets){l->ranges[i].from, l->ranges[i].to}, err);
         f->left.to = l->below;
         if (!rc) rc = cnk_executor_run_check(run, err);
+        if (!rc && l->waits) rc = cnk_executor_schemas_wait(run, l->schemas, err);
         if (!rc && l->remote) rc = ask(run, f, pieces_fetch, err);
     }
     return rc;
 }
 
-int cnk_executor_ranges_find(executor_run *run, index_key key, const cnk_terms *terms, cnk_offsets within,
-                             executor_ranges *ranges, chronik_error *err) {
-    finder f = {.key = key, .left = within};
+int cnk_executor_ranges_find(executor_run *run, index_key key, const cnk_terms *terms, cnk_decode_schemas *schemas,
+                             cnk_offsets within, executor_ranges *ranges, chronik_error *err) {
+    finder f = {.key = key, .left = within, .schemas = schemas};
     int rc = 0;
     while (!rc && f.left.from < f.left.to) {
         rc = ask(run, &f, stretch_next, err);

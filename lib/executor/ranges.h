@@ -13,7 +13,7 @@ typedef struct executor_ranges {
 } executor_ranges;
 
 /* Fills an empty list. All offsets without a usable split are in it. ENOMEM, ETIMEDOUT, ECANCELED. */
-int cnk_executor_ranges_find(executor_run *run, index_key key, const cnk_terms *terms, cnk_offsets within,
-                             executor_ranges *ranges, chronik_error *err);
+int cnk_executor_ranges_find(executor_run *run, index_key key, const cnk_terms *terms, cnk_decode_schemas *schemas,
+                             cnk_offsets within, executor_ranges *ranges, chronik_error *err);
 
 #endif

@@ -10,6 +10,7 @@
 typedef struct bounds_call {
     executor_call call;
     const cnk_meta_topic *topic;
+    cnk_decode_session *session;
     cnk_query_bounds op;
     char refusal[CNK_RUNTIME_WHY_BYTES];
 } bounds_call;
@@ -69,6 +70,7 @@ static void bounds_begin(executor_call *call) {
     bounds_call *c = CNK_CONTAINER(call, bounds_call, call);
     const cnk_runtime_caller *caller = call->run->x->caller;
     c->op.context = &caller->context;
+    cnk_decode_session_begin(c->session, call->run->executor->rt->decode, call->run->x->for_view);
     if (cnk_runtime_caller_may(caller, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, c->topic->name, c->refusal))
         cnk_query_bounds_find(cnk_executor_shard(call->run), &c->op);
     else
@@ -81,7 +83,9 @@ int cnk_executor_topic_open(executor_run *run, executor_topic *topic, chronik_er
     cnk_query_bound *parts = cnk_calloc(count + 1, sizeof *parts);
     if (!parts) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     for (size_t i = 0; i < count; i++) parts[i].route = route_of(topic, (int32_t)i);
-    bounds_call c = {.topic = topic->meta, .op = {.parts = parts, .part_count = count, .done = bounds_done}};
+    bounds_call c = {.topic = topic->meta,
+                     .session = &topic->session,
+                     .op = {.parts = parts, .part_count = count, .done = bounds_done}};
     cnk_executor_call_send(run, &c.call, bounds_begin, bounds_cancel);
     int rc = cnk_executor_call_wait(&c.call, err);
     if (!rc && c.refusal[0]) rc = cnk_error(err, CHRONIK_ETOPICAUTH, 0, "%s", c.refusal);

@@ -2,12 +2,15 @@
 #ifndef CNK_EXECUTOR_RUN_H
 #define CNK_EXECUTOR_RUN_H
 
+#include "decode/decoder.h"
 #include "executor/executor.h"
 #include "query/bounds.h"
 
 typedef struct executor_topic {
     const cnk_meta_topic *meta;
-    cnk_query_bound *bounds; /* one for each partition; NULL until the first scan */
+    cnk_query_bound *bounds;    /* one for each partition; NULL until the first scan */
+    cnk_decode_session session; /* shard 0 begins it with the bounds */
+    char *note;                 /* about records that stay bytes; NULL: none */
 } executor_topic;
 
 typedef struct executor_run {

@@ -19,6 +19,8 @@
 #define CNK_SPLIT_TRAILER_BYTES 32u
 #define CNK_SPLIT_DOCUMENTS_MAX (1u << 24) /* records */
 #define CNK_MERGE_MAX 16                   /* splits at a time */
+#define CNK_SPLIT_SCHEMA_BYTES 26
+#define CNK_RUN_SCHEMAS_MAX 1024
 
 /* Mistakes that sim_search puts back. */
 #ifdef CNK_TEST_HOOKS
@@ -62,6 +64,13 @@ typedef struct cnk_split_place { /* what a split is about */
     uint64_t text;     /* bytes of its records */
 } cnk_split_place;
 
+/* The schemas that a split's records name. decode/split.c has the meaning of a row. */
+typedef struct cnk_split_schemas {
+    const uint8_t *rows; /* of CNK_SPLIT_SCHEMA_BYTES */
+    uint32_t count;
+    uint64_t option; /* the fingerprint of value.schema, which is odd; 0: none; 2: the runs differ */
+} cnk_split_schemas;
+
 /* ---- writing ------------------------------------------------------------------------------------------------------ */
 
 typedef struct cnk_run cnk_run; /* one thread at a time */
@@ -75,6 +84,8 @@ bool cnk_run_add(cnk_run *run, const cnk_record *record);
 /* Every query is to scan what begins here and ends before the next record. False: as above. */
 bool cnk_run_add_unknown(cnk_run *run, int64_t offset);
 uint64_t cnk_run_text(const cnk_run *run); /* bytes that it has taken */
+/* Says that its records name no other schemas. The rows are borrowed until it is finished. */
+void cnk_run_schemas_set(cnk_run *run, cnk_split_schemas schemas);
 /* In steps of a few milliseconds: true once *ret_bytes is the split, which lives until the next begin. place->text and the first
  * offset are the run's. */
 bool cnk_run_finish(cnk_run *run, const cnk_split_place *place, cnk_text *ret_bytes);
@@ -114,6 +125,8 @@ typedef struct cnk_split { /* borrows its directory; does not change, and any th
     cnk_split_place place;
     uint64_t size;
     uint32_t version, documents; /* a document is a record */
+    cnk_split_schemas schemas;
+    bool has_unlisted, has_unlisted_binary; /* a run may name other schemas; such a run has binary data */
     /* private */
     uint32_t unreadable, marks, rows_max; /* of all runs */
     cnk_query_times times;

@@ -3,6 +3,7 @@
  *     lengths ─► gaps ─► terms ─► chunks ─► directory
  *
  * It holds a few pages of each input, a byte for each document, and the blocks of one list. */
+#include "base/map.h"
 #include "base/mem.h"
 #include "index/write.h"
 
@@ -38,6 +39,7 @@ struct cnk_merge {
     merged_word word;
     uint32_t blocks; /* of lists, in this step */
     uint8_t *lengths, *buffer;
+    cnk_writer schemas;
     split_writer writer;
 };
 
@@ -80,6 +82,27 @@ static void join_fields(cnk_merge *m) {
         else
             m->writer.has_unnamed = true;
     }
+}
+
+/* Each row once. Rows that contradict each other all stay, so that no search trusts the split. False: no memory. */
+static bool join_schemas(cnk_merge *m) {
+    uint64_t option = m->inputs[0].source.split->schemas.option;
+    cnk_map seen = {0};
+    int rc = 0;
+    cnk_writer_growing(&m->schemas, 0);
+    for (const input *in = m->inputs; in < m->inputs + m->count; in++) {
+        const cnk_split_schemas *list = &in->source.split->schemas;
+        if (list->option != option) option = SPLIT_OPTIONS_DIFFER;
+        for (size_t i = 0; !rc && i < list->count; i++) {
+            const uint8_t *row = list->rows + i * CNK_SPLIT_SCHEMA_BYTES;
+            if (cnk_map_get_bytes(&seen, row, CNK_SPLIT_SCHEMA_BYTES)) continue;
+            cnk_write_bytes(&m->schemas, row, CNK_SPLIT_SCHEMA_BYTES);
+            rc = cnk_map_put_bytes(&seen, row, CNK_SPLIT_SCHEMA_BYTES, m);
+        }
+    }
+    m->writer.schemas = (cnk_split_schemas){m->schemas.data, (uint32_t)seen.count, option};
+    cnk_map_free(&seen);
+    return !rc && !m->schemas.error;
 }
 
 static void add_input(cnk_merge *m, const cnk_merge_input *from) {
@@ -279,7 +302,7 @@ int cnk_merge_new(const cnk_merge_input *inputs, size_t count, cnk_merge **ret) 
     w->lengths = m->lengths = cnk_malloc((size_t)w->documents + 1);
     w->positions = cnk_malloc(BLOCK_POSITIONS_MAX * sizeof *w->positions);
     m->buffer = cnk_malloc(STEP_BYTES);
-    if (!m->lengths || !w->positions || !m->buffer) {
+    if (!m->lengths || !w->positions || !m->buffer || !join_schemas(m)) {
         cnk_merge_free(m);
         return CHRONIK_ENOMEM;
     }
@@ -315,6 +338,7 @@ void cnk_merge_free(cnk_merge *m) {
     }
     for (size_t i = 0; i < WRITER_BUFFERS; i++) cnk_writer_free(&m->writer.buffers[i]);
     cnk_writer_free(&m->writer.pages.out);
+    cnk_writer_free(&m->schemas);
     cnk_free(m->writer.positions);
     cnk_free(m->lengths);
     cnk_free(m->buffer);

@@ -17,7 +17,8 @@ enum {
     BUFFER_BYTES = 512 << 10, /* holds all names, or the blocks of the longest list */
     GAP_BYTES_MAX = 9,
     SPLIT_BYTES_MAX = RUN_ROWS_MAX * (1 + GAP_BYTES_MAX) + INVERTER_TERMS_MAX * (WORD_BYTES + 16) +
-                      INVERTER_OCCURRENCES_MAX * 8 + CHUNKS_BYTES_MAX + 2 * BUFFER_BYTES
+                      INVERTER_OCCURRENCES_MAX * 8 + CHUNKS_BYTES_MAX + 2 * BUFFER_BYTES +
+                      CNK_RUN_SCHEMAS_MAX * CNK_SPLIT_SCHEMA_BYTES
 };
 _Static_assert((int)INVERTER_TERMS_MAX <= (int)DOCUMENT_POSITIONS_MAX, "a record's positions fit into a block");
 
@@ -31,6 +32,7 @@ struct cnk_run {
     int64_t begin, last_offset;
     uint64_t text;
     split_run run;
+    cnk_split_schemas schemas;
     bool last_is_unknown, has_unnamed;
     enum { STAGE_ADDING, STAGE_TERMS, STAGE_CHUNKS, STAGE_DONE } stage;
     chunk_writer *chunks;
@@ -188,6 +190,11 @@ bool cnk_run_add_unknown(cnk_run *r, int64_t offset) {
 
 uint64_t cnk_run_text(const cnk_run *r) { return r->text; }
 
+void cnk_run_schemas_set(cnk_run *r, cnk_split_schemas schemas) {
+    r->schemas = schemas;
+    r->run.listed = true;
+}
+
 /* ---- a split out ---------------------------------------------------------------------------------------------------- */
 
 static void write_begin(cnk_run *r) {
@@ -195,7 +202,8 @@ static void write_begin(cnk_run *r) {
     *w = (split_writer){.lengths = r->lengths,
                         .positions = r->positions,
                         .dictionary_block_bytes = DICTIONARY_BLOCK_BYTES,
-                        .has_unnamed = r->has_unnamed};
+                        .has_unnamed = r->has_unnamed,
+                        .schemas = r->schemas};
     cnk_writer_fixed(&w->pages.out, r->out, sizeof r->out);
     for (size_t i = 0; i < WRITER_BUFFERS; i++) cnk_writer_fixed(&w->buffers[i], r->buffers[i], BUFFER_BYTES);
     if (r->run.rows == 0) return;
@@ -265,6 +273,7 @@ void cnk_run_begin(cnk_run *r, int64_t offset) {
     r->text = r->field_count = r->name_bytes = r->other.row = 0;
     r->run = (split_run){.times = {INT64_MAX, INT64_MIN}};
     r->has_unnamed = false;
+    r->schemas = (cnk_split_schemas){0};
     r->stage = STAGE_ADDING;
     memset(r->field_slots, 0, sizeof r->field_slots);
     cnk_inverter_begin(&r->inverter);

@@ -39,7 +39,8 @@ split_run cnk_split_run(const cnk_split *s, uint32_t run) {
     return (split_run){.offsets = {(int64_t)cnk_load_le64(row), end},
                        .times = {(int64_t)cnk_load_le64(row + 8), (int64_t)cnk_load_le64(row + 16)},
                        .unreadable = cnk_load_le32(row + 24),
-                       .marks = cnk_load_le32(row + 28),
+                       .marks = cnk_load_le32(row + 28) & ~(uint32_t)RUN_LISTED,
+                       .listed = cnk_load_le32(row + 28) & RUN_LISTED,
                        .first = first,
                        .rows = cnk_load_le32(row + 32) - first,
                        .gaps = {(uint64_t)s->documents + gaps, (uint64_t)cnk_load_le32(row + 36) - gaps}};
@@ -170,6 +171,8 @@ static bool read_runs(cnk_reader *r, cnk_split *s) {
         documents += run.rows;
         s->unreadable += run.unreadable;
         s->marks |= run.marks;
+        s->has_unlisted |= !run.listed;
+        s->has_unlisted_binary |= !run.listed && run.marks & (1u << MARK_PIECES | 1u << MARK_UNREADABLE);
         if (run.rows > s->rows_max) s->rows_max = run.rows;
         if (run.times.from_ms < s->times.from_ms) s->times.from_ms = run.times.from_ms;
         if (run.times.to_ms > s->times.to_ms) s->times.to_ms = run.times.to_ms;
@@ -206,6 +209,13 @@ static bool read_tables(cnk_reader *r, uint64_t body_bytes, cnk_split *s) {
            read_rows(r, SPLIT_CHUNK_BYTES, &s->chunks) && are_rows_sound(s);
 }
 
+static bool read_schemas(cnk_reader *r, cnk_split *s) {
+    cnk_split_table table;
+    if (!read_rows(r, CNK_SPLIT_SCHEMA_BYTES, &table)) return false;
+    s->schemas = (cnk_split_schemas){table.rows, table.count, cnk_read_le64(r)};
+    return !r->error;
+}
+
 /* Counts the records of version 3. Its documents have up to 16 offsets each. */
 static bool read_version3(cnk_reader *r, cnk_split *s) {
     enum { BLOCK_BYTES = 24, OFFSETS = 16, UNKNOWN = 1, SPARSE = 4, FLAG_BITS = 3 };
@@ -231,9 +241,10 @@ int cnk_split_open(const uint8_t *tail, size_t len, uint64_t size, cnk_split *re
     cnk_split s = {.size = size, .version = cnk_load_le32(r.end + 8)};
     if (cnk_split_tail(r.end, size) != len || cnk_crc32c(0, tail, len - 4) != cnk_load_le32(tail + len - 4))
         return CHRONIK_ECORRUPT;
-    if (s.version < 3 || s.version > CNK_SPLIT_VERSION || cnk_load_le32(r.end + 12) != 0) return CHRONIK_EUNSUPPORTED;
+    const uint32_t bits = cnk_load_le32(r.end + 12);
+    if (s.version < 3 || s.version > CNK_SPLIT_VERSION || bits > SPLIT_HAS_SCHEMAS) return CHRONIK_EUNSUPPORTED;
     if (!read_place(&r, &s.place) || !(s.version == 3 ? read_version3(&r, &s) : read_tables(&r, size - len, &s)) ||
-        cnk_reader_left(&r) > 0)
+        (bits && !read_schemas(&r, &s)) || cnk_reader_left(&r) > 0)
         return CHRONIK_ECORRUPT;
     *ret = s;
     return 0;

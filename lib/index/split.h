@@ -14,6 +14,9 @@ enum {
     SPLIT_RUNS_MAX = 1 << 16,
     SPLIT_FIELDS_MAX = 1024,    /* that have a name */
     SPLIT_NAME_BYTES_MAX = 256, /* the part, and the path */
+    SPLIT_HAS_SCHEMAS = 1,      /* a bit that readers must understand */
+    SPLIT_OPTIONS_DIFFER = 2,
+    RUN_LISTED = 1 << 16, /* beside its marks */
     RUN_ROWS_MAX = 1 << 16
 };
 
@@ -24,6 +27,7 @@ typedef struct split_run {
     cnk_query_times times; /* the least and the greatest timestamp */
     uint32_t unreadable;
     uint32_t marks; /* a bit for each index_mark without a field that one of its records has */
+    bool listed;    /* the split lists all schemas that its records name */
 } split_run;
 
 typedef struct split_field {

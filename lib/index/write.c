@@ -183,7 +183,7 @@ void cnk_split_write_run(split_writer *w, const split_run *run) {
     cnk_write_le64(to, (uint64_t)run->times.from_ms);
     cnk_write_le64(to, (uint64_t)run->times.to_ms);
     cnk_write_le32(to, run->unreadable);
-    cnk_write_le32(to, run->marks);
+    cnk_write_le32(to, run->marks | (run->listed ? RUN_LISTED : 0));
     cnk_write_le32(to, w->documents);
     cnk_write_le32(to, w->gap_bytes);
 }
@@ -224,10 +224,15 @@ void cnk_split_write_end(split_writer *w, const cnk_split_place *place) {
         if (row_bytes[i]) cnk_write_le32(to, (uint32_t)(w->buffers[i].len / row_bytes[i]));
         cnk_write_bytes(to, w->buffers[i].data, w->buffers[i].len);
     }
+    if (w->schemas.count > 0) {
+        cnk_write_le32(to, w->schemas.count);
+        cnk_write_bytes(to, w->schemas.rows, (size_t)w->schemas.count * CNK_SPLIT_SCHEMA_BYTES);
+        cnk_write_le64(to, w->schemas.option);
+    }
     const size_t tail = to->len - begin + CNK_SPLIT_TRAILER_BYTES;
     cnk_write_bytes(to, "CNKINDEX", 8);
     cnk_write_le32(to, CNK_SPLIT_VERSION);
-    cnk_write_le32(to, 0);
+    cnk_write_le32(to, w->schemas.count > 0 ? SPLIT_HAS_SCHEMAS : 0);
     cnk_write_le64(to, cnk_paged_size(w->pages.pos) + w->column_bytes + tail);
     cnk_write_le32(to, (uint32_t)tail);
     if (tail > CNK_SPLIT_TAIL_MAX) to->error = CHRONIK_ETOOLARGE;

@@ -31,6 +31,7 @@ typedef struct split_writer {
     uint32_t *positions;    /* room for BLOCK_POSITIONS_MAX */
     size_t dictionary_block_bytes;
     bool has_unnamed;
+    cnk_split_schemas schemas;
     /* the split */
     uint32_t documents, gap_bytes, columns_crc;
     uint64_t column_bytes;

@@ -1,6 +1,6 @@
 /* Makes a split of a range of one partition.
  *
- *     fetch ─► copy (lane COMPUTE) ─► into the run (IDLE) ─► fetch … ─► a split (IDLE) ─► its file (BACKGROUND) ─► covered
+ *     fetch ─► decode and copy (lane COMPUTE) ─► into the run (IDLE) ─► fetch … ─► a split (IDLE) ─► its file (BACKGROUND) ─► covered
  *
  * The log's memory is held while its records are copied, and no longer: the lane IDLE may stand still.
  *
@@ -8,6 +8,8 @@
 #include "indexer/build.h"
 
 #include "base/mem.h"
+#include "decode/decoder.h"
+#include "decode/split.h"
 #include "indexer/coverage.h"
 #include "indexer/files.h"
 #include "indexer/gaps.h"
@@ -47,9 +49,33 @@ typedef struct index_build {
     int64_t next;       /* the offset behind them */
     cnk_run *run;
     cnk_text made;
+    cnk_decode_session session;
+    cnk_decoder decoder;
+    char *value_schema;
+    bool waits;    /* for a schema, before the record at `next` */
+    bool unlisted; /* a record names a schema, and the session decodes nothing */
+    uint8_t schemas[CNK_RUN_SCHEMAS_MAX * CNK_SPLIT_SCHEMA_BYTES];
 } index_build;
 
 /* ---- a split ---------------------------------------------------------------------------------------------------------------- */
+
+/* False: no memory. */
+static bool decoding_begin(index_build *b) {
+    const index_work *work = &b->work;
+    const cnk_meta_topic *topic = cnk_indexer_topic(work->index, &work->part->key);
+    const char *option = topic ? cnk_meta_topic_config(topic, CNK_DECODE_OPTION) : NULL;
+    b->value_schema = option ? cnk_strdup(option) : NULL;
+    b->unlisted = false;
+    cnk_decode_session_begin(&b->session, work->index->rt->decode, false);
+    cnk_decoder_begin(&b->decoder, &b->session, work->part->topic, b->value_schema, CNK_DECODE_ALL);
+    return !option || b->value_schema;
+}
+
+static void decoding_end(index_build *b) {
+    cnk_decoder_free(&b->decoder);
+    cnk_decode_session_end(&b->session);
+    cnk_free(b->value_schema);
+}
 
 /* A split from the store may have covered the offsets meanwhile. */
 static void apply(index_work *work) {
@@ -63,6 +89,7 @@ static void apply(index_work *work) {
         part->fresh = false;
         cnk_counter_add(&work->index->text, place.text);
     }
+    decoding_end(CNK_CONTAINER(work, index_build, work));
     cnk_list_push_front(&work->index->spare_builds, &work->link);
 }
 
@@ -130,6 +157,7 @@ static void run_end(index_build *b) {
                                            .made_ms = loop->ops->wall_ms(loop->self),
                                            .text = cnk_run_text(b->run)};
     work->part->empty_offsets = b->any ? 0 : (uint64_t)(to - from);
+    if (!b->unlisted) cnk_run_schemas_set(b->run, cnk_decode_split_list(&b->decoder.schemas, b->schemas));
     if (b->any)
         cnk_indexer_work_job(work, cnk_index_lane, finish_step, finished);
     else /* markers, aborted records, or none at all */
@@ -191,14 +219,18 @@ static int64_t take_step(chronik_job *job) {
     return CHRONIK_JOB_DONE;
 }
 
+static void schema_found(void *b) { read_more(b); }
+
 static void taken(index_work *work) {
     index_build *b = CNK_CONTAINER(work, index_build, work);
     const bool moved = b->next > b->at;
     if (moved) b->at = b->next < work->offsets.to ? b->next : work->offsets.to;
     if (work->error)
         cnk_indexer_work_end(work);
-    else if (b->full || b->at == work->offsets.to || !moved)
+    else if (b->full || b->at == work->offsets.to || (!moved && !b->waits))
         run_end(b);
+    else if (b->waits)
+        cnk_decode_schemas_wait(&b->decoder.schemas, schema_found, b);
     else
         read_more(b);
 }
@@ -227,6 +259,27 @@ static void copy_unknown(index_build *b, int64_t offset) {
     cnk_write_bytes(&b->records, &c, sizeof c);
 }
 
+/* Every query scans a record whose schema has no room in the split's list. */
+static void copy_decoded(index_build *b, const cnk_record *r) {
+    cnk_decoder *d = &b->decoder;
+    const cnk_record *decoded = r;
+    const int rc = cnk_decoder_decode(d, r, &decoded);
+    b->waits = rc == CHRONIK_EAGAIN;
+    b->next = r->offset + !b->waits;
+    if (b->waits) return;
+    b->unlisted |= !d->wanted && cnk_decode_frames(r, d->frames);
+    if (rc || d->schemas.unavailable)
+        b->work.error = rc ? rc : CHRONIK_EAGAIN;
+    else if (d->number_max < CNK_DECODE_KEPT_MAX)
+        copy_record(b, decoded);
+    else
+        copy_unknown(b, r->offset);
+}
+
+static bool copies_more(const index_build *b) {
+    return b->records.len < INDEX_RECORDS_BYTES && b->decoder.work < CNK_DECODE_JOB_WORK && !b->waits && !b->work.error;
+}
+
 /* b->next: behind what has been copied of it. */
 static void copy_batch(index_build *b, const cnk_batch *batch) {
     const copied head = {.offset = batch->base_offset,
@@ -241,26 +294,22 @@ static void copy_batch(index_build *b, const cnk_batch *batch) {
     if (rc == CHRONIK_ENOMEM) b->work.error = rc;
     if (rc) copy_unknown(b, batch->base_offset);
     if (rc) return;
-    while (b->records.len < INDEX_RECORDS_BYTES && (rc = cnk_records_next(&records, &r)) == 1 &&
-           r.offset < b->work.offsets.to) {
-        if (r.offset < b->at) continue;
-        copy_record(b, &r);
-        b->next = r.offset + 1;
-    }
+    while (copies_more(b) && (rc = cnk_records_next(&records, &r)) == 1 && r.offset < b->work.offsets.to)
+        if (r.offset >= b->at) copy_decoded(b, &r);
     if (rc < 0) copy_unknown(b, (head.end < b->work.offsets.to ? head.end : b->work.offsets.to) - 1);
     cnk_records_close(&records);
 }
 
 static int64_t copy_step(chronik_job *job) {
     index_build *b = CNK_CONTAINER(job, index_build, work.job);
-    const int rc = b->records.len < INDEX_RECORDS_BYTES ? cnk_log_batch_reader_batch(&b->fetched) : 0;
+    const int rc = copies_more(b) ? cnk_log_batch_reader_batch(&b->fetched) : 0;
     if (rc == 1 && b->fetched.batch.base_offset < b->work.offsets.to) {
         copy_batch(b, &b->fetched.batch);
         if (!b->work.error && !b->records.error && !atomic_load(&b->work.index->stopped)) return 0;
     }
     if (rc < 0) b->work.error = rc;
     if (b->records.error) b->work.error = b->records.error;
-    if (b->records.len < INDEX_RECORDS_BYTES) b->next = cnk_log_batch_reader_next_offset(&b->fetched);
+    if (copies_more(b)) b->next = cnk_log_batch_reader_next_offset(&b->fetched);
     return CHRONIK_JOB_DONE;
 }
 
@@ -289,6 +338,8 @@ static void fetched(cnk_fetch *op) {
     cnk_log_batch_reader_set_aborted(&b->fetched, p->aborted, p->aborted_count);
     b->records.len = b->taken = 0;
     b->records.error = 0;
+    b->decoder.work = 0;
+    b->waits = false;
     b->next = b->at;
     cnk_indexer_work_job(&b->work, CHRONIK_LANE_COMPUTE, copy_step, copied_all);
 }
@@ -323,7 +374,10 @@ void cnk_indexer_build(cnk_indexer *x, cnk_offsets gap) {
     b->newest_ms = INT64_MIN;
     if (gap.to == x->end) x->now->tail_due_ns = 0;
     cnk_indexer_work_begin(x, &b->work, gap, apply);
-    read_more(b);
+    if (decoding_begin(b))
+        read_more(b);
+    else
+        fail(b, CHRONIK_ENOMEM);
 }
 
 void cnk_indexer_builds_free(cnk_indexer *x) {

@@ -218,7 +218,7 @@ uint64_t cnk_indexer_uncovered(const index_view *view, cnk_offsets within) {
     for (size_t i = cnk_indexer_before(view, within.to); i-- > 0 && view->at[i]->place.offsets.to > within.from;) {
         const index_split *s = view->at[i];
         const cnk_offsets o = s->place.offsets;
-        if (s->scanned || s->outdated || atomic_load(&s->damaged)) continue;
+        if (s->scanned || s->outdated || s->stale || atomic_load(&s->damaged)) continue;
         left -= (o.to < within.to ? o.to : within.to) - (o.from > within.from ? o.from : within.from);
     }
     return (uint64_t)left;

@@ -184,12 +184,22 @@ static void look(void *arg) {
     if (x->disk.due || !cnk_list_empty(&x->dead) || !x->found) cnk_indexer_wake(x);
 }
 
-void cnk_indexer_damaged(cnk_indexer *x, const index_key *key) {
-    index_part *part = cnk_map_get_bytes(&x->parts, key, sizeof *key);
-    cnk_counter_add(&x->damaged, 1);
+static void look_soon(cnk_indexer *x, index_part *part) {
     if (!part || atomic_load(&x->stopped)) return;
     part->looked = false;
     look_in(x, cnk_index_look_ms);
+}
+
+void cnk_indexer_damaged(cnk_indexer *x, const index_key *key) {
+    cnk_counter_add(&x->damaged, 1);
+    look_soon(x, cnk_map_get_bytes(&x->parts, key, sizeof *key));
+}
+
+void cnk_indexer_mismatched(cnk_indexer *x, const index_key *key, index_split *split) {
+    index_part *part = cnk_map_get_bytes(&x->parts, key, sizeof *key);
+    split->stale = true;
+    if (part) part->record_bytes = 0; /* other schemas give records another size */
+    look_soon(x, part);
 }
 
 /* ---- turns -------------------------------------------------------------------------------------------------------------- */

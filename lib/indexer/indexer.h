@@ -51,7 +51,7 @@ typedef struct index_split {
     cnk_list link;       /* index_part.found or .unwanted, or cnk_indexer.dead */
     unsigned refs;       /* views that have it; with none its file goes */
     bool scanned;        /* the log's records cannot be read there: searches are to tell that */
-    bool stale;          /* it has words of deleted records, and is to be made again */
+    bool stale;          /* it has deleted records or other schemas, and is to be made again */
     bool outdated;       /* it has version 3: idle time replaces it */
     bool local;          /* it has a file */
     bool copied;         /* from another node */
@@ -239,7 +239,8 @@ static inline bool cnk_indexer_is_upgraded(const cnk_indexer *x) {
 /* Offsets that no split of this version covers: in one partition, which counts only if it is searchable; in all that this node leads. */
 uint64_t cnk_indexer_unindexed(const cnk_indexer *x, const index_key *key, cnk_offsets within);
 uint64_t cnk_indexer_unindexed_total(const cnk_indexer *x);
-void cnk_indexer_damaged(cnk_indexer *x, const index_key *key); /* a search has found that */
+void cnk_indexer_damaged(cnk_indexer *x, const index_key *key);                        /* a search has found that */
+void cnk_indexer_mismatched(cnk_indexer *x, const index_key *key, index_split *split); /* it has other schemas (U3) */
 
 /* Before the loops run. Searches may keep so many descriptors open. ENOMEM: free *ret_indexer all the same. */
 int cnk_indexer_open(cnk_runtime *rt, size_t descriptors, cnk_indexer **ret_indexer);

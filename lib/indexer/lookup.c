@@ -4,6 +4,7 @@
 #include "indexer/lookup.h"
 
 #include "base/mem.h"
+#include "decode/split.h"
 #include "indexer/cache.h"
 #include "indexer/coverage.h"
 #include "indexer/files.h"
@@ -39,7 +40,7 @@ void cnk_indexer_look_free(index_look *look) {
 
 static bool is_usable(const index_look *look, size_t i) {
     const index_split *split = look->view->at[i];
-    return !split->scanned && !look->failed[i] && !atomic_load(&split->damaged);
+    return !split->scanned && !split->stale && !look->failed[i] && !atomic_load(&split->damaged);
 }
 
 static bool is_remote(const index_split *split) { return !split->local && split->bytes > 0; }
@@ -93,6 +94,8 @@ void cnk_indexer_lookup_free(index_lookup *l) {
         l->look->failed[l->stretch.first + l->left - 1] = true;
         l->look->damaged |= atomic_load(&l->uses[l->left - 1].split->damaged);
     }
+    if (l->error == CHRONIK_ECONFLICT)
+        cnk_indexer_mismatched(l->look->index, &l->look->key, l->uses[l->left - 1].split);
     cnk_indexer_remote_free(l->remote);
     for (size_t i = 0; i < l->stretch.end - l->stretch.first; i++) cnk_indexer_use_end(l->look->index, &l->uses[i]);
     cnk_free(l->ranges);
@@ -124,9 +127,15 @@ static void make_room(index_lookup *l, bool many) {
 
 static int find(index_lookup *l, index_use *use, const cnk_split_question *question, cnk_split_answer *answer) {
     if (l->room == 0) return CHRONIK_ENOMEM;
+    int rc = l->remote ? 0 : cnk_indexer_reader_open(l->look->index, use->split, &use->reader);
+    if (!rc && l->schemas && use->reader.tail) {
+        rc = cnk_decode_split_check(l->schemas, &use->reader.directory, &l->checked);
+        l->waits = rc == CHRONIK_EAGAIN;
+    }
+    if (l->waits) answer->below = question->within.to;
+    if (rc) return l->waits ? 0 : rc;
     if (l->remote) return cnk_indexer_remote_find(l->remote, *question, l->round_bytes, answer);
-    const int rc = cnk_indexer_reader_open(l->look->index, use->split, &use->reader);
-    return rc ? rc : cnk_split_find(&use->reader.directory, question, cnk_indexer_read, &use->reader, answer);
+    return cnk_split_find(&use->reader.directory, question, cnk_indexer_read, &use->reader, answer);
 }
 
 /* True: the split is done, and has left no ranges. */
@@ -145,6 +154,7 @@ static bool ask_split(index_lookup *l, index_use *use, cnk_split_question questi
     if (l->below > first) return false;
     cnk_indexer_use_over(use);
     l->left--;
+    l->checked = 0;
     return l->count == 0;
 }
 
@@ -152,6 +162,7 @@ void cnk_indexer_lookup_step(index_lookup *l, cnk_split_question question) {
     const cnk_split_taker *taker = question.taker;
     make_room(l, question.scorer || cnk_terms_judge(question.terms));
     l->unreadable = l->count = l->next = 0;
+    l->waits = false;
     while (l->left > 0 && ask_split(l, &l->uses[l->left - 1], question))
         if (l->below <= question.within.from || !taker->goes_on(taker->arg)) return;
     if (l->left == 0 && l->count == 0) l->below = l->above = l->stretch.offsets.from;

@@ -2,6 +2,7 @@
 #ifndef CNK_INDEXER_LOOKUP_H
 #define CNK_INDEXER_LOOKUP_H
 
+#include "decode/schemas.h"
 #include "indexer/indexer.h"
 #include "indexer/remote_read.h"
 
@@ -34,8 +35,11 @@ index_stretch cnk_indexer_stretch(const index_look *look, cnk_offsets within); /
 typedef struct index_lookup {
     index_look *look;
     index_stretch stretch;
-    index_remote *remote; /* NULL: the splits are on the disk */
-    uint64_t round_bytes; /* for `remote`; the caller sets it before a step */
+    index_remote *remote;        /* NULL: the splits are on the disk */
+    uint64_t round_bytes;        /* for `remote`; the caller sets it before a step */
+    cnk_decode_schemas *schemas; /* likewise: those of the scan. NULL: the question does not depend on them */
+    bool waits;                  /* the step has ended early, for cnk_decode_schemas_wait */
+    uint32_t checked;            /* schemas of the split at hand */
     int64_t below, above;
     bool counted;             /* the taker has got matches between `below` and `above` */
     uint64_t unreadable;      /* records that the last step has passed, and that are neither JSON nor text */

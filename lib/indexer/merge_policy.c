@@ -57,7 +57,7 @@ static bool spans_too_long(const merge_limits *l, int64_t from_ms, int64_t to_ms
 }
 
 static bool may_merge(const index_part *part, const index_split *s) {
-    return (s->local || s->bytes == 0) && !s->scanned && !s->outdated && !atomic_load(&s->damaged) &&
+    return (s->local || s->bytes == 0) && !s->scanned && !s->outdated && !s->stale && !atomic_load(&s->damaged) &&
            !cnk_indexer_is_claimed(part, s->place.offsets);
 }
 

@@ -97,6 +97,8 @@ static const cnk_topic_option table[] = {
      "Records of this age can be compacted."},
     {"unclean.leader.election.enable", CNK_CONFIG_BOOLEAN, "false", "unclean.leader.election.enable", 0, 0, NULL,
      "Accepted for compatibility: a replica without the committed records never leads."},
+    {"value.schema", CNK_CONFIG_STRING, "", NULL, 0, 0, NULL,
+     "The subject whose latest schema decodes values without a schema's id: SUBJECT, or SUBJECT:Message for Protobuf."},
 };
 
 const cnk_topic_option cnk_topic_mappings = {CNK_TOPIC_MAPPINGS, CNK_CONFIG_STRING, "", NULL, 0, 0, NULL, ""};

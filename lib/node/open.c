@@ -9,6 +9,7 @@
 #include "conf/pattern.h"
 #include "datadir/identity.h"
 #include "executor/scratch.h"
+#include "decode/decode.h"
 #include "indexer/copy_send.h"
 #include "indexer/indexer.h"
 #include "io/posix.h"
@@ -483,6 +484,15 @@ static int open_shards(chronik_node *node, chronik_error *err) {
 
 /* ---- all of it --------------------------------------------------------------------------------------------------- */
 
+static int open_decode(cnk_runtime *rt, chronik_error *err) {
+    const cnk_decode given = {.shard = rt->shards[0].broker,
+                              .loop = rt->shards[0].loop,
+                              .io = rt->io,
+                              .registry = rt->registry,
+                              .calls_open = &rt->calls_open};
+    return cnk_decode_open(&given, rt->conf, err, &rt->decode);
+}
+
 int cnk_node_open(chronik_node *node, chronik_error *err) {
     cnk_executor_scratch_clear(&node->executor); /* first: the log may need their space */
     int rc = cnk_runtime_store_open(&node->rt, err);
@@ -499,6 +509,7 @@ int cnk_node_open(chronik_node *node, chronik_error *err) {
         cnk_error(err, rc, 0, "out of memory");
     if (!rc && cnk_registry_open(node->rt.shards[0].broker, node->rt.io, &node->rt.calls_open, &node->rt.registry))
         rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+    if (!rc) rc = open_decode(&node->rt, err);
     if (!rc && (rc = cnk_indexer_open(&node->rt, node->index_descriptors, &node->searches.indexer)) != 0)
         cnk_error(err, rc, 0, "out of memory");
     if (!rc && (rc = cnk_transport_peers_open(&node->transport)) != 0) cnk_error(err, rc, 0, "out of memory");
@@ -512,6 +523,8 @@ void cnk_node_close(chronik_node *node) {
     cnk_views_close(&node->views);
     cnk_indexer_free(node->searches.indexer);
     node->searches.indexer = NULL;
+    cnk_decode_free(node->rt.decode);
+    node->rt.decode = NULL;
     cnk_registry_free(node->rt.registry);
     node->rt.registry = NULL;
     cnk_runtime_disk_unwatch(&node->rt);

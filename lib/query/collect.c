@@ -46,6 +46,7 @@ void cnk_query_collector_free(search_collector *c) {
     cnk_aggs_free(c->aggs);
     cnk_scorer_free(c->scorer);
     cnk_matcher_free(&c->matcher);
+    cnk_decoder_free(&c->decoder);
 }
 
 /* ---- the bar ------------------------------------------------------------------------------------------------------------ */
@@ -72,15 +73,16 @@ static cnk_search_place place_of(const search_collector *c) {
     return (cnk_search_place){c->target->topic, c->target->partition};
 }
 
-/* `known` NULL: the record is whole; else it is bare. */
-static int offer(search_collector *c, const cnk_record *record, const cnk_values *known, float score) {
+/* `known` NULL: the record is whole; else it is bare. The order looks at `decoded`. */
+static int offer(search_collector *c, const cnk_record *record, const cnk_record *decoded, const cnk_values *known,
+                 float score) {
     const cnk_search_place place = place_of(c);
     search_hit hit = {.target = c->target, .bare = true, .score = score, .record = *record};
     const int rc =
-        c->page.order ? cnk_order_rank(c->page.order, &c->matcher, &place, record, known, score, &hit.rank) : 0;
+        c->page.order ? cnk_order_rank(c->page.order, &c->matcher, &place, decoded, known, score, &hit.rank) : 0;
     if (rc) return rc;
     return known ? cnk_query_hits_offer_hit(&c->page, &hit)
-                 : cnk_query_hits_offer(&c->page, c->target, record, hit.rank, score);
+                 : cnk_query_hits_offer(&c->page, c->target, record, &c->decoder, hit.rank, score);
 }
 
 void cnk_query_collect(search_collector *c, const cnk_record *record) {
@@ -90,10 +92,11 @@ void cnk_query_collect(search_collector *c, const cnk_record *record) {
     c->counts.found++;
     if (c->search->bars.wanted)
         cnk_query_histogram_add(&c->counts.bars, record->timestamp, record->timestamp, 1, c->search->begun_ms);
-    c->error = c->aggs ? cnk_aggs_add(c->aggs, &place, record, NULL) : 0;
+    const cnk_record *decoded = c->search->decoding.for_matches ? cnk_decoder_read(&c->decoder, record) : record;
+    c->error = !decoded ? CHRONIK_ENOMEM : c->aggs ? cnk_aggs_add(c->aggs, &place, decoded, NULL) : 0;
     if (c->error || c->page.wanted == 0) return;
-    if (c->scorer) c->error = cnk_scorer_score(c->scorer, &c->matcher, record, &score);
-    if (!c->error) c->error = offer(c, record, NULL, score);
+    if (c->scorer) c->error = cnk_scorer_score(c->scorer, &c->matcher, decoded, &score);
+    if (!c->error) c->error = offer(c, record, decoded, NULL, score);
 }
 
 /* ---- the index's matches ------------------------------------------------------------------------------------------------ */
@@ -101,13 +104,13 @@ void cnk_query_collect(search_collector *c, const cnk_record *record) {
 static int on_hit(void *arg, const cnk_record *bare, const cnk_values *known) {
     search_collector *c = arg;
     if (bare->timestamp < c->counts.oldest_ms) c->counts.oldest_ms = bare->timestamp;
-    return offer(c, bare, known, 0);
+    return offer(c, bare, bare, known, 0);
 }
 
 static int on_scored(void *arg, int64_t offset, float score) {
     search_collector *c = arg;
     const cnk_record bare = {.offset = offset, .key_len = -1, .value_len = -1};
-    return c->page.wanted > 0 ? offer(c, &bare, &(cnk_values){0}, score) : 0;
+    return c->page.wanted > 0 ? offer(c, &bare, &bare, &(cnk_values){0}, score) : 0;
 }
 
 static bool on_times(void *arg, int64_t from_ms, int64_t to_ms, uint64_t records) {

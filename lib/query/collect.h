@@ -21,6 +21,7 @@ typedef struct search_collector {
     cnk_aggs *aggs;
     cnk_scorer *scorer;
     cnk_matcher matcher;
+    cnk_decoder decoder;
     column_collector columns; /* of the index's step */
     int error;                /* the search fails */
 } search_collector;
@@ -38,7 +39,7 @@ bool cnk_query_has_enough(const query_search *s);
 /* The collector's owner: its job, or shard 0's thread between jobs. */
 bool cnk_query_collector_has_enough(const search_collector *c);            /* together with the search */
 cnk_bar cnk_query_collector_bar(const search_collector *c, int64_t below); /* for the records below the offset */
-void cnk_query_collect(search_collector *c, const cnk_record *record);     /* which c->matcher has just matched */
+void cnk_query_collect(search_collector *c, const cnk_record *record);     /* which the scan has just found */
 cnk_split_taker cnk_query_collector_taker(search_collector *c);            /* for one step, which begins here */
 
 static inline bool cnk_query_is_by_score(const query_search *s) {

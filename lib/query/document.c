@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/put.h"
+#include "query/hit_decoded.h"
 #include "search/text.h"
 
 typedef struct reader {
@@ -189,7 +190,7 @@ static int compare_values(const void *x, const void *y) {
 }
 
 void cnk_query_values_read(search_values *v, const search_hit *hit) {
-    const cnk_record *record = &hit->record;
+    const cnk_record decoded = cnk_query_decoded_record(hit), *record = &decoded;
     cnk_reader headers = cnk_record_headers(record);
     reader r;
     *v = (search_values){0};

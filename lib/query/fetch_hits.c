@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "query/decoding.h"
 #include "query/hits.h"
 #include "query/jobs.h"
 
@@ -43,7 +44,8 @@ static int fill_from_batch(query_search *s, search_group *g) {
     cnk_record r;
     int rc = 0;
     if (!has_below(g, end)) return 0;
-    s->bytes += b->len;
+    cnk_query_decoder_begin(s, (*g->next)->target, &s->decoding.decoder);
+    if (!s->bare.again) s->bytes += b->len;
     if (cnk_records_open(b, SEARCH_OPENED_BYTES, &records)) {
         s->unread++;
         return 0;
@@ -51,8 +53,10 @@ static int fill_from_batch(query_search *s, search_group *g) {
     while (!rc && has_below(g, end) && cnk_records_next(&records, &r) == 1) {
         pass_below(g, r.offset);
         if (!has_below(g, r.offset + 1)) continue;
+        rc = cnk_decoder_find(&s->decoding.decoder, &r);
+        if (rc) break;
         const search_hit *hit = *g->next++;
-        rc = cnk_query_hits_offer(&s->page, hit->target, &r, hit->rank, hit->score);
+        rc = cnk_query_hits_offer(&s->page, hit->target, &r, &s->decoding.decoder, hit->rank, hit->score);
     }
     cnk_records_close(&records);
     return rc;
@@ -64,10 +68,14 @@ static int64_t fill(chronik_job *job) {
     const uint64_t until = cnk_query_now_ns(s) + SEARCH_STEP_NS;
     while (bare->filled < bare->group_count && !bare->job.error && !atomic_load(&s->stopped)) {
         search_group *g = &bare->groups[bare->filled];
-        const int rc = g->fetched && g->next < g->end ? cnk_log_batch_reader_batch(&g->fetch.batches) : 0;
+        const int rc = bare->again                      ? 1
+                       : g->fetched && g->next < g->end ? cnk_log_batch_reader_batch(&g->fetch.batches)
+                                                        : 0;
         s->unread += rc < 0;
         bare->filled += rc == 0 || rc == CHRONIK_ENOMEM;
-        if (rc == 1) bare->job.error = fill_from_batch(s, g);
+        if (rc == 1) cnk_query_job_fail(&bare->job, fill_from_batch(s, g), &s->decoding.decoder);
+        bare->again = bare->job.waits != NULL;
+        if (bare->again) break;
         if (cnk_query_now_ns(s) >= until) return 0;
     }
     return CHRONIK_JOB_DONE;

@@ -13,6 +13,7 @@
 #include "base/base64.h"
 #include "base/put.h"
 #include "query/document.h"
+#include "query/hit_decoded.h"
 #include "query/hit_fields.h"
 #include "search/text.h"
 
@@ -115,15 +116,20 @@ static void put_source(cnk_writer *w, const query_search *s, const search_hit *h
     static const char *const taken[] = {SOURCE_NAMES, "key_base64", "value_base64",     "value_left_out",
                                         "value_from", "value_size", "headers_left_out", NULL};
     const search_form *form = &s->form;
+    const cnk_record decoded = cnk_query_decoded_record(hit);
+    unsigned texts = with_value && !form->fields_left_out ? form->members : 0;
     cnk_put(w, ",\"_source\":");
     const size_t begin = w->len;
     if (!form->documents) {
         put_members(w, s, hit, form->members, with_value);
-        if (with_value && form->adds_fields) (void)cnk_query_document_put(w, &hit->record, form, taken);
-    } else if (!with_value || !cnk_query_document_put(w, &hit->record, form, NULL)) {
+        if (with_value && form->adds_fields) (void)cnk_query_document_put(w, &decoded, form, taken);
+    } else if (!with_value || !cnk_query_document_put(w, &decoded, form, NULL)) {
         put_members(w, s, hit, form->members & SOURCE_VALUE, with_value);
+    } else {
+        texts &= SOURCE_KEY;
     }
     cnk_query_object_end(w, begin);
+    cnk_query_decoded_put(w, hit, texts);
 }
 
 void cnk_query_score_put(cnk_writer *w, const query_search *s, const search_hit *hit) {

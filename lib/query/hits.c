@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/put.h"
 #include "query/histogram.h"
+#include "query/hit_decoded.h"
 #include "query/hit_json.h"
 #include "query/mapping.h"
 #include "query/query.h"
@@ -120,7 +121,7 @@ static int32_t cut_value(const search_page *page, const cnk_record *r, int32_t *
 static search_hit *copy(const search_hit *of) {
     const cnk_record *r = &of->record;
     const size_t key = r->key ? (size_t)r->key_len : 0, value = r->value ? (size_t)r->value_len : 0;
-    const size_t bytes = sizeof(search_hit) + key + value + r->headers_len + of->rank.len;
+    const size_t bytes = sizeof(search_hit) + key + value + r->headers_len + of->rank.len + of->decoded.len;
     search_hit *hit = cnk_malloc(bytes);
     if (!hit) return NULL;
     *hit = *of;
@@ -131,6 +132,8 @@ static search_hit *copy(const search_hit *of) {
     if (r->headers_len) memcpy(to + key + value, r->headers, r->headers_len);
     hit->record.headers = to + key + value;
     if (of->rank.p) hit->rank.p = memcpy(to + key + value + r->headers_len, of->rank.p, of->rank.len);
+    if (of->decoded.len)
+        hit->decoded.p = memcpy(to + key + value + r->headers_len + of->rank.len, of->decoded.p, of->decoded.len);
     return hit;
 }
 
@@ -169,14 +172,29 @@ int cnk_query_hits_offer_hit(search_page *page, const search_hit *offered) {
     return has_place(page, offered->target, &offered->record, offered->rank) ? insert(page, copy(offered)) : 0;
 }
 
-int cnk_query_hits_offer(search_page *page, const search_target *target, const cnk_record *r, cnk_text rank,
-                         float score) {
+static int pack_decoded(const search_page *page, const cnk_record *r, cnk_decoder *decoder, cnk_writer *to) {
+    const cnk_record *decoded = cnk_decoder_read_all(decoder, r);
+    int32_t from = 0;
+    if (!decoded) return CHRONIK_ENOMEM;
+    const int32_t end = decoded->value != r->value ? cut_value(page, decoded, &from) : 0;
+    cnk_query_decoded_pack(to, decoder, from, end);
+    return to->error;
+}
+
+int cnk_query_hits_offer(search_page *page, const search_target *target, const cnk_record *r, cnk_decoder *decoder,
+                         cnk_text rank, float score) {
     if (!has_place(page, target, r, rank)) return 0;
     search_hit hit = {.target = target, .value_size = r->value_len, .score = score, .rank = rank, .record = *r};
     const int32_t end = cut_value(page, r, &hit.value_from);
     if (r->value) hit.record.value += hit.value_from;
     if (r->value) hit.record.value_len = end - hit.value_from;
-    return cnk_query_hits_offer_hit(page, &hit);
+    cnk_writer packed;
+    cnk_writer_growing(&packed, 0);
+    int rc = pack_decoded(page, r, decoder, &packed);
+    hit.decoded = (cnk_text){(const char *)packed.data, packed.len};
+    if (!rc) rc = cnk_query_hits_offer_hit(page, &hit);
+    cnk_writer_free(&packed);
+    return rc;
 }
 
 int cnk_query_hits_take_bare(search_page *page, search_hit ***ret_hits, size_t *ret_count) {
@@ -255,6 +273,7 @@ static void sort(search_page *page) {
 const char *cnk_query_failure_text(int error) {
     if (error == CHRONIK_ENOTLEADER) return "this node has no replica, and the partition's leader does not answer";
     if (error == CHRONIK_ELEADERUNAVAILABLE) return "the partition's leader does not answer, so records may be missing";
+    if (error == SEARCH_ENOSCHEMAS) return "the schema registry is unavailable, so records were searched as bytes";
     if (error == CHRONIK_ETOOLARGE)
         return "the documents' keys need more than 128 MiB: use more partitions, or search without /_documents";
     return chronik_strerror(error);
@@ -297,8 +316,13 @@ static void put_reading(cnk_writer *w, const query_search *s) {
     for (const char *name; (name = cnk_query_shadowed(s->query, count)); count++)
         cnk_putf(w, "%s\"'%s' is a part of the record; a JSON field of that name is 'value.%s'\"",
                  count ? "," : ",\"notes\":[", name, name);
+    if (s->decoding.note[0]) {
+        cnk_put(w, count++ ? "," : ",\"notes\":[");
+        cnk_json_write(w, s->decoding.note, strlen(s->decoding.note));
+    }
     if (count > 0) cnk_put(w, "]");
-    if (s->found == 0 && s->unreadable > 0) cnk_putf(w, ",\"unreadable_records\":%" PRIu64, s->unreadable);
+    if ((s->found == 0 || s->decoding.note[0]) && s->unreadable > 0)
+        cnk_putf(w, ",\"unreadable_records\":%" PRIu64, s->unreadable);
 }
 
 static void put_own(cnk_writer *w, const query_search *s) {
@@ -416,11 +440,11 @@ static void answer_document(query_search *s, cnk_writer *w) {
     }
 }
 
-/* Its bytes alone. */
+/* Its bytes alone; with the parameter `decode`, its JSON. */
 static void answer_value(query_search *s, cnk_writer *w) {
-    const cnk_record *r = s->page.count > 0 ? &s->page.hits[0]->record : NULL;
-    if (r && r->value)
-        cnk_write_bytes(w, r->value, (size_t)r->value_len);
+    const cnk_record r = s->page.count > 0 ? cnk_query_decoded_record(s->page.hits[0]) : (cnk_record){0};
+    if (r.value)
+        cnk_write_bytes(w, r.value, (size_t)r.value_len);
     else
         answer_document(s, w);
 }

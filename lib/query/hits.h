@@ -4,9 +4,9 @@
 
 #include "query/query.h"
 
-/* `rank` is by page->order. 0 or ENOMEM. */
-int cnk_query_hits_offer(search_page *page, const search_target *target, const cnk_record *record, cnk_text rank,
-                         float score);
+/* `rank` is by page->order. The decoder has found the record's schemas. 0 or ENOMEM. */
+int cnk_query_hits_offer(search_page *page, const search_target *target, const cnk_record *record, cnk_decoder *decoder,
+                         cnk_text rank, float score);
 int cnk_query_hits_offer_hit(search_page *page, const search_hit *hit); /* with its value as it is; it is copied */
 void cnk_query_hits_cut(search_page *page, size_t count);               /* hits behind so many may be missing */
 int cnk_query_hits_take_bare(search_page *page, search_hit ***ret_hits, size_t *ret_count); /* off the page. ENOMEM */

@@ -35,20 +35,37 @@ static void jobs_begin(cnk_query_service *all) {
     }
 }
 
+static void job_queue(void *arg) {
+    search_job *job = arg;
+    job->waits = NULL;
+    job->job = (chronik_job){.loop = job->job.loop, .step = job->job.step, .done = job->job.done};
+    cnk_list_push_back(&job->search->service->jobs, &job->link);
+    jobs_begin(job->search->service);
+}
+
 static void job_done(chronik_job *done) {
     search_job *job = CNK_CONTAINER(done, search_job, job);
     job->search->service->jobs_running--;
     jobs_begin(job->search->service);
     if (job->error && !job->search->error) job->search->error = job->error;
-    job->done(job);
+    if (job->waits)
+        cnk_decode_schemas_wait(&job->waits->schemas, job_queue, job);
+    else
+        job->done(job);
 }
 
 void cnk_query_job_submit(query_search *s, search_job *job, int64_t (*step)(chronik_job *job),
                           void (*done)(search_job *job)) {
     *job =
         (search_job){.job = {.loop = s->rt->shards[0].loop, .step = step, .done = job_done}, .search = s, .done = done};
-    cnk_list_push_back(&s->service->jobs, &job->link);
-    jobs_begin(s->service);
+    job_queue(job);
+}
+
+void cnk_query_job_fail(search_job *job, int error, cnk_decoder *decoder) {
+    if (error == CHRONIK_EAGAIN)
+        job->waits = decoder;
+    else
+        job->error = error;
 }
 
 /* ---- reads ------------------------------------------------------------------------------------------------------------ */

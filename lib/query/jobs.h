@@ -9,6 +9,8 @@ bool cnk_query_is_given_up(query_search *s); /* it has failed, or nobody waits f
 /* Runs on the lane COMPUTE, once one of the searches' threads is free. */
 void cnk_query_job_submit(query_search *s, search_job *job, int64_t (*step)(chronik_job *job),
                           void (*done)(search_job *job));
+/* In its step, which then ends. After the decoder's EAGAIN, the job runs again. `error` may be 0. */
+void cnk_query_job_fail(search_job *job, int error, cnk_decoder *decoder);
 uint64_t cnk_query_now_ns(const query_search *s); /* any thread */
 /* Begins a fetch of about these offsets, whose `arg` is the search. `fetch` is zeroed, or has ended. */
 void cnk_query_fetch_range(query_search *s, cnk_query_fetch *fetch, const search_target *t, cnk_offsets offsets,

@@ -7,6 +7,7 @@
 
 #include "base/put.h"
 #include "query/document.h"
+#include "query/hit_decoded.h"
 #include "query/query.h"
 #include "search/date.h"
 
@@ -115,7 +116,8 @@ static fields fields_of(query_search *s, const cnk_text *only) {
     fields f = {.search = s, .value = {.name = {"value", 5}}, .headers = {.name = {"headers", 7}, .kind = KIND_OBJECT}};
     for (size_t i = 0; i < s->page.count; i++) {
         if (only && !cnk_text_equal(s->page.hits[i]->target->topic, *only)) continue;
-        learn_value(&f, &f.value, &s->page.hits[i]->record);
+        const cnk_record decoded = cnk_query_decoded_record(s->page.hits[i]);
+        learn_value(&f, &f.value, &decoded);
         learn_headers(&f, &f.headers, &s->page.hits[i]->record);
     }
     if (f.value.kind == KIND_NONE) f.value.kind = KIND_TEXT;

@@ -126,6 +126,10 @@ static int set_parameter(query_search *s, const char *name, char *value, int64_t
     if (strcmp(name, "q") == 0 && !s->query) return set_words(s, text, now_ms, err);
     if (s->kind == SEARCH_VALUE && strcmp(name, "from") == 0) return set_bytes(text, &s->page.value_from, err);
     if (s->kind == SEARCH_VALUE && strcmp(name, "size") == 0) return set_bytes(text, &s->page.value_bytes, err);
+    if (s->kind == SEARCH_VALUE && strcmp(name, "decode") == 0) {
+        s->decoding.wanted = !cnk_text_is(text, "false");
+        return 200;
+    }
     if (strcmp(name, "size") == 0 || strcmp(name, "from") == 0) return set_size(s, text, name[0] == 'f', err);
     if (strcmp(name, "ignore_unavailable") == 0) return set_flag(text, true, &s->skips_missing, err);
     if (strcmp(name, "allow_no_indices") == 0) return set_flag(text, false, &s->needs_topics, err);

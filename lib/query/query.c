@@ -82,6 +82,8 @@ void cnk_query_search_free(query_search *s) {
         cnk_free(s->targets[i].replaced);
     }
     cnk_query_scatter_free(s);
+    cnk_decoder_free(&s->decoding.decoder);
+    cnk_decode_session_end(&s->decoding.session);
     cnk_scorer_free(s->scorer);
     cnk_terms_free(s->terms);
     cnk_aggs_free(s->aggs);

@@ -5,6 +5,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "cluster/cluster.h"
+#include "decode/decoder.h"
 #include "indexer/indexer.h"
 #include "query/bounds.h"
 #include "query/fetch.h"
@@ -40,6 +41,7 @@ enum {
 };
 #define SEARCH_READ_BYTES_MAX (UINT64_C(4) << 30) /* by one request, on one node */
 #define SEARCH_DOCUMENTS_PARAMETER "documents"
+#define SEARCH_ENOSCHEMAS CHRONIK_ECOORDINATORUNAVAILABLE /* of a target that lacks_schemas */
 #define SEARCH_NOW_MS_MAX (INT64_C(1) << 50)
 
 /* A partition, or a range of it. What is read goes from the newest records back, window by window:
@@ -68,6 +70,8 @@ typedef struct search_target {
     cnk_uuid topic_id;
     const char *mappings;    /* for _mapping: those that the topic was made with; NULL: none */
     struct index_look *look; /* what an index says of it; NULL: all is scanned */
+    cnk_text value_schema;   /* the topic's option; null: none */
+    bool lacks_schemas;      /* the registry is unavailable: bytes are searched, and the partition counts as failed */
     /* live.c's */
     bool has_documents; /* documents are asked for, and the topic is compacted */
     int64_t log_end;    /* `end` may lie before it */
@@ -89,6 +93,7 @@ typedef struct search_hit {
     bool bare;         /* the record has its offset and timestamp alone */
     cnk_text rank;     /* in `data`; null: the order is by time alone */
     cnk_record record; /* in `data` */
+    cnk_text decoded;  /* in `data`; hit_decoded.h reads it */
     uint8_t data[];
 } search_hit;
 
@@ -105,7 +110,8 @@ typedef struct search_job { /* jobs.c */
     cnk_list link; /* cnk_query_service.jobs */
     struct query_search *search;
     void (*done)(struct search_job *job);
-    int error; /* a step's; it becomes the search's */
+    int error;          /* a step's; it becomes the search's */
+    cnk_decoder *waits; /* set by a step that ends for a schema; the job runs again when that is found */
 } search_job;
 
 typedef struct search_times { /* jobs.c */
@@ -125,6 +131,7 @@ typedef struct search_sample { /* sample.c */
     int64_t at, end;
     uint64_t bytes;
     bool settled;
+    bool again; /* the batch at hand is not done */
     cnk_query_fetch fetch;
     search_job job;
 } search_sample;
@@ -147,8 +154,17 @@ typedef struct search_bare { /* fetch_hits.c */
     size_t count, next;
     struct search_group *groups;
     size_t group_count, missing, filled; /* missing: fetches that are under way */
+    bool again;                          /* the batch at hand is not done */
     search_job job;
 } search_bare;
+
+typedef struct search_decoding { /* decoding.c */
+    bool wanted;                 /* the answer depends on schemas */
+    bool for_matches;            /* each match is decoded: for aggregations, the order or its score */
+    cnk_decode_session session;
+    cnk_decoder decoder; /* of the sample, and of bare hits */
+    char note[CNK_DECODE_NOTE_BYTES];
+} search_decoding;
 
 typedef struct search_bars { /* hits over time */
     bool wanted;
@@ -273,6 +289,7 @@ typedef struct query_search {
     search_page page;
     search_bare bare;
     search_live live;
+    search_decoding decoding;
     /* where it is */
     search_afar afar;
     search_target *targets;

@@ -3,11 +3,12 @@
  *   question  u8 1 or 3 · u64 number · u8 kind · i64 now, ms · i64 timeout, ms · text address · text body · text key · u32 targets,
  *             each: uuid topic · i32 partition · i64 start · i64 end
  *   or        u8 2 · u64 number: that search may end
- *   answer    u64 found, judged, bytes, batches not opened · u8 flags: 1 timed out, 2 skipped, 4 cut, 8 unreadable, 16 unindexed
+ *   answer    u64 found, judged, bytes, batches not opened · u8 flags: 1 timed out, 2 skipped, 4 cut, 8 unreadable, 16 unindexed, 32 decoded
  *             each target: i32 error · u8 held · i64 start, end, floor, low, at, high
  *             u32 hits, each: u32 target · i64 offset · i64 timestamp · f32 score · i32 value_from · i32 value_size · u32 headers ·
- *             texts: key, value, headers, rank
+ *             texts: key, value, headers, rank · with flag 32: text decoded (hit_decoded.c)
  *             the bars and the aggregations, if the search has them · with flag 8: u64 unreadable records · with flag 16: u64 unindexed records
+ *             with flag 32, which needs level 7 of the cluster: text note
  *
  * Release 0.1.0 matches and aggregates by other rules, and knows only question 1. So a search with conditions, an order or aggregations is
  * asked as 3, and refused as 1. After a refusal the asking node reads the records itself. */
@@ -19,7 +20,14 @@
 #include "query/parse.h"
 #include "query/query.h"
 
-enum { FLAG_TIMED_OUT = 1, FLAG_SKIPPED = 2, FLAG_CUT = 4, FLAG_UNREADABLE = 8, FLAG_UNINDEXED = 16 };
+enum {
+    FLAG_TIMED_OUT = 1,
+    FLAG_SKIPPED = 2,
+    FLAG_CUT = 4,
+    FLAG_UNREADABLE = 8,
+    FLAG_UNINDEXED = 16,
+    FLAG_DECODED = 32
+};
 
 static int64_t take_offset(cnk_reader *r) {
     const uint64_t offset = cnk_read_le64(r);
@@ -97,6 +105,7 @@ static void put_hit(const query_search *s, const search_hit *hit, cnk_writer *w)
     cnk_write_text(w, (cnk_text){(const char *)r->value, (size_t)r->value_len});
     cnk_write_text(w, (cnk_text){(const char *)r->headers, r->headers_len});
     cnk_write_text(w, hit->rank);
+    if (s->decoding.session.decode) cnk_write_text(w, hit->decoded);
 }
 
 void cnk_query_subquery_answer(const query_search *s, cnk_writer *w) {
@@ -104,7 +113,7 @@ void cnk_query_subquery_answer(const query_search *s, cnk_writer *w) {
     for (size_t i = 0; i < sizeof sums / sizeof sums[0]; i++) cnk_write_le64(w, sums[i]);
     cnk_write_u8(w, (s->timed_out ? FLAG_TIMED_OUT : 0) | (s->skipped ? FLAG_SKIPPED : 0) |
                         (s->page.cut ? FLAG_CUT : 0) | (s->unreadable ? FLAG_UNREADABLE : 0) |
-                        (s->unindexed ? FLAG_UNINDEXED : 0));
+                        (s->unindexed ? FLAG_UNINDEXED : 0) | (s->decoding.session.decode ? FLAG_DECODED : 0));
     for (const search_target *t = s->targets; t < s->targets + s->target_count; t++) {
         const int64_t offsets[] = {t->start, t->end, t->floor, t->low, t->at, t->high};
         cnk_write_le32(w, (uint32_t)t->error);
@@ -117,6 +126,7 @@ void cnk_query_subquery_answer(const query_search *s, cnk_writer *w) {
     if (s->aggs) cnk_aggs_write(s->aggs, w);
     if (s->unreadable) cnk_write_le64(w, s->unreadable);
     if (s->unindexed) cnk_write_le64(w, s->unindexed);
+    if (s->decoding.session.decode) cnk_write_text(w, cnk_text_of(s->decoding.note));
 }
 
 static void take_target(search_target *t, cnk_reader *r) {
@@ -127,7 +137,7 @@ static void take_target(search_target *t, cnk_reader *r) {
     t->afar = true;
 }
 
-static int take_hit(query_search *s, const search_share *share, cnk_reader *r) {
+static int take_hit(query_search *s, const search_share *share, uint8_t flags, cnk_reader *r) {
     const uint32_t target = cnk_read_le32(r);
     search_hit hit = {.record.offset = take_offset(r)};
     hit.record.timestamp = (int64_t)cnk_read_le64(r);
@@ -138,6 +148,7 @@ static int take_hit(query_search *s, const search_share *share, cnk_reader *r) {
     hit.record.header_count = (int32_t)cnk_read_le32(r);
     const cnk_text key = cnk_read_text(r), value = cnk_read_text(r), headers = cnk_read_text(r);
     hit.rank = cnk_read_text(r);
+    if (flags & FLAG_DECODED) hit.decoded = cnk_read_text(r);
     if (r->error || target >= share->count || !cnk_score_is_sound(hit.score) ||
         (s->page.order && !cnk_order_is_rank(s->page.order, hit.rank)))
         return CHRONIK_EPROTO;
@@ -151,6 +162,11 @@ static int take_hit(query_search *s, const search_share *share, cnk_reader *r) {
     return cnk_query_hits_offer_hit(&s->page, &hit);
 }
 
+static void take_note(query_search *s, cnk_text note) {
+    if (note.len > 0 && note.len < sizeof s->decoding.note && !s->decoding.note[0])
+        memcpy(s->decoding.note, note.p, note.len);
+}
+
 int cnk_query_subquery_take(query_search *s, const search_share *share, cnk_reader *r) {
     uint64_t *const sums[] = {&s->found, &s->judged, &s->afar.bytes, &s->unread};
     int rc = 0;
@@ -160,11 +176,12 @@ int cnk_query_subquery_take(query_search *s, const search_share *share, cnk_read
     s->skipped |= (flags & FLAG_SKIPPED) != 0;
     for (size_t i = 0; i < share->count; i++) take_target(share->targets[i], r);
     const uint32_t hits = cnk_read_le32(r);
-    for (uint32_t i = 0; i < hits && !rc; i++) rc = take_hit(s, share, r);
+    for (uint32_t i = 0; i < hits && !rc; i++) rc = take_hit(s, share, flags, r);
     if (flags & FLAG_CUT && hits > 0) cnk_query_hits_cut(&s->page, hits);
     if (!rc && s->bars.wanted) cnk_query_histogram_take(&s->bars, r);
     if (!rc && s->aggs) rc = cnk_aggs_take(s->aggs, r);
     if (flags & FLAG_UNREADABLE) s->unreadable += cnk_read_le64(r);
     if (flags & FLAG_UNINDEXED) s->unindexed += cnk_read_le64(r);
+    if (flags & FLAG_DECODED) take_note(s, cnk_read_text(r));
     return rc ? rc : r->error ? CHRONIK_EPROTO : 0;
 }

@@ -5,6 +5,7 @@
 #include "query/sample.h"
 
 #include "log/batch_reader.h"
+#include "query/decoding.h"
 #include "query/jobs.h"
 #include "query/query.h"
 
@@ -25,12 +26,24 @@ static void learn_batch(query_search *s) {
     const cnk_search_place place = {t->topic, t->partition};
     cnk_records records;
     cnk_record r;
+    cnk_decoder *decoder = &s->decoding.decoder;
+    int rc = 0;
+    s->sample.again = false;
+    cnk_query_decoder_begin(s, t, decoder);
     if (cnk_records_open(&s->sample.fetch.batches.batch, SEARCH_OPENED_BYTES, &records)) return;
-    while (!s->sample.job.error && !is_full(s) && cnk_records_next(&records, &r) == 1 && r.offset < s->sample.end) {
+    while (!rc && !is_full(s) && cnk_records_next(&records, &r) == 1 && r.offset < s->sample.end) {
         if (r.offset < s->sample.at) continue;
-        s->sample.job.error = cnk_scorer_learn(s->scorer, &s->matcher, &place, &r);
-        s->sample.bytes += (uint64_t)(r.value_len > 0 ? r.value_len : 0);
+        const cnk_record *decoded = &r;
+        decoder->work = 0;
+        rc = cnk_decoder_decode(decoder, &r, &decoded);
+        if (!rc) rc = cnk_scorer_learn(s->scorer, &s->matcher, &place, decoded);
+        if (rc)
+            s->sample.at = r.offset;
+        else
+            s->sample.bytes += decoder->work + (uint64_t)(r.value_len > 0 ? r.value_len : 0);
     }
+    s->sample.again = rc == CHRONIK_EAGAIN;
+    cnk_query_job_fail(&s->sample.job, rc, decoder);
     cnk_records_close(&records);
 }
 
@@ -38,8 +51,9 @@ static int64_t learn(chronik_job *job) {
     query_search *s = CNK_CONTAINER(job, query_search, sample.job.job);
     const uint64_t until = cnk_query_now_ns(s) + SEARCH_STEP_NS;
     while (!s->sample.job.error && !is_full(s) && !atomic_load(&s->stopped) &&
-           cnk_log_batch_reader_batch(&s->sample.fetch.batches) == 1) {
+           (s->sample.again || cnk_log_batch_reader_batch(&s->sample.fetch.batches) == 1)) {
         learn_batch(s);
+        if (s->sample.again) break;
         if (cnk_query_now_ns(s) >= until) return 0;
     }
     return CHRONIK_JOB_DONE;

@@ -8,11 +8,13 @@
 #include "base/mem.h"
 #include "indexer/lookup.h"
 #include "query/collect.h"
+#include "query/decoding.h"
 #include "query/fetch_hits.h"
 #include "query/jobs.h"
 #include "query/live.h"
 #include "query/sample.h"
 #include "query/schedule.h"
+#include "search/text.h"
 #include "tier/tier.h"
 
 enum {
@@ -32,8 +34,11 @@ static void phase_begin(query_search *s, void (*step)(query_search *s)) {
 static void finish(query_search *s) {
     if (!cnk_query_is_given_up(s) && cnk_query_fetch_hits(s)) return;
     cnk_query_bare_free(&s->bare);
-    for (size_t i = 0; i < s->target_count; i++)
-        if (!s->targets[i].error && s->targets[i].unconfirmed) s->targets[i].error = CHRONIK_ELEADERUNAVAILABLE;
+    for (size_t i = 0; i < s->target_count; i++) {
+        search_target *t = &s->targets[i];
+        if (!t->error && t->unconfirmed) t->error = CHRONIK_ELEADERUNAVAILABLE;
+        if (!t->error && t->lacks_schemas && !s->by_key) t->error = SEARCH_ENOSCHEMAS;
+    }
     s->walked(s);
 }
 
@@ -62,6 +67,8 @@ static void terms_make(query_search *s) {
                                .rows = s->aggs || s->bars.wanted || hits,
                                .aggs = s->aggs,
                                .order = hits ? s->page.order : NULL};
+    if (s->by_key && s->decoding.session.decode && !cnk_text_is_plain(s->request.key))
+        return; /* splits may have it decoded */
     if (s->service->indexer && s->service->indexer->parts.count > 0 && s->kind != SEARCH_TOPICS)
         (void)cnk_terms_of(s->query, &use, &s->terms); /* without memory for them all is scanned */
 }
@@ -185,6 +192,7 @@ static void prepare(query_search *s) {
     s->page.query = s->query;
     if (!s->error && s->page.wanted > 0 && (s->page.kind.scores || s->tracks_scores))
         s->error = cnk_scorer_new(s->query, &s->scorer);
+    if (!s->error) s->error = cnk_query_decoding_begin(s);
     terms_make(s);
     if (!s->parts || !s->bounds.parts || !s->open) s->error = CHRONIK_ENOMEM;
 }

@@ -9,6 +9,8 @@
  * Owner: shard 0's thread. task.h marks the members that a job has; no other member changes meanwhile. */
 #include "query/task.h"
 
+#include "decode/scan.h"
+#include "query/decoding.h"
 #include "query/hits.h"
 #include "query/jobs.h"
 
@@ -45,6 +47,7 @@ static void step_end(search_task *task) {
     if (task->from < task->target->floor) task->from = task->target->floor;
     if (task->at >= task->high) move_to(task, task->low);
     if (task->at >= task->high && task->lookup) pass_on(task);
+    cnk_query_decoding_note(s, task->target, &task->collector.decoder);
     task->matched = task->collector.counts.found > 0;
     task->page_bytes = task->collector.page.bytes;
     task->store = cnk_indexer_remote_bytes(task->lookup ? task->lookup->remote : NULL);
@@ -102,7 +105,9 @@ static int64_t ask_index(chronik_job *job) {
                                          .scorer = cnk_query_is_by_score(task->search) ? c->scorer : NULL,
                                          .bar = cnk_query_collector_bar(c, task->low),
                                          .taker = &taker};
+    task->lookup->schemas = task->search->decoding.wanted ? &c->decoder.schemas : NULL;
     cnk_indexer_lookup_step(task->lookup, question);
+    if (task->lookup->waits && !c->error) task->job.waits = &c->decoder;
     c->counts.unreadable += task->lookup->unreadable;
     task->job.error = c->error;
     return CHRONIK_JOB_DONE;
@@ -149,6 +154,7 @@ static bool open_batch(search_task *task) {
     }
     task->scan.skips = task->lookup ? cnk_indexer_lookup_skips : NULL;
     task->scan.arg = task->lookup;
+    cnk_decode_scan_attach(&task->scan, &c->decoder);
     task->scanning = true;
     task->bytes += b->len;
     if (b->max_timestamp < c->counts.oldest_ms) c->counts.oldest_ms = b->max_timestamp;
@@ -168,7 +174,12 @@ static int64_t scan(chronik_job *job) {
     const uint64_t until = cnk_query_now_ns(s) + SEARCH_STEP_NS;
     cnk_record record;
     while (!c->error && !atomic_load(&s->stopped) && (task->scanning || open_batch(task))) {
+        c->decoder.work = 0;
         const int rc = cnk_scan_next(&task->scan, &record);
+        if (rc == CHRONIK_EAGAIN) {
+            task->job.waits = &c->decoder;
+            return CHRONIK_JOB_DONE;
+        }
         if (rc == CNK_SCAN_FOUND) cnk_query_collect(c, &record);
         c->counts.unread += rc < 0;
         if (rc <= 0) close_batch(task);
@@ -261,6 +272,7 @@ void cnk_query_task_begin(search_task *task, query_search *s, search_target *t, 
     task->store = (index_remote_bytes){0};
     task->error = 0;
     move_to(task, offsets.to);
+    cnk_query_decoder_begin(s, t, &task->collector.decoder);
     cnk_query_collector_clear(&task->collector);
 }
 

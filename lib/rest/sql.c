@@ -53,6 +53,8 @@ static int put_rows(sql_call *c, cnk_sql *sql, chronik_error *err) {
     int rc = cnk_sql_step(sql, err);
     while (rc == 1 && cnk_executor_answer_row(&c->answer, cnk_sql_row(sql))) rc = cnk_sql_step(sql, err);
     if (rc < 0) return rc;
+    for (size_t i = 0; (warning = cnk_executor_warning(&c->x, i)); i++)
+        cnk_executor_answer_warning(&c->answer, warning);
     for (size_t i = 0; (warning = cnk_sql_warning(sql, i)); i++) cnk_executor_answer_warning(&c->answer, warning);
     return 0;
 }

@@ -21,7 +21,7 @@ typedef struct needles {
     search_needle at[CNK_SCAN_NEEDLES_MAX];
     size_t count;
     int worth; /* of the worst one */
-    bool never;
+    bool never, numerals;
 } needles;
 
 static int worth_of(const search_needle *n) {
@@ -106,11 +106,25 @@ static void add_number(needles *set, cnk_text term) {
     add(set, &n);
 }
 
+static bool has_only_numerals(cnk_text text) {
+    for (size_t i = 0; i < text.len; i++)
+        if (!strchr("0123456789+-.:eEtTzZ*?\\", text.p[i])) return false;
+    return true;
+}
+
+/* Whether a number or a time may meet it. A phrase stands in one value, so one other word rules that out. */
+static bool may_be_numeral(const search_leaf *leaf) {
+    size_t count = 0;
+    for (size_t i = 0; i < leaf->count; i++) count += has_only_numerals(leaf->texts[i]);
+    return leaf->number_count > 0 || (leaf->kind == LEAF_WORDS ? count == leaf->count : count > 0);
+}
+
 static bool leaf_needles(const search_leaf *leaf, needles *set) {
     search_needle n, best = {0};
     if (leaf->field.part != PART_ANY && leaf->field.part != PART_KEY && leaf->field.part != PART_VALUE &&
         leaf->field.part != PART_HEADER)
         return false;
+    set->numerals = leaf->kind != LEAF_IDS && may_be_numeral(leaf);
     for (size_t i = 0; i < leaf->number_count; i++) {
         if (leaf->open && !strpbrk(leaf->numbers[i].p, "123456789")) return false; /* 0* finds 5e-1 */
         add_number(set, leaf->numbers[i]);
@@ -148,6 +162,7 @@ static bool some_needles(const cnk_query *q, const search_node *node, needles *r
             continue;
         }
         for (size_t i = 0; i < set.count; i++) add(ret, &set.at[i]);
+        ret->numerals |= set.numerals;
         wanted--;
     }
     if (one) return ret->never || ret->count > 0;
@@ -167,6 +182,7 @@ void cnk_search_needles_make(cnk_query *q) {
     memcpy(q->needles, set.at, sizeof q->needles);
     q->needle_count = set.count;
     q->never = set.never;
+    q->numerals = set.numerals;
     for (size_t i = 0; i < set.count; i++) q->numeric_keys |= set.at[i].want[0] >= '0' && set.at[i].want[0] <= '9';
 }
 
@@ -213,21 +229,22 @@ static const uint8_t *first_of(const search_needle *n, const uint8_t *p, const u
     return NULL;
 }
 
-static const uint8_t *find(const search_needle *n, const uint8_t *p, const uint8_t *end) {
+/* It may read up to `limit`, which is the end or lies behind it. */
+static const uint8_t *find(const search_needle *n, const uint8_t *p, const uint8_t *end, const uint8_t *limit) {
     const block want_a = all_of(n->want[n->a]), mask_a = all_of(n->mask[n->a]);
     const block want_b = all_of(n->want[n->b]), mask_b = all_of(n->mask[n->b]);
-    while ((size_t)(end - p) >= ROUND + NEEDLE_BYTES_MAX) {
+    while ((size_t)(limit - p) >= ROUND + NEEDLE_BYTES_MAX) {
         block found[ROUND / BLOCK], any = {0};
         for (int i = 0; i < ROUND; i += BLOCK)
             any |= found[i / BLOCK] =
                 (block)((load(p + i + n->a) & mask_a) == want_a) & (block)((load(p + i + n->b) & mask_b) == want_b);
         for (int i = 0; n->number && i < ROUND; i += BLOCK) /* with a point between the two */
             any |= found[i / BLOCK] |= (block)(load(p + i) == want_a) & (block)(load(p + i + n->b + 1) == want_b);
-        const uint8_t *at = any_in(any) ? first_of(n, p, end, (const uint8_t *)found) : NULL;
+        const uint8_t *at = any_in(any) ? first_of(n, p, limit, (const uint8_t *)found) : NULL;
         if (at) return at;
         p += ROUND;
     }
-    for (; (size_t)(end - p) >= (n->number ? 1 : n->len); p++)
+    for (; end - p >= (n->number ? 1 : n->len); p++)
         if (is_at(n, p, end)) return p;
     return end;
 }
@@ -248,16 +265,23 @@ const uint8_t *cnk_search_needles_find(const cnk_query *q, const uint8_t *places
     if (q->needle_count == 0) return p;
     for (size_t i = 0; i <= q->needle_count; i++) {
         if (!places[i] || places[i] < p)
-            places[i] = i < q->needle_count ? find(&q->needles[i], p, end) : find_escape(p, end);
+            places[i] = i < q->needle_count ? find(&q->needles[i], p, end, end) : find_escape(p, end);
         if (places[i] < first) first = places[i];
     }
     return first;
 }
 
+bool cnk_search_needles_in(const cnk_query *q, const uint8_t *p, size_t len) {
+    const uint8_t *end = p + len;
+    for (size_t i = 0; i < q->needle_count; i++)
+        if (find(&q->needles[i], p, end, end + CNK_QUERY_PADDING_BYTES) < end) return true;
+    return !q->never && (q->needle_count == 0 || find_escape(p, end) < end);
+}
+
 size_t cnk_query_first(const cnk_query *q, const uint8_t *p, size_t len) {
     const uint8_t *const end = p + len, *first = end;
     for (size_t i = 0; i < q->needle_count; i++) {
-        const uint8_t *at = find(&q->needles[i], p, first);
+        const uint8_t *at = find(&q->needles[i], p, first, first);
         if (at < first) first = at;
     }
     return first < end ? (size_t)(first - p) : 0;

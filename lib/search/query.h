@@ -17,6 +17,8 @@ typedef enum search_part {           /* of a record */
                            PART_TIMESTAMP
 } search_part;
 
+enum { SEARCH_DECODED_PARTS = 1 << PART_ANY | 1 << PART_KEY | 1 << PART_VALUE }; /* that a schema may change */
+
 typedef enum search_reach { /* the fields that a condition looks at, beside the one that part and path name */
                             REACH_PATH,
                             REACH_SUFFIX,   /* all in key, headers and value whose path ends in this one */
@@ -106,6 +108,7 @@ struct cnk_query {
     size_t needle_count;
     bool never;        /* no record can match */
     bool numeric_keys; /* a key that is a binary number may match without a needle */
+    bool numerals;     /* a needle may be a piece of a number or a time */
     bool contains;     /* a leaf is LEAF_CONTAINS */
     cnk_text key;      /* .p not NULL: a match must also have exactly these bytes as its key */
     cnk_text reading;  /* cnk_query_reading */
@@ -211,5 +214,12 @@ void cnk_search_needles_make(cnk_query *query);
  * call where each is found next, so that nothing is looked through twice; all are NULL at first. */
 const uint8_t *cnk_search_needles_find(const cnk_query *query, const uint8_t *places[CNK_SCAN_NEEDLES_MAX + 1],
                                        const uint8_t *p, const uint8_t *end);
+bool cnk_search_needles_in(const cnk_query *query, const uint8_t *p, size_t len); /* CNK_QUERY_PADDING_BYTES follow */
+
+/* A key that is a binary number may match without a needle. */
+static inline bool cnk_search_key_may_match(const cnk_query *query, const cnk_record *r) {
+    return query->numeric_keys && (r->key_len == 4 || r->key_len == 8) &&
+           !cnk_text_is_plain((cnk_text){(const char *)r->key, (size_t)r->key_len});
+}
 
 #endif

@@ -13,8 +13,7 @@ int cnk_scan_open(cnk_scan *s, const cnk_query *query, cnk_matcher *matcher, con
 /* Of the record that was read last, which begins at `begin`. */
 static bool may_match(cnk_scan *s, const uint8_t *begin, const cnk_record *r) {
     if (!s->next || s->next < begin) s->next = cnk_search_needles_find(s->query, s->places, begin, s->records.end);
-    return s->next < s->records.p || (s->query->numeric_keys && (r->key_len == 4 || r->key_len == 8) &&
-                                      !cnk_text_is_plain((cnk_text){(const char *)r->key, (size_t)r->key_len}));
+    return s->next < s->records.p || cnk_search_key_may_match(s->query, r);
 }
 
 int cnk_scan_next(cnk_scan *s, cnk_record *ret) {
@@ -28,12 +27,24 @@ int cnk_scan_next(cnk_scan *s, cnk_record *ret) {
         if (ret->offset >= s->to) return CNK_SCAN_END;
         if (ret->offset < s->from || ret->timestamp < times.from_ms || ret->timestamp > times.to_ms) continue;
         if (s->skips && s->skips(s->arg, ret->offset)) continue;
+        const bool may = may_match(s, begin, ret);
+        if (s->judge) {
+            rc = s->judge(s, ret, may);
+            if (rc == CHRONIK_EAGAIN) cnk_scan_take_back(s, begin);
+            if (rc) return rc;
+            continue;
+        }
         s->unreadable += cnk_search_is_unreadable(ret);
-        if (!may_match(s, begin, ret)) continue;
+        if (!may) continue;
         rc = cnk_query_match(s->query, s->matcher, &s->place, ret);
         if (rc) return rc < 0 ? rc : CNK_SCAN_FOUND;
     }
     return CNK_SCAN_GOES_ON;
+}
+
+void cnk_scan_take_back(cnk_scan *s, const uint8_t *begin) {
+    s->records.p = begin;
+    s->records.done--;
 }
 
 void cnk_scan_close(cnk_scan *s) { cnk_records_close(&s->records); }

@@ -16,6 +16,7 @@
 #define CNK_QUERY_BYTES_MAX (8u << 20)   /* of a query's memory */
 #define CNK_SCAN_NEEDLES_MAX 16          /* byte sequences that are looked for at a time */
 #define CNK_SCAN_STEP_BYTES (256u << 10) /* looked at by one cnk_scan_next, beside the record that it is at */
+#define CNK_QUERY_PADDING_BYTES 96       /* zeros behind a short text, so that needles are looked for in whole blocks */
 
 typedef struct cnk_query cnk_query;
 
@@ -147,6 +148,10 @@ typedef struct cnk_scan {
     int64_t from, to;                               /* offsets; `to` is not looked at any more */
     bool (*skips)(const void *arg, int64_t offset); /* may be set after the open: offsets that are not looked at */
     const void *arg;
+    /* May be set after the open, and then counts and matches each record. `may_match`: by its stored bytes. Returns 0, or the
+     * result of cnk_scan_next. After EAGAIN the next call takes the same record. */
+    int (*judge)(struct cnk_scan *scan, const cnk_record *record, bool may_match);
+    void *decoder;
     uint64_t unreadable; /* binary values among these offsets and within the query's times, so far */
     cnk_records records;
     const uint8_t *next;                             /* the first of `places` */
@@ -158,6 +163,7 @@ int cnk_scan_open(cnk_scan *scan, const cnk_query *query, cnk_matcher *matcher, 
                   const cnk_batch *batch, int64_t from, int64_t to, uint64_t decompressed_bytes_max);
 /* FOUND: *ret_record matches; GOES_ON: to be called again, when there is time; END; ECORRUPTMESSAGE, ENOMEM. */
 int cnk_scan_next(cnk_scan *scan, cnk_record *ret_record);
+void cnk_scan_take_back(cnk_scan *scan, const uint8_t *begin); /* the last record, which begins there, comes again */
 void cnk_scan_close(cnk_scan *scan);
 
 #endif

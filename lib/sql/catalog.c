@@ -140,7 +140,7 @@ static void show_members(sql_catalog *c, sql_table *t, cnk_text valid) {
 }
 
 static void read_sample(sql_catalog *c, sql_table *t) {
-    static const uint16_t value = SQL_VALUE;
+    static const uint16_t value = SQL_DECODED_VALUE;
     /* Readers get a table of their own, since `t` grows while they run. */
     sql_column columns[SQL_FIRST_FIELD] = {0};
     sql_table plain = {.about = {.topic = t->about.topic}, .columns = columns, .column_count = SQL_FIRST_FIELD};
@@ -173,8 +173,9 @@ static bool find_fields(sql_catalog *c, sql_table *t) {
 }
 
 sql_table *cnk_sql_catalog_add(sql_catalog *c, const char *name, const char *topic, cnk_sql_kind kind) {
-    static const char *const names[SQL_FIRST_FIELD] = {"_topic", "_partition", "_offset",      "_timestamp", "_key",
-                                                       "_value", "_headers",   "window_start", "window_end"};
+    static const char *const names[SQL_FIRST_FIELD] = {"_topic",         "_partition",   "_offset",   "_timestamp",
+                                                       "_key",           "_value",       "_headers",  "_decoded_key",
+                                                       "_decoded_value", "window_start", "window_end"};
     sql_budget *b = c->budget;
     if (c->count == CNK_SQL_TABLES_MAX)
         cnk_sql_fail(b, CHRONIK_EINVAL, "a query may read %d tables at most", CNK_SQL_TABLES_MAX);
@@ -190,7 +191,7 @@ sql_table *cnk_sql_catalog_add(sql_catalog *c, const char *name, const char *top
     t->column_count = SQL_FIRST_FIELD;
     for (size_t i = 0; i < SQL_FIRST_FIELD; i++) {
         t->columns[i].name = i < SQL_WINDOW_START || cnk_sql_has_windows(t) ? names[i] : NULL;
-        t->columns[i].hidden = i == SQL_TOPIC || i == SQL_HEADERS;
+        t->columns[i].hidden = i == SQL_TOPIC || (i >= SQL_HEADERS && i <= SQL_DECODED_VALUE);
     }
     return find_fields(c, t) ? t : NULL;
 }
@@ -198,7 +199,7 @@ sql_table *cnk_sql_catalog_add(sql_catalog *c, const char *name, const char *top
 const char *cnk_sql_catalog_type(const sql_table *t, size_t column) {
     if (column == SQL_HEADERS) return "json";
     if (column < SQL_FIRST_FIELD)
-        return column == SQL_TOPIC || column == SQL_KEY || column == SQL_VALUE ? "text" : "integer";
+        return column == SQL_TOPIC || (column >= SQL_KEY && column <= SQL_DECODED_VALUE) ? "text" : "integer";
     switch (t->columns[column].sampled & ~(1 << CNK_SQL_NULL)) {
     case 1 << CNK_SQL_INTEGER: return "integer";
     case 1 << CNK_SQL_INTEGER | 1 << CNK_SQL_REAL:

@@ -52,7 +52,7 @@ static bool search_for(const sql_table *t, const sql_condition *c, cnk_condition
                                                    : CNK_KEY_IS,
                            path, text};
     if (c->accepts != SQL_EQUAL) return c->accepts == SQL_MATCH;
-    if (c->column == SQL_KEY) return c->is_literal || !cnk_sql_reads_as_number(text);
+    if (c->column == SQL_KEY || c->column == SQL_DECODED_KEY) return c->is_literal || !cnk_sql_reads_as_number(text);
     return is_searchable(path) && !cnk_sql_reads_as_number(text) && text.p[0] != '{' && text.p[0] != '[';
 }
 

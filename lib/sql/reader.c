@@ -71,7 +71,7 @@ static int read_fields(cnk_sql_reader *r, const cnk_record *record) {
 }
 
 /* 1; 0: the table has no row for the record; ENOMEM. */
-static int read_row(cnk_sql_reader *r, int32_t partition, const cnk_record *record) {
+static int read_row(cnk_sql_reader *r, int32_t partition, const cnk_record *record, const cnk_record *decoded) {
     const sql_table *t = r->scan->table;
     cnk_sql_value *row = r->row;
     row[SQL_PARTITION].integer = partition;
@@ -79,8 +79,12 @@ static int read_row(cnk_sql_reader *r, int32_t partition, const cnk_record *reco
     row[SQL_TIMESTAMP].integer = record->timestamp;
     if (r->wants[SQL_KEY]) row[SQL_KEY] = cnk_sql_value_of_bytes(record->key, (size_t)record->key_len);
     if (r->wants[SQL_VALUE]) row[SQL_VALUE] = cnk_sql_value_of_bytes(record->value, (size_t)record->value_len);
+    if (r->wants[SQL_DECODED_KEY])
+        row[SQL_DECODED_KEY] = cnk_sql_value_of_bytes(decoded->key, (size_t)decoded->key_len);
+    if (r->wants[SQL_DECODED_VALUE])
+        row[SQL_DECODED_VALUE] = cnk_sql_value_of_bytes(decoded->value, (size_t)decoded->value_len);
     if (r->wants[SQL_HEADERS] && read_headers(r, record) < 0) return CHRONIK_ENOMEM;
-    if (r->fields.first && read_fields(r, record) < 0) return CHRONIK_ENOMEM;
+    if (r->fields.first && read_fields(r, decoded) < 0) return CHRONIK_ENOMEM;
     if (t->about.kind == CNK_SQL_TOPIC) return 1;
     if (t->about.kind == CNK_SQL_LATEST) {
         row[SQL_MARK].integer = !record->value;
@@ -101,10 +105,10 @@ static bool may_pass(const sql_condition *filter, const cnk_sql_value *v) {
     return filter->accepts != SQL_EQUAL && v->type == CNK_SQL_TEXT && cnk_sql_reads_as_number(v->text);
 }
 
-int cnk_sql_reader_add(cnk_sql_reader *r, int32_t partition, const cnk_record *record) {
+int cnk_sql_reader_add(cnk_sql_reader *r, int32_t partition, const cnk_record *record, const cnk_record *decoded) {
     const sql_scan *scan = r->scan;
     if (record->timestamp < scan->about.timestamp_min || record->timestamp > scan->about.timestamp_max) return 0;
-    const int rc = read_row(r, partition, record);
+    const int rc = read_row(r, partition, record, decoded);
     if (rc <= 0) return rc;
     for (size_t i = 0; i < scan->filter_count; i++)
         if (!may_pass(&scan->filters[i], &r->row[scan->filters[i].column])) return 0;
@@ -115,6 +119,16 @@ int cnk_sql_reader_add(cnk_sql_reader *r, int32_t partition, const cnk_record *r
     }
     r->piece.row_count++;
     return 0;
+}
+
+unsigned cnk_sql_reader_decodes(const cnk_sql_reader *r) {
+    return (r->wants[SQL_DECODED_KEY] ? 1u : 0) | (r->wants[SQL_DECODED_VALUE] || r->fields.first ? 2u : 0);
+}
+
+bool cnk_sql_reader_wants(const cnk_sql_reader *r, cnk_text name) {
+    for (const sql_field *f = r->fields.first; f; f = f->next)
+        if (cnk_text_equal(f->path, name)) return true;
+    return r->wants[SQL_DECODED_VALUE];
 }
 
 size_t cnk_sql_reader_bytes(const cnk_sql_reader *r) { return r->piece.rows.len; }
@@ -169,11 +183,11 @@ int cnk_sql_probe_new(const cnk_sql_table *table, cnk_sql_probe **ret_probe) {
     return 0;
 }
 
-int cnk_sql_probe_read(cnk_sql_probe *probe, int32_t partition, const cnk_record *record, int64_t *ret_ms,
-                       cnk_text *ret_key) {
+int cnk_sql_probe_read(cnk_sql_probe *probe, int32_t partition, const cnk_record *record, const cnk_record *decoded,
+                       int64_t *ret_ms, cnk_text *ret_key) {
     const sql_columns keys = probe->scan.columns;
     cnk_sql_value *row = probe->reader->row;
-    const int rc = read_row(probe->reader, partition, record);
+    const int rc = read_row(probe->reader, partition, record, decoded);
     if (rc <= 0) return rc;
     for (size_t i = 0; i < keys.count; i++) row[keys.at[i]] = cnk_sql_value_canonical(row[keys.at[i]]);
     probe->key.len = 0;
@@ -182,6 +196,8 @@ int cnk_sql_probe_read(cnk_sql_probe *probe, int32_t partition, const cnk_record
     *ret_key = (cnk_text){keys.count ? (const char *)probe->key.p : "", probe->key.len};
     return 1;
 }
+
+unsigned cnk_sql_probe_decodes(const cnk_sql_probe *probe) { return cnk_sql_reader_decodes(probe->reader); }
 
 void cnk_sql_probe_free(cnk_sql_probe *probe) {
     if (!probe) return;

@@ -65,8 +65,11 @@ typedef struct cnk_sql_reader cnk_sql_reader; /* makes pieces; one thread at a t
 
 /* `scan` is the pointer that host.open got; it is borrowed. ENOMEM. */
 int cnk_sql_reader_new(const cnk_sql_scan *scan, cnk_sql_reader **ret_reader);
-int cnk_sql_reader_add(cnk_sql_reader *reader, int32_t partition, const cnk_record *record); /* ENOMEM */
-size_t cnk_sql_reader_bytes(const cnk_sql_reader *reader);                                   /* since the last piece */
+/* `decoded` is the record with JSON for Avro and Protobuf, or the record itself. ENOMEM. */
+int cnk_sql_reader_add(cnk_sql_reader *reader, int32_t partition, const cnk_record *record, const cnk_record *decoded);
+unsigned cnk_sql_reader_decodes(const cnk_sql_reader *reader); /* of `decoded` it reads 1: the key, 2: the value */
+bool cnk_sql_reader_wants(const cnk_sql_reader *reader, cnk_text name); /* this top-level field of the decoded value */
+size_t cnk_sql_reader_bytes(const cnk_sql_reader *reader);              /* since the last piece */
 int cnk_sql_reader_take(cnk_sql_reader *reader, cnk_sql_piece **ret_piece); /* it may have no rows. ENOMEM */
 void cnk_sql_reader_free(cnk_sql_reader *reader); /* NULL-safe; also after the scan has ended */
 size_t cnk_sql_piece_bytes(const cnk_sql_piece *piece);
@@ -152,9 +155,10 @@ typedef struct cnk_sql_probe cnk_sql_probe;
 int cnk_sql_probe_new(const cnk_sql_table *table, cnk_sql_probe **ret_probe); /* ENOMEM */
 /* 1; 0: it has no time; ENOMEM. Equal keys have equal bytes, which live until the next call.
  * A session ends at its last time plus the gap; a record at that end or later begins another. */
-int cnk_sql_probe_read(cnk_sql_probe *probe, int32_t partition, const cnk_record *record, int64_t *ret_ms,
-                       cnk_text *ret_key);
-void cnk_sql_probe_free(cnk_sql_probe *probe); /* NULL-safe */
+int cnk_sql_probe_read(cnk_sql_probe *probe, int32_t partition, const cnk_record *record, const cnk_record *decoded,
+                       int64_t *ret_ms, cnk_text *ret_key);
+unsigned cnk_sql_probe_decodes(const cnk_sql_probe *probe); /* as of a reader */
+void cnk_sql_probe_free(cnk_sql_probe *probe);              /* NULL-safe */
 
 typedef enum cnk_sql_verb {
     CNK_SQL_SELECT, /* or any other text: cnk_sql_prepare judges it */

@@ -14,6 +14,8 @@ enum { /* places in a row */
        SQL_KEY,
        SQL_VALUE,
        SQL_HEADERS,
+       SQL_DECODED_KEY,
+       SQL_DECODED_VALUE,
        SQL_WINDOW_START, /* in a table without windows, these two have no name */
        SQL_WINDOW_END,
        SQL_MARK, /* has no name. For windows: the time in ms. For latest(): 1 in a tombstone */

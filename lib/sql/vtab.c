@@ -111,7 +111,7 @@ static uint8_t accepted_by(int op, uint16_t column) {
     case SQLITE_INDEX_CONSTRAINT_LE: return SQL_LESS | SQL_EQUAL;
     case SQLITE_INDEX_CONSTRAINT_GT: return SQL_GREATER;
     case SQLITE_INDEX_CONSTRAINT_GE: return SQL_GREATER | SQL_EQUAL;
-    case SQLITE_INDEX_CONSTRAINT_MATCH: return column == SQL_VALUE ? SQL_MATCH : 0;
+    case SQLITE_INDEX_CONSTRAINT_MATCH: return column == SQL_VALUE || column == SQL_DECODED_VALUE ? SQL_MATCH : 0;
     default: return 0;
     }
 }
@@ -147,7 +147,7 @@ static bool should_group(const vtab *v, sqlite3_index_info *info) {
         if (info->aConstraint[i].op >= SQLITE_INDEX_CONSTRAINT_MATCH &&
             info->aConstraint[i].op <= SQLITE_INDEX_CONSTRAINT_GLOB)
             return false;
-    return !(info->colUsed & (1 << SQL_VALUE | 1 << SQL_HEADERS));
+    return !(info->colUsed & (1 << SQL_VALUE | 1 << SQL_DECODED_VALUE | 1 << SQL_HEADERS));
 }
 
 static void plan_columns(const vtab *v, sqlite3_index_info *info, sql_loop *l, uint16_t *columns) {

@@ -39,6 +39,7 @@ static void forget(view_runner *r) {
         r->probes[i] = NULL;
     }
     cnk_view_task_release(&r->task);
+    cnk_view_statement_decoding_end(r);
     cnk_view_state_free(&r->state);
     cnk_writer_free(&r->batch);
     cnk_arena_free(&r->definition.arena);
@@ -156,8 +157,15 @@ static void on_run(view_task *t) {
 }
 
 static void on_probed(view_task *t) {
+    view_runner *r = cnk_view_runner_of(t);
     cnk_view_task_release(t);
-    if (!has_failed(cnk_view_runner_of(t), t->err.code)) proceed(t);
+    if (has_failed(r, t->err.code)) return;
+    if (t->decoder.schemas.unavailable)
+        (void)is_held_up(r, cnk_error(&t->err, CHRONIK_ELEADERUNAVAILABLE, 0, "%s", t->decoder.schemas.note));
+    else if (r->needs_schema)
+        cnk_view_task_schema(t, proceed);
+    else
+        proceed(t);
 }
 
 static void on_fetched(view_task *t) {
@@ -242,6 +250,7 @@ static void on_inspected(view_task *t) {
 static void begin_round(view_task *t) {
     view_runner *r = cnk_view_runner_of(t);
     const cnk_meta_topic *topic = topic_of(r);
+    cnk_view_statement_decoding_end(r);
     r->changed = false;
     r->run[0] = 0;
     if (!topic || cnk_meta_topic_config(topic, CNK_VIEW_PAUSED)) {

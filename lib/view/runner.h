@@ -39,6 +39,10 @@ typedef struct view_runner {
     cnk_writer checkpoint;
     cnk_sql_probe *probes[CNK_SQL_TABLES_MAX];
     view_input *reading;
+    cnk_decode_session session; /* of the probes in this round */
+    char *value_schema;         /* of the table that the task's decoder reads */
+    uint32_t decoded_table;
+    bool needs_schema; /* the probe has ended early for one */
     const cnk_sql *sql;
     int64_t span; /* of cnk_view_round_choose */
     cnk_writer batch;

@@ -103,11 +103,21 @@ static int inspect(cnk_execution *x, chronik_error *err) {
 
 void cnk_view_statement_inspect(view_runner *r, view_step *next) { execute(r, inspect, next); }
 
+/* EAGAIN: the next probe begins with this record. */
 static int probe_record(view_task *t, const cnk_record *record) {
     view_runner *r = cnk_view_runner_of(t);
     int64_t ms = 0;
     cnk_text key = {0};
-    const int timed = cnk_sql_probe_read(r->probes[r->reading->table], r->reading->partition, record, &ms, &key);
+    const cnk_record *decoded = record;
+    const bool turn_over = t->decoder.work > CNK_DECODE_JOB_WORK;
+    const int rc = turn_over ? 0 : cnk_decoder_decode(&t->decoder, record, &decoded);
+    r->needs_schema = rc == CHRONIK_EAGAIN;
+    if (turn_over || r->needs_schema || t->decoder.schemas.unavailable) {
+        cnk_view_round_advance(&r->state, r->reading, record->offset);
+        return CHRONIK_EAGAIN;
+    }
+    const int timed =
+        rc ? rc : cnk_sql_probe_read(r->probes[r->reading->table], r->reading->partition, record, decoded, &ms, &key);
     return timed < 0 ? timed
                      : cnk_view_round_record(&r->state, r->reading, record->offset, timed ? ms : VIEW_NEVER, key);
 }
@@ -117,7 +127,7 @@ static int probe(view_task *t) {
     const int rc = cnk_view_task_records(t, r->reading->end, probe_record);
     if (rc == 0) cnk_view_round_advance(&r->state, r->reading, t->fetch.next);
     if (rc == 0) (void)cnk_view_round_is_due(&r->state); /* so the shard need not search for the next window */
-    if (rc != CHRONIK_ETOOLARGE) return rc;
+    if (rc != CHRONIK_ETOOLARGE) return rc == CHRONIK_EAGAIN ? 0 : rc;
     snprintf(r->run, sizeof r->run, "the open windows after row %lld", (long long)r->state.output_end);
     if (strcmp(r->run, r->skip) != 0)
         return cnk_error(&t->err, CHRONIK_EINVAL, 0,
@@ -127,7 +137,36 @@ static int probe(view_task *t) {
     return 0;
 }
 
-void cnk_view_statement_probe(view_runner *r, view_step *next) { cnk_view_task_compute(&r->task, probe, next); }
+void cnk_view_statement_decoding_end(view_runner *r) {
+    cnk_decoder_free(&r->task.decoder);
+    cnk_decode_session_end(&r->session);
+    cnk_free(r->value_schema);
+    r->value_schema = NULL;
+}
+
+static int decoding_begin(view_runner *r, uint32_t table) {
+    if (r->task.decoder.schemas.topic && r->decoded_table == table) return 0;
+    const view_table *source = &r->definition.tables[table];
+    const cnk_meta_topic *topic = cnk_meta_topic_by_id(cnk_shard_image(r->task.shard), &source->id);
+    const char *option = topic ? cnk_meta_topic_config(topic, CNK_DECODE_OPTION) : NULL;
+    cnk_view_statement_decoding_end(r);
+    if (option && !(r->value_schema = cnk_strdup(option))) return CHRONIK_ENOMEM;
+    r->decoded_table = table;
+    cnk_decode_session_begin(&r->session, r->task.rt->decode, true);
+    cnk_decoder_begin(&r->task.decoder, &r->session, source->topic, r->value_schema,
+                      cnk_sql_probe_decodes(r->probes[table]));
+    return 0;
+}
+
+void cnk_view_statement_probe(view_runner *r, view_step *next) {
+    const int rc = decoding_begin(r, r->reading->table);
+    r->task.decoder.work = 0;
+    r->needs_schema = false;
+    if (rc)
+        cnk_view_task_continue(&r->task, rc, next);
+    else
+        cnk_view_task_compute(&r->task, probe, next);
+}
 
 /* ---- runs ----------------------------------------------------------------------------------------------------------- */
 

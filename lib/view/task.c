@@ -164,6 +164,14 @@ void cnk_view_task_fetch(view_task *t, const cnk_query_bound *b, int64_t offset,
     cnk_query_fetch_begin(t->shard, &t->fetch);
 }
 
+static void on_schema(void *t) { end(t, 0, NULL); }
+static void cancel_schema(view_task *t) { cnk_decode_lookup_cancel(&t->decoder.schemas.lookup); }
+
+void cnk_view_task_schema(view_task *t, view_step *next) {
+    begin(t, cancel_schema, next);
+    cnk_decode_schemas_wait(&t->decoder.schemas, on_schema, t);
+}
+
 int cnk_view_task_records(view_task *t, int64_t end_offset, int (*each)(view_task *task, const cnk_record *record)) {
     int rc;
     while ((rc = cnk_log_batch_reader_batch(&t->fetch.batches)) > 0) {

@@ -6,6 +6,7 @@
 #ifndef CNK_VIEW_TASK_H
 #define CNK_VIEW_TASK_H
 
+#include "decode/decoder.h"
 #include "executor/executor.h"
 #include "query/bounds.h"
 #include "query/fetch.h"
@@ -24,6 +25,7 @@ struct view_task {
     cnk_query_fetch fetch;
     cnk_execution execution;
     cnk_group_call group;
+    cnk_decoder decoder;
     /* task.c's */
     const chronik_loop *loop;
     chronik_timer *timer;
@@ -60,6 +62,7 @@ void cnk_view_task_execute(view_task *task, cnk_executor *executor, view_step *n
 void cnk_view_task_bounds(view_task *task, view_step *next);                                /* fill `bounds` first */
 /* The data stays until the next fetch, or until cnk_view_task_release. */
 void cnk_view_task_fetch(view_task *task, const cnk_query_bound *bound, int64_t offset, view_step *next);
+void cnk_view_task_schema(view_task *task, view_step *next); /* after the decoder's EAGAIN */
 /* Calls `each` for the fetched records below `end_offset`, until it fails. Any one thread. */
 int cnk_view_task_records(view_task *task, int64_t end_offset, int (*each)(view_task *task, const cnk_record *record));
 void cnk_view_task_group(view_task *task, const cnk_group_request *request,

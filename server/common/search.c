@@ -147,10 +147,11 @@ static void put_time(const char *ms_text) {
     printf("%s.%03dZ", text, (int)(ms % 1000));
 }
 
-/* The bytes of the member NAME, or of NAME_base64, to be freed. NULL: there are none. */
-static char *bytes_of(const char *source, const char *name, size_t *ret_len) {
+/* The decoded text, or the bytes of the member NAME or NAME_base64, to be freed. NULL: there are none. */
+static char *bytes_of(const char *source, const char *decoded, const char *name, size_t *ret_len) {
     char coded[24];
-    char *text = text_from_json(cnk_json_view_member(source, name), ret_len);
+    char *text = text_from_json(cnk_json_view_member(cnk_json_view_member(decoded, name), "text"), ret_len);
+    if (!text) text = text_from_json(cnk_json_view_member(source, name), ret_len);
     if (text) return text;
     snprintf(coded, sizeof coded, "%s_base64", name);
     text = text_from_json(cnk_json_view_member(source, coded), ret_len);
@@ -170,14 +171,15 @@ static void put_hit(const searching *s, const char *hit) {
         putchar('\n');
         return;
     }
-    char *value = bytes_of(source, "value", &len);
+    const char *decoded = s->options->value ? NULL : cnk_json_view_member(hit, "_decoded");
+    char *value = bytes_of(source, decoded, "value", &len);
     if (s->options->value) {
         if (value && s->terminal)
             text_put_shown(stdout, value, len, true);
         else if (value)
             fwrite(value, 1, len, stdout);
     } else {
-        char *key = bytes_of(source, "key", &key_len);
+        char *key = bytes_of(source, decoded, "key", &key_len);
         const char *topic = cnk_json_view_member(source, "topic");
         put_time(cnk_json_view_member(source, "timestamp"));
         printf(" %.*s/%ld/%lld ", topic ? (int)(cnk_json_view_end(topic) - topic) - 2 : 0, topic ? topic + 1 : "",
@@ -338,7 +340,9 @@ static int backwards(searching *s) {
     if (s->found == 0 && s->unreadable > 0)
         fprintf(stderr, "Binary records: %" PRIu64 ". Only the texts in them were searched.\n", s->unreadable);
     if (s->partial)
-        program_fail("some records were not searched: their node does not answer, or they are damaged", NULL);
+        program_fail(
+            "some records were not searched: their node or the schema registry does not answer, or they are damaged",
+            NULL);
     return s->partial ? FAILED : s->found ? FOUND : NOT_FOUND;
 }
 

@@ -60,6 +60,7 @@ const ctl_option_row ctl_option_rows[CTL_OPTIONS] = {
     [CTL_FORMAT] = {'F', "format", "TEXT",
                     "The format of each record: %t topic, %p partition, %o offset, %T time, %k key, %v or %s value, %h "
                     "headers, \\n, \\t."},
+    [CTL_DECODE] = {0, "decode", NULL, "Print Avro and Protobuf as JSON. The node decodes them, over its HTTP port."},
     [CTL_TRANSACTIONAL_ID] = {0, "transactional-id", "NAME", "The ACL applies to this transactional id."},
     [CTL_CLUSTER] = {0, "cluster", NULL, "The ACL applies to the cluster."},
     [CTL_HOST] = {0, "host", "ADDRESS", "The ACL applies only to clients at this address."},
@@ -99,7 +100,7 @@ const ctl_command ctl_commands[] = {
     {"produce", NULL, "TOPIC [VALUE…]", 1, -1, O(KEY) | O(KEY_SEPARATOR) | O(HEADER) | O(PARTITION) | O(COMPRESSION),
      ctl_produce, "Write records: the values, or each line of standard input.", false},
     {"consume", NULL, "TOPIC…", 1, -1,
-     O(FROM) | O(FOLLOW) | O(COUNT) | O(GROUP) | O(SHARE) | O(PARTITION) | O(LONG) | O(FORMAT), ctl_consume,
+     O(FROM) | O(FOLLOW) | O(COUNT) | O(GROUP) | O(SHARE) | O(PARTITION) | O(LONG) | O(FORMAT) | O(DECODE), ctl_consume,
      "Print the records up to the current end.", false},
     {"config", "get", "[TOPIC] [OPTION…]", 0, -1, O(BROKER) | O(GROUP) | O(ALL), ctl_config_get,
      "The options that are set.", false},

@@ -38,6 +38,7 @@ typedef enum ctl_option { /* places in the table of options */
                           CTL_COUNT,
                           CTL_LONG,
                           CTL_FORMAT,
+                          CTL_DECODE,
                           CTL_TRANSACTIONAL_ID,
                           CTL_CLUSTER,
                           CTL_HOST,

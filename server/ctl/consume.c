@@ -16,6 +16,7 @@
 #include "admin.h"
 #include "client.h"
 #include "consume_share.h"
+#include "decode.h"
 #include "options.h"
 #include "print.h"
 #include "records.h"
@@ -32,6 +33,7 @@ typedef struct consuming {
     rd_kafka_t *rk;
     const char *format, *group;   /* NULL: values alone; no group */
     bool terminal, follow, waits; /* waits: for the group to share the partitions out */
+    bool decodes;
     part *parts;
     int part_count;
     int64_t printed, total, committed_ms;
@@ -68,7 +70,7 @@ static void put_headers(const consuming *s, const rd_kafka_message_t *m) {
     }
 }
 
-static void put_formatted(const consuming *s, const rd_kafka_message_t *m) {
+static void put_formatted(const consuming *s, const rd_kafka_message_t *m, cnk_text key, cnk_text value) {
     rd_kafka_timestamp_type_t type;
     for (const char *p = s->format; *p; p++) {
         if ((*p != '%' && *p != '\\') || !p[1]) {
@@ -85,9 +87,9 @@ static void put_formatted(const consuming *s, const rd_kafka_message_t *m) {
         case 'p': printf("%" PRId32, m->partition); break;
         case 'o': printf("%" PRId64, m->offset); break;
         case 'T': put_time(rd_kafka_message_timestamp(m, &type)); break;
-        case 'k': put_raw(s, m->key, m->key_len); break;
+        case 'k': put_raw(s, key.p, key.len); break;
         case 's': /* as in kcat */
-        case 'v': put_raw(s, m->payload, m->len); break;
+        case 'v': put_raw(s, value.p, value.len); break;
         case 'h': put_headers(s, m); break;
         default: putchar(*p); break;
         }
@@ -107,7 +109,7 @@ static void put_json_header(const char *name, const char *value, size_t len) {
     ctl_json_close();
 }
 
-static void put_json(const rd_kafka_message_t *m) {
+static void put_json(const rd_kafka_message_t *m, ctl_decoded decoded) {
     rd_kafka_timestamp_type_t type;
     rd_kafka_headers_t *headers;
     const char *name;
@@ -120,6 +122,8 @@ static void put_json(const rd_kafka_message_t *m) {
     ctl_json_number("timestamp", rd_kafka_message_timestamp(m, &type));
     ctl_json_bytes("key", m->key, m->key_len);
     ctl_json_bytes("value", m->payload, m->len);
+    if (decoded.key.p) ctl_json_bytes("decoded_key", decoded.key.p, decoded.key.len);
+    if (decoded.value.p) ctl_json_bytes("decoded_value", decoded.value.p, decoded.value.len);
     ctl_json_open("headers", '[');
     if (!rd_kafka_message_headers(m, &headers))
         for (size_t i = 0; !rd_kafka_header_get_all(headers, i, &name, &value, &len); i++)
@@ -130,12 +134,15 @@ static void put_json(const rd_kafka_message_t *m) {
 
 static void print_record(void *arg, const rd_kafka_message_t *m) {
     const consuming *s = arg;
+    const ctl_decoded decoded = s->decodes ? ctl_decode(s->c, m) : (ctl_decoded){0};
+    const cnk_text key = decoded.key.p ? decoded.key : (cnk_text){m->key, m->key_len};
+    const cnk_text value = decoded.value.p ? decoded.value : (cnk_text){m->payload, m->len};
     if (ctl_json) {
-        put_json(m);
+        put_json(m, decoded);
     } else if (s->format) {
-        put_formatted(s, m);
+        put_formatted(s, m, key, value);
     } else {
-        put_raw(s, m->payload, m->len);
+        put_raw(s, value.p, value.len);
         putchar('\n');
     }
 }
@@ -315,6 +322,7 @@ int ctl_consume(const ctl *c) {
                    .group = ctl_value(c, CTL_GROUP),
                    .terminal = isatty(STDOUT_FILENO),
                    .follow = ctl_value(c, CTL_FOLLOW) != NULL,
+                   .decodes = ctl_value(c, CTL_DECODE) != NULL,
                    .committed_ms = ctl_now_ms()};
     if (s.group && ctl_value(c, CTL_PARTITION))
         ctl_die(CTL_USAGE, "a group assigns the partitions itself; leave --partition out");

@@ -66,6 +66,11 @@ static chronik_config *load(const ctl *c, char **argv, int *argc) {
     return config;
 }
 
+chronik_config *ctl_node_config(const ctl *c) {
+    char *argv[] = {ctl_text("chronik-ctl"), NULL};
+    return load(c, argv, &(int){1});
+}
+
 static char **words_of(const ctl *c, const char *command, int *ret_count) {
     char **argv = ctl_alloc((size_t)c->count + 4, sizeof *argv);
     *ret_count = 0;

@@ -14,7 +14,7 @@ static void respond(query_search *s, const cnk_record *record) {
     s->targets = cnk_calloc(1, sizeof *s->targets);
     s->targets[s->target_count++] = (search_target){.topic = cnk_text_of("t"), .has_documents = true};
     s->page.query = s->query;
-    CNK_ASSERT(cnk_query_hits_offer(&s->page, s->targets, record, (cnk_text){NULL, 0}, 0) == 0);
+    CNK_ASSERT(cnk_query_hits_offer(&s->page, s->targets, record, &s->decoding.decoder, (cnk_text){NULL, 0}, 0) == 0);
     cnk_query_answer(s);
     CNK_ASSERT(s->answer.error == 0 && cnk_query_is_utf8(s->answer.data, s->answer.len));
     cnk_json_open(&json, s->answer.data, s->answer.len);

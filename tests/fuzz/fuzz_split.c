@@ -26,7 +26,8 @@ static int read_split(void *arg, uint64_t pos, void *to, size_t len) {
 static void make_right(uint8_t *p, size_t len) {
     uint8_t *trailer = p + len - CNK_SPLIT_TRAILER_BYTES;
     memcpy(trailer, "CNKINDEX", 8);
-    cnk_store_le64(trailer + 8, trailer[8] == 3 ? 3 : CNK_SPLIT_VERSION);
+    cnk_store_le32(trailer + 8, trailer[8] == 3 ? 3 : CNK_SPLIT_VERSION);
+    cnk_store_le32(trailer + 12, trailer[12] & SPLIT_HAS_SCHEMAS);
     cnk_store_le64(trailer + 16, len);
     const uint32_t tail = cnk_split_tail(trailer, len);
     if (tail == 0) return;

@@ -121,7 +121,7 @@ static inline int host_give(host *h, host_cursor *c, host_record r) {
                        ? cnk_query_match(s->query, &c->matcher, &(cnk_search_place){{"", 0}, 0}, &r.record)
                        : 1;
     h->given += rc == 1 && !s->sample;
-    return rc == 1 ? cnk_sql_reader_add(c->reader, r.partition, &r.record) : rc;
+    return rc == 1 ? cnk_sql_reader_add(c->reader, r.partition, &r.record, &r.record) : rc;
 }
 
 static inline int host_next(void *arg, void *cursor, chronik_error *err, cnk_sql_piece **ret) {

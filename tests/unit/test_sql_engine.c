@@ -299,11 +299,11 @@ START_TEST(a_probe_outlives_its_statement) {
     ck_assert_ptr_null(cnk_sql_table_at(sql, 1));
     ck_assert_int_eq(cnk_sql_probe_new(cnk_sql_table_at(sql, 0), &probe), 0);
     cnk_sql_free(sql);
-    ck_assert_int_eq(cnk_sql_probe_read(probe, 0, &records[0].record, &ms, &key), 1);
+    ck_assert_int_eq(cnk_sql_probe_read(probe, 0, &records[0].record, &records[0].record, &ms, &key), 1);
     const char one = key.p[0];
-    ck_assert_int_eq(cnk_sql_probe_read(probe, 0, &records[1].record, &ms, &key), 1);
+    ck_assert_int_eq(cnk_sql_probe_read(probe, 0, &records[1].record, &records[1].record, &ms, &key), 1);
     ck_assert(ms == 2000 && cnk_text_equal(key, (cnk_text){&one, 1}));
-    ck_assert_int_eq(cnk_sql_probe_read(probe, 1, &records[5].record, &ms, &key), 0);
+    ck_assert_int_eq(cnk_sql_probe_read(probe, 1, &records[5].record, &records[5].record, &ms, &key), 0);
     cnk_sql_probe_free(probe);
 }
 END_TEST

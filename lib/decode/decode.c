@@ -1,0 +1,116 @@
+/* See decode.h. */
+#include "decode/decode.h"
+
+#include <stdio.h>
+
+#include "base/error.h"
+#include "base/mem.h"
+#include "base/prometheus.h"
+#include "decode/outside.h"
+#include "shard/op_shard.h"
+
+enum { CLUSTER_LEVEL_MIN = 7 };
+
+const char *cnk_decode_problem_text(cnk_decode_problem problem) {
+    static const char *const texts[CNK_DECODE_PROBLEMS] = {
+        [CNK_DECODE_FINE] = "",
+        [CNK_DECODE_UNKNOWN] = "the registry has no such schema",
+        [CNK_DECODE_INVALID] = "the schema is invalid, too large, or lacks a reference",
+        [CNK_DECODE_MISFIT] = "the bytes do not fit the schema",
+        [CNK_DECODE_TOO_LARGE] = "the decoded record exceeds 16 MiB, a million values or a depth of 100",
+        [CNK_DECODE_NOT_ASKED] = "the registry was not asked, since the records name too many unknown schemas",
+        [CNK_DECODE_UNAVAILABLE] = "the schema registry is unavailable"};
+    return texts[problem];
+}
+
+int cnk_decode_open(const cnk_decode *given, const cnk_conf *conf, chronik_error *err, cnk_decode **ret) {
+    *ret = cnk_memdup(given, sizeof *given);
+    if (!*ret) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+    return cnk_conf_text(conf, CNK_CONF_REGISTRY_URL)[0] ? cnk_decode_outside_open(*ret, conf, err) : 0;
+}
+
+void cnk_decode_stop(cnk_decode *d) {
+    if (d) cnk_decode_outside_stop(d->outside);
+}
+
+void cnk_decode_free(cnk_decode *d) {
+    if (d) cnk_decode_outside_free(d->outside);
+    cnk_free(d);
+}
+
+void cnk_decode_metrics_put(cnk_decode *d, cnk_writer *w) {
+    cnk_prometheus_one(w, "chronik_schema_undecoded_total", "counter",
+                       "Times that a key or value named a schema, and stayed bytes.", d ? d->undecoded : 0);
+    cnk_prometheus_one(w, "chronik_schema_downloads_total", "counter", "Schemas asked of schema.registry.url.",
+                       d ? d->downloads : 0);
+    cnk_prometheus_one(w, "chronik_schema_download_failures_total", "counter",
+                       "Times that schema.registry.url gave no usable answer.", d ? d->download_failures : 0);
+}
+
+/* ---- sessions ------------------------------------------------------------------------------------------------------- */
+
+void cnk_decode_session_begin(cnk_decode_session *s, cnk_decode *d, bool confirm) {
+    if (!d) return;
+    const cnk_meta_image *image = cnk_shard_image(d->shard);
+    const uint16_t level = image->features[CNK_FEATURE_CLUSTER];
+    if (level > 0 && level < CLUSTER_LEVEL_MIN) return; /* U4 */
+    s->confirm = confirm && level > 0;
+    if (d->outside || s->confirm || cnk_meta_topic_by_name(image, CNK_REGISTRY_TOPIC, strlen(CNK_REGISTRY_TOPIC)))
+        s->decode = d;
+}
+
+void cnk_decode_session_end(cnk_decode_session *s) {
+    cnk_registry_image_unref(s->image);
+    *s = (cnk_decode_session){0};
+}
+
+/* ---- lookups -------------------------------------------------------------------------------------------------------- */
+
+static const cnk_registry_version *version_in(const cnk_registry_image *image, const cnk_decode_lookup *l) {
+    cnk_uuid guid;
+    if (l->subject) return cnk_registry_by_subject(image, l->subject, CNK_REGISTRY_LATEST);
+    if (l->name.kind == CNK_DECODE_BY_ID) return cnk_registry_by_id(image, (int32_t)cnk_load_be32(l->name.bytes));
+    memcpy(guid.bytes, l->name.bytes, sizeof guid.bytes);
+    return cnk_registry_by_guid(image, &guid);
+}
+
+/* An image that is behind still serves the schemas that it has. */
+bool cnk_decode_lookup_try(cnk_decode_lookup *l) {
+    cnk_decode_session *s = l->session;
+    if (s->decode && !atomic_load(&s->synced)) return false;
+    l->version = version_in(s->image, l);
+    l->image = l->version ? cnk_registry_image_ref(s->image) : NULL;
+    l->problem = l->version ? CNK_DECODE_FINE : s->error ? CNK_DECODE_UNAVAILABLE : CNK_DECODE_UNKNOWN;
+    if (s->error) snprintf(l->why, sizeof l->why, "cannot read " CNK_REGISTRY_TOPIC ": %s", chronik_strerror(s->error));
+    return true;
+}
+
+static void synced(cnk_registry_sync *sync) {
+    cnk_decode_lookup *l = CNK_CONTAINER(sync, cnk_decode_lookup, sync);
+    cnk_decode_session *s = l->session;
+    if (!atomic_load(&s->synced)) {
+        s->image = cnk_registry_image_take(s->decode->registry);
+        s->error = sync->error;
+        atomic_store(&s->synced, true);
+    }
+    (void)cnk_decode_lookup_try(l);
+    l->done(l);
+}
+
+void cnk_decode_lookup_begin(cnk_decode_lookup *l) {
+    cnk_decode_session *s = l->session;
+    l->sync = (cnk_registry_sync){.confirm = s->confirm, .done = synced};
+    if (s->decode->outside)
+        cnk_decode_outside_ask(s->decode->outside, l);
+    else if (atomic_load(&s->synced) || cnk_registry_sync_begin(s->decode->registry, &l->sync) != CNK_PENDING)
+        synced(&l->sync);
+}
+
+void cnk_decode_lookup_cancel(cnk_decode_lookup *l) {
+    cnk_registry_sync_cancel(&l->sync);
+    cnk_list_remove(&l->link);
+    l->problem = CNK_DECODE_UNAVAILABLE;
+    l->image = NULL;
+    l->version = NULL;
+    l->done(l);
+}

@@ -1,0 +1,78 @@
+/* Finds schemas in the topic _schemas, or at schema.registry.url. Shard 0's thread, unless a function says otherwise. */
+#ifndef CNK_DECODE_DECODE_H
+#define CNK_DECODE_DECODE_H
+
+#include "conf/conf.h"
+#include "decode/frame.h"
+#include "registry/registry.h"
+
+#define CNK_DECODE_OPTION "value.schema"
+enum { CNK_DECODE_SUBJECT_BYTES = 1024, CNK_DECODE_WHY_BYTES = 160 };
+
+/* Why a key or value stays bytes. Splits and subqueries have these numbers. */
+typedef enum cnk_decode_problem {
+    CNK_DECODE_FINE,
+    CNK_DECODE_UNKNOWN,
+    CNK_DECODE_INVALID,
+    CNK_DECODE_MISFIT,
+    CNK_DECODE_TOO_LARGE,
+    CNK_DECODE_NOT_ASKED,
+    CNK_DECODE_UNAVAILABLE,
+    CNK_DECODE_PROBLEMS
+} cnk_decode_problem;
+
+const char *cnk_decode_problem_text(cnk_decode_problem problem); /* any thread */
+
+typedef struct cnk_decode {
+    /* given, and borrowed */
+    cnk_shard *shard;
+    const chronik_loop *loop;
+    const chronik_io *io;
+    cnk_registry *registry;
+    _Atomic uint64_t *calls_open;
+    /* its own */
+    struct decode_outside *outside; /* NULL: schemas come from _schemas */
+    _Atomic uint64_t undecoded, downloads, download_failures;
+} cnk_decode;
+
+/* Before the loops run. Errors have a sentence; free *ret_decode after one, too. The next three accept NULL. */
+int cnk_decode_open(const cnk_decode *given, const cnk_conf *conf, chronik_error *err, cnk_decode **ret_decode);
+void cnk_decode_stop(cnk_decode *decode);
+void cnk_decode_free(cnk_decode *decode);
+void cnk_decode_metrics_put(cnk_decode *decode, cnk_writer *to);
+
+/* The schemas as one query sees them (U1). Zeroed, it decodes nothing. */
+typedef struct cnk_decode_session {
+    cnk_decode *decode;
+    bool confirm;
+    unsigned misses;    /* at the outside registry */
+    atomic_bool synced; /* from then on the next two are constant */
+    cnk_registry_image *image;
+    int error;
+} cnk_decode_session;
+
+/* With `confirm`, only the leader of the metadata can tell that there is no _schemas. `decode` may be NULL. */
+void cnk_decode_session_begin(cnk_decode_session *session, cnk_decode *decode, bool confirm);
+void cnk_decode_session_end(cnk_decode_session *session); /* leaves it zeroed */
+
+typedef struct cnk_decode_lookup {
+    /* asked */
+    cnk_decode_session *session;
+    cnk_decode_name name;
+    const char *subject; /* unless NULL, its latest version is meant */
+    void (*done)(struct cnk_decode_lookup *lookup);
+    /* answered */
+    cnk_decode_problem problem;
+    cnk_registry_image *image; /* a reference for the caller */
+    const cnk_registry_version *version;
+    char why[CNK_DECODE_WHY_BYTES]; /* the registry is unavailable */
+    /* private; zeroed at first */
+    cnk_registry_sync sync;
+    cnk_list link;
+} cnk_decode_lookup;
+
+bool cnk_decode_lookup_try(cnk_decode_lookup *lookup);    /* any thread. False: it needs cnk_decode_lookup_begin */
+void cnk_decode_lookup_begin(cnk_decode_lookup *lookup);  /* `done` follows, perhaps from inside */
+void cnk_decode_lookup_cancel(cnk_decode_lookup *lookup); /* before `done`, which is called from inside */
+
+#endif

@@ -1,0 +1,48 @@
+/* Turns the records of one topic into JSON. One thread at a time.
+ *
+ *     cnk_decoder_begin → for each record: cnk_decoder_find, and if its fields are needed, cnk_decoder_read */
+#ifndef CNK_DECODE_DECODER_H
+#define CNK_DECODE_DECODER_H
+
+#include "decode/schemas.h"
+
+/* A few bytes can stand for a million values. So callers let others have a turn by `work`, not by the bytes read. */
+enum { CNK_DECODE_JOB_WORK = 32 << 20 };
+
+typedef struct cnk_decode_part { /* the key or value at hand */
+    cnk_decode_entry *entry;     /* NULL: it names no schema */
+    cnk_decode_problem problem;
+    cnk_writer text; /* with CNK_QUERY_PADDING_BYTES behind it */
+} cnk_decode_part;
+
+typedef struct cnk_decoder { /* zeroed at first */
+    cnk_decode_schemas schemas;
+    unsigned wanted;         /* a bit for each part to decode; 0 if the session decodes nothing */
+    uint64_t work;           /* bytes of JSON so far; the caller may reset it */
+    cnk_schema_wants *wants; /* may be set after the begin: the value's other fields may be left out */
+    const void *wants_arg;
+    /* the record at hand */
+    cnk_decode_frame frames[CNK_DECODE_PARTS];
+    cnk_decode_part parts[CNK_DECODE_PARTS];
+    unsigned known;    /* a bit for each part that has a schema; after a read, that is decoded */
+    size_t number_max; /* of the entries that it depends on */
+    bool is_read, is_partial;
+    cnk_record record;
+} cnk_decoder;
+
+/* Borrows all. It keeps its schemas if `topic` is the same pointer as before. `option` is value.schema, or NULL. */
+void cnk_decoder_begin(cnk_decoder *d, cnk_decode_session *session, const char *topic, const char *option,
+                       unsigned wanted);
+void cnk_decoder_free(cnk_decoder *d); /* before the session ends; leaves it zeroed */
+
+/* Finds the record's schemas. EAGAIN: call it again after cnk_decode_schemas_wait. ENOMEM. */
+int cnk_decoder_find(cnk_decoder *d, const cnk_record *record);
+/* The record of the last find, with JSON for its key and value where that is possible. A string comes without quotes.
+ * It lives until the next find. NULL: no memory. */
+const cnk_record *cnk_decoder_read(cnk_decoder *d, const cnk_record *record);
+const cnk_record *cnk_decoder_read_all(cnk_decoder *d, const cnk_record *record); /* regardless of `wants` */
+/* Finds and reads. */
+int cnk_decoder_decode(cnk_decoder *d, const cnk_record *record, const cnk_record **ret_decoded);
+const char *cnk_decoder_message(const cnk_decoder *d, unsigned part); /* the Protobuf type of a known part, or "" */
+
+#endif

@@ -1,0 +1,31 @@
+/* How a record names the schema of its key or value. Any thread.
+ *
+ *     a frame     0 · id 4 · Protobuf: the message's indexes · data
+ *     a header    __key_schema_id or __value_schema_id: 1 · GUID 16, or 0 · id 4; Protobuf: the indexes */
+#ifndef CNK_DECODE_FRAME_H
+#define CNK_DECODE_FRAME_H
+
+#include "record/record.h"
+
+enum { CNK_DECODE_KEY, CNK_DECODE_VALUE, CNK_DECODE_PARTS, CNK_DECODE_ALL = 3 };
+enum { CNK_DECODE_NAME_TEXT = 37 };
+
+/* Splits store these numbers. The last two stand for the subject TOPIC-key, and for the topic's value.schema. */
+enum { CNK_DECODE_BY_ID = 1, CNK_DECODE_BY_GUID, CNK_DECODE_KEY_SUBJECT, CNK_DECODE_BY_OPTION };
+
+typedef struct cnk_decode_name { /* of a schema */
+    uint8_t kind;
+    uint8_t bytes[16]; /* the id or GUID as the record has it, then zeros */
+} cnk_decode_name;
+
+typedef struct cnk_decode_frame {
+    cnk_decode_name name;
+    cnk_text data;
+    cnk_text indexes; /* of a header; null: the record has a frame */
+} cnk_decode_frame;
+
+/* Returns a bit for each part that names a schema, and fills its frame. */
+unsigned cnk_decode_frames(const cnk_record *record, cnk_decode_frame ret_frames[CNK_DECODE_PARTS]);
+void cnk_decode_name_format(const cnk_decode_name *name, char ret_text[CNK_DECODE_NAME_TEXT]); /* an id or GUID */
+
+#endif

@@ -1,0 +1,59 @@
+/* The schemas that one reader of a topic has met. One thread at a time. */
+#ifndef CNK_DECODE_SCHEMAS_H
+#define CNK_DECODE_SCHEMAS_H
+
+#include "decode/decode.h"
+#include "schema/selection.h"
+
+enum {
+    CNK_DECODE_KEPT_MAX = 1024,    /* the first schemas, which are never forgotten */
+    CNK_DECODE_SCHEMAS_MAX = 8192, /* then the others are */
+    CNK_DECODE_NOTE_BYTES = 640
+};
+
+typedef struct cnk_decode_entry {
+    cnk_decode_name name;
+    size_t number;              /* in the order of their first use */
+    cnk_decode_problem problem; /* of the schema */
+    cnk_decode_problem noted;   /* of a record */
+    const cnk_schema *schema;   /* NULL with a problem, and for the subject of the keys */
+    cnk_schema_type type;
+    uint64_t fingerprint; /* equal ones decode alike; 0 with a problem */
+    cnk_registry_image *image;
+    enum { CNK_NEEDLES_UNTRIED, CNK_NEEDLES_STORED, CNK_NEEDLES_ADDED } needles; /* scan.c's */
+    bool selected;                                                               /* these two are decoder.c's */
+    cnk_schema_selection *selection;
+} cnk_decode_entry;
+
+typedef struct cnk_decode_schemas {   /* zeroed at first */
+    const char *topic, *option;       /* option: value.schema, or NULL */
+    const char *message;              /* the option's Protobuf type */
+    char note[CNK_DECODE_NOTE_BYTES]; /* a sentence about the first record that stayed bytes; "": none did */
+    bool unavailable;                 /* one did because the registry is unavailable; the note is about that one */
+    uint64_t undecoded;               /* keys and values */
+    cnk_decode_entry *recent[CNK_DECODE_PARTS], *of_keys, *of_option; /* the decoder's last ones; NULL after a trim */
+    /* private */
+    cnk_decode_entry **at;
+    size_t count, capacity;
+    cnk_map by_name;
+    cnk_decode_lookup lookup;
+    bool answered; /* the lookup is no entry yet */
+    char subject[CNK_DECODE_SUBJECT_BYTES];
+    void (*done)(void *arg);
+    void *arg;
+} cnk_decode_schemas;
+
+/* Borrows all. `option` may be NULL. */
+void cnk_decode_schemas_begin(cnk_decode_schemas *s, cnk_decode_session *session, const char *topic,
+                              const char *option);
+void cnk_decode_schemas_free(cnk_decode_schemas *s); /* before the session ends; leaves it zeroed */
+/* Parses, so it belongs in a job. EAGAIN: call it again after cnk_decode_schemas_wait. ENOMEM. */
+int cnk_decode_schemas_get(cnk_decode_schemas *s, const cnk_decode_name *name, cnk_decode_entry **ret_entry);
+/* Shard 0's thread. `done` follows, perhaps from inside; cnk_decode_lookup_cancel(&s->lookup) cuts the wait short. */
+void cnk_decode_schemas_wait(cnk_decode_schemas *s, void (*done)(void *arg), void *arg);
+void cnk_decode_schemas_trim(cnk_decode_schemas *s); /* frees the entries from CNK_DECODE_KEPT_MAX on */
+void cnk_decode_schemas_note(cnk_decode_schemas *s, cnk_decode_entry *entry, cnk_decode_problem problem);
+
+static inline bool cnk_decode_is_on(const cnk_decode_schemas *s) { return s->lookup.session->decode != NULL; }
+
+#endif

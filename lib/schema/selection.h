@@ -1,0 +1,21 @@
+/* Lets a query decode less: only some fields of a record, or only the records that may have a word. Any thread. */
+#ifndef CNK_SCHEMA_SELECTION_H
+#define CNK_SCHEMA_SELECTION_H
+
+#include "schema/schema.h"
+
+/* Is this top-level field needed? `nested`: it may have fields of its own. */
+typedef bool cnk_schema_wants(const void *arg, cnk_text name, bool nested);
+typedef struct cnk_schema_selection cnk_schema_selection;
+
+/* Borrows the schema; for cnk_free. NULL: it is no Avro record, all fields are wanted, or there is no memory. */
+cnk_schema_selection *cnk_schema_select(const cnk_schema *schema, cnk_schema_wants *wants, const void *arg);
+/* Appends the JSON of cnk_schema_json without the other fields. False: only that function can judge the record, and the
+ * writer has to be reset. */
+bool cnk_schema_json_selected(const cnk_schema_selection *selection, const void *data, size_t len, cnk_writer *to);
+
+/* Appends all words that a record's JSON may have beside its stored strings, its numbers and its times.
+ * False: it may have any word, for example in base64. */
+bool cnk_schema_words(const cnk_schema *schema, cnk_writer *to);
+
+#endif
