@@ -142,6 +142,16 @@ static int set_ambient(cnk_conf *conf, char *const *environment, const char *nam
     return 0;
 }
 
+/* It yields to CHRONIK_NODE_ROLE. */
+static int set_role(cnk_conf *conf, char *const *environment, chronik_error *err) {
+    static const char name[] = "CHRONIK_ROLE";
+    const char *value = value_in(environment, name, sizeof name - 1), *role = cnk_conf_role_of(value);
+    if (cnk_conf_source_of(conf, CNK_CONF_NODE_ROLE) >= CNK_CONF_FROM_ENV) return 0;
+    if (role) return cnk_conf_set(conf, "node.role", role, CNK_CONF_FROM_ENV, name, err);
+    const int rc = note_foreign(conf, cnk_conf_option_find("node.role"), name, value);
+    return rc ? cnk_error(err, rc, 0, "%s: out of memory", name) : 0;
+}
+
 int cnk_conf_load_env(cnk_conf *conf, char *const *environment, chronik_error *err) {
     char *const *all = environment;
     for (; environment && *environment; environment++) {
@@ -161,8 +171,7 @@ int cnk_conf_load_env(cnk_conf *conf, char *const *environment, chronik_error *e
         if (rc == CHRONIK_ENOMEM) return cnk_error(err, rc, 0, "%s: out of memory", name);
         if (rc) return rc;
     }
-    static const char role[] = "CHRONIK_ROLE";
-    return all ? cnk_conf_role_set(conf, value_in(all, role, sizeof role - 1), CNK_CONF_FROM_ENV, role, err) : 0;
+    return all ? set_role(conf, all, err) : 0;
 }
 
 int cnk_conf_load_foreign(cnk_conf *conf, char *const *environment, chronik_error *err) {

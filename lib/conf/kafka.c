@@ -349,8 +349,8 @@ static int take_property(cnk_conf *conf, const properties *f, const property *p,
     const cnk_conf_option *o = cnk_conf_option_find(key);
     place_of(f, p, where);
     if (is_of_listeners(p->key) || cnk_conf_is_among(implied, p->key)) return 0;
-    if (strcmp(key, "process.roles") == 0)
-        return find(f, "node.role") ? 0 : cnk_conf_role_set(conf, p->value, f->source, where, err);
+    const char *role = strcmp(key, "process.roles") == 0 && !find(f, "node.role") ? cnk_conf_role_of(p->value) : NULL;
+    if (role) return cnk_conf_set(conf, "node.role", role, f->source, where, err);
     const cnk_conf_option *own = cnk_conf_scope_split(key, scope);
     if (own && own->id == CNK_CONF_SASL_MECHANISMS) /* an empty list counts too */
         return cnk_conf_set(conf, key, p->value, f->source, where, err);

@@ -128,9 +128,8 @@ int cnk_conf_voters_take(cnk_conf *conf, cnk_conf_variables *list, const cnk_con
                          "%s: a node that is only a controller must know the brokers; name all nodes in "
                          "CHRONIK_CLUSTER_PEERS, or remove this container",
                          roles->name);
-    int rc = roles && cnk_conf_variables_value(list, "node.role")[0] == 0
-                 ? cnk_conf_role_set(conf, roles->value, CNK_CONF_FROM_AMBIENT, roles->name, err)
-                 : 0;
+    const char *role = roles && !cnk_conf_variables_value(list, "node.role")[0] ? cnk_conf_role_of(roles->value) : NULL;
+    int rc = role ? cnk_conf_set(conf, "node.role", role, CNK_CONF_FROM_AMBIENT, roles->name, err) : 0;
     if (rc) return rc;
     if (has_peers || (is_given(conf, CNK_CONF_CLUSTER_ENABLED) && !cnk_conf_bool(conf, CNK_CONF_CLUSTER_ENABLED)))
         return voters ? cnk_conf_note(conf, false, "%s is not applied, since cluster.peers or cluster.enabled is set",
