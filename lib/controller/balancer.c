@@ -220,8 +220,14 @@ static void each_partition(balance *b, void (*visit)(balance *b, const cnk_meta_
     }
 }
 
-/* The others close their connections to a node that is gone. If it still voted on the metadata, the change of voters could lack its majority for good. */
+/* The others close their connections to a node that is gone. If it still voted on the metadata, the change of voters could lack its majority for good.
+ * An observer without partitions could go at once, but it has to learn first that it leaves. */
 static bool may_go(const balance *b, int32_t node) {
+    const cnk_meta_image *image = cnk_nodes_shard(b->nodes)->image;
+    const cnk_meta_node *committed = cnk_meta_node_find(image, node);
+    if (committed == NULL || !(committed->flags & CNK_NODE_LEAVES) ||
+        cnk_shard_peers_version(b->nodes->broker, image->version) < image->version)
+        return false;
     const cnk_replica *meta = cnk_publisher_replica(b->nodes->broker->publisher);
     const cnk_voters *voters = &cnk_replica_config_of(meta)->new_;
     for (size_t i = 0; i < voters->count; i++)

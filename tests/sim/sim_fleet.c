@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "controller/op_readiness.h"
+#include "shard/damage.h"
 #include "shard/publish.h"
 #include "sim/bugs.h"
 #include "sim/fleet.h"
@@ -100,6 +101,9 @@ static const char *check_partitions(const fleet *f, const cnk_meta_image *image)
         if (known->drained != (!cnk_meta_role_stores(n->role) && count_storing(f) >= 3)) return "a role has no effect";
         if (known->drained && fleet_shard(n)->partitions.count > 0) return "a drained node has partitions";
         if (cnk_broker_metadata_blocks_stop(n->sim.broker)) return "a node may not stop";
+        cnk_members_stats stats;
+        cnk_broker_members_get(n->sim.broker, &stats);
+        if (stats.damaged > 0 || stats.unsure > 0) return "a replica stays damaged or unsure";
     }
     return NULL;
 }
@@ -165,9 +169,13 @@ static void heal(fleet *f) {
     for (int i = 0; i < f->count; i++) {
         f->nodes[i]->cut_off = false;
         f->nodes[i]->back_at = 0;
-        if (fleet_runs(f->nodes[i])) sim_world_crash_in(f->nodes[i]->sim.world, 0);
+        if (!fleet_runs(f->nodes[i])) continue;
+        sim_world_crash_in(f->nodes[i]->sim.world, 0);
+        sim_world_hang(f->nodes[i]->sim.world, false);
     }
 }
+
+static void run_doubt_metadata(void *arg) { cnk_shard_damage_found(((fleet_node *)arg)->sim.broker, CNK_META_STREAM); }
 
 static void faults(fleet *f) {
     for (int rounds = fleet_below(f, 60); rounds > 0 && !f->failed; rounds--) {
@@ -178,6 +186,8 @@ static void faults(fleet *f) {
         if (what == 2 && fleet_runs(n)) sim_world_crash_in(n->sim.world, 1 + (uint64_t)fleet_below(f, 40));
         if (what == 3) n->cut_off = true;
         if (what == 4) heal(f);
+        if (what == 5 && fleet_runs(n)) sim_world_hang(n->sim.world, true);
+        if (what == 6 && fleet_runs(n)) sim_world_on(n->sim.world, 0, run_doubt_metadata, n);
         if (what >= 9) fleet_make_topic(n, NULL);
         fleet_steps(f, fleet_below(f, 100));
     }
