@@ -107,6 +107,7 @@ int cnk_cluster_node_set(cnk_cluster *c, const cnk_voter *who) {
         cnk_peer_init(p, c);
     }
     p->who = *who;
+    c->places[(uint8_t)who->node] = (uint8_t)(p - c->peers);
     p->member = cnk_replica_member(who);
     cnk_pairs_update(p);
     cnk_cluster_changed(c);

@@ -81,11 +81,14 @@ struct cnk_cluster {
     cnk_replica_entry *rows;
     size_t entry_capacity, row_capacity;
     size_t peer_count;
+    uint8_t places[256]; /* in `peers`, by the low byte of the node's id; only a hint */
     cnk_peer peers[CNK_CLUSTER_NODES_MAX];
 };
 
 /* NULL: there is none. */
 static inline cnk_peer *cnk_cluster_peer(cnk_cluster *c, int32_t node) {
+    const size_t likely = c->places[(uint8_t)node];
+    if (likely < c->peer_count && c->peers[likely].who.node == node) return &c->peers[likely];
     for (size_t i = 0; i < c->peer_count; i++)
         if (c->peers[i].who.node == node) return &c->peers[i];
     return NULL;

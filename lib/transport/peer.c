@@ -360,7 +360,7 @@ void cnk_transport_peer_connected(transport_peers *p, cnk_pair_target target, co
     (void)conn_new(p, NULL, &target, host, fd); /* else the cluster asks again */
 }
 
-/* One more takes the place of the oldest. */
+/* One more takes the place of the oldest. After a start, all links of all other nodes come at once. */
 static void limit_strangers(transport_peers *p) {
     peer_conn *oldest = NULL;
     size_t count = 0;
@@ -369,7 +369,10 @@ static void limit_strangers(transport_peers *p) {
         if (c->dial || c->of_pair || cnk_link_known(c->to)) continue;
         if (count++ == 0) oldest = c;
     }
-    if (oldest && count >= STRANGERS_MAX * p->transport->rt->shard_count) conn_close(oldest);
+    int32_t others[CNK_CLUSTER_NODES_MAX];
+    const size_t links = cnk_cluster_others(p->cluster, others) * CNK_LINK_CLASSES;
+    if (oldest && count >= (links > STRANGERS_MAX ? links : STRANGERS_MAX) * p->transport->rt->shard_count)
+        conn_close(oldest);
 }
 
 void cnk_transport_peer_accept(cnk_transport *transport, int fd, const chronik_address *source) {
