@@ -39,4 +39,12 @@ static inline double cpu_all_s(const char *pids) {
     return all;
 }
 
+/* Begins a phase; "end" only ends one. If tests/bench/costs.py runs the client, this waits until it has read the broker's counters. */
+static inline void phase(const char *name) {
+    if (!getenv("BENCH_PHASES")) return;
+    printf("phase %s\n", name);
+    fflush(stdout);
+    (void)getchar();
+}
+
 #endif

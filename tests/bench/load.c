@@ -9,7 +9,7 @@
  *
  * Options: --partitions N (1), --size BYTES (256), --mb MEGABYTES of payload (256), --codec C (none), --linger MS (5),
  * --pid P[,P…] (the brokers' processes, for their CPU time), --no-create (the topic is there already), --warmup SECONDS (3),
- * --set NAME=VALUE (librdkafka, producer).
+ * --pace RECORDS a second (a limit for cycle, tail and groups), --set NAME=VALUE (librdkafka, producer).
  *
  * Record k of a partition carries k, its partition and bytes that follow from both; one half packs away, so lz4 makes
  * about 2:1 of it. The consumer checks every byte, and that k equals the offset. Prints one line of NAME=VALUE and exits
@@ -43,6 +43,7 @@ enum {
 };
 
 static struct {
+    int pace;
     const char *broker, *topic, *codec, *linger, *pids;
     int partitions, size, mb, rate, seconds, warmup, consumers;
     bool create;
@@ -221,6 +222,7 @@ static double produce_all(rd_kafka_t *rk, int64_t count) {
             rd_kafka_poll(rk, 10);
         }
         if (i % 1000 == 0) rd_kafka_poll(rk, 0);
+        while (opt.pace && i % 100 == 0 && now_s() < began + (double)i / opt.pace) rd_kafka_poll(rk, 1);
     }
     int64_t before = -1;
     for (double since = now_s(); acked + failed < count; rd_kafka_poll(rk, 10)) {
@@ -348,8 +350,10 @@ static int mode_cycle(void) {
     int64_t count = record_count();
     double gb = (double)count * opt.size / 1e9;
     rd_kafka_t *rk = producer();
+    phase("produce");
     double cpu = cpu_all_s(opt.pids), own = cpu_s(getpid()), took = produce_all(rk, count);
     own = cpu_s(getpid()) - own;
+    phase("afterwards");
     rest();
     cpu = cpu_all_s(opt.pids) - cpu;
     bool good = produced_well(rk, count);
@@ -357,10 +361,12 @@ static int mode_cycle(void) {
 
     static consumption c;
     c.want = count;
+    phase("consume");
     double cpu2 = cpu_all_s(opt.pids);
     consumer_start(&c, RD_KAFKA_OFFSET_BEGINNING);
     consume_run(&c);
     cpu2 = cpu_all_s(opt.pids) - cpu2;
+    phase("end");
     double rate2 = c.last > c.first ? (double)(c.consumed - c.first_count) * opt.size / 1e6 / (c.last - c.first) : 0;
     consumer_stop(&c);
     good = good && c.good && c.consumed == acked;
@@ -382,9 +388,11 @@ static int mode_tail(void) {
         if (now_s() - since > STALL_S) die("consume", "does not reach the tail");
     rd_kafka_t *rk = producer();
     c.want = count;
+    phase("tail");
     double began = now_s(), cpu = cpu_all_s(opt.pids), took = produce_all(rk, count);
     pthread_join(thread, NULL);
     cpu = cpu_all_s(opt.pids) - cpu;
+    phase("end");
     bool good = produced_well(rk, count) && c.good && c.consumed == acked;
     rd_kafka_destroy(rk);
     consumer_stop(&c);
@@ -528,6 +536,7 @@ int main(int argc, char **argv) {
                    {"--mb", NULL, &opt.mb},
                    {"--pid", &opt.pids, NULL},
                    {"--rate", NULL, &opt.rate},
+                   {"--pace", NULL, &opt.pace},
                    {"--seconds", NULL, &opt.seconds},
                    {"--warmup", NULL, &opt.warmup},
                    {"--consumers", NULL, &opt.consumers}};

@@ -265,11 +265,13 @@ int main(int argc, char **argv) {
     }
     double warm = now_s();
     run(epoll, warm + 3600, warm + opt.warmup);
+    phase("requests");
     double began = now_s(), cpu = cpu_all_s(opt.pids);
     size_t before = acked;
     run(epoll, began, began + opt.seconds);
     double took = now_s() - began;
     cpu = cpu_all_s(opt.pids) - cpu;
+    phase("end");
     size_t count = acked - before;
     for (int i = 0; i < opt.producers; i++) close(producers[i].fd);
     bool good = read_back();
