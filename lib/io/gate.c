@@ -42,7 +42,7 @@ struct cnk_io_gate {
     bool inline_jobs;
     pthread_mutex_t mutex;
     atomic_bool held;
-    post_list jobs[CHRONIK_LANE_COUNT]; /* held */
+    post_list jobs[CNK_LANE_COUNT]; /* held */
     size_t loop_count;
     world_loop loops[];
 };
@@ -201,7 +201,7 @@ static void on_timer(void *arg) {
 
 static void submit(void *self, unsigned lane, chronik_job *job) {
     cnk_io_gate *w = self;
-    CNK_ASSERT(lane < CHRONIK_LANE_COUNT);
+    CNK_ASSERT(lane < CHRONIK_LANE_COUNT || (lane == CNK_LANE_PACKS && cnk_io_gate_has_packs_lane(w)));
     /* A host's own lanes may have been made before there was this one. */
     if (lane == CHRONIK_LANE_IDLE && w->inner->jobs_ops != &cnk_posix_jobs_ops) lane = CHRONIK_LANE_BACKGROUND;
     if (hold(w, &w->jobs[lane], &job->post)) return;
@@ -244,7 +244,7 @@ int cnk_io_gate_new(const chronik_io *io, const chronik_loop *const *loops, size
     w->inline_jobs = inline_jobs;
     w->loop_count = loop_count;
     atomic_init(&w->held, true);
-    for (size_t i = 0; i < CHRONIK_LANE_COUNT; i++) list_init(&w->jobs[i]);
+    for (size_t i = 0; i < CNK_LANE_COUNT; i++) list_init(&w->jobs[i]);
     int rc = 0;
     for (size_t i = 0; i < loop_count; i++) {
         world_loop *l = &w->loops[i];
@@ -264,26 +264,30 @@ int cnk_io_gate_new(const chronik_io *io, const chronik_loop *const *loops, size
     return 0;
 }
 
+bool cnk_io_gate_has_packs_lane(const cnk_io_gate *w) {
+    return !w->inline_jobs && w->inner->jobs_ops == &cnk_posix_jobs_ops;
+}
+
 const chronik_io *cnk_io_gate_io(cnk_io_gate *w) { return &w->io; }
 const chronik_loop *cnk_io_gate_loop(cnk_io_gate *w, size_t i) { return w->loops[i].seen; }
 
 /* Each sender's order is kept: whoever finds `held` gone comes after all that waited. */
 void cnk_io_gate_open(cnk_io_gate *w) {
     pthread_mutex_lock(&w->mutex);
-    post_list jobs[CHRONIK_LANE_COUNT];
+    post_list jobs[CNK_LANE_COUNT];
     for (size_t i = 0; i < w->loop_count; i++) {
         world_loop *l = &w->loops[i];
         for (chronik_post *p; (p = list_pop(&l->posted));) l->inner->ops->post(l->inner->self, p);
         for (chronik_post *p; (p = list_pop(&l->deferred));) l->inner->ops->defer(l->inner->self, p);
     }
-    for (size_t i = 0; i < CHRONIK_LANE_COUNT; i++) {
+    for (size_t i = 0; i < CNK_LANE_COUNT; i++) {
         list_init(&jobs[i]);
         for (chronik_post *p; (p = list_pop(&w->jobs[i]));) list_push(&jobs[i], p);
     }
     atomic_store_explicit(&w->held, false, memory_order_release);
     pthread_mutex_unlock(&w->mutex);
     /* No two submissions of the same job can be in disorder: it is not submitted again before it was stepped. */
-    for (unsigned i = 0; i < CHRONIK_LANE_COUNT; i++)
+    for (unsigned i = 0; i < CNK_LANE_COUNT; i++)
         for (chronik_post *p; (p = list_pop(&jobs[i]));) submit(w, i, CNK_CONTAINER(p, chronik_job, post));
 }
 

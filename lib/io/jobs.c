@@ -52,7 +52,7 @@ int cnk_posix_jobs_init(cnk_posix_jobs *jobs, unsigned read_threads, chronik_err
         const char *name;
         unsigned threads_max;
         int niceness;
-    } lanes[CHRONIK_LANE_COUNT] = {
+    } lanes[CNK_LANE_COUNT] = {
         [CHRONIK_LANE_WAL] = {"chronik-wal", 1, 0},
         [CHRONIK_LANE_READ] = {"chronik-read", read_threads, 0},
         [CHRONIK_LANE_BACKGROUND] = {"chronik-back", 1, BACKGROUND_NICE},
@@ -60,9 +60,10 @@ int cnk_posix_jobs_init(cnk_posix_jobs *jobs, unsigned read_threads, chronik_err
         [CHRONIK_LANE_REMOTE] = {"chronik-remote", CNK_LANE_REMOTE_THREADS, 0},
         [CHRONIK_LANE_IDLE] = {"chronik-idle", cnk_idle_threads(), CNK_LANE_IDLE},
         [CHRONIK_LANE_QUERY] = {"chronik-query", cnk_query_threads() + 1, COMPUTE_NICE},
+        [CNK_LANE_PACKS] = {"chronik-packs", CNK_LANE_PACKS_THREADS, BACKGROUND_NICE},
     };
     CNK_ASSERT(read_threads >= 1 && read_threads <= CNK_LANE_THREADS_MAX);
-    for (unsigned i = 0; i < CHRONIK_LANE_COUNT; i++) {
+    for (unsigned i = 0; i < CNK_LANE_COUNT; i++) {
         int rc = lane_init(&jobs->lanes[i], lanes[i].name, lanes[i].threads_max, lanes[i].niceness);
         if (rc != 0) return cnk_error(err, cnk_error_from_errno(rc), rc, "cannot make a job lane");
         jobs->lanes[i].stack_bytes = i == CHRONIK_LANE_QUERY ? QUERY_STACK_BYTES : STACK_BYTES;
@@ -117,7 +118,7 @@ static uint64_t now_ns(void *self) {
 
 static void submit(void *self, unsigned lane_number, chronik_job *job) {
     cnk_posix_jobs *jobs = self;
-    CNK_ASSERT(lane_number < CHRONIK_LANE_COUNT);
+    CNK_ASSERT(lane_number < CNK_LANE_COUNT);
     CNK_ASSERT(!job->done || job->loop);
     cnk_lane *lane = &jobs->lanes[lane_number];
     pthread_mutex_lock(&lane->mutex);

@@ -29,6 +29,7 @@
 #include "io/lossy.h"
 #include "io/system.h"
 #include "node/shards.h"
+#include "node/sizing.h"
 #include "node/waiting.h"
 #include "rest/access.h"
 #include "rest/login.h"
@@ -137,7 +138,9 @@ static int take_world(chronik_node *node, chronik_error *err) {
     const cnk_conf *c = node->rt.conf;
     int rc = 0;
     if (!node->rt.io) {
-        rc = chronik_io_posix_new(NULL, err, &node->own_io);
+        chronik_io_posix_options options = CHRONIK_IO_POSIX_OPTIONS_INIT;
+        options.read_threads = cnk_node_read_threads(c, cnk_processors());
+        rc = chronik_io_posix_new(&options, err, &node->own_io);
         if (rc) return rc;
         node->rt.io = node->own_io;
     }

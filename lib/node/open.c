@@ -19,6 +19,7 @@
 #include "node/node.h"
 #include "node/option_rows.h"
 #include "node/shards.h"
+#include "node/sizing.h"
 #include "node/tokens.h"
 #include "query/scatter.h"
 #include "registry/registry.h"
@@ -44,6 +45,7 @@ enum {
     DESCRIPTORS_KEPT = 256, /* besides packs and files of the log: HTTP, listeners, loops, files on their way */
     WAL_FILES_OF_DISK = 32, /* by default, a file of the log takes one such part of the disk at most */
     WAL_FILE_BYTES_MIN = 8000000,
+    PRESSED_BYTES = 2 << 10,  /* under pressure, a file stays if its entries average four times as much */
     PACK_END_BYTES = 64 << 10 /* what is read of a pack when it is opened */
 };
 
@@ -147,7 +149,8 @@ static cnk_wal_options wal_options(chronik_node *node) {
     o.seal_after_ms = (uint32_t)cnk_conf_int(c, CNK_CONF_WAL_ROTATION_MS);
     o.linger_us = linger_us[profile];
     o.linger_always = profile > 0;
-    o.keeps_headroom = true;
+    o.keeps_headroom = o.is_emptied = o.paces = true;
+    o.cache_extra_bytes = cnk_node_cache_extra_bytes(c, &o, cnk_memory(), node->rt.shard_count);
     return o;
 }
 
@@ -165,6 +168,11 @@ static void note_log(chronik_node *node) {
                         why.text);
 }
 
+static void sleep_ns(const chronik_io *io, uint64_t ns) {
+    (void)io;
+    nanosleep(&(struct timespec){(time_t)(ns / 1000000000), (long)(ns % 1000000000)}, NULL);
+}
+
 static int open_storage(chronik_node *node, chronik_error *err) {
     static const cnk_tier_events events = {on_tier_paused, on_tier_resumed, on_tier_damaged, on_tier_progress,
                                            on_tier_rested};
@@ -173,6 +181,10 @@ static int open_storage(chronik_node *node, chronik_error *err) {
     tier.dir = node->pack_dir;
     tier.objects = cnk_objects_io(node->rt.objects);
     tier.local_bytes = cnk_runtime_store_local_bytes(&node->rt);
+    tier.calm_bytes_per_s = 0;
+    tier.pressed_bytes = PRESSED_BYTES;
+    tier.has_lane = cnk_io_gate_has_packs_lane(node->world);
+    if (tier.has_lane) tier.sleep = sleep_ns; /* a host's threads may have other work */
     share_descriptors(node, &wal, &tier);
     int rc =
         cnk_directory_log_check(node->rt.io, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), &node->rt.identity, err);

@@ -15,6 +15,8 @@ static void on_sealed(void *arg, uint32_t file_seq);
 static int on_snapshot(void *arg, cnk_wal_stream *stream, cnk_writer *out, uint64_t *ret_applied_index);
 static void run_kick(chronik_post *post);
 
+#define WINDOW_BYTES (UINT32_C(16) << 20) /* under way to one member: 1 GB/s, if it answers within 16 ms */
+
 static const cnk_wal_port_events port_events = {.durable = on_durable,
                                                 .durable_end = on_durable_end,
                                                 .fenced = on_fenced,
@@ -42,6 +44,7 @@ int cnk_replica_shard_open(const cnk_replica_shard_options *options, cnk_replica
     shard->options.log.producers = 0;
     shard->kick.run = run_kick;
     shard->raft = (chronik_raft_settings)CHRONIK_RAFT_SETTINGS_INIT;
+    shard->raft.window_bytes_max = WINDOW_BYTES;
     shard->raft.log = cnk_replica_raft_log;
     shard->raft.sleep_ticks = options->sleep_ticks ? options->sleep_ticks : CNK_REPLICA_SLEEP_TICKS;
     shard->raft.message_bytes_max = message_bytes(options->wal, shard->raft.message_bytes_max);

@@ -18,14 +18,15 @@
  * recently used first. Reading ahead drops only extents that are not pinned and have been used.
  *
  * Turns: a commit waits for all reads that are under way on its disk. So while producers wait for that disk
- * (cnk_wal_busy), a shard begins no large read beside another one. Large reads wait in order. While any waits, one is
- * under way, and its `done` begins the next.
+ * (cnk_wal_busy), a shard begins no large read beside another one, unless the pace has room for it. Large reads wait in
+ * order. While any waits, one is under way, and its `done` begins the next.
  *
  * Owner: the connection's shard. An extent's `read` belongs to the job until `done`. */
 #include "base/assert.h"
 #include "base/mem.h"
 #include "request/read_cache.h"
 #include "shard/damage.h"
+#include "wal/pace.h"
 
 typedef struct reader { /* someone will go on here */
     int64_t offset;
@@ -250,9 +251,15 @@ static void read_begin(cnk_extent *e) {
     cnk_cold_read_start(&e->read, e->home->loop, done);
 }
 
+static bool has_turn(cnk_shard *home, const cnk_extent *e) {
+    cnk_wal *wal = home->broker->wal;
+    return home->cold.large == 0 || !cnk_wal_busy(wal) || cnk_wal_pace_try(wal, CNK_WORK_READ, e->read.bytes_max);
+}
+
 /* Begins those whose turn it is. */
 static void reads_go_on(cnk_shard *home) {
-    while (!cnk_list_empty(&home->cold.waiting) && (home->cold.large == 0 || !cnk_wal_busy(home->broker->wal)))
+    while (!cnk_list_empty(&home->cold.waiting) &&
+           has_turn(home, CNK_CONTAINER(home->cold.waiting.next, cnk_extent, turn)))
         read_begin(CNK_CONTAINER(cnk_list_pop_front(&home->cold.waiting), cnk_extent, turn));
 }
 

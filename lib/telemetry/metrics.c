@@ -32,6 +32,7 @@
 #include "telemetry/telemetry.h"
 #include "transport/transport.h"
 #include "view/views.h"
+#include "wal/pace.h"
 
 typedef struct telemetry_metrics {
     metrics_topics topics;
@@ -47,6 +48,7 @@ typedef struct totals {
     cnk_wal_stats wal;
     cnk_tier_stats tier;
     cnk_members_stats members;
+    uint64_t pace;
     uint64_t connections, accepted, received_bytes, sent_bytes, storage_bytes, ready, wal_full, fenced, paused, damaged,
         rights_refused, acls, spans_sent, spans_dropped;
     cnk_oauth_stats oauth;
@@ -210,6 +212,10 @@ static const plain_metric plain[] = {
     COUNTER("chronik_packs_read_bytes_total", tier.cold_bytes, "Bytes read from packs."),
     GAUGE("chronik_packs_waiting_files", tier.files_waiting, "Files of the write-ahead log that are to become packs."),
     GAUGE("chronik_packs_paused", paused, "1 while packs cannot be written."),
+    GAUGE("chronik_packs_unsorted", tier.packs_scattered,
+          "Packs that kept their file under pressure, and are not sorted yet."),
+    GAUGE("chronik_storage_pace_bytes", pace,
+          "Bytes that background work may read and write in a second beside producers."),
     GAUGE("chronik_storage_usage_bytes", storage_bytes, "Bytes on disk: write-ahead log and packs."),
     /* the object store */
     GAUGE("chronik_store_segments", tier.segments, "Objects with records of this node's partitions."),
@@ -337,6 +343,7 @@ static void gather(const cnk_telemetry *telemetry, totals *t) {
     cnk_tier_stats_get(telemetry->rt->tier, &t->tier);
     add_use(&t->budgets[BUDGET_UNSYNCED], t->wal.unsynced_bytes_max, t->wal.unsynced_bytes, t->wal.unsynced_refused);
     t->storage_bytes = t->wal.bytes_on_disk + t->tier.pack_bytes;
+    t->pace = cnk_wal_pace_rate(telemetry->rt->wal);
     t->wal_full = t->wal.full;
     const cnk_meta_acls *acls = cnk_shard_image(telemetry->rt->shards[0].broker)->acls;
     t->acls = acls ? acls->count : 0;

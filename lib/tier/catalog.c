@@ -16,12 +16,10 @@
 #include "base/mem.h"
 #include "store/store.h"
 #include "tier/internal.h"
+#include "tier/pressure.h"
 
 #define ROWS_OVERHEAD 64u
 #define FORGET_MAX 1000
-
-void cnk_tier_lock(cnk_tier *t) { CNK_ASSERT(pthread_mutex_lock(&t->mutex) == 0); }
-void cnk_tier_unlock(cnk_tier *t) { CNK_ASSERT(pthread_mutex_unlock(&t->mutex) == 0); }
 
 /* ---- streams ---- */
 
@@ -324,6 +322,7 @@ static void section_add_locked(cnk_tier *t, tier_pack *p, const cnk_pack_section
 int cnk_tier_pack_add(cnk_tier *t, cnk_pack *pack) {
     tier_pack *p = cnk_calloc(1, sizeof *p);
     if (!p) return CHRONIK_ENOMEM;
+    pack->scattered = cnk_tier_is_scattered(t, pack);
     cnk_tier_lock(t);
     int rc = sections_reserve_locked(t, pack);
     if (rc == 0) {
@@ -337,6 +336,7 @@ int cnk_tier_pack_add(cnk_tier *t, cnk_pack *pack) {
         for (uint32_t i = 0; i < pack->section_count; i++) section_add_locked(t, p, &pack->sections[i]);
         t->evicts = true;
         t->stats.packs++;
+        t->stats.packs_scattered += pack->scattered;
         t->stats.pack_bytes += cnk_pack_bytes(pack);
     }
     cnk_tier_unlock(t);
@@ -352,6 +352,7 @@ void cnk_tier_pack_remove(cnk_tier *t, tier_pack *p) {
     cnk_tier_pack_left_locked(t, p);
     p->pack->owner = NULL;
     t->stats.packs--;
+    t->stats.packs_scattered -= p->pack->scattered;
     t->stats.pack_bytes -= cnk_pack_bytes(p->pack);
     cnk_tier_unlock(t);
     cnk_pack_unref(p->pack);

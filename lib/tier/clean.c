@@ -263,7 +263,8 @@ static int source_end(tier_job *j) {
     if (rc == 0 && !TIER_BUG(SOURCE_NOT_SYNCED)) rc = io->disk_ops->sync(io->disk, g->file, &j->error);
     io->disk_ops->close(io->disk, g->file);
     g->file = NULL;
-    if (rc == 0 && !TIER_BUG(SOURCE_NOT_SYNCED)) rc = io->disk_ops->sync_dir(io->disk, j->tier->dir, &j->error);
+    j->source_unnamed = j->beside;
+    if (rc == 0 && !j->beside && !TIER_BUG(SOURCE_NOT_SYNCED)) rc = cnk_tier_sync_dir(j->tier, &j->error);
     return rc;
 }
 
@@ -380,7 +381,7 @@ static int clean_end(tier_job *j) {
     if (rc) return rc;
     j->lists[0] = &j->list;
     j->list_count = 1;
-    return cnk_pack_writer_new(io, j->temporary, j->seq, j->lists, 1, j->tier->options.pool_bytes, &j->tier->pool,
+    return cnk_pack_writer_new(io, j->temporary, j->seq, j->lists, 1, j->tier->options.pool_bytes, cnk_tier_job_pool(j),
                                &j->error, &j->writer);
 }
 

@@ -5,6 +5,7 @@
  *     thin out   one with less than half of its payload bytes live  a new pack with the live entries
  *     merge      merge_packs small neighbours                       one new pack
  *     spread     merge_packs packs with small sections (spread.c)   as many new packs, each with some of the streams
+ *     sort       one whose file stayed under pressure (pressure.c)  a new pack with copies, stream by stream
  *
  * Death. A section dies when its stream is dropped or trimmed, or when a new pack holds it too and is durable under its
  * name. Drops and trims are rows of the WAL, and a crash undoes them until they are durable. So the section counts as
@@ -17,11 +18,13 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "tier/internal.h"
+#include "tier/side.h"
 
 #define DEATH_WAIT_MS 50u
 
 static bool wanting(const tier_pack *p) {
-    return !p->spoilt && (p->live_sections == 0 || (p->live_bytes < p->payload_bytes / 2 && !p->spreading));
+    const uint64_t bytes = p->pack->scattered ? cnk_pack_bytes(p->pack) : p->payload_bytes;
+    return !p->spoilt && (p->live_sections == 0 || (p->live_bytes < bytes / 2 && !p->spreading));
 }
 
 /* The space of one pack is freed at a time, unless it is wanted at once. */
@@ -34,6 +37,7 @@ static tier_pack *choose(cnk_tier *t, tier_collecting what) {
     CNK_LIST_EACH (it, &t->packs) {
         tier_pack *p = CNK_CONTAINER(it, tier_pack, link);
         if (p->live_sections > 0 ? what == TIER_COLLECT_DEAD : deletion_waits(t)) continue;
+        if (p->live_sections == 0 && cnk_tier_side_uses(t, p->pack)) continue;
         if (wanting(p) && (!chosen || p->live_bytes < chosen->live_bytes)) chosen = p;
     }
     cnk_tier_unlock(t);
@@ -69,9 +73,26 @@ static void choose_small(cnk_tier *t, tier_job *j) {
     cnk_tier_unlock(t);
 }
 
+/* The newest comes first: the oldest may expire before anybody reads them. Compaction does not wait for a long row of them. */
+static void choose_scattered(cnk_tier *t, tier_job *j) {
+    if (t->stats.packs_scattered == 0 || t->round.asked || !cnk_list_empty(&t->compactions)) return;
+    if (!cnk_list_empty(&t->takings)) return;
+    cnk_tier_lock(t);
+    for (cnk_list *l = t->packs.prev; l != &t->packs && !j->sorts; l = l->prev) {
+        tier_pack *p = CNK_CONTAINER(l, tier_pack, link);
+        j->sorts = p->pack->scattered && p->live_sections > 0 && !p->spoilt && !p->sort_tried;
+        if (j->sorts) j->old[j->old_count++] = cnk_tier_pack_use_locked(t, p);
+    }
+    cnk_tier_unlock(t);
+}
+
 bool cnk_tier_collect(cnk_tier *t, tier_collecting what) {
-    if (!cnk_tier_deaths_settle(t)) cnk_tier_wake(t, DEATH_WAIT_MS);
-    cnk_tier_evict(t);
+    if (t->side.state == SIDE_NONE) {
+        if (!cnk_tier_deaths_settle(t)) cnk_tier_wake(t, DEATH_WAIT_MS);
+        cnk_tier_evict(t);
+    } else if (!TIER_BUG(PACK_SHARED) || t->side.phase != TIER_COMPACTING) {
+        what = TIER_COLLECT_DEAD;
+    }
     tier_job *j = &t->job;
     tier_pack *p = choose(t, what);
     if (!p && what != TIER_COLLECT_ALL) return false;
@@ -82,6 +103,7 @@ bool cnk_tier_collect(cnk_tier *t, tier_collecting what) {
     } else if (t->retries == 0 && !t->cutting.busy) { /* else some may be dead */
         choose_small(t, j);
         if (j->old_count == 0) cnk_tier_spread_choose(t, j);
+        if (j->old_count == 0) choose_scattered(t, j);
     }
     if (j->old_count == 0 && !cnk_tier_catalog_due(t)) return false;
     j->what = j->old_count == 0 ? JOB_CATALOG : p && p->live_sections == 0 ? JOB_DELETE : JOB_REWRITE;
@@ -111,6 +133,7 @@ static int old_done(cnk_tier *t, const tier_job *j) {
     cnk_pack *at = j->old[j->old_at];
     const int rc = j->code;
     const bool no_room = rc == CHRONIK_ENOSPC || rc == CHRONIK_ENOMEM;
+    if (j->sorts && rc != CHRONIK_EBUSY) ((tier_pack *)at->owner)->sort_tried = true;
     if (rc == 0) {
         cnk_tier_lock(t);
         t->stats.packs_deleted += j->what == JOB_DELETE;
@@ -118,7 +141,7 @@ static int old_done(cnk_tier *t, const tier_job *j) {
         t->stats.packs_merged += j->old_count > 1 && !j->spreads ? j->old_count : 0;
         t->stats.packs_spread += j->spreads && j->stream_next == 0 ? j->old_count : 0;
         cnk_tier_unlock(t);
-    } else if (rc == CHRONIK_EBUSY) { /* merging has time; sealed files do not */
+    } else if (rc == CHRONIK_EBUSY || (no_room && j->sorts)) { /* merging and sorting have time; sealed files do not */
         return 0;
     } else if (rc == CHRONIK_ECANCELED) {
         ((tier_pack *)at->owner)->apart = true;

@@ -19,6 +19,8 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "tier/internal.h"
+#include "tier/pressure.h"
+#include "tier/side.h"
 
 #define RETRY_DOUBLINGS_MAX 6u
 #define LATER_MS 1000u
@@ -30,18 +32,6 @@ static void ask_all(cnk_tier *t, tier_phase phase, tier_asked what);
 static void file_done(cnk_tier *t);
 
 /* ---- home ---- */
-
-/* A file of long entries stays, as a part of its pack: so each byte is written once. Where they are four times as long as what
- * stays, on average, at most a quarter of the file is anything else. */
-static bool stays(cnk_tier *t) {
-    cnk_wal_file *f = t->options.stay_bytes > 0 ? cnk_wal_file_pin(t->wal, t->sealed[0]) : NULL;
-    if (!f) return false;
-    const cnk_wal_file_fill fill = cnk_wal_file_fill_of(f);
-    cnk_wal_file_unpin(f);
-    t->file_used = fill.used;
-    return fill.entries > 0 && fill.used / fill.entries >= (uint64_t)t->options.stay_bytes * 4 &&
-           fill.used >= fill.bytes / 4 * 3;
-}
 
 static void begin_file(cnk_tier *t) {
     if (t->options.budget_bytes > 0 && t->stats.pack_bytes >= t->options.budget_bytes) {
@@ -55,7 +45,7 @@ static void begin_file(cnk_tier *t) {
     t->converting = true;
     t->left_over = false;
     cnk_tier_unlock(t);
-    t->in_place = stays(t);
+    cnk_tier_pressure_choose(t);
     ask_all(t, TIER_WALKING, ASK_WALK);
 }
 
@@ -84,9 +74,31 @@ static void rest(cnk_tier *t) {
     t->worked = false;
 }
 
+/* Starts a job that is no conversion, if one has its turn. */
+static bool other_next(cnk_tier *t) {
+    /* Where packs could not be written, room may be made by thinning out the old ones. */
+    if (t->retries > 0 && cnk_tier_collect(t, TIER_COLLECT_ALL)) return true;
+    later_due(t);
+    /* Files may be sealed all the time. Then dead packs go nevertheless, which is quick; thinning out and compaction have every other
+     * turn, unless files pile up for another reason than a full disk. On a crowded disk, thinning out has every turn. */
+    const bool waiting = t->sealed_count > 0;
+    const bool turn = !waiting || ((t->sealed_count <= ASIDE_SEALED_MAX || t->retries > 0) && !t->aside);
+    const bool thins = turn || atomic_load(&t->crowded);
+    const uint64_t pressed_ms = cnk_tier_pressure_left_ms(t);
+    if (pressed_ms > 0 && !waiting) cnk_tier_wake(t, pressed_ms);
+    if (cnk_tier_collect(t, !waiting && pressed_ms == 0 ? TIER_COLLECT_ALL
+                            : thins                     ? TIER_COLLECT_THIN
+                                                        : TIER_COLLECT_DEAD))
+        return true;
+    return turn && (cnk_tier_take_next(t) || (t->side.state == SIDE_NONE && cnk_tier_compact_next(t)));
+}
+
+static bool has_side_work(const cnk_tier *t) { return t->cutting.busy || t->side.state != SIDE_NONE; }
+
 void cnk_tier_move(cnk_tier *t) {
     bool stopping = atomic_load_explicit(&t->stopping, memory_order_relaxed);
-    if (stopping && (t->phase == TIER_IDLE || t->phase == TIER_PAUSED) && !t->cutting.busy) {
+    if (cnk_tier_side_finish(t)) return;
+    if (stopping && (t->phase == TIER_IDLE || t->phase == TIER_PAUSED) && !has_side_work(t)) {
         cnk_tier_take_stop(t);
         cnk_tier_compact_stop(t);
         if (t->drained && !t->drained_posted) t->ports[0]->loop->ops->post(t->ports[0]->loop->self, &t->drained_post);
@@ -94,19 +106,12 @@ void cnk_tier_move(cnk_tier *t) {
         return;
     }
     if (stopping || !t->started || t->phase != TIER_IDLE) return;
-    /* Where packs could not be written, room may be made by thinning out the old ones. */
-    if (t->retries > 0 && cnk_tier_collect(t, TIER_COLLECT_ALL)) return;
-    later_due(t);
-    /* Files may be sealed all the time. Then dead packs go nevertheless, which is quick; thinning out and compaction have every other
-     * turn, unless files pile up for another reason than a full disk. */
-    const bool waiting = t->sealed_count > 0;
-    const bool turn = !waiting || ((t->sealed_count <= ASIDE_SEALED_MAX || t->retries > 0) && !t->aside);
-    if (cnk_tier_collect(t, !waiting ? TIER_COLLECT_ALL : turn ? TIER_COLLECT_THIN : TIER_COLLECT_DEAD)) return;
-    if (turn && (cnk_tier_take_next(t) || cnk_tier_compact_next(t))) return;
+    while (other_next(t))
+        if (t->phase != TIER_IDLE) return; /* else the job has gone to the side */
     t->aside = false;
-    if (waiting)
+    if (t->sealed_count > 0)
         begin_file(t);
-    else if (!t->cutting.busy)
+    else if (!has_side_work(t))
         rest(t);
 }
 
@@ -173,7 +178,7 @@ static void went_well(cnk_tier *t) {
 static void ask(cnk_tier *t, cnk_tier_port *p, tier_asked what) {
     p->asked = what;
     p->file_seq = t->sealed[0];
-    p->in_place = t->in_place;
+    p->stay_bytes = t->stay_bytes;
     p->rows_max = CNK_TIER_WALK_ROWS_MAX / (uint32_t)t->port_count;
     t->asked_count++;
     p->loop->ops->post(p->loop->self, &p->ask);
@@ -195,7 +200,7 @@ static const chronik_error *ports_error(const cnk_tier *t) {
 }
 
 static void walk_again(cnk_tier *t) {
-    t->in_place = false;
+    t->stay_bytes = 0;
     ask_all(t, TIER_WALKING, ASK_WALK);
 }
 
@@ -208,7 +213,7 @@ static void walked(cnk_tier *t) {
         stay_bytes += t->ports[i]->list.stay_bytes;
         t->more |= t->ports[i]->more;
     }
-    if (t->in_place && stay_bytes < t->file_used / 2)
+    if (t->stay_bytes > 0 && stay_bytes < t->file_used / 2)
         walk_again(t);
     else if (entries > 0)
         write_pack(t);
@@ -292,6 +297,7 @@ static void write_pack(cnk_tier *t) {
     tier_job *j = &t->job;
     t->phase = TIER_WRITING;
     j->what = JOB_CONVERT;
+    j->may_stay = t->may_stay;
     j->seq = t->next_seq++;
     if (sources_join(t, j)) {
         chronik_error why = CHRONIK_ERROR_INIT;
@@ -327,7 +333,12 @@ static void converted(cnk_tier *t) {
         rc = cnk_tier_pack_add(t, made);
         if (rc) cnk_error(&why, rc, 0, "%s: no memory to use it", made->path);
     }
-    if (rc == CHRONIK_EUNSUPPORTED && t->in_place) { /* files have one name here */
+    if (rc == CHRONIK_EBUSY && t->may_stay && t->sealed_count > 1) { /* pressure has come early in the copy */
+        begin_file(t);
+        return;
+    }
+    t->may_stay = false;
+    if (rc == CHRONIK_EUNSUPPORTED && t->stay_bytes > 0) { /* files have one name here */
         t->options.stay_bytes = 0;
         walk_again(t);
         return;
@@ -348,6 +359,11 @@ static void converted(cnk_tier *t) {
 
 void cnk_tier_job_done(chronik_job *job) {
     cnk_tier *t = CNK_CONTAINER(job, tier_job, job)->tier;
+    if (job == &t->side.job.job) {
+        t->side.state = SIDE_WAITS;
+        cnk_tier_move(t);
+        return;
+    }
     if (t->phase == TIER_COLLECTING)
         cnk_tier_collect_done(t);
     else if (t->phase == TIER_COMPACTING)
@@ -359,19 +375,6 @@ void cnk_tier_job_done(chronik_job *job) {
 }
 
 /* ---- on a port ---- */
-
-cnk_pack_row cnk_tier_row_of(const cnk_wal_entry *e, uint32_t crc) {
-    cnk_pack_row r = {.index = e->index,
-                      .term = e->term,
-                      .kind = e->kind,
-                      .count = e->count,
-                      .base_offset = e->base_offset,
-                      .max_timestamp = e->max_timestamp,
-                      .len = e->len,
-                      .crc = e->len > 0 ? crc : 0};
-    memcpy(r.aux, e->aux, sizeof r.aux);
-    return r;
-}
 
 /* The number of a further file, EAGAIN where there are too many. */
 static int source_of(cnk_tier_port *p, uint32_t file_seq) {
@@ -387,7 +390,7 @@ static int add_entry(cnk_tier_port *p, const cnk_wal_place *place) {
     int source = place->entry.len > 0 ? source_of(p, place->file_seq) : 0;
     if (source < 0) return source;
     cnk_pack_row row = cnk_tier_row_of(&place->entry, place->crc);
-    bool stay = p->in_place && source == 0 && row.kind == CNK_PACK_KIND_DATA && row.len >= p->tier->options.stay_bytes;
+    bool stay = p->stay_bytes > 0 && source == 0 && row.kind == CNK_PACK_KIND_DATA && row.len >= p->stay_bytes;
     uint64_t from = stay ? CNK_PACK_STAYS : (uint64_t)source << TIER_SOURCE_SHIFT;
     int rc = cnk_pack_list_row(&p->list, &row, from | place->file_pos);
     p->walk.listed |= rc == 0;
@@ -434,7 +437,7 @@ static int walk_stream_begin(cnk_tier_port *p, cnk_wal_stream *stream) {
 static void walk_begin(cnk_tier_port *p) {
     p->walk = (tier_walk){0};
     cnk_pack_list_free(&p->list);
-    if (p->in_place) cnk_pack_list_in_place(&p->list);
+    if (p->stay_bytes > 0) cnk_pack_list_in_place(&p->list);
     p->source_count = 0;
     p->more = false;
 }

@@ -4,8 +4,8 @@
  *     └───────┴────────┴─ any failure ──────────────────────────────────────────────────────────►
  *
  * A step of COPY does at most one read of CNK_TIER_READ_BYTES, copies from it, and writes to make room. Other jobs of
- * the lane run between steps. While at most one sealed file waits, steps are spaced to keep to calm_bytes_per_s. But not while
- * entries of another node wait, if their sender is throttled or nobody commits. The jobs of a compaction always keep to its own bytes_per_s.
+ * the lane run between steps. pacing.c spaces the steps, and makes them smaller. At full speed, a conversion reads on a second
+ * thread while it writes.
  *
  * A failure before the rename leaves at most a temporary file and a source without a pack. They are removed here or at
  * the next start. After a later failure the pack may keep its name, so its source stays until the next start. */
@@ -14,24 +14,33 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "io/posix.h"
+#include "tier/intake.h"
 #include "tier/internal.h"
+#include "tier/pacing.h"
+#include "tier/pressure.h"
+#include "tier/side.h"
 
 #define GAP_BYTES (256u << 10) /* what is not wanted is read over, where it is shorter than this */
+#define POLL_NS 50000u         /* between looks at a read, besides an eighth of its time so far */
 
 static int64_t job_step(chronik_job *job);
 static int step_open(tier_job *j);
 static int step_name(tier_job *j);
 static int step_note(tier_job *j);
 
+/* A deletion must not run beside the WAL's own background job: see delete.c. */
 void cnk_tier_job_submit(cnk_tier *t) {
-    tier_job *j = &t->job;
+    tier_job *j = cnk_tier_side_place(t);
+    const unsigned lane = t->options.has_lane && j->what != JOB_DELETE ? CNK_LANE_PACKS : CHRONIK_LANE_BACKGROUND;
+    j->failed_syncs = t->failed_syncs;
     t->worked = true;
     j->tier = t;
     j->step = STEP_OPEN;
     j->code = 0;
     j->error = (chronik_error)CHRONIK_ERROR_INIT;
     j->job = (chronik_job){.loop = t->ports[0]->loop, .step = job_step, .done = cnk_tier_job_done};
-    t->io->jobs_ops->submit(t->io->jobs, CHRONIK_LANE_BACKGROUND, &j->job);
+    t->io->jobs_ops->submit(t->io->jobs, lane, &j->job);
 }
 
 /* Lets go of all that the job held but `made`. */
@@ -69,46 +78,48 @@ static void remove_temporary(tier_job *j) {
         io->disk_ops->unlink(io->disk, j->source_path, NULL);
 }
 
-/* Packs that were taken are small, and are merged while more come. So the job before a taking counts like the taking itself. */
-static bool takes_freely(const cnk_tier *t) {
-    return atomic_load_explicit(&t->takes_throttled, memory_order_relaxed) ||
-           (atomic_load_explicit(&t->takes, memory_order_relaxed) && !cnk_wal_busy(t->wal));
+static int step_run(tier_job *j) {
+    static int (*const steps[])(tier_job *) = {step_open, cnk_tier_copy_step, cnk_tier_finish_step, step_name};
+    if (atomic_load_explicit(&j->tier->stopping, memory_order_relaxed)) return CHRONIK_ESHUTDOWN;
+    if (cnk_tier_pacing_gives_way(j)) return CHRONIK_EBUSY;
+    j->step_bytes = cnk_tier_pacing_step(j);
+    switch (j->what) {
+    case JOB_DELETE: return cnk_tier_delete_step(j);
+    case JOB_DISCARD: return CHRONIK_ECANCELED;
+    case JOB_CATALOG: return cnk_tier_catalog_step(j);
+    case JOB_MAP: return cnk_tier_map_step(j);
+    case JOB_NOTE: return step_note(j);
+    default: return steps[j->step](j);
+    }
 }
 
-static int64_t pace(const tier_job *j, uint64_t begun_ns) {
-    const bool compacts = j->what == JOB_MAP || j->what == JOB_CLEAN;
-    uint64_t rate = compacts ? j->tier->round.asked->bytes_per_s : j->tier->options.calm_bytes_per_s;
-    if (!compacts && (j->step != STEP_COPY || atomic_load_explicit(&j->tier->hurry, memory_order_relaxed))) return 0;
-    if (rate == 0 || (!compacts && takes_freely(j->tier))) return 0;
-    uint64_t took = j->tier->io->jobs_ops->now_ns(j->tier->io->jobs) - begun_ns;
-    uint64_t wanted = (uint64_t)CNK_TIER_READ_BYTES * UINT64_C(1000000000) / rate;
-    return wanted > took ? (int64_t)(wanted - took) : 0;
+static int64_t job_end(tier_job *j) {
+    if (j->code && !j->error.code) j->error.code = j->code;
+    if (j->code ? j->what != JOB_DELETE && !j->made : j->same) remove_temporary(j);
+    if (j->code && j->intake) cnk_tier_intake_remove(j);
+    if (j->what == JOB_CONVERT || j->what == JOB_DELETE) cnk_tier_space_look(j->tier);
+    j->step = STEP_END;
+    return CHRONIK_JOB_DONE;
 }
 
+static bool writes_pack(const tier_job *j) {
+    if (j->what == JOB_TAKE) return !j->taking->more;
+    return j->what == JOB_CONVERT || j->what == JOB_REWRITE || (j->what == JOB_CLEAN && !j->same);
+}
+
+/* Nothing goes on, and the job does not end, while another thread reads into its buffer. */
 static int64_t job_step(chronik_job *job) {
     tier_job *j = CNK_CONTAINER(job, tier_job, job);
-    static int (*const steps[])(tier_job *) = {step_open, cnk_tier_copy_step, cnk_tier_finish_step, step_name};
-    uint64_t begun_ns = j->tier->io->jobs_ops->now_ns(j->tier->io->jobs);
-    const bool hurry = atomic_load_explicit(&j->tier->hurry, memory_order_relaxed);
-    int rc = atomic_load_explicit(&j->tier->stopping, memory_order_relaxed) ? CHRONIK_ESHUTDOWN
-             : j->what == JOB_REWRITE && j->old_count > 1 && hurry          ? CHRONIK_EBUSY
-             : j->what == JOB_DELETE                                        ? cnk_tier_delete_step(j)
-             : j->what == JOB_CATALOG                                       ? cnk_tier_catalog_step(j)
-             : j->what == JOB_MAP                                           ? cnk_tier_map_step(j)
-             : j->what == JOB_NOTE                                          ? step_note(j)
-                                                                            : steps[j->step](j);
-    if (rc == CHRONIK_EAGAIN) return pace(j, begun_ns);
-    if (rc) {
-        j->code = rc;
-        if (!j->error.code) j->error.code = rc;
-        if (j->what != JOB_DELETE && !j->made) remove_temporary(j);
-        return CHRONIK_JOB_DONE;
-    }
-    if (j->same) remove_temporary(j);
-    const bool short_one =
-        j->what != JOB_CONVERT && j->what != JOB_TAKE && j->what != JOB_REWRITE && j->what != JOB_CLEAN;
-    if (short_one || j->same || ++j->step == STEP_END) return CHRONIK_JOB_DONE;
-    return 0;
+    const uint64_t begun_ns = j->tier->io->jobs_ops->now_ns(j->tier->io->jobs);
+    if (j->step == STEP_END) return CHRONIK_JOB_DONE; /* it has ended at the side */
+    if (atomic_load(&j->read.busy)) return (int64_t)(POLL_NS + (begun_ns - j->read.begun_ns) / 8);
+    if (j->code) return job_end(j);
+    const int rc = step_run(j);
+    if (rc == CHRONIK_EAGAIN) return cnk_tier_pacing_wait(j, begun_ns);
+    j->code = rc;
+    if (rc && j->read.len > 0) return 0;
+    if (rc || !writes_pack(j) || ++j->step == STEP_END) return job_end(j);
+    return j->beside && j->step == STEP_NAME ? CHRONIK_JOB_DONE : 0;
 }
 
 /* ---- OPEN ---- */
@@ -125,14 +136,13 @@ static int pin_sources(tier_job *j) {
 
 /* The WAL file that stays with the pack has its name there for good before the pack has its own. */
 static int keep_source(tier_job *j) {
-    const chronik_io *io = j->tier->io;
     uint64_t bytes = 0;
     for (size_t i = 0; i < j->list_count; i++) bytes += j->lists[i]->source_bytes;
     if (bytes == 0) return 0;
     j->source_path = cnk_pack_source_path(j->path);
     if (!j->source_path) return CHRONIK_ENOMEM;
     int rc = cnk_wal_file_keep(j->files[0], j->source_path, &j->error);
-    return rc || TIER_BUG(SOURCE_NOT_SYNCED) ? rc : io->disk_ops->sync_dir(io->disk, j->tier->dir, &j->error);
+    return rc || TIER_BUG(SOURCE_NOT_SYNCED) ? rc : cnk_tier_sync_dir(j->tier, &j->error);
 }
 
 /* A section that is to be kept from an entry on, and whose it is. */
@@ -266,12 +276,12 @@ static int step_open(tier_job *j) {
     if (!j->path || !j->temporary || !j->buf)
         return cnk_error(&j->error, CHRONIK_ENOMEM, 0, "no memory to write a pack");
     if (j->what == JOB_CLEAN) return cnk_tier_clean_step(j);
-    int rc = j->what == JOB_REWRITE ? list_old(j) : j->what == JOB_TAKE ? cnk_tier_take_list(j) : pin_sources(j);
+    int rc = j->what == JOB_REWRITE ? list_old(j) : j->what == JOB_TAKE ? cnk_tier_intake_step(j) : pin_sources(j);
     if (rc == 0 && j->what == JOB_CONVERT) rc = keep_source(j);
     if (rc == CHRONIK_EINVAL) rc = CHRONIK_ECORRUPT; /* the old rows break the rules of order */
-    if (rc) return rc;
+    if (rc || !writes_pack(j)) return rc;
     return cnk_pack_writer_new(io, j->temporary, j->seq, j->lists, j->list_count, j->tier->options.pool_bytes,
-                               &j->tier->pool, &j->error, &j->writer);
+                               cnk_tier_job_pool(j), &j->error, &j->writer);
 }
 
 /* ---- COPY ---- */
@@ -280,11 +290,7 @@ static uint64_t source_pos(const cnk_pack_copy *c) { return c->src & ((UINT64_C(
 
 static int64_t source_read(tier_job *j, uint64_t source, uint64_t pos, size_t len) {
     if (j->what == JOB_CONVERT) return cnk_wal_file_read_raw(j->files[source], pos, len, j->buf, &j->error);
-    if (j->what == JOB_TAKE) {
-        const uint64_t there = j->taking->bytes_len - pos;
-        memcpy(j->buf, j->taking->bytes + pos, there < len ? (size_t)there : len);
-        return there < len ? (int64_t)there : (int64_t)len;
-    }
+    if (j->what == JOB_TAKE) return (int64_t)cnk_tier_intake_read(j, pos, len);
     const cnk_pack *pack = j->old[source];
     uint64_t left = cnk_pack_bytes(pack) - pos;
     size_t skew, n = left < len ? (size_t)left : len;
@@ -302,16 +308,17 @@ static uint64_t read_end(const tier_job *j, uint64_t from) {
         if (c->src >> TIER_SOURCE_SHIFT != j->copies[j->copy_next].src >> TIER_SOURCE_SHIFT) break;
         if (i > j->copy_next && pos > end + GAP_BYTES) break;
         if (pos + c->len > end) end = pos + c->len;
-        if (end >= from + CNK_TIER_READ_BYTES) return from + CNK_TIER_READ_BYTES;
+        if (end >= from + j->step_bytes) return from + j->step_bytes;
     }
     return (end + CNK_PACK_ALIGN - 1) / CNK_PACK_ALIGN * CNK_PACK_ALIGN;
 }
 
 /* Makes room for what one read can bring. What is full goes to the disk, in the pack's order, round and round. */
 static int make_room(tier_job *j) {
-    while (cnk_pack_writer_room(j->writer) < CNK_TIER_READ_BYTES) {
-        int64_t n = cnk_pack_writer_flush(j->writer, CNK_TIER_READ_BYTES, &j->error);
+    while (cnk_pack_writer_room(j->writer) < j->step_bytes) {
+        int64_t n = cnk_pack_writer_flush(j->writer, j->step_bytes, &j->error);
         if (n < 0) return (int)n;
+        j->moved_bytes += (uint64_t)n;
         if (n == 0) break; /* nothing is full: the pool will grow */
     }
     return 0;
@@ -328,8 +335,9 @@ static int put_copies(tier_job *j, uint64_t source, uint64_t from, uint64_t end)
         if (n > end - pos) n = (uint32_t)(end - pos);
         int rc = cnk_pack_writer_put(j->writer, c, j->copy_done, j->buf + (pos - from), n, &j->copy_crc, &j->error);
         if (rc == CHRONIK_EAGAIN) {
-            int64_t flushed = cnk_pack_writer_flush(j->writer, CNK_TIER_READ_BYTES, &j->error);
+            int64_t flushed = cnk_pack_writer_flush(j->writer, j->step_bytes, &j->error);
             if (flushed < 0) return (int)flushed;
+            j->moved_bytes += (uint64_t)flushed;
             continue;
         }
         if (rc == CHRONIK_ECORRUPT) j->bad_stream = cnk_pack_writer_stream_at(j->writer, c->dst);
@@ -342,29 +350,62 @@ static int put_copies(tier_job *j, uint64_t source, uint64_t from, uint64_t end)
     return 0;
 }
 
+/* `n` is the result of the read. */
+static int put_read(tier_job *j, uint64_t source, uint64_t from, int64_t n) {
+    if (n < 0) return (int)n;
+    if (from + (uint64_t)n <= source_pos(&j->copies[j->copy_next]) + j->copy_done)
+        return cnk_error(&j->error, CHRONIK_ECORRUPT, 0, "the source of a pack ends at %llu, before its entries do",
+                         (unsigned long long)(from + (uint64_t)n));
+    if (j->what != JOB_TAKE) j->moved_bytes += (uint64_t)n;
+    const int rc = put_copies(j, source, from, from + (uint64_t)n);
+    return rc ? rc : CHRONIK_EAGAIN;
+}
+
+static int64_t read_step(chronik_job *job) {
+    tier_job *j = CNK_CONTAINER(job, tier_job, read.job);
+    j->read.result = cnk_wal_file_read_raw(j->files[j->read.source], j->read.pos, j->read.len, j->buf, &j->read.error);
+    atomic_store(&j->read.busy, false);
+    return CHRONIK_JOB_DONE;
+}
+
+static void read_begin(tier_job *j, uint64_t source, uint64_t pos, size_t len) {
+    const chronik_io *io = j->tier->io;
+    j->read.job = (chronik_job){.step = read_step};
+    j->read.source = source;
+    j->read.pos = pos;
+    j->read.len = len;
+    j->read.begun_ns = io->jobs_ops->now_ns(io->jobs);
+    j->read.error = (chronik_error)CHRONIK_ERROR_INIT;
+    atomic_store(&j->read.busy, true);
+    io->jobs_ops->submit(io->jobs, CNK_LANE_PACKS, &j->read.job);
+}
+
 int cnk_tier_copy_step(tier_job *j) {
+    if (j->read.len > 0) {
+        j->read.len = 0;
+        if (j->read.result < 0) j->error = j->read.error;
+        return put_read(j, j->read.source, j->read.pos, j->read.result);
+    }
     if (j->copy_next == j->copy_count) {
         j->copy_next = j->copy_count = 0;
         return cnk_pack_writer_pass_next(j->writer, &j->copies, &j->copy_count) ? CHRONIK_EAGAIN : 0;
     }
     const cnk_pack_copy *c = &j->copies[j->copy_next];
-    uint64_t source = c->src >> TIER_SOURCE_SHIFT, pos = source_pos(c) + j->copy_done;
-    uint64_t from = pos / CNK_PACK_ALIGN * CNK_PACK_ALIGN, end = read_end(j, from);
-    int rc = make_room(j);
+    const uint64_t source = c->src >> TIER_SOURCE_SHIFT, pos = source_pos(c) + j->copy_done;
+    const uint64_t from = pos / CNK_PACK_ALIGN * CNK_PACK_ALIGN;
+    const size_t len = (size_t)(read_end(j, from) - from);
+    const bool overlaps = j->what == JOB_CONVERT && j->tier->options.has_lane && j->step_bytes == CNK_TIER_READ_BYTES;
+    if (overlaps) read_begin(j, source, from, len);
+    const int rc = make_room(j);
     if (rc) return rc;
-    int64_t n = source_read(j, source, from, (size_t)(end - from));
-    if (n < 0) return (int)n;
-    if (from + (uint64_t)n <= pos)
-        return cnk_error(&j->error, CHRONIK_ECORRUPT, 0, "the source of a pack ends at %llu, before its entries do",
-                         (unsigned long long)(from + (uint64_t)n));
-    rc = put_copies(j, source, from, from + (uint64_t)n);
-    return rc ? rc : CHRONIK_EAGAIN;
+    return overlaps ? CHRONIK_EAGAIN : put_read(j, source, from, source_read(j, source, from, len));
 }
 
 /* ---- FINISH, NAME ---- */
 
 int cnk_tier_finish_step(tier_job *j) {
-    int rc = cnk_pack_writer_finish(j->writer, CNK_TIER_READ_BYTES, &j->error);
+    int rc = cnk_pack_writer_finish(j->writer, j->step_bytes, &j->error);
+    j->moved_bytes += j->step_bytes;
     if (rc == 0 && !TIER_BUG(PACK_NOT_SYNCED)) rc = cnk_pack_writer_sync(j->writer, &j->error);
     return rc;
 }
@@ -375,8 +416,11 @@ static int step_name(tier_job *j) {
     const chronik_io *io = j->tier->io;
     cnk_pack_writer_free(j->writer);
     j->writer = NULL;
-    int rc = io->disk_ops->rename(io->disk, j->temporary, j->path, &j->error);
-    if (rc == 0 && !TIER_BUG(RENAME_NOT_SYNCED)) rc = io->disk_ops->sync_dir(io->disk, j->tier->dir, &j->error);
+    if (j->failed_syncs != j->tier->failed_syncs) /* by another job, since this one made its files */
+        return cnk_error(&j->error, CHRONIK_EBUSY, 0, "%s could not be synced while a pack was written", j->tier->dir);
+    int rc = j->source_unnamed && !TIER_BUG(SOURCE_NOT_SYNCED) ? cnk_tier_sync_dir(j->tier, &j->error) : 0;
+    if (rc == 0) rc = io->disk_ops->rename(io->disk, j->temporary, j->path, &j->error);
+    if (rc == 0 && !TIER_BUG(RENAME_NOT_SYNCED)) rc = cnk_tier_sync_dir(j->tier, &j->error);
     if (rc == 0) rc = cnk_pack_open(io, j->path, &j->error, &j->made);
     if (rc) return rc;
     cnk_tier_catalog_note(j->tier, j->made, NULL);

@@ -1,6 +1,7 @@
 /* Sections die once the trim or the drop that does away with them is durable. */
 #include "base/map.h"
 #include "base/mem.h"
+#include "tier/intake.h"
 #include "tier/internal.h"
 
 void cnk_tier_nudge(cnk_tier_port *p) {
@@ -37,6 +38,7 @@ void cnk_tier_stream_dropped(cnk_tier_port *p, uint64_t id) {
     if (s) cnk_tier_stream_dropped_locked(t, s);
     if (dies) death_add_locked(p, id, UINT64_MAX);
     if (s && !dies && !t->converting) cnk_tier_stream_forget_locked(t, s);
+    const bool unfinished = cnk_tier_intake_drop_locked(t, id);
     cnk_tier_unlock(t);
-    if (dies) cnk_tier_nudge(p);
+    if (dies || unfinished) cnk_tier_nudge(p);
 }

@@ -23,9 +23,7 @@ static chronik_file *open_to_cut(const tier_job *j, const char *path, uint64_t b
     return file;
 }
 
-static bool sync_names(const cnk_tier *t) {
-    return TIER_BUG(CUT_EARLY) || t->io->disk_ops->sync_dir(t->io->disk, t->dir, NULL) == 0;
-}
+static bool sync_names(cnk_tier *t) { return TIER_BUG(CUT_EARLY) || cnk_tier_sync_dir(t, NULL) == 0; }
 
 /* The WAL deletes its own name of a file, and syncs that, in one step of the same lane: where the name is gone it is gone for good,
  * unless that sync has failed. */

@@ -37,7 +37,7 @@ static int find(cnk_tier *t, uint64_t stream, uint64_t index, chronik_error *err
 /* From the row's payload on, as much as the window holds, but not beyond the file that it is in. */
 static int read_window(const cnk_pack *pack, const cnk_pack_row *row, window *w, chronik_error *err) {
     const uint64_t end = row->pos < pack->file_bytes ? pack->file_bytes : cnk_pack_bytes(pack);
-    size_t len = row->len > WINDOW_BYTES ? row->len : WINDOW_BYTES;
+    size_t len = row->len > WINDOW_BYTES || (pack->scattered && row->pos >= pack->file_bytes) ? row->len : WINDOW_BYTES;
     if (row->pos < end && len > end - row->pos) len = (size_t)(end - row->pos);
     const size_t span = CNK_PACK_SPAN(row->pos, len);
     w->len = 0;

@@ -107,6 +107,7 @@ static int write_pack(checker *k, cnk_pack *old, cnk_pack_list *list, uint64_t s
     void *disk = k->io->disk;
     cnk_pack *made = NULL;
     tier_job j = {.what = JOB_REWRITE, .lists = {list}, .list_count = 1, .old = {old}, .old_count = 1};
+    j.step_bytes = CNK_TIER_READ_BYTES;
     cnk_pack_list_init(&j.list);
     j.path = cnk_tier_path(k->dir, seq, ".pack");
     j.temporary = cnk_tier_path(k->dir, seq, ".tmp");

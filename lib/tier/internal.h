@@ -4,7 +4,7 @@
  *     catalog: packs, streams, row cache, scratches, statistics     the holder of tier->mutex, never during I/O
  *     cnk_tier_port                                                 the port's thread
  *     the members of cnk_tier from `ports` on                       the home port's thread
- *     cnk_tier.job                                                  the job while it runs, else the home port's thread
+ *     cnk_tier.job, .side.job                                       the job while it runs, else the home port's thread
  *
  * Members with another owner say so. */
 #ifndef CNK_TIER_INTERNAL_H
@@ -13,12 +13,14 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "base/assert.h"
 #include "base/list.h"
 #include "base/map.h"
 #include "io/cut.h"
 #include "segment/pack.h"
 #include "tier/pages.h"
 #include "tier/tier.h"
+#include "wal/pace.h"
 
 #ifdef CNK_TEST_HOOKS
 #define TIER_BUG(b) (cnk_tier_bug == CNK_TIER_BUG_##b)
@@ -47,6 +49,7 @@ typedef struct tier_pack {
     uint64_t live_bytes, payload_bytes, entries;
     bool spreading;          /* its streams go to new packs, a part of them after the other */
     bool followed;           /* spreading has been tried with the packs that hold its streams' earlier entries */
+    bool sort_tried;         /* it is scattered, and is not sorted again before the next start */
     bool spoilt;             /* damaged, which has been told: neither thinned out, merged nor deleted */
     bool far;                /* a segment: in a tier_stored, not in tier->packs */
     bool checked, committed; /* of a segment: the last look has found it; it is one for good */
@@ -230,7 +233,7 @@ struct cnk_tier_port {
     tier_asked asked;
     uint32_t file_seq;
     uint32_t rows_max;
-    bool in_place;
+    uint32_t stay_bytes; /* entries of this length stay in the file; 0: the file does not stay */
     int result;
     tier_walk walk;
     bool more;      /* the walk ended before the file did */
@@ -265,6 +268,7 @@ typedef struct tier_job {
     enum tier_job_kind {
         JOB_CONVERT,
         JOB_TAKE,
+        JOB_DISCARD,
         JOB_REWRITE,
         JOB_DELETE,
         JOB_CATALOG,
@@ -291,6 +295,22 @@ typedef struct tier_job {
     tier_group *group;                 /* MAP, CLEAN */
     bool same;                         /* CLEAN: nothing would change, and no pack is made */
     bool cuts;                         /* DELETE: the space may be freed a piece at a time */
+    bool sorts;                        /* REWRITE: of a scattered pack */
+    bool may_stay;                     /* CONVERT: the file could stay under pressure */
+    bool beside;                       /* it runs beside other jobs, up to STEP_NAME: side.c */
+    bool source_unnamed;               /* the name of its source is not synced yet */
+    uint64_t failed_syncs;             /* the tier's, before its first file was made */
+    struct tier_intake *intake;        /* TAKE, DISCARD: the pack that several takings share, or NULL */
+    size_t step_bytes;                 /* to read or write at once */
+    uint64_t moved_bytes;              /* read and written, and not paid for yet */
+    struct { /* CONVERT: a read on another thread, which has `buf` and this struct while it is `busy` */
+        chronik_job job;
+        atomic_bool busy;
+        uint64_t source, pos, begun_ns;
+        size_t len; /* 0: there is none */
+        int64_t result;
+        chronik_error error;
+    } read;
     cnk_pack_writer *writer;
     uint8_t *buf;
     const cnk_pack_copy *copies;
@@ -339,6 +359,7 @@ struct cnk_tier {
     uint64_t wanted_seq; /* the space of packs up to this one is wanted, but the store does not have all of them */
     cnk_list dropped;    /* streams; those without sections are forgotten */
     cnk_map cleaned;     /* id → tier_cleaned */
+    cnk_list intakes;    /* intake.c */
     uint64_t damage_count;
     uint32_t next_instance;
     tier_death *deaths;
@@ -365,10 +386,11 @@ struct cnk_tier {
     tier_phase phase;
     size_t asked_count; /* replies that are missing */
     bool started, more, left_over;
-    bool in_place;      /* the file under way stays with its pack */
-    uint64_t file_used; /* bytes that it has */
-    bool worked;        /* a job was submitted since the last rest */
-    size_t rewriting;   /* the port whose turn it is */
+    uint32_t stay_bytes; /* of the file under way, as in a port */
+    bool may_stay;       /* it is copied, but could stay under pressure */
+    uint64_t file_used;  /* bytes that it has */
+    bool worked;         /* a job was submitted since the last rest */
+    size_t rewriting;    /* the port whose turn it is */
     chronik_timer *timer;
     uint64_t wake_at_ns; /* 0: the timer is off */
     uint32_t retries;
@@ -378,6 +400,17 @@ struct cnk_tier {
     chronik_post drained_post;
     bool drained_posted;
     tier_job job;
+    struct {
+        enum { SIDE_NONE, SIDE_RUNS, SIDE_WAITS } state;
+        tier_phase phase;
+        tier_job job;
+    } side;
+    uint64_t failed_syncs; /* of the directory; it belongs to `job` */
+    struct {
+        uint64_t sealed_ns;         /* when the last file came */
+        uint64_t until_ns, span_ns; /* it lasts until then; a file that comes in time adds the span */
+        uint32_t files;             /* that may still stay */
+    } pressure;
     tier_cutting cutting;
     cnk_list takings;     /* the first is under way in phase TIER_TAKING */
     cnk_list compactions; /* asked for, and not begun */
@@ -387,12 +420,27 @@ struct cnk_tier {
     tier_catalog catalog;
     cnk_pack_pool pool; /* the job's; given back when there is nothing to do */
     atomic_bool stopping, hurry;
+    atomic_bool crowded;                /* the disk is nearly full: pressure.c */
     atomic_bool takes, takes_throttled; /* of the first in `takings` */
 };
 
+static inline void cnk_tier_lock(cnk_tier *t) { CNK_ASSERT(pthread_mutex_lock(&t->mutex) == 0); }
+static inline void cnk_tier_unlock(cnk_tier *t) { CNK_ASSERT(pthread_mutex_unlock(&t->mutex) == 0); }
+
+static inline cnk_pack_row cnk_tier_row_of(const cnk_wal_entry *e, uint32_t crc) {
+    cnk_pack_row r = {.index = e->index,
+                      .term = e->term,
+                      .kind = e->kind,
+                      .count = e->count,
+                      .base_offset = e->base_offset,
+                      .max_timestamp = e->max_timestamp,
+                      .len = e->len,
+                      .crc = e->len > 0 ? crc : 0};
+    memcpy(r.aux, e->aux, sizeof r.aux);
+    return r;
+}
+
 /* catalog.c: with the mutex held by the caller where the name says so */
-void cnk_tier_lock(cnk_tier *t);
-void cnk_tier_unlock(cnk_tier *t);
 tier_stream *cnk_tier_stream_locked(cnk_tier *t, uint64_t name, bool make); /* NULL: not there, or no memory */
 tier_stream *cnk_tier_found_locked(cnk_tier *t, uint64_t id);               /* by its name, or its group's id */
 tier_stream *cnk_tier_group_locked(cnk_tier *t, tier_stream *s); /* found by both from now on; NULL: no memory */
@@ -499,7 +547,6 @@ extern const cnk_log_cold cnk_tier_cold_ops;
 bool cnk_tier_take_next(cnk_tier *t); /* home: as cnk_tier_compact_next */
 void cnk_tier_take_done(cnk_tier *t);
 void cnk_tier_take_stop(cnk_tier *t);
-int cnk_tier_take_list(tier_job *j);
 
 /* convert.c */
 void cnk_tier_move(cnk_tier *t); /* home: starts what is to be done next, where nothing is under way */
@@ -507,13 +554,16 @@ void cnk_tier_pause(cnk_tier *t, const chronik_error *why); /* ends what is unde
 void cnk_tier_timer(void *arg);
 void cnk_tier_wake(cnk_tier *t, uint64_t delay_ms);
 void cnk_tier_enqueue(cnk_tier *t, uint32_t file_seq);
-cnk_pack_row cnk_tier_row_of(const cnk_wal_entry *entry, uint32_t crc);
 void cnk_tier_port_run(chronik_post *ask);
 void cnk_tier_port_reply(chronik_post *reply);
 
 /* copy.c */
 void cnk_tier_job_submit(cnk_tier *t); /* tier->job is filled; ends in cnk_tier_job_done */
 void cnk_tier_job_clear(tier_job *j);
+static inline bool cnk_tier_job_thins(const tier_job *j) {
+    return j->what == JOB_REWRITE && j->old_count == 1 && !j->sorts;
+}
+static inline cnk_pack_pool *cnk_tier_job_pool(tier_job *j) { return j->beside ? NULL : &j->tier->pool; }
 void cnk_tier_job_done(chronik_job *job); /* convert.c */
 int cnk_tier_copy_step(tier_job *j);      /* the next read, and what it brings; EAGAIN: there is more */
 int cnk_tier_finish_step(tier_job *j);    /* rows and directory, then the sync; EAGAIN: again */
@@ -562,6 +612,7 @@ char *cnk_tier_path(const char *dir, uint64_t seq, const char *suffix); /* NULL:
 int cnk_tier_names_list(cnk_tier_names *n, chronik_error *err);         /* io and dir are filled, the rest is zero */
 void cnk_tier_names_free(cnk_tier_names *n);
 int cnk_tier_name_add(tier_name_list *list, uint64_t seq); /* ENOMEM */
+int cnk_tier_sync_dir(cnk_tier *t, chronik_error *err);    /* from tier->job only; counts failures */
 int cnk_tier_seq_order(const void *a, const void *b);
 int cnk_tier_name_remove(const cnk_tier_names *n, uint64_t seq, const char *suffix, chronik_error *err);
 /* The n-th WAL file stays with a pack that is not there: the conversion did not end, or the pack has been deleted. */

@@ -86,3 +86,9 @@ void cnk_tier_names_free(cnk_tier_names *n) {
     for (tier_roster *roster; (roster = cnk_map_next(&n->rosters, &it));) cnk_free(roster);
     cnk_map_free(&n->rosters);
 }
+
+int cnk_tier_sync_dir(cnk_tier *t, chronik_error *err) {
+    const int rc = t->io->disk_ops->sync_dir(t->io->disk, t->dir, err);
+    t->failed_syncs += rc != 0;
+    return rc;
+}

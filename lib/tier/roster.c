@@ -179,7 +179,7 @@ int cnk_tier_roster_write(tier_job *j, uint64_t stream) {
     ops->close(disk, file);
     if (rc == 0) rc = ops->rename(disk, temporary, path, &j->error);
     if (rc && file) (void)ops->unlink(disk, temporary, NULL);
-    if (rc == 0) rc = ops->sync_dir(disk, t->dir, &j->error);
+    if (rc == 0) rc = cnk_tier_sync_dir(t, &j->error);
     cnk_writer_free(&w);
     cnk_free(path);
     cnk_free(temporary);

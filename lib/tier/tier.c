@@ -7,7 +7,9 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "tier/intake.h"
 #include "tier/internal.h"
+#include "tier/pressure.h"
 
 #define PROGRESS_NS UINT64_C(1000000000)
 
@@ -147,6 +149,7 @@ int cnk_tier_open(const chronik_io *io, cnk_wal *wal, const cnk_tier_options *op
     cnk_list_init(&t->dropped);
     cnk_list_init(&t->compactions);
     cnk_list_init(&t->takings);
+    cnk_list_init(&t->intakes);
     t->catalog.cleaned = &t->cleaned;
     cnk_pack_list_init(&t->job.list);
     t->dir = cnk_strdup(options->dir);
@@ -162,7 +165,8 @@ int cnk_tier_open(const chronik_io *io, cnk_wal *wal, const cnk_tier_options *op
 void cnk_tier_free(cnk_tier *t) {
     if (!t) return;
     CNK_ASSERT(t->phase == TIER_IDLE || t->phase == TIER_PAUSED);
-    CNK_ASSERT(t->port_count == 0 && !t->cutting.busy);
+    CNK_ASSERT(t->port_count == 0 && !t->cutting.busy && t->side.state == SIDE_NONE);
+    cnk_tier_intakes_free(t);
     cnk_tier_catalog_free(t);
     cnk_tier_job_clear(&t->job);
     cnk_pack_pool_free(&t->pool);
@@ -338,6 +342,7 @@ void cnk_tier_start(cnk_tier *t) {
 
 void cnk_tier_sealed(cnk_tier *t, uint32_t file_seq) {
     cnk_tier_enqueue(t, file_seq);
+    cnk_tier_pressure_sealed(t);
     cnk_tier_move(t);
 }
 

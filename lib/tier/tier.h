@@ -9,8 +9,8 @@
  *
  * Threads. A function runs on the thread that owns its first argument: the port's thread, or the home port's for a
  * cnk_tier. Comments name the exceptions. The home port is the one that was opened first; its cnk_wal_port is also the
- * WAL's first. Any thread may use the cold table. Background jobs do all writing and deleting, one job at a time; the
- * space of deleted packs is freed by a separate job.
+ * WAL's first. Any thread may use the cold table. Background jobs do all writing and deleting, one job at a time.
+ * Beside it, one may rewrite old packs (side.c), and one frees the space of deleted ones.
  *
  * lib/tier/README.md has the write order step by step, and the limits. */
 #ifndef CNK_TIER_TIER_H

@@ -12,6 +12,7 @@
 #include "tier/internal.h"
 
 enum { PACKS_MAX = 64, WINDOW_BYTES = 1 << 20 };
+#define BYTE_NS_MAX 250u /* the pace leaves each upload 4 MB/s, so that its request does not time out */
 
 typedef struct upload {
     cnk_tier *t;
@@ -94,23 +95,46 @@ static int list_rows(upload *u) {
     return rc;
 }
 
+/* Uploads keep to the pace, unless the space of their pack is wanted. */
+static bool is_paced(cnk_tier *t, const cnk_pack *pack) {
+    if (!t->options.sleep || atomic_load(&t->stopping)) return false;
+    cnk_tier_lock(t);
+    const bool presses = pack->seq <= t->wanted_seq || atomic_load(&t->crowded);
+    cnk_tier_unlock(t);
+    return !presses || TIER_BUG(UPLOADS_STARVE);
+}
+
+/* Fills the window from `pos` on. In a scattered pack, other streams' payloads follow the `wanted` bytes. */
+static int read_window(upload *u, uint32_t of, uint64_t pos, size_t wanted) {
+    cnk_tier *t = u->t;
+    const cnk_pack *pack = u->from[of].pack;
+    const bool paced = is_paced(t, pack);
+    const uint64_t end = pos < pack->file_bytes ? pack->file_bytes : cnk_pack_bytes(pack);
+    size_t skew = 0, n = paced ? cnk_wal_pace_step(t->wal, CNK_WORK_UPLOAD, WINDOW_BYTES) : WINDOW_BYTES;
+    n -= (size_t)(pos % CNK_PACK_ALIGN);
+    if (n > end - pos) n = (size_t)(end - pos);
+    if (n > wanted && pack->scattered && pos >= pack->file_bytes) n = wanted;
+    u->window_len = 0;
+    const int rc = cnk_pack_read(pack, pos, n, u->window, u->err, &skew);
+    if (rc) return rc;
+    u->window_of = of;
+    u->window_pos = pos - skew;
+    u->window_len = n + skew;
+    if (!paced) cnk_wal_pace_bypass(t->wal);
+    const uint64_t ns = paced ? cnk_wal_pace_pay(t->wal, CNK_WORK_UPLOAD, n) : 0, ns_max = (uint64_t)n * BYTE_NS_MAX;
+    if (ns > 0) t->options.sleep(t->io, ns < ns_max ? ns : ns_max);
+    return 0;
+}
+
 /* A piece of a payload, which is read with what comes behind it: bodies are sent from front to back. */
 static int read_source(void *arg, uint64_t src, void *buf, size_t len) {
     upload *u = arg;
     const uint32_t of = (uint32_t)(src >> TIER_SOURCE_SHIFT);
     uint64_t pos = src & ((UINT64_C(1) << TIER_SOURCE_SHIFT) - 1);
-    const cnk_pack *pack = u->from[of].pack;
     for (uint8_t *to = buf; len > 0;) {
         if (u->window_len == 0 || u->window_of != of || pos < u->window_pos || pos >= u->window_pos + u->window_len) {
-            const uint64_t end = pos < pack->file_bytes ? pack->file_bytes : cnk_pack_bytes(pack), left = end - pos;
-            size_t skew = 0, n = WINDOW_BYTES - (size_t)(pos % CNK_PACK_ALIGN);
-            if (n > left) n = (size_t)left;
-            u->window_len = 0;
-            u->failed = cnk_pack_read(pack, pos, n, u->window, u->err, &skew);
+            u->failed = read_window(u, of, pos, len);
             if (u->failed) return u->failed;
-            u->window_of = of;
-            u->window_pos = pos - skew;
-            u->window_len = n + skew;
         }
         const size_t at = (size_t)(pos - u->window_pos), there = u->window_len - at, n = there < len ? there : len;
         memcpy(to, u->window + at, n);

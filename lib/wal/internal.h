@@ -15,6 +15,7 @@
 #include "base/metric.h"
 #include "io/cut.h"
 #include "wal/format.h"
+#include "wal/pace.h"
 #include "wal/wal.h"
 
 enum {
@@ -24,6 +25,7 @@ enum {
     CNK_WAL_COMMIT_BLOCKS_MAX = 512,
     CNK_WAL_FILE_ROWS_MAX = 262144,
     CNK_WAL_SPARES = 2,
+    CNK_WAL_SPARES_RECYCLED = 3, /* with `is_emptied`, freed files are kept up to so many spares */
 #ifdef CNK_TEST_HOOKS
     CNK_WAL_LONG_COMMIT_BYTES = 8 << 10,
 #else
@@ -243,6 +245,8 @@ struct cnk_wal_port {
     cnk_wal_slab **slabs;
     uint32_t slab_first, slab_count, slabs_capacity;
     uint64_t slab_bytes, held_bytes; /* held: by readers, cached or not */
+    uint64_t extra_bytes;            /* by so much the cache has grown */
+    chronik_timer *cache_timer;      /* runs while it has; NULL: it never has */
     cnk_wal_slab *pool;
     size_t pool_count;
     struct {
@@ -294,6 +298,20 @@ typedef struct cnk_wal_near { /* what was read last of a file */
     uint8_t *pages;
 } cnk_wal_near;
 
+typedef struct cnk_wal_pace { /* the holder of its mutex */
+    pthread_mutex_t mutex;
+    uint64_t rate, log_rate;          /* bytes a second: for background work; of commits */
+    uint64_t baseline_ns, rest_at_ns; /* of a commit without background work; when that is measured again */
+    uint64_t commit_begun_ns;         /* 0: none is under way */
+    uint64_t paid_ns[CNK_WORK_COUNT]; /* when the bytes so far are paid for */
+    struct cnk_wal_window {
+        uint64_t begun_ns, work_bytes, log_bytes;
+        uint64_t commits_ns; /* the sum of the commits' times, */
+        double squares;      /* and of their squares */
+        bool rests, bypassed;
+    } window;
+} cnk_wal_pace;
+
 struct cnk_wal {
     /* as it was opened */
     const chronik_io *io;
@@ -313,6 +331,8 @@ struct cnk_wal {
     _Atomic bool headroom_short;   /* it was too small for a leader's entries; until there is room again */
     _Atomic int64_t starved;       /* the smallest amount of data that was refused for lack of room; 0: none */
     _Atomic uint64_t next_lsn, durable_lsn, busy_until_ns;
+    _Atomic uint64_t behind_until_ns; /* caches may grow until then */
+    cnk_wal_pace pace;
     cnk_latency sync_latency;
     cnk_sizes sync_rows, sync_bytes;
     cnk_counter blocks, syncs, bytes_written, payload_bytes, rows, checkpoints;
@@ -437,6 +457,11 @@ void cnk_wal_port_post_wake(cnk_wal_port *port);
 void cnk_wal_ports_wake(cnk_wal *wal);
 void cnk_wal_writer_wake(cnk_wal *wal);
 void cnk_wal_background_wake(cnk_wal *wal);
+
+/* pace.c */
+void cnk_wal_pace_init(cnk_wal *wal);
+void cnk_wal_pace_commit_begin(cnk_wal *wal);                                /* [writer] before the write */
+void cnk_wal_pace_commit_end(cnk_wal *wal, uint64_t bytes, uint64_t now_ns); /* [writer] after the sync */
 
 /* slab.c */
 cnk_wal_slab *cnk_wal_slab_new(cnk_wal_port *port, size_t size);

@@ -4,6 +4,9 @@
  * the log was opened, since it may have been kept then. While files are being kept and commits are long, new files
  * are not filled with zeros: the zeros would be half of all bytes written.
  *
+ * With `is_emptied`, sealed files come back soon. Then no second spare is made while one is on its way, and long commits alone
+ * are a reason not to fill a file.
+ *
  * The budget limits data. Beyond it, up to CNK_WAL_OVER_FILES files are prepared for data that was already accepted
  * and for entries that are moved. New data may use them only when no other file can be freed: else it would wait
  * forever. */
@@ -103,6 +106,7 @@ static bool spare_wanted(const cnk_wal *wal) {
     if (extra_wanted(wal) && cnk_wal_files_spare_count(wal) == 0) return true;
     if (cnk_wal_files_spare_count(wal) >= CNK_WAL_SPARES) return false;
     if (filled_missing(wal)) return true;
+    if (wal->options.is_emptied && cnk_wal_files_spare_count(wal) > 0 && cnk_wal_something_leaves(wal)) return false;
     return wal->writer.open && cnk_wal_file_quarter_full(wal->writer.open);
 }
 
@@ -293,13 +297,14 @@ void cnk_wal_spare_step(cnk_wal *wal) {
     int code = 0;
     pthread_mutex_lock(&wal->mutex);
     const bool held = wal->locked.commit_held;
+    const bool needs_no_zeros = wal->options.is_emptied && !commits_short(wal);
     pthread_mutex_unlock(&wal->mutex);
     if (held) {
         code = CHRONIK_ENOSPC; /* the commit needs it more */
     } else if (wal->background.spare.state == SPARE_IDLE) {
         pthread_mutex_lock(&wal->mutex);
         uint64_t number = wal->locked.next_number++, bytes = spare_bytes(wal);
-        const bool fill = !wal->locked.files_kept || commits_short(wal),
+        const bool fill = !needs_no_zeros && (!wal->locked.files_kept || commits_short(wal)),
                    tight = wal->locked.tight && !writer_waits(wal);
         pthread_mutex_unlock(&wal->mutex);
         if (tight) code = prep_check_space(wal, bytes);
@@ -322,9 +327,12 @@ void cnk_wal_spare_step(cnk_wal *wal) {
             wal->background.spare.file->unwritten = true;
         }
         wal->background.spare.state = SPARE_FILL;
-    } else if (wal->background.spare.filled < wal->background.spare.file->bytes) {
+    } else if (wal->background.spare.filled < wal->background.spare.file->bytes && !needs_no_zeros) {
+        cnk_wal_pace_bypass(wal);
         code = prep_fill(wal, NULL);
     } else {
+        if (wal->background.spare.filled < wal->background.spare.file->bytes)
+            wal->background.spare.file->unwritten = true;
         code = prep_finish(wal, NULL);
         prep_end(wal, code);
         return;
@@ -392,7 +400,9 @@ void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f) {
     f->footer_wanted = false;
     if (!f->found && f->first_lsn > 0) wal->locked.files_kept = f->kept;
     bool fits = wal->locked.disk_bytes + f->bytes <= wal->options.budget_bytes || writer_waits(wal);
-    bool again = fits && cnk_wal_files_spare_count(wal) < CNK_WAL_SPARES && size_suits(wal, f) &&
+    if (wal->options.is_emptied && f->used >= f->bytes / 8 * 7) f->unwritten = false; /* commits have filled it */
+    const size_t spares_max = wal->options.is_emptied ? CNK_WAL_SPARES_RECYCLED : CNK_WAL_SPARES;
+    bool again = fits && cnk_wal_files_spare_count(wal) < spares_max && size_suits(wal, f) &&
                  !atomic_load(&wal->fenced) && !f->kept && (!f->found || CNK_WAL_BUG(FOUND_USED_AGAIN)) &&
                  !(f->unwritten && commits_short(wal)) && !wal->locked.tight && wal->locked.next_number <= UINT32_MAX;
     uint64_t number = again ? wal->locked.next_number++ : 0;

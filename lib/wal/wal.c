@@ -40,6 +40,7 @@ int cnk_wal_open(const chronik_io *io, const cnk_wal_options *options,
     cnk_wal *wal = cnk_calloc(1, sizeof *wal);
     if (!wal) return cnk_error(err, CHRONIK_ENOMEM, 0, "no memory to open the write-ahead log");
     pthread_mutex_init(&wal->mutex, NULL);
+    cnk_wal_pace_init(wal);
     wal->io = io;
     wal->options = *options;
     wal->locked.next_number = 1;
@@ -96,6 +97,7 @@ void cnk_wal_free(cnk_wal *wal) {
     cnk_pages_free(wal->writer.witness_block, CNK_WAL_ALIGN);
     cnk_pages_free(wal->writer.header_block, CNK_WAL_ALIGN);
     cnk_free(wal->dir);
+    pthread_mutex_destroy(&wal->pace.mutex);
     pthread_mutex_destroy(&wal->mutex);
     cnk_free(wal);
 }

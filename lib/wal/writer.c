@@ -309,6 +309,7 @@ static int64_t write_commit(cnk_wal *wal) {
         iov[count++] = (struct iovec){wal->writer.commit[n]->data, wal->writer.commit[n]->len};
     if (wal->writer.commit_witness) iov[count++] = (struct iovec){wal->writer.witness_block, CNK_WAL_ALIGN};
     chronik_error why = CHRONIK_ERROR_INIT;
+    cnk_wal_pace_commit_begin(wal);
     int code = wal->io->disk_ops->write(wal->io->disk, f->handle, iov, count, pos, &why);
     if (code == CHRONIK_ENOSPC && CNK_WAL_BUG(UNWRITTEN_SYNCED)) code = 0;
     if (code == CHRONIK_ENOSPC) return hold_commit(wal);
@@ -325,10 +326,19 @@ static int64_t sync_commit(cnk_wal *wal) {
     wal->writer.last_sync_ns = start;
     int code = wal->io->disk_ops->sync(wal->io->disk, wal->writer.open->handle, &why);
     if (code) return fence_commit(wal, &why);
-    cnk_latency_add(&wal->sync_latency, now_ns(wal) - start);
+    const uint64_t end = now_ns(wal);
+    cnk_latency_add(&wal->sync_latency, end - start);
+    cnk_wal_pace_commit_end(wal, wal->writer.commit_bytes, end);
     cnk_counter_add(&wal->syncs, 1);
     wal->writer.state = WRITER_DONE;
     return 0;
+}
+
+/* With `is_emptied`, the average rises quickly: the first burst decides whether the next files are filled. */
+static uint64_t average_with(const cnk_wal *wal, uint64_t bytes) {
+    const uint64_t average = wal->locked.commit_bytes_average;
+    if (wal->options.is_emptied && bytes > average) return average / 8 * 7 + bytes / 8;
+    return average / 64 * 63 + bytes / 64;
 }
 
 static void finish_commit(cnk_wal *wal) {
@@ -337,7 +347,7 @@ static void finish_commit(cnk_wal *wal) {
     wal->writer.witnessed_lsn = atomic_load(&wal->durable_lsn); /* the watermark of the blocks just synced */
     if (wal->writer.commit_count > 0) wal->writer.rows_lsn = last;
     wal->writer.open->used += wal->writer.commit_bytes;
-    wal->locked.commit_bytes_average = wal->locked.commit_bytes_average / 64 * 63 + wal->writer.commit_bytes / 64;
+    wal->locked.commit_bytes_average = average_with(wal, wal->writer.commit_bytes);
     wal->writer.commit_bytes = 0;
     if (!wal->locked.filled_asked && cnk_wal_filled_wanted(wal)) {
         wal->locked.filled_asked = true;

@@ -98,12 +98,10 @@ void sim_trace(sim_world *world, const char *format, ...) {
 /* ---- life ------------------------------------------------------------------------------------------------------- */
 
 static void threads_init(sim_world *world) {
-    static const unsigned fixed[CHRONIK_LANE_COUNT] = {[CHRONIK_LANE_WAL] = 1,
-                                                       [CHRONIK_LANE_BACKGROUND] = 1,
-                                                       [CHRONIK_LANE_COMPUTE] = COMPUTE_THREADS,
-                                                       [CHRONIK_LANE_REMOTE] = 1,
-                                                       [CHRONIK_LANE_IDLE] = 1};
-    for (unsigned lane = 0; lane < CHRONIK_LANE_COUNT; lane++) {
+    static const unsigned fixed[CNK_LANE_COUNT] = {
+        [CHRONIK_LANE_WAL] = 1,    [CHRONIK_LANE_BACKGROUND] = 1, [CHRONIK_LANE_COMPUTE] = COMPUTE_THREADS,
+        [CHRONIK_LANE_REMOTE] = 1, [CHRONIK_LANE_IDLE] = 1,       [CNK_LANE_PACKS] = CNK_LANE_PACKS_THREADS};
+    for (unsigned lane = 0; lane < CNK_LANE_COUNT; lane++) {
         queue_init(&world->lanes[lane].ready);
         unsigned count = lane == CHRONIK_LANE_READ ? world->options.read_threads : fixed[lane];
         for (unsigned i = 0; i < count; i++) {
@@ -406,7 +404,7 @@ static void threads_drain(sim_world *world) {
 
 static void jobs_submit(void *self, unsigned lane, chronik_job *job) {
     sim_world *world = self;
-    assert(lane < CHRONIK_LANE_COUNT);
+    assert(lane < CNK_LANE_COUNT);
     assert(!job->done || job->loop);
     queue_push(&world->lanes[lane].ready, &job->post);
     world->jobs_waiting++;
@@ -655,7 +653,7 @@ static bool step_until(sim_world *world, uint64_t until_ns) {
         world->now_ns = next_ns;
         count = runnable(world, found, &next_ns);
     }
-    for (unsigned i = 0; i < CHRONIK_LANE_COUNT; i++) lane_wake_delayed(world, &world->lanes[i]);
+    for (unsigned i = 0; i < CNK_LANE_COUNT; i++) lane_wake_delayed(world, &world->lanes[i]);
     unsigned pick = found[sim_below(world, count)];
     if (pick < world->options.loops)
         loop_turn(&world->loops[pick]);

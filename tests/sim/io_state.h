@@ -7,6 +7,7 @@
 
 #include "base/list.h"
 #include "base/rng.h"
+#include "io/posix.h"
 #include "sim/io_sim.h"
 
 #if defined(__has_feature)
@@ -34,7 +35,7 @@ typedef struct sim_context {
 enum {
     READ_THREADS_MAX = 4,
     COMPUTE_THREADS = 2,
-    THREADS_MAX = READ_THREADS_MAX + COMPUTE_THREADS + 2,
+    THREADS_MAX = READ_THREADS_MAX + COMPUTE_THREADS + CNK_LANE_PACKS_THREADS + 4,
     SENDERS_MAX = 1 + SIM_LOOPS_MAX + THREADS_MAX,
     STACK_BYTES = 512 * 1024,
     DIRECT_ALIGN = 4096,
@@ -115,7 +116,7 @@ struct sim_world {
     chronik_io io;
 
     sim_loop loops[SIM_LOOPS_MAX];
-    sim_lane lanes[CHRONIK_LANE_COUNT];
+    sim_lane lanes[CNK_LANE_COUNT];
     sim_thread threads[THREADS_MAX];
     unsigned thread_count, jobs_waiting;
 

@@ -8,6 +8,7 @@
 #include "shard/shard.h"
 #include "shard/publish.h"
 #include "sim/fsck.h"
+#include "sim/paced.h"
 
 #define STOP_NS (1000 * SIM_SECOND)
 
@@ -180,6 +181,7 @@ void sim_node_init(sim_node *node, sim_run *run, cnk_rng *rng) {
     node->options.configs = configs;
     node->options.config_count = sizeof configs / sizeof configs[0];
     if (node->options.compaction) node->wal_options.seal_after_ms = 20 + (uint32_t)cnk_rng_below(rng, 1000);
+    if (sim_seed_is_paced(run->seed)) sim_paced_options(&node->wal_options, &node->tier_options);
     store_init(node);
 }
 

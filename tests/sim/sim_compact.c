@@ -21,6 +21,7 @@
 #include "codec/codec.h"
 #include "cold_read.h"
 #include "record/record.h"
+#include "sim/paced.h"
 #include "sim/program.h"
 #include "tier/tier.h"
 #include "wal/wal.h"
@@ -43,6 +44,7 @@ typedef struct model_stream {
     bool deletes;      /* a round was asked for that may remove tombstones */
     cnk_tier_compaction round;
     bool busy;
+    int64_t checked_to; /* by check_rounds */
 } model_stream;
 
 typedef struct sim {
@@ -100,6 +102,7 @@ static void read_all(sim *t, model_stream *m, int64_t start, int64_t end, bool *
         cnk_writer out;
         cnk_writer_growing(&out, 0);
         int rc = cold_read(cold, m->id, at, end, 50000, true, &out, &err);
+        if (sim_world_dead(t->world)) out.len = 0; /* it has died in the middle of this read */
         if (sim_world_dead(t->world) || (rc && t->faulty))
             at = end;
         else if (rc)
@@ -157,6 +160,21 @@ static void check_stream(sim *t, model_stream *m, bool clean) {
         if (there[o] && clean && o != last)
             violation("offset %lld is left, and key %d has %lld", (long long)o, r->key, (long long)last);
     }
+    free(there);
+}
+
+/* A round that has ended has left one record of each key at most, whichever jobs ran beside it. */
+static void check_rounds(sim *t, model_stream *m) {
+    const int64_t start = cnk_wal_stream_state(m->handle)->start_offset,
+                  end = cnk_tier_dirt_of(t->tier, m->id, 0).clean_to;
+    bool newer[KEYS] = {false};
+    if (end == m->checked_to) return;
+    m->checked_to = end;
+    bool *there = calloc(RECORDS_MAX, sizeof *there);
+    read_all(t, m, start, cnk_wal_stream_state(m->handle)->released_offset, there);
+    for (int64_t o = end; o-- > start; newer[m->records[o].key] = true)
+        if (there[o] && newer[m->records[o].key])
+            violation("offset %lld is back after a round to %lld", (long long)o, (long long)end);
     free(there);
 }
 
@@ -259,6 +277,8 @@ static void ask_round(sim *t, model_stream *m, bool all) {
                                      .tombstones_end = INT64_MAX,
                                      .keys_bytes = 0,
                                      .done = round_done};
+    if (t->options.has_lane && !all && chance(t, 1, 2))
+        m->round.bytes_per_s = 10 << 20; /* files are converted meanwhile */
     m->deletes |= soon;
     if (m->round.end > m->asked_end) m->asked_end = m->round.end;
     m->busy = true;
@@ -415,6 +435,7 @@ static bool run_seed(sim_run *run) {
     t->options.pool_bytes = 4 << 20;
     t->options.merge_packs = 3 + (uint32_t)below(t, 3);
     t->options.merge_bytes_max = chance(t, 1, 2) ? 20000 + below(t, 100000) : 64 << 20;
+    if (sim_seed_is_paced(run->seed)) sim_paced_options(&t->wal_options, &t->options);
     for (int n = 0; n < STREAMS; n++) {
         t->streams[n].id = (uint64_t)n + 1;
         t->streams[n].records = calloc(RECORDS_MAX, sizeof(model_record));
@@ -432,6 +453,7 @@ static bool run_seed(sim_run *run) {
                  n--) {
                 sim_world_on(t->world, 0, run_task, t);
                 sim_world_run(t->world, below(t, 40) * SIM_MILLISECOND);
+                for (int s = 0; t->options.has_lane && s < STREAMS; s++) check_rounds(t, &t->streams[s]);
             }
             if (last && !t->failed) come_to_rest(t);
         }
@@ -449,7 +471,8 @@ static bool run_seed(sim_run *run) {
     return ok;
 }
 
-static const char *const bugs[] = {"none", "tombstone-at-once", "noted-first", "old-section-stays", "end-goes", NULL};
+static const char *const bugs[] = {"none",     "tombstone-at-once", "noted-first", "old-section-stays",
+                                   "end-goes", "pack-shared",       NULL};
 
 static void bug_set(size_t bug) {
     cnk_tier_bug = bug ? CNK_TIER_BUG_TOMBSTONE_AT_ONCE + (enum cnk_tier_bug)(bug - 1) : CNK_TIER_BUG_NONE;

@@ -18,6 +18,7 @@
 #include "base/rng.h"
 #include "cold_read.h"
 #include "sim/fsck.h"
+#include "sim/paced.h"
 #include "sim/program.h"
 #include "tier/tier.h"
 #include "wal/internal.h"
@@ -789,6 +790,7 @@ static bool run_seed(sim_run *run) {
     if (chance(t, 1, 4)) t->options.merge_packs = 0;
     if (chance(t, 1, 4)) t->options.merge_bytes_max = 1 << 20;
     if (t->seed % 3 == 0) t->options.merge_bytes_max = 60000; /* so packs are full, and spread */
+    if (sim_seed_is_paced(t->seed)) sim_paced_options(&t->wal_options, &t->options);
     while (!t->failed && t->worlds < WORLDS_MAX && (t->calls < CALLS_MIN || t->crashes == 0 || t->worlds < 5))
         life(t, false);
     if (!t->failed) life(t, true);

@@ -22,6 +22,7 @@
 #include "base/crc32c.h"
 #include "base/rng.h"
 #include "sim/fsck.h"
+#include "sim/paced.h"
 #include "sim/program.h"
 #include "wal/internal.h"
 
@@ -741,6 +742,7 @@ static bool run_seed(sim_run *run) {
     t->options.cache_bytes = 1 << 20;
     t->options.linger_always = chance(t, 1, 6);
     t->options.seal_after_ms = chance(t, 1, 3) ? 50 : 1800000;
+    if (sim_seed_is_paced(run->seed)) sim_paced_options(&t->options, NULL);
     while (!t->failed && t->worlds < WORLDS_MAX && (t->calls < CALLS_MIN || t->crashes == 0 || t->worlds < 4))
         life(t, false);
     if (!t->failed) life(t, true);

@@ -160,9 +160,11 @@ END_TEST
 
 static bool has_the_lane(chronik_io io, const chronik_jobs_ops *ops) {
     cnk_io_gate *gate;
+    const bool ours = ops == io.jobs_ops;
     io.jobs_ops = ops;
     OK(cnk_io_gate_new(&io, NULL, 0, false, false, &err, &gate));
     const bool has = cnk_io_gate_io(gate)->jobs_ops->lane_count > CHRONIK_LANE_QUERY;
+    ck_assert(cnk_io_gate_has_packs_lane(gate) == ours); /* whatever a host says */
     cnk_io_gate_free(gate);
     return has;
 }

@@ -2339,7 +2339,7 @@ static bool is_left(manner how, uint64_t index) {
     return how != COMPACTED || (index > 2 && index % 5 != 0 && (index < 100 || index > 200) && index < 290);
 }
 
-static bool taken;
+static bool taken, takes_more;
 static void on_taken(cnk_tier_taking *x) {
     (void)x;
     taken = true;
@@ -2354,6 +2354,7 @@ static int take(uint64_t first, uint64_t last, manner how) {
                          .last_index = last,
                          .first_offset = base_offset(5, first),
                          .throttled = how == THROTTLED,
+                         .more = takes_more,
                          .done = on_taken};
     ck_assert_ptr_nonnull(rows);
     cnk_writer_growing(&bytes, 0);
@@ -2497,11 +2498,71 @@ START_TEST(what_compaction_has_left_is_read_over_its_gaps) {
 }
 END_TEST
 
+/* The entries of check_left. One part is empty, and others begin or end in gaps. */
+static int take_in_parts(void) {
+    static const uint64_t ends[] = {0, 110, 150, 295, 300};
+    int rc = 0;
+    takes_more = true;
+    for (size_t i = 1; rc == 0 && i < sizeof ends / sizeof *ends; i++) rc = take(ends[i - 1] + 1, ends[i], COMPACTED);
+    takes_more = false;
+    return rc ? rc : take(301, 350, WHOLE);
+}
+
+static size_t sources_on_disk(void) {
+    cnk_tier_names names = {.io = real, .dir = w.pack_dir};
+    ck_assert_int_eq(cnk_tier_names_list(&names, NULL), 0);
+    const size_t count = names.sources.count;
+    cnk_tier_names_free(&names);
+    return count;
+}
+
+/* Each call fails in turn, until the pack is whole. */
+START_TEST(several_takings_fill_one_pack) {
+    world_new();
+    fail_code = CHRONIK_ENOSPC;
+    for (fail_at = calls = 0; take_in_parts() != 0; calls = 0) {
+        ck_assert(!cnk_tier_knows(w.tier, COPY));
+        fail_at++;
+    }
+    ck_assert_int_gt(fail_at, 10);
+    fail_at = -1;
+    ck_assert_uint_eq(stats().packs, 1);
+    ck_assert_uint_lt(stats().pack_bytes, stats().live_bytes + 40000);
+    check_left(350, 20000);
+    world_remove();
+}
+END_TEST
+
+/* After a start, a drop, a gap between two takings, and another job's failed sync of the directory. */
+START_TEST(an_unfinished_pack_leaves_nothing) {
+    world_new();
+    takes_more = true;
+    ck_assert_int_eq(take(1, 100, WHOLE), 0);
+    takes_more = false;
+    ck_assert(cnk_tier_knows(w.tier, COPY));
+    ck_assert_uint_eq(sources_on_disk(), 1);
+    if (_i == 1) cnk_tier_stream_dropped(w.ports[5 % PORTS], COPY);
+    if (_i == 2) ck_assert_int_eq(take(102, 200, WHOLE), CHRONIK_ECORRUPT);
+    if (_i == 3) {
+        no_dir_sync = true;
+        ck_assert_int_ne(cnk_tier_sync_dir(w.tier, NULL), 0);
+        no_dir_sync = false;
+        ck_assert_int_eq(take(101, 200, WHOLE), CHRONIK_EBUSY);
+    }
+    if (_i == 0 || _i == 3) world_reopen();
+    for (int i = 0; i < 30000 && cnk_tier_knows(w.tier, COPY); i++) turn(2);
+    ck_assert_uint_eq(sources_on_disk() + stats().packs, 0);
+    world_remove();
+}
+END_TEST
+
 /* Before each test: they may run in one process. */
-static void entries_are_short(void) { long_entries = one_name = false; }
+static void entries_are_short(void) { long_entries = one_name = takes_more = false; }
 
 int main(void) {
-    TCase *t = tcase_create("tier");
+    TCase *t = tcase_create("tier"), *takings = tcase_create("takings");
+    tcase_add_checked_fixture(takings, entries_are_short, NULL);
+    tcase_set_timeout(takings, 0);
     tcase_add_checked_fixture(t, entries_are_short, NULL);
     tcase_set_timeout(t, 0);
     tcase_add_loop_test(t, files_become_packs_and_are_read_back, 0, 2);
@@ -2550,13 +2611,16 @@ int main(void) {
     tcase_add_test(t, a_catalog_of_packs_that_are_gone_is_written_anew);
     tcase_add_test(t, fsck_looks_at_the_catalog);
     tcase_add_test(t, a_pack_that_was_put_aside_keeps_its_number);
-    tcase_add_test(t, taken_entries_are_read_back);
-    tcase_add_test(t, throttled_entries_are_taken_at_once);
-    tcase_add_loop_test(t, what_was_taken_in_vain_goes, 0, 2);
-    tcase_add_test(t, what_cannot_be_taken_leaves_nothing);
-    tcase_add_test(t, what_compaction_has_left_is_read_over_its_gaps);
+    tcase_add_test(takings, taken_entries_are_read_back);
+    tcase_add_test(takings, throttled_entries_are_taken_at_once);
+    tcase_add_loop_test(takings, what_was_taken_in_vain_goes, 0, 2);
+    tcase_add_test(takings, several_takings_fill_one_pack);
+    tcase_add_loop_test(takings, an_unfinished_pack_leaves_nothing, 0, 4);
+    tcase_add_test(takings, what_cannot_be_taken_leaves_nothing);
+    tcase_add_test(takings, what_compaction_has_left_is_read_over_its_gaps);
     tcase_add_loop_test(t, a_killed_process_loses_nothing, 0, 2);
     Suite *s = suite_create("tier");
+    suite_add_tcase(s, takings);
     suite_add_tcase(s, t);
     SRunner *r = srunner_create(s);
     srunner_run_all(r, CK_NORMAL);

@@ -1,0 +1,31 @@
+/* The pace: one rate for the background work on the log's disk, set by the time that commits take. Without the option `paces`, nothing waits.
+ * Any thread. */
+#ifndef CNK_WAL_PACE_H
+#define CNK_WAL_PACE_H
+
+#include "wal/wal.h"
+
+/* The kinds that are at work get equal shares of the rate. */
+typedef enum cnk_work {
+    CNK_WORK_CONVERT,
+    CNK_WORK_KEEP_UP, /* the conversion of a file that cannot stay: its share follows the speed of the log */
+    CNK_WORK_REWRITE,
+    CNK_WORK_TAKE,
+    CNK_WORK_SEND,
+    CNK_WORK_UPLOAD,
+    CNK_WORK_READ, /* consumers' reads beside another one */
+    CNK_WORK_SCAN, /* SQL and views */
+    CNK_WORK_COUNT
+} cnk_work;
+
+/* How many bytes to read or write at once, since a commit may have to wait for them: `bytes_max`, or a smaller multiple of 4096. */
+size_t cnk_wal_pace_step(cnk_wal *wal, cnk_work work, size_t bytes_max);
+/* Counts bytes that were read or written. Returns the nanoseconds to wait before the next ones. */
+uint64_t cnk_wal_pace_pay(cnk_wal *wal, cnk_work work, uint64_t bytes);
+/* Counts the bytes only if they need no wait. Returns false otherwise, and without a pace. */
+bool cnk_wal_pace_try(cnk_wal *wal, cnk_work work, uint64_t bytes);
+/* Reports work that cannot wait, so that the commits beside it do not pass for those of a quiet disk. */
+void cnk_wal_pace_bypass(cnk_wal *wal);
+uint64_t cnk_wal_pace_rate(cnk_wal *wal); /* bytes a second; 0: there is no pace */
+
+#endif
