@@ -169,6 +169,7 @@ void cnk_executor_read_send(executor_run *run, executor_read *r, uint32_t bytes,
                                  .local_end = r->topic->bounds[r->partition].local_end,
                                  .bytes = bytes,
                                  .idle = idle,
+                                 .paced_by = run->executor->rt->wal,
                                  .done = fetch_done};
     cnk_executor_call_send(run, &r->call, fetch_begin, fetch_cancel);
 }

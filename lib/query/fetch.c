@@ -1,7 +1,27 @@
 /* One read of a scan: from this node's replica as far as that reaches, else from the leader. Owner: the caller's shard. */
 #include "query/fetch.h"
 
+#include "wal/pace.h"
+
 enum { WAIT_MS = 100 }; /* for memory */
+
+static void pause_end(void *arg) {
+    cnk_query_fetch *f = arg;
+    const chronik_loop *loop = cnk_shard_loop(f->op.shard);
+    loop->ops->timer_free(loop->self, f->pause);
+    f->pause = NULL;
+    f->done(f);
+}
+
+/* The scan waits after its read, so no consumer waits behind it. Returns false if there is no pause. */
+static bool pause_begin(cnk_query_fetch *f) {
+    if (!f->paced_by || f->cancelled || f->part.error || !cnk_broker_fetch_was_cold(&f->op)) return false;
+    const chronik_loop *loop = cnk_shard_loop(f->op.shard);
+    const uint64_t ns = cnk_wal_pace_pay(f->paced_by, CNK_WORK_SCAN, f->op.bytes);
+    if (ns == 0 || loop->ops->timer_new(loop->self, pause_end, f, &f->pause) != 0) return false;
+    loop->ops->timer_set(loop->self, f->pause, loop->ops->now_ns(loop->self) + ns);
+    return true;
+}
 
 static void fetched(cnk_fetch *op) {
     cnk_query_fetch *f = CNK_CONTAINER(op, cnk_query_fetch, op);
@@ -16,7 +36,7 @@ static void fetched(cnk_fetch *op) {
         f->idle = f->next > f->offset ? 0 : f->idle + 1;
         if (f->idle > CNK_QUERY_FETCH_IDLE_MAX) f->error = p->put_off ? CHRONIK_ETIMEDOUT : CHRONIK_ECORRUPTMESSAGE;
     }
-    f->done(f);
+    if (!pause_begin(f)) f->done(f);
 }
 
 void cnk_query_fetch_begin(cnk_shard *shard, cnk_query_fetch *f) {
@@ -39,7 +59,15 @@ void cnk_query_fetch_begin(cnk_shard *shard, cnk_query_fetch *f) {
     fetched(&f->op);
 }
 
-void cnk_query_fetch_cancel(cnk_query_fetch *f) { cnk_broker_fetch_cancel(&f->op); }
+void cnk_query_fetch_cancel(cnk_query_fetch *f) {
+    f->cancelled = true;
+    if (f->pause) {
+        const chronik_loop *loop = cnk_shard_loop(f->op.shard);
+        loop->ops->timer_set(loop->self, f->pause, loop->ops->now_ns(loop->self));
+    } else {
+        cnk_broker_fetch_cancel(&f->op);
+    }
+}
 
 void cnk_query_fetch_end(cnk_query_fetch *f) {
     cnk_log_batch_reader_free(&f->batches);

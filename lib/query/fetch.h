@@ -20,6 +20,7 @@ typedef struct cnk_query_fetch {
     int64_t local_end; /* of the partition's cnk_query_bound */
     uint32_t bytes;    /* at most, but one batch at least */
     int idle;          /* as the fetch before has left it */
+    cnk_wal *paced_by; /* after a read from this node's disk, `done` waits for its pace; NULL: never */
     void (*done)(struct cnk_query_fetch *fetch);
     void *arg;
     /* answered */
@@ -30,7 +31,8 @@ typedef struct cnk_query_fetch {
     /* fetch.c's */
     cnk_fetch op;
     cnk_fetch_part part;
-    bool open;
+    chronik_timer *pause; /* while it does */
+    bool open, cancelled;
 } cnk_query_fetch;
 
 void cnk_query_fetch_begin(cnk_shard *shard, cnk_query_fetch *fetch); /* calls `done` once, perhaps from inside */

@@ -360,6 +360,8 @@ static void finish(cnk_fetch_state *state) {
 
 /* ---- cold reads ------------------------------------------------------------------------------------------------- */
 
+bool cnk_broker_fetch_was_cold(const cnk_fetch *op) { return !op->forwarded && op->state && op->state->cold; }
+
 static const cnk_cold_client cold_client = {.read = on_read, .room = cnk_fetch_admit};
 
 /* What is to be read for the answer; its bytes that nobody has read yet. */

@@ -73,7 +73,8 @@ void cnk_broker_fetch_hurry(cnk_fetch *op);
 void cnk_broker_fetch_end(cnk_fetch *op);
 /* Before `_end`, for the first part: cnk_tier_compaction_reach on the node that has read its batches. */
 int64_t cnk_broker_fetch_compaction_reach(const cnk_fetch *op);
-bool cnk_shard_reads_wait(const cnk_shard *shard); /* its thread: fetches wait for the buffers of cold reads */
+bool cnk_broker_fetch_was_cold(const cnk_fetch *op); /* before `_end`: this node has read its batches from files */
+bool cnk_shard_reads_wait(const cnk_shard *shard);   /* its thread: fetches wait for the buffers of cold reads */
 bool cnk_broker_fetches_lack_memory(const cnk_shard *shard); /* the same, or forwarded fetches wait for memory */
 /* Keeps the data of a forwarded fetch that is done, until `ret_holder` has been ended too. */
 void cnk_broker_fetch_share(const cnk_fetch *op, cnk_fetch *ret_holder);

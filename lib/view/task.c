@@ -154,6 +154,7 @@ void cnk_view_task_fetch(view_task *t, const cnk_query_bound *b, int64_t offset,
     begin(t, cancel_fetch, next);
     cnk_view_task_release(t);
     t->fetch = (cnk_query_fetch){.context = *t->bounds.context,
+                                 .paced_by = t->rt->wal,
                                  .route = b->route,
                                  .offset = offset,
                                  .local_end = b->local_end,
