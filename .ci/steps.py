@@ -240,6 +240,7 @@ BY_PATH = [
       for name in ('bystander', 'secure')),
     script('node/ci_decoding', 20, lib('decode schema registry search index indexer query executor view') + ' server/ctl/decode.c tests/node/orders.py'),
     Step('decoding-bystander', 35, 'CNK_TEST_SETUP=bystander ' + SCRIPT.format('node/ci_decoding'), lib('decode registry query'), wide=False),
+    script('cluster/ci_copies', 10, 'lib/tier lib/controller/snapshot_* tests/cluster/copies.py'),
 ]
 # Compares what the suites of clients have left, so it comes last.
 TABLE = Step('table', 2, 'tests/clients/table', '* *.md', gate=True)

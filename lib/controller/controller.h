@@ -93,9 +93,6 @@ typedef struct cnk_controller {
         int code;
         bool failed; /* the read before */
     } scrub;
-    struct {                            /* snapshot_send.c: the rate of copies */
-        uint64_t produced, produced_ns; /* bytes of clients, and when they were seen to grow */
-    } given;
     struct cnk_check {   /* snapshot_send.c: a replica that is led here is read from end to end */
         uint64_t stream; /* 0: the place is free */
         uint64_t next, last;

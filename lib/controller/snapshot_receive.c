@@ -5,8 +5,14 @@
  *
  * Entries that the object store has are not copied: the state says what is there.
  *
- * All of it is of one leader in one term, or it begins anew: others may have compacted other things. What breaks off leaves packs that nobody
- * wants, which are deleted.
+ * If the leader changes, a joining node keeps its entries, and asks the new leader for the state and the rest. Each replica is compacted by
+ * itself, so parts of two need not fit together: one may have a key's record, and the other may have dropped its tombstone. So the copy
+ * begins anew unless all of this holds:
+ *  - No entry and no record is missing, in the old part and in the new one.
+ *  - The old part has no transactions. A leader that has compacted them away no longer knows which were aborted.
+ *  - The new leader has the same entry where the old part ends, and wants none from before it begins.
+ *
+ * A copy that breaks off leaves packs that nobody wants, which are deleted.
  *
  * A member that lacks entries which are gone everywhere renews its replica in the same way, without joining. The old one votes until the copy is
  * whole, so that a leader and this node alone are enough. Then it retires: a new partition takes the copy, and drops the old stream once the copy
@@ -14,43 +20,56 @@
  *
  * Owner: the shard's thread. */
 #include "base/mem.h"
-#include "cluster/frame.h"
 #include "controller/controller.h"
 #include "controller/metadata_repair.h"
+#include "controller/snapshot_fetch.h"
 #include "controller/snapshot_receive.h"
 #include "controller/snapshot_send.h"
+#include "record/batch.h"
 #include "shard/peers.h"
 #include "shard/rpc_client.h"
 
-enum { COPIES_MAX = 4, TAKE_BYTES = 8 << 20, TAKE_ROWS = 100000 };
-#define FAILURES_MAX 100u
-#define SILENCE_NS UINT64_C(5000000000) /* data may be lost with their connection, though the node is up */
+enum { COPIES_MAX = 4, TAKE_ROWS = 16384, PACK_ROWS = 90000 };
+#define TAKE_BYTES (((size_t)4 << 20) >> cnk_snapshot_shift)
+#define PACK_BYTES ((UINT64_C(128) << 20) >> cnk_snapshot_shift)
+#define LEADERLESS_LOOKS_MAX 100u
 
 typedef struct copy {
     cnk_list node; /* in nodes->controller->copies */
     cnk_nodes *nodes;
     cnk_partition *p; /* NULL: gone */
     uint64_t stream, name;
-    int32_t from; /* the leader, */
-    uint32_t term;
+    enum {
+        ASKING, /* `call` is under way, to join or for the state */
+        FETCHING,
+        LEADERLESS, /* it has entries, and waits for another leader */
+        COMPARING,  /* it fetches its last entry again, from that leader */
+        WHOLE,      /* it waits for the replica that it renews to retire */
+        OVER        /* it waits for its taking to end */
+    } stage;
     cnk_cluster_call call;
-    bool busy;         /* a call, or a pack, is under way */
-    bool whole;        /* it waits for the replica that it renews to retire */
-    uint64_t asked_ns; /* 0: no call is */
-    uint32_t failures; /* since the last entries; not 0: they are asked for again with the next look */
+    uint64_t asked_ns;
+    uint32_t leaderless_looks;
+    cnk_snapshot_fetch source; /* has the leader and its term */
     cnk_wal_origin origin;
     uint8_t *state;
     size_t state_len;
-    /* got, and not in a pack yet */
-    uint64_t first, next; /* indexes: from the one, up to the other */
+    /* all entries so far */
+    uint64_t begin, next; /* indexes: from the one, up to the other */
+    cnk_wal_place last;
+    bool thinned, transactional, resumed;
+    /* those that the tier does not have yet */
+    uint64_t first;
     int64_t first_offset;
-    cnk_wal_place *rows;
-    size_t count, capacity;
-    cnk_writer bytes;
+    cnk_tier_entries got;
+    /* those that it is writing */
+    bool takes;
+    cnk_tier_entries taken;
     cnk_tier_taking taking;
+    uint64_t pack_bytes, pack_rows; /* of the unfinished pack */
 } copy;
 
-static void ask_entries(copy *c);
+static void go_on(copy *c);
 
 static copy *find(const cnk_nodes *n, uint64_t stream) {
     CNK_LIST_EACH (node, &n->controller->copies)
@@ -64,9 +83,19 @@ static void end(copy *c, bool whole) {
     cnk_list_remove(&c->node);
     atomic_fetch_sub(&cnk_controller_shared(c->nodes)->copies, 1);
     cnk_free(c->state);
-    cnk_free(c->rows);
-    cnk_writer_free(&c->bytes);
+    cnk_controller_fetch_free(&c->source);
+    cnk_tier_entries_free(&c->got);
+    cnk_tier_entries_free(&c->taken);
     cnk_free(c);
+}
+
+/* Ends the copy without a replica. */
+static void give_up(copy *c) {
+    if (c->asked_ns != 0) cnk_list_remove(&c->call.node);
+    c->asked_ns = 0;
+    cnk_controller_fetch_begin(&c->source, 1, 0);
+    c->stage = OVER;
+    if (!c->takes) end(c, false);
 }
 
 void cnk_controller_snapshots_free(cnk_nodes *n) {
@@ -93,23 +122,35 @@ int cnk_controller_snapshot_forget(const cnk_partition *p) {
     if (c == NULL) return 0;
     c->p = NULL;
     c->stream = 0;
-    if (!c->busy) end(c, false);
+    give_up(c);
     return 0;
 }
 
-/* Is there anything to go on for? */
+static bool is_wanted(const copy *c) { return c->p && c->stage != OVER && !cnk_nodes_shard(c->nodes)->stopping; }
+
+/* Is there anything to go on for? If only the leader is gone, the copy may wait for the next one. */
 static bool goes_on(copy *c, int code) {
-    c->busy = false;
-    c->asked_ns = 0;
-    if (code == 0 && c->p && !cnk_nodes_shard(c->nodes)->stopping) return true;
-    end(c, false);
+    if (code == 0 && is_wanted(c)) return true;
+    const bool leaderless = code == CHRONIK_ENOTLEADER || code == CHRONIK_ECLOSED || code == CHRONIK_EAGAIN;
+    const bool may_resume = c->next > c->begin && !c->thinned && !c->transactional;
+    if (leaderless && may_resume && is_wanted(c) && c->p->replica == NULL) {
+        cnk_controller_fetch_begin(&c->source, 1, 0);
+        c->stage = LEADERLESS;
+    } else {
+        give_up(c);
+    }
     return false;
 }
 
 static void asks(copy *c, void (*done)(cnk_cluster_call *call, int code, cnk_reader answer)) {
     c->call.done = done;
-    c->busy = true;
+    c->stage = ASKING;
     c->asked_ns = cnk_shard_now_ns(cnk_nodes_shard(c->nodes));
+}
+
+static void call_failed(copy *c) {
+    c->asked_ns = 0;
+    (void)goes_on(c, CHRONIK_ECLOSED);
 }
 
 /* ---- the replica ---------------------------------------------------------------------------------------------------------- */
@@ -118,7 +159,7 @@ static void create(copy *c) {
     cnk_partition *p = c->p;
     const cnk_wal_stream *retired = cnk_map_get(&c->nodes->controller->retired, p->stream);
     chronik_error why = CHRONIK_ERROR_INIT;
-    c->whole = true;
+    c->stage = WHOLE;
     if (p->replica) return;
     if (retired && !cnk_replica_origin_replaces(&c->origin, retired)) {
         end(c, false);
@@ -149,144 +190,197 @@ int cnk_controller_snapshot_succeed(const cnk_partition *p) {
 static void on_taken(cnk_tier_taking *taking) {
     copy *c = CNK_CONTAINER(taking, copy, taking);
     cnk_shard *shard = cnk_nodes_shard(c->nodes);
-    const cnk_wal_entry *last = c->count > 0 ? &c->rows[c->count - 1].entry : NULL;
-    if (last) c->first_offset = last->base_offset + last->count;
-    c->first = c->next;
-    c->count = 0;
-    cnk_writer_free(&c->bytes);
-    cnk_writer_growing(&c->bytes, 0);
-    if (goes_on(c, taking->code)) {
-        if (c->next > c->origin.last_index)
-            create(c);
-        else
-            ask_entries(c);
-    }
+    c->takes = false;
+    if (taking->code != 0 || !is_wanted(c))
+        give_up(c);
+    else
+        go_on(c);
     cnk_shard_release(shard);
 }
 
+static bool has_all(const copy *c) { return c->next > c->origin.last_index; }
+static bool has_enough(const copy *c) { return c->got.bytes.len >= TAKE_BYTES || c->got.count >= TAKE_ROWS; }
+
+/* The next entries are fetched into the other buffer meanwhile. */
 static void take(copy *c) {
+    const cnk_tier_entries e = c->got;
+    c->got = c->taken;
+    c->got.count = c->got.bytes.len = 0;
+    c->taken = e;
+    c->pack_bytes += e.bytes.len;
+    c->pack_rows += e.count;
     c->taking = (cnk_tier_taking){.stream = c->name,
-                                  .rows = c->rows,
-                                  .count = c->count,
-                                  .bytes = c->bytes.data,
+                                  .rows = e.rows,
+                                  .count = e.count,
+                                  .bytes = e.bytes.data,
                                   .first_index = c->first,
                                   .last_index = c->next - 1,
                                   .first_offset = c->first_offset,
                                   .throttled = cnk_controller_snapshot_throttle(c->nodes) != INT64_MAX,
+                                  .more = !has_all(c) && c->pack_bytes < PACK_BYTES && c->pack_rows < PACK_ROWS,
                                   .done = on_taken};
-    c->busy = true;
+    if (!c->taking.more) c->pack_bytes = c->pack_rows = 0;
+    if (e.count > 0) c->first_offset = c->last.entry.base_offset + c->last.entry.count;
+    c->first = c->next;
+    c->takes = true;
     cnk_shard_hold(cnk_nodes_shard(c->nodes));
     cnk_replica_copy_take(cnk_nodes_shard(c->nodes)->replicas, &c->taking);
 }
 
 /* ---- entries -------------------------------------------------------------------------------------------------------------- */
 
-/* u64 the index behind them · u32 entries, each: u64 index, and as in a message of Raft's · payloads */
-static int add_entries(copy *c, cnk_reader r) {
-    const uint64_t next = cnk_read_le64(&r);
-    const uint32_t count = cnk_read_le32(&r);
-    const size_t head = (size_t)count * (8 + CNK_FRAME_ROW_BYTES);
-    if (r.error != 0 || head > cnk_reader_left(&r) || next <= c->next || next > c->origin.last_index + 1)
-        return CHRONIK_EPROTO;
-    cnk_reader payload = cnk_reader_of(r.p + head, cnk_reader_left(&r) - head);
-    const uint8_t *bytes = payload.p;
-    if (cnk_array_reserve((void **)&c->rows, &c->capacity, c->count + count + 1, sizeof *c->rows) != 0)
-        return CHRONIK_ENOMEM;
-    for (uint32_t i = 0; i < count; i++) {
-        cnk_replica_entry e;
-        const uint64_t index = cnk_read_le64(&r);
-        if (cnk_frame_row_read(&r, &payload, index, &e) != 0 || index < c->next || index >= next) return CHRONIK_EPROTO;
-        c->rows[c->count++] = (cnk_wal_place){.entry = e.entry, .crc = e.payload.crc};
-    }
-    cnk_write_bytes(&c->bytes, bytes, (size_t)(payload.p - bytes));
-    c->next = next;
-    return c->bytes.error;
-}
-
-static void on_entries(cnk_cluster_call *call, int code, cnk_reader answer) {
-    copy *c = CNK_CONTAINER(call, copy, call);
-    /* What is here already stays. EAGAIN: the leader keeps to its rate, or the entries went from the log to a pack meanwhile. */
-    const bool missed = code == CHRONIK_EAGAIN || (code == CHRONIK_ECLOSED && c->failures < FAILURES_MAX);
-    c->failures = code == CHRONIK_ECLOSED ? c->failures + 1 : missed;
-    if (code == 0) code = add_entries(c, answer);
-    if (!goes_on(c, missed ? 0 : code) || missed) return;
-    if (c->bytes.len >= TAKE_BYTES || c->count >= TAKE_ROWS || c->next > c->origin.last_index)
-        take(c);
+/* `at` is the place of its payload. */
+static void note_entry(copy *c, const cnk_wal_place *row, size_t at) {
+    const cnk_wal_entry *e = &row->entry;
+    cnk_batch batch;
+    c->last = *row;
+    c->thinned |= e->kind == CNK_PACK_KIND_LOST;
+    if (e->kind != CNK_ENTRY_DATA) return;
+    if (e->len == 0 || cnk_batch_parse(c->got.bytes.data + at, e->len, &batch) != 0 || batch.count != (int64_t)e->count)
+        c->thinned = true;
     else
-        ask_entries(c);
+        c->transactional |= cnk_batch_transactional(&batch);
 }
 
-/* u64 stream · u32 term · u64 the first one wanted · u64 the last one */
-static void ask_entries(copy *c) {
-    uint8_t bytes[28];
-    cnk_writer w;
-    cnk_writer_fixed(&w, bytes, sizeof bytes);
-    cnk_write_le64(&w, c->stream);
-    cnk_write_le32(&w, c->term);
-    cnk_write_le64(&w, c->next);
-    cnk_write_le64(&w, c->origin.last_index);
-    asks(c, on_entries);
-    if (cnk_cluster_ask_about(c->nodes->cluster, c->from, c->stream, CNK_ASK_ENTRIES, &w, &c->call) != 0)
-        on_entries(&c->call, CHRONIK_ECLOSED, cnk_reader_of(NULL, 0));
+/* EAGAIN: the next answer has not come. ECANCELED: it does not fit the entries of the earlier leader. */
+static int add_entries(copy *c) {
+    const uint64_t from = c->next;
+    size_t i = c->got.count, at = c->got.bytes.len;
+    const int rc = cnk_controller_fetch_next(&c->source, &c->got, &c->next);
+    if (rc != 0) return rc;
+    c->thinned |= c->got.count - i != c->next - from;
+    for (; i < c->got.count; at += c->got.rows[i++].entry.len) note_entry(c, &c->got.rows[i], at);
+    return c->resumed && c->thinned && !BROKER_BUG(RESUMES_COMPACTED) ? CHRONIK_ECANCELED : 0;
 }
+
+/* Committed entries are the same everywhere, except after a recovery without a majority. Errors as of add_entries. */
+static int compare_last(copy *c) {
+    cnk_tier_entries e = {0};
+    uint64_t next;
+    cnk_writer_growing(&e.bytes, 0);
+    const int rc = cnk_controller_fetch_next(&c->source, &e, &next);
+    const bool same = rc == 0 && e.count == 1 && e.rows[0].entry.term == c->last.entry.term &&
+                      e.rows[0].entry.base_offset == c->last.entry.base_offset &&
+                      (c->last.entry.len == 0 || e.rows[0].crc == c->last.crc);
+    cnk_tier_entries_free(&e);
+    if (rc != 0) return rc;
+    if (!same && !BROKER_BUG(RESUMES_COMPACTED)) return CHRONIK_ECANCELED;
+    c->stage = FETCHING;
+    c->resumed = true;
+    c->leaderless_looks = 0;
+    cnk_controller_fetch_begin(&c->source, c->next, c->origin.last_index);
+    return 0;
+}
+
+static void go_on(copy *c) {
+    if ((c->stage != FETCHING && c->stage != COMPARING) || !goes_on(c, c->source.code)) return;
+    int rc = c->stage == COMPARING ? compare_last(c) : 0;
+    while (rc == 0) {
+        const bool unwritten = c->first < c->next || c->taking.more;
+        if (!c->takes && unwritten && (has_enough(c) || has_all(c))) take(c);
+        rc = has_enough(c) ? CHRONIK_EAGAIN : add_entries(c);
+    }
+    if (rc != CHRONIK_EAGAIN)
+        give_up(c);
+    else if (c->stage == FETCHING && has_all(c) && !c->takes)
+        create(c);
+    else
+        cnk_controller_fetch_ask(&c->source);
+}
+
+static void on_answered(cnk_snapshot_fetch *fetch) { go_on(CNK_CONTAINER(fetch, copy, source)); }
 
 /* ---- the beginning -------------------------------------------------------------------------------------------------------- */
 
-/* What the object store has need not come from the leader. */
-static int pass_stored(copy *c) {
+/* Moves the index and its offset past the entries that the object store has: these need not come from the leader. */
+static int pass_stored(const copy *c, uint64_t *index, int64_t *offset) {
     const uint8_t *machine;
     size_t len;
     cnk_segment last;
     if (c->nodes->broker->options.store == NULL) return 0;
     int rc = cnk_replica_state_machine(c->state, c->state_len, &machine, &len);
     if (rc == 0) rc = cnk_replica_manifest_last(machine, len, &last);
-    if (rc != 0 || last.section.last_index < c->next || last.section.last_index > c->origin.last_index)
+    if (rc != 0 || last.section.last_index < *index || last.section.last_index > c->origin.last_index)
         return rc == CHRONIK_ENOTFOUND ? 0 : rc;
-    c->first = c->next = last.section.last_index + 1;
-    c->first_offset = last.section.end_offset;
+    *index = last.section.last_index + 1;
+    *offset = last.section.end_offset;
     return 0;
 }
 
 static int read_state(copy *c, cnk_reader r) {
-    if (cnk_controller_snapshot_origin_read(&r, &c->term, &c->origin) != 0) return CHRONIK_EPROTO;
+    const int64_t old_start = c->origin.start_offset;
+    if (cnk_controller_snapshot_origin_read(&r, &c->source.term, &c->origin) != 0) return CHRONIK_EPROTO;
+    if (c->state && BROKER_BUG(RESUMES_OLD_STATE)) {
+        c->origin.start_offset = old_start;
+        return 0;
+    }
+    cnk_free(c->state);
     c->state_len = cnk_reader_left(&r);
     c->state = cnk_memdup(r.p, c->state_len);
-    if (c->state == NULL) return CHRONIK_ENOMEM;
+    return c->state ? 0 : CHRONIK_ENOMEM;
+}
+
+/* ECANCELED: the entries of the earlier leader are of no use. */
+static int fetch_begin(copy *c) {
+    uint64_t index = c->origin.first_index;
+    int64_t offset = c->origin.start_offset;
+    const int rc = pass_stored(c, &index, &offset);
+    if (rc != 0) return rc;
+    if (c->name != 0) {
+        c->stage = COMPARING;
+        cnk_controller_fetch_begin(&c->source, c->next - 1, c->next - 1);
+        return index >= c->begin && index < c->next && c->next - 1 <= c->origin.last_index ? 0 : CHRONIK_ECANCELED;
+    }
     c->name = cnk_replica_new_name(cnk_nodes_shard(c->nodes)->replicas, c->stream);
-    c->first = c->next = c->origin.first_index;
-    c->first_offset = c->origin.start_offset;
-    return pass_stored(c);
+    c->begin = c->first = c->next = index;
+    c->first_offset = offset;
+    c->stage = FETCHING;
+    cnk_controller_fetch_begin(&c->source, index, c->origin.last_index);
+    return 0;
 }
 
 static void on_state(cnk_cluster_call *call, int code, cnk_reader answer) {
     copy *c = CNK_CONTAINER(call, copy, call);
-    if (code == 0 && c->p) code = read_state(c, answer);
-    if (!goes_on(c, code)) return;
-    if (c->next > c->origin.last_index) /* there is nothing but the state */
-        create(c);
-    else
-        ask_entries(c);
+    c->asked_ns = 0;
+    if (code == 0) code = read_state(c, answer);
+    if (code == 0) code = fetch_begin(c);
+    if (goes_on(c, code)) go_on(c);
 }
 
 static void ask_state(copy *c) {
     asks(c, on_state);
-    if (cnk_shard_rpc_state(c->nodes, c->from, c->stream, &c->call) != 0) (void)goes_on(c, CHRONIK_ECLOSED);
+    if (cnk_shard_rpc_state(c->nodes, c->source.from, c->stream, &c->call) != 0) call_failed(c);
 }
 
 static void on_joined(cnk_cluster_call *call, int code, cnk_reader answer) {
     copy *c = CNK_CONTAINER(call, copy, call);
     const uint8_t member = cnk_read_u8(&answer);
+    c->asked_ns = 0;
     if (code == 0 && (answer.error != 0 || member == 0)) code = CHRONIK_EAGAIN; /* not yet */
     if (goes_on(c, code)) ask_state(c);
 }
 
+static void join(copy *c, int32_t leader) {
+    c->source.from = leader;
+    asks(c, on_joined);
+    if (cnk_shard_rpc_member(c->nodes, c->p, CNK_ASK_JOIN, true, &c->call) != 0) call_failed(c);
+}
+
 static void look_at(copy *c) {
     const uint64_t now = cnk_shard_now_ns(cnk_nodes_shard(c->nodes));
-    if (!c->busy && c->failures > 0) {
-        ask_entries(c);
-    } else if (c->asked_ns != 0 && now - c->asked_ns > SILENCE_NS) {
+    const int32_t leader = c->p ? cnk_leader_of(c->p->leader).id : -1;
+    if (c->stage == ASKING && now - c->asked_ns > CNK_SNAPSHOT_SILENCE_NS) {
         cnk_list_remove(&c->call.node);
-        c->call.done(&c->call, CHRONIK_ECLOSED, cnk_reader_of(NULL, 0));
+        call_failed(c);
+    } else if (c->stage == LEADERLESS && ++c->leaderless_looks > LEADERLESS_LOOKS_MAX) {
+        give_up(c);
+    } else if (c->stage == LEADERLESS && leader >= 0) {
+        join(c, leader);
+    } else if (c->source.broken && leader >= 0 && leader != c->source.from) {
+        (void)goes_on(c, CHRONIK_ENOTLEADER);
+    } else {
+        cnk_controller_fetch_look(&c->source);
+        go_on(c);
     }
 }
 
@@ -302,8 +396,9 @@ static copy *copy_new(cnk_partition *p, int32_t from) {
     c->nodes = n;
     c->p = p;
     c->stream = p->stream;
-    c->from = from;
-    cnk_writer_growing(&c->bytes, 0);
+    c->source = (cnk_snapshot_fetch){.nodes = n, .stream = p->stream, .from = from, .answered = on_answered};
+    cnk_writer_growing(&c->got.bytes, 0);
+    cnk_writer_growing(&c->taken.bytes, 0);
     cnk_list_push_back(&n->controller->copies, &c->node);
     return c;
 }
@@ -311,7 +406,7 @@ static copy *copy_new(cnk_partition *p, int32_t from) {
 int cnk_controller_snapshot_install(cnk_partition *p) {
     cnk_nodes *n = p->shard->nodes;
     copy *c = find(n, p->stream);
-    if (c && c->whole) {
+    if (c && c->stage == WHOLE) {
         c->p = p;
         create(c);
         return p->replica ? 0 : CHRONIK_EAGAIN;
@@ -320,9 +415,7 @@ int cnk_controller_snapshot_install(cnk_partition *p) {
     const int32_t leader = cnk_leader_of(p->leader).id;
     if (find(n, p->stream) || leader < 0 || !cnk_cluster_up(n->cluster, leader)) return CHRONIK_EAGAIN;
     c = copy_new(p, leader);
-    if (c == NULL) return CHRONIK_EAGAIN;
-    asks(c, on_joined);
-    if (cnk_shard_rpc_member(n, p, CNK_ASK_JOIN, true, &c->call) != 0) (void)goes_on(c, CHRONIK_ECLOSED);
+    if (c) join(c, leader);
     return CHRONIK_EAGAIN;
 }
 
@@ -363,7 +456,7 @@ static int retire(copy *c) {
 
 int cnk_controller_snapshot_renew(cnk_partition *p) {
     copy *c = find(p->shard->nodes, p->stream);
-    if (c && c->whole) return retire(c);
+    if (c && c->stage == WHOLE) return retire(c);
     if (c == NULL && p->renew.from < 0) return CHRONIK_ECANCELED;
     if (c) {
         look_at(c);

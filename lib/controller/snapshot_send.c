@@ -4,8 +4,10 @@
  * Owner: the shard's thread; the job reads. */
 #include "base/mem.h"
 #include "cluster/frame.h"
+#include "cluster/gather.h"
 #include "controller/catch_up.h"
 #include "controller/controller.h"
+#include "controller/snapshot_fetch.h"
 #include "controller/snapshot_send.h"
 #include "segment/pack.h"
 #include "shard/configs.h"
@@ -13,13 +15,13 @@
 #include "shard/early_ack.h"
 #include "shard/peers.h"
 #include "shard/tiered.h"
+#include "wal/pace.h"
 
-enum { GIVE_BYTES = 1 << 20, GIVE_ROWS = 16384, CHECK_READS_MAX = 4 };
+enum { GIVE_ROWS = 16384, CHECK_READS_MAX = 4 };
 #define SECOND_NS UINT64_C(1000000000)
-#define BURST_NS (SECOND_NS / 4)       /* copies may be so far ahead of their rate: they ask again after CNK_RETRY_MS */
-#define RATE_BYTES (INT64_C(64) << 20) /* of all copies in a second, while clients produce */
-#define RATE_BYTES_MIN 10000           /* so that a throttle that is lifted ends soon */
-#define CHECK_ROUNDS 3u                /* a check ends if nobody asks for it for so long */
+#define BURST_NS (SECOND_NS / 4) /* copies may be so far ahead of their rate: they ask again after CNK_RETRY_MS */
+#define RATE_BYTES_MIN 10000     /* so that a throttle that is lifted ends soon */
+#define CHECK_ROUNDS 3u          /* a check ends if nobody asks for it for so long */
 
 /* Not while compaction is at it: tombstones might go between two questions, and older records of their keys stay. Afterwards it leaves alone
  * what a member lacks. */
@@ -75,46 +77,51 @@ typedef struct giving {
     uint32_t term;
     uint64_t stream, index, last, next;
     bool packed; /* they are in packs; else in the log, whose places stand in the rows */
+    bool is_paced, is_read;
     int code;
     cnk_tier_entries entries;
 } giving;
 
-/* Of an entry that has left the log's memory. */
-static int read_file(giving *g, const cnk_wal_place *row) {
-    uint8_t *to = cnk_write_space(&g->entries.bytes, row->entry.len);
-    cnk_wal_file *f = to ? cnk_wal_file_pin(g->nodes->broker->wal, row->file_seq) : NULL;
-    if (f == NULL) return to ? CHRONIK_EAGAIN : CHRONIK_ENOMEM; /* by now it is in a pack */
-    const int rc = cnk_wal_file_read(f, row->file_pos, row->entry.len, row->crc, to, NULL);
-    cnk_wal_file_unpin(f);
-    return rc;
+/* Reads the payloads from row *at on that lie in the same file of the log. */
+static int read_file(giving *g, cnk_gather *gather, size_t *at) {
+    cnk_tier_entries *e = &g->entries;
+    int rc = 0;
+    cnk_gather_begin(gather, e->rows[*at].file_seq);
+    for (; rc == 0 && *at < e->count && e->rows[*at].file_seq == gather->file_seq; ++*at)
+        rc = cnk_gather_add(gather, g->stream, &e->rows[*at]);
+    if (rc != 0 || gather->len == 0) return rc;
+    cnk_gather_run(gather, g->nodes->broker->wal);
+    for (size_t i = 0; rc == 0 && i < gather->count; i++) rc = gather->items[i].code;
+    if (rc != 0) return rc == CHRONIK_ENOTFOUND ? CHRONIK_EAGAIN : rc; /* by now they are in a pack */
+    cnk_write_bytes(&e->bytes, gather->bytes, gather->len);
+    return e->bytes.error;
 }
 
+/* The answer waits for the pace, and with it the next question. A throttle takes the place of the pace. */
 static int64_t read_step(chronik_job *job) {
     giving *g = CNK_CONTAINER(job, giving, job);
-    cnk_tier *tier = g->nodes->broker->options.tier;
+    const cnk_broker *broker = g->nodes->broker;
+    cnk_gather gather = {0};
+    if (g->is_read) return CHRONIK_JOB_DONE;
+    g->is_read = true;
     if (g->packed)
-        g->code = cnk_tier_entries_left(tier, g->stream, g->index, g->last, GIVE_BYTES, &g->entries, &g->next, NULL);
-    for (size_t i = 0; !g->packed && i < g->entries.count && g->code == 0; i++)
-        if (g->entries.rows[i].entry.len > 0) g->code = read_file(g, &g->entries.rows[i]);
-    return CHRONIK_JOB_DONE;
+        g->code = cnk_tier_entries_left(broker->options.tier, g->stream, g->index, g->last, CNK_SNAPSHOT_ANSWER_BYTES,
+                                        &g->entries, &g->next, NULL);
+    for (size_t at = 0; !g->packed && at < g->entries.count && g->code == 0;) g->code = read_file(g, &gather, &at);
+    cnk_gather_free(&gather);
+    if (!g->is_paced) cnk_wal_pace_bypass(broker->wal);
+    const uint64_t wait_ns = g->is_paced ? cnk_wal_pace_pay(broker->wal, CNK_WORK_SEND, g->entries.bytes.len) : 0;
+    return wait_ns > 0 ? (int64_t)wait_ns : CHRONIK_JOB_DONE;
 }
 
 int64_t cnk_controller_snapshot_throttle(const cnk_nodes *n) {
     return cnk_shard_option(cnk_nodes_shard(n), "leader.replication.throttled.rate", INT64_MAX);
 }
 
-/* Kafka's throttle counts at all times. Without one, copies have all of the disk while nobody produces. */
+/* Kafka's throttle counts at all times. */
 static void pay(cnk_nodes *n, uint64_t bytes) {
-    cnk_shard *shard = cnk_nodes_shard(n);
-    const uint64_t now = cnk_shard_now_ns(shard);
-    uint64_t produced = 0;
-    for (size_t i = 0; i < n->broker->shard_count; i++)
-        produced += cnk_counter_get(&n->broker->shards[i].stats.produce_bytes);
-    if (produced != n->controller->given.produced) n->controller->given.produced_ns = now;
-    n->controller->given.produced = produced;
-    const bool busy = produced > 0 && now - n->controller->given.produced_ns < SECOND_NS;
+    const uint64_t now = cnk_shard_now_ns(cnk_nodes_shard(n));
     int64_t rate = cnk_controller_snapshot_throttle(n);
-    if (rate == INT64_MAX && busy) rate = RATE_BYTES;
     if (rate < RATE_BYTES_MIN) rate = RATE_BYTES_MIN;
     _Atomic uint64_t *free_ns = &cnk_controller_shared(n)->copies_free_ns;
     uint64_t was = atomic_load(free_ns);
@@ -179,7 +186,7 @@ static int find_in_log(giving *g, const cnk_replica *r, uint32_t term) {
     for (g->next = g->index; g->next <= g->last && e->count < GIVE_ROWS; g->next++) {
         cnk_wal_place place;
         int rc = cnk_replica_sent(r, &m, g->next, &place);
-        if (rc == 0 && e->count > 0 && bytes + place.entry.len > GIVE_BYTES) break;
+        if (rc == 0 && e->count > 0 && bytes + place.entry.len > CNK_SNAPSHOT_ANSWER_BYTES) break;
         if (rc == 0) rc = cnk_array_reserve((void **)&e->rows, &e->capacity, e->count + 1, sizeof *e->rows);
         if (rc != 0) return rc;
         bytes += place.entry.len;
@@ -219,6 +226,7 @@ int cnk_controller_snapshot_send_entries(cnk_nodes *n, const cnk_asked *asked, c
     g.term = cnk_read_le32(&question);
     g.index = cnk_read_le64(&question);
     g.last = cnk_read_le64(&question);
+    g.is_paced = cnk_controller_snapshot_throttle(n) == INT64_MAX;
     if (cnk_controller_shared(n)->copies_free_ns > cnk_shard_now_ns(cnk_nodes_shard(n)) + BURST_NS)
         return CHRONIK_EAGAIN;
     return read_begin(question.error ? NULL : cnk_controller_replica(n, g.stream), &g);

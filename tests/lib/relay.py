@@ -25,6 +25,7 @@ class Link:
         self.servers, self.writers = [], set()
         self.delay_s, self.open = 0.0, asyncio.Event()
         self.open.set()
+        self.latency_s = 0.0  # unlike delay_s, it does not limit the throughput
         self.unanswered = False  # the other node's bytes are dropped; only a cut mends such a connection
 
     async def listen(self, on):
@@ -54,7 +55,10 @@ class Link:
                 await self.open.wait()
                 if answers and self.unanswered:
                     continue
-                writer.write(data)
+                if self.latency_s:
+                    asyncio.get_running_loop().call_later(self.latency_s, lambda data=data: writer.is_closing() or writer.write(data))
+                else:
+                    writer.write(data)
                 await writer.drain()
         writer.close()
 

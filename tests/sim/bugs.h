@@ -10,7 +10,7 @@
 #include "tier/tier.h"
 #include "wal/internal.h"
 
-enum { SIM_BUGS_MAX = 80 };
+enum { SIM_BUGS_MAX = 128 };
 
 typedef struct sim_bug {
     const char *name; /* NULL: the table's end */

@@ -401,6 +401,7 @@ void cluster_boot(sim *t, node *n) {
     to.dir = "packs";
     to.retry_ms = 5;
     to.pool_bytes = 4 << 20;
+    if (sim_seed_is_paced(t->run->seed)) sim_paced_options(&wo, &to);
     cnk_broker_options o = CNK_BROKER_OPTIONS_INIT;
     o.node_id = n->index + 1;
     o.directory_id = voter(n->index, n->disks).directory;

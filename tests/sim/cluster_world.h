@@ -9,6 +9,7 @@
 
 #include "base/rng.h"
 #include "controller/controller.h"
+#include "controller/snapshot_fetch.h"
 #include "broker/broker.h"
 #include "cluster/internal.h"
 #include "codec/codec.h"
@@ -16,6 +17,7 @@
 #include "replica/internal.h"
 #include "sim/consumers.h"
 #include "sim/io_sim.h"
+#include "sim/paced.h"
 #include "sim/program.h"
 #include "sim/queue_model.h"
 #include "sim/store_sim.h"
@@ -327,6 +329,9 @@ cnk_group_request cluster_group_request(int kind, const char *group, cnk_coord_t
 
 /* cluster_full.c */
 void cluster_fill(sim *t);
+
+/* cluster_resume.c */
+void cluster_resume_scenes(sim *t);
 
 /* cluster_pair.c */
 void cluster_pair(sim *t);

@@ -4,7 +4,7 @@
 #include "sim/io_state.h"
 
 bool sim_seed_is_paced(uint64_t seed) {
-    if (seed >= UINT64_C(1000000000000000)) return seed % 19 >= 5;
+    if (seed >= UINT64_C(1000000000000000)) return seed % 29 >= 8;
     return seed >= SIM_PACED_SEEDS_FROM && seed < SIM_PACED_SEEDS_END;
 }
 

@@ -723,6 +723,7 @@ static void heal(sim *t) {
     }
     if (t->groups) cluster_groups_until_served(t);
     if (t->txns) end_transactions(t);
+    cnk_snapshot_shift = 0; /* the keys move with a pause after each answer */
     if (t->keys) cluster_keys_end(t);
     if (!t->failed && t->readers) cluster_readers_end(t);
     if (!rots) until_compacted(t);
@@ -763,6 +764,7 @@ static bool run_seed(sim_run *run) {
                 k->back.end = &k->back.first;
             }
     }
+    cnk_snapshot_shift = sim_seed_is_paced(run->seed) ? 7 : 0;
     choose_forwarding(t, run->seed);
     t->admits = run->seed >= ADMISSION_SEEDS_FROM && run->seed < FORWARDING_SEEDS_FROM;
     t->secrets = run->seed / 2 % 3;
@@ -798,6 +800,11 @@ static bool run_seed(sim_run *run) {
         cluster_forward_scenes(t);
     } else if (run->seed >= PAUSE_SEEDS_FROM && run->seed < QUEUE_SEEDS_FROM) {
         (run->seed < CROWD_SEEDS_FROM ? cluster_pauses : cluster_crowd)(t);
+    } else if (sim_seed_is_paced(run->seed) && run->seed % 12 == 9 && t->keys &&
+               !t->shards) { /* four nodes without a store */
+        cluster_resume_scenes(t);
+        cnk_snapshot_shift = 0;
+        cluster_keys_end(t);
     } else if (sim_consumers_wanted(run->seed)) {
         cluster_consumers_begin(t);
         heal(t);
@@ -864,6 +871,8 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"goes-alone", .broker = CNK_BROKER_BUG_GOES_ALONE},
                                {"replaces-any", .broker = CNK_BROKER_BUG_REPLACES_ANY},
                                {"replaces-gone", .broker = CNK_BROKER_BUG_REPLACES_GONE},
+                               {"resumes-compacted", .broker = CNK_BROKER_BUG_RESUMES_COMPACTED},
+                               {"resumes-old-state", .broker = CNK_BROKER_BUG_RESUMES_OLD_STATE},
                                {"wants-gap", .broker = CNK_BROKER_BUG_WANTS_GAP},
                                {"by-target", .broker = CNK_BROKER_BUG_BY_TARGET},
                                {"votes-at-once", .broker = CNK_BROKER_BUG_VOTES_AT_ONCE},
