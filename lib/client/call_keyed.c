@@ -223,7 +223,7 @@ static void taken(cnk_produce *op) {
 
 static void produce(client_call *call, uint32_t partitions) {
     cnk_produce *op = &call->u.keyed.op;
-    int rc = make_batches(call, partitions);
+    int rc = cnk_client_keyed_split(call, partitions);
     if (call->u.keyed.appended) op->taken = taken;
     if (!rc) rc = cnk_broker_produce(call->shard->broker, op);
     if (rc == CNK_PENDING && call->u.keyed.appended && !op->data_needed) taken(op);

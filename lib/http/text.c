@@ -2,6 +2,7 @@
 
 #include "http/text.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -55,6 +56,17 @@ bool cnk_http_wants_text(const char *head) {
     const char *accept = NULL;
     const size_t len = cnk_http_header(head, "Accept", &accept);
     return len >= 10 && len != SIZE_MAX && strncmp(accept, "text/plain", 10) == 0;
+}
+
+bool cnk_http_parameter(const char *query, const char *name, char ret_value[CNK_HTTP_TARGET_MAX]) {
+    const size_t head = strlen(name) + 1;
+    ret_value[0] = '\0';
+    for (size_t len; *query; query += len + (query[len] == '&')) {
+        len = strcspn(query, "&");
+        if (len >= head && strncmp(query, name, head - 1) == 0 && query[head - 1] == '=')
+            snprintf(ret_value, CNK_HTTP_TARGET_MAX, "%.*s", (int)(len - head), query + head);
+    }
+    return cnk_http_decode(ret_value) > 0;
 }
 
 bool cnk_http_query_has(const char *query, const char *pair) {

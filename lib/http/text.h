@@ -8,6 +8,8 @@ int cnk_http_refuse(const cnk_http_request *request, int status, const char *why
 size_t cnk_http_decode(char *text); /* percent-encoding, in place: the length */
 /* a header's value, without blanks around it: its length; SIZE_MAX: there is none. */
 size_t cnk_http_header(const char *head, const char *name, const char **ret_value);
+/* Decodes a parameter's value. False: it is missing or empty, and the value is "". */
+bool cnk_http_parameter(const char *query, const char *name, char ret_value[CNK_HTTP_TARGET_MAX]);
 bool cnk_http_query_has(const char *query, const char *pair); /* "partial=true", as one whole parameter */
 bool cnk_http_wants_text(const char *head);                   /* by its header Accept */
 bool cnk_http_text_has(cnk_text text, cnk_text part);         /* the case of ASCII letters does not matter */

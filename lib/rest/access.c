@@ -138,6 +138,17 @@ static bool is_foreign(const cnk_http_request *r) {
     return len - (size_t)(at + 2 - origin) != host_len || strncasecmp(at + 2, host, host_len) != 0;
 }
 
+/* NULL: the request may change something. Sec-Fetch-Site also tells of another site where a proxy has dropped Origin. */
+static const char *why_no_change(const cnk_http_request *r) {
+    const char *origin;
+    cnk_text site = {NULL, 0};
+    site.len = cnk_http_header(r->head, "Sec-Fetch-Site", &site.p);
+    if (site.p && !cnk_text_is(site, "same-origin")) return "a browser may make changes only from this node's own page";
+    const bool browser = site.p || cnk_http_header(r->head, "Origin", &origin) != SIZE_MAX;
+    if (!browser || !cnk_conf_bool(cnk_rest_of(r)->rt->conf, CNK_CONF_CONSOLE_READ_ONLY)) return NULL;
+    return "console.read.only is set, so the page changes nothing; use chronik-ctl";
+}
+
 /* ---- who is let in ------------------------------------------------------------------------------------------------ */
 
 #define SHOW_KEY                                                                                                       \
@@ -174,6 +185,7 @@ int cnk_rest_admit(const cnk_http_request *r, rest_area area, const char **ret_w
     *ret_why = "cross-origin requests are refused: the Origin header must match the Host header";
     if (is_public && !cnk_rest_has_users(cnk_rest_of(r)) && !cnk_rest_of(r)->rt->authorizer.enforced) return 200;
     if (is_foreign(r)) return 403;
+    if (area == REST_AREA_ADMIN_CHANGE && (*ret_why = why_no_change(r)) != NULL) return 403;
     /* Until the node is ready, its users and ACLs may be old ones. So only the key counts. */
     *ret_why = "the node is not ready, so " SHOW_KEY;
     if (atomic_load(&cnk_rest_of(r)->rt->state) < CNK_RUNTIME_READY && strcmp(r->path, CNK_REST_RECOVER_PATH) == 0)
@@ -202,13 +214,15 @@ bool cnk_rest_may(const cnk_http_request *r, cnk_right right, cnk_resource resou
     return false;
 }
 
+const char *cnk_rest_author(const cnk_http_request *r) {
+    if (r->principal) return r->principal;
+    return r->from_host ? CNK_CALL_HOST_PRINCIPAL : cnk_rest_shows_key(r) ? "Key:admin" : "User:ANONYMOUS";
+}
+
 /* Never what is behind the '?': an option may be a secret. */
 void cnk_rest_audit_request(const cnk_http_request *r, const char *event) {
     const cnk_authorizer *a = &cnk_rest_of(r)->rt->authorizer;
-    const char *who = r->principal            ? r->principal
-                      : r->from_host          ? CNK_CALL_HOST_PRINCIPAL
-                      : cnk_rest_shows_key(r) ? "Key:admin"
-                                              : "User:ANONYMOUS";
+    const char *who = cnk_rest_author(r);
     const cnk_audit entry = {.event = event,
                              .action = r->method,
                              .resource = "path",

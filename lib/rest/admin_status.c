@@ -58,14 +58,17 @@ static int put_replicas(const status *s, const cnk_meta_topic *topic, int32_t nu
     return count;
 }
 
+void cnk_rest_put_placement(cnk_writer *body, const cnk_broker *broker, const cnk_meta_topic *topic, int32_t number) {
+    const status s = {.r = &(cnk_http_request){.body = body}, .broker = broker};
+    cnk_putf(body, ",\"leader\":%" PRId32 ",\"replicas\":", leader_of(&s, &topic->partitions[number]));
+    (void)put_replicas(&s, topic, number, false);
+    cnk_put(body, ",\"isr\":");
+    (void)put_replicas(&s, topic, number, true);
+}
+
 static void put_partition(const status *s, const cnk_meta_topic *topic, int32_t number, bool first) {
-    const cnk_meta_partition *p = &topic->partitions[number];
-    cnk_putf(s->r->body,
-             "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32 ",\"leader\":%" PRId32 ",\"replicas\":", first ? "" : ",",
-             topic->name, number, leader_of(s, p));
-    (void)put_replicas(s, topic, number, false);
-    cnk_put(s->r->body, ",\"isr\":");
-    (void)put_replicas(s, topic, number, true);
+    cnk_putf(s->r->body, "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32, first ? "" : ",", topic->name, number);
+    cnk_rest_put_placement(s->r->body, s->broker, topic, number);
     cnk_put(s->r->body, "}");
 }
 
@@ -135,6 +138,7 @@ static void put_node_end(const status *s, int32_t id) {
     const cnk_meta_node *node = cnk_meta_node_find(s->image, id);
     const cnk_condition c = condition_of(s, id);
     char version[32] = "null", free_bytes[24] = "null";
+    cnk_putf(s->r->body, ",\"leads\":%zu", led_by(s, id));
     if (c.release)
         snprintf(version, sizeof version, "\"%u.%u.%u\"", c.release / 10000, c.release / 100 % 100, c.release % 100);
     if (c.release && c.free_bytes >= 0) snprintf(free_bytes, sizeof free_bytes, "%" PRId64, c.free_bytes);

@@ -20,6 +20,7 @@ typedef struct cnk_rest {
     struct rest_calls *http_calls;    /* call.c's; NULL: none has been made yet */
     struct user_change *user_changes; /* admin_users.c's, under way */
     struct options_change *changes;   /* admin.c's changes of options, under way */
+    struct rest_task *tasks;          /* task.c's, under way */
     cnk_list sql_calls;               /* sql.c's, under way */
     cnk_list registry_calls;          /* likewise, of registry.c */
     bool nodes_change;                /* a change of the cluster's nodes is under way, … */

@@ -15,20 +15,28 @@
 #include "http/text.h"
 #include "rest/access.h"
 #include "rest/admin.h"
+#include "rest/admin_acls.h"
 #include "rest/admin_clients.h"
 #include "rest/admin_compaction.h"
 #include "rest/admin_compat.h"
+#include "rest/admin_encode.h"
+#include "rest/admin_groups.h"
 #include "rest/admin_may_stop.h"
 #include "rest/admin_nodes.h"
+#include "rest/admin_partitions.h"
+#include "rest/admin_quotas.h"
+#include "rest/admin_records.h"
 #include "rest/admin_recover.h"
 #include "rest/admin_status.h"
 #include "rest/admin_topics.h"
 #include "rest/admin_users.h"
 #include "rest/call.h"
 #include "rest/rest.h"
+#include "rest/task.h"
+#include "rest/types.h"
 
 typedef struct route {
-    const char *method, *path; /* {name} stands for the path's last part */
+    const char *method, *path; /* {name} stands for one part of the path */
     int (*run)(cnk_http_request *r);
     cnk_resource resource; /* the cluster, or the one that the path names */
     cnk_right right;       /* that a user needs on it; NONE: `run` asks for rights itself */
@@ -36,6 +44,7 @@ typedef struct route {
     const char *query;  /* its parameters in the address: OpenAPI's objects, with commas */
     const char *body;   /* the schema of what is sent, with an example; NULL: nothing is */
     int status;         /* of success */
+    const char *type;   /* of the answer; see types.c */
     const char *answer; /* an example */
 } route;
 
@@ -50,6 +59,10 @@ typedef struct route {
 #define PARTIAL                                                                                                        \
     QUERY("partial",                                                                                                   \
           "true: an incomplete answer counts as a success, with null for unknown figures and the list `missing`")
+#define BODY(type, example) "{\"allOf\":[{\"$ref\":\"#/components/schemas/" type "\"}],\"example\":" example "}"
+#define AT_TIME QUERY("at", "milliseconds since 1970: adds offset_at, the first offset from that time on")
+#define ACL_USER QUERY("principal", "User:alice") "," QUERY("host", "the client's address; may be left out")
+#define ACL_ACTION QUERY("operation", "READ") "," QUERY("resource", "topic") "," QUERY("name", "of the resource")
 #define ALL_NODES QUERY("nodes", "all: every node of the cluster compacts, and counts for `running`") "," PARTIAL
 #define RECOVER_LOST QUERY("lost", "the ids of the lost nodes: 2,3")
 #define RECOVER_YES QUERY("yes", "true carries the plan out")
@@ -57,7 +70,7 @@ typedef struct route {
 
 static const route routes[] = {
     {"GET", "/admin/status", cnk_rest_admin_status, ON(CLUSTER, DESCRIBE), "The nodes, and who leads which partition",
-     QUERY("partitions", "unwell: only those with a replica missing or without a leader"), NULL, 200,
+     QUERY("partitions", "unwell: only those with a replica missing or without a leader"), NULL, 200, "Status",
      "{\"node_id\":1,\"leader_id\":1,\"is_leader\":true,\"nodes\":[],\"waiting\":[],\"partitions\":[]}"},
     {"POST", "/admin/nodes", cnk_rest_admin_nodes, ON(CLUSTER, ALTER),
      "Let a node in, take it out, give it an empty disk, spread the partitions, or use a new release's features",
@@ -69,91 +82,133 @@ static const route routes[] = {
                                                                                       "on a single node: its address, "
                                                                                       "at which the nodes of its new "
                                                                                       "cluster reach it"),
-     NULL, 202, "{\"status\":\"node 4 is let in\"}"},
+     NULL, 202, "Progress", "{\"status\":\"node 4 is let in\"}"},
     {"GET", "/admin/may-stop", cnk_rest_admin_may_stop, ON(CLUSTER, DESCRIBE),
-     "Whether the metadata and all partitions keep a majority in sync without this node", "", NULL, 200,
+     "Whether the metadata and all partitions keep a majority in sync without this node", "", NULL, 200, "MayStop",
      "{\"node_id\":1,\"blocking\":[],\"blocking_count\":0,\"metadata_blocks\":false,\"may_stop\":true,"
      "\"reason\":\"node 1 may stop\"}"},
     {"POST", "/admin/shrink", cnk_rest_admin_shrink, ON(CLUSTER, ALTER),
      "Remove the nodes with the highest ids, one step at a time. Repeat it while the status is 202",
-     QUERY("nodes", "how many stay"), NULL, 200, "{\"done\":true,\"status\":\"the cluster has 3 nodes\"}"},
+     QUERY("nodes", "how many stay"), NULL, 200, "Progress", "{\"done\":true,\"status\":\"the cluster has 3 nodes\"}"},
     {"POST", CNK_REST_RECOVER_PATH, cnk_rest_admin_recover, ON(CLUSTER, ALTER),
      "Go on from the surviving replicas after a majority is lost for good. Acknowledged records may be lost",
-     RECOVER_LOST "," RECOVER_YES "," RECOVER_EMPTY, NULL, 200,
+     RECOVER_LOST "," RECOVER_YES "," RECOVER_EMPTY, NULL, 200, "Recovery",
      "{\"changed\":false,\"complete\":true,\"aborted\":0,\"metadata_node\":1,\"partitions\":[{\"state\":\"survives\","
      "\"topic\":\"orders\",\"partition\":0,\"node\":1,\"end_offset\":48121,\"newest_ms\":1798106400000}]}"},
     {"GET", "/admin/health", cnk_rest_admin_health, ON(CLUSTER, DESCRIBE),
-     "Whether this node can write, and its place in the cluster", "", NULL, 200,
+     "Whether this node can write, and its place in the cluster", "", NULL, 200, "Health",
      "{\"status\":\"ok\",\"node_id\":1,\"is_leader\":true,\"cluster_nodes\":3}"},
     {"POST", "/admin/add-node", cnk_rest_admin_add_node, ON(CLUSTER, ALTER),
      "The same as /admin/nodes?add=ID. The node tells its own addresses, so those in the body have no effect", "",
      "{\"type\":\"object\",\"required\":[\"node_id\"],\"additionalProperties\":false,\"properties\":{" NODE_ID
      ",\"kafka_addr\":{\"type\":\"string\"},\"wal_addr\":{\"type\":\"string\"},\"raft_addr\":{\"type\":\"string\"}},"
      "\"example\":{\"node_id\":4}}",
-     202, "{\"status\":\"node 4 is let in\"}"},
+     202, "Progress", "{\"status\":\"node 4 is let in\"}"},
     {"POST", "/admin/remove-node", cnk_rest_admin_remove_node, ON(CLUSTER, ALTER),
      "The same as /admin/nodes?remove=ID. Other nodes always get its partitions first, so force has no effect", "",
      "{\"type\":\"object\",\"required\":[\"node_id\"],\"additionalProperties\":false,\"properties\":{" NODE_ID
      ",\"force\":{\"type\":\"boolean\"}},\"example\":{\"node_id\":4}}",
-     202, "{\"status\":\"…\"}"},
+     202, "Progress", "{\"status\":\"…\"}"},
     {"POST", "/admin/rebalance", cnk_rest_admin_rebalance, ON(CLUSTER, ALTER), "The same as /admin/nodes?rebalance", "",
-     NULL, 202, "{\"status\":\"…\"}"},
+     NULL, 202, "Progress", "{\"status\":\"…\"}"},
     {"GET", "/admin/topics", cnk_rest_topics_get, ON(TOPIC, NONE), "All topics but internal ones", PARTIAL, NULL, 200,
-     "{\"topics\":[{\"topic\":\"orders\",\"partitions\":6,\"messages\":48121}]}"},
+     "Topics", "{\"topics\":[{\"topic\":\"orders\",\"partitions\":6,\"messages\":48121}]}"},
     {"POST", "/admin/topics", cnk_rest_topic_post, ON(TOPIC, NONE), "Make a topic", "",
      "{\"type\":\"object\",\"required\":[\"topic\"],\"additionalProperties\":false,\"properties\":{\"topic\":{\"type\":"
      "\"string\",\"pattern\":\"^[a-zA-Z0-9._-]{1,249}$\"}," PARTITIONS
      ",\"replication_factor\":{\"type\":\"integer\",\"minimum\":1,\"maximum\":7}," CONFIG
      "},\"example\":{\"topic\":\"orders\",\"partitions\":6,\"config\":{\"retention.ms\":\"86400000\"}}}",
-     201, "{\"partitions\":6}"},
+     201, "PartitionCount", "{\"partitions\":6}"},
     {"GET", "/admin/topics/{topic}", cnk_rest_topic_get, ON(TOPIC, DESCRIBE),
-     "A topic's partitions, and its options as they are in force", PARTIAL, NULL, 200,
+     "A topic's partitions, and its options as they are in force", PARTIAL, NULL, 200, "Topic",
      "{\"partitions\":[{\"partition\":0,\"start\":0,\"end\":48121}],\"config\":{\"retention.ms\":\"86400000\"}}"},
     {"PATCH", "/admin/topics/{topic}", cnk_rest_topic_patch, ON(TOPIC, NONE),
      "Give a topic more partitions, or other options; null takes an option back", "",
      "{\"type\":\"object\",\"additionalProperties\":false,\"properties\":{" PARTITIONS
      ",\"config\":{\"type\":\"object\",\"additionalProperties\":{\"type\":\"string\",\"nullable\":true}}},\"example\":{"
      "\"partitions\":12,\"config\":{\"retention.ms\":null}}}",
-     200, "{\"partitions\":12}"},
+     200, "PartitionCount", "{\"partitions\":12}"},
     {"DELETE", "/admin/topics/{topic}", cnk_rest_topic_delete, ON(TOPIC, DELETE),
-     "Delete a topic with all its messages", "", NULL, 200, "{}"},
-    {"GET", "/admin/groups", cnk_rest_groups_get, ON(GROUP, NONE), "All groups", PARTIAL, NULL, 200,
+     "Delete a topic with all its messages", "", NULL, 200, "Empty", "{}"},
+    {"GET", "/admin/topics/{topic}/partitions", cnk_rest_partitions_get, ON(TOPIC, DESCRIBE),
+     "Each partition's leader, replicas, offsets and size", AT_TIME "," PARTIAL, NULL, 200, "Partitions",
+     "{\"partitions\":[{\"partition\":0,\"leader\":1,\"replicas\":[1,2,3],\"isr\":[1,2],\"start\":0,\"end\":48121,"
+     "\"newest_ms\":1798106400000,\"stable\":48121,\"stored_end\":-1,\"bytes\":9624200}]}"},
+    {"GET", "/admin/topics/{topic}/options", cnk_rest_topic_options_get, ON(TOPIC, DESCRIBE_CONFIGS),
+     "A topic's options, and whether each is its own or a default", "", NULL, 200, "TopicOptions",
+     "{\"options\":[{\"name\":\"retention.ms\",\"value\":\"86400000\",\"default\":\"604800000\",\"own\":true,"
+     "\"description\":null}]}"},
+    {"POST", "/admin/topics/{topic}/records", cnk_rest_records_post, ON(TOPIC, WRITE),
+     "Append records. The answer has the first new offset of each partition", "",
+     BODY("Records", "{\"records\":[{\"key\":\"order-1\",\"value\":\"paid\",\"headers\":[[\"source\",\"shop\"]]}]}"),
+     200, "Outcomes", "{\"partitions\":[{\"partition\":0,\"offset\":0}]}"},
+    {"POST", "/admin/topics/{topic}/encode", cnk_rest_encode_post, ON(TOPIC, WRITE),
+     "Turn JSON into a value by a schema of the registry; stores nothing", "",
+     BODY("Unencoded", "{\"id\":1,\"json\":\"7\"}"), 200, "Encoded", "{\"base64\":\"AAAAAAEO\"}"},
+    {"POST", "/admin/topics/{topic}/trim", cnk_rest_trim_post, ON(TOPIC, DELETE),
+     "Delete the records before these offsets", "", BODY("Trim", "{\"offsets\":[{\"partition\":0,\"offset\":0}]}"), 200,
+     "Outcomes", "{\"partitions\":[{\"partition\":0,\"offset\":0}]}"},
+    {"GET", "/admin/groups", cnk_rest_groups_get, ON(GROUP, NONE), "All groups", PARTIAL, NULL, 200, "Groups",
      "{\"groups\":[{\"group\":\"billing\",\"state\":\"Stable\",\"type\":\"classic\"}]}"},
     {"GET", "/admin/groups/{group}", cnk_rest_group_get, ON(GROUP, DESCRIBE), "How far a group is", PARTIAL, NULL, 200,
+     "Group",
      "{\"group\":\"billing\",\"state\":\"Stable\",\"partitions\":[{\"topic\":\"orders\",\"partition\":0,\"offset\":"
      "48000,"
      "\"end\":48121,\"lag\":121}],\"lag\":121}"},
+    {"DELETE", "/admin/groups/{group}", cnk_rest_group_delete, ON(GROUP, DELETE),
+     "Delete a group that has no members, with its offsets", "", NULL, 200, "Empty", "{}"},
+    {"POST", "/admin/groups/{group}/offsets", cnk_rest_group_offsets_post, ON(GROUP, READ),
+     "Set the offsets of a group that has no members", "",
+     BODY("GroupOffsets", "{\"offsets\":[{\"topic\":\"orders\",\"partition\":0,\"offset\":0}]}"), 200, "Empty", "{}"},
     {"GET", "/admin/clients", cnk_rest_clients_get, ON(CLUSTER, DESCRIBE),
-     "The clients that push their metrics to this node, each with its last push", "", NULL, 200,
+     "The clients that push their metrics to this node, each with its last push", "", NULL, 200, "Clients",
      "{\"node_id\":1,\"clients\":[{\"client_instance_id\":\"b0yfQ0mVQ3mzYtDbXh0d5g\",\"interval_ms\":10000,"
      "\"terminated\":false,\"client_id\":\"billing\",\"principal\":\"User:alice\",\"pushed_ms\":1760000000000,"
      "\"metrics\":[{\"name\":\"org.apache.kafka.producer.record.queue.time.avg\",\"labels\":{},\"value\":4.5}]}]}"},
     {"GET", "/admin/users", cnk_rest_users_get, ON(CLUSTER, DESCRIBE),
-     "The users that may log in, but for those that an option names", "", NULL, 200, "{\"users\":[\"alice\"]}"},
+     "The users that may log in, but for those that an option names", "", NULL, 200, "Users",
+     "{\"users\":[\"alice\"]}"},
     {"POST", "/admin/users", cnk_rest_user_post, ON(CLUSTER, ALTER), "Make a user, or give one another password", "",
      "{\"type\":\"object\",\"required\":[\"user\",\"password\"],\"additionalProperties\":false,\"properties\":{"
      "\"user\":{\"type\":"
      "\"string\",\"minLength\":1},\"password\":{\"type\":\"string\",\"minLength\":1}"
      "},"
      "\"example\":{\"user\":\"alice\",\"password\":\"wonderland\"}}",
-     201, "{}"},
-    {"DELETE", "/admin/users/{user}", cnk_rest_user_delete, ON(CLUSTER, ALTER), "Delete a user", "", NULL, 200, "{}"},
+     201, "Empty", "{}"},
+    {"DELETE", "/admin/users/{user}", cnk_rest_user_delete, ON(CLUSTER, ALTER), "Delete a user", "", NULL, 200, "Empty",
+     "{}"},
+    {"GET", "/admin/acls", cnk_rest_acls_get, ON(CLUSTER, DESCRIBE), "All ACLs, and whether the node checks them", "",
+     NULL, 200, "Acls",
+     "{\"enforced\":true,\"acls\":[{\"principal\":\"User:alice\",\"operation\":\"READ\",\"resource\":\"topic\","
+     "\"name\":\"orders\"}]}"},
+    {"PATCH", "/admin/acls", cnk_rest_acls_patch, ON(CLUSTER, ALTER), "Add and remove ACLs, all at once", "",
+     BODY("AclChange", "{\"add\":[{\"principal\":\"User:alice\",\"operation\":\"READ\",\"resource\":\"topic\",\"name\":"
+                       "\"orders\"}]}"),
+     200, "Empty", "{}"},
+    {"GET", "/admin/acls/check", cnk_rest_acls_check, ON(CLUSTER, DESCRIBE), "Whether a user may do something, and why",
+     ACL_USER "," ACL_ACTION, NULL, 200, "Verdict", "{\"allowed\":true,\"reason\":\"an ACL allows it\"}"},
+    {"GET", "/admin/quotas", cnk_rest_quotas_get, ON(CLUSTER, DESCRIBE_CONFIGS),
+     "All quotas. An empty name stands for the default", "", NULL, 200, "Quotas",
+     "{\"quotas\":[{\"user\":\"alice\",\"producer_byte_rate\":1000000}]}"},
+    {"PATCH", "/admin/quotas", cnk_rest_quotas_patch, ON(CLUSTER, ALTER_CONFIGS),
+     "Set the quotas of a user, a client or both; null removes one", "",
+     BODY("QuotaChange", "{\"user\":\"alice\",\"producer_byte_rate\":1000000}"), 200, "Empty", "{}"},
     {"GET", "/admin/options", cnk_rest_options_get, ON(CLUSTER, DESCRIBE_CONFIGS),
-     "The broker's options, as they stand", QUERY("prefix", "of their names"), NULL, 200,
+     "The broker's options, as they stand", QUERY("prefix", "of their names"), NULL, 200, "Options",
      "{\"log.retention.ms\":\"604800000\"}"},
     {"POST", "/admin/options", cnk_rest_options_post, ON(CLUSTER, ALTER_CONFIGS),
      "Change options while the broker runs: the address has name=value for each; an empty value takes it back", "",
-     NULL, 200, "{}"},
+     NULL, 200, "Empty", "{}"},
     {"GET", "/admin/backup", cnk_rest_backup_get, ON(CLUSTER, DESCRIBE),
-     "Of which time the object store has a copy of the data directory", "", NULL, 200,
+     "Of which time the object store has a copy of the data directory", "", NULL, 200, "Backup",
      "{\"made_ms\":1798101779283,\"failure\":\"\",\"node_id\":1}"},
     {"POST", "/admin/backup", cnk_rest_backup_post, ON(CLUSTER, ALTER), "Copy the data directory now", "", NULL, 202,
-     "{\"since\":1798101779283}"},
+     "BackupBegun", "{\"since\":1798101779283}"},
     {"GET", "/admin/compaction", cnk_rest_compaction_get, ON(CLUSTER, DESCRIBE),
-     "What is still to be compacted on this node", ALL_NODES, NULL, 200,
+     "What is still to be compacted on this node", ALL_NODES, NULL, 200, "Compaction",
      "{\"running\":false,\"partitions\":[],\"node_id\":1}"},
     {"POST", "/admin/compaction", cnk_rest_compaction_post, ON(CLUSTER, ALTER), "Compact all that there is, now",
-     ALL_NODES, NULL, 202, "{\"status\":\"compacting\"}"}};
+     ALL_NODES, NULL, 202, "Progress", "{\"status\":\"compacting\"}"}};
 
 enum { ROUTES = sizeof routes / sizeof routes[0] };
 
@@ -193,8 +248,8 @@ static void put_route(cnk_writer *w, const route *t) {
     }
     cnk_putf(w,
              ",\"responses\":{\"%d\":{\"description\":\"It is done, or has begun\",\"content\":{\"application/json\":{"
-             "\"schema\":{\"type\":\"object\"},\"example\":",
-             t->status);
+             "\"schema\":{\"$ref\":\"#/components/schemas/%s\"},\"example\":",
+             t->status, t->type);
     cnk_put(w, t->answer);
     cnk_put(w, "}}},\"default\":{\"$ref\":\"#/components/responses/Error\"}}}");
 }
@@ -213,7 +268,9 @@ int cnk_rest_openapi(cnk_http_request *r) {
             "\"login\":{\"type\":\"http\",\"scheme\":\"basic\"},\"key\":{\"type\":\"apiKey\",\"in\":"
             "\"header\",\"name\":\"X-API-Key\"}},\"responses\":{\"Error\":{\"description\":\"It was refused, or could "
             "not be done\",\"content\":{\"application/json\":{\"schema\":{\"type\":\"object\",\"required\":[\"error\"],"
-            "\"properties\":{\"error\":{\"type\":\"string\"}," MISSING "}}}}}}},\"paths\":{");
+            "\"properties\":{\"error\":{\"type\":\"string\"}," MISSING "}}}}}},\"schemas\":");
+    cnk_rest_types_put(r->body);
+    cnk_put(r->body, "},\"paths\":{");
     for (size_t i = 0; i < ROUTES; i++) {
         const bool same = i > 0 && strcmp(routes[i].path, routes[i - 1].path) == 0;
         if (same)
@@ -234,11 +291,12 @@ static bool fits(cnk_http_request *r, const route *t) {
     r->name[0] = '\0';
     if (strncmp(r->path, t->path, len) != 0) return false;
     if (!t->path[len]) return !r->path[len];
-    const char *name = r->path + len;
+    const char *name = r->path + len, *behind = name + strcspn(name, "/");
     char decoded[CNK_HTTP_TARGET_MAX];
-    snprintf(decoded, sizeof decoded, "%s", name);
+    snprintf(decoded, sizeof decoded, "%.*s", (int)(behind - name), name);
     const size_t name_len = cnk_http_decode(decoded);
-    if (strchr(name, '/') || name_len >= sizeof r->name) return false;
+    if (strcmp(behind, t->path + strcspn(t->path, "}") + 1) != 0) return false;
+    if (name_len != strlen(decoded) || name_len >= sizeof r->name) return false;
     memcpy(r->name, decoded, name_len);
     r->name[name_len] = '\0';
     return r->name[0] != '\0';
@@ -262,7 +320,8 @@ static int run(cnk_http_request *r, const route *t) {
     r->route = t->path;
     if (status == 403)
         r->text = false;
-    else if (strcmp(t->method, "GET") != 0 && (status == CNK_HTTP_LATER || status < 300))
+    else if (strcmp(t->method, "GET") != 0 && t->run != cnk_rest_encode_post &&
+             (status == CNK_HTTP_LATER || status < 300))
         cnk_rest_audit_request(r, "changed");
     return status;
 }
@@ -295,6 +354,7 @@ void cnk_rest_gone(cnk_rest *rest, const cnk_http_conn *waiter) {
     cnk_rest_changes_gone(rest, waiter);
     cnk_rest_calls_gone(rest, waiter);
     cnk_rest_users_gone(rest, waiter);
+    cnk_rest_tasks_gone(rest, waiter);
 }
 
 bool cnk_rest_path_is_fixed(const char *path) {

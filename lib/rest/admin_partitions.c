@@ -1,0 +1,165 @@
+/* GET /admin/topics/{topic}/partitions and /admin/topics/{topic}/options. chronik-console(7) explains the members.
+ *
+ * The leaders are asked for offsets and for sizes at once, so that a silent one costs one deadline.
+ *
+ * Owner: shard 0's thread. */
+#include "rest/admin_partitions.h"
+
+#include <stdlib.h>
+
+#include "base/put.h"
+#include "client/description.h"
+#include "http/text.h"
+#include "indexer/indexer.h"
+#include "query/query.h"
+#include "rest/admin_status.h"
+#include "rest/task.h"
+#include "shard/publish.h"
+#include "shard/shard.h"
+
+enum { BOUNDS, STABLE, STORED, AT_TIME, QUESTIONS }; /* to each partition */
+
+typedef struct survey {
+    rest_task task;
+    cnk_uuid topic_id;
+    cnk_list_offsets offsets;
+    cnk_describe sizes;
+    size_t questions, open; /* open: operations under way */
+} survey;
+
+/* The index is each replica's own. */
+static void put_unindexed(survey *s, const cnk_meta_topic *topic, const cnk_list_offsets_part *bounds) {
+    const index_key key = {topic->id, bounds->route.partition};
+    const cnk_meta_partition *p = &topic->partitions[key.partition];
+    const cnk_offsets all = {bounds->start, bounds->offset};
+    bool known = false;
+    for (unsigned i = 0; i < p->replica_count && !bounds->error; i++)
+        known |= p->replicas[i] == s->task.rest->rt->identity.node_id;
+    cnk_rest_put_figure(&s->task.body, "unindexed", known,
+                        known ? (int64_t)cnk_indexer_unindexed(s->task.rest->searches->indexer, &key, all) : 0);
+}
+
+static void put_partition(survey *s, const cnk_meta_topic *topic, int32_t number) {
+    const cnk_list_offsets_part *p = &s->offsets.parts[(size_t)number * s->questions];
+    const cnk_describe_part *size = &s->sizes.parts[number];
+    cnk_writer *w = &s->task.body;
+    char why[CNK_FORWARD_WHY_BYTES];
+    int error = size->error;
+    int32_t node = size->route.leader.id;
+    for (size_t i = 0; i < s->questions && !error; i++) {
+        error = p[i].error;
+        node = p[i].route.leader.id;
+    }
+    if (cnk_client_is_missing(error))
+        cnk_rest_missing_add(&s->task.missing, topic->name, number, node,
+                             cnk_rest_task_why(&s->task, error, node, why));
+    cnk_putf(w, "%s\n{\"partition\":%d", number ? "," : "", number);
+    cnk_rest_put_placement(w, s->task.rest->rt->broker, topic, number);
+    cnk_rest_put_figure(w, "start", !error, p[BOUNDS].start);
+    cnk_rest_put_figure(w, "end", !error, p[BOUNDS].offset);
+    cnk_rest_put_figure(w, "newest_ms", !error, p[BOUNDS].record_timestamp);
+    cnk_rest_put_figure(w, "stable", !error, p[STABLE].offset);
+    cnk_rest_put_figure(w, "stored_end", !error, p[STORED].offset);
+    if (s->questions > AT_TIME)
+        cnk_rest_put_figure(w, "offset_at", !error, p[p[AT_TIME].offset < 0 ? STABLE : AT_TIME].offset);
+    if (topic->settings.searchable) put_unindexed(s, topic, p);
+    cnk_rest_put_figure(w, "bytes", !error, (int64_t)size->bytes);
+    cnk_put(w, "}");
+}
+
+static void answered(survey *s) {
+    if (--s->open > 0) return;
+    const cnk_meta_topic *topic = cnk_meta_topic_by_id(cnk_shard_image(s->task.shard), &s->topic_id);
+    cnk_broker_describe_end(&s->sizes);
+    if (!topic) {
+        cnk_rest_task_end(&s->task, CHRONIK_EUNKNOWNTOPIC, -1);
+        return;
+    }
+    cnk_put(&s->task.body, "{\"partitions\":[");
+    for (size_t i = 0; i < s->sizes.part_count; i++) put_partition(s, topic, (int32_t)i);
+    cnk_put(&s->task.body, "]");
+    cnk_rest_task_answer(&s->task, cnk_rest_missing_close(&s->task.missing, "missing", 200, &s->task.body));
+}
+
+static void listed(cnk_list_offsets *op) { answered(op->arg); }
+static void described(cnk_describe *op) { answered(op->arg); }
+
+static void ask(survey *s) {
+    s->open = 2;
+    int rc = cnk_broker_list_offsets(s->task.shard, &s->offsets);
+    for (size_t i = 0; rc < 0 && i < s->offsets.part_count; i++) s->offsets.parts[i].error = rc;
+    if (rc != CNK_PENDING) answered(s);
+    rc = cnk_broker_describe(s->task.shard, &s->sizes);
+    for (size_t i = 0; rc < 0 && i < s->sizes.part_count; i++) s->sizes.parts[i].error = rc;
+    if (rc != CNK_PENDING) answered(s);
+}
+
+static int survey_begin(rest_task *task, cnk_http_request *r) {
+    survey *s = (survey *)task;
+    const cnk_meta_topic *topic = cnk_rest_task_topic(task, cnk_text_of(task->name));
+    char at[CNK_HTTP_TARGET_MAX], *end;
+    s->questions = cnk_http_parameter(r->query, "at", at) ? QUESTIONS : AT_TIME;
+    const int64_t asked[QUESTIONS] = {CNK_OFFSET_BOUNDS, CNK_OFFSET_LATEST, CNK_OFFSET_EARLIEST_PENDING_UPLOAD,
+                                      strtoll(at, &end, 10)};
+    if (*end || asked[AT_TIME] < 0) return cnk_http_refuse(r, 400, "at must be a time in milliseconds since 1970");
+    if (!topic) return cnk_http_refuse(r, 404, "there is no such topic");
+    const size_t count = (size_t)topic->partition_count;
+    cnk_list_offsets_part *offsets = cnk_rest_task_array(task, count * s->questions, sizeof *offsets);
+    cnk_describe_part *sizes = cnk_rest_task_array(task, count, sizeof *sizes);
+    if (!offsets || !sizes) return cnk_http_refuse(r, 503, "out of memory");
+    for (size_t i = 0; i < count; i++) {
+        sizes[i].route = (cnk_route){.topic_id = topic->id, .partition = (int32_t)i};
+        for (size_t q = 0; q < s->questions; q++)
+            offsets[i * s->questions + q] =
+                (cnk_list_offsets_part){.route = sizes[i].route, .leader_epoch = -1, .timestamp = asked[q]};
+    }
+    const cnk_context *user = cnk_rest_task_step(task, CNK_REST_PATIENCE_MS);
+    s->topic_id = topic->id;
+    s->offsets = (cnk_list_offsets){.context = user,
+                                    .read_committed = true,
+                                    .parts = offsets,
+                                    .part_count = count * s->questions,
+                                    .done = listed,
+                                    .arg = s};
+    s->sizes = (cnk_describe){.context = user, .parts = sizes, .part_count = count, .done = described, .arg = s};
+    ask(s);
+    return CNK_HTTP_LATER;
+}
+
+int cnk_rest_partitions_get(cnk_http_request *r) { return cnk_rest_task_run(r, sizeof(survey), NULL, survey_begin); }
+
+/* ---- options -------------------------------------------------------------------------------------------------------- */
+
+static const char *default_of(cnk_shard *shard, const char *name) {
+    const cnk_meta_options *options = cnk_publisher_meta_options(shard->broker->publisher);
+    for (size_t i = 0; i < cnk_topic_option_count(); i++)
+        if (strcmp(cnk_topic_option_at(i)->name, name) == 0)
+            return cnk_meta_option_value(cnk_shard_image(shard), options, NULL, 0, cnk_topic_option_at(i));
+    return NULL;
+}
+
+static int put_option(void *arg, const cnk_config_row *row) {
+    const cnk_http_request *r = arg;
+    cnk_writer *w = r->body;
+    const bool own = row->source == CNK_SOURCE_TOPIC;
+    const char *inherited = own ? default_of(cnk_rest_of(r)->rt->shards[0].broker, row->name) : row->value;
+    if (w->error) return w->error;
+    cnk_putf(w, "%s\n{\"own\":%s", w->data[w->len - 1] == '[' ? "" : ",", own ? "true" : "false");
+    cnk_rest_put_text(w, "name", row->name);
+    cnk_rest_put_text(w, "value", row->sensitive ? NULL : row->value);
+    cnk_rest_put_text(w, "default", row->sensitive ? NULL : inherited);
+    cnk_rest_put_text(w, "description", row->doc);
+    cnk_put(w, "}");
+    return 0;
+}
+
+int cnk_rest_topic_options_get(cnk_http_request *r) {
+    cnk_shard *shard = cnk_rest_of(r)->rt->shards[0].broker;
+    r->text = false;
+    if (!cnk_meta_topic_by_name(cnk_shard_image(shard), r->name, strlen(r->name)))
+        return cnk_http_refuse(r, 404, "there is no such topic");
+    cnk_put(r->body, "{\"options\":[");
+    (void)cnk_broker_topic_configs(shard, &(cnk_context){0}, cnk_text_of(r->name), put_option, r);
+    cnk_put(r->body, "]}\n");
+    return 200;
+}

@@ -1,0 +1,90 @@
+/* Lists all quotas, and changes those of users and clients. The name "" stands for all that have no quota of their own.
+ *
+ * Owner: shard 0's thread. */
+#include "rest/admin_quotas.h"
+
+#include "base/put.h"
+#include "http/text.h"
+#include "rest/task.h"
+#include "rest/types.h"
+
+static const char *const kinds[CNK_QUOTA_KINDS] = {"producer_byte_rate", "consumer_byte_rate", "request_percentage",
+                                                   "controller_mutation_rate", "connection_creation_rate"};
+static const char *const parts[] = {
+    [CNK_QUOTA_USER] = "user", [CNK_QUOTA_CLIENT] = "client_id", [CNK_QUOTA_ADDRESS] = "ip"};
+
+typedef struct quota_change {
+    rest_task task;
+    cnk_alter_quota quota;
+    cnk_alter_quotas op;
+} quota_change;
+
+/* Without printf's %g, whose decimal point depends on the host program's locale. */
+static void put_value(cnk_writer *w, const char *name, double value) {
+    const unsigned long long whole = (unsigned long long)value;
+    cnk_putf(w, ",\"%s\":%llu", name, whole);
+    if (value > (double)whole) cnk_putf(w, ".%06u", (unsigned)((value - (double)whole) * 1e6 + 1e-3) % 1000000);
+}
+
+static void put_quota(cnk_writer *w, const cnk_meta_quota *q) {
+    for (unsigned i = 0, shown = 0; i < 2; i++) {
+        if (!cnk_meta_quota_part(q, i)) continue;
+        cnk_putf(w, "%s\"%s\":", shown++ ? "," : "\n{", parts[cnk_meta_quota_part(q, i)]);
+        cnk_json_write(w, q->name[i], q->len[i]);
+    }
+    for (size_t k = 0; k < CNK_QUOTA_KINDS; k++)
+        if (q->value[k] > 0) put_value(w, kinds[k], q->value[k]);
+    cnk_put(w, "}");
+}
+
+int cnk_rest_quotas_get(cnk_http_request *r) {
+    const cnk_meta_quotas *all = cnk_shard_image(cnk_rest_of(r)->rt->shards[0].broker)->quotas;
+    r->text = false;
+    cnk_put(r->body, "{\"quotas\":[");
+    for (size_t i = 0; all && i < all->count; i++) {
+        if (i) cnk_put(r->body, ",");
+        put_quota(r->body, &all->at[i]);
+    }
+    cnk_put(r->body, "]}\n");
+    return 200;
+}
+
+static void altered(cnk_alter_quotas *op) {
+    if (op->error == CHRONIK_EINVALIDREQUEST)
+        cnk_rest_task_refuse(op->arg, 409, "there is no room for more quotas; remove some");
+    else
+        cnk_rest_task_end(op->arg, op->error, -1);
+}
+
+/* Returns NULL, or why the request is invalid. */
+static const char *read_quota(const cnk_json_value *asked, cnk_alter_quota *ret) {
+    bool changes = false;
+    for (unsigned part = CNK_QUOTA_USER; part <= CNK_QUOTA_CLIENT; part++) {
+        const cnk_text name = cnk_rest_text(asked, parts[part]);
+        if (name.p && !cnk_meta_quota_name(&ret->quota, part, name)) return "a name may have at most 255 bytes";
+    }
+    for (size_t k = 0; k < CNK_QUOTA_KINDS; k++) {
+        const int64_t value = cnk_rest_number(asked, kinds[k]);
+        if (value == 0) return "a quota must be above 0; null removes it";
+        ret->changes[k] = cnk_json_member(asked, kinds[k]) != NULL;
+        ret->quota.value[k] = value > 0 ? (double)value : 0;
+        changes |= ret->changes[k];
+    }
+    return ret->quota.parts && changes ? NULL : "give a user or a client_id, and a quota such as producer_byte_rate";
+}
+
+static int change_begin(rest_task *task, cnk_http_request *r) {
+    quota_change *c = (quota_change *)task;
+    const char *why = read_quota(task->asked, &c->quota);
+    if (why) return cnk_http_refuse(r, 400, why);
+    c->op = (cnk_alter_quotas){
+        .timeout_ms = CNK_REST_CHANGE_MS, .quotas = &c->quota, .count = 1, .done = altered, .arg = c};
+    const int rc = cnk_broker_alter_quotas(task->shard, &c->op);
+    if (rc < 0) c->op.error = rc;
+    if (rc != CNK_PENDING) altered(&c->op);
+    return CNK_HTTP_LATER;
+}
+
+int cnk_rest_quotas_patch(cnk_http_request *r) {
+    return cnk_rest_task_run(r, sizeof(quota_change), "QuotaChange", change_begin);
+}

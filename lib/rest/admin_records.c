@@ -1,0 +1,127 @@
+/* POST /admin/topics/{topic}/records appends, and POST /admin/topics/{topic}/trim deletes the records before some offsets.
+ *
+ * Each partition succeeds or fails by itself, so an error's answer lists the partitions too.
+ *
+ * Owner: shard 0's thread. */
+#include "rest/admin_records.h"
+
+#include "base/error.h"
+#include "base/put.h"
+#include "client/call_keyed.h"
+#include "http/text.h"
+#include "rest/call.h"
+#include "rest/quota.h"
+#include "rest/record_json.h"
+#include "rest/task.h"
+#include "rest/types.h"
+
+enum { RECORDS_MEMORY_MAX = 64 << 20 };
+
+static void put_outcome(cnk_writer *w, bool first, int32_t partition, int64_t offset, const char *why) {
+    cnk_putf(w, "%s\n{\"partition\":%d", first ? "" : ",", partition);
+    cnk_rest_put_figure(w, "offset", !why, offset);
+    if (why) cnk_rest_put_text(w, "error", why);
+    cnk_put(w, "}");
+}
+
+static int put_end(cnk_writer *w, int error, const char *why) {
+    cnk_put(w, "]");
+    if (error) cnk_rest_put_text(w, "error", why);
+    cnk_put(w, "}\n");
+    return error ? cnk_rest_status_of(error) : 200;
+}
+
+/* ---- appending ------------------------------------------------------------------------------------------------------ */
+
+static int put_appended(const rest_call *call, chronik_event *event, int error, const char *why, cnk_writer *body) {
+    const client_call *from = event ? cnk_call_of(event) : NULL;
+    (void)call;
+    cnk_put(body, "{\"partitions\":[");
+    for (size_t i = 0; from && i < from->row_count; i++) {
+        const client_row *row = &from->rows[i];
+        put_outcome(body, i == 0, row->partition, row->offset, row->error ? chronik_strerror(row->error) : NULL);
+    }
+    return put_end(body, error, why);
+}
+
+static int append(cnk_http_request *r, int32_t partition, const chronik_record *records, size_t count) {
+    cnk_runtime *rt = cnk_rest_of(r)->rt;
+    const cnk_meta_topic *topic =
+        cnk_meta_topic_by_name(cnk_shard_image(rt->shards[0].broker), r->name, strlen(r->name));
+    if (!topic) return cnk_http_refuse(r, 404, "there is no such topic; create it first");
+    if (topic->internal) return cnk_http_refuse(r, 400, "only the broker writes to this topic");
+    if (partition >= topic->partition_count) return cnk_http_refuse(r, 400, "the topic has no such partition");
+    if (!cnk_rest_quota_admits(r, CNK_QUOTA_PRODUCE)) return 429;
+    rest_call *http = cnk_rest_call_new(r, sizeof *http, put_appended);
+    client_call *call;
+    if (!http) return cnk_http_refuse(r, 503, "out of memory");
+    (void)cnk_rest_quota_charge(rt, &http->caller, CNK_QUOTA_PRODUCE, r->content.len);
+    int rc = cnk_client_keyed_new(cnk_runtime_node(rt), r->name, partition, records, count, http->queue, http, &call);
+    if (!rc && (rc = cnk_call_for_user(call, &http->caller.context)) != 0) cnk_call_free(call);
+    return cnk_rest_call_begun(r, http, rc ? rc : cnk_client_keyed_send(call));
+}
+
+int cnk_rest_records_post(cnk_http_request *r) {
+    chronik_error err = CHRONIK_ERROR_INIT;
+    const cnk_json_value *asked = NULL;
+    chronik_record *records = NULL;
+    cnk_arena arena;
+    cnk_arena_init(&arena, 4096, RECORDS_MEMORY_MAX);
+    int rc = cnk_rest_type_read("Records", r->content, &arena, &err, &asked);
+    const cnk_json_value *list = rc ? NULL : cnk_json_member(asked, "records");
+    if (!rc) rc = cnk_rest_records_read(list, &arena, &err, &records);
+    const int status = rc ? cnk_http_refuse(r, cnk_rest_status_of(rc), err.code ? err.text : chronik_strerror(rc))
+                          : append(r, (int32_t)cnk_rest_number(asked, "partition"), records, list->count);
+    cnk_arena_free(&arena);
+    return status;
+}
+
+/* ---- deleting ------------------------------------------------------------------------------------------------------- */
+
+typedef struct trim {
+    rest_task task;
+    cnk_delete_records op;
+} trim;
+
+static const char *why_kept(const rest_task *task, const cnk_delete_records_part *p,
+                            char ret_why[CNK_FORWARD_WHY_BYTES]) {
+    if (!p || !p->error) return NULL;
+    if (p->error == CHRONIK_EPOLICY) return "the topic is only compacted; add delete to its cleanup.policy";
+    if (p->error == CHRONIK_EOFFSETRANGE) return "the offset lies behind the partition's end";
+    return cnk_rest_task_why(task, p->error, p->route.leader.id, ret_why);
+}
+
+static void trimmed(cnk_delete_records *op) {
+    rest_task *task = op->arg;
+    const cnk_delete_records_part *failed = NULL;
+    char why[CNK_FORWARD_WHY_BYTES];
+    cnk_put(&task->body, "{\"partitions\":[");
+    for (const cnk_delete_records_part *p = op->parts; p < op->parts + op->part_count; p++) {
+        put_outcome(&task->body, p == op->parts, p->route.partition, p->low_watermark, why_kept(task, p, why));
+        if (p->error) failed = p;
+    }
+    cnk_rest_task_answer(task, put_end(&task->body, failed ? failed->error : 0, why_kept(task, failed, why)));
+}
+
+static int trim_begin(rest_task *task, cnk_http_request *r) {
+    cnk_delete_records *op = &((trim *)task)->op;
+    const cnk_json_value *list = cnk_json_member(task->asked, "offsets");
+    const cnk_meta_topic *topic = cnk_rest_task_topic(task, cnk_text_of(task->name));
+    cnk_delete_records_part *parts = cnk_rest_task_array(task, list->count, sizeof *parts);
+    if (!topic) return cnk_http_refuse(r, 404, "there is no such topic");
+    if (!parts) return cnk_http_refuse(r, 503, "out of memory");
+    *op = (cnk_delete_records){
+        .context = cnk_rest_task_step(task, CNK_REST_CHANGE_MS), .parts = parts, .done = trimmed, .arg = task};
+    for (const cnk_json_value *v = list->first; v; v = v->next) {
+        const cnk_route route = {.topic_id = topic->id, .partition = (int32_t)cnk_rest_number(v, "partition")};
+        if (route.partition >= topic->partition_count)
+            return cnk_http_refuse(r, 400, "the topic has no such partition");
+        parts[op->part_count++] = (cnk_delete_records_part){.route = route, .offset = cnk_rest_number(v, "offset")};
+    }
+    const int rc = cnk_broker_delete_records(task->shard, op);
+    if (rc < 0) cnk_rest_task_end(task, rc, -1);
+    if (rc == CNK_DONE) trimmed(op);
+    return CNK_HTTP_LATER;
+}
+
+int cnk_rest_trim_post(cnk_http_request *r) { return cnk_rest_task_run(r, sizeof(trim), "Trim", trim_begin); }

@@ -1,0 +1,59 @@
+/* See record_json.h. */
+#include "rest/record_json.h"
+
+#include "base/base64.h"
+#include "base/error.h"
+#include "rest/types.h"
+
+static int read_bytes(cnk_text plain, cnk_text coded, cnk_arena *arena, chronik_error *err, const void **ret_bytes,
+                      size_t *ret_len) {
+    *ret_bytes = plain.p;
+    *ret_len = plain.len;
+    if (!coded.p) return 0;
+    if (plain.p) return cnk_error(err, CHRONIK_EINVAL, 0, "give a key or value as text or in base64, not both");
+    void *bytes = cnk_arena_alloc(arena, coded.len + 1);
+    if (!bytes) return CHRONIK_ENOMEM;
+    *ret_bytes = bytes;
+    if (cnk_base64_decode(CNK_BASE64_STANDARD, coded, bytes, ret_len)) return 0;
+    return cnk_error(err, CHRONIK_EINVAL, 0, "'%.20s' is not base64, which takes A-Z, a-z, 0-9, + and /", coded.p);
+}
+
+static int read_header(const cnk_json_value *pair, cnk_arena *arena, chronik_error *err, chronik_header *ret) {
+    static const char form[] = "a header is [NAME, VALUE]; the value is a string, null, or {\"base64\": …}";
+    if (pair->type != CNK_JSON_ARRAY || pair->count != 2 || pair->first->type != CNK_JSON_STRING)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "%s", form);
+    const cnk_json_value *value = pair->first->next;
+    const cnk_text plain = value->type == CNK_JSON_STRING ? value->text : (cnk_text){NULL, 0};
+    const cnk_text coded = cnk_rest_text(value, "base64");
+    if (!plain.p && !coded.p && value->type != CNK_JSON_NULL) return cnk_error(err, CHRONIK_EINVAL, 0, "%s", form);
+    *ret = (chronik_header){.name = pair->first->text.p, .name_len = pair->first->text.len};
+    return read_bytes(plain, coded, arena, err, &ret->value, &ret->value_len);
+}
+
+static int read_record(const cnk_json_value *v, cnk_arena *arena, chronik_error *err, chronik_record *ret) {
+    const cnk_json_value *list = cnk_json_member(v, "headers");
+    chronik_header *headers = cnk_arena_alloc(arena, (list ? list->count : 0) * sizeof *headers + 1);
+    if (!headers) return CHRONIK_ENOMEM;
+    if (!cnk_json_member(v, "value") && !cnk_json_member(v, "value_base64"))
+        return cnk_error(err, CHRONIK_EINVAL, 0, "a record needs a value or value_base64; null is a tombstone");
+    *ret = (chronik_record)CHRONIK_RECORD_INIT;
+    ret->timestamp_ms = cnk_rest_number(v, "timestamp");
+    ret->headers = headers;
+    int rc = read_bytes(cnk_rest_text(v, "key"), cnk_rest_text(v, "key_base64"), arena, err, &ret->key, &ret->key_len);
+    if (!rc)
+        rc = read_bytes(cnk_rest_text(v, "value"), cnk_rest_text(v, "value_base64"), arena, err, &ret->value,
+                        &ret->value_len);
+    for (const cnk_json_value *pair = list ? list->first : NULL; pair && !rc; pair = pair->next)
+        rc = read_header(pair, arena, err, &headers[ret->header_count++]);
+    return rc;
+}
+
+int cnk_rest_records_read(const cnk_json_value *list, cnk_arena *arena, chronik_error *err,
+                          chronik_record **ret_records) {
+    if (list->count == 0) return cnk_error(err, CHRONIK_EINVAL, 0, "give at least one record");
+    chronik_record *records = cnk_arena_alloc(arena, list->count * sizeof *records), *next = records;
+    int rc = records ? 0 : CHRONIK_ENOMEM;
+    for (const cnk_json_value *v = list->first; v && !rc; v = v->next) rc = read_record(v, arena, err, next++);
+    if (!rc) *ret_records = records;
+    return rc;
+}

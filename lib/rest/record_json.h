@@ -1,0 +1,13 @@
+/* Reads records in the form that `chronik-ctl consume --json` prints. Any thread. */
+#ifndef CNK_REST_RECORD_JSON_H
+#define CNK_REST_RECORD_JSON_H
+
+#include <chronik/node.h>
+
+#include "base/json.h"
+
+/* `list` holds objects of the type Record (types.h). The records borrow from it and from the arena. EINVAL, ENOMEM. */
+int cnk_rest_records_read(const cnk_json_value *list, cnk_arena *arena, chronik_error *err,
+                          chronik_record **ret_records);
+
+#endif

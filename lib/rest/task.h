@@ -1,0 +1,49 @@
+/* A request below /admin that runs operations of the broker, one after the other. It goes on if its client closes, and a
+ * stop waits for it. Shard 0's thread. */
+#ifndef CNK_REST_TASK_H
+#define CNK_REST_TASK_H
+
+#include "base/json.h"
+#include "rest/missing.h"
+#include "rest/rest.h"
+#include "runtime/caller.h"
+
+enum { CNK_REST_CHANGE_MS = 9000 }; /* for each operation that changes something */
+
+typedef struct rest_task {
+    struct rest_task *next; /* rest->tasks */
+    cnk_rest *rest;
+    cnk_shard *shard;
+    cnk_http_conn *waiter; /* NULL: gone */
+    cnk_runtime_caller caller;
+    cnk_arena arena;
+    char name[sizeof((cnk_http_request *)0)->name]; /* in the path */
+    const cnk_json_value *asked;                    /* the request's body */
+    cnk_writer body;
+    rest_missing missing;
+    int status;
+    chronik_post post;
+} rest_task;
+
+/* Makes `size` zeroed bytes that begin with a task, reads a body of that type (types.h; NULL: none), and calls `begin`.
+ * That returns CNK_HTTP_LATER, and an answer follows; or a status, with the response in the request. */
+int cnk_rest_task_run(cnk_http_request *r, size_t size, const char *type,
+                      int (*begin)(rest_task *task, cnk_http_request *r));
+void *cnk_rest_task_array(rest_task *task, size_t count, size_t size); /* zeroed; NULL: no memory */
+/* The user's context, with the deadline for one more operation. */
+const cnk_context *cnk_rest_task_step(rest_task *task, uint32_t ms);
+const cnk_meta_topic *cnk_rest_task_topic(const rest_task *task, cnk_text name); /* until the next event; NULL: none */
+/* Describes an operation's error. `node` was asked last; -1: none. */
+const char *cnk_rest_task_why(const rest_task *task, int error, int32_t node, char ret_why[CNK_FORWARD_WHY_BYTES]);
+
+/* Each sends the response and frees the task, at the loop's next turn. */
+void cnk_rest_task_answer(rest_task *task, int status); /* with task->body */
+void cnk_rest_task_refuse(rest_task *task, int status, const char *why);
+void cnk_rest_task_end(rest_task *task, int error, int32_t node); /* {}, or the error */
+
+void cnk_rest_tasks_gone(const cnk_rest *rest, const cnk_http_conn *waiter);
+
+/* Appends a member that is not an object's first: the text, or null. */
+void cnk_rest_put_text(cnk_writer *body, const char *name, const char *text);
+
+#endif

@@ -1,0 +1,255 @@
+/* See types.h. A type is a list of members, with blanks between them:
+ *
+ *     name:type     name?:type  may be missing     type[]  a list     type{}  a map     type|null
+ *
+ * A type is one of `scalars`, or another row of the table. A row that is a bare type is that type. */
+#include "rest/types.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/error.h"
+#include "base/put.h"
+
+#define MISSING " missing?:Missing[]"
+#define QUEUE " waiting?:integer|null locked?:integer|null delayed?:integer|null archiving?:integer|null"
+#define PLACEMENT " leader:integer replicas:integer[] isr:integer[]"
+
+typedef struct type {
+    const char *name, *members;
+} type;
+
+/* These have no other members. */
+static const type requests[] = {
+    {"Record", "key?:string|null key_base64?:string value?:string|null value_base64?:string timestamp?:count "
+               "headers?:any[]"},
+    {"Records", "records:Record[] partition?:index"},
+    {"Unencoded", "id:index json:string message?:string"},
+    {"PartitionOffset", "partition:index offset:count"},
+    {"Trim", "offsets:PartitionOffset[]"},
+    {"GroupOffset", "topic:string partition:index offset:count"},
+    {"GroupOffsets", "offsets:GroupOffset[]"},
+    {"Acl", "principal:string operation:string resource:string name:string prefixed?:boolean host?:string "
+            "deny?:boolean"},
+    {"AclChange", "add?:Acl[] remove?:Acl[]"},
+    {"QuotaChange", "user?:string client_id?:string producer_byte_rate?:count|null consumer_byte_rate?:count|null "
+                    "request_percentage?:count|null controller_mutation_rate?:count|null"},
+    {NULL, NULL}};
+
+/* A later release may add members. */
+static const type answers[] = {
+    {"Empty", ""},
+    {"Missing", "topic?:string partition?:integer node:integer|null reason:string"},
+    {"Progress", "status:string done?:boolean" MISSING},
+    {"Node", "node_id:integer address:string is_leader:boolean up:boolean state:string leaving:boolean "
+             "version:string|null free_bytes:integer|null leads:integer role:string voter:boolean"},
+    {"WaitingNode", "node_id:integer address:string reason?:string"},
+    {"Placement", "topic:string partition:integer" PLACEMENT},
+    {"Status", "node_id:integer leader_id:integer is_leader:boolean nodes:Node[] waiting:WaitingNode[] "
+               "partitions:Placement[] partition_count:integer unwell_count:integer leaderless_count:integer "
+               "cluster_id:string damaged_replicas:integer upgrade_due:boolean"},
+    {"TopicPartition", "topic:string partition:integer"},
+    {"MayStop", "node_id:integer blocking:TopicPartition[] blocking_count:integer metadata_blocks:boolean "
+                "may_stop:boolean reason:string"},
+    {"RecoveredPartition", "state:string topic?:string partition?:integer|null node?:integer|null "
+                           "stream?:integer end_offset?:integer|null newest_ms?:integer|null"},
+    {"Recovery", "changed:boolean complete:boolean aborted:integer metadata_node:integer|null "
+                 "partitions:RecoveredPartition[]"},
+    {"Health", "status:string node_id:integer is_leader:boolean cluster_nodes:integer"},
+    {"TopicSummary", "topic:string partitions:integer messages:integer|null"},
+    {"Topics", "topics:TopicSummary[]" MISSING},
+    {"PartitionCount", "partitions:integer"},
+    {"PartitionRange", "partition:integer start:integer|null end:integer|null"},
+    {"Topic", "partitions:PartitionRange[] config:string{}" MISSING},
+    {"Partition", "partition:integer" PLACEMENT " start:integer|null end:integer|null newest_ms:integer|null "
+                  "stable:integer|null stored_end:integer|null offset_at?:integer|null unindexed?:integer|null "
+                  "bytes:integer|null"},
+    {"Partitions", "partitions:Partition[]" MISSING},
+    {"TopicOption", "name:string value:string|null default:string|null own:boolean description:string|null"},
+    {"TopicOptions", "options:TopicOption[]"},
+    {"Outcome", "partition:integer offset:integer|null error?:string"},
+    {"Outcomes", "partitions:Outcome[]"},
+    {"Encoded", "base64:string"},
+    {"GroupSummary", "group:string state:string type:string"},
+    {"Groups", "groups:GroupSummary[]" MISSING},
+    {"GroupPartition", "topic:string partition:integer offset:integer end:integer|null lag:integer|null" QUEUE
+                       " dead_letter_error?:string"},
+    {"Group", "group:string state:string type:string members?:integer epoch?:integer target_epoch?:integer" QUEUE
+              " partitions:GroupPartition[] lag:integer|null" MISSING},
+    {"ClientMetric", "name:string labels:any{} value?:number|null count?:integer sum?:number|null"},
+    {"Client", "client_instance_id:string interval_ms:integer terminated:boolean client_id?:string principal?:string "
+               "pushed_ms?:integer|null metrics?:ClientMetric[]"},
+    {"Clients", "node_id:integer clients:Client[]"},
+    {"Users", "users:string[]"},
+    {"Acls", "enforced:boolean acls:Acl[]"},
+    {"Verdict", "allowed:boolean reason:string"},
+    {"Quota", "user?:string client_id?:string ip?:string producer_byte_rate?:number consumer_byte_rate?:number "
+              "request_percentage?:number controller_mutation_rate?:number connection_creation_rate?:number"},
+    {"Quotas", "quotas:Quota[]"},
+    {"Options", "string{}"},
+    {"Backup", "made_ms:integer failure:string node_id:integer"},
+    {"BackupBegun", "since:integer"},
+    {"CompactedPartition", "topic:string partition:integer bytes:integer dirty_bytes:integer"},
+    {"Compaction", "running:boolean|null partitions:CompactedPartition[] node_id:integer" MISSING},
+    {NULL, NULL}};
+
+static const struct scalar {
+    const char *name, *schema, *words;
+    cnk_json_type json; /* END: any */
+    int64_t max;        /* of a whole number from 0 on */
+} scalars[] = {{"string", "\"type\":\"string\"", "a string", CNK_JSON_STRING, 0},
+               {"boolean", "\"type\":\"boolean\"", "true or false", CNK_JSON_TRUE, 0},
+               {"number", "\"type\":\"number\"", "a number", CNK_JSON_NUMBER, 0},
+               {"integer", "\"type\":\"integer\",\"format\":\"int64\"", "a number", CNK_JSON_NUMBER, 0},
+               {"count", "\"type\":\"integer\",\"format\":\"int64\",\"minimum\":0", "a whole number from 0 to 2^62",
+                CNK_JSON_NUMBER, INT64_C(1) << 62},
+               {"index", "\"type\":\"integer\",\"format\":\"int32\",\"minimum\":0",
+                "a whole number from 0 to 2147483647", CNK_JSON_NUMBER, INT32_MAX},
+               {"any", "", "", CNK_JSON_END, 0}};
+
+typedef struct member {
+    char name[32], type[32];
+    bool optional, list, map, nullable;
+} member;
+
+static bool skip(const char **at, const char *text) {
+    if (strncmp(*at, text, strlen(text)) != 0) return false;
+    *at += strlen(text);
+    return true;
+}
+
+static void take_word(const char **at, char *ret_word, size_t size) {
+    const size_t len = strcspn(*at, "?:[{| ");
+    snprintf(ret_word, size, "%.*s", (int)len, *at);
+    *at += len;
+}
+
+static bool next_member(const char **at, member *ret) {
+    *ret = (member){0};
+    if (!**at) return false;
+    if (strchr(*at, ':')) take_word(at, ret->name, sizeof ret->name);
+    ret->optional = skip(at, "?");
+    (void)skip(at, ":");
+    take_word(at, ret->type, sizeof ret->type);
+    ret->list = skip(at, "[]");
+    ret->map = skip(at, "{}");
+    ret->nullable = skip(at, "|null");
+    (void)skip(at, " ");
+    return true;
+}
+
+static const struct scalar *scalar_of(const char *name) {
+    for (size_t i = 0; i < sizeof scalars / sizeof *scalars; i++)
+        if (strcmp(scalars[i].name, name) == 0) return &scalars[i];
+    return NULL;
+}
+
+/* ---- describing ----------------------------------------------------------------------------------------------------- */
+
+static void put_schema(cnk_writer *to, const member *m) {
+    const struct scalar *scalar = scalar_of(m->type);
+    if (m->list) cnk_put(to, "{\"type\":\"array\",\"items\":");
+    if (m->map) cnk_put(to, "{\"type\":\"object\",\"additionalProperties\":");
+    if (scalar)
+        cnk_putf(to, "{%s%s}", scalar->schema, m->nullable ? ",\"nullable\":true" : "");
+    else
+        cnk_putf(to, "{\"$ref\":\"#/components/schemas/%s\"}", m->type);
+    if (m->list || m->map) cnk_put(to, "}");
+}
+
+static void put_type(cnk_writer *to, const type *t, bool closed) {
+    const char *at = t->members;
+    size_t count = 0, required = 0;
+    member m;
+    cnk_putf(to, "%s\n\"%s\":", t == requests ? "" : ",", t->name);
+    if (next_member(&at, &m) && !m.name[0]) {
+        put_schema(to, &m);
+        return;
+    }
+    cnk_putf(to, "{\"type\":\"object\",%s\"properties\":{", closed ? "\"additionalProperties\":false," : "");
+    for (at = t->members; next_member(&at, &m);) {
+        cnk_putf(to, "%s\"%s\":", count++ ? "," : "", m.name);
+        put_schema(to, &m);
+    }
+    cnk_put(to, "}");
+    for (at = t->members; next_member(&at, &m);)
+        if (!m.optional) cnk_putf(to, "%s\"%s\"", required++ ? "," : ",\"required\":[", m.name);
+    cnk_put(to, required ? "]}" : "}");
+}
+
+void cnk_rest_types_put(cnk_writer *to) {
+    cnk_put(to, "{");
+    for (const type *t = requests; t->name; t++) put_type(to, t, true);
+    for (const type *t = answers; t->name; t++) put_type(to, t, false);
+    cnk_put(to, "}");
+}
+
+/* ---- checking ------------------------------------------------------------------------------------------------------- */
+
+static int check_object(const char *type_name, const char *place, const cnk_json_value *object, chronik_error *err);
+
+static bool is_scalar(const struct scalar *s, const cnk_json_value *v) {
+    char *end;
+    if (s->json != (v->type == CNK_JSON_FALSE ? CNK_JSON_TRUE : v->type)) return s->json == CNK_JSON_END;
+    if (s->max == 0) return true;
+    const long long n = strtoll(v->text.p, &end, 10);
+    return !*end && n >= 0 && n <= s->max;
+}
+
+static int check_value(const member *m, const cnk_json_value *v, chronik_error *err) {
+    const struct scalar *s = scalar_of(m->type);
+    if (!s) return check_object(m->type, m->name, v, err);
+    if (is_scalar(s, v) || (m->nullable && v->type == CNK_JSON_NULL)) return 0;
+    return cnk_error(err, CHRONIK_EINVAL, 0, "%s must be %s", m->name, s->words);
+}
+
+static int check_member(const type *t, const cnk_json_value *object, const cnk_json_value *v, chronik_error *err) {
+    member m;
+    int rc = 0;
+    for (const char *at = t->members; next_member(&at, &m);)
+        if (cnk_text_is(v->name, m.name)) break;
+    if (!m.name[0])
+        return cnk_error(err, CHRONIK_EINVAL, 0, "there is no member '%.60s'; see the type %s in /openapi.json",
+                         v->name.p, t->name);
+    if (cnk_json_member(object, m.name) != v) return cnk_error(err, CHRONIK_EINVAL, 0, "give %s only once", m.name);
+    if (!m.list) return check_value(&m, v, err);
+    if (v->type != CNK_JSON_ARRAY) return cnk_error(err, CHRONIK_EINVAL, 0, "%s must be a list", m.name);
+    for (const cnk_json_value *item = v->first; item && !rc; item = item->next) rc = check_value(&m, item, err);
+    return rc;
+}
+
+static int check_object(const char *type_name, const char *place, const cnk_json_value *object, chronik_error *err) {
+    const type *t = requests;
+    member m;
+    int rc = 0;
+    while (t->name && strcmp(t->name, type_name) != 0) t++;
+    CNK_ASSERT(t->name);
+    if (object->type != CNK_JSON_OBJECT)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "expected a JSON object in %s", place);
+    for (const cnk_json_value *v = object->first; v && !rc; v = v->next) rc = check_member(t, object, v, err);
+    for (const char *at = t->members; !rc && next_member(&at, &m);)
+        if (!m.optional && !cnk_json_member(object, m.name))
+            rc = cnk_error(err, CHRONIK_EINVAL, 0, "the member %s is missing in %s", m.name, place);
+    return rc;
+}
+
+int cnk_rest_type_read(const char *type_name, cnk_text content, cnk_arena *arena, chronik_error *err,
+                       const cnk_json_value **ret_value) {
+    const cnk_json_value *value;
+    if (content.len == 0) return cnk_error(err, CHRONIK_EINVAL, 0, "the request needs a JSON object");
+    int rc = cnk_json_tree(content.p, content.len, arena, err, &value);
+    if (!rc) rc = check_object(type_name, "the request", value, err);
+    if (!rc) *ret_value = value;
+    return rc;
+}
+
+int64_t cnk_rest_number(const cnk_json_value *object, const char *name) {
+    const cnk_json_value *v = cnk_json_member(object, name);
+    return v && v->type == CNK_JSON_NUMBER ? strtoll(v->text.p, NULL, 10) : -1;
+}
+
+cnk_text cnk_rest_text(const cnk_json_value *object, const char *name) {
+    const cnk_json_value *v = cnk_json_member(object, name);
+    return v && v->type == CNK_JSON_STRING ? v->text : (cnk_text){NULL, 0};
+}

@@ -1,0 +1,16 @@
+/* The types of the bodies below /admin. /openapi.json describes them, and requests are checked against them. Any thread. */
+#ifndef CNK_REST_TYPES_H
+#define CNK_REST_TYPES_H
+
+#include "base/json.h"
+
+void cnk_rest_types_put(cnk_writer *to); /* OpenAPI's components.schemas */
+/* Parses a request's body of that type into the arena. EINVAL names the member that is wrong. ENOMEM. */
+int cnk_rest_type_read(const char *type_name, cnk_text content, cnk_arena *arena, chronik_error *err,
+                       const cnk_json_value **ret_value);
+
+/* Members of an object that has been read. A missing one, or null, gives -1 or a NULL pointer. */
+int64_t cnk_rest_number(const cnk_json_value *object, const char *name);
+cnk_text cnk_rest_text(const cnk_json_value *object, const char *name);
+
+#endif
