@@ -256,7 +256,7 @@ bench-programs: $(BENCH_PROGRAMS)
 # A cross build names that machine's compiler in BUILD_CC.
 
 SCHEMAS     := $(sort $(wildcard lib/kafka/schema/*.schema))
-PAGE        := $(addprefix lib/console/web/,index.html app.js app.css views.js names.js sql.js sql.css)
+PAGE        := $(sort $(wildcard lib/console/web/*.html lib/console/web/*.js lib/console/web/*.css))
 GEN_SOURCES := $(if $(SCHEMAS),$(B)/gen/kafka/messages.c) $(B)/gen/console/page_files.c
 GEN_HEADERS := $(if $(SCHEMAS),$(B)/gen/kafka/messages.h)
 GEN_OBJECTS := $(GEN_SOURCES:$(B)/gen/%.c=$(B)/obj/gen/%.o)

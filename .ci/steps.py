@@ -159,7 +159,7 @@ BY_PATH = [
     script('diff/ci_kafka_answers', 205, f'{lib("kafka shard request admin controller housekeeping broker coord meta log")} tests/diff'),
     script('node/ci_admin_calls', 25, f'{HTTP} {lib("rest client query transport")} examples/python examples/secured.c tests/node/embedded.py '
            'tests/node/check_admin tests/node/check_http_rights'),
-    script('node/ci_admin', 55, f'{HTTP} lib/rest/admin* lib/rest/routes.c lib/base/json.c'),
+    script('node/ci_admin', 55, f'{HTTP} lib/rest/admin* lib/rest/routes.c lib/rest/types.c lib/base/json.c'),
     script('node/ci_jobs', 30, f'{QUEUES} lib/client examples/python examples/jobs.c'),
     script('node/ci_producer', 20, 'lib/client lib/coord lib/request examples/python examples/outbox.c'),
     script('node/ci_bindings', 40, f'{BUILD_FILES} include pkgconfig examples/go examples/rust lib/client lib/node/call_stats.c'),
@@ -241,6 +241,9 @@ BY_PATH = [
     script('node/ci_decoding', 20, lib('decode schema registry search index indexer query executor view') + ' server/ctl/decode.c tests/node/orders.py'),
     Step('decoding-bystander', 35, 'CNK_TEST_SETUP=bystander ' + SCRIPT.format('node/ci_decoding'), lib('decode registry query'), wide=False),
     script('cluster/ci_copies', 10, 'lib/tier lib/controller/snapshot_* tests/cluster/copies.py'),
+    script('node/ci_console', 100, f'{lib("console rest")} server/ctl tests/node/legible.py tests/node/browser.py'),
+    *(Step(name, 40, f'CNK_TEST_SETUP={kind} ' + SCRIPT.format('node/ci_admin_changes'), lib('console rest') + ' tests/node/ci_admin_changes', wide=False)
+      for name, kind in (('node/ci_admin_changes', 'shards'), ('admin-changes-bystander', 'bystander'))),
 ]
 # Compares what the suites of clients have left, so it comes last.
 TABLE = Step('table', 2, 'tests/clients/table', '* *.md', gate=True)

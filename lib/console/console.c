@@ -2,8 +2,9 @@
  * asks for the rest here, and of searches (rest/es_search.c).
  *
  *     GET /                             the page, for who accepts HTML
- *     GET /_page/app.js, /_page/app.css, /_page/views.js, /_page/names.js, /_page/sql.js, /_page/sql.css
- *     GET /_page/topics?filter=&size=   topics, the active ones first
+ *     GET /_page/NAME.js, /_page/NAME.css
+ *     GET /_page/topics?filter=&size=&bytes=true
+ *     GET /_page/history?topic=&group=
  *     GET /_page/groups?topic=&partition=, /_page/groups/{group}?filter=&size=
  *     GET /_page/node
  *
@@ -22,6 +23,7 @@
 #include "console/groups.h"
 #include "console/lag.h"
 #include "console/node.h"
+#include "console/sampler.h"
 #include "console/topics.h"
 #include "http/server.h"
 #include "http/text.h"
@@ -29,7 +31,7 @@
 #include "rest/rest.h"
 #include "runtime/runtime.h"
 
-enum { PATIENCE_MS = 30000, FILES = 7 };
+enum { PATIENCE_MS = 30000 };
 
 /* Texts of messages never become markup; should that ever fail, no script runs but ours, and nothing is sent elsewhere. The hash is that of the one
  * line of script in index.html. */
@@ -42,21 +44,26 @@ enum { PATIENCE_MS = 30000, FILES = 7 };
 
 struct console_page {
     cnk_list asks;
-    cnk_writer packed[FILES]; /* the files, as browsers take them */
     lag_groups looks;
+    console_sampler sampler;
+    cnk_writer packed[]; /* the files, as browsers take them */
 };
 
 static struct console_page *page_of(cnk_console *console) {
     if (console->page) return console->page;
-    console->page = cnk_calloc(1, sizeof *console->page);
+    console->page = cnk_calloc(1, sizeof *console->page + cnk_console_file_count * sizeof(cnk_writer));
     if (!console->page) return NULL;
     cnk_list_init(&console->page->asks);
-    for (size_t i = 0; i < FILES; i++) cnk_writer_growing(&console->page->packed[i], 0);
+    for (size_t i = 0; i < cnk_console_file_count; i++) cnk_writer_growing(&console->page->packed[i], 0);
     return console->page;
 }
 
+void cnk_console_close(cnk_console *console) {
+    if (console->page) cnk_console_sampler_close(&console->page->sampler);
+}
+
 void cnk_console_free(cnk_console *console) {
-    for (size_t i = 0; console->page && i < FILES; i++) cnk_writer_free(&console->page->packed[i]);
+    for (size_t i = 0; console->page && i < cnk_console_file_count; i++) cnk_writer_free(&console->page->packed[i]);
     if (console->page) cnk_console_lag_free(&console->page->looks);
     cnk_free(console->page);
     console->page = NULL;
@@ -74,6 +81,7 @@ static int send_file(cnk_console *console, cnk_http_request *r, const char *name
     struct console_page *page = page_of(console);
     size_t i = 0;
     while (i < cnk_console_file_count && strcmp(cnk_console_files[i].name, name) != 0) i++;
+    if (i == cnk_console_file_count) return CNK_HTTP_ELSEWHERE;
     const cnk_console_file *file = &cnk_console_files[i];
     r->type = type;
     r->headers = POLICY;
@@ -139,6 +147,8 @@ static bool read_parameters(page_ask *ask, const char *query) {
             ok = keep(ask, word + 7, &ask->filter);
         else if (strncmp(word, "topic=", 6) == 0)
             ok = keep(ask, word + 6, &ask->topic);
+        else if (strncmp(word, "group=", 6) == 0)
+            ok = keep(ask, word + 6, &ask->group);
         else if (strncmp(word, "partition=", 10) == 0)
             ask->partition = (int32_t)strtol(word + 10, NULL, 10);
         else if (strncmp(word, "size=", 5) == 0)
@@ -158,6 +168,8 @@ static int begin(cnk_console *console, const cnk_http_request *r, void (*answer)
                       .size = PAGE_ROWS,
                       .status = 200,
                       .looks = &page->looks,
+                      .sampler = &page->sampler,
+                      .wants_bytes = cnk_http_query_has(r->query, "bytes=true"),
                       .done = done};
     cnk_rest_caller_init(&ask->caller, r);
     cnk_arena_init(&ask->arena, 4096, 0);
@@ -180,11 +192,10 @@ static int begin(cnk_console *console, const cnk_http_request *r, void (*answer)
 int cnk_console_serve_file(cnk_console *console, cnk_http_request *r) {
     if (strcmp(r->path, "/") == 0 && accepts(r, "Accept", "text/html"))
         return send_file(console, r, "index.html", "text/html; charset=utf-8");
-    if (strcmp(r->path, "/_page/app.js") == 0 || strcmp(r->path, "/_page/views.js") == 0 ||
-        strcmp(r->path, "/_page/names.js") == 0 || strcmp(r->path, "/_page/sql.js") == 0)
-        return send_file(console, r, r->path + strlen("/_page/"), "text/javascript; charset=utf-8");
-    if (strcmp(r->path, "/_page/app.css") == 0 || strcmp(r->path, "/_page/sql.css") == 0)
-        return send_file(console, r, r->path + strlen("/_page/"), "text/css; charset=utf-8");
+    const char *ending = strncmp(r->path, "/_page/", 7) == 0 ? strrchr(r->path, '.') : NULL;
+    if (ending && strcmp(ending, ".js") == 0)
+        return send_file(console, r, r->path + 7, "text/javascript; charset=utf-8");
+    if (ending && strcmp(ending, ".css") == 0) return send_file(console, r, r->path + 7, "text/css; charset=utf-8");
     return CNK_HTTP_ELSEWHERE;
 }
 
@@ -192,7 +203,9 @@ int cnk_console_serve(cnk_console *console, cnk_http_request *r) {
     static const struct {
         const char *path;
         void (*answer)(page_ask *ask);
-    } answers[] = {{"/_page/topics", cnk_console_topics}, {"/_page/groups", cnk_console_groups}};
+    } answers[] = {{"/_page/topics", cnk_console_topics},
+                   {"/_page/groups", cnk_console_groups},
+                   {"/_page/history", cnk_console_history}};
     if (strncmp(r->path, "/_page/", 7) != 0) return CNK_HTTP_ELSEWHERE;
     if (strcmp(r->method, "GET") != 0 && strcmp(r->method, "HEAD") != 0) return 405;
     const char *why;

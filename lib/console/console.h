@@ -46,9 +46,16 @@ struct page_ask {
     cnk_list_offsets offsets;
     void *state;              /* of the answer's file; in the arena */
     struct lag_groups *looks; /* lag.c's */
+    struct console_sampler *sampler;
+    struct console_history *history; /* it gets the figures, and no body is written; NULL: a client asks */
+    bool wants_bytes;
 };
 
 static inline cnk_shard *cnk_console_shard(const page_ask *ask) { return ask->rt->shards[0].broker; }
+
+static inline bool cnk_console_is_wanted(const page_ask *ask) {
+    return ask->history ? atomic_load(&ask->rt->state) == CNK_RUNTIME_READY : ask->waiter != NULL;
+}
 
 typedef struct page_offset {
     size_t group; /* which, of several */
@@ -75,10 +82,11 @@ static inline int64_t cnk_console_lag(const page_offset *o) {
     return o->end > cnk_console_next(o) ? o->end - cnk_console_next(o) : 0;
 }
 
-/* The page's three files, for a GET or HEAD. Returns the status, or CNK_HTTP_ELSEWHERE. The node need not be ready. */
+/* The page's files, for a GET or HEAD. Returns the status, or CNK_HTTP_ELSEWHERE. The node need not be ready. */
 int cnk_console_serve_file(cnk_console *console, cnk_http_request *r);
 int cnk_console_serve(cnk_console *console, cnk_http_request *r); /* the status, CNK_HTTP_LATER or CNK_HTTP_ELSEWHERE */
 void cnk_console_gone(cnk_console *console, const cnk_http_conn *waiter);
+void cnk_console_close(cnk_console *console); /* after the stop, while the loop exists */
 void cnk_console_free(cnk_console *console);
 
 #endif

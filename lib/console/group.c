@@ -205,6 +205,8 @@ static void put_row(page_ask *ask, const page_offset *o, bool first) {
     cnk_putf(&ask->body, "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32 ",\"next\":%" PRId64, first ? "" : ",",
              o->topic.p, o->partition, cnk_console_next(o));
     cnk_rest_put_figure(&ask->body, "lag", !o->missing, cnk_console_lag(o));
+    cnk_rest_put_figure(&ask->body, "committed", true, o->offset);
+    cnk_rest_put_figure(&ask->body, "end", !o->missing, o->end);
     cnk_putf(&ask->body, ",\"at\":%" PRId64 ",\"waits\":%s", o->at_ms, o->waits ? "true" : "false");
     for (size_t i = 0; i < CNK_QUEUE_FIGURES && o->queue; i++)
         cnk_rest_put_figure(&ask->body, cnk_client_queue_figure_names[i], !o->missing,

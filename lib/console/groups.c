@@ -19,6 +19,7 @@
 #include "console/console.h"
 #include "console/gaps.h"
 #include "console/group.h"
+#include "console/history.h"
 #include "http/text.h"
 #include "io/system.h"
 #include "runtime/caller.h"
@@ -96,6 +97,19 @@ static void put_answer(page_ask *ask) {
     }
     cnk_put(&ask->body, "]");
     cnk_console_finish(ask);
+}
+
+static void record(page_ask *ask) {
+    const groups_state *s = ask->state;
+    for (size_t i = 0; i < s->offsets.count; i++) {
+        const page_offset *o = &s->offsets.at[i];
+        const cnk_text group = s->groups[o->group].name;
+        const int64_t lag = o->missing ? HISTORY_UNKNOWN : cnk_console_lag(o);
+        cnk_console_history_add(ask->history, HISTORY_LAG, group, o->topic, lag);
+        cnk_console_history_add(ask->history, HISTORY_NEXT, group, o->topic,
+                                lag < 0 || o->end < lag ? HISTORY_UNKNOWN : o->end - lag);
+    }
+    ask->done(ask);
 }
 
 /* ---- the questions ---------------------------------------------------------------------------------------------------- */
@@ -179,7 +193,7 @@ static bool survey(page_ask *ask) {
 
 static void go_on(page_ask *ask) {
     groups_state *s = ask->state;
-    while (!s->error && ask->waiter && s->at < s->count) {
+    while (!s->error && cnk_console_is_wanted(ask) && s->at < s->count) {
         if (s->groups[s->at].type == CNK_GROUP_SHARE) {
             if (survey(ask)) return;
             continue;
@@ -195,7 +209,7 @@ static void go_on(page_ask *ask) {
         ask->status = 503;
         ask->done(ask);
     } else {
-        cnk_console_offsets_ends(ask, &s->offsets, put_answer);
+        cnk_console_offsets_ends(ask, &s->offsets, ask->history ? record : put_answer);
     }
 }
 

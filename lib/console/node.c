@@ -2,6 +2,7 @@
  * "nodes":[{"node":1,"address":"node1:9092","up":true}]}
  *
  * host, port: where Kafka's clients are told to come; "": to the host by which they have called. nodes: of a cluster.
+ * paused: the paused views, as {"topic":…,"reason":…}. read_only: the option. admin: the client may read /admin/status.
  * Without DESCRIBE on the cluster, damaged and disk are null, and nodes is empty.
  *
  * Owner: shard 0's thread. */
@@ -10,6 +11,7 @@
 #include <inttypes.h>
 
 #include "base/put.h"
+#include "console/topics.h"
 #include "http/server.h"
 #include "io/system.h"
 #include "rest/access.h"
@@ -47,6 +49,29 @@ static bool sees_cluster(const cnk_http_request *r) {
                                    (cnk_text){CNK_CLUSTER_NAME, strlen(CNK_CLUSTER_NAME)});
 }
 
+static void put_paused(const cnk_http_request *r) {
+    cnk_runtime_caller caller;
+    cnk_rest_caller_init(&caller, r);
+    const cnk_view view = cnk_shard_view_of(cnk_rest_of(r)->rt->shards[0].broker, &caller.context);
+    const cnk_meta_topic *topic;
+    cnk_put(r->body, ",\"paused\":[");
+    for (size_t it = 0, count = 0; (topic = cnk_shard_view_next(&view, &it));) {
+        const char *reason = cnk_console_pause_of(&caller.context, topic);
+        if (!reason) continue;
+        cnk_putf(r->body, "%s{\"topic\":\"%s\",\"reason\":", count++ ? "," : "", topic->name);
+        cnk_json_write(r->body, reason, strlen(reason));
+        cnk_put(r->body, "}");
+    }
+    cnk_put(r->body, "]");
+}
+
+static void put_access(const cnk_http_request *r) {
+    const char *why;
+    cnk_putf(r->body, ",\"read_only\":%s,\"admin\":%s",
+             cnk_conf_bool(cnk_rest_of(r)->rt->conf, CNK_CONF_CONSOLE_READ_ONLY) ? "true" : "false",
+             cnk_rest_admit(r, REST_AREA_ADMIN_READ, &why) == 200 && sees_cluster(r) ? "true" : "false");
+}
+
 int cnk_console_node(cnk_http_request *r) {
     cnk_runtime *rt = cnk_rest_of(r)->rt;
     const cnk_transport *transport = cnk_rest_of(r)->transport;
@@ -64,6 +89,8 @@ int cnk_console_node(cnk_http_request *r) {
     cnk_put(r->body, ",\"host\":");
     cnk_json_write(r->body, kafka->told_host, strlen(kafka->told_host));
     cnk_putf(r->body, ",\"port\":%u", (unsigned)(kafka->door.port ? kafka->door.port : kafka->local.port));
+    put_paused(r);
+    put_access(r);
     if (!sees_cluster(r)) {
         cnk_put(r->body, ",\"damaged\":null,\"disk\":null,\"nodes\":[]}\n");
         return 200;

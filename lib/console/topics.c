@@ -2,7 +2,7 @@
  *
  * start and end: the sums of the partitions' first and next offsets, so that two answers give a rate. newest: the time of the newest message; -1: there
  * is none. "missing" counts the partitions whose leader did not answer; with any, the figures are null.
- * A paused view has its reason as "paused".
+ * A paused view has its reason as "paused". With bytes=true, "bytes" is the size on the leaders' disks.
  * Topics with messages of the last hour come first, the fullest ones before the others.
  *
  * Owner: shard 0's thread. */
@@ -15,6 +15,7 @@
 #include "base/put.h"
 #include "console/console.h"
 #include "console/gaps.h"
+#include "console/history.h"
 #include "http/text.h"
 #include "io/system.h"
 #include "meta/view_topic.h"
@@ -32,6 +33,8 @@ typedef struct topic_row {
 typedef struct topics_state {
     topic_row *rows;
     size_t count, total;
+    int64_t now_ms;
+    cnk_describe sizes; /* of the shown topics whose leaders have all answered */
 } topics_state;
 
 static int order(const void *a, const void *b) {
@@ -40,20 +43,87 @@ static int order(const void *a, const void *b) {
     return x->end != y->end ? (x->end > y->end ? -1 : 1) : strcmp(x->name, y->name);
 }
 
+const char *cnk_console_pause_of(const cnk_context *user, const cnk_meta_topic *topic) {
+    const char *reason = cnk_meta_topic_config(topic, CNK_VIEW_PAUSED);
+    if (!reason || cnk_shard_may(user, CNK_RIGHT_DESCRIBE_CONFIGS, topic) == 0) return reason;
+    return "you need the permission DESCRIBE_CONFIGS to see why";
+}
+
 static void put_pause(page_ask *ask, const topic_row *row) {
     const cnk_meta_topic *topic = cnk_meta_topic_by_name(cnk_shard_image(cnk_console_shard(ask)), row->name, row->len);
-    const char *reason = topic ? cnk_meta_topic_config(topic, CNK_VIEW_PAUSED) : NULL;
+    const char *reason = topic ? cnk_console_pause_of(&ask->caller.context, topic) : NULL;
     if (!reason) return;
-    if (cnk_shard_may(&ask->caller.context, CNK_RIGHT_DESCRIBE_CONFIGS, topic) != 0)
-        reason = "you need the permission DESCRIBE_CONFIGS to see why";
     cnk_put(&ask->body, ",\"paused\":");
     cnk_json_write(&ask->body, reason, strlen(reason));
+}
+
+static void put_bytes(page_ask *ask, const topic_row *row) {
+    const topics_state *s = ask->state;
+    bool known = row->missing == 0 && s->sizes.parts;
+    uint64_t bytes = 0;
+    for (int32_t i = 0; known && i < row->partitions; i++) {
+        const cnk_describe_part *p = &s->sizes.parts[row->first + (size_t)i];
+        known = !cnk_console_gap(ask, row->name, i, p->error, p->route.leader.id);
+        bytes += p->bytes;
+    }
+    cnk_rest_put_figure(&ask->body, "bytes", known, (int64_t)bytes);
+}
+
+static void put_answer(page_ask *ask) {
+    const topics_state *s = ask->state;
+    cnk_putf(&ask->body, "{\"now\":%" PRId64 ",\"total\":%zu,\"found\":%zu,\"topics\":[", s->now_ms, s->total,
+             s->count);
+    for (size_t t = 0; t < s->count && t < ask->size; t++) {
+        const topic_row *row = &s->rows[t];
+        cnk_putf(&ask->body, "%s\n{\"topic\":\"%s\",\"partitions\":%" PRId32 ",\"missing\":%" PRId32, t ? "," : "",
+                 row->name, row->partitions, row->missing);
+        cnk_rest_put_figure(&ask->body, "start", row->missing == 0, row->start);
+        cnk_rest_put_figure(&ask->body, "end", row->missing == 0, row->end);
+        cnk_rest_put_figure(&ask->body, "newest", row->missing == 0, row->newest);
+        if (ask->wants_bytes) put_bytes(ask, row);
+        put_pause(ask, row);
+        cnk_put(&ask->body, "}");
+    }
+    cnk_put(&ask->body, "]");
+    cnk_console_finish(ask);
+}
+
+static void sized(cnk_describe *op) {
+    cnk_broker_describe_end(op);
+    put_answer(op->arg);
+}
+
+static void ask_sizes(page_ask *ask) {
+    topics_state *s = ask->state;
+    cnk_describe *op = &s->sizes;
+    size_t count = 1;
+    for (size_t t = 0; t < s->count && t < ask->size; t++) count += (size_t)s->rows[t].partitions;
+    *op = (cnk_describe){.context = cnk_console_step(ask), .done = sized, .arg = ask};
+    op->parts = cnk_arena_alloc(&ask->arena, count * sizeof *op->parts);
+    for (size_t t = 0; op->parts && t < s->count && t < ask->size; t++) {
+        topic_row *row = &s->rows[t];
+        row->first = op->part_count;
+        for (int32_t i = 0; i < row->partitions && row->missing == 0; i++)
+            op->parts[op->part_count++] =
+                (cnk_describe_part){.route = {.topic = {row->name, row->len}, .partition = i}};
+    }
+    const int rc = cnk_broker_describe(cnk_console_shard(ask), op);
+    if (rc < 0) *op = (cnk_describe){.arg = ask};
+    if (rc != CNK_PENDING) sized(op);
+}
+
+static void record(page_ask *ask) {
+    const topics_state *s = ask->state;
+    for (const topic_row *row = s->rows; row < s->rows + s->count; row++)
+        cnk_console_history_add(ask->history, HISTORY_END, cnk_text_of(""), (cnk_text){row->name, row->len},
+                                row->missing ? HISTORY_UNKNOWN : row->end);
+    ask->done(ask);
 }
 
 static void answered(cnk_list_offsets *op) {
     page_ask *ask = op->arg;
     topics_state *s = ask->state;
-    const int64_t now_ms = cnk_wall_ms();
+    s->now_ms = cnk_wall_ms();
     for (size_t t = 0; t < s->count; t++) {
         topic_row *row = &s->rows[t];
         for (int32_t i = 0; i < row->partitions; i++) {
@@ -64,22 +134,10 @@ static void answered(cnk_list_offsets *op) {
             row->end += p->offset;
             if (p->record_timestamp > row->newest) row->newest = p->record_timestamp;
         }
-        row->active = row->newest > now_ms - ACTIVE_MS;
+        row->active = row->newest > s->now_ms - ACTIVE_MS;
     }
     if (s->count > 1) qsort(s->rows, s->count, sizeof *s->rows, order);
-    cnk_putf(&ask->body, "{\"now\":%" PRId64 ",\"total\":%zu,\"found\":%zu,\"topics\":[", now_ms, s->total, s->count);
-    for (size_t t = 0; t < s->count && t < ask->size; t++) {
-        const topic_row *row = &s->rows[t];
-        cnk_putf(&ask->body, "%s\n{\"topic\":\"%s\",\"partitions\":%" PRId32 ",\"missing\":%" PRId32, t ? "," : "",
-                 row->name, row->partitions, row->missing);
-        cnk_rest_put_figure(&ask->body, "start", row->missing == 0, row->start);
-        cnk_rest_put_figure(&ask->body, "end", row->missing == 0, row->end);
-        cnk_rest_put_figure(&ask->body, "newest", row->missing == 0, row->newest);
-        put_pause(ask, row);
-        cnk_put(&ask->body, "}");
-    }
-    cnk_put(&ask->body, "]");
-    cnk_console_finish(ask);
+    (ask->history ? record : ask->wants_bytes ? ask_sizes : put_answer)(ask);
 }
 
 /* Internal topics are found when their name is asked for. */

@@ -5,6 +5,7 @@ import os
 import select
 import shutil
 import subprocess
+import sys
 import tempfile
 import time
 
@@ -16,6 +17,17 @@ KEYS = {'Enter': (13, '\r'), 'Escape': (27, ''), 'Tab': (9, '')}
 def find_chromium():
     """The program, or None."""
     return os.environ.get('CHROMIUM') or shutil.which('chromium') or shutil.which('chromium-browser') or shutil.which('google-chrome')
+
+
+def need_chromium():
+    """Installs it if that is possible. Without it or kcat, the script is skipped."""
+    if not find_chromium() and os.geteuid() == 0 and shutil.which('apt-get'):
+        quiet = {'stdin': subprocess.DEVNULL, 'stdout': subprocess.DEVNULL, 'stderr': subprocess.DEVNULL, 'env': {**os.environ, 'DEBIAN_FRONTEND': 'noninteractive'}}
+        install = ['apt-get', 'install', '-y', '-q', '--no-install-recommends', 'chromium']
+        if subprocess.run(install, **quiet).returncode: subprocess.run(['apt-get', 'update', '-q'], **quiet) and subprocess.run(install, **quiet)
+    if not find_chromium() or not shutil.which('kcat'):
+        print('chromium or kcat is missing')
+        sys.exit(77)
 
 
 class Browser:
@@ -161,6 +173,9 @@ class Page:
                         f'return [r.x + r.width / 2, r.y + r.height / 2]; }})(document.querySelector({json.dumps(selector)}))')
         for kind in 'mousePressed', 'mouseReleased':
             self.call('Input.dispatchMouseEvent', type=kind, x=x, y=y, button='left', clickCount=1)
+
+    def close(self):
+        self.browser.call('Target.disposeBrowserContext', browserContextId=self.context)
 
     def shot(self, path):
         with open(path, 'wb') as f: f.write(base64.b64decode(self.call('Page.captureScreenshot', format='png')['data']))

@@ -1,20 +1,11 @@
 'use strict';
-// #sql/STATEMENT: a field, a table, and a chart where the first column is a time. app.js loads this file on first use.
+// #sql/STATEMENT: a field, a table, and a chart where the first column is a time.
 
-const SERIES_MAX = 6, CELL_CHARS = 500;
+const CELL_CHARS = 500;
 const sqlLink = text => '#sql/' + encodeURIComponent(text);
 
 // Unlike a search, a failed statement is not sent again: it may be costly, or change a view.
-async function runSql(query, signal, accept = 'application/json', limit = 1000) {
-  for (;;) {
-    const used = key, headers = { 'X-API-Key': unescape(encodeURI(used || '')), Accept: accept };
-    const answer = await fetch('_sql', { method: 'POST', body: JSON.stringify({ query, limit }), headers, signal })
-      .catch(e => { throw signal.aborted ? e : new Refusal('The node does not answer'); });
-    if (answer.ok) return answer;
-    if (answer.status !== 401) throw new Refusal(await reason(answer) || `The node says ${answer.status}`);
-    await login(used);
-  }
-}
+const runSql = (query, signal, accept, limit = 1000) => send('POST', '_sql', { query, limit }, { signal, accept });
 // Integers that JavaScript would round become text.
 const parseExactly = text => JSON.parse(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|[-+.\de]+/g, t => /^-?\d{16,}$/.test(t) ? `"${t}"` : t));
 
@@ -37,25 +28,6 @@ function seriesOf({ columns: [time, ...others], rows }) {
   }
   return [...lines].map(([name, points]) => ({ name, points: points.sort((a, b) => a[0] - b[0]), top: Math.max(...points.map(p => p[1])) })).sort((a, b) => b.top - a.top);
 }
-function shape(name, attributes, ...inside) {
-  const e = document.createElementNS('http://www.w3.org/2000/svg', name);
-  for (const [k, v] of Object.entries(attributes)) e.setAttribute(k, v);
-  e.append(...inside);
-  return e;
-}
-function lineChart(answer) {
-  const all = seriesOf(answer), lines = all.slice(0, SERIES_MAX), times = lines.flatMap(l => l.points.map(p => p[0])), values = lines.flatMap(l => l.points.map(p => p[1]));
-  const from = Math.min(...times), to = Math.max(...times), low = Math.min(0, ...values), high = Math.max(0, ...values);
-  if (!(to > from)) return null;
-  const place = ([t, v]) => `${(t - from) / (to - from) * 1000},${100 - (v - low) / (high - low || 1) * 100}`, stroke = (i, d) => shape('path', { class: `s${i}`, d });
-  return el('div.card.chart',
-    el('div.sum', lines.map((l, i) => el('span', shape('svg', { width: 26, height: 8, 'aria-hidden': true }, stroke(i, 'M1,4h20')), shown(l.name.slice(0, 60)))),
-      all.length > SERIES_MAX && soft(`and ${all.length - SERIES_MAX} lower lines`)),
-    el('div.scale.soft.num', [high, low].map(v => el('span', v.toLocaleString('en')))),
-    shape('svg', { class: 'lines', viewBox: '0 0 1000 100', preserveAspectRatio: 'none', role: 'img', 'aria-label': 'The rows over time' },
-      ...lines.map((l, i) => stroke(i, `M${l.points.map(place).join('L')}h0`))),
-    el('div.axis', [from, (from + to) / 2, to].map(t => el('span', clock(t, 1000)))));
-}
 
 // ---- the table -------------------------------------------------------------------------------------------------------
 
@@ -68,16 +40,15 @@ function rowTable({ columns, rows }) {
     rows.map(r => el('tr', columns.map((c, i) => el('td' + kinds[i], cell(c, r[c])))))));
 }
 async function saveCsv(text) {
-  const answer = await runSql(text, view.signal, 'text/csv', 1e9), href = URL.createObjectURL(await answer.blob());
-  el('a', { href, download: 'rows.csv' }).click();
-  setTimeout(() => URL.revokeObjectURL(href), MINUTE);
+  const answer = await runSql(text, view.signal, 'text/csv', 1e9);
+  save([await answer.blob()], 'rows.csv');
   if (answer.headers.has('Chronik-Truncated')) say('There are more rows: the file ends at 15 MiB.');
 }
 async function sqlResult(text, signal) {
   const a = parseExactly(await (await runSql(text, signal)).text()), has = a.columns.length > 0;
   return [sum(has ? `${a.truncated ? 'The first ' : ''}${many(a.row_count, 'row')}` : 'Done', soft(span(a.execution_time_ms)),
     has && onlyReads(text) && button('Save as CSV', () => saveCsv(text).catch(e => say(e.message)))),
-  a.warnings.map(w => el('p.warning', shown(w))), lineChart(a), has && rowTable(a)];
+  a.warnings.map(w => el('p.warning', shown(w))), lineChart(seriesOf(a), 'The rows over time'), has && rowTable(a)];
 }
 async function sqlExamples(signal) {
   const { tables } = await ask('_sql/tables', null, signal), t = tables.length && `"${tables[0].name}"`;
@@ -91,7 +62,6 @@ async function sqlExamples(signal) {
 // ---- the view --------------------------------------------------------------------------------------------------------
 
 const onlyReads = text => /^\s*(select|with|show)\b/i.test(text);
-const sqlStyles = new Promise(done => document.head.append(el('link', { rel: 'stylesheet', href: '_page/sql.css', load: done, error: done })));
 
 // A link or the button Back runs only statements that read.
 async function sqlView() {
@@ -101,8 +71,6 @@ async function sqlView() {
     keydown: e => e.key === 'Enter' && (e.ctrlKey || e.metaKey) && run() }, text);
   const show = (...inside) => result.replaceChildren(el('div', inside));
   sqlView.pressed = null;
-  await sqlStyles;
-  if (signal.aborted) return;
   page(el('div.sql', input, el('div.more', button('Run', run, '.main'), el('kbd.wide', 'Ctrl+Enter')), result));
   input.setSelectionRange(text.length, text.length);
   input.focus();
@@ -115,3 +83,4 @@ async function sqlView() {
     show(card(signal.aborted ? 'Stopped.' : shown(e.message)));
   }
 }
+views.sql = sqlView;
