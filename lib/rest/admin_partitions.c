@@ -14,8 +14,6 @@
 #include "query/query.h"
 #include "rest/admin_status.h"
 #include "rest/task.h"
-#include "shard/publish.h"
-#include "shard/shard.h"
 
 enum { BOUNDS, STABLE, STORED, AT_TIME, QUESTIONS }; /* to each partition */
 
@@ -130,19 +128,10 @@ int cnk_rest_partitions_get(cnk_http_request *r) { return cnk_rest_task_run(r, s
 
 /* ---- options -------------------------------------------------------------------------------------------------------- */
 
-static const char *default_of(cnk_shard *shard, const char *name) {
-    const cnk_meta_options *options = cnk_publisher_meta_options(shard->broker->publisher);
-    for (size_t i = 0; i < cnk_topic_option_count(); i++)
-        if (strcmp(cnk_topic_option_at(i)->name, name) == 0)
-            return cnk_meta_option_value(cnk_shard_image(shard), options, NULL, 0, cnk_topic_option_at(i));
-    return NULL;
-}
-
 static int put_option(void *arg, const cnk_config_row *row) {
-    const cnk_http_request *r = arg;
-    cnk_writer *w = r->body;
+    cnk_writer *w = arg;
     const bool own = row->source == CNK_SOURCE_TOPIC;
-    const char *inherited = own ? default_of(cnk_rest_of(r)->rt->shards[0].broker, row->name) : row->value;
+    const char *inherited = own ? row->inherited : row->value;
     if (w->error) return w->error;
     cnk_putf(w, "%s\n{\"own\":%s", w->data[w->len - 1] == '[' ? "" : ",", own ? "true" : "false");
     cnk_rest_put_text(w, "name", row->name);
@@ -159,7 +148,7 @@ int cnk_rest_topic_options_get(cnk_http_request *r) {
     if (!cnk_meta_topic_by_name(cnk_shard_image(shard), r->name, strlen(r->name)))
         return cnk_http_refuse(r, 404, "there is no such topic");
     cnk_put(r->body, "{\"options\":[");
-    (void)cnk_broker_topic_configs(shard, &(cnk_context){0}, cnk_text_of(r->name), put_option, r);
+    (void)cnk_broker_topic_configs(shard, &(cnk_context){0}, cnk_text_of(r->name), put_option, r->body);
     cnk_put(r->body, "]}\n");
     return 200;
 }

@@ -34,6 +34,7 @@ int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_t
         const char *own = cnk_meta_topic_config(t, o->name);
         cnk_config_row row = {.name = o->name, .type = o->type, .doc = o->doc};
         if (own) synonym_add(&row, o->name, own, CNK_SOURCE_TOPIC);
+        if (own) row.inherited = cnk_meta_option_value(image, options, NULL, 0, o);
         /* It was made while nothing expired, or is in an object store, and nobody has asked for a retention. MirrorMaker leaves out a
          * value whose source is the default, and its copy would expire. */
         const bool kept =

@@ -34,6 +34,7 @@ typedef struct cnk_config_row {
     uint8_t source;
     bool read_only, sensitive;
     const char *doc;
+    const char *inherited;                                /* of a topic's own option: the value without it */
     cnk_config_synonym synonyms[CNK_CONFIG_SYNONYMS_MAX]; /* the one in force first */
     size_t synonym_count;
 } cnk_config_row;
