@@ -30,6 +30,7 @@ const piece = () => now.q.replace(/^"([^"]+)"$/, '$1'); // the text that a scan 
 const mayScan = () => !!now.q && !now.within && !/\*.+\*/.test(now.q);
 const query = (words, within = words && now.within) => ({ bool: { must: [within ? { contains: piece() } : { plain: words }], filter: now.from || now.to ? [{ range: { timestamp: { gte: now.from, lt: now.to || 1e15 } } }] : [] } });
 const unseen = f => many(f.left.reduce((n, r) => n + r.to - r.from, 0), 'message');
+const notesOf = f => (f.notes || []).map(note => el('p.warn.hint', shown(sentence(note))));
 const start = () => { found = { hits: [], words: wanted(now.q), places: new Set(), bytes: 0, binary: 0, began: Date.now() }; return found; };
 
 const none = (f, { signal } = view) => load('live').then(() => signal.aborted || noHit(f));
@@ -113,7 +114,7 @@ function draw(f) {
       mayScan() && !/["<>]|\w:\S| OR |(^| )(-|NOT )/.test(piece()) && button('Scan within words too', () => go(link({ within: 1 })), '.plain'),
       f.arrival ? soft('latest arrival first') : button(now.old ? 'Oldest first' : 'Newest first', () => go(link({ old: now.old ? 0 : 1 })), '.plain'),
       el('span.end', button('Export', later('export', () => exportHits()), '.plain'), action('Send these to a topic', 'produce', () => replay(), '.plain'))),
-    f.notes?.map(note => el('p.warn.hint', shown(sentence(note)))),
+    notesOf(f),
     b && bars(b), rowList(hits, f.words, gap), end(f));
 }
 // Either "all there are", or what was not looked at.

@@ -64,6 +64,7 @@ async function noHit(f) {
     f.binary ? ` ${many(f.binary, 'binary message')} could not be decoded: only the texts in them were searched.` : ''],
   f.left && button('Look further back', () => { found = f; further(f, true).catch(failed); }, '.main'), now.topic && now.q && el('a.button', { href: link({ topic: '' }) }, 'Look in all topics'),
   time ? button('At any time', () => narrow(0, 0)) : !stopped && 'It appears here as soon as somebody produces it.'));
+  list.append(...notesOf(f));
   if (!stopped && !f.left && mayScan()) await scan(f, list.appendChild(el('div')));
   if (f !== found) return;
   if (words.length > 1 && words.length < 8) {

@@ -31,6 +31,7 @@ function messageForm(title, topic, old, start, schema) {
     if (jsonBytes(record) > BODY_BYTES_MAX) throw new Refusal('The page sends up to 1 MB. Use chronik-ctl produce');
     return { says: [record.value === null ? 'A tombstone' : `One message of ${size(lengthOf(record))}`, ' goes to ', el('b', v.topic), partition !== undefined && `, partition ${partition}`, '.', old.topic && ' The original stays.'],
       warning: v.format === 'text' && /^\s*[{[]/.test(v.value) && !tokens(v.value) ? 'The value begins like JSON, but is not valid JSON.' : !same('key') && (oldKey.bytes || oldKey.format) && 'The original key is binary; the new one is sent as text.',
+      more: v.format === 'schema' && !same('value') && el('p.soft', 'Fields that the schema lacks are not kept. A JSON Schema is not checked.'),
       command: `printf '%s\\n' ${quoted(JSON.stringify(record))} | ${ctl('produce', v.topic, '--json', partition !== undefined && ['-p', partition])}`, done: 'Sent',
       async run(call) {
         const [sent] = (await (await call('POST', recordsPath(v.topic), { records: [record], partition })).json()).partitions;

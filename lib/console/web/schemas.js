@@ -28,7 +28,7 @@ async function registerSchema(latest) {
     if (!subject || !schema || (latest && schema === schemaText(latest))) return { says: latest ? 'Edit the schema. Its compatibility is checked as you type.' : 'Name a subject, and paste its schema.' };
     const body = { schema, schemaType: type, references: latest?.references }, path = `subjects/${enc(subject)}/versions`;
     const check = subjects.includes(subject) && await (await send('POST', `registry/compatibility/${path}?verbose=true`, body, { signal })).json();
-    if (check && !check.is_compatible) return { says: warn('It is not compatible.'), more: check.messages.map(m => el('p', shown(m))) };
+    if (check && !check.is_compatible) return { says: warn('It is not compatible.'), more: check.messages.map(m => el('p', shown(sentence(m.replace(/^[A-Z_]+ (?=at )/, ''))))) };
     return { says: check ? [el('b', 'It is compatible,'), ' and becomes the next version.'] : ['It becomes the first version of ', el('b', subject), '.'],
       command: `printf '%s\\n' ${schema.split('\n').map(quoted).join(' \\\n  ')} |\n${ctl('schema', 'add', subject, '-', '--type', type.toLowerCase(), (body.references || []).map(r => ['--reference', `${r.name}=${r.subject}:${r.version}`]))}`,
       run: call => call('POST', 'registry/' + path, body), done: 'Registered', next: schemaLink(subject) };

@@ -46,6 +46,7 @@ async function growTopic(topic) {
 }
 
 async function unreadBy(topic) {
+  if (topic === '_schemas') return 'This topic holds all schemas. Without them, Avro and Protobuf messages cannot be read.';
   const groups = (await ask(`_page/groups?partial=true&topic=${enc(topic)}`, null, view.signal)).groups.filter(g => g.lag > 0);
   return groups.length > 0 && shown(`Not read yet: ${groups.slice(0, 5).map(g => `${count(g.lag)} by ${g.group}`).join(', ')}${groups.length > 5 ? ', and more' : ''}.`);
 }
