@@ -33,9 +33,10 @@ PRODUCT = f'{BUILD_FILES} include lib server'
 PROGRAMS_IN_C = f'{BUILD_FILES} include tests/*.h tests/unit tests/sim/*.[ch] tests/fuzz'
 STORAGE = lib('wal tier segment')
 CLUSTER = lib('raft replica cluster') + ' ' + ' '.join(
-    [*(f'lib/controller/{name}.[ch]' for name in 'controller membership reassignment balancer preferred_leader forced_reconfig snapshot_* catch_up *repair unclean*'.split()),
+    [*(f'lib/controller/{name}.[ch]' for name in 'controller bulletin membership reassignment balancer preferred_leader forced_reconfig snapshot_* catch_up *repair unclean*'.split()),
      'lib/shard/isr.[ch] lib/shard/peers.[ch] lib/shard/rpc_client.[ch] lib/broker/remote.[ch]',
-     'lib/transport/peer.* lib/transport/bootstrap* lib/node/grow.c lib/rest/admin_nodes.*'])
+     'lib/transport/peer* lib/transport/bootstrap* lib/node/grow.c lib/rest/admin_nodes.*'])
+SHARDS = f'{CLUSTER} lib/shard/messages.* lib/node/shards.*'
 STORE = lib('store backup tier') + ' lib/housekeeping/archive.c lib/housekeeping/backup.c lib/replica/manifest.c lib/shard/tiered.c lib/housekeeping/orphans.c lib/runtime/store.c lib/datadir/restore* server/common/store.c'
 SECURITY = lib('auth tls') + ' lib/*/*rights* lib/*/*acls* lib/*/*login* lib/base/regex.* lib/runtime/caller.* lib/rest/access.c lib/net/certificates.c lib/transport/listener_security.c lib/net/tls_stream.c'
 REGISTRY = 'lib/registry lib/schema lib/rest/registry.* tests/node/registry.py'
@@ -244,6 +245,9 @@ BY_PATH = [
     script('node/ci_console', 100, f'{lib("console rest")} server/ctl tests/node/legible.py tests/node/browser.py'),
     *(Step(name, 40, f'CNK_TEST_SETUP={kind} ' + SCRIPT.format('node/ci_admin_changes'), lib('console rest') + ' tests/node/ci_admin_changes', wide=False)
       for name, kind in (('node/ci_admin_changes', 'shards'), ('admin-changes-bystander', 'bystander'))),
+    script('cluster/ci_shards', 45, f'{SHARDS} lib/net/tls_stream.c'),
+    Step('setup-cluster-shards', 150, 'CNK_TEST_SETUP=cluster CNK_TEST_SHARDS=4,4,3 tests/run --suite setup', f'{SHARDS} {SERVICES} tests/lib'),
+    Step('cluster-shards', 75, 'CNK_TEST_SHARDS=1,3,4 ' + SCRIPT.format('cluster/ci_cluster'), f'{SHARDS} lib/request', wide=False, steady=True),
 ]
 # Compares what the suites of clients have left, so it comes last.
 TABLE = Step('table', 2, 'tests/clients/table', '* *.md', gate=True)

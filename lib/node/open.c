@@ -45,8 +45,10 @@ enum {
     DESCRIPTORS_KEPT = 256, /* besides packs and files of the log: HTTP, listeners, loops, files on their way */
     WAL_FILES_OF_DISK = 32, /* by default, a file of the log takes one such part of the disk at most */
     WAL_FILE_BYTES_MIN = 8000000,
-    PRESSED_BYTES = 2 << 10,  /* under pressure, a file stays if its entries average four times as much */
-    PACK_END_BYTES = 64 << 10 /* what is read of a pack when it is opened */
+    PRESSED_BYTES = 2 << 10,         /* under pressure, a file stays if its entries average four times as much */
+    SHARD_BYTES_MIN = 16 << 20,      /* of a budget that shards divide */
+    SHARD_COLD_BYTES_MIN = 40 << 20, /* one full answer, and the next */
+    PACK_END_BYTES = 64 << 10        /* what is read of a pack when it is opened */
 };
 
 /* ---- the log and packs ------------------------------------------------------------------------------------------- */
@@ -127,6 +129,17 @@ static void fit_to_disk(chronik_node *node, cnk_wal_options *o) {
                     (unsigned long long)(space.total_bytes / 1000000), (unsigned long long)(bytes / 1000000));
 }
 
+static uint64_t shard_budget(const chronik_node *node, cnk_conf_id option) {
+    return cnk_node_shards_part(node, (uint64_t)cnk_conf_int(node->rt.conf, option), SHARD_BYTES_MIN);
+}
+
+static void set_fetch_budgets(const chronik_node *node, cnk_broker_options *o) {
+    o->fetch_pinned_bytes_max = cnk_node_shards_part(node, o->fetch_pinned_bytes_max, SHARD_BYTES_MIN);
+    o->fetch_held_bytes_max = o->fetch_pinned_bytes_max + shard_budget(node, CNK_CONF_WAL_CACHE);
+    o->fetch_cold_bytes_max = cnk_node_shards_part(node, o->fetch_cold_bytes_max, SHARD_COLD_BYTES_MIN);
+    o->fetch_ahead_bytes_max = cnk_node_shards_part(node, o->fetch_ahead_bytes_max, SHARD_COLD_BYTES_MIN / 2);
+}
+
 static cnk_wal_options wal_options(chronik_node *node) {
     static const uint32_t linger_us[] = {500, 2000, 10000, 50000, 100000}; /* adaptive, low, medium, high, ultra */
     const cnk_conf *c = node->rt.conf;
@@ -144,8 +157,8 @@ static cnk_wal_options wal_options(chronik_node *node) {
         if (cnk_conf_source_of(c, CNK_CONF_WAL_BUDGET) == CNK_CONF_FROM_DEFAULT) o.budget_bytes *= 4;
         o.marks_torn = true;
     }
-    o.cache_bytes = (uint64_t)cnk_conf_int(c, CNK_CONF_WAL_CACHE);
-    o.unsynced_bytes_max = (uint64_t)cnk_conf_int(c, CNK_CONF_WAL_UNSYNCED);
+    o.cache_bytes = shard_budget(node, CNK_CONF_WAL_CACHE);
+    o.unsynced_bytes_max = shard_budget(node, CNK_CONF_WAL_UNSYNCED);
     o.seal_after_ms = (uint32_t)cnk_conf_int(c, CNK_CONF_WAL_ROTATION_MS);
     o.linger_us = linger_us[profile];
     o.linger_always = profile > 0;
@@ -425,7 +438,7 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     o.config_count = node->row_count;
     o.data_dir = node->data_dir;
     o.space = on_space;
-    o.fetch_held_bytes_max = o.fetch_pinned_bytes_max + (uint64_t)cnk_conf_int(c, CNK_CONF_WAL_CACHE);
+    set_fetch_budgets(node, &o);
     o.cold = cnk_tier_cold(node->rt.tier);
     o.tier = node->rt.tier;
     o.store = node->rt.store.ops;
@@ -463,7 +476,8 @@ static int open_shards(chronik_node *node, chronik_error *err) {
     o.frame_bytes_max = (uint32_t)cnk_conf_int(c, CNK_CONF_REQUEST_MAX);
     o.fetch_bytes_max = (int32_t)cnk_conf_int(c, CNK_CONF_FETCH_MAX);
     int64_t memory = cnk_conf_int(c, CNK_CONF_RECEIVE_MEMORY);
-    if (memory > 0) o.produce_bytes_max = o.control_bytes_max = (uint64_t)memory;
+    o.produce_bytes_max = o.control_bytes_max =
+        cnk_node_shards_part(node, memory > 0 ? (uint64_t)memory : o.produce_bytes_max, SHARD_BYTES_MIN);
     o.advertised_host = node->transport.advertised_host;
     if (cnk_conf_text(node->rt.conf, CNK_CONF_RACK)[0]) o.rack = cnk_conf_text(node->rt.conf, CNK_CONF_RACK);
     o.advertised_port = node->transport.advertised_port;

@@ -7,7 +7,7 @@
  *           OFFSET_FETCH: u32 topics, each: text name · 16 id · u32 offsets, each: i32 partition · i64 offset · i64 committed at, ms
  * A text is u32 length (0xffffffff: null) · bytes.
  *
- * Owner: the caller's shard. Between nodes: shard 0, the only one in a cluster. */
+ * Owner: the caller's shard.  */
 #include <string.h>
 
 #include "base/mem.h"

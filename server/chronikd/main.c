@@ -234,6 +234,12 @@ static int load(chronik_config *config, int argc, char **argv, int *ret_argc) {
     return EXIT_OK;
 }
 
+/* The library's defaults suit a guest in another program. A server has the machine to itself. */
+static int set_default(chronik_config *config, const char *name, const char *value, chronik_error *err) {
+    return strcmp(chronik_config_origin(config, name), "default") == 0 ? chronik_config_set(config, name, value, err)
+                                                                       : 0;
+}
+
 /* Each node has all that was said, and local_cluster_set makes the difference. The words end up in front of argv: the last one looks
  * at a copy. */
 static int load_all(daemon_state *d, int argc, char **argv, int *ret_argc) {
@@ -249,7 +255,8 @@ static int load_all(daemon_state *d, int argc, char **argv, int *ret_argc) {
         if (code) return code;
         chronik_error err = CHRONIK_ERROR_INIT;
         if ((d->count > 1 && local_cluster_set(d->nodes[i].config, i, d->count, &err)) ||
-            chronik_config_load_kafka_env(d->nodes[i].config, NULL, &err))
+            chronik_config_load_kafka_env(d->nodes[i].config, NULL, &err) ||
+            (d->count == 1 && set_default(d->nodes[i].config, "shards", "auto", &err)))
             return usage(err.text);
     }
     d->config = d->nodes[0].config;

@@ -73,6 +73,12 @@ static inline const char *const *setup_start(const char *dir, const char *const 
                          "bind.addr", "127.0.0.1", "cluster.peers",  setup_ask("start", dir, settings)};
     size_t count = sizeof own / sizeof own[0];
     memcpy(all, own, sizeof own);
+    static char shards[4];
+    const char *counts = getenv("CNK_TEST_SHARDS");
+    if (counts && sscanf(counts, "%3[0-9]", shards) == 1) {
+        all[count++] = "shards";
+        all[count++] = shards;
+    }
     while (settings && *settings) {
         ck_assert_uint_lt(count, SETUP_WORDS_MAX - 1);
         all[count++] = *settings++;
