@@ -455,10 +455,12 @@ static void miss(cnk_peer *p) {
 }
 
 /* Who waits for a greeting sends nothing, so he would never learn that the other end is gone. */
-static void end_ungreeted(const cnk_peer *p) {
-    for (int l = 0; l < CNK_LINK_CLASSES; l++)
-        if (p->dialled[l] != p->out[l] && p->dialled[l] && ++p->dialled[l]->ungreeted == CNK_CLUSTER_REDIAL_BEATS)
-            cnk_link_end(p->dialled[l]);
+static void end_ungreeted(cnk_peer *p) {
+    for (int l = 0; l < CNK_LINK_CLASSES; l++) {
+        if (p->dialled[l] == p->out[l] || !p->dialled[l] || ++p->dialled[l]->ungreeted < cnk_peer_patience(p)) continue;
+        cnk_link_end(p->dialled[l]);
+        p->timeouts += p->of != NULL;
+    }
 }
 
 /* A cluster that was founded without a secret gets one node by node: until the last one has it, the others are let in without. */

@@ -33,7 +33,8 @@ typedef struct cnk_peer {
     cnk_list calls; /* without an answer yet */
     uint32_t link;  /* numbers the connection on which its questions come */
     uint64_t heard_ns;
-    uint32_t missed; /* beats, while this node was running itself */
+    uint32_t missed;   /* beats, while this node was running itself */
+    uint32_t timeouts; /* a pair only: since it last had all its links */
     cnk_condition condition;
     uint64_t incarnation;         /* of its process; 0: it has said none */
     uint64_t synced, synced_once; /* its log, as it said last: in this incarnation, and in the one before */
@@ -133,6 +134,13 @@ void cnk_pairs_tick(cnk_cluster *cluster);
 static inline bool cnk_pair_lacks(const cnk_peer *pair, cnk_link_class class_) {
     return pair->range.shards > 0 && pair->of->up && !pair->cluster->stopping && pair->dialled[class_] == NULL &&
            (class_ != CNK_LINK_CALLS || !cnk_list_empty(&pair->caller.requests));
+}
+
+/* Ticks until links are dialled anew. All pairs greet at once when a node starts. If their TLS handshakes take longer together than
+ * a fixed time, none would ever end. */
+static inline uint32_t cnk_peer_patience(const cnk_peer *peer) {
+    enum { DOUBLINGS_MAX = 3 };
+    return CNK_CLUSTER_REDIAL_BEATS << (peer->timeouts < DOUBLINGS_MAX ? peer->timeouts : DOUBLINGS_MAX);
 }
 
 static inline void cnk_pair_dial(const cnk_peer *pair) {

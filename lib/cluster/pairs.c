@@ -38,7 +38,7 @@ static void open_pair(cnk_peer *node, cnk_range range) {
     pair->member = node->member;
     pair->incarnation = node->incarnation;
     pair->synced_once = CNK_REPLICA_BUG(PAIR_UNTOLD) ? 0 : node->synced_once;
-    pair->missed = 0;
+    pair->missed = pair->timeouts = 0;
 }
 
 void cnk_pairs_update(cnk_peer *node) {
@@ -61,7 +61,14 @@ static void miss(cnk_peer *pair) {
     if (++pair->missed < CNK_PAIR_SILENT_TICKS || CNK_REPLICA_BUG(PAIR_TRUSTED)) return;
     if (pair->missed % CNK_PAIR_BEAT_TICKS == 0 && pair->of->missed < CNK_CLUSTER_SILENT_BEATS)
         h->pair_silent(h->arg, pair->member, pair->range, pair->missed == CNK_PAIR_SILENT_TICKS);
-    if (pair->missed % CNK_CLUSTER_REDIAL_BEATS == 0) cnk_peer_links_end(pair);
+    if (pair->missed % cnk_peer_patience(pair) != 0) return;
+    cnk_peer_links_end(pair);
+    pair->timeouts += pair->of->up;
+}
+
+static bool is_linked(const cnk_peer *pair) {
+    return pair->out[CNK_LINK_FAST] && pair->out[CNK_LINK_BULK] &&
+           pair->dialled[CNK_LINK_CALLS] == pair->out[CNK_LINK_CALLS];
 }
 
 void cnk_pairs_tick(cnk_cluster *c) {
@@ -69,6 +76,7 @@ void cnk_pairs_tick(cnk_cluster *c) {
     for (cnk_peer *p = NULL; (p = cnk_peer_next(c, p)) != NULL;) {
         if (p->of == NULL) cnk_pairs_update(p);
         if (p->of == NULL || p->range.shards == 0) continue;
+        if (p->missed == 0 && is_linked(p)) p->timeouts = 0;
         miss(p);
         cnk_pair_dial(p);
         if (!beats) continue;
