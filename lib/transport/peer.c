@@ -250,7 +250,7 @@ static void move(peer_conn *c) {
 }
 
 /* After its greeting such a connection receives nothing but its end, and the socket tells of that. */
-static bool only_sends(const peer_conn *c) { return c->answered && c->dial->class_ != CNK_LINK_CALLS; }
+static bool only_sends(const peer_conn *c) { return c->one_way && cnk_link_known(c->to); }
 
 /* The connection may be gone afterwards. */
 static void pump(peer_conn *c, bool woken) {
@@ -334,6 +334,7 @@ static peer_conn *conn_new(transport_peers *p, dial *d, const cnk_pair_target *p
         c->peers = p;
         c->dial = d;
         c->of_pair = pair != NULL;
+        c->one_way = d ? d->class_ != CNK_LINK_CALLS : pair && pair->class_ != CNK_LINK_CALLS;
         c->fresh = host == NULL;
         c->since_ns = loop->ops->now_ns(loop->self);
         rc = d      ? cnk_link_dialled(p->cluster, d->who.node, d->class_, on_wake, c, &c->to)

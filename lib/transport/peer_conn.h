@@ -15,6 +15,7 @@ typedef struct peer_conn {
     transport_peers *peers;
     struct dial *dial; /* NULL: the other node has opened it, or it is a pair's */
     bool of_pair;      /* this shard has opened it, to another shard */
+    bool one_way;      /* opened here, as `fast` or `bulk` */
     chronik_post move; /* brings an accepted one to its shard */
     cnk_net_socket socket;
     cnk_link *to;
