@@ -38,6 +38,8 @@ typedef struct cluster_shards {
     size_t link_count;
     uint64_t still_until[NODES][SHARDS_MAX];
     bool is_scene;
+    maker makers[3];
+    char names[3][16];
     bool apart[NODES];       /* its pairs pass nothing */
     bool held[NODES][NODES]; /* the link `fast` between the nodes passes nothing */
 } shards;
@@ -274,12 +276,29 @@ static void older_copy(sim *t, node *leader) {
     t->nodes[2].back_at = 0;
 }
 
-/* After each power cut, further shards run only once shard 0 has confirmed the metadata. */
+static void on_made(cnk_create_topics *op) { (void)op; }
+
+/* Three commands that commit together. */
+static void run_make(void *shard) {
+    shards *s = the_sim->shards;
+    for (int i = 0; i < 3; i++) {
+        maker *m = &s->makers[i];
+        snprintf(s->names[i], sizeof s->names[i], "late%u", (unsigned)the_sim->step + (unsigned)i);
+        m->topic = (cnk_create_topic){.name = cnk_text_of(s->names[i]), .partitions = 2, .replication = -1};
+        m->op = (cnk_create_topics){.timeout_ms = 1000, .topics = &m->topic, .topic_count = 1, .done = on_made};
+        (void)cnk_broker_create_topics(shard, &m->op);
+    }
+}
+
+/* The power fails when new streams are durable, but not the note that their topics are committed. Afterwards, further shards run
+ * only once shard 0 has confirmed the metadata. */
 static void late_shards(sim *t, node *leader) {
-    (void)leader;
     t->quiet_until = 0;
-    for (int round = 0; round < 8 && !t->failed; round++) {
-        cluster_steps(t, 50 + draw(t, 200));
+    for (int round = 0; round < 4 && !t->failed; round++) {
+        memset(t->shards->apart, true, sizeof t->shards->apart);
+        sim_world_on(leader->world, 0, run_make, shard_of(leader));
+        cluster_steps(t, 10 + draw(t, 30));
+        memset(t->shards->apart, false, sizeof t->shards->apart);
         for (int i = 0; i < t->count; i++) {
             cluster_shut(t, &t->nodes[i], SIM_CRASH_POWER);
             for (int j = 1; j < SHARDS_MAX; j++) t->shards->still_until[i][j] = t->step + 600;
