@@ -85,6 +85,13 @@ void cnk_pairs_tick(cnk_cluster *c) {
     }
 }
 
+size_t cnk_pairs_links_max(const cnk_cluster *c) {
+    size_t pairs = 0;
+    for (const cnk_peer *p = c->peers; p < c->peers + c->peer_count; p++)
+        pairs += c->options.range.shards + (p->range.shards > 0 ? p->range.shards - 1u : 0u);
+    return pairs * CNK_LINK_CLASSES;
+}
+
 bool cnk_pairs_settled(cnk_cluster *c) {
     for (cnk_peer *p = NULL; (p = cnk_peer_next(c, p)) != NULL;)
         if (p->of && p->of->up && p->range.shards > 0 && p->heard_ns == 0 && p->missed < CNK_PAIR_SILENT_TICKS)

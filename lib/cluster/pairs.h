@@ -33,6 +33,7 @@ int cnk_pair_destination(const cnk_link *link);
 void cnk_pair_adopt(cnk_cluster *cluster, cnk_link *link);
 
 unsigned cnk_pair_shard_of(cnk_cluster *cluster, int32_t node, uint64_t stream); /* on that node */
+size_t cnk_pairs_links_max(const cnk_cluster *cluster); /* that all other nodes open to this one */
 bool cnk_pairs_settled(cnk_cluster *cluster); /* each pair to a node that is up is linked, or has had its time */
 void cnk_pairs_hold(const cnk_cluster *cluster, bool hold); /* the shard's stop waits for a job of the dialler */
 

@@ -38,7 +38,7 @@ enum {
     TELL_MS = 5000, /* without an answer, until the log names the address */
     NO_NODE = -1,
     TURN_BYTES = 4 << 20,
-    STRANGERS_MAX = 64 /* connections whose other end has not proved yet that it is a node, for each shard */
+    STRANGERS_MAX = 64 /* connections whose other end has not proved yet that it is a node */
 };
 
 typedef struct dial {
@@ -370,10 +370,7 @@ static void limit_strangers(transport_peers *p) {
         if (c->dial || c->of_pair || cnk_link_known(c->to)) continue;
         if (count++ == 0) oldest = c;
     }
-    int32_t others[CNK_CLUSTER_NODES_MAX];
-    const size_t links = cnk_cluster_others(p->cluster, others) * CNK_LINK_CLASSES;
-    if (oldest && count >= (links > STRANGERS_MAX ? links : STRANGERS_MAX) * p->transport->rt->shard_count)
-        conn_close(oldest);
+    if (oldest && count >= STRANGERS_MAX && count >= cnk_pairs_links_max(p->cluster)) conn_close(oldest);
 }
 
 void cnk_transport_peer_accept(cnk_transport *transport, int fd, const chronik_address *source) {
