@@ -11,7 +11,9 @@ CACHE = os.environ.get('CNK_TEST_CACHE') or os.path.join(os.environ.get('XDG_CAC
 
 
 def clean_env(**more):
-    return {**{k: v for k, v in os.environ.items() if not k.startswith(('CHRONIK_', 'RUST_LOG', 'OTEL_'))}, **more}
+    """On a large machine, shards=auto would change what the tests see."""
+    one_shard = {'CHRONIK_SHARDS': '1'} if os.cpu_count() >= 8 else {}
+    return {**{k: v for k, v in os.environ.items() if not k.startswith(('CHRONIK_', 'RUST_LOG', 'OTEL_'))}, **one_shard, **more}
 
 
 def run(*argv, env=None, timeout=20, cwd=None):
