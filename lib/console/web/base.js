@@ -39,12 +39,12 @@ function span(ms) {
   const [unit, name] = ms < 1000 ? [1, 'ms'] : ms < 2 * MINUTE ? [1000, 's'] : ms < 2 * HOUR ? [MINUTE, 'min'] : ms < 2 * DAY ? [HOUR, 'hours'] : [DAY, 'days'];
   return `${unit === 1000 && ms < 10000 ? (ms / unit).toFixed(1) : Math.max(0, Math.floor(ms / unit))} ${name}`;
 }
-const day = d => d.toLocaleDateString('en-GB', { day: 'numeric', month: 'short', year: d.getFullYear() === new Date().getFullYear() ? undefined : 'numeric' });
+const day = d => d.toDateString().replace(/^\w+ (\w+) 0?(\d+)/, '$2 $1').replace(` ${new Date().getFullYear()}`, ''); // Intl is slow, and each row has a time
 function clock(ms, unit = 1) { // as exact as the unit
   const d = new Date(ms);
   if (isNaN(d)) return String(ms);
   const time = d.toTimeString().slice(0, unit < MINUTE ? 8 : 5) + (unit < 1000 ? '.' + String(d.getMilliseconds()).padStart(3, '0') : '');
-  return unit >= DAY ? day(d) : day(d) === day(new Date()) ? time : `${day(d)} ${time}`;
+  return unit >= DAY ? day(d) : d.toDateString() === new Date().toDateString() ? time : `${day(d)} ${time}`;
 }
 function say(text) {
   $('note').textContent = text;
