@@ -195,6 +195,10 @@ static bool end_offsets_check(rd_kafka_t *rk) {
     for (int p = 0; p < opt.partitions; p++) {
         int64_t low = -1, high = -1;
         rd_kafka_resp_err_t rc = rd_kafka_query_watermark_offsets(rk, opt.topic, p, &low, &high, 30000);
+        for (int tries = 0; rc == RD_KAFKA_RESP_ERR_NOT_LEADER_FOR_PARTITION && tries < 100; tries++) {
+            usleep(100000); /* the partition has gone back to its preferred leader */
+            rc = rd_kafka_query_watermark_offsets(rk, opt.topic, p, &low, &high, 30000);
+        }
         if (rc || low != 0 || high != acked_of[p]) {
             fprintf(stderr, "load: partition %d: offsets %" PRId64 "..%" PRId64 " (%s), %" PRId64 " acknowledged\n", p,
                     low, high, rd_kafka_err2str(rc), acked_of[p]);
