@@ -350,7 +350,15 @@ static void on_taken_back(void *arg, cnk_replica *replica, uint64_t last_index_k
 /* What others wait for under such an index is not what will stand there. */
 static void on_truncated(void *arg, cnk_replica *replica, uint64_t last_index_kept) {
     cnk_publisher *pub = arg;
+    cnk_list rest, *node;
     (void)replica;
+    cnk_list_move(&pub->online_waits, &rest);
+    while ((node = cnk_list_turn(&rest, &pub->online_waits)) != NULL) {
+        cnk_topic_wait *wait = CNK_CONTAINER(node, cnk_topic_wait, node);
+        if (wait->from <= last_index_kept) continue;
+        cnk_list_remove(node);
+        wait->run(wait, CHRONIK_ENOTCONTROLLER);
+    }
     while (!cnk_list_empty(&pub->committed_waits)) {
         cnk_wait *wait = CNK_CONTAINER(pub->committed_waits.prev, cnk_wait, node);
         if (wait->at <= last_index_kept) return;

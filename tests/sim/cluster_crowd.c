@@ -33,15 +33,29 @@ static uint64_t until_calm(sim *t, uint64_t terms_before) {
     return terms;
 }
 
+/* A slow leader of the metadata is deposed before it has sent a command. Its client must not wait for the timeout. */
+static void lose_a_command(sim *t) {
+    static cnk_create_topic topic;
+    node *n = &t->nodes[cnk_broker_controller(t->nodes[0].broker) - 1];
+    topic = (cnk_create_topic){.name = cnk_text_of("lost"), .partitions = 1, .replication = REPLICAS};
+    for (int i = 0; i < t->count; i++) t->cut[n->index][i] = true;
+    cluster_create(t, n, &topic, 1);
+    cluster_steps(t, 3000);
+    memset(t->cut, 0, sizeof t->cut);
+    cluster_steps(t, 1000);
+    if (topic.error != CHRONIK_ENOTCONTROLLER) violation(t, "a client is not told that its command was cut off");
+}
+
 void cluster_crowd(sim *t) {
     static cnk_create_topic topics[CROWD];
     static char names[CROWD][16];
     cluster_begin_calm(t);
+    if (!t->failed) lose_a_command(t);
     for (int i = 0; i < CROWD; i++) {
         snprintf(names[i], sizeof names[i], "t%d", i);
         topics[i] = (cnk_create_topic){.name = cnk_text_of(names[i]), .partitions = 1, .replication = REPLICAS};
     }
-    cluster_create(t, topics, CROWD);
+    cluster_create(t, t->nodes, topics, CROWD);
     for (int i = 0; i < t->count; i++) /* the command is one message, however long */
         for (; !t->failed && shard_of(&t->nodes[i])->image->topic_count < CROWD; cluster_step(t))
             if (t->step > CALM_STEPS) violation(t, "the topics are not made");

@@ -51,10 +51,10 @@ void cluster_begin_calm(sim *t) {
 static void on_created(cnk_create_topics *op) { (void)op, s.open--; }
 static void run_create(void *arg) { s.open += cnk_broker_create_topics(shard_of(arg), &s.create) == CNK_PENDING; }
 
-void cluster_create(sim *t, cnk_create_topic *topics, size_t count) {
+void cluster_create(sim *t, node *n, cnk_create_topic *topics, size_t count) {
     s.create = (cnk_create_topics){
         .timeout_ms = HEALING_STEPS / 2, .topics = topics, .topic_count = count, .done = on_created};
-    if (!t->failed) sim_world_on(t->nodes[0].world, t->nodes[0].home, run_create, &t->nodes[0]);
+    if (!t->failed) sim_world_on(n->world, n->home, run_create, n);
 }
 
 static void find_leader(sim *t, int topic) {
@@ -192,7 +192,7 @@ void cluster_pauses(sim *t) {
                                        .replication = REPLICAS,
                                        .settings = &all_three,
                                        .setting_count = i};
-    cluster_create(t, topics, 2);
+    cluster_create(t, t->nodes, topics, 2);
     until_answered(t);
     for (int i = 0; i < t->count && !t->failed; i++) sim_world_even(t->nodes[i].world);
     cnk_batch_builder_init(&b, CNK_CODEC_NONE, CNK_CODEC_LEVEL_DEFAULT, 0);

@@ -355,7 +355,7 @@ void cluster_racks_end(sim *t);
 void cluster_pauses(sim *t);
 void cluster_crowd(sim *t);
 void cluster_begin_calm(sim *t); /* with real ticks, no faults and no other clients */
-void cluster_create(sim *t, cnk_create_topic *topics, size_t count);
+void cluster_create(sim *t, node *n, cnk_create_topic *topics, size_t count);
 
 /* cluster_readers.c */
 void cluster_readers_new(sim *t);
