@@ -865,24 +865,24 @@ void cnk_broker_describe_end(cnk_describe *op) {
     for (size_t i = 0; i < op->part_count; i++) free((void *)(uintptr_t)op->parts[i].producers);
     fake.describes_open--;
 }
-bool cnk_broker_node_up(const cnk_broker *broker, int32_t node) {
-    (void)broker;
+bool cnk_shard_node_up(const cnk_shard *shard, int32_t node) {
+    (void)shard;
     return fake.image.nodes ? node != fake.node_down : node == 7;
 }
-bool cnk_broker_node_listed(const cnk_broker *broker, int32_t node) { return cnk_broker_node_up(broker, node); }
-bool cnk_broker_node_ended(const cnk_broker *broker, int32_t node) { return !cnk_broker_node_up(broker, node); }
-bool cnk_broker_in_sync(const cnk_broker *broker, const cnk_meta_partition *partition, int32_t node) {
+bool cnk_shard_node_listed(const cnk_shard *shard, int32_t node) { return cnk_shard_node_up(shard, node); }
+bool cnk_shard_node_ended(const cnk_shard *shard, int32_t node) { return !cnk_shard_node_up(shard, node); }
+bool cnk_shard_in_sync(const cnk_shard *shard, const cnk_meta_partition *partition, int32_t node) {
     (void)partition;
-    return cnk_broker_node_up(broker, node);
+    return cnk_shard_node_up(shard, node);
 }
-int32_t cnk_broker_controller(const cnk_broker *broker) {
-    (void)broker;
+int32_t cnk_shard_controller(const cnk_shard *shard) {
+    (void)shard;
     return 7;
 }
 
 void cnk_broker_quorum(cnk_shard *shard, cnk_quorum *ret_quorum) {
     (void)shard;
-    *ret_quorum = (cnk_quorum){7, 4, 41, {1, {{7, fake.options.directory_id}}}, {41}};
+    *ret_quorum = (cnk_quorum){7, 4, 41, {1, {{7, fake.options.directory_id}}}, .index = {41}};
 }
 
 static inline int fake_rows(int (*each)(void *arg, const cnk_config_row *row), void *arg, uint8_t source) {
