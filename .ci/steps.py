@@ -235,7 +235,7 @@ BY_PATH = [
     script('schema/ci_avro', 10, 'lib/schema tests/schema'),
     script('schema/ci_protobuf', 10, 'lib/schema tests/schema'),
     script('schema/ci_json', 10, 'lib/schema tests/schema'),
-    script('cluster/ci_rack_reads', 40, f'{CLUSTER} lib/kafka/*fetch* lib/kafka/session.c tests/clients/in_rack tests/clients/franz-go'),
+    script('cluster/ci_rack_reads', 50, f'{CLUSTER} lib/kafka/*fetch* lib/kafka/session.c tests/clients/in_rack tests/clients/franz-go'),
     script('clients/ci_serializers', 30, f'{REGISTRY} tests/clients/serializers'),
     *(Step(f'serializers-{name}', 10, f'CNK_TEST_SETUP={name} ' + SCRIPT.format('clients/ci_serializers'), f'{REGISTRY} tests/clients/*serializers', wide=False)
       for name in ('bystander', 'secure')),

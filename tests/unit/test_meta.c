@@ -73,6 +73,17 @@ static cnk_writer snapshot_of(const cnk_meta_image *image) {
     return w;
 }
 
+/* A damaged command may repeat a stream, so this is not part of check_image. */
+static void check_streams(const cnk_meta_image *image) {
+    size_t count = 0;
+    for (uint64_t stream = 0; stream <= image->next_stream; stream++) {
+        int32_t p = -1;
+        const cnk_meta_topic *t = cnk_meta_topic_any_by_stream(image, stream, &p);
+        count += t && t == cnk_meta_topic_any_by_id(image, &t->id) && t->partitions[p].stream == stream;
+    }
+    ck_assert_uint_eq(count, image->partition_count);
+}
+
 static void check_image(const cnk_meta_image *image) {
     size_t partitions = 0;
     for (size_t i = 0; i < image->topic_count; i++) {
@@ -113,6 +124,7 @@ START_TEST(test_random_history) {
         char name[16];
         unsigned t = (unsigned)cnk_rng_below(&rng, TOPICS);
         cnk_uuid id = id_of(made[t]);
+        if (index % 10 == 0) check_streams(cnk_meta_image_now(m));
         snprintf(name, sizeof name, "t%u", t);
         cnk_meta_command_init(&c);
         if (!made[t]) {
