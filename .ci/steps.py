@@ -195,7 +195,7 @@ BY_PATH = [
     script('package/ci_image', 120, PACKAGES),
     script('package/ci_outside', 120, PACKAGES),
     script('tools/ci_connect', 35, 'lib/coord lib/housekeeping/compaction.c tests/tools/connect.xml'),
-    script('tools/ci_ctl', 125, 'server man/chronik-ctl.1.in tests/node/ctl.py'),
+    script('tools/ci_ctl', 150, 'server man/chronik-ctl.1.in tests/node/ctl*'),
     script('tools/ci_operators', 170, f'{lib("kafka meta conf")} tests/tools/operators'),
     script('tools/ci_reassign', 25, f'{CLUSTER} lib/*/*reassign*'),
     script('tools/ci_rights', 20, f'{SECURITY} tests/tools/pom.xml'),
@@ -248,6 +248,9 @@ BY_PATH = [
     script('cluster/ci_shards', 45, f'{SHARDS} lib/net/tls_stream.c'),
     Step('setup-cluster-shards', 150, 'CNK_TEST_SETUP=cluster CNK_TEST_SHARDS=4,4,3 tests/run --suite setup', f'{SHARDS} {SERVICES} tests/lib'),
     Step('cluster-shards', 75, 'CNK_TEST_SHARDS=1,3,4 ' + SCRIPT.format('cluster/ci_cluster'), f'{SHARDS} lib/request', wide=False, steady=True),
+    script('node/ci_ctl_repairs', 30, 'server tests/node/ctl*'),
+    Step('ctl-repairs-bystander', 45, 'CNK_TEST_SETUP=bystander ' + SCRIPT.format('node/ci_ctl_repairs'), 'server tests/node/*ctl*', wide=False),
+    script('cluster/ci_ctl_moves', 25, 'server/ctl lib/controller'),
 ]
 # Compares what the suites of clients have left, so it comes last.
 TABLE = Step('table', 2, 'tests/clients/table', '* *.md', gate=True)

@@ -1,6 +1,7 @@
 /* What several commands ask: topics with their partitions, the controller, offsets, options. */
 #include "admin.h"
 
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -16,13 +17,6 @@
 #include "wire.h"
 
 /* ---- topics ------------------------------------------------------------------------------------------------------- */
-
-static int32_t *get_numbers(wire_answer *a, int *ret_count) {
-    *ret_count = wire_get_count(a);
-    int32_t *numbers = ctl_alloc((size_t)*ret_count, sizeof *numbers);
-    for (int i = 0; i < *ret_count; i++) numbers[i] = wire_get_i32(a);
-    return numbers;
-}
 
 static int by_id(const void *a, const void *b) {
     const int32_t x = ((const ctl_partition *)a)->id, y = ((const ctl_partition *)b)->id;
@@ -44,8 +38,8 @@ static void get_topic(wire_answer *a, ctl_topic *t) {
         wire_get_i16(a); /* an error of this partition shows in its leader */
         p->id = wire_get_i32(a);
         p->leader = wire_get_i32(a);
-        p->replicas = get_numbers(a, &p->replica_count);
-        p->in_sync = get_numbers(a, &p->in_sync_count);
+        p->replicas = wire_get_numbers(a, &p->replica_count);
+        p->in_sync = wire_get_numbers(a, &p->in_sync_count);
     }
     ctl_sort(t->partitions, t->count, sizeof *t->partitions, by_id);
 }
@@ -61,11 +55,12 @@ static ctl_topics ask_topics(char *const *names, int count) {
     wire_get_i32(&a); /* throttled for so long */
     found.node_count = wire_get_count(&a);
     found.nodes = ctl_alloc((size_t)found.node_count, sizeof *found.nodes);
+    found.racks = ctl_alloc((size_t)found.node_count, sizeof *found.racks);
     for (int i = 0; i < found.node_count; i++) {
         found.nodes[i] = wire_get_i32(&a);
         const char *host = wire_get_text(&a);
         const int port = wire_get_i32(&a);
-        wire_get_text(&a); /* the rack */
+        found.racks[i] = wire_get_text(&a);
         ctl_nodes_learn(found.nodes[i], host, port);
     }
     wire_get_text(&a); /* the cluster's id */
@@ -80,7 +75,20 @@ static ctl_topics ask_topics(char *const *names, int count) {
 ctl_topics ctl_topics_all(void) { return ask_topics(NULL, 0); }
 ctl_topics ctl_topics_of(char *const *names, int count) { return ask_topics(names, count); }
 
+static bool is_pattern(const char *word) { return strpbrk(word, "*?[") != NULL; }
+
+bool ctl_matches(char *const *patterns, int count, const char *name) {
+    for (int i = 0; i < count; i++)
+        if (strcmp(patterns[i], name) == 0 || fnmatch(patterns[i], name, FNM_NOESCAPE) == 0) return true;
+    return count == 0;
+}
+
+bool ctl_topic_is_named(const ctl_topic *topic, char *word) {
+    return !(topic->internal && is_pattern(word)) && ctl_matches(&word, 1, topic->name);
+}
+
 static _Noreturn void tell_missing(const char *name, const ctl_topics *all) {
+    if (is_pattern(name)) ctl_die(CTL_FAILED, "there is no topic %s; 'chronik-ctl topic list' names all", name);
     const char **names = ctl_alloc((size_t)all->count, sizeof *names);
     for (int i = 0; i < all->count; i++) names[i] = all->topics[i].name;
     const char *nearest = ctl_nearest(name, names, (size_t)all->count);
@@ -89,7 +97,6 @@ static _Noreturn void tell_missing(const char *name, const ctl_topics *all) {
             name, name);
 }
 
-/* Each pattern gives way to the topics whose names begin so; internal ones do not come with a bare asterisk. */
 ctl_topics ctl_topics_need(char *const *names, int count) {
     const ctl_topics all = ask_topics(NULL, 0);
     ctl_topics found = all;
@@ -97,22 +104,39 @@ ctl_topics ctl_topics_need(char *const *names, int count) {
     found.count = 0;
     for (int t = 0; t < all.count; t++)
         for (int i = 0; i < count; i++) {
-            const size_t len = strlen(names[i]);
-            const bool pattern = len > 0 && names[i][len - 1] == '*';
-            if (pattern && (all.topics[t].internal || strncmp(names[i], all.topics[t].name, len - 1) != 0)) continue;
-            if (!pattern && strcmp(names[i], all.topics[t].name) != 0) continue;
+            if (!ctl_topic_is_named(&all.topics[t], names[i])) continue;
             found.topics[found.count++] = all.topics[t];
             break;
         }
     for (int i = 0; i < count; i++) {
         bool there = false;
-        const size_t len = strlen(names[i]);
-        for (int t = 0; t < found.count && !there; t++)
-            there = len > 0 && names[i][len - 1] == '*' ? strncmp(names[i], found.topics[t].name, len - 1) == 0
-                                                        : strcmp(names[i], found.topics[t].name) == 0;
+        for (int t = 0; t < found.count && !there; t++) there = ctl_topic_is_named(&found.topics[t], names[i]);
         if (!there) tell_missing(names[i], &all);
     }
     return found;
+}
+
+ctl_topics ctl_nodes_reached(ctl_topics cluster) {
+    int kept = 0;
+    for (int n = 0; n < cluster.node_count; n++)
+        if (cluster.node_count == 1 || ctl_reaches(cluster.nodes[n])) {
+            cluster.racks[kept] = cluster.racks[n];
+            cluster.nodes[kept++] = cluster.nodes[n];
+        }
+    cluster.node_count = kept;
+    return cluster;
+}
+
+bool ctl_lacks_coordinators(const ctl_topics *cluster, const char *name, bool all_reached) {
+    for (int t = 0; t < cluster->count; t++) {
+        const ctl_topic *topic = &cluster->topics[t];
+        int served = 0;
+        if (strcmp(topic->name, name) != 0) continue;
+        for (int p = 0; p < topic->count; p++)
+            for (int n = 0; n < cluster->node_count; n++) served += topic->partitions[p].leader == cluster->nodes[n];
+        return served < topic->count;
+    }
+    return !all_reached;
 }
 
 /* ---- the controller ----------------------------------------------------------------------------------------------- */
@@ -245,7 +269,6 @@ void ctl_position_check(const char *option, const ctl_position *position, const 
 /* ---- offsets ------------------------------------------------------------------------------------------------------ */
 
 enum { ASK_START = -2, ASK_END = -1 }; /* times that mean so in ListOffsets */
-enum { LOOKS = 3 };
 
 void ctl_spots_add(ctl_spots *to, ctl_spot spot) {
     to->spots = realloc(to->spots, (size_t)(to->count + 1) * sizeof *to->spots);
@@ -253,7 +276,7 @@ void ctl_spots_add(ctl_spots *to, ctl_spot spot) {
     to->spots[to->count++] = spot;
 }
 
-void ctl_spots_write(wire_request *q, const ctl_spots *all, void (*rest)(wire_request *q)) {
+void ctl_spots_write(wire_request *q, const ctl_spots *all, void (*rest)(wire_request *q, const ctl_spot *s)) {
     int topics = 0;
     for (int i = 0; i < all->count; i++) topics += i == 0 || strcmp(all->spots[i].topic, all->spots[i - 1].topic) != 0;
     wire_count(q, topics);
@@ -263,8 +286,7 @@ void ctl_spots_write(wire_request *q, const ctl_spots *all, void (*rest)(wire_re
         wire_count(q, end - i);
         for (int k = i; k < end; k++) {
             wire_i32(q, all->spots[k].partition);
-            wire_i64(q, all->spots[k].at);
-            rest(q);
+            if (rest) rest(q, &all->spots[k]);
         }
         wire_end(q);
     }
@@ -287,50 +309,28 @@ ctl_spot *ctl_spots_of(const ctl_topics *topics, int *ret_count) {
     return spots;
 }
 
-/* Of those spots whose leader is this node: asks, and fills in the offsets. */
-static void ask_leader(ctl_spot *spots, int count, const int32_t *leaders, int32_t node, int64_t time,
-                       int64_t *offsets) {
-    wire_request q = ctl_request(WIRE_LIST_OFFSETS);
-    int topics = 0, last = -1;
-    wire_i32(&q, -1); /* not a replica */
-    for (int i = 0; i < count; i++) {
-        if (leaders[i] != node) continue;
-        topics += last < 0 || strcmp(spots[i].topic, spots[last].topic) != 0;
-        last = i;
-    }
-    wire_count(&q, topics);
-    for (int i = 0, end; i < count; i = end) {
-        int own = 0;
-        for (end = i; end < count && strcmp(spots[i].topic, spots[end].topic) == 0; end++) own += leaders[end] == node;
-        if (own == 0) continue;
-        wire_text(&q, spots[i].topic);
-        wire_count(&q, own);
-        for (int k = i; k < end; k++) {
-            if (leaders[k] != node) continue;
-            wire_i32(&q, spots[k].partition);
-            wire_i64(&q, time);
-        }
-    }
-    wire_answer a = ctl_ask(node, &q);
-    for (topics = wire_get_count(&a); topics > 0; topics--) {
-        const char *topic = wire_get_text(&a);
-        for (int n = wire_get_count(&a); n > 0; n--) {
-            const ctl_spot wanted = {.topic = topic, .partition = wire_get_i32(&a)};
-            const int error = wire_get_i16(&a);
-            wire_get_i64(&a); /* the record's time */
-            const int64_t offset = wire_get_i64(&a);
-            ctl_spot *spot = ctl_find(&wanted, spots, count, sizeof *spots, ctl_spot_compare);
-            if (!spot) continue;
-            spot->error = error;
-            offsets[spot - spots] = offset;
-        }
-    }
-    free(a.data);
+void ctl_spot_write_at(wire_request *q, const ctl_spot *s) {
+    wire_i64(q, s->at);
+    wire_end(q);
 }
 
-/* The offsets of a time in all spots, each from its leader. Those that have none for the moment are asked again, but for `rounds` at most. */
-static int64_t *ask_offsets(ctl_spot *spots, int count, int64_t time, int rounds) {
-    int64_t *offsets = ctl_alloc((size_t)count, sizeof *offsets);
+ctl_spot *ctl_spots_get(const ctl_spots *sorted, const char *topic, int32_t partition) {
+    const ctl_spot wanted = {.topic = topic, .partition = partition};
+    return ctl_find(&wanted, sorted->spots, sorted->count, sizeof wanted, ctl_spot_compare);
+}
+
+static void ask_leader(ctl_leader_request *ask, ctl_spot *spots, int count, const int32_t *leaders, int32_t node) {
+    ctl_spots own = {ctl_alloc((size_t)count, sizeof *spots), 0};
+    for (int i = 0; i < count; i++)
+        if (leaders[i] == node) own.spots[own.count++] = spots[i];
+    if (own.count > 0 && ctl_reaches(node)) ask(node, &own);
+    for (int i = 0, k = 0; i < count; i++)
+        if (leaders[i] == node) spots[i] = own.spots[k++];
+    free(own.spots);
+}
+
+void ctl_ask_leaders(ctl_leader_request *ask, ctl_spot *spots, int count, int rounds) {
+    if (count == 0) return;
     int32_t *leaders = ctl_alloc((size_t)count, sizeof *leaders);
     char **names = ctl_alloc((size_t)count, sizeof *names);
     int name_count = 0, passing;
@@ -352,16 +352,46 @@ static int64_t *ask_offsets(ctl_spot *spots, int count, int64_t time, int rounds
                                                   sizeof wanted, by_id);
             if (found) leaders[i] = found->leader;
         }
-        for (int n = 0; n < topics.node_count; n++) {
-            bool leads = false;
-            for (int i = 0; i < count && !leads; i++) leads = leaders[i] == topics.nodes[n];
-            if (leads && ctl_reaches(topics.nodes[n]))
-                ask_leader(spots, count, leaders, topics.nodes[n], time, offsets);
-        }
+        for (int n = 0; n < topics.node_count; n++) ask_leader(ask, spots, count, leaders, topics.nodes[n]);
         passing = 0;
         for (int i = 0; i < count; i++)
             if (spots[i].error) passing = spots[i].error;
     } while (passing && --rounds > 0 && ctl_again(passing, &began));
+}
+
+/* `at` is the time. */
+static void list_offsets(int32_t node, const ctl_spots *own) {
+    wire_request q = ctl_request(WIRE_LIST_OFFSETS);
+    wire_i32(&q, -1); /* not a replica */
+    ctl_spots_write(&q, own, ctl_spot_write_at);
+    wire_answer a = ctl_ask(node, &q);
+    for (int topics = wire_get_count(&a); topics > 0; topics--) {
+        const char *topic = wire_get_text(&a);
+        for (int n = wire_get_count(&a); n > 0; n--) {
+            ctl_spot *spot = ctl_spots_get(own, topic, wire_get_i32(&a));
+            const int error = wire_get_i16(&a);
+            wire_get_i64(&a); /* the record's time */
+            const int64_t offset = wire_get_i64(&a);
+            if (!spot) continue;
+            spot->error = error;
+            spot->answer = offset;
+        }
+    }
+    free(a.data);
+}
+
+/* The offsets of a time in all spots. A spot keeps its first error. */
+static int64_t *ask_offsets(ctl_spot *spots, int count, int64_t time, int rounds) {
+    int64_t *offsets = ctl_alloc((size_t)count, sizeof *offsets);
+    ctl_spot *asked = ctl_alloc((size_t)count, sizeof *asked);
+    for (int i = 0; i < count; i++)
+        asked[i] = (ctl_spot){.topic = spots[i].topic, .partition = spots[i].partition, .at = time};
+    ctl_ask_leaders(list_offsets, asked, count, rounds);
+    for (int i = 0; i < count; i++) {
+        offsets[i] = asked[i].answer;
+        if (!spots[i].error) spots[i].error = asked[i].error;
+    }
+    free(asked);
     return offsets;
 }
 
@@ -369,15 +399,13 @@ void ctl_spots_find(ctl_spot *spots, int count, const ctl_position *position) {
     ctl_sort(spots, count, sizeof *spots, ctl_spot_compare);
     if (count == 0) return;
     /* Who only looks wants to see at once that a partition has no leader. */
-    const int rounds = position ? INT_MAX : LOOKS;
+    const int rounds = position ? INT_MAX : CTL_LOOKS;
+    for (int i = 0; i < count; i++) spots[i].error = 0;
     const int64_t *starts = ask_offsets(spots, count, ASK_START, rounds);
-    int *start_errors = ctl_alloc((size_t)count, sizeof *start_errors);
-    for (int i = 0; i < count; i++) start_errors[i] = spots[i].error;
     const int64_t *ends = ask_offsets(spots, count, ASK_END, rounds), *times = NULL;
     if (position && position->kind == CTL_TIME) times = ask_offsets(spots, count, position->number, rounds);
     for (int i = 0; i < count; i++) {
         ctl_spot *s = &spots[i];
-        if (!s->error) s->error = start_errors[i];
         s->start = starts[i];
         s->end = ends[i];
         if (!position) continue;
@@ -390,6 +418,19 @@ void ctl_spots_find(ctl_spot *spots, int count, const ctl_position *position) {
         if (s->at < s->start) s->at = s->start;
         if (s->at > s->end) s->at = s->end;
     }
+}
+
+ctl_spots ctl_spots_chosen(const ctl *c, const ctl_topics *topics, const ctl_position *position) {
+    const int64_t only = ctl_number(c, CTL_PARTITION, -1, 0, INT32_MAX);
+    int count;
+    ctl_spots left = {ctl_spots_of(topics, &count), 0};
+    for (int i = 0; i < count; i++)
+        if (only < 0 || left.spots[i].partition == only) left.spots[left.count++] = left.spots[i];
+    if (left.count == 0) ctl_die(CTL_FAILED, "there is no partition %" PRId64 "; the first one is 0", only);
+    ctl_spots_find(left.spots, left.count, position);
+    for (const ctl_spot *s = left.spots; s < left.spots + left.count; s++)
+        if (s->error) ctl_die(CTL_FAILED, "%s/%" PRId32 ": %s", s->topic, s->partition, ctl_error(s->error, NULL));
+    return left;
 }
 
 bool ctl_spot_is_missing(const ctl_spot *s) { return s->error && s->error != RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART; }
@@ -425,7 +466,7 @@ void ctl_config_split(const char *word, const char **ret_name, const char **ret_
     if (end == equals + 1 || !*end || number < 0) return;
     if (ends_with(*ret_name, ".ms") && ms_of(*end) && !end[1] && number <= INT64_MAX / ms_of(*end))
         *ret_value = ctl_text("%" PRId64, number * ms_of(*end));
-    for (int i = 0; i < 4 && ends_with(*ret_name, ".bytes"); i++)
+    for (int i = 0; i < 4 && (ends_with(*ret_name, ".bytes") || ends_with(*ret_name, "_byte_rate")); i++)
         if (strcmp(end, sizes[i]) == 0 && number <= INT64_MAX >> (10 * (i + 1)))
             *ret_value = ctl_text("%" PRId64, number << (10 * (i + 1)));
 }

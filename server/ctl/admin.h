@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "commands.h"
 #include "wire.h"
 
 typedef struct ctl_partition {
@@ -25,14 +26,22 @@ typedef struct ctl_topics {
     ctl_topic *topics; /* by their names */
     int count;
     int32_t *nodes;
+    const char **racks; /* of the nodes; "": none */
     int node_count;
     int32_t controller;
 } ctl_topics;
 
 ctl_topics ctl_topics_all(void);
 ctl_topics ctl_topics_of(char *const *names, int count); /* with their errors */
-/* Ends the program where one of them does not exist; a name may end in *. */
+/* Ends the program where one of them does not exist; a name may be a pattern. */
 ctl_topics ctl_topics_need(char *const *names, int count);
+/* Patterns are the shell's. Without any, every name matches. */
+bool ctl_matches(char *const *patterns, int count, const char *name);
+bool ctl_topic_is_named(const ctl_topic *topic, char *word); /* no pattern names an internal topic */
+
+ctl_topics ctl_nodes_reached(ctl_topics cluster); /* without the nodes that cannot be reached */
+/* Whether a leader of the coordinators' topic is on none of the nodes. A user who may not describe it must go by `all_reached`. */
+bool ctl_lacks_coordinators(const ctl_topics *cluster, const char *name, bool all_reached);
 
 typedef struct ctl_change { /* one item of a request to the controller */
     const char *name;       /* of the topic, user or broker; NULL for a right */
@@ -64,6 +73,7 @@ typedef struct ctl_spot {
     int32_t partition;
     int64_t start, end, at; /* offsets; at: of the position */
     int error;              /* the partition has none to ask */
+    int64_t answer;         /* of ctl_ask_leaders */
     /* only of a share group */
     int queue_error; /* its state cannot be read */
     const unsigned char *topic_id;
@@ -76,11 +86,22 @@ typedef struct ctl_spots {
 } ctl_spots;
 
 void ctl_spots_add(ctl_spots *to, ctl_spot spot);
-/* Writes sorted spots as topics with their partitions and `at`. `rest` ends each partition. */
-void ctl_spots_write(wire_request *q, const ctl_spots *all, void (*rest)(wire_request *q));
+/* Writes sorted spots as topics with their partitions. `rest` writes the fields behind each number; it may be NULL. */
+void ctl_spots_write(wire_request *q, const ctl_spots *all, void (*rest)(wire_request *q, const ctl_spot *s));
+void ctl_spot_write_at(wire_request *q, const ctl_spot *s);
+ctl_spot *ctl_spots_get(const ctl_spots *sorted, const char *topic, int32_t partition); /* NULL: it is not among them */
+
+enum { CTL_LOOKS = 3 }; /* the rounds of a command that changes nothing */
+/* Asks one node about the spots that it leads, and sets their `error` and `answer`. */
+typedef void ctl_leader_request(int32_t node, const ctl_spots *own);
+/* Asks about sorted spots. Those without a leader are tried again, for `rounds` or until --timeout. */
+void ctl_ask_leaders(ctl_leader_request *ask, ctl_spot *spots, int count, int rounds);
+
 int ctl_spot_compare(const void *a, const void *b); /* by topic and partition */
 /* Sorts the spots, each of which is there once, and fills in `start`, `end` and, for a position, `at`. */
 void ctl_spots_find(ctl_spot *spots, int count, const ctl_position *position);
+/* The same for the topics' partitions, or only for --partition. Ends the program if one does not answer. */
+ctl_spots ctl_spots_chosen(const ctl *c, const ctl_topics *topics, const ctl_position *position);
 bool ctl_spot_is_missing(const ctl_spot *spot); /* it exists, but its leader has not answered */
 /* Names the missing spots on standard error. Returns true if there are any. */
 bool ctl_spots_note_missing(const ctl_spot *spots, int count);
@@ -88,7 +109,7 @@ ctl_spot *ctl_spots_of(const ctl_topics *topics, int *ret_count);
 /* Ends the program if the position is an offset beyond all spots that looks like a time in milliseconds. */
 void ctl_position_check(const char *option, const ctl_position *position, const ctl_spot *spots, int count);
 
-/* 7d and 10GB for options that end in .ms and .bytes; to be put into a request. Ends the program where there is no =. */
+/* 7d and 10GB for options that end in .ms, .bytes and _byte_rate; to be put into a request. Ends the program where there is no =. */
 void ctl_config_split(const char *word, const char **ret_name, const char **ret_value);
 
 typedef struct ctl_setting {

@@ -239,6 +239,8 @@ void ctl_client_init(const ctl *c) {
     timeout_ms = (int)ctl_number(c, CTL_TIMEOUT, 30, 1, 86400) * 1000;
 }
 
+void ctl_client_forget(void) { nodes = NULL; }
+
 void ctl_nodes_learn(int32_t id, const char *host, int port) {
     for (const node *n = nodes; n; n = n->next)
         if (n->id == id) return;
@@ -307,11 +309,11 @@ wire_answer ctl_ask(int32_t id, wire_request *q) {
     return exchange(n, q);
 }
 
-int32_t ctl_coordinator(const char *group) {
+static int32_t find_coordinator(const char *key, bool of_transaction) {
     for (int64_t began = 0;;) {
         wire_request q = ctl_request(WIRE_FIND_COORDINATOR);
-        wire_text(&q, group);
-        wire_i8(&q, 0); /* of a group */
+        wire_text(&q, key);
+        wire_i8(&q, of_transaction);
         wire_answer a = ctl_ask(CTL_ANY_NODE, &q);
         wire_get_i32(&a); /* throttled for so long */
         const int error = wire_get_i16(&a);
@@ -323,7 +325,11 @@ int32_t ctl_coordinator(const char *group) {
             ctl_nodes_learn(id, host, port);
             return id;
         }
-        if (!ctl_again(error, &began)) ctl_die(CTL_FAILED, "group %s: %s", group, ctl_error(error, message));
+        if (!ctl_again(error, &began))
+            ctl_die(CTL_FAILED, "%s %s: %s", of_transaction ? "transaction" : "group", key, ctl_error(error, message));
         free(a.data);
     }
 }
+
+int32_t ctl_coordinator(const char *group) { return find_coordinator(group, false); }
+int32_t ctl_txn_coordinator(const char *id) { return find_coordinator(id, true); }

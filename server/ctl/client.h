@@ -9,6 +9,7 @@
 #include "wire.h"
 
 void ctl_client_init(const ctl *c); /* connects with the first request */
+void ctl_client_forget(void);       /* after a fork: the connections stay the parent's */
 int64_t ctl_now_ms(void);
 const char *ctl_error(int code,
                       const char *message); /* the broker's own sentence, if it has one, or the code's meaning */
@@ -23,6 +24,7 @@ bool ctl_knows(int32_t node, wire_api api); /* whether the node answers this ver
 bool ctl_reaches(int32_t node);             /* else it has said so; ctl_ask would end the program */
 const char *ctl_host(int32_t node);
 int32_t ctl_coordinator(const char *group);
+int32_t ctl_txn_coordinator(const char *id);
 void ctl_nodes_learn(int32_t id, const char *host, int port);
 
 #endif

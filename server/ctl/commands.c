@@ -7,20 +7,29 @@
 #include "complete.h"
 #include "config.h"
 #include "consume.h"
+#include "context.h"
 #include "daemon.h"
+#include "get.h"
 #include "group.h"
+#include "group_offsets.h"
+#include "partition.h"
 #include "produce.h"
+#include "quota.h"
 #include "retry.h"
 #include "token.h"
 #include "topic.h"
+#include "trim.h"
+#include "txn.h"
 #include "user.h"
 
 #define O(option) (UINT64_C(1) << CTL_##option)
+_Static_assert(CTL_OPTIONS <= 64, "a command has one bit for each option");
 
 const ctl_option_row ctl_option_rows[CTL_OPTIONS] = {
     [CTL_BROKERS] =
         {'b', "bootstrap-servers", "HOST:PORT,…",
          "The broker, or several brokers of a cluster. Unset: $CHRONIK_BOOTSTRAP_SERVERS, or localhost:9092."},
+    [CTL_CONTEXT] = {0, "context", "NAME", "The brokers and the login that context add has saved under this name."},
     [CTL_COMMAND_CONFIG] = {0, "command-config", "FILE",
                             "Properties of a Kafka client, for logins and TLS. Unset: $CHRONIK_COMMAND_CONFIG."},
     [CTL_PROPERTY] = {'X', "property", "NAME=VALUE", "A property of a Kafka client. May be given more than once."},
@@ -36,17 +45,25 @@ const ctl_option_row ctl_option_rows[CTL_OPTIONS] = {
                     "An option of the topic, for example retention.ms=7d. May be given more than once."},
     [CTL_IF_NOT_EXISTS] = {0, "if-not-exists", NULL, "Leave a topic that exists as it is."},
     [CTL_IF_EXISTS] = {0, "if-exists", NULL, "Do not fail if it does not exist."},
-    [CTL_ALL] = {'a', "all", NULL, "Include internal topics, or options at their defaults."},
+    [CTL_ALL] = {'a', "all", NULL, "Include internal topics, ended transactions, or options at their defaults."},
     [CTL_BROKER] = {0, "broker", "ID", "Options of this broker instead of a topic's; all: those of every broker."},
     [CTL_TOPIC] = {'t', "topic", "NAME", "Only this topic. orders-* means all topics with that prefix."},
     [CTL_GROUP] = {'g', "group", "NAME", "The group. consume resumes at its offsets; config takes its options."},
     [CTL_SHARE] = {0, "share", NULL, "The group is a share group: a queue."},
     [CTL_TO] = {0, "to", "POSITION",
-                "The group's new position: start, end, an offset, -10 (ten before the end), +1 (skip a record), 2h "
+                "The new position: start, end, an offset, -10 (ten before the end), +1 (skip a record), 2h "
                 "(two hours ago), or a time."},
+    [CTL_BY] = {0, "by", "COUNT", "The number of records to skip. Default: 1."},
+    [CTL_TO_FILE] = {0, "to-file", "FILE", "Save the group's offsets in this file."},
+    [CTL_FROM_FILE] = {0, "from-file", "FILE", "Give the group the offsets in this file."},
+    [CTL_CANCEL] = {0, "cancel", NULL, "End the move, and go back to the former nodes."},
+    [CTL_WAIT] = {0, "wait", NULL, "Wait until the replicas have moved."},
+    [CTL_WATCH] = {'w', "watch", NULL, "Print it again every two seconds, until Ctrl-C."},
     [CTL_DRY_RUN] = {0, "dry-run", NULL, "Print the changes without making them."},
     [CTL_PARTITION] = {'p', "partition", "NUMBER", "Only this partition."},
     [CTL_KEY] = {'k', "key", "KEY", "The key of all records."},
+    [CTL_KEY_TYPE] = {0, "key-type", "TYPE",
+                      "long or int, as Java's serializers write them; hex; or text, the default."},
     [CTL_KEY_SEPARATOR] = {'K', "key-separator", "TEXT", "Each line is a key, this text, and a value."},
     [CTL_HEADER] = {'H', "header", "NAME=VALUE", "A header of all records. May be given more than once."},
     [CTL_COMPRESSION] = {'z', "compression", "CODEC", "gzip, snappy, lz4 or zstd."},
@@ -54,9 +71,12 @@ const ctl_option_row ctl_option_rows[CTL_OPTIONS] = {
         {0, "from", "POSITION",
          "Where to begin: start, end, an offset, -10 (the last ten of each partition), 2h (two hours ago), or a time "
          "like 2026-12-24T18:30."},
+    [CTL_UNTIL] = {0, "until", "POSITION", "Stop before this position. It has the forms of --from."},
     [CTL_FOLLOW] = {'f', "follow", NULL, "Wait for new records until Ctrl-C. Without --from, print only new records."},
     [CTL_COUNT] = {'n', "count", "NUMBER", "Stop after this number of records."},
-    [CTL_LONG] = {'l', "long", NULL, "A line with time, topic/partition/offset, key, headers and value."},
+    [CTL_LONG] = {'l', "long", NULL,
+                  "Print more. Records: time, topic/partition/offset, key and headers. Topics: counts and sizes. "
+                  "Groups: the lag in time."},
     [CTL_FORMAT] = {'F', "format", "TEXT",
                     "The format of each record: %t topic, %p partition, %o offset, %T time, %k key, %v or %s value, %h "
                     "headers, \\n, \\t."},
@@ -65,6 +85,9 @@ const ctl_option_row ctl_option_rows[CTL_OPTIONS] = {
     [CTL_CLUSTER] = {0, "cluster", NULL, "The ACL applies to the cluster."},
     [CTL_HOST] = {0, "host", "ADDRESS", "The ACL applies only to clients at this address."},
     [CTL_DENY] = {0, "deny", NULL, "Deny the operation, even if another ACL allows it."},
+    [CTL_USER] = {0, "user", "NAME", "The quota of this user. * is the default for each user."},
+    [CTL_CLIENT_ID] = {0, "client-id", "NAME", "The quota of this client id. * is the default for each one."},
+    [CTL_IP] = {0, "ip", "ADDRESS", "The quota of this address. * is the default for each one."},
     [CTL_SCHEMA_TYPE] = {0, "type", "FORMAT", "avro, protobuf or json. Files that end in .avsc or .proto need none."},
     [CTL_SCHEMA_ID] = {0, "id", "NUMBER", "The schema with this id, instead of a subject's."},
     [CTL_REFERENCE] = {0, "reference", "NAME=SUBJECT[:VERSION]",
@@ -83,25 +106,44 @@ const ctl_option_row ctl_option_rows[CTL_OPTIONS] = {
 const ctl_command ctl_commands[] = {
     {"topic", "create", "TOPIC…", 1, -1, O(PARTITIONS) | O(REPLICAS) | O(CONFIG) | O(IF_NOT_EXISTS), ctl_topic_create,
      "Make topics.", false},
-    {"topic", "list", "", 0, 0, O(ALL), ctl_topic_list, "All topics.", false},
+    {"topic", "list", "[TOPIC…]", 0, -1, O(ALL) | O(LONG) | O(WATCH), ctl_topic_list,
+     "All topics, or those like 'orders-*'.", false},
     {"topic", "describe", "TOPIC…", 1, -1, 0, ctl_topic_describe, "Partitions, offsets, and the options that are set.",
      false},
-    {"topic", "alter", "TOPIC", 1, 1, O(PARTITIONS) | O(CONFIG), ctl_topic_alter, "Add partitions, or set options.",
-     false},
+    {"topic", "alter", "TOPIC", 1, 1, O(PARTITIONS) | O(REPLICAS) | O(CONFIG) | O(WAIT), ctl_topic_alter,
+     "Add partitions, change the number of replicas, or set options.", false},
+    {"topic", "trim", "TOPIC…", 1, -1, O(TO) | O(PARTITION) | O(DRY_RUN), ctl_topic_trim,
+     "Delete the records before a position. --to end empties the topic.", false},
     {"topic", "delete", "TOPIC…", 1, -1, O(IF_EXISTS), ctl_topic_delete, "Delete topics and all their records.", false},
-    {"group", "list", "", 0, 0, 0, ctl_group_list, "All groups, with their lag and type.", false},
-    {"group", "describe", "GROUP…", 1, -1, 0, ctl_group_describe,
-     "A group's offset, lag and consumer for each partition.", false},
+    {"partition", "move", "TOPIC [NODE,…]", 1, 2, O(PARTITION) | O(CANCEL) | O(WAIT) | O(DRY_RUN), ctl_partition_move,
+     "Put a partition's replicas on these nodes. The first is the preferred leader.", false},
+    {"partition", "status", "[TOPIC…]", 0, -1, O(WATCH), ctl_partition_status, "The partitions that are moving.",
+     false},
+    {"group", "list", "[GROUP…]", 0, -1, O(LONG) | O(WATCH), ctl_group_list, "All groups, with their lag and type.",
+     false},
+    {"group", "describe", "GROUP…", 1, -1, O(LONG) | O(WATCH), ctl_group_describe,
+     "A group's offset, lag and consumer for each partition. At a terminal, or with --long, it says why the group "
+     "lags.",
+     false},
     {"group", "reset", "GROUP", 1, 1, O(TO) | O(SHARE) | O(TOPIC) | O(PARTITION) | O(DRY_RUN), ctl_group_reset,
      "Move a group's committed offsets.", false},
+    {"group", "skip", "GROUP", 1, 1, O(BY) | O(TOPIC) | O(PARTITION) | O(DRY_RUN), ctl_group_skip,
+     "Skip the record at which a group is stuck.", false},
+    {"group", "copy", "GROUP [GROUP]", 1, 2, O(TO_FILE) | O(FROM_FILE) | O(SHARE) | O(TOPIC) | O(DRY_RUN),
+     ctl_group_copy, "Copy a group's offsets to a second group, to a file, or from a file.", false},
     {"group", "retry", "GROUP", 1, 1, O(DRY_RUN), ctl_group_retry, "Produce a share group's dead letters again.",
      false},
-    {"group", "delete", "GROUP…", 1, -1, 0, ctl_group_delete, "Delete groups and their committed offsets.", false},
-    {"produce", NULL, "TOPIC [VALUE…]", 1, -1, O(KEY) | O(KEY_SEPARATOR) | O(HEADER) | O(PARTITION) | O(COMPRESSION),
-     ctl_produce, "Write records: the values, or each line of standard input.", false},
+    {"group", "delete", "GROUP…", 1, -1, O(TOPIC), ctl_group_delete,
+     "Delete groups and their committed offsets. With --topic, only the offsets in that topic.", false},
+    {"produce", NULL, "TOPIC [VALUE…]", 1, -1,
+     O(KEY) | O(KEY_TYPE) | O(KEY_SEPARATOR) | O(HEADER) | O(PARTITION) | O(COMPRESSION), ctl_produce,
+     "Write records: the values, or each line of standard input.", false},
     {"consume", NULL, "TOPIC…", 1, -1,
-     O(FROM) | O(FOLLOW) | O(COUNT) | O(GROUP) | O(SHARE) | O(PARTITION) | O(LONG) | O(FORMAT) | O(DECODE), ctl_consume,
-     "Print the records up to the current end.", false},
+     O(FROM) | O(UNTIL) | O(KEY_TYPE) | O(FOLLOW) | O(COUNT) | O(GROUP) | O(SHARE) | O(PARTITION) | O(LONG) |
+         O(FORMAT) | O(DECODE),
+     ctl_consume, "Print the records up to the current end.", false},
+    {"get", NULL, "TOPIC KEY", 2, 2, O(KEY_TYPE) | O(PARTITION) | O(LONG) | O(FORMAT) | O(DECODE), ctl_get,
+     "Print the newest value of a key.", false},
     {"config", "get", "[TOPIC] [OPTION…]", 0, -1, O(BROKER) | O(GROUP) | O(ALL), ctl_config_get,
      "The options that are set.", false},
     {"config", "set", "[TOPIC] NAME=VALUE…", 1, -1, O(BROKER) | O(GROUP), ctl_config_set,
@@ -120,6 +162,15 @@ const ctl_command ctl_commands[] = {
      "Create a user, or change a password. The password comes from a prompt, or from the first line of standard input.",
      false},
     {"user", "delete", "USER…", 1, -1, 0, ctl_user_delete, "Delete users, so that they cannot log in.", false},
+    {"quota", "list", "", 0, 0, O(USER) | O(CLIENT_ID) | O(IP), ctl_quota_list,
+     "The quotas of users, client ids and addresses.", false},
+    {"quota", "set", "QUOTA=VALUE…", 1, -1, O(USER) | O(CLIENT_ID) | O(IP), ctl_quota_set,
+     "Set quotas: --user bob producer_byte_rate=10MB.", false},
+    {"quota", "unset", "QUOTA…", 1, -1, O(USER) | O(CLIENT_ID) | O(IP), ctl_quota_unset, "Remove quotas.", false},
+    {"txn", "list", "", 0, 0, O(ALL) | O(WATCH), ctl_txn_list, "The open transactions, with their age and partitions.",
+     false},
+    {"txn", "abort", "TRANSACTIONAL-ID", 1, 1, 0, ctl_txn_abort, "Abort an open transaction, and fence its producer.",
+     false},
     {"schema", "list", "", 0, 0, 0, ctl_schema, "All subjects, with their latest versions.", true},
     {"schema", "get", "[SUBJECT]", 0, 1, O(VERSION) | O(SCHEMA_ID), ctl_schema,
      "Print a schema, by default the latest.", true},
@@ -133,6 +184,11 @@ const ctl_command ctl_commands[] = {
      "Print or set the level. LEVEL: backward, forward or full, each also with _transitive; none; default.", true},
     {"schema", "mode", "[SUBJECT] [MODE]", 0, 2, O(GLOBAL), ctl_schema,
      "Print or set the mode. MODE: readwrite, readonly, import, or default.", true},
+    {"context", "list", "", 0, 0, 0, ctl_context_list, "The saved clusters.", false},
+    {"context", "add", "NAME", 1, 1, 0, ctl_context_add, "Save this command's brokers and login under a name.", false},
+    {"context", "use", "CONTEXT", 1, 1, 0, ctl_context_use,
+     "Direct later commands to a saved cluster. The name none ends that.", false},
+    {"context", "delete", "CONTEXT", 1, 1, 0, ctl_context_delete, "Forget a saved cluster.", false},
     {"token", "key", "", 0, 0, O(KEY_FILE) | O(JWKS_FILE), ctl_token_key,
      "Make a key that signs tokens. It prints the options with which a broker accepts them.", false},
     {"token", "sign", "USER", 1, 1, O(KEY_FILE) | O(FOR) | O(ISSUER) | O(AUDIENCE), ctl_token_sign,

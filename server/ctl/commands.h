@@ -9,6 +9,7 @@ enum { CTL_OK = 0, CTL_FAILED = 1, CTL_USAGE = 2 };
 
 typedef enum ctl_option { /* places in the table of options */
                           CTL_BROKERS,
+                          CTL_CONTEXT,
                           CTL_COMMAND_CONFIG,
                           CTL_PROPERTY,
                           CTL_TOKEN_FILE,
@@ -27,13 +28,21 @@ typedef enum ctl_option { /* places in the table of options */
                           CTL_GROUP,
                           CTL_SHARE,
                           CTL_TO,
+                          CTL_BY,
+                          CTL_TO_FILE,
+                          CTL_FROM_FILE,
+                          CTL_CANCEL,
+                          CTL_WAIT,
+                          CTL_WATCH,
                           CTL_DRY_RUN,
                           CTL_PARTITION,
                           CTL_KEY,
+                          CTL_KEY_TYPE,
                           CTL_KEY_SEPARATOR,
                           CTL_HEADER,
                           CTL_COMPRESSION,
                           CTL_FROM,
+                          CTL_UNTIL,
                           CTL_FOLLOW,
                           CTL_COUNT,
                           CTL_LONG,
@@ -43,6 +52,9 @@ typedef enum ctl_option { /* places in the table of options */
                           CTL_CLUSTER,
                           CTL_HOST,
                           CTL_DENY,
+                          CTL_USER,
+                          CTL_CLIENT_ID,
+                          CTL_IP,
                           CTL_SCHEMA_TYPE,
                           CTL_SCHEMA_ID,
                           CTL_REFERENCE,
@@ -89,6 +101,7 @@ typedef struct ctl {
         const char *value;
     } * given; /* in the order of the command line */
     int given_count;
+    const char *context; /* the one in use, or NULL */
 } ctl;
 
 #endif

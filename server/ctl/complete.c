@@ -5,13 +5,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "admin.h"
 #include "client.h"
+#include "context.h"
 #include "group.h"
+#include "key_type.h"
 #include "options.h"
 #include "print.h"
 #include "properties.h"
+#include "quota.h"
+#include "txn.h"
 
 enum { WORDS_MAX = 256 };
 
@@ -50,10 +55,18 @@ static void offer_names(const char *kind) {
         offer_topics();
     else if (strstr(kind, "GROUP") || strcmp(kind, "group") == 0)
         ctl_groups_each(offer);
+    else if (strcasecmp(kind, "context") == 0)
+        ctl_contexts_each(offer);
+    else if (strcmp(kind, "TRANSACTIONAL-ID") == 0)
+        ctl_txns_each(offer);
+    else if (strstr(kind, "QUOTA"))
+        for (int i = 0; i < CTL_QUOTAS; i++) offer(ctl_quota_names[i], NULL);
+    else if (strcmp(kind, "key-type") == 0)
+        for (int i = 0; i < CTL_KEY_TYPES; i++) offer(ctl_key_type_names[i], NULL);
     else if (strcmp(kind, "compression") == 0)
         for (const char *const *codec = (const char *const[]){"gzip", "snappy", "lz4", "zstd", NULL}; *codec; codec++)
             offer(*codec, NULL);
-    else if (strcmp(kind, "from") == 0 || strcmp(kind, "to") == 0)
+    else if (strcmp(kind, "from") == 0 || strcmp(kind, "to") == 0 || strcmp(kind, "until") == 0)
         for (const char *const *place = (const char *const[]){"start", "end", NULL}; *place; place++)
             offer(*place, NULL);
     else if (strcmp(kind, "bash|zsh|fish") == 0)
@@ -103,7 +116,8 @@ int ctl_complete(const ctl *c) {
         }
     }
     before.given[before.given_count++] = (struct ctl_given){CTL_TIMEOUT, "1"};
-    ctl_properties_read(&before);
+    before.command = command;
+    if (!value_of || strcmp(value_of, "context") != 0) ctl_properties_read(&before);
     ctl_client_init(&before);
     if (value_of)
         offer_names(value_of);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "admin.h"
+#include "child.h"
 #include "options.h"
 #include "print.h"
 #include "retention.h"
@@ -81,6 +82,24 @@ static int change(const ctl *c, bool set) {
     if (set && s.resource != CTL_RESOURCE_GROUP) ctl_retention_confirm(c, s.resource, s.name, s.words, s.count);
     ctl_settings_change(s.resource, s.name, s.words, s.count, set);
     return CTL_OK;
+}
+
+enum { VALUE_BYTES = 64, TRY_TIMEOUT_S = 10 };
+
+static bool copy_value(const void *arg, void *result) {
+    const subject *s = arg;
+    int count;
+    const ctl_setting *settings = ctl_settings_of(s->resource, s->name, &count);
+    for (int i = 0; i < count; i++)
+        if (settings[i].value && strcmp(settings[i].name, s->words[0]) == 0)
+            return snprintf(result, VALUE_BYTES, "%s", settings[i].value) < VALUE_BYTES;
+    return false;
+}
+
+const char *ctl_config_try(int resource, const char *name, const char *option) {
+    char *word = ctl_text("%s", option);
+    const char *value = ctl_child_try(copy_value, &(subject){resource, name, &word, 1}, VALUE_BYTES, TRY_TIMEOUT_S);
+    return value ? value : "";
 }
 
 int ctl_config_set(const ctl *c) { return change(c, true); }

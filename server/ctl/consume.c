@@ -3,20 +3,17 @@
  * none is left out. */
 #include "consume.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
-#include "common/text.h"
 #include "admin.h"
 #include "client.h"
 #include "consume_share.h"
-#include "decode.h"
+#include "format.h"
 #include "options.h"
 #include "print.h"
 #include "records.h"
@@ -31,146 +28,41 @@ typedef struct part { /* a partition that is read */
 typedef struct consuming {
     const ctl *c;
     rd_kafka_t *rk;
-    const char *format, *group;   /* NULL: values alone; no group */
+    ctl_format format;
+    const char *group;            /* NULL: none */
     bool terminal, follow, waits; /* waits: for the group to share the partitions out */
-    bool decodes;
     part *parts;
     int part_count;
     int64_t printed, total, committed_ms;
 } consuming;
 
-/* ---- one record --------------------------------------------------------------------------------------------------- */
-
-static void put_raw(const consuming *s, const void *bytes, size_t len) {
-    if (s->terminal)
-        text_put_shown(stdout, bytes, len, true);
-    else if (len)
-        fwrite(bytes, 1, len, stdout);
-}
-
-static void put_time(int64_t ms) {
-    const time_t seconds = (time_t)(ms / 1000);
-    struct tm tm;
-    char text[40] = "-";
-    if (ms >= 0 && gmtime_r(&seconds, &tm)) strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &tm);
-    printf(ms < 0 ? "-" : "%s.%03dZ", text, (int)(ms % 1000));
-}
-
-static void put_headers(const consuming *s, const rd_kafka_message_t *m) {
-    rd_kafka_headers_t *headers;
-    const char *name;
-    const void *value;
-    size_t len;
-    if (rd_kafka_message_headers(m, &headers)) return;
-    for (size_t i = 0; !rd_kafka_header_get_all(headers, i, &name, &value, &len); i++) {
-        if (i) putchar(',');
-        put_raw(s, name, strlen(name));
-        putchar('=');
-        put_raw(s, value, value ? len : 0);
-    }
-}
-
-static void put_formatted(const consuming *s, const rd_kafka_message_t *m, cnk_text key, cnk_text value) {
-    rd_kafka_timestamp_type_t type;
-    for (const char *p = s->format; *p; p++) {
-        if ((*p != '%' && *p != '\\') || !p[1]) {
-            putchar(*p);
-            continue;
-        }
-        const bool escape = *p++ == '\\';
-        if (escape) {
-            putchar(*p == 'n' ? '\n' : *p == 't' ? '\t' : *p == '0' ? '\0' : *p);
-            continue;
-        }
-        switch (*p) {
-        case 't': fputs(rd_kafka_topic_name(m->rkt), stdout); break;
-        case 'p': printf("%" PRId32, m->partition); break;
-        case 'o': printf("%" PRId64, m->offset); break;
-        case 'T': put_time(rd_kafka_message_timestamp(m, &type)); break;
-        case 'k': put_raw(s, key.p, key.len); break;
-        case 's': /* as in kcat */
-        case 'v': put_raw(s, value.p, value.len); break;
-        case 'h': put_headers(s, m); break;
-        default: putchar(*p); break;
-        }
-    }
-}
-
-static void put_json_header(const char *name, const char *value, size_t len) {
-    ctl_json_open(NULL, '[');
-    ctl_json_text(NULL, name);
-    if (value && !ctl_is_text(value, len)) {
-        ctl_json_open(NULL, '{');
-        ctl_json_base64("base64", value, len);
-        ctl_json_close();
-    } else {
-        ctl_json_bytes(NULL, value, len);
-    }
-    ctl_json_close();
-}
-
-static void put_json(const rd_kafka_message_t *m, ctl_decoded decoded) {
-    rd_kafka_timestamp_type_t type;
-    rd_kafka_headers_t *headers;
-    const char *name;
-    const void *value;
-    size_t len;
-    ctl_json_open(NULL, '{');
-    ctl_json_text("topic", rd_kafka_topic_name(m->rkt));
-    ctl_json_number("partition", m->partition);
-    ctl_json_number("offset", m->offset);
-    ctl_json_number("timestamp", rd_kafka_message_timestamp(m, &type));
-    ctl_json_bytes("key", m->key, m->key_len);
-    ctl_json_bytes("value", m->payload, m->len);
-    if (decoded.key.p) ctl_json_bytes("decoded_key", decoded.key.p, decoded.key.len);
-    if (decoded.value.p) ctl_json_bytes("decoded_value", decoded.value.p, decoded.value.len);
-    ctl_json_open("headers", '[');
-    if (!rd_kafka_message_headers(m, &headers))
-        for (size_t i = 0; !rd_kafka_header_get_all(headers, i, &name, &value, &len); i++)
-            put_json_header(name, value, len);
-    ctl_json_close();
-    ctl_json_close();
-}
-
-static void print_record(void *arg, const rd_kafka_message_t *m) {
-    const consuming *s = arg;
-    const ctl_decoded decoded = s->decodes ? ctl_decode(s->c, m) : (ctl_decoded){0};
-    const cnk_text key = decoded.key.p ? decoded.key : (cnk_text){m->key, m->key_len};
-    const cnk_text value = decoded.value.p ? decoded.value : (cnk_text){m->payload, m->len};
-    if (ctl_json) {
-        put_json(m, decoded);
-    } else if (s->format) {
-        put_formatted(s, m, key, value);
-    } else {
-        put_raw(s, value.p, value.len);
-        putchar('\n');
-    }
-}
-
 /* ---- without a group ---------------------------------------------------------------------------------------------- */
 
+static void end_at(const ctl *c, const ctl_topics *topics, ctl_spot *spots, const char *until) {
+    const ctl_position position = ctl_position_read("--until", until);
+    if (*until == '+') ctl_die(CTL_USAGE, "--until takes no %s; --count stops after a number of records", until);
+    const ctl_spots ends = ctl_spots_chosen(c, topics, &position);
+    ctl_position_check("--until", &position, ends.spots, ends.count);
+    for (int i = 0; i < ends.count; i++) spots[i].end = ends.spots[i].at > spots[i].at ? ends.spots[i].at : spots[i].at;
+}
+
 static void assign_parts(consuming *s) {
-    const int64_t only = ctl_number(s->c, CTL_PARTITION, -1, 0, INT32_MAX);
     const char *from = ctl_value(s->c, CTL_FROM);
     const ctl_position position = ctl_position_read("--from", from ? from : s->follow ? "end" : "start");
     const ctl_topics topics = ctl_topics_need(s->c->words, s->c->count);
-    int count;
-    ctl_spot *spots = ctl_spots_of(&topics, &count);
-    ctl_spots_find(spots, count, &position);
+    const ctl_spots chosen = ctl_spots_chosen(s->c, &topics, &position);
+    const int count = chosen.count;
+    ctl_spot *spots = chosen.spots;
     ctl_position_check("--from", &position, spots, count);
+    if (ctl_value(s->c, CTL_UNTIL)) end_at(s->c, &topics, spots, ctl_value(s->c, CTL_UNTIL));
     s->parts = ctl_alloc((size_t)count, sizeof *s->parts);
     rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(count);
     for (int i = 0; i < count; i++) {
-        if (only >= 0 && spots[i].partition != only) continue;
-        if (spots[i].error)
-            ctl_die(CTL_FAILED, "%s/%" PRId32 ": %s", spots[i].topic, spots[i].partition,
-                    ctl_error(spots[i].error, NULL));
         s->parts[s->part_count++] = (part){spots[i], !s->follow && spots[i].at >= spots[i].end};
         s->total += spots[i].end - spots[i].at;
         if (s->parts[s->part_count - 1].done) continue;
         rd_kafka_topic_partition_list_add(list, spots[i].topic, spots[i].partition)->offset = spots[i].at;
     }
-    if (s->part_count == 0) ctl_die(CTL_FAILED, "there is no partition %" PRId64 "; the first one is 0", only);
     for (int i = 0; i < topics.count; i++) ctl_records_know(s->rk, topics.topics[i].name, false);
     const rd_kafka_resp_err_t error = rd_kafka_assign(s->rk, list);
     if (error) ctl_die(CTL_FAILED, "%s", ctl_error(error, NULL));
@@ -253,7 +145,7 @@ static void take(consuming *s, const rd_kafka_message_t *m) {
         if (p) p->done = true;
         return;
     }
-    print_record(s, m);
+    ctl_format_print(&s->format, m);
     s->printed++;
     p->spot.at = m->offset + 1;
     p->done = m->offset + 1 >= p->spot.end;
@@ -310,25 +202,19 @@ static rd_kafka_t *open_consumer(consuming *s) {
     return rk;
 }
 
-static void check_format(const char *format) {
-    for (const char *p = format; *p && p[1]; p += *p == '%' || *p == '\\' ? 2 : 1)
-        if (*p == '%' && isalpha((unsigned char)p[1]) && !strchr("tpoTkvsh", p[1]))
-            ctl_note("--format has no %%%c, and prints the letter; there are %%t %%p %%o %%T %%k %%v %%h", p[1]);
-}
-
 int ctl_consume(const ctl *c) {
     consuming s = {.c = c,
-                   .format = ctl_value(c, CTL_LONG) ? "%T %t/%p/%o %k %h %v\n" : ctl_value(c, CTL_FORMAT),
+                   .format = ctl_format_of(c),
                    .group = ctl_value(c, CTL_GROUP),
                    .terminal = isatty(STDOUT_FILENO),
                    .follow = ctl_value(c, CTL_FOLLOW) != NULL,
-                   .decodes = ctl_value(c, CTL_DECODE) != NULL,
                    .committed_ms = ctl_now_ms()};
     if (s.group && ctl_value(c, CTL_PARTITION))
         ctl_die(CTL_USAGE, "a group assigns the partitions itself; leave --partition out");
-    if (s.format) check_format(s.format);
+    if (ctl_value(c, CTL_UNTIL) && (s.group || s.follow))
+        ctl_die(CTL_USAGE, "--until goes neither with --group nor with --follow");
     if (ctl_value(c, CTL_SHARE))
-        return ctl_consume_share(c, &(ctl_range_reader){.c = c, .take = print_record, .arg = &s});
+        return ctl_consume_share(c, &(ctl_range_reader){.c = c, .take = ctl_format_print, .arg = &s.format});
     s.rk = open_consumer(&s);
     if (s.group)
         subscribe(&s);

@@ -10,6 +10,7 @@
 #include <chronik/store.h>
 #include <openssl/evp.h>
 
+#include "child.h"
 #include "common/cluster.h"
 #include "common/http_client.h"
 #include "common/program.h"
@@ -69,6 +70,26 @@ static chronik_config *load(const ctl *c, char **argv, int *argc) {
 chronik_config *ctl_node_config(const ctl *c) {
     char *argv[] = {ctl_text("chronik-ctl"), NULL};
     return load(c, argv, &(int){1});
+}
+
+enum { OPTIONAL_BYTES_MAX = 4 << 20 };
+
+typedef struct optional_get {
+    const ctl *c;
+    const char *target;
+} optional_get;
+
+static bool get_body(const void *arg, void *result) {
+    const optional_get *get = arg;
+    http_response a = {0};
+    ctl_locate_checks_always = true;
+    return !http_request(ctl_node_config(get->c), "GET", get->target, &a) &&
+           snprintf(result, OPTIONAL_BYTES_MAX, "%s", a.body) < OPTIONAL_BYTES_MAX;
+}
+
+const char *ctl_node_try_get(const ctl *c, const char *target, int timeout_s) {
+    return ctl_child_try(get_body, &(optional_get){c, target}, OPTIONAL_BYTES_MAX,
+                         (unsigned)ctl_number(c, CTL_TIMEOUT, timeout_s, 1, 86400));
 }
 
 static char **words_of(const ctl *c, const char *command, int *ret_count) {

@@ -7,6 +7,8 @@
 #include "commands.h"
 
 chronik_config *ctl_node_config(const ctl *c); /* for the HTTP requests of another command */
+/* For a command that can do without HTTP: the body of an answer with any status, or NULL. --timeout overrides timeout_s. */
+const char *ctl_node_try_get(const ctl *c, const char *target, int timeout_s);
 
 int ctl_cluster(const ctl *c);
 int ctl_backup(const ctl *c);

@@ -1,4 +1,4 @@
-/* The commands `group …`. */
+/* The commands `group list` and `group describe`, and the requests for a group's offsets. */
 #ifndef CTL_GROUP_H
 #define CTL_GROUP_H
 
@@ -7,11 +7,14 @@
 
 int ctl_group_list(const ctl *c);
 int ctl_group_describe(const ctl *c);
-int ctl_group_reset(const ctl *c);
-int ctl_group_delete(const ctl *c);
 void ctl_groups_each(void (*tell)(const char *name, const char *state));
 
 ctl_spots ctl_group_committed(const char *group, int32_t node); /* `at` is the committed offset */
 void ctl_group_commit(const ctl_group *g, const ctl_spots *to); /* `to` is sorted */
+ctl_spots ctl_group_offsets(const ctl_group *g);                /* of any type of group; sorted */
+
+/* Both suggest a group with a similar name. */
+_Noreturn void ctl_group_tell_missing(const char *name);
+void ctl_group_note_new(const char *name);
 
 #endif

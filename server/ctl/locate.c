@@ -5,14 +5,12 @@
  * http.port is used unchecked. */
 #include "locate.h"
 
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
+#include "child.h"
 #include "client.h"
 #include "common/http_client.h"
 #include "options.h"
@@ -31,6 +29,8 @@ typedef struct description {
     bool tagged;         /* false: an earlier release, or another kind of broker */
     char url[URL_BYTES]; /* "": the node has no HTTP port */
 } description;
+
+bool ctl_locate_checks_always;
 
 static const ctl *command;
 static chronik_config *settings;
@@ -60,7 +60,9 @@ static http_address split(const char *list, const char *default_port) {
 
 /* ---- the Kafka port ----------------------------------------------------------------------------------------------- */
 
-static bool describe(description *ret) {
+static bool describe(const void *unused, void *result) {
+    description *ret = result;
+    (void)unused;
     wire_request q = ctl_request(WIRE_DESCRIBE_CLUSTER);
     wire_i8(&q, 0); /* without authorized operations */
     wire_end_tagged(&q, TAG_HTTP);
@@ -83,22 +85,6 @@ static bool describe(description *ret) {
     if (ret->tagged) snprintf(ret->url, sizeof ret->url, "%s", wire_get_text(&tag));
     snprintf(ret->host, sizeof ret->host, "%s", ctl_host(CTL_ANY_NODE));
     return true;
-}
-
-/* The Kafka client ends its process at any failure, so it runs in a child. NULL: it has failed. */
-static const description *try_describe(void) {
-    const unsigned timeout_s = (unsigned)ctl_number(command, CTL_TIMEOUT, ASK_TIMEOUT_S, 1, 86400);
-    description *shared = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    fflush(NULL);
-    signal(SIGCHLD, SIG_DFL);
-    const pid_t child = shared == MAP_FAILED ? -1 : fork();
-    if (child < 0) ctl_die(CTL_FAILED, "there is no memory, or no further process is allowed");
-    if (child == 0) {
-        alarm(timeout_s);
-        _exit(freopen("/dev/null", "w", stderr) && describe(shared) ? CTL_OK : CTL_FAILED);
-    }
-    int status = 0;
-    return waitpid(child, &status, 0) == child && status == 0 ? shared : NULL;
 }
 
 /* The two default ports belong together. Any other Kafka port has at least to be open. */
@@ -147,8 +133,10 @@ static http_address follow_url(const char *brokers, const description *d) {
 
 static void locate(http_address *at) {
     const char *brokers = ctl_value(command, CTL_BROKERS);
-    const description *d = try_describe();
+    const unsigned timeout_s = (unsigned)ctl_number(command, CTL_TIMEOUT, ASK_TIMEOUT_S, 1, 86400);
+    const description *d = ctl_child_try(describe, NULL, sizeof *d, timeout_s);
     if (!d || !d->tagged) {
+        if (ctl_locate_checks_always) ctl_die(CTL_FAILED, "%s does not tell its HTTP port", brokers);
         go_unchecked(brokers, at);
     } else if (!is_given("http.port")) {
         *at = follow_url(brokers, d);
@@ -168,7 +156,7 @@ void ctl_locate(const ctl *c, chronik_config *config, http_carrier *over_tls) {
     command = c;
     settings = config;
     tls_carrier = over_tls;
-    if (strcmp(brokers, DEFAULT_BROKER) != 0)
+    if (strcmp(brokers, DEFAULT_BROKER) != 0 || ctl_locate_checks_always)
         set("bind.addr", split(brokers, DEFAULT_KAFKA_PORT).host);
     else if (is_given("bind.addr") || is_given("config") || (is_given("http.port") && !ctl_next(c, CTL_BROKERS, &it)))
         return; /* chronikd's own options name the node */

@@ -10,5 +10,6 @@
 /* Directs the HTTP client to that broker. Nothing is sent until the client's first request; the program ends then if the port cannot be
  * found, or belongs to another cluster. Borrows its arguments. `over_tls` carries the requests if the broker names an https address. */
 void ctl_locate(const ctl *c, chronik_config *config, http_carrier *over_tls);
+extern bool ctl_locate_checks_always; /* no port is used unchecked */
 
 #endif

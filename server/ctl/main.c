@@ -15,6 +15,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "child.h"
 #include "client.h"
 #include "complete.h"
 #include "options.h"
@@ -35,6 +36,7 @@ int main(int argc, char **argv) {
         ctl_properties_read(&c);
         ctl_client_init(&c);
     }
+    if (ctl_value(&c, CTL_WATCH)) ctl_child_watch();
     const int code = c.command->run(&c);
     errno = 0;
     if (!fflush(stdout) && !ferror(stdout)) return code;

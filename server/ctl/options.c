@@ -9,15 +9,19 @@
 #include "daemon.h"
 #include "print.h"
 
-enum { HELP_COLUMNS = 96, NEAR = 3, WORD_MAX = 64 };
+enum { HELP_COLUMNS = 96, NEAR = 3, COMMANDS_MAX = 128 };
 
 bool ctl_goes_with(const ctl_command *command, int option) {
     return option <= CTL_HELP || (command && (command->options >> option & 1));
 }
 
+static bool is_called(const ctl_command *k, const char *word) {
+    return strcmp(k->name, strcmp(word, "ls") == 0 ? "list" : word) == 0;
+}
+
 const ctl_command *ctl_command_of(const char *group, const char *name) {
     for (const ctl_command *k = ctl_commands; k->group; k++)
-        if (strcmp(k->group, group) == 0 && (!k->name || (name && strcmp(k->name, name) == 0))) return k;
+        if (strcmp(k->group, group) == 0 && (!k->name || (name && is_called(k, name)))) return k;
     return NULL;
 }
 
@@ -172,7 +176,7 @@ int ctl_manual(void) {
 
 /* Takes the command's one or two words; `topics` means `topic`. */
 static void take_command(ctl *c, const char *word, const char **group) {
-    const char *names[WORD_MAX];
+    const char *names[COMMANDS_MAX];
     size_t count = 0;
     for (const ctl_command *k = ctl_commands; k->group; k++) {
         const size_t len = strlen(k->group);
@@ -181,7 +185,7 @@ static void take_command(ctl *c, const char *word, const char **group) {
             if (!k->name) c->command = k;
             return;
         }
-        if (*group && strcmp(*group, k->group) == 0 && strcmp(word, k->name) == 0) {
+        if (*group && strcmp(*group, k->group) == 0 && is_called(k, word)) {
             c->command = k;
             return;
         }
@@ -256,6 +260,14 @@ const char *ctl_next(const ctl *c, ctl_option option, int *it) {
     while (*it < c->given_count)
         if (c->given[(*it)++].option == option) return c->given[*it - 1].value;
     return NULL;
+}
+
+char **ctl_values(const ctl *c, ctl_option option, int *ret_count) {
+    char **values = ctl_alloc((size_t)c->given_count, sizeof *values);
+    const char *value;
+    *ret_count = 0;
+    for (int it = 0; (value = ctl_next(c, option, &it));) values[(*ret_count)++] = ctl_text("%s", value);
+    return values;
 }
 
 int64_t ctl_number(const ctl *c, ctl_option option, int64_t fallback, int64_t least, int64_t most) {

@@ -9,8 +9,9 @@
 #include "commands.h"
 
 void ctl_parse(ctl *c, int argc, char **argv); /* ends the program where the words make no sense, or ask for help */
-const char *ctl_value(const ctl *c, ctl_option option);         /* the last one; a flag's is ""; NULL: not given */
-const char *ctl_next(const ctl *c, ctl_option option, int *it); /* each; start with 0 */
+const char *ctl_value(const ctl *c, ctl_option option);             /* the last one; a flag's is ""; NULL: not given */
+const char *ctl_next(const ctl *c, ctl_option option, int *it);     /* each; start with 0 */
+char **ctl_values(const ctl *c, ctl_option option, int *ret_count); /* all */
 int64_t ctl_number(const ctl *c, ctl_option option, int64_t fallback, int64_t least, int64_t most);
 void ctl_check_count(const ctl *c, const char *group); /* ends the program if there are too few or too many words */
 bool ctl_goes_with(const ctl_command *command, int option);

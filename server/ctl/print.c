@@ -74,6 +74,17 @@ char *ctl_text(const char *format, ...) {
     return text;
 }
 
+const char *ctl_counted(int64_t count, const char *noun) {
+    return ctl_text("%" PRId64 " %s%s", count, noun, count == 1 ? "" : "s");
+}
+
+const char *ctl_url_encoded(const char *text) {
+    char *encoded = ctl_alloc(strlen(text) + 1, 3), *to = encoded;
+    for (const unsigned char *p = (const unsigned char *)text; *p; p++)
+        to += snprintf(to, 4, isalnum(*p) || strchr("._-", *p) ? "%c" : "%%%02X", *p);
+    return encoded;
+}
+
 /* ---- JSON --------------------------------------------------------------------------------------------------------- */
 
 static char brackets[DEPTH_MAX];
@@ -219,6 +230,25 @@ void ctl_cell_number(ctl_table *t, bool known, int64_t number) {
         ctl_cell(t, "%s", "");
 }
 
+const char *ctl_list_text(const int32_t *numbers, int count) {
+    const char *text = "";
+    for (int i = 0; i < count; i++) text = ctl_text("%s%s%" PRId32, text, i ? "," : "", numbers[i]);
+    return text;
+}
+
+void ctl_cell_age(ctl_table *t, int64_t ms) {
+    static const struct {
+        int64_t ms;
+        char letter;
+    } units[] = {{86400000, 'd'}, {3600000, 'h'}, {60000, 'm'}, {1000, 's'}};
+    size_t i = 0;
+    while (units[i].letter != 's' && ms < 2 * units[i].ms) i++;
+    if (ctl_json || ms < 0)
+        ctl_cell_number(t, ms >= 0, ms);
+    else
+        ctl_cell(t, "%" PRId64 "%c", ms / units[i].ms, units[i].letter);
+}
+
 static int width_of(const char *text) {
     int width = 0;
     for (; *text; text++) width += ((unsigned char)*text & 0xc0) != 0x80;
@@ -331,6 +361,7 @@ void ctl_confirm(const ctl *c, const char *format, ...) {
     if (vasprintf(&question, format, args) < 0) ctl_die(CTL_FAILED, "out of memory");
     va_end(args);
     fflush(stdout);
+    if (c->context) ctl_note("the context is %s, at %s", c->context, ctl_value(c, CTL_BROKERS));
     if (!ctl_can_ask()) ctl_die(CTL_USAGE, "%s? Nothing was changed. --yes does it", question);
     text_put_shown(stderr, question, strlen(question), false);
     fputs("? [y/N] ", stderr);

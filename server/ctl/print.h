@@ -12,6 +12,9 @@ _Noreturn void ctl_die(int code, const char *format, ...) __attribute__((format(
 void ctl_note(const char *format, ...) __attribute__((format(printf, 1, 2)));  /* on standard error */
 void *ctl_alloc(size_t count, size_t size);                                    /* zeroed; never freed */
 char *ctl_text(const char *format, ...) __attribute__((format(printf, 1, 2))); /* likewise */
+const char *ctl_list_text(const int32_t *numbers, int count);                  /* 1,2,3 */
+const char *ctl_counted(int64_t count, const char *noun);                      /* 1 record, 2 records */
+const char *ctl_url_encoded(const char *text);
 
 /* qsort and bsearch for lists that may be NULL where they are empty. */
 void ctl_sort(void *list, int count, size_t size, int (*compare)(const void *, const void *));
@@ -35,6 +38,7 @@ typedef struct ctl_table ctl_table;
 ctl_table *ctl_table_new(const char *columns);
 void ctl_cell(ctl_table *t, const char *format, ...) __attribute__((format(printf, 2, 3))); /* "": there is no value */
 void ctl_cell_number(ctl_table *t, bool known, int64_t number);
+void ctl_cell_age(ctl_table *t, int64_t ms);          /* 5m; in JSON, milliseconds. Negative: unknown */
 void ctl_table_print(ctl_table *t, const char *name); /* name: in JSON */
 
 bool ctl_can_ask(void); /* a person is at a terminal */

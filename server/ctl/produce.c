@@ -13,6 +13,7 @@
 #include "admin.h"
 #include "client.h"
 #include "json_record.h"
+#include "key_type.h"
 #include "options.h"
 #include "print.h"
 #include "records.h"
@@ -32,6 +33,7 @@ typedef struct producing {
     int64_t sent, failed, bytes, size, line; /* size: of the file that is read; 0: it is none */
     const char *refusal;                     /* why `line` ends the run; NULL: it does not */
     bool yes;
+    ctl_key_type key_type;
 } producing;
 
 typedef struct record {
@@ -130,6 +132,13 @@ static void send_line(producing *p, const char *line, size_t len) {
         r.value = found + strlen(p->separator);
         r.value_len = len - r.key_len - strlen(p->separator);
     }
+    const cnk_text key = ctl_key_from_text(p->key_type, (cnk_text){r.key, r.key_len});
+    if (r.key && !key.p) {
+        p->refusal = ctl_text("has a key that does not fit --key-type %s", ctl_key_type_names[p->key_type]);
+        return;
+    }
+    r.key = key.p;
+    r.key_len = key.len;
     r.headers = p->headers ? rd_kafka_headers_copy(p->headers) : NULL;
     send_record(p, &r);
 }
@@ -206,9 +215,12 @@ static producing begin(const ctl *c) {
                    .key = ctl_value(c, CTL_KEY),
                    .separator = ctl_value(c, CTL_KEY_SEPARATOR),
                    .yes = ctl_value(c, CTL_YES) != NULL,
+                   .key_type = ctl_key_type_of(c),
                    .partition = (int32_t)ctl_number(c, CTL_PARTITION, RD_KAFKA_PARTITION_UA, 0, INT32_MAX)};
     if (p.separator && (!*p.separator || p.key || ctl_json))
         ctl_die(CTL_USAGE, "--key-separator takes a text like ':', and goes neither with --key nor with --json");
+    if (ctl_json && p.key_type != CTL_KEY_TEXT)
+        ctl_die(CTL_USAGE, "--key-type does not go with --json; use key_base64");
     for (int it = 0; (word = ctl_next(c, CTL_HEADER, &it));) {
         if (!p.headers) p.headers = rd_kafka_headers_new(4);
         add_header(p.headers, word);

@@ -6,7 +6,9 @@
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
+#include "context.h"
 #include "options.h"
 #include "print.h"
 #include "stream.h"
@@ -15,6 +17,7 @@ enum { PROPERTIES_MAX = 256, TOKEN_BYTES_MAX = 16384 };
 
 #define NO_BREAK_SPACE "\xc2\xa0"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
+#define TOKEN_PROPERTY "chronik.token.location"
 
 ctl_security ctl_secure = {.mechanism = ""};
 ctl_property *ctl_properties;
@@ -23,6 +26,8 @@ int ctl_property_count;
 static struct { const char *brokers, *protocol, *jaas, *store_password, *key_store, *key_store_password; } said;
 static const char *jaas_place; /* FILE:LINE, or -X */
 static const char *misspelled; /* a sentence about a property whose name is nearly one of the login's; NULL: none */
+static ctl_property *all;      /* as they were given */
+static size_t all_count;
 
 /* What a property is about. Those of Java and of librdkafka differ in a few names. */
 static const struct {
@@ -43,6 +48,7 @@ static const struct {
     {"ssl.certificate.location", &ctl_secure.certificate},
     {"ssl.key.location", &ctl_secure.key},
     {"ssl.key.password", &ctl_secure.key_password},
+    {TOKEN_PROPERTY, &ctl_secure.token_file},
 };
 
 /* The sentence does not repeat the name: without a proper separator, the password is a part of it. */
@@ -59,6 +65,9 @@ static void note_if_misspelled(const char *name, const char *place) {
 /* place: FILE:LINE, or NULL for -X. */
 static void set(const char *name, const char *value, const char *place) {
     const bool typed = !place;
+    all = realloc(all, (all_count + 1) * sizeof *all);
+    if (!all) ctl_die(CTL_FAILED, "out of memory");
+    all[all_count++] = (ctl_property){name, value, typed};
     if (typed) place = "-X";
     if (strcmp(name, "sasl.jaas.config") == 0) jaas_place = place;
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
@@ -236,7 +245,9 @@ static void follow_token(void) {
 
 void ctl_properties_read(ctl *c) {
     const char *file = ctl_value(c, CTL_COMMAND_CONFIG), *typed;
-    if (!file) file = getenv("CHRONIK_COMMAND_CONFIG");
+    c->context = ctl_context_chosen(c);
+    if (c->context) read_file(ctl_context_file(c->context));
+    if (!file && !c->context) file = getenv("CHRONIK_COMMAND_CONFIG");
     if (file && *file) read_file(file);
     for (int it = 0; (typed = ctl_next(c, CTL_PROPERTY, &it));) {
         const char *equals = strchr(typed, '=');
@@ -249,7 +260,7 @@ void ctl_properties_read(ctl *c) {
     if (said.jaas && !ctl_secure.user) ctl_secure.user = jaas_value(said.jaas, "username");
     if (said.jaas && !ctl_secure.password) ctl_secure.password = jaas_value(said.jaas, "password");
     follow_protocol();
-    ctl_secure.token_file = ctl_value(c, CTL_TOKEN_FILE);
+    if (ctl_value(c, CTL_TOKEN_FILE)) set(TOKEN_PROPERTY, ctl_value(c, CTL_TOKEN_FILE), NULL);
     if (ctl_secure.token_file)
         follow_token();
     else
@@ -262,4 +273,39 @@ void ctl_properties_read(ctl *c) {
     const char *key = ctl_secure.key ? ctl_secure.key : ctl_secure.certificate;
     ctl_secure.key = ctl_pem_read(key, password);
     ctl_secure.certificate = ctl_pem_read(ctl_secure.certificate, password);
+}
+
+/* ---- writing ----------------------------------------------------------------------------------------------------- */
+
+static const char *escaped(const char *text, const char *special) {
+    char *out = ctl_alloc(strlen(text) + 1, 2), *to = out;
+    if (strpbrk(text, "\r\n")) ctl_die(CTL_USAGE, "a property with a line break cannot be saved");
+    for (const char *p = text; *p; *to++ = *p++)
+        if (strchr(special, *p) || (p == text && strchr(" \t", *p))) *to++ = '\\';
+    return out;
+}
+
+const char *ctl_properties_text(const ctl *c) {
+    const char *text = ctl_text(CTL_BROKERS_LINE "%s\n", escaped(ctl_value(c, CTL_BROKERS), "\\"));
+    char *here = getcwd(NULL, 0);
+    for (size_t i = 0; i < all_count; i++) {
+        const char *name = all[i].name, *value = all[i].value;
+        if (strcmp(name, "bootstrap.servers") == 0) continue;
+        if (here && strstr(name, ".location") && *value && *value != '/') value = ctl_text("%s/%s", here, value);
+        text = ctl_text("%s%s=%s\n", text, escaped(name, "\\=: \t"), escaped(value, "\\"));
+    }
+    free(here);
+    return text;
+}
+
+void ctl_file_write(const char *path, const char *text) {
+    char *temporary = ctl_text("%s.XXXXXX", path);
+    struct stat st;
+    if (lstat(path, &st) == 0 && !S_ISREG(st.st_mode)) ctl_die(CTL_FAILED, "%s is not a regular file", path);
+    const int fd = mkstemp(temporary);
+    if (fd >= 0 && dprintf(fd, "%s", text) >= 0 && fsync(fd) == 0 && close(fd) == 0 && rename(temporary, path) == 0)
+        return;
+    const int error = errno;
+    if (fd >= 0) unlink(temporary);
+    ctl_die(CTL_FAILED, "%s cannot be written: %s", path, strerror(error));
 }

@@ -17,7 +17,7 @@ typedef struct ctl_security {
 
 extern ctl_security ctl_secure;
 
-/* Reads --command-config and -X. Names are those of Java's clients and of librdkafka. */
+/* Reads the context, --command-config and -X. Names are those of Java's clients and of librdkafka. */
 void ctl_properties_read(ctl *c); /* may add CTL_BROKERS to its options */
 typedef struct ctl_property {
     const char *name, *value;
@@ -26,7 +26,13 @@ typedef struct ctl_property {
 extern ctl_property *ctl_properties; /* those that are not about security */
 extern int ctl_property_count;
 
+#define CTL_BROKERS_LINE "bootstrap.servers="
+/* The brokers and all properties, as the text of a file. Paths become absolute. */
+const char *ctl_properties_text(const ctl *c);
+
 char *ctl_file_text(const char *path); /* without a byte order mark */
+/* Replaces the file as a whole. Only its owner may read it. */
+void ctl_file_write(const char *path, const char *text);
 /* The token in ctl_secure.token_file, until the next call. The file is read each time; if it has no token now, the last one stays. */
 const char *ctl_token(void);
 

@@ -47,7 +47,7 @@ ctl_spots ctl_queue_offsets(const char *group, int32_t node) {
 static wire_answer ask_reset(const char *group, int32_t node, const ctl_spots *to) {
     wire_request q = ctl_request(WIRE_ALTER_SHARE_OFFSETS);
     wire_text(&q, group);
-    ctl_spots_write(&q, to, wire_end);
+    ctl_spots_write(&q, to, ctl_spot_write_at);
     wire_end(&q);
     wire_answer a = ctl_ask(node, &q);
     wire_get_i32(&a); /* throttled for so long */
@@ -75,4 +75,21 @@ void ctl_queue_reset(const char *group, int32_t node, const ctl_spots *to) {
         wire_get_end(&a);
     }
     free(a.data);
+}
+
+int ctl_queue_forget(const char *group, const char *topic) {
+    wire_request q = ctl_request(WIRE_DELETE_SHARE_OFFSETS);
+    wire_text(&q, group);
+    wire_count(&q, 1);
+    wire_text(&q, topic);
+    wire_end(&q);
+    wire_end(&q);
+    wire_answer a = ctl_ask(ctl_coordinator(group), &q);
+    wire_get_i32(&a); /* throttled for so long */
+    const int error = wire_get_i16(&a);
+    wire_get_text(&a);
+    if (error || wire_get_count(&a) == 0) return error;
+    wire_get_text(&a);
+    wire_get_uuid(&a);
+    return wire_get_i16(&a);
 }

@@ -14,7 +14,7 @@ void ctl_range_open(ctl_range_reader *r, const char *topic) {
     ctl_records_set(conf, "enable.auto.commit", "false");
     ctl_records_set(conf, "enable.partition.eof", "true");
     ctl_records_set(conf, "auto.offset.reset", "earliest");
-    ctl_records_set(conf, "isolation.level", "read_uncommitted"); /* the caller has chosen the offsets */
+    ctl_records_set(conf, "isolation.level", r->committed ? "read_committed" : "read_uncommitted");
     ctl_records_set(conf, "fetch.wait.max.ms", "10");
     r->rk = ctl_records_open(RD_KAFKA_CONSUMER, conf);
     rd_kafka_poll_set_consumer(r->rk);
@@ -52,13 +52,14 @@ int64_t ctl_range_read(ctl_range_reader *r, const ctl_spot *range) {
     if (range->at >= range->end) return 0;
     if (!r->rk) ctl_range_open(r, range->topic);
     assign(r, range);
-    for (int64_t next = range->at; next < range->end;) {
+    for (int64_t next = range->at; next < range->end && (!r->most || count < r->most);) {
         rd_kafka_message_t *m = next_of(r, range);
         if (!m->err && m->offset >= next && m->offset < range->end) {
             r->take(r->arg, m);
             count++;
         }
         if (m->offset >= next) next = m->err ? m->offset : m->offset + 1;
+        if (m->err && r->committed) next = range->end;
         rd_kafka_message_destroy(m);
     }
     rd_kafka_assign(r->rk, NULL);

@@ -9,6 +9,8 @@ typedef struct ctl_range_reader {
     const ctl *c;
     void (*take)(void *arg, const rd_kafka_message_t *m);
     void *arg;
+    bool committed; /* leave out aborted records, and stop at an open transaction */
+    int64_t most;   /* records of one read; 0: all */
     rd_kafka_t *rk; /* opened at the first read */
 } ctl_range_reader;
 

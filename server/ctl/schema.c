@@ -68,11 +68,8 @@ static const char *ask(const char *method, const char *path, const char *json) {
 }
 
 static const char *path_of(const char *collection, const char *subject) {
-    char *encoded = ctl_alloc(strlen(subject) + 1, 3), *to = encoded;
     if (!subject[0]) ctl_die(CTL_USAGE, "the subject is empty");
-    for (const unsigned char *p = (const unsigned char *)subject; *p; p++)
-        to += snprintf(to, 4, isalnum(*p) || strchr("._-", *p) ? "%c" : "%%%02X", *p);
-    return ctl_text("/%s/%s", collection, encoded);
+    return ctl_text("/%s/%s", collection, ctl_url_encoded(subject));
 }
 
 static const char *quoted(const char *text, size_t len) {

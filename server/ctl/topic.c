@@ -10,6 +10,7 @@
 #include "admin.h"
 #include "client.h"
 #include "options.h"
+#include "partition.h"
 #include "print.h"
 #include "properties.h"
 #include "retention.h"
@@ -116,29 +117,80 @@ int ctl_topic_create(const ctl *c) {
 
 /* ---- list, describe ----------------------------------------------------------------------------------------------- */
 
+/* `answer` becomes the partition's bytes. It stays -1 for a user who may not describe the cluster. */
+static void ask_sizes(int32_t node, const ctl_spots *own) {
+    wire_request q = ctl_request(WIRE_DESCRIBE_LOG_DIRS);
+    wire_count(&q, -1); /* of all partitions */
+    wire_answer a = ctl_ask(node, &q);
+    wire_get_i32(&a); /* throttled for so long */
+    for (int i = 0; i < own->count; i++) own->spots[i].error = 0;
+    for (int dirs = wire_get_count(&a); dirs > 0; dirs--) {
+        wire_get_i16(&a); /* a directory with an error has no topics */
+        wire_get_text(&a);
+        for (int topics = wire_get_count(&a); topics > 0; topics--) {
+            const char *topic = wire_get_text(&a);
+            for (int n = wire_get_count(&a); n > 0; n--) {
+                ctl_spot *s = ctl_spots_get(own, topic, wire_get_i32(&a));
+                const int64_t bytes = wire_get_i64(&a);
+                wire_get_i64(&a); /* its lag */
+                const bool future = wire_get_i8(&a) != 0;
+                if (s && !future) s->answer = bytes;
+            }
+        }
+    }
+    free(a.data);
+}
+
+/* Fills in offsets and sizes. False: a leader has not answered. */
+static bool measure(ctl_spot *spots, int count) {
+    bool refused = false;
+    for (int i = 0; i < count; i++) spots[i].answer = -1;
+    ctl_ask_leaders(ask_sizes, spots, count, CTL_LOOKS);
+    ctl_spots_find(spots, count, NULL);
+    for (int i = 0; i < count; i++) refused |= !spots[i].error && spots[i].answer < 0;
+    if (refused) ctl_note("sizes are missing; they need the right to describe the cluster");
+    return !ctl_spots_note_missing(spots, count);
+}
+
+static void put_sums(ctl_table *t, const ctl_spot *spots, int count) {
+    int64_t offsets = 0, bytes = 0;
+    bool counted = true, sized = true;
+    for (const ctl_spot *s = spots; s < spots + count; s++) {
+        counted &= !s->error;
+        sized &= s->answer >= 0;
+        offsets += s->end - s->start;
+        bytes += s->answer;
+    }
+    ctl_cell_number(t, counted, offsets);
+    ctl_cell_number(t, sized, bytes);
+}
+
 int ctl_topic_list(const ctl *c) {
-    const ctl_topics all = ctl_topics_all();
-    ctl_table *t = ctl_table_new("topic|#partitions|#replicas");
-    int listed = 0;
+    ctl_topics all = ctl_topics_all();
+    const bool more = ctl_value(c, CTL_LONG) != NULL;
+    int listed = 0, count;
+    for (int i = 0; i < all.count; i++)
+        if ((!all.topics[i].internal || ctl_value(c, CTL_ALL)) && ctl_matches(c->words, c->count, all.topics[i].name))
+            all.topics[listed++] = all.topics[i];
+    all.count = listed;
+    ctl_spot *spots = ctl_spots_of(&all, &count);
+    const bool whole = !more || measure(spots, count);
+    ctl_table *t = ctl_table_new(more ? "topic|#partitions|#replicas|#offsets|#bytes" : "topic|#partitions|#replicas");
     for (int i = 0; i < all.count; i++) {
         const ctl_topic *topic = &all.topics[i];
-        if (topic->internal && !ctl_value(c, CTL_ALL)) continue;
-        listed++;
         ctl_cell(t, "%s", topic->name);
         ctl_cell_number(t, true, topic->count);
         ctl_cell_number(t, true, topic->count ? topic->partitions[0].replica_count : 0);
+        if (more) put_sums(t, spots, topic->count);
+        spots += topic->count;
     }
     ctl_table_print(t, NULL);
-    if (!listed && !ctl_json)
+    if (!listed && !ctl_json && c->count)
+        ctl_note("no topic matches; '*%s*' also finds a part of a name", c->words[0]);
+    else if (!listed && !ctl_json)
         ctl_note("there is no topic %s; 'chronik-ctl topic create NAME' makes one",
                  ctl_secure.login ? "that you may see" : "yet");
-    return CTL_OK;
-}
-
-static const char *list_of(const int32_t *numbers, int count) {
-    const char *text = "";
-    for (int i = 0; i < count; i++) text = ctl_text("%s%s%" PRId32, text, i ? "," : "", numbers[i]);
-    return text;
+    return whole ? CTL_OK : CTL_FAILED;
 }
 
 static void print_settings(const ctl_setting *settings, int count) {
@@ -159,8 +211,8 @@ static void print_partitions(const ctl_topic *topic, const ctl_spot *spots) {
         const ctl_partition *p = &topic->partitions[i];
         ctl_cell_number(t, true, p->id);
         ctl_cell_number(t, p->leader >= 0, p->leader);
-        ctl_cell(t, "%s", list_of(p->replicas, p->replica_count));
-        ctl_cell(t, "%s", list_of(p->in_sync, p->in_sync_count));
+        ctl_cell(t, "%s", ctl_list_text(p->replicas, p->replica_count));
+        ctl_cell(t, "%s", ctl_list_text(p->in_sync, p->in_sync_count));
         ctl_cell_number(t, !spots[i].error, spots[i].start);
         ctl_cell_number(t, !spots[i].error, spots[i].end);
     }
@@ -230,14 +282,17 @@ static void add_partitions(const ctl_topic *topic, int32_t count) {
 
 int ctl_topic_alter(const ctl *c) {
     const int32_t partitions = (int32_t)ctl_number(c, CTL_PARTITIONS, 0, 1, 1000000);
-    char **options = ctl_alloc((size_t)c->given_count, sizeof *options);
-    const char *word;
-    int count = 0;
-    for (int it = 0; (word = ctl_next(c, CTL_CONFIG, &it));) options[count++] = ctl_text("%s", word);
-    if (!partitions && !count)
-        ctl_die(CTL_USAGE, "name the change: -p 12 for more partitions, or -c retention.ms=7d for an option");
+    const int replicas = (int)ctl_number(c, CTL_REPLICAS, 0, 1, 1000);
+    int count;
+    char **options = ctl_values(c, CTL_CONFIG, &count);
+    if (!partitions && !count && !replicas)
+        ctl_die(CTL_USAGE,
+                "name the change: -p 12 for more partitions, -r 3 for replicas, or -c retention.ms=7d for an option");
+    if (replicas && (partitions || count))
+        ctl_die(CTL_USAGE, "-r moves data; make the other changes in a command of their own");
     const ctl_topics found = ctl_topics_need(c->words, 1);
     if (found.count != 1) ctl_die(CTL_USAGE, "name one topic; this command takes no pattern");
+    if (replicas) return ctl_partition_replicate(c, &found.topics[0], replicas);
     ctl_retention_confirm(c, CTL_RESOURCE_TOPIC, found.topics[0].name, options, count);
     if (count) ctl_settings_change(CTL_RESOURCE_TOPIC, found.topics[0].name, options, count, true);
     if (partitions) add_partitions(&found.topics[0], partitions);
@@ -264,7 +319,7 @@ static void show_records(const ctl_topics *found) {
     ctl_table_print(t, NULL);
 }
 
-/* Those that exist, and patterns. */
+/* The names and patterns that match a topic. */
 static ctl *without_missing(const ctl *c) {
     const ctl_topics all = ctl_topics_all();
     ctl *left = ctl_alloc(1, sizeof *left);
@@ -273,7 +328,10 @@ static ctl *without_missing(const ctl *c) {
     left->count = 0;
     for (int i = 0; i < c->count; i++)
         for (int t = 0; t < all.count; t++)
-            if (strcmp(all.topics[t].name, c->words[i]) == 0) left->words[left->count++] = c->words[i];
+            if (ctl_topic_is_named(&all.topics[t], c->words[i])) {
+                left->words[left->count++] = c->words[i];
+                break;
+            }
     return left;
 }
 

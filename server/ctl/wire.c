@@ -38,6 +38,18 @@ const wire_api_row wire_api_rows[WIRE_APIS] = {
     [WIRE_DESCRIBE_STREAMS_GROUPS] = {"StreamsGroupDescribe", 89, 0, true},
     [WIRE_DESCRIBE_SHARE_OFFSETS] = {"DescribeShareGroupOffsets", 90, 1, true},
     [WIRE_ALTER_SHARE_OFFSETS] = {"AlterShareGroupOffsets", 91, 0, true},
+    [WIRE_FETCH] = {"Fetch", 1, 10, false}, /* the first with zstd */
+    [WIRE_DELETE_RECORDS] = {"DeleteRecords", 21, 1, false},
+    [WIRE_INIT_PRODUCER] = {"InitProducerId", 22, 1, false},
+    [WIRE_DESCRIBE_LOG_DIRS] = {"DescribeLogDirs", 35, 1, false},
+    [WIRE_ALTER_REASSIGNMENTS] = {"AlterPartitionReassignments", 45, 0, true},
+    [WIRE_LIST_REASSIGNMENTS] = {"ListPartitionReassignments", 46, 0, true},
+    [WIRE_OFFSET_DELETE] = {"OffsetDelete", 47, 0, false},
+    [WIRE_DESCRIBE_QUOTAS] = {"DescribeClientQuotas", 48, 0, false},
+    [WIRE_ALTER_QUOTAS] = {"AlterClientQuotas", 49, 0, false},
+    [WIRE_DESCRIBE_TRANSACTIONS] = {"DescribeTransactions", 65, 0, true},
+    [WIRE_LIST_TRANSACTIONS] = {"ListTransactions", 66, 0, true},
+    [WIRE_DELETE_SHARE_OFFSETS] = {"DeleteShareGroupOffsets", 92, 0, true},
 };
 
 /* ---- requests ----------------------------------------------------------------------------------------------------- */
@@ -184,6 +196,13 @@ int wire_get_count(wire_answer *a) {
         ctl_die(CTL_FAILED, "the broker's response to %s is invalid: %lld elements", wire_api_rows[a->api].name,
                 (long long)count);
     return count > 0 ? (int)count : 0;
+}
+
+int32_t *wire_get_numbers(wire_answer *a, int *ret_count) {
+    *ret_count = wire_get_count(a);
+    int32_t *numbers = ctl_alloc((size_t)*ret_count, sizeof *numbers);
+    for (int i = 0; i < *ret_count; i++) numbers[i] = wire_get_i32(a);
+    return numbers;
 }
 
 bool wire_get_end_tagged(wire_answer *a, uint32_t tag, wire_answer *ret_field) {

@@ -39,6 +39,18 @@ typedef enum wire_api { /* with the one version of each that is spoken: wire.c *
                         WIRE_DESCRIBE_STREAMS_GROUPS,
                         WIRE_DESCRIBE_SHARE_OFFSETS,
                         WIRE_ALTER_SHARE_OFFSETS,
+                        WIRE_FETCH,
+                        WIRE_DELETE_RECORDS,
+                        WIRE_INIT_PRODUCER,
+                        WIRE_DESCRIBE_LOG_DIRS,
+                        WIRE_ALTER_REASSIGNMENTS,
+                        WIRE_LIST_REASSIGNMENTS,
+                        WIRE_OFFSET_DELETE,
+                        WIRE_DESCRIBE_QUOTAS,
+                        WIRE_ALTER_QUOTAS,
+                        WIRE_DESCRIBE_TRANSACTIONS,
+                        WIRE_LIST_TRANSACTIONS,
+                        WIRE_DELETE_SHARE_OFFSETS,
                         WIRE_APIS
 } wire_api;
 
@@ -83,6 +95,7 @@ char *wire_get_nullable(wire_answer *a); /* null: NULL */
 const unsigned char *wire_get_bytes(wire_answer *a, size_t *ret_len);
 const unsigned char *wire_get_uuid(wire_answer *a);
 int wire_get_count(wire_answer *a); /* null counts as 0 */
+int32_t *wire_get_numbers(wire_answer *a, int *ret_count);
 void wire_get_end(wire_answer *a);
 /* The same, and gives the bytes of one tagged field. False: it is not there. */
 bool wire_get_end_tagged(wire_answer *a, uint32_t tag, wire_answer *ret_field);

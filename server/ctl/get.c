@@ -1,0 +1,90 @@
+/* Within a partition the highest offset wins, and between partitions the latest timestamp. chronikd tells the record's
+ * place over HTTP. Without that answer all partitions are read, since clients differ in where they put a key. */
+#include "get.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/json_view.h"
+#include "daemon.h"
+#include "format.h"
+#include "options.h"
+#include "print.h"
+#include "range.h"
+
+enum { ASK_TIMEOUT_S = 30, INTERRUPTED = 130 };
+
+typedef struct hit {
+    ctl_spot range; /* of the one record; topic NULL: there is none */
+    int64_t time_ms;
+    bool deleted;
+} hit;
+
+typedef struct lookup {
+    const char *topic;
+    cnk_text key;
+    int64_t read, total;
+    hit last; /* in the partition that is being read */
+} lookup;
+
+/* The route takes 3-120 for a partition and an offset, and 3-120/value for that record's value. */
+static bool suits_http(const char *key) {
+    const size_t number = strspn(key, "0123456789-");
+    if (!*key || !ctl_is_text(key, strlen(key))) return false;
+    return key[number] ? key[number] != '/' : !strchr(key, '-');
+}
+
+/* Narrows the ranges to the key's record, or to nothing, if the node can tell. */
+static void ask_node(const ctl *c, const lookup *l, ctl_spots *ranges) {
+    const char *body = ctl_node_try_get(c, ctl_text("/%s/_doc/%s", l->topic, ctl_url_encoded(l->key.p)), ASK_TIMEOUT_S);
+    const char *found = cnk_json_view_member(body, "found"), *source = cnk_json_view_member(body, "_source");
+    const char *partition = cnk_json_view_member(source, "partition"), *offset = cnk_json_view_member(source, "offset");
+    ctl_spot *s = partition ? ctl_spots_get(ranges, l->topic, (int32_t)strtol(partition, NULL, 10)) : NULL;
+    if (found && *found == 'f') ranges->count = 0;
+    if (!s || !offset) return;
+    s->at = strtoll(offset, NULL, 10);
+    s->end = s->at + 1;
+    *ranges = (ctl_spots){s, 1};
+}
+
+static void compare(void *arg, const rd_kafka_message_t *m) {
+    lookup *l = arg;
+    if (ctl_interrupted) ctl_die(INTERRUPTED, "interrupted");
+    if (l->total > 1) ctl_progress("records", ++l->read, l->total);
+    if (!m->key || !cnk_text_equal(l->key, (cnk_text){m->key, m->key_len})) return;
+    l->last = (hit){{.topic = l->topic, .partition = m->partition, .at = m->offset, .end = m->offset + 1},
+                    rd_kafka_message_timestamp(m, NULL),
+                    !m->payload};
+}
+
+static hit scan(ctl_range_reader *reader, lookup *l, const ctl_spots *ranges) {
+    hit newest = {0};
+    for (int i = 0; i < ranges->count; i++) l->total += ranges->spots[i].end - ranges->spots[i].at;
+    for (int i = 0; i < ranges->count; i++) {
+        ctl_range_read(reader, &ranges->spots[i]);
+        if (!newest.range.topic || l->last.time_ms > newest.time_ms) newest = l->last;
+    }
+    ctl_progress_end();
+    return newest;
+}
+
+int ctl_get(const ctl *c) {
+    const char *key = c->words[1];
+    ctl_format format = ctl_format_of(c);
+    lookup l = {.key = ctl_key_from_text(format.key_type, cnk_text_of(key))};
+    if (!l.key.p) ctl_die(CTL_USAGE, "'%s' does not fit --key-type %s", key, ctl_key_type_names[format.key_type]);
+    const ctl_topics topics = ctl_topics_need(c->words, 1);
+    if (topics.count != 1) ctl_die(CTL_USAGE, "name one topic; this command takes no pattern");
+    l.topic = topics.topics[0].name;
+    ctl_spots ranges = ctl_spots_chosen(c, &topics, &(ctl_position){.kind = CTL_START});
+    if (format.key_type == CTL_KEY_TEXT && !ctl_value(c, CTL_PARTITION) && suits_http(key)) ask_node(c, &l, &ranges);
+    ctl_range_reader reader = {.c = c, .take = compare, .arg = &l, .committed = true};
+    const hit newest = scan(&reader, &l, &ranges);
+    if (!newest.range.topic || newest.deleted)
+        ctl_die(CTL_FAILED, "topic %s has no value for the key %s", l.topic, key);
+    reader.take = ctl_format_print;
+    reader.arg = &format;
+    if (ctl_range_read(&reader, &newest.range) == 0) ctl_die(CTL_FAILED, "the record has just been removed; try again");
+    ctl_range_close(&reader);
+    return CTL_OK;
+}

@@ -1,0 +1,11 @@
+/* The commands `partition …`, and `topic alter -r` (KIP-455). */
+#ifndef CTL_PARTITION_H
+#define CTL_PARTITION_H
+
+#include "admin.h"
+
+int ctl_partition_move(const ctl *c);
+int ctl_partition_status(const ctl *c);
+int ctl_partition_replicate(const ctl *c, const ctl_topic *topic, int replicas);
+
+#endif

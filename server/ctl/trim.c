@@ -1,0 +1,94 @@
+/* The request has the offsets of the preview, so records that arrive during the question stay. */
+#include "trim.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <librdkafka/rdkafka.h>
+
+#include "admin.h"
+#include "client.h"
+#include "options.h"
+#include "print.h"
+
+enum { DELETE_MS = 30000 };
+
+/* `answer` becomes the new start. */
+static void delete_records(int32_t node, const ctl_spots *own) {
+    wire_request q = ctl_request(WIRE_DELETE_RECORDS);
+    ctl_spots_write(&q, own, ctl_spot_write_at);
+    wire_i32(&q, DELETE_MS);
+    wire_answer a = ctl_ask(node, &q);
+    wire_get_i32(&a); /* throttled for so long */
+    for (int topics = wire_get_count(&a); topics > 0; topics--) {
+        const char *topic = wire_get_text(&a);
+        for (int n = wire_get_count(&a); n > 0; n--) {
+            ctl_spot other, *s = ctl_spots_get(own, topic, wire_get_i32(&a));
+            if (!s) s = &other;
+            s->answer = wire_get_i64(&a);
+            s->error = wire_get_i16(&a);
+        }
+    }
+    free(a.data);
+}
+
+/* A typing mistake must not empty a partition. */
+static void check_offset(const ctl_spots *all, const ctl_position *position) {
+    ctl_position_check("--to", position, all->spots, all->count);
+    for (const ctl_spot *s = all->spots; s < all->spots + all->count; s++)
+        if (position->kind == CTL_OFFSET && position->number > s->end)
+            ctl_die(CTL_FAILED,
+                    "%s/%" PRId32 " ends at offset %" PRId64 "; choose a partition with -p, or give --to end", s->topic,
+                    s->partition, s->end);
+}
+
+/* Returns the number of offsets to delete. */
+static int64_t preview(const ctl_spots *all) {
+    ctl_table *t = ctl_table_new("topic|#partition|#start|#to|#end");
+    int64_t sum = 0;
+    for (const ctl_spot *s = all->spots; s < all->spots + all->count; s++) {
+        ctl_cell(t, "%s", s->topic);
+        ctl_cell_number(t, true, s->partition);
+        ctl_cell_number(t, true, s->start);
+        ctl_cell_number(t, true, s->at);
+        ctl_cell_number(t, true, s->end);
+        sum += s->at - s->start;
+    }
+    ctl_table_print(t, NULL);
+    return sum;
+}
+
+static int trim(ctl_spot *spots, int all) {
+    int count = 0, failed = 0;
+    int64_t deleted = 0;
+    for (int i = 0; i < all; i++)
+        if (spots[i].at > spots[i].start) spots[count++] = spots[i];
+    ctl_ask_leaders(delete_records, spots, count, INT_MAX);
+    for (const ctl_spot *s = spots; s < spots + count; s++) {
+        const char *hint = s->error == RD_KAFKA_RESP_ERR_POLICY_VIOLATION ? "; cleanup.policy must include delete" : "";
+        failed += s->error != 0;
+        if (s->error)
+            ctl_note("%s/%" PRId32 ": %s%s", s->topic, s->partition, ctl_error(s->error, NULL), hint);
+        else
+            deleted += s->answer - s->start;
+    }
+    ctl_note("deleted %s in %s", ctl_counted(deleted, "offset"), ctl_counted(count - failed, "partition"));
+    return failed ? CTL_FAILED : CTL_OK;
+}
+
+int ctl_topic_trim(const ctl *c) {
+    const char *where = ctl_value(c, CTL_TO);
+    if (!where || where[strspn(where, " ")] == '+')
+        ctl_die(CTL_USAGE, "give the new start: --to end deletes all, --to 7d keeps a week, --to -10 keeps ten");
+    const ctl_position position = ctl_position_read("--to", where);
+    if (position.number < 0) ctl_die(CTL_USAGE, "--to %s is before any record", where);
+    const ctl_topics topics = ctl_topics_need(c->words, c->count);
+    const ctl_spots all = ctl_spots_chosen(c, &topics, &position);
+    check_offset(&all, &position);
+    const int64_t offsets = preview(&all);
+    if (ctl_value(c, CTL_DRY_RUN)) return CTL_OK;
+    if (offsets > 0) ctl_confirm(c, "Delete the records at %s for good", ctl_counted(offsets, "offset"));
+    return trim(all.spots, all.count);
+}

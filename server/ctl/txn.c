@@ -1,0 +1,166 @@
+#include "txn.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include <librdkafka/rdkafka.h>
+
+#include "admin.h"
+#include "client.h"
+#include "options.h"
+#include "print.h"
+
+enum { ID_NOT_FOUND = 105 }; /* librdkafka 2.0 lacks this code */
+
+typedef struct txn {
+    const char *id, *state, *partitions; /* state "": the id is unknown */
+    int32_t node, timeout_ms;
+    int64_t start_ms, producer;
+} txn;
+
+typedef struct txns {
+    txn *at;
+    int count;
+    bool incomplete;
+} txns;
+
+static bool is(const txn *t, const char *state) { return strcmp(t->state, state) == 0; }
+static bool is_open(const txn *t) { return is(t, "Ongoing") || strstr(t->state, "Prepare"); }
+
+static void read_description(wire_answer *a, txn *t) {
+    wire_get_text(a); /* its id */
+    t->state = wire_get_text(a);
+    t->timeout_ms = wire_get_i32(a);
+    t->start_ms = wire_get_i64(a);
+    t->producer = wire_get_i64(a);
+    wire_get_i16(a); /* the producer's epoch */
+    for (int topics = wire_get_count(a), count; topics > 0; topics--) {
+        const char *topic = wire_get_text(a);
+        const int32_t *numbers = wire_get_numbers(a, &count);
+        t->partitions =
+            ctl_text("%s%s%s/%s", t->partitions, *t->partitions ? " " : "", topic, ctl_list_text(numbers, count));
+        wire_get_end(a);
+    }
+}
+
+static txn describe(const char *id) {
+    for (int64_t began = 0;;) {
+        txn t = {.id = id, .state = "", .partitions = "", .node = ctl_txn_coordinator(id)};
+        wire_request q = ctl_request(WIRE_DESCRIBE_TRANSACTIONS);
+        wire_count(&q, 1);
+        wire_text(&q, id);
+        wire_end(&q);
+        wire_answer a = ctl_ask(t.node, &q);
+        wire_get_i32(&a); /* throttled for so long */
+        const int error = wire_get_count(&a) == 1 ? wire_get_i16(&a) : RD_KAFKA_RESP_ERR_UNKNOWN;
+        if (!error) read_description(&a, &t);
+        if (!error || error == ID_NOT_FOUND) return t;
+        if (!ctl_again(error, &began)) ctl_die(CTL_FAILED, "transaction %s: %s", id, ctl_error(error, NULL));
+    }
+}
+
+/* ---- list -------------------------------------------------------------------------------------------------------- */
+
+static int list_at(int32_t node, bool all, txns *to) {
+    wire_request q = ctl_request(WIRE_LIST_TRANSACTIONS);
+    wire_count(&q, 0); /* in any state */
+    wire_count(&q, 0); /* of any producer */
+    wire_end(&q);
+    wire_answer a = ctl_ask(node, &q);
+    wire_get_i32(&a); /* throttled for so long */
+    const int error = wire_get_i16(&a);
+    if (error) return error;
+    for (int n = wire_get_count(&a); n > 0; n--) wire_get_text(&a); /* unknown states */
+    const int count = wire_get_count(&a);
+    to->at = realloc(to->at, (size_t)(to->count + count + 1) * sizeof *to->at);
+    if (!to->at) ctl_die(CTL_FAILED, "out of memory");
+    for (int i = 0; i < count; i++) {
+        txn t = {.id = wire_get_text(&a), .partitions = ""};
+        t.producer = wire_get_i64(&a);
+        t.state = wire_get_text(&a);
+        wire_get_end(&a);
+        if (all || is_open(&t)) to->at[to->count++] = t;
+    }
+    return 0;
+}
+
+static int by_id(const void *a, const void *b) { return strcmp(((const txn *)a)->id, ((const txn *)b)->id); }
+
+static txns list(bool all) {
+    const ctl_topics known = ctl_topics_all(), up = ctl_nodes_reached(known);
+    txns found = {.incomplete = ctl_lacks_coordinators(&up, "__transaction_state", up.node_count == known.node_count)};
+    for (int n = 0, error; n < up.node_count; n++)
+        for (int64_t began = 0; (error = list_at(up.nodes[n], all, &found));)
+            if (!ctl_again(error, &began))
+                ctl_die(CTL_FAILED, "the transactions cannot be listed: %s", ctl_error(error, NULL));
+    ctl_sort(found.at, found.count, sizeof *found.at, by_id);
+    return found;
+}
+
+void ctl_txns_each(void (*tell)(const char *id, const char *state)) {
+    const txns open = list(false);
+    for (int i = 0; i < open.count; i++) tell(open.at[i].id, open.at[i].state);
+    free(open.at);
+}
+
+static void print(const txn *all, int count) {
+    ctl_table *table = ctl_table_new("transactional id|state|#producer|#age|#timeout|partitions");
+    const int64_t now_ms = ctl_wall_ms();
+    for (int i = 0; i < count; i++) {
+        const txn *t = &all[i];
+        ctl_cell(table, "%s", t->id);
+        ctl_cell(table, "%s", t->state);
+        ctl_cell_number(table, true, t->producer);
+        ctl_cell_age(table, is_open(t) ? now_ms - t->start_ms : -1);
+        ctl_cell_age(table, is_open(t) ? t->timeout_ms : -1);
+        ctl_cell(table, "%s", t->partitions);
+    }
+    ctl_table_print(table, NULL);
+}
+
+int ctl_txn_list(const ctl *c) {
+    const txns found = list(ctl_value(c, CTL_ALL) != NULL);
+    for (int i = 0; i < found.count; i++)
+        if (is_open(&found.at[i])) found.at[i] = describe(found.at[i].id);
+    print(found.at, found.count);
+    free(found.at);
+    if (found.incomplete)
+        ctl_note("transactions may be missing: a coordinator does not answer; see 'chronik-ctl cluster status'");
+    return found.incomplete ? CTL_FAILED : CTL_OK;
+}
+
+/* ---- abort ------------------------------------------------------------------------------------------------------- */
+
+/* Acts as the producer's successor. So the coordinator aborts the transaction in all its partitions. */
+static void fence(const txn *t, int64_t *began) {
+    wire_request q = ctl_request(WIRE_INIT_PRODUCER);
+    wire_text(&q, t->id);
+    wire_i32(&q, t->timeout_ms);
+    wire_answer a = ctl_ask(t->node, &q);
+    wire_get_i32(&a); /* throttled for so long */
+    const int error = wire_get_i16(&a);
+    if (error && error != RD_KAFKA_RESP_ERR_CONCURRENT_TRANSACTIONS && !ctl_again(error, began))
+        ctl_die(CTL_FAILED, "transaction %s: %s", t->id, ctl_error(error, NULL));
+    free(a.data);
+}
+
+int ctl_txn_abort(const ctl *c) {
+    const txn shown = describe(c->words[0]);
+    bool fenced = false;
+    if (!is(&shown, "Ongoing"))
+        ctl_die(CTL_FAILED, "%s has no ongoing transaction; 'chronik-ctl txn list' names all", shown.id);
+    print(&shown, 1);
+    ctl_confirm(c, "Discard the records of transaction %s, and fence its producer", shown.id);
+    txn now = describe(shown.id);
+    for (int64_t began = 0; is_open(&now) && now.start_ms == shown.start_ms; now = describe(shown.id)) {
+        if (is(&now, "Ongoing")) fence(&now, &began);
+        fenced |= is(&now, "Ongoing");
+        if (!ctl_again(RD_KAFKA_RESP_ERR_COORDINATOR_LOAD_IN_PROGRESS, &began))
+            ctl_die(CTL_FAILED, "transaction %s has not ended yet; 'chronik-ctl txn list' shows its state", shown.id);
+    }
+    if (!fenced || is(&now, "CompleteCommit"))
+        ctl_die(CTL_FAILED, "transaction %s has ended by itself meanwhile", shown.id);
+    ctl_note("transaction %s %s, and its producer is fenced", shown.id,
+             is(&now, "CompleteAbort") ? "is aborted" : "has ended");
+    return CTL_OK;
+}
