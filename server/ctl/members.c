@@ -103,6 +103,21 @@ static void read_topics(ctl_group *g, wire_answer *a, int subtopology, bool inte
     }
 }
 
+static ctl_topics topics_of(const ctl_group *g) {
+    char **names = ctl_alloc((size_t)g->topology.count, sizeof *names);
+    for (int i = 0; i < g->topology.count; i++) names[i] = ctl_text("%s", g->topology.spots[i].topic);
+    return ctl_topics_of(names, g->topology.count);
+}
+
+/* Into `end`. A subtopology has as many tasks as its widest input has partitions. */
+static void count_partitions(const ctl_group *g) {
+    const ctl_topics found = topics_of(g);
+    for (int i = 0; i < g->topology.count; i++)
+        for (int t = 0; t < found.count; t++)
+            if (strcmp(found.topics[t].name, g->topology.spots[i].topic) == 0)
+                g->topology.spots[i].end = found.topics[t].count;
+}
+
 static void read_topology(ctl_group *g, wire_answer *a) {
     if (wire_get_i8(a) < 0) return;
     wire_get_i32(a); /* its epoch */
@@ -117,12 +132,14 @@ static void read_topology(ctl_group *g, wire_answer *a) {
         wire_get_end(a);
     }
     wire_get_end(a);
+    count_partitions(g);
 }
 
 static void add_inputs(const ctl_group *g, const char *subtopology, int32_t partition, ctl_spots *to) {
     for (int i = 0; i < g->topology.count; i++) {
         const ctl_spot *input = &g->topology.spots[i];
-        if (input->partition >= 0 && strcmp(g->subtopologies[input->partition], subtopology) == 0)
+        if (input->partition >= 0 && partition < input->end &&
+            strcmp(g->subtopologies[input->partition], subtopology) == 0)
             ctl_spots_add(to, (ctl_spot){.topic = input->topic, .partition = partition});
     }
 }
@@ -156,6 +173,33 @@ static void read_streams_member(const ctl_group *g, wire_answer *a, ctl_member *
     read_tasks(g, a, &m->assigned);
     read_tasks(g, a, &m->target);
     wire_get_i8(a); /* whether it is classic */
+}
+
+static bool is_assigned(const ctl_group *g, const ctl_spot *s) {
+    for (int i = 0; i < g->members; i++)
+        if (ctl_spots_get(&g->member_list[i].assigned, s->topic, s->partition)) return true;
+    return false;
+}
+
+static void add_to_late_members(ctl_group *g, ctl_spot s) {
+    for (ctl_member *m = g->member_list; m < g->member_list + g->members; m++) {
+        if (m->epoch == g->target_epoch) continue;
+        if (g->members > 2) {
+            ctl_spots_add(&m->doubtful, s);
+            continue;
+        }
+        ctl_spots_add(&m->assigned, s);
+        ctl_sort(m->assigned.spots, m->assigned.count, sizeof s, ctl_spot_compare);
+        add_reader(g, s.topic, s.partition, m->client, m->host);
+    }
+}
+
+/* StreamsGroupDescribe leaves a task out once its member has been told to give it up. But a member at the target epoch
+ * has taken all its tasks that were free. So the others are with members below that epoch. */
+static void find_revoking(ctl_group *g) {
+    for (const ctl_member *m = g->member_list; m < g->member_list + g->members; m++)
+        for (int i = 0; i < m->target.count && m->epoch == g->target_epoch; i++)
+            if (!is_assigned(g, &m->target.spots[i])) add_to_late_members(g, m->target.spots[i]);
 }
 
 /* ---- any type ----------------------------------------------------------------------------------------------------- */
@@ -203,6 +247,7 @@ static int describe_as(ctl_group *g, const struct group_type *type) {
     else
         wire_get_text(&a); /* its assignor */
     read_members(g, &a, type);
+    if (type->api == WIRE_DESCRIBE_STREAMS_GROUPS) find_revoking(g);
     return 0;
 }
 
@@ -224,8 +269,8 @@ ctl_group ctl_members_ask(const char *name) {
 
 /* ---- printing ----------------------------------------------------------------------------------------------------- */
 
-/* A cell with the partitions that only `a` has. */
-static void put_difference(ctl_table *t, const ctl_spots *a, const ctl_spots *b) {
+/* The partitions that only `a` has. */
+static const char *difference(const ctl_spots *a, const ctl_spots *b) {
     size_t room = 1, len = 0;
     for (int i = 0; i < a->count; i++) room += strlen(a->spots[i].topic) + sizeof ",/-2147483648";
     char *text = ctl_alloc(room, 1);
@@ -233,13 +278,11 @@ static void put_difference(ctl_table *t, const ctl_spots *a, const ctl_spots *b)
         if (!ctl_find(&a->spots[i], b->spots, b->count, sizeof *b->spots, ctl_spot_compare))
             len += (size_t)snprintf(text + len, room - len, "%s%s/%" PRId32, len ? "," : "", a->spots[i].topic,
                                     a->spots[i].partition);
-    ctl_cell(t, "%s", text);
+    return text;
 }
 
 static void note_missing_topics(const ctl_group *g) {
-    char **names = ctl_alloc((size_t)g->topology.count, sizeof *names);
-    for (int i = 0; i < g->topology.count; i++) names[i] = ctl_text("%s", g->topology.spots[i].topic);
-    const ctl_topics found = ctl_topics_of(names, g->topology.count);
+    const ctl_topics found = topics_of(g);
     for (int i = 0; i < found.count; i++)
         if (found.topics[i].error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART)
             ctl_note("group %s waits for topic %s, which does not exist", g->name, found.topics[i].name);
@@ -253,8 +296,12 @@ void ctl_members_print(const ctl_group *g) {
         ctl_cell(t, "%s", m->host + (*m->host == '/'));
         ctl_cell_number(t, true, m->epoch);
         ctl_cell_number(t, true, m->assigned.count);
-        put_difference(t, &m->assigned, &m->target);
-        put_difference(t, &m->target, &m->assigned);
+        const char *surplus = difference(&m->assigned, &m->target);
+        if (*surplus || m->doubtful.count == 0)
+            ctl_cell(t, "%s", surplus);
+        else
+            ctl_cell(t, "%s?", difference(&m->doubtful, &m->target));
+        ctl_cell(t, "%s", difference(&m->target, &m->assigned));
     }
     if (!ctl_json) putchar('\n');
     ctl_table_print(t, "assignments");

@@ -8,6 +8,7 @@ typedef struct ctl_member {
     const char *client, *host;
     int32_t epoch;
     ctl_spots assigned, target; /* sorted; in a streams group, the inputs of its active tasks */
+    ctl_spots doubtful;         /* it or another member has yet to give these up */
 } ctl_member;
 
 typedef struct ctl_reader { /* a partition and its member */
