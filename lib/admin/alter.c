@@ -164,6 +164,9 @@ static int add_partitions(cnk_admin *admin, cnk_admin_item *item, cnk_placer *pl
         next += counts[i];
     }
     cnk_meta_command_partitions(command, head, next_stream, &item->id, (int32_t)count, nodes, counts);
+    const cnk_meta_topic_spec added = {
+        .id = item->id, .partition_count = (int32_t)count, .replicas = nodes, .replica_counts = counts};
+    if (item->assigned) cnk_meta_command_pin(command, head, &added, item->topic->partition_total);
     cnk_meta_command_maker(command, &item->id, item->topic->partition_total, (int32_t)count, cnk_admin_maker(admin));
     return 0;
 }

@@ -446,6 +446,8 @@ static void add_topic(cnk_admin *admin, cnk_admin_item *item, cnk_placer *placer
                                 .configs = configs,
                                 .config_count = count};
     cnk_meta_command_topic(command, cnk_meta_image_head(cnk_publisher_meta(broker->publisher)), next_stream, &spec);
+    if (item->assignment_count > 0)
+        cnk_meta_command_pin(command, cnk_meta_image_head(cnk_publisher_meta(broker->publisher)), &spec, 0);
     if (!own_topic_of(admin, item))
         cnk_meta_command_maker(command, &item->id, 0, item->partitions_made, cnk_admin_maker(admin));
     if (item->replication_made == 2 && !spec.internal)

@@ -39,6 +39,7 @@
 #include "shard/damage.h"
 #include "shard/features.h"
 #include "shard/publish.h"
+#include "shard/query_replica.h"
 #include "shard/throttle.h"
 
 typedef struct place { /* a partition that the metadata knows, by its stream */
@@ -330,7 +331,9 @@ static int complete_partitions(cnk_broker *broker, place *places, size_t count, 
     for (size_t i = 0; i < count; i++) {
         const cnk_meta_topic *topic = places[i].topic;
         cnk_shard *shard = cnk_shard_owner(broker, topic->partitions[places[i].number].stream);
-        if (!places[i].found && !cnk_shard_has(shard, &topic->partitions[places[i].number])) continue;
+        if (!places[i].found && !cnk_shard_has(shard, &topic->partitions[places[i].number]) &&
+            !cnk_shard_query_holds(shard, topic, places[i].number))
+            continue;
         cnk_partition *p = cnk_shard_partition(shard, topic->partitions[places[i].number].stream);
         if (p == NULL && cnk_partition_new(shard, topic, places[i].number, &p) != 0)
             return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory for the partitions");

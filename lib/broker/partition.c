@@ -34,6 +34,7 @@
 #include "shard/damage.h"
 #include "shard/peers.h"
 #include "shard/publish.h"
+#include "shard/query_replica.h"
 
 static void on_committed(void *arg, cnk_replica *replica, uint64_t commit_index);
 static void on_truncated(void *arg, cnk_replica *replica, uint64_t last_index_kept);
@@ -144,7 +145,7 @@ static int found(const cnk_partition *p) {
 
 /* This node has it, or is to have it. A founder counts until all know that it does not, wherever the partition is to be by now. */
 static bool belongs_here(const cnk_shard *shard, const cnk_meta_topic *topic, int32_t number) {
-    return cnk_shard_has(shard, &topic->partitions[number]) ||
+    return cnk_shard_has(shard, &topic->partitions[number]) || cnk_shard_query_holds(shard, topic, number) ||
            cnk_controller_parked(shard->broker, topic->partitions[number].stream) ||
            cnk_controller_snapshot_renews(shard->broker, topic->partitions[number].stream) ||
            (cnk_meta_move_of(topic, number) && cnk_shard_may_bootstrap(shard->broker, topic, number));
@@ -251,6 +252,7 @@ void cnk_shard_image_apply(cnk_shard *shard, cnk_meta_image *image) {
     size_t i = 0, j = 0, old_count = old ? old->topic_count : 0;
     const int64_t backoff_ms = old ? cnk_shard_option(shard, "log.cleaner.backoff.ms", -1) : -1;
     shard->image = image;
+    const bool queries = cnk_shard_is_query_node(shard);
     while (i < old_count || j < image->topic_count) {
         int c = i == old_count            ? 1
                 : j == image->topic_count ? -1
@@ -260,7 +262,8 @@ void cnk_shard_image_apply(cnk_shard *shard, cnk_meta_image *image) {
         if (c < 0)
             topic_removed(shard, old->by_id[i]);
         else if (c > 0 || old->by_id[i]->partition_total < image->by_id[j]->partition_total ||
-                 (old->by_id[i] != image->by_id[j] && image->by_id[j]->move_count > 0))
+                 (old->by_id[i] != image->by_id[j] && (queries || image->by_id[j]->move_count > 0)) ||
+                 (queries && old->nodes != image->nodes))
             topic_added(shard, image->by_id[j]);
         if (c > 0) cnk_housekeeping_retention_added(shard, image->by_id[j]);
         if (c == 0 && !same_retention(&old->by_id[i]->settings, &image->by_id[j]->settings))
@@ -354,6 +357,7 @@ static void on_committed(void *arg, cnk_replica *replica, uint64_t commit_index)
     int64_t high_watermark = cnk_log_high_watermark(cnk_replica_log(replica));
     cnk_counter_add(&p->shard->stats.stored_records, (uint64_t)(high_watermark - p->counted_to));
     p->counted_to = high_watermark;
+    atomic_store_explicit(&p->leader->high_watermark, high_watermark, memory_order_relaxed);
     cnk_produce_committed(p, commit_index);
     cnk_request_coordinator_committed(p, commit_index);
     cnk_request_markers_committed(p, commit_index);

@@ -13,6 +13,7 @@
 #include "admin/op_topics.h"
 #include "base/mem.h"
 #include "broker/remote.h"
+#include "controller/auto_balance.h"
 #include "controller/catch_up.h"
 #include "controller/controller.h"
 #include "controller/disk_full.h"
@@ -436,6 +437,7 @@ static int carry_out_for_node(cnk_nodes *n, const cnk_asked *asked, cnk_reader r
     case CNK_ASK_MOVED: return cnk_controller_reassign_moved(n, asked, r);
     case CNK_ASK_CHANGE: return cnk_controller_membership_change(n, asked, r);
     case CNK_ASK_WAITING: return cnk_controller_waiting_asked(n, asked, r);
+    case CNK_ASK_OFFER: return cnk_controller_auto_balance_asked(n, asked, r);
     case CNK_ASK_COMPACT: return on_compact(n, asked, r);
     case CNK_ASK_SEARCH: return o->search ? o->search(o->hook_arg, asked, r) : CHRONIK_EUNSUPPORTED;
     default: return CHRONIK_EUNSUPPORTED;

@@ -414,6 +414,7 @@ void cnk_peer_beat(cnk_peer *p) {
     if (p->cluster->condition.release != 0) {
         cnk_write_le32(&w, p->cluster->condition.release);
         cnk_write_le64(&w, (uint64_t)p->cluster->condition.free_bytes);
+        cnk_write_le64(&w, p->cluster->condition.disk_bytes);
     }
     cnk_frame_end(&w, CNK_FRAME_BEAT, 1, 0);
     (void)note(p, CNK_LINK_FAST, &w);
@@ -550,6 +551,7 @@ static int beat_heard(cnk_peer *p, cnk_reader r) {
         condition.release = cnk_read_le32(&r);
         condition.free_bytes = (int64_t)cnk_read_le64(&r);
     }
+    if (cnk_reader_left(&r) > 0) condition.disk_bytes = cnk_read_le64(&r);
     if (r.error != 0) return CHRONIK_EPROTO;
     if (p->of) return pair_heard(p, incarnation, own_once);
     if (incarnation != p->incarnation || p->missed >= CNK_CLUSTER_SILENT_BEATS || condition.disk != p->condition.disk ||

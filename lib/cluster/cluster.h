@@ -62,11 +62,12 @@ typedef struct cnk_asked {
 /* What a node says of itself in its beats. Nodes tell each other these numbers; earlier releases say nothing, which is 0. */
 typedef enum cnk_disk_state { CNK_DISK_WELL, CNK_DISK_HUNG, CNK_DISK_FULL, CNK_DISK_FAILED } cnk_disk_state;
 typedef struct cnk_condition {
-    uint8_t disk;       /* a cnk_disk_state */
-    uint16_t level;     /* the newest that it knows of the feature `cluster` */
-    uint8_t headroom;   /* a cnk_headroom, while the disk is full */
-    uint32_t release;   /* its CHRONIK_VERSION_NUMBER; 0: unknown, and so is the free space */
-    int64_t free_bytes; /* on its disk; -1: unknown */
+    uint8_t disk;        /* a cnk_disk_state */
+    uint16_t level;      /* the newest that it knows of the feature `cluster` */
+    uint8_t headroom;    /* a cnk_headroom, while the disk is full */
+    uint32_t release;    /* its CHRONIK_VERSION_NUMBER; 0: unknown, and so is the free space */
+    int64_t free_bytes;  /* on its disk; -1: unknown */
+    uint64_t disk_bytes; /* 0: unknown */
 } cnk_condition;
 
 typedef struct cnk_cluster_hooks {

@@ -14,8 +14,10 @@
  *            16 aux · u32 length · u32 CRC. chronik/raft.h and replica/diverge.c say what the fields mean
  *   CALL     u32 id · u16 kind · u16 zero · question        ANSWER  u32 id · i32 code · answer
  *   LED      u64 stream · i32 epoch (-2: the sender does not lead) · u8 replicas that are out of sync, each: i32 node (earlier releases end after the epoch)
+ *            A last node below 0 is the complement of the node whose query replica is in sync.
  *   BEAT     u64 version of the metadata · u8 state of the disk · u16 level · u64 incarnation, random · u64 how far the log is durable
  *            · u64 the same, as the receiver's last incarnation said it · u8 headroom of a full disk · u32 release · i64 free bytes
+ *            · u64 size of the disk
  *            (earlier releases end after the version, after the level, or before or after the headroom)
  *   FOUND    found.c                                        from a node that has no cluster yet; answered by the same
  *

@@ -346,7 +346,9 @@
       "While it changes, give two, with a comma between them.")                                                      \
     X(NODE_ROLE, CLUSTER, "node.role", CHOICE, "all", 0, 0, "all|controller|ingest|query", 0, "",                     \
       "This node's job in a cluster: a controller votes on the metadata, an ingest node has partitions, and a query " \
-      "node does neither. CHRONIK_ROLE and Kafka's process.roles set it too. See ROLES in chronik-cluster(7).")       \
+      "node searches. CHRONIK_ROLE and Kafka's process.roles set it too. See ROLES in chronik-cluster(7).")           \
+    X(BALANCE_MS, CLUSTER, "cluster.balance.interval.ms", MS, "1m", 0, CNK_INT64_MAX / 4000000, "", 0, "",            \
+      "How often this node looks for replicas that should move to an emptier disk, or to a free rack. 0: never.")     \
     X(VOTER_TIMEOUT, CLUSTER, "cluster.voter.timeout.ms", MS, "10m", 0, CNK_INT64_MAX / 4000000, "", 0, "",           \
       "An observer replaces a voter of the metadata that has been down for so long. 0: never.")                       \
     X(RACK, CLUSTER, "broker.rack", TEXT, "", 0, 63, "", 0, "",                                                       \

@@ -22,7 +22,8 @@ typedef struct load {
     size_t replicas, firsts; /* it leads those where it comes first, as long as it can */
     size_t topic_firsts;     /* the same, of the topic at hand */
     uint8_t rack;
-    bool drains; /* it leaves, or its role has no partitions */
+    bool drains;  /* it leaves, or its role has no partitions */
+    bool crowded; /* its disk: it gets only replicas that no other node can take as well */
 } load;
 
 typedef struct balance {
@@ -44,9 +45,11 @@ static load *load_of(balance *b, int32_t node) {
 static size_t share(const balance *b) { return b->staying ? b->replicas / b->staying : 0; }
 
 static void count(balance *b) {
+    const double fill_limit = cnk_admin_place_fill_limit(b->nodes->broker, b->head);
     for (size_t i = 0; i < b->head->nodes->count; i++, b->count++) {
         b->load[i].node = &b->head->nodes->at[i];
         b->load[i].rack = cnk_admin_place_rack(b->head, b->load[i].node->who.node);
+        b->load[i].crowded = cnk_admin_place_disk(b->nodes->broker, b->load[i].node->who.node).fill > fill_limit;
         b->racks |= b->load[i].rack != 0;
         b->load[i].drains =
             (b->load[i].node->flags & CNK_NODE_LEAVES) || !cnk_meta_node_stores(b->head, b->load[i].node);
@@ -93,8 +96,13 @@ static bool may_fill(const balance *b, const load *l) {
 static bool is_gain(balance *b, const cnk_meta_list *replicas, const load *from, const load *to) {
     const unsigned before = neighbours(b, replicas, from, from), after = neighbours(b, replicas, from, to);
     if (before != after) return after < before;
+    if (to->crowded) return false;
     if (to->rack != 0 && to->rack == from->rack) return from->replicas > to->replicas + 1;
     return from->replicas > share(b) && to->replicas < share(b);
+}
+
+static bool has_more_room(const load *a, const load *b) {
+    return a->crowded != b->crowded ? b->crowded : a->replicas < b->replicas;
 }
 
 /* Takes the place of `from`, or with NULL one more: the node with the fewest replicas in its rack, then the one that has least. NULL: there is none. */
@@ -107,7 +115,7 @@ static load *taker(balance *b, const cnk_meta_list *replicas, const load *from) 
             continue;
         if (from && !from->drains && !(may_fill(b, l) && is_gain(b, replicas, from, l))) continue;
         const unsigned near = neighbours(b, replicas, from, l);
-        if (best && (near > fewest || (near == fewest && l->replicas >= best->replicas))) continue;
+        if (best && (near > fewest || (near == fewest && !has_more_room(l, best)))) continue;
         best = l;
         fewest = near;
     }
@@ -189,6 +197,7 @@ static void look_at(balance *b, const cnk_meta_topic *topic, int32_t partition) 
     }
     if (from == NULL) return;
     move.previous = to;
+    move.pinned = false;
     to.node[at] = with->node->who.node;
     choose_first(b, p->replicas[0], &to, false);
     cnk_meta_command_target(&b->command, &topic->id, &to, &move);

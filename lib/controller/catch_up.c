@@ -8,6 +8,8 @@
  * Not so what compaction has been at: of what it has removed nobody knows any more whether the member still has it. So it leaves alone what
  * a member lacks, for a day. And not what retention has deleted. Whoever misses any of that is told to replace its replica by a copy (snapshot_receive.c).
  *
+ * Compaction never waits for a query replica, and query replicas get only half of the places here.
+ *
  * Owner: the shard's thread; the job reads. */
 #include "base/mem.h"
 #include "controller/catch_up.h"
@@ -15,6 +17,7 @@
 #include "shard/damage.h"
 #include "shard/peers.h"
 #include "shard/publish.h"
+#include "shard/query_replica.h"
 #include "shard/rpc_client.h"
 
 enum {
@@ -235,6 +238,11 @@ static void forget_silent(cnk_nodes *n, uint64_t now) {
     }
 }
 
+static bool is_query_replica(const cnk_nodes *n, const cnk_replica *r, uint64_t member) {
+    const cnk_voter *query = cnk_shard_query_learner(cnk_shard_partition(n->shard, cnk_replica_stream_id(r)));
+    return query && cnk_replica_member(query) == member;
+}
+
 void cnk_controller_catch_up_begin(cnk_broker *broker, const cnk_replica *r, uint64_t member) {
     cnk_nodes *n = cnk_nodes_of(broker, cnk_replica_stream_id(r));
     const uint64_t now = cnk_shard_now_ns(cnk_nodes_shard(n));
@@ -243,6 +251,7 @@ void cnk_controller_catch_up_begin(cnk_broker *broker, const cnk_replica *r, uin
         return;
     forget_silent(n, now);
     if (find(n, cnk_replica_stream_id(r), member) || n->controller->refill_count >= REFILLS_MAX) return;
+    if (n->controller->refill_count >= REFILLS_MAX / 2 && is_query_replica(n, r, member)) return;
     refill *f = cnk_calloc(1, sizeof *f);
     if (f == NULL) return;
     f->nodes = n;
@@ -255,14 +264,16 @@ void cnk_controller_catch_up_begin(cnk_broker *broker, const cnk_replica *r, uin
 
 /* ---- what compaction has to leave alone ---- */
 
-/* On the leader: all members have the entries up to here, but for those that have been away for too long. */
+/* On the leader: all members have the entries up to here, but for the query replica and those that have been away for too long. */
 static uint64_t shared_index(const cnk_nodes *n, const cnk_replica *r) {
     uint64_t shared = cnk_replica_commit_index(r), has;
     for (size_t i = 0; i < n->known_count; i++) {
         const uint64_t since = n->known[i].down_ns;
         if (since != 0 && cnk_shard_now_ns(cnk_nodes_shard(n)) - since > CNK_NODES_AWAY_MS * UINT64_C(1000000))
             continue;
-        if (cnk_replica_match(r, cnk_shard_peers_member(n, n->known[i].id), &has) == 0 && has < shared) shared = has;
+        const uint64_t member = cnk_shard_peers_member(n, n->known[i].id);
+        if (cnk_replica_match(r, member, &has) != 0 || has >= shared) continue;
+        if (!is_query_replica(n, r, member) || BROKER_BUG(QUERY_SPARED)) shared = has;
     }
     return shared;
 }

@@ -82,7 +82,7 @@ static bool set_leader(cnk_nodes *n, uint64_t stream, cnk_leader leader, const c
         if (cnk_leader_of(now).id == leader.id) cnk_leader_set(now, (cnk_leader){-1, cnk_leader_of(now).epoch});
         return true;
     }
-    if (leader.epoch >= cnk_leader_of(now).epoch) cnk_shard_isr_heard(n, stream, out);
+    if (leader.epoch >= cnk_leader_of(now).epoch) cnk_shard_isr_heard(n, &topic->partitions[partition], *out);
     if (leader.epoch > cnk_leader_of(now).epoch) {
         cnk_leader_set(now, leader);
         cnk_request_forward_wake(first(n));

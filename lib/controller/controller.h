@@ -22,6 +22,13 @@ typedef struct cnk_controllers_shared { /* by all shards; any thread */
     atomic_bool older;                  /* another node knows that this one has lost synced data */
 } cnk_controllers_shared;
 
+typedef struct cnk_auto_balance { /* auto_balance.c */
+    uint64_t due_ns;
+    uint64_t spread_version; /* of the metadata: no replica here shared its rack then */
+    bool sheds;              /* the disk has been too full, and others are still much emptier */
+    bool armed;              /* the last look was the first of two */
+} cnk_auto_balance;
+
 typedef struct cnk_controller {
     cnk_nodes nodes;                                                /* the part that lower modules see */
     void (*acknowledged)(struct cnk_nodes *nodes, uint64_t stream); /* a member has more of it. May be NULL */
@@ -40,6 +47,7 @@ typedef struct cnk_controller {
     uint64_t stale;  /* the stream whose replica was asked about last */
     size_t stale_at; /* the place in the shard's partitions, while none is suspect */
     cnk_rounds rounds;
+    cnk_auto_balance auto_balance;
     uint64_t whole_version; /* see cnk_admin_topics_give_up */
     uint32_t away_round;    /* the last that found a partition led here, and not by its preferred leader */
     cnk_cluster_call stale_call;
@@ -53,6 +61,7 @@ typedef struct cnk_controller {
         uint32_t stalled, turn; /* looks */
         chronik_job job;        /* measures the free space */
         int64_t free_bytes;     /* its result; -1: it has failed */
+        uint64_t total_bytes;
         uint32_t looks;
         bool measuring;
     } disk;

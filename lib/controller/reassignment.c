@@ -4,7 +4,7 @@
  *     committed: they vote, and whoever is not wanted goes ──► the metadata: it has moved
  *
  * What is wanted may change at any time: the next step goes from what there is to what is wanted then. A node whose directory is another one
- * than it was is another member. voters.c chooses the metadata's own members.
+ * than it was is another member. voters.c chooses the metadata's own members. A query node joins in the same way, and stays a learner.
  *
  * Only the leader says who is a member. A node that has a replica and hears of no leader asks; so it learns that it is none any more, though it was
  * away when that was decided.
@@ -13,6 +13,7 @@
 #include "admin/topics.h"
 #include "base/mem.h"
 #include "controller/admission.h"
+#include "controller/auto_balance.h"
 #include "controller/balancer.h"
 #include "controller/catch_up.h"
 #include "controller/controller.h"
@@ -23,6 +24,7 @@
 #include "controller/snapshot_send.h"
 #include "controller/voters.h"
 #include "controller/waiting.h"
+#include "meta/roles.h"
 #include "request/fetch.h"
 #include "request/produce.h"
 #include "request/rack_reads.h"
@@ -31,6 +33,7 @@
 #include "shard/messages.h"
 #include "shard/peers.h"
 #include "shard/publish.h"
+#include "shard/query_replica.h"
 #include "shard/rpc_client.h"
 
 #define FOLLOWER_LOOKS 32u    /* in a round, for a replica to ask about */
@@ -91,8 +94,8 @@ static void configure(cnk_nodes *n, cnk_replica *r, const cnk_replica_config *ne
     (void)cnk_replica_configure(r, next); /* else in the next round */
 }
 
-/* `new_ones`: whoever is missing has never had a log of the group, and may be let in without being asked. */
-static void tend(cnk_nodes *n, cnk_replica *r, const cnk_voters *wanted, bool new_ones) {
+/* `new_ones`: whoever is missing has never had a log of the group, and may be let in without being asked. `query`: stays a learner; may be NULL. */
+static void tend(cnk_nodes *n, cnk_replica *r, const cnk_voters *wanted, const cnk_voter *query, bool new_ones) {
     const cnk_broker_options *o = &n->broker->options;
     const cnk_voter self = {o->node_id, o->directory_id};
     if (cnk_replica_role_of(r) != CNK_ROLE_LEADER || !cnk_replica_settled(r)) return;
@@ -108,6 +111,7 @@ static void tend(cnk_nodes *n, cnk_replica *r, const cnk_voters *wanted, bool ne
         ready = ready && ((learns && caught_up(r, w)) || BROKER_BUG(VOTES_AT_ONCE));
     }
     if (ready) next = (cnk_replica_config){.new_ = *wanted};
+    if (query && !has(wanted, query)) add(&next.learners, query);
     if (!ready || !hands_over(r, wanted, &self)) configure(n, r, &next);
 }
 
@@ -227,6 +231,16 @@ static bool is_stale(const cnk_partition *p) {
     return is_led_elsewhere(p) && (p->unwanted || cnk_replica_is_deserted(p->replica));
 }
 
+static bool is_wanted_here(const cnk_partition *p, const cnk_meta_partition *mp) {
+    const cnk_voter *query = cnk_shard_query_learner(p);
+    return cnk_shard_has(p->shard, mp) || (query && query->node == p->shard->broker->options.node_id);
+}
+
+/* Learners besides the query replica. */
+static bool has_newcomers(const cnk_partition *p) {
+    return cnk_replica_config_of(p->replica)->learners.count > (cnk_shard_query_learner(p) ? 1 : 0);
+}
+
 static void tend_members(cnk_nodes *n, const cnk_meta_topic *topic, const cnk_partition *p) {
     const cnk_meta_partition *mp = &topic->partitions[p->number];
     cnk_voters wanted;
@@ -235,17 +249,17 @@ static void tend_members(cnk_nodes *n, const cnk_meta_topic *topic, const cnk_pa
     const cnk_replica_config *now = cnk_replica_config_of(p->replica);
     const cnk_meta_move move = cnk_meta_move_begin(topic, p->number);
     if (cnk_nodes_shard(n)->image->dismissed.count > 0) wanted = without_dismissed(n, &wanted, &now->new_);
-    const bool there = same(&now->new_, &wanted) && now->learners.count == 0;
-    if (!there) tend(n, p->replica, &wanted, false);
+    const cnk_voter *voting = BROKER_BUG(QUERY_VOTES) ? cnk_meta_query_node(n->shard->image, topic, p->number) : NULL;
+    if (voting) add(&wanted, voting);
+    const bool there = same(&now->new_, &wanted) && !has_newcomers(p);
+    if (!there) tend(n, p->replica, &wanted, cnk_shard_query_learner(p), false);
     if (there && move.previous.count > 0 && cnk_replica_settled(p->replica)) tell(n, topic, p->number, -1);
 }
 
 /* The only replica of a partition has no group that could sleep. */
 static bool is_at_rest(const cnk_meta_topic *topic, const cnk_partition *p) {
     const cnk_meta_move *move = cnk_meta_move_of(topic, p->number);
-    if (p->replica == NULL || (move && move->previous.count > 0) ||
-        cnk_replica_config_of(p->replica)->learners.count > 0)
-        return false;
+    if (p->replica == NULL || (move && move->previous.count > 0) || has_newcomers(p)) return false;
     return cnk_replica_is_asleep(p->replica) || topic->partitions[p->number].replica_count == 1;
 }
 
@@ -253,7 +267,7 @@ static cnk_attention tend_partition(cnk_nodes *n, const cnk_meta_topic *topic, i
     const cnk_meta_partition *mp = &topic->partitions[number];
     if (!cnk_nodes_owns(n, mp->stream)) return CNK_PARTITION_QUIET;
     cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), mp->stream);
-    if (p) p->unwanted = !cnk_shard_has(cnk_nodes_shard(n), mp);
+    if (p) p->unwanted = !is_wanted_here(p, mp);
     if (p && p->unwanted && !p->gone && BROKER_BUG(BY_TARGET)) {
         p->shard->broker->hooks->partition_leave(p);
         return CNK_PARTITION_ACTIVE;
@@ -261,13 +275,14 @@ static cnk_attention tend_partition(cnk_nodes *n, const cnk_meta_topic *topic, i
     const bool leads = p && !p->gone && p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
     const bool lags = cnk_shard_isr_look(n, mp, leads ? p->replica : NULL);
     if (p == NULL || p->gone) return CNK_PARTITION_QUIET;
+    const bool query_lags = cnk_shard_query_look(p);
     answer_producers(n, mp->stream);
     disclaim(n, p);
     if (cnk_request_rack_expires(p)) cnk_fetch_moved(p);
     if (leads) tend_members(n, topic, p);
     if (leads && cnk_request_rack_strands(p, mp)) (void)cnk_shard_peers_step_back(n, p->replica, n->round);
     if (is_stale(p)) return CNK_PARTITION_SUSPECT;
-    return lags || !is_at_rest(topic, p) ? CNK_PARTITION_ACTIVE : CNK_PARTITION_QUIET;
+    return lags || query_lags || !is_at_rest(topic, p) ? CNK_PARTITION_ACTIVE : CNK_PARTITION_QUIET;
 }
 
 /* ---- who asks to be let in, or whether it still is ------------------------------------------------------------------------ */
@@ -322,6 +337,13 @@ static int confirm(cnk_nodes *n, const cnk_asked *asked, cnk_replica *r, const c
     return 0;
 }
 
+static bool may_join(const cnk_nodes *n, const cnk_meta_topic *topic, int32_t partition, const cnk_voter *who) {
+    const cnk_voter *query = cnk_meta_query_node(n->shard->image, topic, partition);
+    cnk_voters wanted;
+    return (query && query->node == who->node) ||
+           (wanted_of(n, &topic->partitions[partition], &wanted) && has(&wanted, who));
+}
+
 /* The question is cnk_shard_rpc_member's. */
 int cnk_controller_reassign_join(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     const uint64_t stream = cnk_read_le64(&question);
@@ -330,14 +352,13 @@ int cnk_controller_reassign_join(cnk_nodes *n, const cnk_asked *asked, cnk_reade
     int32_t partition = 0;
     const cnk_meta_topic *topic = cnk_shard_peers_topic(cnk_nodes_shard(n)->image, stream, &partition);
     cnk_replica *r = cnk_controller_replica(n, stream);
-    cnk_voters wanted;
     if (question.error != 0) return CHRONIK_EPROTO;
     if (r == NULL || node == NULL || topic == NULL || cnk_replica_role_of(r) != CNK_ROLE_LEADER)
         return CHRONIK_ENOTLEADER;
     const bool member = cnk_replica_settled(r) && is_member(r, &node->who);
     if (!member && !joins) return confirm(n, asked, r, &node->who);
-    if (!member && cnk_replica_settled(r) && wanted_of(n, &topic->partitions[partition], &wanted) &&
-        has(&wanted, &node->who)) {
+    if (!member && cnk_replica_settled(r) && may_join(n, topic, partition, &node->who)) {
+        cnk_controller_rounds_watch(cnk_shard_partition(n->shard, stream));
         cnk_replica_config next = *cnk_replica_config_of(r);
         add(&next.learners, &node->who);
         configure(n, r, &next);
@@ -436,7 +457,7 @@ static void tend_metadata(cnk_nodes *n) {
     cnk_replica *r = cnk_publisher_replica(n->broker->publisher);
     if (cnk_replica_leads(r)) {
         const cnk_voters wanted = cnk_controller_voters_wanted(n);
-        tend(n, r, &wanted, true);
+        tend(n, r, &wanted, NULL, true);
     }
     cnk_controller_observers_round(n);
     cnk_controller_waiting_round(n);
@@ -460,6 +481,7 @@ static void on_due(cnk_deadline *deadline) {
         cnk_controller_readiness_round(n);
         if (cnk_nodes_is_first(n)) {
             cnk_controller_balance(n);
+            cnk_controller_auto_balance_round(n);
             cnk_controller_admission_round(n);
             cnk_admin_topics_give_up(n->broker, &n->controller->whole_version);
         }

@@ -61,7 +61,7 @@ int cnk_controller_shrink_step(const cnk_nodes *n, int32_t size, int32_t *ret_re
             return say(text, CHRONIK_EBUSY, "node %d is being removed", (int)node->who.node);
         if (stays(n, all, size, node->who.node)) {
             left += cnk_meta_node_stores(image, node);
-            if (!cnk_shard_peers_well(n, node->who.node)) unwell = node;
+            if (!cnk_shard_peers_well(n, node->who.node) && !cnk_meta_node_queries(node)) unwell = node;
         } else if (last == NULL || node->who.node > last->who.node) {
             last = node;
         }

@@ -14,6 +14,7 @@
 #include "shard/damage.h"
 #include "shard/early_ack.h"
 #include "shard/peers.h"
+#include "shard/query_replica.h"
 #include "shard/tiered.h"
 #include "wal/pace.h"
 
@@ -22,6 +23,15 @@ enum { GIVE_ROWS = 16384, CHECK_READS_MAX = 4 };
 #define BURST_NS (SECOND_NS / 4) /* copies may be so far ahead of their rate: they ask again after CNK_RETRY_MS */
 #define RATE_BYTES_MIN 10000     /* so that a throttle that is lifted ends soon */
 #define CHECK_ROUNDS 3u          /* a check ends if nobody asks for it for so long */
+
+void cnk_controller_snapshot_overtake(cnk_partition *p) {
+    const cnk_voter *query = cnk_shard_query_learner(p);
+    if (query && !BROKER_BUG(QUERY_OVERTAKEN)) p->query.overtaken = cnk_replica_member(query);
+}
+
+static bool is_overtaken(const cnk_partition *p, int32_t node) {
+    return p && p->query.overtaken != 0 && p->query.overtaken == cnk_shard_peers_member(p->shard->nodes, node);
+}
 
 /* Not while compaction is at it: tombstones might go between two questions, and older records of their keys stay. Afterwards it leaves alone
  * what a member lacks. */
@@ -32,12 +42,13 @@ int cnk_controller_snapshot_send_state(cnk_nodes *n, const cnk_asked *asked, cnk
     cnk_writer w, state;
     if (r == NULL) return CHRONIK_ENOTLEADER;
     if (cnk_nodes_shard(n)->compacting == stream) return CHRONIK_EAGAIN;
-    const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), stream);
+    cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), stream);
     if (p && p->replica && cnk_shard_tiered_pass_gap(p) != 0) return CHRONIK_EAGAIN;
     /* A copy ends a replica's doubts about its lost entries, so it must have those that were acknowledged. */
     if (p && p->replica && cnk_shard_early_ack_overdue(p)) return CHRONIK_EAGAIN;
     cnk_writer_growing(&state, CNK_WAL_BLOB_MAX);
     int rc = cnk_replica_origin_get(r, &origin, &state);
+    if (rc == 0 && is_overtaken(p, asked->from)) p->query.overtaken = 0; /* its next copy begins */
     if (rc == 0) {
         cnk_writer_growing(&w, 0);
         cnk_write_le32(&w, cnk_replica_term(r));
@@ -166,6 +177,7 @@ static void read_done(chronik_job *job) {
     }
     if (same) (void)cnk_shard_damage_of_entries(g->nodes, r, g->packed ? g->next : g->index, g->code);
     if (g->check == NULL) {
+        if (is_overtaken(cnk_shard_partition(shard, g->stream), g->asked.from)) g->code = CHRONIK_ECANCELED;
         send_entries(g);
     } else {
         g->check->reading = false;

@@ -14,4 +14,7 @@ int cnk_controller_snapshot_send_entries(cnk_nodes *nodes, const cnk_asked *aske
 /* Has all of this replica been read lately, without a fault? If not, that begins or goes on; ask again each round. */
 bool cnk_controller_snapshot_checked(cnk_nodes *nodes, const cnk_replica *led);
 
+/* Compaction begins, and has not waited for the query replica. Its copy ends, since that could keep a key and miss the tombstone. */
+void cnk_controller_snapshot_overtake(cnk_partition *partition);
+
 #endif

@@ -25,6 +25,7 @@
 
 #include "base/mem.h"
 #include "controller/catch_up.h"
+#include "controller/snapshot_send.h"
 #include "housekeeping/compaction.h"
 #include "housekeeping/op_compaction.h"
 #include "request/coordinators.h"
@@ -248,6 +249,7 @@ static void begin(cnk_compactor *c, const candidate *chosen, int64_t now_ms) {
                                      .done = on_done};
     c->busy = true;
     c->shard->compacting = CNK_STREAM_GROUP(c->round.stream);
+    cnk_controller_snapshot_overtake(chosen->p);
     c->round_for = c->sealed;
     cnk_shard_hold(c->shard);
     cnk_replica_compact(chosen->p->replica, &c->round);

@@ -20,6 +20,7 @@
 #include "indexer/jobs.h"
 #include "indexer/merge_policy.h"
 #include "indexer/work.h"
+#include "meta/roles.h"
 
 #define TICK_NS UINT64_C(100000000) /* while an answer is missing: does the node stop? */
 enum { SILENCE_TICKS = 100 };
@@ -222,8 +223,11 @@ static int32_t next_source(const cnk_indexer *x, index_part *part) {
     if (!topic || x->crowded || cnk_indexer_uncovered(part->view, part->records) == 0) return -1;
     const cnk_meta_partition *p = &topic->partitions[part->key.partition];
     if (!part->leads && !is_standby(x, part, p)) return -1;
-    for (; part->copy.source < p->replica_count; part->copy.source++, part->copy.below = INT64_MAX) {
-        const int32_t node = p->replicas[part->copy.source];
+    const cnk_voter *query = cnk_meta_query_node(cnk_shard_image(x->rt->shards[0].broker), topic, part->key.partition);
+    const size_t sources = (size_t)p->replica_count + (query != NULL);
+    for (; part->copy.source < sources; part->copy.source++, part->copy.below = INT64_MAX) {
+        const int32_t node =
+            query && part->copy.source == p->replica_count ? query->node : p->replicas[part->copy.source];
         if (node != x->rt->identity.node_id && (part->leads || node == part->leader.id) && is_up(x, node)) return node;
     }
     return -1;

@@ -20,6 +20,7 @@
 #include "indexer/jobs.h"
 #include "indexer/schedule.h"
 #include "indexer/work.h"
+#include "meta/roles.h"
 #include "runtime/runtime.h"
 
 enum { DISK_LOOKS = 5 }; /* the disk is measured after so many times cnk_index_look_ms at the latest */
@@ -65,8 +66,10 @@ static void part_free(cnk_indexer *x, index_part *part) {
 }
 
 /* True: its leader has something to index, or to try again. */
-static bool has_news(index_part *part, const cnk_meta_leader *leader, uint64_t now_ns) {
-    const uint64_t messages = cnk_counter_get(&leader->messages_in), bytes = cnk_counter_get(&leader->bytes_in);
+static bool has_news(const cnk_indexer *x, index_part *part, const cnk_meta_leader *leader, uint64_t now_ns) {
+    const uint64_t messages =
+        x->dedicated ? (uint64_t)atomic_load(&leader->high_watermark) : cnk_counter_get(&leader->messages_in);
+    const uint64_t bytes = cnk_counter_get(&leader->bytes_in);
     if (part->looked && (part->messages == messages || !part->leads)) return false;
     /* Records may have become larger; compressed ones say little. */
     if (part->record_bytes > 0 && messages > part->messages &&
@@ -80,10 +83,23 @@ static bool has_news(index_part *part, const cnk_meta_leader *leader, uint64_t n
     return true;
 }
 
+/* A query node keeps the index through a restart or a short lag. The partition's leader scans meanwhile. */
+static cnk_leader index_leader(const cnk_indexer *x, index_part *part, const cnk_meta_topic *topic) {
+    const cnk_shard *shard = x->rt->shards[0].broker;
+    const cnk_voter *query = cnk_meta_query_node(cnk_shard_image(shard), topic, part->key.partition);
+    if (query && cnk_shard_query_searcher(shard, topic, part->key.partition) >= 0) {
+        part->query_node = query->node;
+        part->query_until_ns = cnk_indexer_now_ns(x) + INDEX_QUERY_VISITS * cnk_indexer_visit_ms() * 1000000u;
+    }
+    if (query && query->node == part->query_node && cnk_indexer_now_ns(x) < part->query_until_ns)
+        return (cnk_leader){query->node, -1};
+    return cnk_leader_of(topic->partitions[part->key.partition].leader);
+}
+
 /* Without news, too, records expire and go to the store, and a leader elsewhere uploads splits. */
 static void look_at(cnk_indexer *x, index_part *part, const cnk_meta_topic *topic) {
     const cnk_meta_leader *leader = topic->partitions[part->key.partition].leader;
-    const cnk_leader now = cnk_leader_of(leader);
+    const cnk_leader now = index_leader(x, part, topic);
     const uint64_t now_ns = cnk_indexer_loop(x)->ops->now_ns(cnk_indexer_loop(x)->self);
     part->round = x->round;
     if (cnk_list_linked(&part->link) || part == x->now) return;
@@ -97,7 +113,7 @@ static void look_at(cnk_indexer *x, index_part *part, const cnk_meta_topic *topi
     part->retired = !topic->settings.searchable;
     part->compacted = topic->settings.compact;
     const bool tail_is_due = part->visited_ns < part->tail_due_ns && now_ns >= part->tail_due_ns;
-    if (has_news(part, leader, now_ns))
+    if (has_news(x, part, leader, now_ns))
         x->look_ms = cnk_index_look_ms + x->parts.count; /* looking at 10,000 takes a millisecond */
     else if (now_ns - part->visited_ns < cnk_indexer_visit_ms() * 1000000u && !tail_is_due)
         return;
@@ -107,22 +123,32 @@ static void look_at(cnk_indexer *x, index_part *part, const cnk_meta_topic *topi
     cnk_list_push_back(&x->due, &part->link);
 }
 
-static bool is_here(const cnk_indexer *x, const cnk_meta_partition *p) {
-    for (size_t i = 0; i < p->replica_count; i++)
-        if (p->replicas[i] == x->rt->identity.node_id) return true;
+static bool is_led_here(const cnk_indexer *x, const cnk_meta_partition *p) {
     return cnk_leader_of(p->leader).id == x->rt->identity.node_id;
 }
 
+/* As its leader, or as its query node. */
+static bool may_index(const cnk_indexer *x, const cnk_meta_topic *topic, int32_t partition) {
+    return is_led_here(x, &topic->partitions[partition]) ||
+           (x->dedicated && cnk_shard_query_holds(x->rt->shards[0].broker, topic, partition));
+}
+
+static bool is_here(const cnk_indexer *x, const cnk_meta_topic *topic, int32_t partition) {
+    const cnk_meta_partition *p = &topic->partitions[partition];
+    for (size_t i = 0; i < p->replica_count; i++)
+        if (p->replicas[i] == x->rt->identity.node_id) return true;
+    return may_index(x, topic, partition);
+}
+
 /* A leader deletes the objects of a topic that is not searchable any more, before it forgets the partition. */
-static bool has_objects_left(const index_part *part) {
-    return part->leads && part->listings > 0 &&
+static bool has_objects_left(const cnk_indexer *x, const index_part *part, const cnk_meta_topic *topic) {
+    return is_led_here(x, &topic->partitions[part->key.partition]) && part->listings > 0 &&
            (!part->retired || part->list_due || !cnk_list_empty(&part->unwanted) || !cnk_list_empty(&part->found));
 }
 
 static size_t count_led(const cnk_indexer *x, const cnk_meta_topic *topic) {
     size_t led = 0;
-    for (int32_t p = 0; p < topic->partition_count; p++)
-        led += cnk_leader_of(topic->partitions[p].leader).id == x->rt->identity.node_id;
+    for (int32_t p = 0; p < topic->partition_count; p++) led += may_index(x, topic, p);
     return led;
 }
 
@@ -132,13 +158,14 @@ static bool look_at_all(cnk_indexer *x) {
     size_t it = 0;
     bool any = false;
     x->round++;
+    cnk_indexer_dedicate(x, cnk_shard_is_query_node(x->rt->shards[0].broker));
     if (!x->working) x->cluster_id = view.image->cluster_id;
     for (const cnk_meta_topic *topic; (topic = cnk_shard_view_next(&view, &it));) {
         if (!topic->settings.searchable || topic->internal) continue;
         const uint64_t tail_bytes = cnk_indexer_tail_share(count_led(x, topic));
         any = true;
         for (int32_t p = 0; p < topic->partition_count; p++) {
-            index_part *part = is_here(x, &topic->partitions[p]) ? part_of(x, topic, p) : NULL;
+            index_part *part = is_here(x, topic, p) ? part_of(x, topic, p) : NULL;
             if (!part) continue;
             part->tail_bytes = tail_bytes;
             look_at(x, part, topic);
@@ -154,7 +181,7 @@ static void forget_others(cnk_indexer *x) {
     for (index_part *part; (part = cnk_map_next(&x->parts, &it));) {
         if (part->round == x->round || part == x->now || !cnk_list_empty(&part->works)) continue;
         const cnk_meta_topic *topic = cnk_meta_topic_by_id(cnk_shard_image(x->rt->shards[0].broker), &part->key.topic);
-        if (topic && !topic->settings.searchable && has_objects_left(part)) {
+        if (topic && !topic->settings.searchable && has_objects_left(x, part, topic)) {
             look_at(x, part, topic);
             continue;
         }
@@ -164,10 +191,10 @@ static void forget_others(cnk_indexer *x) {
     for (cnk_list *l; (l = cnk_list_pop_front(&others));) part_free(x, CNK_CONTAINER(l, index_part, link));
 }
 
-/* Any topic may fill the disk, so an index that has to give way looks often. */
+/* Any topic may fill the disk, so an index that has to give way looks often. A query node waits for its replicas. */
 static uint64_t look_ms_max(const cnk_indexer *x) {
     const uint64_t soon_ms = DISK_LOOKS * cnk_index_look_ms + x->parts.count;
-    return x->disk.elastic && x->bytes > 0 ? soon_ms : cnk_indexer_visit_ms();
+    return x->dedicated || (x->disk.elastic && x->bytes > 0) ? soon_ms : cnk_indexer_visit_ms();
 }
 
 static void look(void *arg) {

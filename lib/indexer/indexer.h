@@ -17,6 +17,7 @@ enum {
     INDEX_STEP_NS = 2 * 1000 * 1000, /* of a job */
     INDEX_VISIT_LOOKS = 60,          /* a partition without news has a turn after so many times cnk_index_look_ms */
     INDEX_LIST_VISITS = 10,          /* a follower lists objects after so many such turns */
+    INDEX_QUERY_VISITS = 10,         /* a leader indexes again when the query node is missing for so many */
     INDEX_AGE_VISITS = 60,           /* a split is old after so many such turns: an hour */
     INDEX_FULL_RECORDS = 8 << 20,    /* of a split that is merged no further */
     INDEX_CACHE_BYTES = 64 << 20,    /* of directories in memory */
@@ -92,10 +93,12 @@ typedef struct index_part { /* a partition of a searchable topic */
     uint64_t empty_offsets;   /* of its last run, if that had no records */
     bool fresh;               /* records have come since its last split was made */
     uint64_t visited_ns, news_ns;
-    cnk_offsets records;  /* at its last turn */
-    uint64_t tail_bytes;  /* its share of the topic's tail: the newest records, which searches scan */
-    uint64_t tail_due_ns; /* from then on a shorter tail is indexed, too; 0: none waits */
-    cnk_leader leader;
+    cnk_offsets records;     /* at its last turn */
+    uint64_t tail_bytes;     /* its share of the topic's tail: the newest records, which searches scan */
+    uint64_t tail_due_ns;    /* from then on a shorter tail is indexed, too; 0: none waits */
+    cnk_leader leader;       /* the index's: the partition's query node, else its leader */
+    int32_t query_node;      /* the last one that was in sync */
+    uint64_t query_until_ns; /* it leads the index until then */
     bool leads, compacted;
     bool retired;  /* its topic is not searchable any more, and the objects have to go */
     bool list_due; /* the store may have other objects than those in the view */
@@ -180,6 +183,7 @@ struct cnk_indexer {
     uint64_t ours_ns;      /* until then the store is taken to be this cluster's */
     bool crowded;          /* the disk is: nothing is written until the next look */
     bool working, turning; /* a turn or a work is under way; a turn is */
+    bool dedicated;        /* this is a query node: no producer needs its processors */
     unsigned threads, work_count;
     cnk_list ended, spare_builds; /* index_work.link */
     _Atomic int64_t pause_ns;     /* between two steps of the lane IDLE; jobs.c sets it */

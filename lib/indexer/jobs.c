@@ -33,9 +33,15 @@ void cnk_indexer_wake(cnk_indexer *x) {
 static int64_t long_pause_ns(void) { return (int64_t)cnk_index_look_ms * 1000 * 1000 / 10; }
 
 void cnk_indexer_pace_begin(cnk_indexer *x) {
-    x->threads = cnk_index_threads ? cnk_index_threads : cnk_idle_threads();
+    x->threads = cnk_index_threads ? cnk_index_threads : x->dedicated ? cnk_idle_threads_max() : cnk_idle_threads();
     x->pace.always = cnk_conf_int(x->rt->conf, CNK_CONF_JOBS) != 0;
     x->pause_ns = x->pace.always ? long_pause_ns() : 0;
+}
+
+void cnk_indexer_dedicate(cnk_indexer *x, bool dedicated) {
+    if (dedicated == x->dedicated) return;
+    x->dedicated = dedicated;
+    cnk_indexer_pace_begin(x);
 }
 
 /* A thread that runs only on idle processors still slows the busy ones: they share cores, caches and the disk. So it works for a fiftieth of the
@@ -43,7 +49,7 @@ void cnk_indexer_pace_begin(cnk_indexer *x) {
 void cnk_indexer_pace(cnk_indexer *x) {
     const uint64_t now = cnk_indexer_loop(x)->ops->now_ns(cnk_indexer_loop(x)->self), ns = now - x->pace.at_ns;
     cnk_wal_stats wal;
-    if (x->pace.always || ns < PACE_NS) return;
+    if (x->pace.always || x->dedicated || ns < PACE_NS) return;
     if (x->pace.rate_max == 0) x->pace.rate_max = BUSY_BYTES * cnk_processors();
     cnk_wal_stats_get(x->rt->wal, &wal);
     const double rate = (double)(wal.payload_bytes - x->pace.bytes) * 1e9 / (double)ns;

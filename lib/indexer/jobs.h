@@ -17,5 +17,6 @@ void cnk_indexer_part_failed(cnk_indexer *x);          /* it has another at the 
 void cnk_indexer_fetch(const cnk_indexer *x, index_fetch *fetch, const index_key *key, int64_t offset, uint32_t bytes,
                        void (*done)(cnk_fetch *op));
 void cnk_indexer_fetch_end(index_fetch *fetch);
+void cnk_indexer_dedicate(cnk_indexer *x, bool dedicated); /* then it takes all processors, and never pauses */
 
 #endif

@@ -9,7 +9,12 @@
 /* Processors that this process may keep busy: those that it may run on, or fewer where its control group has a quota. At
  * least 1. */
 unsigned cnk_processors(void);
-/* Threads of the lane IDLE: one for two processors, 8 at most. */
+/* Threads of the lane IDLE. Only a query node uses them all. */
+static inline unsigned cnk_idle_threads_max(void) {
+    const unsigned all = cnk_processors();
+    return all > 32 ? 32 : all;
+}
+/* Those that other nodes use: one for two processors, 8 at most. */
 static inline unsigned cnk_idle_threads(void) {
     const unsigned half = cnk_processors() / 2;
     return half < 1 ? 1 : half > 8 ? 8 : half;

@@ -66,7 +66,8 @@ int cnk_meta_founders_read(cnk_meta_topic *topic, cnk_reader *body); /* adds the
 void cnk_meta_move_write(cnk_writer *w, const cnk_uuid *topic_id, const cnk_meta_list *replicas,
                          const cnk_meta_move *move);
 /* New partitions, numbered from `first` on, are founded without dismissed directories. */
-void cnk_meta_founding_write(cnk_writer *w, const cnk_meta_image *head, const cnk_meta_topic_spec *spec, int32_t first);
+void cnk_meta_founding_write(cnk_writer *w, const cnk_meta_image *head, const cnk_meta_topic_spec *spec, int32_t first,
+                             bool pinned);
 void cnk_meta_moves_write(const cnk_meta_topic *topic, cnk_writer *w);
 /* With room for so many more. ENOMEM. */
 int cnk_meta_moves_copy(const cnk_meta_topic *from, size_t added, cnk_meta_topic *to);

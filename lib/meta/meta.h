@@ -127,7 +127,17 @@ typedef struct cnk_meta_leader {
     cnk_counter messages_in, bytes_in, bytes_out; /* appended by producers, answered to consumers, since the start */
     _Atomic uint16_t out_of_sync;                 /* a bit for each of the partition's replicas: shard/isr.c */
     atomic_bool damage_stays;                     /* readers need not wait for a repair: shard/damage.c */
+    _Atomic int32_t query;               /* see cnk_leader_query_of; the id's complement, so that 0 stands for none */
+    atomic_int_least64_t high_watermark; /* of this node's replica, at its last commit */
 } cnk_meta_leader;
+
+/* The node whose query replica is in sync, as the leader has said; -1: none. */
+static inline int32_t cnk_leader_query_of(const cnk_meta_leader *l) {
+    return ~atomic_load_explicit(&l->query, memory_order_relaxed);
+}
+static inline void cnk_leader_query_set(cnk_meta_leader *l, int32_t node) {
+    atomic_store_explicit(&l->query, ~node, memory_order_relaxed);
+}
 
 static inline cnk_leader cnk_leader_of(const cnk_meta_leader *l) {
     const uint64_t now = atomic_load_explicit(&l->now, memory_order_acquire);
@@ -208,6 +218,8 @@ typedef struct cnk_meta_move { /* of a partition whose replicas have been change
     int32_t partition;
     cnk_meta_list previous; /* where it comes from; none: it has moved */
     bool back;              /* its move was ended: it is on its way back */
+    bool pinned;            /* a client has chosen its nodes, so it does not move for size or racks */
+    int64_t balanced_ms;    /* when it last moved for these; wall clock; 0: never */
     cnk_meta_list founders;
     cnk_meta_list
         stayed; /* those of them who have belonged to it ever since: who was away at the founding may still found it */
@@ -596,6 +608,10 @@ void cnk_meta_command_node_gone(cnk_meta_command *command, int32_t node);
 /* The partition is to be on these nodes. The move goes on from cnk_meta_move_begin. */
 void cnk_meta_command_target(cnk_meta_command *command, const cnk_uuid *topic_id, const cnk_meta_list *replicas,
                              const cnk_meta_move *move);
+/* Pins the partitions of `spec`, which the command has just made; `first` is the number of the first. */
+void cnk_meta_command_pin(cnk_meta_command *command, const cnk_meta_image *head, const cnk_meta_topic_spec *spec,
+                          int32_t first);
+bool cnk_meta_has_pins(const cnk_meta_image *image); /* all nodes keep `pinned` and `balanced_ms` */
 cnk_meta_move cnk_meta_move_begin(const cnk_meta_topic *topic, int32_t partition);
 void cnk_meta_move_left(cnk_meta_move *move,
                         const cnk_meta_list *replicas); /* whoever is not among them has not stayed */

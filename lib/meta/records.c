@@ -118,8 +118,16 @@ static void leave_out_dismissed(cnk_writer *w, const cnk_meta_image *head, const
     for (size_t i = 0; i < founders->count; i++) any |= cnk_meta_is_dismissed(head, &founders->voter[i]);
     if (!any) return;
     size_t at = record_open(w, RECORD_TARGET);
-    cnk_meta_founding_write(w, head, spec, first);
+    cnk_meta_founding_write(w, head, spec, first, false);
     record_close(w, at);
+}
+
+void cnk_meta_command_pin(cnk_meta_command *command, const cnk_meta_image *head, const cnk_meta_topic_spec *spec,
+                          int32_t first) {
+    if (!cnk_meta_has_pins(head)) return;
+    size_t at = record_open(&command->bytes, RECORD_TARGET);
+    cnk_meta_founding_write(&command->bytes, head, spec, first, true);
+    record_close(&command->bytes, at);
 }
 
 void cnk_meta_command_topic(cnk_meta_command *command, const cnk_meta_image *head, uint64_t *next_stream,

@@ -1,6 +1,8 @@
 /* See roles.h. */
 #include "meta/roles.h"
 
+#include "base/map.h"
+
 const char *cnk_meta_role_name(uint8_t role) {
     static const char *const names[] = {"all", "controller", "ingest", "query"};
     return names[role];
@@ -35,4 +37,21 @@ bool cnk_meta_node_is_used(const cnk_meta_image *image, int32_t node) {
                 if (topic->partitions[i].replicas[r] == node) return true;
     }
     return false;
+}
+
+/* Rendezvous hashing: when a query node comes or goes, the other partitions keep theirs. All releases must agree on it. */
+const cnk_voter *cnk_meta_query_node(const cnk_meta_image *image, const cnk_meta_topic *topic, int32_t partition) {
+    const cnk_meta_partition *p = &topic->partitions[partition];
+    const cnk_voter *best = NULL;
+    uint64_t highest = 0;
+    if (!topic->settings.searchable || topic->internal || !image->nodes || p->state != CNK_PARTITION_ONLINE)
+        return NULL;
+    for (const cnk_meta_node *node = image->nodes->at; node < image->nodes->at + image->nodes->count; node++) {
+        if (!cnk_meta_node_queries(node) || (node->flags & CNK_NODE_LEAVES)) continue;
+        const uint64_t score = cnk_hash_u64(cnk_hash_u64(p->stream) + (uint32_t)node->who.node);
+        if (score < highest) continue;
+        best = &node->who;
+        highest = score;
+    }
+    return best;
 }

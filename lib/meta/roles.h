@@ -27,6 +27,13 @@ bool cnk_meta_node_stores(const cnk_meta_image *image, const cnk_meta_node *node
 /* Some partition is to be on the node, or still moves away from it. May walk all partitions. */
 bool cnk_meta_node_is_used(const cnk_meta_image *image, int32_t node);
 
+/* It takes query replicas (shard/query_replica.h), and has no others. */
+static inline bool cnk_meta_node_queries(const cnk_meta_node *node) {
+    return node->role == CNK_NODE_QUERY && node->drained;
+}
+/* The node that is to have the partition's query replica. NULL: none is. */
+const cnk_voter *cnk_meta_query_node(const cnk_meta_image *image, const cnk_meta_topic *topic, int32_t partition);
+
 /* Kafka's clients are not told of it. */
 static inline bool cnk_meta_node_is_hidden(const cnk_meta_node *node) {
     return node->role == CNK_NODE_CONTROLLER && node->drained;

@@ -2,11 +2,17 @@
  *
  * TARGET, a record of the metadata: 16 topic id · u32 partitions, each: i32 partition · four lists, each u8 count · i32 node for each: the replicas ·
  * where they come from, until they are there · who founded the partition · which of these have belonged to it ever since. Then, for each partition, u8 flags
- * (1: it is on its way back), which may be missing. In a snapshot the record follows the topic's own.
+ * (1: it is on its way back; from level 7 on, 2: it is pinned; 4: i64 balanced_ms follows), which may be missing.
+ * In a snapshot the record follows the topic's own.
  *
  * Who has the partition at a moment is in its own log (replica/members.c), and follows. */
 #include "base/mem.h"
 #include "meta/internal.h"
+
+enum { BACK = 1, PINNED = 2, BALANCED = 4 };
+enum { PINS_LEVEL = 7 };
+
+bool cnk_meta_has_pins(const cnk_meta_image *image) { return image->features[CNK_FEATURE_CLUSTER] >= PINS_LEVEL; }
 
 /* Where the partition's stands, or would: they are in order. */
 static size_t place_of(const cnk_meta_topic *topic, int32_t partition) {
@@ -69,16 +75,28 @@ static void write_move(cnk_writer *w, const cnk_meta_list *replicas, const cnk_m
     write_list(w, &m->stayed);
 }
 
+static void write_flags(cnk_writer *w, const cnk_meta_move *m) {
+    cnk_write_u8(w, (uint8_t)((m->back ? BACK : 0) | (m->pinned ? PINNED : 0) | (m->balanced_ms ? BALANCED : 0)));
+    if (m->balanced_ms) cnk_write_le64(w, (uint64_t)m->balanced_ms);
+}
+
+static void read_flags(cnk_reader *r, cnk_meta_move *m) {
+    const uint8_t flags = cnk_read_u8(r);
+    m->back = (flags & BACK) && m->previous.count > 0;
+    m->pinned = flags & PINNED;
+    m->balanced_ms = flags & BALANCED ? (int64_t)cnk_read_le64(r) : 0;
+}
+
 void cnk_meta_move_write(cnk_writer *w, const cnk_uuid *topic_id, const cnk_meta_list *replicas,
                          const cnk_meta_move *m) {
     cnk_write_uuid(w, topic_id);
     cnk_write_le32(w, 1);
     write_move(w, replicas, m);
-    cnk_write_u8(w, m->back);
+    write_flags(w, m);
 }
 
-void cnk_meta_founding_write(cnk_writer *w, const cnk_meta_image *head, const cnk_meta_topic_spec *spec,
-                             int32_t first) {
+void cnk_meta_founding_write(cnk_writer *w, const cnk_meta_image *head, const cnk_meta_topic_spec *spec, int32_t first,
+                             bool pinned) {
     const int32_t *replicas = spec->replicas;
     cnk_write_uuid(w, &spec->id);
     cnk_write_le32(w, (uint32_t)spec->partition_count);
@@ -94,6 +112,7 @@ void cnk_meta_founding_write(cnk_writer *w, const cnk_meta_image *head, const cn
         m.stayed = m.founders;
         write_move(w, &all, &m);
     }
+    for (int32_t i = 0; pinned && i < spec->partition_count; i++) cnk_write_u8(w, PINNED);
 }
 
 void cnk_meta_moves_write(const cnk_meta_topic *topic, cnk_writer *w) {
@@ -105,7 +124,7 @@ void cnk_meta_moves_write(const cnk_meta_topic *topic, cnk_writer *w) {
         memcpy(replicas.node, p->replicas, sizeof replicas.node);
         write_move(w, &replicas, &topic->moves[i]);
     }
-    for (size_t i = 0; i < topic->move_count; i++) cnk_write_u8(w, topic->moves[i].back);
+    for (size_t i = 0; i < topic->move_count; i++) write_flags(w, &topic->moves[i]);
 }
 
 int cnk_meta_moves_copy(const cnk_meta_topic *from, size_t added, cnk_meta_topic *to) {
@@ -130,7 +149,7 @@ static cnk_meta_move read_move(cnk_reader *body, cnk_meta_list *ret_replicas) {
 static int read_target(cnk_meta_topic *topic, cnk_reader *body, cnk_reader *flags) {
     cnk_meta_list replicas;
     cnk_meta_move m = read_move(body, &replicas);
-    m.back = (cnk_read_u8(flags) & 1) && m.previous.count > 0;
+    read_flags(flags, &m);
     if (body->error != 0 || m.partition < 0 || m.partition >= topic->partition_total || replicas.count == 0)
         return CHRONIK_ECORRUPT;
     cnk_meta_partition *p = &topic->partitions[m.partition];

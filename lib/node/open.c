@@ -15,6 +15,7 @@
 #include "io/posix.h"
 #include "io/system.h"
 #include "kafka/instances.h"
+#include "meta/roles.h"
 #include "net/certificates.h"
 #include "node/node.h"
 #include "node/option_rows.h"
@@ -350,6 +351,7 @@ static void set_cluster(const chronik_node *node, cnk_broker_options *o, cnk_met
     o->ids_by_pattern = cnk_conf_has_pattern(node->rt.conf);
     o->release = CHRONIK_VERSION_NUMBER;
     o->voter_timeout_ms = cnk_conf_int(node->rt.conf, CNK_CONF_VOTER_TIMEOUT);
+    o->balance_ms = cnk_conf_int(node->rt.conf, CNK_CONF_BALANCE_MS);
     o->met = on_met;
     o->nodes = f->nodes;
     o->founding_number = f->number;
@@ -536,6 +538,8 @@ int cnk_node_open(chronik_node *node, chronik_error *err) {
     if (!rc && cnk_registry_open(node->rt.shards[0].broker, node->rt.io, &node->rt.calls_open, &node->rt.registry))
         rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     if (!rc) rc = open_decode(&node->rt, err);
+    if (node->rt.peer_count > 0 && cnk_conf_int(node->rt.conf, CNK_CONF_NODE_ROLE) == CNK_NODE_QUERY)
+        cnk_query_service_size(&node->searches, cnk_processors());
     if (!rc && (rc = cnk_indexer_open(&node->rt, node->index_descriptors, &node->searches.indexer)) != 0)
         cnk_error(err, rc, 0, "out of memory");
     if (!rc && (rc = cnk_transport_peers_open(&node->transport)) != 0) cnk_error(err, rc, 0, "out of memory");

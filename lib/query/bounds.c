@@ -3,6 +3,9 @@
  * A replica serves the committed records that it has. It serves none if it has deleted more than its leader, or if the
  * topic is compacted, since each replica compacts in its own time.
  *
+ * All searches of a partition go to its query replica, so that one serves a compacted topic too, if it has every record.
+ * It usually lacks the newest ones only for a moment. A search waits for them, which spares the leader a read.
+ *
  * Owner: the caller's shard. */
 #include "query/bounds.h"
 
@@ -10,14 +13,30 @@
 #include "broker/broker.h"
 
 enum { LEADER_START, LEADER_END, REPLICA_START, REPLICA_END, STEPS };
+enum { WAIT_NS = 2000000, WAITS_MAX = 25 };
 
 static void ask(cnk_query_bounds *op);
 
-static bool is_compacted(const cnk_query_bounds *op, const cnk_route *route) {
+static const cnk_meta_topic *topic_of(const cnk_query_bounds *op, const cnk_route *route) {
     const cnk_meta_image *image = cnk_shard_image(op->shard);
-    const cnk_meta_topic *topic = route->topic.p ? cnk_meta_topic_by_name(image, route->topic.p, route->topic.len)
-                                                 : cnk_meta_topic_by_id(image, &route->topic_id);
+    return route->topic.p ? cnk_meta_topic_by_name(image, route->topic.p, route->topic.len)
+                          : cnk_meta_topic_by_id(image, &route->topic_id);
+}
+
+static bool is_compacted(const cnk_query_bounds *op, const cnk_route *route) {
+    const cnk_meta_topic *topic = topic_of(op, route);
     return topic && topic->settings.compact;
+}
+
+static bool is_searcher(const cnk_query_bounds *op, const cnk_route *route) {
+    const cnk_meta_topic *topic = op->patient ? topic_of(op, route) : NULL;
+    return topic && route->partition < topic->partition_count &&
+           cnk_shard_query_searcher(op->shard, topic, route->partition) ==
+               cnk_broker_settings(cnk_shard_broker(op->shard))->node_id;
+}
+
+static bool may_serve(const cnk_query_bounds *op, const cnk_query_bound *b, int64_t start) {
+    return start <= b->start && (!is_compacted(op, &b->route) || is_searcher(op, &b->route));
 }
 
 static bool is_unanswered(int error) {
@@ -49,17 +68,44 @@ static void take(const cnk_query_bounds *op, cnk_query_bound *b, const cnk_list_
     } else if (b->unconfirmed) {
         b->error = p->error;
         take_offsets(b, p);
-    } else if (p->error || (op->step == REPLICA_START && (p->start > b->start || is_compacted(op, &b->route)))) {
+    } else if (p->error || (op->step == REPLICA_START && !may_serve(op, b, p->start))) {
         b->local_end = 0;
     } else {
         b->local_end = p->offset;
     }
 }
 
+static bool lags(const cnk_query_bounds *op, const cnk_query_bound *b) {
+    return is_asked(op, b) && !b->unconfirmed && b->local_end < b->end;
+}
+
+static void on_waited(void *arg) {
+    cnk_query_bounds *op = arg;
+    const chronik_loop *loop = cnk_shard_loop(op->shard);
+    loop->ops->timer_free(loop->self, op->timer);
+    ask(op);
+}
+
+/* True: the replicas' ends are asked again. */
+static bool wait_for_replicas(cnk_query_bounds *op) {
+    const chronik_loop *loop = cnk_shard_loop(op->shard);
+    bool any = false;
+    for (const cnk_query_bound *b = op->parts; b < op->parts + op->part_count; b++)
+        any |= lags(op, b) && is_searcher(op, &b->route);
+    if (any && op->waits++ < WAITS_MAX && loop->ops->timer_new(loop->self, on_waited, op, &op->timer) == 0) {
+        loop->ops->timer_set(loop->self, op->timer, loop->ops->now_ns(loop->self) + WAIT_NS);
+        return true;
+    }
+    for (cnk_query_bound *b = op->parts; b < op->parts + op->part_count; b++)
+        if (lags(op, b) && is_compacted(op, &b->route)) b->local_end = 0; /* the leader may have dropped tombstones */
+    return false;
+}
+
 static void answered(cnk_list_offsets *list) {
     cnk_query_bounds *op = CNK_CONTAINER(list, cnk_query_bounds, list);
     for (size_t i = 0, n = 0; i < op->part_count; i++)
         if (is_asked(op, &op->parts[i])) take(op, &op->parts[i], &list->parts[n++]);
+    if (op->patient && op->step == REPLICA_END && wait_for_replicas(op)) return;
     if (++op->step < (in_cluster(op) ? STEPS : REPLICA_START)) {
         ask(op);
         return;
@@ -98,6 +144,7 @@ static void ask(cnk_query_bounds *op) {
 void cnk_query_bounds_find(cnk_shard *shard, cnk_query_bounds *op) {
     op->shard = shard;
     op->step = LEADER_START;
+    op->waits = 0;
     op->list.parts = cnk_calloc(op->part_count + 1, sizeof *op->list.parts);
     for (size_t i = 0; i < op->part_count; i++)
         op->parts[i] = (cnk_query_bound){

@@ -23,11 +23,13 @@ typedef struct cnk_query_bounds {
     cnk_query_bound *parts;
     size_t part_count;
     void (*done)(struct cnk_query_bounds *op);
+    bool patient; /* waits a moment for query replicas. It cannot be cancelled then */
     /* bounds.c's */
     cnk_shard *shard;
     cnk_context asking;
     cnk_list_offsets list;
-    size_t step;
+    size_t step, waits;
+    chronik_timer *timer;
 } cnk_query_bounds;
 
 /* Calls `done` once, perhaps from inside. Errors are those of the parts. */

@@ -1,6 +1,7 @@
 /* All phases of a search go on, read and run jobs through these functions.
  *
  * The jobs of all searches together take half of the lane COMPUTE, since producers' conversions and TLS handshakes wait for it, too.
+ * On a query node they take all of it.
  * Owner: shard 0's thread. */
 #include "query/jobs.h"
 

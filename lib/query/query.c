@@ -20,15 +20,16 @@ void cnk_query_kind_set(query_search *s, search_answer kind) {
     s->page.value_from = kind == SEARCH_VALUE ? 0 : -1;
 }
 
+/* The lane has four threads even on fewer processors. */
+void cnk_query_service_size(cnk_query_service *service, size_t processors) {
+    service->threads = processors < 2 ? 2 : processors < SEARCH_THREADS_MAX ? processors : SEARCH_THREADS_MAX;
+    const uint32_t share = (uint32_t)(SEARCH_FETCHES_BYTES / service->threads);
+    service->fetch_bytes = share < SEARCH_FETCH_BYTES ? share : SEARCH_FETCH_BYTES;
+}
+
 void cnk_query_service_init(cnk_query_service *service, cnk_runtime *rt) {
-    const size_t half = cnk_processors() / 2; /* the lane has four threads even on fewer processors */
-    const size_t threads = half < 2 ? 2 : half < SEARCH_THREADS_MAX ? half : SEARCH_THREADS_MAX;
-    const uint32_t share = (uint32_t)(SEARCH_FETCHES_BYTES / threads);
-    *service = (cnk_query_service){.rt = rt,
-                                   .threads = threads,
-                                   .fetch_bytes = share < SEARCH_FETCH_BYTES ? share : SEARCH_FETCH_BYTES,
-                                   .round_bytes = SEARCH_ROUND_BYTES,
-                                   .step_ns = SEARCH_STEP_NS};
+    *service = (cnk_query_service){.rt = rt, .round_bytes = SEARCH_ROUND_BYTES, .step_ns = SEARCH_STEP_NS};
+    cnk_query_service_size(service, cnk_processors() / 2);
     cnk_list_init(&service->jobs);
     cnk_list_init(&service->running);
     cnk_list_init(&service->waiting);

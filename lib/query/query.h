@@ -337,6 +337,7 @@ typedef struct cnk_query_service { /* all searches of a node; shard 0's */
 } cnk_query_service;
 
 void cnk_query_service_init(cnk_query_service *service, cnk_runtime *rt);
+void cnk_query_service_size(cnk_query_service *service, size_t processors); /* before the first search */
 /* `principal` and `peer`: as for cnk_runtime_caller_init. NULL: no memory. */
 query_search *cnk_query_search_new(cnk_query_service *service, const char *principal, const chronik_address *peer,
                                    search_answer kind);

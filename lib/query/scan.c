@@ -150,6 +150,7 @@ static void ask_bounds(query_search *s) {
     cnk_query_bounds *op = &s->bounds;
     op->context = &s->caller.context;
     op->done = bounds_answered;
+    op->patient = cnk_shard_is_query_node(s->rt->shards[0].broker);
     op->part_count = 0;
     for (size_t i = 0; i < s->target_count; i++)
         if (is_asked(s, &s->targets[i])) op->parts[op->part_count++].route = cnk_query_route(&s->targets[i]);

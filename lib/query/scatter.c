@@ -1,6 +1,6 @@
-/* A search in a cluster. The leader of a partition searches it
+/* A search in a cluster. A partition's query node searches it while that is in sync. Without one, its leader searches it
  *  - if this node has no replica, or the topic is compacted (E16);
- *  - if the topic is searchable: only leaders index;
+ *  - if the topic is searchable: followers do not index;
  *  - if hits have scores. These depend on the partitions that are searched together, and must be the same on every node.
  *
  *     ask all these leaders at once, and search the other partitions here meanwhile ─► a job takes their hits and counts
@@ -35,6 +35,8 @@ static int32_t node_for(const query_search *s, const search_target *t) {
     if (!topic || t->partition >= topic->partition_count) return -1;
     const cnk_meta_partition *p = &topic->partitions[t->partition];
     const int32_t self = s->rt->identity.node_id, leader = cnk_leader_of(p->leader).id;
+    const int32_t searcher = cnk_shard_query_searcher(s->rt->shards[0].broker, topic, t->partition);
+    if (searcher >= 0) return searcher == self ? -1 : searcher;
     const bool index_helps =
         topic->settings.searchable && (s->kind == SEARCH_HITS || s->kind == SEARCH_COUNT || s->by_key);
     bool here = false;

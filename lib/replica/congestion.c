@@ -1,7 +1,7 @@
 /* A node that is slow answers heartbeats late. Then groups time out and elect, which makes more messages, and none ever falls asleep.
  * So while a shard is crowded:
  *
- *  - a group's clock stands still while one of its members works off a backlog of heartbeats and requests for votes;
+ *  - a group's clock stands still while one of its voters works off a backlog of heartbeats and requests for votes;
  *  - a tick that comes late counts as one interval of heartbeats;
  *  - idle groups sleep almost at once.
  *
@@ -98,10 +98,16 @@ bool cnk_replica_shard_is_crowded(const cnk_replica_shard *shard) {
     return shard->ticking && shard->congestion.crowded;
 }
 
+static bool votes(const cnk_replica_config *config, uint64_t member) {
+    for (size_t i = 0; i < config->learners.count; i++)
+        if (cnk_replica_member(&config->learners.voter[i]) == member) return false;
+    return cnk_members_find(config, member) != NULL;
+}
+
 bool cnk_replica_is_congested(const cnk_replica *r) {
     const cnk_congestion *c = &r->shard->congestion;
     for (size_t i = 0; i < c->count; i++)
-        if (c->members[i].ticks > 0 && cnk_members_find(cnk_replica_config_of(r), c->members[i].member)) return true;
+        if (c->members[i].ticks > 0 && votes(cnk_replica_config_of(r), c->members[i].member)) return true;
     return false;
 }
 

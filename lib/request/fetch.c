@@ -237,7 +237,9 @@ static int assign(cnk_fetch_state *state) {
         part->bytes = 0;
         part->put_off = part->redirected = false;
         part->sub = NO_SUBFETCH;
-        part->error = cnk_shard_route_find(state->home, op->context, CNK_RIGHT_READ, &part->route, &topic);
+        part->error = op->any_replica
+                          ? cnk_shard_route_find_any(state->home, op->context, CNK_RIGHT_READ, &part->route, &topic)
+                          : cnk_shard_route_find(state->home, op->context, CNK_RIGHT_READ, &part->route, &topic);
         if (part->error == 0 && op->no_zstd && topic->settings.codec == CNK_CODEC_ZSTD)
             part->error = CHRONIK_EUNSUPPORTEDCODEC;
         if (part->error != 0) {

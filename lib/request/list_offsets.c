@@ -73,7 +73,9 @@ int cnk_broker_list_offsets(cnk_shard *shard, cnk_list_offsets *op) {
         part->offset = part->record_timestamp = -1;
         part->offset_epoch = -1;
         cnk_list_init(&part->node);
-        part->error = cnk_shard_route_find(shard, op->context, CNK_RIGHT_DESCRIBE, &part->route, &topic);
+        part->error = op->any_replica
+                          ? cnk_shard_route_find_any(shard, op->context, CNK_RIGHT_DESCRIBE, &part->route, &topic)
+                          : cnk_shard_route_find(shard, op->context, CNK_RIGHT_DESCRIBE, &part->route, &topic);
         if (part->error == 0 && op->current && !op->any_replica && cnk_request_forward_timed(shard, op->context))
             part->error = CHRONIK_ENOTLEADER;
         if (part->error != 0) {

@@ -10,6 +10,7 @@
  *
  * waiting: nodes that have not been let into the cluster. voter and leader_id: of the metadata; -1: unknown. isr: the replicas that are in sync.
  * A waiting node has a "reason" if cluster.admit=auto refuses it. version and free_bytes are null for a node that is down or does not tell them.
+ * A partition with a query replica also has "query_node":4,"query_in_sync":true.
  * For people, and with ?partitions=unwell, only partitions that want attention are listed.
  *
  * Owner: shard 0's thread. */
@@ -66,9 +67,18 @@ void cnk_rest_put_placement(cnk_writer *body, const cnk_broker *broker, const cn
     (void)put_replicas(&s, topic, number, true);
 }
 
+static void put_query_node(const status *s, const cnk_meta_topic *topic, int32_t number) {
+    const cnk_voter *query = cnk_meta_query_node(s->image, topic, number);
+    if (query == NULL) return;
+    const bool searches =
+        cnk_shard_query_searcher(cnk_broker_shard(cnk_rest_of(s->r)->rt->broker, 0), topic, number) >= 0;
+    cnk_putf(s->r->body, ",\"query_node\":%" PRId32 ",\"query_in_sync\":%s", query->node, searches ? "true" : "false");
+}
+
 static void put_partition(const status *s, const cnk_meta_topic *topic, int32_t number, bool first) {
     cnk_putf(s->r->body, "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32, first ? "" : ",", topic->name, number);
     cnk_rest_put_placement(s->r->body, s->broker, topic, number);
+    put_query_node(s, topic, number);
     cnk_put(s->r->body, "}");
 }
 

@@ -45,7 +45,7 @@ static const type answers[] = {
     {"Node", "node_id:integer address:string is_leader:boolean up:boolean state:string leaving:boolean "
              "version:string|null free_bytes:integer|null leads:integer role:string voter:boolean"},
     {"WaitingNode", "node_id:integer address:string reason?:string"},
-    {"Placement", "topic:string partition:integer" PLACEMENT},
+    {"Placement", "topic:string partition:integer" PLACEMENT " query_node?:integer query_in_sync?:boolean"},
     {"Status", "node_id:integer leader_id:integer is_leader:boolean nodes:Node[] waiting:WaitingNode[] "
                "partitions:Placement[] partition_count:integer unwell_count:integer leaderless_count:integer "
                "cluster_id:string damaged_replicas:integer upgrade_due:boolean"},

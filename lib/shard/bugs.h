@@ -72,6 +72,12 @@ enum cnk_broker_bug {
     /* Shards in a cluster. */
     CNK_BROKER_BUG_CONFIRMS_OLD, /* a shard counts as confirmed before it has the confirmed image */
     CNK_BROKER_BUG_FIRST_PORT,   /* only shard 0's writes show that the disk hangs */
+    /* Query replicas, and moves for size. */
+    CNK_BROKER_BUG_QUERY_VOTES,     /* a query replica votes, so acknowledgements and stops depend on it */
+    CNK_BROKER_BUG_QUERY_SPARED,    /* compaction waits for a query replica */
+    CNK_BROKER_BUG_QUERY_OVERTAKEN, /* its copy goes on although the leader has compacted meanwhile */
+    CNK_BROKER_BUG_MOVES_PINNED,    /* a partition moves by itself although a client has chosen its nodes */
+    CNK_BROKER_BUG_SIZE_OVER_RACKS, /* a move for size puts two replicas into one rack */
     /* State machines. */
     CNK_BROKER_BUG_STALE_READ,      /* a read asks this node's replica for the log's end */
     CNK_BROKER_BUG_MIXED_SNAPSHOTS, /* a snapshot's pieces are appended without a comparison */

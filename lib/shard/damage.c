@@ -16,6 +16,7 @@
 #include "shard/damage.h"
 #include "shard/messages.h"
 #include "shard/peers.h"
+#include "shard/query_replica.h"
 #include "shard/tiered.h"
 
 #define PATIENCE_ROUNDS 30u /* for so long readers are told to try again: another node is about to lead */
@@ -98,6 +99,12 @@ static cnk_damage *note_replica(cnk_nodes *n, uint64_t stream) {
     return d;
 }
 
+static bool has_other_voter(const cnk_partition *p) {
+    const cnk_voter *query = cnk_shard_query_learner(p);
+    return cnk_replica_config_of(p->replica)->new_.count > 1 ||
+           (query && query->node == p->shard->broker->options.node_id);
+}
+
 void cnk_shard_damage_found(cnk_broker *broker, uint64_t stream) {
     if (broker->nodes && stream == CNK_META_STREAM) {
         broker->nodes->renewal.damaged = true;
@@ -105,8 +112,7 @@ void cnk_shard_damage_found(cnk_broker *broker, uint64_t stream) {
         return;
     }
     cnk_partition *p = broker->nodes ? cnk_shard_partition(cnk_shard_owner(broker, stream), stream) : NULL;
-    if (p && !p->gone && p->replica && cnk_replica_config_of(p->replica)->new_.count > 1)
-        p->damaged = note_replica(p->shard->nodes, stream) != NULL;
+    if (p && !p->gone && p->replica && has_other_voter(p)) p->damaged = note_replica(p->shard->nodes, stream) != NULL;
 }
 
 void cnk_shard_damage_offline(cnk_broker *broker, cnk_wal_stream *stream) {

@@ -98,14 +98,19 @@ void cnk_shard_isr_tell(const cnk_nodes *n, int32_t node, uint64_t stream, int32
     cnk_meta_list out = {.count = 0};
     for (unsigned i = 0; l && i < l->out.count; i++) /* a new leader begins with the last one's list */
         if (l->out.node[i] != n->broker->options.node_id) out.node[out.count++] = l->out.node[i];
+    const cnk_partition *p = cnk_shard_partition(n->shard, stream);
+    const int32_t query = p ? cnk_leader_query_of(p->leader) : -1;
+    if (query >= 0 && out.count < CNK_META_REPLICAS_MAX) out.node[out.count++] = ~query;
     cnk_cluster_lead(n->cluster, node, stream, epoch, &out);
 }
 
-void cnk_shard_isr_heard(cnk_nodes *n, uint64_t stream, const cnk_meta_list *out) {
-    forget(n, cnk_map_get(&n->behind.by_stream, stream));
-    behind *l = out->count > 0 ? keep(n, stream) : NULL;
-    if (l) l->out = *out;
-    show(n, stream, l ? out : &(cnk_meta_list){.count = 0});
+void cnk_shard_isr_heard(cnk_nodes *n, const cnk_meta_partition *mp, cnk_meta_list out) {
+    const bool names_query = out.count > 0 && out.node[out.count - 1] < 0;
+    cnk_leader_query_set(mp->leader, names_query ? ~out.node[--out.count] : -1);
+    forget(n, cnk_map_get(&n->behind.by_stream, mp->stream));
+    behind *l = out.count > 0 ? keep(n, mp->stream) : NULL;
+    if (l) l->out = out;
+    show(n, mp->stream, l ? &out : &(cnk_meta_list){.count = 0});
 }
 
 static bool lacks(const cnk_nodes *n, const cnk_replica *r, int32_t node, uint64_t index) {

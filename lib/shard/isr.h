@@ -31,7 +31,7 @@ bool cnk_shard_isr_needs_self(cnk_nodes *nodes); /* as cnk_broker_is_needed, for
 bool cnk_shard_isr_look(cnk_nodes *nodes, const cnk_meta_partition *partition, const cnk_replica *led);
 void cnk_shard_isr_round(cnk_nodes *nodes);
 void cnk_shard_isr_tell(const cnk_nodes *nodes, int32_t node, uint64_t stream, int32_t epoch); /* as cnk_cluster_lead */
-void cnk_shard_isr_heard(cnk_nodes *nodes, uint64_t stream, const cnk_meta_list *out_of_sync);
+void cnk_shard_isr_heard(cnk_nodes *nodes, const cnk_meta_partition *partition, cnk_meta_list out_of_sync);
 void cnk_shard_isr_image(cnk_nodes *nodes); /* the replicas of partitions may have changed */
 void cnk_shard_isr_free(cnk_nodes *nodes);
 

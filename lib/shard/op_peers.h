@@ -22,6 +22,7 @@ int cnk_broker_ask_compaction(cnk_broker *broker, int32_t node, bool start, stru
 typedef struct cnk_members_stats {
     uint64_t nodes, up, led, missing;
     uint64_t voters, voters_up;         /* of the metadata */
+    uint64_t query_missing;             /* query replicas of the partitions led here that cannot search */
     uint64_t damaged, repaired, unsure; /* replicas here */
     uint64_t refilled;                  /* bytes that others got from packs */
     uint64_t scrubbed;                  /* bytes that were read only to find damage */
@@ -45,5 +46,12 @@ bool cnk_shard_node_ended(const cnk_shard *shard, int32_t node);
 int32_t cnk_shard_controller(const cnk_shard *shard);
 bool cnk_shard_in_sync(const cnk_shard *shard, const cnk_meta_partition *partition, int32_t node);
 struct cnk_cluster *cnk_shard_cluster(const cnk_shard *shard);
+
+/* Query replicas: query_replica.h. The shard's thread. */
+bool cnk_shard_is_query_node(const cnk_shard *shard);
+/* This node is to have the partition's query replica. */
+bool cnk_shard_query_holds(const cnk_shard *shard, const cnk_meta_topic *topic, int32_t partition);
+/* The partition's query node, if it is well and in sync. -1: the leader has to search. */
+int32_t cnk_shard_query_searcher(const cnk_shard *shard, const cnk_meta_topic *topic, int32_t partition);
 
 #endif

@@ -46,6 +46,7 @@ typedef struct cnk_broker_options {
         replication_implied; /* nobody has asked for so many: a single node's cluster makes do with one until it has grown */
     bool admits;             /* cluster.admit=auto */
     int64_t voter_timeout_ms; /* an observer replaces a voter that is down for so long; 0: never */
+    int64_t balance_ms;       /* between looks for replicas that should move for size or racks; 0: never */
     bool ids_by_pattern;      /* cluster.peers.pattern: a cluster of N nodes has the ids 1 to N */
     uint32_t release;         /* told to the other nodes, with the result of `space`; 0: neither is */
     int64_t scrub_ms;         /* in a cluster: the pause between two readings of all packs; 0: there are none */

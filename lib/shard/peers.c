@@ -112,6 +112,12 @@ bool cnk_shard_peers_well(const cnk_nodes *n, int32_t node) {
     return cnk_cluster_up(n->cluster, node) && cnk_cluster_condition(n->cluster, node).disk == CNK_DISK_WELL;
 }
 
+int32_t cnk_shard_query_searcher(const cnk_shard *shard, const cnk_meta_topic *topic, int32_t partition) {
+    const int32_t node = cnk_leader_query_of(topic->partitions[partition].leader);
+    const cnk_voter *who = node >= 0 ? cnk_meta_query_node(shard->image, topic, partition) : NULL;
+    return who && who->node == node && cnk_shard_peers_well(shard->nodes, node) ? node : -1;
+}
+
 void cnk_shard_peers_after(const cnk_nodes *n, cnk_deadline *deadline, uint32_t ticks) {
     cnk_shard *shard = cnk_nodes_shard(n);
     const uint64_t tick_ms = n->broker->options.tick_ms ? n->broker->options.tick_ms : CNK_REPLICA_TICK_MS;
@@ -192,9 +198,12 @@ void cnk_shard_peers_observers(const cnk_nodes *n, cnk_node_set *ret, uint64_t r
     }
 }
 
-static void look_at(const cnk_broker *broker, const cnk_meta_partition *mp, cnk_members_stats *ret) {
+static void look_at(const cnk_broker *broker, const cnk_meta_topic *topic, int32_t number, cnk_members_stats *ret) {
+    const cnk_meta_partition *mp = &topic->partitions[number];
     if (cnk_leader_of(mp->leader).id != broker->options.node_id) return;
     ret->led++;
+    ret->query_missing += cnk_meta_query_node(broker->shards[0].image, topic, number) &&
+                          cnk_shard_query_searcher(broker->shards, topic, number) < 0;
     for (unsigned i = 0; i < mp->replica_count; i++) ret->missing += !cnk_broker_in_sync(broker, mp, mp->replicas[i]);
 }
 
@@ -230,6 +239,5 @@ void cnk_broker_members_get(const cnk_broker *broker, cnk_members_stats *ret) {
         ret->voters_up += cnk_broker_node_votes(broker, all.voter[i].node);
     }
     for (size_t t = 0; t < image->topic_count; t++)
-        for (int32_t i = 0; i < image->by_id[t]->partition_total; i++)
-            look_at(broker, &image->by_id[t]->partitions[i], ret);
+        for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) look_at(broker, image->by_id[t], i, ret);
 }

@@ -6,6 +6,8 @@
  * commit in the leader's term. */
 #include "shard/route.h"
 
+#include "shard/query_replica.h"
+
 int cnk_shard_route_find(cnk_shard *home, const cnk_context *context, cnk_right right, cnk_route *route,
                          const cnk_meta_topic **ret_topic) {
     const cnk_text name = route->topic;
@@ -34,6 +36,12 @@ int cnk_shard_route_find(cnk_shard *home, const cnk_context *context, cnk_right 
         return 0;
     route->leader = leader;
     return CHRONIK_ENOTLEADER;
+}
+
+int cnk_shard_route_find_any(cnk_shard *home, const cnk_context *context, cnk_right right, cnk_route *route,
+                             const cnk_meta_topic **ret_topic) {
+    const int rc = cnk_shard_route_find(home, context, right, route, ret_topic);
+    return rc == CHRONIK_ENOTLEADER && cnk_shard_query_holds(home, *ret_topic, route->partition) ? 0 : rc;
 }
 
 int cnk_shard_route_partition(const cnk_shard *owner, uint64_t stream, cnk_partition **ret_partition) {

@@ -56,6 +56,11 @@ typedef struct cnk_partition {
     bool unwanted;             /* the metadata gives it to other nodes; controller/reassignment.c's */
     bool moved;                /* the high watermark has moved since readers were woken */
     cnk_list moved_node;       /* in shard->moved */
+    struct {                   /* on the leader, of the query replica */
+        uint64_t committed;    /* a round ago; 0: another node led then */
+        uint64_t overtaken;    /* the member whose copy compaction has not waited for; 0: none */
+        uint8_t late_rounds;
+    } query;
     struct {
         cnk_list fifo;         /* parts that wait for room in the WAL (T4) */
         cnk_list waiting;      /* parts that wait for a commit, by index */

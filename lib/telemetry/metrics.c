@@ -185,6 +185,8 @@ static const plain_metric plain[] = {
     GAUGE("chronik_partitions_led", members.led, "Partitions that this node leads."),
     GAUGE("chronik_replicas_missing", members.missing,
           "Replicas of these partitions whose node is down, or that are out of sync."),
+    GAUGE("chronik_query_replicas_missing", members.query_missing,
+          "Partitions led here whose query node is down or out of sync."),
     GAUGE("chronik_replicas_damaged", members.damaged,
           "Replicas on this node that are damaged, and wait for a snapshot."),
     COUNTER("chronik_replicas_repaired_total", members.repaired, "Damaged replicas that snapshots have replaced."),
