@@ -251,6 +251,8 @@ BY_PATH = [
     script('node/ci_ctl_repairs', 30, 'server tests/node/ctl*'),
     Step('ctl-repairs-bystander', 45, 'CNK_TEST_SETUP=bystander ' + SCRIPT.format('node/ci_ctl_repairs'), 'server tests/node/*ctl*', wide=False),
     script('cluster/ci_ctl_moves', 25, 'server/ctl lib/controller'),
+    script('cluster/ci_query_nodes', 50, f'{CLUSTER} lib/indexer lib/query'),
+    script('cluster/ci_full_nodes', 20, f'{CLUSTER} lib/admin'),
 ]
 # Compares what the suites of clients have left, so it comes last.
 TABLE = Step('table', 2, 'tests/clients/table', '* *.md', gate=True)

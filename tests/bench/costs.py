@@ -19,6 +19,14 @@ def text_of(path):
         return f.read()
 
 
+def cpu_ms(pid: int) -> float:
+    total = 0
+    for path in glob.glob(f'/proc/{pid}/task/*/schedstat'):
+        with open(path) as f:
+            total += int(f.read().split()[0])
+    return total / 1e6
+
+
 class Meter:
     """Counts for some processes together, from its making to end(). `https`: where chronikd's metrics are.
     With `traced`, strace counts all system calls and syncs, which slows the brokers down."""

@@ -1,20 +1,27 @@
 /* Preloaded into a node. While the file $DISK_FAULTS.hung exists, no sync returns. While $DISK_FAULTS.full exists, no file grows
- * or changes. While $DISK_FAULTS.filled exists, no file grows. */
+ * or changes. While $DISK_FAULTS.filled exists, no file grows. While $DISK_FAULTS.used exists, the disk has 100 GiB, and each
+ * byte of that file stands for one that is used. */
+#include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
-static bool is(const char *fault) {
+/* -1: there is no such file. */
+static off_t length_of(const char *fault) {
+    struct stat file;
     char path[4096];
     snprintf(path, sizeof path, "%s.%s", getenv("DISK_FAULTS"), fault);
-    return access(path, F_OK) == 0;
+    return stat(path, &file) == 0 ? file.st_size : -1;
 }
+
+static bool is(const char *fault) { return length_of(fault) >= 0; }
 
 static int no_space(void) {
     errno = ENOSPC;
@@ -34,4 +41,16 @@ ssize_t pwritev(int fd, const struct iovec *iovec, int count, off_t offset) {
     struct stat file;
     const bool grows = is("filled") && fstat(fd, &file) == 0 && offset >= file.st_size;
     return is("full") || grows ? no_space() : syscall(SYS_pwritev, fd, iovec, count, offset, 0);
+}
+
+int statvfs(const char *file, struct statvfs *buf) {
+    int (*real)(const char *, struct statvfs *);
+    *(void **)&real = dlsym(RTLD_NEXT, "statvfs");
+    const off_t used = length_of("used");
+    const int rc = real(file, buf);
+    if (rc != 0 || used < 0) return rc;
+    const fsblkcnt_t gib = (1u << 30) / buf->f_frsize;
+    buf->f_blocks = 100 * gib;
+    buf->f_bfree = buf->f_bavail = (fsblkcnt_t)(100 - used) * gib;
+    return 0;
 }

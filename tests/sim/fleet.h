@@ -11,7 +11,10 @@ enum {
     FLEET_NODES_MAX = CNK_CLUSTER_NODES_MAX,
     FLEET_LINKS = CNK_LINK_CALLS,
     FLEET_LANES_MAX = 40,
-    FLEET_TOPICS_MAX = 200
+    FLEET_TOPICS_MAX = 200,
+    FLEET_PATIENCE_STEPS = 10000,
+    FLEET_TOMBSTONE_LAG = 11, /* a record with an even sequence sets a key, and the one so far behind deletes it */
+    FLEET_BALANCE_MS = 700
 };
 #define FLEET_TOPIC "kept"
 
@@ -32,9 +35,11 @@ struct fleet_node {
     fleet *fleet;
     int32_t id;
     enum { FLEET_WAITS, FLEET_MEMBER, FLEET_GONE } state;
-    uint8_t role, disks; /* role: at its next start. disks: that it has had */
-    uint64_t back_at;    /* the step at which it starts again */
-    bool cut_off;        /* it reaches only nodes that are cut off too */
+    uint8_t role, disks;             /* role: at its next start. disks: that it has had */
+    uint64_t back_at;                /* the step at which it starts again */
+    bool cut_off;                    /* it reaches only nodes that are cut off too */
+    char rack;                       /* at its next start; 0: as the fleet has them */
+    uint64_t disk_bytes, used_bytes; /* as it is told */
     cnk_list due;
     fleet_end out[FLEET_NODES_MAX][FLEET_LINKS], in[FLEET_NODES_MAX][FLEET_LINKS];
 };
@@ -52,8 +57,11 @@ typedef struct fleet_lane { /* an idempotent producer of one partition of FLEET_
 struct fleet {
     sim_run *run;
     cnk_rng rng;
-    uint64_t step;      /* milliseconds */
-    bool failed, quiet; /* quiet: producers pause */
+    uint64_t step;             /* milliseconds */
+    bool failed, quiet;        /* quiet: producers pause */
+    bool searchable, compacts; /* FLEET_TOPIC */
+    bool sized;                /* its partitions differ in size, and nodes measure their disks */
+    int32_t batches_max;       /* of each lane; 0: no limit */
     int count, founders, racks, lane_count;
     fleet_node *nodes[FLEET_NODES_MAX];
     cnk_meta_node addresses[CNK_REPLICA_VOTERS_MAX];
@@ -85,11 +93,27 @@ void fleet_free(fleet *f);
 /* Fails the run, unless it has failed already. */
 #define FLEET_WRONG(f, ...)                                                                                            \
     ((f)->failed ? (void)0 : (sim_node_wrong(&(f)->nodes[0]->sim, __VA_ARGS__), (void)((f)->failed = true)))
+/* Steps until the condition holds. */
+#define FLEET_UNTIL(f, condition, why)                                                                                 \
+    do {                                                                                                               \
+        for (int steps_ = 0; !(f)->failed && !(condition); steps_++) {                                                 \
+            if (steps_ == FLEET_PATIENCE_STEPS) FLEET_WRONG(f, why);                                                   \
+            fleet_steps(f, 1);                                                                                         \
+        }                                                                                                              \
+    } while (0)
 
 /* fleet_clients.c */
 void fleet_produce(fleet *f); /* one step of all lanes */
 /* Asks for the next topic, unless the last one is under way. `only`: the id of its one replica's node, or NULL for any three. */
 void fleet_make_topic(fleet_node *at, const int32_t *only);
 const cnk_meta_topic *fleet_topic(const fleet_node *n, int number); /* NULL: the node knows none */
+
+/* fleet_query.c. The check names a fault, or returns NULL and the number of query replicas that the node is to have. */
+const char *fleet_check_query_replicas(const fleet_node *n, size_t *ret_held);
+void fleet_slow_query_node(fleet *f);
+void fleet_slow_query_copy(fleet *f);
+
+/* fleet_sizes.c */
+void fleet_uneven_disks(fleet *f);
 
 #endif

@@ -21,18 +21,29 @@ static void on_produced(cnk_produce *op) {
     l->end = l->part.base_offset + 1;
 }
 
+static cnk_record_spec record_of(const fleet_lane *l, int32_t *key) {
+    static const char value[12000];
+    const fleet *f = l->at->fleet;
+    const bool deletes = f->compacts && l->sequence % 2;
+    const size_t len = f->sized ? sizeof value / (size_t)(l - f->lanes + 1) : 500;
+    *key = l->sequence - (deletes ? FLEET_TOMBSTONE_LAG : 0);
+    return (cnk_record_spec){.timestamp = 1700000000000,
+                             .key = f->compacts ? key : NULL,
+                             .key_len = f->compacts ? sizeof *key : 0,
+                             .value = deletes ? NULL : value,
+                             .value_len = deletes ? 0 : len};
+}
+
 static void run_produce(void *arg) {
-    static const char value[500];
     fleet_lane *l = arg;
+    int32_t key;
+    const cnk_record_spec record = record_of(l, &key);
     cnk_batch_builder b;
     cnk_batch_builder_init(&b, CNK_CODEC_NONE, CNK_CODEC_LEVEL_DEFAULT, 0);
     cnk_batch_builder_producer(&b, 1000, 0, l->sequence);
     cnk_writer_free(&l->bytes);
     cnk_writer_growing(&l->bytes, 0);
-    if (cnk_batch_builder_add(
-            &b, &(cnk_record_spec){.timestamp = 1700000000000, .value = value, .value_len = sizeof value}) != 0 ||
-        cnk_batch_builder_finish(&b, &l->bytes) != 0)
-        abort();
+    if (cnk_batch_builder_add(&b, &record) != 0 || cnk_batch_builder_finish(&b, &l->bytes) != 0) abort();
     cnk_batch_builder_free(&b);
     l->part = (cnk_produce_part){
         .route = {.topic = {FLEET_TOPIC, strlen(FLEET_TOPIC)}, .partition = (int32_t)(l - l->at->fleet->lanes)},
@@ -54,7 +65,7 @@ static void run_produce(void *arg) {
 void fleet_produce(fleet *f) {
     for (int i = 0; i < f->lane_count && !f->quiet && !f->failed; i++) {
         fleet_lane *l = &f->lanes[i];
-        if (l->busy || fleet_below(f, 40) != 0) continue;
+        if (l->busy || (f->batches_max > 0 && l->sequence >= f->batches_max) || fleet_below(f, 40) != 0) continue;
         const fleet_node *asked = f->nodes[fleet_below(f, f->count)];
         const cnk_meta_topic *topic = fleet_serves(asked) ? fleet_topic(asked, 0) : NULL;
         const int32_t leader = topic ? cnk_leader_of(topic->partitions[i].leader).id : -1;
@@ -89,6 +100,8 @@ static void run_make(void *arg) {
 }
 
 void fleet_make_topic(fleet_node *at, const int32_t *only) {
+    static const cnk_topic_setting settings[] = {{{"searchable", 10}, {"true", 4}},
+                                                 {{"cleanup.policy", 14}, {"compact", 7}}};
     fleet *f = at->fleet;
     if (f->maker.busy || f->maker.count == FLEET_TOPICS_MAX || !fleet_serves(at)) return;
     f->maker.at = at;
@@ -96,6 +109,8 @@ void fleet_make_topic(fleet_node *at, const int32_t *only) {
     f->maker.topic = (cnk_create_topic){.name = {f->maker.name, name_of(f->maker.count, f->maker.name)},
                                         .partitions = f->maker.count == 0 ? f->lane_count : -1,
                                         .replication = -1,
+                                        .settings = settings,
+                                        .setting_count = f->maker.count == 0 ? (size_t)f->searchable + f->compacts : 0,
                                         .assignments = &f->maker.assignment,
                                         .assignment_count = only != NULL};
     sim_world_on(at->sim.world, 0, run_make, f);

@@ -99,6 +99,7 @@ static cnk_meta_node address_of(const fleet_node *n) {
     const cnk_meta_link link = {.host = "host", .wal = (uint16_t)n->id, .raft = (uint16_t)n->id};
     cnk_meta_node self = {.host = "host", .port = (uint16_t)n->id, .link = link, .own = link, .role = n->role};
     if (n->fleet->racks > 0) self.rack[0] = (char)('a' + n->id % n->fleet->racks);
+    if (n->rack) self.rack[0] = n->rack;
     return self;
 }
 
@@ -107,6 +108,13 @@ static void on_notice(void *arg, int code, const char *text) {
     if (sim_node_dead(&n->sim)) return;
     if (n->fleet->run->trace) printf("%llu node %d says: %s\n", (unsigned long long)n->fleet->step, n->id, text);
     if (code == CHRONIK_ECORRUPT) FLEET_WRONG(n->fleet, "node %d: %s", n->id, text);
+}
+
+static int on_space(void *arg, uint64_t *ret_total_bytes, uint64_t *ret_usable_bytes) {
+    const fleet_node *n = arg;
+    *ret_total_bytes = n->disk_bytes;
+    *ret_usable_bytes = n->disk_bytes > n->used_bytes ? n->disk_bytes - n->used_bytes : 0;
+    return 0;
 }
 
 static void disk_new(fleet_node *n) {
@@ -122,10 +130,15 @@ static void disk_new(fleet_node *n) {
     o->addresses = f->addresses;
     o->default_replication_factor = 3;
     o->admits = true;
-    o->compaction = false;
+    o->compaction = f->compacts && n->role != CNK_NODE_QUERY;
     o->tick_ms = TICK_MS;
     o->voter_timeout_ms = VOTER_TIMEOUT_MS;
     o->notice = on_notice;
+    if (f->compacts || f->sized) n->sim.wal_options.seal_after_ms = 500;
+    if (!f->sized) return;
+    o->release = 1;
+    o->space = on_space;
+    o->balance_ms = FLEET_BALANCE_MS;
 }
 
 fleet_node *fleet_add(fleet *f, uint8_t role) {

@@ -2,7 +2,7 @@
  * It grows the cluster, and plays some scenes while producers write. After each, within a bounded time:
  *  - every node has caught up, has the leader's metadata byte for byte, and knows each acknowledged topic;
  *  - the voters have the number, the roles and the racks that the manual promises;
- *  - all moves have ended, and only nodes that store have partitions;
+ *  - all moves have ended, and only nodes that store have partitions, besides query replicas, which are in sync;
  *  - every producer is answered again, and no acknowledged batch is missing. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +14,8 @@
 #include "sim/bugs.h"
 #include "sim/fleet.h"
 
-enum { HUNDRED_FROM = 1000000, HUNDRED_END = 1001000, LOOK_STEPS = 25, PATIENCE_STEPS = 10000 };
+enum { HUNDRED_FROM = 1000000, HUNDRED_END = 1001000, LOOK_STEPS = 25 };
+enum { SEEDS_OF_A_KIND = 1000000, QUERY_KIND = 2, SLOW_QUERY_KIND = 3, SIZES_KIND = 4 };
 
 static struct { unsigned long long nodes, scenes, batches; } totals;
 
@@ -99,7 +100,10 @@ static const char *check_partitions(const fleet *f, const cnk_meta_image *image)
         if (known == NULL) continue;
         if (!fleet_serves(n) || !cnk_broker_caught_up(n->sim.broker)) return "a node does not catch up";
         if (known->drained != (!cnk_meta_role_stores(n->role) && count_storing(f) >= 3)) return "a role has no effect";
-        if (known->drained && fleet_shard(n)->partitions.count > 0) return "a drained node has partitions";
+        size_t held;
+        const char *why = fleet_check_query_replicas(n, &held);
+        if (why) return why;
+        if (known->drained && fleet_shard(n)->partitions.count > held) return "a drained node has partitions";
         if (cnk_broker_metadata_blocks_stop(n->sim.broker)) return "a node may not stop";
         cnk_members_stats stats;
         cnk_broker_members_get(n->sim.broker, &stats);
@@ -138,7 +142,7 @@ static void settle(fleet *f, const char *scene) {
     int32_t sequences[FLEET_LANES_MAX] = {0};
     const char *why = "";
     for (int i = 0; i < f->lane_count; i++) sequences[i] = f->lanes[i].sequence;
-    for (int steps = 0; why && !f->failed && steps < PATIENCE_STEPS; steps += LOOK_STEPS) {
+    for (int steps = 0; why && !f->failed && steps < FLEET_PATIENCE_STEPS; steps += LOOK_STEPS) {
         if (f->maker.count == 0 && !f->quiet) fleet_make_topic(f->nodes[fleet_below(f, f->count)], NULL);
         fleet_steps(f, LOOK_STEPS);
         why = check(f, sequences);
@@ -242,7 +246,7 @@ static void removal(fleet *f) {
         if (leader && !known && (!fleet_runs(n) || cnk_broker_is_removed(n->sim.broker))) break;
         if (known && !(known->flags & CNK_NODE_LEAVES)) sim_world_on(leader->sim.world, 0, run_remove, n);
         fleet_steps(f, LOOK_STEPS);
-        if (steps > PATIENCE_STEPS) FLEET_WRONG(f, "node %d is not removed, or does not learn it", n->id);
+        if (steps > FLEET_PATIENCE_STEPS) FLEET_WRONG(f, "node %d is not removed, or does not learn it", n->id);
     }
     fleet_kill(n, 0);
     n->state = FLEET_GONE;
@@ -293,14 +297,15 @@ static void voters_lost(fleet *f) {
         if (voters.voter[v].node != driver->id) fleet_kill(f->nodes[voters.voter[v].node - 1], UINT64_MAX);
     for (int i = 0; i < f->lane_count && !f->failed; i++) {
         const cnk_meta_partition *p = &fleet_topic(driver, 0)->partitions[i];
-        bool survives = false;
+        const cnk_voter *query = cnk_meta_query_node(fleet_image(driver), fleet_topic(driver, 0), i);
+        bool survives = query && is_present(f->nodes[query->node - 1]);
         for (unsigned r = 0; r < p->replica_count; r++) survives |= is_present(f->nodes[p->replicas[r] - 1]);
         if (!survives) f->lanes[i].sequence = 0;
     }
     if (fleet_below(f, 2)) fleet_kill(driver, 0);
     fleet_steps(f, 400);
     if (!f->failed) sim_world_on(driver->sim.world, 0, run_recover, driver);
-    for (int steps = 0; recovers && steps < PATIENCE_STEPS; steps++) fleet_steps(f, 1);
+    for (int steps = 0; recovers && steps < FLEET_PATIENCE_STEPS; steps++) fleet_steps(f, 1);
     if (recovers) tell_state(f);
     if (recovers) FLEET_WRONG(f, "the recovery does not end");
     f->quiet = false;
@@ -326,25 +331,58 @@ static void play(fleet *f, const struct scene *scene) {
     totals.scenes++;
 }
 
-static bool run_seed(sim_run *run) {
+static void play_roles(fleet *f) {
     const int kinds = (int)(sizeof scenes / sizeof scenes[0]);
-    const bool hundred = run->seed >= HUNDRED_FROM && run->seed < HUNDRED_END;
-    fleet *f = calloc(1, sizeof *f);
-    if (f == NULL) abort();
-    f->run = run;
-    cnk_rng_seed(&f->rng, run->seed);
+    const bool hundred = f->run->seed >= HUNDRED_FROM && f->run->seed < HUNDRED_END;
     const int count = hundred ? 100 : 4 + fleet_below(f, 8), roles = 1 + fleet_below(f, 4);
     f->founders = hundred || fleet_below(f, 2) ? 3 : count;
     f->racks = fleet_below(f, 2) ? 3 : 0;
     f->lane_count = hundred ? FLEET_LANES_MAX : 4;
     while (f->count < count) (void)fleet_add(f, (uint8_t)fleet_below(f, roles));
+    f->searchable = f->run->seed / SEEDS_OF_A_KIND == QUERY_KIND;
+    if (f->searchable) (void)fleet_add(f, CNK_NODE_QUERY);
     f->quiet = hundred; /* so that the topic has more founders than a group has voters */
     if (f->quiet) settle(f, "the growth");
     f->quiet = false;
     settle(f, "the start");
-    play(f, &scenes[run->seed % (uint64_t)kinds]);
+    play(f, &scenes[f->run->seed % (uint64_t)kinds]);
     for (int more = hundred ? 0 : 2; more > 0; more--) play(f, &scenes[fleet_below(f, kinds)]);
     if (!hundred) play(f, &last_scene);
+}
+
+static void play_slow_query(fleet *f) {
+    f->searchable = f->compacts = true;
+    f->founders = 3;
+    f->lane_count = 1;
+    while (f->count < 4) (void)fleet_add(f, f->count < 3 ? CNK_NODE_INGEST : CNK_NODE_QUERY);
+    settle(f, "the start");
+    play(f, &(struct scene)SCENE(fleet_slow_query_node));
+    play(f, &(struct scene)SCENE(fleet_slow_query_copy));
+}
+
+static void play_sizes(fleet *f) {
+    f->sized = f->quiet = true;
+    f->founders = 6;
+    f->racks = f->run->seed % 2 ? 3 : 0;
+    f->lane_count = 24;
+    f->batches_max = 10;
+    while (f->count < f->founders) (void)fleet_add(f, CNK_NODE_ALL);
+    settle(f, "the growth");
+    f->quiet = false;
+    settle(f, "the start");
+    play(f, &(struct scene)SCENE(fleet_uneven_disks));
+}
+
+static bool run_seed(sim_run *run) {
+    fleet *f = calloc(1, sizeof *f);
+    if (f == NULL) abort();
+    f->run = run;
+    cnk_rng_seed(&f->rng, run->seed);
+    switch (run->seed / SEEDS_OF_A_KIND) {
+    case SLOW_QUERY_KIND: play_slow_query(f); break;
+    case SIZES_KIND: play_sizes(f); break;
+    default: play_roles(f);
+    }
     const bool ok = !f->failed;
     totals.nodes += (unsigned)f->count;
     for (int i = 0; i < f->lane_count; i++) totals.batches += (unsigned)f->lanes[i].sequence;
@@ -362,6 +400,11 @@ int main(int argc, char **argv) {
                                    {"feeds-early", .broker = CNK_BROKER_BUG_FEEDS_EARLY},
                                    {"voter-stays", .broker = CNK_BROKER_BUG_VOTER_STAYS},
                                    {"refuses-new", .broker = CNK_BROKER_BUG_REFUSES_NEW},
+                                   {"query-votes", .broker = CNK_BROKER_BUG_QUERY_VOTES},
+                                   {"query-spared", .broker = CNK_BROKER_BUG_QUERY_SPARED},
+                                   {"query-overtaken", .broker = CNK_BROKER_BUG_QUERY_OVERTAKEN},
+                                   {"moves-pinned", .broker = CNK_BROKER_BUG_MOVES_PINNED},
+                                   {"size-over-racks", .broker = CNK_BROKER_BUG_SIZE_OVER_RACKS},
                                    {.name = NULL}};
     return sim_main_of_broker(&(sim_program){"sim_fleet", 2, .run = run_seed, .print_totals = print_totals}, bugs, argc,
                               argv);

@@ -1,4 +1,5 @@
 /* Partitions that move to other nodes, in the metadata: TARGET records, and who may still found a partition. */
+#include "meta/roles.h"
 #include "meta_world.h"
 
 static const cnk_meta_topic *topic(void) { return cnk_meta_topic_any_by_id(now(), &topic_id); }
@@ -87,6 +88,46 @@ static void world(void) { /* partition 0 on 3 1 2, 1 on 2 alone */
     add_nodes(5);
     add_topic();
 }
+
+START_TEST(pins_and_times_outlast_moves_and_snapshots) {
+    const cnk_meta_list nodes = list_of("123");
+    for (int32_t i = 0; i < 2; i++) {
+        cnk_meta_move m = cnk_meta_move_begin(topic(), i);
+        cnk_meta_command c;
+        m.pinned = i == 1;
+        m.balanced_ms = i == 0 ? 0x060504030201 : 0;
+        cnk_meta_command_init(&c);
+        cnk_meta_command_target(&c, &topic_id, &nodes, &m);
+        const cnk_text flags = i == 0 ? (cnk_text){"\4\1\2\3\4\5\6\0\0", 9} : (cnk_text){"\2", 1};
+        ck_assert_mem_eq(c.bytes.data + c.bytes.len - flags.len, flags.p, flags.len);
+        ck_assert_int_eq(apply(&c), 0);
+        move(i, "145", "123");
+    }
+    restore();
+    ck_assert(!topic()->moves[0].pinned && topic()->moves[0].balanced_ms == 0x060504030201);
+    ck_assert(topic()->moves[1].pinned && topic()->moves[1].balanced_ms == 0);
+}
+END_TEST
+
+/* Adds a query node, and compares the query nodes of the streams from 2 on. */
+static void check_query_nodes(int32_t id, const char *wanted) {
+    cnk_meta_node node = node_of(id, "host");
+    cnk_meta_partition p = {.stream = 2, .state = CNK_PARTITION_ONLINE};
+    const cnk_meta_topic searchable = {.partitions = &p, .settings.searchable = true};
+    node.role = CNK_NODE_QUERY;
+    node.drained = true;
+    ck_assert_int_eq(add_node(&node), 0);
+    for (; *wanted; wanted++, p.stream++)
+        ck_assert_int_eq(cnk_meta_query_node(now(), &searchable, 0)->node, *wanted - '0');
+    ck_assert_ptr_null(cnk_meta_query_node(now(), topic(), 0));
+}
+
+START_TEST(only_a_new_query_node_gains_partitions) { /* all releases must have these results */
+    check_query_nodes(6, "666666666666666666666666");
+    check_query_nodes(7, "676767676776677776776766");
+    check_query_nodes(8, "678767878786877788776788");
+}
+END_TEST
 
 START_TEST(a_partition_moves) {
     ck_assert_ptr_null(cnk_meta_move_of(topic(), 0));
@@ -369,6 +410,8 @@ int main(void) {
     tcase_add_test(t, a_way_back_is_known_until_it_ends);
     tcase_add_test(t, a_topic_grows_although_later_partitions_have_founders);
     tcase_add_test(t, leaders_outlast_a_snapshot_that_is_taken_over);
+    tcase_add_test(t, pins_and_times_outlast_moves_and_snapshots);
+    tcase_add_test(t, only_a_new_query_node_gains_partitions);
     tcase_add_test(t, targets_that_cannot_be);
     tcase_add_test(t, damaged_targets);
 #ifdef CNK_TEST_HOOKS
