@@ -132,6 +132,8 @@ START_TEST(partitions_that_are_there_count) {
     const cnk_meta_topic_spec spec = {
         .name = "t", .name_len = 1, .id = {{1}}, .partition_count = 3, .replicas = replicas, .replica_counts = counts};
     cnk_broker *broker = calloc(1, sizeof *broker);
+    broker->shards = calloc(1, sizeof *broker->shards);
+    broker->shards->broker = broker;
     cnk_meta *meta = NULL;
     cnk_meta_command c;
     uint64_t next = 0;
@@ -155,6 +157,7 @@ START_TEST(partitions_that_are_there_count) {
     place(2);
     cnk_meta_command_free(&c);
     cnk_meta_free(meta);
+    free(broker->shards);
     free(broker);
 }
 END_TEST
