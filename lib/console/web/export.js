@@ -45,7 +45,9 @@ function csvOf(hits) {
   return ['\ufeff', csvLine(['topic', 'partition', 'offset', 'time', 'key', ...names, ...whole ? ['value'] : []]),
     ...rows.map(r => csvLine([r.s.topic, r.s.partition, r.s.offset, new Date(r.s.timestamp).toJSON(), r.key, ...names.map(n => r.fields.get(n) ?? ''), ...whole ? [r.whole] : []]))];
 }
-const jsonLines = hits => hits.map(({ _source: s }) => JSON.stringify({ topic: s.topic, partition: s.partition, offset: s.offset, timestamp: s.timestamp, ...recordOf(s) }) + '\n');
+const wholeText = decoded => decoded?.size ? undefined : decoded?.text;
+const jsonLines = hits => hits.map(({ _source: s, _decoded: d }) => JSON.stringify({ topic: s.topic, partition: s.partition, offset: s.offset, timestamp: s.timestamp, ...recordOf(s),
+  decoded_key: wholeText(d?.key), decoded_value: wholeText(d?.value) }) + '\n');
 
 function exportHits() {
   const take = collector();

@@ -17,7 +17,7 @@ const QUEUE_COLUMNS = [['Waiting', 'waiting'], ['Locked', 'locked'], ['Delayed',
 
 function partitionRows(g, waits) {
   const member = r => r.member === undefined ? 'nobody' : [shown(r.member), ' at ', shown(r.host.replace('/', '')), r.revoking && el('b', ' has to give it up')];
-  const committed = r => r.committed < 0 ? 'nothing' : r.lag ? el('a', { href: `#/${r.topic}/${r.partition}/${r.next}`, title: 'Open the next message' }, count(r.committed)) : count(r.committed);
+  const committed = r => r.committed < 0 ? 'nothing' : r.lag ? el('a', { href: `#/${r.topic}/${r.partition}/${r.next}?in=${r.topic}`, title: 'Open the next message' }, count(r.committed)) : count(r.committed);
   const queue = g.type === 'share', most = g.rows[0]?.lag;
   return table(['Partition', 'Behind', '', 'In time', ...queue ? QUEUE_COLUMNS.map(p => p[0]) : ['Committed', 'End', 'Member']], g.rows.map(r => [
     [topicLink(r.topic), `/${r.partition}`], figure(r.lag), meter(r.lag / most, r.waits), r.lag ? waits[`${r.topic}${r.partition}-${r.next}`] || '?' : '',
@@ -35,7 +35,7 @@ views.group = (...parts) => {
   const tools = el('span.end', action('Reset offsets', 'group_actions', () => resetGroup(name)), action('Delete group', 'group_actions', () => deleteGroup(name), '.danger'));
   return Promise.all([historyCharts(charts, 'group', name), every(2000, async signal => {
     const g = await ask(`_page/groups/${enc(name)}?partial=true&size=20&filter=${enc(filter.value)}`, null, signal), waits = await waitingTimes(g, signal);
-    swap(top, card([el('b', g.says), ' ', g.because], g.look && el('a.button.main', { href: '#/' + g.look }, 'Open the message'),
+    swap(top, card([el('b', g.says), ' ', g.because], g.look && el('a.button.main', { href: `#/${g.look}?in=${split(g.look).topic}` }, 'Open the message'),
       g.look && g.type !== 'share' && [action('Skip this message', 'group_actions', () => skipMessage(name, g.look)), `${g.look} is the next to be read.`]), gaps(g));
     swap(rows, partitionRows(g, waits), g.partitions > g.rows.length && soft(`The ${g.rows.length} that lag most, of ${count(g.partitions)}.`));
     swap(members, `a ${g.type === 'classic' ? 'consumer' : g.type} group of ${many(g.members, 'member')}`);

@@ -8,9 +8,9 @@ const base64Of = bytes => btoa(Array.from(bytes, b => String.fromCharCode(b)).jo
 const headerLines = headers => headers.map(([name, v]) => v === null ? name : `${name}=${v.base64 ?? v}`).map(text => text.replace(/\r\n?|\n/g, '⏎'));
 
 // The value in the form, as members of a record.
-async function valueFrom({ topic, format, value }, schema, signal) {
+async function valueFrom({ topic, format, value, type }, schema, signal) {
   if (format === 'text' || format === 'none') return { value: format === 'text' ? value : null };
-  if (format === 'schema') return { value_base64: (await (await send('POST', `admin/topics/${enc(topic)}/encode`, { ...schema, json: value }, { signal })).json()).base64 };
+  if (format === 'schema') return { value_base64: (await (await send('POST', `admin/topics/${enc(topic)}/encode`, { id: schema.id, message: type, json: value }, { signal })).json()).base64 };
   try { return { value_base64: btoa(atob(value)) }; } catch { throw new Refusal('The value is not base64'); }
 }
 // Parts that are not edited keep their bytes, which a form could not hold.
@@ -18,7 +18,8 @@ function messageForm(title, topic, old, start, schema) {
   const oldKey = valueOf(old, 'key'), lines = headerLines(old.headers), formats = { text: 'Text or JSON', ...schema && { schema: `JSON, encoded by schema ${schema.id}` }, base64: 'Bytes in base64', none: 'No value (a tombstone)' };
   const fields = { topic: { label: 'Topic', value: topic, suggest: topicNames() }, partition: { label: 'Partition', type: 'number', min: 0, hint: 'automatic' },
     key: { label: 'Key', value: oldKey.none ? '' : keyText(oldKey), hint: 'none' }, format: { label: 'The value is', choices: formats, value: start.format },
-    value: { label: 'Value', rows: 7, value: start.value }, headers: { label: 'Headers', rows: 2, value: lines.join('\n'), hint: 'name=value, one on each line' } };
+    type: schema?.message !== undefined && { label: 'Protobuf message', value: schema.message, hint: 'the schema’s first' },
+    value: { label: 'Value', rows: 7, value: start.value, hint: start.hint }, headers: { label: 'Headers', rows: 2, value: lines.join('\n'), hint: 'name=value, one on each line' } };
   const before = formValues(formFields(fields)), header = text => old.headers[lines.indexOf(text)] || [...text.replaceAll('⏎', '\n').split(/=(.*)/s), null].slice(0, 2);
   act(title, 'Send', fields, async (v, signal) => {
     if (!v.topic) return { says: 'Name a topic.' };
@@ -27,7 +28,7 @@ function messageForm(title, topic, old, start, schema) {
     if (!old.topic && !v.value && v.format !== 'none' && !v.key) return { says: 'Type a value.' };
     if (!same('key')) Object.assign(record, { key: v.key || null, key_base64: undefined });
     if (!same('headers')) record.headers = v.headers.split('\n').filter(Boolean).map(header);
-    if (!old.topic || !same('value') || !same('format')) Object.assign(record, { value: undefined, value_base64: undefined }, await valueFrom(v, schema, signal));
+    if (!old.topic || !same('value') || !same('format') || !same('type')) Object.assign(record, { value: undefined, value_base64: undefined }, await valueFrom(v, schema, signal));
     if (jsonBytes(record) > BODY_BYTES_MAX) throw new Refusal('The page sends up to 1 MB. Use chronik-ctl produce');
     return { says: [record.value === null ? 'A tombstone' : `One message of ${size(lengthOf(record))}`, ' goes to ', el('b', v.topic), partition !== undefined && `, partition ${partition}`, '.', old.topic && ' The original stays.'],
       warning: v.format === 'text' && /^\s*[{[]/.test(v.value) && !tokens(v.value) ? 'The value begins like JSON, but is not valid JSON.' : !same('key') && (oldKey.bytes || oldKey.format) && 'The original key is binary; the new one is sent as text.',
@@ -41,11 +42,19 @@ function messageForm(title, topic, old, start, schema) {
   });
   document.querySelector('dialog[open] textarea').focus();
 }
-// A topic with a schema gets encoded messages.
+// The decoded value of a recent message, if the user may read one and it comes soon.
+async function recentValue(topic) {
+  const body = { size: 10, sort: [{ timestamp: 'desc' }], track_total_hits: false, _chronik: { value_bytes: LIST_BYTES } };
+  const a = await search(topic, body, AbortSignal.timeout(3000)).catch(() => null);
+  return a?.hits.hits.map(h => valueOf(sourceOf(h), 'value')).find(v => v.format);
+}
+// A topic with a schema gets encoded messages. A Protobuf schema may have many types, so the form proposes the one in use.
 async function compose(topic) {
   const subjects = await ask('registry/subjects', null, AbortSignal.timeout(3000)).catch(() => []);
   const latest = subjects.includes(topic + '-value') && await ask(`registry/subjects/${topic}-value/versions/latest`);
-  messageForm('Send a message', topic, { key: null, headers: [] }, { format: latest ? 'schema' : 'text' }, latest && { id: latest.id });
+  const recent = latest && await recentValue(topic), names = recent ? [...fieldsOf(recent, t => t.text).keys()] : [];
+  messageForm('Send a message', topic, { key: null, headers: [] }, { format: latest ? 'schema' : 'text', hint: names.length > 0 && `Fields of a recent message: ${names.join(', ')}` },
+    latest && { id: latest.id, message: latest.schemaType === 'PROTOBUF' ? recent?.message ?? '' : undefined });
 }
 async function sendAgain(place) {
   const s = await fetchMessage(place, BODY_BYTES_MAX, view.signal), v = s && valueOf(s, 'value');
