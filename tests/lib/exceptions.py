@@ -19,8 +19,8 @@ def entries():
 
 
 def of(script, setup):
-    """The lines for `cluster` hold for `bystander`, too. Those for `shards` hold wherever a broker has several, also by shards=auto."""
-    several = os.environ.get('CNK_TEST_SHARDS') or os.cpu_count() >= 8
+    """The lines for `cluster` hold for `bystander`, too. Those for `shards` hold wherever a broker has several."""
+    several = os.environ.get('CNK_TEST_SHARDS')
     names = {setup, 'cluster' if setup == 'bystander' else setup, 'shards' if several else setup}
     return [e for e in entries() if e.script == script and names & set(e.setups)]
 
