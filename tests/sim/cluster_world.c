@@ -309,6 +309,7 @@ void cluster_shut(sim *t, node *n, sim_crash how) {
         settle(n, &n->drained);
         sim_world_on(n->world, 0, run_stop, n);
         settle(n, &n->stopped);
+        if (t->shards) sim_world_run(n->world, SIM_SECOND); /* a fetch may still await another shard */
         end_tail(&t->tail, n);
         for (int i = 0; i < LANES; i++) end_tail(&t->woken[i], n);
     }
