@@ -181,7 +181,8 @@ static void move_slowly(sim *t) {
         }
         for (int i = 0; i < NODES; i++) {
             _Atomic uint64_t *free_ns = &cnk_controller_shared(t->nodes[i].broker->nodes)->copies_free_ns;
-            if (*free_ns != paid[i]) paid[i] = *free_ns += PAUSE_MS * SIM_MILLISECOND;
+            if (*free_ns != paid[i]) atomic_fetch_add(free_ns, PAUSE_MS * SIM_MILLISECOND);
+            paid[i] = atomic_load(free_ns);
         }
         cluster_step(t);
         if (comes == NULL || !has_keys(comes)) continue;
