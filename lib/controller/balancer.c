@@ -1,7 +1,7 @@
 /* Partitions go to nodes that are to fill, and away from nodes that leave or whose role has none. The metadata's leader chooses, a few at a time; reassignment.c brings it about. All
  * else stays where it is: somebody may have wanted it there.
  *
- * The first of a partition's replicas is its preferred leader (preferred_leader.c). Leaders are shared out within each topic, since topics differ in their load.
+ * The first of a partition's replicas is its preferred leader (preferred_leader.c). Replicas and leaders are shared out within each topic, since topics differ in their load.
  *
  * Owner: shard 0's thread. */
 #include "admin/placement.h"
@@ -19,8 +19,8 @@ enum {
 
 typedef struct load {
     const cnk_meta_node *node;
-    size_t replicas, firsts; /* it leads those where it comes first, as long as it can */
-    size_t topic_firsts;     /* the same, of the topic at hand */
+    size_t replicas, firsts;             /* it leads those where it comes first, as long as it can */
+    size_t topic_replicas, topic_firsts; /* the same, of the topic at hand */
     uint8_t rack;
     bool drains;  /* it leaves, or its role has no partitions */
     bool crowded; /* its disk: it gets only replicas that no other node can take as well */
@@ -33,6 +33,7 @@ typedef struct balance {
     size_t count, staying, replicas, moving;
     cnk_meta_command command;
     size_t changes;
+    size_t gap; /* a node gives a replica only to one that has at least so many fewer of the topic; 0: to any */
     bool racks; /* some node has one */
     bool waits; /* a partition cannot grow yet */
 } balance;
@@ -69,11 +70,14 @@ static void count(balance *b) {
 }
 
 static void count_topic(balance *b, const cnk_meta_topic *topic) {
-    for (size_t i = 0; i < b->count; i++) b->load[i].topic_firsts = 0;
-    for (int32_t i = 0; i < topic->partition_total; i++) {
-        load *l = load_of(b, topic->partitions[i].replicas[0]);
-        if (l) l->topic_firsts++;
-    }
+    for (size_t i = 0; i < b->count; i++) b->load[i].topic_replicas = b->load[i].topic_firsts = 0;
+    for (int32_t i = 0; i < topic->partition_total; i++)
+        for (unsigned r = 0; r < topic->partitions[i].replica_count; r++) {
+            load *l = load_of(b, topic->partitions[i].replicas[r]);
+            if (l == NULL) continue;
+            l->topic_replicas++;
+            l->topic_firsts += r == 0;
+        }
 }
 
 /* The replicas in the node's rack, but for the one that goes. */
@@ -96,7 +100,7 @@ static bool may_fill(const balance *b, const load *l) {
 static bool is_gain(balance *b, const cnk_meta_list *replicas, const load *from, const load *to) {
     const unsigned before = neighbours(b, replicas, from, from), after = neighbours(b, replicas, from, to);
     if (before != after) return after < before;
-    if (to->crowded) return false;
+    if (to->crowded || (b->gap > 0 && from->topic_replicas < to->topic_replicas + b->gap)) return false;
     if (to->rack != 0 && to->rack == from->rack) return from->replicas > to->replicas + 1;
     return from->replicas > share(b) && to->replicas < share(b);
 }
@@ -165,6 +169,7 @@ static bool grow(balance *b, const cnk_meta_topic *topic, int32_t partition) {
     for (load *l; to.count < wanted && (l = taker(b, &to, NULL)) != NULL; to.count++) {
         to.node[to.count] = l->node->who.node;
         l->replicas++;
+        l->topic_replicas++;
     }
     if (to.count < wanted) { /* a node is down */
         b->waits = true;
@@ -202,7 +207,9 @@ static void look_at(balance *b, const cnk_meta_topic *topic, int32_t partition) 
     choose_first(b, p->replicas[0], &to, false);
     cnk_meta_command_target(&b->command, &topic->id, &to, &move);
     from->replicas--;
+    from->topic_replicas--;
     with->replicas++;
+    with->topic_replicas++;
     b->moving++;
     b->changes++;
 }
@@ -226,6 +233,19 @@ static void each_partition(balance *b, void (*visit)(balance *b, const cnk_meta_
         count_topic(b, topic);
         for (int32_t i = 0; i < topic->partition_total && b->moving < MOVES_MAX && b->changes < CHANGES_MAX; i++)
             visit(b, topic, i);
+    }
+}
+
+/* Moves that spread a topic come first, then those that leave it as even as it is, then the rest. Otherwise a new node would take the
+ * first topics whole. A round ends with the first pass that finds a move, since the image does not show that move yet. */
+static void move_replicas(balance *b) {
+    const size_t before = b->changes;
+    bool fills = false;
+    for (size_t i = 0; i < b->count; i++) fills |= may_fill(b, &b->load[i]);
+    const size_t last = !fills ? 2 : b->moving > 0 ? 1 : 0;
+    for (b->gap = 2;; b->gap--) {
+        each_partition(b, look_at);
+        if (b->changes > before || b->gap == last) return;
     }
 }
 
@@ -287,7 +307,7 @@ void cnk_controller_balance(cnk_nodes *n) {
     count(&b);
     cnk_meta_command_init(&b.command);
     note_drained(&b);
-    each_partition(&b, look_at);
+    move_replicas(&b);
     if (b.moving == 0) each_partition(&b, share_lead);
     if (b.moving == 0 && b.changes == 0) finish(&b);
     if (b.changes > 0) (void)cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &b.command, &index);
