@@ -7,6 +7,9 @@
 
 #include <stdio.h>
 
+/* An earlier target of its move may have made the lost node the only voter. The operator knows, and the metadata does not. */
+static const char moving_pair[] = "is moving from two replicas, one of them on";
+
 /* NULL: the partition is safe without the node. */
 static const char *risk(const cnk_nodes *n, const cnk_meta_topic *topic, int32_t number, int32_t lost) {
     const cnk_meta_partition *p = &topic->partitions[number];
@@ -24,6 +27,7 @@ static const char *risk(const cnk_nodes *n, const cnk_meta_topic *topic, int32_t
     const bool pair = wanted.count == 2 && move.previous.count <= 1 && cnk_meta_list_has(&wanted, holders->node[0]);
     const bool safe =
         pair ? well == 1 : well * 2 > holders->count && cnk_broker_node_up(n->broker, cnk_leader_of(p->leader).id);
+    if (move.previous.count == 2 && well == 1 && cnk_meta_list_has(holders, lost)) return moving_pair;
     return safe ? NULL : "has no majority without";
 }
 
@@ -37,8 +41,9 @@ bool cnk_controller_loss_risks_data(const cnk_nodes *n, const cnk_meta_node *los
             if (why == NULL) continue;
             snprintf(ret_reason, CNK_NODE_REASON_BYTES,
                      "partition %d of %.200s %s the disk of node %d. Bring the missing disks back, or give them up "
-                     "with 'chronikd cluster recover'",
-                     (int)i, image->by_id[t]->name, why, (int)lost->who.node);
+                     "with 'chronikd cluster %s'",
+                     (int)i, image->by_id[t]->name, why, (int)lost->who.node,
+                     why == moving_pair ? "replace-node" : "recover");
             return true;
         }
     return false;

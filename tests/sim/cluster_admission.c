@@ -1,9 +1,10 @@
-/* cluster.admit=auto in sim_cluster. New nodes and lost disks get no command, so the usual checks cover their admission.
+/* cluster.admit=auto in sim_cluster. New nodes and lost disks get a command only if the status asks for it.
  * In the scenes, disks are only unmounted, and come back. Checked, also afterwards: a node is not replaced
  *  - if it has a partition's only replica;
  *  - if a second disk goes a moment later, while the leader still believes in its majority;
  *  - by a directory that has stopped asking. */
 #include "cluster/internal.h"
+#include "controller/admission.h"
 #include "sim/cluster_world.h"
 
 enum { ASK_STEPS = 20, AWAY_STEPS = 3000 /* longer than silence and admission together */ };
@@ -38,6 +39,15 @@ void cluster_admission_ask(sim *t) {
     if (!t->replaced.waits || !ask(t, voter(n->index, n->disks))) return;
     t->replaced.waits = false;
     n->back_at = t->step;
+}
+
+bool cluster_admission_needs_command(const sim *t) {
+    char reason[CNK_NODE_REASON_BYTES];
+    for (const node *n = t->nodes; t->replaced.waits && n < t->nodes + t->count; n++)
+        if (awake(t, n) && n->ready && cnk_broker_admission_refused(n->broker, t->replaced.node + 1, reason) &&
+            strstr(reason, "cluster replace-node"))
+            return true;
+    return false;
 }
 
 static void unmount(sim *t, node *n) {

@@ -338,6 +338,7 @@ void cluster_pair(sim *t);
 void cluster_until_moved(sim *t, const lane *l, size_t count); /* to the first `count` of t->move.nodes */
 
 /* cluster_admission.c */
+bool cluster_admission_needs_command(const sim *t);
 void cluster_admission_ask(sim *t); /* for t->replaced.node, in place of a command */
 void cluster_admission_scenes(sim *t);
 

@@ -145,7 +145,7 @@ static void grow(sim *t) {
 static void members(sim *t) {
     if (t->grows.so) grow(t);
     if (t->count == REPLICAS && !t->replaced.waits) return;
-    if (chance(t, 1, 20)) (t->admits ? cluster_admission_ask : replace)(t);
+    if (chance(t, 1, 20)) (t->admits && !cluster_admission_needs_command(t) ? cluster_admission_ask : replace)(t);
     if (!t->calm && t->count > REPLICAS && chance(t, 1, 150)) move(t);
 }
 
