@@ -121,7 +121,7 @@ void cnk_decode_schemas_note(cnk_decode_schemas *s, cnk_decode_entry *e, cnk_dec
     s->unavailable = problem == CNK_DECODE_UNAVAILABLE;
     const char *subject = subject_of(s, &e->name);
     cnk_decode_name_format(&e->name, id);
-    snprintf(s->note, sizeof s->note, "Records of %.249s with the %s %.80s are not decoded: %.80s%s%s%s.", s->topic,
-             subject ? "subject" : "schema", subject ? subject : id, cnk_decode_problem_text(problem),
+    snprintf(s->note, sizeof s->note, "Some records of %.249s with the %s %.80s are not decoded: %.80s%s%s%s.",
+             s->topic, subject ? "subject" : "schema", subject ? subject : id, cnk_decode_problem_text(problem),
              s->unavailable ? " (" : "", s->unavailable ? s->lookup.why : "", s->unavailable ? ")" : "");
 }
