@@ -17,7 +17,7 @@
 #include "io/posix.h"
 #include "wal/internal.h"
 
-enum { FILL_BYTES = 1 << 20, FILL_CALM_NS = 4000000 };
+enum { FILL_BYTES = 1 << 20, FILL_CALM_NS = 4000000, KEPT_WEIGHT = 16 };
 
 /* ---- which there are, and which are wanted ---------------------------------------------------------------------- */
 
@@ -42,8 +42,12 @@ static bool spare_there(const cnk_wal *wal, uint64_t bytes) {
 }
 
 /* Space that was never written makes each sync dearer: the file system writes down what has been, too. That is nothing beside a
- * long commit, and half of a short one; so short ones ask for a file that was filled. */
-static bool commits_short(const cnk_wal *wal) { return wal->locked.commit_bytes_average < CNK_WAL_LONG_COMMIT_BYTES; }
+ * long commit, and half of a short one; so short ones ask for a file that was filled. A recycled file is filled only once. While files are
+ * kept, each would need its zeros, and only the shortest commits are worth that. */
+static bool commits_short(const cnk_wal *wal) {
+    const uint64_t weight = wal->options.is_emptied && wal->locked.files_kept ? KEPT_WEIGHT : 1;
+    return wal->locked.commit_bytes_average * weight < CNK_WAL_LONG_COMMIT_BYTES;
+}
 
 bool cnk_wal_filled_wanted(const cnk_wal *wal) {
     return wal->writer.open && wal->writer.open->unwritten && commits_short(wal);
