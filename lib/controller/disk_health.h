@@ -2,7 +2,7 @@
 #ifndef CNK_CONTROLLER_DISK_HEALTH_H
 #define CNK_CONTROLLER_DISK_HEALTH_H
 
-#include "shard/shard.h"
+#include "shard/peers.h"
 
 void cnk_controller_disk_watch(cnk_nodes *nodes);
 

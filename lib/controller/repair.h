@@ -2,7 +2,7 @@
 #ifndef CNK_CONTROLLER_REPAIR_H
 #define CNK_CONTROLLER_REPAIR_H
 
-#include "shard/shard.h"
+#include "shard/peers.h"
 
 void cnk_controller_repair_open(cnk_nodes *nodes);
 

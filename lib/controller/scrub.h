@@ -2,7 +2,7 @@
 #ifndef CNK_CONTROLLER_SCRUB_H
 #define CNK_CONTROLLER_SCRUB_H
 
-#include "shard/shard.h"
+#include "shard/peers.h"
 
 void cnk_controller_scrub_open(cnk_nodes *nodes);
 
