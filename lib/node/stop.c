@@ -23,6 +23,7 @@
 enum {
     STOP_TICK_MS = 5, /* how often a stopping node looks whether all is closed */
     HAND_OVER_MS = 500,
+    LEAVES_MS = 500,  /* after the deadline: a lost LeaveGroup would block its group for a whole session */
     GREETING_MS = 100 /* for a new connection's first requests */
 };
 
@@ -66,9 +67,13 @@ static void broker_stopped(void *arg, int code) {
 static void on_deadline(chronik_post *post) {
     node_thread *s = CNK_CONTAINER(post, node_thread, close_post);
     cnk_client_calls_cancel(shard_of(s), true);
-    cnk_client_consumers_cancel(shard_of(s));
+    if (s->node->rt.peer_count == 0) cnk_client_consumers_cancel(shard_of(s));
     if (conns_of(s)->kafka) cnk_transport_shard_close_all(conns_of(s));
     cnk_transport_shard_check(conns_of(s));
+}
+
+static void on_leaves_late(chronik_post *post) {
+    cnk_client_consumers_cancel(shard_of(CNK_CONTAINER(post, node_thread, leaves_post)));
 }
 
 static void tier_drained(void *arg) {
@@ -90,6 +95,7 @@ static void drain(chronik_node *node) {
     for (size_t i = 0; i < node->rt.shard_count; i++) {
         node_thread *s = &node->threads[i];
         s->close_post.run = on_deadline;
+        s->leaves_post.run = on_leaves_late;
         s->down_post.run = shard_closed;
         s->stop_post.run = shard_stop;
         node->loops[i]->ops->post(node->loops[i]->self, &s->stop_post);
@@ -126,10 +132,16 @@ static void stop_tick(void *arg) {
     if (!node->drains) drain(node);
     if (now >= node->stop_deadline_ns) {
         node->stop_deadline_ns = UINT64_MAX; /* once */
+        if (node->rt.peer_count > 0) node->leaves_until_ns = now + LEAVES_MS * UINT64_C(1000000);
         for (size_t i = 0; i < node->rt.shard_count; i++) {
             node_thread *s = &node->threads[i];
             node->loops[i]->ops->post(node->loops[i]->self, &s->close_post);
         }
+    }
+    if (node->leaves_until_ns != 0 && now >= node->leaves_until_ns) {
+        node->leaves_until_ns = 0;
+        for (size_t i = 0; i < node->rt.shard_count; i++)
+            node->loops[i]->ops->post(node->loops[i]->self, &node->threads[i].leaves_post);
     }
     /* A connection that the host sends may be on its way to a shard that has closed. No message of one follows its end, so they are
      * looked at before the calls. */
