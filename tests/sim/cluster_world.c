@@ -29,9 +29,15 @@ static void on_wake(void *arg) { (void)arg; } /* every step looks at all */
 static void run_close_out(void *arg) { cnk_link_close(((connection *)arg)->out); }
 static void run_close_in(void *arg) { cnk_link_close(((connection *)arg)->in); }
 
+/* Both nodes may have died in the same step. */
+static void close_at(const node *n, void (*run)(void *arg), connection *c) {
+    if (sim_world_dead(n->world)) sim_world_limp(n->world);
+    sim_world_on(n->world, 0, run, c);
+}
+
 static void disconnect(sim *t, connection *c) {
-    if (c->out) sim_world_on(t->nodes[c->from].world, 0, run_close_out, c);
-    if (c->in) sim_world_on(t->nodes[c->to].world, 0, run_close_in, c);
+    if (c->out) close_at(&t->nodes[c->from], run_close_out, c);
+    if (c->in) close_at(&t->nodes[c->to], run_close_in, c);
     c->out = c->in = NULL;
     cluster_pipe_clear(&c->there);
     cluster_pipe_clear(&c->back);
