@@ -181,8 +181,11 @@ def check_codec(topic, codec):
         if error != 6:  # NOT_LEADER_OR_FOLLOWER
             break
     expect(error == 0 and len(records) > 61, f"raw Fetch: error {error}, {len(records)} bytes")
-    found = CODECS[records[22] & 7]
-    expect(found == codec, f"the first batch is packed with {found}, not {codec}")
+    found = set()  # librdkafka leaves a batch as it is if packing would not shrink it
+    while len(records) > 61:
+        found.add(CODECS[records[22] & 7])
+        records = records[12 + int.from_bytes(records[8:12], "big"):]
+    expect(codec in found and found <= {codec, "none"}, f"the batches are packed with {found}, not {codec}")
 
 
 def arrived(topic, count):
