@@ -140,6 +140,7 @@ static queue *queue_of(cnk_shard *shard, const cnk_route *route) {
     char key[KEY_BYTES_MAX];
     memcpy(key, &route->partition, sizeof route->partition);
     key[name_at - 1] = (char)(route->topic.p != NULL);
+    if (BROKER_BUG(TWO_QUEUES) && cnk_shard_now_ns(shard) % 2) key[name_at - 1] = 2;
     memcpy(key + name_at, name.p, name.len);
     const size_t len = name_at + name.len;
     queue *q = cnk_map_get_bytes(&all->by_key, key, len);
@@ -354,6 +355,7 @@ static bool begin_epoch(queue *q) {
     }
     if (all->producer_id < 0) return false;
     q->producer_id = all->producer_id;
+    if (BROKER_BUG(TWO_QUEUES) && q->key[sizeof(int32_t)] == 2) q->producer_id += INT32_MAX;
     q->epoch = all->next_epoch++;
     q->sequence = 0;
     if (all->next_epoch == INT16_MAX) all->producer_id = -1;

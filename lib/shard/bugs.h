@@ -51,6 +51,7 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_RESUMES_OLD_STATE, /* with the state of the earlier leader */
     /* Produce on any node. */
     CNK_BROKER_BUG_FORWARD_OVERTAKES, /* a batch is forwarded while an older local one is undecided */
+    CNK_BROKER_BUG_TWO_QUEUES,        /* a caller's batches take two queues to one partition, as on two shards */
     CNK_BROKER_BUG_LOCAL_OVERTAKES,   /* a new leader appends a batch before those that it had forwarded */
     CNK_BROKER_BUG_ANY_FIRST,         /* a log takes any forwarded sequence as a producer's first */
     CNK_BROKER_BUG_WIDE_WINDOW,       /* more batches are under way than a log remembers */
