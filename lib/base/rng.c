@@ -18,7 +18,7 @@ void cnk_rng_seed(cnk_rng *rng, uint64_t seed) {
     }
 }
 
-uint64_t cnk_rng_next(cnk_rng *rng) {
+static inline __attribute__((always_inline)) uint64_t next(cnk_rng *rng) {
     uint64_t *s = rng->s;
     uint64_t result = rotate_left(s[1] * 5, 7) * 9, t = s[1] << 17;
     s[2] ^= s[0];
@@ -30,12 +30,14 @@ uint64_t cnk_rng_next(cnk_rng *rng) {
     return result;
 }
 
+uint64_t cnk_rng_next(cnk_rng *rng) { return next(rng); }
+
 uint64_t cnk_rng_below(cnk_rng *rng, uint64_t bound) {
     CNK_ASSERT(bound > 0);
-    /* The lowest 2^64 mod bound values would make small results too likely. */
-    uint64_t least = (0 - bound) % bound, v;
-    do v = cnk_rng_next(rng);
-    while (v < least);
+    uint64_t v = next(rng);
+    if ((bound & (bound - 1)) == 0) return v & (bound - 1);
+    /* The lowest 2^64 mod bound values would make small results too likely. The first test spares a division. */
+    while (v < bound && v < (0 - bound) % bound) v = next(rng);
     return v % bound;
 }
 
@@ -52,7 +54,9 @@ bool cnk_rng_chance(cnk_rng *rng, uint32_t numerator, uint32_t denominator) {
 
 void cnk_rng_fill(cnk_rng *rng, void *buf, size_t len) {
     uint8_t *p = buf;
-    for (; len >= 8; p += 8, len -= 8) cnk_store_le64(p, cnk_rng_next(rng));
+    cnk_rng state = *rng; /* a copy can stay in registers */
+    for (; len >= 8; p += 8, len -= 8) cnk_store_le64(p, next(&state));
+    *rng = state;
     if (len == 0) return;
     uint8_t tail[8];
     cnk_store_le64(tail, cnk_rng_next(rng));

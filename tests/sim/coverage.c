@@ -83,7 +83,10 @@ uint64_t sim_coverage_crashes(const sim_coverage *coverage) {
 
 /* The length of a number at p: digits, or a word of eight or more hexadecimal digits with a digit among them. */
 static size_t number_len(const char *p) {
-    size_t digits = strspn(p, "0123456789"), hex = strspn(p, "0123456789abcdef");
+    size_t digits = 0;
+    while (p[digits] >= '0' && p[digits] <= '9') digits++;
+    size_t hex = digits;
+    while ((p[hex] >= '0' && p[hex] <= '9') || (p[hex] >= 'a' && p[hex] <= 'f')) hex++;
     return hex >= 8 && strcspn(p, "0123456789") < hex ? hex : digits;
 }
 

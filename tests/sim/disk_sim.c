@@ -153,12 +153,10 @@ static void ops_commit(sim_disk *disk) {
 
 /* Chooses what a sync of the directory must bring: what touches it, and what that needs. */
 static void ops_choose_dir(sim_disk *disk, const sim_inode *dir) {
-    for (size_t i = disk->op_count; i-- > 0;) {
-        name_op *op = &disk->ops[i];
-        op->chosen = op_touches(op, dir);
-        for (size_t k = i + 1; k < disk->op_count && !op->chosen; k++)
-            op->chosen = disk->ops[k].chosen && op_shares_name(op, &disk->ops[k]);
-    }
+    for (size_t i = 0; i < disk->op_count; i++) disk->ops[i].chosen = op_touches(&disk->ops[i], dir);
+    for (size_t k = disk->op_count; k-- > 0;)
+        for (size_t i = 0; i < k && disk->ops[k].chosen; i++)
+            if (!disk->ops[i].chosen) disk->ops[i].chosen = op_shares_name(&disk->ops[i], &disk->ops[k]);
 }
 
 /* ---- pages ------------------------------------------------------------------------------------------------------ */

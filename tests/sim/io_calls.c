@@ -73,9 +73,7 @@ static call call_begin(sim_world *world, sim_op op, const char *path, chronik_er
         return c;
     }
     world->calls++;
-    char class[SIM_LABEL_SIZE - 16];
-    sim_path_class(path, class, sizeof class);
-    snprintf(world->last_call, sizeof world->last_call, "%s %s", sim_op_name(op), class);
+    sim_path_class(path, stpcpy(stpcpy(world->last_call, sim_op_name(op)), " "), SIM_LABEL_SIZE - 16);
     bool crash = world->calls == world->crash_at;
     int code = crash ? 0 : sim_fault_take(world, op, path);
     if (world->options.coverage) sim_coverage_add(world->options.coverage, world->last_call, 1, crash, code != 0);

@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 
 #include "base/crc32c.h"
 #include "base/error.h"
@@ -22,7 +23,7 @@
 #include "base/rng.h"
 
 #ifdef SIM_ASAN
-#include <sanitizer/common_interface_defs.h>
+#include <sanitizer/asan_interface.h>
 #endif
 #ifdef SIM_TSAN
 #include <sanitizer/tsan_interface.h>
@@ -36,8 +37,7 @@ static void fiber_main(unsigned high, unsigned low);
 
 /* ---- stacks ----------------------------------------------------------------------------------------------------- */
 
-/* Kept from world to world, since a simulation makes hundreds of thousands. Not with AddressSanitizer, which remembers
- * what was on them. */
+/* Kept from world to world, since a simulation makes hundreds of thousands. */
 static _Thread_local void *spare_stacks[THREADS_MAX];
 static _Thread_local unsigned spare_stack_count;
 
@@ -50,12 +50,13 @@ static void *stack_take(void) {
 
 static void stack_give(void *stack) {
     if (!stack) return;
-#ifndef SIM_ASAN
+#ifdef SIM_ASAN
+    __asan_unpoison_memory_region(stack, STACK_BYTES); /* its fiber has never returned */
+#endif
     if (spare_stack_count < THREADS_MAX) {
         spare_stacks[spare_stack_count++] = stack;
         return;
     }
-#endif
     munmap(stack, STACK_BYTES);
 }
 
@@ -128,6 +129,8 @@ static void loops_init(sim_world *world) {
 sim_world *sim_world_new(sim_disk *disk, const sim_world_options *options) {
     sim_world *world = calloc(1, sizeof *world);
     if (!world) abort();
+    /* A world touches little of its large buffers. Clearing huge pages for them would take a third of all the time. */
+    (void)prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
     world->disk = disk;
     world->options = options ? *options : (sim_world_options)SIM_WORLD_OPTIONS_INIT;
     assert(world->options.loops >= 1 && world->options.loops <= SIM_LOOPS_MAX);
@@ -272,8 +275,20 @@ void sim_world_limp(sim_world *world) {
 
 /* ---- fibers ----------------------------------------------------------------------------------------------------- */
 
-/* swapcontext makes a system call for the signal mask, and a simulation switches millions of times. A jump needs none, but the
- * sanitizers and _FORTIFY_SOURCE refuse one to another stack. */
+/* A simulation switches millions of times, and swapcontext makes system calls. Under AddressSanitizer it also clears the stack's
+ * redzones. A jump does neither. The sanitizers and _FORTIFY_SOURCE refuse longjmp to another stack, but do not see the compiler's own. */
+#if defined(SIM_ASAN) && defined(__x86_64__)
+__attribute__((noinline, no_sanitize_address)) static void context_enter(sim_context *to) {
+    if (to->can_jump) __builtin_longjmp((void *)to->jump, 1);
+    (void)setcontext(&to->whole);
+    abort();
+}
+
+__attribute__((noinline, no_sanitize_address)) static void context_switch(sim_context *from, sim_context *to) {
+    from->can_jump = true;
+    if (__builtin_setjmp((void *)from->jump) == 0) context_enter(to);
+}
+#else
 static void context_switch(sim_context *from, sim_context *to) {
 #if defined(SIM_ASAN) || defined(SIM_TSAN) || defined(_FORTIFY_SOURCE)
     if (swapcontext(&from->whole, &to->whole) != 0) abort();
@@ -285,6 +300,7 @@ static void context_switch(sim_context *from, sim_context *to) {
     abort();
 #endif
 }
+#endif
 
 /* From the scheduler to the thread, until it comes back. */
 static void fiber_enter(sim_thread *thread) {

@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <unistd.h>
 
 /* A world has one thread: the thread sanitizer has little to look for in it, and makes it ten times slower. */
@@ -84,8 +83,6 @@ static void on_abort(int signal) {
 int sim_main(const sim_program *program, int argc, char **argv) {
     options o = {.seeds = (program->seeds + SHARE - 1) / SHARE, .from = sim_first_seed()};
     if (!parse(program, argc, argv, &o)) return 2;
-    /* Each world takes large buffers, of which it touches little: clearing 2 MiB for that was a third of all the time. */
-    (void)prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
     program->bug_set(o.bug);
     if (o.bug) (void)signal(SIGABRT, on_abort);
     sim_coverage *coverage = sim_coverage_new();
