@@ -180,7 +180,9 @@ WARNINGS := -Wall -Wextra -Wpedantic -Wshadow -Wconversion $(if $(WERROR),-Werro
 
 FLAGS_release := -O2 -g -fstack-protector-strong -D_FORTIFY_SOURCE=2
 FLAGS_debug   := -O0 -g3
-FLAGS_test    := -O1 -g -DCNK_TEST_HOOKS
+# -g1 gives backtraces, and builds a fifth faster than -g. For variables in a debugger: TEST_DEBUG=-g.
+TEST_DEBUG    ?= -g1
+FLAGS_test    := -O1 $(TEST_DEBUG) -DCNK_TEST_HOOKS
 FLAGS_asan    := -O1 -g -DCNK_TEST_HOOKS -fno-omit-frame-pointer -fsanitize=address,undefined -fno-sanitize-recover=undefined
 FLAGS_tsan    := -O1 -g -DCNK_TEST_HOOKS -fno-omit-frame-pointer -fsanitize=thread
 # FUZZ_SANITIZE=undefined tries up to ten times as many inputs in the same time: for long searches, whose finds the usual
