@@ -1,27 +1,43 @@
 /* Strings stand in Avro and Protobuf as they are. Names, symbols, numbers and times appear only in the JSON. So a record
- * whose stored bytes lack the query's needles is passed over only if its schemas cannot add one (U2). */
+ * whose stored bytes lack the query's needles is passed over only if its schemas cannot add one (U2). Where only an
+ * enum of Avro can, a look at the record's enums decides. */
 #include "decode/scan.h"
 
 #include "search/values.h"
 
-static bool may_add_needle(const cnk_query *q, const cnk_schema *schema) {
+/* Frees the writer. */
+static bool words_have_needle(const cnk_query *q, cnk_writer *words) {
     static const uint8_t padding[CNK_QUERY_PADDING_BYTES];
+    const size_t len = words->len;
+    cnk_write_bytes(words, padding, sizeof padding);
+    const bool has = words->error || cnk_search_needles_in(q, words->data, len);
+    cnk_writer_free(words);
+    return has;
+}
+
+static bool symbol_has_needle(const void *query, cnk_text symbol) {
+    cnk_writer word;
+    cnk_writer_growing(&word, 0);
+    cnk_write_bytes(&word, symbol.p, symbol.len);
+    return words_have_needle(query, &word);
+}
+
+/* Besides those in e->symbols. */
+static bool may_add_needle(const cnk_query *q, cnk_decode_entry *e) {
     cnk_writer words;
     if (q->numerals || q->contains) return true;
     cnk_writer_growing(&words, 0);
-    const bool listed = cnk_schema_words(schema, &words);
-    const size_t len = words.len;
-    cnk_write_bytes(&words, padding, sizeof padding);
-    const bool may = !listed || words.error || cnk_search_needles_in(q, words.data, len);
-    cnk_writer_free(&words);
-    return may;
+    e->symbols = (cnk_schema_symbols){.sought = symbol_has_needle, .arg = q};
+    const bool listed = cnk_schema_words(e->schema, &e->symbols, &words);
+    return words_have_needle(q, &words) || !listed;
 }
 
 static inline bool may_hide_needle(const cnk_query *q, const cnk_decoder *d, unsigned part) {
     cnk_decode_entry *e = d->parts[part].entry;
     if (!(d->known >> part & 1)) return false;
-    if (!e->needles) e->needles = may_add_needle(q, e->schema) ? CNK_NEEDLES_ADDED : CNK_NEEDLES_STORED;
-    return e->needles == CNK_NEEDLES_ADDED;
+    if (!e->needles) e->needles = may_add_needle(q, e) ? CNK_NEEDLES_ADDED : CNK_NEEDLES_STORED;
+    return e->needles == CNK_NEEDLES_ADDED ||
+           (e->symbols.count > 0 && !cnk_schema_lacks_symbols(e->schema, &e->symbols, d->frames[part].data));
 }
 
 static bool has_needle(const cnk_query *q, const cnk_decoder *d) {

@@ -20,7 +20,8 @@ typedef struct cnk_decode_entry {
     cnk_schema_type type;
     uint64_t fingerprint; /* equal ones decode alike; 0 with a problem */
     cnk_registry_image *image;
-    enum { CNK_NEEDLES_UNTRIED, CNK_NEEDLES_STORED, CNK_NEEDLES_ADDED } needles; /* scan.c's */
+    enum { CNK_NEEDLES_UNTRIED, CNK_NEEDLES_STORED, CNK_NEEDLES_ADDED } needles; /* these two are scan.c's */
+    cnk_schema_symbols symbols;                                                  /* those with a needle */
     bool selected;                                                               /* these two are decoder.c's */
     cnk_schema_selection *selection;
 } cnk_decode_entry;

@@ -18,6 +18,7 @@ typedef struct skipper {
     const uint8_t *end;
     size_t values;
     unsigned depth;
+    const cnk_schema_symbols *stops; /* it gives up at these; may be NULL */
 } skipper;
 
 static bool is_nested(const cnk_avro_type *type) {
@@ -74,6 +75,14 @@ static size_t limit_of(const cnk_avro_type *type) {
     return type->decimal.precision ? (size_t)CNK_SCHEMA_DECIMAL_BYTES_MAX : (size_t)BYTES_MAX;
 }
 
+INLINE const uint8_t *skip_symbol(const skipper *s, const cnk_avro_type *type, const uint8_t *p) {
+    uint64_t n = 0;
+    p = skip_count(p, s->end, type->names.count, &n);
+    for (size_t i = 0; p && s->stops && i < s->stops->count; i++)
+        if (s->stops->at[i] == &type->members[n]) return NULL;
+    return p;
+}
+
 static const uint8_t *skip_container(skipper *s, const cnk_avro_type *type, const uint8_t *p);
 
 INLINE const uint8_t *skip_value(skipper *s, const cnk_avro_type *type, const uint8_t *p, const uint8_t *end) {
@@ -93,7 +102,7 @@ INLINE const uint8_t *skip_value(skipper *s, const cnk_avro_type *type, const ui
     case CNK_AVRO_STRING: return skip_sized(p, end, SIZE_MAX);
     case CNK_AVRO_BYTES: return skip_sized(p, end, limit_of(type));
     case CNK_AVRO_FIXED: return type->size < limit_of(type) ? skip_fixed(p, end, type->size) : NULL;
-    case CNK_AVRO_ENUM: return skip_count(p, end, type->names.count, &n);
+    case CNK_AVRO_ENUM: return skip_symbol(s, type, p);
     default: return skip_container(s, type, p);
     }
 }
@@ -139,4 +148,10 @@ bool cnk_schema_json_selected(const cnk_schema_selection *selection, const void 
     }
     cnk_schema_output_close(&o, '}');
     return p == end && !to->error;
+}
+
+bool cnk_schema_lacks_symbols(const cnk_schema *schema, const cnk_schema_symbols *symbols, cnk_text data) {
+    const uint8_t *p = (const uint8_t *)data.p;
+    skipper s = {.end = p + data.len, .stops = symbols};
+    return skip_items(&s, schema->avro, p, symbols->fields) != NULL;
 }

@@ -14,8 +14,20 @@ cnk_schema_selection *cnk_schema_select(const cnk_schema *schema, cnk_schema_wan
  * writer has to be reset. */
 bool cnk_schema_json_selected(const cnk_schema_selection *selection, const void *data, size_t len, cnk_writer *to);
 
-/* Appends all words that a record's JSON may have beside its stored strings, its numbers and its times.
- * False: it may have any word, for example in base64. */
-bool cnk_schema_words(const cnk_schema *schema, cnk_writer *to);
+enum { CNK_SCHEMA_SYMBOLS_MAX = 8 };
+
+/* The symbols of Avro's enums that a query looks for. It borrows the schema. */
+typedef struct cnk_schema_symbols {
+    bool (*sought)(const void *arg, cnk_text symbol); /* the caller sets these two, and zeroes the rest */
+    const void *arg;
+    size_t count, fields; /* fields: only so many at the record's start can have a symbol */
+    const struct cnk_avro_member *at[CNK_SCHEMA_SYMBOLS_MAX];
+} cnk_schema_symbols;
+
+/* Appends all words that a record's JSON may have beside its stored strings, its numbers and its times. Sought symbols of an Avro
+ * record go into `symbols` instead, while there is room. False: it may have any word, for example in base64. */
+bool cnk_schema_words(const cnk_schema *schema, cnk_schema_symbols *symbols, cnk_writer *to);
+/* True: the record has none of them. False: it may have one. Needs symbols->count > 0. */
+bool cnk_schema_lacks_symbols(const cnk_schema *schema, const cnk_schema_symbols *symbols, cnk_text data);
 
 #endif

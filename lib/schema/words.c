@@ -6,6 +6,7 @@
 
 typedef struct lister {
     cnk_writer *to;
+    cnk_schema_symbols *symbols; /* NULL: all go to `to` */
     cnk_map seen;
     const void **open;
     size_t count, capacity;
@@ -30,7 +31,11 @@ static void visit_avro(lister *l, const cnk_avro_type *type) {
     l->any_word |= (type->kind == CNK_AVRO_BYTES || type->kind == CNK_AVRO_FIXED) && !type->decimal.precision;
     reach(l, type->items);
     for (size_t i = 0; i < type->names.count; i++) {
-        if (type->kind != CNK_AVRO_UNION) put_word(l, type->members[i].name);
+        cnk_schema_symbols *s = type->kind == CNK_AVRO_ENUM ? l->symbols : NULL;
+        if (s && s->count < CNK_SCHEMA_SYMBOLS_MAX && s->sought(s->arg, type->members[i].name))
+            s->at[s->count++] = &type->members[i];
+        else if (type->kind != CNK_AVRO_UNION)
+            put_word(l, type->members[i].name);
         reach(l, type->members[i].type);
     }
 }
@@ -44,17 +49,32 @@ static void visit_proto(lister *l, const cnk_proto_node *node) {
     for (const cnk_proto_node *child = node->first; child; child = child->next) reach(l, child);
 }
 
-bool cnk_schema_words(const cnk_schema *schema, cnk_writer *to) {
+static void visit_from(lister *l, cnk_schema_type format, const void *type) {
+    reach(l, type);
+    while (l->count > 0 && !l->any_word) {
+        if (format == CNK_SCHEMA_AVRO)
+            visit_avro(l, l->open[--l->count]);
+        else
+            visit_proto(l, l->open[--l->count]);
+    }
+}
+
+/* Backwards, so that the first symbol is met in the last field that can have one. */
+static void find_symbols(lister *l, const cnk_avro_type *record, cnk_schema_symbols *symbols) {
+    l->symbols = symbols;
+    for (size_t i = record->names.count; i > 0 && symbols->count == 0; i--) {
+        symbols->fields = i;
+        visit_from(l, CNK_SCHEMA_AVRO, record->members[i - 1].type);
+    }
+}
+
+bool cnk_schema_words(const cnk_schema *schema, cnk_schema_symbols *symbols, cnk_writer *to) {
+    const bool is_avro = schema->type == CNK_SCHEMA_AVRO;
     lister l = {.to = to};
     if (schema->type == CNK_SCHEMA_JSON) return true;
     cnk_put(to, "true false null NaN Infinity \xef\xbf\xbd");
-    reach(&l, schema->type == CNK_SCHEMA_AVRO ? (const void *)schema->avro : schema->proto);
-    while (l.count > 0 && !l.any_word) {
-        if (schema->type == CNK_SCHEMA_AVRO)
-            visit_avro(&l, l.open[--l.count]);
-        else
-            visit_proto(&l, l.open[--l.count]);
-    }
+    if (is_avro && schema->avro->kind == CNK_AVRO_RECORD) find_symbols(&l, schema->avro, symbols);
+    visit_from(&l, schema->type, is_avro ? (const void *)schema->avro : schema->proto);
     cnk_map_free(&l.seen);
     cnk_free(l.open);
     return !l.any_word;

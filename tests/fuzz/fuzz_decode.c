@@ -14,6 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         cnk_decoder d = {0};
         cnk_decoder_begin(&d, &session, "t", with_option ? "t-key" : NULL, CNK_DECODE_ALL);
         (void)check_selection(&d, &r);
+        (void)check_symbols(&d, &r);
         cnk_decoder_free(&d);
     }
     return 0;

@@ -35,6 +35,30 @@ static inline bool wants_a(const void *arg, cnk_text name, bool nested) {
     return cnk_text_is(name, "a");
 }
 
+static inline bool is_off(const void *arg, cnk_text symbol) {
+    (void)arg;
+    return cnk_text_is(symbol, "OFF");
+}
+
+/* A value of EVERY_TYPE passes for one without OFF only if its JSON has none, or a stored string has it. Returns whether it passed. */
+static inline bool check_symbols(cnk_decoder *d, const cnk_record *record) {
+    cnk_schema_symbols symbols = {.sought = is_off};
+    cnk_writer words;
+    CNK_ASSERT(cnk_decoder_find(d, record) == 0);
+    if (!(d->known >> CNK_DECODE_VALUE & 1)) return false;
+    const cnk_schema *schema = d->parts[CNK_DECODE_VALUE].entry->schema;
+    const cnk_text data = d->frames[CNK_DECODE_VALUE].data;
+    cnk_writer_growing(&words, 0);
+    (void)cnk_schema_words(schema, &symbols, &words);
+    cnk_writer_free(&words);
+    CNK_ASSERT(symbols.count == 1 && symbols.fields == 2);
+    if (!cnk_schema_lacks_symbols(schema, &symbols, data)) return false;
+    const cnk_record *decoded = cnk_decoder_read_all(d, record);
+    CNK_ASSERT(!memmem(decoded->value, (size_t)decoded->value_len, "\"OFF\"", 5) ||
+               memmem(record->value, (size_t)record->value_len, "OFF", 3));
+    return true;
+}
+
 /* A selection of EVERY_TYPE decodes only values that decode whole, and begins like them. Returns whether it was used. */
 static inline bool check_selection(cnk_decoder *d, const cnk_record *record) {
     const cnk_record *decoded = record;

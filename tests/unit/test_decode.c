@@ -19,16 +19,19 @@ START_TEST(a_selection_accepts_only_whole_records) {
     const cnk_record whole = record_of(BYTES(bytes));
     cnk_decode_session session;
     cnk_decoder d = {0};
-    size_t accepted = 0;
+    size_t accepted = 0, passed_over = 0;
     session_open(&session, EVERY_TYPE);
     cnk_decoder_begin(&d, &session, "t", NULL, CNK_DECODE_ALL);
-    ck_assert(check_selection(&d, &whole));
+    ck_assert(check_selection(&d, &whole) && !check_symbols(&d, &whole));
     for (size_t i = 0; i < sizeof bytes - 1; i++) {
         const cnk_record cut = record_of(bytes, i);
         ck_assert(!check_selection(&d, &cut));
-        for (int n = 0; n < 256; n++, bytes[i]++) accepted += check_selection(&d, &whole);
+        for (int n = 0; n < 256; n++, bytes[i]++) {
+            accepted += check_selection(&d, &whole);
+            passed_over += check_symbols(&d, &whole);
+        }
     }
-    ck_assert(accepted > 1000 && d.schemas.undecoded > 1000);
+    ck_assert(accepted > 1000 && passed_over > 0 && d.schemas.undecoded > 1000);
     cnk_decoder_free(&d);
     cnk_decode_session_end(&session);
 }
