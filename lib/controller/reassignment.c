@@ -36,9 +36,10 @@
 #include "shard/query_replica.h"
 #include "shard/rpc_client.h"
 
-#define FOLLOWER_LOOKS 32u    /* in a round, for a replica to ask about */
-#define TURN_PAUSE_NS 200000u /* between the pieces of a round */
-#define CAUGHT_UP 100u        /* entries: whoever lacks no more may vote */
+#define FOLLOWER_LOOKS 32u     /* in a round, for a replica to ask about */
+#define TURN_PAUSE_NS 200000u  /* between the pieces of a round */
+#define SMALL_BYTES (1u << 20) /* copies up to this size need no order among them */
+#define CAUGHT_UP 100u         /* entries: whoever lacks no more may vote */
 
 static bool has(const cnk_voters *set, const cnk_voter *who) {
     for (size_t i = 0; i < set->count; i++)
@@ -300,9 +301,13 @@ static bool is_member(const cnk_replica *r, const cnk_voter *who) {
     return has(&c->new_, who) || has(&c->old, who) || has(&c->learners, who);
 }
 
-static void answer_member(const cnk_nodes *n, const cnk_asked *asked, int code, bool member) {
-    uint8_t byte = member;
-    const cnk_writer w = {.data = &byte, .len = 1};
+/* u8 1 for a member · u64 the bytes to copy, unless they are few */
+static void answer_member(const cnk_nodes *n, const cnk_asked *asked, int code, bool member, uint64_t copy_bytes) {
+    uint8_t bytes[1 + sizeof copy_bytes];
+    cnk_writer w;
+    cnk_writer_fixed(&w, bytes, sizeof bytes);
+    cnk_write_u8(&w, member);
+    if (copy_bytes > SMALL_BYTES) cnk_write_le64(&w, copy_bytes);
     cnk_cluster_answer(n->cluster, asked, code, &w);
 }
 
@@ -324,7 +329,7 @@ static void on_confirmed(cnk_replica_confirm *c, int code) {
     if (code == 0 && (r == NULL || !cnk_replica_settled(r))) code = CHRONIK_EAGAIN;
     const bool member = code != 0 || is_member(r, &l->who);
     if (!member && founded(l->nodes, l->stream, l->who.node)) code = CHRONIK_EAGAIN;
-    answer_member(l->nodes, &l->asked, code, member);
+    answer_member(l->nodes, &l->asked, code, member, 0);
     cnk_free(l);
 }
 
@@ -363,7 +368,7 @@ int cnk_controller_reassign_join(cnk_nodes *n, const cnk_asked *asked, cnk_reade
         add(&next.learners, &node->who);
         configure(n, r, &next);
     }
-    answer_member(n, asked, 0, member);
+    answer_member(n, asked, 0, member, joins ? cnk_log_bytes(cnk_replica_log(r)) : 0);
     return 0;
 }
 

@@ -3,6 +3,8 @@
  *     join ─► the leader's state, as of an entry ─► all entries up to there, a few at a time, into packs ─► the replica ─► Raft brings what has
  *     come since
  *
+ * Each shard begins with its smallest partitions, so that most have all their replicas soon.
+ *
  * Entries that the object store has are not copied: the state says what is there.
  *
  * If the leader changes, a joining node keeps its entries, and asks the new leader for the state and the rest. Each replica is compacted by
@@ -352,10 +354,26 @@ static void ask_state(copy *c) {
     if (cnk_shard_rpc_state(c->nodes, c->source.from, c->stream, &c->call) != 0) call_failed(c);
 }
 
+/* Partitions try for a copy in the order of shard->starting. Those of unknown size stay in front, and so learn it first. */
+static void queue_by_size(cnk_partition *p, uint64_t bytes) {
+    cnk_list *const all = &p->shard->starting;
+    cnk_list_remove(&p->starting_node);
+    p->copy_bytes = bytes;
+    cnk_list *before = all->prev;
+    while (before != all && CNK_CONTAINER(before, cnk_partition, starting_node)->copy_bytes > bytes)
+        before = before->prev;
+    cnk_list_push_front(before, &p->starting_node);
+}
+
 static void on_joined(cnk_cluster_call *call, int code, cnk_reader answer) {
     copy *c = CNK_CONTAINER(call, copy, call);
     const uint8_t member = cnk_read_u8(&answer);
     c->asked_ns = 0;
+    const bool is_new = is_wanted(c) && c->name == 0 && c->p->copy_bytes == 0 && cnk_list_linked(&c->p->starting_node);
+    if (code == 0 && is_new && cnk_reader_left(&answer) >= sizeof(uint64_t)) {
+        queue_by_size(c->p, cnk_read_le64(&answer));
+        code = CHRONIK_EAGAIN; /* a smaller one may want its place */
+    }
     if (code == 0 && (answer.error != 0 || member == 0)) code = CHRONIK_EAGAIN; /* not yet */
     if (goes_on(c, code)) ask_state(c);
 }

@@ -48,6 +48,7 @@ typedef struct cnk_partition {
     int32_t number;
     uint32_t epoch_floor;
     cnk_list starting_node;    /* in shard->starting while cnk_replica_start must be tried again */
+    uint64_t copy_bytes;       /* of the snapshot that it waits for; 0: small, or not known */
     struct cnk_up_message *up; /* tells shard 0 that it leads; NULL: told */
     int64_t counted_to;        /* the offset to which stored messages have been counted */
     bool fresh;                /* the stream is still to be made */
