@@ -58,6 +58,7 @@ static const char *try_ask(const char *method, const char *path, const char *jso
     if (code == 0 && a.status < 500) ctl_die(CTL_FAILED, "the broker has no schema registry; upgrade it");
     fputs("chronik-ctl: ", stderr);
     put_line(stderr, text_of(cnk_json_view_member(body, code ? "message" : "error"), body));
+    if (a.status == 401) fputs("chronik-ctl takes the node's key from CHRONIK_ADMIN_API_KEY.\n", stderr);
     exit(CTL_FAILED);
 }
 
