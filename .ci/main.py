@@ -3,6 +3,7 @@
     .ci/run                    the gate, and the steps whose paths have changed since the commit in .ci/base
     CI_ALL=1 .ci/run           every step that has not yet passed with these files; at the end it moves .ci/base
     CI_ONLY='check asan' …     these steps alone, after the build; `slow` names all scripts
+    CI_JOBS=4 …                so many scripts side by side; by default one for each processor
     .ci/run --list             names the steps of such a run, and runs none"""
 import os
 import signal
@@ -25,6 +26,13 @@ def chosen(checkout: Checkout, only: list[str], everything: bool) -> list[Step]:
     return checkout.changed(STEPS)
 
 
+def jobs() -> int:
+    text = os.environ.get('CI_JOBS') or str(os.cpu_count() or 1)
+    if not text.isdecimal() or int(text) < 1:
+        sys.exit(f'CI_JOBS={text}: give the number of scripts that run side by side, such as 4')
+    return int(text)
+
+
 def main() -> int:
     if sys.argv[1:] not in ([], ['--list']):
         print(__doc__)
@@ -41,7 +49,7 @@ def main() -> int:
     os.environ.pop('CNK_TEST_SETUP', None)
     os.environ.pop('CNK_TEST_SHARDS', None)
     shell = Shell()
-    run = Run(shell, time.monotonic, measured(), os.cpu_count() or 1, lambda step, passed: checkout.note(step, files if passed else None),
+    run = Run(shell, time.monotonic, measured(), jobs(), lambda step, passed: checkout.note(step, files if passed else None),
               timed=not everything)
 
     def stop(*_: object) -> None:
