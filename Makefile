@@ -183,8 +183,8 @@ FLAGS_debug   := -O0 -g3
 # -g1 gives backtraces, and builds a fifth faster than -g. For variables in a debugger: TEST_DEBUG=-g.
 TEST_DEBUG    ?= -g1
 FLAGS_test    := -O1 $(TEST_DEBUG) -DCNK_TEST_HOOKS
-FLAGS_asan    := -O1 -g -DCNK_TEST_HOOKS -fno-omit-frame-pointer -fsanitize=address,undefined -fno-sanitize-recover=undefined
-FLAGS_tsan    := -O1 -g -DCNK_TEST_HOOKS -fno-omit-frame-pointer -fsanitize=thread
+FLAGS_asan    := -O1 $(TEST_DEBUG) -DCNK_TEST_HOOKS -fno-omit-frame-pointer -fsanitize=address,undefined -fno-sanitize-recover=undefined
+FLAGS_tsan    := -O1 $(TEST_DEBUG) -DCNK_TEST_HOOKS -fno-omit-frame-pointer -fsanitize=thread
 # FUZZ_SANITIZE=undefined tries up to ten times as many inputs in the same time: for long searches, whose finds the usual
 # build then replays.
 FUZZ_SANITIZE ?= address,undefined
