@@ -62,12 +62,14 @@ document.addEventListener('keydown', e => {
 
 // ---- the left column -----------------------------------------------------------------------------------------------------------
 
+const compact = (n, power = 0) => n >= 999.5 && power < 4 ? compact(n / 1000, power + 1) : +n.toFixed(n < 10 ? 1 : 0) + ['', 'K', 'M', 'B', 'T'][power];
+
 let column = { topics: [] };
 async function topics() {
   const filter = $('filter').value.trim(), a = await ask(`_page/topics?partial=true&size=100&bytes=true&filter=${encodeURIComponent(filter)}`), old = new Map(column.filter === filter ? column.topics.map((t, i) => [t.topic, { ...t, i }]) : []);
   const rate = t => t.missing ? null : old.has(t.topic) && !old.get(t.topic).missing ? (t.end - old.get(t.topic).end) * 1000 / (a.now - column.now) : NaN;
   const told = n => n === null ? 'unknown' : !(n > 0) ? '' : `${n < 1 ? '< 1' : count(n)}/s`;
-  const details = now.view === 'topic', brief = n => n < 1e4 ? many(n, 'message') : `${n.toLocaleString('en', { notation: 'compact' })} messages`;
+  const details = now.view === 'topic', brief = n => n < 1e4 ? many(n, 'message') : `${compact(n)} messages`;
   const item = (name, topic, n, t) => el('a', { href: details && t ? '#topic/' + topic : link({ topic, from: 0, to: 0, columns: [] }), title: name, 'aria-current': details ? now.args[0] === topic : !now.view && now.topic === topic },
     el('span', name), t?.paused ? el('span.warn', 'paused') : el('span.num', told(n)), t && !t.missing && el('small.num', t.end > t.start ? [brief(t.end - t.start), t.bytes > 0 && `, ${size(t.bytes)}`] : 'empty'));
   const place = t => old.has(t.topic) ? old.get(t.topic).i : 1000; // nothing jumps under the pointer

@@ -22,7 +22,7 @@ const button = (text, click, kind = '') => el('button' + kind, { type: 'button',
 const enc = encodeURIComponent;
 const total = (items, of) => items.reduce((n, x) => n + of(x), 0);
 const soft = (...text) => el('span.soft', ...text);
-const count = n => Math.round(n).toLocaleString('en');
+const count = n => String(Math.round(n)).replace(/\B(?=(\d{3})+$)/g, ','); // Intl takes 70 ms to start
 const many = (n, what) => `${count(n)} ${what}${n === 1 ? '' : 's'}`;
 const sleep = (ms, signal = new AbortController().signal) => new Promise((done, stop) => {
   const end = () => stop(signal.reason);
@@ -158,11 +158,11 @@ const split = place => { const [topic, partition, offset] = place.split('/'); re
 
 // New contents, where they are others; the focus and the place stay.
 function swap(to, ...inside) {
-  const next = el('div', inside), at = to.scrollTop, focus = to.contains(document.activeElement) && document.activeElement, name = e => e.href || e.ariaLabel || e.textContent;
+  const next = el('div', inside), at = to.firstChild && to.scrollTop, focus = to.contains(document.activeElement) && document.activeElement, name = e => e.href || e.ariaLabel || e.textContent;
   if (next.innerHTML === to.innerHTML) return;
   const sideways = [...to.children].map(e => e.scrollLeft);
   to.replaceChildren(...next.childNodes);
-  to.scrollTop = at;
+  if (at) to.scrollTop = at; // it forces a layout
   sideways.forEach((x, i) => x && to.children[i]?.scrollTo(x, 0));
   if (focus) [...to.querySelectorAll('a, button')].find(e => name(e) === name(focus))?.focus({ preventScroll: true });
 }
