@@ -140,7 +140,8 @@ public class Messages {
             byte[] c = bytes(ask("random " + name + " " + version + " " + (random.nextInt() & 0x7fffffff)));
             same("C to Java", c, write(read(type, version, c), version), c);
 
-            if (!nullableStructures && name.startsWith("DescribeTopicPartitions")) continue; /* its schema is not what its class writes */
+            if (!nullableStructures && name.matches("DescribeTopicPartitions.*|ConsumerGroupHeartbeatResponse"))
+                continue; /* its schema is not what its class writes */
             Struct s = struct(schema);
             ByteBuffer raw = ByteBuffer.allocate(s.sizeOf());
             s.writeTo(raw);
