@@ -246,6 +246,8 @@ BY_PATH = [
     *(Step(name, 40, f'CNK_TEST_SETUP={kind} ' + SCRIPT.format('node/ci_admin_changes'), lib('console rest') + ' tests/node/ci_admin_changes', wide=False)
       for name, kind in (('node/ci_admin_changes', 'shards'), ('admin-changes-bystander', 'bystander'))),
     script('cluster/ci_shards', 45, f'{SHARDS} lib/net/tls_stream.c'),
+    Step('shards-tsan', 240, 'WERROR= make VARIANT=tsan build/tsan/bin/chronikd && CHRONIKD=$PWD/build/tsan/bin/chronikd ' + SCRIPT.format('cluster/ci_shards'),
+         f'{SHARDS} lib/net/tls_stream.c tests/cluster/ci_shards'),
     Step('setup-cluster-shards', 150, 'CNK_TEST_SETUP=cluster CNK_TEST_SHARDS=4,4,3 tests/run --suite setup', f'{SHARDS} {SERVICES} tests/lib'),
     Step('cluster-shards', 75, 'CNK_TEST_SHARDS=1,3,4 ' + SCRIPT.format('cluster/ci_cluster'), f'{SHARDS} lib/request', wide=False, steady=True),
     script('node/ci_ctl_repairs', 30, 'server tests/node/ctl*'),
