@@ -139,7 +139,8 @@ int cnk_meta_image_copy(const cnk_meta_image *from, size_t extra_topics, cnk_met
     size_t room = from->topic_count + extra_topics;
     cnk_meta_image *image = cnk_malloc(sizeof *image);
     if (image == NULL) return CHRONIK_ENOMEM;
-    *image = *from;
+    const size_t refs_end = offsetof(cnk_meta_image, version); /* other shards change `refs` meanwhile */
+    memcpy((char *)image + refs_end, (const char *)from + refs_end, sizeof *image - refs_end);
     atomic_init(&image->refs, 1);
     image->by_name = cnk_calloc(room ? room : 1, sizeof(cnk_meta_topic *));
     image->by_id = cnk_calloc(room ? room : 1, sizeof(cnk_meta_topic *));
