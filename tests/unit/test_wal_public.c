@@ -16,7 +16,8 @@
 
 #include <chronik/wal.h>
 
-/* The two calls of the system that a commit consists of: they can be told to fail. */
+/* The two calls of the system that a commit consists of: they can be told to fail. The writer may commit a row before anybody
+ * asks for it, so the failure must be set before the append. */
 static atomic_bool fail_sync, fail_write;
 
 int fdatasync(int fd) {
@@ -46,6 +47,7 @@ static void world_open(world *w) {
 }
 
 static void world_new(world *w) {
+    fail_sync = fail_write = false; /* a failed test leaves them set */
     memset(w, 0, sizeof *w);
     snprintf(w->dir, sizeof w->dir, "/tmp/chronik-test-walp-XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(w->dir));
@@ -269,9 +271,12 @@ START_TEST(test_what_is_kept_moves) {
         ck_assert_int_eq(chronik_wal_trim(w.wal, 2, n - 99, &w.err), 0);
         if (n % 20000 == 0) world_reopen(&w);
     }
-    append(&w, 1, kept + 1);
+    ck_assert_int_eq(chronik_wal_sync(w.wal, &w.err), 0);
     atomic_store(&fail_sync, true); /* what has been moved is not taken for what was appended */
-    ck_assert_int_eq(chronik_wal_sync(w.wal, &w.err), CHRONIK_EFENCED);
+    char text[4096];
+    uint64_t index;
+    const int code = chronik_wal_append(w.wal, 1, text, text_of(1, kept + 1, text), &w.err, &index);
+    ck_assert_int_eq(code ? code : chronik_wal_sync(w.wal, &w.err), CHRONIK_EFENCED);
     atomic_store(&fail_sync, false);
     world_reopen(&w);
     uint64_t first;
