@@ -1,11 +1,13 @@
-"""A partition with one replica that moves from node to node: for ci_copies and tests/bench/moves."""
+"""Partitions with one replica that move from node to node, and the throttle for such copies."""
 import contextlib
 import os
+import struct
 import time
 
 from lib import messages, raw, until
 
 TOPIC, BATCH_BYTES = 'moves', 200000
+INCREMENTAL_ALTER_CONFIGS, BROKER = 44, 4
 
 
 def connection(cluster, node):
@@ -15,6 +17,17 @@ def connection(cluster, node):
 def replicas(c):
     """(leader, replicas)"""
     return tuple(c.metadata(TOPIC)[1][TOPIC][0][:2])
+
+
+def reassign(c, node, topic=TOPIC, partitions=1):
+    wanted = [{'Name': topic, 'Partitions': [{'PartitionIndex': p, 'Replicas': [node]} for p in range(partitions)]}]
+    until(lambda: messages.call(c, 'AlterPartitionReassignments', 0, Topics=wanted)['ErrorCode'] == 0, 'the move is refused')
+
+
+def throttle(c, rate):
+    """For all nodes, in bytes a second."""
+    body = struct.pack('>ibhi', 1, BROKER, 0, 1) + raw.string('leader.replication.throttled.rate') + b'\0' + raw.string(str(rate)) + b'\0'
+    until(lambda: c.request(INCREMENTAL_ALTER_CONFIGS, 0, body)[8:10] == b'\0\0', 'the throttle is refused')
 
 
 def fill(cluster, node, mb):
@@ -35,8 +48,7 @@ def move(cluster, node):
     packs, seen, changes = cluster.path(node, 'data') + '/packs', set(), []
     seen.update(os.listdir(packs))
     with connection(cluster, node) as c:
-        wanted = [{'Name': TOPIC, 'Partitions': [{'PartitionIndex': 0, 'Replicas': [node]}]}]
-        until(lambda: messages.call(c, 'AlterPartitionReassignments', 0, Topics=wanted)['ErrorCode'] == 0, 'the move is refused')
+        reassign(c, node)
 
         def is_there():
             if new := {name for name in os.listdir(packs) if name.endswith(('.wal', '.pack'))} - seen:
