@@ -4,10 +4,13 @@ The gate always runs. Another step starts only if it will probably end by minute
 follows from its `seconds`, and from how much slower this machine is than the reference: a fixed piece of work tells at the start, and each
 step that has ended corrects it. A slow machine changes time limits, and never a step's seeds or rounds.
 
+Tests with real brokers mostly wait. So background steps run beside them at the lowest priority, and use the processors meanwhile.
+
 A step's log is build/ci/NAME.log. Its totals are those of its last line `N passed, M failed[, K skipped]`; a command without
 one counts as one test, and as one skipped if it exits with 77. After exit code 75 a step runs once more, alone."""
 import concurrent.futures
 import dataclasses
+import itertools
 import os
 import re
 import signal
@@ -16,7 +19,7 @@ import subprocess
 import threading
 import time
 import zlib
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 
 from steps import ROOT, Step
 
@@ -25,6 +28,8 @@ LAST_S = 86 * 60  # every step is stopped then, whatever its own limit
 MAY_RETRY = 75
 SPARE_S = 300  # a step's time limit is twice what it should take, and this
 PIECE_S = 0.45  # one piece of work (work()) on the reference machine, both processors being busy
+# Linux shares the processors among sessions first, whatever their processes' priorities.
+LOWEST = ['sh', '-c', '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 19 "$@"', 'sh']
 TOTALS = re.compile(rb'^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?\s*$', re.M)
 REASONS = re.compile(rb'^(?:FAIL|.*: Assertion|.*:[EF]:|.*SUMMARY: [A-Za-z]*Sanitizer|.*runtime error).*$', re.M)
 
@@ -68,9 +73,10 @@ class Shell:
 
     def __call__(self, step: Step, limit: int, env: dict[str, str]) -> Result:
         path = f'{self.folder}/{step.name.replace("/", "-")}.log'
+        argv = [*(LOWEST if step.background else []), 'bash', '-c', step.command]
         with open(path, 'wb') as log:
             # tests/run ends its programs by itself, before the limit, and tells which.
-            child = subprocess.Popen(['bash', '-c', step.command], stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=ROOT,
+            child = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=ROOT,
                                      start_new_session=True, env={**os.environ, **env, 'WERROR': '1', 'limit': str(limit - 30)})
             self.children.add(child)
             try:
@@ -137,11 +143,18 @@ class Run:
     def needs(self, step: Step) -> float:
         return step.seconds * (1 if step.steady else self.slowness())
 
-    def fits(self, step: Step) -> bool:
-        return step.gate or not self.timed or self.now() + self.needs(step) <= STOP_S
+    def fits(self, step: Step, running: Collection[Step]) -> bool:
+        """At worst, a background step gets no processor until the other steps have ended. So their times add up."""
+        beside = max((self.needs(s) for s in running if s.background != step.background), default=0)
+        return step.gate or not self.timed or self.now() + beside + self.needs(step) <= STOP_S
 
-    def step(self, step: Step) -> None:
-        limit = int(2 * step.seconds * self.slowness()) + SPARE_S
+    def has_room(self, step: Step, running: Collection[Step]) -> bool:
+        lane = [s for s in running if s.background == step.background]
+        return not lane or len(lane) < self.jobs and not any(s.wide for s in (step, *lane))
+
+    def step(self, step: Step, yields: int = 0) -> None:
+        """yields: the seconds of the steps that may keep it from the processors."""
+        limit = int(2 * (step.seconds + yields) * self.slowness()) + SPARE_S
         if self.timed:
             limit = min(limit, max(60, int(LAST_S - self.now())))
         print(f'==== {step.name}: {step.command}', flush=True)
@@ -149,7 +162,7 @@ class Run:
         r = self.execute(step, limit, {'CNK_TEST_SLOWNESS': f'{self.slowness():.1f}'})  # tests wait so much longer
         seconds = self.clock() - began
         with self.lock:
-            if step.wide and not step.steady and not r.note:
+            if step.wide and not (step.steady or step.background or r.note):
                 self.took, self.expected = self.took + seconds, self.expected + step.seconds
             print('\n'.join(r.log.decode('utf-8', 'replace').splitlines()[-150 if r.failed else -15:]))
             self.flaky += [line.decode('utf-8', 'replace') for line in re.findall(rb'^FLAKY .*', r.log, re.M)]
@@ -179,32 +192,37 @@ class Run:
             self.results[step] = first
 
     def steps(self, steps: Sequence[Step]) -> None:
-        """In their order; those that are not wide run side by side."""
-        running: dict[concurrent.futures.Future[None], Step] = {}
+        """The build ends before the gate begins, and the gate before the other steps begin."""
+        for _, stage in itertools.groupby(steps, lambda s: (s.prepares, s.gate)):
+            self.stage(list(stage))
 
-        def wait_for(most: int) -> None:
-            """Until at most so many run. A step that may run once more does so now, before others use up its time."""
-            while len(running) > most:
+    def stage(self, steps: Sequence[Step]) -> None:
+        """In two lanes, each in its order. Within a lane, steps that are not wide run side by side."""
+        lanes = [[s for s in steps if s.background == background] for background in (False, True)]
+        foreground_s = sum(s.seconds for s in lanes[0])
+        running: dict[concurrent.futures.Future[None], Step] = {}
+        again: list[Step] = []  # nothing starts before these have run once more, or it would use up their time
+        with concurrent.futures.ThreadPoolExecutor(len(lanes) * self.jobs) as pool:
+            while any(lanes) or running:
+                for lane in lanes:
+                    while lane and not again and self.has_room(lane[0], running.values()):
+                        step = lane.pop(0)
+                        if self.fits(step, running.values()):
+                            running[pool.submit(self.step, step, foreground_s if step.background else 0)] = step
+                        else:
+                            self.leave_out(step)
                 for done in concurrent.futures.wait(running, return_when=concurrent.futures.FIRST_COMPLETED).done:
                     step = running.pop(done)
                     done.result()
                     if self.results[step][0].code == MAY_RETRY:
-                        wait_for(0)
-                        self.once_more(step)
-                        break
-
-        with concurrent.futures.ThreadPoolExecutor(self.jobs) as pool:
-            for step in steps:
-                wait_for(0 if step.wide or any(s.wide for s in running.values()) else self.jobs - 1)
-                if self.fits(step):
-                    running[pool.submit(self.step, step)] = step
-                else:
-                    self.leave_out(step)
-            wait_for(0)
+                        again.append(step)
+                while again and not running:
+                    self.once_more(again.pop(0))
 
     def end(self, remark: str = '') -> int:
+        """Failed steps come last, since a log that is cut keeps its end."""
         print()
-        for step, (r, _) in self.results.items():
+        for step, (r, _) in sorted(self.results.items(), key=lambda item: item[1][0].failed > 0):
             print('\n'.join([self.line(step), *reasons(r)]))
         print(*self.flaky, *filter(None, [remark]), f'in all: {self.now():.0f} s; this machine is {self.slowness():.1f} times slower than the reference', sep='\n')
         passed, failed, skipped = (sum(getattr(r, what) for r, _ in self.results.values()) for what in ('passed', 'failed', 'skipped'))

@@ -20,6 +20,7 @@ class Step:
     wide: bool = True  # keeps all processors busy; other steps run side by side, one for each processor
     steady: bool = False  # takes the same time on a slow machine: it waits for the network or the clock
     prepares: bool = False  # later steps need what it makes, so CI_ALL=1 never passes over it
+    background: bool = False  # only computes: it installs nothing and has no deadlines, so it can yield to all other steps
 
 
 def lib(modules: str) -> str:
@@ -49,14 +50,16 @@ THREADED = lib('base io tls store wal segment search index sql trace log tier ba
 
 BUILD = '''make CC={0} {1} all examples {3} && make CC={0} VARIANT=test {2} tests && make -n CC={0} {1} run >/dev/null &&
 {{ make -q CC={0} {1} all examples || {{ echo 'a second build makes files that are up to date'; exit 1; }}; }}'''
-# With --once, tests/run exits with 75 if the script may run once more. runner.py does that when nothing else runs.
 EMBEDDED = 'tests/unit/test_node* tests/unit/node_*.h tests/unit/other_nodes'
+SIM = 'tests/run --suite sim --timeout $limit'
+# With --once, tests/run exits with 75 if the script may run once more. runner.py does that when nothing else runs.
 SCRIPT = 'tests/run --suite ci --once --timeout $limit --script tests/{}'
 
 
-def script(name: str, seconds: int, paths: str, gate: bool = False, wide: bool = False, steady: bool = False) -> Step:
+def script(name: str, seconds: int, paths: str, gate: bool = False, wide: bool = False, steady: bool = False, background: bool = False) -> Step:
     """It also covers itself, the modules beside it, and the harness."""
-    return Step(name, seconds, SCRIPT.format(name), f'{paths} tests/{name} tests/{os.path.dirname(name)}/*.py {HARNESS}', gate, wide, steady)
+    return Step(name, seconds, SCRIPT.format(name), f'{paths} tests/{name} tests/{os.path.dirname(name)}/*.py {HARNESS}', gate, wide, steady,
+                background=background)
 
 
 def setup(name: str, seconds: int, paths: str, gate: bool = False) -> Step:
@@ -65,19 +68,19 @@ def setup(name: str, seconds: int, paths: str, gate: bool = False) -> Step:
 
 def more_seeds(name: str, seconds: int, paths: str) -> Step:
     """For a slow simulation, of which the gate runs the first 250 seeds."""
-    return Step(f'sim-{name}', seconds, f"make sim SIM=sim_{name} SIM_ARGS='--from 251 --seeds 750'", f'{paths} tests/sim/*.[ch]', wide=False)
+    return Step(f'sim-{name}', seconds, f'{SIM} --only sim_{name} -- --from 251 --seeds 750', f'{paths} tests/sim/*.[ch]', wide=False, background=True)
 
 
 GATE = [
     Step('deps', 30, 'apt-get update -q && tools/deps install build check clang ci', gate=True, steady=True, prepares=True),
     # Warnings are errors in every step, so later steps find what gcc has built here.
     Step('gcc', 150, BUILD.format('gcc', '', '', 'test-programs'), gate=True, prepares=True),
-    Step('clang', 160, BUILD.format('clang', 'B=build/ci-clang', 'B=build/ci-clang-test', ''), f'{BUILD_FILES} *.c *.h lib', gate=True),
+    Step('clang', 160, BUILD.format('clang', 'B=build/ci-clang', 'B=build/ci-clang-test', ''), f'{BUILD_FILES} *.c *.h lib', gate=True, background=True),
     Step('check', 85, 'make check', '* *.md', gate=True),
     Step('check-slow', 195, 'make check-slow', '*', gate=True),
-    script('lint/ci_tidy', 55, '.clang-tidy *.c *.h', gate=True, wide=True),
+    script('lint/ci_tidy', 55, '.clang-tidy *.c *.h', gate=True, wide=True, background=True),
     Step('asan', 600, 'WERROR= make check-asan', f'{PROGRAMS_IN_C} lib', gate=True),
-    Step('sim', 240, 'make sim', f'{BUILD_FILES} include lib tests/sim/*.[ch] tests/sim/seeds', gate=True),
+    Step('sim', 240, SIM, f'{BUILD_FILES} include lib tests/sim/*.[ch] tests/sim/seeds', gate=True, background=True),
     Step('clients', 380, SCRIPT.format('clients/run -- --install'), f'{PRODUCT} {HARNESS} tests/clients', gate=True),
     Step('exactly-once', 130, 'tests/clients/exactly_once/run --install', f'{PRODUCT} {HARNESS} tests/clients', gate=True),
     setup('cluster', 120, f'{PRODUCT} {EMBEDDED}', gate=True),
@@ -88,7 +91,7 @@ GATE = [
 BY_PATH = [
     script('abi/ci_abi', 40, f'{PRODUCT} tests/abi NEWS'),
     Step('tsan', 850, 'WERROR= make check-tsan', f'{PROGRAMS_IN_C} {THREADED}'),
-    script('sim/ci_bugs', 240, 'tests/sim ' + lib('wal tier backup log raft replica coord cluster shard request admin controller delivery housekeeping broker machine view search index indexer query'), wide=True),
+    script('sim/ci_bugs', 240, 'tests/sim ' + lib('wal tier backup log raft replica coord cluster shard request admin controller delivery housekeeping broker machine view search index indexer query'), wide=True, background=True),
     setup('bystander', 120, f'{CLUSTER} {SERVICES} {EMBEDDED}'),
     setup('secure', 80, f'{SECURITY} {SOCKETS} lib/kafka'),
     setup('store', 65, STORE),
