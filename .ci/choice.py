@@ -12,11 +12,12 @@ import shutil
 import subprocess
 import tempfile
 from collections.abc import Sequence
+from typing import Any
 
 from steps import Step
 
 Tree = dict[str, str]  # path → its mode and blob
-BASE = '.ci/base'
+BASE, LIST = '.ci/base', '.ci/steps.py'
 
 
 def covered(paths: str, tree: Tree) -> list[str]:
@@ -85,10 +86,19 @@ class Checkout:
                 json.dump(notes, f, indent=0)
             os.replace(f'{self.notes}.new', self.notes)
 
+    def commands(self, commit: str) -> set[str]:
+        """Those of the commit's own list of steps."""
+        scope: dict[str, Any] = {'__name__': Step.__module__, '__file__': f'{self.root}/{LIST}'}
+        exec(self.git('show', f'{commit}:{LIST}') or '', scope)
+        return {step.command for step in scope.get('STEPS', ())}
+
     def changed(self, steps: Sequence[Step]) -> list[Step]:
-        """The gate, and the steps whose paths have changed. All of them if the clone lacks the base."""
+        """The gate, and the steps whose command or paths have changed. All of them if the clone lacks the base."""
         now, then = self.files(), self.tree(self.base())
-        return [s for s in steps if s.gate or now is None or then is None or fingerprint(s, now) != fingerprint(s, then)]
+        if now is None or then is None:
+            return list(steps)
+        passed = self.commands(self.base())
+        return [s for s in steps if s.gate or s.command not in passed or fingerprint(s, now) != fingerprint(s, then)]
 
     def open_steps(self, steps: Sequence[Step], tree: Tree | None) -> list[Step]:
         """Those that have not passed with these files."""

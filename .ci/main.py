@@ -6,6 +6,7 @@
     CI_JOBS=4 …                so many scripts side by side; by default one for each processor
     .ci/run --list             names the steps of such a run, and runs none"""
 import os
+import re
 import signal
 import sys
 import time
@@ -13,6 +14,9 @@ import time
 from choice import BASE, Checkout
 from runner import Run, Shell, measured
 from steps import ROOT, STEPS, Step
+
+# These variables choose tests, seeds or programs. With one of them, a step could pass on less than it claims.
+NARROWING = re.compile(r'CK_.*|CNK_(?!TEST_CACHE$).*|CHRONIKD|ONLY|SEED|SIM|SIM_ARGS|VARIANT|B|PORTABLE|MAKEFLAGS')
 
 
 def chosen(checkout: Checkout, only: list[str], everything: bool) -> list[Step]:
@@ -39,18 +43,20 @@ def main() -> int:
         return 0 if sys.argv[1:] == ['--help'] else 2
     os.chdir(ROOT)
     checkout, everything = Checkout(ROOT), os.environ.get('CI_ALL', '') not in ('', '0')
-    steps, files = chosen(checkout, os.environ.get('CI_ONLY', '').split(), everything), checkout.files()
+    only = os.environ.get('CI_ONLY', '').split()
+    steps, files = chosen(checkout, only, everything), checkout.files()
     if checkout.tree(checkout.base()) is None:
         print(f'this clone lacks the commit in {BASE}, so every step counts as changed')
     print(f'{len(steps)} of {len(STEPS)} steps: {" ".join(s.name for s in steps)}', flush=True)
     if sys.argv[1:]:
         return 0
+    for name in sorted(filter(NARROWING.fullmatch, os.environ)):
+        print(f'the steps run without the variable {name}')
+        del os.environ[name]
     os.environ['CNK_TEST_SEED'] = '1'
-    os.environ.pop('CNK_TEST_SETUP', None)
-    os.environ.pop('CNK_TEST_SHARDS', None)
     shell = Shell()
     run = Run(shell, time.monotonic, measured(), jobs(), lambda step, passed: checkout.note(step, files if passed else None),
-              timed=not everything)
+              timed=not (everything or only))
 
     def stop(*_: object) -> None:
         shell.end_all()
@@ -58,6 +64,8 @@ def main() -> int:
 
     signal.signal(signal.SIGTERM, stop)
     signal.signal(signal.SIGINT, stop)
+    if signal.getsignal(signal.SIGHUP) == signal.SIG_DFL:  # nohup ignores it
+        signal.signal(signal.SIGHUP, stop)
     run.steps(steps)
     return run.end(checkout.move_base(STEPS) if everything else '')
 

@@ -9,6 +9,7 @@ Tests with real brokers mostly wait. So background steps run beside them at the 
 A step's log is build/ci/NAME.log. Its totals are those of its last line `N passed, M failed[, K skipped]`; a command without
 one counts as one test, and as one skipped if it exits with 77. After exit code 75 a step runs once more, alone."""
 import concurrent.futures
+import contextlib
 import dataclasses
 import itertools
 import os
@@ -26,6 +27,7 @@ from steps import ROOT, Step
 STOP_S = 80 * 60  # a step outside the gate should have ended by then
 LAST_S = 86 * 60  # every step is stopped then, whatever its own limit
 MAY_RETRY = 75
+GRACE_S = 30  # from SIGTERM to SIGKILL
 SPARE_S = 300  # a step's time limit is twice what it should take, and this
 PIECE_S = 0.45  # one piece of work (work()) on the reference machine, both processors being busy
 # Linux shares the processors among sessions first, whatever their processes' priorities.
@@ -42,6 +44,9 @@ class Result:
     note: str = ''
     log: bytes = b''
     code: int | None = 0  # None: it was stopped
+
+
+INTERRUPTED = Result(failed=1, note='the run was stopped', code=None)
 
 
 def work() -> float:
@@ -69,36 +74,44 @@ class Shell:
 
     def __init__(self, folder: str = f'{ROOT}/build/ci') -> None:
         self.folder, self.children = folder, set[subprocess.Popen[bytes]]()
+        self.stopping, self.lock = False, threading.RLock()
         os.makedirs(folder, exist_ok=True)
 
     def __call__(self, step: Step, limit: int, env: dict[str, str]) -> Result:
         path = f'{self.folder}/{step.name.replace("/", "-")}.log'
-        argv = [*(LOWEST if step.background else []), 'bash', '-c', step.command]
-        with open(path, 'wb') as log:
+        argv = [*(LOWEST if step.background else []), 'bash', '-o', 'pipefail', '-c', step.command]
+        with open(path, 'wb') as log, self.lock:
+            if self.stopping:
+                return INTERRUPTED
             # tests/run ends its programs by itself, before the limit, and tells which.
             child = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=ROOT,
-                                     start_new_session=True, env={**os.environ, **env, 'WERROR': '1', 'limit': str(limit - 30)})
+                                     start_new_session=True, env={**os.environ, **env, 'WERROR': '1', 'limit': str(limit - GRACE_S)})
             self.children.add(child)
-            try:
-                code: int | None = child.wait(limit)
-            except subprocess.TimeoutExpired:
-                code = None
-                self.end(child)
-            self.children.discard(child)
+        try:
+            code: int | None = child.wait(limit)
+        except subprocess.TimeoutExpired:
+            code = None
+        end([child], GRACE_S)
+        self.children.discard(child)
         with open(path, 'rb') as log_again:
-            return judged(code, log_again.read(), limit)
-
-    def end(self, child: 'subprocess.Popen[bytes]') -> None:
-        for sig in (signal.SIGTERM, signal.SIGKILL):
-            try:
-                os.killpg(child.pid, sig)
-                child.wait(30)
-            except (ProcessLookupError, subprocess.TimeoutExpired):
-                pass
+            return INTERRUPTED if self.stopping else judged(code, log_again.read(), limit)
 
     def end_all(self) -> None:
-        for child in list(self.children):
-            self.end(child)
+        """A second call, after a second signal, kills them at once."""
+        with self.lock:
+            grace_s, self.stopping = 0 if self.stopping else GRACE_S, True
+        end(list(self.children), grace_s)
+
+
+def end(children: Sequence['subprocess.Popen[bytes]'], grace_s: int) -> None:
+    """Also what they have left running."""
+    for number in (signal.SIGTERM, signal.SIGKILL):
+        for child in children:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(child.pid, number)
+        for child in children:
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                child.wait(grace_s)
 
 
 def judged(code: int | None, log: bytes, limit: int) -> Result:
@@ -166,7 +179,8 @@ class Run:
                 self.took, self.expected = self.took + seconds, self.expected + step.seconds
             print('\n'.join(r.log.decode('utf-8', 'replace').splitlines()[-150 if r.failed else -15:]))
             self.flaky += [line.decode('utf-8', 'replace') for line in re.findall(rb'^FLAKY .*', r.log, re.M)]
-            self.ended(step, r.passed > 0 and not r.failed)
+            stale = any(s.prepares and result.failed for s, (result, _) in self.results.items())  # it may have tested an earlier build
+            self.ended(step, r.passed > 0 and not r.failed and not stale)
             self.count(step, r, seconds)
 
     def count(self, step: Step, r: Result, seconds: float) -> None:
@@ -179,7 +193,7 @@ class Run:
 
     def leave_out(self, step: Step) -> None:
         with self.lock:
-            self.count(step, Result(skipped=1, note=f'SKIPPED: it takes {self.needs(step):.0f} s, and minute {self.now() / 60:.0f} is over'), 0)
+            self.count(step, Result(skipped=1, note=f'SKIPPED: it takes {self.needs(step):.0f} s, and might not end by minute {STOP_S // 60}'), 0)
 
     def once_more(self, step: Step) -> None:
         """Nothing else runs meanwhile. The failure stands unless the step passes now."""
