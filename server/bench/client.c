@@ -125,10 +125,11 @@ rd_kafka_t *bench_client_new(const bench_options *o, rd_kafka_type_t type, int c
 
 /* ---- the topic -------------------------------------------------------------------------------------------------- */
 
-/* Gives up early where nobody listens, which librdkafka tells only who polls. */
-static rd_kafka_resp_err_t ask(rd_kafka_t *rk, rd_kafka_topic_t *rkt, const struct rd_kafka_metadata **ret) {
+/* Gives up early where nobody listens, which librdkafka tells only who polls; and after more than `interrupts`. */
+static rd_kafka_resp_err_t ask(rd_kafka_t *rk, rd_kafka_topic_t *rkt, int interrupts,
+                               const struct rd_kafka_metadata **ret) {
     rd_kafka_resp_err_t rc = RD_KAFKA_RESP_ERR__TRANSPORT;
-    for (int ms = 250; ms < ADMIN_TIMEOUT_MS && rc && !all_down && !bench_interrupts; ms *= 2) {
+    for (int ms = 250; ms < ADMIN_TIMEOUT_MS && rc && !all_down && bench_interrupts <= interrupts; ms *= 2) {
         rc = rd_kafka_metadata(rk, 0, rkt, ret, ms);
         rd_kafka_poll(rk, 0);
     }
@@ -139,7 +140,7 @@ bool bench_broker_answers(rd_kafka_t *rk) {
     const struct rd_kafka_metadata *md;
     rd_kafka_poll(rk, 0); /* what was down may be up again */
     all_down = false;
-    if (ask(rk, NULL, &md)) return false;
+    if (ask(rk, NULL, bench_interrupts, &md)) return false;
     rd_kafka_metadata_destroy(md);
     return true;
 }
@@ -148,7 +149,7 @@ bool bench_broker_answers(rd_kafka_t *rk) {
 static int partitions_of(const bench_options *o, rd_kafka_t *rk, rd_kafka_topic_t *rkt) {
     const struct rd_kafka_metadata *md;
     char why[600];
-    rd_kafka_resp_err_t rc = ask(rk, rkt, &md);
+    rd_kafka_resp_err_t rc = ask(rk, rkt, 0, &md);
     if (rc)
         bench_die(BENCH_EXIT_WRONG, "no answer from a broker at %s (%s)%s", o->brokers, rd_kafka_err2str(rc),
                   because(why, sizeof why));

@@ -174,12 +174,16 @@ static void add_read_failures(const bench_run *reader, bench_result *r) {
         bench_result_problem(r, "consuming failed: %s", reader->failure);
 }
 
-static void compare(const bench_run *run, const bench_range *grown, const bench_run *reader, bench_result *r) {
+static void add_send_failures(const bench_run *run, bench_result *r) {
     if (r->failed)
         bench_result_problem(r, "%" PRIu64 " of %" PRIu64 " messages were not delivered: %s", r->failed, r->sent,
                              run->failure);
     else if (r->acked != r->sent)
         bench_result_problem(r, "%" PRIu64 " were sent, %" PRIu64 " acknowledged", r->sent, r->acked);
+}
+
+static void compare(const bench_run *run, const bench_range *grown, const bench_run *reader, bench_result *r) {
+    add_send_failures(run, r);
     if (reader != run) add_read_failures(reader, r);
     compare_partitions(run, grown, reader, r);
     if (r->problem_count == 0) compare_digests(run, reader, r);
@@ -330,9 +334,8 @@ static void produce(bench *b) {
     if (round_trip) receive_rest(&run, watched);
     bench_run_join(&run);
     add_counts(&run, r);
-    if (r->failed && !bench_broker_answers(b->rk)) {
-        bench_result_problem(r, "%" PRIu64 " of %" PRIu64 " messages were not delivered: %s", r->failed, r->sent,
-                             run.failure);
+    if ((r->failed || r->interrupted) && !bench_broker_answers(b->rk)) {
+        add_send_failures(&run, r);
         bench_result_problem(r, "the broker does not answer any more, so nothing can be compared");
     } else {
         verify(b, &run);
