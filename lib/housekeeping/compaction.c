@@ -14,6 +14,7 @@
  *
  * cnk_housekeeping_compaction_now seals the open file of the WAL. Then every partition has its turn, at any hour. A
  * follower must first hear from its leader that no member lacks the packs; the request waits SPARED_LOOKS for that.
+ * A replica may hear of a commit only after the seal. The request waits as long for such records, and seals again.
  *
  * Tombstones of coordinators: a start loads a coordinator from a snapshot in one of the last two checkpoints, and then
  * from the log after it. So tombstones after that snapshot stay in the topic, however old they are. Without them a
@@ -56,6 +57,7 @@ struct cnk_compactor {
     uint32_t due_file;     /* likewise: the WAL's newest file with records that are due; 0: none */
     bool spared;           /* likewise: a due partition was left alone, since a member may lack its packs */
     unsigned spared_looks; /* that the request has waited for such partitions */
+    unsigned pack_looks;   /* that the request has had at records which are not in packs */
     int64_t looked_ms;     /* the time of that look */
     uint64_t seal_from_ns; /* no file is sealed before */
     uint64_t pause_ms;     /* until the next look. It is short after a seal, and doubles up to the backoff */
@@ -155,10 +157,14 @@ static bool has_old_tombstones(const cnk_partition *p, const cnk_tier_dirt *dirt
     return dirt->tombstones_end > 0 && dirt->tombstones_ms <= now_ms && dirt->tombstones_end <= tombstones_end(p);
 }
 
+static bool is_led(const cnk_partition *p) {
+    if (p == NULL || p->replica == NULL || p->gone) return false;
+    return cnk_replica_leader(p->replica) >= 0 && cnk_replica_role_of(p->replica) != CNK_ROLE_ELECTED;
+}
+
 static void look(cnk_compactor *c, const cnk_meta_topic *topic, cnk_partition *p, int64_t now_ms, candidate *best) {
     const cnk_topic_settings *s = &topic->settings;
-    if (p == NULL || p->replica == NULL || p->gone) return;
-    if (cnk_replica_leader(p->replica) < 0 || cnk_replica_role_of(p->replica) == CNK_ROLE_ELECTED) return;
+    if (!is_led(p)) return;
     const cnk_log *log = cnk_replica_log(p->replica);
     const int64_t stable = cnk_log_last_stable(log), cold = cnk_log_cold_end(log), end = cold < stable ? cold : stable;
     const cnk_tier_dirt dirt = cnk_replica_dirt(p->replica, end);
@@ -263,6 +269,30 @@ static bool files_wait(const cnk_broker *broker) {
     return tier.files_waiting > 0;
 }
 
+/* Whether records from before the request's first look are still in the WAL. Seals again once they are committed. */
+static bool records_wait(cnk_compactor *c) {
+    if (c->shard->nodes == NULL || c->pack_looks == SPARED_LOOKS) return false;
+    const cnk_meta_image *image = c->shard->image;
+    bool waiting = false, committed = false;
+    for (size_t t = 0; t < image->topic_count; t++) {
+        const cnk_meta_topic *topic = image->by_id[t];
+        for (int32_t i = 0; topic->settings.compact && i < topic->partition_count; i++) {
+            cnk_partition *p = cnk_shard_partition(c->shard, topic->partitions[i].stream);
+            if (!is_led(p)) continue;
+            const cnk_log *log = cnk_replica_log(p->replica);
+            if (c->pack_looks == 0) p->compaction.asked_end = cnk_log_end(log);
+            cnk_wal_place oldest;
+            if (cnk_wal_find_offset(cnk_replica_stream(p->replica), cnk_log_cold_end(log), &oldest) != 0) continue;
+            if (oldest.entry.base_offset >= p->compaction.asked_end) continue;
+            waiting = true;
+            committed |= oldest.entry.base_offset < cnk_log_high_watermark(log);
+        }
+    }
+    c->pack_looks = waiting ? c->pack_looks + 1 : SPARED_LOOKS;
+    if (committed) cnk_wal_seal(cnk_replica_shard_port(c->shard->replicas));
+    return waiting;
+}
+
 static void seal_due_file(cnk_compactor *c) {
     const uint64_t now_ns = cnk_shard_now_ns(c->shard);
     if (c->due_file == 0 || now_ns < c->seal_from_ns) return;
@@ -283,7 +313,7 @@ static void on_due(cnk_deadline *deadline) {
     cnk_shard *shard = c->shard;
     const int64_t now_ms = cnk_shard_wall_ms(shard);
     if (c->busy || shard->stopping || shard->fenced) return;
-    if (c->sealed != c->done && files_wait(shard->broker)) {
+    if (c->sealed != c->done && (files_wait(shard->broker) || records_wait(c))) {
         due_in(c, WAIT_MS);
         return;
     }
@@ -348,7 +378,7 @@ static void begin_all(chronik_post *post) {
     cnk_shard_release(shard);
     if (shard->stopping) return;
     c->sealed = c->asked;
-    c->spared_looks = 0;
+    c->spared_looks = c->pack_looks = 0;
     cnk_wal_seal(cnk_replica_shard_port(shard->replicas));
     due_in(c, WAIT_MS);
 }

@@ -130,6 +130,7 @@ typedef struct cnk_partition {
     struct {
         int64_t from_ms;   /* not before */
         uint32_t done_for; /* the last call for all partitions that this one has had its turn for */
+        int64_t asked_end; /* the log's end at the newest such call */
         int64_t round_ms;  /* when its last round began */
         uint32_t file_seq; /* the WAL's file with its oldest record there, at the last look */
         int64_t since_ms;  /* when that record came */
