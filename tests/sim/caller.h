@@ -32,6 +32,12 @@ static bool is_final(int error) {
            error != CHRONIK_ECOORDINATORUNAVAILABLE && error != CHRONIK_ETIMEDOUT;
 }
 
+/* I/O calls until the next crash. A call with several commits may need more than any short life has, so late lives grow. */
+static uint64_t life(int tries) {
+    const int more = tries > TRIES_MAX / 2 ? 20 * (tries - TRIES_MAX / 2) : 0;
+    return (uint64_t)(1 + below(below(3) ? 200 : 20) + more);
+}
+
 /* Repeats the call until a living broker gives a final answer. */
 static int call(void (*run)(void *shard), const int *error, cnk_arena *answer) {
     for (int tries = 0; !t.node.failed; tries++) {
@@ -40,7 +46,7 @@ static int call(void (*run)(void *shard), const int *error, cnk_arena *answer) {
             sim_node_boot(&t.node);
             t.up = true;
             EXPECT(sim_node_open(&t.node));
-            sim_world_crash_in(t.node.world, 1 + (uint64_t)below(below(3) ? 200 : 20));
+            sim_world_crash_in(t.node.world, life(tries));
             continue;
         }
         const unsigned shard = (unsigned)below(t.node.shards);

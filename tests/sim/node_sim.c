@@ -29,7 +29,7 @@ void sim_node_say(const sim_node *node, const char *format, ...) {
     if (!node->run->trace) return;
     va_list args;
     va_start(args, format);
-    printf("  [%llu us] ", (unsigned long long)(sim_world_now_ns(node->world) / SIM_MICROSECOND));
+    if (node->world) printf("  [%llu us] ", (unsigned long long)(sim_world_now_ns(node->world) / SIM_MICROSECOND));
     vprintf(format, args);
     putchar('\n');
     va_end(args);
