@@ -184,7 +184,8 @@ FLAGS_debug   := -O0 -g3
 TEST_DEBUG    ?= -g1
 FLAGS_test    := -O1 $(TEST_DEBUG) -DCNK_TEST_HOOKS
 FLAGS_asan    := -O1 $(TEST_DEBUG) -DCNK_TEST_HOOKS -fno-omit-frame-pointer -fsanitize=address,undefined -fno-sanitize-recover=undefined
-FLAGS_tsan    := -O1 $(TEST_DEBUG) -DCNK_TEST_HOOKS -fno-omit-frame-pointer -fsanitize=thread
+# Tests look for gcc's __SANITIZE_THREAD__, which clang does not define.
+FLAGS_tsan    := -O1 $(TEST_DEBUG) -DCNK_TEST_HOOKS -fno-omit-frame-pointer -fsanitize=thread -D__SANITIZE_THREAD__
 # FUZZ_SANITIZE=undefined tries up to ten times as many inputs in the same time: for long searches, whose finds the usual
 # build then replays.
 FUZZ_SANITIZE ?= address,undefined

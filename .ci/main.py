@@ -3,7 +3,7 @@
     .ci/run                    the gate, and the steps whose paths have changed since the commit in .ci/base
     CI_ALL=1 .ci/run           every step that has not yet passed with these files; at the end it moves .ci/base
     CI_ONLY='check asan' …     these steps alone, after the build; `slow` names all scripts
-    CI_JOBS=4 …                so many scripts side by side; by default one for each processor
+    CI_JOBS=2 …                so many scripts side by side; by default two for each processor
     .ci/run --list             names the steps of such a run, and runs none"""
 import os
 import re
@@ -31,7 +31,7 @@ def chosen(checkout: Checkout, only: list[str], everything: bool) -> list[Step]:
 
 
 def jobs() -> int:
-    text = os.environ.get('CI_JOBS') or str(os.cpu_count() or 1)
+    text = os.environ.get('CI_JOBS') or str(2 * (os.cpu_count() or 1))
     if not text.isdecimal() or int(text) < 1:
         sys.exit(f'CI_JOBS={text}: give the number of scripts that run side by side, such as 4')
     return int(text)

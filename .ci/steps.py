@@ -17,7 +17,7 @@ class Step:
     command: str
     paths: str = '*'
     gate: bool = False
-    wide: bool = True  # keeps all processors busy; other steps run side by side, one for each processor
+    wide: bool = True  # keeps all processors busy; other steps run side by side, two for each processor
     steady: bool = False  # takes the same time on a slow machine: it waits for the network or the clock
     prepares: bool = False  # later steps need what it makes, so CI_ALL=1 never passes over it
     background: bool = False  # only computes: it installs nothing and has no deadlines, so it can yield to all other steps
@@ -51,6 +51,7 @@ THREADED = lib('base io tls store wal segment search index sql trace log tier ba
 BUILD = '''make CC={0} {1} all examples {3} && make CC={0} VARIANT=test {2} tests && make -n CC={0} {1} run >/dev/null &&
 {{ make -q CC={0} {1} all examples || {{ echo 'a second build makes files that are up to date'; exit 1; }}; }}'''
 EMBEDDED = 'tests/unit/test_node* tests/unit/node_*.h tests/unit/other_nodes'
+TSAN = 'WERROR= make CC=clang'  # its runtime needs about half the processor time of gcc 12's
 SIM = 'tests/run --suite sim --timeout $limit'
 # With --once, tests/run exits with 75 if the script may run once more. runner.py does that when nothing else runs.
 SCRIPT = 'tests/run --suite ci --once --timeout $limit --script tests/{}'
@@ -63,7 +64,8 @@ def script(name: str, seconds: int, paths: str, gate: bool = False, wide: bool =
 
 
 def setup(name: str, seconds: int, paths: str, gate: bool = False) -> Step:
-    return Step(f'setup-{name}', seconds, f'CNK_TEST_SETUP={name} tests/run --suite setup', f'{paths} tests/lib tests/node/check_* tests/node/*.py', gate)
+    return Step(f'setup-{name}', seconds, f'CNK_TEST_SETUP={name} tests/run --suite setup', f'{paths} tests/lib tests/node/check_* tests/node/*.py', gate,
+                wide=False)
 
 
 def more_seeds(name: str, seconds: int, paths: str) -> Step:
@@ -82,15 +84,16 @@ GATE = [
     Step('asan', 600, 'WERROR= make check-asan', f'{PROGRAMS_IN_C} lib', gate=True),
     Step('sim', 240, SIM, f'{BUILD_FILES} include lib tests/sim/*.[ch] tests/sim/seeds', gate=True, background=True),
     Step('clients', 380, SCRIPT.format('clients/run -- --install'), f'{PRODUCT} {HARNESS} tests/clients', gate=True),
-    Step('exactly-once', 130, 'tests/clients/exactly_once/run --install', f'{PRODUCT} {HARNESS} tests/clients', gate=True),
+    Step('exactly-once', 130, 'tests/clients/exactly_once/run --install', f'{PRODUCT} {HARNESS} tests/clients', gate=True, wide=False),
     setup('cluster', 120, f'{PRODUCT} {EMBEDDED}', gate=True),
     script('cluster/ci_cluster', 60, f'{PRODUCT} tests/cluster/run', gate=True, steady=True),
 ]
 
-# When time is short, the later ones are skipped.
+# When time is short, the later ones are skipped. Long steps come early, so that none runs alone at the end. A wide step waits until its
+# lane is empty, so those come last.
 BY_PATH = [
     script('abi/ci_abi', 40, f'{PRODUCT} tests/abi NEWS'),
-    Step('tsan', 850, 'WERROR= make check-tsan', f'{PROGRAMS_IN_C} {THREADED}'),
+    Step('tsan', 900, f'{TSAN} check-tsan', f'{PROGRAMS_IN_C} {THREADED}', wide=False),
     script('sim/ci_bugs', 65, 'tests/sim ' + lib('wal tier backup log raft replica coord cluster shard request admin controller delivery housekeeping broker machine view search index indexer query'), wide=True, background=True),
     setup('bystander', 120, f'{CLUSTER} {SERVICES} {EMBEDDED}'),
     setup('secure', 80, f'{SECURITY} {SOCKETS} lib/kafka'),
@@ -107,6 +110,10 @@ BY_PATH = [
     script('crash/ci_kill', 210, f'{STORAGE} {lib("io log replica")} tests/crash/run tests/crash/*.c', steady=True),
     script('node/ci_store_clouds', 300, f'{STORE} tests/node/prog_store.c'),
     script('node/ci_store_faults', 285, STORE),
+    script('deploy/ci_operator', 290, 'tools/operator tools/deploy/k8s lib/controller/shrink.* lib/rest/admin_may_stop.* lib/rest/admin_status.*'),
+    script('deploy/ci_manifests', 240, 'examples/kubernetes tests/deploy/released lib/controller lib/transport/bootstrap* lib/transport/peer.* lib/node/waiting.*'),
+    script('package/ci_macos', 240, f'{PRODUCT} examples/*.c tools/package/macos tools/package/darwin tools/package/chronik.rb'),
+    Step('setup-cluster-shards', 150, 'CNK_TEST_SETUP=cluster CNK_TEST_SHARDS=4,4,3 tests/run --suite setup', f'{SHARDS} {SERVICES} tests/lib', wide=False),
     script('package/ci_debs', 265, PACKAGES),
     script('node/ci_page', 155, f'{HTTP} lib/console lib/query lib/rest/es_*', steady=True),
     script('node/ci_store', 125, f'{STORE} tests/node/prog_store.c'),
@@ -209,14 +216,11 @@ BY_PATH = [
     script('cluster/ci_admission', 65, 'lib/controller lib/cluster tests/cluster/pods.py'),
     script('cluster/ci_shrink', 45, 'lib/controller lib/rest/admin_nodes.c server/common/cluster* tests/cluster/pods.py'),
     script('deploy/ci_chart', 30, 'tools/deploy/chart tools/deploy/chart/README.md tools/deploy/render-example examples/kubernetes'),
-    script('deploy/ci_manifests', 240, 'examples/kubernetes tests/deploy/released lib/controller lib/transport/bootstrap* lib/transport/peer.* lib/node/waiting.*'),
     script('deploy/ci_helm', 240, 'tools/deploy/chart tools/package/Dockerfile lib/conf/pattern.* server/common/cluster*'),
     script('package/ci_wheel', 35, f'{BUILD_FILES} tools/package tools/testing examples/python tests/package/users'),
     script('package/ci_junit', 45, 'tools/package tools/testing tests/package/users'),
     script('package/ci_snap', 20, 'tools/package'),
     script('diff/ci_consumer_groups', 55, 'lib/coord lib/kafka/*consumer_group* tests/diff/*.java'),
-    script('deploy/ci_operator_source', 160, 'tools/operator tools/deploy/k8s tools/deploy/chart', wide=True),
-    script('deploy/ci_operator', 290, 'tools/operator tools/deploy/k8s lib/controller/shrink.* lib/rest/admin_may_stop.* lib/rest/admin_status.*'),
     script('deploy/ci_operator_kinds', 120, 'tools/operator tools/deploy/k8s tools/deploy/chart'),
     script('deploy/ci_clouds', 280, 'tools/deploy/deploy-* tools/deploy/cloud tools/package/debian tests/deploy/clouds tests/package/bare.py'),
     script('node/ci_oauth', 30, 'lib/oauth lib/kafka/login* lib/rest/login.c lib/rest/access.c lib/store/post.c server/ctl/token.c server/ctl/properties.c'),
@@ -226,7 +230,6 @@ BY_PATH = [
     script('tools/ci_tokens', 95, 'lib/oauth lib/kafka/login* lib/kafka/handle_telemetry.c lib/*/*tokens.* tests/tools/Bearer.java tests/tools/secure-go'),
     script('tools/ci_streams_groups', 30, 'lib/coord lib/kafka/*streams_group* tests/tools/StreamsGroups.java'),
     script('node/ci_portable', 35, f'{BUILD_FILES} lib/base lib/io lib/wal server/chronikd tests/node/portable'),
-    script('package/ci_macos', 240, f'{PRODUCT} examples/*.c tools/package/macos tools/package/darwin tools/package/chronik.rb'),
     script('tools/ci_groups', 60, 'lib/coord lib/delivery lib/*/*share* tests/tools/Members.java tests/tools/members.py tests/tools/secure-go tests/tools/spring.xml'),
     script('node/ci_registry', 8, f'{REGISTRY} server/ctl'),
     *(Step(f'registry-{name}', 25, f'CNK_TEST_SETUP={name} ' + SCRIPT.format('node/ci_registry'), f'{REGISTRY} tests/node/ci_registry', wide=False)
@@ -249,15 +252,15 @@ BY_PATH = [
     *(Step(name, 40, f'CNK_TEST_SETUP={kind} ' + SCRIPT.format('node/ci_admin_changes'), lib('console rest') + ' tests/node/ci_admin_changes', wide=False)
       for name, kind in (('node/ci_admin_changes', 'shards'), ('admin-changes-bystander', 'bystander'))),
     script('cluster/ci_shards', 45, f'{SHARDS} lib/net/tls_stream.c'),
-    Step('shards-tsan', 240, 'WERROR= make VARIANT=tsan build/tsan/bin/chronikd && CHRONIKD=$PWD/build/tsan/bin/chronikd ' + SCRIPT.format('cluster/ci_shards'),
-         f'{SHARDS} lib/net/tls_stream.c tests/cluster/ci_shards'),
-    Step('setup-cluster-shards', 150, 'CNK_TEST_SETUP=cluster CNK_TEST_SHARDS=4,4,3 tests/run --suite setup', f'{SHARDS} {SERVICES} tests/lib'),
     Step('cluster-shards', 75, 'CNK_TEST_SHARDS=1,3,4 ' + SCRIPT.format('cluster/ci_cluster'), f'{SHARDS} lib/request', wide=False, steady=True),
     script('node/ci_ctl_repairs', 30, 'server tests/node/ctl*'),
     Step('ctl-repairs-bystander', 45, 'CNK_TEST_SETUP=bystander ' + SCRIPT.format('node/ci_ctl_repairs'), 'server tests/node/*ctl*', wide=False),
     script('cluster/ci_ctl_moves', 25, 'server/ctl lib/controller'),
     script('cluster/ci_query_nodes', 95, f'{CLUSTER} lib/indexer lib/query'),
     script('cluster/ci_full_nodes', 20, f'{CLUSTER} lib/admin'),
+    Step('shards-tsan', 240, f'{TSAN} VARIANT=tsan build/tsan/bin/chronikd && CHRONIKD=$PWD/build/tsan/bin/chronikd ' + SCRIPT.format('cluster/ci_shards'),
+         f'{SHARDS} lib/net/tls_stream.c tests/cluster/ci_shards'),
+    script('deploy/ci_operator_source', 160, 'tools/operator tools/deploy/k8s tools/deploy/chart', wide=True),
 ]
 # Compares what the suites of clients have left, so it comes last.
 TABLE = Step('table', 2, 'tests/clients/table', '* *.md', gate=True)
