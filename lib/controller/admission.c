@@ -151,13 +151,13 @@ static void on_confirmed(cnk_replica_confirm *confirm, int code) {
 
 void cnk_controller_admission_round(cnk_nodes *n) {
     cnk_controller *c = n->controller;
+    c->admission.round_ns[1] = c->admission.round_ns[0];
+    c->admission.round_ns[0] = cnk_shard_now_ns(cnk_nodes_shard(n));
     if (!n->broker->options.admits) return;
     const cnk_voter who = choose(n);
     const uint64_t heard_ns = cnk_cluster_stranger_heard_ns(n->cluster, who.node);
     const bool asks = heard_ns != c->admission.heard_ns || BROKER_BUG(REPLACES_GONE);
     if (!is_candidate(c, &who)) c->admission.rounds = 0;
-    c->admission.round_ns[1] = c->admission.round_ns[0];
-    c->admission.round_ns[0] = cnk_shard_now_ns(cnk_nodes_shard(n));
     if (c->admission.rounds == 0) c->admission.since_ns = c->admission.round_ns[0];
     if (asks)
         c->admission.rounds++;

@@ -21,12 +21,13 @@ void cnk_controller_waiting_round(cnk_nodes *n) {
     cnk_writer_free(&w);
 }
 
-/* The news may be a round old, so it never overrules this node's own. */
+/* The news may be a round old, so it overrules this node's own only if that is older. */
 static bool is_news(const cnk_nodes *n, const cnk_stranger *s) {
     const cnk_meta_node *known = cnk_meta_node_find(cnk_nodes_head(n), s->who.node);
     cnk_stranger heard;
     if (known && cnk_uuid_equal(&known->who.directory, &s->who.directory)) return false;
-    return !cnk_cluster_stranger(n->cluster, s->who.node, &heard) || heard.relayed;
+    return !cnk_cluster_stranger(n->cluster, s->who.node, &heard) || heard.relayed ||
+           cnk_cluster_stranger_heard_ns(n->cluster, s->who.node) < n->controller->admission.round_ns[1];
 }
 
 int cnk_controller_waiting_asked(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
