@@ -40,11 +40,11 @@ extern "C" {
 
 #define CHRONIK_VERSION_MAJOR 0
 #define CHRONIK_VERSION_MINOR 1
-#define CHRONIK_VERSION_PATCH 2
+#define CHRONIK_VERSION_PATCH 3
 /* One number that grows with each version: 1.2.3 is 10203. */
 #define CHRONIK_VERSION_NUMBER (CHRONIK_VERSION_MAJOR * 10000 + CHRONIK_VERSION_MINOR * 100 + CHRONIK_VERSION_PATCH)
 
-/* The version of the library at hand, such as "0.1.2"; compare it with the macros, which are those of compile time. */
+/* The version of the library at hand, such as "0.1.3"; compare it with the macros, which are those of compile time. */
 CHRONIK_API const char *chronik_version(void);
 /* The same as a number. A library has all that a program needs if this is at least the program's CHRONIK_VERSION_NUMBER. */
 CHRONIK_API int chronik_version_number(void);

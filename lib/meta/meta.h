@@ -181,7 +181,7 @@ typedef enum cnk_feature {
 } cnk_feature;
 
 /* The level of the feature `cluster` says which release all nodes of a cluster have at least. This is the newest. */
-#define CNK_META_CLUSTER_LEVEL 7
+#define CNK_META_CLUSTER_LEVEL 8
 #define CNK_META_LISTENERS_LEVEL 4 /* from this one on, NODE records have listeners */
 #define CNK_META_SHARDS_LEVEL 7    /* from this one on, a node may have several shards */
 /* May the feature come into force beside `levels`, those of an image? In a cluster, only if every node knows it. */
