@@ -78,6 +78,7 @@ struct cnk_archive {
     cnk_list waiting;   /* and for another task */
     bool sweeps, seeks_orphans;
     uint64_t sweep_ns;     /* not before */
+    size_t remain_index;   /* the deleted topic that was looked at last */
     uint64_t seen, stored; /* partitions with records for the store: in this round so far, and in the last one */
     cnk_list again;        /* partitions that may have more, looked at before the round comes to them */
     cnk_deadline again_due;
@@ -383,16 +384,26 @@ static void swept(chronik_job *job) {
     task_free(k);
 }
 
+/* The list has no order. The search goes on behind the last find, so a topic whose objects cannot be deleted holds up no other. */
+static const cnk_meta_remain *take_due_remain(cnk_archive *a, const cnk_meta_remains *remains) {
+    const int64_t due_ms = cnk_shard_wall_ms(a->shard) - a->shard->broker->options.store_delete_ms;
+    for (size_t looked = 0; looked < remains->count; looked++) {
+        a->remain_index = (a->remain_index + 1) % remains->count;
+        if (remains->at[a->remain_index].deleted_ms <= due_ms) return &remains->at[a->remain_index];
+    }
+    return NULL;
+}
+
 /* On shard 0 of the node that leads the metadata. */
 static void sweep_due(cnk_archive *a) {
     cnk_shard *shard = a->shard;
     const cnk_meta_remains *remains = shard->index == 0 ? shard->image->remains : NULL;
     if (!remains || remains->count == 0 || a->sweeps || cnk_shard_now_ns(shard) < a->sweep_ns) return;
-    if (remains->at[0].deleted_ms > cnk_shard_wall_ms(shard) - shard->broker->options.store_delete_ms) return;
     if (cnk_replica_role_of(cnk_publisher_replica(shard->broker->publisher)) != CNK_ROLE_LEADER) return;
-    task *k = task_new(shard, SWEEP);
+    const cnk_meta_remain *due = take_due_remain(a, remains);
+    task *k = due ? task_new(shard, SWEEP) : NULL;
     if (k == NULL) return;
-    k->remain = remains->at[0];
+    k->remain = *due;
     a->sweeps = true;
     submit(k);
 }

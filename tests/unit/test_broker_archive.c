@@ -347,6 +347,22 @@ START_TEST(a_deleted_topic_leaves_nothing) {
 }
 END_TEST
 
+/* A topic is deleted every 24 minutes. Its objects stay for an hour, so 17 minutes later those of two topics are left. */
+START_TEST(objects_go_while_deletions_go_on) {
+    size_t each = 0;
+    for (int deletions = 0; deletions < 12; deletions++) {
+        make();
+        fill(0, 3);
+        if (deletions == 0) each = objects();
+        do_it(run_delete);
+        sim_world_run(w.sim, 1050 * SIM_SECOND);
+        ck_assert_uint_eq(objects(), each * (size_t)(deletions < 2 ? deletions + 1 : 2));
+        sim_world_run(w.sim, 200 * SIM_SECOND);
+    }
+    ck_assert_uint_gt(each, 0);
+}
+END_TEST
+
 /* The new topic has objects before those of the old one go. The second turn puts the mistake back. */
 START_TEST(a_new_topic_of_the_same_name_keeps_its_objects) {
     make();
@@ -690,6 +706,7 @@ int main(void) {
     tcase_add_test(tc, a_stored_transaction_stays_aborted_when_the_topic_is_compacted);
     tcase_add_loop_test(tc, an_upload_of_an_earlier_term_is_deleted, 0, 2);
     tcase_add_loop_test(tc, a_deleted_topic_leaves_nothing, 0, 2);
+    tcase_add_test(tc, objects_go_while_deletions_go_on);
     tcase_add_loop_test(tc, a_new_topic_of_the_same_name_keeps_its_objects, 0, 2);
     tcase_add_loop_test(tc, records_stay_for_ever, 0, 2);
     tcase_add_loop_test(tc, a_topic_may_stay_out, 0, 3);
