@@ -28,6 +28,7 @@
 #include "request/fetch.h"
 #include "request/produce.h"
 #include "request/rack_reads.h"
+#include "request/producer_ids.h"
 #include "shard/features.h"
 #include "shard/isr.h"
 #include "shard/messages.h"
@@ -484,6 +485,7 @@ static void on_due(cnk_deadline *deadline) {
         ask_stale(n);
         cnk_controller_forced_reconfig_look(n);
         cnk_controller_readiness_round(n);
+        cnk_producer_ids_round(shard);
         if (cnk_nodes_is_first(n)) {
             cnk_controller_balance(n);
             cnk_controller_auto_balance_round(n);

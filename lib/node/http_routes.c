@@ -65,7 +65,7 @@ static int put_ready(chronik_node *node, cnk_writer *body) {
     const char *status = state > CNK_RUNTIME_READY                                      ? "not ready"
                          : wal.fenced                                                   ? "fenced"
                          : state == CNK_RUNTIME_READY && cnk_runtime_is_full(&node->rt) ? "full"
-                         : cnk_broker_controller(node->rt.broker) < 0                   ? "without a majority"
+                         : !cnk_broker_has_majority(node->rt.broker)                    ? "without a majority"
                          : state < CNK_RUNTIME_READY                                    ? "not ready"
                                                                                         : "ready";
     cnk_put(body, "{\"status\":\"");

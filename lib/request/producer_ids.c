@@ -3,12 +3,16 @@
  * A block is committed before its first id is used, so no id is given out twice. Ids that a shard has not used when it
  * stops are lost, which does no harm.
  *
+ * In a cluster a shard asks for the next block ahead of need. So at least half a block of new producers can begin while the
+ * metadata has no majority.
+ *
  * Owner: the shard's thread. */
 #include "base/assert.h"
 #include "base/mem.h"
 #include "cluster/cluster.h"
 #include "request/op_producer_ids.h"
 #include "request/producer_ids.h"
+#include "shard/op_peers.h"
 #include "shard/publish.h"
 #include "shard/rpc_client.h"
 
@@ -55,9 +59,20 @@ void cnk_producers_stop(cnk_shard *shard) {
     }
 }
 
+void cnk_producer_ids_round(cnk_shard *shard) {
+    const bool runs_low = shard->producer_ids.end - shard->producer_ids.next < CNK_META_PRODUCER_BLOCK / 2;
+    if (runs_low && shard->producer_ids.spare_end == 0 && !shard->fenced && cnk_shard_controller(shard) >= 0)
+        ask(shard);
+}
+
 static bool give(cnk_init_producer *op) {
     cnk_shard *shard = op->shard;
-    if (shard->producer_ids.next >= shard->producer_ids.end) return false;
+    if (shard->producer_ids.next >= shard->producer_ids.end) {
+        if (shard->producer_ids.spare_end == 0) return false;
+        shard->producer_ids.end = shard->producer_ids.spare_end;
+        shard->producer_ids.next = shard->producer_ids.end - CNK_META_PRODUCER_BLOCK;
+        shard->producer_ids.spare_end = 0;
+    }
     op->ret_producer_id = shard->producer_ids.next++;
     op->ret_producer_epoch = 0;
     return true;
@@ -136,10 +151,7 @@ static void run_answer(chronik_post *post) {
     cnk_shard *shard = CNK_CONTAINER(post, cnk_shard, producer_ids.post);
     int code = shard->producer_ids.code;
     shard->producer_ids.asked = false;
-    if (code == 0) {
-        shard->producer_ids.next = shard->producer_ids.from;
-        shard->producer_ids.end = shard->producer_ids.from + CNK_META_PRODUCER_BLOCK;
-    }
+    if (code == 0) shard->producer_ids.spare_end = shard->producer_ids.from + CNK_META_PRODUCER_BLOCK;
     while (!cnk_list_empty(&shard->producer_ids.waiting)) {
         cnk_init_producer *op = CNK_CONTAINER(shard->producer_ids.waiting.next, cnk_init_producer, node);
         if (code == 0 && !give(op)) {

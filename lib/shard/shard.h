@@ -260,6 +260,7 @@ struct cnk_shard {
     struct cnk_archive *archive;
     struct {
         int64_t next, end; /* of the block */
+        int64_t spare_end; /* of the block that follows it; 0: there is none */
         cnk_list waiting;
         bool asked;
         chronik_post post;
