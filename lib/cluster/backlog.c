@@ -14,7 +14,6 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "cluster/gather.h"
-#include "wal/cache.h"
 
 typedef struct reader {
     chronik_job job;
@@ -110,7 +109,6 @@ int cnk_backlog_add(cnk_backlog *b, uint64_t stream, const chronik_raft_message 
 
 static int64_t read_step(chronik_job *job) {
     reader *k = CNK_CONTAINER(job, reader, job);
-    cnk_wal_cache_missed(k->backlog->options.cluster->wal);
     cnk_gather_run(&k->gather, k->backlog->options.cluster->wal);
     return CHRONIK_JOB_DONE;
 }

@@ -40,8 +40,8 @@
       "for four processors, 8 at most. From 4 on, one more thread has the metadata and HTTP. May change from "        \
       "start to start, and differ between nodes.")                                                                    \
     X(SIZING, NODE, "sizing", CHOICE, "small", 0, 0, "small|machine", 0, "",                                          \
-      "machine: the threads for reading follow the processors, and the cache may grow with the memory; see "          \
-      "wal.cache.bytes. small: four such threads, and a fixed cache. chronikd takes machine unless this is set.")     \
+      "machine: the threads for reading follow the processors. small: four such threads. chronikd takes machine "     \
+      "unless this is set.")                                                                                          \
     X(JOBS, NODE, "jobs", CHOICE, "threads", 0, 0, "threads|inline", 0, "",                                           \
       "Who writes, syncs and reads files: threads of their own, or, inline, the threads that serve clients, which "   \
       "serve nobody meanwhile. For hosts that want no further threads.")                                              \
@@ -147,9 +147,7 @@
       "Disk space of the write-ahead log. Over it produce requests wait until space is free. At least four files, to "\
       "which it grows by itself where it is not set. Four times as much in a cluster.")                             \
     X(WAL_CACHE, STORAGE, "wal.cache.bytes", BYTES, "64MiB", 1048576, CNK_INT64_MAX, "", 0, "",                       \
-      "Memory for the newest data, for each shard: consumers at the tail are served from it. If it is not set and "   \
-      "sizing is machine, the cache grows while a consumer or follower is behind: for the whole node to a sixteenth " \
-      "of the memory, or to three files of the log if that is less.")                                                 \
+      "Memory for the newest data, for each shard: consumers at the tail are served from it.")                        \
     X(WAL_UNSYNCED, STORAGE, "wal.unsynced.bytes", BYTES, "64MiB", 1048576, CNK_INT64_MAX, "", 0, "",                 \
       "Memory for data on its way to the disk, for each shard. Over it produce requests wait.")                       \
     X(FLUSH_MESSAGES, STORAGE, "log.flush.interval.messages", INT, "9223372036854775807", 1, CNK_INT64_MAX, "", NO_EFFECT | DYNAMIC, "",\

@@ -20,7 +20,6 @@
 #include "node/node.h"
 #include "node/option_rows.h"
 #include "node/shards.h"
-#include "node/sizing.h"
 #include "node/tokens.h"
 #include "query/scatter.h"
 #include "registry/registry.h"
@@ -164,7 +163,6 @@ static cnk_wal_options wal_options(chronik_node *node) {
     o.linger_us = linger_us[profile];
     o.linger_always = profile > 0;
     o.keeps_headroom = o.is_emptied = o.paces = true;
-    o.cache_extra_bytes = cnk_node_cache_extra_bytes(c, &o, cnk_memory(), node->rt.shard_count);
     return o;
 }
 

@@ -16,7 +16,6 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "request/read_cache.h"
-#include "wal/cache.h"
 
 #define ALIGNMENT 4096u
 #define SPAN_BYTES_MAX (1u << 20) /* read from a file at once */
@@ -41,7 +40,6 @@ void cnk_cold_read_start(cnk_cold_read *r, const chronik_loop *loop, void (*when
 static int64_t step(chronik_job *job) {
     cnk_cold_read *r = CNK_CONTAINER(job, cnk_cold_read, job);
     r->next = r->offset;
-    if (r->pieces) cnk_wal_cache_missed(r->broker->wal);
     r->code = r->pieces ? read_pieces(r) : read_tier(r);
     if (r->code == 0 && !has_whole_batches(&r->rope)) r->code = read_first_whole(r);
     r->why.code = r->code;

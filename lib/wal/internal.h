@@ -245,8 +245,6 @@ struct cnk_wal_port {
     cnk_wal_slab **slabs;
     uint32_t slab_first, slab_count, slabs_capacity;
     uint64_t slab_bytes, held_bytes; /* held: by readers, cached or not */
-    uint64_t extra_bytes;            /* by so much the cache has grown */
-    chronik_timer *cache_timer;      /* runs while it has; NULL: it never has */
     cnk_wal_slab *pool;
     size_t pool_count;
     struct {
@@ -331,7 +329,6 @@ struct cnk_wal {
     _Atomic bool headroom_short;   /* it was too small for a leader's entries; until there is room again */
     _Atomic int64_t starved;       /* the smallest amount of data that was refused for lack of room; 0: none */
     _Atomic uint64_t next_lsn, durable_lsn, busy_until_ns;
-    _Atomic uint64_t behind_until_ns; /* caches may grow until then */
     cnk_wal_pace pace;
     cnk_latency sync_latency;
     cnk_sizes sync_rows, sync_bytes;

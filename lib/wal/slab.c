@@ -2,42 +2,7 @@
  * thread owns them; a job makes the next one ahead. */
 #include "base/assert.h"
 #include "base/mem.h"
-#include "wal/cache.h"
 #include "wal/internal.h"
-
-#define BEHIND_NS UINT64_C(10000000000) /* after a miss, readers count as behind for so long */
-#define SHRINK_NS UINT64_C(10000000)    /* between two slabs that a grown cache gives back */
-
-void cnk_wal_cache_missed(cnk_wal *wal) {
-    if (wal->options.cache_extra_bytes > 0)
-        atomic_store(&wal->behind_until_ns, wal->io->jobs_ops->now_ns(wal->io->jobs) + BEHIND_NS);
-}
-
-/* Only a grown cache still has the slab. */
-static bool is_extra(const cnk_wal_port *port, const cnk_wal_slab *slab) {
-    return slab->seq - port->slab_first < port->extra_bytes / CNK_WAL_SLAB_BYTES;
-}
-
-static void cache_shrink(void *arg) {
-    cnk_wal_port *port = arg;
-    const chronik_loop *loop = port->loop;
-    const uint64_t now = loop->ops->now_ns(loop->self), until = atomic_load(&port->wal->behind_until_ns);
-    if (now >= until) port->extra_bytes -= CNK_WAL_SLAB_BYTES;
-    cnk_wal_slabs_evict(port);
-    if (port->extra_bytes > 0)
-        loop->ops->timer_set(loop->self, port->cache_timer, now >= until ? now + SHRINK_NS : until);
-}
-
-static void cache_grow(cnk_wal_port *port) {
-    const cnk_wal_options *o = &port->wal->options;
-    const chronik_loop *loop = port->loop;
-    if (port->extra_bytes + CNK_WAL_SLAB_BYTES > o->cache_extra_bytes) return;
-    const uint64_t until = atomic_load(&port->wal->behind_until_ns);
-    if (port->slab_bytes <= o->cache_bytes + port->extra_bytes || loop->ops->now_ns(loop->self) >= until) return;
-    if (!port->cache_timer && loop->ops->timer_new(loop->self, cache_shrink, port, &port->cache_timer) != 0) return;
-    port->extra_bytes += CNK_WAL_SLAB_BYTES;
-    loop->ops->timer_set(loop->self, port->cache_timer, until);
-}
 
 /* Without its pages. NULL: no memory. */
 static cnk_wal_slab *slab_make(cnk_wal_port *port, size_t size) {
@@ -56,9 +21,7 @@ void cnk_wal_slab_free(cnk_wal_slab *slab) {
 
 void cnk_wal_slab_ref(cnk_wal_slab *slab) {
     slab->refs++;
-    if (slab->readers++ > 0) return;
-    slab->port->held_bytes += slab->size;
-    if (is_extra(slab->port, slab)) cnk_wal_cache_missed(slab->port->wal);
+    if (slab->readers++ == 0) slab->port->held_bytes += slab->size;
 }
 void cnk_wal_slab_unref(cnk_wal_slab *slab) {
     CNK_ASSERT(slab->readers > 0);
@@ -74,7 +37,7 @@ void cnk_wal_slab_keep(cnk_wal_slab *slab) { slab->port = NULL; }
 uint64_t cnk_wal_port_held_bytes(const cnk_wal_port *port) { return port->held_bytes; }
 
 void cnk_wal_slabs_evict(cnk_wal_port *port) {
-    while (port->slab_bytes > port->wal->options.cache_bytes + port->extra_bytes && port->slab_count > 1) {
+    while (port->slab_bytes > port->wal->options.cache_bytes && port->slab_count > 1) {
         cnk_wal_slab *oldest = cnk_wal_slab_nth(port, port->slab_first);
         if (oldest->in_flight > 0) break;
         port->slab_first++;
@@ -150,12 +113,10 @@ cnk_wal_slab *cnk_wal_slab_new(cnk_wal_port *port, size_t size) {
     port->slabs[slab->seq & (port->slabs_capacity - 1)] = slab;
     port->slab_count++;
     port->slab_bytes += size;
-    cache_grow(port);
     return slab;
 }
 
 void cnk_wal_slabs_free(cnk_wal_port *port) {
-    if (port->cache_timer) port->loop->ops->timer_free(port->loop->self, port->cache_timer);
     for (uint32_t n = 0; n < port->slab_count; n++) {
         cnk_wal_slab *slab = cnk_wal_slab_nth(port, port->slab_first + n);
         if (slab->port) cnk_wal_slab_free(slab);

@@ -73,13 +73,12 @@ typedef struct cnk_wal_options {
     bool keeps_headroom;         /* see cnk_wal_stream_prioritize */
     bool is_emptied;             /* the owner empties sealed files soon, so fewer new ones are made and filled */
     bool paces;                  /* commits set the pace of background work: wal/pace.h */
-    uint64_t cache_extra_bytes;  /* by so much a port's cache may grow while readers are behind: wal/cache.h */
 } cnk_wal_options;
 
 #define CNK_WAL_OPTIONS_INIT                                                                                           \
     {                                                                                                                  \
         NULL, UINT64_C(250000000), UINT64_C(1) << 30, UINT64_C(64) << 20, UINT64_C(64) << 20, 1800000, 500, false,     \
-            false, false, false, false, 0                                                                              \
+            false, false, false, false                                                                                 \
     }
 
 /* ---- opening and closing ---------------------------------------------------------------------------------------- */

@@ -1,11 +1,10 @@
-/* The pace on a modelled disk, which serves one request after the other; the cache that grows; sizes from the machine. */
+/* The pace on a modelled disk, which serves one request after the other; sizes from the machine. */
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "node/sizing.h"
 #include "sim/io_sim.h"
-#include "wal/cache.h"
 #include "wal/internal.h"
 
 #define MB UINT64_C(1000000)
@@ -105,54 +104,14 @@ START_TEST(kinds_of_work_share_the_rate_while_there_are_commits) {
 }
 END_TEST
 
-static void fill_cache(void *port) {
-    for (int i = 0; i < 10; i++) {
-        ck_assert_ptr_nonnull(cnk_wal_slab_new(port, CNK_WAL_SLAB_BYTES));
-        cnk_wal_slabs_evict(port);
-    }
-}
-
-START_TEST(the_cache_grows_only_while_readers_are_behind) {
-    sim_disk *disk = sim_disk_new(1, NULL);
-    sim_world *world = sim_world_new(disk, NULL);
-    cnk_wal_port port = {.wal = &wal, .loop = sim_world_loop(world, 0), .slab_first = 1};
-    wal.io = sim_world_io(world);
-    wal.options.cache_bytes = 4 * MIB;
-    wal.options.cache_extra_bytes = 8 * MIB;
-    sim_world_on(world, 0, fill_cache, &port);
-    ck_assert_uint_eq(port.slab_bytes, 4 * MIB);
-    cnk_wal_cache_missed(&wal);
-    sim_world_on(world, 0, fill_cache, &port);
-    for (uint32_t read = 0; read < 2; read++) { /* first the oldest slab, then the newest */
-        sim_world_run(world, 8 * SIM_SECOND);
-        ck_assert_uint_eq(port.slab_bytes, 12 * MIB);
-        cnk_wal_slab *slab = cnk_wal_slab_nth(&port, port.slab_first + read * (port.slab_count - 1));
-        cnk_wal_slab_ref(slab);
-        cnk_wal_slab_unref(slab);
-    }
-    sim_world_run(world, 3 * SIM_SECOND);
-    ck_assert_uint_eq(port.slab_bytes, 4 * MIB);
-    cnk_wal_slabs_free(&port);
-    sim_world_free(world);
-    sim_disk_free(disk);
-}
-END_TEST
-
 START_TEST(sizes_follow_the_machine_only_on_request) {
-    const cnk_wal_options o = CNK_WAL_OPTIONS_INIT;
     cnk_conf *conf;
     ck_assert_int_eq(cnk_conf_new(&conf), 0);
     ck_assert_uint_eq(cnk_node_read_threads(conf, 32), 4);
-    ck_assert_uint_eq(cnk_node_cache_extra_bytes(conf, &o, 8192 * MIB, 1), 0);
     ck_assert_int_eq(cnk_conf_set(conf, "sizing", "machine", CNK_CONF_FROM_PROGRAM, NULL, NULL), 0);
     ck_assert_uint_eq(cnk_node_read_threads(conf, 2), 4);
     ck_assert_uint_eq(cnk_node_read_threads(conf, 32), 16);
     ck_assert_uint_eq(cnk_node_read_threads(conf, 256), 32);
-    ck_assert_uint_eq(cnk_node_cache_extra_bytes(conf, &o, 512 * MIB, 1), 0);
-    ck_assert_uint_eq(cnk_node_cache_extra_bytes(conf, &o, 8192 * MIB, 4), 128 * MIB - o.cache_bytes);
-    ck_assert_uint_eq(cnk_node_cache_extra_bytes(conf, &o, 65536 * MIB, 1), 750 * MB - o.cache_bytes);
-    ck_assert_int_eq(cnk_conf_set(conf, "wal.cache.bytes", "64MiB", CNK_CONF_FROM_PROGRAM, NULL, NULL), 0);
-    ck_assert_uint_eq(cnk_node_cache_extra_bytes(conf, &o, 8192 * MIB, 1), 0);
     cnk_conf_free(conf);
 }
 END_TEST
@@ -165,7 +124,6 @@ int main(void) {
     tcase_add_test(t, a_fast_disk_is_used);
     tcase_add_loop_test(t, a_slow_disk_is_spared, 1, 3);
     tcase_add_test(t, kinds_of_work_share_the_rate_while_there_are_commits);
-    tcase_add_test(t, the_cache_grows_only_while_readers_are_behind);
     tcase_add_test(t, sizes_follow_the_machine_only_on_request);
     suite_add_tcase(s, t);
     SRunner *runner = srunner_create(s);
