@@ -17,6 +17,7 @@ typedef struct target {
     cnk_batch_builder builder;
     cnk_writer batch;
     cnk_produce_part last_try; /* its error is 0 once the batch is stored */
+    cnk_uuid topic_id;         /* of the topic that had the name at the first send; zero: none had it yet */
     int32_t sequence;          /* of the next batch */
     int32_t partition;         /* with the topic, the key in sends.partitions */
     char topic[];
@@ -29,6 +30,25 @@ static target *target_find(const chronik_producer *p, const cnk_route *route) {
     memcpy(key, &route->partition, sizeof route->partition);
     memcpy(key + sizeof route->partition, route->topic.p, route->topic.len);
     return cnk_map_get_bytes(&p->sends.partitions, key, sizeof route->partition + route->topic.len);
+}
+
+static const cnk_meta_topic *topic_named(const chronik_producer *p, const target *t) {
+    return cnk_meta_topic_by_name(cnk_shard_image(p->shard->broker), t->topic, strlen(t->topic));
+}
+
+static void note_topic(const chronik_producer *p, target *t) {
+    const cnk_meta_topic *topic = cnk_uuid_is_zero(&t->topic_id) ? topic_named(p, t) : NULL;
+    if (topic) t->topic_id = topic->id;
+}
+
+const char *cnk_client_producer_deleted_topic(const chronik_producer *p) {
+    const target *t;
+    for (size_t it = 0; (t = cnk_map_next(&p->sends.partitions, &it)) != NULL;) {
+        if (cnk_uuid_is_zero(&t->topic_id)) continue;
+        const cnk_meta_topic *topic = topic_named(p, t);
+        if (!topic || !cnk_uuid_equal(&topic->id, &t->topic_id)) return t->topic;
+    }
+    return NULL;
 }
 
 /* Returns the route's target as a member of the round; NULL without memory. */
@@ -46,6 +66,7 @@ static target *target_open(chronik_producer *p, const cnk_route *route) {
         }
     }
     if (cnk_list_linked(&t->node)) return t;
+    note_topic(p, t);
     cnk_list_push_back(&p->sends.batches, &t->node);
     cnk_writer_growing(&t->batch, 0);
     cnk_batch_builder_init(&t->builder, CNK_CODEC_NONE, CNK_CODEC_LEVEL_DEFAULT, 0);
@@ -101,7 +122,9 @@ static void tried(chronik_producer *p) {
     int error = p->sends.error;
     for (size_t i = 0; i < op->part_count && !p->sends.error; i++) {
         const cnk_produce_part *part = &op->parts[i];
-        target_find(p, &part->route)->last_try = *part;
+        target *t = target_find(p, &part->route);
+        t->last_try = *part;
+        note_topic(p, t); /* the send may have made it */
         if (part->error && (!error || cnk_client_producer_retriable(error))) error = part->error;
     }
     cnk_free(op->parts);

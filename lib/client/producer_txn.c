@@ -221,6 +221,14 @@ static void decide(chronik_producer *p) {
         succeed(p, false);
         return;
     }
+    const char *deleted = cnk_client_producer_deleted_topic(p);
+    if (deleted) {
+        char why[CNK_TOPIC_NAME_MAX + 80];
+        snprintf(why, sizeof why, "records of the transaction were deleted with the topic %s", deleted);
+        cnk_client_producer_fail(p, "The commit", CHRONIK_EUNKNOWNTOPIC, why);
+        cnk_client_producer_refuse(p);
+        return;
+    }
     p->state = PRODUCER_COMMITTING;
     end_txn(p);
 }

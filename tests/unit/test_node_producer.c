@@ -145,6 +145,26 @@ START_TEST(a_successor_finds_the_position_and_fences) {
 }
 END_TEST
 
+/* In the second turn the topic is made again. */
+START_TEST(a_deleted_topic_fails_the_commit) {
+    chronik_producer *p = started(NULL, CHRONIK_POSITION_NONE);
+    OK(chronik_topic_create_sync(node, "other", NULL, &err));
+    OK(chronik_producer_send_sync(p, "other", 0, record_of("x"), 1, &err, NULL));
+    OK(put(p, "y"));
+    OK(chronik_topic_delete_sync(node, "t", &err));
+    if (_i) OK(chronik_topic_create_sync(node, "t", NULL, &err));
+    GIVES(chronik_producer_commit_sync(p, 1, &err), CHRONIK_ETXNABORTABLE);
+    ck_assert_msg(strstr(err.text, "deleted with the topic t"), "%s", err.text);
+    OK(chronik_producer_abort_sync(p, &err));
+    if (!_i) OK(chronik_topic_create_sync(node, "t", NULL, &err));
+    OK(put(p, "a"));
+    OK(chronik_producer_commit_sync(p, 2, &err));
+    ck_assert_str_eq(committed("t"), "a");
+    ck_assert_str_eq(committed("other"), "");
+    chronik_producer_free(p);
+}
+END_TEST
+
 START_TEST(a_commit_waits_for_sends_that_share_batches) {
     enum { SENDS = 120 };
     static const char *const small[] = {"max.message.bytes", "400", NULL};
@@ -348,6 +368,7 @@ int main(void) {
     tcase_add_test(t, a_successor_finds_the_position_and_fences);
     tcase_add_test(t, a_commit_waits_for_sends_that_share_batches);
     tcase_add_test(t, a_failed_send_fails_the_commit);
+    tcase_add_loop_test(t, a_deleted_topic_fails_the_commit, 0, 2);
     tcase_add_test(t, an_abort_moves_the_consumer_back);
     tcase_add_test(t, wrong_arguments_and_states);
     tcase_add_test(t, frees_in_any_order);
