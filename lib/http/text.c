@@ -69,6 +69,21 @@ bool cnk_http_parameter(const char *query, const char *name, char ret_value[CNK_
     return cnk_http_decode(ret_value) > 0;
 }
 
+bool cnk_http_asks_for_dry_run(const char *query) {
+    static const char *const names[] = {"dry_run",       "dry-run",       "dryrun",
+                                        "validate_only", "validate-only", "validateonly"};
+    for (size_t len; *query; query += len + (query[len] == '&')) {
+        const size_t name_len = strcspn(query, "=&");
+        len = strcspn(query, "&");
+        const char *value = query + name_len;
+        const bool is_off = (len == name_len + 6 && strncasecmp(value, "=false", 6) == 0) ||
+                            (len == name_len + 2 && strncmp(value, "=0", 2) == 0);
+        for (size_t i = 0; !is_off && i < sizeof names / sizeof *names; i++)
+            if (name_len == strlen(names[i]) && strncasecmp(query, names[i], name_len) == 0) return true;
+    }
+    return false;
+}
+
 bool cnk_http_query_has(const char *query, const char *pair) {
     while (*query) {
         const size_t len = strcspn(query, "&");

@@ -11,7 +11,9 @@ size_t cnk_http_header(const char *head, const char *name, const char **ret_valu
 /* Decodes a parameter's value. False: it is missing or empty, and the value is "". */
 bool cnk_http_parameter(const char *query, const char *name, char ret_value[CNK_HTTP_TARGET_MAX]);
 bool cnk_http_query_has(const char *query, const char *pair); /* "partial=true", as one whole parameter */
-bool cnk_http_wants_text(const char *head);                   /* by its header Accept */
-bool cnk_http_text_has(cnk_text text, cnk_text part);         /* the case of ASCII letters does not matter */
+/* The query has dry_run or validate_only, in any usual spelling, with a value other than false or 0. */
+bool cnk_http_asks_for_dry_run(const char *query);
+bool cnk_http_wants_text(const char *head);           /* by its header Accept */
+bool cnk_http_text_has(cnk_text text, cnk_text part); /* the case of ASCII letters does not matter */
 
 #endif

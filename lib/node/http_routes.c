@@ -156,6 +156,13 @@ static const char *challenge(const chronik_node *node, const char *head) {
     return basic ? BASIC BEARER : BEARER;
 }
 
+#define NO_DRY_RUN "this request has no dry run, so nothing was changed. Without that parameter it takes effect"
+
+/* No route has a dry run by a parameter. To ignore one would delete the data that the user only asked about. */
+static bool is_dry_run(const cnk_http_request *r) {
+    return strcmp(r->method, "GET") != 0 && strcmp(r->method, "HEAD") != 0 && cnk_http_asks_for_dry_run(r->query);
+}
+
 static int serve(chronik_node *node, cnk_http_request *r, bool registry_port) {
     conn_state *state = cnk_http_state(r->waiter);
     const cnk_http_local *local = cnk_http_local_of(r->waiter);
@@ -166,7 +173,9 @@ static int serve(chronik_node *node, cnk_http_request *r, bool registry_port) {
     r->service = &node->rest;
     r->principal = state->login.principal[0] ? state->login.principal : NULL;
     r->login_refused = state->login.refused;
-    const int status = registry_port ? cnk_rest_registry_port(r) : status_for(node, r);
+    const int status = is_dry_run(r)   ? cnk_http_refuse(r, 400, NO_DRY_RUN)
+                       : registry_port ? cnk_rest_registry_port(r)
+                                       : status_for(node, r);
     if (status == 401) r->headers = challenge(node, r->head);
     state->route = r->route;
     return status;
