@@ -485,7 +485,7 @@ ctl_setting *ctl_settings_of(int resource, const char *name, int *ret_count) {
     wire_i8(&q, resource);
     wire_text(&q, name);
     wire_count(&q, -1); /* all of its options */
-    wire_i8(&q, 0);     /* without synonyms */
+    wire_i8(&q, 1);     /* with synonyms */
     wire_answer a = ctl_ask(node_of(resource, name), &q);
     wire_get_i32(&a); /* throttled for so long */
     if (wire_get_count(&a) != 1) ctl_die(CTL_FAILED, "the broker's response has no result for %s", name);
@@ -504,9 +504,10 @@ ctl_setting *ctl_settings_of(int resource, const char *name, int *ret_count) {
         settings[i].origin = origin > 0 && origin < 9 ? origins[origin] : "";
         settings[i].secret = wire_get_i8(&a) != 0;
         for (int n = wire_get_count(&a); n > 0; n--) {
-            wire_get_text(&a);
-            wire_get_text(&a);
-            wire_get_i8(&a);
+            const char *synonym = wire_get_text(&a), *value = wire_get_nullable(&a);
+            if (wire_get_i8(&a) == origin || settings[i].fallback) continue;
+            settings[i].fallback_name = synonym;
+            settings[i].fallback = value;
         }
     }
     return settings;

@@ -116,6 +116,8 @@ typedef struct ctl_setting {
     const char *name, *value; /* NULL: it has none, or is secret */
     bool secret;
     const char *origin; /* topic, group, broker, cluster, file or default */
+    /* The option that would be in force without this origin, such as log.retention.hours, and its value. NULL: unknown. */
+    const char *fallback_name, *fallback;
 } ctl_setting;
 enum { CTL_RESOURCE_TOPIC = 2, CTL_RESOURCE_BROKER = 4, CTL_RESOURCE_GROUP = 32 };
 ctl_setting *ctl_settings_of(int resource, const char *name, int *ret_count);

@@ -79,7 +79,7 @@ int ctl_config_get(const ctl *c) {
 static int change(const ctl *c, bool set) {
     const subject s = subject_of(c);
     if (s.count == 0) ctl_die(CTL_USAGE, set ? "say which option: retention.ms=7d" : "say which option: retention.ms");
-    if (set && s.resource != CTL_RESOURCE_GROUP) ctl_retention_confirm(c, s.resource, s.name, s.words, s.count);
+    if (s.resource != CTL_RESOURCE_GROUP) ctl_retention_confirm(c, s.resource, s.name, s.words, s.count, set);
     ctl_settings_change(s.resource, s.name, s.words, s.count, set);
     return CTL_OK;
 }

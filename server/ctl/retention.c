@@ -1,6 +1,6 @@
 /* Asks before a change of options deletes records. The broker applies a retention at once, and nothing brings the records back.
  *
- * At a terminal every retention time that deletes records needs a yes. Elsewhere only a number that has probably lost its unit does. */
+ * At a terminal every retention time that deletes records needs a yes, and so does the start of compaction. Elsewhere only a number that has probably lost its unit does. */
 #include "retention.h"
 
 #include <inttypes.h>
@@ -27,75 +27,109 @@ const char *ctl_retention_lacks_unit(const char *word) {
                     ms ? "milliseconds; days" : "bytes; gigabytes", n, ms ? "d" : "GB");
 }
 
+/* A change of the options that decide which records stay. */
+typedef struct change {
+    const char *level;       /* the origin that it sets: topic, broker or cluster */
+    const char *ms, *policy; /* the new values of retention.ms and cleanup.policy; NULL: unchanged */
+} change;
+
+static const char unset[] = "";
+
 /* The last value that the words give the topic's option, or the broker's default for it. NULL: none. */
-static const char *given(char *const *words, int count, const char *option) {
-    const char *found = NULL, *name, *value;
+static const char *given(char *const *words, int count, const char *option, bool set) {
+    const char *found = NULL;
     for (int i = 0; i < count; i++) {
-        ctl_config_split(words[i], &name, &value);
+        const char *name = words[i], *value = unset;
+        if (set) ctl_config_split(words[i], &name, &value);
         if (strcmp(without_prefix(name), option) == 0) found = value;
     }
     return found;
 }
 
-/* The age in ms at which the topic's records go; INT64_MAX: never. new_ms, new_policy: NULL, or the option's new value. */
-static int64_t age_limit(const ctl_setting *settings, int count, const char *new_ms, const char *new_policy,
-                         bool of_broker) {
-    const char *ms = "", *policy = "";
-    char *end;
-    for (int i = 0; i < count; i++) {
-        const bool stays = of_broker && strcmp(settings[i].origin, "topic") == 0;
-        if (!settings[i].value) continue;
-        if (strcmp(settings[i].name, "retention.ms") == 0) ms = new_ms && !stays ? new_ms : settings[i].value;
-        if (strcmp(settings[i].name, "cleanup.policy") == 0)
-            policy = new_policy && !stays ? new_policy : settings[i].value;
-    }
-    const int64_t n = strtoll(ms, &end, 10);
-    return end > ms && !*end && n >= 0 && strstr(policy, "delete") ? n : INT64_MAX;
+/* A broker's default for retention.ms may be in minutes or hours. */
+static const char *fallback_of(const ctl_setting *s) {
+    const char *unit = strrchr(s->fallback_name, '.');
+    const int64_t factor = !unit                           ? 1
+                           : strcmp(unit, ".hours") == 0   ? 3600000
+                           : strcmp(unit, ".minutes") == 0 ? 60000
+                                                           : 1;
+    return factor == 1 ? s->fallback : ctl_text("%" PRId64, (int64_t)strtol(s->fallback, NULL, 10) * factor);
 }
 
-/* Adds a row if records of the topic would go, or if a partition does not tell. */
-static bool add_loss(ctl_table *t, ctl_topic *topic, const char *ms, const char *policy, bool of_broker) {
+/* The value of a topic's option after a change at `level`. `next`: NULL, `unset`, or the new value. */
+static const char *value_after(const ctl_setting *settings, int count, const char *option, const char *level,
+                               const char *next) {
+    for (const ctl_setting *s = settings; s < settings + count; s++) {
+        if (!s->value || strcmp(s->name, option) != 0) continue;
+        if (next == unset) return s->fallback && strcmp(s->origin, level) == 0 ? fallback_of(s) : s->value;
+        const bool stays = strcmp(s->origin, "topic") == 0 && strcmp(level, "topic") != 0;
+        return next && !stays ? next : s->value;
+    }
+    return "";
+}
+
+static bool has_policy(const ctl_setting *settings, int count, const change *c, const char *policy) {
+    return strstr(value_after(settings, count, "cleanup.policy", c->level, c->policy), policy) != NULL;
+}
+
+/* The age in ms at which the topic's records go; INT64_MAX: never. */
+static int64_t age_limit(const ctl_setting *settings, int count, const change *c) {
+    const char *ms = value_after(settings, count, "retention.ms", c->level, c->ms);
+    char *end;
+    const int64_t n = strtoll(ms, &end, 10);
+    return end > ms && !*end && n >= 0 && has_policy(settings, count, c, "delete") ? n : INT64_MAX;
+}
+
+/* Adds a row if records of the topic would go, or if a partition does not tell. Nobody knows how many a compaction removes. */
+static bool add_loss(ctl_table *t, ctl_topic *topic, const change *c) {
+    const change none = {.level = c->level};
     int count;
     const ctl_setting *settings = ctl_settings_of(CTL_RESOURCE_TOPIC, topic->name, &count);
-    const int64_t limit = age_limit(settings, count, ms, policy, of_broker), now = ctl_wall_ms();
-    if (limit >= now || limit >= age_limit(settings, count, NULL, NULL, of_broker)) return false;
+    const int64_t limit = age_limit(settings, count, c), now = ctl_wall_ms();
+    const bool expires = limit < now && limit < age_limit(settings, count, &none);
+    const bool compacts = has_policy(settings, count, c, "compact") && !has_policy(settings, count, &none, "compact");
+    if (!expires && !compacts) return false;
     ctl_spot *spots = ctl_spots_of(&(ctl_topics){.topics = topic, .count = 1}, &count);
     int64_t all = 0, lost = 0;
     bool known = true;
-    ctl_spots_find(spots, count, &(ctl_position){CTL_TIME, now - limit});
+    ctl_spots_find(spots, count, &(ctl_position){CTL_TIME, expires ? now - limit : 0});
     for (int i = 0; i < count; i++) {
         known &= !spots[i].error;
         all += spots[i].end - spots[i].start;
         lost += spots[i].at - spots[i].start;
     }
-    if (known && lost == 0) return false;
+    if (known && (compacts ? all : lost) == 0) return false;
+    if (compacts) ctl_note("compaction keeps only the newest record of each key in topic %s", topic->name);
     ctl_cell(t, "%s", topic->name);
     ctl_cell_number(t, known, all);
-    ctl_cell_number(t, known, lost);
+    ctl_cell_number(t, known && !compacts, lost);
     return true;
 }
 
-/* Prints the topics that would lose records for their age. Returns whether there are any. */
-static bool show_losses(int resource, const char *name, char *const *words, int count) {
-    const char *ms = given(words, count, "retention.ms"), *policy = given(words, count, "cleanup.policy");
+/* Prints the topics that would lose records. Returns whether there are any. */
+static bool show_losses(int resource, const char *name, char *const *words, int count, bool set) {
     const bool of_broker = resource == CTL_RESOURCE_BROKER;
+    const change c = {!of_broker ? "topic"
+                      : name[0]  ? "broker"
+                                 : "cluster",
+                      given(words, count, "retention.ms", set), given(words, count, "cleanup.policy", set)};
     bool any = false;
-    if (!ms && !policy) return false;
+    if (!c.ms && !c.policy) return false;
     const ctl_topics found = of_broker ? ctl_topics_all() : ctl_topics_of((char *[]){ctl_text("%s", name)}, 1);
     ctl_table *t = ctl_table_new("topic|#offsets|#would go");
     for (int i = 0; i < found.count; i++)
-        if (!found.topics[i].error && !found.topics[i].internal)
-            any |= add_loss(t, &found.topics[i], ms, policy, of_broker);
+        if (!found.topics[i].error && !found.topics[i].internal) any |= add_loss(t, &found.topics[i], &c);
     if (any) ctl_table_print(t, NULL);
     return any;
 }
 
-void ctl_retention_confirm(const ctl *c, int resource, const char *name, char *const *words, int count) {
+void ctl_retention_confirm(const ctl *c, int resource, const char *name, char *const *words, int count, bool set) {
     const char *bare = NULL;
     for (int i = 0; i < count && !bare; i++) bare = ctl_retention_lacks_unit(words[i]);
     if (ctl_value(c, CTL_YES) || (!bare && !ctl_can_ask())) return;
-    const bool loses = show_losses(resource, name, words, count);
+    const bool loses = show_losses(resource, name, words, count, set);
     if (bare) ctl_note("%s", bare);
     if (bare || loses)
-        ctl_confirm(c, "Set it, and delete %s", bare ? "all records beyond that limit" : "these records");
+        ctl_confirm(c, "%s it, and delete %s", set ? "Set" : "Reset",
+                    bare ? "all records beyond that limit" : "these records");
 }

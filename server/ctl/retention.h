@@ -6,7 +6,8 @@
 
 /* word: NAME=VALUE. Returns a warning if it sets a retention that has probably lost its unit, else NULL. */
 const char *ctl_retention_lacks_unit(const char *word);
-/* Shows which records the new options would delete, and asks. Ends the program without a yes. */
-void ctl_retention_confirm(const ctl *c, int resource, const char *name, char *const *words, int count);
+/* Shows which records the new options would delete, and asks. Ends the program without a yes.
+ * The words are NAME=VALUE if `set`, else the names of options that go back to their defaults. */
+void ctl_retention_confirm(const ctl *c, int resource, const char *name, char *const *words, int count, bool set);
 
 #endif

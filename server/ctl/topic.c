@@ -293,7 +293,7 @@ int ctl_topic_alter(const ctl *c) {
     const ctl_topics found = ctl_topics_need(c->words, 1);
     if (found.count != 1) ctl_die(CTL_USAGE, "name one topic; this command takes no pattern");
     if (replicas) return ctl_partition_replicate(c, &found.topics[0], replicas);
-    ctl_retention_confirm(c, CTL_RESOURCE_TOPIC, found.topics[0].name, options, count);
+    ctl_retention_confirm(c, CTL_RESOURCE_TOPIC, found.topics[0].name, options, count, true);
     if (count) ctl_settings_change(CTL_RESOURCE_TOPIC, found.topics[0].name, options, count, true);
     if (partitions) add_partitions(&found.topics[0], partitions);
     return CTL_OK;
@@ -343,12 +343,24 @@ static void try_delete(int32_t node, ctl_change *const *changes, int count) {
     get_results(ctl_ask(node, &q), changes, count);
 }
 
+/* The broker keeps other things than events in these topics. */
+static void tell_other_losses(const ctl_topics *found) {
+    static const char *const holds[][2] = {{"__consumer_offsets", "the offsets of all groups"},
+                                           {"__transaction_state", "the state of all transactions"},
+                                           {"__share_group_state", "the progress of all queues"},
+                                           {"_schemas", "all schemas, without which Avro and Protobuf cannot be read"}};
+    for (int i = 0; i < found->count; i++)
+        for (size_t k = 0; k < sizeof holds / sizeof *holds; k++)
+            if (strcmp(found->topics[i].name, holds[k][0]) == 0) ctl_note("%s holds %s", holds[k][0], holds[k][1]);
+}
+
 int ctl_topic_delete(const ctl *c) {
     int failed = 0;
     if (ctl_value(c, CTL_IF_EXISTS)) c = without_missing(c);
     if (c->count == 0) return CTL_OK;
     const ctl_topics found = ctl_topics_need(c->words, c->count);
     if (!ctl_value(c, CTL_YES)) show_records(&found);
+    tell_other_losses(&found);
     ctl_confirm(c, "Delete %s%s and all %s records", found.count == 1 ? "topic " : "these topics",
                 found.count == 1 ? found.topics[0].name : "", found.count == 1 ? "its" : "their");
     ctl_change *changes = ctl_alloc((size_t)found.count, sizeof *changes);
