@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 int local_cluster_take(int *argc, char **argv) {
     static const char flag[] = "--nodes";
@@ -54,4 +55,16 @@ int local_cluster_set(chronik_config *config, int index, int count, chronik_erro
     if (!rc) rc = chronik_config_set(config, "bind.addr", "127.0.0.1", err);
     for (size_t i = 0; !rc && i < sizeof ports / sizeof *ports; i++) rc = set_port(config, ports[i], index, err);
     return rc;
+}
+
+const char *local_cluster_other_kind(const chronik_config *config, int count) {
+    char path[4096], dir[sizeof path - 32];
+    snprintf(dir, sizeof dir, "%s", chronik_config_get(config, "data.dir"));
+    if (count > 1) *strrchr(dir, '/') = '\0'; /* local_cluster_set has added /node1 */
+    snprintf(path, sizeof path, "%s/%sidentity", dir, count > 1 ? "" : "node1/");
+    if (access(path, F_OK) != 0) return NULL;
+    return count > 1 ? "the data directory also has a single node, whose records this cluster does not serve. Start "
+                       "without --nodes to get them"
+                     : "the data directory also has a cluster of --nodes, whose records this node does not serve. "
+                       "Start with --nodes to get them";
 }

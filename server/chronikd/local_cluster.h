@@ -12,4 +12,8 @@ int local_cluster_take(int *argc, char **argv);
 /* What is said for all holds for the first node; the others have the next ports and a directory beside the first one's. */
 int local_cluster_set(chronik_config *config, int index, int count, chronik_error *err);
 
+/* A single node and a cluster of --nodes may share a data directory, but no records. Returns a warning if the directory of the first
+ * node's options also has the other kind, else NULL. */
+const char *local_cluster_other_kind(const chronik_config *config, int count);
+
 #endif

@@ -345,6 +345,8 @@ static void tell_idle(const daemon_state *d) {
     while ((name = chronik_config_next_idle(d->config, &it)) && n < sizeof line)
         n += (size_t)snprintf(line + n, sizeof line - n, "%s%s", n > begun ? ", " : "", name);
     if (n > begun && wanted >= CHRONIK_LOG_WARN) log_line(CHRONIK_LOG_WARN, now_ms(), line);
+    text = local_cluster_other_kind(d->config, d->count);
+    if (text && wanted >= CHRONIK_LOG_WARN) log_line(CHRONIK_LOG_WARN, now_ms(), text);
     for (it = 0; (text = chronik_config_next_note(d->config, &it, &weight));)
         if (wanted >= weight) log_line(weight, now_ms(), text);
 }
