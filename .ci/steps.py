@@ -92,7 +92,7 @@ GATE = [
 # When time is short, the later ones are skipped. Long steps come early, so that none runs alone at the end. A wide step waits until its
 # lane is empty, so those come last.
 BY_PATH = [
-    script('abi/ci_abi', 40, f'{PRODUCT} tests/abi NEWS'),
+    script('abi/ci_abi', 65, f'{PRODUCT} tests/abi NEWS'),
     Step('tsan', 900, f'{TSAN} check-tsan', f'{PROGRAMS_IN_C} {THREADED}', wide=False),
     script('sim/ci_bugs', 65, 'tests/sim ' + lib('wal tier backup log raft replica coord cluster shard request admin controller delivery housekeeping broker machine view search index indexer query'), wide=True, background=True),
     setup('bystander', 120, f'{CLUSTER} {SERVICES} {EMBEDDED}'),
