@@ -1,6 +1,7 @@
 /* Put, get, list and remove as HTTP requests in a service's dialect, tried again as its verdict says.
  *
- * An operation has options.timeout_ms, and each try a fifth of it; both grow with the bytes to be moved. */
+ * An operation has options.timeout_ms, and each try a fifth of it; both grow with the bytes to be moved. An operation of a minute
+ * waits longer for keys, because Azure's metadata service may be away for 70 s. */
 #include "store/bucket.h"
 
 #include <stdarg.h>
@@ -15,6 +16,7 @@
 #include "io/posix.h"
 
 enum { REST_STEP_NS = 20000000, REST_MS = 300000, TRIES = 5, MB_MS = 1000, SKEW_TOLD_MS = 60000 };
+enum { PATIENT_MS = 60000, KEYS_LATE_MS = 30000 };
 
 /* ---- a request's lines ------------------------------------------------------------------------------------------ */
 
@@ -66,6 +68,7 @@ static int try_once(cnk_bucket *b, cnk_bucket_call *c, uint32_t timeout_ms, chro
     cnk_lines l = {0}, url = {0};
     cnk_keys keys;
     int rc = cnk_credentials_get(&b->credentials, err, &keys);
+    c->keyless = rc != 0;
     if (rc) return rc;
     c->time_ms = cnk_store_now_ms() + b->skew_ms;
     rc = b->dialect->sign(b, c, &keys, &l);
@@ -198,7 +201,8 @@ static int try_all(cnk_bucket *b, cnk_bucket_call *c, chronik_error *err, cnk_an
                 cnk_verdict_pause(pauses++, b->options.pause_min_ms, b->options.pause_max_ms, cnk_rng_next(&rng));
         else if (then != CNK_THEN_KEYS || ++at_once == TRIES)
             return cnk_error_because(err, rc, &why);
-        if (given_up(b) || cnk_posix_now_ns() + (uint64_t)pause_ms * 1000000 >= end_ns)
+        const uint64_t grace_ms = c->keyless && b->options.timeout_ms >= PATIENT_MS ? KEYS_LATE_MS : 0;
+        if (given_up(b) || cnk_posix_now_ns() + (uint64_t)pause_ms * 1000000 >= end_ns + grace_ms * 1000000)
             return cnk_error_because(err, rc, &why);
         rest(b, pause_ms);
     }

@@ -49,6 +49,7 @@ typedef struct cnk_bucket_call {
     size_t into_len;
     const char *after, *token; /* LIST: the last name so far, and the token of the last page; "": none */
     int64_t time_ms;           /* of this try, by the store's clock */
+    bool keyless;              /* this try has got no keys */
     bool doubtful;             /* it ended with CNK_THEN_LIST */
     /* The dialect's part */
     const char *method;

@@ -19,9 +19,8 @@
 enum {
     RENEW_MS = 300000,
     REST_MS = 30000,
-    NEAR_MS = 2000,
-    FAR_MS = 10000,
-    TRIES = 3,
+    ASK_MS = 10000,
+    NEAR_CONNECT_MS = 2000,
     FILE_MAX = CNK_KEYS_FILE_MAX,
     URL_MAX = CNK_KEYS_URL_MAX
 };
@@ -39,24 +38,29 @@ void cnk_credentials_free(cnk_credentials *c) {
 
 /* ---- asking ----------------------------------------------------------------------------------------------------- */
 
-/* A few tries, for what is asked is near. Not 200: EACCES with what was said. */
-static int ask(cnk_credentials *c, const cnk_request *request, const char *who, chronik_error *err,
-               cnk_answer *ret_answer) {
-    int rc = 0;
-    for (int i = 0; i < TRIES; i++) {
-        if (i > 0) cnk_answer_free(ret_answer);
-        rc = cnk_transfer_run(c->transfer, request, ret_answer);
-        if (rc != CHRONIK_EAGAIN && (rc || ret_answer->status < 500)) break;
-    }
+/* The failures that the services' owners call temporary. Azure's metadata service answers 404 or 410 while it is updated. */
+static bool may_pass(const cnk_credentials *c, const cnk_request *request, int status, const char *code) {
+    if (status == 404) return request->direct && c->source == &cnk_keys_of_azure;
+    if (status == 400) return strcmp(code, "IDPCommunicationError") == 0 || strcmp(code, "Throttling") == 0;
+    return status == 408 || status == 410 || status == 429 || status >= 500;
+}
+
+/* One try; the bucket repeats it after EAGAIN. The file of authorities is the bucket's, and its service for keys may be a public one. */
+static int ask(cnk_credentials *c, cnk_request *request, const char *who, chronik_error *err, cnk_answer *ret_answer) {
+    request->timeout_ms = c->options->timeout_ms < ASK_MS ? c->options->timeout_ms : ASK_MS;
+    request->trusts_system = true;
+    request->given_up = c->options->given_up;
+    const int rc = cnk_transfer_run(c->transfer, request, ret_answer);
     if (rc == CHRONIK_EAGAIN)
-        return cnk_error(err, CHRONIK_EACCES, 0, "there are no keys for the bucket (%s), and %s does not answer: %s",
+        return cnk_error(err, rc, 0, "there are no keys for the bucket (%s), and %s does not answer: %s",
                          c->source->variables, who, ret_answer->why);
     if (rc) return cnk_error(err, rc, 0, "%s cannot be asked for keys: %s", who, chronik_strerror(rc));
     if (ret_answer->status == 200) return 0;
     cnk_said said;
     c->source->read_error(ret_answer->text.data, ret_answer->text.len, &said);
-    return cnk_error(err, CHRONIK_EACCES, 0, "%s gives no keys for the bucket: status %d %s %s", who,
-                     ret_answer->status, said.code, said.message);
+    return cnk_error(err, may_pass(c, request, ret_answer->status, said.code) ? CHRONIK_EAGAIN : CHRONIK_EACCES, 0,
+                     "%s gives no keys for the bucket: status %d %s %s", who, ret_answer->status, said.code,
+                     said.message);
 }
 
 int cnk_credentials_post(cnk_credentials *c, const char *url, const char *accept, const cnk_writer *form,
@@ -65,24 +69,15 @@ int cnk_credentials_post(cnk_credentials *c, const char *url, const char *accept
     *ret_answer = (cnk_answer){0};
     if (form->error) return cnk_error(err, form->error, 0, "out of memory");
     const chronik_store_body body = cnk_store_body(form->data, form->len);
-    const cnk_request request = {.method = "POST",
-                                 .url = url,
-                                 .headers = headers,
-                                 .body = &body,
-                                 .timeout_ms = FAR_MS,
-                                 .given_up = c->options->given_up};
+    cnk_request request = {.method = "POST", .url = url, .headers = headers, .body = &body};
     return ask(c, &request, who, err, ret_answer);
 }
 
 int cnk_credentials_ask_near(cnk_credentials *c, const char *method, const char *url, const char *header,
                              const char *who, chronik_error *err, cnk_answer *ret_answer) {
     const char *const headers[] = {header, NULL};
-    const cnk_request request = {.method = method,
-                                 .url = url,
-                                 .headers = headers,
-                                 .timeout_ms = NEAR_MS,
-                                 .direct = true,
-                                 .given_up = c->options->given_up};
+    cnk_request request = {
+        .method = method, .url = url, .headers = headers, .connect_ms = NEAR_CONNECT_MS, .direct = true};
     return ask(c, &request, who, err, ret_answer);
 }
 
@@ -182,7 +177,9 @@ static int ask_machine(cnk_credentials *c, const char *method, const char *path,
     static const char who[] = "the machine's metadata service";
     char url[URL_MAX];
     cnk_answer answer;
-    snprintf(url, sizeof url, "%s%s", c->options->metadata_endpoint, path);
+    const char *endpoint = c->options->metadata_endpoint;
+    const bool has_slash = endpoint[0] && endpoint[strlen(endpoint) - 1] == '/';
+    snprintf(url, sizeof url, "%s%s", endpoint, path + has_slash);
     int rc = cnk_credentials_ask_near(c, method, url, header, who, err, &answer);
     if (!rc && (answer.text.len == 0 || answer.text.len >= size)) rc = bad_answer(who, err);
     if (!rc) snprintf(ret_text, size, "%s", (const char *)answer.text.data);
@@ -225,11 +222,12 @@ static int fetch(cnk_credentials *c, chronik_error *err, cnk_keys *ret_keys) {
 const cnk_keys_source cnk_keys_of_aws = {"S3_ACCESS_KEY, S3_SECRET_KEY", fetch, cnk_answers_error};
 
 /* Without the mutex, which the caller has. */
-static int renew(cnk_credentials *c, chronik_error *err) {
+static void renew(cnk_credentials *c) {
+    chronik_error why = CHRONIK_ERROR_INIT;
     cnk_keys keys;
     c->fetching = true;
     pthread_mutex_unlock(&c->mutex);
-    const int rc = c->source->fetch(c, err, &keys);
+    const int rc = c->source->fetch(c, &why, &keys);
     pthread_mutex_lock(&c->mutex);
     c->fetching = false;
     /* Metadata services hand out the same token until shortly before its end. */
@@ -237,8 +235,9 @@ static int renew(cnk_credentials *c, chronik_error *err) {
                       strcmp(keys.session_token, c->keys.session_token) == 0;
     if (rc == 0) c->keys = keys;
     c->next_ms = rc || same ? cnk_store_now_ms() + REST_MS : 0;
+    c->failure = rc;
+    c->why = why;
     pthread_cond_broadcast(&c->fetched);
-    return rc;
 }
 
 static bool valid(const cnk_credentials *c) { return cnk_store_now_ms() < c->keys.end_ms; }
@@ -255,10 +254,14 @@ int cnk_credentials_get(cnk_credentials *c, chronik_error *err, cnk_keys *ret_ke
         return 0;
     }
     pthread_mutex_lock(&c->mutex);
-    while (c->fetching && !valid(c)) pthread_cond_wait(&c->fetched, &c->mutex);
+    bool failed = false; /* threads that wait share a failure, so that their timeouts do not add up */
+    while (c->fetching && !valid(c) && !failed) {
+        pthread_cond_wait(&c->fetched, &c->mutex);
+        failed = c->failure != 0;
+    }
     const bool old = valid(c); /* they will do for a while, if there are no new ones */
-    if (!old || (!c->fetching && due(c))) rc = renew(c, err);
-    if (old) rc = 0;
+    if (old ? !c->fetching && due(c) : !failed) renew(c);
+    if (!old && c->failure) rc = cnk_error_because(err, c->failure, &c->why);
     if (!rc) *ret_keys = c->keys;
     pthread_mutex_unlock(&c->mutex);
     return rc;

@@ -36,7 +36,7 @@ enum { CNK_TRANSFER_TEXT_MAX = 8 << 20 }; /* of an answer that is no object */
 
 typedef struct cnk_transfer cnk_transfer; /* keeps connections for the next request; any thread */
 
-/* ca_file "": the system's authorities. EUNSUPPORTED: libcurl is missing. */
+/* ca_file replaces the system's authorities, unless it is "". EUNSUPPORTED: libcurl is missing. */
 int cnk_transfer_new(const char *ca_file, chronik_error *err, cnk_transfer **ret_transfer);
 void cnk_transfer_free(cnk_transfer *transfer); /* NULL-safe; after the last request has ended */
 
@@ -47,6 +47,8 @@ typedef struct cnk_request {
     void *into;                     /* where the bytes of an object go; NULL: an answer's go to its text */
     size_t into_len;
     uint32_t timeout_ms;
+    uint32_t connect_ms;         /* the part of it for connecting; 0: the default */
+    bool trusts_system;          /* its folder of authorities counts beside the transfer's ca_file */
     bool direct;                 /* through no proxy, whatever the environment says */
     const atomic_bool *given_up; /* true: it ends soon, with EAGAIN; may be NULL */
 } cnk_request;
@@ -163,15 +165,17 @@ struct cnk_credentials {
     bool fetching;
     int64_t next_ms; /* when to ask again after a failure */
     cnk_keys keys;   /* end_ms 0: none yet */
+    int failure;     /* of the last fetch, for the threads that have waited for it */
+    chronik_error why;
 };
 
 void cnk_credentials_init(cnk_credentials *c, const cnk_store_options *options, cnk_transfer *transfer);
 void cnk_credentials_free(cnk_credentials *c);
-/* Copies keys that are valid now. May ask others for them. EACCES: there are none; EAGAIN. */
+/* Copies keys that are valid now. May ask others for them. EACCES: there are none. EAGAIN: they may come later. */
 int cnk_credentials_get(cnk_credentials *c, chronik_error *err, cnk_keys *ret_keys);
 void cnk_credentials_refused(cnk_credentials *c); /* the store says that they have ended */
 
-/* For sources. Both fail with EACCES unless the status is 200, and name `who`. The answer is to be freed in any case. */
+/* For sources. Both try once. Unless the status is 200, they fail with EAGAIN or EACCES, and name `who`. The answer is to be freed in any case. */
 int cnk_credentials_post(cnk_credentials *c, const char *url, const char *accept, const cnk_writer *form,
                          const char *who, chronik_error *err, cnk_answer *ret_answer);
 /* Asks a service of this machine, through no proxy. `header` may be NULL. */

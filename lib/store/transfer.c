@@ -219,9 +219,18 @@ static int on_progress(void *arg, int64_t down_all, int64_t down, int64_t up_all
     return atomic_load(q->given_up);
 }
 
+/* libcurl may have a built-in folder of authorities, which it trusts beside the file. Without its two caches, each new connection is verified
+ * against the file as it is then. */
+static void trust(void *handle, const char *ca_file, bool system_too) {
+    curl.easy_setopt(handle, CNK_CURL_CAINFO, ca_file);
+    if (!system_too) curl.easy_setopt(handle, CNK_CURL_CAPATH, (const char *)NULL);
+    curl.easy_setopt(handle, CNK_CURL_CA_CACHE_TIMEOUT, 0L);
+    curl.easy_setopt(handle, CNK_CURL_SSL_SESSIONID_CACHE, 0L);
+}
+
 static void set_up(const cnk_transfer *t, void *handle, run *r, void *headers, char *why) {
     const cnk_request *q = r->request;
-    const long timeout = (long)q->timeout_ms;
+    const long timeout = (long)q->timeout_ms, connect_ms = q->connect_ms ? (long)q->connect_ms : CONNECT_MS_MAX;
     curl.easy_setopt(handle, CNK_CURL_URL, q->url);
     curl.easy_setopt(handle, CNK_CURL_CUSTOMREQUEST, q->method);
     curl.easy_setopt(handle, CNK_CURL_HTTPHEADER, headers);
@@ -230,7 +239,7 @@ static void set_up(const cnk_transfer *t, void *handle, run *r, void *headers, c
     curl.easy_setopt(handle, CNK_CURL_NOSIGNAL, 1L);
     curl.easy_setopt(handle, CNK_CURL_ERRORBUFFER, why);
     curl.easy_setopt(handle, CNK_CURL_TIMEOUT_MS, timeout);
-    curl.easy_setopt(handle, CNK_CURL_CONNECTTIMEOUT_MS, timeout < CONNECT_MS_MAX ? timeout : (long)CONNECT_MS_MAX);
+    curl.easy_setopt(handle, CNK_CURL_CONNECTTIMEOUT_MS, timeout < connect_ms ? timeout : connect_ms);
     curl.easy_setopt(handle, CNK_CURL_LOW_SPEED_LIMIT, 1L);
     curl.easy_setopt(handle, CNK_CURL_LOW_SPEED_TIME, (long)STALL_S);
     curl.easy_setopt(handle, CNK_CURL_OPENSOCKETFUNCTION, open_socket);
@@ -244,7 +253,7 @@ static void set_up(const cnk_transfer *t, void *handle, run *r, void *headers, c
         curl.easy_setopt(handle, CNK_CURL_XFERINFODATA, (void *)(uintptr_t)q);
     }
     if (q->direct) curl.easy_setopt(handle, CNK_CURL_PROXY, "");
-    if (t->ca_file[0]) curl.easy_setopt(handle, CNK_CURL_CAINFO, t->ca_file);
+    if (t->ca_file[0]) trust(handle, t->ca_file, q->trusts_system);
     if (!q->body) return;
     curl.easy_setopt(handle, CNK_CURL_UPLOAD, 1L);
     curl.easy_setopt(handle, CNK_CURL_INFILESIZE_LARGE, (int64_t)q->body->length);

@@ -11,6 +11,7 @@ static const struct known {
     {"RequestTimeTooSkewed", {CHRONIK_EACCES, CNK_THEN_CLOCK, "this machine's clock is wrong, and the store does not say what time it is"}},
     {"RequestExpired", {CHRONIK_EACCES, CNK_THEN_CLOCK, "this machine's clock is wrong, and the store does not say what time it is"}},
     {"ExpiredToken", {CHRONIK_EACCES, CNK_THEN_KEYS, "the keys have expired: renew S3_ACCESS_KEY, S3_SECRET_KEY and S3_SESSION_TOKEN"}},
+    {"TokenRefreshRequired", {CHRONIK_EACCES, CNK_THEN_KEYS, "the keys have expired: renew S3_ACCESS_KEY, S3_SECRET_KEY and S3_SESSION_TOKEN"}},
     {"InvalidToken", {CHRONIK_EACCES, CNK_THEN_KEYS, "the session token is none of this key: check S3_SESSION_TOKEN"}},
     {"SlowDown", {CHRONIK_EAGAIN, CNK_THEN_AGAIN, "the store asks for fewer requests"}},
     {"TooManyRequests", {CHRONIK_EAGAIN, CNK_THEN_AGAIN, "the store asks for fewer requests"}},

@@ -148,6 +148,14 @@ START_TEST(a_machines_token_is_renewed_before_its_end_and_when_refused) {
 }
 END_TEST
 
+START_TEST(a_token_that_comes_late_is_waited_for) {
+    begin(ANSWERS(SAYS("503", ""), "", SAYS("429", ""), SAYS("410", ""), SAYS("404", ""), TOKEN("one", "3599"), DONE));
+    open_store(_i ? "az://bucket" : "gs://bucket");
+    ck_assert_int_eq(remove_key(), _i ? 0 : CHRONIK_EACCES); /* Google's 404 means a machine without an account */
+    end(_i ? 7 : 5);
+}
+END_TEST
+
 START_TEST(an_application_sends_its_token_or_its_secret) {
     begin(ANSWERS(TOKEN("one", "3599"), DONE));
     o.azure.tenant = "us", o.azure.client = "me", o.azure.client_secret = "a&b";
@@ -254,6 +262,7 @@ int main(void) {
     tcase_add_loop_test(tc, a_bad_file_is_explained, 0, 3);
     tcase_add_loop_test(tc, a_machines_token_is_renewed_before_its_end_and_when_refused, 0, 2);
     tcase_add_loop_test(tc, an_application_sends_its_token_or_its_secret, 0, 2);
+    tcase_add_loop_test(tc, a_token_that_comes_late_is_waited_for, 0, 2);
     tcase_add_test(tc, a_token_must_fit_a_header);
     tcase_add_loop_test(tc, an_object_is_missing_only_where_the_store_says_so, 0, 8);
     tcase_add_loop_test(tc, a_list_goes_on_behind_an_empty_page_but_not_in_a_circle, 0, 2);

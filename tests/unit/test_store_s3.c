@@ -447,6 +447,26 @@ START_TEST(keys_for_a_web_identity) {
 }
 END_TEST
 
+START_TEST(only_a_passing_refusal_of_keys_is_tried_again) {
+    static const char *const answers[] = {FAILS("400 No", "IDPCommunicationError"), FAILS("400 No", "Throttling"),
+                                          FAILS("400 No", "InvalidIdentityToken"), ANSWER("503 No", "", ""), NULL};
+    begin(answers, true);
+    options.access_key = "", options.role_arn = "r", options.sts_endpoint = m.url;
+    options.identity_token_file = write_file("t");
+    open_store();
+    ck_assert_int_eq(put("", 0), CHRONIK_EACCES);
+    ck_assert_ptr_nonnull(strstr(err.text, "InvalidIdentityToken"));
+    cnk_store_close(&store);
+    options.timeout_ms = 100;
+    open_store();
+    ck_assert_int_eq(put("", 0), CHRONIK_EAGAIN);
+    ck_assert_ptr_nonnull(strstr(err.text, "the security service"));
+    unlink(options.identity_token_file);
+    cnk_store_close(&store);
+    mock_stop(&m);
+}
+END_TEST
+
 START_TEST(without_its_token_no_object_is_missing) {
     static const char *const answers[] = {OK, NULL};
     char buf[4];
@@ -501,7 +521,9 @@ START_TEST(keys_of_a_machine) {
                                           OK,
                                           NULL};
     begin(answers, false);
-    options.access_key = "", options.metadata_disabled = false;
+    char with_slash[sizeof m.url + 1];
+    snprintf(with_slash, sizeof with_slash, "%s/", m.url);
+    options.access_key = "", options.metadata_disabled = false, options.metadata_endpoint = with_slash;
     open_store();
     ck_assert_msg(put("", 0) == 0, "%s", err.text);
     end(8);
@@ -640,6 +662,7 @@ int main(void) {
     tcase_add_test(t, an_endpoint_may_have_a_path);
     tcase_add_test(t, regions_have_their_domains);
     tcase_add_test(t, keys_for_a_web_identity);
+    tcase_add_test(t, only_a_passing_refusal_of_keys_is_tried_again);
     tcase_add_test(t, without_its_token_no_object_is_missing);
     tcase_add_test(t, keys_of_a_container);
     tcase_add_test(t, a_containers_token_stays_near);
