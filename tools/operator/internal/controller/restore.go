@@ -59,11 +59,14 @@ func (p *pass) restore(ctx context.Context) error {
 			return err
 		}
 		return p.remove(ctx, job) // its pod would keep the claim from ever being deleted
-	case job.Status.Failed > 0:
+	case job.Spec.BackoffLimit != nil && job.Status.Failed > *job.Spec.BackoffLimit:
 		return fmt.Errorf("the restore has failed; read the log of the Job %s, and delete the Job to try again", job.Name)
 	}
 	return nil
 }
+
+// A new pod may get the store's keys late. A restore that was cut short can be run again.
+const restoreRetries = 3
 
 // The Job has the first node's options, credentials and volumes.
 func (p *pass) createRestoreJob(ctx context.Context) error {
@@ -80,7 +83,7 @@ func (p *pass) createRestoreJob(ctx context.Context) error {
 	container.StartupProbe, container.LivenessProbe, container.ReadinessProbe = nil, nil, nil
 	job := &batchv1.Job{
 		ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Name: p.Name + "-restore", Labels: p.Labels()},
-		Spec:       batchv1.JobSpec{BackoffLimit: new(int32(0)), Template: *template},
+		Spec:       batchv1.JobSpec{BackoffLimit: new(int32(restoreRetries)), Template: *template},
 	}
 	if err := controllerutil.SetControllerReference(p.Resource, job, p.Scheme()); err != nil {
 		return err
