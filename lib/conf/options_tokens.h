@@ -30,8 +30,8 @@
       INT, "30", 0, CNK_INT32_MAX, "", LISTENER, "",                                                                  \
       "How far the issuer's clock may differ from this node's.")                                                      \
     X(OAUTH_REFRESH, SECURITY, "sasl.oauthbearer.jwks.endpoint.refresh.ms",                                           \
-      MS, "1h", 1, CNK_INT64_MAX, "", LISTENER, "",                                                                   \
-      "How often the keys are fetched, at least every 12 hours.")                                                     \
+      MS, "5m", 1, CNK_INT64_MAX, "", LISTENER, "",                                                                   \
+      "How often the keys are fetched, at least every 12 hours. A file is read at least every second.")               \
     X(OAUTH_BACKOFF, SECURITY, "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",                                 \
       MS, "10s", 0, CNK_INT32_MAX, "", LISTENER, "",                                                                  \
       "The longest pause after a failed fetch of the keys, and the shortest between two fetches that tokens "         \

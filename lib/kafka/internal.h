@@ -482,6 +482,10 @@ struct cnk_kafka_conn {
     uint8_t mechanism;             /* of the login */
     bool delegated;                /* the login was with a delegation token, … */
     cnk_uuid token_id;             /* … this one */
+    bool stored_user;              /* the login was with a password from the metadata */
+    uint64_t login_key;            /* with a JWT: the fingerprint of its key */
+    uint64_t login_checked;        /* the last version of the metadata, or of the keys, that had this user or key */
+    const char *withdrawn;         /* a constant that says why the login counts no more; else NULL */
     uint32_t frame_bytes_max;
     void (*wake)(void *arg);
     void *wake_arg;

@@ -44,13 +44,19 @@ static int64_t valid_ms(const cnk_kafka_conn *c, const cnk_sasl *s) {
     return ms < VALID_MS_MAX ? ms : VALID_MS_MAX;
 }
 
+/* Whether the password is looked up in the metadata, and not in the options. */
+static bool is_stored_user(const cnk_kafka_conn *c, const cnk_sasl *s) {
+    if (s->mechanism == CNK_OAUTHBEARER || s->delegated) return false;
+    if (s->mechanism == CNK_PLAIN && c->door->plain_users) return false;
+    return !cnk_users_find(c->kafka->options.users, (cnk_text){s->user, s->user_len}, s->mechanism);
+}
+
 /* NULL: there is no such user. */
 static const cnk_credential *credential_of(const cnk_kafka_request *r, const cnk_sasl *s) {
     const cnk_text name = {s->user, s->user_len};
     const cnk_users *only = s->mechanism == CNK_PLAIN ? r->conn->door->plain_users : NULL;
-    if (only) return cnk_users_find(only, name, CNK_PLAIN);
-    const cnk_credential *found = cnk_users_find(r->conn->kafka->options.users, name, s->mechanism);
-    return found ? found : cnk_meta_user_find(cnk_kafka_request_view(r).image, name, s->mechanism);
+    if (is_stored_user(r->conn, s)) return cnk_meta_user_find(cnk_kafka_request_view(r).image, name, s->mechanism);
+    return cnk_users_find(only ? only : r->conn->kafka->options.users, name, s->mechanism);
 }
 
 /* The unknown get a credential, too, that nothing fits. ENOMEM. */
@@ -84,10 +90,30 @@ static int open_up(cnk_kafka_conn *c, const cnk_sasl *s) {
     c->login_end_ns = ms > 0 ? k->loop->ops->now_ns(k->loop->self) + (uint64_t)ms * 1000000u : 0;
     c->delegated = s->delegated;
     c->token_id = c->login->delegated.id;
+    c->stored_user = is_stored_user(c, s);
+    c->login_key = c->login->bearer.check.result.key;
+    c->login_checked = c->login->bearer.check.generation;
     c->mechanism = (uint8_t)s->mechanism;
     c->locked = c->bare = false;
     c->frame_bytes_max = c->kafka->options.frame_bytes_max;
     return 0;
+}
+
+/* A user exists as long as it has a password for any mechanism. */
+static bool user_ended(cnk_kafka_conn *c) {
+    const cnk_meta_image *image = cnk_shard_view_of(c->kafka->shard, NULL).image;
+    if (image->version == c->login_checked) return false;
+    if (!cnk_meta_user_find(image, cnk_user_of(c->principal), CNK_PLAIN)) return true;
+    c->login_checked = image->version;
+    return false;
+}
+
+bool cnk_kafka_login_check_withdrawn(cnk_kafka_conn *c) {
+    if (c->stored_user && user_ended(c)) c->withdrawn = "its user had been deleted";
+    if (c->delegated && cnk_kafka_delegated_ended(c)) c->withdrawn = "its delegation token had expired";
+    if (c->mechanism == CNK_OAUTHBEARER && cnk_kafka_bearer_ended(c))
+        c->withdrawn = "the key of its token had been withdrawn";
+    return c->withdrawn != NULL;
 }
 
 /* ---- the answer -------------------------------------------------------------------------------------------------- */

@@ -10,7 +10,10 @@
  * lane. The others wait, addresses take turns, and a login whose connection closes leaves the queue.
  *
  * Where logins expire (KIP-368), SaslHandshake 1 locks an open connection again, for the same user and mechanism. It waits for the requests
- * before it, like any other. Once the login has expired, every other request closes the connection. */
+ * before it, like any other. Once the login has expired, every other request closes the connection.
+ *
+ * A login is withdrawn with its user, its delegation token, or the key of its JWT. Then the next request closes the connection, and so does
+ * the end of a waiting fetch. A changed password withdraws nothing, as in Kafka. */
 #ifndef CNK_KAFKA_LOGIN_H
 #define CNK_KAFKA_LOGIN_H
 
@@ -74,12 +77,20 @@ bool cnk_kafka_login_begin(cnk_kafka_conn *c, cnk_mechanism mechanism, bool bare
 /* Takes a token; the answer follows when its hashes are made. What a handler returns. */
 int cnk_kafka_login_token(cnk_kafka_request *r, cnk_kafka_bytes token);
 
+/* Whether the connection's login is withdrawn. Notes the reason in c->withdrawn. */
+bool cnk_kafka_login_check_withdrawn(cnk_kafka_conn *c);
+
 /* login_bearer.c: takes a message of OAUTHBEARER. ENOMEM. */
 int cnk_kafka_bearer_receive(cnk_kafka_login *login, cnk_text message);
+/* Whether the issuer has withdrawn the key of the connection's JWT. */
+bool cnk_kafka_bearer_ended(cnk_kafka_conn *c);
 /* login_delegated.c: SCRAM's first message has named a delegation token. ENOMEM. */
 int cnk_kafka_delegated_begin(cnk_kafka_login *login);
 /* Whether the delegation token of the connection's login has expired or is deleted. */
 bool cnk_kafka_delegated_ended(const cnk_kafka_conn *c);
+
+/* Whether the connection has a login that may expire or be withdrawn. */
+static inline bool cnk_kafka_login_may_end(const cnk_kafka_conn *c) { return c->login_end_ns || c->stored_user; }
 
 static inline int64_t cnk_kafka_wall_ms(const cnk_kafka *k) { return k->loop->ops->wall_ms(k->loop->self); }
 

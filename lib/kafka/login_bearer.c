@@ -11,6 +11,10 @@ static int check(cnk_kafka_login *login) {
     return 0;
 }
 
+bool cnk_kafka_bearer_ended(cnk_kafka_conn *c) {
+    return cnk_oauth_is_withdrawn(c->door->oauth, c->login_key, &c->login_checked);
+}
+
 static cnk_login_step judge(cnk_kafka_login *login) {
     const cnk_kafka_conn *c = login->request->conn;
     cnk_oauth_check *checked = &login->bearer.check;
@@ -47,7 +51,7 @@ int cnk_kafka_bearer_receive(cnk_kafka_login *login, cnk_text message) {
     static const cnk_login_kind kind = {check, judge};
     login->kind = &kind;
     if (login->sasl.state != CNK_SASL_FIRST) return refuse(login, login->refused);
-    if (message.len > CNK_BEARER_BYTES_MAX) return refuse(login, "the token has more than 16 KiB");
+    if (message.len > CNK_BEARER_BYTES_MAX) return refuse(login, CNK_JWT_TOO_LARGE);
     login->bearer.bytes = cnk_memdup(message.p, message.len);
     if (!login->bearer.bytes) return CHRONIK_ENOMEM;
     login->bearer.len = message.len;

@@ -62,6 +62,8 @@ bool cnk_kafka_conn_refused(const cnk_kafka_conn *conn, char *text, size_t size)
     else if (conn->refused_limit)
         snprintf(text, size, "%s with more than %zu elements; the client has to split the request",
                  known ? names[key] : "an API", conn->refused_limit);
+    else if (conn->withdrawn)
+        snprintf(text, size, "%s after %s", known ? names[key] : "an API", conn->withdrawn);
     else if (conn->expired)
         snprintf(text, size, "%s after its login had expired (%sconnections.max.reauth.ms)",
                  known ? names[key] : "an API",

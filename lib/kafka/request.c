@@ -172,14 +172,14 @@ static int handle(cnk_kafka_request *r) {
 
 static bool lacks_login(cnk_kafka_conn *c, int16_t key) {
     if (c->locked) return !cnk_kafka_login_takes(key);
-    c->expired = key != CNK_KAFKA_API_SASL_HANDSHAKE &&
-                 (now_ns(c) >= c->login_end_ns || (c->delegated && cnk_kafka_delegated_ended(c)));
-    return c->expired;
+    if (key == CNK_KAFKA_API_SASL_HANDSHAKE) return false;
+    c->expired = c->login_end_ns && now_ns(c) >= c->login_end_ns;
+    return c->expired || cnk_kafka_login_check_withdrawn(c);
 }
 
 void cnk_kafka_dispatch(cnk_kafka_conn *c, cnk_kafka_chunk *home, const uint8_t *frame, size_t len) {
     const cnk_kafka_api *api = cnk_kafka_api_find((int16_t)cnk_load_be16(frame));
-    if ((c->locked || c->login_end_ns) && api && lacks_login(c, api->key)) {
+    if ((c->locked || cnk_kafka_login_may_end(c)) && api && lacks_login(c, api->key)) {
         refuse(c, api->key, (int16_t)cnk_load_be16(frame + 2));
         cnk_kafka_conn_fail(c, CNK_KAFKA_PROTOCOL);
         return;
@@ -267,6 +267,10 @@ void cnk_kafka_request_finish(cnk_kafka_request *r, int code) {
         cnk_kafka_request_drop(r);
         cnk_kafka_conn_free_if_done(c);
         return;
+    }
+    if (cnk_kafka_login_may_end(c) && cnk_kafka_is_fetch(r->api->key) && cnk_kafka_login_check_withdrawn(c)) {
+        refuse(c, r->api->key, r->version); /* it may have waited for records that came after the withdrawal */
+        code = CHRONIK_EPROTO;
     }
     if (code < 0) { /* what was answered before it still goes out */
         cnk_kafka_conn_fail(c, code == CHRONIK_ENOMEM ? CNK_KAFKA_MEMORY : CNK_KAFKA_PROTOCOL);

@@ -2,6 +2,7 @@
 #include "oauth/jwks.h"
 
 #include <stdatomic.h>
+#include <stdio.h>
 
 #include <mbedtls/ecdsa.h>
 #include <mbedtls/pk.h>
@@ -10,9 +11,11 @@
 #include "base/base64.h"
 #include "base/error.h"
 #include "base/json.h"
+#include "base/map.h"
 
 enum { RSA_BITS_MIN = 2048, NUMBER_BYTES_MAX = 1032, EXPONENT_BYTES_MAX = 8, COORDINATE_BYTES_MAX = 66 };
 enum { TRIES_MAX = 8 }; /* keys for one signature */
+enum { LEFT_OUT_BYTES = 400, ID_SHOWN_BYTES = 48 };
 
 typedef struct algorithm {
     const char *name;
@@ -38,6 +41,8 @@ static const algorithm algorithms[] = {
 typedef struct key {
     char *id;              /* NULL: it has none */
     const algorithm *only; /* NULL: an RSA key for any of RSA's algorithms */
+    uint64_t fingerprint;  /* a hash of the modulus, or of the point */
+    const char *flaw;      /* why it is left out */
     mbedtls_pk_context rsa;
     uint8_t point[1 + 2 * COORDINATE_BYTES_MAX]; /* SEC 1, uncompressed */
 } key;
@@ -45,6 +50,7 @@ typedef struct key {
 struct cnk_jwks {
     atomic_uint refs;
     size_t count;
+    char left_out[LEFT_OUT_BYTES];
     key at[];
 };
 
@@ -66,12 +72,25 @@ static int error_of(int rc, int otherwise) {
 
 /* ---- reading: EUNSUPPORTED means that the key is left out --------------------------------------------------------- */
 
-/* Returns its length; 0: missing, malformed or too long. */
+static int leave_out(key *k, const char *flaw) {
+    k->flaw = flaw;
+    return CHRONIK_EUNSUPPORTED;
+}
+
+/* As in Kafka, a member that is null counts as absent. */
+static const cnk_json_value *member_of(const cnk_json_value *jwk, const char *name) {
+    const cnk_json_value *v = cnk_json_member(jwk, name);
+    return v && v->type != CNK_JSON_NULL ? v : NULL;
+}
+
+/* Takes both alphabets of base64, as Kafka does. Returns its length; 0: missing, malformed or too long. */
 static size_t read_number(const cnk_json_value *jwk, const char *name, uint8_t ret[NUMBER_BYTES_MAX]) {
     const cnk_json_value *v = cnk_json_member(jwk, name);
     size_t len = 0;
     if (!v || v->type != CNK_JSON_STRING || v->text.len * 3 / 4 > NUMBER_BYTES_MAX) return 0;
-    return cnk_base64_decode(CNK_BASE64_URL, v->text, ret, &len) ? len : 0;
+    const bool read = cnk_base64_decode(CNK_BASE64_URL, v->text, ret, &len) ||
+                      cnk_base64_decode(CNK_BASE64_STANDARD, v->text, ret, &len);
+    return read ? len : 0;
 }
 
 static size_t bits_of(const uint8_t *number, size_t len) {
@@ -83,14 +102,17 @@ static size_t bits_of(const uint8_t *number, size_t len) {
 static int read_rsa(const cnk_json_value *jwk, key *k) {
     uint8_t n[NUMBER_BYTES_MAX], e[NUMBER_BYTES_MAX];
     const size_t n_len = read_number(jwk, "n", n), e_len = read_number(jwk, "e", e);
-    if (bits_of(n, n_len) < RSA_BITS_MIN || e_len == 0 || e_len > EXPONENT_BYTES_MAX ||
-        (k->only && k->only->curve_name))
-        return CHRONIK_EUNSUPPORTED;
+    const size_t bits = bits_of(n, n_len), bytes = (bits + 7) / 8;
+    if (k->only && k->only->curve_name) return leave_out(k, "its alg does not fit its kty");
+    if (n_len == 0 || e_len == 0 || e_len > EXPONENT_BYTES_MAX) return leave_out(k, "its n or e cannot be read");
+    if (bits < RSA_BITS_MIN) return leave_out(k, "it has fewer than 2048 bits");
+    k->fingerprint = cnk_hash_bytes(n + n_len - bytes, bytes);
     int rc = mbedtls_pk_setup(&k->rsa, mbedtls_pk_info_from_type(MBEDTLS_PK_RSA));
     if (!rc) rc = mbedtls_rsa_import_raw(mbedtls_pk_rsa(k->rsa), n, n_len, NULL, 0, NULL, 0, NULL, 0, e, e_len);
     if (!rc) rc = mbedtls_rsa_complete(mbedtls_pk_rsa(k->rsa));
     if (!rc) rc = mbedtls_rsa_check_pubkey(mbedtls_pk_rsa(k->rsa));
-    return error_of(rc, CHRONIK_EUNSUPPORTED);
+    rc = error_of(rc, CHRONIK_EUNSUPPORTED);
+    return rc == CHRONIK_EUNSUPPORTED ? leave_out(k, "its n and e are no RSA key of up to 8192 bits") : rc;
 }
 
 /* Some providers leave out the leading zeros of a coordinate. */
@@ -99,20 +121,22 @@ static int read_point(const cnk_json_value *jwk, key *k) {
     for (size_t i = 0; i < ALGORITHMS; i++)
         if (algorithms[i].curve_name && cnk_json_is(cnk_json_member(jwk, "crv"), algorithms[i].curve_name))
             a = &algorithms[i];
-    if (!a || (k->only && k->only != a)) return CHRONIK_EUNSUPPORTED;
+    if (!a) return leave_out(k, "its crv is not P-256, P-384 or P-521");
+    if (k->only && k->only != a) return leave_out(k, "its alg does not fit its crv");
     k->only = a;
     k->point[0] = 4;
     for (size_t i = 1; i <= 2; i++) {
         uint8_t number[NUMBER_BYTES_MAX];
         const size_t len = read_number(jwk, i == 1 ? "x" : "y", number);
-        if (len == 0 || len > a->coordinate_bytes) return CHRONIK_EUNSUPPORTED;
+        if (len == 0 || len > a->coordinate_bytes) return leave_out(k, "its x or y cannot be read");
         memcpy(k->point + 1 + i * a->coordinate_bytes - len, number, len);
     }
+    k->fingerprint = cnk_hash_bytes(k->point, sizeof k->point);
     return 0;
 }
 
 static bool is_for_signatures(const cnk_json_value *jwk) {
-    const cnk_json_value *use = cnk_json_member(jwk, "use"), *operations = cnk_json_member(jwk, "key_ops");
+    const cnk_json_value *use = member_of(jwk, "use"), *operations = member_of(jwk, "key_ops");
     bool verifies = !operations;
     for (const cnk_json_value *v = operations ? operations->first : NULL; v; v = v->next)
         verifies |= cnk_json_is(v, "verify");
@@ -121,21 +145,33 @@ static bool is_for_signatures(const cnk_json_value *jwk) {
 
 static int read_key(const cnk_json_value *jwk, key *k) {
     const cnk_json_value *type = cnk_json_member(jwk, "kty"), *id = cnk_json_member(jwk, "kid"),
-                         *named = cnk_json_member(jwk, "alg");
+                         *named = member_of(jwk, "alg");
     *k = (key){.only = named ? algorithm_of(named->text) : NULL};
     mbedtls_pk_init(&k->rsa);
-    if (!is_for_signatures(jwk) || (named && !k->only)) return CHRONIK_EUNSUPPORTED;
     if (id && id->type == CNK_JSON_STRING) {
         k->id = cnk_strdup(id->text.p);
         if (!k->id) return CHRONIK_ENOMEM;
     }
+    if (!is_for_signatures(jwk)) return leave_out(k, "its use or key_ops is not for signatures");
+    if (named && !k->only) return leave_out(k, "its alg is not supported");
     if (cnk_json_is(type, "RSA")) return read_rsa(jwk, k);
-    return cnk_json_is(type, "EC") ? read_point(jwk, k) : CHRONIK_EUNSUPPORTED;
+    return cnk_json_is(type, "EC") ? read_point(jwk, k) : leave_out(k, "its kty is not RSA or EC");
 }
 
 static void key_free(key *k) {
     mbedtls_pk_free(&k->rsa);
     cnk_free(k->id);
+}
+
+/* The id is another's text, so only its printable ASCII goes into the log. */
+static void note_left_out(cnk_jwks *keys, const key *k) {
+    char id[ID_SHOWN_BYTES + 1] = "";
+    const size_t len = strlen(keys->left_out);
+    for (size_t i = 0; k->id && k->id[i] && i < ID_SHOWN_BYTES; i++)
+        id[i] = (char)(k->id[i] >= ' ' && k->id[i] <= '~' ? k->id[i] : '?');
+    const int added =
+        snprintf(keys->left_out + len, sizeof keys->left_out - len, "; the key '%s' is left out: %s", id, k->flaw);
+    if ((size_t)added >= sizeof keys->left_out - len) keys->left_out[len] = '\0';
 }
 
 static int read_keys(const cnk_json_value *list, chronik_error *err, cnk_jwks **ret_keys) {
@@ -148,6 +184,7 @@ static int read_keys(const cnk_json_value *list, chronik_error *err, cnk_jwks **
     atomic_init(&keys->refs, 1);
     for (const cnk_json_value *jwk = list->first; jwk; jwk = jwk->next) {
         const int rc = read_key(jwk, &keys->at[keys->count]);
+        if (rc == CHRONIK_EUNSUPPORTED) note_left_out(keys, &keys->at[keys->count]);
         if (rc)
             key_free(&keys->at[keys->count]);
         else
@@ -182,6 +219,14 @@ void cnk_jwks_unref(cnk_jwks *keys) {
 }
 
 size_t cnk_jwks_count(const cnk_jwks *keys) { return keys ? keys->count : 0; }
+
+bool cnk_jwks_has(const cnk_jwks *keys, uint64_t fingerprint) {
+    for (size_t i = 0; i < cnk_jwks_count(keys); i++)
+        if (keys->at[i].fingerprint == fingerprint) return true;
+    return false;
+}
+
+const char *cnk_jwks_left_out(const cnk_jwks *keys) { return keys->left_out; }
 
 /* ---- verifying ---------------------------------------------------------------------------------------------------- */
 
@@ -222,7 +267,7 @@ static bool fits(const key *k, const algorithm *a, cnk_text id) {
     return (k->only ? k->only == a : !a->curve_name) && (!id.p || (k->id && cnk_text_is(id, k->id)));
 }
 
-int cnk_jwks_verify(cnk_jwks *keys, const cnk_signature *s) {
+int cnk_jwks_verify(cnk_jwks *keys, const cnk_signature *s, uint64_t *ret_fingerprint) {
     const algorithm *a = algorithm_of(s->algorithm);
     uint8_t hash[MBEDTLS_MD_MAX_SIZE];
     int rc = CHRONIK_ENOTFOUND, tries = 0;
@@ -232,6 +277,7 @@ int cnk_jwks_verify(cnk_jwks *keys, const cnk_signature *s) {
     for (size_t i = 0; i < keys->count && tries < TRIES_MAX && rc != 0 && rc != CHRONIK_ENOMEM; i++) {
         if (!fits(&keys->at[i], a, s->key_id)) continue;
         rc = (a->curve_name ? verify_ecdsa : verify_rsa)(&keys->at[i], a, hash, mbedtls_md_get_size(md), s->bytes);
+        if (rc == 0) *ret_fingerprint = keys->at[i].fingerprint;
         tries++;
     }
     return rc;

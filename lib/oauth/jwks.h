@@ -15,6 +15,10 @@ int cnk_jwks_new(cnk_text json, chronik_error *err, cnk_jwks **ret_keys);
 cnk_jwks *cnk_jwks_ref(cnk_jwks *keys); /* these three take NULL */
 void cnk_jwks_unref(cnk_jwks *keys);
 size_t cnk_jwks_count(const cnk_jwks *keys);
+/* Whether the set has the key with this fingerprint, under any id. `keys` may be NULL. */
+bool cnk_jwks_has(const cnk_jwks *keys, uint64_t fingerprint);
+/* Clauses for a line of the log, each behind "; ": the first keys that were left out, and why. They live as long as the set. */
+const char *cnk_jwks_left_out(const cnk_jwks *keys);
 
 bool cnk_jwks_knows_algorithm(cnk_text name); /* RS, PS and ES with 256, 384 or 512 */
 
@@ -24,7 +28,8 @@ typedef struct cnk_signature {
     cnk_text data, bytes;
 } cnk_signature;
 
-/* ENOTFOUND: no key has that id and fits the algorithm. EACCES: the signature is wrong. ENOMEM. `keys` may be NULL. */
-int cnk_jwks_verify(cnk_jwks *keys, const cnk_signature *signature);
+/* ENOTFOUND: no key has that id and fits the algorithm. EACCES: the signature is wrong. ENOMEM. `keys` may be NULL.
+ * *ret_fingerprint: of the key that has signed. */
+int cnk_jwks_verify(cnk_jwks *keys, const cnk_signature *signature, uint64_t *ret_fingerprint);
 
 #endif

@@ -3,13 +3,14 @@
 #include "oauth/jwt.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "auth/bugs.h"
 #include "base/base64.h"
 #include "base/json.h"
 #include "base/utf8.h"
 
-enum { MEMBERS_MAX = 256, SECONDS_DIGITS_MAX = 15 };
+enum { MEMBERS_MAX = 256, MS_DIGITS_MAX = 18 };
 
 #define MALFORMED "the token is no signed JWT"
 
@@ -69,14 +70,17 @@ static int split(cnk_arena *arena, cnk_text token, parts *p) {
 
 /* ---- claims: each check returns the reason for a refusal, or NULL --------------------------------------------------- */
 
-/* Seconds since 1970, with or without a fraction. Returns milliseconds; -1: it is something else. */
+/* Seconds since 1970, with or without a fraction and an exponent. Returns milliseconds; -1: it is something else. */
 static int64_t time_of(const cnk_json_value *v) {
-    if (!v || v->type != CNK_JSON_NUMBER || strspn(v->text.p, "0123456789.") != v->text.len) return -1;
-    const size_t digits = strcspn(v->text.p, ".");
+    if (!v || v->type != CNK_JSON_NUMBER || v->text.p[0] == '-') return -1;
+    const char *digit = v->text.p, *end = digit + strcspn(digit, "eE");
+    const long exponent = *end ? strtol(end + 1, NULL, 10) : 0, whole = (long)strcspn(digit, ".eE");
     int64_t ms = 0;
-    if (digits > SECONDS_DIGITS_MAX) return -1;
-    for (size_t i = 0; i <= digits + 3; i++)
-        if (i != digits) ms = 10 * ms + (i < v->text.len ? v->text.p[i] - '0' : 0);
+    if (exponent > MS_DIGITS_MAX - 3 - whole) return -1;
+    for (long left = whole + 3 + exponent; left > 0; left--) {
+        if (*digit == '.') digit++;
+        ms = 10 * ms + (digit < end ? *digit++ - '0' : 0);
+    }
     return ms;
 }
 
@@ -142,7 +146,7 @@ static int check(const parts *p, const cnk_jwt_rules *rules, cnk_jwks *keys, int
     if (AUTH_BUG(ALG_TRUSTED) && !result->refused && cnk_text_is(p->signature.algorithm, "none")) return 0;
     if (!result->refused) result->refused = check_header(p);
     if (result->refused) return CHRONIK_EINVAL;
-    const int rc = cnk_jwks_verify(keys, &p->signature);
+    const int rc = cnk_jwks_verify(keys, &p->signature, &result->key);
     if (rc)
         result->refused =
             rc == CHRONIK_ENOTFOUND ? "no key fits the token's kid and alg" : "the token's signature is wrong";
@@ -154,7 +158,7 @@ int cnk_jwt_check(cnk_text token, const cnk_jwt_rules *rules, cnk_jwks *keys, in
     const bool fits = token.len <= CNK_JWT_BYTES_MAX;
     cnk_arena arena;
     parts p = {0};
-    *ret_result = (cnk_jwt_result){.refused = fits ? MALFORMED : "the token has more than 16 KiB"};
+    *ret_result = (cnk_jwt_result){.refused = fits ? MALFORMED : CNK_JWT_TOO_LARGE};
     cnk_arena_init(&arena, 4096, 0);
     int rc = fits ? split(&arena, token, &p) : CHRONIK_EINVAL;
     if (!rc) rc = check(&p, rules, keys, now_ms, ret_result);

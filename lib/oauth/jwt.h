@@ -5,7 +5,8 @@
 #include "auth/auth.h"
 #include "oauth/jwks.h"
 
-enum { CNK_JWT_BYTES_MAX = 16384 };
+enum { CNK_JWT_BYTES_MAX = 65536 };
+#define CNK_JWT_TOO_LARGE "the token has more than 64 KiB"
 
 typedef struct cnk_jwt_rules {
     const char *issuer;    /* "": any */
@@ -19,6 +20,7 @@ typedef struct cnk_jwt_result {
     const char *refused;               /* a constant that says why; NULL: the token is good */
     char user[CNK_USER_BYTES_MAX + 1]; /* of a refused token: the name that it claims, or "" */
     int64_t expiry_ms;
+    uint64_t key; /* of a good token: the fingerprint of the key that has signed it */
 } cnk_jwt_result;
 
 /* Always fills in the result. EINVAL: no key could make the token good. Other errors are those of cnk_jwks_verify. */

@@ -1,4 +1,6 @@
-/* See oauth.h. One fetch runs at a time. The timer starts it, or a token that the keys at hand do not verify. */
+/* See oauth.h. One fetch runs at a time. The timer starts it, or a token that the keys at hand do not verify.
+ *
+ * A file is read every second and compared by its content, so it counts however it was replaced. */
 #include "oauth/oauth.h"
 
 #include <pthread.h>
@@ -12,7 +14,7 @@
 #include "base/mem.h"
 #include "oauth/source.h"
 
-enum { KEYS_SERVE_MS = 24 * 3600 * 1000, WAIT_MS_MAX = 5000, RETRY_MS_MIN = 100 };
+enum { KEYS_SERVE_MS = 24 * 3600 * 1000, WAIT_MS_MAX = 5000, RETRY_MS_MIN = 100, FILE_MS = 1000 };
 
 typedef struct key_set {
     cnk_jwks *keys;
@@ -26,6 +28,8 @@ struct cnk_oauth {
     const chronik_loop *loop;
     chronik_timer *timer;
     int64_t retry_ms;
+    bool told;                   /* the log has spoken of the first keys */
+    _Atomic uint64_t generation; /* stats.generation, for readers without the mutex */
 
     /* the job's, while it is busy */
     cnk_key_source source;
@@ -51,7 +55,7 @@ static cnk_jwks *serving(const cnk_oauth *o, int64_t now_ms) {
 }
 
 static void tell(const cnk_oauth *o, int level, const char *news, const char *detail) {
-    char text[700];
+    char text[800];
     snprintf(text, sizeof text, "keys for tokens from %.200s: %s%s", o->source.url, news, detail);
     o->options.log(o->options.arg, level, text);
 }
@@ -63,13 +67,21 @@ static int parse(const cnk_writer *json, chronik_error *err, key_set *set) {
     return cnk_jwks_new((cnk_text){(const char *)json->data, json->len}, err, &set->keys);
 }
 
+/* Only the end of a fetch changes `current`, so the job reads it without the mutex. */
+static int parse_if_new(cnk_oauth *o, const cnk_writer *json) {
+    o->fetched.hash = cnk_hash_bytes(json->data, json->len);
+    if (!o->current.keys || o->fetched.hash != o->current.hash) return parse(json, &o->why, &o->fetched);
+    o->fetched.keys = cnk_jwks_ref(o->current.keys);
+    return 0;
+}
+
 static int64_t fetch(chronik_job *job) {
     cnk_oauth *o = CNK_CONTAINER(job, cnk_oauth, job);
     cnk_writer json;
     cnk_writer_growing(&json, 0);
     o->why = (chronik_error)CHRONIK_ERROR_INIT;
     o->code = cnk_key_source_fetch(&o->source, &o->why, &json);
-    if (!o->code) o->code = parse(&json, &o->why, &o->fetched);
+    if (!o->code) o->code = parse_if_new(o, &json);
     if (o->code && !o->why.text[0]) cnk_error(&o->why, o->code, 0, "%s", chronik_strerror(o->code));
     if (!o->code && !o->source.file &&
         cnk_key_source_save(&o->source, (cnk_text){(const char *)json.data, json.len}, o->fetched.fetched_ms, &o->why))
@@ -85,12 +97,14 @@ static int64_t take_keys(cnk_oauth *o) {
     cnk_jwks_unref(o->current.keys);
     o->current = o->fetched;
     o->fetched.keys = NULL;
-    o->stats.generation += changed;
-    if (changed && cnk_jwks_count(o->current.keys) == 0)
-        tell(o, CHRONIK_LOG_WARN,
-             "no token is accepted: ", "there is no signing key of RSA with 2048 bits, or of ECDSA");
-    else if (changed || o->failing)
-        tell(o, CHRONIK_LOG_INFO, "fetched", "");
+    atomic_store(&o->generation, o->stats.generation += changed);
+    const char *left_out = cnk_jwks_left_out(o->current.keys);
+    if ((changed || !o->told) && cnk_jwks_count(o->current.keys) == 0)
+        tell(o, CHRONIK_LOG_WARN, "no token is accepted: there is no signing key of RSA with 2048 bits, or of ECDSA",
+             left_out);
+    else if (changed || o->failing || (!o->told && left_out[0]))
+        tell(o, CHRONIK_LOG_INFO, "fetched", left_out);
+    o->told = true;
     return refresh_ms < KEYS_SERVE_MS / 2 ? refresh_ms : KEYS_SERVE_MS / 2;
 }
 
@@ -111,7 +125,8 @@ static int64_t take_failure(cnk_oauth *o) {
 static void on_fetched(chronik_job *job) {
     cnk_oauth *o = CNK_CONTAINER(job, cnk_oauth, job);
     pthread_mutex_lock(&o->mutex);
-    const int64_t pause_ms = o->code ? take_failure(o) : take_keys(o);
+    int64_t pause_ms = o->code ? take_failure(o) : take_keys(o);
+    if (o->source.file && pause_ms > FILE_MS) pause_ms = FILE_MS;
     o->failing = o->code != 0;
     o->busy = false;
     pthread_mutex_unlock(&o->mutex);
@@ -179,6 +194,16 @@ cnk_oauth_verdict cnk_oauth_judge(cnk_oauth *o, cnk_oauth_check *c, const chroni
         c->result.refused =
             c->code == CHRONIK_ENOMEM ? "out of memory" : "the node cannot get the token's key; try again";
     return verdict;
+}
+
+/* Keys that have only grown old are not withdrawn, so an outage of the provider ends no session. */
+bool cnk_oauth_is_withdrawn(cnk_oauth *o, uint64_t key, uint64_t *generation) {
+    if (atomic_load(&o->generation) == *generation) return false;
+    pthread_mutex_lock(&o->mutex);
+    const bool stays = cnk_jwks_has(o->current.keys, key);
+    if (stays) *generation = o->stats.generation;
+    pthread_mutex_unlock(&o->mutex);
+    return !stays;
 }
 
 cnk_oauth_stats cnk_oauth_stats_get(cnk_oauth *o, int64_t now_ms) {

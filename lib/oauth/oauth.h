@@ -58,6 +58,10 @@ typedef struct cnk_oauth_check { /* the caller zeroes it, and sets the first two
 void cnk_oauth_verify(cnk_oauth *oauth, cnk_oauth_check *check);
 cnk_oauth_verdict cnk_oauth_judge(cnk_oauth *oauth, cnk_oauth_check *check, const chronik_loop *own_loop);
 
+/* Whether the issuer has withdrawn the key of an accepted token (cnk_jwt_result.key). *generation is that of the last keys that had it,
+ * and is updated. The call takes no lock while the keys stay the same. */
+bool cnk_oauth_is_withdrawn(cnk_oauth *oauth, uint64_t key, uint64_t *generation);
+
 typedef struct cnk_oauth_stats {
     uint64_t generation; /* grows when the keys change */
     uint64_t keys;       /* that serve at `now_ms` */

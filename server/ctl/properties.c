@@ -13,7 +13,7 @@
 #include "print.h"
 #include "stream.h"
 
-enum { PROPERTIES_MAX = 256, TOKEN_BYTES_MAX = 16384 };
+enum { PROPERTIES_MAX = 256, TOKEN_BYTES_MAX = 65536 };
 
 #define NO_BREAK_SPACE "\xc2\xa0"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
@@ -138,7 +138,7 @@ const char *ctl_token(void) {
     if (len <= TOKEN_BYTES_MAX && memchr(line, '.', len) && strchr("\r\n", line[len]))
         snprintf(token, sizeof token, "%.*s", (int)len, line);
     if (!first && !token[0])
-        ctl_die(CTL_USAGE, "%s: its first line is no token (JWT) of up to 16 KiB", ctl_secure.token_file);
+        ctl_die(CTL_USAGE, "%s: its first line is no token (JWT) of up to 64 KiB", ctl_secure.token_file);
     if (!first) first = ctl_text("%s", token);
     return token[0] ? token : first;
 }

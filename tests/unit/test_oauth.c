@@ -32,21 +32,23 @@ static const struct {
 START_TEST(the_examples_of_rfc_7515) {
     char bytes[300];
     cnk_jwks *keys = NULL;
+    uint64_t key = 0;
     cnk_signature s = {cnk_text_of(examples[_i].algorithm), {NULL, 0}, cnk_text_of(examples[_i].data), {bytes, 0}};
     ck_assert_int_eq(cnk_jwks_new(cnk_text_of(KEYS), NULL, &keys), 0);
     ck_assert(cnk_base64_decode(CNK_BASE64_URL, cnk_text_of(examples[_i].signature), bytes, &s.bytes.len));
-    ck_assert_int_eq(cnk_jwks_verify(keys, &s), 0);
+    ck_assert_int_eq(cnk_jwks_verify(keys, &s, &key), 0);
+    ck_assert(cnk_jwks_has(keys, key) && !cnk_jwks_has(keys, key + 1));
     for (size_t i = 0; i < s.bytes.len; i += 21) {
         bytes[i] ^= 1;
-        ck_assert_int_eq(cnk_jwks_verify(keys, &s), CHRONIK_EACCES);
+        ck_assert_int_eq(cnk_jwks_verify(keys, &s, &key), CHRONIK_EACCES);
         bytes[i] ^= 1;
     }
     s.data.len--;
-    ck_assert_int_eq(cnk_jwks_verify(keys, &s), CHRONIK_EACCES);
+    ck_assert_int_eq(cnk_jwks_verify(keys, &s, &key), CHRONIK_EACCES);
     memset(bytes, 0, sizeof bytes);
-    ck_assert_int_eq(cnk_jwks_verify(keys, &s), CHRONIK_EACCES);
+    ck_assert_int_eq(cnk_jwks_verify(keys, &s, &key), CHRONIK_EACCES);
     s.key_id = cnk_text_of(_i == 0 ? "ec" : "other");
-    ck_assert_int_eq(cnk_jwks_verify(keys, &s), CHRONIK_ENOTFOUND);
+    ck_assert_int_eq(cnk_jwks_verify(keys, &s, &key), CHRONIK_ENOTFOUND);
     cnk_jwks_unref(keys);
 }
 END_TEST
@@ -69,6 +71,18 @@ START_TEST(only_strong_signing_keys_count) {
 }
 END_TEST
 
+START_TEST(null_members_and_standard_base64_are_taken) {
+    char json[] = "{\"keys\":[{\"alg\":null,\"use\":null,\"key_ops\":null," RSA "},"
+                  "{\"kid\":\"a\\nb\",\"use\":\"enc\"," EC "}]}";
+    cnk_jwks *keys = NULL;
+    for (char *p = strstr(json, "ofgW"); *p != '"'; p++) *p = (char)(*p == '-' ? '+' : *p == '_' ? '/' : *p);
+    ck_assert_int_eq(cnk_jwks_new(cnk_text_of(json), NULL, &keys), 0);
+    ck_assert_uint_eq(cnk_jwks_count(keys), 1);
+    ck_assert_str_eq(cnk_jwks_left_out(keys), "; the key 'a?b' is left out: its use or key_ops is not for signatures");
+    cnk_jwks_unref(keys);
+}
+END_TEST
+
 #define PARTIES "'iss':'us','aud':'b c',"
 #define TIMES "'iat':1,'exp':2000,"
 #define WITH_TIMES(times) "{" PARTIES times ",'sub':'a'}"
@@ -79,6 +93,11 @@ END_TEST
 static const char *const claims[][2] = {
     {WITH_TIMES("'iat':1,'exp':970.001"), GOOD},
     {WITH_TIMES("'iat':1,'exp':970"), "expired"},
+    {WITH_TIMES("'iat':1e-99999999999999999999,'exp':9.70001E2"), GOOD},
+    {WITH_TIMES("'iat':1,'exp':0.97e+3"), "expired"},
+    {WITH_TIMES("'iat':1,'exp':9700009e-4"), "expired"},
+    {WITH_TIMES("'iat':1,'exp':1e15"), "needs the times"},
+    {WITH_TIMES("'iat':1,'exp':1e99999999999999999999"), "needs the times"},
     {WITH_TIMES(TIMES "'nbf':1030"), GOOD},
     {WITH_TIMES(TIMES "'nbf':1030.5"), "not valid yet"},
     {WITH_TIMES(TIMES "'nbf':'1'"), "not valid yet"},
@@ -135,6 +154,7 @@ int main(void) {
     tcase_set_timeout(t, 60);
     tcase_add_loop_test(t, the_examples_of_rfc_7515, 0, 2);
     tcase_add_test(t, only_strong_signing_keys_count);
+    tcase_add_test(t, null_members_and_standard_base64_are_taken);
     tcase_add_loop_test(t, claims_at_their_edges, 0, sizeof claims / sizeof *claims);
     tcase_add_test(t, the_first_message);
     suite_add_tcase(s, t);
