@@ -69,7 +69,17 @@ static bool fetches(const cnk_share_op *op) {
     return false;
 }
 
+/* A call that has waited must not take records that its user may read no longer. */
+static bool has_lost_rights(const cnk_delivery_call *c) {
+    const cnk_share_op *op = c->op;
+    if (c->rights_version == c->shard->image->version) return false;
+    for (size_t i = 0; i < op->part_count; i++)
+        if (cnk_shard_route_is_denied(c->shard, op->context, CNK_RIGHT_READ, &op->parts[i].route)) return true;
+    return !cnk_shard_may_use(op->context, CNK_RIGHT_READ, CNK_RESOURCE_GROUP, op->group);
+}
+
 static bool taking_is_over(const cnk_delivery_call *c) {
+    if (has_lost_rights(c)) return true;
     return c->records > 0 || c->home.canceled || ((c->news || c->tour.expired) && !c->tour.blocked);
 }
 
@@ -175,6 +185,7 @@ int cnk_broker_share(cnk_shard *shard, cnk_share_op *op) {
     c->op = op;
     c->shard = shard;
     c->tenant = op->context ? op->context->tenant : 0;
+    c->rights_version = shard->image->version;
     c->wake.run = on_wake;
     c->home.deadline.fire = on_deadline;
     if (op->max_wait_ms > 0) c->home.until_ns = cnk_shard_now_ns(shard) + (uint64_t)op->max_wait_ms * NS_OF_MS;

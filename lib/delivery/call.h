@@ -37,7 +37,8 @@ struct cnk_delivery_call {
     cnk_share_op *op;
     cnk_shard *shard;
     uint64_t tenant;
-    uint64_t owners; /* a bit for each shard */
+    uint64_t rights_version; /* of the metadata at its beginning */
+    uint64_t owners;         /* a bit for each shard */
     size_t first_owner;
     cnk_delivery_step step;
     int64_t records, bytes; /* acquired */

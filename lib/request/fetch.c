@@ -182,6 +182,7 @@ static int state_new(cnk_shard *shard, cnk_fetch *op, cnk_fetch_state **ret_stat
     state->home = shard;
     state->op = op;
     state->tenant = op->context ? op->context->tenant : 0;
+    state->rights_version = shard->image->version;
     state->sub_count = shard->broker->shard_count;
     state->deadline.fire = on_deadline;
     for (size_t i = 0; i < state->sub_count; i++) {
@@ -296,13 +297,25 @@ void cnk_fetch_collected(chronik_post *post) {
     if (state->collecting == 0 && !state->starting) advance(state);
 }
 
+static bool has_lost_rights(const cnk_fetch_state *state) {
+    const cnk_fetch *op = state->op;
+    if (state->rights_version == state->home->image->version) return false;
+    for (size_t i = 0; i < op->part_count; i++)
+        if (cnk_shard_route_is_denied(state->home, op->context, CNK_RIGHT_READ, &op->parts[i].route)) return true;
+    return false;
+}
+
 /* A WAKE may come when the fetch has gone on: then it says nothing new. One that comes while the fetch is not waiting yet, since
  * others have not answered, or before the subfetch's own answer, is kept: nobody sends it again. */
 void cnk_fetch_wake(chronik_post *post) {
     cnk_subfetch *g = CNK_CONTAINER(post, cnk_subfetch, wake_post);
     atomic_fetch_add_explicit(&g->wakes_seen, 1, memory_order_relaxed);
     g->again = g->busy || !BROKER_BUG(LOSE_WAKE);
-    if (g->state->waiting && !g->state->done && !g->busy) collect(g->state, g);
+    if (!g->state->waiting || g->state->done || g->busy) return;
+    if (has_lost_rights(g->state))
+        on_deadline(&g->state->deadline); /* it is answered without the new records, and the next fetch is refused */
+    else
+        collect(g->state, g);
 }
 
 /* false: nobody was woken while all were asked. */

@@ -95,6 +95,7 @@ struct cnk_fetch_state {
     size_t sub_count;
     cnk_deadline deadline;
     uint64_t begun_ns;
+    uint64_t rights_version; /* of the metadata at its beginning */
     size_t collecting, jobs, releasing;
     bool cold;                               /* holds extents, or room */
     uint64_t reserved;                       /* room for a conversion */

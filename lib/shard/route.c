@@ -44,6 +44,14 @@ int cnk_shard_route_find_any(cnk_shard *home, const cnk_context *context, cnk_ri
     return rc == CHRONIK_ENOTLEADER && cnk_shard_query_holds(home, *ret_topic, route->partition) ? 0 : rc;
 }
 
+bool cnk_shard_route_is_denied(const cnk_shard *home, const cnk_context *context, cnk_right right,
+                               const cnk_route *route) {
+    if (context == NULL || context->asker == NULL) return false;
+    const cnk_meta_topic *topic = route->topic.p ? cnk_meta_topic_by_name(home->image, route->topic.p, route->topic.len)
+                                                 : cnk_meta_topic_by_id(home->image, &route->topic_id);
+    return topic && cnk_shard_may(context, right, topic) == CHRONIK_ETOPICAUTH;
+}
+
 int cnk_shard_route_partition(const cnk_shard *owner, uint64_t stream, cnk_partition **ret_partition) {
     cnk_partition *p = cnk_shard_partition(owner, stream);
     *ret_partition = p;

@@ -12,6 +12,10 @@ int cnk_shard_route_find(cnk_shard *home, const cnk_context *context, cnk_right 
 int cnk_shard_route_find_any(cnk_shard *home, const cnk_context *context, cnk_right right, cnk_route *route,
                              const cnk_meta_topic **ret_topic);
 
+/* On the caller's shard, for an operation that has waited: whether the ACLs now deny the right to the route's topic. */
+bool cnk_shard_route_is_denied(const cnk_shard *home, const cnk_context *context, cnk_right right,
+                               const cnk_route *route);
+
 /* On its owner: 0, EUNKNOWNTOPIC (it is gone), ESTORAGE (it is lost). *ret_partition NULL: there is none. */
 int cnk_shard_route_partition(const cnk_shard *owner, uint64_t stream, cnk_partition **ret_partition);
 cnk_leader cnk_shard_route_leader(const cnk_partition *p);
