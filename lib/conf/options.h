@@ -320,7 +320,7 @@
       "RULE:^CN=(.*?),.*$/$1/L: what the expression has caught, in small letters.")                                   \
     X(TLS_PROVIDER, SECURITY, "tls.provider", CHOICE, "auto", 0, 0, "auto|openssl|mbedtls", 0, "",                    \
       "Which library carries TLS. auto: OpenSSL 3, which is faster, where the system has it, else mbedtls.")          \
-    X(TLS_RELOAD, SECURITY, "tls.reload.ms", MS, "1m", 0, CNK_INT32_MAX, "", 0, "",                                   \
+    X(TLS_RELOAD, SECURITY, "tls.reload.ms", MS, "10s", 0, CNK_INT32_MAX, "", 0, "",                                  \
       "How often the node looks whether certificates and key have been renewed. 0: at its start alone.")              \
     X(TLS_REQUIRE, SECURITY, "tls.require.client.cert", BOOL, "false", 0, 0, "", 0, "",                               \
       "The same as ssl.client.auth=required.")                                                                        \

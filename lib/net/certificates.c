@@ -41,6 +41,7 @@ struct cnk_net_certificates {
     cnk_net_certificates_options options;
     pthread_mutex_t mutex;
     _Atomic(cnk_net_tls *) tls[CNK_NET_TLS_USES]; /* NULL: not wanted */
+    _Atomic uint64_t generation;
     const chronik_loop *loop;
     chronik_timer *timer;
     chronik_job job;
@@ -70,6 +71,8 @@ cnk_net_tls *cnk_net_tls_take(cnk_net_certificates *certs, cnk_net_tls_use use) 
     pthread_mutex_unlock(&certs->mutex);
     return t;
 }
+
+uint64_t cnk_net_certificates_generation(const cnk_net_certificates *certs) { return atomic_load(&certs->generation); }
 
 void cnk_net_tls_drop(cnk_net_tls *t) {
     if (!t || atomic_fetch_sub(&t->refs, 1) != 1) return;
@@ -151,6 +154,7 @@ static int install(cnk_net_certificates *certs, int use, cnk_net_keystore *k, ch
     pthread_mutex_lock(&certs->mutex);
     cnk_net_tls *old = atomic_exchange(&certs->tls[use], made);
     pthread_mutex_unlock(&certs->mutex);
+    atomic_fetch_add(&certs->generation, 1);
     cnk_net_tls_drop(old);
     certs->renewals[use] =
         (renewal){.used = k->hash, .ends_ms = cnk_wall_ms() + left_s * 1000, .told_days = EXPIRES_SOON_DAYS};
@@ -232,12 +236,13 @@ static void looked(chronik_job *job) {
     later(certs);
 }
 
+/* The background lane has one thread, so a removed authority would wait for its longest job. */
 static void on_time(void *arg) {
     cnk_net_certificates *certs = arg;
     if (certs->stops || certs->busy) return;
     certs->busy = true;
     certs->job = (chronik_job){.loop = certs->loop, .step = look, .done = looked};
-    certs->options.io->jobs_ops->submit(certs->options.io->jobs, CHRONIK_LANE_BACKGROUND, &certs->job);
+    certs->options.io->jobs_ops->submit(certs->options.io->jobs, CHRONIK_LANE_READ, &certs->job);
 }
 
 /* ---- opening and closing ------------------------------------------------------------------------------------------ */

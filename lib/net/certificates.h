@@ -41,6 +41,8 @@ void cnk_net_certificates_close(cnk_net_certificates *certificates);
 bool cnk_net_tls_has(const cnk_net_certificates *certificates, cnk_net_tls_use use); /* NULL-safe */
 /* The newest context of a use that has one. Drop it after its session. */
 cnk_net_tls *cnk_net_tls_take(cnk_net_certificates *certificates, cnk_net_tls_use use);
+/* Grows whenever a use gets a new context. It takes no lock. */
+uint64_t cnk_net_certificates_generation(const cnk_net_certificates *certificates);
 void cnk_net_tls_drop(cnk_net_tls *tls); /* NULL-safe */
 const cnk_tls_provider *cnk_net_tls_provider(const cnk_net_tls *tls);
 cnk_tls_context *cnk_net_tls_context(const cnk_net_tls *tls);

@@ -6,6 +6,8 @@
  *
  *     HANDSHAKE ◄──bytes──► a job of the lane `compute` ──► OPEN ──► BROKEN: over, or not what it should be; the user closes it
  *
+ * A client's stream also breaks when its authority has left the truststore, before it moves another byte.
+ *
  * While a job works on the session, nobody else touches it, nor the socket. Memory lives until job and message are over.
  * Threads: all is the shard's, but the session and the wire while a job has them. */
 #include "net/tls_stream.h"
@@ -45,6 +47,8 @@ struct cnk_net_tls_stream {
     void (*ready)(void *arg, unsigned events);
     void *ready_arg;
     cnk_net_tls *shown;
+    cnk_net_tls_use use;
+    uint64_t generation;         /* of the certificates that last trusted the other side */
     const cnk_tls_provider *tls; /* its */
     cnk_tls_session *session;
     cnk_tls_wire wire;
@@ -190,6 +194,26 @@ static void on_socket(void *arg, unsigned events) {
     if (events & s->wanted) tell(s, events & s->wanted);
 }
 
+/* Links between nodes stay. The cluster's secret guards them, and nodes get a new authority at different times. */
+static void check_authority(cnk_net_tls_stream *s) {
+    cnk_net_certificates *certificates = s->group->certificates;
+    const uint64_t generation = cnk_net_certificates_generation(certificates);
+    if (generation == s->generation || s->state != OPEN) return;
+    s->generation = generation;
+    if (s->use == CNK_NET_TLS_NODES || s->use == CNK_NET_TLS_DIALS) return;
+    const uint8_t *der;
+    cnk_net_tls *now = cnk_net_tls_take(certificates, s->use);
+    const bool trusted = cnk_net_tls_provider(now) == s->tls
+                             ? s->tls->still_trusts(cnk_net_tls_context(now), s->session)
+                             : s->tls->peer(s->session, &der) == 0;
+    cnk_net_tls_drop(now);
+    if (trusted) return;
+    char what[sizeof s->peer + 80];
+    snprintf(what, sizeof what, "the authority of the certificate of %s has left the truststore", s->peer);
+    s->state = BROKEN;
+    s->group->refused(s->group->arg, what);
+}
+
 /* ---- the loop and the network, as the user sees them ---------------------------------------------------------------- */
 
 static int watch_new(void *self, int fd, void (*ready)(void *arg, unsigned events), void *arg,
@@ -228,6 +252,7 @@ static ssize_t receive(void *self, int fd, const struct iovec *iov, int iov_coun
     int fills = 0;
     (void)fd;
     (void)iov_count; /* cnk_net_socket_receive gives one */
+    check_authority(s);
     while (s->state == OPEN && done < room) {
         const ssize_t n = s->tls->read(s->session, (uint8_t *)iov->iov_base + done, room - done);
         if (n > 0)
@@ -267,6 +292,7 @@ static ssize_t deliver(void *self, int fd, const struct iovec *iov, int count) {
     size_t done = 0, skip = 0;
     (void)fd;
     if (s->state == HANDSHAKE) return CHRONIK_EAGAIN;
+    check_authority(s);
     if (s->state == OPEN) make_room(s, iov, count);
     while (s->state == OPEN && count > 0) {
         if (s->wire.out.len >= SEAL_BYTES && !send_sealed(s)) break;
@@ -310,6 +336,8 @@ int cnk_net_tls_stream_new(cnk_net_tls_group *group, int fd, cnk_net_tls_use use
     s->under = group->io;
     s->under_loop = group->loop;
     s->fd = fd;
+    s->use = use;
+    s->generation = cnk_net_certificates_generation(group->certificates);
     s->shown = cnk_net_tls_take(group->certificates, use);
     s->tls = cnk_net_tls_provider(s->shown);
     snprintf(s->peer, sizeof s->peer, "%s", peer);

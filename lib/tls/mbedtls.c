@@ -14,6 +14,7 @@
 #endif
 
 #include "base/error.h"
+#include "base/map.h"
 #include "base/mem.h"
 #include "tls/host.h"
 
@@ -35,6 +36,7 @@ struct cnk_tls_session {
     char host[CNK_TLS_HOST_BYTES];
     cnk_tls_wire *wire;
     const cnk_tls_context *context;
+    uint64_t authority; /* a hash of the certificate at the top of the other side's chain; 0: none was verified */
 };
 
 static const int ciphers[] = {
@@ -208,6 +210,14 @@ static int to_wire(void *arg, const unsigned char *from, size_t len) {
     return w->out.error ? MBEDTLS_ERR_SSL_ALLOC_FAILED : (int)len;
 }
 
+/* mbedtls calls it for each certificate of the verified chain, from the top down. */
+static int on_verified(void *arg, mbedtls_x509_crt *certificate, int depth, uint32_t *flaws) {
+    cnk_tls_session *s = arg;
+    (void)depth, (void)flaws;
+    if (!s->authority) s->authority = cnk_hash_bytes(certificate->raw.p, certificate->raw.len);
+    return 0;
+}
+
 static void session_free(cnk_tls_session *s) {
     if (!s) return;
     mbedtls_ssl_free(&s->ssl);
@@ -225,6 +235,7 @@ static int session_new(cnk_tls_context *c, cnk_tls_wire *wire, cnk_tls_session *
         return CHRONIK_ENOMEM;
     }
     mbedtls_ssl_set_bio(&s->ssl, s, to_wire, from_wire, NULL);
+    mbedtls_ssl_set_verify(&s->ssl, on_verified, s);
     *ret = s;
     return 0;
 }
@@ -272,6 +283,12 @@ static ssize_t session_peer(cnk_tls_session *s, const uint8_t **ret) {
     return (ssize_t)shown->raw.len;
 }
 
-const cnk_tls_provider cnk_tls_mbedtls = {"mbedtls",    context_open, context_close,  session_new,
-                                          session_free, handshake,    session_read,   session_write,
-                                          session_end,  session_host, session_expect, session_peer};
+static bool still_trusts(const cnk_tls_context *c, const cnk_tls_session *s) {
+    for (const mbedtls_x509_crt *a = &c->authorities; a && a->raw.p; a = a->next)
+        if (cnk_hash_bytes(a->raw.p, a->raw.len) == s->authority) return true;
+    return s->authority == 0;
+}
+
+const cnk_tls_provider cnk_tls_mbedtls = {"mbedtls",      context_open, context_close, session_new, session_free,
+                                          handshake,      session_read, session_write, session_end, session_host,
+                                          session_expect, session_peer, still_trusts};

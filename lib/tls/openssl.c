@@ -73,6 +73,8 @@ typedef int password_callback(char *buf, int size, int writes, void *arg);
     X(int, SSL_shutdown, (void *ssl))                                                                                  \
     X(int, SSL_get_error, (const void *ssl, int result))                                                               \
     X(void *, SSL_get1_peer_certificate, (const void *ssl))                                                            \
+    X(void *, SSL_get0_verified_chain, (const void *ssl))                                                              \
+    X(int, X509_cmp, (const void *a, const void *b))                                                                   \
     X(int, i2d_X509, (const void *certificate, unsigned char **to))                                                    \
     X(const char *, SSL_get_servername, (const void *ssl, int type))                                                   \
     X(int, BIO_get_new_index, (void))                                                                                  \
@@ -100,6 +102,10 @@ typedef int password_callback(char *buf, int size, int writes, void *arg);
     X(void *, d2i_PKCS12, (void **into, const unsigned char **from, long len))                                         \
     X(int, PKCS12_parse, (void *store, const char *password, void **key, void **certificate, void **others))           \
     X(void, PKCS12_free, (void *store))                                                                                \
+    X(void *, OPENSSL_sk_new_null, (void))                                                                             \
+    X(int, OPENSSL_sk_push, (void *stack, const void *item))                                                           \
+    X(int, OPENSSL_sk_num, (const void *stack))                                                                        \
+    X(void *, OPENSSL_sk_value, (const void *stack, int index))                                                        \
     X(void *, OPENSSL_sk_shift, (void *stack))                                                                         \
     X(void, OPENSSL_sk_free, (void *stack))                                                                            \
     X(const void *, BIO_s_mem, (void))                                                                                 \
@@ -121,6 +127,7 @@ static struct {
 
 struct cnk_tls_context {
     void *context;
+    void *authorities; /* a stack of certificates; NULL: none */
     bool dials;
 };
 
@@ -290,13 +297,18 @@ static int read_certificates(void *context, const cnk_tls_options *o, chronik_er
     return rc;
 }
 
-static int read_authorities(void *context, const char *pem, chronik_error *err) {
+static int read_authorities(cnk_tls_context *c, const char *pem, chronik_error *err) {
+    c->authorities = ssl.OPENSSL_sk_new_null();
+    if (!c->authorities) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     void *bio = ssl.BIO_new_mem_buf(pem, -1);
     int count = 0, rc = 0;
-    for (void *next; bio && (next = ssl.PEM_read_bio_X509(bio, NULL, NULL, NULL)) != NULL; ssl.X509_free(next), count++)
-        if (!ssl.X509_STORE_add_cert(ssl.SSL_CTX_get_cert_store(context), next) ||
-            !ssl.SSL_CTX_add_client_CA(context, next))
-            rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+    for (void *next; bio && (next = ssl.PEM_read_bio_X509(bio, NULL, NULL, NULL)) != NULL; count++) {
+        if (ssl.X509_STORE_add_cert(ssl.SSL_CTX_get_cert_store(c->context), next) &&
+            ssl.SSL_CTX_add_client_CA(c->context, next) && ssl.OPENSSL_sk_push(c->authorities, next) > 0)
+            continue;
+        ssl.X509_free(next);
+        rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+    }
     ssl.BIO_free(bio);
     return rc || count > 0 ? rc : fail(err, "there is no certificate in ssl.truststore.location", "give a PEM file");
 }
@@ -349,6 +361,8 @@ int cnk_tls_pem_of_pkcs12(cnk_text file, const char *secret, chronik_error *err,
 static void context_close(cnk_tls_context *c) {
     if (!c) return;
     ssl.SSL_CTX_free(c->context);
+    for (void *next; (next = ssl.OPENSSL_sk_shift(c->authorities)) != NULL;) ssl.X509_free(next);
+    ssl.OPENSSL_sk_free(c->authorities);
     cnk_free(c);
 }
 
@@ -375,7 +389,7 @@ static int context_open(const cnk_tls_options *o, chronik_error *err, cnk_tls_co
     c->context = ssl.SSL_CTX_new(o->dials ? ssl.TLS_client_method() : ssl.TLS_server_method());
     int rc = c->context && configure(c->context, o) ? 0 : cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     if (!rc) rc = read_certificates(c->context, o, err, ret_left_s);
-    if (!rc && o->authorities) rc = read_authorities(c->context, o->authorities, err);
+    if (!rc && o->authorities) rc = read_authorities(c, o->authorities, err);
     ssl.ERR_clear_error(); /* the end of a PEM file is one */
     if (rc)
         context_close(c);
@@ -475,9 +489,18 @@ static ssize_t session_peer(cnk_tls_session *s, const uint8_t **ret) {
     return s->peer ? len : CHRONIK_ENOMEM;
 }
 
-static const cnk_tls_provider provider = {"OpenSSL",    context_open, context_close,  session_new,
-                                          session_free, handshake,    session_read,   session_write,
-                                          session_end,  session_host, session_expect, session_peer};
+static bool still_trusts(const cnk_tls_context *c, const cnk_tls_session *s) {
+    const void *chain = ssl.SSL_get0_verified_chain(s->ssl);
+    const int length = ssl.OPENSSL_sk_num(chain); /* -1 for NULL */
+    for (int i = 0; length > 0 && i < ssl.OPENSSL_sk_num(c->authorities); i++)
+        if (ssl.X509_cmp(ssl.OPENSSL_sk_value(c->authorities, i), ssl.OPENSSL_sk_value(chain, length - 1)) == 0)
+            return true;
+    return length <= 0;
+}
+
+static const cnk_tls_provider provider = {"OpenSSL",      context_open, context_close, session_new, session_free,
+                                          handshake,      session_read, session_write, session_end, session_host,
+                                          session_expect, session_peer, still_trusts};
 static bool loaded;
 
 static void load_once(void) { loaded = load(); }

@@ -73,6 +73,9 @@ typedef struct cnk_tls_provider {
     int (*expect)(cnk_tls_session *session, const char *host);
     /* After the handshake: the other side's certificate (DER), valid as long as the session. 0: it has shown none; ENOMEM. */
     ssize_t (*peer)(cnk_tls_session *session, const uint8_t **ret_der);
+    /* After the handshake: whether another context of this provider has the authority that admitted the other side. True where no
+     * certificate was shown. */
+    bool (*still_trusts)(const cnk_tls_context *context, const cnk_tls_session *session);
 } cnk_tls_provider;
 
 enum { CNK_TLS_RECORD_BYTES = 16384, CNK_TLS_HOST_BYTES = 256 };
