@@ -9,7 +9,7 @@
  *     changes                     nobody
  *
  * The key is admin.api.key; where that is not set, the file admin.key in the data directory, which the first start makes. It is shown as
- * `X-API-Key: KEY` or `Authorization: Bearer KEY`.
+ * `X-API-Key: KEY` or `Authorization: Bearer KEY`. Such a request has the file read again, once a second at most, so a new key counts at once.
  *
  * The host program (chronik/admin.h) counts as showing the key, or as the user that it names.
  *
@@ -33,22 +33,34 @@
 #include "rest/rest.h"
 #include "runtime/caller.h"
 #include "runtime/runtime.h"
+#include "runtime/state.h"
 
-enum { KEY_BYTES = 24 };
+enum { KEY_BYTES = 24, ADMIN_KEY_BYTES = sizeof((cnk_rest *)0)->admin_key, PATH_BYTES = 4200 };
+enum { KEY_FRESH_NS = 1000000000, KEY_WAIT_NS = 500000000 };
 
 /* ---- the key ------------------------------------------------------------------------------------------------------ */
 
-static int read_key(cnk_rest *rest, const char *path, chronik_error *err) {
-    const chronik_io *io = rest->rt->io;
+typedef struct rest_key_read {
+    chronik_job job;
+    cnk_rest *rest;
+    int code;
+    char key[ADMIN_KEY_BYTES];
+} rest_key_read;
+
+static void key_path(const cnk_rest *rest, char ret_path[PATH_BYTES]) {
+    snprintf(ret_path, PATH_BYTES, "%s/admin.key", cnk_conf_text(rest->rt->conf, CNK_CONF_DATA_DIR));
+}
+
+static int read_key(const chronik_io *io, const char *path, char ret_key[ADMIN_KEY_BYTES]) {
     chronik_file *file = NULL;
-    int rc = io->disk_ops->open(io->disk, path, CHRONIK_OPEN_READ, err, &file);
+    int rc = io->disk_ops->open(io->disk, path, CHRONIK_OPEN_READ, NULL, &file);
     if (rc) return rc;
-    const int64_t n = io->disk_ops->read(io->disk, file, rest->admin_key, sizeof rest->admin_key - 1, 0, err);
+    const int64_t n = io->disk_ops->read(io->disk, file, ret_key, ADMIN_KEY_BYTES - 1, 0, NULL);
     io->disk_ops->close(io->disk, file);
     if (n < 0) return (int)n;
-    rest->admin_key[n] = '\0';
-    rest->admin_key[strcspn(rest->admin_key, "\r\n")] = '\0';
-    return rest->admin_key[0] ? 0 : CHRONIK_ENOTFOUND;
+    ret_key[n] = '\0';
+    ret_key[strcspn(ret_key, "\r\n")] = '\0';
+    return ret_key[0] ? 0 : CHRONIK_ENOTFOUND;
 }
 
 static int make_key(cnk_rest *rest, const char *path, chronik_error *err) {
@@ -70,12 +82,71 @@ static int make_key(cnk_rest *rest, const char *path, chronik_error *err) {
 }
 
 int cnk_rest_admin_key(cnk_rest *rest, chronik_error *err) {
-    char path[4200];
+    char path[PATH_BYTES];
     snprintf(rest->admin_key, sizeof rest->admin_key, "%s", cnk_conf_text(rest->rt->conf, CNK_CONF_ADMIN_API_KEY));
     if (rest->admin_key[0]) return 0;
-    snprintf(path, sizeof path, "%s/admin.key", cnk_conf_text(rest->rt->conf, CNK_CONF_DATA_DIR));
-    const int rc = read_key(rest, path, NULL);
+    key_path(rest, path);
+    const int rc = read_key(rest->rt->io, path, rest->admin_key);
     return rc == CHRONIK_ENOTFOUND ? make_key(rest, path, err) : rc;
+}
+
+static int64_t read_again(chronik_job *job) {
+    rest_key_read *k = CNK_CONTAINER(job, rest_key_read, job);
+    char path[PATH_BYTES];
+    key_path(k->rest, path);
+    k->code = read_key(k->rest->rt->io, path, k->key);
+    return CHRONIK_JOB_DONE;
+}
+
+/* The last key stays if the file fails, because a node with a broken disk must still obey its administrator. */
+static void on_read_again(chronik_job *job) {
+    rest_key_read *k = CNK_CONTAINER(job, rest_key_read, job);
+    cnk_rest *rest = k->rest;
+    if (k->code && !rest->key_unreadable && rest->admin_key[0])
+        cnk_runtime_log(rest->rt, CHRONIK_LOG_WARN,
+                        "admin.key is missing, empty or unreadable, so the last key stays valid. To revoke it, write "
+                        "a new key into that file");
+    if (!k->code) memcpy(rest->admin_key, k->key, sizeof k->key);
+    rest->key_unreadable = k->code != 0;
+    rest->key_read = NULL;
+    cnk_wipe(k, sizeof *k);
+    cnk_free(k);
+    atomic_fetch_sub(&rest->rt->calls_open, 1); /* a stop has waited for it */
+}
+
+static bool may_show_key(const char *head) {
+    const char *text = NULL;
+    size_t len = cnk_http_header(head, "X-API-Key", &text);
+    if (len != SIZE_MAX && len > 0) return true;
+    len = cnk_http_header(head, "Authorization", &text);
+    return len != SIZE_MAX && len > 7 && len < 7 + ADMIN_KEY_BYTES && strncasecmp(text, "Bearer ", 7) == 0;
+}
+
+static void read_if_old(cnk_rest *rest) {
+    cnk_runtime *rt = rest->rt;
+    const chronik_loop *loop = rt->shards[0].loop;
+    const uint64_t now_ns = loop->ops->now_ns(loop->self);
+    const bool is_old = !rest->key_read_ns || now_ns - rest->key_read_ns >= KEY_FRESH_NS;
+    if (!is_old || rest->key_read || atomic_load(&rt->state) > CNK_RUNTIME_READY) return;
+    rest_key_read *k = rest->key_read = cnk_calloc(1, sizeof *k);
+    if (!k) return;
+    k->job = (chronik_job){.loop = loop, .step = read_again, .done = on_read_again};
+    k->rest = rest;
+    rest->key_read_ns = now_ns;
+    atomic_fetch_add(&rt->calls_open, 1);
+    rt->io->jobs_ops->submit(rt->io->jobs, CHRONIK_LANE_READ, &k->job);
+}
+
+bool cnk_rest_admin_key_refresh(const cnk_http_request *r) {
+    cnk_rest *rest = cnk_rest_of(r);
+    if (cnk_conf_text(rest->rt->conf, CNK_CONF_ADMIN_API_KEY)[0] || !may_show_key(r->head)) return false;
+    read_if_old(rest);
+    return cnk_rest_admin_key_is_awaited(rest);
+}
+
+bool cnk_rest_admin_key_is_awaited(const cnk_rest *rest) {
+    const chronik_loop *loop = rest->rt->shards[0].loop;
+    return rest->key_read && loop->ops->now_ns(loop->self) - rest->key_read_ns < KEY_WAIT_NS;
 }
 
 /* Takes as long for every key of a length. */

@@ -20,6 +20,10 @@ const chronik_address *cnk_rest_user_address(const cnk_http_request *request);
 void cnk_rest_caller_init(cnk_runtime_caller *caller, const cnk_http_request *request); /* of an admitted request */
 /* Reads the key that administrators show, or makes one. It is in the data directory, which who may read it owns. */
 int cnk_rest_admin_key(cnk_rest *rest, chronik_error *err);
+/* Begins to read admin.key again, if the request may show a key and the last read is a second old. True: the request should wait. */
+bool cnk_rest_admin_key_refresh(const cnk_http_request *request);
+/* Whether requests should wait for that read. They wait only briefly, since the disk may hang. */
+bool cnk_rest_admin_key_is_awaited(const cnk_rest *rest);
 bool cnk_rest_shows_key(const cnk_http_request *request);
 bool cnk_rest_is_loopback(const chronik_address *peer);
 bool cnk_rest_has_passwords(const cnk_rest *rest);

@@ -24,6 +24,7 @@
 #include "runtime/caller.h"
 
 enum { CHECKS_MAX = 32, CHECKS_OF_ADDRESS_MAX = 16, REMEMBERED_MAX = 256, REMEMBER_S = 300, SECRET_BYTES = 32 };
+enum { KEY_PAUSE_NS = 500000 };
 
 #define BUSY "too many logins at once; try again"
 
@@ -271,7 +272,7 @@ static bool recall(login_check *c) {
     return true;
 }
 
-void cnk_rest_login_begin(rest_login *login, const cnk_http_request *r, bool over_tls) {
+static void check_begin(rest_login *login, const cnk_http_request *r, bool over_tls) {
     cnk_rest *rest = cnk_rest_of(r);
     bool base64;
     const cnk_text pair = find_pair(r->head, &base64);
@@ -296,6 +297,47 @@ void cnk_rest_login_begin(rest_login *login, const cnk_http_request *r, bool ove
     cnk_list_push_back(&rest->logins->checks, &c->link);
     atomic_fetch_add(&rest->rt->calls_open, 1);
     submit(c, token.p ? verify : hash, token.p ? on_verified : on_hashed);
+}
+
+/* ---- waiting for the admin key ------------------------------------------------------------------------------------- */
+
+static int64_t pause_for_key(chronik_job *job) {
+    login_check *c = CNK_CONTAINER(job, login_check, job);
+    c->paused = !c->paused;
+    return c->paused ? KEY_PAUSE_NS : CHRONIK_JOB_DONE;
+}
+
+static void on_paused_for_key(chronik_job *job) {
+    login_check *c = CNK_CONTAINER(job, login_check, job);
+    cnk_rest *rest = c->rest;
+    rest_login *login = c->login;
+    if (login && cnk_rest_admin_key_is_awaited(rest)) {
+        submit(c, pause_for_key, on_paused_for_key);
+        return;
+    }
+    cnk_free(c);
+    if (login) {
+        login->check = NULL;
+        login->done(login);
+    }
+    atomic_fetch_sub(&rest->rt->calls_open, 1); /* a stop has waited for it */
+}
+
+/* The server's limit of connections bounds these waits. */
+static void await_key(rest_login *login, cnk_rest *rest) {
+    login_check *c = login->check = cnk_calloc(1, sizeof *c);
+    if (!c) return;
+    c->job.loop = rest->rt->shards[0].loop;
+    c->rest = rest;
+    c->login = login;
+    atomic_fetch_add(&rest->rt->calls_open, 1);
+    submit(c, pause_for_key, on_paused_for_key);
+}
+
+void cnk_rest_login_begin(rest_login *login, const cnk_http_request *r, bool over_tls) {
+    const bool key_comes = cnk_rest_admin_key_refresh(r);
+    check_begin(login, r, over_tls);
+    if (key_comes && !login->check && !login->principal[0]) await_key(login, cnk_rest_of(r));
 }
 
 void cnk_rest_login_cancel(rest_login *login) {

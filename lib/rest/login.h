@@ -14,7 +14,7 @@ typedef struct rest_login {                      /* of one request; zeroed at fi
     void (*done)(struct rest_login *login);
 } rest_login;
 
-/* Checks the request's password or token, if it has one. Where `check` is set afterwards, `done` is called later. */
+/* Checks the request's password or token, if it has one, or waits until the admin key is current. Where `check` is set afterwards, `done` is called later. */
 void cnk_rest_login_begin(rest_login *login, const cnk_http_request *request, bool over_tls);
 void cnk_rest_login_cancel(rest_login *login); /* `done` is not called */
 void cnk_rest_logins_free(cnk_rest *rest);

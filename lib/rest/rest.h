@@ -16,6 +16,9 @@ typedef struct cnk_rest {
     int (*grow)(chronik_node *node, const char *list, chronik_error *err);
 
     char admin_key[1024];             /* "": none */
+    struct rest_key_read *key_read;   /* access.c's job that reads admin.key again; NULL: none is under way */
+    uint64_t key_read_ns;             /* when the last one began */
+    bool key_unreadable;              /* the log has said so */
     struct rest_logins *logins;       /* login.c's; NULL: nobody has tried yet */
     struct rest_calls *http_calls;    /* call.c's; NULL: none has been made yet */
     struct user_change *user_changes; /* admin_users.c's, under way */
