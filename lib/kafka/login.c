@@ -99,23 +99,6 @@ static int open_up(cnk_kafka_conn *c, const cnk_sasl *s) {
     return 0;
 }
 
-/* A user exists as long as it has a password for any mechanism. */
-static bool user_ended(cnk_kafka_conn *c) {
-    const cnk_meta_image *image = cnk_shard_view_of(c->kafka->shard, NULL).image;
-    if (image->version == c->login_checked) return false;
-    if (!cnk_meta_user_find(image, cnk_user_of(c->principal), CNK_PLAIN)) return true;
-    c->login_checked = image->version;
-    return false;
-}
-
-bool cnk_kafka_login_check_withdrawn(cnk_kafka_conn *c) {
-    if (c->stored_user && user_ended(c)) c->withdrawn = "its user had been deleted";
-    if (c->delegated && cnk_kafka_delegated_ended(c)) c->withdrawn = "its delegation token had expired";
-    if (c->mechanism == CNK_OAUTHBEARER && cnk_kafka_bearer_ended(c))
-        c->withdrawn = "the key of its token had been withdrawn";
-    return c->withdrawn != NULL;
-}
-
 /* ---- the answer -------------------------------------------------------------------------------------------------- */
 
 static int answer_bare(cnk_kafka_request *r, const cnk_sasl *s) {

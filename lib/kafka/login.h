@@ -77,7 +77,7 @@ bool cnk_kafka_login_begin(cnk_kafka_conn *c, cnk_mechanism mechanism, bool bare
 /* Takes a token; the answer follows when its hashes are made. What a handler returns. */
 int cnk_kafka_login_token(cnk_kafka_request *r, cnk_kafka_bytes token);
 
-/* Whether the connection's login is withdrawn. Notes the reason in c->withdrawn. */
+/* login_withdrawn.c: whether the connection's login is withdrawn. Notes the reason in c->withdrawn. */
 bool cnk_kafka_login_check_withdrawn(cnk_kafka_conn *c);
 
 /* login_bearer.c: takes a message of OAUTHBEARER. ENOMEM. */
