@@ -166,7 +166,10 @@ bool cnk_tier_deaths_settle(cnk_tier *t) {
         tier_stream *s = cnk_tier_stream_locked(t, d->stream, false);
         if (cnk_wal_port_durable(d->port) < d->appended && !TIER_BUG(DELETED_TOO_EARLY)) {
             t->deaths[left++] = *d;
-        } else if (s) {
+            continue;
+        }
+        if (d->first_index == UINT64_MAX || d->first_index == 0) cnk_tier_roster_dead(t, d->stream);
+        if (s) {
             cnk_tier_sections_kill_locked(t, s, d->first_index);
             if (s->dropped && s->count == 0 && !t->converting) cnk_tier_stream_forget_locked(t, s);
         }

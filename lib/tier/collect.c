@@ -94,6 +94,12 @@ bool cnk_tier_collect(cnk_tier *t, tier_collecting what) {
         what = TIER_COLLECT_DEAD;
     }
     tier_job *j = &t->job;
+    if (t->dead_rosters.count > 0) {
+        j->what = JOB_ROSTERS;
+        t->phase = TIER_COLLECTING;
+        cnk_tier_job_submit(t);
+        return true;
+    }
     tier_pack *p = choose(t, what);
     if (!p && what != TIER_COLLECT_ALL) return false;
     if (p) {
@@ -163,7 +169,7 @@ void cnk_tier_collect_done(cnk_tier *t) {
         catalog_done(t);
         return;
     }
-    int rc = old_done(t, j);
+    int rc = j->what == JOB_ROSTERS ? 0 : old_done(t, j);
     if (j->spreads) cnk_tier_spread_done(t, j);
     if (j->made && (rc = cnk_tier_pack_add(t, j->made)) != 0) { /* the next start finds it */
         cnk_error(&why, rc, 0, "%s: no memory to use it", j->made->path);

@@ -326,6 +326,7 @@ static void converted(cnk_tier *t) {
     chronik_error why = j->error;
     uint64_t bad_stream = j->bad_stream;
     int rc = j->code;
+    const bool outdated = j->outdated;
     cnk_pack *made = j->made;
     j->made = NULL;
     cnk_tier_job_clear(j);
@@ -338,6 +339,10 @@ static void converted(cnk_tier *t) {
         return;
     }
     t->may_stay = false;
+    if (outdated) {
+        walk_again(t);
+        return;
+    }
     if (rc == CHRONIK_EUNSUPPORTED && t->stay_bytes > 0) { /* files have one name here */
         t->options.stay_bytes = 0;
         walk_again(t);

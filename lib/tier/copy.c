@@ -87,6 +87,7 @@ static int step_run(tier_job *j) {
     case JOB_DELETE: return cnk_tier_delete_step(j);
     case JOB_DISCARD: return CHRONIK_ECANCELED;
     case JOB_CATALOG: return cnk_tier_catalog_step(j);
+    case JOB_ROSTERS: return cnk_tier_rosters_step(j);
     case JOB_MAP: return cnk_tier_map_step(j);
     case JOB_NOTE: return step_note(j);
     default: return steps[j->step](j);
@@ -124,12 +125,12 @@ static int64_t job_step(chronik_job *job) {
 
 /* ---- OPEN ---- */
 
+/* The WAL frees a file if the listed entries have been trimmed or dropped since the walk. */
 static int pin_sources(tier_job *j) {
     for (size_t i = 0; i < j->source_count; i++) {
         j->files[i] = cnk_wal_file_pin(j->tier->wal, j->sources[i]);
-        if (!j->files[i])
-            return cnk_error(&j->error, CHRONIK_EIO, 0, "WAL file %u, which is to be converted, is gone",
-                             j->sources[i]);
+        j->outdated = !j->files[i];
+        if (j->outdated) return CHRONIK_ECANCELED;
     }
     return 0;
 }
@@ -427,9 +428,15 @@ static int step_name(tier_job *j) {
     return 0;
 }
 
+/* A stream that was dropped during its round gets no roster, since nothing would remove it. */
 static int step_note(tier_job *j) {
     const tier_cleaned *c = &j->tier->round.cleaned;
-    const int rc = cnk_tier_roster_write(j, c->stream);
+    cnk_tier_lock(j->tier);
+    const tier_stream *s = cnk_tier_stream_locked(j->tier, c->stream, false);
+    const bool known = s != NULL, dropped = s && s->dropped;
+    cnk_tier_unlock(j->tier);
+    if (dropped) return 0;
+    const int rc = known ? cnk_tier_roster_write(j, c->stream) : 0;
     if (rc == 0) cnk_tier_catalog_cleaned(j->tier, c);
     return rc;
 }

@@ -36,9 +36,10 @@ void cnk_tier_stream_dropped(cnk_tier_port *p, uint64_t id) {
     tier_stream *s = cnk_tier_stream_locked(t, id, t->converting); /* so that a pack under way finds it dead */
     bool dies = s && s->count > 0;
     if (s) cnk_tier_stream_dropped_locked(t, s);
-    if (dies) death_add_locked(p, id, UINT64_MAX);
+    const bool waits = dies || atomic_load(&t->has_rosters); /* a roster may outlast the sections */
+    if (waits) death_add_locked(p, id, dies ? UINT64_MAX : 0);
     if (s && !dies && !t->converting) cnk_tier_stream_forget_locked(t, s);
     const bool unfinished = cnk_tier_intake_drop_locked(t, id);
     cnk_tier_unlock(t);
-    if (dies || unfinished) cnk_tier_nudge(p);
+    if (waits || unfinished) cnk_tier_nudge(p);
 }

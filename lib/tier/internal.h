@@ -113,7 +113,8 @@ typedef struct tier_stored { /* what the object store has of a group */
 typedef struct tier_death {
     cnk_wal_port *port;
     uint64_t appended; /* durable once cnk_wal_port_durable has reached this */
-    uint64_t stream, first_index;
+    uint64_t stream;
+    uint64_t first_index; /* of a drop: UINT64_MAX, or 0 if the stream has no sections */
 } tier_death;
 
 /* The catalog file, as catalog_file.c keeps it: of the job while one is under way, else home's. */
@@ -272,6 +273,7 @@ typedef struct tier_job {
         JOB_REWRITE,
         JOB_DELETE,
         JOB_CATALOG,
+        JOB_ROSTERS,
         JOB_MAP,
         JOB_CLEAN,
         JOB_NOTE
@@ -295,6 +297,7 @@ typedef struct tier_job {
     tier_group *group;                 /* MAP, CLEAN */
     bool same;                         /* CLEAN: nothing would change, and no pack is made */
     bool cuts;                         /* DELETE: the space may be freed a piece at a time */
+    bool outdated;                     /* CONVERT: a WAL file has been freed since the walk */
     bool sorts;                        /* REWRITE: of a scattered pack */
     bool may_stay;                     /* CONVERT: the file could stay under pressure */
     bool beside;                       /* it runs beside other jobs, up to STEP_NAME: side.c */
@@ -412,8 +415,9 @@ struct cnk_tier {
         uint32_t files;             /* that may still stay */
     } pressure;
     tier_cutting cutting;
-    cnk_list takings;     /* the first is under way in phase TIER_TAKING */
-    cnk_list compactions; /* asked for, and not begun */
+    tier_name_list dead_rosters; /* streams whose drop is durable; it belongs to a job that removes their rosters */
+    cnk_list takings;            /* the first is under way in phase TIER_TAKING */
+    cnk_list compactions;        /* asked for, and not begun */
     tier_round round;
     uint64_t spread_from; /* of packs that are spreading: the next stream */
     bool aside;           /* the last job was of a compaction, or thinned a pack out: sealed files have their turn */
@@ -631,5 +635,8 @@ bool cnk_tier_roster_admits(const cnk_tier_names *n, const cnk_pack *pack, const
 /* Those that could not be read; or, with `needless`, those that have admitted all. */
 int cnk_tier_rosters_remove(const cnk_tier_names *n, bool needless, chronik_error *err);
 int cnk_tier_roster_write(tier_job *j, uint64_t stream); /* job; takes the job's number */
+/* Home: the stream's drop is durable, so its roster may go. Without memory to note that, it goes at the next start. */
+void cnk_tier_roster_dead(cnk_tier *t, uint64_t stream);
+int cnk_tier_rosters_step(tier_job *j); /* job: removes some of the dead rosters */
 
 #endif

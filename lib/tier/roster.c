@@ -13,6 +13,7 @@
  * A section counts if its pack is named or newer, or if it begins behind that index.
  *
  * Write order: at the end of each round, NAME.tmp → sync → rename → sync the directory. Only then does the stream count as compacted.
+ * A roster is removed once its stream's drop is durable. That is not synced: the next start would remove it again.
  * A start removes rosters that shut nothing out, and those that it cannot read. Older releases ignore the file.
  *
  * Owner: the job that writes one; who reads them. */
@@ -29,6 +30,7 @@
 #define CHECKED_AT 16u
 #define HEADER_BYTES 40u
 #define BYTES_MAX (UINT64_C(64) << 20)
+#define REMOVALS_MAX 256u /* in one job */
 
 int cnk_tier_roster_parse(const uint8_t *bytes, size_t len, tier_roster **ret_roster) {
     cnk_reader r = cnk_reader_of(bytes, len);
@@ -86,7 +88,8 @@ static int read_one(const cnk_tier_names *n, uint64_t stream, tier_roster **ret_
     return rc;
 }
 
-/* A listing may show a name twice while it is renamed to. What has no roster's length would be of no use to a start. */
+/* A listing may show a name twice while it is renamed to. What has no roster's length would be of no use to a start.
+ * One that has gone since the listing was of a dropped stream. */
 int cnk_tier_rosters_take(cnk_tier *t, cnk_tier_roster_taker *take, void *arg, chronik_error *err) {
     if (!atomic_load(&t->has_rosters)) return 0;
     cnk_tier_names n = {.io = t->io, .dir = t->dir};
@@ -100,7 +103,7 @@ int cnk_tier_rosters_take(cnk_tier *t, cnk_tier_roster_taker *take, void *arg, c
         rc = read_file(&n, streams[i], err, &bytes, &len);
         if (rc == 0)
             rc = take(arg, streams[i], bytes, len);
-        else if (rc == CHRONIK_ECORRUPT)
+        else if (rc == CHRONIK_ECORRUPT || rc == CHRONIK_ENOTFOUND)
             rc = 0;
     }
     cnk_tier_names_free(&n);
@@ -135,6 +138,19 @@ int cnk_tier_rosters_remove(const cnk_tier_names *n, bool needless, chronik_erro
             rc = cnk_tier_name_remove(n, n->roster_names.seqs[i], TIER_ROSTER, err);
     }
     return rc;
+}
+
+void cnk_tier_roster_dead(cnk_tier *t, uint64_t stream) {
+    if (atomic_load(&t->has_rosters)) (void)cnk_tier_name_add(&t->dead_rosters, stream);
+}
+
+/* Most streams have none. One that cannot be removed is left to the next start. */
+int cnk_tier_rosters_step(tier_job *j) {
+    tier_name_list *dead = &j->tier->dead_rosters;
+    const cnk_tier_names n = {.io = j->tier->io, .dir = j->tier->dir};
+    for (unsigned i = 0; i < REMOVALS_MAX && dead->count > 0; i++)
+        (void)cnk_tier_name_remove(&n, dead->seqs[--dead->count], TIER_ROSTER, NULL);
+    return 0;
 }
 
 /* Packs that the start could not open are named, too: they may have a part of the stream. */

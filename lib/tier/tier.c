@@ -175,6 +175,7 @@ void cnk_tier_free(cnk_tier *t) {
     cnk_free(t->sealed);
     cnk_free(t->later);
     cnk_free(t->unread.seqs);
+    cnk_free(t->dead_rosters.seqs);
     cnk_free(t->dir);
     cnk_free(t);
 }
@@ -333,6 +334,7 @@ void cnk_tier_start(cnk_tier *t) {
         if (s->attached) continue;
         cnk_tier_stream_dropped_locked(t, s);
         cnk_tier_sections_kill_locked(t, s, UINT64_MAX); /* the WAL has recovered without it: its drop is durable */
+        cnk_tier_roster_dead(t, s->id);
     }
     cnk_tier_unlock(t);
     cnk_tier_streams_forget_dropped(t);

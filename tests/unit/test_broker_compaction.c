@@ -521,6 +521,45 @@ START_TEST(test_deleted_groups_stay_deleted) {
 }
 END_TEST
 
+static int count_roster(void *count, const char *name) {
+    *(int *)count += strstr(name, TIER_ROSTER) != NULL;
+    return 0;
+}
+
+static int rosters(void) {
+    int count = 0;
+    ck_assert_int_eq(w.tier->io->disk_ops->list(w.tier->io->disk, "packs", count_roster, &count, NULL), 0);
+    return count;
+}
+
+static void deleted(cnk_delete_topics *op) { (void)op, w.over = true; }
+
+static void run_delete(void) {
+    static cnk_delete_topic one;
+    static cnk_delete_topics op;
+    one = (cnk_delete_topic){.name = {"t", 1}};
+    op = (cnk_delete_topics){.timeout_ms = 60000, .topics = &one, .topic_count = 1, .done = deleted};
+    if (cnk_broker_delete_topics(cnk_broker_shard(w.broker, 0), &op) == CNK_DONE) w.over = true;
+}
+
+/* 1: all its records have been deleted before, so it has no sections. */
+START_TEST(test_a_roster_goes_with_its_topic) {
+    set("cleanup.policy", "compact,delete");
+    make_topic();
+    put(0, 100, 100);
+    put(0, 100, 100);
+    sim_world_run(w.sim, HOURS(1));
+    cut_part = (cnk_delete_records_part){.route.topic = {"t", 1}, .offset = _i ? 200 : 1};
+    do_it(run_cut);
+    ck_assert_int_eq(cut_part.error, 0);
+    sim_world_run(w.sim, HOURS(1));
+    ck_assert_int_eq(rosters(), 1);
+    do_it(run_delete);
+    sim_world_run(w.sim, HOURS(1));
+    ck_assert_int_eq(rosters(), 0);
+}
+END_TEST
+
 int main(void) {
     Suite *s = suite_create("broker compaction");
     TCase *t = tcase_create("compaction");
@@ -541,6 +580,7 @@ int main(void) {
     tcase_add_test(t, test_all_at_once);
     tcase_add_test(t, test_all_at_once_waits_for_a_slow_disk);
     tcase_add_test(t, test_hours);
+    tcase_add_loop_test(t, test_a_roster_goes_with_its_topic, 0, 2);
     tcase_add_loop_test(t, test_deleted_groups_stay_deleted, 0, 2);
     suite_add_tcase(s, t);
     SRunner *runner = srunner_create(s);

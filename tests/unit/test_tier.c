@@ -216,6 +216,15 @@ static uint64_t f_now(void *jobs) {
     return hasty ? atomic_fetch_add(&ns, 600000000) : real->jobs_ops->now_ns(jobs);
 }
 
+static _Atomic(chronik_job *) to_park; /* its next submission is left to the test, and clears this */
+
+static void f_submit(void *jobs, unsigned lane, chronik_job *job) {
+    if (job == to_park)
+        to_park = NULL;
+    else
+        real->jobs_ops->submit(jobs, lane, job);
+}
+
 static void faulty_make(void) {
     faulty = *real;
     faulty_ops = *real->disk_ops;
@@ -234,6 +243,7 @@ static void faulty_make(void) {
     faulty.disk_ops = &faulty_ops;
     faulty_jobs_ops = *real->jobs_ops;
     faulty_jobs_ops.now_ns = f_now;
+    faulty_jobs_ops.submit = f_submit;
     faulty.jobs_ops = &faulty_jobs_ops;
     calls = 0;
     fail_at = -1;
@@ -873,6 +883,25 @@ static void drop(uint64_t first, uint64_t last) {
     }
     kick();
 }
+
+/* All entries of a file are dropped, and the WAL frees it, between the walk and the job that copies them. */
+START_TEST(a_file_that_is_freed_after_its_walk_is_no_failure) {
+    world_new();
+    stream_new(1);
+    settle();
+    to_park = &w.tier->job.job;
+    while (to_park) fill(1, 10), turn(1);
+    ck_assert_int_eq(w.tier->phase, TIER_WRITING);
+    const uint32_t file = w.tier->sealed[0];
+    drop(1, 1);
+    for (cnk_wal_file *f; (f = cnk_wal_file_pin(w.wal, file)); turn(2)) cnk_wal_file_unpin(f);
+    real->jobs_ops->submit(real->jobs, CHRONIK_LANE_BACKGROUND, &w.tier->job.job);
+    settle();
+    ck_assert_uint_eq(w.paused, 0);
+    ck_assert_uint_gt(stats().files_converted, 0);
+    world_remove();
+}
+END_TEST
 
 START_TEST(dropped_streams_give_their_space_back) {
     long_entries = _i == 1;
@@ -2580,6 +2609,7 @@ int main(void) {
     tcase_add_loop_test(t, half_trimmed_packs_shrink, 0, 2);
     tcase_add_loop_test(t, small_packs_become_one, 0, 2);
     tcase_add_test(t, full_packs_are_sorted_by_stream_in_several_rounds);
+    tcase_add_test(t, a_file_that_is_freed_after_its_walk_is_no_failure);
     tcase_add_test(t, merging_gives_way_to_sealed_files);
     tcase_add_test(t, what_is_missing_is_told_after_merging);
     tcase_add_loop_test(t, a_full_disk_pauses_and_loses_nothing, 0, 2);
