@@ -297,10 +297,10 @@ $(B)/obj/examples/%.o: examples/%.c $(B)/flags
 	@mkdir -p $(@D)
 	$(call say,CC)$(CCACHE) $(CC) -std=c11 -D_GNU_SOURCE -Iinclude $(WARNINGS) $(CFLAGS) -MMD -MP -c -o $@ $<
 
-# SQLite's symbols become local, so that a host may have a SQLite of its own.
+# SQLite's symbols become local, so that a host may have a SQLite of its own. Its JSON must not follow the host's locale.
 $(B)/obj/sqlite.o: $(SQLITE_CALLERS) $(SQLITE_ARCHIVE)
 	$(call say,LINK)$(CONFIG_CC) -r -nostdlib -o $@ $(SQLITE_CALLERS) $(SQLITE_ARCHIVE)
-	@$$($(CONFIG_CC) -print-prog-name=objcopy) --wildcard --localize-symbol='sqlite3*' $@
+	@$$($(CONFIG_CC) -print-prog-name=objcopy) --wildcard --localize-symbol='sqlite3*' --redefine-sym strtod=cnk_strtod $@
 $(B)/obj/sqlite.o $(B)/obj/lib/sql/absent.o: build/config.mk
 
 $(B)/libchronik.a: $(LIB_OBJECTS) $(GEN_OBJECTS)

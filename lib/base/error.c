@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/ascii.h"
+
 const char *chronik_strerror(int code) {
     switch (code) {
     case CHRONIK_OK: return "success";
@@ -55,7 +57,7 @@ int cnk_error(chronik_error *err, int code, int sys_errno, const char *format, .
     size_t room = sizeof err->text;
     va_list args;
     va_start(args, format);
-    int n = vsnprintf(err->text, room, format, args);
+    int n = cnk_vsnprintf(err->text, room, format, args);
     va_end(args);
     if (n < 0) {
         err->text[0] = '\0';

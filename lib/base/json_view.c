@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/ascii.h"
+
 static const char *skip_blanks(const char *p) { return p + strspn(p, " \t\r\n"); }
 
 static const char *string_end(const char *p) { /* at the first quote */

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/ascii.h"
 #include "base/put.h"
 
 void cnk_prometheus_head(cnk_writer *w, const char *name, const char *type, const char *help) {
@@ -21,7 +22,7 @@ void cnk_prometheus_value(cnk_writer *w, uint64_t value) {
 
 void cnk_prometheus_number(cnk_writer *w, double value) {
     char text[40];
-    snprintf(text, sizeof text, " %.15g\n", value);
+    cnk_snprintf(text, sizeof text, " %.15g\n", value);
     cnk_put(w, text);
 }
 
@@ -59,7 +60,7 @@ static void put_histogram(cnk_writer *w, const char *name, const char *label, co
     char text[256], bound[32];
     uint64_t below = 0;
     for (size_t i = 0; i < h->count; i++) {
-        snprintf(bound, sizeof bound, "%.10g", i + 1 < h->count ? h->bound(i) : 0.0);
+        cnk_snprintf(bound, sizeof bound, "%.10g", i + 1 < h->count ? h->bound(i) : 0.0);
         below += h->buckets[i];
         snprintf(text, sizeof text, "%s_bucket{%sle=\"%s\"} %" PRIu64 "\n", name, label,
                  i + 1 < h->count ? bound : "+Inf", below);
@@ -67,7 +68,7 @@ static void put_histogram(cnk_writer *w, const char *name, const char *label, co
     }
     int own = label[0] ? (int)strlen(label) - 1 : 0; /* without the comma */
     const char *open = own ? "{" : "", *end = own ? "}" : "";
-    snprintf(text, sizeof text, "%s_sum%s%.*s%s %.15g\n", name, open, own, label, end, h->sum);
+    cnk_snprintf(text, sizeof text, "%s_sum%s%.*s%s %.15g\n", name, open, own, label, end, h->sum);
     cnk_put(w, text);
     snprintf(text, sizeof text, "%s_count%s%.*s%s %" PRIu64 "\n", name, open, own, label, end, below);
     cnk_put(w, text);

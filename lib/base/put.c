@@ -1,13 +1,14 @@
 #include "base/put.h"
 
 #include <stdarg.h>
-#include <stdio.h>
+
+#include "base/ascii.h"
 
 void cnk_putf(cnk_writer *w, const char *format, ...) {
     char text[512];
     va_list args;
     va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
+    cnk_vsnprintf(text, sizeof text, format, args);
     va_end(args);
     cnk_put(w, text);
 }

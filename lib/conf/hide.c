@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/ascii.h"
 #include "conf/internal.h"
 
 #define HIDDEN "(hidden)"

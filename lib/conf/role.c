@@ -5,6 +5,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/ascii.h"
+
 #define SEPARATORS ", \t\r\n\"'"
 
 static bool has(const char *list, const char *word) {

@@ -4,6 +4,8 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "base/ascii.h"
+
 static int folded(char c) { return c == '_' || c == '-' ? '.' : tolower((unsigned char)c); }
 
 bool cnk_conf_scope_equal(const char *a, const char *b, size_t len) {

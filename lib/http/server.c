@@ -16,6 +16,7 @@
 #include <time.h>
 
 #include "auth/auth.h"
+#include "base/ascii.h"
 #include "base/bytes.h"
 #include "base/mem.h"
 #include "base/put.h"

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/ascii.h"
 #include "base/json.h"
 #include "base/put.h"
 #include "http/server.h"

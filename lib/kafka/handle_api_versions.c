@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/ascii.h"
 #include "kafka/internal.h"
 #include "meta/subscriptions.h"
 

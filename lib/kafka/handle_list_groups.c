@@ -2,6 +2,7 @@
  * A partition that cannot answer makes the whole say so. */
 #include <strings.h>
 
+#include "base/ascii.h"
 #include "kafka/internal.h"
 
 typedef struct list_state {

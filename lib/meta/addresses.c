@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/ascii.h"
 #include "meta/roles.h"
 
 bool cnk_meta_listeners_wait(const cnk_meta_image *image) {

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/ascii.h"
 #include "base/error.h"
 #include "conf/conf.h"
 #include "meta/group_config.h"

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/ascii.h"
 #include "base/assert.h"
 #include "base/error.h"
 #include "codec/codec.h"
@@ -304,11 +305,11 @@ static int check_number(const cnk_topic_option *option, const char *value, size_
     if (*end != 0 || end == text || errno != 0 || isnan(number) || text[0] == ' ')
         return refuse(option, value, len, why, err);
     if (number < option->low || (option->low < 0 && option->high == 9 && number == 0)) {
-        snprintf(why, sizeof why, "Value must be at least %.15g", option->low);
+        cnk_snprintf(why, sizeof why, "Value must be at least %.15g", option->low);
         return refuse(option, value, len, why, err);
     }
     if (number > option->high) {
-        snprintf(why, sizeof why, "Value must be no more than %.15g", option->high);
+        cnk_snprintf(why, sizeof why, "Value must be no more than %.15g", option->high);
         return refuse(option, value, len, why, err);
     }
     return 0;

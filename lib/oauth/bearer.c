@@ -3,6 +3,8 @@
 
 #include <strings.h>
 
+#include "base/ascii.h"
+
 /* Takes the text before the separator, and the separator. p NULL: there is none. */
 static cnk_text take(cnk_text *from, char separator) {
     const char *at = from->len > 0 ? memchr(from->p, separator, from->len) : NULL;

@@ -18,6 +18,7 @@
 
 #include <strings.h>
 
+#include "base/ascii.h"
 #include "base/put.h"
 #include "registry/bugs.h"
 

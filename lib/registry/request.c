@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "base/ascii.h"
 #include "base/put.h"
 #include "base/utf8.h"
 #include "http/text.h"

@@ -26,6 +26,7 @@
 #include <strings.h>
 
 #include "auth/bugs.h"
+#include "base/ascii.h"
 #include "client/call.h"
 #include "http/server.h"
 #include "http/text.h"

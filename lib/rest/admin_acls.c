@@ -5,6 +5,7 @@
 
 #include <strings.h>
 
+#include "base/ascii.h"
 #include "base/put.h"
 #include "http/text.h"
 #include "meta/acl_text.h"

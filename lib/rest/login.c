@@ -14,6 +14,7 @@
 #include <strings.h>
 
 #include "auth/auth.h"
+#include "base/ascii.h"
 #include "base/mem.h"
 #include "http/server.h"
 #include "http/text.h"

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/ascii.h"
 #include "base/base64.h"
 #include "base/put.h"
 
@@ -82,11 +83,9 @@ void cnk_schema_spell_real(uint64_t bits, bool single, char ret_text[CNK_SCHEMA_
         snprintf(ret_text, CNK_SCHEMA_REAL_BYTES, "%s", isnan(value) ? "nan" : value < 0 ? "-inf" : "inf");
         return;
     }
-    snprintf(ret_text, CNK_SCHEMA_REAL_BYTES, "%.*g", single ? 6 : 15, value);
+    cnk_snprintf(ret_text, CNK_SCHEMA_REAL_BYTES, "%.*g", single ? 6 : 15, value);
     if (cnk_schema_real_bits(strtod(ret_text, NULL), single) != bits)
-        snprintf(ret_text, CNK_SCHEMA_REAL_BYTES, "%.*g", single ? 9 : 17, value);
-    char *comma = strchr(ret_text, ',');
-    if (comma) *comma = '.';
+        cnk_snprintf(ret_text, CNK_SCHEMA_REAL_BYTES, "%.*g", single ? 9 : 17, value);
 }
 
 /* Writes mantissa / 2^shift with the fewest digits that tell it from its neighbours. `above` and `below` are half the

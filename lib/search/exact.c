@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/ascii.h"
 #include "base/mem.h"
 #include "base/put.h"
 
@@ -36,7 +37,6 @@ const int64_t cnk_exact_powers[] = {1,
 
 /* ---- numbers ---------------------------------------------------------------------------------------------------------- */
 
-/* strtod gets no point, since the host's locale may want a comma. */
 double cnk_exact_nearest(const cnk_decimal *d) {
     char text[REAL_DIGITS_MAX + 24];
     int len = 0;
@@ -163,11 +163,9 @@ static void put_double(cnk_writer *to, double real, int digits_max) {
         return;
     }
     for (int digits = 15; digits <= digits_max && isfinite(real); digits++) {
-        snprintf(text, sizeof text, "%.*g", digits, real);
+        cnk_snprintf(text, sizeof text, "%.*g", digits, real);
         if (strtod(text, NULL) == real) break;
     }
-    char *comma = strchr(text, ','); /* of the host's locale */
-    if (comma) *comma = '.';
     cnk_put(to, text);
 }
 

@@ -12,6 +12,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "base/ascii.h"
 #include "base/error.h"
 #include "base/mem.h"
 #include "io/library.h"
@@ -116,7 +117,6 @@ bool cnk_transfer_may_reach(const struct sockaddr *address) {
 #endif
 }
 
-/* As all descriptors of the library, its sockets are closed by exec. */
 static int open_socket(void *arg, int purpose, cnk_curl_address *to) {
     (void)arg, (void)purpose;
     if (!cnk_transfer_may_reach(&to->address)) return -1;

@@ -5,6 +5,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "base/ascii.h"
 #include "tls/tls.h"
 
 /* Clients are told to come to it, so it has to look like one; else `to` stays as it is. Any name is fine: there is one certificate. */

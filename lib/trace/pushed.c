@@ -6,6 +6,7 @@
 #include <math.h>
 #include <stdio.h>
 
+#include "base/ascii.h"
 #include "base/json.h"
 #include "base/put.h"
 #include "trace/protobuf.h"
@@ -112,14 +113,11 @@ static void put_comma(cnk_writer *out) {
     if (!out->error && !strchr("[{", out->data[out->len - 1])) cnk_put(out, ",");
 }
 
-/* The host program's locale may have a decimal comma. */
 static void put_double(cnk_writer *out, uint64_t bits) {
     char text[40];
     double value;
     memcpy(&value, &bits, sizeof value);
-    snprintf(text, sizeof text, "%.15g", value);
-    char *comma = strchr(text, ',');
-    if (comma) *comma = '.';
+    cnk_snprintf(text, sizeof text, "%.15g", value);
     cnk_put(out, isfinite(value) ? text : "null");
 }
 

@@ -3,6 +3,7 @@
 
 #include <strings.h>
 
+#include "base/ascii.h"
 #include "base/error.h"
 #include "executor/host.h"
 #include "view/checkpoint.h"
