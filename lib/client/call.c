@@ -23,6 +23,7 @@
 #include "runtime/queue.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
+#include "wal/wal.h"
 
 enum { ARENA_CHUNK = 512 };
 
@@ -127,6 +128,12 @@ static const char *explain(client_call *call, int error, const char *text) {
         if (call->rows[i].error) row = &call->rows[i];
     const bool own = text && text[0];
     const char *what = own ? text : chronik_strerror(error), *topic = row->topic;
+    chronik_error fence = CHRONIK_ERROR_INIT;
+    if (error == CHRONIK_ESTORAGE && call->rt->wal) cnk_wal_fenced_by(call->rt->wal, &fence);
+    if (fence.code) {
+        cnk_error(&call->error, error, 0, "the node takes no writes until a restart: %s", fence.text);
+        return call->error.text;
+    }
     if (!own && (!topic || !topic[0] || error == CHRONIK_ESHUTDOWN || error == CHRONIK_ENOMEM)) return what;
     if (own && row->partition < 0)
         cnk_error(&call->error, error, 0, "%s", what);

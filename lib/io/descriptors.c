@@ -1,5 +1,7 @@
 #include "io/descriptors.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <stddef.h>
 #include <unistd.h>
 
@@ -39,4 +41,21 @@ void cnk_descriptors_close_all(cnk_descriptors *all) {
     for (int i = 0; i < WORDS; i++)
         for (uint64_t word = atomic_exchange(&all->words[i], 0); word; word &= word - 1)
             close(i * WORD_BITS + __builtin_ctzll(word));
+}
+
+void cnk_descriptors_fill_standard(void) {
+    for (int standard = 0; standard <= STDERR_FILENO; standard++) {
+        if (fcntl(standard, F_GETFD) >= 0) continue;
+        const int fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
+        if (fd > STDERR_FILENO) close(fd); /* another thread was faster */
+    }
+}
+
+int cnk_descriptors_raise(int fd) {
+    if (fd < 0 || fd > STDERR_FILENO) return fd;
+    const int raised = fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1), e = errno;
+    close(fd);
+    cnk_descriptors_fill_standard();
+    errno = e;
+    return raised;
 }

@@ -22,4 +22,12 @@ void cnk_descriptors_forget(cnk_descriptors *all, int fd);
 void cnk_descriptors_close(cnk_descriptors *all, int fd);
 void cnk_descriptors_close_all(cnk_descriptors *all); /* in a forked child */
 
+/* A host that has closed the descriptors 0 to 2 may still print to them, so nothing of the library may get these numbers. This puts
+ * /dev/null, read-only and close-on-exec, on those that are free. It comes before a call that opens a file, or that makes
+ * descriptors within another library. */
+void cnk_descriptors_fill_standard(void);
+
+/* Takes a new descriptor, or -1 with errno. Returns it with a number above 2, or -1 with errno. */
+int cnk_descriptors_raise(int fd);
+
 #endif

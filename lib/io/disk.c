@@ -1,7 +1,8 @@
 /* Files by POSIX calls.
  *
  * Invariants: a write or read is never short for want of a loop; descriptors are close-on-exec; a sync is never tried
- * twice, not even after EINTR, since the kernel may have dropped the dirty pages (io.h). Any thread. */
+ * twice, not even after EINTR, since the kernel may have dropped the dirty pages (io.h). A path below the directory of a lock is
+ * resolved from that directory (held.h). Any thread. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -23,6 +24,7 @@
 #endif
 
 #include "base/assert.h"
+#include "base/crc32c.h"
 #include "base/error.h"
 #include "base/mem.h"
 #include "base/port.h"
@@ -31,9 +33,9 @@
 
 struct chronik_file {
     int fd;
-    bool locked;
-    atomic_bool direct; /* goes off, for good, where the file system refuses the first such call */
-    char path[];        /* as opened, for error texts */
+    cnk_held_directory *directory; /* of a lock; else NULL */
+    atomic_bool direct;            /* goes off, for good, where the file system refuses the first such call */
+    char path[];                   /* as opened, for error texts */
 };
 
 enum {
@@ -54,15 +56,22 @@ static int fail(chronik_error *err, const char *path, const char *what) {
 
 /* Every descriptor is noted at once, also one that lives for one call: that may wait long for the disk, and a child that is
  * forked meanwhile has a copy. */
-static int open_noted(const cnk_posix_disk *disk, const char *path, int how, mode_t mode) {
+static int open_at(const cnk_posix_disk *disk, int directory, const char *name, int how, mode_t mode) {
     int fd;
-    do fd = open(path, how | O_CLOEXEC, mode);
+    cnk_descriptors_fill_standard();
+    do fd = openat(directory, name, how | O_CLOEXEC, mode);
     while (fd < 0 && errno == EINTR);
-    return cnk_descriptors_note(disk->opened, fd);
+    return cnk_descriptors_note(disk->opened, cnk_descriptors_raise(fd));
 }
 
-static int file_new(const cnk_posix_disk *disk, const char *path, int fd, bool locked, chronik_error *err,
-                    chronik_file **ret_file) {
+static int open_noted(const cnk_posix_disk *disk, const char *path, int how, mode_t mode) {
+    const cnk_place at = cnk_held_enter(disk->held, path);
+    const int fd = open_at(disk, at.fd, at.name, how, mode);
+    cnk_held_leave(disk->held, at);
+    return fd;
+}
+
+static int file_new(const cnk_posix_disk *disk, const char *path, int fd, chronik_error *err, chronik_file **ret_file) {
     size_t len = strlen(path) + 1;
     chronik_file *file = cnk_malloc(sizeof *file + len);
     if (!file) {
@@ -70,7 +79,7 @@ static int file_new(const cnk_posix_disk *disk, const char *path, int fd, bool l
         return cnk_error(err, CHRONIK_ENOMEM, 0, "%s: no memory to open it", path);
     }
     file->fd = fd;
-    file->locked = locked;
+    file->directory = NULL;
     atomic_init(&file->direct, false);
     memcpy(file->path, path, len);
     *ret_file = file;
@@ -137,7 +146,7 @@ static int disk_open(void *self, const char *path, unsigned flags, chronik_error
     const int fd = open_noted(disk, path, how, flags & CHRONIK_OPEN_PRIVATE ? PRIVATE_MODE : FILE_MODE);
     if (fd < 0) return fail(err, path, (flags & CHRONIK_OPEN_CREATE) ? "create" : "open");
     chronik_file *file = NULL;
-    int rc = file_new(disk, path, fd, false, err, &file);
+    int rc = file_new(disk, path, fd, err, &file);
     if (rc < 0) return rc;
     if ((flags & CHRONIK_OPEN_DIRECT) && !disk->buffered) atomic_store(&file->direct, direct_on(fd));
     *ret_file = file;
@@ -164,10 +173,36 @@ static void unlock_fd(int fd) {
     (void)flock(fd, LOCK_UN);
 }
 
+/* The lock file may be deleted, and another one made. So its directory has a lock too, on a byte that stands for the file's name.
+ * A directory takes only shared locks: the caller takes one, and looks for others. Returns false if there is another. */
+static bool mark_directory(int fd, const char *name) {
+#ifdef __linux__
+    const off_t byte = (off_t)(cnk_crc32c(0, name, strlen(name)) >> 1);
+    struct flock mark = {.l_type = F_RDLCK, .l_whence = SEEK_SET, .l_start = byte, .l_len = 1};
+    if (fcntl(fd, F_OFD_SETLK, &mark) != 0) return true;
+    mark.l_type = F_WRLCK;
+    return fcntl(fd, F_OFD_GETLK, &mark) != 0 || mark.l_type == F_UNLCK;
+#else
+    (void)fd;
+    (void)name;
+    return true;
+#endif
+}
+
+static void directory_release(const cnk_posix_disk *disk, cnk_held_directory *directory) {
+#ifdef __linux__
+    (void)fcntl(directory->fd, F_OFD_SETLK, &(struct flock){.l_type = F_UNLCK, .l_whence = SEEK_SET});
+#endif
+    cnk_held_remove(disk->held, directory);
+}
+
 static void disk_close(void *self, chronik_file *file) {
     const cnk_posix_disk *disk = self;
     if (!file) return;
-    if (file->locked) unlock_fd(file->fd);
+    if (file->directory) {
+        directory_release(disk, file->directory);
+        unlock_fd(file->fd);
+    }
     cnk_descriptors_close(disk->opened, file->fd);
     cnk_free(file);
 }
@@ -303,16 +338,25 @@ static int disk_size_get(void *self, chronik_file *file, chronik_error *err, uin
 }
 
 static int disk_rename(void *self, const char *from, const char *to, chronik_error *err) {
-    (void)self;
-    if (rename(from, to) == 0) return 0;
+    const cnk_posix_disk *disk = self;
+    const cnk_place old = cnk_held_enter(disk->held, from), new = cnk_held_enter(disk->held, to);
+    const bool itself = strcmp(old.name, ".") == 0 || strcmp(new.name, ".") == 0; /* its own name is in its parent */
+    const int rc = itself ? rename(from, to) : renameat(old.fd, old.name, new.fd, new.name);
+    cnk_held_leave(disk->held, old);
+    cnk_held_leave(disk->held, new);
+    if (rc == 0) return 0;
     int e = errno;
     return cnk_error(err, cnk_error_from_errno(e), e, "%s: cannot rename it to %s", from, to);
 }
 
 /* EPERM, EMLINK: so say file systems without links, and where there are too many. */
 static int disk_link(void *self, const char *from, const char *to, chronik_error *err) {
-    (void)self;
-    if (link(from, to) == 0) return 0;
+    const cnk_posix_disk *disk = self;
+    const cnk_place old = cnk_held_enter(disk->held, from), new = cnk_held_enter(disk->held, to);
+    const int rc = linkat(old.fd, old.name, new.fd, new.name, 0);
+    cnk_held_leave(disk->held, old);
+    cnk_held_leave(disk->held, new);
+    if (rc == 0) return 0;
     int e = errno;
     int code = e == EPERM || e == EMLINK || e == EXDEV || e == ENOTSUP || e == ENOSYS ? CHRONIK_EUNSUPPORTED
                                                                                       : cnk_error_from_errno(e);
@@ -320,13 +364,19 @@ static int disk_link(void *self, const char *from, const char *to, chronik_error
 }
 
 static int disk_unlink(void *self, const char *path, chronik_error *err) {
-    (void)self;
-    return unlink(path) == 0 ? 0 : fail(err, path, "delete");
+    const cnk_posix_disk *disk = self;
+    const cnk_place at = cnk_held_enter(disk->held, path);
+    const int rc = unlinkat(at.fd, at.name, 0);
+    cnk_held_leave(disk->held, at);
+    return rc == 0 ? 0 : fail(err, path, "delete");
 }
 
 static int disk_mkdir(void *self, const char *path, chronik_error *err) {
-    (void)self;
-    return mkdir(path, DIR_MODE) == 0 ? 0 : fail(err, path, "make the directory");
+    const cnk_posix_disk *disk = self;
+    const cnk_place at = cnk_held_enter(disk->held, path);
+    const int rc = mkdirat(at.fd, at.name, DIR_MODE);
+    cnk_held_leave(disk->held, at);
+    return rc == 0 ? 0 : fail(err, path, "make the directory");
 }
 
 /* A failure here fences the node. So it waits for a descriptor if the program has used them all up for a moment. */
@@ -345,10 +395,13 @@ static int disk_sync_dir(void *self, const char *path, chronik_error *err) {
 static int disk_list(void *self, const char *path, int (*each)(void *arg, const char *name), void *arg,
                      chronik_error *err) {
     const cnk_posix_disk *disk = self;
-    DIR *dir = opendir(path);
-    if (!dir) return fail(err, path, "list the directory");
-    const int fd = cnk_descriptors_note(disk->opened, dirfd(dir));
-    int rc = 0;
+    const int fd = open_noted(disk, path, O_RDONLY | O_DIRECTORY, 0);
+    DIR *dir = fd < 0 ? NULL : fdopendir(fd);
+    int rc = dir ? 0 : fail(err, path, "list the directory");
+    if (!dir) {
+        cnk_descriptors_close(disk->opened, fd);
+        return rc;
+    }
     while (rc == 0) {
         errno = 0;
         const struct dirent *entry = readdir(dir);
@@ -363,42 +416,100 @@ static int disk_list(void *self, const char *path, int (*each)(void *arg, const 
     return rc;
 }
 
+/* Holds the directory in which the file `name` of the lock `path` is. Returns it, or NULL with errno. */
+static cnk_held_directory *directory_hold(const cnk_posix_disk *disk, const char *path, const char *name) {
+    char given[PATH_MAX];
+    size_t len = (size_t)(name - path);
+    while (len > 1 && path[len - 1] == '/') len--;
+    errno = ENAMETOOLONG;
+    if (len >= sizeof given) return NULL;
+    snprintf(given, sizeof given, "%.*s", len > 0 ? (int)len : 1, len > 0 ? path : ".");
+    const int fd = open_noted(disk, given, O_RDONLY | O_DIRECTORY, 0);
+    if (fd < 0) return NULL;
+    cnk_held_directory *directory = cnk_held_add(disk->held, given, fd);
+    if (directory) return directory;
+    cnk_descriptors_close(disk->opened, fd);
+    errno = ENOMEM;
+    return NULL;
+}
+
+static int lock_in(const cnk_posix_disk *disk, int directory, const char *path, const char *name, chronik_error *err,
+                   chronik_file **ret_file) {
+    const int fd = open_at(disk, directory, name, O_RDWR | O_CREAT, FILE_MODE);
+    if (fd < 0) return fail(err, path, "open");
+    const int e = lock_fd(fd) != 0 ? errno : mark_directory(directory, name) ? 0 : EAGAIN;
+    if (e == 0) return file_new(disk, path, fd, err, ret_file);
+    cnk_descriptors_close(disk->opened, fd);
+    if (e == EAGAIN || e == EACCES)
+        return cnk_error(err, CHRONIK_EBUSY, e,
+                         "%s: another process uses this directory; a child of a killed one counts, too", path);
+    errno = e;
+    return fail(err, path, "lock");
+}
+
 static int disk_lock(void *self, const char *path, chronik_error *err, chronik_file **ret_file) {
     const cnk_posix_disk *disk = self;
-    const int fd = open_noted(disk, path, O_RDWR | O_CREAT, FILE_MODE);
-    if (fd < 0) return fail(err, path, "open");
-    if (lock_fd(fd) != 0) {
-        int e = errno;
-        cnk_descriptors_close(disk->opened, fd);
-        if (e == EAGAIN || e == EACCES)
-            return cnk_error(err, CHRONIK_EBUSY, e,
-                             "%s: another process uses this directory; a child of a killed one counts, too", path);
-        errno = e;
-        return fail(err, path, "lock");
-    }
-    return file_new(disk, path, fd, true, err, ret_file);
+    const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
+    cnk_held_directory *directory = directory_hold(disk, path, name);
+    if (!directory) return fail(err, path, "open");
+    const int rc = lock_in(disk, directory->fd, path, name, err, ret_file);
+    if (rc == 0)
+        (*ret_file)->directory = directory;
+    else
+        directory_release(disk, directory);
+    return rc;
+}
+
+/* There is no statvfsat. A subdirectory may be on another disk, so it is opened; with no descriptor left, the held one answers. */
+static int space_at(const cnk_posix_disk *disk, cnk_place at, struct statvfs *ret) {
+    if (!at.directory) return statvfs(at.name, ret);
+    const int fd = open_at(disk, at.fd, at.name, O_RDONLY, 0);
+    if (fd < 0) return errno == EMFILE || errno == ENFILE ? fstatvfs(at.fd, ret) : -1;
+    const int rc = fstatvfs(fd, ret), e = errno;
+    cnk_descriptors_close(disk->opened, fd);
+    errno = e;
+    return rc;
 }
 
 static int disk_space(void *self, const char *path, chronik_error *err, chronik_disk_space *ret_space) {
-    (void)self;
+    const cnk_posix_disk *disk = self;
+    const cnk_place at = cnk_held_enter(disk->held, path);
     struct statvfs st;
     int rc;
-    do rc = statvfs(path, &st);
+    do rc = space_at(disk, at, &st);
     while (rc != 0 && errno == EINTR);
+    cnk_held_leave(disk->held, at);
     if (rc != 0) return fail(err, path, "ask for its free space");
     ret_space->total_bytes = (uint64_t)st.f_blocks * st.f_frsize;
     ret_space->usable_bytes = (uint64_t)st.f_bavail * st.f_frsize;
     return 0;
 }
 
-static int disk_absolute(void *self, const char *path, char *ret_text, size_t text_size) {
-    (void)self;
+static int copy_name(const char *name, char *ret_text, size_t text_size) {
+    const size_t len = strlen(name);
+    if (len >= text_size) return CHRONIK_ETOOLARGE;
+    memcpy(ret_text, name, len + 1);
+    return 0;
+}
+
+static int real_name(const char *path, char *ret_text, size_t text_size) {
     char *name = realpath(path, NULL);
     if (!name) return errno == ENOMEM ? CHRONIK_ENOMEM : CHRONIK_ENOTFOUND;
-    size_t len = strlen(name);
-    if (len < text_size) memcpy(ret_text, name, len + 1);
+    const int rc = copy_name(name, ret_text, text_size);
     free(name); /* the C library's */
-    return len < text_size ? 0 : CHRONIK_ETOOLARGE;
+    return rc;
+}
+
+/* A held directory keeps the name that it had when it was locked. */
+static int disk_absolute(void *self, const char *path, char *ret_text, size_t text_size) {
+    const cnk_posix_disk *disk = self;
+    const cnk_place at = cnk_held_enter(disk->held, path);
+    const char *held = at.directory && strcmp(at.name, ".") == 0 ? at.directory->absolute : NULL;
+    const int rc = !held     ? real_name(path, ret_text, text_size)
+                   : held[0] ? copy_name(held, ret_text, text_size)
+                             : CHRONIK_ENOTFOUND;
+    cnk_held_leave(disk->held, at);
+    return rc;
 }
 
 static void disk_forget(void *self, chronik_file *file, uint64_t pos, uint64_t len) {
@@ -430,8 +541,15 @@ static void disk_in_place(void *self, const char *path) {
 #endif
 }
 
+/* The WAL asks after each commit. Linux writes a file's times more often once they have been read, so statx leaves them out. */
 static int disk_names(void *self, chronik_file *file) {
     (void)self;
+#if defined(CNK_LINUX) && defined(STATX_NLINK)
+    struct statx links;
+    if (statx(file->fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_NLINK, &links) == 0 &&
+        (links.stx_mask & STATX_NLINK))
+        return links.stx_nlink < INT_MAX ? (int)links.stx_nlink : INT_MAX;
+#endif
     struct stat st;
     if (fstat(file->fd, &st) != 0) return CHRONIK_EIO;
     const uint64_t names = st.st_nlink;
@@ -480,4 +598,10 @@ bool cnk_disk_nameless(const chronik_disk_ops *ops, void *disk, chronik_file *fi
 
 void cnk_disk_in_place(const chronik_disk_ops *ops, void *disk, const char *path) {
     if (ops->size > offsetof(chronik_disk_ops, in_place) && ops->in_place) ops->in_place(disk, path);
+}
+
+/* A process that has given up its rights may be in a directory whose parents it cannot search. */
+bool cnk_working_directory(char *ret_path, size_t size) {
+    struct stat st;
+    return getcwd(ret_path, size) && ret_path[0] == '/' && stat(ret_path, &st) == 0;
 }

@@ -38,6 +38,7 @@
 #include "base/mem.h"
 #include "base/port.h"
 #include "base/process.h"
+#include "io/descriptors.h"
 #include "io/posix.h"
 #include "io/system.h"
 
@@ -103,6 +104,7 @@ static struct event_base *base_new(void) {
     struct event_config *config = event_config_new();
     if (!config) return NULL;
     struct event_base *base = NULL;
+    cnk_descriptors_fill_standard();
 #ifndef CNK_LINUX
     (void)event_config_avoid_method(config, "epoll"); /* leaves kqueue, or else poll */
 #endif

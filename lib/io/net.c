@@ -83,7 +83,7 @@ static void address_set(chronik_address *to, const any_address *from) {
 
 /* A listening socket at one address, or -1 with errno. */
 static int listen_at(const struct sockaddr *address, socklen_t len, bool dual, any_address *ret_local) {
-    int fd = socket_new(address->sa_family);
+    int fd = cnk_descriptors_raise(socket_new(address->sa_family));
     if (fd < 0) return -1;
     int on = 1, v6only = dual ? 0 : 1;
     socklen_t local_len = sizeof *ret_local;
@@ -181,7 +181,7 @@ static int net_accept(void *self, int fd, int *ret_fd, chronik_address *ret_loca
         memset(&peer, 0, sizeof peer);
         memset(&local, 0, sizeof local);
         socklen_t peer_len = sizeof peer, local_len = sizeof local;
-        int made = socket_accept(fd, &peer.sa, &peer_len);
+        int made = cnk_descriptors_raise(socket_accept(fd, &peer.sa, &peer_len));
         if (made < 0 && accept_error_passes(errno)) continue;
         if (made < 0) /* EMFILE and the like are EIO: the caller rests for a while */
             return errno == EAGAIN || errno == EWOULDBLOCK ? CHRONIK_EAGAIN : cnk_error_from_errno(errno);
@@ -214,7 +214,7 @@ static int net_connect(void *self, const char *host, uint16_t port, int timeout_
     int e = EHOSTUNREACH, rc = getaddrinfo(host, service, &hints, &found);
     if (rc != 0) return cnk_error(err, CHRONIK_EINVAL, 0, "%s: %s", host, gai_strerror(rc));
     for (const struct addrinfo *a = found; a && e != 0; a = a->ai_next) {
-        int fd = cnk_descriptors_note(self, socket_new(a->ai_family));
+        int fd = cnk_descriptors_note(self, cnk_descriptors_raise(socket_new(a->ai_family)));
         if (fd < 0) {
             e = errno;
             continue;

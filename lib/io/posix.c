@@ -16,6 +16,7 @@ typedef struct posix_io {
     chronik_io io; /* first: chronik_io_posix_free casts back */
     uint32_t process;
     cnk_descriptors opened;
+    cnk_held held;
     cnk_posix_disk disk;
     cnk_posix_jobs jobs;
 } posix_io;
@@ -51,7 +52,9 @@ int chronik_io_posix_new(const chronik_io_posix_options *options, chronik_error 
         return rc;
     }
     p->process = cnk_process();
-    p->disk = (cnk_posix_disk){.buffered = o.buffered != 0, .opened = &p->opened};
+    CNK_ASSERT(pthread_mutex_init(&p->held.mutex, NULL) == 0);
+    p->held.opened = &p->opened;
+    p->disk = (cnk_posix_disk){.buffered = o.buffered != 0, .opened = &p->opened, .held = &p->held};
     p->io = (chronik_io){.size = sizeof p->io,
                          .disk_ops = &cnk_posix_disk_ops,
                          .disk = &p->disk,
@@ -73,6 +76,7 @@ void chronik_io_posix_free(chronik_io *io) {
         return;
     }
     cnk_posix_jobs_free(&p->jobs);
+    pthread_mutex_destroy(&p->held.mutex);
     cnk_descriptors_free(&p->opened);
     cnk_free(p);
 }

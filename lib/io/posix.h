@@ -10,12 +10,14 @@
 #include <chronik/io_posix.h>
 
 #include "io/descriptors.h"
+#include "io/held.h"
 
 /* ---- disk.c: `self` is a cnk_posix_disk ------------------------------------------------------------------------- */
 
 typedef struct cnk_posix_disk {
     bool buffered;           /* ignore CHRONIK_OPEN_DIRECT */
     cnk_descriptors *opened; /* NULL: not noted */
+    cnk_held *held;          /* the directories of its locks; NULL: it takes no locks */
 } cnk_posix_disk;
 
 extern const chronik_disk_ops cnk_posix_disk_ops;
@@ -31,6 +33,9 @@ bool cnk_disk_nameless(const chronik_disk_ops *ops, void *disk, chronik_file *fi
 
 /* Any disk's `in_place`, where it has one. */
 void cnk_disk_in_place(const chronik_disk_ops *ops, void *disk, const char *path);
+
+/* The working directory, for making paths absolute. Returns false if it has no name that fits, or none that this process may use. */
+bool cnk_working_directory(char *ret_path, size_t size);
 
 /* ---- net.c: `self` is a cnk_descriptors, or NULL ---------------------------------------------------------------- */
 

@@ -19,6 +19,7 @@
 
 #include "base/assert.h"
 #include "base/port.h"
+#include "io/descriptors.h"
 
 /* ---- threads ---------------------------------------------------------------------------------------------------- */
 
@@ -75,11 +76,12 @@ int cnk_condition_wait(pthread_cond_t *condition, pthread_mutex_t *mutex, const 
 
 int cnk_wakeup_open(cnk_wakeup *wakeup) {
 #ifdef CNK_LINUX
-    wakeup->read = wakeup->write = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    wakeup->read = wakeup->write = cnk_descriptors_raise(eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
     return wakeup->read < 0 ? -1 : 0;
 #else
     int ends[2];
     if (pipe(ends) != 0) return -1;
+    for (int i = 0; i < 2; i++) ends[i] = cnk_descriptors_raise(ends[i]);
     *wakeup = (cnk_wakeup){ends[0], ends[1]};
     for (int i = 0; i < 2; i++)
         if (fcntl(ends[i], F_SETFD, FD_CLOEXEC) != 0 || fcntl(ends[i], F_SETFL, O_NONBLOCK) != 0) return -1;

@@ -192,8 +192,7 @@ static int run_append(void *arg) {
     if (rc == 0) rc = cnk_wal_append(a->log->stream, &append.entry, &append.payload);
     if (rc == 0) cnk_log_appended(log, &append.entry);
     if (rc == 0 || rc == CHRONIK_EAGAIN) return rc;
-    return cnk_error(a->err, rc, 0, "stream %llu: %s", (unsigned long long)cnk_log_stream_id(log),
-                     chronik_strerror(rc));
+    return cnk_wal_explain(a->log->wal, cnk_log_stream_id(log), rc, a->err);
 }
 
 static int64_t wall_ms(void) {
@@ -263,9 +262,7 @@ static int run_trim(void *arg) {
     if (cnk_wal_find_offset(s, t->offset, &place) == 0 && place.entry.index < first) first = place.entry.index;
     if (t->offset < cnk_log_cold_end(t->log->log)) first = cnk_wal_stream_state(s)->first_index; /* in the archive */
     int rc = cnk_wal_trim(s, first, t->offset);
-    if (rc)
-        return cnk_error(t->err, rc, 0, "stream %llu: %s", (unsigned long long)cnk_log_stream_id(t->log->log),
-                         chronik_strerror(rc));
+    if (rc) return cnk_wal_explain(t->log->wal, cnk_log_stream_id(t->log->log), rc, t->err);
     cnk_wal_kick(cnk_wal_port_inside(t->log->wal)); /* the space is wanted soon */
     return 0;
 }

@@ -10,6 +10,7 @@
 #include "node/node.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -21,12 +22,14 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "client/call_fetch.h"
+#include "conf/paths.h"
 #include "datadir/expected.h"
 #include "datadir/identity.h"
 #include "datadir/restore.h"
 #include "io/event.h"
 #include "io/gate.h"
 #include "io/lossy.h"
+#include "io/posix.h"
 #include "io/system.h"
 #include "node/shards.h"
 #include "node/sizing.h"
@@ -133,10 +136,18 @@ static int no_cluster(chronik_error *err) {
                      "a node that runs on the host's event loops cannot be part of a cluster");
 }
 
+static int anchor_paths(chronik_node *node, chronik_error *err) {
+    char base[PATH_MAX];
+    const bool host_disk = node->rt.io && node->rt.io->disk_ops != &cnk_posix_disk_ops;
+    if (!cnk_working_directory(base, sizeof base) || !cnk_conf_paths_anchor(node->rt.conf, base, host_disk)) return 0;
+    return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+}
+
 static int take_world(chronik_node *node, chronik_error *err) {
     chronik_error why = CHRONIK_ERROR_INIT;
     const cnk_conf *c = node->rt.conf;
-    int rc = 0;
+    int rc = anchor_paths(node, err);
+    if (rc) return rc;
     if (!node->rt.io) {
         chronik_io_posix_options options = CHRONIK_IO_POSIX_OPTIONS_INIT;
         options.read_threads = cnk_node_read_threads(c, cnk_processors());

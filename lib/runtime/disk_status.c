@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
+#include "wal/refusal.h"
 
 enum { FULL_LOOK_MS = 100 /* at most so often */, FULL_TICK_MS = 1000 };
 
@@ -26,6 +27,12 @@ enum { FULL_LOOK_MS = 100 /* at most so often */, FULL_TICK_MS = 1000 };
 static void tell_full(cnk_runtime *rt, uint64_t file_bytes) {
     const char *dir = cnk_conf_text(rt->conf, CNK_CONF_DATA_DIR);
     chronik_disk_space space = {0};
+    chronik_error why = CHRONIK_ERROR_INIT;
+    if (cnk_wal_refusal(rt->wal, CHRONIK_ENOSPC, &why) != CHRONIK_ENOSPC) {
+        cnk_runtime_log(rt, CHRONIK_LOG_ERROR, "producers are refused until the log can make its next file: %s",
+                        why.text);
+        return;
+    }
     (void)rt->io->disk_ops->space(rt->io->disk, dir, NULL, &space);
     cnk_runtime_log(rt, CHRONIK_LOG_ERROR,
                     "the disk is full: the log in %s needs %" PRIu64

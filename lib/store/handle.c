@@ -4,6 +4,7 @@
  * Any thread. Only the reference count changes. */
 #include "store/handle.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/crc32c.h"
@@ -11,6 +12,8 @@
 #include "base/mem.h"
 #include "base/process.h"
 #include "base/sized.h"
+#include "conf/paths.h"
+#include "io/posix.h"
 #include "store/internal.h"
 
 enum { URL_BYTES = 4096 };
@@ -193,6 +196,17 @@ int chronik_store_new(const chronik_store_ops *ops, void *self, void (*release)(
     return 0;
 }
 
+/* Copies the URL, and makes it and the options independent of the working directory: a node opens the store again. */
+static int anchor(chronik_store *store, const char *url) {
+    char base[URL_BYTES];
+    const bool has_base = cnk_working_directory(base, sizeof base),
+               relative = has_base && cnk_conf_store_is_relative(url);
+    const size_t size = (relative ? strlen(base) + 1 : 0) + strlen(url) + 1;
+    if (!(store->url = cnk_malloc(size))) return CHRONIK_ENOMEM;
+    snprintf(store->url, size, "%s%s%s", relative ? base : "", relative ? "/" : "", url);
+    return has_base ? cnk_conf_paths_anchor(store->conf, base, false) : 0;
+}
+
 int cnk_store_handle_open(const cnk_conf *conf, const char *url, chronik_error *err, chronik_store **ret_store) {
     char configured[URL_BYTES];
     cnk_store_options options;
@@ -202,7 +216,7 @@ int cnk_store_handle_open(const cnk_conf *conf, const char *url, chronik_error *
     chronik_store *store = handle_new();
     if (!store) return cnk_error(err, CHRONIK_ENOMEM, 0, "no memory for a store");
     int rc = conf ? cnk_conf_copy(conf, &store->conf) : cnk_conf_new(&store->conf);
-    if (!rc && !(store->url = cnk_strdup(url ? url : configured))) rc = CHRONIK_ENOMEM;
+    if (!rc) rc = anchor(store, url ? url : configured);
     if (!rc) rc = cnk_store_open(cnk_store_handle_url(store, &options), &options, err, &opened);
     if (rc) {
         chronik_store_free(store);

@@ -8,6 +8,7 @@
  * A killed process leaves the file of step 1, whose lock is gone with it: the next one that opens the store deletes it.
  *
  * Removing deletes folders that it leaves empty, so another thread may find one gone between steps 2 and 3: it makes it again.
+ * A call fails while the store's path leads to another directory than at the open, as after a rename, a mount or an unmount.
  * Other programs may look on; what they put there are objects, too, but for files that begin as above. */
 #include <dirent.h>
 #include <errno.h>
@@ -35,6 +36,9 @@ enum { ROOT_MAX = 3000, PATH_BYTES = ROOT_MAX + CNK_STORE_KEY_MAX + 2, PIECE = 1
 
 typedef struct local {
     char root[ROOT_MAX];
+    int fd; /* of the directory, so that no other one can get its inode */
+    dev_t device;
+    ino_t inode;
     _Atomic uint64_t number; /* of the next new file */
 } local;
 
@@ -45,8 +49,28 @@ static int failed(chronik_error *err, const char *path, const char *what) {
     return cnk_error(err, rc, no, "%s: cannot %s", path, what);
 }
 
+static int check_root(const local *l, chronik_error *err) {
+    struct stat st;
+    if (stat(l->root, &st)) return failed(err, l->root, "open the directory");
+    if (st.st_dev == l->device && st.st_ino == l->inode) return 0;
+    return cnk_error(
+        err, CHRONIK_EIO, 0,
+        "%s is no longer the directory that the store was opened with; put that back, or open the store again",
+        l->root);
+}
+
 /* If the directory itself has gone, no object is missing for that. */
-static bool is_there(const local *l) { return access(l->root, F_OK) == 0; }
+static bool is_there(const local *l) { return check_root(l, NULL) == 0; }
+
+static int check_call(const local *l, const char *key, chronik_error *err) {
+    const int rc = cnk_store_key_check(key, err);
+    return rc ? rc : check_root(l, err);
+}
+
+static int open_at(int directory, const char *path, int how) {
+    cnk_descriptors_fill_standard();
+    return cnk_descriptors_raise(openat(directory, path, how | O_CLOEXEC, 0640));
+}
 
 static void path_of(const local *l, const char *key, char ret_path[PATH_BYTES]) {
     snprintf(ret_path, PATH_BYTES, "%s/%s", l->root, key);
@@ -62,7 +86,7 @@ static bool up(const local *l, char *path) {
 
 /* 0; 1: another thread has deleted it meanwhile; else an error. */
 static int sync_folder(const local *l, const char *path, chronik_error *err) {
-    const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const int fd = open_at(AT_FDCWD, path, O_RDONLY | O_DIRECTORY);
     if (fd < 0 && errno == ENOENT && is_there(l)) return 1;
     if (fd < 0) return failed(err, path, "open the folder");
     const int rc = cnk_fsync(fd) ? failed(err, path, "sync the folder") : 0;
@@ -78,7 +102,7 @@ static int make_file(local *l, chronik_error *err, char ret_path[PATH_BYTES], in
         struct stat st;
         snprintf(ret_path, PATH_BYTES, "%s/" NEW_NAME "%llx-%llx", l->root, (unsigned long long)cnk_posix_now_ns(),
                  (unsigned long long)l->number++);
-        const int fd = open(ret_path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0640);
+        const int fd = open_at(AT_FDCWD, ret_path, O_WRONLY | O_CREAT | O_EXCL);
         if (fd < 0 && errno == EEXIST) continue;
         if (fd < 0) return failed(err, l->root, "make a file in it");
         if (flock(fd, LOCK_EX | LOCK_NB) == 0 && fstat(fd, &st) == 0 && st.st_nlink == 1) {
@@ -153,12 +177,13 @@ static int give_name(const local *l, const char *from, const char *to, bool only
 static int local_put(void *self, const char *key, const chronik_store_body *body, int only_new, chronik_error *err) {
     local *l = self;
     char path[PATH_BYTES], to[PATH_BYTES];
-    int fd = -1, rc = cnk_store_key_check(key, err);
+    int fd = -1, rc = check_call(l, key, err);
     if (!rc) rc = make_file(l, err, path, &fd);
     if (rc) return rc;
     path_of(l, key, to);
     rc = fill(fd, path, key, body, err);
     if (!rc) rc = give_name(l, path, to, only_new != 0, err);
+    if (!rc) rc = check_root(l, err);
     unlink(path); /* gone already where it was renamed */
     close(fd);
     return rc;
@@ -172,11 +197,11 @@ static int64_t local_get(void *self, const char *key, uint64_t pos, void *buf, s
     char path[PATH_BYTES];
     struct stat st;
     size_t done = 0;
-    const int rc = cnk_store_key_check(key, err);
+    const int rc = check_call(l, key, err);
     if (rc) return rc;
     if (pos > INT64_MAX - len) return cnk_error(err, CHRONIK_EINVAL, 0, "%s: no object is so long", key);
     path_of(l, key, path);
-    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    const int fd = open_at(AT_FDCWD, path, O_RDONLY);
     if (fd < 0 && (errno == ENOENT || errno == ENOTDIR) && is_there(l))
         return cnk_error(err, CHRONIK_ENOTFOUND, 0, "%s: there is no such object", path);
     if (fd < 0) return failed(err, path, "open");
@@ -291,9 +316,10 @@ static int local_list(void *self, const char *prefix, const char *after,
     const local *l = self;
     const walk w = {l, prefix, after, each, arg, err};
     char path[PATH_BYTES];
-    if (!is_there(l)) return failed(err, l->root, "open the directory");
     path_of(l, "", path);
-    return walk_folder(&w, path, strlen(path));
+    int rc = check_root(l, err);
+    if (!rc) rc = walk_folder(&w, path, strlen(path));
+    return rc ? rc : check_root(l, err);
 }
 
 /* ---- removing, opening ------------------------------------------------------------------------------------------ */
@@ -301,7 +327,7 @@ static int local_list(void *self, const char *prefix, const char *after,
 static int local_remove(void *self, const char *key, chronik_error *err) {
     const local *l = self;
     char path[PATH_BYTES];
-    int rc = cnk_store_key_check(key, err);
+    int rc = check_call(l, key, err);
     if (rc) return rc;
     path_of(l, key, path);
     if (unlink(path)) return (errno == ENOENT || errno == ENOTDIR) && is_there(l) ? 0 : failed(err, path, "delete");
@@ -321,13 +347,28 @@ static int clean(const local *l, chronik_error *err) {
     if (!folder) return failed(err, l->root, "open the directory");
     for (struct dirent *entry; (entry = readdir(folder));) {
         if (strncmp(entry->d_name, NEW_NAME, strlen(NEW_NAME)) != 0) continue;
-        const int fd = openat(dirfd(folder), entry->d_name, O_WRONLY | O_CLOEXEC);
+        const int fd = open_at(dirfd(folder), entry->d_name, O_WRONLY);
         if (fd < 0) continue;
         if (flock(fd, LOCK_EX | LOCK_NB) == 0) unlinkat(dirfd(folder), entry->d_name, 0);
         close(fd);
     }
     closedir(folder);
     return 0;
+}
+
+static int hold(local *l, chronik_error *err) {
+    struct stat st;
+    l->fd = open_at(AT_FDCWD, l->root, O_RDONLY | O_DIRECTORY);
+    if (l->fd < 0 || fstat(l->fd, &st)) return failed(err, l->root, "open the directory");
+    l->device = st.st_dev;
+    l->inode = st.st_ino;
+    return 0;
+}
+
+static void local_free(void *self) {
+    local *l = self;
+    if (l->fd >= 0) close(l->fd);
+    cnk_free(l);
 }
 
 int cnk_store_local_open(const char *directory, chronik_error *err, cnk_store *ret_store) {
@@ -337,10 +378,12 @@ int cnk_store_local_open(const char *directory, chronik_error *err, cnk_store *r
     local *l = cnk_calloc(1, sizeof *l);
     if (!l) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     snprintf(l->root, sizeof l->root, "%.*s", (int)len, directory);
-    const int rc = clean(l, err);
+    l->fd = -1;
+    int rc = clean(l, err);
+    if (!rc) rc = hold(l, err);
     if (rc)
-        cnk_free(l);
+        local_free(l);
     else
-        *ret_store = (cnk_store){&ops, l, cnk_free};
+        *ret_store = (cnk_store){&ops, l, local_free};
     return rc;
 }

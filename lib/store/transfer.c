@@ -15,6 +15,7 @@
 #include "base/ascii.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "io/descriptors.h"
 #include "io/library.h"
 #include "store/curl.h"
 #include "store/internal.h"
@@ -117,6 +118,7 @@ bool cnk_transfer_may_reach(const struct sockaddr *address) {
 #endif
 }
 
+/* As all descriptors of the library, its sockets are closed by exec. */
 static int open_socket(void *arg, int purpose, cnk_curl_address *to) {
     (void)arg, (void)purpose;
     if (!cnk_transfer_may_reach(&to->address)) return -1;
@@ -267,6 +269,7 @@ static int perform(cnk_transfer *t, void *handle, run *r, void *headers) {
     char why[CNK_CURL_ERROR_SIZE] = "";
     cnk_answer *a = r->answer;
     set_up(t, handle, r, headers, why);
+    cnk_descriptors_fill_standard();
     const int code = curl.easy_perform(handle);
     curl.easy_reset(handle); /* it knows `why` and `r`, and its end may come later */
     cnk_write_u8(&a->text, 0);

@@ -347,6 +347,8 @@ struct cnk_wal {
         uint64_t need_bytes;     /* the size of file that refused data needs; 0: none was refused */
         bool files_kept;         /* the last file to go was kept under another name */
         chronik_error why;       /* of the fencing */
+        /* Why the last spare could not be made. Its code is 0 if it was made, or lacked only space or memory. */
+        chronik_error spare_failure;
         cnk_map used_ids;
         size_t recovered_left; /* no port has them yet */
 
@@ -401,6 +403,7 @@ struct cnk_wal {
         size_t commit_rows, commit_rows_before;
         uint64_t commit_bytes;
         bool commit_witness, commit_header;
+        bool counts_names; /* the disk tells a deleted file from one that has a name */
         unsigned write_tries;
         uint64_t last_sync_ns;
         uint8_t *witness_block, *header_block; /* one aligned page each */

@@ -18,6 +18,7 @@
 #include "io/lossy.h"
 #include "io/system.h"
 #include "wal/internal.h"
+#include "wal/refusal.h"
 #include "wal/public.h"
 
 enum { WAIT_MS = 50, SMALL_FILES_MAX = 64, SMALL_FILES_KEPT = 16 };
@@ -100,10 +101,14 @@ static int missing(call *c) {
                      (unsigned long long)c->stream);
 }
 
-static int explain(call *c, int code) {
-    return code ? cnk_error(c->err, code, 0, "stream %llu: %s", (unsigned long long)c->stream, chronik_strerror(code))
-                : 0;
+int cnk_wal_explain(chronik_wal *wal, uint64_t stream, int code, chronik_error *err) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    if (code == 0) return 0;
+    code = cnk_wal_refusal(wal->wal, code, &why);
+    return cnk_error(err, code, 0, "stream %llu: %s", (unsigned long long)stream, why.text);
 }
+
+static int explain(call *c, int code) { return cnk_wal_explain(c->wal, c->stream, code, c->err); }
 
 /* Rows have been appended. The WAL's own count, since moves are rows, too. */
 static void count_rows(chronik_wal *w) {

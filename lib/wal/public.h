@@ -47,4 +47,7 @@ cnk_wal_port *cnk_wal_port_inside(const chronik_wal *wal);
 cnk_wal *cnk_wal_inside(const chronik_wal *wal);             /* any thread */
 const chronik_io *cnk_wal_io_inside(const chronik_wal *wal); /* any thread */
 
+/* Words the error `code` of a change to a stream, as cnk_wal_refusal does, and returns the code for the host. 0 stays 0. */
+int cnk_wal_explain(chronik_wal *wal, uint64_t stream, int code, chronik_error *err);
+
 #endif

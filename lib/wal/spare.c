@@ -250,9 +250,17 @@ static int prep_fill(cnk_wal *wal, chronik_error *err) {
     return code;
 }
 
-/* The spare is there, or there is no room for one. */
-static void prep_end(cnk_wal *wal, int code) {
+static void fence_without_directory(cnk_wal *wal) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    cnk_error(&why, CHRONIK_EIO, 0, "%s was deleted or moved while the log was open", wal->dir);
+    cnk_wal_fence(wal, &why);
+}
+
+/* The spare is there, or it cannot be made. `why` is the disk's error, if it gave one. */
+static void prep_end(cnk_wal *wal, int code, const chronik_error *why) {
     cnk_wal_file *f = wal->background.spare.file;
+    const bool explained = code && code != CHRONIK_ENOSPC && code != CHRONIK_ENOMEM;
+    if (code == CHRONIK_ENOTFOUND && f && !f->handle) fence_without_directory(wal);
     cnk_pages_free(wal->background.spare.zeros, CNK_WAL_ZEROS_BYTES);
     wal->background.spare.zeros = NULL;
     wal->background.spare.state = SPARE_IDLE;
@@ -262,6 +270,7 @@ static void prep_end(cnk_wal *wal, int code) {
             wal->io->jobs_ops->now_ns(wal->io->jobs) + CNK_WAL_FULL_RETRY_MS * UINT64_C(1000000);
     }
     pthread_mutex_lock(&wal->mutex);
+    wal->locked.spare_failure = explained ? *why : (chronik_error)CHRONIK_ERROR_INIT;
     if (code == 0) {
         wal->background.spare.file = NULL;
         code = cnk_wal_files_add(wal, f);
@@ -298,6 +307,7 @@ int64_t cnk_wal_spare_pause(cnk_wal *wal) {
 }
 
 void cnk_wal_spare_step(cnk_wal *wal) {
+    chronik_error why = CHRONIK_ERROR_INIT;
     int code = 0;
     pthread_mutex_lock(&wal->mutex);
     const bool held = wal->locked.commit_held;
@@ -313,18 +323,18 @@ void cnk_wal_spare_step(cnk_wal *wal) {
         pthread_mutex_unlock(&wal->mutex);
         if (tight) code = prep_check_space(wal, bytes);
         if (code) {
-            prep_end(wal, code);
+            prep_end(wal, code, &why);
             return;
         }
         if (fill) wal->background.spare.zeros = cnk_pages_alloc(CNK_WAL_ZEROS_BYTES);
         if (wal->background.spare.zeros)
             *(volatile uint8_t *)wal->background.spare.zeros =
                 0; /* what was never written is no huge page, and dear to pin */
-        code = wal->background.spare.zeros || !fill ? prep_start(wal, number, bytes, NULL) : CHRONIK_ENOMEM;
+        code = wal->background.spare.zeros || !fill ? prep_start(wal, number, bytes, &why) : CHRONIK_ENOMEM;
         if (code == CHRONIK_ENOSPC && wal->background.cut.count > 0) { /* what is still being freed may be enough */
             cnk_cut_end(&wal->background.cut, wal->io);
             prep_abandon(wal);
-            code = prep_start(wal, number, bytes, NULL);
+            code = prep_start(wal, number, bytes, &why);
         }
         if (!fill && code == 0) {
             wal->background.spare.filled = bytes;
@@ -333,15 +343,15 @@ void cnk_wal_spare_step(cnk_wal *wal) {
         wal->background.spare.state = SPARE_FILL;
     } else if (wal->background.spare.filled < wal->background.spare.file->bytes && !needs_no_zeros) {
         cnk_wal_pace_bypass(wal);
-        code = prep_fill(wal, NULL);
+        code = prep_fill(wal, &why);
     } else {
         if (wal->background.spare.filled < wal->background.spare.file->bytes)
             wal->background.spare.file->unwritten = true;
-        code = prep_finish(wal, NULL);
-        prep_end(wal, code);
+        code = prep_finish(wal, &why);
+        prep_end(wal, code, &why);
         return;
     }
-    if (code) prep_end(wal, code);
+    if (code) prep_end(wal, code, &why);
 }
 
 static int first_file(cnk_wal *wal, uint64_t bytes, chronik_error *err) {
@@ -421,6 +431,7 @@ void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f) {
         f->state = wal->locked.tight ? FILE_FREE : FILE_SPARE; /* a write has found no space meanwhile */
         bool added = cnk_wal_files_add(wal, f) == 0;
         wal->locked.spare_retry = false;
+        wal->locked.spare_failure.code = 0;
         if (!wal->locked.tight) atomic_store(&wal->full, false);
         if (added && (wal->locked.waiting_for_spare || wal->locked.seal_wanted)) cnk_wal_writer_wake(wal);
         cnk_wal_room_update(wal);

@@ -6,6 +6,7 @@
  *   GATHER        takes, numbers and stamps blocks; without any the job ends, and a kick submits it again
  *   WRITE         if there is no space, writes the same bytes to the same place until there is (README, "No space for a
  *                 write")
+ *   SYNC          also checks that the file has not been deleted
  *   WRITE, SYNC   any other error fences the log: the blocks of this commit and all later ones are returned as failed
  *
  * A commit takes no disk space: files are prepared in the background (spare.c). It may need memory to note rows for
@@ -19,6 +20,7 @@
 #include "base/crc32c.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "io/posix.h"
 #include "wal/internal.h"
 
 enum {
@@ -320,11 +322,19 @@ static int64_t write_commit(cnk_wal *wal) {
     return 0;
 }
 
+/* A deleted file takes writes and syncs, and no start would find them. */
+static int check_named(const cnk_wal *wal, chronik_error *err) {
+    const cnk_wal_file *f = wal->writer.open;
+    if (!wal->writer.counts_names || !cnk_disk_nameless(wal->io->disk_ops, wal->io->disk, f->handle)) return 0;
+    return cnk_error(err, CHRONIK_EIO, 0, "%s was deleted, or moved to another disk, while the log was open", f->path);
+}
+
 static int64_t sync_commit(cnk_wal *wal) {
     chronik_error why = CHRONIK_ERROR_INIT;
     uint64_t start = now_ns(wal);
     wal->writer.last_sync_ns = start;
     int code = wal->io->disk_ops->sync(wal->io->disk, wal->writer.open->handle, &why);
+    if (code == 0) code = check_named(wal, &why);
     if (code) return fence_commit(wal, &why);
     const uint64_t end = now_ns(wal);
     cnk_latency_add(&wal->sync_latency, end - start);

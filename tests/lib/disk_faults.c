@@ -43,14 +43,23 @@ ssize_t pwritev(int fd, const struct iovec *iovec, int count, off_t offset) {
     return is("full") || grows ? no_space() : syscall(SYS_pwritev, fd, iovec, count, offset, 0);
 }
 
-int statvfs(const char *file, struct statvfs *buf) {
-    int (*real)(const char *, struct statvfs *);
-    *(void **)&real = dlsym(RTLD_NEXT, "statvfs");
-    const off_t used = length_of("used");
-    const int rc = real(file, buf);
-    if (rc != 0 || used < 0) return rc;
+static int with_used(int rc, struct statvfs *buf) {
+    const off_t used = rc == 0 ? length_of("used") : -1;
+    if (used < 0) return rc;
     const fsblkcnt_t gib = (1u << 30) / buf->f_frsize;
     buf->f_blocks = 100 * gib;
     buf->f_bfree = buf->f_bavail = (fsblkcnt_t)(100 - used) * gib;
     return 0;
+}
+
+int statvfs(const char *file, struct statvfs *buf) {
+    int (*real)(const char *, struct statvfs *);
+    *(void **)&real = dlsym(RTLD_NEXT, "statvfs");
+    return with_used(real(file, buf), buf);
+}
+
+int fstatvfs(int fildes, struct statvfs *buf) {
+    int (*real)(int, struct statvfs *);
+    *(void **)&real = dlsym(RTLD_NEXT, "fstatvfs");
+    return with_used(real(fildes, buf), buf);
 }

@@ -258,6 +258,22 @@ START_TEST(without_the_directory_no_object_is_missing) {
 }
 END_TEST
 
+START_TEST(another_directory_at_its_path_is_refused) {
+    char buf[8], away[300];
+    snprintf(away, sizeof away, "%s.away", dir);
+    ck_assert_int_eq(put("a", "hello", 0), 0);
+    ck_assert_int_eq(rename(dir, away), 0);
+    ck_assert_int_eq(mkdir(dir, 0700), 0);
+    ck_assert_int_eq(store.ops->get(store.self, "a", 0, buf, sizeof buf, &err, NULL), CHRONIK_EIO);
+    ck_assert_int_eq(store.ops->list(store.self, "", NULL, on_object, NULL, &err), CHRONIK_EIO);
+    ck_assert_int_eq(store.ops->remove(store.self, "a", &err), CHRONIK_EIO);
+    ck_assert_int_eq(put("b", "hello", 0), CHRONIK_EIO);
+    ck_assert_ptr_nonnull(strstr(err.text, "is no longer the directory"));
+    ck_assert_int_eq(rename(away, dir), 0); /* so the other one is empty */
+    expect("a", "hello");
+}
+END_TEST
+
 START_TEST(which_urls_are_stores) {
     char url[300];
     cnk_store other = {0};
@@ -401,6 +417,7 @@ static TCase *all_tests(const char *name, void (*open_store)(void)) {
     tcase_add_test(t, what_is_being_written_is_left_alone);
     tcase_add_test(t, of_many_writers_one_wins);
     tcase_add_test(t, without_the_directory_no_object_is_missing);
+    tcase_add_test(t, another_directory_at_its_path_is_refused);
     tcase_add_test(t, which_urls_are_stores);
 #ifdef CNK_TEST_HOOKS
     tcase_add_test(t, each_allocation_may_fail);
