@@ -73,7 +73,7 @@ typedef struct cnk_log_cold {
     /* Blocking, from a job. Appends to `out` the whole batches that hold offsets in [offset, end), from the one that
      * holds `offset` (or the first one after), in order, verbatim, as many as fit in bytes_max; where `one_always`,
      * the first one even if it does not fit. 0 also where there is none. *ret_next (may be NULL): the offset after them, from
-     * which a reader goes on. ENOTFOUND: the data moved, ask again from the start. */
+     * which a reader goes on; with ECORRUPT and EIO, the end of the unreadable range. ENOTFOUND: the data moved, ask again from the start. */
     int (*read)(void *self, uint64_t stream, int64_t offset, int64_t end, uint32_t bytes_max, bool one_always,
                 cnk_rope *out, int64_t *ret_next, chronik_error *err);
     /* Blocking, from a job. The base offset of the first batch in [offset, end) whose max timestamp is at or after

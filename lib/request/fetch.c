@@ -548,6 +548,8 @@ static void give_answers(cnk_fetch_state *state) {
         part->route.leader = w->leader;
         if (part->error == 0 && w->read.allotted > 0 && w->read.code != 0 && w->read.code != CHRONIK_ENOTFOUND)
             part->error = w->from_follower ? CHRONIK_ENOTLEADER : w->read.code; /* K14 */
+        const bool unread = part->error != 0 && w->read.allotted > 0 && part->error == w->read.code;
+        part->damage_end = unread && w->read.next > w->read.offset ? w->read.next : 0;
         part->high_watermark = w->high_watermark;
         part->last_stable_offset = w->last_stable;
         part->log_start_offset = w->log_start;

@@ -17,6 +17,7 @@ typedef struct cnk_fetch_part {
     /* answered */
     int error;
     int64_t high_watermark, last_stable_offset, log_start_offset; /* -1: not known; also told with EOFFSETRANGE */
+    int64_t damage_end;         /* with an error of this node's storage: the end of the damaged range. 0: not known */
     const struct iovec *slices; /* whole batches, the first of which may begin before the offset; until `_end` */
     size_t slice_count;
     uint32_t bytes; /* of all slices */

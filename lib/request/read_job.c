@@ -6,7 +6,8 @@
  *
  *  - If the data has moved to the cold tier meanwhile, the job returns ENOTFOUND, and the fetch collects once more.
  *  - If a batch is damaged, the job returns the sound batches before it.
- *  - If the first batch cannot be read, the job fails and says what is wrong with that batch.
+ *  - If the first batch cannot be read, the job fails and says what is wrong with that batch. After damage, `next` is
+ *    the end of the unreadable range.
  *
  * The read belongs to its job until `done`, which runs on the shard that began it. */
 #include <string.h>
@@ -69,7 +70,6 @@ static int read_first_whole(cnk_cold_read *r) {
     if (rc == 0 && has_whole_batches(&r->rope)) return 0;
     const long long last = r->next - 1;
     cnk_rope_cut(&r->rope, 0);
-    r->next = r->offset;
     return rc ? rc : cnk_error(&r->why, CHRONIK_ECORRUPT, 0, "the batch up to offset %lld has a wrong length", last);
 }
 
@@ -125,10 +125,8 @@ static int read_alone(cnk_cold_read *r, const cnk_file_piece *piece) {
         at += len;
     }
     cnk_free(buf);
-    if (rc == 0)
-        r->next = piece->end_offset;
-    else
-        cnk_rope_cut(&r->rope, 0);
+    r->next = rc == 0 || rc == CHRONIK_ECORRUPT || rc == CHRONIK_EIO ? piece->end_offset : r->offset;
+    if (rc != 0) cnk_rope_cut(&r->rope, 0);
     return rc;
 }
 

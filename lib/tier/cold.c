@@ -184,8 +184,9 @@ static int payload_damaged(const found *f, const cnk_pack_row *r, chronik_error 
 }
 
 /* Reads the stretch in pieces that end with a page, so that the next one begins with one; checks CRCs where the bytes lie.
- * What is damaged, and all behind it, is not added. *end_offset follows what is. */
-static int read_stretch(const found *f, const stretch *x, cnk_rope *out, chronik_error *err, int64_t *end_offset) {
+ * What is damaged, and all behind it, is not added. *end_offset follows what is. After an error, *bad_end follows the batch that has it. */
+static int read_stretch(const found *f, const stretch *x, cnk_rope *out, chronik_error *err, int64_t *end_offset,
+                        int64_t *bad_end) {
     cnk_pack_cursor c = x->from;
     uint32_t crc = 0, row_done = 0;
     size_t good = out->len;
@@ -215,15 +216,18 @@ static int read_stretch(const found *f, const stretch *x, cnk_rope *out, chronik
         done += n;
     }
     if (rc) cnk_rope_cut(out, good);
+    if (rc) *bad_end = c.row.base_offset + c.row.count;
     return rc;
 }
 
 /* Reads from one block. *ret_next: the offset after it, or after what was read, where it is not all; *ret_full: nothing more is
- * wanted. */
+ * wanted. After an error, *bad_end follows the batch or the block that has it. */
 static int read_block(cnk_tier *t, const found *f, uint32_t block, int64_t offset, int64_t end, uint64_t bytes_max,
-                      bool one_always, cnk_rope *out, chronik_error *err, int64_t *ret_next, bool *ret_full) {
+                      bool one_always, cnk_rope *out, chronik_error *err, int64_t *ret_next, bool *ret_full,
+                      int64_t *bad_end) {
     tier_rows *rows = NULL;
     cnk_pack_cursor c;
+    *bad_end = f->pack->blocks[block].end_offset;
     int rc = cnk_tier_rows_get(t, f->pack, f->instance, block, f->s->block_first + f->s->block_count, err, &rows);
     if (rc == CHRONIK_ECORRUPT) rc = rows_damaged(f, block, rc, err);
     int more = rc ? 0 : cnk_pack_cursor_init(&c, f->pack, f->s, block, rows->bytes);
@@ -232,7 +236,7 @@ static int read_block(cnk_tier *t, const found *f, uint32_t block, int64_t offse
     stretch x = {.rows = 0};
     while (rc == 0 && more > 0 && !x.full) {
         more = gather(&c, end, bytes_max - (out->len - start), one_always && out->len == start, &x);
-        if (more >= 0 && x.rows > 0) rc = read_stretch(f, &x, out, err, &offset);
+        if (more >= 0 && x.rows > 0) rc = read_stretch(f, &x, out, err, &offset, bad_end);
     }
     if (more < 0) rc = rows_damaged(f, block, more, err);
     *ret_full = x.full;
@@ -241,23 +245,38 @@ static int read_block(cnk_tier *t, const found *f, uint32_t block, int64_t offse
     return rc;
 }
 
+/* The end of the hole, or of the page of segments, in which `find` has failed. */
+static int64_t unfound_end(cnk_tier *t, uint64_t stream, int64_t offset) {
+    cnk_tier_lock(t);
+    const tier_stream *s = cnk_tier_found_locked(t, stream);
+    const tier_section *x = cnk_tier_section_at_locked(t, s, stream, offset);
+    int64_t end = s ? cnk_tier_hole_end(s, offset) : offset;
+    if (end == offset && x) end = x->s->end_offset;
+    cnk_tier_unlock(t);
+    return end;
+}
+
 static int cold_read(void *self, uint64_t stream, int64_t offset, int64_t end, uint32_t bytes_max, bool one_always,
                      cnk_rope *out, int64_t *ret_next, chronik_error *err) {
     cnk_tier *t = self;
     size_t start = out->len;
     bool full = false;
+    int64_t bad_end = offset;
     int rc = 0;
     while (rc == 0 && !full && offset < end && out->len - start < bytes_max) {
         found f;
         rc = find(t, stream, offset, end, err, &f);
+        if (rc == CHRONIK_ECORRUPT || rc == CHRONIK_EIO) bad_end = unfound_end(t, stream, offset);
         if (rc) break;
+        bad_end = f.s->end_offset;
         rc = open_found(t, &f, err);
         int64_t next = offset;
         if (rc == 0) {
             uint32_t block = cnk_pack_block_of_offset(f.pack, f.s, offset);
             CNK_ASSERT(block != UINT32_MAX);
             rc = read_block(t, &f, block, offset, end, bytes_max - (out->len - start), one_always && out->len == start,
-                            out, err, &next, &full);
+                            out, err, &next, &full, &bad_end);
+            if (rc == CHRONIK_ENOTFOUND) bad_end = f.s->end_offset;
             if (rc == CHRONIK_ENOTFOUND) rc = lost(t, &f, err);
             if (rc == 0 && f.pack->io != t->io) fetch_ahead(t, &f, stream, next);
         }
@@ -266,7 +285,7 @@ static int cold_read(void *self, uint64_t stream, int64_t offset, int64_t end, u
     }
     if (rc == CHRONIK_ENOTFOUND) rc = 0; /* the tier's part ends here */
     if (rc && out->len > start) rc = 0;  /* what is damaged is told when it is asked for first */
-    if (ret_next) *ret_next = offset;
+    if (ret_next) *ret_next = rc == CHRONIK_ECORRUPT || rc == CHRONIK_EIO ? bad_end : offset;
     cnk_tier_lock(t);
     t->stats.cold_reads++;
     t->stats.cold_bytes += out->len - start;

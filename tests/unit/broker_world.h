@@ -343,6 +343,7 @@ static inline int produce(world *w, const char *topic, int32_t partition, int co
 typedef struct fetched {
     int error;
     int64_t high_watermark, first, next; /* offsets in the batches; -1: none */
+    int64_t damage_end;
     uint32_t bytes, records;
     uint32_t epoch; /* of the last batch */
 } fetched;
@@ -354,6 +355,7 @@ static inline int fetch_end_start(call *c) {
 
 static inline fetched read_part(const cnk_fetch_part *part) {
     fetched f = {.error = part->error, .high_watermark = part->high_watermark, .first = -1, .next = -1};
+    f.damage_end = part->damage_end;
     for (size_t s = 0; s < part->slice_count; s++)
         for (size_t at = 0; at < part->slices[s].iov_len;) {
             cnk_batch b;

@@ -144,6 +144,7 @@ static void open_old(size_t shards, int where) {
 static int read_on(size_t shard, int64_t *offset, uint32_t bytes_max) {
     while (*offset < END) {
         fetched f = fetch_from(&w, shard, "t", 1, *offset, bytes_max, 0);
+        if (f.error != 0 && *offset / RECORDS == BAD) ck_assert_int_eq(f.damage_end, BAD_OFFSET + RECORDS);
         if (f.error != 0) return f.error;
         ck_assert_int_eq(f.first, *offset / RECORDS * RECORDS);
         *offset = f.next;
