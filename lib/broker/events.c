@@ -110,7 +110,9 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
                                &shard->cold.waiting};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) cnk_list_init(lists[i]);
     int rc = cnk_shard_services_open(shard, on_retry);
-    if (rc == 0) rc = cnk_coord_shard_new(broker->io, shard->loop, &broker->options.groups, &shard->coord_shard);
+    cnk_coord_settings groups = broker->options.groups;
+    groups.share_groups = &broker->share_groups;
+    if (rc == 0) rc = cnk_coord_shard_new(broker->io, shard->loop, &groups, &shard->coord_shard);
     cnk_replica_shard_options o = {.io = broker->io,
                                    .loop = shard->loop,
                                    .wal = broker->wal,

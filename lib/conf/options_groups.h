@@ -49,6 +49,8 @@
       "The longest delay before a record is delivered again.")                                                        \
     X(SHARE_SESSIONS, CLIENTS, "group.share.max.share.sessions", INT, "2000", 1, CNK_INT32_MAX, "", 0, "",            \
       "The most share consumers that fetch from one node.")                                                           \
+    X(SHARE_GROUPS_PER_PRINCIPAL, CLIENTS, "group.share.max.groups.per.principal", INT, "2147483647", 1, CNK_INT32_MAX, "", 0, "",\
+      "Share groups that one user may make at one node's coordinators; super users have no limit.")                   \
     X(SHARE_PARTITIONS, CLIENTS, "share.coordinator.state.topic.num.partitions", INT, "50", 1, 10000, "", 0, "",      \
       "Partitions of the topic with the state of share groups.")                                                      \
     X(SHARE_SEGMENT, CLIENTS, "share.coordinator.state.topic.segment.bytes", BYTES, "104857600", 14, CNK_INT32_MAX, "", 0, "",\

@@ -92,6 +92,8 @@ typedef struct cnk_coord_settings { /* broker options */
     int64_t transaction_idle_ms; /* an id that has not been used for so long is forgotten */
     uint32_t inline_partitions;  /* with more, a group's assignor runs as a job */
     uint32_t snapshot_records;   /* applied since the last snapshot, before the next one is made */
+    /* The share groups of each tenant, in one table for all shards. NULL: they are not counted. */
+    struct cnk_tallies *share_groups;
 } cnk_coord_settings;
 
 #define CNK_COORD_SETTINGS_INIT                                                                                        \

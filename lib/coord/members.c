@@ -153,6 +153,7 @@ int cnk_members_make_group(cnk_groups *m, cnk_group_request *call, cnk_coord_out
                                   "This coordinator has %u groups. Delete unused ones.", CNK_GROUPS_MAX);
     cnk_part_writer w = {.kind = m->kind_of(call->type), .group = call->head.key, .out = out};
     if (g) w.error = cnk_groups_tombstone(g, out);
+    if (w.kind->make && !w.kind->make(m, call, &w)) return w.error;
     cnk_part_put_epoch(&w, NULL, CNK_PART_FIRST_EPOCH, 0);
     cnk_part_put_target_epoch(&w, CNK_PART_FIRST_EPOCH);
     return cnk_members_continue(call, out, w.error);

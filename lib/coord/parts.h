@@ -40,6 +40,8 @@ typedef struct cnk_part_topic { /* a subscribed name */
 typedef int (*cnk_group_step)(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out);
 
 /* One type of group. */
+struct cnk_part_writer;
+
 typedef struct cnk_part_kind {
     cnk_group_type type;
     uint16_t keys[CNK_PART_ROLES]; /* Kafka's numbers */
@@ -51,6 +53,8 @@ typedef struct cnk_part_kind {
     /* A record has replaced another one; either may be NULL. So is `member`, unless the key names one. 0 or ENOMEM. */
     int (*applied)(cnk_part *part, cnk_part_member *member, const cnk_part_record *old, const cnk_part_record *record);
     int (*loaded)(cnk_part *part, cnk_coord_out *out);
+    /* Before a new group's first records. It may refuse the call, and then returns false; or it adds records of its own. */
+    bool (*make)(cnk_groups *m, cnk_group_request *call, struct cnk_part_writer *w);
     void (*free)(cnk_part *part); /* only the type's own fields */
     void (*member_free)(cnk_part_member *member);
     bool (*not_ready)(const cnk_part *part);

@@ -6,6 +6,7 @@
  * Owner: the instance's shard. */
 #include "coord/share.h"
 
+#include "base/tally.h"
 #include "coord/heartbeat.h"
 #include "coord/share_orders.h"
 
@@ -20,11 +21,20 @@ static void read_record(cnk_part_record *record, cnk_reader *r) {
     if (topics) *topics = cnk_share_topics_read(r, &record->memory);
 }
 
+/* Returns the tenant's groups at this node's coordinators. */
+static int32_t count_made(const cnk_groups *m, uint64_t tenant, int32_t change) {
+    cnk_tallies *all = m->shard->settings.share_groups;
+    return all && tenant != 0 ? cnk_tally_add(all, tenant, change) : 0;
+}
+
 static int applied(cnk_part *part, cnk_part_member *member, const cnk_part_record *old, const cnk_part_record *record) {
     cnk_share_group *g = cnk_share_group_of(part);
     (void)member;
     if ((record ? record : old)->role != CNK_PART_EXTRA) return 0;
-    g->topics = record ? *(const cnk_share_topics *)record->more : (cnk_share_topics){NULL, 0};
+    const uint64_t old_maker = g->topics.maker;
+    g->topics = record ? *(const cnk_share_topics *)record->more : (cnk_share_topics){0};
+    (void)count_made(part->group->groups, g->topics.maker, 1);
+    (void)count_made(part->group->groups, old_maker, -1);
     g->prepared_version = part->checked_version = 0;
     if (part->group->groups->serving) cnk_share_orders_wake(g);
     return 0;
@@ -36,7 +46,28 @@ static int loaded(cnk_part *part, cnk_coord_out *out) {
     return 0;
 }
 
-static void free_group(cnk_part *part) { cnk_share_orders_free(cnk_share_group_of(part)); }
+static void free_group(cnk_part *part) {
+    cnk_share_group *g = cnk_share_group_of(part);
+    (void)count_made(part->group->groups, g->topics.maker, -1);
+    cnk_share_orders_free(g);
+}
+
+/* A share group never expires, so its maker is stored with it. */
+static bool make_group(cnk_groups *m, cnk_group_request *call, cnk_part_writer *w) {
+    const int32_t most = cnk_meta_group_settings(cnk_coord_image(m->instance), call->head.key).share_groups_per_user;
+    if (call->tenant == 0 || most == INT32_MAX) return true;
+    if (count_made(m, call->tenant, 0) >= most) {
+        w->error =
+            cnk_members_refuse(call, w->out, CHRONIK_EGROUPFULL,
+                               "This user has made the %d share groups that group.share.max.groups.per.principal "
+                               "allows. Delete unused ones.",
+                               (int)most);
+        return false;
+    }
+    cnk_share_topics_write(cnk_part_value(w), (cnk_share_topics){.maker = call->tenant});
+    cnk_part_put(w, CNK_PART_EXTRA, cnk_text_of(""));
+    return true;
+}
 
 /* ---- heartbeats ------------------------------------------------------------------------------------------------- */
 
@@ -199,6 +230,7 @@ const cnk_part_kind cnk_share_kind = {
     .steps = {[CNK_GROUP_DELETE] = delete_group},
     .applied = applied,
     .loaded = loaded,
+    .make = make_group,
     .free = free_group,
     .assignor = assignor,
     .assignable = assignable,

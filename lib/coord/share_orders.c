@@ -55,7 +55,7 @@ static bool is_deleted(const cnk_share_group *g, const cnk_uuid *id) {
 }
 
 bool cnk_share_draft_begin(const cnk_share_group *g, size_t more, const cnk_coord_out *out, cnk_share_draft *d) {
-    *d = (cnk_share_draft){.stamp = out->log_end + 1, .memory.arena = &d->arena};
+    *d = (cnk_share_draft){.topics.maker = g->topics.maker, .stamp = out->log_end + 1, .memory.arena = &d->arena};
     cnk_arena_init(&d->arena, 4096, 0);
     d->topics.at = cnk_copier_array(&d->memory, g->topics.count + more, sizeof *d->topics.at);
     for (size_t t = 0; t < g->topics.count && d->memory.error == 0; t++) {

@@ -3,6 +3,7 @@
  *   initializing  topics: 16 id · name · i32 partitions · tag 1000: for each of them i64 stamp, i64 start
  *   initialized   topics: 16 id · name · i32 partitions
  *   deleting      topics: 16 id · name · tag 1000: for each of the topic's partitions i64 stamp (0: done)
+ *   tag 1000      u64 the tenant that has made the group; only while a limit counts it
  *
  * The tags are ours. The first two lists together have a topic's partitions from 0 on, without a gap. */
 #include "coord/share_topics.h"
@@ -11,7 +12,7 @@
 #include "meta/meta.h"
 
 typedef enum list { INITIALIZING, INITIALIZED, DELETING, LISTS } list;
-enum { TAG_ORDERS = 1000, TOPIC_BYTES_MIN = 18 };
+enum { TAG_ORDERS = 1000, TAG_MAKER = 1000, TOPIC_BYTES_MIN = 18 };
 
 static size_t position(cnk_share_topics topics, const cnk_uuid *id) {
     size_t low = 0, high = topics.count;
@@ -101,7 +102,11 @@ void cnk_share_topics_write(cnk_writer *w, cnk_share_topics topics) {
         for (size_t t = 0; t < topics.count; t++)
             if (count_in(&topics.at[t], l) > 0) write_topic(w, &topics.at[t], l);
     }
-    cnk_write_uvarint(w, 0);
+    cnk_write_uvarint(w, topics.maker != 0);
+    if (topics.maker == 0) return;
+    cnk_write_uvarint(w, TAG_MAKER);
+    cnk_write_uvarint(w, sizeof topics.maker);
+    cnk_write_be64(w, topics.maker);
 }
 
 /* *budget bounds the orders that the record may still allocate. */
@@ -135,9 +140,11 @@ static void read_topic(cnk_reader *r, list l, cnk_share_topics *topics, size_t *
 
 cnk_share_topics cnk_share_topics_read(cnk_reader *r, cnk_copier *memory) {
     size_t budget = cnk_reader_left(r);
-    cnk_share_topics topics = {cnk_copier_array(memory, budget / TOPIC_BYTES_MIN + 1, sizeof *topics.at), 0};
+    cnk_share_topics topics = {.at = cnk_copier_array(memory, budget / TOPIC_BYTES_MIN + 1, sizeof *topics.at)};
     for (list l = 0; l < LISTS && memory->error == 0; l++)
         for (size_t n = cnk_compact_count(r, TOPIC_BYTES_MIN); n > 0 && r->error == 0; n--)
             read_topic(r, l, &topics, &budget, memory);
+    cnk_reader maker = cnk_compact_tag(r, TAG_MAKER);
+    topics.maker = cnk_read_be64(&maker);
     return topics;
 }

@@ -20,6 +20,7 @@ typedef struct cnk_share_topic {
 typedef struct cnk_share_topics { /* sorted by id */
     cnk_share_topic *at;
     size_t count;
+    uint64_t maker; /* the tenant for whose limit the group counts; 0: none */
 } cnk_share_topics;
 
 cnk_share_topic *cnk_share_topics_find(cnk_share_topics topics, const cnk_uuid *id); /* NULL: it is not there */

@@ -41,6 +41,7 @@ typedef struct cnk_share_counts {
     int16_t failing_deliveries;
     bool full;           /* a limit on locks, unfinished records or memory holds new records back */
     cnk_text letter_why; /* the reason why dead letters cannot be written; p NULL: they can */
+    cnk_text trouble;    /* sentences on all that holds records back, also if not `loaded`; p NULL: nothing does */
 } cnk_share_counts;
 
 typedef struct cnk_share_part {
@@ -109,6 +110,9 @@ void cnk_broker_share_end(cnk_share_op *op);
 /* The name of a member's locks. A member in this process passes a random number as its connection. */
 uint64_t cnk_broker_share_holder(cnk_text group, cnk_text member, cnk_text principal, uint64_t connection);
 
+/* Counts a session of a tenant, which may be 0. False: the tenant holds nine times as many as are still free. */
+bool cnk_broker_share_tenant_begin(cnk_shard *shard, uint64_t tenant);
+void cnk_broker_share_tenant_end(cnk_shard *shard, uint64_t tenant);
 /* Counts a session. False: the node has group.share.max.share.sessions already. */
 bool cnk_broker_share_session_begin(cnk_shard *shard);
 /* Ends the session, and its locks on this node. None of its operations may be under way. */

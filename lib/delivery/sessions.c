@@ -19,12 +19,28 @@ uint64_t cnk_broker_share_holder(cnk_text group, cnk_text member, cnk_text princ
     return hash.part[0];
 }
 
-bool cnk_broker_share_session_begin(cnk_shard *shard) {
+static int64_t free_sessions(const cnk_shard *shard) {
     const cnk_broker *broker = shard->broker;
     uint64_t count = 0;
     for (size_t i = 0; i < broker->shard_count; i++)
         count += cnk_counter_get(&broker->shards[i].delivery.stats[CNK_QUEUE_SESSIONS]);
-    if (count >= (uint64_t)cnk_meta_group_settings(shard->image, cnk_text_of("")).share_sessions_max) return false;
+    return cnk_meta_group_settings(shard->image, cnk_text_of("")).share_sessions_max - (int64_t)count;
+}
+
+bool cnk_broker_share_tenant_begin(cnk_shard *shard, uint64_t tenant) {
+    enum { HELD_PER_FREE = 9 };
+    if (tenant == 0) return true;
+    if (cnk_tally_add(&shard->broker->share_sessions, tenant, 1) <= HELD_PER_FREE * free_sessions(shard)) return true;
+    cnk_broker_share_tenant_end(shard, tenant);
+    return false;
+}
+
+void cnk_broker_share_tenant_end(cnk_shard *shard, uint64_t tenant) {
+    if (tenant != 0) (void)cnk_tally_add(&shard->broker->share_sessions, tenant, -1);
+}
+
+bool cnk_broker_share_session_begin(cnk_shard *shard) {
+    if (free_sessions(shard) <= 0) return false;
     cnk_counter_add(&shard->delivery.stats[CNK_QUEUE_SESSIONS], 1);
     return true;
 }

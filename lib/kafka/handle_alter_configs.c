@@ -123,14 +123,21 @@ static void check_changes(const resource *in, resource_out *out) {
         if (in->changes[i] > CNK_CHANGE_SUBTRACT) out_error(out, CNK_KAFKA_INVALID_REQUEST, "Unknown config operation");
 }
 
-/* The broker writes dead letters in its own name, so naming their topic needs the right to write to it. The option's
- * name is compared as it is stored: up to a NUL. */
+static bool may_have_letter_topic_made(const cnk_kafka_request *r, cnk_text name) {
+    const cnk_meta_image *image = cnk_kafka_request_view(r).image;
+    return !image->group_defaults.dead_letter_create || cnk_meta_topic_by_name(image, name.p, name.len) ||
+           cnk_kafka_may_create(r, cnk_kafka_string_from(name));
+}
+
+/* The broker writes dead letters and makes their topic in its own name, so naming the topic needs these rights. The
+ * option's name is compared as it is stored: up to a NUL. */
 static bool may_write_letters(const cnk_kafka_request *r, const resource *in) {
     for (size_t i = 0; i < in->setting_count; i++) {
         const cnk_topic_setting *s = &in->settings[i];
         if (s->name.len == 0 || s->value.len == 0 || (in->changes && in->changes[i] == CNK_CHANGE_DELETE)) continue;
         if (cnk_text_is((cnk_text){s->name.p, strnlen(s->name.p, s->name.len)}, CNK_GROUP_DEAD_LETTER_TOPIC) &&
-            !cnk_kafka_may(r, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, cnk_kafka_string_from(s->value)))
+            (!cnk_kafka_may(r, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, cnk_kafka_string_from(s->value)) ||
+             !may_have_letter_topic_made(r, s->value)))
             return false;
     }
     return true;
@@ -140,7 +147,8 @@ static void check_group(const cnk_kafka_request *r, const resource *in, resource
     if (!cnk_meta_feature_allowed(cnk_kafka_request_view(r).image->features, CNK_FEATURE_GROUP_CONFIGS, 1))
         out_error(out, CNK_KAFKA_INVALID_REQUEST, "Groups have options after 'chronikd cluster upgrade'.");
     else if (!may_write_letters(r, in))
-        out_error(out, CNK_KAFKA_TOPIC_AUTHORIZATION_FAILED, "Setting a dead-letter topic needs WRITE on that topic.");
+        out_error(out, CNK_KAFKA_TOPIC_AUTHORIZATION_FAILED,
+                  "Setting a dead-letter topic needs WRITE on that topic, and CREATE if the broker is to make it.");
     else
         check_changes(in, out);
 }

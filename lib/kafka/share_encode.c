@@ -7,7 +7,8 @@ static const char *message_of(int16_t error) {
         return "This connection does not hold the record's lock, or may not renew it. The lock may have expired "
                "(share.record.lock.duration.ms).";
     case CNK_KAFKA_SHARE_SESSION_LIMIT_REACHED:
-        return "There are too many share sessions. Close consumers, or raise group.share.max.share.sessions.";
+        return "The node or this user has too many share sessions. Close consumers, or raise "
+               "group.share.max.share.sessions.";
     case CNK_KAFKA_REQUEST_TIMED_OUT:
         return "The acknowledgement is not committed yet, and may still take effect. Check the nodes and their disks.";
     default: return NULL;

@@ -6,12 +6,14 @@
 typedef cnk_kafka_share_session session;
 
 static session *session_new(cnk_kafka_conn *c, uint64_t holder) {
+    if (!cnk_broker_share_tenant_begin(c->kafka->shard, c->tenant)) return NULL;
     session *s = cnk_malloc(sizeof *s);
     if (s == NULL || !cnk_broker_share_session_begin(c->kafka->shard)) {
+        cnk_broker_share_tenant_end(c->kafka->shard, c->tenant);
         cnk_free(s);
         return NULL;
     }
-    *s = (session){.next = c->share_sessions, .holder = holder};
+    *s = (session){.next = c->share_sessions, .holder = holder, .tenant = c->tenant};
     c->share_sessions = s;
     return s;
 }
@@ -39,6 +41,7 @@ void cnk_kafka_share_session_end(cnk_kafka_conn *c, session *s) {
     while (*link != s) link = &(*link)->next;
     *link = s->next;
     cnk_broker_share_session_end(c->kafka->shard, s->holder);
+    cnk_broker_share_tenant_end(c->kafka->shard, s->tenant);
     cnk_free(s->entries);
     cnk_free(s);
 }

@@ -23,6 +23,7 @@ typedef struct cnk_kafka_share_entry {
 typedef struct cnk_kafka_share_session {
     struct cnk_kafka_share_session *next; /* of the connection */
     uint64_t holder;                      /* names the group, the member, the principal and the connection */
+    uint64_t tenant;                      /* for whose limit it counts */
     int32_t epoch;
     size_t turn;
     cnk_kafka_share_entry *entries; /* sorted */

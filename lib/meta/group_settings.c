@@ -64,6 +64,7 @@ static const row table[] = {
     {"share.renew.acknowledge.enable", BOOL, AT(renew), NONE, .fallback = "true",
      .doc = "Whether a member may renew its locks."},
     {NULL, INT, AT(share_sessions_max), .broker = CNK_CONF_SHARE_SESSIONS},
+    {NULL, INT, AT(share_groups_per_user), .broker = CNK_CONF_SHARE_GROUPS_PER_PRINCIPAL},
     MEMBER_ROWS(streams, STREAMS),
     {"streams.acceptable.recovery.lag", LONG, AT(recovery_lag), .broker = CNK_CONF_STREAMS_LAG},
     {"streams.assignor.name", TEXT, AT(streams_assignor), NONE, .fallback = "sticky", .doc = "The assignor of tasks.",
@@ -210,6 +211,11 @@ static int check_dead_letter_topic(const cnk_meta_image *image, const char *topi
     if (cnk_topic_name_check(topic, strlen(topic), err) != 0) return CHRONIK_EINVALIDCONFIG;
     if (strncmp(topic, "__", 2) == 0)
         return cnk_error(err, CHRONIK_EINVALIDCONFIG, 0, CNK_GROUP_DEAD_LETTER_TOPIC " must not begin with '__'.");
+    const cnk_meta_topic *found = cnk_meta_topic_by_name(image, topic, strlen(topic));
+    if (found && found->settings.compact)
+        return cnk_error(err, CHRONIK_EINVALIDCONFIG, 0,
+                         "Topic %s is compacted, which would delete dead letters. Set its cleanup.policy=delete.",
+                         topic);
     if (strncmp(topic, prefix, strlen(prefix)) == 0) return 0;
     return cnk_error(err, CHRONIK_EINVALIDCONFIG, 0, "%s must begin with '%s', the broker's %s.prefix.",
                      CNK_GROUP_DEAD_LETTER_TOPIC, prefix, CNK_GROUP_DEAD_LETTER_TOPIC);

@@ -28,6 +28,7 @@ typedef struct cnk_group_settings {
     /* share groups */
     int64_t reset; /* CNK_SHARE_RESET_…, or an age in milliseconds */
     int32_t lock_ms, locks_max, deliveries_max, delay_ms, delay_max_ms, share_sessions_max;
+    int32_t share_groups_per_user; /* INT32_MAX: no limit */
     bool read_committed, renew;
     const char *dead_letter_topic; /* "": none */
     const char *dead_letter_prefix;

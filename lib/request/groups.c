@@ -69,6 +69,7 @@ int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
     op->image_version = shard->image->version;
     op->node = -1;
     op->call.stamp = 0;
+    op->call.tenant = op->context ? op->context->tenant : 0;
     if (head->kind >= CNK_GROUP_SHARE_TOPICS && head->kind <= CNK_GROUP_SHARE_FORGET) op->call.type = CNK_GROUP_SHARE;
     op->forward = NULL;
     op->trip.call = head;

@@ -7,6 +7,7 @@
 #include "base/map.h"
 #include "base/metric.h"
 #include "base/rope.h"
+#include "base/tally.h"
 #include "coord/txn_request.h"
 #include "replica/manifest.h"
 #include "shard/bugs.h"
@@ -153,6 +154,13 @@ typedef struct cnk_partition {
     cnk_coordinator *coordinator; /* NULL: the topic has none */
 } cnk_partition;
 
+/* When a share group's lack of memory was logged last; delivery/trouble.c. */
+enum { CNK_QUEUE_NOTICES = 64 };
+typedef struct cnk_queue_notice {
+    uint64_t key; /* 0: never */
+    int64_t at_ms;
+} cnk_queue_notice;
+
 /* Something on shard 0 that waits: for an index to be committed, or for every shard to hold a version. */
 typedef struct cnk_wait {
     cnk_list node;
@@ -289,7 +297,8 @@ struct cnk_shard {
         cnk_list queues;
         cnk_list blocks, cached; /* records that queues have read; those kept for the next fetch, oldest first */
         uint64_t cached_bytes;
-        cnk_shares shares; /* of the queues' memory */
+        cnk_shares shares, group_shares; /* of the queues' memory: by tenant, and by a hash of the group */
+        cnk_queue_notice notices[CNK_QUEUE_NOTICES];
         cnk_counter stats[CNK_QUEUE_STATS];
     } delivery;
 
@@ -345,6 +354,7 @@ struct cnk_broker {
     size_t shards_draining;
     bool stop_begun;
     _Atomic uint64_t damaged[CNK_DAMAGED_PLACES_MAX]; /* damage.c's */
+    cnk_tallies share_sessions, share_groups;         /* by tenant, of all shards */
 };
 
 bool cnk_shard_has(const cnk_shard *shard, const cnk_meta_partition *partition); /* this node has a replica of it */

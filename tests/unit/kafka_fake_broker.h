@@ -629,6 +629,8 @@ void cnk_broker_share_end(cnk_share_op *op) { (void)op; }
 uint64_t cnk_broker_share_holder(cnk_text group, cnk_text member, cnk_text principal, uint64_t connection) {
     return group.len + member.len + principal.len + connection;
 }
+bool cnk_broker_share_tenant_begin(cnk_shard *shard, uint64_t tenant) { return shard != NULL || tenant == 0; }
+void cnk_broker_share_tenant_end(cnk_shard *shard, uint64_t tenant) { (void)shard, (void)tenant; }
 bool cnk_broker_share_session_begin(cnk_shard *shard) { return shard != NULL; }
 void cnk_broker_share_session_end(cnk_shard *shard, uint64_t holder) { (void)shard, (void)holder; }
 
