@@ -11,7 +11,7 @@
 
 #include "client/description.h"
 
-enum { VALUES_MAX = 5 + CNK_QUEUE_FIGURES }; /* of one group */
+enum { VALUES_MAX = 6 + CNK_QUEUE_FIGURES }; /* of one group */
 
 static void ask(client_call *call, int kind);
 
@@ -61,6 +61,19 @@ static int number_add(client_call *call, const char *name, int64_t number) {
 
 /* ---- a share group ------------------------------------------------------------------------------------------------- */
 
+/* That of the first partition that has some. */
+static int trouble_add(client_call *call, const cnk_queue_survey *queue) {
+    for (const cnk_queue_row *row = queue->rows; row < queue->rows + queue->count; row++) {
+        if (!row->counts.trouble.p) continue;
+        const size_t size = row->topic.len + row->counts.trouble.len + sizeof "/-2147483648: ";
+        char *text = cnk_arena_alloc(&call->arena, size);
+        if (!text) return CHRONIK_ENOMEM;
+        snprintf(text, size, "%s/%d: %s", row->topic.p, (int)row->partition, row->counts.trouble.p);
+        return value_add(call, cnk_text_of("trouble"), text);
+    }
+    return 0;
+}
+
 static int take_queue(client_call *call, const cnk_queue_survey *queue) {
     int rc = 0;
     call->rows = cnk_arena_alloc(&call->arena, (queue->count + 1) * sizeof *call->rows);
@@ -77,7 +90,7 @@ static int take_queue(client_call *call, const cnk_queue_survey *queue) {
         for (size_t i = 0; i < queue->count; i++) sum += cnk_client_queue_figure(&queue->rows[i].counts, which);
         rc = number_add(call, cnk_client_queue_figure_names[which], sum);
     }
-    return rc;
+    return rc ? rc : trouble_add(call, queue);
 }
 
 static void surveyed(cnk_queue_survey *queue) {

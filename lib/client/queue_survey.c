@@ -32,13 +32,20 @@ static cnk_text keep(cnk_queue_survey *s, cnk_text text) {
 
 /* ---- the leaders ------------------------------------------------------------------------------------------------ */
 
+/* Otherwise the stored counts hold, and the leader is only asked why it has not loaded the queue. */
+static bool has_begun(const cnk_queue_row *row) { return row->opened && row->counts.start >= 0; }
+
 static void take_counts(cnk_queue_survey *s, lane *l, cnk_queue_row *row) {
-    row->error = l->part.error;
-    row->node = l->part.route.leader.id;
-    if (!row->error && l->part.counts.loaded) {
-        row->counts = l->part.counts;
-        row->counts.letter_why = keep(s, row->counts.letter_why);
+    const cnk_share_counts *from = &l->part.counts;
+    if (has_begun(row)) {
+        row->error = l->part.error;
+        row->node = l->part.route.leader.id;
     }
+    if (!l->part.error && has_begun(row) && from->loaded) {
+        row->counts = *from;
+        row->counts.letter_why = keep(s, from->letter_why);
+    }
+    if (!l->part.error && (has_begun(row) || !from->loaded)) row->counts.trouble = keep(s, from->trouble);
     cnk_broker_share_end(&l->op);
 }
 
@@ -47,7 +54,7 @@ static void on_counts(cnk_share_op *op);
 static void ask_next(cnk_queue_survey *s, lane *l) {
     for (l->row = NULL; !l->row && !s->error && s->next < s->count;) {
         cnk_queue_row *row = &s->rows[s->next++];
-        if (row->error || !row->opened || row->counts.lag == 0) continue;
+        if (row->error || (row->counts.start >= 0 && row->counts.lag == 0)) continue;
         l->part = (cnk_share_part){.route = {.topic = row->topic, .partition = row->partition}};
         l->op = (cnk_share_op){.context = s->context,
                                .group = s->group,
@@ -59,7 +66,7 @@ static void ask_next(cnk_queue_survey *s, lane *l) {
         const int rc = cnk_broker_share(s->shard, &l->op);
         if (rc == CNK_PENDING) l->row = row;
         if (rc == CNK_DONE) take_counts(s, l, row);
-        if (rc < 0) row->error = rc;
+        if (rc < 0 && has_begun(row)) row->error = rc;
     }
     s->open += l->row != NULL;
 }

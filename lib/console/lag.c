@@ -1,6 +1,7 @@
 /* Why a consumer group lags, in one sentence: the first that holds.
  *
  *     dead letters cannot be written · a streams topic is missing · a member keeps a partition · a message fails again and again · all locks are taken ·
+ *     a queue has other trouble ·
  *     nobody is in the group · its members get their partitions · nobody has a partition · one partition, or all of them, stand still · an open transaction holds readers back ·
  *     it keeps up · one partition gets most of the messages · it reads less than is produced · it catches up
  *
@@ -112,6 +113,10 @@ static bool is_failing(const lag_view *v, const page_offset *o) {
 static bool is_full(const lag_view *v, const page_offset *o) {
     return v->members > 0 && o->queue && o->queue->full && o->queue->waiting > 0;
 }
+static bool has_trouble(const lag_view *v, const page_offset *o) {
+    (void)v;
+    return o->queue && o->queue->trouble.p && !o->queue->full;
+}
 
 /* A queue finishes messages out of order, so its start says little about its speed. */
 static int64_t progress(const page_offset *o) { return o->queue ? o->end - o->queue->lag : o->offset; }
@@ -216,6 +221,12 @@ static bool say_by_type(lag_says *to, const lag_view *v) {
         put_partition(to, v, o);
         put(to, " must wait until earlier ones are finished.%s",
             locks ? " Acknowledge sooner, or raise share.partition.max.record.locks." : "");
+        if (!locks && o->queue->trouble.p) put(to, " %s", o->queue->trouble.p);
+    } else if ((o = first_that(v, has_trouble, &count))) {
+        to->title = "Some messages cannot be delivered.";
+        put(to, "In ");
+        put_partition(to, v, o);
+        put(to, ": %s", o->queue->trouble.p);
     } else {
         return false;
     }

@@ -16,8 +16,6 @@
 #include "shard/peers.h"
 #include "shard/publish.h"
 
-#define EMPTY_OFFSET_BITS 40 /* an empty partition's old end is unknown, so each recovery begins it this much later */
-
 void cnk_controller_unclean_question_write(cnk_writer *w, const cnk_unclean_question *q) {
     cnk_write_u8(w, q->step);
     cnk_write_le64(w, q->id);
@@ -155,7 +153,7 @@ static bool place(const cnk_nodes *n, const cnk_unclean_order *o, cnk_meta_comma
 }
 
 static int begin_empty(cnk_partition *p, const cnk_meta_topic *topic, const cnk_unclean_order *o) {
-    const int64_t offset = (int64_t)p->shard->image->dismissed.recoveries << EMPTY_OFFSET_BITS;
+    const int64_t offset = (int64_t)p->shard->image->dismissed.recoveries << CNK_META_EMPTY_OFFSET_BITS;
     if (p->replica || !p->fresh || cnk_shard_bootstraps(p)) return CHRONIK_EAGAIN;
     int rc = cnk_controller_snapshot_forget(p);
     if (rc == 0)

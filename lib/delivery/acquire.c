@@ -9,9 +9,9 @@
 enum {
     COLD_BYTES_MIN = 1 << 20, /* of a read from a file or the object store */
     READ_BYTES_MAX = 16 << 20,
-    DAMAGED_MS = 30000,     /* a damaged offset waits so long */
-    CAREFUL_OFFSETS = 1000, /* are read batch by batch after a larger read has met damage */
-    NOTICE_MS = 60000       /* between two lines about deleted records */
+    DAMAGED_MS = 15000,                           /* a damaged range waits between one and two times as long */
+    DAMAGED_SPANS_MAX = CNK_SHARE_RANGES_MAX / 2, /* a window with so many spans takes no more damage */
+    CAREFUL_OFFSETS = 1000 /* are read batch by batch after a larger read has met a malformed one */
 };
 
 static int64_t least(int64_t a, int64_t b) { return a < b ? a : b; }
@@ -29,21 +29,36 @@ static uint32_t bytes_between(const cnk_log *log, int64_t from, int64_t end, uin
 }
 
 uint32_t cnk_delivery_bytes_available(const cnk_share_queue *q, uint32_t most) {
-    return bytes_between(cnk_delivery_log(q), q->window.totals.next, cnk_delivery_end(q), most);
+    return bytes_between(cnk_delivery_log(q), cnk_delivery_next(q), cnk_delivery_end(q), most);
 }
 
-/* Returns 0 if the queue can go on at once. */
+/* A failing disk may recover, and in a cluster another replica may take over. So the queue first waits a moment. */
+static bool is_damage(const cnk_share_queue *q, const cnk_block *b) {
+    if (b->error != CHRONIK_ESTORAGE || b->part.damage_end == 0) return b->error == CHRONIK_ECORRUPTMESSAGE;
+    return cnk_delivery_keeps_failing(&q->read.retry) || cnk_delivery_window_available(&q->window, b->from).damaged;
+}
+
+/* Puts the whole unreadable range off. Returns 0 if the queue can go on at once. */
 static int pass_damage(cnk_share_queue *q, const cnk_block *b) {
-    cnk_log_piece piece;
-    if (b->bytes_max > 1) {
+    cnk_delivery_window *w = &q->window;
+    int64_t end = b->part.damage_end;
+    if (end == 0 && b->bytes_max > 1) {
         q->read.careful_until = b->from + CAREFUL_OFFSETS;
         return 0;
     }
-    const cnk_window_span s = cnk_delivery_window_available(&q->window, b->from);
-    if (s.first != b->from) return 0;
-    cnk_log_find(cnk_delivery_log(q), s.first, cnk_delivery_end(q), 1, &piece);
-    const int64_t last = piece.where == CNK_LOG_FILE ? least(s.last, piece.end_offset - 1) : s.first;
-    return cnk_delivery_window_postpone(&q->window, s.first, last, DAMAGED_MS);
+    if (end == 0) { /* the checksum is right, and the header is not */
+        cnk_log_piece piece;
+        cnk_log_find(cnk_delivery_log(q), b->from, cnk_delivery_end(q), 1, &piece);
+        end = piece.where == CNK_LOG_FILE || piece.where == CNK_LOG_HOT ? piece.end_offset : b->from + 1;
+    }
+    int rc = 0;
+    for (cnk_window_span s = {.last = b->from - 1};
+         rc == 0 && (s = cnk_delivery_window_available(w, s.last + 1)).first < end;) {
+        if (!s.damaged && w->count >= DAMAGED_SPANS_MAX) return CHRONIK_ESTORAGE;
+        s.last = least(s.last, end - 1);
+        rc = cnk_delivery_window_postpone(w, s.first, s.last, DAMAGED_MS);
+    }
+    return rc;
 }
 
 static void on_read(cnk_block *b) {
@@ -54,7 +69,7 @@ static void on_read(cnk_block *b) {
         return;
     }
     cnk_delivery_refresh(q);
-    const int error = b->error == CHRONIK_ECORRUPTMESSAGE ? pass_damage(q, b) : b->error;
+    const int error = is_damage(q, b) ? pass_damage(q, b) : b->error;
     q->read.failed = error == CHRONIK_ESTORAGE;
     if (error == 0)
         q->read.retry = (cnk_queue_retry){0};
@@ -71,7 +86,7 @@ static void on_read(cnk_block *b) {
 /* From memory, a read takes just the wanted records. From a file it takes more, for the next fetches. */
 static uint32_t read_bytes(const cnk_share_queue *q, int64_t records) {
     const cnk_log *log = cnk_delivery_log(q);
-    const int64_t from = q->window.totals.next, end = cnk_delivery_end(q);
+    const int64_t from = cnk_delivery_next(q), end = cnk_delivery_end(q);
     int64_t until = from;
     cnk_log_piece first;
     if (from < q->read.careful_until) return 1;
@@ -89,7 +104,7 @@ static uint32_t read_bytes(const cnk_share_queue *q, int64_t records) {
 static int read_next(cnk_share_queue *q, const cnk_delivery_call *c) {
     const uint32_t most = c->op->bytes_max > COLD_BYTES_MIN ? c->op->bytes_max : COLD_BYTES_MIN;
     const int64_t records = least(c->op->records_max - c->records, cnk_delivery_lock_room(q));
-    const cnk_block asked = {.from = q->window.totals.next,
+    const cnk_block asked = {.from = cnk_delivery_next(q),
                              .bytes_max = (uint32_t)least(read_bytes(q, records), most),
                              .read_committed = q->read_committed,
                              .tenant = c->tenant,
@@ -105,27 +120,42 @@ static int read_next(cnk_share_queue *q, const cnk_delivery_call *c) {
 
 static bool block_has_next(const cnk_share_queue *q) {
     const cnk_block *b = q->read.block;
-    const int64_t next = q->window.totals.next;
+    const int64_t next = cnk_delivery_next(q);
     return b && b->read_committed == q->read_committed && b->from <= next && next < b->end;
+}
+
+/* A recovery that finds no replica begins the partition at a far offset. The offsets that it has left out are no
+ * records, and nobody knows where the old log ended. Returns the number of those that the window has not reached. */
+static int64_t tell_emptied(const cnk_share_queue *q, int64_t start) {
+    const int64_t begin = start >> CNK_META_EMPTY_OFFSET_BITS << CNK_META_EMPTY_OFFSET_BITS;
+    char text[200];
+    if (q->shard->image->dismissed.recoveries == 0 || begin <= q->window.end) return 0;
+    snprintf(text, sizeof text,
+             "a recovery has begun the partition empty, at offset %lld; the group had finished all below offset "
+             "%lld, and any later record of the old partition is lost",
+             (long long)begin, (long long)q->window.start);
+    cnk_delivery_notice(q, CHRONIK_EOFFSETRANGE, text);
+    return begin - q->window.end;
 }
 
 /* Locked records stay, since their holders have them. */
 static int skip_deleted(cnk_share_queue *q) {
     cnk_delivery_window *w = &q->window;
     const int64_t start = cnk_log_start(cnk_delivery_log(q));
-    int64_t count = 0;
     int rc = 0;
     char text[200];
     if (w->totals.next >= start) return 0;
+    const int64_t left_out = tell_emptied(q, start);
+    int64_t count = -left_out;
     for (cnk_window_span s = {.last = -1};
          rc == 0 && (s = cnk_delivery_window_available(w, s.last + 1)).first < start;) {
         s.last = least(s.last, start - 1);
         rc = cnk_delivery_window_skip(w, s.first, s.last);
         if (rc == 0) count += s.last - s.first + 1;
     }
-    cnk_counter_add(&w->stats[CNK_QUEUE_DELETED], (uint64_t)count);
+    if (count > 0) cnk_counter_add(&w->stats[CNK_QUEUE_DELETED], (uint64_t)count);
     cnk_delivery_changed(q);
-    if (q->read.told_ms != 0 && w->now_ms < q->read.told_ms + NOTICE_MS) return rc;
+    if (left_out > 0 || (q->read.told_ms != 0 && w->now_ms < q->read.told_ms + CNK_DELIVERY_NOTICE_MS)) return rc;
     q->read.told_ms = w->now_ms;
     snprintf(text, sizeof text,
              "%lld offsets below %lld were deleted before the group finished them; raise the topic's "
@@ -190,7 +220,7 @@ static int64_t allowance(const cnk_delivery_part *part, const cnk_window_span *s
     const int64_t wanted = least(c->op->records_max - c->records, cnk_delivery_lock_room(q));
     int64_t count = least(s->last, batch->last) - s->first + 1;
     if (c->op->exact || (wanted <= 0 && batch->last >= part->lent_end)) count = least(count, wanted);
-    return s->first >= q->window.end ? least(count, cnk_delivery_new_room(q)) : count;
+    return cnk_delivery_window_is_delivered(s) ? count : least(count, cnk_delivery_new_room(q));
 }
 
 /* Locks the span's first offsets, and shortens it to these. Returns 1; 0 at a limit; or ENOMEM. */
@@ -217,7 +247,7 @@ static int take_block(cnk_delivery_part *part) {
     const cnk_block *b = part->queue->read.block;
     int64_t end = b->end;
     int rc = 1;
-    for (cnk_window_span s = {.last = w->totals.next - 1};
+    for (cnk_window_span s = {.last = cnk_delivery_next(part->queue) - 1};
          rc == 1 && (s = cnk_delivery_window_available(w, s.last + 1)).first < end;) {
         const cnk_block_batch *batch = cnk_delivery_block_find(b, s.first);
         if (batch == NULL || s.first < batch->first) {

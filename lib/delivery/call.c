@@ -219,6 +219,7 @@ void cnk_broker_share_end(cnk_share_op *op) {
         cnk_free(part->asked->acquired);
         cnk_free(part->asked->slices);
         cnk_free((void *)(uintptr_t)part->asked->counts.letter_why.p);
+        cnk_free((void *)(uintptr_t)part->asked->counts.trouble.p);
     }
     cnk_free(c);
     op->call = NULL;

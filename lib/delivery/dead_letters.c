@@ -2,7 +2,8 @@
  *
  *   choose the records ─► their ARCHIVING is committed ─► check the topic ─► read ─► build ─► produce ─► archive
  *
- * After any failure the records stay ARCHIVING, and all steps begin again after a pause. */
+ * After any failure the records stay ARCHIVING, and all steps begin again after a pause. The group may be deleted or
+ * reset during that pause, so the next try first checks the state's opener. */
 #include "delivery/dead_letters.h"
 
 #include <stdio.h>
@@ -22,6 +23,7 @@ static const cnk_context as_broker = {.anywhere = CNK_ANYWHERE_BROKER};
 typedef struct cnk_letters {
     cnk_share_queue *queue; /* a reference */
     uint64_t version;       /* of the window, when the records were chosen */
+    uint64_t verify;        /* the queue's call that must find its opener; 0: none */
     bool started;
     char target[CNK_TOPIC_NAME_MAX + 1];
     cnk_letter_batch batch;
@@ -30,6 +32,7 @@ typedef struct cnk_letters {
     cnk_writer data;
     cnk_produce produce;
     cnk_produce_part part;
+    cnk_context creator;
     cnk_create_topics create;
     cnk_create_topic created;
 } letters;
@@ -45,12 +48,16 @@ static void letters_free(letters *l) {
     if (cnk_delivery_unref(q)) cnk_delivery_work_soon(q);
 }
 
-static void archive(letters *l) {
+/* Without memory, the remaining records get a second letter. */
+static void archive(letters *l, bool written) {
     cnk_share_queue *q = l->queue;
-    for (size_t i = 0; i < l->batch.count; i++) cnk_delivery_window_archive(&q->window, l->batch.letters[i].offset);
+    int rc = 0;
+    for (size_t i = 0; i < l->batch.count && rc == 0; i++)
+        rc = cnk_delivery_window_archive(&q->window, l->batch.letters[i].offset, written);
     cnk_free(q->letters.why);
     q->letters.why = NULL;
     q->letters.retry = (cnk_queue_retry){0};
+    if (q->p && rc != 0) cnk_delivery_retry_later(q, &q->letters.retry);
     if (q->p) cnk_delivery_changed(q);
     letters_free(l);
 }
@@ -68,8 +75,9 @@ static void try_later(letters *l) {
 static void fail(letters *l, int code, const char *reason) {
     cnk_share_queue *q = l->queue;
     char why[CNK_DELIVERY_WHY_BYTES];
-    snprintf(why, sizeof why, "dead letters wait, because topic %s cannot take them: %.200s", l->target,
-             reason ? reason : chronik_strerror(code));
+    const int len = snprintf(why, sizeof why, "dead letters wait, because topic %s cannot take them: %.200s", l->target,
+                             reason ? reason : chronik_strerror(code));
+    if (why[len - 1] == '.') why[len - 1] = 0; /* it stands inside other sentences */
     cnk_counter_add(&q->window.stats[CNK_QUEUE_LETTER_FAILURES], 1);
     if (q->p && (q->letters.why == NULL || strcmp(q->letters.why, why) != 0)) {
         cnk_delivery_notice(q, code, why);
@@ -77,7 +85,7 @@ static void fail(letters *l, int code, const char *reason) {
         q->letters.why = cnk_strdup(why);
     }
     if (DELIVERY_BUG(LETTER_DROPPED))
-        archive(l);
+        archive(l, true);
     else
         try_later(l);
 }
@@ -91,7 +99,7 @@ static void produced(cnk_produce *op) {
         return;
     }
     cnk_counter_add(&l->queue->window.stats[CNK_QUEUE_LETTERS], l->batch.count);
-    archive(l);
+    archive(l, true);
 }
 
 static void produce(letters *l) {
@@ -167,11 +175,18 @@ static void created(cnk_create_topics *op) {
         fail(l, l->created.error, l->created.error_text[0] ? l->created.error_text : NULL);
 }
 
+/* The topic counts for the user whose fetch has loaded the queue. The leader of the metadata needs only the tenant. */
 static void create_topic(letters *l) {
     static const cnk_topic_setting enabled = {{ENABLE, sizeof ENABLE - 1}, {"true", sizeof "true" - 1}};
     l->created = (cnk_create_topic){
         .name = cnk_text_of(l->target), .partitions = -1, .replication = -1, .settings = &enabled, .setting_count = 1};
-    l->create = (cnk_create_topics){.timeout_ms = TIMEOUT_MS, .topics = &l->created, .topic_count = 1, .done = created};
+    l->creator = (cnk_context){.tenant = l->queue->tenant, .principal = cnk_text_of("")};
+    l->create = (cnk_create_topics){.context = &l->creator,
+                                    .timeout_ms = TIMEOUT_MS,
+                                    .lenient = true,
+                                    .topics = &l->created,
+                                    .topic_count = 1,
+                                    .done = created};
     const int rc = cnk_broker_create_topics(l->queue->shard, &l->create);
     if (rc < 0) l->created.error = rc;
     if (rc != CNK_PENDING) created(&l->create);
@@ -188,6 +203,13 @@ static void send_to(letters *l, const cnk_meta_topic *topic, bool copy) {
         build(l);
 }
 
+/* The batch starts again after that call. */
+static void await_opener(letters *l) {
+    cnk_share_queue *q = l->queue;
+    l->started = false;
+    if (q->state.wanted < l->verify) q->state.wanted = l->verify;
+}
+
 static void start(letters *l) {
     const cnk_share_queue *q = l->queue;
     const cnk_group_settings s = cnk_meta_group_settings(q->shard->image, q->group);
@@ -195,8 +217,11 @@ static void start(letters *l) {
         cnk_meta_topic_by_name(q->shard->image, s.dead_letter_topic, strlen(s.dead_letter_topic));
     snprintf(l->target, sizeof l->target, "%s", s.dead_letter_topic);
     l->started = true;
+    const bool usable = topic ? topic->settings.dead_letters && !topic->settings.compact : s.dead_letter_create;
     if (!q->window.rules.dead_letters)
-        archive(l);
+        archive(l, false);
+    else if (usable && q->state.verified < l->verify)
+        await_opener(l);
     else if (strncmp(l->target, s.dead_letter_prefix, strlen(s.dead_letter_prefix)) != 0)
         fail(l, CHRONIK_EINVALIDTOPIC, "its name must begin with errors.deadletterqueue.topic.name.prefix");
     else if (topic == NULL && s.dead_letter_create)
@@ -205,6 +230,8 @@ static void start(letters *l) {
         fail(l, CHRONIK_EUNKNOWNTOPIC, "it does not exist; create it with " ENABLE "=true");
     else if (!topic->settings.dead_letters)
         fail(l, CHRONIK_EINVALIDCONFIG, "set its option " ENABLE "=true");
+    else if (topic->settings.compact)
+        fail(l, CHRONIK_EINVALIDCONFIG, "compaction would delete letters; set its cleanup.policy=delete");
     else
         send_to(l, topic, s.dead_letter_copy);
 }
@@ -228,7 +255,9 @@ static void choose(cnk_share_queue *q) {
     b->group = q->group;
     b->partition = q->p->number;
     snprintf(b->topic, sizeof b->topic, "%s", cnk_delivery_topic_name(q));
+    cnk_uuid_format(&q->p->topic_id, b->topic_id);
     cnk_writer_growing(&l->data, 0);
+    l->verify = q->letters.retry.pause_ms > 0 ? q->state.calls + 1 : 0;
     l->version = w->version;
     l->queue = q;
     q->letters.open = l;

@@ -150,6 +150,7 @@ static const cnk_field answered_fields[] = {
     {CNK_FIELD(14, INT, args, part.counts.failing_deliveries)},
     {CNK_FIELD(15, BOOL, args, part.counts.full)},
     {CNK_FIELD(16, TEXT, args, part.counts.letter_why)},
+    {CNK_FIELD(17, TEXT, args, part.counts.trouble)},
     {0},
 };
 

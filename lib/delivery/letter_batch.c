@@ -1,5 +1,5 @@
-/* See letter_batch.h. A copy has the record's own headers, then Kafka's six. A letter whose copy has failed has a
- * seventh, with the reason. */
+/* See letter_batch.h. A copy has the record's own headers, then Kafka's six, then the id of the source topic. A letter
+ * whose copy has failed has one more, with the reason. */
 #include "delivery/letter_batch.h"
 
 #include <stdio.h>
@@ -9,7 +9,7 @@
 #include "record/record.h"
 
 #define PREFIX "__dlq.errors."
-enum { OWN_HEADERS = 7 };
+enum { OWN_HEADERS = 8 };
 
 static const char deleted[] = "The record has been deleted.", unreadable[] = "The record cannot be read.",
                   too_large[] = "The record exceeds max.message.bytes of the dead-letter topic.";
@@ -57,6 +57,7 @@ static const char *source_seek(source *s, int64_t offset) {
 /* The block tells about the offsets below this one. */
 static int64_t block_reach(const cnk_block *b) {
     if (b->error == 0) return b->end;
+    if (b->part.damage_end > 0) return b->part.damage_end;
     return b->error == CHRONIK_EOFFSETRANGE && b->part.log_start_offset > b->from ? b->part.log_start_offset
                                                                                   : b->from + 1;
 }
@@ -94,6 +95,7 @@ static int add(cnk_batch_builder *builder, const cnk_letter_batch *b, const cnk_
     headers[n++] = header_of(PREFIX "delivery.count", cnk_text_of(deliveries));
     headers[n++] = header_of(PREFIX "message", cnk_text_of(rejected ? "Offset rejected by client."
                                                                     : "Offset delivery count exceeded the threshold."));
+    headers[n++] = header_of(PREFIX "topic.id", cnk_text_of(b->topic_id));
     if (failure) headers[n++] = header_of(PREFIX "copy.failure", cnk_text_of(failure));
     cnk_record_spec spec = {.timestamp = b->now_ms, .headers = headers, .header_count = n};
     if (record) {

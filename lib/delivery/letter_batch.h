@@ -15,6 +15,7 @@ typedef struct cnk_letter {
 typedef struct cnk_letter_batch {
     cnk_text group;
     char topic[CNK_TOPIC_NAME_MAX + 1]; /* the source */
+    char topic_id[CNK_UUID_TEXT_SIZE];
     int32_t partition;
     int64_t now_ms;
     uint32_t bytes_max;

@@ -4,7 +4,8 @@
  *     └──────────────────────────────────────────────────────────────────┴─► ready: WRITE or READ, one at a time
  *
  * Changes during a WRITE share the next one. Nothing is rolled back: after an unknown outcome, the next WRITE is a
- * snapshot with a higher number. Another opener means a new leader or a reset, so the queue is dropped. */
+ * snapshot with a higher number. Another opener means a new leader or a reset, so the queue is dropped. Nobody tells
+ * it of a reset or a deletion, so a queue that has unfinished records and nothing to write asks with a READ. */
 #include "delivery/persist.h"
 
 #include "base/mem.h"
@@ -19,6 +20,7 @@ typedef struct seek {
 } seek;
 
 static void step_ended(cnk_share_queue *q, int error) {
+    q->state.error = error;
     if (error == 0)
         q->state.retry = (cnk_queue_retry){0};
     else
@@ -143,6 +145,7 @@ static void call(cnk_share_queue *q, cnk_share_state_request request) {
     q->state.op = (cnk_share_state_call){.call = request, .done = answered, .arg = q};
     q->state.calling = true;
     q->state.calls++;
+    q->state.called_ms = q->window.now_ms;
     q->refs++;
     const int rc = cnk_broker_share_state(q->shard, &q->state.op);
     if (rc == CNK_DONE) {
@@ -181,6 +184,10 @@ static void write_state(cnk_share_queue *q) {
                                       .range_count = count});
 }
 
+int64_t cnk_delivery_check_ms(const cnk_share_queue *q) {
+    return q->window.totals.unfinished > 0 ? q->state.called_ms + CNK_DELIVERY_CHECK_MS : CNK_WINDOW_NEVER;
+}
+
 void cnk_delivery_persist(cnk_share_queue *q) {
     if (q->state.calling || q->state.seeking || q->window.now_ms < q->state.retry.at_ms) return;
     if (!q->state.opened)
@@ -189,6 +196,6 @@ void cnk_delivery_persist(cnk_share_queue *q) {
         find_start(q);
     else if (q->state.committed < q->window.version)
         write_state(q);
-    else if (q->state.verified < q->state.wanted)
+    else if (q->state.verified < q->state.wanted || cnk_delivery_check_ms(q) <= q->window.now_ms)
         call(q, (cnk_share_state_request){.head.kind = CNK_SHARE_STATE_READ});
 }

@@ -6,5 +6,7 @@
 
 /* Starts the next call, if one is due and none is under way. It may drop the queue. */
 void cnk_delivery_persist(cnk_share_queue *q);
+/* When the queue next asks whether its state has been deleted or reset; or CNK_WINDOW_NEVER. */
+int64_t cnk_delivery_check_ms(const cnk_share_queue *q);
 
 #endif

@@ -1,7 +1,10 @@
 /* See queue.h. */
 #include "delivery/queue.h"
 
+#include <stdio.h>
+
 #include "base/mem.h"
+#include "base/siphash.h"
 #include "delivery/bugs.h"
 #include "meta/group_settings.h"
 
@@ -25,22 +28,48 @@ const char *cnk_delivery_topic_name(const cnk_share_queue *q) {
     return topic ? topic->name : "";
 }
 
+uint64_t cnk_delivery_group_key(cnk_text group) {
+    static const uint64_t key[2] = {0, 0};
+    return cnk_siphash_of(key, group.p, group.len).part[0] | 1u;
+}
+
+int cnk_delivery_shown(cnk_text group) { return group.len < GROUP_SHOWN_MAX ? (int)group.len : GROUP_SHOWN_MAX; }
+
 void cnk_delivery_notice(const cnk_share_queue *q, int code, const char *text) {
-    const int shown = q->group.len < GROUP_SHOWN_MAX ? (int)q->group.len : GROUP_SHOWN_MAX;
+    const int shown = cnk_delivery_shown(q->group);
     cnk_shard_notice(q->shard, code, "share group %.*s, partition %d of topic %s: %s", shown, q->group.p,
                      (int)q->p->number, cnk_delivery_topic_name(q), text);
+}
+
+void cnk_delivery_tell_dropped(cnk_share_queue *q) {
+    cnk_delivery_window *w = &q->window;
+    char which[120], text[300];
+    if (w->dropped.count == 1)
+        snprintf(which, sizeof which, "the record at offset %lld was", (long long)w->dropped.lowest);
+    else
+        snprintf(which, sizeof which, "%lld records between offsets %lld and %lld were", (long long)w->dropped.count,
+                 (long long)w->dropped.lowest, (long long)w->dropped.highest);
+    snprintf(text, sizeof text,
+             "%s given up without a dead letter, after a rejection or the last attempt; to keep such records, set "
+             "the group's errors.deadletterqueue.topic.name to another topic",
+             which);
+    cnk_delivery_notice(q, CHRONIK_ERECORDSTATE, text);
+    w->dropped.count = 0;
+    q->drops_due_ms = w->now_ms + CNK_DELIVERY_NOTICE_MS;
 }
 
 /* ---- life ------------------------------------------------------------------------------------------------------- */
 
 static void account(cnk_share_queue *q, uint64_t bytes) {
     cnk_shard *shard = q->shard;
-    const uint64_t before = q->tenant_bytes;
+    const uint64_t before = q->tenant_bytes, group_before = q->group_bytes;
     if (bytes == q->bytes) return;
     cnk_counter_add(&shard->delivery.stats[CNK_QUEUE_BYTES], bytes);
     cnk_counter_sub(&shard->delivery.stats[CNK_QUEUE_BYTES], q->bytes);
     q->tenant_bytes = cnk_share_add(&shard->delivery.shares, q->tenant, bytes);
     cnk_share_sub(&shard->delivery.shares, q->tenant, before);
+    q->group_bytes = cnk_share_add(&shard->delivery.group_shares, q->group_key, bytes);
+    cnk_share_sub(&shard->delivery.group_shares, q->group_key, group_before);
     q->bytes = bytes;
 }
 
@@ -72,6 +101,7 @@ bool cnk_delivery_unref(cnk_share_queue *q) {
 
 void cnk_delivery_drop(cnk_share_queue *q) {
     cnk_map *queues = &q->p->queues;
+    if (q->window.dropped.count > 0) cnk_delivery_tell_dropped(q);
     cnk_delivery_work_soon(q); /* cancels its calls, and holds a reference until then */
     q->refs--;
     q->p = NULL;
@@ -122,26 +152,35 @@ void cnk_delivery_retry_later(cnk_share_queue *q, cnk_queue_retry *retry) {
     cnk_delivery_work_soon(q);
 }
 
+bool cnk_delivery_keeps_failing(const cnk_queue_retry *retry) { return retry->pause_ms == PAUSE_MAX_MS; }
+
 /* ---- limits ----------------------------------------------------------------------------------------------------- */
 
-bool cnk_delivery_memory_full(const cnk_shard *shard, uint64_t tenant, uint64_t limit) {
-    return cnk_counter_get(&shard->delivery.stats[CNK_QUEUE_BYTES]) >= limit ||
-           cnk_share_is_full(&shard->delivery.shares, tenant, 0, limit);
+bool cnk_delivery_memory_full(const cnk_shard *shard, uint64_t tenant, uint64_t group_key, uint64_t limit) {
+    const uint64_t all = cnk_counter_get(&shard->delivery.stats[CNK_QUEUE_BYTES]);
+    if (all < limit / 4) return false;
+    const uint64_t *held = cnk_map_get(&shard->delivery.group_shares.held, group_key), own = held ? *held : 0;
+    return all + own >= limit || cnk_share_is_full(&shard->delivery.shares, tenant, own, limit);
 }
 
 int64_t cnk_delivery_lock_room(const cnk_share_queue *q) {
     return q->locks_max - q->window.totals.locked - (q->window.finished - q->state.finished_committed);
 }
 
+/* Windows leave the last quarter of the memory to new queues. A queue that finishes its records never stands still. */
 int64_t cnk_delivery_new_room(const cnk_share_queue *q) {
-    if (cnk_delivery_memory_full(q->shard, q->tenant, CNK_DELIVERY_BYTES_MAX)) return 0;
-    return CNK_DELIVERY_UNFINISHED_MAX - q->window.totals.unfinished;
+    const bool full = cnk_delivery_memory_full(q->shard, q->tenant, q->group_key, CNK_DELIVERY_BYTES_MAX / 4 * 3);
+    return (full ? CNK_DELIVERY_UNFINISHED_MIN : CNK_DELIVERY_UNFINISHED_MAX) - q->window.totals.delivered;
+}
+
+int64_t cnk_delivery_next(const cnk_share_queue *q) {
+    return cnk_delivery_new_room(q) > 0 ? q->window.totals.next : q->window.totals.next_again;
 }
 
 bool cnk_delivery_has_records(const cnk_share_queue *q) {
     const cnk_delivery_window *w = &q->window;
     if (!q->ready || w->totals.next >= cnk_delivery_end(q) || w->now_ms < q->read.retry.at_ms) return false;
-    return cnk_delivery_lock_room(q) > 0 && (w->totals.next < w->end || cnk_delivery_new_room(q) > 0);
+    return cnk_delivery_lock_room(q) > 0 && cnk_delivery_next(q) < cnk_delivery_end(q);
 }
 
 /* ---- waiters ---------------------------------------------------------------------------------------------------- */

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "delivery/dead_letters.h"
 #include "delivery/persist.h"
+#include "delivery/trouble.h"
 
 static int set_timer(cnk_share_queue *q, int64_t at_ms) {
     const uint64_t at_ns = (uint64_t)at_ms * 1000000;
@@ -40,8 +41,9 @@ static void work(cnk_share_queue *q) {
     }
     const int64_t keep_ms = q->read.block ? q->read.used_ms + CNK_DELIVERY_KEEP_MS : 0;
     if (keep_ms <= now_ms) cnk_delivery_keep(q, NULL);
-    const int64_t times[] = {w->totals.due_ms, keep_ms, q->state.retry.at_ms, q->read.retry.at_ms,
-                             q->letters.retry.at_ms};
+    const int64_t log_ms = cnk_delivery_trouble_log(q), check_ms = cnk_delivery_check_ms(q);
+    const int64_t times[] = {
+        w->totals.due_ms, keep_ms, log_ms, check_ms, q->state.retry.at_ms, q->read.retry.at_ms, q->letters.retry.at_ms};
     for (size_t i = 0; i < sizeof times / sizeof *times; i++)
         if (times[i] > now_ms && times[i] != CNK_WINDOW_NEVER) (void)set_timer(q, times[i]);
     cnk_delivery_gauge(q);
@@ -64,8 +66,11 @@ static void on_work(chronik_post *post) {
 
 int cnk_delivery_queue_new(cnk_partition *p, cnk_text group, uint64_t tenant, cnk_share_queue **ret_queue) {
     cnk_shard *shard = p->shard;
-    /* The last quarter is left to the windows of the queues that exist. */
-    if (cnk_delivery_memory_full(shard, tenant, CNK_DELIVERY_BYTES_MAX / 4 * 3)) return CHRONIK_EAGAIN;
+    const uint64_t group_key = cnk_delivery_group_key(group);
+    if (cnk_delivery_memory_full(shard, tenant, group_key, CNK_DELIVERY_BYTES_MAX)) {
+        cnk_delivery_trouble_refused(shard, group);
+        return CHRONIK_EAGAIN;
+    }
     cnk_share_queue *q = cnk_malloc(sizeof *q + group.len);
     if (q == NULL) return CHRONIK_ENOMEM;
     *q = (cnk_share_queue){.shard = shard,
@@ -73,6 +78,7 @@ int cnk_delivery_queue_new(cnk_partition *p, cnk_text group, uint64_t tenant, cn
                            .group = {memcpy(q + 1, group.p, group.len), group.len},
                            .refs = 1,
                            .tenant = tenant,
+                           .group_key = group_key,
                            .work.run = on_work,
                            .timer.fire = on_timer,
                            .window.stats = shard->delivery.stats};

@@ -5,6 +5,7 @@
 #include "delivery/acquire.h"
 #include "delivery/bugs.h"
 #include "delivery/queues.h"
+#include "delivery/trouble.h"
 #include "shard/route.h"
 
 /* ---- a part and its queue --------------------------------------------------------------------------------------- */
@@ -105,6 +106,8 @@ static void begin(cnk_delivery_part *part) {
     } else if (asked->ack_count > 0 || asked->release) {
         acknowledge(part);
     }
+    if (part->call->op->describe && asked->error == 0)
+        asked->error = cnk_delivery_trouble_describe(part->owner, part->call->op->group, q, &asked->counts.trouble);
 }
 
 /* ---- TAKE ------------------------------------------------------------------------------------------------------- */

@@ -29,9 +29,7 @@ static size_t find(const cnk_delivery_window *w, int64_t offset) {
     return low;
 }
 
-static size_t room_needed(const cnk_delivery_window *w) {
-    return w->count + (size_t)(w->totals.locked + w->totals.archiving);
-}
+static size_t room_needed(const cnk_delivery_window *w) { return w->count + (size_t)w->totals.locked; }
 
 static int reserve(cnk_delivery_window *w, size_t more) {
     return cnk_array_reserve((void **)&w->spans, &w->capacity, room_needed(w) + more, sizeof *w->spans);
@@ -66,11 +64,15 @@ static span *isolate(cnk_delivery_window *w, int64_t first, int64_t last, int64_
 
 static bool alike(const span *a, const span *b) {
     return a->state == b->state && a->count == b->count && a->due_ms == b->due_ms && a->holder == b->holder &&
-           a->cause == b->cause && a->counted == b->counted;
+           a->cause == b->cause && a->counted == b->counted && a->damaged == b->damaged;
+}
+
+bool cnk_delivery_window_is_delivered(const span *s) {
+    return s->state == CNK_SHARE_AVAILABLE ? s->count > 0 && !s->damaged : s->state != CNK_SHARE_ACKNOWLEDGED;
 }
 
 static void add_up(cnk_delivery_window *w) {
-    cnk_window_totals t = {.next = w->end, .due_ms = CNK_WINDOW_NEVER};
+    cnk_window_totals t = {.next = w->end, .next_again = CNK_WINDOW_NEVER, .due_ms = CNK_WINDOW_NEVER};
     for (size_t i = w->count; i-- > 0;) {
         const span *s = &w->spans[i];
         t.changed += s->changed;
@@ -85,6 +87,9 @@ static void add_up(cnk_delivery_window *w) {
             t.delayed += length(s);
         else
             t.next = s->first;
+        if (!cnk_delivery_window_is_delivered(s)) continue;
+        t.delivered += length(s);
+        if (t.next == s->first) t.next_again = s->first;
     }
     w->totals = t;
 }
@@ -130,7 +135,15 @@ static void move(cnk_delivery_window *w, span *s, uint8_t state) {
     w->version++;
 }
 
+static void count_dropped(cnk_delivery_window *w, const span *s) {
+    if (w->dropped.count == 0 || s->first < w->dropped.lowest) w->dropped.lowest = s->first;
+    if (w->dropped.count == 0 || s->last > w->dropped.highest) w->dropped.highest = s->last;
+    w->dropped.count += length(s);
+    tally(w, CNK_QUEUE_DROPPED, s);
+}
+
 static void give_up(cnk_delivery_window *w, span *s, uint8_t cause) {
+    if (!w->rules.dead_letters) count_dropped(w, s);
     tally(w, cause == CNK_CAUSE_REJECTED ? CNK_QUEUE_REJECTED : CNK_QUEUE_EXHAUSTED, s);
     move(w, s, w->rules.dead_letters ? CNK_SHARE_ARCHIVING : CNK_SHARE_ACKNOWLEDGED);
     if (w->rules.dead_letters) s->cause = cause;
@@ -166,6 +179,8 @@ int cnk_delivery_window_lock(cnk_delivery_window *w, int64_t first, int64_t last
     const bool is_new = first >= w->end;
     span *s = isolate(w, first, last, last - first + 1);
     if (s == NULL) return CHRONIK_ENOMEM;
+    if (!cnk_delivery_window_is_delivered(s)) w->totals.delivered += length(s);
+    s->damaged = false;
     s->state = CNK_SHARE_ACQUIRED;
     s->count++;
     s->holder = holder;
@@ -187,8 +202,10 @@ int cnk_delivery_window_skip(cnk_delivery_window *w, int64_t first, int64_t last
 
 int cnk_delivery_window_postpone(cnk_delivery_window *w, int64_t first, int64_t last, int32_t delay_ms) {
     span *s = isolate(w, first, last, 0);
-    if (s) s->due_ms = w->now_ms + delay_ms;
-    return s ? 0 : CHRONIK_ENOMEM;
+    if (s == NULL) return CHRONIK_ENOMEM;
+    s->damaged = true;
+    s->due_ms = (w->now_ms / delay_ms + 2) * delay_ms;
+    return 0;
 }
 
 static bool well_formed(const cnk_share_ack *acks, size_t count) {
@@ -250,11 +267,14 @@ void cnk_delivery_window_expire(cnk_delivery_window *w) {
     }
 }
 
-void cnk_delivery_window_archive(cnk_delivery_window *w, int64_t offset) {
+int cnk_delivery_window_archive(cnk_delivery_window *w, int64_t offset, bool has_letter) {
+    if (reserve(w, 2) != 0) return CHRONIK_ENOMEM;
     span *s = &w->spans[split(w, offset)];
     (void)split(w, offset + 1);
     CNK_ASSERT(s->state == CNK_SHARE_ARCHIVING && s->first == offset);
+    if (!has_letter) count_dropped(w, s);
     move(w, s, CNK_SHARE_ACKNOWLEDGED);
+    return 0;
 }
 
 /* ---- the stored state ------------------------------------------------------------------------------------------- */
@@ -293,7 +313,7 @@ int cnk_delivery_window_load(cnk_delivery_window *w, int64_t start, const cnk_sh
         load_range(w, r, wall_ms);
     }
     cnk_delivery_window_settle(w);
-    return w->totals.archiving > CNK_SHARE_RANGES_MAX ? CHRONIK_ECORRUPT : reserve(w, 0);
+    return w->totals.archiving > CNK_SHARE_RANGES_MAX ? CHRONIK_ECORRUPT : 0;
 }
 
 /* A lock is stored as the state before it. */
@@ -302,7 +322,7 @@ static cnk_share_range stored(const cnk_delivery_window *w, const span *s, int64
     if (s->state == CNK_SHARE_ACQUIRED) {
         r.state = CNK_SHARE_AVAILABLE;
         if (!s->counted) r.count--;
-    } else if (s->due_ms != 0) {
+    } else if (s->due_ms != 0 && !s->damaged) {
         r.due_ms = wall_ms + (s->due_ms - w->now_ms);
     }
     return r;

@@ -6,9 +6,8 @@
  *
  * Invariants
  *  - The spans cover [start, end) without holes. Offsets from `end` on are AVAILABLE, and were never delivered.
- *  - The array has room to split every ACQUIRED and ARCHIVING span into single offsets. So only functions that change
- *    AVAILABLE offsets need memory.
- *  - Every finished offset is ACKNOWLEDGED, so that neighbours merge. The limit on unfinished records bounds the spans.
+ *  - The array has room to split every ACQUIRED span into single offsets. So the end of a lock needs no memory.
+ *  - Every finished offset is ACKNOWLEDGED, so that neighbours merge. The limit on delivered records bounds the spans.
  *
  * Call cnk_delivery_window_settle after a series of changes. It moves the start and renews the totals. */
 #ifndef CNK_DELIVERY_WINDOW_H
@@ -30,6 +29,7 @@ typedef struct cnk_window_span {
     uint8_t state, cause;
     bool counted; /* ACQUIRED: the stored count includes this delivery */
     bool changed; /* since the last snapshot */
+    bool damaged; /* AVAILABLE: its last read has failed. Not stored */
 } cnk_window_span;
 
 /* The group's options. */
@@ -40,9 +40,11 @@ typedef struct cnk_window_rules {
 
 typedef struct cnk_window_totals {
     int64_t unfinished, locked, delayed, archiving;
-    int64_t next;   /* the lowest offset that may be delivered */
-    int64_t due_ms; /* the earliest end of a lock or delay, or CNK_WINDOW_NEVER */
-    size_t changed; /* spans */
+    int64_t delivered;  /* the unfinished offsets that have had a delivery, without damaged ones */
+    int64_t next;       /* the lowest offset that may be delivered */
+    int64_t next_again; /* the lowest such offset among the delivered ones, or CNK_WINDOW_NEVER */
+    int64_t due_ms;     /* the earliest end of a lock or delay, or CNK_WINDOW_NEVER */
+    size_t changed;     /* spans */
 } cnk_window_totals;
 
 typedef struct cnk_delivery_window {
@@ -57,6 +59,9 @@ typedef struct cnk_delivery_window {
     uint64_t version; /* rises with every change that must be stored */
     int64_t finished; /* locked offsets that have been finished or given up, since the load */
     cnk_window_totals totals;
+    struct {
+        int64_t count, lowest, highest;
+    } dropped; /* offsets that were given up without a dead letter; the caller clears the count */
 } cnk_delivery_window;
 
 /* Replaces the content by a stored state. Returns 0, ENOMEM, or ECORRUPT for invalid ranges. */
@@ -70,15 +75,20 @@ void cnk_delivery_window_settle(cnk_delivery_window *w);
 /* The first offsets from `from` on that may be delivered. Those from `end` on are one endless span. */
 cnk_window_span cnk_delivery_window_available(const cnk_delivery_window *w, int64_t from);
 
+/* Whether the span counts in totals.delivered. */
+bool cnk_delivery_window_is_delivered(const cnk_window_span *s);
+
 /* These take offsets of one such span, and return 0 or ENOMEM. */
 int cnk_delivery_window_lock(cnk_delivery_window *w, int64_t first, int64_t last, uint64_t holder, bool counted);
 int cnk_delivery_window_skip(cnk_delivery_window *w, int64_t first, int64_t last); /* they have no record to deliver */
+/* They are damaged, and wait between one and two times the delay. Neighbours mostly get the same time, and merge. */
 int cnk_delivery_window_postpone(cnk_delivery_window *w, int64_t first, int64_t last, int32_t delay_ms);
 
 /* Applies all or none. Returns 0, EINVALIDREQUEST or ERECORDSTATE. Offsets below the start are ignored. */
 int cnk_delivery_window_acknowledge(cnk_delivery_window *w, uint64_t holder, const cnk_share_ack *acks, size_t count);
 void cnk_delivery_window_release(cnk_delivery_window *w, uint64_t holder); /* ends all its locks, without a delay */
 void cnk_delivery_window_expire(cnk_delivery_window *w);                   /* ends the locks and delays that are due */
-void cnk_delivery_window_archive(cnk_delivery_window *w, int64_t offset);  /* finishes an ARCHIVING offset */
+/* Finishes an ARCHIVING offset, with or without a letter. Returns 0 or ENOMEM. */
+int cnk_delivery_window_archive(cnk_delivery_window *w, int64_t offset, bool has_letter);
 
 #endif

@@ -434,6 +434,8 @@ int cnk_meta_acl_read(cnk_reader *body, cnk_acl *ret_acl, bool *ret_gone); /* bo
 #define CNK_META_STREAM_LEAP (UINT64_C(1) << 24)
 #define CNK_META_PRODUCER_LEAP (INT64_C(1) << 32)
 #define CNK_META_TERM_LEAP (UINT32_C(1) << 14)
+/* An empty partition's old end is unknown, so each recovery begins it 2^40 offsets later. */
+#define CNK_META_EMPTY_OFFSET_BITS 40
 #define CNK_META_DISMISSED_MAX CNK_META_NODES_MAX
 
 typedef struct cnk_meta_dismissed { /* dismissed.c */

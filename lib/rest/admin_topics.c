@@ -108,6 +108,10 @@ static void put_type(cnk_writer *body, const chronik_event *e, size_t group) {
 static void put_counts(cnk_writer *body, bool known, const cnk_share_counts *counts) {
     for (size_t i = 0; i < CNK_QUEUE_FIGURES; i++)
         cnk_rest_put_figure(body, cnk_client_queue_figure_names[i], known, cnk_client_queue_figure(counts, i));
+    if (counts->trouble.p) {
+        cnk_put(body, ",\"trouble\":");
+        put_text(body, counts->trouble.p);
+    }
     if (!counts->letter_why.p) return;
     cnk_put(body, ",\"dead_letter_error\":");
     put_text(body, counts->letter_why.p);
@@ -140,7 +144,8 @@ static void put_group(cnk_writer *body, chronik_event *e, const topic_call *call
     put_text(body, value);
     put_type(body, e, 0);
     while (chronik_event_next_value(e, &name, &value) == 1)
-        if (strcmp(name, "type") != 0) cnk_putf(body, ",\"%s\":%s", name, value); /* the others are numbers */
+        if (strcmp(name, "type") != 0 && strcmp(name, "trouble") != 0)
+            cnk_putf(body, ",\"%s\":%s", name, value); /* the others are numbers */
     for (size_t i = 0; i < CNK_QUEUE_FIGURES && queue && chronik_event_missing(e) > 0; i++)
         cnk_rest_put_figure(body, cnk_client_queue_figure_names[i], false, 0);
     cnk_put(body, ",\"partitions\":[");

@@ -74,7 +74,7 @@ static const type answers[] = {
     {"GroupSummary", "group:string state:string type:string"},
     {"Groups", "groups:GroupSummary[]" MISSING},
     {"GroupPartition", "topic:string partition:integer offset:integer end:integer|null lag:integer|null" QUEUE
-                       " dead_letter_error?:string"},
+                       " trouble?:string dead_letter_error?:string"},
     {"Group", "group:string state:string type:string members?:integer epoch?:integer target_epoch?:integer" QUEUE
               " partitions:GroupPartition[] lag:integer|null" MISSING},
     {"ClientMetric", "name:string labels:any{} value?:number|null count?:integer sum?:number|null"},

@@ -133,6 +133,8 @@ static const plain_metric plain[] = {
     COUNTER("chronik_queue_expired_total", broker.queues[CNK_QUEUE_EXPIRED], "Records whose lock has expired."),
     COUNTER("chronik_queue_exhausted_total", broker.queues[CNK_QUEUE_EXHAUSTED],
             "Records whose last attempt has failed."),
+    COUNTER("chronik_queue_dropped_total", broker.queues[CNK_QUEUE_DROPPED],
+            "Records that were given up without a dead letter."),
     COUNTER("chronik_queue_deleted_total", broker.queues[CNK_QUEUE_DELETED],
             "Offsets that were deleted before their share group finished them."),
     COUNTER("chronik_queue_dead_letters_total", broker.queues[CNK_QUEUE_LETTERS], "Dead letters written."),

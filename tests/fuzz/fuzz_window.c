@@ -66,7 +66,7 @@ static void step(cnk_delivery_window *w, cnk_reader *r) {
         break;
     case 5:
         if (amount < w->count && w->spans[amount].state == CNK_SHARE_ARCHIVING)
-            cnk_delivery_window_archive(w, w->spans[amount].last);
+            check(cnk_delivery_window_archive(w, w->spans[amount].last, choice > 127) == 0);
         break;
     default: acknowledge(w, holder, r);
     }

@@ -1,4 +1,4 @@
-"""A share group and its members over the wire. They use partition 0."""
+"""A share group and its members over the wire. They use partition 0, unless a member names another."""
 import struct
 import uuid
 
@@ -46,12 +46,12 @@ def batch_of(key, value, header, compress=None):
 
 
 class Queue:
-    """Makes a topic and a share group, both of this name. options: the group's, with _ for the dots."""
+    """Makes a topic and a share group, both of this name. exists: the topic does. options: the group's, with _ for the dots."""
 
-    def __init__(self, address, name='jobs', partitions=1, **options):
+    def __init__(self, address, name='jobs', partitions=1, exists=False, **options):
         self.name = name
         self.connect(address)
-        assert self.c.create_topic(name, partitions, replication=-1) == 0
+        assert exists or self.c.create_topic(name, partitions, replication=-1) == 0
         self.leader()
         self.id = call(self.c, 'Metadata', 12, Topics=[{'Name': name}])['Topics'][0]['TopicId']
         self.configure(**{'share_auto_offset_reset': 'earliest', **options})
@@ -111,13 +111,13 @@ class Queue:
 class Member:
     """A share session at the queue's leader. An acknowledgement is (first, last, type…)."""
 
-    def __init__(self, queue, name=None, connection=None):
-        self.queue, self.name, self.epoch, self.values = queue, name or str(uuid.uuid4()), 0, {}
+    def __init__(self, queue, name=None, connection=None, partition=0):
+        self.queue, self.name, self.epoch, self.values, self.partition = queue, name or str(uuid.uuid4()), 0, {}, partition
         self.c = connection or raw.Connection(queue.leader())
 
     def request(self, api, acks=(), version=2, **more):
         batches = [{'FirstOffset': first, 'LastOffset': last, 'AcknowledgeTypes': types} for first, last, *types in acks]
-        topics = [{'TopicId': self.queue.id, 'Partitions': [{'PartitionIndex': 0, 'AcknowledgementBatches': batches}]}]
+        topics = [{'TopicId': self.queue.id, 'Partitions': [{'PartitionIndex': self.partition, 'AcknowledgementBatches': batches}]}]
         a = call(self.c, api, version, **{'GroupId': self.queue.name, 'MemberId': self.name, 'ShareSessionEpoch': self.epoch, 'Topics': topics, **more})
         self.epoch += a['ErrorCode'] == 0
         return a
