@@ -29,13 +29,18 @@ static void assign(const ctl_range_reader *r, const ctl_spot *range) {
     rd_kafka_topic_partition_list_destroy(list);
 }
 
-/* The next record of the range's partition, or its end. */
+static bool is_damage(rd_kafka_resp_err_t error) {
+    return error == RD_KAFKA_RESP_ERR_INVALID_MSG || error == RD_KAFKA_RESP_ERR__BAD_MSG ||
+           error == RD_KAFKA_RESP_ERR__BAD_COMPRESSION;
+}
+
+/* The next record of the range's partition, or its end. A lenient reader also gets damage. */
 static rd_kafka_message_t *next_of(const ctl_range_reader *r, const ctl_spot *range) {
     const int64_t until_ms = ctl_now_ms() + ctl_number(r->c, CTL_TIMEOUT, 30, 1, 86400) * 1000;
     while (ctl_now_ms() < until_ms) {
         rd_kafka_message_t *m = rd_kafka_consumer_poll(r->rk, POLL_MS);
         if (!m) continue;
-        if (!m->err || m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF) {
+        if (!m->err || m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF || (r->lenient && m->rkt && is_damage(m->err))) {
             const ctl_spot from = {.topic = rd_kafka_topic_name(m->rkt), .partition = m->partition};
             if (ctl_spot_compare(&from, range) == 0) return m;
         } else if (m->err != RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED) {
@@ -49,6 +54,7 @@ static rd_kafka_message_t *next_of(const ctl_range_reader *r, const ctl_spot *ra
 
 int64_t ctl_range_read(ctl_range_reader *r, const ctl_spot *range) {
     int64_t count = 0;
+    r->damaged = false;
     if (range->at >= range->end) return 0;
     if (!r->rk) ctl_range_open(r, range->topic);
     assign(r, range);
@@ -59,7 +65,8 @@ int64_t ctl_range_read(ctl_range_reader *r, const ctl_spot *range) {
             count++;
         }
         if (m->offset >= next) next = m->err ? m->offset : m->offset + 1;
-        if (m->err && r->committed) next = range->end;
+        r->damaged = is_damage(m->err);
+        if ((m->err && r->committed) || r->damaged) next = range->end;
         rd_kafka_message_destroy(m);
     }
     rd_kafka_assign(r->rk, NULL);

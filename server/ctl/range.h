@@ -10,6 +10,8 @@ typedef struct ctl_range_reader {
     void (*take)(void *arg, const rd_kafka_message_t *m);
     void *arg;
     bool committed; /* leave out aborted records, and stop at an open transaction */
+    bool lenient;   /* a damaged batch ends the read instead of the program */
+    bool damaged;   /* the last read has ended so */
     int64_t most;   /* records of one read; 0: all */
     rd_kafka_t *rk; /* opened at the first read */
 } ctl_range_reader;
