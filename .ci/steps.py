@@ -157,7 +157,10 @@ BY_PATH = [
     script('node/ci_queues', 20, QUEUES),
     *(Step(f'queues-{name}', 35, f'CNK_TEST_SETUP={name} ' + SCRIPT.format('node/ci_queues'), f'{QUEUES} tests/node/ci_queues', wide=False)
       for name in ('cluster', 'bystander', 'secure', 'store', 'shards')),
-    script('cluster/ci_queues', 15, QUEUES),
+    script('node/ci_queue_trouble', 35, f'{QUEUES} lib/tier lib/request server/ctl'),
+    *(Step(f'queue-trouble-{name}', 35, f'CNK_TEST_SETUP={name} ' + SCRIPT.format('node/ci_queue_trouble'), f'{QUEUES} tests/node/ci_queue_trouble', wide=False)
+      for name in ('bystander', 'shards')),
+    script('cluster/ci_queues', 20, QUEUES),
     script('node/ci_listeners', 10, 'lib/conf lib/net lib/tls lib/transport'),
     script('cluster/ci_answers', 70, 'lib/rest lib/console lib/client lib/request/forward* server examples/python'),
     script('cluster/ci_listeners', 20, 'lib/transport lib/meta/addresses.c lib/meta/nodes.c lib/kafka/brokers.c'),
@@ -200,7 +203,7 @@ BY_PATH = [
     script('node/ci_monitoring', 20, 'examples/monitoring lib/*/*metric* lib/base/prometheus.* tests/node/alerts-test.yml'),
     script('node/ci_musl', 135, f'{BUILD_FILES} include lib tests/node/prog_crc32c.c'),
     script('node/ci_quiet_topics', 20, f'{STORAGE} lib/housekeeping/compaction.c lib/controller/catch_up.c lib/controller/controller.c'),
-    script('node/ci_tenants_cluster', 5, 'lib/*/*quota* lib/shard/throttle.c lib/broker/remote.c'),
+    script('node/ci_tenants_cluster', 10, 'lib/*/*quota* lib/shard/throttle.c lib/broker/remote.c lib/delivery/dead_letters.c'),
     script('sql/ci_engine', 30, f'{BUILD_FILES} lib/sql lib/search tests/sql'),
     script('sql/ci_logic', 25, 'lib/sql tests/sql'),
     script('package/ci_image', 70, PACKAGES),
