@@ -124,8 +124,8 @@ static void check_changes(const resource *in, resource_out *out) {
 }
 
 static bool may_have_letter_topic_made(const cnk_kafka_request *r, cnk_text name) {
-    const cnk_meta_image *image = cnk_kafka_request_view(r).image;
-    return !image->group_defaults.dead_letter_create || cnk_meta_topic_by_name(image, name.p, name.len) ||
+    const cnk_view view = cnk_kafka_request_view(r);
+    return !view.image->group_defaults.dead_letter_create || cnk_shard_view_topic(&view, name, NULL) ||
            cnk_kafka_may_create(r, cnk_kafka_string_from(name));
 }
 
