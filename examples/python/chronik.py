@@ -27,6 +27,7 @@ import ctypes
 import os
 import re
 import subprocess
+import threading
 import weakref
 from collections.abc import AsyncIterator, Callable, Iterator, Mapping, Sequence
 from ctypes import byref, c_char_p, c_int, c_int16, c_int32, c_int64, c_size_t, c_uint, c_uint64, c_void_p
@@ -266,9 +267,13 @@ class _Event:
         while self.handle and _check(lib.chronik_event_record(self.handle, byref(found))):
             headers = (_FoundHeader * found.header_count).from_address(found.headers) if found.header_count else ()
             yield Record(_bytes(found.value, found.value_len), _bytes(found.key, found.key_len),
-                         [((_bytes(h.name, h.name_len) or b'').decode(), _bytes(h.value, h.value_len)) for h in headers],
+                         [((_bytes(h.name, h.name_len) or b'').decode(errors='replace'), _bytes(h.value, h.value_len)) for h in headers],
                          found.time_ms, (lib.chronik_event_topic(self.handle) or b'').decode(), lib.chronik_event_partition(self.handle),
                          found.offset)
+
+    def records_then_free(self) -> Iterator[Record]:
+        with self:
+            yield from self.records()
 
     def partitions(self) -> list[Partition]:
         rows = []
@@ -473,6 +478,8 @@ class Consumer:
     def __init__(self, node: Node, group: str | None, settings: Mapping[str, object]) -> None:
         self._node, self._consumer, failure = node, c_void_p(), _Failure()
         self._poll: asyncio.Future[_Event] | None = None
+        self._rest: Iterator[Record] = iter(())  # of the last poll; all loops share it, since one that was left may be cleaned up late
+        self._reading = threading.Lock()
         _check(lib.chronik_consumer_new(node._handle(), group.encode() if group is not None else None, _settings(settings),
                                         byref(failure), byref(self._consumer)), failure)
         node._children.add(self)
@@ -481,6 +488,7 @@ class Consumer:
         """Leaves the group, without a commit. Iterators over its records end."""
         consumer, self._consumer = self._consumer, c_void_p()
         lib.chronik_consumer_free(consumer)
+        self._give_back()
 
     __del__ = close
 
@@ -496,50 +504,80 @@ class Consumer:
 
     def seek(self, offset: int, topic: str | None = None, partition: int = -1) -> None:
         """Of all that it has, where no topic is named; likewise below."""
+        self._give_back()
         self._do(lib.chronik_consumer_seek, topic.encode() if topic is not None else None, partition, offset)
 
     def pause(self, topic: str | None = None, partition: int = -1) -> None:
+        self._give_back()
         self._do(lib.chronik_consumer_pause, topic.encode() if topic is not None else None, partition)
 
     def resume(self, topic: str | None = None, partition: int = -1) -> None:
         self._do(lib.chronik_consumer_resume, topic.encode() if topic is not None else None, partition)
 
     def commit(self) -> None:
-        """Up to the last record that the program has got."""
+        """Up to the last record that the program has got. A loop that is left skips nothing: the next one goes on there."""
         self._do(lib.chronik_consumer_commit_sync)
 
     def records(self, timeout_ms: int | None = None) -> Iterator[Record]:
         """None: for ever; else until none came for so long, or, with UNTIL_END, up to the end as it is now."""
-        waited = 0
-        while self._consumer:
-            failure, handle = _Failure(), c_void_p()
-            step = 1000 if timeout_ms is None else min(timeout_ms - waited, 1000)  # so that Ctrl-C works
-            code = lib.chronik_consumer_poll_sync(self._consumer, step, byref(failure), byref(handle))
-            if code in (_ESHUTDOWN, _ECANCELED):
-                return
-            if _check(code, failure):
-                with _Event(self._node, handle.value) as event:
-                    yield from event.records()
-                waited = 0
-            elif timeout_ms is not None:
-                waited += step
-                if waited >= timeout_ms:
+        if self._poll and self._poll.done():  # its loop was left, so its records come again
+            self._poll.result().free()
+            self._poll = None
+        try:
+            while self._consumer:
+                if record := self._next():
+                    yield record
+                elif not self._fetch(timeout_ms):
                     return
+        finally:
+            self._give_back()
 
     def __iter__(self) -> Iterator[Record]:
         return self.records()
 
     async def __aiter__(self) -> AsyncIterator[Record]:
-        while self._consumer:
-            self._poll = self._poll or self._node._call(lib.chronik_consumer_poll, self._consumer, -1)
-            event = await asyncio.shield(self._poll)  # a poll that was left alone goes on, and the next one takes its records
-            self._poll = None
-            if not event.handle or lib.chronik_event_error(event.handle) in (_ESHUTDOWN, _ECANCELED):
-                event.free()
-                return
-            with event.check():
-                for record in event.records():
+        try:
+            while self._consumer:
+                if record := self._next():
                     yield record
+                elif not await self._fetch_async():
+                    return
+        finally:
+            self._give_back()
+
+    def _next(self) -> Record | None:
+        with self._reading:
+            return next(self._rest, None)
+
+    def _give_back(self) -> None:
+        """The next poll brings the records that the program has not got. It takes no lock, since the garbage collector calls it."""
+        self._rest = iter(())
+
+    def _fetch(self, timeout_ms: int | None) -> bool:
+        while self._consumer:
+            failure, handle = _Failure(), c_void_p()
+            step = 1000 if timeout_ms is None else min(timeout_ms, 1000)  # so that Ctrl-C works
+            code = lib.chronik_consumer_poll_sync(self._consumer, step, byref(failure), byref(handle))
+            if code in (_ESHUTDOWN, _ECANCELED) or (code == 0 and step == timeout_ms):
+                break
+            if _check(code, failure):
+                self._rest = _Event(self._node, handle.value).records_then_free()
+                return True
+            if timeout_ms is not None:
+                timeout_ms -= step
+        return False
+
+    async def _fetch_async(self) -> bool:
+        poll = self._poll = self._poll or self._node._call(lib.chronik_consumer_poll, self._consumer, -1)
+        event = await asyncio.shield(poll)  # a poll that was left alone goes on, and the next one takes its records
+        if self._poll is not poll:  # another loop has taken the event
+            return True
+        self._poll = None
+        if not event.handle or lib.chronik_event_error(event.handle) in (_ESHUTDOWN, _ECANCELED):
+            event.free()
+            return False
+        self._rest = event.check().records_then_free()
+        return True
 
     def _do(self, function: Callable[..., int], *arguments: object) -> None:
         if not self._consumer:

@@ -474,16 +474,18 @@ enum { CHRONIK_UNTIL_END = -2 };
  *   REVOKED   the group takes them away. They are the consumer's until the next poll: finish and commit first. With an error they
  *             are another member's already, and what was not committed will be read again there.
  * A program that does not care treats all three alike: the last two have no records (chronik_event_record gives 0).
- * Records that the program has not taken from an event when it frees it come again, unless the next poll has begun before. Records
- * that were deleted before they were read are left out. EBUSY: a poll is under way. ESHUTDOWN, ECANCELED, EINVAL: there will be no
- * more. After any other error, poll again. */
+ * A program may poll while it holds earlier events. If it frees one with records that it has not taken, the partition is read again
+ * from the first of them, and its later events give no more records. To skip records, seek. Records that were deleted before they were
+ * read are left out. EBUSY: a poll is under way. ESHUTDOWN, ECANCELED, EINVAL: there will be no more. After any other error, poll
+ * again. */
 CHRONIK_API int chronik_consumer_poll(chronik_consumer *consumer, int timeout_ms, chronik_queue *queue, void *opaque);
 /* 1: an event, to be freed by the caller; 0: the FETCHED without records. */
 CHRONIK_API int chronik_consumer_poll_sync(chronik_consumer *consumer, int timeout_ms, chronik_error *err,
                                            chronik_event **ret_event);
 
 /* Commits the offset after the last record that chronik_event_record returned. It commits the offset after the whole
- * event once that function has returned 0 or chronik_event_data was used. A member that takes over begins there. Nothing is committed by
+ * event once that function has returned 0 or chronik_event_data was used. It never passes a record that the program has not taken: an
+ * unfinished event holds its partition's commits back. A member that takes over begins at the committed offset. Nothing is committed by
  * itself. EINVAL: no group. EGENERATION, EUNKNOWNMEMBER: the partitions are another member's. EREBALANCE: poll, then commit again. */
 CHRONIK_API int chronik_consumer_commit(chronik_consumer *consumer, chronik_queue *queue, void *opaque);
 CHRONIK_API int chronik_consumer_commit_sync(chronik_consumer *consumer, chronik_error *err);

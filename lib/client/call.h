@@ -63,6 +63,12 @@ typedef struct client_call {
     chronik_consumer *consumer;
     struct client_slot *slot;
     uint32_t slot_epoch;
+    struct {               /* consumer_events.c's */
+        cnk_list link;     /* in slot->events */
+        int64_t next, end; /* the program has not taken these offsets */
+        int error;         /* of the last read */
+        bool withdrawn;    /* its records come again in another event */
+    } reading;
     cnk_list commit_link; /* in consumer->commits */
     cnk_arena arena;      /* copies of what is asked, and the answer */
     struct {              /* a producer's call */

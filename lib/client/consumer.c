@@ -95,6 +95,11 @@ void cnk_client_consumers_stop(cnk_runtime_shard *s) {
         detach(CNK_CONTAINER(cnk_client_shard_of(s)->consumers.next, chronik_consumer, link));
 }
 
+void cnk_client_workers_stop(cnk_runtime_shard *s) {
+    CNK_LIST_EACH (l, &cnk_client_shard_of(s)->consumers)
+        if (CNK_CONTAINER(l, chronik_consumer, link)->worker) detach(CNK_CONTAINER(l, chronik_consumer, link));
+}
+
 /* A coordinator may be unable to answer, for the disk is full. */
 void cnk_client_consumers_cancel(cnk_runtime_shard *s) {
     cnk_client_workers_cancel(s);
@@ -254,6 +259,7 @@ client_slot *cnk_client_slot_own(chronik_consumer *c, const char *topic, int32_t
         if (!slot) return NULL;
         memcpy(slot->topic, topic, len - 4);
         slot->partition = partition;
+        cnk_list_init(&slot->events);
         if (cnk_map_put_bytes(&c->slot_of, &slot->partition, len, slot)) {
             cnk_free(slot);
             return NULL;

@@ -26,7 +26,9 @@ typedef struct client_slot {
     bool outside;      /* its position is outside of the log */
     int64_t position;  /* where the next fetch begins; CHRONIK_OFFSET_…: to be looked up */
     int64_t end;       /* of a reader that stops at the end; -1: not known */
-    int64_t taken;     /* behind the last record that the program has taken; -1: none */
+    int64_t taken;     /* for commits: the program has taken all records before it; -1: none */
+    int64_t reached;   /* behind the highest record that it has taken */
+    cnk_list events;   /* with records that it has not taken: consumer_events.h */
     int64_t first;     /* where its reading began, or went on after a seek; -1: nothing is read yet */
     uint32_t epoch;    /* events of an earlier one change nothing here */
     cnk_uuid topic_id; /* zero: not known yet */
@@ -91,12 +93,10 @@ struct chronik_consumer {
     cnk_map slot_of;
     bool resubscribed; /* since the group was told */
     bool gone, polling, waking;
-    const client_call
-        *last; /* the event of the poll before, while it may be freed with records that the program has not taken */
     struct {
         const struct chronik_producer *producer; /* NULL: none */
         bool taken;                              /* the program has taken records since the producer's last commit */
-        bool revoked;                            /* and then the consumer has given its partitions up */
+        bool revoked;                            /* and then they were given up, or come again */
         bool rewound;                            /* since `ask` began, so its answer may be too old */
     } txn;
     /* the shard's */
@@ -105,6 +105,7 @@ struct chronik_consumer {
     client_call *call; /* the poll under way */
     poll_stage stage;
     bool until_end;
+    bool groups_tried;              /* a poll has tried to make the coordinators' topic */
     uint64_t deadline_ns, again_ns; /* of the poll, and of its next attempt; UINT64_MAX: none */
     size_t turn;                    /* the partition to begin with */
     cnk_group_call ask;             /* for committed offsets */
@@ -147,5 +148,6 @@ void cnk_client_consumer_unref(chronik_consumer *c);
 uint64_t cnk_client_consumer_now(const chronik_consumer *c);
 void cnk_client_consumers_cancel(cnk_runtime_shard *shard); /* at the deadline: what they still ask their groups */
 void cnk_client_consumers_stop(cnk_runtime_shard *shard);   /* they leave their groups, and are the shard's no more */
+void cnk_client_workers_stop(cnk_runtime_shard *shard);     /* the same for the workers alone */
 
 #endif

@@ -17,6 +17,7 @@
 #include "client/call_fetch.h"
 #include "client/client.h"
 #include "client/consumer.h"
+#include "client/consumer_events.h"
 #include "client/consumer_member.h"
 #include "client/consumer_remote.h"
 #include "log/batch_reader.h"
@@ -220,7 +221,9 @@ static bool ask_group(client_call *call) {
     chronik_consumer *c = call->consumer;
     size_t count = 0, n = 0;
     const bool none = c->group && cnk_broker_group_partitions(c->shard->broker) == 0; /* there are no groups yet */
-    if (none && cnk_client_consumer_in_cluster(c)) { /* or this node has not heard of them */
+    /* Commits need that topic. A node of a cluster may not have heard of it. A single node reads on without it. */
+    if (none && (cnk_client_consumer_in_cluster(c) || !c->groups_tried)) {
+        c->groups_tried = true;
         c->lookup.asked_ns = cnk_client_consumer_now(c);
         create(call, CNK_COORD_GROUPS_TOPIC, true);
         return false;
@@ -367,21 +370,27 @@ static bool look_up(client_call *call) {
 
 /* ---- records ------------------------------------------------------------------------------------------------------- */
 
-/* The records of call->u.fetch.part go to the program. */
-static void deliver(client_call *call, client_slot *slot) {
+/* The program may have moved or paused the partition meanwhile. With the mutex. */
+static bool is_there(const client_slot *slot, int64_t offset) {
+    return slot->owned && !slot->paused && !slot->ask_group && slot->position == offset;
+}
+
+/* The records of call->u.fetch.part go to the program. False: they are not wanted any more, and the poll goes on. */
+static bool deliver(client_call *call, client_slot *slot) {
     chronik_consumer *c = call->consumer;
-    call->u.fetch.wanted = call->u.fetch.part.offset;
     pthread_mutex_lock(&c->mutex);
+    if (!is_there(slot, call->u.fetch.part.offset)) {
+        pthread_mutex_unlock(&c->mutex);
+        return false;
+    }
+    call->u.fetch.wanted = call->u.fetch.part.offset;
     call->u.fetch.limit = c->until_end && slot->end >= 0 ? slot->end : INT64_MAX;
-    call->slot = slot;
-    call->slot_epoch = slot->epoch;
     if (slot->first < 0) slot->first = call->u.fetch.wanted;
     cnk_log_batch_reader_set(&call->u.fetch.got, call->u.fetch.part.slices, call->u.fetch.part.slice_count,
                              call->u.fetch.wanted, call->u.fetch.limit);
     cnk_log_batch_reader_set_aborted(&call->u.fetch.got, call->u.fetch.part.aborted, call->u.fetch.part.aborted_count);
     if (c->records_max) cnk_log_batch_reader_cut(&call->u.fetch.got, c->records_max);
-    slot->position = cnk_log_batch_reader_next_offset(&call->u.fetch.got);
-    c->last = call;
+    cnk_client_event_deliver(call, slot);
     pthread_mutex_unlock(&c->mutex);
     call->one = CLIENT_ROW(slot->topic, slot->partition);
     call->one.offset = call->u.fetch.wanted;
@@ -392,14 +401,7 @@ static void deliver(client_call *call, client_slot *slot) {
     call->rows = &call->one;
     call->row_count = 1;
     finish(call, 0, NULL);
-}
-
-/* The program may have moved or paused the partition meanwhile. */
-static bool is_there(chronik_consumer *c, const client_slot *slot, int64_t offset) {
-    pthread_mutex_lock(&c->mutex);
-    const bool is = slot->owned && !slot->paused && !slot->ask_group && slot->position == offset;
-    pthread_mutex_unlock(&c->mutex);
-    return is;
+    return true;
 }
 
 static void take_remote(client_call *call) {
@@ -407,10 +409,7 @@ static void take_remote(client_call *call) {
     client_slot *slot = cnk_client_remote_take(c, call);
     const cnk_fetch_part *part = &call->u.fetch.part;
     c->local_turn = true;
-    if (!part->error && is_there(c, slot, part->offset)) {
-        deliver(call, slot);
-        return;
-    }
+    if (!part->error && deliver(call, slot)) return;
     cnk_broker_fetch_end(&call->u.fetch.op);
     call->u.fetch.begun = false;
     pthread_mutex_lock(&c->mutex);
@@ -437,9 +436,9 @@ static void fetched(cnk_fetch *op) {
     c->local_turn = false;
     for (size_t i = count; i-- > 0 && !call->canceled;) {
         const size_t n = (op->first + i) % count;
-        if (op->parts[n].bytes > 0 && is_there(c, c->parts[n], op->parts[n].offset)) data = n;
         changed |= op->parts[n].bytes > 0;
         pthread_mutex_lock(&c->mutex);
+        if (op->parts[n].bytes > 0 && is_there(c->parts[n], op->parts[n].offset)) data = n;
         c->parts[n]->lead_lost = has_lost_lead(c, op->parts[n].error);
         if (!c->parts[n]->lead_lost && is_wrong(c, c->parts[n], op->parts[n].error)) wrong = n;
         pthread_mutex_unlock(&c->mutex);
@@ -448,8 +447,7 @@ static void fetched(cnk_fetch *op) {
     if (data < count) { /* the records of the other partitions are fetched again */
         call->u.fetch.part = op->parts[data];
         c->turn = data + 1;
-        deliver(call, c->parts[data]);
-        return;
+        if (deliver(call, c->parts[data])) return;
     }
     const cnk_fetch_part part = wrong < count ? op->parts[wrong] : (cnk_fetch_part){.error = 0};
     cnk_broker_fetch_end(op);
@@ -594,30 +592,10 @@ static void run(chronik_post *post) {
 
 static void poll_free(client_call *call) { cnk_client_consumer_unref(call->consumer); }
 
-/* Records that the program has left in the event come again, unless the next poll has begun. */
 static void release(chronik_event *event) {
-    const client_call *call = CNK_CONTAINER(event, client_call, event);
-    chronik_consumer *c = call->consumer;
-    pthread_mutex_lock(&c->mutex);
-    if (c->last == call) {
-        client_slot *slot = call->slot;
-        c->last = NULL;
-        if (slot->epoch == call->slot_epoch)
-            slot->position = slot->taken > call->u.fetch.wanted ? slot->taken : call->u.fetch.wanted;
-    }
-    pthread_mutex_unlock(&c->mutex);
+    client_call *call = CNK_CONTAINER(event, client_call, event);
+    if (call->slot && cnk_client_event_end(call)) cnk_client_consumer_wake(call->consumer);
     cnk_call_give_back(event);
-}
-
-bool cnk_client_event_taken(const client_call *call, int64_t offset, bool records) {
-    chronik_consumer *c = call->consumer;
-    if (!c || !call->slot || cnk_forked(c->rt->process)) return true;
-    pthread_mutex_lock(&c->mutex);
-    const bool current = call->slot->epoch == call->slot_epoch, allowed = current || !c->txn.producer;
-    if (current) call->slot->taken = offset;
-    c->txn.taken |= current && records;
-    pthread_mutex_unlock(&c->mutex);
-    return allowed;
 }
 
 int chronik_consumer_poll(chronik_consumer *c, int timeout_ms, chronik_queue *queue, void *opaque) {
@@ -630,7 +608,6 @@ int chronik_consumer_poll(chronik_consumer *c, int timeout_ms, chronik_queue *qu
              : c->polling                        ? CHRONIK_EBUSY
                                                  : 0;
     if (!rc) c->polling = true;
-    if (!rc) c->last = NULL;
     pthread_mutex_unlock(&c->mutex);
     if (rc) return rc;
     client_call *call;

@@ -14,8 +14,5 @@ void cnk_client_poll_fail(client_call *call, int error, const char *text);
 void cnk_client_consumer_timer(void *consumer);
 void cnk_client_consumer_schedule(chronik_consumer *c);
 void cnk_client_poll_unpark(chronik_consumer *c); /* what it waited for is there */
-/* The program has taken the records of an event before this offset; `records` false: it has only passed a gap. Returns
- * false if it must not get them, because no transaction could commit their offsets. */
-bool cnk_client_event_taken(const client_call *call, int64_t offset, bool records);
 
 #endif

@@ -1,8 +1,9 @@
 /* See consumer_txn.h. A transaction must commit an offset behind each record that the program has taken. If a rebalance
- * has made that impossible, the transaction must fail, since the partition's next owner reads those records again. */
+ * or a skipped record has made that impossible, the transaction must fail, since those records are read again. */
 #include "client/consumer_txn.h"
 
 #include "client/consumer_commit.h"
+#include "client/consumer_events.h"
 
 bool cnk_client_consumer_bind(chronik_consumer *c, const struct chronik_producer *producer) {
     pthread_mutex_lock(&c->mutex);
@@ -25,6 +26,7 @@ int cnk_client_consumer_txn_offsets(chronik_consumer *c, client_call *call) {
     /* The coordinator would accept offsets without a generation, as it does from old clients. */
     const bool expelled = c->shares && offsets->topic_count > 0 && offsets->generation < 0;
     call->u.txn.revoked = c->txn.revoked || expelled;
+    CNK_LIST_EACH (l, &c->slots) call->u.txn.revoked |= cnk_client_slot_has_gap(CNK_CONTAINER(l, client_slot, node));
     if (!rc) c->txn.taken = false;
     pthread_mutex_unlock(&c->mutex);
     call->row_count = 0; /* the rows borrow from the consumer, which the event may outlive */

@@ -3,7 +3,7 @@
 #include <chronik/machine.h>
 
 #include "client/call.h"
-#include "client/consumer_poll.h"
+#include "client/consumer_events.h"
 #include "client/worker_lease.h"
 #include "log/batch_reader.h"
 
@@ -73,10 +73,10 @@ int64_t chronik_event_time_ms(const chronik_event *event) {
 
 /* ---- data ---------------------------------------------------------------------------------------------------------- */
 
-/* A consumer remembers how far the program is. */
-static bool taken(const chronik_event *event, int64_t offset, bool records) {
-    const client_call *call = cnk_call_of(event);
-    return !call || cnk_client_event_taken(call, offset, records);
+/* A consumer remembers how far the program is. NULL: the event has no records of a consumer. */
+static client_call *poll_of(const chronik_event *event) {
+    client_call *call = cnk_call_of(event);
+    return call && call->slot ? call : NULL;
 }
 
 static bool has_batches(const chronik_event *event) {
@@ -88,7 +88,7 @@ const void *chronik_event_data(const chronik_event *event, size_t n, size_t *ret
         return NULL;
     const cnk_log_batch_reader *f = event->fetched;
     if (n >= f->slice_count || cnk_client_lease_of(event)) return NULL;
-    if (has_batches(event) && !taken(event, cnk_log_batch_reader_next_offset(f), true)) return NULL;
+    if (has_batches(event) && poll_of(event) && !cnk_client_event_take_all(poll_of(event))) return NULL;
     *ret_len = f->slices[n].iov_len;
     return f->slices[n].iov_base;
 }
@@ -117,7 +117,7 @@ int chronik_event_record(chronik_event *event, chronik_record *ret_record) {
     if (ret_record->size < CNK_RECORD_FIRST || ret_record->size > CNK_SIZED_MAX) return CHRONIK_EINVAL;
     worker_lease *lease = cnk_client_lease_of(event);
     if (lease) return cnk_client_lease_record(lease, event->fetched, ret_record);
-    int64_t to = -1;
-    const int rc = cnk_log_batch_reader_record(event->fetched, ret_record, &to);
-    return to < 0 || taken(event, to, rc == 1) ? rc : 0;
+    client_call *poll = poll_of(event);
+    return poll ? cnk_client_event_record(poll, ret_record)
+                : cnk_log_batch_reader_record(event->fetched, ret_record, &(int64_t){0});
 }

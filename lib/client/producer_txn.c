@@ -272,7 +272,8 @@ void cnk_client_producer_commit(chronik_producer *p) {
     }
     if (call->u.txn.send_error) cnk_client_producer_fail(p, "A send", call->u.txn.send_error, NULL);
     if (call->u.txn.revoked)
-        cnk_client_producer_fail(p, "The commit", CHRONIK_EREBALANCE, "the consumer has lost its partitions");
+        cnk_client_producer_fail(p, "The commit", CHRONIK_EREBALANCE,
+                                 "the consumer has lost its partitions, or the program has skipped records");
     if (p->state == PRODUCER_READY || p->state == PRODUCER_OPEN)
         store_offsets(p);
     else

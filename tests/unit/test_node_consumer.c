@@ -134,7 +134,7 @@ START_TEST(what_is_not_taken_comes_again) {
     chronik_event_free(e);
     e = poll_of(c, -1);
     ck_assert_int_eq(chronik_event_offset(e), 5);
-    chronik_event *later = NULL; /* the next poll begins while the event is held: it is left behind whole */
+    chronik_event *later = NULL; /* the next poll begins while the event is held */
     put("t", 0, 11);
     later = poll_of(c, -1);
     ck_assert_int_eq(chronik_event_offset(later), 10);
@@ -151,6 +151,64 @@ START_TEST(what_is_not_taken_comes_again) {
     sum = 0;
     ck_assert_int_eq(read_all(c, CHRONIK_UNTIL_END, &sum), 1);
     ck_assert_int_eq(sum, 12);
+    chronik_consumer_free(c);
+    chronik_node_free(node);
+}
+END_TEST
+
+static int64_t commit_of(chronik_consumer *c) {
+    chronik_event *about;
+    ck_assert_msg(chronik_consumer_commit_sync(c, &err) == 0, "%s", err.text);
+    ck_assert_msg(chronik_group_describe_sync(node, "g", &err, &about) == 0, "%s", err.text);
+    const int64_t offset = chronik_event_offset(about);
+    chronik_event_free(about);
+    return offset;
+}
+
+START_TEST(no_commit_covers_a_record_that_is_not_taken) {
+    static const char *const settings[] = {"max.poll.records", "3", NULL};
+    chronik_record records[12];
+    chronik_consumer *c = NULL;
+    chronik_event *e[3];
+    chronik_queue *queue;
+    long sum = 0;
+    open_node();
+    topic_of("t", 1);
+    for (int i = 0; i < 12; i++)
+        records[i] = (chronik_record){.size = sizeof *records, .timestamp_ms = -1, .value = "1", .value_len = 2};
+    ck_assert_int_eq(chronik_produce_sync(node, "t", 0, records, 12, &err, NULL), 0);
+    ck_assert_int_eq(chronik_consumer_new(node, "g", settings, &err, &c), 0);
+    ck_assert_int_eq(chronik_consumer_subscribe(c, "t", 0, 0, &err), 0);
+    for (int i = 0; i < 2; i++) e[i] = poll_of(c, -1); /* they are read out of order */
+    ck_assert_int_eq(take(e[0], 1, &sum) + take(e[1], 9, &sum), 4);
+    chronik_event_free(e[1]);
+    ck_assert_int_eq(commit_of(c), 1);
+    ck_assert_int_eq(take(e[0], 2, &sum), 2);
+    ck_assert_int_eq(commit_of(c), 6);
+    chronik_event_free(e[0]);
+
+    for (int i = 0; i < 2; i++) e[i] = poll_of(c, -1); /* the first is freed late, with records left */
+    ck_assert_int_eq(take(e[0], 1, &sum) + take(e[1], 1, &sum), 2);
+    ck_assert_int_eq(chronik_queue_new(&err, &queue), 0);
+    ck_assert_int_eq(chronik_consumer_poll(c, -1, queue, NULL), 0);
+    ck_assert_int_eq(chronik_queue_poll(queue, 20, &e[2]), 0);
+    chronik_event_free(e[0]);
+    ck_assert_int_eq(take(e[1], 9, &sum), 0);
+    ck_assert_int_eq(commit_of(c), 7);
+    ck_assert_int_eq(chronik_queue_poll(queue, 60000, &e[2]), 1);
+    ck_assert_int_eq(chronik_event_offset(e[2]), 7);
+    chronik_event_free(e[1]);
+    ck_assert_int_eq(take(e[2], 9, &sum), 3);
+    ck_assert_int_eq(commit_of(c), 10);
+    chronik_event_free(e[2]);
+
+    e[0] = poll_of(c, -1); /* a seek skips records on purpose */
+    ck_assert_int_eq(chronik_consumer_seek(c, "t", 0, 11, &err), 0);
+    ck_assert_int_eq(read_all(c, CHRONIK_UNTIL_END, &sum), 1);
+    chronik_event_free(e[0]);
+    ck_assert_int_eq(commit_of(c), 12);
+    ck_assert_ptr_null(poll_of(c, CHRONIK_UNTIL_END));
+    chronik_queue_free(queue);
     chronik_consumer_free(c);
     chronik_node_free(node);
 }
@@ -431,6 +489,7 @@ int main(void) {
     tcase_set_timeout(t, 0);
     tcase_add_test(t, reads_a_topic_to_its_end_and_waits_for_more);
     tcase_add_test(t, what_is_not_taken_comes_again);
+    tcase_add_test(t, no_commit_covers_a_record_that_is_not_taken);
     tcase_add_test(t, an_event_has_no_more_records_than_wanted);
     tcase_add_test(t, a_member_that_joins_may_leave);
     tcase_add_test(t, topics_may_be_missing_grow_or_go);

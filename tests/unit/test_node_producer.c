@@ -245,6 +245,37 @@ START_TEST(an_abort_moves_the_consumer_back) {
 }
 END_TEST
 
+START_TEST(a_transaction_skips_no_record) {
+    chronik_record r = CHRONIK_RECORD_INIT;
+    chronik_event *e = NULL;
+    chronik_consumer *c = reader("g", "t", 0);
+    chronik_producer *p = started(c, CHRONIK_POSITION_NONE);
+    OK(put(p, "a"));
+    OK(chronik_producer_commit_sync(p, CHRONIK_POSITION_NONE, &err));
+    GIVES(chronik_consumer_poll_sync(c, PATIENCE_MS, &err, &e), 1);
+    ck_assert_int_eq(chronik_event_record(e, &r), 1);
+    OK(chronik_produce_sync(node, "t", 0, record_of("b"), 1, &err, NULL));
+    ck_assert_str_eq(rest_of(c), "b");
+    chronik_event_free(e); /* only a marker is left in it */
+    ck_assert_str_eq(rest_of(c), "");
+    OK(chronik_producer_commit_sync(p, CHRONIK_POSITION_NONE, &err));
+    for (int frees_first = 0; frees_first < 2; frees_first++) {
+        OK(chronik_produce_sync(node, "t", 0, record_of("c"), 1, &err, NULL));
+        GIVES(chronik_consumer_poll_sync(c, PATIENCE_MS, &err, &e), 1);
+        OK(chronik_produce_sync(node, "t", 0, record_of("d"), 1, &err, NULL));
+        ck_assert_str_eq(rest_of(c), "d");
+        if (frees_first) chronik_event_free(e);
+        GIVES(chronik_producer_commit_sync(p, CHRONIK_POSITION_NONE, &err), CHRONIK_ETXNABORTABLE);
+        OK(chronik_producer_abort_sync(p, &err));
+        if (!frees_first) chronik_event_free(e);
+        ck_assert_str_eq(rest_of(c), "cd");
+        OK(chronik_producer_commit_sync(p, CHRONIK_POSITION_NONE, &err));
+    }
+    chronik_consumer_free(c);
+    chronik_producer_free(p);
+}
+END_TEST
+
 START_TEST(wrong_arguments_and_states) {
     static const char *const settings[][3] = {
         {"acks", "1"}, {"transaction.timeout.ms"}, {"transaction.timeout.ms", "0"}, {"transaction.timeout.ms", "1s"}};
@@ -370,6 +401,7 @@ int main(void) {
     tcase_add_test(t, a_failed_send_fails_the_commit);
     tcase_add_loop_test(t, a_deleted_topic_fails_the_commit, 0, 2);
     tcase_add_test(t, an_abort_moves_the_consumer_back);
+    tcase_add_test(t, a_transaction_skips_no_record);
     tcase_add_test(t, wrong_arguments_and_states);
     tcase_add_test(t, frees_in_any_order);
 #if defined CNK_TEST_HOOKS && !defined __SANITIZE_THREAD__

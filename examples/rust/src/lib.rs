@@ -317,7 +317,8 @@ impl Consumer<'_> {
         check(unsafe { c::chronik_consumer_seek(self.0, topic, partition, offset, &mut failure) }, &failure).map(|_| ())
     }
 
-    /// Records of one partition; `None`: none came in time. Those that are not taken from the batch come again.
+    /// Records of one partition; `None`: none came in time. Those that are not taken from a batch come again once it is dropped,
+    /// and no commit covers them. The partition's later batches then give no more, since their records come again too.
     pub fn poll(&self, wait: Wait) -> Result<Option<Batch<'_>>> {
         let timeout_ms = match wait {
             Wait::Forever => -1,

@@ -43,6 +43,25 @@ fn records() {
     std::fs::remove_dir_all(dir).unwrap();
 }
 
+/// The assignment drops a batch after the next poll.
+#[test]
+fn a_batch_that_is_dropped_late_skips_nothing() {
+    let (node, dir) = open("late");
+    node.produce("t", ANY_PARTITION, &vec![Record::default(); 10]).unwrap();
+    let consumer = node.consumer(None, &[("max.poll.records", "2")]).unwrap();
+    consumer.subscribe("t", ANY_PARTITION, START).unwrap();
+    let (mut batch, mut got) = (consumer.poll(Wait::Forever).unwrap().unwrap(), vec![]);
+    while got.len() < 4 {
+        got.extend(batch.record().unwrap().map(|record| record.offset));
+        batch = consumer.poll(Wait::Forever).unwrap().unwrap();
+    }
+    assert_eq!(got, [0, 1, 2, 3]);
+    drop(batch);
+    drop(consumer);
+    drop(node);
+    std::fs::remove_dir_all(dir).unwrap();
+}
+
 /// Any thread may use a node and its consumers.
 #[test]
 fn threads() {
